@@ -10,54 +10,59 @@ import (
 	"time"
 )
 
-// Terms describe an account. The unit is the account's own, mostly bytes.
+// Terms are the sizes of an account. Most accounts count bytes.
 type Terms struct {
 	Size int64
-	// Spare is the part of Size that only urgent holds, and those of at most Small, may use; its last eighth is
-	// for the former. An account with a spare part also gives no more to a caller who holds half of it.
+	// Spare is the part of Size that only urgent holds, and holds of at most Small, may use. Its last eighth is for
+	// urgent holds only. The rest of Size is the main part. If Spare is not 0, a caller that holds half of the account
+	// gets no more.
 	Spare, Small int64
 }
 
-// Account hands out a resource to callers in fair turns. A nil account has no limit.
+// Account shares a limited resource fairly between callers. A Hold is one reservation in it. A nil account has no
+// limit.
 //
 // Waiters are served in the order in which they would finish if all waiting callers got bytes at the same rate
 // (weighted fair queueing). So a small request passes the large ones of other callers, and a large one does not starve.
 type Account struct {
 	mu          sync.Mutex
 	terms       Terms
-	main, spare int64 // held of the two parts
+	main, spare int64 // the amounts held in the main and the spare part
 	callers     map[string]usage
-	greedy      string // the caller who last came to hold half of the account
+	greedy      string // the last caller that reached half of the account
 	refused     uint64
 
-	queue  []*waiter // by finish
-	queued int64     // callers in queue
-	clock  float64   // what a caller who always waited would have got
-	frozen int64     // of main, held by waiters
+	queue          []*waiter // sorted by finish
+	waitingCallers int64     // callers in queue
+	virtualTime    float64   // the bytes that a caller would have got if it had always been waiting
+	heldByWaiters  int64     // bytes of main that belong to waiting holds
 
-	linked map[*Hold]struct{} // holds that have bytes and a link
-	sweep  *time.Timer        // nil unless a sweep is due
+	linked map[*Hold]struct{} // holds that have bytes and a Link
+	sweep  *time.Timer        // runs cutStalled; nil unless that is scheduled
 }
 
+// usage is what one caller holds and waits for.
 type usage struct {
 	held, wanted int64
 	finish       float64 // of the caller's last waiter
 }
 
+// waiter is a hold's queued request for more bytes. held is what the hold had of the main part when it began to wait,
+// and finish is the virtual time at which the request would be complete.
 type waiter struct {
 	hold    *Hold
 	bytes   int64
-	frozen  int64
+	held    int64
 	finish  float64
 	granted chan struct{}
 }
 
-// NewAccount returns an account of which nothing is held.
+// NewAccount returns an empty account.
 func NewAccount(t Terms) *Account {
 	return &Account{terms: t, callers: map[string]usage{}, linked: map[*Hold]struct{}{}}
 }
 
-// Resize changes the size, and the spare part in proportion. Holders keep their bytes. A waiter who no longer fits is
+// Resize changes the size, and the spare part in proportion. Holders keep their bytes. A waiter that no longer fits is
 // served when the account is empty.
 func (a *Account) Resize(size int64) {
 	a.mu.Lock()
@@ -67,17 +72,17 @@ func (a *Account) Resize(size int64) {
 	a.serve()
 }
 
-// Room returns the most that one hold can ever have, and how much of that is free.
-func (a *Account) Room() (most, free int64) {
+// Room returns the size of the main part, which is the most that one hold can have, and how much of it is free.
+func (a *Account) Room() (limit, free int64) {
 	if a == nil {
 		return math.MaxInt32, math.MaxInt32
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.most(), max(a.most()-a.main, 0)
+	return a.mainSize(), max(a.mainSize()-a.main, 0)
 }
 
-func (a *Account) most() int64 { return a.terms.Size - a.terms.Spare }
+func (a *Account) mainSize() int64 { return a.terms.Size - a.terms.Spare }
 
 // HasWaiters reports whether anybody waits.
 func (a *Account) HasWaiters() bool {
@@ -89,7 +94,7 @@ func (a *Account) HasWaiters() bool {
 	return len(a.queue) > 0
 }
 
-// HoldsBackAnother reports whether another caller than this one holds half of the account, and so must wait.
+// HoldsBackAnother reports whether a caller other than the given one holds half of the account, and so must wait.
 func (a *Account) HoldsBackAnother(caller string) bool {
 	if a == nil {
 		return false
@@ -99,9 +104,10 @@ func (a *Account) HoldsBackAnother(caller string) bool {
 	return a.greedy != caller && a.isGreedy(&Hold{Caller: a.greedy})
 }
 
-// grant adds n bytes to a hold if they fit. isNext says that no waiter is ahead of the hold.
+// grant adds n bytes to a hold if they fit, and reports whether it did. isNext means that no waiter is ahead of the
+// hold.
 func (a *Account) grant(h *Hold, n int64, isNext bool) bool {
-	fits := a.main+n <= a.most() || a.main == h.main
+	fits := a.main+n <= a.mainSize() || a.main == h.main
 	isSmall := h.main+h.spare+n <= a.terms.Small && a.spare+n <= a.terms.Spare-a.terms.Spare/8
 	switch {
 	case fits && (isNext || h.main > 0) && !a.isGreedy(h):
@@ -115,14 +121,14 @@ func (a *Account) grant(h *Hold, n int64, isNext bool) bool {
 	return true
 }
 
-// isGreedy reports whether a hold must wait for its caller's other holds. A hold that has bytes never does, because
-// the others may wait for it.
+// isGreedy reports whether a hold must wait because its caller already holds half of the account. A hold that has bytes
+// is exempt, because the caller's other holds may be waiting for it to finish.
 func (a *Account) isGreedy(h *Hold) bool {
 	half := a.terms.Size / 2
 	return a.terms.Spare > 0 && h.main == 0 && a.main >= half && a.callers[h.Caller].held-h.spare >= half
 }
 
-// add changes what a hold has of the two parts.
+// add adds the amounts, which may be negative, to a hold's use of the main and the spare part.
 func (a *Account) add(h *Hold, main, spare int64) {
 	if h.main+h.spare == 0 {
 		h.owner = h.Caller
@@ -152,29 +158,29 @@ func (a *Account) setUsage(caller string, u usage) {
 func (a *Account) enqueue(h *Hold, n int64) *waiter {
 	u := a.callers[h.Caller]
 	if u.wanted == 0 {
-		a.queued++
-		u.finish = a.clock
+		a.waitingCallers++
+		u.finish = a.virtualTime
 	}
-	u.wanted, u.finish = u.wanted+n, max(u.finish, a.clock)+float64(n)
+	u.wanted, u.finish = u.wanted+n, max(u.finish, a.virtualTime)+float64(n)
 	a.callers[h.Caller] = u
-	w := &waiter{hold: h, bytes: n, frozen: h.main, finish: u.finish, granted: make(chan struct{})}
+	w := &waiter{hold: h, bytes: n, held: h.main, finish: u.finish, granted: make(chan struct{})}
 	if h.Urgent {
 		w.finish = 0
 	}
-	a.frozen += w.frozen
+	a.heldByWaiters += w.held
 	at := sort.Search(len(a.queue), func(i int) bool { return a.queue[i].finish > w.finish })
 	a.queue = slices.Insert(a.queue, at, w)
 	a.serve()
 	return w
 }
 
-// forget removes a waiter from the counts. The caller is not charged for the bytes in refund.
-func (a *Account) forget(w *waiter, refund int64) {
+// removeFromCounts removes a waiter from the counts. The caller is not charged for the bytes in refund.
+func (a *Account) removeFromCounts(w *waiter, refund int64) {
 	u := a.callers[w.hold.Caller]
 	if u.wanted, u.finish = u.wanted-w.bytes, u.finish-float64(refund); u.wanted == 0 {
-		a.queued--
+		a.waitingCallers--
 	}
-	a.frozen -= w.frozen
+	a.heldByWaiters -= w.held
 	a.setUsage(w.hold.Caller, u)
 }
 
@@ -185,7 +191,7 @@ func (a *Account) withdraw(w *waiter) bool {
 		return false
 	}
 	a.queue = slices.Delete(a.queue, at, at+1)
-	a.forget(w, w.bytes)
+	a.removeFromCounts(w, w.bytes)
 	a.serve()
 	return true
 }
@@ -195,7 +201,7 @@ func (a *Account) serve() {
 	for len(a.queue) > 0 && a.wake(a.queue[0], true) {
 		a.queue[0], a.queue = nil, a.queue[1:]
 	}
-	if a.terms.Spare == 0 && a.frozen == 0 {
+	if a.terms.Spare == 0 && a.heldByWaiters == 0 {
 		return // nobody can pass the first waiter, so a long queue costs nothing
 	}
 	isNext := true
@@ -211,8 +217,8 @@ func (a *Account) wake(w *waiter, isNext bool) bool {
 	if !a.grant(w.hold, w.bytes, isNext) {
 		return false
 	}
-	a.clock += float64(w.bytes) / float64(a.queued)
-	a.forget(w, 0)
+	a.virtualTime += float64(w.bytes) / float64(a.waitingCallers)
+	a.removeFromCounts(w, 0)
 	close(w.granted)
 	return true
 }
@@ -220,7 +226,7 @@ func (a *Account) wake(w *waiter, isNext bool) bool {
 // Status is an account at one moment.
 type Status struct {
 	Size, Held int64
-	Wanted     int64 // by waiters
+	Wanted     int64 // the total that waiters ask for
 	Waiters    int
 	Refused    uint64   // waits that have failed so far
 	Heaviest   []Weight // at most MostNamed, the heaviest first
@@ -232,7 +238,7 @@ type Weight struct {
 	Amount int64
 }
 
-// MostNamed is how many callers a Status names.
+// MostNamed is the maximum length of Status.Heaviest.
 const MostNamed = 3
 
 // Status returns the account's status.

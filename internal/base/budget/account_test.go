@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-func take(t *testing.T, a *Account, caller string, n int64) *Hold {
+func mustReserve(t *testing.T, a *Account, caller string, n int64) *Hold {
 	t.Helper()
 	h := &Hold{Account: a, Caller: caller}
 	if !h.Try(n) {
@@ -28,6 +28,8 @@ func wantEmpty(t *testing.T, a *Account) {
 	}
 }
 
+// Each request is a caller's letter and a number of bytes; the caller "!" is urgent. The expected string lists the
+// callers in the order in which they are served.
 func TestWaitersAreServedByCallerAndBytes(t *testing.T) {
 	for requests, want := range map[string]string{
 		"a60 a60 a60 b60 b60 c60": "abcaba",
@@ -37,7 +39,7 @@ func TestWaitersAreServedByCallerAndBytes(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			a, order := NewAccount(Terms{Size: 100}), ""
-			first := take(t, a, "first", 100)
+			first := mustReserve(t, a, "first", 100)
 			for request := range strings.FieldsSeq(requests) {
 				go func() {
 					n, _ := strconv.ParseInt(request[1:], 10, 64)
@@ -60,8 +62,8 @@ func TestWaitersAreServedByCallerAndBytes(t *testing.T) {
 
 func TestSmallAndUrgentHoldsPassAFullAccount(t *testing.T) {
 	a := NewAccount(Terms{Size: 100, Spare: 20, Small: 5})
-	take(t, a, "large", 80)
-	take(t, a, "small", 5)
+	mustReserve(t, a, "large", 80)
+	mustReserve(t, a, "small", 5)
 	if (&Hold{Account: a}).Try(6) || !(&Hold{Account: a, Urgent: true}).Try(15) || (&Hold{Account: a}).Try(1) {
 		t.Errorf("%+v", a.Status())
 	}
@@ -74,9 +76,9 @@ func TestGreedyCallerLeavesRoomAndIsNamed(t *testing.T) {
 			go (&Hold{Account: a, Caller: "greedy"}).Reserve(t.Context(), 10, Forever)
 		}
 		synctest.Wait()
-		take(t, a, "a", 30)
-		take(t, a, "b", 1)
-		take(t, a, "c", 2)
+		mustReserve(t, a, "a", 30)
+		mustReserve(t, a, "b", 1)
+		mustReserve(t, a, "c", 2)
 		s := a.Status()
 		if s.Waiters != 15 || !slices.Equal(s.Heaviest, []Weight{{"greedy", 200}, {"a", 30}, {"c", 2}}) {
 			t.Errorf("%+v", s)
@@ -87,7 +89,7 @@ func TestGreedyCallerLeavesRoomAndIsNamed(t *testing.T) {
 func TestLargeWaiterDoesNotStarve(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := NewAccount(Terms{Size: 100})
-		last := take(t, a, "small", 10)
+		last := mustReserve(t, a, "small", 10)
 		go (&Hold{Account: a, Caller: "large"}).Reserve(t.Context(), 100, Forever)
 		synctest.Wait()
 		for i := 0; a.HasWaiters(); i++ {
@@ -104,7 +106,7 @@ func TestLargeWaiterDoesNotStarve(t *testing.T) {
 func TestReserveDistinguishesBusyFromTooLarge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, begun := NewAccount(Terms{Size: 100}), time.Now()
-		first, h := take(t, a, "first", 1), &Hold{Account: a}
+		first, h := mustReserve(t, a, "first", 1), &Hold{Account: a}
 		large, busy := h.Reserve(t.Context(), 101, time.Hour), h.Reserve(t.Context(), 100, time.Second)
 		if !errors.Is(large, ErrTooLarge) || !errors.Is(busy, ErrBusy) || time.Since(begun) != time.Second {
 			t.Errorf("%v and %v after %v", large, busy, time.Since(begun))
@@ -117,7 +119,7 @@ func TestReserveDistinguishesBusyFromTooLarge(t *testing.T) {
 func TestResizeServesWaiters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := NewAccount(Terms{Size: 100})
-		first, second := take(t, a, "first", 100), &Hold{Account: a}
+		first, second := mustReserve(t, a, "first", 100), &Hold{Account: a}
 		time.AfterFunc(time.Second, func() { a.Resize(150) })
 		time.AfterFunc(2*time.Second, func() { a.Resize(10); first.Release(); second.Release() })
 		for _, h := range []*Hold{second, {Account: a}} {
@@ -134,9 +136,9 @@ func TestGrowingHoldersNeitherDeadlockNorOverdraw(t *testing.T) {
 		var callers sync.WaitGroup
 		for i := range 200 {
 			callers.Go(func() {
-				h, dice := &Hold{Account: a, Caller: strconv.Itoa(i % 5)}, rand.New(rand.NewPCG(1, uint64(i)))
+				h, rng := &Hold{Account: a, Caller: strconv.Itoa(i % 5)}, rand.New(rand.NewPCG(1, uint64(i)))
 				defer h.Release()
-				for step := 0; step < 3 && h.Reserve(t.Context(), 1+dice.Int64N(30), time.Minute) == nil; step++ {
+				for step := 0; step < 3 && h.Reserve(t.Context(), 1+rng.Int64N(30), time.Minute) == nil; step++ {
 					if <-time.After(time.Millisecond); a.Status().Held > 100 {
 						t.Errorf("%+v", a.Status())
 					}
@@ -150,7 +152,7 @@ func TestGrowingHoldersNeitherDeadlockNorOverdraw(t *testing.T) {
 	})
 }
 
-func TestStalledHolderIsCutOnlyForAWaiter(t *testing.T) {
+func TestStalledHolderIsCutOnlyIfAnotherWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := NewAccount(Terms{Size: 100})
 		stalled, slow := &Hold{Account: a}, &Hold{Account: a}
@@ -191,7 +193,7 @@ func TestSharesAddUp(t *testing.T) {
 func TestStatusSumsConnectionsByHost(t *testing.T) {
 	a := NewAccount(Terms{Size: 100})
 	for caller, n := range map[string]int64{"[::1]:1": 3, "[::1]:2": 3, "10.0.0.1:1": 5, "alice": 4} {
-		take(t, a, caller, n)
+		mustReserve(t, a, caller, n)
 	}
 	if got := a.Status().Heaviest; !slices.Equal(got, []Weight{{"::1", 6}, {"10.0.0.1:1", 5}, {"alice", 4}}) {
 		t.Error(got)

@@ -5,21 +5,23 @@ import (
 	"io"
 )
 
-// bodyCopies is how often a body is in memory: as it came, decoded, and as a command with and without its user.
+// bodyCopies is how many copies of a request's body are in memory: the raw one, the decoded one, and the command with
+// and without its user.
 const bodyCopies = 4
 
-// bodyLack returns how many more bytes a body needs. Other limits bound a body, so it takes at most the whole account.
-func (t *Ticket) bodyLack(size int64) int64 {
+// missingBodyBytes returns how many more bytes the ticket must reserve for a body of this size. Other limits bound a
+// body's size, so the reservation is capped at the whole account.
+func (t *Ticket) missingBodyBytes(size int64) int64 {
 	if t == nil || size <= FreeBytes {
 		return 0
 	}
-	most, _ := t.Hold.Account.Room()
-	return max(min(bodyCopies*size, most-t.answer)-t.body, 0)
+	limit, _ := t.Hold.Account.Room()
+	return max(min(bodyCopies*size, limit-t.answer)-t.body, 0)
 }
 
 // TryBody reserves room for a body of this size if that needs no wait, and reports whether it did.
 func (t *Ticket) TryBody(size int64) bool {
-	if n := t.bodyLack(size); n > 0 {
+	if n := t.missingBodyBytes(size); n > 0 {
 		if !t.Hold.Try(n) {
 			return false
 		}
@@ -32,13 +34,15 @@ func (t *Ticket) TryBody(size int64) bool {
 // process's cgroup, or in the window of a gRPC call.
 const UnreadBytes = 256 << 10
 
-// waitingEighths is how much of Budget.Open waiting bodies may fill. They leave room for new connections.
+// waitingEighths is how much of Budget.Open, in eighths, the unread bytes of waiting bodies may fill. The rest is left
+// for new connections.
 const waitingEighths = 6
 
-// Body waits for room for a body of this size. It returns ErrBusy at once if there is no room to wait in.
+// Body waits until it has reserved room for a body of this size. It returns ErrBusy at once if Budget.Open has no room
+// for the bytes that arrive during the wait.
 func (t *Ticket) Body(size int64) error { return t.BufferedBody(size, UnreadBytes) }
 
-// BufferedBody is Body for a transport that takes up to so many bytes while nobody reads.
+// BufferedBody is like Body, for a transport that buffers up to buffer bytes while nobody reads.
 func (t *Ticket) BufferedBody(size, buffer int64) error {
 	if t.TryBody(size) {
 		return nil
@@ -51,9 +55,9 @@ func (t *Ticket) BufferedBody(size, buffer int64) error {
 	return t.AwaitBody(size)
 }
 
-// AwaitBody is Body for a stream, which has reserved its buffers when it began.
+// AwaitBody is like Body, for a stream, which reserved its buffers when it was opened.
 func (t *Ticket) AwaitBody(size int64) error {
-	if n := t.bodyLack(size); n > 0 {
+	if n := t.missingBodyBytes(size); n > 0 {
 		if err := t.Hold.Reserve(t, n, t.Patience); err != nil {
 			return err
 		}
@@ -62,7 +66,7 @@ func (t *Ticket) AwaitBody(size int64) error {
 	return nil
 }
 
-// DropBody releases what the body holds.
+// DropBody releases the body's reservation.
 func (t *Ticket) DropBody() {
 	if t != nil {
 		t.Hold.Return(t.body)
@@ -70,20 +74,20 @@ func (t *Ticket) DropBody() {
 	}
 }
 
-// BodyReader reserves room for what it reads. It begins to do so after FreeBytes, so a sender who only announces a body
-// takes no room.
+// BodyReader reads a request's body, and reserves room for it. It reserves only after FreeBytes have arrived, so a
+// sender that only announces a body takes no room.
 type BodyReader struct {
 	Ticket *Ticket
 	In     io.Reader
 	Size   int64 // as announced; 0 or less if it is unknown
 
-	read, covered int64
-	linked        LinkReader
+	read, reserved int64
+	linked         LinkReader
 }
 
 // Read implements io.Reader.
 func (r *BodyReader) Read(b []byte) (int, error) {
-	if err := r.cover(); err != nil {
+	if err := r.reserve(); err != nil {
 		return 0, err
 	}
 	if r.linked.In, r.linked.Link = r.In, nil; r.Ticket.HasBody() {
@@ -94,19 +98,20 @@ func (r *BodyReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
-func (r *BodyReader) cover() error {
-	if r.read <= max(r.covered, FreeBytes) {
+// reserve reserves room for the announced size, or for twice the bytes read if the body is longer than announced.
+func (r *BodyReader) reserve() error {
+	if r.read <= max(r.reserved, FreeBytes) {
 		return nil
 	}
-	if r.covered = r.Size; r.Size < r.read {
-		r.covered = 2 * r.read
+	if r.reserved = r.Size; r.Size < r.read {
+		r.reserved = 2 * r.read
 	}
-	return r.Ticket.Body(r.covered)
+	return r.Ticket.Body(r.reserved)
 }
 
 // Reset releases the room for all that was read so far.
 func (r *BodyReader) Reset() {
-	r.read, r.covered = 0, 0
+	r.read, r.reserved = 0, 0
 	r.Ticket.DropBody()
 }
 
@@ -117,10 +122,10 @@ func (r *BodyReader) ReadAll() ([]byte, error) {
 	if n, err := b.ReadFrom(io.LimitReader(r, FreeBytes+1)); err != nil || n <= FreeBytes {
 		return b.Bytes(), err
 	}
-	if err := r.cover(); err != nil {
+	if err := r.reserve(); err != nil {
 		return nil, err
 	}
-	b.Grow(int(r.covered-r.read) + bytes.MinRead)
+	b.Grow(int(r.reserved-r.read) + bytes.MinRead)
 	_, err := b.ReadFrom(r)
 	return b.Bytes(), err
 }

@@ -1,7 +1,7 @@
 // Package budget divides the memory, files and processors of a process, and lets callers take turns for their share.
 //
-// SharesOf computes all shares. An Account hands out one of them, a Hold is what one user of an account has reserved,
-// and a Ticket has the holds of one request. The package only counts: it allocates no buffer, and knows no API.
+// SharesOf computes all shares. An Account manages one share, a Hold is one reservation in an account, and a Ticket has
+// the holds of one request. The package only counts: it allocates no buffer, and knows no API.
 package budget
 
 import (
@@ -9,17 +9,19 @@ import (
 	"sync/atomic"
 )
 
-// What things take that stay open, in bytes: their stacks, their buffers, and a small request with its answer.
+// The estimated memory of a long-lived connection or call, in bytes: its stacks, its buffers, and a small request with
+// its answer.
 const (
 	ConnectionBytes = 32 << 10
 	CallBytes       = 16 << 10 // of one call on a connection that carries many
-	// FreeBytes of a request or an answer need no reservation, so probes, renewals and small puts never wait.
+	// FreeBytes is the size up to which a request or an answer needs no reservation, so probes, renewals and small puts
+	// never wait.
 	FreeBytes = 16 << 10
 	// smallBytes is the largest reservation that may use the spare part of Budget.Memory.
 	smallBytes = 256 << 10
 )
 
-// Limits are what a process may use. Zero stands for an unknown limit.
+// Limits are the resources that a process may use. Zero stands for an unknown limit.
 type Limits struct {
 	Memory     int64 // bytes
 	Files      int64
@@ -28,13 +30,13 @@ type Limits struct {
 
 // Shares are the parts of a process's memory, in bytes.
 type Shares struct {
-	// State counts twice: a snapshot that is being written keeps the old state, and one that is being fetched is read
-	// beside it. At other times, the second share holds garbage.
+	// State is the limit on the learner's state. It is budgeted twice, because writing a snapshot keeps the old state
+	// alive, and fetching one builds a second state. At other times, the second share holds garbage.
 	State   int64
 	Callers int64 // requests and answers
 	Open    int64 // connections, calls and watchers
-	Loan    int64 // more of these, from the second share of State; each byte of the state takes one back
-	Session int64 // commands that a client service pursues
+	Loan    int64 // extra room for these, lent from State's second share; it shrinks as the state grows
+	Session int64 // commands that a client service has in flight
 	Leader  int64 // commands that wait at a leader
 	Link    int64 // messages that wait for a peer; the queues of all peers share their values
 }
@@ -43,8 +45,8 @@ type Shares struct {
 // If the memory is unknown, State is 0, and the other shares are those of 2 GiB.
 func SharesOf(memory int64) Shares {
 	s := Shares{State: max((memory-128<<20)/3, memory/16)}
-	memory = cmp.Or(memory, usualMemory)
-	s.Callers, s.Open = min(memory/8, mostCallerBytes), memory/8
+	memory = cmp.Or(memory, defaultMemory)
+	s.Callers, s.Open = min(memory/8, maxCallerBytes), memory/8
 	s.Loan = max((memory-128<<20)/3-garbageBytes, 0)
 	s.Session = min(max(memory/64, 8<<20), 56<<20)
 	s.Leader = 2 * s.Session
@@ -52,36 +54,37 @@ func SharesOf(memory int64) Shares {
 	return s
 }
 
-// usualMemory stands for an unknown limit.
-const usualMemory = 2 << 30
+// defaultMemory is assumed if the memory limit is unknown.
+const defaultMemory = 2 << 30
 
-// garbageBytes of the second share of Shares.State are never lent.
+// garbageBytes is the part of the second share of Shares.State that is left for garbage, and never lent.
 const garbageBytes = 64 << 20
 
-// mostPorts is how many listeners a machine can have.
-const mostPorts = 7
+// maxPorts is how many listeners a machine can have.
+const maxPorts = 7
 
-// mostCallerBytes has room for the largest answer. More would only lengthen queues.
-const mostCallerBytes = 512 << 20
+// maxCallerBytes has room for the largest answer. More would only lengthen queues.
+const maxCallerBytes = 512 << 20
 
-// Budget is what callers may use of one process. The zero value has no limits.
+// Budget holds the accounts from which callers reserve a process's resources. The zero value has no limits.
 //
-// Open is apart from Memory because a connection may stay for days: a request could wait for its bytes in vain.
+// Open is separate from Memory because a connection may stay open for days, so a request could wait for its bytes in
+// vain.
 type Budget struct {
-	Shares     Shares   // of the start
+	Shares     Shares   // as computed at the start
 	Memory     *Account // bytes of requests and answers
 	Open       *Account // bytes of connections, calls and watchers
-	Loan       *Account // more of the same; see SetState
+	Loan       *Account // extra room for Open; see SetState
 	Files      *Account // connections
 	Processors *Account // large reads
-	Exports    *Account // readers of the whole state, each of whom keeps an old state alive
+	Exports    *Account // readers of the whole state; each keeps an old state alive
 
-	surplus int64 // connections of each Port
-	fitted  *fitted
+	surplus int64 // surplus connections that each Port may have
+	derived *derivedLimits
 }
 
-// fitted is the part of a Budget that follows the limits, and is not the size of an account.
-type fitted struct {
+// derivedLimits holds the values of a Budget that change with the limits, other than the sizes of accounts.
+type derivedLimits struct {
 	hasState bool
 	loan     atomic.Int64 // Shares.Loan
 	// largest is the most that one answer may take, if it is alone. It then uses the second share of Shares.State too.
@@ -99,22 +102,22 @@ func New(l Limits, hasState bool) Budget {
 		Files:      NewAccount(Terms{}),
 		Processors: NewAccount(Terms{Size: int64(max(1, l.Processors/2))}),
 		Exports:    NewAccount(Terms{Size: 1}),
-		surplus:    max(min(files/8/mostPorts, s.Open/16/ConnectionBytes), 8),
-		fitted:     &fitted{hasState: hasState},
+		surplus:    max(min(files/8/maxPorts, s.Open/16/ConnectionBytes), 8),
+		derived:    &derivedLimits{hasState: hasState},
 	}
 	b.Fit(l)
 	return b
 }
 
-// Fit resizes the callers' accounts for new limits. The protocol's shares stay those of the start.
+// Fit resizes the callers' accounts for new limits. The shares of the protocol keep their initial sizes.
 func (b *Budget) Fit(l Limits) {
-	f := b.fitted
+	f := b.derived
 	s, files := sharesFor(l.Memory, f.hasState), filesFor(l)
 	b.Memory.Resize(s.Callers)
 	b.Open.Resize(s.Open)
-	b.Files.Resize(max(files-mostPorts*b.surplus, files/2))
+	b.Files.Resize(max(files-maxPorts*b.surplus, files/2))
 	f.loan.Store(s.Loan)
-	f.largest.Store(s.Callers + SharesOf(cmp.Or(l.Memory, usualMemory)).State)
+	f.largest.Store(s.Callers + SharesOf(cmp.Or(l.Memory, defaultMemory)).State)
 	if !f.hasState {
 		b.SetState(0)
 	}
@@ -123,7 +126,7 @@ func (b *Budget) Fit(l Limits) {
 func sharesFor(memory int64, hasState bool) Shares {
 	s := SharesOf(memory)
 	if !hasState {
-		s.State, s.Callers, s.Open = 0, min(2*s.Callers, mostCallerBytes), 2*s.Open
+		s.State, s.Callers, s.Open = 0, min(2*s.Callers, maxCallerBytes), 2*s.Open
 	}
 	return s
 }

@@ -7,36 +7,36 @@ import (
 	"time"
 )
 
-// surplusTimeout is how long a silent connection may keep others waiting for a surplus place.
+// surplusTimeout is how long a silent surplus connection may keep other connections waiting for its place.
 const surplusTimeout = 100 * time.Millisecond
 
-// Port admits the connections of one listener. When the callers' share is full, it admits a few surplus connections of
-// its own, on which a server must serve only peers, probes and renewals.
+// Port admits the connections of one listener. When the process has no files or memory left for callers, a port still
+// admits a few surplus connections. On those, a server must serve only peers, probes and renewals.
 type Port struct {
 	budget        Budget
 	open, surplus *Account
 }
 
-// NewPort returns a port that has at most so many connections.
-func (b *Budget) NewPort(most int) *Port {
-	return &Port{*b, NewAccount(Terms{Size: int64(most)}), NewAccount(Terms{Size: b.surplus})}
+// NewPort returns a port that admits at most limit connections.
+func (b *Budget) NewPort(limit int) *Port {
+	return &Port{*b, NewAccount(Terms{Size: int64(limit)}), NewAccount(Terms{Size: b.surplus})}
 }
 
 // Count returns the number of open connections.
 func (p *Port) Count() int64 { return p.open.Status().Held }
 
-// Connection is what an accepted connection holds. A nil connection is never surplus.
+// Connection holds the reservations of an accepted connection. A nil connection is never surplus.
 type Connection struct {
 	port    *Port
 	link    Link
 	hasRoom atomic.Bool
 
-	mu                           sync.Mutex
-	released                     bool
-	place, file, memory, surplus Hold
+	mu                              sync.Mutex
+	released                        bool
+	portSlot, file, memory, surplus Hold
 }
 
-// ConnectionOf returns what a connection of httpbase.LimitConnections holds, and nil for any other.
+// ConnectionOf returns the reservations of a connection from httpbase.LimitConnections, and nil for any other.
 func ConnectionOf(conn any) *Connection {
 	if counted, ok := conn.(interface{ Held() *Connection }); ok {
 		return counted.Held()
@@ -44,12 +44,12 @@ func ConnectionOf(conn any) *Connection {
 	return nil
 }
 
-// Admit waits until the port can take a connection, and fails only if ctx ends. It may call cut later, if the state
-// needs the connection's memory. The connection must be released in any case.
+// Admit waits until the port can take a connection, and fails only if ctx ends. If the learner's state later needs the
+// connection's memory, cut is called to close it. The caller must call c.Release, even after an error.
 func (p *Port) Admit(ctx context.Context, c *Connection, caller string, cut func()) error {
 	c.port, c.link.Cut, c.file.Caller, c.memory.Caller = p, cut, caller, caller
-	c.place.Account, c.file.Account, c.surplus.Account = p.open, p.budget.Files, p.surplus
-	if err := c.place.Reserve(ctx, 1, Forever); err != nil {
+	c.portSlot.Account, c.file.Account, c.surplus.Account = p.open, p.budget.Files, p.surplus
+	if err := c.portSlot.Reserve(ctx, 1, Forever); err != nil {
 		return err
 	}
 	for ctx.Err() == nil {
@@ -78,18 +78,21 @@ func (c *Connection) IsSurplus() bool {
 	return !c.hasRoom.Load()
 }
 
-// FirstTimeout returns how long to wait for the first byte: as usual, unless the port's surplus places run short.
+// FirstTimeout returns how long to wait for the connection's first byte. That is usual, or surplusTimeout for a surplus
+// connection if more than half of the surplus places are taken.
 func (c *Connection) FirstTimeout(usual time.Duration) time.Duration {
 	if !c.IsSurplus() {
 		return usual
 	}
-	if most, free := c.port.surplus.Room(); free < most/2 {
+	if limit, free := c.port.surplus.Room(); free < limit/2 {
 		return surplusTimeout
 	}
 	return usual
 }
 
-// takeMemory lends nothing to the first connections, so they are never cut. The last ones leave room for calls.
+// takeMemory reserves the connection's memory, and reports whether it did. The first connections use up to 2/8 of
+// Budget.Open, so they are never cut. Later ones borrow from Budget.Loan. The last ones use more of Open, but leave
+// room for calls.
 func (c *Connection) takeMemory() bool {
 	take := func(from *Account, link *Link, eighths int64) bool {
 		c.memory.Account, c.memory.Link = from, link
@@ -99,7 +102,7 @@ func (c *Connection) takeMemory() bool {
 	return take(b.Open, nil, 2) || take(b.Loan, &c.link, 8) || take(b.Open, nil, connectionEighths)
 }
 
-// connectionEighths is how much of Budget.Open connections may fill.
+// connectionEighths is how much of Budget.Open, in eighths, connections may fill.
 const connectionEighths = 7
 
 // Release releases everything. It may be called again.
@@ -107,7 +110,7 @@ func (c *Connection) Release() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.released = true
-	for _, h := range [...]*Hold{&c.memory, &c.file, &c.surplus, &c.place} {
+	for _, h := range [...]*Hold{&c.memory, &c.file, &c.surplus, &c.portSlot} {
 		h.Release()
 	}
 }
@@ -116,29 +119,29 @@ func (c *Connection) Release() {
 func (b *Budget) MostConnections() int64 {
 	files, _ := b.Files.Room()
 	open, _ := b.Open.Room()
-	return min(files, (open/8*connectionEighths+b.fitted.loan.Load())/ConnectionBytes)
+	return min(files, (open/8*connectionEighths+b.derived.loan.Load())/ConnectionBytes)
 }
 
 // fewConnections is a margin for connections that come and go.
 const fewConnections = 8
 
-// LimitsConnections reports whether a is an account that has room for few more connections, or none.
+// LimitsConnections reports whether the account a is about to limit new connections: it has room for few more, or none.
 func (b *Budget) LimitsConnections(a *Account) bool {
-	most, free := a.Room()
+	limit, free := a.Room()
 	if a == b.Open {
 		_, loan := b.Loan.Room()
-		return max(free-most/8*(8-connectionEighths), 0)+loan < fewConnections*ConnectionBytes
+		return max(free-limit/8*(8-connectionEighths), 0)+loan < fewConnections*ConnectionBytes
 	}
 	return a == b.Files && free < fewConnections
 }
 
 // Lacks returns what the process lacks to serve one more connection: "files", "memory", or "" for nothing.
 func (b *Budget) Lacks() string {
-	most, open := b.Open.Room()
+	limit, open := b.Open.Room()
 	_, loan := b.Loan.Room()
 	if _, files := b.Files.Room(); files == 0 {
 		return "files"
-	} else if open-most/8*(8-connectionEighths) < ConnectionBytes && loan < ConnectionBytes {
+	} else if open-limit/8*(8-connectionEighths) < ConnectionBytes && loan < ConnectionBytes {
 		return "memory"
 	}
 	return ""
@@ -153,12 +156,13 @@ func (b *Budget) TryOpen(h *Hold, n int64) bool {
 	return h.tryWithin(n, 8)
 }
 
-// SetState resizes Loan for a state of this size, and cuts the links of borrowers until the others fit.
+// SetState resizes Loan for a learner's state of this size. It closes connections that have borrowed memory until the
+// remaining loans fit.
 func (b *Budget) SetState(bytes int64) {
 	a := b.Loan
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.terms.Size = max(b.fitted.loan.Load()-bytes, 0)
+	a.terms.Size = max(b.derived.loan.Load()-bytes, 0)
 	excess := a.main - a.terms.Size
 	for h := range a.linked {
 		if excess <= 0 {

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-func TestConnectionsBorrowWhatTheStateLeaves(t *testing.T) {
+func TestConnectionsBorrowMemoryUntilTheStateNeedsIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := New(Limits{Memory: 2 << 30}, true)
 		b.SetState(100 << 20)
@@ -34,7 +34,7 @@ func TestConnectionsBorrowWhatTheStateLeaves(t *testing.T) {
 func TestWaitingBodiesAreBoundedAndLeaveRoomForConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := New(Limits{Memory: 256 << 20}, true)
-		take(t, b.Memory, "other", 28<<20)
+		mustReserve(t, b.Memory, "other", 28<<20)
 		for i := range 500 {
 			go func() {
 				ticket := b.Ticket(t.Context(), strconv.Itoa(i), nil, time.Second)
@@ -68,7 +68,7 @@ func TestSmallHoldsLeaveRoomForUrgentOnes(t *testing.T) {
 
 func TestSurplusConnectionsGetAShortTimeoutOnlyWhenFewPlacesAreLeft(t *testing.T) {
 	b := New(Limits{Memory: 256 << 20}, true)
-	take(t, b.Open, "other", 28<<20)
+	mustReserve(t, b.Open, "other", 28<<20)
 	port := b.NewPort(1000)
 	for i := range b.surplus {
 		var c Connection

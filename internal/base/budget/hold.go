@@ -14,19 +14,20 @@ var (
 	ErrTooLarge = errors.New("the answer needs more memory than this node has for all its callers")
 )
 
-// Forever is the patience of a caller who waits until its context ends.
+// Forever makes Reserve wait until its context ends.
 const Forever time.Duration = math.MaxInt64
 
-// Hold is a reservation. Set its fields, reserve before you allocate, and release it in the end. Its methods may be
-// called concurrently. It must not be copied after its first use.
+// Hold is a reservation in an Account. Set its fields, reserve before you allocate, and release it when you are done.
+// Its methods may be called concurrently. It must not be copied after its first use.
 type Hold struct {
 	Account *Account
 	Caller  string // the user, or else the connection
-	Urgent  bool   // it goes first, and may use the spare part
+	Urgent  bool   // it is served first, and may use the account's spare part
 	Link    *Link  // nil if no slow peer can delay the release
 
 	// Account.mu guards the rest.
-	owner       string // Caller, when the first bytes were reserved
+	owner string // Caller, when the first bytes were reserved
+	// main and spare are the bytes held in the account's two parts (see Terms).
 	main, spare int64
 }
 
@@ -38,17 +39,18 @@ func (h *Hold) Try(n int64) bool {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if h.main+h.spare+n > a.most() {
+	if h.main+h.spare+n > a.mainSize() {
 		return false
 	}
 	if a.grant(h, n, len(a.queue) == 0) || len(a.queue) > 0 && !a.withdraw(a.enqueue(h, n)) {
 		return true
 	}
-	a.planSweep()
+	a.scheduleSweep()
 	return false
 }
 
-// tryWithin is Try for a use that may fill only so many eighths of the main part. It is for accounts without waiters.
+// tryWithin is like Try, but fails if the main part would become more than eighths/8 full. Use it only on accounts
+// without waiters.
 func (h *Hold) tryWithin(n, eighths int64) bool {
 	a := h.Account
 	if a == nil {
@@ -56,15 +58,16 @@ func (h *Hold) tryWithin(n, eighths int64) bool {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.main+n <= a.most()/8*eighths && a.grant(h, n, true)
+	return a.main+n <= a.mainSize()/8*eighths && a.grant(h, n, true)
 }
 
-// Reserve waits for n more bytes. It returns ErrTooLarge, or ErrBusy when ctx or the patience ends.
+// Reserve waits for n more bytes. It returns ErrTooLarge if they can never fit, and ErrBusy if ctx ends or the time
+// patience passes first.
 //
-// A hold that has bytes waits only if its request fits beside the bytes of all waiters, and else gets ErrBusy at once.
-// So the last such waiter can always be served, and holders never wait for each other in a circle.
+// A hold that already has bytes may wait only if its total fits together with the bytes that all waiters hold.
+// Otherwise it gets ErrBusy at once. So the last such waiter can always be served, and holders cannot deadlock.
 func (h *Hold) Reserve(ctx context.Context, n int64, patience time.Duration) error {
-	w, err := h.begin(n)
+	w, err := h.startWait(n)
 	if w == nil {
 		return err
 	}
@@ -86,8 +89,8 @@ func (h *Hold) Reserve(ctx context.Context, n int64, patience time.Duration) err
 	return ErrBusy
 }
 
-// begin returns a waiter, unless the result of Reserve is known at once.
-func (h *Hold) begin(n int64) (*waiter, error) {
+// startWait returns a waiter, unless the result of Reserve is known at once.
+func (h *Hold) startWait(n int64) (*waiter, error) {
 	a := h.Account
 	if a == nil || n <= 0 {
 		return nil, nil
@@ -95,19 +98,20 @@ func (h *Hold) begin(n int64) (*waiter, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	switch {
-	case h.main+h.spare+n > a.most():
+	case h.main+h.spare+n > a.mainSize():
 		return nil, ErrTooLarge
 	case len(a.queue) == 0 && a.grant(h, n, true):
 		return nil, nil
-	case h.main > 0 && a.frozen+h.main+n > a.most():
+	case h.main > 0 && a.heldByWaiters+h.main+n > a.mainSize():
 		a.refused++
 		return nil, ErrBusy
 	}
-	defer a.planSweep()
+	defer a.scheduleSweep()
 	return a.enqueue(h, n), nil
 }
 
-// Force counts n more bytes even if they do not fit. It is for memory that exists already, and that has another bound.
+// Force counts n more bytes even if they do not fit. It is for memory that is already allocated, and that is limited
+// elsewhere.
 func (h *Hold) Force(n int64) {
 	if a := h.Account; a != nil && n > 0 {
 		a.mu.Lock()

@@ -7,18 +7,20 @@ import (
 )
 
 const (
-	// StallLimit is how long a holder's peer may take for one part of a transfer while others lack room.
+	// StallLimit is how long a holder's peer may take for one part of a transfer while other callers lack room. After
+	// that, the transfer is cut.
 	StallLimit = 3 * time.Second
 	sweepEvery = 100 * time.Millisecond
 )
 
 var epoch = time.Now()
 
-// Link tells an account whether a holder waits for its peer. A nil link ignores all calls.
+// Link tells an account how long a holder has been waiting for its network peer, so that the account can abort a
+// stalled transfer and reclaim its memory. A nil link ignores all calls.
 type Link struct {
 	// Cut makes the transfer fail, so that the holder releases its bytes. It is called in a goroutine of its own.
 	Cut   func()
-	since atomic.Int64 // from epoch to the start of the part; 0 between transfers
+	since atomic.Int64 // when the current part began, relative to epoch; 0 between transfers
 }
 
 // Begin marks the start of a read or write of one part, of about 64 KiB at most.
@@ -35,7 +37,8 @@ func (l *Link) End() {
 	}
 }
 
-// LinkReader reads from a link's peer. Only FreeBytes count as progress, so a sender who trickles has stalled.
+// LinkReader reads from a link's peer. Progress is counted only in steps of FreeBytes, so a sender that trickles single
+// bytes counts as stalled.
 type LinkReader struct {
 	Link *Link // nil while nothing is held
 	In   io.Reader
@@ -61,13 +64,14 @@ func (r *LinkReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// planSweep is called with mu, when somebody lacks room.
-func (a *Account) planSweep() {
+// scheduleSweep schedules cutStalled. Call it with a.mu held, when a caller lacks room.
+func (a *Account) scheduleSweep() {
 	if a.sweep == nil && (len(a.linked) > 0 || len(a.queue) > 0) {
 		a.sweep = time.AfterFunc(sweepEvery, a.cutStalled)
 	}
 }
 
+// cutStalled aborts the transfers that have stalled for StallLimit. It repeats while there are waiters.
 func (a *Account) cutStalled() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -78,6 +82,6 @@ func (a *Account) cutStalled() {
 		}
 	}
 	if a.sweep = nil; len(a.queue) > 0 {
-		a.planSweep()
+		a.scheduleSweep()
 	}
 }

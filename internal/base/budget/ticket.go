@@ -7,11 +7,12 @@ import (
 	"time"
 )
 
-// Ticket has what one request holds: its body, its latest answer, and a turn at a processor. A front end makes it, and
-// passes it on as the request's context. One goroutine at a time may use it. A nil ticket has no limits.
+// Ticket holds the reservations of one request: memory for its body and its latest answer, and a turn at a processor. A
+// front end creates it, and passes it on as the request's context. One goroutine at a time may use it. A nil ticket has
+// no limits.
 //
-// The size of an answer is known only once it is found, and a waiter must not keep what it found. So a read runs in
-// Fit, and calls Answer before it copies or keeps anything:
+// The size of an answer is known only after the lookup, and a request must not keep the result in memory while it waits
+// for room. So a read runs inside Fit, which repeats it, and calls Answer before it copies or keeps anything:
 //
 //	err := t.Fit(ctx, func() error {
 //		keys := find()
@@ -20,23 +21,23 @@ import (
 type Ticket struct {
 	context.Context
 	Hold     Hold
-	Patience time.Duration // of a wait, or of all waits in one Fit
+	Patience time.Duration // the time limit of one wait, or of all waits in one Fit
 	// Copies returns the bytes that the front end needs to send an answer of this size. Nil stands for three copies.
 	Copies func(size int64) int64
 
 	processors, open *Account
-	fitted           *fitted   // nil for no limits
-	body, answer     int64     // bytes of Hold
-	lacked           int64     // the cost for which Answer last failed
-	fitBegun         time.Time // of the outermost Fit; zero outside of it
+	derived          *derivedLimits // nil for no limits
+	body, answer     int64          // the bytes of Hold for each purpose
+	failedCost       int64          // the cost for which Answer last failed
+	fitBegun         time.Time      // the start of the outermost Fit; zero outside of it
 	unshare          func()
-	turn             *turn
+	turn             *processorTurn
 }
 
 // Ticket returns a ticket that holds nothing.
 func (b *Budget) Ticket(ctx context.Context, caller string, link *Link, patience time.Duration) Ticket {
 	return Ticket{Context: ctx, Hold: Hold{Account: b.Memory, Caller: caller, Link: link}, Patience: patience,
-		processors: b.Processors, open: b.Open, fitted: b.fitted}
+		processors: b.Processors, open: b.Open, derived: b.derived}
 }
 
 type ticketKey struct{}
@@ -70,8 +71,9 @@ func (t *Ticket) SetCaller(name string) {
 	}
 }
 
-// JoinHost makes the ticket of a connection take turns as its host, with the port 0, until the next SetCaller.
-// Watchers do so for large deliveries: they never give up, so stalled ones would fill the account again after each cut.
+// JoinHost renames the caller from its connection's address to its host with port 0, until the next SetCaller. All such
+// connections of a host then count as one caller. Watchers do this for large deliveries: they never give up, so stalled
+// watchers would otherwise fill the account again each time they are cut.
 func (t *Ticket) JoinHost() {
 	if address, err := netip.ParseAddrPort(t.Caller()); err == nil {
 		t.SetCaller(netip.AddrPortFrom(address.Addr(), 0).String())
@@ -84,13 +86,13 @@ func (t *Ticket) HasBody() bool { return t != nil && t.body > 0 }
 // HasAnswer reports whether the ticket holds or shares bytes for an answer.
 func (t *Ticket) HasAnswer() bool { return t != nil && (t.answer > 0 || t.unshare != nil) }
 
-// Room is Account.Room for the ticket's answer.
-func (t *Ticket) Room() (most, free int64) {
+// Room is like Account.Room, but subtracts the ticket's body from the limit.
+func (t *Ticket) Room() (limit, free int64) {
 	if t == nil {
 		return (*Account)(nil).Room()
 	}
-	most, free = t.Hold.Account.Room()
-	return most - t.body, free
+	limit, free = t.Hold.Account.Room()
+	return limit - t.body, free
 }
 
 func (t *Ticket) copies(size int64) int64 {
@@ -102,11 +104,11 @@ func (t *Ticket) copies(size int64) int64 {
 
 // Largest returns the highest cost that Cover accepts.
 func (t *Ticket) Largest() int64 {
-	most, _ := t.Room()
-	if t == nil || t.fitted == nil {
-		return most
+	limit, _ := t.Room()
+	if t == nil || t.derived == nil {
+		return limit
 	}
-	return max(most, t.fitted.largest.Load()-t.body)
+	return max(limit, t.derived.largest.Load()-t.body)
 }
 
 // Answer reserves room for an answer and its copies, in place of the last answer. It does not wait, but returns ErrBusy
@@ -118,19 +120,19 @@ func (t *Ticket) Answer(size int64) error {
 	return t.Cover(size + t.copies(size))
 }
 
-// WholeAnswer is Answer for what no caller can divide, such as one value or one revision. If that is too large, it
-// takes the whole account.
+// WholeAnswer is like Answer, for an answer that a caller cannot ask for in parts, such as one value or one revision.
+// If it is too large, WholeAnswer reserves the whole account instead of failing.
 func (t *Ticket) WholeAnswer(size int64) error {
 	err := t.Answer(size)
 	if errors.Is(err, ErrTooLarge) {
-		most, _ := t.Room()
-		return t.Cover(most)
+		limit, _ := t.Room()
+		return t.Cover(limit)
 	}
 	return err
 }
 
-// Cover is Answer for a cost that includes all copies. A cost beyond the account takes the whole account, so that such
-// answers are served one at a time.
+// Cover is like Answer, but cost already includes all copies. A cost larger than the account reserves the whole
+// account, so that such answers are served one at a time.
 func (t *Ticket) Cover(cost int64) error {
 	if t == nil || cost <= max(t.answer, FreeBytes) {
 		return nil
@@ -138,16 +140,16 @@ func (t *Ticket) Cover(cost int64) error {
 	if cost > t.Largest() {
 		return ErrTooLarge
 	}
-	most, _ := t.Room()
-	if cost = min(cost, most); t.Hold.Try(cost - t.answer) {
+	limit, _ := t.Room()
+	if cost = min(cost, limit); t.Hold.Try(cost - t.answer) {
 		t.answer = max(t.answer, cost)
 		return nil
 	}
-	t.lacked = cost
+	t.failedCost = cost
 	return ErrBusy
 }
 
-// Force is Cover for an answer that must not be refused. See Hold.Force.
+// Force is like Cover, for an answer that must not be refused. See Hold.Force.
 func (t *Ticket) Force(cost int64) {
 	if t != nil && cost > max(t.answer, FreeBytes) {
 		t.Hold.Force(cost - t.answer)
@@ -162,7 +164,7 @@ func (t *Ticket) Share(size int64, done func()) bool {
 		done()
 		return true
 	}
-	if t.Cover(max(t.copies(size), FreeBytes+1)) != nil { // only a holder's link is cut
+	if t.Cover(max(t.copies(size), FreeBytes+1)) != nil { // hold something, so that a stall can be cut
 		return false
 	}
 	t.unshare = done
@@ -181,32 +183,32 @@ func (t *Ticket) Fit(ctx context.Context, read func() error) error {
 		defer func() { t.fitBegun = time.Time{} }()
 	}
 	for {
-		t.lacked = 0
+		t.failedCost = 0
 		err := read()
 		if err == nil {
 			return nil
 		}
-		cost := t.lacked
+		cost := t.failedCost
 		if t.DropAnswer(); cost == 0 {
 			return err
 		}
-		most, _ := t.Room()
-		cost = min(cost+cost/32, most) // the answer may grow meanwhile
-		if err := t.Hold.Reserve(ctx, cost, t.patienceLeft()); err != nil {
+		limit, _ := t.Room()
+		cost = min(cost+cost/32, limit) // the answer may grow meanwhile
+		if err := t.Hold.Reserve(ctx, cost, t.remainingWait()); err != nil {
 			return err
 		}
 		t.answer = cost
 	}
 }
 
-func (t *Ticket) patienceLeft() time.Duration {
+func (t *Ticket) remainingWait() time.Duration {
 	if t.fitBegun.IsZero() {
 		return t.Patience
 	}
 	return t.Patience - time.Since(t.fitBegun)
 }
 
-// DropAnswer releases what the last answer holds.
+// DropAnswer releases the last answer's reservation, and ends the turn at a processor.
 func (t *Ticket) DropAnswer() {
 	if t == nil {
 		return
@@ -218,7 +220,7 @@ func (t *Ticket) DropAnswer() {
 	if t.turn != nil {
 		t.turn.end()
 	}
-	t.answer, t.lacked, t.unshare, t.turn = 0, 0, nil, nil
+	t.answer, t.failedCost, t.unshare, t.turn = 0, 0, nil, nil
 }
 
 // Release releases everything. The ticket can be used again.

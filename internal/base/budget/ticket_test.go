@@ -13,7 +13,7 @@ import (
 func TestFitReadsAgainAfterItsWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, reads := New(Limits{Memory: 256 << 20}, true), 0
-		time.AfterFunc(time.Second, take(t, b.Memory, "other", 28<<20).Release)
+		time.AfterFunc(time.Second, mustReserve(t, b.Memory, "other", 28<<20).Release)
 		ticket := new(b.Ticket(t.Context(), "a", nil, time.Minute))
 		err := ticket.Fit(ticket, func() error { reads++; return TicketOf(ticket).Answer(1 << 20) })
 		if err != nil || reads != 2 || b.Memory.Status().Held < 4<<20 {
@@ -36,14 +36,14 @@ func TestFitReadsAgainAfterItsWait(t *testing.T) {
 
 func TestBodyReaderReservesOnlyForLargeBodiesThatArrive(t *testing.T) {
 	b := New(Limits{}, true)
-	for _, c := range []struct{ announced, sent, least, most int64 }{
+	for _, c := range []struct{ announced, sent, min, max int64 }{
 		{FreeBytes, FreeBytes, 0, 0}, {1 << 20, 10, 0, 0}, {1 << 20, 1 << 20, 4 << 20, 4 << 20},
 		{-1, 1 << 20, 4 << 20, 8 << 20},
 	} {
 		r := BodyReader{Ticket: new(b.Ticket(t.Context(), "a", nil, 0)), In: bytes.NewReader(make([]byte, c.sent)),
 			Size: c.announced}
 		body, err := r.ReadAll()
-		if held := b.Memory.Status().Held; err != nil || int64(len(body)) != c.sent || held < c.least || held > c.most {
+		if held := b.Memory.Status().Held; err != nil || int64(len(body)) != c.sent || held < c.min || held > c.max {
 			t.Errorf("%+v: %d bytes, %d held, %v", c, len(body), held, err)
 		}
 		r.Reset()
@@ -51,7 +51,7 @@ func TestBodyReaderReservesOnlyForLargeBodiesThatArrive(t *testing.T) {
 	wantEmpty(t, b.Memory)
 }
 
-func TestWorkLeavesHalfOfTheTimeFree(t *testing.T) {
+func TestWorkPausesAsLongAsItRanWhileOthersWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, begun := New(Limits{Processors: 2}, true), time.Now()
 		var readers sync.WaitGroup
@@ -95,8 +95,8 @@ func TestTricklingSenderLosesItsShare(t *testing.T) {
 func TestFitSharesOneTimeoutBetweenMemoryAndProcessors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, begun := New(Limits{Memory: 256 << 20}, true), time.Now()
-		take(t, b.Memory, "other", 28<<20)
-		time.AfterFunc(time.Second, take(t, b.Processors, "other", 1).Release)
+		mustReserve(t, b.Memory, "other", 28<<20)
+		time.AfterFunc(time.Second, mustReserve(t, b.Processors, "other", 1).Release)
 		ticket := new(b.Ticket(t.Context(), "a", nil, 2*time.Second))
 		err := ticket.Fit(ticket, func() error {
 			return ticket.Work(ticket, func() error { return ticket.Answer(1 << 20) })

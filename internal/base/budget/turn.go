@@ -9,22 +9,22 @@ import (
 const (
 	// LargeBytes is the size from which a read needs a turn at a processor.
 	LargeBytes = 64 << 10
-	// sendingTime is how long a turn lasts after its work, unless the answer leaves sooner. Sending takes a processor
+	// sendingTime is how long a turn lasts after its work, unless the answer is sent sooner. Sending uses a processor
 	// too, but a slow reader must not keep one.
 	sendingTime = 5 * time.Millisecond
-	// longestRest bounds the pause after a turn.
-	longestRest = 10 * time.Millisecond
+	// maxPause bounds the pause after a turn.
+	maxPause = 10 * time.Millisecond
 )
 
-// turn is one large read's time at a processor.
-type turn struct {
+// processorTurn is one large read's permission to use a processor.
+type processorTurn struct {
 	hold  Hold
 	begun time.Time
 	ended sync.Once
 }
 
-// Work calls work, which takes much processor time and waits for nothing, in the caller's turn. It returns the error of
-// work, or ErrBusy.
+// Work waits for the caller's turn at a processor, and then calls work, which should be CPU-bound and must not block.
+// It returns the error of work, or ErrBusy.
 func (t *Ticket) Work(ctx context.Context, work func() error) error {
 	if t == nil {
 		return work()
@@ -32,8 +32,8 @@ func (t *Ticket) Work(ctx context.Context, work func() error) error {
 	if t.turn != nil {
 		t.turn.end()
 	}
-	next := &turn{hold: Hold{Account: t.processors, Caller: t.Hold.Caller}}
-	if err := next.hold.Reserve(ctx, 1, t.patienceLeft()); err != nil {
+	next := &processorTurn{hold: Hold{Account: t.processors, Caller: t.Hold.Caller}}
+	if err := next.hold.Reserve(ctx, 1, t.remainingWait()); err != nil {
 		return err
 	}
 	t.turn, next.begun = next, time.Now()
@@ -41,12 +41,12 @@ func (t *Ticket) Work(ctx context.Context, work func() error) error {
 	return work()
 }
 
-// end passes the processor on. If others wait, the processor first rests as long as it has worked: Go polls the network
+// end releases the processor. If others wait, it first pauses for as long as the turn has lasted. Go polls the network
 // only every 10 ms while any goroutine can run, and a small write needs several polls.
-func (u *turn) end() {
+func (u *processorTurn) end() {
 	u.ended.Do(func() {
 		if u.hold.Account.HasWaiters() {
-			time.AfterFunc(min(time.Since(u.begun), longestRest), u.hold.Release)
+			time.AfterFunc(min(time.Since(u.begun), maxPause), u.hold.Release)
 		} else {
 			u.hold.Release()
 		}
