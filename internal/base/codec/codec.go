@@ -21,11 +21,12 @@ import (
 	"unicode/utf8"
 )
 
-// Reader takes fields off the front of its input. After the first failure it drops the rest and returns zeros, so the
-// caller checks for failure only once, at the end. Each method's argument what names the field for the error.
+// Reader consumes fields from the front of its input. After the first failure it drops the rest and returns zeros, so
+// the caller checks for failure only once, at the end. The argument named what gives the field's name for the error
+// message.
 type Reader struct {
-	b     []byte
-	wrong string // what failed first
+	b       []byte
+	failure string // describes the first failure
 }
 
 // NewReader returns a reader of b. b must not change while slices of it are in use.
@@ -33,24 +34,24 @@ func NewReader(b []byte) Reader { return Reader{b: b} }
 
 // Fail records a failure with this text, unless one is already recorded.
 func (r *Reader) Fail(what string) {
-	if r.wrong == "" {
-		r.wrong = what
+	if r.failure == "" {
+		r.failure = what
 	}
 	r.b = nil
 }
 
 // Failed reports whether anything failed.
-func (r *Reader) Failed() bool { return r.wrong != "" }
+func (r *Reader) Failed() bool { return r.failure != "" }
 
 // Err returns the first failure, wrapping kind, or nil.
 func (r *Reader) Err(kind error) error {
-	if r.wrong == "" {
+	if r.failure == "" {
 		return nil
 	}
 	return r.wrap(kind) // a separate function, so that Err is inlined
 }
 
-func (r *Reader) wrap(kind error) error { return fmt.Errorf("%w: %s", kind, r.wrong) }
+func (r *Reader) wrap(kind error) error { return fmt.Errorf("%w: %s", kind, r.failure) }
 
 // End is like Err, but unread bytes are a failure too.
 func (r *Reader) End(kind error) error {
@@ -111,7 +112,7 @@ func (r *Reader) Optional(what string) uint64 {
 // Mark reads the bytes of PutMark if they come next, and reports whether they did.
 func (r *Reader) Mark() bool { return r.skipEscape(0x81) }
 
-// Flag reads what PutFlag has appended.
+// Flag reads a bool that PutFlag has appended.
 func (r *Reader) Flag() bool { return r.skipEscape(0x82) }
 
 // skipEscape takes first and a zero if they come next. Together they are not the shortest form of any number.
@@ -129,9 +130,9 @@ func (r *Reader) Uint32(what string) uint32 { return uint32(r.upTo(math.MaxUint3
 // Int reads a number that fits an int.
 func (r *Reader) Int(what string) int { return int(r.upTo(math.MaxInt, what)) }
 
-func (r *Reader) upTo(most uint64, what string) uint64 {
+func (r *Reader) upTo(limit uint64, what string) uint64 {
 	n := r.Uint(what)
-	if n > most {
+	if n > limit {
 		r.Fail(what)
 		return 0
 	}
@@ -213,8 +214,8 @@ func (r *Reader) Enum(highest int, what string) byte {
 
 func (r *Reader) base() *Reader { return r }
 
-// mostAhead is how many items of a list get their memory before they are read.
-const mostAhead = 1024
+// maxPrealloc limits how many items of a list are allocated before they are read.
+const maxPrealloc = 1024
 
 // ReadList reads a list of items that take at least size bytes each; nil if it is
 // empty. R is *Reader, or a pointer to a struct that embeds a Reader.
@@ -224,7 +225,7 @@ func ReadList[R interface{ base() *Reader }, T any](from R, size int, what strin
 	if n == 0 {
 		return nil
 	}
-	list := make([]T, 0, min(n, mostAhead))
+	list := make([]T, 0, min(n, maxPrealloc))
 	for range n {
 		if r.Failed() {
 			return nil
@@ -239,8 +240,8 @@ func PutUint[T ~uint64 | ~uint32 | ~int](b []byte, n T) []byte {
 	return binary.AppendUvarint(b, uint64(n))
 }
 
-// PutOptional appends a number unless it is 0. So a form can gain a field, and keep its encoding where the field is
-// unused.
+// PutOptional appends a number unless it is 0. So a format can gain a field, and keep its old encoding while the field
+// is unused.
 func PutOptional[T ~uint64](b []byte, n T) []byte {
 	if n == 0 {
 		return b

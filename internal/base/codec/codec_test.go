@@ -36,8 +36,8 @@ var fields = []func(r *codec.Reader, b []byte) []byte{
 
 func readString(r *codec.Reader) string { return r.String("item") }
 
-// check reads input as the fields that order lists. Accepted input must encode to the same bytes again.
-func check(t interface {
+// checkRoundTrip reads input as the fields that order lists. Accepted input must encode to the same bytes again.
+func checkRoundTrip(t interface {
 	Helper()
 	Fatalf(string, ...any)
 }, order, input []byte) {
@@ -64,15 +64,15 @@ func check(t interface {
 func TestAcceptedInputEncodesToTheSameBytes(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		// Prefer small bytes, because they are often valid lengths and bools.
-		some := rapid.OneOf(rapid.ByteRange(0, 4), rapid.Byte())
-		check(t, rapid.SliceOf(rapid.Byte()).Draw(t, "order"), rapid.SliceOf(some).Draw(t, "input"))
+		smallByte := rapid.OneOf(rapid.ByteRange(0, 4), rapid.Byte())
+		checkRoundTrip(t, rapid.SliceOf(rapid.Byte()).Draw(t, "order"), rapid.SliceOf(smallByte).Draw(t, "input"))
 	})
 }
 
 func FuzzReader(f *testing.F) {
 	f.Add([]byte{0, 3, 4, 7, 10}, []byte{0x80, 1, 1, 2, 3, 4, 5, 6, 7, 8, 2, 'a', 'b', 1, 2, 1, 'c', 0})
 	f.Add([]byte{0}, bytes.Repeat([]byte{0xff}, 11))
-	f.Fuzz(func(t *testing.T, order, input []byte) { check(t, order, input) })
+	f.Fuzz(func(t *testing.T, order, input []byte) { checkRoundTrip(t, order, input) })
 }
 
 func TestReaderReportsItsFirstFailure(t *testing.T) {
@@ -99,11 +99,11 @@ func TestReaderReportsItsFirstFailure(t *testing.T) {
 // A list must not allocate more memory than its input can fill, whatever length it claims.
 func TestClaimedLengthDoesNotDecideTheAllocation(t *testing.T) {
 	input := append(codec.PutUint(nil, 1<<40), make([]byte, 100)...)
-	most := append(codec.PutUint(nil, 25), make([]byte, 100)...)
+	fitting := append(codec.PutUint(nil, 25), make([]byte, 100)...)
 	for _, c := range []struct {
 		input []byte
 		want  int
-	}{{input, 0}, {most, 25}, {most[:100], 0}} {
+	}{{input, 0}, {fitting, 25}, {fitting[:100], 0}} {
 		r := codec.NewReader(c.input)
 		if n := r.Length(4, "items"); n != c.want || r.Failed() != (c.want == 0) {
 			t.Errorf("%d items of 4 bytes in %d bytes, %v", n, len(c.input), r.Err(errKind))

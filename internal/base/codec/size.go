@@ -4,7 +4,7 @@ import (
 	"fmt"
 )
 
-// SizeError says what is too large.
+// SizeError reports that something is too large. Its value is the message.
 type SizeError string
 
 // Error implements error.
