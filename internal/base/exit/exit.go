@@ -19,6 +19,7 @@ const (
 	Interrupted = 130
 )
 
+// Codes lists the exit codes with their meanings.
 var Codes = []struct {
 	Code    int
 	Meaning string
@@ -40,7 +41,7 @@ type Error struct {
 	Code  int
 	Hint  string
 	Err   error
-	cause error // what a service answered, if err only tells of it
+	cause error // the service's answer, if Err only describes it
 }
 
 func (f *Error) Error() string { return f.Err.Error() }
@@ -58,8 +59,10 @@ func (f *Error) Because(cause error) error {
 	return f
 }
 
+// Usagef returns an error with the code Usage.
 func Usagef(format string, args ...any) error { return Errorf(Usage, "see --help", format, args...) }
 
+// Errorf returns an *Error with an exit code, a hint and a formatted message.
 func Errorf(code int, hint, format string, args ...any) error {
 	return &Error{Code: code, Hint: hint, Err: fmt.Errorf(format, args...)}
 }
@@ -69,4 +72,5 @@ type Status int
 
 func (e Status) Error() string { return fmt.Sprintf("exit status %d", int(e)) }
 
+// ErrInterrupted is the error of a command that a signal has stopped.
 var ErrInterrupted = errors.New("interrupted before it was done")
