@@ -1,11 +1,9 @@
-// Package failpoint ends a process, or holds it up, at a named step, so that
-// tests of real processes can look at what a crash there leaves on the disk.
-// It does nothing unless the environment variable PAXOS_FAILPOINTS asks for it.
+// Package failpoint kills or delays a process at a named step, so that tests of real processes can check what a crash
+// at that step leaves on the disk. It does nothing unless the environment variable PAXOS_FAILPOINTS is set.
 //
-// It is not for the protocol's rooms, which have no steps between which a crash
-// could come; crashes at every single operation of a disk, without processes,
-// are the business of internal/disk/wal/memfs. Those who call Hit are
-// internal/disk/snapshot, internal/disk/packs, internal/node, and internal/service around the state machine.
+// The protocol's roles have no failpoints, because they do no I/O that a crash could interrupt. To crash at every
+// single disk operation, without processes, use internal/disk/wal/memfs. Hit is called by internal/disk/snapshot,
+// internal/disk/packs, internal/node, and internal/service (around the state machine).
 package failpoint
 
 import (
@@ -23,7 +21,7 @@ import (
 // NAME=kill:N (at the N-th time, counted from 1), or NAME=sleep:DURATION.
 const Variable = "PAXOS_FAILPOINTS"
 
-// Names are all the steps, in the order in which they come.
+// Names lists all failpoints, in the order in which the steps happen.
 var Names = []string{
 	"snapshot-before-chunk", "snapshot-after-chunk", "snapshot-before-sync", "snapshot-after-sync",
 	"snapshot-before-rename", "snapshot-before-dir-sync", "snapshot-after-dir-sync", "snapshot-before-delete",
@@ -35,18 +33,18 @@ var Names = []string{
 	"pack-before-sync", "pack-before-dir-sync", "pack-before-delete",
 }
 
-// point is what happens at a step.
+// point is the action at one failpoint.
 type point struct {
-	at    int64 // kill at this many hits; 0 never
-	sleep time.Duration
-	hits  atomic.Int64
+	killAt int64 // the number of the hit that kills; 0 means never
+	sleep  time.Duration
+	hits   atomic.Int64
 }
 
-// points is nil when nothing was asked for.
+// points is nil if Variable is not set.
 var points map[string]*point
 
-// Enable reads Variable, before any call of Hit. Only our own programs call it, and never package replica. It ends the
-// process if the variable is not understood: a test must not run without its crash.
+// Enable reads Variable, and must be called before any Hit. Only this project's programs call it; package replica never
+// does. It ends the process if the variable is invalid, because a test must not run without its crash.
 func Enable() {
 	var err error
 	if points, err = parse(os.Getenv(Variable)); err != nil {
@@ -70,9 +68,9 @@ func parse(text string) (map[string]*point, error) {
 		var err error
 		switch {
 		case verb == "kill" && !given:
-			p.at = 1
+			p.killAt = 1
 		case verb == "kill":
-			if p.at, err = strconv.ParseInt(operand, 10, 64); err == nil && p.at < 1 {
+			if p.killAt, err = strconv.ParseInt(operand, 10, 64); err == nil && p.killAt < 1 {
 				err = fmt.Errorf("hits are counted from 1")
 			}
 		case verb == "sleep":
@@ -88,11 +86,10 @@ func parse(text string) (map[string]*point, error) {
 	return list, nil
 }
 
-// Asked reports whether anything was asked for: what has to be looked for before
-// it can be hit need not be looked for otherwise.
+// Asked reports whether any failpoint is set. If none is, callers can skip the work of detecting their steps.
 func Asked() bool { return points != nil }
 
-// Hit is called at a step. It may not return.
+// Hit marks that the process has reached the named step. It may sleep, or kill the process.
 func Hit(name string) {
 	if points == nil {
 		return
@@ -103,9 +100,9 @@ func Hit(name string) {
 }
 
 func (p *point) hit() {
-	if n := p.hits.Add(1); n == p.at {
+	if n := p.hits.Add(1); n == p.killAt {
 		_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
-		select {} // the signal may take a moment; nothing may be done in it
+		select {} // do nothing more until the signal arrives
 	}
 	if p.sleep > 0 {
 		<-time.After(p.sleep)

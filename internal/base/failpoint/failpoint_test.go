@@ -12,11 +12,11 @@ import (
 	"time"
 )
 
-// child names the environment variable that makes the test binary hit a failpoint three times.
-const child = "PAXOS_TEST_FAILPOINT_CHILD"
+// childVariable names the environment variable that makes the test binary hit a failpoint three times.
+const childVariable = "PAXOS_TEST_FAILPOINT_CHILD"
 
 func TestMain(m *testing.M) {
-	if name := os.Getenv(child); name != "" {
+	if name := os.Getenv(childVariable); name != "" {
 		Enable()
 		for range 3 {
 			Hit(name)
@@ -27,10 +27,12 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-func run(t *testing.T, point, hits string) (out string, ended *os.ProcessState) {
+// runChild runs the test binary with Variable set to setting. The child hits the failpoint name three times, and prints
+// an x after each hit.
+func runChild(t *testing.T, setting, name string) (out string, state *os.ProcessState) {
 	t.Helper()
 	cmd := exec.Command(os.Args[0])
-	cmd.Env = append(os.Environ(), Variable+"="+point, child+"="+hits)
+	cmd.Env = append(os.Environ(), Variable+"="+setting, childVariable+"="+name)
 	b, err := cmd.Output()
 	if cmd.ProcessState == nil {
 		t.Fatal(err)
@@ -39,31 +41,33 @@ func run(t *testing.T, point, hits string) (out string, ended *os.ProcessState) 
 }
 
 func TestProcessExitsAtTheRequestedHitOfAFailpoint(t *testing.T) {
-	for ask, want := range map[string]string{
+	for setting, want := range map[string]string{
 		"": "xxx", "truncate-after-sync=kill": "", "truncate-after-sync=kill:3": "xx", "truncate-after-sync=kill:4": "xxx",
 		"truncate-before-sync=kill": "xxx", "truncate-before-sync=kill,truncate-after-sync=kill:2": "x",
 	} {
-		out, ended := run(t, ask, "truncate-after-sync")
-		killed := ended.Sys().(syscall.WaitStatus).Signaled() && ended.Sys().(syscall.WaitStatus).Signal() == syscall.SIGKILL
+		out, state := runChild(t, setting, "truncate-after-sync")
+		killed := state.Sys().(syscall.WaitStatus).Signaled() &&
+			state.Sys().(syscall.WaitStatus).Signal() == syscall.SIGKILL
 		if out != want || killed != (len(want) < 3) {
-			t.Errorf("%q: it came as far as %q and ended with %v", ask, out, ended)
+			t.Errorf("%q: the child printed %q and ended with %v", setting, out, state)
 		}
 	}
 }
 
 func TestFailpointDelaysAProcess(t *testing.T) {
 	begin := time.Now()
-	out, _ := run(t, "truncate-after-sync=sleep:50ms", "truncate-after-sync")
+	out, _ := runChild(t, "truncate-after-sync=sleep:50ms", "truncate-after-sync")
 	if took := time.Since(begin); out != "xxx" || took < 150*time.Millisecond {
 		t.Errorf("%q after %v", out, took)
 	}
 }
 
-func TestAWrongVariableEndsTheProcess(t *testing.T) {
-	for _, ask := range []string{"nowhere=kill", "truncate-after-sync", "truncate-after-sync=die", "truncate-after-sync=kill:0",
+func TestInvalidVariableEndsTheProcess(t *testing.T) {
+	for _, setting := range []string{"nowhere=kill", "truncate-after-sync", "truncate-after-sync=die",
+		"truncate-after-sync=kill:0",
 		"truncate-after-sync=kill:x", "truncate-after-sync=sleep:soon", "truncate-after-sync=kill,"} {
-		if out, ended := run(t, ask, "truncate-after-sync"); ended.ExitCode() != 2 || out != "" {
-			t.Errorf("%q: it came as far as %q and ended with %v", ask, out, ended)
+		if out, state := runChild(t, setting, "truncate-after-sync"); state.ExitCode() != 2 || out != "" {
+			t.Errorf("%q: the child printed %q and ended with %v", setting, out, state)
 		}
 	}
 }
@@ -97,7 +101,7 @@ func TestDeclaredFailpointsMatchThoseInTheCode(t *testing.T) {
 	}
 	for _, name := range hit {
 		if !slices.Contains(Names, name) {
-			t.Errorf("%s is hit and has no place in Names", name)
+			t.Errorf("%s is hit but is missing from Names", name)
 		}
 	}
 }
