@@ -31,7 +31,7 @@ directory.
 // Run runs the command figures, and returns its exit code.
 func Run(args []string, stdout, stderr io.Writer) int {
 	if len(args) > 0 && args[0] == "add" {
-		return add(args[1:], stdout, stderr)
+		return runAdd(args[1:], stdout, stderr)
 	}
 	if len(args) == 1 && args[0] == "commit" {
 		fmt.Fprintln(stdout, Commit())
@@ -45,10 +45,10 @@ func Run(args []string, stdout, stderr io.Writer) int {
 		return code
 	}
 	if flags.NArg() > 0 {
-		return wrong(stderr, fmt.Errorf("%q is neither a flag nor one of the words add and commit", flags.Arg(0)))
+		return usageError(stderr, fmt.Errorf("%q is neither a flag nor one of the words add and commit", flags.Arg(0)))
 	}
 	if _, err := os.ReadDir(*dir); err != nil {
-		return wrong(stderr, fmt.Errorf("-dir: %w", err))
+		return usageError(stderr, fmt.Errorf("-dir: %w", err))
 	}
 	changed, err := Rewrite(*page, *dir, *check)
 	switch {
@@ -89,12 +89,12 @@ func ParseFlags(flags *flag.FlagSet, usage string, args []string, stdout io.Writ
 	return 0, true
 }
 
-func wrong(stderr io.Writer, err error) int {
+func usageError(stderr io.Writer, err error) int {
 	fmt.Fprintf(stderr, "figures: %v; see -h\n", err)
 	return 2
 }
 
-func add(args []string, stdout, stderr io.Writer) int {
+func runAdd(args []string, stdout, stderr io.Writer) int {
 	flags := newFlags(stderr)
 	test := flags.String("test", "", "what the counts are of, e.g. fuzzing")
 	path := flags.String("sums", "", "the file of sums, e.g. docs/figures/fuzzing.json")
@@ -110,21 +110,21 @@ func add(args []string, stdout, stderr io.Writer) int {
 		name, number, ok := strings.Cut(a, "=")
 		n, err := strconv.ParseInt(number, 10, 64)
 		if _, twice := leg.Sums[name]; !ok || err != nil || twice {
-			return wrong(stderr, fmt.Errorf("%q is not COUNT=NUMBER, each count once", a))
+			return usageError(stderr, fmt.Errorf("%q is not COUNT=NUMBER, each count once", a))
 		}
 		leg.Sums[name] = n
 	}
 	if err := leg.check(); err != nil {
-		return wrong(stderr, err)
+		return usageError(stderr, err)
 	}
 	if *test == "" || *path == "" {
-		return wrong(stderr, errors.New("-test and -sums are needed"))
+		return usageError(stderr, errors.New("-test and -sums are needed"))
 	}
-	keep := Add
+	store := Add
 	if *last {
-		keep = Replace
+		store = Replace
 	}
-	f, err := keep(*path, *test, leg)
+	f, err := store(*path, *test, leg)
 	if err != nil {
 		fmt.Fprintln(stderr, "figures:", err)
 		return 1
@@ -133,11 +133,11 @@ func add(args []string, stdout, stderr io.Writer) int {
 	return 0
 }
 
-// Print writes the sums of all legs, for the end of a leg.
+// Print writes the sums of all legs (finished runs) to w.
 func (f File) Print(w io.Writer) {
-	fmt.Fprintf(w, "%s: %d legs, %s in all\n", f.Test, len(f.Legs), duration(f.Seconds()))
+	fmt.Fprintf(w, "%s: %d legs, %s in all\n", f.Test, len(f.Legs), formatDuration(f.Seconds()))
 	sums := f.Sums()
 	for _, name := range slices.Sorted(maps.Keys(sums)) {
-		fmt.Fprintf(w, "%16s %s\n", amount(name, sums[name]), name)
+		fmt.Fprintf(w, "%16s %s\n", formatCount(name, sums[name]), name)
 	}
 }

@@ -24,13 +24,13 @@ type Leg struct {
 	Notes   map[string]string `json:"notes,omitempty"`
 }
 
-// File is one kind of test's legs and their sums.
+// File is the content of a file of sums: all legs of one kind of test.
 type File struct {
 	Test string `json:"test"`
 	Legs []Leg  `json:"legs"`
 }
 
-// Read reads a file of sums. One that is missing is an empty File.
+// Read reads a file of sums. It returns an empty File if the file does not exist.
 func Read(path string) (File, error) {
 	text, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -108,16 +108,16 @@ func (f File) Notes() map[string]string {
 
 // Add adds a leg to a file, and replaces the file atomically. Concurrent commands wait for each other.
 func Add(path, test string, leg Leg) (File, error) {
-	return change(path, test, leg, func(legs []Leg) []Leg { return append(slices.Clip(legs), leg) })
+	return updateFile(path, test, leg, func(legs []Leg) []Leg { return append(slices.Clip(legs), leg) })
 }
 
-// Replace is Add for a run that is the same each time: the file holds the last
-// one, and nothing is summed.
+// Replace is like Add, but discards all earlier legs. It is for runs that repeat the same work, so that their counts
+// must not be added up.
 func Replace(path, test string, leg Leg) (File, error) {
-	return change(path, test, leg, func([]Leg) []Leg { return []Leg{leg} })
+	return updateFile(path, test, leg, func([]Leg) []Leg { return []Leg{leg} })
 }
 
-func change(path, test string, leg Leg, with func([]Leg) []Leg) (File, error) {
+func updateFile(path, test string, leg Leg, update func([]Leg) []Leg) (File, error) {
 	if err := leg.check(); err != nil {
 		return File{}, err
 	}
@@ -143,7 +143,7 @@ func change(path, test string, leg Leg, with func([]Leg) []Leg) (File, error) {
 	if f.Test != "" && f.Test != test {
 		return File{}, fmt.Errorf("%s holds the results of test %q, not of %q: name another file", path, f.Test, test)
 	}
-	f.Test, f.Legs = test, with(f.Legs)
+	f.Test, f.Legs = test, update(f.Legs)
 	return f, f.write(path)
 }
 
@@ -160,15 +160,15 @@ func ReplaceFile(path string, text []byte) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
 	}
-	aside, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*")
+	temp, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*")
 	if err != nil {
 		return err
 	}
-	defer os.Remove(aside.Name()) // after a success, the file has been renamed
-	_, err = aside.Write(text)
-	err = errors.Join(err, aside.Chmod(0o644), aside.Sync(), aside.Close())
+	defer os.Remove(temp.Name()) // after a success, the file has been renamed
+	_, err = temp.Write(text)
+	err = errors.Join(err, temp.Chmod(0o644), temp.Sync(), temp.Close())
 	if err != nil {
 		return err
 	}
-	return os.Rename(aside.Name(), path)
+	return os.Rename(temp.Name(), path)
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-func aLeg(events int64) Leg {
+func testLeg(events int64) Leg {
 	return Leg{Command: "go run ./test/cmd/sim -seeds 10", Commit: "abc1234", Date: "2026-01-02", Seconds: 1.5,
 		Sums: map[string]int64{"events": events, "simulated seconds": 40_000_000}}
 }
@@ -21,7 +21,7 @@ func TestLegsAddUpAcrossRuns(t *testing.T) {
 		t.Fatalf("a missing file is %+v, %v", f, err)
 	}
 	for _, events := range []int64{5, 7} {
-		if _, err := Add(path, "simulation", aLeg(events)); err != nil {
+		if _, err := Add(path, "simulation", testLeg(events)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -40,11 +40,11 @@ func TestLegsAddUpAcrossRuns(t *testing.T) {
 func TestReplaceKeepsOnlyTheNewLeg(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "x.json")
 	for _, n := range []int64{3, 4} {
-		if f, err := Replace(path, "x", aLeg(n)); err != nil || len(f.Legs) != 1 || f.Sums()["events"] != n {
+		if f, err := Replace(path, "x", testLeg(n)); err != nil || len(f.Legs) != 1 || f.Sums()["events"] != n {
 			t.Errorf("%d: %+v, %v", n, f, err)
 		}
 	}
-	if _, err := Replace(path, "y", aLeg(5)); err == nil {
+	if _, err := Replace(path, "y", testLeg(5)); err == nil {
 		t.Error("the file of another test was overwritten")
 	}
 	if f, err := Read(path); err != nil || len(f.Legs) != 1 || f.Sums()["events"] != 4 {
@@ -57,7 +57,7 @@ func TestConcurrentLegsAreBothKept(t *testing.T) {
 	var all sync.WaitGroup
 	for i := range 20 {
 		all.Go(func() {
-			if _, err := Add(path, "x", aLeg(int64(i))); err != nil {
+			if _, err := Add(path, "x", testLeg(int64(i))); err != nil {
 				t.Error(err)
 			}
 		})
@@ -86,7 +86,7 @@ func TestForeignFileIsRefusedAndUnchanged(t *testing.T) {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		_, err := Add(path, "x", aLeg(1))
+		_, err := Add(path, "x", testLeg(1))
 		if err == nil || !strings.Contains(err.Error(), why) {
 			t.Errorf("%s: the error is %v, and should say %q", text, err, why)
 		}
@@ -104,7 +104,7 @@ func TestLegRecordsItsCommandWithoutLocalPaths(t *testing.T) {
 		"go run ./test/cmd/sim -only 'a b'":          {"./sim", "-only", "a b"},
 		`go run ./test/cmd/sim 'it'\''s'`:            {"./sim", "it's"},
 	} {
-		if got := typed(args); got != want {
+		if got := commandLine(args); got != want {
 			t.Errorf("%q is recorded as %q, want %q", args, got, want)
 		}
 	}
@@ -116,15 +116,15 @@ func TestLegRecordsItsCommandWithoutLocalPaths(t *testing.T) {
 
 func TestSumsAreFormattedForPeople(t *testing.T) {
 	for want, got := range map[string]string{
-		"999":                     amount("events", 999),
-		"1,000":                   amount("events", 1000),
-		"2,147,483,648":           amount("events", 1<<31),
-		"142,006,176 (4.5 years)": amount("simulated seconds", 142_006_176),
-		"59":                      amount("simulated seconds", 59),
-		"7,200 (2.0 hours)":       amount("simulated seconds", 7200),
-		"1 h 1 min":               duration(3661),
-		"1 min 1 s":               duration(61),
-		"12 s":                    duration(12.4),
+		"999":                     formatCount("events", 999),
+		"1,000":                   formatCount("events", 1000),
+		"2,147,483,648":           formatCount("events", 1<<31),
+		"142,006,176 (4.5 years)": formatCount("simulated seconds", 142_006_176),
+		"59":                      formatCount("simulated seconds", 59),
+		"7,200 (2.0 hours)":       formatCount("simulated seconds", 7200),
+		"1 h 1 min":               formatDuration(3661),
+		"1 min 1 s":               formatDuration(61),
+		"12 s":                    formatDuration(12.4),
 	} {
 		if got != want {
 			t.Errorf("%q should be %q", got, want)
@@ -132,7 +132,7 @@ func TestSumsAreFormattedForPeople(t *testing.T) {
 	}
 }
 
-func write(t *testing.T, dir, name, text string) {
+func writeFile(t *testing.T, dir, name, text string) {
 	t.Helper()
 	path := filepath.Join(dir, name)
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
@@ -143,7 +143,7 @@ func write(t *testing.T, dir, name, text string) {
 	}
 }
 
-func put(t *testing.T, dir, test string, legs ...Leg) {
+func addLegs(t *testing.T, dir, test string, legs ...Leg) {
 	t.Helper()
 	for _, leg := range legs {
 		if _, err := Add(filepath.Join(dir, test+".json"), test, leg); err != nil {

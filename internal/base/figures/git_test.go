@@ -22,19 +22,19 @@ func TestACommitIsMarkedWhenTheTreeDiffers(t *testing.T) {
 		t.Errorf("outside a repository: %q", got)
 	}
 	git(t, dir, "init", "-q")
-	write(t, dir, "a.go", "package a\n")
+	writeFile(t, dir, "a.go", "package a\n")
 	git(t, dir, "add", ".")
 	git(t, dir, "-c", "user.name=t", "-c", "user.email=t@example.org", "commit", "-qm", "one")
 	clean := commit(dir)
 	if len(clean) < 7 || strings.HasSuffix(clean, "+") {
 		t.Errorf("a clean tree: %q", clean)
 	}
-	write(t, dir, "docs/figures/simulation.json", "{}")
-	write(t, dir, "docs/design/testing.md", "# Testing\n")
+	writeFile(t, dir, "docs/figures/simulation.json", "{}")
+	writeFile(t, dir, "docs/design/testing.md", "# Testing\n")
 	if got := commit(dir); got != clean {
 		t.Errorf("with new figures: %q, not %q", got, clean)
 	}
-	write(t, dir, "b.go", "package a\n")
+	writeFile(t, dir, "b.go", "package a\n")
 	if got := commit(filepath.Join(dir, "docs")); got != clean+"+" {
 		t.Errorf("with a new file, seen from a directory below: %q, not %q", got, clean+"+")
 	}

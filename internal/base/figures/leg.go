@@ -9,21 +9,20 @@ import (
 	"time"
 )
 
-// NewLeg returns the leg of this process, with its command line, commit, date and duration.
+// NewLeg returns the Leg (one finished run) of this process, with its command line, commit, date and duration.
 func NewLeg(started time.Time) Leg {
-	return Leg{Command: typed(os.Args), Commit: Commit(), Date: today(),
+	return Leg{Command: commandLine(os.Args), Commit: Commit(), Date: today(),
 		Seconds: float64(time.Since(started).Milliseconds()) / 1000, Sums: map[string]int64{}}
 }
 
 func today() string { return time.Now().UTC().Format(time.DateOnly) }
 
-// Commit is the short hash of HEAD, with "+" if what is tested differs from it,
-// and "unknown" outside a repository. It is asked once: a run of an hour calls
-// it first, since HEAD may have moved when it ends.
+// Commit returns the short hash of HEAD, followed by "+" if the working tree differs from it, or "unknown" outside a
+// repository. The result is cached. A long run should call it at the start, because HEAD may move before the run ends.
 var Commit = sync.OnceValue(func() string { return commit(".") })
 
-// results excludes the files that a run writes, so that they do not make the next run's tree count as changed.
-var results = []string{
+// excludedResults excludes the files that a run writes, so that they do not make the next run's tree count as changed.
+var excludedResults = []string{
 	":(top,exclude)docs/figures", ":(top,exclude)docs/design/testing.md", ":(top,exclude)docs/design/performance.md",
 }
 
@@ -36,16 +35,16 @@ func commit(dir string) string {
 	if err != nil {
 		return "unknown"
 	}
-	changed, err := git(append([]string{"status", "--porcelain", "--", ":(top)"}, results...)...)
+	changed, err := git(append([]string{"status", "--porcelain", "--", ":(top)"}, excludedResults...)...)
 	if err != nil || changed != "" {
 		return hash + "+"
 	}
 	return hash
 }
 
-// typed returns a command line as one would type it at the top of the repository, wherever go run has built the
+// commandLine returns a command line as one would type it at the top of the repository, wherever go run has built the
 // program. It keeps only the last part of an absolute path, to hide the machine's directories.
-func typed(args []string) string {
+func commandLine(args []string) string {
 	words := []string{"go run ./test/cmd/" + filepath.Base(args[0])}
 	for _, a := range args[1:] {
 		flag, value, assigned := strings.Cut(a, "=")

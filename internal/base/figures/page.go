@@ -14,18 +14,17 @@ import (
 	"time"
 )
 
-// figure is a place in a page: "<!-- sum: TEST/NAME -->12,345<!-- -->" for a sum
-// of TEST.json, "<!-- run: TEST -->2026-01-02, 3 s<!-- -->" for when its legs ran,
-// and how long.
-var figure = regexp.MustCompile(`(<!-- (?:sum: ([a-z-]+)/([^>]+)|run: ([a-z-]+)) -->)[^<]*<!-- -->`)
+// figurePattern matches a generated figure in a page. "<!-- sum: TEST/NAME -->12,345<!-- -->" shows a sum from
+// TEST.json. "<!-- run: TEST -->2026-01-02, 3 s<!-- -->" shows when the test's legs (runs) ran, and for how long.
+var figurePattern = regexp.MustCompile(`(<!-- (?:sum: ([a-z-]+)/([^>]+)|run: ([a-z-]+)) -->)[^<]*<!-- -->`)
 
 // Page returns a page's text with its figures updated from the files of a directory. It refuses a file that has no
 // figure in the page, because nobody would see its sums.
 func Page(text, dir string) (string, error) {
 	var errs []error
 	shown := map[string]bool{}
-	text = figure.ReplaceAllStringFunc(text, func(old string) string {
-		m := figure.FindStringSubmatch(old)
+	text = figurePattern.ReplaceAllStringFunc(text, func(old string) string {
+		m := figurePattern.FindStringSubmatch(old)
 		mark, test, name := m[1], m[2]+m[4], m[3]
 		shown[test] = true
 		f, err := Read(filepath.Join(dir, test+".json"))
@@ -36,16 +35,16 @@ func Page(text, dir string) (string, error) {
 		case len(f.Legs) == 0:
 			errs = append(errs, fmt.Errorf("%s.json has no leg", test))
 		case name == "":
-			return mark + f.when() + "<!-- -->"
+			return mark + f.datesAndDuration() + "<!-- -->"
 		case !known:
 			errs = append(errs, fmt.Errorf("%s.json has no sum %q", test, name))
 		}
-		return mark + amount(name, n) + "<!-- -->"
+		return mark + formatCount(name, n) + "<!-- -->"
 	})
-	return text, errors.Join(errors.Join(errs...), allShown(dir, shown))
+	return text, errors.Join(errors.Join(errs...), checkAllShown(dir, shown))
 }
 
-func allShown(dir string, shown map[string]bool) error {
+func checkAllShown(dir string, shown map[string]bool) error {
 	files, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -59,8 +58,8 @@ func allShown(dir string, shown map[string]bool) error {
 	return nil
 }
 
-// Rewrite updates a page's figures, and reports whether they changed. If look is set, it writes nothing.
-func Rewrite(page, dir string, look bool) (changed bool, err error) {
+// Rewrite updates a page's figures, and reports whether they changed. If dryRun is set, it writes nothing.
+func Rewrite(page, dir string, dryRun bool) (changed bool, err error) {
 	old, err := os.ReadFile(page)
 	if err != nil {
 		return false, err
@@ -69,14 +68,14 @@ func Rewrite(page, dir string, look bool) (changed bool, err error) {
 	if err != nil || text == string(old) {
 		return false, err
 	}
-	if look {
+	if dryRun {
 		return true, nil
 	}
 	return true, ReplaceFile(page, []byte(text))
 }
 
-// when returns the days on which the legs ran, and their wall time.
-func (f File) when() string {
+// datesAndDuration returns the days on which the legs ran, and their wall time.
+func (f File) datesAndDuration() string {
 	dates := map[string]bool{}
 	for _, leg := range f.Legs {
 		dates[leg.Date] = true
@@ -86,11 +85,11 @@ func (f File) when() string {
 	if len(days) > 1 {
 		when += " to " + days[len(days)-1]
 	}
-	return when + ", " + duration(f.Seconds())
+	return when + ", " + formatDuration(f.Seconds())
 }
 
-// amount formats a count. A count of seconds is also shown in years, days or hours.
-func amount(name string, n int64) string {
+// formatCount formats a count. A count of seconds is also shown in years, days or hours.
+func formatCount(name string, n int64) string {
 	s := Grouped(n)
 	if !strings.HasSuffix(name, "seconds") {
 		return s
@@ -115,7 +114,7 @@ func Grouped(n int64) string {
 	return s
 }
 
-func duration(seconds float64) string {
+func formatDuration(seconds float64) string {
 	d := time.Duration(seconds * float64(time.Second))
 	switch {
 	case d >= time.Hour:

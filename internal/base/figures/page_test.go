@@ -19,15 +19,15 @@ func TestPageMatchesTheFigureFiles(t *testing.T) {
 	}
 }
 
-const blank = "# Testing\n\n| <!-- sum: simulation/events -->0<!-- --> events | <!-- run: simulation -->never<!-- " +
-	"--> |\n"
+const blankPage = "# Testing\n\n| <!-- sum: simulation/events -->0<!-- --> events | <!-- run: simulation -->never" +
+	"<!-- --> |\n"
 
 func TestFiguresAreWrittenFromTheirFiles(t *testing.T) {
 	dir := t.TempDir()
-	second := aLeg(999_995)
+	second := testLeg(999_995)
 	second.Date = "2026-01-05"
-	put(t, dir, "simulation", aLeg(5), second)
-	got, err := Page(blank+"<!-- sum: simulation/simulated seconds --><!-- -->", dir)
+	addLegs(t, dir, "simulation", testLeg(5), second)
+	got, err := Page(blankPage+"<!-- sum: simulation/simulated seconds --><!-- -->", dir)
 	want := "# Testing\n\n| <!-- sum: simulation/events -->1,000,000<!-- --> events | <!-- run: simulation " +
 		"-->2026-01-02 to 2026-01-05, 3 s<!-- --> |\n" +
 		"<!-- sum: simulation/simulated seconds -->80,000,000 (2.5 years)<!-- -->"
@@ -39,17 +39,17 @@ func TestFiguresAreWrittenFromTheirFiles(t *testing.T) {
 	}
 }
 
-func TestAPageThatCannotBeWrittenIsRefused(t *testing.T) {
+func TestPageWithMissingOrUnknownFiguresIsRefused(t *testing.T) {
 	for text, why := range map[string]string{
 		"no figure at all": "simulation.json is shown nowhere",
-		blank + "<!-- sum: simulation/elephants -->7<!-- -->": `no sum "elephants"`,
-		blank + "<!-- run: model --><!-- -->":                 "model.json has no leg",
-		blank + "<!-- run: broken --><!-- -->":                "broken.json is not a file of sums",
+		blankPage + "<!-- sum: simulation/elephants -->7<!-- -->": `no sum "elephants"`,
+		blankPage + "<!-- run: model --><!-- -->":                 "model.json has no leg",
+		blankPage + "<!-- run: broken --><!-- -->":                "broken.json is not a file of sums",
 	} {
 		dir := t.TempDir()
-		put(t, dir, "simulation", aLeg(5))
+		addLegs(t, dir, "simulation", testLeg(5))
 		if strings.Contains(text, "broken") {
-			write(t, dir, "broken.json", "{")
+			writeFile(t, dir, "broken.json", "{")
 		}
 		if page, err := Page(text, dir); err == nil || !strings.Contains(err.Error(), why) {
 			t.Errorf("%q gave %q and the error %v, which should say %q", text, page, err, why)
@@ -60,18 +60,19 @@ func TestAPageThatCannotBeWrittenIsRefused(t *testing.T) {
 func TestTheCommandChecksAndWritesThePage(t *testing.T) {
 	dir := t.TempDir()
 	page := filepath.Join(dir, "testing.md")
-	write(t, dir, "testing.md", blank)
+	writeFile(t, dir, "testing.md", blankPage)
 	sums := filepath.Join(dir, "figures")
-	put(t, sums, "simulation", aLeg(5))
-	run := func(want int, says string, args ...string) {
+	addLegs(t, sums, "simulation", testLeg(5))
+	run := func(want int, wantText string, args ...string) {
 		t.Helper()
 		var out, errs bytes.Buffer
-		if got := Run(args, &out, &errs); got != want || !strings.Contains(out.String()+errs.String(), says) {
-			t.Errorf("%v: exit code %d, not %d; it said %q and %q, and should say %q", args, got, want, out.String(), errs.String(), says)
+		if got := Run(args, &out, &errs); got != want || !strings.Contains(out.String()+errs.String(), wantText) {
+			t.Errorf("%v: exit code %d, not %d; it said %q and %q, and should say %q", args, got, want, out.String(),
+				errs.String(), wantText)
 		}
 	}
 	run(1, "differs from the files", "-check", "-page", page, "-dir", sums)
-	if text, _ := os.ReadFile(page); string(text) != blank {
+	if text, _ := os.ReadFile(page); string(text) != blankPage {
 		t.Errorf("-check wrote %s", text)
 	}
 	run(0, "written", "-page", page, "-dir", sums)
@@ -98,9 +99,10 @@ func TestTheCommandChecksAndWritesThePage(t *testing.T) {
 	if f, err := Read(file); err != nil || f.Legs[2].Commit != "abc9999" || f.Legs[1].Commit != Commit() {
 		t.Errorf("%+v, %v", f.Legs, err)
 	}
-	alone := filepath.Join(t.TempDir(), "allocations.json")
+	replaced := filepath.Join(t.TempDir(), "allocations.json")
 	for _, count := range []string{"3", "2"} {
-		run(0, count+" bytes", "add", "-last", "-test", "allocations", "-sums", alone, "-command", "z.sh", "bytes="+count)
+		run(0, count+" bytes", "add", "-last", "-test", "allocations", "-sums", replaced, "-command", "z.sh",
+			"bytes="+count)
 	}
 	run(0, Commit()+"\n", "commit")
 	run(1, `not of "a"`, "add", "-test", "a", "-sums", file, "-command", "c", "n=1")
