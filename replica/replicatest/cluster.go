@@ -26,13 +26,13 @@ type Cluster[M any] struct {
 
 	t     testing.TB
 	open  func(i int) (*replica.Replica, error) // also sets Machines[i]
-	disks []ownDisk
+	disks []machineDisk
 }
 
-// ownDisk is the directory of a DiskMachine.
-type ownDisk struct {
+// machineDisk holds a DiskMachine and the directory of its files.
+type machineDisk struct {
 	dir     string
-	machine replica.DiskMachine // nil unless it is open
+	machine replica.DiskMachine // nil unless the machine is open
 }
 
 // NewCluster starts and initialises n replicas, and closes them when the test ends. flags are replica.Config.Flags.
@@ -72,7 +72,7 @@ func NewDiskCluster[M replica.DiskMachine](t testing.TB, n int, open func(dir st
 func (c *Cluster[M]) init(n int, flags []string) {
 	t := c.t
 	t.Helper()
-	c.Replicas, c.Machines, c.disks = make([]*replica.Replica, n), make([]M, n), make([]ownDisk, n)
+	c.Replicas, c.Machines, c.disks = make([]*replica.Replica, n), make([]M, n), make([]machineDisk, n)
 	host, port := loopbackHost(), 13000+rand.IntN(900) // gossip stays below the ephemeral ports
 	var members []string
 	for i := range n {
@@ -86,14 +86,15 @@ func (c *Cluster[M]) init(n int, flags []string) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	for _, r := range c.Replicas { // the first call creates the cluster, and the others wait for their replicas
+	for _, r := range c.Replicas { // the first Init creates the cluster; later calls wait for their replicas
 		if err := r.Init(ctx); err != nil {
 			t.Fatal(err)
 		}
 	}
 }
 
-// loopbackHost returns a random loopback address, so that clusters do not compete for ports. Only Linux has them all.
+// loopbackHost returns a random loopback address, so that clusters do not compete for ports. It falls back to
+// 127.0.0.1, because only Linux serves all of 127.0.0.0/8.
 func loopbackHost() string {
 	host := fmt.Sprintf("127.%d.%d.%d", 1+rand.IntN(254), rand.IntN(256), 1+rand.IntN(254))
 	l, err := net.Listen("tcp", host+":0")
@@ -111,7 +112,7 @@ func (c *Cluster[M]) Start(i int) {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	c.t.Cleanup(func() { _ = r.Close() }) // a test that cares asks Err
+	c.t.Cleanup(func() { _ = r.Close() }) // a test that needs the error calls Replica.Err
 	c.Replicas[i] = r
 }
 

@@ -13,7 +13,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// The tests of package replica link the store, which does change the process.
+// This test cannot be in package replica, whose tests link the store, which does change process-wide state.
 func TestOpenLeavesTheProcessAsItWas(t *testing.T) {
 	t.Setenv("PAXOS_MAX_VALUE_BYTES", "1")
 	var printed bytes.Buffer

@@ -8,29 +8,32 @@ import (
 	"paxos/replica"
 )
 
-// diskCheck runs experiments on a DiskMachine. Each relies on what those before it have shown, so it names the cause.
+// diskCheck runs experiments on a DiskMachine. Each experiment relies on the earlier ones having passed, so the first
+// that fails identifies the Cause.
 type diskCheck struct {
-	root     string // of the machines' directories
+	root     string // parent of the machines' directories
 	open     func(dir string) (replica.DiskMachine, error)
 	state    func(replica.DiskMachine) any
 	watchdog *watchdog
 	reference
 }
 
-// reference is the run of a machine that commits each command alone, and never crashes.
+// reference records the expected results and states. They come from a machine that commits each command in its own
+// batch and never crashes.
 type reference struct {
 	steps   []step
 	results [][]byte
-	states  []any // by the number of commands
+	states  []any // states[n] is the state after n commands
 }
 
+// checkAll runs all experiments on steps. A failure ends it with a panic, which catchFailure recovers.
 func (c *diskCheck) checkAll(steps []step) {
 	c.checkRepeats(steps, 1)
-	<-time.After(pause)
-	c.repeat(DiskClock)
-	c.with(nil, func(m *instance) {
-		expect(BatchBorders, "in a single batch, ", m.compare(0))
-		expect(OutsideBatch, "after Rollback, ", m.compare(0))
+	<-time.After(clockJump)
+	c.replayReference(DiskClock)
+	c.withInstance(nil, func(m *instance) {
+		failOnDifference(BatchBorders, "in a single batch, ", m.compare(0))
+		failOnDifference(OutsideBatch, "after Rollback, ", m.compare(0))
 	})
 	c.checkBatches()
 	if len(steps) > 0 {
@@ -38,9 +41,9 @@ func (c *diskCheck) checkAll(steps []step) {
 	}
 }
 
-// checkRepeats makes the reference for steps, and repeats it.
+// checkRepeats records the reference run of steps, and replays it the given number of times.
 func (c *diskCheck) checkRepeats(steps []step, times int) {
-	c.with(nil, func(m *instance) {
+	c.withInstance(nil, func(m *instance) {
 		c.reference = reference{steps: steps, states: []any{c.state(m.machine)}}
 		for i := range steps {
 			m.begin()
@@ -50,17 +53,18 @@ func (c *diskCheck) checkRepeats(steps []step, times int) {
 		}
 	})
 	for range times {
-		c.repeat(MapOrder)
+		c.replayReference(MapOrder)
 	}
 }
 
-func (c *diskCheck) repeat(cause Cause) {
-	c.with(nil, func(m *instance) {
+// replayReference repeats the reference run on a new machine, and fails with cause if a result or state differs.
+func (c *diskCheck) replayReference(cause Cause) {
+	c.withInstance(nil, func(m *instance) {
 		for i := range c.steps {
 			m.begin()
-			expect(cause, "at a second machine, ", m.compareResult(i))
+			failOnDifference(cause, "at a second machine, ", m.compareResult(i))
 			m.commit(newReceipt(i, i+1))
-			expect(cause, "at a second machine, ", m.compareState(i+1))
+			failOnDifference(cause, "at a second machine, ", m.compareState(i+1))
 		}
 	})
 }
@@ -68,20 +72,21 @@ func (c *diskCheck) repeat(cause Cause) {
 // batchRun is the run of a machine that commits the commands of each slot together.
 type batchRun struct {
 	commits []replica.Receipt
-	durable int // commits that no crash may undo
-	crashes map[Cause][]crash
+	durable int // number of commits that must survive a crash
+	crashes map[Cause][]crashPoint
 }
 
-// crash holds the images of one phase of a batch.
-type crash struct {
+// crashPoint holds the file images that a crash in one phase of a batch could leave.
+type crashPoint struct {
 	when    string
 	images  []image
 	durable int
 }
 
+// checkBatches commits the steps in batches, and then checks recovery from every crash image recorded meanwhile.
 func (c *diskCheck) checkBatches() {
-	run := batchRun{crashes: map[Cause][]crash{}}
-	c.with(nil, func(m *instance) {
+	run := batchRun{crashes: map[Cause][]crashPoint{}}
+	c.withInstance(nil, func(m *instance) {
 		from := 0
 		for to := 1; to <= len(c.steps); to++ {
 			if to == m.batchEnd(from, len(c.steps)) || c.steps[to].Slot != c.steps[from].Slot {
@@ -89,7 +94,7 @@ func (c *diskCheck) checkBatches() {
 				from = to
 			}
 		}
-		run.addBatch(m, from, from) // replaces the last receipt
+		run.addBatch(m, from, from) // an empty batch, which replaces the last receipt
 	})
 	for _, cause := range []Cause{NotDurable, OutsideBatch, TornCommit} {
 		for _, crash := range run.crashes[cause] {
@@ -102,11 +107,11 @@ func (c *diskCheck) checkBatches() {
 func (run *batchRun) addBatch(m *instance, from, to int) {
 	batch := fmt.Sprintf("a batch of %d commands up to index %d", to-from, to)
 	addCrash := func(cause Cause, when string) {
-		run.crashes[cause] = append(run.crashes[cause], crash{when + batch, m.files.take(), run.durable})
+		run.crashes[cause] = append(run.crashes[cause], crashPoint{when + batch, m.files.takeImages(), run.durable})
 	}
 	m.begin()
 	for i := from; i < to; i++ {
-		expect(BatchBorders, "in "+batch+", ", m.compareResult(i))
+		failOnDifference(BatchBorders, "in "+batch+", ", m.compareResult(i))
 		m.files.record()
 	}
 	addCrash(OutsideBatch, "before the Commit of ")
@@ -118,7 +123,7 @@ func (run *batchRun) addBatch(m *instance, from, to int) {
 	m.files.recordDuring(func() { m.commit(receipt) })
 	run.commits = append(run.commits, receipt)
 	addCrash(TornCommit, "inside the Commit of ")
-	expect(BatchBorders, "after "+batch+", ", m.compareState(to))
+	failOnDifference(BatchBorders, "after "+batch+", ", m.compareState(to))
 	checkReceipts(m.receipts(), run.commits)
 
 	if _, isSyncer := m.machine.(replica.Syncer); !isSyncer || n%3 == 0 {
@@ -129,8 +134,9 @@ func (run *batchRun) addBatch(m *instance, from, to int) {
 	addCrash(NotDurable, "after the Commit of ")
 }
 
-// neededAfter returns the receipts that a machine must have after commits.
-func neededAfter(commits []replica.Receipt) (needed receiptSet) {
+// requiredReceipts returns the receipts that a machine must keep after commits: all that are neither obsolete nor
+// replaced.
+func requiredReceipts(commits []replica.Receipt) (needed receiptSet) {
 	for i, r := range commits {
 		if r.Index >= commits[len(commits)-1].Obsolete && (i+1 == len(commits) || commits[i+1].Index != r.Index) {
 			needed = append(needed, r.Data)
@@ -139,11 +145,12 @@ func neededAfter(commits []replica.Receipt) (needed receiptSet) {
 	return needed
 }
 
+// checkReceipts fails unless stored holds exactly the required receipts.
 func checkReceipts(stored receiptSet, commits []replica.Receipt) {
-	last, needed := commits[len(commits)-1], neededAfter(commits)
+	last, needed := commits[len(commits)-1], requiredReceipts(commits)
 	when := fmt.Sprintf("after a Commit with Index %d and Obsolete %d, Receipts ", last.Index, last.Obsolete)
-	expect(LostReceipt, when+"lacks ", needed.firstNotIn(stored))
-	expect(ExtraReceipt, when+"returns ", stored.firstNotIn(needed))
+	failOnDifference(LostReceipt, when+"lacks ", needed.firstNotIn(stored))
+	failOnDifference(ExtraReceipt, when+"returns ", stored.firstNotIn(needed))
 }
 
 // firstNotIn returns a receipt that other lacks, quoted, or "".
@@ -154,7 +161,8 @@ func (s receiptSet) firstNotIn(other receiptSet) string {
 	return ""
 }
 
-// checkRecovery continues where the machine's receipts say that it stands, as a replica does.
+// checkRecovery checks a reopened machine. Like a replica, it resumes at the index of the last stored receipt. The
+// first durable commits must have survived.
 func (run *batchRun) checkRecovery(m *instance, durable int) {
 	stored, commits, index := m.receipts(), durable, 0
 	for i, r := range run.commits {
@@ -162,57 +170,60 @@ func (run *batchRun) checkRecovery(m *instance, durable int) {
 			commits, index = i+1, int(r.Index)
 		}
 	}
-	expect(LostReceipt, "Receipts lacks ", neededAfter(run.commits[:commits]).firstNotIn(stored))
-	expect(NotDurable, fmt.Sprintf("the receipts end at index %d, but ", index), m.compare(index))
+	failOnDifference(LostReceipt, "Receipts lacks ", requiredReceipts(run.commits[:commits]).firstNotIn(stored))
+	failOnDifference(NotDurable, fmt.Sprintf("the receipts end at index %d, but ", index), m.compare(index))
 }
 
-// reopen checks the machine of each image. Whatever fails, even Open, has the given cause.
+// reopen opens a machine on each image and runs check. Any failure, even of Open, is reported with the given cause.
 func (c *diskCheck) reopen(images []image, cause Cause, when string, check func(*instance)) {
 	for _, files := range images {
-		if f := try(nil, func([]step) { c.with(files, check) }); f != nil {
-			expect(cause, "the machine crashed "+when+", and was opened again: ", f.Detail)
+		if f := catchFailure(nil, func([]step) { c.withInstance(files, check) }); f != nil {
+			failOnDifference(cause, "the machine crashed "+when+", and was opened again: ", f.Detail)
 		}
 	}
 }
 
-// checkTransfer restores a snapshot of index to, at new machines and at one that has reached index from.
+// checkTransfer takes snapshots at the indexes from and to, and restores them on new machines. It also restores the
+// later snapshot on a machine that has reached index from.
 func (c *diskCheck) checkTransfer(from, to int) {
 	var early, late, snapshot []byte
-	c.with(nil, func(m *instance) {
+	c.withInstance(nil, func(m *instance) {
 		m.advance(0, from)
 		early = m.snapshot(func() {})
 		late = m.snapshot(func() { m.advance(from, to) })
 		snapshot = m.snapshot(func() {})
 	})
-	atNew := func(cause Cause, snapshot []byte, index int) {
-		c.with(nil, func(m *instance) {
+	checkAtNewMachine := func(cause Cause, snapshot []byte, index int) {
+		c.withInstance(nil, func(m *instance) {
 			m.restore(snapshot)
-			expect(cause, "after Restore at a new machine, ", m.compare(index))
+			failOnDifference(cause, "after Restore at a new machine, ", m.compare(index))
 		})
 	}
-	atNew(MissingField, snapshot, to)
-	atNew(MissingField, early, from)
-	atNew(SharedFreeze, late, from)
-	c.with(nil, func(m *instance) { c.checkRestore(m, snapshot, from, to) })
+	checkAtNewMachine(MissingField, snapshot, to)
+	checkAtNewMachine(MissingField, early, from)
+	checkAtNewMachine(SharedFreeze, late, from)
+	c.withInstance(nil, func(m *instance) { c.checkRestore(m, snapshot, from, to) })
 }
 
+// checkRestore restores a snapshot of index to on a machine at index from, with crashes during and after Restore.
 func (c *diskCheck) checkRestore(m *instance, snapshot []byte, from, to int) {
 	m.advance(0, from)
 	m.sync()
 	m.files.recordDuring(func() { m.restore(snapshot) })
 	m.files.record()
-	inside := m.files.take()
-	expect(StaleState, fmt.Sprintf("after Restore at index %d, ", from), m.compare(to))
-	m.advance(to, to) // a replica does so, because the snapshot need not have receipts
+	inside := m.files.takeImages()
+	failOnDifference(StaleState, fmt.Sprintf("after Restore at index %d, ", from), m.compare(to))
+	m.advance(to, to) // an empty commit, as on a replica: the snapshot need not have receipts
 	m.sync()
 	m.files.record()
 	run := batchRun{commits: []replica.Receipt{newReceipt(to, to)}}
-	c.reopen(m.files.take(), NotDurable, "after Restore and a Commit", func(m *instance) { run.checkRecovery(m, 1) })
+	c.reopen(m.files.takeImages(), NotDurable, "after Restore and a Commit",
+		func(m *instance) { run.checkRecovery(m, 1) })
 	c.reopen(inside, TornRestore, "inside Restore", func(m *instance) {
 		if m.receipts().has(newReceipt(from, to).Data) || m.compare(from) != "" {
-			expect(TornRestore, "it is not as before, but ", m.compare(to))
+			failOnDifference(TornRestore, "it is not as before, but ", m.compare(to))
 		}
 		m.restore(snapshot)
-		expect(TornRestore, "after a second Restore, ", m.compare(to))
+		failOnDifference(TornRestore, "after a second Restore, ", m.compare(to))
 	})
 }

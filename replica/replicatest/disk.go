@@ -70,12 +70,13 @@ func FindDisk[M replica.DiskMachine](t *testing.T, s DiskSimulation[M]) *Failure
 			defer w.enter("DiskSimulation.State")()
 			return s.State(m.(M))
 		}
-		f, few := shrink(s.drawSteps(seed), c.checkAll)
+		f, shrunk := shrink(s.drawSteps(seed), c.checkAll)
 		if f == nil {
 			return nil
 		}
-		// Map order may pass one repetition, and then look like any other fault.
-		return cmp.Or(try(few, func(steps []step) { c.checkRepeats(steps, 20) }), f)
+		// A dependence on map order may pass one replay by chance, and then look like another fault. Rule it out with
+		// more replays.
+		return cmp.Or(catchFailure(shrunk, func(steps []step) { c.checkRepeats(steps, 20) }), f)
 	})
 }
 

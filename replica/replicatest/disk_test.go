@@ -21,7 +21,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// boltGuests records the visits of guests in bbolt. The field bug selects a fault.
+// boltGuests is a DiskMachine that records the visits of guests in bbolt. The field bug selects a deliberate fault.
 type boltGuests struct {
 	*bbolt.DB
 	bug      string
@@ -34,7 +34,7 @@ func openGuests(bug string) func(dir string) (*boltGuests, error) {
 	return func(dir string) (*boltGuests, error) {
 		options := bbolt.Options{NoSync: true, NoGrowSync: true, PageSize: 1024}
 		if bug != "" {
-			options.InitialMmapSize = 1 << 20 // no batch waits for a view
+			options.InitialMmapSize = 1 << 20 // large enough that no batch must wait for a view to remap the file
 		}
 		db, err := bbolt.Open(filepath.Join(dir, "db"), 0o600, &options)
 		if err != nil {
@@ -165,7 +165,7 @@ func (t *transaction) Commit(r replica.Receipt) (err error) {
 		return t.Tx.Commit()
 	case "two transactions":
 		err = t.split()
-		<-time.After(time.Millisecond * 3 / 2) // of simulated time: a crash here does not depend on the scheduler
+		<-time.After(time.Millisecond * 3 / 2) // simulated time, so that a crash image is taken here on every run
 	case "deletes too many":
 		r.Obsolete++
 	case "deletes none":

@@ -15,9 +15,9 @@ import (
 // An image holds the files that a process would leave if it were killed at one moment.
 type image = fstest.MapFS
 
-// takeImage reads dir until it gets the same twice in a row, because its machine may be writing (the double collect of
+// captureImage reads dir until two reads in a row are equal, because the machine may be writing (the double collect of
 // Afek et al., Atomic Snapshots of Shared Memory).
-func takeImage(dir string) (image, error) {
+func captureImage(dir string) (image, error) {
 	for last := image(nil); ; {
 		next, err := readFiles(os.DirFS(dir))
 		if errors.Is(err, fs.ErrNotExist) { // a file was renamed or removed meanwhile
@@ -46,7 +46,7 @@ func readFiles(dir fs.FS) (image, error) {
 	})
 }
 
-// recorder collects the different images of a directory.
+// recorder collects the distinct images of a directory as it changes.
 type recorder struct {
 	dir    string
 	mu     sync.Mutex
@@ -55,7 +55,7 @@ type recorder struct {
 }
 
 func (r *recorder) record() {
-	next, err := takeImage(r.dir)
+	next, err := captureImage(r.dir)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if err != nil {
@@ -65,9 +65,10 @@ func (r *recorder) record() {
 	}
 }
 
-// recordDuring records on another goroutine for as long as f runs. No hook shows what a machine does inside a call.
+// recordDuring records images on another goroutine while f runs. It must poll, because no hook shows what a machine
+// does inside a call.
 func (r *recorder) recordDuring(f func()) {
-	const burst = 100 // images, after which the bubble's clock may advance
+	const burst = 100 // images between sleeps, which let synctest's fake clock advance
 	var sampler sync.WaitGroup
 	done := make(chan struct{})
 	defer sampler.Wait()
@@ -90,8 +91,8 @@ func (r *recorder) recordDuring(f func()) {
 	f()
 }
 
-// take returns the images since its last call.
-func (r *recorder) take() (images []image) {
+// takeImages returns the images recorded since its last call.
+func (r *recorder) takeImages() (images []image) {
 	must(r.err)
 	images, r.images = r.images, nil
 	return images

@@ -10,16 +10,16 @@ import (
 	"paxos/replica"
 )
 
-// instance is an open DiskMachine whose calls a watchdog sees. An error of the machine ends the experiment.
+// instance is an open DiskMachine whose calls a watchdog monitors. An error of the machine ends the experiment.
 type instance struct {
 	*diskCheck
 	machine replica.DiskMachine
 	files   recorder
-	batch   replica.Batch // nil unless one is open
+	batch   replica.Batch // nil unless a batch is open
 }
 
-// with opens a machine on a copy of files, calls f, and removes the machine.
-func (c *diskCheck) with(files image, f func(*instance)) {
+// withInstance opens a machine on a copy of files, calls f, and removes the machine.
+func (c *diskCheck) withInstance(files image, f func(*instance)) {
 	dir, err := os.MkdirTemp(c.root, "")
 	must(err)
 	defer func() { must(os.RemoveAll(dir)) }()
@@ -30,10 +30,11 @@ func (c *diskCheck) with(files image, f func(*instance)) {
 	f(m)
 }
 
+// call runs f, a call of the machine's named method, under the watchdog. An error ends the experiment.
 func (m *instance) call(method string, f func() error, commands ...[]byte) {
 	defer m.watchdog.enter(method, commands...)()
 	if err := f(); err != nil {
-		expect(Panics, method+" returns: ", fmt.Sprintln(err))
+		failOnDifference(Panics, method+" returns: ", fmt.Sprintln(err))
 	}
 }
 
@@ -56,7 +57,7 @@ func (m *instance) begin() {
 	})
 }
 
-// apply applies the command after the first i in the open batch.
+// apply applies steps[i], whose index is i+1, in the open batch.
 func (m *instance) apply(i int) (result []byte) {
 	st := m.steps[i]
 	m.call("Apply", func() (err error) {
@@ -72,7 +73,7 @@ func (m *instance) commit(r replica.Receipt) {
 	m.batch = nil
 }
 
-// batchEnd returns where a batch of steps[from:to] must end, by the machine's limit.
+// batchEnd returns the end of the first batch of steps[from:to], given the machine's MaxBatch.
 func (m *instance) batchEnd(from, to int) int {
 	if limiter, ok := m.machine.(replica.BatchLimiter); ok && limiter.MaxBatch() > 0 {
 		return min(to, from+limiter.MaxBatch())
@@ -123,14 +124,14 @@ func (m *instance) snapshot(change func()) []byte {
 	return m.watchdog.writeAfter(watchedView{view, m.watchdog}, change)
 }
 
-// restore records an image before, in the middle of, and after the snapshot.
+// restore restores the snapshot, and records file images when the machine has read none, half and all of it.
 func (m *instance) restore(snapshot []byte) {
 	half, record := len(snapshot)/2, recordingReader{&m.files}
 	r := io.MultiReader(record, bytes.NewReader(snapshot[:half]), record, bytes.NewReader(snapshot[half:]), record)
 	m.call("Restore", func() error { return m.machine.Restore(r) })
 }
 
-// compareResult is apply. It returns how the result differs from that of the reference, or "".
+// compareResult applies steps[i], and returns how the result differs from that of the reference run, or "".
 func (m *instance) compareResult(i int) string {
 	if got := m.apply(i); !bytes.Equal(got, m.results[i]) {
 		return fmt.Sprintf("command %d returns %.200q instead of %.200q", i+1, got, m.results[i])
@@ -146,8 +147,8 @@ func (m *instance) compareState(n int) string {
 	return ""
 }
 
-// compare is compareState, and also compares the results of the later commands that fit into one batch, which it
-// rolls back.
+// compare checks that the machine is in the state after n commands, and returns the difference, or "". It also applies
+// as many later commands as fit into one batch, compares their results, and rolls them back.
 func (m *instance) compare(n int) string {
 	d := m.compareState(n)
 	m.begin()

@@ -47,7 +47,7 @@ const (
 type Failure struct {
 	Cause    Cause
 	Seed     uint64
-	Commands [][]byte // few commands that show the fault
+	Commands [][]byte // a short list of commands that shows the fault
 	Detail   string
 }
 
@@ -99,12 +99,12 @@ func Find[M replica.StateMachine](t *testing.T, s Simulation[M]) (f *Failure) {
 	return f
 }
 
-// eachSeed returns the first failure of try, which it calls in a new bubble for each seed.
-func eachSeed(t *testing.T, first uint64, seeds int, try func(w *watchdog, seed uint64) *Failure) *Failure {
+// eachSeed calls runSeed for each seed in a new synctest bubble, and returns the first failure.
+func eachSeed(t *testing.T, first uint64, seeds int, runSeed func(w *watchdog, seed uint64) *Failure) *Failure {
 	w := &watchdog{stalls: make(chan struct{})}
 	for i := range seeds {
 		seed := cmp.Or(first, 1) + uint64(i)
-		if f := w.run(t, func() *Failure { return try(w, seed) }); f != nil {
+		if f := w.run(t, func() *Failure { return runSeed(w, seed) }); f != nil {
 			f.Seed = seed
 			return f
 		}

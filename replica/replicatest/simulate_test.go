@@ -14,7 +14,7 @@ import (
 	"paxos/replica/replicatest"
 )
 
-// guests is a guest list. The field bug selects a fault.
+// guests is a state machine that keeps a guest list. The field bug selects a deliberate fault.
 type guests struct {
 	bug     string
 	Present map[string]bool
@@ -28,7 +28,7 @@ func (g *guests) Apply(command []byte) []byte {
 	case verb == "enter":
 		g.Present[name], g.Visits = true, g.Visits+1
 		if g.bug == "clock" {
-			g.Last = time.Now().Unix() / 3600 // no result shows it
+			g.Last = time.Now().Unix() / 3600 // differs only in the state, not in any result
 		}
 	case verb == "leave" && g.bug == "panic" && g.Present[name]:
 		panic("nobody leaves")
@@ -42,23 +42,23 @@ func (g *guests) Apply(command []byte) []byte {
 	return nil
 }
 
-// Snapshot writes the names in map order, which is no fault.
+// Snapshot writes the names in map order, which is allowed.
 func (g *guests) Snapshot(w io.Writer) error {
-	s := saved{slices.Collect(maps.Keys(g.Present)), g.Visits, g.Last}
+	s := guestSnapshot{slices.Collect(maps.Keys(g.Present)), g.Visits, g.Last}
 	if g.bug == "missing field" {
 		s.Visits = 0
 	}
 	return json.NewEncoder(w).Encode(s)
 }
 
-type saved struct {
+type guestSnapshot struct {
 	Names  []string
 	Visits int
 	Last   int64
 }
 
 func (g *guests) Restore(r io.Reader) error {
-	var s saved
+	var s guestSnapshot
 	err := json.NewDecoder(r).Decode(&s)
 	if g.bug != "stale state" {
 		clear(g.Present)

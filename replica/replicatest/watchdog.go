@@ -16,19 +16,19 @@ import (
 // A watchdog counts ticks of real time, so a pause of the whole process does not look like a call that hangs.
 const (
 	tickEvery  = 10 * time.Millisecond
-	stallTicks = 100 // until a call is taken to wait for an open view
+	stallTicks = 100 // after this many, a call is assumed to be blocked by an open view
 )
 
-var hangTicks = 3000 // tests lower it
+var hangTicks = 3000 // ticks after which a call counts as hanging; tests lower it
 
-// watchdog notices calls of a machine that do not return. It runs outside the bubble, whose clock stands still while
-// a goroutine spins or waits for a mutex.
+// watchdog detects calls of a state machine that do not return. It runs outside the synctest bubble, whose clock stands
+// still while a goroutine spins or waits for a mutex.
 type watchdog struct {
 	stalls        chan struct{} // ready at each tick from stallTicks on
 	waitsForViews bool          // a call has stalled while a view was open
 
 	mu    sync.Mutex
-	calls []*call // that are running
+	calls []*call // the running calls
 	ticks int     // since a call began or ended
 }
 
@@ -37,7 +37,7 @@ type call struct {
 	commands [][]byte
 }
 
-// enter records that a call begins.
+// enter records that a call begins. The caller calls leave when the call returns.
 func (w *watchdog) enter(method string, commands ...[]byte) (leave func()) {
 	c := &call{method, commands}
 	w.mu.Lock()
@@ -69,7 +69,7 @@ func (w *watchdog) run(t *testing.T, find func() *Failure) *Failure {
 			if deadlock := recover(); deadlock != nil {
 				calls, _ := w.tick()
 				if len(calls) == 0 {
-					panic(deadlock) // the machine has left goroutines behind
+					panic(deadlock) // no call hangs, so the machine has leaked goroutines
 				}
 				f = hangFailure(calls, <-bubble)
 			}
@@ -97,13 +97,14 @@ func (w *watchdog) run(t *testing.T, find func() *Failure) *Failure {
 	}
 }
 
+// hangFailure describes the hanging calls, with the stacks of the machine's goroutines in the given bubble.
 func hangFailure(calls []*call, bubble string) *Failure {
 	f := &Failure{Cause: Hangs}
 	for _, c := range calls {
 		f.Detail, f.Commands = f.Detail+c.method+" has not returned\n", append(f.Commands, c.commands...)
 	}
 	for _, stack := range stacks(true) {
-		// The frames from this package on are not the machine's.
+		// Keep only the machine's frames, which come before the first frame of this package.
 		if own, _, _ := strings.Cut(stack, "/replicatest."); bubbleOf(stack) == bubble &&
 			!strings.Contains(own, "testing/synctest.") {
 			f.Detail += fmt.Sprintf("\n%s\n", own[:max(0, strings.LastIndex(own, "\n"))])
@@ -124,8 +125,9 @@ func bubbleOf(stack string) string {
 	return bubble
 }
 
-// writeAfter returns what view writes after change has run. A machine may wait for its view, so the view is written
-// earlier if a call of change stalls. That takes real time, so from then on all views are written first.
+// writeAfter runs change, then writes view and returns its bytes. A machine may block until its open view is written,
+// so the view is written early if a call in change stalls. Detecting a stall takes real time, so after the first stall
+// all views are written before change runs.
 func (w *watchdog) writeAfter(view io.WriterTo, change func()) []byte {
 	var b bytes.Buffer
 	var failure *Failure
@@ -139,7 +141,7 @@ func (w *watchdog) writeAfter(view io.WriterTo, change func()) []byte {
 				w.waitsForViews = true
 			}
 		}
-		failure = try(nil, func([]step) { _, err := view.WriteTo(&b); must(err) })
+		failure = catchFailure(nil, func([]step) { _, err := view.WriteTo(&b); must(err) })
 	})
 	if waits {
 		writer.Wait()

@@ -11,7 +11,8 @@ import (
 	"paxos/replica/replicatest"
 )
 
-// lockedGuests cannot apply while a view is open, like a bbolt file that must grow. It also sees the log time.
+// lockedGuests is a guest list that cannot apply commands while a view is open, like a bbolt file that must grow. It is
+// a TimedApplier. Its methods call the hook enter, in which a test can make them hang.
 type lockedGuests struct {
 	*guests
 	views sync.RWMutex
@@ -55,6 +56,7 @@ func lockedSimulation(enter func(method string)) replicatest.Simulation[*lockedG
 		New: func() *lockedGuests { return &lockedGuests{guests: s.New(), enter: enter} }}
 }
 
+// wantHang makes the named method call hang, and checks that Find reports that method with its stack.
 func wantHang(t *testing.T, method string, hang func()) {
 	t.Helper()
 	f := replicatest.Find(t, lockedSimulation(func(entered string) {

@@ -8,29 +8,30 @@ import (
 	"paxos/replica"
 )
 
-// watched is a StateMachine whose calls a watchdog sees.
-type watched[M replica.StateMachine] struct {
+// watchedMachine wraps a StateMachine and reports each call to a watchdog.
+type watchedMachine[M replica.StateMachine] struct {
 	machine  M
 	watchdog *watchdog
 }
 
-// timedWatched is a type of its own, because the cluster of a TimedApplier proposes commands while it is idle.
-type timedWatched[M replica.StateMachine] struct{ watched[M] }
+// timedWatchedMachine adds ApplyAt. It is a separate type, because the cluster of a TimedApplier behaves differently:
+// it proposes commands while it is idle.
+type timedWatchedMachine[M replica.StateMachine] struct{ watchedMachine[M] }
 
-func (m watched[M]) forSimulator() replica.StateMachine {
+func (m watchedMachine[M]) forSimulator() replica.StateMachine {
 	if _, ok := any(m.machine).(replica.TimedApplier); ok {
-		return timedWatched[M]{m}
+		return timedWatchedMachine[M]{m}
 	}
 	return m
 }
 
-func (m timedWatched[M]) ApplyAt(slot uint64, logTime time.Duration, command []byte) []byte {
+func (m timedWatchedMachine[M]) ApplyAt(slot uint64, logTime time.Duration, command []byte) []byte {
 	return m.apply(step{Slot: slot, LogTime: logTime, Command: command})
 }
 
-func (m watched[M]) Apply(command []byte) []byte { return m.apply(step{Command: command}) }
+func (m watchedMachine[M]) Apply(command []byte) []byte { return m.apply(step{Command: command}) }
 
-func (m watched[M]) apply(st step) []byte {
+func (m watchedMachine[M]) apply(st step) []byte {
 	if timed, ok := any(m.machine).(replica.TimedApplier); ok {
 		defer m.watchdog.enter("ApplyAt", st.Command)()
 		return bytes.Clone(timed.ApplyAt(st.Slot, st.LogTime, bytes.Clone(st.Command)))
@@ -39,28 +40,28 @@ func (m watched[M]) apply(st step) []byte {
 	return bytes.Clone(m.machine.Apply(bytes.Clone(st.Command)))
 }
 
-func (m watched[M]) Snapshot(w io.Writer) error {
+func (m watchedMachine[M]) Snapshot(w io.Writer) error {
 	defer m.watchdog.enter("Snapshot")()
 	return m.machine.Snapshot(w)
 }
 
-func (m watched[M]) snapshot() []byte {
+func (m watchedMachine[M]) snapshot() []byte {
 	var b bytes.Buffer
 	must(m.Snapshot(&b))
 	return b.Bytes()
 }
 
-func (m watched[M]) Restore(r io.Reader) error {
+func (m watchedMachine[M]) Restore(r io.Reader) error {
 	defer m.watchdog.enter("Restore")()
 	return m.machine.Restore(r)
 }
 
-func (m watched[M]) restored(snapshot []byte) watched[M] {
+func (m watchedMachine[M]) mustRestore(snapshot []byte) watchedMachine[M] {
 	must(m.Restore(bytes.NewReader(snapshot)))
 	return m
 }
 
-func (m watched[M]) Digest() []byte { return m.watchdog.digest(m.machine) }
+func (m watchedMachine[M]) Digest() []byte { return m.watchdog.digest(m.machine) }
 
 // digest returns nil unless machine is a Digester.
 func (w *watchdog) digest(machine any) []byte {
@@ -71,7 +72,7 @@ func (w *watchdog) digest(machine any) []byte {
 	return nil
 }
 
-func (m watched[M]) Freeze() io.WriterTo {
+func (m watchedMachine[M]) Freeze() io.WriterTo {
 	if f, ok := any(m.machine).(replica.Freezer); ok {
 		defer m.watchdog.enter("Freeze")()
 		return watchedView{f.Freeze(), m.watchdog}
@@ -79,7 +80,7 @@ func (m watched[M]) Freeze() io.WriterTo {
 	return bytes.NewReader(m.snapshot())
 }
 
-// watchedView closes its view when it has written it.
+// watchedView wraps a frozen view, reports its calls to a watchdog, and closes it after WriteTo.
 type watchedView struct {
 	view     io.WriterTo
 	watchdog *watchdog
