@@ -1,5 +1,5 @@
-// Command bench measures our cluster and its peers side by side; "go run
-// ./test/cmd/bench" in the module above builds and runs it. See -h.
+// Command bench measures our cluster side by side with other systems, such as etcd. To build and run it, use "go run
+// ./test/cmd/bench" at the top of the repository. See -h.
 package main
 
 import (
@@ -12,8 +12,8 @@ import (
 	"paxos/test/bench/run"
 )
 
-// init keeps other goroutines off the first thread. The kernel reports that thread's network namespace and
-// scheduling policy as the process's, and the rows of machines change both on threads of their own.
+// init keeps other goroutines off the main thread. The kernel reports that thread's network namespace and scheduling
+// policy as the process's, and benchmarks on simulated machines change both on other threads.
 func init() { runtime.LockOSThread() }
 
 func main() {

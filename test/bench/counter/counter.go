@@ -1,8 +1,8 @@
 // Package counter runs one page counter on three libraries: package replica, hashicorp/raft and dragonboat. The callers
 // are goroutines inside the three processes (test/bench/counter/replicas), so no client and no HTTP is measured.
 //
-// The variant Jobs runs the queue of examples/jobs instead. There an increment is a job: added, taken and finished.
-// The variants SQL and SingleSQL run the database of examples/sqlite, where it is an insert.
+// The variant Jobs runs the queue of examples/jobs instead, where one increment adds, takes and finishes a job. The
+// variants SQL and SingleSQL run the database of examples/sqlite, where one increment inserts a row.
 package counter
 
 import (
@@ -23,19 +23,19 @@ import (
 )
 
 const (
-	// Variant follows the library in the name of a system, as in "raft/counter".
+	// Variant is the plain counter. A system's name is a library and a variant, as in "raft/counter".
 	Variant = "counter"
 	// Jobs is the variant with its state on disk. hashicorp/raft has no interface for that.
 	Jobs = "jobs"
-	// SQL has batches where the library has them, and SingleSQL one command in each transaction.
+	// SQL applies many commands per transaction if the library supports that. SingleSQL applies only one.
 	SQL, SingleSQL = "sql", "sql-single"
 	// PayloadBytes is the size of a job's payload, and RowBytes that of a row.
 	PayloadBytes, RowBytes = 256, 100
-	// Package is the program of the members.
+	// Package is the import path of the program that each member runs.
 	Package = "paxos/test/bench/counter/replicas"
 )
 
-// Load is what callers have done.
+// Load holds the counts and latencies of the callers' increments.
 type Load struct {
 	Applied, Failed int64
 	P50, P99        time.Duration
@@ -45,13 +45,13 @@ type Load struct {
 type Cluster struct {
 	members.Cluster
 	variant string
-	http    []string // of each member
+	http    []string // each member's HTTP address
 }
 
 // New returns a cluster that is not started. library is "paxos", "raft" or "dragonboat".
 func New(library, variant, program string) *Cluster {
 	c := &Cluster{variant: variant}
-	c.System, c.Program, c.Leads = library, program, c.leads
+	c.System, c.Program, c.Leads = library, program, c.findLeader
 	return c
 }
 
@@ -60,7 +60,7 @@ func (c *Cluster) Start(ctx context.Context, dir string) (err error) {
 	if c.http, err = members.Addresses(members.Size); err != nil {
 		return err
 	}
-	// Package replica derives further ports from this one, so the members get a loopback address of their own.
+	// Package replica derives further ports from the given one, so each cluster gets its own loopback address.
 	host := fmt.Sprintf("127.77.%d.%d", rand.IntN(256), 1+rand.IntN(254))
 	list := strings.Join([]string{host + ":7001", host + ":7002", host + ":7003"}, ",")
 	var args [members.Size][]string
@@ -69,14 +69,14 @@ func (c *Cluster) Start(ctx context.Context, dir string) (err error) {
 			"-http", c.http[i], "-data", filepath.Join(dir, c.Member(i))}
 	}
 	return c.Run(ctx, dir, args, func(ctx context.Context) (err error) {
-		if c.Leader, err = c.leads(ctx); err == nil {
+		if c.Leader, err = c.findLeader(ctx); err == nil {
 			_, err = c.Count(ctx)
 		}
 		return err
 	})
 }
 
-func (c *Cluster) ask(ctx context.Context, member int, target string, into any) error {
+func (c *Cluster) getJSON(ctx context.Context, member int, target string, into any) error {
 	answer, err := wire.Get(ctx, c.http[member], target)
 	if err != nil {
 		return err
@@ -84,13 +84,13 @@ func (c *Cluster) ask(ctx context.Context, member int, target string, into any) 
 	return json.Unmarshal(answer.Body, into)
 }
 
-// leads returns the leader, once all members answer.
-func (c *Cluster) leads(ctx context.Context) (leader int, err error) {
+// findLeader returns the leader, once all members answer.
+func (c *Cluster) findLeader(ctx context.Context) (leader int, err error) {
 	err = errors.New("no member leads")
 	for i := range c.http {
 		var leads bool
-		if failed := c.ask(ctx, i, "/leads", &leads); failed != nil {
-			return 0, failed
+		if getErr := c.getJSON(ctx, i, "/leads", &leads); getErr != nil {
+			return 0, getErr
 		}
 		if leads {
 			leader, err = i, nil
@@ -99,20 +99,20 @@ func (c *Cluster) leads(ctx context.Context) (leader int, err error) {
 	return leader, err
 }
 
-// Count reads the counter, linearizably. It reads the jobs at every member.
+// Count reads the counter linearizably. For Jobs it also checks that every member has the same count.
 func (c *Cluster) Count(ctx context.Context) (count int64, err error) {
-	err = c.ask(ctx, c.Leader, "/count", &count)
+	err = c.getJSON(ctx, c.Leader, "/count", &count)
 	for i := 1; i < members.Size && c.variant == Jobs && err == nil; i++ {
 		var other int64
-		if err = c.ask(ctx, (c.Leader+i)%members.Size, "/count", &other); err == nil && other != count {
+		if err = c.getJSON(ctx, (c.Leader+i)%members.Size, "/count", &other); err == nil && other != count {
 			err = fmt.Errorf("the leader has %d jobs, and a follower %d", count, other)
 		}
 	}
 	return count, err
 }
 
-// Call lets callers increment the counter for a time. They are all at the leader, or dealt out to the members,
-// beginning with a follower. The latencies are those of the slowest member.
+// Call lets callers increment the counter for the duration d. They all run at the leader if atLeader is set, and are
+// otherwise spread over the members, beginning with a follower. The latencies are those of the slowest member.
 func (c *Cluster) Call(ctx context.Context, callers int, atLeader bool, d time.Duration) (sum Load, err error) {
 	var shares [members.Size]int
 	for i := range callers {
@@ -124,18 +124,18 @@ func (c *Cluster) Call(ctx context.Context, callers int, atLeader bool, d time.D
 	}
 	var loads [members.Size]Load
 	var errs [members.Size]error
-	var calling sync.WaitGroup
+	var wg sync.WaitGroup
 	for i, share := range shares {
-		calling.Go(func() {
-			errs[i] = c.ask(ctx, i, fmt.Sprintf("/call?callers=%d&ms=%d", share, d.Milliseconds()), &loads[i])
+		wg.Go(func() {
+			errs[i] = c.getJSON(ctx, i, fmt.Sprintf("/call?callers=%d&ms=%d", share, d.Milliseconds()), &loads[i])
 		})
 	}
-	calling.Wait()
+	wg.Wait()
 	for _, l := range loads {
 		sum = Load{sum.Applied + l.Applied, sum.Failed + l.Failed, max(sum.P50, l.P50), max(sum.P99, l.P99)}
 	}
 	return sum, errors.Join(errs[:]...)
 }
 
-// Way implements system.System.
+// Way implements system.System. It always fails, because the callers run inside the members.
 func (*Cluster) Way(string) (system.Way, error) { return nil, system.ErrNot }

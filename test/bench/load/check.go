@@ -9,39 +9,42 @@ import (
 	"time"
 )
 
-// check reads back an even sample of the acknowledged keys through another user, and returns their number.
-func (w *worker) check(ctx context.Context, most int) (int, error) {
-	var known []int
+// readBack reads up to limit acknowledged keys, evenly spaced, through another user. It returns how many it has read.
+func (w *worker) readBack(ctx context.Context, limit int) (int, error) {
+	var ackedKeys []int
 	for n, k := range w.keys {
 		if k.acked > 0 {
-			known = append(known, n)
+			ackedKeys = append(ackedKeys, n)
 		}
 	}
-	most = min(most, len(known))
-	for i := range most {
-		n := known[i*len(known)/most]
-		if err := w.patiently(ctx, func(ctx context.Context) error { return w.getBy(ctx, w.reader, n) }); err != nil {
+	limit = min(limit, len(ackedKeys))
+	for i := range limit {
+		n := ackedKeys[i*len(ackedKeys)/limit]
+		if err := w.retry(ctx, func(ctx context.Context) error {
+			return w.getAndVerify(ctx, w.reader,
+				n)
+		}); err != nil {
 			return i, fmt.Errorf("reading back: %w", err)
 		}
 	}
-	return most, nil
+	return limit, nil
 }
 
-// testifies is the time between two checks of a witness.
-const testifies = 100 * time.Millisecond
+// witnessInterval is the time between two checks in runWitness.
+const witnessInterval = 100 * time.Millisecond
 
-// testify writes now and then, and has another user read the value. Without it, a load that only reads could never see
-// a stale value. Its operations are not counted.
-func (w *worker) testify(ctx context.Context, stop *atomic.Bool) {
-	for !stop.Load() && Wait(ctx, testifies) == nil {
+// runWitness periodically writes a key and reads it through another user. Without such a witness, a read-only load
+// could never see a stale value. Its operations are not counted.
+func (w *worker) runWitness(ctx context.Context, stop *atomic.Bool) {
+	for !stop.Load() && Wait(ctx, witnessInterval) == nil {
 		n := rand.IntN(len(w.keys))
-		put := w.put(ctx, n) // if it was not acknowledged, little can be said of it
-		switch err := w.getBy(ctx, w.reader, n); {
+		putErr := w.put(ctx, n) // the read below verifies this put only if it was acknowledged
+		switch err := w.getAndVerify(ctx, w.reader, n); {
 		case errors.Is(err, ErrOld):
-			w.wrong = err
+			w.violation = err
 			return
-		case err == nil && put == nil:
-			w.seen++
+		case err == nil && putErr == nil:
+			w.verifiedReads++
 		}
 	}
 }

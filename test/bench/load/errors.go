@@ -13,8 +13,8 @@ import (
 	"paxos/test/bench/wire"
 )
 
-// kind returns the category under which an error is counted.
-func kind(err error) string {
+// errorKind returns the category under which an error is counted.
+func errorKind(err error) string {
 	var status *wire.StatusError
 	var timeout net.Error
 	switch {

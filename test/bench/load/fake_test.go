@@ -11,50 +11,50 @@ import (
 	"paxos/test/bench/system"
 )
 
-// store is a fake cluster, kept in a map, that a test can make misbehave.
-type store struct {
-	mu      sync.Mutex
-	keys    map[string]string
-	writes  int
-	forget  int           // every so-many-th acknowledged write is not kept
-	refuse  int           // every so-many-th write is refused
-	late    time.Duration // of every operation
-	batches bool
-	old     map[string]string // what reads give, if it is not nil
+// fakeStore is a fake cluster, kept in a map, that a test can make misbehave.
+type fakeStore struct {
+	mu          sync.Mutex
+	keys        map[string]string
+	writes      int
+	loseEvery   int           // every nth write is acknowledged but not stored
+	refuseEvery int           // every nth write is refused
+	latency     time.Duration // of every operation
+	batches     bool
+	staleKeys   map[string]string // if not nil, reads return these values
 }
 
 var errRefused = errors.New("refused")
 
-func (s *store) User(int) (system.User, error) { return &fakeUser{s}, nil }
-func (s *store) Close() error                  { return nil }
+func (s *fakeStore) User(int) (system.User, error) { return &fakeUser{s}, nil }
+func (s *fakeStore) Close() error                  { return nil }
 
-type fakeUser struct{ s *store }
+type fakeUser struct{ s *fakeStore }
 
 func (u *fakeUser) Put(ctx context.Context, key string, value []byte) error {
-	if u.s.late > 0 {
-		_ = Wait(ctx, u.s.late)
+	if u.s.latency > 0 {
+		_ = Wait(ctx, u.s.latency)
 	}
 	u.s.mu.Lock()
 	defer u.s.mu.Unlock()
 	u.s.writes++
-	if u.s.refuse > 0 && u.s.writes%u.s.refuse == 0 {
+	if u.s.refuseEvery > 0 && u.s.writes%u.s.refuseEvery == 0 {
 		return errRefused
 	}
-	if u.s.forget == 0 || u.s.writes%u.s.forget != 0 {
+	if u.s.loseEvery == 0 || u.s.writes%u.s.loseEvery != 0 {
 		u.s.keys[key] = string(value)
 	}
 	return nil
 }
 
 func (u *fakeUser) Get(ctx context.Context, key string) ([]byte, error) {
-	if u.s.late > 0 {
-		_ = Wait(ctx, u.s.late)
+	if u.s.latency > 0 {
+		_ = Wait(ctx, u.s.latency)
 	}
 	u.s.mu.Lock()
 	defer u.s.mu.Unlock()
 	from := u.s.keys
-	if u.s.old != nil {
-		from = u.s.old
+	if u.s.staleKeys != nil {
+		from = u.s.staleKeys
 	}
 	value, ok := from[key]
 	if !ok {
@@ -75,19 +75,19 @@ func (u *fakeUser) PutAll(ctx context.Context, keys []string, values [][]byte) e
 	return nil
 }
 
-func (s *store) remember() {
+func (s *fakeStore) freezeReads() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.old = maps.Clone(s.keys)
+	s.staleKeys = maps.Clone(s.keys)
 }
 
-func (s *store) catchUp() {
+func (s *fakeStore) unfreezeReads() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.old = nil
+	s.staleKeys = nil
 }
 
-func crowd(t *testing.T, s *store, op Op) *Crowd {
+func newTestCrowd(t *testing.T, s *fakeStore, op Op) *Crowd {
 	t.Helper()
 	s.keys = map[string]string{}
 	s.batches = true

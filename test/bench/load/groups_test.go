@@ -36,14 +36,14 @@ func (u *conditionalUser) PutIfUnchanged(context.Context, string, []byte) error 
 }
 
 func TestConditionalPutIsNeverAPlainPut(t *testing.T) {
-	s := &store{}
-	w := crowd(t, s, ConditionalPut).workers[0]
-	if _, err := w.one(t.Context()); !errors.Is(err, system.ErrNot) {
+	s := &fakeStore{}
+	w := newTestCrowd(t, s, ConditionalPut).workers[0]
+	if _, err := w.operate(t.Context()); !errors.Is(err, system.ErrNot) {
 		t.Errorf("a user without conditional puts: %v", err)
 	}
 	user := &conditionalUser{User: w.user}
 	w.user = user
-	if _, err := w.one(t.Context()); err != nil || user.puts != 1 || s.writes != 0 {
+	if _, err := w.operate(t.Context()); err != nil || user.puts != 1 || s.writes != 0 {
 		t.Errorf("%d conditional and %d plain puts: %v", user.puts, s.writes, err)
 	}
 }

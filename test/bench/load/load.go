@@ -21,7 +21,7 @@ type Op string
 const (
 	Put   Op = "put"
 	Get   Op = "get"   // linearizable
-	Batch Op = "batch" // BatchSize puts in one request; each counts
+	Batch Op = "batch" // BatchSize puts in one request; each put counts as an operation
 
 	ConditionalPut Op = "conditional-put" // see system.ConditionalPutter
 )
@@ -33,37 +33,37 @@ const BatchSize = 64
 // large ones it would keep all of them in memory, and replay them at a start.
 const fillBytes = 100_000
 
-// Spec is a load.
+// Spec describes a load.
 type Spec struct {
 	Op    Op
 	Users int
 	Size  int // bytes of a value
-	Keys  int // of each user
-	// Groups is how many groups of users are also counted apart; user n is in group n mod Groups. It may be 0.
+	Keys  int // number of keys per user
+	// Groups is the number of user groups that are also counted separately; user n is in group n mod Groups. It may be
+	// 0.
 	Groups int
 	// Warmup is not counted. The counted intervals, each of length Interval, follow it.
 	Warmup    time.Duration
 	Interval  time.Duration
 	Intervals int
-	// Ops is how many operations must be acknowledged. The load adds intervals until then, up to twice as many; 0 adds
-	// none.
+	// Ops is how many operations must be acknowledged. The load adds intervals until then, up to twice Intervals in
+	// all. With 0 it adds none.
 	Ops int64
 	// Rate is how many operations all users together begin per second; 0 means a closed loop. If all users are busy, an
 	// operation begins late, and the delay is part of its latency.
 	Rate float64
-	// Patience is how long a user retries one operation. With 0 it tries once, within the time limit of its system.Way.
+	// Patience is how long a user retries one operation. With 0 it tries once, within its connection's time limit.
 	Patience time.Duration
 	// Acked, if not nil, is called with the time of each acknowledgement, from any goroutine.
 	Acked func(at time.Time)
-	// Interrupting lets a user that has an answer preempt the servers, whose processors it shares. Otherwise users are
-	// scheduled as batch work.
+	// Interrupting lets a user that has received a response preempt the servers, whose processors it shares. Otherwise
+	// users run under SCHED_BATCH.
 	Interrupting bool
-	// Sample is how many keys are read back afterwards: all of them, if there are
-	// not more.
+	// Sample is the maximum number of keys that are read back afterwards.
 	Sample int
 }
 
-// Moments are called at the start and the end of the counted time.
+// Moments holds optional functions that are called at the start and the end of the counted time.
 type Moments struct {
 	Begin, End func() error
 }
@@ -75,19 +75,19 @@ type Outcome struct {
 	Seconds float64
 	Latency *quantile.Histogram
 	Errors  map[string]int64    // by kind
-	Refused *quantile.Histogram // how long those took that went wrong
+	Refused *quantile.Histogram // latencies of the failed operations
 	// Checked is how many keys were read back.
 	Checked int
 	Groups  []Group
 }
 
-// Group is the part of an Outcome that one group of users had.
+// Group is the part of an Outcome that belongs to one group of users.
 type Group struct {
 	Ops     int64
 	Latency quantile.Histogram
 }
 
-// Rate is the median of the intervals.
+// Rate returns the median rate of the intervals.
 func (o Outcome) Rate() float64 {
 	if len(o.Rates) == 0 {
 		return 0
@@ -108,19 +108,19 @@ func (o Outcome) Failed() float64 {
 	return float64(n) / float64(n+o.Ops)
 }
 
-// Crowd is the users of one cluster, each with a record of its writes.
+// Crowd is the set of users that load one cluster, each with a record of its writes.
 type Crowd struct {
-	spec    Spec
-	values  Values
-	workers []*worker
-	tally   *tally // of this Run
-	pace    *pace
-	lone    bool    // all workers share one user
-	witness *worker // nil if there is none
+	spec          Spec
+	values        Values
+	workers       []*worker
+	tally         *tally // of the current Run
+	pacer         *pacer
+	sharesOneUser bool    // set after a failover; the workers must then take turns
+	witness       *worker // writes during a read-only load, to expose stale reads; otherwise nil
 }
 
 // NewCrowd makes the users.
-func NewCrowd(spec Spec, way system.Way) (*Crowd, error) {
+func NewCrowd(spec Spec, connector system.Way) (*Crowd, error) {
 	if spec.Users < 1 || spec.Keys < 1 || spec.Interval <= 0 || spec.Intervals < 1 {
 		return nil, fmt.Errorf("a load needs users, keys and intervals: %+v", spec)
 	}
@@ -129,18 +129,18 @@ func NewCrowd(spec Spec, way system.Way) (*Crowd, error) {
 	}
 	c := &Crowd{spec: spec, values: NewValues(spec.Size)}
 	for i := range spec.Users {
-		user, err := way.User(i)
+		user, err := connector.User(i)
 		if err != nil {
 			return nil, fmt.Errorf("user %d: %w", i, err)
 		}
 		c.workers = append(c.workers, newWorker(i, user, c))
 	}
-	// The next worker's user does the reading back, when it is otherwise idle.
+	// Each worker reads back through the next worker's user, which is idle at that time.
 	for i, w := range c.workers {
 		w.reader = c.workers[(i+1)%len(c.workers)].user
 		if spec.Users == 1 {
 			var err error
-			if w.reader, err = way.User(i + 1); err != nil {
+			if w.reader, err = connector.User(i + 1); err != nil {
 				return nil, fmt.Errorf("user %d: %w", i+1, err)
 			}
 		}
@@ -149,7 +149,7 @@ func NewCrowd(spec Spec, way system.Way) (*Crowd, error) {
 		c.witness = newWorker(spec.Users, nil, c)
 		for n, user := range []*system.User{&c.witness.user, &c.witness.reader} {
 			var err error
-			if *user, err = way.User(spec.Users + n); err != nil {
+			if *user, err = connector.User(spec.Users + n); err != nil {
 				return nil, fmt.Errorf("the witness: %w", err)
 			}
 		}
@@ -157,25 +157,25 @@ func NewCrowd(spec Spec, way system.Way) (*Crowd, error) {
 	return c, nil
 }
 
-// all lets every worker do its part at once.
-func (c *Crowd) all(do func(*worker) error) error {
+// forEachWorker calls do for every worker, concurrently unless they share one user.
+func (c *Crowd) forEachWorker(do func(*worker) error) error {
 	errs := make([]error, len(c.workers))
-	if c.lone {
+	if c.sharesOneUser {
 		for i, w := range c.workers {
 			errs[i] = do(w)
 		}
-		return firstOf(errs)
+		return summarizeErrors(errs)
 	}
 	var running sync.WaitGroup
 	for i, w := range c.workers {
 		running.Go(func() { errs[i] = do(w) })
 	}
 	running.Wait()
-	return firstOf(errs)
+	return summarizeErrors(errs)
 }
 
-// firstOf returns the first error and the number of errors, because 512 users often all report the same one.
-func firstOf(errs []error) error {
+// summarizeErrors returns the first error and the number of errors, because 512 users often all report the same one.
+func summarizeErrors(errs []error) error {
 	errs = slices.DeleteFunc(errs, func(err error) bool { return err == nil })
 	switch len(errs) {
 	case 0:
@@ -186,71 +186,72 @@ func firstOf(errs []error) error {
 	return fmt.Errorf("%w (and %d more)", errs[0], len(errs)-1)
 }
 
-// fillers is how many users fill the store at once. With more, each would time out behind the others' large values.
-const fillers = 64
+// maxFillers is how many users fill the store at once. With more, each would time out behind the others' large values.
+const maxFillers = 64
 
-// Fill writes every key once: for loads that read.
+// Fill writes every key once, to prepare a load that reads.
 func (c *Crowd) Fill(ctx context.Context) error {
-	turns := make(chan struct{}, fillers)
-	return c.all(func(w *worker) error {
-		turns <- struct{}{}
-		defer func() { <-turns }()
+	semaphore := make(chan struct{}, maxFillers)
+	return c.forEachWorker(func(w *worker) error {
+		semaphore <- struct{}{}
+		defer func() { <-semaphore }()
 		return w.fill(ctx)
 	})
 }
 
 // Run drives the load. The users stop when the counted time is over, or ctx ends.
-func (c *Crowd) Run(ctx context.Context, at Moments) (Outcome, error) {
+func (c *Crowd) Run(ctx context.Context, hooks Moments) (Outcome, error) {
 	counted := c.spec.Interval * time.Duration(c.spec.Intervals)
 	var stop atomic.Bool
 	begin := time.Now().Add(c.spec.Warmup)
 	c.tally = newTally(c.spec, begin)
 	if c.spec.Rate > 0 {
-		c.pace = newPace(c.spec.Rate, time.Now())
+		c.pacer = newPacer(c.spec.Rate, time.Now())
 	}
-	if !c.spec.Interrupting && hasDefaultPolicy(os.Getpid()) { // a policy of whoever runs the bench stays
+	if !c.spec.Interrupting && hasDefaultPolicy(os.Getpid()) { // keep a policy that the bench was started with
 		if setBatchPolicy(os.Getpid(), true) == nil {
 			defer func() { _ = setBatchPolicy(os.Getpid(), false) }()
 		}
 	}
 	var running sync.WaitGroup
-	asking, give := context.WithCancelCause(ctx)
-	defer give(nil)
+	requestCtx, cancelRequests := context.WithCancelCause(ctx)
+	defer cancelRequests(nil)
 	for _, w := range c.workers {
-		running.Go(func() { w.run(asking, &stop) })
+		running.Go(func() { w.run(requestCtx, &stop) })
 	}
 	if c.witness != nil {
-		running.Go(func() { c.witness.testify(asking, &stop) })
+		running.Go(func() { c.witness.runWitness(requestCtx, &stop) })
 	}
-	err := errors.Join(Wait(ctx, c.spec.Warmup), call(at.Begin), c.count(ctx, begin), call(at.End))
+	err := errors.Join(Wait(ctx, c.spec.Warmup), callIfSet(hooks.Begin), c.awaitCountedTime(ctx, begin),
+		callIfSet(hooks.End))
 	stop.Store(true)
-	late := time.AfterFunc(patience, func() { give(errNoAnswer) })
+	giveUp := time.AfterFunc(retryTimeout, func() { cancelRequests(errNoAnswer) })
 	running.Wait()
-	late.Stop()
-	var wrong []error
+	giveUp.Stop()
+	var violations []error
 	for _, w := range c.workers {
-		wrong = append(wrong, w.wrong)
+		violations = append(violations, w.violation)
 	}
 	if c.witness != nil {
-		wrong = append(wrong, c.witness.wrong)
-		if c.witness.seen == 0 && counted > patience/5 && ctx.Err() == nil {
-			wrong = append(wrong, errors.New("the witness never read what it had written"))
+		violations = append(violations, c.witness.violation)
+		if c.witness.verifiedReads == 0 && counted > retryTimeout/5 && ctx.Err() == nil {
+			violations = append(violations, errors.New("the witness never read what it had written"))
 		}
 	}
-	return c.tally.outcome(), errors.Join(err, firstOf(wrong))
+	return c.tally.outcome(), errors.Join(err, summarizeErrors(violations))
 }
 
-// count waits for the end of the counted time, which begins at begin.
-func (c *Crowd) count(ctx context.Context, begin time.Time) error {
+// awaitCountedTime waits for the end of the counted time, which starts at begin.
+func (c *Crowd) awaitCountedTime(ctx context.Context, begin time.Time) error {
 	for n := c.spec.Intervals; ; n++ {
 		if err := Wait(ctx, time.Until(begin.Add(time.Duration(n)*c.spec.Interval))); err != nil ||
-			c.tally.enough(n, c.spec) {
+			c.tally.finishIfEnough(n, c.spec) {
 			return err
 		}
 	}
 }
 
-func call(f func() error) error {
+func callIfSet(f func() error) error {
 	if f == nil {
 		return nil
 	}
@@ -271,12 +272,12 @@ func Wait(ctx context.Context, d time.Duration) error {
 
 // Check reads back the acknowledged writes, and returns how many keys it read. An error names a missing or stale value.
 func (c *Crowd) Check(ctx context.Context) (int, error) {
-	var looked atomic.Int64
-	most := max((c.spec.Sample+len(c.workers)-1)/len(c.workers), 1)
-	err := c.all(func(w *worker) error {
-		n, err := w.check(ctx, most)
-		looked.Add(int64(n))
+	var checked atomic.Int64
+	perWorker := max((c.spec.Sample+len(c.workers)-1)/len(c.workers), 1)
+	err := c.forEachWorker(func(w *worker) error {
+		n, err := w.readBack(ctx, perWorker)
+		checked.Add(int64(n))
 		return err
 	})
-	return int(looked.Load()), err
+	return int(checked.Load()), err
 }

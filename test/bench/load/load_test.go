@@ -9,13 +9,13 @@ import (
 	"time"
 )
 
-// brief is the simulated duration of an operation, so that a load makes the same number of them on any host.
-const brief = 50 * time.Microsecond
+// opLatency is the simulated duration of an operation, so that a load makes the same number of them on any host.
+const opLatency = 50 * time.Microsecond
 
 func TestCheckFindsAllAcknowledgedWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, op := range []Op{Put, Get, Batch} {
-			c := crowd(t, &store{late: brief}, op)
+			c := newTestCrowd(t, &fakeStore{latency: opLatency}, op)
 			if err := c.Fill(t.Context()); err != nil {
 				t.Fatal(err)
 			}
@@ -33,8 +33,8 @@ func TestCheckFindsAllAcknowledgedWrites(t *testing.T) {
 func TestCheckDetectsALostWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, op := range []Op{Put, Batch} {
-			s := &store{forget: 50, late: brief}
-			c := crowd(t, s, op)
+			s := &fakeStore{loseEvery: 50, latency: opLatency}
+			c := newTestCrowd(t, s, op)
 			if _, err := c.Run(t.Context(), Moments{}); err != nil {
 				t.Fatal(err)
 			}
@@ -47,12 +47,12 @@ func TestCheckDetectsALostWrite(t *testing.T) {
 
 func TestStaleReadIsDetected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &store{late: brief}
-		c := crowd(t, s, Get)
+		s := &fakeStore{latency: opLatency}
+		c := newTestCrowd(t, s, Get)
 		if err := c.Fill(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		s.remember()
+		s.freezeReads()
 		if err := c.Fill(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -63,8 +63,8 @@ func TestStaleReadIsDetected(t *testing.T) {
 }
 
 func TestAlteredValueIsDetected(t *testing.T) {
-	s := &store{}
-	c := crowd(t, s, Get)
+	s := &fakeStore{}
+	c := newTestCrowd(t, s, Get)
 	if err := c.Fill(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -76,15 +76,15 @@ func TestAlteredValueIsDetected(t *testing.T) {
 
 // A refused write may take effect at any time, but the value that was acknowledged before it must not be lost.
 func TestWriteWithUnknownOutcomeMayBeMissing(t *testing.T) {
-	s := &store{}
-	c := crowd(t, s, Put)
+	s := &fakeStore{}
+	c := newTestCrowd(t, s, Put)
 	w := c.workers[0]
 	put := func() { _ = w.put(t.Context(), 3) }
 	put()
 	first := s.keys[key(0, 3)]
-	s.refuse, s.writes = 1, 0
+	s.refuseEvery, s.writes = 1, 0
 	put()
-	s.refuse = 0
+	s.refuseEvery = 0
 	put()
 	third := s.keys[key(0, 3)]
 	second := string(c.values.Append(nil, 0, 2))
@@ -98,8 +98,8 @@ func TestWriteWithUnknownOutcomeMayBeMissing(t *testing.T) {
 
 func TestErrorsAreCountedByKind(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &store{refuse: 10, late: brief}
-		o, err := crowd(t, s, Put).Run(t.Context(), Moments{})
+		s := &fakeStore{refuseEvery: 10, latency: opLatency}
+		o, err := newTestCrowd(t, s, Put).Run(t.Context(), Moments{})
 		if err != nil || o.Errors["refused"] == 0 || o.Failed() < 0.05 || o.Failed() > 0.2 {
 			t.Errorf("every tenth is refused: %v, %.3f, %v", o.Errors, o.Failed(), err)
 		}
@@ -109,7 +109,7 @@ func TestErrorsAreCountedByKind(t *testing.T) {
 func TestLoadCountsOnlyOperationsThatEndInTheCountedTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, err := NewCrowd(Spec{Op: Put, Users: 3, Size: 100, Keys: 10, Warmup: time.Second, Interval: 2 * time.Second, Intervals: 2, Sample: 10},
-			&store{keys: map[string]string{}, late: 150 * time.Millisecond})
+			&fakeStore{keys: map[string]string{}, latency: 150 * time.Millisecond})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -136,8 +136,9 @@ func TestLoadCountsOnlyOperationsThatEndInTheCountedTime(t *testing.T) {
 // error also counts if its operation began before the counted time.
 func TestHangingOperationIsCounted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		run := func(warmup, late time.Duration) Outcome {
-			c, err := NewCrowd(Spec{Op: Put, Users: 3, Size: 100, Keys: 10, Warmup: warmup, Interval: time.Second, Intervals: 3, Sample: 10}, &store{keys: map[string]string{}, late: late})
+		run := func(warmup, latency time.Duration) Outcome {
+			c, err := NewCrowd(Spec{Op: Put, Users: 3, Size: 100, Keys: 10, Warmup: warmup, Interval: time.Second,
+				Intervals: 3, Sample: 10}, &fakeStore{keys: map[string]string{}, latency: latency})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -161,7 +162,7 @@ func TestHangingOperationIsCounted(t *testing.T) {
 // A wrong value must be detected during the warm-up too, and by a witness if all other users only read.
 func TestWrongValueIsDetectedDuringWarmUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &store{keys: map[string]string{}, late: 10 * time.Millisecond}
+		s := &fakeStore{keys: map[string]string{}, latency: 10 * time.Millisecond}
 		c, err := NewCrowd(Spec{Op: Get, Users: 3, Size: 100, Keys: 10, Warmup: 3 * time.Second,
 			Interval: time.Second, Intervals: 1, Sample: 10}, s)
 		if err != nil {
@@ -173,8 +174,8 @@ func TestWrongValueIsDetectedDuringWarmUp(t *testing.T) {
 		if _, err := c.Run(t.Context(), Moments{}); err != nil {
 			t.Fatal(err)
 		}
-		time.AfterFunc(time.Second, s.remember)
-		time.AfterFunc(2*time.Second, s.catchUp)
+		time.AfterFunc(time.Second, s.freezeReads)
+		time.AfterFunc(2*time.Second, s.unfreezeReads)
 		if _, err := c.Run(t.Context(), Moments{}); !errors.Is(err, ErrOld) {
 			t.Errorf("a second of stale reads was not detected: %v", err)
 		}
@@ -186,7 +187,7 @@ func TestPacedLoadIncludesQueueingInLatency(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		run := func(users int) Outcome {
 			c, err := NewCrowd(Spec{Op: Put, Users: users, Size: 100, Keys: 10, Interval: 10 * time.Second, Intervals: 1, Sample: 10, Rate: 10},
-				&store{keys: map[string]string{}, late: 200 * time.Millisecond})
+				&fakeStore{keys: map[string]string{}, latency: 200 * time.Millisecond})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -207,7 +208,7 @@ func TestPacedLoadIncludesQueueingInLatency(t *testing.T) {
 
 func TestLoadEndsWithItsContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
-	c := crowd(t, &store{}, Put)
+	c := newTestCrowd(t, &fakeStore{}, Put)
 	c.spec.Interval = time.Hour
 	time.AfterFunc(20*time.Millisecond, cancel)
 	if _, err := c.Run(ctx, Moments{}); !errors.Is(err, context.Canceled) {
@@ -220,7 +221,7 @@ func TestLoadRunsUntilItHasDoneEnough(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for ops, want := range map[int64]int{0: 2, 50: 2, 80: 3, 1000: 4} {
 			c, err := NewCrowd(Spec{Op: Put, Users: 3, Size: 100, Keys: 10, Interval: time.Second, Intervals: 2, Ops: ops, Sample: 10},
-				&store{keys: map[string]string{}, late: 99 * time.Millisecond})
+				&fakeStore{keys: map[string]string{}, latency: 99 * time.Millisecond})
 			if err != nil {
 				t.Fatal(err)
 			}

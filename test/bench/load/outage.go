@@ -10,13 +10,13 @@ import (
 	"paxos/test/bench/system"
 )
 
-// Outage watches when writes succeed, and finds the longest time without one.
+// Outage records when writes succeed, and finds the longest time without a success.
 type Outage struct {
 	mu    sync.Mutex
 	acked []time.Time
 }
 
-// Acked notes a success.
+// Acked records a successful write.
 func (o *Outage) Acked(at time.Time) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -48,14 +48,14 @@ func (o *Outage) Longest(from, to time.Time) time.Duration {
 // users must have stopped.
 func (c *Crowd) Survivors(ctx context.Context) error {
 	for _, w := range c.workers {
-		one, cancel := context.WithTimeout(ctx, time.Second)
-		_, err := w.user.Get(one, key(w.id, 0))
+		tryCtx, cancel := context.WithTimeout(ctx, time.Second)
+		_, err := w.user.Get(tryCtx, key(w.id, 0))
 		cancel()
 		if err == nil || errors.Is(err, system.ErrMissing) {
 			for _, other := range c.workers {
 				other.user, other.reader = w.user, w.user
 			}
-			c.lone = true
+			c.sharesOneUser = true
 			return nil
 		}
 	}

@@ -14,8 +14,8 @@ func TestOutageIsTheLongestTimeWithoutASuccess(t *testing.T) {
 	}{
 		{nil, 1000},
 		{[]int{-10, 100, 200, 700, 900}, 500},
-		{[]int{-300, 400, 600, 800}, 700}, // it began before the first moment
-		{[]int{100, 300}, 700},            // it has not ended
+		{[]int{-300, 400, 600, 800}, 700}, // the gap began before the window
+		{[]int{100, 300}, 700},            // the gap has not ended
 		{[]int{100, 300, 5000}, 700},
 		{[]int{900, 100, 500, 300, 700}, 200}, // in any order
 	} {

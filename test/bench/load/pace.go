@@ -5,17 +5,18 @@ import (
 	"time"
 )
 
-// pace schedules operations at a fixed rate. It does not wait for late ones, so a late caller gets a time in the past.
-type pace struct {
+// pacer schedules operations at a fixed rate. The schedule never shifts, so a late caller gets a time in the past.
+type pacer struct {
 	begin time.Time
-	every float64 // nanoseconds
+	every float64 // nanoseconds between two operations
 	n     atomic.Int64
 }
 
-func newPace(rate float64, begin time.Time) *pace {
-	return &pace{begin: begin, every: float64(time.Second) / rate}
+func newPacer(rate float64, begin time.Time) *pacer {
+	return &pacer{begin: begin, every: float64(time.Second) / rate}
 }
 
-func (p *pace) next() time.Time {
+// next returns the time at which the next operation is due.
+func (p *pacer) next() time.Time {
 	return p.begin.Add(time.Duration(float64(p.n.Add(1)-1) * p.every))
 }

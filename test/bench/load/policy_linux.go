@@ -15,13 +15,12 @@ const (
 	batchPolicy   = unix.SCHED_BATCH
 )
 
-// maxPasses bounds how often the threads of a process are looked through.
+// maxPasses bounds how often setBatchPolicy scans the threads of a process.
 const maxPasses = 16
 
-// setBatchPolicy gives a process SCHED_BATCH, or the default policy again. With
-// SCHED_BATCH a thread that is woken does not interrupt the one that runs. Threads
-// with another policy keep it, and all keep their nice value; a new thread has the
-// policy of the one that starts it.
+// setBatchPolicy switches a process to SCHED_BATCH, or back to the default policy. Under SCHED_BATCH a thread that
+// wakes up does not preempt the running thread. Threads with any other policy keep it, and all keep their nice value. A
+// new thread inherits the policy of its creator.
 func setBatchPolicy(pid int, on bool) error {
 	from, to := uint32(defaultPolicy), uint32(batchPolicy)
 	if !on {
@@ -37,8 +36,7 @@ func setBatchPolicy(pid int, on bool) error {
 	return errors.New("cannot change the policy of all threads")
 }
 
-// hasDefaultPolicy reports whether the first thread of a process has the default
-// policy. A process that was started with another one shall keep it.
+// hasDefaultPolicy reports whether the main thread of a process has the default policy.
 func hasDefaultPolicy(pid int) bool {
 	attr, err := unix.SchedGetAttr(pid, 0)
 	return err == nil && attr.Policy == defaultPolicy
@@ -60,7 +58,7 @@ func changePolicy(pid int, from, to uint32) (changed bool, err error) {
 			attr.Policy = to
 			err, changed = unix.SchedSetAttr(id, attr, 0), true
 		}
-		if err != nil && !errors.Is(err, unix.ESRCH) { // else it has ended
+		if err != nil && !errors.Is(err, unix.ESRCH) { // ESRCH means that the thread has exited
 			return false, fmt.Errorf("the policy of thread %d: %w", id, err)
 		}
 	}

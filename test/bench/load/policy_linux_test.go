@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// policies counts the threads of this process by policy.
-func policies(t *testing.T) map[uint32]int {
+// countThreadPolicies counts the threads of this process by policy.
+func countThreadPolicies(t *testing.T) map[uint32]int {
 	t.Helper()
 	threads, err := os.ReadDir("/proc/self/task")
 	if err != nil {
@@ -30,8 +30,8 @@ func policies(t *testing.T) map[uint32]int {
 	return count
 }
 
-// thread runs on an OS thread of its own until it is told to end.
-func thread() (end func()) {
+// startThread starts a new OS thread, which lives until end is called.
+func startThread() (end func()) {
 	begun, ends, ended := make(chan struct{}), make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(ended)
@@ -44,17 +44,17 @@ func thread() (end func()) {
 }
 
 func TestSchedulingPolicyAppliesToAllThreads(t *testing.T) {
-	defer thread()()
+	defer startThread()()
 	if err := setBatchPolicy(os.Getpid(), true); err != nil {
-		t.Skip(err) // some containers may not
+		t.Skip(err) // some containers forbid it
 	}
 	if hasDefaultPolicy(os.Getpid()) {
 		t.Error("it has the default policy")
 	}
 	for range 4 {
-		defer thread()() // begun later
+		defer startThread()() // threads started after the change
 	}
-	if got := policies(t); got[defaultPolicy] != 0 || got[batchPolicy] < 5 {
+	if got := countThreadPolicies(t); got[defaultPolicy] != 0 || got[batchPolicy] < 5 {
 		t.Errorf("with SCHED_BATCH: %v", got)
 	}
 	if err := setBatchPolicy(os.Getpid(), false); err != nil {
@@ -63,12 +63,12 @@ func TestSchedulingPolicyAppliesToAllThreads(t *testing.T) {
 	if !hasDefaultPolicy(os.Getpid()) {
 		t.Error("it lacks the default policy")
 	}
-	if got := policies(t); got[batchPolicy] != 0 || got[defaultPolicy] < 5 {
+	if got := countThreadPolicies(t); got[batchPolicy] != 0 || got[defaultPolicy] < 5 {
 		t.Errorf("with the default: %v", got)
 	}
 }
 
-// A scheduling policy that somebody has set on purpose must not be replaced.
+// A scheduling policy that was set on purpose must not be replaced.
 func TestSchedulingPolicySetByOthersIsKept(t *testing.T) {
 	if os.Getenv("WAITING") != "" {
 		_, _ = io.Copy(io.Discard, os.Stdin)

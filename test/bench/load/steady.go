@@ -15,27 +15,27 @@ import (
 	"paxos/test/bench/system"
 )
 
-// Steady puts new keys at a fixed rate, whatever the answers. A put's latency counts from the moment at which it was
-// due, so a pause of the servers shows in every put that it delays.
+// Steady puts new keys at a fixed rate, without waiting for responses. A put's latency counts from the moment at which
+// it was due, so a pause of the servers shows in every put that it delays.
 type Steady struct {
 	Way  system.Way
 	Rate int // puts a second
 	Size int // bytes of a value
-	// Excuses, if not nil, reports whether a put that has failed with this error counts as answered. It is not sent
-	// again, because that would prolong the servers' stall.
+	// Excuses, if not nil, reports whether an error is tolerated. A put that fails with such an error counts as
+	// answered. It is not retried, because that would prolong the servers' stall.
 	Excuses func(error) bool
 
-	mu      sync.Mutex
-	took    []time.Duration // by the number of the put
-	excused map[int]bool
+	mu        sync.Mutex
+	latencies []time.Duration // indexed by the number of the put
+	excused   map[int]bool
 }
 
-// steadyPatience is how long one put of a Steady may take.
-const steadyPatience = time.Minute
+// steadyTimeout is how long one put of a Steady may take.
+const steadyTimeout = time.Minute
 
-func steadyKey(n int) string { return fmt.Sprintf("steady/%08x", uint32(n)*0x9e3779b1) } // in no order
+func steadyKey(n int) string { return fmt.Sprintf("steady/%08x", uint32(n)*0x9e3779b1) } // scatters the keys
 
-// Run sends puts until during returns, and waits for their answers. It fails if a put fails without an excuse.
+// Run sends puts until during returns, and waits for their responses. It fails on any error that is not tolerated.
 func (s *Steady) Run(ctx context.Context, during func(context.Context) error) error {
 	group, ctx := errgroup.WithContext(ctx)
 	sending, stop := context.WithCancel(ctx)
@@ -44,10 +44,10 @@ func (s *Steady) Run(ctx context.Context, during func(context.Context) error) er
 		return during(ctx)
 	})
 	s.excused = map[int]bool{}
-	pace, values := newPace(float64(s.Rate), time.Now()), NewValues(s.Size)
-	for n, due := 0, pace.next(); Wait(sending, time.Until(due)) == nil; n, due = n+1, pace.next() {
+	schedule, values := newPacer(float64(s.Rate), time.Now()), NewValues(s.Size)
+	for n, due := 0, schedule.next(); Wait(sending, time.Until(due)) == nil; n, due = n+1, schedule.next() {
 		s.mu.Lock()
-		s.took = append(s.took, 0)
+		s.latencies = append(s.latencies, 0)
 		s.mu.Unlock()
 		group.Go(func() error { return s.put(ctx, n, values.Append(nil, n, 1), due) })
 	}
@@ -55,7 +55,7 @@ func (s *Steady) Run(ctx context.Context, during func(context.Context) error) er
 }
 
 func (s *Steady) put(ctx context.Context, n int, value []byte, due time.Time) error {
-	ctx, cancel := context.WithTimeout(ctx, steadyPatience)
+	ctx, cancel := context.WithTimeout(ctx, steadyTimeout)
 	defer cancel()
 	user, err := s.Way.User(n)
 	if err == nil {
@@ -63,25 +63,25 @@ func (s *Steady) put(ctx context.Context, n int, value []byte, due time.Time) er
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.took[n] = time.Since(due)
+	s.latencies[n] = time.Since(due)
 	if err != nil && s.Excuses != nil && s.Excuses(err) {
 		s.excused[n], err = true, nil
 	}
 	return err
 }
 
-// Excused returns the number of puts that have failed with an excuse. Call it after Run.
+// Excused returns the number of puts that failed with a tolerated error. Call it after Run.
 func (s *Steady) Excused() int { return len(s.excused) }
 
 // Latencies returns the sorted latencies of the puts that were due after the warm-up. Call it after Run.
 func (s *Steady) Latencies(warmup time.Duration) []time.Duration {
-	return slices.Sorted(slices.Values(s.took[min(int(warmup.Seconds()*float64(s.Rate)), len(s.took)):]))
+	return slices.Sorted(slices.Values(s.latencies[min(int(warmup.Seconds()*float64(s.Rate)), len(s.latencies)):]))
 }
 
 // Pauses lists the seconds of the run in which a put took longer than limit, each with its slowest put.
 func (s *Steady) Pauses(limit time.Duration) string {
 	slowest := map[int]time.Duration{}
-	for n, took := range s.took {
+	for n, took := range s.latencies {
 		if took > limit {
 			slowest[n/s.Rate] = max(slowest[n/s.Rate], took)
 		}
@@ -96,7 +96,7 @@ func (s *Steady) Pauses(limit time.Duration) string {
 // Check reads a sample of the keys back, each through another user than its writer, and returns their number.
 func (s *Steady) Check(ctx context.Context, sample int) (int, error) {
 	values := NewValues(s.Size)
-	drawn := slices.DeleteFunc(rand.Perm(len(s.took)), func(n int) bool { return s.excused[n] })
+	drawn := slices.DeleteFunc(rand.Perm(len(s.latencies)), func(n int) bool { return s.excused[n] })
 	drawn = drawn[:min(sample, len(drawn))]
 	for _, n := range drawn {
 		user, err := s.Way.User(n + 1)

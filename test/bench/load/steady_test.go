@@ -11,7 +11,7 @@ import (
 )
 
 // runSteady sends 100 puts a second to a store, for two seconds.
-func runSteady(t *testing.T, s *store) (*Steady, error) {
+func runSteady(t *testing.T, s *fakeStore) (*Steady, error) {
 	s.keys = map[string]string{}
 	puts := &Steady{Way: s, Rate: 100, Size: 100}
 	return puts, puts.Run(t.Context(), func(ctx context.Context) error { return Wait(ctx, 1995*time.Millisecond) })
@@ -19,10 +19,10 @@ func runSteady(t *testing.T, s *store) (*Steady, error) {
 
 func TestSteadyKeepsItsRateAtASlowStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &store{late: 300 * time.Millisecond}
+		s := &fakeStore{latency: 300 * time.Millisecond}
 		puts, err := runSteady(t, s)
 		if took := puts.Latencies(time.Second); err != nil || len(s.keys) != 200 || len(took) != 100 ||
-			took[0] != s.late || took[99] != s.late {
+			took[0] != s.latency || took[99] != s.latency {
 			t.Errorf("%d keys, latencies %v, %v", len(s.keys), took, err)
 		}
 		if got, want := puts.Pauses(time.Millisecond), "300 ms at 0 s, 300 ms at 1 s"; got != want {
@@ -36,7 +36,7 @@ func TestSteadyKeepsItsRateAtASlowStore(t *testing.T) {
 
 func TestSteadyNeitherRepeatsNorChecksAnExcusedPut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &store{keys: map[string]string{}, late: time.Millisecond, refuse: 150}
+		s := &fakeStore{keys: map[string]string{}, latency: time.Millisecond, refuseEvery: 150}
 		puts := &Steady{Way: s, Rate: 100, Size: 100}
 		puts.Excuses = func(err error) bool { return errors.Is(err, errRefused) }
 		err := puts.Run(t.Context(), func(ctx context.Context) error { return Wait(ctx, 1995*time.Millisecond) })
@@ -51,10 +51,10 @@ func TestSteadyNeitherRepeatsNorChecksAnExcusedPut(t *testing.T) {
 
 func TestSteadyFailsIfAPutIsRefusedOrLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		if _, err := runSteady(t, &store{refuse: 150}); !errors.Is(err, errRefused) {
+		if _, err := runSteady(t, &fakeStore{refuseEvery: 150}); !errors.Is(err, errRefused) {
 			t.Errorf("a refused put: %v", err)
 		}
-		puts, _ := runSteady(t, &store{forget: 150})
+		puts, _ := runSteady(t, &fakeStore{loseEvery: 150})
 		if _, err := puts.Check(t.Context(), 1000); !errors.Is(err, system.ErrMissing) {
 			t.Errorf("a lost put: %v", err)
 		}

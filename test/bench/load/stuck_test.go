@@ -9,15 +9,15 @@ import (
 	"paxos/test/bench/system"
 )
 
-// stuck is a user whose first few reads hang until they time out.
-type stuck struct {
+// hangingUser is a user whose first few reads hang until they time out.
+type hangingUser struct {
 	system.User
-	times *int
+	hangsLeft *int
 }
 
-func (s *stuck) Get(ctx context.Context, key string) ([]byte, error) {
-	if *s.times > 0 {
-		*s.times--
+func (s *hangingUser) Get(ctx context.Context, key string) ([]byte, error) {
+	if *s.hangsLeft > 0 {
+		*s.hangsLeft--
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}
@@ -28,17 +28,17 @@ func (s *stuck) Get(ctx context.Context, key string) ([]byte, error) {
 func TestUnansweredReadIsRetried(t *testing.T) {
 	for times, ok := range map[int]bool{1: true, 1000: false} {
 		synctest.Test(t, func(t *testing.T) {
-			c := crowd(t, &store{late: time.Millisecond}, Put)
+			c := newTestCrowd(t, &fakeStore{latency: time.Millisecond}, Put)
 			if _, err := c.Run(t.Context(), Moments{}); err != nil {
 				t.Fatal(err)
 			}
 			for _, w := range c.workers {
 				left := times
-				w.reader = &stuck{w.reader, &left}
+				w.reader = &hangingUser{w.reader, &left}
 			}
 			begun := time.Now()
 			_, err := c.Check(t.Context())
-			if (err == nil) != ok || time.Since(begun) > patience+2*oneTry {
+			if (err == nil) != ok || time.Since(begun) > retryTimeout+2*attemptTimeout {
 				t.Errorf("%d times: %v, after %v", times, err, time.Since(begun))
 			}
 		})

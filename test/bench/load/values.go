@@ -20,17 +20,17 @@ const (
 	Smallest = 32
 )
 
-// NewValues makes values of so many bytes, Smallest at least.
+// NewValues returns a generator of values of size bytes, but at least Smallest.
 func NewValues(size int) Values {
-	dice := rand.New(rand.NewPCG(1, 2))
+	rng := rand.New(rand.NewPCG(1, 2))
 	pool := make([]byte, poolSize+max(size, Smallest))
 	for i := range pool {
-		pool[i] = alphabet[dice.Uint32()>>26]
+		pool[i] = alphabet[rng.Uint32()>>26]
 	}
 	return Values{pool, max(size, Smallest)}
 }
 
-// Append appends a worker's value of that sequence number.
+// Append appends the worker's value with sequence number seq.
 func (v Values) Append(to []byte, worker int, seq uint64) []byte {
 	begin := len(to)
 	to = append(strconv.AppendInt(to, int64(worker), 10), '.')
@@ -51,6 +51,7 @@ func (v Values) Read(value []byte, worker int, scratch []byte) (seq uint64, ok b
 	return seq, err == nil && bytes.Equal(v.Append(scratch[:0], worker, seq), value)
 }
 
+// mix hashes two numbers into one.
 func mix(a, b uint64) uint64 {
 	x := a*0x9e3779b97f4a7c15 ^ b*0xbf58476d1ce4e5b9
 	x ^= x >> 29
@@ -58,5 +59,5 @@ func mix(a, b uint64) uint64 {
 	return x ^ x>>32
 }
 
-// key is a worker's key of that number; it suits every peer's rules for names.
+// key returns a worker's nth key. The name is valid in every measured system.
 func key(worker, n int) string { return "bench/" + strconv.Itoa(worker) + "/" + strconv.Itoa(n) }

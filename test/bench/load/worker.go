@@ -11,39 +11,39 @@ import (
 	"paxos/test/bench/system"
 )
 
-// known is what a worker knows of one of its keys.
-type known struct {
+// keyState records the writes of a worker to one of its keys.
+type keyState struct {
 	name string
 	// acked is the sequence number of the last acknowledged value, or 0; sent is that of the last value sent. After
-	// unknown outcomes the key may hold either, or one in between.
+	// writes with unknown outcomes, the key may hold any value from acked to sent.
 	acked, sent uint64
 }
 
-// worker is a user and what it remembers. Nobody else writes its keys.
+// worker drives one user and tracks its writes. No other worker writes its keys.
 type worker struct {
 	id   int
 	user system.User
-	// reader is another user, who may be connected to another server: what was
-	// acknowledged at one must be seen at the next.
+	// reader is another user, which may be connected to another server. A write that one server has acknowledged must
+	// be visible at every other.
 	reader system.User
 	crowd  *Crowd
-	keys   []known
-	// doubt is, by key, the lowest number with an unknown outcome. That write may take effect at any time, even after
-	// later ones.
-	doubt map[int]uint64
-	seq   uint64
-	seen  int64 // of a witness: how often it read what it had written
+	keys   []keyState
+	// firstUnknown holds, by key, the lowest sequence number of a write with an unknown outcome. That write may take
+	// effect at any time, even after later writes.
+	firstUnknown  map[int]uint64
+	seq           uint64
+	verifiedReads int64 // how often a witness (see runWitness) has read its own write
 
-	wrong          error // the first answer that cannot be
+	violation      error // the first read that returned an impossible value
 	value, scratch []byte
 	batchKeys      []string
 	batchValues    [][]byte
 }
 
 func newWorker(id int, user system.User, c *Crowd) *worker {
-	w := &worker{id: id, user: user, crowd: c, doubt: map[int]uint64{}}
+	w := &worker{id: id, user: user, crowd: c, firstUnknown: map[int]uint64{}}
 	for n := range c.spec.Keys {
-		w.keys = append(w.keys, known{name: key(id, n)})
+		w.keys = append(w.keys, keyState{name: key(id, n)})
 	}
 	return w
 }
@@ -51,69 +51,68 @@ func newWorker(id int, user system.User, c *Crowd) *worker {
 // errNoAnswer ends an operation that is still unanswered long after the load has ended.
 var errNoAnswer = errors.New("no answer")
 
-// pause is how long a user waits after an error: a server that refuses at once
-// must not be asked a million times a second.
-const pause = 5 * time.Millisecond
+// errorBackoff is how long a user waits after an error, so that it does not flood a server that refuses at once.
+const errorBackoff = 5 * time.Millisecond
 
 func (w *worker) run(ctx context.Context, stop *atomic.Bool) {
 	for !stop.Load() && ctx.Err() == nil {
 		begun := time.Now()
-		if p := w.crowd.pace; p != nil {
+		if p := w.crowd.pacer; p != nil {
 			due := p.next()
 			if Wait(ctx, time.Until(due)) != nil || stop.Load() {
 				return
 			}
 			begun = due
 		}
-		n, err := w.limited(ctx)
+		n, err := w.operateWithRetries(ctx)
 		if ctx.Err() != nil {
 			if errors.Is(context.Cause(ctx), errNoAnswer) {
-				w.count(begun, time.Now(), 0, errNoAnswer)
+				w.record(begun, time.Now(), 0, errNoAnswer)
 			}
-			return // cut off by the bench itself
+			return // canceled by the bench itself
 		}
 		ended := time.Now()
 		if err == nil && w.crowd.spec.Acked != nil {
 			w.crowd.spec.Acked(ended)
 		}
-		w.count(begun, ended, int64(n), err)
+		w.record(begun, ended, int64(n), err)
 		if err != nil {
-			_ = Wait(ctx, pause)
+			_ = Wait(ctx, errorBackoff)
 		}
 	}
 }
 
-// limited retries one operation within the user's patience. A user whose server has died tries the next one.
-func (w *worker) limited(ctx context.Context) (int, error) {
+// operateWithRetries retries an operation for up to Spec.Patience. A user whose server has died tries the next server.
+func (w *worker) operateWithRetries(ctx context.Context) (int, error) {
 	if w.crowd.spec.Patience == 0 {
-		return w.one(ctx)
+		return w.operate(ctx)
 	}
 	ctx, cancel := context.WithTimeout(ctx, w.crowd.spec.Patience)
 	defer cancel()
 	for {
-		n, err := w.one(ctx)
-		if err == nil || Wait(ctx, pause) != nil {
+		n, err := w.operate(ctx)
+		if err == nil || Wait(ctx, errorBackoff) != nil {
 			return n, err
 		}
 	}
 }
 
-// count records an operation. A wrong value is recorded even outside the counted time.
-func (w *worker) count(begun, ended time.Time, n int64, err error) {
-	if errors.Is(err, ErrOld) && w.wrong == nil {
-		w.wrong = err
+// record adds an operation to the tally. A wrong value is recorded even outside the counted time.
+func (w *worker) record(begun, ended time.Time, n int64, err error) {
+	if errors.Is(err, ErrOld) && w.violation == nil {
+		w.violation = err
 	}
 	w.crowd.tally.add(w.id, begun, ended, n, err)
 }
 
-// one performs one operation, and returns how many it counts as.
-func (w *worker) one(ctx context.Context) (int, error) {
+// operate performs one request, and returns the number of operations that it counts as.
+func (w *worker) operate(ctx context.Context) (int, error) {
 	n := rand.IntN(len(w.keys))
 	switch w.crowd.spec.Op {
 	case Put, ConditionalPut:
 		return 1, w.put(ctx, n)
 	case Get:
-		return 1, w.getBy(ctx, w.user, n)
+		return 1, w.getAndVerify(ctx, w.user, n)
 	case Batch:
 		return BatchSize, w.batch(ctx, rand.IntN(len(w.keys)-BatchSize+1), BatchSize)
 	}
@@ -133,25 +132,25 @@ func (w *worker) put(ctx context.Context, n int) error {
 	w.value = w.crowd.values.Append(w.value[:0], w.id, w.seq)
 	w.keys[n].sent = w.seq
 	err := put(ctx, w.keys[n].name, w.value)
-	w.learn(n, w.seq, err)
+	w.recordWrite(n, w.seq, err)
 	return err
 }
 
-// learn records the outcome of a write.
-func (w *worker) learn(n int, seq uint64, err error) {
+// recordWrite records the outcome of a write.
+func (w *worker) recordWrite(n int, seq uint64, err error) {
 	if err == nil {
 		w.keys[n].acked = seq
-	} else if _, has := w.doubt[n]; !has {
-		w.doubt[n] = seq
+	} else if _, has := w.firstUnknown[n]; !has {
+		w.firstUnknown[n] = seq
 	}
 }
 
 // batch puts the keys from, from+1, … in one request.
-func (w *worker) batch(ctx context.Context, from, many int) error {
+func (w *worker) batch(ctx context.Context, from, count int) error {
 	w.batchKeys, w.batchValues = w.batchKeys[:0], w.batchValues[:0]
 	first := w.seq + 1
 	w.value = w.value[:0]
-	for i := range many {
+	for i := range count {
 		w.seq++
 		at := len(w.value)
 		w.value = w.crowd.values.Append(w.value, w.id, w.seq)
@@ -161,10 +160,10 @@ func (w *worker) batch(ctx context.Context, from, many int) error {
 	}
 	err := w.user.PutAll(ctx, w.batchKeys, w.batchValues)
 	if errors.Is(err, system.ErrNot) {
-		return err // nothing was sent: of no key there is a doubt
+		return err // nothing was sent, so no outcome is unknown
 	}
-	for i := range many {
-		w.learn(from+i, first+uint64(i), err)
+	for i := range count {
+		w.recordWrite(from+i, first+uint64(i), err)
 	}
 	return err
 }
@@ -172,68 +171,70 @@ func (w *worker) batch(ctx context.Context, from, many int) error {
 // ErrOld means that a read returned a stale or wrong value.
 var ErrOld = errors.New("a read gave the wrong value")
 
-// getBy reads a key. Nobody else writes it, so the values that a read may return are known.
-func (w *worker) getBy(ctx context.Context, user system.User, n int) error {
-	least := w.keys[n].acked
-	if seq, has := w.doubt[n]; has {
-		least = min(least, seq)
+// getAndVerify reads key n through user, and checks the value. Only this worker writes the key, so it knows which
+// values are possible.
+func (w *worker) getAndVerify(ctx context.Context, user system.User, n int) error {
+	minSeq := w.keys[n].acked
+	if seq, has := w.firstUnknown[n]; has {
+		minSeq = min(minSeq, seq)
 	}
 	value, err := user.Get(ctx, w.keys[n].name)
 	switch {
-	case errors.Is(err, system.ErrMissing) && least == 0:
+	case errors.Is(err, system.ErrMissing) && minSeq == 0:
 		return nil
 	case errors.Is(err, system.ErrMissing):
-		return fmt.Errorf("%w: %s is missing, but its value %d was acknowledged", ErrOld, w.keys[n].name, least)
+		return fmt.Errorf("%w: %s is missing, but its value %d was acknowledged", ErrOld, w.keys[n].name, minSeq)
 	case err != nil:
 		return err
 	}
-	seq, ok := w.crowd.values.Read(value, w.id, w.scratchFor())
+	seq, ok := w.crowd.values.Read(value, w.id, w.scratchBuffer())
 	switch {
 	case !ok:
 		return fmt.Errorf("%w: %s has a value that was never sent: %.60q", ErrOld, w.keys[n].name, value)
-	case seq > w.keys[n].sent, seq < least:
-		return fmt.Errorf("%w: %s has the value %d; %d was acknowledged last, %d sent last", ErrOld, w.keys[n].name, seq, least, w.keys[n].sent)
+	case seq > w.keys[n].sent, seq < minSeq:
+		return fmt.Errorf("%w: %s has the value %d; %d was acknowledged last, %d sent last", ErrOld, w.keys[n].name,
+			seq, minSeq, w.keys[n].sent)
 	}
 	return nil
 }
 
-func (w *worker) scratchFor() []byte {
+func (w *worker) scratchBuffer() []byte {
 	if w.scratch == nil {
 		w.scratch = make([]byte, 0, w.crowd.values.size)
 	}
 	return w.scratch
 }
 
-// fill writes every key, in batches where the system has them.
+// fill writes every key, in batches if the system supports them.
 func (w *worker) fill(ctx context.Context) error {
 	for from := 0; from < len(w.keys); {
-		many := min(BatchSize, max(1, fillBytes/w.crowd.values.size), len(w.keys)-from)
-		err := w.patiently(ctx, func(ctx context.Context) error { return w.batch(ctx, from, many) })
+		count := min(BatchSize, max(1, fillBytes/w.crowd.values.size), len(w.keys)-from)
+		err := w.retry(ctx, func(ctx context.Context) error { return w.batch(ctx, from, count) })
 		if errors.Is(err, system.ErrNot) {
-			many = 1
-			err = w.patiently(ctx, func(ctx context.Context) error { return w.put(ctx, from) })
+			count = 1
+			err = w.retry(ctx, func(ctx context.Context) error { return w.put(ctx, from) })
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", w.keys[from].name, err)
 		}
-		from += many
+		from += count
 	}
 	return nil
 }
 
-// patience is how long an operation outside the counted time is retried. oneTry limits each attempt, because a stopped
-// server never answers.
+// retryTimeout is how long an operation outside the counted time is retried. attemptTimeout limits each attempt,
+// because a stopped server never answers.
 const (
-	patience = 15 * time.Second
-	oneTry   = 5 * time.Second
+	retryTimeout   = 15 * time.Second
+	attemptTimeout = 5 * time.Second
 )
 
-func (w *worker) patiently(ctx context.Context, do func(context.Context) error) error {
-	until := time.Now().Add(patience)
+func (w *worker) retry(ctx context.Context, do func(context.Context) error) error {
+	until := time.Now().Add(retryTimeout)
 	for {
-		one, done := context.WithTimeout(ctx, oneTry)
-		err := do(one)
-		done()
+		tryCtx, cancel := context.WithTimeout(ctx, attemptTimeout)
+		err := do(tryCtx)
+		cancel()
 		if err == nil || errors.Is(err, system.ErrNot) || errors.Is(err, ErrOld) || time.Now().After(until) {
 			return err
 		}

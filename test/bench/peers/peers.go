@@ -14,36 +14,36 @@ import (
 	"paxos/test/bench/system"
 )
 
-// peer is a system that can be built and started.
+// peer is a system that ours is compared with.
 type peer struct {
-	name   string
-	server string // the package of its server
-	make   func(name, program string) system.System
+	name      string
+	server    string // the package of its server
+	newSystem func(name, program string) system.System
 }
 
-var all = []peer{
+var knownPeers = []peer{
 	{"etcd", etcd.Package, etcd.New},
 	{"etcd-tuned", etcd.Package, etcd.NewTuned},
 }
 
-// Names are those that New knows.
+// Names returns the names that New accepts.
 func Names() []string {
 	var names []string
-	for _, p := range all {
+	for _, p := range knownPeers {
 		names = append(names, p.name)
 	}
 	return names
 }
 
 func find(name string) (peer, error) {
-	i := slices.IndexFunc(all, func(p peer) bool { return p.name == name })
+	i := slices.IndexFunc(knownPeers, func(p peer) bool { return p.name == name })
 	if i < 0 {
 		return peer{}, fmt.Errorf("there is no peer %q, only %q", name, Names())
 	}
-	return all[i], nil
+	return knownPeers[i], nil
 }
 
-// program is where Build puts a peer's server; etcd and etcd-tuned share theirs.
+// program returns the path at which Build puts a peer's server. etcd and etcd-tuned share one program.
 func (p peer) program(dir string) string {
 	kind, _, _ := strings.Cut(p.name, "-")
 	return filepath.Join(dir, "peer-"+kind)
@@ -61,10 +61,10 @@ func Build(ctx context.Context, module, dir, name string) error {
 	build := exec.CommandContext(ctx, "go", "build", "-o", p.program(dir), p.server)
 	build.Dir = module
 	build.Env = append(os.Environ(), "GOWORK=off")
-	var said bytes.Buffer
-	build.Stdout, build.Stderr = &said, &said
+	var output bytes.Buffer
+	build.Stdout, build.Stderr = &output, &output
 	if err := build.Run(); err != nil {
-		return fmt.Errorf("building %s: %w\n%s", name, err, said.Bytes())
+		return fmt.Errorf("building %s: %w\n%s", name, err, output.Bytes())
 	}
 	return nil
 }
@@ -78,5 +78,5 @@ func New(name, dir string) (system.System, error) {
 	if dir, err = filepath.Abs(dir); err != nil {
 		return nil, err
 	}
-	return p.make(p.name, p.program(dir)), nil
+	return p.newSystem(p.name, p.program(dir)), nil
 }

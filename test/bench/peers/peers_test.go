@@ -18,17 +18,17 @@ import (
 )
 
 const (
-	quorum   = 2
-	page     = 4096 // the least that a synced write dirties
-	protocol = "grpc"
-	patient  = 30 * time.Second
+	quorum    = 2
+	pageBytes = 4096 // the minimum that a synced write sends to the disk
+	protocol  = "grpc"
+	timeout   = 30 * time.Second
 )
 
-// started builds a peer and starts it on a real disk.
-func started(t *testing.T, name string) system.System {
+// startPeer builds a peer and starts it on a real disk.
+func startPeer(t *testing.T, name string) system.System {
 	t.Helper()
-	testutil.Must(t, Build(t.Context(), "..", programs, name))
-	c, err := New(name, programs)
+	testutil.Must(t, Build(t.Context(), "..", programDir, name))
+	c, err := New(name, programDir)
 	testutil.Must(t, err)
 	dir, err := os.MkdirTemp(".", "bench-data-")
 	testutil.Must(t, err)
@@ -43,7 +43,7 @@ func started(t *testing.T, name string) system.System {
 	return c
 }
 
-var programs string
+var programDir string
 
 func TestMain(m *testing.M) {
 	code := func() int {
@@ -52,14 +52,14 @@ func TestMain(m *testing.M) {
 			fmt.Fprintln(os.Stderr, err)
 			return 1
 		}
-		programs = dir
+		programDir = dir
 		defer func() { _ = os.RemoveAll(dir) }()
 		return m.Run()
 	}()
 	os.Exit(code)
 }
 
-func user(t *testing.T, c system.System, n int) system.User {
+func newUser(t *testing.T, c system.System, n int) system.User {
 	t.Helper()
 	w, err := c.Way(protocol)
 	testutil.Must(t, err)
@@ -69,8 +69,8 @@ func user(t *testing.T, c system.System, n int) system.User {
 	return u
 }
 
-func limited(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), patient)
+func timeoutContext(t *testing.T) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -78,14 +78,14 @@ func limited(t *testing.T) context.Context {
 func TestEveryPeerServesSyncsAndSurvivesItsLeader(t *testing.T) {
 	for _, name := range Names() {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel() // they wait more than they work
-			c := started(t, name)
+			t.Parallel() // the subtests mostly wait
+			c := startPeer(t, name)
 			if got := c.Name(); got != name {
 				t.Errorf("%s is called %s", name, got)
 			}
-			use(t, c)
-			synced(t, c)
-			outlives(t, c)
+			checkOperations(t, c)
+			checkWritesAreSynced(t, c)
+			checkSurvivesLeader(t, c)
 			processes := c.Processes()
 			testutil.Must(t, c.Stop())
 			testutil.Must(t, c.Stop())
@@ -101,26 +101,26 @@ func TestEveryPeerServesSyncsAndSurvivesItsLeader(t *testing.T) {
 	}
 }
 
-func gives(t *testing.T, u system.User, key, want string) {
+func wantValue(t *testing.T, u system.User, key, want string) {
 	t.Helper()
-	got, err := u.Get(limited(t), key)
+	got, err := u.Get(timeoutContext(t), key)
 	if err != nil || string(got) != want {
 		t.Errorf("%s is %.60q, %v; it was written as %.60q", key, got, err, want)
 	}
 }
 
-// use performs each of the benchmark's operations once.
-func use(t *testing.T, c system.System) {
+// checkOperations performs each of the benchmark's operations once.
+func checkOperations(t *testing.T, c system.System) {
 	t.Helper()
-	one, other := user(t, c, 0), user(t, c, 1)
-	if got, err := one.Get(limited(t), "missing"); !errors.Is(err, system.ErrMissing) {
+	writer, reader := newUser(t, c, 0), newUser(t, c, 1)
+	if got, err := writer.Get(timeoutContext(t), "missing"); !errors.Is(err, system.ErrMissing) {
 		t.Errorf("a key that nobody wrote is %q, %v", got, err)
 	}
 	for i, size := range []int{1, 256, 16 << 10} {
 		key, value := protocol+"/key/"+strconv.Itoa(i), strings.Repeat("v", size)
-		testutil.Must(t, one.Put(limited(t), key, []byte("before")))
-		testutil.Must(t, one.Put(limited(t), key, []byte(value)))
-		gives(t, other, key, value)
+		testutil.Must(t, writer.Put(timeoutContext(t), key, []byte("before")))
+		testutil.Must(t, writer.Put(timeoutContext(t), key, []byte(value)))
+		wantValue(t, reader, key, value)
 	}
 	var keys []string
 	var values [][]byte
@@ -128,48 +128,49 @@ func use(t *testing.T, c system.System) {
 		keys = append(keys, fmt.Sprintf("%s/batch/%d", protocol, i))
 		values = append(values, fmt.Appendf(nil, "value.%d", i))
 	}
-	testutil.Must(t, one.PutAll(limited(t), keys, values))
+	testutil.Must(t, writer.PutAll(timeoutContext(t), keys, values))
 	for i, key := range keys {
-		gives(t, other, key, string(values[i]))
+		wantValue(t, reader, key, string(values[i]))
 	}
-	useLarge(t, one, other)
+	checkLargeJobs(t, writer, reader)
 }
 
-// useLarge does each job of a large store at a tiny size.
-func useLarge(t *testing.T, one, other system.User) {
+// checkLargeJobs runs each job of etcd.Large on a tiny store.
+func checkLargeJobs(t *testing.T, writer, reader system.User) {
 	t.Helper()
 	const keys = 2*etcd.PageKeys + 1
-	l := etcd.NewLarge(one, keys, 32)
-	testutil.Must(t, l.Fill(limited(t)))
-	_, err := l.List(limited(t), 2)
-	testutil.Must(t, err, l.ReadPage(limited(t)), l.Watch(limited(t), 3, 3), l.RenewLeases(limited(t), 3, 2))
-	testutil.Must(t, l.Replace(limited(t), 100), l.Check(limited(t), other, 50))
-	wrong := etcd.NewLarge(one, keys-1, 33)
-	if _, err := wrong.List(limited(t), 1); err == nil {
+	l := etcd.NewLarge(writer, keys, 32)
+	testutil.Must(t, l.Fill(timeoutContext(t)))
+	_, err := l.List(timeoutContext(t), 2)
+	testutil.Must(t, err, l.ReadPage(timeoutContext(t)), l.Watch(timeoutContext(t), 3, 3),
+		l.RenewLeases(timeoutContext(t), 3, 2))
+	testutil.Must(t, l.Replace(timeoutContext(t), 100), l.Check(timeoutContext(t), reader, 50))
+	wrong := etcd.NewLarge(writer, keys-1, 33)
+	if _, err := wrong.List(timeoutContext(t), 1); err == nil {
 		t.Error("List accepts a wrong count")
 	}
-	if wrong.Check(limited(t), other, 1) == nil {
+	if wrong.Check(timeoutContext(t), reader, 1) == nil {
 		t.Error("Check accepts a wrong value")
 	}
 }
 
-// synced checks that each of a series of writes reaches the disks of a quorum separately. Without syncs, many writes
-// would share a page.
-func synced(t *testing.T, c system.System) {
+// checkWritesAreSynced checks that each of a series of writes reaches the disks of a quorum separately. Without syncs,
+// many writes would share a page.
+func checkWritesAreSynced(t *testing.T, c system.System) {
 	t.Helper()
 	const writes = 50
-	u := user(t, c, 0)
-	before := written(t, c)
+	u := newUser(t, c, 0)
+	before := bytesWritten(t, c)
 	for i := range writes {
-		testutil.Must(t, u.Put(limited(t), "synced/"+strconv.Itoa(i), []byte("value")))
+		testutil.Must(t, u.Put(timeoutContext(t), "synced/"+strconv.Itoa(i), []byte("value")))
 	}
-	if got := written(t, c) - before; got < writes*quorum*page {
+	if got := bytesWritten(t, c) - before; got < writes*quorum*pageBytes {
 		t.Errorf("%d writes, one after the other, wrote %d bytes; %d pages are the least if a quorum syncs each", writes, got, writes*quorum)
 	}
 }
 
-// written returns how many bytes all processes have sent to the disk.
-func written(t *testing.T, c system.System) int {
+// bytesWritten returns how many bytes all processes have sent to the disk.
+func bytesWritten(t *testing.T, c system.System) int {
 	t.Helper()
 	sum := 0
 	for _, p := range c.Processes() {
@@ -186,21 +187,21 @@ func written(t *testing.T, c system.System) int {
 	return sum
 }
 
-// outlives kills the leader. A new leader must accept writes, and all acknowledged writes must still exist.
-func outlives(t *testing.T, c system.System) {
+// checkSurvivesLeader kills the leader. A new leader must accept writes, and all acknowledged writes must still exist.
+func checkSurvivesLeader(t *testing.T, c system.System) {
 	t.Helper()
-	u := user(t, c, 0)
-	testutil.Must(t, u.Put(limited(t), "before", []byte("acknowledged")))
-	killed, err := c.LoseLeader(limited(t), false)
+	u := newUser(t, c, 0)
+	testutil.Must(t, u.Put(timeoutContext(t), "before", []byte("acknowledged")))
+	killed, err := c.LoseLeader(timeoutContext(t), false)
 	testutil.Must(t, err)
 	begin := time.Now()
 	if err := syscall.Kill(killed, 0); !errors.Is(err, syscall.ESRCH) {
 		t.Errorf("the leader %d lives: %v", killed, err)
 	}
-	ctx := limited(t)
+	ctx := timeoutContext(t)
 	for ; ; time.Sleep(10 * time.Millisecond) {
-		one, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
-		err := u.Put(one, "after", []byte("written"))
+		tryCtx, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
+		err := u.Put(tryCtx, "after", []byte("written"))
 		cancel()
 		if err == nil {
 			break
@@ -210,18 +211,18 @@ func outlives(t *testing.T, c system.System) {
 		}
 	}
 	t.Logf("%s: %v without a successful write", c.Name(), time.Since(begin).Round(time.Millisecond))
-	gives(t, u, "before", "acknowledged")
-	gives(t, u, "after", "written")
+	wantValue(t, u, "before", "acknowledged")
+	wantValue(t, u, "after", "written")
 	if n := len(c.Processes()); n != 2 {
 		t.Errorf("%d processes are left", n)
 	}
 }
 
 func TestUnknownPeerIsReportedAsMissing(t *testing.T) {
-	if _, err := New("chubby", programs); err == nil || !strings.Contains(err.Error(), "etcd") {
+	if _, err := New("chubby", programDir); err == nil || !strings.Contains(err.Error(), "etcd") {
 		t.Errorf("the error does not name the peers: %v", err)
 	}
-	if err := Build(t.Context(), "..", programs, "chubby"); err == nil {
+	if err := Build(t.Context(), "..", programDir, "chubby"); err == nil {
 		t.Error("it was built")
 	}
 }

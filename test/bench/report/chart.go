@@ -26,9 +26,9 @@ const (
 	barWidth      = 170
 )
 
-// Chart returns an SVG image of the measured rows of machines, with our bar above etcd's.
+// Chart returns an SVG image of the rows that were measured on machines, with our bar above etcd's.
 func Chart(list []Comparison) (string, error) {
-	list = slices.DeleteFunc(demanded(list), func(c Comparison) bool {
+	list = slices.DeleteFunc(rowsWithBound(list), func(c Comparison) bool {
 		return !c.Ours.HasMachines() || len(c.Ratios()) == 0
 	})
 	if len(list) == 0 {
@@ -61,14 +61,14 @@ func writePanel(b *strings.Builder, c Comparison) {
 		name, colour, note string
 		value              float64
 	}{
-		{"ours", ourColour, " (" + times(Median(c.Ratios())) + ")", ours},
+		{"ours", ourColour, " (" + formatFactor(Median(c.Ratios())) + ")", ours},
 		{"etcd", peerColour, "", peer},
 	} {
 		y, length := 19+18*i, barWidth*bar.value/max(ours, peer)
 		fmt.Fprintf(b, `<text y="%d">%s</text><rect x="%d" y="%d" width="%.1f" height="14" fill="%s"/>`,
 			y+12, bar.name, barLeft, y, length, bar.colour)
 		fmt.Fprintf(b, `<text x="%.1f" y="%d">%s</text>`+"\n", barLeft+length+6, y+12,
-			html.EscapeString(figure(bar.value)+" "+c.Figure.unit()+bar.note))
+			html.EscapeString(formatNumber(bar.value)+" "+c.Figure.unit()+bar.note))
 	}
 }
 

@@ -6,9 +6,9 @@ import (
 	"testing"
 )
 
-// onMachines returns a row in which ours takes 12 ms at its slowest machine, and etcd 15 ms at its leader and 24 ms
-// at its slowest.
-func onMachines(f Figure) Comparison {
+// machinesComparison returns a row in which ours takes 12 ms at its slowest machine, and etcd 15 ms at its leader and
+// 24 ms at its slowest.
+func machinesComparison(f Figure) Comparison {
 	ours := Result{Cell: Cell{System: "paxos" + OnMachines}, P50: 12,
 		Machines: []MachineResult{{P50: 10, Leader: true}, {P50: 12}, {P50: 11}}}
 	etcd := Result{Cell: Cell{System: "etcd" + OnMachines}, P50: 24,
@@ -20,26 +20,26 @@ func onMachines(f Figure) Comparison {
 }
 
 func TestLeaderP50ComparesOurSlowestWithThePeersLeader(t *testing.T) {
-	if ours, peer, _ := onMachines(LeaderP50).Sides(); ours != 12 || peer != 15 {
+	if ours, peer, _ := machinesComparison(LeaderP50).Sides(); ours != 12 || peer != 15 {
 		t.Errorf("%v against %v", ours, peer)
 	}
 }
 
 func TestTextShowsEachMachine(t *testing.T) {
 	var b strings.Builder
-	err := Text(&b, []Comparison{onMachines(P50)})
+	err := Text(&b, []Comparison{machinesComparison(P50)})
 	if text := strings.Join(strings.Fields(b.String()), " "); err != nil || !strings.Contains(text, "15.0 23.0 24.0") {
 		t.Errorf("%v\n%s", err, &b)
 	}
 }
 
 func TestChartDrawsMeasuredRowsOfMachinesToScale(t *testing.T) {
-	unmeasured, loopback := onMachines(P50), onMachines(P50)
+	unmeasured, loopback := machinesComparison(P50), machinesComparison(P50)
 	unmeasured.Pairs, loopback.Ours.System = nil, "paxos"
 	if _, err := Chart([]Comparison{unmeasured, loopback}); err == nil {
 		t.Error("a chart without rows is not refused")
 	}
-	svg, err := Chart([]Comparison{unmeasured, onMachines(P50), loopback})
+	svg, err := Chart([]Comparison{unmeasured, machinesComparison(P50), loopback})
 	if err != nil {
 		t.Fatal(err)
 	}

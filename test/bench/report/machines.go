@@ -8,7 +8,8 @@ import (
 	"text/tabwriter"
 )
 
-// OnMachines ends the name of a system whose servers and callers are in a network namespace for each machine.
+// OnMachines is the suffix of a system's name if it runs on simulated machines. Each machine is a network namespace
+// with one server and its callers.
 const OnMachines = "/machines"
 
 // HasMachines reports whether the cell's system runs on machines.
@@ -41,7 +42,7 @@ func (r Result) followerP50s() (list []float64) {
 	return list
 }
 
-// writeMachines writes each machine's p50, as a median of all turns. It writes nothing if no cell has machines.
+// writeMachines writes each machine's p50, as the median of all runs. It writes nothing if no cell ran on machines.
 func writeMachines(w io.Writer, list []Summary) error {
 	list = slices.DeleteFunc(slices.Clone(list), func(s Summary) bool {
 		return len(s.results) == 0 || len(s.results[0].Machines) == 0 || s.results[0].leaderP50() == 0
@@ -52,9 +53,9 @@ func writeMachines(w io.Writer, list []Summary) error {
 	t := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
 	fmt.Fprintln(t, "\nP50 MS OF\tAT THE LEADER\tFASTER FOLLOWER\tSLOWER FOLLOWER")
 	for _, s := range list {
-		fmt.Fprintf(t, "%s\t%s", s.Cell, figure(s.median(Result.leaderP50)))
+		fmt.Fprintf(t, "%s\t%s", s.Cell, formatNumber(s.median(Result.leaderP50)))
 		for i := range s.results[0].followerP50s() {
-			fmt.Fprintf(t, "\t%s", figure(s.median(func(r Result) float64 { return r.followerP50s()[i] })))
+			fmt.Fprintf(t, "\t%s", formatNumber(s.median(func(r Result) float64 { return r.followerP50s()[i] })))
 		}
 		fmt.Fprintln(t)
 	}

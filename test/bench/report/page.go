@@ -9,45 +9,45 @@ import (
 	"paxos/internal/base/figures"
 )
 
-// blocks are the generated parts of a page, by the name that stands in its marks:
-// "<!-- bench: rows -->" … "<!-- end -->", as internal/base/figures has them.
+// blocks maps the name of each generated part of a page to its generator. In the page, a block lies between "<!--
+// bench: NAME -->" and "<!-- end -->", as in internal/base/figures.
 var blocks = map[string]func([]Comparison) string{
 	"rows":    func(list []Comparison) string { return rowTable(list, false) },
 	"tails":   func(list []Comparison) string { return rowTable(list, true) },
-	"sources": sources,
+	"sources": hostList,
 }
 
 const (
-	begin = "<!-- bench: "
-	end   = "<!-- end -->"
+	beginMarker = "<!-- bench: "
+	endMarker   = "<!-- end -->"
 )
 
 // Page returns a page's text with its blocks regenerated.
 func Page(text string, list []Comparison) (string, error) {
 	var out strings.Builder
 	for found := 0; ; found++ {
-		before, rest, more := strings.Cut(text, begin)
+		before, rest, more := strings.Cut(text, beginMarker)
 		out.WriteString(before)
 		if !more {
 			if found == 0 {
-				return "", fmt.Errorf("there is no line %q in it", begin+"rows -->")
+				return "", fmt.Errorf("there is no line %q in it", beginMarker+"rows -->")
 			}
 			return out.String(), nil
 		}
 		name, rest, ok := strings.Cut(rest, " -->\n")
-		inside, after, closed := strings.Cut(rest, end)
-		if !ok || !closed || strings.Contains(inside, begin) {
-			return "", fmt.Errorf("a block has no end: a line %q is missing", end)
+		inside, after, closed := strings.Cut(rest, endMarker)
+		if !ok || !closed || strings.Contains(inside, beginMarker) {
+			return "", fmt.Errorf("a block has no end: a line %q is missing", endMarker)
 		}
 		table, known := blocks[name]
 		if !known {
 			return "", fmt.Errorf("there is no block %q", name)
 		}
-		made := "Not measured yet.\n"
-		if len(demanded(list)) > 0 {
-			made = table(list)
+		content := "Not measured yet.\n"
+		if len(rowsWithBound(list)) > 0 {
+			content = table(list)
 		}
-		out.WriteString(begin + name + " -->\n\n" + made + "\n" + end)
+		out.WriteString(beginMarker + name + " -->\n\n" + content + "\n" + endMarker)
 		text = after
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"strings"
 )
 
-// Cell is one thing that is measured: a system under one load.
+// Cell describes one measurement: a system under one load.
 type Cell struct {
 	System   string `json:"system"`   // "paxos", "etcd", …
 	Protocol string `json:"protocol"` // "http", "grpc", …
@@ -42,7 +42,7 @@ type Result struct {
 	Cell
 	Rate      float64          `json:"ops_per_second"`            // the median of the intervals
 	Intervals []float64        `json:"intervals,omitempty"`       // ops/s of each
-	P50       float64          `json:"p50_ms"`                    // milliseconds, as all the next
+	P50       float64          `json:"p50_ms"`                    // latency in milliseconds, like the next three
 	P99       float64          `json:"p99_ms"`                    //
 	P999      float64          `json:"p999_ms"`                   //
 	Longest   float64          `json:"max_ms"`                    //
@@ -50,8 +50,8 @@ type Result struct {
 	Loader    float64          `json:"loader_cpu_s_per_1000_ops"` // of the bench itself
 	Written   float64          `json:"bytes_written_per_op"`      // of all servers
 	Memory    int64            `json:"memory_bytes"`              // resident, all servers, at the end
-	Peak      int64            `json:"memory_peak_bytes"`         // the most of each server, added up
-	Outage    float64          `json:"outage_ms,omitempty"`       // without a successful write
+	Peak      int64            `json:"memory_peak_bytes"`         // the sum of each server's peak
+	Outage    float64          `json:"outage_ms,omitempty"`       // longest time without a successful write
 	Ops       int64            `json:"ops"`
 	Errors    map[string]int64 `json:"errors,omitempty"`
 	Checked   int              `json:"keys_read_back"`
@@ -62,9 +62,9 @@ type Result struct {
 	Idle float64 `json:"idle_cpu_percent,omitempty"`
 	// Machines has each machine's own figures. P50, P99 and P999 are then those of the slowest machine.
 	Machines []MachineResult `json:"machines,omitempty"`
-	// Failed says why the result does not count; "" if it does.
+	// Failed says why the result is invalid, or is "" if it is valid.
 	Failed string `json:"failed,omitempty"`
-	// More are figures that only this kind of cell has.
+	// More holds figures that only this kind of cell has.
 	More map[Figure]float64 `json:"more,omitempty"`
 }
 
@@ -98,11 +98,11 @@ const (
 	LeaseCPU    Figure = "leases, s of CPU"
 	Start       Figure = "start, s"
 
-	// So are those of overload.
+	// The figures of overload are in Result.More.
 	SmallP99 Figure = "small p99, ms"
 	CatchUp  Figure = "catch-up, s"
 
-	// So are those of an archive.
+	// The figures of an archive are in Result.More.
 	Replay       Figure = "replay, % of the writes' time"
 	FollowerPeak Figure = "follower, MiB at most"
 )
@@ -158,11 +158,12 @@ type Row struct {
 	Ours    Cell    `json:"ours"`
 	Peers   []Cell  `json:"peers"`
 	Figure  Figure  `json:"figure"`
-	AtLeast float64 `json:"at_least"` // ours divided by the peer's: at least, or at most if less is better
+	AtLeast float64 `json:"at_least"` // the bound on ours divided by the peer's; an upper bound if lower is better
+	// Stretch is a more ambitious bound, or 0.
 	Stretch float64 `json:"stretch"`
 }
 
-// Pair is one turn of both sides of a row.
+// Pair holds one run of each side of a row.
 type Pair struct {
 	Ours  Result   `json:"ours"`
 	Peers []Result `json:"peers"`
@@ -170,15 +171,15 @@ type Pair struct {
 
 // Best returns the best valid result of the peers, or false if there is none.
 func (p Pair) Best(f Figure) (Result, bool) {
-	counting := slices.DeleteFunc(slices.Clone(p.Peers), func(r Result) bool { return r.Failed != "" })
-	if len(counting) == 0 {
+	valid := slices.DeleteFunc(slices.Clone(p.Peers), func(r Result) bool { return r.Failed != "" })
+	if len(valid) == 0 {
 		return Result{}, false
 	}
 	by := func(a, b Result) int { return cmp.Compare(f.Of(a), f.Of(b)) }
 	if f.Lower() {
-		return slices.MinFunc(counting, by), true
+		return slices.MinFunc(valid, by), true
 	}
-	return slices.MaxFunc(counting, by), true
+	return slices.MaxFunc(valid, by), true
 }
 
 // Ratio returns our figure divided by the best peer's, or false if a side has no valid result.
@@ -190,7 +191,7 @@ func (p Pair) Ratio(f Figure) (float64, bool) {
 	return f.Of(p.Ours) / f.Of(peer), true
 }
 
-// Comparison is a row with what was measured.
+// Comparison is a row together with its results.
 type Comparison struct {
 	Row
 	Source

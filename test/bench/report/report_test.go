@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-func result(system string, rate, p50 float64) Result {
+func newResult(system string, rate, p50 float64) Result {
 	return Result{Cell: Cell{System: system, Protocol: "http", Op: "put", Users: 1, Size: 256}, Rate: rate, P50: p50}
 }
 
@@ -25,15 +25,15 @@ func TestMedianIsTheMiddleValue(t *testing.T) {
 	}
 }
 
-// The report shows the median of the ratios, not the ratio of the medians. Each ratio compares ours with the best
-// eligible peer of the same pair of turns.
+// The report shows the median of the ratios, not the ratio of the medians. Each ratio compares ours with the best valid
+// peer result of the same pair of runs.
 func TestRatiosAreComputedPerPair(t *testing.T) {
-	failed := result("c", 1000, 1)
+	failed := newResult("c", 1000, 1)
 	failed.Failed = "it lost a key"
 	pair := func(ours float64, peers ...float64) Pair {
-		p := Pair{Ours: result("paxos", ours, ours/10), Peers: []Result{failed}}
+		p := Pair{Ours: newResult("paxos", ours, ours/10), Peers: []Result{failed}}
 		for i, rate := range peers {
-			p.Peers = append(p.Peers, result(string(rune('a'+i)), rate, rate/10))
+			p.Peers = append(p.Peers, newResult(string(rune('a'+i)), rate, rate/10))
 		}
 		return p
 	}
@@ -52,7 +52,8 @@ func TestRatiosAreComputedPerPair(t *testing.T) {
 		t.Errorf("if lower is better, the lowest must count: %v", got)
 	}
 	c.Peers = []Cell{{System: "a"}}
-	c.Pairs = []Pair{{Ours: failed, Peers: []Result{result("a", 1, 1)}}, {Ours: result("paxos", 1, 1), Peers: []Result{failed}}}
+	c.Pairs = []Pair{{Ours: failed, Peers: []Result{newResult("a", 1, 1)}},
+		{Ours: newResult("paxos", 1, 1), Peers: []Result{failed}}}
 	if len(c.Ratios()) != 0 || c.Verdict() != "nothing measured" {
 		t.Errorf("a failed result is compared: %v", c.Ratios())
 	}
@@ -69,7 +70,7 @@ func TestVerdictKnowsWhetherHigherOrLowerIsBetter(t *testing.T) {
 		{P50, 0.6, 0.5, 0.3, "missed"}, {P50, 0.5, 0.5, 0.3, "holds"}, {P50, 0.3, 0.5, 0.3, "stretch"},
 	} {
 		c := Comparison{Row: Row{Figure: v.figure, AtLeast: v.atLeast, Stretch: v.stretch},
-			Pairs: []Pair{{Ours: result("paxos", v.ratio, v.ratio), Peers: []Result{result("a", 1, 1)}}}}
+			Pairs: []Pair{{Ours: newResult("paxos", v.ratio, v.ratio), Peers: []Result{newResult("a", 1, 1)}}}}
 		if got := c.Verdict(); got != v.want {
 			t.Errorf("%v: %v is %q", v, v.ratio, got)
 		}
@@ -84,7 +85,7 @@ func TestRowsOfAFileAreReplacedByName(t *testing.T) {
 			t.Fatal(err)
 		}
 		f.Put(Comparison{Row: Row{Name: "other", Figure: Rate}})
-		f.Put(Comparison{Row: Row{Name: "puts", Figure: Rate}, Pairs: []Pair{{Ours: result("paxos", rate, 1)}}})
+		f.Put(Comparison{Row: Row{Name: "puts", Figure: Rate}, Pairs: []Pair{{Ours: newResult("paxos", rate, 1)}}})
 		if err := f.Write(path); err != nil {
 			t.Fatal(err)
 		}
@@ -104,14 +105,14 @@ func TestRowsOfAFileAreReplacedByName(t *testing.T) {
 func TestPageBlocksAreRegenerated(t *testing.T) {
 	source := Source{Command: "go run ./test/cmd/bench", Commit: "abc1234", Date: "2026-01-02 03:04:05",
 		Machine: Machine{Cores: 2, Memory: "8 GiB", Disk: "ext4", Kernel: "linux", Go: "go1"}}
-	etcd := []Result{result("etcd", 10000, 1)}
+	etcd := []Result{newResult("etcd", 10000, 1)}
 	list := []Comparison{
-		{Row: Row{Name: "puts", What: "puts of all", Ours: result("paxos", 0, 0).Cell, Figure: Rate, AtLeast: 3},
+		{Row: Row{Name: "puts", What: "puts of all", Ours: newResult("paxos", 0, 0).Cell, Figure: Rate, AtLeast: 3},
 			Source: source,
-			Pairs: []Pair{{Ours: result("paxos", 31000, 1), Peers: etcd},
-				{Ours: result("paxos", 29000, 1), Peers: etcd}}},
+			Pairs: []Pair{{Ours: newResult("paxos", 31000, 1), Peers: etcd},
+				{Ours: newResult("paxos", 29000, 1), Peers: etcd}}},
 		{Row: Row{Name: "before", What: "against before", Figure: Rate, Peers: []Cell{{System: "paxos/before"}}},
-			Pairs: []Pair{{Ours: result("paxos/now", 500, 1), Peers: []Result{result("paxos/before", 100, 1)}}}},
+			Pairs: []Pair{{Ours: newResult("paxos/now", 500, 1), Peers: []Result{newResult("paxos/before", 100, 1)}}}},
 	}
 	const page = "# A\n<!-- bench: rows -->\nstale table\n<!-- end -->\nbetween\n<!-- bench: sources -->\n<!-- end " +
 		"-->\nbehind\n"
@@ -158,16 +159,16 @@ func TestPageBlocksAreRegenerated(t *testing.T) {
 	}
 }
 
-// Several rows may use the same cell of the same turn.
+// Several rows may use the same run of a cell.
 func TestSharedResultCountsOnce(t *testing.T) {
-	p := []Pair{{Ours: result("paxos", 5, 1)}, {Ours: result("paxos", 7, 1)}}
+	p := []Pair{{Ours: newResult("paxos", 5, 1)}, {Ours: newResult("paxos", 7, 1)}}
 	list := Summaries([]Comparison{{Row: Row{Name: "a"}, Pairs: p}, {Row: Row{Name: "b"}, Pairs: p}})
 	if len(list) != 1 || len(list[0].results) != 2 {
 		t.Errorf("%+v", list)
 	}
 }
 
-func TestMemoryDoesNotCountAsADisk(t *testing.T) {
+func TestFileSystemRefusesTmpfs(t *testing.T) {
 	if _, err := FileSystem("/dev/shm"); err == nil {
 		t.Error("/dev/shm counts as a disk")
 	}
@@ -178,7 +179,7 @@ func TestMemoryDoesNotCountAsADisk(t *testing.T) {
 
 func TestFiguresHaveThreeDigits(t *testing.T) {
 	for want, f := range map[string]float64{"1,234,567": 1234567, "999": 999.4, "12.3": 12.34, "1.23": 1.234, "0.012": 0.0123, "0": 0, "–": math.NaN()} {
-		if got := figure(f); got != want {
+		if got := formatNumber(f); got != want {
 			t.Errorf("%v is %q, not %q", f, got, want)
 		}
 	}

@@ -47,8 +47,8 @@ func (m Machine) String() string {
 	return line
 }
 
-// callPrice measures the cheapest system call. It takes the minimum of some rounds, because noise only adds time.
-func callPrice() time.Duration {
+// syscallCost measures the cheapest system call. It takes the minimum of some rounds, because noise only adds time.
+func syscallCost() time.Duration {
 	const rounds, calls = 20, 2000
 	least := time.Duration(math.MaxInt64)
 	for range rounds {
@@ -64,7 +64,7 @@ func callPrice() time.Duration {
 // ThisMachine describes the machine, with the disk that dir is on.
 func ThisMachine(dir string) (Machine, error) {
 	m := Machine{Cores: runtime.NumCPU(), Go: runtime.Version(), Memory: "?", Kernel: "?"}
-	m.Call = fmt.Sprintf("%.2f µs", callPrice().Seconds()*1e6)
+	m.Call = fmt.Sprintf("%.2f µs", syscallCost().Seconds()*1e6)
 	if release, err := os.ReadFile("/proc/sys/kernel/osrelease"); err == nil {
 		m.Kernel = runtime.GOOS + " " + strings.TrimSpace(string(release))
 	}
@@ -89,6 +89,7 @@ func FileSystem(dir string) (string, error) {
 	if err := syscall.Statfs(dir, &st); err != nil {
 		return "", fmt.Errorf("%s: %w", dir, err)
 	}
+	// The cases are the magic numbers of statfs(2). The first two are tmpfs and ramfs.
 	switch uint32(st.Type) {
 	case 0x01021994, 0x858458f6:
 		return "", fmt.Errorf("%s is on a file system in memory (%w): what is measured is mostly what a disk does; give -dir a directory on one", dir, ErrNoDisk)
@@ -106,12 +107,12 @@ func FileSystem(dir string) (string, error) {
 	return fmt.Sprintf("file system %#x", uint32(st.Type)), nil
 }
 
-// File is all that was measured, by row.
+// File is the content of a results file.
 type File struct {
 	Rows []Comparison `json:"rows"`
 }
 
-// Read reads a file; one that is missing is empty.
+// Read reads a results file. A missing file counts as empty.
 func Read(path string) (f File, err error) {
 	text, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {

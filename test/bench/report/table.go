@@ -20,8 +20,9 @@ func Text(w io.Writer, list []Comparison) error {
 	for _, c := range list {
 		ours, peer, name := c.Sides()
 		ratios := c.Ratios()
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s %s\t%s\t%s\t%d of %d\t%s\t%s\t%s\n", c.Name, c.Figure, figure(ours), figure(peer), name,
-			times(Median(ratios)), span(ratios), len(ratios), len(c.Pairs), goal(c, c.AtLeast), goal(c, c.Stretch), c.Verdict())
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s %s\t%s\t%s\t%d of %d\t%s\t%s\t%s\n", c.Name, c.Figure, formatNumber(ours),
+			formatNumber(peer), name, formatFactor(Median(ratios)), formatRange(ratios), len(ratios), len(c.Pairs),
+			formatBound(c, c.AtLeast), formatBound(c, c.Stretch), c.Verdict())
 	}
 	if err := t.Flush(); err != nil {
 		return err
@@ -30,7 +31,7 @@ func Text(w io.Writer, list []Comparison) error {
 	t = tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
 	fmt.Fprintln(t, strings.ToUpper(strings.Join(columns, "\t")))
 	for _, s := range Summaries(list) {
-		fmt.Fprintln(t, strings.Join(s.cells(), "\t"))
+		fmt.Fprintln(t, strings.Join(s.tableCells(), "\t"))
 	}
 	if err := t.Flush(); err != nil {
 		return err
@@ -38,40 +39,41 @@ func Text(w io.Writer, list []Comparison) error {
 	return writeMachines(w, Summaries(list))
 }
 
-// demanded returns the rows that have a bound. A page shows only these.
-func demanded(list []Comparison) []Comparison {
+// rowsWithBound returns the rows that have a bound. A page shows only these.
+func rowsWithBound(list []Comparison) []Comparison {
 	return slices.DeleteFunc(slices.Clone(list), func(c Comparison) bool { return c.AtLeast == 0 })
 }
 
-// rowTable returns a page's table of the slowest requests, or of the other results. Only Text shows the bounds.
+// rowTable returns a Markdown table of the tail latencies if tails is set, and otherwise of the other results. It omits
+// the bounds, which only Text shows.
 func rowTable(list []Comparison, tails bool) string {
 	var b strings.Builder
 	b.WriteString("| load | unit | ours | peer | ratio | lowest–highest |\n")
 	b.WriteString("| --- | --- | ---: | ---: | ---: | ---: |\n")
-	for _, c := range demanded(list) {
+	for _, c := range rowsWithBound(list) {
 		if c.Figure.IsTail() != tails {
 			continue
 		}
 		ours, peer, _ := c.Sides()
 		ratios := c.Ratios()
-		median := times(Median(ratios))
-		if c.lost() {
+		median := formatFactor(Median(ratios))
+		if c.peerIsBetter() {
 			median = "**" + median + "**"
 		}
 		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s | %s |\n",
-			c.What, c.Figure.unit(), figure(ours), figure(peer), median, span(ratios))
+			c.What, c.Figure.unit(), formatNumber(ours), formatNumber(peer), median, formatRange(ratios))
 	}
 	return b.String()
 }
 
-// lost reports whether the peer is better.
-func (c Comparison) lost() bool { return Median(c.Ratios()) > 1 == c.Figure.Lower() }
+// peerIsBetter reports whether the peer is better.
+func (c Comparison) peerIsBetter() bool { return Median(c.Ratios()) > 1 == c.Figure.Lower() }
 
-// sources returns a page's list of the hosts on which the demanded rows were measured. The file of results has each
+// hostList returns a page's list of the hosts on which the rows with a bound were measured. The results file has each
 // row's command, commit and date.
-func sources(list []Comparison) string {
+func hostList(list []Comparison) string {
 	hosts := map[string]bool{}
-	for _, c := range demanded(list) {
+	for _, c := range rowsWithBound(list) {
 		c.Machine.Call = "" // it differs from run to run
 		hosts["Measured on "+c.Machine.String()+".\n"] = true
 	}
@@ -94,15 +96,14 @@ func (c Comparison) Sides() (ours, peer float64, name string) {
 	return Median(a), Median(b), strings.Join(slices.Sorted(maps.Keys(names)), ", ")
 }
 
-// Summary is a cell over all pairs in which it was measured.
+// Summary collects a cell's results from all pairs of runs.
 type Summary struct {
 	Cell
 	results []Result
 	failed  int
 }
 
-// Summaries collects the results of each cell. Rows share results: each turn
-// counts once.
+// Summaries collects the results of each cell. A result that several rows share counts once.
 func Summaries(list []Comparison) []Summary {
 	var all []Summary
 	seen := map[string]bool{}
@@ -136,15 +137,15 @@ func Summaries(list []Comparison) []Summary {
 var columns = []string{"system", "protocol", "operation", "users", "bytes", "ops/s", "p50 ms", "p99 ms", "p99.9 ms",
 	"CPU s/1,000", "loader CPU s/1,000", "written/op", "MiB", "peak MiB", "errors", "turns"}
 
-func (s Summary) median(of func(Result) float64) float64 {
+func (s Summary) median(value func(Result) float64) float64 {
 	var list []float64
 	for _, r := range s.results {
-		list = append(list, of(r))
+		list = append(list, value(r))
 	}
 	return Median(list)
 }
 
-func (s Summary) cells() []string {
+func (s Summary) tableCells() []string {
 	errors := int64(0)
 	for _, r := range s.results {
 		for _, n := range r.Errors {
@@ -156,23 +157,24 @@ func (s Summary) cells() []string {
 		turns += fmt.Sprintf(", %d failed", s.failed)
 	}
 	const mib = 1 << 20
-	of := func(f func(Result) float64) string {
+	formatMedian := func(f func(Result) float64) string {
 		if n := s.median(f); n != 0 {
-			return figure(n)
+			return formatNumber(n)
 		}
-		return "–" // nobody measured it
+		return "–" // not measured
 	}
 	return []string{s.System, s.Protocol, s.operation(), strconv.Itoa(s.Users), strconv.Itoa(s.Size),
-		of(func(r Result) float64 { return r.Rate }),
-		of(func(r Result) float64 { return r.P50 }), of(func(r Result) float64 { return r.P99 }), of(func(r Result) float64 { return r.P999 }),
-		of(func(r Result) float64 { return r.CPU }), of(func(r Result) float64 { return r.Loader }),
-		of(func(r Result) float64 { return r.Written }),
-		of(func(r Result) float64 { return float64(r.Memory) / mib }),
-		of(func(r Result) float64 { return float64(r.Peak) / mib }), figures.Grouped(errors), turns}
+		formatMedian(func(r Result) float64 { return r.Rate }),
+		formatMedian(func(r Result) float64 { return r.P50 }), formatMedian(func(r Result) float64 { return r.P99 }),
+		formatMedian(func(r Result) float64 { return r.P999 }),
+		formatMedian(func(r Result) float64 { return r.CPU }), formatMedian(func(r Result) float64 { return r.Loader }),
+		formatMedian(func(r Result) float64 { return r.Written }),
+		formatMedian(func(r Result) float64 { return float64(r.Memory) / mib }),
+		formatMedian(func(r Result) float64 { return float64(r.Peak) / mib }), figures.Grouped(errors), turns}
 }
 
-// figure formats a number with three significant digits, but keeps all digits before the point.
-func figure(f float64) string {
+// formatNumber formats a number with three significant digits, but keeps all digits before the point.
+func formatNumber(f float64) string {
 	switch {
 	case math.IsNaN(f):
 		return "–"
@@ -188,29 +190,29 @@ func figure(f float64) string {
 	return strconv.FormatFloat(f, 'f', 3, 64)
 }
 
-func times(f float64) string {
+func formatFactor(f float64) string {
 	if math.IsNaN(f) {
 		return "–"
 	}
-	return ratio(f) + " ×"
+	return formatRatio(f) + " ×"
 }
 
-func span(list []float64) string {
+func formatRange(list []float64) string {
 	if len(list) == 0 {
 		return "–"
 	}
-	return ratio(slices.Min(list)) + "–" + ratio(slices.Max(list))
+	return formatRatio(slices.Min(list)) + "–" + formatRatio(slices.Max(list))
 }
 
-// ratio returns two decimals, or more if they would be zeros.
-func ratio(f float64) string {
+// formatRatio formats f with two decimals, or with four if it is below 0.01.
+func formatRatio(f float64) string {
 	if f > 0 && f < 0.01 {
 		return strconv.FormatFloat(f, 'f', 4, 64)
 	}
 	return strconv.FormatFloat(f, 'f', 2, 64)
 }
 
-func goal(c Comparison, f float64) string {
+func formatBound(c Comparison, f float64) string {
 	switch {
 	case f == 0:
 		return "–"

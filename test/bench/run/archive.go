@@ -18,13 +18,14 @@ import (
 )
 
 const (
-	// archivedPut is load.Put beside a follower, whose archive is then replayed.
+	// archivedPut is load.Put while a follower (paxosctl backup --follow) writes an archive, which is then replayed.
 	archivedPut load.Op = "archived-put"
-	// archivedBase fills a store, and weighs the follower that writes its base.
+	// archivedBase fills a store, and measures the memory of a follower that writes the archive's base.
 	archivedBase load.Op = "archived-base"
 
-	archivePlace = "s3://bucket/bench"
-	// fillTries is how often a put of the fill is sent. The fill is not measured, and may stall during a save.
+	archiveURL = "s3://bucket/bench"
+	// fillTries bounds the attempts of each put that fills the store. The fill is not measured, and may stall during a
+	// snapshot.
 	fillTries = 60
 )
 
@@ -32,14 +33,14 @@ const (
 // and the flag that names the bucket.
 func (b *bench) withFollower(ctx context.Context, sys system.System, during func(*system.Follower) error,
 	after func(program, endpoint string) error) error {
-	program, err := b.kit.build(ctx, "paxosctl")
+	program, err := b.factory.build(ctx, "paxosctl")
 	if err != nil {
 		return err
 	}
 	bucket := httptest.NewServer(&mockbucket.Store{})
 	defer bucket.Close()
 	endpoint := "--s3-endpoint=" + bucket.URL
-	follower, err := sys.(*system.Ours).Follow(ctx, program, "--to", archivePlace, "--rate=0", endpoint)
+	follower, err := sys.(*system.Ours).Follow(ctx, program, "--to", archiveURL, "--rate=0", endpoint)
 	if err != nil {
 		return err
 	}
@@ -49,45 +50,45 @@ func (b *bench) withFollower(ctx context.Context, sys system.System, during func
 	return after(program, endpoint)
 }
 
-func (b *bench) archivedPut(ctx context.Context, sys system.System, r *report.Result) error {
-	writing := b.warmup + b.interval*time.Duration(b.intervals)
-	return b.withFollower(ctx, sys, func(*system.Follower) error { return b.loaded(ctx, sys, r) },
+func (b *bench) measureArchivedPut(ctx context.Context, sys system.System, r *report.Result) error {
+	writeTime := b.warmup + b.interval*time.Duration(b.intervals)
+	return b.withFollower(ctx, sys, func(*system.Follower) error { return b.runLoad(ctx, sys, r) },
 		func(program, endpoint string) error {
 			begun := time.Now()
-			// This replays the whole log, from the first base on. It prints a gap, which would make the replay shorter.
-			replay := system.Paxosctl(ctx, program, "backup", "changes", archivePlace, "bench/none", endpoint)
+			// This replays the whole log from the first base. It would print any gap, which would shorten the replay.
+			replay := system.Paxosctl(ctx, program, "backup", "changes", archiveURL, "bench/none", endpoint)
 			err := replay.Run()
-			r.More = map[report.Figure]float64{report.Replay: 100 * time.Since(begun).Seconds() / writing.Seconds()}
+			r.More = map[report.Figure]float64{report.Replay: 100 * time.Since(begun).Seconds() / writeTime.Seconds()}
 			return err
 		})
 }
 
-func (b *bench) archivedBase(ctx context.Context, sys system.System, r *report.Result) error {
-	if err := fillWithNoise(ctx, sys, r); err != nil {
+func (b *bench) measureArchivedBase(ctx context.Context, sys system.System, r *report.Result) error {
+	if err := fillWithRandomValues(ctx, sys, r); err != nil {
 		return err
 	}
 	return b.withFollower(ctx, sys, func(f *system.Follower) error {
-		weight, err := f.Weigh()
-		r.More = map[report.Figure]float64{report.FollowerPeak: float64(weight.Peak) / mebibyte}
-		if weight.Written > 0 {
-			return fmt.Errorf("the follower has written %d bytes to a disk", weight.Written)
+		usage, err := f.Weigh()
+		r.More = map[report.Figure]float64{report.FollowerPeak: float64(usage.Peak) / mebibyte}
+		if usage.Written > 0 {
+			return fmt.Errorf("the follower has written %d bytes to a disk", usage.Written)
 		}
 		return err
 	}, func(program, endpoint string) error {
-		return system.Paxosctl(ctx, program, "backup", "show", archivePlace, endpoint).Run()
+		return system.Paxosctl(ctx, program, "backup", "show", archiveURL, endpoint).Run()
 	})
 }
 
-func fillWithNoise(ctx context.Context, sys system.System, r *report.Result) error {
-	way, err := sys.Way(r.Protocol)
+func fillWithRandomValues(ctx context.Context, sys system.System, r *report.Result) error {
+	connector, err := sys.Way(r.Protocol)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = way.Close() }()
-	filling, ctx := errgroup.WithContext(ctx)
+	defer func() { _ = connector.Close() }()
+	group, ctx := errgroup.WithContext(ctx)
 	for n := range r.Users {
-		filling.Go(func() error {
-			user, err := way.User(n)
+		group.Go(func() error {
+			user, err := connector.User(n)
 			value, source := make([]byte, r.Size), rand.NewChaCha8([32]byte{byte(n)})
 			for i := n; i < r.Keys && err == nil; i += r.Users {
 				_, _ = source.Read(value) // it cannot fail
@@ -100,10 +101,10 @@ func fillWithNoise(ctx context.Context, sys system.System, r *report.Result) err
 			return err
 		})
 	}
-	return filling.Wait()
+	return group.Wait()
 }
 
-// archivePlans have no peer but ours without a follower.
+// archivePlans returns the rows about archives. Their only peer is our own system without a follower.
 func archivePlans() []plan {
 	const callers = 512
 	return []plan{

@@ -9,29 +9,30 @@ import (
 	"paxos/test/bench/load"
 )
 
-// A host is calm when no sync has taken calmSync for calmFor. A disk that is always slower gets calmWithin.
+// The disk is calm once no sync has taken slowSync or longer for calmDuration. The wait ends after calmTimeout, because
+// some disks are always slower.
 const (
-	calmSync   = 15 * time.Millisecond
-	calmFor    = 3 * time.Second
-	calmWithin = time.Minute
+	slowSync     = 15 * time.Millisecond
+	calmDuration = 3 * time.Second
+	calmTimeout  = time.Minute
 )
 
-// awaitCalm waits until the host has freed the memory and the blocks of the last system. On a virtual host that stalls
-// the disk for several seconds, which would count among the slowest requests of the next system.
-func (b *bench) awaitCalm(ctx context.Context) (err error) {
+// awaitCalmDisk waits until the host has freed the memory and disk blocks of the previous system. On a virtual host,
+// freeing them stalls the disk for several seconds, which would distort the next system's tail latencies.
+func (b *bench) awaitCalmDisk(ctx context.Context) (err error) {
 	probe, err := os.CreateTemp(b.dir, "probe-")
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, probe.Close(), os.Remove(probe.Name())) }()
 	begun := time.Now()
-	for slow := begun; err == nil && time.Since(slow) < calmFor && time.Since(begun) < calmWithin; {
+	for lastSlow := begun; err == nil && time.Since(lastSlow) < calmDuration && time.Since(begun) < calmTimeout; {
 		before := time.Now()
 		_, err = probe.WriteAt([]byte{1}, 0)
-		if err = errors.Join(err, probe.Sync()); time.Since(before) >= calmSync {
-			slow = time.Now()
+		if err = errors.Join(err, probe.Sync()); time.Since(before) >= slowSync {
+			lastSlow = time.Now()
 		}
-		err = errors.Join(err, load.Wait(ctx, calmSync/3))
+		err = errors.Join(err, load.Wait(ctx, slowSync/3))
 	}
 	return err
 }

@@ -15,7 +15,7 @@ import (
 	"paxos/test/bench/system"
 )
 
-// settings are what is the same for all cells of a run.
+// settings apply to all cells of a run.
 type settings struct {
 	dir       string
 	warmup    time.Duration
@@ -30,12 +30,12 @@ type settings struct {
 }
 
 const (
-	// mostErrors is the fraction of operations that may fail.
-	mostErrors = 0.001
-	// leastPace is the part of a given rate that a system must reach.
-	leastPace = 0.9
-	// filled is the minimum number of keys for a load that reads.
-	filled = 16 << 10
+	// maxErrorRatio is the fraction of operations that may fail.
+	maxErrorRatio = 0.001
+	// minRateRatio is the fraction of a requested rate that a system must reach.
+	minRateRatio = 0.9
+	// readLoadKeys is how many keys, over all users, a read-only load writes first at most.
+	readLoadKeys = 16 << 10
 )
 
 // measure runs a cell once, on a new cluster. The cell's failures are in the result; an error means that the bench
@@ -48,65 +48,66 @@ func (b *bench) measure(ctx context.Context, c report.Cell) (report.Result, erro
 		return r, err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
-	sys, err := b.kit.system(ctx, c)
+	sys, err := b.factory.systemForCell(ctx, c)
 	if err == nil && (c.Pace > 0 || load.Op(c.Op) == large) {
-		err = b.awaitCalm(ctx)
+		err = b.awaitCalmDisk(ctx)
 	}
 	if err != nil {
 		return r, err
 	}
-	b.status("%s: starting", c)
+	b.setStatus("%s: starting", c)
 	err = sys.Start(ctx, dir)
 	if err == nil {
-		do := (*bench).loaded
-		if special, ok := specials[load.Op(c.Op)]; ok {
-			do = special
+		run := (*bench).runLoad
+		if special, ok := specialOps[load.Op(c.Op)]; ok {
+			run = special
 		} else if c.HasMachines() {
-			do = (*bench).loadedMachines
+			run = (*bench).runLoadOnMachines
 		}
-		err = do(b, ctx, sys, &r)
+		err = run(b, ctx, sys, &r)
 	}
-	if stopped := sys.Stop(); stopped != nil {
-		b.say("%s: stopping: %v", c.System, stopped)
+	if stopErr := sys.Stop(); stopErr != nil {
+		b.logf("%s: stopping: %v", c.System, stopErr)
 	}
 	if ctx.Err() != nil {
 		return r, context.Cause(ctx)
 	}
 	if err != nil {
 		r.Failed = err.Error()
-		b.say("%s FAILED: %v", c, err)
+		b.logf("%s FAILED: %v", c, err)
 		return r, nil
 	}
 	if len(r.More) > 0 {
-		b.say("%s: %v", c, r.More)
+		b.logf("%s: %v", c, r.More)
 	}
 	if op := load.Op(c.Op); op == large || op == catchUp || op == archivedBase {
 		return r, nil
 	}
 	if r.Idle > 0 {
-		b.say("%s: %.2f %% of a core", c, r.Idle)
+		b.logf("%s: %.2f %% of a core", c, r.Idle)
 		return r, nil
 	}
 	if c.Pace > 0 {
-		b.say("%s: p50 %.2f ms, p99 %.1f ms, p99.9 %.1f ms, at most %.1f ms", c, r.P50, r.P99, r.P999, r.Longest)
+		b.logf("%s: p50 %.2f ms, p99 %.1f ms, p99.9 %.1f ms, at most %.1f ms", c, r.P50, r.P99, r.P999, r.Longest)
 		return r, nil
 	}
 	if r.Outage > 0 {
-		b.say("%s: %.0f ms without a write", c, r.Outage)
+		b.logf("%s: %.0f ms without a write", c, r.Outage)
 		return r, nil
 	}
-	b.say("%s: %.0f ops/s, p50 %.2f ms, p99 %.1f ms, %.4f CPU s per 1,000 (bench %.4f), %d errors, %d keys read back", c, r.Rate, r.P50, r.P99, r.CPU, r.Loader, failures(r), r.Checked)
+	b.logf("%s: %.0f ops/s, p50 %.2f ms, p99 %.1f ms, %.4f CPU s per 1,000 (bench %.4f), %d errors, %d keys read back",
+		c, r.Rate, r.P50, r.P99, r.CPU, r.Loader, countErrors(r), r.Checked)
 	return r, nil
 }
 
-func failures(r report.Result) (n int64) {
+func countErrors(r report.Result) (n int64) {
 	for _, m := range r.Errors {
 		n += m
 	}
 	return n
 }
 
-// spec is the load of a cell.
+// spec returns the load of a cell.
 func (s settings) spec(c report.Cell) load.Spec {
 	spec := load.Spec{Op: load.Op(c.Op), Users: c.Users, Size: c.Size, Keys: s.keys, Warmup: s.warmup, Interval: s.interval, Intervals: s.intervals, Sample: s.sample, Interrupting: s.interrupting}
 	if c.HasMachines() {
@@ -119,7 +120,7 @@ func (s settings) spec(c report.Cell) load.Spec {
 	}
 	switch spec.Op {
 	case load.Get:
-		spec.Keys = min(spec.Keys, max(filled/c.Users, 1))
+		spec.Keys = min(spec.Keys, max(readLoadKeys/c.Users, 1))
 	case archivedPut:
 		spec.Op = load.Put
 	case pacedPut:
@@ -128,40 +129,41 @@ func (s settings) spec(c report.Cell) load.Spec {
 	return spec
 }
 
-// loaded runs the load against a running system.
-func (b *bench) loaded(ctx context.Context, sys system.System, r *report.Result) error {
-	way, err := sys.Way(r.Protocol)
+// runLoad runs the load against a running system.
+func (b *bench) runLoad(ctx context.Context, sys system.System, r *report.Result) error {
+	connector, err := sys.Way(r.Protocol)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = way.Close() }()
+	defer func() { _ = connector.Close() }()
 	spec := b.spec(r.Cell)
-	crowd, err := load.NewCrowd(spec, way)
+	crowd, err := load.NewCrowd(spec, connector)
 	if err != nil {
 		return err
 	}
 	if spec.Op == load.Get {
-		b.status("%s: writing what will be read", r.Cell)
+		b.setStatus("%s: writing what will be read", r.Cell)
 		if err := crowd.Fill(ctx); err != nil {
 			return fmt.Errorf("writing what is to be read: %w", err)
 		}
 	}
-	scale := &scale{pids: sys.Processes()}
-	b.status("%s: measuring", r.Cell)
-	profiles := b.profiling(ctx, sys, r.Cell, b.warmup)
-	o, err := crowd.Run(ctx, load.Moments{Begin: scale.begin, End: scale.end})
-	if err = cmp.Or(err, profiles()); err != nil {
+	meter := &usageMeter{pids: sys.Processes()}
+	b.setStatus("%s: measuring", r.Cell)
+	awaitProfiles := b.startProfiles(ctx, sys, r.Cell, b.warmup)
+	o, err := crowd.Run(ctx, load.Moments{Begin: meter.begin, End: meter.end})
+	if err = cmp.Or(err, awaitProfiles()); err != nil {
 		return err
 	}
-	fill(r, o, scale)
-	b.status("%s: reading back", r.Cell)
+	fillResult(r, o, meter)
+	b.setStatus("%s: reading back", r.Cell)
 	if r.Checked, err = crowd.Check(ctx); err != nil {
 		return err
 	}
-	if o.Failed() > mostErrors {
-		return fmt.Errorf("%.2f %% of all operations went wrong, more than %.1f %%: %v", 100*o.Failed(), 100*mostErrors, o.Errors)
+	if o.Failed() > maxErrorRatio {
+		return fmt.Errorf("%.2f %% of all operations went wrong, more than %.1f %%: %v", 100*o.Failed(),
+			100*maxErrorRatio, o.Errors)
 	}
-	if o.Rate() < leastPace*spec.Rate {
+	if o.Rate() < minRateRatio*spec.Rate {
 		return fmt.Errorf("%.0f operations a second succeeded, not %.0f", o.Rate(), spec.Rate)
 	}
 	if o.Ops == 0 {
@@ -177,7 +179,8 @@ func (b *bench) loaded(ctx context.Context, sys system.System, r *report.Result)
 
 func ms(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
 
-func fill(r *report.Result, o load.Outcome, s *scale) {
+// fillResult copies a load's outcome and the measured resource use into r.
+func fillResult(r *report.Result, o load.Outcome, s *usageMeter) {
 	r.Rate, r.Intervals, r.Ops, r.Errors = o.Rate(), o.Rates, o.Ops, o.Errors
 	r.P50, r.P99, r.P999, r.Longest = ms(o.Latency.Quantile(0.5)), ms(o.Latency.Quantile(0.99)), ms(o.Latency.Quantile(0.999)), ms(o.Latency.Max())
 	r.Memory, r.Peak, r.PSS = s.after.Memory, s.after.Peak, s.after.Owned
@@ -191,15 +194,15 @@ func fill(r *report.Result, o load.Outcome, s *scale) {
 	r.Written = float64(s.after.Written-s.before.Written) / ops
 }
 
-// scale measures the resources of the servers and of the bench, at the start and the end of the counted time.
-type scale struct {
+// usageMeter measures the resources of the servers and of the bench, at the start and the end of the counted time.
+type usageMeter struct {
 	pids []int
 
 	before, after             system.Weight
 	loaderBefore, loaderAfter system.Weight
 }
 
-func (s *scale) begin() error {
+func (s *usageMeter) begin() error {
 	err := system.ResetPeak(s.pids)
 	if err == nil {
 		s.loaderBefore, err = system.Weigh([]int{os.Getpid()})
@@ -210,7 +213,7 @@ func (s *scale) begin() error {
 	return err
 }
 
-func (s *scale) end() (err error) {
+func (s *usageMeter) end() (err error) {
 	if s.after, err = system.Weigh(s.pids); err != nil {
 		return fmt.Errorf("a server is gone: %w", err)
 	}

@@ -53,9 +53,9 @@ func Command(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	if !ok {
 		return code
 	}
-	rows, err := pick(o.rowNames)
+	rows, err := selectRows(o.rowNames)
 	if err != nil {
-		return wrong(stderr, err)
+		return reportUsageError(stderr, err)
 	}
 	switch {
 	case o.list:
@@ -64,24 +64,24 @@ func Command(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		}
 		return 0
 	case o.page != "" || o.chart != "":
-		return failed(stderr, o.publish())
+		return reportFailure(stderr, o.publish())
 	}
-	if err := o.whole(rows); err != nil {
-		return wrong(stderr, err)
+	if err := o.checkKeepsPeerResults(rows); err != nil {
+		return reportUsageError(stderr, err)
 	}
 	if err := o.prepare(stderr); err != nil {
-		return wrong(stderr, err)
+		return reportUsageError(stderr, err)
 	}
-	list, err := o.rows(ctx, rows)
-	// Do this before printing anything: a closed pipe would end the process.
-	err = errors.Join(err, os.RemoveAll(o.dir), o.keep(list), report.Text(stdout, list))
-	for _, reason := range lost(list) {
+	list, err := o.measureRows(ctx, rows)
+	// Clean up and save before printing anything, because a closed pipe would end the process.
+	err = errors.Join(err, os.RemoveAll(o.dir), o.saveResults(list), report.Text(stdout, list))
+	for _, reason := range failureReasons(list) {
 		err = errors.Join(err, errors.New(reason))
 	}
-	return failed(stderr, err)
+	return reportFailure(stderr, err)
 }
 
-// publish writes the tables and the chart, whichever is asked for.
+// publish writes the tables, the chart or both, as the flags request.
 func (o *options) publish() (err error) {
 	if o.page != "" {
 		err = report.Rewrite(o.page, o.json)
@@ -92,7 +92,7 @@ func (o *options) publish() (err error) {
 	return err
 }
 
-func failed(stderr io.Writer, err error) int {
+func reportFailure(stderr io.Writer, err error) int {
 	if err != nil {
 		fmt.Fprintln(stderr, "bench:", err)
 		return 1
@@ -100,7 +100,7 @@ func failed(stderr io.Writer, err error) int {
 	return 0
 }
 
-func wrong(stderr io.Writer, err error) int {
+func reportUsageError(stderr io.Writer, err error) int {
 	fmt.Fprintf(stderr, "bench: %v; see -h\n", err)
 	return 2
 }
@@ -137,7 +137,7 @@ func parse(args []string, stdout, stderr io.Writer) (o *options, code int, ok bo
 		return o, code, false
 	}
 	if err := o.check(flags.Args()); err != nil {
-		return o, wrong(stderr, err), false
+		return o, reportUsageError(stderr, err), false
 	}
 	return o, 0, true
 }
@@ -164,7 +164,7 @@ func (o *options) check(rest []string) error {
 	return nil
 }
 
-// prepare makes what a run needs.
+// prepare resolves the paths, parses -only, and creates the directories of a run.
 func (o *options) prepare(stderr io.Writer) (err error) {
 	o.stderr = stderr
 	if o.root, err = filepath.Abs(o.root); err != nil {
@@ -185,25 +185,26 @@ func (o *options) prepare(stderr io.Writer) (err error) {
 		o.bench.only = map[string]bool{}
 		for name := range strings.SplitSeq(o.only, ",") {
 			name = strings.TrimSpace(name)
-			if !measurable(name) {
+			if !isKnownSystem(name) {
 				return fmt.Errorf("-only: there is no system %q", name)
 			}
 			o.bench.only[name] = true
 		}
 	}
-	o.kit = &kit{root: o.root, bin: o.bin, node: o.node, pprof: o.profile != "", say: o.say, built: map[string]bool{}}
+	o.factory = &systemFactory{root: o.root, bin: o.bin, node: o.node, pprof: o.profile != "", logf: o.logf,
+		built: map[string]bool{}}
 	if o.dir, err = filepath.Abs(o.dir); err != nil {
 		return err
 	}
 	if err := os.MkdirAll(o.bin, 0o755); err != nil {
 		return err
 	}
-	o.dir, err = scratch(o.dir)
+	o.dir, err = makeDataDir(o.dir)
 	return err
 }
 
-// measurable reports whether any row has this system, or variant of one.
-func measurable(name string) bool {
+// isKnownSystem reports whether any row has this system, or variant of one.
+func isKnownSystem(name string) bool {
 	kind, _, _ := strings.Cut(name, "/")
 	if name == kind && slices.Contains(peers.Names(), name) {
 		return true
@@ -213,8 +214,9 @@ func measurable(name string) bool {
 	})
 }
 
-// whole reports whether rows may replace those in the file. A row without its peers would erase their results.
-func (o *options) whole(rows []report.Row) error {
+// checkKeepsPeerResults returns an error if -only would replace a row of the results file, which would erase the
+// results of that row's peers.
+func (o *options) checkKeepsPeerResults(rows []report.Row) error {
 	if o.only == "" || o.json == "" {
 		return nil
 	}
@@ -230,8 +232,8 @@ func (o *options) whole(rows []report.Row) error {
 	return nil
 }
 
-// keep adds results to the file.
-func (o *options) keep(list []report.Comparison) error {
+// saveResults adds results to the file of -json.
+func (o *options) saveResults(list []report.Comparison) error {
 	if o.json == "" {
 		return nil
 	}

@@ -16,7 +16,8 @@ import (
 const large load.Op = "large"
 
 const (
-	// etcd visits all keys to count them for a page, so a list ends before it has counted more than maxCounted.
+	// etcd visits all keys to count them for each page, so the list step stops before it has counted more than
+	// maxCounted keys.
 	maxPages, maxCounted = 100, 20_000_000
 	maxReplaced          = 100_000
 
@@ -27,7 +28,7 @@ const (
 
 	// Servers are quiet when they have used less than quietCores for quietSeconds.
 	quietCores, quietSeconds = 0.25, 6
-	quietWithin              = 3 * time.Minute
+	quietTimeout             = 3 * time.Minute
 
 	mebibyte = 1 << 20
 )
@@ -40,18 +41,18 @@ type largeRun struct {
 	result *report.Result
 }
 
-func (b *bench) large(ctx context.Context, sys system.System, r *report.Result) error {
-	way, err := sys.Way(r.Protocol)
+func (b *bench) measureLarge(ctx context.Context, sys system.System, r *report.Result) error {
+	connector, err := sys.Way(r.Protocol)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = way.Close() }()
-	user, err := way.User(0)
+	defer func() { _ = connector.Close() }()
+	user, err := connector.User(0)
 	if err != nil {
 		return err
 	}
 	l := &largeRun{bench: b, sys: sys, jobs: etcd.NewLarge(user, r.Keys, r.Size), result: r}
-	l.jobs.Repeats, r.More = excusesOf(r.Cell), map[report.Figure]float64{}
+	l.jobs.Repeats, r.More = toleratedErrors(r.Cell), map[report.Figure]float64{}
 	for _, s := range []step{
 		{"fill", report.FillCPU, l.fill},
 		{"list", report.ListCPU, l.list},
@@ -61,8 +62,8 @@ func (b *bench) large(ctx context.Context, sys system.System, r *report.Result) 
 		{"start", "", l.restart},
 		{"check", "", l.check},
 	} {
-		b.status("%s: %s", r.Cell, s.name)
-		if err := l.take(ctx, s); err != nil {
+		b.setStatus("%s: %s", r.Cell, s.name)
+		if err := l.runStep(ctx, s); err != nil {
 			return fmt.Errorf("%s: %w", s.name, err)
 		}
 	}
@@ -73,11 +74,12 @@ func (b *bench) large(ctx context.Context, sys system.System, r *report.Result) 
 // step is a part of a largeRun.
 type step struct {
 	name string
-	cpu  report.Figure // gets the servers' CPU for the step, unless it is ""
+	cpu  report.Figure // the figure that records the servers' CPU for the step, or ""
 	run  func(context.Context) error
 }
 
-func (l *largeRun) take(ctx context.Context, s step) error {
+// runStep runs one step, and records the CPU time that the servers spent on it.
+func (l *largeRun) runStep(ctx context.Context, s step) error {
 	ctx, cancel := context.WithTimeout(ctx, stepLimit)
 	defer cancel()
 	if s.cpu == "" {
@@ -89,7 +91,7 @@ func (l *largeRun) take(ctx context.Context, s step) error {
 	}
 	cell := l.result.Cell
 	cell.Op = s.name
-	profiles := l.profiling(ctx, l.sys, cell, 0)
+	awaitProfiles := l.startProfiles(ctx, l.sys, cell, 0)
 	if err := s.run(ctx); err != nil {
 		return err
 	}
@@ -98,10 +100,10 @@ func (l *largeRun) take(ctx context.Context, s step) error {
 		return err
 	}
 	l.result.More[s.cpu] = after.CPU - before.CPU
-	return profiles()
+	return awaitProfiles()
 }
 
-// fill includes the work that the servers have put off, such as snapshots.
+// fill writes all keys, and then waits for the work that the servers have deferred, such as snapshots.
 func (l *largeRun) fill(ctx context.Context) error {
 	begun := time.Now()
 	if err := l.jobs.Fill(ctx); err != nil {
@@ -117,9 +119,10 @@ func (l *largeRun) fill(ctx context.Context) error {
 	return err
 }
 
-// awaitQuiet returns the weight of the servers once they are quiet.
+// awaitQuiet waits until the servers are quiet, and returns their resource use.
 func awaitQuiet(ctx context.Context, pids []int) (last system.Weight, _ error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, quietWithin, fmt.Errorf("the servers are busy after %v", quietWithin))
+	ctx, cancel := context.WithTimeoutCause(ctx, quietTimeout,
+		fmt.Errorf("the servers are busy after %v", quietTimeout))
 	defer cancel()
 	for quiet := 0; quiet < quietSeconds; quiet++ {
 		if err := load.Wait(ctx, time.Second); err != nil {
@@ -160,12 +163,12 @@ func (l *largeRun) replace(ctx context.Context) error {
 
 // check uses a new connection, because the old one backs off after the kill.
 func (l *largeRun) check(ctx context.Context) error {
-	way, err := l.sys.Way(l.result.Protocol)
+	connector, err := l.sys.Way(l.result.Protocol)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = way.Close() }()
-	user, err := way.User(1)
+	defer func() { _ = connector.Close() }()
+	user, err := connector.User(1)
 	if err != nil {
 		return err
 	}

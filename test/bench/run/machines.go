@@ -17,14 +17,15 @@ const (
 	pacedPut load.Op = "paced-put" // pacedRate puts a second
 
 	pacedRate = 5000
-	// fullLoadKeys are each caller's keys without a delay: 13 MB of values at fullLoad. Behind a delay a caller has
-	// only delayedKeys, because reading one back takes a round trip or two.
+	// fullLoadKeys is the number of keys per caller without a link delay: 13 MB of values at fullLoad. With a delay a
+	// caller has only delayedKeys, because reading a key back takes a round trip or two.
 	fullLoadKeys = 100
 	delayedKeys  = 16
 )
 
-// loadedMachines is loaded, and adds what only machines have: their leader, their links, and memory under load.
-func (b *bench) loadedMachines(ctx context.Context, sys system.System, r *report.Result) error {
+// runLoadOnMachines is runLoad for simulated machines. It also records the leader, the links' delays, and the peak
+// memory under load.
+func (b *bench) runLoadOnMachines(ctx context.Context, sys system.System, r *report.Result) error {
 	network, ok := sys.(system.Networked)
 	if !ok {
 		return fmt.Errorf("machines: %w", system.ErrNot)
@@ -34,7 +35,7 @@ func (b *bench) loadedMachines(ctx context.Context, sys system.System, r *report
 		return err
 	}
 	highest := samplePSS(ctx, sys.Processes())
-	err = b.loaded(ctx, sys, r)
+	err = b.runLoad(ctx, sys, r)
 	pss, sampleErr := highest()
 	if err = cmp.Or(err, sampleErr); err != nil {
 		return err
@@ -62,20 +63,20 @@ const pssEvery = 500 * time.Millisecond
 func samplePSS(ctx context.Context, pids []int) (highest func() (int64, error)) {
 	ctx, cancel := context.WithCancel(ctx)
 	done := make(chan struct{})
-	var most int64
+	var peak int64
 	var err error
 	go func() {
 		defer close(done)
 		for err == nil && load.Wait(ctx, pssEvery) == nil {
 			var w system.Weight
 			w, err = system.Weigh(pids)
-			most = max(most, w.Owned)
+			peak = max(peak, w.Owned)
 		}
 	}()
 	return func() (int64, error) {
 		cancel()
 		<-done
-		return most, err
+		return peak, err
 	}
 }
 
@@ -98,8 +99,9 @@ func fillMachines(r *report.Result, groups []load.Group, seconds float64) {
 	}
 }
 
-// idle measures the servers without any user. It waits twice the warm-up first, for the work of their start to end.
-func (b *bench) idle(ctx context.Context, sys system.System, r *report.Result) error {
+// measureIdle measures the servers without any user. It first waits twice the warm-up, so that their start-up work
+// ends.
+func (b *bench) measureIdle(ctx context.Context, sys system.System, r *report.Result) error {
 	if err := load.Wait(ctx, 2*b.warmup); err != nil {
 		return err
 	}

@@ -9,7 +9,7 @@ import (
 	"paxos/test/bench/report"
 )
 
-func TestFillMachinesNeverPoolsCallers(t *testing.T) {
+func TestFillMachinesReportsTheSlowestMachine(t *testing.T) {
 	groups := []load.Group{{Ops: 100}, {Ops: 2}, {Ops: 4}}
 	for i, took := range []time.Duration{1, 30, 20} {
 		for range groups[i].Ops {
@@ -24,10 +24,10 @@ func TestFillMachinesNeverPoolsCallers(t *testing.T) {
 	}
 }
 
-func TestTurnsAlternate(t *testing.T) {
+func TestCellOrderAlternates(t *testing.T) {
 	row := plan{ours: "paxos http", peers: "etcd grpc"}.row()
 	for pair, first := range []string{"paxos", "etcd", "paxos"} {
-		if cells := turns(row, pair); len(cells) != 2 || cells[0].System != first {
+		if cells := cellOrder(row, pair); len(cells) != 2 || cells[0].System != first {
 			t.Errorf("pair %d: %v", pair, cells)
 		}
 	}

@@ -16,42 +16,42 @@ import (
 	"paxos/test/bench/system"
 )
 
-// Operations with greedy callers or thin links. They need machines.
+// These operations overload a cluster with greedy users or slow links. They need simulated machines.
 const (
 	listers load.Op = "listers"  // users read pages of a large store
 	bulk    load.Op = "bulk"     // users put large values over links of bulkBits
-	catchUp load.Op = "catch-up" // a machine returns over a link of catchUpBits
+	catchUp load.Op = "catch-up" // a restarted machine catches up over a link of catchUpBits
 )
 
 const (
-	bulkBits, catchUpBits = 100e6, 10e6 // a second
+	bulkBits, catchUpBits = 100e6, 10e6 // bits per second
 
-	// Greedy users run for besideFactor times the counted time, because a single call of theirs may take seconds.
-	besideFactor = 2
-	smallPause   = 50 * time.Millisecond // between two small puts, and after an error
-	smallLimit   = time.Minute
+	// Greedy users run for greedyTimeFactor times the counted time, because a single call may take seconds.
+	greedyTimeFactor = 2
+	smallPause       = 50 * time.Millisecond // between two small puts, and after an error
+	smallLimit       = time.Minute
 )
 
 // overloadRun is one measurement of these operations.
 type overloadRun struct {
 	*bench
-	sys      system.System
-	way      system.Way
-	follower int // the number of a machine that did not lead at the start
-	result   *report.Result
+	sys       system.System
+	connector system.Way
+	follower  int // the number of a machine that did not lead at the start
+	result    *report.Result
 }
 
-func (b *bench) overload(ctx context.Context, sys system.System, r *report.Result) error {
+func (b *bench) measureOverload(ctx context.Context, sys system.System, r *report.Result) error {
 	leader, err := sys.(system.Networked).LeaderMachine(ctx)
 	if err != nil {
 		return err
 	}
 	o := &overloadRun{bench: b, sys: sys, follower: (leader + 1) % members.Size, result: r}
-	if o.way, err = sys.Way(r.Protocol); err != nil {
+	if o.connector, err = sys.Way(r.Protocol); err != nil {
 		return err
 	}
-	defer func() { _ = o.way.Close() }()
-	b.status("%s: measuring", r.Cell)
+	defer func() { _ = o.connector.Close() }()
+	b.setStatus("%s: measuring", r.Cell)
 	switch load.Op(r.Op) {
 	case listers:
 		return o.list(ctx)
@@ -62,7 +62,7 @@ func (b *bench) overload(ctx context.Context, sys system.System, r *report.Resul
 }
 
 func (o *overloadRun) list(ctx context.Context) error {
-	user, err := o.way.User(o.follower)
+	user, err := o.connector.User(o.follower)
 	if err != nil {
 		return err
 	}
@@ -73,7 +73,8 @@ func (o *overloadRun) list(ctx context.Context) error {
 	if _, err := awaitQuiet(ctx, o.sys.Processes()); err != nil {
 		return err
 	}
-	return o.beside(ctx, func(ctx context.Context, _ system.User, _ int) error { return jobs.ReadPage(ctx) })
+	return o.measureBesideGreedyUsers(ctx,
+		func(ctx context.Context, _ system.User, _ int) error { return jobs.ReadPage(ctx) })
 }
 
 func (o *overloadRun) putBulk(ctx context.Context) error {
@@ -81,14 +82,15 @@ func (o *overloadRun) putBulk(ctx context.Context) error {
 		return err
 	}
 	values := load.NewValues(o.result.Size)
-	return o.beside(ctx, func(ctx context.Context, user system.User, n int) error {
+	return o.measureBesideGreedyUsers(ctx, func(ctx context.Context, user system.User, n int) error {
 		return user.Put(ctx, fmt.Sprint("bulk/", n), values.Append(nil, n, 0))
 	})
 }
 
-// beside times small puts at the follower, while the cell's users repeat a call there over one other connection.
-// The result has the rate of those calls, and the latencies of the small puts.
-func (o *overloadRun) beside(ctx context.Context, call func(context.Context, system.User, int) error) error {
+// measureBesideGreedyUsers times small puts at the follower, while the cell's users repeat call there over another,
+// shared connection. The result has the rate of those calls, and the latencies of the small puts.
+func (o *overloadRun) measureBesideGreedyUsers(ctx context.Context,
+	call func(context.Context, system.User, int) error) error {
 	var done, failed atomic.Int64
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -96,7 +98,7 @@ func (o *overloadRun) beside(ctx context.Context, call func(context.Context, sys
 	defer stop()
 	r := o.result
 	for n := range r.Users {
-		user, err := o.way.User(o.follower)
+		user, err := o.connector.User(o.follower)
 		if err != nil {
 			return err
 		}
@@ -110,14 +112,14 @@ func (o *overloadRun) beside(ctx context.Context, call func(context.Context, sys
 			}
 		})
 	}
-	profiles := o.profiling(ctx, o.sys, r.Cell, o.warmup)
+	awaitProfiles := o.startProfiles(ctx, o.sys, r.Cell, o.warmup)
 	if err := load.Wait(ctx, o.warmup); err != nil {
 		return err
 	}
 	done.Store(0)
 	failed.Store(0)
 	begun := time.Now()
-	took, err := o.timeSmallPuts(ctx, besideFactor*o.interval*time.Duration(o.intervals))
+	took, err := o.timeSmallPuts(ctx, greedyTimeFactor*o.interval*time.Duration(o.intervals))
 	if err != nil {
 		return err
 	}
@@ -128,12 +130,13 @@ func (o *overloadRun) beside(ctx context.Context, call func(context.Context, sys
 	if r.Ops == 0 {
 		return errors.New("no call of the greedy users succeeded")
 	}
-	return profiles()
+	return awaitProfiles()
 }
 
-// timeSmallPuts repeats a put that fails, and counts the time until it succeeds.
+// timeSmallPuts sends small puts for the counted time, and returns their latencies. A put that fails is retried, and
+// its latency includes the retries.
 func (o *overloadRun) timeSmallPuts(ctx context.Context, counted time.Duration) (*quantile.Histogram, error) {
-	user, err := o.way.User(o.follower + members.Size)
+	user, err := o.connector.User(o.follower + members.Size)
 	if err != nil {
 		return nil, err
 	}
@@ -157,7 +160,7 @@ func (o *overloadRun) timeSmallPuts(ctx context.Context, counted time.Duration) 
 // catchUp measures the time from the follower's start until it has the last key that was written while it was down.
 func (o *overloadRun) catchUp(ctx context.Context, leader int) error {
 	r, network := o.result, o.sys.(system.Networked)
-	user, err := o.way.User(leader)
+	user, err := o.connector.User(leader)
 	if err = errors.Join(err, network.KillMachine(o.follower)); err != nil {
 		return err
 	}

@@ -14,9 +14,9 @@ import (
 	"paxos/test/bench/system"
 )
 
-// profiling takes CPU profiles of the servers and of the bench itself, if they are asked for and the system has them.
-// They begin after a delay, and last as long as the counted time.
-func (b *bench) profiling(ctx context.Context, sys system.System, c report.Cell,
+// startProfiles takes CPU profiles of the servers and of the bench itself, if -profile is set and the system supports
+// them. They begin after the given delay, and last as long as the counted time.
+func (b *bench) startProfiles(ctx context.Context, sys system.System, c report.Cell,
 	after time.Duration) (wait func() error) {
 	p, ok := sys.(system.Profiled)
 	if b.profile == "" || !ok {
@@ -27,15 +27,16 @@ func (b *bench) profiling(ctx context.Context, sys system.System, c report.Cell,
 	seconds := max(int((b.interval * time.Duration(b.intervals)).Seconds()), 1)
 	done := make(chan error, 1)
 	timer := time.AfterFunc(after, func() {
-		err := os.RemoveAll(dir) // of an earlier run
+		err := os.RemoveAll(dir) // remove the profiles of an earlier run
 		if err == nil {
 			var stop func() error
-			if stop, err = own(dir); err == nil {
+			if stop, err = profileSelf(dir); err == nil {
 				err = errors.Join(p.Profile(ctx, dir, seconds), stop())
 			}
 		}
 		if done <- err; err == nil {
-			b.say("profiles are in %s; go tool pprof -top %s %s sums them up", dir, filepath.Join(b.kit.bin, "node"), filepath.Join(dir, "*[0-9].pprof"))
+			b.logf("profiles are in %s; go tool pprof -top %s %s sums them up", dir,
+				filepath.Join(b.factory.bin, "node"), filepath.Join(dir, "*[0-9].pprof"))
 		}
 	})
 	return func() error {
@@ -49,8 +50,8 @@ func (b *bench) profiling(ctx context.Context, sys system.System, c report.Cell,
 	}
 }
 
-// own profiles the bench.
-func own(dir string) (stop func() error, err error) {
+// profileSelf starts a CPU profile of the bench.
+func profileSelf(dir string) (stop func() error, err error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
 	}

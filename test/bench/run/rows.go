@@ -14,30 +14,32 @@ import (
 	"paxos/test/bench/report"
 )
 
-// plan is a row in short. Both sides have the same load.
+// plan is a compact description of a report.Row: one load, run on our system and on its peers.
 type plan struct {
 	name, what string
 	ours       string // "system protocol"
-	peers      string // the same of each peer, with commas; "" for none
+	peers      string // "system protocol" of each peer, separated by commas; "" for none
 	op         load.Op
-	peerOp     load.Op // "" stands for op
+	peerOp     load.Op // the peers' operation; "" means op
 	users      int
-	size       int           // bytes of a value; 0 stands for usual
-	keys       int           // that are written first
+	size       int           // bytes of a value; 0 means defaultValueBytes
+	keys       int           // number of keys that are written first
 	figure     report.Figure // "" stands for report.Rate
 	delay      int           // ms between two machines, one way
 	pace       int           // puts a second, of a steady load
 
+	// atLeast is the required ratio of our figure to the peer's, and stretch a more ambitious one. If lower is better,
+	// they are upper bounds.
 	atLeast, stretch float64
 }
 
 func (p plan) row() report.Row {
 	r := report.Row{Name: p.name, What: p.what, Figure: cmp.Or(p.figure, report.Rate), AtLeast: p.atLeast,
 		Stretch: p.stretch}
-	for i, one := range strings.Split(p.ours+", "+p.peers, ", ") {
-		system, protocol, _ := strings.Cut(one, " ")
+	for i, side := range strings.Split(p.ours+", "+p.peers, ", ") {
+		system, protocol, _ := strings.Cut(side, " ")
 		cell := report.Cell{System: system, Protocol: protocol, Op: string(p.op), Users: p.users,
-			Size: cmp.Or(p.size, usual), Keys: p.keys, Delay: p.delay, Pace: p.pace}
+			Size: cmp.Or(p.size, defaultValueBytes), Keys: p.keys, Delay: p.delay, Pace: p.pace}
 		if i == 0 {
 			r.Ours = cell
 		} else if system != "" {
@@ -49,11 +51,11 @@ func (p plan) row() report.Row {
 }
 
 const (
-	usual     = 256 // bytes of a value
-	linkDelay = 5   // ms one way
-	fullLoad  = 510 // callers, 170 on each machine
-	// probes are enough users for a write every 5 ms, if each waits for a second.
-	probes = 256
+	defaultValueBytes = 256 // bytes of a value
+	linkDelay         = 5   // ms one way
+	fullLoad          = 510 // callers, 170 on each machine
+	// failoverUsers is enough users for a write every 5 ms, even if each write waits for a second.
+	failoverUsers = 256
 
 	ourMachines   = "paxos" + report.OnMachines + " grpc"
 	etcdMachines  = "etcd" + report.OnMachines + " grpc"
@@ -62,7 +64,7 @@ const (
 	tunedMachines = "etcd-tuned" + report.OnMachines + " grpc"
 )
 
-// smallPlans are loads on a store that is nearly empty.
+// smallPlans returns the rows whose store is nearly empty.
 func smallPlans() []plan {
 	return []plan{
 		{name: "put-latency", what: "a put over 5 ms links, at the slowest machine", op: load.Put,
@@ -83,14 +85,14 @@ func smallPlans() []plan {
 			atLeast: 1, stretch: 0.5},
 		{name: "put-memory", what: "memory during 5,000 puts a second", op: pacedPut, users: fullLoad,
 			figure: report.PSS, atLeast: 1.25, stretch: 1},
-		{name: "leader-killed", what: "the leader's machine is killed", op: failover, users: probes,
+		{name: "leader-killed", what: "the leader's machine is killed", op: failover, users: failoverUsers,
 			peers: tunedMachines, figure: report.Outage, atLeast: 0.3, stretch: 0.1},
-		{name: "leader-silent", what: "the leader's machine is silent", op: silence, users: probes,
+		{name: "leader-silent", what: "the leader's machine is silent", op: silence, users: failoverUsers,
 			peers: tunedMachines, figure: report.Outage, atLeast: 0.8, stretch: 0.5},
 	}
 }
 
-// largePlans are the figures of two large stores. Each store is filled once for all its rows.
+// largePlans returns the rows of two large stores. Each store is filled once for all its rows.
 func largePlans() (plans []plan) {
 	add := func(store plan, rows ...plan) {
 		for _, p := range rows {
@@ -121,7 +123,7 @@ func largePlans() (plans []plan) {
 	return plans
 }
 
-// overloadPlans have greedy callers or thin links.
+// overloadPlans returns the rows with greedy callers or slow links.
 func overloadPlans() []plan {
 	const writers, bulkBytes = 48, 500_000
 	return []plan{
@@ -136,29 +138,29 @@ func overloadPlans() []plan {
 	}
 }
 
-// otherPlans do not use etcd's client on both sides.
+// otherPlans returns the remaining rows, most of which do not use etcd's client.
 func otherPlans() []plan {
 	return []plan{
 		{name: "rest-puts", what: "puts of 510 callers over REST, against etcd's JSON gateway", op: load.Put,
 			users: fullLoad, ours: ourREST, peers: etcdGateway, atLeast: 3, stretch: 4},
 		{name: "rest-gets", what: "gets of 510 callers over REST, against etcd's JSON gateway", op: load.Get,
 			users: fullLoad, ours: ourREST, peers: etcdGateway, atLeast: 3, stretch: 4},
-		{name: "counter", what: "a counter of your own, 512 callers, against the best Raft library", op: count,
+		{name: "counter", what: "a counter of your own, 512 callers, against the best Raft library", op: countOp,
 			users: 512, size: len("home"), ours: "paxos/counter anywhere", atLeast: 1.5, stretch: 3,
 			peers: "raft/counter leader, dragonboat/counter leader, dragonboat/counter anywhere"},
-		{name: "jobs", what: "jobs of a queue on bbolt, 512 callers, against dragonboat", op: count,
+		{name: "jobs", what: "jobs of a queue on bbolt, 512 callers, against dragonboat", op: countOp,
 			users: 512, size: counter.PayloadBytes, ours: "paxos/jobs anywhere", atLeast: 1, stretch: 2,
 			peers: "dragonboat/jobs leader, dragonboat/jobs anywhere"},
-		{name: "sql", what: "inserts into SQLite, 64 callers, against hashicorp/raft", op: count, users: 64,
+		{name: "sql", what: "inserts into SQLite, 64 callers, against hashicorp/raft", op: countOp, users: 64,
 			size: counter.RowBytes, ours: "paxos/sql anywhere", peers: "raft/sql leader"},
-		{name: "sql-single", what: "the same inserts, with one in each of our transactions", op: count, users: 64,
+		{name: "sql-single", what: "the same inserts, with one in each of our transactions", op: countOp, users: 64,
 			size: counter.RowBytes, ours: "paxos/sql-single anywhere", peers: "raft/sql leader"},
 		{name: "endurance", what: fmt.Sprintf("puts for %v and until there are %d: flat, and no elections",
-			enduranceFor, longest), op: endurance, users: fullLoad, ours: ourMachines},
+			enduranceTime, enduranceWrites), op: endurance, users: fullLoad, ours: ourMachines},
 	}
 }
 
-// allRows returns every row, in the order of the page.
+// allRows returns every row, in the order of docs/design/performance.md.
 func allRows() (rows []report.Row) {
 	for _, p := range slices.Concat(smallPlans(), steadyPlans(), largePlans(), overloadPlans()) {
 		p.ours, p.peers = ourMachines, cmp.Or(p.peers, etcdMachines)
@@ -170,9 +172,9 @@ func allRows() (rows []report.Row) {
 	return rows
 }
 
-// pick returns the rows whose names match one of the patterns. "all" stands for every row, and "demanded" for the rows
-// that have a bound.
-func pick(patterns string) ([]report.Row, error) {
+// selectRows returns the rows whose names match one of the patterns. "all" stands for every row, and "demanded" for the
+// rows that have a bound.
+func selectRows(patterns string) ([]report.Row, error) {
 	all := allRows()
 	want := map[string]bool{}
 	for p := range strings.SplitSeq(patterns, ",") {

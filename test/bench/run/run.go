@@ -14,32 +14,33 @@ import (
 	"paxos/test/bench/report"
 )
 
-// bench is a run.
+// bench is the state of one run of the benchmark.
 type bench struct {
 	settings
-	kit    *kit
-	only   map[string]bool // systems; all if it is empty
-	pairs  int
-	stderr io.Writer
+	factory *systemFactory
+	only    map[string]bool // the systems to measure; empty means all
+	pairs   int
+	stderr  io.Writer
 
-	mu    sync.Mutex
-	doing string
+	mu       sync.Mutex
+	activity string
 }
 
-// say logs an event. status sets the current activity, which is logged again every ten seconds.
-func (b *bench) say(format string, args ...any) {
+// logf writes a line of progress to stderr.
+func (b *bench) logf(format string, args ...any) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	fmt.Fprintf(b.stderr, "%s %s\n", time.Now().UTC().Format(time.TimeOnly), fmt.Sprintf(format, args...))
 }
 
-func (b *bench) status(format string, args ...any) {
+// setStatus sets the current activity, which logProgress logs every ten seconds.
+func (b *bench) setStatus(format string, args ...any) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.doing = fmt.Sprintf(format, args...)
+	b.activity = fmt.Sprintf(format, args...)
 }
 
-func (b *bench) ticking(ctx context.Context) {
+func (b *bench) logProgress(ctx context.Context) {
 	ticker := time.NewTicker(10 * time.Second)
 	defer ticker.Stop()
 	for {
@@ -48,9 +49,9 @@ func (b *bench) ticking(ctx context.Context) {
 			return
 		case <-ticker.C:
 			b.mu.Lock()
-			doing := b.doing
+			activity := b.activity
 			b.mu.Unlock()
-			b.say("… %s", doing)
+			b.logf("… %s", activity)
 		}
 	}
 }
@@ -61,13 +62,13 @@ func (b *bench) wants(c report.Cell) bool {
 	return len(b.only) == 0 || b.only[c.System] || b.only[kind]
 }
 
-// rows measures rows, pair by pair. In a pair every cell is measured once, however many rows need it. The cells of a
-// row run as close together as possible, because the host's speed changes within minutes. If ctx ends, rows returns the
-// results so far.
-func (b *bench) rows(ctx context.Context, rows []report.Row) ([]report.Comparison, error) {
+// measureRows measures rows in pairs of runs: ours and the peers'. In each pair every cell is measured once, however
+// many rows need it. The cells of a row run as close together as possible, because the host's speed changes within
+// minutes. If ctx ends, it returns the results so far.
+func (b *bench) measureRows(ctx context.Context, rows []report.Row) ([]report.Comparison, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	go b.ticking(ctx)
+	go b.logProgress(ctx)
 	list := make([]report.Comparison, len(rows))
 	machine, err := report.ThisMachine(b.dir)
 	if err != nil {
@@ -78,14 +79,14 @@ func (b *bench) rows(ctx context.Context, rows []report.Row) ([]report.Compariso
 		list[i] = report.Comparison{Row: r, Source: report.Source{Command: leg.Command, Commit: leg.Commit, Date: time.Now().UTC().Format(time.DateTime), Machine: machine}}
 	}
 	for pair := range b.pairs {
-		had := results{}
+		measured := results{}
 		for i, row := range rows {
-			// A row without a peer has no pairs.
+			// A row without a peer is measured only once.
 			if len(row.Peers) == 0 && pair > 0 {
 				continue
 			}
-			b.say("pair %d of %d: %s", pair+1, b.pairs, row.Name)
-			p, err := b.pair(ctx, row, pair, had)
+			b.logf("pair %d of %d: %s", pair+1, b.pairs, row.Name)
+			p, err := b.measurePair(ctx, row, pair, measured)
 			if err != nil {
 				return list, err
 			}
@@ -95,19 +96,19 @@ func (b *bench) rows(ctx context.Context, rows []report.Row) ([]report.Compariso
 	return list, nil
 }
 
-// turns returns the cells of a row in the order in which they run. Ours is first in even pairs and last in odd
-// ones, so that neither side always inherits what the other left in the caches and on the disk.
-func turns(row report.Row, pair int) []report.Cell {
+// cellOrder returns the cells of a row in the order in which they run. Ours is first in even pairs and last in odd
+// pairs, so that neither side always inherits the state that the other left in the caches and on the disk.
+func cellOrder(row report.Row, pair int) []report.Cell {
 	if pair%2 == 1 {
 		return append(slices.Clone(row.Peers), row.Ours)
 	}
 	return append([]report.Cell{row.Ours}, row.Peers...)
 }
 
-// pair measures one row once. It measures only the cells that had lacks, and adds them to it.
-func (b *bench) pair(ctx context.Context, row report.Row, n int, had results) (p report.Pair, err error) {
-	for _, c := range turns(row, n) {
-		if _, ok := had[c]; ok {
+// measurePair measures one row once. It reuses the results in measured, and adds the new results to it.
+func (b *bench) measurePair(ctx context.Context, row report.Row, n int, measured results) (p report.Pair, err error) {
+	for _, c := range cellOrder(row, n) {
+		if _, ok := measured[c]; ok {
 			continue
 		}
 		r := report.Result{Cell: c, Failed: leftOut}
@@ -116,23 +117,23 @@ func (b *bench) pair(ctx context.Context, row report.Row, n int, had results) (p
 				return p, err
 			}
 		}
-		had[c] = r
+		measured[c] = r
 	}
-	p.Ours = had[row.Ours]
+	p.Ours = measured[row.Ours]
 	for _, c := range row.Peers {
-		p.Peers = append(p.Peers, had[c])
+		p.Peers = append(p.Peers, measured[c])
 	}
 	return p, nil
 }
 
-// results are those of one pair, which its rows share.
+// results holds the results of one pair of runs, which the rows share.
 type results map[report.Cell]report.Result
 
 // leftOut is the failure text of a result that was not requested.
 const leftOut = "left out by -only"
 
-// lost reports whether a result failed for a reason that makes the whole run fail.
-func lost(list []report.Comparison) (reasons []string) {
+// failureReasons returns the distinct failures in list. Any of them makes the whole run fail.
+func failureReasons(list []report.Comparison) (reasons []string) {
 	for _, c := range list {
 		for _, p := range c.Pairs {
 			for _, r := range append([]report.Result{p.Ours}, p.Peers...) {
@@ -145,8 +146,8 @@ func lost(list []report.Comparison) (reasons []string) {
 	return reasons
 }
 
-// scratch makes the directory for all data of a run.
-func scratch(dir string) (string, error) {
+// makeDataDir makes the directory for all data of a run.
+func makeDataDir(dir string) (string, error) {
 	if _, err := report.FileSystem(dir); err != nil {
 		return "", err
 	}

@@ -57,7 +57,7 @@ func TestRunMeasuresOurSystemAndAPeer(t *testing.T) {
 	}
 }
 
-func TestWrongUsageIsSaid(t *testing.T) {
+func TestCommandReportsUsageErrors(t *testing.T) {
 	for _, args := range [][]string{{"-rows", "nothing"}, {"-pairs", "0"}, {"-interval", "1ms"}, {"-sample", "10"}, {"-table", "x.md"}, {"word"}, {"-nothing"},
 		{"-chart", "x.svg"}, {"-shrink", "0"}, {"-shrink", "201"}, {"-shrink", "2", "-json", "x.json"},
 		{"-only", "cassandra"}, {"-only", "paxos/nix"}, {"-list", "yes"}, {"-root", "/nowhere"},
@@ -75,7 +75,7 @@ func TestWrongUsageIsSaid(t *testing.T) {
 
 // Row names must be distinct, and each cell must name an existing system and operation.
 func TestEveryRowCanBeMeasured(t *testing.T) {
-	rows, err := pick("all")
+	rows, err := selectRows("all")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -87,7 +87,7 @@ func TestEveryRowCanBeMeasured(t *testing.T) {
 		names[r.Name] = true
 		for _, c := range append([]report.Cell{r.Ours}, r.Peers...) {
 			kind, _, _ := strings.Cut(c.System, "/")
-			if kind != "paxos" && !slices.Contains(peers.Names(), kind) && c.Op != string(count) {
+			if kind != "paxos" && !slices.Contains(peers.Names(), kind) && c.Op != string(countOp) {
 				t.Errorf("row %q: there is no system %q", r.Name, c.System)
 			}
 			if c.Users < 1 || c.Size < 1 {
@@ -97,17 +97,17 @@ func TestEveryRowCanBeMeasured(t *testing.T) {
 	}
 	for name, want := range map[string]bool{"paxos": true, "paxos/counter": true, "etcd-tuned": true,
 		"etcd/x": false, "x": false} {
-		if measurable(name) != want {
+		if isKnownSystem(name) != want {
 			t.Errorf("%s can be measured: %v", name, !want)
 		}
 	}
-	if some, err := pick("put-*, leader-killed"); err != nil || len(some) < 5 || len(some) >= len(rows) {
+	if some, err := selectRows("put-*, leader-killed"); err != nil || len(some) < 5 || len(some) >= len(rows) {
 		t.Errorf("a pattern means %d of %d rows, %v", len(some), len(rows), err)
 	}
 }
 
 func TestMainTableHasAtMost30Rows(t *testing.T) {
-	rows, err := pick("demanded")
+	rows, err := selectRows("demanded")
 	rows = slices.DeleteFunc(rows, func(r report.Row) bool { return r.Figure.IsTail() })
 	if err != nil || len(rows) > 30 {
 		t.Errorf("%d rows, %v", len(rows), err)

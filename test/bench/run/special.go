@@ -12,39 +12,49 @@ import (
 	"paxos/test/bench/system"
 )
 
-// Operations that are more than a load.
+// These operations measure the outage after the loss of the leader.
 const (
 	failover load.Op = "failover" // the leader is killed
-	silence  load.Op = "silence"  // the leader is stopped, and nobody is told by a closed connection
+	silence  load.Op = "silence"  // the leader is paused, so its connections stay open
 )
 
-// specials are the operations that measure a running system in their own way.
-var specials = map[load.Op]func(b *bench, ctx context.Context, sys system.System, r *report.Result) error{
-	failover: (*bench).failover, silence: (*bench).failover, endurance: (*bench).endurance, idle: (*bench).idle,
-	count: (*bench).count, large: (*bench).large, steady: (*bench).steady, maintenance: (*bench).steady,
-	archivedPut: (*bench).archivedPut, archivedBase: (*bench).archivedBase,
-	listers: (*bench).overload, bulk: (*bench).overload, catchUp: (*bench).overload,
+// specialOps maps each operation that is not a plain load to the method that measures it.
+var specialOps = map[load.Op]func(b *bench, ctx context.Context, sys system.System, r *report.Result) error{
+	failover:     (*bench).measureFailover,
+	silence:      (*bench).measureFailover,
+	endurance:    (*bench).measureEndurance,
+	idle:         (*bench).measureIdle,
+	countOp:      (*bench).measureCounter,
+	large:        (*bench).measureLarge,
+	steady:       (*bench).measureSteady,
+	maintenance:  (*bench).measureSteady,
+	archivedPut:  (*bench).measureArchivedPut,
+	archivedBase: (*bench).measureArchivedBase,
+	listers:      (*bench).measureOverload,
+	bulk:         (*bench).measureOverload,
+	catchUp:      (*bench).measureOverload,
 }
 
 // Failover is measured with a write every 5 ms, whether or not earlier ones were answered. If all users waited for the
 // dead leader, none would see that a new one serves.
 const (
-	probeRate     = 200
-	probePatience = time.Second
-	// Writes are watched for afterKill, and must succeed again in nine tenths of it.
+	probeRate    = 200
+	probeTimeout = time.Second
+	// Writes are observed for afterKill, and must succeed again within 90 % of that time.
 	afterKill = 3 * time.Second
 )
 
-func (b *bench) failover(ctx context.Context, sys system.System, r *report.Result) error {
-	way, err := sys.Way(r.Protocol)
+func (b *bench) measureFailover(ctx context.Context, sys system.System, r *report.Result) error {
+	connector, err := sys.Way(r.Protocol)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = way.Close() }()
-	var seen load.Outage
+	defer func() { _ = connector.Close() }()
+	var outages load.Outage
 	crowd, err := load.NewCrowd(load.Spec{Op: load.Put, Users: r.Users, Size: r.Size, Keys: 8,
 		Warmup: b.warmup, Interval: afterKill, Intervals: 1,
-		Rate: probeRate, Patience: probePatience, Acked: seen.Acked, Sample: b.sample, Interrupting: b.interrupting}, way)
+		Rate: probeRate, Patience: probeTimeout, Acked: outages.Acked, Sample: b.sample, Interrupting: b.interrupting},
+		connector)
 	if err != nil {
 		return err
 	}
@@ -64,7 +74,7 @@ func (b *bench) failover(ctx context.Context, sys system.System, r *report.Resul
 	if err != nil {
 		return err
 	}
-	outage := seen.Longest(killed, killed.Add(afterKill))
+	outage := outages.Longest(killed, killed.Add(afterKill))
 	r.Outage = float64(outage) / float64(time.Millisecond)
 	r.Ops, r.Errors, r.Rate = o.Ops, o.Errors, o.Rate()
 	if outage > afterKill*9/10 {

@@ -19,12 +19,12 @@ import (
 // These operations put new keys at the cell's pace, to find the slowest requests.
 const (
 	steady      load.Op = "steady"      // until the cell's keys are written
-	maintenance load.Op = "maintenance" // while a store with the cell's keys is backed up, thinned out and compacted
+	maintenance load.Op = "maintenance" // while a store of the cell's keys is backed up, mostly deleted and compacted
 )
 
 const (
 	maintainedBytes = 10_000 // of a value in the store that is maintained
-	// maintenanceTime is the same for both sides, because further quiet puts would lower a quantile.
+	// maintenanceTime is the same for all systems, because extra puts without maintenance would lower the quantiles.
 	maintenanceTime = time.Minute
 )
 
@@ -39,31 +39,31 @@ func steadyPlans() []plan {
 	}
 }
 
-func (b *bench) steady(ctx context.Context, sys system.System, r *report.Result) error {
-	way, err := sys.Way(r.Protocol)
+func (b *bench) measureSteady(ctx context.Context, sys system.System, r *report.Result) error {
+	connector, err := sys.Way(r.Protocol)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = way.Close() }()
+	defer func() { _ = connector.Close() }()
 	during := func(ctx context.Context) error {
 		return load.Wait(ctx, time.Duration(r.Keys)*time.Second/time.Duration(r.Pace))
 	}
 	if load.Op(r.Op) == maintenance {
-		b.status("%s: fill", r.Cell)
-		own, err := sys.Way(r.Protocol) // so that no put waits behind the backup on one connection
+		b.setStatus("%s: fill", r.Cell)
+		maintenanceConnector, err := sys.Way(r.Protocol) // so that no put waits behind the backup on one connection
 		if err != nil {
 			return err
 		}
-		defer func() { _ = own.Close() }()
-		if during, err = b.prepareMaintenance(ctx, sys, own, r.Cell); err != nil {
+		defer func() { _ = maintenanceConnector.Close() }()
+		if during, err = b.prepareMaintenance(ctx, sys, maintenanceConnector, r.Cell); err != nil {
 			return err
 		}
 	}
-	b.status("%s: measuring", r.Cell)
-	puts := &load.Steady{Way: way, Rate: r.Pace, Size: r.Size, Excuses: excusesOf(r.Cell)}
-	profiles := b.profiling(ctx, sys, r.Cell, b.warmup)
+	b.setStatus("%s: measuring", r.Cell)
+	puts := &load.Steady{Way: connector, Rate: r.Pace, Size: r.Size, Excuses: toleratedErrors(r.Cell)}
+	awaitProfiles := b.startProfiles(ctx, sys, r.Cell, b.warmup)
 	err = puts.Run(ctx, func(ctx context.Context) error { return errors.Join(load.Wait(ctx, b.warmup), during(ctx)) })
-	if err = errors.Join(err, profiles()); err != nil {
+	if err = errors.Join(err, awaitProfiles()); err != nil {
 		return err
 	}
 	took := puts.Latencies(b.warmup)
@@ -76,13 +76,14 @@ func (b *bench) steady(ctx context.Context, sys system.System, r *report.Result)
 		r.Errors = map[string]int64{"puts given up or refused": int64(n)}
 	}
 	r.P50, r.P99, r.P999, r.Longest = ms(at(0.5)), ms(at(0.99)), ms(at(0.999)), ms(at(1))
-	b.say("%s: the slowest puts took %s", r.Cell, puts.Pauses(at(0.998)))
+	b.logf("%s: the slowest puts took %s", r.Cell, puts.Pauses(at(0.998)))
 	r.Checked, err = puts.Check(ctx, b.sample)
 	return err
 }
 
-// excusesOf returns the test for errors that do not fail a cell. Only a peer may stall; if we do, the row fails.
-func excusesOf(c report.Cell) func(error) bool {
+// toleratedErrors returns a predicate for the errors that do not fail a cell, or nil if there are none. Only a peer may
+// stall; a stall of our system fails the row.
+func toleratedErrors(c report.Cell) func(error) bool {
 	if strings.HasPrefix(c.System, "paxos") {
 		return nil
 	}
@@ -90,25 +91,25 @@ func excusesOf(c report.Cell) func(error) bool {
 }
 
 // prepareMaintenance fills a store, and returns the function that maintains it.
-func (b *bench) prepareMaintenance(ctx context.Context, sys system.System, way system.Way,
+func (b *bench) prepareMaintenance(ctx context.Context, sys system.System, connector system.Way,
 	c report.Cell) (func(context.Context) error, error) {
-	user, err := way.User(0)
+	user, err := connector.User(0)
 	if err != nil {
 		return nil, err
 	}
 	jobs := etcd.NewLarge(user, c.Keys, maintainedBytes)
-	jobs.Repeats = excusesOf(c)
+	jobs.Repeats = toleratedErrors(c)
 	if err := jobs.Fill(ctx); err != nil {
 		return nil, err
 	}
 	w, err := awaitQuiet(ctx, sys.Processes())
-	b.say("the fill took %.1f s of CPU, and its slowest write %.0f ms", w.CPU, ms(jobs.Slowest))
+	b.logf("the fill took %.1f s of CPU, and its slowest write %.0f ms", w.CPU, ms(jobs.Slowest))
 	return func(ctx context.Context) error {
 		begun, before := time.Now(), b.packBytes()
 		if err := jobs.BackUp(ctx); err != nil {
 			return err
 		}
-		b.say("the backup took %.1f s", time.Since(begun).Seconds())
+		b.logf("the backup took %.1f s", time.Since(begun).Seconds())
 		if err := jobs.ThinOut(ctx); err != nil {
 			return err
 		}
@@ -120,7 +121,7 @@ func (b *bench) prepareMaintenance(ctx context.Context, sys system.System, way s
 	}, err
 }
 
-// packBytes returns the size of all packs of the system that runs. A peer has none.
+// packBytes returns the total size of the running system's packs. A peer has none.
 func (b *bench) packBytes() (sum int64) {
 	_ = filepath.Walk(b.dir, func(path string, info fs.FileInfo, err error) error {
 		if err == nil && filepath.Ext(path) == ".pack" { // a file may have been removed meanwhile

@@ -19,7 +19,7 @@ import (
 type Ours struct {
 	// Program is the path of the program "node".
 	Program string
-	// Args are flags for all nodes: for profiles, not for speed.
+	// Args are extra flags for all nodes. They are for profiling, not for tuning.
 	Args []string
 
 	cluster *local.Cluster
@@ -30,8 +30,8 @@ type Ours struct {
 func (o *Ours) Name() string { return "paxos" }
 
 const (
-	startPatience = 60 * time.Second
-	stopPatience  = 20 * time.Second
+	startTimeout = 60 * time.Second
+	stopTimeout  = 20 * time.Second
 )
 
 // Start implements System.
@@ -39,14 +39,14 @@ func (o *Ours) Start(ctx context.Context, dir string) error {
 	if o.Program == "" {
 		return errors.New("the path of our program is not known")
 	}
-	ctx, cancel := context.WithTimeout(ctx, startPatience)
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	offset, release, err := ports.Reserve()
 	if err != nil {
 		return err
 	}
 	o.release = release
-	// The nodes are attached, so they end with the bench however it ends.
+	// The nodes are attached, so they exit with the bench even if it is killed.
 	o.cluster, err = local.New(local.Options{Dir: dir, Program: []string{o.Program}, Attached: true,
 		PortOffset: offset, Args: o.Args})
 	if err != nil {
@@ -65,19 +65,19 @@ func (o *Ours) Start(ctx context.Context, dir string) error {
 		return err
 	}
 	o.cluster.WaitVersion(ctx) // as paxosctl does
-	way, err := o.Way("http")
+	connector, err := o.Way("http")
 	if err != nil {
 		return err
 	}
-	defer func() { _ = way.Close() }()
-	return firstWrite(ctx, way)
+	defer func() { _ = connector.Close() }()
+	return firstWrite(ctx, connector)
 }
 
 // firstWrite writes until a write succeeds.
-func firstWrite(ctx context.Context, way Way) error {
+func firstWrite(ctx context.Context, connector Way) error {
 	ticker := time.NewTicker(50 * time.Millisecond)
 	defer ticker.Stop()
-	user, err := way.User(0)
+	user, err := connector.User(0)
 	if err != nil {
 		return err
 	}
@@ -111,7 +111,7 @@ func (o *Ours) Stop() error {
 	if o.cluster == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), stopPatience)
+	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
 	defer cancel()
 	err := errors.Join(o.cluster.Stop(ctx), o.release())
 	o.cluster, o.release = nil, nil
@@ -136,15 +136,14 @@ func (o *Ours) Way(protocol string) (Way, error) {
 	if protocol != "http" {
 		return nil, fmt.Errorf("paxos over %q: %w", protocol, ErrNot)
 	}
-	way := &HTTPWay{NewUser: NewRESTUser}
+	connector := &HTTPWay{NewUser: NewRESTUser}
 	for _, n := range o.cluster.Of(paxos.ClientRole) {
-		way.Addresses = append(way.Addresses, n.Address)
+		connector.Addresses = append(connector.Addresses, n.Address)
 	}
-	return way, nil
+	return connector, nil
 }
 
-// Metric adds up the samples of a name in a page of metrics, whatever their
-// labels are.
+// Metric returns the sum of all samples of a metric in a Prometheus text page, whatever their labels.
 func Metric(page, name string) (sum float64, err error) {
 	found := false
 	for line := range strings.Lines(page) {
@@ -168,7 +167,7 @@ func Metric(page, name string) (sum float64, err error) {
 	return sum, nil
 }
 
-var plain = &http.Client{Transport: &http.Transport{DisableKeepAlives: true, Proxy: nil}}
+var httpClient = &http.Client{Transport: &http.Transport{DisableKeepAlives: true, Proxy: nil}}
 
 // fetch gets a page, which must have status 200.
 func fetch(ctx context.Context, url string) (string, error) {
@@ -176,7 +175,7 @@ func fetch(ctx context.Context, url string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	response, err := plain.Do(request)
+	response, err := httpClient.Do(request)
 	if err != nil {
 		return "", err
 	}

@@ -29,7 +29,7 @@ func (o *Ours) Follow(ctx context.Context, program string, args ...string) (*Fol
 		return nil, fmt.Errorf("the follower has stored no base: %w", f.Stop())
 	}
 	go func() {
-		for lines.Scan() { // or the pipe would fill
+		for lines.Scan() { // drain the pipe, or the follower would block
 		}
 	}()
 	return f, nil
@@ -42,10 +42,10 @@ func Paxosctl(ctx context.Context, program string, args ...string) *exec.Cmd {
 	return process
 }
 
-// Weigh returns what the follower has used so far.
+// Weigh returns the follower's resource use so far.
 func (f *Follower) Weigh() (Weight, error) { return Weigh([]int{f.process.Process.Pid}) }
 
-// Stop lets the follower store what it has read, and waits for its end.
+// Stop lets the follower store the writes that it has received, and waits for its exit.
 func (f *Follower) Stop() error {
 	return errors.Join(f.process.Process.Signal(syscall.SIGTERM), f.process.Wait())
 }

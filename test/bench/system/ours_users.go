@@ -31,7 +31,7 @@ func (w *HTTPWay) User(n int) (User, error) {
 	return w.NewUser(conn), nil
 }
 
-// Close implements Way. No user may be asking any more.
+// Close implements Way. No request may be in progress.
 func (w *HTTPWay) Close() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -74,5 +74,5 @@ func (u *restUser) Get(ctx context.Context, key string) ([]byte, error) {
 	return a.Body, a.Err()
 }
 
-// PutAll implements User. No row needs it.
+// PutAll implements User. It is unsupported, because no benchmark needs it.
 func (u *restUser) PutAll(context.Context, []string, [][]byte) error { return ErrNot }

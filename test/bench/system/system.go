@@ -1,7 +1,7 @@
 // Package system defines what the bench needs from a cluster: to start on an empty directory, to serve users, and to
 // stop. It implements that for our cluster; the peers are in test/bench/peers.
 //
-// It measures nothing: test/bench/load runs the users, and test/bench/run orders the turns and measures the processes.
+// It runs no benchmark: test/bench/load runs the users, and test/bench/run orders the runs and measures the processes.
 package system
 
 import (
@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// System is a cluster of one kind, started anew for each turn.
+// System is a cluster of one kind, started anew for each measurement.
 type System interface {
 	// Name is "paxos" or "etcd", for example.
 	Name() string
@@ -19,18 +19,19 @@ type System interface {
 	Start(ctx context.Context, dir string) error
 	// Processes returns the processes of all servers, to measure CPU, memory and I/O.
 	Processes() []int
-	// Stop ends them all and waits. It may be called twice, and without Start.
+	// Stop ends all servers and waits for them. It may be called twice, and without Start.
 	Stop() error
 	// LoseLeader removes the leader without warning. It kills the leader, or silently pauses it with all connections
 	// open.
 	LoseLeader(ctx context.Context, silently bool) (pid int, err error)
-	// Way returns a way for users to connect: "http" or "grpc". It returns ErrNot for an unsupported protocol.
+	// Way returns a source of users that connect over protocol, "http" or "grpc". It returns ErrNot for an unsupported
+	// protocol.
 	Way(protocol string) (Way, error)
 }
 
-// Way makes users. It may be shared by many goroutines.
+// Way creates users and owns their connections. It is safe for concurrent use.
 type Way interface {
-	// User is the nth user; its connection is made at its first request, or here.
+	// User returns the nth user. It connects either now or at its first request.
 	User(n int) (User, error)
 	// Close ends the connections of all its users.
 	Close() error
@@ -60,7 +61,7 @@ type ConditionalPutter interface {
 	PutIfUnchanged(ctx context.Context, key string, value []byte) error
 }
 
-// Networked is a system on machines. User n of its ways is on machine n mod the number of machines.
+// Networked is a system on simulated machines. User n runs on machine n mod the number of machines.
 type Networked interface {
 	// LeaderMachine returns the number of the machine that leads.
 	LeaderMachine(ctx context.Context) (int, error)
@@ -80,15 +81,15 @@ type Electing interface {
 	Elections(ctx context.Context) (int64, error)
 }
 
-// Profiled is a system whose processes give CPU profiles.
+// Profiled is a system whose processes can write CPU profiles.
 type Profiled interface {
-	// Profile writes one file per process into dir, of the next so many seconds.
+	// Profile profiles the next seconds, and writes one file per process into dir.
 	Profile(ctx context.Context, dir string, seconds int) error
 }
 
 var (
-	// ErrNot says that a system cannot do what was asked of it.
+	// ErrNot means that a system does not support an operation or protocol.
 	ErrNot = errors.New("this system cannot do that")
-	// ErrMissing says that there is no such key.
+	// ErrMissing means that a key does not exist.
 	ErrMissing = errors.New("there is no such key")
 )

@@ -7,36 +7,37 @@ import (
 	"unsafe"
 )
 
-// exchange is a connection that sends a request inside the same wait that reads the start of its answer.
+// exchange is a connection that sends a request from within the RawConn.Read call that waits for the response.
 //
-// The runtime's poller forgets readiness from before a wait, so net.Conn first makes a read that finds nothing. A
-// request that is sent after the wait has begun cannot miss its answer, which saves that system call.
+// This saves one system call per request. The runtime's poller discards readiness from before a wait, so net.Conn.Read
+// always begins with a read, which here would find nothing. If the request is sent after the wait has begun, the poller
+// cannot miss the response, and that first read is not needed.
 type exchange struct {
 	net.Conn
-	raw  syscall.RawConn
-	turn func(fd uintptr) bool // e.sendAndRead, made once
+	raw     syscall.RawConn
+	onReady func(fd uintptr) bool // e.sendAndRead, bound once to avoid allocations
 
-	out  []byte // what is not sent yet
-	in   []byte // where the answer goes
-	n    int
-	err  error
-	asks bool // the request has not been sent in this wait
+	out      []byte // the unsent part of the request
+	in       []byte // the buffer for the response
+	n        int
+	err      error
+	mustSend bool // the request has not been sent in this wait
 }
 
 func newExchange(conn net.Conn) (*exchange, error) {
 	e := &exchange{Conn: conn}
-	e.turn = e.sendAndRead
-	has, ok := conn.(syscall.Conn)
+	e.onReady = e.sendAndRead
+	sysConn, ok := conn.(syscall.Conn)
 	if !ok {
 		return e, nil
 	}
 	var err error
-	e.raw, err = has.SyscallConn()
+	e.raw, err = sysConn.SyscallConn()
 	return e, err
 }
 
-// ask queues a request, which the next Read sends.
-func (e *exchange) ask(request []byte) { e.out = request }
+// queueRequest queues a request, which the next Read sends.
+func (e *exchange) queueRequest(request []byte) { e.out = request }
 
 // Read implements io.Reader.
 func (e *exchange) Read(p []byte) (int, error) {
@@ -44,8 +45,8 @@ func (e *exchange) Read(p []byte) (int, error) {
 		return e.Conn.Read(p)
 	}
 	if e.raw != nil {
-		e.in, e.n, e.err, e.asks = p, 0, nil, true
-		if err := e.raw.Read(e.turn); err != nil {
+		e.in, e.n, e.err, e.mustSend = p, 0, nil, true
+		if err := e.raw.Read(e.onReady); err != nil {
 			return 0, err
 		}
 		if e.n > 0 || e.err != nil {
@@ -61,12 +62,12 @@ func (e *exchange) Read(p []byte) (int, error) {
 	return e.Conn.Read(p)
 }
 
-// sendAndRead is called when the wait begins, and whenever there may be something
-// to read. It reports whether the wait is over.
+// sendAndRead is the callback of RawConn.Read. Its first call sends the request, and later calls read the response. It
+// reports whether the wait is over.
 func (e *exchange) sendAndRead(fd uintptr) bool {
-	if e.asks {
-		e.asks = false
-		n, err := again(syscall.SYS_WRITE, fd, e.out)
+	if e.mustSend {
+		e.mustSend = false
+		n, err := syscallIgnoringEINTR(syscall.SYS_WRITE, fd, e.out)
 		if err != nil && err != syscall.EAGAIN {
 			e.err = err
 			return true
@@ -74,7 +75,7 @@ func (e *exchange) sendAndRead(fd uintptr) bool {
 		e.out = e.out[n:]
 		return len(e.out) > 0
 	}
-	n, err := again(syscall.SYS_READ, fd, e.in)
+	n, err := syscallIgnoringEINTR(syscall.SYS_READ, fd, e.in)
 	switch {
 	case err == syscall.EAGAIN:
 		return false
@@ -87,9 +88,9 @@ func (e *exchange) sendAndRead(fd uintptr) bool {
 	return true
 }
 
-// again repeats a system call while signals interrupt it. The socket never blocks, so the call bypasses the runtime's
-// bookkeeping, which costs more than a small read.
-func again(call, fd uintptr, b []byte) (int, error) {
+// syscallIgnoringEINTR repeats a system call while signals interrupt it. The socket never blocks, so the call bypasses
+// the runtime's bookkeeping, which costs more than a small read.
+func syscallIgnoringEINTR(call, fd uintptr, b []byte) (int, error) {
 	for {
 		n, _, errno := syscall.RawSyscall(call, fd, uintptr(unsafe.Pointer(unsafe.SliceData(b))), uintptr(len(b)))
 		switch errno {

@@ -20,32 +20,32 @@ import (
 // Conn is a connection to one server, for one goroutine. It dials at the first request, and again after every error,
 // because an unknown part of an answer may be left unread.
 type Conn struct {
-	// Limit is the most that a request may take.
+	// Limit is the timeout of each request.
 	Limit time.Duration
 	// Dial connects to the server.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
 
-	address string
-	conn    *exchange
-	in      *bufio.Reader
-	out     []byte
-	body    []byte
-	until   time.Time // the deadline that the connection has
-	last    bool      // the server closes after this answer
+	address    string
+	conn       *exchange
+	in         *bufio.Reader
+	out        []byte
+	body       []byte
+	deadline   time.Time // the deadline that is set on conn
+	closeAfter bool      // the server closes the connection after this response
 }
 
-// Answer is what the server said. Its body is valid until the next request.
+// Answer is the server's response. Its body is valid until the next request.
 type Answer struct {
 	Status int
 	Body   []byte
-	// RetryAfter says that the answer had such a header.
+	// RetryAfter reports whether the response had a Retry-After header.
 	RetryAfter bool
 }
 
 // StatusError is an answer whose status is not a success.
 type StatusError struct {
 	Status     int
-	Body       string // its beginning
+	Body       string // the first 300 bytes
 	RetryAfter bool
 }
 
@@ -64,18 +64,18 @@ func (a Answer) Err() error {
 var ErrForeign = errors.New("the answer cannot be understood")
 
 const (
-	usualLimit = 10 * time.Second
-	largest    = 64 << 20 // bytes of an answer
+	defaultLimit = 10 * time.Second
+	maxBodyBytes = 64 << 20 // bytes of an answer
 )
 
 // New returns a connection to a host:port, without dialling yet.
-func New(address string) *Conn { return &Conn{Limit: usualLimit, Dial: dialTCP, address: address} }
+func New(address string) *Conn { return &Conn{Limit: defaultLimit, Dial: dialTCP, address: address} }
 
 func dialTCP(ctx context.Context, address string) (net.Conn, error) {
 	return new(net.Dialer).DialContext(ctx, "tcp", address)
 }
 
-// Get asks an address once, over a connection of its own.
+// Get sends one GET request over a new connection.
 func Get(ctx context.Context, address, target string) (Answer, error) {
 	c := New(address)
 	defer func() { _ = c.Close() }()
@@ -92,7 +92,7 @@ func (c *Conn) Close() error {
 		return nil
 	}
 	conn := c.conn
-	c.conn, c.until = nil, time.Time{}
+	c.conn, c.deadline = nil, time.Time{}
 	return conn.Close()
 }
 
@@ -100,14 +100,14 @@ func (c *Conn) Close() error {
 // header is "" or lines that end with CRLF.
 func (c *Conn) Do(ctx context.Context, method, target, header string, body []byte) (Answer, error) {
 	answer, err := c.do(ctx, method, target, header, body)
-	if err != nil || c.last {
+	if err != nil || c.closeAfter {
 		_ = c.Close()
 	}
 	return answer, err
 }
 
 func (c *Conn) do(ctx context.Context, method, target, header string, body []byte) (Answer, error) {
-	if err := c.ready(ctx); err != nil {
+	if err := c.prepare(ctx); err != nil {
 		return Answer{}, err
 	}
 	out := append(c.out[:0], method...)
@@ -118,27 +118,28 @@ func (c *Conn) do(ctx context.Context, method, target, header string, body []byt
 		out = append(strconv.AppendInt(append(out, "Content-Length: "...), int64(len(body)), 10), "\r\n"...)
 	}
 	c.out = append(append(out, "\r\n"...), body...)
-	c.conn.ask(c.out)
+	c.conn.queueRequest(c.out)
 	for {
-		// 1xx announces an answer.
-		if answer, err := c.read(); err != nil || answer.Status >= 200 {
+		// Skip 1xx responses, which precede the final one.
+		if answer, err := c.readResponse(); err != nil || answer.Status >= 200 {
 			return answer, err
 		}
 	}
 }
 
-// ready dials if needed, and sets the request's deadline. A deadline costs a timer, so one serves many requests.
-func (c *Conn) ready(ctx context.Context) error {
+// prepare dials if needed, and sets the request's deadline. Setting a deadline costs a timer, so the old deadline is
+// kept while it is at most an eighth of the timeout too early.
+func (c *Conn) prepare(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
 	now := time.Now()
-	until := now.Add(c.Limit)
-	if d, has := ctx.Deadline(); has && d.Before(until) {
-		until = d
+	deadline := now.Add(c.Limit)
+	if d, has := ctx.Deadline(); has && d.Before(deadline) {
+		deadline = d
 	}
 	if c.conn == nil {
-		limited, cancel := context.WithDeadline(ctx, until)
+		limited, cancel := context.WithDeadline(ctx, deadline)
 		defer cancel()
 		dialled, err := c.Dial(limited, c.address)
 		if err != nil {
@@ -148,49 +149,49 @@ func (c *Conn) ready(ctx context.Context) error {
 		if err != nil {
 			return errors.Join(err, dialled.Close())
 		}
-		c.conn, c.last = conn, false
+		c.conn, c.closeAfter = conn, false
 		if c.in == nil {
 			c.in = bufio.NewReaderSize(conn, 4<<10)
 		} else {
 			c.in.Reset(conn)
 		}
 	}
-	if slack := until.Sub(now) / 8; c.until.After(until) || c.until.Before(until.Add(-slack)) {
-		c.until = until
-		return c.conn.SetDeadline(until)
+	if slack := deadline.Sub(now) / 8; c.deadline.After(deadline) || c.deadline.Before(deadline.Add(-slack)) {
+		c.deadline = deadline
+		return c.conn.SetDeadline(deadline)
 	}
 	return nil
 }
 
-// framing is how an answer's end is found.
+// framing says how to find the end of a response.
 type framing struct {
-	length  int // -1: not said
+	length  int // -1 without a Content-Length
 	chunked bool
 }
 
-func (c *Conn) read() (Answer, error) {
+func (c *Conn) readResponse() (Answer, error) {
 	var a Answer
-	line, err := c.line()
+	line, err := c.readLine()
 	if err != nil {
 		return a, err
 	}
 	if len(line) < 12 || !bytes.HasPrefix(line, []byte("HTTP/1.")) || line[8] != ' ' {
 		return a, fmt.Errorf("%w: it begins %q", ErrForeign, line)
 	}
-	c.last = line[7] == '0'
+	c.closeAfter = line[7] == '0'
 	if a.Status, err = strconv.Atoi(string(line[9:12])); err != nil {
 		return a, fmt.Errorf("%w: it begins %q", ErrForeign, line)
 	}
 	f := framing{length: -1}
 	for {
-		line, err := c.line()
+		line, err := c.readLine()
 		if err != nil {
 			return a, err
 		}
 		if len(line) == 0 {
 			break
 		}
-		if err := c.field(&a, &f, line); err != nil {
+		if err := c.parseHeaderLine(&a, &f, line); err != nil {
 			return a, err
 		}
 	}
@@ -198,30 +199,30 @@ func (c *Conn) read() (Answer, error) {
 	case a.Status < 200 || a.Status == 204 || a.Status == 304:
 		return a, nil
 	case f.chunked:
-		err = c.chunks()
+		err = c.readChunks()
 	case f.length < 0:
 		err = fmt.Errorf("%w: it does not say how long it is", ErrForeign)
 	default:
 		c.body = c.body[:0]
-		err = c.more(f.length)
+		err = c.readBody(f.length)
 	}
 	a.Body = c.body
 	return a, err
 }
 
-// field parses one header line.
-func (c *Conn) field(a *Answer, f *framing, line []byte) error {
+// parseHeaderLine parses one header line.
+func (c *Conn) parseHeaderLine(a *Answer, f *framing, line []byte) error {
 	name, value, ok := bytes.Cut(line, []byte(":"))
 	if !ok {
 		return fmt.Errorf("%w: its head has the line %q", ErrForeign, line)
 	}
 	value = bytes.TrimSpace(value)
-	// Most lines are told apart by their length.
+	// Comparing lengths first rules out most header names cheaply.
 	switch len(name) {
 	case len("Content-Length"):
 		if bytes.EqualFold(name, []byte("Content-Length")) {
 			n, err := strconv.Atoi(string(value))
-			if err != nil || n < 0 || n > largest || f.length >= 0 && f.length != n {
+			if err != nil || n < 0 || n > maxBodyBytes || f.length >= 0 && f.length != n {
 				return fmt.Errorf("%w: its length is said to be %q", ErrForeign, value)
 			}
 			f.length = n
@@ -234,7 +235,7 @@ func (c *Conn) field(a *Answer, f *framing, line []byte) error {
 		}
 	case len("Connection"):
 		if bytes.EqualFold(name, []byte("Connection")) && bytes.EqualFold(value, []byte("close")) {
-			c.last = true
+			c.closeAfter = true
 		}
 	case len("Retry-After"):
 		if bytes.EqualFold(name, []byte("Retry-After")) {
@@ -244,26 +245,26 @@ func (c *Conn) field(a *Answer, f *framing, line []byte) error {
 	return nil
 }
 
-func (c *Conn) chunks() error {
+func (c *Conn) readChunks() error {
 	c.body = c.body[:0]
 	for {
-		line, err := c.line()
+		line, err := c.readLine()
 		if err != nil {
 			return err
 		}
 		size, _, _ := bytes.Cut(line, []byte(";"))
 		n, err := strconv.ParseUint(string(bytes.TrimSpace(size)), 16, 31)
-		if err != nil || len(c.body)+int(n) > largest {
+		if err != nil || len(c.body)+int(n) > maxBodyBytes {
 			return fmt.Errorf("%w: a chunk begins %q", ErrForeign, line)
 		}
 		if n > 0 {
-			if err := c.more(int(n)); err != nil {
+			if err := c.readBody(int(n)); err != nil {
 				return err
 			}
 		}
 		// An empty line follows each chunk. After the last chunk, trailers may come first.
 		for {
-			line, err := c.line()
+			line, err := c.readLine()
 			if err != nil {
 				return err
 			}
@@ -280,8 +281,8 @@ func (c *Conn) chunks() error {
 	}
 }
 
-// more reads n bytes of the body.
-func (c *Conn) more(n int) error {
+// readBody reads n bytes of the body.
+func (c *Conn) readBody(n int) error {
 	at := len(c.body)
 	if cap(c.body) < at+n {
 		c.body = append(make([]byte, 0, max(at+n, 2*cap(c.body))), c.body...)
@@ -291,8 +292,8 @@ func (c *Conn) more(n int) error {
 	return err
 }
 
-// line returns the next line without its line ending.
-func (c *Conn) line() ([]byte, error) {
+// readLine returns the next line without its line ending.
+func (c *Conn) readLine() ([]byte, error) {
 	line, err := c.in.ReadSlice('\n')
 	switch {
 	case errors.Is(err, bufio.ErrBufferFull):

@@ -72,8 +72,9 @@ func TestErrorStatusIsReturnedAsAResponse(t *testing.T) {
 	}
 }
 
-// script serves one connection after another: it reads a request's header, sends these bytes, and closes.
-func script(t *testing.T, answers ...string) string {
+// serveScript starts a server and returns its address. On each connection the server reads a request, sends the next of
+// answers, and closes.
+func serveScript(t *testing.T, answers ...string) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -94,7 +95,7 @@ func script(t *testing.T, answers ...string) string {
 }
 
 func TestMalformedResponseIsAnError(t *testing.T) {
-	for text, foreign := range map[string]bool{
+	for text, malformed := range map[string]bool{
 		"":                      false,
 		"HTTP/1.1 200 OK\r\nCo": false,
 		"HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nabc":                     false,
@@ -110,9 +111,9 @@ func TestMalformedResponseIsAnError(t *testing.T) {
 		"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nab\r\n":    false,
 		"HTTP/1.1 200 OK\r\nX: " + strings.Repeat("x", 8000) + "\r\n\r\n":     true,
 	} {
-		c := New(script(t, text))
+		c := New(serveScript(t, text))
 		a, err := c.Do(t.Context(), "GET", "/", "", nil)
-		if err == nil || errors.Is(err, ErrForeign) != foreign {
+		if err == nil || errors.Is(err, ErrForeign) != malformed {
 			t.Errorf("%.60q: %+v, %v", text, a, err)
 		}
 	}
@@ -120,7 +121,8 @@ func TestMalformedResponseIsAnError(t *testing.T) {
 
 func TestClientReconnectsAfterTheServerCloses(t *testing.T) {
 	ok := "HTTP/1.1 200 OK\r\nContent-Length: 1\r\nConnection: close\r\n\r\n"
-	c := New(script(t, "HTTP/1.1 100 Continue\r\n\r\n"+ok+"a", ok+"b", "HTTP/1.0 204 No Content\r\n\r\n", "", ok+"c"))
+	c := New(serveScript(t, "HTTP/1.1 100 Continue\r\n\r\n"+ok+"a", ok+"b", "HTTP/1.0 204 No Content\r\n\r\n", "",
+		ok+"c"))
 	defer c.Close()
 	for _, want := range []string{"a", "b", "", "cut", "c"} {
 		a, err := c.Do(t.Context(), "GET", "/", "", nil)

@@ -11,10 +11,10 @@ import (
 	"github.com/lni/dragonboat/v4/statemachine"
 )
 
-const shard = 1
+const shardID = 1
 
-// dragonboatMember uses the session without exactly-once, which is the faster one, and the only one for a machine
-// on disk.
+// dragonboatMember is a member on dragonboat. It uses the no-op session, which does not deduplicate commands. That
+// session is the faster kind, and the only kind for a state machine on disk.
 type dragonboatMember struct {
 	host    *dragonboat.NodeHost
 	id      uint64
@@ -22,7 +22,7 @@ type dragonboatMember struct {
 	session *client.Session
 }
 
-func openDragonboat(p place) (member, error) {
+func openDragonboat(p memberConfig) (member, error) {
 	m, err := newDragonboat(p)
 	if err != nil {
 		return nil, err
@@ -32,7 +32,7 @@ func openDragonboat(p place) (member, error) {
 }
 
 // newDragonboat returns a member whose replica is not started.
-func newDragonboat(p place) (*dragonboatMember, error) {
+func newDragonboat(p memberConfig) (*dragonboatMember, error) {
 	for _, name := range []string{"raft", "rsm", "transport", "logdb", "dragonboat", "config", "registry"} {
 		logger.GetLogger(name).SetLevel(logger.ERROR)
 	}
@@ -45,12 +45,12 @@ func newDragonboat(p place) (*dragonboatMember, error) {
 	for i, address := range p.addresses {
 		all[uint64(i+1)] = address
 	}
-	session := host.GetNoOPSession(shard)
+	session := host.GetNoOPSession(shardID)
 	return &dragonboatMember{host: host, id: uint64(p.number + 1), members: all, session: session}, nil
 }
 
 func (m *dragonboatMember) config() config.Config {
-	return config.Config{ReplicaID: m.id, ShardID: shard, ElectionRTT: 10, HeartbeatRTT: 1, CheckQuorum: true,
+	return config.Config{ReplicaID: m.id, ShardID: shardID, ElectionRTT: 10, HeartbeatRTT: 1, CheckQuorum: true,
 		PreVote: true, SnapshotEntries: 1_000_000, CompactionOverhead: 100_000}
 }
 
@@ -65,13 +65,13 @@ func (m *dragonboatMember) increment(ctx context.Context) error {
 }
 
 func (m *dragonboatMember) count(ctx context.Context) (int, error) {
-	answer, err := m.host.SyncRead(ctx, shard, nil)
+	answer, err := m.host.SyncRead(ctx, shardID, nil)
 	n, _ := answer.(int)
 	return n, err
 }
 
-func (m *dragonboatMember) leads(context.Context) bool {
-	leader, _, known, err := m.host.GetLeaderID(shard)
+func (m *dragonboatMember) isLeader(context.Context) bool {
+	leader, _, known, err := m.host.GetLeaderID(shardID)
 	return err == nil && known && leader == m.id
 }
 

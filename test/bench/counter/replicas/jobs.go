@@ -17,7 +17,7 @@ import (
 	"paxos/test/bench/counter"
 )
 
-// queue.go and store.go are symbolic links into examples/jobs, so both libraries run the example's own machine.
+// queue.go and store.go are symbolic links into examples/jobs, so both libraries run that example's state machine.
 
 var (
 	jobPayload  = bytes.Repeat([]byte("x"), counter.PayloadBytes)
@@ -25,7 +25,7 @@ var (
 	takeCommand = command{"take", job{Worker: "bench"}}.encode()
 )
 
-// finishJob adds a job, takes the oldest one, and finishes that.
+// finishJob adds a job, then takes the oldest job and finishes it.
 func finishJob(ctx context.Context, propose func(context.Context, []byte) ([]byte, error)) error {
 	if _, err := propose(ctx, addCommand); err != nil {
 		return err
@@ -60,7 +60,7 @@ type paxosJobs struct {
 	store *store
 }
 
-func openReplicaJobs(p place) (member, error) {
+func openReplicaJobs(p memberConfig) (member, error) {
 	s, err := openStore(p.dir)
 	if err != nil {
 		return nil, err
@@ -78,7 +78,7 @@ func (m *paxosJobs) count(ctx context.Context) (n int, err error) {
 
 type dragonboatJobs struct{ *dragonboatMember }
 
-func openDragonboatJobs(p place) (member, error) {
+func openDragonboatJobs(p memberConfig) (member, error) {
 	m, err := newDragonboat(p)
 	if err != nil {
 		return nil, err

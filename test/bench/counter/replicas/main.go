@@ -18,27 +18,27 @@ import (
 	"paxos/test/bench/counter"
 )
 
-// member is one library's replica of the counter, or of the queue, which counts finished jobs.
+// member is one library's replica of the counter. In the other variants, the count is that of finished jobs or of rows.
 type member interface {
 	increment(context.Context) error
 	count(context.Context) (int, error)
-	leads(context.Context) bool
+	isLeader(context.Context) bool
 }
 
-// place is where a member runs.
-type place struct {
+// memberConfig holds a member's index in addresses, the addresses of all members, and its data directory.
+type memberConfig struct {
 	number    int
 	addresses []string
 	dir       string
 }
 
-var systems = map[string]func(place) (member, error){
+var systems = map[string]func(memberConfig) (member, error){
 	"paxos/counter": openReplica, "raft/counter": openRaft, "dragonboat/counter": openDragonboat,
 	"paxos/jobs": openReplicaJobs, "dragonboat/jobs": openDragonboatJobs,
 	"paxos/sql": openReplicaSQL(256), "paxos/sql-single": openReplicaSQL(1), "raft/sql": openRaftSQL}
 
 func main() {
-	var p place
+	var p memberConfig
 	flag.IntVar(&p.number, "number", 0, "this member's place in -members, from 0")
 	flag.StringVar(&p.dir, "data", "", "the data directory")
 	system := flag.String("system", "paxos/counter", "paxos, raft or dragonboat, then /counter, /jobs or /sql")
@@ -52,12 +52,12 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	handle("/leads", func(ctx context.Context, _ *http.Request) (any, error) { return m.leads(ctx), nil })
+	handle("/leads", func(ctx context.Context, _ *http.Request) (any, error) { return m.isLeader(ctx), nil })
 	handle("/count", func(ctx context.Context, _ *http.Request) (any, error) { return m.count(ctx) })
 	handle("/call", func(ctx context.Context, r *http.Request) (any, error) {
 		callers, _ := strconv.Atoi(r.FormValue("callers"))
 		ms, err := strconv.Atoi(r.FormValue("ms"))
-		return call(ctx, m, callers, time.Duration(ms)*time.Millisecond), err
+		return runCallers(ctx, m, callers, time.Duration(ms)*time.Millisecond), err
 	})
 	log.Fatal(http.ListenAndServe(*listen, nil))
 }
@@ -74,31 +74,31 @@ func handle(path string, answer func(context.Context, *http.Request) (any, error
 	})
 }
 
-// call runs callers that each wait for one increment after another.
-func call(ctx context.Context, m member, callers int, d time.Duration) (l counter.Load) {
-	var all quantile.Histogram
+// runCallers runs concurrent callers for the duration d. Each sends an increment as soon as its last one has returned.
+func runCallers(ctx context.Context, m member, callers int, d time.Duration) (l counter.Load) {
+	var latencies quantile.Histogram
 	var mu sync.Mutex
-	var calling sync.WaitGroup
+	var wg sync.WaitGroup
 	end := time.Now().Add(d)
 	for range callers {
-		calling.Go(func() {
-			own, cancel := context.WithCancel(ctx) // callers do not share a channel
+		wg.Go(func() {
+			callerCtx, cancel := context.WithCancel(ctx) // so that callers do not contend for one Done channel
 			defer cancel()
 			for begun := time.Now(); begun.Before(end); {
-				err, now := m.increment(own), time.Now()
+				err, now := m.increment(callerCtx), time.Now()
 				mu.Lock()
 				if err != nil {
 					l.Failed++
 				} else {
 					l.Applied++
-					all.Add(now.Sub(begun))
+					latencies.Add(now.Sub(begun))
 				}
 				mu.Unlock()
 				begun = now
 			}
 		})
 	}
-	calling.Wait()
-	l.P50, l.P99 = all.Quantile(0.5), all.Quantile(0.99)
+	wg.Wait()
+	l.P50, l.P99 = latencies.Quantile(0.5), latencies.Quantile(0.99)
 	return l
 }

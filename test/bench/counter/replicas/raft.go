@@ -14,21 +14,21 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 )
 
-// raftMember is also its raft.FSM. hashicorp/raft takes commands only at the leader.
+// raftMember is a member on hashicorp/raft, and implements raft.FSM. That library accepts commands only at the leader.
 type raftMember struct {
 	raft   *raft.Raft
 	mu     sync.Mutex
 	counts counts
 }
 
-func openRaft(p place) (_ member, err error) {
+func openRaft(p memberConfig) (_ member, err error) {
 	m := &raftMember{counts: counts{}}
 	m.raft, err = newRaft(p, m)
 	return m, err
 }
 
 // newRaft uses the library's usual store, and its largest batches.
-func newRaft(p place, fsm raft.FSM) (*raft.Raft, error) {
+func newRaft(p memberConfig, fsm raft.FSM) (*raft.Raft, error) {
 	const cachedLogs, connections = 4096, 3
 	address := p.addresses[p.number]
 	config := raft.DefaultConfig()
@@ -61,7 +61,7 @@ func (m *raftMember) count(context.Context) (int, error) {
 	return m.counts[string(page)], err
 }
 
-func (m *raftMember) leads(context.Context) bool { return m.raft.State() == raft.Leader }
+func (m *raftMember) isLeader(context.Context) bool { return m.raft.State() == raft.Leader }
 
 func (m *raftMember) Apply(l *raft.Log) any {
 	m.mu.Lock()
@@ -89,6 +89,6 @@ func (s raftSnapshot) Persist(sink raft.SnapshotSink) error {
 
 func (s raftSnapshot) Release() {
 	if view, ok := s.WriterTo.(io.Closer); ok {
-		_ = view.Close() // it was only read
+		_ = view.Close() // the view was only read, so nothing can be lost
 	}
 }

@@ -16,7 +16,7 @@ import (
 	"paxos/test/bench/counter"
 )
 
-// Both libraries run the machine of examples/sqlite. An increment inserts a row.
+// Both libraries run the state machine of examples/sqlite. An increment inserts a row.
 
 var insertCommand, _ = database.Statement{SQL: "INSERT INTO items(text) VALUES(?)",
 	Args: []any{strings.Repeat("x", counter.RowBytes)}}.Command()
@@ -45,8 +45,8 @@ type paxosSQL struct {
 	db *database.DB
 }
 
-func openReplicaSQL(maxBatch int) func(place) (member, error) {
-	return func(p place) (member, error) {
+func openReplicaSQL(maxBatch int) func(memberConfig) (member, error) {
+	return func(p memberConfig) (member, error) {
 		db, err := database.Open(p.dir, maxBatch)
 		if err != nil {
 			return nil, err
@@ -69,13 +69,14 @@ func (m *paxosSQL) count(ctx context.Context) (n int, err error) {
 	return n, errors.Join(readErr, err)
 }
 
-// raftSQL is also its raft.FSM, with a transaction for each command. Its only receipt holds the index of the last one.
+// raftSQL is a member on hashicorp/raft, and implements raft.FSM with one transaction per command. It stores a single
+// receipt, which holds the index of the last command.
 type raftSQL struct {
 	raft *raft.Raft
 	db   *database.DB
 }
 
-func openRaftSQL(p place) (_ member, err error) {
+func openRaftSQL(p memberConfig) (_ member, err error) {
 	m := &raftSQL{}
 	if m.db, err = database.Open(p.dir, 1); err == nil {
 		m.raft, err = newRaft(p, m)
@@ -102,7 +103,7 @@ func (m *raftSQL) count(ctx context.Context) (int, error) {
 	return countRows(ctx, m.db)
 }
 
-func (m *raftSQL) leads(context.Context) bool { return m.raft.State() == raft.Leader }
+func (m *raftSQL) isLeader(context.Context) bool { return m.raft.State() == raft.Leader }
 
 func (m *raftSQL) Apply(l *raft.Log) any {
 	b, err := m.db.Begin()

@@ -18,7 +18,7 @@ import (
 	"paxos/test/bench/system"
 )
 
-// Package is the program of its members.
+// Package is the import path of etcd's server program.
 const Package = "go.etcd.io/etcd/server/v3"
 
 // connections is the number of gRPC connections that all users share.
@@ -31,10 +31,10 @@ type cluster struct {
 	http  []string
 }
 
-// New makes a cluster of that program, which is not started.
+// New returns a cluster that runs program. It is not started yet.
 func New(name, program string) system.System {
 	c := &cluster{}
-	c.System, c.Program, c.Leads = name, program, c.leads
+	c.System, c.Program, c.Leads = name, program, c.findLeader
 	return c
 }
 
@@ -70,18 +70,18 @@ func (c *cluster) start(ctx context.Context, dir string, peerAddresses []string)
 			"--listen-client-http-urls", "http://" + c.http[i],
 			"--listen-peer-urls", peers[i], "--initial-advertise-peer-urls", peers[i],
 			"--initial-cluster", strings.Join(initial, ","),
-		}, c.settings()...)
+		}, c.extraFlags()...)
 	}
-	return c.Run(ctx, dir, args, c.first)
+	return c.Run(ctx, dir, args, c.writeFirstKey)
 }
 
-// settings are the flags that differ from etcd's defaults. gRPC and REST also get a port each, which saves
-// demultiplexing them (etcd's --listen-client-http-urls).
-func (c *cluster) settings() []string {
+// extraFlags returns the flags that differ from etcd's defaults. In addition, start gives gRPC and REST separate ports
+// (--listen-client-http-urls), which saves etcd from demultiplexing them.
+func (c *cluster) extraFlags() []string {
 	flags := []string{
 		// Under load etcd would log each slow request, which slows it down.
 		"--log-level", "error",
-		// No cell may end in an alarm for space; the default is 2 GiB.
+		// No benchmark may run into etcd's space alarm. The default quota is 2 GiB.
 		"--quota-backend-bytes", strconv.Itoa(8 << 30),
 	}
 	if c.tuned {
@@ -92,8 +92,8 @@ func (c *cluster) settings() []string {
 	return flags
 }
 
-// first writes a key, and then finds the leader.
-func (c *cluster) first(ctx context.Context) error {
+// writeFirstKey writes a key, and then finds the leader.
+func (c *cluster) writeFirstKey(ctx context.Context) error {
 	client, err := dial(c.Network, c.grpc...)
 	if err != nil {
 		return err
@@ -102,11 +102,11 @@ func (c *cluster) first(ctx context.Context) error {
 	if _, err := client.Put(ctx, "first", "first"); err != nil {
 		return err
 	}
-	c.Leader, err = c.leads(ctx)
+	c.Leader, err = c.findLeader(ctx)
 	return err
 }
 
-func (c *cluster) leads(ctx context.Context) (int, error) {
+func (c *cluster) findLeader(ctx context.Context) (int, error) {
 	client, err := dial(c.Network, c.grpc...)
 	if err != nil {
 		return 0, err
@@ -114,8 +114,8 @@ func (c *cluster) leads(ctx context.Context) (int, error) {
 	defer func() { _ = client.Close() }()
 	var errs []error
 	for i, endpoint := range c.grpc {
-		one, cancel := context.WithTimeout(ctx, time.Second)
-		status, err := client.Status(one, endpoint)
+		tryCtx, cancel := context.WithTimeout(ctx, time.Second)
+		status, err := client.Status(tryCtx, endpoint)
 		cancel()
 		if err == nil && status.Leader == status.Header.MemberId {
 			return i, nil
@@ -140,5 +140,5 @@ func (c *cluster) Way(protocol string) (system.Way, error) {
 		return nil, fmt.Errorf("etcd has no way %q: %w", protocol, system.ErrNot)
 	}
 	// All users call the leader, so that no member forwards writes.
-	return newCalls(nil, connections, slices.Concat(c.grpc[c.Leader:], c.grpc[:c.Leader]))
+	return newGRPCConnector(nil, connections, slices.Concat(c.grpc[c.Leader:], c.grpc[:c.Leader]))
 }

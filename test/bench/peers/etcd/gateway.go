@@ -52,5 +52,5 @@ func (u *gatewayUser) Get(ctx context.Context, key string) ([]byte, error) {
 	return found.KVs[0].Value, nil
 }
 
-// PutAll implements system.User. No row needs it.
+// PutAll implements system.User. It is unsupported, because no benchmark needs it.
 func (u *gatewayUser) PutAll(context.Context, []string, [][]byte) error { return system.ErrNot }

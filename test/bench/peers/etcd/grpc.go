@@ -10,19 +10,19 @@ import (
 	"paxos/test/bench/system"
 )
 
-// calls is the system.Way over gRPC. All users share a few connections of etcd's own client to the leader. After an
-// error a user moves to the next member.
-type calls struct {
-	clients [][]*clientv3.Client // of each member, the leader's first
+// grpcConnector implements system.Way over gRPC. All users share a few connections of etcd's own client to the leader.
+// After an error a user moves to the next member.
+type grpcConnector struct {
+	clients [][]*clientv3.Client // by member, beginning with the leader
 }
 
-// newCalls makes count connections to each member.
-func newCalls(network *members.Network, count int, addresses []string) (*calls, error) {
-	w := &calls{}
+// newGRPCConnector makes count connections to each member.
+func newGRPCConnector(network *members.Network, count int, addresses []string) (*grpcConnector, error) {
+	w := &grpcConnector{}
 	for _, address := range addresses {
 		var shared []*clientv3.Client
 		for range count {
-			client, err := dial(network, address) // connects when it is first asked
+			client, err := dial(network, address) // connects at the first request
 			if err != nil {
 				return nil, errors.Join(err, w.Close())
 			}
@@ -34,7 +34,7 @@ func newCalls(network *members.Network, count int, addresses []string) (*calls, 
 }
 
 // Close implements system.Way.
-func (w *calls) Close() error {
+func (w *grpcConnector) Close() error {
 	var errs []error
 	for _, shared := range w.clients {
 		for _, client := range shared {
@@ -45,38 +45,40 @@ func (w *calls) Close() error {
 }
 
 // User implements system.Way.
-func (w *calls) User(n int) (system.User, error) { return &caller{way: w, number: n}, nil }
+func (w *grpcConnector) User(n int) (system.User, error) {
+	return &grpcUser{connector: w, number: n}, nil
+}
 
-// caller is a user over gRPC.
-type caller struct {
-	way    *calls
-	number int
-	member int
+// grpcUser is a user over gRPC.
+type grpcUser struct {
+	connector *grpcConnector
+	number    int
+	member    int
 	// revisions has the mod revision of each key, as PutIfUnchanged last saw it.
 	revisions map[string]int64
 }
 
-func (u *caller) client() *clientv3.Client {
-	shared := u.way.clients[u.member]
+func (u *grpcUser) client() *clientv3.Client {
+	shared := u.connector.clients[u.member]
 	return shared[u.number%len(shared)]
 }
 
-// judge moves the user to another member after an error.
-func (u *caller) judge(err error) error {
+// failOver moves the user to the next member if err is not nil. It returns err.
+func (u *grpcUser) failOver(err error) error {
 	if err != nil {
-		u.member = (u.member + 1) % len(u.way.clients)
+		u.member = (u.member + 1) % len(u.connector.clients)
 	}
 	return err
 }
 
 // Put implements system.User.
-func (u *caller) Put(ctx context.Context, key string, value []byte) error {
+func (u *grpcUser) Put(ctx context.Context, key string, value []byte) error {
 	_, err := u.client().Put(ctx, key, string(value))
-	return u.judge(err)
+	return u.failOver(err)
 }
 
 // PutIfUnchanged implements system.ConditionalPutter, with the transaction of Kubernetes' updates.
-func (u *caller) PutIfUnchanged(ctx context.Context, key string, value []byte) error {
+func (u *grpcUser) PutIfUnchanged(ctx context.Context, key string, value []byte) error {
 	if u.revisions == nil {
 		u.revisions = map[string]int64{}
 	}
@@ -84,7 +86,7 @@ func (u *caller) PutIfUnchanged(ctx context.Context, key string, value []byte) e
 	answer, err := u.client().Txn(ctx).If(clientv3.Compare(clientv3.ModRevision(key), "=", known)).
 		Then(clientv3.OpPut(key, string(value))).Else(clientv3.OpGet(key)).Commit()
 	if err != nil {
-		return u.judge(err)
+		return u.failOver(err)
 	}
 	if answer.Succeeded {
 		u.revisions[key] = answer.Header.Revision
@@ -102,10 +104,10 @@ func (u *caller) PutIfUnchanged(ctx context.Context, key string, value []byte) e
 var errChanged = errors.New("the key has another mod revision")
 
 // Get implements system.User.
-func (u *caller) Get(ctx context.Context, key string) ([]byte, error) {
+func (u *grpcUser) Get(ctx context.Context, key string) ([]byte, error) {
 	answer, err := u.client().Get(ctx, key)
 	if err != nil {
-		return nil, u.judge(err)
+		return nil, u.failOver(err)
 	}
 	if len(answer.Kvs) == 0 {
 		return nil, system.ErrMissing
@@ -113,12 +115,12 @@ func (u *caller) Get(ctx context.Context, key string) ([]byte, error) {
 	return answer.Kvs[0].Value, nil
 }
 
-// PutAll implements system.User: a transaction.
-func (u *caller) PutAll(ctx context.Context, keys []string, values [][]byte) error {
+// PutAll implements system.User with one transaction.
+func (u *grpcUser) PutAll(ctx context.Context, keys []string, values [][]byte) error {
 	puts := make([]clientv3.Op, len(keys))
 	for i, key := range keys {
 		puts[i] = clientv3.OpPut(key, string(values[i]))
 	}
 	_, err := u.client().Txn(ctx).Then(puts...).Commit()
-	return u.judge(err)
+	return u.failOver(err)
 }

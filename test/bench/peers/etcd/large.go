@@ -29,12 +29,13 @@ const (
 	podPrefix = "/registry/pods/"
 )
 
-// Large does the jobs of a large Kubernetes installation over one connection, and checks their results.
+// Large runs the workloads of a large Kubernetes installation over one connection, and checks their results.
 type Large struct {
 	client   *clientv3.Client
 	size     int           // bytes of a value
 	replaced []atomic.Bool // for each key, whether Replace has written it
-	// Repeats, if not nil, reports whether a write after the fill that has ended with this error is sent again.
+	// Repeats, if not nil, reports whether a write that failed with this error is retried. Fill ignores it and retries
+	// every error.
 	Repeats func(error) bool
 	// Retries counts the writes that failed and were sent again.
 	Retries atomic.Int64
@@ -42,9 +43,10 @@ type Large struct {
 	Slowest time.Duration
 }
 
-// NewLarge returns the jobs for a store of so many keys. The user must be from a way of this package.
+// NewLarge returns a Large for the given number of keys and size of values. The user must be a gRPC user of this
+// package.
 func NewLarge(user system.User, keys, size int) *Large {
-	return &Large{client: user.(*caller).client(), size: size, replaced: make([]atomic.Bool, keys)}
+	return &Large{client: user.(*grpcUser).client(), size: size, replaced: make([]atomic.Bool, keys)}
 }
 
 // podKey spreads consecutive numbers over 1,000 namespaces.
@@ -62,8 +64,8 @@ func (l *Large) value(i int) string {
 	return string(value)
 }
 
-// each calls f for 0 to n-1 from several callers, until a call fails.
-func each(n, callers int, f func(int) error) error {
+// runConcurrently calls f for 0 to n-1 from several goroutines, until a call fails.
+func runConcurrently(n, callers int, f func(int) error) error {
 	var next atomic.Int64
 	var group errgroup.Group
 	for range callers {
@@ -80,15 +82,16 @@ func each(n, callers int, f func(int) error) error {
 	return group.Wait()
 }
 
-// IsStalled reports whether a write has failed because a server applies nothing. etcd stops waiting after seven
-// seconds, and refuses writes while 5,000 are not applied.
+// IsStalled reports whether a write failed because the server has stopped applying writes. etcd times out after seven
+// seconds, and refuses new writes while 5,000 are waiting to be applied.
 func IsStalled(err error) bool {
 	return errors.Is(err, rpctypes.ErrTimeout) || errors.Is(err, rpctypes.ErrTimeoutDueToLeaderFail) ||
 		errors.Is(err, rpctypes.ErrTooManyRequests)
 }
 
-// outlastStall repeats a write as l.Repeats says, but not after a minute. The write must be safe to apply twice.
-func outlastStall[T any](ctx context.Context, l *Large, write func() (T, error)) (T, error) {
+// retryIfStalled retries a write for up to a minute while l.Repeats accepts its error. The write must be safe to apply
+// twice.
+func retryIfStalled[T any](ctx context.Context, l *Large, write func() (T, error)) (T, error) {
 	const pause = 500 * time.Millisecond
 	for begun := time.Now(); ; l.Retries.Add(1) {
 		done, err := write()
@@ -104,7 +107,7 @@ func (l *Large) Fill(ctx context.Context) error {
 	keys, batch := len(l.replaced), min(maxPuts, max(1, maxBytes/l.size))
 	took := make([]time.Duration, (keys+batch-1)/batch)
 	defer func() { l.Slowest = slices.Max(took) }()
-	return each(len(took), Fillers, func(n int) error {
+	return runConcurrently(len(took), Fillers, func(n int) error {
 		var puts []clientv3.Op
 		for i := n * batch; i < min((n+1)*batch, keys); i++ {
 			puts = append(puts, clientv3.OpPut(podKey(i), l.value(i)))
@@ -134,7 +137,7 @@ func (l *Large) Check(ctx context.Context, user system.User, n int) error {
 	return nil
 }
 
-// List reads the first pages at one revision, as a kube-apiserver does. It returns the milliseconds of each.
+// List reads the first pages at one revision, as a kube-apiserver does. It returns each page's latency in milliseconds.
 func (l *Large) List(ctx context.Context, pages int) (took []float64, _ error) {
 	from, end, revision := podPrefix, clientv3.WithRange(clientv3.GetPrefixRangeEnd(podPrefix)), int64(0)
 	for page := range pages {
@@ -163,7 +166,7 @@ func (l *Large) ReadPage(ctx context.Context) error {
 	return err
 }
 
-// Watch puts one key again and again. Each put waits until all watchers have received the one before.
+// Watch puts one key repeatedly. Each put waits until all watchers have received the previous put.
 func (l *Large) Watch(ctx context.Context, watchers, puts int) error {
 	const key = "watched"
 	ctx, cancel := context.WithCancel(ctx)
@@ -189,11 +192,11 @@ func (l *Large) Watch(ctx context.Context, watchers, puts int) error {
 	return nil
 }
 
-// RenewLeases grants leases, and renews each of them so many times.
+// RenewLeases grants leases, and renews each of them the given number of times.
 func (l *Large) RenewLeases(ctx context.Context, leases, renewals int) error {
 	const callers, seconds = 64, 3600
 	ids := make([]clientv3.LeaseID, leases)
-	err := each(leases, callers, func(i int) error {
+	err := runConcurrently(leases, callers, func(i int) error {
 		lease, err := l.client.Grant(ctx, seconds)
 		if err == nil {
 			ids[i] = lease.ID
@@ -203,7 +206,7 @@ func (l *Large) RenewLeases(ctx context.Context, leases, renewals int) error {
 	if err != nil {
 		return err
 	}
-	return each(renewals*leases, callers, func(i int) error {
+	return runConcurrently(renewals*leases, callers, func(i int) error {
 		_, err := l.client.KeepAliveOnce(ctx, ids[i%leases])
 		return err
 	})
@@ -212,11 +215,11 @@ func (l *Large) RenewLeases(ctx context.Context, leases, renewals int) error {
 // Replace sends conditional puts for random keys, and compacts the history as it goes.
 func (l *Large) Replace(ctx context.Context, puts int) error {
 	const callers, compactEvery, keptRevisions = 32, 20_000, 1000
-	return each(puts, callers, func(n int) error {
+	return runConcurrently(puts, callers, func(n int) error {
 		i := rand.IntN(len(l.replaced))
 		l.replaced[i].Store(true)
 		exists := clientv3.Compare(clientv3.ModRevision(podKey(i)), ">", 0)
-		done, err := outlastStall(ctx, l, func() (*clientv3.TxnResponse, error) {
+		done, err := retryIfStalled(ctx, l, func() (*clientv3.TxnResponse, error) {
 			return l.client.Txn(ctx).If(exists).Then(clientv3.OpPut(podKey(i), l.value(i))).Commit()
 		})
 		switch {
@@ -232,7 +235,7 @@ func (l *Large) Replace(ctx context.Context, puts int) error {
 }
 
 func (l *Large) compact(ctx context.Context, revision int64) error {
-	_, err := outlastStall(ctx, l, func() (*clientv3.CompactResponse, error) {
+	_, err := retryIfStalled(ctx, l, func() (*clientv3.CompactResponse, error) {
 		return l.client.Compact(ctx, revision)
 	})
 	if errors.Is(err, rpctypes.ErrCompacted) { // the store has compacted further by itself
@@ -254,12 +257,12 @@ func (l *Large) BackUp(ctx context.Context) error {
 	return errors.Join(err, got.Snapshot.Close())
 }
 
-// ThinOut deletes three quarters of the namespaces, one after another, and compacts the history. Keys that were
-// written together are in different namespaces, so every file of values is then mostly dead.
+// ThinOut deletes three quarters of the namespaces, one after another, and compacts the history. Keys that were written
+// together are in different namespaces, so every file of values then holds mostly garbage.
 func (l *Large) ThinOut(ctx context.Context) error {
 	var revision int64
 	for namespace := range 750 {
-		done, err := outlastStall(ctx, l, func() (*clientv3.DeleteResponse, error) {
+		done, err := retryIfStalled(ctx, l, func() (*clientv3.DeleteResponse, error) {
 			return l.client.Delete(ctx, fmt.Sprintf("%sns-%04d/", podPrefix, namespace), clientv3.WithPrefix())
 		})
 		if err != nil {

@@ -33,24 +33,25 @@ const (
 	clientPort   = 6001
 )
 
-// networked is an etcd cluster with each member on a machine of a members.Network.
-type networked struct {
-	*members.Cluster // of etcd
+// etcdMachines is an etcd cluster with each member on a machine of a members.Network.
+type etcdMachines struct {
+	*members.Cluster // points into the field etcd
 	etcd             *cluster
 	delay            time.Duration
 }
 
-// OnMachines puts each member of peer on its own machine, with links that take delay one way. Only etcd can do that.
+// OnMachines puts each member of peer on its own machine, with the given one-way delay between machines. The peer must
+// be etcd.
 func OnMachines(peer system.System, delay time.Duration) (system.System, error) {
 	c, ok := peer.(*cluster)
 	if !ok {
 		return nil, fmt.Errorf("%s on machines: %w", peer.Name(), system.ErrNot)
 	}
-	return &networked{Cluster: &c.Cluster, etcd: c, delay: delay}, nil
+	return &etcdMachines{Cluster: &c.Cluster, etcd: c, delay: delay}, nil
 }
 
 // Start implements system.System.
-func (n *networked) Start(ctx context.Context, dir string) (err error) {
+func (n *etcdMachines) Start(ctx context.Context, dir string) (err error) {
 	if n.Network, err = members.NewNetwork(ctx, n.delay); err != nil {
 		return err
 	}
@@ -59,31 +60,32 @@ func (n *networked) Start(ctx context.Context, dir string) (err error) {
 }
 
 // Way implements system.System.
-func (n *networked) Way(protocol string) (system.Way, error) {
+func (n *etcdMachines) Way(protocol string) (system.Way, error) {
 	if protocol == "http" {
 		return &system.HTTPWay{Addresses: n.etcd.http, Dial: n.Network.Dial, NewUser: newGatewayUser}, nil
 	}
-	return atMachines(n.Network, protocol)
+	return newMachineConnector(n.Network, protocol)
 }
 
-// machines is our cluster as three machines on a members.Network.
-type machines struct {
+// paxosMachines is our cluster as three machines on a members.Network.
+type paxosMachines struct {
 	members.Cluster
 	args  []string
 	delay time.Duration
 }
 
-// OurMachines returns three machines that run program with the further flags args. Their links take delay one way.
+// OurMachines returns three machines that run program with the extra flags args, with the given one-way delay between
+// them.
 func OurMachines(program string, args []string, delay time.Duration) system.System {
-	m := &machines{args: args, delay: delay}
-	m.System, m.Program, m.Leads = "paxos", program, m.leads
-	m.Env = tuning.Environment(os.Environ(), args) // else a node executes itself again, and may outlive the bench
-	m.Env = append(m.Env, "PAXOS_INSECURE=true")   // a baseline may lack the flag
+	m := &paxosMachines{args: args, delay: delay}
+	m.System, m.Program, m.Leads = "paxos", program, m.findLeader
+	m.Env = tuning.Environment(os.Environ(), args) // else a node re-executes itself, and may outlive the bench
+	m.Env = append(m.Env, "PAXOS_INSECURE=true")   // an older program (-node) may lack the flag
 	return m
 }
 
 // Start implements system.System.
-func (m *machines) Start(ctx context.Context, dir string) (err error) {
+func (m *paxosMachines) Start(ctx context.Context, dir string) (err error) {
 	if m.Network, err = members.NewNetwork(ctx, m.delay); err != nil {
 		return err
 	}
@@ -98,11 +100,11 @@ func (m *machines) Start(ctx context.Context, dir string) (err error) {
 			"--etcd-listen", m.Network.Addresses(grpcPort)[i],
 		}, m.args...)
 	}
-	return m.Run(ctx, dir, args, m.first)
+	return m.Run(ctx, dir, args, m.initialize)
 }
 
-// first initialises the cluster, checks that every machine is ready, and writes a key at each.
-func (m *machines) first(ctx context.Context) error {
+// initialize initialises the cluster, checks that every machine is ready, and writes a key at each.
+func (m *paxosMachines) initialize(ctx context.Context) error {
 	if _, err := m.request(ctx, http.MethodPost, m.Network.Addresses(acceptorPort)[0], "/init"); err != nil {
 		return err
 	}
@@ -126,7 +128,7 @@ func (m *machines) first(ctx context.Context) error {
 	return nil
 }
 
-func (m *machines) leads(ctx context.Context) (int, error) {
+func (m *paxosMachines) findLeader(ctx context.Context) (int, error) {
 	var errs []error
 	for i, address := range m.Network.Addresses(proposerPort) {
 		var l client.Leader
@@ -140,16 +142,16 @@ func (m *machines) leads(ctx context.Context) (int, error) {
 }
 
 // Way implements system.System.
-func (m *machines) Way(protocol string) (system.Way, error) {
+func (m *paxosMachines) Way(protocol string) (system.Way, error) {
 	if protocol == "http" {
 		return &system.HTTPWay{Addresses: m.Network.Addresses(clientPort), Dial: m.Network.Dial,
 			NewUser: system.NewRESTUser}, nil
 	}
-	return atMachines(m.Network, protocol)
+	return newMachineConnector(m.Network, protocol)
 }
 
 // Elections implements system.Electing.
-func (m *machines) Elections(ctx context.Context) (sum int64, _ error) {
+func (m *paxosMachines) Elections(ctx context.Context) (sum int64, _ error) {
 	for _, address := range m.Network.Addresses(proposerPort) {
 		page, err := m.request(ctx, http.MethodGet, address, "/metrics")
 		if err != nil {
@@ -165,7 +167,7 @@ func (m *machines) Elections(ctx context.Context) (sum int64, _ error) {
 }
 
 // Profile implements system.Profiled, and saves the heap too. The machines need the flag --pprof.
-func (m *machines) Profile(ctx context.Context, dir string, seconds int) error {
+func (m *paxosMachines) Profile(ctx context.Context, dir string, seconds int) error {
 	var errs [members.Size]error
 	var running sync.WaitGroup
 	for i, address := range m.Network.Addresses(clientPort) {
@@ -184,7 +186,7 @@ func (m *machines) Profile(ctx context.Context, dir string, seconds int) error {
 	return errors.Join(errs[:]...)
 }
 
-func (m *machines) get(ctx context.Context, address, path string, to any) error {
+func (m *paxosMachines) get(ctx context.Context, address, path string, to any) error {
 	body, err := m.request(ctx, http.MethodGet, address, path)
 	if err != nil {
 		return err
@@ -193,7 +195,7 @@ func (m *machines) get(ctx context.Context, address, path string, to any) error 
 }
 
 // request returns the body of a response, which must have status 200.
-func (m *machines) request(ctx context.Context, method, address, path string) ([]byte, error) {
+func (m *paxosMachines) request(ctx context.Context, method, address, path string) ([]byte, error) {
 	request, err := http.NewRequestWithContext(ctx, method, "http://"+address+path, nil)
 	if err != nil {
 		return nil, err
@@ -215,20 +217,21 @@ func (m *machines) request(ctx context.Context, method, address, path string) ([
 	return body, err
 }
 
-// machineCalls is the way of callers on machines: user n is on machine n mod members.Size, and asks only that one.
-type machineCalls struct{ *calls }
+// machineConnector connects users on machines. User n is on machine n mod members.Size, and calls only that machine.
+type machineConnector struct{ *grpcConnector }
 
-// atMachines returns the way "grpc", with about as many connections in all as a single member gets elsewhere.
-func atMachines(network *members.Network, protocol string) (system.Way, error) {
+// newMachineConnector supports only the protocol "grpc". It opens about as many connections in all as a single member
+// gets on loopback.
+func newMachineConnector(network *members.Network, protocol string) (system.Way, error) {
 	if protocol != "grpc" {
 		return nil, fmt.Errorf("machines have no way %q: %w", protocol, system.ErrNot)
 	}
-	w, err := newCalls(network, connections/members.Size, network.Addresses(grpcPort))
-	return machineCalls{w}, err
+	w, err := newGRPCConnector(network, connections/members.Size, network.Addresses(grpcPort))
+	return machineConnector{w}, err
 }
 
 // User implements system.Way.
-func (w machineCalls) User(n int) (system.User, error) {
-	own := &calls{clients: [][]*clientv3.Client{w.clients[n%members.Size]}}
-	return own.User(n / members.Size)
+func (w machineConnector) User(n int) (system.User, error) {
+	local := &grpcConnector{clients: [][]*clientv3.Client{w.clients[n%members.Size]}}
+	return local.User(n / members.Size)
 }

@@ -15,38 +15,43 @@ import (
 )
 
 const (
-	// startPatience bounds the start of a large store.
-	startPatience = 10 * time.Minute
-	putPatience   = 500 * time.Millisecond
+	// startTimeout bounds the start of a large store.
+	startTimeout = 10 * time.Minute
+	putTimeout   = 500 * time.Millisecond
 
-	catchUpPatience = 2 * time.Minute
+	catchUpTimeout = 2 * time.Minute
 )
 
 // KillAndRestart implements system.Restarter.
-func (n *networked) KillAndRestart(ctx context.Context) error { return killAndRestart(ctx, n.Cluster) }
+func (n *etcdMachines) KillAndRestart(ctx context.Context) error {
+	return killAndRestart(ctx, n.Cluster)
+}
 
 // KillAndRestart implements system.Restarter.
-func (m *machines) KillAndRestart(ctx context.Context) error { return killAndRestart(ctx, &m.Cluster) }
+func (m *paxosMachines) KillAndRestart(ctx context.Context) error {
+	return killAndRestart(ctx, &m.Cluster)
+}
 
-// killAndRestart tries the first write at all machines, each time over a new connection: a client would back off.
+// killAndRestart restarts all members, and waits until a write succeeds at any machine. Each attempt uses a new
+// connection, because an existing client would back off.
 func killAndRestart(ctx context.Context, c *members.Cluster) error {
 	if err := c.Restart(); err != nil {
 		return err
 	}
-	c.Ready = startPatience
+	c.Ready = startTimeout
 	return c.Until(ctx, "the first write", func(ctx context.Context) error {
-		ctx, cancel := context.WithTimeout(ctx, putPatience)
+		ctx, cancel := context.WithTimeout(ctx, putTimeout)
 		defer cancel()
 		var errs [members.Size]error
-		var putting sync.WaitGroup
+		var wg sync.WaitGroup
 		for i, address := range c.Network.Addresses(grpcPort) {
-			putting.Go(func() {
+			wg.Go(func() {
 				if errs[i] = putAt(ctx, c.Network, address); errs[i] == nil {
 					cancel()
 				}
 			})
 		}
-		if putting.Wait(); slices.Contains(errs[:], nil) {
+		if wg.Wait(); slices.Contains(errs[:], nil) {
 			return nil
 		}
 		return errors.Join(errs[:]...)
@@ -54,7 +59,7 @@ func killAndRestart(ctx context.Context, c *members.Cluster) error {
 }
 
 // StartMachine implements system.Restarter.
-func (n *networked) StartMachine(ctx context.Context, machine int, key string) error {
+func (n *etcdMachines) StartMachine(ctx context.Context, machine int, key string) error {
 	return startMachine(ctx, n.Cluster, machine, func(ctx context.Context) error {
 		c, err := dial(n.Network, n.Network.Addresses(grpcPort)[machine])
 		if err != nil {
@@ -68,8 +73,9 @@ func (n *networked) StartMachine(ctx context.Context, machine int, key string) e
 	})
 }
 
-// StartMachine implements system.Restarter. It asks the learner, because a client service may ask another machine's.
-func (m *machines) StartMachine(ctx context.Context, machine int, key string) error {
+// StartMachine implements system.Restarter. It reads from the machine's learner directly, because a client service may
+// read from another machine's learner.
+func (m *paxosMachines) StartMachine(ctx context.Context, machine int, key string) error {
 	learner := m.Network.Addresses(learnerPort)[machine]
 	return startMachine(ctx, &m.Cluster, machine, func(ctx context.Context) error {
 		_, err := m.request(ctx, http.MethodGet, learner, "/kv/"+key+"?consistency=stale")
@@ -81,7 +87,7 @@ func startMachine(ctx context.Context, c *members.Cluster, machine int, read fun
 	if err := c.StartAgain(machine); err != nil {
 		return err
 	}
-	c.Ready = catchUpPatience
+	c.Ready = catchUpTimeout
 	return c.Until(ctx, "a machine to catch up", read)
 }
 

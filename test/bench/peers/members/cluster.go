@@ -10,15 +10,16 @@ import (
 // Size is how many members a peer's cluster has.
 const Size = 3
 
-// Cluster is the part of a system.System that all peers share. Each adds how its members start, and how users connect.
+// Cluster is the part of a system.System that all peers share. Each peer adds how its members start and how users
+// connect.
 type Cluster struct {
 	Group
 	System  string // its name
 	Program string // the path of the server
 	// Leads asks the members which of them is the leader.
 	Leads  func(context.Context) (int, error)
-	Leader int      // who led when all was ready
-	Env    []string // of the members; nil for that of this process
+	Leader int      // the number of the leader at the end of the start
+	Env    []string // the members' environment; nil inherits this process's
 	// Network has a machine for each member, or is nil on loopback. Stop closes it.
 	Network *Network
 }
@@ -26,7 +27,7 @@ type Cluster struct {
 // Name implements system.System.
 func (c *Cluster) Name() string { return c.System }
 
-// Member is the name of a member, by its number.
+// Member returns the name of the member with this number.
 func (c *Cluster) Member(number int) string { return c.System + strconv.Itoa(number+1) }
 
 // LoseLeader implements system.System.
@@ -66,20 +67,20 @@ func (c *Cluster) Stop() (err error) {
 	return errors.Join(err, c.Group.Stop())
 }
 
-// Run starts a member with each of these lists of arguments, and returns when the
-// first write has succeeded.
-func (c *Cluster) Run(ctx context.Context, dir string, args [Size][]string, first func(context.Context) error) error {
+// Run starts one member for each list of arguments, and retries firstWrite until it succeeds.
+func (c *Cluster) Run(ctx context.Context, dir string, args [Size][]string,
+	firstWrite func(context.Context) error) error {
 	var programs []Program
 	for i := range args {
 		p := Program{Name: c.Member(i), Path: c.Program, Args: args[i], Env: c.Env}
 		if c.Network != nil {
-			p = c.Network.place(i, p)
+			p = c.Network.onMachine(i, p)
 		}
 		programs = append(programs, p)
 	}
 	err := c.Start(dir, programs...)
 	if err == nil {
-		err = c.Until(ctx, "a write to "+c.System, first)
+		err = c.Until(ctx, "a write to "+c.System, firstWrite)
 	}
 	if err != nil {
 		return errors.Join(err, c.Stop())

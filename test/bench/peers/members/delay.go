@@ -17,9 +17,9 @@ import (
 
 // packet is an IP packet on its way to another machine.
 type packet struct {
-	to   int // the number of the machine
-	read time.Time
-	data []byte
+	to         int // the number of the machine
+	receivedAt time.Time
+	data       []byte
 }
 
 // delayLine holds each packet for the same time, and so keeps their order.
@@ -36,7 +36,7 @@ func (l *delayLine) add(data []byte, now time.Time) {
 		return
 	}
 	if to := slices.Index(l.addresses, netip.AddrFrom4([4]byte(data[destination:header]))); to >= 0 {
-		l.packets = append(l.packets, packet{to: to, read: now, data: bytes.Clone(data)})
+		l.packets = append(l.packets, packet{to: to, receivedAt: now, data: bytes.Clone(data)})
 	}
 }
 
@@ -50,15 +50,15 @@ func (l *delayLine) take(now time.Time) (packet, bool) {
 	return p, true
 }
 
-// emptyWait is how long a relay without packets takes at most to see that it must stop.
-const emptyWait = 100 * time.Millisecond
+// idleWait bounds how long an idle relay takes to notice that it must stop.
+const idleWait = 100 * time.Millisecond
 
-// wait returns the time until the oldest packet is due, or emptyWait if there is none.
+// wait returns the time until the oldest packet is due, or idleWait if there is none.
 func (l *delayLine) wait(now time.Time) time.Duration {
 	if len(l.packets) == 0 {
-		return emptyWait
+		return idleWait
 	}
-	return max(l.packets[0].read.Add(l.delay).Sub(now), 0)
+	return max(l.packets[0].receivedAt.Add(l.delay).Sub(now), 0)
 }
 
 // relay carries packets between the machines' TUN devices, through a delayLine. It stands in for netem, which many
@@ -69,16 +69,17 @@ type relay struct {
 	stop    atomic.Bool
 	done    chan error // nil until the relay runs
 
-	mu   sync.Mutex
-	held quantile.Histogram // how long packets really took
+	mu     sync.Mutex
+	delays quantile.Histogram // the delays that packets really had
 }
 
 func (r *relay) start() {
 	r.done = make(chan error, 1)
 	go func() {
-		// The thread ends with the goroutine, and its policy with it.
+		// The thread is never unlocked, so it exits with the goroutine and no other goroutine inherits its policy.
 		runtime.LockOSThread()
-		// A link must not wait for a busy processor. Where the policy is refused, held shows the effect.
+		// Use a real-time policy, so that packets do not wait for a busy processor. If the policy is refused, r.delays
+		// shows the effect.
 		_ = unix.SchedSetAttr(0, &unix.SchedAttr{Policy: unix.SCHED_FIFO, Priority: 1,
 			Flags: unix.SCHED_FLAG_RESET_ON_FORK}, 0)
 		r.done <- r.run()
@@ -125,7 +126,7 @@ func (r *relay) deliver() error {
 		if !due {
 			return nil
 		}
-		r.held.Add(now.Sub(p.read))
+		r.delays.Add(now.Sub(p.receivedAt))
 		if _, err := unix.Write(int(r.devices[p.to].Fd), p.data); err != nil {
 			return err
 		}

@@ -24,19 +24,19 @@ const (
 	Ready = 30 * time.Second
 	// Grace is how long a member may take to end after SIGTERM.
 	Grace = 10 * time.Second
-	// last is how much of a member's log an error quotes.
-	last = 1 << 10
+	// logTailBytes is how much of a member's log an error quotes.
+	logTailBytes = 1 << 10
 )
 
-// Program is a member before it is started.
+// Program describes how to start a member.
 type Program struct {
-	Name string // of its log, and in errors
+	Name string // names its log file, and appears in errors
 	Path string
 	Args []string
-	Env  []string // nil for that of this process
+	Env  []string // nil inherits this process's environment
 }
 
-// Group is the processes of one cluster.
+// Group runs the processes of one cluster.
 type Group struct {
 	// Ready and Grace are used instead of the constants if they are not 0.
 	Ready, Grace time.Duration
@@ -49,10 +49,10 @@ type member struct {
 	Program
 	log     string
 	process *exec.Cmd
-	ended   chan struct{} // closed when it was waited for
+	exited  chan struct{} // closed when the process has been reaped
 }
 
-// Start starts them all. Each logs to dir/NAME.log.
+// Start starts all programs. Each logs to dir/NAME.log.
 func (g *Group) Start(dir string, programs ...Program) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -72,7 +72,7 @@ func start(dir string, p Program) (*member, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = log.Close() }() // the child has its own
+	defer func() { _ = log.Close() }() // the child has its own descriptor
 	c := exec.Command(p.Path, p.Args...)
 	c.Stdout, c.Stderr, c.Dir, c.Env = log, log, dir, p.Env
 	if err := local.Spawn(c); err != nil {
@@ -80,15 +80,15 @@ func start(dir string, p Program) (*member, error) {
 	}
 	m := &member{p, path, c, make(chan struct{})}
 	go func() {
-		_ = c.Wait() // how it ended is in its log
-		close(m.ended)
+		_ = c.Wait() // the log shows why it exited
+		close(m.exited)
 	}()
 	return m, nil
 }
 
-func (m *member) over() bool {
+func (m *member) hasExited() bool {
 	select {
-	case <-m.ended:
+	case <-m.exited:
 		return true
 	default:
 		return false
@@ -101,18 +101,19 @@ func (g *Group) Processes() []int {
 	defer g.mu.Unlock()
 	var ids []int
 	for _, m := range g.running {
-		if !m.over() {
+		if !m.hasExited() {
 			ids = append(ids, m.process.Process.Pid)
 		}
 	}
 	return ids
 }
 
-// Lose kills the named member and waits for its exit, or silently pauses it until Stop.
+// Lose kills the named member and waits for its exit. If silently is set, it instead pauses the member until Stop. It
+// returns the process id.
 func (g *Group) Lose(name string, silently bool) (int, error) {
 	g.mu.Lock()
 	i := slices.IndexFunc(g.running, func(m *member) bool { return m.Name == name })
-	if i < 0 || g.running[i].over() {
+	if i < 0 || g.running[i].hasExited() {
 		g.mu.Unlock()
 		return 0, fmt.Errorf("there is no running member %q to kill", name)
 	}
@@ -124,7 +125,7 @@ func (g *Group) Lose(name string, silently bool) (int, error) {
 	if err := m.process.Process.Kill(); err != nil {
 		return 0, fmt.Errorf("killing %s: %w", name, err)
 	}
-	<-m.ended
+	<-m.exited
 	return m.process.Process.Pid, nil
 }
 
@@ -154,16 +155,16 @@ func (g *Group) StartAgain(number int) error {
 
 func (g *Group) startAgain(number int) error {
 	m := g.running[number]
-	<-m.ended
-	again, err := start(filepath.Dir(m.log), m.Program)
+	<-m.exited
+	restarted, err := start(filepath.Dir(m.log), m.Program)
 	if err != nil {
 		return fmt.Errorf("starting %s: %w", m.Name, err)
 	}
-	g.running[number] = again
+	g.running[number] = restarted
 	return nil
 }
 
-// Stop ends all members: with SIGTERM, and after a while with SIGKILL.
+// Stop sends SIGTERM to all members, and SIGKILL to any that still run after the grace period.
 func (g *Group) Stop() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -175,19 +176,19 @@ func (g *Group) Stop() error {
 			}
 		}
 	}
-	late := time.NewTimer(cmp.Or(g.Grace, Grace))
-	defer late.Stop()
+	graceTimer := time.NewTimer(cmp.Or(g.Grace, Grace))
+	defer graceTimer.Stop()
 	for _, m := range g.running {
 		select {
-		case <-m.ended:
+		case <-m.exited:
 			continue
-		case <-late.C:
-			late.Reset(0) // for all that are left too
+		case <-graceTimer.C:
+			graceTimer.Reset(0) // the remaining members get no further grace
 		}
 		if err := m.process.Process.Kill(); err != nil && !errors.Is(err, os.ErrProcessDone) {
 			problems = append(problems, fmt.Errorf("killing %s: %w", m.Name, err))
 		}
-		<-m.ended
+		<-m.exited
 	}
 	g.running = nil
 	return errors.Join(problems...)
@@ -198,38 +199,38 @@ func (g *Group) Stop() error {
 func (g *Group) Until(ctx context.Context, what string, try func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(g.Ready, Ready))
 	defer cancel()
-	again := time.NewTicker(20 * time.Millisecond)
-	defer again.Stop()
+	ticker := time.NewTicker(20 * time.Millisecond)
+	defer ticker.Stop()
 	for {
-		one, done := context.WithTimeout(ctx, 2*time.Second)
-		err := try(one)
-		done()
+		tryCtx, cancel := context.WithTimeout(ctx, 2*time.Second)
+		err := try(tryCtx)
+		cancel()
 		if err == nil {
 			return nil
 		}
-		if name, ended := g.ended(); ended {
+		if name, ended := g.firstExited(); ended {
 			return fmt.Errorf("waiting for %s: %s has ended: %w\n%s", what, name, err, g.Logs())
 		}
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("waiting for %s: %w\n%s", what, errors.Join(ctx.Err(), err), g.Logs())
-		case <-again.C:
+		case <-ticker.C:
 		}
 	}
 }
 
-func (g *Group) ended() (string, bool) {
+func (g *Group) firstExited() (string, bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, m := range g.running {
-		if m.over() {
+		if m.hasExited() {
 			return m.Name, true
 		}
 	}
 	return "", false
 }
 
-// Logs are the ends of all members' logs.
+// Logs returns the end of each member's log.
 func (g *Group) Logs() string {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -251,8 +252,8 @@ func tail(to io.Writer, path string) error {
 	defer func() { _ = f.Close() }()
 	if info, err := f.Stat(); err != nil {
 		return err
-	} else if info.Size() > last {
-		if _, err := f.Seek(-last, io.SeekEnd); err != nil {
+	} else if info.Size() > logTailBytes {
+		if _, err := f.Seek(-logTailBytes, io.SeekEnd); err != nil {
 			return err
 		}
 	}

@@ -20,8 +20,8 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("paxos/internal/cluster/local.spawn"))
 }
 
-// shell starts members that each run a script, and waits until all have logged "ready".
-func shell(t *testing.T, g *Group, scripts ...string) (dir string) {
+// startScripts starts members that each run a script, and waits until all have logged "ready".
+func startScripts(t *testing.T, g *Group, scripts ...string) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
 	var programs []Program
@@ -42,9 +42,9 @@ func shell(t *testing.T, g *Group, scripts ...string) (dir string) {
 	return dir
 }
 
-const waits = `echo ready; exec sleep 100`
+const sleepScript = `echo ready; exec sleep 100`
 
-func gone(t *testing.T, ids ...int) {
+func wantExited(t *testing.T, ids ...int) {
 	t.Helper()
 	for _, id := range ids {
 		if err := syscall.Kill(id, 0); !errors.Is(err, syscall.ESRCH) {
@@ -55,7 +55,7 @@ func gone(t *testing.T, ids ...int) {
 
 func TestOneMemberIsKilledAndTheOthersAreStopped(t *testing.T) {
 	var g Group
-	shell(t, &g, waits, waits, waits)
+	startScripts(t, &g, sleepScript, sleepScript, sleepScript)
 	all := g.Processes()
 	if len(all) != 3 {
 		t.Fatalf("%d processes", len(all))
@@ -65,7 +65,7 @@ func TestOneMemberIsKilledAndTheOthersAreStopped(t *testing.T) {
 	if killed != all[1] {
 		t.Errorf("%d was killed, not %d", killed, all[1])
 	}
-	gone(t, killed)
+	wantExited(t, killed)
 	if left := g.Processes(); len(left) != 2 || left[0] != all[0] || left[1] != all[2] {
 		t.Errorf("of %v there are %v left", all, left)
 	}
@@ -75,15 +75,15 @@ func TestOneMemberIsKilledAndTheOthersAreStopped(t *testing.T) {
 		}
 	}
 	testutil.Must(t, g.Stop())
-	gone(t, all...)
+	wantExited(t, all...)
 }
 
-func TestSilentMemberExistsButDoesNothing(t *testing.T) {
+func TestLoseSilentlyPausesTheMember(t *testing.T) {
 	var g Group
-	shell(t, &g, waits, waits)
+	startScripts(t, &g, sleepScript, sleepScript)
 	pid, err := g.Lose("a", true)
 	testutil.Must(t, err)
-	for i := 0; !stopped(t, pid); i++ {
+	for i := 0; !isStopped(t, pid); i++ {
 		if i > 500 {
 			t.Fatalf("%d is not stopped", pid)
 		}
@@ -97,10 +97,10 @@ func TestSilentMemberExistsButDoesNothing(t *testing.T) {
 	if took := time.Since(begin); took > Grace/2 {
 		t.Errorf("a paused member did not get the signal to exit: %v", took)
 	}
-	gone(t, pid)
+	wantExited(t, pid)
 }
 
-func stopped(t *testing.T, pid int) bool {
+func isStopped(t *testing.T, pid int) bool {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	testutil.Must(t, err)
 	return strings.HasPrefix(string(text[strings.LastIndexByte(string(text), ')'):]), ") T")
@@ -108,20 +108,21 @@ func stopped(t *testing.T, pid int) bool {
 
 func TestMemberThatDoesNotExitIsKilled(t *testing.T) {
 	g := Group{Grace: 100 * time.Millisecond}
-	shell(t, &g, `trap "" TERM; echo ready; while :; do sleep 0.05; done`, `trap "" TERM; echo ready; while :; do sleep 0.05; done`)
+	startScripts(t, &g, `trap "" TERM; echo ready; while :; do sleep 0.05; done`,
+		`trap "" TERM; echo ready; while :; do sleep 0.05; done`)
 	all := g.Processes()
 	begin := time.Now()
 	testutil.Must(t, g.Stop())
 	if took := time.Since(begin); took < g.Grace || took > 5*time.Second {
 		t.Errorf("it took %v", took)
 	}
-	gone(t, all...)
+	wantExited(t, all...)
 }
 
-func TestWaitingEndsAndQuotesTheLogs(t *testing.T) {
+func TestUntilTimesOutAndQuotesTheLogs(t *testing.T) {
 	never := func(context.Context) error { return errors.New("it is not there") }
 	g := Group{Ready: 200 * time.Millisecond}
-	shell(t, &g, `echo ready; yes no | head -n 10000; echo my last words; exec sleep 100`, waits)
+	startScripts(t, &g, `echo ready; yes no | head -n 10000; echo my last words; exec sleep 100`, sleepScript)
 	err := g.Until(t.Context(), "a wonder", never)
 	for _, part := range []string{"a wonder", "it is not there", "my last words", "a.log", "b.log"} {
 		if err == nil || !strings.Contains(err.Error(), part) {
@@ -133,10 +134,10 @@ func TestWaitingEndsAndQuotesTheLogs(t *testing.T) {
 	}
 }
 
-func TestWaitingEndsWhenAMemberExits(t *testing.T) {
+func TestUntilFailsWhenAMemberExits(t *testing.T) {
 	var g Group
 	t.Cleanup(func() { testutil.Must(t, g.Stop()) })
-	testutil.Must(t, g.Start(t.TempDir(), Program{Name: "a", Path: "/bin/sh", Args: []string{"-c", waits}},
+	testutil.Must(t, g.Start(t.TempDir(), Program{Name: "a", Path: "/bin/sh", Args: []string{"-c", sleepScript}},
 		Program{Name: "b", Path: "/bin/sh", Args: []string{"-c", "echo I had no port; exit 1"}}))
 	begin := time.Now()
 	err := g.Until(t.Context(), "a wonder", func(context.Context) error { return errors.New("not yet") })

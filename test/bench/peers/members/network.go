@@ -30,7 +30,7 @@ type Network struct {
 	relay      relay
 }
 
-// NewNetwork makes a network whose links between machines take delay one way.
+// NewNetwork creates a network with the given one-way delay between machines.
 func NewNetwork(ctx context.Context, delay time.Duration) (*Network, error) {
 	world, err := netns.NewFree("bench", Machines[:]...)
 	if err != nil {
@@ -72,19 +72,19 @@ func (n *Network) ip(ctx context.Context, machine int, commands string) (string,
 	return strings.TrimSpace(string(out)), nil
 }
 
-// device is the name of each machine's TUN device.
-const device = "delay0"
+// tunName is the name of each machine's TUN device.
+const tunName = "delay0"
 
 func (n *Network) delayLinks(ctx context.Context, delay time.Duration) error {
 	n.relay.line = delayLine{delay: delay, addresses: n.addresses}
 	for i, own := range n.addresses {
-		if err := n.inside(i, n.addDevice); err != nil {
+		if err := n.inNamespace(i, n.addDevice); err != nil {
 			return fmt.Errorf("make a TUN device: %w", err)
 		}
-		commands := "link set " + device + " txqueuelen 10000 up\n" // so that no burst loses packets
+		commands := "link set " + tunName + " txqueuelen 10000 up\n" // so that no burst loses packets
 		for _, other := range n.addresses {
 			if other != own {
-				commands += fmt.Sprintf("route add %s dev %s src %s\n", other, device, own)
+				commands += fmt.Sprintf("route add %s dev %s src %s\n", other, tunName, own)
 			}
 		}
 		if _, err := n.ip(ctx, i, commands); err != nil {
@@ -97,7 +97,7 @@ func (n *Network) delayLinks(ctx context.Context, delay time.Duration) error {
 
 // addDevice makes a TUN device in the namespace of the calling thread.
 func (n *Network) addDevice() error {
-	request, err := unix.NewIfreq(device)
+	request, err := unix.NewIfreq(tunName)
 	if err != nil {
 		return err
 	}
@@ -110,22 +110,22 @@ func (n *Network) addDevice() error {
 	return unix.IoctlIfreq(fd, unix.TUNSETIFF, request)
 }
 
-// inside calls do in a machine's namespace. A socket or device that do makes stays there.
-func (n *Network) inside(machine int, do func() error) error {
+// inNamespace calls do in a machine's network namespace. A socket or device that do creates stays in that namespace.
+func (n *Network) inNamespace(machine int, do func() error) error {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	home, err := os.Open("/proc/thread-self/ns/net")
+	original, err := os.Open("/proc/thread-self/ns/net")
 	if err != nil {
 		return err
 	}
-	defer func() { _ = home.Close() }()
+	defer func() { _ = original.Close() }()
 	if err := unix.Setns(int(n.namespaces[machine].Fd()), unix.CLONE_NEWNET); err != nil {
 		return fmt.Errorf("enter the namespace of %s: %w", Machines[machine], err)
 	}
 	err = do()
-	if lost := unix.Setns(int(home.Fd()), unix.CLONE_NEWNET); lost != nil {
+	if leaveErr := unix.Setns(int(original.Fd()), unix.CLONE_NEWNET); leaveErr != nil {
 		runtime.LockOSThread() // a second time, so that no other goroutine gets this thread
-		return errors.Join(err, fmt.Errorf("leave the namespace of %s: %w", Machines[machine], lost))
+		return errors.Join(err, fmt.Errorf("leave the namespace of %s: %w", Machines[machine], leaveErr))
 	}
 	return err
 }
@@ -148,7 +148,7 @@ func (n *Network) Dial(ctx context.Context, address string) (conn net.Conn, _ er
 	if err != nil || machine < 0 {
 		return nil, fmt.Errorf("%q is not an address of a machine", address)
 	}
-	err = n.inside(machine, func() (err error) {
+	err = n.inNamespace(machine, func() (err error) {
 		conn, err = new(net.Dialer).DialContext(ctx, "tcp", address)
 		return err
 	})
@@ -159,11 +159,11 @@ func (n *Network) Dial(ctx context.Context, address string) (conn net.Conn, _ er
 func (n *Network) Delay(q float64) time.Duration {
 	n.relay.mu.Lock()
 	defer n.relay.mu.Unlock()
-	return n.relay.held.Quantile(q)
+	return n.relay.delays.Quantile(q)
 }
 
-// place returns p so that it runs on a machine, as the same process.
-func (n *Network) place(machine int, p Program) Program {
+// onMachine wraps p so that it runs in a machine's namespace. The wrapper execs p, so the process id is that of p.
+func (n *Network) onMachine(machine int, p Program) Program {
 	cmd := n.world.Command(context.Background(), Machines[machine], p.Path, p.Args...)
 	p.Path, p.Args = cmd.Path, cmd.Args[1:]
 	return p

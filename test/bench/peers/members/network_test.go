@@ -14,13 +14,14 @@ func TestDelayLineHoldsPacketsInOrder(t *testing.T) {
 	line := delayLine{delay: 5 * ms,
 		addresses: []netip.Addr{netip.MustParseAddr("10.77.0.1"), netip.MustParseAddr("10.77.0.2")}}
 	start := time.Unix(1, 0)
+	// A minimal IPv4 header: the version is in byte 0, and the destination in bytes 16 to 19.
 	data := []byte{0: 0x45, 16: 10, 77, 0, 2}
 	line.add(data, start)
 	data[19] = 1 // the relay reuses its buffer
 	line.add(data, start.Add(ms))
 	line.add(data[:19], start)
 	line.add([]byte{0: 0x60, 16: 10, 77, 0, 1}, start) // IPv6
-	line.add([]byte{0: 0x45, 16: 10, 77, 0, 9}, start) // for no machine
+	line.add([]byte{0: 0x45, 16: 10, 77, 0, 9}, start) // not addressed to a machine
 	if _, due := line.take(start.Add(5*ms - 1)); due || line.wait(start.Add(2*ms)) != 3*ms {
 		t.Errorf("before its time: due %v, wait %v", due, line.wait(start.Add(2*ms)))
 	}
@@ -30,7 +31,7 @@ func TestDelayLineHoldsPacketsInOrder(t *testing.T) {
 			t.Fatalf("packet %d: %+v, due %v", i, p, due)
 		}
 	}
-	if p, due := line.take(start.Add(time.Hour)); due || line.wait(start) != emptyWait {
+	if p, due := line.take(start.Add(time.Hour)); due || line.wait(start) != idleWait {
 		t.Errorf("a packet for no machine was queued: %+v", p)
 	}
 }
@@ -51,7 +52,11 @@ func TestNetworkDelaysOnlyBetweenMachines(t *testing.T) {
 	}()
 	address := n.Addresses(7)[1]
 	var listener net.Listener
-	if err := n.inside(1, func() (err error) { listener, err = net.Listen("tcp", address); return err }); err != nil {
+	if err := n.inNamespace(1, func() (err error) {
+		listener,
+			err = net.Listen("tcp", address)
+		return err
+	}); err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = listener.Close() }()
@@ -65,7 +70,7 @@ func TestNetworkDelaysOnlyBetweenMachines(t *testing.T) {
 		t.Errorf("from its own machine: %v, delayed by %v", err, n.Delay(1))
 	}
 	begun := time.Now()
-	err = n.inside(0, func() error { return connect(net.DialTimeout("tcp", address, 10*time.Second)) })
+	err = n.inNamespace(0, func() error { return connect(net.DialTimeout("tcp", address, 10*time.Second)) })
 	if took := time.Since(begun); err != nil || took < 2*delay || n.Delay(0) < delay {
 		t.Errorf("from another machine: %v after %v, the fastest packet in %v", err, took, n.Delay(0))
 	}

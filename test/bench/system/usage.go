@@ -17,14 +17,14 @@ type Weight struct {
 	Memory    int64   // bytes that are resident
 	Owned     int64   // the same, with a page that several processes share divided among them (PSS)
 	Anonymous int64   // the resident bytes that are not pages of files
-	Peak      int64   // the most that were, of each process, since ResetPeak
+	Peak      int64   // the sum of each process's peak resident bytes since ResetPeak
 }
 
 // Weigh returns the total resource use of processes.
 func Weigh(pids []int) (Weight, error) {
 	var sum Weight
 	for _, pid := range pids {
-		w, err := weigh(pid)
+		w, err := readUsage(pid)
 		if err != nil {
 			return sum, fmt.Errorf("process %d: %w", pid, err)
 		}
@@ -38,7 +38,7 @@ func Weigh(pids []int) (Weight, error) {
 	return sum, nil
 }
 
-func weigh(pid int) (w Weight, err error) {
+func readUsage(pid int) (w Weight, err error) {
 	// This is the clock that clock_getcpuclockid(3) returns. /proc/PID/stat counts in steps of 10 ms, which is
 	// too coarse for an idle server.
 	var spent unix.Timespec
@@ -46,25 +46,25 @@ func weigh(pid int) (w Weight, err error) {
 		return w, fmt.Errorf("read its CPU clock: %w", err)
 	}
 	w.CPU = time.Duration(spent.Nano()).Seconds()
-	if w.Written, err = number(pid, "io", "write_bytes:", 1); err != nil {
+	if w.Written, err = readProcNumber(pid, "io", "write_bytes:", 1); err != nil {
 		return w, err
 	}
-	if w.Memory, err = number(pid, "status", "VmRSS:", 1024); err != nil {
+	if w.Memory, err = readProcNumber(pid, "status", "VmRSS:", 1024); err != nil {
 		return w, err
 	}
-	if w.Owned, err = number(pid, "smaps_rollup", "Pss:", 1024); err != nil {
+	if w.Owned, err = readProcNumber(pid, "smaps_rollup", "Pss:", 1024); err != nil {
 		return w, err
 	}
-	if w.Anonymous, err = number(pid, "status", "RssAnon:", 1024); err != nil {
+	if w.Anonymous, err = readProcNumber(pid, "status", "RssAnon:", 1024); err != nil {
 		return w, err
 	}
-	w.Peak, err = number(pid, "status", "VmHWM:", 1024)
+	w.Peak, err = readProcNumber(pid, "status", "VmHWM:", 1024)
 	w.Peak = max(w.Peak, w.Memory) // Linux does not record the peak before it reclaims pages
 	return w, err
 }
 
-// number returns the number that follows a name in a process's file in /proc.
-func number(pid int, file, name string, unit int64) (int64, error) {
+// readProcNumber returns the number that follows a name in a process's file in /proc.
+func readProcNumber(pid int, file, name string, unit int64) (int64, error) {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", pid, file))
 	if err != nil {
 		return 0, err
@@ -81,7 +81,7 @@ func number(pid int, file, name string, unit int64) (int64, error) {
 // ResetPeak resets the peak memory of processes to their current use.
 func ResetPeak(pids []int) error {
 	for _, pid := range pids {
-		// 5 stands for the peak alone: proc(5), clear_refs.
+		// Writing 5 resets only the peak: see clear_refs in proc(5).
 		if err := os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", pid), []byte("5"), 0o200); err != nil {
 			return fmt.Errorf("process %d: %w", pid, err)
 		}

@@ -18,20 +18,20 @@ import (
 	"paxos/test/bench/system"
 )
 
-// kit makes systems, and builds their programs when they are first needed.
-type kit struct {
+// systemFactory creates systems, and builds their programs when they are first needed.
+type systemFactory struct {
 	root  string // of the repository
 	bin   string // where programs are built
-	node  string // a program to run as ours instead; "" for the tree's own
+	node  string // the program given with -node; "" means the one built from this tree
 	pprof bool
-	say   func(format string, args ...any)
+	logf  func(format string, args ...any)
 
 	mu    sync.Mutex
 	built map[string]bool
 }
 
-// own returns the path of our node program, which it builds unless another one was given.
-func (k *kit) own(ctx context.Context) (string, error) {
+// nodeProgram returns the path of our node program, which it builds unless another one was given.
+func (k *systemFactory) nodeProgram(ctx context.Context) (string, error) {
 	if k.node != "" {
 		return k.node, nil
 	}
@@ -39,12 +39,12 @@ func (k *kit) own(ctx context.Context) (string, error) {
 }
 
 // build builds one of our programs once, and returns its path.
-func (k *kit) build(ctx context.Context, program string) (string, error) {
+func (k *systemFactory) build(ctx context.Context, program string) (string, error) {
 	return k.buildIn(ctx, k.root, "./cmd/"+program)
 }
 
 // buildIn builds a package of the module in dir once, and returns the program's path.
-func (k *kit) buildIn(ctx context.Context, dir, pkg string) (string, error) {
+func (k *systemFactory) buildIn(ctx context.Context, dir, pkg string) (string, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	program := filepath.Base(pkg)
@@ -52,38 +52,38 @@ func (k *kit) buildIn(ctx context.Context, dir, pkg string) (string, error) {
 	if k.built[path] {
 		return path, nil
 	}
-	k.say("building %s", program)
+	k.logf("building %s", program)
 	cmd := exec.CommandContext(ctx, "go", "build", "-tags", "nomsgpack", "-o", path, pkg)
 	cmd.Dir = dir
-	var said bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &said, &said
+	var output bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &output, &output
 	if err := cmd.Run(); err != nil {
-		return "", fmt.Errorf("%s: %w\n%s", strings.Join(cmd.Args, " "), err, said.Bytes())
+		return "", fmt.Errorf("%s: %w\n%s", strings.Join(cmd.Args, " "), err, output.Bytes())
 	}
 	k.built[path] = true
 	return path, nil
 }
 
-// make creates a system by name. A variant of ours follows a slash.
-func (k *kit) make(ctx context.Context, name string) (system.System, error) {
+// newSystem creates a system by name. The name may end in a slash and a variant, as in "raft/counter".
+func (k *systemFactory) newSystem(ctx context.Context, name string) (system.System, error) {
 	kind, variant, _ := strings.Cut(name, "/")
 	if slices.Contains([]string{counter.Variant, counter.Jobs, counter.SQL, counter.SingleSQL}, variant) {
 		program, err := k.buildIn(ctx, filepath.Join(k.root, "test", "bench"), counter.Package)
 		return counter.New(kind, variant, program), err
 	}
 	if name == "paxos" {
-		return k.ours(ctx)
+		return k.newOurs(ctx)
 	}
-	if err := k.peer(ctx, name); err != nil {
+	if err := k.buildPeer(ctx, name); err != nil {
 		return nil, err
 	}
 	return peers.New(name, k.bin)
 }
 
-// system makes the system of a cell.
-func (k *kit) system(ctx context.Context, c report.Cell) (system.System, error) {
+// systemForCell makes the system of a cell.
+func (k *systemFactory) systemForCell(ctx context.Context, c report.Cell) (system.System, error) {
 	name, onMachines := strings.CutSuffix(c.System, report.OnMachines)
-	sys, err := k.make(ctx, name)
+	sys, err := k.newSystem(ctx, name)
 	if err != nil || !onMachines {
 		return sys, err
 	}
@@ -94,21 +94,21 @@ func (k *kit) system(ctx context.Context, c report.Cell) (system.System, error) 
 	return etcd.OnMachines(sys, delay)
 }
 
-// peer builds a peer's server once.
-func (k *kit) peer(ctx context.Context, name string) error {
+// buildPeer builds a peer's server once.
+func (k *systemFactory) buildPeer(ctx context.Context, name string) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.built[name] {
 		return nil
 	}
-	k.say("building %s", name)
+	k.logf("building %s", name)
 	err := peers.Build(ctx, filepath.Join(k.root, "test", "bench"), k.bin, name)
 	k.built[name] = err == nil
 	return err
 }
 
-func (k *kit) ours(ctx context.Context) (system.System, error) {
-	path, err := k.own(ctx)
+func (k *systemFactory) newOurs(ctx context.Context) (system.System, error) {
+	path, err := k.nodeProgram(ctx)
 	if err != nil {
 		return nil, err
 	}
