@@ -7,17 +7,18 @@ import (
 	"testing"
 )
 
-func TestPageTellsTheTruthUnderFaults(t *testing.T) { t.Parallel(); run(t, "faults.test.js") }
+func TestPageShowsTheRealStateUnderFaults(t *testing.T) { t.Parallel(); runJSTest(t, "faults.test.js") }
 
-func TestPagePlaysEveryScene(t *testing.T) { inBothShapes(t, "scenes.test.js") }
+func TestPagePlaysEveryScene(t *testing.T) { runOnNodesAndMachines(t, "scenes.test.js") }
 
-func TestPageEditsKeysThroughOutages(t *testing.T) { inBothShapes(t, "editing.test.js") }
+func TestPageEditsKeysThroughOutages(t *testing.T) { runOnNodesAndMachines(t, "editing.test.js") }
 
-// inBothShapes runs the shapes at once, whatever -parallel says, because each spends much of its time waiting.
-func inBothShapes(t *testing.T, file string) {
+// runOnNodesAndMachines runs a test file against a cluster of separate nodes and against a cluster of machines. It runs
+// both at once, whatever -parallel says, because each spends much of its time waiting.
+func runOnNodesAndMachines(t *testing.T, file string) {
 	t.Parallel()
-	var shapes sync.WaitGroup
-	shapes.Go(func() { t.Run("nodes", func(t *testing.T) { run(t, file) }) })
-	shapes.Go(func() { t.Run("machines", func(t *testing.T) { run(t, file, "ON_MACHINES=1") }) })
-	shapes.Wait()
+	var wg sync.WaitGroup
+	wg.Go(func() { t.Run("nodes", func(t *testing.T) { runJSTest(t, file) }) })
+	wg.Go(func() { t.Run("machines", func(t *testing.T) { runJSTest(t, file, "ON_MACHINES=1") }) })
+	wg.Wait()
 }
