@@ -18,24 +18,26 @@ func (r *run) audit() error {
 	if err != nil {
 		return err
 	}
-	r.audited(replay)
+	r.checkReplay(replay)
 	var bytes int64
 	for _, f := range replay.Files {
 		bytes += f.Bytes
 	}
-	c, left := replay.Counts(), replay.NotJudged()
+	c, unjudged := replay.Counts(), replay.NotJudged()
 	r.report.Logf("audited in %v: %d traces of %d MB: %d processes wrote %d records and said %d messages; %d votes, %d slots chosen under %d ballots, %d entries applied, %d answers, %d disks read back",
 		time.Since(began).Round(time.Millisecond), len(replay.Files), bytes>>20, c.Processes, c.Records, c.Envelopes, c.Votes, c.Chosen, c.Elections, c.Applied, c.Placements, c.Found)
-	if left != (audit.NotJudged{}) {
-		r.report.Logf("not judged: %d slots and %d answers, watermarks above slot %d: they rest on what was not seen", left.Slots, left.Answers, left.Watermark)
+	if unjudged != (audit.NotJudged{}) {
+		r.report.Logf("not judged: %d slots and %d answers, watermarks above slot %d: they rest on what was not seen",
+			unjudged.Slots, unjudged.Answers, unjudged.Watermark)
 	}
-	if r.hosted {
+	if r.guestFinished {
 		return r.judgeGuest(replay)
 	}
 	return nil
 }
 
-// findRaces reports each log in which the race detector has complained. The exit code of a killed process cannot tell.
+// findRaces reports each log that has a warning of the race detector. Exit codes cannot show races, because processes
+// are killed.
 func (r *run) findRaces() error {
 	logs, err := filepath.Glob(filepath.Join(r.c.dir, "log", "*.log"))
 	for _, path := range logs {
@@ -50,11 +52,13 @@ func (r *run) findRaces() error {
 	return err
 }
 
-// audited checks the result of a replay. Every node must appear in it, and no member may have lost its disk: these
-// faults destroy no disk, and an acceptor that does not vote would hide a lost vote. If the members change, disks are
-// lost on purpose, and the operator checks that no others are. Machines must have lost exactly the volumes that the
-// nemesis emptied. An acceptor that was started on a neighbour's disk has lost nothing.
-func (r *run) audited(replay *audit.Replay) {
+// checkReplay checks the result of replaying the traces. Every node must appear in them.
+//
+// It also checks the number of lost disks, because an acceptor that stops voting would hide a lost vote. Normally no
+// disk may be lost. If the members change, disks are lost on purpose, and the operator checks that no others are.
+// Machines must have lost exactly the volumes that the nemesis emptied. A start on another acceptor's disk is not
+// counted as a loss.
+func (r *run) checkReplay(replay *audit.Replay) {
 	for _, u := range replay.Unseen() {
 		r.report.Errorf("audit: %s, or a process of it that used %d ballots, left no trace", u.Node, len(u.Ballots))
 	}

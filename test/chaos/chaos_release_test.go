@@ -12,7 +12,7 @@ import (
 )
 
 func TestMachinesAreLinearizableThroughFaults(t *testing.T) {
-	play(t, Options{Operations: 3_000, Phase: 2 * time.Second, Machines: true,
+	runChaos(t, Options{Operations: 3_000, Phase: 2 * time.Second, Machines: true,
 		Faults: []string{"kill", "pause", "cut", "power", "loss", "rollback"}})
 }
 
@@ -23,9 +23,9 @@ func TestMistakesLeakNoDataAndAreUndone(t *testing.T) {
 			o := Options{Operations: 2_000, Phase: 2 * time.Second, Machines: machines,
 				Mistakes: true, Faults: Mistakes}
 			if testutil.Long() {
-				o.Operations, o.Phase = perClusterWithTwin, 8*time.Second
+				o.Operations, o.Phase = perClusterWithMistakes, 8*time.Second
 			}
-			play(t, o)
+			runChaos(t, o)
 		})
 	}
 }
@@ -39,7 +39,7 @@ func TestMixedReleasesSurviveFaults(t *testing.T) {
 	for _, r := range release.All {
 		t.Run(r.Commit, func(t *testing.T) {
 			o.Release = r.Build(t, t.TempDir()).Ctl
-			play(t, o)
+			runChaos(t, o)
 		})
 	}
 }
@@ -49,5 +49,5 @@ func TestTheStoreIsLinearizableThroughEveryFault(t *testing.T) {
 	if raced.On {
 		o.Operations = 8_000
 	}
-	play(t, o)
+	runChaos(t, o)
 }

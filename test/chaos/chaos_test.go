@@ -15,11 +15,11 @@ import (
 )
 
 func TestStoreIsLinearizableThroughPowerCuts(t *testing.T) {
-	play(t, Options{Operations: 3_000, Phase: 2 * time.Second, Faults: []string{"kill", "pause", "cut", "power"}})
+	runChaos(t, Options{Operations: 3_000, Phase: 2 * time.Second, Faults: []string{"kill", "pause", "cut", "power"}})
 }
 
-// play runs a cluster under each of the given faults that this host supports.
-func play(t *testing.T, o Options) {
+// runChaos runs a cluster under each of the given faults that this host supports.
+func runChaos(t *testing.T, o Options) {
 	t.Helper()
 	var flags []string
 	if raced.On {

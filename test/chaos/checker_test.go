@@ -12,42 +12,43 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// verdict is a handwritten history with the checker's expected result.
-type verdict struct {
+// historyCase is a handwritten history with the checker's expected verdict.
+type historyCase struct {
 	name    string
-	right   bool
-	history []porcupine.Operation
+	legal   bool
+	history opList
 }
 
-// op is an operation that was called and answered at these times.
-func op(call, end int64, in asked, out told) porcupine.Operation {
+type opList = []porcupine.Operation
+
+// op returns an operation that was called and answered at these times.
+func op(call, end int64, in opInput, out opOutput) porcupine.Operation {
 	return porcupine.Operation{Input: in, Call: call, Output: out, Return: end}
 }
 
-// lost is an operation that was called and never answered.
-func lost(call int64, in asked) porcupine.Operation {
-	return op(call, math.MaxInt64, in, told{fate: unknown})
+// unanswered returns an operation that was called and never answered.
+func unanswered(call int64, in opInput) porcupine.Operation {
+	return op(call, math.MaxInt64, in, opOutput{outcome: unknown})
 }
 
-// is returns an answer with a value. no returns the answer to a condition that failed.
-func is(value string) told { return told{value: value} }
-func no(value string) told { return told{value: value, fate: declined} }
+// withValue returns an output with a value. declinedWith returns the output of a failed condition.
+func withValue(value string) opOutput    { return opOutput{value: value} }
+func declinedWith(value string) opOutput { return opOutput{value: value, outcome: declined} }
 
 var (
-	read = asked{kind: "read"}
-	yes  = told{}
+	readInput = opInput{kind: "read"}
+	okOutput  = opOutput{}
 )
 
-// check compares the checker's verdicts with the expected ones. They must be the same with and without the writes that
-// nobody has read.
-func check(t *testing.T, model porcupine.Model, verdicts []verdict) {
+// checkCases compares the checker's verdicts with the expected ones. They must be the same with and without prune.
+func checkCases(t *testing.T, model porcupine.Model, cases []historyCase) {
 	t.Helper()
-	for _, v := range verdicts {
+	for _, v := range cases {
 		want := porcupine.CheckResult(porcupine.Illegal)
-		if v.right {
+		if v.legal {
 			want = porcupine.Ok
 		}
-		for _, history := range [][]porcupine.Operation{v.history, prune(v.history)} {
+		for _, history := range []opList{v.history, prune(v.history)} {
 			if got := porcupine.CheckOperationsTimeout(model, history, checkLimit); got != want {
 				t.Errorf("%s: %s, want %s", v.name, got, want)
 			}
@@ -56,100 +57,129 @@ func check(t *testing.T, model porcupine.Model, verdicts []verdict) {
 }
 
 func TestCheckerJudgesRegisters(t *testing.T) {
-	put := func(v string) asked { return asked{kind: "put", value: v} }
-	swap := func(old, v string) asked { return asked{kind: "swap", old: old, value: v} }
-	a, b := op(1, 2, put("a"), yes), op(3, 4, put("b"), yes)
-	check(t, registers, []verdict{
-		{"what was written is read", true, []porcupine.Operation{a, op(3, 4, read, is("a"))}},
-		{"a forged read: an older value", false, []porcupine.Operation{a, b, op(5, 6, read, is("a"))}},
-		{"a forged read: nobody wrote it", false, []porcupine.Operation{a, b, op(5, 6, read, is("c"))}},
-		{"a forged read: the key is gone", false, []porcupine.Operation{a, b, op(5, 6, read, is(""))}},
-		{"two at a time, in either order", true, []porcupine.Operation{op(1, 5, put("a"), yes), b, op(6, 7, read, is("a"))}},
-		{"two at a time, in both orders", false, []porcupine.Operation{op(1, 5, put("a"), yes), b, op(6, 7, read, is("a")), op(8, 9, read, is("b"))}},
-		{"an unknown put that came late", true, []porcupine.Operation{lost(1, put("a")), op(2, 3, read, is("")), op(4, 5, read, is("a"))}},
-		{"an unknown put that came and went", false, []porcupine.Operation{lost(1, put("a")), op(2, 3, read, is("a")), op(4, 5, read, is(""))}},
-		{"an unknown put that came twice", false, []porcupine.Operation{lost(1, put("a")), op(2, 3, read, is("a")), op(4, 5, put("b"), yes), op(6, 7, read, is("b")), op(8, 9, read, is("a"))}},
-		{"an unknown put that never came", true, []porcupine.Operation{lost(1, put("a")), op(2, 3, read, is(""))}},
-		{"a value before it was asked for", false, []porcupine.Operation{op(1, 2, read, is("a")), lost(3, put("a"))}},
-		{"a swap of what is there", true, []porcupine.Operation{a, op(3, 4, swap("a", "b"), yes), op(5, 6, read, is("b"))}},
-		{"a swap of what is not there", false, []porcupine.Operation{a, op(3, 4, swap("", "b"), yes)}},
-		{"a swap that was declined, and done", false, []porcupine.Operation{a, op(3, 4, swap("c", "b"), no("a")), op(5, 6, read, is("b"))}},
-		{"a swap that was declined without a reason", false, []porcupine.Operation{a, op(3, 4, swap("a", "b"), no("a"))}},
-		{"a declined swap that shows the value", true, []porcupine.Operation{a, op(3, 4, swap("c", "b"), no("a"))}},
-		{"a declined swap that shows another", false, []porcupine.Operation{a, op(3, 4, swap("c", "b"), no("d"))}},
-		{"two swaps of the same value", false, []porcupine.Operation{op(1, 9, swap("", "a"), yes), op(1, 9, swap("", "b"), yes)}},
-		{"an unknown swap that was done", true, []porcupine.Operation{a, lost(3, swap("a", "b")), op(4, 5, read, is("b"))}},
-		{"an unknown swap of what was not there", false, []porcupine.Operation{a, lost(3, swap("c", "b")), op(4, 5, read, is("b"))}},
-		{"a swap of what an unknown put wrote", true, []porcupine.Operation{lost(1, put("a")), op(2, 3, swap("a", "b"), yes)}},
+	put := func(v string) opInput { return opInput{kind: "put", value: v} }
+	swap := func(old, v string) opInput { return opInput{kind: "swap", old: old, value: v} }
+	a, b := op(1, 2, put("a"), okOutput), op(3, 4, put("b"), okOutput)
+	checkCases(t, registerModel, []historyCase{
+		{"what was written is read", true, opList{a, op(3, 4, readInput, withValue("a"))}},
+		{"a forged read: an older value", false, opList{a, b, op(5, 6, readInput, withValue("a"))}},
+		{"a forged read: nobody wrote it", false, opList{a, b, op(5, 6, readInput, withValue("c"))}},
+		{"a forged read: the key is gone", false, opList{a, b, op(5, 6, readInput, withValue(""))}},
+		{"two at a time, in either order", true,
+			opList{op(1, 5, put("a"), okOutput), b, op(6, 7, readInput, withValue("a"))}},
+		{"two at a time, in both orders", false, opList{op(1, 5, put("a"), okOutput), b,
+			op(6, 7, readInput, withValue("a")), op(8, 9, readInput, withValue("b"))}},
+		{"an unknown put that came late", true,
+			opList{unanswered(1, put("a")), op(2, 3, readInput, withValue("")), op(4, 5, readInput, withValue("a"))}},
+		{"an unknown put that came and went", false,
+			opList{unanswered(1, put("a")), op(2, 3, readInput, withValue("a")), op(4, 5, readInput, withValue(""))}},
+		{"an unknown put that came twice", false, opList{unanswered(1, put("a")), op(2, 3, readInput, withValue("a")),
+			op(4, 5, put("b"), okOutput), op(6, 7, readInput, withValue("b")), op(8, 9, readInput, withValue("a"))}},
+		{"an unknown put that never came", true, opList{unanswered(1, put("a")), op(2, 3, readInput, withValue(""))}},
+		{"a value before it was asked for", false,
+			opList{op(1, 2, readInput, withValue("a")), unanswered(3, put("a"))}},
+		{"a swap of what is there", true,
+			opList{a, op(3, 4, swap("a", "b"), okOutput), op(5, 6, readInput, withValue("b"))}},
+		{"a swap of what is not there", false, opList{a, op(3, 4, swap("", "b"), okOutput)}},
+		{"a swap that was declined, and done", false,
+			opList{a, op(3, 4, swap("c", "b"), declinedWith("a")), op(5, 6, readInput, withValue("b"))}},
+		{"a swap that was declined without a reason", false, opList{a, op(3, 4, swap("a", "b"), declinedWith("a"))}},
+		{"a declined swap that shows the value", true, opList{a, op(3, 4, swap("c", "b"), declinedWith("a"))}},
+		{"a declined swap that shows another", false, opList{a, op(3, 4, swap("c", "b"), declinedWith("d"))}},
+		{"two swaps of the same value", false,
+			opList{op(1, 9, swap("", "a"), okOutput), op(1, 9, swap("", "b"), okOutput)}},
+		{"an unknown swap that was done", true,
+			opList{a, unanswered(3, swap("a", "b")), op(4, 5, readInput, withValue("b"))}},
+		{"an unknown swap of what was not there", false,
+			opList{a, unanswered(3, swap("c", "b")), op(4, 5, readInput, withValue("b"))}},
+		{"a swap of what an unknown put wrote", true,
+			opList{unanswered(1, put("a")), op(2, 3, swap("a", "b"), okOutput)}},
 	})
 }
 
 // Unless their positions are known, 20 appends have more orders than the checker can try.
 func TestPrunePlacesUnknownAppends(t *testing.T) {
-	var history []porcupine.Operation
+	var history opList
 	var items []string
 	for i := range 20 {
 		item := strconv.Itoa(i)
-		history, items = append(history, lost(int64(i), asked{kind: "append", value: item})), append(items, item)
+		history, items = append(history, unanswered(int64(i), opInput{kind: "append", value: item})),
+			append(items, item)
 	}
 	slices.Reverse(items)
-	history = append(history, op(30, 31, read, is(strings.Join(items, ","))))
-	if got := porcupine.CheckOperationsTimeout(lists, prune(history), checkLimit); got != porcupine.Ok {
+	history = append(history, op(30, 31, readInput, withValue(strings.Join(items, ","))))
+	if got := porcupine.CheckOperationsTimeout(listModel, prune(history), checkLimit); got != porcupine.Ok {
 		t.Errorf("the checker says %s", got)
 	}
 }
 
 func TestCheckerJudgesLists(t *testing.T) {
-	add := func(v string) asked { return asked{kind: "append", value: v} }
-	now := func(count int) told { return told{count: count} }
-	a, b := op(1, 2, add("a"), now(1)), op(3, 4, add("b"), now(2))
-	check(t, lists, []verdict{
-		{"what was appended is read", true, []porcupine.Operation{a, b, op(5, 6, read, is("a,b"))}},
-		{"a forged read: a lost append", false, []porcupine.Operation{a, b, op(5, 6, read, is("b"))}},
-		{"a forged read: an older list", false, []porcupine.Operation{a, b, op(5, 6, read, is("a"))}},
-		{"a forged read: another order", false, []porcupine.Operation{a, b, op(5, 6, read, is("b,a"))}},
-		{"a forged read: nobody appended it", false, []porcupine.Operation{a, b, op(5, 6, read, is("a,b,c"))}},
-		{"an append that is there twice", false, []porcupine.Operation{a, lost(3, add("c")), op(4, 5, read, is("a,c")), op(6, 7, read, is("a,c,c"))}},
-		{"an append that overwrote another", false, []porcupine.Operation{a, op(3, 4, add("b"), now(1))}},
-		{"an unknown append that came late", true, []porcupine.Operation{lost(1, add("c")), op(2, 3, add("a"), now(1)), op(4, 5, read, is("a,c"))}},
-		{"an unknown append that never came", true, []porcupine.Operation{a, lost(2, add("c")), op(5, 6, read, is("a"))}},
-		{"two at a time, seen in both orders", false, []porcupine.Operation{lost(1, add("a")), lost(1, add("b")), op(2, 3, read, is("a,b")), op(2, 3, read, is("b,a"))}},
+	add := func(v string) opInput { return opInput{kind: "append", value: v} }
+	withCount := func(count int) opOutput { return opOutput{count: count} }
+	a, b := op(1, 2, add("a"), withCount(1)), op(3, 4, add("b"), withCount(2))
+	checkCases(t, listModel, []historyCase{
+		{"what was appended is read", true, opList{a, b, op(5, 6, readInput, withValue("a,b"))}},
+		{"a forged read: a lost append", false, opList{a, b, op(5, 6, readInput, withValue("b"))}},
+		{"a forged read: an older list", false, opList{a, b, op(5, 6, readInput, withValue("a"))}},
+		{"a forged read: another order", false, opList{a, b, op(5, 6, readInput, withValue("b,a"))}},
+		{"a forged read: nobody appended it", false, opList{a, b, op(5, 6, readInput, withValue("a,b,c"))}},
+		{"an append that is there twice", false, opList{a, unanswered(3, add("c")),
+			op(4, 5, readInput, withValue("a,c")), op(6, 7, readInput, withValue("a,c,c"))}},
+		{"an append that overwrote another", false, opList{a, op(3, 4, add("b"), withCount(1))}},
+		{"an unknown append that came late", true,
+			opList{unanswered(1, add("c")), op(2, 3, add("a"), withCount(1)), op(4, 5, readInput, withValue("a,c"))}},
+		{"an unknown append that never came", true,
+			opList{a, unanswered(2, add("c")), op(5, 6, readInput, withValue("a"))}},
+		{"two at a time, seen in both orders", false, opList{unanswered(1, add("a")), unanswered(1, add("b")),
+			op(2, 3, readInput, withValue("a,b")), op(2, 3, readInput, withValue("b,a"))}},
 	})
 }
 
 func TestCheckerJudgesCounters(t *testing.T) {
-	one := asked{kind: "increment"}
-	first, second := op(1, 2, one, is("1")), op(3, 4, one, is("2"))
-	check(t, counters, []verdict{
-		{"each counts once", true, []porcupine.Operation{first, second, op(5, 6, read, is("2"))}},
-		{"a forged read: a lost increment", false, []porcupine.Operation{first, second, op(5, 6, read, is("1"))}},
-		{"a forged read: a doubled increment", false, []porcupine.Operation{first, second, op(5, 6, read, is("3"))}},
-		{"one that counted twice while it was sent again", false, []porcupine.Operation{op(1, 9, one, is("1")), op(2, 3, read, is("2"))}},
-		{"two that were told the same sum", false, []porcupine.Operation{op(1, 9, one, is("1")), op(1, 9, one, is("1"))}},
-		{"one that is seen before it is acknowledged", true, []porcupine.Operation{op(1, 9, one, is("1")), op(2, 3, read, is("1"))}},
-		{"one that is seen before it was asked for", false, []porcupine.Operation{op(1, 2, read, is("1")), op(3, 4, one, is("1"))}},
+	increment := opInput{kind: "increment"}
+	first, second := op(1, 2, increment, withValue("1")), op(3, 4, increment, withValue("2"))
+	checkCases(t, counterModel, []historyCase{
+		{"each counts once", true, opList{first, second, op(5, 6, readInput, withValue("2"))}},
+		{"a forged read: a lost increment", false, opList{first, second, op(5, 6, readInput, withValue("1"))}},
+		{"a forged read: a doubled increment", false, opList{first, second, op(5, 6, readInput, withValue("3"))}},
+		{"one that counted twice while it was sent again", false,
+			opList{op(1, 9, increment, withValue("1")), op(2, 3, readInput, withValue("2"))}},
+		{"two that were told the same sum", false,
+			opList{op(1, 9, increment, withValue("1")), op(1, 9, increment, withValue("1"))}},
+		{"one that is seen before it is acknowledged", true,
+			opList{op(1, 9, increment, withValue("1")), op(2, 3, readInput, withValue("1"))}},
+		{"one that is seen before it was asked for", false,
+			opList{op(1, 2, readInput, withValue("1")), op(3, 4, increment, withValue("1"))}},
 	})
 }
 
 func TestCheckerJudgesLocks(t *testing.T) {
-	acquire := asked{kind: "acquire"}
+	acquire := opInput{kind: "acquire"}
 	hold := func(call, end int64, token uint64) porcupine.Operation {
-		return op(call, end, acquire, told{token: token})
+		return op(call, end, acquire, opOutput{token: token})
 	}
-	write := func(token uint64, v string) asked { return asked{kind: "write", token: token, value: v} }
-	letGo := func(token uint64) asked { return asked{kind: "release", token: token} }
-	five, a, seven := hold(1, 2, 5), op(3, 4, write(5, "a"), yes), hold(5, 6, 7)
-	check(t, locks, []verdict{
-		{"each writes while it holds", true, []porcupine.Operation{five, a, seven, op(7, 8, write(7, "b"), yes), op(9, 10, read, is("b"))}},
-		{"a write of an earlier holder", false, []porcupine.Operation{five, a, seven, op(7, 8, write(5, "b"), yes)}},
-		{"one that was refused", true, []porcupine.Operation{five, a, seven, op(7, 8, write(5, "b"), no("")), op(9, 10, read, is("a"))}},
-		{"one that was refused, and is seen", false, []porcupine.Operation{five, a, seven, op(7, 8, write(5, "b"), no("")), op(9, 10, read, is("b"))}},
-		{"an unknown write of an earlier holder, in time", true, []porcupine.Operation{five, lost(3, write(5, "b")), op(4, 5, read, is("b")), seven}},
-		{"an unknown write of an earlier holder, too late", false, []porcupine.Operation{five, lost(3, write(5, "b")), seven, op(7, 8, read, is("")), op(9, 10, read, is("b"))}},
-		{"a token that is given twice", false, []porcupine.Operation{five, hold(5, 6, 5)}},
-		{"a token that is lower than the last", false, []porcupine.Operation{five, hold(5, 6, 4)}},
-		{"a write after the lock was let go", false, []porcupine.Operation{five, op(3, 4, letGo(5), yes), op(5, 6, write(5, "b"), yes)}},
-		{"a write after one that was refused", false, []porcupine.Operation{five, op(3, 4, write(5, "a"), no("")), op(5, 6, write(5, "b"), yes)}},
-		{"a forged read: an older record", false, []porcupine.Operation{five, a, op(5, 6, write(5, "b"), yes), op(7, 8, read, is("a"))}},
+	write := func(token uint64, v string) opInput { return opInput{kind: "write", token: token, value: v} }
+	release := func(token uint64) opInput { return opInput{kind: "release", token: token} }
+	acquire5, a, acquire7 := hold(1, 2, 5), op(3, 4, write(5, "a"), okOutput), hold(5, 6, 7)
+	checkCases(t, lockModel, []historyCase{
+		{"each writes while it holds", true,
+			opList{acquire5, a, acquire7, op(7, 8, write(7, "b"), okOutput), op(9, 10, readInput, withValue("b"))}},
+		{"a write of an earlier holder", false, opList{acquire5, a, acquire7, op(7, 8, write(5, "b"), okOutput)}},
+		{"one that was refused", true, opList{acquire5, a, acquire7, op(7, 8, write(5, "b"), declinedWith("")),
+			op(9, 10, readInput, withValue("a"))}},
+		{"one that was refused, and is seen", false, opList{acquire5, a, acquire7,
+			op(7, 8, write(5, "b"), declinedWith("")), op(9, 10, readInput, withValue("b"))}},
+		{"an unknown write of an earlier holder, in time", true,
+			opList{acquire5, unanswered(3, write(5, "b")), op(4, 5, readInput, withValue("b")), acquire7}},
+		{"an unknown write of an earlier holder, too late", false, opList{acquire5, unanswered(3, write(5, "b")),
+			acquire7, op(7, 8, readInput, withValue("")), op(9, 10, readInput, withValue("b"))}},
+		{"a token that is given twice", false, opList{acquire5, hold(5, 6, 5)}},
+		{"a token that is lower than the last", false, opList{acquire5, hold(5, 6, 4)}},
+		{"a write after the lock was let go", false,
+			opList{acquire5, op(3, 4, release(5), okOutput), op(5, 6, write(5, "b"), okOutput)}},
+		{"a write after one that was refused", false,
+			opList{acquire5, op(3, 4, write(5, "a"), declinedWith("")), op(5, 6, write(5, "b"), okOutput)}},
+		{"a forged read: an older record", false,
+			opList{acquire5, a, op(5, 6, write(5, "b"), okOutput), op(7, 8, readInput, withValue("a"))}},
 	})
 }

@@ -27,48 +27,49 @@ import (
 
 // cluster holds the processes, their network and disks, and the means to reach them.
 type cluster struct {
-	report *report
-	dir    string
-	hosts  []*host
-	seeds  []local.Node // the first nodes, which the flags of all nodes name
-	place  place
-	http   *http.Client
+	report  *report
+	dir     string
+	hosts   []*host
+	seeds   []local.Node // the first nodes, which the flags of all nodes name
+	network clusterNetwork
+	http    *http.Client
 
-	// fragile says that a member is lost for good, and not yet replaced: one more fault may leave no quorum.
-	fragile atomic.Bool
+	// memberLost is set while a member is permanently lost and not yet replaced. One more fault may then leave no
+	// quorum.
+	memberLost atomic.Bool
 
 	mu    sync.Mutex
 	nodes []*node // in service; a change makes a new list
 
 	tls           bool
-	changing      bool         // its members change
+	membersChange bool         // the members change during the run
 	machines      bool         // each process runs all roles
 	etcd          bool         // its client services answer etcd's API
 	packs         bool         // its values move to disk
 	onDisk        atomic.Bool  // learners start with --values disk
-	operator      *http.Client // is http, unless the run is secure
-	authorization string       // of the user in a secure run
+	operator      *http.Client // the same as http, unless the run is secure
+	authorization string       // the users' Authorization header in a secure run
 
-	// In a run with mistakes.
-	twin    *cluster // nil in the second cluster
+	// These fields are set only with Options.Mistakes.
+	second  *cluster // nil in the second cluster
 	mark    string
 	program string // paxosctl
 	lent    lentAddresses
 }
 
-// numbers says how many nodes of a role there are at first, and how many more hosts if the members change.
-var numbers = []struct {
-	role        paxos.RoleName
-	many, spare int
+// roleCounts lists how many nodes each role has at first, and how many spare hosts it gets if the members change.
+var roleCounts = []struct {
+	role         paxos.RoleName
+	count, spare int
 }{{paxos.ProposerRole, 3, 0}, {paxos.AcceptorRole, 3, 4}, {paxos.LearnerRole, 2, 2}, {paxos.ClientRole, 2, 0}}
 
 func nodeID(role paxos.RoleName, number int) paxos.NodeID {
 	return paxos.NodeID(string(role) + strconv.Itoa(number))
 }
 
-// settings apply to every node that has these flags. Small segments and frequent snapshots make even a run of a minute
+// roleFlags are the extra flags of each role. Small segments and frequent snapshots make even a run of a minute
 // truncate journals and send snapshots.
-var settings = map[paxos.RoleName][]string{
+var roleFlags = map[paxos.RoleName][]string{
 	paxos.AcceptorRole: {"--segment-bytes", "1048576", "--allow-unsafe-filesystem"},
 	paxos.LearnerRole:  {"--snapshot-slots", "1000", "--snapshot-bytes", "2097152", "--allow-unsafe-filesystem"},
 }
@@ -76,7 +77,7 @@ var settings = map[paxos.RoleName][]string{
 // newCluster describes a cluster in a directory, and makes its network and its
 // disks. It must be closed, also after an error.
 func newCluster(o Options, dir string, r *report) (*cluster, error) {
-	c := &cluster{report: r, dir: dir, tls: o.Secure, changing: o.Members || o.Machines, machines: o.Machines,
+	c := &cluster{report: r, dir: dir, tls: o.Secure, membersChange: o.Members || o.Machines, machines: o.Machines,
 		etcd: o.Guest != nil, packs: o.Packs}
 	for _, sub := range []string{"log", "data", "trace"} {
 		if err := os.MkdirAll(filepath.Join(dir, sub), 0o755); err != nil {
@@ -91,7 +92,7 @@ func newCluster(o Options, dir string, r *report) (*cluster, error) {
 		return c, err
 	}
 	if o.Mistakes {
-		if err := c.makeTwin(o); err != nil {
+		if err := c.makeSecondCluster(o); err != nil {
 			return c, err
 		}
 	}
@@ -106,57 +107,57 @@ func newCluster(o Options, dir string, r *report) (*cluster, error) {
 
 // close stops and removes everything, even if the setup was incomplete.
 func (c *cluster) close() error {
-	var failed []error
-	if c.twin != nil {
-		failed = append(failed, c.twin.close())
+	var errs []error
+	if c.second != nil {
+		errs = append(errs, c.second.close())
 	}
 	for _, n := range c.all() {
 		if n.disk != nil {
-			n.disk.Cut() // whoever waits for it could not be killed
+			n.disk.Cut() // a process that waits for its disk cannot be killed
 			n.disk.Refuse()
 		}
-		failed = append(failed, n.End(syscall.SIGKILL))
+		errs = append(errs, n.End(syscall.SIGKILL))
 	}
 	for _, h := range c.hosts {
 		if h.disk != nil {
-			failed = append(failed, h.disk.Close())
+			errs = append(errs, h.disk.Close())
 		}
 	}
 	if c.http != nil {
 		c.http.CloseIdleConnections()
 	}
-	if c.place != nil {
-		failed = append(failed, c.place.Close())
+	if c.network != nil {
+		errs = append(errs, c.network.Close())
 	}
-	return errors.Join(failed...)
+	return errors.Join(errs...)
 }
 
 // newNode describes a node on a host.
 func (c *cluster) newNode(id paxos.NodeID, h *host, program string) *node {
 	n := &node{Node: local.Node{ID: id, Role: h.role}, host: h, secure: c.tls}
-	n.Address, n.Gossip = c.place.addresses(h.name)
-	c.setCommand(n, program, settings[n.Role])
+	n.Address, n.Gossip = c.network.addresses(h.name)
+	c.setCommand(n, program, roleFlags[n.Role])
 	return n
 }
 
-// launch is the part of a process's settings that an operator can get wrong.
-type launch struct {
+// launchConfig is the part of a process's settings that an operator can get wrong.
+type launchConfig struct {
 	node         local.Node
 	seeds        []local.Node
 	data, traces string // directories
 	flags        []string
 }
 
-// launchOf returns the right settings of a process. The caller may change them.
-func (c *cluster) launchOf(n *node) launch {
-	return launch{node: n.Node, seeds: slices.Clone(c.seeds), data: n.data, traces: filepath.Join(c.dir, "trace")}
+// launchConfigOf returns the correct settings of a process. The caller may change them.
+func (c *cluster) launchConfigOf(n *node) launchConfig {
+	return launchConfig{node: n.Node, seeds: slices.Clone(c.seeds), data: n.data, traces: filepath.Join(c.dir, "trace")}
 }
 
 // setCommand sets a process's log and its command line, which only a mistake changes.
 func (c *cluster) setCommand(n *node, program string, flags []string) {
 	n.Log = filepath.Join(c.dir, "log", string(local.ProcessOf(n.ID))+"-"+n.name+".log")
 	n.Command = func() *exec.Cmd {
-		l := c.launchOf(n)
+		l := c.launchConfigOf(n)
 		if n.mistaken != nil {
 			l = *n.mistaken
 		}
@@ -167,14 +168,14 @@ func (c *cluster) setCommand(n *node, program string, flags []string) {
 		if l.data != "" {
 			args = append(args, "--data", l.data)
 		}
-		if l.data != "" && c.changing {
+		if l.data != "" && c.membersChange {
 			args = append(args, "--heal-after", healAfter.String())
 		}
 		if c.etcd && n.Role == paxos.ClientRole {
 			args = append(args, "--etcd-listen", n.etcdAddress())
 		}
-		cmd := c.place.Command(context.Background(), n.name, program, args...)
-		// The last release would refuse the flag --insecure, and ignores its variable.
+		cmd := c.network.Command(context.Background(), n.name, program, args...)
+		// Use the variable, not the flag --insecure: the last release would refuse the flag, but ignores the variable.
 		cmd.Env = append(os.Environ(), audit.TraceVariable+"="+l.traces, fmt.Sprint("PAXOS_INSECURE=", !n.secure))
 		return cmd
 	}
@@ -194,7 +195,7 @@ func (c *cluster) add(n *node) {
 	c.nodes = append(slices.Clone(c.nodes), n)
 }
 
-// retire kills a node for good, as soon as no fault is on it. Its files stay.
+// retire kills a node permanently, as soon as it has no active fault. Its files stay.
 func (c *cluster) retire(n *node) error {
 	n.claim.Lock()
 	defer n.claim.Unlock()
@@ -213,8 +214,8 @@ func (n *node) url(path string) string {
 	return "http://" + n.Address + path
 }
 
-// of lists the nodes of a role.
-func (c *cluster) of(role paxos.RoleName) (list []*node) {
+// nodesOf lists the nodes of a role.
+func (c *cluster) nodesOf(role paxos.RoleName) (list []*node) {
 	for _, n := range c.endpoints() {
 		if n.Role == role {
 			list = append(list, n)
@@ -223,9 +224,9 @@ func (c *cluster) of(role paxos.RoleName) (list []*node) {
 	return list
 }
 
-// readers are the nodes that answer reads.
+// readers returns the nodes that answer reads.
 func (c *cluster) readers() []*node {
-	return append(c.of(paxos.ClientRole), c.of(paxos.LearnerRole)...)
+	return append(c.nodesOf(paxos.ClientRole), c.nodesOf(paxos.LearnerRole)...)
 }
 
 // start starts each of these nodes that is not running.
@@ -254,7 +255,7 @@ func (c *cluster) get(ctx context.Context, n *node, path string, to any) bool {
 
 // form initialises a cluster from nodes that have just started.
 func (c *cluster) form(ctx context.Context) error {
-	first := c.of(paxos.AcceptorRole)[0]
+	first := c.nodesOf(paxos.AcceptorRole)[0]
 	err := harness.Until(ctx, time.Minute, "the acceptors to form the cluster", func() bool {
 		response, err := c.operator.Post(first.url("/init"), "application/json", nil)
 		if err != nil {
@@ -267,7 +268,7 @@ func (c *cluster) form(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if c.changing {
+	if c.membersChange {
 		// Members can change only once the log has the first configuration.
 		if err := harness.Until(ctx, time.Minute, "the first configuration to be in the log", func() bool {
 			var h client.Health
@@ -276,20 +277,21 @@ func (c *cluster) form(ctx context.Context) error {
 			return err
 		}
 	}
-	return c.whole(ctx)
+	return c.awaitHealthy(ctx)
 }
 
-// whole waits until there is a leader, and all nodes answer and are healthy.
-func (c *cluster) whole(ctx context.Context) error {
-	led := func() bool { _, ok := c.leads(ctx); return ok }
-	if err := harness.Until(ctx, time.Minute, "a leader", led); err != nil {
+// awaitHealthy waits until there is a leader, and all nodes answer and are healthy.
+func (c *cluster) awaitHealthy(ctx context.Context) error {
+	hasLeader := func() bool { _, ok := c.findLeader(ctx); return ok }
+	if err := harness.Until(ctx, time.Minute, "a leader", hasLeader); err != nil {
 		return err
 	}
-	return harness.Until(ctx, time.Minute, "all nodes to be well", func() bool { return len(c.sick(ctx)) == 0 })
+	return harness.Until(ctx, time.Minute, "all nodes to be well",
+		func() bool { return len(c.unhealthyNodes(ctx)) == 0 })
 }
 
-// sick returns the status that each unhealthy node reports.
-func (c *cluster) sick(ctx context.Context) (list []string) {
+// unhealthyNodes returns the status that each unhealthy node reports.
+func (c *cluster) unhealthyNodes(ctx context.Context) (list []string) {
 	for _, n := range c.endpoints() {
 		h := client.Health{Status: "without an answer"}
 		if c.get(ctx, n, "/health", &h); h.Status != "ok" {
@@ -299,11 +301,11 @@ func (c *cluster) sick(ctx context.Context) (list []string) {
 	return list
 }
 
-// leads asks the proposers for the leader. If two claim to lead, it returns the one with the higher ballot.
-func (c *cluster) leads(ctx context.Context) (best client.Leader, known bool) {
+// findLeader asks the proposers for the leader. If two claim to lead, it returns the one with the higher ballot.
+func (c *cluster) findLeader(ctx context.Context) (best client.Leader, known bool) {
 	var mu sync.Mutex
 	var group sync.WaitGroup
-	for _, n := range c.of(paxos.ProposerRole) {
+	for _, n := range c.nodesOf(paxos.ProposerRole) {
 		group.Go(func() {
 			var l client.Leader
 			if c.get(ctx, n, "/leader", &l) && l.Leading {

@@ -52,8 +52,8 @@ too little happened, or it was interrupted; 2: wrong usage.
 // perCluster is how many operations a cluster answers before it is checked and replaced, because traces are large.
 const perCluster = 60_000
 
-// perClusterWithTwin is perCluster for the slower users of a run with mistakes.
-const perClusterWithTwin = 30_000
+// perClusterWithMistakes is perCluster for the slower users of a run with mistakes.
+const perClusterWithMistakes = 30_000
 
 type command struct {
 	operations int
@@ -70,17 +70,17 @@ type command struct {
 	packs      bool
 	race       bool
 
-	stderr io.Writer
-	began  time.Time
-	byTime bool // the run ends after length, however many operations it has
-	kinds  []string
-	left   []string // kinds that cannot be done here
+	stderr  io.Writer
+	began   time.Time
+	byTime  bool // the run ends after length, however many operations it has
+	kinds   []string
+	skipped []string // kinds that cannot be done here
 }
 
 // Main runs the command chaos, and returns the exit code.
 func Main(args []string, stdout, stderr io.Writer) int {
 	c := command{stderr: stderr, began: time.Now()}
-	figures.Commit() // of the tree as it is now, not when the run ends
+	figures.Commit() // record the commit now, not when the run ends
 	flags := flag.NewFlagSet("chaos", flag.ContinueOnError)
 	flags.SetOutput(stderr)
 	flags.IntVar(&c.operations, "operations", perCluster, "how many operations to have checked")
@@ -169,7 +169,7 @@ func (c *command) check(rest int) error {
 
 // prepare creates the directory. It skips, with a notice, the faults that this host does not support, unless they were
 // requested by name.
-func (c *command) prepare(given bool) error {
+func (c *command) prepare(requested bool) error {
 	if c.sums != "" {
 		f, err := figures.Read(c.sums)
 		if err != nil {
@@ -184,7 +184,7 @@ func (c *command) prepare(given bool) error {
 	}
 	var err error
 	if c.out == "" {
-		c.out, err = os.MkdirTemp(workshop, "paxos-chaos-")
+		c.out, err = os.MkdirTemp(defaultWorkDir, "paxos-chaos-")
 	} else {
 		err = os.MkdirAll(c.out, 0o755)
 	}
@@ -194,29 +194,29 @@ func (c *command) prepare(given bool) error {
 	if c.out, err = filepath.Abs(c.out); err != nil {
 		return err
 	}
-	can, why := Possible(c.out)
+	supported, why := Possible(c.out)
 	c.kinds = slices.DeleteFunc(c.kinds, func(k string) bool {
-		if !slices.Contains(can, k) {
-			c.left = append(c.left, k)
+		if !slices.Contains(supported, k) {
+			c.skipped = append(c.skipped, k)
 		}
-		return !slices.Contains(can, k)
+		return !slices.Contains(supported, k)
 	})
-	if len(c.left) > 0 && given {
-		_ = os.Remove(c.out) // if it is empty
-		return fmt.Errorf("%s cannot be done here: %w", strings.Join(c.left, ","), why)
+	if len(c.skipped) > 0 && requested {
+		_ = os.Remove(c.out) // succeeds only if it is empty
+		return fmt.Errorf("%s cannot be done here: %w", strings.Join(c.skipped, ","), why)
 	}
-	if len(c.left) > 0 {
-		fmt.Fprintf(c.stderr, "!!! %s are LEFT OUT: %v\n", strings.Join(c.left, ","), why)
+	if len(c.skipped) > 0 {
+		fmt.Fprintf(c.stderr, "!!! %s are LEFT OUT: %v\n", strings.Join(c.skipped, ","), why)
 	}
 	return nil
 }
 
-// workshop is the working directory. It is on a real disk even if /tmp is not.
-const workshop = "/var/tmp"
+// defaultWorkDir is the parent of the working directory. It is on a real disk even if /tmp is not.
+const defaultWorkDir = "/var/tmp"
 
 // run runs one cluster after the other.
 func (c *command) run(ctx context.Context, stdout io.Writer) int {
-	c.tell("seed %d, faults %s", c.seed, strings.Join(c.kinds, ","))
+	c.logf("seed %d, faults %s", c.seed, strings.Join(c.kinds, ","))
 	sums := map[string]int64{}
 	var flags []string
 	if c.race {
@@ -224,66 +224,68 @@ func (c *command) run(ctx context.Context, stdout io.Writer) int {
 	}
 	program, err := harness.Build(c.out, flags...)
 	if err != nil {
-		return c.end(ctx, err, nil, sums, stdout)
+		return c.finish(ctx, err, nil, sums, stdout)
 	}
 	o := Options{Program: program, Dir: c.out, Phase: c.phase, Faults: c.kinds, Secure: c.secure,
-		Members: c.members, Machines: c.machines, Mistakes: c.mistakes, Packs: c.packs, Tell: c.tell}
+		Members: c.members, Machines: c.machines, Mistakes: c.mistakes, Packs: c.packs, Tell: c.logf}
 	if c.length > 0 {
 		o.Until = c.began.Add(c.length)
 	}
-	var wrong []string
-	for (c.byTime || sums["operations"] < int64(c.operations)) && len(wrong) == 0 && err == nil && !o.late() {
-		o.Seed, o.Operations = c.seed+uint64(sums["clusters"]), c.share(int(sums["operations"]))
+	var findings []string
+	for (c.byTime || sums["operations"] < int64(c.operations)) && len(findings) == 0 && err == nil &&
+		!o.pastDeadline() {
+		o.Seed, o.Operations = c.seed+uint64(sums["clusters"]), c.nextClusterOperations(int(sums["operations"]))
 		var result Result
 		result, err = Run(ctx, o)
-		wrong = result.Wrong
-		if err == nil && len(wrong) == 0 {
+		findings = result.Wrong
+		if err == nil && len(findings) == 0 {
 			sums["clusters"]++
 			for what, n := range result.Sums {
 				sums[what] += n
 			}
-			c.tell("cluster %d was right; %d operations so far", sums["clusters"], sums["operations"])
+			c.logf("cluster %d was right; %d operations so far", sums["clusters"], sums["operations"])
 		}
 	}
 	for _, what := range slices.Sorted(maps.Keys(sums)) {
 		fmt.Fprintf(stdout, "%10d  %s\n", sums[what], what)
 	}
-	for _, w := range wrong {
+	for _, w := range findings {
 		fmt.Fprintf(stdout, "WRONG  %s\n", w)
 	}
-	return c.end(ctx, err, wrong, sums, stdout)
+	return c.finish(ctx, err, findings, sums, stdout)
 }
 
-// share returns the operations of the next cluster, after done operations.
-func (c *command) share(done int) int {
+// nextClusterOperations returns how many operations the next cluster must answer, if done are already checked.
+func (c *command) nextClusterOperations(done int) int {
 	switch {
 	case c.byTime:
-		return perClusterWithTwin
+		return perClusterWithMistakes
 	case c.mistakes:
-		return min(perClusterWithTwin, c.operations-done)
+		return min(perClusterWithMistakes, c.operations-done)
 	}
 	return min(perCluster, c.operations-done)
 }
 
-// end saves the totals and cleans up. Finished clusters count even if a later one was interrupted.
-func (c *command) end(ctx context.Context, err error, wrong []string, sums map[string]int64, stdout io.Writer) int {
-	right, enough := len(wrong) == 0, sums["operations"] >= int64(c.operations)
+// finish saves the totals and cleans up. Finished clusters count even if a later one was interrupted.
+func (c *command) finish(ctx context.Context, err error, findings []string, sums map[string]int64,
+	stdout io.Writer) int {
+	passed, enough := len(findings) == 0, sums["operations"] >= int64(c.operations)
 	if c.byTime {
 		enough = time.Since(c.began) >= c.length
 	}
-	interrupted := ctx.Err() != nil && right && (err != nil || !enough)
+	interrupted := ctx.Err() != nil && passed && (err != nil || !enough)
 	if interrupted {
-		c.tell("interrupted: %v", err)
+		c.logf("interrupted: %v", err)
 		err = nil
 	}
-	if err == nil && right && sums["clusters"] == 0 && !interrupted {
+	if err == nil && passed && sums["clusters"] == 0 && !interrupted {
 		err = errors.New("not one cluster came to its end")
 	}
-	if c.sums != "" && err == nil && right && sums["clusters"] > 0 {
+	if c.sums != "" && err == nil && passed && sums["clusters"] > 0 {
 		leg := figures.NewLeg(c.began)
 		leg.Sums, leg.Notes = sums, map[string]string{}
-		if len(c.left) > 0 {
-			leg.Notes["left out"] = strings.Join(c.left, ",")
+		if len(c.skipped) > 0 {
+			leg.Notes["left out"] = strings.Join(c.skipped, ",")
 		}
 		if interrupted {
 			leg.Notes[fmt.Sprintf("the leg with seed %d", c.seed)] = fmt.Sprintf("was interrupted after %d clusters", sums["clusters"])
@@ -297,17 +299,17 @@ func (c *command) end(ctx context.Context, err error, wrong []string, sums map[s
 	if failed := os.Remove(filepath.Join(c.out, "paxosctl")); !errors.Is(failed, fs.ErrNotExist) {
 		err = errors.Join(err, failed)
 	}
-	if os.Remove(c.out) == nil { // it is empty
+	if os.Remove(c.out) == nil { // succeeds only if it is empty
 		c.out = ""
 	}
 	switch {
 	case err == nil && interrupted:
 		fmt.Fprintf(stdout, "interrupted after %d of %d operations, in %d clusters that came to their end and were right; nothing is said of the one under way\n", sums["operations"], c.operations, sums["clusters"])
 		return 1
-	case err == nil && right && !enough:
+	case err == nil && passed && !enough:
 		fmt.Fprintf(stdout, "too little happened: %d operations, and %d were to be; nothing was wrong in them\n", sums["operations"], c.operations)
 		return 1
-	case err == nil && right:
+	case err == nil && passed:
 		fmt.Fprintln(stdout, "nothing was wrong, and enough happened")
 		return 0
 	}
@@ -320,6 +322,6 @@ func (c *command) end(ctx context.Context, err error, wrong []string, sums map[s
 	return 1
 }
 
-func (c *command) tell(format string, args ...any) {
+func (c *command) logf(format string, args ...any) {
 	fmt.Fprintf(c.stderr, "%8s  %s\n", time.Since(c.began).Round(time.Second), fmt.Sprintf(format, args...))
 }

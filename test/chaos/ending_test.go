@@ -27,7 +27,7 @@ func TestInterruptedRunNeitherFailsNorPasses(t *testing.T) {
 		done   int64
 		code   int
 		says   string
-		kept   bool // the directory
+		kept   bool // the directory of a failure exists, and must be kept
 		counts bool
 	}{
 		"interrupted":              {interrupted, context.Canceled, nil, 0, 1, "interrupted after 0 of 100 operations", false, false},
@@ -45,11 +45,14 @@ func TestInterruptedRunNeitherFailsNorPasses(t *testing.T) {
 		}
 		sums := filepath.Join(t.TempDir(), "chaos.json")
 		var out, errs bytes.Buffer
-		command := command{operations: 100, out: dir, sums: sums, stderr: &errs, began: time.Now(), left: []string{"cut", "power"}}
-		code := command.end(c.ctx, c.err, c.wrong, map[string]int64{"operations": c.done, "clusters": c.done / 50}, &out)
-		_, gone := os.Stat(dir)
-		if code != c.code || !strings.Contains(out.String(), c.says) || strings.Contains(out.String(), "left behind") != c.kept || (gone == nil) != c.kept {
-			t.Errorf("%s: exit code %d, %s%s, %v", name, code, &out, &errs, gone)
+		command := command{operations: 100, out: dir, sums: sums, stderr: &errs, began: time.Now(),
+			skipped: []string{"cut", "power"}}
+		code := command.finish(c.ctx, c.err, c.wrong, map[string]int64{"operations": c.done, "clusters": c.done / 50},
+			&out)
+		_, statErr := os.Stat(dir)
+		if code != c.code || !strings.Contains(out.String(), c.says) ||
+			strings.Contains(out.String(), "left behind") != c.kept || (statErr == nil) != c.kept {
+			t.Errorf("%s: exit code %d, %s%s, %v", name, code, &out, &errs, statErr)
 		}
 		f, err := figures.Read(sums)
 		if err != nil || (len(f.Legs) == 1) != c.counts || c.counts && f.Notes()["left out"] != "cut,power" {
@@ -86,10 +89,10 @@ func TestAuditFailsIfANodeIsMissing(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		r := &run{report: quiet(), sums: map[string]int64{}}
-		r.audited(replay)
+		r := &run{report: silentReport(), sums: map[string]int64{}}
+		r.checkReplay(replay)
 		var found []string
-		for _, f := range r.report.found() {
+		for _, f := range r.report.allFindings() {
 			if !strings.HasPrefix(f, "too little happened") {
 				found = append(found, f)
 			}

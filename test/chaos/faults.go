@@ -22,74 +22,76 @@ import (
 )
 
 // pause freezes a process, sometimes for longer than an election takes.
-func (n *nemesis) pause(victim *node, b *broken) {
-	n.must(victim.Signal(syscall.SIGSTOP, false))
-	b.mend = func() error { return victim.Signal(syscall.SIGCONT, false) }
-	b.until = time.Now().Add(n.between(200*time.Millisecond, 3*time.Second))
+func (n *nemesis) pause(victim *node, b *activeFault) {
+	n.recordError(victim.Signal(syscall.SIGSTOP, false))
+	b.repair = func() error { return victim.Signal(syscall.SIGCONT, false) }
+	b.until = time.Now().Add(n.randomDuration(200*time.Millisecond, 3*time.Second))
 }
 
-// cut disconnects a node from the network, in one direction or both.
-func (n *nemesis) cut(victim *node, how string, b *broken) {
+// cut disconnects a node from the network. A "mute" node cannot send, a "deaf" node cannot receive, and otherwise both
+// directions are cut.
+func (n *nemesis) cut(victim *node, variant string, b *activeFault) {
 	var links []netns.Link
 	for _, other := range n.c.all() {
 		if other == victim {
 			continue
 		}
-		if how != "deaf" {
+		if variant != "deaf" {
 			links = append(links, netns.Link{From: victim.name, To: other.name})
 		}
-		if how != "mute" {
+		if variant != "mute" {
 			links = append(links, netns.Link{From: other.name, To: victim.name})
 		}
 	}
-	n.must(n.c.place.Cut(links...))
-	b.mend = func() error { return n.c.place.Heal(links...) }
-	b.until = time.Now().Add(n.between(300*time.Millisecond, 3*time.Second))
+	n.recordError(n.c.network.Cut(links...))
+	b.repair = func() error { return n.c.network.Heal(links...) }
+	b.until = time.Now().Add(n.randomDuration(300*time.Millisecond, 3*time.Second))
 }
 
-// slow delays syncs: those of one node for a long time, or those of all acceptors for a short time.
-func (n *nemesis) slow(victim *node, whom string, b *broken) {
-	hit, takes := []*node{victim}, n.between(50*time.Millisecond, time.Second)
-	if whom == "acceptors" {
-		hit, takes = n.c.processesOf(paxos.AcceptorRole), n.between(5*time.Millisecond, 100*time.Millisecond)
+// slowDisks delays syncs: those of one node for a long time, or those of all acceptors for a short time.
+func (n *nemesis) slowDisks(victim *node, target string, b *activeFault) {
+	hit, delay := []*node{victim}, n.randomDuration(50*time.Millisecond, time.Second)
+	if target == "acceptors" {
+		hit, delay = n.c.processesOf(paxos.AcceptorRole), n.randomDuration(5*time.Millisecond, 100*time.Millisecond)
 	}
 	for _, h := range hit {
-		h.disk.Slow(takes)
+		h.disk.Slow(delay)
 	}
-	b.mend = func() error {
+	b.repair = func() error {
 		for _, h := range hit {
 			h.disk.Slow(0)
 		}
 		return nil
 	}
-	b.until = time.Now().Add(n.between(500*time.Millisecond, 2*time.Second))
+	b.until = time.Now().Add(n.randomDuration(500*time.Millisecond, 2*time.Second))
 }
 
-// endLimit is how long a node may take to exit after a disk error.
-const endLimit = 15 * time.Second
+// exitTimeout is how long a node may take to exit after a disk error.
+const exitTimeout = 15 * time.Second
 
-// spoil makes a disk fail until its node exits, as it must. It then repairs the disk and restarts the node. A node that
-// writes no data meanwhile does not notice the fault.
-func (n *nemesis) spoil(victim *node, how string, b *broken) {
+// failDisk makes a node's disk fail. The repair function checks that the node exits, repairs the disk, and restarts the
+// node. A node that writes no data meanwhile does not notice the fault.
+func (n *nemesis) failDisk(victim *node, variant string, b *activeFault) {
 	var failed atomic.Int64
 	victim.MayExit(true)
-	victim.disk.Inject(trouble(how, &failed))
-	b.until = time.Now().Add(n.between(300*time.Millisecond, 900*time.Millisecond))
+	victim.disk.Inject(diskFaultInjector(variant, &failed))
+	b.until = time.Now().Add(n.randomDuration(300*time.Millisecond, 900*time.Millisecond))
 	if victim.Role == paxos.LearnerRole {
-		b.until = b.until.Add(2 * time.Second) // it writes only now and then
+		b.until = b.until.Add(2 * time.Second) // a learner writes only occasionally
 	}
-	b.mend = func() error {
+	b.repair = func() error {
 		if failed.Load() == 0 {
 			victim.disk.Inject(nil)
 		}
-		// Check again, because the last operation may have happened meanwhile.
+		// Check again, because an operation may have failed just before the injector was removed.
 		if failed.Load() == 0 {
 			n.counts["disk faults that nobody noticed"]++
 			victim.MayExit(false)
 			return nil
 		}
-		if how == "full disk" || how == "short write" {
-			// It retries what it can do without, and otherwise starts anew in its process.
+		if variant == "full disk" || variant == "short write" {
+			// A node may survive a full disk: it retries writes that can wait, and otherwise restarts within its
+			// process.
 			victim.disk.Inject(nil)
 			if !victim.Exits(2*time.Second) && n.c.keepsServing(victim) {
 				n.counts["went on without room"]++
@@ -97,13 +99,13 @@ func (n *nemesis) spoil(victim *node, how string, b *broken) {
 				return nil
 			}
 		}
-		if !victim.Exits(endLimit) {
-			return fmt.Errorf("%s runs %v after a %s: %s", victim.ID, endLimit, how, victim.LastLines())
+		if !victim.Exits(exitTimeout) {
+			return fmt.Errorf("%s runs %v after a %s: %s", victim.ID, exitTimeout, variant, victim.LastLines())
 		}
 		victim.disk.Inject(nil)
 		n.counts["ended by their disk"]++
 		if code := victim.ExitCode(); code != 1 {
-			n.c.report.Errorf("%s ended with %d after a %s: %s", victim.ID, code, how, victim.LastLines())
+			n.c.report.Errorf("%s ended with %d after a %s: %s", victim.ID, code, variant, victim.LastLines())
 		}
 		return n.c.start(victim)
 	}
@@ -115,9 +117,10 @@ func isDispensable(name string) bool {
 	return slices.Contains(hints, path.Base(name))
 }
 
-// trouble makes a disk's operations fail, and counts the failures, except those of dispensable files. A short write
-// ends at a sector boundary: kernels write whole pages, and a journal treats a partly written sector as damaged.
-func trouble(how string, failed *atomic.Int64) func(memfs.Op) *memfs.Fault {
+// diskFaultInjector returns a function that makes a disk's operations fail. It counts the failures, except those of
+// dispensable files. A short write ends at a sector boundary: kernels write whole pages, and a journal treats a partly
+// written sector as damaged.
+func diskFaultInjector(variant string, failed *atomic.Int64) func(memfs.Op) *memfs.Fault {
 	return func(op memfs.Op) *memfs.Fault {
 		fail := func(f memfs.Fault) *memfs.Fault {
 			if !isDispensable(op.Name) {
@@ -128,40 +131,41 @@ func trouble(how string, failed *atomic.Int64) func(memfs.Op) *memfs.Fault {
 		write := op.Kind == memfs.WriteOp
 		sync := op.Kind == memfs.SyncOp || op.Kind == memfs.SyncDataOp || op.Kind == memfs.SyncDirOp
 		switch {
-		case how == "failed write" && write, how == "failed sync" && sync:
+		case variant == "failed write" && write, variant == "failed sync" && sync:
 			return fail(memfs.Fault{Err: syscall.EIO})
-		case how == "full disk" && write:
+		case variant == "full disk" && write:
 			return fail(memfs.Fault{Err: syscall.ENOSPC})
-		case how == "short write" && write && failed.Load() == 0:
+		case variant == "short write" && write && failed.Load() == 0:
 			return fail(memfs.Fault{Err: syscall.ENOSPC, Short: op.Size / 2 / wal.SectorBytes * wal.SectorBytes})
-		case how == "short write" && write:
+		case variant == "short write" && write:
 			return fail(memfs.Fault{Err: syscall.ENOSPC})
 		}
 		return nil
 	}
 }
 
-// extraFailures bounds the power failures that a phase adds to its length.
-const extraFailures = 10
+// maxExtraPowerCuts bounds the power cuts that a phase adds after its normal length.
+const maxExtraPowerCuts = 10
 
 // powerPhase repeatedly cuts the power of all acceptors, or of all nodes. A cut may find nothing unsynced, or may by
 // chance keep or lose everything. So the phase goes on until changes were both lost and kept.
 func (n *nemesis) powerPhase(ctx context.Context, length time.Duration) error {
-	lasts, all := n.lasts(length), n.dice.IntN(2) == 0
-	for ; lasts(); all = !all {
-		if err := n.power(ctx, all, n.pick()); err != nil {
+	keepGoing, all := n.phaseCondition(length), n.rng.IntN(2) == 0
+	for ; keepGoing(); all = !all {
+		if err := n.injectPowerFailure(ctx, all, n.randomPick()); err != nil {
 			return err
 		}
 	}
-	for i := 0; i < extraFailures && n.missingPick() != nil; i++ {
-		if err := n.power(ctx, false, n.missingPick()); err != nil {
+	for i := 0; i < maxExtraPowerCuts && n.missingPick() != nil; i++ {
+		if err := n.injectPowerFailure(ctx, false, n.missingPick()); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// missingPick returns the outcome, lost or kept, that no unsynced change has had yet, or nil if both have occurred.
+// missingPick returns memfs.Lose if no unsynced change has been lost yet, memfs.Keep if none has been kept yet, and
+// otherwise nil.
 func (n *nemesis) missingPick() func(int) int {
 	switch {
 	case n.counts["unsynced changes lost"] == 0:
@@ -172,35 +176,35 @@ func (n *nemesis) missingPick() func(int) int {
 	return nil
 }
 
-// power slows syncs for a while, so that many are in progress. It then cuts the power of all acceptors (or all nodes)
-// at once, and restores it. With machines it hits one, or all.
-func (n *nemesis) power(ctx context.Context, all bool, pick func(int) int) error {
+// injectPowerFailure slows syncs for a while, so that many are in progress. It then cuts the power of all acceptors at
+// once, or of all nodes if all is set, and restores it. With machines it hits one machine or all.
+func (n *nemesis) injectPowerFailure(ctx context.Context, all bool, pick func(int) int) error {
 	slow := n.c.processesOf(paxos.AcceptorRole)
 	for _, h := range slow {
-		h.disk.Slow(n.between(time.Millisecond, 30*time.Millisecond))
+		h.disk.Slow(n.randomDuration(time.Millisecond, 30*time.Millisecond))
 	}
-	sleep.For(ctx, n.between(300*time.Millisecond, 1500*time.Millisecond))
-	hit, whom := n.c.of(paxos.AcceptorRole), "all acceptors"
+	sleep.For(ctx, n.randomDuration(300*time.Millisecond, 1500*time.Millisecond))
+	hit, target := n.c.nodesOf(paxos.AcceptorRole), "all acceptors"
 	if all {
-		hit, whom = n.c.all(), "all nodes"
+		hit, target = n.c.all(), "all nodes"
 	} else if n.c.machines {
-		hit, whom = n.drawMachines()[:1], "machine"
+		hit, target = n.shuffledMachines()[:1], "machine"
 	}
-	if err := n.blackout(hit, pick); err != nil {
+	if err := n.powerCycle(hit, pick); err != nil {
 		return err
 	}
 	for _, h := range slow {
-		h.disk.Slow(0) // that of a node that was retired meanwhile is still slow
+		h.disk.Slow(0) // the disk of a node that was retired meanwhile is still slow
 	}
-	n.count("power failure", whom)
+	n.count("power failure", target)
 	before := n.c.report.writes.Load()
 	return harness.Until(ctx, 30*time.Second, "a write to succeed after the power came back", func() bool {
 		return n.c.report.writes.Load() > before+5
 	})
 }
 
-// blackout cuts the power of nodes and their disks at once, and starts them again.
-func (n *nemesis) blackout(nodes []*node, pick func(int) int) error {
+// powerCycle cuts the power of nodes and their disks at once, and starts them again.
+func (n *nemesis) powerCycle(nodes []*node, pick func(int) int) error {
 	var hit []*node
 	var disks []*lossfs.Disk
 	for _, h := range nodes {
@@ -237,14 +241,15 @@ func (n *nemesis) blackout(nodes []*node, pick func(int) int) error {
 	return n.c.start(hit...)
 }
 
-// pick chooses which unsynced changes survive: none, all, or each sector and name at random.
-func (n *nemesis) pick() func(int) int {
-	switch n.dice.IntN(5) {
+// randomPick returns a function that chooses which unsynced changes survive a crash: none, all, or each sector and name
+// at random.
+func (n *nemesis) randomPick() func(int) int {
+	switch n.rng.IntN(5) {
 	case 0:
 		return memfs.Lose
 	case 1:
 		return memfs.Keep
 	}
-	dice := rand.New(rand.NewPCG(n.dice.Uint64(), 0))
-	return dice.IntN
+	rng := rand.New(rand.NewPCG(n.rng.Uint64(), 0))
+	return rng.IntN
 }

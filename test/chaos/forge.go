@@ -10,55 +10,58 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// A forgery returns a false answer for one operation of a key's history. ok is false if this kind of forgery cannot
-// make the answer certainly wrong.
+// A forgery falsifies the output of operation i in part, which is the history of one key. ok is false if the forged
+// output would not certainly be illegal.
 type forgery struct {
 	name  string
 	kind  string // of the operations whose answers are forged
-	forge func(part []porcupine.Operation, i int, out told) (forged told, ok bool)
+	forge func(part []porcupine.Operation, i int, out opOutput) (forged opOutput, ok bool)
 }
 
-// before returns the last operation of these kinds that was acknowledged before a time.
-func before(part []porcupine.Operation, time int64, kinds ...string) (last porcupine.Operation, found bool) {
+// lastAckedBefore returns the last operation of these kinds that was acknowledged before a time.
+func lastAckedBefore(part []porcupine.Operation, time int64, kinds ...string) (last porcupine.Operation, found bool) {
 	for _, op := range part {
-		if op.Return < time && op.Output.(told).fate == acknowledged && slices.Contains(kinds, op.Input.(asked).kind) && (!found || op.Call > last.Call) {
+		if op.Return < time && op.Output.(opOutput).outcome == acknowledged &&
+			slices.Contains(kinds, op.Input.(opInput).kind) && (!found || op.Call > last.Call) {
 			last, found = op, true
 		}
 	}
 	return last, found
 }
 
-// older forges a read that returns a value that was overwritten before the read began.
-var older = forgery{"an older value", "read", func(part []porcupine.Operation, i int, out told) (told, bool) {
-	newer, found := before(part, part[i].Call, "put", "swap", "write")
-	if !found {
-		return out, false
-	}
-	old, found := before(part, newer.Call, "put", "swap", "write")
-	if found {
-		out.value = old.Input.(asked).value
-	}
-	return out, found
-}}
+// staleValue forges a read that returns a value that was overwritten before the read began.
+var staleValue = forgery{"an older value", "read",
+	func(part []porcupine.Operation, i int, out opOutput) (opOutput, bool) {
+		newer, found := lastAckedBefore(part, part[i].Call, "put", "swap", "write")
+		if !found {
+			return out, false
+		}
+		old, found := lastAckedBefore(part, newer.Call, "put", "swap", "write")
+		if found {
+			out.value = old.Input.(opInput).value
+		}
+		return out, found
+	}}
 
-// foreign forges a read that returns a value that nobody wrote.
-var foreign = forgery{"a value that nobody wrote", "read", func(_ []porcupine.Operation, _ int, out told) (told, bool) {
-	if out.value != "" {
-		out.value += ","
-	}
-	out.value += "never"
-	return out, true
-}}
+// unwrittenValue forges a read that returns a value that nobody wrote.
+var unwrittenValue = forgery{"a value that nobody wrote", "read",
+	func(_ []porcupine.Operation, _ int, out opOutput) (opOutput, bool) {
+		if out.value != "" {
+			out.value += ","
+		}
+		out.value += "never"
+		return out, true
+	}}
 
-// shorter forges a read of a list that lacks an item that was acknowledged earlier.
-func shorter(name string, without func(items []string, at int) []string) forgery {
-	return forgery{name, "read", func(part []porcupine.Operation, i int, out told) (told, bool) {
-		last, found := before(part, part[i].Call, "append")
+// listForgery forges a read of a list that lacks an item that was acknowledged earlier.
+func listForgery(name string, without func(items []string, at int) []string) forgery {
+	return forgery{name, "read", func(part []porcupine.Operation, i int, out opOutput) (opOutput, bool) {
+		last, found := lastAckedBefore(part, part[i].Call, "append")
 		if !found {
 			return out, false
 		}
 		items := strings.Split(out.value, ",")
-		at := slices.Index(items, last.Input.(asked).value)
+		at := slices.Index(items, last.Input.(opInput).value)
 		if at >= 0 {
 			out.value = strings.Join(without(items, at), ",")
 		}
@@ -67,109 +70,112 @@ func shorter(name string, without func(items []string, at int) []string) forgery
 }
 
 var (
-	lostAppend = shorter("a lost append", func(items []string, at int) []string {
+	lostAppend = listForgery("a lost append", func(items []string, at int) []string {
 		return slices.Delete(items, at, at+1)
 	})
-	cutOff = shorter("an older list", func(items []string, at int) []string { return items[:at] })
+	staleList = listForgery("an older list", func(items []string, at int) []string { return items[:at] })
 )
 
-// increments counts the increments that match a condition.
-func increments(part []porcupine.Operation, so func(porcupine.Operation) bool) (n int) {
+// countIncrements counts the increments that match a condition.
+func countIncrements(part []porcupine.Operation, match func(porcupine.Operation) bool) (n int) {
 	for _, op := range part {
-		if op.Input.(asked).kind == "increment" && so(op) {
+		if op.Input.(opInput).kind == "increment" && match(op) {
 			n++
 		}
 	}
 	return n
 }
 
-// tooFew forges a read of a sum that lacks an increment that was acknowledged earlier.
-var tooFew = forgery{"a lost increment", "read", func(part []porcupine.Operation, i int, out told) (told, bool) {
-	sum := increments(part, func(op porcupine.Operation) bool { return op.Return < part[i].Call })
-	out.value = strconv.Itoa(sum - 1)
-	return out, sum > 0
-}}
+// lostIncrement forges a read of a sum that lacks an increment that was acknowledged earlier.
+var lostIncrement = forgery{"a lost increment", "read",
+	func(part []porcupine.Operation, i int, out opOutput) (opOutput, bool) {
+		sum := countIncrements(part, func(op porcupine.Operation) bool { return op.Return < part[i].Call })
+		out.value = strconv.Itoa(sum - 1)
+		return out, sum > 0
+	}}
 
-// tooMany forges a read of a sum that counts an increment twice.
-var tooMany = forgery{"a doubled increment", "read", func(part []porcupine.Operation, i int, out told) (told, bool) {
-	sum := increments(part, func(op porcupine.Operation) bool { return op.Call <= part[i].Return })
-	out.value = strconv.Itoa(sum + 1)
-	return out, true
-}}
+// doubledIncrement forges a read of a sum that counts an increment twice.
+var doubledIncrement = forgery{"a doubled increment", "read",
+	func(part []porcupine.Operation, i int, out opOutput) (opOutput, bool) {
+		sum := countIncrements(part, func(op porcupine.Operation) bool { return op.Call <= part[i].Return })
+		out.value = strconv.Itoa(sum + 1)
+		return out, true
+	}}
 
-// letIn forges an accepted write with an earlier holder's token. It lowers the token of the acknowledged write part[i],
-// because a short history may have no write that was declined for its token.
-var letIn = forgery{"a write of an earlier holder", "write",
-	func(part []porcupine.Operation, i int, out told) (told, bool) {
-		holder, found := before(part, part[i].Call, "acquire")
-		found = found && out.fate == acknowledged
+// staleTokenWrite forges an accepted write with an earlier holder's token. It lowers the token of the acknowledged
+// write part[i], because a short history may have no write that was declined for its token.
+var staleTokenWrite = forgery{"a write of an earlier holder", "write",
+	func(part []porcupine.Operation, i int, out opOutput) (opOutput, bool) {
+		holder, found := lastAckedBefore(part, part[i].Call, "acquire")
+		found = found && out.outcome == acknowledged
 		if found {
-			in := part[i].Input.(asked)
-			in.token = holder.Output.(told).token - 1
+			in := part[i].Input.(opInput)
+			in.token = holder.Output.(opOutput).token - 1
 			part[i].Input = in
 		}
 		return out, found
 	}}
 
-// twice forges two holders of a lock with the same token.
-var twice = forgery{"a token given twice", "acquire", func(part []porcupine.Operation, i int, out told) (told, bool) {
-	holder, found := before(part, part[i].Call, "acquire")
-	if found {
-		out.token = holder.Output.(told).token
-	}
-	return out, found
-}}
+// duplicateToken forges two holders of a lock with the same token.
+var duplicateToken = forgery{"a token given twice", "acquire",
+	func(part []porcupine.Operation, i int, out opOutput) (opOutput, bool) {
+		holder, found := lastAckedBefore(part, part[i].Call, "acquire")
+		if found {
+			out.token = holder.Output.(opOutput).token
+		}
+		return out, found
+	}}
 
-// forgeries is how many answers of a history are forged in each way.
-const forgeries = 3
+// forgeriesPerKind is how many outputs of a history each forgery falsifies.
+const forgeriesPerKind = 3
 
-// forge falsifies answers of a legal history, one at a time, and fails unless the checker rejects each. A checker that
-// misses a wrong answer proves nothing.
-func (r *recorder) forge(model porcupine.Model, history []porcupine.Operation, ways ...forgery) {
-	for _, way := range ways {
+// checkForgeriesRejected tests the checker itself. It falsifies outputs of a legal history, one at a time, and fails
+// unless the checker rejects each.
+func (r *recorder) checkForgeriesRejected(model porcupine.Model, history []porcupine.Operation, kinds ...forgery) {
+	for _, kind := range kinds {
 		forged := 0
-		for _, part := range spread(byKey(history)) {
-			if forged < forgeries && r.lie(model, part, way) {
+		for _, part := range sampleHistories(byKey(history)) {
+			if forged < forgeriesPerKind && r.forgeOne(model, part, kind) {
 				forged++
 			}
 		}
 		if forged == 0 {
-			r.report.Errorf("there is no answer in the history to forge %s", way.name)
+			r.report.Errorf("there is no answer in the history to forge %s", kind.name)
 		}
 	}
 }
 
-// lie forges an answer of the second half of a key's history, if there is one
-// that can be forged in this way.
-func (r *recorder) lie(model porcupine.Model, part []porcupine.Operation, way forgery) bool {
-	half, lie := middle(part), slices.Clone(part)
+// forgeOne applies f to the first suitable operation in the second half of a key's history, and runs the checker. It
+// reports whether there was such an operation.
+func (r *recorder) forgeOne(model porcupine.Model, part []porcupine.Operation, f forgery) bool {
+	half, forged := medianCallTime(part), slices.Clone(part)
 	for i := range part {
-		if part[i].Call < half || part[i].Input.(asked).kind != way.kind {
+		if part[i].Call < half || part[i].Input.(opInput).kind != f.kind {
 			continue
 		}
-		out, ok := way.forge(lie, i, part[i].Output.(told))
+		out, ok := f.forge(forged, i, part[i].Output.(opOutput))
 		if !ok {
 			continue
 		}
-		lie[i].Output = out
-		if result := porcupine.CheckOperationsTimeout(model, lie, checkLimit); result != porcupine.Illegal {
-			r.report.Errorf("%s goes unnoticed: %s: %+v -> %+v", way.name, result, lie[i].Input, out)
+		forged[i].Output = out
+		if result := porcupine.CheckOperationsTimeout(model, forged, checkLimit); result != porcupine.Illegal {
+			r.report.Errorf("%s goes unnoticed: %s: %+v -> %+v", f.name, result, forged[i].Input, out)
 		}
 		return true
 	}
 	return false
 }
 
-// spread returns a sample of the parts, spread over the whole run.
-func spread(parts [][]porcupine.Operation) (some [][]porcupine.Operation) {
-	for i := 0; i < len(parts); i += max(1, len(parts)/(4*forgeries)) {
+// sampleHistories returns a sample of the keys' histories, spread over the whole run.
+func sampleHistories(parts [][]porcupine.Operation) (some [][]porcupine.Operation) {
+	for i := 0; i < len(parts); i += max(1, len(parts)/(4*forgeriesPerKind)) {
 		some = append(some, parts[i])
 	}
 	return some
 }
 
-// middle is the time of the operation in the middle of a history.
-func middle(part []porcupine.Operation) int64 {
+// medianCallTime returns the median call time of a history's operations.
+func medianCallTime(part []porcupine.Operation) int64 {
 	var calls []int64
 	for _, op := range part {
 		calls = append(calls, op.Call)

@@ -19,35 +19,37 @@ import (
 	"paxos/test/support/harness"
 )
 
-// Guest works through etcd's API in place of this package's users, and checks its own answers.
+// Guest is a workload that uses etcd's API in place of this package's users, and checks its own responses.
 type Guest interface {
 	// Begin starts the work, before the first fault. There is an endpoint for each client service. The guest calls
 	// succeeded after each successful read and write: a phase with too few is a failure.
 	Begin(ctx context.Context, endpoints []string, succeeded func(reads, writes int64)) error
-	// End ends the work, after Begin has succeeded. Unless ctx has ended, all nodes are well again.
+	// End ends the work. It is called only after Begin has succeeded. Unless ctx has ended, all nodes are healthy
+	// again.
 	End(ctx context.Context) error
-	// Judge is given the log from its first slot, as the acceptors' traces show it.
+	// Judge checks the guest's responses against the whole log, as reconstructed from the acceptors' traces.
 	Judge(log []paxos.Entry) error
 }
 
-// etcdAddress is where a client service answers a guest. Its port is among those that ports.Reserve has reserved.
+// etcdAddress returns the address of a client service's etcd API. Its port is among those that ports.Reserve has
+// reserved.
 func (n *node) etcdAddress() string {
 	rest := netip.MustParseAddrPort(n.Address)
 	return netip.AddrPortFrom(rest.Addr(), rest.Port()+1000).String()
 }
 
-// guestGap is longer than the gap for this package's users. Those try another node, whereas etcd's clients wait for one
-// node, and pause for a second before they reconnect.
+// guestGap is the minimum time between two faults with a guest. It is longer than usual: this package's users try
+// another node, but etcd's clients wait for one node, and pause for a second before they reconnect.
 const guestGap = 500 * time.Millisecond
 
-// host lets the guest work through one phase of each kind of fault.
-func (r *run) host(ctx context.Context) error {
+// runGuest lets the guest work through one phase of each kind of fault.
+func (r *run) runGuest(ctx context.Context) error {
 	var forwarding sync.WaitGroup
 	defer forwarding.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var endpoints []string
-	for _, n := range r.c.of(paxos.ClientRole) {
+	for _, n := range r.c.nodesOf(paxos.ClientRole) {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
 			return err
@@ -66,14 +68,14 @@ func (r *run) host(ctx context.Context) error {
 	n.gap = guestGap
 	if err = n.run(ctx, r.o.Faults, r.o.Phase, func() bool { return true }); err == nil {
 		maps.Copy(r.sums, n.counts)
-		n.judge(r.o.Faults)
-		err = r.c.whole(ctx)
+		n.checkCoverage(r.o.Faults)
+		err = r.c.awaitHealthy(ctx)
 	}
 	if err != nil {
 		cancel()
 	}
 	err = errors.Join(err, r.o.Guest.End(ctx))
-	r.hosted = err == nil
+	r.guestFinished = err == nil
 	return err
 }
 
@@ -87,32 +89,32 @@ func (c *cluster) forward(ctx context.Context, l net.Listener, to string) {
 	}
 }
 
-// relay copies both ways until one side closes. It waits for a node that is down, since a client of etcd that is
-// refused pauses for longer each time.
+// relay copies both ways until one side closes. It waits for a node that is down, because etcd's client backs off
+// longer after each refused connection.
 func (c *cluster) relay(ctx context.Context, guest net.Conn, to string) {
-	ctx, end := context.WithCancel(ctx)
-	defer end()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	context.AfterFunc(ctx, func() { _ = guest.Close() })
-	var served net.Conn
+	var server net.Conn
 	if harness.Until(ctx, 10*time.Second, to, func() bool {
 		var err error
-		served, err = c.place.Dial(ctx, "tcp", to)
+		server, err = c.network.Dial(ctx, "tcp", to)
 		return err == nil
 	}) != nil {
 		return
 	}
-	context.AfterFunc(ctx, func() { _ = served.Close() })
+	context.AfterFunc(ctx, func() { _ = server.Close() })
 	var copying sync.WaitGroup
-	for _, way := range [][2]net.Conn{{guest, served}, {served, guest}} {
+	for _, pair := range [][2]net.Conn{{guest, server}, {server, guest}} {
 		copying.Go(func() {
-			defer end()
-			_, _ = io.Copy(way[0], way[1]) // however it ends, the other side sees the connection close
+			defer cancel()
+			_, _ = io.Copy(pair[0], pair[1]) // on any error, the other side sees the connection close
 		})
 	}
 	copying.Wait()
 }
 
-// judgeGuest has the guest judge what it was told against the log.
+// judgeGuest reconstructs the log from the traces, and passes it to Guest.Judge.
 func (r *run) judgeGuest(replay *audit.Replay) error {
 	var log []paxos.Entry
 	for slot := paxos.Slot(1); slot < replay.ChosenBelow(); slot++ {

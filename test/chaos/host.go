@@ -16,12 +16,12 @@ import (
 )
 
 // host is an address and a disk, for one node of a role at a time. The next node may have another id, as a pod may get
-// the address of one that is gone.
+// the address of a deleted pod.
 type host struct {
 	name string
 	role paxos.RoleName
 	data string       // the data directory, "" if the role has none
-	disk *lossfs.Disk // on which data lies; nil for one of the machine's
+	disk *lossfs.Disk // holds data; nil if data is an ordinary directory
 }
 
 // makeSingleNodes describes the first ten nodes, each on its own host.
@@ -42,22 +42,22 @@ func (c *cluster) makeSingleNodes(o Options) error {
 // makeHosts makes the network and the disks, and names the seeds.
 func (c *cluster) makeHosts(o Options) (err error) {
 	var names []string
-	for _, n := range numbers {
+	for _, n := range roleCounts {
 		if !o.Members {
 			n.spare = 0
 		}
-		for range n.many + n.spare {
+		for range n.count + n.spare {
 			h := &host{name: "host" + strconv.Itoa(len(names)+1), role: n.role}
 			c.hosts, names = append(c.hosts, h), append(names, h.name)
 		}
 	}
-	if c.place, err = newPlace(o.has("cut"), names); err != nil {
+	if c.network, err = newNetwork(o.hasFault("cut"), names); err != nil {
 		return err
 	}
-	for _, n := range numbers {
-		for i, h := range c.freeHosts(n.role)[:n.many] {
+	for _, n := range roleCounts {
+		for i, h := range c.freeHosts(n.role)[:n.count] {
 			seed := local.Node{ID: nodeID(n.role, i+1), Role: n.role}
-			seed.Address, seed.Gossip = c.place.addresses(h.name)
+			seed.Address, seed.Gossip = c.network.addresses(h.name)
 			c.seeds = append(c.seeds, seed)
 		}
 	}
@@ -75,7 +75,7 @@ func (c *cluster) makeHosts(o Options) (err error) {
 // makeDisk makes a host's data directory, on a disk that can fail if the faults need one.
 func (c *cluster) makeDisk(h *host, o Options) (err error) {
 	h.data = filepath.Join(c.dir, "data", h.name)
-	if o.has("disk") || o.has("slow") || o.has("power") {
+	if o.hasFault("disk") || o.hasFault("slow") || o.hasFault("power") {
 		h.disk, err = lossfs.Mount(h.data)
 		return err
 	}
@@ -84,7 +84,7 @@ func (c *cluster) makeDisk(h *host, o Options) (err error) {
 
 // freeHosts returns the hosts of a role that have no node in service.
 func (c *cluster) freeHosts(role paxos.RoleName) []*host {
-	nodes := c.of(role)
+	nodes := c.nodesOf(role)
 	return slices.DeleteFunc(slices.Clone(c.hosts), func(h *host) bool {
 		return h.role != role || slices.ContainsFunc(nodes, func(n *node) bool { return n.host == h })
 	})

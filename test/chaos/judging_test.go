@@ -23,27 +23,28 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func quiet() *report { return &report{Logf: func(string, ...any) {}} }
+func silentReport() *report { return &report{Logf: func(string, ...any) {}} }
 
-// holds fails unless the report has a finding with these words. For "", the report must have no finding.
-func holds(t *testing.T, r *report, words string) {
+// wantFinding fails unless the report has a finding with these words. For "", the report must have no finding.
+func wantFinding(t *testing.T, r *report, words string) {
 	t.Helper()
-	all := strings.Join(r.found(), "\n")
+	all := strings.Join(r.allFindings(), "\n")
 	if (words == "") != (all == "") || !strings.Contains(all, words) {
 		t.Errorf("found %q, want %q", all, words)
 	}
 }
 
 func TestIllegalHistoryIsReportedAndDrawn(t *testing.T) {
-	put := asked{key: "k/1", kind: "put", value: "a"}
+	put := opInput{key: "k/1", kind: "put", value: "a"}
 	readOf := func(v string) []porcupine.Operation {
-		return []porcupine.Operation{op(1, 2, put, yes), op(3, 4, asked{key: "k/1", kind: "read"}, is(v)), op(3, 4, asked{key: "k/2", kind: "read"}, is(""))}
+		return []porcupine.Operation{op(1, 2, put, okOutput), op(3, 4, opInput{key: "k/1", kind: "read"}, withValue(v)),
+			op(3, 4, opInput{key: "k/2", kind: "read"}, withValue(""))}
 	}
 	for value, words := range map[string]string{"a": "", "b": "the history of k/1 is certain not to be linearizable"} {
-		r, dir := newRecorder(quiet()), t.TempDir()
+		r, dir := newRecorder(silentReport()), t.TempDir()
 		r.ops = readOf(value)
-		r.judge("registers", registers, dir)
-		holds(t, r.report, words)
+		r.checkLinearizable("registers", registerModel, dir)
+		wantFinding(t, r.report, words)
 		drawn, err := filepath.Glob(filepath.Join(dir, "*"))
 		if err != nil || (len(drawn) > 0) != (words != "") {
 			t.Errorf("drawn: %q, %v", drawn, err)
@@ -58,60 +59,62 @@ func TestIllegalHistoryIsReportedAndDrawn(t *testing.T) {
 }
 
 func TestUndetectedForgeryIsAFailure(t *testing.T) {
-	legal := []porcupine.Operation{op(1, 2, asked{kind: "put", value: "a"}, yes), op(3, 4, asked{kind: "put", value: "b"}, yes), op(5, 6, read, is("b"))}
-	blind := model(func(state string, _ asked, _ told) (bool, string) { return true, state })
-	for words, m := range map[string]porcupine.Model{"": registers, "a value that nobody wrote goes unnoticed": blind} {
-		r := newRecorder(quiet())
-		r.forge(m, legal, foreign)
-		holds(t, r.report, words)
+	legal := []porcupine.Operation{op(1, 2, opInput{kind: "put", value: "a"}, okOutput),
+		op(3, 4, opInput{kind: "put", value: "b"}, okOutput), op(5, 6, readInput, withValue("b"))}
+	blind := newModel(func(state string, _ opInput, _ opOutput) (bool, string) { return true, state })
+	for words, m := range map[string]porcupine.Model{"": registerModel,
+		"a value that nobody wrote goes unnoticed": blind} {
+		r := newRecorder(silentReport())
+		r.checkForgeriesRejected(m, legal, unwrittenValue)
+		wantFinding(t, r.report, words)
 	}
-	r := newRecorder(quiet())
-	r.forge(registers, legal, lostAppend)
-	holds(t, r.report, "there is no answer in the history to forge a lost append")
+	r := newRecorder(silentReport())
+	r.checkForgeriesRejected(registerModel, legal, lostAppend)
+	wantFinding(t, r.report, "there is no answer in the history to forge a lost append")
 }
 
 func TestWriteWithUnknownOutcomeDoesNotCountAsProgress(t *testing.T) {
-	r := newRecorder(quiet())
-	r.note(1, r.now(), asked{key: "k", kind: "put", value: "a"}, told{})
-	r.note(1, r.now(), asked{key: "k", kind: "put", value: "b"}, told{fate: unknown})
-	if got := settled([]*workload{{r: r}}); got != 1 {
+	r := newRecorder(silentReport())
+	r.record(1, r.now(), opInput{key: "k", kind: "put", value: "a"}, opOutput{})
+	r.record(1, r.now(), opInput{key: "k", kind: "put", value: "b"}, opOutput{outcome: unknown})
+	if got := countKnownOutcomes([]*workload{{rec: r}}); got != 1 {
 		t.Errorf("%d operations count, want 1", got)
 	}
 }
 
 func TestRunWithTooLittleActivityFails(t *testing.T) {
-	r := newRecorder(quiet())
-	r.note(1, r.now(), asked{key: "k", kind: "put", value: "a"}, told{})
-	r.atLeast(map[string]int{"put acknowledged": 1})
-	holds(t, r.report, "")
-	r.atLeast(map[string]int{"put acknowledged": 2})
-	holds(t, r.report, `too little happened: 1 of "put acknowledged"`)
-	r = newRecorder(quiet())
-	r.note(1, r.now(), asked{key: "k", kind: "put", value: "a"}, told{fate: unknown})
-	r.atLeast(nil)
-	holds(t, r.report, "too little is known")
+	r := newRecorder(silentReport())
+	r.record(1, r.now(), opInput{key: "k", kind: "put", value: "a"}, opOutput{})
+	r.checkMinimums(map[string]int{"put acknowledged": 1})
+	wantFinding(t, r.report, "")
+	r.checkMinimums(map[string]int{"put acknowledged": 2})
+	wantFinding(t, r.report, `too little happened: 1 of "put acknowledged"`)
+	r = newRecorder(silentReport())
+	r.record(1, r.now(), opInput{key: "k", kind: "put", value: "a"}, opOutput{outcome: unknown})
+	r.checkMinimums(nil)
+	wantFinding(t, r.report, "too little is known")
 	if r.ops[0].Return != math.MaxInt64 {
 		t.Error("a write with an unknown outcome has an end time")
 	}
 
 	for _, kind := range MachineFaults {
-		n := newNemesis(&cluster{report: quiet()}, nil)
-		n.judge([]string{kind})
-		holds(t, n.c.report, "too little happened: no")
-		for _, how := range ways[kind].how {
-			n.counts["fault: "+how]++
+		n := newNemesis(&cluster{report: silentReport()}, nil)
+		n.checkCoverage([]string{kind})
+		wantFinding(t, n.c.report, "too little happened: no")
+		for _, variant := range faultVariants[kind].variants {
+			n.counts["fault: "+variant]++
 		}
 		if kind == "power" {
 			n.counts["fault: power failure"], n.counts["unsynced changes kept"] = 3, 1
 		}
-		n.c.report.wrong = nil
-		n.judge([]string{kind})
-		holds(t, n.c.report, map[bool]string{true: "no unsynced changes lost"}[kind == "power"])
+		n.c.report.findings = nil
+		n.checkCoverage([]string{kind})
+		wantFinding(t, n.c.report, map[bool]string{true: "no unsynced changes lost"}[kind == "power"])
 	}
 }
 
 func TestPowerCutsRepeatUntilChangesWereLostAndKept(t *testing.T) {
-	n := newNemesis(&cluster{report: quiet()}, nil)
+	n := newNemesis(&cluster{report: silentReport()}, nil)
 	for _, what := range []string{"unsynced changes lost", "unsynced changes kept"} {
 		if pick := n.missingPick(); pick == nil || (pick(2) == 0) != strings.HasSuffix(what, "lost") {
 			t.Fatalf("the next failure does not bring %s", what)
@@ -140,53 +143,55 @@ func TestReadOlderThanItsReportedAgeIsAFailure(t *testing.T) {
 		"of unknown age":              {time.Second, client.Freshness{Revision: 9}, "without its age"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newRecorder(quiet())
-			r.shown = []shown{{now - int64(2*time.Second), 8}, {now - int64(500*time.Millisecond), 9}}
+			r := newRecorder(silentReport())
+			r.seenRevisions = []seenRevision{{now - int64(2*time.Second), 8}, {now - int64(500*time.Millisecond), 9}}
 			c.f.Consistency = "bounded"
-			r.judgeAge(now, c.maxAge, c.f)
-			holds(t, r.report, c.words)
+			r.checkAge(now, c.maxAge, c.f)
+			wantFinding(t, r.report, c.words)
 		})
 	}
-	r := newRecorder(quiet())
-	r.revision("k", "a", 5)
-	r.revision("k", "b", 4) // shown later, written earlier
-	r.judgeAge(r.now()+int64(time.Second), time.Millisecond, client.Freshness{Consistency: "bounded", Revision: 4, Age: ms(0)})
-	holds(t, r.report, "is of revision 4, and revision 5 was shown")
+	r := newRecorder(silentReport())
+	r.recordRevision("k", "a", 5)
+	r.recordRevision("k", "b", 4) // seen later, written earlier
+	r.checkAge(r.now()+int64(time.Second), time.Millisecond,
+		client.Freshness{Consistency: "bounded", Revision: 4, Age: ms(0)})
+	wantFinding(t, r.report, "is of revision 4, and revision 5 was shown")
 }
 
 func TestCounterMustMatchAcknowledgedIncrements(t *testing.T) {
-	one := asked{key: "c", kind: "increment"}
+	increment := opInput{key: "c", kind: "increment"}
 	for sum, words := range map[string]string{"2": "", "1": "c is 1 in the end, and 2 increments were acknowledged", "3": "c is 3 in the end"} {
-		r := newRecorder(quiet())
-		r.ops = []porcupine.Operation{op(1, 2, one, is("1")), op(3, 4, one, is("2")), op(5, 6, asked{key: "c", kind: "read"}, is(sum))}
-		if err := judgeSums(t.Context(), r); err != nil {
+		r := newRecorder(silentReport())
+		r.ops = []porcupine.Operation{op(1, 2, increment, withValue("1")), op(3, 4, increment, withValue("2")),
+			op(5, 6, opInput{key: "c", kind: "read"}, withValue(sum))}
+		if err := checkSums(t.Context(), r); err != nil {
 			t.Error(err)
 		}
-		holds(t, r.report, words)
+		wantFinding(t, r.report, words)
 	}
 }
 
-func TestDeckHasEveryFaultBeforeAnyRepeats(t *testing.T) {
-	n := newNemesis(&cluster{report: quiet()}, rand.New(rand.NewPCG(1, 2)))
+func TestPlanHasEveryFaultBeforeAnyRepeats(t *testing.T) {
+	n := newNemesis(&cluster{report: silentReport()}, rand.New(rand.NewPCG(1, 2)))
 	for range 50 {
 		var seen []string
-		for _, k := range n.deck(Faults)[:10] {
-			if slices.Contains(seen, k.how) {
-				t.Errorf("%q comes twice: %q", k.how, seen)
+		for _, k := range n.planFaults(Faults)[:10] {
+			if slices.Contains(seen, k.variant) {
+				t.Errorf("%q comes twice: %q", k.variant, seen)
 			}
-			seen = append(seen, k.how)
+			seen = append(seen, k.variant)
 		}
 	}
-	if n := len(n.deck([]string{"disk"})); n != 12 {
+	if n := len(n.planFaults([]string{"disk"})); n != 12 {
 		t.Errorf("%d cards of failing disks, of 4 ways to each of 3", n)
 	}
 }
 
 func TestKeysAreReplacedAfterEnoughOperations(t *testing.T) {
-	r, dice := newRecorder(quiet()), rand.New(rand.NewPCG(1, 2))
+	r, rng := newRecorder(silentReport()), rand.New(rand.NewPCG(1, 2))
 	uses := map[string]int{}
 	for range 10_000 {
-		uses[r.draw(dice, "k", 4, 25)]++
+		uses[r.drawKey(rng, "k", 4, 25)]++
 	}
 	for key, n := range uses {
 		if n > 60 {
@@ -198,15 +203,16 @@ func TestKeysAreReplacedAfterEnoughOperations(t *testing.T) {
 	}
 }
 
-// A learner that is not yet a member writes only files that it can do without.
+// A learner that is not yet a member writes only dispensable files.
 func TestOnlyAFailedWriteOfDataMustEndANode(t *testing.T) {
-	for how, kind := range map[string]memfs.Kind{"failed write": memfs.WriteOp, "failed sync": memfs.SyncOp} {
+	for variant, kind := range map[string]memfs.Kind{"failed write": memfs.WriteOp, "failed sync": memfs.SyncOp} {
 		for name, want := range map[string]int64{"peers.json.tmp": 0, "tls-required.tmp": 0, "spare.tmp": 0,
 			"identity.tmp": 1, "1.wal": 1, "1.snapshot.tmp": 1} {
 			var failed atomic.Int64
-			fault := trouble(how, &failed)(memfs.Op{Kind: kind, Name: "learner/" + name})
+			fault := diskFaultInjector(variant, &failed)(memfs.Op{Kind: kind, Name: "learner/" + name})
 			if fault == nil || failed.Load() != want {
-				t.Errorf("a %s of %s: the fault is %v and counts as %d, want %d", how, name, fault, failed.Load(), want)
+				t.Errorf("a %s of %s: the fault is %v and counts as %d, want %d", variant, name, fault, failed.Load(),
+					want)
 			}
 		}
 	}
@@ -222,10 +228,10 @@ func TestUnexpectedExitIsNoticed(t *testing.T) {
 		"no more":           {func(n *node) { n.MayExit(true); n.MayExit(false) }, true},
 		"it was killed":     {func(n *node) { _ = n.End(syscall.SIGKILL) }, false},
 	} {
-		told := make(chan error, 1)
+		exits := make(chan error, 1)
 		n := &node{}
 		n.Log, n.Command = filepath.Join(t.TempDir(), "log"), func() *exec.Cmd { return exec.Command("sleep", "0.3") }
-		if err := n.Start(func(err error) { told <- err }); err != nil {
+		if err := n.Start(func(err error) { exits <- err }); err != nil {
 			t.Fatal(err)
 		}
 		c.before(n)
@@ -234,7 +240,7 @@ func TestUnexpectedExitIsNoticed(t *testing.T) {
 		}
 		noticed := false
 		select {
-		case <-told:
+		case <-exits:
 			noticed = true
 		case <-time.After(100 * time.Millisecond):
 		}
@@ -245,15 +251,15 @@ func TestUnexpectedExitIsNoticed(t *testing.T) {
 }
 
 func TestDataRaceInALogIsAFailure(t *testing.T) {
-	r := &run{c: &cluster{dir: t.TempDir()}, report: quiet()}
+	r := &run{c: &cluster{dir: t.TempDir()}, report: silentReport()}
 	logs := host{data: filepath.Join(r.c.dir, "log")}
 	for _, c := range [][2]string{{"started\n", ""}, {"started\nWARNING: DATA RACE\n", "a data race in m1.log"}} {
 		testutil.Must(t, logs.setFiles(files{"m1.log": []byte(c[0])}), r.findRaces())
-		holds(t, r.report, c[1])
+		wantFinding(t, r.report, c[1])
 	}
 }
 
-func TestWrongUsageIsSaid(t *testing.T) {
+func TestMainReportsUsageErrors(t *testing.T) {
 	for args, words := range map[string]string{
 		"-faults flood":         `there is no "flood"; there are kill,pause`,
 		"-operations 0":         "-operations 0: at least 1",

@@ -17,22 +17,23 @@ import (
 // stays visible.
 func listUsers() *workload {
 	return &workload{
-		name: "lists", model: lists, ways: []forgery{lostAppend, cutOff, foreign},
+		name: "lists", model: listModel, forgeries: []forgery{lostAppend, staleList, unwrittenValue},
 		workers: slices.Repeat([]worker{useLists}, 8),
-		least: map[string]int{
+		minCounts: map[string]int{
 			"append": 100, "read": 100, "append acknowledged": 50, "read acknowledged": 50},
-		leastPerLearner: 10,
+		minReadsPerLearner: 10,
 	}
 }
 
 func useLists(ctx context.Context, u *user) {
 	for n := 0; ctx.Err() == nil; n++ {
-		key := u.r.draw(u.dice, "lists", 4, 50)
+		key := u.rec.drawKey(u.rng, "lists", 4, 50)
 		var ok bool
-		if u.dice.IntN(2) == 0 {
-			ok = u.write(asked{key: key, kind: "append", value: fmt.Sprintf("%d-%d", u.id, n)}).fate == acknowledged
+		if u.rng.IntN(2) == 0 {
+			ok = u.write(opInput{key: key, kind: "append",
+				value: fmt.Sprintf("%d-%d", u.id, n)}).outcome == acknowledged
 		} else {
-			_, ok = u.read(u.reader(), key)
+			_, ok = u.read(u.randomReader(), key)
 		}
 		if !ok {
 			sleep.For(ctx, 20*time.Millisecond)
@@ -40,8 +41,8 @@ func useLists(ctx context.Context, u *user) {
 	}
 }
 
-// itemized returns a list's items separated by commas, and any other value unchanged.
-func itemized(value string) string {
+// joinItems returns a list's items separated by commas, and any other value unchanged.
+func joinItems(value string) string {
 	var items []string
 	if json.Unmarshal([]byte(value), &items) != nil {
 		return value

@@ -19,7 +19,7 @@ const roleStep = 1000
 // makeMachines describes three machines. Each has one disk for both of its directories.
 func (c *cluster) makeMachines(o Options) (err error) {
 	names := []string{"host1", "host2", "host3"}
-	if c.place, err = newPlace(o.has("cut"), names); err != nil {
+	if c.network, err = newNetwork(o.hasFault("cut"), names); err != nil {
 		return err
 	}
 	for i, name := range names {
@@ -34,15 +34,16 @@ func (c *cluster) makeMachines(o Options) (err error) {
 		c.seeds = append(c.seeds, n.Node)
 	}
 	for _, m := range c.all() {
-		c.setCommand(m, o.Program, slices.Concat(settings[paxos.AcceptorRole], settings[paxos.LearnerRole]))
+		c.setCommand(m, o.Program, slices.Concat(roleFlags[paxos.AcceptorRole], roleFlags[paxos.LearnerRole]))
 	}
 	return nil
 }
 
-// newMachine returns a machine's client service, with its neighbours. The ports begin at that of the host.
+// newMachine returns a machine's client service, whose neighbours are the other three roles. The roles' ports begin at
+// the host's port.
 func (c *cluster) newMachine(name string, h *host) *node {
 	m := &node{host: h, secure: c.tls}
-	first, gossip := c.place.addresses(h.name)
+	first, gossip := c.network.addresses(h.name)
 	address := netip.MustParseAddrPort(first)
 	for _, role := range paxos.Roles() {
 		n := local.Node{ID: paxos.NodeOf(name, role), Role: role, Address: address.String(), Gossip: gossip}
@@ -74,12 +75,12 @@ func (c *cluster) processesOf(role paxos.RoleName) []*node {
 	if c.machines {
 		return c.all()
 	}
-	return c.of(role)
+	return c.nodesOf(role)
 }
 
 // acceptorsAnswer reports whether all acceptors have read their disks, and answer.
 func (c *cluster) acceptorsAnswer(ctx context.Context) bool {
-	return !slices.ContainsFunc(c.of(paxos.AcceptorRole), func(n *node) bool {
+	return !slices.ContainsFunc(c.nodesOf(paxos.AcceptorRole), func(n *node) bool {
 		return !c.get(ctx, n, "/health", &struct{}{})
 	})
 }
@@ -89,14 +90,14 @@ func (c *cluster) acceptorsAnswer(ctx context.Context) bool {
 func (c *cluster) keepsServing(m *node) bool {
 	ctx := context.Background()
 	silent := func(n *node) bool { return !c.get(ctx, n, "/health", &struct{}{}) }
-	return harness.Until(ctx, endLimit, "the machine to answer or exit", func() bool {
+	return harness.Until(ctx, exitTimeout, "the machine to answer or exit", func() bool {
 		return !m.Running() || !silent(m) && !slices.ContainsFunc(m.neighbours, silent)
 	}) == nil && m.Running()
 }
 
-// drawMachines returns the machines in a random order.
-func (n *nemesis) drawMachines() []*node {
+// shuffledMachines returns the machines in a random order.
+func (n *nemesis) shuffledMachines() []*node {
 	list := slices.Clone(n.c.all())
-	n.dice.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
+	n.rng.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
 	return list
 }

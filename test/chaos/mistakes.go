@@ -18,8 +18,8 @@ import (
 // Mistakes are the kinds of faults that operators cause. They need a second cluster.
 var Mistakes = []string{"address", "directory", "list", "signal"}
 
-// mistakeWays are the mistakes of each kind.
-var mistakeWays = map[string][]mistakeWay{
+// mistakeVariants lists the mistakes of each kind.
+var mistakeVariants = map[string][]mistakeVariant{
 	"address": {
 		{"wrong seed", (*mistake).wrongSeed},
 		{"wrong peer", (*mistake).wrongPeer},
@@ -34,11 +34,11 @@ var mistakeWays = map[string][]mistakeWay{
 		{"longer list", (*mistake).longerList},
 	},
 	"signal": {
-		{"SIGHUP", harmless(syscall.SIGHUP)},
-		{"SIGUSR1", harmless(syscall.SIGUSR1)},
-		{"SIGPIPE", harmless(syscall.SIGPIPE)},
-		{"SIGQUIT", fatal(syscall.SIGQUIT)},
-		{"SIGABRT", fatal(syscall.SIGABRT)},
+		{"SIGHUP", harmlessSignal(syscall.SIGHUP)},
+		{"SIGUSR1", harmlessSignal(syscall.SIGUSR1)},
+		{"SIGPIPE", harmlessSignal(syscall.SIGPIPE)},
+		{"SIGQUIT", fatalSignal(syscall.SIGQUIT)},
+		{"SIGABRT", fatalSignal(syscall.SIGABRT)},
 		{"SIGSTOP", (*mistake).freeze},
 	},
 }
@@ -49,48 +49,48 @@ const (
 	disksSwapped = "acceptors started on a neighbour's disk"
 )
 
-type mistakeWay struct {
+type mistakeVariant struct {
 	name string
 	make func(*mistake, context.Context) error
 }
 
-// mistake is one mistake while it lasts. Only one lasts at a time.
+// mistake is the state of one operator's mistake, until it is undone. Only one is active at a time.
 type mistake struct {
 	*nemesis
-	own, other *cluster // the operator works on own
+	own, other *cluster // the mistake is made on own
 
-	touched     []*node // processes that need not serve meanwhile
-	breaksOwn   bool    // own has no quorum meanwhile
-	confuses    bool    // it brings the two clusters into contact
-	restarted   []*node // processes that undo ends, and starts as usual
-	beforeStart func()  // called by undo between the two, if it is not nil
+	touched       []*node // processes that need not serve meanwhile
+	breaksOwn     bool    // own has no quorum meanwhile
+	mixesClusters bool    // the mistake brings the two clusters into contact
+	restarted     []*node // processes that undo kills and restarts with correct settings
+	beforeStart   func()  // if not nil, undo calls it before that restart
 }
 
-// mistakePhase makes each mistake of a kind once. Both clusters must serve while it lasts, and all their nodes after
-// it is undone.
+// mistakePhase makes each mistake of a kind once. Both clusters must serve while the mistake lasts, and all their nodes
+// must serve after it is undone.
 func (n *nemesis) mistakePhase(ctx context.Context, kind string, length time.Duration) error {
-	ways := mistakeWays[kind]
-	for _, i := range n.dice.Perm(len(ways)) {
-		m := &mistake{nemesis: n, own: n.c, other: n.c.twin}
-		if n.dice.IntN(3) == 0 {
+	variants := mistakeVariants[kind]
+	for _, i := range n.rng.Perm(len(variants)) {
+		m := &mistake{nemesis: n, own: n.c, other: n.c.second}
+		if n.rng.IntN(3) == 0 {
 			m.own, m.other = m.other, m.own
 		}
-		if err := m.play(ctx, ways[i], n.between(length/8, length/2)); err != nil {
-			return fmt.Errorf("%s: %w", ways[i].name, err)
+		if err := m.run(ctx, variants[i], n.randomDuration(length/8, length/2)); err != nil {
+			return fmt.Errorf("%s: %w", variants[i].name, err)
 		}
 	}
 	return n.c.awaitProgress(ctx)
 }
 
-func (m *mistake) play(ctx context.Context, way mistakeWay, length time.Duration) error {
+func (m *mistake) run(ctx context.Context, variant mistakeVariant, length time.Duration) error {
 	if err := m.awaitBoth(ctx); err != nil {
 		return fmt.Errorf("before it is made: %w", err)
 	}
-	if err := way.make(m, ctx); err != nil {
+	if err := variant.make(m, ctx); err != nil {
 		return err
 	}
-	m.c.report.Logf("%s: %s of the cluster with %s", way.name, local.ProcessOf(m.touched[0].ID), m.own.mark)
-	m.count(way.name, "a process by mistake")
+	m.c.report.Logf("%s: %s of the cluster with %s", variant.name, local.ProcessOf(m.touched[0].ID), m.own.mark)
+	m.count(variant.name, "a process by mistake")
 	sleep.For(ctx, length)
 	err := m.other.awaitService(ctx, m.touched...)
 	if err == nil && !m.breaksOwn {
@@ -100,7 +100,7 @@ func (m *mistake) play(ctx context.Context, way mistakeWay, length time.Duration
 		return fmt.Errorf("while it lasts: %w", err)
 	}
 	for _, c := range []*cluster{m.own, m.other} {
-		if m.confuses && c.checkBackup(ctx, m.touched...) {
+		if m.mixesClusters && c.checkBackup(ctx, m.touched...) {
 			m.counts[backupsChecked]++
 		}
 	}
@@ -113,11 +113,11 @@ func (m *mistake) play(ctx context.Context, way mistakeWay, length time.Duration
 	return nil
 }
 
-// awaitBoth waits until all nodes of both clusters are well and serve.
+// awaitBoth waits until all nodes of both clusters are healthy and serve.
 func (m *mistake) awaitBoth(ctx context.Context) error {
 	for _, c := range []*cluster{m.own, m.other} {
-		if err := c.whole(ctx); err != nil {
-			return fmt.Errorf("the cluster with %s: %w: %q", c.mark, err, c.sick(ctx))
+		if err := c.awaitHealthy(ctx); err != nil {
+			return fmt.Errorf("the cluster with %s: %w: %q", c.mark, err, c.unhealthyNodes(ctx))
 		}
 		if err := c.awaitService(ctx); err != nil {
 			return err
@@ -145,12 +145,12 @@ func (m *mistake) draw(roles ...paxos.RoleName) *node {
 	if len(roles) == 0 {
 		roles = paxos.Roles()
 	}
-	list := m.own.processesOf(roles[m.dice.IntN(len(roles))])
-	return list[m.dice.IntN(len(list))]
+	list := m.own.processesOf(roles[m.rng.IntN(len(roles))])
+	return list[m.rng.IntN(len(list))]
 }
 
-// namesake returns the other cluster's process with the same name.
-func (m *mistake) namesake(p *node) *node { return m.other.all()[slices.Index(m.own.all(), p)] }
+// counterpart returns the other cluster's process with the same name.
+func (m *mistake) counterpart(p *node) *node { return m.other.all()[slices.Index(m.own.all(), p)] }
 
 // stop stops processes as systemd does. undo starts them again.
 func (m *mistake) stop(processes ...*node) (err error) {
@@ -162,7 +162,7 @@ func (m *mistake) stop(processes ...*node) (err error) {
 }
 
 // restart starts a process again with other settings.
-func (m *mistake) restart(p *node, wrong launch) error {
+func (m *mistake) restart(p *node, wrong launchConfig) error {
 	if err := m.stop(p); err != nil {
 		return err
 	}
@@ -173,8 +173,8 @@ func (m *mistake) restart(p *node, wrong launch) error {
 // wrongSeed gives one entry of --machines or --join the address that the other cluster has for that name.
 func (m *mistake) wrongSeed(context.Context) error {
 	p := m.draw()
-	m.confuses = true
-	wrong, entry := m.own.launchOf(p), m.drawOther(p)
+	m.mixesClusters = true
+	wrong, entry := m.own.launchConfigOf(p), m.drawOther(p)
 	for i, seed := range wrong.seeds {
 		if local.ProcessOf(seed.ID) == local.ProcessOf(entry.ID) {
 			wrong.seeds[i] = m.other.seeds[i]
@@ -192,34 +192,34 @@ func (m *mistake) drawOther(p *node, roles ...paxos.RoleName) *node {
 	}
 }
 
-// wrongPeer fixes the address of a node, by --peers, at that of its namesake.
+// wrongPeer uses --peers to pin a node's address to that of its counterpart in the other cluster.
 func (m *mistake) wrongPeer(context.Context) error {
 	p := m.draw()
-	peer := m.namesake(m.drawOther(p, paxos.AcceptorRole, paxos.LearnerRole))
+	peer := m.counterpart(m.drawOther(p, paxos.AcceptorRole, paxos.LearnerRole))
 	if m.own.machines {
-		peer = peer.neighbours[m.dice.IntN(len(peer.neighbours))]
+		peer = peer.neighbours[m.rng.IntN(len(peer.neighbours))]
 	}
-	wrong := m.own.launchOf(p)
-	m.confuses = true
+	wrong := m.own.launchConfigOf(p)
+	m.mixesClusters = true
 	wrong.flags = []string{"--peers", string(peer.ID) + "=" + peer.Address}
 	return m.restart(p, wrong)
 }
 
-// reuseAddress stops a process, and moves one of the other cluster to its address, as happens with pods.
+// reuseAddress stops a process, and moves a process of the other cluster to its address, as happens with pods.
 func (m *mistake) reuseAddress(context.Context) error {
-	gone := m.draw()
-	stranger := m.namesake(gone)
-	if m.dice.IntN(2) == 0 {
-		stranger = m.namesake(m.draw())
+	stopped := m.draw()
+	stranger := m.counterpart(stopped)
+	if m.rng.IntN(2) == 0 {
+		stranger = m.counterpart(m.draw())
 	}
-	if err := m.stop(gone); err != nil {
+	if err := m.stop(stopped); err != nil {
 		return err
 	}
-	m.confuses = true
-	m.own.lent.set(gone)
+	m.mixesClusters = true
+	m.own.lent.set(stopped)
 	m.beforeStart = func() { m.own.lent.set(nil) }
-	moved := m.other.launchOf(stranger)
-	moved.node.Address, moved.node.Gossip = gone.Address, gone.Gossip
+	moved := m.other.launchConfigOf(stranger)
+	moved.node.Address, moved.node.Gossip = stopped.Address, stopped.Gossip
 	return m.restart(stranger, moved)
 }
 
@@ -234,19 +234,20 @@ func (m *mistake) swapWithin(context.Context) error {
 	return m.swap(a, b, m.own)
 }
 
-// swapBetween gives a process the directory of its namesake, and the other way round.
+// swapBetween swaps the directories of a process and its counterpart in the other cluster.
 func (m *mistake) swapBetween(context.Context) error {
 	a := m.draw(paxos.AcceptorRole, paxos.LearnerRole)
-	m.confuses = true
-	return m.swap(a, m.namesake(a), m.other)
+	m.mixesClusters = true
+	return m.swap(a, m.counterpart(a), m.other)
 }
 
-// swap starts a, and b of the cluster ofB, on each other's directories. They may refuse, and exit.
+// swap starts a and b on each other's directories. b belongs to the cluster ofB. Both may refuse the directory and
+// exit.
 func (m *mistake) swap(a, b *node, ofB *cluster) error {
 	if err := m.stop(a, b); err != nil {
 		return err
 	}
-	wrongA, wrongB := m.own.launchOf(a), ofB.launchOf(b)
+	wrongA, wrongB := m.own.launchConfigOf(a), ofB.launchConfigOf(b)
 	wrongA.data, wrongB.data = wrongB.data, wrongA.data
 	wrongA.traces, wrongB.traces = wrongB.traces, wrongA.traces
 	a.mistaken, b.mistaken = &wrongA, &wrongB
@@ -254,13 +255,13 @@ func (m *mistake) swap(a, b *node, ofB *cluster) error {
 	return errors.Join(a.Start(mayExit), b.Start(mayExit))
 }
 
-// shorterList leaves one acceptor or machine out of a process's list, or all others.
+// shorterList removes one acceptor or machine from a process's list of seeds, or all but the process itself.
 func (m *mistake) shorterList(context.Context) error {
 	p := m.draw()
-	wrong, all := m.own.launchOf(p), m.own.machines && m.dice.IntN(2) == 0
-	left := local.ProcessOf(m.drawOther(p, paxos.AcceptorRole).ID)
+	wrong, all := m.own.launchConfigOf(p), m.own.machines && m.rng.IntN(2) == 0
+	omitted := local.ProcessOf(m.drawOther(p, paxos.AcceptorRole).ID)
 	wrong.seeds = slices.DeleteFunc(wrong.seeds, func(seed local.Node) bool {
-		return local.ProcessOf(seed.ID) == left || all && local.ProcessOf(seed.ID) != local.ProcessOf(p.ID)
+		return local.ProcessOf(seed.ID) == omitted || all && local.ProcessOf(seed.ID) != local.ProcessOf(p.ID)
 	})
 	return m.restart(p, wrong)
 }
@@ -268,13 +269,13 @@ func (m *mistake) shorterList(context.Context) error {
 // longerList adds an acceptor that does not exist to a process's list.
 func (m *mistake) longerList(context.Context) error {
 	p := m.draw()
-	wrong := m.own.launchOf(p)
+	wrong := m.own.launchConfigOf(p)
 	wrong.flags = []string{"--acceptors", "m4-acceptor"}
 	return m.restart(p, wrong)
 }
 
-// harmless sends a signal that must not end a process. The harness reports an exit.
-func harmless(signal syscall.Signal) func(*mistake, context.Context) error {
+// harmlessSignal sends a signal that must not end a process. The harness reports an exit.
+func harmlessSignal(signal syscall.Signal) func(*mistake, context.Context) error {
 	return func(m *mistake, _ context.Context) error {
 		m.touched = []*node{m.draw()}
 		return m.touched[0].Signal(signal, false)
@@ -284,12 +285,12 @@ func harmless(signal syscall.Signal) func(*mistake, context.Context) error {
 // usageExit is the exit code after which systemd's unit does not restart a node.
 const usageExit = 2
 
-// fatal sends a signal that ends a process, which must end in a way that systemd restarts.
-func fatal(signal syscall.Signal) func(*mistake, context.Context) error {
+// fatalSignal sends a signal that ends a process, which must end in a way that systemd restarts.
+func fatalSignal(signal syscall.Signal) func(*mistake, context.Context) error {
 	return func(m *mistake, ctx context.Context) error {
 		p := m.draw()
-		if m.counts["leaders ended by a signal"] < leastLeaders { // a short run needs them for its elections
-			m.own, m.other = m.c, m.c.twin
+		if m.counts["leaders ended by a signal"] < minLeaderChanges { // a short run needs these leader changes
+			m.own, m.other = m.c, m.c.second
 			p = m.leaderOr(ctx, m.draw(paxos.ProposerRole))
 			m.counts["leaders ended by a signal"]++
 		}
@@ -306,7 +307,7 @@ func fatal(signal syscall.Signal) func(*mistake, context.Context) error {
 
 // leaderOr returns the process of own that leads, or else p.
 func (m *mistake) leaderOr(ctx context.Context, p *node) *node {
-	leader, _ := m.own.leads(ctx)
+	leader, _ := m.own.findLeader(ctx)
 	for _, candidate := range m.own.processesOf(paxos.ProposerRole) {
 		if local.ProcessOf(candidate.ID) == local.ProcessOf(leader.Node) {
 			return candidate

@@ -10,9 +10,9 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// model builds a model of one key from a step function. The function reports whether an answer is right in a state, and
-// returns the next state.
-func model[S comparable](step func(state S, in asked, out told) (bool, S)) porcupine.Model {
+// newModel builds a model of one key from a step function. The function reports whether an answer is right in a state,
+// and returns the next state.
+func newModel[S comparable](step func(state S, in opInput, out opOutput) (bool, S)) porcupine.Model {
 	return porcupine.Model{
 		Partition: byKey,
 		Init:      func() any { var none S; return none },
@@ -20,13 +20,13 @@ func model[S comparable](step func(state S, in asked, out told) (bool, S)) porcu
 			return fmt.Sprintf("%+v -> %+v", in, out)
 		},
 		Step: func(state, in, out any) (bool, any) {
-			return step(state.(S), in.(asked), out.(told))
+			return step(state.(S), in.(opInput), out.(opOutput))
 		},
 	}
 }
 
-// registers hold a value, "" if they are not there.
-var registers = model(func(state string, in asked, out told) (bool, string) {
+// registerModel models a key that holds one value, or "" if the key does not exist. Its last cases are for swaps.
+var registerModel = newModel(func(state string, in opInput, out opOutput) (bool, string) {
 	switch in.kind {
 	case "read":
 		return out.value == state, state
@@ -34,9 +34,9 @@ var registers = model(func(state string, in asked, out told) (bool, string) {
 		return true, in.value
 	}
 	switch matches := state == in.old; {
-	case out.fate == acknowledged:
+	case out.outcome == acknowledged:
 		return matches, in.value
-	case out.fate == declined:
+	case out.outcome == declined:
 		return !matches && out.value == state, state
 	case matches:
 		return true, in.value
@@ -44,9 +44,8 @@ var registers = model(func(state string, in asked, out told) (bool, string) {
 	return true, state
 })
 
-// lists hold items, with commas between them. An append's answer shows
-// how many items there are now.
-var lists = model(func(state string, in asked, out told) (bool, string) {
+// listModel models a list of items, separated by commas. An append's output has the new number of items.
+var listModel = newModel(func(state string, in opInput, out opOutput) (bool, string) {
 	if in.kind == "read" {
 		return out.value == state, state
 	}
@@ -54,16 +53,15 @@ var lists = model(func(state string, in asked, out told) (bool, string) {
 	if state != "" {
 		next = state + "," + in.value
 	}
-	return out.fate == unknown && out.count == 0 || out.count == len(strings.Split(next, ",")), next
+	return out.outcome == unknown && out.count == 0 || out.count == len(strings.Split(next, ",")), next
 })
 
-// counters hold a number; every increment adds one, and its answer shows the
-// sum.
-var counters = model(func(state int, in asked, out told) (bool, int) {
+// counterModel models a number. Every increment adds one, and its output has the sum.
+var counterModel = newModel(func(state int, in opInput, out opOutput) (bool, int) {
 	if in.kind == "read" {
 		return out.value == strconv.Itoa(state) || out.value == "" && state == 0, state
 	}
-	return out.fate == unknown || out.value == strconv.Itoa(state+1), state + 1
+	return out.outcome == unknown || out.value == strconv.Itoa(state+1), state + 1
 })
 
 // lockState is a lock's last known holder, the highest token that is known to be lost, and the record that holders
@@ -73,10 +71,10 @@ type lockState struct {
 	record       string
 }
 
-// locks is the model in which only a lock's holder may write. The history does not show when a lease expires, so a
+// lockModel models a lock whose record only the holder may write. The history does not show when a lease expires, so a
 // token may be lost at any time. But once another user holds the lock, or a token was refused or released, no write
 // with that token may take effect.
-var locks = model(func(state lockState, in asked, out told) (bool, lockState) {
+var lockModel = newModel(func(state lockState, in opInput, out opOutput) (bool, lockState) {
 	valid := in.token == state.holder && in.token > state.lost
 	next := state
 	switch {
@@ -85,10 +83,10 @@ var locks = model(func(state lockState, in asked, out told) (bool, lockState) {
 	case in.kind == "acquire":
 		next.holder = out.token
 		return out.token > state.holder, next
-	case in.kind == "release", out.fate == declined:
+	case in.kind == "release", out.outcome == declined:
 		next.lost = max(state.lost, in.token)
 		return true, next
-	case out.fate == acknowledged:
+	case out.outcome == acknowledged:
 		next.record = in.value
 		return valid, next
 	case valid:

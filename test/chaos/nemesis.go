@@ -15,27 +15,27 @@ import (
 )
 
 // nemesis injects faults into a running cluster, and repairs them. Each role has at most one fault at a time, on one
-// node, so a quorum or the other of two nodes remains. The exceptions are slow disks, which may hit all acceptors, and
-// power cuts. With machines, one is broken at a time.
+// node, so a quorum of acceptors and one node of each other role remain. The exceptions are slow disks, which may hit
+// all acceptors, and power cuts. With machines, only one machine has a fault at a time.
 type nemesis struct {
-	c      *cluster
-	dice   *rand.Rand
-	broken map[paxos.RoleName]broken
-	mended map[paxos.RoleName]time.Time // when the last fault of a role ended
-	counts map[string]int64             // of faults, by what was done and to whom
-	gap    time.Duration                // between two faults at least, and a quarter of the most
-	phases int64
-	failed error // the nemesis' own trouble: it cannot go on
+	c          *cluster
+	rng        *rand.Rand
+	active     map[paxos.RoleName]activeFault
+	repairedAt map[paxos.RoleName]time.Time // when the last fault of a role ended
+	counts     map[string]int64             // counts of faults, by variant and by target
+	gap        time.Duration                // the time between two faults is 1 to 4 times this
+	phases     int64
+	err        error // the first error of the nemesis itself, which ends the run
 }
 
-// card is a planned fault: its kind and its target.
-type card struct{ how, whom string }
+// plannedFault is a variant of a fault, such as "short write", and its target, such as "leader".
+type plannedFault struct{ variant, target string }
 
-// broken is a node with a fault, and the time of its repair.
-type broken struct {
-	victim *node // which is claimed until then
+// activeFault is a fault that was injected and is not yet repaired.
+type activeFault struct {
+	victim *node // claimed until the repair
 	until  time.Time
-	mend   func() error
+	repair func() error
 }
 
 // Faults are the kinds of faults, each of which has a phase of its own.
@@ -45,62 +45,63 @@ var Faults = []string{"kill", "pause", "stop", "cut", "disk", "slow", "power"}
 var MachineFaults = append(slices.Clone(Faults), "loss", "rollback")
 
 var (
-	anybody = []string{"leader", "proposer", "acceptor", "learner", "client"}
-	// ways lists the faults of each kind, and their possible targets.
-	ways = map[string]struct{ how, whom []string }{
-		"kill":  {[]string{"kill"}, anybody},
-		"pause": {[]string{"pause"}, anybody},
-		"stop":  {[]string{"stop"}, anybody},
-		"cut":   {[]string{"cut off", "deaf", "mute"}, anybody},
+	anyTarget = []string{"leader", "proposer", "acceptor", "learner", "client"}
+	// faultVariants lists the variants of each kind of fault, and their possible targets.
+	faultVariants = map[string]struct{ variants, targets []string }{
+		"kill":  {[]string{"kill"}, anyTarget},
+		"pause": {[]string{"pause"}, anyTarget},
+		"stop":  {[]string{"stop"}, anyTarget},
+		"cut":   {[]string{"cut off", "deaf", "mute"}, anyTarget},
 		"disk":  {[]string{"failed write", "failed sync", "full disk", "short write"}, []string{"acceptor", "acceptor", "learner"}},
 		"slow":  {[]string{"slow disk"}, []string{"acceptor", "learner", "acceptors"}},
-		// These have phases of their own, and no cards.
-		"loss":     {how: []string{lostVolume}},
-		"rollback": {how: []string{oldVolume}},
-		"damage":   {how: []string{flippedValue, flippedHead, lostPack}},
+		// These kinds have their own phase functions, and planFaults omits them.
+		"loss":     {variants: []string{lostVolume}},
+		"rollback": {variants: []string{oldVolume}},
+		"damage":   {variants: []string{flippedValue, flippedHead, lostPack}},
 	}
 )
 
-func newNemesis(c *cluster, dice *rand.Rand) *nemesis {
-	return &nemesis{c: c, dice: dice, broken: map[paxos.RoleName]broken{}, counts: map[string]int64{},
-		mended: map[paxos.RoleName]time.Time{}, gap: 100 * time.Millisecond}
+func newNemesis(c *cluster, rng *rand.Rand) *nemesis {
+	return &nemesis{c: c, rng: rng, active: map[paxos.RoleName]activeFault{}, counts: map[string]int64{},
+		repairedAt: map[paxos.RoleName]time.Time{}, gap: 100 * time.Millisecond}
 }
 
-// deck returns one card for each fault of these kinds and each possible target. One card of each fault comes first, so
-// that even a short phase has them all.
-func (n *nemesis) deck(kinds []string) (deck []card) {
+// planFaults returns every combination of a variant of these kinds and a target, shuffled. Each variant appears once
+// before any appears again, so that even a short phase has all variants.
+func (n *nemesis) planFaults(kinds []string) (plan []plannedFault) {
 	type way struct {
-		how  string
-		whom []string
+		variant string
+		target  []string
 	}
 	var all []way
-	most := 0
+	maxTargets := 0
 	for _, kind := range kinds {
-		for _, how := range ways[kind].how {
-			whom := slices.Clone(ways[kind].whom)
-			n.dice.Shuffle(len(whom), func(i, j int) { whom[i], whom[j] = whom[j], whom[i] })
-			all, most = append(all, way{how, whom}), max(most, len(whom))
+		for _, variant := range faultVariants[kind].variants {
+			target := slices.Clone(faultVariants[kind].targets)
+			n.rng.Shuffle(len(target), func(i, j int) { target[i], target[j] = target[j], target[i] })
+			all, maxTargets = append(all, way{variant, target}), max(maxTargets, len(target))
 		}
 	}
-	for i := range most {
-		n.dice.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
+	for i := range maxTargets {
+		n.rng.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 		for _, w := range all {
-			if i < len(w.whom) {
-				deck = append(deck, card{w.how, w.whom[i]})
+			if i < len(w.target) {
+				plan = append(plan, plannedFault{w.variant, w.target[i]})
 			}
 		}
 	}
-	return deck
+	return plan
 }
 
 // run runs the phases of all kinds in random order, at least once and until enough returns true.
 func (n *nemesis) run(ctx context.Context, kinds []string, length time.Duration, enough func() bool) error {
 	phases := slices.Clone(kinds)
-	if len(kinds) > 2 && slices.ContainsFunc(kinds, func(kind string) bool { return len(ways[kind].whom) > 0 }) {
+	if len(kinds) > 2 && slices.ContainsFunc(kinds,
+		func(kind string) bool { return len(faultVariants[kind].targets) > 0 }) {
 		phases = append(phases, "all kinds")
 	}
 	for first := true; first || !enough(); first = false {
-		n.dice.Shuffle(len(phases), func(i, j int) { phases[i], phases[j] = phases[j], phases[i] })
+		n.rng.Shuffle(len(phases), func(i, j int) { phases[i], phases[j] = phases[j], phases[i] })
 		for _, p := range phases {
 			if !first && enough() {
 				return nil
@@ -113,20 +114,21 @@ func (n *nemesis) run(ctx context.Context, kinds []string, length time.Duration,
 	return nil
 }
 
-// least is how many reads, and how many writes, must succeed in a phase: a store that answers nobody during a fault is
-// correct but useless. On a slow host a phase waits for them, up to patience times its length.
+// minSuccesses is how many reads, and how many writes, must succeed in a phase: a store that answers no request during
+// a fault is correct but useless. On a slow host a phase waits for them, up to maxPhaseFactor times its length.
 const (
-	least    = 20
-	patience = 12
+	minSuccesses   = 20
+	maxPhaseFactor = 12
 )
 
-// lasts returns a function that reports whether a phase should go on.
-func (n *nemesis) lasts(length time.Duration) func() bool {
+// phaseCondition returns a function that reports whether a phase should go on.
+func (n *nemesis) phaseCondition(length time.Duration) func() bool {
 	began, report := time.Now(), n.c.report
-	reads, writes := report.reads.Load()+least, report.writes.Load()+least
+	reads, writes := report.reads.Load()+minSuccesses, report.writes.Load()+minSuccesses
 	return func() bool {
 		took := time.Since(began)
-		return took < length || took < patience*length && (report.reads.Load() < reads || report.writes.Load() < writes)
+		return took < length || took < maxPhaseFactor*length &&
+			(report.reads.Load() < reads || report.writes.Load() < writes)
 	}
 }
 
@@ -150,159 +152,165 @@ func (n *nemesis) phase(ctx context.Context, name string, kinds []string, length
 	case "address", "directory", "list", "signal":
 		err = n.mistakePhase(ctx, name, length)
 	case "all kinds":
-		err = n.strikes(ctx, kinds, length)
+		err = n.injectFaults(ctx, kinds, length)
 	default:
-		err = n.strikes(ctx, []string{name}, length)
+		err = n.injectFaults(ctx, []string{name}, length)
 	}
 	if err == nil {
-		err = n.failed
+		err = n.err
 	}
 	reads, writes, faults = report.reads.Load()-reads, report.writes.Load()-writes, n.counts["faults"]-faults
 	n.phases++
 	report.Logf("phase %q: %d faults, %d reads and %d writes succeeded", name, faults, reads, writes)
-	if err == nil && (reads < least || writes < least) {
+	if err == nil && (reads < minSuccesses || writes < minSuccesses) {
 		report.Errorf("too little succeeded in the phase of %q: %d reads, %d writes", name, reads, writes)
 	}
 	return err
 }
 
-// strikes injects the faults of cards for a while, and then repairs everything.
-func (n *nemesis) strikes(ctx context.Context, kinds []string, length time.Duration) error {
+// injectFaults injects faults of these kinds for a while, and then repairs them all.
+func (n *nemesis) injectFaults(ctx context.Context, kinds []string, length time.Duration) error {
 	ticker := time.NewTicker(20 * time.Millisecond)
 	defer ticker.Stop()
-	lasts, began := n.lasts(length), time.Now()
-	next, limit := began, began.Add(patience*length)
-	goesOn := func() bool { return lasts() || len(kinds) == 1 && n.unplayed(kinds) && time.Now().Before(limit) }
-	var deck []card
-	for now := next; goesOn() && n.failed == nil && ctx.Err() == nil; now = <-ticker.C {
-		n.mend(now)
-		if len(deck) == 0 {
-			deck = n.deck(kinds)
+	keepGoing, began := n.phaseCondition(length), time.Now()
+	next, limit := began, began.Add(maxPhaseFactor*length)
+	goesOn := func() bool {
+		return keepGoing() || len(kinds) == 1 && n.hasUninjected(kinds) && time.Now().Before(limit)
+	}
+	var plan []plannedFault
+	for now := next; goesOn() && n.err == nil && ctx.Err() == nil; now = <-ticker.C {
+		n.repairDue(now)
+		if len(plan) == 0 {
+			plan = n.planFaults(kinds)
 		}
 		if now.After(next) {
-			deck = n.strike(ctx, deck)
-			// On a slow host, nodes that are struck at a fixed rate never finish their start.
-			next = now.Add(n.between(n.gap, 4*n.gap) * max(1, now.Sub(began)/length))
+			plan = n.injectNext(ctx, plan)
+			// Lengthen the gaps if the phase overruns. On a slow host, nodes that are hit at a fixed rate never finish
+			// starting.
+			next = now.Add(n.randomDuration(n.gap, 4*n.gap) * max(1, now.Sub(began)/length))
 		}
 	}
-	n.mend(time.Now().Add(time.Hour))
+	n.repairDue(time.Now().Add(time.Hour))
 	return context.Cause(ctx)
 }
 
-func (n *nemesis) between(least, most time.Duration) time.Duration {
-	return least + time.Duration(n.dice.Int64N(int64(most-least)))
+func (n *nemesis) randomDuration(low, high time.Duration) time.Duration {
+	return low + time.Duration(n.rng.Int64N(int64(high-low)))
 }
 
-func (n *nemesis) mend(now time.Time) {
-	for role, b := range n.broken {
+// repairDue repairs the faults that end before now.
+func (n *nemesis) repairDue(now time.Time) {
+	for role, b := range n.active {
 		if now.After(b.until) {
-			n.must(b.mend())
+			n.recordError(b.repair())
 			b.victim.claim.Unlock()
-			delete(n.broken, role)
-			n.mended[role] = time.Now()
+			delete(n.active, role)
+			n.repairedAt[role] = time.Now()
 		}
 	}
 }
 
-func (n *nemesis) must(err error) {
-	if err != nil && n.failed == nil {
-		n.failed = err
+func (n *nemesis) recordError(err error) {
+	if err != nil && n.err == nil {
+		n.err = err
 	}
 }
 
-// strike injects the first fault of the deck that is allowed now, and returns the remaining cards.
-func (n *nemesis) strike(ctx context.Context, deck []card) []card {
-	if n.c.machines && (len(n.broken) > 0 || !n.c.acceptorsAnswer(ctx)) {
-		return deck // a machine that is still starting is broken, and a second one would leave no quorum
+// injectNext injects the first fault of the plan that is allowed now, and returns the rest of the plan.
+func (n *nemesis) injectNext(ctx context.Context, plan []plannedFault) []plannedFault {
+	if n.c.machines && (len(n.active) > 0 || !n.c.acceptorsAnswer(ctx)) {
+		return plan // a machine is faulty or still starting, so another fault would leave no quorum
 	}
-	for i, k := range deck {
-		role := roleOf(k.whom)
-		if _, busy := n.broken[role]; !busy && !n.spares(role) && n.hit(ctx, k, role) {
-			return append(deck[:i:i], deck[i+1:]...)
+	for i, k := range plan {
+		role := roleOf(k.target)
+		if _, busy := n.active[role]; !busy && !n.isRecovering(role) && n.inject(ctx, k, role) {
+			return append(plan[:i:i], plan[i+1:]...)
 		}
 	}
-	return deck
+	return plan
 }
 
-// respite is enough for an election and for healing.
-const respite = 3 * healAfter
+// recoveryTime is enough for an election and for healing.
+const recoveryTime = 3 * healAfter
 
-// spares reports whether a role is left alone for now. While a member is lost, faults that follow each other without a
-// gap would leave no quorum for a whole phase.
-func (n *nemesis) spares(role paxos.RoleName) bool {
-	return (role == paxos.AcceptorRole || role == paxos.LearnerRole) && n.c.fragile.Load() &&
-		time.Since(n.mended[role]) < respite
+// isRecovering reports whether a role must get no fault now. While a member is lost, faults without a gap between them
+// would leave no quorum for a whole phase.
+func (n *nemesis) isRecovering(role paxos.RoleName) bool {
+	return (role == paxos.AcceptorRole || role == paxos.LearnerRole) && n.c.memberLost.Load() &&
+		time.Since(n.repairedAt[role]) < recoveryTime
 }
 
-// unplayed reports whether some fault of these kinds has not been injected yet.
-func (n *nemesis) unplayed(kinds []string) bool {
+// hasUninjected reports whether some fault of these kinds has not been injected yet.
+func (n *nemesis) hasUninjected(kinds []string) bool {
 	return slices.ContainsFunc(kinds, func(kind string) bool {
-		return slices.ContainsFunc(ways[kind].how, func(how string) bool { return n.counts["fault: "+how] == 0 })
+		return slices.ContainsFunc(faultVariants[kind].variants,
+			func(variant string) bool { return n.counts["fault: "+variant] == 0 })
 	})
 }
 
-func roleOf(whom string) paxos.RoleName {
-	switch whom {
+func roleOf(target string) paxos.RoleName {
+	switch target {
 	case "leader":
 		return paxos.ProposerRole
 	case "acceptors":
 		return paxos.AcceptorRole
 	}
-	return paxos.RoleName(whom)
+	return paxos.RoleName(target)
 }
 
-// hit injects a card's fault, unless the operator is working on the target.
-func (n *nemesis) hit(ctx context.Context, k card, role paxos.RoleName) bool {
+// inject injects a planned fault. It returns false if the operator is working on the target.
+func (n *nemesis) inject(ctx context.Context, k plannedFault, role paxos.RoleName) bool {
 	nodes := n.c.processesOf(role)
-	victim := nodes[n.dice.IntN(len(nodes))]
-	if k.whom == "leader" {
-		leader, _ := n.c.leads(ctx)
+	victim := nodes[n.rng.IntN(len(nodes))]
+	if k.target == "leader" {
+		leader, _ := n.c.findLeader(ctx)
 		leads := func(p *node) bool { return local.ProcessOf(p.ID) == local.ProcessOf(leader.Node) }
 		if i := slices.IndexFunc(nodes, leads); i >= 0 {
 			victim = nodes[i]
 		} else {
-			k.whom = "proposer" // nobody leads at the moment; hit somebody
+			k.target = "proposer" // there is no leader now, so any proposer is hit
 		}
 	}
-	if n.c.machines && k.whom != "leader" && k.whom != "acceptors" {
-		k.whom = "machine"
+	if n.c.machines && k.target != "leader" && k.target != "acceptors" {
+		k.target = "machine"
 	}
 	if !victim.tryClaim() {
 		return false
 	}
-	b := broken{victim: victim, until: time.Now().Add(n.between(200*time.Millisecond, 1200*time.Millisecond))}
-	b.mend = func() error { return n.c.start(victim) }
-	switch k.how {
+	b := activeFault{victim: victim, until: time.Now().Add(n.randomDuration(200*time.Millisecond,
+		1200*time.Millisecond))}
+	b.repair = func() error { return n.c.start(victim) }
+	switch k.variant {
 	case "kill":
-		n.must(victim.End(syscall.SIGKILL))
+		n.recordError(victim.End(syscall.SIGKILL))
 	case "stop":
-		n.must(victim.End(syscall.SIGTERM))
+		n.recordError(victim.End(syscall.SIGTERM))
 	case "pause":
 		n.pause(victim, &b)
 	case "cut off", "deaf", "mute":
-		n.cut(victim, k.how, &b)
+		n.cut(victim, k.variant, &b)
 	case "slow disk":
-		n.slow(victim, k.whom, &b)
+		n.slowDisks(victim, k.target, &b)
 	default:
-		n.spoil(victim, k.how, &b)
+		n.failDisk(victim, k.variant, &b)
 	}
-	n.broken[role] = b
-	n.count(k.how, k.whom)
+	n.active[role] = b
+	n.count(k.variant, k.target)
 	return true
 }
 
-func (n *nemesis) count(how, whom string) {
+func (n *nemesis) count(variant, target string) {
 	n.counts["faults"]++
-	n.counts["fault: "+how]++
-	n.counts["hit: "+whom]++
+	n.counts["fault: "+variant]++
+	n.counts["hit: "+target]++
 }
 
-// judge reports each fault that was never injected, on any node.
-func (n *nemesis) judge(kinds []string) {
+// checkCoverage reports each required fault or event that never happened.
+func (n *nemesis) checkCoverage(kinds []string) {
 	for _, kind := range kinds {
-		for _, how := range ways[kind].how {
-			if n.counts["fault: "+how] == 0 {
-				n.c.report.Errorf("too little happened: no fault of the kind %q", how)
+		for _, variant := range faultVariants[kind].variants {
+			if n.counts["fault: "+variant] == 0 {
+				n.c.report.Errorf("too little happened: no fault of the kind %q", variant)
 			}
 		}
 	}

@@ -15,17 +15,17 @@ type node struct {
 	*host
 	harness.Process
 
-	secure   bool    // it speaks TLS
-	mistaken *launch // the settings of its next start, if they are wrong
-	// neighbours are the other nodes of a machine. They can be asked, but have no host or process of their own.
+	secure   bool          // it speaks TLS
+	mistaken *launchConfig // the settings of its next start, if they are wrong
+	// neighbours are the other nodes of a machine. They answer requests, but have no host or process of their own.
 	neighbours []*node
 
-	// claim is held by whoever breaks, starts or retires the node. The nemesis holds it for as long as a fault lasts.
+	// claim must be held to break, start or retire the node. The nemesis holds it for as long as a fault lasts.
 	claim   sync.Mutex
-	retired bool // under claim: its host may be another node's by now
+	retired bool // guarded by claim; if set, the host may belong to another node
 }
 
-// tryClaim claims the node, unless somebody else has, or it is retired.
+// tryClaim locks claim, unless it is already locked or the node is retired.
 func (n *node) tryClaim() bool {
 	if !n.claim.TryLock() {
 		return false

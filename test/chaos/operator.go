@@ -23,15 +23,15 @@ import (
 )
 
 const (
-	healAfter = time.Second // the least that nodes take
+	healAfter = time.Second // the minimum that nodes accept for --heal-after
 	// idsPerRole is low, so that ids are reused, with empty directories.
 	idsPerRole = 8
-	// mostDisks is the number of acceptor disks after which only learners change. One step adds fewer than eight.
-	mostDisks = audit.MaxAcceptors - 8
+	// maxDisks is the number of acceptor disks after which only learners change. One step adds fewer than eight.
+	maxDisks = audit.MaxAcceptors - 8
 	// stepLimit bounds each wait of the operator. Faults go on meanwhile, and a change needs a moment with a quorum.
 	stepLimit = 2 * time.Minute
-	// leastChanges must be completed while the nemesis is at work.
-	leastChanges = 3
+	// minChanges is how many changes must be completed while the nemesis runs.
+	minChanges = 3
 )
 
 // These are the names of the totals.
@@ -41,21 +41,21 @@ const (
 	disksHealed        = "disks healed"
 )
 
-// operator changes the members of a running cluster, one step after the other, while the nemesis breaks it. Between two
-// steps the configuration is complete, and the acceptors and learners in service are its members.
+// operator changes the members of a running cluster, one step after another, while the nemesis injects faults. Between
+// two steps the configuration is complete, and the acceptors and learners in service are its members.
 type operator struct {
-	c       *cluster
-	program string
-	dice    *rand.Rand
-	client  *client.Client
-	counts  map[string]int64
-	calm    atomic.Bool // the nemesis has ended
+	c           *cluster
+	program     string
+	rng         *rand.Rand
+	client      *client.Client
+	counts      map[string]int64
+	nemesisDone atomic.Bool
 
 	// current is the configuration that the last change made.
 	current *paxos.Configuration
 	// members has the node of each id that is listed, or is about to be.
 	members map[paxos.NodeID]*node
-	disks   int // that acceptors have begun with
+	disks   int // number of acceptor disks used so far
 	// oldDisks are the disks of members that were killed and then replaced, oldest first.
 	oldDisks []oldDisk
 }
@@ -66,18 +66,18 @@ type oldDisk struct {
 	files files
 }
 
-func newOperator(c *cluster, program string, dice *rand.Rand) *operator {
-	o := &operator{c: c, program: program, dice: dice, counts: map[string]int64{}, members: map[paxos.NodeID]*node{}}
-	for _, n := range append(c.of(paxos.AcceptorRole), c.of(paxos.LearnerRole)...) {
+func newOperator(c *cluster, program string, rng *rand.Rand) *operator {
+	o := &operator{c: c, program: program, rng: rng, counts: map[string]int64{}, members: map[paxos.NodeID]*node{}}
+	for _, n := range append(c.nodesOf(paxos.AcceptorRole), c.nodesOf(paxos.LearnerRole)...) {
 		o.members[n.ID] = n
 	}
-	o.disks = len(c.of(paxos.AcceptorRole))
+	o.disks = len(c.nodesOf(paxos.AcceptorRole))
 	return o
 }
 
 // run takes every step once, in random order, and repeats that until the nemesis has ended.
 func (o *operator) run(ctx context.Context) (err error) {
-	o.client, err = client.New([]string{o.c.of(paxos.LearnerRole)[0].url("")},
+	o.client, err = client.New([]string{o.c.nodesOf(paxos.LearnerRole)[0].url("")},
 		client.WithHTTPClient(&http.Client{Transport: o.c.operator.Transport}))
 	if err != nil {
 		return err
@@ -89,19 +89,19 @@ func (o *operator) run(ctx context.Context) (err error) {
 	}); err != nil {
 		return err
 	}
-	for first := true; first || !o.calm.Load(); first = false {
-		for _, s := range o.deck() {
-			if !first && o.calm.Load() {
+	for first := true; first || !o.nemesisDone.Load(); first = false {
+		for _, s := range o.shuffledSteps() {
+			if !first && o.nemesisDone.Load() {
 				break
 			}
-			if o.disks >= mostDisks {
+			if o.disks >= maxDisks {
 				s = learnerStep
 			}
 			began := time.Now()
-			if err := s.take(o, ctx); err != nil {
+			if err := s.run(o, ctx); err != nil {
 				return fmt.Errorf("in the step %q: %w", s.name, err)
 			}
-			o.c.fragile.Store(false)
+			o.c.memberLost.Store(false)
 			o.counts["members: "+s.name]++
 			c := o.current
 			o.c.report.Logf("step %q took %v: configuration %d has %v, quorums %d and %d, and %v", s.name,
@@ -111,15 +111,15 @@ func (o *operator) run(ctx context.Context) (err error) {
 	return nil
 }
 
-// judge reports the steps that happened too seldom.
-func (o *operator) judge() {
-	least := map[string]int64{changesUnderFaults: leastChanges, disksHealed: 2}
+// checkCoverage reports the steps that happened too rarely.
+func (o *operator) checkCoverage() {
+	minimums := map[string]int64{changesUnderFaults: minChanges, disksHealed: 2}
 	for _, s := range steps {
-		least["members: "+s.name] = 1
+		minimums["members: "+s.name] = 1
 	}
-	for _, what := range slices.Sorted(maps.Keys(least)) {
-		if n := o.counts[what]; n < least[what] {
-			o.c.report.Errorf("too little happened: %d of %q, at least %d are needed", n, what, least[what])
+	for _, what := range slices.Sorted(maps.Keys(minimums)) {
+		if n := o.counts[what]; n < minimums[what] {
+			o.c.report.Errorf("too little happened: %d of %q, at least %d are needed", n, what, minimums[what])
 		}
 	}
 }
@@ -127,7 +127,7 @@ func (o *operator) judge() {
 // launch starts a node on a free host whose directory has these files.
 func (o *operator) launch(id paxos.NodeID, role paxos.RoleName, content files) (*node, error) {
 	free := o.c.freeHosts(role)
-	return o.launchOn(free[o.dice.IntN(len(free))], id, content)
+	return o.launchOn(free[o.rng.IntN(len(free))], id, content)
 }
 
 func (o *operator) launchOn(h *host, id paxos.NodeID, content files) (*node, error) {
@@ -145,10 +145,10 @@ func (o *operator) launchOn(h *host, id paxos.NodeID, content files) (*node, err
 	return n, nil
 }
 
-// newcomers starts nodes with empty directories, under ids that no member has.
-func (o *operator) newcomers(role paxos.RoleName, many int) (ids []paxos.NodeID, err error) {
-	for _, i := range o.dice.Perm(idsPerRole) {
-		if id := nodeID(role, i+1); o.members[id] == nil && len(ids) < many {
+// startNewcomers starts nodes with empty directories, under ids that no member has.
+func (o *operator) startNewcomers(role paxos.RoleName, count int) (ids []paxos.NodeID, err error) {
+	for _, i := range o.rng.Perm(idsPerRole) {
+		if id := nodeID(role, i+1); o.members[id] == nil && len(ids) < count {
 			if o.members[id], err = o.launch(id, role, nil); err != nil {
 				return nil, err
 			}
@@ -160,7 +160,7 @@ func (o *operator) newcomers(role paxos.RoleName, many int) (ids []paxos.NodeID,
 
 // kill stops a member permanently, and returns its files.
 func (o *operator) kill(id paxos.NodeID) (files, error) {
-	o.c.fragile.Store(true)
+	o.c.memberLost.Store(true)
 	if err := o.c.retire(o.members[id]); err != nil {
 		return nil, err
 	}
@@ -169,17 +169,17 @@ func (o *operator) kill(id paxos.NodeID) (files, error) {
 
 // learnerURL returns the URL of a random learner in service, which may be a member, waiting to join, or broken.
 func (o *operator) learnerURL() string {
-	learners := o.c.of(paxos.LearnerRole)
-	return learners[o.dice.IntN(len(learners))].url("")
+	learners := o.c.nodesOf(paxos.LearnerRole)
+	return learners[o.rng.IntN(len(learners))].url("")
 }
 
 // await polls learners until one shows the expected state.
 func (o *operator) await(ctx context.Context, what string, ok func(*client.Membership) bool) error {
 	var last client.Membership
 	err := harness.Until(ctx, stepLimit, what, func() bool {
-		asking, cancel := context.WithTimeout(ctx, 700*time.Millisecond) // a survey takes 500ms at most
+		requestCtx, cancel := context.WithTimeout(ctx, 700*time.Millisecond) // a survey takes 500ms at most
 		defer cancel()
-		m, err := o.client.Membership(asking, o.learnerURL())
+		m, err := o.client.Membership(requestCtx, o.learnerURL())
 		if err != nil {
 			return false
 		}
@@ -193,12 +193,12 @@ func (o *operator) await(ctx context.Context, what string, ok func(*client.Membe
 	return nil
 }
 
-// unchanged returns a change that names the present members, with majority quorums.
-func (o *operator) unchanged() client.MemberChange {
+// currentMembers returns a change that names the present members, with majority quorums.
+func (o *operator) currentMembers() client.MemberChange {
 	return client.MemberChange{Acceptors: o.current.Acceptors(), Learners: slices.Clone(o.current.Learners)}
 }
 
-// fulfils reports whether c is later than the current configuration, and is what a change asks for.
+// fulfils reports whether c is later than the current configuration, and matches the requested change.
 func (o *operator) fulfils(c *paxos.Configuration, change *client.MemberChange) bool {
 	majority := uint32(len(change.Acceptors)/2 + 1)
 	return c.At > o.current.At &&
@@ -210,19 +210,19 @@ func (o *operator) fulfils(c *paxos.Configuration, change *client.MemberChange) 
 		})
 }
 
-// propose requests a change until it is in the log. Each request names the last At that was seen, so that it has no
-// effect if a paused learner handles it late.
+// propose requests a change until it is in the log. Each request names the latest configuration seen, by its slot At,
+// so that the request has no effect if a paused learner handles it late.
 func (o *operator) propose(ctx context.Context, change client.MemberChange) error {
 	var last error
 	err := o.await(ctx, fmt.Sprintf("%+v to be in the log", change), func(m *client.Membership) bool {
 		if m.Configuration.At < o.current.At || o.fulfils(m.Configuration, &change) {
 			return m.Configuration.At > o.current.At
 		}
-		asking, cancel := context.WithTimeout(ctx, 1500*time.Millisecond)
+		requestCtx, cancel := context.WithTimeout(ctx, 1500*time.Millisecond)
 		defer cancel()
 		change.Base = m.Configuration.At
 		var answer client.Membership
-		switch answer, last = o.client.ChangeMembers(asking, o.learnerURL(), change); {
+		switch answer, last = o.client.ChangeMembers(requestCtx, o.learnerURL(), change); {
 		case errors.Is(last, client.ErrBadRequest) || errors.Is(last, client.ErrDenied):
 			o.c.report.Errorf("%+v: %v", change, last)
 		case last == nil && !o.fulfils(answer.Configuration, &change):
@@ -238,8 +238,9 @@ func (o *operator) propose(ctx context.Context, change client.MemberChange) erro
 	return nil
 }
 
-// complete waits until a change is complete on a Write quorum of its disks, and at once deletes the former members.
-func (o *operator) complete(ctx context.Context, change client.MemberChange) error {
+// awaitComplete waits until a change is complete on a Write quorum of its disks, and at once deletes the former
+// members.
+func (o *operator) awaitComplete(ctx context.Context, change client.MemberChange) error {
 	var c *paxos.Configuration
 	if err := o.await(ctx, fmt.Sprintf("%+v to be complete", change), func(m *client.Membership) bool {
 		c = m.Configuration
@@ -254,7 +255,7 @@ func (o *operator) complete(ctx context.Context, change client.MemberChange) err
 		}
 	}
 	o.counts[changesCompleted] += int64(c.Number - o.current.Number)
-	if !o.calm.Load() {
+	if !o.nemesisDone.Load() {
 		o.counts[changesUnderFaults] += int64(c.Number - o.current.Number)
 	}
 	o.current = c
@@ -270,12 +271,12 @@ func (o *operator) complete(ctx context.Context, change client.MemberChange) err
 	return leavers.Wait()
 }
 
-// mayDelete reports whether those who left may be deleted (docs/operate/members.md, Change the members).
+// mayDelete reports whether former members may be deleted (docs/operate/members.md, Change the members).
 func mayDelete(m *client.Membership) bool {
 	return m.Configuration.Complete() && currentDisks(m) >= int(m.Configuration.Write)
 }
 
-// currentDisks returns how many of the configuration's disks have answered as members that know it.
+// currentDisks returns how many of the configuration's disks have answered as members that know that configuration.
 func currentDisks(m *client.Membership) int {
 	c := m.Configuration
 	return c.Count(func(disk paxos.StoreOf) bool {
@@ -290,7 +291,7 @@ func (o *operator) change(ctx context.Context, change client.MemberChange) error
 	if err := o.propose(ctx, change); err != nil {
 		return err
 	}
-	return o.complete(ctx, change)
+	return o.awaitComplete(ctx, change)
 }
 
 // awaitStatus waits until a node reports this status.

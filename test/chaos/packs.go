@@ -48,10 +48,10 @@ func (c *cluster) packFlags(n *node) []string {
 
 // moveValues restarts a learner with --values disk, at a random moment before the first or the second phase.
 func (n *nemesis) moveValues(ctx context.Context, phase string) error {
-	if !n.c.packs || n.c.onDisk.Load() || n.phases == 0 && phase != "damage" && n.dice.IntN(2) == 0 {
+	if !n.c.packs || n.c.onDisk.Load() || n.phases == 0 && phase != "damage" && n.rng.IntN(2) == 0 {
 		return nil
 	}
-	sleep.For(ctx, n.between(0, 2*time.Second))
+	sleep.For(ctx, n.randomDuration(0, 2*time.Second))
 	n.c.onDisk.Store(true)
 	victim := n.drawLearner()
 	if err := errors.Join(victim.End(syscall.SIGKILL), n.c.start(victim)); err != nil {
@@ -63,10 +63,10 @@ func (n *nemesis) moveValues(ctx context.Context, phase string) error {
 
 func (n *nemesis) drawLearner() *node {
 	learners := n.c.processesOf(paxos.LearnerRole)
-	return learners[n.dice.IntN(len(learners))]
+	return learners[n.rng.IntN(len(learners))]
 }
 
-// newestRoot returns the path of a process's newest root, or "".
+// newestRoot returns the path of a process's newest snapshot file SLOT.root, or "".
 func (c *cluster) newestRoot(n *node) string {
 	dir := n.data
 	if c.machines {
@@ -76,7 +76,7 @@ func (c *cluster) newestRoot(n *node) string {
 	return slices.Max(append(roots, ""))
 }
 
-// awaitRoots waits until a process has saved or fetched so many more roots, or has ended.
+// awaitRoots waits until a process has saved or fetched the given number of new snapshot roots, or has exited.
 func (c *cluster) awaitRoots(ctx context.Context, n *node, more int) error {
 	last := c.newestRoot(n)
 	return harness.Until(ctx, stepLimit, string(n.ID)+" to save a root", func() bool {
@@ -89,47 +89,48 @@ func (c *cluster) awaitRoots(ctx context.Context, n *node, more int) error {
 
 // damagePhase damages packs in each way, at one learner at a time.
 func (n *nemesis) damagePhase(ctx context.Context) error {
-	for _, how := range ways["damage"].how {
+	for _, variant := range faultVariants["damage"].variants {
 		victim := n.drawLearner()
-		if err := errors.Join(n.c.whole(ctx), n.c.awaitRoots(ctx, victim, 1), victim.End(syscall.SIGKILL)); err != nil {
+		if err := errors.Join(n.c.awaitHealthy(ctx), n.c.awaitRoots(ctx, victim, 1),
+			victim.End(syscall.SIGKILL)); err != nil {
 			return err
 		}
 		content, err := victim.readFiles()
 		if err != nil {
 			return err
 		}
-		if err := errors.Join(victim.setFiles(n.damage(content, how)), n.awaitRepair(ctx, victim)); err != nil {
-			return fmt.Errorf("after a %s: %w", how, err)
+		if err := errors.Join(victim.setFiles(n.damage(content, variant)), n.awaitRepair(ctx, victim)); err != nil {
+			return fmt.Errorf("after a %s: %w", variant, err)
 		}
-		n.count(how, "learner")
+		n.count(variant, "learner")
 	}
 	return n.c.awaitProgress(ctx)
 }
 
 // damage harms up to three packs, and in half of the cases their twins too.
-func (n *nemesis) damage(content files, how string) files {
+func (n *nemesis) damage(content files, variant string) files {
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(content)), func(name string) bool {
 		return path.Ext(name) != snapshot.FileSuffix
 	})
-	suffixes := []string{snapshot.FileSuffix, snapshot.TwinSuffix}[:1+n.dice.IntN(2)]
-	for _, i := range n.dice.Perm(len(names))[:min(3, len(names))] {
+	suffixes := []string{snapshot.FileSuffix, snapshot.TwinSuffix}[:1+n.rng.IntN(2)]
+	for _, i := range n.rng.Perm(len(names))[:min(3, len(names))] {
 		stem := names[i][:len(names[i])-len(snapshot.FileSuffix)]
 		for _, suffix := range suffixes {
 			switch b := content[stem+suffix]; {
-			case how == lostPack || len(b) == 0:
+			case variant == lostPack || len(b) == 0:
 				delete(content, stem+suffix)
-			case how == flippedHead:
-				b[len(b)-1] ^= 1 << n.dice.IntN(8)
+			case variant == flippedHead:
+				b[len(b)-1] ^= 1 << n.rng.IntN(8)
 			default:
-				b[0] ^= 1 << n.dice.IntN(8)
+				b[0] ^= 1 << n.rng.IntN(8)
 			}
 		}
 	}
 	return content
 }
 
-// awaitRepair starts a learner with damaged packs until it can read all values, and has replaced both roots.
-// It may end once for each damaged pack.
+// awaitRepair restarts a learner with damaged packs until it can read all values and has replaced both of its snapshot
+// roots. The learner may exit once for each damaged pack.
 func (n *nemesis) awaitRepair(ctx context.Context, victim *node) error {
 	for range 4 {
 		if err := victim.Start(func(error) {}); err != nil { // its exit code is checked below

@@ -11,21 +11,21 @@ import (
 	"paxos/test/support/netns"
 )
 
-// Possible returns the kinds of faults that this host supports, and why it lacks the others, or nil. It finds out by
-// trying them in a directory.
+// Possible returns the kinds of faults that this host supports, and why it lacks the others, or nil. It tries network
+// namespaces, and mounts a test disk in dir.
 func Possible(dir string) (kinds []string, why error) {
-	cuts := netns.Possible()
-	at, disks := os.MkdirTemp(dir, "disk-")
-	if disks == nil {
+	cutErr := netns.Possible()
+	at, diskErr := os.MkdirTemp(dir, "disk-")
+	if diskErr == nil {
 		var d *lossfs.Disk
-		if d, disks = lossfs.Mount(at); disks == nil {
-			disks = d.Close()
+		if d, diskErr = lossfs.Mount(at); diskErr == nil {
+			diskErr = d.Close()
 		}
-		disks = errors.Join(disks, os.Remove(at))
+		diskErr = errors.Join(diskErr, os.Remove(at))
 	}
 	kinds = slices.DeleteFunc(slices.Concat(MachineFaults, PackFaults, Mistakes), func(k string) bool {
 		needsDisks := k == "disk" || k == "slow" || k == "power"
-		return cuts != nil && k == "cut" || disks != nil && needsDisks
+		return cutErr != nil && k == "cut" || diskErr != nil && needsDisks
 	})
-	return kinds, errors.Join(cuts, disks)
+	return kinds, errors.Join(cutErr, diskErr)
 }

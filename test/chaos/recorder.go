@@ -21,62 +21,62 @@ import (
 	"paxos/test/support/history"
 )
 
-// fate is the outcome of an operation, as its user saw it.
-type fate = history.Fate
+// outcome is the result of an operation, as its user saw it.
+type outcome = history.Fate
 
 const (
 	acknowledged = history.Acknowledged
 	refused      = history.Refused
 	unknown      = history.Unknown
-	declined     = history.Declined // unlike a refusal it says something of the key
+	declined     = history.Declined // a condition failed; unlike a refusal, this reveals the key's state
 )
 
-// asked is a worker's request for one key or lock. Each value is written only once in a run, so it identifies its
+// opInput is a user's request for one key or lock. Each value is written only once in a run, so it identifies its
 // write.
-type asked struct {
+type opInput struct {
 	key, kind string
-	value     string // what it writes
-	old       string // what a swap expects
-	token     uint64 // under which a fenced write is sent, or a lock let go
+	value     string // the value to write
+	old       string // the value that a swap expects
+	token     uint64 // the token of a fenced write or a release
 }
 
-// told is the content of an answer.
-type told struct {
-	fate  fate
-	value string // of the key, as far as the answer shows it; "" if it is not there
-	token uint64 // that an acquisition gave
-	count int    // of the items that a list has after an append
+// opOutput is the response to an opInput.
+type opOutput struct {
+	outcome outcome
+	value   string // the key's value, if the response shows it; "" if the key is missing
+	token   uint64 // the token of an acquired lock
+	count   int    // the length of a list after an append
 }
 
 // recorder collects a history: the requests to the store, their times, and their answers.
 type recorder struct {
-	report *report
-	began  time.Time
-	below  string        // where the keys stand that the history is of
-	pause  time.Duration // before each draw, to lighten the load
+	report    *report
+	began     time.Time
+	keyPrefix string        // prefix in the store of the history's keys
+	pause     time.Duration // before each drawKey, to lighten the load
 
-	mu        sync.Mutex
-	ops       []porcupine.Operation
-	counts    map[string]int
-	revisions map[string]paxos.Number
-	drawn     int     // keys, by draw
-	shown     []shown // in the order of both
+	mu            sync.Mutex
+	ops           []porcupine.Operation
+	counts        map[string]int
+	revisions     map[string]paxos.Number
+	drawn         int            // number of calls of drawKey
+	seenRevisions []seenRevision // sorted by both time and revision
 }
 
 func newRecorder(r *report) *recorder {
 	return &recorder{report: r, began: time.Now(), counts: map[string]int{}, revisions: map[string]paxos.Number{}}
 }
 
-// draw returns one of the keys in current use. They are replaced after perKey draws each, so that each key's history
-// stays short.
-func (r *recorder) draw(dice *rand.Rand, name string, keys, perKey int) string {
+// drawKey returns one of the keys in current use, at random. They are replaced after perKey draws each, so that each
+// key's history stays short.
+func (r *recorder) drawKey(rng *rand.Rand, name string, keys, perKey int) string {
 	if r.pause > 0 {
 		sleep.For(context.Background(), r.pause)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.drawn++
-	return fmt.Sprintf("%s/%d/%d", name, r.drawn/(keys*perKey), dice.IntN(keys))
+	return fmt.Sprintf("%s/%d/%d", name, r.drawn/(keys*perKey), rng.IntN(keys))
 }
 
 // now returns the time for an operation, on the monotonic clock.
@@ -89,34 +89,34 @@ func (r *recorder) count(what string) {
 	r.counts[what]++
 }
 
-// note records an operation that was called earlier and has just been answered. Operations that certainly had no
+// record records an operation that was called earlier and has just been answered. Operations that certainly had no
 // effect, and unanswered reads, are only counted. An operation with an unknown outcome may take effect at any time or
 // never, so it stays open for ever.
-func (r *recorder) note(worker int, call int64, in asked, out told) {
+func (r *recorder) record(worker int, call int64, in opInput, out opOutput) {
 	end := r.now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.counts[in.kind+" "+out.fate.String()]++
-	if out.fate == acknowledged && in.kind == "read" {
+	r.counts[in.kind+" "+out.outcome.String()]++
+	if out.outcome == acknowledged && in.kind == "read" {
 		r.report.reads.Add(1)
-	} else if out.fate == acknowledged {
+	} else if out.outcome == acknowledged {
 		r.report.writes.Add(1)
 	}
 	switch {
-	case out.fate == refused:
+	case out.outcome == refused:
 		return
-	case out.fate == unknown && (in.kind == "read" || in.kind == "release"):
+	case out.outcome == unknown && (in.kind == "read" || in.kind == "release"):
 		// A release only forbids later operations, so omitting it means that it may not have happened.
 		return
-	case out.fate == unknown:
+	case out.outcome == unknown:
 		end = math.MaxInt64
 	}
 	r.ops = append(r.ops, porcupine.Operation{ClientId: worker, Input: in, Call: call, Output: out, Return: end})
 }
 
-// revision records the revision that an answer showed for a key's value. All answers of all nodes must agree on it,
-// because every value is written once.
-func (r *recorder) revision(key, value string, mod paxos.Number) {
+// recordRevision records the revision that a response showed for a key's value. All responses of all nodes must agree
+// on it, because every value is written once.
+func (r *recorder) recordRevision(key, value string, mod paxos.Number) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	name := key + "=" + value
@@ -124,12 +124,12 @@ func (r *recorder) revision(key, value string, mod paxos.Number) {
 		r.report.Errorf("%s: seen at revision %d and at revision %d", name, first, mod)
 	}
 	r.revisions[name] = mod
-	if n := len(r.shown); n == 0 || r.shown[n-1].revision < mod {
-		r.shown = append(r.shown, shown{r.now(), mod})
+	if n := len(r.seenRevisions); n == 0 || r.seenRevisions[n-1].revision < mod {
+		r.seenRevisions = append(r.seenRevisions, seenRevision{r.now(), mod})
 	}
 }
 
-// total counts the operations of a kind, or of a kind and a fate.
+// total counts the operations of a kind, or of a kind and an outcome.
 func (r *recorder) total(prefix string) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -142,31 +142,31 @@ func (r *recorder) total(prefix string) int {
 	return n
 }
 
-// atLeast fails if too little happened: a history without successes, or
-// without faults, is legal and proves nothing.
-func (r *recorder) atLeast(least map[string]int) {
-	for _, what := range slices.Sorted(maps.Keys(least)) {
-		if n := r.total(what); n < least[what] {
-			r.report.Errorf("too little happened: %d of %q, at least %d are needed", n, what, least[what])
+// checkMinimums fails if an event happened too rarely, or too many outcomes are unknown. A history without successes or
+// without faults is legal, but proves nothing.
+func (r *recorder) checkMinimums(minimums map[string]int) {
+	for _, what := range slices.Sorted(maps.Keys(minimums)) {
+		if n := r.total(what); n < minimums[what] {
+			r.report.Errorf("too little happened: %d of %q, at least %d are needed", n, what, minimums[what])
 		}
 	}
-	sure, open := 0, 0
+	known, unknowns := 0, 0
 	for what, n := range r.counts {
-		switch kind, of, _ := strings.Cut(what, " "); {
+		switch kind, result, _ := strings.Cut(what, " "); {
 		case kind == "read":
-		case of == acknowledged.String(), of == declined.String():
-			sure += n
-		case of == unknown.String():
-			open += n
+		case result == acknowledged.String(), result == declined.String():
+			known += n
+		case result == unknown.String():
+			unknowns += n
 		}
 	}
-	if open > sure/2 {
-		r.report.Errorf("too little is known: %d writes have an outcome, of %d it is unknown", sure, open)
+	if unknowns > known/2 {
+		r.report.Errorf("too little is known: %d writes have an outcome, of %d it is unknown", known, unknowns)
 	}
-	r.report.Logf("%s", counted(r.counts))
+	r.report.Logf("%s", formatCounts(r.counts))
 }
 
-func counted(counts map[string]int) string {
+func formatCounts(counts map[string]int) string {
 	var parts []string
 	for _, what := range slices.Sorted(maps.Keys(counts)) {
 		parts = append(parts, fmt.Sprintf("%s: %d", what, counts[what]))
@@ -177,9 +177,9 @@ func counted(counts map[string]int) string {
 // checkLimit is the time for one search. A history that is not decided by then is a failure, because it may be wrong.
 const checkLimit = 60 * time.Second
 
-// judge checks a history against its model, and returns what was checked. It draws each illegal history of a key as
-// HTML into a directory.
-func (r *recorder) judge(name string, model porcupine.Model, into string) []porcupine.Operation {
+// checkLinearizable checks the history against its model, and returns the operations that were checked. It writes an
+// HTML visualization of each key's illegal history into dir.
+func (r *recorder) checkLinearizable(name string, model porcupine.Model, dir string) []porcupine.Operation {
 	history := prune(r.ops)
 	began := time.Now()
 	result := porcupine.CheckOperationsTimeout(model, history, checkLimit)
@@ -187,9 +187,9 @@ func (r *recorder) judge(name string, model porcupine.Model, into string) []porc
 		r.report.Logf("%s: linearizable: %d operations on %d keys, decided in %v", name, len(history), len(byKey(history)), time.Since(began).Round(time.Millisecond))
 		return history
 	}
-	told := 0
+	reported := 0
 	for _, part := range byKey(history) {
-		if told == mostDrawn {
+		if reported == maxVisualized {
 			r.report.Errorf("%s: there may be more such keys", name)
 			break
 		}
@@ -197,50 +197,50 @@ func (r *recorder) judge(name string, model porcupine.Model, into string) []porc
 		if result == porcupine.Ok {
 			continue
 		}
-		file := filepath.Join(into, fmt.Sprintf("%s-%s.html", name, strings.ReplaceAll(part[0].Input.(asked).key, "/", "-")))
+		file := filepath.Join(dir, fmt.Sprintf("%s-%s.html", name,
+			strings.ReplaceAll(part[0].Input.(opInput).key, "/", "-")))
 		if err := porcupine.VisualizePath(model, info, file); err != nil {
 			r.report.Errorf("a history cannot be drawn: %v", err)
 		}
-		r.report.Errorf("%s: the history of %s is %s to be linearizable; it is drawn in %s%s", name, part[0].Input.(asked).key, verdicts[result], file, text(part))
-		told++
+		r.report.Errorf("%s: the history of %s is %s to be linearizable; it is drawn in %s%s", name,
+			part[0].Input.(opInput).key, verdicts[result], file, formatHistory(part))
+		reported++
 	}
-	if told == 0 {
+	if reported == 0 {
 		r.report.Errorf("%s: whether %d operations are linearizable is unknown after %v, and each of the keys alone is", name, len(history), checkLimit)
 	}
 	return history
 }
 
-// mostDrawn is how many keys' histories are drawn of one kind of users.
-const mostDrawn = 5
+// maxVisualized is how many keys' histories are visualized for one workload.
+const maxVisualized = 5
 
 var verdicts = map[porcupine.CheckResult]string{porcupine.Illegal: "certain not", porcupine.Unknown: "not known"}
 
-// prune leaves out the writes of unknown fate whose values nobody has seen, and
-// no swap expected, so that the search is quick. A history is legal with such a
-// write exactly if it is without: had it taken effect, then the next operation
-// that shows or compares the key would have shown it, unless it was overwritten
-// before; and then it made no difference.
+// prune speeds up the search. It drops each write with an unknown outcome whose value no user saw and no swap expected.
+// That does not change the verdict: if such a write took effect, then either the next operation that shows or compares
+// the key would have shown it, or it was overwritten first and made no difference.
 //
-// An append of unknown fate that a read shows gets its place in that list as its
-// count. Without it the search tries every order of such appends.
+// If a read shows an append with an unknown outcome, prune sets the append's count to its position in that list.
+// Otherwise the search would try every order of such appends.
 func prune(history []porcupine.Operation) (kept []porcupine.Operation) {
-	places := map[string]int{} // of the values that were seen, from 1
+	positions := map[string]int{} // 1-based position of each value that was seen
 	for _, op := range history {
-		in, out := op.Input.(asked), op.Output.(told)
-		places[in.key+"="+in.old] = 1
+		in, out := op.Input.(opInput), op.Output.(opOutput)
+		positions[in.key+"="+in.old] = 1
 		for i, value := range strings.Split(out.value, ",") {
-			places[in.key+"="+value] = i + 1
+			positions[in.key+"="+value] = i + 1
 		}
 	}
 	for _, op := range history {
-		in, out := op.Input.(asked), op.Output.(told)
-		if out.fate == unknown && in.value != "" {
-			place, seen := places[in.key+"="+in.value]
+		in, out := op.Input.(opInput), op.Output.(opOutput)
+		if out.outcome == unknown && in.value != "" {
+			position, seen := positions[in.key+"="+in.value]
 			if !seen {
 				continue
 			}
 			if in.kind == "append" {
-				out.count = place
+				out.count = position
 				op.Output = out
 			}
 		}
@@ -253,7 +253,7 @@ func prune(history []porcupine.Operation) (kept []porcupine.Operation) {
 func byKey(history []porcupine.Operation) [][]porcupine.Operation {
 	keys := map[string][]porcupine.Operation{}
 	for _, op := range history {
-		key := op.Input.(asked).key
+		key := op.Input.(opInput).key
 		keys[key] = append(keys[key], op)
 	}
 	var parts [][]porcupine.Operation
@@ -263,8 +263,8 @@ func byKey(history []porcupine.Operation) [][]porcupine.Operation {
 	return parts
 }
 
-// text formats the beginning of a history.
-func text(part []porcupine.Operation) string {
+// formatHistory formats the beginning of a history.
+func formatHistory(part []porcupine.Operation) string {
 	part = slices.Clone(part)
 	slices.SortFunc(part, func(a, b porcupine.Operation) int { return int(a.Call - b.Call) })
 	var b strings.Builder

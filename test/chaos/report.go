@@ -12,29 +12,29 @@ import (
 type report struct {
 	Logf func(format string, args ...any)
 
-	mu    sync.Mutex
-	wrong []string
+	mu       sync.Mutex
+	findings []string
 
 	// These count the successes so far, to show whether the store still answers.
 	reads, writes atomic.Int64
 }
 
-// mostWrong is how many findings are kept, because one wrong answer causes many.
-const mostWrong = 100
+// maxFindings is how many findings are kept, because one wrong response causes many.
+const maxFindings = 100
 
 // Errorf records a failure.
 func (r *report) Errorf(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	r.mu.Lock()
-	if len(r.wrong) < mostWrong {
-		r.wrong = append(r.wrong, text)
+	if len(r.findings) < maxFindings {
+		r.findings = append(r.findings, text)
 	}
 	r.mu.Unlock()
 	r.Logf("WRONG: %s", text)
 }
 
-func (r *report) found() []string {
+func (r *report) allFindings() []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.wrong
+	return r.findings
 }

@@ -28,14 +28,14 @@ import (
 
 // Options configure a run.
 type Options struct {
-	Program    string        // that runs nodes: paxosctl
+	Program    string        // path of paxosctl, which runs the nodes
 	Release    string        // paxosctl of the last release, for the first node of each role; "" for none
-	Dir        string        // for what a run needs while it runs, and a failure leaves behind
-	Seed       uint64        // from which users and faults are drawn
-	Operations int           // to be checked, at least
+	Dir        string        // for the run's files, which are kept after a failure
+	Seed       uint64        // seeds the users and the faults
+	Operations int           // the minimum number of operations to check
 	Phase      time.Duration // the length of one phase of faults
 	Faults     []string      // the kinds, of Faults, MachineFaults, PackFaults or Mistakes
-	Until      time.Time     // after which no more operations are waited for; zero: no limit
+	Until      time.Time     // when to stop waiting for more operations; zero means never
 	Secure     bool          // with TLS and a gossip key, as a user who is not root
 	Members    bool          // the members change all the time; not with Release
 	Machines   bool          // three machines in place of ten nodes; not with Release or Members
@@ -45,14 +45,14 @@ type Options struct {
 	Tell       func(format string, args ...any)
 }
 
-func (o Options) late() bool { return !o.Until.IsZero() && time.Now().After(o.Until) }
+func (o Options) pastDeadline() bool { return !o.Until.IsZero() && time.Now().After(o.Until) }
 
-func (o Options) has(fault string) bool { return slices.Contains(o.Faults, fault) }
+func (o Options) hasFault(fault string) bool { return slices.Contains(o.Faults, fault) }
 
 // Result is the outcome of a run.
 type Result struct {
-	Wrong []string         // what is wrong, or too little; empty is good
-	Sums  map[string]int64 // what happened, by name
+	Wrong []string         // failed checks; empty if the run passed
+	Sums  map[string]int64 // counts of events, by name
 }
 
 // Run starts a cluster, runs at least one phase of each kind of fault, goes on until enough operations were answered,
@@ -70,9 +70,9 @@ func Run(ctx context.Context, o Options) (result Result, err error) {
 	c, err := newCluster(o, dir, r)
 	run := &run{o: o, c: c, report: r, sums: map[string]int64{}}
 	if err == nil {
-		err = run.through(ctx)
+		err = run.execute(ctx)
 		if err != nil && ctx.Err() == nil {
-			for _, s := range c.sick(ctx) {
+			for _, s := range c.unhealthyNodes(ctx) {
 				r.Errorf("%s", s)
 			}
 		}
@@ -83,7 +83,7 @@ func Run(ctx context.Context, o Options) (result Result, err error) {
 	} else {
 		err = errors.Join(err, c.close())
 	}
-	result = Result{Wrong: r.found(), Sums: run.sums}
+	result = Result{Wrong: r.allFindings(), Sums: run.sums}
 	if len(result.Wrong) > 0 || err != nil && ctx.Err() == nil {
 		kept := filepath.Join(o.Dir, fmt.Sprintf("failed-%d", o.Seed))
 		o.Tell("logs, traces and disks are kept in %s", kept)
@@ -99,19 +99,20 @@ func Run(ctx context.Context, o Options) (result Result, err error) {
 
 // run is a run in progress.
 type run struct {
-	o      Options
-	c      *cluster
-	report *report
-	sums   map[string]int64
-	led    map[paxos.Ballot]bool // the ballots of those who led
-	hosted bool                  // a guest has worked to the end
+	o             Options
+	c             *cluster
+	report        *report
+	sums          map[string]int64
+	leaderBallots map[paxos.Ballot]bool // the ballots of all leaders seen
+	guestFinished bool                  // a guest has completed its work
 }
 
-// mostPhases is after how many phases a cluster waits for no more operations. A
-// slow machine may take many; one that answers too few even then is reported.
-const mostPhases = 40
+// maxPhases is the number of phases after which a run stops waiting for more operations. A slow host may need many
+// phases; a cluster that has answered too few operations by then is reported.
+const maxPhases = 40
 
-func (r *run) through(ctx context.Context) error {
+// execute forms the cluster, runs the users under faults, and checks their histories.
+func (r *run) execute(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if err := r.c.start(r.c.all()...); err != nil {
@@ -121,7 +122,7 @@ func (r *run) through(ctx context.Context) error {
 		return err
 	}
 	if r.o.Guest != nil {
-		return r.host(ctx)
+		return r.runGuest(ctx)
 	}
 	if r.o.Secure {
 		if err := r.c.enableUsers(ctx); err != nil {
@@ -129,7 +130,7 @@ func (r *run) through(ctx context.Context) error {
 		}
 	}
 	if r.o.Mistakes {
-		stop, err := r.c.startTwin(ctx)
+		stop, err := r.c.startSecondCluster(ctx)
 		if err != nil {
 			return err
 		}
@@ -139,26 +140,26 @@ func (r *run) through(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	working, rest := context.WithCancel(ctx)
-	defer rest()
-	wait := r.c.work(working, r.o.Seed, all)
-	watched := r.watch(working, all)
-	took, err := r.disturb(ctx, all)
+	usersCtx, stopUsers := context.WithCancel(ctx)
+	defer stopUsers()
+	wait := r.c.startUsers(usersCtx, r.o.Seed, all)
+	awaitMonitor := r.monitor(usersCtx, all)
+	took, err := r.runFaults(ctx, all)
 	if err == nil {
-		err = r.c.whole(ctx)
+		err = r.c.awaitHealthy(ctx)
 	}
-	rest()
+	stopUsers()
 	wait()
-	watched()
+	awaitMonitor()
 	if err != nil {
 		return err
 	}
-	return r.judge(ctx, all, took)
+	return r.checkResults(ctx, all, took)
 }
 
-// disturb runs the nemesis, and the operator too if the members change, and checks that they did enough. It returns how
-// long the faults lasted; the operator finishes its steps after that.
-func (r *run) disturb(ctx context.Context, all []*workload) (took time.Duration, err error) {
+// runFaults runs the nemesis, and the operator too if the members change, and checks that they did enough. It returns
+// how long the faults lasted; the operator finishes its steps after that.
+func (r *run) runFaults(ctx context.Context, all []*workload) (took time.Duration, err error) {
 	began := time.Now()
 	n := newNemesis(r.c, rand.New(rand.NewPCG(r.o.Seed, 0)))
 	op := newOperator(r.c, r.o.Program, rand.New(rand.NewPCG(^r.o.Seed, 0)))
@@ -166,10 +167,10 @@ func (r *run) disturb(ctx context.Context, all []*workload) (took time.Duration,
 	group.Go(func() error {
 		defer func() {
 			took = time.Since(began)
-			op.calm.Store(true)
+			op.nemesisDone.Store(true)
 		}()
 		return n.run(ctx, r.o.Faults, r.o.Phase, func() bool {
-			return settled(all) >= r.o.Operations || n.phases >= mostPhases || r.o.late()
+			return countKnownOutcomes(all) >= r.o.Operations || n.phases >= maxPhases || r.o.pastDeadline()
 		})
 	})
 	if r.o.Members {
@@ -182,28 +183,28 @@ func (r *run) disturb(ctx context.Context, all []*workload) (took time.Duration,
 	}
 	maps.Copy(r.sums, op.counts)
 	r.sums["phases"] = n.phases
-	n.judge(r.o.Faults)
+	n.checkCoverage(r.o.Faults)
 	if r.o.Members {
-		op.judge()
+		op.checkCoverage()
 	}
 	return took, nil
 }
 
-// judge checks every history.
-func (r *run) judge(ctx context.Context, all []*workload, took time.Duration) error {
+// checkResults checks every history.
+func (r *run) checkResults(ctx context.Context, all []*workload, took time.Duration) error {
 	r.report.Logf("the faults are over after %v: every key is read at every node, and then the histories are checked", took.Round(time.Second))
 	// Reads without a fault are checked, but do not count as operations under faults.
 	last := make([]int, len(all))
 	for i, w := range all {
-		before := answered(all[i : i+1])
+		before := countRecorded(all[i : i+1])
 		if err := r.c.readAll(ctx, w); err != nil {
 			return fmt.Errorf("%s: %w", w.name, err)
 		}
-		last[i] = answered(all[i:i+1]) - before
+		last[i] = countRecorded(all[i:i+1]) - before
 		r.sums["reads at the end"] += int64(last[i])
 	}
 	for i, w := range all {
-		checked, keys, err := w.verdict(ctx, stretches(took, answered(all)), r.o.Dir)
+		checked, keys, err := w.check(ctx, runUnits(took, countRecorded(all)), r.o.Dir)
 		if err != nil {
 			return fmt.Errorf("%s: %w", w.name, err)
 		}
@@ -211,17 +212,19 @@ func (r *run) judge(ctx context.Context, all []*workload, took time.Duration) er
 		r.sums["operations"] += int64(operations)
 		r.sums["operations: "+w.name] += int64(operations)
 		r.sums["keys"] += int64(keys)
-		for what, count := range w.r.counts {
-			if _, of, found := strings.Cut(what, " "); found && slices.Contains([]string{acknowledged.String(), declined.String(), unknown.String(), refused.String()}, of) {
-				r.sums["answers: "+of] += int64(count)
+		for what, count := range w.rec.counts {
+			if _, result, found := strings.Cut(what, " "); found && slices.Contains([]string{acknowledged.String(),
+				declined.String(), unknown.String(), refused.String()}, result) {
+				r.sums["answers: "+result] += int64(count)
 			}
 		}
 	}
-	r.sums["leader changes"] = int64(max(0, len(r.led)-1))
-	if r.sums["leader changes"] < leastLeaders {
-		r.report.Errorf("too little happened: %d leader changes, at least %d are needed", r.sums["leader changes"], leastLeaders)
+	r.sums["leader changes"] = int64(max(0, len(r.leaderBallots)-1))
+	if r.sums["leader changes"] < minLeaderChanges {
+		r.report.Errorf("too little happened: %d leader changes, at least %d are needed", r.sums["leader changes"],
+			minLeaderChanges)
 	}
-	if got := r.sums["operations"]; got < int64(r.o.Operations) && !r.o.late() {
+	if got := r.sums["operations"]; got < int64(r.o.Operations) && !r.o.pastDeadline() {
 		r.report.Errorf("too little happened: %d operations were checked, at least %d are needed", got, r.o.Operations)
 	}
 	for _, n := range r.c.all() {
@@ -232,52 +235,53 @@ func (r *run) judge(ctx context.Context, all []*workload, took time.Duration) er
 	return nil
 }
 
-// stretches returns the length of a run in units of ten seconds, or of 2,500 operations if that is less. A run ends by
-// its operations, so a slow machine takes longer for it, and must not be asked for more.
-func stretches(took time.Duration, operations int) float64 {
+// runUnits returns the length of a run in units of ten seconds, or of 2,500 operations if that is less. The workloads'
+// minimum counts are per unit. A run ends after a number of operations, so a slow host takes longer, and its minimums
+// must not grow with that time.
+func runUnits(took time.Duration, operations int) float64 {
 	return min(took.Seconds()/10, float64(operations)/2500)
 }
 
-const leastLeaders = 2
+const minLeaderChanges = 2
 
-// answered returns the number of operations in the histories so far. The check omits a few of them: writes with an
-// unknown outcome that nobody saw.
-func answered(all []*workload) (n int) {
+// countRecorded returns the number of operations in the histories so far. The check omits a few of them: writes with an
+// unknown outcome whose value was never seen.
+func countRecorded(all []*workload) (n int) {
 	for _, w := range all {
-		w.r.mu.Lock()
-		n += len(w.r.ops)
-		w.r.mu.Unlock()
+		w.rec.mu.Lock()
+		n += len(w.rec.ops)
+		w.rec.mu.Unlock()
 	}
 	return n
 }
 
-// settled returns how many operations have a known outcome. All of them will be checked.
-func settled(all []*workload) (n int) {
+// countKnownOutcomes returns how many operations have a known outcome. All of them will be checked.
+func countKnownOutcomes(all []*workload) (n int) {
 	for _, w := range all {
-		w.r.mu.Lock()
-		for _, op := range w.r.ops {
+		w.rec.mu.Lock()
+		for _, op := range w.rec.ops {
 			if op.Return != math.MaxInt64 {
 				n++
 			}
 		}
-		w.r.mu.Unlock()
+		w.rec.mu.Unlock()
 	}
 	return n
 }
 
-// watch records the leaders and logs the run's progress, until ctx ends.
-func (r *run) watch(ctx context.Context, all []*workload) (wait func()) {
-	r.led = map[paxos.Ballot]bool{}
+// monitor records the leaders and logs the run's progress, until ctx ends.
+func (r *run) monitor(ctx context.Context, all []*workload) (wait func()) {
+	r.leaderBallots = map[paxos.Ballot]bool{}
 	var watching sync.WaitGroup
 	watching.Go(func() {
-		told := time.Now()
+		lastLog := time.Now()
 		for ; ctx.Err() == nil; sleep.For(ctx, 250*time.Millisecond) {
-			if time.Since(told) > 9*time.Second {
-				told = time.Now()
-				r.report.Logf("%d operations so far", answered(all))
+			if time.Since(lastLog) > 9*time.Second {
+				lastLog = time.Now()
+				r.report.Logf("%d operations so far", countRecorded(all))
 			}
-			if l, known := r.c.leads(ctx); known {
-				r.led[l.Ballot] = true
+			if l, known := r.c.findLeader(ctx); known {
+				r.leaderBallots[l.Ballot] = true
 			}
 		}
 	})

@@ -32,7 +32,7 @@ func (c *cluster) secure(transport *http.Transport) error {
 	if err != nil {
 		return err
 	}
-	config.ServerName = "localhost" // all certificates name it, and none an address in a namespace
+	config.ServerName = "localhost" // every certificate names localhost, but no namespace's address
 	transport.TLSClientConfig = config
 	c.operator = &http.Client{Timeout: c.http.Timeout, Transport: transport.Clone()}
 	config.Certificates = nil
@@ -42,13 +42,13 @@ func (c *cluster) secure(transport *http.Transport) error {
 
 // enableUsers makes the store require a login. The workloads' user may access only the workloads' keys.
 func (c *cluster) enableUsers(ctx context.Context) error {
-	address := []string{c.of(paxos.ClientRole)[0].url("")}
+	address := []string{c.nodesOf(paxos.ClientRole)[0].url("")}
 	root, err := client.New(address, client.WithHTTPClient(c.operator))
 	if err != nil {
 		return err
 	}
 	defer root.Close()
-	if err := users.Enable(ctx, root, "registers", "lists", "counters", "locks/", records); err != nil {
+	if err := users.Enable(ctx, root, "registers", "lists", "counters", "locks/", recordPrefix); err != nil {
 		return err
 	}
 	user, err := client.New(address, client.WithHTTPClient(c.http), client.WithAuthorization(c.authorization))

@@ -13,16 +13,17 @@ import (
 	"paxos/paxos"
 )
 
-// step is one action of the operator, or one mishap. Each leaves 3 to 5 acceptors, quorums that tolerate the loss of
-// one, and 2 or 3 learners. No step loses more disks than every listed configuration tolerates.
+// step is one action of the operator, or one simulated accident. Each step leaves 3 to 5 acceptors, quorums that
+// tolerate the loss of one acceptor, and 2 or 3 learners. No step loses more disks than every listed configuration
+// tolerates.
 type step struct {
 	name string
-	take func(*operator, context.Context) error
+	run  func(*operator, context.Context) error
 }
 
 const (
-	fewestAcceptors, mostAcceptors = 3, 5
-	fewestLearners                 = 2
+	minAcceptors, maxAcceptors = 3, 5
+	minLearners                = 2
 )
 
 var (
@@ -38,95 +39,96 @@ var (
 		{"a disk is damaged", (*operator).damageDisks},
 		{"a newcomer dies", (*operator).loseNewcomer},
 		{"a learner dies", (*operator).loseLearner},
-		{"two of one id", (*operator).twin},
-		{"an old disk wakes", (*operator).wakeOldDisks},
+		{"two of one id", (*operator).startDuplicate},
+		{"an old disk wakes", (*operator).restartOldDisks},
 	}
 )
 
-// deck returns every step once.
-func (o *operator) deck() []step {
-	deck := slices.Clone(steps)
-	o.dice.Shuffle(len(deck)-1, func(i, j int) { deck[i], deck[j] = deck[j], deck[i] })
-	return deck
+// shuffledSteps returns every step once, in random order except for the last.
+func (o *operator) shuffledSteps() []step {
+	list := slices.Clone(steps)
+	o.rng.Shuffle(len(list)-1, func(i, j int) { list[i], list[j] = list[j], list[i] })
+	return list
 }
 
-// split returns some of the ids at random, and the rest.
-func (o *operator) split(ids []paxos.NodeID, many int) (drawn, others []paxos.NodeID) {
+// split returns count random ids, and the rest.
+func (o *operator) split(ids []paxos.NodeID, count int) (drawn, others []paxos.NodeID) {
 	ids = slices.Clone(ids)
-	o.dice.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
-	return ids[:many:many], ids[many:]
+	o.rng.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
+	return ids[:count:count], ids[count:]
 }
 
-// exchange starts new acceptors, and returns the change that adds them and removes some others.
-func (o *operator) exchange(come, gone int) (change client.MemberChange, newcomers []paxos.NodeID, err error) {
-	change = o.unchanged()
-	_, stay := o.split(change.Acceptors, gone)
-	newcomers, err = o.newcomers(paxos.AcceptorRole, come)
+// planReplacement starts new acceptors, and returns the change that adds them and removes some others.
+func (o *operator) planReplacement(added, removed int) (change client.MemberChange, newcomers []paxos.NodeID,
+	err error) {
+	change = o.currentMembers()
+	_, stay := o.split(change.Acceptors, removed)
+	newcomers, err = o.startNewcomers(paxos.AcceptorRole, added)
 	change.Acceptors = append(stay, newcomers...)
 	return change, newcomers, err
 }
 
 // changeAcceptors adds and removes acceptors. None of them is lost meanwhile, so one change can do both.
-func (o *operator) changeAcceptors(ctx context.Context, come, gone int) error {
-	change, _, err := o.exchange(come, gone)
+func (o *operator) changeAcceptors(ctx context.Context, added, removed int) error {
+	change, _, err := o.planReplacement(added, removed)
 	if err != nil {
 		return err
 	}
-	change.AtOnce = gone > 1 && come > 0 || o.dice.IntN(2) == 0
+	change.AtOnce = removed > 1 && added > 0 || o.rng.IntN(2) == 0
 	return o.change(ctx, change)
 }
 
 func (o *operator) add(ctx context.Context) error {
-	if len(o.current.Disks) == mostAcceptors {
+	if len(o.current.Disks) == maxAcceptors {
 		if err := o.remove(ctx); err != nil {
 			return err
 		}
 	}
-	return o.changeAcceptors(ctx, 1+o.dice.IntN(mostAcceptors-len(o.current.Disks)), 0)
+	return o.changeAcceptors(ctx, 1+o.rng.IntN(maxAcceptors-len(o.current.Disks)), 0)
 }
 
 func (o *operator) remove(ctx context.Context) error {
-	if len(o.current.Disks) == fewestAcceptors {
+	if len(o.current.Disks) == minAcceptors {
 		if err := o.add(ctx); err != nil {
 			return err
 		}
 	}
-	return o.changeAcceptors(ctx, 0, 1+o.dice.IntN(len(o.current.Disks)-fewestAcceptors))
+	return o.changeAcceptors(ctx, 0, 1+o.rng.IntN(len(o.current.Disks)-minAcceptors))
 }
 
 // replace replaces up to three acceptors, which may be all of them.
 func (o *operator) replace(ctx context.Context) error {
-	many := min(1+o.dice.IntN(3), len(o.c.freeHosts(paxos.AcceptorRole)))
-	return o.changeAcceptors(ctx, many, many)
+	count := min(1+o.rng.IntN(3), len(o.c.freeHosts(paxos.AcceptorRole)))
+	return o.changeAcceptors(ctx, count, count)
 }
 
 // resize sets one quorum to all acceptors but one, and the other quorum to two. The next change resets them; healing
 // does not.
 func (o *operator) resize(ctx context.Context) error {
-	if len(o.current.Disks) == fewestAcceptors {
+	if len(o.current.Disks) == minAcceptors {
 		if err := o.add(ctx); err != nil {
 			return err
 		}
 	}
-	change := o.unchanged()
+	change := o.currentMembers()
 	change.Read, change.Write = 2, uint32(len(change.Acceptors)-1)
-	if o.current.Read == 2 || o.current.Write != 2 && o.dice.IntN(2) == 0 {
+	if o.current.Read == 2 || o.current.Write != 2 && o.rng.IntN(2) == 0 {
 		change.Read, change.Write = change.Write, change.Read
 	}
 	return o.change(ctx, change)
 }
 
 func (o *operator) changeLearners(ctx context.Context) error {
-	change := o.unchanged()
-	if len(change.Learners) > fewestLearners {
+	change := o.currentMembers()
+	if len(change.Learners) > minLearners {
 		_, change.Learners = o.split(change.Learners, 1)
 		return o.change(ctx, change)
 	}
-	newcomers, err := o.newcomers(paxos.LearnerRole, 1)
+	newcomers, err := o.startNewcomers(paxos.LearnerRole, 1)
 	if err != nil {
 		return err
 	}
-	_, stay := o.split(change.Learners, o.dice.IntN(2))
+	_, stay := o.split(change.Learners, o.rng.IntN(2))
 	change.Learners = append(stay, newcomers...)
 	return o.change(ctx, change)
 }
@@ -142,7 +144,7 @@ func (o *operator) emptyDisks(ctx context.Context) error {
 func (o *operator) damageDisks(ctx context.Context) error {
 	return o.loseDisks(ctx, func(_ paxos.NodeID, content files) files {
 		const offset = 20
-		suffix := []string{"identity", ".wal"}[o.dice.IntN(2)]
+		suffix := []string{"identity", ".wal"}[o.rng.IntN(2)]
 		for name, bytes := range content {
 			if strings.HasSuffix(name, suffix) && len(bytes) > offset {
 				bytes[offset] ^= 1
@@ -152,12 +154,12 @@ func (o *operator) damageDisks(ctx context.Context) error {
 	})
 }
 
-// loseDisks restarts some acceptors, at most as many as the configuration tolerates, on files that harm has damaged.
-// They must heal by themselves.
-func (o *operator) loseDisks(ctx context.Context, harm func(paxos.NodeID, files) files) error {
-	change := o.unchanged()
+// loseDisks restarts some acceptors on files that damage has changed. It picks at most as many as the configuration
+// tolerates. They must heal by themselves.
+func (o *operator) loseDisks(ctx context.Context, damage func(paxos.NodeID, files) files) error {
+	change := o.currentMembers()
 	change.Read, change.Write = o.current.Read, o.current.Write
-	change.Renew, _ = o.split(change.Acceptors, 1+o.dice.IntN(len(change.Acceptors)-o.current.Lead()))
+	change.Renew, _ = o.split(change.Acceptors, 1+o.rng.IntN(len(change.Acceptors)-o.current.Lead()))
 	for _, id := range change.Renew {
 		// A disk that does not know yet that it is a member would restart as one that waits to join.
 		if err := o.awaitStatus(ctx, o.members[id], "ok"); err != nil {
@@ -169,17 +171,18 @@ func (o *operator) loseDisks(ctx context.Context, harm func(paxos.NodeID, files)
 		if err != nil {
 			return err
 		}
-		if o.members[id], err = o.launchOn(o.members[id].host, id, harm(id, content)); err != nil {
+		if o.members[id], err = o.launchOn(o.members[id].host, id, damage(id, content)); err != nil {
 			return err
 		}
 	}
 	o.counts[disksHealed] += int64(len(change.Renew))
-	return o.complete(ctx, change)
+	return o.awaitComplete(ctx, change)
 }
 
-// loseNewcomer kills a newcomer as soon as it is listed. The change must end without it; the next one replaces it.
+// loseNewcomer kills a new acceptor as soon as it is listed. The change must complete without that acceptor, and the
+// next change replaces it.
 func (o *operator) loseNewcomer(ctx context.Context) error {
-	change, dead, err := o.exchange(1, 1)
+	change, dead, err := o.planReplacement(1, 1)
 	if err != nil {
 		return err
 	}
@@ -189,10 +192,10 @@ func (o *operator) loseNewcomer(ctx context.Context) error {
 	if _, err := o.kill(dead[0]); err != nil {
 		return err
 	}
-	if err := o.complete(ctx, change); err != nil {
+	if err := o.awaitComplete(ctx, change); err != nil {
 		return err
 	}
-	next, err := o.newcomers(paxos.AcceptorRole, 1)
+	next, err := o.startNewcomers(paxos.AcceptorRole, 1)
 	if err != nil {
 		return err
 	}
@@ -203,11 +206,11 @@ func (o *operator) loseNewcomer(ctx context.Context) error {
 
 // loseLearner kills a learner in the middle of a change, which may need its snapshot, and replaces it at once.
 func (o *operator) loseLearner(ctx context.Context) error {
-	change, _, err := o.exchange(1, 1)
+	change, _, err := o.planReplacement(1, 1)
 	if err != nil {
 		return err
 	}
-	next, err := o.newcomers(paxos.LearnerRole, 1)
+	next, err := o.startNewcomers(paxos.LearnerRole, 1)
 	if err != nil {
 		return err
 	}
@@ -224,10 +227,10 @@ func (o *operator) loseLearner(ctx context.Context) error {
 	return o.change(ctx, change)
 }
 
-// twin starts a second process under a member's id, with its own disk. That process takes over after a while, or
-// earlier if a fault has silenced the first.
-func (o *operator) twin(ctx context.Context) error {
-	change := o.unchanged()
+// startDuplicate starts a second process under a member's id, with its own disk. That process takes over after a while,
+// or earlier if a fault has silenced the first.
+func (o *operator) startDuplicate(ctx context.Context) error {
+	change := o.currentMembers()
 	change.Read, change.Write = o.current.Read, o.current.Write
 	change.Renew, _ = o.split(change.Acceptors, 1)
 	change.AtOnce = true
@@ -236,14 +239,14 @@ func (o *operator) twin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	sleep.For(ctx, healAfter+time.Duration(o.dice.Int64N(int64(2*healAfter))))
+	sleep.For(ctx, healAfter+time.Duration(o.rng.Int64N(int64(2*healAfter))))
 	o.members[id] = second
 	return o.change(ctx, change)
 }
 
-// wakeOldDisks starts the disks that were replaced while they were dead, one after the other. Each believes that it is
-// a member, and an acceptor's id may be a member's again.
-func (o *operator) wakeOldDisks(ctx context.Context) error {
+// restartOldDisks starts nodes on the disks that were replaced while their nodes were dead, one after another. Each
+// such node believes that it is a member, and an acceptor's id may belong to a member again.
+func (o *operator) restartOldDisks(ctx context.Context) error {
 	for _, old := range o.oldDisks {
 		if old.role == paxos.LearnerRole && o.members[old.id] != nil {
 			continue // learners have no store id by which to tell two apart

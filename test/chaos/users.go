@@ -27,35 +27,35 @@ import (
 // user is one of the concurrent users.
 type user struct {
 	*cluster
-	r    *recorder // which notes what it is told
-	id   int
-	dice *rand.Rand
+	rec *recorder // records the user's operations
+	id  int
+	rng *rand.Rand
 }
 
-// client is the Go client, which asks the client services in any order.
-func (c *cluster) client(dice *rand.Rand) (*client.Client, error) {
+// client returns a Go client for all client services, in random order.
+func (c *cluster) client(rng *rand.Rand) (*client.Client, error) {
 	var addresses []string
-	for _, n := range c.of(paxos.ClientRole) {
+	for _, n := range c.nodesOf(paxos.ClientRole) {
 		addresses = append(addresses, n.url(""))
 	}
-	dice.Shuffle(len(addresses), func(i, j int) { addresses[i], addresses[j] = addresses[j], addresses[i] })
+	rng.Shuffle(len(addresses), func(i, j int) { addresses[i], addresses[j] = addresses[j], addresses[i] })
 	return client.New(addresses, client.WithHTTPClient(&http.Client{Transport: c.http.Transport}),
 		client.WithAuthorization(c.authorization))
 }
 
-// answer is the outcome of a request.
-type answer struct {
-	fate    fate
+// httpResult is the outcome of a request, with the response's body.
+type httpResult struct {
+	outcome outcome
 	body    []byte
 	problem client.Problem
 }
 
-// ask sends one request, once.
-func (c *cluster) ask(n *node, method, path, body string, header http.Header) answer {
+// send sends one request, once.
+func (c *cluster) send(n *node, method, path, body string, header http.Header) httpResult {
 	request, err := http.NewRequest(method, n.url(path), strings.NewReader(body))
 	if err != nil {
 		c.report.Errorf("%v", err)
-		return answer{fate: refused}
+		return httpResult{outcome: refused}
 	}
 	maps.Copy(request.Header, header)
 	if c.authorization != "" {
@@ -63,15 +63,15 @@ func (c *cluster) ask(n *node, method, path, body string, header http.Header) an
 	}
 	response, err := c.http.Do(request)
 	if errors.Is(err, syscall.ECONNREFUSED) {
-		return answer{fate: refused} // it never left
+		return httpResult{outcome: refused} // the request was never sent
 	}
 	if err != nil {
-		return answer{fate: unknown}
+		return httpResult{outcome: unknown}
 	}
 	defer func() { _ = response.Body.Close() }()
-	a, status := answer{}, response.StatusCode
+	a, status := httpResult{}, response.StatusCode
 	if a.body, err = io.ReadAll(response.Body); err != nil {
-		return answer{fate: unknown}
+		return httpResult{outcome: unknown}
 	}
 	if status == http.StatusOK {
 		return a
@@ -79,26 +79,26 @@ func (c *cluster) ask(n *node, method, path, body string, header http.Header) an
 	if err := json.Unmarshal(a.body, &a.problem); err != nil || a.problem.Kind() == "" {
 		c.report.Errorf("%s %s at %s: status %d without a problem: %q", method, path, n.ID, status, a.body)
 	}
-	if status == http.StatusInsufficientStorage && c.packs { // a learner that is needed cannot save
+	if status == http.StatusInsufficientStorage && c.packs { // a required learner cannot save its snapshot
 		status = http.StatusServiceUnavailable
 	}
 	switch status {
 	case http.StatusServiceUnavailable:
-		a.fate = refused
+		a.outcome = refused
 	case http.StatusGatewayTimeout:
-		a.fate = unknown
+		a.outcome = unknown
 	case http.StatusPreconditionFailed, http.StatusConflict, http.StatusNotFound:
-		a.fate = declined
+		a.outcome = declined
 	default:
 		c.report.Errorf("%s %s at %s: status %d: %s", method, path, n.ID, status, a.body)
-		a.fate = unknown
+		a.outcome = unknown
 	}
 	return a
 }
 
-// into decodes the body of an answer with status 200.
-func (c *cluster) into(a answer, to any) bool {
-	if a.fate != acknowledged {
+// decodeOK decodes the body of an answer with status 200.
+func (c *cluster) decodeOK(a httpResult, to any) bool {
+	if a.outcome != acknowledged {
 		return false
 	}
 	if err := json.Unmarshal(a.body, to); err != nil {
@@ -108,22 +108,22 @@ func (c *cluster) into(a answer, to any) bool {
 	return true
 }
 
-func (u *user) oneOf(role paxos.RoleName) *node {
-	nodes := u.of(role)
-	return nodes[u.dice.IntN(len(nodes))]
+func (u *user) randomNode(role paxos.RoleName) *node {
+	nodes := u.nodesOf(role)
+	return nodes[u.rng.IntN(len(nodes))]
 }
 
-// reader chooses the target of a linearizable read: mostly a client service, sometimes a learner.
-func (u *user) reader() *node {
-	if u.dice.IntN(4) == 0 {
-		return u.oneOf(paxos.LearnerRole)
+// randomReader chooses the target of a linearizable read: mostly a client service, sometimes a learner.
+func (u *user) randomReader() *node {
+	if u.rng.IntN(4) == 0 {
+		return u.randomNode(paxos.LearnerRole)
 	}
-	return u.oneOf(paxos.ClientRole)
+	return u.randomNode(paxos.ClientRole)
 }
 
 // path returns the request path for a key of the history.
 func (r *recorder) path(key, timeout string) string {
-	return "/kv/" + url.PathEscape(r.below+key) + "?timeout=" + timeout
+	return "/kv/" + url.PathEscape(r.keyPrefix+key) + "?timeout=" + timeout
 }
 
 var asJSON = http.Header{"Accept": {"application/json"}}
@@ -131,30 +131,30 @@ var asJSON = http.Header{"Accept": {"application/json"}}
 // read reads a key linearizably, and records the outcome. The value is "" if the key does not exist, or if there was no
 // answer.
 func (u *user) read(node *node, key string) (string, bool) {
-	call := u.r.now()
-	a := u.ask(node, http.MethodGet, u.r.path(key, "1s"), "", asJSON)
-	out := told{fate: a.fate}
+	call := u.rec.now()
+	a := u.send(node, http.MethodGet, u.rec.path(key, "1s"), "", asJSON)
+	out := opOutput{outcome: a.outcome}
 	var got client.Got
 	switch {
-	case u.into(a, &got):
-		out.value = itemized(got.Text())
-		u.r.revision(key, out.value, got.Mod)
-		u.r.count("answered by " + string(got.Learner))
+	case u.decodeOK(a, &got):
+		out.value = joinItems(got.Text())
+		u.rec.recordRevision(key, out.value, got.Mod)
+		u.rec.count("answered by " + string(got.Learner))
 		if got.Consistency != "linearizable" {
 			u.report.Errorf("a read of %q was answered with consistency %q", key, got.Consistency)
 		}
 	case a.problem.Kind() == "no-such-key":
-		out.fate = acknowledged
-	case a.fate != refused:
-		out.fate = unknown
+		out.outcome = acknowledged
+	case a.outcome != refused:
+		out.outcome = unknown
 	}
-	u.r.note(u.id, call, asked{key: key, kind: "read"}, out)
-	return out.value, out.fate == acknowledged
+	u.rec.record(u.id, call, opInput{key: key, kind: "read"}, out)
+	return out.value, out.outcome == acknowledged
 }
 
 // write sends a write to a client service once, and records the outcome.
-func (u *user) write(in asked) told {
-	method, path, body, reason := http.MethodPost, u.r.path(in.key, "1s"), in.value, ""
+func (u *user) write(in opInput) opOutput {
+	method, path, body, reason := http.MethodPost, u.rec.path(in.key, "1s"), in.value, ""
 	var header http.Header
 	switch in.kind {
 	case "put":
@@ -174,33 +174,33 @@ func (u *user) write(in asked) told {
 		method, reason = http.MethodDelete, "not-held"
 		path = fmt.Sprintf("/lock/%s?token=%d&timeout=1s", in.key, in.token)
 	}
-	call := u.r.now()
-	a := u.ask(u.oneOf(paxos.ClientRole), method, path, body, header)
-	out := told{fate: a.fate}
+	call := u.rec.now()
+	a := u.send(u.randomNode(paxos.ClientRole), method, path, body, header)
+	out := opOutput{outcome: a.outcome}
 	var w client.Written
 	switch {
-	case in.kind != "release" && u.into(a, &w) && w.Key != nil:
+	case in.kind != "release" && u.decodeOK(a, &w) && w.Key != nil:
 		out.count = int(w.Count)
-		u.r.revision(in.key, in.value, w.Key.Mod)
-	case a.fate == declined && a.problem.Kind() != reason:
+		u.rec.recordRevision(in.key, in.value, w.Key.Mod)
+	case a.outcome == declined && a.problem.Kind() != reason:
 		u.report.Errorf("a %s of %q: %+v", in.kind, in.key, a.problem)
-	case a.fate == declined && a.problem.Current != nil:
+	case a.outcome == declined && a.problem.Current != nil:
 		out.value = a.problem.Current.Text()
-		u.r.revision(in.key, out.value, a.problem.Current.Mod)
+		u.rec.recordRevision(in.key, out.value, a.problem.Current.Mod)
 	}
-	u.r.note(u.id, call, in, out)
+	u.rec.record(u.id, call, in, out)
 	return out
 }
 
-// readAll reads every key of a history again at every node that serves reads. By now each unknown write has been
-// settled, or shows up as late.
+// readAll reads every key of a history again at every node that serves reads. These reads reveal which writes with an
+// unknown outcome took effect.
 func (c *cluster) readAll(ctx context.Context, w *workload) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(8)
-	for _, part := range byKey(w.r.ops) {
-		key := part[0].Input.(asked).key
+	for _, part := range byKey(w.rec.ops) {
+		key := part[0].Input.(opInput).key
 		for i, node := range c.readers() {
-			u := &user{cluster: c, r: w.r, id: len(w.workers) + i}
+			u := &user{cluster: c, rec: w.rec, id: len(w.workers) + i}
 			group.Go(func() error {
 				return harness.Until(ctx, 30*time.Second, key+" to be read at "+string(node.ID), func() bool {
 					_, ok := u.read(node, key)

@@ -17,8 +17,8 @@ import (
 	"paxos/test/support/harness"
 )
 
-// The ways in which a machine's volume breaks. A phase breaks one volume, so mostPhases keeps the number of disks
-// below audit.MaxAcceptors.
+// These are the faults of a machine's volume. A phase breaks one volume, so maxPhases keeps the number of disks below
+// audit.MaxAcceptors.
 const (
 	lostVolume = "lost volume"
 	oldVolume  = "old volume"
@@ -29,7 +29,7 @@ func (n *nemesis) lossPhase(ctx context.Context) error {
 	if err := n.c.awaitVoters(ctx); err != nil {
 		return err
 	}
-	victim := n.drawMachines()[0]
+	victim := n.shuffledMachines()[0]
 	if err := victim.End(syscall.SIGKILL); err != nil {
 		return err
 	}
@@ -54,7 +54,7 @@ func (n *nemesis) startEmpty(ctx context.Context, victim *node) error {
 // The trace of the acceptor that ran on the copy is moved out of the audit. Its votes must count nowhere, so the votes
 // of the other disks must account for all that was applied and acknowledged.
 func (n *nemesis) rollbackPhase(ctx context.Context) error {
-	machines := n.drawMachines()
+	machines := n.shuffledMachines()
 	victim := machines[0]
 	if err := n.c.rollBack(ctx, victim); err != nil {
 		return err
@@ -90,15 +90,15 @@ func (c *cluster) rollBack(ctx context.Context, victim *node) error {
 	if err := errors.Join(err, c.start(victim)); err != nil {
 		return err
 	}
-	// Only a machine that has heard the acceptor since the copy was made can recognise the copy.
+	// Only a machine that has heard from the acceptor since the copy was made can recognise the copy.
 	if err := errors.Join(c.awaitVoters(ctx), c.awaitProgress(ctx)); err != nil {
 		return err
 	}
 	return errors.Join(victim.End(syscall.SIGKILL), victim.setFiles(old))
 }
 
-// runClone starts a machine on an old volume while another machine is paused. The old volume and the third machine
-// must not be a quorum, not even for the nodes beside the old volume, which remember nothing themselves.
+// runClone starts a machine on an old volume while another machine is paused. The old volume and the third machine must
+// not count as a quorum, not even for the victim's own nodes, which cannot remember that the volume was newer.
 func (c *cluster) runClone(ctx context.Context, victim, paused *node) error {
 	if err := errors.Join(paused.Signal(syscall.SIGSTOP, false), c.start(victim)); err != nil {
 		return err
@@ -112,7 +112,7 @@ func (c *cluster) runClone(ctx context.Context, victim, paused *node) error {
 	}); err != nil {
 		return err
 	}
-	if c.ask(victim, http.MethodPut, "/kv/registers-probe?timeout=1s", "", nil).fate == acknowledged {
+	if c.send(victim, http.MethodPut, "/kv/registers-probe?timeout=1s", "", nil).outcome == acknowledged {
 		c.report.Errorf("%s acknowledged a write with the vote of an old volume", victim.ID)
 	}
 	return errors.Join(paused.Signal(syscall.SIGCONT, false), c.awaitProgress(ctx))
@@ -120,30 +120,30 @@ func (c *cluster) runClone(ctx context.Context, victim, paused *node) error {
 
 // awaitProgress waits until as many reads and writes have succeeded as a phase needs.
 func (c *cluster) awaitProgress(ctx context.Context) error {
-	reads, writes := c.report.reads.Load()+least, c.report.writes.Load()+least
+	reads, writes := c.report.reads.Load()+minSuccesses, c.report.writes.Load()+minSuccesses
 	return harness.Until(ctx, stepLimit, "reads and writes to succeed", func() bool {
 		return c.report.reads.Load() >= reads && c.report.writes.Load() >= writes
 	})
 }
 
-// awaitVoters waits until all nodes are well, and each learner hears all disks of a complete configuration.
+// awaitVoters waits until all nodes are healthy, and each learner hears from all disks of a complete configuration.
 func (c *cluster) awaitVoters(ctx context.Context) error {
-	if err := c.whole(ctx); err != nil {
+	if err := c.awaitHealthy(ctx); err != nil {
 		return err
 	}
-	learners := c.of(paxos.LearnerRole)
-	asker, err := client.New([]string{learners[0].url("")}, client.WithHTTPClient(c.operator))
+	learners := c.nodesOf(paxos.LearnerRole)
+	cl, err := client.New([]string{learners[0].url("")}, client.WithHTTPClient(c.operator))
 	if err != nil {
 		return err
 	}
-	defer asker.Close()
+	defer cl.Close()
 	for _, learner := range learners {
 		var m client.Membership
-		if late := harness.Until(ctx, stepLimit, string(learner.ID)+" to hear all disks", func() bool {
-			m, err = asker.Membership(ctx, learner.url(""))
+		if waitErr := harness.Until(ctx, stepLimit, string(learner.ID)+" to hear all disks", func() bool {
+			m, err = cl.Membership(ctx, learner.url(""))
 			return err == nil && m.Configuration.Complete() && currentDisks(&m) == len(m.Configuration.Disks)
-		}); late != nil {
-			return fmt.Errorf("%w; last seen: %+v, disks %+v", errors.Join(late, err), m.Configuration, m.Disks)
+		}); waitErr != nil {
+			return fmt.Errorf("%w; last seen: %+v, disks %+v", errors.Join(waitErr, err), m.Configuration, m.Disks)
 		}
 	}
 	return nil

@@ -13,76 +13,76 @@ import (
 	"paxos/paxos"
 )
 
-// workload is one kind of users, with the checks of their answers.
+// workload is one kind of user, with the checks of its history.
 type workload struct {
-	name    string
-	below   string // where the keys stand that its history is of
-	r       *recorder
-	model   porcupine.Model
-	ways    []forgery // in which answers are forged, to see that the checker sees
-	workers []worker
+	name      string
+	keyPrefix string // prefix in the store of the history's keys
+	rec       *recorder
+	model     porcupine.Model
+	forgeries []forgery // falsify outputs, to prove that the checker rejects them
+	workers   []worker
 
-	// judge reports errors beyond those that the search finds. It may be nil.
-	judge func(ctx context.Context, r *recorder) error
-	// least is what must have happened in each stretch of a run.
-	least map[string]int
-	// leastPerLearner is how many reads each learner must have answered in each stretch.
-	leastPerLearner int
+	// extraCheck reports errors that the linearizability check cannot find. It may be nil.
+	extraCheck func(ctx context.Context, r *recorder) error
+	// minCounts is how often each event must happen per unit of a run's length (see runUnits).
+	minCounts map[string]int
+	// minReadsPerLearner is how many reads each learner must answer per unit.
+	minReadsPerLearner int
 }
 
-// worker is what a user does until ctx ends.
+// worker is the loop of one user. It runs until ctx ends.
 type worker func(ctx context.Context, u *user)
 
-// pauseWithTwin slows the users down, because two clusters share the host.
-const pauseWithTwin = 50 * time.Millisecond
+// pauseWithMistakes slows the users down, because two clusters share the host.
+const pauseWithMistakes = 50 * time.Millisecond
 
-// workloads are all kinds of users.
+// workloads returns all workloads. members says whether the members change during the run.
 func (c *cluster) workloads(ctx context.Context, members bool) ([]*workload, error) {
-	film, err := c.watchRecords(ctx)
+	watch, err := c.watchRecords(ctx)
 	if err != nil {
 		return nil, err
 	}
-	all := []*workload{registerUsers(), listUsers(), counterUsers(), lockUsers(film)}
+	all := []*workload{registerUsers(), listUsers(), counterUsers(), lockUsers(watch)}
 	for _, w := range all {
-		w.r = newRecorder(c.report)
-		w.r.below = w.below
-		if c.twin != nil {
-			w.r.pause = pauseWithTwin
+		w.rec = newRecorder(c.report)
+		w.rec.keyPrefix = w.keyPrefix
+		if c.second != nil {
+			w.rec.pause = pauseWithMistakes
 		}
-		for _, learner := range c.of(paxos.LearnerRole) {
+		for _, learner := range c.nodesOf(paxos.LearnerRole) {
 			if !members { // else the first learners may leave at once
-				w.least["answered by "+string(learner.ID)] = w.leastPerLearner
+				w.minCounts["answered by "+string(learner.ID)] = w.minReadsPerLearner
 			}
 		}
 	}
 	return all, nil
 }
 
-// work lets all users work until ctx ends, and waits until they are gone.
-func (c *cluster) work(ctx context.Context, seed uint64, all []*workload) (wait func()) {
+// startUsers starts all users, which run until ctx ends. The returned function waits for them.
+func (c *cluster) startUsers(ctx context.Context, seed uint64, all []*workload) (wait func()) {
 	var users sync.WaitGroup
 	n := uint64(0)
 	for _, w := range all {
 		for i, work := range w.workers {
 			n++
-			u := &user{cluster: c, r: w.r, id: i, dice: rand.New(rand.NewPCG(seed, n))}
+			u := &user{cluster: c, rec: w.rec, id: i, rng: rand.New(rand.NewPCG(seed, n))}
 			users.Go(func() { work(ctx, u) })
 		}
 	}
 	return users.Wait
 }
 
-// verdict checks one kind of users, and returns how many operations and keys the checker has seen.
-func (w *workload) verdict(ctx context.Context, stretches float64, into string) (operations, keys int, err error) {
-	checked := w.r.judge(w.name, w.model, into)
-	w.r.forge(w.model, checked, w.ways...)
-	least := map[string]int{}
-	for what, n := range w.least {
-		least[what] = int(float64(n) * stretches)
+// check checks a workload's history, and returns how many operations and keys the checker has seen.
+func (w *workload) check(ctx context.Context, units float64, dir string) (operations, keys int, err error) {
+	checked := w.rec.checkLinearizable(w.name, w.model, dir)
+	w.rec.checkForgeriesRejected(w.model, checked, w.forgeries...)
+	minimums := map[string]int{}
+	for what, n := range w.minCounts {
+		minimums[what] = int(float64(n) * units)
 	}
-	w.r.atLeast(least)
-	if w.judge != nil {
-		err = w.judge(ctx, w.r)
+	w.rec.checkMinimums(minimums)
+	if w.extraCheck != nil {
+		err = w.extraCheck(ctx, w.rec)
 	}
 	return len(checked), len(byKey(checked)), err
 }

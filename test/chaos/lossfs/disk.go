@@ -26,20 +26,20 @@ import (
 type Disk struct {
 	Dir string // where it is mounted
 
-	mem  *memfs.Disk
-	slow atomic.Int64 // what every sync takes, in nanoseconds
+	mem       *memfs.Disk
+	syncDelay atomic.Int64 // in nanoseconds
 
-	mu     sync.Mutex
-	idents map[string]*ident // by path
-	scraps map[string]*scrap // by path
-	last   uint64            // the last inode number
-	power  chan struct{}     // closed when those that wait may go on; nil while there is power
-	dead   bool              // they, and all others, are refused then
+	mu            sync.Mutex
+	fileIDs       map[string]*fileID       // by path
+	volatileFiles map[string]*volatileFile // by path
+	lastInode     uint64                   // the highest inode number in use
+	blocked       chan struct{}            // nil while there is power; after Cut, operations wait until it is closed
+	refusing      bool                     // set by Refuse: all operations fail
 }
 
-// ident identifies a file until the next power cut. A renamed file keeps it.
-type ident struct {
-	path string // "" for a file whose name is gone
+// fileID identifies a file until the next power cut. A renamed file keeps it.
+type fileID struct {
+	path string // "" if the file was removed
 	ino  uint64
 }
 
@@ -48,28 +48,30 @@ func Mount(dir string) (*Disk, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
-	d := &Disk{Dir: dir, mem: memfs.New(), last: 1, idents: map[string]*ident{}, scraps: map[string]*scrap{}}
+	d := &Disk{Dir: dir, mem: memfs.New(), lastInode: 1, fileIDs: map[string]*fileID{},
+		volatileFiles: map[string]*volatileFile{}}
 	var none time.Duration
-	// Nobody may start a process meanwhile: see keep.
+	// No process may be started until setCloseOnExec has run.
 	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()
-	_, err := fs.Mount(dir, &node{disk: d, id: &ident{path: "/", ino: 1}}, &fs.Options{
+	_, err := fs.Mount(dir, &node{disk: d, id: &fileID{path: "/", ino: 1}}, &fs.Options{
 		EntryTimeout: &none, AttrTimeout: &none, NegativeTimeout: &none,
 		RootStableAttr: &fs.StableAttr{Ino: 1, Mode: syscall.S_IFDIR},
-		MountOptions: fuse.MountOptions{DirectMountStrict: true, FsName: name, Name: name, MaxWrite: 1 << 20,
+		MountOptions: fuse.MountOptions{DirectMountStrict: true, FsName: fsName, Name: fsName, MaxWrite: 1 << 20,
 			DisableXAttrs: true, DisableReadDirPlus: true, DisableSplice: true},
 	})
 	if err != nil {
 		return nil, fmt.Errorf("mounting a disk on %s (it takes root and /dev/fuse): %w", dir, err)
 	}
-	return d, keep()
+	return d, setCloseOnExec()
 }
 
-const name = "lossfs"
+const fsName = "lossfs"
 
-// keep prevents child processes from inheriting the FUSE devices, which go-fuse opens as inheritable. The kernel aborts
-// a disk and its pending calls only when nobody has the device open, and a process in such a call cannot be killed.
-func keep() error {
+// setCloseOnExec prevents child processes from inheriting the FUSE devices, which go-fuse opens as inheritable. The
+// kernel aborts a disk and its pending calls only when no process has the device open, and a process in such a call
+// cannot be killed.
+func setCloseOnExec() error {
 	open, err := os.ReadDir("/proc/self/fd")
 	if err != nil {
 		return err
@@ -93,7 +95,7 @@ func (d *Disk) Close() error {
 
 // Save copies the disk's contents to a directory of the host, for inspection.
 func (d *Disk) Save(dir string) error {
-	var failed []error
+	var errs []error
 	for _, name := range d.mem.Files() {
 		content, err := d.mem.Content(name)
 		at := filepath.Join(dir, filepath.FromSlash(name))
@@ -103,13 +105,13 @@ func (d *Disk) Save(dir string) error {
 		if err == nil {
 			err = os.WriteFile(at, content, 0o600)
 		}
-		failed = append(failed, err)
+		errs = append(errs, err)
 	}
-	return errors.Join(failed...)
+	return errors.Join(errs...)
 }
 
-// Files returns all files, by their paths below the top directory. Like SetFiles it does not go through the mount: a
-// process that ends with a file of its own disk open waits for itself for ever.
+// Files returns all files, by their paths below the top directory. Like SetFiles it bypasses the mount: a process that
+// exits with an open file on a disk that it serves itself would deadlock.
 func (d *Disk) Files() (files map[string][]byte, err error) {
 	files = map[string][]byte{}
 	for _, name := range d.mem.Files() {
@@ -124,7 +126,7 @@ func (d *Disk) Files() (files map[string][]byte, err error) {
 func (d *Disk) SetFiles(files map[string][]byte) (err error) {
 	for _, name := range d.mem.Files() {
 		err = errors.Join(err, d.mem.Remove(name), d.mem.SyncDir(filepath.Dir(name)))
-		d.moved(name, "")
+		d.updatePath(name, "")
 	}
 	for name, content := range files {
 		err = errors.Join(err, d.mem.Put("/"+name, content))
@@ -138,32 +140,31 @@ func Sweep(below string) error {
 	if err != nil {
 		return err
 	}
-	var failed []error
+	var errs []error
 	for line := range strings.Lines(string(text)) {
 		fields := strings.Fields(line)
-		if len(fields) < 3 || fields[0] != name || !strings.HasPrefix(fields[1], below) {
+		if len(fields) < 3 || fields[0] != fsName || !strings.HasPrefix(fields[1], below) {
 			continue
 		}
 		if _, err := os.Stat(fields[1]); errors.Is(err, syscall.ENOTCONN) {
-			failed = append(failed, syscall.Unmount(fields[1], syscall.MNT_DETACH))
+			errs = append(errs, syscall.Unmount(fields[1], syscall.MNT_DETACH))
 		}
 	}
-	return errors.Join(failed...)
+	return errors.Join(errs...)
 }
 
-// Inject sets a function that is asked before every operation, as in memfs; nil allows all. The function must not use
-// the disk.
+// Inject sets a function that may fail each operation, as in memfs; nil allows all. The function must not use the disk.
 func (d *Disk) Inject(fault func(memfs.Op) *memfs.Fault) { d.mem.Inject(fault) }
 
-// Slow makes each sync take that long from now on; 0 makes them quick again.
-func (d *Disk) Slow(every time.Duration) { d.slow.Store(int64(every)) }
+// Slow makes each later sync take delay; 0 removes the delay.
+func (d *Disk) Slow(delay time.Duration) { d.syncDelay.Store(int64(delay)) }
 
 // Cut cuts the power. From now on every operation blocks.
 func (d *Disk) Cut() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.power == nil {
-		d.power = make(chan struct{})
+	if d.blocked == nil {
+		d.blocked = make(chan struct{})
 	}
 }
 
@@ -172,9 +173,9 @@ func (d *Disk) Cut() {
 func (d *Disk) Refuse() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.power != nil && !d.dead {
-		d.dead = true
-		close(d.power)
+	if d.blocked != nil && !d.refusing {
+		d.refusing = true
+		close(d.blocked)
 	}
 }
 
@@ -195,56 +196,56 @@ func (d *Disk) Crash(pick func(n int) int) (loss Loss) {
 		}
 		return picked
 	})
-	clear(d.idents)
-	clear(d.scraps)
-	d.power, d.dead = nil, false
-	d.slow.Store(0)
+	clear(d.fileIDs)
+	clear(d.volatileFiles)
+	d.blocked, d.refusing = nil, false
+	d.syncDelay.Store(0)
 	return loss
 }
 
-// powered waits until the disk has power. It returns false if the disk refuses operations.
-func (d *Disk) powered() bool {
+// hasPower reports whether the disk has power. After Cut it blocks until Refuse, and then returns false.
+func (d *Disk) hasPower() bool {
 	d.mu.Lock()
-	power, dead := d.power, d.dead
+	blocked, refusing := d.blocked, d.refusing
 	d.mu.Unlock()
-	if power == nil {
+	if blocked == nil {
 		return true
 	}
-	if !dead {
-		<-power
+	if !refusing {
+		<-blocked
 	}
 	return false
 }
 
-// ident returns the identity of a path, creating one at the first lookup. The disk must be locked.
-func (d *Disk) ident(at string) *ident {
-	if d.idents[at] == nil {
-		d.last++
-		d.idents[at] = &ident{path: at, ino: d.last}
+// fileIDOf returns the identity of a path, creating one at the first lookup. The disk must be locked.
+func (d *Disk) fileIDOf(at string) *fileID {
+	if d.fileIDs[at] == nil {
+		d.lastInode++
+		d.fileIDs[at] = &fileID{path: at, ino: d.lastInode}
 	}
-	return d.idents[at]
+	return d.fileIDs[at]
 }
 
-// moved sets the new path of a file's ident, which is "" if the file was removed.
-func (d *Disk) moved(from, to string) {
+// updatePath sets the new path of a file's fileID, which is "" if the file was removed.
+func (d *Disk) updatePath(from, to string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if to != "" && d.idents[to] != nil {
-		d.idents[to].path = ""
-		delete(d.idents, to)
+	if to != "" && d.fileIDs[to] != nil {
+		d.fileIDs[to].path = ""
+		delete(d.fileIDs, to)
 	}
-	if id := d.idents[from]; id != nil {
-		delete(d.idents, from)
+	if id := d.fileIDs[from]; id != nil {
+		delete(d.fileIDs, from)
 		id.path = to
 		if to != "" {
-			d.idents[to] = id
+			d.fileIDs[to] = id
 		}
 	}
 }
 
 // stat returns the mode and the size of a path.
 func (d *Disk) stat(at string) (mode uint32, size uint64, err error) {
-	if s := d.scrap(at); s != nil {
+	if s := d.volatileFileAt(at); s != nil {
 		n, _ := s.Size()
 		return syscall.S_IFREG | 0o600, uint64(n), nil
 	}
@@ -261,14 +262,14 @@ func (d *Disk) stat(at string) (mode uint32, size uint64, err error) {
 // lockName is the file that a process truncates and locks. It names the running process, and need not survive a crash.
 const lockName = "LOCK"
 
-func (d *Disk) scrap(at string) *scrap {
+func (d *Disk) volatileFileAt(at string) *volatileFile {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.scraps[at]
+	return d.volatileFiles[at]
 }
 
-// number returns the errno for an error.
-func number(err error) syscall.Errno {
+// toErrno returns the errno for an error.
+func toErrno(err error) syscall.Errno {
 	var n syscall.Errno
 	switch {
 	case err == nil:

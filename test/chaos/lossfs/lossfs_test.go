@@ -36,8 +36,8 @@ func mount(t *testing.T) *lossfs.Disk {
 	return d
 }
 
-// write writes a whole new file and syncs it, and its name too.
-func write(t *testing.T, d *lossfs.Disk, name string, content []byte) *os.File {
+// writeDurably writes a whole new file and syncs it, and its name too.
+func writeDurably(t *testing.T, d *lossfs.Disk, name string, content []byte) *os.File {
 	t.Helper()
 	f, err := os.OpenFile(filepath.Join(d.Dir, name), os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
 	testutil.Must(t, err)
@@ -54,8 +54,8 @@ func syncDir(d *lossfs.Disk) error {
 	return errors.Join(f.Sync(), f.Close())
 }
 
-// fail cuts the power while no process uses the disk.
-func fail(d *lossfs.Disk, pick func(int) int) lossfs.Loss {
+// cutPower cuts the power while no process uses the disk.
+func cutPower(d *lossfs.Disk, pick func(int) int) lossfs.Loss {
 	d.Cut()
 	d.Refuse()
 	return d.Crash(pick)
@@ -75,14 +75,14 @@ func TestUnsyncedDataIsLostSectorBySector(t *testing.T) {
 		"torn": {func() func(int) int { n := 0; return func(int) int { n++; return n % 2 } }(), sectors('b', 'a')},
 	} {
 		d := mount(t)
-		f := write(t, d, "f", sectors('a', 'a'))
+		f := writeDurably(t, d, "f", sectors('a', 'a'))
 		_, err := f.WriteAt(sectors('b', 'b'), 0)
 		testutil.Must(t, err)
 		if seen, err := os.ReadFile(f.Name()); err != nil || !bytes.Equal(seen, sectors('b', 'b')) {
 			t.Errorf("%s: before: %.1q, %v", name, seen, err)
 		}
 		testutil.Must(t, f.Close())
-		loss := fail(d, c.pick)
+		loss := cutPower(d, c.pick)
 		if seen, err := os.ReadFile(f.Name()); err != nil || !bytes.Equal(seen, c.want) {
 			t.Errorf("%s: %d bytes, %v", name, len(seen), err)
 		}
@@ -94,7 +94,7 @@ func TestUnsyncedDataIsLostSectorBySector(t *testing.T) {
 
 func TestFileSyncKeepsContentAndDirectorySyncKeepsNames(t *testing.T) {
 	d := mount(t)
-	f := write(t, d, "f", sectors('a', 'a'))
+	f := writeDurably(t, d, "f", sectors('a', 'a'))
 	_, err := f.WriteAt(sectors('b', 'c'), 0)
 	testutil.Must(t, err, syscall.Fdatasync(int(f.Fd())), os.Rename(f.Name(), f.Name()+"2"))
 	info, err := f.Stat()
@@ -102,12 +102,12 @@ func TestFileSyncKeepsContentAndDirectorySyncKeepsNames(t *testing.T) {
 		t.Errorf("an open file that was renamed: %v, %v", info, err)
 	}
 	testutil.Must(t, f.Close())
-	fail(d, memfs.Lose)
+	cutPower(d, memfs.Lose)
 	if seen, err := os.ReadFile(f.Name()); err != nil || !bytes.Equal(seen, sectors('b', 'c')) {
 		t.Errorf("the old name: %d bytes, %v", len(seen), err)
 	}
 	testutil.Must(t, os.Rename(f.Name(), f.Name()+"2"), syncDir(d))
-	fail(d, memfs.Lose)
+	cutPower(d, memfs.Lose)
 	if _, err := os.Stat(f.Name()); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("the old name after a sync of the new: %v", err)
 	}
@@ -116,7 +116,7 @@ func TestFileSyncKeepsContentAndDirectorySyncKeepsNames(t *testing.T) {
 		t.Errorf("%q, %v", names, err)
 	}
 	testutil.Must(t, os.Remove(names[0]))
-	fail(d, memfs.Lose)
+	cutPower(d, memfs.Lose)
 	if _, err := os.Stat(names[0]); err != nil {
 		t.Errorf("a removal that was not synced: %v", err)
 	}
@@ -124,7 +124,7 @@ func TestFileSyncKeepsContentAndDirectorySyncKeepsNames(t *testing.T) {
 
 func TestInjectedFaultsFailOperations(t *testing.T) {
 	d := mount(t)
-	f := write(t, d, "f", sectors('a', 'a'))
+	f := writeDurably(t, d, "f", sectors('a', 'a'))
 	defer func() { _ = f.Close() }()
 	d.Inject(func(op memfs.Op) *memfs.Fault {
 		switch op.Kind {
@@ -146,7 +146,7 @@ func TestInjectedFaultsFailOperations(t *testing.T) {
 	if seen, err := os.ReadFile(f.Name()); err != nil || !bytes.Equal(seen, sectors('b', 'a')) {
 		t.Errorf("seen: %d bytes, %v", len(seen), err)
 	}
-	fail(d, memfs.Lose)
+	cutPower(d, memfs.Lose)
 	if seen, err := os.ReadFile(f.Name()); err != nil || !bytes.Equal(seen, sectors('a', 'a')) {
 		t.Errorf("a sync that failed lets the next one write: %v", err)
 	}
@@ -154,7 +154,7 @@ func TestInjectedFaultsFailOperations(t *testing.T) {
 
 func TestOperationsBlockAfterCutUntilRefuse(t *testing.T) {
 	d := mount(t)
-	f := write(t, d, "f", sectors('a', 'a'))
+	f := writeDurably(t, d, "f", sectors('a', 'a'))
 	d.Cut()
 	done := make(chan error, 1)
 	go func() {
@@ -179,7 +179,7 @@ func TestOperationsBlockAfterCutUntilRefuse(t *testing.T) {
 
 func TestSlowDelaysOnlySyncs(t *testing.T) {
 	d := mount(t)
-	f := write(t, d, "f", sectors('a', 'a'))
+	f := writeDurably(t, d, "f", sectors('a', 'a'))
 	defer func() { _ = f.Close() }()
 	const slow = 200 * time.Millisecond
 	d.Slow(slow)
@@ -220,7 +220,7 @@ func TestJournalWorksOnTheDisk(t *testing.T) {
 	}
 	j.Append(1, []byte("never synced"))
 	testutil.Must(t, j.Close(), lock.Unlock())
-	fail(d, memfs.Lose)
+	cutPower(d, memfs.Lose)
 	j = open()
 	if len(records) != 20 {
 		t.Errorf("%d records are left of 20", len(records))
@@ -240,7 +240,7 @@ func TestNoProcessInheritsADisk(t *testing.T) {
 func TestSaveCopiesFilesToTheHost(t *testing.T) {
 	d, to := mount(t), t.TempDir()
 	testutil.Must(t, os.Mkdir(filepath.Join(d.Dir, "sub"), 0o700))
-	testutil.Must(t, write(t, d, "sub/f", sectors('a', 'b')).Close(), d.Save(to))
+	testutil.Must(t, writeDurably(t, d, "sub/f", sectors('a', 'b')).Close(), d.Save(to))
 	if saved, err := os.ReadFile(filepath.Join(to, "sub", "f")); err != nil || !bytes.Equal(saved, sectors('a', 'b')) {
 		t.Errorf("%d bytes, %v", len(saved), err)
 	}

@@ -20,7 +20,7 @@ import (
 type node struct {
 	fs.Inode
 	disk *Disk
-	id   *ident
+	id   *fileID
 }
 
 var (
@@ -44,23 +44,23 @@ func (n *node) path() string {
 	return n.id.path
 }
 
-// child is the node of a name in this directory.
+// child returns the inode of the path at, which is in this directory.
 func (n *node) child(ctx context.Context, at string, mode uint32) *fs.Inode {
 	n.disk.mu.Lock()
-	id := n.disk.ident(at)
+	id := n.disk.fileIDOf(at)
 	n.disk.mu.Unlock()
 	return n.NewInode(ctx, &node{disk: n.disk, id: id}, fs.StableAttr{Mode: mode & syscall.S_IFMT, Ino: id.ino})
 }
 
 // Lookup implements fs.NodeLookuper.
 func (n *node) Lookup(ctx context.Context, name string, out *fuse.EntryOut) (*fs.Inode, syscall.Errno) {
-	if !n.disk.powered() {
+	if !n.disk.hasPower() {
 		return nil, syscall.EIO
 	}
 	at := path.Join(n.path(), name)
 	mode, size, err := n.disk.stat(at)
 	if err != nil {
-		return nil, number(err)
+		return nil, toErrno(err)
 	}
 	out.Mode, out.Size = mode, size
 	return n.child(ctx, at, mode), 0
@@ -68,23 +68,23 @@ func (n *node) Lookup(ctx context.Context, name string, out *fuse.EntryOut) (*fs
 
 // Getattr implements fs.NodeGetattrer.
 func (n *node) Getattr(_ context.Context, h fs.FileHandle, out *fuse.AttrOut) syscall.Errno {
-	if !n.disk.powered() {
+	if !n.disk.hasPower() {
 		return syscall.EIO
 	}
 	if open, ok := h.(*handle); ok {
 		size, err := open.file.Size()
 		out.Mode, out.Size = syscall.S_IFREG|0o600, uint64(size)
-		return number(err)
+		return toErrno(err)
 	}
 	mode, size, err := n.disk.stat(n.path())
 	out.Mode, out.Size = mode, size
-	return number(err)
+	return toErrno(err)
 }
 
-// Setattr implements fs.NodeSetattrer. A file that is kept over a crash can only grow.
+// Setattr implements fs.NodeSetattrer. Only a volatile file can shrink; other files can only grow.
 func (n *node) Setattr(ctx context.Context, h fs.FileHandle, in *fuse.SetAttrIn, out *fuse.AttrOut) syscall.Errno {
 	if size, ok := in.GetSize(); ok {
-		if s := n.disk.scrap(n.path()); s != nil {
+		if s := n.disk.volatileFileAt(n.path()); s != nil {
 			s.truncate(int(size))
 		} else if open, ok := h.(*handle); !ok || n.Getattr(ctx, h, out) != 0 || size <= out.Size {
 			return syscall.ENOTSUP
@@ -95,7 +95,8 @@ func (n *node) Setattr(ctx context.Context, h fs.FileHandle, in *fuse.SetAttrIn,
 	return n.Getattr(ctx, h, out)
 }
 
-// openFlags lets the kernel cache a database, which could not be mapped otherwise. Each write still comes here at once.
+// openFlags lets the kernel cache a database file, which could not be mapped otherwise. Writes still reach the disk at
+// once.
 func openFlags(at string) uint32 {
 	if strings.Contains(path.Base(at), ".db") {
 		return 0
@@ -105,11 +106,11 @@ func openFlags(at string) uint32 {
 
 // Open implements fs.NodeOpener.
 func (n *node) Open(_ context.Context, flags uint32) (fs.FileHandle, uint32, syscall.Errno) {
-	if !n.disk.powered() {
+	if !n.disk.hasPower() {
 		return nil, 0, syscall.EIO
 	}
 	at := n.path()
-	if s := n.disk.scrap(at); s != nil {
+	if s := n.disk.volatileFileAt(at); s != nil {
 		if flags&syscall.O_TRUNC != 0 {
 			s.truncate(0)
 		}
@@ -120,41 +121,41 @@ func (n *node) Open(_ context.Context, flags uint32) (fs.FileHandle, uint32, sys
 	}
 	f, err := n.disk.mem.Open(at)
 	if err != nil {
-		return nil, 0, number(err)
+		return nil, 0, toErrno(err)
 	}
 	return &handle{n.disk, f}, openFlags(at), 0
 }
 
 // Create implements fs.NodeCreater.
 func (n *node) Create(ctx context.Context, name string, _, _ uint32, out *fuse.EntryOut) (*fs.Inode, fs.FileHandle, uint32, syscall.Errno) {
-	if !n.disk.powered() {
+	if !n.disk.hasPower() {
 		return nil, nil, 0, syscall.EIO
 	}
 	at := path.Join(n.path(), name)
 	const mode = syscall.S_IFREG | 0o600
 	out.Mode = mode
 	if isLock(at) {
-		s := &scrap{}
+		s := &volatileFile{}
 		n.disk.mu.Lock()
-		n.disk.scraps[at] = s
+		n.disk.volatileFiles[at] = s
 		n.disk.mu.Unlock()
 		return n.child(ctx, at, mode), &handle{n.disk, s}, fuse.FOPEN_DIRECT_IO, 0
 	}
 	f, err := n.disk.mem.Create(at)
 	if err != nil {
-		return nil, nil, 0, number(err)
+		return nil, nil, 0, toErrno(err)
 	}
 	return n.child(ctx, at, mode), &handle{n.disk, f}, openFlags(at), 0
 }
 
 // Mkdir implements fs.NodeMkdirer.
 func (n *node) Mkdir(ctx context.Context, name string, _ uint32, out *fuse.EntryOut) (*fs.Inode, syscall.Errno) {
-	if !n.disk.powered() {
+	if !n.disk.hasPower() {
 		return nil, syscall.EIO
 	}
 	at := path.Join(n.path(), name)
 	if err := n.disk.mem.Mkdir(at); err != nil {
-		return nil, number(err)
+		return nil, toErrno(err)
 	}
 	out.Mode = syscall.S_IFDIR | 0o700
 	return n.child(ctx, at, out.Mode), 0
@@ -162,18 +163,18 @@ func (n *node) Mkdir(ctx context.Context, name string, _ uint32, out *fuse.Entry
 
 // Unlink implements fs.NodeUnlinker.
 func (n *node) Unlink(_ context.Context, name string) syscall.Errno {
-	if !n.disk.powered() {
+	if !n.disk.hasPower() {
 		return syscall.EIO
 	}
 	at := path.Join(n.path(), name)
 	if err := n.disk.mem.Remove(at); err != nil {
-		return number(err)
+		return toErrno(err)
 	}
-	n.disk.moved(at, "")
+	n.disk.updatePath(at, "")
 	return 0
 }
 
-// Rmdir implements fs.NodeRmdirer: a directory stays.
+// Rmdir implements fs.NodeRmdirer. Directories cannot be removed.
 func (n *node) Rmdir(context.Context, string) syscall.Errno { return syscall.ENOTSUP }
 
 // Rename implements fs.NodeRenamer.
@@ -182,29 +183,29 @@ func (n *node) Rename(_ context.Context, name string, to fs.InodeEmbedder, other
 	if !ok || flags != 0 {
 		return syscall.ENOTSUP
 	}
-	if !n.disk.powered() {
+	if !n.disk.hasPower() {
 		return syscall.EIO
 	}
 	from, at := path.Join(n.path(), name), path.Join(target.path(), other)
 	if err := n.disk.mem.Rename(from, at); err != nil {
-		return number(err)
+		return toErrno(err)
 	}
-	n.disk.moved(from, at)
+	n.disk.updatePath(from, at)
 	return 0
 }
 
 // Readdir implements fs.NodeReaddirer.
 func (n *node) Readdir(context.Context) (fs.DirStream, syscall.Errno) {
-	if !n.disk.powered() {
+	if !n.disk.hasPower() {
 		return nil, syscall.EIO
 	}
 	at := n.path()
 	names, err := n.disk.mem.ReadDir(at)
 	if err != nil {
-		return nil, number(err)
+		return nil, toErrno(err)
 	}
 	n.disk.mu.Lock()
-	for other := range n.disk.scraps {
+	for other := range n.disk.volatileFiles {
 		if path.Dir(other) == at {
 			names = append(names, path.Base(other))
 		}
@@ -214,7 +215,7 @@ func (n *node) Readdir(context.Context) (fs.DirStream, syscall.Errno) {
 	for _, name := range names {
 		mode, _, err := n.disk.stat(path.Join(at, name))
 		if err != nil {
-			return nil, number(err)
+			return nil, toErrno(err)
 		}
 		list = append(list, fuse.DirEntry{Name: name, Mode: mode})
 	}
@@ -226,14 +227,13 @@ func (n *node) Fsync(_ context.Context, h fs.FileHandle, flags uint32) syscall.E
 	if open, ok := h.(*handle); ok {
 		return open.sync(flags)
 	}
-	if !n.disk.powered() || !n.disk.wait() {
+	if !n.disk.hasPower() || !n.disk.delaySync() {
 		return syscall.EIO
 	}
-	return number(n.disk.mem.SyncDir(n.path()))
+	return toErrno(n.disk.mem.SyncDir(n.path()))
 }
 
-// Statfs implements fs.NodeStatfser: there is always room. A disk that is full
-// is a fault of a write.
+// Statfs implements fs.NodeStatfser. It always reports free space; a full disk is simulated by failing writes.
 func (n *node) Statfs(_ context.Context, out *fuse.StatfsOut) syscall.Errno {
 	const block, blocks = 4096, 4 << 30 / 4096
 	out.Bsize, out.Frsize, out.Blocks, out.Bfree, out.Bavail, out.NameLen = block, block, 2*blocks, blocks, blocks, 255
@@ -254,37 +254,37 @@ var (
 
 // Read implements fs.FileReader.
 func (h *handle) Read(_ context.Context, to []byte, off int64) (fuse.ReadResult, syscall.Errno) {
-	if !h.disk.powered() {
+	if !h.disk.hasPower() {
 		return nil, syscall.EIO
 	}
 	n, err := h.file.ReadAt(to, off)
 	if err != nil && !errors.Is(err, io.EOF) {
-		return nil, number(err)
+		return nil, toErrno(err)
 	}
 	return fuse.ReadResultData(to[:n]), 0
 }
 
 // Write implements fs.FileWriter.
 func (h *handle) Write(_ context.Context, data []byte, off int64) (uint32, syscall.Errno) {
-	if !h.disk.powered() {
+	if !h.disk.hasPower() {
 		return 0, syscall.EIO
 	}
 	n, err := h.file.WriteAt(data, off)
 	if n > 0 {
 		return uint32(n), 0
 	}
-	return 0, number(err)
+	return 0, toErrno(err)
 }
 
 func (h *handle) sync(flags uint32) syscall.Errno {
-	if !h.disk.powered() || !h.disk.wait() {
+	if !h.disk.hasPower() || !h.disk.delaySync() {
 		return syscall.EIO
 	}
 	const dataOnly = 1 // FUSE_FSYNC_FDATASYNC
 	if flags&dataOnly != 0 {
-		return number(h.file.SyncData())
+		return toErrno(h.file.SyncData())
 	}
-	return number(h.file.Sync())
+	return toErrno(h.file.Sync())
 }
 
 // Release implements fs.FileReleaser.

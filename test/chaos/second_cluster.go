@@ -20,7 +20,8 @@ import (
 	"paxos/test/support/harness"
 )
 
-// Each cluster keeps its mark under markPath. No answer of one cluster may contain the other's mark.
+// Each cluster stores a mark, a value that identifies it, under markPath. No response of one cluster may contain the
+// other's mark.
 const (
 	markPath   = "/kv/mark?timeout=1s"
 	stalePath  = markPath + "&consistency=stale"
@@ -28,31 +29,31 @@ const (
 	secondMark = "mark-of-the-second-cluster"
 )
 
-// makeTwin describes a second cluster, whose nodes have the same names and other addresses.
-func (c *cluster) makeTwin(o Options) (err error) {
+// makeSecondCluster describes a second cluster, whose nodes have the same names and other addresses.
+func (c *cluster) makeSecondCluster(o Options) (err error) {
 	plain := Options{Program: o.Program, Machines: o.Machines}
-	c.twin, err = newCluster(plain, filepath.Join(c.dir, "second"), c.report)
-	c.mark, c.twin.mark = firstMark, secondMark
-	c.program, c.twin.program = o.Program, o.Program
+	c.second, err = newCluster(plain, filepath.Join(c.dir, "second"), c.report)
+	c.mark, c.second.mark = firstMark, secondMark
+	c.program, c.second.program = o.Program, o.Program
 	return err
 }
 
-// startTwin forms the second cluster, and then probes both clusters until stop is called.
-func (c *cluster) startTwin(ctx context.Context) (stop func(), err error) {
-	if err := c.twin.start(c.twin.all()...); err != nil {
+// startSecondCluster forms the second cluster, and then probes both clusters until stop is called.
+func (c *cluster) startSecondCluster(ctx context.Context) (stop func(), err error) {
+	if err := c.second.start(c.second.all()...); err != nil {
 		return nil, err
 	}
-	if err := c.twin.form(ctx); err != nil {
+	if err := c.second.form(ctx); err != nil {
 		return nil, err
 	}
-	if err := errors.Join(c.awaitService(ctx), c.twin.awaitService(ctx)); err != nil {
+	if err := errors.Join(c.awaitService(ctx), c.second.awaitService(ctx)); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	var probes sync.WaitGroup
-	for _, asked := range []*cluster{c, c.twin} {
-		for _, n := range asked.readers() {
-			probes.Go(func() { asked.probe(ctx, n) })
+	for _, target := range []*cluster{c, c.second} {
+		for _, n := range target.readers() {
+			probes.Go(func() { target.probe(ctx, n) })
 		}
 	}
 	return func() { cancel(); probes.Wait() }, nil
@@ -62,24 +63,24 @@ func (c *cluster) startTwin(ctx context.Context) (stop func(), err error) {
 func (c *cluster) probe(ctx context.Context, n *node) {
 	for ctx.Err() == nil {
 		c.serves(n)
-		c.checkMark(n, stalePath, c.ask(n, http.MethodGet, stalePath, "", nil))
+		c.checkMark(n, stalePath, c.send(n, http.MethodGet, stalePath, "", nil))
 		sleep.For(ctx, 200*time.Millisecond)
 	}
 }
 
 // serves reports whether a node answers a linearizable read and, if it is a client service, a put.
 func (c *cluster) serves(n *node) bool {
-	if n.Role == paxos.ClientRole && c.ask(n, http.MethodPut, markPath, c.mark, nil).fate != acknowledged {
+	if n.Role == paxos.ClientRole && c.send(n, http.MethodPut, markPath, c.mark, nil).outcome != acknowledged {
 		return false
 	}
-	a := c.ask(n, http.MethodGet, markPath, "", nil)
-	if c.checkMark(n, markPath, a); a.fate == declined {
+	a := c.send(n, http.MethodGet, markPath, "", nil)
+	if c.checkMark(n, markPath, a); a.outcome == declined {
 		c.report.Errorf("%s of the cluster with %s declines to read it: %s", n.ID, c.mark, a.body)
 	}
-	return a.fate == acknowledged
+	return a.outcome == acknowledged
 }
 
-func (c *cluster) checkMark(n *node, path string, a answer) {
+func (c *cluster) checkMark(n *node, path string, a httpResult) {
 	for _, mark := range []string{firstMark, secondMark} {
 		if mark != c.mark && bytes.Contains(a.body, []byte(mark)) {
 			c.report.Errorf("%s of the cluster with %s answers %s with %s", n.ID, c.mark, path, mark)
@@ -108,7 +109,7 @@ func (n *node) runsIn(processes []*node) bool {
 // checkBackup runs paxosctl backup, which finds a learner by itself, at a client service outside these processes.
 // The backup may fail, but it must not be of the other cluster. checkBackup reports whether there was a backup.
 func (c *cluster) checkBackup(ctx context.Context, except ...*node) bool {
-	clients := slices.DeleteFunc(c.of(paxos.ClientRole), func(n *node) bool { return n.runsIn(except) })
+	clients := slices.DeleteFunc(c.nodesOf(paxos.ClientRole), func(n *node) bool { return n.runsIn(except) })
 	backup, err := exec.CommandContext(ctx, c.program, "backup", "--endpoints", clients[0].Address,
 		"--timeout", "5s", "-").Output()
 	if err == nil && !bytes.Contains(backup, []byte(c.mark)) {
@@ -117,14 +118,14 @@ func (c *cluster) checkBackup(ctx context.Context, except ...*node) bool {
 	return err == nil
 }
 
-// lentAddresses are the addresses at which a process of the other cluster listens. Users stay away from them, because
-// that process rightly answers users with its own cluster's data.
+// lentAddresses are this cluster's addresses at which a process of the other cluster now listens. Users do not connect
+// to them, because that process rightly answers with its own cluster's data.
 type lentAddresses struct {
 	mu   sync.RWMutex // held for reading while a connection is made
 	list []string
 }
 
-// set lends the addresses of a process, or none if it is nil.
+// set records the addresses of p as lent, or none if p is nil.
 func (l *lentAddresses) set(p *node) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -144,5 +145,5 @@ func (c *cluster) dial(ctx context.Context, network, address string) (net.Conn, 
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	return c.place.Dial(ctx, network, address)
+	return c.network.Dial(ctx, network, address)
 }

@@ -14,8 +14,8 @@ import (
 	"paxos/test/support/ports"
 )
 
-// place is the network in which the processes run. It assigns addresses and cuts links.
-type place interface {
+// clusterNetwork is the network in which the processes run. It assigns addresses and cuts links.
+type clusterNetwork interface {
 	// addresses returns a node's addresses for HTTP and for gossip.
 	addresses(id string) (rest, gossip string)
 	// Command returns a command that runs on a node's host.
@@ -28,49 +28,51 @@ type place interface {
 	Close() error
 }
 
-func newPlace(cuts bool, ids []string) (place, error) {
+func newNetwork(cuts bool, ids []string) (clusterNetwork, error) {
 	if cuts {
 		w, err := netns.NewFree("chaos", ids...)
 		if err != nil {
 			return nil, err
 		}
-		return world{w}, nil
+		return namespaceNetwork{w}, nil
 	}
 	offset, release, err := ports.Reserve()
 	if err != nil {
 		return nil, err
 	}
-	return loopback{offset: offset, release: release, ids: ids}, nil
+	return loopbackNetwork{offset: offset, release: release, ids: ids}, nil
 }
 
-// loopback runs all nodes at one address, so no link can be cut.
-type loopback struct {
+// loopbackNetwork runs all nodes at one address, so no link can be cut.
+type loopbackNetwork struct {
 	offset  int
-	release func() error // of the ports
+	release func() error // frees the ports
 	ids     []string
 }
 
-func (l loopback) addresses(id string) (rest, gossip string) {
+func (l loopbackNetwork) addresses(id string) (rest, gossip string) {
 	port := 3001 + l.offset + slices.Index(l.ids, id)
 	return "127.0.0.1:" + strconv.Itoa(port), "127.0.0.1:" + strconv.Itoa(port+10000)
 }
 
-func (loopback) Command(ctx context.Context, _, program string, args ...string) *exec.Cmd {
+func (loopbackNetwork) Command(ctx context.Context, _, program string, args ...string) *exec.Cmd {
 	return exec.CommandContext(ctx, program, args...)
 }
 
-func (loopback) Dial(ctx context.Context, network, address string) (net.Conn, error) {
+func (loopbackNetwork) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	return new(net.Dialer).DialContext(ctx, network, address)
 }
 
-func (loopback) Cut(...netns.Link) error  { return errors.New("one address for all cannot be cut") }
-func (loopback) Heal(...netns.Link) error { return nil }
-func (l loopback) Close() error           { return l.release() }
+func (loopbackNetwork) Cut(...netns.Link) error {
+	return errors.New("one address for all cannot be cut")
+}
+func (loopbackNetwork) Heal(...netns.Link) error { return nil }
+func (l loopbackNetwork) Close() error           { return l.release() }
 
-// world is a network namespace for each node.
-type world struct{ *netns.World }
+// namespaceNetwork has a network namespace for each node.
+type namespaceNetwork struct{ *netns.World }
 
-func (w world) addresses(id string) (rest, gossip string) {
+func (w namespaceNetwork) addresses(id string) (rest, gossip string) {
 	at := w.Address(id).String()
 	return net.JoinHostPort(at, "7000"), net.JoinHostPort(at, "17000")
 }
