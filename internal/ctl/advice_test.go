@@ -7,11 +7,11 @@ import (
 	"paxos/test/support/ports"
 )
 
-// inDirectoryWithBackup makes the test work in a new directory with the backup b.
+// inDirectoryWithBackup changes to a new directory, and writes a backup named b there.
 func inDirectoryWithBackup(t *testing.T) {
 	t.Helper()
 	t.Chdir(t.TempDir())
-	if got := backedUp(t, clusterWith(t, learnerOf(t, aState(t, 1))), "b"); got.code != ExitOK {
+	if got := runBackup(t, serveLearners(t, newFakeLearner(t, newState(t, 1))), "b"); got.code != ExitOK {
 		t.Fatal(got)
 	}
 }
@@ -33,15 +33,15 @@ func TestVerifyReportsAnIntactBackup(t *testing.T) {
 
 func TestHintsAboutUsersFitTheCommand(t *testing.T) {
 	for _, x := range []struct {
-		status           int
-		kind, line, says string
+		status               int
+		kind, line, wantText string
 	}{
 		{401, "unauthenticated", "login ann --password-file -", "check the name and the password"},
 		{409, "root-needed", "user delete root", "only after paxosctl auth disable"},
 		{403, "permission-denied", "user passwd ann --new-password-file -", "needs the role root"},
 	} {
-		args := append(strings.Fields(x.line), "--endpoints", refuses(t, x.status, x.kind, "no"))
-		if got := run(t.Context(), strings.NewReader("sesame"), args...); !strings.Contains(got.err, x.says) {
+		args := append(strings.Fields(x.line), "--endpoints", serveProblem(t, x.status, x.kind, "no"))
+		if got := run(t.Context(), strings.NewReader("sesame"), args...); !strings.Contains(got.err, x.wantText) {
 			t.Errorf("%s: %v", x.line, got)
 		}
 	}
@@ -49,10 +49,10 @@ func TestHintsAboutUsersFitTheCommand(t *testing.T) {
 
 func TestExplainSaysWhichAcceptorsCanStop(t *testing.T) {
 	t.Chdir(t.TempDir())
-	for scene, want := range map[string]int{"healthy": 3, "one-acceptor-down": 1, "two-acceptors-down": 0} {
-		h := newHamlet(t)
-		explainScenes[scene].happen(h)
-		_, entry := h.start(func(_ int, address string) string { return address })
+	for fault, want := range map[string]int{"healthy": 3, "one-acceptor-down": 1, "two-acceptors-down": 0} {
+		fc := newFakeCluster(t)
+		scenarios[fault].setUp(fc)
+		_, entry := fc.start(func(_ int, address string) string { return address })
 		got := 0
 		for _, name := range []string{"acceptor1", "acceptor2", "acceptor3", "acceptor1,acceptor2", "stranger", ""} {
 			if run(t.Context(), nil, "explain", "--endpoints", entry, "--can-stop", name).code == ExitOK {
@@ -60,7 +60,7 @@ func TestExplainSaysWhichAcceptorsCanStop(t *testing.T) {
 			}
 		}
 		if got != want {
-			t.Errorf("%s: %d can stop, want %d", scene, got, want)
+			t.Errorf("%s: %d can stop, want %d", fault, got, want)
 		}
 	}
 }

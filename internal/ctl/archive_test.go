@@ -5,10 +5,11 @@ import (
 	"testing"
 )
 
-// storedArchive is of version 6. Its base has one key. Then come two puts below config/, their delete, and a put.
+// storedArchive is an archive written at version 6. Its base has one key. It then records two puts below config/, a
+// delete of both, and one more put.
 const storedArchive = "testdata/archive"
 
-func TestStoredArchiveIsReadWhole(t *testing.T) {
+func TestStoredArchiveIsReadable(t *testing.T) {
 	for line, want := range map[string]string{
 		"backup verify":                                     "yes",
 		"backup show --revision 4 -o json":                  `"keys": 3`,
@@ -27,8 +28,8 @@ func TestStoredArchiveIsReadWhole(t *testing.T) {
 
 func TestArchiveRefusesWrongCommands(t *testing.T) {
 	for line, want := range map[string]struct {
-		code int
-		says string
+		code     int
+		wantText string
 	}{
 		"backup --follow":                                    {ExitUsage, "--follow requires --to"},
 		"backup --to x --follow --keep 3":                    {ExitUsage, "use --keep-for"},
@@ -49,8 +50,8 @@ func TestArchiveRefusesWrongCommands(t *testing.T) {
 		"restore ARCHIVE --identity testdata/no-such-secret": {ExitUsage, "no such file"},
 	} {
 		got := run(t.Context(), nil, strings.Fields(strings.ReplaceAll(line, "ARCHIVE", storedArchive))...)
-		if got.code != want.code || !strings.Contains(got.err, want.says) || got.out != "" {
-			t.Errorf("%s: want exit code %d and %q\n%v", line, want.code, want.says, got)
+		if got.code != want.code || !strings.Contains(got.err, want.wantText) || got.out != "" {
+			t.Errorf("%s: want exit code %d and %q\n%v", line, want.code, want.wantText, got)
 		}
 	}
 }

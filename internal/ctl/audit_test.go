@@ -19,56 +19,62 @@ import (
 	"paxos/test/support/ports"
 )
 
-// village is a fake cluster with a log: one acceptor and two learners. A node's answers may change after it was asked
-// for its events.
-type village struct {
-	mu    sync.Mutex
-	logs  map[paxos.NodeID]*client.Log
-	log   map[paxos.NodeID][]paxos.Entry // from its floor on
-	floor map[paxos.NodeID]paxos.Slot
-	asked map[paxos.NodeID]int
-	later func(v *village, id paxos.NodeID, asked int)
+// fakeLogCluster is a fake cluster that serves events and a log: one acceptor and two learners. afterScan can change a
+// node's answers after each request for its events.
+type fakeLogCluster struct {
+	mu        sync.Mutex
+	logs      map[paxos.NodeID]*client.Log
+	log       map[paxos.NodeID][]paxos.Entry // from its floor on
+	floor     map[paxos.NodeID]paxos.Slot
+	scans     map[paxos.NodeID]int
+	afterScan func(lc *fakeLogCluster, id paxos.NodeID, scans int)
 }
 
-func voted(number int) map[string]any {
+// acceptorState returns the state of an acceptor that has promised the ballot with this number.
+func acceptorState(number int) map[string]any {
 	return map[string]any{"standing": "member", "store": "0000000000000007", "floor": "1", "highest": "2",
 		"promise": map[string]any{"number": strconv.Itoa(number), "proposer": "proposer1", "start": "0000000000000001"}}
 }
 
-func event(number int, kind, ballot string, slot paxos.Slot) client.Event {
+func newEvent(number int, kind, ballot string, slot paxos.Slot) client.Event {
 	return client.Event{Number: paxos.Number(number), Kind: kind, Ballot: ballot, Slot: slot}
 }
 
-func newVillage() *village {
-	v := &village{logs: map[paxos.NodeID]*client.Log{}, log: map[paxos.NodeID][]paxos.Entry{}, floor: map[paxos.NodeID]paxos.Slot{}, asked: map[paxos.NodeID]int{}}
-	v.logs["acceptor1"] = &client.Log{State: voted(3), Events: []client.Event{event(1, "promise", "3.proposer1", 1), event(2, "accepted", "3.proposer1", 1)}}
+func newFakeLogCluster() *fakeLogCluster {
+	lc := &fakeLogCluster{logs: map[paxos.NodeID]*client.Log{}, log: map[paxos.NodeID][]paxos.Entry{},
+		floor: map[paxos.NodeID]paxos.Slot{}, scans: map[paxos.NodeID]int{}}
+	lc.logs["acceptor1"] = &client.Log{State: acceptorState(3),
+		Events: []client.Event{newEvent(1, "promise", "3.proposer1", 1), newEvent(2, "accepted", "3.proposer1", 1)}}
 	for _, id := range []paxos.NodeID{"learner1", "learner2"} {
-		v.logs[id] = &client.Log{State: map[string]any{"applied_watermark": "3", "log_floor": "1"}, Events: []client.Event{event(1, "applied", "3.proposer1", 1), event(2, "applied", "3.proposer1", 2)}}
-		v.log[id] = []paxos.Entry{{Slot: 1, Value: paxos.Value{Time: 1}}, {Slot: 2, Value: paxos.Value{Time: 2}}}
-		v.floor[id] = 1
+		lc.logs[id] = &client.Log{State: map[string]any{"applied_watermark": "3", "log_floor": "1"},
+			Events: []client.Event{newEvent(1, "applied", "3.proposer1", 1), newEvent(2, "applied", "3.proposer1", 2)}}
+		lc.log[id] = []paxos.Entry{{Slot: 1, Value: paxos.Value{Time: 1}}, {Slot: 2, Value: paxos.Value{Time: 2}}}
+		lc.floor[id] = 1
 	}
-	return v
+	return lc
 }
 
-// start returns the address of a client service that knows the village.
-func (v *village) start(t *testing.T) string {
+// start starts the nodes, and returns the address of a client service that lists them.
+func (lc *fakeLogCluster) start(t *testing.T) string {
 	members := client.Members{Node: "client1"}
 	for _, id := range []paxos.NodeID{"acceptor1", "learner1", "learner2"} {
 		at := ports.Closed(t)
-		if v.logs[id] != nil {
-			at = made(t, func(w http.ResponseWriter, r *http.Request) { v.answer(w, r, id) })
+		if lc.logs[id] != nil {
+			at = startServer(t, func(w http.ResponseWriter, r *http.Request) { lc.serve(w, r, id) })
 		}
-		members.Members = append(members.Members, client.Member{ID: id, Role: hamletRoles[string(id[:1])], REST: at, State: "alive"})
+		members.Members = append(members.Members,
+			client.Member{ID: id, Role: roleByInitial[string(id[:1])], REST: at, State: "alive"})
 	}
-	return answers(t, http.StatusOK, members)
+	return serveJSON(t, http.StatusOK, members)
 }
 
-func (v *village) answer(w http.ResponseWriter, r *http.Request, id paxos.NodeID) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
+// serve answers a request to the node id, for its events or for a page of its log.
+func (lc *fakeLogCluster) serve(w http.ResponseWriter, r *http.Request, id paxos.NodeID) {
+	lc.mu.Lock()
+	defer lc.mu.Unlock()
 	if r.URL.Path == "/view-logs" {
-		l := *v.logs[id]
-		l.Node, l.Role = id, hamletRoles[string(id[:1])]
+		l := *lc.logs[id]
+		l.Node, l.Role = id, roleByInitial[string(id[:1])]
 		since, _ := strconv.Atoi(r.URL.Query().Get("since"))
 		for len(l.Events) > 0 && int(l.Events[0].Number) <= since {
 			l.Events = l.Events[1:]
@@ -77,20 +83,21 @@ func (v *village) answer(w http.ResponseWriter, r *http.Request, id paxos.NodeID
 			l.Last = l.Events[n-1].Number
 		}
 		_ = json.NewEncoder(w).Encode(l)
-		if v.asked[id]++; v.later != nil {
-			v.later(v, id, v.asked[id])
+		if lc.scans[id]++; lc.afterScan != nil {
+			lc.afterScan(lc, id, lc.scans[id])
 		}
 		return
 	}
 	from, _ := strconv.Atoi(r.URL.Query().Get("from"))
-	if paxos.Slot(from) < v.floor[id] {
+	if paxos.Slot(from) < lc.floor[id] {
 		w.Header().Set("Content-Type", "application/problem+json")
 		w.WriteHeader(http.StatusGone)
-		_ = json.NewEncoder(w).Encode(client.Problem{Type: "urn:paxos:truncated", Status: http.StatusGone, Detail: fmt.Sprintf("%s keeps the log from slot %d on", id, v.floor[id])})
+		_ = json.NewEncoder(w).Encode(client.Problem{Type: "urn:paxos:truncated", Status: http.StatusGone,
+			Detail: fmt.Sprintf("%s keeps the log from slot %d on", id, lc.floor[id])})
 		return
 	}
 	page := paxos.Chosen{First: paxos.Slot(from)}
-	for _, e := range v.log[id] {
+	for _, e := range lc.log[id] {
 		if e.Slot >= paxos.Slot(from) && len(page.Entries) == 0 { // one entry per page
 			page.Entries = append(page.Entries, e)
 		}
@@ -101,37 +108,45 @@ func (v *village) answer(w http.ResponseWriter, r *http.Request, id paxos.NodeID
 func TestAuditReportsFindingsAndUnseenNodes(t *testing.T) {
 	t.Chdir(t.TempDir()) // a directory without a local cluster
 	for name, c := range map[string]struct {
-		happen   func(*village)
+		setUp    func(*fakeLogCluster)
 		code     int
 		checkers []string
 		out      string // part of stdout
 	}{
-		"nothing is wrong": {func(*village) {}, ExitOK, nil, "looked at: 6 events, 2 promises and votes among them; 1 states of acceptors; 2 slots, 2 of them at more than one learner\nobjections: none\n"},
-		"two values in a slot": {func(v *village) { v.log["learner2"][1].Value.Time = 9 }, ExitError, []string{audit.OneValuePerSlot},
+		"nothing is wrong": {func(*fakeLogCluster) {}, ExitOK, nil,
+			"looked at: 6 events, 2 promises and votes among them; 1 states of acceptors; " +
+				"2 slots, 2 of them at more than one learner\nobjections: none\n"},
+		"two values in a slot": {func(lc *fakeLogCluster) { lc.log["learner2"][1].Value.Time = 9 }, ExitError,
+			[]string{audit.OneValuePerSlot},
 			"OBJECTION  one-value-per-slot: slot 2: learner2 has "},
-		"a vote below a promise": {func(v *village) {
-			v.logs["acceptor1"].Events = append(v.logs["acceptor1"].Events, event(3, "accepted", "2.proposer9", 2))
+		"a vote below a promise": {func(lc *fakeLogCluster) {
+			lc.logs["acceptor1"].Events = append(lc.logs["acceptor1"].Events, newEvent(3, "accepted", "2.proposer9", 2))
 		}, ExitError, []string{audit.PromiseRegress}, "under ballot 2.proposer9 after ballot 3.proposer1"},
-		"a slot applied twice": {func(v *village) { v.logs["learner1"].Events[1].Slot = 1 }, ExitError, []string{audit.AppliedChosen}, "after slot 1"},
-		"an acceptor is blank": {func(v *village) {
-			v.logs["acceptor1"] = &client.Log{State: map[string]any{"standing": "blank"}}
+		"a slot applied twice": {func(lc *fakeLogCluster) { lc.logs["learner1"].Events[1].Slot = 1 }, ExitError,
+			[]string{audit.AppliedChosen}, "after slot 1"},
+		"an acceptor is blank": {func(lc *fakeLogCluster) {
+			lc.logs["acceptor1"] = &client.Log{State: map[string]any{"standing": "blank"}}
 		}, ExitOK, nil, "acceptor1  blank"},
-		"a learner is silent": {func(v *village) { v.logs["learner1"] = nil }, ExitUnavailable, nil, "not seen:  learners were not compared: the logs of 1 of them were read"},
-		"no acceptor answers": {func(v *village) { v.logs["acceptor1"] = nil }, ExitUnavailable, nil, "acceptor1  silent"},
-		"no learner answers":  {func(v *village) { v.logs["learner1"], v.logs["learner2"] = nil, nil }, ExitUnavailable, nil, "learner2   silent"},
-		"the log is truncated": {func(v *village) {
-			v.floor["learner1"], v.logs["learner1"].State = 2, map[string]any{"applied_watermark": "3", "log_floor": "2"}
+		"a learner is silent": {func(lc *fakeLogCluster) { lc.logs["learner1"] = nil }, ExitUnavailable, nil,
+			"not seen:  learners were not compared: the logs of 1 of them were read"},
+		"no acceptor answers": {func(lc *fakeLogCluster) { lc.logs["acceptor1"] = nil }, ExitUnavailable, nil,
+			"acceptor1  silent"},
+		"no learner answers": {func(lc *fakeLogCluster) { lc.logs["learner1"], lc.logs["learner2"] = nil, nil },
+			ExitUnavailable, nil, "learner2   silent"},
+		"the log is truncated": {func(lc *fakeLogCluster) {
+			lc.floor["learner1"], lc.logs["learner1"].State = 2,
+				map[string]any{"applied_watermark": "3", "log_floor": "2"}
 		}, ExitOK, nil, "not seen:  learner1: its log below slot 2, which only its snapshot covers"},
-		"it is truncated meanwhile": {func(v *village) { v.floor["learner1"] = 2 }, ExitOK, nil,
+		"it is truncated meanwhile": {func(lc *fakeLogCluster) { lc.floor["learner1"] = 2 }, ExitOK, nil,
 			"not seen:  learner1: part of its log (learner1 keeps the log from slot 2 on)"},
-		"events are lost": {func(v *village) { v.logs["acceptor1"].Lost = 70 }, ExitOK, nil,
+		"events are lost": {func(lc *fakeLogCluster) { lc.logs["acceptor1"].Lost = 70 }, ExitOK, nil,
 			"not seen:  acceptor1: 70 events that it no longer keeps"},
-		"a page is empty": {func(v *village) { v.log["learner2"] = nil }, ExitOK, nil,
+		"a page is empty": {func(lc *fakeLogCluster) { lc.log["learner2"] = nil }, ExitOK, nil,
 			"learner2: part of its log (the node returned no entries from slot 1 on)"},
 	} {
-		v := newVillage()
-		c.happen(v)
-		at := v.start(t)
+		lc := newFakeLogCluster()
+		c.setUp(lc)
+		at := lc.start(t)
 		got := run(t.Context(), nil, "audit", "--endpoints", at)
 		if got.code != c.code || !strings.Contains(got.out, c.out) {
 			t.Errorf("%s: want %d and %q: %v", name, c.code, c.out, got)
@@ -155,34 +170,39 @@ func TestAuditReportsFindingsAndUnseenNodes(t *testing.T) {
 func TestAuditDetectsARegressionBetweenScans(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		change   func(*village)
+		change   func(*fakeLogCluster)
 		checkers []string
 	}{
-		"nothing":         {func(*village) {}, nil},
-		"a promise falls": {func(v *village) { v.logs["acceptor1"].State = voted(2) }, []string{audit.PromiseRegress}},
-		"a new process":   {func(v *village) { v.logs["acceptor1"].Start, v.logs["acceptor1"].Events = "new", nil }, nil},
-		"a new process is read from its start": {func(v *village) {
-			v.logs["acceptor1"].Start = "new"
-			v.logs["acceptor1"].Events = []client.Event{event(1, "promise", "9.proposer1", 1), event(2, "promise", "8.proposer1", 1)}
+		"nothing": {func(*fakeLogCluster) {}, nil},
+		"a promise falls": {func(lc *fakeLogCluster) { lc.logs["acceptor1"].State = acceptorState(2) },
+			[]string{audit.PromiseRegress}},
+		"a new process": {func(lc *fakeLogCluster) {
+			lc.logs["acceptor1"].Start, lc.logs["acceptor1"].Events = "new",
+				nil
+		}, nil},
+		"a new process is read from its start": {func(lc *fakeLogCluster) {
+			lc.logs["acceptor1"].Start = "new"
+			lc.logs["acceptor1"].Events = []client.Event{newEvent(1, "promise", "9.proposer1", 1),
+				newEvent(2, "promise", "8.proposer1", 1)}
 		}, []string{audit.PromiseRegress}},
-		"its promises go on": {func(v *village) {
-			v.logs["acceptor1"].Events = append(v.logs["acceptor1"].Events, event(3, "promise", "2.x", 1))
+		"its promises go on": {func(lc *fakeLogCluster) {
+			lc.logs["acceptor1"].Events = append(lc.logs["acceptor1"].Events, newEvent(3, "promise", "2.x", 1))
 		}, []string{audit.PromiseRegress}},
-		"a learner begins anew": {func(v *village) {
-			v.logs["learner1"].Start, v.log["learner1"][0].Value.Time = "new", 5
-			v.logs["learner1"].State = map[string]any{"applied_watermark": "2", "log_floor": "1"}
+		"a learner begins anew": {func(lc *fakeLogCluster) {
+			lc.logs["learner1"].Start, lc.log["learner1"][0].Value.Time = "new", 5
+			lc.logs["learner1"].State = map[string]any{"applied_watermark": "2", "log_floor": "1"}
 		}, []string{audit.OneValuePerSlot}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			v := newVillage()
-			v.later = func(v *village, id paxos.NodeID, asked int) {
-				if id == "learner2" && asked == 1 {
-					c.change(v)
+			lc := newFakeLogCluster()
+			lc.afterScan = func(lc *fakeLogCluster, id paxos.NodeID, scans int) {
+				if id == "learner2" && scans == 1 {
+					c.change(lc)
 				}
 			}
 			got := run(t.Context(), nil, "audit", "--watch", inspect.ScanInterval.String(),
-				"--endpoints", v.start(t), "-o", "json")
+				"--endpoints", lc.start(t), "-o", "json")
 			var a inspect.AuditResult
 			if err := json.Unmarshal([]byte(got.out), &a); err != nil || a.Looks < 2 {
 				t.Fatalf("%s: %v: %v", name, err, got)

@@ -18,11 +18,11 @@ func TestBackupToExplainsItsErrors(t *testing.T) {
 	t.Chdir(t.TempDir())
 	t.Setenv("AWS_ACCESS_KEY_ID", "id")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "topsecret")
-	away := ports.Closed(t)
+	closed := ports.Closed(t)
 	testutil.Must(t, os.WriteFile("text.txt", []byte("a text"), 0o600))
 	for line, want := range map[string]struct {
-		code int
-		says string
+		code     int
+		wantText string
 	}{
 		"backup":                                     {ExitUsage, "FILE is missing"},
 		"backup --every 1h":                          {ExitUsage, "--every requires --to"},
@@ -39,11 +39,12 @@ func TestBackupToExplainsItsErrors(t *testing.T) {
 		"backup --to no/such/x --every 1h":           {ExitNotFound, "no/such"},
 		"backup --to s3://bucket --s3-endpoint AWAY": {ExitUnavailable, "the backup location does not answer"},
 	} {
-		line = strings.ReplaceAll(line, "AWAY", "http://"+away)
-		got := run(t.Context(), strings.NewReader(""), append(strings.Fields(line), "--endpoints", away)...)
-		if got.code != want.code || !strings.Contains(got.err, want.says) || strings.Contains(got.err, "topsecret") ||
+		line = strings.ReplaceAll(line, "AWAY", "http://"+closed)
+		got := run(t.Context(), strings.NewReader(""), append(strings.Fields(line), "--endpoints", closed)...)
+		if got.code != want.code || !strings.Contains(got.err, want.wantText) ||
+			strings.Contains(got.err, "topsecret") ||
 			got.out != "" {
-			t.Errorf("%s: want exit code %d and %q\n%v", line, want.code, want.says, got)
+			t.Errorf("%s: want exit code %d and %q\n%v", line, want.code, want.wantText, got)
 		}
 	}
 	ctx, cancel := context.WithCancel(t.Context())
@@ -53,7 +54,7 @@ func TestBackupToExplainsItsErrors(t *testing.T) {
 		cancel()
 		_, _ = io.Copy(io.Discard, in)
 	}()
-	line := []string{"paxosctl", "backup", "--to", "x", "--every", "1h", "--endpoints", away}
+	line := []string{"paxosctl", "backup", "--to", "x", "--every", "1h", "--endpoints", closed}
 	if code := Run(ctx, line, Streams{Out: out, Err: out}); code != ExitUnavailable {
 		t.Errorf("interrupted without any backup, it ends with exit code %d", code)
 	}
@@ -70,42 +71,43 @@ func TestBackupToExplainsItsErrors(t *testing.T) {
 // A stale backup may be older than the existing backups, of this cluster or of others.
 func TestStaleBackupRemovesNoOtherBackup(t *testing.T) {
 	t.Chdir(t.TempDir())
-	ours, other, nobodys := learnerOf(t, aState(t, 5)), learnerOf(t, aState(t, 5)), learnerOf(t, aState(t, 3))
-	other.cluster, nobodys.cluster = paxos.ClusterID{8}, paxos.ClusterID{}
-	kept := func(from *learner, more ...string) result {
+	ours, other, noCluster := newFakeLearner(t, newState(t, 5)), newFakeLearner(t, newState(t, 5)),
+		newFakeLearner(t, newState(t, 3))
+	other.cluster, noCluster.cluster = paxos.ClusterID{8}, paxos.ClusterID{}
+	backUp := func(from *fakeLearner, more ...string) result {
 		t.Helper()
-		line := []string{"backup", "--to", "kept", "--rate", "0", "--endpoints", clusterWith(t, from)}
+		line := []string{"backup", "--to", "kept", "--rate", "0", "--endpoints", serveLearners(t, from)}
 		return run(t.Context(), nil, append(line, more...)...)
 	}
-	there := func(want int) {
+	checkCount := func(want int) {
 		t.Helper()
 		if list, err := filepath.Glob("kept/*"); err != nil || len(list) != want {
 			t.Errorf("there are %q, %v, and not %d", list, err, want)
 		}
 	}
-	for _, l := range []*learner{ours, ours, other} {
-		if got := kept(l); got.code != ExitOK {
+	for _, l := range []*fakeLearner{ours, ours, other} {
+		if got := backUp(l); got.code != ExitOK {
 			t.Fatal(got)
 		}
 	}
-	got := kept(nobodys, "--keep", "1", "--stale")
+	got := backUp(noCluster, "--keep", "1", "--stale")
 	if got.code != ExitUnavailable ||
 		!strings.Contains(got.err, "does not know which cluster its state belongs to\npaxosctl restore also") {
 		t.Errorf("a state of no cluster: %v", got)
 	}
-	there(3)
-	if got := kept(ours, "--keep", "1", "--stale"); got.code != ExitOK ||
+	checkCount(3)
+	if got := backUp(ours, "--keep", "1", "--stale"); got.code != ExitOK ||
 		!strings.Contains(got.err, "--keep removes nothing") {
 		t.Error(got)
 	}
-	there(4)
-	if got := kept(ours, "--keep", "1", "--stale", "-o", "json"); got.code != ExitOK || got.err != "" ||
+	checkCount(4)
+	if got := backUp(ours, "--keep", "1", "--stale", "-o", "json"); got.code != ExitOK || got.err != "" ||
 		!strings.Contains(got.out, `"removed": []`) {
 		t.Error(got)
 	}
-	there(5)
-	if got := kept(ours, "--keep", "1"); got.code != ExitOK || got.err != "" {
+	checkCount(5)
+	if got := backUp(ours, "--keep", "1"); got.code != ExitOK || got.err != "" {
 		t.Error(got)
 	}
-	there(2)
+	checkCount(2)
 }

@@ -22,8 +22,8 @@ import (
 
 func TestBackupEqualsALearnersSnapshot(t *testing.T) {
 	t.Chdir(t.TempDir())
-	view := aState(t, 100)
-	got := backedUp(t, clusterWith(t, learnerOf(t, view)), "b", "-o", "json")
+	view := newState(t, 100)
+	got := runBackup(t, serveLearners(t, newFakeLearner(t, view)), "b", "-o", "json")
 	var s backup.Summary
 	if got.code != ExitOK || got.err != "" || json.Unmarshal([]byte(got.out), &s) != nil ||
 		s.Keys != 101 || s.Slot != 1 || s.Locks != 1 || s.File != "b" {
@@ -38,113 +38,114 @@ func TestBackupEqualsALearnersSnapshot(t *testing.T) {
 	if !bytes.Equal(content, want.Bytes()) {
 		t.Errorf("%d bytes, and not the %d that a learner would write", len(content), want.Len())
 	}
-	if info, err := os.Stat("b"); err != nil || info.Mode() != 0o600 || left(t) != "b" {
-		t.Errorf("%v, %v; there are %s", info.Mode(), err, left(t))
+	if info, err := os.Stat("b"); err != nil || info.Mode() != 0o600 || listFiles(t) != "b" {
+		t.Errorf("%v, %v; there are %s", info.Mode(), err, listFiles(t))
 	}
-	l := learnerOf(t, view)
-	if got := backedUp(t, clusterWith(t, l), "b"); got.code != ExitOK || l.fresh != "" {
-		t.Errorf("the learner need not have caught up, only be %q: %v", l.fresh, got)
+	l := newFakeLearner(t, view)
+	if got := runBackup(t, serveLearners(t, l), "b"); got.code != ExitOK || l.consistency != "" {
+		t.Errorf("the backup asked for consistency %q, want linearizable: %v", l.consistency, got)
 	}
-	if got := backedUp(t, clusterWith(t, l), "b", "--stale"); got.code != ExitOK || l.fresh != "stale" {
-		t.Errorf("the learner must be %q: %v", l.fresh, got)
+	if got := runBackup(t, serveLearners(t, l), "b", "--stale"); got.code != ExitOK || l.consistency != "stale" {
+		t.Errorf("the backup asked for consistency %q, want stale: %v", l.consistency, got)
 	}
-	got = backedUp(t, clusterWith(t, l), "-")
+	got = runBackup(t, serveLearners(t, l), "-")
 	if got.code != ExitOK || got.out != want.String() || !strings.Contains(got.err, s.Digest) {
 		t.Errorf("to standard output: exit code %d, %d bytes, %s", got.code, len(got.out), got.err)
 	}
 }
 
 // If a learner fails and the backup can start over, another learner takes over. An incomplete backup leaves no file.
-func TestOnlyACompleteStateBecomesABackup(t *testing.T) {
+func TestBackupRejectsIncompleteState(t *testing.T) {
 	t.Chdir(t.TempDir())
-	view := aState(t, 3000)
-	for what, spoil := range map[string]func(*learner){
-		"broke off":                 func(l *learner) { l.cut = len(l.state) / 2 },
-		"without its digest":        func(l *learner) { l.digest = "none" },
-		"does not match its digest": func(l *learner) { l.digest = "00" },
-		"has not caught up yet":     func(l *learner) { l.applied = 3 },
+	view := newState(t, 3000)
+	for reason, corrupt := range map[string]func(*fakeLearner){
+		"broke off":                 func(l *fakeLearner) { l.cutAfter = len(l.state) / 2 },
+		"without its digest":        func(l *fakeLearner) { l.digest = "none" },
+		"does not match its digest": func(l *fakeLearner) { l.digest = "00" },
+		"has not caught up yet":     func(l *fakeLearner) { l.applied = 3 },
 	} {
-		bad, good := learnerOf(t, view), learnerOf(t, view)
-		spoil(bad)
-		got := backedUp(t, clusterWith(t, bad), "b")
-		if got.code != ExitUnavailable || !strings.Contains(got.err, what) || left(t) != "" {
-			t.Errorf("a state that %s: %v; there are %q", what, got, left(t))
+		bad, good := newFakeLearner(t, view), newFakeLearner(t, view)
+		corrupt(bad)
+		got := runBackup(t, serveLearners(t, bad), "b")
+		if got.code != ExitUnavailable || !strings.Contains(got.err, reason) || listFiles(t) != "" {
+			t.Errorf("a state that %s: %v; there are %q", reason, got, listFiles(t))
 		}
-		got = backedUp(t, clusterWith(t, bad, good), "b")
-		if got.code != ExitOK || bad.asked != 2 || good.asked != 1 || !strings.Contains(got.err, what) {
-			t.Errorf("a state that %s, and one that is whole: %v", what, got)
+		got = runBackup(t, serveLearners(t, bad, good), "b")
+		if got.code != ExitOK || bad.snapshotRequests != 2 || good.snapshotRequests != 1 ||
+			!strings.Contains(got.err, reason) {
+			t.Errorf("first learner %s, second learner intact: %v", reason, got)
 		}
 		if got := run(t.Context(), nil, "backup", "verify", "b"); got.code != ExitOK {
 			t.Error(got)
 		}
 		testutil.Must(t, os.Remove("b"))
-		got = backedUp(t, clusterWith(t, bad, good), "-")
-		if begun := bad.applied == 2; (got.code == ExitOK) == begun || (good.asked == 2) == begun {
-			t.Errorf("a state that %s to a stream that cannot be begun anew: exit code %d, %s", what, got.code, got.err)
+		got = runBackup(t, serveLearners(t, bad, good), "-")
+		if begun := bad.applied == 2; (got.code == ExitOK) == begun || (good.snapshotRequests == 2) == begun {
+			t.Errorf("first learner %s, backup to standard output: exit code %d, %s", reason, got.code, got.err)
 		}
 	}
 }
 
-func TestABackupReplacesOnlyOlderOnes(t *testing.T) {
+func TestBackupOverwritesOnlyOlderBackups(t *testing.T) {
 	t.Chdir(t.TempDir())
-	one, other := learnerOf(t, aState(t, 3)), learnerOf(t, aState(t, 5))
+	ours, other := newFakeLearner(t, newState(t, 3)), newFakeLearner(t, newState(t, 5))
 	other.cluster = paxos.ClusterID{8}
 	testutil.Must(t, os.WriteFile("notes", []byte("of great importance"), 0o644))
 	testutil.Must(t, os.Mkdir("dir", 0o755))
 	testutil.Must(t, os.WriteFile("empty", nil, 0o644)) // as mktemp makes it
 	testutil.Must(t, os.Symlink("b", "link"))
 	for _, x := range []struct {
-		from *learner
-		line string
-		code int
-		says string
+		from     *fakeLearner
+		line     string
+		code     int
+		wantText string
 	}{
-		{one, "b", ExitOK, ""}, {one, "b", ExitOK, ""}, {one, "link", ExitOK, ""}, {one, "empty", ExitOK, ""},
-		{one, "/dev/null", ExitOK, ""},
+		{ours, "b", ExitOK, ""}, {ours, "b", ExitOK, ""}, {ours, "link", ExitOK, ""}, {ours, "empty", ExitOK, ""},
+		{ours, "/dev/null", ExitOK, ""},
 		{other, "b", ExitConflict,
 			"is a backup of the cluster 07000000000000000000000000000000, and this is the cluster 08"},
-		{one, "notes", ExitConflict, "is not a backup\nname another file, or use --overwrite"},
-		{one, "dir", ExitUsage, "dir is a directory\nname a file in that directory: dir/paxos.backup"},
-		{one, "nowhere/b", ExitUsage, "no such file or directory"},
-		{other, "b --overwrite", ExitOK, ""}, {one, "notes --overwrite", ExitOK, ""},
+		{ours, "notes", ExitConflict, "is not a backup\nname another file, or use --overwrite"},
+		{ours, "dir", ExitUsage, "dir is a directory\nname a file in that directory: dir/paxos.backup"},
+		{ours, "nowhere/b", ExitUsage, "no such file or directory"},
+		{other, "b --overwrite", ExitOK, ""}, {ours, "notes --overwrite", ExitOK, ""},
 	} {
 		words := strings.Fields(x.line)
-		got := backedUp(t, clusterWith(t, x.from), words[0], words[1:]...)
-		if got.code != x.code || !strings.Contains(got.err, x.says) || left(t) != "b dir empty link notes" {
-			t.Errorf("%s: want exit code %d and %q: %v; there are %s", x.line, x.code, x.says, got, left(t))
+		got := runBackup(t, serveLearners(t, x.from), words[0], words[1:]...)
+		if got.code != x.code || !strings.Contains(got.err, x.wantText) || listFiles(t) != "b dir empty link notes" {
+			t.Errorf("%s: want exit code %d and %q: %v; there are %s", x.line, x.code, x.wantText, got, listFiles(t))
 		}
 	}
 	if info, err := os.Lstat("link"); err != nil || info.Mode()&fs.ModeSymlink == 0 {
-		t.Errorf("a link was replaced, and not what it names: %v", err)
+		t.Errorf("the link was replaced instead of its target: %v", err)
 	}
 	testutil.Must(t, os.WriteFile("c.part", []byte("of a process that died"), 0o644))
-	if got := backedUp(t, clusterWith(t, one), "c"); got.code != ExitOK || strings.Contains(left(t), "part") {
-		t.Errorf("%v; there are %s", got, left(t))
+	if got := runBackup(t, serveLearners(t, ours), "c"); got.code != ExitOK || strings.Contains(listFiles(t), "part") {
+		t.Errorf("%v; there are %s", got, listFiles(t))
 	}
 	writing, err := backup.CreateFile("c", false)
 	testutil.Must(t, err)
 	defer writing.Abort()
-	got := backedUp(t, clusterWith(t, one), "c")
+	got := runBackup(t, serveLearners(t, ours), "c")
 	if got.code != ExitConflict || !strings.Contains(got.err, "another backup is being written") {
 		t.Error(got)
 	}
 }
 
-// upTo returns a fake learner that has applied the slots up to last.
-func upTo(t *testing.T, last paxos.Slot) *learner {
+// newLearnerAt returns a fake learner that has applied the slots up to last.
+func newLearnerAt(t *testing.T, last paxos.Slot) *fakeLearner {
 	t.Helper()
-	m := aMachine(3000) // more than is written at once
+	m := newKVMachine(3000) // more than is written at once
 	for slot := paxos.Slot(2); slot <= last; slot++ {
 		m.Apply(paxos.Entry{Slot: slot, Value: paxos.Value{Time: 1}})
 	}
-	return learnerOf(t, m.View())
+	return newFakeLearner(t, m.View())
 }
 
 func TestStaleBackupUsesTheFurthestLearnerAndKeepsALaterBackup(t *testing.T) {
 	t.Chdir(t.TempDir())
-	behind, furthest, middle := upTo(t, 3), upTo(t, 9), upTo(t, 5)
-	all := clusterWith(t, behind, furthest, middle)
-	of := func(want paxos.Slot) {
+	behind, furthest, middle := newLearnerAt(t, 3), newLearnerAt(t, 9), newLearnerAt(t, 5)
+	all := serveLearners(t, behind, furthest, middle)
+	checkSlot := func(want paxos.Slot) {
 		t.Helper()
 		var s backup.Summary
 		got := run(t.Context(), nil, "backup", "show", "b", "-o", "json")
@@ -152,62 +153,62 @@ func TestStaleBackupUsesTheFurthestLearnerAndKeepsALaterBackup(t *testing.T) {
 			t.Errorf("the backup is not of slot %d: %v", want, got)
 		}
 	}
-	if got := backedUp(t, all, "b", "--stale"); got.code != ExitOK || got.err != "" {
+	if got := runBackup(t, all, "b", "--stale"); got.code != ExitOK || got.err != "" {
 		t.Fatal(got)
 	}
-	of(9)
+	checkSlot(9)
 	const later = "b is a backup of slot 9, and the new backup only reaches slot 5\n" +
 		"name another file, or use --overwrite"
-	if got := backedUp(t, clusterWith(t, middle), "b", "--stale"); got.code != ExitConflict ||
+	if got := runBackup(t, serveLearners(t, middle), "b", "--stale"); got.code != ExitConflict ||
 		!strings.Contains(got.err, later) {
-		t.Errorf("one of a later slot is there: %v", got)
+		t.Errorf("a backup of a later slot exists: %v", got)
 	}
-	// The furthest learner breaks off, and the next one is behind the existing file.
-	furthest.cut = len(furthest.state) / 2
-	if got := backedUp(t, all, "b", "--stale"); got.code != ExitConflict || !strings.Contains(got.err, later) {
-		t.Errorf("one of a later slot is there, and the furthest learner breaks off: %v", got)
+	// The furthest learner's transfer fails, and the next learner is behind the existing file.
+	furthest.cutAfter = len(furthest.state) / 2
+	if got := runBackup(t, all, "b", "--stale"); got.code != ExitConflict || !strings.Contains(got.err, later) {
+		t.Errorf("a backup of a later slot exists, and the furthest learner breaks off: %v", got)
 	}
-	of(9)
-	if got := backedUp(t, all, "b", "--stale", "--overwrite"); got.code != ExitOK {
+	checkSlot(9)
+	if got := runBackup(t, all, "b", "--stale", "--overwrite"); got.code != ExitOK {
 		t.Error(got)
 	}
-	of(5)
-	gone := client.Member{ID: "learner1", Role: paxos.LearnerRole, REST: ports.Closed(t)}
-	there := client.Member{ID: "learner2", Role: paxos.LearnerRole, REST: made(t, middle.ServeHTTP)}
-	known := answers(t, http.StatusOK, client.Members{Members: []client.Member{gone, there}})
-	got := backedUp(t, known, "b", "--stale")
+	checkSlot(5)
+	silent := client.Member{ID: "learner1", Role: paxos.LearnerRole, REST: ports.Closed(t)}
+	alive := client.Member{ID: "learner2", Role: paxos.LearnerRole, REST: startServer(t, middle.ServeHTTP)}
+	endpoint := serveJSON(t, http.StatusOK, client.Members{Members: []client.Member{silent, alive}})
+	got := runBackup(t, endpoint, "b", "--stale")
 	if got.code != ExitOK || !strings.Contains(got.err,
-		"the learner at "+gone.REST+" does not answer, and may have newer data") {
+		"the learner at "+silent.REST+" does not answer, and may have newer data") {
 		t.Errorf("a learner is silent: %v", got)
 	}
 }
 
-func TestAnInterruptedBackupLeavesNothing(t *testing.T) {
+func TestInterruptedBackupLeavesNoFile(t *testing.T) {
 	t.Chdir(t.TempDir())
-	l := learnerOf(t, aState(t, 3000))
+	l := newFakeLearner(t, newState(t, 3000))
 	ctx, cancel := context.WithCancel(t.Context())
-	at := made(t, func(w http.ResponseWriter, r *http.Request) {
+	at := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/snapshot" {
 			l.ServeHTTP(w, r)
 			return
 		}
 		w.Header().Set(client.HeaderApplied, "2")
 		w.Header().Set(client.HeaderCluster, l.cluster.String())
-		_, _ = w.Write(l.state[:64<<10]) // one whole read, so that the next one ends without bytes
+		_, _ = w.Write(l.state[:64<<10]) // fills one whole read, so that the next read returns no bytes
 		_ = http.NewResponseController(w).Flush()
 		cancel()
 		<-r.Context().Done()
 	})
 	member := client.Member{ID: "learner1", Role: paxos.LearnerRole, REST: at}
-	known := answers(t, http.StatusOK, client.Members{Members: []client.Member{member}})
-	got := run(ctx, nil, "backup", "b", "--endpoints", known)
-	if got.code != ExitInterrupted || left(t) != "" {
-		t.Errorf("%v; there are %q", got, left(t))
+	endpoint := serveJSON(t, http.StatusOK, client.Members{Members: []client.Member{member}})
+	got := run(ctx, nil, "backup", "b", "--endpoints", endpoint)
+	if got.code != ExitInterrupted || listFiles(t) != "" {
+		t.Errorf("%v; there are %q", got, listFiles(t))
 	}
-	for slow, cluster := range map[string]string{"rate": clusterWith(t, l), "learner": known} {
+	for slow, cluster := range map[string]string{"rate": serveLearners(t, l), "learner": endpoint} {
 		got = run(t.Context(), nil, "backup", "b", "--endpoints", cluster, "--rate", "1", "--timeout", "1s")
-		if got.code != ExitUnavailable || !strings.Contains(got.err, "--timeout is too short") || left(t) != "" {
-			t.Errorf("with a slow %s: %v; there are %q", slow, got, left(t))
+		if got.code != ExitUnavailable || !strings.Contains(got.err, "--timeout is too short") || listFiles(t) != "" {
+			t.Errorf("with a slow %s: %v; there are %q", slow, got, listFiles(t))
 		}
 	}
 }
@@ -215,7 +216,7 @@ func TestAnInterruptedBackupLeavesNothing(t *testing.T) {
 func TestInvalidBackupIsRefusedWithTheCause(t *testing.T) {
 	t.Chdir(t.TempDir())
 	var whole, foreign bytes.Buffer
-	view := aState(t, 100)
+	view := newState(t, 100)
 	h := snapshot.Header{Cluster: paxos.ClusterID{7}, Slot: 1}
 	_, err := snapshot.Write(&whole, h, view)
 	testutil.Must(t, err)
@@ -224,8 +225,8 @@ func TestInvalidBackupIsRefusedWithTheCause(t *testing.T) {
 	damaged := bytes.Clone(whole.Bytes())
 	damaged[5000] ^= 1
 	for _, x := range []struct {
-		content, says string
-		code          int
+		content, wantText string
+		code              int
 	}{
 		{whole.String(), "", ExitOK},
 		{"", "is empty\n", ExitUsage},
@@ -243,9 +244,9 @@ func TestInvalidBackupIsRefusedWithTheCause(t *testing.T) {
 			got := run(t.Context(), nil, "backup", verb, "f")
 			piped := run(t.Context(), strings.NewReader(x.content), "backup", verb, "-")
 			for _, r := range []result{got, piped} {
-				if r.code != x.code || !strings.Contains(r.err, x.says) ||
+				if r.code != x.code || !strings.Contains(r.err, x.wantText) ||
 					x.code == ExitOK && !strings.Contains(r.out, "keys              101\n") {
-					t.Errorf("%s: want exit code %d and %q: %v", verb, x.code, x.says, r)
+					t.Errorf("%s: want exit code %d and %q: %v", verb, x.code, x.wantText, r)
 				}
 			}
 		}
@@ -257,7 +258,7 @@ func TestInvalidBackupIsRefusedWithTheCause(t *testing.T) {
 			t.Errorf("%s: want exit code %d: %v", line, code, got)
 		}
 	}
-	if got := backedUp(t, ports.Closed(t), "b"); got.code != ExitUnavailable || left(t) != "f" {
-		t.Errorf("without a cluster: %v; there are %s", got, left(t))
+	if got := runBackup(t, ports.Closed(t), "b"); got.code != ExitUnavailable || listFiles(t) != "f" {
+		t.Errorf("without a cluster: %v; there are %s", got, listFiles(t))
 	}
 }

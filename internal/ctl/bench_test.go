@@ -24,24 +24,24 @@ import (
 // benchStore is a fake client service for bench, with configurable faults.
 type benchStore struct {
 	sync.Mutex
-	keys    map[string]string
-	ever    map[string]bool // keys that were written
-	writes  int
-	burnt   []string
-	deleted []string
-	late    bool           // something was burnt after a deletion
-	asked   map[string]int // by method, and consistency
-	// before is called for each write or read of a key. It returns true if it has answered.
-	before func(w http.ResponseWriter, r *http.Request, key, body string) bool
-	// loses reports whether the acknowledged write with this number is lost.
-	loses func(number int) bool
+	keys             map[string]string
+	everWritten      map[string]bool // keys that were written
+	writes           int
+	burnt            []string
+	deleted          []string
+	burntAfterDelete bool           // a write was burnt after the cleanup had begun
+	requestCounts    map[string]int // by method, and consistency
+	// intercept is called for each write or read of a key. It returns true if it has answered.
+	intercept func(w http.ResponseWriter, r *http.Request, key, body string) bool
+	// losesWrite reports whether the acknowledged write with this number is lost.
+	losesWrite func(number int) bool
 }
 
 func newBenchStore() *benchStore {
-	return &benchStore{keys: map[string]string{}, ever: map[string]bool{}, asked: map[string]int{}}
+	return &benchStore{keys: map[string]string{}, everWritten: map[string]bool{}, requestCounts: map[string]int{}}
 }
 
-func refuse(w http.ResponseWriter, status int, kind string) {
+func writeProblem(w http.ResponseWriter, status int, kind string) {
 	w.Header().Set("Content-Type", "application/problem+json")
 	w.WriteHeader(status)
 	_ = json.NewEncoder(w).Encode(client.Problem{Type: "urn:paxos:" + kind, Status: status, Detail: "it is " + kind})
@@ -53,26 +53,26 @@ func (s *benchStore) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.Lock()
 	defer s.Unlock()
 	if r.Header.Get("Upgrade") != "" {
-		refuse(w, http.StatusUpgradeRequired, "wrong-protocol")
+		writeProblem(w, http.StatusUpgradeRequired, "wrong-protocol")
 		return
 	}
-	s.asked[r.Method+" "+root+" "+r.URL.Query().Get("consistency")]++
-	if s.before != nil && root == "kv" && s.before(w, r, key, string(body)) {
+	s.requestCounts[r.Method+" "+root+" "+r.URL.Query().Get("consistency")]++
+	if s.intercept != nil && root == "kv" && s.intercept(w, r, key, string(body)) {
 		return
 	}
-	// A write that its sender has given up may arrive after it was burnt.
+	// A write that its sender has abandoned may arrive after it was burnt.
 	if slices.Contains(s.burnt, r.Header.Get("Idempotency-Key")) {
-		refuse(w, http.StatusConflict, "burnt")
+		writeProblem(w, http.StatusConflict, "burnt")
 		return
 	}
 	switch {
 	case root == "outcome":
-		s.burnt, s.late = append(s.burnt, key), s.late || s.deleted != nil
+		s.burnt, s.burntAfterDelete = append(s.burnt, key), s.burntAfterDelete || s.deleted != nil
 		_ = json.NewEncoder(w).Encode(client.Outcome{Status: "burnt"})
 	case root == "txn":
 		var txn client.Txn
 		if err := json.Unmarshal(body, &txn); err != nil {
-			refuse(w, http.StatusBadRequest, "bad-request")
+			writeProblem(w, http.StatusBadRequest, "bad-request")
 			return
 		}
 		for _, o := range txn.Then {
@@ -89,7 +89,7 @@ func (s *benchStore) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	default:
 		value, has := s.keys[key]
 		if !has {
-			refuse(w, http.StatusNotFound, "no-such-key")
+			writeProblem(w, http.StatusNotFound, "no-such-key")
 			return
 		}
 		_ = json.NewEncoder(w).Encode(client.Got{KV: client.KV{Key: key, Value: &value}})
@@ -98,16 +98,17 @@ func (s *benchStore) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func (s *benchStore) put(key, value string) {
 	s.writes++
-	s.ever[key] = true
-	if s.loses == nil || !s.loses(s.writes) {
+	s.everWritten[key] = true
+	if s.losesWrite == nil || !s.losesWrite(s.writes) {
 		s.keys[key] = value
 	}
 }
 
-// bench runs the command for a second.
-func (s *benchStore) bench(t *testing.T, line string) result {
+// runBench runs the command for a second.
+func (s *benchStore) runBench(t *testing.T, line string) result {
 	t.Helper()
-	return run(t.Context(), nil, append(strings.Fields(line), "--endpoints", made(t, s.ServeHTTP), "--for", "1s")...)
+	return run(t.Context(), nil, append(strings.Fields(line), "--endpoints", startServer(t, s.ServeHTTP), "--for",
+		"1s")...)
 }
 
 func TestBenchCountsVerifiesAndCleansUp(t *testing.T) {
@@ -120,32 +121,34 @@ func TestBenchCountsVerifiesAndCleansUp(t *testing.T) {
 		t.Run(kinds[0]+fmt.Sprint(len(kinds)), func(t *testing.T) {
 			t.Parallel()
 			s := newBenchStore()
-			got := s.bench(t, line)
+			got := s.runBench(t, line)
 			var r bench.Result
 			if err := json.Unmarshal([]byte(got.out), &r); err != nil || got.code != ExitOK {
 				t.Fatalf("%v: %v", err, got)
 			}
-			var said []string
+			var reported []string
 			for _, k := range r.Operations {
-				said = append(said, k.Operation)
+				reported = append(reported, k.Operation)
 				if k.Count == 0 || math.Abs(k.PerSecond-float64(k.Count)/r.Seconds) > 0.1 || k.Bytes != int64(k.Count*r.Size) || k.P50 <= 0 || k.P99 < k.P50 || k.P999 < k.P99 || k.Longest < k.P999 || k.Refused+k.Unknown != 0 {
 					t.Errorf("%+v", k)
 				}
 			}
-			if !slices.Equal(said, kinds) || r.Lost != 0 || r.Kept || r.Interrupted || r.Seconds != 1 {
+			if !slices.Equal(reported, kinds) || r.Lost != 0 || r.Kept || r.Interrupted || r.Seconds != 1 {
 				t.Errorf("%+v", r)
 			}
-			want := len(s.ever)
+			want := len(s.everWritten)
 			if kinds[0] == "get" {
 				want = 0
 			}
-			if r.ReadBack != want || want > 0 && s.asked["GET kv "] < want {
-				t.Errorf("%d of %d keys read back, asked %v", r.ReadBack, want, s.asked)
+			if r.ReadBack != want || want > 0 && s.requestCounts["GET kv "] < want {
+				t.Errorf("%d of %d keys read back, asked %v", r.ReadBack, want, s.requestCounts)
 			}
-			if len(s.ever) != r.Clients*r.Keys && kinds[0] == "get" || len(s.keys) != 0 || len(s.deleted) != r.Clients {
-				t.Errorf("%d keys were written; %d are left after deleting %q", len(s.ever), len(s.keys), s.deleted)
+			if len(s.everWritten) != r.Clients*r.Keys && kinds[0] == "get" || len(s.keys) != 0 ||
+				len(s.deleted) != r.Clients {
+				t.Errorf("%d keys were written; %d are left after deleting %q", len(s.everWritten), len(s.keys),
+					s.deleted)
 			}
-			for key := range s.ever {
+			for key := range s.everWritten {
 				if !strings.HasPrefix(key, r.Prefix) {
 					t.Errorf("%s is not below %s", key, r.Prefix)
 				}
@@ -153,31 +156,32 @@ func TestBenchCountsVerifiesAndCleansUp(t *testing.T) {
 			if !strings.Contains(got.err, fmt.Sprintf("of %d bytes, of %d keys below %s of the cluster at 127.0.0.1:", r.Size, r.Clients*r.Keys, r.Prefix)) || strings.Count(got.err, "\n") != 1 {
 				t.Errorf("%v", got)
 			}
-			if consistency := "GET kv session"; (s.asked[consistency] > 0) != strings.Contains(line, "session") {
-				t.Errorf("asked %v", s.asked)
+			if consistency := "GET kv session"; (s.requestCounts[consistency] > 0) != strings.Contains(line,
+				"session") {
+				t.Errorf("asked %v", s.requestCounts)
 			}
 		})
 	}
 }
 
-func TestAtMostAThousandKeysAreReadBack(t *testing.T) {
+func TestBenchReadsBackAtMostAThousandKeys(t *testing.T) {
 	t.Parallel()
 	s := newBenchStore()
-	got := s.bench(t, "bench mixed --clients 2 --keys 2000 --keep --consistency stale")
+	got := s.runBench(t, "bench mixed --clients 2 --keys 2000 --keep --consistency stale")
 	if got.code != ExitOK ||
 		!strings.Contains(got.out, "read back 1000 keys linearizably: no acknowledged value is missing") ||
-		s.asked["GET kv "] != 1000 || len(s.keys) != 4000 || s.deleted != nil {
-		t.Errorf("%v, asked %v, %d keys are kept", got, s.asked, len(s.keys))
+		s.requestCounts["GET kv "] != 1000 || len(s.keys) != 4000 || s.deleted != nil {
+		t.Errorf("%v, asked %v, %d keys are kept", got, s.requestCounts, len(s.keys))
 	}
 }
 
-// The value is either missing, or older than is allowed.
-func TestALostAcknowledgedValueIsFound(t *testing.T) {
+// The lost value is either missing, or replaced by an older one.
+func TestBenchDetectsALostAcknowledgedValue(t *testing.T) {
 	t.Parallel()
 	for name, x := range map[string]struct {
-		line  string
-		loses func(number int) bool
-		says  string
+		line     string
+		loses    func(number int) bool
+		wantText string
 	}{
 		"missing": {"bench --clients 1 --keys 100000", func(n int) bool { return n == 5 }, `"0.5.`},
 		"older":   {"bench --clients 1 --keys 1", func(n int) bool { return n > 5 }, `and "0.5.`},
@@ -186,15 +190,16 @@ func TestALostAcknowledgedValueIsFound(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := newBenchStore()
-			s.loses = x.loses
-			// So slow that every key is read back.
-			s.before = func(http.ResponseWriter, *http.Request, string, string) bool {
+			s.losesWrite = x.loses
+			// Slow the writes down, so that there are few enough keys for bench to read all back.
+			s.intercept = func(http.ResponseWriter, *http.Request, string, string) bool {
 				<-time.After(4 * time.Millisecond)
 				return false
 			}
-			got := s.bench(t, x.line)
+			got := s.runBench(t, x.line)
 			missing := strings.Contains(got.out, "was acknowledged last, and it is not there")
-			if got.code != ExitError || !strings.Contains(got.out, "LOST: of bench/") || !strings.Contains(got.out, x.says) || missing == (name == "older") {
+			if got.code != ExitError || !strings.Contains(got.out, "LOST: of bench/") ||
+				!strings.Contains(got.out, x.wantText) || missing == (name == "older") {
 				t.Errorf("%v", got)
 			}
 			if s.deleted != nil || !strings.Contains(got.err, " lost: of bench/") || !strings.Contains(got.err, "paxosctl del --prefix bench/") {
@@ -209,29 +214,29 @@ func TestALostAcknowledgedValueIsFound(t *testing.T) {
 func TestBenchDoesNotCountUnansweredWritesAsLost(t *testing.T) {
 	t.Parallel()
 	s := newBenchStore()
-	fates := map[string]int{} // of each write, however often it is sent
-	s.before = func(w http.ResponseWriter, r *http.Request, key, body string) bool {
+	outcomes := map[string]int{} // by idempotency key, so that retries get the same outcome
+	s.intercept = func(w http.ResponseWriter, r *http.Request, key, body string) bool {
 		name := r.Header.Get("Idempotency-Key")
 		if r.Method != http.MethodPut {
 			return false
 		}
-		fate, sent := fates[name]
+		outcome, sent := outcomes[name]
 		if !sent {
-			fate = len(fates) % 4
-			fates[name] = fate
+			outcome = len(outcomes) % 4
+			outcomes[name] = outcome
 		}
-		switch fate {
-		case 1: // it is applied, and the answer is lost
+		switch outcome {
+		case 1: // applied, but the answer is lost
 			s.put(key, body)
-			refuse(w, http.StatusGatewayTimeout, "unknown")
-		case 2: // it is lost
-			refuse(w, http.StatusGatewayTimeout, "unknown")
+			writeProblem(w, http.StatusGatewayTimeout, "unknown")
+		case 2: // neither applied nor answered
+			writeProblem(w, http.StatusGatewayTimeout, "unknown")
 		case 3:
-			refuse(w, http.StatusServiceUnavailable, "not-applied")
+			writeProblem(w, http.StatusServiceUnavailable, "not-applied")
 		}
-		return fate != 0
+		return outcome != 0
 	}
-	got := s.bench(t, "bench -o json --clients 1 --keys 20 --timeout 300ms")
+	got := s.runBench(t, "bench -o json --clients 1 --keys 20 --timeout 300ms")
 	var r bench.Result
 	if err := json.Unmarshal([]byte(got.out), &r); err != nil || got.code != ExitOK || r.Lost != 0 || r.ReadBack == 0 {
 		t.Fatalf("%v: %v", err, got)
@@ -239,19 +244,19 @@ func TestBenchDoesNotCountUnansweredWritesAsLost(t *testing.T) {
 	if o := r.Operations[0]; o.Unknown == 0 || o.Refused == 0 || o.Count == 0 || !strings.Contains(got.err, "the last error: it is ") {
 		t.Errorf("%v", got)
 	}
-	for name, fate := range fates {
-		if (fate == 1 || fate == 2) && !slices.Contains(s.burnt, name) {
+	for name, outcome := range outcomes {
+		if (outcome == 1 || outcome == 2) && !slices.Contains(s.burnt, name) {
 			t.Errorf("%s is not burnt", name)
 		}
 	}
 	// On a slow machine, other writes may time out too.
 	for _, name := range s.burnt {
-		if _, sent := fates[name]; !sent {
+		if _, sent := outcomes[name]; !sent {
 			t.Errorf("%s is burnt, and was never sent", name)
 		}
 	}
-	if s.late || len(s.keys) != 0 {
-		t.Errorf("burnt after the deletion: %v; %d keys are left", s.late, len(s.keys))
+	if s.burntAfterDelete || len(s.keys) != 0 {
+		t.Errorf("burnt after the deletion: %v; %d keys are left", s.burntAfterDelete, len(s.keys))
 	}
 }
 
@@ -261,7 +266,7 @@ func TestBenchCountsAFinalStallButNotTheWarmUp(t *testing.T) {
 	s := newBenchStore()
 	var begun time.Time
 	refused, stalled := 0, 0
-	s.before = func(w http.ResponseWriter, r *http.Request, _, _ string) bool {
+	s.intercept = func(w http.ResponseWriter, r *http.Request, _, _ string) bool {
 		if begun.IsZero() {
 			begun = time.Now()
 			return false
@@ -269,7 +274,7 @@ func TestBenchCountsAFinalStallButNotTheWarmUp(t *testing.T) {
 		switch since := time.Since(begun); {
 		case r.Method == http.MethodPut && since < bench.WarmUp/2:
 			refused++
-			refuse(w, http.StatusInsufficientStorage, "disk-full")
+			writeProblem(w, http.StatusInsufficientStorage, "disk-full")
 			return true
 		case since > bench.WarmUp+700*time.Millisecond && stalled == 0:
 			stalled++
@@ -277,7 +282,7 @@ func TestBenchCountsAFinalStallButNotTheWarmUp(t *testing.T) {
 		}
 		return false
 	}
-	got := s.bench(t, "bench -o json --clients 1 --verbose")
+	got := s.runBench(t, "bench -o json --clients 1 --verbose")
 	var r bench.Result
 	if err := json.Unmarshal([]byte(got.out), &r); err != nil || got.code != ExitOK || refused == 0 || strings.Contains(got.err, "last error") || !strings.Contains(got.err, "1s: ") {
 		t.Fatalf("%v: %d refused: %v", err, refused, got)
@@ -287,11 +292,11 @@ func TestBenchCountsAFinalStallButNotTheWarmUp(t *testing.T) {
 	}
 }
 
-func TestABenchGoesThroughTheAPIServer(t *testing.T) {
+func TestBenchGoesThroughTheAPIServer(t *testing.T) {
 	t.Chdir(t.TempDir())
 	s := newBenchStore()
-	service := made(t, s.ServeHTTP)
-	apiServer(t, func(path string) any {
+	service := startServer(t, s.ServeHTTP)
+	startAPIServer(t, func(path string) any {
 		return map[string]any{"/api/v1/namespaces/mine/pods": map[string]any{}, "/apis/apps/v1/namespaces/mine/deployments": map[string]any{"items": []any{map[string]any{
 			"metadata": map[string]any{"name": "client1", "labels": map[string]any{"role": "client"}}}}}}[path]
 	}, func(string, string) string { return service })
@@ -306,13 +311,13 @@ func TestABenchGoesThroughTheAPIServer(t *testing.T) {
 func TestBenchDoesNotCountAFinalOutageAsLoss(t *testing.T) {
 	t.Parallel()
 	s := newBenchStore()
-	s.before = func(w http.ResponseWriter, r *http.Request, _, _ string) bool {
+	s.intercept = func(w http.ResponseWriter, r *http.Request, _, _ string) bool {
 		if r.Method != http.MethodPut {
-			refuse(w, http.StatusServiceUnavailable, "not-applied")
+			writeProblem(w, http.StatusServiceUnavailable, "not-applied")
 		}
 		return r.Method != http.MethodPut
 	}
-	got := s.bench(t, "bench --clients 2 --keys 3 --timeout 200ms")
+	got := s.runBench(t, "bench --clients 2 --keys 3 --timeout 200ms")
 	if got.code != ExitUnavailable || !strings.Contains(got.out, "\nnothing was read back\n") || !strings.Contains(got.err, "is not all deleted: it is not-applied; paxosctl del --prefix bench/") ||
 		!strings.HasSuffix(got.err,
 			"what was acknowledged could not be read back: it is not-applied\npaxosctl explain says why\n") {
@@ -326,29 +331,30 @@ func TestAnInterruptedBenchPrintsAndCleansUp(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	time.AfterFunc(1500*time.Millisecond, cancel)
-	got := run(ctx, nil, "bench", "--clients", "2", "--for", "1m", "--endpoints", made(t, s.ServeHTTP))
+	got := run(ctx, nil, "bench", "--clients", "2", "--for", "1m", "--endpoints", startServer(t, s.ServeHTTP))
 	if got.code != ExitInterrupted || !strings.Contains(got.out, "put        ") || !strings.Contains(got.out, "interrupted after 0.") || !strings.HasSuffix(got.err, "interrupted before it was done\n") {
 		t.Errorf("%v", got)
 	}
-	if len(s.keys) != 0 || len(s.ever) == 0 {
-		t.Errorf("%d of %d keys are left", len(s.keys), len(s.ever))
+	if len(s.keys) != 0 || len(s.everWritten) == 0 {
+		t.Errorf("%d of %d keys are left", len(s.keys), len(s.everWritten))
 	}
 }
 
-func TestABenchOfACluster(t *testing.T) {
+func TestBenchReportsClusterErrors(t *testing.T) {
 	for line, x := range map[string]struct {
-		at   string
-		code int
-		says string
+		at       string
+		code     int
+		wantText string
 	}{
-		"bench mixed --timeout 300ms":        {ports.Closed(t), ExitUnavailable, "connection refused"},
-		"bench --size 4000000":               {refuses(t, 413, "too-large", "too large"), ExitUsage, "too large"},
-		"bench get --size 4000 --clients 1":  {refuses(t, 413, "too-large", "too large"), ExitUsage, "too large"},
-		"bench --clients 2 --prefix a//b":    {refuses(t, 400, "bad-request", "no such key"), ExitUsage, "no such key"},
+		"bench mixed --timeout 300ms":       {ports.Closed(t), ExitUnavailable, "connection refused"},
+		"bench --size 4000000":              {serveProblem(t, 413, "too-large", "too large"), ExitUsage, "too large"},
+		"bench get --size 4000 --clients 1": {serveProblem(t, 413, "too-large", "too large"), ExitUsage, "too large"},
+		"bench --clients 2 --prefix a//b": {serveProblem(t, 400, "bad-request", "no such key"), ExitUsage,
+			"no such key"},
 		"bench --timeout 300ms -o json put ": {ports.Closed(t), ExitUnavailable, `"exit_code":5`},
 	} {
 		got := run(t.Context(), nil, append(strings.Fields(line), "--endpoints", x.at)...)
-		if got.code != x.code || !strings.Contains(got.err, x.says) || got.out != "" {
+		if got.code != x.code || !strings.Contains(got.err, x.wantText) || got.out != "" {
 			t.Errorf("%s: %v", line, got)
 		}
 	}

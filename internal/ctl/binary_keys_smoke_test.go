@@ -17,8 +17,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// wantKeys fails unless the store has exactly these keys and values.
-func wantKeys(t *testing.T, c *client.Client, after string, want map[string]string) {
+// checkAndDeleteKeys checks that the store has exactly these keys and values, and then deletes all keys. after names
+// the preceding command in failures.
+func checkAndDeleteKeys(t *testing.T, c *client.Client, after string, want map[string]string) {
 	t.Helper()
 	got, revisions := map[string]string{}, map[string]paxos.Number{}
 	for k, err := range c.GetPrefix(t.Context(), "") {
@@ -37,11 +38,11 @@ func wantKeys(t *testing.T, c *client.Client, after string, want map[string]stri
 	testutil.Must(t, err)
 }
 
-func TestBinaryKeysAndAnnotationsAreCarried(t *testing.T) {
+func TestBinaryKeysAndAnnotationsSurviveExportAndRestore(t *testing.T) {
 	t.Parallel()
-	m := newMachine(t)
-	m.up()
-	c, ctx := m.connect(), t.Context()
+	sb := newSandbox(t)
+	sb.up()
+	c, ctx := sb.connect(), t.Context()
 	testutil.Until(t, "the cluster has version 2", func() bool {
 		_, err := c.Put(ctx, "\xff", "first")
 		return err == nil
@@ -51,12 +52,12 @@ func TestBinaryKeysAndAnnotationsAreCarried(t *testing.T) {
 	below := map[string]string{"a/\xff\x00": "1", kv.Lasting.Key("a/\xff\x00"): "flags"}
 	all := map[string]string{"\xff": "first", kv.FlatKey("locks/x"): "\xfe", "l": "", kv.Lasting.Key("\xff"): "last"}
 	maps.Copy(all, below)
-	// The first two belong to deleted keys, and no longer count.
+	// These two annotations are stale: one is older than its key, and the other has no key. They must not be exported.
 	txn := client.Txn{Then: []client.Operation{client.ThenPut(kv.Lasting.Key("l"), "old"),
 		client.ThenPut(kv.Lasting.Key("a/gone"), "old")}}
 	_, err = c.Txn(ctx, txn)
 	testutil.Must(t, err)
-	for i := range 2 * transfer.BlockKeys { // between the annotations and the last key
+	for i := range 2 * transfer.BlockKeys { // filler, so that the annotations and the last key are in different blocks
 		all[fmt.Sprint("m", i)] = ""
 	}
 	txn.Then = nil
@@ -67,11 +68,11 @@ func TestBinaryKeysAndAnnotationsAreCarried(t *testing.T) {
 	testutil.Must(t, err)
 	_, err = c.Put(ctx, kv.Leased.Key("a/\xff\x00"), "holder", client.WithLease(lease.ID))
 	testutil.Must(t, err)
-	m.printsBinaryKeys(lease.ID)
-	backup := filepath.Join(m.dir, "x.backup")
-	m.must(ExitOK, "backup", backup)
+	sb.checkBinaryKeyOutput(lease.ID)
+	backup := filepath.Join(sb.dir, "x.backup")
+	sb.mustRun(ExitOK, "backup", backup)
 	for _, args := range []string{"all.jsonl", "all.csv", "a.jsonl --prefix a/", "l.jsonl --prefix l"} {
-		m.must(ExitOK, append([]string{"export"}, strings.Fields(args)...)...)
+		sb.mustRun(ExitOK, append([]string{"export"}, strings.Fields(args)...)...)
 	}
 	_, err = c.DeletePrefix(ctx, "")
 	testutil.Must(t, err)
@@ -82,13 +83,13 @@ func TestBinaryKeysAndAnnotationsAreCarried(t *testing.T) {
 
 		"restore " + backup + " --prefix a/": below, "restore " + backup + " --prefix= --all": all,
 	} {
-		m.must(ExitOK, strings.Fields(line)...)
-		wantKeys(t, c, line, want)
+		sb.mustRun(ExitOK, strings.Fields(line)...)
+		checkAndDeleteKeys(t, c, line, want)
 	}
 }
 
-func (m *machine) printsBinaryKeys(lease kv.LeaseID) {
-	m.t.Helper()
+func (sb *sandbox) checkBinaryKeyOutput(lease kv.LeaseID) {
+	sb.t.Helper()
 	const shown, limit = `"key_base64":"YS//AA=="`, " --from 1 --limit 1"
 	for line, want := range map[string]string{
 		"get --prefix a/":                           `"a/\xff\x00"`,
@@ -100,16 +101,16 @@ func (m *machine) printsBinaryKeys(lease kv.LeaseID) {
 		"watch a/" + limit + " -- env":              "PAXOS_WATCH_KEY_BASE64=YS//AA==\n",
 		"lease info " + lease.String() + " -o json": `"keys_base64"`,
 	} {
-		if got := m.must(ExitOK, strings.Fields(line)...); !strings.Contains(got.out, want) ||
+		if got := sb.mustRun(ExitOK, strings.Fields(line)...); !strings.Contains(got.out, want) ||
 			strings.Contains(got.out, `\ufffd`) || strings.Contains(got.out, "\xff") {
-			m.t.Errorf("%q: want %s: %v", line, want, got)
+			sb.t.Errorf("%q: want %s: %v", line, want, got)
 		}
 	}
-	got := m.must(ExitConflict, "put", "\xff", "2", "--if-missing", "-o", "json")
+	got := sb.mustRun(ExitConflict, "put", "\xff", "2", "--if-missing", "-o", "json")
 	if !strings.Contains(got.err, `"current":{"key_base64":"/w=="`) {
-		m.t.Error(got)
+		sb.t.Error(got)
 	}
-	if got := m.must(ExitNotFound, "get", "\xfe'/x"); !strings.Contains(got.err, `--prefix $'\xfe\x27/'`) {
-		m.t.Error(got)
+	if got := sb.mustRun(ExitNotFound, "get", "\xfe'/x"); !strings.Contains(got.err, `--prefix $'\xfe\x27/'`) {
+		sb.t.Error(got)
 	}
 }

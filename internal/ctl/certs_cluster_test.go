@@ -13,7 +13,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func unpack(t *testing.T, path string) map[string]string {
+// readTar returns the files of a tar archive by name, and checks their mode and group.
+func readTar(t *testing.T, path string) map[string]string {
 	t.Helper()
 	archive, err := os.ReadFile(path)
 	testutil.Must(t, err)
@@ -28,27 +29,28 @@ func unpack(t *testing.T, path string) map[string]string {
 	return files
 }
 
-func wantCerts(t *testing.T, line string, code int, says string) {
+// checkCertsCommand runs "paxosctl certs line", and checks its exit code and standard error.
+func checkCertsCommand(t *testing.T, line string, code int, wantText string) {
 	t.Helper()
 	got := run(t.Context(), nil, strings.Fields("certs "+line)...)
-	if got.code != code || !strings.Contains(got.err, says) {
-		t.Fatalf("%s: want exit code %d and %q\n%v", line, code, says, got)
+	if got.code != code || !strings.Contains(got.err, wantText) {
+		t.Fatalf("%s: want exit code %d and %q\n%v", line, code, wantText, got)
 	}
 }
 
 func TestCertsClusterCreatesOnlyMissingFiles(t *testing.T) {
 	t.Chdir(t.TempDir())
 	const list = "m1=10.0.0.1,m2=b.example.org:6002"
-	wantCerts(t, "cluster "+list+" --added m3=10.0.0.3", ExitNotFound, "there is no authority")
-	wantCerts(t, "cluster "+list, ExitOK, "Next: unpack")
-	first := unpack(t, "certs/m1.tar")
+	checkCertsCommand(t, "cluster "+list+" --added m3=10.0.0.3", ExitNotFound, "there is no authority")
+	checkCertsCommand(t, "cluster "+list, ExitOK, "Next: unpack")
+	first := readTar(t, "certs/m1.tar")
 	names := strings.Join(slices.Sorted(maps.Keys(first)), " ")
 	if names != "ca.crt gossip.key m1.crt m1.key machine.env" {
 		t.Errorf("m1 gets %s", names)
 	}
-	wantCerts(t, "cluster "+list+" --added m3=10.0.0.3", ExitOK, "")
-	added := unpack(t, "certs/m3.tar")
-	if !maps.Equal(first, unpack(t, "certs/m1.tar")) || added["gossip.key"] != first["gossip.key"] {
+	checkCertsCommand(t, "cluster "+list+" --added m3=10.0.0.3", ExitOK, "")
+	added := readTar(t, "certs/m3.tar")
+	if !maps.Equal(first, readTar(t, "certs/m1.tar")) || added["gossip.key"] != first["gossip.key"] {
 		t.Error("the second run has replaced a key, a certificate or a setting")
 	}
 	operator, err := os.ReadFile("certs/operator.env")
@@ -59,22 +61,22 @@ func TestCertsClusterCreatesOnlyMissingFiles(t *testing.T) {
 			t.Errorf("%s is missing:\n%s", line, all)
 		}
 	}
-	wantCerts(t, "cluster m1=10.0.0.9", ExitConflict, "not 10.0.0.9")
-	wantCerts(t, "cluster "+list+",m3=10.0.0.3", ExitConflict, "with --added")
-	wantCerts(t, "machine m1", ExitConflict, "already exists")
-	wantCerts(t, "machine m1 --if-missing", ExitOK, "")
-	wantCerts(t, "renew", ExitOK, "")
-	wantCerts(t, "cluster "+list, ExitOK, "")
-	if unpack(t, "certs/m1.tar")["m1.crt"] == first["m1.crt"] {
+	checkCertsCommand(t, "cluster m1=10.0.0.9", ExitConflict, "not 10.0.0.9")
+	checkCertsCommand(t, "cluster "+list+",m3=10.0.0.3", ExitConflict, "with --added")
+	checkCertsCommand(t, "machine m1", ExitConflict, "already exists")
+	checkCertsCommand(t, "machine m1 --if-missing", ExitOK, "")
+	checkCertsCommand(t, "renew", ExitOK, "")
+	checkCertsCommand(t, "cluster "+list, ExitOK, "")
+	if readTar(t, "certs/m1.tar")["m1.crt"] == first["m1.crt"] {
 		t.Error("the archive lacks the renewed certificate")
 	}
 	testutil.Must(t, os.Remove("certs/gossip.key"))
-	wantCerts(t, "cluster "+list, ExitConflict, "copy the machines' gossip key")
+	checkCertsCommand(t, "cluster "+list, ExitConflict, "copy the machines' gossip key")
 }
 
 func TestCertsClusterWritesNothingForABadList(t *testing.T) {
 	t.Chdir(t.TempDir())
-	for list, says := range map[string]string{
+	for list, wantText := range map[string]string{
 		"":              "which machines?",
 		"m1":            "is not NAME=HOST",
 		"m1=a,m2=a":     "the same address",
@@ -84,7 +86,7 @@ func TestCertsClusterWritesNothingForABadList(t *testing.T) {
 		"m1=a --days 0": "--days 0",
 		"m1=0.0.0.0":    "others cannot connect",
 	} {
-		wantCerts(t, "cluster "+list, ExitUsage, says)
+		checkCertsCommand(t, "cluster "+list, ExitUsage, wantText)
 		if _, err := os.Stat("certs"); err == nil {
 			t.Fatalf("%q has made the directory", list)
 		}

@@ -28,7 +28,7 @@ func TestCertificatesAreMadeAndReplaced(t *testing.T) {
 			"node client/gate", "10.0.0.7"},
 			"--tls-ca certs/ca.crt --tls-cert certs/acceptor1.crt --tls-key certs/acceptor1.key"},
 		{"node learner1 acceptor1", ExitConflict, nil, `"certs/acceptor1.crt" already exists`},
-		{"show certs/learner1.crt", ExitNotFound, nil, "there is no file certs/learner1.crt"}, // all or none
+		{"show certs/learner1.crt", ExitNotFound, nil, "there is no file certs/learner1.crt"}, // nothing was written
 		{"node proposer1 learner1 --shared machine1 --cluster blue", ExitOK,
 			[]string{"node proposer/proposer1, learner/learner1"}, "certs/machine1.key"},
 		{"node learner2 --cluster red", ExitUsage, nil, "is for the cluster blue, not red"},
@@ -52,7 +52,7 @@ func TestCertificatesAreMadeAndReplaced(t *testing.T) {
 		}
 		for _, part := range step.out {
 			if !strings.Contains(got.out, part) {
-				t.Errorf("%s: %q is not told\n%v", step.line, part, got)
+				t.Errorf("%s: the output lacks %q\n%v", step.line, part, got)
 			}
 		}
 	}

@@ -21,7 +21,7 @@ func TestFlagsAreCompleted(t *testing.T) {
 	}
 }
 
-// Tests of whole clusters run thousands of commands in one process, and a command's streams lead to its cluster.
+// Tests of whole clusters run thousands of commands in one process. A leaked stream would keep its cluster in memory.
 func TestRunKeepsNoReferenceToItsStreams(t *testing.T) {
 	out := new(bytes.Buffer)
 	kept := weak.Make(out)

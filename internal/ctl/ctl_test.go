@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -12,7 +11,6 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"testing/iotest"
 	"time"
 
 	"paxos/client"
@@ -24,8 +22,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// The test's own program stands in for paxosctl where a process is needed:
-// for the commands of local, and for the nodes that they start.
+// TestMain lets the test binary act as paxosctl where a process is needed: for the local commands, and for the nodes
+// that they start.
 func TestMain(m *testing.M) {
 	if os.Getenv("BE_PAXOSCTL") == "1" || guard.IsGuard(os.Args) {
 		os.Exit(Main(os.Args, Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr}))
@@ -44,23 +42,25 @@ func (r result) String() string {
 	return fmt.Sprintf("exit code %d\nstdout: %s\nstderr: %s", r.code, r.out, r.err)
 }
 
+// run runs a paxosctl command line in this process, with in as its standard input.
 func run(ctx context.Context, in io.Reader, args ...string) result {
 	var out, err bytes.Buffer
 	code := Run(ctx, append([]string{"paxosctl"}, args...), Streams{In: in, Out: &out, Err: &err})
 	return result{code, out.String(), err.String()}
 }
 
-// made starts a fake client service, and returns its address.
-func made(t *testing.T, handler http.HandlerFunc) string {
+// startServer starts an HTTP server for the duration of the test, and returns its host:port.
+func startServer(t *testing.T, handler http.HandlerFunc) string {
 	t.Helper()
 	s := httptest.NewServer(handler)
 	t.Cleanup(s.Close)
 	return strings.TrimPrefix(s.URL, "http://")
 }
 
-func answers(t *testing.T, status int, body any) string {
+// serveJSON starts a server that answers every request with status and body, and returns its address.
+func serveJSON(t *testing.T, status int, body any) string {
 	t.Helper()
-	return made(t, func(w http.ResponseWriter, _ *http.Request) {
+	return startServer(t, func(w http.ResponseWriter, _ *http.Request) {
 		if _, bad := body.(client.Problem); bad {
 			w.Header().Set("Content-Type", "application/problem+json")
 		}
@@ -70,78 +70,14 @@ func answers(t *testing.T, status int, body any) string {
 }
 
 var (
-	session  = paxos.SessionID(0xab)
-	sequence = paxos.Sequence(3)
+	testSession  = paxos.SessionID(0xab)
+	testSequence = paxos.Sequence(3)
 )
-
-func TestExitCodesMatchTheirCauses(t *testing.T) {
-	t.Chdir(t.TempDir()) // where there is no local cluster
-	sent := client.Sent{Slot: 7, Position: 1, Session: session, Sequence: sequence, Status: "applied", Client: "client1"}
-	unknown := client.Problem{Type: "urn:paxos:unknown", Detail: "it is unknown", Session: &session, Sequence: &sequence}
-	for _, x := range []struct {
-		about string
-		code  int
-		at    string // the endpoint
-		line  string
-		err   string // part of stderr
-	}{
-		{"a send", ExitOK, answers(t, 200, sent), "send v", ""},
-		{"a send that does not wait", ExitOK, answers(t, 202, client.Sent{Status: "pending", Session: session, Sequence: 3}), "send --no-wait v", "paxosctl outcome 00000000000000ab/3"},
-		{"an outcome", ExitOK, answers(t, 200, client.Outcome{Status: "applied", Slot: 7}), "outcome k", ""},
-		{"a burnt key", ExitOK, answers(t, 200, client.Outcome{Status: "burnt", Slot: 7}), "burn k", ""},
-		{"a value that is refused", ExitUsage, answers(t, 413, client.Problem{Detail: "too large"}), "send v", "too large"},
-		{"an outcome of what failed", ExitConflict, answers(t, 200, client.Outcome{Status: "failed", Slot: 7, Result: json.RawMessage(`{"detail":"no number there"}`)}), "outcome k", "k changed nothing: no number there"},
-		{"an outcome whose condition did not hold", ExitConflict, answers(t, 200, client.Outcome{Status: "applied", Slot: 7, Result: json.RawMessage(`{"succeeded":false}`)}), "outcome k", "the condition of k did not hold"},
-		{"an outcome whose condition held", ExitOK, answers(t, 200, client.Outcome{Status: "applied", Slot: 7, Result: json.RawMessage(`{"succeeded":true}`)}), "outcome k", ""},
-		{"a condition on a key that is not there", ExitConflict, refuses(t, 412, "condition-failed", "it is not so"),
-			"put --if-match 7 a 8", "the key does not exist"},
-		{"an outcome that nobody saw", ExitNotFound, answers(t, 200, client.Outcome{Status: "not-seen", Learner: "learner1"}), "outcome k", "not seen at learner1"},
-		{"an outcome of a session that is gone", ExitNotFound, answers(t, 200, client.Outcome{Status: "expired",
-			Learner: "learner1"}), "outcome 00000000000000ab/3", "the outcome is forgotten"},
-		{"a burn of a session that is gone", ExitConflict, answers(t, 200, client.Outcome{Status: "expired", Slot: 7}),
-			"burn 00000000000000ab/3", "can no longer be applied"},
-		{"no such endpoint", ExitNotFound, answers(t, 404, client.Problem{Detail: "nothing there"}), "read", "nothing there"},
-		{"a key with two values", ExitConflict, answers(t, 422, client.Problem{Detail: "used for another", Hint: "draw a new key"}), "send --key k v", "draw a new key"},
-		{"an expired command", ExitConflict, answers(t, 409, client.Problem{Type: "urn:paxos:session_expired", Detail: "too old"}), "send v", "too old"},
-		{"an applied key is not burnt", ExitConflict, answers(t, 200, client.Outcome{Status: "applied", Slot: 7}), "burn k", "k is not burnt: it is applied"},
-		{"no quorum", ExitUnavailable, answers(t, 503, client.Problem{Type: "urn:paxos:not-applied", Detail: "no quorum"}), "send v", "no quorum"},
-		{"nobody there", ExitUnavailable, ports.Closed(t), "send v", "connection refused"},
-		{"nobody to read from", ExitUnavailable, ports.Closed(t), "read --all", "connection refused"},
-		{"no nodes to look at", ExitUnavailable, ports.Closed(t), "status", "connection refused"},
-		{"no leader", ExitUnavailable, answers(t, 200, client.Members{}), "leader", "no proposer leads"},
-		{"an unknown outcome", ExitUnknown, answers(t, 504, unknown), "send v",
-			"paxosctl outcome 00000000000000ab/3 shows"},
-		{"an unknown outcome of a key", ExitUnknown, answers(t, 504, unknown),
-			"send --key k v", "paxosctl burn k cancels"},
-		{"an unknown outcome of a key like a name", ExitUnknown, answers(t, 504, unknown),
-			"send --key ab'/3 v", `paxosctl burn 'ab'\''/3' cancels`},
-		{"an unknown outcome of a burn", ExitUnknown, answers(t, 504, unknown), "burn --key 00000000000000ab/3",
-			"paxosctl outcome --key 00000000000000ab/3 shows"},
-		{"a key like a name that nobody saw", ExitNotFound, answers(t, 200, client.Outcome{Status: "not-seen"}), "outcome --key 00000000000000ab/3", "paxosctl burn --key 00000000000000ab/3"},
-		{"a settled command", ExitConflict, answers(t, 200, client.Outcome{Status: "confirmed"}), "burn k", "long ago"},
-		{"a value like a flag", ExitUsage, ports.Closed(t), "send -dash", "paxosctl send -- -dash"},
-		{"a hint for users of REST", ExitUnavailable, answers(t, 503, client.Problem{Type: "urn:paxos:no-learner",
-			Hint: "see /gossip/nodes for a list of the nodes"}), "read", "paxosctl members lists the nodes"},
-		{"an unknown outcome without a name", ExitUnknown, answers(t, 502, "no"), "send v", "look for the value with paxosctl read"},
-	} {
-		got := run(t.Context(), strings.NewReader(""), append(strings.Fields(x.line), "--endpoints", x.at)...)
-		if got.code != x.code || !strings.Contains(got.err, x.err) || x.code == ExitOK && x.err == "" && got.err != "" {
-			t.Errorf("%s: want exit code %d and %q\n%v", x.about, x.code, x.err, got)
-		}
-		asked := (strings.HasPrefix(x.line, "outcome") || strings.HasPrefix(x.line, "burn")) && x.code != ExitUnknown // a bad answer is one too
-		if (got.out == "") == (x.code == ExitOK || asked) {
-			t.Errorf("%s: results go to stdout, and nothing else does\n%v", x.about, got)
-		}
-	}
-	if got := run(t.Context(), iotest.ErrReader(errors.New("no input today")), "send", "-"); got.code != ExitError || !strings.Contains(got.err, "no input today") {
-		t.Errorf("an input that cannot be read: %v", got)
-	}
-}
 
 func TestInterruptedCommandReportsItsEffect(t *testing.T) {
 	for line, want := range map[string]string{"read": "interrupted before it was done\n", "send v": "the outcome is unknown"} {
 		ctx, cancel := context.WithCancel(t.Context())
-		at := made(t, func(_ http.ResponseWriter, r *http.Request) {
+		at := startServer(t, func(_ http.ResponseWriter, r *http.Request) {
 			_, _ = io.Copy(io.Discard, r.Body)
 			cancel()
 			<-r.Context().Done()
@@ -162,7 +98,7 @@ func TestAnInterruptEndsReadingStandardInput(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		in, out := io.Pipe()
 		go func() {
-			_, _ = out.Write([]byte("{")) // then it is being read
+			_, _ = out.Write([]byte("{")) // returns once the command is reading
 			cancel()
 		}()
 		if got := run(ctx, in, strings.Fields(line)...); got.code != ExitInterrupted || got.out != "" {
@@ -217,11 +153,12 @@ func TestWrongCommandLinesAreExplainedInASentence(t *testing.T) {
 	}
 }
 
-func TestWithJSONNothingElseIsOnStdout(t *testing.T) {
+func TestJSONOutputIsAloneOnStdout(t *testing.T) {
 	t.Chdir(t.TempDir())
-	sent := answers(t, 200, client.Sent{Slot: 1 << 60, Session: session, Sequence: 3, Status: "applied"})
-	page := answers(t, 200, client.Page{Values: []client.Value{{Slot: 1, Value: "<a>\n\"b\""}}, Next: client.Cursor{Slot: 2}})
-	members := answers(t, 200, client.Members{Node: "client1", Members: []client.Member{}})
+	sent := serveJSON(t, 200, client.Sent{Slot: 1 << 60, Session: testSession, Sequence: 3, Status: "applied"})
+	page := serveJSON(t, 200, client.Page{Values: []client.Value{{Slot: 1, Value: "<a>\n\"b\""}},
+		Next: client.Cursor{Slot: 2}})
+	members := serveJSON(t, 200, client.Members{Node: "client1", Members: []client.Member{}})
 	for line, want := range map[string]string{
 		"send v --endpoints " + sent:     `"slot":"1152921504606846976"`,
 		"read --endpoints " + page:       `"value":"<a>\n\"b\""`,
@@ -237,7 +174,8 @@ func TestWithJSONNothingElseIsOnStdout(t *testing.T) {
 }
 
 func TestTablesKeepStrangeValuesOnOneLine(t *testing.T) {
-	at := answers(t, 200, client.Page{Values: []client.Value{{Slot: 1, Value: "plain, ação"}, {Slot: 2, Position: 1, Value: "a\nb\x1b[2J"}, {Slot: 3}},
+	at := serveJSON(t, 200, client.Page{Values: []client.Value{{Slot: 1, Value: "plain, ação"},
+		{Slot: 2, Position: 1, Value: "a\nb\x1b[2J"}, {Slot: 3}},
 		More: true, Next: client.Cursor{Slot: 3, Position: 1}})
 	got := run(t.Context(), nil, "read", "--endpoints", at)
 	want := "SLOT  POSITION  VALUE\n1     0         plain, ação\n2     1         \"a\\nb\\x1b[2J\"\n3     0         \"\"\n"
@@ -248,7 +186,7 @@ func TestTablesKeepStrangeValuesOnOneLine(t *testing.T) {
 
 func TestAValueMayComeFromStandardInput(t *testing.T) {
 	var body string
-	at := made(t, func(w http.ResponseWriter, r *http.Request) {
+	at := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		b, _ := io.ReadAll(r.Body)
 		body = strings.TrimSpace(string(b))
 		_ = json.NewEncoder(w).Encode(client.Sent{Status: "applied"})
@@ -259,8 +197,8 @@ func TestAValueMayComeFromStandardInput(t *testing.T) {
 	}
 }
 
-// nodes starts fake nodes of a cluster, and returns an endpoint.
-func nodes(t *testing.T) (endpoint string) {
+// startFakeNodes starts fake nodes of a cluster, and returns an endpoint.
+func startFakeNodes(t *testing.T) (endpoint string) {
 	t.Helper()
 	var members client.Members
 	for _, n := range []struct {
@@ -278,19 +216,19 @@ func nodes(t *testing.T) (endpoint string) {
 			fmt.Fprintf(w, `{"node":%q,"role":%q,"status":"ok","state":%s,"started":"x"}`, n.id, n.role, n.state)
 		})
 		mux.HandleFunc("/gossip/nodes", func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(members) })
-		mux.HandleFunc("/view-logs", func(w http.ResponseWriter, r *http.Request) { events(w, r, n.id) })
+		mux.HandleFunc("/view-logs", func(w http.ResponseWriter, r *http.Request) { serveEvents(w, r, n.id) })
 		mux.HandleFunc("/init", func(w http.ResponseWriter, _ *http.Request) {
 			fmt.Fprint(w, `{"progress":"already","current":"0123456789abcdef0123456789abcdef"}`)
 		})
-		endpoint = made(t, mux.ServeHTTP)
+		endpoint = startServer(t, mux.ServeHTTP)
 		members.Members = append(members.Members, client.Member{ID: n.id, Role: n.role, REST: endpoint, State: "alive"})
 	}
 	members.Members = append(members.Members, client.Member{ID: "learner1", Role: paxos.LearnerRole, REST: ports.Closed(t), State: "dead"})
 	return endpoint
 }
 
-// events serves three events, with the same times on both nodes. With follow=1, it streams them and ends.
-func events(w http.ResponseWriter, r *http.Request, id paxos.NodeID) {
+// serveEvents serves three events, with the same times on both nodes. With follow=1, it streams them and ends.
+func serveEvents(w http.ResponseWriter, r *http.Request, id paxos.NodeID) {
 	var list []client.Event
 	for i := range 3 {
 		list = append(list, client.Event{Number: paxos.Number(i + 1), Time: fmt.Sprintf("2026-01-01T00:00:0%d.000000Z", i), Node: id, Kind: "chosen", Slot: paxos.Slot(i + 1)})
@@ -307,7 +245,7 @@ func events(w http.ResponseWriter, r *http.Request, id paxos.NodeID) {
 }
 
 func TestStatusShowsSilentNodesToo(t *testing.T) {
-	at := nodes(t)
+	at := startFakeNodes(t)
 	got := run(t.Context(), nil, "status", "--endpoints", at)
 	for _, want := range []string{"leads with ballot 5.proposer1; 3 acceptors answer, 2 are needed",
 		"member, 8 slots accepted", "connection refused", "dead"} {
@@ -327,7 +265,7 @@ func TestStatusShowsSilentNodesToo(t *testing.T) {
 
 func TestLogsMergeAllNodesAndShowEachEventOnce(t *testing.T) {
 	t.Parallel()
-	at := nodes(t)
+	at := startFakeNodes(t)
 	got := run(t.Context(), nil, "logs", "--endpoints", at)
 	var order []string
 	for line := range strings.Lines(got.out) {
@@ -384,15 +322,15 @@ func TestCobrasOwnCommandsStillWork(t *testing.T) {
 	}
 }
 
-func TestKeyThatLooksLikeANameIsSentAsAKey(t *testing.T) {
-	var asked []string
-	at := made(t, func(w http.ResponseWriter, r *http.Request) {
-		asked = append(asked, r.URL.EscapedPath())
+func TestOutcomeKeyFlagEscapesASessionLikeKey(t *testing.T) {
+	var paths []string
+	at := startServer(t, func(w http.ResponseWriter, r *http.Request) {
+		paths = append(paths, r.URL.EscapedPath())
 		_ = json.NewEncoder(w).Encode(client.Outcome{Status: "applied", Slot: 1})
 	})
 	run(t.Context(), nil, "outcome", "--endpoints", at, "00000000000000ab/3")
 	run(t.Context(), nil, "outcome", "--endpoints", at, "--key", "00000000000000ab/3")
-	if strings.Join(asked, " ") != "/outcome/00000000000000ab/3 /outcome/00000000000000ab%2F3" {
-		t.Error(asked)
+	if strings.Join(paths, " ") != "/outcome/00000000000000ab/3 /outcome/00000000000000ab%2F3" {
+		t.Error(paths)
 	}
 }

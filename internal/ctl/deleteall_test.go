@@ -9,8 +9,8 @@ import (
 	"paxos/test/support/ports"
 )
 
-// KEY is empty if a shell variable is not set.
-func TestAnEmptyKeyDeletesManyOnlyWithAll(t *testing.T) {
+// A script passes an empty KEY if one of its variables is not set.
+func TestRangeDeleteOfEmptyKeyRequiresAll(t *testing.T) {
 	closed := ports.Closed(t)
 	for _, args := range [][]string{{"del", "--prefix", ""}, {"del", "", "--end", "m"}} {
 		if got := run(t.Context(), nil, append(args, "--endpoints", closed)...); got.code != ExitUsage || !strings.Contains(got.err, "--all") {
@@ -20,10 +20,10 @@ func TestAnEmptyKeyDeletesManyOnlyWithAll(t *testing.T) {
 	if got := run(t.Context(), strings.NewReader("\ndel --prefix \"\""), "txn", "--endpoints", closed); got.code != ExitUsage || !strings.Contains(got.err, "--all") {
 		t.Errorf("txn: %v", got)
 	}
-	var asked string
-	at := made(t, func(w http.ResponseWriter, r *http.Request) {
+	var request string
+	at := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
-		asked = r.Method + " " + r.URL.Path + "?" + r.URL.RawQuery + " " + string(body)
+		request = r.Method + " " + r.URL.Path + "?" + r.URL.RawQuery + " " + string(body)
 		_, _ = io.WriteString(w, `{"succeeded":true}`)
 	})
 	for want, args := range map[string][]string{
@@ -31,18 +31,18 @@ func TestAnEmptyKeyDeletesManyOnlyWithAll(t *testing.T) {
 		`{"delete":{"key":"","prefix":true}}`: {"txn"},
 	} {
 		got := run(t.Context(), strings.NewReader("\ndel --prefix \"\" --all"), append(args, "--endpoints", at)...)
-		if got.code != ExitOK || !strings.Contains(asked, want) {
-			t.Errorf("%q: %s, not %s; %v", args, asked, want, got)
+		if got.code != ExitOK || !strings.Contains(request, want) {
+			t.Errorf("%q: %s, not %s; %v", args, request, want, got)
 		}
 	}
 }
 
-func TestAnEmptyVariableWidensNoCommand(t *testing.T) {
-	at := answers(t, http.StatusOK, struct{}{})
+func TestEmptyArgumentsDoNotSelectAllKeys(t *testing.T) {
+	at := serveJSON(t, http.StatusOK, struct{}{})
 	for _, x := range []struct {
-		args []string
-		code int
-		says string
+		args     []string
+		code     int
+		wantText string
 	}{
 		{[]string{"restore", "missing", "--prefix", ""}, ExitUsage, "Add --all"},
 		{[]string{"restore", "missing", "--all"}, ExitUsage, "--all requires --prefix"},
@@ -54,7 +54,7 @@ func TestAnEmptyVariableWidensNoCommand(t *testing.T) {
 		{[]string{"put", "k", "v", "--user", ""}, ExitUsage, "--user is empty"},
 	} {
 		got := run(t.Context(), nil, append(x.args, "--endpoints", at)...)
-		if got.code != x.code || !strings.Contains(got.err, x.says) {
+		if got.code != x.code || !strings.Contains(got.err, x.wantText) {
 			t.Errorf("%q: %v", x.args, got)
 		}
 	}

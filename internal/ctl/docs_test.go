@@ -35,18 +35,18 @@ func TestManualMatchesTheHelp(t *testing.T) {
 	}
 }
 
-// every calls f with each visible command.
-func every(cmd *cobra.Command, f func(*cobra.Command)) {
+// visitCommands calls f with each visible command.
+func visitCommands(cmd *cobra.Command, f func(*cobra.Command)) {
 	for _, v := range cmd.Commands() {
 		if !v.Hidden && !v.IsAdditionalHelpTopicCommand() {
 			f(v)
-			every(v, f)
+			visitCommands(v, f)
 		}
 	}
 }
 
 func TestEveryCommandHasHelpExamplesAndExitCodes(t *testing.T) {
-	every(newRoot(&cli.Env{}), func(cmd *cobra.Command) {
+	visitCommands(newRoot(&cli.Env{}), func(cmd *cobra.Command) {
 		help := run(t.Context(), nil, append(strings.Fields(cmd.CommandPath())[1:], "--help")...).out
 		if strings.Contains(help, "--password-file string") || strings.Contains(help, exitCodesHelp()) {
 			t.Errorf("%s repeats common flags or exit codes:\n%s", cmd.CommandPath(), help)
@@ -70,10 +70,11 @@ func TestEveryCommandHasHelpExamplesAndExitCodes(t *testing.T) {
 }
 
 func TestCommandsThatPrintTakeAnOutputFormat(t *testing.T) {
-	every(newRoot(&cli.Env{}), func(cmd *cobra.Command) {
-		silent := []string{"paxosctl local", "paxosctl local down", "paxosctl lease", "paxosctl certs", "paxosctl auth",
+	visitCommands(newRoot(&cli.Env{}), func(cmd *cobra.Command) {
+		noOutput := []string{"paxosctl local", "paxosctl local down", "paxosctl lease", "paxosctl certs",
+			"paxosctl auth",
 			"paxosctl user", "paxosctl member", "paxosctl role", "paxosctl logout", "paxosctl service"}
-		if has := cmd.Flags().Lookup("output") != nil; has == slices.Contains(silent, cmd.CommandPath()) {
+		if has := cmd.Flags().Lookup("output") != nil; has == slices.Contains(noOutput, cmd.CommandPath()) {
 			t.Errorf("%s: has -o: %v", cmd.CommandPath(), has)
 		}
 	})

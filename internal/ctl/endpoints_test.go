@@ -11,8 +11,9 @@ import (
 	"paxos/client"
 )
 
-// pathClient is a fake client service that treats every path below /kv as a key.
-func pathClient(puts *[]string) http.HandlerFunc {
+// kvPathHandler is a fake client service that treats every path below /kv as a key. It appends the written keys to
+// puts.
+func kvPathHandler(puts *[]string) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		refuse := func(detail string) {
 			w.Header().Set("Content-Type", "application/problem+json")
@@ -39,12 +40,12 @@ func pathClient(puts *[]string) http.HandlerFunc {
 func TestEndpointMustNotContainAnAPIPath(t *testing.T) {
 	t.Chdir(t.TempDir())
 	var puts []string
-	at := made(t, pathClient(&puts))
-	proxy := made(t, http.StripPrefix("/kv", pathClient(&puts)).ServeHTTP)
+	at := startServer(t, kvPathHandler(&puts))
+	proxy := startServer(t, http.StripPrefix("/kv", kvPathHandler(&puts)).ServeHTTP)
 	for _, x := range []struct {
 		endpoint, source string
 		code             int
-		says             string
+		wantText         string
 	}{
 		{"http://" + at + "/kv", "--endpoints", ExitUsage, "no client service answers under the path /kv"},
 		{at + "/kv/", "--endpoints", ExitUsage, "without the path: http://" + at},
@@ -69,14 +70,15 @@ func TestEndpointMustNotContainAnAPIPath(t *testing.T) {
 			t.Setenv("PAXOS_ENDPOINTS", x.endpoint)
 		}
 		got := run(t.Context(), nil, args...)
-		if got.code != x.code || !strings.Contains(got.err, x.says) || (strings.Join(puts, " ") == "color") != (x.code == ExitOK) {
-			t.Errorf("%s %s: want exit code %d and %q; put %q\n%v", x.source, x.endpoint, x.code, x.says, puts, got)
+		if got.code != x.code || !strings.Contains(got.err, x.wantText) ||
+			(strings.Join(puts, " ") == "color") != (x.code == ExitOK) {
+			t.Errorf("%s %s: want exit code %d and %q; put %q\n%v", x.source, x.endpoint, x.code, x.wantText, puts, got)
 		}
 	}
 }
 
 // A refusal that does not come from a node is no reason to reject the prefix.
-func TestAProxyMayHideHealth(t *testing.T) {
+func TestEndpointPrefixWorksIfAProxyBlocksHealth(t *testing.T) {
 	t.Chdir(t.TempDir())
 	var puts []string
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -84,7 +86,7 @@ func TestAProxyMayHideHealth(t *testing.T) {
 			http.Error(w, "not here", http.StatusForbidden)
 			return
 		}
-		http.StripPrefix("/store", pathClient(&puts)).ServeHTTP(w, r)
+		http.StripPrefix("/store", kvPathHandler(&puts)).ServeHTTP(w, r)
 	}))
 	t.Cleanup(s.Close)
 	if got := run(t.Context(), nil, "put", "color", "red", "--endpoints", s.URL+"/store"); got.code != ExitOK || strings.Join(puts, " ") != "color" {

@@ -8,49 +8,55 @@ import (
 	"paxos/paxos"
 )
 
-var three, four = []paxos.NodeID{"acceptor1", "acceptor2", "acceptor3"}, []paxos.NodeID{"acceptor1", "acceptor2", "acceptor3", "acceptor4"}
+var threeAcceptors, fourAcceptors = []paxos.NodeID{"acceptor1", "acceptor2", "acceptor3"},
+	[]paxos.NodeID{"acceptor1", "acceptor2", "acceptor3", "acceptor4"}
 
 // addAcceptor4 simulates a mistake in the ConfigMap, after which acceptor1 and the proposers were restarted.
-func (h *hamlet) addAcceptor4() {
-	h.nobodyLeads(0)
+func (fc *fakeCluster) addAcceptor4() {
+	fc.clearLeader(0)
 	for _, id := range []paxos.NodeID{"proposer1", "proposer2", "proposer3"} {
-		h.startedAnew(id)
-		h.state[id]["acceptors_needed"] = 3
-		for _, a := range four {
-			h.sees(id, string(a), map[string]any{})
+		fc.forgetCluster(id)
+		fc.state[id]["acceptors_needed"] = 3
+		for _, a := range fourAcceptors {
+			fc.setView(id, string(a), map[string]any{})
 		}
 	}
-	h.health["acceptor1"].Status = "mute"
-	h.health["acceptor1"].Why = "the disk was made for the acceptors [acceptor1 acceptor2 acceptor3], the configuration says [acceptor1 acceptor2 acceptor3 acceptor4]"
-	for id, health := range h.health {
-		health.Acceptors = three
+	fc.health["acceptor1"].Status = "mute"
+	fc.health["acceptor1"].Why = "the disk was made for the acceptors [acceptor1 acceptor2 acceptor3], " +
+		"the configuration says [acceptor1 acceptor2 acceptor3 acceptor4]"
+	for id, health := range fc.health {
+		health.Acceptors = threeAcceptors
 		if id == "acceptor1" || strings.HasPrefix(string(id), "proposer") {
-			health.Acceptors = four
+			health.Acceptors = fourAcceptors
 		}
 	}
 }
 
+// Add scenarios to the table in explain_test.go.
 func init() {
-	explainScenes["acceptor-added"] = explainScene{(*hamlet).addAcceptor4, ExitUnavailable}
-	explainScenes["one-learner-has-another-list"] = explainScene{func(h *hamlet) {
-		for _, health := range h.health {
-			health.Acceptors = three
+	scenarios["acceptor-added"] = scenario{(*fakeCluster).addAcceptor4, ExitUnavailable}
+	scenarios["one-learner-has-another-list"] = scenario{func(fc *fakeCluster) {
+		for _, health := range fc.health {
+			health.Acceptors = threeAcceptors
 		}
-		h.health["learner2"].Acceptors = four
-		h.startedAnew("learner2")
+		fc.health["learner2"].Acceptors = fourAcceptors
+		fc.forgetCluster("learner2")
 	}, ExitOK}
-	explainScenes["rolling-upgrade"] = explainScene{(*hamlet).upgrade, ExitOK}
-	explainScenes["disk-full-as-it-says"] = explainScene{func(h *hamlet) {
-		h.health["acceptor3"].Disk = &client.Disk{Full: true, Used: 95_000_000_000, Size: 100_000_000_000, Free: 5_000_000_000, Path: "/data/paxos", Why: "the file system at /data has 5000000000 of 100000000000 bytes free: remove other files; deleting keys does not help"}
+	scenarios["rolling-upgrade"] = scenario{(*fakeCluster).upgradeClients, ExitOK}
+	scenarios["disk-full-as-it-says"] = scenario{func(fc *fakeCluster) {
+		fc.health["acceptor3"].Disk = &client.Disk{Full: true, Used: 95_000_000_000, Size: 100_000_000_000,
+			Free: 5_000_000_000, Path: "/data/paxos",
+			Why: "the file system at /data has 5000000000 of 100000000000 bytes free: " +
+				"remove other files; deleting keys does not help"}
 	}, ExitOK}
 }
 
 // The commands that explain suggests correct the ConfigMap, and restart the nodes that read the wrong one.
 func TestExplainCorrectsAWrongAcceptorListWithoutDeleting(t *testing.T) {
 	t.Chdir(t.TempDir())
-	h := newHamlet(t)
-	h.addAcceptor4()
-	h.onKube()
+	fc := newFakeCluster(t)
+	fc.addAcceptor4()
+	fc.deployOnKube()
 	got := run(t.Context(), nil, "explain", "--kube")
 	for _, want := range []string{
 		"writes: NO: nodes were started with different lists of acceptors, and refuse each other: " +
@@ -67,7 +73,7 @@ func TestExplainCorrectsAWrongAcceptorListWithoutDeleting(t *testing.T) {
 	}
 	for _, bad := range []string{"deploy-paxos-k8s.sh", "cleanup", "human", "\n  acceptor4"} {
 		if strings.Contains(got.out+got.err, bad) {
-			t.Errorf("%q is of no help", bad)
+			t.Errorf("the output must not contain %q", bad)
 		}
 	}
 	if got.code != ExitUnavailable || t.Failed() {
@@ -75,9 +81,9 @@ func TestExplainCorrectsAWrongAcceptorListWithoutDeleting(t *testing.T) {
 	}
 }
 
-// upgrade gives only the client services the new version.
-func (h *hamlet) upgrade() {
-	for id, health := range h.health {
+// upgradeClients gives only the client services the new version.
+func (fc *fakeCluster) upgradeClients() {
+	for id, health := range fc.health {
 		health.Version = "1734c60"
 		if strings.HasPrefix(string(id), "client") {
 			health.Version = "0b28590"
@@ -85,17 +91,19 @@ func (h *hamlet) upgrade() {
 	}
 }
 
-// explain trusts a node's own advice.
-func TestDeletesAreAdvisedWhereTheyMakeRoom(t *testing.T) {
+// explain trusts a node's own advice about its disk, and suggests deletes only if the node gives none.
+func TestExplainAdvisesDeletesOnlyIfTheyFreeSpace(t *testing.T) {
 	t.Chdir(t.TempDir())
-	for why, helps := range map[string]bool{"remove other files; deleting keys does not help": false, "delete keys and compact": false, "": true} {
-		h := newHamlet(t)
-		h.health["acceptor3"].Disk = &client.Disk{Full: true, Why: why}
-		h.health["acceptor2"].Disk = h.health["acceptor3"].Disk // one full disk would not stop writes
-		_, entry := h.start(func(_ int, address string) string { return address })
+	for why, wantAdvice := range map[string]bool{"remove other files; deleting keys does not help": false,
+		"delete keys and compact": false, "": true} {
+		fc := newFakeCluster(t)
+		fc.health["acceptor3"].Disk = &client.Disk{Full: true, Why: why}
+		fc.health["acceptor2"].Disk = fc.health["acceptor3"].Disk // one full disk would not stop writes
+		_, entry := fc.start(func(_ int, address string) string { return address })
 		got := run(t.Context(), nil, "explain", "--endpoints", entry)
-		if got.code != ExitUnavailable || strings.Contains(got.out+got.err, "paxosctl compact") != helps || !strings.Contains(got.out, "acceptor3 has no room: "+why) {
-			t.Errorf("%q: want deletes advised: %v\n%v", why, helps, got)
+		if got.code != ExitUnavailable || strings.Contains(got.out+got.err, "paxosctl compact") != wantAdvice ||
+			!strings.Contains(got.out, "acceptor3 has no room: "+why) {
+			t.Errorf("%q: want deletes advised: %v\n%v", why, wantAdvice, got)
 		}
 	}
 }

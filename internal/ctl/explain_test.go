@@ -14,8 +14,8 @@ import (
 	"paxos/test/support/ports"
 )
 
-// hamlet is a cluster of fake nodes whose answers the test sets.
-type hamlet struct {
+// fakeCluster is a cluster of fake nodes whose health reports the test sets.
+type fakeCluster struct {
 	t      *testing.T
 	health map[paxos.NodeID]*client.Health // nil: the node does not answer
 	state  map[paxos.NodeID]map[string]any
@@ -24,229 +24,245 @@ type hamlet struct {
 	pending map[paxos.NodeID]string
 }
 
-var hamletRoles = map[string]paxos.RoleName{"p": paxos.ProposerRole, "a": paxos.AcceptorRole, "l": paxos.LearnerRole, "c": paxos.ClientRole}
+// roleByInitial maps the first letter of a node's id to its role.
+var roleByInitial = map[string]paxos.RoleName{"p": paxos.ProposerRole, "a": paxos.AcceptorRole, "l": paxos.LearnerRole,
+	"c": paxos.ClientRole}
 
-// newHamlet returns a healthy cluster: proposer2 leads with ballot 7.
-func newHamlet(t *testing.T) *hamlet {
-	h := &hamlet{t: t, health: map[paxos.NodeID]*client.Health{}, state: map[paxos.NodeID]map[string]any{}}
-	h.order = []paxos.NodeID{"proposer1", "proposer2", "proposer3", "acceptor1", "acceptor2", "acceptor3", "learner1", "learner2", "client1", "client2"}
-	for _, id := range h.order {
-		role := hamletRoles[string(id[:1])]
-		h.health[id] = &client.Health{Node: id, Role: role, Cluster: paxos.ClusterID{7}, Status: "ok", Version: "v7"}
+// newFakeCluster returns a healthy cluster: proposer2 leads with ballot 7.
+func newFakeCluster(t *testing.T) *fakeCluster {
+	fc := &fakeCluster{t: t, health: map[paxos.NodeID]*client.Health{}, state: map[paxos.NodeID]map[string]any{}}
+	fc.order = []paxos.NodeID{"proposer1", "proposer2", "proposer3", "acceptor1", "acceptor2", "acceptor3", "learner1",
+		"learner2", "client1", "client2"}
+	for _, id := range fc.order {
+		role := roleByInitial[string(id[:1])]
+		fc.health[id] = &client.Health{Node: id, Role: role, Cluster: paxos.ClusterID{7}, Status: "ok", Version: "v7"}
 		ballot := map[string]any{"number": "7", "proposer": "proposer2", "start": "0000000000000001"}
 		switch role {
 		case paxos.ProposerRole:
-			h.state[id] = map[string]any{"phase": "following", "leader": "proposer2", "acceptors_answering": 3, "acceptors_needed": 2, "acceptors": []any{}}
+			fc.state[id] = map[string]any{"phase": "following", "leader": "proposer2", "acceptors_answering": 3,
+				"acceptors_needed": 2, "acceptors": []any{}}
 			for _, a := range []string{"acceptor1", "acceptor2", "acceptor3"} {
-				h.sees(id, a, map[string]any{"answering": true, "heard": true, "standing": "member"})
+				fc.setView(id, a, map[string]any{"answering": true, "heard": true, "standing": "member"})
 			}
 		case paxos.AcceptorRole:
-			h.state[id] = map[string]any{"standing": "member", "promise": ballot}
+			fc.state[id] = map[string]any{"standing": "member", "promise": ballot}
 		case paxos.LearnerRole:
-			h.state[id] = map[string]any{"applied_watermark": "42"}
+			fc.state[id] = map[string]any{"applied_watermark": "42"}
 		default:
-			h.state[id] = map[string]any{"leader": "proposer2", "pending": 1}
+			fc.state[id] = map[string]any{"leader": "proposer2", "pending": 1}
 		}
 	}
-	h.state["proposer2"]["phase"], h.state["proposer2"]["leading"] = "leading", true
-	h.state["proposer2"]["ballot"] = map[string]any{"number": "7", "proposer": "proposer2", "start": "0000000000000001"}
-	return h
+	fc.state["proposer2"]["phase"], fc.state["proposer2"]["leading"] = "leading", true
+	fc.state["proposer2"]["ballot"] = map[string]any{"number": "7", "proposer": "proposer2",
+		"start": "0000000000000001"}
+	return fc
 }
 
-// sees sets how a proposer sees an acceptor.
-func (h *hamlet) sees(proposer paxos.NodeID, acceptor string, how map[string]any) {
-	how["node"] = acceptor
-	list, _ := h.state[proposer]["acceptors"].([]any)
+// setView sets how a proposer sees an acceptor.
+func (fc *fakeCluster) setView(proposer paxos.NodeID, acceptor string, view map[string]any) {
+	view["node"] = acceptor
+	list, _ := fc.state[proposer]["acceptors"].([]any)
 	for i, old := range list {
 		if old.(map[string]any)["node"] == acceptor {
-			list[i] = how
+			list[i] = view
 			return
 		}
 	}
-	h.state[proposer]["acceptors"] = append(list, how)
+	fc.state[proposer]["acceptors"] = append(list, view)
 }
 
-func (h *hamlet) everyProposerSees(acceptor string, how map[string]any) {
+// setAllViews sets how every proposer sees an acceptor.
+func (fc *fakeCluster) setAllViews(acceptor string, fields map[string]any) {
 	for _, id := range []paxos.NodeID{"proposer1", "proposer2", "proposer3"} {
-		h.sees(id, acceptor, map[string]any{})
-		one := map[string]any{}
-		for name, value := range how {
-			one[name] = value
+		fc.setView(id, acceptor, map[string]any{})
+		view := map[string]any{}
+		for name, value := range fields {
+			view[name] = value
 		}
-		h.sees(id, acceptor, one)
+		fc.setView(id, acceptor, view)
 	}
 }
 
-func (h *hamlet) dies(ids ...paxos.NodeID) {
+// kill makes these nodes stop answering.
+func (fc *fakeCluster) kill(ids ...paxos.NodeID) {
 	for _, id := range ids {
-		h.health[id] = nil
+		fc.health[id] = nil
 	}
 }
 
-// startedAnew makes these nodes forget their cluster.
-func (h *hamlet) startedAnew(ids ...paxos.NodeID) {
+// forgetCluster makes these nodes forget their cluster.
+func (fc *fakeCluster) forgetCluster(ids ...paxos.NodeID) {
 	for _, id := range ids {
-		h.health[id].Status, h.health[id].Cluster = "waiting", paxos.ClusterID{}
-		h.health[id].Why = "no quorum of acceptors has said yet which cluster this is"
+		fc.health[id].Status, fc.health[id].Cluster = "waiting", paxos.ClusterID{}
+		fc.health[id].Why = "no quorum of acceptors has said yet which cluster this is"
 	}
 }
 
-// blank gives these acceptors empty disks. They know of no member.
-func (h *hamlet) blank(ids ...paxos.NodeID) {
-	h.startedAnew(ids...)
+// wipeDisks gives these acceptors empty disks. They know of no member.
+func (fc *fakeCluster) wipeDisks(ids ...paxos.NodeID) {
+	fc.forgetCluster(ids...)
 	for _, id := range ids {
-		h.state[id] = map[string]any{"standing": "blank"}
-		h.health[id].Why = "the disk is blank: waiting for the cluster to be initialised (paxosctl init)"
-		h.everyProposerSees(string(id), map[string]any{"heard": true, "silent_ms": "200", "standing": "blank"})
+		fc.state[id] = map[string]any{"standing": "blank"}
+		fc.health[id].Why = "the disk is blank: waiting for the cluster to be initialised (paxosctl init)"
+		fc.setAllViews(string(id), map[string]any{"heard": true, "silent_ms": "200", "standing": "blank"})
 	}
 }
 
-func (h *hamlet) nobodyLeads(answering int) {
+// clearLeader makes all proposers followers, each of which hears this many acceptors.
+func (fc *fakeCluster) clearLeader(answering int) {
 	for _, id := range []paxos.NodeID{"proposer1", "proposer2", "proposer3"} {
-		s := h.state[id]
+		s := fc.state[id]
 		s["phase"], s["leading"], s["leader"], s["acceptors_answering"] = "following", false, "", answering
 	}
-	h.state["client1"]["leader"], h.state["client2"]["leader"] = "", ""
+	fc.state["client1"]["leader"], fc.state["client2"]["leader"] = "", ""
 }
 
-// start starts the nodes, and returns their addresses. An extra server, which is not one of the nodes, lists the
-// members and their addresses from gossip.
-func (h *hamlet) start(gossip func(i int, address string) string) (addresses map[paxos.NodeID]string, entry string) {
-	h.t.Helper()
+// start starts the nodes, and returns their addresses. entry is an extra server that lists the members, as gossip
+// would. gossip maps a node's index and real address to the address in that list.
+func (fc *fakeCluster) start(gossip func(i int, address string) string) (addresses map[paxos.NodeID]string,
+	entry string) {
+	fc.t.Helper()
 	addresses = map[paxos.NodeID]string{}
 	members := client.Members{Node: "client1"}
-	for i, id := range h.order {
-		addresses[id] = ports.Closed(h.t)
-		if health := h.health[id]; health != nil {
-			health.State = h.state[id]
-			addresses[id] = answers(h.t, http.StatusOK, health)
+	for i, id := range fc.order {
+		addresses[id] = ports.Closed(fc.t)
+		if health := fc.health[id]; health != nil {
+			health.State = fc.state[id]
+			addresses[id] = serveJSON(fc.t, http.StatusOK, health)
 		}
-		members.Members = append(members.Members, client.Member{ID: id, Role: hamletRoles[string(id[:1])], REST: gossip(i, addresses[id]), State: "alive"})
+		members.Members = append(members.Members,
+			client.Member{ID: id, Role: roleByInitial[string(id[:1])], REST: gossip(i, addresses[id]), State: "alive"})
 	}
-	return addresses, answers(h.t, http.StatusOK, members)
+	return addresses, serveJSON(fc.t, http.StatusOK, members)
 }
 
-var mute = map[string]any{"heard": true, "silent_ms": "1200", "standing": "mute"}
+var muteView = map[string]any{"heard": true, "silent_ms": "1200", "standing": "mute"}
 
-type explainScene struct {
-	happen func(*hamlet)
-	code   int
+// scenario is a fault to set up in a healthy cluster, and the exit code that explain must then return.
+type scenario struct {
+	setUp func(*fakeCluster)
+	code  int
 }
 
-// explainScenes are the faults of a cluster, one per scene.
-var explainScenes = map[string]explainScene{
-	"healthy": {func(*hamlet) {}, ExitOK},
-	"one-acceptor-down": {func(h *hamlet) {
-		h.dies("acceptor1")
-		h.everyProposerSees("acceptor1", map[string]any{"heard": true, "silent_ms": "125000"})
-		h.state["proposer2"]["acceptors_answering"] = 2
+// scenarios has the faults by name. The expected output of each is in testdata/explain/NAME.txt.
+var scenarios = map[string]scenario{
+	"healthy": {func(*fakeCluster) {}, ExitOK},
+	"one-acceptor-down": {func(fc *fakeCluster) {
+		fc.kill("acceptor1")
+		fc.setAllViews("acceptor1", map[string]any{"heard": true, "silent_ms": "125000"})
+		fc.state["proposer2"]["acceptors_answering"] = 2
 	}, ExitOK},
-	"two-acceptors-down": {func(h *hamlet) {
-		h.dies("acceptor1", "acceptor2")
-		h.nobodyLeads(1)
-		h.everyProposerSees("acceptor1", map[string]any{"heard": true, "silent_ms": "3240"})
-		h.everyProposerSees("acceptor2", map[string]any{})
+	"two-acceptors-down": {func(fc *fakeCluster) {
+		fc.kill("acceptor1", "acceptor2")
+		fc.clearLeader(1)
+		fc.setAllViews("acceptor1", map[string]any{"heard": true, "silent_ms": "3240"})
+		fc.setAllViews("acceptor2", map[string]any{})
 	}, ExitUnavailable},
-	"all-down": {func(h *hamlet) { h.dies(h.order...) }, ExitUnavailable},
-	"not-initialised": {func(h *hamlet) {
-		h.nobodyLeads(0)
-		h.startedAnew(h.order...)
-		h.blank("acceptor1", "acceptor2", "acceptor3")
+	"all-down": {func(fc *fakeCluster) { fc.kill(fc.order...) }, ExitUnavailable},
+	"not-initialised": {func(fc *fakeCluster) {
+		fc.clearLeader(0)
+		fc.forgetCluster(fc.order...)
+		fc.wipeDisks("acceptor1", "acceptor2", "acceptor3")
 	}, ExitUnavailable},
-	"lost-disk": {func(h *hamlet) {
+	"lost-disk": {func(fc *fakeCluster) {
 		const why = "this disk is blank, and acceptor2 is a member of cluster 07: it is taken in as a new one when " +
 			"that has version 2"
-		h.health["acceptor1"].Status, h.health["acceptor1"].Why = "mute", why
-		h.state["acceptor1"] = map[string]any{"standing": "blank"}
-		h.everyProposerSees("acceptor1", map[string]any{"heard": true, "silent_ms": "200", "standing": "blank", "why": why})
-		h.sees("proposer3", "acceptor1", map[string]any{"heard": true, "silent_ms": "200", "standing": "member", "stranger": true})
-		h.state["proposer2"]["acceptors_answering"] = 2
+		fc.health["acceptor1"].Status, fc.health["acceptor1"].Why = "mute", why
+		fc.state["acceptor1"] = map[string]any{"standing": "blank"}
+		fc.setAllViews("acceptor1", map[string]any{"heard": true, "silent_ms": "200", "standing": "blank", "why": why})
+		fc.setView("proposer3", "acceptor1",
+			map[string]any{"heard": true, "silent_ms": "200", "standing": "member", "stranger": true})
+		fc.state["proposer2"]["acceptors_answering"] = 2
 	}, ExitOK},
-	"damaged-disks": {func(h *hamlet) {
-		h.nobodyLeads(1)
+	"damaged-disks": {func(fc *fakeCluster) {
+		fc.clearLeader(1)
 		for _, id := range []paxos.NodeID{"acceptor2", "acceptor3"} {
-			h.health[id].Status, h.health[id].Why = "mute", "segment 3 is damaged at byte 4096"
-			h.state[id]["standing"] = "mute"
-			h.everyProposerSees(string(id), mute)
+			fc.health[id].Status, fc.health[id].Why = "mute", "segment 3 is damaged at byte 4096"
+			fc.state[id]["standing"] = "mute"
+			fc.setAllViews(string(id), muteView)
 		}
 	}, ExitUnavailable},
-	"disk-full": {func(h *hamlet) {
-		h.sees("proposer2", "acceptor3", map[string]any{"answering": true, "heard": true, "disk_full": true})
+	"disk-full": {func(fc *fakeCluster) {
+		fc.setView("proposer2", "acceptor3", map[string]any{"answering": true, "heard": true, "disk_full": true})
 	}, ExitOK},
-	"clone": {func(h *hamlet) { // only one proposer and one learner have noticed it; the clone has not
+	"clone": {func(fc *fakeCluster) { // only one proposer and one learner have noticed it; the clone has not
 		why := "it went back: it had 9000 records before, and 8000 when start 7 began"
-		h.sees("proposer2", "acceptor3", map[string]any{"heard": true, "silent_ms": "200", "standing": "member", "cloned": why})
-		h.state["proposer2"]["acceptors_answering"] = 2
-		h.state["learner1"]["clones"] = []any{map[string]any{"node": "acceptor3", "why": why}}
+		fc.setView("proposer2", "acceptor3",
+			map[string]any{"heard": true, "silent_ms": "200", "standing": "member", "cloned": why})
+		fc.state["proposer2"]["acceptors_answering"] = 2
+		fc.state["learner1"]["clones"] = []any{map[string]any{"node": "acceptor3", "why": why}}
 	}, ExitOK},
-	"clone-that-only-a-learner-saw": {func(h *hamlet) {
-		h.nobodyLeads(1)
-		h.dies("acceptor1", "proposer2", "proposer3")
-		h.state["learner2"]["clones"] = []any{map[string]any{"node": "acceptor3", "why": "two processes began with one state of it: start 7 is both run 1 and run 2"}}
+	"clone-that-only-a-learner-saw": {func(fc *fakeCluster) {
+		fc.clearLeader(1)
+		fc.kill("acceptor1", "proposer2", "proposer3")
+		fc.state["learner2"]["clones"] = []any{map[string]any{"node": "acceptor3",
+			"why": "two processes began with one state of it: start 7 is both run 1 and run 2"}}
 	}, ExitUnavailable},
-	"no-learner": {func(h *hamlet) {
-		h.dies("learner1")
-		h.health["learner2"].Status, h.health["learner2"].Why = "waiting", "the log is truncated below slot 90, and the state is older"
-		h.state["learner2"]["behind_truncated_log"] = "90"
+	"no-learner": {func(fc *fakeCluster) {
+		fc.kill("learner1")
+		fc.health["learner2"].Status, fc.health["learner2"].Why = "waiting",
+			"the log is truncated below slot 90, and the state is older"
+		fc.state["learner2"]["behind_truncated_log"] = "90"
 	}, ExitUnavailable},
-	"no-proposer": {func(h *hamlet) { h.dies("proposer1", "proposer2", "proposer3") }, ExitUnavailable},
-	"no-client":   {func(h *hamlet) { h.dies("client1", "client2") }, ExitUnavailable},
-	"cut-off": {func(h *hamlet) { // from the proposers, not from here
-		h.nobodyLeads(1)
-		h.everyProposerSees("acceptor1", map[string]any{"heard": true, "silent_ms": "9000"})
-		h.everyProposerSees("acceptor2", map[string]any{"heard": true, "silent_ms": "9000"})
+	"no-proposer": {func(fc *fakeCluster) { fc.kill("proposer1", "proposer2", "proposer3") }, ExitUnavailable},
+	"no-client":   {func(fc *fakeCluster) { fc.kill("client1", "client2") }, ExitUnavailable},
+	"cut-off": {func(fc *fakeCluster) { // from the proposers, not from here
+		fc.clearLeader(1)
+		fc.setAllViews("acceptor1", map[string]any{"heard": true, "silent_ms": "9000"})
+		fc.setAllViews("acceptor2", map[string]any{"heard": true, "silent_ms": "9000"})
 	}, ExitUnavailable},
-	"leader-left-alone": {func(h *hamlet) { // and it has not stepped down yet
-		h.state["proposer2"]["acceptors_answering"] = 1
+	"leader-left-alone": {func(fc *fakeCluster) { // and it has not stepped down yet
+		fc.state["proposer2"]["acceptors_answering"] = 1
 	}, ExitUnavailable},
-	"election": {func(h *hamlet) { h.nobodyLeads(3) }, ExitUnavailable},
-	"after-a-start": {func(h *hamlet) { // nobody has been asked yet, or for long enough
-		h.nobodyLeads(0)
+	"election": {func(fc *fakeCluster) { fc.clearLeader(3) }, ExitUnavailable},
+	"after-a-start": {func(fc *fakeCluster) { // nobody has been asked yet, or for long enough
+		fc.clearLeader(0)
 		for _, id := range []paxos.NodeID{"proposer1", "proposer2", "proposer3"} {
-			h.state[id]["fresh"] = true
+			fc.state[id]["fresh"] = true
 		}
-		h.everyProposerSees("acceptor2", map[string]any{})
-		h.everyProposerSees("acceptor3", map[string]any{})
+		fc.setAllViews("acceptor2", map[string]any{})
+		fc.setAllViews("acceptor3", map[string]any{})
 	}, ExitUnavailable},
-	"election-after-a-start": {func(h *hamlet) { // their reports about themselves are out of date
-		h.nobodyLeads(0)
-		h.state["proposer1"]["fresh"] = true
+	"election-after-a-start": {func(fc *fakeCluster) { // their reports about themselves are out of date
+		fc.clearLeader(0)
+		fc.state["proposer1"]["fresh"] = true
 	}, ExitUnavailable},
-	"disk-was-full": {func(h *hamlet) { // according to an earlier leader, but not to the current one
-		h.sees("proposer1", "acceptor3", map[string]any{"answering": true, "heard": true, "standing": "member", "disk_full": true})
+	"disk-was-full": {func(fc *fakeCluster) { // according to an earlier leader, but not to the current one
+		fc.setView("proposer1", "acceptor3",
+			map[string]any{"answering": true, "heard": true, "standing": "member", "disk_full": true})
 	}, ExitOK},
-	"all-disks-lost": {func(h *hamlet) {
-		h.nobodyLeads(0)
-		h.startedAnew("proposer1", "proposer2", "proposer3")
-		h.blank("acceptor1", "acceptor2", "acceptor3")
+	"all-disks-lost": {func(fc *fakeCluster) {
+		fc.clearLeader(0)
+		fc.forgetCluster("proposer1", "proposer2", "proposer3")
+		fc.wipeDisks("acceptor1", "acceptor2", "acceptor3")
 	}, ExitUnavailable},
-	"two-disks-lost": {func(h *hamlet) { // and the third acceptor may still have its own
-		h.nobodyLeads(0)
-		h.startedAnew("proposer1", "proposer2", "proposer3", "learner1")
-		h.blank("acceptor1", "acceptor2")
-		h.dies("acceptor3")
+	"two-disks-lost": {func(fc *fakeCluster) { // and the third acceptor may still have its own
+		fc.clearLeader(0)
+		fc.forgetCluster("proposer1", "proposer2", "proposer3", "learner1")
+		fc.wipeDisks("acceptor1", "acceptor2")
+		fc.kill("acceptor3")
 	}, ExitUnavailable},
-	"one-blank-the-others-silent": {func(h *hamlet) {
-		h.nobodyLeads(0)
-		h.startedAnew("proposer1", "proposer2", "proposer3", "learner1", "learner2", "client1", "client2")
-		h.blank("acceptor1")
-		h.dies("acceptor2", "acceptor3")
+	"one-blank-the-others-silent": {func(fc *fakeCluster) {
+		fc.clearLeader(0)
+		fc.forgetCluster("proposer1", "proposer2", "proposer3", "learner1", "learner2", "client1", "client2")
+		fc.wipeDisks("acceptor1")
+		fc.kill("acceptor2", "acceptor3")
 	}, ExitUnavailable},
-	"blank-and-no-proposer": {func(h *hamlet) {
-		h.dies("proposer1", "proposer2", "proposer3")
-		h.startedAnew("learner1", "learner2", "client1", "client2")
-		h.blank("acceptor1", "acceptor2", "acceptor3")
+	"blank-and-no-proposer": {func(fc *fakeCluster) {
+		fc.kill("proposer1", "proposer2", "proposer3")
+		fc.forgetCluster("learner1", "learner2", "client1", "client2")
+		fc.wipeDisks("acceptor1", "acceptor2", "acceptor3")
 	}, ExitUnavailable},
-	"being-formed": {func(h *hamlet) {
-		h.nobodyLeads(0)
-		h.startedAnew("proposer1", "proposer2", "proposer3", "learner1", "learner2", "client1", "client2")
-		h.blank("acceptor1", "acceptor2")
-		h.state["acceptor1"]["standing"], h.health["acceptor1"].Cluster = "forming", paxos.ClusterID{9}
-		h.dies("acceptor3")
+	"being-formed": {func(fc *fakeCluster) {
+		fc.clearLeader(0)
+		fc.forgetCluster("proposer1", "proposer2", "proposer3", "learner1", "learner2", "client1", "client2")
+		fc.wipeDisks("acceptor1", "acceptor2")
+		fc.state["acceptor1"]["standing"], fc.health["acceptor1"].Cluster = "forming", paxos.ClusterID{9}
+		fc.kill("acceptor3")
 	}, ExitUnavailable},
-	"gossip-forgot": {func(h *hamlet) { // four of five acceptors, and no node reports that there are five
-		h.dies("proposer1", "proposer2", "proposer3")
-		h.order = []paxos.NodeID{"proposer1", "acceptor1", "learner1", "client1"}
+	"gossip-forgot": {func(fc *fakeCluster) { // four of five acceptors, and no node reports that there are five
+		fc.kill("proposer1", "proposer2", "proposer3")
+		fc.order = []paxos.NodeID{"proposer1", "acceptor1", "learner1", "client1"}
 	}, ExitUnavailable},
 }
 
@@ -256,18 +272,18 @@ func TestExplainNamesTheCauseOfEachFault(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Chdir(t.TempDir()) // a directory without a local cluster
-	for name, scene := range explainScenes {
+	for name, sc := range scenarios {
 		t.Run(name, func(t *testing.T) {
-			h := newHamlet(t)
-			scene.happen(h)
-			addresses, entry := h.start(func(_ int, address string) string { return address })
+			fc := newFakeCluster(t)
+			sc.setUp(fc)
+			addresses, entry := fc.start(func(_ int, address string) string { return address })
 			got := run(t.Context(), nil, "explain", "--endpoints", entry)
 			text := got.out + "---\n" + got.err
 			for id, address := range addresses {
 				text = strings.ReplaceAll(text, address, "ADDRESS-OF-"+string(id))
 			}
-			if got.code != scene.code {
-				t.Errorf("want exit code %d: %v", scene.code, got)
+			if got.code != sc.code {
+				t.Errorf("want exit code %d: %v", sc.code, got)
 			}
 			file := filepath.Join(golden, name+".txt")
 			if *update {
@@ -284,7 +300,9 @@ func TestExplainNamesTheCauseOfEachFault(t *testing.T) {
 			}
 			asJSON := run(t.Context(), nil, "explain", "-o", "json", "--endpoints", entry)
 			var e diagnose.Explanation
-			if err := json.Unmarshal([]byte(asJSON.out), &e); err != nil || asJSON.code != scene.code || e.Writes.Possible != (scene.code == ExitOK) || !strings.HasPrefix(got.out, "writes: "+e.Writes.Sentence+"\n") {
+			if err := json.Unmarshal([]byte(asJSON.out), &e); err != nil || asJSON.code != sc.code ||
+				e.Writes.Possible != (sc.code == ExitOK) ||
+				!strings.HasPrefix(got.out, "writes: "+e.Writes.Sentence+"\n") {
 				t.Errorf("%v: %v", err, asJSON)
 			}
 		})

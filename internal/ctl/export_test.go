@@ -22,9 +22,9 @@ func TestAnExportHasEveryValueWhereverPagesEnd(t *testing.T) {
 `
 	for withValues := 1; withValues <= 5; withValues++ {
 		for keysOnly := withValues; keysOnly <= 7; keysOnly++ {
-			at := made(t, func(w http.ResponseWriter, r *http.Request) {
+			at := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 				from, _ := strconv.Atoi(r.URL.Query().Get("page"))
-				size, value := withValues, text("1")
+				size, value := withValues, strPtr("1")
 				if r.URL.Query().Has("keys_only") {
 					size, value = keysOnly, nil
 				}
@@ -46,12 +46,12 @@ func TestAnExportHasEveryValueWhereverPagesEnd(t *testing.T) {
 
 func TestAnExportIsPrivateAndReplacesOnlyAnExport(t *testing.T) {
 	t.Chdir(t.TempDir())
-	at, _ := pages(t, client.KV{Key: "a", Value: text("1")})
+	at, _ := startPagedService(t, client.KV{Key: "a", Value: strPtr("1")})
 	export := func(args ...string) result {
 		return run(t.Context(), nil, append([]string{"export", "--endpoints", at}, args...)...)
 	}
-	if got := export(""); got.code != ExitUsage || left(t) != "" {
-		t.Errorf("an empty name: %v; there are %q", got, left(t))
+	if got := export(""); got.code != ExitUsage || listFiles(t) != "" {
+		t.Errorf("an empty name: %v; there are %q", got, listFiles(t))
 	}
 	testutil.Must(t, os.WriteFile("empty", nil, 0o644))
 	for _, name := range []string{"a.jsonl", "a.jsonl", "a.csv", "a.csv", "empty"} {
@@ -74,8 +74,8 @@ func TestAnExportIsPrivateAndReplacesOnlyAnExport(t *testing.T) {
 
 func TestExportWithoutKeysKeepsAFileThatHasKeys(t *testing.T) {
 	t.Chdir(t.TempDir())
-	full, _ := pages(t, client.KV{Key: "config/a", Value: text("1")})
-	empty := made(t, func(w http.ResponseWriter, _ *http.Request) {
+	full, _ := startPagedService(t, client.KV{Key: "config/a", Value: strPtr("1")})
+	empty := startServer(t, func(w http.ResponseWriter, _ *http.Request) {
 		_ = json.NewEncoder(w).Encode(client.Keys{Freshness: client.Freshness{Revision: 7, SessionToken: "07"}})
 	})
 	export := func(at string, args ...string) result {
@@ -101,7 +101,7 @@ func TestExportWithoutKeysKeepsAFileThatHasKeys(t *testing.T) {
 			t.Error(got)
 		}
 	}
-	if files := left(t); strings.Contains(files, ".part") {
+	if files := listFiles(t); strings.Contains(files, ".part") {
 		t.Errorf("a temporary file is left: %s", files)
 	}
 }

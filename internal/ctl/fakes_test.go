@@ -22,14 +22,14 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// aState returns the state of a store with this many keys, and a held lock.
-func aState(t *testing.T, keys int) *kv.View {
+// newState returns the state of a store with this many keys, and a held lock.
+func newState(t *testing.T, keys int) *kv.View {
 	t.Helper()
-	return aMachine(keys).View()
+	return newKVMachine(keys).View()
 }
 
-// aMachine returns a machine with the state of aState.
-func aMachine(keys int) *kv.Machine {
+// newKVMachine returns a state machine with the state of newState.
+func newKVMachine(keys int) *kv.Machine {
 	m := kv.New()
 	var commands []paxos.Command
 	add := func(command any) {
@@ -45,44 +45,44 @@ func aMachine(keys int) *kv.Machine {
 	return m
 }
 
-// learner is a fake learner.
-type learner struct {
-	cluster paxos.ClusterID
-	state   []byte
-	holds   paxos.Slot // the first slot that is not in the state
-	applied paxos.Slot // as its linearizable reads say
-	cut     int        // if not 0, it sends only this many bytes
-	digest  string     // if not "", it replaces the correct digest
-	asked   int        // requests for its state
-	fresh   string     // the consistency of the last read
+// fakeLearner is a fake learner.
+type fakeLearner struct {
+	cluster          paxos.ClusterID
+	state            []byte
+	watermark        paxos.Slot // the first slot that is not in the state
+	applied          paxos.Slot // as its linearizable reads say
+	cutAfter         int        // if not 0, it sends only this many bytes
+	digest           string     // if not "", it replaces the correct digest
+	snapshotRequests int        // requests for its state
+	consistency      string     // the consistency of the last read
 }
 
-func learnerOf(t *testing.T, v *kv.View) *learner {
+func newFakeLearner(t *testing.T, v *kv.View) *fakeLearner {
 	t.Helper()
 	var b bytes.Buffer
 	_, err := v.WriteTo(&b)
 	testutil.Must(t, err)
-	return &learner{cluster: paxos.ClusterID{7}, state: b.Bytes(), holds: v.Applied(), applied: v.Applied()}
+	return &fakeLearner{cluster: paxos.ClusterID{7}, state: b.Bytes(), watermark: v.Applied(), applied: v.Applied()}
 }
 
 // ServeHTTP implements http.Handler.
-func (l *learner) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (l *fakeLearner) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch r.URL.Path {
 	case "/kv/a":
-		l.fresh = r.URL.Query().Get("consistency")
+		l.consistency = r.URL.Query().Get("consistency")
 		_ = json.NewEncoder(w).Encode(client.Keys{Freshness: client.Freshness{Applied: l.applied}})
 	case "/chosen":
-		_ = json.NewEncoder(w).Encode(map[string]any{"config": paxos.Stamp{Acceptors: 9}, "watermark": l.holds})
+		_ = json.NewEncoder(w).Encode(map[string]any{"config": paxos.Stamp{Acceptors: 9}, "watermark": l.watermark})
 	case "/health":
-		state := map[string]any{"applied_watermark": l.holds, "caught_up": true}
+		state := map[string]any{"applied_watermark": l.watermark, "caught_up": true}
 		_ = json.NewEncoder(w).Encode(map[string]any{"node": "learner1", "status": "ok", "state": state})
 	case "/snapshot":
-		l.asked++
+		l.snapshotRequests++
 		w.Header().Set("Trailer", client.HeaderDigest)
-		w.Header().Set(client.HeaderApplied, fmt.Sprint(l.holds))
+		w.Header().Set(client.HeaderApplied, fmt.Sprint(l.watermark))
 		w.Header().Set(client.HeaderCluster, l.cluster.String())
-		if l.cut > 0 {
-			_, _ = w.Write(l.state[:l.cut])
+		if l.cutAfter > 0 {
+			_, _ = w.Write(l.state[:l.cutAfter])
 			panic(http.ErrAbortHandler)
 		}
 		digest := sha256.Sum256(l.state)
@@ -95,60 +95,63 @@ func (l *learner) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// clusterWith returns the address of a client service that knows these learners.
-func clusterWith(t *testing.T, learners ...*learner) string {
+// serveLearners returns the address of a client service that knows these learners.
+func serveLearners(t *testing.T, learners ...*fakeLearner) string {
 	t.Helper()
 	var known client.Members
 	for i, l := range learners {
 		known.Members = append(known.Members, client.Member{ID: paxos.NodeID(fmt.Sprint("learner", i+1)),
-			Role: paxos.LearnerRole, REST: made(t, l.ServeHTTP), State: "alive"})
+			Role: paxos.LearnerRole, REST: startServer(t, l.ServeHTTP), State: "alive"})
 	}
-	return answers(t, http.StatusOK, known)
+	return serveJSON(t, http.StatusOK, known)
 }
 
-func backedUp(t *testing.T, at, file string, more ...string) result {
+// runBackup runs "paxosctl backup file" against the client service at, without a rate limit.
+func runBackup(t *testing.T, at, file string, more ...string) result {
 	t.Helper()
 	return run(t.Context(), nil, append([]string{"backup", file, "--endpoints", at, "--rate", "0"}, more...)...)
 }
 
-// left lists the files in the working directory.
-func left(t *testing.T) string {
+// listFiles lists the files in the working directory.
+func listFiles(t *testing.T) string {
 	t.Helper()
 	list, err := filepath.Glob("*")
 	testutil.Must(t, err)
 	return strings.Join(list, " ")
 }
 
-// onKube puts a hamlet behind an API server, with the context "here". Nodes that do not answer are scaled to zero.
-func (h *hamlet) onKube() map[string]string {
-	return h.onKubeBut(func(string) string { return "" })
+// deployOnKube puts the cluster behind a fake API server, with the context "here". Nodes that do not answer are scaled
+// to zero.
+func (fc *fakeCluster) deployOnKube() map[string]string {
+	return fc.deployOnFaultyKube(func(string) string { return "" })
 }
 
-// The API server forbids a node, or breaks off.
+// The ways in which the fake API server can fail a request for a node.
 const (
-	forbidden  = "forbidden"
-	brokenOff  = "broken off"
-	closesDown = "closes down"
+	forbidden       = "forbidden"
+	dropsConnection = "broken off"
+	shutsDown       = "closes down"
 )
 
-// onKubeBut is like onKube, but the API server fails as instead says for a Service or pod. "" means no failure.
-func (h *hamlet) onKubeBut(instead func(name string) string) map[string]string {
-	h.t.Helper()
-	addresses, entry := h.start(func(i int, address string) string {
+// deployOnFaultyKube is like deployOnKube, but failure returns how the API server fails requests for a Service or pod:
+// one of the constants above, or "" for no failure.
+func (fc *fakeCluster) deployOnFaultyKube(failure func(name string) string) map[string]string {
+	fc.t.Helper()
+	addresses, entry := fc.start(func(i int, address string) string {
 		if i == 5 {
 			return "10.244.0.99:4000" // acceptor3 has another address by now
 		}
 		return fmt.Sprintf("10.244.0.%d:%s", i, strings.Split(address, ":")[1])
 	})
-	at := map[string]string{} // of Services and pods
+	at := map[string]string{} // addresses by Service or pod
 	var deployments, pods []any
-	for i, id := range h.order {
-		role, replicas := string(hamletRoles[string(id[:1])]), 1
+	for i, id := range fc.order {
+		role, replicas := string(roleByInitial[string(id[:1])]), 1
 		labels := map[string]any{"app": id, "role": role}
-		if why := h.pending[id]; why != "" {
+		if why := fc.pending[id]; why != "" {
 			pods = append(pods, map[string]any{"metadata": map[string]any{"name": id + "-x", "labels": labels}, "status": map[string]any{"phase": "Pending",
 				"conditions": []any{map[string]any{"type": "PodScheduled", "status": "False", "reason": "Unschedulable", "message": why}}}})
-		} else if h.health[id] == nil {
+		} else if fc.health[id] == nil {
 			replicas = 0
 		} else {
 			at[string(id)+":http"] = addresses[id]
@@ -159,10 +162,10 @@ func (h *hamlet) onKubeBut(instead func(name string) string) map[string]string {
 		deployments = append(deployments, map[string]any{"metadata": map[string]any{"name": id},
 			"spec": map[string]any{"replicas": replicas, "template": map[string]any{"metadata": map[string]any{"labels": labels}}}})
 	}
-	apiServer(h.t, func(path string) any {
+	startAPIServer(fc.t, func(path string) any {
 		return map[string]any{"/api/v1/namespaces/paxos/pods": map[string]any{"items": pods}, "/apis/apps/v1/namespaces/paxos/deployments": map[string]any{"items": deployments}}[path]
 	}, func(name, path string) string {
-		if other := instead(name); other != "" {
+		if other := failure(name); other != "" {
 			return other
 		}
 		if path == "gossip/nodes" && at[name] != "" {
@@ -173,8 +176,9 @@ func (h *hamlet) onKubeBut(instead func(name string) string) map[string]string {
 	return at
 }
 
-// apiServer starts a fake API server, which serves objects and forwards requests for nodes.
-func apiServer(t *testing.T, object func(path string) any, node func(name, path string) string) {
+// startAPIServer starts a fake Kubernetes API server, and points $KUBECONFIG at it. object returns the object at a
+// path, or nil. node returns the address to which a request for a Service or pod is forwarded.
+func startAPIServer(t *testing.T, object func(path string) any, node func(name, path string) string) {
 	t.Helper()
 	var s *httptest.Server
 	s = httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -199,10 +203,10 @@ func apiServer(t *testing.T, object func(path string) any, node func(name, path 
 			w.WriteHeader(http.StatusForbidden)
 			_, _ = io.WriteString(w, `{"kind":"Status","apiVersion":"v1","message":"User \"ana\" cannot get services/proxy"}`)
 			return
-		case closesDown:
+		case shutsDown:
 			_ = s.Listener.Close()
 			panic(http.ErrAbortHandler)
-		case brokenOff:
+		case dropsConnection:
 			panic(http.ErrAbortHandler)
 		}
 		w.Header().Del("Content-Type")

@@ -14,18 +14,18 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestLocalUpShowsFrontEndsAndGoesOnWithoutATakenPort(t *testing.T) {
+func TestLocalUpShowsFrontEndsAndSkipsATakenPort(t *testing.T) {
 	t.Parallel()
-	m := newMachine(t)
-	offset, _ := strconv.Atoi(m.offset)
-	c, err := local.New(local.Options{Dir: m.dir, PortOffset: offset})
+	sb := newSandbox(t)
+	offset, _ := strconv.Atoi(sb.offset)
+	c, err := local.New(local.Options{Dir: sb.dir, PortOffset: offset})
 	testutil.Must(t, err)
 	first, _ := c.Node("client1")
 	other, err := net.Listen("tcp", first.Etcd)
 	testutil.Must(t, err)
 	defer func() { _ = other.Close() }()
 
-	got := m.must(ExitOK, "local", "up", "--detach", "--port-offset", m.offset, "--allow-unsafe-filesystem")
+	got := sb.mustRun(ExitOK, "local", "up", "--detach", "--port-offset", sb.offset, "--allow-unsafe-filesystem")
 	_, row, _ := strings.Cut(got.out, "\nclient1 ")
 	row, _, _ = strings.Cut(row, "\n")
 	want := " none " + first.Consul + " " + first.DNS + " ok; no etcd API: " + first.Etcd + " is taken"
@@ -34,9 +34,9 @@ func TestLocalUpShowsFrontEndsAndGoesOnWithoutATakenPort(t *testing.T) {
 	}
 
 	testutil.Must(t, other.Close())
-	m.must(ExitOK, "local", "stop", "client1")
-	m.must(ExitOK, "local", "start", "client1")
-	got = m.must(ExitOK, "local", "status", "-o", "json")
+	sb.mustRun(ExitOK, "local", "stop", "client1")
+	sb.mustRun(ExitOK, "local", "start", "client1")
+	got = sb.mustRun(ExitOK, "local", "status", "-o", "json")
 	var list []localcmd.NodeRow
 	testutil.Must(t, json.Unmarshal([]byte(got.out), &list))
 	for _, n := range list {

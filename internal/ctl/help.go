@@ -37,7 +37,8 @@ func exitCodesHelp() string {
 	return text
 }
 
-// addHelp shows the common flags and the exit codes only in the root's help and in two topics.
+// addHelp sets up the help, so that the common flags and the exit codes appear only in the root's help and in two help
+// topics.
 func addHelp(root *cobra.Command) {
 	prependShort(root)
 	flags, codes := "Common flags:\n"+commonFlags().FlagUsages()+"\n"+commonFlagsScope+"\n", exitCodesHelp()
@@ -49,7 +50,7 @@ func addHelp(root *cobra.Command) {
 		switch {
 		case cmd == root:
 			footer = "\n" + flags + "\n" + codes
-		case !cmd.IsAdditionalHelpTopicCommand() && !cmd.Hidden && !cmd.Parent().Hidden: // node has its own
+		case !cmd.IsAdditionalHelpTopicCommand() && !cmd.Hidden && !cmd.Parent().Hidden: // node has its own help
 			hideCommonFlags(cmd)
 			footer = "\nSee also \"paxosctl help flags\" and \"paxosctl help exit-codes\".\n"
 		}

@@ -12,26 +12,27 @@ import (
 	"testing"
 )
 
-// offered finds the command line in a hint, as a user would copy it.
-var offered = regexp.MustCompile(`paxosctl [^;#\n]+`)
+// hintCommand matches the command line in a hint, as a user would copy it.
+var hintCommand = regexp.MustCompile(`paxosctl [^;#\n]+`)
 
-// paste runs the first command line that a failure suggests, unchanged, in a shell. It reports false if there is none.
-func (m *machine) paste(failed result) (did string, ok bool) {
-	m.t.Helper()
+// runHint runs the first command line that a failure suggests, unchanged, in a shell. It reports false if there is
+// none.
+func (sb *sandbox) runHint(failed result) (command string, ok bool) {
+	sb.t.Helper()
 	lines := strings.Split(strings.TrimSpace(failed.err), "\n")
-	line := offered.FindString(lines[len(lines)-1])
+	line := hintCommand.FindString(lines[len(lines)-1])
 	if line == "" {
 		return "", false
 	}
 	self, err := os.Executable()
 	if err != nil {
-		m.t.Fatal(err)
+		sb.t.Fatal(err)
 	}
 	cmd := exec.Command("sh", "-c", `paxosctl() { "$SELF" "$@"; }; `+line)
-	cmd.Env, cmd.Dir = append(os.Environ(), "BE_PAXOSCTL=1", "SELF="+self), m.dir
+	cmd.Env, cmd.Dir = append(os.Environ(), "BE_PAXOSCTL=1", "SELF="+self), sb.dir
 	out, err := cmd.CombinedOutput()
 	if err != nil {
-		m.t.Errorf("%s: %v\n%s", line, err, out)
+		sb.t.Errorf("%s: %v\n%s", line, err, out)
 	}
 	return line, true
 }
@@ -40,56 +41,56 @@ func (m *machine) paste(failed result) (did string, ok bool) {
 // one hint for each role, and one for paused nodes.
 func TestFollowingHintsRepairsTheCluster(t *testing.T) {
 	t.Parallel()
-	m := newMachine(t)
-	m.dir = filepath.Join(m.dir, "it's mine")
-	if err := os.Mkdir(m.dir, 0o755); err != nil {
+	sb := newSandbox(t)
+	sb.dir = filepath.Join(sb.dir, "it's mine")
+	if err := os.Mkdir(sb.dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	m.up()
-	for _, trouble := range []string{
+	sb.up()
+	for _, fault := range []string{
 		"down",
 		"kill learner1 learner2",
 		"pause learner1 learner2",
 		"stop client1 client2",
 		"kill acceptor1 acceptor3; pause proposer1 proposer2 proposer3; kill learner1 learner2 client1",
 	} {
-		for _, asks := range []string{"status", "explain"} {
-			for words := range strings.SplitSeq(trouble, "; ") {
-				m.must(ExitOK, append([]string{"local"}, strings.Fields(words)...)...)
+		for _, command := range []string{"status", "explain"} {
+			for words := range strings.SplitSeq(fault, "; ") {
+				sb.mustRun(ExitOK, append([]string{"local"}, strings.Fields(words)...)...)
 			}
-			m.until(ExitUnavailable, asks)
-			var did []string
+			sb.runUntil(ExitUnavailable, command)
+			var followed []string
 			for range 5 {
-				got := m.run(asks)
+				got := sb.run(command)
 				if got.code == ExitOK {
 					break
 				}
-				line, ok := m.paste(got)
+				line, ok := sb.runHint(got)
 				if !ok {
-					t.Errorf("%s, %s: it offers nothing: %v", trouble, asks, got)
+					t.Errorf("%s, %s: it offers nothing: %v", fault, command, got)
 					break
 				}
-				did = append(did, line)
+				followed = append(followed, line)
 			}
-			t.Logf("%s, %s: %s", trouble, asks, strings.Join(did, "; "))
-			m.until(ExitOK, asks)
-			m.must(ExitOK, "put", "a", "b")
-			m.must(ExitOK, "get", "a")
-			m.must(ExitOK, "local", "resume")
-			m.must(ExitOK, "local", "start")
+			t.Logf("%s, %s: %s", fault, command, strings.Join(followed, "; "))
+			sb.runUntil(ExitOK, command)
+			sb.mustRun(ExitOK, "put", "a", "b")
+			sb.mustRun(ExitOK, "get", "a")
+			sb.mustRun(ExitOK, "local", "resume")
+			sb.mustRun(ExitOK, "local", "start")
 		}
 	}
-	m.stopsAllTheSame()
+	sb.checkDownIgnoresInterrupt()
 }
 
-// stopsAllTheSame checks that "local down" continues after Ctrl-C. Half a cluster is useless, and nodes that do not
-// stop in time would be killed.
-func (m *machine) stopsAllTheSame() {
-	m.t.Helper()
-	ctx, interrupt := context.WithCancel(m.t.Context())
+// checkDownIgnoresInterrupt checks that "local down" continues after Ctrl-C. Half a cluster is useless, and nodes that
+// do not stop in time would be killed.
+func (sb *sandbox) checkDownIgnoresInterrupt() {
+	sb.t.Helper()
+	ctx, interrupt := context.WithCancel(sb.t.Context())
 	interrupt()
-	got := run(ctx, nil, "local", "down", "--data", filepath.Join(m.dir, "data"))
+	got := run(ctx, nil, "local", "down", "--data", filepath.Join(sb.dir, "data"))
 	if got.code != ExitOK || !strings.Contains(got.err, "stopped; the data stays") {
-		m.t.Errorf("down: %v", got)
+		sb.t.Errorf("down: %v", got)
 	}
 }

@@ -12,10 +12,10 @@ import (
 	"paxos/internal/ctl/transfer"
 )
 
-// importTarget starts a fake service that accepts an import. refusal returns the answer to the transaction with an
-// idempotency key, or nil to apply it.
-func importTarget(t *testing.T, refusal func(key string) *client.Problem) string {
-	return made(t, func(w http.ResponseWriter, r *http.Request) {
+// startImportService starts a fake service that accepts an import. refusal returns the answer to the transaction with
+// an idempotency key, or nil to apply it.
+func startImportService(t *testing.T, refusal func(key string) *client.Problem) string {
+	return startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		key := r.Header.Get("Idempotency-Key")
 		switch problem := refusal(key); {
 		case r.Header.Get("Upgrade") != "":
@@ -36,8 +36,8 @@ func importTarget(t *testing.T, refusal func(key string) *client.Problem) string
 
 var answerLost = &client.Problem{Status: http.StatusGatewayTimeout, Type: "urn:paxos:unknown", Detail: "nobody knows"}
 
-func TestImportSucceedsIfOnlyItsEndIsUnknown(t *testing.T) {
-	at := importTarget(t, func(key string) *client.Problem {
+func TestImportSucceedsIfOnlyTheEndMarkerIsUnconfirmed(t *testing.T) {
+	at := startImportService(t, func(key string) *client.Problem {
 		if strings.HasSuffix(key, "-end") {
 			return answerLost
 		}
@@ -59,7 +59,7 @@ func TestDeniedImportClaimsNoChangeOnlyIfTrue(t *testing.T) {
 	for want, first := range map[int]*client.Problem{ExitError: nil, ExitUnknown: answerLost, ExitDenied: denied} {
 		arrived := make(chan struct{})
 		arrive := sync.OnceFunc(func() { close(arrived) })
-		at := importTarget(t, func(key string) *client.Problem {
+		at := startImportService(t, func(key string) *client.Problem {
 			switch {
 			case !strings.HasPrefix(key, "import-"):
 			case strings.HasSuffix(key, "-0"):

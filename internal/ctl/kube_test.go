@@ -20,11 +20,11 @@ import (
 
 func TestExplainOnKubernetesNamesKubectl(t *testing.T) {
 	t.Chdir(t.TempDir())
-	h := newHamlet(t)
-	h.dies("acceptor1", "acceptor2", "client2")
-	h.nobodyLeads(1)
-	h.everyProposerSees("acceptor1", map[string]any{"heard": true, "silent_ms": "3240"})
-	h.onKube()
+	fc := newFakeCluster(t)
+	fc.kill("acceptor1", "acceptor2", "client2")
+	fc.clearLeader(1)
+	fc.setAllViews("acceptor1", map[string]any{"heard": true, "silent_ms": "3240"})
+	fc.deployOnKube()
 	got := run(t.Context(), nil, "explain", "--kube")
 	for _, want := range []string{"writes: NO: 1 of 3 acceptors answers and 2 are needed",
 		"acceptor1  silent  -            silent for 3.2s ", " scaled to zero\n",
@@ -44,9 +44,9 @@ func TestExplainOnKubernetesNamesKubectl(t *testing.T) {
 
 func TestALostDiskOnKubernetesIsExplained(t *testing.T) {
 	t.Chdir(t.TempDir())
-	h := newHamlet(t)
-	explainScenes["lost-disk"].happen(h)
-	h.onKube()
+	fc := newFakeCluster(t)
+	scenarios["lost-disk"].setUp(fc)
+	fc.deployOnKube()
 	got := run(t.Context(), nil, "explain", "--kube")
 	if got.code != ExitOK || !strings.Contains(got.out, "acceptor1 has lost its disk") ||
 		!strings.Contains(got.out, "Its new disk is admitted automatically") {
@@ -55,29 +55,30 @@ func TestALostDiskOnKubernetesIsExplained(t *testing.T) {
 }
 
 // The nodes are silent because of the API server, which only lets this user list them, or goes away.
-func TestNothingIsConcludedFromNodesThatWereNotAsked(t *testing.T) {
+func TestAPIServerFailureIsNotBlamedOnNodes(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for about, x := range map[string]struct {
-		instead func(name string) string
-		code    int
-		says    []string
+		instead  func(name string) string
+		code     int
+		wantText []string
 	}{
 		"a user who may only look": {func(string) string { return forbidden }, ExitUsage, []string{`refuses: User "ana" cannot get services/proxy`, "\nyou need list on pods"}},
-		"an API server that ended": {func(string) string { return closesDown }, ExitUnavailable,
+		"an API server that ended": {func(string) string { return shutsDown }, ExitUnavailable,
 			[]string{"cannot be reached: ", "connection refused\nnothing was changed; is Kubernetes running?"}},
-		"one that answers no request": {func(string) string { return brokenOff }, ExitUnavailable,
+		"one that answers no request": {func(string) string { return dropsConnection }, ExitUnavailable,
 			[]string{"gave no answer: EOF\nno node answered through the API server", "NetworkPolicies"}},
 	} {
 		for _, verb := range []string{"explain", "status"} {
-			newHamlet(t).onKubeBut(x.instead)
+			newFakeCluster(t).deployOnFaultyKube(x.instead)
 			got := run(t.Context(), nil, verb, "--kube")
-			if got.code != x.code || got.out != "" || !strings.Contains(got.err, x.says[0]) || !strings.Contains(got.err, x.says[1]) {
+			if got.code != x.code || got.out != "" || !strings.Contains(got.err, x.wantText[0]) ||
+				!strings.Contains(got.err, x.wantText[1]) {
 				t.Errorf("%s, %s: %v", about, verb, got)
 			}
 		}
 	}
 	// One node that could not be asked prevents conclusions, but not the listing.
-	newHamlet(t).onKubeBut(func(name string) string {
+	newFakeCluster(t).deployOnFaultyKube(func(name string) string {
 		if strings.HasPrefix(name, "acceptor1-x") {
 			return forbidden
 		}
@@ -90,9 +91,9 @@ func TestNothingIsConcludedFromNodesThatWereNotAsked(t *testing.T) {
 		t.Errorf("%v", got)
 	}
 	// If only one node's connection breaks, that node counts as silent.
-	newHamlet(t).onKubeBut(func(name string) string {
+	newFakeCluster(t).deployOnFaultyKube(func(name string) string {
 		if strings.HasPrefix(name, "acceptor1-x") {
-			return brokenOff
+			return dropsConnection
 		}
 		return ""
 	})
@@ -104,13 +105,13 @@ func TestNothingIsConcludedFromNodesThatWereNotAsked(t *testing.T) {
 // An acceptor's old disk may still be found.
 func TestLostClaimIsRecreatedOnlyForALearner(t *testing.T) {
 	t.Chdir(t.TempDir())
-	h := newHamlet(t)
-	h.dies("learner1", "acceptor1")
-	h.pending = map[paxos.NodeID]string{}
+	fc := newFakeCluster(t)
+	fc.kill("learner1", "acceptor1")
+	fc.pending = map[paxos.NodeID]string{}
 	for _, id := range []paxos.NodeID{"learner1", "acceptor1"} {
-		h.pending[id] = fmt.Sprintf("0/1 nodes are available: persistentvolumeclaim %q not found.", string(id))
+		fc.pending[id] = fmt.Sprintf("0/1 nodes are available: persistentvolumeclaim %q not found.", string(id))
 	}
-	h.onKube()
+	fc.deployOnKube()
 	got := run(t.Context(), nil, "explain", "--kube")
 	for _, want := range []string{"\n  scripts/deploy-paxos-k8s.sh --context here  ", "# learner1: Pending: ",
 		"\n  acceptor1 has lost its PersistentVolumeClaim: create the claim again", "otherwise bind the old volume"} {
@@ -125,9 +126,9 @@ func TestLostClaimIsRecreatedOnlyForALearner(t *testing.T) {
 
 func TestSuggestedCommandsNameTheirCluster(t *testing.T) {
 	t.Chdir(t.TempDir())
-	h := newHamlet(t)
-	explainScenes["not-initialised"].happen(h)
-	h.onKube()
+	fc := newFakeCluster(t)
+	scenarios["not-initialised"].setUp(fc)
+	fc.deployOnKube()
 	for line, want := range map[string]string{"paxosctl --kube": "paxosctl init --kube", "paxosctl --context there": "paxosctl init --context there", "kubectl-paxos --kube": "kubectl paxos init"} {
 		name, flags, _ := strings.Cut(line, " ")
 		got := runAs(t, name, append([]string{"explain"}, strings.Fields(flags)...)...)
@@ -141,9 +142,9 @@ func TestSuggestedCommandsNameTheirCluster(t *testing.T) {
 // The message says that no node answers, and how to fix that.
 func TestAbsentNodesGetKubectlHints(t *testing.T) {
 	t.Chdir(t.TempDir())
-	h := newHamlet(t)
-	h.dies("client1", "client2")
-	h.onKube()
+	fc := newFakeCluster(t)
+	fc.kill("client1", "client2")
+	fc.deployOnKube()
 	for _, line := range []string{"send v --timeout 1s", "read --timeout 1s", "get k --timeout 1s", "watch k --timeout 500ms"} {
 		got := run(t.Context(), nil, append(strings.Fields(line), "--kube")...)
 		if got.code != ExitUnavailable || !strings.Contains(got.err, "no endpoints available") || !strings.Contains(got.err, ": scaled to zero)") ||
@@ -153,12 +154,12 @@ func TestAbsentNodesGetKubectlHints(t *testing.T) {
 	}
 }
 
-func TestVerbsGoThroughTheAPIServer(t *testing.T) {
+func TestCommandsGoThroughTheAPIServer(t *testing.T) {
 	t.Chdir(t.TempDir())
-	var asked string
-	service := made(t, func(w http.ResponseWriter, r *http.Request) {
+	var request string
+	service := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
-		asked = r.Method + " " + r.URL.Path + " " + string(body)
+		request = r.Method + " " + r.URL.Path + " " + string(body)
 		if r.URL.Path == "/send" {
 			w.Header().Set("Content-Type", "application/problem+json")
 			w.WriteHeader(http.StatusGatewayTimeout)
@@ -167,12 +168,13 @@ func TestVerbsGoThroughTheAPIServer(t *testing.T) {
 		}
 		_ = json.NewEncoder(w).Encode(client.Written{})
 	})
-	apiServer(t, func(path string) any {
+	startAPIServer(t, func(path string) any {
 		return map[string]any{"/api/v1/namespaces/mine/pods": map[string]any{}, "/apis/apps/v1/namespaces/mine/deployments": map[string]any{"items": []any{map[string]any{
 			"metadata": map[string]any{"name": "client1", "labels": map[string]any{"role": "client"}}}}}}[path]
 	}, func(string, string) string { return service })
-	if got := run(t.Context(), nil, "put", "--kube", "-n", "mine", "a/b", "green"); got.code != ExitOK || asked != "PUT /kv/a/b green" {
-		t.Errorf("%s: %v", asked, got)
+	if got := run(t.Context(), nil, "put", "--kube", "-n", "mine", "a/b", "green"); got.code != ExitOK ||
+		request != "PUT /kv/a/b green" {
+		t.Errorf("%s: %v", request, got)
 	}
 	if got := run(t.Context(), nil, "put", "--kube", "-n", "mine", "/a", "green"); got.code != ExitUsage ||
 		!strings.Contains(got.err, "cannot pass") || !strings.Contains(got.err,
@@ -197,15 +199,15 @@ func runAs(t *testing.T, name string, args ...string) result {
 	return result{code, out.String(), errs.String()}
 }
 
-func TestTheFlagsOfKubernetes(t *testing.T) {
+func TestKubernetesFlags(t *testing.T) {
 	t.Chdir(t.TempDir())
-	newHamlet(t).onKube()
-	other := answers(t, http.StatusOK, client.Members{Members: []client.Member{{ID: "proposer99", Role: "proposer"}}})
+	newFakeCluster(t).deployOnKube()
+	other := serveJSON(t, http.StatusOK, client.Members{Members: []client.Member{{ID: "proposer99", Role: "proposer"}}})
 	t.Setenv("PAXOS_ENDPOINTS", ports.Closed(t)) // a local cluster may run on this machine
 	for _, x := range []struct {
 		name, line, context string // the program's name, and $PAXOS_CONTEXT
 		code                int
-		says                string
+		wantText            string
 	}{
 		{"paxosctl", "members --kube --endpoints " + other, "", ExitUsage, "--kube and --endpoints cannot be combined"},
 		{"paxosctl", "members --context here --data x", "", ExitUsage, "--context and --data cannot be combined"},
@@ -230,8 +232,8 @@ func TestTheFlagsOfKubernetes(t *testing.T) {
 			_ = os.Unsetenv("PAXOS_CONTEXT")
 		}
 		got := runAs(t, x.name, strings.Fields(x.line)...)
-		if got.code != x.code || !strings.Contains(got.out+got.err, x.says) {
-			t.Errorf("%s %s: want exit code %d and %q\n%v", x.name, x.line, x.code, x.says, got)
+		if got.code != x.code || !strings.Contains(got.out+got.err, x.wantText) {
+			t.Errorf("%s %s: want exit code %d and %q\n%v", x.name, x.line, x.code, x.wantText, got)
 		}
 	}
 	t.Setenv("KUBECONFIG", filepath.Join(t.TempDir(), "none"))
@@ -242,9 +244,9 @@ func TestTheFlagsOfKubernetes(t *testing.T) {
 
 func TestTheLeaderIsFoundThroughServices(t *testing.T) {
 	t.Chdir(t.TempDir())
-	h := newHamlet(t)
-	h.dies("proposer1", "client1", "client2") // the nodes that would report what gossip knows
-	h.onKube()
+	fc := newFakeCluster(t)
+	fc.kill("proposer1", "client1", "client2") // the nodes that would report what gossip knows
+	fc.deployOnKube()
 	// Each fake node answers every request with its health.
 	if got := run(t.Context(), nil, "leader", "--kube"); !strings.Contains(got.err, "no proposer leads: ") || !strings.Contains(got.err, "proposer2 hears ") || !strings.Contains(got.err, "proposer1: scaled to zero") {
 		t.Errorf("%v", got)
@@ -252,7 +254,7 @@ func TestTheLeaderIsFoundThroughServices(t *testing.T) {
 }
 
 func TestClusterFlagsMayPrecedeTheCommand(t *testing.T) {
-	for said, want := range map[string]string{
+	for line, want := range map[string]string{
 		"explain":                                 "explain",
 		"--kube explain":                          "explain --kube",
 		"--kube --context c -n=x lease grant 5":   "lease grant 5 --kube --context c -n=x",
@@ -265,8 +267,8 @@ func TestClusterFlagsMayPrecedeTheCommand(t *testing.T) {
 		"send --kube value":        "send --kube value",
 		"--context explain":        "--context explain",
 	} {
-		if got := strings.Join(verbFirst(strings.Fields(said)), " "); got != want {
-			t.Errorf("%q becomes %q, not %q", said, got, want)
+		if got := strings.Join(moveClusterFlags(strings.Fields(line)), " "); got != want {
+			t.Errorf("%q becomes %q, not %q", line, got, want)
 		}
 	}
 }

@@ -6,8 +6,8 @@ import (
 )
 
 // The chosen watermark is the first slot that is not known to be chosen.
-func TestLeaderDoesNotCallTheWatermarkChosen(t *testing.T) {
-	at := answers(t, 200, map[string]any{
+func TestLeaderLabelsTheWatermarkChosenBelow(t *testing.T) {
+	at := serveJSON(t, 200, map[string]any{
 		"node":             "proposer1",
 		"leader":           "proposer1",
 		"leading":          true,

@@ -9,12 +9,12 @@ import (
 	"paxos/test/support/ports"
 )
 
-// A request that is too large is a usage error, whatever its HTTP status. A lack of room counts as unavailable, and the
-// message says so.
+// A request that is too large is a usage error, whatever its HTTP status. A full disk or table counts as unavailable,
+// and the message names the cause.
 func TestLimitsHaveOneExitCode(t *testing.T) {
 	t.Chdir(t.TempDir())
 	problem := func(status int, kind, detail, hint string) string {
-		return answers(t, status, client.Problem{Type: "urn:paxos:" + kind, Detail: detail, Hint: hint})
+		return serveJSON(t, status, client.Problem{Type: "urn:paxos:" + kind, Detail: detail, Hint: hint})
 	}
 	long := problem(413, "too-large", "the key has 5000 bytes, at most 4096 are allowed", "send less in one request")
 	longName := problem(400, "bad-request", "an idempotency key is UTF-8 of at most 256 bytes", "")
@@ -23,7 +23,7 @@ func TestLimitsHaveOneExitCode(t *testing.T) {
 	for _, x := range []struct {
 		at, line string
 		code     int
-		says     string
+		wantText string
 	}{
 		{long, "put k v", ExitUsage, "the key has 5000 bytes, at most 4096 are allowed\nnothing was changed\n"},
 		{long, "get k", ExitUsage, "at most 4096 are allowed"},
@@ -39,8 +39,9 @@ func TestLimitsHaveOneExitCode(t *testing.T) {
 	} {
 		input := strings.NewReader(strings.Repeat("x", keys.MaxInput+1))
 		got := run(t.Context(), input, append(strings.Fields(x.line), "--endpoints", x.at, "--timeout", "3s")...)
-		if got.code != x.code || !strings.Contains(got.err, x.says) || strings.Contains(got.err, "is the cluster there") {
-			t.Errorf("%s: want exit code %d and %q\n%v", x.line, x.code, x.says, got)
+		if got.code != x.code || !strings.Contains(got.err, x.wantText) ||
+			strings.Contains(got.err, "is the cluster there") {
+			t.Errorf("%s: want exit code %d and %q\n%v", x.line, x.code, x.wantText, got)
 		}
 	}
 }

@@ -8,8 +8,8 @@ import (
 )
 
 func TestStatusShowsFrontEnds(t *testing.T) {
-	got := ofHamlet(t, func(h *hamlet) {
-		h.health["client1"].Listeners = []client.Listener{
+	got := runStatus(t, func(fc *fakeCluster) {
+		fc.health["client1"].Listeners = []client.Listener{
 			{API: "etcd", Address: "[::]:2379"},
 			{API: "consul", Address: ":85", Error: "listen tcp :85: bind: permission denied"},
 		}

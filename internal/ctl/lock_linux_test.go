@@ -22,62 +22,64 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// family is a script that ignores SIGTERM, and starts a grandchild and a daemon. It prints its parent's id when all
-// three run. All three hold the standard output open, so it ends with the last of them.
-const family = `trap '' TERM
+// processTreeScript ignores SIGTERM, and starts a grandchild and a daemon. It prints its parent's process id when all
+// three run. All three hold standard output open, so the output ends only when the last of them has exited.
+const processTreeScript = `trap '' TERM
 sh -c 'sleep 120; true' &
 (setsid sh -c "echo $PPID; exec sleep 120" &)
 `
 
-// heldCommand is a paxosctl that runs a script under a lock or an election.
-type heldCommand struct {
+// lockProcess is a paxosctl process that runs a script under a lock or an election.
+type lockProcess struct {
 	*exec.Cmd
 	t   *testing.T
 	out *bufio.Reader
 	err fmt.Stringer
 }
 
-func newHeldCommand(t *testing.T, at, verb, script string) *heldCommand {
-	m := &machine{t, t.TempDir(), "0"}
-	cmd, _, errs := m.command(append(strings.Fields(verb), "--endpoints", at, "--", "sh", "-c", script)...)
+func newLockProcess(t *testing.T, at, verb, script string) *lockProcess {
+	sb := &sandbox{t, t.TempDir(), "0"}
+	cmd, _, errs := sb.command(append(strings.Fields(verb), "--endpoints", at, "--", "sh", "-c", script)...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	return &heldCommand{Cmd: cmd, t: t, err: errs}
+	return &lockProcess{Cmd: cmd, t: t, err: errs}
 }
 
-func (c *heldCommand) start() {
+func (c *lockProcess) start() {
 	from, to, err := os.Pipe()
 	c.Stdout, c.out = to, bufio.NewReader(from)
 	testutil.Must(c.t, err, c.Start(), to.Close(), from.SetReadDeadline(time.Now().Add(testutil.Patience)))
 	c.t.Cleanup(func() { _, _ = c.Process.Kill(), from.Close() })
 }
 
-func (c *heldCommand) line() string {
+func (c *lockProcess) readLine() string {
 	c.t.Helper()
 	line, err := c.out.ReadString('\n')
 	testutil.Must(c.t, err)
 	return strings.TrimSpace(line)
 }
 
-// wantEnd waits for paxosctl and for all processes that have its output.
-func (c *heldCommand) wantEnd(code int, says string) {
+// checkExit waits for paxosctl and for all processes that hold its output open. It then checks the exit code and
+// standard error.
+func (c *lockProcess) checkExit(code int, wantText string) {
 	c.t.Helper()
 	if _, err := io.Copy(io.Discard, c.out); err != nil {
 		c.t.Fatalf("a process goes on: %v", err)
 	}
-	if _ = c.Wait(); c.ProcessState.ExitCode() != code || !strings.Contains(c.err.String(), says) {
-		c.t.Errorf("got %v, %q; want %d, %q", c.ProcessState, c.err, code, says)
+	if _ = c.Wait(); c.ProcessState.ExitCode() != code || !strings.Contains(c.err.String(), wantText) {
+		c.t.Errorf("got %v, %q; want %d, %q", c.ProcessState, c.err, code, wantText)
 	}
 }
 
 func TestLockEndsAllProcessesOfItsCommand(t *testing.T) {
 	t.Parallel()
+	// Where the signal goes: to paxosctl, to its process group, to the guard that it starts, or nowhere.
 	const toPaxosctl, toJob, toGuard, toNobody = 0, 1, 2, 3
 	for name, c := range map[string]struct {
 		verb, last string
 		to         int
 		signal     syscall.Signal
 		code       int
-		says       string
+		wantText   string
 	}{
 		"killed":        {"lock l", "wait", toPaxosctl, syscall.SIGKILL, -1, ""},
 		"job killed":    {"elect e v", "wait", toJob, syscall.SIGKILL, -1, ""},
@@ -87,21 +89,22 @@ func TestLockEndsAllProcessesOfItsCommand(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			held := newHeldCommand(t, lastingLock(t, nil), c.verb, family+c.last)
+			held := newLockProcess(t, startLongLeaseLock(t, nil), c.verb, processTreeScript+c.last)
 			held.start()
-			parent, err := strconv.Atoi(held.line())
+			parent, err := strconv.Atoi(held.readLine())
 			testutil.Must(t, err)
 			if c.to != toNobody {
 				testutil.Must(t, syscall.Kill([]int{held.Process.Pid, -held.Process.Pid, parent}[c.to], c.signal))
 			}
-			held.wantEnd(c.code, c.says)
+			held.checkExit(c.code, c.wantText)
 		})
 	}
 }
 
-// lastingLock is a client service whose lease needs no renewal. Its watch reports a deletion once deleted is closed.
-func lastingLock(t *testing.T, deleted <-chan struct{}) string {
-	return made(t, func(w http.ResponseWriter, r *http.Request) {
+// startLongLeaseLock starts a fake client service with a lock whose lease needs no renewal. Its watch reports that the
+// lock's key was deleted once deleted is closed.
+func startLongLeaseLock(t *testing.T, deleted <-chan struct{}) string {
+	return startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case r.URL.Path == "/watch":
 			select {
@@ -125,23 +128,23 @@ func lastingLock(t *testing.T, deleted <-chan struct{}) string {
 func TestLockWhoseKeyIsDeletedEndsItsCommand(t *testing.T) {
 	t.Parallel()
 	deleted := make(chan struct{})
-	held := newHeldCommand(t, lastingLock(t, deleted), "lock l", family+"wait")
+	held := newLockProcess(t, startLongLeaseLock(t, deleted), "lock l", processTreeScript+"wait")
 	held.start()
-	held.line()
+	held.readLine()
 	close(deleted)
-	held.wantEnd(ExitConflict, "its key was deleted")
+	held.checkExit(ExitConflict, "its key was deleted")
 }
 
 func TestLockEndsItsCommandWhilePaxosctlIsStopped(t *testing.T) {
 	t.Parallel()
-	at, _ := locks(t, func() bool { return false })
-	held := newHeldCommand(t, at, "lock l", `(setsid sh -c 'echo $$; exec sleep 120' &); sleep 120`)
+	at, _ := startLockService(t, func() bool { return false })
+	held := newLockProcess(t, at, "lock l", `(setsid sh -c 'echo $$; exec sleep 120' &); sleep 120`)
 	held.start()
-	daemon := "/proc/" + held.line()
+	daemon := "/proc/" + held.readLine()
 	testutil.Must(t, held.Process.Signal(syscall.SIGSTOP))
 	testutil.Until(t, "the daemon is gone", func() bool { _, err := os.Stat(daemon); return err != nil })
 	testutil.Must(t, held.Process.Signal(syscall.SIGCONT))
-	held.wantEnd(ExitConflict, "could not be renewed in time")
+	held.checkExit(ExitConflict, "could not be renewed in time")
 }
 
 func TestLockLeavesTheTerminalAndOpenFilesToItsCommand(t *testing.T) {
@@ -156,15 +159,15 @@ func TestLockLeavesTheTerminalAndOpenFilesToItsCommand(t *testing.T) {
 	terminal, err := os.OpenFile(fmt.Sprint("/dev/pts/", number), os.O_RDWR|syscall.O_NOCTTY, 0)
 	testutil.Must(t, err)
 	defer terminal.Close()
-	held := newHeldCommand(t, lastingLock(t, nil), "lock l",
+	held := newLockProcess(t, startLongLeaseLock(t, nil), "lock l",
 		`trap '' TERM; trap 'exit 7' INT; read a; read b <&3; echo $a $b; while :; do sleep 0.1; done`)
 	held.Stdin, held.ExtraFiles = terminal, []*os.File{terminal}
 	held.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
 	held.start()
 	fmt.Fprint(keyboard, "one\ntwo\n")
-	if got := held.line(); got != "one two" {
+	if got := held.readLine(); got != "one two" {
 		t.Errorf("got %q", got)
 	}
 	fmt.Fprint(keyboard, "\x03")
-	held.wantEnd(7, "")
+	held.checkExit(7, "")
 }

@@ -17,8 +17,8 @@ func manual() string {
 	var b strings.Builder
 	root := newRoot(&cli.Env{})
 	b.WriteString("# paxosctl\n\n<!-- Written from the commands: go test ./internal/ctl -run TestManual -update -->\n")
-	fmt.Fprintf(&b, "\n%s\n", prose(root.Long))
-	fmt.Fprintf(&b, "\n## Common flags\n\n%s\n\n```\n%s```\n", prose(commonFlagsScope), commonFlags().FlagUsages())
+	fmt.Fprintf(&b, "\n%s\n", unwrapText(root.Long))
+	fmt.Fprintf(&b, "\n## Common flags\n\n%s\n\n```\n%s```\n", unwrapText(commonFlagsScope), commonFlags().FlagUsages())
 	commands := commandsBelow(root)
 	shared := sharedFlags(commands)
 	fmt.Fprintf(&b, "\nA command takes the following flags if its usage below names them in brackets.\n\n```\n%s```\n",
@@ -32,7 +32,7 @@ func manual() string {
 	b.WriteString(aboutKubernetes)
 	b.WriteString("\n## Completion\n\n`source <(paxosctl completion bash)`; zsh, fish and powershell likewise. Node names and existing keys are completed too.\n")
 	for _, cmd := range commands {
-		describe(&b, cmd, shared)
+		writeCommand(&b, cmd, shared)
 	}
 	return b.String()
 }
@@ -54,7 +54,7 @@ type flagHelp struct{ name, usage, value string }
 
 func helpOf(f *pflag.Flag) flagHelp { return flagHelp{f.Name, f.Usage, f.DefValue} }
 
-// sharedFlags returns the flags that three or more commands have alike, except variants of the common flags.
+// sharedFlags returns the flags that are identical in three or more commands, except variants of the common flags.
 func sharedFlags(commands []*cobra.Command) *pflag.FlagSet {
 	shared, common := pflag.NewFlagSet("shared", pflag.ContinueOnError), commonFlags()
 	uses := map[flagHelp]int{}
@@ -69,15 +69,15 @@ func sharedFlags(commands []*cobra.Command) *pflag.FlagSet {
 	return shared
 }
 
-// commandsBelow returns the documented commands below cmd by name, each followed by its own.
+// commandsBelow returns the documented commands below cmd, sorted by name, each followed by its subcommands.
 func commandsBelow(cmd *cobra.Command) (list []*cobra.Command) {
-	every(cmd, func(v *cobra.Command) { list = append(list, v) })
+	visitCommands(cmd, func(v *cobra.Command) { list = append(list, v) })
 	slices.SortFunc(list, func(x, y *cobra.Command) int { return strings.Compare(x.CommandPath(), y.CommandPath()) })
 	return list
 }
 
-// describe writes a command's usage, text, own flags and examples. Only a top-level command has a heading.
-func describe(b *strings.Builder, cmd *cobra.Command, shared *pflag.FlagSet) {
+// writeCommand writes a command's usage, text, own flags and examples. Only a top-level command has a heading.
+func writeCommand(b *strings.Builder, cmd *cobra.Command, shared *pflag.FlagSet) {
 	if cmd.Parent() == cmd.Root() {
 		fmt.Fprintf(b, "\n## %s\n", cmd.CommandPath())
 	}
@@ -91,7 +91,7 @@ func describe(b *strings.Builder, cmd *cobra.Command, shared *pflag.FlagSet) {
 			own.AddFlag(f)
 		}
 	})
-	text := prose(cmd.Long)
+	text := unwrapText(cmd.Long)
 	fmt.Fprintf(b, "\n**`%s%s`** %s%s\n", name, strings.TrimPrefix(cmd.Use, cmd.Name()),
 		strings.ToLower(text[:1]), text[1:])
 	if own.HasAvailableFlags() {
@@ -100,8 +100,8 @@ func describe(b *strings.Builder, cmd *cobra.Command, shared *pflag.FlagSet) {
 	fmt.Fprintf(b, "\n```sh\n%s\n```\n", strings.ReplaceAll(strings.TrimPrefix(cmd.Example, "  "), "\n  ", "\n"))
 }
 
-// prose returns a help text without the line breaks that only a terminal needs.
-func prose(long string) string {
+// unwrapText returns a help text without the line breaks that only a terminal needs.
+func unwrapText(long string) string {
 	paragraphs := strings.Split(strings.TrimSpace(long), "\n\n")
 	for i, p := range paragraphs {
 		if strings.HasPrefix(p, "  ") {

@@ -19,33 +19,33 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// line runs a command line that must end with a code and print some words.
-func (m *machine) line(code int, line string, words ...string) result {
-	m.t.Helper()
-	got := m.must(code, strings.Fields(line)...)
-	m.wantWords(got, words...)
+// runLine runs a command line, and checks its exit code and that its output contains the words.
+func (sb *sandbox) runLine(code int, line string, words ...string) result {
+	sb.t.Helper()
+	got := sb.mustRun(code, strings.Fields(line)...)
+	sb.checkOutput(got, words...)
 	return got
 }
 
 func TestImportedDumpsKeepTheirMeaning(t *testing.T) {
 	t.Parallel()
-	m := newMachine(t)
-	m.up()
-	m.write("consul.json", `[{"key":"locks/job","flags":7,"value":"b25l"},{"key":"plain","value":"dHdv"}]`)
-	m.write("piece.json", `{"key":"dmFsdWVzL2E=","value":"dGhyZWU="}`)
-	m.write("page.json", `{"header":{},"kvs":[{"key":"YQ==","value":"YQ=="}],"more":true}`)
-	m.write("before.json", `[{"key":"zero","flags":42,"value":""}]`)
-	m.write("after.json", `[{"key":"zero","flags":0,"value":""}]`)
-	m.line(ExitOK, "import before.json")
-	m.line(ExitOK, "import after.json")
-	m.line(ExitUsage, "import consul.json", "--format consul")
-	m.line(ExitOK, "import consul.json --format consul")
-	m.line(ExitUsage, "import piece.json", "--format etcd")
-	m.line(ExitOK, "import piece.json --format etcd")
-	m.line(ExitUsage, "import page.json", "more")
-	m.line(ExitUsage, "import /dev/zero")
+	sb := newSandbox(t)
+	sb.up()
+	sb.writeFile("consul.json", `[{"key":"locks/job","flags":7,"value":"b25l"},{"key":"plain","value":"dHdv"}]`)
+	sb.writeFile("piece.json", `{"key":"dmFsdWVzL2E=","value":"dGhyZWU="}`)
+	sb.writeFile("page.json", `{"header":{},"kvs":[{"key":"YQ==","value":"YQ=="}],"more":true}`)
+	sb.writeFile("before.json", `[{"key":"zero","flags":42,"value":""}]`)
+	sb.writeFile("after.json", `[{"key":"zero","flags":0,"value":""}]`)
+	sb.runLine(ExitOK, "import before.json")
+	sb.runLine(ExitOK, "import after.json")
+	sb.runLine(ExitUsage, "import consul.json", "--format consul")
+	sb.runLine(ExitOK, "import consul.json --format consul")
+	sb.runLine(ExitUsage, "import piece.json", "--format etcd")
+	sb.runLine(ExitOK, "import piece.json --format etcd")
+	sb.runLine(ExitUsage, "import page.json", "more")
+	sb.runLine(ExitUsage, "import /dev/zero")
 
-	c, err := m.cluster()
+	c, err := sb.cluster()
 	testutil.Must(t, err)
 	for path, want := range map[string]string{"locks/job": `"Flags":7`, "locks/job?raw": "one", "plain?raw": "two",
 		"values/a?raw": "three", "zero": `"Flags":0`} {
@@ -58,13 +58,13 @@ func TestImportedDumpsKeepTheirMeaning(t *testing.T) {
 	}
 
 	const escape = "\x1b[2J\u202e"
-	m.must(ExitOK, "put", "odd", escape)
-	if got := m.line(ExitOK, "get odd"); got.out != escape {
+	sb.mustRun(ExitOK, "put", "odd", escape)
+	if got := sb.runLine(ExitOK, "get odd"); got.out != escape {
 		t.Errorf("a pipe gets %q", got.out)
 	}
-	get, _, _ := m.command()
+	get, _, _ := sb.command()
 	terminal := exec.Command("script", "-qec", human.Quote(get.Path)+" get odd --data data", os.DevNull)
-	terminal.Env, terminal.Dir = get.Env, m.dir
+	terminal.Env, terminal.Dir = get.Env, sb.dir
 	if out, err := terminal.Output(); err != nil || strings.ContainsAny(string(out), "\x1b\u202e") ||
 		!strings.Contains(string(out), "[2J") {
 		t.Errorf("a terminal gets %q, %v", out, err)
@@ -73,42 +73,42 @@ func TestImportedDumpsKeepTheirMeaning(t *testing.T) {
 
 func TestDeniedCommandsAreExplainedToUsers(t *testing.T) {
 	t.Parallel()
-	m := newMachine(t)
-	m.up()
-	m.write("password", "sesame")
-	lease := regexp.MustCompile(`[0-9a-f]{16}`).FindString(m.line(ExitOK, "lease grant 1h").out)
+	sb := newSandbox(t)
+	sb.up()
+	sb.writeFile("password", "sesame")
+	lease := regexp.MustCompile(`[0-9a-f]{16}`).FindString(sb.runLine(ExitOK, "lease grant 1h").out)
 	for _, line := range []string{"put secret 1 --lease " + lease, "user add root --no-password",
 		"user grant-role root root", "user add ann --new-password-file password", "role add app",
 		"role grant app read app/ --prefix", "user grant-role ann app"} {
-		m.line(ExitOK, line)
+		sb.runLine(ExitOK, line)
 	}
-	m.line(ExitUsage, "auth enable --add-root", "needs TLS")
-	m.line(ExitConflict, "auth enable", "nobody could log in", "paxosctl user passwd")
-	m.line(ExitOK, "user passwd root --new-password-file password")
-	m.line(ExitOK, "auth enable")
+	sb.runLine(ExitUsage, "auth enable --add-root", "needs TLS")
+	sb.runLine(ExitConflict, "auth enable", "nobody could log in", "paxosctl user passwd")
+	sb.runLine(ExitOK, "user passwd root --new-password-file password")
+	sb.runLine(ExitOK, "auth enable")
 
 	const asAnn = " --user ann --password-file password"
-	m.line(ExitOK, "lease info "+lease+asAnn, "hidden")
-	m.line(ExitDenied, "audit"+asAnn)
-	m.line(ExitDenied, "export -"+asAnn, "you may not read all keys", "--prefix")
-	m.line(ExitOK, "export - --prefix app/"+asAnn)
+	sb.runLine(ExitOK, "lease info "+lease+asAnn, "hidden")
+	sb.runLine(ExitDenied, "audit"+asAnn)
+	sb.runLine(ExitDenied, "export -"+asAnn, "you may not read all keys", "--prefix")
+	sb.runLine(ExitOK, "export - --prefix app/"+asAnn)
 }
 
 func TestLocalUpNamesAnExpiredAuthority(t *testing.T) {
 	t.Parallel()
-	m := newMachine(t)
-	up := "local up --tls --detach --allow-unsafe-filesystem --port-offset " + m.offset
-	m.line(ExitOK, up)
-	m.line(ExitOK, "local down")
-	short, err := certs.Directory(filepath.Join(m.dir, "data", "certs")).Replace(time.Second)
+	sb := newSandbox(t)
+	up := "local up --tls --detach --allow-unsafe-filesystem --port-offset " + sb.offset
+	sb.runLine(ExitOK, up)
+	sb.runLine(ExitOK, "local down")
+	short, err := certs.Directory(filepath.Join(sb.dir, "data", "certs")).Replace(time.Second)
 	testutil.Must(t, err)
 	testutil.Until(t, "the authority ends", func() bool { return time.Now().After(short.Certificate.NotAfter) })
-	m.line(ExitError, up, "the authority in", "expired on", "certs renew")
+	sb.runLine(ExitError, up, "the authority in", "expired on", "certs renew")
 	for _, line := range []string{"certs renew --authority --days 30", "certs renew"} {
-		renew, _, complaints := m.command(strings.Fields(line + " --dir data/certs")...)
+		renew, _, stderr := sb.command(strings.Fields(line + " --dir data/certs")...)
 		if err := renew.Run(); err != nil {
-			t.Fatalf("%s: %v\n%s", line, err, complaints)
+			t.Fatalf("%s: %v\n%s", line, err, stderr)
 		}
 	}
-	m.line(ExitOK, up)
+	sb.runLine(ExitOK, up)
 }

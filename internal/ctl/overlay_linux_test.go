@@ -14,11 +14,11 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// overlay returns an empty directory on the file system of containers. Mounting needs root.
-func overlay(t *testing.T) string {
+// mountOverlay returns an empty directory on overlayfs, the file system of containers. Mounting needs root.
+func mountOverlay(t *testing.T) string {
 	t.Helper()
 	layers, dir := t.TempDir(), t.TempDir()
-	// An overlay cannot stand on another, and the temporary directory may be on one.
+	// The layers cannot be on overlayfs, and the temporary directory may be. So put them on a tmpfs.
 	testutil.Must(t, syscall.Mount("tmpfs", layers, "tmpfs", 0, ""))
 	t.Cleanup(func() { testutil.Must(t, syscall.Unmount(layers, syscall.MNT_DETACH)) })
 	for _, name := range []string{"lower", "upper", "work"} {
@@ -33,16 +33,16 @@ func overlay(t *testing.T) string {
 func TestLocalUpWarnsOfAnOverlayThatAServerRefuses(t *testing.T) {
 	t.Parallel()
 	offset := ports.Offset(t)
-	m := &machine{t: t, dir: overlay(t), offset: strconv.Itoa(offset)}
-	t.Cleanup(func() { m.run("local", "down") })
-	got := m.must(ExitOK, "local", "up", "--detach", "--port-offset", m.offset)
+	sb := &sandbox{t: t, dir: mountOverlay(t), offset: strconv.Itoa(offset)}
+	t.Cleanup(func() { sb.run("local", "down") })
+	got := sb.mustRun(ExitOK, "local", "up", "--detach", "--port-offset", sb.offset)
 	if !strings.Contains(fmt.Sprint(got), "is on overlayfs, so the data is lost with this container") {
 		t.Errorf("no warning: %v", got)
 	}
-	m.until(ExitOK, "put", "color", "green")
-	m.must(ExitOK, "local", "down")
+	sb.runUntil(ExitOK, "put", "color", "green")
+	sb.mustRun(ExitOK, "local", "down")
 
-	got = m.run("node", "acceptor", "--id", "acceptor1", "--listen", fmt.Sprint("127.0.0.1:", 4001+offset))
+	got = sb.run("node", "acceptor", "--id", "acceptor1", "--listen", fmt.Sprint("127.0.0.1:", 4001+offset))
 	if got.code == ExitOK || !strings.Contains(fmt.Sprint(got), "is on overlayfs, which loses") {
 		t.Errorf("a server must refuse the directory: %v", got)
 	}

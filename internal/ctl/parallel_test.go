@@ -4,5 +4,6 @@ package ctl
 
 import "paxos/test/support/testutil"
 
-// The parallel tests of the quick level wait for timeouts. Those with the tag full run clusters, and keep the default.
+// Without the tag full, parallel tests mostly wait for timeouts, so more of them can run at once. Tests with that tag
+// run clusters, and keep the default.
 func init() { testutil.SetParallel(6) }

@@ -7,7 +7,7 @@ import (
 )
 
 func TestPasswordIsReadFromCommonFileForms(t *testing.T) {
-	at := made(t, func(w http.ResponseWriter, r *http.Request) {
+	at := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		if name, password, _ := r.BasicAuth(); name != "ann" || password != "é 1" {
 			t.Errorf("%q logs in with %q", name, password)
 		}
@@ -24,7 +24,7 @@ func TestPasswordIsReadFromCommonFileForms(t *testing.T) {
 }
 
 func TestPasswordMistakesGetAHint(t *testing.T) {
-	at := made(t, func(_ http.ResponseWriter, r *http.Request) { t.Errorf("%s was asked for", r.URL) })
+	at := startServer(t, func(_ http.ResponseWriter, r *http.Request) { t.Errorf("%s was asked for", r.URL) })
 	for line, want := range map[string]string{
 		"get k --user ann:sesame":            "--password-file FILE",
 		"get k --user ann --password-file -": "is empty",

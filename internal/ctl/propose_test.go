@@ -11,17 +11,17 @@ import (
 	"paxos/test/support/ports"
 )
 
-// gossipOf returns the address of a client service that knows one other node.
-func gossipOf(t *testing.T, id paxos.NodeID, role paxos.RoleName, address string) string {
+// serveMember returns the address of a client service that knows one other node.
+func serveMember(t *testing.T, id paxos.NodeID, role paxos.RoleName, address string) string {
 	t.Helper()
 	member := client.Member{ID: id, Role: role, REST: address, State: "alive"}
-	return answers(t, http.StatusOK, client.Members{Members: []client.Member{member}})
+	return serveJSON(t, http.StatusOK, client.Members{Members: []client.Member{member}})
 }
 
 func TestProposeAsksTheLeader(t *testing.T) {
 	t.Parallel()
 	bodies := make(chan string, 1)
-	leader := made(t, func(w http.ResponseWriter, r *http.Request) {
+	leader := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/leader" {
 			_, _ = io.WriteString(w, `{"node":"proposer2","leading":true}`)
 			return
@@ -30,50 +30,50 @@ func TestProposeAsksTheLeader(t *testing.T) {
 		bodies <- r.Method + " " + r.URL.Path + " " + string(body)
 		_, _ = io.WriteString(w, `{"placed":[{"slot":"7","position":1}]}`)
 	})
-	at := gossipOf(t, "proposer2", paxos.ProposerRole, leader)
+	at := serveMember(t, "proposer2", paxos.ProposerRole, leader)
 	got := run(t.Context(), strings.NewReader("007"), "propose", "--endpoints", at, "--key", "k", "-")
 	if got.code != ExitOK || !strings.HasSuffix(strings.Join(strings.Fields(got.out), " "), "chosen 7 1") {
 		t.Fatal(got)
 	}
-	if asked := <-bodies; asked != `POST /propose {"value":"007","key":"k"}` {
-		t.Error(asked)
+	if request := <-bodies; request != `POST /propose {"value":"007","key":"k"}` {
+		t.Error(request)
 	}
 }
 
 func TestProposeIsUnknownUnlessRefusedOrUnsent(t *testing.T) {
 	t.Parallel()
-	hangs := made(t, func(_ http.ResponseWriter, r *http.Request) {
+	hangs := startServer(t, func(_ http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body)
 		<-r.Context().Done()
 	})
-	breaks := made(t, func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
+	breaks := startServer(t, func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
 	for _, x := range []struct {
-		about, at, timeout string
-		code               int
+		name, at, timeout string
+		code              int
 	}{
-		{"a follower", refuses(t, 421, "not-leading", "it does not lead"), "1m", ExitUnavailable},
-		{"no quorum", refuses(t, 503, "not-applied", "no quorum"), "1m", ExitUnavailable},
+		{"a follower", serveProblem(t, 421, "not-leading", "it does not lead"), "1m", ExitUnavailable},
+		{"no quorum", serveProblem(t, 503, "not-applied", "no quorum"), "1m", ExitUnavailable},
 		{"nobody there", ports.Closed(t), "1m", ExitUnavailable},
-		{"no certificate", refuses(t, 403, "needs-certificate", "none"), "1m", ExitDenied},
-		{"too large", refuses(t, 413, "too-large", "too large"), "1m", ExitUsage},
-		{"the proposer's timeout", refuses(t, 504, "unknown", "unknown"), "1m", ExitUnknown},
-		{"a proxy's 503", answers(t, 503, map[string]string{}), "1m", ExitUnknown},
-		{"no slot", answers(t, 200, paxos.Proposed{}), "1m", ExitUnknown},
+		{"no certificate", serveProblem(t, 403, "needs-certificate", "none"), "1m", ExitDenied},
+		{"too large", serveProblem(t, 413, "too-large", "too large"), "1m", ExitUsage},
+		{"the proposer's timeout", serveProblem(t, 504, "unknown", "unknown"), "1m", ExitUnknown},
+		{"a proxy's 503", serveJSON(t, 503, map[string]string{}), "1m", ExitUnknown},
+		{"no slot", serveJSON(t, 200, paxos.Proposed{}), "1m", ExitUnknown},
 		{"a broken connection", breaks, "1m", ExitUnknown},
 		{"our timeout", hangs, "1s", ExitUnknown},
 	} {
-		at := gossipOf(t, "proposer1", paxos.ProposerRole, x.at)
+		at := serveMember(t, "proposer1", paxos.ProposerRole, x.at)
 		got := run(t.Context(), nil, "propose", "--endpoints", at, "--node", "proposer1", "--timeout", x.timeout, "v")
 		if got.code != x.code {
-			t.Errorf("%s: want exit code %d: %v", x.about, x.code, got)
+			t.Errorf("%s: want exit code %d: %v", x.name, x.code, got)
 		}
 	}
 }
 
 func TestNodeFlagAsksOnlyThatNode(t *testing.T) {
 	t.Parallel()
-	learner := answers(t, http.StatusOK, client.Page{Values: []client.Value{{Slot: 3, Value: "its own"}}})
-	at := gossipOf(t, "learner2", paxos.LearnerRole, learner)
+	learner := serveJSON(t, http.StatusOK, client.Page{Values: []client.Value{{Slot: 3, Value: "its own"}}})
+	at := serveMember(t, "learner2", paxos.LearnerRole, learner)
 	if got := run(t.Context(), nil, "read", "--endpoints", at, "--node", "learner2"); got.code != ExitOK ||
 		!strings.Contains(got.out, "its own") {
 		t.Error(got)
@@ -91,16 +91,16 @@ func TestNodeFlagNamesAServiceOnKubernetes(t *testing.T) {
 		labels := map[string]any{"role": strings.TrimRight(name, "12")}
 		deployments = append(deployments, map[string]any{"metadata": map[string]any{"name": name, "labels": labels}})
 	}
-	apiServer(t, func(path string) any {
+	startAPIServer(t, func(path string) any {
 		return map[string]any{
 			"/api/v1/namespaces/paxos/pods":              map[string]any{},
 			"/apis/apps/v1/namespaces/paxos/deployments": map[string]any{"items": deployments},
 		}[path]
 	}, func(name, _ string) string {
 		if strings.HasPrefix(name, "proposer1") {
-			return answers(t, http.StatusOK, paxos.Proposed{Placed: []paxos.Placed{{Slot: 4711}}})
+			return serveJSON(t, http.StatusOK, paxos.Proposed{Placed: []paxos.Placed{{Slot: 4711}}})
 		}
-		return answers(t, http.StatusOK, client.Sent{Status: "applied", Client: paxos.NodeID(name)})
+		return serveJSON(t, http.StatusOK, client.Sent{Status: "applied", Client: paxos.NodeID(name)})
 	})
 	for line, want := range map[string]string{"send --node client2": "client2", "propose --node proposer1": "4711"} {
 		got := run(t.Context(), nil, append(strings.Fields(line), "--kube", "v")...)

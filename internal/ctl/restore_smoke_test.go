@@ -29,30 +29,30 @@ import (
 )
 
 // connect returns a client of the local cluster.
-func (m *machine) connect() *client.Client {
-	m.t.Helper()
-	opts, _, err := local.Saved(filepath.Join(m.dir, "data"))
-	testutil.Must(m.t, err)
+func (sb *sandbox) connect() *client.Client {
+	sb.t.Helper()
+	opts, _, err := local.Saved(filepath.Join(sb.dir, "data"))
+	testutil.Must(sb.t, err)
 	cluster, err := local.New(opts)
-	testutil.Must(m.t, err)
+	testutil.Must(sb.t, err)
 	var endpoints []string
 	for _, n := range cluster.Of(paxos.ClientRole) {
 		endpoints = append(endpoints, n.Address)
 	}
 	c, err := client.New(endpoints)
-	testutil.Must(m.t, err)
-	m.t.Cleanup(c.Close)
+	testutil.Must(sb.t, err)
+	sb.t.Cleanup(c.Close)
 	return c
 }
 
-// storeHeld is what a cluster holds, as users see it.
-type storeHeld struct {
+// storeContents is what a cluster holds, as users see it.
+type storeContents struct {
 	Keys   []client.KV
 	Values []client.Value
 	Lock   client.Queue
 }
 
-func holds(t *testing.T, c *client.Client) (h storeHeld) {
+func readContents(t *testing.T, c *client.Client) (h storeContents) {
 	t.Helper()
 	for k, err := range c.GetPrefix(t.Context(), "") {
 		testutil.Must(t, err)
@@ -69,20 +69,21 @@ func holds(t *testing.T, c *client.Client) (h storeHeld) {
 	return h
 }
 
-// blank starts blank nodes in place of the lost cluster.
-func (m *machine) blank() {
-	m.t.Helper()
-	m.sweep()
-	testutil.Must(m.t, os.RemoveAll(filepath.Join(m.dir, "data")))
-	m.must(ExitOK, "local", "up", "--blank", "--detach", "--port-offset", m.offset, "--allow-unsafe-filesystem")
+// restartBlank starts blank nodes in place of the lost cluster.
+func (sb *sandbox) restartBlank() {
+	sb.t.Helper()
+	sb.killAll()
+	testutil.Must(sb.t, os.RemoveAll(filepath.Join(sb.dir, "data")))
+	sb.mustRun(ExitOK, "local", "up", "--blank", "--detach", "--port-offset", sb.offset, "--allow-unsafe-filesystem")
 }
 
-func (m *machine) clusters() (ids []string) {
-	m.t.Helper()
+// clusterIDs returns the distinct cluster ids that the nodes report.
+func (sb *sandbox) clusterIDs() (ids []string) {
+	sb.t.Helper()
 	var st diagnose.Status
-	got := m.run("status", "-o", "json")
+	got := sb.run("status", "-o", "json")
 	if err := json.Unmarshal([]byte(got.out), &st); err != nil {
-		m.t.Fatal(err, got)
+		sb.t.Fatal(err, got)
 	}
 	for _, n := range st.Nodes {
 		if n.Health != nil && !n.ClusterID().IsZero() && !slices.Contains(ids, n.ClusterID().String()) {
@@ -92,47 +93,47 @@ func (m *machine) clusters() (ids []string) {
 	return ids
 }
 
-// interrupted begins a restore, and kills it when the first learner has the state.
-func (m *machine) interrupted(file string) {
-	m.t.Helper()
-	cmd, _, _ := m.command("restore", file, "--data", filepath.Join(m.dir, "data"))
+// interruptRestore begins a restore, and kills it when the first learner has the state.
+func (sb *sandbox) interruptRestore(file string) {
+	sb.t.Helper()
+	cmd, _, _ := sb.command("restore", file, "--data", filepath.Join(sb.dir, "data"))
 	cmd.Stderr = nil
-	said, err := cmd.StderrPipe()
-	testutil.Must(m.t, err, cmd.Start())
-	lines := bufio.NewScanner(said)
+	stderr, err := cmd.StderrPipe()
+	testutil.Must(sb.t, err, cmd.Start())
+	lines := bufio.NewScanner(stderr)
 	for lines.Scan() && !strings.Contains(lines.Text(), "has the state") {
 	}
 	_ = cmd.Process.Kill()
 	_ = cmd.Wait()
 }
 
-// healsEmptiedLearners restarts all nodes, the learners with empty directories. It checks that repeating the restore
-// makes the learners work again.
-func (m *machine) healsEmptiedLearners(backup string) {
-	m.t.Helper()
-	m.sweep()
-	dirs, err := filepath.Glob(filepath.Join(m.dir, "data", "data", "learner*", "*"))
-	testutil.Must(m.t, err)
+// checkRestoreRefillsLearners restarts all nodes, the learners with empty directories. It checks that repeating the
+// restore makes the learners work again.
+func (sb *sandbox) checkRestoreRefillsLearners(backup string) {
+	sb.t.Helper()
+	sb.killAll()
+	dirs, err := filepath.Glob(filepath.Join(sb.dir, "data", "data", "learner*", "*"))
+	testutil.Must(sb.t, err)
 	if len(dirs) == 0 {
-		m.t.Fatal("learners have no files")
+		sb.t.Fatal("learners have no files")
 	}
 	for _, path := range dirs {
-		testutil.Must(m.t, os.RemoveAll(path))
+		testutil.Must(sb.t, os.RemoveAll(path))
 	}
-	start, _, said := m.command("local", "start", "--data", filepath.Join(m.dir, "data"))
-	testutil.Must(m.t, start.Start())
-	m.until(ExitOK, "restore", backup)
+	start, _, stderr := sb.command("local", "start", "--data", filepath.Join(sb.dir, "data"))
+	testutil.Must(sb.t, start.Start())
+	sb.runUntil(ExitOK, "restore", backup)
 	if err := start.Wait(); err != nil {
-		m.t.Errorf("the nodes are of no use: %v, %s", err, said)
+		sb.t.Errorf("local start failed: %v, %s", err, stderr)
 	}
 }
 
 // A store is filled, backed up and written to again. Then all its disks are lost.
 func TestABackupBecomesANewCluster(t *testing.T) {
 	t.Parallel()
-	m := newMachine(t)
-	m.up()
-	ctx, old := t.Context(), m.connect()
+	sb := newSandbox(t)
+	sb.up()
+	ctx, old := t.Context(), sb.connect()
 	for _, value := range []string{"green", "blue", "red"} {
 		_, err := old.Put(ctx, "color", value)
 		testutil.Must(t, err)
@@ -151,53 +152,54 @@ func TestABackupBecomesANewCluster(t *testing.T) {
 	testutil.Must(t, err)
 	service, err := old.Register(ctx, client.Registration{Name: "web", Port: 80, Lease: long.ID})
 	testutil.Must(t, err)
-	want := holds(t, old)
+	want := readContents(t, old)
 	_, err = old.Put(ctx, "ends", "1", client.WithLease(short.ID))
 	testutil.Must(t, err)
-	backup := filepath.Join(m.dir, "x.backup")
-	m.must(ExitOK, "backup", backup)
+	backup := filepath.Join(sb.dir, "x.backup")
+	sb.mustRun(ExitOK, "backup", backup)
 	lost, err := old.Put(ctx, "color", "lost")
 	testutil.Must(t, err)
 
-	got := m.must(ExitConflict, "restore", backup)
+	got := sb.mustRun(ExitConflict, "restore", backup)
 	if !strings.Contains(got.err, "is there: ") || !strings.Contains(got.err, "restore --prefix") {
 		t.Errorf("beside a cluster: %v", got)
 	}
-	m.blank()
-	m.refusesWhatIsDamaged(backup)
-	m.interrupted(backup)
-	var made backupcmd.RestoreResult
-	testutil.Must(t, json.Unmarshal([]byte(m.must(ExitOK, "restore", backup, "-o", "json").out), &made))
-	m.sweep() // kill -9, for all nodes at once
-	m.must(ExitOK, "local", "start")
-	m.until(ExitOK, "get", "color")
-	m.healsEmptiedLearners(backup)
-	if ids := m.clusters(); len(ids) != 1 || ids[0] != made.Cluster.String() ||
-		uint64(made.Slot)+1 != made.Cluster.RestoredAt() || made.Revision < 1e12 || made.Revision >= 1e14 {
-		t.Errorf("there are the clusters %v, and %+v was made", ids, made)
+	sb.restartBlank()
+	sb.checkDamagedBackupsRefused(backup)
+	sb.interruptRestore(backup)
+	var restored backupcmd.RestoreResult
+	testutil.Must(t, json.Unmarshal([]byte(sb.mustRun(ExitOK, "restore", backup, "-o", "json").out), &restored))
+	sb.killAll() // kill -9, for all nodes at once
+	sb.mustRun(ExitOK, "local", "start")
+	sb.runUntil(ExitOK, "get", "color")
+	sb.checkRestoreRefillsLearners(backup)
+	if ids := sb.clusterIDs(); len(ids) != 1 || ids[0] != restored.Cluster.String() ||
+		uint64(restored.Slot)+1 != restored.Cluster.RestoredAt() || restored.Revision < 1e12 ||
+		restored.Revision >= 1e14 {
+		t.Errorf("there are the clusters %v, and %+v was made", ids, restored)
 	}
 
-	c := m.connect()
+	c := sb.connect()
 	testutil.Until(t, "the lease ends", func() bool {
 		_, err := c.Get(ctx, "ends")
 		return errors.Is(err, client.ErrNotFound)
 	})
-	if diff := cmp.Diff(want, holds(t, c)); diff != "" {
+	if diff := cmp.Diff(want, readContents(t, c)); diff != "" {
 		t.Error(diff)
 	}
 	if w, err := c.Put(ctx, "once", "1", client.Key("my-key")); err != nil || w.Revision != first.Revision {
-		t.Errorf("a command of before is repeated: %+v, %v; its first answer was %+v", w, err, first)
+		t.Errorf("a retry of a command from before the restore: %+v, %v; its first answer was %+v", w, err, first)
 	}
 	if list, err := c.Services(ctx, "", 0); err != nil || !cmp.Equal(list.Instances, []client.Instance{service}) {
 		t.Errorf("the services are %+v, %v", list, err)
 	}
-	lockGoesOn(t, c, long.ID, want.Lock.Holder.Token, lost.Revision)
-	m.restoresKeys(c, backup)
+	checkOldClientContinues(t, c, long.ID, want.Lock.Holder.Token, lost.Revision)
+	sb.checkRestorePrefix(c, backup)
 }
 
-// lockGoesOn checks that a client with a lease, a lock's token or a revision from the lost cluster can continue, or
-// gets an error.
-func lockGoesOn(t *testing.T, c *client.Client, lease kv.LeaseID, token, lost paxos.Number) {
+// checkOldClientContinues checks that a client with a lease, a lock's token or a revision from the lost cluster can
+// continue, or gets an error.
+func checkOldClientContinues(t *testing.T, c *client.Client, lease kv.LeaseID, token, lost paxos.Number) {
 	t.Helper()
 	ctx := t.Context()
 	if _, err := c.KeepAlive(ctx, lease); err != nil {
@@ -216,12 +218,12 @@ func lockGoesOn(t *testing.T, c *client.Client, lease kv.LeaseID, token, lost pa
 	}
 }
 
-// refusesWhatIsDamaged checks that a damaged file changes no node.
-func (m *machine) refusesWhatIsDamaged(backup string) {
-	m.t.Helper()
+// checkDamagedBackupsRefused checks that a damaged file changes no node.
+func (sb *sandbox) checkDamagedBackupsRefused(backup string) {
+	sb.t.Helper()
 	good, err := os.ReadFile(backup)
-	testutil.Must(m.t, err)
-	bad := filepath.Join(m.dir, "bad")
+	testutil.Must(sb.t, err)
+	bad := filepath.Join(sb.dir, "bad")
 	flipped := slices.Clone(good)
 	flipped[len(good)/2] ^= 1
 	for want, c := range map[string]struct {
@@ -231,93 +233,94 @@ func (m *machine) refusesWhatIsDamaged(backup string) {
 		"is damaged at byte": {flipped, ExitError}, "is cut off": {good[:len(good)-9], ExitError},
 		"is not a backup": {[]byte("hello, world"), ExitUsage},
 	} {
-		testutil.Must(m.t, os.WriteFile(bad, c.text, 0o600))
-		if got := m.must(c.code, "restore", bad); !strings.Contains(got.err, want) {
-			m.t.Errorf("%s: %v", want, got)
+		testutil.Must(sb.t, os.WriteFile(bad, c.text, 0o600))
+		if got := sb.mustRun(c.code, "restore", bad); !strings.Contains(got.err, want) {
+			sb.t.Errorf("%s: %v", want, got)
 		}
 	}
-	if ids := m.clusters(); len(ids) > 0 {
-		m.t.Errorf("somebody belongs to %v", ids)
+	if ids := sb.clusterIDs(); len(ids) > 0 {
+		sb.t.Errorf("nodes joined the clusters %v", ids)
 	}
 }
 
-// restoresKeys checks what --prefix writes, and that a full restore now changes nothing.
-func (m *machine) restoresKeys(c *client.Client, backup string) {
-	m.t.Helper()
-	ctx := m.t.Context()
+// checkRestorePrefix checks what --prefix writes, and that a full restore now changes nothing.
+func (sb *sandbox) checkRestorePrefix(c *client.Client, backup string) {
+	sb.t.Helper()
+	ctx := sb.t.Context()
 	for _, key := range []string{"color", "once", "new"} {
 		_, err := c.Put(ctx, key, "since")
-		testutil.Must(m.t, err)
+		testutil.Must(sb.t, err)
 	}
-	if got := m.must(ExitOK, "restore", backup); !strings.Contains(got.out, "before") {
-		m.t.Errorf("said again: %v", got)
+	if got := sb.mustRun(ExitOK, "restore", backup); !strings.Contains(got.out, "before") {
+		sb.t.Errorf("a repeated restore: %v", got)
 	}
 	value := func(key string) string {
 		g, err := c.Get(ctx, key)
-		testutil.Must(m.t, err)
+		testutil.Must(sb.t, err)
 		return *g.Value
 	}
-	m.must(ExitOK, "restore", backup, "--prefix", "c", "--overwrite")
+	sb.mustRun(ExitOK, "restore", backup, "--prefix", "c", "--overwrite")
 	if value("color") != "red" || value("once") != "since" || value("new") != "since" {
-		m.t.Errorf("color is %s, once %s, new %s", value("color"), value("once"), value("new"))
+		sb.t.Errorf("color is %s, once %s, new %s", value("color"), value("once"), value("new"))
 	}
-	got := m.must(ExitOK, "restore", backup, "--prefix", "", "--all", "--from", "lasts", "--overwrite", "-o", "json")
+	got := sb.mustRun(ExitOK, "restore", backup, "--prefix", "", "--all", "--from", "lasts", "--overwrite", "-o",
+		"json")
 	var counts struct {
 		Keys, Equal int
 		Left        int `json:"left_out"`
 	}
-	testutil.Must(m.t, json.Unmarshal([]byte(got.out), &counts))
+	testutil.Must(sb.t, json.Unmarshal([]byte(got.out), &counts))
 	if counts.Keys != 1 || counts.Equal != 1 || counts.Left != 4 || value("once") != "1" || value("new") != "since" {
-		m.t.Errorf("%+v; once is %s, new %s", counts, value("once"), value("new"))
+		sb.t.Errorf("%+v; once is %s, new %s", counts, value("once"), value("new"))
 	}
-	if got := m.must(ExitNotFound, "restore", backup, "--prefix", "nothing/"); !strings.Contains(got.err,
+	if got := sb.mustRun(ExitNotFound, "restore", backup, "--prefix", "nothing/"); !strings.Contains(got.err,
 		"has no key for --prefix nothing/") {
-		m.t.Error(got)
+		sb.t.Error(got)
 	}
-	if got := m.must(ExitNotFound, "restore", backup, "--prefix", "c", "--from", "zzz"); !strings.Contains(got.err,
+	if got := sb.mustRun(ExitNotFound, "restore", backup, "--prefix", "c", "--from", "zzz"); !strings.Contains(got.err,
 		"--from zzz leaves out 1 key") {
-		m.t.Error(got)
+		sb.t.Error(got)
 	}
-	m.must(ExitUsage, "restore", backup, "--from", "x")
+	sb.mustRun(ExitUsage, "restore", backup, "--from", "x")
 }
 
 // This test changes the working directory, so it is not parallel.
-func TestABlankClusterIsCalledBlank(t *testing.T) {
+func TestErrorsSayThatTheClusterIsBlank(t *testing.T) {
 	inDirectoryWithBackup(t)
 	backup, err := filepath.Abs("b")
 	testutil.Must(t, err)
-	m := newMachine(t)
-	m.blank()
-	says := func(got result) {
+	sb := newSandbox(t)
+	sb.restartBlank()
+	checkBlankHint := func(got result) {
 		t.Helper()
 		if !strings.Contains(got.err, "the cluster is blank") || !strings.Contains(got.err, "paxosctl init") {
 			t.Error(got)
 		}
 	}
-	says(m.must(ExitUnavailable, "get", "a", "--timeout", "2s"))
-	says(m.must(ExitUnavailable, "restore", backup, "--prefix", "k", "--timeout", "2s"))
-	m.must(ExitOK, "local", "kill", "learner1")
-	if got := m.must(ExitUnavailable, "get", "a", "--timeout", "2s"); strings.Contains(got.err, "blank") {
+	checkBlankHint(sb.mustRun(ExitUnavailable, "get", "a", "--timeout", "2s"))
+	checkBlankHint(sb.mustRun(ExitUnavailable, "restore", backup, "--prefix", "k", "--timeout", "2s"))
+	sb.mustRun(ExitOK, "local", "kill", "learner1")
+	if got := sb.mustRun(ExitUnavailable, "get", "a", "--timeout", "2s"); strings.Contains(got.err, "blank") {
 		t.Errorf("a silent learner may hold a state: %v", got)
 	}
-	says(m.must(ExitOK, "local", "start"))
+	checkBlankHint(sb.mustRun(ExitOK, "local", "start"))
 }
 
-// backsUp checks that a backup of a real cluster has the writes that were acknowledged just before.
-func (m *machine) backsUp() {
-	m.t.Helper()
-	path := filepath.Join(m.dir, "b")
+// checkBackupIsCurrent checks that a backup of a real cluster has the writes that were acknowledged just before.
+func (sb *sandbox) checkBackupIsCurrent() {
+	sb.t.Helper()
+	path := filepath.Join(sb.dir, "b")
 	for i := range 5 {
 		word := fmt.Sprint("word ", i)
-		m.must(ExitOK, "put", "last", word)
-		m.must(ExitOK, "backup", path)
+		sb.mustRun(ExitOK, "put", "last", word)
+		sb.mustRun(ExitOK, "backup", path)
 		file, err := os.Open(path)
-		testutil.Must(m.t, err)
+		testutil.Must(sb.t, err)
 		_, state, _, err := snapshot.Load(file, path, func(r io.Reader) (paxos.State, error) { return kv.Read(r) })
-		testutil.Must(m.t, err)
-		testutil.Must(m.t, file.Close())
+		testutil.Must(sb.t, err)
+		testutil.Must(sb.t, file.Close())
 		if last, _ := state.(*kv.View).Get("last"); last.Value != word {
-			m.t.Errorf("%q was written, and %q is in the backup", word, last.Value)
+			sb.t.Errorf("%q was written, and %q is in the backup", word, last.Value)
 		}
 	}
 }

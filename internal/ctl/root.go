@@ -63,8 +63,8 @@ func Run(ctx context.Context, line []string, s Streams) int {
 		return arg == cobra.ShellCompRequestCmd || arg == cobra.ShellCompNoDescRequestCmd
 	})
 	root := newRoot(env)
-	strict(root)
-	env.Line = verbFirst(args)
+	rejectUnknownArgs(root)
+	env.Line = moveClusterFlags(args)
 	root.SetArgs(env.Line)
 	cmd, err := root.ExecuteContextC(ctx)
 	err = env.CheckOutput(err)
@@ -74,7 +74,7 @@ func Run(ctx context.Context, line []string, s Streams) int {
 	case errors.As(err, new(exit.Status)):
 		return cli.ExitCode(err) // the child has reported its failure
 	case ctx.Err() != nil && !errors.Is(err, service.ErrUsage):
-		err = interrupted(err)
+		err = interruptError(err)
 	case !env.Started && !errors.As(err, new(*exit.Error)):
 		// Cobra could not parse the command line.
 		err = exit.Errorf(exit.Usage, cmp.Or(cli.EquivalentCommand(args), "see --help"), "%w", err)
@@ -83,8 +83,8 @@ func Run(ctx context.Context, line []string, s Streams) int {
 	return cli.ExitCode(err)
 }
 
-// strict makes cobra's own commands reject unknown arguments.
-func strict(root *cobra.Command) {
+// rejectUnknownArgs makes cobra's own commands reject unknown arguments.
+func rejectUnknownArgs(root *cobra.Command) {
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd("completion")
 	for _, cmd := range root.Commands() {
@@ -94,19 +94,19 @@ func strict(root *cobra.Command) {
 		case "help":
 			cmd.Run = nil
 			cmd.RunE = func(cmd *cobra.Command, args []string) error {
-				about, rest, err := cmd.Root().Find(args)
+				topic, rest, err := cmd.Root().Find(args)
 				if err != nil || len(rest) > 0 {
 					return exit.Usagef("there is no command %q", strings.Join(args, " "))
 				}
-				about.InitDefaultHelpFlag()
-				return about.Help()
+				topic.InitDefaultHelpFlag()
+				return topic.Help()
 			}
 		}
 	}
 }
 
-// interrupted returns the error of an interrupted command. It keeps an unknown outcome.
-func interrupted(err error) error {
+// interruptError returns the error of an interrupted command. If the outcome is unknown, the error still says so.
+func interruptError(err error) error {
 	if cli.ExitCode(err) == exit.Unknown {
 		sentence, hint := cli.Describe(err)
 		return fmt.Errorf("%w: %s; %s", exit.ErrInterrupted, sentence, hint)
@@ -114,7 +114,8 @@ func interrupted(err error) error {
 	return exit.ErrInterrupted
 }
 
-func badFlag(cmd *cobra.Command, err error) error {
+// explainFlagError turns an error from parsing flags into a usage error, with a hint if there is one.
+func explainFlagError(cmd *cobra.Command, err error) error {
 	var unknown *pflag.NotExistError
 	takeValues := []string{"send", "put", "cas", "incr", "append"}
 	if errors.As(err, &unknown) && slices.Contains(takeValues, cmd.Name()) && unknown.GetSpecifiedShortnames() != "" {
@@ -163,14 +164,14 @@ plugin kubectl paxos, and --kube is the default.`,
 	cmd.SetOut(env.Out)
 	cmd.SetErr(env.Err)
 	cmd.SetIn(env.In)
-	cmd.SetFlagErrorFunc(badFlag)
+	cmd.SetFlagErrorFunc(explainFlagError)
 
 	cmd.AddGroup(&cobra.Group{ID: "local", Title: "A cluster on this host:"},
 		&cobra.Group{ID: "show", Title: "See it:"}, &cobra.Group{ID: "values", Title: "Values:"},
 		&cobra.Group{ID: "keys", Title: "Keys:"},
 		&cobra.Group{ID: "leases", Title: "Leases, locks, elections, services:"},
 		&cobra.Group{ID: "nodes", Title: "Nodes:"}, &cobra.Group{ID: "security", Title: "Who may do what:"})
-	for group, verbs := range map[string][]*cobra.Command{
+	for group, commands := range map[string][]*cobra.Command{
 		"local": {local.Command(&env.LocalDir)},
 		"show":  {show.UI(env), show.Scene(env)},
 		"values": {keys.Send(env), keys.Read(env), keys.Outcome(env), keys.Burn(env), keys.Propose(env),
@@ -186,7 +187,7 @@ plugin kubectl paxos, and --kube is the default.`,
 		"security": {auth.Login(env), auth.Logout(env), auth.Command(env), auth.User(env), auth.Role(env),
 			auth.Certs(&env.Printer), auth.LowerTLS(env)},
 	} {
-		for _, v := range verbs {
+		for _, v := range commands {
 			v.GroupID = group
 			cmd.AddCommand(v)
 		}
@@ -194,7 +195,7 @@ plugin kubectl paxos, and --kube is the default.`,
 	cmd.AddCommand(inspect.Version(env))
 	addHelp(cmd)
 	useSplitList(cmd)
-	cmd.AddCommand(node(env)) // after addHelp: it has its own flags and exit codes
+	cmd.AddCommand(nodeCommand(env)) // after addHelp: it has its own flags and exit codes
 	return cmd
 }
 
@@ -222,20 +223,21 @@ var flagHints = map[string]string{
 	"anew":             "restore --prefix compares again whenever it is repeated; --overwrite writes keys that differ",
 }
 
-// placeFlags select the cluster. The value reports whether the flag takes an argument.
-var placeFlags = map[string]bool{"--kube": false, "--context": true, "--namespace": true, "-n": true, "--endpoints": true}
+// clusterFlags select the cluster. The value reports whether the flag takes an argument.
+var clusterFlags = map[string]bool{"--kube": false, "--context": true, "--namespace": true, "-n": true,
+	"--endpoints": true}
 
-// verbFirst moves leading placeFlags behind the command, because kubectl's users type them first.
-func verbFirst(args []string) []string {
+// moveClusterFlags moves leading clusterFlags behind the command, because kubectl's users type them first.
+func moveClusterFlags(args []string) []string {
 	first := 0
 	for first < len(args) {
 		name, _, joined := strings.Cut(args[first], "=")
-		value, ours := placeFlags[name]
-		if !ours {
+		takesValue, isClusterFlag := clusterFlags[name]
+		if !isClusterFlag {
 			break
 		}
 		first++
-		if value && !joined && first < len(args) {
+		if takesValue && !joined && first < len(args) {
 			first++
 		}
 	}
@@ -250,8 +252,8 @@ func verbFirst(args []string) []string {
 	return slices.Concat(rest[:end], args[:first], rest[end:])
 }
 
-// node runs one node with the code of the roles' programs, so that a local cluster needs only paxosctl.
-func node(env *cli.Env) *cobra.Command {
+// nodeCommand returns the hidden command that runs one node, so that a local cluster needs no program but paxosctl.
+func nodeCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "node", Short: "Runs one proposer, acceptor, learner or client service.", Hidden: true}
 	cmd.PersistentPreRun = func(*cobra.Command, []string) { env.Started = true } // a node reads its own variables
 	for _, role := range paxos.Roles() {

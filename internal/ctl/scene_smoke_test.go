@@ -22,57 +22,57 @@ import (
 
 func TestALocalClusterIsCutAndHealed(t *testing.T) {
 	t.Parallel()
-	m := newMachine(t)
-	m.up()
-	m.line(ExitUsage, "local cut acceptor1 --from acceptor1", "two sides")
-	m.line(ExitUsage, "local cut acceptor1 --for 0s", "--for")
-	m.line(ExitOK, "local cut acceptor1 acceptor2", "local heal")
-	if got := m.run("put", "color", "red", "--timeout", "1s"); got.code == ExitOK {
+	sb := newSandbox(t)
+	sb.up()
+	sb.runLine(ExitUsage, "local cut acceptor1 --from acceptor1", "two sides")
+	sb.runLine(ExitUsage, "local cut acceptor1 --for 0s", "--for")
+	sb.runLine(ExitOK, "local cut acceptor1 acceptor2", "local heal")
+	if got := sb.run("put", "color", "red", "--timeout", "1s"); got.code == ExitOK {
 		t.Errorf("a write was chosen by one acceptor of three: %v", got)
 	}
-	m.wantWords(m.run("explain"), "local heal", "ends the cut between acceptor1 and")
-	m.line(ExitOK, "local heal", "1 fault ended")
-	m.until(ExitOK, "put", "color", "green")
+	sb.checkOutput(sb.run("explain"), "local heal", "ends the cut between acceptor1 and")
+	sb.runLine(ExitOK, "local heal", "1 fault ended")
+	sb.runUntil(ExitOK, "put", "color", "green")
 
-	m.line(ExitOK, "local cut acceptor1 acceptor2")
-	m.line(ExitOK, "scene problem", "ended the faults", "The end")
+	sb.runLine(ExitOK, "local cut acceptor1 acceptor2")
+	sb.runLine(ExitOK, "scene problem", "ended the faults", "The end")
 
-	m.line(ExitOK, "local cut acceptor1 acceptor2 --for 1s")
-	m.until(ExitOK, "put", "color", "blue")
+	sb.runLine(ExitOK, "local cut acceptor1 acceptor2 --for 1s")
+	sb.runUntil(ExitOK, "put", "color", "blue")
 
-	m.line(ExitOK, "local cut acceptor1 acceptor2")
-	m.line(ExitOK, "local down")
-	m.up() // without the cut
+	sb.runLine(ExitOK, "local cut acceptor1 acceptor2")
+	sb.runLine(ExitOK, "local down")
+	sb.up() // without the cut
 
-	m.line(ExitOK, "local stop acceptor1")
-	faults := &local.Faults{Dir: filepath.Join(m.dir, "data")}
-	before, err := os.Stat(m.nodeDirectory("acceptor2"))
+	sb.runLine(ExitOK, "local stop acceptor1")
+	faults := &local.Faults{Dir: filepath.Join(sb.dir, "data")}
+	before, err := os.Stat(sb.nodeDirectory("acceptor2"))
 	testutil.Must(t, err)
 	_, err = faults.Inject(t.Context(), local.Fault{Kind: local.LostDisk, Nodes: []paxos.NodeID{"acceptor2"}})
-	if after, _ := os.Stat(m.nodeDirectory("acceptor2")); err == nil || !os.SameFile(before, after) {
+	if after, _ := os.Stat(sb.nodeDirectory("acceptor2")); err == nil || !os.SameFile(before, after) {
 		t.Errorf("a disk was deleted while another acceptor was stopped: %v", err)
 	}
-	m.line(ExitOK, "local down")
+	sb.runLine(ExitOK, "local down")
 }
 
 func TestEveryScenePlaysInATerminalWithTLSAndUsers(t *testing.T) {
 	t.Parallel()
-	m := newMachine(t)
-	for _, line := range []string{"local up --tls --detach --allow-unsafe-filesystem --port-offset " + m.offset,
+	sb := newSandbox(t)
+	for _, line := range []string{"local up --tls --detach --allow-unsafe-filesystem --port-offset " + sb.offset,
 		"auth enable --add-root", "put mine untouched"} {
-		m.line(ExitOK, line)
+		sb.runLine(ExitOK, line)
 	}
-	m.line(ExitUsage, "scene hamlet", "lists them")
-	m.line(ExitUsage, "scene lost-disk", "--yes")
-	before := m.line(ExitOK, "export -").out
+	sb.runLine(ExitUsage, "scene hamlet", "lists them")
+	sb.runLine(ExitUsage, "scene lost-disk", "--yes")
+	before := sb.runLine(ExitOK, "export -").out
 	for _, s := range scene.All {
 		if s.Interactive {
-			m.line(ExitUsage, "scene "+s.Name, "web page")
+			sb.runLine(ExitUsage, "scene "+s.Name, "web page")
 			continue
 		}
 		var step scene.Step
 		events := 0
-		played := m.line(ExitOK, "scene --yes -o json "+s.Name)
+		played := sb.runLine(ExitOK, "scene --yes -o json "+s.Name)
 		for lines := json.NewDecoder(strings.NewReader(played.out)); lines.More(); {
 			step = scene.Step{}
 			if err := lines.Decode(&step); err != nil || step.Text.EN == step.Text.PT ||
@@ -85,24 +85,24 @@ func TestEveryScenePlaysInATerminalWithTLSAndUsers(t *testing.T) {
 			t.Errorf("%s ends with %+v after %d events", s.Name, step, events)
 		}
 	}
-	m.playThroughThePage("partition")
-	m.line(ExitOK, "local heal", "0 faults ended")
-	if after := m.line(ExitOK, "export -").out; after != before || !strings.Contains(after, "untouched") {
+	sb.playViaWebPage("partition")
+	sb.runLine(ExitOK, "local heal", "0 faults ended")
+	if after := sb.runLine(ExitOK, "export -").out; after != before || !strings.Contains(after, "untouched") {
 		t.Errorf("the keys were %s, and are %s", before, after)
 	}
-	if members := m.line(ExitOK, "member list").out; strings.Contains(members, "acceptor4") {
+	if members := sb.runLine(ExitOK, "member list").out; strings.Contains(members, "acceptor4") {
 		t.Errorf("a guest stayed: %s", members)
 	}
-	m.line(ExitOK, "local down")
+	sb.runLine(ExitOK, "local down")
 }
 
-func TestDuelRefusesBothRivalsUntilARandomWait(t *testing.T) {
+func TestDuelSceneRejectsBothProposersUntilBackoff(t *testing.T) {
 	t.Parallel()
-	m := newMachine(t)
-	m.line(ExitOK, "local up --tls --machines 3 --detach --allow-unsafe-filesystem --port-offset "+m.offset)
-	var story []string
+	sb := newSandbox(t)
+	sb.runLine(ExitOK, "local up --tls --machines 3 --detach --allow-unsafe-filesystem --port-offset "+sb.offset)
+	var kinds []string
 	var winners, losers []paxos.NodeID
-	for lines := json.NewDecoder(strings.NewReader(m.line(ExitOK, "scene -o json duel").out)); lines.More(); {
+	for lines := json.NewDecoder(strings.NewReader(sb.runLine(ExitOK, "scene -o json duel").out)); lines.More(); {
 		var step scene.Step
 		testutil.Must(t, lines.Decode(&step))
 		for _, kind := range []string{"backoff", "elected", "accept", "nack", "chosen"} {
@@ -110,7 +110,7 @@ func TestDuelRefusesBothRivalsUntilARandomWait(t *testing.T) {
 			if i < 0 {
 				continue
 			}
-			switch story = append(story, kind); kind {
+			switch kinds = append(kinds, kind); kind {
 			case "elected":
 				winners = append(winners, step.Events[i].Node)
 			case "nack":
@@ -119,27 +119,27 @@ func TestDuelRefusesBothRivalsUntilARandomWait(t *testing.T) {
 		}
 	}
 	const want = "elected accept nack elected accept nack backoff elected accept chosen"
-	if got := strings.Join(story, " "); got != want || winners[0] != losers[1] || winners[1] != losers[0] {
+	if got := strings.Join(kinds, " "); got != want || winners[0] != losers[1] || winners[1] != losers[0] {
 		t.Errorf("the duel shows %q, want %q; %v were elected, and %v refused", got, want, winners, losers)
 	}
-	if values := m.line(ExitOK, "read").out; strings.Contains(values, "tea") || strings.Contains(values, "milk") {
+	if values := sb.runLine(ExitOK, "read").out; strings.Contains(values, "tea") || strings.Contains(values, "milk") {
 		t.Errorf("a refused value was chosen: %s", values)
 	}
-	m.line(ExitOK, "local down")
+	sb.runLine(ExitOK, "local down")
 }
 
-// playThroughThePage plays a scene as a browser does behind paxosctl ui, whose certificate is its only login.
-func (m *machine) playThroughThePage(name string) {
-	ui, _, _ := m.command("ui", "--no-browser", "--data", filepath.Join(m.dir, "data"))
+// playViaWebPage plays a scene as a browser does behind paxosctl ui, whose certificate is its only login.
+func (sb *sandbox) playViaWebPage(name string) {
+	ui, _, _ := sb.command("ui", "--no-browser", "--data", filepath.Join(sb.dir, "data"))
 	ui.Stdout = nil
 	out, err := ui.StdoutPipe()
-	testutil.Must(m.t, err, ui.Start())
-	defer func() { testutil.Must(m.t, ui.Process.Signal(os.Interrupt), ui.Wait()) }()
+	testutil.Must(sb.t, err, ui.Start())
+	defer func() { testutil.Must(sb.t, ui.Process.Signal(os.Interrupt), ui.Wait()) }()
 	var page string
 	_, err = fmt.Fscan(out, &page)
-	testutil.Must(m.t, err)
+	testutil.Must(sb.t, err)
 	response, err := http.Post(page+"api/scenes/"+name, "", nil)
-	testutil.Must(m.t, err)
+	testutil.Must(sb.t, err)
 	defer func() { _ = response.Body.Close() }()
 	var step scene.Step
 	for lines := bufio.NewScanner(response.Body); lines.Scan(); {
@@ -148,13 +148,13 @@ func (m *machine) playThroughThePage(name string) {
 			continue
 		}
 		step = scene.Step{}
-		if testutil.Must(m.t, json.Unmarshal([]byte(data), &step)); step.Waits {
+		if testutil.Must(sb.t, json.Unmarshal([]byte(data), &step)); step.Waits {
 			next, err := http.Post(page+"api/next", "", nil)
-			testutil.Must(m.t, err)
-			testutil.Must(m.t, next.Body.Close())
+			testutil.Must(sb.t, err)
+			testutil.Must(sb.t, next.Body.Close())
 		}
 	}
 	if step.Kind != scene.Done {
-		m.t.Errorf("%s: status %d, and the last step is %+v", name, response.StatusCode, step)
+		sb.t.Errorf("%s: status %d, and the last step is %+v", name, response.StatusCode, step)
 	}
 }

@@ -11,44 +11,45 @@ import (
 	"paxos/paxos"
 )
 
-// ofHamlet runs status on a fake cluster.
-func ofHamlet(t *testing.T, happen func(*hamlet), words ...string) result {
+// runStatus runs paxosctl status on a healthy fake cluster, after setUp has changed it.
+func runStatus(t *testing.T, setUp func(*fakeCluster), words ...string) result {
 	t.Helper()
 	t.Chdir(t.TempDir())
-	h := newHamlet(t)
-	happen(h)
-	_, entry := h.start(func(_ int, address string) string { return address })
+	fc := newFakeCluster(t)
+	setUp(fc)
+	_, entry := fc.start(func(_ int, address string) string { return address })
 	return run(t.Context(), nil, append([]string{"status", "--endpoints", entry}, words...)...)
 }
 
 func TestStatusShowsAFullDisk(t *testing.T) {
 	for about, x := range map[string]struct {
-		happen func(*hamlet)
-		hint   string
+		setUp func(*fakeCluster)
+		hint  string
 	}{
-		"the acceptor says it": {func(h *hamlet) {
-			h.health["acceptor3"].Disk = &client.Disk{Full: true, Used: 95, Size: 100, Free: 5, Path: "/data", Why: "/data is full: give it room"}
+		"the acceptor says it": {func(fc *fakeCluster) {
+			fc.health["acceptor3"].Disk = &client.Disk{Full: true, Used: 95, Size: 100, Free: 5, Path: "/data",
+				Why: "/data is full: give it room"}
 		}, "/data is full: give it room\n"},
-		"only the leader says it": {func(h *hamlet) {
-			h.sees("proposer2", "acceptor3", map[string]any{"answering": true, "disk_full": true})
+		"only the leader says it": {func(fc *fakeCluster) {
+			fc.setView("proposer2", "acceptor3", map[string]any{"answering": true, "disk_full": true})
 		}, "paxosctl compact --keep 1\n"},
 	} {
-		got := ofHamlet(t, x.happen)
+		got := runStatus(t, x.setUp)
 		if got.code != ExitOK || !strings.Contains(got.out, "its disk is full") {
 			t.Errorf("%s, and a quorum has room: %v", about, got)
 		}
-		got = ofHamlet(t, func(h *hamlet) {
-			x.happen(h)
-			h.sees("proposer2", "acceptor1", map[string]any{"answering": false})
+		got = runStatus(t, func(fc *fakeCluster) {
+			x.setUp(fc)
+			fc.setView("proposer2", "acceptor1", map[string]any{"answering": false})
 		})
 		if got.code != ExitUnavailable || !strings.HasSuffix(got.err, x.hint) || !strings.HasPrefix(got.err, "the disk of acceptor3 is full: nothing can be written") || !strings.Contains(got.out, "its disk is full") {
 			t.Errorf("%s: %v", about, got)
 		}
 	}
-	// An acceptor knows better than a leader that heard of it a while ago.
-	got := ofHamlet(t, func(h *hamlet) {
-		h.sees("proposer2", "acceptor3", map[string]any{"answering": true, "disk_full": true})
-		h.health["acceptor3"].Disk = &client.Disk{}
+	// An acceptor's own report overrides the leader's older view.
+	got := runStatus(t, func(fc *fakeCluster) {
+		fc.setView("proposer2", "acceptor3", map[string]any{"answering": true, "disk_full": true})
+		fc.health["acceptor3"].Disk = &client.Disk{}
 	})
 	if got.code != ExitOK || strings.Contains(got.out, "full") {
 		t.Errorf("there is room again: %v", got)
@@ -58,12 +59,12 @@ func TestStatusShowsAFullDisk(t *testing.T) {
 func TestStatusShowsTheVersionOfEachNode(t *testing.T) {
 	versions := map[paxos.NodeID]string{"proposer1": "v1.2.0 0b28590d8281", "acceptor1": "(devel) 0b28590d8281", "learner1": "(devel)",
 		"client1": "v0.0.0-20261222210000-70efbf123456 70efbf123456"}
-	happen := func(h *hamlet) {
+	setUp := func(fc *fakeCluster) {
 		for id, version := range versions {
-			h.health[id].Version = version
+			fc.health[id].Version = version
 		}
 	}
-	got := ofHamlet(t, happen)
+	got := runStatus(t, setUp)
 	for id, want := range map[string]string{"proposer1": " v1.2.0 ", "acceptor1": " 0b28590d8281 ", "learner1": " (devel) ", "client1": " 70efbf123456 ", "client2": " - "} {
 		_, row, _ := strings.Cut(got.out, "\n"+id+" ")
 		if row, _, _ = strings.Cut(row, "\n"); !strings.Contains(row, want) {
@@ -71,32 +72,33 @@ func TestStatusShowsTheVersionOfEachNode(t *testing.T) {
 		}
 	}
 	var st diagnose.Status
-	if got := ofHamlet(t, happen, "-o", "json"); json.Unmarshal([]byte(got.out), &st) != nil || st.Nodes[0].Health.Version != versions["proposer1"] {
+	if got := runStatus(t, setUp, "-o", "json"); json.Unmarshal([]byte(got.out), &st) != nil ||
+		st.Nodes[0].Health.Version != versions["proposer1"] {
 		t.Errorf("%v", got)
 	}
 }
 
 func TestStatusOfAClusterWithoutClientServices(t *testing.T) {
-	got := ofHamlet(t, func(h *hamlet) { h.dies("client1", "client2") })
+	got := runStatus(t, func(fc *fakeCluster) { fc.kill("client1", "client2") })
 	if got.code != ExitUnavailable || !strings.HasPrefix(got.err, "no client service answers") {
 		t.Error(got)
 	}
 }
 
 func TestPrintedCommandLinesNameTheDirectory(t *testing.T) {
-	a := cli.NewEnv(Streams{}, Commands)
-	a.Data, a.DataGiven = "it's mine", true
+	env := cli.NewEnv(Streams{}, Commands)
+	env.Data, env.DataGiven = "it's mine", true
 	for text, want := range map[string]string{
 		"see paxosctl status, or paxosctl local status": `see paxosctl status --data 'it'\''s mine', or paxosctl local status --data 'it'\''s mine'`,
 		"paxosctl backup show x, paxosctl backup x":     `paxosctl backup show x, paxosctl backup --data 'it'\''s mine' x`,
 		"paxosctl local start --data x":                 "paxosctl local start --data x",
 		"paxosctl tour says it, paxosctl nothing, not":  "paxosctl tour says it, paxosctl nothing, not",
 	} {
-		if got := a.Rewrite(text); got != want {
+		if got := env.Rewrite(text); got != want {
 			t.Errorf("%s\nis %s\nwant %s", text, got, want)
 		}
 	}
-	if a.DataGiven = false; a.Rewrite("paxosctl status") != "paxosctl status" {
+	if env.DataGiven = false; env.Rewrite("paxosctl status") != "paxosctl status" {
 		t.Error("the hint names a directory that was not given")
 	}
 	if got := run(t.Context(), nil, "del", "a", "b", "--data", "my data"); !strings.Contains(got.err, "paxosctl del --data 'my data' --end b a") {

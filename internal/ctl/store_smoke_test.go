@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// storeWorks tries the store's commands on a real cluster.
-func (m *machine) storeWorks() {
-	m.t.Helper()
+// checkStoreCommands tries the store's commands on a real cluster.
+func (sb *sandbox) checkStoreCommands() {
+	sb.t.Helper()
 	for _, x := range []struct {
 		code int
 		want string // on either stream
@@ -51,25 +51,28 @@ func (m *machine) storeWorks() {
 		var got result
 		if words[0] == "__complete" {
 			// Flags go before the command, because the words after it are the ones to complete.
-			cmd, out, errs := m.command(append([]string{"__complete", words[1], "--data", m.dir + "/data"}, words[2:]...)...)
+			cmd, out, errs := sb.command(append([]string{"__complete", words[1], "--data", sb.dir + "/data"},
+				words[2:]...)...)
 			_ = cmd.Run()
 			got = result{cmd.ProcessState.ExitCode(), out.String(), errs.String()}
 		} else {
-			got = m.must(x.code, words...)
+			got = sb.mustRun(x.code, words...)
 		}
 		if x.want == "applied" {
-			got = m.must(ExitOK, "outcome", "once")
+			got = sb.mustRun(ExitOK, "outcome", "once")
 		}
 		if !strings.Contains(got.out+got.err, x.want) {
-			m.t.Errorf("paxosctl %s: %q is missing: %v", x.line, x.want, got)
+			sb.t.Errorf("paxosctl %s: %q is missing: %v", x.line, x.want, got)
 		}
 	}
 	self, err := os.Executable()
 	if err != nil {
-		m.t.Fatal(err)
+		sb.t.Fatal(err)
 	}
 	begun := time.Now()
-	if got := m.must(ExitConflict, "lock", "x", "--ttl", "2s", "--", "sh", "-c", `"$0" lease revoke --data "$1" "$PAXOS_LEASE" >&2; sleep 60`, self, m.dir+"/data"); !strings.Contains(got.err, "was lost") || time.Since(begun) > 20*time.Second {
-		m.t.Errorf("a lock that is lost, after %v: %v", time.Since(begun), got)
+	if got := sb.mustRun(ExitConflict, "lock", "x", "--ttl", "2s", "--", "sh", "-c",
+		`"$0" lease revoke --data "$1" "$PAXOS_LEASE" >&2; sleep 60`, self, sb.dir+"/data"); !strings.Contains(got.err,
+		"was lost") || time.Since(begun) > 20*time.Second {
+		sb.t.Errorf("a lock that is lost, after %v: %v", time.Since(begun), got)
 	}
 }

@@ -42,29 +42,31 @@ var neededArguments = map[string]string{
 	"local stop": "m1", "propose": "v",
 }
 
-// linesWith returns a command line for each command below cmd that has a flag.
-func linesWith(cmd *cobra.Command, flag string) (lines []string) {
+// commandLinesWithFlag returns a command line for each command below cmd that has a flag.
+func commandLinesWithFlag(cmd *cobra.Command, flag string) (lines []string) {
 	if name := strings.TrimPrefix(cmd.CommandPath(), "paxosctl "); cmd.Flags().Lookup(flag) != nil {
 		lines = append(lines, name+" "+neededArguments[name])
 	}
 	for _, sub := range cmd.Commands() {
 		if !sub.Hidden {
-			lines = append(lines, linesWith(sub, flag)...)
+			lines = append(lines, commandLinesWithFlag(sub, flag)...)
 		}
 	}
 	return lines
 }
 
-// stranger listens at all ports of a stopped local cluster in ./paxos-data.
+// stranger is a server of another cluster, which listens at all ports of a stopped local cluster in ./paxos-data.
 type stranger struct {
 	address  string
 	requests atomic.Int32
 	unnamed  atomic.Int32 // requests that did not name the stopped cluster
 }
 
+// newStranger changes to a new directory with a stopped local cluster and the files that neededArguments name, and
+// starts the stranger.
 func newStranger(t *testing.T) *stranger {
 	var backup strings.Builder
-	_, err := snapshot.Write(&backup, snapshot.Header{Cluster: paxos.ClusterID{8}, Slot: 1}, aState(t, 1))
+	_, err := snapshot.Write(&backup, snapshot.Header{Cluster: paxos.ClusterID{8}, Slot: 1}, newState(t, 1))
 	testutil.Must(t, err)
 	t.Chdir(t.TempDir())
 	t.Setenv("KUBECONFIG", "none")
@@ -109,12 +111,12 @@ func runBriefly(t *testing.T, line string) result {
 	return run(ctx, strings.NewReader(""), strings.Fields(line)...)
 }
 
-func TestTargetThatIsUnclearStopsEveryCommand(t *testing.T) {
+func TestAmbiguousClusterSelectionStopsEveryCommand(t *testing.T) {
 	s := newStranger(t)
 	for _, c := range []struct {
-		has, variables, flags string // has is a flag of the commands to try; "" tries only del
+		has, variables, flags string // has selects the commands with that flag; "" selects only del
 		code                  int
-		says                  string
+		wantText              string
 	}{
 		{"", "", "--data=", ExitUsage, "--data is empty"},
 		{"data", "PAXOS_DATA=", "", ExitUsage, "$PAXOS_DATA is empty"},
@@ -140,11 +142,11 @@ func TestTargetThatIsUnclearStopsEveryCommand(t *testing.T) {
 			}
 			lines := []string{"del k"}
 			if c.has != "" {
-				lines = linesWith(Commands(), c.has)
+				lines = commandLinesWithFlag(Commands(), c.has)
 			}
 			for _, line := range lines {
 				got := run(t.Context(), nil, strings.Fields(line+" "+c.flags)...)
-				if n := s.requests.Swap(0); n > 0 || got.code != c.code || !strings.Contains(got.err, c.says) {
+				if n := s.requests.Swap(0); n > 0 || got.code != c.code || !strings.Contains(got.err, c.wantText) {
 					t.Errorf("%s: %d requests, %v", line, n, got)
 				}
 			}
@@ -155,7 +157,7 @@ func TestTargetThatIsUnclearStopsEveryCommand(t *testing.T) {
 // runAll runs all commands that talk to a cluster at once. None may succeed.
 func runAll(t *testing.T, flags string) {
 	var group sync.WaitGroup
-	for _, line := range linesWith(Commands(), "kube") {
+	for _, line := range commandLinesWithFlag(Commands(), "kube") {
 		group.Go(func() {
 			if got := runBriefly(t, line+" --timeout=200ms "+flags); got.code == ExitOK && got.out != "" {
 				t.Errorf("%s %s: %v", line, flags, got)
@@ -165,7 +167,7 @@ func runAll(t *testing.T, flags string) {
 	group.Wait()
 }
 
-func TestStoppedTargetIsNotConfusedWithAnotherCluster(t *testing.T) {
+func TestStoppedClusterIsNotConfusedWithAnother(t *testing.T) {
 	s := newStranger(t)
 	runAll(t, "--data=paxos-data")
 	t.Setenv("PAXOS_FOO", "names no cluster")
@@ -176,7 +178,7 @@ func TestStoppedTargetIsNotConfusedWithAnotherCluster(t *testing.T) {
 	}
 }
 
-func TestTargetIsNamedByItsIDAtOtherAddresses(t *testing.T) {
+func TestRequestsCarryTheClusterIDOfTheDataDirectory(t *testing.T) {
 	s := newStranger(t)
 	runAll(t, "--data=paxos-data/data/m1 --endpoints="+s.address)
 	t.Setenv("PAXOS_DATA", "paxos-data")
@@ -186,19 +188,19 @@ func TestTargetIsNamedByItsIDAtOtherAddresses(t *testing.T) {
 	}
 }
 
-func TestTargetOfAcceptorsAloneIsNotMixedWithTheDefault(t *testing.T) {
+func TestAcceptorsFlagIgnoresTheDefaultCluster(t *testing.T) {
 	s := newStranger(t)
-	at := answers(t, http.StatusOK, client.Members{})
+	at := serveJSON(t, http.StatusOK, client.Members{})
 	if got := runBriefly(t, "status --acceptors="+at); s.requests.Load() > 0 || strings.Contains(got.out, "m1") {
 		t.Errorf("the stranger got %d requests: %v", s.requests.Load(), got)
 	}
 }
 
-func TestTargetThatIsBlankIsNotAClusterWithAnID(t *testing.T) {
+func TestBlankDataDirectoryRejectsAnInitialisedCluster(t *testing.T) {
 	t.Chdir(t.TempDir())
 	testutil.Must(t, os.WriteFile("LOCK", nil, 0o600))
 	for id, want := range map[paxos.ClusterID]int{{}: ExitOK, {7}: ExitConflict} {
-		at := answers(t, http.StatusOK, client.Members{Lineage: paxos.Lineage{Cluster: id}})
+		at := serveJSON(t, http.StatusOK, client.Members{Lineage: paxos.Lineage{Cluster: id}})
 		if got := run(t.Context(), nil, "members", "--data=.", "--endpoints", at); got.code != want {
 			t.Errorf("cluster %v: %v", id, got)
 		}

@@ -13,20 +13,20 @@ import (
 
 func TestALocalClusterSpeaksTLS(t *testing.T) {
 	t.Parallel()
-	m := newMachine(t)
-	up := []string{"local", "up", "--detach", "--port-offset", m.offset, "--allow-unsafe-filesystem"}
-	if got := m.must(ExitOK, append(up, "--tls")...); !strings.Contains(got.out, "https://127.0.0.1:") ||
+	sb := newSandbox(t)
+	up := []string{"local", "up", "--detach", "--port-offset", sb.offset, "--allow-unsafe-filesystem"}
+	if got := sb.mustRun(ExitOK, append(up, "--tls")...); !strings.Contains(got.out, "https://127.0.0.1:") ||
 		!strings.Contains(got.err, "curl -s --cacert ") {
-		t.Errorf("it is not told that the nodes speak TLS: %v", got)
+		t.Errorf("the output does not say that the nodes use TLS: %v", got)
 	}
-	m.must(ExitConflict, append(up, "--tls=false")...)
-	m.must(ExitOK, "put", "color", "green")
-	if got := m.must(ExitOK, "status"); strings.Contains(got.out, "silent") {
+	sb.mustRun(ExitConflict, append(up, "--tls=false")...)
+	sb.mustRun(ExitOK, "put", "color", "green")
+	if got := sb.mustRun(ExitOK, "status"); strings.Contains(got.out, "silent") {
 		t.Errorf("nodes that gossip names are not asked over TLS: %v", got)
 	}
-	m.must(ExitOK, "backup", filepath.Join(m.dir, "a.backup")) // for operators only
+	sb.mustRun(ExitOK, "backup", filepath.Join(sb.dir, "a.backup")) // for operators only
 
-	c, err := m.cluster()
+	c, err := sb.cluster()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -35,7 +35,7 @@ func TestALocalClusterSpeaksTLS(t *testing.T) {
 		!strings.Contains(got.err, "--tls-ca FILE") {
 		t.Errorf("without TLS: %v", got)
 	}
-	directory := certs.Directory(filepath.Join(m.dir, "data", "certs"))
+	directory := certs.Directory(filepath.Join(sb.dir, "data", "certs"))
 	if got := run(t.Context(), nil, "get", "color", "--endpoints", at, "--tls-ca",
 		directory.AuthorityFile()); got.code != ExitDenied {
 		t.Errorf("without a credential: %v", got)
@@ -44,13 +44,13 @@ func TestALocalClusterSpeaksTLS(t *testing.T) {
 	if err != nil || time.Until(renewed.NotAfter) < 9*365*24*time.Hour {
 		t.Errorf("a renewed certificate ends at %v: %v", renewed.NotAfter, err)
 	}
-	m.must(ExitOK, "local", "kill", "acceptor1")
-	m.must(ExitOK, "local", "start", "acceptor1")
-	m.must(ExitOK, "local", "down")
-	m.must(ExitOK, up...)      // with TLS, as last time
+	sb.mustRun(ExitOK, "local", "kill", "acceptor1")
+	sb.mustRun(ExitOK, "local", "start", "acceptor1")
+	sb.mustRun(ExitOK, "local", "down")
+	sb.mustRun(ExitOK, up...)  // with TLS, as last time
 	const addresses = 10 + 2*2 // the nodes, and the front ends of two client services
-	if got := m.must(ExitOK, "local", "status"); strings.Count(got.out, "https://") != addresses {
+	if got := sb.mustRun(ExitOK, "local", "status"); strings.Count(got.out, "https://") != addresses {
 		t.Errorf("it does not speak TLS any more: %v", got)
 	}
-	m.must(ExitOK, "local", "down")
+	sb.mustRun(ExitOK, "local", "down")
 }

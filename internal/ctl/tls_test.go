@@ -17,9 +17,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// secured starts a fake client service that speaks only TLS, with the certificate of client1 in ./certs. It requires a
-// client certificate. Its gossip lists only itself, as host:port.
-func secured(t *testing.T) string {
+// startTLSService starts a fake client service that speaks only TLS, with the certificate of client1 in ./certs. It
+// requires a client certificate. Its gossip lists only itself, as host:port.
+func startTLSService(t *testing.T) string {
 	t.Helper()
 	own, err := tls.LoadX509KeyPair("certs/client1.crt", "certs/client1.key")
 	testutil.Must(t, err)
@@ -57,7 +57,7 @@ func TestCommandsSpeakTLSWhereTheClusterDoes(t *testing.T) {
 			t.Fatal(got)
 		}
 	}
-	plain, secure := answers(t, http.StatusOK, client.Written{Revision: 7}), secured(t)
+	plain, secure := serveJSON(t, http.StatusOK, client.Written{Revision: 7}), startTLSService(t)
 	const ca, own = "--tls-ca certs/ca.crt", "--tls-cert certs/user.alice.crt --tls-key certs/user.alice.key"
 	variables := map[string]string{"PAXOS_TLS_CA": "certs/ca.crt", "PAXOS_TLS_CERT": "certs/user.alice.crt",
 		"PAXOS_TLS_KEY": "certs/user.alice.key"}
@@ -65,7 +65,7 @@ func TestCommandsSpeakTLSWhereTheClusterDoes(t *testing.T) {
 		line      string
 		variables map[string]string
 		code      int
-		says      string
+		wantText  string
 	}{
 		{"put k v --endpoints " + secure + " " + ca + " " + own, nil, ExitOK, "REVISION"},
 		{"put k v --endpoints https://" + secure + " " + ca + " " + own, nil, ExitOK, "REVISION"},
@@ -93,9 +93,9 @@ func TestCommandsSpeakTLSWhereTheClusterDoes(t *testing.T) {
 			t.Setenv(name, x.variables[name])
 		}
 		got := run(t.Context(), nil, strings.Fields(x.line)...)
-		if got.code != x.code || !strings.Contains(got.out+got.err, x.says) {
+		if got.code != x.code || !strings.Contains(got.out+got.err, x.wantText) {
 			t.Errorf("%s, with %d variables: want exit code %d and %q\n%v",
-				x.line, len(x.variables), x.code, x.says, got)
+				x.line, len(x.variables), x.code, x.wantText, got)
 		}
 	}
 }

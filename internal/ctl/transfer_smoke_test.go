@@ -20,13 +20,13 @@ import (
 	"paxos/internal/ctl/transfer"
 )
 
-// filesWork tries export and import on a real cluster.
-func (m *machine) filesWork() {
-	m.t.Helper()
+// checkExportImport tries export and import on a real cluster.
+func (sb *sandbox) checkExportImport() {
+	sb.t.Helper()
 	var odd strings.Builder
 	w, err := keyfile.NewWriter(&odd, keyfile.JSONLines)
 	if err != nil {
-		m.t.Fatal(err)
+		sb.t.Fatal(err)
 	}
 	for _, text := range []string{"007", "=1+1", " a ", "a\nb", "a\r\nb", "\"", "a\x00b", "ação", "a//b", "../a"} {
 		_ = w.Write(keyfile.Entry{Key: "odd/" + text, Value: text})
@@ -34,108 +34,114 @@ func (m *machine) filesWork() {
 	}
 	_ = w.Write(keyfile.Entry{Key: "odd/"})
 	_ = w.Flush()
-	m.write("in.jsonl", odd.String())
-	m.must(ExitOK, "import", "in.jsonl")
-	m.must(ExitOK, "export", "--prefix", "odd/", "first.jsonl")
-	m.must(ExitOK, "export", "--prefix", "odd/", "first.csv")
+	sb.writeFile("in.jsonl", odd.String())
+	sb.mustRun(ExitOK, "import", "in.jsonl")
+	sb.mustRun(ExitOK, "export", "--prefix", "odd/", "first.jsonl")
+	sb.mustRun(ExitOK, "export", "--prefix", "odd/", "first.csv")
 	for _, file := range []string{"first.jsonl", "first.csv"} {
-		m.must(ExitOK, "del", "--prefix", "odd/")
-		if got := m.must(ExitOK, "import", "--dry-run", file); !strings.Contains(got.out, "21    21   0        0") {
-			m.t.Errorf("%v", got)
+		sb.mustRun(ExitOK, "del", "--prefix", "odd/")
+		if got := sb.mustRun(ExitOK, "import", "--dry-run", file); !strings.Contains(got.out, "21    21   0        0") {
+			sb.t.Errorf("%v", got)
 		}
-		m.must(ExitOK, "import", file)
-		if got := m.must(ExitOK, "export", "--prefix", "odd/"); got.out != m.read("first.jsonl") ||
+		sb.mustRun(ExitOK, "import", file)
+		if got := sb.mustRun(ExitOK, "export", "--prefix", "odd/"); got.out != sb.readFile("first.jsonl") ||
 			strings.Count(got.out, "\n") != 21 {
-			m.t.Errorf("by %s: %v", file, got)
+			sb.t.Errorf("by %s: %v", file, got)
 		}
 	}
-	m.must(ExitOK, "put", "odd/007", "7")
-	m.must(ExitOK, "del", "odd/")
-	if got := m.must(ExitOK, "import", "--dry-run", "first.csv"); !strings.Contains(got.out, "21    1    1        19") {
-		m.t.Errorf("%v", got)
+	sb.mustRun(ExitOK, "put", "odd/007", "7")
+	sb.mustRun(ExitOK, "del", "odd/")
+	if got := sb.mustRun(ExitOK, "import", "--dry-run", "first.csv"); !strings.Contains(got.out,
+		"21    1    1        19") {
+		sb.t.Errorf("%v", got)
 	}
-	if got := m.must(ExitOK, "export"); strings.Contains(got.out, `"values/`) ||
-		!strings.Contains(m.must(ExitOK, "export", "--prefix", "values/").out, "teste123") {
-		m.t.Errorf("what the store alone writes: %v", got)
+	if got := sb.mustRun(ExitOK, "export"); strings.Contains(got.out, `"values/`) ||
+		!strings.Contains(sb.mustRun(ExitOK, "export", "--prefix", "values/").out, "teste123") {
+		sb.t.Errorf("keys below values/ must be exported only with --prefix: %v", got)
 	}
-	m.retriesImportOnce()
+	sb.checkImportResumes()
 }
 
-func (m *machine) write(name, text string) {
-	m.t.Helper()
-	if err := os.WriteFile(filepath.Join(m.dir, name), []byte(text), 0o644); err != nil {
-		m.t.Fatal(err)
+func (sb *sandbox) writeFile(name, text string) {
+	sb.t.Helper()
+	if err := os.WriteFile(filepath.Join(sb.dir, name), []byte(text), 0o644); err != nil {
+		sb.t.Fatal(err)
 	}
 }
 
-func (m *machine) read(name string) string {
-	m.t.Helper()
-	text, err := os.ReadFile(filepath.Join(m.dir, name))
+func (sb *sandbox) readFile(name string) string {
+	sb.t.Helper()
+	text, err := os.ReadFile(filepath.Join(sb.dir, name))
 	if err != nil {
-		m.t.Fatal(err)
+		sb.t.Fatal(err)
 	}
 	return string(text)
 }
 
-// retriesImportOnce loses the cluster in the middle of an import, changes what was imported, and imports again.
-func (m *machine) retriesImportOnce() {
-	m.t.Helper()
+// checkImportResumes cuts the connection in the middle of an import, changes some imported keys, and imports again. The
+// second import must not overwrite them.
+func (sb *sandbox) checkImportResumes() {
+	sb.t.Helper()
 	const blocks, answered, lost = 20, 5, 3
 	var text strings.Builder
 	for i := range blocks * transfer.BlockKeys {
 		fmt.Fprintf(&text, `{"key":"many/%05d","value":"%d"}`+"\n", i, i)
 	}
-	m.write("many.jsonl", text.String())
-	offset, err := strconv.Atoi(m.offset)
+	sb.writeFile("many.jsonl", text.String())
+	offset, err := strconv.Atoi(sb.offset)
 	if err != nil {
-		m.t.Fatal(err)
+		sb.t.Fatal(err)
 	}
 	service := &url.URL{Scheme: "http", Host: fmt.Sprintf("127.0.0.1:%d", 6001+offset)}
-	way := m.losing(service, answered, lost)
-	got := m.must(ExitUnknown, "import", "many.jsonl", "--endpoints", way.Listener.Addr().String(), "--timeout", "3s")
-	way.Close() // this waits for running requests
+	proxy := sb.startLossyProxy(service, answered, lost)
+	got := sb.mustRun(ExitUnknown, "import", "many.jsonl", "--endpoints", proxy.Listener.Addr().String(), "--timeout",
+		"3s")
+	proxy.Close() // this waits for running requests
 	if !strings.Contains(got.err, fmt.Sprintf("of %d keys are written", blocks*transfer.BlockKeys)) ||
 		!strings.Contains(got.err, "import the same file again") {
-		m.t.Errorf("%v", got)
+		sb.t.Errorf("%v", got)
 	}
-	there := strings.Fields(m.must(ExitOK, "get", "--prefix", "many/", "--keys-only", "-o", "value").out)
-	if len(there) == 0 || len(there) == blocks*transfer.BlockKeys || len(there)%transfer.BlockKeys != 0 {
-		m.t.Fatalf("%d keys are there", len(there))
+	imported := strings.Fields(sb.mustRun(ExitOK, "get", "--prefix", "many/", "--keys-only", "-o", "value").out)
+	if len(imported) == 0 || len(imported) == blocks*transfer.BlockKeys || len(imported)%transfer.BlockKeys != 0 {
+		sb.t.Fatalf("%d keys are there", len(imported))
 	}
-	for _, key := range []string{there[0], there[len(there)-1]} {
-		m.must(ExitOK, "put", key, "changed since")
+	for _, key := range []string{imported[0], imported[len(imported)-1]} {
+		sb.mustRun(ExitOK, "put", key, "changed since")
 	}
-	again := m.must(ExitOK, "import", "many.jsonl")
-	want := regexp.MustCompile(fmt.Sprintf(`\n%d +%d +%d `, blocks*transfer.BlockKeys, blocks*transfer.BlockKeys-len(there), len(there)))
+	again := sb.mustRun(ExitOK, "import", "many.jsonl")
+	want := regexp.MustCompile(fmt.Sprintf(`\n%d +%d +%d `, blocks*transfer.BlockKeys,
+		blocks*transfer.BlockKeys-len(imported), len(imported)))
 	if !want.MatchString(again.out) {
-		m.t.Errorf("want %s: %v", want, again)
+		sb.t.Errorf("want %s: %v", want, again)
 	}
-	count := func() int { return strings.Count(m.must(ExitOK, "export", "--prefix", "many/").out, "changed since") }
+	count := func() int {
+		return strings.Count(sb.mustRun(ExitOK, "export", "--prefix", "many/").out, "changed since")
+	}
 	if n := count(); n != 2 {
-		m.t.Errorf("%d keys that were changed since are as they were, want 2", n)
+		sb.t.Errorf("%d changed keys kept their new value, want 2", n)
 	}
-	if got := m.must(ExitOK, "get", "--prefix", "many/",
+	if got := sb.mustRun(ExitOK, "get", "--prefix", "many/",
 		"--count"); got.out != fmt.Sprintln(blocks*transfer.BlockKeys) {
-		m.t.Error(got)
+		sb.t.Error(got)
 	}
-	m.must(ExitOK, "import", "many.jsonl")
+	sb.mustRun(ExitOK, "import", "many.jsonl")
 	if n := count(); n != 0 {
-		m.t.Errorf("another import left %d keys as they were", n)
+		sb.t.Errorf("another import left %d keys as they were", n)
 	}
-	way = m.losing(service, answered, lost)
-	m.must(ExitUnknown, "import", "many.jsonl", "--endpoints", way.Listener.Addr().String(), "--timeout", "3s")
-	way.Close()
-	m.must(ExitOK, "del", "--prefix", "many/")
-	m.must(ExitOK, "import", "--anew", "many.jsonl")
-	if got := m.must(ExitOK, "get", "--prefix", "many/",
+	proxy = sb.startLossyProxy(service, answered, lost)
+	sb.mustRun(ExitUnknown, "import", "many.jsonl", "--endpoints", proxy.Listener.Addr().String(), "--timeout", "3s")
+	proxy.Close()
+	sb.mustRun(ExitOK, "del", "--prefix", "many/")
+	sb.mustRun(ExitOK, "import", "--anew", "many.jsonl")
+	if got := sb.mustRun(ExitOK, "get", "--prefix", "many/",
 		"--count"); got.out != fmt.Sprintln(blocks*transfer.BlockKeys) {
-		m.t.Errorf("imported anew: %v", got)
+		sb.t.Errorf("imported anew: %v", got)
 	}
 }
 
-// losing forwards requests until a given number of an import's blocks were answered. It loses the answers to some more
-// blocks, and then stops answering.
-func (m *machine) losing(service *url.URL, answered, lost int64) *httptest.Server {
+// startLossyProxy starts a proxy that forwards requests until answered blocks of an import have passed. It forwards
+// lost more blocks but drops their answers, and then drops all requests.
+func (sb *sandbox) startLossyProxy(service *url.URL, answered, lost int64) *httptest.Server {
 	var blocks atomic.Int64
 	pass := httputil.NewSingleHostReverseProxy(service)
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -157,6 +163,6 @@ func (m *machine) losing(service *url.URL, answered, lost int64) *httptest.Serve
 			panic(http.ErrAbortHandler)
 		}
 	}))
-	m.t.Cleanup(s.Close)
+	sb.t.Cleanup(s.Close)
 	return s
 }

@@ -18,11 +18,12 @@ import (
 	"paxos/test/support/ports"
 )
 
-// pages starts a fake service with one key on each page. It also returns the requests that the service gets.
-func pages(t *testing.T, keys ...client.KV) (at string, requests func() []string) {
+// startPagedService starts a fake service with one key on each page. It also returns the requests that the service
+// gets.
+func startPagedService(t *testing.T, keys ...client.KV) (at string, requests func() []string) {
 	var lock sync.Mutex
-	var asked []string
-	at = made(t, func(w http.ResponseWriter, r *http.Request) {
+	var seen []string
+	at = startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasPrefix(r.URL.Path, "/kv/"+kv.Lasting.Key("")) {
 			_ = json.NewEncoder(w).Encode(client.Keys{Freshness: client.Freshness{Revision: 7, SessionToken: "07"}})
 			return
@@ -30,26 +31,26 @@ func pages(t *testing.T, keys ...client.KV) (at string, requests func() []string
 		query := r.URL.Query()
 		lock.Lock()
 		defer lock.Unlock()
-		asked = append(asked, strings.TrimSpace(query.Get("page")+" "+query.Get("consistency")+" "+
+		seen = append(seen, strings.TrimSpace(query.Get("page")+" "+query.Get("consistency")+" "+
 			r.Header.Get(client.HeaderToken)))
 		i := len(query.Get("page"))
 		answer := client.Keys{Keys: []client.KV{keys[i]}, Count: 2,
 			Freshness: client.Freshness{Revision: paxos.Number(7 + i), SessionToken: "07"}}
 		if query.Has("keys_only") {
 			answer.Keys[0].Value = nil
-			asked[len(asked)-1] += " names"
+			seen[len(seen)-1] += " names"
 		}
 		if i < len(keys)-1 {
 			answer.Page = strings.Repeat("p", i+1)
 		}
 		_ = json.NewEncoder(w).Encode(answer)
 	})
-	return at, func() []string { lock.Lock(); defer lock.Unlock(); return asked }
+	return at, func() []string { lock.Lock(); defer lock.Unlock(); return seen }
 }
 
 func TestExportReadsOneRevision(t *testing.T) {
 	lease := kv.LeaseID(0xab)
-	at, requests := pages(t, client.KV{Key: "a", Value: text("1")},
+	at, requests := startPagedService(t, client.KV{Key: "a", Value: strPtr("1")},
 		client.KV{Key: "b", ValueBase64: []byte{0xff}, Lease: &lease})
 	got := run(t.Context(), nil, "export", "--prefix", "a", "--endpoints", at)
 	if got.code != ExitOK || got.out != `{"key":"a","value":"1","first":true}`+"\n"+
@@ -67,13 +68,13 @@ func TestExportReadsOneRevision(t *testing.T) {
 	}
 }
 
-// The export also requests at most one page of their values.
+// The export also requests the values of at most one page of those keys.
 func TestExportOmitsTheStoresOwnKeysUnlessNamed(t *testing.T) {
 	var keys []client.KV
 	for _, key := range []string{"a", "locks/1", "locks/2", "locks/3", "m", "values/1"} {
-		keys = append(keys, client.KV{Key: key, Value: text("1")})
+		keys = append(keys, client.KV{Key: key, Value: strPtr("1")})
 	}
-	at, requests := pages(t, keys...)
+	at, requests := startPagedService(t, keys...)
 	if got := run(t.Context(), nil, "export", "--endpoints", at); got.out !=
 		`{"key":"a","value":"1","first":true}`+"\n"+`{"key":"m","value":"1","last":true}`+"\n" {
 		t.Error(got)
@@ -82,7 +83,7 @@ func TestExportOmitsTheStoresOwnKeysUnlessNamed(t *testing.T) {
 		"pppp session 07 names", "pppp session 07", "ppppp session 07"}, requests()); diff != "" {
 		t.Error(diff)
 	}
-	at, _ = pages(t, keys[1:4]...)
+	at, _ = startPagedService(t, keys[1:4]...)
 	if got := run(t.Context(), nil, "export", "--endpoints", at, "--prefix", "locks/"); strings.Count(got.out,
 		`"locks/`) != 3 {
 		t.Error(got)
@@ -108,7 +109,7 @@ func TestExportReplacesAFileOnlyWhenComplete(t *testing.T) {
 	if err := os.Symlink(path, link); err != nil {
 		t.Fatal(err)
 	}
-	at, _ := pages(t, client.KV{Key: "a", Value: text("1")})
+	at, _ := startPagedService(t, client.KV{Key: "a", Value: strPtr("1")})
 	read := func() string {
 		b, err := os.ReadFile(path)
 		if err != nil {
@@ -116,7 +117,7 @@ func TestExportReplacesAFileOnlyWhenComplete(t *testing.T) {
 		}
 		return string(b)
 	}
-	forgets := made(t, func(w http.ResponseWriter, r *http.Request) {
+	compacting := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		if !r.URL.Query().Has("page") {
 			_ = json.NewEncoder(w).Encode(client.Keys{Page: "p", Freshness: client.Freshness{Revision: 7}})
 			return
@@ -125,7 +126,8 @@ func TestExportReplacesAFileOnlyWhenComplete(t *testing.T) {
 		w.WriteHeader(http.StatusGone)
 		_ = json.NewEncoder(w).Encode(client.Problem{Type: "urn:paxos:compacted"})
 	})
-	if got := run(t.Context(), nil, "export", link, "--overwrite", "--endpoints", forgets); got.code != ExitNotFound ||
+	if got := run(t.Context(), nil, "export", link, "--overwrite", "--endpoints",
+		compacting); got.code != ExitNotFound ||
 		!strings.Contains(got.err, "revision 7 was compacted during the export, which is incomplete\nexport again") ||
 		read() != "old" {
 		t.Errorf("%q, %v", read(), got)
@@ -151,7 +153,7 @@ func TestExportReplacesAFileOnlyWhenComplete(t *testing.T) {
 func TestImportSendsNoRequestForAnInvalidFile(t *testing.T) {
 	lines := func(lines ...string) string { return strings.Join(lines, "\n") + "\n" }
 	a, b := `{"key":"a","value":"1"}`, `{"key":"b","value":"2"}`
-	for _, x := range []struct{ about, text, flags, says string }{
+	for _, x := range []struct{ name, text, flags, wantText string }{
 		{"a key that comes twice", lines(b, a, "", b), "", `line 4: the key "b" is in line 1 too`},
 		{"a key of the store's own", lines(a, `{"key":"values/1","value":"1"}`), "",
 			`line 2: keys that begin with "values/"`},
@@ -168,9 +170,9 @@ func TestImportSendsNoRequestForAnInvalidFile(t *testing.T) {
 	} {
 		got := run(t.Context(), strings.NewReader(x.text),
 			append([]string{"import", "-", "--endpoints", ports.Closed(t)}, strings.Fields(x.flags)...)...)
-		if got.code != ExitUsage || !strings.Contains(got.err, x.says) || got.out != "" ||
+		if got.code != ExitUsage || !strings.Contains(got.err, x.wantText) || got.out != "" ||
 			strings.Count(got.err, "\n") != 2 {
-			t.Errorf("%s: want %q: %v", x.about, x.says, got)
+			t.Errorf("%s: want %q: %v", x.name, x.wantText, got)
 		}
 	}
 	if got := run(t.Context(), nil, "import", filepath.Join(t.TempDir(), "nothing.csv")); got.code != ExitNotFound ||
@@ -191,8 +193,8 @@ func TestImportSendsNoRequestForAnInvalidFile(t *testing.T) {
 func TestImportChecksLimitsBeforeItWrites(t *testing.T) {
 	var lock sync.Mutex
 	var keys []string
-	at := made(t, func(w http.ResponseWriter, r *http.Request) {
-		if r.Header.Get("Upgrade") != "" || r.URL.Path == "/kv" { // the last release knows no command restore
+	at := startServer(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("Upgrade") != "" || r.URL.Path == "/kv" { // the previous release lacks the restore command
 			w.WriteHeader(http.StatusBadRequest)
 			return
 		}

@@ -27,7 +27,7 @@ func TestRefusalNamesTheArgumentAsTyped(t *testing.T) {
 
 // The service's error speaks of a command, which a user would take for the program that ran under the lock.
 func TestLostLockMessageMentionsNoCommand(t *testing.T) {
-	at := made(t, func(w http.ResponseWriter, r *http.Request) {
+	at := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case strings.HasPrefix(r.URL.Path, "/lease/"):
 			w.Header().Set("Content-Type", "application/problem+json")

@@ -12,11 +12,11 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// learnerAndClient returns the address of a server that is both learner1 and client1. It has these answers by path,
-// and refuses other paths.
-func learnerAndClient(t *testing.T, answers map[string]string) string {
+// serveLearnerAndClient returns the address of a server that is both learner1 and client1. It has these answers by
+// path, and refuses other paths.
+func serveLearnerAndClient(t *testing.T, answers map[string]string) string {
 	t.Helper()
-	return made(t, func(w http.ResponseWriter, r *http.Request) {
+	return startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		switch answer, ok := answers[r.URL.Path]; {
 		case r.URL.Path == "/gossip/nodes":
 			fmt.Fprintf(w, `{"members":[{"id":"learner1","role":"learner","rest":%q,"state":"alive"}]}`, r.Host)
@@ -28,8 +28,8 @@ func learnerAndClient(t *testing.T, answers map[string]string) string {
 	})
 }
 
-// votedAnswers has three applied slots. Slot 1 also has a vote that was not chosen.
-func votedAnswers() map[string]string {
+// appliedSlotResponses has three applied slots. Slot 1 also has a vote that was not chosen.
+func appliedSlotResponses() map[string]string {
 	return map[string]string{
 		"/get-responses": `{"responses":[{"learner":"learner1","slot":"1"},{"learner":"learner1","slot":"2"},
 			{"learner":"learner1","slot":"3","position":1},{"learner":"learner1","slot":"3","position":2}]}`,
@@ -46,7 +46,7 @@ func votedAnswers() map[string]string {
 func TestResponsesAndLogsShowTheValuesOfTheAppliedBallot(t *testing.T) {
 	t.Parallel()
 	const put, hidden = `put "\xff" "\x1bb"`, "(you may not read it)"
-	at := learnerAndClient(t, votedAnswers())
+	at := serveLearnerAndClient(t, appliedSlotResponses())
 	for line, ends := range map[string][]string{
 		"responses":                    {"VALUE", put, hidden, `send "second"`, "(its slot has txn (+2 more))"},
 		"logs --values --role learner": {"value: " + put, "value: " + hidden, "value: txn (+2 more)"},
@@ -68,9 +68,9 @@ func TestResponsesAndLogsShowTheValuesOfTheAppliedBallot(t *testing.T) {
 
 func TestResponsesSayWhyValuesAreMissing(t *testing.T) {
 	t.Parallel()
-	answers := votedAnswers()
+	answers := appliedSlotResponses()
 	delete(answers, "/ui/api/values")
-	got := run(t.Context(), nil, "responses", "--endpoints", learnerAndClient(t, answers))
+	got := run(t.Context(), nil, "responses", "--endpoints", serveLearnerAndClient(t, answers))
 	if got.code != ExitOK || strings.Count(got.out, "learner1") != 4 ||
 		!strings.Contains(got.err, "values are missing: ") || !strings.Contains(got.err, "401") {
 		t.Error(got)
@@ -82,12 +82,12 @@ func TestLogsFollowReportsEachChangeOfANodeOnce(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), testutil.Patience)
 	defer cancel()
 	starts := []string{"A", "", "", "A", "B"} // one for each poll; "" means no answer
-	var looks atomic.Int32
+	var polls atomic.Int32
 	since := make(chan string, len(starts))
-	node := made(t, func(w http.ResponseWriter, r *http.Request) {
+	node := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Query().Has("follow") {
 			since <- r.URL.Query().Get("since")
-		} else if n := int(looks.Add(1)) - 1; n >= len(starts) {
+		} else if n := int(polls.Add(1)) - 1; n >= len(starts) {
 			cancel()
 			<-r.Context().Done()
 		} else if starts[n] == "" {
@@ -96,13 +96,13 @@ func TestLogsFollowReportsEachChangeOfANodeOnce(t *testing.T) {
 			fmt.Fprintf(w, `{"node":"learner1","start":%q,"last":"9"}`, starts[n])
 		}
 	})
-	got := run(ctx, nil, "logs", "--follow", "--limit", "0", "--endpoints", gossipOf(t, "learner1", "learner", node))
+	got := run(ctx, nil, "logs", "--follow", "--limit", "0", "--endpoints", serveMember(t, "learner1", "learner", node))
 	silent, rest, _ := strings.Cut(got.err, "\n")
 	if !strings.HasPrefix(silent, "learner1 does not answer: ") ||
 		rest != "learner1 is back\nlearner1 has restarted\n" {
 		t.Fatal(got)
 	}
-	if asked := <-since + " " + <-since + " " + <-since; asked != "9 9 0" {
-		t.Errorf("events were asked for after %s; want none of the past, and all of the new start", asked)
+	if cursors := <-since + " " + <-since + " " + <-since; cursors != "9 9 0" {
+		t.Errorf("events were asked for after %s; want none of the past, and all of the new start", cursors)
 	}
 }

@@ -9,10 +9,10 @@ import (
 	"paxos/paxos"
 )
 
-func TestEndpointsAreReadAsEnvFilesLeaveThem(t *testing.T) {
+func TestEndpointsTolerateQuotesAndCarriageReturns(t *testing.T) {
 	t.Chdir(t.TempDir())
 	var puts []string
-	list := "\"127.0.0.1:1\r\n" + made(t, pathClient(&puts)) + "\"\r"
+	list := "\"127.0.0.1:1\r\n" + startServer(t, kvPathHandler(&puts)) + "\"\r"
 	t.Setenv("PAXOS_ENDPOINTS", list)
 	t.Setenv("PAXOS_USER", "\r")
 	t.Setenv("PAXOS_TLS_CA", `""`)
@@ -26,7 +26,7 @@ func TestEndpointsAreReadAsEnvFilesLeaveThem(t *testing.T) {
 func TestMisspeltVariableIsNamedAndNeverMeansPlainHTTP(t *testing.T) {
 	t.Chdir(t.TempDir())
 	var puts []string
-	at := made(t, pathClient(&puts))
+	at := startServer(t, kvPathHandler(&puts))
 	t.Setenv("PAXOS_TLS_CA_FILE", "ca.crt")
 	got := run(t.Context(), nil, "put", "k", "v", "--endpoints", at)
 	if got.code != ExitUsage || len(puts) > 0 || !strings.Contains(got.err, "the nearest is PAXOS_TLS_CA)") {
@@ -42,7 +42,7 @@ func TestInitNamesListsThatDiffer(t *testing.T) {
 	var addresses []string
 	for id, list := range map[paxos.NodeID][]paxos.NodeID{"a": {"a", "b"}, "b": {"b", "a", "c"}, "c": {"a", "b", "c"}} {
 		h := client.Health{Node: id, Role: paxos.AcceptorRole, Status: "waiting", Acceptors: list}
-		addresses = append(addresses, answers(t, http.StatusOK, h))
+		addresses = append(addresses, serveJSON(t, http.StatusOK, h))
 	}
 	got := run(t.Context(), nil, "init", "--endpoints", addresses[0], "--acceptors", strings.Join(addresses, ","))
 	if got.code != ExitConflict || !strings.Contains(got.err, "a has [a, b]; b, c have [a, b, c]") ||
@@ -54,7 +54,8 @@ func TestInitNamesListsThatDiffer(t *testing.T) {
 func TestHintKeepsTheFlagsOfNodes(t *testing.T) {
 	t.Chdir(t.TempDir())
 	const hint = "nothing was changed; start m1 with --join and a new machine's gossip address, such as HOST:16001"
-	at := answers(t, http.StatusConflict, client.Problem{Type: "urn:paxos:machine-alone", Detail: "alone", Hint: hint})
+	at := serveJSON(t, http.StatusConflict,
+		client.Problem{Type: "urn:paxos:machine-alone", Detail: "alone", Hint: hint})
 	if got := run(t.Context(), nil, "member", "add", "m2", "--endpoints", at); !strings.Contains(got.err, hint) {
 		t.Errorf("%+v", got)
 	}

@@ -17,16 +17,16 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// volume returns a test's number of keys: long with PAXOS_LONG, otherwise a hundredth of it.
-func volume(long int) int {
+// scaledKeyCount returns long if PAXOS_LONG is set, and otherwise a hundredth of it.
+func scaledKeyCount(long int) int {
 	if testutil.Long() {
 		return long
 	}
 	return long / 100
 }
 
-// keysFile writes keys with values of 256 bytes, as export does.
-func (m *machine) keysFile(keys int) (name string) {
+// writeKeysFile writes keys with values of 256 bytes, as export does.
+func (sb *sandbox) writeKeysFile(keys int) (name string) {
 	var text bytes.Buffer
 	random, value := rand.NewChaCha8([32]byte{}), make([]byte, 192)
 	marks := map[int]string{0: `,"first":true`, keys - 1: `,"last":true`}
@@ -34,40 +34,40 @@ func (m *machine) keysFile(keys int) (name string) {
 		_, _ = random.Read(value) // never fails
 		fmt.Fprintf(&text, `{"key":"k/%07d","value":%q%s}`+"\n", i, base64.StdEncoding.EncodeToString(value), marks[i])
 	}
-	name = filepath.Join(m.dir, "keys.jsonl")
-	testutil.Must(m.t, os.WriteFile(name, text.Bytes(), 0o600))
+	name = filepath.Join(sb.dir, "keys.jsonl")
+	testutil.Must(sb.t, os.WriteFile(name, text.Bytes(), 0o600))
 	return name
 }
 
-// timed runs a command that must succeed, and prints how long it took.
-func (m *machine) timed(keys int, args ...string) {
-	m.t.Helper()
+// runTimed runs a command that must succeed, and prints how long it took.
+func (sb *sandbox) runTimed(keys int, args ...string) {
+	sb.t.Helper()
 	begun := time.Now()
-	m.must(ExitOK, args...)
-	m.t.Logf("%s %s, %d keys: %v", args[0], filepath.Base(args[1]), keys, time.Since(begun).Round(time.Millisecond))
+	sb.mustRun(ExitOK, args...)
+	sb.t.Logf("%s %s, %d keys: %v", args[0], filepath.Base(args[1]), keys, time.Since(begun).Round(time.Millisecond))
 }
 
 // keyDigests returns a digest of each key in the store, with its value, revisions and lease.
-func (m *machine) keyDigests() (digests [][sha256.Size]byte) {
-	m.t.Helper()
-	for k, err := range m.connect().GetPrefix(m.t.Context(), "") {
-		encoded, unfit := json.Marshal(k)
-		testutil.Must(m.t, err, unfit)
+func (sb *sandbox) keyDigests() (digests [][sha256.Size]byte) {
+	sb.t.Helper()
+	for k, err := range sb.connect().GetPrefix(sb.t.Context(), "") {
+		encoded, encodeErr := json.Marshal(k)
+		testutil.Must(sb.t, err, encodeErr)
 		digests = append(digests, sha256.Sum256(encoded))
 	}
 	return digests
 }
 
-func TestManyKeysComeBackFromABackup(t *testing.T) {
+func TestBackupRoundTripsManyKeys(t *testing.T) {
 	t.Parallel()
-	m, keys := newMachine(t), volume(1_000_000)
-	m.up()
-	m.must(ExitOK, "import", m.keysFile(keys))
-	want, backup := m.keyDigests(), filepath.Join(m.dir, "x.backup")
-	m.timed(keys, "backup", backup)
-	m.blank()
-	m.timed(keys, "restore", backup)
-	got := m.keyDigests()
+	sb, keys := newSandbox(t), scaledKeyCount(1_000_000)
+	sb.up()
+	sb.mustRun(ExitOK, "import", sb.writeKeysFile(keys))
+	want, backup := sb.keyDigests(), filepath.Join(sb.dir, "x.backup")
+	sb.runTimed(keys, "backup", backup)
+	sb.restartBlank()
+	sb.runTimed(keys, "restore", backup)
+	got := sb.keyDigests()
 	if len(want) != keys || len(got) != keys {
 		t.Fatalf("of %d keys %d were stored, and %d came back", keys, len(want), len(got))
 	}
@@ -78,20 +78,20 @@ func TestManyKeysComeBackFromABackup(t *testing.T) {
 	}
 }
 
-func TestManyKeysComeBackFromExports(t *testing.T) {
+func TestExportRoundTripsManyKeys(t *testing.T) {
 	t.Parallel()
-	m, keys := newMachine(t), volume(100_000)
-	m.up()
-	first := m.keysFile(keys)
-	csv, last := filepath.Join(m.dir, "keys.csv"), filepath.Join(m.dir, "last.jsonl")
-	m.timed(keys, "import", first)
-	m.timed(keys, "export", csv)
-	m.must(ExitOK, "del", "k/", "--prefix")
-	m.timed(keys, "import", csv)
-	m.timed(keys, "export", last)
+	sb, keys := newSandbox(t), scaledKeyCount(100_000)
+	sb.up()
+	first := sb.writeKeysFile(keys)
+	csv, last := filepath.Join(sb.dir, "keys.csv"), filepath.Join(sb.dir, "last.jsonl")
+	sb.runTimed(keys, "import", first)
+	sb.runTimed(keys, "export", csv)
+	sb.mustRun(ExitOK, "del", "k/", "--prefix")
+	sb.runTimed(keys, "import", csv)
+	sb.runTimed(keys, "export", last)
 	want, err := os.ReadFile(first)
-	got, unread := os.ReadFile(last)
-	testutil.Must(t, err, unread)
+	got, readErr := os.ReadFile(last)
+	testutil.Must(t, err, readErr)
 	if !bytes.Equal(got, want) {
 		t.Errorf("%d bytes were imported, and %d others exported", len(want), len(got))
 	}

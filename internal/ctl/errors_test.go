@@ -17,17 +17,18 @@ import (
 
 func TestErrorsAreJSONWithJSONOutput(t *testing.T) {
 	t.Chdir(t.TempDir())
-	kv := client.KV{Key: "a", Value: text("7"), Mod: 5}
-	changed := client.Problem{Type: "urn:paxos:condition-failed", Title: "Precondition Failed", Detail: "it is not so", Current: &kv}
+	kv := client.KV{Key: "a", Value: strPtr("7"), Mod: 5}
+	changed := client.Problem{Type: "urn:paxos:condition-failed", Title: "Precondition Failed", Detail: "it is not so",
+		Current: &kv}
 	for _, x := range []struct {
 		line, at string
 		want     cli.Problem // its texts are matched as substrings
 	}{
-		{"put --if-missing a 8 -o json", answers(t, 412, changed),
+		{"put --if-missing a 8 -o json", serveJSON(t, 412, changed),
 			cli.Problem{Problem: client.Problem{Type: "urn:paxos:condition-failed", Detail: "it is not so",
 				Hint: "it is 7, at revision 5", Current: &kv}, Title: "Precondition Failed", Status: 412,
 				Exit: ExitConflict}},
-		{"get --prefix a --timeout 300ms -o ndjson", refuses(t, 503, "no-quorum", "no quorum"),
+		{"get --prefix a --timeout 300ms -o ndjson", serveProblem(t, 503, "no-quorum", "no quorum"),
 			cli.Problem{Problem: client.Problem{Type: "urn:paxos:no-quorum", Detail: "no quorum"},
 				Status: 503, Exit: ExitUnavailable}},
 		{"get a --timeout 300ms --output=json", ports.Closed(t),
@@ -40,32 +41,38 @@ func TestErrorsAreJSONWithJSONOutput(t *testing.T) {
 			cli.Problem{Problem: client.Problem{Type: "urn:paxosctl:usage", Detail: "--nonsense"}, Exit: ExitUsage}},
 		{"get a -ojson --nonsense", ports.Closed(t),
 			cli.Problem{Problem: client.Problem{Type: "urn:paxosctl:usage", Detail: "--nonsense"}, Exit: ExitUsage}},
-		{"send -o json v", answers(t, 504,
-			client.Problem{Type: "urn:paxos:unknown", Detail: "nobody knows", Session: &session, Sequence: &sequence}),
+		{"send -o json v", serveJSON(t, 504,
+			client.Problem{Type: "urn:paxos:unknown", Detail: "nobody knows", Session: &testSession,
+				Sequence: &testSequence}),
 			cli.Problem{Problem: client.Problem{Type: "urn:paxos:unknown", Detail: "nobody knows",
 				Hint: "paxosctl burn 00000000000000ab/3"}, Status: 504, Exit: ExitUnknown}},
 	} {
 		got := run(t.Context(), nil, append(strings.Fields(x.line), "--endpoints", x.at)...)
-		var said map[string]cli.Problem
-		err := json.Unmarshal([]byte(got.err), &said)
-		p := said["error"]
-		if err != nil || p.Type != x.want.Type || p.Status != x.want.Status || p.Exit != x.want.Exit || got.code != x.want.Exit || p.Title != x.want.Title ||
-			!strings.Contains(p.Detail, x.want.Detail) || !strings.Contains(p.Hint, x.want.Hint) || (p.Current == nil) != (x.want.Current == nil) {
+		var report map[string]cli.Problem
+		err := json.Unmarshal([]byte(got.err), &report)
+		p := report["error"]
+		if err != nil || p.Type != x.want.Type || p.Status != x.want.Status || p.Exit != x.want.Exit ||
+			got.code != x.want.Exit || p.Title != x.want.Title ||
+			!strings.Contains(p.Detail, x.want.Detail) || !strings.Contains(p.Hint, x.want.Hint) ||
+			(p.Current == nil) != (x.want.Current == nil) {
 			t.Errorf("%s: %v, want %+v: %v", x.line, err, x.want, got)
 		}
 	}
-	if got := run(t.Context(), nil, "lock", "x", "--nonsense", "--", "curl", "-o", "json"); strings.Contains(got.err, "{") {
-		t.Errorf("what follows -- is another program's: %v", got)
+	got := run(t.Context(), nil, "lock", "x", "--nonsense", "--", "curl", "-o", "json")
+	if strings.Contains(got.err, "{") {
+		t.Errorf("-o json after -- was taken as a flag of paxosctl: %v", got)
 	}
 }
 
-func TestHintsCanBeFollowed(t *testing.T) {
+func TestHintsNameOnlyFlagsOfTheCommand(t *testing.T) {
 	t.Chdir(t.TempDir())
 	hint := "ask again, wait longer with ?timeout=, or take an older answer with ?consistency=stale"
-	at := answers(t, 503, client.Problem{Type: "urn:paxos:no-quorum", Detail: "no quorum", Hint: hint})
-	alone := answers(t, 503, client.Problem{Type: "urn:paxos:no-quorum", Detail: "no quorum", Hint: "start acceptors, or take an older answer with ?consistency=stale"})
+	at := serveJSON(t, 503, client.Problem{Type: "urn:paxos:no-quorum", Detail: "no quorum", Hint: hint})
+	alone := serveJSON(t, 503, client.Problem{Type: "urn:paxos:no-quorum", Detail: "no quorum",
+		Hint: "start acceptors, or take an older answer with ?consistency=stale"})
 	for _, x := range []struct{ line, at, want string }{
-		{"get a", at, "no quorum\nask again, wait longer with --timeout, or take an older answer with --consistency stale\n"},
+		{"get a", at,
+			"no quorum\nask again, wait longer with --timeout, or take an older answer with --consistency stale\n"},
 		{"compact --keep 3", at, "no quorum\nask again, wait longer with --timeout\n"},
 		{"lock --show l", alone, "no quorum\nstart acceptors\n"},
 		{"lease list", alone, "no quorum\nstart acceptors\n"},
@@ -75,7 +82,8 @@ func TestHintsCanBeFollowed(t *testing.T) {
 			t.Errorf("%s: %v\nwant %s", x.line, got, x.want)
 		}
 	}
-	if got := run(t.Context(), nil, "put", "", "x", "--endpoints", at); got.code != ExitUsage || !strings.HasSuffix(got.err, "see --help\n") {
+	if got := run(t.Context(), nil, "put", "", "x", "--endpoints", at); got.code != ExitUsage ||
+		!strings.HasSuffix(got.err, "see --help\n") {
 		t.Errorf("no key: %v", got)
 	}
 }
@@ -83,11 +91,11 @@ func TestHintsCanBeFollowed(t *testing.T) {
 func TestWatchThatNeverOpensIsReported(t *testing.T) {
 	t.Parallel()
 	dead := ports.Closed(t)
-	hangs := made(t, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
+	hangs := startServer(t, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
 	for at, want := range map[string]string{
-		dead:                                    "connection refused",
-		refuses(t, 503, "no-learner", "no one"): "no one",
-		hangs:                                   "gave no answer",
+		dead: "connection refused",
+		serveProblem(t, 503, "no-learner", "no one"): "no one",
+		hangs: "gave no answer",
 	} {
 		t.Run(want, func(t *testing.T) {
 			t.Parallel()
@@ -102,14 +110,14 @@ func TestWatchThatNeverOpensIsReported(t *testing.T) {
 
 func TestShortMessagesOfCommands(t *testing.T) {
 	t.Chdir(t.TempDir())
-	kv := client.KV{Key: "a", Value: text("7"), Mod: 5, Version: 3}
-	var asked string
-	lease := made(t, func(w http.ResponseWriter, r *http.Request) {
+	kv := client.KV{Key: "a", Value: strPtr("7"), Mod: 5, Version: 3}
+	var sentTTL string
+	lease := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		var words struct {
 			TTL int64 `json:"ttl_ms"`
 		}
 		_ = json.NewDecoder(r.Body).Decode(&words)
-		asked = strconv.FormatInt(words.TTL, 10)
+		sentTTL = strconv.FormatInt(words.TTL, 10)
 		_ = json.NewEncoder(w).Encode(client.Leased{Lease: client.Lease{ID: 0xab, TTL: words.TTL}})
 	})
 	for _, x := range []struct {
@@ -117,16 +125,20 @@ func TestShortMessagesOfCommands(t *testing.T) {
 		code     int
 		want     string // on either stream
 	}{
-		{"del nokey -o json", answers(t, 200, client.Written{Revision: 5}), ExitOK, `"deleted": "0"`},
-		{"put a 8 --prev", answers(t, 200, client.Written{Key: &kv, Prev: []client.KV{kv}}), ExitOK, "\n\nBEFORE  VALUE  REVISION  VERSION  LEASE\na       7      5         3        -\n"},
-		{"del a --prev", answers(t, 200, client.Written{Deleted: 1, Prev: []client.KV{kv}}), ExitOK, "\n\nBEFORE  VALUE"},
+		{"del nokey -o json", serveJSON(t, 200, client.Written{Revision: 5}), ExitOK, `"deleted": "0"`},
+		{"put a 8 --prev", serveJSON(t, 200, client.Written{Key: &kv, Prev: []client.KV{kv}}), ExitOK,
+			"\n\nBEFORE  VALUE  REVISION  VERSION  LEASE\na       7      5         3        -\n"},
+		{"del a --prev", serveJSON(t, 200, client.Written{Deleted: 1, Prev: []client.KV{kv}}), ExitOK,
+			"\n\nBEFORE  VALUE"},
 		{"get a --timeout 0s", ports.Closed(t), ExitUsage, "--timeout 0s is too short"},
 		{"local up --timeout -1s", "", ExitUsage, "--timeout -1s is too short"},
 		{"lease grant 5", lease, ExitOK, "5s"},
 		{"lease grant x", lease, ExitUsage, "a number of seconds"},
 		{"lock l --ttl x -- true", lease, ExitUsage, "duration"},
-		{"watch a -- /nonexistent", ports.Closed(t), ExitNoProgram, "/nonexistent cannot be run: no such file or directory\n"},
-		{"lock a -- no-such-program", ports.Closed(t), ExitNoProgram, "no-such-program cannot be run: executable file not found"},
+		{"watch a -- /nonexistent", ports.Closed(t), ExitNoProgram,
+			"/nonexistent cannot be run: no such file or directory\n"},
+		{"lock a -- no-such-program", ports.Closed(t), ExitNoProgram,
+			"no-such-program cannot be run: executable file not found"},
 		{"version", "", ExitOK, "paxosctl version "},
 		{"version -o json", "", ExitOK, `"version": `},
 		{"version", ports.Closed(t), ExitUnavailable, "paxosctl version "},
@@ -143,18 +155,19 @@ func TestShortMessagesOfCommands(t *testing.T) {
 			t.Errorf("%s: want %d and %q: %v", x.line, x.code, x.want, got)
 		}
 	}
-	if asked != "5000" {
-		t.Errorf("5 means %s ms", asked)
+	if sentTTL != "5000" {
+		t.Errorf("5 means %s ms", sentTTL)
 	}
 	if a, b := run(t.Context(), nil, "version"), run(t.Context(), nil, "--version"); a.out != b.out {
 		t.Errorf("%q is not %q", a.out, b.out)
 	}
 }
 
-func TestTheDirectoryMayBeInTheEnvironment(t *testing.T) {
+func TestDataDirectoryComesFromTheEnvironment(t *testing.T) {
 	t.Chdir(t.TempDir())
 	t.Setenv("PAXOS_DATA", "elsewhere")
-	if got := run(t.Context(), nil, "local", "status"); got.code != ExitNotFound || !strings.Contains(got.err, "elsewhere") {
+	if got := run(t.Context(), nil, "local", "status"); got.code != ExitNotFound ||
+		!strings.Contains(got.err, "elsewhere") {
 		t.Error(got)
 	}
 	if got := run(t.Context(), nil, "local", "status", "--data", "here"); !strings.Contains(got.err, "in here") {
@@ -164,10 +177,13 @@ func TestTheDirectoryMayBeInTheEnvironment(t *testing.T) {
 
 func TestHintWithoutALeaderPointsToAcceptors(t *testing.T) {
 	t.Chdir(t.TempDir())
-	proposer := answers(t, 200, client.Leader{Node: "proposer1", Answering: 1, Needed: 2})
-	at := answers(t, 200, client.Members{Members: []client.Member{{ID: "proposer1", Role: paxos.ProposerRole, REST: proposer, State: "alive"}}})
+	proposer := serveJSON(t, 200, client.Leader{Node: "proposer1", Answering: 1, Needed: 2})
+	at := serveJSON(t, 200, client.Members{Members: []client.Member{{ID: "proposer1", Role: paxos.ProposerRole,
+		REST: proposer, State: "alive"}}})
 	got := run(t.Context(), nil, "leader", "--endpoints", at)
-	if got.code != ExitUnavailable || !strings.Contains(got.err, "hears 1 acceptor of 2 needed") || !strings.Contains(got.err, "start acceptors; paxosctl status") || strings.Contains(got.err, "is the cluster there") {
+	if got.code != ExitUnavailable || !strings.Contains(got.err, "hears 1 acceptor of 2 needed") ||
+		!strings.Contains(got.err, "start acceptors; paxosctl status") ||
+		strings.Contains(got.err, "is the cluster there") {
 		t.Errorf("%v", got)
 	}
 }

@@ -13,15 +13,15 @@ import (
 // A command line of etcd or Consul either works, or gets an error that names the equivalent.
 func TestEtcdAndConsulCommandLinesWorkOrGetAHint(t *testing.T) {
 	t.Chdir(t.TempDir())
-	var asked string
-	at := made(t, func(w http.ResponseWriter, r *http.Request) {
-		asked = r.Method + " " + r.URL.RequestURI()
-		_ = json.NewEncoder(w).Encode(client.Keys{Keys: []client.KV{{Key: "k", Value: text("7")}}, Count: 1})
+	var request string
+	at := startServer(t, func(w http.ResponseWriter, r *http.Request) {
+		request = r.Method + " " + r.URL.RequestURI()
+		_ = json.NewEncoder(w).Encode(client.Keys{Keys: []client.KV{{Key: "k", Value: strPtr("7")}}, Count: 1})
 	})
 	for _, x := range []struct {
-		line string
-		code int
-		says string // on standard error, or in the request to the service
+		line     string
+		code     int
+		wantText string // on standard error, or in the request to the service
 	}{
 		{"get --from-key k", ExitOK, "end=%00"},
 		{"get --prefix k --keys-only", ExitOK, "keys_only"},
@@ -60,7 +60,7 @@ func TestEtcdAndConsulCommandLinesWorkOrGetAHint(t *testing.T) {
 		{"backup verfy", ExitUsage, "paxosctl backup verify?"},
 		{"nonsense", ExitUsage, "\nsee --help\n"},
 	} {
-		asked = ""
+		request = ""
 		words := strings.Fields(strings.ReplaceAll(x.line, "''", ""))
 		if strings.HasSuffix(x.line, "''") {
 			words = append(words, "")
@@ -71,8 +71,8 @@ func TestEtcdAndConsulCommandLinesWorkOrGetAHint(t *testing.T) {
 			t.Setenv("PAXOS_ENDPOINTS", ports.Closed(t))
 		}
 		got := run(t.Context(), strings.NewReader(""), words...)
-		if got.code != x.code || !strings.Contains(got.err+asked, x.says) {
-			t.Errorf("%s: want exit code %d and %q; asked %q\n%v", x.line, x.code, x.says, asked, got)
+		if got.code != x.code || !strings.Contains(got.err+request, x.wantText) {
+			t.Errorf("%s: want exit code %d and %q; asked %q\n%v", x.line, x.code, x.wantText, request, got)
 		}
 	}
 }
