@@ -23,10 +23,11 @@ const (
 	day             = 24 * time.Hour
 	defaultCerts    = "certs"
 	authorityDays   = 3650
-	certificateDays = 365 // of users and operators
+	certificateDays = 365 // for users and operators
 	maxDays         = 36500
 )
 
+// certsCmd holds the flags and helpers that the subcommands of certs share.
 type certsCmd struct {
 	*cli.Printer
 	dir     string
@@ -34,10 +35,11 @@ type certsCmd struct {
 	days    int
 	// ifMissing keeps a certificate that exists, instead of refusing the command.
 	ifMissing bool
-	// yearly names a certificate that lasts certificateDays at most, whatever --days says.
-	yearly string
+	// yearLimitedName names a certificate that lasts certificateDays at most, whatever --days says.
+	yearLimitedName string
 }
 
+// Certs returns the command certs.
 func Certs(pr *cli.Printer) *cobra.Command {
 	return cli.Group(&cobra.Command{
 		Use: "certs", Short: "Makes the certificates of nodes, users and operators.",
@@ -52,8 +54,8 @@ there. NAME.crt and NAME.key go to their owner. To revoke a certificate, replace
 		certsRenew(pr), certsShow(pr))
 }
 
-// flags adds the shared flags. days is the default of --days, or 0 to omit the flag.
-func (c *certsCmd) flags(cmd *cobra.Command, days int) {
+// addFlags adds the shared flags. days is the default of --days, or 0 to omit the flag.
+func (c *certsCmd) addFlags(cmd *cobra.Command, days int) {
 	cmd.Flags().StringVar(&c.dir, "dir", defaultCerts, "directory of the certificates")
 	_ = cmd.MarkFlagDirname("dir")
 	if days == maxDays {
@@ -65,8 +67,8 @@ func (c *certsCmd) flags(cmd *cobra.Command, days int) {
 	c.OutputFlag(cmd)
 }
 
-func (c *certsCmd) clusterFlag(cmd *cobra.Command, about string) {
-	cmd.Flags().StringVar(&c.cluster, "cluster", "", about)
+func (c *certsCmd) clusterFlag(cmd *cobra.Command, usage string) {
+	cmd.Flags().StringVar(&c.cluster, "cluster", "", usage)
 }
 
 func (c *certsCmd) ifMissingFlag(cmd *cobra.Command) {
@@ -82,13 +84,15 @@ func (c *certsCmd) validity() (time.Duration, error) {
 
 func (c *certsCmd) directory() certs.Directory { return certs.Directory(c.dir) }
 
-func (c *certsCmd) line(words ...string) string {
+// commandLine returns a "paxosctl certs" command for a hint, with --dir if that is not the default.
+func (c *certsCmd) commandLine(words ...string) string {
 	if c.dir != defaultCerts {
 		words = append(words, "--dir", human.Quote(c.dir))
 	}
 	return "paxosctl certs " + strings.Join(words, " ")
 }
 
+// withHint maps an error of package certs to an exit code and a hint.
 func (c *certsCmd) withHint(err error) error {
 	var missing *fs.PathError
 	switch {
@@ -97,8 +101,9 @@ func (c *certsCmd) withHint(err error) error {
 	case errors.Is(err, fs.ErrNotExist) && errors.As(err, &missing):
 		switch missing.Path {
 		case c.directory().AuthorityFile():
-			return exit.Errorf(exit.NotFound, c.line("init")+" makes one; --dir names an existing one, such as a "+
-				"local cluster's in paxos-data/certs", "there is no authority in %s", human.Cell(c.dir))
+			return exit.Errorf(exit.NotFound,
+				c.commandLine("init")+" makes one; --dir names an existing one, such as a "+
+					"local cluster's in paxos-data/certs", "there is no authority in %s", human.Cell(c.dir))
 		case c.directory().Key("ca"):
 			return exit.Errorf(exit.NotFound, "run this command where the authority's key is kept",
 				"%s is missing, so nothing can be signed", human.Cell(missing.Path))
@@ -106,16 +111,17 @@ func (c *certsCmd) withHint(err error) error {
 		return exit.Errorf(exit.NotFound, "", "there is no file %s", human.Cell(missing.Path))
 	case errors.Is(err, certs.ErrExists) && strings.Contains(err.Error(), strconv.Quote(c.directory().AuthorityFile())):
 		return exit.Errorf(exit.Conflict,
-			"nothing was changed; "+c.line("renew", "--authority")+" replaces an authority",
+			"nothing was changed; "+c.commandLine("renew", "--authority")+" replaces an authority",
 			"%w", err)
 	case errors.Is(err, certs.ErrExists):
-		return exit.Errorf(exit.Conflict, "nothing was changed; "+c.line("renew")+" renews certificates", "%w", err)
+		return exit.Errorf(exit.Conflict, "nothing was changed; "+c.commandLine("renew")+" renews certificates", "%w",
+			err)
 	case errors.Is(err, certs.ErrNoLeaf):
-		return exit.Errorf(exit.Usage, c.line("renew", "--authority")+" replaces it", "%w", err)
+		return exit.Errorf(exit.Usage, c.commandLine("renew", "--authority")+" replaces it", "%w", err)
 	case errors.Is(err, certs.ErrNeeded):
-		return exit.Errorf(exit.Conflict, "nothing was changed; first "+c.line("renew"), "%w", err)
+		return exit.Errorf(exit.Conflict, "nothing was changed; first "+c.commandLine("renew"), "%w", err)
 	case errors.Is(err, certs.ErrForeign), errors.Is(err, certs.ErrNotPEM):
-		return exit.Errorf(exit.Usage, c.line("show")+" lists the certificates", "%w", err)
+		return exit.Errorf(exit.Usage, c.commandLine("show")+" lists the certificates", "%w", err)
 	}
 	return err
 }
@@ -127,7 +133,7 @@ func certsInit(pr *cli.Printer) *cobra.Command {
 		Long:    `It writes ca.crt and ca.key, and never overwrites them.`,
 		Example: "  paxosctl certs init\n  paxosctl certs init --dir /etc/paxos/certs --cluster blue",
 	}
-	c.flags(cmd, authorityDays)
+	c.addFlags(cmd, authorityDays)
 	c.clusterFlag(cmd, `the cluster's name, as --cluster-name of its nodes says (default "`+certs.DefaultCluster+`")`)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		valid, err := c.validity()
@@ -149,13 +155,15 @@ func certsInit(pr *cli.Printer) *cobra.Command {
 		}
 		c.Note("\n%s signs for the cluster: keep it safe, because its holder can impersonate anyone\nNext: %s",
 			human.Cell(c.directory().Key("ca")),
-			c.line("node", "proposer1", "acceptor1", "…"))
+			c.commandLine("node", "proposer1", "acceptor1", "…"))
 		return nil
 	}
 	return cmd
 }
 
-func (c *certsCmd) clusterOf() (string, error) {
+// clusterName returns the cluster's name from the authority, --cluster or the default. It fails if the first two
+// differ.
+func (c *certsCmd) clusterName() (string, error) {
 	authority, _, err := c.directory().Authorities()
 	if err != nil {
 		return "", c.withHint(err)
@@ -169,7 +177,7 @@ func (c *certsCmd) clusterOf() (string, error) {
 	return cmp.Or(own, c.cluster, certs.DefaultCluster), nil
 }
 
-// issue makes all certificates, or none if one exists and must not be kept.
+// issue issues a certificate for each name. If one already exists, it issues none, unless ifMissing is set.
 func (c *certsCmd) issue(names []string, templates []*x509.Certificate) error {
 	valid, err := c.validity()
 	if err != nil {
@@ -185,7 +193,7 @@ func (c *certsCmd) issue(names []string, templates []*x509.Certificate) error {
 	}
 	for i, name := range names {
 		life := valid
-		if name == c.yearly {
+		if name == c.yearLimitedName {
 			life = min(valid, certificateDays*day)
 		}
 		if _, err := c.directory().Issue(name, templates[i], life); err != nil && !isKept(err) {
@@ -195,12 +203,12 @@ func (c *certsCmd) issue(names []string, templates []*x509.Certificate) error {
 	return c.printFiles(files)
 }
 
-// nodesOf parses ROLE/ID, or an id that begins with its role.
-func nodesOf(words []string) ([]certs.Node, error) {
+// parseNodes parses ROLE/ID, or an id that begins with its role.
+func parseNodes(words []string) ([]certs.Node, error) {
 	var list []certs.Node
 	for _, word := range words {
-		role, id, said := strings.Cut(word, "/")
-		if !said {
+		role, id, hasRole := strings.Cut(word, "/")
+		if !hasRole {
 			id = word
 			i := slices.IndexFunc(certs.Roles, func(r paxos.RoleName) bool {
 				return strings.HasPrefix(word, string(r))
@@ -233,7 +241,7 @@ localhost, 127.0.0.1, ::1 and each --host.`,
   paxosctl certs node client/gate --host paxos.example.org,10.0.0.7
   paxosctl certs node acceptor1 learner1 --shared machine1`,
 	}
-	c.flags(cmd, maxDays)
+	c.addFlags(cmd, maxDays)
 	c.clusterFlag(cmd, "the cluster's name (default: the authority's)")
 	cmd.Flags().StringSliceVar(&hosts, "host", nil,
 		"DNS names and addresses at which users reach the nodes, comma separated")
@@ -242,7 +250,7 @@ localhost, 127.0.0.1, ::1 and each --host.`,
 		if len(args) == 0 {
 			return exit.Usagef("%s: which nodes?", cmd.CommandPath())
 		}
-		nodes, err := nodesOf(args)
+		nodes, err := parseNodes(args)
 		if err != nil {
 			return err
 		}
@@ -250,7 +258,7 @@ localhost, 127.0.0.1, ::1 and each --host.`,
 			return exit.Usagef("--shared %q is not a valid file name: only letters, digits and hyphens are allowed",
 				shared)
 		}
-		cluster, err := c.clusterOf()
+		cluster, err := c.clusterName()
 		if err != nil {
 			return err
 		}

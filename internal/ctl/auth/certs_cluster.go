@@ -27,11 +27,12 @@ import (
 )
 
 const (
-	gossipName    = "gossip"
-	operatorName  = "admin"
-	firstFile     = "first-machines"
-	leastMachines = 3 // that tolerate a failure
-	// The packages read a machine's files from installedDir, as a member of installedGroup.
+	gossipName   = "gossip"
+	operatorName = "admin"
+	// firstFile records the names of the machines that the cluster began with.
+	firstFile   = "first-machines"
+	minMachines = 3 // the fewest that tolerate a failure
+	// The installed service reads a machine's files from installedDir, as a member of installedGroup.
 	installedDir   = "/etc/paxos"
 	installedGroup = "paxos"
 )
@@ -45,7 +46,7 @@ type clusterCmd struct {
 
 func certsCluster(pr *cli.Printer) *cobra.Command {
 	c := &clusterCmd{certsCmd: certsCmd{Printer: pr, ifMissing: true,
-		yearly: personFile("operator", operatorName)}}
+		yearLimitedName: personFile("operator", operatorName)}}
 	cmd := &cobra.Command{
 		Use: "cluster NAME=HOST...", Short: "Makes all keys, certificates and settings that a list of machines needs.",
 		Long: `It makes an authority, a gossip key, and certificates for each machine and for the operator admin, and
@@ -54,7 +55,7 @@ operator.env points paxosctl at the cluster. The operator's certificate lasts a 
 it when needed. After "certs renew", run this command again to update the archives.`,
 		Example: "  paxosctl certs cluster m1=10.0.0.1,m2=10.0.0.2,m3=10.0.0.3",
 	}
-	c.flags(cmd, maxDays)
+	c.addFlags(cmd, maxDays)
 	c.clusterFlag(cmd, `the cluster's name (default: the authority's, or "`+certs.DefaultCluster+`")`)
 	cmd.Flags().StringSliceVar(&c.hosts, "host", nil, "further names and addresses of all machines, comma separated")
 	cmd.Flags().StringSliceVar(&c.added, "added", nil, "machines that join the cluster later, as NAME=HOST")
@@ -72,7 +73,7 @@ func (c *clusterCmd) run() (err error) {
 	isNew := d.CheckMissing("ca") == nil
 	if isNew && len(c.added) == 0 { // a machine that joins needs the cluster's own authority
 		c.cluster = cmp.Or(c.cluster, certs.DefaultCluster)
-	} else if c.cluster, err = c.clusterOf(); err != nil {
+	} else if c.cluster, err = c.clusterName(); err != nil {
 		return err
 	}
 	endpoints, listErr := config.Endpoints(entries)
@@ -115,8 +116,8 @@ func (c *clusterCmd) writeSettings(entries, endpoints []string) error {
 	if err = cmp.Or(err, c.writeOperatorEnv(endpoints)); err != nil {
 		return err
 	}
-	if len(entries) < leastMachines {
-		c.Note("\nFewer than %d machines tolerate no failure", leastMachines)
+	if len(entries) < minMachines {
+		c.Note("\nFewer than %d machines tolerate no failure", minMachines)
 	}
 	c.Note("\nKeep %s safe: its keys allow everything\nNext: unpack NAME.tar in %s on each machine, and start the "+
 		"service paxos there\nThen, for a new cluster: . %s && paxosctl init", human.Cell(c.dir), installedDir,
@@ -124,7 +125,7 @@ func (c *clusterCmd) writeSettings(entries, endpoints []string) error {
 	return nil
 }
 
-// checkFirst refuses other first machines than those of an earlier run. Their addresses may change.
+// checkFirst fails if the initial machines differ from those of an earlier run. Their addresses may change.
 func (c *clusterCmd) checkFirst() error {
 	path := filepath.Join(c.dir, firstFile)
 	text, err := os.ReadFile(path)
@@ -147,7 +148,7 @@ func (c *clusterCmd) firstNames() (names []string) {
 	return names
 }
 
-// checkKept refuses to keep a certificate that its machine could not use, or whose gossip key is elsewhere.
+// checkKept fails if an existing certificate is unusable for its machine, or if the gossip key is missing beside it.
 func (c *clusterCmd) checkKept(names []string, templates []*x509.Certificate) error {
 	for i, name := range names {
 		path := c.directory().Certificate(name)
@@ -202,7 +203,7 @@ func (c *clusterCmd) writeArchive(entry string) (err error) {
 			return err
 		}
 	}
-	files["machine.env"] = variables("", settings)
+	files["machine.env"] = formatEnvFile("", settings)
 	var archive bytes.Buffer
 	w := tar.NewWriter(&archive)
 	for _, file := range slices.Sorted(maps.Keys(files)) {
@@ -229,11 +230,11 @@ func (c *clusterCmd) writeOperatorEnv(endpoints []string) error {
 	d, name := certs.Directory(dir), personFile("operator", operatorName)
 	settings := map[string]string{"endpoints": strings.Join(endpoints, ","), "tls-ca": d.AuthorityFile(),
 		"tls-cert": d.Certificate(name), "tls-key": d.Key(name)}
-	return newfile.Write(filepath.Join(dir, "operator.env"), variables("export ", settings), 0o600)
+	return newfile.Write(filepath.Join(dir, "operator.env"), formatEnvFile("export ", settings), 0o600)
 }
 
-// variables returns one line for each flag, which sets its environment variable in a shell or in systemd.
-func variables(prefix string, flags map[string]string) []byte {
+// formatEnvFile returns one line for each flag, which sets its environment variable in a shell or in systemd.
+func formatEnvFile(prefix string, flags map[string]string) []byte {
 	text := []byte("# Written by paxosctl certs cluster.\n")
 	for _, flag := range slices.Sorted(maps.Keys(flags)) {
 		text = fmt.Appendf(text, "%s%s=%s\n", prefix, config.EnvName(flag), human.Quote(flags[flag]))

@@ -26,7 +26,7 @@ func certsMachine(pr *cli.Printer) *cobra.Command {
 		Example: "  paxosctl certs machine m1=10.0.0.1,m2=10.0.0.2,m3=10.0.0.3\n" +
 			"  paxosctl certs machine m4 --host paxos.example.org",
 	}
-	c.flags(cmd, maxDays)
+	c.addFlags(cmd, maxDays)
 	c.ifMissingFlag(cmd)
 	c.clusterFlag(cmd, "the cluster's name (default: the authority's)")
 	cmd.Flags().StringSliceVar(&hosts, "host", nil, "further DNS names and addresses of all machines, comma separated")
@@ -35,7 +35,7 @@ func certsMachine(pr *cli.Printer) *cobra.Command {
 		if len(entries) == 0 {
 			return exit.Usagef("%s: which machines?", cmd.CommandPath())
 		}
-		cluster, err := c.clusterOf()
+		cluster, err := c.clusterName()
 		if err != nil {
 			return err
 		}

@@ -12,16 +12,18 @@ import (
 	"paxos/internal/security/certs"
 )
 
-// followerName is the operator whose certificate nobody is there to renew.
+// followerName is the operator name for a continuous backup. Nobody is there to renew its certificate, so it lasts
+// long.
 const followerName = "backup"
 
-type person struct {
+// personKind has what differs between the commands "certs user" and "certs operator".
+type personKind struct {
 	kind, short, long, example string
 	template                   func(cluster, name string) (*x509.Certificate, error)
 }
 
 func certsUser(pr *cli.Printer) *cobra.Command {
-	return certsPerson(pr, person{
+	return certsPerson(pr, personKind{
 		kind: "user", short: "Makes the certificate of a user of the store.",
 		long:     `Whoever has user.NAME.crt and its key is that user, without a password.`,
 		example:  "  paxosctl certs user alice\n  paxosctl certs user backup-job --days 30",
@@ -30,7 +32,7 @@ func certsUser(pr *cli.Printer) *cobra.Command {
 }
 
 func certsOperator(pr *cli.Printer) *cobra.Command {
-	return certsPerson(pr, person{
+	return certsPerson(pr, personKind{
 		kind: "operator", short: "Makes the certificate of an operator.",
 		long: `Whoever has operator.NAME.crt and its key may do everything that nodes and the user root may do.
 paxosctl renews it while it lies beside ca.key. The operator ` + followerName + ` is for a backup service on another
@@ -40,17 +42,17 @@ host, so by default it lasts as long as the authority.`,
 	})
 }
 
-func certsPerson(pr *cli.Printer, p person) *cobra.Command {
+func certsPerson(pr *cli.Printer, p personKind) *cobra.Command {
 	c := &certsCmd{Printer: pr}
 	cmd := &cobra.Command{Use: p.kind + " NAME", Short: p.short, Long: p.long, Example: p.example,
 		Args: cli.ExactArgs("NAME")}
-	c.flags(cmd, certificateDays)
+	c.addFlags(cmd, certificateDays)
 	c.ifMissingFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := certs.CheckName(p.kind, args[0]); err != nil {
 			return exit.Usagef("%w", err)
 		}
-		cluster, err := c.clusterOf()
+		cluster, err := c.clusterName()
 		if err != nil {
 			return err
 		}
@@ -73,7 +75,7 @@ func certsPerson(pr *cli.Printer, p person) *cobra.Command {
 	return cmd
 }
 
-// personFile returns a file name with a dot, which no node's file name has.
+// personFile returns the base name of a user's or operator's files. It has a dot, so it cannot clash with a node's.
 func personFile(kind, name string) string {
 	return kind + "." + strings.NewReplacer("%", "%25", "/", "%2F").Replace(name)
 }

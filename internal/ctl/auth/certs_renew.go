@@ -31,7 +31,7 @@ removes the old authority from ca.crt.`,
   paxosctl certs renew --authority
   paxosctl certs renew --forget`,
 	}
-	r.flags(cmd, 0)
+	r.addFlags(cmd, 0)
 	cmd.Flags().IntVar(&r.days, "days", 0,
 		"validity in days (default: as before, but for nodes as long as the authority; 3650 for an authority)")
 	cmd.Flags().BoolVar(&r.newKey, "new-key", false, "make new keys too")
@@ -69,19 +69,19 @@ func (r *renewCmd) replaceAuthority(valid time.Duration) error {
 		return err
 	}
 	r.Note("\nNext: give %s to every node and client, and then %s", human.Cell(r.directory().AuthorityFile()),
-		r.line("renew"))
+		r.commandLine("renew"))
 	return nil
 }
 
 func (r *renewCmd) forgetOld() error {
-	gone, err := r.directory().Forget()
+	removed, err := r.directory().Forget()
 	if err != nil {
 		return r.withHint(err)
 	}
 	if err := r.printFiles([]string{r.directory().AuthorityFile()}); err != nil {
 		return err
 	}
-	if len(gone) == 0 {
+	if len(removed) == 0 {
 		r.Note("\nno other authority was there; nothing was changed")
 		return nil
 	}
@@ -90,7 +90,7 @@ func (r *renewCmd) forgetOld() error {
 	return nil
 }
 
-// renew renews certificates. A valid of 0 keeps their lifetime.
+// renew renews the files, or all certificates if none is named. If valid is 0, each keeps its lifetime.
 func (r *renewCmd) renew(files []string, valid time.Duration) error {
 	_, trusted, err := r.directory().Authorities()
 	if err != nil {
@@ -115,7 +115,7 @@ func (r *renewCmd) renew(files []string, valid time.Duration) error {
 		renewed = append(renewed, file)
 	}
 	if len(renewed) == 0 {
-		return exit.Errorf(exit.NotFound, "to create certificates, run "+r.line("node"),
+		return exit.Errorf(exit.NotFound, "to create certificates, run "+r.commandLine("node"),
 			"there is no certificate in %s to renew", human.Cell(r.dir))
 	}
 	if err := r.printFiles(renewed); err != nil {
@@ -123,7 +123,7 @@ func (r *renewCmd) renew(files []string, valid time.Duration) error {
 	}
 	next := "give the files to their owners"
 	if len(trusted) > 1 {
-		next += ", and then " + r.line("renew", "--forget")
+		next += ", and then " + r.commandLine("renew", "--forget")
 	}
 	r.Note("\nNext: %s", next)
 	return nil

@@ -16,6 +16,7 @@ import (
 	"paxos/internal/security/certs"
 )
 
+// CertificateInfo describes one certificate in the output of the certs commands.
 type CertificateInfo struct {
 	File string `json:"file"`
 	// Kind is "authority", "node", "operator" or "user".
@@ -67,8 +68,8 @@ func (c *certsCmd) printFiles(files []string) error {
 		if err != nil {
 			return c.withHint(err)
 		}
-		for _, one := range list {
-			rows = append(rows, describeCertificate(file, one, now))
+		for _, cert := range list {
+			rows = append(rows, describeCertificate(file, cert, now))
 		}
 	}
 	return c.Print(rows, func(row func(...any)) {
@@ -96,7 +97,7 @@ func certsShow(pr *cli.Printer) *cobra.Command {
 		Long:    `Without FILE it shows all in --dir. It marks those with less than 30 days left.`,
 		Example: "  paxosctl certs show\n  paxosctl certs show -o json | jq -r '.[] | select(.state) | .file'",
 	}
-	c.flags(cmd, 0)
+	c.addFlags(cmd, 0)
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
 		if len(args) > 0 {
 			return c.printFiles(args)

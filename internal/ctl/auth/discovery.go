@@ -27,9 +27,9 @@ func warnOfDiscovery(ctx context.Context, env *cli.Env, p *cli.Cluster) {
 	hasCatalog := func(l client.Listener) bool { return l.API != "etcd" && l.Error == "" }
 	for end, isLast := time.Now().Add(discoveryWait), false; len(nodes) > 0 && !isLast; {
 		isLast = !sleep.For(ctx, discoveryPoll) || time.Now().After(end)
-		asked := cli.Examine(ctx, p, nodes).Nodes
+		statuses := cli.Examine(ctx, p, nodes).Nodes
 		nodes = nil
-		for _, n := range asked {
+		for _, n := range statuses {
 			if n.Health != nil && n.Health.Discovery != "" {
 				env.Tell("warning: at %s, %s\nuntil the client services have that user, paxosctl auth disable "+
 					"brings them back", n.ID, n.Health.Discovery)

@@ -19,6 +19,7 @@ import (
 
 const maxLoginTTL = 30 * day
 
+// Login returns the command login.
 func Login(env *cli.Env) *cobra.Command {
 	ttl := time.Duration(0)
 	cmd := &cobra.Command{
@@ -73,6 +74,7 @@ addresses, or some of them, use the token until it expires or the password chang
 	return cmd
 }
 
+// Logout returns the command logout.
 func Logout(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
 		Use: "logout", Short: "Deletes the tokens that paxosctl login saved.", Args: cli.ExactArgs(),

@@ -13,7 +13,7 @@ import (
 	"paxos/internal/ctl/cli"
 )
 
-// spreadTime is enough for the nodes to reopen their streams, and so to hear each other's requirement.
+// spreadTime is enough for the nodes to reopen their streams, and so to learn each other's TLS requirement.
 const spreadTime = time.Second
 
 // LowerTLS returns the command lower-tls.
@@ -54,7 +54,7 @@ func lowerTLS(ctx context.Context, env *cli.Env, p *cli.Cluster) error {
 	}
 	wanted := nodes[0].Health.TLSRequire
 	nodes = slices.DeleteFunc(nodes, func(n diagnose.NodeStatus) bool { return !n.EnforcesMoreTLS() })
-	for _, n := range nodes { // one would do, unless the network is split
+	for _, n := range nodes { // one node is enough, unless the network is split
 		if err := p.LowerTLS(ctx, n.Address); err != nil {
 			return err
 		}

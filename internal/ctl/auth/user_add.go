@@ -40,7 +40,7 @@ keys. Otherwise the user has no rights. Exit code 4: the user exists, or that ro
 	return changeCommand(env, cmd, "user %s is added", a.run)
 }
 
-// run adds the user first, so that of two commands at once only one touches the role.
+// run adds the user before the role, so that only one of two concurrent commands changes the role.
 func (a *userAddCmd) run(ctx context.Context, p *cli.Cluster, args []string) (changed client.UsersChanged, err error) {
 	name := args[0]
 	rights, err := a.rights(name)
@@ -104,6 +104,7 @@ func setRole(ctx context.Context, p *cli.Cluster, name string, rights []client.P
 	return err
 }
 
+// checkRoleIsFree fails if a role of this name exists with permissions beyond rights.
 func checkRoleIsFree(ctx context.Context, p *cli.Cluster, name string, rights []client.Permission) error {
 	role, err := p.Role(ctx, name)
 	if errors.Is(err, client.ErrNotFound) {

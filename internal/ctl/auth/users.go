@@ -14,7 +14,9 @@ import (
 	"paxos/internal/ctl/cli"
 )
 
-func changeCommand(env *cli.Env, cmd *cobra.Command, done string,
+// changeCommand completes cmd as a command that changes users or roles. message reports success, and each %s in it is
+// replaced by the next argument of the command.
+func changeCommand(env *cli.Env, cmd *cobra.Command, message string,
 	change func(ctx context.Context, p *cli.Cluster, args []string) (client.UsersChanged, error)) *cobra.Command {
 	env.StoreFlags(cmd, cli.RetryUsage)
 	cmd.RunE = env.Connected(func(ctx context.Context, p *cli.Cluster, args []string) error {
@@ -22,20 +24,22 @@ func changeCommand(env *cli.Env, cmd *cobra.Command, done string,
 		if err != nil {
 			return env.WriteError(err)
 		}
-		words := make([]any, strings.Count(done, "%s"))
+		words := make([]any, strings.Count(message, "%s"))
 		for i := range words {
 			words[i] = human.Cell(args[i])
 		}
-		env.Changed(done, words...)
+		env.Changed(message, words...)
 		if env.Format == "json" {
 			return env.PrintJSON(changed, "  ")
 		}
-		env.Note(done, words...)
+		env.Note(message, words...)
 		return nil
 	})
 	return cmd
 }
 
+// showCommand completes cmd as a read-only command. show returns the result for JSON, and a function that prints it as
+// a table.
 func showCommand(env *cli.Env, cmd *cobra.Command,
 	show func(ctx context.Context, p *cli.Cluster, args []string) (any, func(row func(...any)), error)) *cobra.Command {
 	env.StoreFlags(cmd, cli.RetryUsage)
@@ -49,6 +53,7 @@ func showCommand(env *cli.Env, cmd *cobra.Command,
 	return cmd
 }
 
+// Command returns the command auth.
 func Command(env *cli.Env) *cobra.Command {
 	return cli.Group(&cobra.Command{
 		Use: "auth", Short: "Enables and disables authentication.",
@@ -120,6 +125,7 @@ func addRoot(ctx context.Context, env *cli.Env, p *cli.Cluster) error {
 	return err
 }
 
+// User returns the command user.
 func User(env *cli.Env) *cobra.Command {
 	return cli.Group(&cobra.Command{
 		Use: "user", Short: "Adds, changes, shows and deletes users.",
@@ -154,11 +160,11 @@ user).`,
 			Example: "  paxosctl user list"},
 			func(ctx context.Context, p *cli.Cluster, _ []string) (any, func(func(...any)), error) {
 				list, err := p.Users(ctx)
-				return list, func(row func(...any)) { names(row, "USER", list.Users) }, err
+				return list, func(row func(...any)) { nameRows(row, "USER", list.Users) }, err
 			}))
 }
 
-func names(row func(...any), head string, list []string) {
+func nameRows(row func(...any), head string, list []string) {
 	row(head)
 	for _, name := range list {
 		row(human.Cell(name))
@@ -197,22 +203,22 @@ func showUser(ctx context.Context, p *cli.Cluster, args []string) (any, func(fun
 		}
 		shown.Roles = append(shown.Roles, role)
 	}
-	return shown, func(row func(...any)) { rights(row, shown.Roles) }, nil
+	return shown, func(row func(...any)) { permissionRows(row, shown.Roles) }, nil
 }
 
-func rights(row func(...any), roles []client.Role) {
+func permissionRows(row func(...any), roles []client.Role) {
 	row("ROLE", "ACCESS", "KEYS")
 	for _, r := range roles {
 		if len(r.Permissions) == 0 {
 			row(human.Cell(r.Name), "-", "-")
 		}
 		for _, p := range r.Permissions {
-			row(human.Cell(r.Name), p.Access, keysOf(p))
+			row(human.Cell(r.Name), p.Access, describeKeys(p))
 		}
 	}
 }
 
-func keysOf(p client.Permission) string {
+func describeKeys(p client.Permission) string {
 	switch {
 	case p.Prefix && p.Key == "":
 		return "all"
@@ -226,6 +232,7 @@ func keysOf(p client.Permission) string {
 	return human.Cell(p.Key)
 }
 
+// Role returns the command role.
 func Role(env *cli.Env) *cobra.Command {
 	return cli.Group(&cobra.Command{
 		Use: "role", Short: "Adds, changes, shows and deletes roles.",
@@ -253,17 +260,17 @@ elections/NAME/, and sent values below values/.`,
 				Example: "  paxosctl role get reports"},
 			func(ctx context.Context, p *cli.Cluster, args []string) (any, func(func(...any)), error) {
 				r, err := p.Role(ctx, args[0])
-				return r, func(row func(...any)) { rights(row, []client.Role{r}) }, err
+				return r, func(row func(...any)) { permissionRows(row, []client.Role{r}) }, err
 			}),
 		showCommand(env, &cobra.Command{Use: "list", Short: "Lists all roles.", Args: cli.ExactArgs(),
 			Example: "  paxosctl role list"},
 			func(ctx context.Context, p *cli.Cluster, _ []string) (any, func(func(...any)), error) {
 				list, err := p.Roles(ctx)
-				return list, func(row func(...any)) { names(row, "ROLE", list.Roles) }, err
+				return list, func(row func(...any)) { nameRows(row, "ROLE", list.Roles) }, err
 			}))
 }
 
-func permission(s *cli.SpanFlags, key, access string) client.Permission {
+func newPermission(s *cli.SpanFlags, key, access string) client.Permission {
 	keys := s.Span(key)
 	return client.Permission{Key: keys.Key, End: keys.End, Prefix: keys.Prefix, Access: access}
 }
@@ -282,13 +289,13 @@ func roleGrant(env *cli.Env) *cobra.Command {
 			if !slices.Contains([]string{"read", "write", "readwrite"}, args[1]) {
 				return client.UsersChanged{}, exit.Usagef("%q is not one of read, write and readwrite", args[1])
 			}
-			right := permission(&span, args[2], args[1])
+			right := newPermission(&span, args[2], args[1])
 			if span.Many() && right.Key == "" {
 				if !*all {
 					return client.UsersChanged{}, exit.Usagef("an empty KEY matches all keys: is a variable not " +
 						"set? Add --all to grant all of them")
 				}
-				args[2] = "all keys" // for the sentence that says what was done
+				args[2] = "all keys" // for the success message
 				if span.End != "" {
 					args[2] += " before " + span.End
 				}
@@ -308,6 +315,6 @@ func roleRevoke(env *cli.Env) *cobra.Command {
 	cmd.Args = cli.ExactArgs("ROLE", "KEY")
 	return changeCommand(env, cmd, "role %s has no permission for %s any more",
 		func(ctx context.Context, p *cli.Cluster, args []string) (client.UsersChanged, error) {
-			return p.RevokePermission(ctx, args[0], permission(&span, args[1], ""))
+			return p.RevokePermission(ctx, args[0], newPermission(&span, args[1], ""))
 		})
 }
