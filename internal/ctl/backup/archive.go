@@ -18,17 +18,19 @@ import (
 	"paxos/paxos"
 )
 
+// hasGoal reports whether --until or --revision asks for an earlier state than the newest.
 func (l *loader) hasGoal() bool { return !l.until.IsZero() || l.revision != 0 }
 
-// selection is a base of a span, and the last slot to apply to it. Without a base, the log is for another source.
+// selection is the part of an archive to restore: a span (a period without gaps), one of its bases, and the last slot
+// to apply. If base is nil, the span's log continues another source.
 type selection struct {
 	span archive.Span
 	base *archive.File
 	last paxos.Slot
 }
 
-// archiveSources returns a base and the log after it. It checks all their files first. If one is damaged, it calls
-// choose again, which then finds a way around that file, or an earlier end.
+// archiveSources returns the base and the log that choose selects. It checks all their files first. If one is damaged,
+// it calls choose again, which then avoids that file or ends earlier.
 func (l *loader) archiveSources(ctx context.Context, a *openPlace,
 	choose func(context.Context, *openPlace) (selection, error)) ([]*salvage.Source, error) {
 	for {
@@ -39,17 +41,18 @@ func (l *loader) archiveSources(ctx context.Context, a *openPlace,
 			sources, err = l.openSelection(ctx, a, s)
 		}
 		if damage, ok := errors.AsType[*archive.DamageError](err); ok {
-			err = l.judge(ctx, a, damage.File, damage)
+			err = l.recordDamage(ctx, a, damage.File, damage)
 		}
 		switch {
-		case err != nil && a.lacksKey != nil && cli.ExitCode(err) == exit.NotFound:
-			return nil, archiveError(a.lacksKey)
+		case err != nil && a.missingKeyErr != nil && cli.ExitCode(err) == exit.NotFound:
+			return nil, archiveError(a.missingKeyErr)
 		case err != nil || a.damaged == before:
 			return sources, archiveError(err)
 		}
 	}
 }
 
+// archiveError adds an exit code and a hint to an error from reading an archive.
 func archiveError(err error) error {
 	if errors.Is(err, backups.ErrEncrypted) && !errors.As(err, new(*exit.Error)) {
 		return decryptionError(err)
@@ -57,17 +60,17 @@ func archiveError(err error) error {
 	return placeError(err)
 }
 
-// openSelection returns nothing if it has found damage.
+// openSelection checks the selection's files, and opens them as sources. It returns nil if it has found a damaged file.
 func (l *loader) openSelection(ctx context.Context, a *openPlace, s selection) ([]*salvage.Source, error) {
 	s.span.Segments = s.span.Segments.Where(func(f *archive.File) bool {
 		return (s.base == nil || f.Last > s.base.Last) && f.First <= s.last
 	})
 	meter, before := l.NewMeter("of the log checked"), a.damaged
-	for some := range slices.Chunk(s.span.Segments, checksAtOnce) {
-		if err := l.checkSegments(ctx, a, some, true, meter.Add); err != nil {
+	for batch := range slices.Chunk(s.span.Segments, parallelChecks) {
+		if err := l.checkSegments(ctx, a, batch, true, meter.Add); err != nil {
 			return nil, err
 		}
-		if end := some[len(some)-1]; l.revision != 0 && uint64(a.checked[end]) > l.revision {
+		if end := batch[len(batch)-1]; l.revision != 0 && uint64(a.checked[end]) > l.revision {
 			s.last = end.Last
 			break
 		}
@@ -84,9 +87,9 @@ func (l *loader) openSelection(ctx context.Context, a *openPlace, s selection) (
 	}
 	b, err := l.loadOne(ctx, a.Place.Address(s.base.Name()))
 	if err != nil {
-		return nil, l.judgeBase(ctx, a, s.base, err)
+		return nil, l.recordBaseDamage(ctx, a, s.base, err)
 	} else if b.header.Cluster != s.base.Cluster || b.header.Slot != s.base.Last {
-		return nil, l.judge(ctx, a, s.base, errors.New("it has another state than its name says"))
+		return nil, l.recordDamage(ctx, a, s.base, errors.New("it has another state than its name says"))
 	}
 	progress(l.Printer, "taking %s, of the cluster %s", human.Cell(b.name), s.base.Cluster)
 	base := salvage.OfBase(b.name, b.header.Cluster, b.base())
@@ -95,7 +98,7 @@ func (l *loader) openSelection(ctx context.Context, a *openPlace, s selection) (
 }
 
 func errNoBase(a *openPlace) error {
-	return exit.Errorf(exit.NotFound, "its log can still continue a backup or a learner's directory: "+addSources,
+	return exit.Errorf(exit.NotFound, "its log can still continue a backup or a learner's directory: "+addSourcesHint,
 		"%s has no base that can be used", human.Cell(a.address))
 }
 
@@ -110,11 +113,13 @@ func (l *loader) chooseGoal(ctx context.Context, a *openPlace) (selection, error
 	case !l.until.IsZero():
 		return l.chooseMoment(ctx, a, spans)
 	}
-	return wholeOf(spans[len(spans)-1]), nil
+	return selectWholeSpan(spans[len(spans)-1]), nil
 }
 
-func wholeOf(s archive.Span) selection { return selection{s, s.Bases[len(s.Bases)-1], s.Last} }
+func selectWholeSpan(s archive.Span) selection { return selection{s, s.Bases[len(s.Bases)-1], s.Last} }
 
+// chooseMoment selects the state at --until. If the archive does not cover that moment, it takes the last earlier state
+// with --allow-older, and fails otherwise.
 func (l *loader) chooseMoment(ctx context.Context, a *openPlace, spans []archive.Span) (selection, error) {
 	moment := l.until.Time
 	for _, s := range slices.Backward(spans) {
@@ -134,7 +139,7 @@ func (l *loader) chooseMoment(ctx context.Context, a *openPlace, spans []archive
 			continue
 		} else if l.allowOlder {
 			l.until = momentFlag{Time: s.To}
-			last, err := a.SlotBefore(ctx, s, s.To.Add(time.Millisecond)) // later files may be mistimed
+			last, err := a.SlotBefore(ctx, s, s.To.Add(time.Millisecond)) // later files may have wrong times
 			return selection{s, s.BaseAt(s.To), last}, err
 		}
 		outlook := "A running follower stores the last seconds shortly; paxosctl explain says if it is behind"
@@ -152,11 +157,12 @@ func (l *loader) chooseMoment(ctx context.Context, a *openPlace, spans []archive
 // firstSecond returns the first whole second of a span, as --until takes it.
 func firstSecond(s archive.Span) string { return utcTime(s.From.Add(time.Second - 1)) }
 
+// chooseRevision selects the newest base at or below --revision, and the log after it.
 func (l *loader) chooseRevision(ctx context.Context, a *openPlace, spans []archive.Span) (selection, error) {
 	for _, s := range slices.Backward(spans) {
 		for _, base := range slices.Backward(s.Bases) {
 			if revision, err := l.revisionOf(ctx, a, base); err != nil {
-				return selection{}, l.judgeBase(ctx, a, base, err)
+				return selection{}, l.recordBaseDamage(ctx, a, base, err)
 			} else if uint64(revision) <= l.revision {
 				return selection{s, base, s.Last}, l.refuseTwoHistories(ctx, a, spans, s, revision)
 			}
@@ -166,8 +172,8 @@ func (l *loader) chooseRevision(ctx context.Context, a *openPlace, spans []archi
 		l.revision)
 }
 
-// refuseTwoHistories fails if a span before the chosen one has the revision too. That span then ends above the revision
-// of the chosen base, which only old copies of the cluster's disks can cause.
+// refuseTwoHistories fails if an earlier span of another history also contains the revision. Such a span ends above the
+// revision of the chosen base, which happens only if old copies of the cluster's disks were put back.
 func (l *loader) refuseTwoHistories(ctx context.Context, a *openPlace, spans []archive.Span, chosen archive.Span,
 	base kv.Revision) error {
 	for _, s := range spans {
@@ -187,9 +193,9 @@ func (l *loader) refuseTwoHistories(ctx context.Context, a *openPlace, spans []a
 	return nil
 }
 
-var errEnough = errors.New("the rest is not needed")
+var errStopReading = errors.New("the rest is not needed")
 
-// revisionOf reads only the beginning of a base.
+// revisionOf returns the revision of a base. It reads only the beginning of the file.
 func (l *loader) revisionOf(ctx context.Context, a *openPlace, base *archive.File) (revision kv.Revision, _ error) {
 	name := a.Place.Address(base.Name())
 	opened, err := l.openSource(ctx, name)
@@ -201,7 +207,7 @@ func (l *loader) revisionOf(ctx context.Context, a *openPlace, base *archive.Fil
 	_, _, _, err = snapshot.Load(from, name, func(r io.Reader) (paxos.State, error) {
 		view, err := kv.ReadHeader(r)
 		if err == nil {
-			revision, err = view.Revision(), errEnough
+			revision, err = view.Revision(), errStopReading
 			from.Stop(err)
 		}
 		return nil, err
@@ -212,9 +218,9 @@ func (l *loader) revisionOf(ctx context.Context, a *openPlace, base *archive.Fil
 	return 0, err
 }
 
-// tellGoal says which state was made from an archive, and returns its time. It fails if that is not the revision that
-// was asked for.
-func (l *loader) tellGoal(a *openPlace, plan *salvage.Plan, state *kv.View) (time.Time, error) {
+// reportGoal prints which state was built from an archive, and returns its time. It fails if the state does not have
+// the requested revision.
+func (l *loader) reportGoal(a *openPlace, plan *salvage.Plan, state *kv.View) (time.Time, error) {
 	moment, ok := a.log.TimeOf(state.Applied() - 1)
 	if !l.until.IsZero() {
 		moment = l.until.Time

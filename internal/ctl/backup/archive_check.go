@@ -12,25 +12,26 @@ import (
 )
 
 const (
-	// checksAtOnce is how many segments are checked at once.
-	checksAtOnce = 8
-	// toldDamage is how many damaged files are named while a command goes round them.
-	toldDamage = 10
+	// parallelChecks is how many segments are checked concurrently.
+	parallelChecks = 8
+	// maxDamageReported is how many damaged files a command names while it skips them.
+	maxDamageReported = 10
 )
 
-// unreadableError says that a source could not be read, as opposed to this host's own temporary files.
+// unreadableError marks a failure to read a source, as opposed to a failure of this host's temporary files.
 type unreadableError struct{ error }
 
 func (e unreadableError) Unwrap() error { return e.error }
 
-// isSourceFault reports whether loading a backup has failed because of that file.
+// isSourceFault reports whether loading a backup failed because of the backup's file itself.
 func isSourceFault(err error) bool {
 	return errors.As(err, new(*snapshot.DamageError)) || errors.As(err, new(unreadableError)) ||
 		errors.Is(err, errUndecryptable) || errors.Is(err, errNotBackup)
 }
 
-// judge takes the result of reading a file of an archive. It returns only the errors that other files would have too.
-func (l *loader) judge(ctx context.Context, a *openPlace, f *archive.File, result error) error {
+// recordDamage takes the result of reading a file of an archive. If the file itself is at fault, it marks the file as
+// damaged and returns nil. It returns only errors that would affect other files too.
+func (l *loader) recordDamage(ctx context.Context, a *openPlace, f *archive.File, result error) error {
 	lacksKey := errors.Is(result, backups.ErrEncrypted)
 	if lacksKey && len(a.Identities) == 0 {
 		return result
@@ -39,13 +40,15 @@ func (l *loader) judge(ctx context.Context, a *openPlace, f *archive.File, resul
 	if damage == nil {
 		return err
 	}
-	if a.damaged++; a.damaged <= toldDamage {
+	if a.damaged++; a.damaged <= maxDamageReported {
 		progress(l.Printer, "%v", damage)
 	}
 	if lacksKey {
-		a.lacksKey = damage
+		a.missingKeyErr = damage
 	}
-	if lacksKey && !f.IsBase { // a base with a damaged header looks the same, but a segment has passed its checksum
+	// If no key opens a segment, none opens the rest of its timeline. That does not follow for a base, where a damaged
+	// header causes the same error. A segment has already passed its checksum.
+	if lacksKey && !f.IsBase {
 		for _, other := range a.catalog.Where(func(other *archive.File) bool { return other.Timeline == f.Timeline }) {
 			other.Damage = f.Damage
 		}
@@ -53,37 +56,37 @@ func (l *loader) judge(ctx context.Context, a *openPlace, f *archive.File, resul
 	return nil
 }
 
-// judgeBase is judge for the result of loading a base.
-func (l *loader) judgeBase(ctx context.Context, a *openPlace, base *archive.File, result error) error {
+// recordBaseDamage is recordDamage for the result of loading a base.
+func (l *loader) recordBaseDamage(ctx context.Context, a *openPlace, base *archive.File, result error) error {
 	if result != nil && !isSourceFault(result) && !errors.Is(result, backups.ErrEncrypted) {
 		return result
 	}
-	return l.judge(ctx, a, base, result)
+	return l.recordDamage(ctx, a, base, result)
 }
 
-// checkSegments verifies the segments that are not known to be intact or damaged. With opens, it also verifies that an
-// identity opens them.
-func (l *loader) checkSegments(ctx context.Context, a *openPlace, files archive.Catalog, opens bool,
-	checked func(bytes int)) error {
-	for some := range slices.Chunk(files, checksAtOnce) {
+// checkSegments verifies the segments that are not yet known to be intact or damaged. With checkKeys, it also verifies
+// that a key from --identity decrypts them.
+func (l *loader) checkSegments(ctx context.Context, a *openPlace, files archive.Catalog, checkKeys bool,
+	onChecked func(bytes int)) error {
+	for batch := range slices.Chunk(files, parallelChecks) {
 		var checking sync.WaitGroup
-		segments, results := make([]*archive.Segment, len(some)), make([]error, len(some))
-		for i, f := range some {
+		segments, results := make([]*archive.Segment, len(batch)), make([]error, len(batch))
+		for i, f := range batch {
 			if _, known := a.checked[f]; !known && f.Damage == "" {
 				checking.Go(func() {
-					if segments[i], results[i] = a.Check(ctx, f); results[i] == nil && opens {
+					if segments[i], results[i] = a.Check(ctx, f); results[i] == nil && checkKeys {
 						results[i] = a.CanOpen(segments[i])
 					}
 				})
 			}
 		}
 		checking.Wait()
-		for i, f := range some {
+		for i, f := range batch {
 			if results[i] == nil && segments[i] != nil {
 				a.checked[f] = segments[i].Revision
-				checked(int(f.Size))
+				onChecked(int(f.Size))
 			} else if f.Damage == "" {
-				if err := l.judge(ctx, a, f, results[i]); err != nil {
+				if err := l.recordDamage(ctx, a, f, results[i]); err != nil {
 					return err
 				}
 			}

@@ -20,7 +20,7 @@ type ArchivePeriod struct {
 	Cluster paxos.ClusterID `json:"cluster"`
 	archive.Period
 	Gap bool `json:"gap"`
-	// OtherHistory marks the gap after which the cluster went on without the last writes before it.
+	// OtherHistory marks a gap after which the cluster continued without the last writes before the gap.
 	OtherHistory bool `json:"other_history,omitempty"`
 	// Revision is the last one of the period, or 0 if that is unknown.
 	Revision paxos.Number `json:"revision,omitempty"`
@@ -32,13 +32,13 @@ type ArchivePeriod struct {
 // ArchiveSummary is the result of backup show for an archive.
 type ArchiveSummary struct {
 	Periods []ArchivePeriod `json:"periods"`
-	// Damage says for each file that cannot be used why.
+	// Damage has one line for each unusable file, with the reason.
 	Damage []string `json:"damage"`
 }
 
 // showArchive lists an archive's periods. It reads only the ends of each base, and the last segment of each period.
 func (l *loader) showArchive(ctx context.Context, a *openPlace) error {
-	a.damaged = toldDamage // the result names them all
+	a.damaged = maxDamageReported // the summary lists all damage anyway
 	summary := ArchiveSummary{Periods: []ArchivePeriod{}, Damage: []string{}}
 	for _, cluster := range a.catalog.Clusters() {
 		survey, err := l.checkEnds(ctx, a, a.catalog.Of(cluster))
@@ -61,7 +61,7 @@ func (l *loader) showArchive(ctx context.Context, a *openPlace) error {
 func (summary ArchiveSummary) rows(row func(...any)) {
 	row("CLUSTER", "RESTORES", "FROM", "TO", "LAST REVISION", "BASES", "SEGMENTS", "SIZE")
 	for _, p := range summary.Periods {
-		// Rounding inwards makes both times fit for --until.
+		// Round inwards, so that --until accepts both times.
 		from, why := utcTime(p.From.Add(time.Second-1)), "no: GAP"
 		if p.OtherHistory {
 			why = "no: ANOTHER HISTORY"
@@ -81,11 +81,12 @@ func (summary ArchiveSummary) rows(row func(...any)) {
 	}
 }
 
-// checkEnds returns the survey of some files, in which each span ends with a file that is known to be intact.
+// checkEnds checks the ends of the bases and the last segment of each span, and returns the survey of the files. Each
+// of its spans ends with a file that is known to be intact.
 func (l *loader) checkEnds(ctx context.Context, a *openPlace, files archive.Catalog) (archive.Survey, error) {
 	for _, f := range files {
 		if _, known := a.checked[f]; f.IsBase && f.Damage == "" && !known {
-			if err := l.judge(ctx, a, f, backups.CheckEnds(ctx, a.Place, f.Name())); err != nil {
+			if err := l.recordDamage(ctx, a, f, backups.CheckEnds(ctx, a.Place, f.Name())); err != nil {
 				return archive.Survey{}, err
 			}
 		}
@@ -126,7 +127,7 @@ func (a *openPlace) periodsOf(cluster paxos.ClusterID, survey archive.Survey) (p
 // verifyArchive reads all files of an archive, lists the periods, and replays the newest log of each cluster.
 func (l *loader) verifyArchive(ctx context.Context, a *openPlace) error {
 	a.catalog.DropDoubts()
-	a.damaged = toldDamage // showArchive names them all
+	a.damaged = maxDamageReported // showArchive lists all damage anyway
 	segments := a.catalog.Where(func(f *archive.File) bool { return !f.IsBase && !f.IsMark() })
 	if err := l.checkSegments(ctx, a, segments, false, l.NewMeter("of the log checked").Add); err != nil {
 		return archiveError(err)
@@ -159,6 +160,7 @@ func (l *loader) verifyArchive(ctx context.Context, a *openPlace) error {
 	return nil
 }
 
+// verifyBase reads a whole base, and records any damage. If no key decrypts the base, it verifies only the checksum.
 func (l *loader) verifyBase(ctx context.Context, a *openPlace, base *archive.File) error {
 	name := a.Place.Address(base.Name())
 	from, err := l.openSource(ctx, name)
@@ -168,7 +170,7 @@ func (l *loader) verifyBase(ctx context.Context, a *openPlace, base *archive.Fil
 			return err
 		}
 		a.checked[base], a.unopened = 0, a.unopened+1
-		return l.judge(ctx, a, base, result)
+		return l.recordDamage(ctx, a, base, result)
 	} else if err == nil {
 		defer from.Close()
 		_, err = l.decodeStream(ctx, name, from,
@@ -177,24 +179,24 @@ func (l *loader) verifyBase(ctx context.Context, a *openPlace, base *archive.Fil
 	if err == nil {
 		a.checked[base] = 0
 	}
-	return l.judgeBase(ctx, a, base, err)
+	return l.recordBaseDamage(ctx, a, base, err)
 }
 
-const mendHint = "a running follower mends the archive within an hour, and a new one at once; then run verify again"
+const repairHint = "a running follower mends the archive within an hour, and a new one at once; then run verify again"
 
-// verifyCluster fails if the newest state cannot be restored, or if damaged files have cost a period.
+// verifyCluster fails if the newest state cannot be restored, or if damaged files make an earlier period unrestorable.
 func (l *loader) verifyCluster(ctx context.Context, a *openPlace, cluster paxos.ClusterID) error {
 	survey := a.survey()
 	if !survey.HasEnd() {
-		return exit.Errorf(exit.Failure, mendHint, "the last writes of the cluster %s cannot be restored", cluster)
+		return exit.Errorf(exit.Failure, repairHint, "the last writes of the cluster %s cannot be restored", cluster)
 	}
-	whole := a.catalog.AsIfIntact().Survey(a.now())
-	lost := whole.Slots() > survey.Slots() || len(survey.Gaps()) > len(whole.Gaps())
-	clear(a.checked) // they were not checked for their keys
+	ifIntact := a.catalog.AsIfIntact().Survey(a.now())
+	lost := ifIntact.Slots() > survey.Slots() || len(survey.Gaps()) > len(ifIntact.Gaps())
+	clear(a.checked) // the earlier checks did not test decryption
 	if err := l.replay(ctx, a, l.chooseGoal, nil); err != nil {
 		return err
-	} else if a.lacksKey != nil && !a.survey().HasEnd() {
-		return archiveError(a.lacksKey)
+	} else if a.missingKeyErr != nil && !a.survey().HasEnd() {
+		return archiveError(a.missingKeyErr)
 	} else if lost {
 		return exit.Errorf(exit.Failure, "a running follower stores lost segments again while the learners have "+
 			"them; otherwise copy the files back, or remove them to accept the loss",

@@ -20,16 +20,18 @@ import (
 	"paxos/paxos"
 )
 
+// backupCmd implements paxosctl backup.
 type backupCmd struct {
 	*cli.Env
-	overwrite   bool
-	rate        int  // MB a second; 0 is unlimited
-	followsSize bool // --rate was not given
-	encryptTo   []string
-	recipients  []age.Recipient
-	stale       bool // take the furthest learner's state, without a quorum
+	overwrite  bool
+	rate       int  // MB a second; 0 is unlimited
+	autoRate   bool // --rate was not given
+	encryptTo  []string
+	recipients []age.Recipient
+	stale      bool // take the furthest learner's state, without a quorum
 }
 
+// Command returns the command backup.
 func Command(env *cli.Env) *cobra.Command {
 	b := &backupCmd{Env: env}
 	cmd := &cobra.Command{
@@ -46,7 +48,7 @@ read it.`,
 		Example: "  paxosctl backup paxos.backup\n  paxosctl backup - | gzip >paxos.backup.gz\n" +
 			"  paxosctl backup \"paxos-$(date +%F).backup\" -o json | jq -r .digest",
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]cobra.Completion, cobra.ShellCompDirective) {
-			return nil, cobra.ShellCompDirectiveDefault // files, beside verify and show
+			return nil, cobra.ShellCompDirectiveDefault // complete files as well as subcommands
 		},
 	}
 	cmd.Flags().BoolVar(&b.overwrite, "overwrite", false, "replace any existing FILE")
@@ -61,33 +63,34 @@ read it.`,
 		if err := b.readFlags(cmd); err != nil {
 			return err
 		}
-		b.yield()
+		b.lowerPriority()
 		if args[0] == "-" {
 			return b.toOutput(cmd)
 		}
 		return b.toFile(cmd, args[0])
 	}
 	cmd.AddCommand(verifyBackup(&env.Printer), showBackup(&env.Printer), listChanges(env))
-	return fileOrVerb(addSchedule(b, cmd))
+	return rejectMisspeltSubcommand(addSchedule(b, cmd))
 }
 
 func (b *backupCmd) readFlags(cmd *cobra.Command) (err error) {
 	if b.rate < 0 {
 		return exit.Usagef("--rate %d is negative", b.rate)
 	}
-	b.followsSize = !cmd.Flags().Changed("rate")
+	b.autoRate = !cmd.Flags().Changed("rate")
 	b.recipients, err = parseRecipients(b.encryptTo)
 	return err
 }
 
-// yield lowers the priority of the process, which spares a cluster on the same host.
-func (b *backupCmd) yield() {
-	if _, process := b.Streams.Err.(*os.File); process {
+// lowerPriority lowers the priority of the process, which spares a cluster on the same host.
+func (b *backupCmd) lowerPriority() {
+	if _, isFile := b.Streams.Err.(*os.File); isFile {
 		_ = tuning.Yield() // the backup works without it
 	}
 }
 
-// backUpEncrypted is backUp for a destination that does not encrypt. open is its begin.
+// backUpEncrypted is backUp for a destination that does not encrypt by itself. It encrypts to the recipients, if there
+// are any. open starts or restarts the output.
 func (b *backupCmd) backUpEncrypted(ctx context.Context, p *cli.Cluster, isStream bool,
 	open func(snapshot.Header) (io.Writer, error)) (Summary, error) {
 	var plain io.WriteCloser
@@ -155,9 +158,9 @@ func (b *backupCmd) toFile(cmd *cobra.Command, path string) error {
 type Summary struct {
 	File      string          `json:"file,omitempty"`
 	Cluster   paxos.ClusterID `json:"cluster"`
-	Slot      paxos.Slot      `json:"slot"` // the last one whose effects are in it
+	Slot      paxos.Slot      `json:"slot"` // the last slot whose effects it includes
 	Revision  paxos.Number    `json:"revision"`
-	Compacted paxos.Number    `json:"compacted"` // below it there is no history
+	Compacted paxos.Number    `json:"compacted"` // there is no history below this revision
 	Keys      int             `json:"keys"`
 	Values    int             `json:"values"`
 	Locks     int             `json:"locks"`
@@ -169,9 +172,9 @@ type Summary struct {
 	// IdempotencyKeys counts the remembered keys.
 	IdempotencyKeys int          `json:"idempotency_keys"`
 	Bytes           paxos.Number `json:"bytes"`
-	// Digest is the SHA-256 that the file ends with, of everything before its end.
+	// Digest is the SHA-256 of the file's content, which is also stored at its end.
 	Digest string `json:"digest"`
-	// Learner is where the state came from, Millis how long that took.
+	// Learner is the address that the state came from, and Millis is how long the copy took.
 	Learner string       `json:"learner,omitempty"`
 	Millis  paxos.Number `json:"took_ms,omitempty"`
 }
@@ -197,8 +200,8 @@ func summaryOf(h snapshot.Header, c stateContents, digest paxos.Digest, bytes in
 	}
 }
 
-// fileOrVerb rejects a FILE that looks like a misspelt subcommand.
-func fileOrVerb(cmd *cobra.Command) *cobra.Command {
+// rejectMisspeltSubcommand rejects a FILE that looks like a misspelt subcommand.
+func rejectMisspeltSubcommand(cmd *cobra.Command) *cobra.Command {
 	args := cmd.Args
 	cmd.SuggestionsMinimumDistance = 1
 	cmd.Args = func(cmd *cobra.Command, words []string) error {

@@ -9,9 +9,9 @@ import (
 	"paxos/internal/kv"
 )
 
-func TestPausesGrowWithinThePeriodAndBackupsDoNotPileUp(t *testing.T) {
+func TestBackupTimerBacksOffAndSkipsMissedPeriods(t *testing.T) {
 	for _, every := range []time.Duration{time.Second, time.Minute, time.Hour, 24 * time.Hour} {
-		times := timetable{every: every}
+		times := backupTimer{every: every}
 		last := time.Duration(0)
 		for range 100 {
 			pause := times.afterFailure()

@@ -27,12 +27,13 @@ type Change struct {
 	client.KeyChange
 }
 
+// changesCmd implements paxosctl backup changes.
 type changesCmd struct {
 	*loader
 	keys         kv.Span
 	since, upTo  momentFlag
 	limit        int
-	changes      []Change // the last ones
+	changes      []Change // the newest, at most limit
 	omitted      int
 	lastRevision kv.Revision
 }
@@ -71,9 +72,9 @@ restore --until, or the revision before it to restore --revision.`,
 			return exit.Usagef("--limit %d: the minimum is 1", c.limit)
 		}
 		if len(args) == 1 {
-			return c.ofStore(env, cmd)
+			return c.listFromStore(env, cmd)
 		}
-		if c.askCluster(env); c.since.IsZero() {
+		if c.useRunningCluster(env); c.since.IsZero() {
 			c.since.Time = time.Now().Add(-day)
 		}
 		if c.upTo.IsZero() {
@@ -86,8 +87,8 @@ restore --until, or the revision before it to restore --revision.`,
 	return cmd
 }
 
-// ofStore lists the changes in the history of a running cluster.
-func (c *changesCmd) ofStore(env *cli.Env, cmd *cobra.Command) error {
+// listFromStore lists the changes in the history of a running cluster.
+func (c *changesCmd) listFromStore(env *cli.Env, cmd *cobra.Command) error {
 	if !c.since.IsZero() || !c.upTo.IsZero() || c.fromCluster != "" ||
 		isBucket(c.keys.Key) {
 		return exit.Errorf(exit.Usage, "name the archive's PLACE, and then the KEY",
@@ -117,6 +118,7 @@ func (c *changesCmd) ofStore(env *cli.Env, cmd *cobra.Command) error {
 
 var errNoMoreSpans = errors.New("no span is left")
 
+// run lists the changes in the archive at address. It replays one span after another, from --since on.
 func (c *changesCmd) run(ctx context.Context, address string) error {
 	err := c.findPlaces(ctx, []string{address})
 	a := c.archiveIn(address)
@@ -126,7 +128,7 @@ func (c *changesCmd) run(ctx context.Context, address string) error {
 		return errNoArchive(address)
 	}
 	a.singles = nil
-	if err := c.narrow(ctx, a); err != nil {
+	if err := c.selectCluster(ctx, a); err != nil {
 		return err
 	}
 	a.catalog.DropDoubts()
@@ -140,13 +142,13 @@ func (c *changesCmd) run(ctx context.Context, address string) error {
 			return s, err
 		}, func(m *kv.Machine, before kv.Revision) error { return c.add(a.log, m, before) })
 		if from = span.Latest().Add(time.Millisecond); from.After(begun) && span.Latest().After(span.To) {
-			err = cmp.Or(err, errNoMoreSpans) // no later file corrects its times, so its end moves with the clock
+			err = cmp.Or(err, errNoMoreSpans) // a mistimed span's end moves with the clock, so stop here
 		}
 	}
 	if !errors.Is(err, errNoMoreSpans) {
 		return err
-	} else if a.lacksKey != nil && len(c.changes) == 0 {
-		return archiveError(a.lacksKey)
+	} else if a.missingKeyErr != nil && len(c.changes) == 0 {
+		return archiveError(a.missingKeyErr)
 	} else if len(a.survey().Spans) == 0 {
 		return errNoBase(a)
 	}
@@ -166,10 +168,10 @@ func (c *changesCmd) run(ctx context.Context, address string) error {
 		progress(c.Printer, "the archive has no such change since %s: see --since and --prefix",
 			utcTime(c.since.Time))
 	}
-	return cmp.Or(c.print(), archiveError(a.lacksKey))
+	return cmp.Or(c.print(), archiveError(a.missingKeyErr))
 }
 
-// chooseSpan selects the first span that reaches a moment.
+// chooseSpan selects the earliest span that extends to from or beyond.
 func (c *changesCmd) chooseSpan(ctx context.Context, a *openPlace, from time.Time) (selection, error) {
 	spans := slices.DeleteFunc(a.survey().Spans, func(s archive.Span) bool {
 		return s.Latest().Before(from) || !s.From.Before(c.upTo.Time)
@@ -190,7 +192,7 @@ func (l *loader) replay(ctx context.Context, a *openPlace,
 	if err != nil {
 		return err
 	}
-	plan, err := choose(ctx, sources, salvage.Options{})
+	plan, err := choosePlan(ctx, sources, salvage.Options{})
 	if err == nil {
 		_, err = plan.Build(ctx, sources, salvage.Builder{Spill: l.spool.Spill, Changed: changed,
 			Applied: l.NewMeter("of the log applied").Add})
@@ -198,7 +200,7 @@ func (l *loader) replay(ctx context.Context, a *openPlace,
 	return archiveError(err)
 }
 
-// add notes the changes of the slot that m has just applied.
+// add records the changes of the slot that m has just applied.
 func (c *changesCmd) add(log *archive.Log, m *kv.Machine, before kv.Revision) error {
 	when, _ := log.TimeOf(m.Applied() - 1)
 	if when.Before(c.since.Time) || m.Revision() <= c.lastRevision { // the spans of two followers may overlap

@@ -23,17 +23,18 @@ import (
 )
 
 const (
-	// leastRate is in MB a second. On two shared cores it costs under a tenth of the writes.
-	leastRate = 10
-	// aimedTime is how long the copy of a large store takes, unless --rate is given.
-	aimedTime = 15 * time.Minute
+	// minRate is the lowest default rate, in MB a second. On two shared cores it lowers the write rate by less than a
+	// tenth.
+	minRate = 10
+	// targetDuration is how long the copy of a large store takes, unless --rate is given.
+	targetDuration = 15 * time.Minute
 )
 
-// destination takes a backup.
+// destination is where a backup is written.
 type destination struct {
-	// begin discards what was written before. size is an estimate, or 0.
+	// begin starts the output, and discards anything written before. size is an estimate, or 0.
 	begin func(h snapshot.Header, size int64) (io.Writer, error)
-	// isStream means that it can begin only once.
+	// isStream means that begin can be called only once.
 	isStream bool
 	// mayStall means that a write may block for minutes, while a request to a bucket is repeated.
 	mayStall bool
@@ -46,15 +47,15 @@ func errNoLearner() error {
 // bytesPerSecond returns the limit for a store of some size.
 func (b *backupCmd) bytesPerSecond(size int64) rate.Limit {
 	switch {
-	case b.followsSize:
-		return rate.Limit(max(leastRate*1e6, float64(size)/aimedTime.Seconds()))
+	case b.autoRate:
+		return rate.Limit(max(minRate*1e6, float64(size)/targetDuration.Seconds()))
 	case b.rate == 0:
 		return rate.Inf
 	}
 	return rate.Limit(b.rate * 1e6)
 }
 
-// sizeAt returns about how large the backup of a learner is, or 0.
+// sizeAt estimates the size of a backup from a learner. It returns 0 if that is unknown.
 func sizeAt(ctx context.Context, p *cli.Cluster, learner string) int64 {
 	ctx, cancel := context.WithTimeout(ctx, 2*p.AnswerTimeout())
 	defer cancel()
@@ -76,7 +77,7 @@ func (b *backupCmd) backUp(ctx context.Context, p *cli.Cluster, to destination) 
 	return b.backUpFromAny(ctx, p, learners, to)
 }
 
-// backUpFromAny tries one learner after another, as long as the destination can begin again.
+// backUpFromAny tries one learner after another, as long as the destination can be restarted.
 func (b *backupCmd) backUpFromAny(ctx context.Context, p *cli.Cluster, learners []string, to destination) (Summary,
 	error) {
 	last := errNoLearner()
@@ -112,14 +113,14 @@ func (b *backupCmd) furthestFirst(ctx context.Context, p *cli.Cluster, learners 
 	type progress struct {
 		address  string
 		id       paxos.NodeID
-		applied  paxos.Slot // 0: it does not answer
+		applied  paxos.Slot // 0 if the learner does not answer
 		caughtUp bool
 	}
 	list := make([]progress, len(learners))
 	var asking sync.WaitGroup
 	for i, address := range learners {
 		asking.Go(func() {
-			health, _ := p.Health(ctx, address) // an unhealthy learner describes itself too
+			health, _ := p.Health(ctx, address) // an unhealthy learner reports its state too
 			state, _ := api.DecodeRoleState(health.State)
 			list[i] = progress{address, health.Node, state.Applied, state.CaughtUp}
 		})
@@ -153,19 +154,20 @@ func backupError(err error) error {
 	return (&exit.Error{Code: exit.Unavailable, Hint: again, Err: errors.New(cli.Sentence(err))}).Because(err)
 }
 
+// backUpFrom copies one learner's state to out, and checks that it is the state of the announced slot.
 func (b *backupCmd) backUpFrom(ctx context.Context, p *cli.Cluster, learner string, out *countedWriter) (Summary,
 	error) {
 	begun := time.Now()
-	var how []client.ReadOption
+	var options []client.ReadOption
 	if b.stale {
-		how = append(how, client.Stale)
+		options = append(options, client.Stale)
 	}
 	size := sizeAt(ctx, p, learner)
 	open := p.Snapshot
 	if out.mayStall {
 		open = p.PatientSnapshot
 	}
-	state, err := open(ctx, learner, how...)
+	state, err := open(ctx, learner, options...)
 	if err != nil {
 		return Summary{}, err
 	}
@@ -174,15 +176,16 @@ func (b *backupCmd) backUpFrom(ctx context.Context, p *cli.Cluster, learner stri
 		unnamed := &exit.Error{Code: exit.Unavailable,
 			Hint: "paxosctl restore also takes a copy of a stopped learner's directory",
 			Err:  fmt.Errorf("the learner at %s does not know which cluster its state belongs to", learner)}
-		return Summary{}, unnamed.Because(client.ErrUnavailable) // another one may know
+		return Summary{}, unnamed.Because(client.ErrUnavailable) // another learner may know
 	}
 	h := snapshot.Header{Cluster: state.Cluster, Config: state.Config, Slot: state.Applied - 1}
 	if out.Writer, err = out.begin(h, size); err != nil {
 		return Summary{}, err
 	}
 	counter, limit := &stateCounter{}, rate.NewLimiter(b.bytesPerSecond(size), maxBurst)
-	watched := &throttledState{Printer: &b.Printer, ctx: ctx, state: state, counter: counter, limit: limit, told: begun}
-	digest, err := snapshot.Write(out, h, watched)
+	throttled := &throttledState{Printer: &b.Printer, ctx: ctx, state: state, counter: counter, limit: limit,
+		lastPrinted: begun}
+	digest, err := snapshot.Write(out, h, throttled)
 	if err != nil {
 		return Summary{}, err
 	}
@@ -202,12 +205,12 @@ func (b *backupCmd) backUpFrom(ctx context.Context, p *cli.Cluster, learner stri
 // throttledState counts a state while it is written, limits its rate, and shows progress.
 type throttledState struct {
 	*cli.Printer
-	ctx     context.Context
-	state   io.WriterTo
-	counter *stateCounter
-	limit   *rate.Limiter
-	bytes   int64
-	told    time.Time
+	ctx         context.Context
+	state       io.WriterTo
+	counter     *stateCounter
+	limit       *rate.Limiter
+	bytes       int64
+	lastPrinted time.Time
 }
 
 // maxBurst limits the bytes written without a pause, because other processes wait meanwhile.
@@ -228,9 +231,9 @@ func (s *throttledState) timeoutError() error {
 
 func (s *throttledState) Write(b []byte) (int, error) {
 	s.bytes += int64(len(b))
-	if since := time.Since(s.told); s.Format != "json" &&
+	if since := time.Since(s.lastPrinted); s.Format != "json" &&
 		(since > time.Minute || since > 2*time.Second && cli.IsTerminal(s.Err)) {
-		s.told = time.Now()
+		s.lastPrinted = time.Now()
 		s.Note("%s so far", human.Bytes(paxos.Number(s.bytes)))
 	}
 	for part := range slices.Chunk(b, maxBurst) {
@@ -241,6 +244,7 @@ func (s *throttledState) Write(b []byte) (int, error) {
 	return s.counter.Write(b)
 }
 
+// countedWriter counts the bytes written to a destination.
 type countedWriter struct {
 	destination
 	io.Writer // nil before begin

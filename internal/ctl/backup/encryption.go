@@ -35,11 +35,11 @@ func parseRecipients(values []string) (all []age.Recipient, _ error) {
 			return nil, exit.Errorf(exit.Usage, "age-keygen -y prints its public key",
 				"--encrypt-to was given a secret key")
 		}
-		some, err := age.ParseRecipients(bytes.NewReader(text))
+		batch, err := age.ParseRecipients(bytes.NewReader(text))
 		if err != nil {
 			return nil, exit.Usagef("--encrypt-to: %w", err)
 		}
-		all = append(all, some...)
+		all = append(all, batch...)
 	}
 	if _, err := backups.Encrypt(io.Discard, all); err != nil { // some kinds of keys cannot be mixed
 		return nil, exit.Usagef("--encrypt-to: %w", err)
@@ -70,11 +70,11 @@ func (f *identitiesFlag) Set(name string) error {
 	if err != nil {
 		return err
 	}
-	some, err := age.ParseIdentities(bytes.NewReader(text))
+	batch, err := age.ParseIdentities(bytes.NewReader(text))
 	if err != nil {
 		return fmt.Errorf("it is not a file of age-keygen: %w", err)
 	}
-	f.all = append(f.all, some...)
+	f.all = append(f.all, batch...)
 	return nil
 }
 
@@ -84,8 +84,8 @@ func (f *identitiesFlag) Type() string   { return "file" }
 // MayRepeat implements cli.Repeatable.
 func (f *identitiesFlag) MayRepeat() {}
 
-// decrypted returns the plain text of a source. One that is not encrypted stays as it is.
-func (l *loader) decrypted(name string, from source) (source, error) {
+// decrypt returns a source that yields the plain text of from. An unencrypted source is returned unchanged.
+func (l *loader) decrypt(name string, from source) (source, error) {
 	in := bufio.NewReader(from.Reader)
 	from.Reader = in
 	if head, _ := in.Peek(len(backups.EncryptedMark)); string(head) != backups.EncryptedMark { // Read repeats an error
@@ -103,7 +103,8 @@ func (l *loader) decrypted(name string, from source) (source, error) {
 // errUndecryptable marks damage that age has found.
 var errUndecryptable = errors.New("it is damaged or cut off")
 
-// decryptionError explains an error of age, which may also be one of the place below it.
+// decryptionError adds an exit code and a hint to an error of age. age also passes on the errors of the underlying
+// place.
 func decryptionError(err error) error {
 	switch {
 	case errors.Is(err, backups.ErrEncrypted):
@@ -111,7 +112,7 @@ func decryptionError(err error) error {
 	case errors.Is(err, backups.ErrAway), errors.Is(err, backups.ErrRefused), errors.Is(err, backups.ErrExpired):
 		return placeError(err)
 	}
-	return exit.Errorf(exit.Failure, useAnother, "%w: %w", err, errUndecryptable)
+	return exit.Errorf(exit.Failure, otherCopyHint, "%w: %w", err, errUndecryptable)
 }
 
 type decryptingReader struct {

@@ -23,14 +23,14 @@ import (
 	"paxos/paxos"
 )
 
-// loadEtcd reads a snapshot of etcd, or a member's database. whole reads the source from its beginning.
-func (l *loader) loadEtcd(ctx context.Context, name string, from source, whole io.Reader) (*loadedBackup, error) {
+// loadEtcd reads a snapshot of etcd, or a member's database. stream reads the source from its beginning.
+func (l *loader) loadEtcd(ctx context.Context, name string, from source, stream io.Reader) (*loadedBackup, error) {
 	file, isFile := from.Closer.(*os.File)
-	if !isFile || from.modified == nil || from.isEncrypted { // bbolt maps its file
+	if !isFile || from.modified == nil || from.isEncrypted { // bbolt needs a regular file, which it maps
 		var err error
 		if file, err = scratch.Create(0); err == nil {
 			defer func() { _ = file.Close() }()
-			_, err = io.Copy(io.MultiWriter(file, l.NewMeter("copied")), whole)
+			_, err = io.Copy(io.MultiWriter(file, l.NewMeter("copied")), stream)
 		}
 		if err != nil {
 			return nil, copyError(name, err)
@@ -67,8 +67,8 @@ func (l *loader) loadEtcd(ctx context.Context, name string, from source, whole i
 	return &loadedBackup{name: name, state: db.State, digest: db.Digest, bytes: int64(sizes.StoredBytes), etcd: db}, nil
 }
 
-// LoadEtcd reads a file of etcd for paxosctl import. The values can be read until leave is called.
-func LoadEtcd(ctx context.Context, pr *cli.Printer, name string, file *os.File) (_ *kv.View, leave func(), _ error) {
+// LoadEtcd reads a file of etcd for paxosctl import. The values can be read until release is called.
+func LoadEtcd(ctx context.Context, pr *cli.Printer, name string, file *os.File) (_ *kv.View, release func(), _ error) {
 	l := newLoader(pr, false)
 	b, err := l.loadEtcd(ctx, name, source{Closer: file, modified: new(time.Time)}, nil)
 	if err != nil {
@@ -84,8 +84,8 @@ func copyError(name string, err error) error {
 }
 
 // showEtcd prints what a file of etcd holds. It fails if no cluster could be restored from the file.
-func (l *loader) showEtcd(ctx context.Context, name string, from source, whole io.Reader) error {
-	b, err := l.loadEtcd(ctx, name, from, whole)
+func (l *loader) showEtcd(ctx context.Context, name string, from source, stream io.Reader) error {
+	b, err := l.loadEtcd(ctx, name, from, stream)
 	if err != nil {
 		return err
 	}
@@ -128,11 +128,12 @@ func (r *restoreCmd) checkEtcdImport(nodes []diagnose.NodeStatus) error {
 		return exit.Errorf(exit.Conflict, "nothing was changed", "%s", open)
 	}
 	db, state := r.backup.etcd, r.backup.state.(*kv.View)
-	return misfitError(&r.Printer, r.backup.name, slices.Concat(oversized(state, lowest(limits)), db.Misfits),
+	return misfitError(&r.Printer, r.backup.name, slices.Concat(listOversized(state, lowestLimits(limits)), db.Misfits),
 		"nothing was changed; start the nodes with higher limits, or change these in etcd and take another snapshot")
 }
 
-// misfitError prints a file's misfits. It returns nil if there are none.
+// misfitError prints the parts of a file that cannot be imported, and returns an error. It returns nil if there are
+// none.
 func misfitError(pr *cli.Printer, name string, list []string, hint string) error {
 	if len(list) == 0 {
 		return nil
@@ -144,8 +145,8 @@ func misfitError(pr *cli.Printer, name string, list []string, hint string) error
 		sourceName(name), human.Plural(len(list), "does", "do"), list[0])
 }
 
-// lowest returns the lowest of each limit. 0 stands for none.
-func lowest(list []client.Limits) (all client.Limits) {
+// lowestLimits returns the lowest of each limit. 0 stands for none.
+func lowestLimits(list []client.Limits) (all client.Limits) {
 	lower := func(a, b paxos.Number) paxos.Number {
 		if a == 0 || b == 0 {
 			return max(a, b)
@@ -159,8 +160,8 @@ func lowest(list []client.Limits) (all client.Limits) {
 	return all
 }
 
-// oversized returns a sentence for the state and for each key that exceeds a limit.
-func oversized(state *kv.View, limits client.Limits) (list []string) {
+// listOversized returns a sentence for the state and for each key that exceeds a limit.
+func listOversized(state *kv.View, limits client.Limits) (list []string) {
 	if size := paxos.Number(state.Sizes().ChargedBytes); limits.StateBytes > 0 && size > limits.StateBytes {
 		list = append(list, fmt.Sprintf("the state: it needs %d bytes, and --state-limit-bytes allows %d", size,
 			limits.StateBytes))
@@ -175,14 +176,14 @@ func oversized(state *kv.View, limits client.Limits) (list []string) {
 		}
 		k := kv.KeyValue{Key: h.Key, Lease: h.Lease}
 		if 2*int(h.Size) > etcd.MostValueBytes(k, int(limits.ValueBytes)) {
-			k.Value = c.Value() // a smaller one fits, and is not worth a read
+			k.Value = c.Value() // smaller values surely fit, so they are not read
 		}
 		if name := kv.FlatName(k.Key); len(k.Key) > int(limits.KeyBytes) {
 			list = append(list, fmt.Sprintf("key %.100q: it has %d bytes, and --max-key-bytes allows %d", name,
 				len(k.Key), limits.KeyBytes))
-		} else if most := etcd.MostValueBytes(k, int(limits.ValueBytes)); len(k.Value) > most {
+		} else if limit := etcd.MostValueBytes(k, int(limits.ValueBytes)); len(k.Value) > limit {
 			list = append(list, fmt.Sprintf("key %.100q: its value has %d bytes, and etcd's API allows %d "+
-				"with this --max-value-bytes", name, len(k.Value), most))
+				"with this --max-value-bytes", name, len(k.Value), limit))
 		}
 	}
 	return list

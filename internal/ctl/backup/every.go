@@ -17,10 +17,10 @@ import (
 
 // runPeriodically makes one backup in each period until interrupted. Only a usage error ends it early. It fails if it
 // made no backup and the last attempt failed.
-func (k *schedule) runPeriodically(cmd *cobra.Command) error {
-	ctx, times := cmd.Context(), timetable{every: k.every}
-	made, none := false, error(nil) // none is the exit status while no backup was made
-	wait, err := cli.FromCluster(k.Env, cmd, k.due)
+func (k *scheduleCmd) runPeriodically(cmd *cobra.Command) error {
+	ctx, times := cmd.Context(), backupTimer{every: k.every}
+	hasBackup, exitErr := false, error(nil) // exitErr is the result until a backup succeeds
+	wait, err := cli.FromCluster(k.Env, cmd, k.untilDue)
 	if ctx.Err() != nil {
 		return nil
 	}
@@ -28,37 +28,38 @@ func (k *schedule) runPeriodically(cmd *cobra.Command) error {
 		if code := cli.ExitCode(err); code == exit.Usage || code == exit.NotFound {
 			return err
 		}
-		none = exit.Status(cli.ExitCode(err))
+		exitErr = exit.Status(cli.ExitCode(err))
 		wait = times.afterFailure()
 		k.reportRetry(cmd, err, wait)
 	}
 	for sleep.For(ctx, wait) {
 		begun := time.Now()
-		s, err := cli.FromCluster(k.Env, cmd, k.once)
+		s, err := cli.FromCluster(k.Env, cmd, k.backUpOnce)
 		switch {
 		case ctx.Err() != nil:
-			return none
+			return exitErr
 		case err != nil:
-			if !made {
-				none = exit.Status(cli.ExitCode(err))
+			if !hasBackup {
+				exitErr = exit.Status(cli.ExitCode(err))
 			}
 			wait = times.afterFailure()
 			k.reportRetry(cmd, err, wait)
 			continue
 		}
-		made, none = true, nil
+		hasBackup, exitErr = true, nil
 		if err := k.printLine(s); err != nil {
 			return err
 		}
-		if s.left != nil {
-			k.Report(cmd, nil, s.left)
+		if s.pruneErr != nil {
+			k.Report(cmd, nil, s.pruneErr)
 		}
 		wait = times.afterBackup(time.Since(begun))
 	}
-	return none
+	return exitErr
 }
 
-type timetable struct {
+// backupTimer computes the waits between periodic backups.
+type backupTimer struct {
 	every    time.Duration
 	failures int // since the last backup
 }
@@ -69,7 +70,7 @@ const (
 	longestPause = 15 * time.Minute
 )
 
-func (t *timetable) afterFailure() time.Duration {
+func (t *backupTimer) afterFailure() time.Duration {
 	pause := min(firstPause, t.every/64)
 	for range min(t.failures, 10) {
 		pause = min(2*pause, t.every/4, longestPause)
@@ -79,14 +80,14 @@ func (t *timetable) afterFailure() time.Duration {
 }
 
 // afterBackup returns the rest of the current period. Missed periods are skipped.
-func (t *timetable) afterBackup(took time.Duration) time.Duration {
+func (t *backupTimer) afterBackup(took time.Duration) time.Duration {
 	t.failures = 0
 	return t.every - took%t.every
 }
 
-// due checks cluster and place, and returns the time until the newest backup is one period old. So frequent restarts do
-// not displace older backups.
-func (k *schedule) due(ctx context.Context, p *cli.Cluster) (time.Duration, error) {
+// untilDue checks the cluster and the place, and returns the time until the newest backup is one period old. Without
+// this wait, frequent restarts would make backups that push out the older ones.
+func (k *scheduleCmd) untilDue(ctx context.Context, p *cli.Cluster) (time.Duration, error) {
 	if err := k.place.Prepare(ctx); err != nil {
 		return 0, placeError(err)
 	}
@@ -109,6 +110,7 @@ func (k *schedule) due(ctx context.Context, p *cli.Cluster) (time.Duration, erro
 	return k.every - age, nil
 }
 
+// clusterAt returns the cluster's id, from the first endpoint that knows it.
 func clusterAt(ctx context.Context, p *cli.Cluster) (paxos.ClusterID, error) {
 	var last error
 	for _, address := range p.Endpoints {
@@ -126,14 +128,14 @@ func clusterAt(ctx context.Context, p *cli.Cluster) (paxos.ClusterID, error) {
 	return paxos.ClusterID{}, last
 }
 
-func (k *schedule) reportRetry(cmd *cobra.Command, err error, wait time.Duration) {
+func (k *scheduleCmd) reportRetry(cmd *cobra.Command, err error, wait time.Duration) {
 	k.Report(cmd, nil, err)
 	if k.Format != "json" {
 		k.Note("the next try is in %v", wait.Round(time.Millisecond))
 	}
 }
 
-func (k *schedule) printLine(s storedBackup) error {
+func (k *scheduleCmd) printLine(s storedBackup) error {
 	if k.Format == "json" {
 		return k.PrintJSON(s, "")
 	}

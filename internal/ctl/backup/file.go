@@ -17,12 +17,14 @@ import (
 
 const partSuffix = ".part"
 
+// File is a backup file that is being written. It has the suffix ".part" until commit renames it.
 type File struct {
 	*os.File
 	path     string
-	replaces snapshot.Header // of the backup that has the name now; without a cluster: any may follow
+	replaces snapshot.Header // of the existing backup; if it is zero, any backup may replace the file
 	unsynced int
-	done     bool
+	// done means that there is nothing to rename: the file is committed, or is a pipe or a device.
+	done bool
 }
 
 // CreateFile creates a temporary file beside path. Without overwrite, only a backup may be replaced.
@@ -71,7 +73,7 @@ func openPart(path string) (*os.File, error) {
 				"another backup is being written to %s", human.Cell(path))
 		}
 		ours, err := file.Stat()
-		if now, gone := os.Stat(path); err == nil && (gone != nil || !os.SameFile(ours, now)) {
+		if now, statErr := os.Stat(path); err == nil && (statErr != nil || !os.SameFile(ours, now)) {
 			_ = file.Close() // renamed or removed before we locked it
 			continue
 		}
@@ -83,18 +85,19 @@ func openPart(path string) (*os.File, error) {
 	}
 }
 
-// begin empties the file for a backup, unless that must not replace the one that is there.
+// begin empties the file for a new backup. It fails if that would replace a backup of another cluster, or of a later
+// slot.
 func (f *File) begin(h snapshot.Header) (io.Writer, error) {
-	const wayOut = "name another file, or use --overwrite"
+	const hint = "name another file, or use --overwrite"
 	switch old := f.replaces; {
 	case f.done:
 		return f, nil
 	case old.Cluster.IsZero():
 	case h.Cluster != old.Cluster:
-		return nil, exit.Errorf(exit.Conflict, wayOut, "%s is a backup of the cluster %s, and this is the cluster %s",
+		return nil, exit.Errorf(exit.Conflict, hint, "%s is a backup of the cluster %s, and this is the cluster %s",
 			human.Cell(f.path), old.Cluster, h.Cluster)
 	case h.Slot < old.Slot:
-		return nil, exit.Errorf(exit.Conflict, wayOut,
+		return nil, exit.Errorf(exit.Conflict, hint,
 			"%s is a backup of slot %d, and the new backup only reaches slot %d", human.Cell(f.path), old.Slot, h.Slot)
 	}
 	_, err := f.Seek(0, io.SeekStart)
@@ -114,6 +117,7 @@ func (f *File) Write(b []byte) (int, error) {
 // syncEvery is in bytes. A single large sync would stall the acceptors that share the disk.
 const syncEvery = 4 << 20
 
+// commit syncs the file, and gives it its final name.
 func (f *File) commit() error {
 	if f.done {
 		return nil
@@ -128,6 +132,7 @@ func (f *File) commit() error {
 	return wal.OS().SyncDir(filepath.Dir(f.path))
 }
 
+// Abort closes the file, and removes it unless it was committed.
 func (f *File) Abort() {
 	if !f.done {
 		_ = os.Remove(f.path + partSuffix)

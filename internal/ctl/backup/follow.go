@@ -30,22 +30,22 @@ const (
 	defaultSegmentTime = 10 * time.Second
 	reconnectPause     = 2 * time.Second
 	// reportPause is longer than the interval between the reports of a follower that is reading the log.
-	reportPause  = 5 * time.Second
-	leastKeepFor = time.Minute
+	reportPause = 5 * time.Second
+	minKeepFor  = time.Minute
 )
 
-var errOwnState = exit.Errorf(exit.Usage, "use --every instead of --follow",
+var errCustomState = exit.Errorf(exit.Usage, "use --every instead of --follow",
 	"the cluster runs a program's own state machine, whose log only that program can apply")
 
 // followCmd implements paxosctl backup --follow.
 type followCmd struct {
-	*schedule
-	cmd    *cobra.Command
-	giveUp context.CancelCauseFunc
+	*scheduleCmd
+	cmd   *cobra.Command
+	abort context.CancelCauseFunc
 
 	reported atomic.Int64 // time of the last report to the learners, in Unix ms
 
-	printing   sync.Mutex
+	printMu    sync.Mutex
 	lastReport string
 	hasStored  bool
 	pageTime   time.Duration // see learnerPool.ReadLog
@@ -53,14 +53,14 @@ type followCmd struct {
 
 // runFollower maintains an archive until it is interrupted. It ends early if its credentials expire. Other errors that
 // need an operator end it too, but only if it has not stored anything yet.
-func (k *schedule) runFollower(cmd *cobra.Command) (err error) {
+func (k *scheduleCmd) runFollower(cmd *cobra.Command) (err error) {
 	if k.TakeSignals != nil { // by default a crash exits with 2, after which a supervisor gives up
 		debug.SetTraceback("crash")
 	}
-	ctx, giveUp := context.WithCancelCause(cmd.Context())
-	defer giveUp(nil)
-	f := &followCmd{schedule: k, cmd: cmd, giveUp: giveUp, pageTime: leastPageTime}
-	waits := &waitNotes{every: time.Minute, note: func(text string) { f.note("%s", text) }}
+	ctx, abort := context.WithCancelCause(cmd.Context())
+	defer abort(nil)
+	f := &followCmd{scheduleCmd: k, cmd: cmd, abort: abort, pageTime: minPageTime}
+	waits := &waitReporter{every: time.Minute, note: func(text string) { f.note("%s", text) }}
 	k.s3.Waiting = func(waited time.Duration, last error) {
 		if waits.add(waited, last); last != nil && time.Since(f.reportedAt()) > reportPause {
 			f.reportObstacle(ctx, placeError(last))
@@ -91,19 +91,19 @@ func (f *followCmd) keepFollowing(ctx context.Context, follower *archive.Followe
 		if isPrepared {
 			err = f.follow(ctx, follower)
 		}
-		isOfPlace := !isPrepared || errors.Is(err, backups.ErrAway) || errors.Is(err, backups.ErrRefused)
+		isPlaceError := !isPrepared || errors.Is(err, backups.ErrAway) || errors.Is(err, backups.ErrRefused)
 		switch {
 		case err == nil, errors.Is(err, archive.ErrUnstored), errors.Is(err, archive.ErrUnconfirmed):
 			outcome = err
 		case ctx.Err() != nil:
-		case isOfPlace || !follower.HasAll() || cli.ExitCode(err) != exit.Unavailable:
+		case isPlaceError || !follower.HasAll() || cli.ExitCode(err) != exit.Unavailable:
 			outcome = exit.Status(cli.ExitCode(followerError(placeError(err))))
-		default: // the cluster is unreachable, and all that it has sent is stored
+		default: // the cluster is unreachable, and everything it sent is stored
 			outcome = fmt.Errorf("%w: the cluster does not answer", archive.ErrUnconfirmed)
 		}
 		if err = placeError(err); err == nil || ctx.Err() != nil {
 			continue
-		} else if isOfPlace {
+		} else if isPlaceError {
 			f.reportObstacle(ctx, err)
 		}
 		if !f.hasStored && slices.Contains([]int{exit.Usage, exit.NotFound, exit.Denied}, cli.ExitCode(err)) {
@@ -126,7 +126,7 @@ func (f *followCmd) reportOutcome(outcome error) error {
 		return outcome
 	}
 	f.report(exit.Errorf(exit.Failure, hint, "%w", outcome))
-	return exit.Status(exit.Failure) // any other error would count as the interrupt
+	return exit.Status(exit.Failure) // any other error would be reported as an interrupt
 }
 
 // followerError reserves exit code 2 for a wrong command line, because systemd does not restart the follower after that
@@ -174,7 +174,7 @@ func (f *followCmd) follow(ctx context.Context, follower *archive.Follower) erro
 		return err
 	}
 	defer p.Close()
-	if _, err := clusterAt(ctx, p); err != nil { // drop its hint to initialise: the cluster may be awaiting a restore
+	if _, err := clusterAt(ctx, p); err != nil { // drop its hint to run init: a restore may be pending
 		return exit.Errorf(cli.ExitCode(err), "", "waiting for the cluster: %s", cli.Sentence(err))
 	}
 	pool := f.newPool(p)
@@ -183,7 +183,7 @@ func (f *followCmd) follow(ctx context.Context, follower *archive.Follower) erro
 	}
 	for _, address := range pool.addresses() {
 		if h, err := p.Health(ctx, address); err == nil && h.Custom {
-			return errOwnState
+			return errCustomState
 		} else if err == nil {
 			break
 		}
@@ -196,10 +196,10 @@ func (f *followCmd) follow(ctx context.Context, follower *archive.Follower) erro
 
 // report prints an error, unless it is the same as the last one.
 func (f *followCmd) report(err error) {
-	f.printing.Lock()
-	defer f.printing.Unlock()
+	f.printMu.Lock()
+	defer f.printMu.Unlock()
 	if errors.Is(err, backups.ErrExpired) && backups.SecretsAreVariables() {
-		f.giveUp(err) // only a new process can get new credentials
+		f.abort(err) // only a new process can get new credentials
 	}
 	if errors.Is(err, backups.ErrExpired) || errors.Is(err, backups.ErrRefused) {
 		err = placeError(err)
@@ -211,8 +211,8 @@ func (f *followCmd) report(err error) {
 }
 
 func (f *followCmd) note(format string, args ...any) {
-	f.printing.Lock()
-	defer f.printing.Unlock()
+	f.printMu.Lock()
+	defer f.printMu.Unlock()
 	f.lastReport = ""
 	progress(&f.Printer, format, args...)
 }
@@ -229,8 +229,8 @@ type storedFile struct {
 // printStored prints each base, and in JSON each segment too. A broken output must not stop the
 // backup.
 func (f *followCmd) printStored(file *archive.File) {
-	f.printing.Lock()
-	defer f.printing.Unlock()
+	f.printMu.Lock()
+	defer f.printMu.Unlock()
 	s := storedFile{f.place.Address(file.Name()), file.IsBase, file.Last, file.Time.UTC(), paxos.Number(file.Size)}
 	switch {
 	case f.Format == "json":

@@ -19,25 +19,25 @@ import (
 
 const (
 	discoverEvery = 10 * time.Second
-	leastPageTime = 2 * time.Second
-	mostPageTime  = time.Minute
+	minPageTime   = 2 * time.Second
+	maxPageTime   = time.Minute
 )
 
-// learnerPool implements archive.Cluster. It asks the learners in turn, so that one which is cut off or behind delays
-// the archive by only one poll.
+// learnerPool implements archive.Cluster. It asks the learners in turn, so that a learner that is cut off or behind
+// delays the archive by only one poll.
 type learnerPool struct {
 	*followCmd
 	cluster *cli.Cluster
 
-	discovered time.Time // only for Report
+	discovered time.Time // the last lookup of the learners; only Report reads it
 
-	reading   chan struct{} // has a value during ReadLog
+	reading   chan struct{} // a lock, held during ReadLog
 	turn      int
 	truncated paxos.Slot // the last slot that a learner no longer had
 
 	mu       sync.Mutex
 	learners []string
-	failed   sync.Map // of errors, by address. ReadLog skips such a learner until it answers a report.
+	failed   sync.Map // errors by address; ReadLog skips these learners until they answer a report
 }
 
 func (f *followCmd) newPool(cluster *cli.Cluster) *learnerPool {
@@ -57,7 +57,7 @@ func (p *learnerPool) discover(ctx context.Context) error {
 	return err
 }
 
-// addresses returns the learners, those that have failed last.
+// addresses returns the learners' addresses, with the failed learners at the end.
 func (p *learnerPool) addresses() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -105,14 +105,15 @@ func (p *learnerPool) ReadLog(ctx context.Context, from paxos.Slot) (client.LogP
 	return client.LogPage{}, last
 }
 
-// readPage allows more time after a timeout, because a page may be large and the link slow.
+// readPage reads one page of the log. It adapts its timeout to the previous reads, because a page may be large and the
+// link slow.
 func (p *learnerPool) readPage(ctx context.Context, address string, from paxos.Slot) (client.LogPage, error) {
 	ctx, cancel := context.WithTimeout(ctx, p.pageTime)
 	defer cancel()
 	begun := time.Now()
 	page, err := p.cluster.ReadLog(ctx, address, from)
 	if err == nil || errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		p.pageTime = min(max(2*time.Since(begun), p.pageTime/2, leastPageTime), mostPageTime)
+		p.pageTime = min(max(2*time.Since(begun), p.pageTime/2, minPageTime), maxPageTime)
 	}
 	if err == nil && page.Cluster.IsZero() {
 		err = exit.Errorf(exit.Unavailable, "", "the learner at %s does not know its cluster yet", address)
@@ -129,7 +130,7 @@ func (p *learnerPool) WriteState(ctx context.Context, begin func(snapshot.Header
 	return nil
 }
 
-// Report implements archive.Cluster. Even a learner that refuses the report shows that it runs.
+// Report implements archive.Cluster. Any answer clears a learner's failure, even a refusal of the report.
 func (p *learnerPool) Report(ctx context.Context, a api.Archive) {
 	p.reported.Store(time.Now().UnixMilli())
 	if time.Since(p.discovered) >= discoverEvery {

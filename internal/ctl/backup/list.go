@@ -42,7 +42,7 @@ enough to detect a truncated backup; verify reads everything. Exit code 3: PLACE
 		if err != nil {
 			return placeError(err)
 		}
-		if files, _ := archive.List(cmd.Context(), place); len(files) > 0 { // the list above has just worked
+		if files, _ := archive.List(cmd.Context(), place); len(files) > 0 { // listing has just succeeded above
 			progress(pr, "there is an archive too: see paxosctl backup show %s", human.Quote(args[0]))
 		}
 		list := make([]ListEntry, len(found))
@@ -67,6 +67,7 @@ enough to detect a truncated backup; verify reads everything. Exit code 3: PLACE
 	return cmd
 }
 
+// ListEntry describes one backup in the output of paxosctl backup list.
 type ListEntry struct {
 	File    string          `json:"file"`
 	Cluster paxos.ClusterID `json:"cluster"`

@@ -26,7 +26,7 @@ type loader struct {
 	needs    func(key string) bool // if not nil, selects the keys whose values are kept
 	// hasRunningSources means that the command takes the state of running nodes too.
 	hasRunningSources bool
-	// running, if not nil, returns the id of the running cluster, or zero.
+	// running, if not nil, returns the id of the running cluster, or zero if that is unknown.
 	running func(context.Context) paxos.ClusterID
 	// These are the flags of the same names.
 	allowOlder, skipLost bool
@@ -64,6 +64,8 @@ func (l *loader) spill(c *kv.Change) (*kv.Location, error) {
 	return l.spool.Spill(c)
 }
 
+// loadBackup returns the state that the sources in args yield: a single backup as it is, or the newest state that can
+// be built from several sources.
 func (l *loader) loadBackup(ctx context.Context, args []string) (*loadedBackup, error) {
 	if err := l.findPlaces(ctx, args); err != nil {
 		return nil, err
@@ -77,13 +79,14 @@ func (l *loader) loadBackup(ctx context.Context, args []string) (*loadedBackup, 
 	return l.loadSources(ctx, args)
 }
 
-// placeOfSingles returns the only source if it is a place whose newest single backup needs no plan, or else nil.
+// placeOfSingles returns the only source if it is a place with single backups and no archive, whose newest backup can
+// be loaded directly. Otherwise it returns nil.
 func (l *loader) placeOfSingles(ctx context.Context, args []string) (*openPlace, error) {
 	a := l.places[args[0]]
 	if a == nil || len(args) > 1 {
 		return nil, nil
 	}
-	if err := l.narrow(ctx, a); err != nil || len(a.catalog) > 0 || !a.needsLoading() {
+	if err := l.selectCluster(ctx, a); err != nil || len(a.catalog) > 0 || !a.needsLoading() {
 		return nil, err
 	}
 	return a, nil
@@ -103,33 +106,33 @@ func (l *loader) loadOne(ctx context.Context, name string) (*loadedBackup, error
 }
 
 func (l *loader) loadOpened(ctx context.Context, name string, from source) (*loadedBackup, error) {
-	whole, isEtcd, err := from.peek(name)
+	stream, isEtcd, err := from.peek(name)
 	if err != nil {
 		return nil, err
 	}
 	if isEtcd {
-		return l.loadEtcd(ctx, name, from, whole)
+		return l.loadEtcd(ctx, name, from, stream)
 	}
-	if holdsOwnState(whole) {
-		return l.loadOwnState(ctx, name, from, whole)
+	if holdsCustomState(stream) {
+		return l.loadCustomState(ctx, name, from, stream)
 	}
 	if l.needs == nil {
 		if err := l.spool.CheckRoom(from.size); err != nil {
 			return nil, err
 		}
 	}
-	return l.loadStream(ctx, name, whole)
+	return l.loadStream(ctx, name, stream)
 }
 
-func (l *loader) loadStream(ctx context.Context, name string, whole io.Reader) (*loadedBackup, error) {
-	return l.decodeStream(ctx, name, whole, func(r io.Reader) (paxos.State, error) { return readState(r, l.spill) })
+func (l *loader) loadStream(ctx context.Context, name string, stream io.Reader) (*loadedBackup, error) {
+	return l.decodeStream(ctx, name, stream, func(r io.Reader) (paxos.State, error) { return readState(r, l.spill) })
 }
 
 // decodeStream reads and verifies a backup, and shows progress.
-func (l *loader) decodeStream(ctx context.Context, name string, whole io.Reader,
+func (l *loader) decodeStream(ctx context.Context, name string, stream io.Reader,
 	decode func(io.Reader) (paxos.State, error)) (*loadedBackup, error) {
 	meter := l.NewMeter("checked")
-	from := &snapshot.Stoppable{Reader: io.TeeReader(contextReader{ctx, whole}, meter)}
+	from := &snapshot.Stoppable{Reader: io.TeeReader(contextReader{ctx, stream}, meter)}
 	h, state, digest, err := snapshot.Load(from, name, func(r io.Reader) (paxos.State, error) {
 		defer func() { from.Stop(l.spool.Err()) }()
 		state, err := decode(r)
@@ -157,8 +160,9 @@ func (r contextReader) Read(b []byte) (int, error) {
 	return r.from.Read(b)
 }
 
-// placeValues applies --values. Learners must all begin with one state, so they cannot each decide this. The decision
-// becomes part of the digest, and thus of the cluster's id: a restore cannot be resumed with the other one.
+// placeValues applies --values, which says whether values are kept on disk. All learners must begin with the same
+// state, so they cannot each decide this. The decision becomes part of the digest, and thus of the cluster's id, so a
+// restore cannot be resumed with a different decision.
 func (b *loadedBackup) placeValues(pr *cli.Printer, values string) {
 	view, ok := b.state.(*kv.View)
 	switch {
@@ -174,10 +178,10 @@ func (b *loadedBackup) placeValues(pr *cli.Printer, values string) {
 
 // isLarge reports whether learners with --values auto would move the values to disk, whatever their memory is.
 func isLarge(view *kv.View) bool {
-	const leastBytes, leastAverage = 256 << 20, 128
+	const minBytes, minAverage = 256 << 20, 128
 	var bytes, changes int64
 	for c := range view.Changes() {
 		bytes, changes = bytes+int64(c.Head().Size), changes+1
 	}
-	return bytes >= max(leastBytes, leastAverage*changes)
+	return bytes >= max(minBytes, minAverage*changes)
 }

@@ -14,6 +14,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// quietLoader returns a loader that reads standard input from in, and prints nothing.
 func quietLoader(t *testing.T, in io.Reader) *loader {
 	l := newLoader(&cli.NewEnv(cli.Streams{In: in, Out: io.Discard, Err: io.Discard}, nil).Printer, false)
 	t.Cleanup(l.close)
@@ -29,6 +30,7 @@ func TestRootWithoutItsPacksIsRefusedWithAHint(t *testing.T) {
 	}
 }
 
+// liveHeap returns the bytes in use after a garbage collection.
 func liveHeap() int64 {
 	var stats runtime.MemStats
 	runtime.GC()
@@ -36,7 +38,7 @@ func liveHeap() int64 {
 	return int64(stats.HeapAlloc)
 }
 
-func TestValuesDiskRaisesAnOldBackup(t *testing.T) {
+func TestValuesDiskMovesAnOldBackupToDisk(t *testing.T) {
 	b := &loadedBackup{state: kv.New().View()}
 	b.placeValues(nil, "disk")
 	var encoded bytes.Buffer

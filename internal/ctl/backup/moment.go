@@ -19,8 +19,8 @@ const (
 )
 
 var (
-	lengthPart = regexp.MustCompile(`^(\d+(?:\.\d+)?|an? )\s*([a-z]+)[\s,]*(?:and\s+)?`)
-	units      = map[string]time.Duration{
+	durationPart = regexp.MustCompile(`^(\d+(?:\.\d+)?|an? )\s*([a-z]+)[\s,]*(?:and\s+)?`)
+	units        = map[string]time.Duration{
 		"ms": time.Millisecond, "s": time.Second, "sec": time.Second, "second": time.Second,
 		"m": time.Minute, "min": time.Minute, "minute": time.Minute, "h": time.Hour, "hr": time.Hour, "hour": time.Hour,
 		"d": day, "day": day, "w": 7 * day, "week": 7 * day,
@@ -30,14 +30,14 @@ var (
 	dateAndTime = regexp.MustCompile(`^(\d{4}-\d\d-\d\d)(?:[Tt]|\s+)(\d\d?:\d\d)(:\d\d(?:[.,]\d+)?)?\s*(\S*)$`)
 )
 
-// parseLength reads a length of time such as 7d, 1h30m or "2 hours 5 minutes".
-func parseLength(text string) (time.Duration, error) {
+// parseDuration parses a duration such as 7d, 1h30m or "2 hours 5 minutes".
+func parseDuration(text string) (time.Duration, error) {
 	if capitalM.MatchString(text) {
 		return 0, errCapitalM
 	}
 	var length float64
 	for rest := strings.ToLower(strings.TrimSpace(text)); ; {
-		part := lengthPart.FindStringSubmatch(rest)
+		part := durationPart.FindStringSubmatch(rest)
 		if part == nil {
 			break
 		}
@@ -58,14 +58,14 @@ func parseLength(text string) (time.Duration, error) {
 	return 0, errors.New("it is not a length of time, such as 36h or 7d")
 }
 
-// parseMoment reads a moment in the past: a length of time ago, or a date and a time. Without a zone, these are in the
-// zone of now. It refuses a text that could mean two moments.
+// parseMoment parses a moment in the past: a duration ago, or a date and a time. Without a zone, these are in the zone
+// of now. It refuses a text that could mean two moments.
 func parseMoment(text string, now time.Time) (time.Time, error) {
 	if capitalM.MatchString(text) {
 		return time.Time{}, errCapitalM
 	}
 	text = strings.TrimSpace(text)
-	if length, err := parseLength(strings.TrimSuffix(strings.ToLower(text), "ago")); err == nil {
+	if length, err := parseDuration(strings.TrimSuffix(strings.ToLower(text), "ago")); err == nil {
 		return now.Add(-length).Truncate(time.Millisecond), nil
 	}
 	parts := dateAndTime.FindStringSubmatch(text)
@@ -119,7 +119,8 @@ func obeysTZ(local *time.Location) bool {
 	return local.String() != "UTC" || tz == "" || tz == "UTC" || tz == "UTC0"
 }
 
-// inLocation tries the offsets before and after wall, which differ when the clocks are changed.
+// inLocation returns the moment at which the clocks of local show wall. It tries the zone's offsets a day before and a
+// day after, which differ when the clocks are changed.
 func inLocation(wall time.Time, local *time.Location) (time.Time, error) {
 	var found []time.Time
 	for _, near := range []time.Time{wall.Add(-day), wall.Add(day)} {
@@ -152,7 +153,7 @@ func bothTimes(t time.Time) string {
 // momentFlag is a pflag.Value for parseMoment.
 type momentFlag struct {
 	time.Time
-	isRelative bool // the same text means another moment later
+	isRelative bool // such as "10 minutes ago"
 }
 
 func (f *momentFlag) Set(text string) (err error) {
@@ -166,13 +167,13 @@ func (f *momentFlag) Set(text string) (err error) {
 func (f *momentFlag) String() string { return "" }
 func (f *momentFlag) Type() string   { return "time" }
 
-// lengthFlag is a pflag.Value for parseLength.
-type lengthFlag struct{ time.Duration }
+// durationFlag is a pflag.Value for parseDuration.
+type durationFlag struct{ time.Duration }
 
-func (f *lengthFlag) Set(text string) (err error) {
-	f.Duration, err = parseLength(text)
+func (f *durationFlag) Set(text string) (err error) {
+	f.Duration, err = parseDuration(text)
 	return err
 }
 
-func (f *lengthFlag) String() string { return "" }
-func (f *lengthFlag) Type() string   { return "period" }
+func (f *durationFlag) String() string { return "" }
+func (f *durationFlag) Type() string   { return "period" }

@@ -56,7 +56,7 @@ func TestParseMoment(t *testing.T) {
 
 func TestLocalTimeIsRefusedUnderAZoneThatGoCannotLoad(t *testing.T) {
 	t.Setenv("TZ", "BRT3")
-	now := time.Date(2026, 12, 1, 13, 0, 0, 0, time.UTC) // Go's zone then
+	now := time.Date(2026, 12, 1, 13, 0, 0, 0, time.UTC) // Go falls back to UTC
 	if _, err := parseMoment("2026-11-30 10:00", now); err == nil || !strings.Contains(err.Error(), "TZ=BRT3") {
 		t.Error(err)
 	}

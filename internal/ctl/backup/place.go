@@ -20,7 +20,8 @@ import (
 	"paxos/paxos"
 )
 
-// openPlace is a directory or a bucket with an archive, with single backups, or with both.
+// openPlace is a directory or a bucket that holds an archive, single backups (from backup --to without --follow), or
+// both.
 type openPlace struct {
 	archive.Reader
 	address string
@@ -29,12 +30,12 @@ type openPlace struct {
 	// only is the cluster that was chosen among several, or zero.
 	only paxos.ClusterID
 
-	// checked has the files that were found intact. A segment has its revision there, or 0 if that is unknown.
-	checked  map[*archive.File]paxos.Number
-	damaged  int
-	unopened int          // bases that verify has checked without their keys
-	lacksKey error        // of the first file that no identity opens
-	log      *archive.Log // of the last sources
+	// checked has the files that were found intact. The value is a segment's revision, or 0 if that is unknown.
+	checked       map[*archive.File]paxos.Number
+	damaged       int
+	unopened      int          // bases that verify has checked without their keys
+	missingKeyErr error        // from the first file that no key from --identity decrypts
+	log           *archive.Log // the log that was opened last
 }
 
 func (a *openPlace) close() {
@@ -44,7 +45,8 @@ func (a *openPlace) close() {
 	a.Place.Close()
 }
 
-// now heeds the bucket's clock, so that a host whose clock is behind takes no file for one of the future.
+// now returns the later of this host's clock and the bucket's. Otherwise a host whose clock is behind would think that
+// the newest files are from the future.
 func (a *openPlace) now() time.Time {
 	return slices.MaxFunc([]time.Time{time.Now(), a.Place.Clock().Date}, time.Time.Compare)
 }
@@ -99,7 +101,7 @@ func (l *loader) findPlace(ctx context.Context, name string) error {
 	switch {
 	case err == nil && isFolder && !l.hasGoal():
 		return errNoBackup(name)
-	case errors.Is(err, backups.ErrRefused) && !isFolder && !l.hasGoal(): // a file needs no right to list
+	case errors.Is(err, backups.ErrRefused) && !isFolder && !l.hasGoal(): // reading a file needs no list right
 		return nil
 	}
 	return placeError(err)
@@ -118,23 +120,23 @@ func errNoBackup(address string) error {
 // clusters returns the time of each cluster's newest file.
 func (a *openPlace) clusters() map[paxos.ClusterID]time.Time {
 	ends := map[paxos.ClusterID]time.Time{}
-	note := func(id paxos.ClusterID, t time.Time) {
+	update := func(id paxos.ClusterID, t time.Time) {
 		if t.After(ends[id]) {
 			ends[id] = t
 		}
 	}
 	for _, f := range a.catalog {
-		note(f.Cluster, f.Time)
+		update(f.Cluster, f.Time)
 	}
 	for _, b := range a.singles {
-		note(b.Cluster, b.Time)
+		update(b.Cluster, b.Time)
 	}
 	return ends
 }
 
-// narrow keeps the files of one cluster: that of --from-cluster, the place's only one, or the running one. It never
-// guesses, because unrelated clusters may share a place.
-func (l *loader) narrow(ctx context.Context, a *openPlace) error {
+// selectCluster keeps only the files of one cluster: the one in --from-cluster, the place's only one, or the running
+// one. It never guesses, because unrelated clusters may share a place.
+func (l *loader) selectCluster(ctx context.Context, a *openPlace) error {
 	wanted, err := l.wantedCluster()
 	ends, why := a.clusters(), ""
 	if err != nil || len(ends) == 1 && (wanted.IsZero() || wanted == a.only) {
@@ -158,8 +160,8 @@ func (l *loader) narrow(ctx context.Context, a *openPlace) error {
 		strings.Join(list, ", "))
 }
 
-// askCluster lets the running cluster choose among those of a place.
-func (l *loader) askCluster(env *cli.Env) {
+// useRunningCluster makes selectCluster default to the running cluster, if a place has the files of several.
+func (l *loader) useRunningCluster(env *cli.Env) {
 	l.s3.Timeout = env.Timeout
 	l.running = func(ctx context.Context) paxos.ClusterID {
 		ctx, cancel := context.WithTimeout(ctx, 8*time.Second)
@@ -174,7 +176,8 @@ func (l *loader) askCluster(env *cli.Env) {
 	}
 }
 
-// needsLoading reports whether a place's single backups must be read as a stream. salvage reads a directory's itself.
+// needsLoading reports whether a place's single backups must be read as a stream, because they are in a bucket or
+// encrypted. Package salvage reads the plain backups of a directory itself.
 func (a *openPlace) needsLoading() bool {
 	return len(a.singles) > 0 &&
 		(isBucket(a.address) || strings.HasSuffix(a.singles[len(a.singles)-1].Name, backups.EncryptedSuffix))
@@ -218,10 +221,11 @@ func (l *loader) loadSingle(ctx context.Context, a *openPlace) (b *loadedBackup,
 	return b, err
 }
 
-// openPlaced returns the sources in a place, but not the plain backups of a directory. isAlone means that the command
-// has no other source.
-func (l *loader) openPlaced(ctx context.Context, a *openPlace, isAlone bool) (sources []*salvage.Source, err error) {
-	if err := l.narrow(ctx, a); err != nil {
+// openPlaceSources returns the sources in a place, except the plain backups of a directory. isAlone means that the
+// command has no other source.
+func (l *loader) openPlaceSources(ctx context.Context, a *openPlace, isAlone bool) (sources []*salvage.Source,
+	err error) {
+	if err := l.selectCluster(ctx, a); err != nil {
 		return nil, err
 	}
 	a.catalog.DropDoubts()
@@ -230,7 +234,7 @@ func (l *loader) openPlaced(ctx context.Context, a *openPlace, isAlone bool) (so
 	}
 	var end archive.Span
 	if len(a.catalog) > 0 {
-		if sources, end, err = l.openEnd(ctx, a, isAlone && len(a.singles) == 0); err != nil {
+		if sources, end, err = l.openNewest(ctx, a, isAlone && len(a.singles) == 0); err != nil {
 			return nil, err
 		}
 	}
@@ -241,25 +245,25 @@ func (l *loader) openPlaced(ctx context.Context, a *openPlace, isAlone bool) (so
 		return !b.Encrypted && b.Slot <= end.Last || b.Encrypted && !b.Time.After(end.To)
 	}
 	_, err = l.takeSingle(ctx, a, isStale, func(address string) error {
-		one, err := l.loadAsSource(ctx, address)
+		single, err := l.loadAsSource(ctx, address)
 		if err == nil {
-			sources = append(sources, one)
+			sources = append(sources, single)
 		}
 		return err
 	})
 	return sources, err
 }
 
-// openEnd returns an archive's newest base and all of the log after it. end is what they restore without the help of
-// other sources.
-func (l *loader) openEnd(ctx context.Context, a *openPlace, needsBase bool) (_ []*salvage.Source, end archive.Span,
+// openNewest returns an archive's newest base and all of the log after it. end is the span that they can restore
+// without other sources.
+func (l *loader) openNewest(ctx context.Context, a *openPlace, needsBase bool) (_ []*salvage.Source, end archive.Span,
 	_ error) {
 	var last selection
 	var newest *archive.History
 	sources, err := l.archiveSources(ctx, a, func(context.Context, *openPlace) (selection, error) {
 		survey := a.survey()
 		if newest = survey.Newest(); len(survey.Spans) > 0 {
-			last = wholeOf(survey.Spans[len(survey.Spans)-1])
+			last = selectWholeSpan(survey.Spans[len(survey.Spans)-1])
 		} else if last = (selection{span: archive.Span{History: newest}}); needsBase {
 			return last, errNoBase(a)
 		}
@@ -278,6 +282,6 @@ func (l *loader) openEnd(ctx context.Context, a *openPlace, needsBase bool) (_ [
 			"which the archive has no base")
 	}
 	log := sources[len(sources)-1]
-	log.Chosen = max(log.Chosen, known) // after a gap at the end, the planner finds its result too old
+	log.Chosen = max(log.Chosen, known) // so the planner notices a gap at the end
 	return sources, end, nil
 }

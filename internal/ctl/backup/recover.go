@@ -29,29 +29,31 @@ const (
 	pollInterval = 50 * time.Millisecond
 )
 
+// recoverCmd implements paxosctl recover.
 type recoverCmd struct {
 	*cli.Env
-	loader *loader
-	place  *cli.Cluster
-	moved  func() // postpones stallLimit
+	loader     *loader
+	cluster    *cli.Cluster
+	onProgress func() // postpones stallLimit
 
-	plan     *plans.Recovery   // the members of the old cluster and of the new one
-	named    []*salvage.Source // on the command line
-	options  salvage.Options
-	sources  []*salvage.Source // the running nodes, and then the named ones
-	evidence *salvage.Plan     // of sources
+	plan         *plans.Recovery   // the members of the old cluster and of the new one
+	givenSources []*salvage.Source // from the command line
+	options      salvage.Options
+	sources      []*salvage.Source // the running nodes, and then givenSources
+	statePlan    *salvage.Plan     // how the state is built from sources
 }
 
 type recoverResult struct {
 	Plan    *plans.Recovery `json:"plan"`
 	Cluster paxos.ClusterID `json:"cluster"`
-	// Replaced are the clusters whose place it takes, the latest first.
+	// Replaced lists the clusters that the new one replaces, the latest first.
 	Replaced []paxos.ClusterID `json:"replaced"`
 	// Slot, Revision and LogTime are those of the state that the recovery began with. Up to them nothing is missing.
 	Slot     paxos.Slot    `json:"slot"`
 	Revision paxos.Number  `json:"revision"`
 	LogTime  paxos.LogTime `json:"log_time_ms"`
-	// FromDisks are the slots after these that disks had accepted. Other values may have been chosen in them.
+	// FromDisks counts the later slots that were taken from acceptors' disks. Other values may have been chosen in
+	// those slots.
 	FromDisks int      `json:"slots_from_disks"`
 	Keys      int      `json:"keys"`
 	Missing   string   `json:"may_be_missing"`
@@ -91,11 +93,11 @@ interrupted, run it again.`,
 		"learners, or their machines, to abandon, with any writes that only they have")
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		defer r.loader.close()
-		r.loader.askCluster(env)
+		r.loader.useRunningCluster(env)
 		if err := r.loader.findPlaces(cmd.Context(), args); err != nil {
 			return err
 		}
-		if r.named, r.options, err = r.loader.openSources(cmd.Context(), args); err != nil {
+		if r.givenSources, r.options, err = r.loader.openSources(cmd.Context(), args); err != nil {
 			return err
 		}
 		r.options.Cluster = paxos.ClusterID{} // the nodes decide
@@ -105,7 +107,7 @@ interrupted, run it again.`,
 			limit := max(stallLimit, env.Timeout)
 			alarm := time.AfterFunc(limit, func() { cancel(fmt.Errorf("no progress for %v", limit)) })
 			defer alarm.Stop()
-			r.place, r.moved = p, func() { alarm.Reset(limit) }
+			r.cluster, r.onProgress = p, func() { alarm.Reset(limit) }
 			if err := r.planWithRetry(ctx, cli.NodeIDs(onto), cli.NodeIDs(without)); err != nil {
 				return err
 			}
@@ -119,7 +121,7 @@ interrupted, run it again.`,
 }
 
 func (r *recoverCmd) recover(ctx context.Context) error {
-	for _, line := range slices.Concat(r.plan.Sources, []string{r.evidence.Result()}, r.plan.Warnings) {
+	for _, line := range slices.Concat(r.plan.Sources, []string{r.statePlan.Result()}, r.plan.Warnings) {
 		progress(&r.Printer, "%s", line)
 	}
 	if why := r.shortfall(); why != "" {
@@ -131,7 +133,7 @@ func (r *recoverCmd) recover(ctx context.Context) error {
 	}
 	return r.Print(out, func(row func(...any)) {
 		row(fmt.Sprintf("cluster %s takes the place of %s", out.Cluster, out.Replaced[0]))
-		if r.plan.Resumes { // the state's slot and revision have already jumped
+		if r.plan.Resumes { // the state is already the new cluster's
 			row(fmt.Sprintf("it has %d keys", out.Keys))
 		} else {
 			row(fmt.Sprintf("it has %d keys, and is complete up to slot %d and revision %d", out.Keys, out.Slot,
@@ -157,22 +159,22 @@ func (r *recoverCmd) planWithRetry(ctx context.Context, onto, without []paxos.No
 			return err
 		}
 	}
-	if err := r.weighEvidence(ctx); err != nil {
+	if err := r.planState(ctx); err != nil {
 		return err
 	}
-	// A resumed recovery must send the very state that some learners have already.
-	r.plan.Resumes = r.plan.Resumes && !r.loader.skipLost && r.evidence.Last+1 == r.plan.Configuration.Since
+	// A resumed recovery must send exactly the state that some learners already have.
+	r.plan.Resumes = r.plan.Resumes && !r.loader.skipLost && r.statePlan.Last+1 == r.plan.Configuration.Since
 	return r.checkRoom()
 }
 
 func (r *recoverCmd) makePlan(ctx context.Context, onto, without []paxos.NodeID) error {
-	soon, cancel := context.WithTimeout(ctx, 3*r.place.AnswerTimeout())
+	shortCtx, cancel := context.WithTimeout(ctx, 3*r.cluster.AnswerTimeout())
 	defer cancel()
-	list, err := r.Nodes(soon, r.place)
+	list, err := r.Nodes(shortCtx, r.cluster)
 	if err != nil {
 		return err
 	}
-	st := cli.Examine(ctx, r.place, list)
+	st := cli.Examine(ctx, r.cluster, list)
 	if err := cli.CheckProxy(st, false); err != nil {
 		return err
 	}
@@ -183,7 +185,7 @@ func (r *recoverCmd) makePlan(ctx context.Context, onto, without []paxos.NodeID)
 				"directories, and run paxosctl restore", "only its own program can apply the log of %s", n.ID)
 		}
 		if n.Role == paxos.LearnerRole && n.Health != nil {
-			m, _ := r.place.Membership(soon, n.Address) // one that knows no cluster hears nobody
+			m, _ := r.cluster.Membership(shortCtx, n.Address) // a learner without a cluster reports no disks
 			heard = append(heard, m.Disks...)
 		}
 	}
@@ -191,20 +193,20 @@ func (r *recoverCmd) makePlan(ctx context.Context, onto, without []paxos.NodeID)
 	return err
 }
 
-// weighEvidence plans the state from the nodes as they are now, and from the named sources.
-func (r *recoverCmd) weighEvidence(ctx context.Context) error {
+// planState plans how to build the state, from the running nodes as they are now and from the given sources.
+func (r *recoverCmd) planState(ctx context.Context) error {
 	if r.options.NoEntries {
 		return exit.Usagef("a source has the state of a program's own machine, which only paxosctl restore takes")
 	}
-	nodes, err := r.survey(ctx)
+	nodes, err := r.nodeSources(ctx)
 	if err != nil {
 		return err
 	}
-	r.sources = slices.Concat(nodes, r.named)
-	if r.evidence, err = choose(ctx, r.sources, salvage.Options{}); err != nil {
+	r.sources = slices.Concat(nodes, r.givenSources)
+	if r.statePlan, err = choosePlan(ctx, r.sources, salvage.Options{}); err != nil {
 		return err
 	}
-	p, e := r.plan, r.evidence
+	p, e := r.plan, r.statePlan
 	if p.Sources, p.Warnings, p.Last = e.Sources(), e.Warnings(time.Now()), e.Last; e.Base >= 0 {
 		p.Source, p.Applied = paxos.NodeID(e.Holdings[e.Base].Name), e.Holdings[e.Base].Base+1
 	}
@@ -226,9 +228,9 @@ func (r *recoverCmd) shortfall() string {
 	case unread >= 0 && r.plan.Doubt != "":
 		return fmt.Sprintf("the damaged journal of %s may have more writes, and its directory is not a source",
 			acceptors[unread].ID)
-	case r.evidence.IsOlder():
-		return r.evidence.Shortfall()
-	case r.evidence.Last == 0 && r.plan.Doubt != "":
+	case r.statePlan.IsOlder():
+		return r.statePlan.Shortfall()
+	case r.statePlan.Last == 0 && r.plan.Doubt != "":
 		return "the result would be AN EMPTY STORE"
 	}
 	return ""
@@ -236,10 +238,10 @@ func (r *recoverCmd) shortfall() string {
 
 // checkRoom refuses a plan if the state does not fit into a temporary file here, or beside a learner's old files.
 func (r *recoverCmd) checkRoom() error {
-	if r.evidence.Base < 0 {
+	if r.statePlan.Base < 0 {
 		return nil
 	}
-	base := r.sources[r.evidence.Base]
+	base := r.sources[r.statePlan.Base]
 	need := paxos.Number(base.PackBytes)
 	if len(r.plan.Learners) < packs.LearnersWithoutTwins {
 		need *= 2
@@ -263,7 +265,7 @@ func (r *recoverCmd) planRows(row func(...any)) {
 	for _, line := range p.Sources {
 		row("source:", line)
 	}
-	row("result:", r.evidence.Result())
+	row("result:", r.statePlan.Result())
 	row("acceptors:", fmt.Sprintf("%s; %d may fail", human.List(p.Acceptors), (len(p.Acceptors)-1)/2))
 	row("learners:", human.List(p.Learners))
 	row("may be missing:", p.Missing(fmt.Sprintf("SLOT %d", p.Applied-1)))
@@ -284,7 +286,7 @@ func (r *recoverCmd) planRows(row func(...any)) {
 	}
 	flags := "--accept-loss"
 	if r.shortfall() != "" {
-		row("first:", addSources)
+		row("first:", addSourcesHint)
 		flags += " " + allowOlderFlag
 	}
 	row()
@@ -294,14 +296,14 @@ func (r *recoverCmd) planRows(row func(...any)) {
 // progressWriter is a writer that shows how much of a state was copied, and postpones stallLimit.
 type progressWriter struct {
 	*cli.Meter
-	moved func()
+	onProgress func()
 }
 
-func (r *recoverCmd) progress(what string) io.Writer {
-	return progressWriter{r.NewMeter(what), r.moved}
+func (r *recoverCmd) newProgressWriter(what string) io.Writer {
+	return progressWriter{r.NewMeter(what), r.onProgress}
 }
 
 func (p progressWriter) Write(b []byte) (int, error) {
-	p.moved()
+	p.onProgress()
 	return p.Meter.Write(b)
 }

@@ -12,9 +12,9 @@ import (
 	"paxos/paxos"
 )
 
-// survey returns the running nodes as sources, as they are now.
-func (r *recoverCmd) survey(ctx context.Context) (sources []*salvage.Source, _ error) {
-	from := paxos.Slot(1) // no plan needs the votes that a learner has applied
+// nodeSources returns the running nodes as sources, with their current state.
+func (r *recoverCmd) nodeSources(ctx context.Context) (sources []*salvage.Source, _ error) {
+	from := paxos.Slot(1) // votes that a learner has already applied are not needed
 	for _, s := range slices.Concat(r.plan.WithRole(paxos.LearnerRole), r.plan.WithRole(paxos.AcceptorRole)) {
 		if s.Role == paxos.AcceptorRole && !slices.Contains(r.plan.Remaining, s.ID) {
 			if r.isUnread(s) {
@@ -22,7 +22,7 @@ func (r *recoverCmd) survey(ctx context.Context) (sources []*salvage.Source, _ e
 			}
 			continue
 		}
-		health, err := r.place.Health(ctx, s.Address)
+		health, err := r.cluster.Health(ctx, s.Address)
 		if err == nil {
 			s.Health = &health
 			s.State, err = api.DecodeRoleState(health.State)
@@ -42,9 +42,9 @@ func (r *recoverCmd) survey(ctx context.Context) (sources []*salvage.Source, _ e
 	return sources, nil
 }
 
-// isUnread reports whether an acceptor's journal is damaged, and not among the named sources.
+// isUnread reports whether an acceptor's journal is damaged, and its directory is not among the given sources.
 func (r *recoverCmd) isUnread(s *plans.Survivor) bool {
-	return s.State.Damaged && !slices.ContainsFunc(r.named, func(named *salvage.Source) bool {
+	return s.State.Damaged && !slices.ContainsFunc(r.givenSources, func(named *salvage.Source) bool {
 		return named.Store != 0 && (named.Store == s.State.Store || s.State.Store == 0)
 	})
 }
@@ -53,11 +53,14 @@ func holdingOf(s *plans.Survivor) salvage.Holding {
 	return salvage.Holding{Name: string(s.ID), Cluster: s.ClusterID(), Running: true, History: s.State.History}
 }
 
+// damagedNode returns a source without data, which only makes the plan report the node's damaged disk.
 func damagedNode(s *plans.Survivor, base paxos.Slot, advice string) *salvage.Source {
 	return &salvage.Source{Holding: salvage.Holding{Name: string(s.ID) + "'s disk", Cluster: s.ClusterID(),
 		Base: base, Damage: advice}}
 }
 
+// learnerSources returns a learner's state as a source. If the learner has lost a later state, a second source reports
+// that damage.
 func (r *recoverCmd) learnerSources(s *plans.Survivor) []*salvage.Source {
 	source := &salvage.Source{Holding: holdingOf(s)}
 	source.Base, source.Live = max(s.State.Applied, 1)-1, s.State.CaughtUp
@@ -85,7 +88,7 @@ func (r *recoverCmd) learnerSources(s *plans.Survivor) []*salvage.Source {
 
 // fetchState reads the state of a learner that has left its cluster.
 func (r *recoverCmd) fetchState(ctx context.Context, s *plans.Survivor, spill kv.Spill) (*kv.View, error) {
-	from, err := r.place.LeftState(ctx, s.Address)
+	from, err := r.cluster.LeftState(ctx, s.Address)
 	if err != nil {
 		return nil, err
 	}
@@ -96,16 +99,18 @@ func (r *recoverCmd) fetchState(ctx context.Context, s *plans.Survivor, spill kv
 		_, err := from.WriteTo(out)
 		out.CloseWithError(err)
 	}()
-	return kv.ReadSpilling(io.TeeReader(in, r.progress("fetched from "+string(s.ID))), spill)
+	return kv.ReadSpilling(io.TeeReader(in, r.newProgressWriter("fetched from "+string(s.ID))), spill)
 }
 
+// acceptorSource returns an acceptor's votes from a slot on as a source. Their values are fetched again when they are
+// needed.
 func (r *recoverCmd) acceptorSource(ctx context.Context, s *plans.Survivor, from paxos.Slot) (*salvage.Source, error) {
 	source := &salvage.Source{Holding: holdingOf(s)}
 	source.Optional, source.Chosen = true, max(s.State.Chosen, s.State.Floor, 1)-1
 	var page paxos.Voted
 	source.Vote = func(ctx context.Context, slot paxos.Slot, ballot paxos.Ballot) (_ *paxos.Value, err error) {
 		if slot >= page.Next {
-			if page, err = r.voted(ctx, s, slot); err != nil {
+			if page, err = r.fetchVotes(ctx, s, slot); err != nil {
 				return nil, err
 			}
 		}
@@ -127,7 +132,7 @@ func (r *recoverCmd) acceptorSource(ctx context.Context, s *plans.Survivor, from
 func (r *recoverCmd) eachVote(ctx context.Context, s *plans.Survivor, from paxos.Slot,
 	visit func(paxos.Vote) error) (err error) {
 	for page := (paxos.Voted{Next: from, More: true}); page.More && err == nil; {
-		page, err = r.voted(ctx, s, page.Next)
+		page, err = r.fetchVotes(ctx, s, page.Next)
 		for _, v := range page.Votes {
 			if err == nil && v.Value != nil {
 				err = visit(v)
@@ -137,9 +142,9 @@ func (r *recoverCmd) eachVote(ctx context.Context, s *plans.Survivor, from paxos
 	return err
 }
 
-func (r *recoverCmd) voted(ctx context.Context, s *plans.Survivor, from paxos.Slot) (paxos.Voted, error) {
+func (r *recoverCmd) fetchVotes(ctx context.Context, s *plans.Survivor, from paxos.Slot) (paxos.Voted, error) {
 	ctx, cancel := context.WithTimeout(ctx, stallLimit)
 	defer cancel()
-	defer r.moved()
-	return r.place.Voted(ctx, s.Address, from)
+	defer r.onProgress()
+	return r.cluster.Voted(ctx, s.Address, from)
 }

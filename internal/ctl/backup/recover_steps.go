@@ -21,8 +21,9 @@ import (
 	"paxos/paxos"
 )
 
-// run recovers the cluster. It may stop after any step, because the next run plans from what it finds: a learner keeps
-// its old state until it has verified the new one, and the acceptors keep their journals until all learners have.
+// run recovers the cluster. It may be interrupted after any step, because the next run plans from the nodes' current
+// state. A learner keeps its old state until it has verified the new one, and the acceptors keep their journals until
+// all learners have done so.
 func (r *recoverCmd) run(ctx context.Context) (*recoverResult, error) {
 	if err := r.leaveAll(ctx); err != nil {
 		return nil, errUnfinished(err)
@@ -33,7 +34,7 @@ func (r *recoverCmd) run(ctx context.Context) (*recoverResult, error) {
 	}
 	state, complete := result.State.(*kv.View), result.Complete.(*kv.View)
 	out := &recoverResult{Plan: r.plan, Slot: complete.Applied() - 1, Revision: paxos.Number(complete.Revision()),
-		LogTime: complete.Time(), FromDisks: r.evidence.Entries(), Keys: state.Sizes().Keys, Skipped: result.Skipped}
+		LogTime: complete.Time(), FromDisks: r.statePlan.Entries(), Keys: state.Sizes().Keys, Skipped: result.Skipped}
 	out.Missing = r.plan.Missing(fmt.Sprintf("SLOT %d AND REVISION %d", out.Slot, out.Revision))
 	if len(result.Skipped) > 0 {
 		out.Missing = "the keys " + salvage.QuoteKeys(result.Skipped) + ". Apart from these: " + out.Missing
@@ -46,31 +47,32 @@ func (r *recoverCmd) run(ctx context.Context) (*recoverResult, error) {
 		return nil, errUnfinished(err)
 	}
 	r.Changed("the cluster %s is made", out.Cluster)
-	if _, err := r.place.AwaitReads(ctx); err != nil && !errors.Is(err, client.ErrDenied) {
+	if _, err := r.cluster.AwaitReads(ctx); err != nil && !errors.Is(err, client.ErrDenied) {
 		return nil, err
 	}
-	r.RaiseNewCluster(ctx, r.place)
+	r.RaiseNewCluster(ctx, r.cluster)
 	return out, nil
 }
 
 func errUnfinished(err error) error {
 	hint := "repeat the command to resume"
 	if errors.Is(err, client.ErrConflict) {
-		_, own := cli.Describe(err)
-		hint = own + "; " + hint
+		_, cause := cli.Describe(err)
+		hint = cause + "; " + hint
 	}
 	return exit.Errorf(exit.Unknown, hint, "the recovery is not finished: %s", cli.Sentence(err))
 }
 
 func errChanged(what string) error { return fmt.Errorf("%s has less than it had a moment ago", what) }
 
-// leaveAll must run first, or writes would be acknowledged after the state was fetched.
+// leaveAll makes all acceptors and learners leave the old cluster. It must run first, or writes could be acknowledged
+// after the state was fetched.
 func (r *recoverCmd) leaveAll(ctx context.Context) error {
 	for _, s := range slices.Concat(r.plan.WithRole(paxos.AcceptorRole), r.plan.WithRole(paxos.LearnerRole)) {
 		if r.plan.HasJoined(s.ID) {
 			continue
 		}
-		if err := r.step(ctx, s.NodeStatus, client.RecoveryStep{Step: "leave"}); err != nil {
+		if err := r.sendStep(ctx, s.NodeStatus, client.RecoveryStep{Step: "leave"}); err != nil {
 			return err
 		}
 		r.Changed("nodes have left the old cluster")
@@ -79,16 +81,16 @@ func (r *recoverCmd) leaveAll(ctx context.Context) error {
 	return nil
 }
 
-// buildState plans again, now that the nodes stand still, and carries that plan out.
+// buildState plans again, now that the nodes no longer change, and builds the state.
 func (r *recoverCmd) buildState(ctx context.Context) (*salvage.Result, error) {
-	promised := r.evidence.Last
-	if err := r.weighEvidence(ctx); err != nil {
+	plannedLast := r.statePlan.Last
+	if err := r.planState(ctx); err != nil {
 		return nil, errUnfinished(err)
 	}
-	if r.evidence.Last < promised {
+	if r.statePlan.Last < plannedLast {
 		return nil, errUnfinished(errChanged("the cluster"))
 	}
-	result, err := r.loader.build(ctx, r.evidence, r.sources, r.plan.Doubt == "", r.moved)
+	result, err := r.loader.build(ctx, r.statePlan, r.sources, r.plan.Doubt == "", r.onProgress)
 	if e, ok := errors.AsType[*exit.Error](err); ok && e.Code == exit.Failure {
 		return nil, err // its hint says what to change
 	} else if err != nil {
@@ -111,14 +113,14 @@ func (r *recoverCmd) successor(state *kv.View) (cluster paxos.ClusterID, _ *kv.V
 	return cluster, state.Recovered(now, paxos.NewSet(disks, p.Learners), paxos.InsteadOf(instead))
 }
 
-// formCluster gives the first state to the learners, and then their disks to the acceptors.
+// formCluster sends the first state to the learners, and then makes each acceptor join with its new disk id.
 func (r *recoverCmd) formCluster(ctx context.Context, cluster paxos.ClusterID, next *kv.View) error {
 	p, c := r.plan, next.Members().Configuration
 	header := snapshot.Header{Cluster: cluster, Config: c.Stamp(), Slot: next.Applied() - 1}
 	for _, id := range slices.DeleteFunc(slices.Clone(p.Learners), p.HasJoined) {
-		err := callWatching(ctx, r.place, p.Nodes[id].NodeStatus, func(ctx context.Context) error {
-			_, err := r.place.InstallRecovered(ctx, p.Nodes[id].Address, func(w io.Writer) error {
-				return cli.WriteState(io.MultiWriter(w, r.progress("sent to "+string(id))), header, next)
+		err := callWithWatchdog(ctx, r.cluster, p.Nodes[id].NodeStatus, func(ctx context.Context) error {
+			_, err := r.cluster.InstallRecovered(ctx, p.Nodes[id].Address, func(w io.Writer) error {
+				return cli.WriteState(io.MultiWriter(w, r.newProgressWriter("sent to "+string(id))), header, next)
 			})
 			return err
 		})
@@ -135,7 +137,7 @@ func (r *recoverCmd) formCluster(ctx context.Context, cluster paxos.ClusterID, n
 			continue
 		}
 		join := client.RecoveryStep{Step: "join", Cluster: cluster, Store: disk.Store}
-		if err := r.step(ctx, p.Nodes[disk.Acceptor].NodeStatus, join); err != nil {
+		if err := r.sendStep(ctx, p.Nodes[disk.Acceptor].NodeStatus, join); err != nil {
 			return err
 		}
 		if err := r.awaitCluster(ctx, disk.Acceptor, cluster); err != nil {
@@ -145,12 +147,12 @@ func (r *recoverCmd) formCluster(ctx context.Context, cluster paxos.ClusterID, n
 	return nil
 }
 
-// step sends one step to a node. Without a deadline, the client would give up after seconds.
-func (r *recoverCmd) step(ctx context.Context, node diagnose.NodeStatus, step client.RecoveryStep) error {
+// sendStep sends one step to a node. Without a deadline, the client would give up after seconds.
+func (r *recoverCmd) sendStep(ctx context.Context, node diagnose.NodeStatus, step client.RecoveryStep) error {
 	ctx, cancel := context.WithTimeout(ctx, stallLimit)
 	defer cancel()
-	return callWatching(ctx, r.place, node, func(ctx context.Context) error {
-		return r.place.Recover(ctx, node.Address, step)
+	return callWithWatchdog(ctx, r.cluster, node, func(ctx context.Context) error {
+		return r.cluster.Recover(ctx, node.Address, step)
 	})
 }
 
@@ -159,9 +161,9 @@ func (r *recoverCmd) awaitCluster(ctx context.Context, id paxos.NodeID, cluster 
 	ctx, cancel := context.WithTimeout(ctx, restartLimit)
 	defer cancel()
 	for {
-		n := cli.Examine(ctx, r.place, []diagnose.Target{r.plan.Nodes[id].Target}).Nodes[0]
+		n := cli.Examine(ctx, r.cluster, []diagnose.Target{r.plan.Nodes[id].Target}).Nodes[0]
 		if n.Health != nil && n.ClusterID() == cluster {
-			r.moved()
+			r.onProgress()
 			return nil
 		}
 		if !sleep.For(ctx, pollInterval) {

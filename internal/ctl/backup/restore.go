@@ -91,7 +91,7 @@ func Restore(env *cli.Env) *cobra.Command {
 		case !slices.Contains([]string{"auto", "disk", "memory"}, values):
 			return exit.Usagef("--values takes auto, disk or memory")
 		case !keys.IsEmpty():
-			l.askCluster(env)
+			l.useRunningCluster(env)
 			return l.undo(cmd.Context(), keys, args)
 		}
 		l.s3.Timeout = env.Timeout
@@ -124,6 +124,7 @@ func (l *loader) undo(ctx context.Context, keys *undo.Command, args []string) er
 		Base: base, IsEtcd: b.etcd != nil && !b.etcd.Whole})
 }
 
+// loadedBackup is a state that was read from a backup, or built from several sources.
 type loadedBackup struct {
 	name      string
 	header    snapshot.Header // zero for a file of etcd
@@ -147,7 +148,7 @@ func (b *loadedBackup) revisionWarning(plan plans.Restore, next firstState) stri
 	case next.(*kv.View).Revision() >= kv.FirstLongRevision:
 		return tooLong + "because they follow this machine's clock. If it is wrong, restore onto blank nodes again"
 	case view.Version() < paxos.HistoryVersion || b.wasRaised || b.etcd != nil && !b.etcd.Whole:
-		// A release before 5 can restore it.
+		// A release before cluster version 5 may have restored this backup, with long revisions.
 		return "revisions have at most 14 digits. If programs have seen longer ones, from a restore or recovery by " +
 			"an earlier release, restore onto blank nodes with --long-revisions"
 	}

@@ -33,8 +33,8 @@ func (r *restoreCmd) awaitPlan(ctx context.Context, p *cli.Cluster) (nodes []dia
 		if err != nil {
 			return err
 		}
-		nodes = withUnheardLearners(cli.Examine(ctx, p, list).Nodes)
-		if err := r.refuseOtherMachine(nodes); err != nil {
+		nodes = addUnseenLearners(cli.Examine(ctx, p, list).Nodes)
+		if err := r.checkStateMachineKind(nodes); err != nil {
 			return err
 		}
 		plan, err = r.newPlan(nodes)
@@ -43,9 +43,9 @@ func (r *restoreCmd) awaitPlan(ctx context.Context, p *cli.Cluster) (nodes []dia
 	return nodes, plan, err
 }
 
-// withUnheardLearners adds, as silent nodes, the configured learners that gossip does not know yet. Otherwise the first
+// addUnseenLearners adds, as silent nodes, the configured learners that gossip does not know yet. Otherwise the first
 // learner that starts would seem to be the only one, and would get the only copy of the state.
-func withUnheardLearners(nodes []diagnose.NodeStatus) []diagnose.NodeStatus {
+func addUnseenLearners(nodes []diagnose.NodeStatus) []diagnose.NodeStatus {
 	for _, n := range nodes {
 		if n.Health == nil || n.Role != paxos.AcceptorRole {
 			continue
@@ -59,8 +59,8 @@ func withUnheardLearners(nodes []diagnose.NodeStatus) []diagnose.NodeStatus {
 	return nodes
 }
 
-// refuseOtherMachine returns an error if a node runs another kind of state machine than that of the backup.
-func (r *restoreCmd) refuseOtherMachine(nodes []diagnose.NodeStatus) error {
+// checkStateMachineKind returns an error if a node runs another kind of state machine than that of the backup.
+func (r *restoreCmd) checkStateMachineKind(nodes []diagnose.NodeStatus) error {
 	_, hasKeys := r.backup.state.(*kv.View)
 	for _, n := range nodes {
 		if n.Health != nil && n.Health.Custom == hasKeys {

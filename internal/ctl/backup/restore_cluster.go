@@ -64,11 +64,11 @@ func (r *restoreCmd) createCluster(ctx context.Context, p *cli.Cluster) error {
 			return err
 		}
 	}
-	made, err := r.formCluster(ctx, p, plan, state)
+	formed, err := r.formCluster(ctx, p, plan, state)
 	if err != nil {
 		return err
 	}
-	out.AlreadyRestored = made.Progress == "already"
+	out.AlreadyRestored = formed.Progress == "already"
 	r.Changed("the cluster %s was restored from %s", plan.Cluster, b.name)
 	latest, err := p.AwaitReads(ctx)
 	if view, ok := state.(*kv.View); ok && errors.Is(err, client.ErrDenied) {
@@ -153,15 +153,15 @@ func (r *restoreCmd) installState(ctx context.Context, p *cli.Cluster, plan plan
 	var written atomic.Int64
 	for _, n := range plan.Learners {
 		go func() {
-			answers <- answer{n.ID, callWatching(ctx, p, n, func(ctx context.Context) error {
+			answers <- answer{n.ID, callWithWatchdog(ctx, p, n, func(ctx context.Context) error {
 				_, err := p.Install(ctx, n.Address, func(w io.Writer) error {
-					return cli.WriteState(sumWriter{w, &written}, header, state)
+					return cli.WriteState(byteCountingWriter{w, &written}, header, state)
 				})
 				return err
 			})}
 		}()
 	}
-	var have []paxos.NodeID
+	var installed []paxos.NodeID
 	var last error
 	for left, slow := len(plan.Learners), time.Tick(cli.SlowAfter); left > 0; {
 		var a answer
@@ -174,43 +174,43 @@ func (r *restoreCmd) installState(ctx context.Context, p *cli.Cluster, plan plan
 			continue
 		}
 		if a.err == nil {
-			have = append(have, a.id)
+			installed = append(installed, a.id)
 			r.Note("%s has the state", a.id)
 			continue
 		}
 		r.Note("%s did not take the state: %s", a.id, cli.Sentence(a.err))
 		last = a.err
 	}
-	slices.Sort(have)
-	if held := len(have) + plan.Held; held < plan.Needed {
+	slices.Sort(installed)
+	if held := len(installed) + plan.Held; held < plan.Needed {
 		_, hint := cli.Describe(last)
-		again := "no cluster was made; repeat the command"
+		retryHint := "no cluster was made; repeat the command"
 		if plan.AcceptorJoined {
-			again = "repeat the command"
+			retryHint = "repeat the command"
 		}
-		if len(have) > 0 && errors.Is(last, client.ErrConflict) {
+		if len(installed) > 0 && errors.Is(last, client.ErrConflict) {
 			hint = fmt.Sprintf("another command has made a cluster meanwhile; give %s a new data directory",
-				human.List(have))
+				human.List(installed))
 		}
-		return nil, exit.Errorf(max(cli.ExitCode(last), exit.Failure), cmp.Or(hint, again),
+		return nil, exit.Errorf(max(cli.ExitCode(last), exit.Failure), cmp.Or(hint, retryHint),
 			"%d of %d learners have the state, but %d are needed: %w",
 			held, len(plan.Learners)+plan.Held, plan.Needed, last)
 	}
-	return have, nil
+	return installed, nil
 }
 
-type sumWriter struct {
+type byteCountingWriter struct {
 	io.Writer
 	sum *atomic.Int64
 }
 
-func (w sumWriter) Write(b []byte) (int, error) {
+func (w byteCountingWriter) Write(b []byte) (int, error) {
 	n, err := w.Writer.Write(b)
 	w.sum.Add(int64(n))
 	return n, err
 }
 
-// progress prints a line, unless the output is for a program.
+// progress prints a note, unless the output is JSON.
 func progress(pr *cli.Printer, format string, args ...any) {
 	if pr.Format != "json" {
 		pr.Note(format, args...)
@@ -229,14 +229,14 @@ func (r *restoreCmd) formCluster(ctx context.Context, p *cli.Cluster, plan plans
 	for _, n := range plan.Acceptors {
 		addresses = append(addresses, n.Address)
 	}
-	ask := paxos.Begin{NewCluster: plan.Cluster, NewConfig: plan.Config, First: state.Applied(), Time: state.Time()}
-	made, err := r.Form(ctx, addresses, "start all acceptors; the same command resumes",
+	request := paxos.Begin{NewCluster: plan.Cluster, NewConfig: plan.Config, First: state.Applied(), Time: state.Time()}
+	formed, err := r.Form(ctx, addresses, "start all acceptors; the same command resumes",
 		func(ctx context.Context, address string) (client.Initialised, error) {
-			return p.Begin(ctx, address, ask)
+			return p.Begin(ctx, address, request)
 		})
-	if err == nil && made.Cluster != plan.Cluster {
-		return made, exit.Errorf(exit.Conflict, "somebody else made a cluster meanwhile; "+plans.ExistingClusterHint,
-			"the acceptors belong to cluster %s", made.Cluster)
+	if err == nil && formed.Cluster != plan.Cluster {
+		return formed, exit.Errorf(exit.Conflict, "somebody else made a cluster meanwhile; "+plans.ExistingClusterHint,
+			"the acceptors belong to cluster %s", formed.Cluster)
 	}
-	return made, err
+	return formed, err
 }

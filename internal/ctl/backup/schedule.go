@@ -16,7 +16,8 @@ import (
 	"paxos/internal/disk/snapshot"
 )
 
-type schedule struct {
+// scheduleCmd implements paxosctl backup --to.
+type scheduleCmd struct {
 	*backupCmd
 	s3           backups.S3
 	to           string
@@ -24,14 +25,14 @@ type schedule struct {
 	every        time.Duration
 	keep         int
 	follow, anew bool
-	keepFor      lengthFlag
+	keepFor      durationFlag
 }
 
 const minPeriod = time.Second
 
 // addSchedule adds --to, its flags, and the command list.
 func addSchedule(b *backupCmd, cmd *cobra.Command) *cobra.Command {
-	k := &schedule{backupCmd: b}
+	k := &scheduleCmd{backupCmd: b}
 	toFile, args := cmd.RunE, cmd.Args
 	cmd.Use += "|--to PLACE"
 	cmd.Long += `
@@ -82,7 +83,7 @@ with AWS_EC2_METADATA_DISABLED=false. At Amazon, requests go to the bucket's own
 	return cmd
 }
 
-func (k *schedule) checkFlags(cmd *cobra.Command) error {
+func (k *scheduleCmd) checkFlags(cmd *cobra.Command) error {
 	switch flags := cmd.Flags(); {
 	case flags.Changed("every") && k.every < minPeriod:
 		return exit.Usagef("--every %v is too short: the minimum is %v", k.every, minPeriod)
@@ -95,7 +96,7 @@ func (k *schedule) checkFlags(cmd *cobra.Command) error {
 		return exit.Usagef("--anew requires --follow")
 	case flags.Changed("keep-for") && !k.follow:
 		return exit.Usagef("--keep-for requires --follow: for single backups, use --keep")
-	case flags.Changed("keep-for") && k.keepFor.Duration < leastKeepFor:
+	case flags.Changed("keep-for") && k.keepFor.Duration < minKeepFor:
 		return exit.Usagef("--keep-for %v is too short: the minimum is 1m; omit it to remove nothing",
 			k.keepFor.Duration)
 	case k.follow && (k.stale || flags.Changed("timeout")):
@@ -106,46 +107,46 @@ func (k *schedule) checkFlags(cmd *cobra.Command) error {
 	return k.readFlags(cmd)
 }
 
-func (k *schedule) run(cmd *cobra.Command) (err error) {
+func (k *scheduleCmd) run(cmd *cobra.Command) (err error) {
 	if err := k.checkFlags(cmd); err != nil {
 		return err
 	}
 	if k.follow {
-		return followerError(k.runFollower(cmd)) // at the usual priority, or it would fall behind on a busy host
+		return followerError(k.runFollower(cmd)) // keeps its priority, or it would fall behind on a busy host
 	}
 	if k.place, err = backups.At(k.to, k.s3); err != nil {
 		return placeError(err)
 	}
 	defer k.place.Close()
-	k.yield()
+	k.lowerPriority()
 	if k.stale && k.keep > 0 && k.Format != "json" {
 		k.Note("--keep removes nothing with --stale: older backups may have newer data")
 	}
 	if k.every > 0 {
 		return k.runPeriodically(cmd)
 	}
-	s, err := cli.FromCluster(k.Env, cmd, k.once)
+	s, err := cli.FromCluster(k.Env, cmd, k.backUpOnce)
 	if err != nil {
 		return err
 	}
 	return errors.Join(k.Print(s, func(row func(...any)) {
 		row("BACKUP", "KEYS", "REVISION", "SLOT", "SIZE", "TIME", "REMOVED")
 		row(human.Cell(s.File), s.Keys, s.Revision, s.Slot, human.Bytes(s.Bytes), s.took(), len(s.Removed))
-	}), s.left)
+	}), s.pruneErr)
 }
 
-func (k *schedule) isBucket() bool { return isBucket(k.to) }
+func (k *scheduleCmd) isBucket() bool { return isBucket(k.to) }
 
 type storedBackup struct {
 	Summary
-	// Removed are the addresses of older ones.
+	// Removed has the addresses of the older backups that --keep removed.
 	Removed []string `json:"removed"`
 
-	left error // why older ones were not removed
+	pruneErr error // why older backups could not be removed
 }
 
-// once makes and stores one backup, and prunes older ones.
-func (k *schedule) once(ctx context.Context, p *cli.Cluster) (storedBackup, error) {
+// backUpOnce makes and stores one backup, and prunes older ones.
+func (k *scheduleCmd) backUpOnce(ctx context.Context, p *cli.Cluster) (storedBackup, error) {
 	place := k.place
 	if err := place.Prepare(ctx); err != nil {
 		return storedBackup{}, placeError(err)
@@ -173,7 +174,7 @@ func (k *schedule) once(ctx context.Context, p *cli.Cluster) (storedBackup, erro
 	}
 	s := storedBackup{Summary: summary, Removed: []string{}}
 	s.File = place.Address(e.Name)
-	if k.keep == 0 || k.stale { // what is there already may have more than a stale one
+	if k.keep == 0 || k.stale { // existing backups may be newer than a stale one
 		return s, nil
 	}
 	removed, err := backups.Prune(ctx, place, summary.Cluster, k.keep, e.Name)
@@ -181,12 +182,13 @@ func (k *schedule) once(ctx context.Context, p *cli.Cluster) (storedBackup, erro
 		s.Removed = append(s.Removed, place.Address(name))
 	}
 	if err != nil {
-		s.left = exit.Errorf(exit.Failure, "do not repeat the command",
+		s.pruneErr = exit.Errorf(exit.Failure, "do not repeat the command",
 			"%s is stored and good; only older backups could not be removed: %w", s.File, err)
 	}
 	return s, nil
 }
 
+// placeError adds an exit code and a hint to an error of a directory or a bucket.
 func placeError(err error) error {
 	switch {
 	case errors.As(err, new(*exit.Error)):

@@ -63,12 +63,12 @@ and the gaps; with --until or --revision it shows that state. The exit codes are
 	return cmd
 }
 
-// countState reads a state that passes a counter, and keeps only the counts.
-func countState(r io.Reader, passed *stateCounter) (paxos.State, error) {
+// countState reads a state that is also being written to counter, and keeps only the counts.
+func countState(r io.Reader, counter *stateCounter) (paxos.State, error) {
 	if _, err := io.Copy(io.Discard, r); err != nil {
 		return nil, err
 	}
-	contents, err := passed.Contents()
+	contents, err := counter.Contents()
 	return countedState(contents), err
 }
 
@@ -87,32 +87,34 @@ type showResult struct {
 
 type stateDecoder func(io.Reader, *stateCounter) (paxos.State, error)
 
-func (l *loader) readBackup(ctx context.Context, args []string, ofArchive func(context.Context, *openPlace) error,
+// readBackup implements both verify and show. It passes an archive to readArchive, and reads a single backup with
+// decode.
+func (l *loader) readBackup(ctx context.Context, args []string, readArchive func(context.Context, *openPlace) error,
 	decode stateDecoder) (err error) {
 	defer l.close()
 	if err := l.findPlaces(ctx, args); err != nil {
 		return err
 	} else if a := l.archiveIn(args[0]); a != nil && len(args) == 1 && !l.hasGoal() {
 		if l.fromCluster != "" {
-			err = l.narrow(ctx, a)
+			err = l.selectCluster(ctx, a)
 		}
 		if err == nil && len(a.catalog) > 0 {
-			return ofArchive(ctx, a)
+			return readArchive(ctx, a)
 		}
 	}
-	a, other := l.placeOfSingles(ctx, args)
-	if err = cmp.Or(err, other); err != nil {
+	a, otherErr := l.placeOfSingles(ctx, args)
+	if err = cmp.Or(err, otherErr); err != nil {
 		return err
 	} else if a != nil {
-		// It is about the newest backup, so that one's failure is the result.
-		isTaken, other := l.takeSingle(ctx, a, nil, func(name string) error {
+		// The command is about the newest backup, so its failure is the result. Do not fall back to an older one.
+		isTaken, otherErr := l.takeSingle(ctx, a, nil, func(name string) error {
 			err = l.readOne(ctx, name, decode)
 			return nil
 		})
-		if other == nil && !isTaken {
+		if otherErr == nil && !isTaken {
 			return errNoBackup(a.address)
 		}
-		return cmp.Or(other, err)
+		return cmp.Or(otherErr, err)
 	}
 	if !l.isOneBackup(args) {
 		b, err := l.loadSources(ctx, args)
@@ -130,15 +132,15 @@ func (l *loader) readOne(ctx context.Context, path string, decode stateDecoder) 
 		return err
 	}
 	defer func() { _ = from.Close() }()
-	whole, isEtcd, err := from.peek(path)
+	stream, isEtcd, err := from.peek(path)
 	if err != nil {
 		return err
 	}
 	if isEtcd {
-		return l.showEtcd(ctx, path, from, whole)
+		return l.showEtcd(ctx, path, from, stream)
 	}
 	var counter stateCounter
-	b, err := l.decodeStream(ctx, path, whole, func(r io.Reader) (paxos.State, error) {
+	b, err := l.decodeStream(ctx, path, stream, func(r io.Reader) (paxos.State, error) {
 		return decode(io.TeeReader(r, &counter), &counter)
 	})
 	if err != nil {
@@ -147,7 +149,7 @@ func (l *loader) readOne(ctx context.Context, path string, decode stateDecoder) 
 	return l.showCounted(b, &counter, from.modified)
 }
 
-// showLoaded prints what a state holds that was not counted while it was read.
+// showLoaded counts and prints the contents of a state that is already loaded.
 func (l *loader) showLoaded(b *loadedBackup, modified *time.Time) error {
 	var counter stateCounter
 	if _, err := b.state.WriteTo(io.MultiWriter(&counter, l.NewMeter("counted"))); err != nil {
@@ -181,8 +183,8 @@ func sourceName(path string) string {
 }
 
 const (
-	whoWrites  = "paxosctl backup writes one, and so does etcdctl snapshot save; paxosctl import reads JSON and CSV"
-	useAnother = "use another copy, or an earlier backup"
+	originHint    = "paxosctl backup writes one, and so does etcdctl snapshot save; paxosctl import reads JSON and CSV"
+	otherCopyHint = "use another copy, or an earlier backup"
 )
 
 var errNotBackup = errors.New("not a backup")
@@ -204,21 +206,21 @@ func readError(path string, size int64, err error) error {
 				what = f.what
 			}
 		}
-		return exit.Errorf(exit.Usage, whoWrites, "%s is %w: %s", name, errNotBackup, what)
+		return exit.Errorf(exit.Usage, originHint, "%s is %w: %s", name, errNotBackup, what)
 	case size == 0:
-		return exit.Errorf(exit.Usage, whoWrites, "%s is empty", name).(*exit.Error).Because(errNotBackup)
+		return exit.Errorf(exit.Usage, originHint, "%s is empty", name).(*exit.Error).Because(errNotBackup)
 	case damage.Cut:
-		return exit.Errorf(exit.Failure, useAnother, "%s is cut off: %s, before the backup does",
+		return exit.Errorf(exit.Failure, otherCopyHint, "%s is cut off: %s, before the backup does",
 			name, damage.Reason).(*exit.Error).Because(damage)
 	}
-	return exit.Errorf(exit.Failure, useAnother, "%s is damaged at byte %d: %s", name, damage.Offset,
+	return exit.Errorf(exit.Failure, otherCopyHint, "%s is damaged at byte %d: %s", name, damage.Offset,
 		damage.Reason).(*exit.Error).Because(damage)
 }
 
 func (l *loader) printBackup(s showResult) error {
 	return l.Print(s, func(row func(...any)) {
 		cluster, modified := "-", "-"
-		if !s.Cluster.IsZero() { // a file of etcd names none
+		if !s.Cluster.IsZero() { // a file of etcd has no cluster id
 			cluster = s.Cluster.String()
 		}
 		if s.Modified != nil {

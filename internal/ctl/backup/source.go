@@ -16,6 +16,7 @@ import (
 	"paxos/internal/disk/snapshot"
 )
 
+// source is an open backup: a file, an object in a bucket, or standard input.
 type source struct {
 	io.Reader
 	io.Closer
@@ -24,8 +25,9 @@ type source struct {
 	modified    *time.Time // when a file was last written, nil if that is not known
 }
 
-// peek reports whether the source is a file of etcd, and refuses a root. whole reads it from its beginning.
-func (s source) peek(name string) (whole *bufio.Reader, isEtcd bool, _ error) {
+// peek reports whether the source is a file of etcd. It refuses a learner's SLOT.root file, which is not a complete
+// backup. stream reads the source from its beginning.
+func (s source) peek(name string) (stream *bufio.Reader, isEtcd bool, _ error) {
 	in := bufio.NewReader(s)
 	head, err := in.Peek(max(etcddb.HeadBytes, snapshot.RootHeadBytes))
 	if err != nil && !errors.Is(err, io.EOF) {
@@ -45,8 +47,8 @@ func (l *loader) openSource(ctx context.Context, name string) (source, error) {
 	if err != nil {
 		return source{}, unreadableError{err}
 	}
-	from.Reader = blamingReader{from.Reader}
-	return l.decrypted(name, from)
+	from.Reader = sourceErrorReader{from.Reader}
+	return l.decrypt(name, from)
 }
 
 func (l *loader) openStored(ctx context.Context, name string) (source, error) {
@@ -75,10 +77,10 @@ func (l *loader) openStored(ctx context.Context, name string) (source, error) {
 	return s, nil
 }
 
-// blamingReader marks the errors of a source.
-type blamingReader struct{ io.Reader }
+// sourceErrorReader wraps read errors in unreadableError.
+type sourceErrorReader struct{ io.Reader }
 
-func (r blamingReader) Read(b []byte) (int, error) {
+func (r sourceErrorReader) Read(b []byte) (int, error) {
 	n, err := r.Reader.Read(b)
 	if err != nil && !errors.Is(err, io.EOF) {
 		err = unreadableError{placeError(err)}

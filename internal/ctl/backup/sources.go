@@ -25,7 +25,7 @@ import (
 const (
 	allowOlderFlag = "--allow-older"
 	skipLostFlag   = "--skip-lost-values"
-	addSources     = "add any other backups, and the directories of other learners and acceptors, to the command"
+	addSourcesHint = "add any other backups, and the directories of other learners and acceptors, to the command"
 )
 
 // sourceFlags adds the flags of a command that takes sources.
@@ -79,21 +79,21 @@ func isDirectory(name string) bool {
 	return name != "-" && err == nil && info.IsDir()
 }
 
-// isOneBackup reports whether there is nothing to plan.
+// isOneBackup reports whether args name a single backup file, which needs no plan.
 func (l *loader) isOneBackup(args []string) bool {
 	return len(args) == 1 && !isDirectory(args[0]) && l.fromCluster == "" && len(l.places) == 0
 }
 
-// openSources opens directories, files, buckets and standard input. If the first one is a snapshot or a root in one of
-// the directories, it is the only base.
+// openSources opens directories, files, buckets and standard input. If the first argument is a snapshot or a root file
+// inside one of the directories, only that file may serve as the base.
 func (l *loader) openSources(ctx context.Context, args []string) (all []*salvage.Source, o salvage.Options, err error) {
-	l.needs = nil // an entry may read any value
+	l.needs = nil // applying the log may need any value
 	if o.Cluster, err = l.wantedCluster(); err != nil {
 		return nil, o, err
 	}
 	for _, name := range args {
 		if a := l.places[name]; a != nil {
-			found, err := l.openPlaced(ctx, a, len(args) == 1 && !l.hasRunningSources)
+			found, err := l.openPlaceSources(ctx, a, len(args) == 1 && !l.hasRunningSources)
 			if all = append(all, found...); err != nil || l.hasGoal() {
 				return all, o, err
 			}
@@ -108,7 +108,7 @@ func (l *loader) openSources(ctx context.Context, args []string) (all []*salvage
 			found = slices.DeleteFunc(found, func(s *salvage.Source) bool { return s.Cluster != a.only })
 		}
 		if l.archiveIn(dir) != nil { // it may have single backups too
-			found = slices.DeleteFunc(found, func(s *salvage.Source) bool { s.Optional = true; return !isListed(s) })
+			found = slices.DeleteFunc(found, func(s *salvage.Source) bool { s.Optional = true; return !hasContent(s) })
 		}
 		if all = append(all, found...); err != nil {
 			return nil, o, err
@@ -119,13 +119,13 @@ func (l *loader) openSources(ctx context.Context, args []string) (all []*salvage
 			o.Only = known
 		} else if !isDirectory(name) && l.places[name] == nil &&
 			(known == "" || filepath.Base(name) == salvage.DivergedBackup) {
-			one, err := l.openBackup(ctx, name)
-			if all = append(all, one); err != nil {
+			opened, err := l.openBackup(ctx, name)
+			if all = append(all, opened); err != nil {
 				return nil, o, err
 			}
 		}
 	}
-	if o.NoEntries = l.salvage.HasOwnState; len(args) > 0 && !slices.ContainsFunc(all, isListed) {
+	if o.NoEntries = l.salvage.HasOwnState; len(args) > 0 && !slices.ContainsFunc(all, hasContent) {
 		return nil, o, exit.Errorf(exit.Usage, "name a backup, or the data directory of each node or machine, "+
 			"such as paxos-data/data/*",
 			"%s is a directory without a learner's state or a journal", human.Cell(args[0]))
@@ -133,7 +133,8 @@ func (l *loader) openSources(ctx context.Context, args []string) (all []*salvage
 	return all, o, nil
 }
 
-func isListed(s *salvage.Source) bool {
+// hasContent reports whether a source has a state, votes or a problem to report.
+func hasContent(s *salvage.Source) bool {
 	return s.Base > 0 || len(s.Votes) > 0 || s.Damage != "" || s.Unused != ""
 }
 
@@ -193,7 +194,7 @@ func (l *loader) loadBase(ctx context.Context, name string, file io.ReaderAt) (*
 	return b.base(), nil
 }
 
-func choose(ctx context.Context, sources []*salvage.Source, o salvage.Options) (*salvage.Plan, error) {
+func choosePlan(ctx context.Context, sources []*salvage.Source, o salvage.Options) (*salvage.Plan, error) {
 	plan, err := salvage.Choose(ctx, sources, o)
 	if errors.As(err, new(*salvage.ConflictError)) {
 		return nil, exit.Errorf(exit.Conflict, "nothing was changed; leave the wrong one out of the command, or name "+
@@ -203,17 +204,18 @@ func choose(ctx context.Context, sources []*salvage.Source, o salvage.Options) (
 }
 
 func errOlder(code int, why string) error {
-	return exit.Errorf(code, addSources+"; to go on with what there is, add "+allowOlderFlag, "%s", why)
+	return exit.Errorf(code, addSourcesHint+"; to go on with what there is, add "+allowOlderFlag, "%s", why)
 }
 
-// build carries a plan out. An empty result is refused, unless it is known to be the whole truth.
+// build carries out a plan. It refuses an empty result, unless mayBeEmpty or --allow-older is set.
 func (l *loader) build(ctx context.Context, plan *salvage.Plan, sources []*salvage.Source, mayBeEmpty bool,
-	moved func()) (*salvage.Result, error) {
+	onProgress func()) (*salvage.Result, error) {
 	applied := l.NewMeter("of the log applied")
 	result, err := plan.Build(ctx, sources, salvage.Builder{Spill: l.spool.Spill, SkipLost: l.skipLost,
-		Revision: kv.Revision(l.revision), Applied: func(bytes int) { applied.Add(bytes); moved() }})
+		Revision: kv.Revision(l.revision), Applied: func(bytes int) { applied.Add(bytes); onProgress() }})
 	if errors.As(err, new(*salvage.LostError)) {
-		return nil, exit.Errorf(exit.Failure, addSources+"; to go on without such keys, add "+skipLostFlag, "%w", err)
+		return nil, exit.Errorf(exit.Failure, addSourcesHint+"; to go on without such keys, add "+skipLostFlag, "%w",
+			err)
 	} else if err != nil {
 		return nil, archiveError(err)
 	}
@@ -229,13 +231,13 @@ func (l *loader) build(ctx context.Context, plan *salvage.Plan, sources []*salva
 	return result, nil
 }
 
-// loadSources makes the newest state of several sources, or of a directory.
+// loadSources builds the newest possible state from several sources, or from a directory.
 func (l *loader) loadSources(ctx context.Context, args []string) (*loadedBackup, error) {
 	sources, options, err := l.openSources(ctx, args)
 	if err != nil {
 		return nil, err
 	}
-	plan, err := choose(ctx, sources, options)
+	plan, err := choosePlan(ctx, sources, options)
 	if err != nil {
 		return nil, err
 	}
@@ -247,11 +249,11 @@ func (l *loader) loadSources(ctx context.Context, args []string) (*loadedBackup,
 	}
 	switch {
 	case plan.Last == 0:
-		return nil, exit.Errorf(exit.Failure, addSources, "no state can be read, and no journal begins with slot 1")
+		return nil, exit.Errorf(exit.Failure, addSourcesHint, "no state can be read, and no journal begins with slot 1")
 	case plan.IsOlder() && !l.allowOlder:
 		for _, a := range l.places {
-			if a.lacksKey != nil { // the missing writes are there
-				return nil, archiveError(a.lacksKey)
+			if a.missingKeyErr != nil { // the missing writes are in encrypted files
+				return nil, archiveError(a.missingKeyErr)
 			}
 		}
 		return nil, errOlder(exit.Failure, plan.Shortfall())
@@ -263,7 +265,7 @@ func (l *loader) loadSources(ctx context.Context, args []string) (*loadedBackup,
 	b := &loadedBackup{name: args[0], header: snapshot.Header{Cluster: plan.Cluster, Slot: result.State.Applied() - 1},
 		state: result.State, digest: result.Digest, bytes: result.Bytes, replayedFrom: result.Complete}
 	if view, hasKeys := result.State.(*kv.View); hasKeys && l.hasGoal() {
-		if b.time, err = l.tellGoal(l.places[args[0]], plan, view); err != nil {
+		if b.time, err = l.reportGoal(l.places[args[0]], plan, view); err != nil {
 			return nil, err
 		}
 	} else {

@@ -19,7 +19,8 @@ import (
 	"paxos/paxos"
 )
 
-// A backup holds the state of the store, or that of a program's own machine (package replica).
+// A backup holds either the state of the store, or a custom state: that of a program's own state machine (package
+// replica).
 
 // errPartial refuses the snapshot of a learner whose program keeps the state in its own files.
 var errPartial = exit.Errorf(exit.Usage,
@@ -27,7 +28,7 @@ var errPartial = exit.Errorf(exit.Usage,
 		"quorum; if it has diverged, name its learner/broken.backup",
 	"this is not a whole state: a DiskMachine keeps its data in its own files, not in the learner's snapshots")
 
-// readState reads a state of either kind. It only skims a program's own: see loadFile.
+// readState reads a state of either kind. It keeps no data of a custom state: see loadFile.
 func readState(r io.Reader, spill kv.Spill) (paxos.State, error) {
 	in := bufio.NewReader(r)
 	switch mark, _ := in.Peek(len(custom.Mark)); string(mark) {
@@ -39,20 +40,21 @@ func readState(r io.Reader, spill kv.Spill) (paxos.State, error) {
 	return kv.ReadSpilling(in, spill)
 }
 
-// holdsOwnState reports whether a backup seems to be that of a program's own machine.
-func holdsOwnState(backup *bufio.Reader) bool {
+// holdsCustomState reports whether a backup seems to hold a custom state.
+func holdsCustomState(backup *bufio.Reader) bool {
 	head, _ := backup.Peek(snapshot.RootHeadBytes - len(snapshot.RootMark) + len(custom.Mark))
 	return bytes.HasSuffix(head, []byte(custom.Mark))
 }
 
-// loadOwnState loads the backup of a program's own machine. It copies a source that cannot be read again.
-func (l *loader) loadOwnState(ctx context.Context, name string, from source, whole io.Reader) (*loadedBackup, error) {
+// loadCustomState loads the backup of a custom state. A source that cannot be read twice is copied to a temporary file.
+func (l *loader) loadCustomState(ctx context.Context, name string, from source, stream io.Reader) (*loadedBackup,
+	error) {
 	file, isFile := from.Closer.(*os.File)
 	if !isFile || from.modified == nil || from.isEncrypted {
 		var err error
 		if file, err = scratch.Create(0); err == nil {
 			l.files = append(l.files, file)
-			_, err = io.Copy(io.MultiWriter(file, l.NewMeter("copied")), contextReader{ctx, whole})
+			_, err = io.Copy(io.MultiWriter(file, l.NewMeter("copied")), contextReader{ctx, stream})
 		}
 		if err != nil {
 			return nil, copyError(name, err)
@@ -61,7 +63,7 @@ func (l *loader) loadOwnState(ctx context.Context, name string, from source, who
 	return l.loadFile(ctx, name, file)
 }
 
-// loadFile loads a backup. A program's own state is read from the file again whenever it is written.
+// loadFile loads a backup. A custom state is not kept in memory, but read from the file again whenever it is written.
 func (l *loader) loadFile(ctx context.Context, name string, file io.ReaderAt) (*loadedBackup, error) {
 	b, err := l.loadStream(ctx, name, io.NewSectionReader(file, 0, math.MaxInt64))
 	if err != nil {
@@ -107,7 +109,7 @@ func newFirstState(state paxos.State, plan plans.Restore) firstState {
 // stateContents is what a state of either kind holds.
 type stateContents struct {
 	kv.Contents
-	commands *paxos.Number // that a program's own machine has applied; nil for the store
+	commands *paxos.Number // applied by a custom state machine; nil for the store
 }
 
 // stateCounter is kv.Counter for a state of either kind.
@@ -120,7 +122,7 @@ type stateCounter struct {
 // headBytes is more than the header of a custom.State has.
 const headBytes = 64 << 10
 
-// Write implements io.Writer. It never fails, because only the whole mark tells the kind.
+// Write implements io.Writer. It never fails, because the kind of state is not known until its whole mark has arrived.
 func (c *stateCounter) Write(b []byte) (int, error) {
 	c.head = append(c.head, b[:min(len(b), headBytes-len(c.head))]...)
 	if c.storeErr == nil {

@@ -14,11 +14,11 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestOwnStateStaysOutOfMemory(t *testing.T) {
+func TestCustomStateStaysOutOfMemory(t *testing.T) {
 	const size = 16 << 20
 	dir := t.TempDir()
 	t.Setenv("TMPDIR", t.TempDir())
-	path, want := writeSnapshot(t, dir, padding(size).machine().Freeze())
+	path, want := writeSnapshot(t, dir, paddingMachine(size).machine().Freeze())
 	in, err := os.Open(path)
 	testutil.Must(t, err)
 	defer func() { _ = in.Close() }()
@@ -33,7 +33,7 @@ func TestOwnStateStaysOutOfMemory(t *testing.T) {
 			t.Errorf("%s: the checksum is %x, want %x; %d bytes; files: %v", source, got.Sum32(), want, grown, left)
 		}
 	}
-	writeSnapshot(t, dir, padding(1).machine().Freeze())
+	writeSnapshot(t, dir, paddingMachine(1).machine().Freeze())
 	if _, err := b.state.WriteTo(io.Discard); err == nil || !strings.Contains(err.Error(), "has changed") {
 		t.Errorf("after the file was overwritten: %v", err)
 	}

@@ -18,19 +18,19 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// padding is a state machine whose snapshot has this many bytes.
-type padding int
+// paddingMachine is a state machine whose snapshot has this many bytes.
+type paddingMachine int
 
-func (padding) Apply([]byte) []byte { return nil }
+func (paddingMachine) Apply([]byte) []byte { return nil }
 
-func (padding) Restore(io.Reader) error { return nil }
+func (paddingMachine) Restore(io.Reader) error { return nil }
 
-func (p padding) Snapshot(w io.Writer) error {
+func (p paddingMachine) Snapshot(w io.Writer) error {
 	_, err := w.Write(make([]byte, p))
 	return err
 }
 
-func (p padding) machine() *custom.Machine {
+func (p paddingMachine) machine() *custom.Machine {
 	m := custom.New(custom.NewGuard(p, custom.GuardOptions{}), custom.Config{})
 	_, _ = m.Apply(paxos.Entry{Slot: 1}) // it has no command that could fail
 	return m
@@ -44,8 +44,8 @@ func writeSnapshot(t *testing.T, dir string, state io.WriterTo) (string, uint32)
 	return path, crc32.ChecksumIEEE(b.Bytes())
 }
 
-func TestOwnStateMustBeWhole(t *testing.T) {
-	m, dir := padding(1).machine(), t.TempDir()
+func TestPartialCustomStateIsRefused(t *testing.T) {
+	m, dir := paddingMachine(1).machine(), t.TempDir()
 	for want, state := range map[error]io.WriterTo{nil: m.Freeze(), errPartial: m.FreezePartial()} {
 		path, _ := writeSnapshot(t, dir, state)
 		for _, source := range []string{path, dir} {

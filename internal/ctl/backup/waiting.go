@@ -13,14 +13,14 @@ import (
 	"paxos/internal/disk/backups"
 )
 
-// dialTime limits the opening of a connection to a bucket.
-const dialTime = 10 * time.Second
+// dialTimeout limits the opening of a connection to a bucket.
+const dialTimeout = 10 * time.Second
 
 func s3Flag(cmd *cobra.Command, pr *cli.Printer, s3 *backups.S3) {
 	s3.Dial = func(ctx context.Context, _, address string) (net.Conn, error) {
-		return pr.Network.Dial(ctx, address, dialTime)
+		return pr.Network.Dial(ctx, address, dialTimeout)
 	}
-	s3.Waiting = (&waitNotes{every: time.Second, note: func(text string) { progress(pr, "%s", text) }}).add
+	s3.Waiting = (&waitReporter{every: time.Second, note: func(text string) { progress(pr, "%s", text) }}).add
 	cmd.Flags().StringVar(&s3.Endpoint, "s3-endpoint", "",
 		"URL of the S3-compatible store ($AWS_ENDPOINT_URL; default: Amazon's)")
 }
@@ -30,8 +30,8 @@ func s3TimeoutFlag(cmd *cobra.Command, s3 *backups.S3) {
 	cmd.Flags().DurationVar(&s3.Timeout, "timeout", 0, "time limit of each request to a bucket (default: 5m)")
 }
 
-// waitNotes tells why requests to a bucket take long. Its methods may be called concurrently.
-type waitNotes struct {
+// waitReporter prints why requests to a bucket take long. Its methods may be called concurrently.
+type waitReporter struct {
 	every time.Duration // the least time between two notes
 	note  func(string)
 
@@ -40,15 +40,15 @@ type waitNotes struct {
 	trouble          string
 }
 
-// add is backups.S3.Waiting.
-func (w *waitNotes) add(waited time.Duration, last error) {
+// add is the callback for backups.S3.Waiting.
+func (w *waitReporter) add(waited time.Duration, last error) {
 	text := fmt.Sprintf("waiting for the bucket for %v", waited)
 	if last != nil {
 		text += ": " + last.Error()
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if last != nil || waited >= time.Minute { // a large part may simply be on its way
+	if last != nil || waited >= time.Minute { // a large upload may simply take that long
 		w.trouble, w.troubleAt = text, time.Now()
 	}
 	if time.Since(w.noted) >= w.every {
@@ -57,8 +57,8 @@ func (w *waitNotes) add(waited time.Duration, last error) {
 	}
 }
 
-// current returns the trouble of a request that is probably still waiting, or "".
-func (w *waitNotes) current() string {
+// current describes the problem of a request that is probably still waiting, or returns "".
+func (w *waitReporter) current() string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if time.Since(w.troubleAt) > 10*time.Second {
