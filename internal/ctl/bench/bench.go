@@ -29,7 +29,7 @@ const (
 	maxFillBytes = 1 << 30
 )
 
-// WarmUp is not counted, because streams open and caches fill.
+// WarmUp is the initial time that is not measured, because streams are still opening and caches filling.
 const WarmUp = time.Second
 
 var operations = []string{opPut, opGet, opMixed}
@@ -38,7 +38,7 @@ type options struct {
 	*cli.Env
 	operation   string
 	clients     int
-	length      time.Duration
+	duration    time.Duration
 	size, keys  int
 	prefix      string
 	keep        bool
@@ -48,6 +48,7 @@ type options struct {
 	consistency client.Consistency
 }
 
+// Command returns the command bench.
 func Command(env *cli.Env) *cobra.Command {
 	f := &options{Env: env}
 	cmd := &cobra.Command{
@@ -77,7 +78,7 @@ counts as REFUSED. A MB is 10^6 bytes.`,
 		}
 		return nil
 	}
-	f.flags(cmd)
+	f.addFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		f.operation = opPut
 		if len(args) > 0 {
@@ -96,10 +97,10 @@ counts as REFUSED. A MB is 10^6 bytes.`,
 	return cmd
 }
 
-func (f *options) flags(cmd *cobra.Command) {
+func (f *options) addFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.IntVar(&f.clients, "clients", 64, fmt.Sprintf("concurrent clients, 1 to %d", maxClients))
-	flags.DurationVar(&f.length, "for", 10*time.Second,
+	flags.DurationVar(&f.duration, "for", 10*time.Second,
 		fmt.Sprintf("duration of the measurement, %v to %v", minDuration, maxDuration))
 	flags.IntVar(&f.size, "size", 256,
 		fmt.Sprintf("bytes of a value, 1 to %d or the cluster's limit (1048576 by default)", kv.MaxValue))
@@ -115,24 +116,24 @@ func (f *options) flags(cmd *cobra.Command) {
 
 func (f *options) check(cmd *cobra.Command) error {
 	changed := cmd.Flags().Changed
-	all := f.clients * f.keys
+	totalKeys := f.clients * f.keys
 	switch {
 	case !slices.Contains(operations, f.operation):
 		return exit.Usagef("%q is not one of %s", f.operation, strings.Join(operations, ", "))
 	case f.clients < 1 || f.clients > maxClients:
 		return exit.Usagef("--clients %d is not between 1 and %d", f.clients, maxClients)
-	case f.length < minDuration || f.length > maxDuration:
-		return exit.Usagef("--for %v is not between %v and %v", f.length, minDuration, maxDuration)
+	case f.duration < minDuration || f.duration > maxDuration:
+		return exit.Usagef("--for %v is not between %v and %v", f.duration, minDuration, maxDuration)
 	case f.size < 1 || f.size > kv.MaxValue:
 		return exit.Usagef("--size %d is not between 1 and %d bytes", f.size, kv.MaxValue)
 	case f.keys < 1 || f.keys > maxKeys:
 		return exit.Usagef("--keys %d is not between 1 and %d", f.keys, maxKeys)
 	case f.operation == opPut && (changed("consistency") || changed("max-age")):
 		return exit.Usagef("--consistency and --max-age apply only to bench get and bench mixed")
-	case f.operation != opPut && (all > maxFillKeys || all*f.size > maxFillBytes):
+	case f.operation != opPut && (totalKeys > maxFillKeys || totalKeys*f.size > maxFillBytes):
 		return exit.Usagef("%d keys of %d bytes would be written first, but the limit is %d keys or %d bytes: lower "+
 			"--keys, --clients or --size",
-			all, f.size, maxFillKeys, maxFillBytes)
+			totalKeys, f.size, maxFillKeys, maxFillBytes)
 	}
 	l, err := client.ParseConsistency(f.freshness, f.maxAge)
 	if err != nil {
@@ -158,6 +159,7 @@ func (f *options) checkPrefix() error {
 	return nil
 }
 
+// announce tells the user what the benchmark is about to do.
 func (f *options) announce(p *cli.Cluster, root string) {
 	what := map[string]string{
 		opPut:   "put values",
@@ -169,9 +171,9 @@ func (f *options) announce(p *cli.Cluster, root string) {
 		end = "kept at the end"
 	}
 	f.Note("%s for %v, as fast as they are answered: %s of %d bytes, of %d keys below %s of %s, %s",
-		human.Count(f.clients, "client"), f.length+WarmUp, what, f.size, f.clients*f.keys, human.Quote(root),
+		human.Count(f.clients, "client"), f.duration+WarmUp, what, f.size, f.clients*f.keys, human.Quote(root),
 		p.Location(), end)
 }
 
-// perConnection is the number of workers that share a connection.
-const perConnection = 64
+// workersPerConn is the number of workers that share a connection.
+const workersPerConn = 64

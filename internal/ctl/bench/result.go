@@ -18,20 +18,20 @@ const (
 	maxValueShown = 40
 )
 
-// tally counts operations of one kind. Latencies and errors include operations that end late, so a final stall is not
-// hidden.
+// tally counts the operations of one kind that end between from and until. Latencies and errors also include operations
+// that end later, so that a final stall is not hidden.
 type tally struct {
 	sync.Mutex
 	from, until      time.Time
 	count            int
 	bytes            int64
-	times            quantile.Histogram
+	latencies        quantile.Histogram
 	refused, unknown int
-	last             error
-	done, errs       int // of all
+	lastErr          error
+	done, errs       int // for the progress line; they include the warm-up
 }
 
-func (t *tally) begin(from, until time.Time) {
+func (t *tally) setWindow(from, until time.Time) {
 	t.Lock()
 	defer t.Unlock()
 	t.from, t.until = from, until
@@ -47,7 +47,7 @@ func (t *tally) add(begun, ended time.Time, size int, err error) {
 		if early {
 			return
 		}
-		t.last = err
+		t.lastErr = err
 		if refusedForCertain(err) {
 			t.refused++
 		} else {
@@ -55,7 +55,7 @@ func (t *tally) add(begun, ended time.Time, size int, err error) {
 		}
 		return
 	case !early:
-		t.times.Add(ended.Sub(begun))
+		t.latencies.Add(ended.Sub(begun))
 		if !ended.After(t.until) {
 			t.count++
 			t.bytes += int64(size)
@@ -73,9 +73,10 @@ func (t *tally) progress() (done, errs int) {
 func (t *tally) merge(o *tally) {
 	t.count, t.bytes = t.count+o.count, t.bytes+o.bytes
 	t.refused, t.unknown = t.refused+o.refused, t.unknown+o.unknown
-	t.times.Merge(&o.times)
+	t.latencies.Merge(&o.latencies)
 }
 
+// Result is the outcome of a benchmark, as -o json prints it.
 type Result struct {
 	Prefix  string  `json:"prefix"`
 	Clients int     `json:"clients"`
@@ -84,7 +85,7 @@ type Result struct {
 	Seconds float64 `json:"seconds"`
 	// Consistency is that of the reads, absent if there are none.
 	Consistency string      `json:"consistency,omitempty"`
-	Operations  []Stats     `json:"operations"` // put, get; of mixed both, and all
+	Operations  []Stats     `json:"operations"` // put or get; for mixed, both and their total
 	ReadBack    int         `json:"read_back"`  // keys
 	Lost        int         `json:"lost"`       // values
 	LostValues  []lostValue `json:"lost_values,omitempty"`
@@ -92,6 +93,7 @@ type Result struct {
 	Interrupted bool        `json:"interrupted"`
 }
 
+// Stats has the measurements for one kind of operation.
 type Stats struct {
 	Operation string  `json:"operation"`
 	Count     int     `json:"count"`
@@ -124,7 +126,7 @@ func (l lostValue) String() string {
 	return fmt.Sprintf("of %s, %s, and %s", l.Key, acknowledged, read)
 }
 
-func shownValue(text string) *string {
+func shortValue(text string) *string {
 	text = strings.ToValidUTF8(text, "\uFFFD")
 	if runes := []rune(text); len(runes) > maxValueShown {
 		text = string(runes[:maxValueShown]) + "…"
@@ -139,38 +141,41 @@ func (t *tally) stats(operation string, length time.Duration) Stats {
 		k.Megabytes = math.Round(float64(t.bytes)/1e3/length.Seconds()) / 1e3
 	}
 	ms := func(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
-	k.P50, k.P99, k.P999 = ms(t.times.Quantile(0.5)), ms(t.times.Quantile(0.99)), ms(t.times.Quantile(0.999))
-	k.Longest = ms(t.times.Max())
+	k.P50, k.P99, k.P999 = ms(t.latencies.Quantile(0.5)), ms(t.latencies.Quantile(0.99)),
+		ms(t.latencies.Quantile(0.999))
+	k.Longest = ms(t.latencies.Max())
 	return k
 }
 
-func (b *run) result(interrupted bool) Result {
-	r := Result{Prefix: b.root, Clients: b.options.clients, Keys: b.keys, Size: b.size, Seconds: b.counted.Seconds(),
+func (b *benchmark) result(interrupted bool) Result {
+	r := Result{Prefix: b.keyPrefix, Clients: b.options.clients, Keys: b.keys, Size: b.size,
+		Seconds:  b.measured.Seconds(),
 		ReadBack: b.checked,
-		Lost:     b.count, LostValues: b.lost, Kept: b.keep || b.count > 0, Interrupted: interrupted}
+		Lost:     b.lostCount, LostValues: b.lost, Kept: b.keep || b.lostCount > 0, Interrupted: interrupted}
 	if b.operation != opGet {
-		r.Operations = append(r.Operations, b.puts.stats(opPut, b.counted))
+		r.Operations = append(r.Operations, b.puts.stats(opPut, b.measured))
 	}
 	if b.operation != opPut {
 		r.Consistency = b.consistency.String()
-		r.Operations = append(r.Operations, b.gets.stats(opGet, b.counted))
+		r.Operations = append(r.Operations, b.gets.stats(opGet, b.measured))
 	}
 	if b.operation == opMixed {
 		var all tally
 		all.merge(&b.puts)
 		all.merge(&b.gets)
-		r.Operations = append(r.Operations, all.stats("all", b.counted))
+		r.Operations = append(r.Operations, all.stats("all", b.measured))
 	}
 	return r
 }
 
-func (b *run) printResult(interrupted bool) error {
+func (b *benchmark) printResult(interrupted bool) error {
 	r := b.result(interrupted)
 	return b.Print(r, func(row func(...any)) {
 		row("OPERATION", "COUNT", "OP/S", "MB/S", "P50", "P99", "P99.9", "LONGEST", "REFUSED", "UNKNOWN")
 		for _, k := range r.Operations {
 			row(k.Operation, k.Count, fmt.Sprintf("%.0f", k.PerSecond), fmt.Sprintf("%.1f", k.Megabytes),
-				shownTime(k.P50), shownTime(k.P99), shownTime(k.P999), shownTime(k.Longest), k.Refused, k.Unknown)
+				formatMillis(k.P50), formatMillis(k.P99), formatMillis(k.P999), formatMillis(k.Longest), k.Refused,
+				k.Unknown)
 		}
 		row()
 		for _, l := range r.LostValues {
@@ -180,9 +185,10 @@ func (b *run) printResult(interrupted bool) error {
 	})
 }
 
-func shownTime(ms float64) string { return fmt.Sprintf("%.2fms", ms) }
+func formatMillis(ms float64) string { return fmt.Sprintf("%.2fms", ms) }
 
-func (b *run) verdict(r Result) string {
+// verdict returns the last line of the output, which says whether values were lost.
+func (b *benchmark) verdict(r Result) string {
 	switch {
 	case r.Lost > 0:
 		return fmt.Sprintf("%s lost", human.Count(r.Lost, "acknowledged value"))

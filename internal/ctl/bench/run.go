@@ -18,21 +18,22 @@ import (
 	"paxos/internal/ctl/cli"
 )
 
-type run struct {
+// benchmark is the state of one run of paxosctl bench.
+type benchmark struct {
 	*options
-	root       string // what all its keys begin with
-	values     valueSource
-	conns      []*client.Client // each a connection that some of the workers share
-	workers    []*worker
-	puts, gets tally
-	begin      time.Time     // of what is counted
-	counted    time.Duration // how long it was
-	checked    int           // keys that were read back
+	keyPrefix    string // the prefix of all its keys
+	values       valueSource
+	conns        []*client.Client // each is shared by several workers
+	workers      []*worker
+	puts, gets   tally
+	measureStart time.Time     // the end of the warm-up
+	measured     time.Duration // the length of the measurement
+	checked      int           // keys that were read back
 
-	mu    sync.Mutex
-	lost  []lostValue // the first ones
-	count int         // of lost values
-	bad   error       // an error that every request would repeat
+	mu        sync.Mutex
+	lost      []lostValue // at most maxLostShown
+	lostCount int         // all lost values
+	fatalErr  error       // an error that every request would repeat
 }
 
 const (
@@ -45,7 +46,8 @@ const (
 
 // run runs the benchmark. It always deletes its keys, unless a value was lost: then they are evidence.
 func (f *options) run(ctx context.Context, p *cli.Cluster) error {
-	b := &run{options: f, root: f.prefix + strings.ToLower(rand.Text()[:8]) + "/", values: newValueSource(f.size)}
+	b := &benchmark{options: f, keyPrefix: f.prefix + strings.ToLower(rand.Text()[:8]) + "/",
+		values: newValueSource(f.size)}
 	var err error
 	if b.conns, err = connect(p, f.clients); err != nil {
 		return err
@@ -56,16 +58,16 @@ func (f *options) run(ctx context.Context, p *cli.Cluster) error {
 	for i := range f.clients {
 		b.workers = append(b.workers, newWorker(b, i))
 	}
-	f.announce(p, b.root)
+	f.announce(p, b.keyPrefix)
 	err = b.measure(ctx)
-	if b.count > 0 {
+	if b.lostCount > 0 {
 		return b.lostError()
 	}
-	if left := b.clean(context.WithoutCancel(ctx)); left != nil {
+	if cleanErr := b.clean(context.WithoutCancel(ctx)); cleanErr != nil {
 		if err == nil && ctx.Err() == nil {
-			return left
+			return cleanErr
 		}
-		sentence, hint := cli.Describe(left)
+		sentence, hint := cli.Describe(cleanErr)
 		f.Note("%s; %s", sentence, hint)
 	}
 	if ctx.Err() != nil {
@@ -74,17 +76,18 @@ func (f *options) run(ctx context.Context, p *cli.Cluster) error {
 	return err
 }
 
-func (b *run) measure(ctx context.Context) error {
+// measure runs the load, reads a sample of the keys back, and prints the result.
+func (b *benchmark) measure(ctx context.Context) error {
 	if err := b.prepare(ctx); err != nil {
 		return err
 	}
 	b.load(ctx)
-	if b.bad != nil {
-		return b.bad
+	if b.fatalErr != nil {
+		return b.fatalErr
 	}
-	var unread error
+	var readErr error
 	if ctx.Err() == nil && b.operation != opGet {
-		unread = b.readBack(ctx)
+		readErr = b.readBack(ctx)
 	}
 	if err := b.printResult(ctx.Err() != nil); err != nil {
 		return err
@@ -94,24 +97,24 @@ func (b *run) measure(ctx context.Context) error {
 		b.Note("the last error: %s", cli.Sentence(last))
 	}
 	switch {
-	case ctx.Err() != nil || b.count > 0:
+	case ctx.Err() != nil || b.lostCount > 0:
 		return nil
 	case last != nil && b.puts.count+b.gets.count == 0:
-		return benchFailed(last, "nothing was done in %v", b.counted)
-	case unread != nil:
-		return benchFailed(unread, "what was acknowledged could not be read back")
+		return benchFailed(last, "nothing was done in %v", b.measured)
+	case readErr != nil:
+		return benchFailed(readErr, "what was acknowledged could not be read back")
 	}
 	return nil
 }
 
-func benchFailed(because error, format string, args ...any) error {
-	f := &exit.Error{Code: cli.ExitCode(because), Hint: "paxosctl explain says why",
-		Err: fmt.Errorf("%s: %s", fmt.Sprintf(format, args...), cli.Sentence(because))}
-	return f.Because(because)
+func benchFailed(cause error, format string, args ...any) error {
+	f := &exit.Error{Code: cli.ExitCode(cause), Hint: "paxosctl explain says why",
+		Err: fmt.Errorf("%s: %s", fmt.Sprintf(format, args...), cli.Sentence(cause))}
+	return f.Because(cause)
 }
 
 // prepare writes all keys if reads follow. Otherwise it writes one, to check that the cluster accepts it.
-func (b *run) prepare(ctx context.Context) error {
+func (b *benchmark) prepare(ctx context.Context) error {
 	if b.operation == opPut {
 		_, err := b.workers[0].put(ctx, 0)
 		return err
@@ -124,33 +127,33 @@ func (b *run) prepare(ctx context.Context) error {
 	return g.Wait()
 }
 
-func (b *run) load(ctx context.Context) {
+func (b *benchmark) load(ctx context.Context) {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	b.begin = time.Now().Add(WarmUp)
-	end := b.begin.Add(b.length)
-	b.puts.begin(b.begin, end)
-	b.gets.begin(b.begin, end)
-	var all, telling sync.WaitGroup
+	b.measureStart = time.Now().Add(WarmUp)
+	end := b.measureStart.Add(b.duration)
+	b.puts.setWindow(b.measureStart, end)
+	b.gets.setWindow(b.measureStart, end)
+	var workers, progress sync.WaitGroup
 	for _, w := range b.workers {
-		all.Go(func() {
+		workers.Go(func() {
 			if err := w.work(ctx, end); err != nil {
 				b.mu.Lock()
-				b.bad = err
+				b.fatalErr = err
 				b.mu.Unlock()
 				stop()
 			}
 		})
 	}
-	over := make(chan struct{})
-	telling.Go(func() { b.showProgress(over) })
-	all.Wait()
-	close(over)
-	telling.Wait()
-	b.counted = min(max(time.Since(b.begin), 0), b.length)
+	finished := make(chan struct{})
+	progress.Go(func() { b.showProgress(finished) })
+	workers.Wait()
+	close(finished)
+	progress.Wait()
+	b.measured = min(max(time.Since(b.measureStart), 0), b.duration)
 }
 
-func (b *run) showProgress(over <-chan struct{}) {
+func (b *benchmark) showProgress(finished <-chan struct{}) {
 	if !b.verbose && !cli.IsTerminal(b.Err) {
 		return
 	}
@@ -159,36 +162,37 @@ func (b *run) showProgress(over <-chan struct{}) {
 	before := 0
 	for {
 		select {
-		case <-over:
+		case <-finished:
 			return
 		case <-ticker.C:
 		}
 		done, errs := b.puts.progress()
-		more, others := b.gets.progress()
-		done, errs = done+more, errs+others
-		b.Note("%v: %.0f op/s, %s", time.Since(b.begin).Round(time.Second), float64(done-before)/noteInterval.Seconds(),
+		getsDone, getErrs := b.gets.progress()
+		done, errs = done+getsDone, errs+getErrs
+		b.Note("%v: %.0f op/s, %s", time.Since(b.measureStart).Round(time.Second),
+			float64(done-before)/noteInterval.Seconds(),
 			human.Count(errs, "error"))
 		before = done
 	}
 }
 
-func (b *run) recordLost(l lostValue) {
+func (b *benchmark) recordLost(l lostValue) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.count++
+	b.lostCount++
 	if len(b.lost) < maxLostShown {
 		b.lost = append(b.lost, l)
 	}
 }
 
-func (b *run) lostError() error {
+func (b *benchmark) lostError() error {
 	return exit.Errorf(exit.Failure, "the keys were kept as evidence: paxosctl audit checks the protocol; paxosctl "+
-		"del --prefix "+human.Quote(b.root)+" deletes it",
-		"%s lost: %v", human.Count(b.count, "acknowledged value"), b.lost[0])
+		"del --prefix "+human.Quote(b.keyPrefix)+" deletes it",
+		"%s lost: %v", human.Count(b.lostCount, "acknowledged value"), b.lost[0])
 }
 
 // readBack reads an even sample of the acknowledged keys.
-func (b *run) readBack(ctx context.Context) error {
+func (b *benchmark) readBack(ctx context.Context) error {
 	known := 0
 	for _, w := range b.workers {
 		known += len(w.acked)
@@ -197,6 +201,7 @@ func (b *run) readBack(ctx context.Context) error {
 	g.SetLimit(maxParallel)
 	want, seen := min(known, maxReadBack), 0
 	for _, w := range b.workers {
+		// Select want of the known keys, evenly spaced.
 		for n := range w.acked {
 			if seen++; seen*want/known == (seen-1)*want/known {
 				continue
@@ -216,7 +221,7 @@ func (b *run) readBack(ctx context.Context) error {
 }
 
 // clean deletes the keys. It first burns writes with an unknown outcome, which could arrive later.
-func (b *run) clean(ctx context.Context) error {
+func (b *benchmark) clean(ctx context.Context) error {
 	if b.keep {
 		return nil
 	}
@@ -230,17 +235,17 @@ func (b *run) clean(ctx context.Context) error {
 		}
 	}
 	if err := g.Wait(); err != nil {
-		return exit.Errorf(cli.ExitCode(err), "paxosctl del --prefix "+human.Quote(b.root)+" deletes it",
-			"what was written below %s is not all deleted: %s", b.root, cli.Sentence(err))
+		return exit.Errorf(cli.ExitCode(err), "paxosctl del --prefix "+human.Quote(b.keyPrefix)+" deletes it",
+			"what was written below %s is not all deleted: %s", b.keyPrefix, cli.Sentence(err))
 	}
 	return nil
 }
 
-func (b *run) lastError() error { return errors.Join(b.puts.last, b.gets.last) }
+func (b *benchmark) lastError() error { return errors.Join(b.puts.lastErr, b.gets.lastErr) }
 
-// connect returns clients that each prefer another endpoint. On Kubernetes it returns one.
-func connect(p *cli.Cluster, users int) (list []*client.Client, err error) {
-	n := min(max(len(p.Endpoints), (users+perConnection-1)/perConnection), users)
+// connect returns the clients that the workers share. Each prefers a different endpoint. On Kubernetes it returns one.
+func connect(p *cli.Cluster, workers int) (list []*client.Client, err error) {
+	n := min(max(len(p.Endpoints), (workers+workersPerConn-1)/workersPerConn), workers)
 	if p.Kube != nil {
 		n = 1
 	}

@@ -14,20 +14,20 @@ import (
 
 // worker is one client. No other client writes its keys.
 type worker struct {
-	*run
-	id     int
-	to     *client.Client
-	random *rand.Rand
-	last   uint64         // the number of its last write
-	acked  map[int]uint64 // the last write of each key that was acknowledged
+	*benchmark
+	id        int
+	conn      *client.Client
+	random    *rand.Rand
+	lastWrite uint64         // the number of its last write
+	acked     map[int]uint64 // the last write of each key that was acknowledged
 	// uncertain has the writes with an unknown outcome, which may be applied after later ones.
 	uncertain       map[int][]uint64
 	idempotencyKeys []string // of the writes in uncertain
 }
 
-func newWorker(b *run, id int) *worker {
+func newWorker(b *benchmark, id int) *worker {
 	// #nosec G404 -- a load must be repeatable, not secret
-	return &worker{run: b, id: id, to: b.conns[id%len(b.conns)], random: rand.New(rand.NewPCG(uint64(id), 1)),
+	return &worker{benchmark: b, id: id, conn: b.conns[id%len(b.conns)], random: rand.New(rand.NewPCG(uint64(id), 1)),
 		acked: map[int]uint64{}, uncertain: map[int][]uint64{}}
 }
 
@@ -41,7 +41,7 @@ const (
 	errorPause = 5 * time.Millisecond
 )
 
-func (w *worker) directory() string { return w.root + strconv.Itoa(w.id) + "/" }
+func (w *worker) directory() string { return w.keyPrefix + strconv.Itoa(w.id) + "/" }
 
 func (w *worker) key(n int) string { return w.directory() + strconv.Itoa(n) }
 
@@ -75,17 +75,20 @@ func (w *worker) work(ctx context.Context, end time.Time) error {
 	return nil
 }
 
+// put writes a new value to the worker's key number n.
 func (w *worker) put(ctx context.Context, n int) (size int, err error) {
-	w.last++
-	value := w.values.of(w.id, w.last)
+	w.lastWrite++
+	value := w.values.value(w.id, w.lastWrite)
 	ctx, cancel := w.WithTimeout(ctx)
 	defer cancel()
-	_, err = w.to.Put(ctx, w.key(n), value)
-	w.learn(n, w.last, err)
+	_, err = w.conn.Put(ctx, w.key(n), value)
+	w.recordWrite(n, w.lastWrite, err)
 	return len(value), err
 }
 
-func (w *worker) learn(n int, number uint64, err error) {
+// recordWrite records the outcome of the write with this number to key n: acknowledged, certainly refused, or
+// uncertain.
+func (w *worker) recordWrite(n int, number uint64, err error) {
 	switch {
 	case err == nil:
 		w.acked[n] = number
@@ -102,24 +105,24 @@ func (w *worker) learn(n int, number uint64, err error) {
 func refusedForCertain(err error) bool { return errors.Is(err, client.ErrUnavailable) }
 
 // get reads a key, and checks the value if the read is linearizable.
-func (w *worker) get(ctx context.Context, n int, fresh client.Consistency) (size int, err error) {
+func (w *worker) get(ctx context.Context, n int, consistency client.Consistency) (size int, err error) {
 	ctx, cancel := w.WithTimeout(ctx)
 	defer cancel()
-	got, err := w.to.Get(ctx, w.key(n), fresh)
+	got, err := w.conn.Get(ctx, w.key(n), consistency)
 	missing := errors.Is(err, client.ErrNotFound)
 	if err != nil && !missing {
 		return 0, err
 	}
 	text := got.Text()
-	if fresh != client.Linearizable || w.mayRead(n, text, missing) {
+	if consistency != client.Linearizable || w.mayRead(n, text, missing) {
 		return len(text), nil
 	}
 	l := lostValue{Key: w.key(n)}
 	if number, has := w.acked[n]; has {
-		l.Acknowledged = shownValue(w.values.of(w.id, number))
+		l.Acknowledged = shortValue(w.values.value(w.id, number))
 	}
 	if !missing {
-		l.Read = shownValue(text)
+		l.Read = shortValue(text)
 	}
 	w.recordLost(l)
 	return len(text), nil
@@ -131,40 +134,41 @@ func (w *worker) mayRead(n int, text string, missing bool) bool {
 	if missing {
 		return !has
 	}
-	return has && text == w.values.of(w.id, number) ||
-		slices.ContainsFunc(w.uncertain[n], func(number uint64) bool { return text == w.values.of(w.id, number) })
+	return has && text == w.values.value(w.id, number) ||
+		slices.ContainsFunc(w.uncertain[n], func(number uint64) bool { return text == w.values.value(w.id, number) })
 }
 
+// fill creates all of the worker's keys, in transactions.
 func (w *worker) fill(ctx context.Context) error {
-	most := max(1, min(fillKeys, fillBytes/w.size))
+	batchSize := max(1, min(fillKeys, fillBytes/w.size))
 	for from := 0; from < w.keys; {
-		many := min(most, w.keys-from)
-		err := w.putMany(ctx, from, many)
+		count := min(batchSize, w.keys-from)
+		err := w.putMany(ctx, from, count)
 		switch {
-		case errors.Is(err, client.ErrBadRequest) && many > 1:
-			most = 1 // it may be that --max-operations is small there
+		case errors.Is(err, client.ErrBadRequest) && count > 1:
+			batchSize = 1 // the cluster's --max-operations may be small
 			continue
 		case err != nil:
 			return err
 		}
-		from += many
+		from += count
 	}
 	return nil
 }
 
-func (w *worker) putMany(ctx context.Context, from, many int) error {
-	first := w.last + 1
+func (w *worker) putMany(ctx context.Context, from, count int) error {
+	first := w.lastWrite + 1
 	var txn client.Txn
-	for n := from; n < from+many; n++ {
-		w.last++
-		value := w.values.of(w.id, w.last)
+	for n := from; n < from+count; n++ {
+		w.lastWrite++
+		value := w.values.value(w.id, w.lastWrite)
 		txn.Then = append(txn.Then, client.Operation{Put: &client.PutOp{Key: w.key(n), Value: &value}})
 	}
 	ctx, cancel := w.WithTimeout(ctx)
 	defer cancel()
-	_, err := w.to.Txn(ctx, txn)
-	for i := range many {
-		w.learn(from+i, first+uint64(i), err)
+	_, err := w.conn.Txn(ctx, txn)
+	for i := range count {
+		w.recordWrite(from+i, first+uint64(i), err)
 	}
 	return err
 }
@@ -172,12 +176,12 @@ func (w *worker) putMany(ctx context.Context, from, many int) error {
 func (w *worker) clean(ctx context.Context) error {
 	for _, name := range w.idempotencyKeys {
 		if err := w.withTimeout(ctx,
-			func(ctx context.Context) error { _, err := w.to.Burn(ctx, name); return err }); err != nil {
+			func(ctx context.Context) error { _, err := w.conn.Burn(ctx, name); return err }); err != nil {
 			return err
 		}
 	}
 	return w.withTimeout(ctx,
-		func(ctx context.Context) error { _, err := w.to.DeletePrefix(ctx, w.directory()); return err })
+		func(ctx context.Context) error { _, err := w.conn.DeletePrefix(ctx, w.directory()); return err })
 }
 
 func (w *worker) withTimeout(ctx context.Context, do func(context.Context) error) error {
@@ -195,22 +199,24 @@ type valueSource struct {
 const (
 	letters  = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
 	poolSize = 1 << 16
-	// minTaggedSize is the smallest value with room for its tag: 1023, a dot,
-	// 20 digits and a dot.
+	// minTaggedSize is the smallest value with room for its tag: the worker's id (up to 1023), a dot, 20 digits and a
+	// dot.
 	minTaggedSize = 26
 )
 
 func newValueSource(size int) valueSource {
-	dice := rand.New(rand.NewPCG(1, 2)) // #nosec G404 -- a load must be repeatable, not secret
+	rng := rand.New(rand.NewPCG(1, 2)) // #nosec G404 -- a load must be repeatable, not secret
 	pool := make([]byte, poolSize+size)
 	for i := range pool {
-		pool[i] = letters[dice.Uint32()>>26]
+		// The top 6 bits select one of the 64 letters.
+		pool[i] = letters[rng.Uint32()>>26]
 	}
 	return valueSource{string(pool), size}
 }
 
-// of returns the same value for the same worker and number.
-func (v valueSource) of(worker int, number uint64) string {
+// value returns the value of a worker's write. The same worker and number always yield the same value.
+func (v valueSource) value(worker int, number uint64) string {
+	// A multiplicative hash selects the part of the pool that pads the value.
 	mixed := (number + uint64(worker)<<40) * 0x9e3779b97f4a7c15
 	at := int((mixed ^ mixed>>29) % poolSize)
 	if v.size < minTaggedSize {
