@@ -6,12 +6,13 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// etcdFlags maps etcdctl's flag names to ours. Of several, the one that the command has applies.
+// etcdFlags maps etcdctl's flag names to ours. If there are several, the first that the command has applies.
 var etcdFlags = map[string][]string{
 	"rev": {"revision", "from"}, "count-only": {"count"}, "prev-kv": {"prev"}, "ignore-lease": {"keep-lease"},
 	"command-timeout": {"timeout"}, "write-out": {"output"},
 }
 
+// etcdLevels maps etcdctl's values of --consistency to ours.
 var etcdLevels = map[string]string{"l": "linearizable", "s": "stale"}
 
 func normalizeFlag(flags *pflag.FlagSet, name string) pflag.NormalizedName {

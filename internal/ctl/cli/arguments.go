@@ -11,6 +11,7 @@ import (
 	"paxos/paxos"
 )
 
+// ExactArgs requires exactly the named arguments. Its error names the first that is missing or unexpected.
 func ExactArgs(names ...string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		switch {
@@ -29,6 +30,7 @@ func ExactArgs(names ...string) cobra.PositionalArgs {
 	}
 }
 
+// Group makes cmd a parent of the given subcommands. On its own it prints its help, and it rejects unknown subcommands.
 func Group(cmd *cobra.Command, verbs ...*cobra.Command) *cobra.Command {
 	cmd.AddCommand(verbs...)
 	cmd.Args = cobra.ArbitraryArgs
@@ -49,6 +51,7 @@ func Group(cmd *cobra.Command, verbs ...*cobra.Command) *cobra.Command {
 	return cmd
 }
 
+// NodeArgs requires at least one argument, which names a node.
 func NodeArgs(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return exit.Usagef("%s: which nodes?", cmd.CommandPath())

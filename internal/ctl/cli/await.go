@@ -9,17 +9,17 @@ import (
 	"paxos/internal/base/sleep"
 )
 
-// startPause lies between two looks at nodes that may be starting.
+// startPause is the pause between two attempts to reach nodes that may be starting.
 const startPause = 200 * time.Millisecond
 
-// AwaitNodes repeats look while it fails because nodes do not answer, until --timeout or FormTimeout. It returns the
-// last error that the end of ctx has not caused. look must change nothing.
-func (env *Env) AwaitNodes(ctx context.Context, look func() error) error {
+// AwaitNodes repeats try while it fails because nodes do not answer, until --timeout or FormTimeout. It returns the
+// last error that was not caused by the end of ctx. try must change nothing.
+func (env *Env) AwaitNodes(ctx context.Context, try func() error) error {
 	waiting, cancel := context.WithTimeout(ctx, cmp.Or(env.Timeout, FormTimeout))
 	defer cancel()
 	var last error
 	for {
-		err := look()
+		err := try()
 		if err != nil && ctx.Err() != nil {
 			return cmp.Or(last, err)
 		} else if ExitCode(err) != exit.Unavailable || env.tlsHint(err) != "" {

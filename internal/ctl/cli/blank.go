@@ -10,6 +10,7 @@ import (
 	"paxos/internal/cluster/local"
 )
 
+// BlankSentence and BlankHint report a cluster that is not initialised yet.
 const (
 	BlankSentence = "the cluster is blank"
 	BlankHint     = "run paxosctl init to create an empty cluster, or paxosctl restore FILE to restore a backup"
@@ -17,8 +18,9 @@ const (
 	blankTimeout = time.Second
 )
 
-// failedAsBlank reports whether a command found no quorum because the cluster is blank. Busy learners may say so too
-// late, and then seem silent. On Kubernetes it reports false, because the port-forwards are closed by now.
+// failedAsBlank reports whether a command found no quorum or no learner because the cluster is blank. A busy learner
+// may answer too late, so that it only seems silent. On Kubernetes it reports false, because the port-forwards are
+// closed by now.
 func (env *Env) failedAsBlank(ctx context.Context, err error) bool {
 	p := env.Cluster
 	if p == nil || p.Kube != nil || ExitCode(err) != exit.Unavailable || !LacksQuorum(err) && !lacksLearner(err) {
@@ -32,6 +34,7 @@ func (env *Env) failedAsBlank(ctx context.Context, err error) bool {
 		diagnose.AllBlank(nodes, func(n diagnose.Target) (client.Health, error) { return p.Health(ctx, n.Address) })
 }
 
+// IsBlank reports whether all nodes of a local cluster answer, and none has joined a cluster.
 func IsBlank(ctx context.Context, c *local.Cluster) bool {
 	ctx, cancel := context.WithTimeout(ctx, blankTimeout)
 	defer cancel()

@@ -25,18 +25,18 @@ import (
 // Cluster is a cluster that was found, with a client of its client services.
 type Cluster struct {
 	*client.Client                // of the client services
-	Local          *local.Cluster // nil if it is another one
+	Local          *local.Cluster // nil unless it is a local cluster
 	Kube           *kube.Cluster  // nil if it is not on Kubernetes
 	Endpoints      []string
-	NodeAddress    string                // of --node, to which Client then speaks; otherwise ""
+	NodeAddress    string                // the address of --node, which Client then uses; otherwise ""
 	Secure         bool                  // the nodes speak TLS
 	tlsFiles       client.TLSFiles       // if Secure
 	options        []client.Option       // for clients of nodes that are not on Kubernetes
 	authorization  string                // the header's value, or ""
-	awaitMembers   func([]client.Member) // waits for their names; nil on Kubernetes
+	awaitMembers   func([]client.Member) // resolves their host names; nil on Kubernetes
 
-	// These keep requests from other clusters.
-	dial  client.DialFunc // that of a local cluster refuses strangers
+	// These fields keep requests from reaching another cluster.
+	dial  client.DialFunc // for a local cluster, refuses other processes at its ports
 	id    paxos.ClusterID // unless it is zero, every request names it
 	blank bool            // the nodes must have no cluster yet
 }
@@ -62,7 +62,7 @@ func (env *Env) WithCluster(cmd *cobra.Command, run func(context.Context, *Clust
 	return err
 }
 
-// FindCluster returns the cluster of the command: see target.
+// FindCluster returns the cluster that the flags and variables select. The type target has the rules.
 func (env *Env) FindCluster(ctx context.Context) (*Cluster, error) {
 	p, err := env.findCluster(ctx)
 	if err != nil || env.node == "" {
@@ -83,11 +83,11 @@ func (env *Env) findCluster(ctx context.Context) (*Cluster, error) {
 	if env.Kube.Enabled {
 		return env.findOnKube(ctx)
 	}
-	p, known, err := env.locate()
+	p, isSavedLocal, err := env.locate()
 	if err != nil {
 		return nil, err
 	}
-	files, secure, err := env.tlsFor(p, known, given)
+	files, secure, err := env.tlsFor(p, isSavedLocal, given)
 	if err != nil {
 		return nil, err
 	}
@@ -115,8 +115,8 @@ func (env *Env) findCluster(ctx context.Context) (*Cluster, error) {
 	return p, nil
 }
 
-// startHint returns a specific hint when no client service answers, or else usual.
-func (env *Env) startHint(err error, usual string) string {
+// startHint returns a specific hint for when no client service answers, or fallback if it has none.
+func (env *Env) startHint(err error, fallback string) string {
 	if env.Cluster != nil && env.Cluster.Kube != nil {
 		return env.scaleHint(err)
 	}
@@ -124,7 +124,7 @@ func (env *Env) startHint(err error, usual string) string {
 		return hint
 	}
 	if env.Cluster == nil || env.Cluster.Local == nil {
-		return usual
+		return fallback
 	}
 	if c, err := env.SavedCluster(); err != nil || c == nil {
 		return "nothing was changed; there is no local cluster in " + env.Data +
@@ -144,7 +144,7 @@ func (env *Env) startHint(err error, usual string) string {
 	if paused := InState(c, ids, local.Paused); len(paused) > 0 {
 		return "nothing was changed; " + env.LocalCommand("resume", paused)
 	}
-	return usual
+	return fallback
 }
 
 // Nodes lists the nodes that gossip knows, and those that are deployed but do not run.
@@ -199,13 +199,13 @@ func (env *Env) Gossip(ctx context.Context, p *Cluster) (client.Members, error) 
 	if len(others) == 0 {
 		return found, err
 	}
-	c, bad := p.ClientFor(others)
-	if bad != nil {
-		return found, exit.Usagef("%w", bad)
+	c, clientErr := p.ClientFor(others)
+	if clientErr != nil {
+		return found, exit.Usagef("%w", clientErr)
 	}
 	defer c.Close()
-	if also, otherErr := c.Members(ctx); otherErr == nil {
-		return also, nil
+	if members, otherErr := c.Members(ctx); otherErr == nil {
+		return members, nil
 	}
 	return found, err
 }
@@ -214,7 +214,7 @@ func (env *Env) Gossip(ctx context.Context, p *Cluster) (client.Members, error) 
 func (env *Env) addresses(p *Cluster, role paxos.RoleName) []string {
 	given := map[paxos.RoleName][]string{paxos.ProposerRole: env.proposers, paxos.AcceptorRole: env.acceptors}[role]
 	if len(given) == 0 && p.Kube != nil {
-		return p.ofKube(role)
+		return p.kubeAddresses(role)
 	}
 	if len(given) == 0 && p.Local == nil && len(env.endpoints) == 0 && !env.DataGiven { // flags override variables
 		given = FromEnvironment("PAXOS_" + strings.ToUpper(string(role)) + "_ENDPOINTS")
@@ -227,11 +227,12 @@ func (env *Env) addresses(p *Cluster, role paxos.RoleName) []string {
 	return given
 }
 
-// AddressesOf returns a role's addresses, both given and discovered. From then on, nodes of other clusters refuse p.
+// AddressesOf returns a role's addresses, both given and discovered. It also binds p to the cluster's id, so that nodes
+// of other clusters refuse its requests.
 func (env *Env) AddressesOf(ctx context.Context, p *Cluster, role paxos.RoleName) ([]string, error) {
 	list := env.addresses(p, role)
 	if p.Kube != nil && len(list) > 0 {
-		return list, nil // gossip would tell the same nodes by their pods' addresses
+		return list, nil // gossip would list the same nodes again, by their pods' addresses
 	}
 	found, err := env.Gossip(ctx, p)
 	if err != nil && len(list) == 0 {
@@ -267,6 +268,7 @@ func (p *Cluster) Transport() (http.RoundTripper, error) {
 	return tlsnet.Dialer{Cluster: func() paxos.Lineage { return paxos.Lineage{Cluster: p.id} }}.Bind(transport), err
 }
 
+// Location describes the cluster for messages.
 func (p *Cluster) Location() string {
 	switch {
 	case p.Kube != nil && p.Kube.Context != "":
@@ -281,10 +283,10 @@ func (p *Cluster) Location() string {
 
 // Examine asks all nodes for their health concurrently.
 func Examine(ctx context.Context, p *Cluster, list []diagnose.Target) diagnose.Status {
-	soon, cancel := context.WithTimeout(ctx, p.AnswerTimeout())
+	shortCtx, cancel := context.WithTimeout(ctx, p.AnswerTimeout())
 	defer cancel()
 	return diagnose.Examine(list, func(t diagnose.Target) diagnose.NodeStatus {
-		status := ask(soon, p, t)
+		status := askHealth(shortCtx, p, t)
 		isEndpoint := slices.ContainsFunc(p.Endpoints, func(e string) bool { return strings.HasSuffix(e, t.Address) })
 		if status.Health == nil && t.Role == paxos.ClientRole && p.Kube == nil && !isEndpoint {
 			return askAtEndpoints(ctx, p, status)
@@ -301,19 +303,20 @@ func (p *Cluster) AnswerTimeout() time.Duration {
 	return diagnose.AnswerTimeout
 }
 
-// lostKeysAt returns the api.Disk.LostKeys that a learner hides from /health, if the caller is an operator.
+// lostKeysAt returns the quoted keys whose values a learner has lost. /health hides them, and only an operator may ask.
 func lostKeysAt(ctx context.Context, p *Cluster, address string) (quoted []string) {
-	const most = 20
+	const limit = 20
 	losses, _ := p.Losses(ctx, address) // without them, explain points to the learner's log
 	for _, v := range losses.Values {
-		if (v.Current || v.Awaited) && len(quoted) < most {
+		if (v.Current || v.Awaited) && len(quoted) < limit {
 			quoted = append(quoted, strconv.Quote(string(v.Key)))
 		}
 	}
 	return quoted
 }
 
-func ask(ctx context.Context, p *Cluster, t diagnose.Target) diagnose.NodeStatus {
+// askHealth returns a node's status. If the node is silent, the platform supplies the reason where it can.
+func askHealth(ctx context.Context, p *Cluster, t diagnose.Target) diagnose.NodeStatus {
 	h, err := p.Health(ctx, t.Address)
 	if d := h.Disk; d != nil && d.LostValues > 0 && len(d.LostKeys) == 0 {
 		d.LostKeys = lostKeysAt(ctx, p, t.Address)

@@ -12,12 +12,14 @@ import (
 	"paxos/internal/base/exit"
 )
 
+// endpoints are the addresses of client services, as the user gave them.
 type endpoints struct {
 	list   []string
 	source string // "--endpoints", or the variable
-	secure bool   // those without http:// are https
+	secure bool   // addresses without a scheme use https
 }
 
+// parse parses an address. bare is its scheme and host, without a path.
 func (e endpoints) parse(address string) (u *url.URL, bare string, err error) {
 	if !strings.Contains(address, "://") {
 		scheme := "http://"
@@ -27,7 +29,7 @@ func (e endpoints) parse(address string) (u *url.URL, bare string, err error) {
 		address = scheme + address
 	}
 	if u, err = url.Parse(address); err != nil {
-		// which may have a password
+		// Do not quote the address, which may contain a password.
 		return nil, "", exit.Usagef("%s: an address is neither host:port nor a URL", e.source)
 	}
 	return u, u.Scheme + "://" + u.Host, nil
@@ -53,7 +55,7 @@ func (e endpoints) checkForm() error {
 // kv/color.
 func (e endpoints) checkPrefixes(ctx context.Context, c *client.Client) error {
 	var silent error
-	heard := false
+	answered := false
 	for _, address := range e.list {
 		u, bare, err := e.parse(address)
 		if err != nil {
@@ -61,7 +63,7 @@ func (e endpoints) checkPrefixes(ctx context.Context, c *client.Client) error {
 		}
 		prefix := strings.Trim(u.Path, "/")
 		if prefix == "" {
-			heard = true // not checked
+			answered = true // not checked
 			continue
 		}
 		health, err := c.Health(ctx, address)
@@ -69,25 +71,25 @@ func (e endpoints) checkPrefixes(ctx context.Context, c *client.Client) error {
 		case errors.As(err, new(*client.Silence)):
 			silent = err
 			continue
-		case health.Node == "" && !foreign(err, prefix):
+		case health.Node == "" && !refusedByProxy(err, prefix):
 			return exit.Errorf(exit.Usage,
 				"without the path: "+bare+"; use a path only for a proxy in front of the client service",
 				"%s: no client service answers under the path /%s of %s; nothing was changed", e.source, prefix, u.Redacted())
 		}
-		heard = true
+		answered = true
 	}
-	if heard {
+	if answered {
 		return nil
 	}
 	return silent
 }
 
-// foreign reports whether a proxy, not a node, refused /health. A proxy may forward only some paths.
-func foreign(err error, prefix string) bool {
+// refusedByProxy reports whether a proxy, not a node, refused /health. A proxy may forward only some paths.
+func refusedByProxy(err error, prefix string) bool {
 	if problem, ok := errors.AsType[*client.Problem](err); ok {
 		return problem.Kind() == ""
 	}
-	// Under /kv a node shows the key "health".
-	var kind *json.UnmarshalTypeError
-	return (errors.As(err, new(*json.SyntaxError)) || errors.As(err, &kind)) && path.Base(prefix) != "kv"
+	// Under the prefix /kv, a node answers with the value of the key "health", which need not be JSON.
+	var typeErr *json.UnmarshalTypeError
+	return (errors.As(err, new(*json.SyntaxError)) || errors.As(err, &typeErr)) && path.Base(prefix) != "kv"
 }

@@ -20,10 +20,10 @@ import (
 type Streams struct {
 	In       io.Reader
 	Out, Err io.Writer
-	Network  *network.Network // to the nodes at endpoints; nil means that of the operating system
-	Now      func() time.Time // the clock of this host, for what is stored with a time; nil means time.Now
-	// TakeSignals sends signals to a channel from now on, and no signal interrupts the command any more. It is nil
-	// unless the command is the whole process.
+	Network  *network.Network // reaches the endpoints; nil means the operating system's
+	Now      func() time.Time // the clock for stored timestamps; nil means time.Now
+	// TakeSignals redirects signals to a channel, after which no signal interrupts the command. It is nil unless the
+	// command is the whole process.
 	TakeSignals func(chan<- os.Signal, ...os.Signal)
 }
 
@@ -62,7 +62,7 @@ func (env *Env) Begin(cmd *cobra.Command) error {
 	if err := env.checkFormat(cmd); err != nil {
 		return err
 	}
-	if err := cmp.Or(refuseMisreadFlags(cmd, env.Line), positiveTimeout(cmd)); err != nil {
+	if err := cmp.Or(refuseMisreadFlags(cmd, env.Line), checkTimeout(cmd)); err != nil {
 		return err
 	}
 	for group := range strings.SplitSeq(cmd.Annotations["exclusive"], ";") {
@@ -88,7 +88,7 @@ func (env *Env) Begin(cmd *cobra.Command) error {
 	return env.resolveUser(cmd)
 }
 
-func positiveTimeout(cmd *cobra.Command) error {
+func checkTimeout(cmd *cobra.Command) error {
 	flag := cmd.Flags().Lookup("timeout")
 	if flag == nil || !flag.Changed {
 		return nil
@@ -112,10 +112,12 @@ func (env *Env) RemoteFlags(cmd *cobra.Command, formats ...string) {
 	env.OutputFlag(cmd, formats...)
 }
 
+// CommandContext returns the command's context, limited by --timeout.
 func (env *Env) CommandContext(cmd *cobra.Command) (context.Context, context.CancelFunc) {
 	return env.WithTimeout(cmd.Context())
 }
 
+// WithTimeout limits ctx by --timeout, if that is set.
 func (env *Env) WithTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	if env.Timeout == 0 {
 		return ctx, func() {}

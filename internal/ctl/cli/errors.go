@@ -12,6 +12,7 @@ import (
 	"paxos/internal/service"
 )
 
+// ExitCode returns the exit code for an error.
 func ExitCode(err error) int {
 	var own *exit.Error
 	var node *local.NotFoundError
@@ -54,7 +55,7 @@ func Sentence(err error) string {
 func Describe(err error) (sentence, hint string) {
 	var own *exit.Error
 	var problem *client.Problem
-	var way *kube.Error
+	var kubeErr *kube.Error
 	switch {
 	case errors.Is(err, exit.ErrInterrupted):
 		return err.Error(), ""
@@ -64,8 +65,8 @@ func Describe(err error) (sentence, hint string) {
 		return problem.Detail, translateHint(problem.Hint)
 	case errors.Is(err, service.ErrUsage):
 		return strings.TrimPrefix(err.Error(), service.ErrUsage.Error()+": "), "see --help"
-	case errors.Is(err, client.ErrUnavailable) && errors.As(err, &way) && way.General():
-		return way.Detail, way.Hint
+	case errors.Is(err, client.ErrUnavailable) && errors.As(err, &kubeErr) && kubeErr.General():
+		return kubeErr.Detail, kubeErr.Hint
 	case errors.Is(err, client.ErrUnavailable):
 		return strings.TrimPrefix(err.Error(), client.ErrUnavailable.Error()+": "), NoAnswerHint
 	}
@@ -74,7 +75,7 @@ func Describe(err error) (sentence, hint string) {
 			if meaning == client.ErrBadRequest {
 				return sentence, "no request was sent; see --help"
 			}
-			return sentence, "" // the exit code says the meaning
+			return sentence, "" // the exit code already conveys the prefix
 		}
 	}
 	return err.Error(), ""
@@ -97,7 +98,7 @@ const unknownHint = "paxosctl outcome shows the outcome; paxosctl burn cancels t
 
 func translateHint(hint string) string {
 	if example, ok := strings.CutPrefix(hint, "for example "); ok && strings.ContainsAny(example, "{/?") {
-		return "see --help" // a body, which paxosctl writes itself
+		return "see --help" // the example is a request body, which paxosctl builds itself
 	}
 	return hintReplacer.Replace(hint)
 }

@@ -36,6 +36,8 @@ func BackupHeader(path string) (snapshot.Header, error) {
 	return snapshot.ReadHeader(file, path)
 }
 
+// OpenFile opens a file that the user has named. A missing file or a directory yields an error with a fitting exit
+// code.
 func OpenFile(name string) (*os.File, fs.FileInfo, error) {
 	file, err := os.Open(name)
 	switch {

@@ -20,20 +20,20 @@ const FormTimeout = 30 * time.Second
 // ErrNoAcceptor is the error of a command that needs an acceptor's address.
 var ErrNoAcceptor = exit.Errorf(exit.Unavailable, "name some with --acceptors", "no acceptor is known")
 
-// Form asks the acceptors in turn until the cluster exists. later is the hint for a timeout.
-func (env *Env) Form(ctx context.Context, acceptors []string, later string,
+// Form calls ask on the acceptors in turn until the cluster is formed. timeoutHint is shown if ctx ends first.
+func (env *Env) Form(ctx context.Context, acceptors []string, timeoutHint string,
 	ask func(context.Context, string) (client.Initialised, error)) (client.Initialised, error) {
 	if len(acceptors) == 0 {
 		return client.Initialised{}, ErrNoAcceptor
 	}
 	ticker := time.NewTicker(200 * time.Millisecond)
 	defer ticker.Stop()
-	told, heard := map[string]bool{}, false
-	var noLearner error // the last refusal for a learner that does not answer
+	printed, answered := map[string]bool{}, false
+	var noLearner error // the last refusal caused by a silent learner
 	for turn := 0; ; turn++ {
 		pending := "the acceptors to form the cluster"
-		one, cancel := context.WithTimeout(ctx, 2*time.Second)
-		made, err := ask(one, acceptors[turn%len(acceptors)])
+		attemptCtx, cancel := context.WithTimeout(ctx, 2*time.Second)
+		result, err := ask(attemptCtx, acceptors[turn%len(acceptors)])
 		cancel()
 		if lacksLearner(err) {
 			sentence, hint := Describe(err)
@@ -41,32 +41,33 @@ func (env *Env) Form(ctx context.Context, acceptors []string, later string,
 		}
 		switch {
 		case errors.Is(err, client.ErrConflict), errors.Is(err, client.ErrBadRequest), errors.Is(err, client.ErrNotFound):
-			return made, withRecoverHint(err)
+			return result, withRecoverHint(err)
 		case err != nil:
 			pending += " (" + Sentence(err) + ")"
-		case made.Progress != "forming":
-			return made, nil
+		case result.Progress != "forming":
+			return result, nil
 		default:
-			heard = true
-			if len(made.Waiting) > 0 {
-				pending = fmt.Sprintf("%s to answer", human.List(made.Waiting))
+			answered = true
+			if len(result.Waiting) > 0 {
+				pending = fmt.Sprintf("%s to answer", human.List(result.Waiting))
 			}
 		}
-		if !told[pending] {
+		if !printed[pending] {
 			env.Note("waiting for %s", pending)
-			told[pending] = true
+			printed[pending] = true
 		}
 		select {
 		case <-ctx.Done():
-			if !heard && noLearner != nil {
-				return made, noLearner
+			if !answered && noLearner != nil {
+				return result, noLearner
 			}
-			if !heard {
-				return made, exit.Errorf(exit.Unavailable,
+			if !answered {
+				return result, exit.Errorf(exit.Unavailable,
 					"are the acceptors there? See --acceptors, and paxosctl members",
 					"no acceptor accepted the request: waiting for %s", pending)
 			}
-			return made, exit.Errorf(exit.Unknown, later, "the cluster is not formed yet: waiting for %s", pending)
+			return result, exit.Errorf(exit.Unknown, timeoutHint, "the cluster is not formed yet: waiting for %s",
+				pending)
 		case <-ticker.C:
 		}
 	}
@@ -82,12 +83,13 @@ func withRecoverHint(err error) error {
 	return err
 }
 
-// AwaitReads waits until a new cluster answers a read. If it has no keys, AwaitReads waits until it serves.
+// AwaitReads waits until a new cluster answers a read. If the cluster runs a custom state machine, and so has no keys,
+// it waits until the cluster serves.
 func (p *Cluster) AwaitReads(ctx context.Context) (client.Keys, error) {
 	ctx, cancel := context.WithTimeout(ctx, FormTimeout)
 	defer cancel()
 	if !p.id.IsZero() {
-		p.id = paxos.ClusterID{} // the new cluster has another
+		p.id = paxos.ClusterID{} // the new cluster has a different id
 		c, err := p.ClientFor(p.Endpoints)
 		if err != nil {
 			return client.Keys{}, err
@@ -96,10 +98,10 @@ func (p *Cluster) AwaitReads(ctx context.Context) (client.Keys, error) {
 		p.Client = c
 	}
 	for {
-		soon, stop := context.WithTimeout(ctx, diagnose.AnswerTimeout)
-		latest, err := p.Count(soon, client.Prefix(""))
+		shortCtx, stop := context.WithTimeout(ctx, diagnose.AnswerTimeout)
+		latest, err := p.Count(shortCtx, client.Prefix(""))
 		if KindOf(err) == "not-found" {
-			if h, _ := p.Health(soon, p.Endpoints[0]); h.Custom && h.Serving != nil && *h.Serving {
+			if h, _ := p.Health(shortCtx, p.Endpoints[0]); h.Custom && h.Serving != nil && *h.Serving {
 				err = nil
 			}
 		}

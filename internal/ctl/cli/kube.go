@@ -24,8 +24,9 @@ import (
 	"paxos/paxos"
 )
 
+// KubeFlags holds the flags that select a cluster on Kubernetes.
 type KubeFlags struct {
-	Plugin    bool // this runs as kubectl paxos: Kubernetes is where the cluster is
+	Plugin    bool // the program runs as kubectl paxos, so --kube is the default
 	Enabled   bool
 	context   string
 	namespace string
@@ -41,23 +42,24 @@ func (env *Env) kubeFlags(cmd *cobra.Command) {
 	env.CompleteFlag(cmd, "namespace", cobra.NoFileCompletions)
 }
 
+// resolveKube decides whether to use Kubernetes, and rejects flags that contradict each other.
 func (env *Env) resolveKube(flags *pflag.FlagSet) error {
-	said := ""
+	kubeFlag := ""
 	if flags.Changed("kube") && env.Kube.Enabled {
-		said = "--kube"
+		kubeFlag = "--kube"
 	}
 	if flags.Changed("context") {
 		if flags.Changed("kube") && !env.Kube.Enabled {
 			return exit.Usagef("--context and --kube=false cannot be combined")
 		}
-		said, env.Kube.Enabled = cmp.Or(said, "--context"), true
+		kubeFlag, env.Kube.Enabled = cmp.Or(kubeFlag, "--context"), true
 	}
 	for _, other := range []string{"endpoints", "data", "tls-ca", "tls-cert", "tls-key"} {
 		if flags.Changed(other) {
-			if said != "" {
-				return exit.Usagef("%s and --%s cannot be combined", said, other)
+			if kubeFlag != "" {
+				return exit.Usagef("%s and --%s cannot be combined", kubeFlag, other)
 			}
-			env.Kube.Enabled = false // of kubectl paxos it is only the default
+			env.Kube.Enabled = false // overrides the default of kubectl paxos
 		}
 	}
 	env.Kube.context = cmp.Or(env.Kube.context, config.Variable("PAXOS_CONTEXT"))
@@ -71,10 +73,10 @@ func (env *Env) findOnKube(ctx context.Context) (*Cluster, error) {
 	c, err := kube.Open(kube.Options{Context: env.Kube.context, Namespace: env.Kube.namespace,
 		Agent: "paxosctl/" + service.Version()})
 	if err == nil {
-		looking, cancel := context.WithTimeout(ctx, discoveryTimeout)
+		listCtx, cancel := context.WithTimeout(ctx, discoveryTimeout)
 		defer cancel()
-		if err = c.Look(looking); err == nil {
-			err = c.Secure(looking)
+		if err = c.Look(listCtx); err == nil {
+			err = c.Secure(listCtx)
 		}
 	}
 	if err != nil {
@@ -82,7 +84,7 @@ func (env *Env) findOnKube(ctx context.Context) (*Cluster, error) {
 	}
 	p := &Cluster{Kube: c}
 	env.Cluster = p
-	p.Endpoints = p.ofKube(paxos.ClientRole)
+	p.Endpoints = p.kubeAddresses(paxos.ClientRole)
 	if len(p.Endpoints) == 0 {
 		return nil, exit.Errorf(exit.NotFound, "deploy first: "+c.Deploy(),
 			"no client service is deployed in the namespace %s", c.Namespace)
@@ -114,13 +116,13 @@ func (p *Cluster) withScheme(addresses []string) []string {
 	if p.Secure || !slices.ContainsFunc(p.Endpoints, func(e string) bool { return strings.HasPrefix(e, "http://") }) {
 		return addresses
 	}
-	written := slices.Clone(addresses)
-	for i, address := range written {
+	result := slices.Clone(addresses)
+	for i, address := range result {
 		if !strings.Contains(address, "://") && !slices.Contains(p.Endpoints, address) {
-			written[i] = "http://" + address
+			result[i] = "http://" + address
 		}
 	}
-	return written
+	return result
 }
 
 // Accepts reports whether a user can log in with a password.
@@ -150,6 +152,7 @@ func (t kubeTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return t.Cluster.RoundTrip(r)
 }
 
+// kubeFailure maps an error of package kube to an exit code and a hint.
 func kubeFailure(err error) error {
 	var e *kube.Error
 	if !errors.As(err, &e) {
@@ -165,19 +168,19 @@ func kubeFailure(err error) error {
 	return &exit.Error{Code: code, Hint: e.Hint, Err: errors.New(e.Detail)}
 }
 
-// CheckProxy returns an error if the API server kept all nodes from being asked. With strict, for callers that draw
-// conclusions from silence, one such node is enough.
+// CheckProxy returns an error if a failure of the API server prevented asking any node. With strict, it is enough that
+// one node could not be asked. Callers that draw conclusions from a node's silence need that.
 func CheckProxy(st diagnose.Status, strict bool) error {
 	var general, lost *kube.Error
 	asked := false
 	for _, n := range st.Nodes {
-		switch way := proxyError(n.Err); {
-		case way == nil, way.Kind == kube.NodeDown:
+		switch kubeErr := proxyError(n.Err); {
+		case kubeErr == nil, kubeErr.Kind == kube.NodeDown:
 			asked = true
-		case way.General():
-			general = way
+		case kubeErr.General():
+			general = kubeErr
 		default:
-			lost = way // blame the proxy only if all nodes fail
+			lost = kubeErr // blame the proxy only if all nodes fail
 		}
 	}
 	switch {
@@ -190,20 +193,21 @@ func CheckProxy(st diagnose.Status, strict bool) error {
 	return nil
 }
 
-// proxyError returns the failure between here and a node, or nil. The API server's refusal looks like a node's.
+// proxyError returns the failure of the API server that err contains, or nil. The API server's refusal arrives as a
+// client.Problem, like a node's.
 func proxyError(err error) *kube.Error {
-	var way *kube.Error
+	var kubeErr *kube.Error
 	var problem *client.Problem
 	switch {
-	case errors.As(err, &way):
+	case errors.As(err, &kubeErr):
 	case errors.As(err, &problem) && problem.Type == kube.ProblemTypes+string(kube.Forbidden):
-		way = &kube.Error{Kind: kube.Forbidden, Detail: problem.Detail, Hint: problem.Hint, Err: err}
+		kubeErr = &kube.Error{Kind: kube.Forbidden, Detail: problem.Detail, Hint: problem.Hint, Err: err}
 	}
-	return way
+	return kubeErr
 }
 
-// ofKube returns the Service addresses of a role's nodes.
-func (p *Cluster) ofKube(role paxos.RoleName) (addresses []string) {
+// kubeAddresses returns the Service addresses of a role's nodes.
+func (p *Cluster) kubeAddresses(role paxos.RoleName) (addresses []string) {
 	for _, n := range p.Kube.Nodes() {
 		if n.Role == string(role) {
 			addresses = append(addresses, n.Address())
@@ -253,11 +257,12 @@ func (env *Env) StartCommand(p *Cluster, ids []paxos.NodeID) string {
 	return strings.Join(others, "; ")
 }
 
+// scaleHint returns the hint for when no client service answers on Kubernetes.
 func (env *Env) scaleHint(err error) string {
 	p := env.Cluster
-	looking, cancel := context.WithTimeout(context.Background(), diagnose.AnswerTimeout)
+	listCtx, cancel := context.WithTimeout(context.Background(), diagnose.AnswerTimeout)
 	defer cancel()
-	_ = p.Kube.Look(looking) // what was seen before is told if it cannot be seen now
+	_ = p.Kube.Look(listCtx) // after an error, the previous listing is used
 	var down []paxos.NodeID
 	for _, n := range p.Kube.Nodes() {
 		if n.Role == string(paxos.ClientRole) && !n.Up() {
@@ -273,15 +278,15 @@ func (env *Env) scaleHint(err error) string {
 	return "nothing was changed; " + p.Kube.Kubectl("get pods") + " shows which nodes run"
 }
 
-// ownVerb matches a paxosctl command in a text, and a flag that selects its cluster.
-var ownVerb = regexp.MustCompile(`\bpaxosctl (?:(?:user|role|auth|lease|member) )?[a-z][a-z-]*( --kube| --context)?`)
+// cmdPattern matches a paxosctl command in a text, and a flag that selects its cluster.
+var cmdPattern = regexp.MustCompile(`\bpaxosctl (?:(?:user|role|auth|lease|member) )?[a-z][a-z-]*( --kube| --context)?`)
 
 // Rewrite adds the flags that select the current cluster to the commands in text.
 func (env *Env) Rewrite(text string) string {
 	if env.Cluster == nil || env.Cluster.Kube == nil {
 		return env.withData(text)
 	}
-	return ownVerb.ReplaceAllStringFunc(text, func(line string) string {
+	return cmdPattern.ReplaceAllStringFunc(text, func(line string) string {
 		verb := strings.TrimPrefix(line, "paxosctl ")
 		if verb == "local" || verb == "certs" || verb == "logout" || strings.Contains(verb, " --") {
 			return line

@@ -9,8 +9,8 @@ import (
 )
 
 func TestHintsOnKubernetesHaveTheFlagAfterTheWholeVerb(t *testing.T) {
-	a := &Env{Cluster: &Cluster{Kube: &kube.Cluster{}}, Kube: KubeFlags{namespace: kube.DefaultNamespace}}
-	got := a.Rewrite("paxosctl user grant-role root root; paxosctl certs show; paxosctl status")
+	env := &Env{Cluster: &Cluster{Kube: &kube.Cluster{}}, Kube: KubeFlags{namespace: kube.DefaultNamespace}}
+	got := env.Rewrite("paxosctl user grant-role root root; paxosctl certs show; paxosctl status")
 	if want := "paxosctl user grant-role --kube root root; paxosctl certs show; paxosctl status --kube"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}

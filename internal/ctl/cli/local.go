@@ -40,6 +40,7 @@ func (dir *LocalDir) noCluster() error {
 	return exit.Errorf(exit.NotFound, hint, "there is no local cluster in %s", human.Quote(dir.Data))
 }
 
+// CountInState returns how many nodes of c have the status.
 func CountInState(c *local.Cluster, status local.Status) int {
 	return len(InState(c, AllNodes(c), status))
 }
@@ -52,12 +53,13 @@ func AllNodes(c *local.Cluster) []paxos.NodeID {
 	return ids
 }
 
+// InState returns the ids whose processes have the status.
 func InState(c *local.Cluster, ids []paxos.NodeID, status local.Status) []paxos.NodeID {
 	return slices.DeleteFunc(slices.Clone(ids), func(id paxos.NodeID) bool { return c.State(id).Status != status })
 }
 
-// localLine matches a paxosctl command of one or two words, and a following --data.
-var localLine = regexp.MustCompile(`\bpaxosctl [a-z]+( [a-z]+(-[a-z]+)*\b)?( --data\b)?`)
+// localCommandPattern matches a paxosctl command of one or two words, and a following --data.
+var localCommandPattern = regexp.MustCompile(`\bpaxosctl [a-z]+( [a-z]+(-[a-z]+)*\b)?( --data\b)?`)
 
 // withData adds --data to the commands in text, which would otherwise reach another cluster.
 func (dir *LocalDir) withData(text string) string {
@@ -65,7 +67,7 @@ func (dir *LocalDir) withData(text string) string {
 		return text
 	}
 	root := dir.newRoot()
-	return localLine.ReplaceAllStringFunc(text, func(line string) string {
+	return localCommandPattern.ReplaceAllStringFunc(text, func(line string) string {
 		cmd, rest, err := root.Find(strings.Fields(line)[1:])
 		if err != nil || strings.HasSuffix(line, " --data") || cmd.Flags().Lookup("data") == nil {
 			return line
@@ -74,6 +76,7 @@ func (dir *LocalDir) withData(text string) string {
 	})
 }
 
+// LocalCommand returns the command line "paxosctl local verb" for these nodes, for use in hints.
 func (dir *LocalDir) LocalCommand(verb string, ids []paxos.NodeID) string {
 	words := []string{"paxosctl local", verb}
 	if dir.DataGiven {
@@ -86,8 +89,10 @@ func (dir *LocalDir) LocalCommand(verb string, ids []paxos.NodeID) string {
 	return strings.Join(append(words, paxos.Union(names)...), " ")
 }
 
+// LeaderArg stands for the current leader where a command takes a node's id.
 const LeaderArg = "leader"
 
+// CompleteNodes completes the ids of local nodes, and LeaderArg if leader is set.
 func (dir *LocalDir) CompleteNodes(leader bool) cobra.CompletionFunc {
 	return func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 		c, err := dir.SavedCluster()

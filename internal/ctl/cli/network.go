@@ -21,9 +21,9 @@ func (env *Env) dial(ctx context.Context, _, address string) (net.Conn, error) {
 	return env.Network.Dial(ctx, address, dialTimeout)
 }
 
-// awaitNames looks up the hosts of addresses concurrently, so that a slow resolver does not use up the short timeouts
-// of requests: the network remembers the answers. It takes at most half of the time that ctx has left. If anyWillDo,
-// it returns at the first answer. A failed lookup is left for the dial to report.
+// awaitNames looks up the hosts of addresses concurrently. env.Network caches the answers, so a slow resolver does not
+// use up the short timeouts of later requests. It takes at most half of the time that ctx has left. If anyWillDo is
+// set, it returns at the first answer. A failed lookup is left for the dial to report.
 func (env *Env) awaitNames(ctx context.Context, addresses []string, anyWillDo bool) {
 	limit := lookupTimeout
 	if deadline, ok := ctx.Deadline(); ok {
@@ -44,8 +44,8 @@ func (env *Env) awaitNames(ctx context.Context, addresses []string, anyWillDo bo
 	lookups.Wait()
 }
 
-// awaitEndpoints waits for the name of an endpoint, and makes p wait for those of the members when they are first
-// known. That wait ends with ctx, and not with the short timeout of the request that lists them.
+// awaitEndpoints waits until the host name of one endpoint is resolved. It also makes p resolve the members' host names
+// when they are first listed. That wait ends with ctx, not with the short timeout of the request that lists them.
 func (env *Env) awaitEndpoints(ctx context.Context, p *Cluster) {
 	env.awaitNames(ctx, p.Endpoints, true)
 	var done atomic.Bool
@@ -62,8 +62,8 @@ func (env *Env) awaitEndpoints(ctx context.Context, p *Cluster) {
 	}
 }
 
-// askAtEndpoints asks a silent client service at the endpoints, because the address that it advertises may mean
-// nothing on this host. It returns silent if the service is at none of them.
+// askAtEndpoints looks for a silent client service at the endpoints, because the address that it advertises may be
+// unreachable from this host. It returns silent unchanged if the service is at none of them.
 func askAtEndpoints(ctx context.Context, p *Cluster, silent diagnose.NodeStatus) diagnose.NodeStatus {
 	ctx, cancel := context.WithTimeout(ctx, p.AnswerTimeout())
 	defer cancel()

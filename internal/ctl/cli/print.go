@@ -57,7 +57,7 @@ func writeJSON(to io.Writer, v any, indent string) error {
 	enc := json.NewEncoder(&b)
 	enc.SetEscapeHTML(false)
 	enc.SetIndent("", indent)
-	if lease, is := v.(client.Lease); is {
+	if lease, ok := v.(client.Lease); ok {
 		v = lease.Shown()
 	}
 	if err := enc.Encode(v); err != nil {
@@ -73,6 +73,7 @@ func (pr *Printer) Note(format string, args ...any) {
 	pr.Tell(format, args...)
 }
 
+// Tell writes a line to standard error. Unlike Note, it does not cancel WarnIfSlow.
 func (pr *Printer) Tell(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	if pr.rewrite != nil {
@@ -92,7 +93,7 @@ func (pr *Printer) Escape(value string) string {
 // effect records what a command has changed.
 type effect struct {
 	sentence string
-	err      error // of the first write to standard output that failed since then
+	err      error // the first error of standard output since the change
 }
 
 // effectWriter records the first error of standard output after a change.
@@ -115,7 +116,7 @@ func (pr *Printer) Changed(format string, args ...any) {
 	if pr.effect == nil {
 		pr.effect = &effect{}
 		pr.Out = effectWriter{pr.Out, pr.effect}
-		if _, process := pr.Streams.Err.(*os.File); process {
+		if _, isFile := pr.Streams.Err.(*os.File); isFile {
 			// Otherwise a closed pipe ends the process before it can report the change.
 			signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 		}
@@ -128,8 +129,9 @@ func (pr *Printer) CheckOutput(err error) error {
 	if pr.effect == nil || pr.effect.err == nil {
 		return err
 	}
-	told := fmt.Errorf("it was done: %s; only the answer could not be written: %w", pr.effect.sentence, pr.effect.err)
-	return (&exit.Error{Code: exit.Failure, Hint: "do not repeat the command", Err: told}).Because(err)
+	outputErr := fmt.Errorf("it was done: %s; only the answer could not be written: %w", pr.effect.sentence,
+		pr.effect.err)
+	return (&exit.Error{Code: exit.Failure, Hint: "do not repeat the command", Err: outputErr}).Because(err)
 }
 
 // IsTerminal reports whether a stream is a terminal.
@@ -150,9 +152,9 @@ func (pr *Printer) OutputFlag(cmd *cobra.Command, formats ...string) {
 		formats = []string{"table", "json"}
 	}
 	last := len(formats) - 1
-	about := strings.Join(formats[:last], ", ") + " or " + formats[last]
-	cmd.Flags().StringVarP(&pr.Format, "output", "o", "", about)
-	// All commands share the value: the default is each command's own.
+	usage := strings.Join(formats[:last], ", ") + " or " + formats[last]
+	cmd.Flags().StringVarP(&pr.Format, "output", "o", "", usage)
+	// All commands share pr.Format, so checkFormat applies each command's own default.
 	cmd.Flags().Lookup("output").DefValue = formats[0]
 	pr.CompleteFlag(cmd, "output", OneOf(formats...))
 	annotate(cmd, "formats", strings.Join(formats, ","))
@@ -176,19 +178,19 @@ func (pr *Printer) checkFormat(cmd *cobra.Command) error {
 	return exit.Usagef("-o %q is not one of %s", pr.Format, strings.Join(formats, ", "))
 }
 
-// SlowAfter is when a waiting user gets a note. Answers take milliseconds, and an election under a second.
+// SlowAfter is how long a user waits before getting a note. Answers take milliseconds, and an election under a second.
 const SlowAfter = 2 * time.Second
 
-// WarnIfSlow prints a note after SlowAfter, unless an answer arrives or over is called first.
-func (pr *Printer) WarnIfSlow() (over func()) {
+// WarnIfSlow prints a note after SlowAfter, unless an answer arrives or stop is called first.
+func (pr *Printer) WarnIfSlow() (stop func()) {
 	if pr.Format == "json" || pr.Format == "ndjson" {
 		return func() {} // in JSON, stderr is only for failures
 	}
-	answered, told := make(chan struct{}), make(chan struct{})
-	pr.stopWarning = sync.OnceFunc(func() { close(answered); <-told })
+	answered, finished := make(chan struct{}), make(chan struct{})
+	pr.stopWarning = sync.OnceFunc(func() { close(answered); <-finished })
 	pr.Out = notifyingWriter{pr.Out, pr.stopWarning}
 	go func() {
-		defer close(told)
+		defer close(finished)
 		select {
 		case <-answered:
 		case <-time.After(SlowAfter):
@@ -198,18 +200,20 @@ func (pr *Printer) WarnIfSlow() (over func()) {
 	return pr.stopWarning
 }
 
+// Answered cancels WarnIfSlow.
 func (pr *Printer) Answered() {
 	if pr.stopWarning != nil {
 		pr.stopWarning()
 	}
 }
 
+// notifyingWriter calls onWrite before each write.
 type notifyingWriter struct {
 	io.Writer
-	heard func()
+	onWrite func()
 }
 
 func (t notifyingWriter) Write(b []byte) (int, error) {
-	t.heard()
+	t.onWrite()
 	return t.Writer.Write(b)
 }

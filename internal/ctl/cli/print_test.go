@@ -12,17 +12,18 @@ import (
 
 func TestWarnIfSlowWarnsOnceUnlessTheOutputIsJSON(t *testing.T) {
 	for _, c := range []struct {
-		took   time.Duration
-		output string
-		told   bool
+		took        time.Duration
+		output      string
+		wantWarning bool
 	}{{time.Second, "table", false}, {3 * time.Second, "table", true}, {3 * time.Second, "value", true}, {3 * time.Second, "json", false}, {3 * time.Second, "ndjson", false}} {
 		synctest.Test(t, func(t *testing.T) {
 			var stderr bytes.Buffer
-			a := &Printer{Streams: Streams{Err: &stderr}, Format: c.output}
-			heard := a.WarnIfSlow()
+			pr := &Printer{Streams: Streams{Err: &stderr}, Format: c.output}
+			stop := pr.WarnIfSlow()
 			<-time.After(c.took)
-			heard()
-			if said := strings.Contains(stderr.String(), "paxosctl explain"); said != c.told || strings.Count(stderr.String(), "\n") > 1 {
+			stop()
+			if warned := strings.Contains(stderr.String(), "paxosctl explain"); warned != c.wantWarning ||
+				strings.Count(stderr.String(), "\n") > 1 {
 				t.Errorf("-o %s, %v: %q", c.output, c.took, &stderr)
 			}
 		})
@@ -33,14 +34,14 @@ func TestWarnIfSlowWarnsOnceUnlessTheOutputIsJSON(t *testing.T) {
 func TestWarnIfSlowIsSilentOnceOutputHasBegun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var stdout, stderr bytes.Buffer
-		a := &Printer{Streams: Streams{Out: &stdout, Err: &stderr}, Format: "table"}
-		heard := a.WarnIfSlow()
+		pr := &Printer{Streams: Streams{Out: &stdout, Err: &stderr}, Format: "table"}
+		stop := pr.WarnIfSlow()
 		<-time.After(time.Second)
-		_ = a.Print(nil, func(row func(...any)) { row("the first") })
+		_ = pr.Print(nil, func(row func(...any)) { row("the first") })
 		<-time.After(time.Minute)
-		heard()
-		if file, ok := a.Out.(notifyingWriter); !ok || file.Writer != &stdout {
-			t.Error("whether a person looks at the output cannot be told any more")
+		stop()
+		if file, ok := pr.Out.(notifyingWriter); !ok || file.Writer != &stdout {
+			t.Error("the wrapper hides the real stdout from IsTerminal")
 		}
 		if stderr.Len() > 0 || stdout.String() != "the first\n" {
 			t.Errorf("it says %q, and %q", &stdout, &stderr)

@@ -12,25 +12,26 @@ import (
 	"paxos/paxos"
 )
 
-const raiseEvery = 100 * time.Millisecond
+const raiseInterval = 100 * time.Millisecond
 
-// RaiseNewCluster gives a cluster that was just made the newest version that its nodes read, and waits briefly until
-// its learners have that version and, in a closed cluster, users. It never fails, because the cluster exists. Its
-// learners reach paxos.OldestVersion by themselves, and a newer version as after an upgrade.
+// RaiseNewCluster raises a new cluster to the newest version that its nodes support. It waits briefly until the
+// learners have that version and, in a cluster that needs logins, its users. It never fails, because the cluster
+// already exists. Without it, the learners reach paxos.OldestVersion by themselves, and a newer version in the same way
+// as after an upgrade.
 func (env *Env) RaiseNewCluster(ctx context.Context, p *Cluster) {
 	ctx, cancel := context.WithTimeout(ctx, 2*diagnose.AnswerTimeout)
 	defer cancel()
-	learners, _ := env.AddressesOf(ctx, p, paxos.LearnerRole) // init may know of the acceptors alone
+	learners, _ := env.AddressesOf(ctx, p, paxos.LearnerRole) // init may know only the acceptors
 	for _, address := range learners {
 		// A learner that knows no cluster yet, or has not heard from all nodes, refuses.
 		for isRefused := true; isRefused; {
 			_, err := p.RaiseVersion(ctx, address)
 			_, hasAnswered := errors.AsType[*client.Problem](err)
-			isRefused = hasAnswered && !errors.Is(err, client.ErrDenied) && sleep.For(ctx, raiseEvery)
+			isRefused = hasAnswered && !errors.Is(err, client.ErrDenied) && sleep.For(ctx, raiseInterval)
 		}
 		for isPending := true; isPending; {
 			h, _ := p.Health(ctx, address)
-			isPending = h.Users == api.UsersPending && sleep.For(ctx, raiseEvery)
+			isPending = h.Users == api.UsersPending && sleep.For(ctx, raiseInterval)
 		}
 	}
 }

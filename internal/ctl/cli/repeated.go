@@ -18,8 +18,8 @@ type Repeatable interface{ MayRepeat() }
 // octal matches the numbers that pflag reads with base 8.
 var octal = regexp.MustCompile(`^0\d+$`)
 
-// refuseMisreadFlags fails if pflag has read a flag otherwise than it was meant: of two different values it keeps only
-// the last, and it takes 010 for 8.
+// refuseMisreadFlags fails if pflag would misread a flag: it keeps only the last of two different values, and it reads
+// 010 as 8.
 func refuseMisreadFlags(cmd *cobra.Command, line []string) error {
 	_, args, err := cmd.Root().Find(line)
 	if err != nil || cmd.DisableFlagParsing {

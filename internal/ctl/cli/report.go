@@ -24,7 +24,7 @@ type Problem struct {
 	Exit   int    `json:"exit_code"`
 }
 
-var kinds = map[int]string{
+var problemKinds = map[int]string{
 	exit.Usage: "usage", exit.NotFound: "not-found", exit.Conflict: "conflict", exit.Unavailable: "unavailable",
 	exit.Unknown: "unknown", exit.Denied: "not-allowed", exit.NoProgram: "no-program", exit.Interrupted: "interrupted",
 }
@@ -53,7 +53,7 @@ func (env *Env) Report(cmd *cobra.Command, args []string, err error) {
 	}
 	if p.Type == "" {
 		p.Type = "urn:paxosctl:error"
-		if kind := kinds[p.Exit]; kind != "" {
+		if kind := problemKinds[p.Exit]; kind != "" {
 			p.Type = "urn:paxosctl:" + kind
 		}
 	}
@@ -69,23 +69,24 @@ func (env *Env) wantsJSON(args []string) bool {
 	if dash := slices.Index(args, "--"); dash >= 0 {
 		args = args[:dash]
 	}
-	asked := regexp.MustCompile(`(^|\n)(-o[ =\n]?|--output[=\n])(nd)?json(\n|$)`)
-	return asked.MatchString(strings.Join(args, "\n"))
+	jsonFlag := regexp.MustCompile(`(^|\n)(-o[ =\n]?|--output[=\n])(nd)?json(\n|$)`)
+	return jsonFlag.MatchString(strings.Join(args, "\n"))
 }
 
-var flagIn = regexp.MustCompile(`--([a-z][a-z-]*)`)
+var flagPattern = regexp.MustCompile(`--([a-z][a-z-]*)`)
 
 // dropUnknownFlags removes the parts of a hint that name flags which cmd lacks.
 func dropUnknownFlags(cmd *cobra.Command, hint string) string {
 	if cmd == nil || strings.Contains(hint, "paxosctl ") || strings.Contains(hint, "kubectl ") {
-		return hint // it names the command whose flags these are
+		return hint // the flags belong to the command that the hint names
 	}
 	var parts []string
 	for part := range strings.SplitSeq(hint, ", or ") {
 		var kept []string
-		for _, half := range strings.Split(part, ", ") {
-			if !slices.ContainsFunc(flagIn.FindAllStringSubmatch(half, -1), func(m []string) bool { return lacks(cmd, m[1]) }) {
-				kept = append(kept, half)
+		for _, clause := range strings.Split(part, ", ") {
+			if !slices.ContainsFunc(flagPattern.FindAllStringSubmatch(clause, -1),
+				func(m []string) bool { return lacksFlag(cmd, m[1]) }) {
+				kept = append(kept, clause)
 			}
 		}
 		if len(kept) > 0 {
@@ -95,8 +96,8 @@ func dropUnknownFlags(cmd *cobra.Command, hint string) string {
 	return strings.Join(parts, ", or ")
 }
 
-// lacks reports whether cmd has no such flag. A node's flag is not lacking: the hint says how to start that node.
-func lacks(cmd *cobra.Command, flag string) bool {
+// lacksFlag reports whether neither cmd nor a node has the flag. A hint with a node's flag says how to start that node.
+func lacksFlag(cmd *cobra.Command, flag string) bool {
 	return flag != "help" && cmd.Flags().Lookup(flag) == nil && !storeconfig.IsFlag(flag)
 }
 

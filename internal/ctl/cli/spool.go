@@ -17,8 +17,8 @@ import (
 const (
 	// SpoolAfter is how many bytes of values stay in memory, so that a small store needs no temporary file.
 	SpoolAfter = 64 << 20
-	// A value below leastSpooled bytes takes hardly more memory than its location would.
-	leastSpooled = 64
+	// A value below minSpooled bytes takes hardly more memory than its location would.
+	minSpooled = 64
 )
 
 // Spool keeps the values of a large state in a temporary file. A function that reads the values must defer
@@ -27,17 +27,18 @@ type Spool struct {
 	Printer *Printer
 
 	held   int  // bytes in memory
-	noFile bool // none could be created
+	noFile bool // no file could be created
 	file   *os.File
 	values *packs.Loose
 	size   int64
 	err    error
 }
 
-// Spill is a kv.Spill.
+// Spill is a kv.Spill. It writes a value to the file and returns its location, or returns nil to keep the value in
+// memory.
 func (s *Spool) Spill(c *kv.Change) (*kv.Location, error) {
 	value := c.Value()
-	if s.held < SpoolAfter || len(value) < leastSpooled || !s.open() {
+	if s.held < SpoolAfter || len(value) < minSpooled || !s.open() {
 		s.held += len(value)
 		return nil, nil
 	}
@@ -51,7 +52,8 @@ func (s *Spool) Spill(c *kv.Change) (*kv.Location, error) {
 	return at, nil
 }
 
-// open reports whether there is a file. A container may have no writable directory, and yet enough memory.
+// open creates the file if needed, and reports whether it exists. Failure is not fatal: a container may have no
+// writable directory, but enough memory.
 func (s *Spool) open() bool {
 	if s.file != nil || s.noFile {
 		return !s.noFile
@@ -66,7 +68,7 @@ func (s *Spool) open() bool {
 	return !s.noFile
 }
 
-// CheckRoom fails if values of this size would need a file, and there is a place for one that is too small.
+// CheckRoom fails if values of this total size need a file, and the temporary directory is too small for it.
 func (s *Spool) CheckRoom(size int64) error {
 	if size <= SpoolAfter || !s.open() {
 		return nil
@@ -80,7 +82,7 @@ func (s *Spool) CheckRoom(size int64) error {
 // Err returns the error of a failed Spill.
 func (s *Spool) Err() error { return s.err }
 
-// Close frees the file's room.
+// Close frees the file's disk space.
 func (s *Spool) Close() {
 	if s.file != nil {
 		_ = s.file.Close() // nothing will read it
@@ -97,20 +99,20 @@ func WriteState(w io.Writer, h snapshot.Header, state io.WriterTo) error {
 type Meter struct {
 	Bytes int64
 
-	printer *Printer
-	what    string
-	told    time.Time
+	printer     *Printer
+	what        string
+	lastPrinted time.Time
 }
 
 // NewMeter returns a meter whose lines have the form "12 MiB what".
 func (pr *Printer) NewMeter(what string) *Meter {
-	return &Meter{printer: pr, what: what, told: time.Now()}
+	return &Meter{printer: pr, what: what, lastPrinted: time.Now()}
 }
 
 // Add counts n bytes.
 func (m *Meter) Add(n int) {
-	if m.Bytes += int64(n); time.Since(m.told) >= SlowAfter && m.printer.Format != "json" {
-		m.told = time.Now()
+	if m.Bytes += int64(n); time.Since(m.lastPrinted) >= SlowAfter && m.printer.Format != "json" {
+		m.lastPrinted = time.Now()
 		m.printer.Note("%s %s", human.Bytes(paxos.Number(m.Bytes)), m.what)
 	}
 }

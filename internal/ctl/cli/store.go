@@ -19,18 +19,20 @@ import (
 // ReservedPrefixes begin the keys that only the store writes.
 var ReservedPrefixes = []string{"elections/", "locks/", "values/"}
 
-// StoreFlags adds the flags of the store's commands. trying describes --timeout.
-func (env *Env) StoreFlags(cmd *cobra.Command, trying string, formats ...string) {
+// StoreFlags adds the flags of the store's commands. timeoutUsage is the help text of --timeout.
+func (env *Env) StoreFlags(cmd *cobra.Command, timeoutUsage string, formats ...string) {
 	env.RemoteFlags(cmd, formats...)
-	cmd.Flags().Lookup("timeout").Usage = trying
-	if trying == RetryUsage {
+	cmd.Flags().Lookup("timeout").Usage = timeoutUsage
+	if timeoutUsage == RetryUsage {
 		annotate(cmd, "tries", "until --timeout")
 	}
 	cmd.Flags().SetNormalizeFunc(normalizeFlag)
 }
 
+// RetryUsage is the help text of --timeout for commands that retry until it ends.
 const RetryUsage = "how long to keep trying, such as 500ms or 1m (default 10s)"
 
+// Freshness holds the flags that select a read's consistency.
 type Freshness struct {
 	name   string
 	maxAge time.Duration
@@ -96,6 +98,7 @@ type CommandName struct {
 	sequence paxos.Sequence
 }
 
+// ParseCommand parses SESSION/SEQUENCE. Any other text is an idempotency key, and so is every text if isKey is set.
 func ParseCommand(text string, isKey bool) CommandName {
 	session, sequence, ok := strings.Cut(text, "/")
 	ok = ok && !isKey
@@ -134,7 +137,7 @@ func KeyArgs(key string) string {
 	return words
 }
 
-// WithOutcomeHint adds to an unknown outcome how to resolve it. name may be "".
+// WithOutcomeHint adds a hint on how to resolve an unknown outcome. name identifies the command, and may be "".
 func (env *Env) WithOutcomeHint(err error, name string) error {
 	if !errors.Is(err, client.ErrUnknown) {
 		return err
@@ -152,13 +155,14 @@ func (env *Env) WithOutcomeHint(err error, name string) error {
 	return (&exit.Error{Code: exit.Unknown, Hint: hint, Err: errors.New(sentence)}).Because(err)
 }
 
+// SpanFlags holds the flags that extend the argument KEY to a range of keys.
 type SpanFlags struct {
 	prefix  bool
 	End     string
 	fromKey bool
 }
 
-// lastKey is an end that no key reaches.
+// lastKey, as the end of a range, means that the range is unbounded.
 const lastKey = "\x00"
 
 func (s *SpanFlags) AddFlags(cmd *cobra.Command) {
@@ -177,8 +181,10 @@ func (s *SpanFlags) AddFlags(cmd *cobra.Command) {
 	}
 }
 
+// Many reports whether the flags select a range instead of one key.
 func (s *SpanFlags) Many() bool { return s.prefix || s.End != "" || s.fromKey }
 
+// Span returns the keys that the flags select for the argument key.
 func (s *SpanFlags) Span(key string) client.KeySpan {
 	if s.fromKey {
 		return client.KeySpan{Key: key, End: lastKey}

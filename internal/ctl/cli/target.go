@@ -19,15 +19,15 @@ import (
 	"paxos/paxos"
 )
 
-// target is what the user has said about the cluster of a command. Whoever names a cluster gets that one or an error,
-// and never the default. Flags override variables. Among the flags, or among the variables, every name must hold.
+// target records which cluster the user has selected. A user who names a cluster gets that cluster or an error, never
+// the default. Flags override variables. If several flags, or several variables, name a cluster, they must all agree.
 type target struct {
 	endpoints endpoints
 	data      bool  // Env.Data names the cluster
-	err       error // of the variables; it stops only a command that looks for its cluster
+	err       error // from the variables; it fails only commands that need a cluster
 }
 
-// NamesCluster reports whether a flag or a variable names a cluster, rightly or not.
+// NamesCluster reports whether a flag or a variable names a cluster, even an invalid one.
 func (env *Env) NamesCluster() bool {
 	return env.Kube.Enabled || env.target.data || len(env.target.endpoints.list) > 0 || env.target.err != nil
 }
@@ -39,7 +39,7 @@ func (env *Env) resolveTarget(flags *pflag.FlagSet) error {
 	}
 	for _, name := range []string{"endpoints", "data", "context", "namespace", "proposers", "acceptors"} {
 		if flags.Changed(name) && config.InputOf(name, flags.Lookup(name).Value.String(), true).Value() == "" {
-			return emptyName("--" + name)
+			return emptyValueError("--" + name)
 		}
 	}
 	if err := env.resolveData(flags); err != nil {
@@ -76,7 +76,7 @@ func (env *Env) targetFromVariables(flags *pflag.FlagSet) error {
 	t.endpoints = endpoints{list: FromEnvironment("PAXOS_ENDPOINTS"), source: "$PAXOS_ENDPOINTS"}
 	t.data = config.Variable("PAXOS_DATA") != ""
 	kubeAllowed := !flags.Changed("kube")
-	// Beside $PAXOS_ENDPOINTS, $PAXOS_CONTEXT only says where --kube would go.
+	// If $PAXOS_ENDPOINTS is set too, $PAXOS_CONTEXT only selects the context for --kube.
 	wantsKube := kubeAllowed && env.Kube.context != "" && len(t.endpoints.list) == 0
 	switch named := env.NamesCluster(); {
 	case wantsKube && named:
@@ -93,22 +93,23 @@ func (env *Env) targetFromVariables(flags *pflag.FlagSet) error {
 	case len(env.proposers)+len(env.acceptors) > 0: // any node can list the others
 		t.endpoints = endpoints{list: slices.Concat(env.proposers, env.acceptors), source: "--proposers, --acceptors"}
 	case kubeAllowed:
-		return checkUnused(addressWords + "|CONTEXT|NAMESPACE|KUBE")
+		return checkUnused(addressVariablePattern + "|CONTEXT|NAMESPACE|KUBE")
 	default:
-		return checkUnused(addressWords)
+		return checkUnused(addressVariablePattern)
 	}
 	return nil
 }
 
-const addressWords = "ENDPOINT|_DATA|_(URL|ADDR|HOST|SERVER)S?$"
+// addressVariablePattern matches the names of variables that look as if they selected a cluster.
+const addressVariablePattern = "ENDPOINT|_DATA|_(URL|ADDR|HOST|SERVER)S?$"
 
-// checkUnused is called before a default is taken. It returns an error for a variable that was meant to replace the
-// default, but is empty, misspelt or not enough. words is a regular expression for the names of such variables.
-func checkUnused(words string) error {
-	matches := regexp.MustCompile("(?i)" + words).MatchString
+// checkUnused is called before a default is used. It returns an error for a variable that was meant to replace the
+// default, but is empty, misspelt or insufficient. pattern is a regular expression for the names of such variables.
+func checkUnused(pattern string) error {
+	matches := regexp.MustCompile("(?i)" + pattern).MatchString
 	for _, name := range []string{"PAXOS_ENDPOINTS", "PAXOS_DATA", "PAXOS_CONTEXT"} {
 		if _, set := os.LookupEnv(name); set && matches(name) {
-			return emptyName("$" + name)
+			return emptyValueError("$" + name)
 		}
 	}
 	var unused []string
@@ -131,12 +132,13 @@ func checkUnused(words string) error {
 		"%+q may name another cluster than the default, but does not select it; nothing was changed", unused[0])
 }
 
-func emptyName(source string) error {
+func emptyValueError(source string) error {
 	return exit.Errorf(exit.Usage, "give it a value, or remove it to use the default",
 		"%s is empty, so it is unclear which cluster is meant; nothing was changed", source)
 }
 
-// locate returns the target, which is not on Kubernetes, without a client. saved reports whether p.Local exists.
+// locate returns the selected cluster, without a client yet. It is not for Kubernetes. saved reports whether p.Local is
+// a local cluster that exists on disk.
 func (env *Env) locate() (p *Cluster, saved bool, err error) {
 	t := env.target
 	p = &Cluster{Endpoints: t.endpoints.list, dial: env.dial}
@@ -148,7 +150,8 @@ func (env *Env) locate() (p *Cluster, saved bool, err error) {
 		return nil, false, err
 	}
 	saved = c != nil
-	// The directory does not say who listens at addresses from elsewhere, so the nodes there must check its id.
+	// If addresses are given besides the directory, any cluster may listen there. So send the directory's cluster id,
+	// for the nodes to check.
 	if t.data && (!saved || len(p.Endpoints)+len(env.proposers)+len(env.acceptors) > 0) {
 		disks := local.Disks(env.Data)
 		if !saved && len(disks) == 0 {
@@ -181,7 +184,8 @@ func (env *Env) locate() (p *Cluster, saved bool, err error) {
 	return p, saved, err
 }
 
-// checkBlank refuses nodes that have a cluster, if the target's directory has none whose id they could check.
+// checkBlank fails if the selected directory is blank, but the nodes belong to a cluster. A blank directory has no id
+// that the nodes could check.
 func (env *Env) checkBlank(ctx context.Context, p *Cluster) error {
 	if !p.blank {
 		return nil

@@ -26,33 +26,33 @@ func (env *Env) tlsFlags(cmd *cobra.Command) {
 }
 
 // tlsFor returns the TLS files, and whether flags, environment, local cluster or an https:// endpoint ask for TLS.
-func (env *Env) tlsFor(p *Cluster, known bool, given endpoints) (files client.TLSFiles, spoken bool, err error) {
-	var none, rest client.TLSFiles
-	scheme := func(name string) (many int) {
+func (env *Env) tlsFor(p *Cluster, isSavedLocal bool, given endpoints) (files client.TLSFiles, secure bool, err error) {
+	var none, defaults client.TLSFiles
+	countScheme := func(name string) (n int) {
 		for _, address := range given.list {
 			if strings.HasPrefix(address, name+"://") {
-				many++
+				n++
 			}
 		}
-		return many
+		return n
 	}
-	plain := len(given.list) > 0 && scheme("http") == len(given.list)
+	plain := len(given.list) > 0 && countScheme("http") == len(given.list)
 	switch {
 	case plain && env.tls != none:
 		return none, false, exit.Usagef("%s uses http://, which cannot be combined with --tls-ca, --tls-cert "+
 			"and --tls-key", given.source)
 	case plain:
 		return none, false, nil
-	case known: // the variables are for another cluster
-		rest, _ = p.Local.TLS()
+	case isSavedLocal: // the variables are for another cluster
+		defaults, _ = p.Local.TLS()
 	default:
-		rest = client.TLSFiles{Authorities: fileOf("tls-ca", ""), Certificate: fileOf("tls-cert", ""),
+		defaults = client.TLSFiles{Authorities: fileOf("tls-ca", ""), Certificate: fileOf("tls-cert", ""),
 			Key: fileOf("tls-key", "")}
 	}
-	files = client.TLSFiles{Authorities: cmp.Or(env.tls.Authorities, rest.Authorities),
-		Certificate: cmp.Or(env.tls.Certificate, rest.Certificate), Key: cmp.Or(env.tls.Key, rest.Key)}
-	if files == none && scheme("https") == 0 {
-		if !known {
+	files = client.TLSFiles{Authorities: cmp.Or(env.tls.Authorities, defaults.Authorities),
+		Certificate: cmp.Or(env.tls.Certificate, defaults.Certificate), Key: cmp.Or(env.tls.Key, defaults.Key)}
+	if files == none && countScheme("https") == 0 {
+		if !isSavedLocal {
 			err = checkNoTLSWanted()
 		}
 		return none, false, err

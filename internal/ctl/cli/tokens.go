@@ -17,11 +17,13 @@ import (
 // Tokens maps a cluster's addresses to its login, so that no other cluster gets the token.
 type Tokens map[string]client.Login
 
+// TokenFile returns the path of the file in which paxosctl login saves tokens.
 func TokenFile() (string, error) {
 	dir, err := os.UserConfigDir()
 	return filepath.Join(dir, "paxosctl", "tokens.json"), err
 }
 
+// TokenKey returns the cluster's key in Tokens.
 func (p *Cluster) TokenKey() string {
 	if p.Kube != nil {
 		return p.Kube.Kubectl("")
@@ -31,6 +33,7 @@ func (p *Cluster) TokenKey() string {
 	return strings.Join(list, ",")
 }
 
+// ReadTokens reads the saved tokens. A missing file means that there are none.
 func ReadTokens() (Tokens, error) {
 	path, err := TokenFile()
 	if err != nil {
@@ -82,7 +85,8 @@ func (t Tokens) find(p *Cluster) (login client.Login, found bool) {
 	return login, found
 }
 
-// tokenFor returns even an expired token. The store rejects it, whereas a certificate alone might act as root.
+// tokenFor returns the Authorization header for the cluster's saved token, even an expired one. The store rejects that,
+// whereas a request with only a certificate might act as root.
 func tokenFor(p *Cluster) (authorization string, err error) {
 	list, err := ReadTokens()
 	if l, found := list.find(p); found {
