@@ -1,8 +1,9 @@
 // Package guard runs a program so that neither it nor its descendants outlive a lease.
 //
 // A process that is killed or stopped cannot end its children. So a second process, the guard, stands between paxosctl
-// and the program. It is the same executable. It kills all its descendants when paxosctl is gone, or has not extended
-// the deadline. The package knows nothing of the cluster: internal/ctl/keys holds the lock and sends the deadlines.
+// and the program. The guard is the same executable as paxosctl. It kills all its descendants when paxosctl is gone, or
+// has not extended the deadline. The package knows nothing of the cluster: internal/ctl/keys holds the lock and sends
+// the deadlines.
 package guard
 
 import (
@@ -23,19 +24,21 @@ import (
 const (
 	// Grace is the longest time between SIGTERM and SIGKILL.
 	Grace = 5 * time.Second
-	// linger is how long descendants may go on after the program has exited. A filter of its output needs a moment.
+	// linger is how long descendants may keep running after the program has exited. A filter of its output needs a
+	// moment.
 	linger = time.Second
 	// socketFlag begins the guard's only argument, which ends with the descriptor of its socket.
 	socketFlag = "--guard-socket="
-	// leastSocket keeps that descriptor away from those that the program inherits and os/exec uses.
-	leastSocket = 100
+	// minSocketFD keeps that descriptor away from those that the program inherits and os/exec uses.
+	minSocketFD = 100
 )
 
-// order is a message to the guard. The first has the program: as an argument, pkill -f PROGRAM would match the guard.
-type order struct {
+// request is a message from paxosctl to the guard. The first one carries the program. If that were the guard's argument
+// instead, pkill -f PROGRAM would match the guard.
+type request struct {
 	Program   [][]byte // not strings, which JSON would force into UTF-8
 	OwnGroup  bool
-	Deadline  time.Duration // on the clock of now; it never moves back
+	Deadline  time.Duration // on the clock of monotonicNow; it never moves back
 	Terminate bool
 	Kill      bool
 }
@@ -48,18 +51,19 @@ type Report struct {
 	Abandoned  bool   // the program has exited by itself and left processes, which the guard has ended
 }
 
-// now reads a clock that all processes share. A deadline on it stays right however long an order is under way.
-func now() time.Duration {
+// monotonicNow reads a clock that all processes share. A deadline on it stays correct however long a request is in
+// transit.
+func monotonicNow() time.Duration {
 	var t unix.Timespec
 	_ = unix.ClockGettime(unix.CLOCK_MONOTONIC, &t) // every supported system has this clock
 	return time.Duration(t.Nano())
 }
 
-func onClock(t time.Time) time.Duration { return now() + time.Until(t) }
+func toMonotonic(t time.Time) time.Duration { return monotonicNow() + time.Until(t) }
 
 // Options describe a program to run.
 type Options struct {
-	// Cmd is the program, of which Args, Env and the three streams count.
+	// Cmd is the program. Only its Args, Env and three streams are used.
 	Cmd *exec.Cmd
 	// OwnGroup gives the program its own process group. It then cannot read the terminal or receive Ctrl-C.
 	OwnGroup bool
@@ -84,32 +88,32 @@ func Run(o Options) (Report, error) {
 	defer socket.Close()
 	done := make(chan struct{})
 	defer close(done)
-	go o.sendOrders(json.NewEncoder(socket), done)
+	go o.sendRequests(json.NewEncoder(socket), done)
 	var report Report
 	if err = json.NewDecoder(socket).Decode(&report); err != nil {
 		killOrphans()
 		return report, fmt.Errorf("its guard has ended: %w", cmp.Or(guard.Wait(), err))
 	}
-	if err := guard.Wait(); !errors.Is(err, exec.ErrWaitDelay) { // that is about input which nobody reads
+	if err := guard.Wait(); !errors.Is(err, exec.ErrWaitDelay) { // ErrWaitDelay only means unread input
 		return report, err
 	}
 	return report, nil
 }
 
-// sendOrders sends orders until done is closed, or the guard has ended.
-func (o Options) sendOrders(to *json.Encoder, done <-chan struct{}) {
-	next := order{OwnGroup: o.OwnGroup, Deadline: onClock(<-o.Deadlines)}
+// sendRequests sends requests to the guard until done is closed, or the guard has ended.
+func (o Options) sendRequests(to *json.Encoder, done <-chan struct{}) {
+	next := request{OwnGroup: o.OwnGroup, Deadline: toMonotonic(<-o.Deadlines)}
 	for _, word := range o.Cmd.Args {
 		next.Program = append(next.Program, []byte(word))
 	}
 	for to.Encode(next) == nil {
 		select {
 		case deadline := <-o.Deadlines:
-			next = order{Deadline: onClock(deadline)}
+			next = request{Deadline: toMonotonic(deadline)}
 		case <-o.Terminate:
-			next, o.Terminate = order{Terminate: true}, nil
+			next, o.Terminate = request{Terminate: true}, nil
 		case <-o.Kill:
-			next, o.Kill = order{Kill: true}, nil
+			next, o.Kill = request{Kill: true}, nil
 		case <-done:
 			return
 		}
@@ -129,7 +133,7 @@ func start(program *exec.Cmd) (*exec.Cmd, net.Conn, error) {
 	defer ours.Close()
 	defer theirs.Close()
 	// ExtraFiles would replace descriptors that the user has opened for the program.
-	inherited, err := unix.FcntlInt(theirs.Fd(), unix.F_DUPFD, leastSocket)
+	inherited, err := unix.FcntlInt(theirs.Fd(), unix.F_DUPFD, minSocketFD)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -16,7 +16,8 @@ import (
 	"paxos/internal/base/exit"
 )
 
-// killPause lies between the first two rounds of SIGKILL. A process may fork while a round looks for it.
+// killPause is the pause between the first two rounds of SIGKILL. One round is not enough, because a process may fork
+// during it.
 const killPause = 5 * time.Millisecond
 
 // IsGuard reports whether a command line is that of a guard. The process must then call Main.
@@ -33,56 +34,57 @@ func Main(line []string) int {
 	}
 	syscall.CloseOnExec(fd)
 	socket := os.NewFile(uintptr(fd), "paxosctl")
-	orders := make(chan order)
+	requests := make(chan request)
 	go func() {
-		defer close(orders)
+		defer close(requests)
 		for from := json.NewDecoder(socket); ; {
-			var next order
+			var next request
 			if from.Decode(&next) != nil {
 				return // paxosctl is gone
 			}
-			orders <- next
+			requests <- next
 		}
 	}()
-	first := <-orders
+	first := <-requests
 	if len(first.Program) == 0 {
 		return exit.Usage
 	}
-	if json.NewEncoder(socket).Encode(serve(first, orders)) != nil {
+	if json.NewEncoder(socket).Encode(serve(first, requests)) != nil {
 		return exit.Failure
 	}
 	return exit.OK
 }
 
-// family is a program and its descendants.
-type family struct {
-	leader   int           // the program's process
+// processTree is a program and its descendants.
+type processTree struct {
+	pid      int           // the program's process id
 	ownGroup bool          // whether it leads a process group
 	status   chan int      // delivers the program's Report.Status
-	empty    chan struct{} // is closed when all have ended
+	empty    chan struct{} // closed when all processes have ended
 }
 
-func serve(first order, orders <-chan order) (r Report) {
-	if first.Deadline <= now() {
+// serve starts the program, supervises it, and returns when its whole process tree has ended.
+func serve(first request, requests <-chan request) (r Report) {
+	if first.Deadline <= monotonicNow() {
 		return Report{Expired: true}
 	}
-	f, err := startFamily(first)
-	if search, ok := errors.AsType[*exec.Error](err); ok {
-		err = search.Err
+	f, err := startProcessTree(first)
+	if execErr, ok := errors.AsType[*exec.Error](err); ok {
+		err = execErr.Err
 	}
-	if path, ok := errors.AsType[*fs.PathError](err); ok {
-		err = path.Err // paxosctl names the program
+	if pathErr, ok := errors.AsType[*fs.PathError](err); ok {
+		err = pathErr.Err // paxosctl names the program
 	}
 	if err != nil {
 		return Report{StartError: err.Error()}
 	}
-	r = f.supervise(first.Deadline, orders)
+	r = f.supervise(first.Deadline, requests)
 	f.kill()
 	r.Status = <-f.status
 	return r
 }
 
-func startFamily(o order) (*family, error) {
+func startProcessTree(o request) (*processTree, error) {
 	var words []string
 	for _, word := range o.Program {
 		words = append(words, string(word))
@@ -96,21 +98,21 @@ func startFamily(o order) (*family, error) {
 	// The program has inherited the terminal's process group. The guard leaves it, so that neither Ctrl-Z nor a signal
 	// to the whole job reaches the guard.
 	_ = syscall.Setpgid(0, 0) // it fails only for the leader of a session
-	f := &family{cmd.Process.Pid, o.OwnGroup, make(chan int, 1), make(chan struct{})}
-	go f.collect()
+	f := &processTree{cmd.Process.Pid, o.OwnGroup, make(chan int, 1), make(chan struct{})}
+	go f.reap()
 	return f, nil
 }
 
-// collect waits for all children, including the orphans that the guard adopts.
-func (f *family) collect() {
+// reap waits for all children, including the orphans that the guard adopts.
+func (f *processTree) reap() {
 	defer close(f.empty)
 	for isRunning := true; ; {
 		var status syscall.WaitStatus
 		switch pid, err := syscall.Wait4(-1, &status, 0, nil); {
 		case errors.Is(err, syscall.ECHILD):
-			f.awaitStrays()
+			f.awaitProcessGroup()
 			return
-		case pid != f.leader || !isRunning:
+		case pid != f.pid || !isRunning:
 		case status.Signaled():
 			f.status <- 128 + int(status.Signal())
 			isRunning = false
@@ -121,9 +123,9 @@ func (f *family) collect() {
 	}
 }
 
-// supervise returns when the family has ended, or must be killed.
-func (f *family) supervise(deadline time.Duration, orders <-chan order) (r Report) {
-	expiry := time.NewTimer(deadline - now())
+// supervise returns when the process tree has ended, or must be killed.
+func (f *processTree) supervise(deadline time.Duration, requests <-chan request) (r Report) {
+	expiry := time.NewTimer(deadline - monotonicNow())
 	var lingered, graceOver <-chan time.Time
 	terminate := func() {
 		if lingered = nil; graceOver == nil {
@@ -133,14 +135,14 @@ func (f *family) supervise(deadline time.Duration, orders <-chan order) (r Repor
 	}
 	for exited := f.status; ; {
 		select {
-		case o, isAlive := <-orders:
+		case o, isAlive := <-requests:
 			if !isAlive || o.Kill {
 				return r
 			} else if o.Terminate {
 				terminate()
 			}
 			deadline = max(deadline, o.Deadline)
-			expiry.Reset(deadline - now())
+			expiry.Reset(deadline - monotonicNow())
 		case status := <-exited:
 			f.status <- status // for the report
 			if exited = nil; graceOver == nil {
@@ -160,8 +162,9 @@ func (f *family) supervise(deadline time.Duration, orders <-chan order) (r Repor
 	}
 }
 
-// kill kills the family. It waits for a process that it may not kill, so that paxosctl keeps the lock meanwhile.
-func (f *family) kill() {
+// kill sends SIGKILL until the tree is empty. If it may not kill a process, it waits, so that paxosctl keeps the lock
+// meanwhile.
+func (f *processTree) kill() {
 	for pause := time.Duration(0); ; pause = min(max(2*pause, killPause), time.Second) {
 		select {
 		case <-f.empty:

@@ -19,17 +19,17 @@ func becomeReaper() {}
 func adoptOrphans() (kill func()) { return func() {} }
 
 // signal sends a signal to the program, and to its process group if it has one. Sending fails if they have ended.
-func (f *family) signal(s syscall.Signal) {
+func (f *processTree) signal(s syscall.Signal) {
 	if f.ownGroup {
-		_ = syscall.Kill(-f.leader, s)
+		_ = syscall.Kill(-f.pid, s)
 	} else {
-		_ = syscall.Kill(f.leader, s)
+		_ = syscall.Kill(f.pid, s)
 	}
 }
 
-// awaitStrays waits for the rest of the program's process group.
-func (f *family) awaitStrays() {
-	for f.ownGroup && syscall.Kill(-f.leader, 0) == nil {
+// awaitProcessGroup waits for the rest of the program's process group.
+func (f *processTree) awaitProcessGroup() {
+	for f.ownGroup && syscall.Kill(-f.pid, 0) == nil {
 		<-time.After(killPause)
 	}
 }

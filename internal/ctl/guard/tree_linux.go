@@ -16,13 +16,13 @@ func Attributes(ownGroup bool) *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: ownGroup, Pdeathsig: syscall.SIGKILL}
 }
 
-// executable returns a path that holds even after an upgrade has replaced the file.
+// executable returns a path to this program that stays valid even after an upgrade has replaced the file.
 func executable() (string, error) { return "/proc/self/exe", nil }
 
 // becomeReaper makes this process the parent of its orphaned descendants, so that none escapes by setsid or by forking
 // twice.
 func becomeReaper() {
-	_ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) // it exists since Linux 3.4, and needs no right
+	_ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) // Linux 3.4 and later; needs no privilege
 }
 
 type process struct {
@@ -30,14 +30,14 @@ type process struct {
 	isZombie  bool
 }
 
-// descendants returns the descendants of this process, except for some and their own descendants. Parents come first,
-// so that a shell is killed before it sees its command end and starts the next.
+// descendants returns the descendants of this process, leaving out the processes in except and their descendants.
+// Parents come first, so that a shell is killed before it sees its command end and starts the next.
 func descendants(except []process) []process {
 	if self, _ := os.Readlink("/proc/self"); self != strconv.Itoa(os.Getpid()) {
-		return nil // /proc has the numbers of another namespace
+		return nil // /proc belongs to another PID namespace
 	}
 	children := map[int][]process{}
-	entries, _ := os.ReadDir("/proc") // it has just been read
+	entries, _ := os.ReadDir("/proc") // /proc was readable just above
 	for _, entry := range entries {
 		id, err := strconv.Atoi(entry.Name())
 		if err != nil || slices.ContainsFunc(except, func(p process) bool { return p.id == id }) {
@@ -60,29 +60,30 @@ func descendants(except []process) []process {
 	return list[1:]
 }
 
-// signal sends a signal once to each member. Sending fails if the member has ended, or belongs to another user.
-func (f *family) signal(s syscall.Signal) {
+// signal sends a signal once to each process of the tree. It ignores errors: a process may have ended, or belong to
+// another user.
+func (f *processTree) signal(s syscall.Signal) {
 	if f.ownGroup {
-		_ = syscall.Kill(-f.leader, s)
+		_ = syscall.Kill(-f.pid, s)
 	}
 	all := descendants(nil)
 	if all == nil && !f.ownGroup {
-		_ = syscall.Kill(f.leader, s)
+		_ = syscall.Kill(f.pid, s)
 	}
 	for _, p := range all {
-		if !f.ownGroup || p.group != f.leader {
+		if !f.ownGroup || p.group != f.pid {
 			_ = syscall.Kill(p.id, s)
 		}
 	}
 }
 
-// awaitStrays waits for the members that are not descendants any more. A reaper has none.
-func (f *family) awaitStrays() {}
+// awaitProcessGroup does nothing on Linux: the guard adopts all orphans, so reap has already waited for them.
+func (f *processTree) awaitProcessGroup() {}
 
-// adoptOrphans makes this process a reaper. It returns a function that kills the descendants that are new by then.
+// adoptOrphans makes this process a reaper. It returns a function that kills all descendants that have appeared since.
 func adoptOrphans() (kill func()) {
 	becomeReaper()
-	earlier := descendants(nil) // a shell may have left children to it by exec
+	earlier := descendants(nil) // children inherited from a shell's exec, which must be spared
 	return func() {
 		for pause := killPause; ; pause = min(2*pause, time.Second) {
 			all := descendants(earlier)
