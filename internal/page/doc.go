@@ -1,8 +1,8 @@
 // Package page serves the web page of a client service: its files, its feed, its scenes and its faults.
 //
-// The files are in internal/page/ui, the feed is gathered by internal/page/observe, and the scenes are in
-// internal/page/scene. The page reads and writes keys through the ordinary routes, with its user's token. Only the
-// labels of votes need a check of rights here.
+// The files are in internal/page/ui, the feed is gathered by internal/page/observe, and the scenes, which are scripted
+// demonstrations of Paxos, are in internal/page/scene. The page reads and writes keys through the ordinary routes, with
+// its user's token. Only the labels of votes, which show keys and values, need a check of rights here.
 //
 // # The feed
 //

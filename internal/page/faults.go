@@ -24,8 +24,8 @@ const (
 	maxFaultSeconds     = 300
 )
 
-// faultsFor returns the faults that a request may use, or an error unless it came over loopback to a local cluster.
-// The guard has refused foreign origins already.
+// faultsFor returns the fault injector for a request. It returns an error unless the cluster is local and the request
+// came over loopback. httpbase.Guard has already refused foreign origins.
 func (s *Server) faultsFor(c *gin.Context) (*local.Faults, error) {
 	r := c.Request
 	host, _, _ := net.SplitHostPort(r.RemoteAddr)
@@ -45,30 +45,31 @@ func (s *Server) PostFault(c *gin.Context) error {
 		return err
 	}
 	const hint = `for example {"kind":"kill","node":"acceptor1","seconds":30}`
-	var ask struct {
+	var request struct {
 		Kind    local.FaultKind `json:"kind"`
 		Node    paxos.NodeID    `json:"node"`
 		Seconds int             `json:"seconds"`
 	}
-	if err := httpio.ReadJSON(c, httpbase.FewBytes, &ask, hint); err != nil {
+	if err := httpio.ReadJSON(c, httpbase.FewBytes, &request, hint); err != nil {
 		return err
 	}
 	switch {
-	case !slices.Contains([]local.FaultKind{local.Kill, local.Pause, local.Cut}, ask.Kind):
-		return httpio.BadRequest(fmt.Errorf("kind: %.40q is not kill, pause or cut", ask.Kind), hint)
-	case ask.Seconds < 0 || ask.Seconds > maxFaultSeconds:
-		return httpio.BadRequest(fmt.Errorf("seconds: %d is not between 1 and %d", ask.Seconds, maxFaultSeconds), hint)
-	case local.ProcessOf(ask.Node) == local.ProcessOf(s.Settings.ID) && ask.Kind != local.Cut:
+	case !slices.Contains([]local.FaultKind{local.Kill, local.Pause, local.Cut}, request.Kind):
+		return httpio.BadRequest(fmt.Errorf("kind: %.40q is not kill, pause or cut", request.Kind), hint)
+	case request.Seconds < 0 || request.Seconds > maxFaultSeconds:
+		return httpio.BadRequest(fmt.Errorf("seconds: %d is not between 1 and %d", request.Seconds, maxFaultSeconds),
+			hint)
+	case local.ProcessOf(request.Node) == local.ProcessOf(s.Settings.ID) && request.Kind != local.Cut:
 		return httpio.BadRequest(fmt.Errorf("%s serves this page, and must run to end the fault",
-			local.ProcessOf(ask.Node)),
+			local.ProcessOf(request.Node)),
 			"open the page of another client service")
 	}
-	until := time.Now().Add(time.Duration(cmp.Or(ask.Seconds, defaultFaultSeconds)) * time.Second)
-	nodes := []paxos.NodeID{ask.Node}
-	if ask.Node.Machine() == "" { // it may name a machine
-		nodes = local.NodesOf(ask.Node)
+	until := time.Now().Add(time.Duration(cmp.Or(request.Seconds, defaultFaultSeconds)) * time.Second)
+	nodes := []paxos.NodeID{request.Node}
+	if request.Node.Machine() == "" { // it may name a machine
+		nodes = local.NodesOf(request.Node)
 	}
-	fault, err := faults.Inject(s.Life, local.Fault{Kind: ask.Kind, Nodes: nodes, Until: until})
+	fault, err := faults.Inject(s.Life, local.Fault{Kind: request.Kind, Nodes: nodes, Until: until})
 	if errors.As(err, new(*local.NotFoundError)) || errors.Is(err, local.ErrBadFault) {
 		return httpio.BadRequest(err, hint)
 	} else if err != nil {

@@ -17,7 +17,7 @@ import (
 	"paxos/paxos"
 )
 
-// aliveEvery lets a page tell a quiet cluster from a frozen client service.
+// aliveEvery is the interval of the alive event, with which a page tells a quiet cluster from a frozen client service.
 const aliveEvery = time.Second
 
 // GetFeed streams the feed as server-sent events.
@@ -97,7 +97,7 @@ func (s *Server) GetNode(c *gin.Context) error {
 	return nil
 }
 
-// target returns the node of a name.
+// target returns the node with the given id.
 func (s *Server) target(name string) (none diagnose.Target, _ error) {
 	for _, t := range s.targets() {
 		if string(t.ID) == name {

@@ -18,8 +18,8 @@ import (
 	"paxos/internal/page/ui"
 )
 
-// policy allows only the page's own files, and no inline script or style.
-const policy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self'; " +
+// contentPolicy allows only the page's own files, and no inline script or style.
+const contentPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self'; " +
 	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
 // contentTypes is used instead of package mime, whose answers depend on the machine.
@@ -36,7 +36,7 @@ type file struct {
 	tag               string
 }
 
-// files are compressed when the page is first opened.
+// files returns the page's files by path. It compresses them when the page is first opened.
 var files = sync.OnceValue(func() map[string]file {
 	all := map[string]file{}
 	_ = fs.WalkDir(ui.Files, "static", func(name string, _ fs.DirEntry, _ error) error {
@@ -63,7 +63,7 @@ func GetFile(c *gin.Context) error {
 	if !ok {
 		return httpbase.NewProblem("not-found", http.StatusNotFound, "the page has no such file", "open /ui/")
 	}
-	Protect(c, policy)
+	Protect(c, contentPolicy)
 	c.Header("Cache-Control", "no-cache")
 	c.Header("ETag", f.tag)
 	c.Header("Vary", "Accept-Encoding")
@@ -72,7 +72,7 @@ func GetFile(c *gin.Context) error {
 		return nil
 	}
 	body := f.plain
-	// Kubernetes' API server rewrites the HTML that it passes on, so that stays plain.
+	// Do not compress HTML, because Kubernetes' API server rewrites the HTML that it proxies.
 	if strings.Contains(c.GetHeader("Accept-Encoding"), "gzip") && path.Ext(name) != ".html" {
 		body = f.compressed
 		c.Header("Content-Encoding", "gzip")
@@ -103,6 +103,8 @@ func WithoutLoginDialog(c *gin.Context) {
 	}
 }
 
+// bearerChallenge replaces the Basic challenge of a 401 answer with a Bearer challenge, for which browsers show no
+// dialog.
 type bearerChallenge struct{ gin.ResponseWriter }
 
 func (w bearerChallenge) WriteHeader(status int) {

@@ -23,12 +23,12 @@ import (
 	"paxos/paxos"
 )
 
-// A label names the value of a vote in a few bytes. Acceptors make the labels, because only they have the values that
-// are not chosen. A client service passes on those that its caller may read.
+// A label is a short description of the value in a vote. Acceptors make the labels, because only they have the values
+// that are not chosen. A client service passes on the labels that its caller may read.
 
 const (
 	maxLabels  = 16 // slots in one request
-	labelBytes = 64 // of a value
+	labelBytes = 64 // the maximum length of a value in a label
 	// labelsTimeout leaves time for the learners after a silent acceptor.
 	labelsTimeout = 2 * diagnose.AnswerTimeout
 )
@@ -58,7 +58,7 @@ func GetLabels(e *httpio.Endpoint, a *acceptor.Acceptor) httpio.Handler {
 	}
 }
 
-// labelOf describes the first command of a user in a vote, and counts the others.
+// labelOf describes the first user command in a vote, and counts the commands after it.
 func labelOf(vote paxos.Entry) observe.Label {
 	l := observe.Label{Slot: vote.Slot, Ballot: vote.Ballot.String(), Verb: "no-op"}
 	for i, command := range vote.Value.Commands {
@@ -113,17 +113,17 @@ func (s *Server) GetValues(c *gin.Context) error {
 
 // permissionsAfter returns a caller's permissions at a learner that has applied a slot. A stale read could show a new
 // value under rights that were revoked before it was written. A linearizable read would wait for the vote's own slot.
-func (s *Server) permissionsAfter(ctx context.Context, slot paxos.Slot, who store.Caller) ([]kv.Permission, error) {
+func (s *Server) permissionsAfter(ctx context.Context, slot paxos.Slot, caller store.Caller) ([]kv.Permission, error) {
 	authorization := ""
-	if who.Token != "" {
-		authorization = "Bearer " + who.Token
+	if caller.Token != "" {
+		authorization = "Bearer " + caller.Token
 	}
-	own, err := s.clientFor(s.Settings.Advertise, authorization)
+	c, err := s.clientFor(s.Settings.Advertise, authorization)
 	if err != nil {
 		return nil, err
 	}
 	fresh := client.SessionAfter(storehttp.SessionToken(slot))
-	auth, err := own.Auth(ctx, fresh)
+	auth, err := c.Auth(ctx, fresh)
 	if err != nil {
 		return nil, err
 	}
@@ -132,9 +132,9 @@ func (s *Server) permissionsAfter(ctx context.Context, slot paxos.Slot, who stor
 	}
 	var list []kv.Permission
 	for _, name := range auth.Roles {
-		role, _ := own.Role(ctx, name, fresh) // after an error it permits nothing
-		for _, shown := range role.Permissions {
-			if p, err := storeio.ReadPermission(shown); err == nil {
+		role, _ := c.Role(ctx, name, fresh) // after an error, the role permits nothing
+		for _, permission := range role.Permissions {
+			if p, err := storeio.ReadPermission(permission); err == nil {
 				list = append(list, p)
 			}
 		}

@@ -19,15 +19,15 @@ import (
 // keepaliveEvery keeps proxies from closing the stream of a scene that waits.
 const keepaliveEvery = 5 * time.Second
 
-// GetScenes lists the scenes, and says why some cannot play here.
+// GetScenes lists the scenes. For each scene that cannot play on this cluster, it adds the reason.
 func (s *Server) GetScenes(c *gin.Context) error {
-	type listed struct {
+	type sceneInfo struct {
 		*scene.Scene
 		Obstacle scene.Text `json:"obstacle,omitzero"`
 	}
-	var list []listed
+	var list []sceneInfo
 	for _, sc := range scene.All {
-		list = append(list, listed{sc, sc.Obstacle(s.stage(c))})
+		list = append(list, sceneInfo{sc, sc.Obstacle(s.newStage(c))})
 	}
 	return storeio.Reply(c, http.StatusOK, map[string]any{"scenes": list})
 }
@@ -41,15 +41,15 @@ func (s *Server) PostScene(c *gin.Context) error {
 	ctx, cancel := context.WithCancel(c.Request.Context())
 	defer cancel()
 	defer context.AfterFunc(s.Life, cancel)()
-	own := &performance{left: ctx.Done(), ended: make(chan struct{})}
-	if s.awaitCleanup(ctx); !s.playing.CompareAndSwap(nil, own) {
-		return scenePlaying()
+	run := &sceneRun{viewerLeft: ctx.Done(), ended: make(chan struct{})}
+	if s.awaitCleanup(ctx); !s.playing.CompareAndSwap(nil, run) {
+		return newScenePlayingError()
 	}
-	defer close(own.ended)
+	defer close(run.ended)
 	defer s.playing.Store(nil)
 
 	steps := make(chan scene.Step)
-	stage.Show = func(ctx context.Context, step scene.Step) error { return s.show(ctx, stage, steps, step) }
+	stage.Show = func(ctx context.Context, step scene.Step) error { return s.showStep(ctx, stage, steps, step) }
 	go func() {
 		defer close(steps)
 		_ = sc.Play(ctx, stage) // the last step reports the error
@@ -72,10 +72,10 @@ func (s *Server) PostScene(c *gin.Context) error {
 	}
 }
 
-// performance is a scene that plays or cleans up.
-type performance struct {
-	left  <-chan struct{} // closed when the viewer has left
-	ended chan struct{}   // closed after the cleanup
+// sceneRun is a scene that is playing or cleaning up.
+type sceneRun struct {
+	viewerLeft <-chan struct{} // closed when the viewer has left
+	ended      chan struct{}   // closed after the cleanup
 }
 
 // awaitCleanup waits for the end of a scene that its viewer has left, so that the viewer can start another one at once.
@@ -85,7 +85,7 @@ func (s *Server) awaitCleanup(ctx context.Context) {
 		return
 	}
 	select {
-	case <-p.left:
+	case <-p.viewerLeft:
 	case <-time.After(time.Second): // the new request may arrive before the old one is closed
 		return
 	}
@@ -95,11 +95,12 @@ func (s *Server) awaitCleanup(ctx context.Context) {
 	}
 }
 
-func scenePlaying() error {
+func newScenePlayingError() error {
 	return httpbase.NewProblem("scene-playing", http.StatusConflict, "another scene is playing",
 		"wait for its end, or close its page")
 }
 
+// stageFor returns the scene that a request names, and its stage. It fails if the scene may not play.
 func (s *Server) stageFor(c *gin.Context) (*scene.Scene, *scene.Stage, error) {
 	sc := scene.Find(c.Param("name"))
 	if sc == nil || sc.Interactive {
@@ -114,7 +115,7 @@ func (s *Server) stageFor(c *gin.Context) (*scene.Scene, *scene.Stage, error) {
 	if _, err := s.faultsFor(c); sc.Local && err != nil {
 		return nil, nil, err
 	}
-	stage := s.stage(c)
+	stage := s.newStage(c)
 	if why := sc.Obstacle(stage).EN; why != "" {
 		return nil, nil, httpio.BadRequest(errors.New(why), "")
 	}
@@ -125,8 +126,8 @@ func (s *Server) stageFor(c *gin.Context) (*scene.Scene, *scene.Stage, error) {
 	return sc, stage, nil
 }
 
-// stage returns the cluster as a request may use it.
-func (s *Server) stage(c *gin.Context) *scene.Stage {
+// newStage returns the cluster on which a scene plays, with the rights of the request's caller.
+func (s *Server) newStage(c *gin.Context) *scene.Stage {
 	faults, _ := s.faultsFor(c) // nil after an error
 	login := c.GetString(authorizationKey)
 	stage := &scene.Stage{Targets: s.targets, Faults: faults, Life: s.Life, Home: s.Settings.ID,
@@ -138,11 +139,11 @@ func (s *Server) stage(c *gin.Context) *scene.Stage {
 	return stage
 }
 
-// show sends a step. In a local cluster it then waits for PostNext. Elsewhere that request could reach another client
-// service, so the page sets the pace by itself.
-func (s *Server) show(ctx context.Context, stage *scene.Stage, steps chan<- scene.Step, step scene.Step) error {
+// showStep sends a step to the viewer. In a local cluster it then waits for PostNext. In other clusters that request
+// could reach another client service, so the page paces the steps by itself.
+func (s *Server) showStep(ctx context.Context, stage *scene.Stage, steps chan<- scene.Step, step scene.Step) error {
 	select {
-	case <-s.next: // left from an earlier step
+	case <-s.next: // drop a stale signal from an earlier step
 	default:
 	}
 	step.Waits = step.Waits && stage.Faults != nil
@@ -157,7 +158,7 @@ func (s *Server) show(ctx context.Context, stage *scene.Stage, steps chan<- scen
 	}
 }
 
-// PostNext continues the scene that waits.
+// PostNext continues a scene that is waiting for its viewer.
 func (s *Server) PostNext(c *gin.Context) error {
 	select {
 	case s.next <- struct{}{}:

@@ -26,7 +26,7 @@ import (
 	"paxos/paxos"
 )
 
-// Cluster is how a client service finds and reaches the other nodes.
+// Cluster holds the parts with which a client service finds and reaches the other nodes.
 type Cluster struct {
 	Gossip *gossip.Gossip
 	Hub    *transport.Hub
@@ -40,8 +40,8 @@ type Server struct {
 	source *observe.Source
 	feed   *observe.Feed
 
-	playing atomic.Pointer[performance] // nil between scenes
-	next    chan struct{}               // continues that scene
+	playing atomic.Pointer[sceneRun] // nil between scenes
+	next    chan struct{}            // continues that scene
 }
 
 // New returns a server. It does nothing until it gets a request.
@@ -49,7 +49,7 @@ func New(e *storeio.Endpoint, c Cluster) *Server {
 	s := &Server{Endpoint: e, Cluster: c, next: make(chan struct{}, 1)}
 	nodes := &http.Transport{DialContext: s.dial, DisableCompression: true, MaxIdleConnsPerHost: 4,
 		IdleConnTimeout: 10 * time.Second}
-	s.source = &observe.Source{Targets: s.targets, Platform: s.platform(), Place: s.place,
+	s.source = &observe.Source{Targets: s.targets, Platform: s.platform(), Place: s.describeDeployment,
 		HTTP:   &http.Client{Transport: c.Hub.Dialer.Bind(nodes), Timeout: time.Minute},
 		Timing: observe.Timing{Tick: e.Settings.Tick, Heartbeat: e.Settings.Heartbeat, Election: e.Settings.Election}}
 	s.feed = observe.NewFeed(s.source)
@@ -77,7 +77,7 @@ func (s *Server) dial(ctx context.Context, _, address string) (net.Conn, error) 
 	return nil, fmt.Errorf("no node has the address %s", address)
 }
 
-// targets lists the nodes that gossip knows, except former members, and the nodes that should run.
+// targets lists the nodes that gossip knows, except former members. It adds the nodes that should be running.
 func (s *Server) targets() (list []diagnose.Target) {
 	config := s.Configuration()
 	for _, m := range s.Gossip.Members() {
@@ -128,7 +128,7 @@ func kubectl(args string) string {
 // a StatefulSet, and is named after the set and its ordinal, which counts from 1.
 func startOnKubernetes(ids []paxos.NodeID, all []diagnose.Target) string {
 	if ids[0].Machine() == "" {
-		return kubectl("scale deployment" + words(ids) + " --replicas=1")
+		return kubectl("scale deployment" + processArgs(ids) + " --replicas=1")
 	}
 	set, replicas := "", 0
 	for _, t := range all {
@@ -143,26 +143,26 @@ func startOnKubernetes(ids []paxos.NodeID, all []diagnose.Target) string {
 	return kubectl(fmt.Sprintf("scale statefulset %s --replicas=%d", human.Quote(set), replicas))
 }
 
-// platform tells the diagnosis how the nodes are run.
-func (s *Server) platform() (on diagnose.Platform) {
-	on.Endpoints = []string{s.Settings.Advertise} // the page writes through its own client service
+// platform describes how the nodes are run, so that the diagnosis can suggest commands.
+func (s *Server) platform() (p diagnose.Platform) {
+	p.Endpoints = []string{s.Settings.Advertise} // the page writes through its own client service
 	switch {
 	case s.Faults != nil:
-		on.Local, on.State, on.Heal = true, s.processState, s.localCommand("heal", nil)
-		on.Start = func(state string, ids []paxos.NodeID) string {
+		p.Local, p.State, p.Heal = true, s.processState, s.localCommand("heal", nil)
+		p.Start = func(state string, ids []paxos.NodeID) string {
 			verbs := map[string]string{string(local.Paused): "resume", string(local.Stopped): "start"}
 			if verbs[state] == "" {
 				return ""
 			}
 			return s.localCommand(verbs[state], ids)
 		}
-		on.Restart = func(ids []paxos.NodeID) string {
+		p.Restart = func(ids []paxos.NodeID) string {
 			return s.localCommand("stop", ids) + " && " + s.localCommand("start", ids)
 		}
 	case onKubernetes():
-		on.Start = func(_ string, ids []paxos.NodeID) string { return startOnKubernetes(ids, s.targets()) }
+		p.Start = func(_ string, ids []paxos.NodeID) string { return startOnKubernetes(ids, s.targets()) }
 	}
-	return on
+	return p
 }
 
 func (s *Server) processState(id paxos.NodeID) string {
@@ -176,19 +176,19 @@ func (s *Server) localCommand(verb string, ids []paxos.NodeID) string {
 	if filepath.Base(s.Faults.Dir) != "paxos-data" {
 		verb += " --data " + human.Quote(s.Faults.Dir)
 	}
-	return "paxosctl local " + verb + words(ids)
+	return "paxosctl local " + verb + processArgs(ids)
 }
 
-// words returns the names of the nodes' processes for a command line, each after a space.
-func words(ids []paxos.NodeID) (text string) {
+// processArgs returns the names of the nodes' processes for a command line, each after a space.
+func processArgs(ids []paxos.NodeID) (text string) {
 	for _, id := range ids {
 		text += " " + human.Quote(string(local.ProcessOf(id)))
 	}
 	return text
 }
 
-// place says where the page is served, and which faults are on.
-type place struct {
+// deployment describes where the page is served, and which faults are active. It is the feed's field "place".
+type deployment struct {
 	Node     paxos.NodeID  `json:"node"`
 	Platform string        `json:"platform"` // "local", "kubernetes" or "other"
 	Faults   []local.Fault `json:"faults"`
@@ -197,8 +197,9 @@ type place struct {
 	Services map[paxos.NodeID]string `json:"services"`
 }
 
-func (s *Server) place() any {
-	p := place{Node: s.Settings.ID, Platform: "other", Faults: []local.Fault{}, Services: map[paxos.NodeID]string{}}
+func (s *Server) describeDeployment() any {
+	p := deployment{Node: s.Settings.ID, Platform: "other", Faults: []local.Fault{},
+		Services: map[paxos.NodeID]string{}}
 	for _, m := range s.Gossip.Members() {
 		if m.Role == paxos.ClientRole && m.State == gossip.Alive {
 			p.Services[m.ID] = m.REST

@@ -19,27 +19,28 @@ import (
 	"paxos/internal/store/storeio"
 )
 
-// handRequest is a request that the scene "you" may send to a node.
-type handRequest struct{ method, path string }
+// manualRequest is a move in the interactive scene "you", in which the viewer acts as a proposer.
+type manualRequest struct{ method, path string }
 
-// handRequests has a short hold, which the page renews. So the cluster recovers soon if the browser dies.
-var handRequests = map[string]handRequest{
+// manualRequests lists the allowed moves. The hold is short and the page renews it, so the cluster recovers soon if the
+// browser dies.
+var manualRequests = map[string]manualRequest{
 	"hold":    {http.MethodPost, "/hold?for=90s"},
 	"release": {http.MethodDelete, "/hold"},
 	"prepare": {http.MethodPost, "/prepare"},
 	"accept":  {http.MethodPost, "/accept"},
 }
 
-// handAnswer has a node's answer, and the command line that sends the same request.
-type handAnswer struct {
+// manualAnswer has a node's answer, and the command line that sends the same request.
+type manualAnswer struct {
 	Command string          `json:"command"`
 	Status  int             `json:"status"`
 	Answer  json.RawMessage `json:"answer"`
 }
 
-// PostHand passes a move of the scene "you" on to a node, because a browser can often reach only the client services.
+// PostHand forwards a manualRequest to a node, because a browser can often reach only the client services.
 func (s *Server) PostHand(c *gin.Context) error {
-	move, known := handRequests[c.Param("message")]
+	move, known := manualRequests[c.Param("message")]
 	if !known {
 		return httpio.BadRequest(fmt.Errorf("%.40q is not hold, release, prepare or accept", c.Param("message")), "")
 	}
@@ -67,45 +68,45 @@ func (s *Server) PostHand(c *gin.Context) error {
 }
 
 // checkMove refuses a move that would disturb a scene, and a hold that would stall a change of members.
-func (s *Server) checkMove(ctx context.Context, move handRequest) error {
+func (s *Server) checkMove(ctx context.Context, move manualRequest) error {
 	if s.awaitCleanup(ctx); s.playing.Load() != nil {
-		return scenePlaying()
+		return newScenePlayingError()
 	}
-	if move == handRequests["hold"] && !s.Configuration().Complete() {
+	if move == manualRequests["hold"] && !s.Configuration().Complete() {
 		return httpbase.NewProblem("change-under-way", http.StatusConflict, "the members are changing",
 			"try again when paxosctl member list shows that the change is complete")
 	}
 	return nil
 }
 
-// handSender is the way to one node.
-type handSender struct {
+// manualSender sends manual requests to one node.
+type manualSender struct {
 	http *http.Client
-	base string // of its URLs
-	curl string // the beginning of a command line
+	base string // the scheme and address of the node's URLs
+	curl string // the start of the equivalent curl command
 }
 
-// senderFor returns the way to a node. With TLS only an operator may send a proposer's messages, and only a local
-// cluster has an operator's certificate at hand.
-func (s *Server) senderFor(c *gin.Context, t diagnose.Target) (handSender, error) {
+// senderFor returns a sender for a node. With TLS, only an operator may send a proposer's messages, and this server has
+// an operator's certificate only in a local cluster.
+func (s *Server) senderFor(c *gin.Context, t diagnose.Target) (manualSender, error) {
 	if !s.Settings.TLS.On() {
-		return handSender{s.source.HTTP, "http://" + t.Address, "curl -s"}, nil
+		return manualSender{s.source.HTTP, "http://" + t.Address, "curl -s"}, nil
 	}
 	faults, err := s.faultsFor(c)
 	if err != nil {
-		return handSender{}, err
+		return manualSender{}, err
 	}
 	cluster, err := faults.Cluster()
 	if err != nil {
-		return handSender{}, err
+		return manualSender{}, err
 	}
 	files, _ := cluster.TLS()
 	operator, err := cluster.NewHTTPClient()
-	return handSender{operator, "https://" + t.Address, fmt.Sprintf("curl -s --cacert %s --cert %s --key %s",
+	return manualSender{operator, "https://" + t.Address, fmt.Sprintf("curl -s --cacert %s --cert %s --key %s",
 		human.Quote(files.Authorities), human.Quote(files.Certificate), human.Quote(files.Key))}, err
 }
 
-func (h handSender) send(ctx context.Context, move handRequest, body []byte) (a handAnswer, err error) {
+func (h manualSender) send(ctx context.Context, move manualRequest, body []byte) (a manualAnswer, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 3*diagnose.AnswerTimeout) // an acceptor may wait twice for the others
 	defer cancel()
 	a.Command = fmt.Sprintf("%s -X %s %s", h.curl, move.method,
