@@ -20,7 +20,7 @@ const (
 )
 
 // examine adds diagnoses and samples to the feed until ctx ends.
-func (g *gathering) examine(ctx context.Context) {
+func (g *collector) examine(ctx context.Context) {
 	var before totals
 	for ctx.Err() == nil {
 		e := diagnose.Explain(g.status(ctx), g.Platform)
@@ -62,19 +62,19 @@ const (
 	readSeconds
 )
 
-// sums has the sum and the count of each of the histograms.
-type sums [len(histograms)]struct{ sum, count float64 }
+// histogramSums has the sum and the count of each of the histograms.
+type histogramSums [len(histograms)]struct{ sum, count float64 }
 
 // totals are the sums of all nodes at one time.
 type totals struct {
 	at    time.Time
-	nodes map[paxos.NodeID]sums
+	nodes map[paxos.NodeID]histogramSums
 }
 
 func (s *Source) totals(ctx context.Context) totals {
 	ctx, cancel := context.WithTimeout(ctx, quickTimeout)
 	defer cancel()
-	now := totals{at: time.Now(), nodes: map[paxos.NodeID]sums{}}
+	now := totals{at: time.Now(), nodes: map[paxos.NodeID]histogramSums{}}
 	var mu sync.Mutex
 	var asking sync.WaitGroup
 	for _, t := range s.Targets() {
@@ -94,11 +94,11 @@ func (s *Source) totals(ctx context.Context) totals {
 }
 
 // parseSums finds the histograms in Prometheus' text format. Each has a single series.
-func parseSums(text []byte) (found sums) {
+func parseSums(text []byte) (found histogramSums) {
 	value := func(name string) float64 {
 		_, rest, _ := bytes.Cut(text, []byte("\n"+name))
 		line, _, _ := bytes.Cut(rest, []byte("\n"))
-		n, _ := strconv.ParseFloat(string(line[bytes.LastIndexByte(line, ' ')+1:]), 64) // 0 at another role
+		n, _ := strconv.ParseFloat(string(line[bytes.LastIndexByte(line, ' ')+1:]), 64) // 0 if the metric is missing
 		return n
 	}
 	for i, name := range histograms {
@@ -109,28 +109,28 @@ func parseSums(text []byte) (found sums) {
 
 // since returns the sample between two totals. It leaves out nodes that were silent or have restarted.
 func (t totals) since(before totals) Sample {
-	var grown sums
+	var delta histogramSums
 	for id, now := range t.nodes {
 		old, known := before.nodes[id]
 		for i := range now {
 			if known && now[i].count > old[i].count && now[i].sum >= old[i].sum {
-				grown[i].sum += now[i].sum - old[i].sum
-				grown[i].count += now[i].count - old[i].count
+				delta[i].sum += now[i].sum - old[i].sum
+				delta[i].count += now[i].count - old[i].count
 			}
 		}
 	}
 	meanMillis := func(i int) *float64 {
-		if grown[i].count == 0 {
+		if delta[i].count == 0 {
 			return nil
 		}
-		return new(1000 * grown[i].sum / grown[i].count)
+		return new(1000 * delta[i].sum / delta[i].count)
 	}
 	seconds := t.at.Sub(before.at).Seconds()
 	return Sample{
 		Time:     t.at.UnixMilli(),
-		Commands: grown[slotCommands].sum / seconds,
-		Slots:    grown[slotCommands].count / seconds,
-		Reads:    grown[readSeconds].count / seconds,
+		Commands: delta[slotCommands].sum / seconds,
+		Slots:    delta[slotCommands].count / seconds,
+		Reads:    delta[readSeconds].count / seconds,
 		Choose:   meanMillis(phase2Seconds),
 		Sync:     meanMillis(syncSeconds),
 		Read:     meanMillis(readSeconds),

@@ -19,13 +19,13 @@ const (
 // ErrFull means that the feed has MaxSubscribers.
 var ErrFull = errors.New("too many subscribers")
 
-// Feed shares one gathering among its subscribers. It gathers only while it has one.
+// Feed shares one collector among its subscribers. The collector runs only while there is a subscriber.
 type Feed struct {
 	source *Source
 
 	mu          sync.Mutex
 	subscribers map[*Subscription]bool
-	stop        context.CancelFunc // ends the gathering
+	stop        context.CancelFunc // stops the collector
 	state       Update
 	number      uint64 // of the last change
 }
@@ -57,7 +57,7 @@ func (f *Feed) Subscribe() (*Subscription, error) {
 	if f.subscribers[s] = true; len(f.subscribers) == 1 {
 		ctx, stop := context.WithCancel(context.Background())
 		f.stop, f.state = stop, Update{}
-		go gather(ctx, f.source, f.publish)
+		go collect(ctx, f.source, f.publish)
 	}
 	return s, nil
 }
@@ -73,20 +73,21 @@ func (s *Subscription) Close() {
 	}
 }
 
-// publish applies a change, unless its gathering has ended, and passes it on. It never waits for a subscriber.
-func (f *Feed) publish(gathering context.Context, change Update) {
+// publish applies a change and sends it to the subscribers, unless ctx, the collector's context, has ended. It never
+// waits for a subscriber.
+func (f *Feed) publish(ctx context.Context, change Update) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if gathering.Err() != nil {
+	if ctx.Err() != nil {
 		return
 	}
 	f.state.apply(change)
 	changed := func() []byte { return nil }
 	if !change.empty() {
 		f.number++
-		changed = sync.OnceValue(func() []byte { return frame("change", f.number, change) })
+		changed = sync.OnceValue(func() []byte { return encodeEvent("change", f.number, change) })
 	}
-	snapshot := sync.OnceValue(func() []byte { return frame("snapshot", f.number, f.state) })
+	snapshot := sync.OnceValue(func() []byte { return encodeEvent("snapshot", f.number, f.state) })
 	for s := range f.subscribers {
 		switch {
 		case !s.synced:
@@ -112,7 +113,7 @@ func (s *Subscription) discard() {
 	}
 }
 
-func frame(name string, number uint64, u Update) []byte {
+func encodeEvent(name string, number uint64, u Update) []byte {
 	data, _ := json.Marshal(u) // every field can be encoded
 	return fmt.Appendf(nil, "event: %s\nid: %d\ndata: %s\n\n", name, number, data)
 }
@@ -132,8 +133,8 @@ func (u *Update) apply(change Update) {
 	if change.Place != nil {
 		u.Place = change.Place
 	}
-	u.Events = last(append(u.Events, change.Events...), keptEvents)
-	u.Samples = last(append(u.Samples, change.Samples...), keptSamples)
+	u.Events = lastN(append(u.Events, change.Events...), keptEvents)
+	u.Samples = lastN(append(u.Samples, change.Samples...), keptSamples)
 }
 
-func last[T any](list []T, n int) []T { return list[max(0, len(list)-n):] }
+func lastN[T any](list []T, n int) []T { return list[max(0, len(list)-n):] }

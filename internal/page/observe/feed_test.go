@@ -40,13 +40,13 @@ func (n *fakeNode) RoundTrip(r *http.Request) (*http.Response, error) {
 	return w.Result(), nil
 }
 
-func (n *fakeNode) do(f func()) { n.Lock(); defer n.Unlock(); f() }
+func (n *fakeNode) withLock(f func()) { n.Lock(); defer n.Unlock(); f() }
 
 // requestsDuring lets time pass, and returns how often the node was asked meanwhile.
 func (n *fakeNode) requestsDuring(d time.Duration) (requests int) {
-	n.do(func() { n.requests = 0 })
+	n.withLock(func() { n.requests = 0 })
 	<-time.After(d)
-	n.do(func() { requests = n.requests })
+	n.withLock(func() { requests = n.requests })
 	return requests
 }
 
@@ -70,12 +70,12 @@ func TestFeedGathersOnceForAllAndOnlyWhileSubscribed(t *testing.T) {
 			t.Errorf("%d requests before the first subscriber", got)
 		}
 		all := []*Subscription{subscribe(t, f)}
-		one := n.requestsDuring(time.Minute)
+		single := n.requestsDuring(time.Minute)
 		for len(all) < MaxSubscribers {
 			all = append(all, subscribe(t, f))
 		}
-		if many := n.requestsDuring(time.Minute); one == 0 || many > one+5 {
-			t.Errorf("%d requests for one subscriber, %d for many", one, many)
+		if many := n.requestsDuring(time.Minute); single == 0 || many > single+5 {
+			t.Errorf("%d requests for one subscriber, %d for many", single, many)
 		}
 		if _, err := f.Subscribe(); !errors.Is(err, ErrFull) {
 			t.Errorf("one subscriber too many: %v", err)
@@ -95,24 +95,24 @@ func TestFeedReadsARestartedNodeFromItsFirstEvent(t *testing.T) {
 		f, n := newFeed()
 		s := subscribe(t, f)
 		defer s.Close()
-		<-time.After(calmRound*4 + calmRound/4)
-		n.do(func() { n.start, n.last, n.since = "second", 0, nil })
-		<-time.After(2 * calmRound)
-		n.do(func() {
+		<-time.After(normalRound*4 + normalRound/4)
+		n.withLock(func() { n.start, n.last, n.since = "second", 0, nil })
+		<-time.After(2 * normalRound)
+		n.withLock(func() {
 			if got := fmt.Sprint(n.since); got != "[5 0 2]" {
-				t.Errorf("it was asked since %s", got)
+				t.Errorf("the values of the parameter since were %s", got)
 			}
 		})
 	})
 }
 
 func TestSampleLeavesOutARestartedNode(t *testing.T) {
-	of := func(sum, count int) sums {
+	sums := func(sum, count int) histogramSums {
 		return parseSums(fmt.Appendf(nil, "#\npaxos_slot_commands_sum{node=\"a b\"} %d\npaxos_slot_commands_count %d\n",
 			sum, count))
 	}
-	before := totals{time.Unix(0, 0), map[paxos.NodeID]sums{"a": of(100, 10), "b": of(500, 50)}}
-	now := totals{time.Unix(2, 0), map[paxos.NodeID]sums{"a": of(140, 14), "b": of(3, 3), "c": of(9, 9)}}
+	before := totals{time.Unix(0, 0), map[paxos.NodeID]histogramSums{"a": sums(100, 10), "b": sums(500, 50)}}
+	now := totals{time.Unix(2, 0), map[paxos.NodeID]histogramSums{"a": sums(140, 14), "b": sums(3, 3), "c": sums(9, 9)}}
 	if s := now.since(before); s.Commands != 20 || s.Slots != 2 || s.Sync != nil {
 		t.Errorf("got %+v", s)
 	}

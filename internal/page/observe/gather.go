@@ -17,72 +17,72 @@ import (
 	"paxos/paxos"
 )
 
-// A round asks every node once, and publishes one change. Rounds slow down while events are skipped, because a busy
-// cluster has no time to spare.
+// A round polls every node once, and publishes one change. Rounds slow down while events are skipped, so that polling
+// adds less load to a busy cluster.
 const (
-	calmRound      = 200 * time.Millisecond
+	normalRound    = 200 * time.Millisecond
 	busyRound      = 500 * time.Millisecond
-	eventsPerRound = 40 // of one node
+	eventsPerRound = 40 // the maximum from one node
 )
 
-// gathering is the state of one gathering, from the first subscriber to the last.
-type gathering struct {
+// collector polls the nodes, from the first subscription until the last one is closed.
+type collector struct {
 	*Source
 
 	mu      sync.Mutex
-	nodes   map[paxos.NodeID]*watched
+	nodes   map[paxos.NodeID]*watchedNode
 	pending Update
 
 	sentNodes []Node
 	sentPlace []byte
 }
 
-// watched is a node, and the position in its events.
-type watched struct {
+// watchedNode is a node's last known state, and the position reached in its events.
+type watchedNode struct {
 	Node
-	start  string // of its process; "" until it has answered
-	last   paxos.Number
-	asking bool
+	start     string // identifies the node's process; "" until it has answered
+	last      paxos.Number
+	isPolling bool
 }
 
-// gather publishes a change after each round, until ctx ends.
-func gather(ctx context.Context, source *Source, publish func(context.Context, Update)) {
+// collect publishes a change after each round, until ctx ends.
+func collect(ctx context.Context, source *Source, publish func(context.Context, Update)) {
 	defer source.HTTP.CloseIdleConnections()
-	g := &gathering{Source: source, nodes: map[paxos.NodeID]*watched{}}
+	g := &collector{Source: source, nodes: map[paxos.NodeID]*watchedNode{}}
 	var running sync.WaitGroup
 	defer running.Wait()
 	running.Go(func() { g.examine(ctx) })
-	for round := calmRound; ctx.Err() == nil; {
+	for round := normalRound; ctx.Err() == nil; {
 		targets := g.Targets()
 		for _, t := range targets {
-			if w := g.begin(t); w != nil {
+			if w := g.beginPoll(t); w != nil {
 				running.Go(func() { g.poll(ctx, t, w) })
 			}
 		}
 		sleep.For(ctx, round/2) // a slower answer becomes part of a later change
-		change := g.take(targets)
+		change := g.takeChange(targets)
 		publish(ctx, change)
-		if round = calmRound; change.Skipped != nil {
+		if round = normalRound; change.Skipped != nil {
 			round = busyRound
 		}
 		sleep.For(ctx, round/2)
 	}
 }
 
-// begin returns the record of a node that is to be asked, or nil if the previous question is still open.
-func (g *gathering) begin(t diagnose.Target) *watched {
+// beginPoll marks a node as being polled and returns its record, or returns nil if the previous poll is still running.
+func (g *collector) beginPoll(t diagnose.Target) *watchedNode {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	w := g.nodes[t.ID]
 	if w == nil {
-		w = &watched{Node: Node{ID: t.ID, Role: t.Role}}
+		w = &watchedNode{Node: Node{ID: t.ID, Role: t.Role}}
 		g.nodes[t.ID] = w
 	}
-	if w.asking {
+	if w.isPolling {
 		w.Away = cmp.Or(g.processState(t.ID), w.Away)
 		return nil
 	}
-	w.asking = true
+	w.isPolling = true
 	return w
 }
 
@@ -97,29 +97,29 @@ type nodeLog struct {
 	Skipped map[string]int `json:"skipped"`
 }
 
-// newest returns a node's state, and its newest events after a number.
-func (g *gathering) newest(ctx context.Context, t diagnose.Target, since paxos.Number) (log nodeLog, err error) {
+// fetchNewest returns a node's state, and its newest events after a number.
+func (g *collector) fetchNewest(ctx context.Context, t diagnose.Target, since paxos.Number) (log nodeLog, err error) {
 	err = g.getJSON(ctx, t, fmt.Sprintf("/view-logs?newest&since=%d&limit=%d", since, eventsPerRound), &log)
 	return log, err
 }
 
 // poll asks a node for its state and its new events.
-func (g *gathering) poll(ctx context.Context, t diagnose.Target, w *watched) {
-	log, err := g.newest(ctx, t, w.last)
+func (g *collector) poll(ctx context.Context, t diagnose.Target, w *watchedNode) {
+	log, err := g.fetchNewest(ctx, t, w.last)
 	if err == nil && log.Start != w.start && w.last > 0 { // it has restarted, and counts from 1 again
-		log, err = g.newest(ctx, t, 0)
+		log, err = g.fetchNewest(ctx, t, 0)
 	}
 	if err == nil && log.Node != t.ID {
 		err = fmt.Errorf("%s answers at its address", log.Node)
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	w.asking = false
+	w.isPolling = false
 	if err != nil {
 		w.Away = cmp.Or(g.processState(t.ID), err.Error())
 		return
 	}
-	if w.start != "" { // the first answer skips the past
+	if w.start != "" { // older events in the first answer do not count as skipped
 		for kind, n := range log.Skipped {
 			g.pending.skip(t.ID, kind, n)
 		}
@@ -131,7 +131,7 @@ func (g *gathering) poll(ctx context.Context, t diagnose.Target, w *watched) {
 
 // NodeOf returns the state in a node's /view-logs.
 func NodeOf(t diagnose.Target, log client.Log) Node {
-	state, _ := api.DecodeRoleState(log.State) // what cannot be read stays zero
+	state, _ := api.DecodeRoleState(log.State) // fields that cannot be decoded stay zero
 	return nodeOf(t, state, Timing{})
 }
 
@@ -154,8 +154,8 @@ func nodeOf(t diagnose.Target, s api.RoleState, timing Timing) Node {
 	return n
 }
 
-// take returns what has changed since the last call.
-func (g *gathering) take(targets []diagnose.Target) Update {
+// takeChange returns the changes since the last call.
+func (g *collector) takeChange(targets []diagnose.Target) Update {
 	place := g.Place()
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -18,7 +18,7 @@ import (
 	"paxos/paxos"
 )
 
-// maxAnswerBytes limits what is read of a node's answer.
+// maxAnswerBytes limits the size of a node's answer.
 const maxAnswerBytes = 4 << 20
 
 // Source says which nodes there are, and how to reach them.
@@ -73,7 +73,7 @@ func (s *Source) processState(id paxos.NodeID) string {
 	return s.Platform.State(id)
 }
 
-// quickTimeout limits the wait for one node when a user waits for all.
+// quickTimeout limits the wait for one node, while a user waits for the answers of all nodes.
 const quickTimeout = 700 * time.Millisecond
 
 // askAll returns the answers of the nodes that have one of the roles, in their order. It omits silent nodes.
@@ -122,7 +122,7 @@ func (s *Source) Story(ctx context.Context, slot paxos.Slot) []api.Event {
 	for _, log := range askAll[client.Log](ctx, s, fmt.Sprintf("/view-logs?slot=%d&limit=40", slot),
 		paxos.ProposerRole, paxos.AcceptorRole, paxos.LearnerRole, paxos.ClientRole) {
 		if log.Role == paxos.ProposerRole {
-			events = append(events, s.proposal(ctx, log)...)
+			events = append(events, s.findPropose(ctx, log)...)
 		}
 		events = append(events, log.Events...)
 	}
@@ -130,8 +130,8 @@ func (s *Source) Story(ctx context.Context, slot paxos.Slot) []api.Event {
 	return events
 }
 
-// proposal returns the Propose that a leader received just before it first sent an Accept of the log, if there is one.
-func (s *Source) proposal(ctx context.Context, log *client.Log) []api.Event {
+// findPropose returns the Propose event that directly precedes the first event of log, if that is a leader's Accept.
+func (s *Source) findPropose(ctx context.Context, log *client.Log) []api.Event {
 	targets := s.Targets()
 	at := slices.IndexFunc(targets, func(t diagnose.Target) bool { return t.ID == log.Node })
 	if at < 0 || len(log.Events) == 0 || log.Events[0].Kind != "accept" || log.Events[0].Number < 2 {

@@ -69,7 +69,7 @@ type Sample struct {
 	Read     *float64 `json:"read_ms"`
 }
 
-// Label names the value of a vote.
+// Label is a short description of the value in a vote.
 type Label struct {
 	Slot   paxos.Slot `json:"slot"`
 	Ballot string     `json:"ballot"`
@@ -78,7 +78,7 @@ type Label struct {
 	Key   []byte `json:"key_base64,omitempty"`
 	End   []byte `json:"end_base64,omitempty"`
 	Value []byte `json:"value_base64,omitempty"`
-	Cut   bool   `json:"cut,omitempty"`  // Value is only the beginning
+	Cut   bool   `json:"cut,omitempty"`  // Value is truncated
 	More  int    `json:"more,omitempty"` // further commands in the slot
 }
 
