@@ -11,6 +11,7 @@ var chooseScene = &Scene{
 	script:    choose,
 }
 
+// choose is the script of chooseScene. It forces an election to show phase 1, and then writes two values.
 func choose(p *play) {
 	old := p.leader
 	p.say(text("%s leads, so it finished phase 1 long ago. To see both phases, we make it give up, and watch its "+
@@ -35,7 +36,7 @@ func choose(p *play) {
 	p.check(len(p.seen.slot(first).kind("chosen").ballot(elected.Ballot)) > 0, "the leader changed meanwhile")
 	p.say(text("Phase 2: %s sent Accept for “red” in slot %d. Once %d acceptors had it on disk, it was chosen.",
 		"Fase 2: %s enviou Accept com “red” no slot %d. Quando %d acceptors o tinham em disco, foi escolhido.",
-		elected.Node, first, p.quorum()), p.written(first))
+		elected.Node, first, p.quorum()), p.writeEvents(first))
 	p.ask(text("Now we write “blue”. Must the leader send Prepare again?",
 		"Agora escrevemos “blue”. O líder precisa enviar Prepare de novo?"), 1,
 		text("Yes, once for each slot", "Sim, uma vez por slot"),
@@ -46,6 +47,6 @@ func choose(p *play) {
 	p.check(len(p.seen.kind("campaign", "prepare")) == 0, "there was a phase 1 before the second value")
 	p.say(text("“blue” was chosen in slot %d without a Prepare. That is Multi-Paxos: one round trip for each write.",
 		"“blue” foi escolhido no slot %d sem Prepare. Isso é Multi-Paxos: uma ida e volta por escrita.", second),
-		p.written(second))
+		p.writeEvents(second))
 	p.restart()
 }

@@ -18,6 +18,7 @@ var counterScene = &Scene{
 	script: counter,
 }
 
+// counter is the script of counterScene. It increments a key three times, and then resends the last increment.
 func counter(p *play) {
 	const visits = 3
 	visit := func(n, through int) paxos.Slot {
@@ -58,20 +59,20 @@ func counter(p *play) {
 		text("%d", "%d", visits), text("%d", "%d", visits+1), text("It depends on the learner", "Depende do learner"))
 
 	p.mark()
-	again := visit(visits-1, visits)
-	copied := p.lastAnswered(p.services[visits%len(p.services)])
-	p.awaitApplied(copied, p.learners)
-	p.check(again == slots[visits-1], "the copy was answered with slot %d", again)
+	resentSlot := visit(visits-1, visits)
+	copySlot := p.lastAnswered(p.services[visits%len(p.services)])
+	p.awaitApplied(copySlot, p.learners)
+	p.check(resentSlot == slots[visits-1], "the copy was answered with slot %d", resentSlot)
 	p.checkLearners("visits", fmt.Sprint(visits))
 	p.say(text("Still %d. The copy got a slot too, but it carries the same id as the first request, its idempotency "+
 		"key. So each learner skipped it, and repeated the answer of slot %d.",
 		"Ainda %d. A cópia também ganhou um slot, mas leva o mesmo id do primeiro pedido, a sua chave de "+
-			"idempotência. Por isso cada learner a ignorou e repetiu a resposta do slot %d.", visits, again),
-		p.written(copied))
+			"idempotência. Por isso cada learner a ignorou e repetiu a resposta do slot %d.", visits, resentSlot),
+		p.writeEvents(copySlot))
 }
 
-// lastAnswered returns the slot whose result a client service has just received. The answer to a copy does not tell it,
-// because it repeats the slot of the original.
+// lastAnswered returns the slot whose result a client service has just received. It looks in the events, because the
+// answer to a resent command names the slot of the original.
 func (p *play) lastAnswered(service paxos.NodeID) paxos.Slot {
 	notify := p.awaitEvent("the copy was answered", func() events { return p.seen.kind("notify").peer(service) })
 	applied := p.seen.kind("applied").at(notify.Node)

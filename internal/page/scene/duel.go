@@ -20,15 +20,16 @@ var duelScene = &Scene{
 	script:    duel,
 }
 
-// maxTries limits the tries at two refused Accepts in a row, and at a clear election. Both depend on a race.
+// maxTries limits the attempts to get two refused Accepts in a row, and to get a clear election. Both depend on a race.
 const maxTries = 60
 
+// duel is the script of duelScene. Two rival proposers outbid each other, and then a random backoff decides.
 func duel(p *play) {
-	p.leadAway() // the scene pauses both rivals
+	p.moveLeaderAway() // the scene pauses both rivals
 	if p.err != nil {
 		return
 	}
-	rivals := []paxos.NodeID{p.leader, apart(p.followers, p.services[0])[0]}
+	rivals := []paxos.NodeID{p.leader, inOtherProcesses(p.followers, p.services[0])[0]}
 	p.hold(except(p.followers, rivals...)...)
 	p.say(text("Duels are rare, so we arrange one between %s. Whenever one has its promises, we pause it before its "+
 		"Accept, and tell the other to campaign without waiting.",
@@ -38,7 +39,7 @@ func duel(p *play) {
 		"Os dois alcançam um quórum. Um vai propor “tea”, e depois o outro, “milk”. Qual valor será escolhido?"), 2,
 		text("“tea”", "“tea”"), text("“milk”", "“milk”"), text("Neither", "Nenhum"))
 
-	for _, b := range p.playBouts(rivals) {
+	for _, b := range p.playRounds(rivals) {
 		p.show(b.outbid)
 		p.show(b.refused)
 	}
@@ -49,74 +50,74 @@ func duel(p *play) {
 	p.say(text("Nobody interrupts phase 2 now, so the next value, “green”, is chosen in slot %d. A duel delays the "+
 		"decision, but never makes it wrong.",
 		"Agora ninguém interrompe a fase 2, e o próximo valor, “green”, é escolhido no slot %d. Um duelo adia a "+
-			"decisão, mas nunca a torna errada.", slot), p.written(slot))
+			"decisão, mas nunca a torna errada.", slot), p.writeEvents(slot))
 	p.restart()
 }
 
-// bout is one exchange of a duel: a rival outbids the leader, and the acceptors refuse the leader's Accept.
-type bout struct {
+// duelRound is one exchange of a duel: a rival outbids the leader, and the acceptors refuse the leader's Accept.
+type duelRound struct {
 	outbid, refused Step
 	winner          string // the rival's ballot
 }
 
-// boutScript has what differs between the bouts: the leader's value, and the end of the last sentence.
-type boutScript struct {
+// roundScript holds the parts that differ between rounds: the leader's value, and the end of the last sentence.
+type roundScript struct {
 	value  string
 	ending Text
 }
 
-// boutScripts avoids the values of other scenes, which the log may still show as chosen.
-var boutScripts = []boutScript{
+// roundScripts avoids the values of other scenes, which the log may still show as chosen.
+var roundScripts = []roundScript{
 	{"tea", text("Only a higher ballot can help.", "Só um ballot maior resolve.")},
 	{"milk", text("Neither value has a vote, and this could go on forever.",
 		"Nenhum dos valores tem voto, e isso poderia durar para sempre.")},
 }
 
-// playBouts returns two bouts in a row, one lost by each rival.
-func (p *play) playBouts(rivals []paxos.NodeID) (bouts []bout) {
-	for try := 0; len(bouts) < len(boutScripts) && p.err == nil; try++ {
+// playRounds returns two rounds in a row, one lost by each rival.
+func (p *play) playRounds(rivals []paxos.NodeID) (rounds []duelRound) {
+	for try := 0; len(rounds) < len(roundScripts) && p.err == nil; try++ {
 		p.check(try < maxTries, "the leader stepped down each time before the value reached it")
-		p.settle(stepTimeout)
-		if len(bouts) > 0 && bouts[0].winner != p.ballot.String() {
-			bouts = nil
+		p.awaitHealthy(stepTimeout)
+		if len(rounds) > 0 && rounds[0].winner != p.ballot.String() {
+			rounds = nil
 		}
-		b, ok := p.playBout(except(rivals, p.leader)[0], boutScripts[len(bouts)])
-		// Votes for another user's write would blur the picture, but a busy cluster has no bout without them.
-		if isQuiet := len(p.seen.kind("accepted")) == 0; ok && (isQuiet || try >= 2*attempts) {
-			bouts = append(bouts, b)
+		b, ok := p.playRound(except(rivals, p.leader)[0], roundScripts[len(rounds)])
+		// Votes for another user's write would confuse the viewer, but in a busy cluster every round has some.
+		if isQuiet := len(p.seen.kind("accepted")) == 0; ok && (isQuiet || try >= 2*maxAttempts) {
+			rounds = append(rounds, b)
 		} else {
-			bouts = nil
+			rounds = nil
 		}
 	}
-	return bouts
+	return rounds
 }
 
-// playBout pauses the leader while the rival outbids it, and then lets it propose a value. It reports false if the
+// playRound pauses the leader while the rival outbids it, and then lets it propose a value. It reports false if the
 // acceptors saw no Accept, usually because the answer to a heartbeat deposed the leader first.
-func (p *play) playBout(rival paxos.NodeID, script boutScript) (b bout, ok bool) {
-	p.votes = nil // or the picture would show the slot that was chosen before the duel
-	old, voters := p.ballot.String(), apart(p.acceptors, p.leader)
+func (p *play) playRound(rival paxos.NodeID, script roundScript) (b duelRound, ok bool) {
+	p.votes = nil // hide the slot that was chosen before the duel
+	old, voters := p.ballot.String(), inOtherProcesses(p.acceptors, p.leader)
 	defer p.heal(local.Pause, local.Cut)
 	if own := except(p.acceptors, voters...); len(own) > 0 {
-		p.inject(local.Cut, one(p.leader), own...) // a paused machine's acceptor misses the Prepare, and would vote
+		p.inject(local.Cut, listOf(p.leader), own...) // else its own acceptor misses the Prepare, and votes
 	}
 	if p.err != nil {
 		return b, false
 	}
 	proposal, err := openProposal(p.ctx, p.Faults, p.leader, script.value)
-	if p.must(err); err != nil {
+	if p.noteError(err); err != nil {
 		return b, false
 	}
 	defer proposal.close()
 
-	p.inject(local.Pause, one(p.leader))
+	p.inject(local.Pause, listOf(p.leader))
 	elected, ok := p.outbid(rival, voters)
 	if !ok {
 		return b, false
 	}
 	b.winner = elected.Ballot
-	b.outbid = p.report(text("%s has promises for ballot %s. But before it sends Accept, %s outbids it: the acceptors "+
-		"promise ballot %s.",
+	b.outbid = p.buildStep(text("%s has promises for ballot %s. But before it sends Accept, %s outbids it: "+
+		"the acceptors promise ballot %s.",
 		"%s tem promessas para o ballot %s. Mas antes que envie Accept, %s cobre o lance: os acceptors prometem o "+
 			"ballot %s.", p.leader, old, rival, elected.Ballot), p.seen.phase1(elected.Ballot))
 
@@ -128,7 +129,7 @@ func (p *play) playBout(rival paxos.NodeID, script boutScript) (b bout, ok bool)
 	}
 	slot := refusals.kind("accept").first().Slot
 	p.label(slot, old, script.value)
-	b.refused = p.report(text("%s wakes up, believes that it still leads, and sends Accept for “%s” in slot %d. "+
+	b.refused = p.buildStep(text("%s wakes up, believes that it still leads, and sends Accept for “%s” in slot %d. "+
 		"Too late: the acceptors refuse ballot %s. "+script.ending.EN,
 		"%s acorda, acha que ainda lidera e envia Accept com “%s” no slot %d. Tarde demais: os acceptors recusam o "+
 			"ballot %s. "+script.ending.PT, p.leader, script.value, slot, old), refusals)
@@ -139,7 +140,7 @@ func (p *play) playBout(rival paxos.NodeID, script boutScript) (b bout, ok bool)
 // so that none can vote under the leader's ballot any more.
 func (p *play) outbid(rival paxos.NodeID, voters []paxos.NodeID) (elected client.Event, ok bool) {
 	if p.err == nil {
-		p.must(p.Faults.Post(p.ctx, rival, "/handover", paxos.Handover{Ballot: p.ballot}, nil))
+		p.noteError(p.Faults.Post(p.ctx, rival, "/handover", paxos.Handover{Ballot: p.ballot}, nil))
 	}
 	ok = p.until(settleTimeout, func() bool {
 		p.collect()
@@ -186,5 +187,5 @@ func (p *play) electByChance(rivals []paxos.NodeID) {
 		"still no leader. %s wins with ballot %s, and its rival keeps quiet.",
 		"Fazemos os dois recomeçarem pela sua própria regra: esperar um tempo aleatório (%s) e só se candidatar se "+
 			"ainda não houver líder. %s vence com o ballot %s, e o rival fica quieto.",
-		waits(backoffs), elected.Node, elected.Ballot), backoffs, p.seen.phase1(elected.Ballot))
+		describeBackoffs(backoffs), elected.Node, elected.Ballot), backoffs, p.seen.phase1(elected.Ballot))
 }

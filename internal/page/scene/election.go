@@ -21,11 +21,12 @@ var electionScene = &Scene{
 	script:    election,
 }
 
-// attempts is how often a scene tries to get a write to a leader that is cut off, before that leader steps down.
-const attempts = 5
+// maxAttempts is how often a scene tries to get a write to a leader that is cut off, before that leader steps down.
+const maxAttempts = 5
 
+// election is the script of electionScene. The leader dies in the middle of a write, which its successor finishes.
 func election(p *play) {
-	p.leadAway()
+	p.moveLeaderAway()
 	for _, id := range p.acceptors {
 		state, _ := p.state(id)
 		p.check(state.Led == p.ballot, "%s does not hear the leader", id)
@@ -41,12 +42,12 @@ func election(p *play) {
 		text("Discard it", "Descartá-lo"), text("Propose it again", "Propô-lo de novo"),
 		text("Wait for the old leader", "Esperar pelo líder antigo"))
 
-	voter, slot := p.acceptors[0], paxos.Slot(0) // on machines, the voter is at home
+	voter, slot := p.acceptors[0], paxos.Slot(0) // on a cluster of machines, this acceptor is in Stage.Home's process
 	for try := 0; slot == 0 && p.err == nil; try++ {
-		p.check(try < attempts, "the leader stepped down each time before the write reached it")
+		p.check(try < maxAttempts, "the leader stepped down each time before the write reached it")
 		p.restart()
-		p.leadAway()
-		slot = p.dieHalfway(voter)
+		p.moveLeaderAway()
+		slot = p.killLeaderMidWrite(voter)
 	}
 	old, elected := p.ballot.String(), p.seen.kind("elected").first()
 	p.label(slot, old, "red")
@@ -62,7 +63,7 @@ func election(p *play) {
 		"campaign together. %s won, with the higher ballot %s.",
 		"Os heartbeats pararam. Um proposer que nota isso espera um tempo aleatório (%s), para que raramente se "+
 			"candidatem juntos. %s venceu, com o ballot maior %s.",
-		waits(backoffs), elected.Node, elected.Ballot),
+		describeBackoffs(backoffs), elected.Node, elected.Ballot),
 		backoffs, p.seen.phase1(elected.Ballot))
 
 	finished := p.seen.slot(slot).where(func(e client.Event) bool { return e.Ballot != old })
@@ -74,29 +75,29 @@ func election(p *play) {
 	p.restart()
 }
 
-// dieHalfway kills the leader while only the voter has its last value. It returns the slot in which that value was
-// then chosen, or 0 if the write came too late.
-func (p *play) dieHalfway(voter paxos.NodeID) paxos.Slot {
-	if spare := apart(p.acceptors, p.leader)[p.quorum():]; len(spare) > 0 {
+// killLeaderMidWrite kills the leader while only the voter has accepted its last value. It returns the slot in which
+// that value was then chosen, or 0 if the write came too late.
+func (p *play) killLeaderMidWrite(voter paxos.NodeID) paxos.Slot {
+	if spare := inOtherProcesses(p.acceptors, p.leader)[p.quorum():]; len(spare) > 0 {
 		p.inject(local.Cut, spare, p.followers...) // so that the next quorum includes the voter
 	}
-	p.inject(local.Cut, one(p.leader), except(p.acceptors, voter)...)
-	write := p.try(p.services[0], "half-done", "red", stepTimeout)
+	p.inject(local.Cut, listOf(p.leader), except(p.acceptors, voter)...)
+	write := p.startWrite(p.services[0], "half-done", "red", stepTimeout)
 	votes := func() events { return p.seen.kind("accepted").at(voter).ballot(p.ballot.String()) }
 	p.until(time.Second, func() bool { p.collect(); return len(votes()) > 0 })
-	p.inject(local.Pause, one(p.leader)) // a killed process would close its port, and shorten the timeouts
+	p.inject(local.Pause, listOf(p.leader)) // a killed process would close its port, and shorten the timeouts
 	result := <-write
-	p.inject(local.Kill, one(p.leader))
+	p.inject(local.Kill, listOf(p.leader))
 	if result.err != nil || len(votes().slot(result.Slot)) == 0 {
 		return 0
 	}
-	p.awaitApplied(result.Slot, apart(p.learners, p.leader))
+	p.awaitApplied(result.Slot, inOtherProcesses(p.learners, p.leader))
 	p.awaitEvent("a proposer was elected", func() events { return p.seen.kind("elected") })
 	return result.Slot
 }
 
-// waits describes backoff events.
-func waits(backoffs events) (list []string) {
+// describeBackoffs describes backoff events.
+func describeBackoffs(backoffs events) (list []string) {
 	for _, id := range backoffs.nodes() {
 		list = append(list, fmt.Sprintf("%s %d ms", id, backoffs.at(id).first().Count))
 	}

@@ -10,10 +10,11 @@ import (
 	"paxos/paxos"
 )
 
-// holds has the proposers that a scene keeps from leading. Unlike a fault, a hold stops no process, and works on any
+// holds tracks the proposers that a scene keeps from leading. Unlike a fault, a hold stops no process, and works on any
 // platform.
 type holds struct {
-	mu   sync.Mutex
+	mu sync.Mutex
+	// send has a function for each held proposer, which sets the length of its hold. A length of 0 releases it.
 	send map[paxos.NodeID]func(ctx context.Context, length time.Duration) error
 }
 
@@ -58,7 +59,7 @@ func (p *play) hold(ids ...paxos.NodeID) {
 			defer cancel()
 			return c.Hold(ctx, address, length)
 		}
-		p.must(p.holds.send[id](p.ctx, faultTTL))
+		p.noteError(p.holds.send[id](p.ctx, faultTTL))
 	}
 }
 
@@ -70,14 +71,14 @@ func (p *play) release(ids ...paxos.NodeID) {
 		if p.err != nil {
 			return
 		}
-		if p.must(p.holds.send[id](p.ctx, 0)); p.err == nil {
+		if p.noteError(p.holds.send[id](p.ctx, 0)); p.err == nil {
 			delete(p.holds.send, id)
 		}
 	}
 }
 
-// leadAt makes one of the proposers the leader, unless one of them is.
-func (p *play) leadAt(proposers ...paxos.NodeID) {
+// moveLeaderTo makes one of the given proposers the leader, unless one of them already leads.
+func (p *play) moveLeaderTo(proposers ...paxos.NodeID) {
 	if p.err != nil || slices.Contains(proposers, p.leader) {
 		return
 	}
@@ -87,12 +88,14 @@ func (p *play) leadAt(proposers ...paxos.NodeID) {
 	p.restart()
 }
 
-// leadAtHome moves the leadership to the machine of the first client service, if the cluster has machines.
-func (p *play) leadAtHome() {
+// moveLeaderHome moves the leadership to the machine of the first client service, if the cluster has machines.
+func (p *play) moveLeaderHome() {
 	if proposer := p.services[0].Neighbour(paxos.ProposerRole); proposer != "" {
-		p.leadAt(proposer)
+		p.moveLeaderTo(proposer)
 	}
 }
 
-// leadAway moves the leadership off the machine of the first client service, so that a scene may kill the leader.
-func (p *play) leadAway() { p.leadAt(apart(append(one(p.leader), p.followers...), p.services[0])...) }
+// moveLeaderAway moves the leadership off the machine of the first client service, so that a scene may kill the leader.
+func (p *play) moveLeaderAway() {
+	p.moveLeaderTo(inOtherProcesses(append(listOf(p.leader), p.followers...), p.services[0])...)
+}

@@ -20,6 +20,7 @@ var lostDiskScene = &Scene{
 	script:    lostDisk,
 }
 
+// lostDisk is the script of lostDiskScene. It empties an acceptor's disk, and shows how the cluster admits it again.
 func lostDisk(p *play) {
 	victim, service := p.acceptors[len(p.acceptors)-1], p.services[0]
 	before, _ := p.state(victim)
@@ -28,11 +29,11 @@ func lostDisk(p *play) {
 		text("Yes, it is still a member", "Sim, ele continua membro"),
 		text("No, it has forgotten its promises", "Não, ele esqueceu as suas promessas"))
 
-	p.settle(stepTimeout)
-	p.leadAtHome()
-	p.inject(local.LostDisk, one(victim))
+	p.awaitHealthy(stepTimeout)
+	p.moveLeaderHome()
+	p.inject(local.LostDisk, listOf(victim))
 	p.mark()
-	p.votes = nil // the victim has lost its own
+	p.votes = nil // the victim has lost its votes
 	slot := p.put(service, "without", "red", p.learners)
 	voters := p.seen.slot(slot).kind("accepted").nodes()
 	p.examine()
@@ -45,12 +46,12 @@ func lostDisk(p *play) {
 		victim, voters, slot),
 		p.seen.slot(slot))
 
-	p.heal(local.LostDisk) // no mark: the cluster may have healed itself while the viewer was reading
+	p.heal(local.LostDisk) // keep the events: the cluster may have healed while the viewer was reading
 	configured := p.awaitEvent("the members changed", func() events {
-		// A node that starts also reports the old configuration, with that one's slot.
+		// A node that starts also reports the old configuration, so look for a higher number.
 		return p.seen.kind("configured").where(func(e client.Event) bool { return e.Count > int(p.config.Number) })
 	})
-	p.settle(stepTimeout)
+	p.awaitHealthy(stepTimeout)
 	after, _ := p.state(victim)
 	p.check(after.Store != before.Store, "%s has the id of its old disk", victim)
 	slot = p.put(service, "healed", "blue", p.learners)

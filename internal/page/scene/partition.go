@@ -22,10 +22,11 @@ var partitionScene = &Scene{
 	script:    partition,
 }
 
+// partition is the script of partitionScene. It cuts the leader off with a minority, and writes on both sides.
 func partition(p *play) {
-	if len(p.acceptors) == 3 && p.leader.Machine() == "" { // with five, the minority has more than one vote
+	if len(p.acceptors) == 3 && p.leader.Machine() == "" { // add two acceptors, so that a minority has two
 		p.inject(local.Guests, []paxos.NodeID{"acceptor4", "acceptor5"})
-		p.settle(stepTimeout)
+		p.awaitHealthy(stepTimeout)
 	}
 	p.check(len(p.learners) > 1 && len(p.services) > 1, "this scene needs two learners and two client services")
 	p.openSessions()
@@ -39,7 +40,7 @@ func partition(p *play) {
 	var minority []paxos.NodeID
 	slot := paxos.Slot(0)
 	for try := 0; slot == 0 && p.err == nil; try++ {
-		p.check(try < attempts, "the leader stepped down each time before the write reached it")
+		p.check(try < maxAttempts, "the leader stepped down each time before the write reached it")
 		p.restart()
 		minority = p.minority()
 		slot = p.writeInMinority(minority)
@@ -51,7 +52,7 @@ func partition(p *play) {
 	p.label(slot, old, "red")
 	p.say(text("Only %s accepted “red” in slot %d, which chooses nothing. The user got 504, unknown, and %s stepped "+
 		"down.", "Só há voto de %s para “red” no slot %d, o que não escolhe nada. O usuário recebeu 504, "+
-		"desconhecido, e %s renunciou.", within(p.acceptors, minority), slot, p.leader),
+		"desconhecido, e %s renunciou.", intersect(p.acceptors, minority), slot, p.leader),
 		p.seen.slot(slot).ballot(old), p.seen.kind("stepped-down").at(p.leader))
 
 	elected := p.awaitEvent("the majority elected a leader", func() events { return p.seen.kind("elected") })
@@ -66,7 +67,7 @@ func partition(p *play) {
 		"Os dois lados têm agora valores diferentes no slot %d. Qual fica quando a rede voltar?", slot), 1,
 		text("The minority's, which came first", "O da minoria, que veio primeiro"),
 		text("The majority's", "O da maioria"), text("Both", "Os dois"))
-	p.reunite(slot, old, within(p.learners, minority)[0])
+	p.healPartition(slot, old, intersect(p.learners, minority)[0])
 }
 
 // openSessions sends a write that changes nothing through each client service. A service's first write opens a session,
@@ -80,8 +81,8 @@ func (p *play) openSessions() {
 	}
 }
 
-// reunite heals the cut, and shows that a learner of the minority does not apply the value of the old ballot.
-func (p *play) reunite(slot paxos.Slot, old string, learner paxos.NodeID) {
+// healPartition heals the cut, and shows that a learner of the minority does not apply the value of the old ballot.
+func (p *play) healPartition(slot paxos.Slot, old string, learner paxos.NodeID) {
 	p.mark()
 	p.heal(local.Cut)
 	applied := p.awaitEvent("the minority's learner caught up",
@@ -97,24 +98,24 @@ func (p *play) reunite(slot paxos.Slot, old string, learner paxos.NodeID) {
 			"nunca escolhido, e por isso ninguém o leu.", learner, slot), caughtUp)
 }
 
-// minority returns the leader's side of the cut: too few acceptors, a learner and a client service. It has whole
-// machines.
+// minority returns the leader's side of the cut: fewer acceptors than a quorum, a learner and a client service. It
+// never splits a machine.
 func (p *play) minority() []paxos.NodeID {
 	size := len(p.acceptors) - p.quorum()
 	if p.leader.Machine() != "" {
-		return local.NodesOf(append(apart(p.acceptors, p.leader)[:size-1], p.leader)...)
+		return local.NodesOf(append(inOtherProcesses(p.acceptors, p.leader)[:size-1], p.leader)...)
 	}
-	return slices.Concat(one(p.leader), p.acceptors[:size], p.learners[:1], p.services[:1])
+	return slices.Concat(listOf(p.leader), p.acceptors[:size], p.learners[:1], p.services[:1])
 }
 
-// within returns those of the nodes that are on one side.
-func within(ids, side []paxos.NodeID) []paxos.NodeID { return except(ids, except(ids, side...)...) }
+// intersect returns the nodes in ids that are also in side.
+func intersect(ids, side []paxos.NodeID) []paxos.NodeID { return except(ids, except(ids, side...)...) }
 
 // writeInMinority cuts off the minority, and writes there. It returns the slot that the minority's acceptors accepted,
 // or 0 if the write came too late.
 func (p *play) writeInMinority(minority []paxos.NodeID) paxos.Slot {
 	p.inject(local.Cut, minority)
-	result := <-p.try(within(p.services, minority)[0], "minority", "red", doomedTimeout)
+	result := <-p.startWrite(intersect(p.services, minority)[0], "minority", "red", failingWriteTimeout)
 	p.check(result.err != nil, "the minority chose a value")
 	p.awaitEvent("the old leader stepped down", func() events { return p.seen.kind("stepped-down").at(p.leader) })
 	votes := p.seen.kind("accepted").ballot(p.ballot.String()).sorted()

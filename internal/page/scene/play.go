@@ -26,32 +26,32 @@ const (
 	pollEvery     = 40 * time.Millisecond
 	// A scene renews its faults. If its process dies, they end after faultTTL.
 	faultTTL    = 15 * time.Second
-	maxEvidence = 80  // events of a step
-	maxEarlier  = 200 // events of a Moment
+	maxEvidence = 80  // the maximum number of events in a step
+	maxEarlier  = 200 // the same for a Moment
 )
 
-// play is one performance of a scene. Its first error is kept in err, and makes all further methods do nothing. So a
-// script reads as a story, and checks no errors.
+// play is one run of a scene. Its first error is kept in err, and makes all further methods do nothing. So a script
+// need not check errors.
 type play struct {
 	*Stage
 	ctx  context.Context
 	err  error
-	name string // of the scene, and unique
+	name string // the scene's name, with a random suffix
 
-	cast
+	clusterView
 	clients map[string]*client.Client // by address
 	cursors map[paxos.NodeID]cursor
-	marked  map[paxos.NodeID]observe.Node // the states at the last mark
-	seen    events                        // since the last mark
-	told    events                        // those of seen that steps have shown
-	votes   events                        // the last ones before the mark
+	marked  map[paxos.NodeID]observe.Node // the nodes' states at the last call of mark
+	seen    events                        // the events since then
+	shown   events                        // the events in seen that steps have shown
+	votes   events                        // the last votes before the mark
 
-	next    Step // what is known of the next step
+	next    Step // the fields of the next step that are already known
 	preface Text // precedes the text of the next step
 	holds   holds
 
-	lease   kv.LeaseID     // of all keys that the scene writes
-	stopped []paxos.NodeID // by the viewer
+	lease   kv.LeaseID     // the lease of all keys that the scene writes
+	stopped []paxos.NodeID // the nodes that the viewer has stopped
 }
 
 // Play plays a scene that is not Interactive, and restores the cluster. Its last step reports the result.
@@ -83,20 +83,20 @@ func (s *Scene) Play(ctx context.Context, stage *Stage) error {
 	return errors.Join(err, stage.Show(ctx, last))
 }
 
-// endFaults ends the faults that a user has left on, and reports whether there were any. It waits for those of another
-// scene, which may be cleaning up or dead.
+// endFaults ends the faults that a user has left active, and reports whether any fault was active. It waits for the
+// faults of another scene to end, because that scene may be cleaning up or may have died.
 func (p *play) endFaults() bool {
-	on, err := p.Faults.List()
-	if p.must(err); len(on) == 0 {
+	active, err := p.Faults.List()
+	if p.noteError(err); len(active) == 0 {
 		return false
 	}
 	ended, err := p.Faults.Heal(p.ctx, func(f local.Fault) bool { return f.Scene == "" })
-	if p.must(err); len(ended) > 0 {
+	if p.noteError(err); len(ended) > 0 {
 		p.preface = text("First we ended the faults that were on. ", "Primeiro encerramos as falhas ativas. ")
 	}
 	p.check(p.until(faultTTL+settleTimeout, func() bool {
-		on, err = p.Faults.List()
-		return err == nil && len(on) == 0
+		active, err = p.Faults.List()
+		return err == nil && len(active) == 0
 	}), "another scene is playing; wait for its end, or close it")
 	return true
 }
@@ -107,7 +107,7 @@ func (p *play) begin(s *Scene) {
 	if p.Faults != nil && p.endFaults() {
 		limit = stepTimeout
 	}
-	p.settle(limit)
+	p.awaitHealthy(limit)
 	if p.err == nil && s.acceptors > 0 {
 		p.check(len(p.acceptors) >= s.acceptors && len(p.followers)+1 >= s.proposers,
 			"this scene needs %d proposers and %d acceptors that are members", s.proposers, s.acceptors)
@@ -120,7 +120,7 @@ func (p *play) begin(s *Scene) {
 	ctx, cancel := context.WithTimeout(p.ctx, stepTimeout)
 	defer cancel()
 	granted, err := p.client(p.services[0]).Grant(ctx, sceneTimeout)
-	p.must(err)
+	p.noteError(err)
 	p.lease = granted.Lease.ID
 }
 
@@ -135,7 +135,7 @@ func (p *play) renewFaults(ctx context.Context) {
 	}
 }
 
-// cleanUp undoes the faults and deletes the keys. What it cannot undo expires.
+// cleanUp undoes the faults and deletes the keys. Anything that it cannot undo expires by itself.
 func (p *play) cleanUp() (err error) {
 	if p.Faults != nil && p.Life.Err() == nil { // a node that is stopping must not start others
 		_, err = p.Faults.Heal(p.Life, p.owns)
@@ -153,7 +153,7 @@ func (p *play) cleanUp() (err error) {
 	return err
 }
 
-func (p *play) must(err error) {
+func (p *play) noteError(err error) {
 	if p.err == nil {
 		p.err = err
 	}
@@ -162,7 +162,7 @@ func (p *play) must(err error) {
 // check stops the scene unless ok is true.
 func (p *play) check(ok bool, format string, args ...any) {
 	if !ok {
-		p.must(fmt.Errorf(format, args...))
+		p.noteError(fmt.Errorf(format, args...))
 	}
 }
 
@@ -173,49 +173,49 @@ func (p *play) until(limit time.Duration, done func() bool) bool {
 			return true
 		}
 		if !sleep.For(p.ctx, pollEvery) {
-			p.must(context.Cause(p.ctx))
+			p.noteError(context.Cause(p.ctx))
 		}
 	}
 	return false
 }
 
-// show presents a step, with what the script has put into p.next.
+// show presents a step, completed with the fields in p.next.
 func (p *play) show(step Step) {
 	step.Number, step.Of, step.Labels, step.Counts, step.Hides = p.next.Number, p.next.Of, p.next.Labels, p.next.Counts,
 		p.next.Hides
 	step.Text, p.preface = Text{p.preface.EN + step.Text.EN, p.preface.PT + step.Text.PT}, Text{}
 	if p.err == nil {
-		p.must(p.Show(p.ctx, step))
+		p.noteError(p.Show(p.ctx, step))
 	}
 	if p.err == nil && step.Kind != Do {
 		p.next.Number++
 	}
 }
 
-// say tells what happened, with the events that show it.
-func (p *play) say(t Text, evidence ...events) { p.show(p.report(t, evidence...)) }
+// say shows a sentence, with the events that prove it.
+func (p *play) say(t Text, evidence ...events) { p.show(p.buildStep(t, evidence...)) }
 
-// report returns the step that say shows, for a scene that cannot wait for the viewer yet.
-func (p *play) report(t Text, evidence ...events) Step {
+// buildStep returns the step that say would show, for a scene that cannot yet wait for the viewer.
+func (p *play) buildStep(t Text, evidence ...events) Step {
 	step := Step{Kind: Say, Text: t, Waits: true}
 	if all := slices.Concat(evidence...).sorted(); len(all) > 0 && p.err == nil {
 		step.Events = all[:min(len(all), maxEvidence)]
-		step.Before = p.before(step.Events)
-		p.told = append(p.told, step.Events...)
+		step.Before = p.momentBefore(step.Events)
+		p.shown = append(p.shown, step.Events...)
 	}
 	return step
 }
 
-// before returns the moment before some events. The viewer has seen the events of earlier steps, so they count as past
-// whatever their time.
-func (p *play) before(evidence events) *Moment {
+// momentBefore returns the cluster as it was before the evidence. The viewer has seen the events of earlier steps, so
+// they count as past whatever their time.
+func (p *play) momentBefore(evidence events) *Moment {
 	earlier := slices.Concat(p.votes, p.seen).where(func(e client.Event) bool {
-		return (e.Time < evidence[0].Time || slices.Contains(p.told, e)) && !slices.Contains(evidence, e)
+		return (e.Time < evidence[0].Time || slices.Contains(p.shown, e)) && !slices.Contains(evidence, e)
 	})
 	m := &Moment{Events: earlier.sorted().last(maxEarlier), Quorum: p.quorum()}
 	for _, t := range p.status.Nodes {
 		n := p.marked[t.ID]
-		if n.ID, n.Role, n.Held = t.ID, t.Role, p.holds.has(t.ID); p.away(t.ID) {
+		if n.ID, n.Role, n.Held = t.ID, t.Role, p.holds.has(t.ID); p.isDown(t.ID) {
 			n.Away = string(local.Stopped)
 			if p.Faults != nil && local.StatusIn(p.Faults.Dir, t.ID) == local.Paused {
 				n.Away = string(local.Paused)

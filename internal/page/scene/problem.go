@@ -18,6 +18,7 @@ var problemScene = &Scene{
 	script:    problem,
 }
 
+// problem is the script of problemScene. It introduces one term in each step, and ends with two concurrent writes.
 func problem(p *play) {
 	p.next.Hides = []string{"acceptor", "quorum", "proposer", "ballot", "slot", "client"}
 	introduce := func(t Text, evidence ...events) {
@@ -56,7 +57,7 @@ func problem(p *play) {
 		"log. Each learner applies the chosen values slot by slot, so all copies stay equal.",
 		"Uma decisão não basta, então há uma fila delas: slot 1, slot 2, e assim por diante. Essa fila é o log. Cada "+
 			"learner aplica os valores escolhidos slot a slot, e assim todas as cópias ficam iguais."))
-	red, blue, evidence := p.race()
+	red, blue, evidence := p.writeConcurrently()
 	last := "blue"
 	if red > blue {
 		last = "red"
@@ -69,23 +70,23 @@ func problem(p *play) {
 			"termina com “%s”.", red, blue, last), evidence)
 }
 
-// race writes "red" and "blue" to one key concurrently, and returns their slots and events. The leader may batch both
-// into one slot, which would hide their order. race then tries again, and gives "red" a growing head start.
-func (p *play) race() (red, blue paxos.Slot, evidence events) {
+// writeConcurrently writes "red" and "blue" to one key concurrently, and returns their slots and events. The leader may
+// batch both into one slot, which would hide their order. race then tries again, and gives "red" a growing head start.
+func (p *play) writeConcurrently() (red, blue paxos.Slot, evidence events) {
 	first, second := p.services[0], p.services[len(p.services)-1]
-	for lead := time.Millisecond; red == blue && p.err == nil; lead *= 10 {
+	for headStart := time.Millisecond; red == blue && p.err == nil; headStart *= 10 {
 		p.mark()
-		writing := p.try(first, "colour", "red", stepTimeout)
-		sleep.For(p.ctx, lead)
+		writing := p.startWrite(first, "colour", "red", stepTimeout)
+		sleep.For(p.ctx, headStart)
 		blue = p.put(second, "colour", "blue", p.learners)
 		written := <-writing
-		p.must(written.err)
+		p.noteError(written.err)
 		red = written.Slot
 	}
 	p.awaitApplied(red, p.learners)
 	for slot, service := range map[paxos.Slot]paxos.NodeID{red: first, blue: second} {
 		for _, e := range p.seen.kind("propose").at(p.leader).peer(service).last(1) {
-			e.Slot = slot // tells the picture which value the message carries
+			e.Slot = slot // so that the page can draw the value in the message
 			evidence = append(evidence, e)
 		}
 	}

@@ -11,8 +11,9 @@ import (
 	"paxos/paxos"
 )
 
-// proposal is a POST /propose whose body is held back. Its connection is open, so a paused proposer finds the value as
-// soon as it continues, without a handshake. Unlike a client service, it never takes the value to the next leader.
+// proposal is a POST /propose whose body is held back. Its connection is already open, so a paused proposer reads the
+// value as soon as it resumes, without a handshake. Unlike a client service, a proposal never retries at the next
+// leader.
 type proposal struct {
 	body   *io.PipeWriter
 	rest   []byte

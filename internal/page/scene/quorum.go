@@ -21,11 +21,12 @@ var quorumScene = &Scene{
 	script:    quorum,
 }
 
-// doomedTimeout is the deadline of a write that cannot be chosen.
-const doomedTimeout = 1500 * time.Millisecond
+// failingWriteTimeout is the deadline of a write that cannot be chosen.
+const failingWriteTimeout = 1500 * time.Millisecond
 
+// quorum is the script of quorumScene. It stops acceptors until the quorum is lost, and shows how writes then fail.
 func quorum(p *play) {
-	p.leadAtHome()
+	p.moveLeaderHome()
 	spare, last, service := p.acceptors[p.quorum():], p.acceptors[p.quorum()-1], p.services[0]
 	p.ask(text("There are %d acceptors, and we will stop %s. Will writes still succeed?",
 		"Há %d acceptors, e vamos parar %s. As escritas ainda vão funcionar?", len(p.acceptors),
@@ -33,7 +34,7 @@ func quorum(p *play) {
 		text("Yes", "Sim"), text("No", "Não"))
 	p.stop(spare...)
 	p.mark()
-	slot := p.put(service, "enough", "red", apart(p.learners, spare...))
+	slot := p.put(service, "enough", "red", inOtherProcesses(p.learners, spare...))
 	voters := p.seen.slot(slot).kind("accepted").nodes()
 	p.check(len(voters) == p.quorum(), "%s voted, though %s should be stopped", voters, spare)
 	p.say(text("Yes. %s accepted slot %d, and %d of %d are a quorum.",
@@ -46,7 +47,7 @@ func quorum(p *play) {
 
 	p.mark()
 	p.stop(last)
-	early := <-p.try(service, "early", "blue", doomedTimeout)
+	early := <-p.startWrite(service, "early", "blue", failingWriteTimeout)
 	p.check(early.err != nil, "a write succeeded without a quorum")
 	p.awaitEvent("the leader stepped down", func() events { return p.seen.kind("stepped-down") })
 	unknown := errors.Is(early.err, client.ErrUnknown)
@@ -75,24 +76,24 @@ func quorum(p *play) {
 	p.restart()
 	slot = p.put(service, "healed", "green", p.learners)
 	p.check(p.read(service, late) == "", "the write that got 503 took effect")
-	p.say(afterQuorum(unknown, p.read(service, "early") != ""), p.seen.slot(slot))
+	p.say(describeFailedWrites(unknown, p.read(service, "early") != ""), p.seen.slot(slot))
 }
 
 // refusedWrite writes while nobody leads, and returns the name of a key whose write got 503. A busy service counts its
-// ticks slowly, and may refuse only after the client has given up. So the timeout is short, and there are more tries.
+// ticks slowly, and may refuse only after the client has given up. So refusedWrite uses a short timeout, and retries.
 func (p *play) refusedWrite(service paxos.NodeID) (name string) {
 	var err error
-	for try := 0; try < attempts && !errors.Is(err, client.ErrUnavailable); try++ {
+	for try := 0; try < maxAttempts && !errors.Is(err, client.ErrUnavailable); try++ {
 		name = fmt.Sprint("late", try)
-		err = (<-p.try(service, name, "yellow", doomedTimeout/3)).err
+		err = (<-p.startWrite(service, name, "yellow", failingWriteTimeout/3)).err
 		p.check(err != nil, "a write succeeded without a leader")
 	}
 	p.check(errors.Is(err, client.ErrUnavailable), "a write without a leader ended with: %v", err)
 	return name
 }
 
-// afterQuorum tells what became of the writes that failed.
-func afterQuorum(unknown, applied bool) Text {
+// describeFailedWrites returns the text that says whether the failed writes took effect.
+func describeFailedWrites(unknown, applied bool) Text {
 	fate := Text{}
 	if unknown && applied {
 		fate = text(" The write that got 504 did: the new leader found it.",

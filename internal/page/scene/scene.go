@@ -1,7 +1,8 @@
-// Package scene plays short stories about consensus on a real cluster. A scene causes what it tells, finds it in the
-// nodes' events, and fails if it did not happen. Whatever goes wrong, it undoes its faults and deletes its keys.
+// Package scene plays scenes, which are short scripted demonstrations of Paxos on a real cluster. A scene causes the
+// situation that it describes, verifies it in the nodes' events, and fails if it did not happen. It always undoes its
+// faults and deletes its keys.
 //
-// The package shows nothing: internal/page and paxosctl scene present its steps.
+// The package displays nothing: internal/page and paxosctl scene present its steps.
 package scene
 
 import (
@@ -14,7 +15,7 @@ import (
 	"paxos/paxos"
 )
 
-// Scene is one story.
+// Scene is one demonstration.
 type Scene struct {
 	Name  string `json:"name"`
 	Title Text   `json:"title"`
@@ -26,9 +27,9 @@ type Scene struct {
 	// Interactive is set for the scene "you". It has no script: the page makes the viewer's moves.
 	Interactive bool `json:"interactive,omitempty"`
 
-	steps                int  // including the last one
-	proposers, acceptors int  // that it needs at least
-	stops                bool // it stops nodes, also without Local
+	steps                int  // the number of steps, including the last
+	proposers, acceptors int  // the minimum numbers that the scene needs
+	stops                bool // the scene stops nodes, even if Local is false
 	script               func(*play)
 }
 
@@ -64,7 +65,7 @@ func (s *Scene) Obstacle(stage *Stage) Text {
 	return Text{}
 }
 
-// Find returns the scene of a name, or nil.
+// Find returns the scene with the given name, or nil.
 func Find(name string) *Scene {
 	for _, s := range All {
 		if s.Name == name {
@@ -113,7 +114,7 @@ type Step struct {
 
 // Moment is the cluster before the events of a step: the nodes' states at some time, and the events since then.
 type Moment struct {
-	// Nodes has Away and Held as they are at the step, because no event tells of these.
+	// In Nodes, Away and Held have their values at the time of the step, because no event reports their changes.
 	Nodes  []observe.Node `json:"nodes"`
 	Events []client.Event `json:"events"`
 	Quorum int            `json:"quorum"`
@@ -124,7 +125,7 @@ type Stage struct {
 	Targets func() []diagnose.Target
 	// Client returns a client for one node, with the viewer's credentials.
 	Client func(address string) (*client.Client, error)
-	// Faults is nil unless the cluster is local. The viewer must then stop and start nodes.
+	// Faults is nil unless the cluster is local. Without it, the viewer must stop and start nodes.
 	Faults *local.Faults
 	// Kubectl returns a kubectl command line. It is nil outside Kubernetes.
 	Kubectl func(args string) string

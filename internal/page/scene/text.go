@@ -15,10 +15,11 @@ type Text struct {
 
 // text formats both languages with the same arguments. It writes lists of nodes, slots and texts as in a sentence.
 func text(en, pt string, args ...any) Text {
-	return Text{fmt.Sprintf(en, inWords(args, " and ")...), fmt.Sprintf(pt, inWords(args, " e ")...)}
+	return Text{fmt.Sprintf(en, formatLists(args, " and ")...), fmt.Sprintf(pt, formatLists(args, " e ")...)}
 }
 
-func inWords(args []any, and string) (words []any) {
+// formatLists returns args with each list replaced by its enumeration.
+func formatLists(args []any, and string) (formatted []any) {
 	for _, arg := range args {
 		switch items := arg.(type) {
 		case []paxos.NodeID:
@@ -28,9 +29,9 @@ func inWords(args []any, and string) (words []any) {
 		case []string:
 			arg = enumerate(items, and)
 		}
-		words = append(words, arg)
+		formatted = append(formatted, arg)
 	}
-	return words
+	return formatted
 }
 
 // enumerate returns "a, b and c".

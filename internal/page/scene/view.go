@@ -15,8 +15,9 @@ import (
 	"paxos/paxos"
 )
 
-// cast is the cluster as settle last found it. The nodes in the process of Stage.Home come first in their lists.
-type cast struct {
+// clusterView is the cluster as awaitHealthy last found it. The nodes in the process of Stage.Home come first in their
+// lists.
+type clusterView struct {
 	status                                   diagnose.Status
 	leader                                   paxos.NodeID
 	ballot                                   paxos.Ballot
@@ -24,9 +25,9 @@ type cast struct {
 	followers, acceptors, learners, services []paxos.NodeID
 }
 
-func (c *cast) quorum() int { return int(c.config.Write) }
+func (c *clusterView) quorum() int { return int(c.config.Write) }
 
-func (c *cast) state(id paxos.NodeID) (state api.RoleState, answers bool) {
+func (c *clusterView) state(id paxos.NodeID) (state api.RoleState, answers bool) {
 	for _, n := range c.status.Nodes {
 		if n.ID == id && n.Health != nil {
 			state, err := api.DecodeRoleState(n.Health.State)
@@ -36,7 +37,7 @@ func (c *cast) state(id paxos.NodeID) (state api.RoleState, answers bool) {
 	return state, false
 }
 
-func (c *cast) address(id paxos.NodeID) string {
+func (c *clusterView) address(id paxos.NodeID) string {
 	for _, n := range c.status.Nodes {
 		if n.ID == id && n.Address != "" {
 			return n.Address
@@ -50,7 +51,7 @@ func (p *play) client(id paxos.NodeID) *client.Client {
 	address := p.address(id)
 	if p.clients[address] == nil {
 		c, err := p.Client(address)
-		if p.must(err); err != nil {
+		if p.noteError(err); err != nil {
 			c, _ = client.New([]string{"unknown:1"}) // unused, since the scene has failed
 		}
 		p.clients[address] = c
@@ -77,21 +78,22 @@ func (p *play) examine() {
 	})
 }
 
-// settle waits until all nodes work and the leader hears all acceptors, and finds the cast.
-func (p *play) settle(limit time.Duration) {
+// awaitHealthy waits until all nodes work and the leader hears all acceptors, and updates p.clusterView.
+func (p *play) awaitHealthy(limit time.Duration) {
 	why := ""
 	settled := p.until(limit, func() bool {
 		p.examine()
-		why = p.findCast()
+		why = p.updateView()
 		return why == ""
 	})
 	p.check(settled, "the cluster is not healthy: %s; paxosctl explain says more", why)
 	p.mark()
 }
 
-// findCast sets the cast from the status, or returns what is wrong and keeps the previous cast.
-func (p *play) findCast() string {
-	c := cast{status: p.status, leader: p.status.Leader}
+// updateView sets p.clusterView from p.status. If the cluster is not healthy, it returns the reason and keeps the old
+// view.
+func (p *play) updateView() string {
+	c := clusterView{status: p.status, leader: p.status.Leader}
 	for _, n := range c.status.Nodes {
 		switch {
 		case n.Health == nil:
@@ -116,10 +118,10 @@ func (p *play) findCast() string {
 	}
 	c.ballot, c.acceptors, c.learners = leader.Ballot, c.config.Acceptors(), c.config.Learners
 	for _, list := range []*[]paxos.NodeID{&c.acceptors, &c.learners, &c.services} {
-		others := apart(*list, cmp.Or(p.Home, c.services[0]))
+		others := inOtherProcesses(*list, cmp.Or(p.Home, c.services[0]))
 		*list = append(except(*list, others...), others...)
 	}
-	p.cast = c
+	p.clusterView = c
 	return ""
 }
 
@@ -129,14 +131,15 @@ type cursor struct {
 	last  paxos.Number
 }
 
-// mark notes the nodes' states, and forgets the events so far except the last votes.
+// mark starts a new stretch of the scene: it records the nodes' states, and forgets the events so far except the last
+// votes.
 func (p *play) mark() {
 	p.votes = slices.Concat(p.votes, p.seen.kind("accepted")).last(maxEarlier / 2)
 	p.marked = map[paxos.NodeID]observe.Node{}
 	for _, log := range p.fetch(func(cursor) client.Events { return client.Events{Limit: 1} }) {
 		p.marked[log.Node] = observe.NodeOf(diagnose.Target{ID: log.Node, Role: log.Role}, log)
 	}
-	p.seen, p.told = nil, nil
+	p.seen, p.shown = nil, nil
 }
 
 // collect adds the new events of all nodes to p.seen.
@@ -147,7 +150,7 @@ func (p *play) collect() {
 }
 
 // fetch adds events to p.seen, and returns the answer of each node: the zero Log if there is none.
-func (p *play) fetch(which func(cursor) client.Events) []client.Log {
+func (p *play) fetch(selectEvents func(cursor) client.Events) []client.Log {
 	if p.err != nil {
 		return nil
 	}
@@ -156,14 +159,14 @@ func (p *play) fetch(which func(cursor) client.Events) []client.Log {
 	c, logs := p.client(p.services[0]), make([]client.Log, len(p.status.Nodes))
 	var asking sync.WaitGroup
 	for i, n := range p.status.Nodes {
-		if p.away(n.ID) {
+		if p.isDown(n.ID) {
 			continue
 		}
 		at := p.cursors[n.ID]
 		asking.Go(func() {
-			log, err := c.Events(ctx, n.Address, which(at))
+			log, err := c.Events(ctx, n.Address, selectEvents(at))
 			if err == nil && log.Start != at.start { // a new process counts from 1 again
-				log, err = c.Events(ctx, n.Address, which(cursor{}))
+				log, err = c.Events(ctx, n.Address, selectEvents(cursor{}))
 			}
 			if err == nil {
 				logs[i] = log
@@ -182,8 +185,8 @@ func (p *play) fetch(which func(cursor) client.Events) []client.Log {
 	return logs
 }
 
-// away reports whether a node is known not to answer, so that waiting for it would only hold up the scene.
-func (p *play) away(id paxos.NodeID) bool {
+// isDown reports whether a node is known not to answer, so that waiting for it would only delay the scene.
+func (p *play) isDown(id paxos.NodeID) bool {
 	if p.Faults != nil {
 		return local.StatusIn(p.Faults.Dir, id) != local.Running
 	}
@@ -192,8 +195,8 @@ func (p *play) away(id paxos.NodeID) bool {
 
 // await collects events until happened returns true, and stops the scene if that takes too long.
 func (p *play) await(what string, happened func() bool) {
-	shown := p.until(stepTimeout, func() bool { p.collect(); return happened() })
-	p.check(shown, "the events do not show that %s", what)
+	found := p.until(stepTimeout, func() bool { p.collect(); return happened() })
+	p.check(found, "the events do not show that %s", what)
 }
 
 // awaitEvent waits for the first event that find returns.
@@ -202,7 +205,7 @@ func (p *play) awaitEvent(what string, find func() events) client.Event {
 	return find().first()
 }
 
-// events is a list of events, with filters that leave it unchanged.
+// events is a list of events. Its filter methods return new lists.
 type events []client.Event
 
 func (list events) where(keep func(client.Event) bool) events {

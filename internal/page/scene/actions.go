@@ -14,10 +14,11 @@ import (
 	"paxos/paxos"
 )
 
-func one(id paxos.NodeID) []paxos.NodeID { return []paxos.NodeID{id} }
+func listOf(id paxos.NodeID) []paxos.NodeID { return []paxos.NodeID{id} }
 
-func except(ids []paxos.NodeID, left ...paxos.NodeID) []paxos.NodeID {
-	return slices.DeleteFunc(slices.Clone(ids), func(id paxos.NodeID) bool { return slices.Contains(left, id) })
+// except returns ids without the excluded ids.
+func except(ids []paxos.NodeID, excluded ...paxos.NodeID) []paxos.NodeID {
+	return slices.DeleteFunc(slices.Clone(ids), func(id paxos.NodeID) bool { return slices.Contains(excluded, id) })
 }
 
 // processes returns the names of the nodes' processes: their machines, or else their own ids.
@@ -28,8 +29,8 @@ func processes(ids ...paxos.NodeID) (names []paxos.NodeID) {
 	return names
 }
 
-// apart returns the nodes that share no process with the others.
-func apart(ids []paxos.NodeID, others ...paxos.NodeID) []paxos.NodeID {
+// inOtherProcesses returns the nodes in ids that share no process with any of others.
+func inOtherProcesses(ids []paxos.NodeID, others ...paxos.NodeID) []paxos.NodeID {
 	return except(ids, local.NodesOf(others...)...)
 }
 
@@ -42,14 +43,14 @@ func (p *play) inject(kind local.FaultKind, nodes []paxos.NodeID, from ...paxos.
 	defer cancel()
 	_, err := p.Faults.Inject(ctx,
 		local.Fault{Kind: kind, Nodes: nodes, From: from, Scene: p.name, Until: time.Now().Add(faultTTL)})
-	p.must(err)
+	p.noteError(err)
 }
 
 // heal undoes the scene's faults of the given kinds.
 func (p *play) heal(kinds ...local.FaultKind) {
 	if p.err == nil {
 		_, err := p.Faults.Heal(p.ctx, func(f local.Fault) bool { return p.owns(f) && slices.Contains(kinds, f.Kind) })
-		p.must(err)
+		p.noteError(err)
 	}
 }
 
@@ -74,26 +75,26 @@ func (p *play) stop(ids ...paxos.NodeID) {
 	p.show(Step{Kind: Do, Command: p.scaleCommand(ids, 0), Text: text(
 		"Stop %s. The scene waits for you. If you leave it early, you must start the stopped nodes yourself.",
 		"Pare %s. A cena espera por você. Se sair antes do fim, você mesmo deve iniciar os nós parados.", ids)})
-	gone := p.until(humanTimeout, func() bool {
+	allStopped := p.until(humanTimeout, func() bool {
 		p.examine()
 		return !slices.ContainsFunc(ids, func(id paxos.NodeID) bool { _, answers := p.state(id); return answers })
 	})
-	p.check(gone, "%s did not stop within %v", human.List(ids), humanTimeout)
+	p.check(allStopped, "%s did not stop within %v", human.List(ids), humanTimeout)
 }
 
 // restart starts the stopped nodes again, or asks the viewer to do so. It waits until the cluster is healthy.
 func (p *play) restart() {
-	p.must(p.holds.release(p.ctx))
+	p.noteError(p.holds.release(p.ctx))
 	if p.Faults != nil {
 		p.heal(local.Stop, local.Kill, local.Pause, local.Cut)
-		p.settle(stepTimeout)
+		p.awaitHealthy(stepTimeout)
 		return
 	}
 	if len(p.stopped) > 0 {
 		p.show(Step{Kind: Do, Command: p.scaleCommand(p.stopped, 1), Text: text(
 			"Start %s again. The scene waits for you.", "Inicie %s de novo. A cena espera por você.", p.stopped)})
 	}
-	if p.settle(humanTimeout); p.err == nil {
+	if p.awaitHealthy(humanTimeout); p.err == nil {
 		p.stopped = nil
 	}
 }
@@ -129,23 +130,23 @@ func (p *play) awaitApplied(slot paxos.Slot, learners []paxos.NodeID) {
 	})
 }
 
-// written returns the events of the only write since the last mark, from its Propose on.
-func (p *play) written(slot paxos.Slot) events {
+// writeEvents returns the events of the only write since the last mark, starting with its Propose.
+func (p *play) writeEvents(slot paxos.Slot) events {
 	about := p.seen.slot(slot)
 	return append(p.seen.kind("propose").at(about.kind("accept").nodes()...).last(1), about...)
 }
 
-// attempt is a write that may fail.
-type attempt struct {
+// writeResult is the result of a write that may fail.
+type writeResult struct {
 	client.Written
 	err error
 }
 
-// try begins a write that is not repeated once its outcome is unknown.
-func (p *play) try(service paxos.NodeID, name, value string, limit time.Duration) <-chan attempt {
-	result := make(chan attempt, 1)
+// startWrite starts a write in the background. The client does not retry it once its outcome is unknown.
+func (p *play) startWrite(service paxos.NodeID, name, value string, limit time.Duration) <-chan writeResult {
+	result := make(chan writeResult, 1)
 	if p.err != nil {
-		result <- attempt{err: p.err}
+		result <- writeResult{err: p.err}
 		return result
 	}
 	c := p.client(service)
@@ -153,7 +154,7 @@ func (p *play) try(service paxos.NodeID, name, value string, limit time.Duration
 		ctx, cancel := context.WithTimeout(p.ctx, limit)
 		defer cancel()
 		w, err := c.Put(ctx, p.key(name), value, client.WithLease(p.lease), client.WithoutKey())
-		result <- attempt{w, err}
+		result <- writeResult{w, err}
 	}()
 	return result
 }
@@ -167,7 +168,7 @@ func (p *play) read(node paxos.NodeID, name string, opts ...client.ReadOption) s
 	defer cancel()
 	got, err := p.client(node).Get(ctx, p.key(name), opts...)
 	if !errors.Is(err, client.ErrNotFound) {
-		p.must(err)
+		p.noteError(err)
 	}
 	return got.Text()
 }
