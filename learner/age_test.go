@@ -13,19 +13,19 @@ func TestStateAgeCountsFromTheQuery(t *testing.T) {
 	d := newFixture(t)
 	d.read("r1", paxos.AskRead{At: 1000})
 	d.flush()
-	q := d.asks()
-	d.from("l1", paxos.Clock{At: 1300}) // the acceptors answer late
-	d.highest("a1", q, 0)
-	d.highest("a2", q, 0)
-	if diff := cmp.Diff([]paxos.ReadIs{{Ready: true, Since: 1000}}, d.told("r1")); diff != "" {
+	q := d.wantQuery()
+	d.deliver("l1", paxos.Clock{At: 1300}) // the acceptors answer late
+	d.replyHighest("a1", q, 0)
+	d.replyHighest("a2", q, 0)
+	if diff := cmp.Diff([]paxos.ReadIs{{Ready: true, Since: 1000}}, d.readReplies("r1")); diff != "" {
 		t.Error(diff)
 	}
 	d.read("r2", paxos.AskRead{At: 1401, MaxAge: 400})
-	if got := d.told("r2"); len(got) > 0 {
-		t.Errorf("401 old, 400 allowed: %+v", got)
+	if got := d.readReplies("r2"); len(got) > 0 {
+		t.Errorf("a state of age 401 served a read with MaxAge 400: %+v", got)
 	}
 	d.read("r3", paxos.AskRead{At: 1400, MaxAge: 400})
-	if len(d.told("r3")) != 1 {
-		t.Error("400 old, 400 allowed: it is not answered at once")
+	if len(d.readReplies("r3")) != 1 {
+		t.Error("a state of age 400 did not serve a read with MaxAge 400 at once")
 	}
 }

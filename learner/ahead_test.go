@@ -12,7 +12,7 @@ func TestLearnerThatIsBehindHoldsFewValues(t *testing.T) {
 	d, large := newFixture(t), strings.Repeat("v", 1<<20)
 	choose := func(slot paxos.Slot) {
 		d.learn("a1", vote(slot, ballot(1), large))
-		d.learn("a2", bare(vote(slot, ballot(1), large)))
+		d.learn("a2", withoutValue(vote(slot, ballot(1), large)))
 	}
 	for slot := paxos.Slot(2); slot <= slots; slot++ {
 		choose(slot)

@@ -7,16 +7,16 @@ import (
 	"paxos/paxos"
 )
 
-// nothing is a machine that does no work.
-type nothing struct {
+// noopMachine is a machine that does no work.
+type noopMachine struct {
 	machine
 	next     paxos.Slot
 	outcomes []paxos.Outcome
 }
 
-func (n *nothing) Applied() paxos.Slot { return n.next }
+func (n *noopMachine) Applied() paxos.Slot { return n.next }
 
-func (n *nothing) Apply(e paxos.Entry) ([]paxos.Outcome, error) {
+func (n *noopMachine) Apply(e paxos.Entry) ([]paxos.Outcome, error) {
 	n.next = e.Slot + 1
 	return n.outcomes[:len(e.Value.Commands)], nil
 }
@@ -24,7 +24,7 @@ func (n *nothing) Apply(e paxos.Entry) ([]paxos.Outcome, error) {
 // BenchmarkASlot measures a slot of 64 commands without the state machine: three votes, two of which carry the
 // value, and the outcomes.
 func BenchmarkASlot(b *testing.B) {
-	m := &nothing{next: 1, outcomes: make([]paxos.Outcome, 64)}
+	m := &noopMachine{next: 1, outcomes: make([]paxos.Outcome, 64)}
 	cfg := learner.Config{Node: "l1", Seeds: config, PullTicks: pullTicks, FinishTicks: finishTicks,
 		BeatTicks: beatTicks, PageBytes: 1 << 20, LogBytes: 1 << 20}
 	l := learner.New(cfg, m)

@@ -22,7 +22,7 @@ type catchUp struct {
 	pulls     map[paxos.NodeID]pageRequest // the page (batch of slots) requested from each node
 	page      pageRequest                  // the latest request for values
 	peer      int                          // rotates through the other learners
-	truncated paxos.Slot                   // an acceptor has truncated the slots below it; only snapshots cover them
+	truncated paxos.Slot                   // an acceptor has truncated the slots below this one
 }
 
 // pageRequest is a CatchUp that has no answer yet.
@@ -46,7 +46,8 @@ func (c *catchUp) hasAskedAll() bool { return c.attempts >= 2 }
 
 // isDue reports whether to pull now. After hasAskedAll, it backs off while no node answers, because repeated requests
 // for a large page would only delay the reply. It also backs off in an idle cluster, where the learner has pulled for a
-// while and has heard of no slot that it lacks.
+// while and has heard of no slot that it lacks. When it backs off, it pulls after 1, 2, 4 and 8 intervals, and then
+// every maxBackoff intervals.
 func (c *catchUp) isDue(isBehind bool) bool {
 	if c.behind == c.interval {
 		return true // a new slot ends the idle backoff
@@ -79,7 +80,7 @@ func (c *catchUp) awaitsVotes(id paxos.NodeID, now int) bool {
 func (c *catchUp) isPageUseful() bool { return c.page.chosen || c.links.To(c.page.To).IsBusy() }
 
 // awaitsPage reports whether a requested page is still expected, so that no other node should be asked for values. A
-// routine pull may have gone to a frozen learner, so it delays other requests only briefly.
+// routine pull may have gone to a learner that hangs, so it delays other requests only briefly.
 func (c *catchUp) awaitsPage(fromLearner bool, now int) bool {
 	isNew := now-c.page.Tick < 2*c.interval
 	if link := c.links.To(c.page.To); fromLearner && (link.IsBusy() || isNew && link.Losses != 0) {

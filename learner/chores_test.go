@@ -30,7 +30,7 @@ func TestChoresAreProposedAtTheLogsTimeAndOnce(t *testing.T) {
 	d.learn("a2", paxos.Vote{Slot: 1, Ballot: ballot(1), Digest: v.Digest(), Value: &v})
 	d.tick(40)
 	if diff := cmp.Diff("[590 690 790 890]", fmt.Sprint(asked)); diff != "" {
-		t.Error("it counts on from the last stamp: ", diff)
+		t.Error("the estimated log times are wrong: ", diff)
 	}
 	for _, id := range []paxos.NodeID{"p1", "p2"} {
 		found := 0
@@ -46,10 +46,10 @@ func TestChoresAreProposedAtTheLogsTimeAndOnce(t *testing.T) {
 			t.Errorf("%s is asked %d times", id, found)
 		}
 	}
-	d.from("c1", paxos.Directory{Proposers: []paxos.NodeID{"p1", "p2"}, Leader: "p2"})
+	d.deliver("c1", paxos.Directory{Proposers: []paxos.NodeID{"p1", "p2"}, Leader: "p2"})
 	d.sent = nil
 	d.tick(20) // the chore was not applied
-	if got := sentOf[paxos.Propose](d); len(got["p1"]) != 1 || len(got["p2"]) != 1 {
+	if got := takeSent[paxos.Propose](d); len(got["p1"]) != 1 || len(got["p2"]) != 1 {
 		t.Errorf("%v", got)
 	}
 }
@@ -59,8 +59,8 @@ func TestLearnerBehindTheTruncatedLogProposesNoChores(t *testing.T) {
 	d := newFixtureWith(t, &machine{}, func(c *learner.Config) {
 		c.ChoreTicks, c.Chores = 1, func(paxos.LogTime) [][]byte { asked++; return nil }
 	})
-	d.chosen(1)
-	d.truncated(50)
+	d.chooseSlots(1)
+	d.reportTruncated(50)
 	before := asked
 	if d.tick(5); before == 0 || asked != before {
 		t.Errorf("it looked for chores %d times before it was behind, and %d times afterwards", before, asked-before)

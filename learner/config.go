@@ -62,7 +62,7 @@ type Config struct {
 	FreezePartial func() paxos.State
 	Replaying     func() bool
 
-	// Room.
+	// Disk space.
 
 	// OnDisk, if set, reports whether the state lives in files, so that a snapshot writes only what has changed. The
 	// learner then sends SpareBytes as paxos.Kept.Spare.

@@ -68,7 +68,7 @@ func (l *Learner) count(from paxos.StoreOf, v paxos.Vote) {
 		l.countLate(from, v, voters)
 		return
 	}
-	t := l.open.of(v.Slot)
+	t := l.open.getOrCreate(v.Slot)
 	// A learner that is far behind would otherwise keep every new value in memory until it has caught up. So it drops
 	// the values of distant slots, and fetches them when those slots are next.
 	if _, have := t.values[v.Digest]; have || v.Value != nil && int(v.Slot-l.next)*v.Value.Size() > aheadBytes {
@@ -105,14 +105,14 @@ func (l *Learner) countLate(from paxos.StoreOf, v paxos.Vote, voters *paxos.Conf
 	if !kept || applied == v.Digest {
 		return
 	}
-	bare := paxos.Vote{Slot: v.Slot, Ballot: v.Ballot, Digest: v.Digest}
-	if l.late.of(v.Slot).Add(from, bare, voters.IsWriteQuorum) != TooFewVotes {
+	digestOnly := paxos.Vote{Slot: v.Slot, Ballot: v.Ballot, Digest: v.Digest}
+	if l.late.getOrCreate(v.Slot).Add(from, digestOnly, voters.IsWriteQuorum) != TooFewVotes {
 		l.failTwoValues(applied, v)
 	}
 }
 
 // advance applies chosen slots in order, each exactly once. It stops at the first slot that is not known to be chosen,
-// or whose value has not arrived. It also stops while the keeper, which writes snapshots, is too far behind.
+// or whose value has not arrived. It also stops while the writing of snapshots is too far behind.
 func (l *Learner) advance() {
 	for l.out.Broken == nil && l.vouching.checked {
 		t := l.open.chosenAt(l.next)
@@ -135,7 +135,7 @@ func (l *Learner) advance() {
 func (l *Learner) apply(entry paxos.Entry, t *Tally) {
 	outcomes, err := l.machine.Apply(entry)
 	if errors.Is(err, paxos.ErrMissingValue) {
-		l.missing = l.missing.paused(l.tick)
+		l.missing = l.missing.postpone(l.tick)
 		return
 	} else if err != nil {
 		l.out.Broken = fmt.Errorf("slot %d cannot be applied: %w", entry.Slot, err)

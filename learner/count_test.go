@@ -12,7 +12,7 @@ import (
 	"paxos/paxos"
 )
 
-func TestAQuorumSharesSlotBallotAndDigest(t *testing.T) {
+func TestQuorumNeedsTheSameSlotBallotAndDigest(t *testing.T) {
 	higher := paxos.Ballot{Number: 1, Proposer: "p1", Start: 2}
 	for name, second := range map[string]func(d *fixture){
 		"the same vote again":              func(d *fixture) { d.learn("a1", vote(1, ballot(1), "x")) },
@@ -22,19 +22,19 @@ func TestAQuorumSharesSlotBallotAndDigest(t *testing.T) {
 		"another slot":                     func(d *fixture) { d.learn("a2", vote(2, ballot(1), "x")) },
 		"slot 0":                           func(d *fixture) { d.learn("a2", vote(0, ballot(1), "x")) },
 		"a stranger": func(d *fixture) {
-			d.from("a9", paxos.Learn{Store: 12,
+			d.deliver("a9", paxos.Learn{Store: 12,
 				Votes: []paxos.Vote{vote(1, ballot(1), "x")}})
 		},
 		"no disk": func(d *fixture) {
-			d.from("a9",
+			d.deliver("a9",
 				paxos.Learn{Votes: []paxos.Vote{vote(1, ballot(1), "x")}})
 		},
 		"another disk of a2": func(d *fixture) {
-			d.from("a2", paxos.Learn{Store: 99,
+			d.deliver("a2", paxos.Learn{Store: 99,
 				Votes: []paxos.Vote{vote(1, ballot(1), "x")}})
 		},
-		"a1's disk through a2's way": func(d *fixture) {
-			d.from("a2", paxos.Learn{Store: 11,
+		"a1's disk, sent by a2": func(d *fixture) {
+			d.deliver("a2", paxos.Learn{Store: 11,
 				Votes: []paxos.Vote{vote(1, ballot(1), "x")}})
 		},
 		"a forged digest": func(d *fixture) {
@@ -46,7 +46,7 @@ func TestAQuorumSharesSlotBallotAndDigest(t *testing.T) {
 		d := newFixture(t)
 		first := vote(1, ballot(1), "x")
 		if name == "a forged digest" {
-			first = bare(first) // so that the forged value would be taken for x
+			first = withoutValue(first) // so that the forged value would be taken for x
 		}
 		d.learn("a1", first)
 		second(d)
@@ -54,7 +54,7 @@ func TestAQuorumSharesSlotBallotAndDigest(t *testing.T) {
 			t.Errorf("%s made a quorum: %v %v", name, d.m.bodies(), d.broken)
 		}
 		d.learn("a3", vote(1, ballot(1), "x"))
-		d.mustApply("1:x")
+		d.wantApplied("1:x")
 	}
 }
 
@@ -73,19 +73,19 @@ func TestNoVoteCountsBeforeTheClusterIsKnown(t *testing.T) {
 		surveys += len(l.Tick().Send)
 	}
 	if surveys != 9 {
-		t.Errorf("in 9 ticks %d surveys left to 3 acceptors, each third tick", surveys)
+		t.Errorf("%d surveys were sent in 9 ticks, want one to each of 3 acceptors every third tick", surveys)
 	}
 }
 
 func TestSlotsAreAppliedInOrderAndOnce(t *testing.T) {
 	d := newFixture(t)
-	d.chosen(3, 2)
-	d.mustApply()
-	d.chosen(1)
-	d.mustApply("1:s1", "2:s2", "3:s3")
+	d.chooseSlots(3, 2)
+	d.wantApplied()
+	d.chooseSlots(1)
+	d.wantApplied("1:s1", "2:s2", "3:s3")
 	d.learn("a3", vote(1, ballot(1), "s1"), vote(3, ballot(4), "s3"))
-	d.chosen(1, 2, 3, 4)
-	d.mustApply("1:s1", "2:s2", "3:s3", "4:s4")
+	d.chooseSlots(1, 2, 3, 4)
+	d.wantApplied("1:s1", "2:s2", "3:s3", "4:s4")
 	if d.l.Applied() != 5 {
 		t.Errorf("the watermark is %d", d.l.Applied())
 	}
@@ -93,20 +93,20 @@ func TestSlotsAreAppliedInOrderAndOnce(t *testing.T) {
 
 func TestAVoteWithoutItsValueCountsAndTheValueMayComeLater(t *testing.T) {
 	d := newFixture(t)
-	d.learn("a1", bare(vote(1, ballot(1), "x")))
-	d.learn("a2", bare(vote(1, ballot(1), "x")))
-	d.mustApply()
+	d.learn("a1", withoutValue(vote(1, ballot(1), "x")))
+	d.learn("a2", withoutValue(vote(1, ballot(1), "x")))
+	d.wantApplied()
 	d.tick(2 * pullTicks) // first another learner is asked, then the acceptors
-	asked := sentOf[paxos.CatchUp](d)
+	asked := takeSent[paxos.CatchUp](d)
 	if diff := cmp.Diff([]paxos.CatchUp{{First: 1, Digests: true}}, asked["a3"]); diff != "" || len(asked["l2"]) != 1 {
 		t.Fatalf("asked %v: %s", asked, diff)
 	}
-	d.from("a3", paxos.Voted{Store: 13, First: 1, Next: 2, Votes: []paxos.Vote{vote(1, ballot(7), "x")}})
-	d.mustApply("1:x") // same value, from a vote under another ballot
+	d.deliver("a3", paxos.Voted{Store: 13, First: 1, Next: 2, Votes: []paxos.Vote{vote(1, ballot(7), "x")}})
+	d.wantApplied("1:x") // same value, from a vote under another ballot
 }
 
 func TestTwoChosenValuesStopTheLearner(t *testing.T) {
-	for name, play := range map[string]func(d *fixture){
+	for name, run := range map[string]func(d *fixture){
 		"before it is applied": func(d *fixture) {
 			d.learn("a1", vote(2, ballot(1), "x"))
 			d.learn("a2", vote(2, ballot(1), "x"))
@@ -118,28 +118,30 @@ func TestTwoChosenValuesStopTheLearner(t *testing.T) {
 			d.learn("a2", vote(2, ballot(1), "x"), vote(2, ballot(1), "y"))
 		},
 		"after it is applied": func(d *fixture) {
-			d.chosen(1)
+			d.chooseSlots(1)
 			d.learn("a2", vote(1, ballot(2), "y"))
-			d.learn("a3", bare(vote(1, ballot(2), "y")))
+			d.learn("a3", withoutValue(vote(1, ballot(2), "y")))
 		},
 		"one vote before and one after": func(d *fixture) {
 			d.learn("a3", vote(1, ballot(2), "y"))
-			d.chosen(1)
+			d.chooseSlots(1)
 			d.learn("a2", vote(1, ballot(2), "y"))
 		},
 		"by what another learner says": func(d *fixture) {
-			d.chosen(1)
+			d.chooseSlots(1)
 			d.tick(pullTicks)
-			d.from("l2", paxos.Chosen{First: 2, Watermark: 3, Entries: []paxos.Entry{{Slot: 1, Ballot: ballot(2), Value: value("y")}}})
+			d.deliver("l2", paxos.Chosen{First: 2, Watermark: 3,
+				Entries: []paxos.Entry{{Slot: 1, Ballot: ballot(2), Value: value("y")}}})
 		},
 		"by what another learner says of an open slot": func(d *fixture) {
-			d.chosen(2)
+			d.chooseSlots(2)
 			d.tick(pullTicks)
-			d.from("l2", paxos.Chosen{First: 1, Watermark: 3, Entries: []paxos.Entry{{Slot: 2, Ballot: ballot(2), Value: value("y")}}})
+			d.deliver("l2", paxos.Chosen{First: 1, Watermark: 3,
+				Entries: []paxos.Entry{{Slot: 2, Ballot: ballot(2), Value: value("y")}}})
 		},
 	} {
 		d := newFixture(t)
-		play(d)
+		run(d)
 		if d.broken == nil || !strings.Contains(d.broken.Error(), "two different values are chosen in slot") {
 			t.Errorf("%s: %v", name, d.broken)
 		}
@@ -154,10 +156,10 @@ func TestTwoChosenValuesStopTheLearner(t *testing.T) {
 func TestLateVoteForAnotherValueIsTreatedAsALostBallot(t *testing.T) {
 	d := newFixture(t)
 	d.learn("a3", vote(1, ballot(2), "y"))
-	d.chosen(1)
+	d.chooseSlots(1)
 	d.learn("a3", vote(1, ballot(2), "y"), vote(1, ballot(3), "z"))
 	d.learn("a2", vote(1, ballot(4), "y"), vote(1, ballot(2), "z"))
-	d.mustApply("1:s1")
+	d.wantApplied("1:s1")
 }
 
 func TestUnknownCommandStopsTheLearner(t *testing.T) {
@@ -173,23 +175,23 @@ func TestUnknownCommandStopsTheLearner(t *testing.T) {
 // of that history, and the whole history once all votes have arrived.
 func TestLogsArePrefixesOfOneAnother(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		type said struct {
+		type sentVote struct {
 			from paxos.NodeID
 			vote paxos.Vote
 		}
-		var all []said
+		var all []sentVote
 		slots := rapid.IntRange(1, 6).Draw(t, "slots")
 		for s := 1; s <= slots; s++ {
 			lost := rapid.SampledFrom(config.Acceptors).Draw(t, "lost") // a ballot that lost
-			all = append(all, said{lost, vote(paxos.Slot(s), ballot(1), "lost")})
+			all = append(all, sentVote{lost, vote(paxos.Slot(s), ballot(1), "lost")})
 			body := fmt.Sprint("v", s)
 			for _, b := range []paxos.Ballot{ballot(2), ballot(3)} { // chosen, and proposed again
 				for _, id := range config.Acceptors {
 					v := vote(paxos.Slot(s), b, body)
 					if rapid.Bool().Draw(t, "bare") {
-						v = bare(v)
+						v = withoutValue(v)
 					}
-					all = append(all, said{id, v})
+					all = append(all, sentVote{id, v})
 				}
 			}
 		}

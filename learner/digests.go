@@ -25,15 +25,15 @@ func (l *Learner) noteDigest(id paxos.NodeID, m paxos.StateIs) {
 // shared by more than half of them, this learner also stops, but only after all learners have reported or the wait has
 // timed out.
 func (l *Learner) compareDigests(slot paxos.Slot, timedOut bool) {
-	if !l.listed() {
+	if !l.isListed() {
 		return
 	}
-	jury := snapshots.Jury{Learners: len(l.known.Configuration.ListedLearners()), Counts: l.digestCounts}
-	switch d := l.digests.Compare(slot, jury, l.tick); {
+	participants := snapshots.Jury{Learners: len(l.known.Configuration.ListedLearners()), Counts: l.digestCounts}
+	switch d := l.digests.Compare(slot, participants, l.tick); {
 	case d == nil:
 	case d.Same > 0:
 		l.fatalf("the state at slot %d is %v here and %v at %d of %d learners: this one is wrong",
-			slot, d.Own.Digest, d.Right, d.Same, jury.Learners)
+			slot, d.Own.Digest, d.Right, d.Same, participants.Learners)
 	case timedOut || d.IsComplete:
 		l.failTie(l.withEra(d.Own), d.States)
 	}

@@ -25,32 +25,34 @@ const (
 
 // machine records the entries applied to it.
 type machine struct {
-	applied []paxos.Entry
-	from    paxos.Slot // the last slot of the restored state
-	due     paxos.Slot // a snapshot is due at every multiple of it
-	time    paxos.LogTime
-	bad     error // returned by Restore
-	result  []byte
+	applied       []paxos.Entry
+	restoredSlot  paxos.Slot // the last slot of the restored state
+	snapshotEvery paxos.Slot // a snapshot is due at every multiple of it
+	time          paxos.LogTime
+	restoreErr    error // returned by Restore
+	result        []byte
 }
 
-// frozen is a state of the machine.
-type frozen struct{ applied paxos.Slot }
+// frozenState is a state of the machine.
+type frozenState struct{ applied paxos.Slot }
 
-func (f frozen) Applied() paxos.Slot { return f.applied }
+func (f frozenState) Applied() paxos.Slot { return f.applied }
 
-func (f frozen) WriteTo(w io.Writer) (int64, error) {
+func (f frozenState) WriteTo(w io.Writer) (int64, error) {
 	n, err := fmt.Fprint(w, f.applied)
 	return int64(n), err
 }
 
-func (m *machine) Applied() paxos.Slot { return m.from + paxos.Slot(len(m.applied)) + 1 }
+func (m *machine) Applied() paxos.Slot { return m.restoredSlot + paxos.Slot(len(m.applied)) + 1 }
 func (m *machine) Time() paxos.LogTime { return m.time }
-func (m *machine) SnapshotDue() bool   { return m.due > 0 && (m.Applied()-1)%m.due == 0 }
-func (m *machine) Freeze() paxos.State { return frozen{m.Applied()} }
+func (m *machine) SnapshotDue() bool {
+	return m.snapshotEvery > 0 && (m.Applied()-1)%m.snapshotEvery == 0
+}
+func (m *machine) Freeze() paxos.State { return frozenState{m.Applied()} }
 
 func (m *machine) Restore(s paxos.State) error {
-	m.from, m.applied = s.Applied()-1, nil
-	return m.bad
+	m.restoredSlot, m.applied = s.Applied()-1, nil
+	return m.restoreErr
 }
 
 func (m *machine) Apply(e paxos.Entry) ([]paxos.Outcome, error) {
@@ -103,30 +105,33 @@ func newFixtureWith(t tester, m *machine, change func(*learner.Config)) *fixture
 		BeatTicks: beatTicks, PageBytes: 300}
 	change(&cfg)
 	d.l = learner.New(cfg, d.m)
-	d.from("c1", paxos.Directory{Proposers: []paxos.NodeID{"p1", "p2"}, Clients: []paxos.NodeID{"c1"}})
+	d.deliver("c1", paxos.Directory{Proposers: []paxos.NodeID{"p1", "p2"}, Clients: []paxos.NodeID{"c1"}})
 	for _, id := range []paxos.NodeID{"a1", "a2"} {
-		d.from(id, paxos.Surveyed{Standing: paxos.Member, Store: paxos.StoreIn(stores, id), Stores: stores})
+		d.deliver(id, paxos.Surveyed{Standing: paxos.Member, Store: paxos.StoreIn(stores, id), Stores: stores})
 	}
 	d.sent = nil
 	return d
 }
 
-func (d *fixture) take(out paxos.Effects) {
+// collect records the effects of one call to the learner.
+func (d *fixture) collect(out paxos.Effects) {
 	if out.Broken != nil && d.broken == nil {
 		d.broken = out.Broken
 	}
 	if len(out.Persist) > 0 {
-		d.t.Fatal("a learner writes nothing")
+		d.t.Fatal("a learner must not persist records")
 	}
 	d.sent, d.events = append(d.sent, out.Send...), append(d.events, out.Events...)
 }
 
-func (d *fixture) from(id paxos.NodeID, m paxos.Message) {
-	d.take(d.l.Step(paxos.Envelope{From: id, To: "l1", Cluster: cluster, Config: config.Stamp(), Message: alive(m)}))
+// deliver passes a message from a node to the learner.
+func (d *fixture) deliver(id paxos.NodeID, m paxos.Message) {
+	d.collect(d.l.Step(paxos.Envelope{From: id, To: "l1", Cluster: cluster, Config: config.Stamp(),
+		Message: withDefaultLife(m)}))
 }
 
-// alive fills in a message's empty Life with that of an acceptor that never restarted.
-func alive(m paxos.Message) paxos.Message {
+// withDefaultLife fills in a message's empty Life with that of an acceptor that never restarted.
+func withDefaultLife(m paxos.Message) paxos.Message {
 	v := reflect.New(reflect.TypeOf(m)).Elem()
 	v.Set(reflect.ValueOf(m))
 	if life := v.FieldByName("Life"); life.IsValid() && life.IsZero() {
@@ -137,13 +142,13 @@ func alive(m paxos.Message) paxos.Message {
 
 func (d *fixture) tick(n int) {
 	for range n {
-		d.take(d.l.Tick())
-		d.take(d.l.Flush())
+		d.collect(d.l.Tick())
+		d.collect(d.l.Flush())
 	}
 }
 
-// sentOf removes the sent messages of type M and returns them by receiver.
-func sentOf[M paxos.Message](d *fixture) map[paxos.NodeID][]M {
+// takeSent removes the sent messages of type M and returns them by receiver.
+func takeSent[M paxos.Message](d *fixture) map[paxos.NodeID][]M {
 	list := map[paxos.NodeID][]M{}
 	d.sent = slices.DeleteFunc(d.sent, func(e paxos.Envelope) bool {
 		m, ok := e.Message.(M)
@@ -166,24 +171,24 @@ func vote(slot paxos.Slot, b paxos.Ballot, body string) paxos.Vote {
 	return paxos.Vote{Slot: slot, Ballot: b, Digest: v.Digest(), Value: &v}
 }
 
-func bare(v paxos.Vote) paxos.Vote {
+func withoutValue(v paxos.Vote) paxos.Vote {
 	v.Value = nil
 	return v
 }
 
 func (d *fixture) learn(id paxos.NodeID, votes ...paxos.Vote) {
-	d.from(id, paxos.Learn{Store: paxos.StoreIn(stores, id), Votes: votes})
+	d.deliver(id, paxos.Learn{Store: paxos.StoreIn(stores, id), Votes: votes})
 }
 
-// chosen delivers a quorum of votes for each slot, under ballot 1 and with the value "s<slot>".
-func (d *fixture) chosen(slots ...paxos.Slot) {
+// chooseSlots delivers a quorum of votes for each slot, under ballot 1 and with the value "s<slot>".
+func (d *fixture) chooseSlots(slots ...paxos.Slot) {
 	for _, s := range slots {
 		d.learn("a1", vote(s, ballot(1), fmt.Sprint("s", s)))
 		d.learn("a2", vote(s, ballot(1), fmt.Sprint("s", s)))
 	}
 }
 
-func (d *fixture) mustApply(want ...string) {
+func (d *fixture) wantApplied(want ...string) {
 	d.t.Helper()
 	if got := d.m.bodies(); !slices.Equal(got, want) {
 		d.t.Fatalf("applied %v, want %v", got, want)

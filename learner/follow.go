@@ -2,11 +2,11 @@ package learner
 
 import "paxos/paxos"
 
-// following serves a learner that hears too few votes, because a link is broken, and gets every slot from another
-// learner. Waiting for PullTicks each time would delay all its reads. So it follows the learner that last helped it,
-// and asks that source as soon as it hears of a new slot. It stops when it counts a quorum of votes itself.
+// following helps a learner that receives too few votes, because a link is broken, and so gets every slot from another
+// learner. Waiting for PullTicks each time would delay all its reads. So the learner follows the learner that last
+// helped it, and asks that source as soon as it hears of a new slot. It stops when it counts a quorum of votes itself.
 type following struct {
-	patience int // Config.FollowTicks
+	duration int // Config.FollowTicks
 
 	source paxos.NodeID // "" while the votes suffice
 	slot   paxos.Slot   // the slot that was last requested
@@ -14,13 +14,13 @@ type following struct {
 	until  int          // the last tick at which to request it
 }
 
-func (f *following) isActive() bool { return f.source != "" && f.patience != 0 }
+func (f *following) isActive() bool { return f.source != "" && f.duration != 0 }
 
 // admit reports whether to ask for a slot now. The source may not have applied it yet, so an answered request is
 // repeated once per tick, for a while.
 func (f *following) admit(slot paxos.Slot, now int) bool {
 	if f.slot != slot {
-		f.slot, f.until = slot, now+f.patience
+		f.slot, f.until = slot, now+f.duration
 	} else if f.tick == now || now > f.until {
 		return false
 	}

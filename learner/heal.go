@@ -26,9 +26,9 @@ type Disk struct {
 
 type diskReport struct {
 	Disk
-	question paxos.Number
-	heard    int // the tick of the latest reply
-	since    int // the tick since which the disk has replied with this standing
+	question  paxos.Number
+	repliedAt int // the tick of the latest reply
+	since     int // the tick since which the disk has replied with this standing
 }
 
 // healer knows the acceptors' disks from surveys, and decides when a new disk replaces a lost one.
@@ -36,18 +36,18 @@ type diskReport struct {
 // Learners survey all disks every second. The lost disk must have been silent for --heal-after, and the new one waiting
 // for as long, so that a second process with the same id cannot displace a live disk.
 type healer struct {
-	interval, patience int // Config.ReportTicks and Config.HealTicks
+	interval, healTicks int // Config.ReportTicks and Config.HealTicks
 
 	question paxos.Number // of the latest survey
 	disks    map[paxos.StoreOf]*diskReport
 }
 
-func newHealer(interval, patience int) healer {
-	return healer{interval: interval, patience: patience, disks: map[paxos.StoreOf]*diskReport{}}
+func newHealer(interval, healTicks int) healer {
+	return healer{interval: interval, healTicks: healTicks, disks: map[paxos.StoreOf]*diskReport{}}
 }
 
-// hear records a disk's reply to a survey. It asks lives whether a member's disk was rolled back or copied.
-func (h *healer) hear(e *paxos.Envelope, m *paxos.Surveyed, lives *paxos.Lives, now int) {
+// recordReply records a disk's reply to a survey. It asks lives whether a member's disk was rolled back or copied.
+func (h *healer) recordReply(e *paxos.Envelope, m *paxos.Surveyed, lives *paxos.Lives, now int) {
 	if len(h.disks) >= 8*paxos.MaxMembers {
 		return
 	}
@@ -70,7 +70,7 @@ func (h *healer) hear(e *paxos.Envelope, m *paxos.Surveyed, lives *paxos.Lives, 
 }
 
 func (h *healer) isRecent(r *diskReport, now int) bool {
-	return now-r.heard <= recentReports*h.interval
+	return now-r.repliedAt <= recentReports*h.interval
 }
 
 // list implements Learner.Disks.
@@ -88,18 +88,18 @@ func (h *healer) list(question paxos.Number, now int) (list []Disk) {
 
 func (h *healer) forgetOld(now int) {
 	maps.DeleteFunc(h.disks, func(_ paxos.StoreOf, r *diskReport) bool {
-		return now-r.heard > max(h.patience, forgetReports*h.interval)
+		return now-r.repliedAt > max(h.healTicks, forgetReports*h.interval)
 	})
 }
 
-// healed returns c's members with each lost disk replaced by a new (Waiting) disk of the same acceptor. It reports
-// whether it has replaced any disk. A quorum of disks must answer.
-func (h *healer) healed(c *paxos.Configuration, now int) (next paxos.Set, ok bool) {
+// replaceLostDisks returns c's members with each lost disk replaced by a new (Waiting) disk of the same acceptor. It
+// reports whether it has replaced any disk. A quorum of disks must answer.
+func (h *healer) replaceLostDisks(c *paxos.Configuration, now int) (next paxos.Set, ok bool) {
 	isVoting := func(disk paxos.StoreOf) bool {
 		r := h.disks[disk]
 		return r != nil && r.Standing == paxos.Member && h.isRecent(r, now)
 	}
-	if h.patience == 0 || c.At == 0 || !c.Complete() || c.Count(isVoting) < c.Lead() {
+	if h.healTicks == 0 || c.At == 0 || !c.Complete() || c.Count(isVoting) < c.Lead() {
 		return next, false
 	}
 	next = c.Set
@@ -107,7 +107,7 @@ func (h *healer) healed(c *paxos.Configuration, now int) (next paxos.Set, ok boo
 	for _, other := range h.list(0, now) {
 		i := slices.IndexFunc(c.Disks, func(d paxos.StoreOf) bool { return d.Acceptor == other.Acceptor })
 		waited := now - h.disks[other.StoreOf].since
-		if i >= 0 && other.mayJoin(c) && waited >= h.patience && h.isLost(c.Disks[i], now) {
+		if i >= 0 && other.mayJoin(c) && waited >= h.healTicks && h.isLost(c.Disks[i], now) {
 			next.Disks[i] = other.StoreOf
 		}
 	}
@@ -121,9 +121,9 @@ func (h *healer) isLost(disk paxos.StoreOf, now int) bool {
 	case r == nil:
 		return true // the disk has not replied in all the time that its replacement has waited
 	case r.Standing == paxos.Mute:
-		return now-r.since >= h.patience
+		return now-r.since >= h.healTicks
 	default:
-		return now-r.heard >= h.patience && !h.isRecent(r, now)
+		return now-r.repliedAt >= h.healTicks && !h.isRecent(r, now)
 	}
 }
 
@@ -158,17 +158,17 @@ func (l *Learner) handleSurveyed(e *paxos.Envelope, m paxos.Surveyed) {
 		l.adoptApplied()
 	}
 	if l.known.At() > 0 {
-		l.healer.hear(e, &m, &l.lives, l.tick)
+		l.healer.recordReply(e, &m, &l.lives, l.tick)
 	}
 }
 
 // heal proposes to replace lost disks. The change goes through the log like any other, so a minority cannot make it.
 func (l *Learner) heal() {
-	if l.healer.forgetOld(l.tick); !l.listed() {
+	if l.healer.forgetOld(l.tick); !l.isListed() {
 		return
 	}
 	c := l.known.Configuration
-	if next, ok := l.healer.healed(c, l.tick); ok {
+	if next, ok := l.healer.replaceLostDisks(c, l.tick); ok {
 		l.Change(paxos.Configure{Base: c.At, Set: next})
 	}
 }

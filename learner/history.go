@@ -6,7 +6,8 @@ import (
 	"paxos/paxos"
 )
 
-// These methods pass the learner's history to the type vouching, and act on its findings.
+// These methods pass the learner's history to the type vouching (see vouching.go), and act on its findings. A history
+// identifies a log. It is vouched for once a quorum of acceptors has stored it.
 
 // history returns the history of the applied slots.
 func (l *Learner) history() *paxos.History {
@@ -16,7 +17,9 @@ func (l *Learner) history() *paxos.History {
 	return &paxos.History{Next: l.next, Eras: l.cfg.Eras()}
 }
 
-func (l *Learner) objects(disk paxos.StoreOf) bool { return l.vouching.objects(disk, l.history()) }
+func (l *Learner) contradicts(disk paxos.StoreOf) bool {
+	return l.vouching.contradicts(disk, l.history())
+}
 
 func (l *Learner) isVouched() bool { return l.vouching.isVouched(l.history(), l.known.Configuration) }
 
@@ -29,12 +32,13 @@ func (l *Learner) trusts(h *paxos.History) bool {
 // old disks refuses all their messages, but must still find out that they continue with another history.
 func (l *Learner) noteHistory(disk paxos.StoreOf, m *paxos.HighestIs, counts bool) {
 	isOurs := l.known.IsVoter(disk.Acceptor, disk.Store) && m.Question > l.cfg.Question && m.Question <= l.reads.number
-	if !isOurs || !counts && !m.Contradicts && !m.History.Conflicts(l.history()) || !l.vouching.hear(disk, m, l.tick) {
+	if !isOurs || !counts && !m.Contradicts && !m.History.Conflicts(l.history()) ||
+		!l.vouching.recordReply(disk, m, l.tick) {
 		return
 	}
 	c := l.known.Configuration
-	if !c.CanVouch(func(disk paxos.StoreOf) bool { return !l.objects(disk) }) {
-		l.failHistory(fmt.Sprintf("%d of %d acceptors have other values in these slots", c.Count(l.objects),
+	if !c.CanVouch(func(disk paxos.StoreOf) bool { return !l.contradicts(disk) }) {
+		l.failHistory(fmt.Sprintf("%d of %d acceptors have other values in these slots", c.Count(l.contradicts),
 			len(c.Disks)))
 	} else if l.vouching.check(l.history(), l.next, c) {
 		l.advance()
@@ -61,7 +65,7 @@ func (l *Learner) Doubt() string {
 		return ""
 	}
 	for _, disk := range c.Disks {
-		if l.objects(disk) && (!l.isVouched() || !l.trusts(l.history())) {
+		if l.contradicts(disk) && (!l.isVouched() || !l.trusts(l.history())) {
 			return fmt.Sprintf("%s has another history than %s", disk.Acceptor, l.cfg.Node)
 		}
 	}

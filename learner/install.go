@@ -10,8 +10,8 @@ import (
 // pendingInstall is the initial state of a restored cluster, while it is being saved. The learner does not use
 // the state until it is durable. So if the disk is full, the learner stays without a state.
 type pendingInstall struct {
-	asker paxos.NodeID
-	state paxos.State
+	requester paxos.NodeID
+	state     paxos.State
 }
 
 // handleInstallState saves an initial state if the learner has none. A learner that has lost its state but knows
@@ -52,9 +52,9 @@ func (l *Learner) finishInstall(m paxos.SnapshotSaved) {
 	}
 	l.install = nil
 	if m.NoRoom {
-		l.send(p.asker, paxos.StateInstalled{Why: "this learner's disk has no room for the state"})
+		l.send(p.requester, paxos.StateInstalled{Why: "this learner's disk has no room for the state"})
 		return
 	}
 	l.restore(paxos.Keeper, p.state)
-	l.send(p.asker, paxos.StateInstalled{Slot: m.Slot, Digest: m.Digest})
+	l.send(p.requester, paxos.StateInstalled{Slot: m.Slot, Digest: m.Digest})
 }

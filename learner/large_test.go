@@ -9,8 +9,8 @@ import (
 	"paxos/paxos"
 )
 
-// voteOf returns an acceptor's vote for a large value. Only the slot's valueSender attaches the value.
-func voteOf(id paxos.NodeID, slot paxos.Slot) paxos.Vote {
+// largeVote returns an acceptor's vote for a large value. Only the slot's valueSender attaches the value.
+func largeVote(id paxos.NodeID, slot paxos.Slot) paxos.Vote {
 	v := value(fmt.Sprint("s", slot))
 	vote := paxos.Vote{Slot: slot, Ballot: ballot(1), Digest: v.Digest()}
 	if config.Unformed().Tells(id, slot, true) {
@@ -29,10 +29,11 @@ func valueSender(slot paxos.Slot) paxos.NodeID {
 	return ""
 }
 
-func (d *fixture) mustAsk(want ...string) {
+// wantCatchUps checks the CatchUp requests sent since the last call, each as "receiver slot".
+func (d *fixture) wantCatchUps(want ...string) {
 	d.t.Helper()
 	asked := []string{}
-	for to, list := range sentOf[paxos.CatchUp](d) {
+	for to, list := range takeSent[paxos.CatchUp](d) {
 		for _, m := range list {
 			asked = append(asked, fmt.Sprint(to, " ", m.First))
 		}
@@ -53,51 +54,52 @@ func TestLargeValueIsAwaitedUnlessItsSenderIsBehind(t *testing.T) {
 		for _, id := range config.Acceptors {
 			if id != dead {
 				voter = id
-				d.learn(id, voteOf(id, slot))
+				d.learn(id, largeVote(id, slot))
 			}
 		}
 		applied = append(applied, fmt.Sprint(slot, ":s", slot))
 		return voter
 	}
 	next()
-	d.learn(dead, voteOf(dead, slot))
-	d.mustApply(applied...)
-	d.mustAsk()
+	d.learn(dead, largeVote(dead, slot))
+	d.wantApplied(applied...)
+	d.wantCatchUps()
 
 	slot = 2
 	next()
-	d.mustAsk() // the value may still arrive
+	d.wantCatchUps() // the value may still arrive
 	d.tick(1)
 	first := config.Acceptors[0]
 	if first == dead {
 		first = config.Acceptors[1]
 	}
-	d.mustAsk(fmt.Sprint(first, " 2"))
+	d.wantCatchUps(fmt.Sprint(first, " 2"))
 	d.tick(1)
 	d.sent = nil       // ignore the regular pull
 	answer := func() { // More is set, but the learner must not ask for the next page
 		v := value(fmt.Sprint("s", slot))
-		d.from(first, paxos.Voted{Store: paxos.StoreIn(stores, first), First: slot, Next: slot + 1, More: true, Votes: []paxos.Vote{{Slot: slot, Ballot: ballot(1), Digest: v.Digest(), Value: &v}}})
-		d.mustApply(applied...)
+		d.deliver(first, paxos.Voted{Store: paxos.StoreIn(stores, first), First: slot, Next: slot + 1, More: true,
+			Votes: []paxos.Vote{{Slot: slot, Ballot: ballot(1), Digest: v.Digest(), Value: &v}}})
+		d.wantApplied(applied...)
 	}
 	answer()
 	for slot = 3; slot <= 11; slot++ {
 		next()
 		if valueSender(slot) != dead {
-			d.mustApply(applied...)
-			d.mustAsk()
+			d.wantApplied(applied...)
+			d.wantCatchUps()
 			continue
 		}
-		d.mustAsk(fmt.Sprint(first, " ", slot)) // at once
+		d.wantCatchUps(fmt.Sprint(first, " ", slot)) // at once
 		answer()
 	}
-	for ; slot <= 100; slot++ { // it is back, and slow
+	for ; slot <= 100; slot++ { // the dead acceptor is back, but slow
 		next()
-		waits := len(sentOf[paxos.CatchUp](d)) == 0
+		waits := len(takeSent[paxos.CatchUp](d)) == 0
 		if late := slot > 11+24; valueSender(slot) == dead && waits != late {
 			t.Fatalf("slot %d: it is waited for: %v", slot, waits)
 		}
-		d.learn(dead, voteOf(dead, slot))
-		d.mustApply(applied...)
+		d.learn(dead, largeVote(dead, slot))
+		d.wantApplied(applied...)
 	}
 }

@@ -66,7 +66,7 @@ func New(cfg Config, machine Machine) *Learner {
 		vouching:  newVouching(cfg.Eras == nil || len(cfg.Eras()) == 0),
 		catchUp:   catchUp{links: cfg.Links, interval: cfg.PullTicks, pulls: map[paxos.NodeID]pageRequest{}},
 		sources:   newSources(cfg.Node, cfg.Links),
-		following: following{patience: cfg.FollowTicks},
+		following: following{duration: cfg.FollowTicks},
 		reads:     reads{number: cfg.Question},
 		chores:    chores{tickMillis: cfg.TickMillis},
 		members:   members{left: cfg.Left},
@@ -145,7 +145,7 @@ func (l *Learner) Flush() paxos.Effects {
 func (l *Learner) Tick() paxos.Effects {
 	l.tick++
 	l.tickMembers()
-	if !l.listed() || !l.vouching.checked {
+	if !l.isListed() || !l.vouching.checked {
 		l.tickReads()
 		return l.drain()
 	}

@@ -13,32 +13,32 @@ func twoQueries(t *testing.T) (d *fixture, first, second paxos.Number) {
 	d = newFixtureWith(t, &machine{}, noPulls)
 	d.read("r1", paxos.AskRead{At: 1})
 	d.flush()
-	first = d.asks()
+	first = d.wantQuery()
 	d.read("r2", paxos.AskRead{At: 2})
 	d.flush()
-	return d, first, d.asks()
+	return d, first, d.wantQuery()
 }
 
 func TestReplyToAnEarlierQueryDoesNotServeALaterRead(t *testing.T) {
 	d, first, second := twoQueries(t)
-	d.highest("a1", first, 0)
-	d.highest("a2", first, 0)
-	d.highest("a3", second, 0)
-	if told := sentOf[paxos.ReadIs](d); len(told["r1"]) != 1 || len(told["r2"]) != 0 {
-		t.Errorf("the readers were told %+v", told)
+	d.replyHighest("a1", first, 0)
+	d.replyHighest("a2", first, 0)
+	d.replyHighest("a3", second, 0)
+	if replies := takeSent[paxos.ReadIs](d); len(replies["r1"]) != 1 || len(replies["r2"]) != 0 {
+		t.Errorf("the readers got %+v", replies)
 	}
 }
 
 func TestReplyToALaterQueryServesAnEarlierRead(t *testing.T) {
 	d, first, second := twoQueries(t)
-	d.highest("a1", first, 0)
-	d.highest("a2", second, 1)
-	if told := sentOf[paxos.ReadIs](d); len(told) != 0 {
-		t.Fatalf("slot 1 is not applied, and the readers were told %+v", told)
+	d.replyHighest("a1", first, 0)
+	d.replyHighest("a2", second, 1)
+	if replies := takeSent[paxos.ReadIs](d); len(replies) != 0 {
+		t.Fatalf("slot 1 is not applied, and the readers got %+v", replies)
 	}
-	d.chosen(1)
-	if told := sentOf[paxos.ReadIs](d); len(told["r1"]) != 1 || len(told["r2"]) != 0 {
-		t.Errorf("the readers were told %+v", told)
+	d.chooseSlots(1)
+	if replies := takeSent[paxos.ReadIs](d); len(replies["r1"]) != 1 || len(replies["r2"]) != 0 {
+		t.Errorf("the readers got %+v", replies)
 	}
 }
 
@@ -49,27 +49,27 @@ func TestQueriesInFlightAreBounded(t *testing.T) {
 		d.read(paxos.NodeID(fmt.Sprint("r", i)), paxos.AskRead{At: int64(i + 1)})
 		d.flush()
 	}
-	sent := sentOf[paxos.Highest](d)["a1"]
+	sent := takeSent[paxos.Highest](d)["a1"]
 	last := sent[len(sent)-1].Question
 	if len(sent) != 32 {
 		t.Errorf("%d queries are in flight", len(sent))
 	}
 	d.tick(20)
-	q := d.asks() // a new query for all
+	q := d.wantQuery() // a new query for all
 	if q <= last {
 		t.Errorf("query %d was sent before some of its reads came", q)
 	}
-	d.highest("a1", q, 0)
-	d.highest("a2", q, 0)
-	if told := sentOf[paxos.ReadIs](d); len(told) != reads {
-		t.Errorf("%d of %d readers were answered", len(told), reads)
+	d.replyHighest("a1", q, 0)
+	d.replyHighest("a2", q, 0)
+	if replies := takeSent[paxos.ReadIs](d); len(replies) != reads {
+		t.Errorf("%d of %d readers were answered", len(replies), reads)
 	}
 }
 
 func TestLearnerRefusesADiskThatAnotherMachineRemembersAsNewer(t *testing.T) {
 	d := newFixture(t)
-	d.from("", paxos.Remembered{Disk: stores[0], Life: paxos.Life{Starts: 2, Run: 2, Began: 1, Position: 9}})
-	d.from("a1", paxos.Learn{Store: stores[0].Store, Life: paxos.Life{Starts: 3, Run: 3, Began: 5, Position: 5}})
+	d.deliver("", paxos.Remembered{Disk: stores[0], Life: paxos.Life{Starts: 2, Run: 2, Began: 1, Position: 9}})
+	d.deliver("a1", paxos.Learn{Store: stores[0].Store, Life: paxos.Life{Starts: 3, Run: 3, Began: 5, Position: 5}})
 	if clones := d.l.Status().Clones; len(clones) != 1 || clones[0].Node != "a1" {
 		t.Errorf("the clones are %+v", clones)
 	}
@@ -82,7 +82,7 @@ func TestLearnerReportsAFullStateAtOnce(t *testing.T) {
 	})
 	for _, full = range []bool{true, false} {
 		d.tick(2)
-		if kept := sentOf[paxos.Kept](d)["a1"]; len(kept) != 1 || kept[0].Full != full {
+		if kept := takeSent[paxos.Kept](d)["a1"]; len(kept) != 1 || kept[0].Full != full {
 			t.Errorf("full is %t, and the acceptor was told %+v", full, kept)
 		}
 	}
@@ -96,15 +96,15 @@ func TestLearnersOfMachinesSaveSnapshotsInTurns(t *testing.T) {
 // checkTurn checks how many ticks the second learner waits after a snapshot of the given duration.
 func checkTurn(t *testing.T, took, wait int) {
 	seeds := paxos.Seeds{Acceptors: config.Acceptors, Learners: []paxos.NodeID{"m1-learner", "m2-learner"}}
-	d := newFixtureWith(t, &machine{due: 1}, func(c *learner.Config) {
+	d := newFixtureWith(t, &machine{snapshotEvery: 1}, func(c *learner.Config) {
 		c.Node, c.Seeds, c.Store, c.ReportTicks = "m2-learner", seeds, 21, 1000
 	})
-	saves := func() int { return len(sentOf[paxos.SaveSnapshot](d)[paxos.Keeper]) }
-	d.chosen(1)
+	saves := func() int { return len(takeSent[paxos.SaveSnapshot](d)[paxos.Keeper]) }
+	d.chooseSlots(1)
 	d.tick(took)
-	d.from(paxos.Keeper, paxos.SnapshotSaved{Slot: 1})
+	d.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: 1})
 	first := saves()
-	d.chosen(2)
+	d.chooseSlots(2)
 	d.tick(wait - 1)
 	early := saves()
 	d.tick(1)
@@ -114,48 +114,48 @@ func checkTurn(t *testing.T, took, wait int) {
 }
 
 func TestQueryThatANewConfigurationCompletesWaitsForTheOldSlots(t *testing.T) {
-	m := newMember(t, decided, 5) // the old disks have also chosen slot 6
+	m := newMemberFixture(t, decidedConfig, 5) // the old disks have also chosen slot 6
 	ask := func(reader paxos.NodeID) paxos.Number {
 		m.read(reader, paxos.AskRead{At: 1})
 		m.flush()
-		return sentOf[paxos.Highest](m.fixture)["a4"][0].Question
+		return takeSent[paxos.Highest](m.fixture)["a4"][0].Question
 	}
 	reply := func(n rune, q paxos.Number, s paxos.Slot) {
-		m.from(diskOf(n).Acceptor, paxos.HighestIs{Question: q, Store: diskOf(n).Store, Slot: s, Bound: 1})
+		m.deliver(diskOf(n).Acceptor, paxos.HighestIs{Question: q, Store: diskOf(n).Store, Slot: s, Bound: 1})
 	}
 	first := ask("r1")
 	reply('4', first, 0)
 	reply('5', first, 0)
-	m.from("l3", paxos.Configured{Configuration: begun})
+	m.deliver("l3", paxos.Configured{Configuration: begunConfig})
 	reply('4', ask("r2"), 7)
-	if told := m.told("r1"); len(told) > 0 {
-		t.Errorf("slot %d is not applied, and the reader was told %+v", m.l.Applied(), told)
+	if replies := m.readReplies("r1"); len(replies) > 0 {
+		t.Errorf("slot %d is not applied, and the reader was told %+v", m.l.Applied(), replies)
 	}
 }
 
-// olderThanLived lists the lives of a rolled-back volume: one with the next start, and one with an earlier start.
-var olderThanLived = []paxos.Life{image, ended}
+// rolledBackLives lists the lives of a rolled-back volume: one with the next start, and one with an earlier start.
+var rolledBackLives = []paxos.Life{rolledBackLife, earlierLife}
 
 func TestRememberedWithdrawsTheRepliesOfAnOldVolume(t *testing.T) {
-	for _, life := range append(olderThanLived, lived) {
+	for _, life := range append(rolledBackLives, currentLife) {
 		d, first, _ := twoQueries(t)
-		d.from("a2", paxos.HighestIs{Question: first, Store: 12, Life: life})
-		d.from("", paxos.Remembered{Disk: stores[1], Life: lived})
-		d.highest("a1", first, 0)
-		if told := sentOf[paxos.ReadIs](d); (len(told) > 0) != (life == lived) {
-			t.Errorf("after a reply with %+v the readers were told %+v", life, told)
+		d.deliver("a2", paxos.HighestIs{Question: first, Store: 12, Life: life})
+		d.deliver("", paxos.Remembered{Disk: stores[1], Life: currentLife})
+		d.replyHighest("a1", first, 0)
+		if replies := takeSent[paxos.ReadIs](d); (len(replies) > 0) != (life == currentLife) {
+			t.Errorf("after a reply with %+v the readers got %+v", life, replies)
 		}
 	}
 }
 
 func TestRememberedWithdrawsTheVotesOfAnOldVolume(t *testing.T) {
-	for _, life := range olderThanLived {
+	for _, life := range rolledBackLives {
 		d, v := newFixture(t), vote(1, ballot(1), "x")
 		d.learnFrom(life, v)
-		d.from("", paxos.Remembered{Disk: stores[1], Life: lived})
+		d.deliver("", paxos.Remembered{Disk: stores[1], Life: currentLife})
 		d.learn("a1", v)
-		d.mustApply()
+		d.wantApplied()
 		d.learn("a3", v)
-		d.mustApply("1:x")
+		d.wantApplied("1:x")
 	}
 }

@@ -15,8 +15,8 @@ type members struct {
 	mustAnnounce bool // Flush must announce the configuration
 }
 
-// listed reports whether this learner takes part in a cluster.
-func (l *Learner) listed() bool { return !l.members.left && l.isLearner(l.cfg.Node) }
+// isListed reports whether this learner takes part in a cluster.
+func (l *Learner) isListed() bool { return !l.members.left && l.isLearner(l.cfg.Node) }
 
 func (l *Learner) isLearner(id paxos.NodeID) bool {
 	return l.known.Done() && l.known.Configuration.ListsLearner(id)
@@ -100,7 +100,7 @@ func (l *Learner) announce() {
 			l.out.Send = append(l.out.Send, header.Envelope(id, paxos.Configured{Configuration: c}))
 		}
 	}
-	if l.listed() {
+	if l.isListed() {
 		l.Survey()
 	}
 }
@@ -148,7 +148,7 @@ func awaitsNewcomer(m paxos.Members, self paxos.NodeID, running []paxos.NodeID) 
 // Change proposes a configuration. The proposal may be lost, so repeat the call until the applied configuration
 // changes. It has changed once its At (the slot of its last change) differs from change.Base.
 func (l *Learner) Change(change paxos.Configure) {
-	if l.listed() {
+	if l.isListed() {
 		l.proposeChores(l.cfg.Encode(change))
 	}
 }

@@ -4,21 +4,21 @@ package learner
 // the slot again until the node has repaired the value. The other learners may have dropped it since, so the learner
 // also asks them for a later state.
 
-// missingPatience is the number of ticks after which such a wait counts as a fault. It is also the longest pause
+// maxMissingTicks is the number of ticks after which such a wait counts as a fault. It is also the longest pause
 // between two attempts.
-const missingPatience = 100
+const maxMissingTicks = 100
 
 // valueWait tracks a slot that waits for a damaged value. A nil *valueWait means that no slot waits.
 type valueWait struct {
 	began, retryAt int // ticks
 }
 
-// paused starts or continues a wait. It postpones the next attempt by as long as the wait has lasted.
-func (w *valueWait) paused(now int) *valueWait {
+// postpone starts or continues a wait. It postpones the next attempt by as long as the wait has lasted.
+func (w *valueWait) postpone(now int) *valueWait {
 	if w == nil {
 		w = &valueWait{began: now}
 	}
-	w.retryAt = now + min(1+now-w.began, missingPatience)
+	w.retryAt = now + min(1+now-w.began, maxMissingTicks)
 	return w
 }
 
@@ -33,7 +33,8 @@ func (l *Learner) tickMissing() {
 	}
 }
 
-// LacksValue reports whether the learner has waited long for a damaged value, without which it applies nothing more.
+// LacksValue reports whether the learner has waited for a damaged value for maxMissingTicks. It applies nothing more
+// without that value.
 func (l *Learner) LacksValue() bool {
-	return l.missing != nil && l.tick-l.missing.began >= missingPatience
+	return l.missing != nil && l.tick-l.missing.began >= maxMissingTicks
 }

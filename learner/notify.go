@@ -24,7 +24,8 @@ func (u unsentOutcomes) add(commands []paxos.Command, outcomes []paxos.Outcome) 
 	}
 }
 
-// notify sends the outcomes to the client services, in messages of up to PageBytes, once the history is vouched for.
+// notify sends the outcomes to the client services, in messages of up to PageBytes. It waits until a quorum has stored
+// the learner's history (see vouching).
 func (l *Learner) notify() {
 	if len(l.outcomes) == 0 || !l.isVouched() {
 		return

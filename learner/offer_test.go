@@ -13,26 +13,26 @@ func TestOfferIsDroppedWhenItsNextSlotsAreGone(t *testing.T) {
 		logBytes      int
 		dropped       bool
 	}{
-		"the old disks have them": {begun, 1, false},
-		"this learner has them":   {complete, 0, false},
-		"nobody has them":         {complete, 1, true},
+		"the old disks have them": {begunConfig, 1, false},
+		"this learner has them":   {completeConfig, 0, false},
+		"nobody has them":         {completeConfig, 1, true},
 	} {
-		m := newMember(t, initial, 3, func(cfg *learner.Config) {
+		m := newMemberFixture(t, initialConfig, 3, func(cfg *learner.Config) {
 			cfg.LogBytes, cfg.Kept.Slot = c.logBytes, 3
 			cfg.Checkpoint = func() paxos.StateIs { return paxos.StateIs{} }
-			cfg.FreezePartial = func() paxos.State { return frozen{} }
+			cfg.FreezePartial = func() paxos.State { return frozenState{} }
 			cfg.Replaying = func() bool { return false }
 		})
-		m.chosen(4)
-		m.from("l2", paxos.SnapshotAsk{})
-		if m.tick(1); len(sentOf[paxos.SaveOffer](m.fixture)) != 1 {
+		m.chooseSlots(4)
+		m.deliver("l2", paxos.SnapshotAsk{})
+		if m.tick(1); len(takeSent[paxos.SaveOffer](m.fixture)) != 1 {
 			t.Fatalf("%s: no offer is written", name)
 		}
-		m.from(paxos.Keeper, paxos.OfferSaved{})
-		m.chosen(5, 6, 7, 8, 9)
-		m.from("l2", paxos.Configured{Configuration: c.configuration})
+		m.deliver(paxos.Keeper, paxos.OfferSaved{})
+		m.chooseSlots(5, 6, 7, 8, 9)
+		m.deliver("l2", paxos.Configured{Configuration: c.configuration})
 		m.tick(2)
-		if dropped := len(sentOf[paxos.SaveOffer](m.fixture)) == 1; dropped != c.dropped {
+		if dropped := len(takeSent[paxos.SaveOffer](m.fixture)) == 1; dropped != c.dropped {
 			t.Errorf("%s: dropped: %v", name, dropped)
 		}
 	}

@@ -45,8 +45,8 @@ func (l *Learner) awaitsPage() bool {
 	return l.catchUp.awaitsPage(l.isLearner(l.catchUp.page.To), l.tick)
 }
 
-// isFetching reports whether the next slot is on its way: in a snapshot, in a page, or with a vote. A learner that
-// waits for its keeper has no use for more slots either.
+// isFetching reports whether the next slot is on its way: in a snapshot, in a page, or with a vote. It is also true
+// while the learner waits for a snapshot to be saved, because it could not apply more slots then.
 func (l *Learner) isFetching() bool {
 	return l.download.IsMoving(l.tick) || l.awaitsPage() && l.catchUp.isPageUseful() || l.awaitsValue() ||
 		l.saver.AwaitsKeeper()
@@ -56,7 +56,7 @@ func (l *Learner) isFetching() bool {
 func (l *Learner) requestPage(id paxos.NodeID) {
 	c := &l.catchUp
 	if c.page = c.newRequest(id, l.next, l.tick); l.isLearner(id) {
-		c.pulls[id] = c.page // its answer is welcome even after another node was asked
+		c.pulls[id] = c.page // its answer is accepted even after another node was asked
 	} else {
 		c.page.chosen = l.sources.asked == l.next
 	}
@@ -140,7 +140,7 @@ func (l *Learner) handleChosen(from paxos.NodeID, m paxos.Chosen) {
 func (l *Learner) learn(e *paxos.Entry) {
 	v := paxos.Vote{Slot: e.Slot, Ballot: e.Ballot, Digest: e.Value.Digest(), Value: &e.Value}
 	if e.Slot >= l.next {
-		t := l.open.of(e.Slot)
+		t := l.open.getOrCreate(e.Slot)
 		l.noteFinding(t.Learn(v), t, v)
 	} else if applied, kept := l.log.digest(e.Slot); kept && applied != v.Digest {
 		l.failTwoValues(applied, v)

@@ -18,11 +18,11 @@ func (l *Learner) handleAskRead(from paxos.NodeID, m paxos.AskRead) {
 	}
 }
 
-// startQuery sends one query for all queued reads. It also sends a query without reads if the history is not vouched
-// for.
+// startQuery sends one query for all queued reads. It also sends a query without reads if no quorum has stored the
+// learner's history yet (see vouching).
 func (l *Learner) startQuery() {
 	r := &l.reads
-	if len(r.inflight) >= maxQueries || !l.listed() {
+	if len(r.inflight) >= maxQueries || !l.isListed() {
 		return
 	}
 	if !r.needsQuery() && (len(r.inflight) > 0 && !l.vouching.hasNewEra(l.history()) || l.isVouched()) {
@@ -38,7 +38,7 @@ func (l *Learner) startQuery() {
 func (l *Learner) sendQuery(q *query) {
 	own, isVouched := l.history(), l.isVouched()
 	l.vouching.noteQuery(own)
-	for _, disk := range l.reads.address(q, l.known.Configuration, !isVouched, l.tick) {
+	for _, disk := range l.reads.prepareSend(q, l.known.Configuration, !isVouched, l.tick) {
 		if !q.answeredBy(disk) || !isVouched || l.isAhead(q) {
 			m := l.vouching.newHighest(disk, own, isVouched)
 			m.Question = q.number
@@ -49,11 +49,11 @@ func (l *Learner) sendQuery(q *query) {
 
 func (l *Learner) handleHighestIs(from paxos.NodeID, m paxos.HighestIs) {
 	disk, counts := paxos.StoreOf{Acceptor: from, Store: m.Store}, l.checkVoter(from, m.Store, m.Life)
-	if l.noteHistory(disk, &m, counts); !counts || l.objects(disk) || !l.trusts(m.History) {
+	if l.noteHistory(disk, &m, counts); !counts || l.contradicts(disk) || !l.trusts(m.History) {
 		return
 	}
 	r, c := &l.reads, l.known.Configuration
-	r.hear(disk, &m)
+	r.recordReply(disk, &m)
 	r.inflight = slices.DeleteFunc(r.inflight, func(q *query) bool {
 		if len(q.replies) == 0 || !q.hasQuorum(c) {
 			return false
@@ -79,7 +79,7 @@ func (l *Learner) releaseReads() {
 			return false
 		}
 		for disk := range q.replies {
-			if l.objects(disk) { // the disk contradicts slots that were applied after its reply
+			if l.contradicts(disk) { // the disk contradicts slots that were applied after its reply
 				r.queued = append(r.queued, q.readers...)
 				return true
 			}

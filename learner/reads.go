@@ -139,9 +139,9 @@ func (r *reads) start(applied paxos.Slot) *query {
 	return q
 }
 
-// address records that q is sent now, and returns the disks to ask. While nothing is written, it returns only the
+// prepareSend records that q is sent now, and returns the disks to ask. While nothing is written, it returns only the
 // quorum that replied last. If that quorum stays silent, the query is resent to all acceptors.
-func (r *reads) address(q *query, c *paxos.Configuration, needsAll bool, now int) []paxos.StoreOf {
+func (r *reads) prepareSend(q *query, c *paxos.Configuration, needsAll bool, now int) []paxos.StoreOf {
 	if n := q.countReads(); len(r.quorum) == 0 || n > 0 && n < minQuorumReads || needsAll {
 		q.sentTick, q.timeout = now, queryRetry
 		return c.ListedDisks()
@@ -150,8 +150,8 @@ func (r *reads) address(q *query, c *paxos.Configuration, needsAll bool, now int
 	return r.quorum
 }
 
-// hear counts a disk's reply for its query, and for all earlier ones.
-func (r *reads) hear(disk paxos.StoreOf, m *paxos.HighestIs) {
+// recordReply counts a disk's reply for its query, and for all earlier ones.
+func (r *reads) recordReply(disk paxos.StoreOf, m *paxos.HighestIs) {
 	last := slices.IndexFunc(r.inflight, func(q *query) bool { return q.number == m.Question })
 	for _, q := range r.inflight[:last+1] {
 		if q.number == m.Question || !q.answeredBy(disk) { // an earlier query keeps its own reply, which is not higher

@@ -10,13 +10,13 @@ import (
 	"paxos/paxos"
 )
 
-// asks checks that one query went to the given acceptors, or to all by default, and returns its number.
-func (d *fixture) asks(to ...paxos.NodeID) paxos.Number {
+// wantQuery checks that one query went to the given acceptors, or to all by default, and returns its number.
+func (d *fixture) wantQuery(to ...paxos.NodeID) paxos.Number {
 	d.t.Helper()
 	if len(to) == 0 {
 		to = []paxos.NodeID{"a1", "a2", "a3"}
 	}
-	sent := sentOf[paxos.Highest](d)
+	sent := takeSent[paxos.Highest](d)
 	for _, id := range to {
 		if len(sent) != len(to) || len(sent[id]) != 1 {
 			d.t.Fatalf("want one question to each of %v, got %v", to, sent)
@@ -25,46 +25,46 @@ func (d *fixture) asks(to ...paxos.NodeID) paxos.Number {
 	return sent[to[0]][0].Question
 }
 
-func (d *fixture) highest(id paxos.NodeID, question paxos.Number, slot paxos.Slot) {
-	d.from(id, paxos.HighestIs{Question: question, Store: paxos.StoreIn(stores, id), Slot: slot})
+func (d *fixture) replyHighest(id paxos.NodeID, question paxos.Number, slot paxos.Slot) {
+	d.deliver(id, paxos.HighestIs{Question: question, Store: paxos.StoreIn(stores, id), Slot: slot})
 }
 
 func (d *fixture) read(id paxos.NodeID, m paxos.AskRead) {
 	if m.Ticks == 0 {
 		m.Ticks = 1000
 	}
-	d.from(id, m)
+	d.deliver(id, m)
 }
 
-func (d *fixture) flush() { d.take(d.l.Flush()) }
+func (d *fixture) flush() { d.collect(d.l.Flush()) }
 
-// told removes the replies to readers and returns those for id.
-func (d *fixture) told(id paxos.NodeID) []paxos.ReadIs { return sentOf[paxos.ReadIs](d)[id] }
+// readReplies removes the replies to readers and returns those for id.
+func (d *fixture) readReplies(id paxos.NodeID) []paxos.ReadIs { return takeSent[paxos.ReadIs](d)[id] }
 
 func TestAReadWaitsForTheHighestSlotOfAQuorum(t *testing.T) {
 	d := newFixture(t)
-	d.chosen(1, 2)
+	d.chooseSlots(1, 2)
 	d.read("r1", paxos.AskRead{At: 500})
 	d.flush()
-	q := d.asks()
-	d.highest("a1", q, 2)
-	if got := d.told("r1"); len(got) > 0 {
+	q := d.wantQuery()
+	d.replyHighest("a1", q, 2)
+	if got := d.readReplies("r1"); len(got) > 0 {
 		t.Fatalf("a read was answered after one acceptor's reply: %+v", got)
 	}
-	d.highest("a1", q, 2)
-	d.from("a2", paxos.HighestIs{Question: q, Store: 99, Slot: 2})
-	d.highest("a9", q, 2)
-	d.highest("a2", q-1, 2)
-	if got := d.told("r1"); len(got) > 0 {
-		t.Fatalf("twice the same, another disk, a stranger, another question: %+v", got)
+	d.replyHighest("a1", q, 2)
+	d.deliver("a2", paxos.HighestIs{Question: q, Store: 99, Slot: 2})
+	d.replyHighest("a9", q, 2)
+	d.replyHighest("a2", q-1, 2)
+	if got := d.readReplies("r1"); len(got) > 0 {
+		t.Fatalf("a duplicate, a wrong disk, an unknown acceptor or an old query made a quorum: %+v", got)
 	}
-	d.highest("a3", q, 4)
-	d.chosen(4)
-	if got := d.told("r1"); len(got) > 0 {
+	d.replyHighest("a3", q, 4)
+	d.chooseSlots(4)
+	if got := d.readReplies("r1"); len(got) > 0 {
 		t.Fatalf("slot 3 is not applied: %+v", got)
 	}
-	d.chosen(3)
-	if diff := cmp.Diff([]paxos.ReadIs{{Ready: true, Since: 500}}, d.told("r1")); diff != "" {
+	d.chooseSlots(3)
+	if diff := cmp.Diff([]paxos.ReadIs{{Ready: true, Since: 500}}, d.readReplies("r1")); diff != "" {
 		t.Error(diff)
 	}
 }
@@ -73,22 +73,22 @@ func TestReadUsesOnlyAQuerySentAfterItArrived(t *testing.T) {
 	d := newFixture(t)
 	d.read("r1", paxos.AskRead{At: 100})
 	d.flush()
-	first := d.asks()
+	first := d.wantQuery()
 	d.read("r2", paxos.AskRead{At: 200}) // the query may predate writes that r2 must see
 	d.read("r3", paxos.AskRead{At: 300})
 	d.flush()
-	d.highest("a1", first, 0)
-	d.highest("a2", first, 0)
-	if len(d.told("r1")) != 1 {
+	d.replyHighest("a1", first, 0)
+	d.replyHighest("a2", first, 0)
+	if len(d.readReplies("r1")) != 1 {
 		t.Fatal("r1 is not answered")
 	}
-	if got := append(d.told("r2"), d.told("r3")...); len(got) > 0 {
+	if got := append(d.readReplies("r2"), d.readReplies("r3")...); len(got) > 0 {
 		t.Fatalf("%+v", got)
 	}
 	d.flush()
-	second := d.asks() // one query for both
-	d.highest("a1", second, 0)
-	d.highest("a2", second, 0)
+	second := d.wantQuery() // one query for both
+	d.replyHighest("a1", second, 0)
+	d.replyHighest("a2", second, 0)
 	for _, id := range []paxos.NodeID{"r2", "r3"} {
 		found := 0
 		for _, e := range d.sent {
@@ -107,21 +107,21 @@ func newFixtureWithRead(t *testing.T, slot paxos.Slot) *fixture {
 	d := newFixtureWith(t, &machine{}, noPulls)
 	d.read("r1", paxos.AskRead{At: 1})
 	d.flush()
-	q := d.asks()
-	d.highest("a1", q, slot)
-	d.highest("a3", q, slot)
+	q := d.wantQuery()
+	d.replyHighest("a1", q, slot)
+	d.replyHighest("a3", q, slot)
 	return d
 }
 
 func TestOpenSlotThatBlocksAReadIsFinishedSoon(t *testing.T) {
 	d := newFixtureWithRead(t, 1)
 	d.tick(10)
-	if got := sentOf[paxos.Finish](d)["p1"]; len(got) != 1 || got[0] != (paxos.Finish{First: 2, Next: 2}) {
+	if got := takeSent[paxos.Finish](d)["p1"]; len(got) != 1 || got[0] != (paxos.Finish{First: 2, Next: 2}) {
 		t.Errorf("while pulls may still bring the slot, only unused ones are to be finished: %+v", got)
 	}
-	d.chosen(1)
-	if len(d.told("r1")) != 1 {
-		t.Error("it is not answered")
+	d.chooseSlots(1)
+	if len(d.readReplies("r1")) != 1 {
+		t.Error("the read was not answered after its slot was applied")
 	}
 }
 
@@ -129,13 +129,13 @@ func TestReadRequestsNoFinishWhileTheLearnerAdvances(t *testing.T) {
 	d := newFixtureWithRead(t, 5000)
 	for slot := paxos.Slot(1); slot <= 4; slot++ {
 		d.tick(5)
-		d.chosen(slot)
+		d.chooseSlots(slot)
 	}
-	if got := sentOf[paxos.Finish](d); len(got) > 0 {
-		t.Errorf("it advances, and asks to finish %+v", got)
+	if got := takeSent[paxos.Finish](d); len(got) > 0 {
+		t.Errorf("the learner sent Finish while it advanced: %+v", got)
 	}
 	d.tick(10)
-	if got := sentOf[paxos.Finish](d)["p1"]; len(got) != 1 || got[0] != (paxos.Finish{First: 5001, Next: 5001}) {
+	if got := takeSent[paxos.Finish](d)["p1"]; len(got) != 1 || got[0] != (paxos.Finish{First: 5001, Next: 5001}) {
 		t.Errorf("the stalled learner sent the wrong Finish: %+v", got)
 	}
 }
@@ -150,24 +150,24 @@ func TestReadIsRefusedAtItsDeadlineAndNeverStale(t *testing.T) {
 		"a slot is not applied": {map[paxos.NodeID]paxos.Slot{"a2": 2, "a1": 1}, paxos.ReadIs{Answering: 2, Needed: 2, Missing: 2}},
 	} {
 		d := newFixtureWith(t, &machine{}, noPulls)
-		d.chosen(1)
+		d.chooseSlots(1)
 		d.read("r1", paxos.AskRead{At: 7, Ticks: 30})
 		d.flush()
-		q := d.asks()
+		q := d.wantQuery()
 		for id, slot := range c.answers {
-			d.highest(id, q, slot)
+			d.replyHighest(id, q, slot)
 		}
 		d.tick(29)
-		if got := d.told("r1"); len(got) > 0 || !d.l.HasWaitingReads() {
+		if got := d.readReplies("r1"); len(got) > 0 || !d.l.HasWaitingReads() {
 			t.Errorf("%s: before the deadline: %+v", name, got)
 		}
 		d.tick(1)
-		if diff := cmp.Diff([]paxos.ReadIs{c.want}, d.told("r1")); diff != "" {
+		if diff := cmp.Diff([]paxos.ReadIs{c.want}, d.readReplies("r1")); diff != "" {
 			t.Errorf("%s: %s", name, diff)
 		}
-		d.highest("a3", q, 0)
-		d.chosen(2)
-		if got := d.told("r1"); len(got) > 0 || d.l.HasWaitingReads() {
+		d.replyHighest("a3", q, 0)
+		d.chooseSlots(2)
+		if got := d.readReplies("r1"); len(got) > 0 || d.l.HasWaitingReads() {
 			t.Errorf("%s: answered twice: %+v", name, got)
 		}
 	}
@@ -177,10 +177,10 @@ func TestLostQueryIsRepeated(t *testing.T) {
 	d := newFixtureWith(t, &machine{}, noPulls)
 	d.read("r1", paxos.AskRead{At: 7})
 	d.flush()
-	q := d.asks()
-	d.highest("a1", q, 0)
+	q := d.wantQuery()
+	d.replyHighest("a1", q, 0)
 	d.tick(20)
-	sent := sentOf[paxos.Highest](d)
+	sent := takeSent[paxos.Highest](d)
 	if len(sent["a1"]) != 0 || len(sent["a2"]) != 1 || sent["a3"][0].Question != q {
 		t.Errorf("%v", sent)
 	}
@@ -190,21 +190,21 @@ func TestLostQueryIsRepeated(t *testing.T) {
 // and when a member of that quorum is slow.
 func TestReadsQueryOnlyTheLastQuorumWhileNothingIsWritten(t *testing.T) {
 	d := newFixtureWith(t, &machine{}, noPulls)
-	d.chosen(1, 2)
+	d.chooseSlots(1, 2)
 	ask := func(to ...paxos.NodeID) paxos.Number {
 		t.Helper()
 		d.sent = nil
 		d.read("r", paxos.AskRead{At: 1, Reads: 8})
 		d.flush()
-		return d.asks(to...)
+		return d.wantQuery(to...)
 	}
 	answer := func(q paxos.Number, slot paxos.Slot, by ...paxos.NodeID) {
 		t.Helper()
 		for _, id := range by {
-			d.highest(id, q, slot)
+			d.replyHighest(id, q, slot)
 		}
-		if len(d.told("r")) == 0 {
-			t.Fatalf("%v answered, and the read is not", by)
+		if len(d.readReplies("r")) == 0 {
+			t.Fatalf("%v replied, but the read was not answered", by)
 		}
 	}
 	const calm = 5 // ticks
@@ -219,15 +219,15 @@ func TestReadsQueryOnlyTheLastQuorumWhileNothingIsWritten(t *testing.T) {
 	d.tick(calm)
 	answer(ask(), 2, "a3", "a1")
 	q := ask("a1", "a3")
-	d.highest("a1", q, 2)
+	d.replyHighest("a1", q, 2)
 	d.sent = nil
 	d.tick(2)
-	if wider := d.asks("a2", "a3"); wider != q {
+	if wider := d.wantQuery("a2", "a3"); wider != q {
 		t.Errorf("question %v became %v", q, wider)
 	}
 	d.read("later", paxos.AskRead{At: 2, Reads: 8}) // arrives after the query was sent
 	answer(q, 2, "a2")                              // a3 is gone
-	if got := d.told("later"); len(got) > 0 {
+	if got := d.readReplies("later"); len(got) > 0 {
 		t.Errorf("it used an older question: %+v", got)
 	}
 	answer(ask("a1", "a2"), 2, "a1", "a2")
@@ -238,19 +238,19 @@ func TestReadsQueryOnlyTheLastQuorumWhileNothingIsWritten(t *testing.T) {
 func TestAFewReadsDoNotWaitForOneAcceptor(t *testing.T) {
 	for reads, to := range map[int][]paxos.NodeID{0: nil, 7: nil, 8: {"a1", "a2"}} {
 		d := newFixture(t)
-		d.chosen(1)
+		d.chooseSlots(1)
 		for range 3 { // the slot is seen, and then has been the highest for a while
 			d.read("r", paxos.AskRead{At: 1})
 			d.flush()
-			q := d.asks()
-			d.highest("a1", q, 1)
-			d.highest("a2", q, 1)
+			q := d.wantQuery()
+			d.replyHighest("a1", q, 1)
+			d.replyHighest("a2", q, 1)
 			d.tick(10)
 			d.sent = nil
 		}
 		d.read("r", paxos.AskRead{At: 1, Reads: reads})
 		d.flush()
-		d.asks(to...)
+		d.wantQuery(to...)
 	}
 }
 
@@ -258,22 +258,22 @@ func TestABoundedReadKnowsTheAgeOfTheLastAnswer(t *testing.T) {
 	d := newFixture(t)
 	d.read("r1", paxos.AskRead{At: 1000})
 	d.flush()
-	q := d.asks()
-	d.highest("a1", q, 0)
-	d.highest("a2", q, 0)
+	q := d.wantQuery()
+	d.replyHighest("a1", q, 0)
+	d.replyHighest("a2", q, 0)
 	d.sent = nil
 	d.read("r2", paxos.AskRead{At: 1400, MaxAge: 400})
-	if diff := cmp.Diff([]paxos.ReadIs{{Ready: true, Since: 1000}}, d.told("r2")); diff != "" {
+	if diff := cmp.Diff([]paxos.ReadIs{{Ready: true, Since: 1000}}, d.readReplies("r2")); diff != "" {
 		t.Error(diff)
 	}
 	d.read("r3", paxos.AskRead{At: 1401, MaxAge: 400})
-	if got := d.told("r3"); len(got) > 0 {
-		t.Errorf("401 old, 400 allowed: %+v", got)
+	if got := d.readReplies("r3"); len(got) > 0 {
+		t.Errorf("a state of age 401 served a read with MaxAge 400: %+v", got)
 	}
 	d.flush()
-	d.asks()
+	d.wantQuery()
 	d.read("r4", paxos.AskRead{At: 5000, MaxAge: math.MaxInt64})
-	if diff := cmp.Diff([]paxos.ReadIs{{Ready: true, Since: 1000}}, d.told("r4")); diff != "" {
+	if diff := cmp.Diff([]paxos.ReadIs{{Ready: true, Since: 1000}}, d.readReplies("r4")); diff != "" {
 		t.Error(diff)
 	}
 }
@@ -282,25 +282,25 @@ func TestAgeCountsOnlyQueriesWhoseSlotIsApplied(t *testing.T) {
 	d := newFixture(t)
 	d.read("r1", paxos.AskRead{At: 1000})
 	d.flush()
-	q := d.asks()
-	d.highest("a1", q, 1)
-	d.highest("a2", q, 1)
+	q := d.wantQuery()
+	d.replyHighest("a1", q, 1)
+	d.replyHighest("a2", q, 1)
 	d.read("r2", paxos.AskRead{At: 1001, MaxAge: 500})
-	if got := d.told("r2"); len(got) > 0 {
+	if got := d.readReplies("r2"); len(got) > 0 {
 		t.Errorf("slot 1 is not applied: %+v", got)
 	}
 }
 
-func TestALaterReadIsToldHowManyAcceptorsAnswer(t *testing.T) {
+func TestRefusedReadReportsHowManyAcceptorsAnswered(t *testing.T) {
 	d := newFixtureWith(t, &machine{}, noPulls)
 	d.read("r1", paxos.AskRead{At: 1, Ticks: 50})
 	d.flush()
-	d.highest("a2", d.asks(), 0)
+	d.replyHighest("a2", d.wantQuery(), 0)
 	d.read("r2", paxos.AskRead{At: 2, Ticks: 45})
 	d.flush()
-	q := d.asks() // its replies count for both
+	q := d.wantQuery() // its replies count for both
 	d.tick(20)
-	d.highest("a2", q, 0)
+	d.replyHighest("a2", q, 0)
 	d.tick(40)
 	for _, id := range []paxos.NodeID{"r1", "r2"} {
 		found := 0
@@ -322,13 +322,13 @@ func TestReplyToAnEarlierProcessIsIgnored(t *testing.T) {
 	d := newFixtureWith(t, &machine{}, func(c *learner.Config) { noPulls(c); c.Question = 1 << 40 })
 	d.read("r1", paxos.AskRead{At: 1})
 	d.flush()
-	q := d.asks()
+	q := d.wantQuery()
 	if q != 1<<40+1 {
 		t.Fatalf("question %d", q)
 	}
-	d.highest("a1", 1, 0)
-	d.highest("a2", 1, 0)
-	if got := d.told("r1"); len(got) > 0 {
+	d.replyHighest("a1", 1, 0)
+	d.replyHighest("a2", 1, 0)
+	if got := d.readReplies("r1"); len(got) > 0 {
 		t.Errorf("%+v", got)
 	}
 }
@@ -336,20 +336,20 @@ func TestReplyToAnEarlierProcessIsIgnored(t *testing.T) {
 func TestIdleLearnerQueriesPeriodically(t *testing.T) {
 	d := newFixtureWith(t, &machine{}, noPulls)
 	d.tick(300)
-	if got := sentOf[paxos.Highest](d); len(got) > 0 {
-		t.Errorf("without a clock it cannot tell an age: %v", got)
+	if got := takeSent[paxos.Highest](d); len(got) > 0 {
+		t.Errorf("the learner queried before it had a clock: %v", got)
 	}
-	d.from("l1", paxos.Clock{At: 77})
+	d.deliver("l1", paxos.Clock{At: 77})
 	d.flush()
-	q := d.asks()
-	d.highest("a1", q, 0)
-	d.highest("a2", q, 0)
+	q := d.wantQuery()
+	d.replyHighest("a1", q, 0)
+	d.replyHighest("a2", q, 0)
 	d.tick(50)
-	if got := sentOf[paxos.Highest](d); len(got) > 0 {
+	if got := takeSent[paxos.Highest](d); len(got) > 0 {
 		t.Errorf("too soon: %v", got)
 	}
 	d.read("r1", paxos.AskRead{At: 90, MaxAge: 13})
-	if diff := cmp.Diff([]paxos.ReadIs{{Ready: true, Since: 77}}, d.told("r1")); diff != "" {
+	if diff := cmp.Diff([]paxos.ReadIs{{Ready: true, Since: 77}}, d.readReplies("r1")); diff != "" {
 		t.Error(diff)
 	}
 }

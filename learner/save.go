@@ -7,7 +7,8 @@ import (
 	"paxos/paxos"
 )
 
-// These handlers save snapshots when snapshots.Saver says so, and report them.
+// These handlers save snapshots when snapshots.Saver says so, and report them. The keeper (paxos.Keeper) is the part of
+// the node that does the disk I/O for snapshots.
 
 func (l *Learner) stepSnapshots(from paxos.NodeID, m paxos.Message) {
 	switch m := m.(type) {
@@ -53,7 +54,7 @@ func (l *Learner) stepKeeper(m paxos.Message) {
 // acceptors at once. So each learner waits until the learners before it have probably finished. A state on disk does
 // not wait, because its saves are small, and a late save would hold up writes.
 func (l *Learner) saveIfDue(entry *paxos.Entry) {
-	if l.shrink(); l.cfg.isOnDisk() {
+	if l.proposeNoOpsToShrink(); l.cfg.isOnDisk() {
 		l.saver.NoteApplied(entry.Value.Size())
 	}
 	if !l.machine.SnapshotDue() && !l.saver.IsForced() {
@@ -66,12 +67,13 @@ func (l *Learner) saveIfDue(entry *paxos.Entry) {
 	case l.cfg.FreezePartial != nil:
 		l.saver.Hurry()
 	default:
-		l.awaitTurn()
+		l.staggerSave()
 	}
 	l.saveSnapshot()
 }
 
-func (l *Learner) awaitTurn() {
+// staggerSave delays the next save of a machine's learner, by its position in the list of learners.
+func (l *Learner) staggerSave() {
 	if c := l.known.Configuration; l.cfg.Node.Machine() != "" && c != nil && c.Complete() {
 		l.saver.WaitFor(max(0, slices.Index(c.Learners, l.cfg.Node)), l.tick)
 	}
@@ -81,7 +83,7 @@ func (l *Learner) awaitTurn() {
 // acceptor misses the slots that are chosen while it is down, and the others' disks may be lost.
 func (l *Learner) saveInterimIfDue() {
 	if l.cfg.InterimTicks != nil && l.saver.IsInterimDue(l.next, l.cfg.InterimTicks(), l.tick) {
-		l.awaitTurn()
+		l.staggerSave()
 		l.saver.WantInterim()
 	}
 }
@@ -154,7 +156,7 @@ func (l *Learner) handleSaved(m paxos.SnapshotSaved) {
 		l.saver.NoteNoRoom(l.tick)
 		l.emit(paxos.Event{Kind: paxos.EventRejected, Peer: paxos.Keeper, Reason: paxos.DiskFull})
 		l.saveQueued()
-		l.shrink()
+		l.proposeNoOpsToShrink()
 	default:
 		if l.saver.NoteSaved(m, l.tick) {
 			l.emit(paxos.Event{Kind: paxos.EventSnapshot, Slot: m.Slot})
@@ -170,7 +172,7 @@ func (l *Learner) handleSaved(m paxos.SnapshotSaved) {
 
 // report sends the slots of this learner's snapshots to the acceptors, and the newest digest to the other learners.
 func (l *Learner) report() {
-	if !l.listed() {
+	if !l.isListed() {
 		return
 	}
 	kept := l.saver.Kept()

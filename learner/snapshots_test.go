@@ -23,52 +23,54 @@ func withDisk(c *learner.Config) {
 	c.Store, c.ReportTicks = 21, reportTicks
 }
 
-// newKeeper returns a learner with a disk, for which a snapshot is due after every second slot.
-func newKeeper(t tester) *fixture { return newFixtureWith(t, &machine{due: 2}, withDisk) }
+// newSavingFixture returns a learner with a disk, for which a snapshot is due after every second slot.
+func newSavingFixture(t tester) *fixture {
+	return newFixtureWith(t, &machine{snapshotEvery: 2}, withDisk)
+}
 
 func TestSnapshotHoldsExactlyTheSlotAtWhichItIsDue(t *testing.T) {
-	d := newKeeper(t)
-	d.chosen(2, 3, 1) // slots 1 to 3 are applied in one go
-	saves := sentOf[paxos.SaveSnapshot](d)[paxos.Keeper]
+	d := newSavingFixture(t)
+	d.chooseSlots(2, 3, 1) // slots 1 to 3 are applied in one go
+	saves := takeSent[paxos.SaveSnapshot](d)[paxos.Keeper]
 	if len(saves) != 1 || saves[0].State.Applied() != 3 || saves[0].Cluster != cluster || saves[0].Config != config.Stamp() {
 		t.Fatalf("%+v", saves)
 	}
-	d.chosen(4)
-	if got := sentOf[paxos.SaveSnapshot](d); len(got) > 0 {
-		t.Errorf("one is being saved already: %v", got)
+	d.chooseSlots(4)
+	if got := takeSent[paxos.SaveSnapshot](d); len(got) > 0 {
+		t.Errorf("a second save began during the first: %v", got)
 	}
-	d.chosen(5, 6, 7)
-	d.from(paxos.Keeper, paxos.SnapshotSaved{Slot: 2})
-	if saves := sentOf[paxos.SaveSnapshot](d)[paxos.Keeper]; len(saves) != 1 || saves[0].State.Applied() != 7 {
-		t.Errorf("the newest that waited is saved next: %+v", saves)
+	d.chooseSlots(5, 6, 7)
+	d.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: 2})
+	if saves := takeSent[paxos.SaveSnapshot](d)[paxos.Keeper]; len(saves) != 1 || saves[0].State.Applied() != 7 {
+		t.Errorf("want the newest queued snapshot to be saved next, got %+v", saves)
 	}
-	d.from(paxos.Keeper, paxos.SnapshotSaved{Slot: 6})
-	if got := sentOf[paxos.SaveSnapshot](d); len(got) > 0 {
-		t.Errorf("nothing waits: %v", got)
+	d.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: 6})
+	if got := takeSent[paxos.SaveSnapshot](d); len(got) > 0 {
+		t.Errorf("a save began although none was queued: %v", got)
 	}
 }
 
 func TestSavingResumesAfterANewerSnapshotOvertakesASave(t *testing.T) {
-	d := newKeeper(t)
-	d.chosen(1, 2)
+	d := newSavingFixture(t)
+	d.chooseSlots(1, 2)
 	d.sent = nil
-	d.from(paxos.Keeper, paxos.SnapshotSaved{Slot: 50, Digest: paxos.Digest{1}}) // fetched meanwhile
-	d.from(paxos.Keeper, paxos.SnapshotSaved{Slot: 50, Digest: paxos.Digest{1}}) // the reply to the save
-	d.chosen(3, 4)
-	if saves := sentOf[paxos.SaveSnapshot](d)[paxos.Keeper]; len(saves) != 1 || saves[0].State.Applied() != 5 {
+	d.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: 50, Digest: paxos.Digest{1}}) // fetched meanwhile
+	d.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: 50, Digest: paxos.Digest{1}}) // the reply to the save
+	d.chooseSlots(3, 4)
+	if saves := takeSent[paxos.SaveSnapshot](d)[paxos.Keeper]; len(saves) != 1 || saves[0].State.Applied() != 5 {
 		t.Errorf("%+v", saves)
 	}
 }
 
 func TestLearnerWithoutADiskSavesNothing(t *testing.T) {
-	d := newFixtureWith(t, &machine{due: 1}, noPulls)
-	d.chosen(1, 2)
-	d.take(d.l.Flush())
-	if got := sentOf[paxos.SaveSnapshot](d); len(got) > 0 {
+	d := newFixtureWith(t, &machine{snapshotEvery: 1}, noPulls)
+	d.chooseSlots(1, 2)
+	d.collect(d.l.Flush())
+	if got := takeSent[paxos.SaveSnapshot](d); len(got) > 0 {
 		t.Errorf("%v", got)
 	}
 	d.sent = nil
-	d.from("l2", paxos.SnapshotAsk{})
+	d.deliver("l2", paxos.SnapshotAsk{})
 	d.tick(3 * reportTicks)
 	if len(d.sent) > 0 {
 		t.Errorf("%+v", d.sent)
@@ -76,46 +78,48 @@ func TestLearnerWithoutADiskSavesNothing(t *testing.T) {
 }
 
 func TestSavedSnapshotsAreReported(t *testing.T) {
-	d := newKeeper(t)
+	d := newSavingFixture(t)
 	d.tick(reportTicks)
-	if diff := cmp.Diff([]paxos.Kept{{Store: 21}}, sentOf[paxos.Kept](d)["a3"]); diff != "" {
-		t.Error("a disk without a snapshot says so, for the last one may have had some: ", diff)
+	if diff := cmp.Diff([]paxos.Kept{{Store: 21}}, takeSent[paxos.Kept](d)["a3"]); diff != "" {
+		t.Error("a disk without snapshots must report that, because it may replace a disk with some: ", diff)
 	}
-	d.chosen(1, 2)
+	d.chooseSlots(1, 2)
 	d.sent = nil
 	digest := paxos.Digest{7}
-	d.from("l2", paxos.SnapshotSaved{Slot: 2, Digest: digest})
+	d.deliver("l2", paxos.SnapshotSaved{Slot: 2, Digest: digest})
 	if len(d.sent) > 0 {
-		t.Errorf("only the keeper knows: %+v", d.sent)
+		t.Errorf("a SnapshotSaved from another node was accepted: %+v", d.sent)
 	}
-	d.from(paxos.Keeper, paxos.SnapshotSaved{Slot: 2, Previous: 0, Digest: digest})
-	if diff := cmp.Diff([]paxos.Kept{{Store: 21, Last: 2}}, sentOf[paxos.Kept](d)["a1"]); diff != "" {
+	d.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: 2, Previous: 0, Digest: digest})
+	if diff := cmp.Diff([]paxos.Kept{{Store: 21, Last: 2}}, takeSent[paxos.Kept](d)["a1"]); diff != "" {
 		t.Error(diff)
 	}
-	if diff := cmp.Diff(map[paxos.NodeID][]paxos.StateIs{"l2": {{Slot: 2, Digest: digest}}}, sentOf[paxos.StateIs](d)); diff != "" {
+	if diff := cmp.Diff(map[paxos.NodeID][]paxos.StateIs{"l2": {{Slot: 2, Digest: digest}}},
+		takeSent[paxos.StateIs](d)); diff != "" {
 		t.Error(diff)
 	}
-	d.from(paxos.Keeper, paxos.SnapshotSaved{Slot: 4, Previous: 2, Digest: digest})
+	d.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: 4, Previous: 2, Digest: digest})
 	d.sent = nil
 	d.tick(reportTicks)
-	if diff := cmp.Diff([]paxos.Kept{{Store: 21, Last: 4, Previous: 2}}, sentOf[paxos.Kept](d)["a2"]); diff != "" {
+	if diff := cmp.Diff([]paxos.Kept{{Store: 21, Last: 4, Previous: 2}}, takeSent[paxos.Kept](d)["a2"]); diff != "" {
 		t.Error("Kept must be repeated, because acceptors forget it: ", diff)
 	}
 }
 
 func TestLearnerResumesFromItsSnapshot(t *testing.T) {
-	d := newFixtureWith(t, &machine{from: 5}, func(c *learner.Config) {
+	d := newFixtureWith(t, &machine{restoredSlot: 5}, func(c *learner.Config) {
 		withDisk(c)
 		c.Kept = paxos.SnapshotSaved{Slot: 5, Previous: 3}
 	})
-	d.chosen(5, 6)
-	d.mustApply("6:s6")
+	d.chooseSlots(5, 6)
+	d.wantApplied("6:s6")
 	if s := d.l.Status(); s.Floor != 6 || s.Snapshot != 5 || s.Previous != 3 {
 		t.Errorf("%+v", s)
 	}
 	d.sent = nil
-	d.from("l2", paxos.CatchUp{First: 2})
-	if diff := cmp.Diff([]paxos.Chosen{{First: 2, Watermark: 7, Floor: 6}}, sentOf[paxos.Chosen](d)["l2"]); diff != "" {
+	d.deliver("l2", paxos.CatchUp{First: 2})
+	if diff := cmp.Diff([]paxos.Chosen{{First: 2, Watermark: 7, Floor: 6}},
+		takeSent[paxos.Chosen](d)["l2"]); diff != "" {
 		t.Error("a page must not begin with a gap: ", diff)
 	}
 }
@@ -123,13 +127,13 @@ func TestLearnerResumesFromItsSnapshot(t *testing.T) {
 // Releases before 5 saved a snapshot when they stopped. Such a snapshot depends on that learner's settings.
 func TestDigestOfAnIncomparableSnapshotIsNotReported(t *testing.T) {
 	for _, incomparable := range []bool{false, true} {
-		d := newFixtureWith(t, &machine{from: 5}, func(c *learner.Config) {
+		d := newFixtureWith(t, &machine{restoredSlot: 5}, func(c *learner.Config) {
 			withDisk(c)
 			c.Kept = paxos.SnapshotSaved{Slot: 5, Digest: paxos.Digest{1}, Incomparable: incomparable}
 		})
 		d.tick(100)
 		isOwn := func(m paxos.StateIs) bool { return m.Slot == 5 }
-		if reported := slices.ContainsFunc(sentOf[paxos.StateIs](d)["l2"], isOwn); reported == incomparable {
+		if reported := slices.ContainsFunc(takeSent[paxos.StateIs](d)["l2"], isOwn); reported == incomparable {
 			t.Errorf("incomparable: %t, reported: %t", incomparable, reported)
 		}
 	}
@@ -138,7 +142,7 @@ func TestDigestOfAnIncomparableSnapshotIsNotReported(t *testing.T) {
 func TestTheLogIsBounded(t *testing.T) {
 	d := newFixtureWith(t, &machine{}, func(c *learner.Config) { noPulls(c); c.LogBytes = 6000 })
 	for slot := paxos.Slot(1); slot <= 200; slot++ {
-		d.chosen(slot)
+		d.chooseSlots(slot)
 	}
 	s := d.l.Status()
 	if s.Floor < 180 || s.Floor > 195 {
@@ -150,73 +154,74 @@ func TestTheLogIsBounded(t *testing.T) {
 	d.learn("a1", vote(3, ballot(9), "y"))
 	d.learn("a2", vote(3, ballot(9), "y"))
 	if d.broken != nil {
-		t.Errorf("what was forgotten cannot be judged: %v", d.broken)
+		t.Errorf("votes in a slot below the floor stopped the learner: %v", d.broken)
 	}
 	d.learn("a1", vote(199, ballot(9), "y"))
 	d.learn("a2", vote(199, ballot(9), "y"))
 	if d.broken == nil {
-		t.Error("two values in slot 199")
+		t.Error("a second value in slot 199 did not stop the learner")
 	}
 }
 
-// truncated tells the learner that its missing slots were truncated.
-func (d *fixture) truncated(floor paxos.Slot) {
+// reportTruncated tells the learner that its missing slots were truncated.
+func (d *fixture) reportTruncated(floor paxos.Slot) {
 	d.t.Helper()
 	d.tick(2 * pullTicks)
-	d.from("a1", paxos.Voted{Store: 11, First: d.l.Applied(), Next: floor, Floor: floor})
+	d.deliver("a1", paxos.Voted{Store: 11, First: d.l.Applied(), Next: floor, Floor: floor})
 }
 
-// newFetcher returns a learner that has a disk and pulls missing slots.
-func newFetcher(t tester) *fixture {
+// newFetchingFixture returns a learner that has a disk and pulls missing slots.
+func newFetchingFixture(t tester) *fixture {
 	return newFixtureWith(t, &machine{}, func(c *learner.Config) { withDisk(c); c.PullTicks = pullTicks })
 }
 
-func (d *fixture) askedPart(from paxos.NodeID, want paxos.SnapshotAsk) {
+func (d *fixture) wantPartRequest(from paxos.NodeID, want paxos.SnapshotAsk) {
 	d.t.Helper()
-	got := sentOf[paxos.SnapshotAsk](d)
+	got := takeSent[paxos.SnapshotAsk](d)
 	if len(got) != 1 || len(got[from]) != 1 || got[from][0] != want {
 		d.t.Fatalf("want %+v of %s, got %v", want, from, got)
 	}
 }
 
 func TestTruncatedSlotsAreReplacedByASnapshotFetchedInParts(t *testing.T) {
-	d := newFetcher(t)
-	d.chosen(1)
-	d.truncated(50)
-	d.askedPart("l2", paxos.SnapshotAsk{})
+	d := newFetchingFixture(t)
+	d.chooseSlots(1)
+	d.reportTruncated(50)
+	d.wantPartRequest("l2", paxos.SnapshotAsk{})
 	part := paxos.SnapshotPart{Slot: 60, Size: 20, Digest: paxos.Digest{1}, Bytes: []byte("0123456789")}
-	d.from("l9", part)
-	d.from("l2", part)
-	d.from("l2", part) // once is enough
-	if got := sentOf[paxos.WritePart](d)[paxos.Keeper]; len(got) != 1 || got[0].From != "l2" || got[0].Part.Slot != 60 {
+	d.deliver("l9", part)
+	d.deliver("l2", part)
+	d.deliver("l2", part) // a duplicate is ignored
+	if got := takeSent[paxos.WritePart](d)[paxos.Keeper]; len(got) != 1 || got[0].From != "l2" ||
+		got[0].Part.Slot != 60 {
 		t.Fatalf("%+v", got)
 	}
-	d.from(paxos.Keeper, paxos.PartWritten{From: "l2", Slot: 60, Next: 10})
-	d.askedPart("l2", paxos.SnapshotAsk{Slot: 60, Offset: 10})
+	d.deliver(paxos.Keeper, paxos.PartWritten{From: "l2", Slot: 60, Next: 10})
+	d.wantPartRequest("l2", paxos.SnapshotAsk{Slot: 60, Offset: 10})
 	part.Offset = 10
-	d.from("l2", part)
+	d.deliver("l2", part)
 	d.learn("a1", vote(61, ballot(1), "s61"))
 	d.learn("a2", vote(61, ballot(1), "s61"))
-	d.from(paxos.Keeper, paxos.SnapshotSaved{Slot: 60, Digest: part.Digest})
-	d.from(paxos.Keeper, paxos.PartWritten{From: "l2", Slot: 60, State: frozen{61}})
-	d.mustApply("61:s61")
+	d.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: 60, Digest: part.Digest})
+	d.deliver(paxos.Keeper, paxos.PartWritten{From: "l2", Slot: 60, State: frozenState{61}})
+	d.wantApplied("61:s61")
 	if s := d.l.Status(); s.Applied != 62 || s.Floor != 61 || s.Snapshot != 60 {
 		t.Errorf("%+v", s)
 	}
 }
 
 func TestALearnerKnowsThatItIsBehindTheTruncatedLog(t *testing.T) {
-	d := newFetcher(t)
-	d.chosen(1)
+	d := newFetchingFixture(t)
+	d.chooseSlots(1)
 	if d.l.Behind() != 0 {
-		t.Fatal("nothing is truncated")
+		t.Fatal("the learner is behind before any truncation")
 	}
-	d.truncated(50)
+	d.reportTruncated(50)
 	if d.l.Behind() != 50 || d.l.Status().Behind != 50 {
 		t.Errorf("behind %d", d.l.Behind())
 	}
-	d.from("l2", paxos.SnapshotPart{Slot: 60, Size: 1})
-	d.from(paxos.Keeper, paxos.PartWritten{From: "l2", Slot: 60, State: frozen{61}})
+	d.deliver("l2", paxos.SnapshotPart{Slot: 60, Size: 1})
+	d.deliver(paxos.Keeper, paxos.PartWritten{From: "l2", Slot: 60, State: frozenState{61}})
 	if d.l.Behind() != 0 {
 		t.Errorf("behind %d with slot 60 applied", d.l.Behind())
 	}
@@ -227,7 +232,7 @@ func TestTransferSoonSkipsALearnerThatSendsNoFirstPart(t *testing.T) {
 	three.Learners = []paxos.NodeID{"l1", "l2", "l3"}
 	d := newFixtureWith(t, &machine{},
 		func(c *learner.Config) { withDisk(c); c.PullTicks = pullTicks; c.Seeds = three })
-	d.truncated(50)
+	d.reportTruncated(50)
 	first := receivers[paxos.SnapshotAsk](d)
 	d.sent = nil
 	d.tick(60)
@@ -241,17 +246,17 @@ func TestTransferContinuesFromAnotherLearner(t *testing.T) {
 	three.Learners = []paxos.NodeID{"l1", "l2", "l3"}
 	d := newFixtureWith(t, &machine{},
 		func(c *learner.Config) { withDisk(c); c.PullTicks = pullTicks; c.Seeds = three })
-	d.truncated(50)
+	d.reportTruncated(50)
 	first := ""
-	for id := range sentOf[paxos.SnapshotAsk](d) {
+	for id := range takeSent[paxos.SnapshotAsk](d) {
 		first = string(id)
 	}
-	d.from(paxos.NodeID(first), paxos.SnapshotPart{Slot: 60, Size: 20, Bytes: []byte("x")})
-	d.from(paxos.Keeper, paxos.PartWritten{From: paxos.NodeID(first), Slot: 60, Next: 1})
+	d.deliver(paxos.NodeID(first), paxos.SnapshotPart{Slot: 60, Size: 20, Bytes: []byte("x")})
+	d.deliver(paxos.Keeper, paxos.PartWritten{From: paxos.NodeID(first), Slot: 60, Next: 1})
 	d.sent = nil
-	d.tick(210) // it has died
+	d.tick(210) // the first source has died
 	other := paxos.NodeID(map[string]string{"l2": "l3", "l3": "l2"}[first])
-	d.askedPart(other, paxos.SnapshotAsk{Slot: 60, Offset: 1})
+	d.wantPartRequest(other, paxos.SnapshotAsk{Slot: 60, Offset: 1})
 }
 
 func TestDamagedTransferRestartsFromAnotherLearner(t *testing.T) {
@@ -259,75 +264,76 @@ func TestDamagedTransferRestartsFromAnotherLearner(t *testing.T) {
 	three.Learners = []paxos.NodeID{"l1", "l2", "l3"}
 	d := newFixtureWith(t, &machine{},
 		func(c *learner.Config) { withDisk(c); c.PullTicks = pullTicks; c.Seeds = three })
-	d.truncated(50)
+	d.reportTruncated(50)
 	var asked []paxos.NodeID
 	for range 2 {
-		for id := range sentOf[paxos.SnapshotAsk](d) {
+		for id := range takeSent[paxos.SnapshotAsk](d) {
 			asked = append(asked, id)
-			d.from(id, paxos.SnapshotPart{Slot: 60, Size: 20, Bytes: []byte("x")})
-			d.from(paxos.Keeper, paxos.PartWritten{From: id, Slot: 60, Damaged: "chunk 3"})
+			d.deliver(id, paxos.SnapshotPart{Slot: 60, Size: 20, Bytes: []byte("x")})
+			d.deliver(paxos.Keeper, paxos.PartWritten{From: id, Slot: 60, Damaged: "chunk 3"})
 		}
 	}
 	if len(asked) != 2 || asked[0] == asked[1] {
 		t.Errorf("asked %v", asked)
 	}
 	d.tick(100)
-	if got := sentOf[paxos.SnapshotAsk](d); len(got) > 0 {
+	if got := takeSent[paxos.SnapshotAsk](d); len(got) > 0 {
 		t.Errorf("no snapshot was usable, but %v is asked again at once", got)
 	}
 	d.tick(101)
-	if got := sentOf[paxos.SnapshotAsk](d); len(got) != 1 {
+	if got := takeSent[paxos.SnapshotAsk](d); len(got) != 1 {
 		t.Errorf("asked again %v", got)
 	}
 }
 
 func TestSnapshotTooOldToHelpIsNotFetched(t *testing.T) {
 	for _, slot := range []paxos.Slot{0, 1} {
-		d := newFetcher(t)
-		d.chosen(1, 2)
-		d.truncated(50)
+		d := newFetchingFixture(t)
+		d.chooseSlots(1, 2)
+		d.reportTruncated(50)
 		d.sent = nil
-		d.from("l2", paxos.SnapshotPart{Slot: slot})
-		if got := sentOf[paxos.WritePart](d); len(got) > 0 {
+		d.deliver("l2", paxos.SnapshotPart{Slot: slot})
+		if got := takeSent[paxos.WritePart](d); len(got) > 0 {
 			t.Errorf("%v", got)
 		}
-		d.truncated(50) // a learner that now has a snapshot is asked again
-		d.askedPart("l2", paxos.SnapshotAsk{})
+		d.reportTruncated(50) // a learner that now has a snapshot is asked again
+		d.wantPartRequest("l2", paxos.SnapshotAsk{})
 	}
 }
 
 func TestOlderStateIsNotRestored(t *testing.T) {
-	d := newFetcher(t)
-	d.truncated(50)
-	d.from("l2", paxos.SnapshotPart{Slot: 2, Size: 1})
-	d.chosen(1, 2, 3)
-	d.from(paxos.Keeper, paxos.PartWritten{From: "l2", Slot: 2, State: frozen{3}})
-	d.mustApply("1:s1", "2:s2", "3:s3")
+	d := newFetchingFixture(t)
+	d.reportTruncated(50)
+	d.deliver("l2", paxos.SnapshotPart{Slot: 2, Size: 1})
+	d.chooseSlots(1, 2, 3)
+	d.deliver(paxos.Keeper, paxos.PartWritten{From: "l2", Slot: 2, State: frozenState{3}})
+	d.wantApplied("1:s1", "2:s2", "3:s3")
 }
 
 func TestFailedRestoreStopsTheLearner(t *testing.T) {
-	d := newFetcher(t)
-	d.m.bad = errors.New("of a newer version")
-	d.truncated(50)
-	d.from("l2", paxos.SnapshotPart{Slot: 60, Size: 1})
-	d.from(paxos.Keeper, paxos.PartWritten{From: "l2", Slot: 60, State: frozen{61}})
+	d := newFetchingFixture(t)
+	d.m.restoreErr = errors.New("of a newer version")
+	d.reportTruncated(50)
+	d.deliver("l2", paxos.SnapshotPart{Slot: 60, Size: 1})
+	d.deliver(paxos.Keeper, paxos.PartWritten{From: "l2", Slot: 60, State: frozenState{61}})
 	if d.broken == nil || !strings.Contains(d.broken.Error(), "of a newer version") {
 		t.Error(d.broken)
 	}
 }
 
 func TestPartsAreServedToLearnersOnly(t *testing.T) {
-	d := newKeeper(t)
+	d := newSavingFixture(t)
 	for _, id := range []paxos.NodeID{"l2", "l9", "c1", "a1"} {
-		d.from(id, paxos.SnapshotAsk{Slot: 4, Offset: 9})
+		d.deliver(id, paxos.SnapshotAsk{Slot: 4, Offset: 9})
 	}
-	if diff := cmp.Diff([]paxos.ReadPart{{To: "l2", Ask: paxos.SnapshotAsk{Slot: 4, Offset: 9}}}, sentOf[paxos.ReadPart](d)[paxos.Keeper]); diff != "" {
+	if diff := cmp.Diff([]paxos.ReadPart{{To: "l2", Ask: paxos.SnapshotAsk{Slot: 4, Offset: 9}}},
+		takeSent[paxos.ReadPart](d)[paxos.Keeper]); diff != "" {
 		t.Error(diff)
 	}
 	part := paxos.SnapshotPart{Slot: 4, Bytes: []byte("x")}
-	d.from("l2", paxos.PartRead{To: "l2", Part: part})
-	d.from(paxos.Keeper, paxos.PartRead{To: "l2", Part: part})
-	if diff := cmp.Diff([]paxos.SnapshotPart{part}, sentOf[paxos.SnapshotPart](d)["l2"]); diff != "" {
+	d.deliver("l2", paxos.PartRead{To: "l2", Part: part})
+	d.deliver(paxos.Keeper, paxos.PartRead{To: "l2", Part: part})
+	if diff := cmp.Diff([]paxos.SnapshotPart{part}, takeSent[paxos.SnapshotPart](d)["l2"]); diff != "" {
 		t.Error(diff)
 	}
 }

@@ -1,8 +1,8 @@
 package learner
 
-// These handlers make room. An acceptor whose disk is nearly full cannot wait for the next regular snapshot, so it asks
-// the learners for extra ones. An extra snapshot covers whatever slot was applied last. It does not change the state,
-// so the regular snapshots keep their slots and contents.
+// These handlers free disk space. An acceptor whose disk is nearly full cannot wait for the next regular snapshot, so
+// it asks the learners for extra ones. An extra snapshot covers whatever slot was applied last. It does not change the
+// state, so the regular snapshots keep their slots and contents.
 
 // saveExtra takes an extra snapshot. Acceptors truncate only up to the second-newest snapshot, so they need snapshots
 // of two different slots. If no slot was applied since the last snapshot, saveExtra proposes a no-op to get one.
@@ -27,15 +27,15 @@ func (l *Learner) RetrySnapshot() {
 // SaveAgain takes an extra snapshot, unless one is under way. A state with files of its own frees and repairs them only
 // while it is saved, and an idle cluster has no regular snapshots.
 func (l *Learner) SaveAgain() {
-	if !l.saver.HasQueued() && !l.download.IsRunning() && l.listed() {
+	if !l.saver.HasQueued() && !l.download.IsRunning() && l.isListed() {
 		l.saveExtra()
 	}
 }
 
-// shrink helps a state that is too large, for the disk or for Config.Full, to become smaller. The state machine frees
-// discarded data a little at a time, with each slot that it applies (see Config.Sweeping). The writes of clients are
-// blocked, so shrink supplies those slots by proposing no-ops, one at a time.
-func (l *Learner) shrink() {
+// proposeNoOpsToShrink helps a state that is too large, for the disk or for Config.Full, to become smaller. The state
+// machine frees discarded data a little at a time, with each slot that it applies (see Config.Sweeping). The writes of
+// clients are blocked, so the learner supplies those slots by proposing no-ops, one at a time.
+func (l *Learner) proposeNoOpsToShrink() {
 	if !l.saver.LacksRoom() && !l.room.Full || l.cfg.Sweeping == nil || l.cfg.NoOp == nil {
 		return
 	}
@@ -52,7 +52,7 @@ func (l *Learner) tickRoom() {
 		l.report()
 	}
 	if l.room.Full && l.isReportDue() {
-		l.shrink() // its last no-op may be lost
+		l.proposeNoOpsToShrink() // its last no-op may be lost
 	}
 }
 
@@ -67,7 +67,7 @@ func (l *Learner) NoteShortage(short bool) {
 // learners run and have space. Only then may a shortage here stop writes. Otherwise this learner counts as failed until
 // it has space.
 func (l *Learner) IsNeeded() bool {
-	return l.listed() && l.room.IsNeeded(l.cfg.Node, l.known.Configuration, l.tick)
+	return l.isListed() && l.room.IsNeeded(l.cfg.Node, l.known.Configuration, l.tick)
 }
 
 // AwaitsRoom reports whether the learner applies nothing more until its snapshot fits on the disk.

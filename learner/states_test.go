@@ -34,16 +34,16 @@ func TestStatesAreCompared(t *testing.T) {
 			cfg.Learners = c.learners
 			d := newFixtureWith(t, &machine{}, func(l *learner.Config) { withDisk(l); l.Seeds = cfg })
 			if first {
-				d.from(paxos.Keeper, paxos.SnapshotSaved{Slot: 2, Digest: own})
+				d.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: 2, Digest: own})
 			}
 			for _, id := range []paxos.NodeID{"l2", "l3", "l9"} {
 				if digest, ok := c.says[id]; ok {
-					d.from(id, paxos.StateIs{Slot: 2, Digest: digest})
-					d.from(id, paxos.StateIs{Slot: 4, Digest: digest})
+					d.deliver(id, paxos.StateIs{Slot: 2, Digest: digest})
+					d.deliver(id, paxos.StateIs{Slot: 4, Digest: digest})
 				}
 			}
 			if !first {
-				d.from(paxos.Keeper, paxos.SnapshotSaved{Slot: 2, Digest: own})
+				d.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: 2, Digest: own})
 			}
 			d.tick(c.ticks)
 			if (d.broken != nil) != (c.stops != "") || d.broken != nil && !strings.Contains(d.broken.Error(), c.stops) {
@@ -62,9 +62,9 @@ func TestDisputeWithoutTheThirdLearnerTimesOut(t *testing.T) {
 		cfg.Learners = []paxos.NodeID{"l1", "l2", "l3"}
 		d := newFixtureWith(t, &machine{}, func(l *learner.Config) { withDisk(l); l.Seeds = cfg })
 		for slot := paxos.Slot(1); slot <= c.slots; slot++ {
-			d.from(paxos.Keeper, paxos.SnapshotSaved{Slot: slot, Digest: paxos.Digest{1}})
+			d.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: slot, Digest: paxos.Digest{1}})
 			d.tick(c.delay)
-			d.from("l2", paxos.StateIs{Slot: slot, Digest: paxos.Digest{2}})
+			d.deliver("l2", paxos.StateIs{Slot: slot, Digest: paxos.Digest{2}})
 			d.tick(3000 / int(c.slots))
 		}
 		if d.broken == nil {
@@ -76,15 +76,15 @@ func TestDisputeWithoutTheThirdLearnerTimesOut(t *testing.T) {
 func TestOnlyTheLastStatesAreRemembered(t *testing.T) {
 	d := newFixtureWith(t, &machine{}, withDisk)
 	for slot := range paxos.Slot(100) {
-		d.from("l2", paxos.StateIs{Slot: slot + 1, Digest: paxos.Digest{byte(slot)}})
+		d.deliver("l2", paxos.StateIs{Slot: slot + 1, Digest: paxos.Digest{byte(slot)}})
 	}
-	d.from(paxos.Keeper, paxos.SnapshotSaved{Slot: 3, Digest: paxos.Digest{99}})
+	d.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: 3, Digest: paxos.Digest{99}})
 	if d.broken != nil {
-		t.Error("slot 3 was forgotten: ", d.broken)
+		t.Error("the old digest of slot 3 was still compared: ", d.broken)
 	}
-	d.from(paxos.Keeper, paxos.SnapshotSaved{Slot: 99, Digest: paxos.Digest{99}})
+	d.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: 99, Digest: paxos.Digest{99}})
 	if d.broken == nil {
-		t.Error("slot 99 is remembered")
+		t.Error("the recent digest of slot 99 was not compared")
 	}
 }
 
@@ -99,8 +99,8 @@ func TestCheckpointDisputeLastsUntilAMajoritySettlesIt(t *testing.T) {
 		})
 		for i := 0; i < 35 && d.broken == nil; i++ { // many more checkpoints than are kept
 			checkpoint.Slot++
-			if d.from("l2", paxos.StateIs{Slot: checkpoint.Slot, Digest: other}); settled && i > 0 {
-				d.from("l3", checkpoint)
+			if d.deliver("l2", paxos.StateIs{Slot: checkpoint.Slot, Digest: other}); settled && i > 0 {
+				d.deliver("l3", checkpoint)
 			}
 			d.tick(100)
 		}

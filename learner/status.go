@@ -35,7 +35,8 @@ type Status struct {
 	Lost paxos.Slot `json:"damaged_state,omitempty"`
 	// LacksValue is the result of Learner.LacksValue.
 	LacksValue bool `json:"lacks_value,omitempty"`
-	// Braked is true while the learner applies less, or nothing, because its disk has not saved the earlier values.
+	// Braked is true while the learner applies slowly, or not at all, because its disk has not saved the earlier
+	// values.
 	Braked bool `json:"braked,omitempty"`
 	// History is the end of the history of the applied slots, or nil.
 	History *paxos.History `json:"history,omitempty"`
@@ -56,7 +57,7 @@ func (l *Learner) Status() Status {
 		c := l.known.Configuration
 		s.Doubt, s.Clones = l.Doubt(), l.lives.Clones(c.ListedDisks())
 		for _, disk := range c.ListedDisks() {
-			if l.objects(disk) && s.Doubt == "" && l.lives.Why(disk.Acceptor, disk.Store) == "" {
+			if l.contradicts(disk) && s.Doubt == "" && l.lives.Why(disk.Acceptor, disk.Store) == "" {
 				s.Clones = append(s.Clones, paxos.Clone{Node: disk.Acceptor, Why: paxos.OtherHistory})
 			}
 		}
@@ -81,7 +82,7 @@ func (l *Learner) Applied() paxos.Slot { return l.next }
 func (l *Learner) Known() *paxos.Adoption { return &l.known }
 
 // Outside reports whether the learner is not yet, or no longer, a member of its cluster. It then receives no votes.
-func (l *Learner) Outside() bool { return l.members.left || l.known.Done() && !l.listed() }
+func (l *Learner) Outside() bool { return l.members.left || l.known.Done() && !l.isListed() }
 
 // Left reports whether the learner has left its cluster for a recovery.
 func (l *Learner) Left() bool { return l.members.left }

@@ -6,11 +6,11 @@ import (
 	"paxos/paxos"
 )
 
-// tallies holds a Tally for each of some slots.
+// tallies holds a Tally for each slot that has votes.
 type tallies map[paxos.Slot]*Tally
 
-// of returns a slot's tally, and makes one if there is none.
-func (all tallies) of(slot paxos.Slot) *Tally {
+// getOrCreate returns a slot's tally, and creates it if there is none.
+func (all tallies) getOrCreate(slot paxos.Slot) *Tally {
 	t := all[slot]
 	if t == nil {
 		t = NewTally()
@@ -40,7 +40,7 @@ func (all tallies) withdraw(disk paxos.StoreOf) {
 func (all tallies) keepLosers(slot paxos.Slot, t *Tally) {
 	for p, voters := range t.votes {
 		if p.digest != t.chosen.digest {
-			all.of(slot).votes[p] = voters
+			all.getOrCreate(slot).votes[p] = voters
 		}
 	}
 }

@@ -7,7 +7,8 @@ import (
 	"paxos/paxos"
 )
 
-// These handlers move snapshots between learners, as snapshots.Download and snapshots.Offer decide.
+// These handlers move snapshots between learners, as snapshots.Download and snapshots.Offer decide. The keeper
+// (paxos.Keeper) is the part of the node that reads and writes the snapshot files.
 
 // fetchSnapshot notes that the acceptors have no slots below floor, and starts a download unless one is running.
 func (l *Learner) fetchSnapshot(floor paxos.Slot) {

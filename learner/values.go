@@ -23,9 +23,9 @@ type sources struct {
 	failed  int        // failed requests for the next value
 }
 
-// sender is what a learner knows about an acceptor as a source of values.
+// sender holds what a learner knows about an acceptor as a source of values.
 type sender struct {
-	highest paxos.Slot // of its votes
+	highest paxos.Slot // the highest slot in its votes
 	penalty int        // see slowPenalty
 	silent  bool       // it has not voted since the learner gave up waiting on a thin link
 }
@@ -35,7 +35,7 @@ func newSources(node paxos.NodeID, links paxos.Links) sources {
 		senders: map[paxos.NodeID]*sender{}}
 }
 
-func (s *sources) of(id paxos.NodeID) *sender {
+func (s *sources) senderState(id paxos.NodeID) *sender {
 	if s.senders[id] == nil {
 		s.senders[id] = &sender{}
 	}
@@ -43,7 +43,7 @@ func (s *sources) of(id paxos.NodeID) *sender {
 }
 
 func (s *sources) noteVote(from paxos.NodeID, slot paxos.Slot) {
-	a := s.of(from)
+	a := s.senderState(from)
 	a.highest, a.penalty, a.silent = max(a.highest, slot), max(0, a.penalty-1), false
 }
 
@@ -65,7 +65,7 @@ func (s *sources) senderOf(slot paxos.Slot, voters *paxos.Configuration) paxos.N
 // for the same or a later slot.
 func (s *sources) isUnderWay(slot paxos.Slot, c *paxos.Configuration, ticks int) bool {
 	id := s.senderOf(slot, c)
-	a := s.of(id)
+	a := s.senderState(id)
 	if a.highest >= slot || a.silent {
 		return false
 	}
@@ -125,7 +125,7 @@ func (l *Learner) requestValue(mayWait bool) {
 	if _, have := t.Chosen(); have || voters == nil { // without voters, pull will get it from another learner
 		return
 	}
-	s := l.sources.of(l.sources.senderOf(l.next, voters))
+	s := l.sources.senderState(l.sources.senderOf(l.next, voters))
 	if mayWait && s.penalty == 0 && s.highest < l.next || l.awaitsPage() || l.awaitsValue() {
 		return
 	}

@@ -33,14 +33,14 @@ func TestLearnerFetchesEachValueFromOneNodeUntilItIsLost(t *testing.T) {
 	link := paxos.Link{Losses: 1, Patience: finishTicks, Calm: 1000}
 	d := newThinFixture(t, &link)
 	d.tick(pullTicks)
-	d.from("l2", paxos.Chosen{First: 1, Watermark: 3, Floor: 3})
+	d.deliver("l2", paxos.Chosen{First: 1, Watermark: 3, Floor: 3})
 	d.wantValuesFrom("l2")
 	page := func(id paxos.NodeID, first paxos.Slot, votes ...paxos.Vote) {
-		d.from(id, paxos.Voted{Store: paxos.StoreIn(stores, id), First: first, Votes: votes})
+		d.deliver(id, paxos.Voted{Store: paxos.StoreIn(stores, id), First: first, Votes: votes})
 	}
 	one, two := vote(1, ballot(1), "s1"), vote(2, ballot(1), "s2")
 	for _, id := range config.Acceptors {
-		page(id, 1, bare(one), bare(two))
+		page(id, 1, withoutValue(one), withoutValue(two))
 	}
 	link.Calm = 0
 	d.tick(5 * finishTicks)
@@ -49,17 +49,17 @@ func TestLearnerFetchesEachValueFromOneNodeUntilItIsLost(t *testing.T) {
 	d.wantValuesFrom("a1")
 	link.Losses++
 	d.tick(pullTicks)
-	d.from("l2", paxos.Chosen{First: 2, Watermark: 3, Floor: 3})
+	d.deliver("l2", paxos.Chosen{First: 2, Watermark: 3, Floor: 3})
 	d.wantValuesFrom("l2", "a2")
 	page("a2", 2, two)
-	d.mustApply("1:s1", "2:s2")
+	d.wantApplied("1:s1", "2:s2")
 }
 
 func TestLearnerWaitsForAValueWhileItsLinkMakesProgress(t *testing.T) {
 	link := paxos.Link{Losses: 1, Patience: finishTicks}
 	d := newThinFixture(t, &link)
-	d.learn("a1", bare(vote(1, ballot(1), "s1")))
-	d.learn("a2", bare(vote(1, ballot(1), "s1"))) // a3 sends the value of slot 1
+	d.learn("a1", withoutValue(vote(1, ballot(1), "s1")))
+	d.learn("a2", withoutValue(vote(1, ballot(1), "s1"))) // a3 sends the value of slot 1
 	d.tick(3 * finishTicks)
 	d.wantValuesFrom()
 	link.Calm = link.Patience
@@ -71,18 +71,18 @@ func TestLearnerWaitsForAValueWhileItsLinkMakesProgress(t *testing.T) {
 func TestLearnerPullsAMissingValueBeforeItAsksForAFinish(t *testing.T) {
 	link := paxos.Link{Losses: 1, Patience: finishTicks}
 	d := newThinFixture(t, &link)
-	d.learn("a1", bare(vote(2, ballot(1), "s2")))
+	d.learn("a1", withoutValue(vote(2, ballot(1), "s2")))
 	d.tick(9 * pullTicks)
 	d.wantValuesFrom()
 	link.Calm = 1000
 	d.tick(pullTicks)
-	for _, m := range sentOf[paxos.Finish](d)["p1"] {
+	for _, m := range takeSent[paxos.Finish](d)["p1"] {
 		if m.First < m.Next {
 			t.Errorf("it sends %+v before it has pulled", m)
 		}
 	}
 	link.Losses++
-	if asked := d.pulls(3 * pullTicks); len(asked) < len(config.Acceptors) {
+	if asked := d.tickAndListPulls(3 * pullTicks); len(asked) < len(config.Acceptors) {
 		t.Errorf("it asks only %v", asked)
 	}
 }

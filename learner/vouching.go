@@ -47,8 +47,8 @@ func newVouching(isBlank bool) vouching {
 	return vouching{checked: isBlank, histories: paxos.Histories{}, replies: map[paxos.StoreOf]historyReply{}}
 }
 
-// objects reports whether a disk is known to hold a history that conflicts with this learner's.
-func (v *vouching) objects(disk paxos.StoreOf, own *paxos.History) bool {
+// contradicts reports whether a disk is known to hold a history that conflicts with this learner's.
+func (v *vouching) contradicts(disk paxos.StoreOf, own *paxos.History) bool {
 	return v.replies[disk].contradicts || v.histories[disk].Conflicts(own)
 }
 
@@ -100,7 +100,7 @@ func (v *vouching) noteQuery(own *paxos.History) {
 // history.
 func (v *vouching) newHighest(disk paxos.StoreOf, own *paxos.History, isVouched bool) paxos.Highest {
 	reply, heard := v.replies[disk]
-	lacks := !v.histories[disk].Covers(own) && !v.objects(disk, own)
+	lacks := !v.histories[disk].Covers(own) && !v.contradicts(disk, own)
 	if !v.checked || !lacks || isVouched && (!heard || reply.offered) {
 		return paxos.Highest{History: own.For(own.End())}
 	}
@@ -111,8 +111,8 @@ func (v *vouching) newHighest(disk paxos.StoreOf, own *paxos.History, isVouched 
 	return paxos.Highest{History: own.For(0), Keep: true}
 }
 
-// hear records a disk's reply, unless a later reply is known. It reports whether it recorded the reply.
-func (v *vouching) hear(disk paxos.StoreOf, m *paxos.HighestIs, now int) bool {
+// recordReply records a disk's reply, unless a later reply is known. It reports whether it recorded the reply.
+func (v *vouching) recordReply(disk paxos.StoreOf, m *paxos.HighestIs, now int) bool {
 	if m.Question < v.replies[disk].question {
 		return false
 	}
@@ -129,7 +129,7 @@ func (v *vouching) check(own *paxos.History, next paxos.Slot, c *paxos.Configura
 	}
 	agrees := func(disk paxos.StoreOf) bool {
 		_, heard := v.replies[disk]
-		return heard && !v.objects(disk, own)
+		return heard && !v.contradicts(disk, own)
 	}
 	highest := c.At
 	for disk, reply := range v.replies {
