@@ -21,11 +21,11 @@ type Digests struct {
 // digestSet holds the learners' digests for one slot.
 type digestSet struct {
 	byLearner map[paxos.NodeID]paxos.StateIs
-	disputed  bool // digests differ, and no more than half of the learners share this one's
+	disputed  bool // digests differ, and at most half of the learners share this learner's
 	since     int  // the tick at which the dispute began
 }
 
-// NewDigests returns the comparison that a learner makes.
+// NewDigests returns an empty Digests for the learner node.
 func NewDigests(node paxos.NodeID) Digests { return Digests{node, map[paxos.Slot]*digestSet{}} }
 
 // Add records a learner's digest.
@@ -46,14 +46,15 @@ func (d *Digests) Add(id paxos.NodeID, m paxos.StateIs) {
 
 // Jury says whose digests are compared.
 type Jury struct {
-	Learners int                                    // how many are listed
+	Learners int                                    // the number of listed learners
 	Counts   func(paxos.NodeID, paxos.StateIs) bool // reports whether another learner's digest counts
 }
 
-// Dispute describes a slot at which no more than half of the learners share this one's digest.
+// Dispute describes a slot at which at most half of the learners share this learner's digest.
 type Dispute struct {
 	Own paxos.StateIs
-	// Same learners have the digest Right, if they are more than half. Otherwise Same is 0.
+	// If more than half of the learners share a digest, Right is that digest and Same is their number. Otherwise Same
+	// is 0.
 	Right paxos.Digest
 	Same  int
 	// States is the number of different digests, and IsComplete says that all learners have reported.
@@ -62,7 +63,7 @@ type Dispute struct {
 }
 
 // Compare returns the dispute about a slot, or nil if there is none.
-func (d *Digests) Compare(slot paxos.Slot, jury Jury, now int) *Dispute {
+func (d *Digests) Compare(slot paxos.Slot, participants Jury, now int) *Dispute {
 	s := d.slots[slot]
 	if s == nil || s.byLearner[d.node].Slot == 0 {
 		return nil
@@ -70,12 +71,12 @@ func (d *Digests) Compare(slot paxos.Slot, jury Jury, now int) *Dispute {
 	own := s.byLearner[d.node].Digest
 	count, reported := map[paxos.Digest]int{}, 0
 	for id, m := range s.byLearner {
-		if id == d.node || jury.Counts(id, m) {
+		if id == d.node || participants.Counts(id, m) {
 			count[m.Digest]++
 			reported++
 		}
 	}
-	agreed := count[own] > jury.Learners/2
+	agreed := count[own] > participants.Learners/2
 	if !s.disputed {
 		s.since = now
 	}
@@ -85,9 +86,9 @@ func (d *Digests) Compare(slot paxos.Slot, jury Jury, now int) *Dispute {
 		return nil
 	}
 	dispute := &Dispute{Own: paxos.StateIs{Slot: slot, Digest: own}, States: len(count),
-		IsComplete: reported == jury.Learners}
+		IsComplete: reported == participants.Learners}
 	for digest, same := range count {
-		if same > jury.Learners/2 {
+		if same > participants.Learners/2 {
 			dispute.Right, dispute.Same = digest, same
 		}
 	}

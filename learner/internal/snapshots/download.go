@@ -7,32 +7,35 @@ import (
 )
 
 const (
-	partTimeout  = 200     // ticks until another learner is asked for a missing part
-	maxPatience  = 30000   // ticks for which a source of files may be silent, enough for its host to restart
-	bytesPerTick = 1 << 19 // the speed of a transfer on a fast link
-	// offerPatience is the ticks for which a running learner may be silent while it writes an offer. Its Apply may wait
-	// for the view, and asking the next learner would stop that one too. It doubles with each such source, so that a
-	// download outlasts the slowest view.
-	offerPatience = 15000
+	partTimeout   = 200     // ticks until another learner is asked for a missing part
+	maxSourceWait = 30000   // ticks for which a source of files may be silent: enough for a restart
+	bytesPerTick  = 1 << 19 // the speed of a transfer on a fast link
+	// offerWait is how many ticks a running learner may be silent while it writes an Offer. Writing an offer may block
+	// that learner's Apply, and asking the next learner would block that one too. The wait doubles with each abandoned
+	// source, so that a download outlasts the slowest offer.
+	offerWait = 15000
 )
 
-// Download gets another learner's snapshot part by part, for a learner whose next slots are truncated.
+// Download fetches another learner's snapshot part by part, for a learner whose next slots are truncated. The keeper
+// (paxos.Keeper) writes each part to disk.
 type Download struct {
 	links paxos.Links
-	// ownBytes says that each learner's snapshot has other bytes, and offers that learners send an Offer.
-	ownBytes, offers bool
+	// bytesDiffer is true if the learners' snapshots of one slot may differ in their bytes. usesOffers is true if
+	// learners send an Offer instead of a snapshot.
+	bytesDiffer, usesOffers bool
 
 	running *fetch // or nil
 	last    *fetch // the last complete download, or nil
 	peer    int    // rotates through the other learners
 }
 
-// NewDownload returns a Download that does not run yet.
-func NewDownload(links paxos.Links, ownBytes, offers bool) Download {
-	return Download{links: links, ownBytes: ownBytes, offers: offers}
+// NewDownload returns a Download that is not running yet.
+func NewDownload(links paxos.Links, bytesDiffer, usesOffers bool) Download {
+	return Download{links: links, bytesDiffer: bytesDiffer, usesOffers: usesOffers}
 }
 
-// Sources are the other learners that are listed, in order, and the learners that are known to run.
+// Sources are the candidates for a download: the other listed learners, in order, and the learners that are known to
+// run.
 type Sources struct{ Listed, Running []paxos.NodeID }
 
 // Request is a message to send. There is none if To is "".
@@ -43,31 +46,32 @@ type Request struct {
 
 // fetch is a snapshot download in progress.
 type fetch struct {
-	from         paxos.NodeID
-	slot         paxos.Slot // 0 asks for the sender's newest snapshot
-	offset, size paxos.Number
-	request      paxos.Request // for the next part
-	writing      bool          // the keeper is writing a part
-	continues    bool          // the request follows a part from the same learner, and is no repetition
-	offered      bool          // the source has begun to write an offer (see Offer)
-	impatient    int           // sources that were left while they wrote an offer
-	damaged      int           // snapshots discarded since the last good part
+	from            paxos.NodeID
+	slot            paxos.Slot // 0 asks for the sender's newest snapshot
+	offset, size    paxos.Number
+	request         paxos.Request // for the next part
+	writing         bool          // the keeper is writing a part
+	continues       bool          // the request follows a part from the same learner, and is not a retry
+	offered         bool          // the source has begun to write an offer (see Offer)
+	abandonedOffers int           // sources that were abandoned while they wrote an offer
+	damaged         int           // snapshots discarded since the last good part
 
-	// These fields describe the files that follow a root. Another learner would have to send them all anew.
-	have, total  int64 // as in paxos.PartWritten
-	began, heard int   // the ticks at which the source was chosen, and at which its last part was written
+	// These fields describe the files that follow a snapshot's root file. Another learner would have to send them all
+	// again.
+	haveBytes, totalBytes int64 // as in paxos.PartWritten
+	began, lastPartAt     int   // when the source was chosen, and when its last part was written
 }
 
-// patience returns how long to keep asking a silent source: about as long as it would take to fetch its files again.
-func (f *fetch) patience() int {
-	if f.have == 0 {
+// sourceWait returns how long to keep asking a silent source: about as long as it would take to fetch its files again.
+func (f *fetch) sourceWait() int {
+	if f.haveBytes == 0 {
 		return 0
 	}
-	return int(min(max(int64(f.heard-f.began), f.have/bytesPerTick)+2*partTimeout, maxPatience))
+	return int(min(max(int64(f.lastPartAt-f.began), f.haveBytes/bytesPerTick)+2*partTimeout, maxSourceWait))
 }
 
-// isLate reports whether a part answers an earlier request. If it caused a new one, each repeated request would stay in
-// circulation for the rest of the download, and together they could fill a thin link.
+// isLate reports whether a part answers an earlier request. Such a part must not cause a new request. Otherwise each
+// retry would start its own chain of requests for the rest of the download, and these could saturate a slow link.
 func (f *fetch) isLate(m paxos.SnapshotPart) bool {
 	return f.continues && m.Slot != 0 && (m.Slot < f.slot || m.Slot == f.slot && m.Offset != f.offset)
 }
@@ -99,8 +103,8 @@ func (d *Download) IsOverdue(now int) bool {
 // Percent returns the progress of a running download, or 0.
 func (d *Download) Percent() int {
 	switch f := d.running; {
-	case f != nil && f.total > 0:
-		return int(min(max(1, 100*f.have/f.total), 100))
+	case f != nil && f.totalBytes > 0:
+		return int(min(max(1, 100*f.haveBytes/f.totalBytes), 100))
 	case f != nil && f.size > 0 && f.offset <= f.size:
 		return int(100 * float64(f.offset) / float64(f.size))
 	}
@@ -113,25 +117,25 @@ func (d *Download) Start(from Sources, now int) Request {
 		return Request{}
 	}
 	f := &fetch{}
-	if d.last != nil { // its source needs to send only its new files
-		f = &fetch{from: d.last.from, have: d.last.total, began: now, heard: now}
+	if d.last != nil { // the last source needs to send only its new files
+		f = &fetch{from: d.last.from, haveBytes: d.last.totalBytes, began: now, lastPartAt: now}
 	}
 	d.running, d.last = f, nil
 	return d.Retry(from, now)
 }
 
-// Retry asks the same learner if its files are worth the wait, and otherwise the next one.
+// Retry asks the same learner again if its files are worth waiting for, and otherwise the next learner.
 func (d *Download) Retry(from Sources, now int) Request {
 	f := d.running
-	patience := f.patience()
+	wait := f.sourceWait()
 	if f.offered && slices.Contains(from.Running, f.from) {
-		patience = max(patience, offerPatience<<min(f.impatient, 16))
+		wait = max(wait, offerWait<<min(f.abandonedOffers, 16))
 	}
-	if now-f.heard < patience && slices.Contains(from.Listed, f.from) {
+	if now-f.lastPartAt < wait && slices.Contains(from.Listed, f.from) {
 		return d.ask(now)
 	}
 	if f.offered {
-		f.impatient++
+		f.abandonedOffers++
 	}
 	return d.askNext(from.Listed, now)
 }
@@ -145,7 +149,7 @@ func (d *Download) askNext(listed []paxos.NodeID, now int) Request {
 	}
 	d.peer++
 	f := d.running
-	f.from, f.have, f.total, f.began, f.offered = listed[d.peer%len(listed)], 0, 0, now, false
+	f.from, f.haveBytes, f.totalBytes, f.began, f.offered = listed[d.peer%len(listed)], 0, 0, now, false
 	return d.ask(now)
 }
 
@@ -164,47 +168,47 @@ func (d *Download) Expects(from paxos.NodeID, m paxos.SnapshotPart) bool {
 	return f != nil && !f.writing && from == f.from && !f.isLate(m)
 }
 
-// Take takes an expected part, and reports whether the keeper is to write it. If not, its sender is writing an offer,
-// and is asked again after the timeout.
+// Take accepts an expected part, and reports whether the keeper should write it. If not, its sender is writing an
+// offer, and is asked again after the timeout.
 func (d *Download) Take(m paxos.SnapshotPart, now int) bool {
 	f := d.running
-	if f.continues = false; m.Size == 0 && d.ownBytes {
+	if f.continues = false; m.Size == 0 && d.bytesDiffer {
 		f.slot, f.offset, f.size = 0, 0, 0
-		f.offered, f.heard, f.request = true, now, paxos.Request{Tick: now}
+		f.offered, f.lastPartAt, f.request = true, now, paxos.Request{Tick: now}
 		return false
 	}
 	f.writing, f.size = true, m.Size
 	return true
 }
 
-// NoteWritten takes the keeper's report of a part that was not the last, and asks for the next.
+// NoteWritten handles the keeper's report of a part that was not the last, and asks for the next part.
 func (d *Download) NoteWritten(m paxos.PartWritten, now int) Request {
 	f := d.running
-	f.slot, f.offset, f.damaged, f.heard = m.Slot, m.Next, 0, now
+	f.slot, f.offset, f.damaged, f.lastPartAt = m.Slot, m.Next, 0, now
 	if m.Total > 0 {
-		f.have, f.total = m.Have, m.Total
-	} else if d.ownBytes {
-		f.have, f.offered = int64(m.Next), false
+		f.haveBytes, f.totalBytes = m.Have, m.Total
+	} else if d.bytesDiffer {
+		f.haveBytes, f.offered = int64(m.Next), false
 	}
 	r := d.ask(now)
 	f.continues = true
 	return r
 }
 
-// NoteDiscarded takes the keeper's report that the snapshot is damaged or does not fit. The download begins anew, at
+// NoteDiscarded handles the keeper's report that the snapshot is damaged or does not fit. The download starts over: at
 // once from another learner if that may help, and otherwise after the timeout.
 func (d *Download) NoteDiscarded(m paxos.PartWritten, from Sources, now int) Request {
 	f := d.running
 	f.slot, f.offset, f.writing, f.request = 0, 0, false, paxos.Request{Tick: now}
 	if m.NoRoom && m.Total > 0 { // another learner's files would not fit either
-		f.heard = now
+		f.lastPartAt = now
 		return Request{}
 	}
 	if m.NoRoom { // until it fits, ask only for the empty part at its end, which states its size
 		f.slot, f.offset = m.Slot, f.size
 	}
-	if f.offered = m.NoRoom && d.offers; f.offered { // a second offer would not fit either
-		f.heard = now
+	if f.offered = m.NoRoom && d.usesOffers; f.offered { // a second offer would not fit either
+		f.lastPartAt = now
 		return Request{}
 	}
 	if f.damaged++; f.damaged >= len(from.Listed) { // every learner has sent a damaged snapshot
@@ -216,6 +220,6 @@ func (d *Download) NoteDiscarded(m paxos.PartWritten, from Sources, now int) Req
 // NoteComplete ends a download whose snapshot is on disk.
 func (d *Download) NoteComplete() {
 	f := d.running
-	f.total = max(f.total, f.have) // no file may have been missing
+	f.totalBytes = max(f.totalBytes, f.haveBytes) // the total is unset if no file was missing
 	d.running, d.last = nil, f
 }

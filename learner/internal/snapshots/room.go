@@ -6,21 +6,21 @@ import (
 	"paxos/paxos"
 )
 
-// roomReports is how long another learner's report counts, in intervals of reports.
+// roomReports is how long another learner's report stays valid, in report intervals.
 const roomReports = 3
 
-// Room knows whether this learner and the others have room for their states.
+// Room tracks whether this learner and the others have disk space for their states.
 type Room struct {
 	// Full says that the state is over its limit.
 	Full bool
 
-	interval   int // of reports
+	interval   int // ticks between two reports
 	short      bool
 	shortSince int
 	others     map[paxos.NodeID]roomReport
 }
 
-// roomReport is what another learner last said of its disk.
+// roomReport is another learner's last report about its disk.
 type roomReport struct {
 	tick  int
 	short bool
@@ -31,10 +31,10 @@ func NewRoom(interval int) Room {
 	return Room{interval: interval, others: map[paxos.NodeID]roomReport{}}
 }
 
-// IsShort reports whether this learner's disk is short of room.
+// IsShort reports whether this learner's disk is short of space.
 func (r *Room) IsShort() bool { return r.short }
 
-// SetShort sets that, and reports whether it has changed.
+// SetShort records whether this learner's disk is short of space, and reports whether that has changed.
 func (r *Room) SetShort(short bool, now int) bool {
 	if r.short == short {
 		return false
@@ -48,13 +48,14 @@ func (r *Room) Hear(from paxos.NodeID, m paxos.StateIs, now int) {
 	r.others[from] = roomReport{now, m.Short}
 }
 
-// IsNeeded reports whether too few learners of c, apart from own, run and have room for the acceptors to truncate.
-func (r *Room) IsNeeded(own paxos.NodeID, c *paxos.Configuration, now int) bool {
+// IsNeeded reports whether the acceptors need the learner self to truncate their logs, because too few other learners
+// of c run and have space.
+func (r *Room) IsNeeded(self paxos.NodeID, c *paxos.Configuration, now int) bool {
 	others := 0
 	for _, id := range c.Learners {
 		report := r.others[id]
 		silence := now - cmp.Or(report.tick, r.shortSince) // a first report may be on its way
-		if id != own && !report.short && silence <= roomReports*r.interval {
+		if id != self && !report.short && silence <= roomReports*r.interval {
 			others++
 		}
 	}

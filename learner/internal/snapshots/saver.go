@@ -12,42 +12,44 @@ package snapshots
 
 import "paxos/paxos"
 
-// Delays before retrying a snapshot that did not fit on the learner's disk, in intervals of reports.
+// Delays before retrying a snapshot that did not fit on the learner's disk, in report intervals.
 const (
 	saveRetry     = 3  // if an acceptor asks for a snapshot
 	saveRetryIdle = 60 // added to saveRetry if no acceptor asks
 )
 
-// maxUnsaved is the number of snapshots of a state on disk that may be due and not saved, besides excused ones. Such a
-// state holds its new values in memory until a snapshot has them, so the learner must not run far ahead of its keeper.
+// maxUnsaved limits the backlog: the number of snapshots of a state on disk that are due but not saved (see also
+// maxUncounted). Such a state holds its new values in memory until a snapshot has them, so the learner must not run far
+// ahead of the keeper, which writes the snapshots.
 const maxUnsaved = 4
 
-// brakedBytes is how much a learner applies in a tick, by the number of snapshots that are due and not saved; 0 is no
-// limit. That leaves the disk to the keeper, and delays many writes a little before maxUnsaved stops all of them.
-var brakedBytes = [maxUnsaved + 1]int{gentleBacklog: 384 << 10, gentleBacklog + 1: 192 << 10}
+// throttledBytes is how many bytes a learner may apply per tick, indexed by the backlog; 0 means no limit. Throttling
+// leaves the disk to the keeper, and delays many writes a little before maxUnsaved stops all of them.
+var throttledBytes = [maxUnsaved + 1]int{gentleBacklog: 384 << 10, gentleBacklog + 1: 192 << 10}
 
-// At the gentle level of the brake, up to maxExcused further snapshots may become due without counting. With the
-// default tick, that leaves nine seconds for the first save of values on disk, which has 256 MiB. Their log may take
-// 1/excusedPart of mostUnsaved, and the learner can hold that twice: for the save that runs, and for the next.
+// Throttling begins at a backlog of gentleBacklog. At that level, up to maxUncounted further snapshots may become due
+// without adding to the backlog. With the default tick, that leaves nine seconds for the first save of values on disk,
+// which has 256 MiB. Their log may take 1/uncountedDivisor of maxUnsavedBytes, and the learner can hold that twice: for
+// the running save, and for the next.
 const (
-	gentleBacklog = maxUnsaved - 2
-	maxExcused    = 4
-	excusedPart   = 4
+	gentleBacklog    = maxUnsaved - 2
+	maxUncounted     = 4
+	uncountedDivisor = 4
 )
 
 // Saver decides when the keeper saves a snapshot. It saves one at a time, and queues at most one more.
 type Saver struct {
-	interval    int // of reports
-	mostUnsaved int // bytes; 0 is no bound
+	interval        int // ticks between two reports
+	maxUnsavedBytes int // 0 means no limit
 
 	kept   paxos.SnapshotSaved // the newest snapshot on disk
-	lost   paxos.Slot          // of a state on disk that is too damaged to load
+	lost   paxos.Slot          // the slot of a state on disk that is too damaged to load
 	saving paxos.Slot          // the slot of the snapshot being written, or 0
 	queued *paxos.SaveSnapshot // the snapshot to write next, or nil
 	forced bool                // take a snapshot after the next slot even if none is due
 
 	wanted   bool // a snapshot is due, but the state is not frozen yet
-	wantedAt int  // the tick for which that waits after a failure
+	wantedAt int  // after a failure, the state is not frozen before this tick
 
 	interim   bool       // the snapshot that is wanted, queued or being written is an interim one
 	covered   paxos.Slot // the newest slot that a snapshot had, or was about to have, at the last tick
@@ -57,19 +59,19 @@ type Saver struct {
 	began     int // the tick at which the last save began
 	lastTicks int // how long the last save took
 
-	due       [maxUnsaved]paxos.Slot // the last slots after which a state on disk was to be saved, oldest first
-	applied   int                    // bytes that count against brakedBytes; a large slot takes several ticks
-	braked    int                    // bytes applied since the brake began to act
-	excused   int                    // snapshots since then that are missing in due; see maxExcused
+	due       [maxUnsaved]paxos.Slot // the last slots at which a snapshot was due, oldest first
+	applied   int                    // bytes that count against throttledBytes; a large slot takes several ticks
+	throttled int                    // bytes applied since the throttling began
+	uncounted int                    // snapshots since then that are not in due; see maxUncounted
 	unsaved   int                    // bytes of log that a state on disk has applied since its snapshot did not fit
 	noRoom    bool                   // the last snapshot did not fit on the disk
-	shrinking bool                   // the state has been shrinking since
+	shrinking bool                   // the state has been shrinking since that failure
 	retryAt   int                    // that snapshot is not retried before this tick; 0 if the last snapshot fit
 }
 
-// NewSaver returns the saver of a disk that has the snapshots kept, or a damaged state of the slot lost.
-func NewSaver(kept paxos.SnapshotSaved, lost paxos.Slot, interval, mostUnsaved int) Saver {
-	return Saver{kept: kept, lost: lost, interval: max(1, interval), mostUnsaved: mostUnsaved}
+// NewSaver returns a Saver. kept describes the snapshots on disk, and lost is the slot of a damaged state there, or 0.
+func NewSaver(kept paxos.SnapshotSaved, lost paxos.Slot, interval, maxUnsavedBytes int) Saver {
+	return Saver{kept: kept, lost: lost, interval: max(1, interval), maxUnsavedBytes: maxUnsavedBytes}
 }
 
 // Kept describes the snapshots on disk.
@@ -109,18 +111,18 @@ func (s *Saver) Force() { s.forced = true }
 // IsForced reports whether Force was called since the last snapshot was taken.
 func (s *Saver) IsForced() bool { return s.forced }
 
-// Queue takes a snapshot to save, in place of any that is queued. The new one must not be skipped: if writes then
-// stopped, no further snapshot would be due, and the acceptors could not truncate the latest slots.
+// Queue queues a snapshot to save, and replaces any that is queued. The new snapshot must not be skipped: if writes
+// then stopped, no further snapshot would be due, and the acceptors could not truncate the latest slots.
 func (s *Saver) Queue(m paxos.SaveSnapshot) {
 	s.wanted = s.wanted && !s.interim
 	s.forced, s.interim, s.queued = false, false, &m
 }
 
-// Want is Queue for a machine that may not be able to apply while a view of it is open. Its state is frozen later, when
-// TakeWanted says that the keeper can write it at once, and is passed to Supply.
+// Want is like Queue, for a machine that may be unable to apply while a view of it is open. The caller freezes the
+// state later, when TakeWanted reports that the keeper can write it at once, and passes it to Supply.
 func (s *Saver) Want() { s.forced, s.interim, s.wanted = false, false, true }
 
-// IsInterimDue reports whether slots below the applied watermark next have been unsaved for so many ticks, and no
+// IsInterimDue reports whether slots below the applied watermark next have been unsaved for after ticks, and no
 // snapshot is under way. Call it at each tick. If a snapshot did not fit, IsRetryDue decides instead.
 func (s *Saver) IsInterimDue(next paxos.Slot, after, now int) bool {
 	if covered := max(s.kept.Newest(), s.saving); covered != s.covered || covered >= next-1 {
@@ -144,7 +146,8 @@ func (s *Saver) TakeWanted(c *paxos.Configuration, now int) bool {
 // Supply queues the snapshot that TakeWanted has asked for.
 func (s *Saver) Supply(m paxos.SaveSnapshot) { s.queued = &m }
 
-// WaitFor makes the next snapshot wait until so many other learners have probably saved theirs, unless one is pending.
+// WaitFor delays the next snapshot until the given number of other learners have probably saved theirs. It does nothing
+// if a snapshot is already pending.
 func (s *Saver) WaitFor(learners, now int) {
 	if s.queued == nil && !s.wanted && !s.forced {
 		// The others wait only digestTimeout for this learner's digest, which may have to settle a difference.
@@ -170,7 +173,8 @@ func (s *Saver) Next(c *paxos.Configuration, now int) *paxos.SaveSnapshot {
 	return m
 }
 
-// NoteSaved takes the keeper's report of a snapshot that is on disk, and reports whether it has a new regular one.
+// NoteSaved handles the keeper's report of a snapshot that is on disk, and reports whether it is a new regular
+// snapshot.
 func (s *Saver) NoteSaved(m paxos.SnapshotSaved, now int) bool {
 	if m.Newest() == s.saving {
 		s.lastTicks = now - s.began
@@ -211,8 +215,8 @@ func (s *Saver) IsRetryDue(now int) bool {
 // LacksRoom reports whether the state must shrink before a snapshot can fit.
 func (s *Saver) LacksRoom() bool { return s.noRoom }
 
-// NoteShrinking says whether the state still becomes smaller with each slot. When it stops, a snapshot that did not fit
-// may be retried at once.
+// NoteShrinking records whether the state still becomes smaller with each slot. When it stops shrinking, a snapshot
+// that did not fit may be retried at once.
 func (s *Saver) NoteShrinking(isShrinking bool, now int) {
 	if isShrinking {
 		s.shrinking = s.noRoom
@@ -223,8 +227,8 @@ func (s *Saver) NoteShrinking(isShrinking bool, now int) {
 
 // NoteDue records that a snapshot of a state on disk is due after a slot.
 func (s *Saver) NoteDue(slot paxos.Slot) {
-	if s.backlog() == gentleBacklog && s.excused < maxExcused && s.braked < s.mostUnsaved/excusedPart {
-		s.excused++ // the new snapshot takes the place of the queued one
+	if s.backlog() == gentleBacklog && s.uncounted < maxUncounted && s.throttled < s.maxUnsavedBytes/uncountedDivisor {
+		s.uncounted++ // the new snapshot takes the place of the queued one
 	} else {
 		copy(s.due[:], s.due[1:])
 	}
@@ -235,18 +239,18 @@ func (s *Saver) NoteDue(slot paxos.Slot) {
 func (s *Saver) NoteApplied(bytes int) {
 	if s.HasFailed() {
 		s.unsaved += bytes
-	} else if brakedBytes[s.backlog()] > 0 {
-		s.applied, s.braked = s.applied+bytes, s.braked+bytes
+	} else if throttledBytes[s.backlog()] > 0 {
+		s.applied, s.throttled = s.applied+bytes, s.throttled+bytes
 	} else {
-		s.braked, s.excused = 0, 0
+		s.throttled, s.uncounted = 0, 0
 	}
 }
 
 // Tick begins a tick, and reports whether the learner may now apply slots that had to wait.
 func (s *Saver) Tick() bool {
 	waited := !s.MayApply()
-	if most := brakedBytes[s.backlog()]; most > 0 {
-		s.applied = max(0, s.applied-most)
+	if limit := throttledBytes[s.backlog()]; limit > 0 {
+		s.applied = max(0, s.applied-limit)
 	} else {
 		s.applied = 0
 	}
@@ -255,15 +259,15 @@ func (s *Saver) Tick() bool {
 
 // MayApply reports whether the learner may apply a slot now. If not, a save or Tick will allow it.
 func (s *Saver) MayApply() bool {
-	most := brakedBytes[s.backlog()]
-	return !s.AwaitsKeeper() && (most == 0 || s.applied < most)
+	limit := throttledBytes[s.backlog()]
+	return !s.AwaitsKeeper() && (limit == 0 || s.applied < limit)
 }
 
-// IsBraked reports whether the learner applies less, or nothing, until a save succeeds.
+// IsBraked reports whether the learner is throttled or stopped until a save succeeds.
 func (s *Saver) IsBraked() bool { return s.backlog() >= gentleBacklog }
 
-// AwaitsKeeper reports whether to apply nothing until a save succeeds. A learner whose last snapshot did not fit goes
-// on while its memory lasts, because only later slots can bring the deletions that make room.
+// AwaitsKeeper reports whether to apply nothing until a save succeeds. A learner whose last snapshot did not fit keeps
+// applying up to maxUnsavedBytes, because only later slots can bring the deletions that make room.
 func (s *Saver) AwaitsKeeper() bool { return s.backlog() == maxUnsaved || s.AwaitsRoom() }
 
 // backlog returns how many snapshots of a state on disk are due and not saved, or 0 if waiting would not help.
@@ -279,5 +283,5 @@ func (s *Saver) backlog() (n int) {
 	return n
 }
 
-// AwaitsRoom reports whether that memory is used up.
-func (s *Saver) AwaitsRoom() bool { return s.mostUnsaved > 0 && s.unsaved > s.mostUnsaved }
+// AwaitsRoom reports whether the learner has applied more than maxUnsavedBytes since a snapshot did not fit.
+func (s *Saver) AwaitsRoom() bool { return s.maxUnsavedBytes > 0 && s.unsaved > s.maxUnsavedBytes }
