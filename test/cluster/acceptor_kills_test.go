@@ -18,7 +18,7 @@ import (
 
 // A value that is sent through one client service appears in /read of both, and in /get-values of both learners.
 func TestAValueIsReadEverywhere(t *testing.T) {
-	drive(t, nodesWith(), func(t *testing.T, c *driver) {
+	runWithDriver(t, tenNodes(), func(t *testing.T, c *driver) {
 		f, sent, p := c.Send("client1", "teste123", harness.SendTimeout)
 		if f != history.Acknowledged || sent.Slot == 0 {
 			t.Fatalf("send: %v %+v %+v", f, sent, p)
@@ -45,7 +45,7 @@ func TestAValueIsReadEverywhere(t *testing.T) {
 // With one acceptor killed, sends succeed. With two killed, they are refused in time. After the restarts, no value is
 // missing.
 func TestAcceptorsKilled(t *testing.T) {
-	drive(t, nodesWith(), func(t *testing.T, c *driver) {
+	runWithDriver(t, tenNodes(), func(t *testing.T, c *driver) {
 		h := history.New("value-")
 		sendN := func(n int) {
 			for range n {
@@ -57,12 +57,12 @@ func TestAcceptorsKilled(t *testing.T) {
 		sendN(20)
 		c.kill("acceptor1")
 		sendN(20) // none may fail
-		inFlight := c.inFlightWhile(h, func() { c.kill("acceptor2") })
+		inFlight := c.sendUntilUnknown(h, func() { c.kill("acceptor2") })
 		c.Within(2*time.Second, "the leader has noticed", func() bool {
 			var l client.Leader
 			return c.Get("proposer1", "/leader", &l) && !l.Leading && l.Answering == 1 && l.Leader == ""
 		})
-		p := c.refusedInTime(h, "urn:paxos:not-applied")
+		p := c.wantRefusedInTime(h, "urn:paxos:not-applied")
 		if p == nil || p.Answering == nil || p.Needed == nil || *p.Answering != 1 || *p.Needed != 2 {
 			t.Errorf("the refusal does not say how many acceptors answer and how many are needed: %+v", p)
 		}
@@ -73,15 +73,15 @@ func TestAcceptorsKilled(t *testing.T) {
 		c.CheckAlive("acceptor1", "acceptor2")
 		c.start("acceptor1", "acceptor2")
 		c.Within(5*time.Second, "sends succeed after the restart", func() bool { return c.SendOne(h, "client2") })
-		c.resolved(inFlight)
+		c.resolveUnknownSend(inFlight)
 		sendN(5)
 		c.CheckSends(h)
 	})
 }
 
-// inFlightWhile sends values in turn until one is not acknowledged. That send was in flight when do removed the quorum,
-// so its outcome must be reported as unknown.
-func (c *driver) inFlightWhile(h *history.History, do func()) *client.Problem {
+// sendUntilUnknown sends values in turn until one is not acknowledged. That send was in flight when do removed the
+// quorum, so its outcome must be reported as unknown.
+func (c *driver) sendUntilUnknown(h *history.History, do func()) *client.Problem {
 	c.t.Helper()
 	done := make(chan *client.Problem)
 	began := make(chan struct{})
@@ -108,9 +108,9 @@ func (c *driver) inFlightWhile(h *history.History, do func()) *client.Problem {
 	return p
 }
 
-// refusedInTime sends one value without a quorum; the answer must come within
-// two seconds and be a 503 or a 504.
-func (c *driver) refusedInTime(h *history.History, kind string) *client.Problem {
+// wantRefusedInTime sends one value without a quorum. The send must fail within two seconds, with a problem of the
+// given type unless kind is "".
+func (c *driver) wantRefusedInTime(h *history.History, kind string) *client.Problem {
 	c.t.Helper()
 	began := time.Now()
 	f, p := c.SendNext(h, "client1", harness.SendTimeout)
@@ -126,9 +126,9 @@ func (c *driver) refusedInTime(h *history.History, kind string) *client.Problem 
 	return p
 }
 
-// resolved looks up the outcome of an unknown send, and burns it if no learner has seen it. Afterwards it is applied
-// once, or never will be.
-func (c *driver) resolved(p *client.Problem) {
+// resolveUnknownSend looks up the outcome of an unknown send, and burns it if no learner has seen it. Afterwards the
+// send is applied once, or never will be.
+func (c *driver) resolveUnknownSend(p *client.Problem) {
 	c.t.Helper()
 	var o client.Outcome
 	if !c.Get("client1", p.Outcome, &o) {
@@ -153,7 +153,7 @@ func (c *driver) resolved(p *client.Problem) {
 }
 
 func TestAllAcceptorsStoppedAndStarted(t *testing.T) {
-	drive(t, nodesWith(), func(t *testing.T, c *driver) {
+	runWithDriver(t, tenNodes(), func(t *testing.T, c *driver) {
 		h := history.New("value-")
 		load := c.StartSenders(h, 4)
 		c.Within(5*time.Second, "200 values are in", func() bool { return h.Count(history.Acknowledged) >= 200 })
@@ -161,40 +161,41 @@ func TestAllAcceptorsStoppedAndStarted(t *testing.T) {
 		load.Stop()
 		c.CheckAlive(c.IDs(paxos.AcceptorRole)...)
 		c.start(c.IDs(paxos.AcceptorRole)...)
-		c.recovers(h)
+		c.wantRecovery(h)
 	})
 }
 
 func TestAllTenKilledUnderLoad(t *testing.T) {
-	drive(t, nodesWith(), func(t *testing.T, c *driver) {
+	runWithDriver(t, tenNodes(), func(t *testing.T, c *driver) {
 		h := history.New("value-")
 		load := c.StartSenders(h, 8)
 		c.Within(5*time.Second, "500 values are in", func() bool { return h.Count(history.Acknowledged) >= 500 })
 		c.kill()
 		load.Stop()
 		c.start()
-		c.recovers(h)
+		c.wantRecovery(h)
 	})
 }
 
-// recovers waits for the first successful send without operator action, and checks the history.
-func (c *driver) recovers(h *history.History) {
+// wantRecovery waits for the first successful send without operator action, and checks the history.
+func (c *driver) wantRecovery(h *history.History) {
 	c.t.Helper()
 	c.Within(5*time.Second, "sends succeed after the restart", func() bool { return c.SendOne(h, "client1") })
 	c.CheckSends(h)
 }
 
-// A new disk does not vote in place of a lost one before the log says so. A second init changes nothing.
+// A new disk does not vote in place of a lost disk until a configuration in the log admits it. A second init changes
+// nothing.
 func TestALostDiskNeverVotes(t *testing.T) {
-	drive(t, nodesWith(), func(t *testing.T, c *driver) {
+	runWithDriver(t, tenNodes(), func(t *testing.T, c *driver) {
 		var before client.Health
 		if !c.Get("acceptor2", "/health", &before) {
 			t.Fatal("acceptor2 has no /health")
 		}
 		for _, id := range c.IDs(paxos.AcceptorRole) {
-			c.initIsRefused(id, before.Cluster)
+			c.wantInitRefused(id, before.Cluster)
 		}
-		c.lose("acceptor1")
+		c.loseDisks("acceptor1")
 		var h client.Health
 		c.Within(2*time.Second, "acceptor1 knows that its disk is lost", func() bool {
 			return c.Get("acceptor1", "/health", &h) && h.Status == "waiting" && h.Cluster == before.Cluster
@@ -204,11 +205,11 @@ func TestALostDiskNeverVotes(t *testing.T) {
 		if f, _, p := c.Send("client1", "with a lost disk", harness.SendTimeout); f == history.Acknowledged {
 			t.Errorf("a lost disk voted: %+v", p)
 		}
-		c.initIsRefused("acceptor1", before.Cluster)
+		c.wantInitRefused("acceptor1", before.Cluster)
 	})
 }
 
-func (c *driver) initIsRefused(id paxos.NodeID, cluster paxos.ClusterID) {
+func (c *driver) wantInitRefused(id paxos.NodeID, cluster paxos.ClusterID) {
 	c.t.Helper()
 	status, b, err := c.Post(id, "/init", struct{}{})
 	c.must(err)

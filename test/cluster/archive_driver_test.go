@@ -32,15 +32,15 @@ func init() { // parallel tests cannot set variables
 // segmentTime is a little longer than a follower needs to store a write.
 const segmentTime = 12 * time.Second
 
-// follow runs a follower until stop, which returns its result.
-func (c *driver) follow(place string) (stop func() testcluster.Result) {
-	return c.followWithClock(0, place)
+// startBackupFollower runs paxosctl backup --follow until stop is called, which returns its result.
+func (c *driver) startBackupFollower(location string) (stop func() testcluster.Result) {
+	return c.startBackupFollowerWithClock(0, location)
 }
 
-func (c *driver) followWithClock(ahead time.Duration, place string) (stop func() testcluster.Result) {
+func (c *driver) startBackupFollowerWithClock(ahead time.Duration, location string) (stop func() testcluster.Result) {
 	ctx, cancel := context.WithCancel(c.t.Context())
 	ended := make(chan testcluster.Result, 1)
-	run := c.cluster.PrepareWithClock(ahead, strings.Fields("backup --follow --rate 0 --to "+place)...)
+	run := c.cluster.PrepareWithClock(ahead, strings.Fields("backup --follow --rate 0 --to "+location)...)
 	go func() { ended <- run(ctx) }()
 	stop = sync.OnceValue(func() testcluster.Result { cancel(); return <-ended })
 	c.t.Cleanup(func() { c.t.Log("the follower: ", stop()) })
@@ -48,7 +48,7 @@ func (c *driver) followWithClock(ahead time.Duration, place string) (stop func()
 }
 
 // newBucket returns a mock bucket, and the arguments that name a location in it.
-func (c *driver) newBucket() (_ *mockbucket.Store, place string) {
+func (c *driver) newBucket() (_ *mockbucket.Store, location string) {
 	address, store := testcluster.UserIP.String()+":9000", &mockbucket.Store{}
 	listener, err := c.cluster.User.Listen(c.t.Context(), address)
 	c.must(err)
@@ -64,9 +64,9 @@ func (c *driver) clusterID() paxos.ClusterID {
 	return h.Cluster
 }
 
-func (c *driver) archiveIn(place string) (summary backup.ArchiveSummary) {
+func (c *driver) showArchive(location string) (summary backup.ArchiveSummary) {
 	c.t.Helper()
-	c.must(json.Unmarshal([]byte(c.do("backup show -o json "+place)), &summary))
+	c.must(json.Unmarshal([]byte(c.mustCtl("backup show -o json "+location)), &summary))
 	return summary
 }
 
@@ -83,7 +83,8 @@ func (c *driver) awaitArchive(limit time.Duration) {
 	})
 }
 
-// wantRestored restores a place onto a new machine, and checks that it has exactly the first n numbered keys.
+// wantRestored runs paxosctl restore with the arguments in line onto a new machine, and checks that it has exactly the
+// first n numbered keys.
 func (c *driver) wantRestored(n int, line string) {
 	c.t.Helper()
 	h, _ := restoreOntoNewMachine(c.t, c.cluster, strings.Fields(line)...)
@@ -98,16 +99,16 @@ func isGap(p backup.ArchivePeriod) bool { return p.Gap }
 
 // segmentsIn returns the segments of a directory that have entries, in the order of their slots.
 func (c *driver) segmentsIn(dir string) archive.Catalog {
-	place, err := backups.At(dir, backups.S3{})
+	location, err := backups.At(dir, backups.S3{})
 	c.must(err)
-	files, err := archive.List(c.t.Context(), place)
+	files, err := archive.List(c.t.Context(), location)
 	c.must(err)
 	slices.SortFunc(files, func(a, b *archive.File) int { return cmp.Compare(a.Last, b.Last) })
 	return slices.DeleteFunc(files, func(f *archive.File) bool { return f.IsBase || f.IsMark() })
 }
 
-// spoil removes or truncates a segment.
-func (c *driver) spoil(dir string, f *archive.File, remove bool) {
+// damageSegment removes or truncates a segment.
+func (c *driver) damageSegment(dir string, f *archive.File, remove bool) {
 	if path := filepath.Join(dir, f.Name()); remove {
 		c.must(os.Remove(path))
 	} else {

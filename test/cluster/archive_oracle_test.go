@@ -9,10 +9,12 @@ import (
 	"time"
 )
 
-// This oracle computes which moments a set of files covers. It uses no product code, and ignores timelines.
+// This oracle computes which moments a set of archive files can restore. It uses no product code, and ignores diverged
+// histories.
 
 var archiveName = regexp.MustCompile(`paxos-archive-(\w+)-\w+-(\d+)-(\d+)-([0-9T.]+Z)-[\w.]+\.(base|log)$`)
 
+// oracleFile is a base or a log segment of an archive. first and last are its slots.
 type oracleFile struct {
 	key         string
 	first, last int
@@ -20,14 +22,14 @@ type oracleFile struct {
 	isBase      bool
 }
 
-// probe is a moment, with the cluster's last slot and revision at that moment.
-type probe struct {
+// checkpoint is a moment, with the cluster's last slot and revision at that moment.
+type checkpoint struct {
 	time           time.Time
 	slot, revision int
 }
 
-// filesOf parses the keys of one cluster's archive.
-func filesOf(cluster string, keys []string) (files []oracleFile) {
+// parseArchiveKeys parses the keys of one cluster's archive.
+func parseArchiveKeys(cluster string, keys []string) (files []oracleFile) {
 	for _, key := range keys {
 		if m := archiveName.FindStringSubmatch(key); m != nil && m[1] == cluster {
 			f := oracleFile{key: key, isBase: m[5] == "base"}
@@ -40,8 +42,9 @@ func filesOf(cluster string, keys []string) (files []oracleFile) {
 	return files
 }
 
-// covers reports whether an earlier base and the log lead to a moment, and on to a file that is not older.
-func covers(intact []oracleFile, p probe) bool {
+// covers reports whether the intact files can restore p. That needs a base from before p, and a log without gaps from
+// that base up to a file that includes p's slot and is not older than p.
+func covers(intact []oracleFile, p checkpoint) bool {
 	hasSlot := func(slot int) bool {
 		return slices.ContainsFunc(intact, func(f oracleFile) bool {
 			return !f.isBase && f.first <= slot && slot <= f.last

@@ -23,8 +23,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// putNoise writes the given megabytes of incompressible data into the given number of keys.
-func (c *driver) putNoise(megabytes, keys int) {
+// putRandomData writes the given megabytes of incompressible data into the given number of keys.
+func (c *driver) putRandomData(megabytes, keys int) {
 	value := make([]byte, 1_000_000)
 	source := rand.NewChaCha8([32]byte{})
 	for i := range megabytes {
@@ -35,9 +35,9 @@ func (c *driver) putNoise(megabytes, keys int) {
 
 func TestArchiveIsCompleteInAnUnreliableBucket(t *testing.T) {
 	seed := testutil.Seed(t)
-	drive(t, machinesWith(), func(t *testing.T, c *driver) {
-		store, place := c.newBucket()
-		c.putNoise(60, 60) // a base of several parts, which the learner must hold while one of them fails
+	runWithDriver(t, threeMachines(), func(t *testing.T, c *driver) {
+		store, location := c.newBucket()
+		c.putRandomData(60, 60) // a multipart base, which the learner must keep while one upload fails
 		unreliable := mockbucket.Unreliable(seed)
 		var throttledUntil atomic.Int64
 		store.SetFault(func(w http.ResponseWriter, r *http.Request, serve func(http.ResponseWriter)) {
@@ -53,7 +53,7 @@ func TestArchiveIsCompleteInAnUnreliableBucket(t *testing.T) {
 				unreliable(w, r, serve)
 			}
 		})
-		stop := c.follow(place)
+		stop := c.startBackupFollower(location)
 		for i := range 40 {
 			c.putNumbered(i, i+1)
 			c.cluster.Sleep(5 * time.Second)
@@ -63,53 +63,55 @@ func TestArchiveIsCompleteInAnUnreliableBucket(t *testing.T) {
 			t.Error(r)
 		}
 		store.SetFault(nil)
-		if a := c.archiveIn(place); len(a.Periods) != 1 || len(a.Damage) > 0 {
+		if a := c.showArchive(location); len(a.Periods) != 1 || len(a.Damage) > 0 {
 			t.Errorf("%+v", a)
 		}
-		c.wantRestored(40, place)
+		c.wantRestored(40, location)
 	})
 }
 
 func TestArchiveReportsTheGapAfterAnHourWithoutItsBucket(t *testing.T) {
-	drive(t, plain(3, "--history-bytes=1000000"), func(t *testing.T, c *driver) { // test certificates last an hour
-		store, place := c.newBucket()
-		stop := c.follow(place)
-		c.putNumbered(0, 1)
-		c.awaitArchive(segmentTime)
-		store.SetFault(mockbucket.Away)
-		begun := time.Now()
-		for i := 1; i <= 60; i++ {
-			c.putNoise(6, 1) // each write must succeed at its first try
-			c.putNumbered(i, i+1)
-			c.cluster.Sleep(time.Minute)
-		}
-		wantText(t, c.do("explain"), "warning: the archive in s3://bucket/paxos lacks at most the last 1h",
-			"waiting for the bucket")
-		metric := func(name string) float64 {
-			return c.cluster.Hosts[0].Metric(paxos.LearnerRole, name)
-		}
-		if age := metric("paxos_archive_age_seconds"); age < time.Since(begun).Seconds() {
-			t.Errorf("the age is %v s", age)
-		}
-		store.SetFault(nil)
-		c.awaitArchive(time.Minute)
-		periods, gapEnd := c.archiveIn(place).Periods, metric("paxos_archive_gap_timestamp_seconds")
-		if len(periods) != 3 || !periods[1].Gap || gapEnd != float64(periods[1].To.Unix()) {
-			t.Fatalf("%+v", periods)
-		}
-		wantText(t, c.do("explain")+c.do("backup show "+place)+stop().Err, "has a gap that ended", "no: GAP",
-			"the archive has a gap")
-		inGap := place + " --until " + begun.Add(50*time.Minute).Format(time.RFC3339)
-		c.awaitCtl("backup show "+inGap, exit.NotFound, "--allow-older")
-		c.do("backup show --allow-older " + inGap)
-		c.wantRestored(61, place)
-	})
+	runWithDriver(t, plainMachines(3, "--history-bytes=1000000"),
+		func(t *testing.T, c *driver) { // test certificates last an hour
+			store, location := c.newBucket()
+			stop := c.startBackupFollower(location)
+			c.putNumbered(0, 1)
+			c.awaitArchive(segmentTime)
+			store.SetFault(mockbucket.Away)
+			begun := time.Now()
+			for i := 1; i <= 60; i++ {
+				c.putRandomData(6, 1) // each write must succeed at its first try
+				c.putNumbered(i, i+1)
+				c.cluster.Sleep(time.Minute)
+			}
+			wantText(t, c.mustCtl("explain"), "warning: the archive in s3://bucket/paxos lacks at most the last 1h",
+				"waiting for the bucket")
+			metric := func(name string) float64 {
+				return c.cluster.Hosts[0].Metric(paxos.LearnerRole, name)
+			}
+			if age := metric("paxos_archive_age_seconds"); age < time.Since(begun).Seconds() {
+				t.Errorf("the age is %v s", age)
+			}
+			store.SetFault(nil)
+			c.awaitArchive(time.Minute)
+			periods, gapEnd := c.showArchive(location).Periods, metric("paxos_archive_gap_timestamp_seconds")
+			if len(periods) != 3 || !periods[1].Gap || gapEnd != float64(periods[1].To.Unix()) {
+				t.Fatalf("%+v", periods)
+			}
+			wantText(t, c.mustCtl("explain")+c.mustCtl("backup show "+location)+stop().Err, "has a gap that ended",
+				"no: GAP",
+				"the archive has a gap")
+			inGap := location + " --until " + begun.Add(50*time.Minute).Format(time.RFC3339)
+			c.awaitCtl("backup show "+inGap, exit.NotFound, "--allow-older")
+			c.mustCtl("backup show --allow-older " + inGap)
+			c.wantRestored(61, location)
+		})
 }
 
 func TestArchiveSurvivesItsFollower(t *testing.T) {
-	drive(t, machinesWith(), func(t *testing.T, c *driver) {
-		_, place := c.newBucket()
-		stop := c.follow(place)
+	runWithDriver(t, threeMachines(), func(t *testing.T, c *driver) {
+		_, location := c.newBucket()
+		stop := c.startBackupFollower(location)
 		c.putNumbered(0, 3)
 		c.awaitArchive(segmentTime)
 		stop()
@@ -122,67 +124,68 @@ func TestArchiveSurvivesItsFollower(t *testing.T) {
 		}
 		c.putNumbered(4, 5)
 		c.cluster.Sleep(30 * time.Second)
-		wantText(t, c.do("explain"), "paxosctl backup --follow has not reported for")
-		c.follow(place)
-		c.follow(place)
+		wantText(t, c.mustCtl("explain"), "paxosctl backup --follow has not reported for")
+		c.startBackupFollower(location)
+		c.startBackupFollower(location)
 		c.awaitArchive(segmentTime)
-		if periods := c.archiveIn(place).Periods; len(periods) != 1 || periods[0].Bases != 1 {
+		if periods := c.showArchive(location).Periods; len(periods) != 1 || periods[0].Bases != 1 {
 			t.Errorf("%+v", periods)
 		}
-		c.wantRestored(4, place+" --until "+moment.Format(time.RFC3339Nano))
-		c.wantRestored(5, place)
+		c.wantRestored(4, location+" --until "+moment.Format(time.RFC3339Nano))
+		c.wantRestored(5, location)
 	})
 }
 
-func TestArchiveRemovesOnlyWhatThePeriodDoesNotNeed(t *testing.T) {
-	drive(t, testcluster.Options{Machines: 1}, func(t *testing.T, c *driver) {
-		store, place := c.newBucket()
-		stop := c.follow(place + " --keep-for 1m --every 1s")
+func TestArchivePrunesOnlyFilesOutsideRetention(t *testing.T) {
+	runWithDriver(t, testcluster.Options{Machines: 1}, func(t *testing.T, c *driver) {
+		store, location := c.newBucket()
+		stop := c.startBackupFollower(location + " --keep-for 1m --every 1s")
 		c.awaitArchive(segmentTime)
-		first := c.keysIn(store, true)[0]
+		first := c.archiveObjects(store, true)[0]
 		c.archiveKeys(0, 1)
 		stop()
-		c.follow(place + " --keep-for 1m --every 1s --anew")
+		c.startBackupFollower(location + " --keep-for 1m --every 1s --anew")
 		c.cluster.Sleep(30 * time.Second)
 		c.putNumbered(1, 2)
 		if c.cluster.Sleep(25 * time.Second); store.Object(first) == nil {
 			t.Error("the first base is removed within the period")
 		}
 		if c.cluster.Sleep(30 * time.Second); store.Object(first) != nil {
-			t.Errorf("the first base stays: %q", c.keysIn(store, true))
+			t.Errorf("the first base stays: %q", c.archiveObjects(store, true))
 		}
-		c.wantRestored(2, place)
+		c.wantRestored(2, location)
 	})
 }
 
 func TestArchiveGetsANewBaseAfterDamageOrANewKey(t *testing.T) {
-	drive(t, testcluster.Options{Machines: 1}, func(t *testing.T, c *driver) {
-		place, keyFile := t.TempDir(), filepath.Join(t.TempDir(), "key")
-		stop := c.follow(place + " --every 1s")
+	runWithDriver(t, testcluster.Options{Machines: 1}, func(t *testing.T, c *driver) {
+		location, keyFile := t.TempDir(), filepath.Join(t.TempDir(), "key")
+		stop := c.startBackupFollower(location + " --every 1s")
 		write := func(i int) {
 			c.putNumbered(i, i+1)
 			c.awaitArchive(segmentTime)
 		}
 		write(0)
-		bases, err := filepath.Glob(place + "/*.base")
+		bases, err := filepath.Glob(location + "/*.base")
 		c.must(errors.Join(err, os.Remove(bases[0])))
 		c.cluster.Sleep(35 * time.Second)
 		write(1)
-		c.wantRestored(2, place)
+		c.wantRestored(2, location)
 
 		write(2)
 		stop()
-		segments := c.segmentsIn(place)
-		c.spoil(place, segments[len(segments)-2], true)
-		c.awaitCtl("backup verify "+place, exit.Failure, "mends the archive")
+		segments := c.segmentsIn(location)
+		c.damageSegment(location, segments[len(segments)-2], true)
+		c.awaitCtl("backup verify "+location, exit.Failure, "mends the archive")
 		for _, flags := range []string{"--anew", "--encrypt-to", "--encrypt-to"} {
 			key, err := age.GenerateX25519Identity()
 			c.must(errors.Join(err, os.WriteFile(keyFile, []byte(key.String()), 0o600)))
-			stop = c.follow(place + " " + strings.Replace(flags, "-to", "-to "+key.Recipient().String(), 1))
+			stop = c.startBackupFollower(location + " " + strings.Replace(flags, "-to", "-to "+key.Recipient().String(),
+				1))
 			c.awaitArchive(segmentTime)
 			stop()
-			c.wantRestored(3, place+" --identity "+keyFile)
+			c.wantRestored(3, location+" --identity "+keyFile)
 		}
-		c.awaitCtl("backup --follow --to "+place, exit.Usage, "this follower would not encrypt")
+		c.awaitCtl("backup --follow --to "+location, exit.Usage, "this follower would not encrypt")
 	})
 }

@@ -29,41 +29,41 @@ import (
 // state after each step.
 type archivedRun struct {
 	*driver
-	dice   *rand.Rand
-	place  string
-	states []*kv.View
-	leases []kv.LeaseID
-	stop   func() testcluster.Result
-	added  int
+	rng      *rand.Rand
+	location string
+	states   []*kv.View
+	leases   []kv.LeaseID
+	stop     func() testcluster.Result
+	added    int
 }
 
 func TestArchiveRestoresRandomRevisions(t *testing.T) {
 	first := testutil.Seed(t)
 	for seed := first; seed < first+testutil.Size[uint64](1, 4); seed++ {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
-			o := nodesWith("--values="+[]string{"memory", "disk"}[seed/2%2], "--snapshot-bytes=16384")
+			o := tenNodes("--values="+[]string{"memory", "disk"}[seed/2%2], "--snapshot-bytes=16384")
 			o.Machines = 3 * int(seed%2)
-			drive(t, o, func(_ *testing.T, c *driver) {
-				r := &archivedRun{driver: c, dice: rand.New(rand.NewPCG(seed, 77)), place: c.t.TempDir()}
-				r.play(testutil.Size(4, 24))
-				r.judge(testutil.Size(6, 100))
+			runWithDriver(t, o, func(_ *testing.T, c *driver) {
+				r := &archivedRun{driver: c, rng: rand.New(rand.NewPCG(seed, 77)), location: c.t.TempDir()}
+				r.runFaults(testutil.Size(4, 24))
+				r.checkRestores(testutil.Size(6, 100))
 			})
 		})
 	}
 }
 
-func (r *archivedRun) play(faults int) {
-	r.stop = r.follow(r.place + " --every 2s")
+func (r *archivedRun) runFaults(faults int) {
+	r.stop = r.startBackupFollower(r.location + " --every 2s")
 	r.awaitArchive(segmentTime)
-	r.record()
-	kinds, offset := []func(){r.killLeader, r.killFollower, r.replaceLearner, r.restartAll}, r.dice.IntN(4)
+	r.recordState()
+	kinds, offset := []func(){r.killLeader, r.killFollower, r.replaceLearner, r.restartAll}, r.rng.IntN(4)
 	for i := range faults {
 		for range 10 {
-			r.command()
-			r.record()
+			r.sendRandomCommand()
+			r.recordState()
 		}
 		kinds[(i+offset)%len(kinds)]()
-		r.record()
+		r.recordState()
 	}
 	r.awaitArchive(3 * segmentTime)
 	r.stop()
@@ -77,7 +77,7 @@ func stateAt(h *testcluster.Host) (*kv.View, error) {
 	return kv.Read(bytes.NewReader([]byte(answer.Body)))
 }
 
-func (r *archivedRun) record() {
+func (r *archivedRun) recordState() {
 	r.cluster.Await("the state", func() error {
 		state, err := stateAt(r.cluster.With(paxos.LearnerRole)[0])
 		if err == nil {
@@ -87,32 +87,32 @@ func (r *archivedRun) record() {
 	})
 }
 
-func (r *archivedRun) key() string { return fmt.Sprintf("%d/%d", r.dice.IntN(3), r.dice.IntN(8)) }
+func (r *archivedRun) randomKey() string { return fmt.Sprintf("%d/%d", r.rng.IntN(3), r.rng.IntN(8)) }
 
-// command sends one command. The cluster may refuse it.
-func (r *archivedRun) command() {
+// sendRandomCommand sends one command. The cluster may refuse it.
+func (r *archivedRun) sendRandomCommand() {
 	ctx, cancel := context.WithTimeout(r.t.Context(), time.Minute)
 	defer cancel()
-	c, name := r.cluster.Client(), fmt.Sprint("n", r.dice.IntN(2))
+	c, name := r.cluster.Client(), fmt.Sprint("n", r.rng.IntN(2))
 	defer c.Close()
 	var err error
-	switch kind := r.dice.IntN(14); kind {
+	switch kind := r.rng.IntN(14); kind {
 	case 0:
-		_, err = c.DeletePrefix(ctx, r.key()[:2])
+		_, err = c.DeletePrefix(ctx, r.randomKey()[:2])
 	case 1:
-		_, err = c.Txn(ctx, client.Txn{If: []client.Condition{client.Missing(r.key())},
-			Then: []client.Operation{client.ThenPut(r.key(), "then"), client.ThenPut("txn", name)}})
+		_, err = c.Txn(ctx, client.Txn{If: []client.Condition{client.Missing(r.randomKey())},
+			Then: []client.Operation{client.ThenPut(r.randomKey(), "then"), client.ThenPut("txn", name)}})
 	case 2:
 		_, err = c.Increment(ctx, "counter", 1)
 	case 3:
 		_, err = c.Send(ctx, name)
 	case 4:
-		err = r.cluster.With(paxos.ClientRole)[0].Consul("PUT /v1/kv/"+r.key()+"?flags=7", name).Err()
+		err = r.cluster.With(paxos.ClientRole)[0].Consul("PUT /v1/kv/"+r.randomKey()+"?flags=7", name).Err()
 	case 5, 6:
 		err = r.putWithLease(ctx, c, []time.Duration{time.Hour, 5 * time.Second}[kind-5])
 	case 7:
 		if len(r.leases) > 0 {
-			_, err = c.Revoke(ctx, r.leases[r.dice.IntN(len(r.leases))])
+			_, err = c.Revoke(ctx, r.leases[r.rng.IntN(len(r.leases))])
 		}
 	case 8:
 		_, _ = c.AddRole(ctx, name)
@@ -123,32 +123,32 @@ func (r *archivedRun) command() {
 	case 10:
 		_, err = c.Compact(ctx, uint64(r.states[len(r.states)-1].Revision()))
 	default:
-		r.putAtOnce(ctx, c)
+		r.putConcurrently(ctx, c)
 	}
 	if errors.Is(err, client.ErrUnknown) || errors.Is(err, client.ErrUnavailable) {
 		r.t.Fatal(err)
 	}
 }
 
-// putWithLease lets a short lease end.
+// putWithLease puts a key with a new lease. If the lease is short, it waits until the lease has expired.
 func (r *archivedRun) putWithLease(ctx context.Context, c *client.Client, ttl time.Duration) error {
 	lease, err := c.Grant(ctx, ttl)
-	if r.record(); err != nil {
+	if r.recordState(); err != nil {
 		return err
 	}
 	r.leases = append(r.leases, lease.ID)
-	_, err = c.Put(ctx, r.key(), "leased", client.WithLease(lease.ID))
-	if r.record(); ttl < time.Minute {
+	_, err = c.Put(ctx, r.randomKey(), "leased", client.WithLease(lease.ID))
+	if r.recordState(); ttl < time.Minute {
 		r.cluster.Sleep(ttl + time.Second)
 	}
 	return err
 }
 
-// putAtOnce makes several revisions in one slot, and in one bundle.
-func (r *archivedRun) putAtOnce(ctx context.Context, c *client.Client) {
+// putConcurrently makes several revisions in one slot, and in one bundle.
+func (r *archivedRun) putConcurrently(ctx context.Context, c *client.Client) {
 	var putting sync.WaitGroup
 	for i := range 12 {
-		key := r.key()
+		key := r.randomKey()
 		putting.Go(func() {
 			if _, err := c.Put(ctx, key, strings.Repeat("v", 40*i)); err != nil {
 				r.t.Error(err)
@@ -168,14 +168,14 @@ func (r *archivedRun) killLeader() {
 
 // killFollower damages the newest segment, as a kill before its upload or its read-back would.
 func (r *archivedRun) killFollower() {
-	if len(r.segmentsIn(r.place)) == 0 { // it is the first fault
+	if len(r.segmentsIn(r.location)) == 0 { // this is the first fault of the run
 		r.awaitArchive(segmentTime)
 	}
 	r.stop()
-	segments := r.segmentsIn(r.place)
-	r.spoil(r.place, segments[len(segments)-1], r.dice.IntN(2) == 0)
-	r.command()
-	r.stop = r.follow(r.place + " --every 2s")
+	segments := r.segmentsIn(r.location)
+	r.damageSegment(r.location, segments[len(segments)-1], r.rng.IntN(2) == 0)
+	r.sendRandomCommand()
+	r.stop = r.startBackupFollower(r.location + " --every 2s")
 	r.awaitArchive(segmentTime)
 }
 
@@ -201,20 +201,20 @@ func (r *archivedRun) restartAll() {
 	}
 }
 
-// contents is what the test compares.
-type contents struct {
+// storeContents is the part of a state that the test compares.
+type storeContents struct {
 	Keys   []kv.KeyValue
 	Leases []kv.LeaseID
 	Users  []string
 }
 
 // contentsOf takes the keys from one state, at a revision, and the rest from another.
-func (r *archivedRun) contentsOf(keys *kv.View, revision kv.Revision, rest *kv.View) contents {
+func (r *archivedRun) contentsOf(keys *kv.View, revision kv.Revision, rest *kv.View) storeContents {
 	found, failure := keys.Range(kv.Range{Span: kv.Prefix(""), Revision: revision})
 	if failure != nil {
 		r.t.Fatalf("revision %d: %+v", revision, failure)
 	}
-	c := contents{Keys: found.KVs, Leases: rest.Leases(), Users: rest.Users().Roles()}
+	c := storeContents{Keys: found.KVs, Leases: rest.Leases(), Users: rest.Users().Roles()}
 	for _, name := range rest.Users().Names() {
 		roles, _ := rest.Users().RolesOf(name)
 		c.Users = append(c.Users, fmt.Sprint(name, roles))
@@ -222,13 +222,13 @@ func (r *archivedRun) contentsOf(keys *kv.View, revision kv.Revision, rest *kv.V
 	return c
 }
 
-func (r *archivedRun) judge(restores int) {
-	if a := r.archiveIn(r.place); slices.ContainsFunc(a.Periods, isGap) {
+func (r *archivedRun) checkRestores(restores int) {
+	if a := r.showArchive(r.location); slices.ContainsFunc(a.Periods, isGap) {
 		r.t.Fatalf("%+v", a)
 	}
 	first, last := r.states[0].Revision(), r.states[len(r.states)-1].Revision()
 	for range restores {
-		revision := first + kv.Revision(r.dice.IntN(int(last-first)+1))
+		revision := first + kv.Revision(r.rng.IntN(int(last-first)+1))
 		reaching := slices.IndexFunc(r.states, func(s *kv.View) bool { return s.Revision() >= revision })
 		within := 0
 		for i, s := range r.states {
@@ -236,7 +236,7 @@ func (r *archivedRun) judge(restores int) {
 				within = i
 			}
 		}
-		h, _ := restoreOntoNewMachine(r.t, r.cluster, r.place, "--allow-older", fmt.Sprint("--revision=", revision))
+		h, _ := restoreOntoNewMachine(r.t, r.cluster, r.location, "--allow-older", fmt.Sprint("--revision=", revision))
 		restored, err := stateAt(h)
 		r.must(err)
 		h.Kill()
@@ -250,15 +250,15 @@ func (r *archivedRun) judge(restores int) {
 
 // beginArchive starts a follower. end stops it, and removes or damages some of its segments.
 func (d *disaster) beginArchive() (end func()) {
-	place := d.t.TempDir()
-	stop := d.follow(place + " --every 1s")
+	location := d.t.TempDir()
+	stop := d.startBackupFollower(location + " --every 1s")
 	d.awaitArchive(segmentTime)
 	return func() {
 		stop()
-		d.sources, d.archived = append(d.sources, place), map[paxos.Slot]bool{}
-		for _, f := range d.segmentsIn(place) {
-			if d.dice.IntN(4) == 0 {
-				d.spoil(place, f, d.dice.IntN(2) == 0)
+		d.sources, d.archived = append(d.sources, location), map[paxos.Slot]bool{}
+		for _, f := range d.segmentsIn(location) {
+			if d.rng.IntN(4) == 0 {
+				d.damageSegment(location, f, d.rng.IntN(2) == 0)
 				continue
 			}
 			for slot := f.First; slot <= f.Last; slot++ {

@@ -22,45 +22,45 @@ import (
 )
 
 func TestArchiveUndoesADelete(t *testing.T) {
-	for name, o := range map[string]testcluster.Options{"nodes": nodesWith(),
+	for name, o := range map[string]testcluster.Options{"nodes": tenNodes(),
 		"TLS and users": {Machines: 3, TLS: true}} {
-		t.Run(name, func(t *testing.T) { drive(t, o, undoDelete) })
+		t.Run(name, func(t *testing.T) { runWithDriver(t, o, undoDelete) })
 	}
 }
 
 func undoDelete(t *testing.T, c *driver) {
 	key, err := age.GenerateX25519Identity()
 	c.must(err)
-	place, keyFile := t.TempDir(), filepath.Join(t.TempDir(), "key.txt")
+	location, keyFile := t.TempDir(), filepath.Join(t.TempDir(), "key.txt")
 	c.must(os.WriteFile(keyFile, []byte("\ufeff# saved by Notepad\r\n"+key.String()+"\r\n"), 0o600))
-	c.follow(place + " --encrypt-to " + key.Recipient().String())
+	c.startBackupFollower(location + " --encrypt-to " + key.Recipient().String())
 	c.awaitArchive(segmentTime)
-	c.do("put config/port 80")
-	c.do("put config/host a")
+	c.mustCtl("put config/port 80")
+	c.mustCtl("put config/host a")
 	c.cluster.Sleep(2 * time.Second)
-	c.do("del --prefix config/")
-	c.do("put other later")
-	secret := place + " --identity " + keyFile
+	c.mustCtl("del --prefix config/")
+	c.mustCtl("put other later")
+	secret := location + " --identity " + keyFile
 	c.awaitCtl("restore --prefix config/ --until 1s "+secret, exit.NotFound, "the archive does not reach")
 	c.awaitArchive(segmentTime)
-	wantText(t, c.do("explain"), "backup: the archive in ", place+" lacks at most the last")
-	c.awaitCtl("backup changes "+place+" config/", exit.Usage, "--identity")
+	wantText(t, c.mustCtl("explain"), "backup: the archive in ", location+" lacks at most the last")
+	c.awaitCtl("backup changes "+location+" config/", exit.Usage, "--identity")
 
 	var changes []backup.Change
-	c.must(json.Unmarshal([]byte(c.do("backup changes -o json --prefix "+secret+" config/")), &changes))
+	c.must(json.Unmarshal([]byte(c.mustCtl("backup changes -o json --prefix "+secret+" config/")), &changes))
 	if len(changes) != 3 || changes[2].Type != "delete" || changes[2].Keys != 2 {
 		t.Fatalf("%+v", changes)
 	}
-	wantText(t, c.do("restore --prefix config/ --until "+changes[2].Time.Format(time.RFC3339)+" "+secret),
+	wantText(t, c.mustCtl("restore --prefix config/ --until "+changes[2].Time.Format(time.RFC3339)+" "+secret),
 		changes[2].Time.Format(time.DateTime+" UTC")+" (local time", fmt.Sprint("at revision ", changes[1].Revision))
-	wantText(t, c.do("get config/port")+c.do("get other"), "80", "later")
-	c.do("backup verify " + secret)
+	wantText(t, c.mustCtl("get config/port")+c.mustCtl("get other"), "80", "later")
+	c.mustCtl("backup verify " + secret)
 }
 
 func TestArchiveKeepsHistoriesAndClustersApart(t *testing.T) {
-	drive(t, machinesWith(), func(t *testing.T, c *driver) {
-		place := t.TempDir()
-		c.follow(place)
+	runWithDriver(t, threeMachines(), func(t *testing.T, c *driver) {
+		location := t.TempDir()
+		c.startBackupFollower(location)
 		c.putNumbered(0, 2)
 		c.stop()
 		copies := make([]func(), len(c.cluster.Hosts))
@@ -72,7 +72,7 @@ func TestArchiveKeepsHistoriesAndClustersApart(t *testing.T) {
 		c.putNumbered(2, 6)
 		c.awaitArchive(3 * segmentTime)
 		c.cluster.Sleep(time.Second)
-		firstEnd := c.archiveIn(place).Periods[0].Revision
+		firstEnd := c.showArchive(location).Periods[0].Revision
 		c.kill()
 		for _, putBack := range copies {
 			putBack()
@@ -82,77 +82,78 @@ func TestArchiveKeepsHistoriesAndClustersApart(t *testing.T) {
 			c.awaitCtl("put other history", exit.OK, "")
 		}
 		c.awaitArchive(3 * segmentTime)
-		c.wantRestored(2, place)
-		periods := c.archiveIn(place).Periods
+		c.wantRestored(2, location)
+		periods := c.showArchive(location).Periods
 		if len(periods) != 3 || !periods[1].OtherHistory || periods[0].Revision != firstEnd {
 			t.Fatalf("%+v", periods)
 		}
-		wantText(t, c.do("explain")+c.do("backup verify "+place), "has had another history since", "ANOTHER HISTORY")
-		c.wantRestored(6, fmt.Sprint(place, " --revision ", firstEnd))
-		if got := c.do("backup changes " + place + " key --prefix"); strings.Count(got, " put ") < 4 {
+		wantText(t, c.mustCtl("explain")+c.mustCtl("backup verify "+location), "has had another history since",
+			"ANOTHER HISTORY")
+		c.wantRestored(6, fmt.Sprint(location, " --revision ", firstEnd))
+		if got := c.mustCtl("backup changes " + location + " key --prefix"); strings.Count(got, " put ") < 4 {
 			t.Errorf("the first history is missing in:\n%s", got)
 		}
 
-		h, _ := restoreOntoNewMachine(t, c.cluster, place)
-		c.follow(place + " --endpoints " + h.Address(testcluster.Port(paxos.ClientRole)))
-		c.awaitCtl("backup show --until 1s "+place, exit.Usage, "--from-cluster ID")
-		c.wantRestored(2, place+" --from-cluster "+periods[0].Cluster.String())
+		h, _ := restoreOntoNewMachine(t, c.cluster, location)
+		c.startBackupFollower(location + " --endpoints " + h.Address(testcluster.Port(paxos.ClientRole)))
+		c.awaitCtl("backup show --until 1s "+location, exit.Usage, "--from-cluster ID")
+		c.wantRestored(2, location+" --from-cluster "+periods[0].Cluster.String())
 	})
 }
 
 func TestArchiveHidesNoSingleBackup(t *testing.T) {
-	drive(t, testcluster.Options{Machines: 1}, func(t *testing.T, c *driver) {
-		store, place := c.newBucket()
+	runWithDriver(t, testcluster.Options{Machines: 1}, func(t *testing.T, c *driver) {
+		store, location := c.newBucket()
 		store.SetFault(mockbucket.Away)
-		stop := c.follow(place)
+		stop := c.startBackupFollower(location)
 		c.awaitCtl("explain", exit.OK, "has no base that its follower knows of: the backup location does not answer")
 		store.SetFault(nil)
 		c.awaitArchive(segmentTime)
 		stop()
 		c.putNumbered(0, 2)
-		c.do("backup --to " + place)
-		c.wantRestored(2, place)
+		c.mustCtl("backup --to " + location)
+		c.wantRestored(2, location)
 		keys, _ := store.Keys()
 		store.SetObject(keys[slices.IndexFunc(keys, func(k string) bool { return strings.HasSuffix(k, ".base") })], nil)
-		h, _ := restoreOntoNewMachine(t, c.cluster, strings.Fields(place)...)
+		h, _ := restoreOntoNewMachine(t, c.cluster, strings.Fields(location)...)
 		c.must(h.Put(numberedKey(2), numberedValue(2)).Err())
-		c.do("backup --to " + place + " --endpoints " + h.Address(testcluster.Port(paxos.ClientRole)))
+		c.mustCtl("backup --to " + location + " --endpoints " + h.Address(testcluster.Port(paxos.ClientRole)))
 		successor, err := h.Health(paxos.LearnerRole)
 		c.must(err)
-		c.awaitCtl("restore "+place, exit.Usage, successor.Cluster.String())
-		c.wantRestored(3, place+" --from-cluster "+successor.Cluster.String())
+		c.awaitCtl("restore "+location, exit.Usage, successor.Cluster.String())
+		c.wantRestored(3, location+" --from-cluster "+successor.Cluster.String())
 	})
 }
 
 func TestArchiveContinuesAnotherSourceAfterAGap(t *testing.T) {
-	drive(t, testcluster.Options{Machines: 1}, func(t *testing.T, c *driver) {
-		place, single := t.TempDir(), filepath.Join(t.TempDir(), "paxos.backup")
-		stop := c.follow(place)
+	runWithDriver(t, testcluster.Options{Machines: 1}, func(t *testing.T, c *driver) {
+		location, single := t.TempDir(), filepath.Join(t.TempDir(), "paxos.backup")
+		stop := c.startBackupFollower(location)
 		c.awaitArchive(3 * segmentTime)
 		c.putNumbered(0, 2)
 		c.awaitArchive(3 * segmentTime)
-		c.do("backup " + single)
-		gap := c.segmentsIn(place)
+		c.mustCtl("backup " + single)
+		gap := c.segmentsIn(location)
 		c.putNumbered(2, 4)
 		c.awaitArchive(3 * segmentTime)
 		stop()
-		c.spoil(place, gap[len(gap)-1], true)
-		c.awaitCtl("backup verify "+place, exit.Failure, "")
-		c.wantRestored(4, place+" "+single)
+		c.damageSegment(location, gap[len(gap)-1], true)
+		c.awaitCtl("backup verify "+location, exit.Failure, "")
+		c.wantRestored(4, location+" "+single)
 
-		bases, _ := filepath.Glob(filepath.Join(place, "*.base"))
+		bases, _ := filepath.Glob(filepath.Join(location, "*.base"))
 		c.must(os.Truncate(bases[0], 10))
-		c.ctlHint("backup show --revision 1 "+place, "its log can still continue a backup")
-		c.wantRestored(4, place+" "+single)
+		c.awaitCtlHint("backup show --revision 1 "+location, "its log can still continue a backup")
+		c.wantRestored(4, location+" "+single)
 	})
 }
 
 func TestArchiveSuppliesAValueThatANewerStateHasLost(t *testing.T) {
 	o := testcluster.Options{Machines: 1, Flags: []string{"--values=disk", "--snapshot-bytes=16384"}}
-	drive(t, o, func(t *testing.T, c *driver) {
-		c.cluster.Sleep(5 * time.Second) // for the move to disk
-		place, h := t.TempDir(), c.cluster.Hosts[0]
-		stop := c.follow(place)
+	runWithDriver(t, o, func(t *testing.T, c *driver) {
+		c.cluster.Sleep(5 * time.Second) // until the values have moved to disk
+		location, h := t.TempDir(), c.cluster.Hosts[0]
+		stop := c.startBackupFollower(location)
 		c.awaitArchive(3 * segmentTime)
 		c.putNumbered(0, 50)
 		c.awaitArchive(3 * segmentTime)
@@ -160,15 +161,15 @@ func TestArchiveSuppliesAValueThatANewerStateHasLost(t *testing.T) {
 		c.kill()
 		c.damageValue(h, 3)
 		h.Wipe(paxos.AcceptorRole)
-		c.wantRestored(50, c.copyOut(h)+" "+place)
+		c.wantRestored(50, c.exportDataDir(h)+" "+location)
 	})
 }
 
 func TestEncryptedBackupsAreKeptAndRestored(t *testing.T) {
-	drive(t, testcluster.Options{Machines: 1}, func(t *testing.T, c *driver) {
+	runWithDriver(t, testcluster.Options{Machines: 1}, func(t *testing.T, c *driver) {
 		key, err := age.GenerateX25519Identity()
 		c.must(err)
-		place, file, keyFile := t.TempDir(), filepath.Join(t.TempDir(), "b"), filepath.Join(t.TempDir(), "key")
+		location, file, keyFile := t.TempDir(), filepath.Join(t.TempDir(), "b"), filepath.Join(t.TempDir(), "key")
 		c.must(os.WriteFile(keyFile, []byte(key.String()), 0o600))
 		if code, out := c.ctl("backup " + file + " --encrypt-to " + key.String()); code != exit.Usage ||
 			strings.Contains(out, key.String()) {
@@ -176,15 +177,15 @@ func TestEncryptedBackupsAreKeptAndRestored(t *testing.T) {
 		}
 		for i := range 3 {
 			c.putNumbered(i, i+1)
-			c.do("backup --keep 2 --to " + place + " --encrypt-to " + key.Recipient().String())
+			c.mustCtl("backup --keep 2 --to " + location + " --encrypt-to " + key.Recipient().String())
 		}
-		c.do("backup " + file + " --encrypt-to " + key.Recipient().String())
-		if files, err := filepath.Glob(place + "/*.backup.age"); err != nil || len(files) != 2 {
+		c.mustCtl("backup " + file + " --encrypt-to " + key.Recipient().String())
+		if files, err := filepath.Glob(location + "/*.backup.age"); err != nil || len(files) != 2 {
 			t.Errorf("%q, %v", files, err)
 		}
 		c.awaitCtl("backup verify "+file, exit.Usage, "it is encrypted")
 		c.wantRestored(3, file+" --identity "+keyFile)
-		c.wantRestored(3, place+" --identity "+keyFile)
+		c.wantRestored(3, location+" --identity "+keyFile)
 		c.must(os.Truncate(file, 1000))
 		c.awaitCtl("backup verify "+file+" --identity "+keyFile, exit.Failure, "damaged or cut off")
 	})

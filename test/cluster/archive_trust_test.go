@@ -18,18 +18,18 @@ import (
 	"paxos/test/support/testcluster"
 )
 
-// withBucket runs a test on one machine, beside a mock bucket.
-func withBucket(t *testing.T, test func(c *driver, store *mockbucket.Store, place string)) {
-	drive(t, plain(1), func(_ *testing.T, c *driver) {
-		store, place := c.newBucket()
-		test(c, store, place)
+// withBucket runs a test with one machine and a mock bucket.
+func withBucket(t *testing.T, test func(c *driver, store *mockbucket.Store, location string)) {
+	runWithDriver(t, plainMachines(1), func(_ *testing.T, c *driver) {
+		store, location := c.newBucket()
+		test(c, store, location)
 	})
 }
 
-// keysIn returns the keys of the bases, or of the segments with entries, in the order of their times.
-func (c *driver) keysIn(store *mockbucket.Store, bases bool) (keys []string) {
+// archiveObjects returns the bucket's keys of the bases, or else of the segments with entries, sorted by time.
+func (c *driver) archiveObjects(store *mockbucket.Store, bases bool) (keys []string) {
 	all, _ := store.Keys()
-	files := filesOf(c.clusterID().String(), all)
+	files := parseArchiveKeys(c.clusterID().String(), all)
 	slices.SortFunc(files, func(a, b oracleFile) int { return a.time.Compare(b.time) })
 	for _, f := range files {
 		if f.isBase == bases && f.first <= f.last {
@@ -56,36 +56,36 @@ func (c *driver) archiveKeys(from, to int) {
 func untilNow() string { return " --until " + time.Now().Format(time.RFC3339Nano) }
 
 func TestPruningReadsTheNextBaseFirst(t *testing.T) {
-	withBucket(t, func(c *driver, store *mockbucket.Store, place string) {
-		stop := c.follow(place + " --every 1s")
+	withBucket(t, func(c *driver, store *mockbucket.Store, location string) {
+		stop := c.startBackupFollower(location + " --every 1s")
 		c.archiveKeys(0, 2)
 		stop()
-		c.follow(place + " --every 1s --anew --keep-for 1m")
+		c.startBackupFollower(location + " --every 1s --anew --keep-for 1m")
 		c.archiveKeys(2, 3)
-		bases := c.keysIn(store, true)
+		bases := c.archiveObjects(store, true)
 		flipByte(store, bases[1])
 		c.cluster.Sleep(40 * time.Second)
 		moment := untilNow()
 		c.cluster.Sleep(50 * time.Second)
-		c.wantRestored(3, place+moment)
-		if damage := c.archiveIn(place).Damage; len(damage) != 1 || store.Object(bases[0]) == nil {
-			c.t.Errorf("show knows of %q, and the bases are %q", damage, c.keysIn(store, true))
+		c.wantRestored(3, location+moment)
+		if damage := c.showArchive(location).Damage; len(damage) != 1 || store.Object(bases[0]) == nil {
+			c.t.Errorf("show knows of %q, and the bases are %q", damage, c.archiveObjects(store, true))
 		}
 	})
 }
 
 func TestEncryptedBaseWithoutAChecksumReplacesNothing(t *testing.T) {
-	withBucket(t, func(c *driver, store *mockbucket.Store, place string) {
+	withBucket(t, func(c *driver, store *mockbucket.Store, location string) {
 		key, err := age.GenerateX25519Identity()
 		c.must(err)
-		place += " --every 1s --encrypt-to " + key.Recipient().String()
-		stop := c.follow(place)
+		location += " --every 1s --encrypt-to " + key.Recipient().String()
+		stop := c.startBackupFollower(location)
 		c.archiveKeys(0, 2)
 		stop()
-		c.follow(place + " --anew --keep-for 1m")
+		c.startBackupFollower(location + " --anew --keep-for 1m")
 		c.archiveKeys(2, 3)
-		bases := c.keysIn(store, true)
-		store.SetObject(bases[1]+".sum", nil) // as release 6 has written it
+		bases := c.archiveObjects(store, true)
+		store.SetObject(bases[1]+".sum", nil) // release 6 wrote no checksum
 		if c.cluster.Sleep(80 * time.Second); store.Object(bases[0]) == nil {
 			c.t.Error("the first base is removed")
 		}
@@ -93,112 +93,116 @@ func TestEncryptedBaseWithoutAChecksumReplacesNothing(t *testing.T) {
 }
 
 func TestFollowerRepairsDamageThatVerifyFound(t *testing.T) {
-	withBucket(t, func(c *driver, store *mockbucket.Store, place string) {
+	withBucket(t, func(c *driver, store *mockbucket.Store, location string) {
 		store.Kind = mockbucket.Locked
-		c.follow(place + " --every 1s")
+		c.startBackupFollower(location + " --every 1s")
 		c.archiveKeys(0, 2)
 		moment := untilNow()
 		c.archiveKeys(2, 4)
-		segments := c.keysIn(store, false)
+		segments := c.archiveObjects(store, false)
 		flipByte(store, segments[len(segments)-2])
 		flipByte(store, segments[len(segments)-4])
-		c.wantOutput("backup verify "+place, exit.Failure, "mends the archive")
+		c.wantOutput("backup verify "+location, exit.Failure, "mends the archive")
 		c.cluster.Sleep(35 * time.Second)
-		c.do("backup verify " + place)
-		c.wantRestored(2, place+moment)
+		c.mustCtl("backup verify " + location)
+		c.wantRestored(2, location+moment)
 	})
 }
 
-func TestFilesOfTwoPlacesCombine(t *testing.T) {
-	withBucket(t, func(c *driver, store *mockbucket.Store, place string) {
-		other := strings.Replace(place, "/paxos", "/other", 1)
-		stops := []func() testcluster.Result{c.follow(place + " --every 1s"), c.follow(other + " --every 1s")}
+func TestArchiveFilesOfTwoLocationsCombine(t *testing.T) {
+	withBucket(t, func(c *driver, store *mockbucket.Store, location string) {
+		other := strings.Replace(location, "/paxos", "/other", 1)
+		stops := []func() testcluster.Result{c.startBackupFollower(location + " --every 1s"),
+			c.startBackupFollower(other + " --every 1s")}
 		c.archiveKeys(0, 2)
 		stops[0]()
 		c.archiveKeys(2, 4)
 		stops[1]()
-		for _, key := range c.keysIn(store, false) { // the first place has the only base, and the other the later log
+		for _, key := range c.archiveObjects(store,
+			false) { // one location has the base, the other the later log
 			if name, isOther := strings.CutPrefix(key, "other/"); isOther {
 				store.SetObject("paxos/"+name, store.Object(key))
 			}
 		}
-		c.wantRestored(4, place)
+		c.wantRestored(4, location)
 	})
 }
 
 func TestRunningClusterChoosesItsOwnBackups(t *testing.T) {
 	withBucket(t, func(c *driver, _ *mockbucket.Store, bucket string) {
-		staging := newDriver(c.t, c.cluster.NewCluster(plain(1)))
+		staging := newDriver(c.t, c.cluster.NewCluster(plainMachines(1)))
 		staging.awaitCtl("put config/db staging", exit.OK, "")
-		for _, place := range []string{bucket, c.t.TempDir()} {
-			c.do("put config/db production")
-			c.do("backup --to " + place)
+		for _, location := range []string{bucket, c.t.TempDir()} {
+			c.mustCtl("put config/db production")
+			c.mustCtl("backup --to " + location)
 			c.cluster.Sleep(time.Second)
-			staging.do("backup --to " + place)
-			c.do("del config/db")
-			c.wantOutput("restore --prefix config/ "+place, exit.OK, c.clusterID().String()+", which is running",
+			staging.mustCtl("backup --to " + location)
+			c.mustCtl("del config/db")
+			c.wantOutput("restore --prefix config/ "+location, exit.OK, c.clusterID().String()+", which is running",
 				".backup")
 			c.wantValues("config/db", "production")
-			c.wantOutput("backup show "+place, exit.Usage, "--from-cluster", staging.clusterID().String())
-			c.do(fmt.Sprint("restore --overwrite --prefix config/ ", place, " --from-cluster ", staging.clusterID()))
+			c.wantOutput("backup show "+location, exit.Usage, "--from-cluster", staging.clusterID().String())
+			c.mustCtl(fmt.Sprint("restore --overwrite --prefix config/ ", location, " --from-cluster ",
+				staging.clusterID()))
 			c.wantValues("config/db", "staging")
 		}
 	})
 }
 
 func TestUnreadableFileIsDamage(t *testing.T) {
-	withBucket(t, func(c *driver, store *mockbucket.Store, place string) {
-		stops := []func() testcluster.Result{c.follow(place + " --every 1s"), c.follow(place + " --every 1s")}
+	withBucket(t, func(c *driver, store *mockbucket.Store, location string) {
+		stops := []func() testcluster.Result{c.startBackupFollower(location + " --every 1s"),
+			c.startBackupFollower(location + " --every 1s")}
 		c.archiveKeys(0, 2)
 		stops[0]()
 		stops[1]()
-		segments := c.keysIn(store, false)
-		for _, twin := range segments[len(segments)-2:] {
+		segments := c.archiveObjects(store, false)
+		for _, duplicate := range segments[len(segments)-2:] {
 			store.SetFault(func(w http.ResponseWriter, r *http.Request, serve func(http.ResponseWriter)) {
-				if strings.HasSuffix(r.URL.Path, twin) {
+				if strings.HasSuffix(r.URL.Path, duplicate) {
 					mockbucket.Refuse(w, http.StatusInternalServerError, "InternalError")
 					return
 				}
 				serve(w)
 			})
-			c.do("del --prefix key")
-			c.do("restore --prefix key --timeout 3s " + place)
+			c.mustCtl("del --prefix key")
+			c.mustCtl("restore --prefix key --timeout 3s " + location)
 			c.wantNumbered(0, 2)
 		}
 		store.SetFault(func(_ http.ResponseWriter, r *http.Request, _ func(http.ResponseWriter)) {
 			<-r.Context().Done()
 		})
 		begun := time.Now()
-		c.wantOutput("restore --prefix key --timeout 9s "+place, exit.Unavailable, "waiting for the bucket for 8s")
+		c.wantOutput("restore --prefix key --timeout 9s "+location, exit.Unavailable, "waiting for the bucket for 8s")
 		if took := time.Since(begun); took > 9*time.Second {
 			c.t.Errorf("it has ended after %v", took)
 		}
 	})
 }
 
-func TestWrongClockRemovesAndHidesNothing(t *testing.T) {
-	withBucket(t, func(c *driver, store *mockbucket.Store, place string) {
-		stop := c.follow(place + " --every 1s")
+func TestFollowerWithAWrongClockLosesNoArchiveData(t *testing.T) {
+	withBucket(t, func(c *driver, store *mockbucket.Store, location string) {
+		stop := c.startBackupFollower(location + " --every 1s")
 		c.archiveKeys(0, 2)
 		moment := untilNow()
 		c.archiveKeys(2, 3)
 		stop()
-		c.followWithClock(30*24*time.Hour, place+" --every 1s --anew --keep-for 7d")
+		c.startBackupFollowerWithClock(30*24*time.Hour, location+" --every 1s --anew --keep-for 7d")
 		c.archiveKeys(3, 4)
 		later := untilNow()
-		c.do("del " + numberedKey(0))
+		c.mustCtl("del " + numberedKey(0))
 		c.cluster.Sleep(35 * time.Second)
 		c.wantOutput("explain", exit.OK, "the clock of the follower is off by 720h")
-		c.wantOutput("backup changes "+place+" "+numberedKey(0), exit.OK, "delete")
-		c.wantRestored(2, place+moment)
-		c.wantRestored(4, place+later)
+		c.wantOutput("backup changes "+location+" "+numberedKey(0), exit.OK, "delete")
+		c.wantRestored(2, location+moment)
+		c.wantRestored(4, location+later)
 	})
 }
 
 func TestIdleArchiveKnowsThatItIsComplete(t *testing.T) {
-	withBucket(t, func(c *driver, store *mockbucket.Store, place string) {
+	withBucket(t, func(c *driver, store *mockbucket.Store, location string) {
 		store.Kind = mockbucket.Google
-		c.follow(place)
+		c.startBackupFollower(location)
 		c.putNumbered(0, 1)
 		c.cluster.Sleep(2 * segmentTime)
 		before, _ := store.Keys()
@@ -213,21 +217,21 @@ func TestIdleArchiveKnowsThatItIsComplete(t *testing.T) {
 			c.t.Errorf("an idle cluster turns %q into %q", before, after)
 		}
 		store.SetFault(nil)
-		c.wantRestored(1, place+" --until 12s")
+		c.wantRestored(1, location+" --until 12s")
 	})
 }
 
 func TestFollowerExitsWithZeroOnlyIfAllIsStored(t *testing.T) {
-	withBucket(t, func(c *driver, store *mockbucket.Store, place string) {
-		stop := c.follow(place)
+	withBucket(t, func(c *driver, store *mockbucket.Store, location string) {
+		stop := c.startBackupFollower(location)
 		c.awaitArchive(segmentTime)
 		c.putNumbered(0, 1)
 		if got := stop(); got.Code != exit.OK {
 			c.t.Error(got)
 		}
-		c.wantRestored(1, place)
+		c.wantRestored(1, location)
 
-		stop = c.follow(place)
+		stop = c.startBackupFollower(location)
 		c.cluster.Sleep(time.Second)
 		store.SetFault(mockbucket.Away)
 		c.putNumbered(1, 2)
@@ -240,9 +244,9 @@ func TestFollowerExitsWithZeroOnlyIfAllIsStored(t *testing.T) {
 }
 
 func TestFollowerThatNeverGetsThroughRaisesAnAlert(t *testing.T) {
-	withBucket(t, func(c *driver, store *mockbucket.Store, place string) {
+	withBucket(t, func(c *driver, store *mockbucket.Store, location string) {
 		store.SetFault(mockbucket.Throttling)
-		stop := c.follow(place)
+		stop := c.startBackupFollower(location)
 		c.cluster.Sleep(6 * time.Minute)
 		if age := c.cluster.Hosts[0].Metric(paxos.LearnerRole, "paxos_archive_age_seconds"); age < 300 {
 			c.t.Errorf("the age is %v", age)
@@ -253,20 +257,20 @@ func TestFollowerThatNeverGetsThroughRaisesAnAlert(t *testing.T) {
 	})
 }
 
-func TestMistypedPlacesRaiseNoAlertAndHideNoArchive(t *testing.T) {
-	withBucket(t, func(c *driver, store *mockbucket.Store, place string) {
+func TestMistypedLocationsRaiseNoAlertAndHideNoArchive(t *testing.T) {
+	withBucket(t, func(c *driver, store *mockbucket.Store, location string) {
 		store.SetFault(func(w http.ResponseWriter, _ *http.Request, _ func(http.ResponseWriter)) {
 			mockbucket.Refuse(w, http.StatusForbidden, "AccessDenied")
 		})
 		for i := range 9 { // exit code 2 would keep systemd from trying again
-			typo := strings.Replace(place, "/paxos", fmt.Sprint("/typo", i), 1)
+			typo := strings.Replace(location, "/paxos", fmt.Sprint("/typo", i), 1)
 			c.wantOutput("backup --follow --to "+typo, exit.Denied)
 		}
 		store.SetFault(nil)
-		stop := c.follow(strings.Replace(place, "/paxos", "/typo-that-works", 1))
+		stop := c.startBackupFollower(strings.Replace(location, "/paxos", "/typo-that-works", 1))
 		c.cluster.Sleep(5 * time.Second)
 		stop()
-		c.follow(place)
+		c.startBackupFollower(location)
 		c.cluster.Sleep(5 * time.Second)
 		c.wantOutput("explain", exit.OK, "backup: the archive in s3://bucket/paxos")
 		c.cluster.Sleep(30 * time.Second)

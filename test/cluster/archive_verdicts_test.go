@@ -17,8 +17,8 @@ import (
 func TestStoppedFollowerFailsIfTheClusterCannotConfirmItsEnd(t *testing.T) {
 	for _, away := range []time.Duration{0, 15 * time.Second} {
 		t.Run(away.String(), func(t *testing.T) {
-			withBucket(t, func(c *driver, _ *mockbucket.Store, place string) {
-				stop := c.follow(place)
+			withBucket(t, func(c *driver, _ *mockbucket.Store, location string) {
+				stop := c.startBackupFollower(location)
 				c.awaitArchive(segmentTime)
 				c.putNumbered(0, 1)
 				c.cluster.Hosts[0].Kill()
@@ -32,65 +32,65 @@ func TestStoppedFollowerFailsIfTheClusterCannotConfirmItsEnd(t *testing.T) {
 }
 
 func TestArchiveWithoutItsBaseIsNotCalledGood(t *testing.T) {
-	withBucket(t, func(c *driver, store *mockbucket.Store, place string) {
-		stop := c.follow(place + " --every 1s")
+	withBucket(t, func(c *driver, store *mockbucket.Store, location string) {
+		stop := c.startBackupFollower(location + " --every 1s")
 		c.archiveKeys(0, 2)
-		store.SetObject(c.keysIn(store, true)[0], nil)
+		store.SetObject(c.archiveObjects(store, true)[0], nil)
 		if got := stop(); got.Code != exit.Failure || !strings.Contains(got.Err, "gone or damaged") {
 			c.t.Error(got)
 		}
-		c.wantOutput("backup changes "+place+" k --prefix", exit.NotFound, "has no base")
+		c.wantOutput("backup changes "+location+" k --prefix", exit.NotFound, "has no base")
 	})
 }
 
 func TestArchiveRefusalsNameTheirCause(t *testing.T) {
-	withBucket(t, func(c *driver, store *mockbucket.Store, place string) {
-		stop := c.follow(place + " --every 1s")
+	withBucket(t, func(c *driver, store *mockbucket.Store, location string) {
+		stop := c.startBackupFollower(location + " --every 1s")
 		c.archiveKeys(0, 1)
 		moment := untilNow()
 		c.archiveKeys(1, 2)
 		stop()
-		stop = c.follow(place + " --every 1s --anew")
+		stop = c.startBackupFollower(location + " --every 1s --anew")
 		c.cluster.Sleep(3 * time.Second)
 		stop()
-		c.wantOutput("backup show "+place+" --from-cluster "+strings.Repeat("0", 32), exit.Usage, "is not the id")
-		c.wantOutput("backup show "+strings.Replace(place, "/paxos", "/paxo", 1), exit.NotFound, "check the bucket")
+		c.wantOutput("backup show "+location+" --from-cluster "+strings.Repeat("0", 32), exit.Usage, "is not the id")
+		c.wantOutput("backup show "+strings.Replace(location, "/paxos", "/paxo", 1), exit.NotFound, "check the bucket")
 
-		segments := c.keysIn(store, false)
+		segments := c.archiveObjects(store, false)
 		flipByte(store, segments[len(segments)-1]) // the second base has its slot, but not the moments before it
-		c.wantOutput("backup verify "+place, exit.Failure, "have cost an earlier period")
-		c.wantOutput("backup show "+place+moment, exit.NotFound, "A gap follows")
+		c.wantOutput("backup verify "+location, exit.Failure, "have cost an earlier period")
+		c.wantOutput("backup show "+location+moment, exit.NotFound, "A gap follows")
 	})
 }
 
 func TestMissingKeyIsNotTakenForMissingWrites(t *testing.T) {
-	withBucket(t, func(c *driver, _ *mockbucket.Store, place string) {
+	withBucket(t, func(c *driver, _ *mockbucket.Store, location string) {
 		var identities []string
 		for i := range 2 {
 			encryption, identity := c.newAgeKey()
 			identities = append(identities, identity)
-			stop := c.follow(place + " --every 1s" + encryption)
+			stop := c.startBackupFollower(location + " --every 1s" + encryption)
 			c.archiveKeys(2*i, 2*i+2)
 			stop()
 		}
-		c.wantOutput("restore --prefix k --dry-run "+place+identities[0], exit.Usage, "--identity")
-		c.wantOutput("backup verify "+place+identities[1], exit.OK, "need another key")
+		c.wantOutput("restore --prefix k --dry-run "+location+identities[0], exit.Usage, "--identity")
+		c.wantOutput("backup verify "+location+identities[1], exit.OK, "need another key")
 	})
 }
 
 func TestDamagedHeaderOfABaseIsNotTakenForAnotherKey(t *testing.T) {
-	withBucket(t, func(c *driver, store *mockbucket.Store, place string) {
+	withBucket(t, func(c *driver, store *mockbucket.Store, location string) {
 		encryption, identity := c.newAgeKey()
 		for i := range 2 {
-			stop := c.follow(place + " --every 1s --anew" + encryption)
+			stop := c.startBackupFollower(location + " --every 1s --anew" + encryption)
 			c.archiveKeys(2*i, 2*i+2)
 			stop()
 		}
-		newest := c.keysIn(store, true)[1]
+		newest := c.archiveObjects(store, true)[1]
 		content := store.Object(newest)
 		content[bytes.Index(content, []byte("X25519"))] = 'Y'
 		store.SetObject(newest, content)
-		c.wantRestored(4, place+identity)
+		c.wantRestored(4, location+identity)
 	})
 }
 
@@ -98,5 +98,5 @@ func TestDamagedHeaderOfABaseIsNotTakenForAnotherKey(t *testing.T) {
 func (c *driver) newAgeKey() (encryption, identity string) {
 	key, err := age.GenerateX25519Identity()
 	c.must(err)
-	return " --encrypt-to " + key.Recipient().String(), " --identity " + c.file(key.String())
+	return " --encrypt-to " + key.Recipient().String(), " --identity " + c.tempFile(key.String())
 }

@@ -22,8 +22,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// Callers that never read use up the memory budget. Others first get "try again", and get their answers once the
-// stalled callers have lost their share.
+// Callers that never read their responses use up the memory budget. Other callers are first told to try again, and get
+// their responses once the stalled callers have lost their share.
 func TestStalledReadersAreNamedAndLoseTheirShare(t *testing.T) {
 	testcluster.Run(t, testcluster.Options{Machines: 1}, func(t *testing.T, c *testcluster.Cluster) {
 		h, all := c.Hosts[0], &pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("l")}
@@ -45,15 +45,16 @@ func TestStalledReadersAreNamedAndLoseTheirShare(t *testing.T) {
 		if !strings.Contains(fmt.Sprint(err), "too many requests") {
 			t.Errorf("a range with a short deadline: %v", err)
 		}
-		if told := c.Paxosctl("explain").String(); strings.Count(told, "heaviest callers at") != 1 {
-			t.Error(told)
+		if output := c.Paxosctl("explain").String(); strings.Count(output, "heaviest callers at") != 1 {
+			t.Error(output)
 		}
 		testutil.Must(t, h.Do(paxos.ClientRole, "GET /metrics", "").Want(200, `paxos_heaviest_caller_ratio{caller="1`),
 			h.Consul("GET /v1/kv/k?recurse", "").Want(200, "k15"), h.Get("k?prefix&timeout=10s").Want(200, "k15"))
 	})
 }
 
-// A stream may have thousands of small commands pending. A sender that does not wait may have any number of large ones.
+// A stream may have thousands of small commands pending, and a sender with NoWait any number of large commands. Neither
+// may delay another caller.
 func TestBacklogOfWritesDelaysNoOtherCaller(t *testing.T) {
 	for name, load := range map[string]struct {
 		callers, bytes int
@@ -123,7 +124,7 @@ func TestIdleConnectionsBlockNoProbeOrRenewal(t *testing.T) {
 	})
 }
 
-// Each reader of a snapshot keeps a state of its own alive.
+// Snapshots are sent one at a time, because each reader keeps its own version of the state in memory.
 func TestSnapshotsAreSentInTurn(t *testing.T) {
 	testcluster.Run(t, testcluster.Options{Machines: 1}, func(t *testing.T, c *testcluster.Cluster) {
 		h := c.Hosts[0]
@@ -140,16 +141,17 @@ func TestSnapshotsAreSentInTurn(t *testing.T) {
 	})
 }
 
-// Small events use none of the budget for answers, but the stream that queues them has a share that it can lose.
+// Small events use none of the budget for responses. But the stream that queues them holds a share of the budget, and
+// loses it if it stalls.
 func TestStalledStreamOfSmallEventsLosesItsShare(t *testing.T) {
 	testcluster.Run(t, testcluster.Options{Machines: 1, Memory: 32 << 20}, func(t *testing.T, c *testcluster.Cluster) {
 		h := c.Hosts[0]
-		deaf := greedy.Group{At: h.Target(), API: greedy.Etcd, Call: greedy.Watch, Callers: 1, Stalls: true}
+		stalled := greedy.Group{At: h.Target(), API: greedy.Etcd, Call: greedy.Watch, Callers: 1, Stalls: true}
 		var running sync.WaitGroup
 		defer running.Wait()
-		running.Go(func() { greedy.Run(t.Context(), 12*time.Second, deaf) })
+		running.Go(func() { greedy.Run(t.Context(), 12*time.Second, stalled) })
 		c.Sleep(time.Second)
-		greedy.Run(t.Context(), 5*time.Second, greedy.Group{At: deaf.At, API: greedy.REST, Call: greedy.Put,
+		greedy.Run(t.Context(), 5*time.Second, greedy.Group{At: stalled.At, API: greedy.REST, Call: greedy.Put,
 			Callers: 1, Calls: 100, ValueBytes: 3000, Pause: 20 * time.Millisecond})
 		c.Sleep(4 * time.Second)
 		before, others := h.Metric(paxos.ClientRole, "paxos_watchers"), pb.NewWatchClient(h.Etcd())

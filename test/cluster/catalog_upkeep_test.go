@@ -14,8 +14,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// runAll runs commands of paxosctl that must succeed, and returns all that the last one printed.
-func runAll(t *testing.T, c *testcluster.Cluster, lines ...string) (printed string) {
+// mustPaxosctl runs commands of paxosctl that must succeed, and returns all that the last one printed.
+func mustPaxosctl(t *testing.T, c *testcluster.Cluster, lines ...string) (printed string) {
 	t.Helper()
 	for _, line := range lines {
 		got := c.Paxosctl(strings.Fields(line)...)
@@ -40,17 +40,17 @@ func TestAuthEnableDoesNotSilentlyBreakDNS(t *testing.T) {
 						return strings.Contains(c.Paxosctl("explain").Out, "--catalog-user")
 					})
 				}
-				runAll(t, c, "auth disable")
+				mustPaxosctl(t, c, "auth disable")
 				c.Await("DNS", func() error { return resolveWeb(at) })
-				if got := runAll(t, c, "auth enable"); strings.Contains(got, "--catalog-user") != warns {
+				if got := mustPaxosctl(t, c, "auth enable"); strings.Contains(got, "--catalog-user") != warns {
 					t.Errorf("paxosctl with %v: %q", flags, got)
 				}
 			}
 			addWeb(t, at)
-			runAll(t, c, "user add root --no-password", "user grant-role root root", "user add dns --no-password",
+			mustPaxosctl(t, c, "user add root --no-password", "user grant-role root root", "user add dns --no-password",
 				"role add dns", "user grant-role dns dns")
 			if enable(true); flags != nil {
-				runAll(t, c, "auth disable", "role grant dns readwrite _catalog/ --prefix")
+				mustPaxosctl(t, c, "auth disable", "role grant dns readwrite _catalog/ --prefix")
 				c.Await("DNS", func() error { return resolveWeb(at) })
 				enable(false)
 				testutil.Must(t, resolveWeb(at))
@@ -66,16 +66,16 @@ func TestRestoreOfAllKeysIncludesTheCatalog(t *testing.T) {
 		addWeb(t, at)
 		testutil.Must(t, at.Consul(register, `{"Name":"old","ID":"reused"}`).Err(),
 			at.Consul(register, `{"Name":"db","Check":{"TTL":"1h","Status":"passing"}}`).Err())
-		runAll(t, c, "user add alice --no-password", "backup "+file)
+		mustPaxosctl(t, c, "user add alice --no-password", "backup "+file)
 		for line, warns := range map[string]bool{"export": true, "export --prefix=a": false} {
-			if got := runAll(t, c, line); strings.Contains(got, "catalog of services") != warns {
+			if got := mustPaxosctl(t, c, line); strings.Contains(got, "catalog of services") != warns {
 				t.Errorf("%s: %q", line, got)
 			}
 		}
 		testutil.Must(t, at.Consul(deregister+"web", "").Err(), at.Consul(deregister+"db", "").Err(),
 			at.Consul(register, `{"Name":"new","ID":"reused"}`).Err())
 
-		got := runAll(t, c, "restore --prefix= --all "+file)
+		got := mustPaxosctl(t, c, "restore --prefix= --all "+file)
 		for _, want := range []string{"2 registrations", "registered now", "sessions", "1 user"} {
 			if !strings.Contains(got, want) {
 				t.Errorf("restore does not say %q: %s", want, got)

@@ -16,8 +16,8 @@ import (
 )
 
 // A learner is killed, misses 10,000 values, and is restarted.
-func TestALearnerCatchesUp(t *testing.T) {
-	drive(t, nodesWith(), func(t *testing.T, c *driver) {
+func TestLearnerCatchesUpAfterRestart(t *testing.T) {
+	runWithDriver(t, tenNodes(), func(t *testing.T, c *driver) {
 		c.kill("learner2")
 		h := history.New("value-")
 		load := c.StartSenders(h, 32)
@@ -34,8 +34,8 @@ func TestALearnerCatchesUp(t *testing.T) {
 
 // Values of the maximum size are sent and learned. A learner catches up with them from the other learner, and from the
 // acceptors. One byte more is refused with status 413.
-func TestTheLargestValues(t *testing.T) {
-	drive(t, nodesWith(), func(t *testing.T, c *driver) {
+func TestMaximumSizeValuesAreLearned(t *testing.T) {
+	runWithDriver(t, tenNodes(), func(t *testing.T, c *driver) {
 		h := history.New("value-")
 		large := func(first string) string { return first + strings.Repeat("x", 1<<20-len(first)) }
 		c.kill("learner2")
@@ -44,7 +44,7 @@ func TestTheLargestValues(t *testing.T) {
 			wg.Go(func() {
 				v := large(fmt.Sprintf("value-%02d", i))
 				f, sent, p := c.Send("client1", v, "20s")
-				// Handshakes spread the values, so the service may lower its limit before the last one.
+				// Handshakes delay some of the sends, so the service may lower its limit and refuse the last ones.
 				ctx := harness.Context(t)
 				for ; f == history.Refused && ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
 					f, sent, p = c.Send("client1", v, "20s")

@@ -16,7 +16,7 @@ import (
 
 // A learner that is alone catches up from the acceptors' votes.
 func TestALearnerCatchesUpFromAcceptorsAlone(t *testing.T) {
-	drive(t, nodesWith(), func(t *testing.T, c *driver) {
+	runWithDriver(t, tenNodes(), func(t *testing.T, c *driver) {
 		h := history.New("value-")
 		for range 200 {
 			c.SendOne(h, "client1")
@@ -35,7 +35,7 @@ func TestALearnerCatchesUpFromAcceptorsAlone(t *testing.T) {
 // If all learners' disks are lost after a truncation, the state is gone. The nodes must report that, and never answer
 // from an empty state.
 func TestLossOfAllSnapshotsNeverServesAnEmptyState(t *testing.T) {
-	drive(t, nodesWith("--snapshot-slots=20", "--snapshot-bytes=16384"), func(t *testing.T, c *driver) {
+	runWithDriver(t, tenNodes("--snapshot-slots=20", "--snapshot-bytes=16384"), func(t *testing.T, c *driver) {
 		ctx, to := harness.Context(t), c.Store()
 		_, err := to.Put(ctx, "precious", "value")
 		c.must(err)
@@ -52,7 +52,7 @@ func TestLossOfAllSnapshotsNeverServesAnEmptyState(t *testing.T) {
 		learners := c.IDs(paxos.LearnerRole)
 		c.kill(learners...)
 		aside := c.host("learner2").CopyDisk()
-		c.lose(learners...)
+		c.loseDisks(learners...)
 		for _, id := range learners {
 			c.Within(10*time.Second, string(id)+" says that it is behind the truncated log", func() bool {
 				var h client.Health

@@ -18,7 +18,7 @@ import (
 func TestCheckOfThisHostProbesTheHostThatRegistered(t *testing.T) {
 	t.Parallel()
 	for _, o := range []testcluster.Options{{Machines: 3}, withClients(1, "--catalog-one-node=true")} {
-		runCheckSite(t, o, func(s *checkSite) {
+		runCheckCluster(t, o, func(s *checkCluster) {
 			decoy := s.serveAt(netip.MustParseAddr("127.0.0.1"))
 			s.Net.SetName("myself.test", decoy.ip)
 			healthy, broken := s.addServer().ip, netip.MustParseAddr("192.0.2.200")
@@ -30,8 +30,8 @@ func TestCheckOfThisHostProbesTheHostThatRegistered(t *testing.T) {
 					s.register(ip, web, `"HTTP":"http://`+host+`:8080/"`)
 					service := fmt.Sprintf(`{"Name":%q,"Address":"%v"}`, db, ip)
 					check := fmt.Sprintf(`{"Name":%q,"ServiceID":%[1]q,"Interval":"1m","TCP":"%s:8080"}`, db, host)
-					testutil.Must(s.t, s.put(ip, "service/register", service).Err())
-					testutil.Must(s.t, s.put(ip, "check/register", check).Err())
+					testutil.Must(s.t, s.agentPut(ip, "service/register", service).Err())
+					testutil.Must(s.t, s.agentPut(ip, "check/register", check).Err())
 					want[web], want[db] = status, status
 				}
 				for name, status := range want {
@@ -44,12 +44,12 @@ func TestCheckOfThisHostProbesTheHostThatRegistered(t *testing.T) {
 
 func TestCheckRemovesOnlyWhatNoClientServiceReaches(t *testing.T) {
 	t.Parallel()
-	runCheckSite(t, testcluster.Options{Machines: 3}, func(s *checkSite) {
-		s.addRemovable("near")
-		far, dead := s.addRemovable("far"), s.addRemovable("dead")
-		checker, others := s.roles()
-		s.hide(far, checker, others[0])
-		s.hide(dead, s.Hosts...)
+	runCheckCluster(t, testcluster.Options{Machines: 3}, func(s *checkCluster) {
+		s.addRemovableService("near")
+		far, dead := s.addRemovableService("far"), s.addRemovableService("dead")
+		checker, others := s.checkerAndOthers()
+		s.cutServerFrom(far, checker, others[0])
+		s.cutServerFrom(dead, s.Hosts...)
 		s.Sleep(80 * time.Second)
 		s.awaitStatus(testcluster.Bound, "dead", "gone")
 		s.wantStatusFor(time.Second, "far", "passing")
@@ -57,19 +57,19 @@ func TestCheckRemovesOnlyWhatNoClientServiceReaches(t *testing.T) {
 		s.awaitStatus(testcluster.Bound, "far", "critical: HTTP status 503")
 		far.failures.Store(0)
 		s.awaitStatus(testcluster.Bound, "far", "passing")
-		others[1].Kill() // its finding must expire with it
+		others[1].Kill() // its probe result must expire when it dies
 		s.awaitStatus(time.Minute, "far", "critical: timeout")
 	})
 }
 
 func TestCheckRemovalWaitsForAClientServiceThatIsDown(t *testing.T) {
 	t.Parallel()
-	runCheckSite(t, withClients(2), func(s *checkSite) {
-		server := s.addRemovable("silent")
-		checker, others := s.roles()
+	runCheckCluster(t, withClients(2), func(s *checkCluster) {
+		server := s.addRemovableService("silent")
+		checker, others := s.checkerAndOthers()
 		others[0].Kill()
-		s.hide(server, checker, others[0])
-		s.register(netip.MustParseAddr("192.0.2.200"), "refusing", `"TCP":":8080",`+removable)
+		s.cutServerFrom(server, checker, others[0])
+		s.register(netip.MustParseAddr("192.0.2.200"), "refusing", `"TCP":":8080",`+deregisterAfter1m)
 		s.Sleep(85 * time.Second)
 		s.wantStatusFor(time.Second, "silent", "critical")
 		s.wantStatusFor(time.Second, "refusing", "critical") // a firewall may refuse only the checker
@@ -83,13 +83,13 @@ func TestCheckIsConfirmedWithUsers(t *testing.T) {
 	t.Parallel()
 	secret := filepath.Join(t.TempDir(), "secret")
 	testutil.Must(t, os.WriteFile(secret, []byte("a long password"), 0o600))
-	runCheckSite(t, withClients(2, "--catalog-user=dns", "--catalog-password-file="+secret), func(s *checkSite) {
+	runCheckCluster(t, withClients(2, "--catalog-user=dns", "--catalog-password-file="+secret), func(s *checkCluster) {
 		run := func(args ...string) {
 			if got := s.Paxosctl(args...); got.Code != 0 {
 				s.t.Fatalf("%s: %v", args, got)
 			}
 		}
-		far, dead := s.addRemovable("far"), s.addRemovable("dead")
+		far, dead := s.addRemovableService("far"), s.addRemovableService("dead")
 		run("role", "add", "dns")
 		run("role", "grant", "dns", "readwrite", "_catalog/", "--prefix")
 		for _, name := range []string{"root", "dns"} {
@@ -97,9 +97,9 @@ func TestCheckIsConfirmedWithUsers(t *testing.T) {
 			run("user", "grant-role", name, name)
 		}
 		run("auth", "enable")
-		checker, _ := s.roles()
-		s.hide(far, checker)
-		s.hide(dead, s.Hosts...)
+		checker, _ := s.checkerAndOthers()
+		s.cutServerFrom(far, checker)
+		s.cutServerFrom(dead, s.Hosts...)
 		s.Sleep(100 * time.Second)
 		plain := "--endpoints=http://" + checker.Address(testcluster.Port(paxos.ClientRole))
 		run("auth", "disable", "--user=root", "--password-file", secret, plain)
@@ -110,13 +110,13 @@ func TestCheckIsConfirmedWithUsers(t *testing.T) {
 
 func TestCheckPassesSoonAfterAllHostsWereSilent(t *testing.T) {
 	t.Parallel()
-	runCheckSite(t, withClients(2), func(s *checkSite) {
-		first, second := s.addRemovable("first"), s.addRemovable("second")
-		s.hide(first, s.Hosts...)
-		s.hide(second, s.Hosts...)
+	runCheckCluster(t, withClients(2), func(s *checkCluster) {
+		first, second := s.addRemovableService("first"), s.addRemovableService("second")
+		s.cutServerFrom(first, s.Hosts...)
+		s.cutServerFrom(second, s.Hosts...)
 		s.Sleep(75 * time.Second)
 		s.Heal()
-		s.hide(second, s.Hosts...)
+		s.cutServerFrom(second, s.Hosts...)
 		s.awaitStatus(3*time.Second, "first", "passing")
 		s.wantStatusFor(5*time.Second, "second", "critical")
 		s.Heal()

@@ -19,15 +19,15 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// checkSite is a cluster whose services run on hosts of their own. No host has a loopback address, which would make
-// them all one host to the catalog.
-type checkSite struct {
+// checkCluster is a cluster for tests of health checks. Each registered service runs on its own host. No host has a
+// loopback address, because the catalog would then treat them all as one host.
+type checkCluster struct {
 	*testcluster.Cluster
 	t       *testing.T
 	servers int
 }
 
-func runCheckSite(t *testing.T, o testcluster.Options, test func(*checkSite)) {
+func runCheckCluster(t *testing.T, o testcluster.Options, test func(*checkCluster)) {
 	o.Stopped, o.Flags = true, append(o.Flags, "--check-networks=192.0.2.0/24,127.0.0.0/8", "--insecure=true")
 	testcluster.Run(t, o, func(t *testing.T, c *testcluster.Cluster) {
 		for i, h := range c.Hosts {
@@ -35,7 +35,7 @@ func runCheckSite(t *testing.T, o testcluster.Options, test func(*checkSite)) {
 		}
 		c.Start()
 		c.Init()
-		test(&checkSite{Cluster: c, t: t})
+		test(&checkCluster{Cluster: c, t: t})
 	})
 }
 
@@ -52,12 +52,12 @@ type checkedServer struct {
 	failures atomic.Int64 // how many more requests get 503
 }
 
-func (s *checkSite) addServer() *checkedServer {
+func (s *checkCluster) addServer() *checkedServer {
 	s.servers++
 	return s.serveAt(netip.AddrFrom4([4]byte{192, 0, 2, byte(100 + s.servers)}))
 }
 
-func (s *checkSite) serveAt(ip netip.Addr) *checkedServer {
+func (s *checkCluster) serveAt(ip netip.Addr) *checkedServer {
 	server, process := &checkedServer{ip: ip}, s.Net.Start(ip)
 	l, err := process.Listen(netip.AddrPortFrom(ip, 8080))
 	testutil.Must(s.t, err)
@@ -72,8 +72,8 @@ func (s *checkSite) serveAt(ip netip.Addr) *checkedServer {
 	return server
 }
 
-// put sends a request below /v1/agent/ from a host.
-func (s *checkSite) put(from netip.Addr, path, body string) testcluster.Response {
+// agentPut sends a request below /v1/agent/ from a host.
+func (s *checkCluster) agentPut(from netip.Addr, path, body string) testcluster.Response {
 	process, url := s.Net.Start(from), s.With(paxos.ClientRole)[0].URL(testcluster.ConsulPort)+"/v1/agent/"+path
 	defer process.Kill()
 	transport := &http.Transport{DialContext: func(ctx context.Context, _, to string) (net.Conn, error) {
@@ -89,23 +89,23 @@ func (s *checkSite) put(from netip.Addr, path, body string) testcluster.Response
 }
 
 // register registers a service from its own host, with a check that has these fields and runs every second.
-func (s *checkSite) register(ip netip.Addr, name, fields string) {
+func (s *checkCluster) register(ip netip.Addr, name, fields string) {
 	s.t.Helper()
 	body := fmt.Sprintf(`{"Name":%q,"Address":"%v","Check":{"Interval":"1s",%s}}`, name, ip, fields)
-	testutil.Must(s.t, s.put(ip, "service/register", body).Err())
+	testutil.Must(s.t, s.agentPut(ip, "service/register", body).Err())
 }
 
-const removable = `"DeregisterCriticalServiceAfter":"1m"`
+const deregisterAfter1m = `"DeregisterCriticalServiceAfter":"1m"`
 
-func (s *checkSite) addRemovable(name string) *checkedServer {
+func (s *checkCluster) addRemovableService(name string) *checkedServer {
 	server := s.addServer()
-	s.register(server.ip, name, fmt.Sprintf(`"HTTP":"http://%v:8080",%s`, server.ip, removable))
+	s.register(server.ip, name, fmt.Sprintf(`"HTTP":"http://%v:8080",%s`, server.ip, deregisterAfter1m))
 	s.awaitStatus(testcluster.Bound, name, "passing")
 	return server
 }
 
 // status returns the status and output of the one check of a service, or "gone".
-func (s *checkSite) status(name string) string {
+func (s *checkCluster) status(name string) string {
 	for _, h := range s.With(paxos.ClientRole) {
 		var list client.Services
 		if h.Do(paxos.ClientRole, "GET /services?name="+name, "").Decode(&list) != nil {
@@ -118,7 +118,7 @@ func (s *checkSite) status(name string) string {
 	return "unknown"
 }
 
-func (s *checkSite) awaitStatus(limit time.Duration, name, want string) {
+func (s *checkCluster) awaitStatus(limit time.Duration, name, want string) {
 	s.t.Helper()
 	s.Within(limit, name+" to be "+want, func() error {
 		if got := s.status(name); !strings.HasPrefix(got, want) {
@@ -128,7 +128,7 @@ func (s *checkSite) awaitStatus(limit time.Duration, name, want string) {
 	})
 }
 
-func (s *checkSite) wantStatusFor(d time.Duration, name, want string) {
+func (s *checkCluster) wantStatusFor(d time.Duration, name, want string) {
 	s.t.Helper()
 	for end := time.Now().Add(d); time.Now().Before(end); s.Sleep(500 * time.Millisecond) {
 		if got := s.status(name); !strings.HasPrefix(got, want) {
@@ -137,8 +137,8 @@ func (s *checkSite) wantStatusFor(d time.Duration, name, want string) {
 	}
 }
 
-// roles returns the first checker, and the other client services.
-func (s *checkSite) roles() (checker *testcluster.Host, others []*testcluster.Host) {
+// checkerAndOthers returns the first checker, and the other client services.
+func (s *checkCluster) checkerAndOthers() (checker *testcluster.Host, others []*testcluster.Host) {
 	for _, h := range s.With(paxos.ClientRole) {
 		if strings.Contains(h.Log(), "is the checker") {
 			checker = h
@@ -149,7 +149,8 @@ func (s *checkSite) roles() (checker *testcluster.Host, others []*testcluster.Ho
 	return checker, others
 }
 
-func (s *checkSite) hide(server *checkedServer, from ...*testcluster.Host) {
+// cutServerFrom cuts the links from the given hosts to a server.
+func (s *checkCluster) cutServerFrom(server *checkedServer, from ...*testcluster.Host) {
 	for _, h := range from {
 		s.Net.SetLink(h.IP, server.ip, memnet.Link{Cut: true})
 	}
@@ -157,18 +158,18 @@ func (s *checkSite) hide(server *checkedServer, from ...*testcluster.Host) {
 
 func TestCheckOfThisHostObeysTheAddressRule(t *testing.T) {
 	t.Parallel()
-	runCheckSite(t, withClients(1), func(s *checkSite) {
+	runCheckCluster(t, withClients(1), func(s *checkCluster) {
 		const body = `{"Name":"web","Check":{"Interval":"1s","TCP":"localhost:8500"}}`
 		unlisted := netip.MustParseAddr("198.51.100.1")
-		testutil.Must(s.t, s.put(unlisted, "service/register", body).Want(400, "198.51.100.1 is in no range"),
-			s.put(s.Host("client1").IP, "service/register", body).Want(400, "store itself"))
+		testutil.Must(s.t, s.agentPut(unlisted, "service/register", body).Want(400, "198.51.100.1 is in no range"),
+			s.agentPut(s.Host("client1").IP, "service/register", body).Want(400, "store itself"))
 	})
 }
 
 func TestCheckOfLoopbackBesideAClientServicePassesWithAnyChecker(t *testing.T) {
 	t.Parallel()
-	runCheckSite(t, withClients(2), func(s *checkSite) {
-		s.serveAt(netip.MustParseAddr("127.0.0.1")) // in memory, all hosts share it
+	runCheckCluster(t, withClients(2), func(s *checkCluster) {
+		s.serveAt(netip.MustParseAddr("127.0.0.1")) // in the simulated network, all hosts share this address
 		for _, h := range s.With(paxos.ClientRole) {
 			s.register(h.IP, h.Name, `"TCP":"localhost:8080"`)
 			s.awaitStatus(2*testcluster.Bound, h.Name, "passing")
@@ -178,10 +179,10 @@ func TestCheckOfLoopbackBesideAClientServicePassesWithAnyChecker(t *testing.T) {
 
 func TestCheckThatIsNotProbedRemovesNothing(t *testing.T) {
 	t.Parallel()
-	runCheckSite(t, withClients(1), func(s *checkSite) {
+	runCheckCluster(t, withClients(1), func(s *checkCluster) {
 		server := s.addServer()
 		s.Net.SetName("web.test", netip.MustParseAddr("198.51.100.1"))
-		s.register(server.ip, "web", `"TCP":"web.test:8080",`+removable)
+		s.register(server.ip, "web", `"TCP":"web.test:8080",`+deregisterAfter1m)
 		s.Sleep(75 * time.Second)
 		s.wantStatusFor(time.Second, "web", "critical: not probed")
 	})
@@ -189,14 +190,14 @@ func TestCheckThatIsNotProbedRemovesNothing(t *testing.T) {
 
 func TestCheckThresholdsDelayAChangeOfStatus(t *testing.T) {
 	t.Parallel()
-	runCheckSite(t, withClients(2), func(s *checkSite) {
+	runCheckCluster(t, withClients(2), func(s *checkCluster) {
 		server := s.addServer()
 		s.register(server.ip, "web", `"HTTP":"http://localhost:8080",`+
 			`"SuccessBeforePassing":8,"FailuresBeforeWarning":3,"FailuresBeforeCritical":6`)
-		s.awaitStatus(testcluster.Bound, "web", "passing") // the first probe counts at once
-		checker, _ := s.roles()
+		s.awaitStatus(testcluster.Bound, "web", "passing") // the very first probe sets the status at once
+		checker, _ := s.checkerAndOthers()
 		server.failures.Store(2)
-		checker.Stop() // but not the first probe of the next checker
+		checker.Stop() // the next checker's first probe does not
 		s.wantStatusFor(20*time.Second, "web", "passing")
 		server.failures.Store(6)
 		for _, step := range []struct {

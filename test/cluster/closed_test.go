@@ -29,8 +29,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// runClosed runs a test with nodes, not yet started, that create a closed cluster. Such tests hash passwords, so they
-// do not run in parallel.
+// runClosed runs a test with nodes, not yet started, that create a closed cluster: one that requires TLS and users from
+// the start. Such tests hash passwords, so they do not run in parallel.
 func runClosed(t *testing.T, machines int, test func(*testing.T, *driver)) {
 	o := testcluster.Options{Machines: machines, TLS: true, GossipKey: true, Stopped: true}
 	testcluster.Run(t, o, func(t *testing.T, cluster *testcluster.Cluster) { test(t, newDriver(t, cluster)) })
@@ -42,9 +42,9 @@ func (c *driver) passwordFile(password string) string {
 	return file
 }
 
-// addApp adds the user app with its prefix, and returns its header.
+// addApp adds the user app with rights to the prefix app/, and returns its Authorization header.
 func (c *driver) addApp() string {
-	c.do("user add app --prefix app/ --new-password-file " + c.passwordFile("secret"))
+	c.mustCtl("user add app --prefix app/ --new-password-file " + c.passwordFile("secret"))
 	return "Authorization: " + client.Basic("app", "secret")
 }
 
@@ -56,6 +56,7 @@ func (c *driver) wantOutput(line string, code int, texts ...string) {
 	}
 }
 
+// startOutsider starts a caller without credentials, which keeps trying every port of the cluster.
 func (c *driver) startOutsider() *outsider.Outsider {
 	var ports []outsider.Port
 	for _, h := range c.cluster.Hosts {
@@ -73,15 +74,15 @@ func (c *driver) startOutsider() *outsider.Outsider {
 }
 
 func TestClosedClusterNeverServesAnOutsider(t *testing.T) {
-	initialise := func(c *driver) { c.do("init") }
+	initialise := func(c *driver) { c.mustCtl("init") }
 	postInit := func(c *driver) { c.must(c.host("m1").Do(paxos.AcceptorRole, "POST /init", "").Err()) }
-	restore := func(c *driver) { c.do("restore " + firstVersionBackup(c.t)) }
-	type way struct {
+	restore := func(c *driver) { c.mustCtl("restore " + firstVersionBackup(c.t)) }
+	type variant struct {
 		name     string
 		machines int
 		create   func(*driver)
 	}
-	for _, w := range testutil.Sample(t, 1, []way{
+	for _, w := range testutil.Sample(t, 1, []variant{
 		{"init of nodes", 0, initialise},
 		{"init of machines", 3, initialise},
 		{"POST /init", 3, postInit},
@@ -98,15 +99,15 @@ func TestClosedClusterNeverServesAnOutsider(t *testing.T) {
 				o.TryAll()
 				w.create(c)
 				c.awaitCtl("explain", exit.OK, "access: closed: callers need a user")
-				c.do("put private v")
+				c.mustCtl("put private v")
 				o.TryAll()
 				if w.machines != 1 { // the first snapshot, if there is one, has no users
 					c.kill()
-					c.lose(c.IDs(paxos.AcceptorRole)[1:]...)
+					c.loseDisks(c.IDs(paxos.AcceptorRole)[1:]...)
 					c.start()
 					c.cluster.Sleep(2 * time.Second)
 					o.TryAll()
-					c.recover("--allow-older")
+					c.runRecovery("--allow-older")
 					c.awaitCtl("explain", exit.OK, "access: closed: callers need a user")
 				}
 				c.wantOutput("get private", exit.OK, "v")
@@ -127,7 +128,7 @@ func TestClosedClusterServesItsProgramAndDiscovery(t *testing.T) {
 			h.IP = netip.AddrFrom4([4]byte{192, 0, 2, byte(i + 1)})
 		}
 		c.start()
-		c.do("init")
+		c.mustCtl("init")
 		app, m1 := c.addApp(), c.host("m1")
 		c.must(m1.Do(paxos.ClientRole, "PUT /kv/app/k", "v", app).Err())
 		c.must(m1.Do(paxos.ClientRole, "GET /ui/api/values", "", app).Err())
@@ -147,9 +148,9 @@ func TestClosedClusterServesItsProgramAndDiscovery(t *testing.T) {
 
 func TestOpenClusterNeedsConsent(t *testing.T) {
 	const exposed = "--bind=0.0.0.0"
-	o := plain(3, exposed)
+	o := plainMachines(3, exposed)
 	o.Stopped = true
-	drive(t, o, func(t *testing.T, c *driver) {
+	runWithDriver(t, o, func(t *testing.T, c *driver) {
 		c.host("m1").Flags = []string{"--insecure=true"}
 		c.start()
 		c.cluster.Sleep(2 * time.Second)
@@ -161,27 +162,27 @@ func TestOpenClusterNeedsConsent(t *testing.T) {
 		}
 		c.must(c.host("m1").Do(paxos.AcceptorRole, "POST /init", "").Want(http.StatusBadRequest, "open-cluster"))
 		c.restartWith("--insecure=true")
-		c.do("init") // so the refusals have changed nothing
-		c.do("put k v")
+		c.mustCtl("init") // succeeds, so the refused commands changed nothing
+		c.mustCtl("put k v")
 
 		// An existing cluster keeps its mode.
 		c.restartWith("--insecure=false")
 		c.awaitCtl("explain", exit.OK, "access: open")
 		c.must(c.host("m1").Do(paxos.ClientRole, "PUT /auth/users/root", `{"password":"x"}`).Err())
-		c.do("user grant-role root root")
+		c.mustCtl("user grant-role root root")
 		c.wantOutput("auth enable", exit.Usage, "without TLS", "--insecure")
 		c.kill()
-		c.lose("m2-acceptor", "m3-acceptor")
+		c.loseDisks("m2-acceptor", "m3-acceptor")
 		c.start()
-		c.recover("")
+		c.runRecovery("")
 		c.wantOutput("get k", exit.OK, "v")
 	})
 }
 
 func TestMachineRefusesToInitialiseItselfOpen(t *testing.T) {
-	o := plain(1, "--consul-listen=0.0.0.0:8500")
+	o := plainMachines(1, "--consul-listen=0.0.0.0:8500")
 	o.Stopped = true
-	drive(t, o, func(t *testing.T, c *driver) {
+	runWithDriver(t, o, func(t *testing.T, c *driver) {
 		m1 := c.host("m1")
 		m1.Start()
 		if err := m1.Wait(); err == nil || !strings.Contains(err.Error(), "--insecure") || len(m1.Disk.Files()) > 0 {
@@ -197,7 +198,7 @@ func TestMachineRefusesToInitialiseItselfOpen(t *testing.T) {
 func TestTokenOfARestoredCopyIsRefused(t *testing.T) {
 	runClosed(t, 3, func(t *testing.T, c *driver) {
 		c.start()
-		c.do("init")
+		c.mustCtl("init")
 		c.addApp()
 		trial := newDriver(t, c.cluster.NewCluster(testcluster.Options{Machines: 3, GossipKey: true, Stopped: true}))
 		trial.start()
@@ -217,14 +218,14 @@ func TestLearnerNeverServesOlderRights(t *testing.T) {
 		c := newDriver(t, cluster)
 		app, m1 := c.addApp(), c.host("m1")
 		anonymous := "Authorization: " + client.Basic("nobody", "x")
-		c.do("put app/k private")
+		c.mustCtl("put app/k private")
 		for change, caller := range [][2]string{{"auth enable --add-root", anonymous}, {"user delete app", app}} {
-			c.cluster.Sleep(time.Minute) // for a snapshot
+			c.cluster.Sleep(time.Minute) // until a snapshot is saved
 			read := func(role paxos.RoleName, headers ...string) testcluster.Response {
 				return m1.Do(role, "GET /kv/app/k?consistency=stale", "", headers...)
 			}
 			c.must(read(paxos.ClientRole, caller[1]).Want(http.StatusOK, "private"))
-			c.do(caller[0])
+			c.mustCtl(caller[0])
 			c.cluster.Sleep(time.Second)
 			c.kill()
 			c.start("m1")
@@ -279,8 +280,8 @@ func TestUserAddGivesExactlyItsPrefixes(t *testing.T) {
 		c.start()
 		c.awaitCtl("explain", exit.OK, "callers need a user")
 		app, m1 := c.addApp(), c.host("m1")
-		c.do("role add other")
-		c.do("role grant other read secrets/ --prefix")
+		c.mustCtl("role add other")
+		c.mustCtl("role grant other read secrets/ --prefix")
 		c.wantOutput("user add other --prefix o/ --no-password", exit.Conflict, "other rights")
 		c.wantOutput("user add app --prefix more/ --no-password", exit.Conflict, "--replace")
 		c.wantOutput("user add new --prefix= --no-password", exit.Usage, "--all")
@@ -289,10 +290,10 @@ func TestUserAddGivesExactlyItsPrefixes(t *testing.T) {
 		var login client.Login
 		c.must(m1.Do(paxos.ClientRole, "POST /auth/login", "", app).Decode(&login))
 		token := "Authorization: " + client.Bearer(login.Token)
-		c.do("user add app --prefix more/ --replace --new-password-file " + c.passwordFile("secret"))
+		c.mustCtl("user add app --prefix more/ --replace --new-password-file " + c.passwordFile("secret"))
 		c.must(m1.Do(paxos.ClientRole, "PUT /kv/more/k", "v", token).Err())
 		c.must(m1.Do(paxos.ClientRole, "PUT /kv/app/k", "v", token).Want(http.StatusForbidden, ""))
-		c.do("user add app --all --replace --new-password-file " + c.passwordFile("another"))
+		c.mustCtl("user add app --all --replace --new-password-file " + c.passwordFile("another"))
 		c.must(m1.Do(paxos.ClientRole, "PUT /kv/k", "v", app).Want(http.StatusUnauthorized, ""))
 		c.must(m1.Do(paxos.ClientRole, "PUT /kv/k", "v", "Authorization: "+client.Basic("app", "another")).Err())
 	})
@@ -322,7 +323,7 @@ func TestUserAddTwiceAtOnceKeepsTheWinnersRights(t *testing.T) {
 func TestOperatorIsServedByALearnerThatLacksRootsNewPassword(t *testing.T) {
 	runClosed(t, 3, func(t *testing.T, c *driver) {
 		c.start()
-		c.do("init")
+		c.mustCtl("init")
 		m1, m2 := c.host("m1"), c.host("m2")
 		for _, from := range []*testcluster.Host{m2, c.host("m3")} {
 			c.cluster.SetLink(from, m1, memnet.Link{Delay: 100 * time.Millisecond})
@@ -335,9 +336,9 @@ func TestOperatorIsServedByALearnerThatLacksRootsNewPassword(t *testing.T) {
 }
 
 func TestSendWithCredentialsSurvivesTheEnablingOfUsers(t *testing.T) {
-	drive(t, plain(3), func(t *testing.T, c *driver) {
-		c.do("user add root --new-password-file " + c.passwordFile("secret"))
-		c.do("user grant-role root root")
+	runWithDriver(t, plainMachines(3), func(t *testing.T, c *driver) {
+		c.mustCtl("user add root --new-password-file " + c.passwordFile("secret"))
+		c.mustCtl("user grant-role root root")
 		program, err := client.New([]string{c.host("m1").URL(testcluster.Port(paxos.ClientRole))},
 			client.WithUser("root", "secret"),
 			client.WithHTTPClient(&http.Client{Transport: &http.Transport{DialContext: c.cluster.Dial}}))
@@ -358,7 +359,7 @@ func TestSendWithCredentialsSurvivesTheEnablingOfUsers(t *testing.T) {
 func TestWaitingLockOutlivesItsToken(t *testing.T) {
 	runClosed(t, 3, func(t *testing.T, c *driver) {
 		c.start()
-		c.do("init")
+		c.mustCtl("init")
 		program := c.cluster.Client(c.host("m1"))
 		holder, err := program.Lock(t.Context(), "printer", client.TTL(time.Minute))
 		c.must(err)

@@ -15,8 +15,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// getUnread sends a request on each of n new connections, and returns the last of them.
-func getUnread(t *testing.T, c *testcluster.Cluster, address, path string, n int) (last io.Reader) {
+// sendWithoutReading sends a GET on each of n new connections, and reads no response. It returns the last connection.
+func sendWithoutReading(t *testing.T, c *testcluster.Cluster, address, path string, n int) (last io.Reader) {
 	t.Helper()
 	for range n {
 		conn, err := c.Dial(t.Context(), "tcp", address)
@@ -35,7 +35,7 @@ func TestStalledWatchersLeaveRoomForOthers(t *testing.T) {
 		for i := range 20 {
 			testutil.Must(t, h.Put(fmt.Sprint("k", i), strings.Repeat("v", 60_000)).Err())
 		}
-		getUnread(t, c, h.Address(testcluster.Port(paxos.ClientRole)), "/watch?prefix=k&from=2", 40)
+		sendWithoutReading(t, c, h.Address(testcluster.Port(paxos.ClientRole)), "/watch?prefix=k&from=2", 40)
 		for range 4 {
 			c.Sleep(time.Second)
 			testutil.Must(t, h.Put("other?timeout=1s", strings.Repeat("v", 100_000)).Err())
@@ -49,8 +49,8 @@ func TestConsulListIsRefusedInTime(t *testing.T) {
 		for i := range 50 {
 			testutil.Must(t, h.Put(fmt.Sprint("k", i), strings.Repeat("v", 50_000)).Err())
 		}
-		slow := getUnread(t, c, h.Address(testcluster.ConsulPort), "/v1/kv/k?recurse", 1)
-		for i := range 12 { // it uses the whole budget, and never stalls
+		slow := sendWithoutReading(t, c, h.Address(testcluster.ConsulPort), "/v1/kv/k?recurse", 1)
+		for i := range 12 { // this reader holds the whole budget, and reads just enough not to stall
 			read := func() { _, _ = io.CopyN(io.Discard, slow, 64<<10) }
 			defer time.AfterFunc(time.Duration(i+1)*time.Second, read).Stop()
 		}
@@ -65,12 +65,12 @@ func TestConsulListIsRefusedInTime(t *testing.T) {
 func TestExplainNamesTheHostThatLeaksConnections(t *testing.T) {
 	o := testcluster.Options{Machines: 1, Memory: 32 << 20, Flags: []string{"--max-connections=5000"}}
 	testcluster.Run(t, o, func(t *testing.T, c *testcluster.Cluster) {
-		getUnread(t, c, c.Hosts[0].Address(testcluster.ConsulPort), "/v1/kv/k", 110)
+		sendWithoutReading(t, c, c.Hosts[0].Address(testcluster.ConsulPort), "/v1/kv/k", 110)
 		c.Sleep(time.Second)
 		heavyHost := regexp.MustCompile(`: "[\d.]+" \(\d\d %`)
-		told := c.Paxosctl("explain").String()
-		if !strings.Contains(told, "room for new connections") || !heavyHost.MatchString(told) {
-			t.Error(told)
+		output := c.Paxosctl("explain").String()
+		if !strings.Contains(output, "room for new connections") || !heavyHost.MatchString(output) {
+			t.Error(output)
 		}
 	})
 }

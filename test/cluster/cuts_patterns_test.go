@@ -13,16 +13,17 @@ import (
 	"paxos/paxos"
 )
 
-// oneWay is one direction between two hosts.
-type oneWay struct{ From, To string }
+// directedLink is one direction between two hosts.
+type directedLink struct{ From, To string }
 
 // hostOf returns the name of the host that runs a node.
 func hostOf(id paxos.NodeID) string { return cmp.Or(id.Machine(), string(id)) }
 
-// pattern is a set of cuts. In a pattern for three machines, the hosts are "leader", "a" and "b" until ledBy.
-type pattern []oneWay
+// cutPattern is a set of broken links. Patterns for three machines use the placeholder hosts "leader", "a" and "b",
+// which withHostNames replaces.
+type cutPattern []directedLink
 
-func (p pattern) String() string {
+func (p cutPattern) String() string {
 	var list []string
 	for _, l := range p {
 		list = append(list, l.From+">"+l.To)
@@ -30,8 +31,8 @@ func (p pattern) String() string {
 	return "[" + strings.Join(list, " ") + "]"
 }
 
-// ledBy returns p with the real names of three machines.
-func (p pattern) ledBy(leader string, hosts []string) (named pattern) {
+// withHostNames returns p with the real names of three machines.
+func (p cutPattern) withHostNames(leader string, hosts []string) (named cutPattern) {
 	others := slices.DeleteFunc(slices.Clone(hosts), func(host string) bool { return host == leader })
 	names := map[string]string{"leader": leader, "a": others[0], "b": others[1]}
 	for _, l := range p {
@@ -41,21 +42,22 @@ func (p pattern) ledBy(leader string, hosts []string) (named pattern) {
 	return named
 }
 
-func bothWays(a, b string) pattern { return pattern{{From: a, To: b}, {From: b, To: a}} }
+func bothWays(a, b string) cutPattern { return cutPattern{{From: a, To: b}, {From: b, To: a}} }
 
-// threeLinks lists the links so that exchanging a and b exchanges its halves.
-var threeLinks = pattern{
+// threeLinks lists the six links between three machines. Swapping a and b swaps the two halves of the list.
+var threeLinks = cutPattern{
 	{From: "leader", To: "a"}, {From: "a", To: "leader"}, {From: "a", To: "b"},
 	{From: "leader", To: "b"}, {From: "b", To: "leader"}, {From: "b", To: "a"},
 }
 
-// linkPatterns returns every set of the six links, except the empty one and those that only exchange a and b.
-func linkPatterns() (patterns []pattern) {
+// linkPatterns returns every non-empty set of the six links. Of two sets that differ only by swapping a and b, it
+// returns one.
+func linkPatterns() (patterns []cutPattern) {
 	for set := 1; set < 1<<6; set++ {
 		if mirror := set>>3 | set&7<<3; mirror < set {
 			continue
 		}
-		var p pattern
+		var p cutPattern
 		for i, l := range threeLinks {
 			if set>>i&1 == 1 {
 				p = append(p, l)
@@ -67,48 +69,51 @@ func linkPatterns() (patterns []pattern) {
 }
 
 // randomPattern cuts each one-way link with the given probability, such that some proposer still has a quorum.
-func (s *cutTrial) randomPattern(dice *rand.Rand, probability float64) pattern {
+func (s *cutTest) randomPattern(rng *rand.Rand, probability float64) cutPattern {
 	for {
-		var p pattern
+		var p cutPattern
 		for _, from := range s.names {
 			for _, to := range s.names {
-				if from != to && dice.Float64() < probability {
-					p = append(p, oneWay{From: from, To: to})
+				if from != to && rng.Float64() < probability {
+					p = append(p, directedLink{From: from, To: to})
 				}
 			}
 		}
-		hasQuorum := func(id paxos.NodeID) bool { return s.isQuorum(p.near(s.api.IDs(paxos.AcceptorRole), id)) }
+		hasQuorum := func(id paxos.NodeID) bool {
+			return s.isQuorum(p.directlyLinked(s.api.IDs(paxos.AcceptorRole),
+				id))
+		}
 		if len(p) > 0 && slices.ContainsFunc(s.api.IDs(paxos.ProposerRole), hasQuorum) {
 			return p
 		}
 	}
 }
 
-// near returns the nodes among ids that have a two-way link to one of the given nodes.
-func (p pattern) near(ids []paxos.NodeID, to ...paxos.NodeID) []paxos.NodeID {
+// directlyLinked returns the nodes among ids that have a two-way link to one of the given nodes.
+func (p cutPattern) directlyLinked(ids []paxos.NodeID, to ...paxos.NodeID) []paxos.NodeID {
 	return slices.DeleteFunc(slices.Clone(ids), func(id paxos.NodeID) bool {
 		return !slices.ContainsFunc(to, func(other paxos.NodeID) bool {
 			a, b := hostOf(id), hostOf(other)
-			return !slices.Contains(p, oneWay{a, b}) && !slices.Contains(p, oneWay{b, a})
+			return !slices.Contains(p, directedLink{a, b}) && !slices.Contains(p, directedLink{b, a})
 		})
 	})
 }
 
 // connected returns the nodes among ids that reach one of the given nodes, directly or through others among ids.
-func (p pattern) connected(ids []paxos.NodeID, to ...paxos.NodeID) []paxos.NodeID {
+func (p cutPattern) connected(ids []paxos.NodeID, to ...paxos.NodeID) []paxos.NodeID {
 	for range ids {
-		to = p.near(ids, to...)
+		to = p.directlyLinked(ids, to...)
 	}
 	return to
 }
 
-func (s *cutTrial) isQuorum(machinesOrAcceptors []paxos.NodeID) bool {
+func (s *cutTest) isQuorum(machinesOrAcceptors []paxos.NodeID) bool {
 	return 2*len(machinesOrAcceptors) > len(s.api.IDs(paxos.AcceptorRole))
 }
 
 // mustServe returns the client services that must serve puts, and those that must serve linearizable gets
 // (docs/design/protocol.md, Broken links).
-func (s *cutTrial) mustServe(p pattern, leader paxos.NodeID) (puts, gets []paxos.NodeID) {
+func (s *cutTest) mustServe(p cutPattern, leader paxos.NodeID) (puts, gets []paxos.NodeID) {
 	clients := s.api.IDs(paxos.ClientRole)
 	if clients[0].Machine() != "" {
 		puts = slices.DeleteFunc(slices.Clone(clients), func(id paxos.NodeID) bool {
@@ -117,21 +122,22 @@ func (s *cutTrial) mustServe(p pattern, leader paxos.NodeID) (puts, gets []paxos
 		return puts, puts
 	}
 	acceptors, learners := s.api.IDs(paxos.AcceptorRole), s.api.IDs(paxos.LearnerRole)
-	hearing := func(ids, acceptors []paxos.NodeID) []paxos.NodeID {
+	linkedToQuorum := func(ids, acceptors []paxos.NodeID) []paxos.NodeID {
 		return slices.DeleteFunc(slices.Clone(ids), func(id paxos.NodeID) bool {
-			return !s.isQuorum(p.near(acceptors, id))
+			return !s.isQuorum(p.directlyLinked(acceptors, id))
 		})
 	}
-	informed := p.connected(learners, hearing(learners, p.near(acceptors, leader))...)
-	puts = p.near(p.near(clients, p.connected(s.api.IDs(paxos.ProposerRole), leader)...), informed...)
-	return puts, p.near(clients, hearing(informed, acceptors)...)
+	upToDate := p.connected(learners, linkedToQuorum(learners, p.directlyLinked(acceptors, leader))...)
+	puts = p.directlyLinked(p.directlyLinked(clients, p.connected(s.api.IDs(paxos.ProposerRole), leader)...),
+		upToDate...)
+	return puts, p.directlyLinked(clients, linkedToQuorum(upToDate, acceptors)...)
 }
 
 func TestLinkPatternsAreAllUpToSymmetry(t *testing.T) {
 	seen := map[string]bool{}
 	for _, p := range linkPatterns() {
 		for _, hosts := range [][]string{{"m1", "m2", "m3"}, {"m1", "m3", "m2"}} {
-			links := strings.Fields(strings.Trim(p.ledBy("m1", hosts).String(), "[]"))
+			links := strings.Fields(strings.Trim(p.withHostNames("m1", hosts).String(), "[]"))
 			seen[fmt.Sprint(slices.Sorted(slices.Values(links)))] = true
 		}
 	}

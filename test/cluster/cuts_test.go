@@ -27,8 +27,8 @@ import (
 func TestEveryCut(t *testing.T) {
 	for kind, fault := range map[string]memnet.Link{"all": {Cut: true}, "data": {DropsFrom: 1}} {
 		for _, p := range testutil.Sample(t, map[string]int{"all": 3, "data": 1}[kind], linkPatterns()) {
-			tryCut(t, fmt.Sprint(kind, p), 3, func(s *cutTrial) pattern {
-				return s.breakLinks(p.ledBy(s.Leader().Name, s.names), fault)
+			runCutTest(t, fmt.Sprint(kind, p), 3, func(s *cutTest) cutPattern {
+				return s.breakLinks(p.withHostNames(s.Leader().Name, s.names), fault)
 			})
 		}
 	}
@@ -38,19 +38,19 @@ func TestEveryCut(t *testing.T) {
 	}
 	for _, port := range testutil.Sample(t, 1, ports) {
 		// One blocked port breaks no link, because the other side dials too.
-		tryCut(t, fmt.Sprint("leader:", port), 3, func(s *cutTrial) pattern {
+		runCutTest(t, fmt.Sprint("leader:", port), 3, func(s *cutTest) cutPattern {
 			s.Block(s.Leader(), port)
 			return nil
 		})
-		tryCut(t, fmt.Sprint("a:", port), 3, func(s *cutTrial) pattern {
+		runCutTest(t, fmt.Sprint("a:", port), 3, func(s *cutTest) cutPattern {
 			s.Block(s.Except(s.Leader())[0], port)
 			return nil
 		})
 	}
 }
 
-// cutTrial is a cluster under one pattern of cuts.
-type cutTrial struct {
+// cutTest is a cluster under one pattern of cuts.
+type cutTest struct {
 	*testcluster.Cluster
 	t       *testing.T
 	api     harness.API
@@ -62,11 +62,12 @@ type cutTrial struct {
 	written []string // the watched keys whose puts were acknowledged
 }
 
-// tryCut runs a subtest in which cut breaks a new cluster, and returns the links that it has broken.
-func tryCut(t *testing.T, name string, machines int, cut func(*cutTrial) pattern) {
+// runCutTest runs a subtest on a new cluster. The function cut breaks the network, and returns the links that it has
+// broken.
+func runCutTest(t *testing.T, name string, machines int, cut func(*cutTest) cutPattern) {
 	t.Run(name, func(t *testing.T) {
 		testcluster.Run(t, testcluster.Options{Machines: machines}, func(t *testing.T, c *testcluster.Cluster) {
-			s := &cutTrial{Cluster: c, t: t, history: history.New("value-")}
+			s := &cutTest{Cluster: c, t: t, history: history.New("value-")}
 			var nodes []local.Node
 			for _, h := range c.Hosts {
 				s.names = append(s.names, h.Name)
@@ -87,22 +88,22 @@ func tryCut(t *testing.T, name string, machines int, cut func(*cutTrial) pattern
 	})
 }
 
-func (s *cutTrial) breakLinks(p pattern, fault memnet.Link) pattern {
+func (s *cutTest) breakLinks(p cutPattern, fault memnet.Link) cutPattern {
 	for _, l := range p {
 		s.SetLink(s.Host(l.From), s.Host(l.To), fault)
 	}
 	return p
 }
 
-// check uses the cluster for cutBound, and then checks its guarantees.
-func (s *cutTrial) check(phase string, p pattern) {
+// check sends requests for cutBound, and then checks the guarantees that hold under the cuts p.
+func (s *cutTest) check(phase string, p cutPattern) {
 	var load, checking sync.WaitGroup
 	defer load.Wait()
 	const pause = 500 * time.Millisecond
 	var due []string
 	for i := range cutBound / pause {
 		s.mu.Lock()
-		due = slices.Clone(s.written) // their events have one pause to arrive
+		due = slices.Clone(s.written) // the events of these keys have one pause to arrive
 		s.mu.Unlock()
 		for _, h := range s.With(paxos.ClientRole) {
 			load.Go(func() { s.putWatched(h, fmt.Sprintf("%s%s-%s-%d", watchedPrefix, phase, h, i)) })
@@ -124,7 +125,7 @@ func (s *cutTrial) check(phase string, p pattern) {
 	}
 	for _, h := range s.With(paxos.ClientRole) {
 		checking.Go(func() {
-			put, get := s.checkSigns(h, phase)
+			put, get := s.checkIndicators(h, phase)
 			id := h.ID(paxos.ClientRole)
 			if put != nil && slices.Contains(puts, id) || get != nil && slices.Contains(gets, id) {
 				s.t.Errorf("after the %s, %s does not serve: put: %v; get: %v", phase, h, put, get)
@@ -134,7 +135,7 @@ func (s *cutTrial) check(phase string, p pattern) {
 	checking.Wait()
 }
 
-func (s *cutTrial) putWatched(h *testcluster.Host, key string) {
+func (s *cutTest) putWatched(h *testcluster.Host, key string) {
 	if h.Put(key, "x").Err() == nil {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -142,8 +143,8 @@ func (s *cutTrial) putWatched(h *testcluster.Host, key string) {
 	}
 }
 
-// use puts a new key at a host, and reads it with a linearizable get.
-func (s *cutTrial) use(h *testcluster.Host, key string) (put, get error) {
+// putAndGet puts a new key at a host, and reads it with a linearizable get.
+func (s *cutTest) putAndGet(h *testcluster.Host, key string) (put, get error) {
 	put = h.Put(key+"?timeout=1s", key).Err()
 	switch got := h.Get(key + "?timeout=1s"); {
 	case got.Status != http.StatusOK && got.Status != http.StatusNotFound:
@@ -154,12 +155,12 @@ func (s *cutTrial) use(h *testcluster.Host, key string) (put, get error) {
 	return put, get
 }
 
-// checkSigns compares each health indicator of a host with a concurrent put, and returns the errors of that put and of
-// a get.
-func (s *cutTrial) checkSigns(h *testcluster.Host, phase string) (put, get error) {
+// checkIndicators compares each health indicator of a host with a concurrent put, and returns the errors of that put
+// and of a get.
+func (s *cutTest) checkIndicators(h *testcluster.Host, phase string) (put, get error) {
 	var using, reading sync.WaitGroup
-	using.Go(func() { put, get = s.use(h, phase+"-"+h.Name) })
-	for name, read := range s.signs(h) {
+	using.Go(func() { put, get = s.putAndGet(h, phase+"-"+h.Name) })
+	for name, read := range s.healthIndicators(h) {
 		reading.Go(func() {
 			good, text, err := read()
 			using.Wait()

@@ -26,7 +26,7 @@ type keyWatch struct {
 	name string
 
 	mu   sync.Mutex
-	text strings.Builder // all that it has received, with keys in quotes
+	text strings.Builder // everything received, with keys in quotes
 	err  error           // the error with which the API ended the watch
 }
 
@@ -46,7 +46,7 @@ func (w *keyWatch) missing(keys []string) []string {
 }
 
 // openWatches opens a watch of each API at each client service, and checks that all of them work.
-func (s *cutTrial) openWatches() {
+func (s *cutTest) openWatches() {
 	apis := map[string]func(*testcluster.Host, *keyWatch) error{
 		"REST": s.watchREST, "etcd": s.watchEtcd, "Consul": s.watchConsul,
 	}
@@ -74,8 +74,8 @@ func (s *cutTrial) openWatches() {
 	}
 }
 
-// watchREST returns nil if the stream ends without saying why.
-func (s *cutTrial) watchREST(h *testcluster.Host, w *keyWatch) error {
+// watchREST watches over REST. It returns nil if the stream ends without an error event.
+func (s *cutTest) watchREST(h *testcluster.Host, w *keyWatch) error {
 	response, err := s.HTTP.Get(h.URL(testcluster.Port(paxos.ClientRole)) + "/watch?prefix=" + watchedPrefix)
 	if err != nil {
 		return err
@@ -89,7 +89,7 @@ func (s *cutTrial) watchREST(h *testcluster.Host, w *keyWatch) error {
 	return nil
 }
 
-func (s *cutTrial) watchEtcd(h *testcluster.Host, w *keyWatch) error {
+func (s *cutTest) watchEtcd(h *testcluster.Host, w *keyWatch) error {
 	stream, err := pb.NewWatchClient(h.Etcd()).Watch(s.t.Context())
 	if err == nil {
 		err = stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
@@ -105,7 +105,7 @@ func (s *cutTrial) watchEtcd(h *testcluster.Host, w *keyWatch) error {
 	return err
 }
 
-func (s *cutTrial) watchConsul(h *testcluster.Host, w *keyWatch) error {
+func (s *cutTest) watchConsul(h *testcluster.Host, w *keyWatch) error {
 	for index := ""; ; {
 		r := h.Consul("GET /v1/kv/"+watchedPrefix+"?keys&wait=1m&index="+cmp.Or(index, "0"), "")
 		if r.Err() != nil && r.Status != http.StatusNotFound {

@@ -18,7 +18,7 @@ import (
 func TestLearnersThatWaitForALostValueCanBeRecovered(t *testing.T) {
 	withPacks(t, 10, func(t *testing.T, c *driver) {
 		backup := filepath.Join(t.TempDir(), "backup")
-		c.do("backup " + backup)
+		c.mustCtl("backup " + backup)
 		for _, h := range c.cluster.Hosts {
 			c.damageValue(h, 0)
 		}
@@ -26,7 +26,7 @@ func TestLearnersThatWaitForALostValueCanBeRecovered(t *testing.T) {
 			t.Fatalf("the command was applied without its value: %+v", w)
 		}
 		c.awaitCtl("explain", exit.Unavailable, "paxosctl recover")
-		c.recover(backup)
+		c.runRecovery(backup)
 		c.wantNumbered(1, 50)
 		c.must(c.host("m1").Get(numberedKey(0)).Want(http.StatusOK, "new"))
 	})
@@ -42,7 +42,7 @@ func TestOnePercentOfDamagedValuesIsRepairedByOneScan(t *testing.T) {
 			}
 		}
 		c.wantNumbered(0, values)
-		for m, h := range c.cluster.Hosts { // the first flaw starts a scan of all packs
+		for m, h := range c.cluster.Hosts { // the first read of a damaged value starts a scan of all packs
 			c.must(h.Do(paxos.LearnerRole, "GET /kv/"+numberedKey(10*m), "").Err())
 		}
 		c.cluster.Within(5*time.Minute, "clean packs", func() error {

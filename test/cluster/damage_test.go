@@ -23,10 +23,10 @@ import (
 
 func numberedKey(i int) string { return fmt.Sprintf("key%04d", i) }
 
-// markOf returns the start of a numbered key's value, so that a test can find the value in a file.
-func markOf(i int) string { return fmt.Sprintf("<%04d>", i) }
+// valueMarker returns the start of a numbered key's value, so that a test can find the value in a file.
+func valueMarker(i int) string { return fmt.Sprintf("<%04d>", i) }
 
-func numberedValue(i int) string { return markOf(i) + strings.Repeat("v", 1000) }
+func numberedValue(i int) string { return valueMarker(i) + strings.Repeat("v", 1000) }
 
 // putNumbered writes the numbered keys from first to before end, and returns their slots.
 func (c *driver) putNumbered(first, end int) (slots []paxos.Slot) {
@@ -54,8 +54,9 @@ func (c *driver) wantNumbered(first, end int) {
 	}
 }
 
-// flipIn changes one byte in some files of a host, which may be running. find returns its offset, or -1.
-func (c *driver) flipIn(h *testcluster.Host, find func(name string, content []byte) int) (flipped int) {
+// flipBitInFiles flips one bit in some files of a host, which may be running. find returns the offset in a file, or -1
+// to skip it. The result is the number of changed files.
+func (c *driver) flipBitInFiles(h *testcluster.Host, find func(name string, content []byte) int) (flipped int) {
 	c.t.Helper()
 	for _, name := range h.Disk.Files() {
 		content, err := h.Disk.Content(name)
@@ -73,27 +74,27 @@ func (c *driver) flipIn(h *testcluster.Host, find func(name string, content []by
 	return flipped
 }
 
-// inValue finds a numbered value in the files with these extensions.
-func inValue(i int, extensions string) func(string, []byte) int {
+// findNumberedValue finds a numbered value in the files with these extensions.
+func findNumberedValue(i int, extensions string) func(string, []byte) int {
 	return func(name string, content []byte) int {
 		if path.Ext(name) == "" || !strings.Contains(extensions, path.Ext(name)) {
 			return -1
 		}
-		return bytes.Index(content, []byte(markOf(i)))
+		return bytes.Index(content, []byte(valueMarker(i)))
 	}
 }
 
 func (c *driver) damageValue(h *testcluster.Host, i int) {
 	c.t.Helper()
-	if c.flipIn(h, inValue(i, ".pack .twin")) == 0 {
+	if c.flipBitInFiles(h, findNumberedValue(i, ".pack .twin")) == 0 {
 		c.t.Fatalf("%s has no pack with %s: %v", h, numberedKey(i), h.Disk.Files())
 	}
 }
 
-// copyOut copies a host's data directory to a real one.
-func (c *driver) copyOut(h *testcluster.Host) string { return c.copyDiskOut(h, h.Disk) }
+// exportDataDir copies a host's simulated data directory to the real file system, and returns its path.
+func (c *driver) exportDataDir(h *testcluster.Host) string { return c.exportDisk(h, h.Disk) }
 
-func (c *driver) copyDiskOut(h *testcluster.Host, disk *memfs.Disk) string {
+func (c *driver) exportDisk(h *testcluster.Host, disk *memfs.Disk) string {
 	dir, top := filepath.Join(c.t.TempDir(), h.Name), h.Dir(paxos.LearnerRole)
 	if h.Role == "" {
 		top = path.Dir(top)
@@ -112,9 +113,9 @@ func (c *driver) copyDiskOut(h *testcluster.Host, disk *memfs.Disk) string {
 
 // withPacks runs a test on three machines that have the first n numbered values in packs.
 func withPacks(t *testing.T, n int, test func(*testing.T, *driver)) {
-	o := machinesWith("--values=disk", "--snapshot-bytes=16384", "--segment-bytes=65536")
-	drive(t, o, func(t *testing.T, c *driver) {
-		c.cluster.Sleep(5 * time.Second) // for the move to disk
+	o := threeMachines("--values=disk", "--snapshot-bytes=16384", "--segment-bytes=65536")
+	runWithDriver(t, o, func(t *testing.T, c *driver) {
+		c.cluster.Sleep(5 * time.Second) // until the values have moved to disk
 		c.putNumbered(0, n+40)
 		c.cluster.Sleep(2 * time.Second)
 		test(t, c)
@@ -131,7 +132,7 @@ func TestBackupRepairsADifferentValueAtEachMachine(t *testing.T) {
 		for i, h := range c.cluster.Hosts {
 			c.damageValue(h, i)
 		}
-		c.do("backup " + filepath.Join(t.TempDir(), "backup"))
+		c.mustCtl("backup " + filepath.Join(t.TempDir(), "backup"))
 		c.wantNumbered(0, 50)
 	})
 }
@@ -143,8 +144,8 @@ func TestRestoreOfDirectoriesAddsTheirJournals(t *testing.T) {
 		var dirs []string
 		for i, h := range c.cluster.Hosts {
 			c.damageValue(h, i)
-			c.flipIn(h, inValue(50+i, ".wal"))
-			dirs = append(dirs, c.copyOut(h))
+			c.flipBitInFiles(h, findNumberedValue(50+i, ".wal"))
+			dirs = append(dirs, c.exportDataDir(h))
 		}
 		h, _ := restoreOntoNewMachine(t, c.cluster, dirs...)
 		for i := range 53 {
@@ -157,7 +158,7 @@ func TestTransferGoesOnPastDamagedValues(t *testing.T) {
 	withPacks(t, 200, func(_ *testing.T, c *driver) {
 		c.damageValue(c.host("m1"), 1)
 		c.damageValue(c.host("m2"), 2)
-		c.lose("m3-learner")
+		c.loseDisks("m3-learner")
 		c.cluster.Await("m3's state", c.host("m3").Ready)
 		c.AwaitEqualStates()
 		c.wantNumbered(0, 240)
@@ -168,7 +169,7 @@ func TestValueThatIsLostEverywhereCostsOnlyItsKey(t *testing.T) {
 	withPacks(t, 200, func(t *testing.T, c *driver) {
 		for _, h := range c.cluster.Hosts {
 			c.damageValue(h, 0)
-			c.flipIn(h, inValue(0, ".wal"))
+			c.flipBitInFiles(h, findNumberedValue(0, ".wal"))
 		}
 		m1, key := c.host("m1"), numberedKey(0)
 		for _, line := range []string{"GET /kv/" + key, "GET /kv/key?prefix"} {
@@ -180,7 +181,7 @@ func TestValueThatIsLostEverywhereCostsOnlyItsKey(t *testing.T) {
 		c.awaitCtl("backup "+filepath.Join(t.TempDir(), "backup"), exit.Unavailable, key)
 		c.awaitCtl("explain", exit.OK, "restore --exact --prefix "+key)
 
-		dir := c.copyOut(m1)
+		dir := c.exportDataDir(m1)
 		c.awaitCtl("restore "+dir, exit.Failure, key)
 		h, _ := restoreOntoNewMachine(t, c.cluster, dir, "--skip-lost-values")
 		c.must(h.Get(key).Want(http.StatusNotFound, ""))
@@ -189,12 +190,13 @@ func TestValueThatIsLostEverywhereCostsOnlyItsKey(t *testing.T) {
 		c.putNumbered(0, 1)
 		c.wantNumbered(0, 1)
 		c.putNumbered(1, 2)
-		c.do("compact --keep 1")
+		c.mustCtl("compact --keep 1")
 		c.awaitCtl("backup "+filepath.Join(t.TempDir(), "backup"), exit.OK, "")
 	})
 }
 
-// overwriteWithPrev makes the learners read the old value of the first numbered key in their loops.
+// overwriteWithPrev overwrites the first numbered key and requests its previous value. The learners must read that
+// value to apply the command.
 func (c *driver) overwriteWithPrev() (client.Written, error) {
 	return c.Store().Put(harness.Context(c.t), numberedKey(0), "new", client.WithPrev())
 }
@@ -211,7 +213,7 @@ func TestCommandWaitsForTheValueThatItNeeds(t *testing.T) {
 }
 
 func TestLearnerOfAnotherHistoryStopsNoOther(t *testing.T) {
-	drive(t, nodesWith("--snapshot-slots=16"), func(t *testing.T, c *driver) {
+	runWithDriver(t, tenNodes("--snapshot-slots=16"), func(t *testing.T, c *driver) {
 		c.putNumbered(0, 5)
 		old := map[*testcluster.Host]*memfs.Disk{}
 		for _, h := range c.cluster.Except(c.host("learner2")) {
@@ -241,13 +243,13 @@ func TestRestoreOfALostValueLeavesOtherKeysAlone(t *testing.T) {
 	withPacks(t, 10, func(t *testing.T, c *driver) {
 		m1, key, backup := c.host("m1"), numberedKey(0), filepath.Join(t.TempDir(), "backup")
 		c.must(m1.Put(key+"/child", "old").Err())
-		c.do("backup " + backup)
+		c.mustCtl("backup " + backup)
 		c.must(m1.Put(key+"/child", "new").Err())
 		for _, h := range c.cluster.Hosts {
 			c.damageValue(h, 0)
 		}
 		c.must(m1.Get(key).Want(http.StatusInternalServerError, "restore --exact --prefix"))
-		c.do("restore --exact --prefix " + key + " " + backup)
+		c.mustCtl("restore --exact --prefix " + key + " " + backup)
 		c.wantNumbered(0, 1)
 		c.must(m1.Get(key+"/child").Want(http.StatusOK, "new"))
 	})

@@ -13,13 +13,13 @@ import (
 	"paxos/test/support/testcluster"
 )
 
-// disturbEachDisk restarts or cuts off one host after the other, and writes while it is away and after its return.
+// disturbEachDisk restarts or cuts off one host after another, and writes during and after each outage.
 func (d *disaster) disturbEachDisk() {
 	hosts := paxos.Union(d.cluster.With(paxos.AcceptorRole), d.cluster.With(paxos.LearnerRole))
 	write := func() { d.slots = append(d.slots, d.putNumbered(len(d.slots), len(d.slots)+1)...) }
-	for _, i := range d.dice.Perm(len(hosts)) {
+	for _, i := range d.rng.Perm(len(hosts)) {
 		h := hosts[i]
-		[]func(){h.Stop, h.Kill, h.PowerOff, func() { d.cluster.Isolate(h) }}[d.dice.IntN(4)]()
+		[]func(){h.Stop, h.Kill, h.PowerOff, func() { d.cluster.Isolate(h) }}[d.rng.IntN(4)]()
 		d.cluster.Sleep(testcluster.Bound)
 		write()
 		d.cluster.Heal()
@@ -29,8 +29,8 @@ func (d *disaster) disturbEachDisk() {
 	}
 }
 
-// wantEachDiskCurrent salvages each machine's and each learner's disk alone, as a power cut would leave it. The result
-// must have all that the node had applied a minute before.
+// wantEachDiskCurrent verifies each machine's and each learner's disk on its own, as a power cut would leave it. The
+// disk must have every write that the node had applied a minute before.
 func (d *disaster) wantEachDiskCurrent() {
 	hosts := d.cluster.With(paxos.LearnerRole)
 	for _, h := range hosts {
@@ -40,13 +40,13 @@ func (d *disaster) wantEachDiskCurrent() {
 	}
 	d.cluster.Sleep(time.Minute)
 	for _, h := range hosts {
-		left := h.CopyDisk()
-		left.Crash(memfs.Lose)
+		disk := h.CopyDisk()
+		disk.Crash(memfs.Lose)
 		var got struct {
 			Slot paxos.Slot
 			Keys int
 		}
-		out := d.do("backup verify --output json " + d.copyDiskOut(h, left))
+		out := d.mustCtl("backup verify --output json " + d.exportDisk(h, disk))
 		d.must(json.NewDecoder(strings.NewReader(out[strings.Index(out, "{"):])).Decode(&got))
 		if last := slices.Max(d.slots); got.Slot < last || got.Keys != len(d.slots) {
 			d.t.Fatalf("%s had applied %d keys up to slot %d, and its disk has %+v", h, len(d.slots), last, got)

@@ -25,85 +25,85 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// disaster is one random scenario. From the damage that it did to the disks alone, it derives which writes must be
-// recovered.
+// disaster is one random scenario of lost and damaged disks. It derives which writes must be recovered only from the
+// damage that it did.
 type disaster struct {
 	*driver
-	dice    *rand.Rand
+	rng     *rand.Rand
 	slots   []paxos.Slot // of the numbered writes
-	sources []string     // the backups, and a copy of each directory that is left
+	sources []string     // the backups, and a copy of each remaining directory
 
-	bases    []remains
-	journals []remains
+	bases    []recoverySource
+	journals []recoverySource
 	archived map[paxos.Slot]bool // the slots in intact segments of an archive
 }
 
-// remains is a backup, the saved state of a learner, or a journal.
-type remains struct {
+// recoverySource describes a backup, the saved state of a learner, or a journal. The first two are bases.
+type recoverySource struct {
 	slot    paxos.Slot   // the last slot whose keys a base contains
-	damaged map[int]bool // the writes whose values are flipped
+	damaged map[int]bool // the numbered writes whose values are corrupted
 }
 
 func TestDisasters(t *testing.T) {
 	first := testutil.Seed(t)
 	for seed := first; seed < first+scenarios(2, 60); seed++ {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
-			dice := rand.New(rand.NewPCG(seed, 74))
-			o := nodesWith("--values="+[]string{"memory", "disk"}[dice.IntN(2)], "--snapshot-bytes=16384",
+			rng := rand.New(rand.NewPCG(seed, 74))
+			o := tenNodes("--values="+[]string{"memory", "disk"}[rng.IntN(2)], "--snapshot-bytes=16384",
 				"--segment-bytes=1048576", "--heal-after=5s")
-			o.Machines = 3 * dice.IntN(2)
-			drive(t, o, func(_ *testing.T, c *driver) {
-				d := &disaster{driver: c, dice: dice}
+			o.Machines = 3 * rng.IntN(2)
+			runWithDriver(t, o, func(_ *testing.T, c *driver) {
+				d := &disaster{driver: c, rng: rng}
 				d.write()
-				d.strike()
+				d.damageDisks()
 				d.followAdvice()
-				d.judge()
+				d.checkWrites()
 			})
 		})
 	}
 }
 
-// write writes the numbered keys, and takes backups on the way.
+// write writes the numbered keys, and takes backups in between.
 func (d *disaster) write() {
-	d.cluster.Sleep(5 * time.Second) // for the move to disk
-	if d.dice.IntN(2) == 0 {
+	d.cluster.Sleep(5 * time.Second) // until the values have moved to disk
+	if d.rng.IntN(2) == 0 {
 		defer d.beginArchive()()
 	}
 	for phase := range 3 {
 		n := len(d.slots)
-		d.slots = append(d.slots, d.putNumbered(n, n+1+d.dice.IntN(25))...)
+		d.slots = append(d.slots, d.putNumbered(n, n+1+d.rng.IntN(25))...)
 		if phase == 0 { // the backup below has the slots that some journals then lack
 			d.disturbEachDisk()
 			d.wantEachDiskCurrent()
 		}
-		if d.cluster.Sleep(1500 * time.Millisecond); phase == 0 || d.dice.IntN(3) == 0 {
+		if d.cluster.Sleep(1500 * time.Millisecond); phase == 0 || d.rng.IntN(3) == 0 {
 			backup := filepath.Join(d.t.TempDir(), "paxos.backup")
-			d.do("backup " + backup)
-			d.sources, d.bases = append(d.sources, backup), append(d.bases, remains{slot: slices.Max(d.slots)})
+			d.mustCtl("backup " + backup)
+			d.sources, d.bases = append(d.sources, backup), append(d.bases, recoverySource{slot: slices.Max(d.slots)})
 		}
 	}
 	d.cluster.Sleep(time.Second) // all acceptors have all votes
 }
 
-// strike kills all processes, loses or damages their directories, and starts them again.
-func (d *disaster) strike() {
+// damageDisks kills all processes, loses or damages their directories, and starts them again.
+func (d *disaster) damageDisks() {
 	d.kill()
 	for _, role := range []paxos.RoleName{paxos.LearnerRole, paxos.AcceptorRole} {
-		lossChance := d.dice.IntN(4)
+		lossChance := d.rng.IntN(4)
 		for _, h := range d.cluster.With(role) {
 			switch {
-			case d.dice.IntN(3) < lossChance:
+			case d.rng.IntN(3) < lossChance:
 				h.Wipe(role)
 			case role == paxos.LearnerRole:
 				d.damageLearner(h)
 			default:
-				d.journals = append(d.journals, remains{damaged: d.damageValues(h, ".wal")})
+				d.journals = append(d.journals, recoverySource{damaged: d.damageValues(h, ".wal")})
 			}
 		}
 	}
 	for _, h := range d.cluster.Hosts {
 		if h.Has(paxos.LearnerRole) || h.Has(paxos.AcceptorRole) {
-			d.sources = append(d.sources, d.copyOut(h))
+			d.sources = append(d.sources, d.exportDataDir(h))
 		}
 	}
 	d.start()
@@ -112,25 +112,25 @@ func (d *disaster) strike() {
 // damageValues corrupts a few values, mostly the same ones at all hosts.
 func (d *disaster) damageValues(h *testcluster.Host, extensions string) map[int]bool {
 	damaged := map[int]bool{}
-	for range d.dice.IntN(3) {
-		i := len(d.slots) * d.dice.IntN(4) / 4
-		damaged[i] = d.flipIn(h, inValue(i, extensions)) > 0 || damaged[i]
+	for range d.rng.IntN(3) {
+		i := len(d.slots) * d.rng.IntN(4) / 4
+		damaged[i] = d.flipBitInFiles(h, findNumberedValue(i, extensions)) > 0 || damaged[i]
 	}
 	return damaged
 }
 
 func (d *disaster) damageLearner(h *testcluster.Host) {
-	target := []string{"", "", ".root .snapshot", ".pack .twin"}[d.dice.IntN(4)]
-	flipped := d.flipIn(h, func(name string, content []byte) int {
+	target := []string{"", "", ".root .snapshot", ".pack .twin"}[d.rng.IntN(4)]
+	flipped := d.flipBitInFiles(h, func(name string, content []byte) int {
 		switch extension := path.Ext(name); {
-		case extension == "" || !strings.Contains(target, extension) || d.dice.IntN(2) == 0:
+		case extension == "" || !strings.Contains(target, extension) || d.rng.IntN(2) == 0:
 			return -1
 		case target == ".pack .twin":
-			return len(content) - 1 // in the heads
+			return len(content) - 1 // a pack ends with its heads
 		}
-		return d.dice.IntN(len(content))
+		return d.rng.IntN(len(content))
 	})
-	base := remains{damaged: d.damageValues(h, ".pack .twin")}
+	base := recoverySource{damaged: d.damageValues(h, ".pack .twin")}
 	for _, name := range h.Disk.Files() {
 		if stem, kind, _ := strings.Cut(path.Base(name), "."); flipped == 0 && (kind == "root" || kind == "snapshot") {
 			slot, _ := strconv.ParseUint(stem, 16, 64)
@@ -140,18 +140,20 @@ func (d *disaster) damageLearner(h *testcluster.Host) {
 	d.bases = append(d.bases, base)
 }
 
-// covered returns the writes that recovery guarantees: some state's keys are readable, each later slot is in a journal
-// or an archive, and the value is intact somewhere. A flipped byte may destroy the other slots of its batch.
-func (d *disaster) covered() (writes []int) {
-	newest := slices.MaxFunc(d.bases, func(a, b remains) int { return int(a.slot) - int(b.slot) }).slot
+// guaranteedWrites returns the writes that recovery must preserve. That is so if some base is readable, each later slot
+// up to the write is in a journal or an archive, and the value is intact somewhere. A flipped bit in a journal may
+// destroy the other slots of its batch.
+func (d *disaster) guaranteedWrites() (writes []int) {
+	newest := slices.MaxFunc(d.bases, func(a, b recoverySource) int { return int(a.slot) - int(b.slot) }).slot
 	for i, slot := range d.slots {
-		inJournal := slices.ContainsFunc(d.journals, func(j remains) bool {
+		inJournal := slices.ContainsFunc(d.journals, func(j recoverySource) bool {
 			return !j.damaged[i-1] && !j.damaged[i] && !j.damaged[i+1]
 		})
 		if inJournal = inJournal || d.isArchived(slot, newest); slot > newest && !inJournal {
 			break
 		}
-		if inJournal || slices.ContainsFunc(d.bases, func(b remains) bool { return b.slot >= slot && !b.damaged[i] }) {
+		if inJournal || slices.ContainsFunc(d.bases,
+			func(b recoverySource) bool { return b.slot >= slot && !b.damaged[i] }) {
 			writes = append(writes, i)
 		}
 	}
@@ -168,8 +170,8 @@ var (
 func (d *disaster) followAdvice() {
 	var command, log string
 	var flags []string
-	for turn, disturbed := 0, false; ; turn++ {
-		if d.cluster.Sleep(3 * time.Second); turn == 14 {
+	for attempt, disturbed := 0, false; ; attempt++ {
+		if d.cluster.Sleep(3 * time.Second); attempt == 14 {
 			d.t.Fatalf("the advice leads nowhere:\n%s", log)
 		}
 		code, out := d.ctl("explain")
@@ -177,7 +179,7 @@ func (d *disaster) followAdvice() {
 			return
 		}
 		if command == "" {
-			if advised := advisedCommand.FindStringSubmatch(out); advised != nil && turn > 2 { // healing comes first
+			if advised := advisedCommand.FindStringSubmatch(out); advised != nil && attempt > 2 { // wait for healing
 				command = advised[1]
 			}
 			continue
@@ -187,7 +189,7 @@ func (d *disaster) followAdvice() {
 		if !changes {
 			args = slices.Delete(args, 1, 2)
 		}
-		r := d.run(args, changes && !disturbed)
+		r := d.runCommand(args, changes && !disturbed)
 		disturbed, log = disturbed || changes, log+fmt.Sprintln(args, r)
 		for _, advised := range advisedFlag.FindAllStringSubmatch(r.Out+r.Err, -1) {
 			flags = append(flags, strings.Fields(advised[1])...)
@@ -201,20 +203,21 @@ func (d *disaster) followAdvice() {
 	}
 }
 
-// run runs a command. An injected fault kills the command or a node at some moment, or fills a node's disk.
-func (d *disaster) run(args []string, disturb bool) (r testcluster.Result) {
+// runCommand runs paxosctl. If disturb is set, it may kill the command or a node at a random moment, or fill a node's
+// disk.
+func (d *disaster) runCommand(args []string, disturb bool) (r testcluster.Result) {
 	const hang = 8 * time.Minute // longer than any wait of the commands
 	ctx, cancel := context.WithTimeout(d.t.Context(), hang)
 	defer cancel()
-	kind, hosts := d.dice.IntN(4), slices.Concat(d.cluster.With(paxos.LearnerRole), d.cluster.With(paxos.AcceptorRole))
-	victim := hosts[d.dice.IntN(len(hosts))]
+	kind, hosts := d.rng.IntN(4), slices.Concat(d.cluster.With(paxos.LearnerRole), d.cluster.With(paxos.AcceptorRole))
+	victim := hosts[d.rng.IntN(len(hosts))]
 	if disturb && kind == 0 {
-		victim.SetDiskSize(victim.Disk.Used() + d.dice.Int64N(100_000))
+		victim.SetDiskSize(victim.Disk.Used() + d.rng.Int64N(100_000))
 		defer victim.SetDiskSize(0)
 	}
 	done := make(chan struct{})
 	go func() { defer close(done); r = d.cluster.PaxosctlUntil(ctx, args...) }()
-	if d.cluster.Sleep(time.Duration(d.dice.Int64N(int64(500 * time.Millisecond)))); disturb && kind == 1 {
+	if d.cluster.Sleep(time.Duration(d.rng.Int64N(int64(500 * time.Millisecond)))); disturb && kind == 1 {
 		cancel()
 	} else if disturb && kind == 2 {
 		victim.PowerOff()
@@ -228,26 +231,27 @@ func (d *disaster) run(args []string, disturb bool) (r testcluster.Result) {
 
 // wantAsPlanned checks that a recovery has all writes up to the slot that its plan names.
 func (d *disaster) wantAsPlanned(report string) {
-	var made struct {
+	var result struct {
 		Plan struct {
 			Last paxos.Slot `json:"last_slot"`
 		}
 		Skipped []string `json:"skipped_keys"`
 	}
-	d.must(json.Unmarshal([]byte(report), &made))
+	d.must(json.Unmarshal([]byte(report), &result))
 	for i, slot := range d.slots {
-		isSuccessor := made.Plan.Last > slices.Max(d.slots)+1000 // an earlier run made this state
-		if slot <= made.Plan.Last && !isSuccessor && !slices.Contains(made.Skipped, numberedKey(i)) {
+		isSuccessor := result.Plan.Last > slices.Max(d.slots)+1000 // an earlier run made this state
+		if slot <= result.Plan.Last && !isSuccessor && !slices.Contains(result.Skipped, numberedKey(i)) {
 			d.wantNumbered(i, i+1)
 		}
 	}
 }
 
-// judge reads the covered writes. A value that no learner has is written back from a copy, as explain advises.
-func (d *disaster) judge() {
-	for _, i := range d.covered() {
+// checkWrites reads the guaranteed writes. A value that no learner has is restored from a source, as paxosctl explain
+// advises.
+func (d *disaster) checkWrites() {
+	for _, i := range d.guaranteedWrites() {
 		if err := d.readNumbered(i); err != nil && strings.Contains(err.Error(), "restore --exact") {
-			d.do("restore --allow-older --skip-lost-values --exact --prefix " + numberedKey(i) + " " +
+			d.mustCtl("restore --allow-older --skip-lost-values --exact --prefix " + numberedKey(i) + " " +
 				strings.Join(d.sources, " "))
 		}
 		d.wantNumbered(i, i+1)
@@ -263,7 +267,7 @@ func hasFilesAside(h *testcluster.Host) bool {
 
 func TestInterruptedRecoveryLosesNothing(t *testing.T) {
 	const line = "recover --without m2,m3 --onto m1 --accept-loss"
-	for name, fails := range map[string]func(*driver){
+	for name, interrupt := range map[string]func(*driver){
 		"a signal": func(c *driver) {
 			c.interruptRecovery(line, c.host("m1"))
 		},
@@ -277,34 +281,35 @@ func TestInterruptedRecoveryLosesNothing(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			drive(t, machinesWith("--segment-bytes=65536", "--snapshot-bytes=8192"), func(_ *testing.T, c *driver) {
-				c.putNumbered(0, 48)
-				c.cluster.Sleep(testcluster.Bound)
-				c.kill("m2", "m3")
-				c.awaitCtl(strings.TrimSuffix(line, "--accept-loss"), exit.OK, "Nothing was changed")
-				fails(c)
-				c.awaitCtl(line, exit.OK, "it has 48 keys")
-				c.wantNumbered(0, 48)
-			})
+			runWithDriver(t, threeMachines("--segment-bytes=65536", "--snapshot-bytes=8192"),
+				func(_ *testing.T, c *driver) {
+					c.putNumbered(0, 48)
+					c.cluster.Sleep(testcluster.Bound)
+					c.kill("m2", "m3")
+					c.awaitCtl(strings.TrimSuffix(line, "--accept-loss"), exit.OK, "Nothing was changed")
+					interrupt(c)
+					c.awaitCtl(line, exit.OK, "it has 48 keys")
+					c.wantNumbered(0, 48)
+				})
 		})
 	}
 }
 
 func TestRecoveryTakesABackupThatIsNewerThanTheLearners(t *testing.T) {
-	drive(t, nodesWith(), func(t *testing.T, c *driver) {
+	runWithDriver(t, tenNodes(), func(t *testing.T, c *driver) {
 		c.putNumbered(0, 1)
 		c.stop(c.IDs(paxos.LearnerRole)...)
 		c.start()
 		c.putNumbered(1, 6)
 		backup := filepath.Join(t.TempDir(), "backup")
-		c.do("backup " + backup)
+		c.mustCtl("backup " + backup)
 		c.kill()
-		c.lose(c.IDs(paxos.AcceptorRole)...)
+		c.loseDisks(c.IDs(paxos.AcceptorRole)...)
 		c.start()
 		c.awaitCtl("recover", exit.OK, "if you have a newer backup")
-		c.recover(backup)
+		c.runRecovery(backup)
 		c.wantNumbered(0, 6)
-		c.lose(c.IDs(paxos.AcceptorRole)...)
+		c.loseDisks(c.IDs(paxos.AcceptorRole)...)
 		c.awaitCtl("recover "+backup, exit.OK, "LEFT OUT: it is of cluster")
 	})
 }
@@ -319,19 +324,19 @@ func TestRecoveryRefusesANewerBackupOfAnotherCluster(t *testing.T) {
 			t.Fatal(r)
 		}
 	})
-	drive(t, nodesWith(), func(_ *testing.T, c *driver) {
+	runWithDriver(t, tenNodes(), func(_ *testing.T, c *driver) {
 		c.putNumbered(0, 3)
 		c.kill()
-		c.lose("learner1", "learner2", "acceptor1", "acceptor2")
+		c.loseDisks("learner1", "learner2", "acceptor1", "acceptor2")
 		c.start()
 		c.awaitCtl("recover --accept-loss "+backup, exit.Conflict, "leave out the sources of that cluster")
-		c.recover("")
+		c.runRecovery("")
 		c.wantNumbered(0, 3)
 	})
 }
 
 func TestRecoveryAsksForDamagedJournalsAndCanBeUndone(t *testing.T) {
-	drive(t, machinesWith("--snapshot-slots=32"), func(t *testing.T, c *driver) {
+	runWithDriver(t, threeMachines("--snapshot-slots=32"), func(t *testing.T, c *driver) {
 		c.putNumbered(0, 50)
 		c.cluster.Sleep(time.Second)
 		var old client.Health
@@ -339,19 +344,19 @@ func TestRecoveryAsksForDamagedJournalsAndCanBeUndone(t *testing.T) {
 		c.kill()
 		var dirs []string
 		for i, h := range c.cluster.Hosts {
-			c.flipIn(h, inValue(40+3*i, ".wal"))
-			dirs = append(dirs, c.copyOut(h))
+			c.flipBitInFiles(h, findNumberedValue(40+3*i, ".wal"))
+			dirs = append(dirs, c.exportDataDir(h))
 		}
 		c.start()
 		c.awaitCtl("recover --accept-loss", exit.Conflict, "its directory is not a source")
-		if plan := c.do("recover " + strings.Join(dirs, " ")); strings.Contains(plan, "add its data directory") ||
+		if plan := c.mustCtl("recover " + strings.Join(dirs, " ")); strings.Contains(plan, "add its data directory") ||
 			strings.Contains(plan, "--allow-older") {
 			t.Errorf("the plan still asks for the directories:\n%s", plan)
 		}
-		c.do("recover --accept-loss --allow-older")
+		c.mustCtl("recover --accept-loss --allow-older")
 		c.kill()
 		for i, h := range c.cluster.Hosts {
-			dirs[i] = c.copyOut(h)
+			dirs[i] = c.exportDataDir(h)
 		}
 		h, _ := restoreOntoNewMachine(t, c.cluster, append(dirs, "--from-cluster", old.Cluster.String())...)
 		c.must(h.Get(numberedKey(49)).Want(http.StatusOK, numberedValue(49)))
@@ -359,12 +364,12 @@ func TestRecoveryAsksForDamagedJournalsAndCanBeUndone(t *testing.T) {
 }
 
 func TestExplainAdvisesToRepeatAnInterruptedRestore(t *testing.T) {
-	drive(t, nodesWith(), func(t *testing.T, c *driver) {
+	runWithDriver(t, tenNodes(), func(t *testing.T, c *driver) {
 		c.putNumbered(0, 3)
 		backup := filepath.Join(t.TempDir(), "backup")
-		c.do("backup " + backup)
+		c.mustCtl("backup " + backup)
 		c.kill()
-		c.lose(slices.Concat(c.IDs(paxos.LearnerRole), c.IDs(paxos.AcceptorRole))...)
+		c.loseDisks(slices.Concat(c.IDs(paxos.LearnerRole), c.IDs(paxos.AcceptorRole))...)
 		c.start()
 		c.host("acceptor3").SetDiskSize(1)
 		c.awaitCtl("restore --timeout 5s "+backup, exit.Unknown, "")

@@ -10,20 +10,21 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// Gossip calls the other side dead by then.
+// After 45 seconds, gossip has declared the other side dead.
 func TestSplitOf45SecondsEndsWithItsRepair(t *testing.T) { checkRepairedSplit(t, 5, 45*time.Second) }
 
 func TestSlowResolverStopsNoNode(t *testing.T) {
-	onBothShapes(t, testcluster.Options{Names: true, Stopped: true}, func(t *testing.T, c *testcluster.Cluster) {
-		c.Net.SetLookupDelay(5 * time.Second)
-		c.Start()
-		c.Init()
-		leader := c.Leader()
-		leader.Kill()
-		c.Sleep(cutBound)
-		others := c.Except(leader)
-		testutil.Must(t, others[len(others)-1].Put("k", "v").Err())
-		leader.Start()
-		c.AwaitReady()
-	})
+	runOnNodesAndMachines(t, testcluster.Options{Names: true, Stopped: true},
+		func(t *testing.T, c *testcluster.Cluster) {
+			c.Net.SetLookupDelay(5 * time.Second)
+			c.Start()
+			c.Init()
+			leader := c.Leader()
+			leader.Kill()
+			c.Sleep(cutBound)
+			others := c.Except(leader)
+			testutil.Must(t, others[len(others)-1].Put("k", "v").Err())
+			leader.Start()
+			c.AwaitReady()
+		})
 }

@@ -17,11 +17,11 @@ import (
 const cutBound = 5 * time.Second
 
 // checkRepairedSplit cuts off the last two hosts for a while. All must serve within cutBound of the repair.
-func checkRepairedSplit(t *testing.T, machines int, lasts time.Duration) {
+func checkRepairedSplit(t *testing.T, machines int, duration time.Duration) {
 	testcluster.Run(t, testcluster.Options{Machines: machines}, func(t *testing.T, c *testcluster.Cluster) {
 		others := c.Except(c.Leader())
 		c.Isolate(others[len(others)-2:]...)
-		c.Sleep(lasts)
+		c.Sleep(duration)
 		c.Heal()
 		c.Sleep(cutBound)
 		for _, h := range c.With(paxos.ClientRole) {

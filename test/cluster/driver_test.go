@@ -23,26 +23,27 @@ import (
 // driverSyncTime is how long a sync takes. Without it, no kill would fall between a write and its sync.
 const driverSyncTime = 2 * time.Millisecond
 
-// driver lets the loads and checks of package harness, which name nodes by their ids, work on a test cluster.
+// driver wraps a simulated cluster with helpers to start, stop and query its nodes by id. It also lets the loads and
+// checks of package harness work on that cluster.
 type driver struct {
 	harness.API
 	t       *testing.T
 	cluster *testcluster.Cluster
 }
 
-// nodesWith returns the options of ten nodes. The seed decides whether they use TLS.
-func nodesWith(flags ...string) testcluster.Options {
+// tenNodes returns the options of ten separate nodes. The seed decides whether they use TLS.
+func tenNodes(flags ...string) testcluster.Options {
 	return testcluster.Options{Flags: flags, DrawTLS: true}
 }
 
-// machinesWith is like nodesWith, for three machines.
-func machinesWith(flags ...string) testcluster.Options {
+// threeMachines is like tenNodes, for three machines.
+func threeMachines(flags ...string) testcluster.Options {
 	return testcluster.Options{Machines: 3, Flags: flags, DrawTLS: true}
 }
 
-// drive is testcluster.Run with a driver. With TLS, the test works as a user who is not root.
-func drive(t *testing.T, o testcluster.Options, test func(*testing.T, *driver)) {
-	if o = o.Drawn(t); !o.TLS { // a process has one semaphore for hashing passwords, and bubbles cannot share it
+// runWithDriver is testcluster.Run with a driver. With TLS, the test works as a user who is not root.
+func runWithDriver(t *testing.T, o testcluster.Options, test func(*testing.T, *driver)) {
+	if o = o.Drawn(t); !o.TLS { // synctest bubbles cannot share the process's password-hashing semaphore
 		t.Parallel()
 	}
 	testcluster.Run(t, o, func(t *testing.T, cluster *testcluster.Cluster) {
@@ -71,7 +72,7 @@ func newDriver(t *testing.T, cluster *testcluster.Cluster) *driver {
 	return c
 }
 
-// adoptHosts tells the API the cluster's nodes, and slows their disks.
+// adoptHosts passes the cluster's current nodes to the harness, and slows their disks.
 func (c *driver) adoptHosts() {
 	var nodes []local.Node
 	for _, role := range paxos.Roles() {
@@ -132,8 +133,8 @@ func (c *driver) restartWith(flags ...string) {
 	c.start()
 }
 
-// lose kills acceptors or learners, and starts them with empty directories.
-func (c *driver) lose(ids ...paxos.NodeID) {
+// loseDisks kills acceptors or learners, and starts them with empty directories.
+func (c *driver) loseDisks(ids ...paxos.NodeID) {
 	c.kill(ids...)
 	for _, id := range ids {
 		c.host(id).Wipe(roleInName(id))
@@ -180,8 +181,8 @@ func (c *driver) ctl(line string) (int, string) {
 	return got.Code, got.Out + got.Err
 }
 
-// do runs paxosctl once, requires exit code 0, and returns the output.
-func (c *driver) do(line string) string {
+// mustCtl runs paxosctl once, requires exit code 0, and returns the output.
+func (c *driver) mustCtl(line string) string {
 	c.t.Helper()
 	code, out := c.ctl(line)
 	if code != exit.OK {

@@ -55,16 +55,16 @@ func restoreOntoNewMachine(t *testing.T, c *testcluster.Cluster, args ...string)
 	t.Helper()
 	next := c.NewCluster(testcluster.Options{Machines: 1, Stopped: true, TLS: c.Authority != nil})
 	next.Start()
-	var made struct{ Revision paxos.Number }
+	var result struct{ Revision paxos.Number }
 	next.Await("the restore", func() error {
 		r := next.Paxosctl(append([]string{"restore", "-o", "json"}, args...)...)
 		if r.Code != exit.OK {
 			return errors.New(r.String())
 		}
-		return json.Unmarshal([]byte(r.Out), &made)
+		return json.Unmarshal([]byte(r.Out), &result)
 	})
 	next.AwaitReady()
-	return next.Hosts[0], made.Revision
+	return next.Hosts[0], result.Revision
 }
 
 // fillThroughAllAPIs stores data that etcd's format cannot hold, and enables users.
@@ -97,7 +97,7 @@ func TestEtcdSnapshotRestoresTheWholeState(t *testing.T) {
 			testcluster.Run(t, o.Options, func(t *testing.T, c *testcluster.Cluster) {
 				h := c.With(paxos.ClientRole)[0]
 				fillThroughAllAPIs(t, h)
-				c.Sleep(time.Second) // for all learners
+				c.Sleep(time.Second) // until all learners have applied it
 				if o.alone {
 					for _, other := range c.Except(h, c.With(paxos.LearnerRole)[0]) {
 						other.PowerOff()
@@ -133,7 +133,7 @@ func TestEtcdSnapshotRestoresTheWholeState(t *testing.T) {
 	}
 }
 
-// An empty file would replace the last good snapshot of a backup job.
+// The snapshot must fail, because an empty file would replace the last good snapshot of a backup job.
 func TestEtcdSnapshotIsRefusedByASurvivorWithoutAState(t *testing.T) {
 	testcluster.Run(t, testcluster.Options{Machines: 3}, func(t *testing.T, c *testcluster.Cluster) {
 		h := c.Hosts[0]
@@ -182,13 +182,13 @@ func TestRestoreKeepsRevisionsShortUnlessTheyWereLong(t *testing.T) {
 		testutil.Must(t, err)
 		testutil.Must(t, watch.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
 			CreateRequest: &pb.WatchCreateRequest{Key: []byte("k"), StartRevision: 1_790_000_000_000_000}}}))
-		var told *pb.WatchResponse
-		for !told.GetCanceled() {
-			told, err = watch.Recv()
+		var response *pb.WatchResponse
+		for !response.GetCanceled() {
+			response, err = watch.Recv()
 			testutil.Must(t, err)
 		}
-		if told.CompactRevision != int64(first) {
-			t.Errorf("a watcher from a lost cluster with long revisions is told %v", told)
+		if response.CompactRevision != int64(first) {
+			t.Errorf("a watcher from a lost cluster with long revisions gets %v", response)
 		}
 	})
 }

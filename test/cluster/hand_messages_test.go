@@ -19,20 +19,20 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// student sends messages by hand to a cluster whose nodes it also restarts.
-type student struct {
+// manualProposer plays a person who sends Paxos messages by hand. It also restarts nodes.
+type manualProposer struct {
 	*harness.Student
 	*driver
-	dice *rand.Rand
+	rng *rand.Rand
 }
 
-// asStudent runs a test on ten nodes and on three machines.
-func asStudent(t *testing.T, seed uint64, test func(*testing.T, *student)) {
+// runManualProposer runs a test on ten nodes and on three machines.
+func runManualProposer(t *testing.T, seed uint64, test func(*testing.T, *manualProposer)) {
 	t.Parallel()
 	for name, o := range map[string]testcluster.Options{"ten nodes": {}, "three machines": {Machines: 3}} {
 		t.Run(name, func(t *testing.T) {
-			drive(t, o, func(t *testing.T, c *driver) {
-				s := &student{c.NewStudent(), c, rand.New(rand.NewPCG(seed, 0))}
+			runWithDriver(t, o, func(t *testing.T, c *driver) {
+				s := &manualProposer{c.NewStudent(), c, rand.New(rand.NewPCG(seed, 0))}
 				test(t, s)
 				s.CheckAll(func() (int, string) { return c.ctl("audit") })
 			})
@@ -40,20 +40,20 @@ func asStudent(t *testing.T, seed uint64, test func(*testing.T, *student)) {
 	}
 }
 
-// valueThatSends returns a value that appends text to the log of values.
-func valueThatSends(session paxos.SessionID, admitted paxos.Slot, text string) paxos.Value {
+// appendValue returns a value that appends text to the log of values.
+func appendValue(session paxos.SessionID, admitted paxos.Slot, text string) paxos.Value {
 	return paxos.Value{Commands: []paxos.Command{
 		{Session: session, Sequence: 1, Admitted: admitted, Body: kv.Encode(kv.Open{})},
 		{Session: session, Sequence: 2, Admitted: admitted, Body: kv.Append(text)}}}
 }
 
-// round runs both phases correctly at a quorum, and returns the value chosen in slot. It proposes wish if Paxos allows
-// that. A real proposer may preempt it, so it retries until it succeeds.
-func (s *student) round(quorum []paxos.NodeID, slot paxos.Slot, wish paxos.Value) (chosen paxos.Value) {
+// runRound runs both phases correctly at a quorum, and returns the value chosen in slot. It proposes preferred if Paxos
+// allows that. A real proposer may preempt it, so it retries until it succeeds.
+func (s *manualProposer) runRound(quorum []paxos.NodeID, slot paxos.Slot, preferred paxos.Value) (chosen paxos.Value) {
 	var refusal []byte
 	err := harness.Until(s.t.Context(), harness.Patience, "a round by hand succeeds", func() bool {
 		promise, _ := s.Look()
-		b, best := harness.Above(promise), paxos.Entry{Value: wish}
+		b, best := harness.Above(promise), paxos.Entry{Value: preferred}
 		for _, id := range quorum {
 			m, ok := harness.Ask[paxos.Promise](s.Student, id, paxos.Prepare{Ballot: b, First: slot})
 			if !ok {
@@ -76,8 +76,9 @@ func (s *student) round(quorum []paxos.NodeID, slot paxos.Slot, wish paxos.Value
 	return chosen
 }
 
-// refuses sends a message until it is refused with this rule. A proposer may interfere, and cause another refusal.
-func (s *student) refuses(rule string, to paxos.NodeID, message func() paxos.Message) {
+// wantRefusal sends a message until it is refused for breaking the named rule. It retries because a real proposer may
+// interfere, and cause another refusal.
+func (s *manualProposer) wantRefusal(rule string, to paxos.NodeID, message func() paxos.Message) {
 	s.t.Helper()
 	s.Await(harness.Patience, "a refusal with the rule "+rule, func() bool {
 		status, body := s.Tell(to, message(), false)
@@ -88,7 +89,7 @@ func (s *student) refuses(rule string, to paxos.NodeID, message func() paxos.Mes
 	})
 }
 
-func (s *student) restart(id paxos.NodeID, meanwhile func()) {
+func (s *manualProposer) restart(id paxos.NodeID, meanwhile func()) {
 	s.kill(id)
 	meanwhile()
 	s.start(id)
@@ -96,17 +97,17 @@ func (s *student) restart(id paxos.NodeID, meanwhile func()) {
 }
 
 func TestHandMessagesThatBreakARuleAreRefused(t *testing.T) {
-	asStudent(t, 1, func(t *testing.T, s *student) {
+	runManualProposer(t, 1, func(t *testing.T, s *manualProposer) {
 		late := s.Acceptors[2]
 		s.restart(late, s.Write)
-		chosen := s.LastSlot // late has missed it, unless a new leader has proposed it again
+		chosen := s.LastSlot // late has missed this slot, unless a new leader has proposed it again
 		noOp := paxos.Value{}
 		for _, id := range s.Acceptors {
-			s.refuses("prepare-first", id, func() paxos.Message {
+			s.wantRefusal("prepare-first", id, func() paxos.Message {
 				return harness.Proposal(paxos.Ballot{Number: 1000, Proposer: "me", Start: 1}, chosen, noOp)
 			})
 		}
-		s.refuses("value-rule", late, func() paxos.Message {
+		s.wantRefusal("value-rule", late, func() paxos.Message {
 			promise, _ := s.Look()
 			for _, id := range s.Acceptors {
 				s.Tell(id, paxos.Prepare{Ballot: harness.Above(promise), First: chosen}, false)
@@ -114,11 +115,11 @@ func TestHandMessagesThatBreakARuleAreRefused(t *testing.T) {
 			return harness.Proposal(harness.Above(promise), chosen, noOp)
 		})
 		s.Write()
-		s.refuses("own-ballot", late, func() paxos.Message {
+		s.wantRefusal("own-ballot", late, func() paxos.Message {
 			promise, unused := s.Look()
 			return harness.Proposal(promise, unused, noOp)
 		})
-		s.refuses("true-vote", s.IDs(paxos.LearnerRole)[0], func() paxos.Message {
+		s.wantRefusal("true-vote", s.IDs(paxos.LearnerRole)[0], func() paxos.Message {
 			m, _ := harness.Ask[paxos.Surveyed](s.Student, late, paxos.Survey{})
 			return paxos.Learn{Store: m.Store, Life: m.Life,
 				Votes: []paxos.Vote{{Slot: chosen, Ballot: m.Promise, Digest: noOp.Digest(), Value: &noOp}}}
@@ -129,24 +130,25 @@ func TestHandMessagesThatBreakARuleAreRefused(t *testing.T) {
 		var blue paxos.Value
 		s.Await(harness.Patience, "blue is chosen", func() bool {
 			_, slot = s.Look()
-			blue = valueThatSends(7, slot, "blue")
-			return s.round(s.Acceptors[:2], slot, blue).Digest() == blue.Digest()
+			blue = appendValue(7, slot, "blue")
+			return s.runRound(s.Acceptors[:2], slot, blue).Digest() == blue.Digest()
 		})
-		if got := s.round(s.Acceptors[1:], slot, valueThatSends(8, slot, "red")); got.Digest() != blue.Digest() {
+		if got := s.runRound(s.Acceptors[1:], slot, appendValue(8, slot, "red")); got.Digest() != blue.Digest() {
 			t.Errorf("the second proposer chose %+v", got)
 		}
 		s.AwaitAnswer(s.IDs(paxos.ClientRole)[0], "/read", http.StatusOK, `"value":"blue"`)
 	})
 }
 
-// The first slots of a log hold the learners' own commands, which a person must not invent, but has to adopt.
+// The first slots of a log hold the learners' own commands. A manual proposer may not invent such commands, but must be
+// able to adopt them.
 func TestHandMessagesAdoptEverySlotOfALog(t *testing.T) {
-	asStudent(t, 1, func(t *testing.T, s *student) {
+	runManualProposer(t, 1, func(t *testing.T, s *manualProposer) {
 		_, unused := s.Look()
 		ofLearner := func(c paxos.Command) bool { return c.Session == 0 }
 		var adopted []paxos.Command
 		for slot := paxos.Slot(1); slot < unused; slot++ {
-			adopted = append(adopted, s.round(s.Acceptors, slot, paxos.Value{}).Commands...)
+			adopted = append(adopted, s.runRound(s.Acceptors, slot, paxos.Value{}).Commands...)
 		}
 		if !slices.ContainsFunc(adopted, ofLearner) {
 			t.Errorf("no command of a learner was adopted: %+v", adopted)
@@ -163,33 +165,34 @@ func TestHandMessagesAtRandomLoseNoWrite(t *testing.T) {
 	if given, err := strconv.ParseUint(os.Getenv("PAXOS_TEST_SEED"), 10, 64); err == nil {
 		seed = given
 	}
-	asStudent(t, seed, func(t *testing.T, s *student) {
+	runManualProposer(t, seed, func(t *testing.T, s *manualProposer) {
 		t.Logf("seed %d", seed)
 		for step := 0; step < steps && !t.Failed(); step++ {
 			switch step % 10 {
 			case 3:
-				s.restart(pick(s.dice, s.IDs("")...), s.playAtRandom)
+				s.restart(pick(s.rng, s.IDs("")...), s.sendRandomMessages)
 			case 6: // an acceptor misses a slot
-				s.restart(pick(s.dice, s.Acceptors...), s.Write)
+				s.restart(pick(s.rng, s.Acceptors...), s.Write)
 			case 8:
 				s.Write()
-				s.restart(s.leader(), s.playAtRandom)
+				s.restart(s.leader(), s.sendRandomMessages)
 			case 0, 4:
 				s.Write()
 			}
-			s.playAtRandom()
+			s.sendRandomMessages()
 		}
 		_, unused := s.Look()
-		s.round(s.Acceptors[:2], unused, paxos.Value{})
+		s.runRound(s.Acceptors[:2], unused, paxos.Value{})
 		t.Logf("%d writes; answers: %v", len(s.Written), s.Answers)
 	})
 }
 
-func pick[T any](dice *rand.Rand, from ...T) T { return from[dice.IntN(len(from))] }
+func pick[T any](rng *rand.Rand, from ...T) T { return from[rng.IntN(len(from))] }
 
-// playAtRandom prepares one ballot at some acceptors, and then sends Accepts and votes under it, all at once.
-func (s *student) playAtRandom() {
-	d := s.dice
+// sendRandomMessages prepares one ballot at some acceptors, and then concurrently sends Accepts and forged votes under
+// it.
+func (s *manualProposer) sendRandomMessages() {
+	d := s.rng
 	promise, unused := s.Look()
 	next, huge := promise, harness.Above(promise)
 	next.Number, huge.Number = promise.Number+1, promise.Number+pick[paxos.Number](d, 1000, 1<<32, 1<<63)
@@ -197,8 +200,8 @@ func (s *student) playAtRandom() {
 	b := pick(d, higher, higher, higher, higher, promise, next, huge, harness.Above(paxos.Ballot{}))
 	slot := pick(d, unused, unused, unused+3, unused-1, unused-1, 1+paxos.Slot(d.Uint64N(uint64(max(unused, 1)))),
 		unused+1<<19)
-	values := []paxos.Value{{}, {}, valueThatSends(paxos.SessionID(1+d.Uint32N(1000)), unused, "red"),
-		s.oddValue(unused)}
+	values := []paxos.Value{{}, {}, appendValue(paxos.SessionID(1+d.Uint32N(1000)), unused, "red"),
+		s.invalidValue(unused)}
 	for _, id := range s.Acceptors {
 		if d.IntN(5) > 0 {
 			m, _ := harness.Ask[paxos.Promise](s.Student, id, paxos.Prepare{Ballot: b, First: slot})
@@ -224,10 +227,10 @@ func (s *student) playAtRandom() {
 	}
 }
 
-// oddValue returns a value that no node would propose.
-func (s *student) oddValue(admitted paxos.Slot) paxos.Value {
-	v := valueThatSends(9, admitted, "odd")
-	switch c := &v.Commands[1]; s.dice.IntN(6) {
+// invalidValue returns a value that no node would propose.
+func (s *manualProposer) invalidValue(admitted paxos.Slot) paxos.Value {
+	v := appendValue(9, admitted, "odd")
+	switch c := &v.Commands[1]; s.rng.IntN(6) {
 	case 0:
 		v.Time = 1 << 62
 	case 1:
@@ -238,14 +241,14 @@ func (s *student) oddValue(admitted paxos.Slot) paxos.Value {
 		c.Client = paxos.Keeper
 	case 4:
 		c.Body = kv.Encode(kv.Raise{Version: paxos.Reads})
-	case 5: // the name of a client service's next command
+	case 5: // reuse the session and sequence number of a client service's next command
 		var h struct {
 			State struct {
 				Session paxos.SessionID `json:"session"`
 				Last    paxos.Sequence  `json:"last_sequence"`
 			}
 		}
-		s.Get(pick(s.dice, s.IDs(paxos.ClientRole)...), "/health", &h)
+		s.Get(pick(s.rng, s.IDs(paxos.ClientRole)...), "/health", &h)
 		c.Session, c.Sequence = h.State.Session, h.State.Last+1
 	}
 	return v

@@ -19,12 +19,13 @@ import (
 )
 
 const (
-	hintKeys  = 20
-	hintLimit = 2 * time.Minute
+	hintKeys    = 20
+	hintTimeout = 2 * time.Minute
 )
 
-// mend runs a scenario on a cluster with some keys. Afterwards the cluster must serve, and still have those keys.
-func mend(t *testing.T, o testcluster.Options, scenario func(c *driver)) {
+// runHintScenario runs a scenario on a cluster with some keys. Afterwards the cluster must serve, and still have those
+// keys.
+func runHintScenario(t *testing.T, o testcluster.Options, scenario func(c *driver)) {
 	o.Flags = append(o.Flags, "--heal-after=2s")
 	t.Parallel()
 	testcluster.Run(t, o, func(t *testing.T, cluster *testcluster.Cluster) {
@@ -38,24 +39,27 @@ func mend(t *testing.T, o testcluster.Options, scenario func(c *driver)) {
 	})
 }
 
-// plain describes the given number of machines, or ten nodes for 0, without TLS.
-func plain(machines int, flags ...string) testcluster.Options {
+// plainMachines returns the options of the given number of machines, without TLS. 0 means ten separate nodes.
+func plainMachines(machines int, flags ...string) testcluster.Options {
 	return testcluster.Options{Machines: machines, Flags: flags}
 }
+
+// plainNodes returns the options of ten separate nodes, without TLS.
+func plainNodes(flags ...string) testcluster.Options { return plainMachines(0, flags...) }
 
 func (c *driver) putHintKeys() {
 	c.awaitServing()
 	for i := range hintKeys {
-		c.must(c.service().Put(numberedKey(i), numberedValue(i)).Err())
+		c.must(c.firstClientService().Put(numberedKey(i), numberedValue(i)).Err())
 	}
-	c.cluster.Sleep(time.Second) // all nodes have them
+	c.cluster.Sleep(time.Second) // until all nodes have the keys
 }
 
-func (c *driver) service() *testcluster.Host { return c.cluster.With(paxos.ClientRole)[0] }
+func (c *driver) firstClientService() *testcluster.Host { return c.cluster.With(paxos.ClientRole)[0] }
 
 func (c *driver) awaitServing() {
 	c.t.Helper()
-	c.awaitText("a write", "200", func() string { return fmt.Sprint(c.service().Put("probe", "v").Status) })
+	c.awaitText("a write", "200", func() string { return fmt.Sprint(c.firstClientService().Put("probe", "v").Status) })
 	for _, h := range c.cluster.Hosts {
 		c.awaitText(h.Name+"'s readiness", "<nil>", func() string { return fmt.Sprint(h.Ready()) })
 	}
@@ -64,7 +68,7 @@ func (c *driver) awaitServing() {
 
 func (c *driver) awaitText(source, part string, read func() string) {
 	c.t.Helper()
-	c.cluster.Within(hintLimit, source, func() error {
+	c.cluster.Within(hintTimeout, source, func() error {
 		if got := read(); !strings.Contains(strings.Join(strings.Fields(got), " "), part) {
 			c.cluster.Sleep(time.Second)
 			return fmt.Errorf("want %q, got:\n%s", part, got[max(0, len(got)-3000):])
@@ -73,25 +77,25 @@ func (c *driver) awaitText(source, part string, read func() string) {
 	})
 }
 
-// ctlHint repeats a command until it prints a hint.
-func (c *driver) ctlHint(line, part string) {
+// awaitCtlHint repeats a command until it prints a hint.
+func (c *driver) awaitCtlHint(line, part string) {
 	c.t.Helper()
 	c.awaitText("paxosctl "+line, part, func() string { _, out := c.ctl(line); return out })
 }
 
-// httpHint repeats a request until the answer has a hint.
-func (c *driver) httpHint(id paxos.NodeID, line, part string) {
+// awaitHTTPHint repeats a request until the answer has a hint.
+func (c *driver) awaitHTTPHint(id paxos.NodeID, line, part string) {
 	c.t.Helper()
 	c.awaitText(line, part, func() string { return c.host(id).Do(roleInName(id), line, "v").Body })
 }
 
-func (c *driver) logHint(id paxos.NodeID, part string) {
+func (c *driver) awaitLogHint(id paxos.NodeID, part string) {
 	c.t.Helper()
 	c.awaitText(string(id)+"'s log", part, c.host(id).Log)
 }
 
-// exitHint starts a host, whose process must end with a hint.
-func (c *driver) exitHint(id paxos.NodeID, part string) {
+// wantExitHint starts a host, whose process must end with a hint.
+func (c *driver) wantExitHint(id paxos.NodeID, part string) {
 	c.t.Helper()
 	c.start(id)
 	if err := c.host(id).Wait(); !strings.Contains(fmt.Sprint(err), part) {
@@ -111,8 +115,8 @@ func (c *driver) restart(flags string, ids ...paxos.NodeID) {
 	}
 }
 
-// renew starts these hosts, or else all hosts, with new data directories.
-func (c *driver) renew(ids ...paxos.NodeID) {
+// restartWiped starts these hosts, or else all hosts, with new data directories.
+func (c *driver) restartWiped(ids ...paxos.NodeID) {
 	c.kill(ids...)
 	for _, h := range c.hosts(ids...) {
 		h.Wipe()
@@ -127,18 +131,18 @@ func (c *driver) backUp(flags string) (file string) {
 }
 
 func TestHintsOnProposers(t *testing.T) {
-	mend(t, plain(0), func(c *driver) {
+	runHintScenario(t, plainNodes(), func(c *driver) {
 		for _, h := range c.cluster.With(paxos.ProposerRole) {
 			c.must(h.Do(h.Role, "POST /hold?for=30m", "").Err())
 		}
-		c.httpHint("proposer1", "POST /hold?for=long", "DELETE /hold ends a hold")
-		c.ctlHint("explain", "DELETE /hold at")
+		c.awaitHTTPHint("proposer1", "POST /hold?for=long", "DELETE /hold ends a hold")
+		c.awaitCtlHint("explain", "DELETE /hold at")
 		for _, h := range c.cluster.With(paxos.ProposerRole) {
 			c.must(h.Do(h.Role, "DELETE /hold", "").Err())
 		}
 
 		c.awaitCtl("member remove proposer1 proposer2", exit.OK, "")
-		c.ctlHint("member remove proposer3", "or restart a retired one")
+		c.awaitCtlHint("member remove proposer3", "or restart a retired one")
 		c.restart("", "proposer1")
 		c.awaitCtl("member remove proposer3", exit.OK, "")
 		c.remove("proposer2", "proposer3")
@@ -146,39 +150,40 @@ func TestHintsOnProposers(t *testing.T) {
 }
 
 func TestHintsOnMembers(t *testing.T) {
-	mend(t, plain(0), func(c *driver) {
-		c.ctlHint("member remove client2", "which keeps nothing: stop it")
+	runHintScenario(t, plainNodes(), func(c *driver) {
+		c.awaitCtlHint("member remove client2", "which keeps nothing: stop it")
 		c.remove("client2")
 
-		c.ctlHint("explain --can-stop acceptor1,acceptor2", "stop one at a time")
+		c.awaitCtlHint("explain --can-stop acceptor1,acceptor2", "stop one at a time")
 		for _, id := range []paxos.NodeID{"acceptor1", "acceptor2"} {
 			c.awaitCtl("explain --can-stop "+string(id), exit.OK, "")
 			c.stop(id)
-			c.awaitText("a write", "200", func() string { return fmt.Sprint(c.service().Put("probe", "v").Status) })
+			c.awaitText("a write", "200",
+				func() string { return fmt.Sprint(c.firstClientService().Put("probe", "v").Status) })
 			c.start(id)
 		}
 
-		c.ctlHint("member add acceptor4", "start it with a new data directory, and with the address")
+		c.awaitCtlHint("member add acceptor4", "start it with a new data directory, and with the address")
 		c.add("acceptor4")
 		c.kill("learner2")
 		c.cluster.Sleep(time.Minute)
-		c.ctlHint("member add acceptor4", "start or replace them first")
+		c.awaitCtlHint("member add acceptor4", "start or replace them first")
 		c.start("learner2")
 		c.awaitCtl("member add acceptor4", exit.OK, "")
 
-		c.do("member remove acceptor3")
-		c.ctlHint("member add acceptor3", "its disk has left for good")
-		c.renew("acceptor3")
+		c.mustCtl("member remove acceptor3")
+		c.awaitCtlHint("member add acceptor3", "its disk has left for good")
+		c.restartWiped("acceptor3")
 		c.awaitCtl("member add acceptor3", exit.OK, "")
 	})
 }
 
 func TestHintsOnListsBeforeInit(t *testing.T) {
-	mend(t, testcluster.Options{Stopped: true}, func(c *driver) {
+	runHintScenario(t, testcluster.Options{Stopped: true}, func(c *driver) {
 		c.host("acceptor3").Flags = []string{"--acceptors=acceptor2,acceptor3"}
 		c.start()
-		c.ctlHint("explain", "start all nodes with the same list of acceptors")
-		c.ctlHint("init --timeout 5s", "or all single nodes with the same --acceptors")
+		c.awaitCtlHint("explain", "start all nodes with the same list of acceptors")
+		c.awaitCtlHint("init --timeout 5s", "or all single nodes with the same --acceptors")
 		c.restart("--acceptors=acceptor1,acceptor2,acceptor3")
 		c.awaitCtl("init", exit.OK, "")
 		c.putHintKeys()
@@ -186,12 +191,13 @@ func TestHintsOnListsBeforeInit(t *testing.T) {
 }
 
 func TestHintOnAMachineInTheDirectoryOfASingleNode(t *testing.T) {
-	mend(t, plain(0), func(c *driver) {
+	runHintScenario(t, plainNodes(), func(c *driver) {
 		m := c.cluster.AddHost("m1", "")
-		m.Flags = []string{"--machines=m1=" + m.HostName(), "--join=" + c.service().Address(testcluster.GossipPort),
+		m.Flags = []string{"--machines=m1=" + m.HostName(),
+			"--join=" + c.firstClientService().Address(testcluster.GossipPort),
 			"--acceptors=acceptor1,acceptor2,acceptor3", "--learners=learner1,learner2"}
 		m.Disk = c.host("learner1").CopyDisk()
-		c.exitHint("m1", "give the machine a new directory")
+		c.wantExitHint("m1", "give the machine a new directory")
 		m.Wipe()
 		c.start("m1")
 		c.awaitCtl("member add m1", exit.OK, "")
@@ -199,7 +205,7 @@ func TestHintOnAMachineInTheDirectoryOfASingleNode(t *testing.T) {
 }
 
 func TestHintOnTheTLSRequirementOfAPlainCluster(t *testing.T) {
-	mend(t, plain(3), func(c *driver) {
+	runHintScenario(t, plainMachines(3), func(c *driver) {
 		m1 := c.host("m1")
 		rule := m1.Dir(paxos.AcceptorRole) + "/tls-required"
 		c.stop("m1")
@@ -208,19 +214,19 @@ func TestHintOnTheTLSRequirementOfAPlainCluster(t *testing.T) {
 		_, err = f.WriteAt([]byte("all 0\n"), 0)
 		c.must(err)
 		c.must(f.Close())
-		c.exitHint("m1", "If the other nodes run without TLS, delete that file")
+		c.wantExitHint("m1", "If the other nodes run without TLS, delete that file")
 		c.must(m1.Disk.Remove(rule))
 		c.start("m1")
 	})
 }
 
 func TestHintsOnMemory(t *testing.T) {
-	mend(t, testcluster.Options{Machines: 1, Memory: 32 << 20}, func(c *driver) {
-		c.roomy().fill(130)
-		m1 := c.service()
+	runHintScenario(t, testcluster.Options{Machines: 1, Memory: 32 << 20}, func(c *driver) {
+		c.space().putLargeValues(130)
+		m1 := c.firstClientService()
 		c.must(m1.Consul("GET /v1/kv/large/?recurse", "").Want(http.StatusRequestEntityTooLarge, ""))
-		c.ctlHint("explain", "give the nodes more memory")
-		c.logHint("m1", "Give the nodes more memory")
+		c.awaitCtlHint("explain", "give the nodes more memory")
+		c.awaitLogHint("m1", "Give the nodes more memory")
 		m1.Limits.Memory = 512 << 20
 		c.restart("")
 		c.cluster.Await("the read", func() error { return m1.Consul("GET /v1/kv/large/?recurse", "").Err() })
@@ -228,8 +234,8 @@ func TestHintsOnMemory(t *testing.T) {
 }
 
 func TestHintsOnConnections(t *testing.T) {
-	mend(t, testcluster.Options{Machines: 1}, func(c *driver) {
-		m1 := c.service()
+	runHintScenario(t, testcluster.Options{Machines: 1}, func(c *driver) {
+		m1 := c.firstClientService()
 		m1.Limits.Files = 400
 		c.restart("")
 		var leaked []*http.Response
@@ -242,8 +248,8 @@ func TestHintsOnConnections(t *testing.T) {
 				break
 			}
 		}
-		c.httpHint("m1-client", "PUT /kv/k", "raise this node's memory or ulimit -n")
-		c.ctlHint("explain", "make the heaviest caller close some")
+		c.awaitHTTPHint("m1-client", "PUT /kv/k", "raise this node's memory or ulimit -n")
+		c.awaitCtlHint("explain", "make the heaviest caller close some")
 		for _, r := range leaked {
 			c.must(r.Body.Close())
 		}
@@ -252,10 +258,10 @@ func TestHintsOnConnections(t *testing.T) {
 }
 
 func TestHintOnANodeThatAloneNeedsCertificates(t *testing.T) {
-	mend(t, testcluster.Options{Machines: 3, TLS: true, Flags: []string{"--dns-listen="}}, func(c *driver) {
+	runHintScenario(t, testcluster.Options{Machines: 3, TLS: true, Flags: []string{"--dns-listen="}}, func(c *driver) {
 		c.cluster.Isolate(c.host("m1"))
 		c.restart("--tls-require=certificates", "m1")
-		c.ctlHint("explain --endpoints "+c.host("m2").URL(testcluster.Port(paxos.ClientRole)),
+		c.awaitCtlHint("explain --endpoints "+c.host("m2").URL(testcluster.Port(paxos.ClientRole)),
 			"start all nodes with --tls-require certificates")
 		c.restart("--tls-require=certificates")
 		c.cluster.Heal()
@@ -267,10 +273,10 @@ func TestHintOfRecoverForReplicas(t *testing.T) {
 	runHistory(t, 3, true, func(r *historyRun) {
 		c := newDriver(r.t, r.Cluster)
 		r.mustWrite(c.host("m1"), hintKeys)
-		c.renew("m2", "m3")
-		c.ctlHint("recover", "start all replicas with new directories, and run paxosctl restore")
+		c.restartWiped("m2", "m3")
+		c.awaitCtlHint("recover", "start all replicas with new directories, and run paxosctl restore")
 		backup := c.backUp("--stale")
-		c.renew()
+		c.restartWiped()
 		c.awaitCtl("restore "+backup, exit.OK, "")
 		r.mustWrite(c.host("m2"), 1)
 		r.awaitServing(3)
@@ -278,18 +284,18 @@ func TestHintOfRecoverForReplicas(t *testing.T) {
 }
 
 func TestHintOnARootWithoutAPassword(t *testing.T) {
-	mend(t, plain(1), func(c *driver) {
-		c.do("user add root --no-password")
-		c.do("user grant-role root root")
-		c.ctlHint("auth enable", "first give root a password")
+	runHintScenario(t, plainMachines(1), func(c *driver) {
+		c.mustCtl("user add root --no-password")
+		c.mustCtl("user grant-role root root")
+		c.awaitCtlHint("auth enable", "first give root a password")
 		password := filepath.Join(c.t.TempDir(), "password")
 		c.must(os.WriteFile(password, []byte("secret"), 0o600))
-		c.do("user passwd root --new-password-file " + password)
-		c.do("auth enable")
-		c.do("auth disable --user root --password-file " + password)
+		c.mustCtl("user passwd root --new-password-file " + password)
+		c.mustCtl("auth enable")
+		c.mustCtl("auth disable --user root --password-file " + password)
 	})
 }
 
-func (c *driver) roomy() roomyCluster {
-	return roomyCluster{c.cluster, c.t, c.service(), c.cluster.With(paxos.LearnerRole)[0]}
+func (c *driver) space() spaceCluster {
+	return spaceCluster{c.cluster, c.t, c.firstClientService(), c.cluster.With(paxos.LearnerRole)[0]}
 }

@@ -22,7 +22,7 @@ import (
 
 var scenariosFlag = flag.Uint64("scenarios", 0, "how many scenarios a search plays, from PAXOS_SEED on")
 
-// scenarios returns how many scenarios a search plays: -scenarios, or else the count of its form.
+// scenarios returns how many scenarios a search runs: the flag -scenarios, or else short or long, by PAXOS_LONG.
 func scenarios(short, long uint64) uint64 { return cmp.Or(*scenariosFlag, testutil.Size(short, long)) }
 
 // TestHistorySearch mixes cuts, kills and old copies of any set of disks. Learners never serve different histories.
@@ -31,17 +31,17 @@ func scenarios(short, long uint64) uint64 { return cmp.Or(*scenariosFlag, testut
 func TestHistorySearch(t *testing.T) {
 	searchHistories(t, func(s *historySearch, seed uint64) {
 		if seed%4 == 0 {
-			s.play(nil)
+			s.run(nil)
 		} else {
-			s.play(s.putBack)
+			s.run(s.putBack)
 		}
 	})
 }
 
-// TestHistorySearchWithAKnownCopy rolls back one disk whose later life the other acceptors have seen, and restarts all
-// nodes. No learner stops, and no write is lost.
+// TestHistorySearchWithAKnownCopy rolls back one disk after the other acceptors have seen its newer state, and restarts
+// all nodes. No learner stops, and no write is lost.
 func TestHistorySearchWithAKnownCopy(t *testing.T) {
-	searchHistories(t, func(s *historySearch, _ uint64) { s.play(sync.OnceFunc(s.putBackKnownCopy)) })
+	searchHistories(t, func(s *historySearch, _ uint64) { s.run(sync.OnceFunc(s.putBackKnownCopy)) })
 }
 
 func searchHistories(t *testing.T, play func(s *historySearch, seed uint64)) {
@@ -49,10 +49,10 @@ func searchHistories(t *testing.T, play func(s *historySearch, seed uint64)) {
 	for seed := first; seed < first+scenarios(2, 12); seed++ {
 		t.Run(fmt.Sprint("PAXOS_SEED=", seed), func(t *testing.T) {
 			t.Parallel()
-			dice := rand.New(rand.NewPCG(seed, 0))
-			machines := []int{0, 0, 3, 3, 3, 5}[dice.IntN(6)]
+			rng := rand.New(rand.NewPCG(seed, 0))
+			machines := []int{0, 0, 3, 3, 3, 5}[rng.IntN(6)]
 			runHistory(t, machines, false, func(r *historyRun) {
-				play(&historySearch{historyRun: r, dice: dice, copies: map[*testcluster.Host][]*memfs.Disk{},
+				play(&historySearch{historyRun: r, rng: rng, copies: map[*testcluster.Host][]*memfs.Disk{},
 					down: map[*testcluster.Host]bool{}}, seed)
 			})
 		})
@@ -61,57 +61,58 @@ func searchHistories(t *testing.T, play func(s *historySearch, seed uint64)) {
 
 type historySearch struct {
 	*historyRun
-	dice   *rand.Rand
-	copies map[*testcluster.Host][]*memfs.Disk
-	down   map[*testcluster.Host]bool
-	forgot bool // an acceptor's disk was put back
+	rng                *rand.Rand
+	copies             map[*testcluster.Host][]*memfs.Disk
+	down               map[*testcluster.Host]bool
+	acceptorRolledBack bool // an acceptor's disk was replaced by an old copy
 }
 
-// play plays a scenario. putBack, if not nil, puts old copies back.
-func (s *historySearch) play(putBack func()) {
+// run runs a scenario. restartWithDisk, if not nil, replaces disks with old copies.
+func (s *historySearch) run(putBack func()) {
 	withCopies := putBack != nil
 	for step := range 10 {
 		s.writeSome()
 		for _, h := range s.Hosts {
-			if s.dice.IntN(2) == 0 || step == 0 {
+			if s.rng.IntN(2) == 0 || step == 0 {
 				s.Logf("copy %d of %s", len(s.copies[h]), h)
 				s.copies[h] = append(s.copies[h], h.CopyDisk())
 			}
 		}
-		if withCopies && (step == 4 || step > 4 && s.dice.IntN(8) == 0) {
+		if withCopies && (step == 4 || step > 4 && s.rng.IntN(8) == 0) {
 			putBack()
 		} else {
 			s.injectFault()
 		}
-		s.Sleep(time.Duration(s.dice.IntN(1500)) * time.Millisecond)
-		s.compare()
+		s.Sleep(time.Duration(s.rng.IntN(1500)) * time.Millisecond)
+		s.compareHistories()
 	}
 	s.Heal()
 	s.start(s.Hosts)
 	s.Sleep(3 * time.Second)
 	s.writeSome()
-	if !withCopies { // old copies of all learners may lack what the acceptors have truncated
+	if !withCopies { // old copies of all learners may lack slots that the acceptors have truncated
 		s.mustWrite(s.With(paxos.ClientRole)[0], 1)
 		s.awaitServing(len(s.With(paxos.LearnerRole)))
 	}
-	serving, stopped := s.compare(), 0
+	serving, stopped := s.compareHistories(), 0
 	for _, h := range s.Hosts {
 		if _, has := s.savedKeys(h); has {
-			if stopped++; !s.forgot || h.Ready() == nil {
+			if stopped++; !s.acceptorRolledBack || h.Ready() == nil {
 				s.t.Errorf("the learner of %s has stopped; its readiness: %v", h, h.Ready())
 			}
 		}
 	}
 	for _, h := range s.Hosts {
-		s.end(h, (*testcluster.Host).Kill)
+		s.shutDown(h, (*testcluster.Host).Kill)
 	}
-	s.t.Logf("%d hosts, old acceptors: %v; %d serve, %d have stopped", len(s.Hosts), s.forgot, serving, stopped)
+	s.t.Logf("%d hosts, old acceptors: %v; %d serve, %d have stopped", len(s.Hosts), s.acceptorRolledBack, serving,
+		stopped)
 }
 
 // someHosts returns each host with a probability, in random order.
 func (s *historySearch) someHosts(probability float64) (hosts []*testcluster.Host) {
-	for _, i := range s.dice.Perm(len(s.Hosts)) {
-		if s.dice.Float64() < probability {
+	for _, i := range s.rng.Perm(len(s.Hosts)) {
+		if s.rng.Float64() < probability {
 			hosts = append(hosts, s.Hosts[i])
 		}
 	}
@@ -120,7 +121,7 @@ func (s *historySearch) someHosts(probability float64) (hosts []*testcluster.Hos
 
 func (s *historySearch) writeSome() {
 	clients := s.With(paxos.ClientRole)
-	at, n := s.dice.IntN(len(clients)), []int{1, 1, 3, 8, 40}[s.dice.IntN(5)]
+	at, n := s.rng.IntN(len(clients)), []int{1, 1, 3, 8, 40}[s.rng.IntN(5)]
 	for i := 0; i < len(clients) && !clients[at].Running(); i++ {
 		at = (at + 1) % len(clients)
 	}
@@ -133,18 +134,18 @@ func (s *historySearch) writeSome() {
 
 func (s *historySearch) injectFault() {
 	hosts := s.someHosts(1)
-	switch s.dice.IntN(8) {
+	switch s.rng.IntN(8) {
 	case 0:
 		s.Cut(hosts[0], hosts[1])
 	case 1:
-		s.Isolate(hosts[:1+s.dice.IntN(len(hosts)/2)]...)
+		s.Isolate(hosts[:1+s.rng.IntN(len(hosts)/2)]...)
 	case 2:
-		s.end(hosts[0], s.stop)
+		s.shutDown(hosts[0], s.stop)
 	case 3:
-		s.end(hosts[0], (*testcluster.Host).PowerOff)
+		s.shutDown(hosts[0], (*testcluster.Host).PowerOff)
 	case 4:
 		for _, h := range s.someHosts(0.6) {
-			s.end(h, (*testcluster.Host).Kill)
+			s.shutDown(h, (*testcluster.Host).Kill)
 		}
 		s.start(hosts)
 	default:
@@ -153,49 +154,50 @@ func (s *historySearch) injectFault() {
 	}
 }
 
-// putBack stops most hosts, because a node that keeps running refuses old disks, and then no second history begins.
+// restartWithDisk replaces random disks with old copies. It stops most hosts, because a node that keeps running refuses
+// old disks, and then no second history begins.
 func (s *historySearch) putBack() {
 	s.Heal()
 	acceptors := s.With(paxos.AcceptorRole)
-	late := acceptors[:0] // these keep their disks, and start when the others have gone on
-	if at := s.dice.IntN(len(acceptors)); s.dice.IntN(2) == 0 {
+	late := acceptors[:0] // these hosts keep their disks, and start only after the others have continued
+	if at := s.rng.IntN(len(acceptors)); s.rng.IntN(2) == 0 {
 		late = acceptors[at : at+1]
 	}
-	for _, h := range s.someHosts([]float64{1, 1, 0.8}[s.dice.IntN(3)]) {
-		s.end(h, []func(*testcluster.Host){(*testcluster.Host).Kill, s.stop}[s.dice.IntN(2)])
-		n := s.dice.IntN(len(s.copies[h]))
-		whole := s.dice.IntN(2) == 0 || len(late) > 0
+	for _, h := range s.someHosts([]float64{1, 1, 0.8}[s.rng.IntN(3)]) {
+		s.shutDown(h, []func(*testcluster.Host){(*testcluster.Host).Kill, s.stop}[s.rng.IntN(2)])
+		n := s.rng.IntN(len(s.copies[h]))
+		whole := s.rng.IntN(2) == 0 || len(late) > 0
 		for _, role := range []paxos.RoleName{paxos.AcceptorRole, paxos.LearnerRole} {
-			if h.Has(role) && !slices.Contains(late, h) && (whole || s.dice.IntN(2) == 0) {
+			if h.Has(role) && !slices.Contains(late, h) && (whole || s.rng.IntN(2) == 0) {
 				s.Logf("take copy %d", n)
 				h.PutBack(s.copies[h][n], role)
-				s.forgot = s.forgot || role == paxos.AcceptorRole
+				s.acceptorRolledBack = s.acceptorRolledBack || role == paxos.AcceptorRole
 			}
 		}
 	}
-	if s.forgot {
+	if s.acceptorRolledBack {
 		s.acknowledged = nil
 	}
-	if s.dice.IntN(3) > 0 {
+	if s.rng.IntN(3) > 0 {
 		for _, h := range slices.DeleteFunc(slices.Clone(acceptors), (*testcluster.Host).Running) {
-			forgetLives(h)
+			removeLivesFile(h)
 		}
 	}
 	s.start(slices.DeleteFunc(s.someHosts(1), func(h *testcluster.Host) bool { return slices.Contains(late, h) }))
 }
 
-// putBackKnownCopy lets a bare quorum choose a write, puts back the disk of one of these acceptors, and starts it with
-// those that have missed the write.
+// putBackKnownCopy lets a minimal quorum choose a write, and rolls back the disk of one of these acceptors. It then
+// starts that acceptor together with the acceptors that missed the write.
 func (s *historySearch) putBackKnownCopy() {
 	acceptors := slices.DeleteFunc(s.someHosts(1), func(h *testcluster.Host) bool { return !h.Has(paxos.AcceptorRole) })
 	victim, missing, witnesses := acceptors[0], acceptors[1:len(acceptors)/2+1], acceptors[len(acceptors)/2+1:]
 	s.Heal()
-	s.end(victim, (*testcluster.Host).Kill)
+	s.shutDown(victim, (*testcluster.Host).Kill)
 	copied := victim.CopyDisk()
 	s.start(s.Hosts)
 	s.Sleep(10 * time.Second)
 	for _, h := range missing {
-		s.end(h, []func(*testcluster.Host){(*testcluster.Host).PowerOff, s.stop}[s.dice.IntN(2)])
+		s.shutDown(h, []func(*testcluster.Host){(*testcluster.Host).PowerOff, s.stop}[s.rng.IntN(2)])
 	}
 	at := s.With(paxos.ClientRole)[0]
 	if victim.Has(paxos.ClientRole) {
@@ -203,7 +205,7 @@ func (s *historySearch) putBackKnownCopy() {
 	}
 	s.mustWrite(at, 1)
 	for _, h := range s.Hosts {
-		s.end(h, (*testcluster.Host).Kill)
+		s.shutDown(h, (*testcluster.Host).Kill)
 	}
 	victim.PutBack(copied)
 	s.start(slices.DeleteFunc(s.someHosts(1), func(h *testcluster.Host) bool { return slices.Contains(witnesses, h) }))
@@ -213,41 +215,41 @@ func (s *historySearch) putBackKnownCopy() {
 func (s *historySearch) start(hosts []*testcluster.Host) {
 	for _, h := range hosts {
 		if !h.Running() {
-			s.collect(h)
+			s.collectExit(h)
 			h.Start()
 			delete(s.down, h)
 		}
 	}
 }
 
-func (s *historySearch) end(h *testcluster.Host, how func(*testcluster.Host)) {
+func (s *historySearch) shutDown(h *testcluster.Host, how func(*testcluster.Host)) {
 	if synctest.Wait(); h.Running() {
 		how(h)
 		s.down[h] = true
 	}
-	s.collect(h)
+	s.collectExit(h)
 }
 
-// collect records the error of a process that has exited on its own.
-func (s *historySearch) collect(h *testcluster.Host) {
+// collectExit records the error of a process that has exited on its own.
+func (s *historySearch) collectExit(h *testcluster.Host) {
 	if s.down[h] {
 		return
 	}
 	s.down[h] = true
-	s.excuse(h, h.Wait())
+	s.checkExit(h, h.Wait())
 }
 
-// stop is Host.Stop for a learner that may find another history while it stops.
+// stop is like Host.Stop, but tolerates a learner that detects another history while it stops.
 func (s *historySearch) stop(h *testcluster.Host) {
 	h.Terminate()
 	if err := h.Wait(); err != nil {
-		s.excuse(h, err)
+		s.checkExit(h, err)
 	}
 }
 
-// excuse fails the test unless the process exited because of old disks.
-func (s *historySearch) excuse(h *testcluster.Host, err error) {
-	if !s.forgot || !strings.Contains(fmt.Sprint(err), paxos.BrokenInvariant) {
+// checkExit fails the test unless the process exited because of old disks.
+func (s *historySearch) checkExit(h *testcluster.Host, err error) {
+	if !s.acceptorRolledBack || !strings.Contains(fmt.Sprint(err), paxos.BrokenInvariant) {
 		s.t.Errorf("%s ended: %v", h, err)
 	}
 }

@@ -21,11 +21,11 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// historyRun writes a new key each time, so the keys at a learner show its history.
+// historyRun is a cluster in which each write uses a new key, so that the keys at a learner show its history.
 type historyRun struct {
 	*testcluster.Cluster
 	t            *testing.T
-	replicas     map[string]*keyList // empty for the store
+	replicas     map[string]*keyList // by host; empty if the cluster runs the key-value store
 	attempts     int
 	acknowledged []string
 }
@@ -93,8 +93,9 @@ func keysMissing(from, wanted []string) []string {
 	return slices.DeleteFunc(slices.Clone(wanted), func(key string) bool { return slices.Contains(from, key) })
 }
 
-// compare reads at all learners at once. Those that answer must have one history, with all of r.acknowledged.
-func (r *historyRun) compare() (serving int) {
+// compareHistories reads at all learners at once, and returns how many answer. These must share one history, which
+// includes all of r.acknowledged.
+func (r *historyRun) compareHistories() (serving int) {
 	r.t.Helper()
 	hosts := slices.DeleteFunc(r.With(paxos.LearnerRole), func(h *testcluster.Host) bool { return !h.Running() })
 	keys, errs := make([][]string, len(hosts)), make([]error, len(hosts))
@@ -124,14 +125,15 @@ func (r *historyRun) compare() (serving int) {
 func (r *historyRun) awaitServing(learners int) {
 	r.t.Helper()
 	r.Await(fmt.Sprint(learners, " learners to serve"), func() error {
-		if n := r.compare(); n < learners {
+		if n := r.compareHistories(); n < learners {
 			return fmt.Errorf("%d serve", n)
 		}
 		return nil
 	})
 }
 
-// savedKeys returns the keys in the state that a host's learner has kept when it stopped, and whether it has stopped.
+// savedKeys reports whether a host's learner has stopped because of another history, and returns the keys in the backup
+// that it then saved.
 func (r *historyRun) savedKeys(h *testcluster.Host) (keys []string, stopped bool) {
 	f, err := h.Disk.Open(path.Join(h.Dir(paxos.LearnerRole), "broken.backup"))
 	if err != nil {
@@ -142,15 +144,16 @@ func (r *historyRun) savedKeys(h *testcluster.Host) (keys []string, stopped bool
 	return historyKey.FindAllString(string(text), -1), true
 }
 
-// forgetLives removes what a host's acceptor remembers of other disks, so that only histories reveal old copies.
-func forgetLives(h *testcluster.Host) {
+// removeLivesFile deletes an acceptor's record of the other disks' lives. Old copies can then be detected only by their
+// diverged histories.
+func removeLivesFile(h *testcluster.Host) {
 	if h.Has(paxos.AcceptorRole) {
 		_ = h.Disk.Remove(path.Join(h.Dir(paxos.AcceptorRole), "lives")) // it may not be saved yet
 	}
 }
 
-// putBackNightlyCopies ends, copies and starts each host in turn, with writes in between. Then it kills all hosts, and
-// puts the copies back. It returns the keys in the newest copy.
+// putBackNightlyCopies stops, copies and restarts each host in turn, with writes in between. Then it kills all hosts,
+// and puts the copies back. It returns the keys in the newest copy.
 func (r *historyRun) putBackNightlyCopies(end func(*testcluster.Host), hosts ...*testcluster.Host) (keys []string) {
 	var copies []*memfs.Disk
 	for _, h := range hosts {
@@ -166,13 +169,14 @@ func (r *historyRun) putBackNightlyCopies(end func(*testcluster.Host), hosts ...
 	}
 	for i, h := range hosts {
 		h.PutBack(copies[i])
-		forgetLives(h)
+		removeLivesFile(h)
 	}
 	keys, r.acknowledged = r.acknowledged, nil
 	return keys
 }
 
-// startInOrder starts a quorum of machines, writes, and starts the others. The quorum must keep serving.
+// startInOrder starts machines in the given order, such as "213" for m2, m1, m3. It writes as soon as a quorum runs,
+// and that quorum must keep serving.
 func (r *historyRun) startInOrder(order string, writes int) {
 	quorum := len(order)/2 + 1
 	first := r.Host("m" + order[:1])
@@ -185,7 +189,7 @@ func (r *historyRun) startInOrder(order string, writes int) {
 		r.Host("m" + order[i:i+1]).Start()
 	}
 	for range 10 {
-		r.compare()
+		r.compareHistories()
 		r.Sleep(200 * time.Millisecond)
 	}
 	r.mustWrite(first, 1)
@@ -298,7 +302,7 @@ func TestExplainNamesTwoHistoriesWithoutAQuorum(t *testing.T) {
 		m3.Start()
 		m2.Start()
 		r.Sleep(10 * time.Second)
-		if n := r.compare(); n > 0 {
+		if n := r.compareHistories(); n > 0 {
 			r.t.Fatalf("%d learners serve", n)
 		}
 		got := m2.Paxosctl("explain").Out

@@ -34,7 +34,7 @@ const etcdDump = `{"header":{"cluster_id":1,"revision":6312},"kvs":[
 {"key":"L3JlZ2lzdHJ5L2V2ZW50","create_revision":6200,"mod_revision":6200,"version":1,"value":"dg==","lease":7587},
 {"key":"L3JlZ2lzdHJ5L3BvZA==","create_revision":6100,"mod_revision":6100,"version":1,"value":"dg=="}],"count":2}`
 
-func (c *driver) file(content string) string {
+func (c *driver) tempFile(content string) string {
 	name := filepath.Join(c.t.TempDir(), "file")
 	c.must(os.WriteFile(name, []byte(content), 0o600))
 	return name
@@ -52,45 +52,45 @@ func (c *driver) watchEtcd(h *testcluster.Host, prefix string, from paxos.Number
 		c.must(err)
 		return response
 	}
-	next() // says that it is created
+	next() // the first response confirms the watch
 	return next
 }
 
 func TestImportFromEtcdEndsOnlyTheWatchesOfItsPrefix(t *testing.T) {
 	runPlain(t, func(t *testing.T, c *driver) {
 		m1 := c.host("m1")
-		c.do("put /other/k old")
+		c.mustCtl("put /other/k old")
 		old := c.revision()
-		c.do("put /other/k new")
+		c.mustCtl("put /other/k new")
 		early, other := c.watchEtcd(m1, "/registry/services/", etcdRevision+1), c.watchEtcd(m1, "/other/", 0)
-		c.wantOutput("import "+c.file(etcdDump), exit.OK, "1 key left out", "above etcd's 6312")
-		if c.wantValues("/registry/pod", "v", "/registry/event", ""); c.key("/registry/pod").Mod <= etcdRevision {
-			t.Errorf("the revision has gone back: %+v", c.key("/registry/pod"))
+		c.wantOutput("import "+c.tempFile(etcdDump), exit.OK, "1 key left out", "above etcd's 6312")
+		if c.wantValues("/registry/pod", "v", "/registry/event", ""); c.getKey("/registry/pod").Mod <= etcdRevision {
+			t.Errorf("the revision has gone back: %+v", c.getKey("/registry/pod"))
 		}
-		c.do("put /other/k newest")
+		c.mustCtl("put /other/k newest")
 		if got := other(); got.Canceled || string(got.Events[0].Kv.Value) != "newest" {
-			t.Errorf("another prefix is told %v", got)
+			t.Errorf("another prefix gets %v", got)
 		}
 		if got := early(); !got.Canceled || got.CompactRevision <= etcdRevision {
-			t.Errorf("a watcher that came before the import is told %v", got)
+			t.Errorf("a watcher that came before the import gets %v", got)
 		}
 		c.cluster.Sleep(70 * time.Second) // for a snapshot, and for a compaction that counts the skipped revisions
 		c.restartWith()
 		c.cluster.AwaitReady()
 		for _, from := range []paxos.Number{old, etcdRevision - 500, etcdRevision + 1} {
-			told := c.watchEtcd(m1, "/registry/", from)()
-			if !told.Canceled || told.CompactRevision <= etcdRevision {
-				t.Fatalf("a watcher from revision %d is told %v", from, told)
+			response := c.watchEtcd(m1, "/registry/", from)()
+			if !response.Canceled || response.CompactRevision <= etcdRevision {
+				t.Fatalf("a watcher from revision %d gets %v", from, response)
 			}
-			if got := c.watchEtcd(m1, "/registry/", paxos.Number(told.CompactRevision))(); len(got.Events) != 1 {
-				t.Errorf("a watcher from revision %d is told %v", told.CompactRevision, got)
+			if got := c.watchEtcd(m1, "/registry/", paxos.Number(response.CompactRevision))(); len(got.Events) != 1 {
+				t.Errorf("a watcher from revision %d gets %v", response.CompactRevision, got)
 			}
 		}
 		c.must(m1.Do(paxos.ClientRole, "GET /watch?prefix=/registry/&from=6000", "").Want(http.StatusGone, ""))
 		c.must(m1.Get("%2Fregistry/?prefix&revision=6000").Want(http.StatusGone, "imported"))
 		c.must(m1.Get(fmt.Sprint("%2Fother/k?revision=", old)).Want(http.StatusOK, "old"))
 		if got := c.watchEtcd(m1, "/other/", old)(); len(got.Events) != 3 {
-			t.Errorf("a watcher of another prefix's history is told %v", got)
+			t.Errorf("a watcher of another prefix's history gets %v", got)
 		}
 	}, "--history-revisions=100")
 }
@@ -113,7 +113,7 @@ func (c *driver) etcdSnapshot() string {
 	defer w.Close()
 	c.must(w.Fill(&state, true))
 	c.must(w.Copy(func(int64) io.Writer { return &content }))
-	name := c.file(content.String())
+	name := c.tempFile(content.String())
 	db, err := bbolt.Open(name, 0o600, nil)
 	c.must(err)
 	c.must(db.Update(func(tx *bbolt.Tx) error { // a file without members would count as one of this store
@@ -123,19 +123,19 @@ func (c *driver) etcdSnapshot() string {
 	saved, err := os.ReadFile(name)
 	c.must(err)
 	sum := sha256.Sum256(saved)
-	return c.file(string(saved) + string(sum[:]))
+	return c.tempFile(string(saved) + string(sum[:]))
 }
 
 func TestImportFromEtcdsSnapshotKeepsLeases(t *testing.T) {
 	runClosed(t, 3, func(t *testing.T, c *driver) {
 		c.start()
-		c.do("init")
+		c.mustCtl("init")
 		c.addApp()
 		line := "import " + c.etcdSnapshot() + " --prefix /registry/ --to-prefix app/"
 		c.wantOutput(line+" --user app --password-file "+c.passwordFile("secret"), exit.Denied, "only root")
 		c.wantOutput("get app/pod", exit.NotFound)
 		c.wantOutput("lease grant 1h", exit.OK, kv.LeaseID(1).String())
-		c.do(line + " --anew")
+		c.mustCtl(line + " --anew")
 		c.wantOutput("get app/taken", exit.OK, "v")
 		c.cluster.Sleep(20 * time.Second)
 		c.wantOutput("get -o json app/event", exit.OK, kv.LeaseID(etcdLease).String())
@@ -156,24 +156,24 @@ func TestUndoRefusesTheSnapshotOfAnEtcdThatIsAhead(t *testing.T) {
 
 func TestImportSkipsLeasedKeysAndRefusesATruncatedExport(t *testing.T) {
 	runPlain(t, func(t *testing.T, c *driver) {
-		c.do("put k/a v")
-		c.do("put k/leased v --ttl 1h")
-		c.do("put k/z v")
+		c.mustCtl("put k/a v")
+		c.mustCtl("put k/leased v --ttl 1h")
+		c.mustCtl("put k/z v")
 		lines := c.cluster.Paxosctl("export").Out
 		for _, export := range []string{lines, c.cluster.Paxosctl("export", "--format", "csv").Out} {
-			c.do("del --prefix k/")
-			c.wantOutput("import "+c.file(export), exit.OK, "1 key left out", "--leased")
+			c.mustCtl("del --prefix k/")
+			c.wantOutput("import "+c.tempFile(export), exit.OK, "1 key left out", "--leased")
 			c.wantValues("k/a", "v", "k/leased", "", "k/z", "v")
-			c.do("import --leased " + c.file(export))
+			c.mustCtl("import --leased " + c.tempFile(export))
 			c.wantValues("k/leased", "v")
 		}
-		c.do("del --prefix k/")
+		c.mustCtl("del --prefix k/")
 		c.must(c.host("m1").Do(paxos.ClientRole, "POST /kv?import", lines).Want(http.StatusOK, "had a lease"))
 		c.wantValues("k/a", "v", "k/leased", "", "k/z", "v")
-		c.do("del --prefix k/")
+		c.mustCtl("del --prefix k/")
 		cut := lines[:strings.LastIndex(lines, "{")]
-		c.wantOutput("import "+c.file(cut), exit.Usage, "cut off")
-		c.wantOutput("import "+c.file(lines[strings.Index(lines, "\n")+1:]), exit.Usage, "lost its beginning")
+		c.wantOutput("import "+c.tempFile(cut), exit.Usage, "cut off")
+		c.wantOutput("import "+c.tempFile(lines[strings.Index(lines, "\n")+1:]), exit.Usage, "lost its beginning")
 		c.wantValues("k/a", "")
 		for body, isCut := range map[string]bool{lines: false, cut: true} {
 			answer := c.host("m1").Do(paxos.ClientRole, "POST /kv?import", body)

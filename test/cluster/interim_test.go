@@ -17,7 +17,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// snapshotFiles returns the names of a host's snapshots, roots and marks.
+// snapshotFiles returns the names of a host's snapshot files, of all kinds.
 func snapshotFiles(h *testcluster.Host) []string {
 	return slices.DeleteFunc(h.Disk.Files(), func(name string) bool {
 		return !slices.Contains([]string{".snapshot", ".root", ".interim"}, path.Ext(name))
@@ -40,7 +40,7 @@ func (c *driver) allFiles() map[string]string {
 func TestSurvivorHasTheWritesThatItsJournalLacks(t *testing.T) {
 	for _, values := range []string{"memory", "disk"} {
 		t.Run(values, func(t *testing.T) {
-			drive(t, machinesWith("--values="+values), func(_ *testing.T, c *driver) {
+			runWithDriver(t, threeMachines("--values="+values), func(_ *testing.T, c *driver) {
 				c.putNumbered(0, 1)
 				c.stop("m1")
 				c.putNumbered(1, 2)
@@ -52,17 +52,17 @@ func TestSurvivorHasTheWritesThatItsJournalLacks(t *testing.T) {
 				for _, h := range c.hosts() {
 					h.PowerOff()
 				}
-				c.lose("m2", "m3")
+				c.loseDisks("m2", "m3")
 				c.start()
-				c.recover("")
+				c.runRecovery("")
 				c.wantNumbered(0, 52)
 			})
 		})
 	}
 }
 
-func TestSingleLearnersSaveByTimeAndThenRest(t *testing.T) {
-	drive(t, nodesWith(), func(t *testing.T, c *driver) {
+func TestIdleLearnersSaveOneInterimSnapshot(t *testing.T) {
+	runWithDriver(t, tenNodes(), func(t *testing.T, c *driver) {
 		c.putNumbered(0, 5)
 		c.cluster.Sleep(time.Minute)
 		before := c.allFiles()
@@ -70,17 +70,17 @@ func TestSingleLearnersSaveByTimeAndThenRest(t *testing.T) {
 			t.Errorf("an idle cluster has changed its files: %v", snapshotFiles(c.host("learner1")))
 		}
 		c.kill()
-		c.lose(c.IDs(paxos.AcceptorRole)...)
+		c.loseDisks(c.IDs(paxos.AcceptorRole)...)
 		c.start()
-		c.recover("")
+		c.runRecovery("")
 		c.wantNumbered(0, 5)
 	})
 }
 
-func TestSavesByTimeLeaveTheWholeLogToTheAcceptors(t *testing.T) {
+func TestInterimSnapshotsDoNotTruncateTheLog(t *testing.T) {
 	for _, values := range testutil.Size([]string{"memory"}, []string{"memory", "disk"}) {
 		t.Run(values, func(t *testing.T) {
-			drive(t, nodesWith("--values="+values), func(t *testing.T, c *driver) {
+			runWithDriver(t, tenNodes("--values="+values), func(t *testing.T, c *driver) {
 				minutes := testutil.Size(4, 10)
 				writes, at := testutil.Size(100, 5000), c.host("client1")
 				for i, begun := 0, time.Now(); i < writes; i++ {
@@ -92,7 +92,7 @@ func TestSavesByTimeLeaveTheWholeLogToTheAcceptors(t *testing.T) {
 				if saves < minutes || saves > minutes*3/2 {
 					t.Errorf("%d saves in %d minutes: %v", saves, minutes, snapshotFiles(learner))
 				}
-				c.lose(c.IDs(paxos.LearnerRole)...)
+				c.loseDisks(c.IDs(paxos.LearnerRole)...)
 				c.cluster.Await("all keys", func() error {
 					return at.Do(paxos.ClientRole, "GET /kv/key?prefix&count_only", "").
 						Want(http.StatusOK, fmt.Sprintf(`"count":"%d"`, writes))

@@ -10,7 +10,7 @@ import (
 )
 
 func TestReadsWithTheLeaderKilled(t *testing.T) {
-	drive(t, nodesWith(), func(t *testing.T, c *driver) {
+	runWithDriver(t, tenNodes(), func(t *testing.T, c *driver) {
 		c.CheckReadsThrough("leader killed", c.leader, func(id paxos.NodeID) { c.kill(id) },
 			func(id paxos.NodeID) { c.start(id) })
 	})
@@ -19,7 +19,7 @@ func TestReadsWithTheLeaderKilled(t *testing.T) {
 // Without a proposer, nothing new can be chosen, and accepted slots cannot be finished. Reads must then be refused,
 // never stale.
 func TestReadsWithoutAnyProposer(t *testing.T) {
-	drive(t, nodesWith(), func(t *testing.T, c *driver) {
+	runWithDriver(t, tenNodes(), func(t *testing.T, c *driver) {
 		r := c.StartLadders(4, 2)
 		r.During(time.Second, "before")
 		c.cluster.Isolate(c.cluster.With(paxos.ProposerRole)...)

@@ -11,7 +11,7 @@ import (
 
 // With a quorum of acceptors gone, a learner cannot know what was acknowledged.
 func TestReadsWithoutAQuorum(t *testing.T) {
-	drive(t, nodesWith(), func(t *testing.T, c *driver) {
+	runWithDriver(t, tenNodes(), func(t *testing.T, c *driver) {
 		r := c.StartLadders(4, 2)
 		r.During(time.Second, "before")
 		c.cluster.Isolate(c.hosts("acceptor1", "acceptor2")...)
@@ -34,7 +34,7 @@ func TestReadsWithoutAQuorum(t *testing.T) {
 // A leader that is cut off from the acceptors still reaches clients and learners, and believes for a while that it
 // leads.
 func TestReadsWithTheLeaderCutOff(t *testing.T) {
-	drive(t, nodesWith(), func(t *testing.T, c *driver) {
+	runWithDriver(t, tenNodes(), func(t *testing.T, c *driver) {
 		c.CheckReadsThrough("leader cut off", c.leader, func(id paxos.NodeID) {
 			for _, acceptor := range c.cluster.With(paxos.AcceptorRole) {
 				c.cluster.Cut(c.host(id), acceptor)

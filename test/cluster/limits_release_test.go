@@ -18,9 +18,9 @@ func TestDiskFilledByOtherFilesRecovers(t *testing.T) {
 		1: {Nodes: testcluster.OneOfEach()}} {
 		o.Flags = []string{"--values=disk"}
 		testcluster.Run(t, o, func(t *testing.T, cluster *testcluster.Cluster) {
-			c := roomyCluster{cluster, t, cluster.With(paxos.ClientRole)[0], cluster.With(paxos.LearnerRole)[0]}
-			c.Sleep(5 * time.Second) // for the move to disk
-			c.fill(270)
+			c := spaceCluster{cluster, t, cluster.With(paxos.ClientRole)[0], cluster.With(paxos.LearnerRole)[0]}
+			c.Sleep(5 * time.Second) // until the values have moved to disk
+			c.putLargeValues(270)
 			for _, h := range c.With(paxos.LearnerRole) {
 				h.Stop() // stopping saves a snapshot
 				h.Start()
@@ -30,16 +30,16 @@ func TestDiskFilledByOtherFilesRecovers(t *testing.T) {
 				h.FillDisk(150e6, free)
 			}
 			c.awaitPut("small", "v", http.StatusInsufficientStorage, "")
-			c.deleteAll()
+			c.deleteLargeValues()
 			c.Logf("%v", c.Paxosctl("compact", "--keep", "1"))
-			c.await("paxos_disk_bytes", func(v float64) bool { return v < 2e6 })
+			c.awaitMetric("paxos_disk_bytes", func(v float64) bool { return v < 2e6 })
 			c.awaitPut("small", "v", http.StatusOK, "")
 		})
 	}
 }
 
 func TestSurvivorsLogTheLossOfTheLeaderOnce(t *testing.T) {
-	for _, o := range []testcluster.Options{machinesWith(), nodesWith()} {
+	for _, o := range []testcluster.Options{threeMachines(), tenNodes()} {
 		testcluster.Run(t, o, func(t *testing.T, c *testcluster.Cluster) {
 			c.Sleep(2 * time.Second)
 			leader := c.Leader()
@@ -63,7 +63,7 @@ func TestSurvivorsLogTheLossOfTheLeaderOnce(t *testing.T) {
 	}
 }
 
-// Of 32 MiB, all callers share 4, and one answer may take 6.
+// With 32 MiB of memory, all callers share a budget of 4 MiB, and one response may take 6 MiB.
 func TestListingWorksAtEverySizeOfMemory(t *testing.T) {
 	for _, o := range []testcluster.Options{
 		{Machines: 1, Flags: []string{"--values=memory"}},
@@ -71,17 +71,17 @@ func TestListingWorksAtEverySizeOfMemory(t *testing.T) {
 		{Nodes: testcluster.OneOfEach(), Flags: []string{"--values=memory"}},
 	} {
 		o.Memory = 32 << 20
-		runRoomy(t, o, func(c roomyCluster) {
-			if c.fill(45); len(c.listLikeAPIServer()) != 1 {
+		runSpaceCluster(t, o, func(c spaceCluster) {
+			if c.putLargeValues(45); len(c.listLikeAPIServer()) != 1 {
 				t.Errorf("%+v: an answer that memory can hold comes in pages", o)
 			}
-			c.fill(130)
+			c.putLargeValues(130)
 			sum := 0
 			for _, keys := range c.listLikeAPIServer() {
 				sum += keys
 			}
-			if told := c.Paxosctl("explain").String(); sum != 130 || strings.Contains(told, "can never fit") {
-				t.Errorf("%+v: %d keys were listed:\n%s", o, sum, told)
+			if output := c.Paxosctl("explain").String(); sum != 130 || strings.Contains(output, "can never fit") {
+				t.Errorf("%+v: %d keys were listed:\n%s", o, sum, output)
 			}
 			testutil.Must(t, c.client.Consul("GET /v1/kv/large/?recurse", "").Want(413, "in pages"))
 			c.awaitCtl("explain", "has refused 1 read whose answer can never fit")

@@ -22,32 +22,32 @@ import (
 )
 
 // listLikeAPIServer pages through a range as a kube-apiserver does, and returns the number of keys in each page.
-func (c roomyCluster) listLikeAPIServer() (pages []int) {
-	ask := &pb.RangeRequest{Key: []byte("large/"), RangeEnd: []byte("large0"), Limit: 10_000}
+func (c spaceCluster) listLikeAPIServer() (pages []int) {
+	request := &pb.RangeRequest{Key: []byte("large/"), RangeEnd: []byte("large0"), Limit: 10_000}
 	for more := true; more; {
-		page, err := pb.NewKVClient(c.client.Etcd()).Range(c.t.Context(), ask, grpc.MaxCallRecvMsgSize(1<<30))
+		page, err := pb.NewKVClient(c.client.Etcd()).Range(c.t.Context(), request, grpc.MaxCallRecvMsgSize(1<<30))
 		testutil.Must(c.t, err)
 		if more = int(page.Count) > len(page.Kvs); more != page.More {
 			c.t.Fatalf("%d of %d keys, and more is %v", len(page.Kvs), page.Count, page.More)
 		}
 		pages = append(pages, len(page.Kvs))
-		ask.Key, ask.Revision = append(page.Kvs[len(page.Kvs)-1].Key, 0), page.Header.Revision
+		request.Key, request.Revision = append(page.Kvs[len(page.Kvs)-1].Key, 0), page.Header.Revision
 	}
 	return pages
 }
 
 func TestLearnersOnOneVolumeShareIt(t *testing.T) {
-	runRoomy(t, testcluster.Options{Machines: 3, Flags: []string{"--values=disk"}}, func(c roomyCluster) {
+	runSpaceCluster(t, testcluster.Options{Machines: 3, Flags: []string{"--values=disk"}}, func(c spaceCluster) {
 		for _, h := range c.Hosts {
 			h.SetDiskSize(9e9)
 			h.SetVolume("one")
 		}
-		c.await("paxos_stored_limit_bytes", func(v float64) bool { return v == 1e9 })
+		c.awaitMetric("paxos_stored_limit_bytes", func(v float64) bool { return v == 1e9 })
 	})
 }
 
 func TestMemberAddRefusesALearnerThatIsTooSmall(t *testing.T) {
-	drive(t, nodesWith(), func(_ *testing.T, c *driver) {
+	runWithDriver(t, tenNodes(), func(_ *testing.T, c *driver) {
 		c.putNumbered(0, 100)
 		small := c.cluster.AddHost("learner3", paxos.LearnerRole)
 		small.Flags = append(small.Flags, "--state-limit-bytes=65536")
@@ -69,19 +69,19 @@ func TestMemberAddRefusesALearnerThatIsTooSmall(t *testing.T) {
 
 func TestLimitOfALearnerDoesNotKeepItFromLeaving(t *testing.T) {
 	o := testcluster.Options{Nodes: map[paxos.RoleName]int{paxos.LearnerRole: 3}, Flags: []string{"--values=disk"}}
-	mend(t, o, func(c *driver) {
-		c.roomy().fill(10)
+	runHintScenario(t, o, func(c *driver) {
+		c.space().putLargeValues(10)
 		c.restart("--stored-limit-bytes=500000", "learner3")
-		c.roomy().awaitPut("small", "v", http.StatusInsufficientStorage, "learner3")
-		c.do("member remove learner3")
+		c.space().awaitPut("small", "v", http.StatusInsufficientStorage, "learner3")
+		c.mustCtl("member remove learner3")
 		c.remove("learner3")
 	})
 }
 
 func TestFullStoreMayReplaceAMachine(t *testing.T) {
 	o := testcluster.Options{Machines: 3, Flags: []string{"--values=memory", "--state-limit-bytes=1000000"}}
-	runRoomy(t, o, func(c roomyCluster) {
-		c.fill(10)
+	runSpaceCluster(t, o, func(c spaceCluster) {
+		c.putLargeValues(10)
 		c.awaitPut("small", "v", http.StatusInsufficientStorage, "")
 		c.Host("m3").Kill()
 		c.AddHost("m4", "").Start()
@@ -93,7 +93,7 @@ func TestFullStoreMayReplaceAMachine(t *testing.T) {
 }
 
 func TestHealthIndicatorsFollowTheMembers(t *testing.T) {
-	drive(t, machinesWith(), func(t *testing.T, c *driver) {
+	runWithDriver(t, threeMachines(), func(t *testing.T, c *driver) {
 		c.add("m4")
 		ready := func(name paxos.NodeID, status int, text string) {
 			c.cluster.Await(fmt.Sprint(name, "'s readiness"), func() error {
@@ -102,7 +102,7 @@ func TestHealthIndicatorsFollowTheMembers(t *testing.T) {
 		}
 		ready("m4", http.StatusServiceUnavailable, "is not a member")
 		c.kill("m3")
-		c.do("member replace m3=m4")
+		c.mustCtl("member replace m3=m4")
 		ready("m4", http.StatusOK, "ok")
 		c.cluster.Within(time.Minute, "etcd's list without m3", func() error {
 			list, err := pb.NewClusterClient(c.host("m1").Etcd()).MemberList(t.Context(), &pb.MemberListRequest{})
@@ -131,7 +131,7 @@ func TestMetricsPortNeedsNoTLS(t *testing.T) {
 	}
 }
 
-func TestCertificatesByMistakeLeaveNoTrace(t *testing.T) {
+func TestAccidentalTLSFlagsCanBeRemoved(t *testing.T) {
 	testcluster.Run(t, testcluster.Options{Machines: 3}, func(t *testing.T, c *testcluster.Cluster) {
 		h := c.Host("m1")
 		flags := h.Flags
@@ -139,10 +139,10 @@ func TestCertificatesByMistakeLeaveNoTrace(t *testing.T) {
 		h.Flags = append(flags[:len(flags):len(flags)], h.IssueCertificate(authority.New(t))...)
 		h.Start()
 		c.Sleep(10 * time.Second)
-		told := c.Paxosctl("explain", "--endpoints", c.Host("m2").URL(testcluster.Port(paxos.ClientRole))).String()
-		if !strings.Contains(told, "without --tls-cert, --tls-key and --tls-ca") ||
-			strings.Contains(told, "  start m1") {
-			t.Error(told)
+		output := c.Paxosctl("explain", "--endpoints", c.Host("m2").URL(testcluster.Port(paxos.ClientRole))).String()
+		if !strings.Contains(output, "without --tls-cert, --tls-key and --tls-ca") ||
+			strings.Contains(output, "  start m1") {
+			t.Error(output)
 		}
 		h.Stop()
 		h.Flags = flags
@@ -153,7 +153,7 @@ func TestCertificatesByMistakeLeaveNoTrace(t *testing.T) {
 }
 
 func TestFullDiskIsNeverReportedAsOverload(t *testing.T) {
-	runRoomy(t, testcluster.Options{Machines: 1}, func(c roomyCluster) {
+	runSpaceCluster(t, testcluster.Options{Machines: 1}, func(c spaceCluster) {
 		c.learner.FillDisk(100e9, 100e6)
 		c.awaitPut("small", "v", http.StatusInsufficientStorage, "")
 		var callers sync.WaitGroup
@@ -172,9 +172,9 @@ func TestFullDiskIsNeverReportedAsOverload(t *testing.T) {
 func TestHintsNeverAdviseStartingARunningMachine(t *testing.T) {
 	testcluster.Run(t, testcluster.Options{Machines: 3}, func(t *testing.T, c *testcluster.Cluster) {
 		c.Net.Block(testcluster.UserIP, netip.AddrPortFrom(c.Host("m2").IP, 5001))
-		if told := c.Paxosctl("explain").String(); strings.Contains(told, "start m2") ||
-			!strings.Contains(told, "m2 runs, but m2-learner") {
-			t.Error(told)
+		if output := c.Paxosctl("explain").String(); strings.Contains(output, "start m2") ||
+			!strings.Contains(output, "m2 runs, but m2-learner") {
+			t.Error(output)
 		}
 	})
 }

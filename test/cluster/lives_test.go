@@ -13,13 +13,13 @@ import (
 	"paxos/test/support/testcluster"
 )
 
-// TestOldCopyIsRefusedAfterAllHaveRestarted rolls back the first disk, and starts it together with the third, which has
-// missed the last write. Only the third remembers the later life of the first.
+// TestOldCopyIsRefusedAfterAllHaveRestarted rolls back the first acceptor's disk, and starts it together with the third
+// acceptor, which has missed the last write. Only the third remembers that the first disk was once newer.
 func TestOldCopyIsRefusedAfterAllHaveRestarted(t *testing.T) {
-	for name, o := range map[string]testcluster.Options{"machines": machinesWith(), "nodes": nodesWith()} {
+	for name, o := range map[string]testcluster.Options{"machines": threeMachines(), "nodes": tenNodes()} {
 		t.Run(name, func(t *testing.T) {
 			o.Flags = []string{"--heal-after=5s"}
-			drive(t, o, func(t *testing.T, c *driver) {
+			runWithDriver(t, o, func(t *testing.T, c *driver) {
 				acceptors, at := c.cluster.With(paxos.AcceptorRole), c.cluster.With(paxos.ClientRole)[0]
 				first, second, third := acceptors[0], acceptors[1], acceptors[2]
 				old := c.Configuration().Disks[0]
@@ -50,7 +50,7 @@ func TestOldCopyIsRefusedAfterAllHaveRestarted(t *testing.T) {
 }
 
 func TestOutdatedOrDamagedLivesRaiseNoAlarm(t *testing.T) {
-	drive(t, machinesWith(), func(t *testing.T, c *driver) {
+	runWithDriver(t, threeMachines(), func(t *testing.T, c *driver) {
 		m2, m3 := c.host("m2"), c.host("m3")
 		c.cluster.Sleep(2 * time.Second)
 		name := m3.Dir(paxos.AcceptorRole) + "/lives"
@@ -65,7 +65,10 @@ func TestOutdatedOrDamagedLivesRaiseNoAlarm(t *testing.T) {
 		}
 		c.cluster.Sleep(2 * time.Second)
 		c.kill()
-		c.flipIn(m2, func(name string, content []byte) int { return bytes.Index(content, []byte(`","position"`)) - 1 })
+		c.flipBitInFiles(m2, func(name string,
+			content []byte) int {
+			return bytes.Index(content, []byte(`","position"`)) - 1
+		})
 		c.start()
 		c.awaitCtl("explain", exit.OK, "3 vote")
 		c.wantNumbered(0, 3)

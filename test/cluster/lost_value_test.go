@@ -19,12 +19,12 @@ import (
 func withSavedValues(t *testing.T, secure bool, test func(t *testing.T, c *driver, backup string)) {
 	o := testcluster.Options{Machines: 3, TLS: secure,
 		Flags: []string{"--values=disk", "--snapshot-bytes=16384", "--segment-bytes=65536"}}
-	drive(t, o, func(t *testing.T, c *driver) {
-		c.cluster.Sleep(5 * time.Second) // for the move to disk
+	runWithDriver(t, o, func(t *testing.T, c *driver) {
+		c.cluster.Sleep(5 * time.Second) // until the values have moved to disk
 		c.putNumbered(0, 50)
 		c.cluster.Sleep(2 * time.Second)
 		backup := filepath.Join(t.TempDir(), "backup")
-		c.do("backup " + backup)
+		c.mustCtl("backup " + backup)
 		test(t, c, backup)
 	})
 }
@@ -45,8 +45,8 @@ func withLostValues(t *testing.T, secure bool, test func(t *testing.T, c *driver
 	})
 }
 
-// stopLearners sends a request whose command needs a lost value.
-func (c *driver) stopLearners(line, body string) {
+// blockLearners sends a request whose command needs a lost value, so that the learners cannot apply it and wait.
+func (c *driver) blockLearners(line, body string) {
 	c.t.Helper()
 	if r := c.host("m1").Do(paxos.ClientRole, line, body); r.Err() == nil {
 		c.t.Fatalf("%s: %.300v", line, r)
@@ -59,7 +59,7 @@ func TestLostValueIsHandedToLearnersThatWait(t *testing.T) {
 		t.Run(fmt.Sprint("tls=", secure), func(t *testing.T) {
 			withLostValues(t, secure, func(t *testing.T, c *driver, backup string) {
 				key := numberedKey(0)
-				c.stopLearners("PUT /kv/"+key+"?prev", "new")
+				c.blockLearners("PUT /kv/"+key+"?prev", "new")
 				advice := "restore --exact --prefix " + key
 				if _, out := c.ctl("explain"); !strings.Contains(out, advice) {
 					t.Errorf("explain says:\n%s", out)
@@ -69,7 +69,7 @@ func TestLostValueIsHandedToLearnersThatWait(t *testing.T) {
 					!strings.Contains(out, "restore --exact") {
 					t.Errorf("get says:\n%s", out)
 				}
-				c.do(advice + " " + backup)
+				c.mustCtl(advice + " " + backup)
 				c.putNumbered(50, 51)
 				c.must(c.host("m1").Get(key).Want(http.StatusOK, "new")) // the restore must not undo the put
 				c.AwaitEqualStates()
@@ -80,14 +80,14 @@ func TestLostValueIsHandedToLearnersThatWait(t *testing.T) {
 
 func TestLostValuesOfOneSlotAreHandedOverInTurn(t *testing.T) {
 	withLostValues(t, false, func(t *testing.T, c *driver, backup string) {
-		c.stopLearners("POST /txn", `{"then":[{"put":{"key":"a","value":"1"}},{"range":{"key":"key","prefix":true}}]}`)
+		c.blockLearners("POST /txn", `{"then":[{"put":{"key":"a","value":"1"}},{"range":{"key":"key","prefix":true}}]}`)
 		m2 := c.host("m2")
 		c.must(m2.Do(paxos.LearnerRole, "PUT /repair", numberedValue(2)).Want(http.StatusNotFound, "hash"))
 		code, out := c.ctl("restore --exact --prefix " + numberedKey(0) + " " + backup)
 		if code != exit.Unavailable || !strings.Contains(out, "--prefix "+numberedKey(1)) {
 			t.Fatalf("exit code %d:\n%s", code, out)
 		}
-		c.do("restore --exact --prefix " + numberedKey(1) + " " + backup)
+		c.mustCtl("restore --exact --prefix " + numberedKey(1) + " " + backup)
 		c.wantNumbered(0, 50)
 		c.cluster.Sleep(time.Minute) // for the save of the repaired values
 		c.restartWith()
@@ -98,7 +98,7 @@ func TestLostValuesOfOneSlotAreHandedOverInTurn(t *testing.T) {
 func TestLostValueDoesNotUndoTheDeleteThatWaitedForIt(t *testing.T) {
 	withLostValues(t, false, func(_ *testing.T, c *driver, backup string) {
 		key := numberedKey(0)
-		c.stopLearners("DELETE /kv/"+key+"?prev", "")
+		c.blockLearners("DELETE /kv/"+key+"?prev", "")
 		c.wantOutput("restore --exact --prefix "+key+" "+backup, exit.OK, "1 key left out", "have waited")
 		c.must(c.host("m1").Get(key).Want(http.StatusNotFound, ""))
 	})
@@ -107,9 +107,9 @@ func TestLostValueDoesNotUndoTheDeleteThatWaitedForIt(t *testing.T) {
 func TestLostValueIsHandedOverFromADirectory(t *testing.T) {
 	withLostValues(t, false, func(_ *testing.T, c *driver, backup string) {
 		key := numberedKey(0)
-		c.stopLearners("DELETE /kv/"+key+"?prev", "")
+		c.blockLearners("DELETE /kv/"+key+"?prev", "")
 		// The journal has the delete, so the newest state of these sources lacks the key.
-		c.do("restore --exact --prefix " + key + " " + backup + " " + c.copyOut(c.host("m1")))
+		c.mustCtl("restore --exact --prefix " + key + " " + backup + " " + c.exportDataDir(c.host("m1")))
 		c.wantNumbered(2, 50)
 		c.must(c.host("m1").Get(key).Want(http.StatusNotFound, ""))
 	})

@@ -15,14 +15,14 @@ import (
 )
 
 func TestMachinesAreAddedReplacedAndRemovedByName(t *testing.T) {
-	drive(t, machinesWith(), func(t *testing.T, c *driver) {
+	runWithDriver(t, threeMachines(), func(t *testing.T, c *driver) {
 		l := c.StartCheckedLoad()
 		c.add("m4", "m5", "m6")
-		c.do("member add m4 m5")
+		c.mustCtl("member add m4 m5")
 		c.AwaitMachines("m1", "m2", "m3", "m4", "m5")
-		c.do("member replace m1=m6")
+		c.mustCtl("member replace m1=m6")
 		c.AwaitMachines("m2", "m3", "m4", "m5", "m6")
-		c.do("member remove m4 m5")
+		c.mustCtl("member remove m4 m5")
 		c.remove("m4", "m5")
 		c.AwaitMachines("m2", "m3", "m6")
 		l.End("3 → 5 → 3 machines")
@@ -33,10 +33,10 @@ func TestMachinesAreAddedReplacedAndRemovedByName(t *testing.T) {
 
 // Five machines may lose two volumes, so two snapshots must not allow the acceptors to forget the log.
 func TestMachinesKeepThreeCopiesAmongFive(t *testing.T) {
-	drive(t, machinesWith("--snapshot-slots=10", "--segment-bytes=16384"), func(t *testing.T, c *driver) {
+	runWithDriver(t, threeMachines("--snapshot-slots=10", "--segment-bytes=16384"), func(t *testing.T, c *driver) {
 		written := harness.Written{}
 		c.add("m4", "m5")
-		c.do("member add m4 m5")
+		c.mustCtl("member add m4 m5")
 		c.AwaitMachines("m1", "m2", "m3", "m4", "m5")
 		for _, id := range []paxos.NodeID{"m3-learner", "m4-learner", "m5-learner"} {
 			c.damageLearner(id)
@@ -50,22 +50,22 @@ func TestMachinesKeepThreeCopiesAmongFive(t *testing.T) {
 		if c.PutNew(written, 200); truncated() {
 			t.Fatal("the log was truncated with two copies of the state")
 		}
-		c.lose("m3-learner")
+		c.loseDisks("m3-learner")
 		c.Within(10*time.Second, "a third copy allows truncation", func() bool {
 			c.PutNew(written, 1)
 			return truncated()
 		})
-		c.lose("m1-acceptor", "m1-learner", "m2-acceptor", "m2-learner")
+		c.loseDisks("m1-acceptor", "m1-learner", "m2-acceptor", "m2-learner")
 		c.CheckWritten(written)
 	})
 }
 
 func TestMachineWithALostVolumeServesUsersAndHeals(t *testing.T) {
-	drive(t, machinesWith("--heal-after=1h", "--snapshot-slots=20"), func(t *testing.T, c *driver) {
+	runWithDriver(t, threeMachines("--heal-after=1h", "--snapshot-slots=20"), func(t *testing.T, c *driver) {
 		written := harness.Written{}
 		c.PutNew(written, 100)
 		lost := c.Configuration().Disks[0]
-		c.lose("m1-acceptor", "m1-learner")
+		c.loseDisks("m1-acceptor", "m1-learner")
 		c.CheckServes("m1-client", "without a vote")
 		c.CheckWritten(written)
 		c.AwaitAnswer("m1-client", "/machine/livez", http.StatusOK, "")
@@ -82,19 +82,19 @@ func TestMachineWithALostVolumeServesUsersAndHeals(t *testing.T) {
 
 func TestMachineRecoversWithoutTheOtherTwo(t *testing.T) {
 	const flags = "--without m2,m3 --onto m1"
-	drive(t, machinesWith(), func(t *testing.T, c *driver) {
+	runWithDriver(t, threeMachines(), func(t *testing.T, c *driver) {
 		written := harness.Written{}
 		c.PutNew(written, 50)
 		c.AwaitEqualStates()
 		c.kill("m2", "m3")
 		c.awaitCtl("recover --without m2,m3", exit.Unavailable, "--onto")
 		c.awaitCtl("recover "+flags, exit.OK, "do not restart m1")
-		if r := c.recover(flags); !strings.Contains(r.Missing, "may have applied more") {
+		if r := c.runRecovery(flags); !strings.Contains(r.Missing, "may have applied more") {
 			t.Errorf("the recovery has no doubt: %s", r.Missing)
 		}
 		c.AwaitMachines("m1")
 		c.PutNew(written, 5)
-		c.lose("m2-acceptor", "m2-learner", "m3-acceptor", "m3-learner")
+		c.loseDisks("m2-acceptor", "m2-learner", "m3-acceptor", "m3-learner")
 		c.awaitCtl("member add m2 m3", exit.OK, "")
 		c.AwaitMachines("m1", "m2", "m3")
 		c.CheckWritten(written)
@@ -105,7 +105,7 @@ func TestMachineRecoversWithoutTheOtherTwo(t *testing.T) {
 }
 
 func TestMachinesOverTheStateLimitTakeOnlyDeletes(t *testing.T) {
-	drive(t, machinesWith("--state-limit-bytes=1000000", "--values=memory"), func(t *testing.T, c *driver) {
+	runWithDriver(t, threeMachines("--state-limit-bytes=1000000", "--values=memory"), func(t *testing.T, c *driver) {
 		value := strings.Repeat("v", 100_000)
 		for i := range 11 {
 			c.Call(http.MethodPut, "m1-client", fmt.Sprint("/kv/large/", i), value)
@@ -139,7 +139,7 @@ func (c *driver) damageLearner(id paxos.NodeID) {
 }
 
 func TestMachineVotesWhileItsLearnerRefusesItsDirectory(t *testing.T) {
-	drive(t, machinesWith(), func(t *testing.T, c *driver) {
+	runWithDriver(t, threeMachines(), func(t *testing.T, c *driver) {
 		c.damageLearner("m1-learner")
 		c.AwaitAnswer("m1-acceptor", "/machine/livez", http.StatusOK, "")
 		c.awaitCtl("explain", exit.OK, "it has stopped, while its machine runs")
@@ -147,7 +147,7 @@ func TestMachineVotesWhileItsLearnerRefusesItsDirectory(t *testing.T) {
 		c.awaitCtl("explain", exit.OK, "remove the cause, and restart m1")
 		c.kill("m2")
 		c.CheckServes("m1-client", "with m1's vote and m3's learner")
-		c.lose("m1-learner")
+		c.loseDisks("m1-learner")
 		c.AwaitAnswer("m1-learner", "/kv/served", http.StatusOK, "with m1's vote")
 	})
 }

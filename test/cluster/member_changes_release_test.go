@@ -13,10 +13,10 @@ import (
 )
 
 func TestDisksLostInTurnAreHealed(t *testing.T) {
-	drive(t, nodesWith("--heal-after=1s"), func(t *testing.T, c *driver) {
+	runWithDriver(t, tenNodes("--heal-after=1s"), func(t *testing.T, c *driver) {
 		l := c.StartCheckedLoad()
 		for _, disk := range c.Configuration().Disks {
-			c.lose(disk.Acceptor)
+			c.loseDisks(disk.Acceptor)
 			c.awaitHealed(disk.Acceptor, disk.Store)
 			l.Progress()
 		}
@@ -31,10 +31,10 @@ func TestDisksLostInTurnAreHealed(t *testing.T) {
 }
 
 func TestEveryMemberIsReplacedUnderLoad(t *testing.T) {
-	drive(t, nodesWith(), func(t *testing.T, c *driver) {
+	runWithDriver(t, tenNodes(), func(t *testing.T, c *driver) {
 		l := c.StartCheckedLoad()
 		change := func(line string, leaving ...paxos.NodeID) {
-			c.do("member " + line)
+			c.mustCtl("member " + line)
 			l.Progress()
 			c.remove(leaving...)
 			l.Progress()
@@ -64,7 +64,7 @@ func TestEveryMemberIsReplacedUnderLoad(t *testing.T) {
 }
 
 func TestADamagedDiskIsPutAsideAndHeals(t *testing.T) {
-	drive(t, nodesWith("--heal-after=1s"), func(t *testing.T, c *driver) {
+	runWithDriver(t, tenNodes("--heal-after=1s"), func(t *testing.T, c *driver) {
 		l := c.StartCheckedLoad()
 		disk := c.Configuration().Disks[0]
 		c.kill(disk.Acceptor)

@@ -24,7 +24,7 @@ func (c *driver) awaitHealed(id paxos.NodeID, lost paxos.StoreID) {
 }
 
 func TestAChangeDoesNotUndoThatOfAnotherOperator(t *testing.T) {
-	drive(t, nodesWith(), func(t *testing.T, c *driver) {
+	runWithDriver(t, tenNodes(), func(t *testing.T, c *driver) {
 		c.add("acceptor4", "learner3")
 		c.kill("learner2") // so the first change waits, until the second one replaces that learner
 		ended := make(chan string, 1)
@@ -36,7 +36,7 @@ func TestAChangeDoesNotUndoThatOfAnotherOperator(t *testing.T) {
 			now := c.Configuration()
 			return now.Number == 1 && now.Since != 0
 		})
-		c.do("member replace learner2=learner3")
+		c.mustCtl("member replace learner2=learner3")
 		if out := <-ended; !strings.HasPrefix(out, "0 ") {
 			t.Errorf("the first command: %s", out)
 		}
@@ -48,7 +48,7 @@ func TestAChangeDoesNotUndoThatOfAnotherOperator(t *testing.T) {
 }
 
 func TestUnsafeChangesOfMembersAreRefused(t *testing.T) {
-	drive(t, nodesWith(), func(t *testing.T, c *driver) {
+	runWithDriver(t, tenNodes(), func(t *testing.T, c *driver) {
 		c.awaitCtl("member replace acceptor1=acceptor2", exit.Conflict, "is a member already")
 		c.awaitCtl("member remove proposer1 proposer2 proposer3", exit.Conflict, "no proposer would be left")
 		c.awaitCtl("member remove proposer1 proposer2", exit.OK, "proposer2 no longer leads")

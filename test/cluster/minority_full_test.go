@@ -13,7 +13,7 @@ import (
 )
 
 func TestFullDiskCountsAsFailedInAChangeOfMembers(t *testing.T) {
-	tryMinority(t, "machines", withShortLog(3), func(c minorityTrial) {
+	runMinorityTest(t, "machines", withShortLog(3), func(c minorityTest) {
 		c.Host("m3").SetDiskSize(1)
 		c.Sleep(time.Second)
 		c.wantCtl(exit.Conflict, "make room on the disk of m3-acceptor", "member", "remove", "m1", "--timeout=10s")
@@ -23,7 +23,7 @@ func TestFullDiskCountsAsFailedInAChangeOfMembers(t *testing.T) {
 }
 
 func TestFullLearnerOfTwoIsReportedToBlockTruncation(t *testing.T) {
-	tryMinority(t, "nodes", withShortLog(0), func(c minorityTrial) {
+	runMinorityTest(t, "nodes", withShortLog(0), func(c minorityTest) {
 		c.Host("learner1").SetDiskSize(1)
 		c.wantCtl(exit.OK, "the log is not truncated until learner1 has room", "explain")
 	})
@@ -32,15 +32,15 @@ func TestFullLearnerOfTwoIsReportedToBlockTruncation(t *testing.T) {
 func TestFullLearnerIsSentNoSnapshotUntilItFits(t *testing.T) {
 	o := withShortLog(0)
 	o.Nodes = map[paxos.RoleName]int{paxos.ProposerRole: 1, paxos.LearnerRole: 3, paxos.ClientRole: 1}
-	tryMinority(t, "nodes", o, func(c minorityTrial) {
+	runMinorityTest(t, "nodes", o, func(c minorityTest) {
 		full, others := c.Host("learner1"), c.With(paxos.LearnerRole)[1:]
 		full.Kill()
 		testutil.Must(c.t, c.Host("client1").Put("large", strings.Repeat("v", 600_000)).Err())
 		c.wantTruncation(full)
-		for _, h := range others { // they forget their logs
+		for _, h := range others { // so that they lose the log that they hold in memory
 			h.Kill()
 		}
-		full.SetDiskSize(2500 << 10) // a learner leaves 2 MiB to others
+		full.SetDiskSize(2500 << 10) // a learner leaves 2 MiB free for other files
 		c.Start()
 		c.Sleep(5 * time.Second)
 		sent := func() int { return c.Net.Sent(others[0].IP, full.IP) + c.Net.Sent(others[1].IP, full.IP) }
@@ -51,6 +51,6 @@ func TestFullLearnerIsSentNoSnapshotUntilItFits(t *testing.T) {
 		c.wantCtl(exit.OK, "learner1 has no room", "explain")
 		full.SetDiskSize(0)
 		c.AwaitReady(full)
-		c.wantReturn(full)
+		c.wantRejoined(full)
 	})
 }

@@ -9,18 +9,19 @@ import (
 )
 
 func TestHostThatLosesLargePacketsCountsAsFailed(t *testing.T) {
-	for _, ways := range []string{"in", "out", "in and out"} {
-		tryMinority(t, "machine/"+ways, testcluster.Options{Machines: 3}, func(c minorityTrial) {
-			c.checkHalfDeaf(c.Leader(), ways)
+	for _, directions := range []string{"in", "out", "in and out"} {
+		runMinorityTest(t, "machine/"+directions, testcluster.Options{Machines: 3}, func(c minorityTest) {
+			c.checkLargePacketLoss(c.Leader(), directions)
 		})
 	}
-	for name, ways := range map[string]string{"acceptor1": "in", "learner1": "out", "client2": "in", "leader": "out"} {
-		tryMinority(t, name, testcluster.Options{}, func(c minorityTrial) {
+	for name, directions := range map[string]string{"acceptor1": "in", "learner1": "out", "client2": "in",
+		"leader": "out"} {
+		runMinorityTest(t, name, testcluster.Options{}, func(c minorityTest) {
 			h := c.Leader()
 			if name != "leader" {
 				h = c.Host(name)
 			}
-			c.checkHalfDeaf(h, ways)
+			c.checkLargePacketLoss(h, directions)
 		})
 	}
 }

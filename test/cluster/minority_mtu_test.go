@@ -17,13 +17,14 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// checkHalfDeaf drops large packets between a host and the others, while the cluster is idle.
-func (c minorityTrial) checkHalfDeaf(h *testcluster.Host, ways string) {
+// checkLargePacketLoss drops large packets to ("in") or from ("out") a host while the cluster is idle. The host must
+// count as failed, and recover after the repair.
+func (c minorityTest) checkLargePacketLoss(h *testcluster.Host, directions string) {
 	for _, other := range c.Except(h) {
-		if strings.Contains(ways, "in") {
+		if strings.Contains(directions, "in") {
 			c.SetLink(other, h, memnet.Link{DropsFrom: 1400})
 		}
-		if strings.Contains(ways, "out") {
+		if strings.Contains(directions, "out") {
 			c.SetLink(h, other, memnet.Link{DropsFrom: 1400})
 		}
 	}
@@ -35,7 +36,7 @@ func (c minorityTrial) checkHalfDeaf(h *testcluster.Host, ways string) {
 			c.t.Fatalf("%s leads after %s, and the readiness of %s is %v", c.Leader(), leader, h, err)
 		}
 		if h.Has(paxos.AcceptorRole) {
-			c.wantNoSpare(h, "check the MTU in both")
+			c.wantCountedAsFailed(h, "check the MTU in both")
 		} else {
 			c.wantCtl(exit.OK, "check the MTU in both", "explain")
 		}
@@ -53,11 +54,11 @@ func (c minorityTrial) checkHalfDeaf(h *testcluster.Host, ways string) {
 		}
 	}
 	c.Heal()
-	c.wantReturn(h)
+	c.wantRejoined(h)
 }
 
 func TestExplainNamesALinkThatLosesLargePackets(t *testing.T) {
-	tryMinority(t, "nodes", testcluster.Options{}, func(c minorityTrial) {
+	runMinorityTest(t, "nodes", testcluster.Options{}, func(c minorityTest) {
 		c.SetLink(c.Leader(), c.Host("acceptor1"), memnet.Link{DropsFrom: 1400})
 		c.Sleep(10 * time.Second)
 		c.wantCtl(exit.OK, "acceptor1 runs, but "+c.Leader().Name+" does not hear it", "explain")

@@ -18,15 +18,15 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// minorityTrial is a cluster in which one host runs, but counts as failed.
-type minorityTrial struct {
+// minorityTest is a cluster in which one host runs, but counts as failed.
+type minorityTest struct {
 	*testcluster.Cluster
 	t *testing.T
 }
 
-func tryMinority(t *testing.T, name string, o testcluster.Options, test func(minorityTrial)) {
+func runMinorityTest(t *testing.T, name string, o testcluster.Options, test func(minorityTest)) {
 	t.Run(name, func(t *testing.T) {
-		testcluster.Run(t, o, func(t *testing.T, c *testcluster.Cluster) { test(minorityTrial{c, t}) })
+		testcluster.Run(t, o, func(t *testing.T, c *testcluster.Cluster) { test(minorityTest{c, t}) })
 	})
 }
 
@@ -35,15 +35,15 @@ func withShortLog(machines int) testcluster.Options {
 	return testcluster.Options{Machines: machines, Flags: []string{"--snapshot-slots=20", "--segment-bytes=262144"}}
 }
 
-func (c minorityTrial) wantCtl(code int, text string, args ...string) {
+func (c minorityTest) wantCtl(code int, text string, args ...string) {
 	c.t.Helper()
 	if r := c.Paxosctl(args...); r.Code != code || !strings.Contains(r.Out+r.Err, text) {
 		c.t.Fatalf("paxosctl %v: want exit code %d and %q, got %v", args, code, text, r)
 	}
 }
 
-// wantNoSpare checks that nothing counts a host's acceptor as available.
-func (c minorityTrial) wantNoSpare(failed *testcluster.Host, cause string) {
+// wantCountedAsFailed checks that explain, readiness and the leader's metric all count a host's acceptor as failed.
+func (c minorityTest) wantCountedAsFailed(failed *testcluster.Host, cause string) {
 	c.t.Helper()
 	for _, h := range c.With(paxos.AcceptorRole) {
 		code, text := exit.Unavailable, "0 more may fail"
@@ -61,7 +61,7 @@ func (c minorityTrial) wantNoSpare(failed *testcluster.Host, cause string) {
 }
 
 // wantTruncation writes at all client services, and checks that the acceptors with room truncate their logs.
-func (c minorityTrial) wantTruncation(full *testcluster.Host) {
+func (c minorityTest) wantTruncation(full *testcluster.Host) {
 	c.t.Helper()
 	clients := c.With(paxos.ClientRole)
 	for i := range 90 {
@@ -75,8 +75,8 @@ func (c minorityTrial) wantTruncation(full *testcluster.Host) {
 	}
 }
 
-// wantReturn checks that a host is healthy within seconds, and that the quorum can rely on it.
-func (c minorityTrial) wantReturn(h *testcluster.Host) {
+// wantRejoined checks that a host is healthy within seconds, and that the quorum can rely on it.
+func (c minorityTest) wantRejoined(h *testcluster.Host) {
 	c.t.Helper()
 	c.Sleep(6 * time.Second)
 	testutil.Must(c.t, h.Ready())
@@ -91,7 +91,7 @@ func (c minorityTrial) wantReturn(h *testcluster.Host) {
 	c.Await("a put", func() error { return c.otherWith(paxos.ClientRole, other).Put("k", "back").Err() })
 }
 
-func (c minorityTrial) otherWith(role paxos.RoleName, not *testcluster.Host) *testcluster.Host {
+func (c minorityTest) otherWith(role paxos.RoleName, not *testcluster.Host) *testcluster.Host {
 	hosts := c.With(role)
 	if hosts[0] == not {
 		return hosts[1]
@@ -101,15 +101,15 @@ func (c minorityTrial) otherWith(role paxos.RoleName, not *testcluster.Host) *te
 
 func TestFullMinorityCountsAsFailed(t *testing.T) {
 	for name, machines := range map[string]int{"machines": 3, "nodes": 0} {
-		tryMinority(t, name, withShortLog(machines), func(c minorityTrial) {
+		runMinorityTest(t, name, withShortLog(machines), func(c minorityTest) {
 			full := c.With(paxos.AcceptorRole)[0]
 			if machines > 0 {
 				full = c.Leader()
 			}
-			full.SetDiskSize(1) // whatever it frees, another program takes
+			full.SetDiskSize(1) // the disk stays full, whatever the node frees
 			c.wantTruncation(full)
 			c.wantTruncation(full)
-			c.wantNoSpare(full, "is full")
+			c.wantCountedAsFailed(full, "is full")
 			c.wantCtl(exit.OK, "its disk is full", "status")
 			testutil.Must(c.t, full.Do(paxos.AcceptorRole, "GET /health", "").Want(http.StatusOK, "bytes free"))
 
@@ -129,14 +129,14 @@ func TestFullMinorityCountsAsFailed(t *testing.T) {
 			c.wantCtl(exit.Unavailable, "only deletes", "explain")
 			other.Start()
 			full.SetDiskSize(0)
-			c.wantReturn(full)
+			c.wantRejoined(full)
 		})
 	}
 }
 
 func TestFullDiskAtAStartIsAwaited(t *testing.T) {
 	for name, machines := range map[string]int{"machines": 3, "nodes": 0} {
-		tryMinority(t, name, withShortLog(machines), func(c minorityTrial) {
+		runMinorityTest(t, name, withShortLog(machines), func(c minorityTest) {
 			full := c.With(paxos.AcceptorRole)[2]
 			full.Kill()
 			full.SetDiskSize(1)
@@ -144,9 +144,10 @@ func TestFullDiskAtAStartIsAwaited(t *testing.T) {
 			full.AwaitLog("waits for room")
 			c.Sleep(3 * time.Second)
 			c.wantTruncation(full)
-			c.wantNoSpare(full, map[int]string{3: "make room on the disk of m3", 0: "connection refused"}[machines])
+			c.wantCountedAsFailed(full, map[int]string{3: "make room on the disk of m3",
+				0: "connection refused"}[machines])
 			full.SetDiskSize(0)
-			c.wantReturn(full)
+			c.wantRejoined(full)
 		})
 	}
 }
@@ -154,7 +155,7 @@ func TestFullDiskAtAStartIsAwaited(t *testing.T) {
 func TestFullLearnerAmongThreeStopsNoTruncation(t *testing.T) {
 	o := withShortLog(0)
 	o.Nodes = map[paxos.RoleName]int{paxos.LearnerRole: 3, paxos.ClientRole: 1}
-	tryMinority(t, "nodes", o, func(c minorityTrial) {
+	runMinorityTest(t, "nodes", o, func(c minorityTest) {
 		full := c.Host("learner1")
 		full.SetDiskSize(1)
 		c.wantTruncation(full)
@@ -163,6 +164,6 @@ func TestFullLearnerAmongThreeStopsNoTruncation(t *testing.T) {
 			c.t.Error("no alert would name the learner")
 		}
 		full.SetDiskSize(0)
-		c.wantReturn(full)
+		c.wantRejoined(full)
 	})
 }

@@ -39,9 +39,9 @@ func (f forgedState) WriteTo(w io.Writer) (int64, error) {
 	return int64(n), err
 }
 
-// flip alters the last snapshot of a stopped learner, as a bit flip in memory before the write would. The checksums are
-// right, but the state is wrong.
-func (c *driver) flip(id paxos.NodeID, old, new string) {
+// forgeSnapshot alters the last snapshot of a stopped learner, as a bit flip in memory before the write would. The
+// checksums are right, but the state is wrong.
+func (c *driver) forgeSnapshot(id paxos.NodeID, old, new string) {
 	c.t.Helper()
 	disk, dir := c.host(id).Disk, c.host(id).Dir(paxos.LearnerRole)
 	stored, _, err := wal.ReadIdentity(disk, dir)
@@ -78,14 +78,14 @@ func (c *driver) corruptLearner2() {
 		return c.sameSnapshots()
 	})
 	c.kill("learner2")
-	c.flip("learner2", "the right value of it", "the wrong value of it")
+	c.forgeSnapshot("learner2", "the right value of it", "the wrong value of it")
 }
 
 // A learner whose state differs from the others' stops and reports that. The others continue.
 func TestALearnerWithAnotherStateStops(t *testing.T) {
-	o := nodesWith("--snapshot-bytes=16384")
+	o := tenNodes("--snapshot-bytes=16384")
 	o.Nodes = map[paxos.RoleName]int{paxos.LearnerRole: 3}
-	drive(t, o, func(t *testing.T, c *driver) {
+	runWithDriver(t, o, func(t *testing.T, c *driver) {
 		ctx := harness.Context(t)
 		c.corruptLearner2()
 		c.start("learner2")
@@ -103,7 +103,7 @@ func TestALearnerWithAnotherStateStops(t *testing.T) {
 			}
 		}
 		// It rejoins with a new directory.
-		c.lose("learner2")
+		c.loseDisks("learner2")
 		c.Within(10*time.Second, "learner2 is back with the right state", func() bool {
 			got, err := c.Store("learner2").Get(ctx, "precious")
 			if errors.Is(err, client.ErrUnavailable) {
@@ -117,7 +117,7 @@ func TestALearnerWithAnotherStateStops(t *testing.T) {
 
 // The first learner to see the difference stops, perhaps before it has reported its digest.
 func TestBothOfTwoLearnersThatDifferStop(t *testing.T) {
-	drive(t, nodesWith("--snapshot-bytes=16384"), func(t *testing.T, c *driver) {
+	runWithDriver(t, tenNodes("--snapshot-bytes=16384"), func(t *testing.T, c *driver) {
 		c.corruptLearner2()
 		c.start("learner2")
 		for _, id := range c.IDs(paxos.LearnerRole) {

@@ -18,7 +18,7 @@ func TestOverloadSearch(t *testing.T) {
 	first := testutil.Seed(t)
 	for seed := first; seed < first+scenarios(1, 20); seed++ {
 		t.Run(fmt.Sprint("PAXOS_SEED=", seed), func(t *testing.T) {
-			for i, part := range []func(*overloadRun){(*overloadRun).playCallers, (*overloadRun).playReturn} {
+			for i, part := range []func(*overloadRun){(*overloadRun).runGreedyCallers, (*overloadRun).runCatchUp} {
 				t.Run([]string{"callers", "return"}[i], func(t *testing.T) {
 					t.Parallel()
 					runOverload(t, rand.New(rand.NewPCG(seed, 0)), part)

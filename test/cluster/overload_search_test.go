@@ -24,7 +24,7 @@ const (
 	burstBytes = 16_000_000
 )
 
-// overloadScenario is all that a seed decides, besides the greedy callers.
+// overloadScenario holds the random parameters of a scenario, except for the greedy callers.
 type overloadScenario struct {
 	Machines   int
 	Memory     int64       // of each machine
@@ -32,48 +32,48 @@ type overloadScenario struct {
 	DiskDelays []time.Duration
 	FullDisk   bool // one machine's disk is full while the callers run
 	Truncates  bool // the log that the returning machine lacks is truncated
-	// MissedBytes are written while that machine is down, in values of MissedValueBytes.
+	// MissedBytes is how much is written while that machine is down, in values of MissedValueBytes.
 	MissedBytes, MissedValueBytes int
 }
 
-func drawOverload(dice *rand.Rand) overloadScenario {
+func drawOverload(rng *rand.Rand) overloadScenario {
 	s := overloadScenario{
-		Machines: []int{3, 3, 3, 5}[dice.IntN(4)],
+		Machines: []int{3, 3, 3, 5}[rng.IntN(4)],
 		Link: memnet.Link{
-			Bandwidth: int(5*math.Pow(200, dice.Float64())) * 1e6,
-			Delay:     []time.Duration{0, 1, 5, 25}[dice.IntN(4)] * time.Millisecond,
+			Bandwidth: int(5*math.Pow(200, rng.Float64())) * 1e6,
+			Delay:     []time.Duration{0, 1, 5, 25}[rng.IntN(4)] * time.Millisecond,
 		},
-		FullDisk:         dice.IntN(3) == 0,
-		Truncates:        dice.IntN(2) == 0,
-		MissedBytes:      (3 + dice.IntN(4)) * 1e6,
-		MissedValueBytes: []int{10_000, 100_000, 500_000}[dice.IntN(3)],
+		FullDisk:         rng.IntN(3) == 0,
+		Truncates:        rng.IntN(2) == 0,
+		MissedBytes:      (3 + rng.IntN(4)) * 1e6,
+		MissedValueBytes: []int{10_000, 100_000, 500_000}[rng.IntN(3)],
 	}
 	for range s.Machines {
-		s.DiskDelays = append(s.DiskDelays, []time.Duration{0, 1, 10, 50}[dice.IntN(4)]*time.Millisecond)
+		s.DiskDelays = append(s.DiskDelays, []time.Duration{0, 1, 10, 50}[rng.IntN(4)]*time.Millisecond)
 	}
-	s.Memory = []int64{256 << 20, 2 << 30}[dice.IntN(2)]
+	s.Memory = []int64{256 << 20, 2 << 30}[rng.IntN(2)]
 	return s
 }
 
 type overloadRun struct {
 	*testcluster.Cluster
 	overloadScenario
-	t    *testing.T
-	dice *rand.Rand
+	t   *testing.T
+	rng *rand.Rand
 }
 
-func runOverload(t *testing.T, dice *rand.Rand, play func(*overloadRun)) {
-	s := drawOverload(dice)
+func runOverload(t *testing.T, rng *rand.Rand, play func(*overloadRun)) {
+	s := drawOverload(rng)
 	t.Logf("%+v", s)
 	o := testcluster.Options{Machines: s.Machines, Memory: s.Memory}
 	if s.Truncates {
 		o.Flags = []string{"--snapshot-bytes=500000"}
 	}
 	testcluster.Run(t, o, func(t *testing.T, c *testcluster.Cluster) {
-		leader := c.Leader() // comes first, so that a seed makes the same choices whichever machine leads
+		leader := c.Leader() // put first, so that a seed makes the same choices whichever machine leads
 		c.Hosts = append([]*testcluster.Host{leader}, c.Except(leader)...)
 		t.Logf("the machines are %v, and the first leads", c.Hosts)
-		play(&overloadRun{Cluster: c, overloadScenario: s, t: t, dice: dice})
+		play(&overloadRun{Cluster: c, overloadScenario: s, t: t, rng: rng})
 	})
 }
 
@@ -92,22 +92,22 @@ func (r *overloadRun) holdLeases(hosts []*testcluster.Host) (check func()) {
 	for _, h := range hosts {
 		targets = append(targets, h.Target())
 	}
-	before, release := countCandidacies(r.Cluster), greedy.HoldLeases(r.t.Context(), targets...)
+	before, release := countElections(r.Cluster), greedy.HoldLeases(r.t.Context(), targets...)
 	return func() {
 		if err := release(); err != nil {
 			r.t.Error(err)
 		}
-		if n := countCandidacies(r.Cluster) - before; n != 0 {
+		if n := countElections(r.Cluster) - before; n != 0 {
 			r.t.Errorf("proposers started %v elections", n)
 		}
 	}
 }
 
-func (r *overloadRun) playCallers() {
+func (r *overloadRun) runGreedyCallers() {
 	ctx, first, healthy := r.t.Context(), r.Hosts[0].Target(), r.Hosts
 	testutil.Must(r.t, first.Fill(ctx, 25, overloadKeyBytes), first.Register(ctx, 10))
 	r.slowDown()
-	full := r.Hosts[r.dice.IntN(r.Machines)]
+	full := r.Hosts[r.rng.IntN(r.Machines)]
 	if r.FullDisk {
 		healthy = r.Except(full)
 	}
@@ -126,32 +126,32 @@ func (r *overloadRun) playCallers() {
 	}
 }
 
-// drawCallers returns bulk writers, and a group of each API. Computing takes no simulated time, so only the number of
-// calls limits the cost.
+// drawCallers returns a group of bulk writers, and a random group for each API. Computation takes no simulated time, so
+// only the number of calls limits the test's real cost.
 func (r *overloadRun) drawCallers(healthy []*testcluster.Host) []greedy.Group {
 	bulk := greedy.Group{
-		At:         healthy[r.dice.IntN(len(healthy))].Target(),
-		API:        greedy.APIs[r.dice.IntN(slices.Index(greedy.APIs, greedy.DNS))],
+		At:         healthy[r.rng.IntN(len(healthy))].Target(),
+		API:        greedy.APIs[r.rng.IntN(slices.Index(greedy.APIs, greedy.DNS))],
 		Call:       greedy.Put,
 		Calls:      2,
-		ValueBytes: 500_000 >> r.dice.IntN(3),
+		ValueBytes: 500_000 >> r.rng.IntN(3),
 	}
-	bulk.Callers = burstBytes >> r.dice.IntN(2) / bulk.ValueBytes
+	bulk.Callers = burstBytes >> r.rng.IntN(2) / bulk.ValueBytes
 	groups := []greedy.Group{bulk}
 	for _, api := range greedy.APIs {
-		g := greedy.Draw(r.dice, r.Hosts[r.dice.IntN(r.Machines)].Target(), api, 4)
-		g.Calls, g.Pause = 2, time.Duration(r.dice.IntN(5))*time.Second
-		g.Stalls = g.Stalls || g.Call == greedy.Watch // each would read all that is written
+		g := greedy.Draw(r.rng, r.Hosts[r.rng.IntN(r.Machines)].Target(), api, 4)
+		g.Calls, g.Pause = 2, time.Duration(r.rng.IntN(5))*time.Second
+		g.Stalls = g.Stalls || g.Call == greedy.Watch // a watcher that did not stall would read every write
 		groups = append(groups, g)
 	}
 	return groups
 }
 
-func (r *overloadRun) playReturn() {
+func (r *overloadRun) runCatchUp() {
 	leader, away := r.Hosts[0], r.Hosts[1]
 	away.Kill()
 	defer r.holdLeases(r.Except(away))()
-	// In several rounds, because truncation takes several snapshots.
+	// Write in several rounds, because truncation takes several snapshots.
 	for range r.MissedBytes / 1e6 {
 		testutil.Must(r.t, leader.Target().Fill(r.t.Context(), 1e6/r.MissedValueBytes, r.MissedValueBytes))
 		r.Sleep(time.Second)

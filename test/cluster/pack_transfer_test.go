@@ -80,7 +80,7 @@ func TestPackTransferIsNeededOnlyAfterALongOutage(t *testing.T) {
 	})
 }
 
-func TestPackTransferEndsTheSilenceOfADamagedLearner(t *testing.T) {
+func TestPackTransferRepairsALearnerWithMissingPacks(t *testing.T) {
 	testcluster.Run(t, testcluster.Options{Flags: packTransferFlags}, func(t *testing.T, c *testcluster.Cluster) {
 		fillPacks(c)
 		h, other := c.Host("learner1"), c.Host("learner2")

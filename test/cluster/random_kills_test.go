@@ -16,11 +16,11 @@ import (
 // the acknowledged values.
 func TestRandomKillsAndRestarts(t *testing.T) {
 	seed := testutil.Seed(t)
-	drive(t, nodesWith(), func(t *testing.T, c *driver) {
+	runWithDriver(t, tenNodes(), func(t *testing.T, c *driver) {
 		h := history.New("value-")
 		length := testutil.Size(8*time.Second, 30*time.Second)
 		load := c.StartSenders(h, 8)
-		faults := c.breakThings(rand.New(rand.NewPCG(seed, 1)), length)
+		faults := c.killAtRandom(rand.New(rand.NewPCG(seed, 1)), length)
 		load.Stop()
 		c.start()
 		c.leader()
@@ -33,21 +33,21 @@ func TestRandomKillsAndRestarts(t *testing.T) {
 	})
 }
 
-// breakThings kills a random node, and restarts it after a while. At most a minority of each role is down at a time.
+// killAtRandom kills a random node, and restarts it after a while. At most a minority of each role is down at a time.
 // For a role with two nodes that is one node, because one is enough.
-func (c *driver) breakThings(dice *rand.Rand, length time.Duration) (faults int) {
+func (c *driver) killAtRandom(rng *rand.Rand, length time.Duration) (faults int) {
 	c.t.Helper()
 	down := map[paxos.RoleName]paxos.NodeID{}
 	roles := []paxos.RoleName{paxos.AcceptorRole, paxos.ProposerRole, paxos.LearnerRole, paxos.ClientRole}
 	for began := time.Now(); time.Since(began) <= length; c.cluster.Sleep(250 * time.Millisecond) {
-		role := roles[dice.IntN(len(roles))]
+		role := roles[rng.IntN(len(roles))]
 		if id, ok := down[role]; ok {
 			c.start(id)
 			delete(down, role)
 			continue
 		}
 		ids := c.IDs(role)
-		id := ids[dice.IntN(len(ids))]
+		id := ids[rng.IntN(len(ids))]
 		c.kill(id)
 		down[role] = id
 		faults++
@@ -57,7 +57,7 @@ func (c *driver) breakThings(dice *rand.Rand, length time.Duration) (faults int)
 
 // A leader that is stopped hands over: no send fails, and the gap is short.
 func TestAStoppedLeaderHandsOver(t *testing.T) {
-	drive(t, nodesWith(), func(t *testing.T, c *driver) {
+	runWithDriver(t, tenNodes(), func(t *testing.T, c *driver) {
 		h := history.New("value-")
 		load := c.StartSenders(h, 4)
 		c.Within(5*time.Second, "load", func() bool { return h.Count(history.Acknowledged) > 50 })

@@ -19,7 +19,7 @@ func sendValue(h *testcluster.Host, value string) error {
 }
 
 func TestReadHasTheValueThatWasJustSent(t *testing.T) {
-	drive(t, nodesWith(), func(_ *testing.T, c *driver) {
+	runWithDriver(t, tenNodes(), func(_ *testing.T, c *driver) {
 		at := c.host("client1")
 		for _, learner := range c.cluster.With(paxos.LearnerRole) {
 			for _, h := range c.cluster.Except(learner, at) {
@@ -36,7 +36,7 @@ func TestReadHasTheValueThatWasJustSent(t *testing.T) {
 }
 
 func TestReadWithoutAQuorum(t *testing.T) {
-	drive(t, nodesWith(), func(t *testing.T, c *driver) {
+	runWithDriver(t, tenNodes(), func(t *testing.T, c *driver) {
 		at, first, second := c.host("client1"), c.host("learner1"), c.host("learner2")
 		c.must(sendValue(at, "teste123"))
 		c.putNumbered(0, 1)

@@ -17,10 +17,10 @@ import (
 func TestRepeatedRecoveryNeedsNoThirdCopy(t *testing.T) {
 	for name, restarts := range map[string]bool{"the survivor runs on": false, "the survivor restarts": true} {
 		t.Run(name, func(t *testing.T) {
-			drive(t, machinesWith("--values=disk"), func(t *testing.T, c *driver) {
+			runWithDriver(t, threeMachines("--values=disk"), func(t *testing.T, c *driver) {
 				c.putNumbered(0, 300)
 				c.cluster.Sleep(time.Minute)
-				c.lose("m2", "m3")
+				c.loseDisks("m2", "m3")
 				m1 := c.host("m1")
 				c.awaitCtl("recover", exit.OK, "ALL THEIR LATER WRITES ARE LOST")
 				c.interruptRecovery("recover --accept-loss", m1)
@@ -30,7 +30,7 @@ func TestRepeatedRecoveryNeedsNoThirdCopy(t *testing.T) {
 				}
 				c.awaitCtl("recover", exit.OK, "resumes:")
 				packs := c.files("m1", ".pack")
-				c.do("recover --accept-loss")
+				c.mustCtl("recover --accept-loss")
 				c.wantNumbered(0, 300)
 				if now := c.files("m1", ".pack"); !slices.Equal(now, packs) {
 					t.Errorf("m1 had the packs %v, and has saved %v", packs, now)
@@ -58,9 +58,9 @@ func (c *driver) interruptRecovery(line string, h *testcluster.Host) {
 
 // TestRecoveryThatMayHaveServedIsNotResumed loses the quorum of a recovered cluster, which has served without m3.
 func TestRecoveryThatMayHaveServedIsNotResumed(t *testing.T) {
-	drive(t, machinesWith(), func(t *testing.T, c *driver) {
+	runWithDriver(t, threeMachines(), func(t *testing.T, c *driver) {
 		c.putNumbered(0, 3)
-		c.lose("m1", "m2")
+		c.loseDisks("m1", "m2")
 		c.awaitCtl("recover", exit.OK, "Nothing was changed")
 		m3, done := c.host("m3"), make(chan testcluster.Result)
 		go func() { done <- c.cluster.Paxosctl("recover", "--accept-loss") }()
@@ -74,7 +74,7 @@ func TestRecoveryThatMayHaveServedIsNotResumed(t *testing.T) {
 		}
 		c.cluster.Isolate(m3)
 		<-done
-		c.lose("m1", "m2")
+		c.loseDisks("m1", "m2")
 		c.cluster.Heal()
 		c.awaitCtl("recover", exit.OK, "ALL THEIR LATER WRITES ARE LOST")
 	})

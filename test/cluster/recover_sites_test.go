@@ -23,7 +23,7 @@ func TestRecoveryAtOneOfTwoSitesSaysHowTheOtherJoins(t *testing.T) {
 	} {
 		testcluster.Run(t, testcluster.Options{Machines: site.machines}, func(t *testing.T, c *testcluster.Cluster) {
 			at := c.Host(site.at)
-			says := func(line string, code int, text string) (printed string) {
+			wantCtl := func(line string, code int, text string) (printed string) {
 				t.Helper()
 				c.Await(line, func() error {
 					got := at.Paxosctl(strings.Fields(line)...)
@@ -41,20 +41,20 @@ func TestRecoveryAtOneOfTwoSitesSaysHowTheOtherJoins(t *testing.T) {
 				other = append(other, c.Host(name))
 			}
 			c.Isolate(other...)
-			says("recover --accept-loss "+site.flags, exit.OK, "takes the place")
+			wantCtl("recover --accept-loss "+site.flags, exit.OK, "takes the place")
 			c.Heal()
 
 			add := "member add " + site.add
-			if got := says("explain", exit.OK, add); strings.Contains(got, "paxosctl recover") {
+			if got := wantCtl("explain", exit.OK, add); strings.Contains(got, "paxosctl recover") {
 				t.Errorf("explain still suggests a recovery: %s", got)
 			}
-			says("recover", exit.Conflict, add)
+			wantCtl("recover", exit.Conflict, add)
 			for name := range strings.FieldsSeq(site.add) {
 				c.Host(name).Kill()
 				c.Host(name).Wipe()
 			}
 			c.Start()
-			says(add, exit.OK, "")
+			wantCtl(add, exit.OK, "")
 			c.AwaitReady()
 			testutil.Must(t, at.Get("k").Err())
 		})

@@ -62,28 +62,31 @@ func (h *visitHistory) perform(at *visitCounter, increment bool) (count int, err
 }
 
 // check checks that every count up to total is the result of one increment, and that the history is linearizable.
-// Unreported counts are assigned to the unknown increments in order. If any assignment fits, that one does.
+// Counts that no caller received are assigned to the increments with unknown outcomes, in order. If any assignment is
+// linearizable, this one is.
 func (h *visitHistory) check(t *testing.T, total int) {
-	told, all := map[any]bool{}, h.known
+	returned, all := map[any]bool{}, h.known
 	for _, o := range h.known {
 		if o.Input == true {
-			told[o.Output] = true
+			returned[o.Output] = true
 		}
 	}
 	slices.Sort(h.unknown)
 	tookEffect := 0
 	for count := 1; count <= total; count++ {
-		if told[count] {
+		if returned[count] {
 			continue
 		}
 		if tookEffect == len(h.unknown) {
-			t.Fatalf("the count is %d, after %d acknowledged and %d unknown increments", total, len(told), tookEffect)
+			t.Fatalf("the count is %d, after %d acknowledged and %d unknown increments", total, len(returned),
+				tookEffect)
 		}
 		all = append(all, porcupine.Operation{Input: true, Output: count, Call: h.unknown[tookEffect],
 			Return: math.MaxInt64})
 		tookEffect++
 	}
-	t.Logf("count %d = %d acknowledged + %d of %d unknown; %d not applied; %d operations", total, len(told), tookEffect,
+	t.Logf("count %d = %d acknowledged + %d of %d unknown; %d not applied; %d operations", total, len(returned),
+		tookEffect,
 		len(h.unknown), h.refused, len(all))
 	model := porcupine.Model{Init: func() any { return 0 }, Step: func(state, increment, output any) (bool, any) {
 		if increment == true {
@@ -129,11 +132,11 @@ func (c *visitCluster) start(hosts ...int) {
 
 func TestCounterUnderKillsCutsAndLostDisks(t *testing.T) {
 	t.Parallel()
-	c, dice, rounds := &visitCluster{}, rand.New(rand.NewPCG(testutil.Seed(t), 0)), 1
+	c, rng, rounds := &visitCluster{}, rand.New(rand.NewPCG(testutil.Seed(t), 0)), 1
 	if testutil.Long() {
 		rounds = 10
 	}
-	o := machinesWith("--snapshot-slots=200", "--heal-after=1s")
+	o := threeMachines("--snapshot-slots=200", "--heal-after=1s")
 	o.Stopped, o.StateMachine = true, func(string) replica.StateMachine { return c.starting }
 	testcluster.Run(t, o, func(t *testing.T, cluster *testcluster.Cluster) {
 		c.Cluster = cluster
@@ -144,13 +147,13 @@ func TestCounterUnderKillsCutsAndLostDisks(t *testing.T) {
 		for i := range 9 {
 			tick := time.Tick(10 * time.Millisecond)
 			callers.Go(func(int) error {
-				_, _ = h.perform(c.latest[i%3].Load(), i < 6) // h has the outcome
+				_, _ = h.perform(c.latest[i%3].Load(), i < 6) // h records the outcome
 				<-tick
 				return nil
 			})
 		}
 		for range rounds {
-			c.breakEachWay(dice)
+			c.injectEachFault(rng)
 		}
 		callers.Stop()
 		total, err := h.perform(c.latest[0].Load(), true)
@@ -159,10 +162,10 @@ func TestCounterUnderKillsCutsAndLostDisks(t *testing.T) {
 	})
 }
 
-// breakEachWay kills and isolates each replica, including the leader. Then it kills all, and loses one disk.
-func (c *visitCluster) breakEachWay(dice *rand.Rand) {
-	pause := func() { c.Sleep(time.Duration(500+dice.IntN(1000)) * time.Millisecond) }
-	for _, i := range dice.Perm(3) {
+// injectEachFault kills and isolates each replica, including the leader. Then it kills all, and loses one disk.
+func (c *visitCluster) injectEachFault(rng *rand.Rand) {
+	pause := func() { c.Sleep(time.Duration(500+rng.IntN(1000)) * time.Millisecond) }
+	for _, i := range rng.Perm(3) {
 		pause()
 		c.Hosts[i].Kill()
 		pause()
@@ -178,7 +181,7 @@ func (c *visitCluster) breakEachWay(dice *rand.Rand) {
 	}
 	c.start(0, 1, 2)
 	c.AwaitReady()
-	i := dice.IntN(3)
+	i := rng.IntN(3)
 	c.Hosts[i].Kill()
 	c.Hosts[i].Wipe()
 	c.start(i)

@@ -24,7 +24,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func keepsRoot(h *testcluster.Host) bool {
+// hasRootFile reports whether a host has a snapshot root, which means that its values are on disk.
+func hasRootFile(h *testcluster.Host) bool {
 	return slices.ContainsFunc(h.Disk.Files(), func(name string) bool { return path.Ext(name) == ".root" })
 }
 
@@ -54,30 +55,30 @@ func TestRestoreOfAStateOnDisk(t *testing.T) {
 		o := testcluster.Options{Machines: machines, Flags: []string{"--values=disk"}}
 		testcluster.Run(t, o, func(t *testing.T, c *testcluster.Cluster) {
 			h, learners := c.With(paxos.ClientRole)[0], c.With(paxos.LearnerRole)
-			says := func(code int, text string, args ...string) {
+			wantCtl := func(code int, text string, args ...string) {
 				t.Helper()
 				if r := c.Paxosctl(args...); r.Code != code || !strings.Contains(r.Err, text) {
 					t.Fatalf("%v: %v", args, r)
 				}
 			}
-			c.Sleep(5 * time.Second) // for the move to disk
+			c.Sleep(5 * time.Second) // until the values have moved to disk
 			testutil.Must(t, h.Put("a", "apple").Err(), h.Put("b", "berry").Err())
 			backup := filepath.Join(t.TempDir(), "backup")
-			says(exit.OK, "", "backup", backup)
+			wantCtl(exit.OK, "", "backup", backup)
 			etcd, err := saveEtcdSnapshot(t, h, "")
 			testutil.Must(t, err, h.Put("a", "changed").Err())
-			says(exit.OK, "", "restore", backup, "--prefix", "a", "--overwrite")
-			c.Sleep(time.Second) // for all learners
+			wantCtl(exit.OK, "", "restore", backup, "--prefix", "a", "--overwrite")
+			c.Sleep(time.Second) // until all learners have applied the writes
 			learners[0].Stop()
 			learners[1].Stop()
 			one, two := copyDamaged(t, learners[0], "apple"), copyDamaged(t, learners[1], "berry")
-			says(exit.Failure, "the directories of other learners", "restore", one)
+			wantCtl(exit.Failure, "the directories of other learners", "restore", one)
 			for _, args := range [][]string{{backup}, {etcd}, {one, two}} {
 				h, _ := restoreOntoNewMachine(t, c, args...)
 				h.Kill()
 				h.Start()
 				c.Await("a read", func() error { return h.Get("a").Want(200, "apple") })
-				if err := h.Get("b").Want(200, "berry"); err != nil || !keepsRoot(h) {
+				if err := h.Get("b").Want(200, "berry"); err != nil || !hasRootFile(h) {
 					t.Errorf("%v: %v; the files are %v", args, err, h.Disk.Files())
 				}
 			}
@@ -91,7 +92,7 @@ func TestRestoreMovesValuesToDisk(t *testing.T) {
 		file, err := saveEtcdSnapshot(t, c.Hosts[0], "")
 		testutil.Must(t, err)
 		h, _ := restoreOntoNewMachine(t, c, file, "--values=disk")
-		if err := h.Get("k").Want(200, "v"); err != nil || !keepsRoot(h) {
+		if err := h.Get("k").Want(200, "v"); err != nil || !hasRootFile(h) {
 			t.Errorf("%v; the files are %v", err, h.Disk.Files())
 		}
 		for values, code := range map[string]int{"disk": exit.OK, "memory": exit.Conflict, "tape": exit.Usage} {
@@ -131,12 +132,13 @@ func TestInstallOfAStateOnDiskMayBeRepeated(t *testing.T) {
 }
 
 func TestRecoverOfAStateOnDisk(t *testing.T) {
-	drive(t, nodesWith("--values=disk"), func(t *testing.T, c *driver) {
+	runWithDriver(t, tenNodes("--values=disk"), func(t *testing.T, c *driver) {
 		written := harness.Written{}
-		c.cluster.Sleep(5 * time.Second) // for the move to disk
+		c.cluster.Sleep(5 * time.Second) // until the values have moved to disk
 		c.PutNew(written, 20)
-		c.lose(c.IDs(paxos.AcceptorRole)...)
-		if missing := c.CountMissing(written, c.recover("").Revision); missing > 0 || !keepsRoot(c.host("learner1")) {
+		c.loseDisks(c.IDs(paxos.AcceptorRole)...)
+		if missing := c.CountMissing(written, c.runRecovery("").Revision); missing > 0 ||
+			!hasRootFile(c.host("learner1")) {
 			t.Errorf("%d keys are missing; the files are %v", missing, c.host("learner1").Disk.Files())
 		}
 		c.AwaitEqualStates()
@@ -162,8 +164,8 @@ func TestStalledBackupEndsWithinAMinute(t *testing.T) {
 
 func TestRestoreOntoThreeLearnersLeavesNoTwins(t *testing.T) {
 	backup := filepath.Join(t.TempDir(), "backup")
-	runRoomy(t, testcluster.Options{Machines: 1}, func(c roomyCluster) {
-		c.fill(3)
+	runSpaceCluster(t, testcluster.Options{Machines: 1}, func(c spaceCluster) {
+		c.putLargeValues(3)
 		if r := c.Paxosctl("backup", backup); r.Code != exit.OK {
 			c.t.Fatal(r)
 		}
@@ -172,13 +174,13 @@ func TestRestoreOntoThreeLearnersLeavesNoTwins(t *testing.T) {
 		for _, h := range c.Hosts {
 			h.Start()
 		}
-		c.Sleep(3 * time.Second) // for gossip
+		c.Sleep(3 * time.Second) // until gossip has found all nodes
 		if r := c.Paxosctl("restore", backup, "--values=disk"); r.Code != exit.OK {
 			t.Fatal(r)
 		}
 		c.Sleep(10 * time.Second)
 		for _, h := range c.Hosts {
-			if files := strings.Join(h.Disk.Files(), " "); !keepsRoot(h) || strings.Contains(files, ".twin") {
+			if files := strings.Join(h.Disk.Files(), " "); !hasRootFile(h) || strings.Contains(files, ".twin") {
 				t.Errorf("%s has %s", h, files)
 			}
 		}

@@ -16,21 +16,21 @@ import (
 func TestDeleteFreesSpaceOnAFullDisk(t *testing.T) {
 	o := testcluster.Options{Nodes: testcluster.OneOfEach(),
 		Flags: []string{"--values=disk", "--stored-limit-bytes=1000000000"}}
-	runRoomy(t, o, func(c roomyCluster) {
-		c.fill(150)
-		c.await("paxos_disk_bytes", func(v float64) bool { return v > 28e6 })
+	runSpaceCluster(t, o, func(c spaceCluster) {
+		c.putLargeValues(150)
+		c.awaitMetric("paxos_disk_bytes", func(v float64) bool { return v > 28e6 })
 		c.learner.SetDiskSize(c.learner.Disk.Used() + 7<<19)
 		c.awaitPut("small", "v", http.StatusInsufficientStorage, "")
 		c.awaitCtl("explain", "too little room to save values")
-		c.deleteAll()
+		c.deleteLargeValues()
 		c.awaitPut("small", "v", http.StatusOK, "")
 	})
 }
 
-func TestRoomOfTwoLearnersIsEnough(t *testing.T) {
+func TestWritesContinueWithOneOfThreeLearnersFull(t *testing.T) {
 	flags := []string{"--values=disk", "--stored-limit-bytes=1000000000", "--state-limit-bytes=3000000"}
-	runRoomy(t, testcluster.Options{Machines: 3, Flags: flags}, func(c roomyCluster) {
-		c.fill(10)
+	runSpaceCluster(t, testcluster.Options{Machines: 3, Flags: flags}, func(c spaceCluster) {
+		c.putLargeValues(10)
 		c.learner.SetDiskSize(1)
 		for i := range 40 {
 			h := c.With(paxos.ClientRole)[i%3]
@@ -45,27 +45,27 @@ func TestRoomOfTwoLearnersIsEnough(t *testing.T) {
 	})
 }
 
-func TestRoomOfTheDiskFollowsThatOfMemory(t *testing.T) {
+func TestDiskLimitAppliesAfterValuesMoveToDisk(t *testing.T) {
 	flags := []string{"--state-limit-bytes=1000000", "--stored-limit-bytes=3000000"}
-	runRoomy(t, testcluster.Options{Machines: 3, Flags: flags}, func(c roomyCluster) {
-		c.fill(6) // more than half of the memory
-		c.await("paxos_stored_limit_bytes", func(v float64) bool { return v > 0 })
-		c.fill(30)
+	runSpaceCluster(t, testcluster.Options{Machines: 3, Flags: flags}, func(c spaceCluster) {
+		c.putLargeValues(6) // more than half of the memory
+		c.awaitMetric("paxos_stored_limit_bytes", func(v float64) bool { return v > 0 })
+		c.putLargeValues(30)
 		c.awaitPut("small", "v", http.StatusInsufficientStorage, "--stored-limit-bytes allows 3000000")
 		c.awaitCtl("explain", "--stored-limit-bytes allows 3000000")
 		c.awaitCtl("status", "on disk")
-		c.await("paxos_disk_bytes", func(v float64) bool { return v > 2e6 })
-		c.deleteAll()
-		c.await("paxos_disk_bytes", func(v float64) bool { return v < 5e5 }) // although the cluster is idle
+		c.awaitMetric("paxos_disk_bytes", func(v float64) bool { return v > 2e6 })
+		c.deleteLargeValues()
+		c.awaitMetric("paxos_disk_bytes", func(v float64) bool { return v < 5e5 }) // although the cluster is idle
 		c.awaitPut("small", "v", http.StatusOK, "")
 	})
 }
 
 func TestRoomForTwinsIsCheckedBeforeALearnerLeaves(t *testing.T) {
 	o := testcluster.Options{Machines: 3, Flags: []string{"--values=disk", "--stored-limit-bytes=1500000"}}
-	runRoomy(t, o, func(c roomyCluster) {
-		c.fill(10)
-		c.await("paxos_stored_limit_bytes", func(v float64) bool { return v > 0 })
+	runSpaceCluster(t, o, func(c spaceCluster) {
+		c.putLargeValues(10)
+		c.awaitMetric("paxos_stored_limit_bytes", func(v float64) bool { return v > 0 })
 		if r := c.Paxosctl("member", "remove", "m3"); r.Code == 0 || !strings.Contains(r.Err, "each value twice") {
 			c.t.Fatal(r)
 		}
@@ -75,12 +75,12 @@ func TestRoomForTwinsIsCheckedBeforeALearnerLeaves(t *testing.T) {
 func TestRoomIsCheckedBeforeValuesMove(t *testing.T) {
 	o := testcluster.Options{Nodes: testcluster.OneOfEach(),
 		Flags: []string{"--state-limit-bytes=8000000", "--stored-limit-bytes=1000000000"}}
-	runRoomy(t, o, func(c roomyCluster) {
+	runSpaceCluster(t, o, func(c spaceCluster) {
 		c.learner.SetDiskSize(c.learner.Disk.Used() + 8<<20)
 		c.Sleep(2 * time.Second)
-		c.fill(45)
+		c.putLargeValues(45)
 		c.learner.AwaitLog("the disk has no room for them")
 		c.learner.SetDiskSize(0)
-		c.await("paxos_stored_limit_bytes", func(v float64) bool { return v > 0 })
+		c.awaitMetric("paxos_stored_limit_bytes", func(v float64) bool { return v > 0 })
 	})
 }

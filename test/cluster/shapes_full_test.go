@@ -12,7 +12,7 @@ import (
 )
 
 func TestWritesSurviveTheEndOfAllProcesses(t *testing.T) {
-	onBothShapes(t, testcluster.Options{}, func(t *testing.T, c *testcluster.Cluster) {
+	runOnNodesAndMachines(t, testcluster.Options{}, func(t *testing.T, c *testcluster.Cluster) {
 		at := c.With(paxos.ClientRole)[0]
 		for name, end := range map[string]func(*testcluster.Host){
 			"stop": (*testcluster.Host).Stop, "kill": (*testcluster.Host).Kill, "power": (*testcluster.Host).PowerOff,

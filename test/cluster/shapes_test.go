@@ -17,15 +17,15 @@ import (
 
 func init() { testutil.CollectRarely() }
 
-// onBothShapes runs a test on ten nodes and on three machines.
-func onBothShapes(t *testing.T, o testcluster.Options, test func(*testing.T, *testcluster.Cluster)) {
+// runOnNodesAndMachines runs a test on ten nodes and on three machines.
+func runOnNodesAndMachines(t *testing.T, o testcluster.Options, test func(*testing.T, *testcluster.Cluster)) {
 	t.Run("ten nodes", func(t *testing.T) { testcluster.Run(t, o, test) })
 	o.Machines = 3
 	t.Run("three machines", func(t *testing.T) { testcluster.Run(t, o, test) })
 }
 
 func TestFrontEndsShareOneStore(t *testing.T) {
-	onBothShapes(t, testcluster.Options{TLS: true}, func(t *testing.T, c *testcluster.Cluster) {
+	runOnNodesAndMachines(t, testcluster.Options{TLS: true}, func(t *testing.T, c *testcluster.Cluster) {
 		first, second := c.With(paxos.ClientRole)[0], c.With(paxos.ClientRole)[1]
 		_, err := pb.NewKVClient(first.Etcd()).Put(t.Context(), &pb.PutRequest{Key: []byte("k"), Value: []byte("v")})
 		testutil.Must(t, err, first.Consul("PUT /v1/agent/service/register", `{"Name":"web","Port":80}`).Err())
@@ -43,7 +43,7 @@ func TestFrontEndsShareOneStore(t *testing.T) {
 func TestPutsAreAffectedBySlowAndFullDisksAndThinLinks(t *testing.T) {
 	testcluster.Run(t, testcluster.Options{Machines: 3}, func(t *testing.T, c *testcluster.Cluster) {
 		leader := c.Leader()
-		takes := func(least time.Duration, value string) {
+		wantPutDuration := func(least time.Duration, value string) {
 			t.Helper()
 			began := time.Now()
 			testutil.Must(t, leader.Put("k", value).Err())
@@ -55,11 +55,11 @@ func TestPutsAreAffectedBySlowAndFullDisksAndThinLinks(t *testing.T) {
 		for _, h := range c.Except(leader) {
 			c.SetLink(leader, h, memnet.Link{Bandwidth: 8e6})
 		}
-		takes(100*time.Millisecond, strings.Repeat("x", 100_000))
+		wantPutDuration(100*time.Millisecond, strings.Repeat("x", 100_000))
 		for _, h := range c.Hosts {
 			h.SetDiskDelay(30 * time.Millisecond)
 		}
-		takes(30*time.Millisecond, "x")
+		wantPutDuration(30*time.Millisecond, "x")
 		for _, h := range c.Hosts {
 			h.SetDiskSize(h.Disk.Used())
 		}

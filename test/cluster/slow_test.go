@@ -14,8 +14,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// countCandidacies returns how many elections the running proposers have started.
-func countCandidacies(c *testcluster.Cluster) (sum float64) {
+// countElections returns how many elections the running proposers have started.
+func countElections(c *testcluster.Cluster) (sum float64) {
 	for _, h := range c.With(paxos.ProposerRole) {
 		if h.Running() {
 			sum += h.Metric(paxos.ProposerRole, "paxos_elections_stood_total")
@@ -24,15 +24,15 @@ func countCandidacies(c *testcluster.Cluster) (sum float64) {
 	return sum
 }
 
-// withoutElection runs a test on ten nodes and on three machines.
-func withoutElection(t *testing.T, test func(*testing.T, *testcluster.Cluster)) {
+// runWithoutElection runs a test on ten nodes and on three machines, and fails if it causes an election.
+func runWithoutElection(t *testing.T, test func(*testing.T, *testcluster.Cluster)) {
 	for _, machines := range []int{0, 3} {
 		testcluster.Run(t, testcluster.Options{Machines: machines}, func(t *testing.T, c *testcluster.Cluster) {
 			c.Sleep(2 * time.Second)
-			before := countCandidacies(c)
+			before := countElections(c)
 			test(t, c)
 			c.Sleep(2 * time.Second)
-			if n := countCandidacies(c) - before; n != 0 {
+			if n := countElections(c) - before; n != 0 {
 				t.Errorf("with %d machines, proposers started %v elections", machines, n)
 			}
 		})
@@ -53,7 +53,7 @@ func TestElectionSucceedsWithSlowSyncs(t *testing.T) {
 }
 
 func TestLeaderOutlastsSlowSyncs(t *testing.T) {
-	withoutElection(t, func(t *testing.T, c *testcluster.Cluster) {
+	runWithoutElection(t, func(t *testing.T, c *testcluster.Cluster) {
 		for _, h := range c.With(paxos.AcceptorRole) {
 			h.SetDiskDelay(slowSync)
 		}
@@ -63,10 +63,10 @@ func TestLeaderOutlastsSlowSyncs(t *testing.T) {
 	})
 }
 
-// The values that were sent while the link was fast now take two election timeouts, and heartbeats cannot overtake
-// them.
+// Values that were sent while the link was fast now take two election timeouts to arrive, and heartbeats cannot
+// overtake them.
 func TestLeaderOutlastsADropInBandwidth(t *testing.T) {
-	withoutElection(t, func(t *testing.T, c *testcluster.Cluster) {
+	runWithoutElection(t, func(t *testing.T, c *testcluster.Cluster) {
 		leader, client, value := c.Leader(), c.With(paxos.ClientRole)[0], strings.Repeat("x", 500_000)
 		testutil.Must(t, client.Put("k", value).Err(), client.Put("k", value).Err())
 		for _, h := range c.Except(leader) {
@@ -92,7 +92,7 @@ func TestDisksThatHangCountAsFailed(t *testing.T) {
 }
 
 func TestSmallPutOvertakesALargeOneOnItsWayToTheLeader(t *testing.T) {
-	withoutElection(t, func(t *testing.T, c *testcluster.Cluster) {
+	runWithoutElection(t, func(t *testing.T, c *testcluster.Cluster) {
 		leader := c.Leader()
 		others := c.Except(leader)
 		client := others[len(others)-1]
@@ -161,12 +161,12 @@ func TestSlowLinksWorkWithTheDocumentedTimeouts(t *testing.T) {
 					c.SetLink(from, to, memnet.Link{Delay: roundTrip / 2})
 				}
 			}
-			leader, before := c.Leader(), countCandidacies(c)
+			leader, before := c.Leader(), countElections(c)
 			for _, h := range c.Hosts {
 				c.Sleep(5 * time.Second)
 				testutil.Must(t, h.Put("k", "v").Err())
 			}
-			if n := countCandidacies(c) - before; n != 0 {
+			if n := countElections(c) - before; n != 0 {
 				t.Errorf("with a round trip of %v, proposers started %v elections", roundTrip, n)
 			}
 			c.Isolate(leader)

@@ -22,15 +22,17 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// rangeWeb reads the key web with etcd's serializable read.
 func rangeWeb(ctx context.Context, at *testcluster.Host) error {
 	got, err := pb.NewKVClient(at.Etcd()).Range(ctx, &pb.RangeRequest{Key: []byte("web"), Serializable: true})
 	if err == nil && got.Count == 0 {
-		return fmt.Errorf("%w: etcd's serializable read", errDenied)
+		return fmt.Errorf("%w: etcd's serializable read", errReportedMissing)
 	}
 	return err
 }
 
-// watchAfterWeb begins a watch without a revision, and waits a moment for events. None may come.
+// watchAfterWeb watches the existing key web from the current revision, and waits a moment. An event would wrongly
+// report the key as new.
 func watchAfterWeb(ctx context.Context, at *testcluster.Host) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
@@ -42,14 +44,14 @@ func watchAfterWeb(ctx context.Context, at *testcluster.Host) error {
 	for err == nil {
 		var got *pb.WatchResponse
 		if got, err = stream.Recv(); len(got.GetEvents()) > 0 {
-			return fmt.Errorf("%w: etcd's watch calls it new", errDenied)
+			return fmt.Errorf("%w: etcd's watch calls it new", errReportedMissing)
 		}
 	}
 	return err
 }
 
 func TestRestartWithAQuorumReportsNoEntryAsMissing(t *testing.T) {
-	onBothShapes(t, testcluster.Options{}, func(t *testing.T, c *testcluster.Cluster) {
+	runOnNodesAndMachines(t, testcluster.Options{}, func(t *testing.T, c *testcluster.Cluster) {
 		at := c.With(paxos.ClientRole)[0]
 		restarted := []*testcluster.Host{at}
 		if at.Role != "" {
@@ -73,7 +75,7 @@ func TestRestartWithAQuorumReportsNoEntryAsMissing(t *testing.T) {
 				func() error { return watchAfterWeb(t.Context(), at) },
 			} {
 				reading.Go(func() {
-					if err := read(); errors.Is(err, errDenied) {
+					if err := read(); errors.Is(err, errReportedMissing) {
 						t.Errorf("%v after the start: %v", pause, err)
 					}
 				})
@@ -102,8 +104,8 @@ func TestStaleReadsFindTheLearnerThatHasCaughtUp(t *testing.T) {
 	}
 }
 
-func TestAgesAreTrueBehindACut(t *testing.T) {
-	onBothShapes(t, testcluster.Options{}, func(t *testing.T, c *testcluster.Cluster) {
+func TestStaleReadsReportTheirAgeDuringAPartition(t *testing.T) {
+	runOnNodesAndMachines(t, testcluster.Options{}, func(t *testing.T, c *testcluster.Cluster) {
 		at := c.With(paxos.ClientRole)[0]
 		addWeb(t, at)
 		c.Sleep(3 * time.Second)
@@ -146,9 +148,9 @@ func TestAgesAreTrueBehindACut(t *testing.T) {
 				t.Errorf("%s with a bound of 5 s: %.80v", what, r)
 			}
 		}
-		led := metadata.AppendToOutgoingContext(t.Context(),
+		requireLeader := metadata.AppendToOutgoingContext(t.Context(),
 			rpctypes.MetadataRequireLeaderKey, rpctypes.MetadataHasLeader)
-		if err := rangeWeb(led, at); !errors.Is(err, rpctypes.ErrGRPCNoLeader) {
+		if err := rangeWeb(requireLeader, at); !errors.Is(err, rpctypes.ErrGRPCNoLeader) {
 			t.Errorf("a read that requires a leader: %v", err)
 		}
 	})

@@ -16,7 +16,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-var errDenied = errors.New("web is denied")
+// errReportedMissing means that a read wrongly reported an existing entry as missing.
+var errReportedMissing = errors.New("web is denied")
 
 // addWeb adds a service, a key and a session that are named web.
 func addWeb(t *testing.T, at *testcluster.Host) {
@@ -24,7 +25,7 @@ func addWeb(t *testing.T, at *testcluster.Host) {
 		at.Put("web", "web").Err(), at.Consul("PUT /v1/session/create", `{"Name":"web"}`).Err())
 }
 
-// staleConsulReads are requests and their bodies. Each answer names web.
+// staleConsulReads maps requests to their bodies. Each response must contain "web".
 var staleConsulReads = map[string]string{
 	"GET /v1/catalog/services?stale":                   "",
 	"GET /v1/catalog/service/web?stale&max_stale=1h":   "",
@@ -36,7 +37,8 @@ var staleConsulReads = map[string]string{
 	"PUT /v1/txn?stale":                                `[{"KV":{"Verb":"get","Key":"web"}}]`,
 }
 
-// findWeb looks for web in DNS and by all staleConsulReads at once. The error wraps errDenied if an answer lacks web.
+// findWeb looks for web in DNS and with all staleConsulReads at once. The error wraps errReportedMissing if a response
+// lacks web.
 func findWeb(at *testcluster.Host) error {
 	found := make(chan error)
 	for line, body := range staleConsulReads {
@@ -44,7 +46,7 @@ func findWeb(at *testcluster.Host) error {
 			r := at.Consul(line, body)
 			err := r.Err()
 			if r.Status != 0 && r.Status < 500 && (err != nil || !strings.Contains(r.Body, "web")) {
-				err = fmt.Errorf("%w: %s: %v", errDenied, line, r)
+				err = fmt.Errorf("%w: %s: %v", errReportedMissing, line, r)
 			}
 			found <- err
 		}()
@@ -61,7 +63,7 @@ func resolveWeb(at *testcluster.Host) error {
 	case err != nil || len(answer.Answer) > 0:
 		return err
 	case answer.Rcode != dns.RcodeServerFailure:
-		return fmt.Errorf("%w: DNS: %s", errDenied, dns.RcodeToString[answer.Rcode])
+		return fmt.Errorf("%w: DNS: %s", errReportedMissing, dns.RcodeToString[answer.Rcode])
 	}
 	return errors.New("SERVFAIL")
 }
@@ -79,15 +81,15 @@ func TestLoneSurvivorReportsNoEntryAsMissing(t *testing.T) {
 		}
 		m1.Start()
 		c.Sleep(3 * time.Second)
-		if err := findWeb(m1); errors.Is(err, errDenied) {
+		if err := findWeb(m1); errors.Is(err, errReportedMissing) {
 			t.Error(err)
 		}
 		rest := m1.Do(paxos.ClientRole, "GET /kv/saved?consistency=stale", "")
 		if rest.Body != "v" || rest.Header.Get(client.HeaderAge) != "" {
 			t.Errorf("rescue over REST: %v, %v", rest, rest.Header)
 		}
-		ask := &pb.RangeRequest{Key: []byte("saved"), Serializable: true}
-		if got, err := pb.NewKVClient(m1.Etcd()).Range(t.Context(), ask); got.GetCount() != 1 {
+		request := &pb.RangeRequest{Key: []byte("saved"), Serializable: true}
+		if got, err := pb.NewKVClient(m1.Etcd()).Range(t.Context(), request); got.GetCount() != 1 {
 			t.Errorf("rescue over etcd's API: %v, %v", got, err)
 		}
 		c.Start()

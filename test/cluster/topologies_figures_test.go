@@ -15,7 +15,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// topologySums is what a run adds to the file of sums that PAXOS_SUMS names: each topology's verdict, and the totals.
+// topologySums collects each topology's verdict and the totals, for the file that PAXOS_SUMS names.
 type topologySums struct {
 	begun time.Time
 	mu    sync.Mutex
@@ -36,15 +36,15 @@ func (f *topologySums) add(name string, top topology.Topology, v electionVerdict
 	f.leg.Sums["elections"] += int64(v.elections)
 	f.leg.Sums["writes afterwards"] += int64(v.written)
 	leads := "the leader stays"
-	if v.settled.Node != "" {
-		leads = fmt.Sprintf("%s leads, elections: %d", v.settled.Node, v.elections)
+	if v.winner.Node != "" {
+		leads = fmt.Sprintf("%s leads, elections: %d", v.winner.Node, v.elections)
 	}
 	f.leg.Notes[name] = fmt.Sprintf("%s; the first write %.2f election timeouts after the cut (bound %d)",
-		leads, float64(v.wrote)/float64(topologyTimeout), leadsWithin)
+		leads, float64(v.firstWriteAfter)/float64(topologyTimeout), electedWithin)
 }
 
-// keep writes this run's figures, if a file is named and nothing failed.
-func (f *topologySums) keep(t *testing.T) {
+// save writes this run's figures, if a file is named and nothing failed.
+func (f *topologySums) save(t *testing.T) {
 	path := os.Getenv("PAXOS_SUMS")
 	if path == "" || t.Failed() {
 		return
@@ -53,7 +53,7 @@ func (f *topologySums) keep(t *testing.T) {
 		t.Fatal("PAXOS_SUMS needs PAXOS_LONG=1: the short form plays only some topologies")
 	}
 	if !filepath.IsAbs(path) {
-		path = filepath.Join("..", "..", path) // as typed at the top of the repository
+		path = filepath.Join("..", "..", path) // relative to the top of the repository
 	}
 	leg := figures.NewLeg(f.begun)
 	leg.Command = "PAXOS_LONG=1 PAXOS_SUMS=docs/figures/partial.json " +

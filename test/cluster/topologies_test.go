@@ -26,12 +26,12 @@ const (
 	writesPerStep = 20
 )
 
-// topologyRun is a cluster, and the record of what it did.
+// topologyRun is a cluster, with a record of its elections and writes.
 type topologyRun struct {
 	*driver
 	history *history.History
 	mu      sync.Mutex // guards record
-	record  tale
+	record  electionRecord
 }
 
 // Within four election timeouts of the last cut, a proposer that is connected to a quorum has won an election, and a
@@ -39,34 +39,35 @@ type topologyRun struct {
 // that keeps its quorum is never deposed.
 func TestQuorumConnectedProposerBecomesAndStaysLeader(t *testing.T) {
 	sums := newTopologySums()
-	t.Cleanup(func() { sums.keep(t) })
+	t.Cleanup(func() { sums.save(t) })
 	run := func(name string, top topology.Topology, cut memnet.Link) {
-		o := nodesWith("--election-timeout=" + topologyTimeout.String())
+		o := tenNodes("--election-timeout=" + topologyTimeout.String())
 		o.Nodes = map[paxos.RoleName]int{
 			paxos.ProposerRole: top.Proposers, paxos.AcceptorRole: top.Acceptors, paxos.ClientRole: 1,
 		}
 		t.Run(name, func(t *testing.T) {
-			drive(t, o, func(t *testing.T, c *driver) {
+			runWithDriver(t, o, func(t *testing.T, c *driver) {
 				r := &topologyRun{driver: c, history: history.New("value-")}
-				sums.add(name, top, r.play(t, top, cut))
+				sums.add(name, top, r.run(t, top, cut))
 			})
 		})
 	}
 	for _, top := range testutil.Sample(t, 3, topology.All()) {
 		run(top.Name, top, memnet.Link{Cut: true})
-		// While TCP's acknowledgements pass, the acceptors keep hearing a leader that does not hear them.
+		// If only data is dropped and TCP's acknowledgements pass, the acceptors keep hearing a leader that does not
+		// hear them.
 		if top.Name == "deaf-leader" || top.Name == "half-deaf-leader" {
 			run(top.Name+"-to-words", top, memnet.Link{DropsFrom: 1})
 		}
 	}
 }
 
-// play cuts a cluster's network according to a topology, and judges the result.
-func (c *topologyRun) play(t *testing.T, top topology.Topology, fault memnet.Link) (v electionVerdict) {
+// run cuts a cluster's network according to a topology, and judges the result.
+func (c *topologyRun) run(t *testing.T, top topology.Topology, fault memnet.Link) (v electionVerdict) {
 	ctx, stop := context.WithCancel(context.Background())
 	var busy sync.WaitGroup
 	for _, id := range c.IDs(paxos.ProposerRole) {
-		busy.Go(func() { c.watch(ctx, id) })
+		busy.Go(func() { c.collectElections(ctx, id) })
 	}
 	load := harness.NewLoad(t)
 	for range 4 {
@@ -79,14 +80,14 @@ func (c *topologyRun) play(t *testing.T, top topology.Topology, fault memnet.Lin
 	}
 	defer busy.Wait()
 	defer stop()
-	leader := c.settled()
+	leader := c.awaitStableLeader()
 	top = top.LedBy(leader)
 	var cut time.Time
 	for n, step := range top.Steps {
-		c.moreWrites(writesPerStep)
+		c.awaitWrites(writesPerStep)
 		if now := c.leader(); now != leader {
 			t.Fatalf("before step %d of %d %s leads, it was %s, which has a quorum: %v",
-				n+1, len(top.Steps), now, leader, c.told().events)
+				n+1, len(top.Steps), now, leader, c.recordSoFar().events)
 		}
 		for _, l := range step {
 			c.cluster.SetLink(c.host(l.From), c.host(l.To), fault)
@@ -94,34 +95,34 @@ func (c *topologyRun) play(t *testing.T, top topology.Topology, fault memnet.Lin
 		cut = time.Now()
 	}
 	connected := top.QuorumConnected()
-	c.cluster.Sleep(leadsWithin * topologyTimeout)
-	v = judgeTale(c.told(), cut, connected, leader, topologyTimeout)
-	c.cluster.Sleep(time.Until(cut.Add(v.led + staysFor*topologyTimeout)))
+	c.cluster.Sleep(electedWithin * topologyTimeout)
+	v = judgeElections(c.recordSoFar(), cut, connected, leader, topologyTimeout)
+	c.cluster.Sleep(time.Until(cut.Add(v.electedAfter + stableFor*topologyTimeout)))
 	c.cluster.Heal()
-	healed := c.Await(20*time.Second, "after the healing all proposers hear all acceptors", c.allHear)
-	c.moreWrites(writesPerStep)
+	healed := c.Await(20*time.Second, "after the healing all proposers hear all acceptors", c.allProposersConnected)
+	c.awaitWrites(writesPerStep)
 	stop()
 	load.Stop()
 	busy.Wait()
-	v = judgeTale(c.told(), cut, connected, leader, topologyTimeout)
-	for _, w := range v.wrong {
+	v = judgeElections(c.recordSoFar(), cut, connected, leader, topologyTimeout)
+	for _, w := range v.failures {
 		t.Error(w)
 	}
 	t.Logf("led by %s; %s leads after %v, the first write after %v; %d elections",
-		leader, v.settled.Node, v.led, v.wrote, v.elections)
+		leader, v.winner.Node, v.electedAfter, v.firstWriteAfter, v.elections)
 	t.Logf("then %d writes, the longest gap %v; whole again after %v", v.written, v.gap, healed)
 	c.CheckLog(c.history, 20*time.Second)
 	return v
 }
 
-// told returns a copy of the record so far.
-func (c *topologyRun) told() tale {
+// recordSoFar returns a copy of the record so far.
+func (c *topologyRun) recordSoFar() electionRecord {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return tale{slices.Clone(c.record.events), slices.Clone(c.record.writes)}
+	return electionRecord{slices.Clone(c.record.events), slices.Clone(c.record.writes)}
 }
 
-func (c *topologyRun) moreWrites(n int) {
+func (c *topologyRun) awaitWrites(n int) {
 	c.t.Helper()
 	had := c.history.Count(history.Acknowledged)
 	c.Await(10*topologyTimeout, "writes are acknowledged", func() bool {
@@ -129,8 +130,8 @@ func (c *topologyRun) moreWrites(n int) {
 	})
 }
 
-// allHear reports whether each proposer is answered by every acceptor.
-func (c *topologyRun) allHear() bool {
+// allProposersConnected reports whether each proposer is answered by every acceptor.
+func (c *topologyRun) allProposersConnected() bool {
 	for _, id := range c.IDs(paxos.ProposerRole) {
 		var l client.Leader
 		if !c.Get(id, "/leader", &l) || l.Answering != len(c.IDs(paxos.AcceptorRole)) {
@@ -140,9 +141,9 @@ func (c *topologyRun) allHear() bool {
 	return true
 }
 
-// settled waits until one proposer leads and all others follow it. At the start several may campaign at once, and the
-// last of them wins.
-func (c *topologyRun) settled() (id paxos.NodeID) {
+// awaitStableLeader waits until one proposer leads and all others follow it. At the start several may campaign at once,
+// and the last of them wins.
+func (c *topologyRun) awaitStableLeader() (id paxos.NodeID) {
 	c.t.Helper()
 	c.Await(20*topologyTimeout, "all proposers follow one", func() bool {
 		id = ""
@@ -169,15 +170,15 @@ func (c *topologyRun) send() {
 	}
 }
 
-// watch gathers a proposer's elections until ctx ends.
-func (c *topologyRun) watch(ctx context.Context, id paxos.NodeID) {
+// collectElections gathers a proposer's elections until ctx ends.
+func (c *topologyRun) collectElections(ctx context.Context, id paxos.NodeID) {
 	ticker := time.NewTicker(100 * time.Millisecond)
 	defer ticker.Stop()
 	since := paxos.Number(0)
 	for more := true; more; {
 		select {
 		case <-ctx.Done():
-			more = false // once more, for the last events
+			more = false // poll once more, for the last events
 		case <-ticker.C:
 		}
 		var page struct {

@@ -27,52 +27,53 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// undoScenario is a store with an accident, and writers who work during the undo.
+// undoScenario is a store whose keys were changed by accident. The undo, paxosctl restore --prefix, runs while other
+// writers work.
 type undoScenario struct {
 	*driver
-	dice   *rand.Rand
+	rng    *rand.Rand
 	keys   []string
 	leases map[string]kv.LeaseID // of the keys in the source; 0 for none
 	ended  map[kv.LeaseID]bool
-	locks  []func() // each ends the holder of a lock, and takes it for another
+	locks  []func() // each checks that a lock can be taken by a new holder
 }
 
-// TestUndoSearch randomizes keys, leases, locks, an accident, writers on all three APIs, and kills of the tool and of a
-// machine. The store's history then shows what the undo has written, because only the undo writes the value "old".
+// TestUndoSearch randomizes keys, leases, locks, an accident, writers on all three APIs, and kills of paxosctl and of a
+// machine. The store's history then shows the undo's writes, because only the undo writes the value "old".
 func TestUndoSearch(t *testing.T) {
 	first := testutil.Seed(t)
 	for i := range uint64(testutil.Size(1, 60)) {
 		t.Run(fmt.Sprint(first+i), func(t *testing.T) {
 			runPlain(t, func(t *testing.T, c *driver) {
-				s := &undoScenario{driver: c, dice: rand.New(rand.NewPCG(first+i, 0)),
+				s := &undoScenario{driver: c, rng: rand.New(rand.NewPCG(first+i, 0)),
 					leases: map[string]kv.LeaseID{}, ended: map[kv.LeaseID]bool{}}
-				s.play()
+				s.run()
 			}, "--max-operations=16") // so an undo needs several requests
 		})
 	}
 }
 
-func (s *undoScenario) play() {
+func (s *undoScenario) run() {
 	s.fill()
-	source := undoSources[[]string{"backup", "history", "archive"}[s.dice.IntN(3)]](s.driver)
+	source := undoSources[[]string{"backup", "history", "archive"}[s.rng.IntN(3)]](s.driver)
 	for _, key := range s.keys {
-		if s.dice.IntN(4) > 0 {
-			s.change(s.dice, s.host("m3"), key)
+		if s.rng.IntN(4) > 0 {
+			s.change(s.rng, s.host("m3"), key)
 		}
 	}
-	mode := []string{"--missing", "--overwrite"}[s.dice.IntN(2)]
+	mode := []string{"--missing", "--overwrite"}[s.rng.IntN(2)]
 	line := strings.Fields("restore -o json --prefix k/ " + mode + " " + source)
 	for _, h := range s.cluster.Hosts {
 		s.cluster.Net.SetLink(testcluster.UserIP, h.IP, memnet.Link{Delay: 10 * time.Millisecond})
 	}
-	for range s.dice.IntN(3) {
-		s.undoBesideWriters(line, time.Duration(s.dice.IntN(1500))*time.Millisecond)
+	for range s.rng.IntN(3) {
+		s.undoWithConcurrentWriters(line, time.Duration(s.rng.IntN(1500))*time.Millisecond)
 	}
-	s.undoBesideWriters(line, time.Hour)
+	s.undoWithConcurrentWriters(line, time.Hour)
 
-	s.do(strings.Join(line, " "))
+	s.mustCtl(strings.Join(line, " "))
 	for key, lease := range s.leases {
-		now := s.key(key)
+		now := s.getKey(key)
 		if now.Mod == 0 && !s.ended[lease] || mode == "--overwrite" && lease == 0 && now.Text() != "old" {
 			s.t.Errorf("%s is not back: %+v", key, now)
 		}
@@ -81,7 +82,7 @@ func (s *undoScenario) play() {
 		s.revoke(lease)
 	}
 	for key, lease := range s.leases {
-		if lease != 0 && s.key(key).Text() == "old" {
+		if lease != 0 && s.getKey(key).Text() == "old" {
 			s.t.Errorf("%s has outlived its lease", key)
 		}
 	}
@@ -95,7 +96,7 @@ func (s *undoScenario) fill() {
 	m1 := s.host("m1")
 	for i := range 60 {
 		key, lease := fmt.Sprintf("k/%02d", i), kv.LeaseID(0)
-		switch s.dice.IntN(7) {
+		switch s.rng.IntN(7) {
 		case 0:
 			s.must(m1.Put(key, "old").Err())
 		case 1:
@@ -140,7 +141,7 @@ func (s *undoScenario) holdEtcdLock(name string, lease kv.LeaseID) string {
 	}
 	key := take(lease)
 	s.locks = append(s.locks, func() {
-		if s.key(key).Text() != "new" { // a writer's put takes the key off its lease, as in etcd
+		if s.getKey(key).Text() != "new" { // a writer's put takes the key off its lease, as in etcd
 			take(s.grant())
 		}
 	})
@@ -172,8 +173,8 @@ func (s *undoScenario) revoke(lease kv.LeaseID) {
 }
 
 // change writes or deletes a key through one of the APIs, or ends its lease. A failure leaves the outcome unknown.
-func (s *undoScenario) change(dice *rand.Rand, h *testcluster.Host, key string) {
-	switch dice.IntN(7) {
+func (s *undoScenario) change(rng *rand.Rand, h *testcluster.Host, key string) {
+	switch rng.IntN(7) {
 	case 0:
 		h.Put(key, "new")
 	case 1:
@@ -190,41 +191,41 @@ func (s *undoScenario) change(dice *rand.Rand, h *testcluster.Host, key string) 
 	}
 }
 
-// undoBesideWriters runs the tool until it ends or is killed, and judges what it has written.
-func (s *undoScenario) undoBesideWriters(line []string, life time.Duration) {
+// undoWithConcurrentWriters runs paxosctl until it exits or is killed after killAfter, and checks its writes.
+func (s *undoScenario) undoWithConcurrentWriters(line []string, killAfter time.Duration) {
 	before, run := s.revision(), s.cluster.PreparePaxosctl(line...)
 	writing, stop := context.WithCancel(s.t.Context())
 	var working sync.WaitGroup
-	dice := rand.New(rand.NewPCG(s.dice.Uint64(), 0))
+	rng := rand.New(rand.NewPCG(s.rng.Uint64(), 0))
 	working.Go(func() {
-		for sleep.For(writing, time.Duration(dice.IntN(20))*time.Millisecond) {
-			s.change(dice, s.host("m3"), s.keys[dice.IntN(len(s.keys))])
+		for sleep.For(writing, time.Duration(rng.IntN(20))*time.Millisecond) {
+			s.change(rng, s.host("m3"), s.keys[rng.IntN(len(s.keys))])
 		}
 	})
 	var got testcluster.Result
 	working.Go(func() {
 		defer stop()
-		ctx, cancel := context.WithTimeout(s.t.Context(), life)
+		ctx, cancel := context.WithTimeout(s.t.Context(), killAfter)
 		defer cancel()
 		got = run(ctx)
 	})
-	killsMachine := s.dice.IntN(3) == 0
+	killsMachine := s.rng.IntN(3) == 0
 	if killsMachine {
-		s.cluster.Sleep(time.Duration(s.dice.IntN(1500)) * time.Millisecond)
+		s.cluster.Sleep(time.Duration(s.rng.IntN(1500)) * time.Millisecond)
 		s.host("m1").Kill()
 	}
 	if working.Wait(); killsMachine {
 		s.start("m1")
 		s.cluster.AwaitReady()
 	}
-	s.cluster.Sleep(15 * time.Second) // for the commands of a killed tool
-	if got.Code == exit.OK || got.Code == exit.Conflict || life == time.Hour {
-		s.judge(got, before, killsMachine)
+	s.cluster.Sleep(15 * time.Second) // until the commands of a killed paxosctl are settled
+	if got.Code == exit.OK || got.Code == exit.Conflict || killAfter == time.Hour {
+		s.checkReport(got, before, killsMachine)
 	}
 }
 
-// judge compares the tool's report with the store's history above a revision.
-func (s *undoScenario) judge(got testcluster.Result, before paxos.Number, mayHaveRepeated bool) {
+// checkReport compares paxosctl's report with the store's history after the revision before.
+func (s *undoScenario) checkReport(got testcluster.Result, before paxos.Number, mayHaveRepeated bool) {
 	var report struct {
 		undoReport
 		SeenAt paxos.Number `json:"compared_at"`
@@ -254,7 +255,7 @@ func (s *undoScenario) judge(got testcluster.Result, before paxos.Number, mayHav
 			}
 		}
 	}
-	// If an answer was lost, a write that another writer has replaced since counts as that writer's.
+	// If a response was lost and another writer has since replaced the key, paxosctl does not count its own write.
 	uncounted := written - report.Written
 	if uncounted < 0 || uncounted > 0 && (!mayHaveRepeated || uncounted > overwritten) {
 		s.t.Errorf("the history has %d writes of the undo: %v", written, got)

@@ -47,18 +47,19 @@ func (c *driver) wantUndo(line string, code int, want undoReport) {
 	}
 }
 
-// key returns a key, which is zero if it is missing.
-func (c *driver) key(name string) client.KV {
+// getKey returns a key, or the zero KV if it is missing.
+func (c *driver) getKey(name string) client.KV {
 	c.t.Helper()
 	page, err := c.Store().Page(c.t.Context(), client.One(name), "")
 	c.must(err)
 	return append(page.Keys, client.KV{})[0]
 }
 
+// wantValues checks pairs of a key and its value. "" stands for a missing key.
 func (c *driver) wantValues(pairs ...string) {
 	c.t.Helper()
 	for i := 0; i < len(pairs); i += 2 {
-		if got := c.key(pairs[i]).Text(); got != pairs[i+1] {
+		if got := c.getKey(pairs[i]).Text(); got != pairs[i+1] {
 			c.t.Errorf("%s is %.40q, want %.40q", pairs[i], got, pairs[i+1])
 		}
 	}
@@ -70,19 +71,20 @@ func (c *driver) revision() paxos.Number {
 	return count.Revision
 }
 
-// undoSources make the present state a source of restore, and return its arguments.
+// undoSources has a function for each kind of source of paxosctl restore. It saves the current state, and returns the
+// arguments that name the source.
 var undoSources = map[string]func(*driver) string{
 	"backup":  func(c *driver) string { return c.backUp("") },
 	"history": func(c *driver) string { return fmt.Sprint("--revision ", c.revision()) },
 	"directory": func(c *driver) string {
-		c.cluster.Sleep(time.Minute) // for a snapshot
-		return c.copyOut(c.host("m1"))
+		c.cluster.Sleep(time.Minute) // until a snapshot is saved
+		return c.exportDataDir(c.host("m1"))
 	},
 	"archive": func(c *driver) string {
-		place := c.t.TempDir()
-		c.follow(place)
+		location := c.t.TempDir()
+		c.startBackupFollower(location)
 		c.awaitArchive(segmentTime)
-		return fmt.Sprint(place, " --revision ", c.revision())
+		return fmt.Sprint(location, " --revision ", c.revision())
 	},
 	"etcd's snapshot": func(c *driver) string {
 		file, err := saveEtcdSnapshot(c.t, c.host("m1"), "")
@@ -96,14 +98,14 @@ func TestUndoComparesFirst(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			runPlain(t, func(t *testing.T, c *driver) {
 				for _, key := range []string{"a/second", "a/changed", "a/equal", "b/deleted", "a/first", "c/other"} {
-					c.do("put " + key + " old")
+					c.mustCtl("put " + key + " old")
 				}
 				both := undoSources[name](c) + " --prefix a/ --prefix b/"
 				for _, line := range []string{"del a/first", "del a/second", "del b/deleted", "del c/other",
 					"put a/changed new", "put a/created new"} {
-					c.do(line)
+					c.mustCtl(line)
 				}
-				before, equal := c.revision(), c.key("a/equal")
+				before, equal := c.revision(), c.getKey("a/equal")
 				plan := undoReport{Missing: 3, Different: 1, Equal: 1, CreatedSince: 1}
 				c.wantUndo(both+" --dry-run --overwrite", exit.OK, plan)
 				c.wantOutput("restore --dry-run "+both, exit.OK, "into  cluster", "a/first", "created since")
@@ -116,14 +118,14 @@ func TestUndoComparesFirst(t *testing.T) {
 				c.wantUndo(both+" --missing", exit.OK, plan)
 				c.wantValues("a/first", "old", "b/deleted", "old", "a/changed", "new", "c/other", "")
 				for i, key := range []string{"a/second", "b/deleted", "a/first"} { // the order of their creation
-					if got := c.key(key).Mod; got != before+paxos.Number(i+1) {
+					if got := c.getKey(key).Mod; got != before+paxos.Number(i+1) {
 						t.Errorf("%s has revision %d, after %d", key, got, before)
 					}
 				}
 				c.wantUndo(both+" --overwrite", exit.OK,
 					undoReport{Different: 1, Equal: 4, CreatedSince: 1, Written: 1})
 				c.wantUndo(both, exit.OK, undoReport{Equal: 5, CreatedSince: 1})
-				if c.wantValues("a/changed", "old", "a/created", "new"); c.key("a/equal").Mod != equal.Mod {
+				if c.wantValues("a/changed", "old", "a/created", "new"); c.getKey("a/equal").Mod != equal.Mod {
 					t.Error("an equal key was written")
 				}
 			})
@@ -134,37 +136,38 @@ func TestUndoComparesFirst(t *testing.T) {
 // runPlain runs a test on three machines without TLS or users, because it calls etcd's and Consul's APIs.
 func runPlain(t *testing.T, test func(*testing.T, *driver), flags ...string) {
 	t.Parallel()
-	testcluster.Run(t, plain(3, flags...), func(t *testing.T, c *testcluster.Cluster) { test(t, newDriver(t, c)) })
+	testcluster.Run(t, plainMachines(3, flags...),
+		func(t *testing.T, c *testcluster.Cluster) { test(t, newDriver(t, c)) })
 }
 
 func TestUndoKeepsKeysOnTheirLeases(t *testing.T) {
 	runPlain(t, func(t *testing.T, c *driver) {
 		lease, err := c.Store().Grant(t.Context(), time.Hour)
 		c.must(err)
-		c.do("put app/held v --lease " + lease.ID.String())
-		c.do("put app/deleted v --lease " + lease.ID.String())
-		c.do("put app/expired v --ttl 5s")
+		c.mustCtl("put app/held v --lease " + lease.ID.String())
+		c.mustCtl("put app/deleted v --lease " + lease.ID.String())
+		c.mustCtl("put app/expired v --ttl 5s")
 		backup := c.backUp("")
-		c.do("del app/deleted")
+		c.mustCtl("del app/deleted")
 		c.cluster.Sleep(10 * time.Second)
 		c.wantUndo(backup+" --prefix app/", exit.OK, undoReport{Missing: 1, Equal: 1, Written: 1, LeaseEnded: 1})
 		c.wantValues("app/held", "v", "app/deleted", "v", "app/expired", "")
 
-		c.do("put own/k v")
+		c.mustCtl("put own/k v")
 		permanent := c.backUp("") + " --prefix own/"
-		c.do("put own/k v --lease " + lease.ID.String())
+		c.mustCtl("put own/k v --lease " + lease.ID.String())
 		c.wantUndo(permanent, exit.Conflict, undoReport{Different: 1})
 		c.wantOutput("restore --overwrite --prefix typo/ "+permanent, exit.OK, "has no key for --prefix typo/")
-		if got := c.key("own/k"); got.Lease != nil {
+		if got := c.getKey("own/k"); got.Lease != nil {
 			t.Errorf("a key that was permanent ends with a lease: %+v", got)
 		}
 
 		// Another cluster counts its leases from 1 too.
-		other := newDriver(t, c.cluster.NewCluster(plain(1)))
+		other := newDriver(t, c.cluster.NewCluster(plainMachines(1)))
 		other.awaitCtl("lease grant 1h", exit.OK, lease.ID.String())
 		other.wantUndo(backup+" --prefix app/", exit.OK, undoReport{LeaseEnded: 3})
 
-		c.do("lease revoke " + lease.ID.String())
+		c.mustCtl("lease revoke " + lease.ID.String())
 		c.wantValues("app/held", "", "app/deleted", "")
 	})
 }
@@ -183,11 +186,11 @@ func TestUndoRestoresKeysOfEveryAPI(t *testing.T) {
 		c.must(m1.Consul("PUT /v1/kv/x/flagged?flags=42", "v").Err())
 		c.must(m1.Consul("PUT /v1/kv/x/held?flags=7", "v").Err())
 		backup, export := c.backUp(""), filepath.Join(t.TempDir(), "keys.jsonl")
-		c.do("export " + export)
+		c.mustCtl("export " + export)
 		for _, line := range []string{"restore --prefix locks/ --match x/* " + backup, "import " + export} {
 			_, err := etcd.DeleteRange(t.Context(), &pb.DeleteRangeRequest{Key: []byte{0}, RangeEnd: []byte{0}})
 			c.must(err)
-			c.do(line)
+			c.mustCtl(line)
 			for name, value := range values {
 				got, err := etcd.Range(t.Context(), &pb.RangeRequest{Key: []byte(name)})
 				if err != nil || got.Count != 1 || string(got.Kvs[0].Value) != value {
@@ -202,7 +205,7 @@ func TestUndoRestoresKeysOfEveryAPI(t *testing.T) {
 		c.must(m1.Consul("GET /v1/kv/x/held", "").Want(http.StatusOK, `"Flags":7`))
 		c.must(m1.Consul("GET /v1/kv/x/held", "").Want(http.StatusOK, session.ID))
 
-		c.do("del --prefix x/")
+		c.mustCtl("del --prefix x/")
 		c.restartWith("--max-value-bytes=4096")
 		c.awaitCtl("restore --prefix x/ "+backup, exit.Failure, "key x/large")
 		c.wantValues("x/flagged", "v", "x/large", "")
@@ -212,12 +215,12 @@ func TestUndoRestoresKeysOfEveryAPI(t *testing.T) {
 func TestUndoLetsAConcurrentWriterWin(t *testing.T) {
 	runPlain(t, func(t *testing.T, c *driver) {
 		for _, key := range []string{"k/changed", "k/created", "k/flickered", "k/quiet"} {
-			c.do("put " + key + " old")
+			c.mustCtl("put " + key + " old")
 		}
 		backup, m1, m2 := c.backUp(""), c.host("m1"), c.host("m2")
-		c.do("del --prefix k/")
-		c.do("put k/changed new")
-		// The tool's requests are slow. The others write as soon as it has read the keys and their flags.
+		c.mustCtl("del --prefix k/")
+		c.mustCtl("put k/changed new")
+		// Delay paxosctl's requests. Another client writes as soon as paxosctl has read the keys and their flags.
 		before, done := keyRequests(m1), make(chan testcluster.Result)
 		c.cluster.Net.SetLink(testcluster.UserIP, m1.IP, memnet.Link{Delay: 300 * time.Millisecond})
 		undo := c.cluster.PreparePaxosctl("restore", backup, "--prefix", "k/", "--overwrite", "--endpoints",
@@ -261,7 +264,7 @@ func TestUndoFromTheHistoryOutlivesItsOwnCompaction(t *testing.T) {
 			c.must(err)
 		}
 		line := fmt.Sprint("--prefix k/ --revision ", c.revision())
-		c.do("del --prefix k/")
+		c.mustCtl("del --prefix k/")
 		c.wantUndo(line, exit.OK, undoReport{Missing: keys, Written: keys})
 		c.wantValues("k/2499", "2499")
 		c.awaitCtl("restore "+line, exit.NotFound, "name an archive")
@@ -270,10 +273,10 @@ func TestUndoFromTheHistoryOutlivesItsOwnCompaction(t *testing.T) {
 
 func TestUndoCountsALostValueAsMissing(t *testing.T) {
 	withSavedValues(t, false, func(t *testing.T, c *driver, _ string) {
-		c.do("put " + numberedKey(50) + " earlier")
+		c.mustCtl("put " + numberedKey(50) + " earlier")
 		backup := c.backUp("")
 		c.putNumbered(50, 100)
-		c.cluster.Sleep(time.Minute) // for a snapshot
+		c.cluster.Sleep(time.Minute) // until a snapshot is saved
 		c.restartWith()
 		for _, h := range c.cluster.Hosts {
 			c.damageValue(h, 50)
@@ -286,17 +289,17 @@ func TestUndoCountsALostValueAsMissing(t *testing.T) {
 func TestChangesNameTheirAuthor(t *testing.T) {
 	runClosed(t, 3, func(t *testing.T, c *driver) {
 		c.start()
-		c.do("init")
-		place, app, m1 := t.TempDir(), c.addApp(), c.host("m1")
-		c.follow(place)
+		c.mustCtl("init")
+		location, app, m1 := t.TempDir(), c.addApp(), c.host("m1")
+		c.startBackupFollower(location)
 		c.awaitArchive(segmentTime)
-		c.do("put app/k v")
+		c.mustCtl("put app/k v")
 		c.must(m1.Do(paxos.ClientRole, "PUT /kv/app/k?ttl=2s", "v", app).Err())
 		c.cluster.Sleep(5 * time.Second)
 		c.awaitArchive(segmentTime)
-		for _, source := range []string{place, ""} {
+		for _, source := range []string{location, ""} {
 			var changes []backup.Change
-			c.must(json.Unmarshal([]byte(c.do("backup changes -o json --prefix "+source+" app/")), &changes))
+			c.must(json.Unmarshal([]byte(c.mustCtl("backup changes -o json --prefix "+source+" app/")), &changes))
 			if len(changes) != 3 || changes[0].User != "root" || changes[1].User != "app" || !changes[2].Expired {
 				t.Errorf("by %q: %+v", source, changes)
 			}
@@ -306,7 +309,7 @@ func TestChangesNameTheirAuthor(t *testing.T) {
 
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		asApp := c.cluster.PaxosctlUntil(ctx, "restore", place, "--prefix", "a", "--revision", "2", "--user", "app",
+		asApp := c.cluster.PaxosctlUntil(ctx, "restore", location, "--prefix", "a", "--revision", "2", "--user", "app",
 			"--password-file", c.passwordFile("secret"))
 		if asApp.Code != exit.Denied {
 			t.Errorf("%v", asApp)

@@ -14,7 +14,7 @@ import (
 func TestWatchesEndAtAHostThatIsCutOff(t *testing.T) {
 	for _, cut := range []string{"in", "out", "in and out"} {
 		t.Run(cut, func(t *testing.T) {
-			onBothShapes(t, testcluster.Options{}, func(t *testing.T, c *testcluster.Cluster) {
+			runOnNodesAndMachines(t, testcluster.Options{}, func(t *testing.T, c *testcluster.Cluster) {
 				h := c.With(paxos.ClientRole)[0]
 				ends := openWaits(t, c, h)
 				for _, other := range c.Except(h) {

@@ -69,7 +69,7 @@ func resumeWatches(t *testing.T, c *testcluster.Cluster, fault func(*testcluster
 	ctx, cancel := context.WithTimeout(t.Context(), 6*time.Second) // 5 s after the fault
 	defer cancel()
 	var running sync.WaitGroup
-	var got [3]string // one for each machine: together they must not move back to the first machine
+	var got [3]string // one per watcher; together they must not move back to the first machine
 	for i := range 2 {
 		running.Go(func() {
 			for changes := range all.Watch(ctx, client.Prefix(""), client.WatchFrom(leader.Token())) {
@@ -80,8 +80,8 @@ func resumeWatches(t *testing.T, c *testcluster.Cluster, fault func(*testcluster
 		})
 	}
 	running.Go(func() {
-		for place := range all.Election("e").Observe(ctx) {
-			got[2] += place.Value
+		for entry := range all.Election("e").Observe(ctx) {
+			got[2] += entry.Value
 		}
 	})
 	c.Sleep(time.Second)

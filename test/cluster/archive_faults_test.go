@@ -27,37 +27,38 @@ import (
 	"paxos/test/support/testutil"
 )
 
-const searchKeepFor = time.Minute
+// searchRetention is the followers' --keep-for.
+const searchRetention = time.Minute
 
-// archiveScenario is an archive with two followers, under random faults.
+// archiveScenario is an archive with two followers (paxosctl backup --follow), under random faults.
 type archiveScenario struct {
 	*driver
-	dice      *rand.Rand
-	store     *mockbucket.Store
-	place, id string
-	keyFile   string
-	flags     [2]string // of each follower
-	stop      [2]func() testcluster.Result
-	served    atomic.Int64 // requests left until the bucket becomes unavailable, or negative
+	rng          *rand.Rand
+	store        *mockbucket.Store
+	location, id string
+	keyFile      string
+	flags        [2]string // of each follower
+	stop         [2]func() testcluster.Result
+	requestsLeft atomic.Int64 // requests left until the bucket becomes unavailable, or negative
 
-	mu      sync.Mutex
-	damaged map[string]bool
-	cold    map[string]bool
-	probes  []probe
+	mu          sync.Mutex
+	damaged     map[string]bool
+	cold        map[string]bool
+	checkpoints []checkpoint
 }
 
-// TestArchiveSearch randomizes followers, kills, --anew, keys, clocks, damage and the kind of bucket. An oracle then
-// computes which moments the intact files cover.
+// TestArchiveSearch randomizes followers, kills, --anew, keys, clocks, damage and the kind of bucket. An independent
+// oracle, the function covers, then computes which moments the intact files can restore.
 func TestArchiveSearch(t *testing.T) {
 	first := testutil.Seed(t)
 	for seed := first; seed < first+scenarios(2, 30); seed++ {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
-			drive(t, plain(1), func(_ *testing.T, c *driver) {
-				d := &archiveScenario{driver: c, dice: rand.New(rand.NewPCG(seed, 96)), damaged: map[string]bool{},
-					cold: map[string]bool{}, keyFile: c.file("")}
-				foreign := d.begin()
-				d.play()
-				d.judge()
+			runWithDriver(t, plainMachines(1), func(_ *testing.T, c *driver) {
+				d := &archiveScenario{driver: c, rng: rand.New(rand.NewPCG(seed, 96)), damaged: map[string]bool{},
+					cold: map[string]bool{}, keyFile: c.tempFile("")}
+				foreign := d.setUp()
+				d.runFaults()
+				d.check()
 				if keys, _ := d.store.Keys(); slices.ContainsFunc(foreign, func(key string) bool {
 					return !slices.Contains(keys, key)
 				}) {
@@ -68,26 +69,27 @@ func TestArchiveSearch(t *testing.T) {
 	}
 }
 
-// begin returns the keys of another cluster's archive, which may share the place.
-func (d *archiveScenario) begin() (foreign []string) {
-	d.store, d.place = d.newBucket()
-	d.id, d.store.Kind = d.clusterID().String(), mockbucket.Kinds[d.dice.IntN(len(mockbucket.Kinds))]
-	d.served.Store(-1)
-	d.store.SetFault(d.serve)
+// setUp creates the bucket and starts the followers. It may put another cluster's archive at the same location, and
+// returns the keys of that archive.
+func (d *archiveScenario) setUp() (foreign []string) {
+	d.store, d.location = d.newBucket()
+	d.id, d.store.Kind = d.clusterID().String(), mockbucket.Kinds[d.rng.IntN(len(mockbucket.Kinds))]
+	d.requestsLeft.Store(-1)
+	d.store.SetFault(d.bucketHook)
 	paths, err := filepath.Glob("../../internal/ctl/testdata/archive/*")
 	d.must(err)
-	for _, path := range paths[:len(paths)*d.dice.IntN(2)] {
+	for _, path := range paths[:len(paths)*d.rng.IntN(2)] {
 		content, err := os.ReadFile(path)
 		d.must(err)
 		foreign = append(foreign, "paxos/"+filepath.Base(path))
 		d.store.SetObject(foreign[len(foreign)-1], content)
 	}
 	encryption := d.newKey()
-	if d.dice.IntN(2) == 0 {
+	if d.rng.IntN(2) == 0 {
 		encryption = ""
 	}
 	d.flags = [2]string{encryption, encryption}
-	for i := range 1 + d.dice.IntN(2) {
+	for i := range 1 + d.rng.IntN(2) {
 		d.startFollower(i, "")
 	}
 	return foreign
@@ -102,12 +104,13 @@ func (d *archiveScenario) newKey() (flag string) {
 	return " --encrypt-to " + key.Recipient().String()
 }
 
-// serve is the bucket's fault hook. It checks that every moment within --keep-for stays restorable after a removal.
-func (d *archiveScenario) serve(w http.ResponseWriter, r *http.Request, serve func(http.ResponseWriter)) {
-	if left := d.served.Load(); left == 0 {
+// bucketHook intercepts each request to the bucket. It simulates outages and cold storage, and checks that no deletion
+// makes a moment within --keep-for unrestorable.
+func (d *archiveScenario) bucketHook(w http.ResponseWriter, r *http.Request, serve func(http.ResponseWriter)) {
+	if left := d.requestsLeft.Load(); left == 0 {
 		mockbucket.Away(w, r, serve)
 	} else if left > 0 {
-		d.served.CompareAndSwap(left, left-1)
+		d.requestsLeft.CompareAndSwap(left, left-1)
 	}
 	key := strings.TrimPrefix(r.URL.Path, "/bucket/")
 	d.mu.Lock()
@@ -120,52 +123,53 @@ func (d *archiveScenario) serve(w http.ResponseWriter, r *http.Request, serve fu
 	default:
 		d.mu.Lock()
 		defer d.mu.Unlock()
-		before := d.intact()
+		before := d.intactFiles()
 		serve(w)
-		for _, p := range d.probes {
-			if time.Since(p.time) <= searchKeepFor && covers(before, p) && !covers(d.intact(), p) {
+		for _, p := range d.checkpoints {
+			if time.Since(p.time) <= searchRetention && covers(before, p) && !covers(d.intactFiles(), p) {
 				d.t.Errorf("removing %s has cost the moment %+v", key, p)
 			}
 		}
 	}
 }
 
-func (d *archiveScenario) intact() []oracleFile {
+func (d *archiveScenario) intactFiles() []oracleFile {
 	keys, _ := d.store.Keys()
-	return slices.DeleteFunc(filesOf(d.id, keys), func(f oracleFile) bool { return d.damaged[f.key] })
+	return slices.DeleteFunc(parseArchiveKeys(d.id, keys), func(f oracleFile) bool { return d.damaged[f.key] })
 }
 
 func (d *archiveScenario) startFollower(i int, flags string) {
 	clocks := []time.Duration{0, 0, 0, 30 * 24 * time.Hour, -30 * 24 * time.Hour, 10 * time.Minute}
-	if d.dice.IntN(4) > 0 {
-		flags += fmt.Sprint(" --keep-for ", searchKeepFor)
+	if d.rng.IntN(4) > 0 {
+		flags += fmt.Sprint(" --keep-for ", searchRetention)
 	}
-	off := clocks[d.dice.IntN(len(clocks))]
-	d.t.Logf("follower %d starts, with its clock off by %v:%s%s", i, off, flags, d.flags[i])
-	d.stop[i] = d.followWithClock(off, d.place+" --every 2s"+d.flags[i]+flags)
+	skew := clocks[d.rng.IntN(len(clocks))]
+	d.t.Logf("follower %d starts, with its clock off by %v:%s%s", i, skew, flags, d.flags[i])
+	d.stop[i] = d.startBackupFollowerWithClock(skew, d.location+" --every 2s"+d.flags[i]+flags)
 }
 
-// endFollower stops a follower, or kills it: then the bucket takes only a few more requests.
+// endFollower stops a follower. In half of the cases it simulates a kill, by letting the bucket accept only a few more
+// requests.
 func (d *archiveScenario) endFollower(i int) {
 	if d.stop[i] == nil {
 		return
 	}
-	if d.dice.IntN(2) == 0 {
-		d.served.Store(int64(d.dice.IntN(8)))
+	if d.rng.IntN(2) == 0 {
+		d.requestsLeft.Store(int64(d.rng.IntN(8)))
 		d.cluster.Sleep(2 * time.Second)
 	}
 	d.stop[i]()
 	d.stop[i] = nil
-	d.served.Store(-1)
+	d.requestsLeft.Store(-1)
 }
 
-func (d *archiveScenario) play() {
+func (d *archiveScenario) runFaults() {
 	for range 24 {
-		if d.dice.IntN(4) > 0 {
-			d.must(d.cluster.Hosts[0].Put(fmt.Sprint("k", d.dice.IntN(5)), "v").Err())
+		if d.rng.IntN(4) > 0 {
+			d.must(d.cluster.Hosts[0].Put(fmt.Sprint("k", d.rng.IntN(5)), "v").Err())
 		}
-		d.addProbe()
-		switch i := d.dice.IntN(2); d.dice.IntN(12) {
+		d.addCheckpoint()
+		switch i := d.rng.IntN(2); d.rng.IntN(12) {
 		case 0:
 			d.endFollower(i)
 		case 1:
@@ -188,47 +192,48 @@ func (d *archiveScenario) play() {
 	d.endFollower(1)
 }
 
-// addProbe records a moment that is not close to the time of any slot.
-func (d *archiveScenario) addProbe() {
+// addCheckpoint records a moment to restore later. The moment is not close to the time of any slot.
+func (d *archiveScenario) addCheckpoint() {
 	applied := func() int {
 		return int(d.cluster.Hosts[0].Metric(paxos.LearnerRole, "paxos_applied_watermark_slot")) - 1
 	}
 	d.cluster.Sleep(time.Second)
-	p := probe{slot: applied(), revision: int(d.revision())}
+	p := checkpoint{slot: applied(), revision: int(d.revision())}
 	d.cluster.Sleep(1500 * time.Millisecond)
 	p.time = time.Now().Truncate(time.Millisecond).Add(time.Millisecond / 2) // no file name has this time
-	d.cluster.Sleep(time.Duration(500+d.dice.IntN(3000)) * time.Millisecond)
+	d.cluster.Sleep(time.Duration(500+d.rng.IntN(3000)) * time.Millisecond)
 	if applied() == p.slot {
 		d.mu.Lock()
 		defer d.mu.Unlock()
-		d.probes = append(d.probes, p)
+		d.checkpoints = append(d.checkpoints, p)
 	}
 }
 
-// damage damages a file in a random way. A mark is only a name, so it can only be lost.
+// damage damages a random file in a random way. A segment without slots (a mark) has only a name, so it can only be
+// deleted.
 func (d *archiveScenario) damage() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	files := d.intact()
-	if d.dice.IntN(3) == 0 {
+	files := d.intactFiles()
+	if d.rng.IntN(3) == 0 {
 		files = slices.DeleteFunc(files, func(f oracleFile) bool { return !f.isBase })
 	}
 	if len(files) == 0 {
 		return
 	}
-	f := files[d.dice.IntN(len(files))]
-	content, kind := d.store.Object(f.key), d.dice.IntN(6)
+	f := files[d.rng.IntN(len(files))]
+	content, kind := d.store.Object(f.key), d.rng.IntN(6)
 	switch {
 	case kind == 0 || f.first > f.last:
 		content = nil
 	case kind == 1:
 		content = content[:0]
 	case kind == 2:
-		content = content[:d.dice.IntN(len(content))]
+		content = content[:d.rng.IntN(len(content))]
 	case kind == 3:
 		d.cold[f.key] = true
 	default:
-		content[d.dice.IntN(len(content))] ^= 1 << d.dice.IntN(8)
+		content[d.rng.IntN(len(content))] ^= 1 << d.rng.IntN(8)
 	}
 	d.t.Logf("damage of kind %d: %s", kind, f.key)
 	d.store.SetObject(f.key, content)
@@ -236,21 +241,21 @@ func (d *archiveScenario) damage() {
 }
 
 func (d *archiveScenario) source() string {
-	return d.place + " --identity " + d.keyFile + " --from-cluster " + d.id
+	return d.location + " --identity " + d.keyFile + " --from-cluster " + d.id
 }
 
-func (d *archiveScenario) judge() {
+func (d *archiveScenario) check() {
 	keys, _ := d.store.Keys()
 	d.t.Logf("%v has:\n%s", d.store.Kind, strings.Join(keys, "\n"))
 	if twice := d.store.Rewritten(); slices.ContainsFunc(twice, archiveName.MatchString) {
 		d.t.Errorf("names are written twice: %q", twice)
 	}
-	intact := d.intact()
-	if len(filesOf(d.id, keys)) == 0 {
+	intact := d.intactFiles()
+	if len(parseArchiveKeys(d.id, keys)) == 0 {
 		return
 	}
-	// Restores come first, so that they cannot rely on what verify finds.
-	for _, p := range testutil.Sample(d.t, 4, d.probes) {
+	// Restore first, so that the restores cannot rely on the findings of backup verify.
+	for _, p := range testutil.Sample(d.t, 4, d.checkpoints) {
 		line := "backup show -o json --until " + p.time.Format(time.RFC3339Nano) + " " + d.source()
 		got := d.cluster.Paxosctl(strings.Fields(line)...)
 		var shown backup.Summary
@@ -260,8 +265,8 @@ func (d *archiveScenario) judge() {
 		}
 	}
 	d.ctl("backup verify " + d.source())
-	periods := d.archiveIn(d.source()).Periods
-	for _, p := range d.probes {
+	periods := d.showArchive(d.source()).Periods
+	for _, p := range d.checkpoints {
 		isListed := slices.ContainsFunc(periods, func(period backup.ArchivePeriod) bool {
 			return !period.Gap && !p.time.Before(period.From) && !p.time.After(period.To)
 		})

@@ -13,13 +13,13 @@ import (
 	"paxos/test/support/testcluster"
 )
 
-// A healthSign reads one health indicator. It returns whether the indicator says that puts work, and its text. An error
-// means that the indicator could not be read.
-type healthSign func() (good bool, text string, err error)
+// A healthIndicator reads one health indicator. It returns whether the indicator says that puts work, and its text. An
+// error means that the indicator could not be read.
+type healthIndicator func() (good bool, text string, err error)
 
-// signs returns the health indicators of a host's client service, by name.
-func (s *cutTrial) signs(h *testcluster.Host) map[string]healthSign {
-	status := func(port int, path string) healthSign {
+// healthIndicators returns the health indicators of a host's client service, by name.
+func (s *cutTest) healthIndicators(h *testcluster.Host) map[string]healthIndicator {
+	status := func(port int, path string) healthIndicator {
 		return func() (bool, string, error) {
 			r := h.Request(port, "GET "+path, "")
 			if r.Status == 0 {
@@ -28,7 +28,7 @@ func (s *cutTrial) signs(h *testcluster.Host) map[string]healthSign {
 			return r.Err() == nil, r.String(), nil
 		}
 	}
-	signs := map[string]healthSign{
+	indicators := map[string]healthIndicator{
 		"etcd's /health": status(testcluster.EtcdPort, "/health"),
 		"etcd's /readyz": status(testcluster.EtcdPort, "/readyz"),
 		"Consul's leader": func() (bool, string, error) {
@@ -40,17 +40,17 @@ func (s *cutTrial) signs(h *testcluster.Host) map[string]healthSign {
 		"the page": func() (bool, string, error) { return s.readPageFeed(h) },
 	}
 	if h.Role == "" {
-		signs["/machine/readyz"] = status(testcluster.Port(paxos.ClientRole), "/machine/readyz")
+		indicators["/machine/readyz"] = status(testcluster.Port(paxos.ClientRole), "/machine/readyz")
 	}
 	for _, role := range paxos.Roles() {
 		if h.Has(role) {
-			signs[fmt.Sprintf("the %s's /health", role)] = func() (bool, string, error) {
+			indicators[fmt.Sprintf("the %s's /health", role)] = func() (bool, string, error) {
 				health, err := h.Health(role)
 				return health.Status == "ok", health.Status + " " + health.Why, err
 			}
 		}
 	}
-	return signs
+	return indicators
 }
 
 // writesVerdict is the part of an explanation that is about puts.
@@ -71,8 +71,8 @@ func explainAt(h *testcluster.Host) (bool, string, error) {
 	return v.Writes.Possible, v.Writes.Sentence, nil
 }
 
-// readPageFeed returns the first diagnosis that a newly opened page gets.
-func (s *cutTrial) readPageFeed(h *testcluster.Host) (bool, string, error) {
+// readPageFeed returns the first diagnosis that the web page's feed sends.
+func (s *cutTest) readPageFeed(h *testcluster.Host) (bool, string, error) {
 	response, err := s.HTTP.Get(h.URL(testcluster.Port(paxos.ClientRole)) + "/ui/api/feed")
 	if err != nil {
 		return false, "", err

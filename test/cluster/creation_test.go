@@ -35,9 +35,9 @@ func firstVersionBackup(t *testing.T) string {
 	return name
 }
 
-// writeFirst repeats a put with a ttl, which old versions lack, until it is applied. Only "not applied" may come
-// before.
-func writeFirst(c *driver) <-chan error {
+// startFirstWrite retries a put in the background while the cluster is unavailable, and returns a channel with the
+// result. The put has a TTL, which old cluster versions do not support.
+func startFirstWrite(c *driver) <-chan error {
 	host, written := c.cluster.With(paxos.ClientRole)[0], make(chan error, 1)
 	go func() {
 		for end := time.Now().Add(time.Minute); ; c.cluster.Sleep(10 * time.Millisecond) {
@@ -52,13 +52,13 @@ func writeFirst(c *driver) <-chan error {
 }
 
 func TestClusterStartsAtTheNewestVersion(t *testing.T) {
-	initialise := func(c *driver) { c.do("init") }
+	initialise := func(c *driver) { c.mustCtl("init") }
 	postInit := func(c *driver) { c.must(c.host("m1").Do(paxos.AcceptorRole, "POST /init", "").Err()) }
 	restore := func(c *driver) {
-		c.do("restore " + firstVersionBackup(c.t))
+		c.mustCtl("restore " + firstVersionBackup(c.t))
 		c.must(c.cluster.With(paxos.ClientRole)[0].Get("old").Want(http.StatusOK, "v"))
 	}
-	for name, way := range map[string]struct {
+	for name, variant := range map[string]struct {
 		machines int
 		create   func(*driver)
 	}{
@@ -71,13 +71,13 @@ func TestClusterStartsAtTheNewestVersion(t *testing.T) {
 	} {
 		for _, after := range []time.Duration{0, time.Hour} {
 			t.Run(fmt.Sprint(name, ", ", after), func(t *testing.T) {
-				o := plain(way.machines, fmt.Sprint("--raise-after=", after))
+				o := plainMachines(variant.machines, fmt.Sprint("--raise-after=", after))
 				o.Stopped = true
-				drive(t, o, func(_ *testing.T, c *driver) {
+				runWithDriver(t, o, func(_ *testing.T, c *driver) {
 					c.cluster.Start()
-					written := writeFirst(c)
+					written := startFirstWrite(c)
 					c.cluster.Sleep(2 * time.Second)
-					way.create(c)
+					variant.create(c)
 					c.must(<-written)
 					c.AwaitVersion(paxos.Reads)
 				})
@@ -94,7 +94,7 @@ func TestInitAndRestoreWaitForNodesThatStart(t *testing.T) {
 				if line == "restore" {
 					words = append(words, firstVersionBackup(t))
 				}
-				drive(t, testcluster.Options{Machines: machines, Stopped: true}, func(t *testing.T, c *driver) {
+				runWithDriver(t, testcluster.Options{Machines: machines, Stopped: true}, func(t *testing.T, c *driver) {
 					run, ended := c.cluster.PreparePaxosctl(words...), make(chan testcluster.Result, 1)
 					go func() { ended <- run(t.Context()) }()
 					learners := c.cluster.With(paxos.LearnerRole)
@@ -108,7 +108,7 @@ func TestInitAndRestoreWaitForNodesThatStart(t *testing.T) {
 					if r := <-ended; r.Code != 0 {
 						t.Fatal(r)
 					}
-					c.must(<-writeFirst(c))
+					c.must(<-startFirstWrite(c))
 				})
 			})
 		}
@@ -120,12 +120,12 @@ func TestInitAndRestoreWaitForNodesThatStart(t *testing.T) {
 func TestClusterIsRecoveredAtTheNewestVersion(t *testing.T) {
 	for _, after := range []time.Duration{0, time.Hour} {
 		t.Run(fmt.Sprint(after), func(t *testing.T) {
-			drive(t, plain(0, fmt.Sprint("--raise-after=", after)), func(_ *testing.T, c *driver) {
+			runWithDriver(t, plainNodes(fmt.Sprint("--raise-after=", after)), func(_ *testing.T, c *driver) {
 				c.kill(c.IDs(paxos.LearnerRole)...)
-				c.lose(c.IDs(paxos.AcceptorRole)...)
+				c.loseDisks(c.IDs(paxos.AcceptorRole)...)
 				c.start(c.IDs(paxos.LearnerRole)...)
-				c.recover("--allow-older")
-				c.must(<-writeFirst(c))
+				c.runRecovery("--allow-older")
+				c.must(<-startFirstWrite(c))
 				c.AwaitVersion(paxos.Reads)
 			})
 		})
@@ -134,11 +134,11 @@ func TestClusterIsRecoveredAtTheNewestVersion(t *testing.T) {
 
 // The running learner must not wait for the absent learner, nor for a proposer that has just died.
 func TestClusterStartsThoughNodesDieJustAfterInit(t *testing.T) {
-	drive(t, testcluster.Options{Stopped: true}, func(_ *testing.T, c *driver) {
+	runWithDriver(t, testcluster.Options{Stopped: true}, func(_ *testing.T, c *driver) {
 		c.cluster.Start()
 		c.cluster.Sleep(2 * time.Second)
 		c.must(c.host("acceptor1").Do(paxos.AcceptorRole, "POST /init", "").Err())
 		c.cluster.Isolate(c.hosts("learner2", "acceptor3", "proposer3")...)
-		c.must(<-writeFirst(c))
+		c.must(<-startFirstWrite(c))
 	})
 }
