@@ -34,23 +34,23 @@ import (
 
 const (
 	accessPage = "../../../docs/reference/access.md"
-	hidden     = "classified" // in keys and values that only the reader and root may see
+	secretText = "classified" // in keys and values that only the reader and root may see
 	password   = "open-sesame"
 )
 
-// guardedCluster has TLS and the users of docs/reference/access.md. Requests to its nodes use an operator's
+// authCluster has TLS and the users of docs/reference/access.md. Requests to its nodes use an operator's
 // certificate.
-type guardedCluster struct {
+type authCluster struct {
 	*testCluster
 	authority *authority.Authority
 	issued    map[string]*tls.Config // the TLS of each caller that has a certificate
 }
 
-func newGuardedCluster(t *testing.T, flags ...string) guardedCluster {
+func newAuthCluster(t *testing.T, flags ...string) authCluster {
 	t.Helper()
 	w, a := newSecureCluster(t, append(flags, "--request-timeout=10s")...)
-	w.raise(t)
-	g := guardedCluster{w, a, map[string]*tls.Config{}}
+	w.raiseVersion(t)
+	g := authCluster{w, a, map[string]*tls.Config{}}
 	// The users get a hash that is quick to check. TestUserLifecycle sets passwords over REST.
 	hash, err := bcrypt.GenerateFromPassword([]byte(password), bcrypt.MinCost)
 	testutil.Must(t, err)
@@ -58,17 +58,17 @@ func newGuardedCluster(t *testing.T, flags ...string) guardedCluster {
 	for _, name := range []string{"root", "reader", "writer"} {
 		_, err := g.client.server.parts.Store.Do(t.Context(), call, kv.AddUser{Name: name, Hash: string(hash)})
 		testutil.Must(t, err)
-		g.must(t, "PUT /auth/roles/"+name, "")
-		g.must(t, "PUT /auth/users/"+name+"/roles/"+name, "")
+		g.mustRequest(t, "PUT /auth/roles/"+name, "")
+		g.mustRequest(t, "PUT /auth/users/"+name+"/roles/"+name, "")
 	}
-	g.must(t, "PUT /auth/roles/reader/permissions", `{"prefix":true,"access":"read"}`)
-	g.must(t, "PUT /auth/roles/writer/permissions", `{"key":"k","prefix":true,"access":"write"}`)
-	g.must(t, "POST /auth/enable", "")
+	g.mustRequest(t, "PUT /auth/roles/reader/permissions", `{"prefix":true,"access":"read"}`)
+	g.mustRequest(t, "PUT /auth/roles/writer/permissions", `{"key":"k","prefix":true,"access":"write"}`)
+	g.mustRequest(t, "POST /auth/enable", "")
 	return g
 }
 
-// must sends a request to the client service, and requires status 200.
-func (g guardedCluster) must(t *testing.T, line, body string, headers ...string) []byte {
+// mustRequest sends a request to the client service, and requires status 200.
+func (g authCluster) mustRequest(t *testing.T, line, body string, headers ...string) []byte {
 	t.Helper()
 	method, path, _ := strings.Cut(line, " ")
 	r, b := g.client.call(t, method, path, []byte(body), headers...)
@@ -96,8 +96,8 @@ func readAccessTable(t *testing.T) (callers []string, rows map[string][]string) 
 	return callers, rows
 }
 
-// proofOf returns the TLS configuration and the Authorization header that a caller uses for a path at a node.
-func (g guardedCluster) proofOf(t *testing.T, caller string, n *testNode, path string) (*tls.Config, string) {
+// credentialsOf returns the TLS configuration and the Authorization header that a caller uses for a path at a node.
+func (g authCluster) credentialsOf(t *testing.T, caller string, n *testNode, path string) (*tls.Config, string) {
 	a := g.authority
 	issueOnce := func(name *url.URL, c x509.Certificate) *tls.Config {
 		key := caller + name.String()
@@ -120,7 +120,7 @@ func (g guardedCluster) proofOf(t *testing.T, caller string, n *testNode, path s
 		return issueOnce(certs.OperatorURI(authority.Cluster, "ann"), x509.Certificate{}), ""
 	case "node":
 		role := paxos.AcceptorRole
-		for _, kind := range taken[roleOf(n.id)] {
+		for _, kind := range acceptedKinds[roleOf(n.id)] {
 			if path == "/"+kind.String() && transport.Sends(role, kind) {
 				role = paxos.ClientRole
 			}
@@ -175,18 +175,18 @@ func accessRequest(t *testing.T, n *testNode, route routeKey, outcome string) *h
 		r.Header.Set(transport.HeaderFrom, "proposer1")
 		r.Header.Set(transport.HeaderReads, fmt.Sprint(paxos.Reads))
 		r.Header.Set(transport.HeaderTo, string(n.id))
-		r.Header.Set(transport.HeaderConfig, members.Stamp().String())
+		r.Header.Set(transport.HeaderConfig, testSeeds.Stamp().String())
 	}
 	return r
 }
 
-// cellOf sends a request, and returns the result as a cell of the access table, and the answer.
-func cellOf(t *testing.T, c *tls.Config, r *http.Request) (cell, answer string) {
+// accessResult sends a request, and returns the result in the form of a cell of the access table, and the answer.
+func accessResult(t *testing.T, c *tls.Config, r *http.Request) (cell, answer string) {
 	conn, err := tls.Dial("tcp", r.URL.Host, cheapHandshake(c))
 	testutil.Must(t, err) // with TLS 1.3, a client hears only later that its certificate was refused
 	defer func() { _ = conn.Close() }()
-	testutil.Must(t, conn.SetDeadline(time.Now().Add(patience)))
-	_ = r.Write(conn) // the answer says why
+	testutil.Must(t, conn.SetDeadline(time.Now().Add(testTimeout)))
+	_ = r.Write(conn) // if the write fails, the answer explains why
 	response, err := http.ReadResponse(bufio.NewReader(conn), r)
 	if err != nil && strings.Contains(err.Error(), "tls: expired certificate") {
 		return "TLS", ""
@@ -208,14 +208,14 @@ func cellOf(t *testing.T, c *tls.Config, r *http.Request) (cell, answer string) 
 	return cell, fmt.Sprintf("%s %s %v", response.Status, body, response.Header)
 }
 
-// try requests a route at a node as the given caller, and undoes any change that the request made.
-func (g guardedCluster) try(t *testing.T, n *testNode, route routeKey, caller string) (cell, answer string) {
+// tryRoute requests a route at a node as the given caller, and undoes any change that the request made.
+func (g authCluster) tryRoute(t *testing.T, n *testNode, route routeKey, caller string) (cell, answer string) {
 	var put client.Written
 	if route.Path == "/kv/*key" || route.Path == "/outcome/:key/:sequence" {
-		testutil.Must(t, json.Unmarshal(g.must(t, "PUT /kv/k", hidden), &put))
+		testutil.Must(t, json.Unmarshal(g.mustRequest(t, "PUT /kv/k", secretText), &put))
 	}
 	r := accessRequest(t, n, route, put.Outcome)
-	config, authorization := g.proofOf(t, caller, n, route.Path)
+	config, authorization := g.credentialsOf(t, caller, n, route.Path)
 	if authorization != "" {
 		r.Header.Set("Authorization", authorization)
 	}
@@ -223,21 +223,21 @@ func (g guardedCluster) try(t *testing.T, n *testNode, route routeKey, caller st
 		profiling.Lock()
 		defer profiling.Unlock()
 	}
-	cell, answer = cellOf(t, config, r)
+	cell, answer = accessResult(t, config, r)
 	if route.Path == "/auth/disable" && cell == "yes" {
-		g.must(t, "POST /auth/enable", "")
-		g.must(t, "GET /auth", "")
+		g.mustRequest(t, "POST /auth/enable", "")
+		g.mustRequest(t, "GET /auth", "")
 	}
 	return cell, answer
 }
 
 func TestAnonymousWritesStayOutOfTheLog(t *testing.T) {
-	g := newGuardedCluster(t)
-	nobody := g.client.as(g.authority.Client())
+	g := newAuthCluster(t)
+	anonymous := g.client.withTLS(g.authority.Client())
 	for i := range 3 {
-		r, b := nobody.call(t, http.MethodPut, "/kv/k", nil)
+		r, b := anonymous.call(t, http.MethodPut, "/kv/k", nil)
 		wantProblem(t, "a put", r, b, http.StatusUnauthorized)
-		if i > 0 && strings.Contains(string(b), `"outcome"`) { // the first one shows that users are needed
+		if i > 0 && strings.Contains(string(b), `"outcome"`) { // the first put reveals that users are enabled
 			t.Errorf("put %d became a command: %s", i, b)
 		}
 	}
@@ -245,38 +245,38 @@ func TestAnonymousWritesStayOutOfTheLog(t *testing.T) {
 
 // The certificate of this cluster's client service is an operator's too.
 func TestCallerCannotUseTheClientServicesCertificate(t *testing.T) {
-	g := newGuardedCluster(t)
+	g := newAuthCluster(t)
 	for _, path := range []string{"/kv/k", "/kv?prefix", "/watch?prefix"} {
-		r, b := g.client.as(g.authority.Client()).call(t, http.MethodGet, path, nil)
+		r, b := g.client.withTLS(g.authority.Client()).call(t, http.MethodGet, path, nil)
 		wantProblem(t, path, r, b, http.StatusUnauthorized)
 	}
 }
 
 func TestALearnerLimitsWrongPasswords(t *testing.T) {
-	g := newGuardedCluster(t)
-	guesser := g.learner.as(g.authority.Client())
-	testutil.Until(t, "a guess is not checked", func() bool {
+	g := newAuthCluster(t)
+	guesser := g.learner.withTLS(g.authority.Client())
+	testutil.Until(t, "a login with a wrong password is rate-limited", func() bool {
 		r, _ := guesser.call(t, http.MethodPost, "/auth/login", nil, "Authorization", client.Basic("root", "wrong"))
 		return r.StatusCode == http.StatusTooManyRequests
 	})
-	testutil.Until(t, "nor is one with a read", func() bool {
+	testutil.Until(t, "a read with a wrong password is rate-limited", func() bool {
 		r, _ := guesser.call(t, http.MethodGet, "/kv/k", nil, "Authorization", client.Basic("root", "wrong"))
 		return r.StatusCode == http.StatusTooManyRequests && r.Header.Get("Retry-After") != ""
 	})
-	g.must(t, "GET /auth", "", "Authorization", client.Basic("root", password)) // through the client service
+	g.mustRequest(t, "GET /auth", "", "Authorization", client.Basic("root", password)) // through the client service
 }
 
 func TestCommandListDropsAnEndedLoginFromTheCache(t *testing.T) {
-	g := newGuardedCluster(t)
+	g := newAuthCluster(t)
 	const list = `{"commands":[{"value":"x"}]}`
-	g.must(t, "POST /kv", list)
+	g.mustRequest(t, "POST /kv", list)
 	// Change the password through another client service, so that the first one keeps its cached login.
 	elsewhere := store.New(g.client.server.Node, g.client.server.parts.Learners)
 	root := store.Call{Caller: store.Caller{Identity: kv.Identity{User: kv.Root}}}
 	_, err := elsewhere.Do(t.Context(), root, kv.ChangePassword{Name: kv.Root})
 	testutil.Must(t, err)
 	for _, want := range []string{"unauthenticated", `"sent"`} {
-		if got := g.must(t, "POST /kv", list); !strings.Contains(string(got), want) {
+		if got := g.mustRequest(t, "POST /kv", list); !strings.Contains(string(got), want) {
 			t.Errorf("want %s, got %s", want, got)
 		}
 	}

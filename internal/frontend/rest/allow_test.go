@@ -12,8 +12,8 @@ import (
 // Earlier releases sent these Allow headers. Gin lists methods in the order in which each got its first route.
 func TestAllowKeepsItsOrder(t *testing.T) {
 	t.Parallel()
-	book := newBook()
-	acceptor, client := start(t, book, "acceptor1"), start(t, book, "client1", "--pprof")
+	book := newAddressBook()
+	acceptor, client := startNode(t, book, "acceptor1"), startNode(t, book, "client1", "--pprof")
 	for _, c := range []struct {
 		node       *testNode
 		path, want string
@@ -35,9 +35,9 @@ func TestAllowKeepsItsOrder(t *testing.T) {
 func TestAllowListsTheMethodsThatHaveARoute(t *testing.T) {
 	t.Parallel()
 	for _, id := range []paxos.NodeID{"acceptor1", "proposer1", "learner1", "client1"} {
-		r := start(t, newBook(), id, "--pprof").routed.Router
+		r := startNode(t, newAddressBook(), id, "--pprof").routeServer.Router
 		for _, route := range r.Routes {
-			path := concrete(route.Path)
+			path := samplePath(route.Path)
 			w := httptest.NewRecorder()
 			r.Engine.ServeHTTP(w, httptest.NewRequest(http.MethodPatch, path, nil))
 			allow := w.Header().Get("Allow")

@@ -18,18 +18,18 @@ import (
 )
 
 // audit returns middleware that records a request in the audit log when its answer begins, so that a watch is in the
-// log while it is open. It omits commands, which internal/store records, and streams of messages or commands. Of a
-// stream of reads it records the opening.
-func (s *Server) audit(of routes.Class) gin.HandlerFunc {
+// log while it is open. It omits commands, which internal/store records, and streams of messages or commands. For a
+// stream of reads, it records only the opening.
+func (s *Server) audit(class routes.Class) gin.HandlerFunc {
 	return func(c *gin.Context) {
-		if s.Node.Audit == nil || of != routes.Peers && s.isRelayed(httpio.Peer(c.Request.Context())) {
+		if s.Node.Audit == nil || class != routes.Peers && s.isRelayed(httpio.Peer(c.Request.Context())) {
 			return
 		}
 		route := strings.TrimSuffix(c.FullPath(), "/*key")
 		httpio.BeforeAnswer(c, func() {
 			reads := c.Request.Method == http.MethodGet || c.Request.Method == http.MethodHead || route == "/query"
 			opened := c.Writer.Status() == http.StatusSwitchingProtocols
-			if !reads && (opened || of == routes.User && storeio.IsIdentified(c)) {
+			if !reads && (opened || class == routes.User && storeio.IsIdentified(c)) {
 				return
 			}
 			e := storeio.CallerOf(c).AuditEntry(c.Request.Method + " " + route)
@@ -41,11 +41,13 @@ func (s *Server) audit(of routes.Class) gin.HandlerFunc {
 	}
 }
 
-// isRelayed reports whether a client service asks this learner for a user. The client service records that.
+// isRelayed reports whether a request is a client service's read at this learner, on behalf of a user. The client
+// service audits such a read itself.
 func (s *Server) isRelayed(peer certs.Names) bool {
 	return s.reads != nil && peer.HasRole(paxos.ClientRole)
 }
 
+// record writes an audit entry with the verdict that an HTTP status stands for.
 func (s *Server) record(e auditlog.Entry, status int, revision string) {
 	switch {
 	case status < http.StatusBadRequest:
@@ -59,7 +61,7 @@ func (s *Server) record(e auditlog.Entry, status int, revision string) {
 	default:
 		e.Verdict = auditlog.Failed
 	}
-	n, _ := strconv.ParseUint(revision, 10, 64) // 0 where the answer is of no state
+	n, _ := strconv.ParseUint(revision, 10, 64) // 0 if the answer has no revision
 	e.Status, e.Revision = status, paxos.Number(n)
 	s.Node.Audit.Record(e)
 }

@@ -17,8 +17,6 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// 2^64
-
 // badBodies are JSON bodies that every message endpoint refuses.
 func badBodies(m paxos.Message) map[string]string {
 	bad := map[string]string{
@@ -44,14 +42,14 @@ func TestBadJSONIsRefusedAtEveryMessageEndpoint(t *testing.T) {
 	w := newTestCluster(t)
 	before, tried := runtime.NumGoroutine(), 0
 	for _, n := range w.all() {
-		for _, kind := range taken[roleOf(n.id)] {
+		for _, kind := range acceptedKinds[roleOf(n.id)] {
 			for name, body := range badBodies(messageOf(kind)) {
 				r, b := n.call(t, http.MethodPost, "/"+kind.String(), []byte(body))
 				wantProblem(t, fmt.Sprintf("POST /%v with %s", kind, name), r, b, http.StatusBadRequest, `"hint"`)
 				tried++
 			}
 		}
-		n.lives(t)
+		n.wantHealthy(t)
 	}
 	testutil.Until(t, "as many goroutines as before", func() bool { return runtime.NumGoroutine() < before+10 })
 	t.Logf("%d bad bodies", tried)
@@ -61,7 +59,7 @@ func TestBadBinaryFormsAreRefusedAtEveryMessageEndpoint(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	for _, n := range w.all() {
-		for _, kind := range taken[roleOf(n.id)] {
+		for _, kind := range acceptedKinds[roleOf(n.id)] {
 			good := paxos.AppendEnvelope(nil, paxos.Envelope{To: n.id, Message: messageOf(kind)})
 			other := paxos.KindSurvey
 			if kind == other {
@@ -77,7 +75,7 @@ func TestBadBinaryFormsAreRefusedAtEveryMessageEndpoint(t *testing.T) {
 				wantProblem(t, fmt.Sprintf("POST /%v with %s", kind, name), r, b, http.StatusBadRequest)
 			}
 		}
-		n.lives(t)
+		n.wantHealthy(t)
 	}
 }
 
@@ -85,11 +83,11 @@ func TestMisaddressedMessagesAreRefused(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	for _, n := range w.all() {
-		for _, kind := range taken[roleOf(n.id)] {
+		for _, kind := range acceptedKinds[roleOf(n.id)] {
 			for _, c := range []struct {
-				header string
-				status int
-				words  []string
+				header   string
+				status   int
+				wantText []string
 			}{
 				{`"to":"acceptor9"`, http.StatusMisdirectedRequest,
 					[]string{"wrong-node", "this is " + string(n.id) + ", not acceptor9"}},
@@ -109,12 +107,12 @@ func TestMisaddressedMessagesAreRefused(t *testing.T) {
 				switch kind {
 				case paxos.KindInit, paxos.KindInitialised, paxos.KindForm, paxos.KindFormed, paxos.KindEnroll,
 					paxos.KindBegin:
-					if c.words[0] == "wrong-cluster" {
+					if c.wantText[0] == "wrong-cluster" {
 						continue // these messages create the cluster
 					}
 				}
 				r, b := n.call(t, http.MethodPost, "/"+kind.String(), []byte("{"+c.header+"}"))
-				wantProblem(t, fmt.Sprintf("POST /%v with %s", kind, c.header), r, b, c.status, c.words...)
+				wantProblem(t, fmt.Sprintf("POST /%v with %s", kind, c.header), r, b, c.status, c.wantText...)
 			}
 		}
 	}
@@ -126,7 +124,7 @@ func TestEveryEndpointRefusesUnknownInput(t *testing.T) {
 	for _, n := range w.all() {
 		paths := map[string]bool{}
 		for _, route := range n.routes {
-			path := concrete(route.Path)
+			path := samplePath(route.Path)
 			paths[path] = true
 			if path == "/metrics" || route.Method == http.MethodHead {
 				continue
@@ -154,7 +152,7 @@ func TestEveryEndpointRefusesUnknownInput(t *testing.T) {
 			r, b := n.call(t, http.MethodGet, path, nil)
 			wantProblem(t, "GET "+path[:min(len(path), 20)], r, b, http.StatusNotFound)
 		}
-		n.lives(t)
+		n.wantHealthy(t)
 	}
 }
 
@@ -162,10 +160,10 @@ func TestBodiesOverTheLimitAreRefused(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	for _, c := range []struct {
-		n     *testNode
-		path  string
-		size  int
-		words string
+		n        *testNode
+		path     string
+		size     int
+		wantText string
 	}{
 		{w.acceptor, "/prepare", httpio.MessageBytes + 1, "the body is larger than 8388608 bytes"},
 		{w.proposer, "/propose", httpio.MessageBytes + 1, "the body is larger than"},
@@ -177,7 +175,7 @@ func TestBodiesOverTheLimitAreRefused(t *testing.T) {
 		{w.acceptor, "/gossip", httpbase.FewBytes + 1, "the body is larger than 65536 bytes"},
 	} {
 		r, b := c.n.call(t, http.MethodPost, c.path, bytes.Repeat([]byte(" "), c.size))
-		wantProblem(t, c.path, r, b, http.StatusRequestEntityTooLarge, c.words)
+		wantProblem(t, c.path, r, b, http.StatusRequestEntityTooLarge, c.wantText)
 	}
 	r, b := w.client.call(t, http.MethodPost, "/send", []byte(`{"value":"`+strings.Repeat("x", 1<<20+1)+`"}`))
 	wantProblem(t, "a value over the limit", r, b, http.StatusRequestEntityTooLarge, "1048577 bytes, at most 1048576")
@@ -185,13 +183,13 @@ func TestBodiesOverTheLimitAreRefused(t *testing.T) {
 	testutil.Must(t, err)
 	long.Header.Set("X-Long", strings.Repeat("x", 2*httpbase.FewBytes))
 	// The server may close the connection before the whole header is sent.
-	if r, err := web.Do(long); err == nil {
+	if r, err := httpClient.Do(long); err == nil {
 		testutil.Must(t, r.Body.Close())
 		if r.StatusCode != http.StatusRequestHeaderFieldsTooLarge {
 			t.Errorf("a header over the limit: %d", r.StatusCode)
 		}
 	}
 	for _, n := range w.all() {
-		n.lives(t)
+		n.wantHealthy(t)
 	}
 }

@@ -68,30 +68,30 @@ func TestBadParametersAreRefused(t *testing.T) {
 		}
 	}
 	for _, n := range all {
-		n.lives(t)
+		n.wantHealthy(t)
 	}
 }
 
 func TestTheLargestNumbersAreAnswered(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
-	const most = "18446744073709551615"
+	const limit = "18446744073709551615"
 	for _, c := range []struct {
 		n    *testNode
 		path string
 	}{
-		{w.acceptor, "/view-logs?since=" + most}, {w.learner, "/get-values?from=" + most},
+		{w.acceptor, "/view-logs?since=" + limit}, {w.learner, "/get-values?from=" + limit},
 		{w.learner, "/get-values?position=4294967295"},
-		{w.learner, "/chosen?from=" + most}, {w.learner, "/chosen?from=0"}, {w.client, "/read?from=" + most},
-		{w.learner, "/outcome?session=ffffffffffffffff&sequence=" + most},
-		{w.client, "/outcome/ffffffffffffffff/" + most},
+		{w.learner, "/chosen?from=" + limit}, {w.learner, "/chosen?from=0"}, {w.client, "/read?from=" + limit},
+		{w.learner, "/outcome?session=ffffffffffffffff&sequence=" + limit},
+		{w.client, "/outcome/ffffffffffffffff/" + limit},
 	} {
 		if status, b := c.n.get(t, c.path); status != http.StatusOK {
 			t.Errorf("%s: %d %s", c.path, status, b)
 		}
 	}
 	var logs struct{ Lost string }
-	_, b := w.acceptor.get(t, "/view-logs?since="+most)
+	_, b := w.acceptor.get(t, "/view-logs?since="+limit)
 	if testutil.Must(t, json.Unmarshal(b, &logs)); logs.Lost != "0" {
 		t.Errorf("after the largest number, %s events are lost", logs.Lost)
 	}
@@ -104,7 +104,7 @@ func TestBadSendsAndOutcomesAreRefused(t *testing.T) {
 		method, path, body string
 		headers            []string
 		status             int
-		words              string
+		wantText           string
 	}{
 		"no value":     {"POST", "/send", `{}`, nil, 400, `field \"value\" is missing`},
 		"null":         {"POST", "/send", `null`, nil, 400, ""},
@@ -121,7 +121,7 @@ func TestBadSendsAndOutcomesAreRefused(t *testing.T) {
 			"differ"},
 		"an empty key":        {"POST", "/send", `{"value":"x"}`, []string{"Idempotency-Key", ""}, 400, "empty"},
 		"a key of no UTF-8":   {"POST", "/send", `{"value":"x"}`, []string{"Idempotency-Key", "\xff"}, 400, "UTF-8"},
-		"wait for what":       {"POST", "/send?wait=long", `{"value":"x"}`, nil, 400, "is not none"},
+		"an unknown wait":     {"POST", "/send?wait=long", `{"value":"x"}`, nil, 400, "is not none"},
 		"a bad timeout":       {"POST", "/send?timeout=2", `{"value":"x"}`, nil, 400, "is not a duration"},
 		"an outcome's name":   {"GET", "/outcome/zz/1", ``, nil, 400, "session id"},
 		"a negative sequence": {"GET", "/outcome/0000000000000001/-1", ``, nil, 400, "is negative"},
@@ -129,7 +129,7 @@ func TestBadSendsAndOutcomesAreRefused(t *testing.T) {
 		"a burnt bad name":    {"DELETE", "/outcome/zz/1", ``, nil, 400, "session id"},
 		"a burnt long key":    {"DELETE", "/outcome/" + strings.Repeat("k", 257), ``, nil, 413, "at most 256 bytes"},
 		"a burnt bad key":     {"DELETE", "/outcome/%ff", ``, nil, 400, "UTF-8"},
-		"a long key's fate":   {"GET", "/outcome/" + strings.Repeat("k", 257), ``, nil, 413, "at most 256 bytes"},
+		"a long outcome key":  {"GET", "/outcome/" + strings.Repeat("k", 257), ``, nil, 413, "at most 256 bytes"},
 		"nobody to join":      {"POST", "/gossip", `{"join":[]}`, nil, 400, "1 to 64"},
 		"too many to join": {"POST", "/gossip", `{"join":[` + strings.Repeat(`"a:1",`, 64) + `"a:1"]}`, nil, 413,
 			"at most 64"},
@@ -138,16 +138,16 @@ func TestBadSendsAndOutcomesAreRefused(t *testing.T) {
 		"an unknown join":   {"POST", "/gossip", `{"jion":["a:1"]}`, nil, 400, "jion"},
 	} {
 		r, b := w.client.call(t, c.method, c.path, []byte(c.body), c.headers...)
-		wantProblem(t, name, r, b, c.status, c.words)
+		wantProblem(t, name, r, b, c.status, c.wantText)
 	}
-	w.client.lives(t)
+	w.client.wantHealthy(t)
 }
 
 func TestProposalsThatCannotBeReadAreRefused(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	command := func(fields string) string { return `{"commands":[{` + fields + `}]}` }
-	for name, c := range map[string]struct{ body, words string }{
+	for name, c := range map[string]struct{ body, wantText string }{
 		"nothing":              {`{}`, "nothing is proposed"},
 		"no commands":          {`{"commands":[]}`, "nothing is proposed"},
 		"a value and commands": {`{"value":"x","commands":[]}`, "commands"},
@@ -159,7 +159,7 @@ func TestProposalsThatCannotBeReadAreRefused(t *testing.T) {
 		"no base64":            {command(`"session":"0000000000000001","sequence":"1","body":"!"`), "base64"},
 	} {
 		r, b := w.proposer.call(t, http.MethodPost, "/propose", []byte(c.body))
-		wantProblem(t, name, r, b, http.StatusBadRequest, c.words)
+		wantProblem(t, name, r, b, http.StatusBadRequest, c.wantText)
 	}
 	empty := paxos.AppendEnvelope(nil, w.proposer.server.role.Proposer.Header().Envelope("proposer1", paxos.Propose{}))
 	r, b := w.proposer.call(t, http.MethodPost, "/propose", empty, "Content-Type", httpio.BinaryForm)

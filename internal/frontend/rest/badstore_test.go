@@ -22,19 +22,20 @@ type badRequest struct {
 	method, path, body string
 	headers            []string
 	status             int
-	words              string
+	wantText           string
 }
 
-func (w *testCluster) refuses(t *testing.T, nodes []*testNode, list map[string]badRequest) {
+// wantRefusals sends each request to each node and checks the error. Then it checks that the nodes are still healthy.
+func (w *testCluster) wantRefusals(t *testing.T, nodes []*testNode, list map[string]badRequest) {
 	t.Helper()
 	for name, c := range list {
 		for _, n := range nodes {
 			r, b := n.call(t, c.method, c.path, []byte(c.body), c.headers...)
-			wantProblem(t, fmt.Sprintf("%s at %s", name, n.id), r, b, c.status, c.words)
+			wantProblem(t, fmt.Sprintf("%s at %s", name, n.id), r, b, c.status, c.wantText)
 		}
 	}
 	for _, n := range nodes {
-		n.lives(t)
+		n.wantHealthy(t)
 	}
 }
 
@@ -44,7 +45,7 @@ func TestBadReadsAreRefused(t *testing.T) {
 	w.put(t, "k", "x")
 	_, b := w.client.get(t, "/kv/?prefix&limit=1")
 	long := strings.Repeat("k", 4097)
-	w.refuses(t, w.both(), map[string]badRequest{
+	w.wantRefusals(t, w.readNodes(), map[string]badRequest{
 		"no key":             {"GET", "/kv", "", nil, 400, "a key is needed"},
 		"an empty key":       {"GET", "/kv/", "", nil, 400, "a key is needed"},
 		"a long key":         {"GET", "/kv/" + long, "", nil, 413, "4097 bytes, at most 4096"},
@@ -63,14 +64,15 @@ func TestBadReadsAreRefused(t *testing.T) {
 		"another page":       {"GET", "/kv/?prefix&page=AQIDYQ%3D%3D", "", nil, 400, "not a valid page"},
 		"a page of a count": {"GET", "/kv/?prefix&count_only&page=" +
 			storeio.Page{Revision: 2, Count: 2, Last: "k"}.String(), "", nil, 400, "a count has no pages"},
-		"a page of elsewhere": {"GET", "/kv/z?prefix&page=" + storeio.Page{Revision: 2, Count: 2, Last: "k"}.String(),
+		"a page of another range": {"GET",
+			"/kv/z?prefix&page=" + storeio.Page{Revision: 2, Count: 2, Last: "k"}.String(),
 			"", nil, 400, "another range"},
-		"a page of another": {"GET", "/kv/?prefix&revision=1&page=" +
+		"a page of another revision": {"GET", "/kv/?prefix&revision=1&page=" +
 			storeio.Page{Revision: 2, Count: 2, Last: "k"}.String(), "", nil, 400, "belongs to revision 2, not 1"},
 		"no consistency":      {"GET", "/kv/k?consistency=", "", nil, 400, "is not linearizable"},
 		"another consistency": {"GET", "/kv/k?consistency=quorum", "", nil, 400, "is not linearizable"},
-		"bounded by nothing":  {"GET", "/kv/k?consistency=bounded", "", nil, 400, "must be used together"},
-		"an age of nothing":   {"GET", "/kv/k?max_age=1s", "", nil, 400, "must be used together"},
+		"no max_age":          {"GET", "/kv/k?consistency=bounded", "", nil, 400, "must be used together"},
+		"max_age alone":       {"GET", "/kv/k?max_age=1s", "", nil, 400, "must be used together"},
 		"a bad age":           {"GET", "/kv/k?consistency=bounded&max_age=5", "", nil, 400, "is not a duration"},
 		"a negative age":      {"GET", "/kv/k?consistency=bounded&max_age=-5s", "", nil, 400, "is not a duration"},
 		"a bad token": {"GET", "/kv/k?consistency=session&session_token=7", "", nil, 400,
@@ -103,14 +105,14 @@ func TestBadWatchesAreRefused(t *testing.T) {
 	w := newTestCluster(t)
 	w.put(t, "k", "x")
 	long := strings.Repeat("k", 4097)
-	w.refuses(t, w.both(), map[string]badRequest{
+	w.wantRefusals(t, w.readNodes(), map[string]badRequest{
 		"a watch of nothing":  {"GET", "/watch", "", nil, 400, "prefix or key is needed"},
 		"a watch of both":     {"GET", "/watch?prefix=a&key=b", "", nil, 400, "prefix or key is needed"},
 		"a watch of no key":   {"GET", "/watch?key=", "", nil, 400, "a key is needed"},
-		"a watch of a long":   {"GET", "/watch?prefix=" + long, "", nil, 413, "at most 4096"},
+		"a long prefix":       {"GET", "/watch?prefix=" + long, "", nil, 413, "at most 4096"},
 		"a watch from 0":      {"GET", "/watch?prefix=&from=0", "", nil, 400, "is not a revision"},
 		"a watch from beyond": {"GET", "/watch?prefix=&from=18446744073709551615", "", nil, 400, "is not a revision"},
-		"a watch for what":    {"GET", "/watch?prefix=&filter=all", "", nil, 400, "neither put nor delete"},
+		"an unknown filter":   {"GET", "/watch?prefix=&filter=all", "", nil, 400, "neither put nor delete"},
 		"present keys since": {"GET", "/watch?prefix=&initial&from=2", "", nil, 400,
 			"initial and from exclude each other"},
 		"present deletes": {"GET", "/watch?prefix=&initial&filter=delete", "", nil, 400,
@@ -119,7 +121,7 @@ func TestBadWatchesAreRefused(t *testing.T) {
 		"a bad last event":    {"GET", "/watch?prefix=", "", []string{"Last-Event-ID", "x"}, 400, "Last-Event-ID"},
 		"a large last event": {"GET", "/watch?prefix=", "", []string{"Last-Event-ID", "18446744073709551615"}, 400,
 			"is not a revision"},
-		"a watch, not so": {"GET", "/watch?prefix=&consistency=never", "", nil, 400, "is not linearizable"},
+		"a bad consistency": {"GET", "/watch?prefix=&consistency=never", "", nil, 400, "is not linearizable"},
 	})
 }
 
@@ -129,7 +131,7 @@ func TestBadWritesAreRefused(t *testing.T) {
 	deep := strings.Repeat(`{"then":[{"txn":`, 9) + "{}" + strings.Repeat("}]}", 9)
 	many := `{"then":[` + strings.Repeat(`{"delete":{"key":"x"}},`, 1024) + `{"delete":{"key":"x"}}]}`
 	large := strings.Repeat("x", 1<<20+1)
-	w.refuses(t, []*testNode{w.client}, map[string]badRequest{
+	w.wantRefusals(t, []*testNode{w.client}, map[string]badRequest{
 		"a put without a key":      {"PUT", "/kv/", "x", nil, 400, "a key is needed"},
 		"a put of a long key":      {"PUT", "/kv/" + strings.Repeat("k", 4097), "x", nil, 413, "4097 bytes"},
 		"a large value":            {"PUT", "/kv/k", large, nil, 413, "1048577 bytes, at most 1048576"},
@@ -194,7 +196,7 @@ func TestBadWritesOfLeasesAndQueuesAreRefused(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	large := strings.Repeat("x", 1<<20+1)
-	w.refuses(t, []*testNode{w.client}, map[string]badRequest{
+	w.wantRefusals(t, []*testNode{w.client}, map[string]badRequest{
 		"no time to live":         {"POST", "/lease", `{}`, nil, 400, `\"ttl\" is missing`},
 		"a bad time to live":      {"POST", "/lease", `{"ttl":"long"}`, nil, 400, "not a duration"},
 		"a short time to live":    {"POST", "/lease", `{"ttl":"1ms"}`, nil, 400, "from 1000 to"},
@@ -208,10 +210,10 @@ func TestBadWritesOfLeasesAndQueuesAreRefused(t *testing.T) {
 		"a lock of no lease":      {"POST", "/lock/a", `{"lease":"00000000000000ab"}`, nil, 404, "no-lease"},
 		"a lock that is fenced":   {"POST", "/lock/a", ``, []string{"If-Fence", "a:1"}, 400, "has no meaning"},
 		"a large value of a lock": {"POST", "/lock/a", `{"value":"` + large + `"}`, nil, 413, "at most 1048576"},
-		"to stay maybe":           {"POST", "/lock/a?queue=x", ``, nil, 400, "neither true nor false"},
+		"a bad queue flag":        {"POST", "/lock/a?queue=x", ``, nil, 400, "neither true nor false"},
 		"to release nothing":      {"DELETE", "/lock/a", ``, nil, 400, "token is needed"},
 		"to release token 0":      {"DELETE", "/election/a?token=0", ``, nil, 400, "token is needed"},
-		"to proclaim without":     {"PUT", "/election/a", `x`, nil, 400, "token is needed"},
+		"proclaim, no token":      {"PUT", "/election/a", `x`, nil, 400, "token is needed"},
 		"to proclaim no text":     {"PUT", "/election/a?token=1", "\xff", nil, 400, "not UTF-8"},
 		"to proclaim too much":    {"PUT", "/election/a?token=1", large, nil, 413, "at most 1048576"},
 		"to compact nothing":      {"POST", "/compact", `{}`, nil, 400, "is missing"},
@@ -233,7 +235,7 @@ func TestLimitsAreExact(t *testing.T) {
 	ok := `{"then":[` + fmt.Sprintf(short, 1) + "," + fmt.Sprintf(short, 2) + "," + fmt.Sprintf(short, 3) + `]}`
 	status, b := w.client.post(t, "/txn", ok)
 	decode[client.Written](t, status, b, http.StatusOK)
-	w.refuses(t, []*testNode{w.client}, map[string]badRequest{
+	w.wantRefusals(t, []*testNode{w.client}, map[string]badRequest{
 		"a key":         {"PUT", "/kv/" + key + "k", "x", nil, 413, "65 bytes, at most 64"},
 		"a key inside":  {"POST", "/txn", `{"then":[` + fmt.Sprintf(op, 1) + `]}`, nil, 413, "65 bytes, at most 64"},
 		"a value":       {"PUT", "/kv/k", value + "v", nil, 413, "1001 bytes, at most 1000"},
@@ -257,8 +259,7 @@ func TestStoreAndLogHaveTheSameValueLimit(t *testing.T) {
 	}
 }
 
-// A maintenance command from a user is refused.
-func TestOnlyLearnersMaintainTheState(t *testing.T) {
+func TestMaintenanceCommandFromUserIsRefused(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	for name, body := range map[string][]byte{"an expiry": kv.Encode(kv.Expire{ID: 1}), "a compaction": kv.Encode(kv.Compact{Revision: 1, Kept: true}), "a put": kv.Append("x")} {
@@ -268,7 +269,7 @@ func TestOnlyLearnersMaintainTheState(t *testing.T) {
 		r, b = w.acceptor.call(t, http.MethodPost, "/accept", []byte(`{"ballot":{"number":"1000","proposer":"me"},"proposals":[{"slot":"1000","value":`+text+`}]}`))
 		if name == "a put" {
 			wantProblem(t, name+" in an Accept", r, b, http.StatusBadRequest, "without a session")
-		} else { // it could be adopted, so the trial decides (TestTrialKeepsTheRulesOfAProposer)
+		} else { // the Accept is valid, but must follow a Prepare (TestTrialKeepsTheRulesOfAProposer)
 			wantProblem(t, name+" in an Accept", r, b, http.StatusConflict, "prepare-first")
 		}
 	}

@@ -18,8 +18,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// The key b\xff is Yv8= in base64.
-const binaryKey, shownBinary, replaced = "b\xff", `"key_base64":"Yv8="`, `\ufffd`
+// The key b\xff is Yv8= in base64. An answer with replacementChar has lost the key's bytes.
+const binaryKey, binaryKeyJSON, replacementChar = "b\xff", `"key_base64":"Yv8="`, `\ufffd`
 
 func goClient(t *testing.T, w *testCluster) *client.Client {
 	c, err := client.New([]string{w.client.address})
@@ -28,45 +28,49 @@ func goClient(t *testing.T, w *testCluster) *client.Client {
 	return c
 }
 
+// Each step has: login, request line, body, expected status, text that the answer contains, and text that it must not.
 func TestBinaryKeysAreShownInBase64(t *testing.T) {
 	t.Parallel()
 	log := filepath.Join(t.TempDir(), "audit.log")
 	w := newTestCluster(t, "--request-timeout=10s", "--audit-log", log)
-	w.raise(t)
-	const k, lease = shownBinary, "00000000000000a1"
+	w.raiseVersion(t)
+	const k, lease = binaryKeyJSON, "00000000000000a1"
 	address := w.client.address
-	take(t, address,
-		step{"", "POST /lease", `{"ttl":"1h","lease":"` + lease + `"}`, 200, "", ""},
-		step{"", "PUT /kv/b%FF", "1", 200, `"key":{` + k, replaced},
-		step{"", "POST /kv/b%FF Key: " + address, `{"increment":"1"}`, 200, k + `,"value":`, replaced},
-		step{"", "GET /outcome/" + address, "", 200, k, replaced},
-		step{"", "PUT /kv/b%FF?prev&lease=" + lease, "3", 200, `"prev":[{` + k, replaced},
-		step{"", "PUT /kv/b?lease=" + lease, `"key":"x",` + k, 200, `"key":{"key":"b"`, ""},
-		step{"", "GET /lease/" + lease, "", 200, `"keys":["b"],"keys_base64":["Yv8="]`, replaced},
-		step{"", `PUT /kv/b%FF If-Match: "1"`, "4", 412, `"current":{` + k, replaced},
-		step{"", "GET /kv/b%FF", "", 200, "3", ""},
-		step{"", "GET /read?key=b%FF", "", 200, "{" + k, replaced},
-		step{"", "GET /kv/b?prefix", "", 200, `{"key":"b","value":"\"key\":\"x\",`, replaced},
-		step{"", "GET /kv/b%FE?end=b%FF%00", "", 200, `"keys":[{` + k, replaced},
-		step{"", "POST /txn",
+	runSteps(t, address,
+		requestStep{"", "POST /lease", `{"ttl":"1h","lease":"` + lease + `"}`, 200, "", ""},
+		requestStep{"", "PUT /kv/b%FF", "1", 200, `"key":{` + k, replacementChar},
+		requestStep{"", "POST /kv/b%FF Key: " + address, `{"increment":"1"}`, 200, k + `,"value":`, replacementChar},
+		requestStep{"", "GET /outcome/" + address, "", 200, k, replacementChar},
+		requestStep{"", "PUT /kv/b%FF?prev&lease=" + lease, "3", 200, `"prev":[{` + k, replacementChar},
+		requestStep{"", "PUT /kv/b?lease=" + lease, `"key":"x",` + k, 200, `"key":{"key":"b"`, ""},
+		requestStep{"", "GET /lease/" + lease, "", 200, `"keys":["b"],"keys_base64":["Yv8="]`, replacementChar},
+		requestStep{"", `PUT /kv/b%FF If-Match: "1"`, "4", 412, `"current":{` + k, replacementChar},
+		requestStep{"", "GET /kv/b%FF", "", 200, "3", ""},
+		requestStep{"", "GET /read?key=b%FF", "", 200, "{" + k, replacementChar},
+		requestStep{"", "GET /kv/b?prefix", "", 200, `{"key":"b","value":"\"key\":\"x\",`, replacementChar},
+		requestStep{"", "GET /kv/b%FE?end=b%FF%00", "", 200, `"keys":[{` + k, replacementChar},
+		requestStep{"", "POST /txn",
 			`{"if":[{` + k + `,"value":"3"}],"then":[{"range":{"key":"b0","end_base64":"/w=="}}]}`,
-			200, `"keys":[{` + k, replaced},
-		step{"", "POST /txn", `{"then":[{"delete":{` + k + `,"prefix":true,"prev":true}}]}`, 200, k, replaced},
-		step{"", "POST /txn", `{"then":[{"put":{"key":"a",` + k + `,"value":""}}]}`, 400, "exclude each other", ""},
-		step{"", "POST /txn", `{"then":[{"put":{"key_base64":"?","value":""}}]}`, 400, "not base64", ""},
-		step{"", "POST /txn", `{"then":[{"delete":{"key_base64":"","prefix":true}}]}`, 400, "is missing", ""},
-		step{"", "POST /kv?import", "{" + k + `,"value":"5"}` + "\n", 200, k, replaced},
-		step{"", "DELETE /kv/b%FF?prev", "", 200, `"prev":[{` + k, replaced},
-		step{"", "DELETE /lease/" + lease, "", 200, "", ""},
-		step{"", "PUT /auth/roles/r", "", 200, "", ""},
-		step{"", "PUT /auth/roles/r/permissions", "{" + k + `,"end_base64":"/w==","access":"read"}`, 200, "", ""},
-		step{"", "GET /auth/roles/r", "", 200, "[{" + k + `,"end_base64":"/w==","access"`, replaced},
-		step{"", "DELETE /auth/roles/r/permissions?key=b%FF&end=%FF", "", 200, "", ""},
-		step{"", "DELETE /auth/roles/r", "", 200, "", ""})
+			200, `"keys":[{` + k, replacementChar},
+		requestStep{"", "POST /txn", `{"then":[{"delete":{` + k + `,"prefix":true,"prev":true}}]}`, 200, k,
+			replacementChar},
+		requestStep{"", "POST /txn", `{"then":[{"put":{"key":"a",` + k + `,"value":""}}]}`, 400, "exclude each other",
+			""},
+		requestStep{"", "POST /txn", `{"then":[{"put":{"key_base64":"?","value":""}}]}`, 400, "not base64", ""},
+		requestStep{"", "POST /txn", `{"then":[{"delete":{"key_base64":"","prefix":true}}]}`, 400, "is missing", ""},
+		requestStep{"", "POST /kv?import", "{" + k + `,"value":"5"}` + "\n", 200, k, replacementChar},
+		requestStep{"", "DELETE /kv/b%FF?prev", "", 200, `"prev":[{` + k, replacementChar},
+		requestStep{"", "DELETE /lease/" + lease, "", 200, "", ""},
+		requestStep{"", "PUT /auth/roles/r", "", 200, "", ""},
+		requestStep{"", "PUT /auth/roles/r/permissions", "{" + k + `,"end_base64":"/w==","access":"read"}`, 200, "",
+			""},
+		requestStep{"", "GET /auth/roles/r", "", 200, "[{" + k + `,"end_base64":"/w==","access"`, replacementChar},
+		requestStep{"", "DELETE /auth/roles/r/permissions?key=b%FF&end=%FF", "", 200, "", ""},
+		requestStep{"", "DELETE /auth/roles/r", "", 200, "", ""})
 	testutil.Until(t, "the audit log has the keys", func() bool {
 		text, err := os.ReadFile(log)
 		testutil.Must(t, err)
-		if strings.Contains(string(text), replaced) {
+		if strings.Contains(string(text), replacementChar) {
 			t.Fatalf("the audit log has lost a key: %s", text)
 		}
 		return strings.Contains(string(text), `"verb":"GET /kv","keys":[{`+k+"}]") &&
@@ -77,7 +81,7 @@ func TestBinaryKeysAreShownInBase64(t *testing.T) {
 func TestTheGoClientKeepsTheBytesOfKeys(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t, "--request-timeout=10s")
-	w.raise(t)
+	w.raiseVersion(t)
 	c, ctx := goClient(t, w), t.Context()
 	keys := []string{"b", "b\xfe\x00/\"", binaryKey, "b\xff\xff"}
 	lease, err := c.Grant(ctx, time.Hour)
@@ -128,9 +132,9 @@ func TestTheGoClientKeepsTheBytesOfKeys(t *testing.T) {
 func TestWatchesKeepTheBytesOfKeys(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t, "--request-timeout=10s")
-	w.raise(t)
+	w.raiseVersion(t)
 	c := goClient(t, w)
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	_, err := c.Put(ctx, binaryKey, "1")
 	testutil.Must(t, err)
@@ -154,7 +158,7 @@ func TestWatchesKeepTheBytesOfKeys(t *testing.T) {
 	}
 	for _, n := range []*testNode{w.client, w.learner} {
 		for _, query := range []string{"prefix=b%FF&initial", "key=b%FF&from=1"} {
-			if line := firstEvents(t, n.url+"/watch?"+query); !strings.Contains(line, `{"type":"put",`+shownBinary) {
+			if line := firstEvents(t, n.url+"/watch?"+query); !strings.Contains(line, `{"type":"put",`+binaryKeyJSON) {
 				t.Errorf("%s at %s: %s", query, n.id, line)
 			}
 		}
@@ -163,7 +167,7 @@ func TestWatchesKeepTheBytesOfKeys(t *testing.T) {
 
 // firstEvents returns the first line of a watch that has a put.
 func firstEvents(t *testing.T, url string) string {
-	r, err := web.Get(url)
+	r, err := httpClient.Get(url)
 	testutil.Must(t, err)
 	defer func() { _ = r.Body.Close() }()
 	lines := bufio.NewScanner(r.Body)

@@ -9,11 +9,12 @@ import (
 	"paxos/internal/node/httpio"
 )
 
-// exportPatience is how long an export waits for its turn.
-const exportPatience = time.Minute
+// exportWait is how long an export of the state waits for other exports to finish.
+const exportWait = time.Minute
 
-// exportInTurn is middleware that reserves what an export of the log or the state takes.
-func (s *Server) exportInTurn(c *gin.Context) {
+// reserveExport is middleware that reserves from the budget what an export needs: memory for a page of the log
+// (/chosen), or one of the places for concurrent exports of the state (/snapshot).
+func (s *Server) reserveExport(c *gin.Context) {
 	var err error
 	switch ctx, t := c.Request.Context(), httpio.TicketOf(c); c.FullPath() {
 	case "/chosen":
@@ -22,7 +23,7 @@ func (s *Server) exportInTurn(c *gin.Context) {
 		state := budget.Hold{Account: s.Budget.Exports, Caller: t.Caller(), Link: t.Hold.Link}
 		defer state.Release()
 		httpio.WithoutReadTimeout(c)
-		err = state.Reserve(ctx, 1, exportPatience)
+		err = state.Reserve(ctx, 1, exportWait)
 	}
 	if err != nil {
 		httpio.Fail(c, err)

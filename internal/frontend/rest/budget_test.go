@@ -9,12 +9,13 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestSurplusConnectionsServeOnlyProbesAndRenewals(t *testing.T) {
+// The test takes the whole budget of file descriptors, so every new connection is beyond the limit.
+func TestConnectionsOverTheLimitServeOnlyProbesAndRenewals(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	files := w.client.server.Budget.Files
-	most, _ := files.Room()
-	(&budget.Hold{Account: files}).Force(most)
+	limit, _ := files.Room()
+	(&budget.Hold{Account: files}).Force(limit)
 	fresh := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	for line, want := range map[string]int{"GET /livez": 200, "PUT /kv/a": 503, "GET /kv/a": 503,
 		"POST /lease/0000000000000007/keepalive?timeout=30s": 404} {

@@ -34,7 +34,7 @@ func TestASnapshotIsFollowedByItsDigest(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	w.put(t, "k", strings.Repeat("x", 1<<20))
-	r, err := web.Get("http://" + w.learner.address + "/snapshot")
+	r, err := httpClient.Get("http://" + w.learner.address + "/snapshot")
 	testutil.Must(t, err)
 	b, err := io.ReadAll(r.Body)
 	testutil.Must(t, err)

@@ -13,7 +13,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// It measures the process's memory, so it is not parallel.
+// This test measures the process's memory, so it is not parallel.
 func TestDecodersRefuseExtremeInputWithLittleMemory(t *testing.T) {
 	w := newTestCluster(t)
 	for _, route := range []struct {
@@ -44,7 +44,7 @@ func TestDecodersRefuseExtremeInputWithLittleMemory(t *testing.T) {
 	wide := kv.Encode(kv.Txn{Then: slices.Repeat([]kv.Op{{Range: &kv.Range{}}}, 1<<18)})
 	testutil.WantLittleMemory(t, "a transaction on a stream", len(wide), func() {
 		if kv.Describe(wide); kv.Check(paxos.Command{Session: 1, Sequence: 1, Body: wide}) == nil {
-			t.Error("it passes")
+			t.Error("Check accepts an oversized transaction")
 		}
 	})
 }

@@ -9,11 +9,12 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// blocker takes the whole memory budget, so large bodies are refused until it releases the memory.
 func TestBodiesOfAllRequestsShareABudget(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t, "--request-timeout=10s")
-	others, large := &budget.Hold{Account: w.client.server.Budget.Memory}, make([]byte, 1<<20)
-	others.Force(1 << 30)
+	blocker, large := &budget.Hold{Account: w.client.server.Budget.Memory}, make([]byte, 1<<20)
+	blocker.Force(1 << 30)
 	r, b := w.client.call(t, http.MethodPut, "/kv/a?timeout=20ms", large)
 	wantProblem(t, "a large body", r, b, http.StatusServiceUnavailable, "urn:paxos:overloaded")
 	line := `{"key":"a","value":"` + strings.Repeat("v", 1<<20) + `"}`
@@ -21,11 +22,11 @@ func TestBodiesOfAllRequestsShareABudget(t *testing.T) {
 		t.Errorf("a long line: %s", b)
 	}
 	w.put(t, "a", "small")
-	others.Release()
-	for range 2 { // the refused requests have released their parts
+	blocker.Release()
+	for range 2 { // the refused requests have released their memory
 		if r, b := w.client.call(t, http.MethodPut, "/kv/a", large); r.StatusCode != http.StatusOK {
 			t.Fatalf("%d %s", r.StatusCode, b)
 		}
 	}
-	testutil.Until(t, "all is released", func() bool { return others.Account.Status().Held == 0 })
+	testutil.Until(t, "all memory is released", func() bool { return blocker.Account.Status().Held == 0 })
 }

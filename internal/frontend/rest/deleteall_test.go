@@ -23,9 +23,9 @@ func TestDeleteWithAnEmptyPrefixIsRefused(t *testing.T) {
 		r, b := w.client.call(t, http.MethodDelete, path, nil)
 		wantProblem(t, path, r, b, http.StatusBadRequest, "/kv/?prefix&all")
 	}
-	for _, words := range []string{`{"prefix":true}`, `{"key":null,"prefix":true}`, `{"end":"z"}`} {
-		for path, body := range map[string]string{"/txn": `{"then":[{"delete":` + words + `}]}`,
-			"/kv": `{"commands":[{"delete":` + words + `}]}`} {
+	for _, operand := range []string{`{"prefix":true}`, `{"key":null,"prefix":true}`, `{"end":"z"}`} {
+		for path, body := range map[string]string{"/txn": `{"then":[{"delete":` + operand + `}]}`,
+			"/kv": `{"commands":[{"delete":` + operand + `}]}`} {
 			r, b := w.client.call(t, http.MethodPost, path, []byte(body))
 			wantProblem(t, path+" "+body, r, b, http.StatusBadRequest, `the field \"key\" is missing`)
 		}

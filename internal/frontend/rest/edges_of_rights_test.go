@@ -9,22 +9,23 @@ import (
 	"paxos/client"
 )
 
-// The user may read and write the keys from b up to d.
-func TestRightsEndAtTheirEdges(t *testing.T) {
+// The user may read and write the keys from b up to d. Each step has: login, request line, body, expected status, text
+// that the answer contains, and text that it must not.
+func TestRightsEndAtRangeBounds(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t, "--request-timeout=10s")
-	w.raise(t)
-	take(t, w.client.address,
-		step{"", "PUT /auth/users/root", `{"password":"secret"}`, 200, "", ""},
-		step{"", "PUT /auth/users/root/roles/root", "", 200, "", ""},
-		step{"", "PUT /auth/users/ann", `{"password":"secret"}`, 200, "", ""},
-		step{"", "PUT /auth/roles/r", "", 200, "", ""},
-		step{"", "PUT /auth/roles/r/permissions", `{"key":"b","end":"d","access":"readwrite"}`, 200, "", ""},
-		step{"", "PUT /auth/users/ann/roles/r", "", 200, "", ""},
-		step{"", "POST /lease", `{"ttl":"1h","lease":"00000000000000aa"}`, 200, "", ""},
-		step{"", "PUT /kv/a1?lease=00000000000000aa", "hidden", 200, "", ""},
-		step{"", "PUT /kv/d", "hidden", 200, "", ""},
-		step{"", "POST /auth/enable", "", 200, "", ""})
+	w.raiseVersion(t)
+	runSteps(t, w.client.address,
+		requestStep{"", "PUT /auth/users/root", `{"password":"secret"}`, 200, "", ""},
+		requestStep{"", "PUT /auth/users/root/roles/root", "", 200, "", ""},
+		requestStep{"", "PUT /auth/users/ann", `{"password":"secret"}`, 200, "", ""},
+		requestStep{"", "PUT /auth/roles/r", "", 200, "", ""},
+		requestStep{"", "PUT /auth/roles/r/permissions", `{"key":"b","end":"d","access":"readwrite"}`, 200, "", ""},
+		requestStep{"", "PUT /auth/users/ann/roles/r", "", 200, "", ""},
+		requestStep{"", "POST /lease", `{"ttl":"1h","lease":"00000000000000aa"}`, 200, "", ""},
+		requestStep{"", "PUT /kv/a1?lease=00000000000000aa", "hidden", 200, "", ""},
+		requestStep{"", "PUT /kv/d", "hidden", 200, "", ""},
+		requestStep{"", "POST /auth/enable", "", 200, "", ""})
 	ann := client.Basic("ann", "secret")
 	for _, span := range []struct {
 		key, end string
@@ -34,16 +35,17 @@ func TestRightsEndAtTheirEdges(t *testing.T) {
 		in := func(form string) string {
 			return fmt.Sprintf(form, fmt.Sprintf(`"key":%q,"end":%q`, span.key, span.end))
 		}
-		steps := []step{{line: "GET " + path}, {line: "GET " + path + "&count_only"}, {line: "DELETE " + path},
+		steps := []requestStep{{line: "GET " + path}, {line: "GET " + path + "&count_only"}, {line: "DELETE " + path},
 			{line: "POST /txn", body: in(`{"if":[{%s,"version":"0"}]}`)},
 			{line: "POST /txn", body: in(`{"else":[{"range":{%s}}]}`)},
 			{line: "POST /txn", body: in(`{"then":[{"txn":{"then":[{"delete":{%s}}]}}]}`)}}
 		if span.status != 200 { // an allowed watch would not end
-			steps = append(steps, step{line: fmt.Sprintf("GET /watch?key=%s&end=%s", span.key, span.end)})
+			steps = append(steps, requestStep{line: fmt.Sprintf("GET /watch?key=%s&end=%s", span.key, span.end)})
 		}
 		for _, s := range steps {
-			take(t, w.client.address, step{ann, s.line, s.body, span.status, "", "hidden"})
+			runSteps(t, w.client.address, requestStep{ann, s.line, s.body, span.status, "", "hidden"})
 		}
 	}
-	take(t, w.client.address, step{ann, "GET /lease/00000000000000aa", "", 200, `"keys_hidden":true`, "a1\""})
+	runSteps(t, w.client.address,
+		requestStep{ann, "GET /lease/00000000000000aa", "", 200, `"keys_hidden":true`, "a1\""})
 }

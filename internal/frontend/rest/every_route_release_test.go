@@ -11,9 +11,9 @@ import (
 
 // The nodes must behave as docs/reference/access.md says.
 func TestAccessTableMatchesTheNodes(t *testing.T) {
-	g := newGuardedCluster(t, "--pprof")
-	g.must(t, "POST /send", `{"value":"`+hidden+`"}`)
-	g.must(t, "PUT /kv/k-"+hidden, hidden, "Idempotency-Key", "roots")
+	g := newAuthCluster(t, "--pprof")
+	g.mustRequest(t, "POST /send", `{"value":"`+secretText+`"}`)
+	g.mustRequest(t, "PUT /kv/k-"+secretText, secretText, "Idempotency-Key", "roots")
 	callers, rows := readAccessTable(t)
 	unused, cells := maps.Clone(rows), 0
 	for _, n := range g.all() {
@@ -24,11 +24,11 @@ func TestAccessTableMatchesTheNodes(t *testing.T) {
 				continue
 			}
 			for i, caller := range callers {
-				got, answer := g.try(t, n, route, caller)
+				got, answer := g.tryRoute(t, n, route, caller)
 				if cells++; got != rows[name][i] {
 					t.Errorf("%v at %s for %s: want %s, got %.200s", route, n.id, caller, rows[name][i], answer)
 				}
-				if strings.Contains(answer, hidden) &&
+				if strings.Contains(answer, secretText) &&
 					!slices.Contains([]string{"reader", "root", "operator"}, caller) {
 					t.Errorf("%v at %s tells %s what they may not read: %.200s", route, n.id, caller, answer)
 				}

@@ -20,13 +20,13 @@ import (
 
 // These tests walk every route of every role, with thousands of requests.
 
-// The store has no users here, so only the missing certificate stands between a caller and the keys.
-func TestNoRouteGivesKeysWithoutACertificate(t *testing.T) {
+// The store has no users here, so only the certificate check protects the keys.
+func TestNoRouteRevealsKeysWithoutACertificate(t *testing.T) {
 	w, a := newSecureCluster(t, "--tls-require=certificates", "--request-timeout=10s")
-	w.raise(t)
-	g := guardedCluster{w, a, map[string]*tls.Config{}}
-	g.must(t, "POST /send", `{"value":"`+hidden+`"}`)
-	g.must(t, "PUT /kv/k-"+hidden, hidden)
+	w.raiseVersion(t)
+	g := authCluster{w, a, map[string]*tls.Config{}}
+	g.mustRequest(t, "POST /send", `{"value":"`+secretText+`"}`)
+	g.mustRequest(t, "PUT /kv/k-"+secretText, secretText)
 	_, rows := readAccessTable(t)
 	for _, n := range g.all() {
 		for _, route := range routesOf(n) {
@@ -35,13 +35,13 @@ func TestNoRouteGivesKeysWithoutACertificate(t *testing.T) {
 				want = "yes"
 			}
 			for _, caller := range []string{"nobody", "root", "foreign"} {
-				if got, answer := g.try(t, n, route, caller); got != want || strings.Contains(answer, hidden) {
+				if got, answer := g.tryRoute(t, n, route, caller); got != want || strings.Contains(answer, secretText) {
 					t.Errorf("%v at %s for %s: want %s, got %.200s", route, n.id, caller, want, answer)
 				}
 			}
 		}
 	}
-	if status, b := g.client.as(a.Client(a.User(t, "ann"))).get(t, "/kv/k"); status != http.StatusOK {
+	if status, b := g.client.withTLS(a.Client(a.User(t, "ann"))).get(t, "/kv/k"); status != http.StatusOK {
 		t.Errorf("with a certificate: %d %s", status, b)
 	}
 }
@@ -50,28 +50,28 @@ func TestNoRouteGivesKeysWithoutACertificate(t *testing.T) {
 func TestRoutesAdmitTheCallersOfTheirClass(t *testing.T) {
 	w, a := newSecureCluster(t, "--tls-require=nodes", "--pprof")
 	learner := a.Node(t, certs.Node{Role: paxos.LearnerRole, ID: "learner1"})
-	for who, c := range map[string]*tls.Config{"nobody": nil, "TLS alone": a.Client(),
+	for caller, c := range map[string]*tls.Config{"nobody": nil, "TLS alone": a.Client(),
 		"a user":      a.Client(a.User(t, "alice")),
 		"an operator": a.Client(a.Operator(t, "bob")), "a node": a.Client(learner)} {
-		known := who == "an operator" || who == "a node"
+		known := caller == "an operator" || caller == "a node"
 		for _, n := range w.all() {
-			asked := n.as(c)
+			asked := n.withTLS(c)
 			for _, route := range n.routes {
 				if route.Method == http.MethodHead || strings.Contains(route.Path, "/profile") ||
 					strings.Contains(route.Path, "/trace") {
 					continue
 				}
-				of := route.Class
-				guarded := of == routes.Peers || of == routes.Operators || of == routes.RootOperators
+				class := route.Class
+				guarded := class == routes.Peers || class == routes.Operators || class == routes.RootOperators
 				if known && !guarded { // the request might block
 					continue
 				}
-				r, b := asked.call(t, route.Method, concrete(route.Path)+"?nonsense", nil)
+				r, b := asked.call(t, route.Method, samplePath(route.Path)+"?nonsense", nil)
 				refused := strings.Contains(string(b), "urn:paxos:needs-certificate")
-				may := !guarded || who == "an operator" || known && of == routes.Peers
-				if refused == may || refused && r.StatusCode != http.StatusForbidden {
+				allowed := !guarded || caller == "an operator" || known && class == routes.Peers
+				if refused == allowed || refused && r.StatusCode != http.StatusForbidden {
 					t.Errorf("%s asks %s for %s %s (class %d): %d %s",
-						who, n.id, route.Method, route.Path, of, r.StatusCode, b)
+						caller, n.id, route.Method, route.Path, class, r.StatusCode, b)
 				}
 			}
 		}
@@ -82,10 +82,10 @@ func TestRoutesAdmitTheCallersOfTheirClass(t *testing.T) {
 func TestEveryRouteFollowsRFC9110(t *testing.T) {
 	w := newTestCluster(t)
 	w.put(t, "k", "x")
-	everyRoute(t, w, func(n *testNode, method, path string, e example) {
-		for _, h := range habits {
+	forEachRoute(t, w, func(n *testNode, method, path string, e routeExample) {
+		for _, h := range clientBehaviors {
 			want := h.want(method, e)
-			r, b := answerOf(t, n.address, method, e.text(method, n.address, h.headers(n.address)))
+			r, b := roundTripRaw(t, n.address, method, e.rawRequest(method, n.address, h.headers(n.address)))
 			what := fmt.Sprintf("%s %s at %s with %s", method, path, n.id, h.name)
 			switch {
 			case want == 0 && r.StatusCode >= 500, want != 0 && r.StatusCode != want:
@@ -103,25 +103,25 @@ func TestEveryRouteAnswersAnOversizedBody(t *testing.T) {
 	w := newTestCluster(t, "--max-value-bytes", "1000")
 	w.put(t, "k", "x")
 	large := bytes.Repeat([]byte(" "), httpio.MessageBytes+1<<20)
-	everyRoute(t, w, func(n *testNode, method, path string, e example) {
+	forEachRoute(t, w, func(n *testNode, method, path string, e routeExample) {
 		if method == http.MethodHead || path == "/watch" || path == "/ui/api/feed" {
 			return // HEAD behaves like GET, and the other two answers never end
 		}
 		want := http.StatusRequestEntityTooLarge
-		if e.ignores || !isWrite(method) {
+		if e.ignoresBody || !isWrite(method) {
 			want = e.status
 		}
 		what := fmt.Sprintf("%s %s at %s", method, path, n.id)
 		head := fmt.Sprintf("%s %s HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n", method,
 			strings.Replace(e.path, "#", "-large", 1), len(large))
-		if r, b := answerOf(t, n.address, method, head+"\r\n", large...); r.StatusCode != want {
+		if r, b := roundTripRaw(t, n.address, method, head+"\r\n", large...); r.StatusCode != want {
 			t.Errorf("%s: %d, want %d: %s", what, r.StatusCode, want, b)
 		}
 		if want != http.StatusRequestEntityTooLarge {
 			return
 		}
-		if r, b := answerOf(t, n.address, method, head+"Expect: 100-continue\r\n\r\n"); r.StatusCode != want {
-			t.Errorf("%s, who waits: %d, want %d: %s", what, r.StatusCode, want, b)
+		if r, b := roundTripRaw(t, n.address, method, head+"Expect: 100-continue\r\n\r\n"); r.StatusCode != want {
+			t.Errorf("%s, with Expect: 100-continue:  %d, want %d: %s", what, r.StatusCode, want, b)
 		}
 	})
 }
@@ -130,12 +130,12 @@ func TestEveryRouteAnswersAnOversizedBody(t *testing.T) {
 func TestLargeAnswerReachesAClientThatIsStillSending(t *testing.T) {
 	w, value, body := newTestCluster(t), strings.Repeat("v", 1<<20), make([]byte, 40<<20)
 	w.put(t, "k", value)
-	everyRoute(t, w, func(n *testNode, method, path string, _ example) {
+	forEachRoute(t, w, func(n *testNode, method, path string, _ routeExample) {
 		if method != http.MethodGet || !strings.HasPrefix(path, "/kv/") {
 			return
 		}
 		head := fmt.Sprintf("GET /kv/k HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n", len(body))
-		if r, b := answerOf(t, n.address, method, head, body...); !strings.Contains(string(b), value) {
+		if r, b := roundTripRaw(t, n.address, method, head, body...); !strings.Contains(string(b), value) {
 			t.Errorf("%s answers %d with %d bytes", n.id, r.StatusCode, len(b))
 		}
 	})
@@ -145,9 +145,9 @@ func TestLargeAnswerReachesAClientThatIsStillSending(t *testing.T) {
 // answer.
 func TestStuckLoopIsReportedOnEveryRoute(t *testing.T) {
 	t.Parallel()
-	book := newBook()
+	book := newAddressBook()
 	for _, id := range []paxos.NodeID{"acceptor1", "proposer1", "learner1", "client1"} {
-		n := start(t, book, id, "--request-timeout", "50ms")
+		n := startNode(t, book, id, "--request-timeout", "50ms")
 		held, release := make(chan struct{}), make(chan struct{})
 		go func() { _ = n.loop.Inspect(context.Background(), func() { close(held); <-release }) }()
 		<-held
@@ -164,13 +164,13 @@ func TestStuckLoopIsReportedOnEveryRoute(t *testing.T) {
 				(route.Path == "/read" || strings.HasPrefix(route.Path, "/outcome"))) {
 				continue // a learner answers these
 			}
-			path := concrete(route.Path)
+			path := samplePath(route.Path)
 			body := map[string]string{"/propose": `{"value":"x"}`, "/send": `{"value":"x"}`,
 				"/accept": `{"proposals":[{"slot":"1"}]}`, "/kv/k": `{"increment":"1"}`,
 				"/kv":       `{"commands":[{"value":"x"}]}`,
 				"/revision": `{"above":"1","prefixes_base64":["eg=="]}`,
 				"/lease":    `{"ttl":"10s"}`, "/compact": `{"revision":"1"}`, "/auth/users/x": `{"no_password":true}`,
-				"/query": readOfK, "/services": `{"name":"web","lease":"00000000000000ab"}`,
+				"/query": queryForK, "/services": `{"name":"web","lease":"00000000000000ab"}`,
 				"/recover": `{"step":"join","cluster":"` + strings.Repeat("ab", 16) +
 					`","store":"0000000000000001"}`,
 				"/auth/users/x/password":    `{"no_password":true}`,

@@ -30,7 +30,7 @@ func TestFrozenLearnerIsAskedOnlyOnce(t *testing.T) {
 	frozen, thaw := context.WithCancel(t.Context())
 	defer thaw()
 	var asked atomic.Int32
-	w.book.set(first.id, inFront(t, first, func(r *http.Request) (int, string) {
+	w.book.set(first.id, startProxy(t, first, func(r *http.Request) (int, string) {
 		if r.URL.Path != "/kv/~" && r.Header.Get("Upgrade") == "" { // not a probe
 			asked.Add(1)
 		}
@@ -53,21 +53,21 @@ func TestFrozenLearnerIsAskedOnlyOnce(t *testing.T) {
 }
 
 // The learner's loop is blocked. Its HTTP server keeps running, so the connections stay open.
-func TestWatchAndLockWaitsLeaveAStuckLearner(t *testing.T) {
+func TestWatchAndLockWaitFailOverFromStuckLearner(t *testing.T) {
 	t.Parallel()
 	w, first := newTwoLearners(t)
-	holder := w.acquired(t, "/lock/l?timeout=10s", `{"ttl":"1h"}`, http.StatusOK)
+	holder := w.acquire(t, "/lock/l?timeout=10s", `{"ttl":"1h"}`, http.StatusOK)
 	w.awaitReadsAt(t, first)
 	watch := w.client.watch(t, "key=b&timeout=10s")
 	acquired := make(chan rawResponse, 1)
 	go func() {
-		acquired <- ask(t, w.client.address, requestText("POST /lock/l?timeout=60s", `{"ttl":"1h"}`))
+		acquired <- sendRaw(t, w.client.address, requestText("POST /lock/l?timeout=60s", `{"ttl":"1h"}`))
 	}()
 	testutil.Until(t, "the watch and the wait are at learners", func() bool {
 		_, b := first.get(t, "/lock/l")
 		return strings.Contains(string(b), `"ahead":1`) && first.server.parts.Reader.Watches.Count() > 0
 	})
-	first.hold(t)
+	first.blockLoop(t)
 	r, b := w.client.call(t, http.MethodDelete, fmt.Sprintf("/lock/l?token=%d&timeout=10s", holder.Token), nil)
 	decode[client.Placed](t, r.StatusCode, b, http.StatusOK)
 	watch.want(fmt.Sprintf("%d:put b=2;", w.put(t, "b?timeout=10s", "2").Revision))
@@ -80,11 +80,11 @@ func TestKeyIsReadOverTheStream(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t, "--request-timeout=10s")
 	w.put(t, "a", "1")
-	w.openReads(t)
+	w.awaitReadStream(t)
 	for _, path := range []string{"/kv/a", "/kv/none", "/kv?start=a"} {
-		before := w.learner.streamed(t)
+		before := w.learner.streamedQueries(t)
 		streamed, got := w.client.call(t, http.MethodGet, path, nil)
-		if w.learner.streamed(t) == before {
+		if w.learner.streamedQueries(t) == before {
 			t.Errorf("%s did not go over the stream", path)
 		}
 		requested, want := w.client.call(t, http.MethodGet, path, nil, "If-None-Match", `"999"`) // needs a request

@@ -16,23 +16,23 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// entry is an endpoint that takes a body.
-type entry struct {
+// bodyEndpoint is an endpoint that takes a body.
+type bodyEndpoint struct {
 	n    *testNode
 	path string
 	kind paxos.Kind
 }
 
-func entries(w *testCluster) (list []entry) {
+func bodyEndpoints(w *testCluster) (list []bodyEndpoint) {
 	for _, n := range w.all() {
-		for _, kind := range taken[roleOf(n.id)] {
-			list = append(list, entry{n, "/" + kind.String() + "?timeout=20ms", kind})
+		for _, kind := range acceptedKinds[roleOf(n.id)] {
+			list = append(list, bodyEndpoint{n, "/" + kind.String() + "?timeout=20ms", kind})
 		}
 	}
 	for _, path := range []string{"/send?wait=none", "/gossip", "/send?timeout=20ms", "/kv/k?timeout=20ms",
 		"/txn?timeout=20ms", "/lease?timeout=20ms", "/lock/l?timeout=20ms",
 		"/election/e?timeout=20ms", "/compact?timeout=20ms"} {
-		list = append(list, entry{n: w.client, path: path})
+		list = append(list, bodyEndpoint{n: w.client, path: path})
 	}
 	return list
 }
@@ -45,7 +45,7 @@ var storeBodies = []string{`{"join":[]}`, `{"increment":"-1"}`, `{"append":{"A":
 // FuzzBodies checks that no body makes a node answer 500, return an error that is not a problem, or stop.
 func FuzzBodies(f *testing.F) {
 	w := newTestCluster(f)
-	list := entries(w)
+	list := bodyEndpoints(w)
 	for i, e := range list {
 		f.Add(uint8(i), false, []byte("{}"))
 		if e.kind == 0 {
@@ -74,15 +74,15 @@ func FuzzBodies(f *testing.F) {
 			r.Header.Set("Content-Type", httpio.BinaryForm)
 		}
 		got := httptest.NewRecorder()
-		e.n.routed.HTTP.Handler.ServeHTTP(got, r)
-		judgeAnswer(t, e, got.Result())
+		e.n.routeServer.HTTP.Handler.ServeHTTP(got, r)
+		checkAnswer(t, e, got.Result())
 		if e.n.loop.Inspect(context.Background(), func() {}) != nil {
 			t.Fatalf("after %q at %s the node has stopped", body, e.path)
 		}
 	})
 }
 
-func judgeAnswer(t *testing.T, e entry, r *http.Response) {
+func checkAnswer(t *testing.T, e bodyEndpoint, r *http.Response) {
 	t.Helper()
 	b, err := io.ReadAll(r.Body)
 	testutil.Must(t, err)
@@ -94,7 +94,7 @@ func judgeAnswer(t *testing.T, e entry, r *http.Response) {
 		var p client.Problem
 		if err := paxos.StrictJSON(b, &p); err != nil || p.Status != r.StatusCode || p.Detail == "" || p.Title == "" ||
 			p.Type == "" {
-			t.Fatalf("%s: the problem is not whole: %s %v", e.path, b, err)
+			t.Fatalf("%s: the problem lacks a field: %s %v", e.path, b, err)
 		}
 	case kind == httpio.BinaryForm:
 		if _, err := paxos.DecodeEnvelope(b); err != nil {

@@ -49,7 +49,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-const patience = testutil.Patience
+// testTimeout is how long a test waits for something that must happen.
+const testTimeout = testutil.Patience
 
 func TestMain(m *testing.M) {
 	testutil.SetParallel(6)
@@ -64,7 +65,7 @@ type addressBook struct {
 	changed   chan struct{}
 }
 
-func newBook() *addressBook {
+func newAddressBook() *addressBook {
 	return &addressBook{addresses: map[paxos.NodeID][]string{}, changed: make(chan struct{})}
 }
 
@@ -100,9 +101,10 @@ func (b *addressBook) Changed() <-chan struct{} {
 	return b.changed
 }
 
-var members = paxos.Seeds{Acceptors: []paxos.NodeID{"acceptor1"}, Learners: []paxos.NodeID{"learner1"}}
+// testSeeds are the first members of every test cluster.
+var testSeeds = paxos.Seeds{Acceptors: []paxos.NodeID{"acceptor1"}, Learners: []paxos.NodeID{"learner1"}}
 
-func quiet() *logrus.Entry {
+func discardLogger() *logrus.Entry {
 	log := logrus.New()
 	log.SetOutput(io.Discard)
 	return logrus.NewEntry(log)
@@ -112,17 +114,17 @@ type routeKey = routes.Key
 
 // testNode is a node in this process, put together as internal/service does it.
 type testNode struct {
-	id      paxos.NodeID
-	address string
-	url     string
-	web     *http.Client
-	server  *Server
-	routed  *routes.Server
-	routes  []routes.Route
-	loop    *node.Loop
-	hub     *transport.Hub
-	disk    *node.Disk // nil for roles without one
-	stop    func()
+	id          paxos.NodeID
+	address     string
+	url         string
+	httpClient  *http.Client
+	server      *Server
+	routeServer *routes.Server
+	routes      []routes.Route
+	loop        *node.Loop
+	hub         *transport.Hub
+	disk        *node.Disk // nil for roles without one
+	stop        func()
 }
 
 // plainMachine is a store without chores and limits.
@@ -167,8 +169,8 @@ func (n *testNode) makeRole(t testing.TB, s *storeconfig.Settings, p *routes.Rol
 	}
 }
 
-// start starts a node and adds it to the address book.
-func start(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string) *testNode {
+// startNode starts a node and adds it to the address book.
+func startNode(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string) *testNode {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	testutil.Must(t, err)
@@ -182,12 +184,12 @@ func start(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string) *t
 	}
 	testutil.Must(t, set.Parse(flags))
 	testutil.Must(t, s.Check())
-	n := &testNode{id: id, address: address, url: "http://" + address, web: web,
-		hub: transport.NewHub(id, s.Seeds().Stamp(), book, quiet())}
+	n := &testNode{id: id, address: address, url: "http://" + address, httpClient: httpClient,
+		hub: transport.NewHub(id, s.Seeds().Stamp(), book, discardLogger())}
 	measured := metrics.New(string(id), string(s.Role))
-	life, end := context.WithCancel(context.Background())
-	endpoint := &httpio.Endpoint{Log: quiet(), PartTimeout: patience,
-		Node: &serve.Node{Settings: s.Settings, Started: time.Now(), Life: life,
+	lifetime, end := context.WithCancel(context.Background())
+	endpoint := &httpio.Endpoint{Log: discardLogger(), PartTimeout: testTimeout,
+		Node: &serve.Node{Settings: s.Settings, Started: time.Now(), Life: lifetime,
 			Budget: budget.New(budget.Limits{}, true)},
 		Measures: httpio.Measures{Requests: measured.Requests("requests", "Requests.", "seconds", "Their time.")}}
 	p := Parts{Shared: &store.Node{Node: endpoint.Node, Settings: s, Tokens: storetest.Tokens,
@@ -227,10 +229,11 @@ func start(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string) *t
 			Store: flat.New(flat.Options{Writes: p.Store, Source: p.Learners, Logins: p.Logins})})
 	}
 	n.server = New(endpoint, role, links, p)
-	n.routed = routes.New(endpoint, role, links, routes.Port{Frontend: n.server, EndLife: end, Version: "test",
-		Metrics: measured.Handler(), Guard: httpbase.NewGuard(s.Settings), Faults: &httpbase.Faults{Log: quiet()}})
-	n.routes = n.routed.Router.Routes
-	n.hub.Handle(n.routed.Take)
+	n.routeServer = routes.New(endpoint, role, links, routes.Port{Frontend: n.server, EndLife: end, Version: "test",
+		Metrics: measured.Handler(), Guard: httpbase.NewGuard(s.Settings),
+		Faults: &httpbase.Faults{Log: discardLogger()}})
+	n.routes = n.routeServer.Router.Routes
+	n.hub.Handle(n.routeServer.Take)
 	n.serve(t, l, p)
 	book.set(id, address)
 	return n
@@ -239,12 +242,12 @@ func start(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string) *t
 func (n *testNode) serve(t testing.TB, l net.Listener, p Parts) {
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 2)
-	go func() { ended <- n.routed.Serve(l) }()
+	go func() { ended <- n.routeServer.Serve(l) }()
 	go func() { ended <- n.loop.Run(ctx) }()
 	n.stop = sync.OnceFunc(func() {
 		closing, done := context.WithTimeout(context.Background(), 300*time.Millisecond)
 		defer done()
-		n.routed.Shutdown(closing, cancel)
+		n.routeServer.Shutdown(closing, cancel)
 		if p.Learners != nil {
 			p.Learners.Close()
 		}
@@ -272,11 +275,11 @@ type testCluster struct {
 
 func newTestCluster(t testing.TB, flags ...string) *testCluster {
 	t.Helper()
-	b := newBook()
-	w := &testCluster{book: b, acceptor: start(t, b, "acceptor1", flags...),
-		proposer: start(t, b, "proposer1", flags...),
-		learner:  start(t, b, "learner1", flags...), client: start(t, b, "client1", flags...)}
-	status, body := w.acceptor.post(t, "/init?force&timeout="+patience.String(), "")
+	b := newAddressBook()
+	w := &testCluster{book: b, acceptor: startNode(t, b, "acceptor1", flags...),
+		proposer: startNode(t, b, "proposer1", flags...),
+		learner:  startNode(t, b, "learner1", flags...), client: startNode(t, b, "client1", flags...)}
+	status, body := w.acceptor.post(t, "/init?force&timeout="+testTimeout.String(), "")
 	if status != http.StatusOK {
 		t.Fatalf("/init says %d: %s", status, body)
 	}
@@ -296,7 +299,7 @@ func (w *testCluster) all() []*testNode {
 	return []*testNode{w.acceptor, w.proposer, w.learner, w.client}
 }
 
-var web = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: patience}
+var httpClient = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: testTimeout}
 
 // call sends a request. headers alternates between names and values.
 func (n *testNode) call(t testing.TB, method, path string, body []byte, headers ...string) (*http.Response, []byte) {
@@ -306,7 +309,7 @@ func (n *testNode) call(t testing.TB, method, path string, body []byte, headers 
 	for i := 0; i+1 < len(headers); i += 2 {
 		r.Header.Set(headers[i], headers[i+1])
 	}
-	response, err := n.web.Do(r)
+	response, err := n.httpClient.Do(r)
 	if err != nil {
 		t.Fatalf("%s %s at %s: %v", method, path, n.id, err)
 	}
@@ -329,7 +332,7 @@ func (n *testNode) post(t testing.TB, path, body string) (int, []byte) {
 }
 
 // wantProblem checks that the answer is a complete problem+json with this status, and contains these words.
-func wantProblem(t testing.TB, what string, r *http.Response, b []byte, status int, words ...string) {
+func wantProblem(t testing.TB, what string, r *http.Response, b []byte, status int, wantText ...string) {
 	t.Helper()
 	fail := func(why string) { t.Errorf("%s: %s: %d %s", what, why, r.StatusCode, b) }
 	if r.StatusCode != status {
@@ -345,21 +348,21 @@ func wantProblem(t testing.TB, what string, r *http.Response, b []byte, status i
 	}
 	if !strings.HasPrefix(p.Type, "urn:paxos:") || p.Title != http.StatusText(status) || p.Status != status ||
 		p.Detail == "" {
-		fail("the problem is not whole")
+		fail("the problem lacks a field")
 	}
 	if strings.Contains(p.Detail, "\n") || strings.Contains(p.Detail, "Go ") ||
 		strings.Contains(p.Detail, "goroutine") {
-		fail("the detail is no sentence for its reader")
+		fail("the detail has a line break or Go internals")
 	}
-	for _, w := range words {
+	for _, w := range wantText {
 		if !strings.Contains(string(b), w) {
-			fail(fmt.Sprintf("%q is not said", w))
+			fail(fmt.Sprintf("the answer lacks %q", w))
 		}
 	}
 }
 
-// lives checks that a node still answers.
-func (n *testNode) lives(t testing.TB) {
+// wantHealthy checks that a node still answers.
+func (n *testNode) wantHealthy(t testing.TB) {
 	t.Helper()
 	if status, b := n.get(t, "/health"); status != http.StatusOK {
 		t.Errorf("%s: /health says %d %s", n.id, status, b)

@@ -7,15 +7,15 @@ import (
 	"testing"
 )
 
-// browser is the header Accept that Firefox sends.
-const browser = "text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8"
+// browserAccept is the header Accept that Firefox sends.
+const browserAccept = "text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8"
 
 // Every role serves the page to browsers, and to no other client.
 func TestBrowsersGetAPage(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	for _, n := range w.all() {
-		r, b := n.call(t, http.MethodGet, "/", nil, "Accept", browser)
+		r, b := n.call(t, http.MethodGet, "/", nil, "Accept", browserAccept)
 		page := string(b)
 		if r.StatusCode != http.StatusOK || r.Header.Get("Content-Type") != "text/html; charset=utf-8" {
 			t.Fatalf("%s: %d %s", n.id, r.StatusCode, b)

@@ -30,17 +30,17 @@ func snapshotOf(t *testing.T, config paxos.Stamp) []byte {
 func TestInstallRefusesAnUnsuitableStateWithTheCause(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
-	good := snapshotOf(t, members.Stamp())
+	good := snapshotOf(t, testSeeds.Stamp())
 	r, b := w.learner.call(t, http.MethodPut, "/snapshot", good)
 	wantProblem(t, "a member", r, b, http.StatusConflict, "urn:paxos:not-blank", "learner1 belongs to cluster 07")
 
-	blank := start(t, newBook(), "learner1")
+	blank := startNode(t, newAddressBook(), "learner1")
 	flipped := bytes.Clone(good)
 	flipped[len(good)/2] ^= 1
 	for name, c := range map[string]struct {
-		body   []byte
-		status int
-		words  string
+		body     []byte
+		status   int
+		wantText string
 	}{
 		"nothing":       {nil, http.StatusBadRequest, "ends at byte 0"},
 		"text":          {[]byte("no snapshot at all"), http.StatusBadRequest, "not a snapshot"},
@@ -52,14 +52,14 @@ func TestInstallRefusesAnUnsuitableStateWithTheCause(t *testing.T) {
 		"no disk": {good, http.StatusConflict, "keeps no snapshots"},
 	} {
 		r, b := blank.call(t, http.MethodPut, "/snapshot", c.body)
-		wantProblem(t, name, r, b, c.status, c.words)
+		wantProblem(t, name, r, b, c.status, c.wantText)
 	}
 	r, b = w.acceptor.call(t, http.MethodPost, "/begin", nil)
 	wantProblem(t, "an empty beginning", r, b, http.StatusBadRequest, "the body is empty")
 }
 
-func TestInstallWaitsForTheInstallBeforeIt(t *testing.T) {
-	blank, good := start(t, newBook(), "learner1"), snapshotOf(t, members.Stamp())
+func TestConcurrentInstallsWaitForEachOther(t *testing.T) {
+	blank, good := startNode(t, newAddressBook(), "learner1"), snapshotOf(t, testSeeds.Stamp())
 	var repeated sync.WaitGroup
 	for range 16 {
 		repeated.Go(func() {

@@ -20,8 +20,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// oneAnswer is the answer to one command of a list or an NDJSON request.
-type oneAnswer struct {
+// commandAnswer is the answer to one command of a list or an NDJSON request.
+type commandAnswer struct {
 	Sent    *client.Sent    `json:"sent"`
 	Written *client.Written `json:"written"`
 	Problem *client.Problem `json:"problem"`
@@ -29,7 +29,7 @@ type oneAnswer struct {
 }
 
 // kind returns the kind of the answer, or the type of its problem.
-func (a oneAnswer) kind() string {
+func (a commandAnswer) kind() string {
 	switch {
 	case a.Problem != nil && a.Sent == nil && a.Written == nil:
 		return strings.TrimPrefix(a.Problem.Type, "urn:paxos:")
@@ -41,10 +41,11 @@ func (a oneAnswer) kind() string {
 	return "nonsense"
 }
 
-func kinds(t testing.TB, b []byte) (list []oneAnswer, names string) {
+// parseAnswers returns the answers to a list of commands, and their kinds, each followed by a space.
+func parseAnswers(t testing.TB, b []byte) (list []commandAnswer, names string) {
 	t.Helper()
 	var all struct {
-		Answers []oneAnswer `json:"answers"`
+		Answers []commandAnswer `json:"answers"`
 	}
 	testutil.Must(t, paxos.StrictJSON(b, &all))
 	for _, a := range all.Answers {
@@ -63,7 +64,7 @@ func TestListGivesEachCommandItsOwnOutcome(t *testing.T) {
 	for _, path := range []string{"/send", "/kv"} {
 		name := "mine" + path[1:]
 		status, b := w.client.post(t, path, `{"commands":[`+strings.ReplaceAll(manyCommands, "mine", name)+`]}`)
-		list, names := kinds(t, b)
+		list, names := parseAnswers(t, b)
 		if status != http.StatusOK || names != "sent written written written not-a-number written written key-reused " {
 			t.Fatalf("%s: %d %s: %s", path, status, names, b)
 		}
@@ -83,43 +84,44 @@ func TestListGivesEachCommandItsOwnOutcome(t *testing.T) {
 func TestInvalidListChangesNothing(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
-	one := `{"put":{"key":"a","value":"1"}}`
+	putCommand := `{"put":{"key":"a","value":"1"}}`
 	for what, c := range map[string]struct {
 		path, body, header string
 		status             int
 		word               string
 	}{
-		"one is nothing": {"/send", `{"commands":[` + one + `,{}]}`, "", 400,
+		"an empty command": {"/send", `{"commands":[` + putCommand + `,{}]}`, "", 400,
 			"commands[1]: exactly one of value, put, delete and increment"},
-		"one is two things": {"/kv", `{"commands":[{"value":"x","put":{"key":"a","value":"1"}}]}`, "", 400,
+		"two operations in one": {"/kv", `{"commands":[{"value":"x","put":{"key":"a","value":"1"}}]}`, "", 400,
 			"not 2"},
-		"an empty key": {"/kv", `{"commands":[` + one + `,{"put":{"key":"","value":"1"}}]}`, "", 400,
+		"an empty key": {"/kv", `{"commands":[` + putCommand + `,{"put":{"key":"","value":"1"}}]}`, "", 400,
 			"commands[1]: a key is needed"},
 		"a put of nothing": {"/kv", `{"commands":[{"put":{"key":"a"}}]}`, "", 400,
 			"commands[0]: put: exactly one of value"},
 		"an unknown field":       {"/kv", `{"commands":[{"putt":{}}]}`, "", 400, "putt"},
-		"an unknown field above": {"/send", `{"commands":[` + one + `],"atomic":true}`, "", 400, "atomic"},
+		"an unknown field above": {"/send", `{"commands":[` + putCommand + `],"atomic":true}`, "", 400, "atomic"},
 		"a transaction":          {"/kv", `{"commands":[{"txn":{}}]}`, "", 400, "txn"},
 		"none":                   {"/kv", `{"commands":[]}`, "", 400, "commands is empty; 1 to 1024"},
 		"null":                   {"/kv", `{"commands":null}`, "", 400, "commands is empty"},
-		"too many": {"/kv", `{"commands":[` + strings.Repeat(one+",", 1024) + one + `]}`, "", 413,
+		"too many": {"/kv", `{"commands":[` + strings.Repeat(putCommand+",", 1024) + putCommand + `]}`, "", 413,
 			"at most 1024"},
 		"no list":   {"/kv", `{"commands":{}}`, "", 400, "commands"},
-		"no object": {"/kv", `[` + one + `]`, "", 400, ""},
-		"a large key": {"/kv", `{"commands":[` + one + `,{"put":{"key":"` + strings.Repeat("k", 5000) +
+		"no object": {"/kv", `[` + putCommand + `]`, "", 400, ""},
+		"a large key": {"/kv", `{"commands":[` + putCommand + `,{"put":{"key":"` + strings.Repeat("k", 5000) +
 			`","value":"1"}}]}`, "", 413, "commands[1]: the key has 5000 bytes"},
-		"a large value": {"/send", `{"commands":[` + one + `,{"value":"` + strings.Repeat("v", 1<<20+1) +
+		"a large value": {"/send", `{"commands":[` + putCommand + `,{"value":"` + strings.Repeat("v", 1<<20+1) +
 			`"}]}`, "", 413, "commands[1]: the value has"},
-		"a large idempotency": {"/send", `{"commands":[` + one + `,{"value":"v","key":"` + strings.Repeat("k", 257) +
-			`"}]}`, "", 413, "commands[1]: an idempotency key"},
-		"a name for all": {"/send", `{"commands":[` + one + `]}`, "Idempotency-Key", 400,
+		"a large idempotency": {"/send",
+			`{"commands":[` + putCommand + `,{"value":"v","key":"` + strings.Repeat("k", 257) +
+				`"}]}`, "", 413, "commands[1]: an idempotency key"},
+		"a key for the list": {"/send", `{"commands":[` + putCommand + `]}`, "Idempotency-Key", 400,
 			"Idempotency-Key has no meaning here"},
-		"a condition for all": {"/kv", `{"commands":[` + one + `]}`, "If-Match", 400,
+		"a condition for all": {"/kv", `{"commands":[` + putCommand + `]}`, "If-Match", 400,
 			"If-Match has no meaning here"},
-		"a value in two ways": {"/send", `{"value":"x","commands":[` + one + `]}`, "", 400, "value"},
-		"not waited for":      {"/send?wait=none", `{"commands":[` + one + `]}`, "", 400, "wait"},
-		"nobody's parameter":  {"/kv?prefix", `{"commands":[` + one + `]}`, "", 400, "prefix"},
-		"something after it":  {"/kv", `{"commands":[` + one + `]}{}`, "", 400, "follows"},
+		"a value in two ways":  {"/send", `{"value":"x","commands":[` + putCommand + `]}`, "", 400, "value"},
+		"not waited for":       {"/send?wait=none", `{"commands":[` + putCommand + `]}`, "", 400, "wait"},
+		"an unknown parameter": {"/kv?prefix", `{"commands":[` + putCommand + `]}`, "", 400, "prefix"},
+		"something after it":   {"/kv", `{"commands":[` + putCommand + `]}{}`, "", 400, "follows"},
 	} {
 		headers := []string{"Content-Type", "application/json"}
 		if c.header != "" {
@@ -143,7 +145,7 @@ func TestManyCommandsAreInFlightAtOnce(t *testing.T) {
 	}
 	before := w.proposer.loop.Counts().StepsOf[paxos.KindPropose].Load()
 	status, b := w.client.post(t, "/kv", `{"commands":[`+strings.Join(list, ",")+`]}`)
-	if _, names := kinds(t, b); status != http.StatusOK || names != strings.Repeat("written ", 64) {
+	if _, names := parseAnswers(t, b); status != http.StatusOK || names != strings.Repeat("written ", 64) {
 		t.Fatalf("%d %s", status, names)
 	}
 	if n := w.proposer.loop.Counts().StepsOf[paxos.KindPropose].Load() - before; n > 16 {
@@ -154,48 +156,48 @@ func TestManyCommandsAreInFlightAtOnce(t *testing.T) {
 	}
 }
 
-// streaming is an NDJSON request in progress.
-type streaming struct {
+// ndjsonStream is an NDJSON request in progress: the test writes lines, and reads an answer for each.
+type ndjsonStream struct {
 	t      testing.TB
 	w      *io.PipeWriter
 	answer *http.Response
 	lines  *bufio.Scanner
 }
 
-func (n *testNode) stream(t testing.TB, path string) *streaming {
+func (n *testNode) openNDJSON(t testing.TB, path string) *ndjsonStream {
 	t.Helper()
 	r, w := io.Pipe()
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+n.address+path, r)
 	testutil.Must(t, err)
 	request.Header.Set("Content-Type", "application/x-ndjson; charset=utf-8")
-	answer, err := web.Do(request)
+	answer, err := httpClient.Do(request)
 	testutil.Must(t, err)
 	t.Cleanup(func() { _ = w.Close(); _ = answer.Body.Close() })
-	s := &streaming{t, w, answer, bufio.NewScanner(answer.Body)}
+	s := &ndjsonStream{t, w, answer, bufio.NewScanner(answer.Body)}
 	s.lines.Buffer(nil, 1<<20)
 	return s
 }
 
-func (s *streaming) say(text string) {
+func (s *ndjsonStream) send(text string) {
 	s.t.Helper()
 	_, err := io.WriteString(s.w, text)
 	testutil.Must(s.t, err)
 }
 
-// hear reads an answer, and returns its kind.
-func (s *streaming) hear() (oneAnswer, string) {
+// readAnswer reads an answer, and returns its kind.
+func (s *ndjsonStream) readAnswer() (commandAnswer, string) {
 	s.t.Helper()
 	if !s.lines.Scan() {
-		return oneAnswer{}, "end"
+		return commandAnswer{}, "end"
 	}
-	var a oneAnswer
+	var a commandAnswer
 	testutil.Must(s.t, paxos.StrictJSON(s.lines.Bytes(), &a))
 	return a, a.kind()
 }
 
-func (s *streaming) want(kind string) oneAnswer {
+func (s *ndjsonStream) want(kind string) commandAnswer {
 	s.t.Helper()
-	a, got := s.hear()
+	a, got := s.readAnswer()
 	if got != kind {
 		s.t.Fatalf("%s instead of %s: %s", got, kind, s.lines.Bytes())
 	}
@@ -206,25 +208,25 @@ func TestNDJSONLinesAreAnsweredAsTheyArrive(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	for _, path := range []string{"/send", "/kv?timeout=5s"} {
-		s := w.client.stream(t, path)
+		s := w.client.openNDJSON(t, path)
 		if kind := s.answer.Header.Get("Content-Type"); s.answer.StatusCode != http.StatusOK ||
 			kind != "application/x-ndjson" {
 			t.Fatalf("%d %s", s.answer.StatusCode, kind)
 		}
-		s.say(`{"put":{"key":"a","value":"1"}}` + "\n")
+		s.send(`{"put":{"key":"a","value":"1"}}` + "\n")
 		s.want("written")
-		s.say("\r\n \n" + `{"increment":{"key":"a","by":1}}` + "\r\n" + `{"put":{"ke` + "\n" + `{"value":"x"}` + "\n" +
+		s.send("\r\n \n" + `{"increment":{"key":"a","by":1}}` + "\r\n" + `{"put":{"ke` + "\n" + `{"value":"x"}` + "\n" +
 			`{"va`)
 		if v := s.want("written").Written.Key.Value; *v != "2" {
-			t.Errorf("it is %s", *v)
+			t.Errorf("the value is %s, want 2", *v)
 		}
 		s.want("bad-request")
 		first := s.want("sent")
-		s.say(`lue":"y"}` + "\n")
+		s.send(`lue":"y"}` + "\n")
 		if second := s.want("sent"); second.Sent.Slot < first.Sent.Slot {
 			t.Errorf("%+v after %+v", second.Sent, first.Sent)
 		}
-		s.say(`{"value":"half"}`)
+		s.send(`{"value":"half"}`)
 		testutil.Must(t, s.w.Close())
 		if a := s.want("bad-request"); !strings.Contains(a.Problem.Detail, "the last line is incomplete") {
 			t.Errorf("%+v", a.Problem)
@@ -241,7 +243,7 @@ func TestNDJSONLinesAreAnsweredAsTheyArrive(t *testing.T) {
 func TestNDJSONAnswersAllLinesWhenTheBodyEnds(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
-	s := w.client.stream(t, "/kv")
+	s := w.client.openNDJSON(t, "/kv")
 	const n = 3 * store.MostOfOne
 	go func() {
 		for i := range n {
@@ -265,8 +267,8 @@ func TestNDJSONAnswersAllLinesWhenTheBodyEnds(t *testing.T) {
 func TestNDJSONEndsAtAnOversizedLine(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
-	s := w.client.stream(t, "/kv")
-	s.say(`{"value":"x"}` + "\n")
+	s := w.client.openNDJSON(t, "/kv")
+	s.send(`{"value":"x"}` + "\n")
 	s.want("sent")
 	go func() {
 		_, _ = s.w.Write(append([]byte(`{"value":"`), make([]byte, w.client.server.JSONBytes()+1<<20)...))
@@ -299,7 +301,7 @@ func TestNDJSONStopsReadingWhileAnswersAreUnread(t *testing.T) {
 	_, err = fmt.Fprintf(conn, "POST /kv HTTP/1.1\r\nHost: x\r\nContent-Type: %s\r\nContent-Length: 1000000000\r\n\r\n",
 		"application/x-ndjson")
 	testutil.Must(t, err)
-	testutil.Must(t, conn.SetWriteDeadline(time.Now().Add(patience)))
+	testutil.Must(t, conn.SetWriteDeadline(time.Now().Add(testTimeout)))
 	line := []byte(`{"value":"` + strings.Repeat("v", 100) + `"}` + "\n")
 	sent := 0
 	for ; err == nil; sent++ {
@@ -309,15 +311,15 @@ func TestNDJSONStopsReadingWhileAnswersAreUnread(t *testing.T) {
 		t.Errorf("%d lines were taken, and no answer was read", sent)
 	}
 	testutil.Until(t, "its commands have left", func() bool { return w.client.server.writes.Store().Waiting() == 0 })
-	w.client.lives(t)
+	w.client.wantHealthy(t)
 }
 
 // The node also says that it accepts no more lines.
 func TestStoppingNodeAnswersTheLinesItHasRead(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
-	s := w.client.stream(t, "/kv")
-	s.say(`{"put":{"key":"a","value":"1"}}` + "\n")
+	s := w.client.openNDJSON(t, "/kv")
+	s.send(`{"put":{"key":"a","value":"1"}}` + "\n")
 	s.want("written")
 	stopped := make(chan struct{})
 	go func() { w.client.stop(); close(stopped) }()
@@ -329,12 +331,12 @@ func TestStoppingNodeAnswersTheLinesItHasRead(t *testing.T) {
 // Each line gets its answer in time.
 func TestNDJSONOutcomesAreUnknownIfTheLoopIsStuck(t *testing.T) {
 	t.Parallel()
-	n := start(t, newBook(), "client1", "--request-timeout", "50ms")
+	n := startNode(t, newAddressBook(), "client1", "--request-timeout", "50ms")
 	held, release := make(chan struct{}), make(chan struct{})
 	go func() { _ = n.loop.Inspect(context.Background(), func() { close(held); <-release }) }()
 	<-held
-	s := n.stream(t, "/send")
-	s.say(`{"value":"x"}` + "\n" + `{"value":"y"}` + "\n")
+	s := n.openNDJSON(t, "/send")
+	s.send(`{"value":"x"}` + "\n" + `{"value":"y"}` + "\n")
 	s.want("unknown")
 	s.want("unknown")
 	status, b := n.post(t, "/send", `{"commands":[{"value":"x"}]}`)

@@ -49,15 +49,15 @@ func TestConfigurationFromAUserIsRefused(t *testing.T) {
 func TestAWrongChangeOfMembersIsRefusedWithItsCause(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
-	w.raise(t)
+	w.raiseVersion(t)
 	testutil.Until(t, "the first configuration is in the log", func() bool {
 		return w.members(t).Configuration.At > 0
 	})
 	before := w.members(t).Configuration.At
 	for _, c := range []struct {
-		body   string
-		status int
-		says   string
+		body     string
+		status   int
+		wantText string
 	}{
 		{`{"acceptors":["acceptor1"],"learners":["learner1"]}`, 200, `"standing":"member"`},
 		{`{"acceptors":["acceptor1"],"learners":["learner1"],"base":"999"}`, 200, `"standing":"member"`},
@@ -74,8 +74,8 @@ func TestAWrongChangeOfMembersIsRefusedWithItsCause(t *testing.T) {
 		{`{"acceptors":["acceptor1"],"learners":["learner1","learner2"],"base":"999"}`, 409, "other-base"},
 	} {
 		r, b := w.learner.call(t, http.MethodPost, "/members", []byte(c.body))
-		if r.StatusCode != c.status || !strings.Contains(string(b), c.says) {
-			t.Errorf("%s: %d %s, want %d and %q", c.body, r.StatusCode, b, c.status, c.says)
+		if r.StatusCode != c.status || !strings.Contains(string(b), c.wantText) {
+			t.Errorf("%s: %d %s, want %d and %q", c.body, r.StatusCode, b, c.status, c.wantText)
 		}
 	}
 	if at := w.members(t).Configuration.At; at != before {
@@ -100,11 +100,11 @@ func TestRecoverRefusesToJoinAnActiveMember(t *testing.T) {
 func TestLaggingLearnerDoesNotReportAChangeAsDone(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
-	w.raise(t)
+	w.raiseVersion(t)
 	testutil.Until(t, "the first configuration is in the log", func() bool { return w.members(t).Configuration.At > 0 })
-	ahead := paxos.Header{Node: "acceptor2", Cluster: paxos.ClusterID{7}, Config: members.Stamp(), At: 9000}
+	ahead := paxos.Header{Node: "acceptor2", Cluster: paxos.ClusterID{7}, Config: testSeeds.Stamp(), At: 9000}
 	const anyQuestion = 1 << 63
-	testutil.Must(t, w.learner.routed.Take(ahead.Envelope("learner1",
+	testutil.Must(t, w.learner.routeServer.Take(ahead.Envelope("learner1",
 		paxos.Surveyed{Question: anyQuestion, Standing: paxos.Waiting, Store: 9})))
 	r, b := w.learner.call(t, http.MethodPost, "/members",
 		[]byte(`{"acceptors":["acceptor1"],"learners":["learner1"]}`))
@@ -114,7 +114,7 @@ func TestLaggingLearnerDoesNotReportAChangeAsDone(t *testing.T) {
 
 func TestInitWaitsForTheListedLearners(t *testing.T) {
 	t.Parallel()
-	n := start(t, newBook(), "acceptor1")
+	n := startNode(t, newAddressBook(), "acceptor1")
 	r, b := n.call(t, http.MethodPost, "/init", nil)
 	wantProblem(t, "without its learner", r, b, http.StatusServiceUnavailable, "learner1", "paxosctl recover")
 	if status, b := n.post(t, "/init?force", ""); status != http.StatusOK || !strings.Contains(string(b), "done") {

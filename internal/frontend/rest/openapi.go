@@ -9,13 +9,13 @@ import (
 	"paxos/internal/node/httpio"
 )
 
-// description says what every endpoint of every role takes and answers, for
-// programs that make clients and pages of it. A test holds it to the routes.
+// openAPISpec describes the requests and responses of every endpoint of every role, for tools that generate clients and
+// documentation. TestOpenAPIMatchesTheRoutes checks it against the routes.
 //
 //go:embed openapi.yaml
-var description []byte
+var openAPISpec []byte
 
 func getOpenAPI(c *gin.Context) error {
-	httpio.WriteBody(c, http.StatusOK, "application/yaml", description)
+	httpio.WriteBody(c, http.StatusOK, "application/yaml", openAPISpec)
 	return nil
 }

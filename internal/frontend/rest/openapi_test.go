@@ -28,35 +28,35 @@ type operation struct {
 	query    []string // parameters
 	headers  []string
 	problems []string
-	secured  bool // it describes the answer to a caller without a login
+	secured  bool // the operation describes a login, and the answer 401
 }
 
 type object = map[string]any
 
-// described parses the OpenAPI description, and returns its operations by "METHOD /path".
-func described(t *testing.T) (all object, operations map[string]operation) {
+// parseOpenAPI parses the OpenAPI description, and returns its operations by "METHOD /path".
+func parseOpenAPI(t *testing.T) (all object, operations map[string]operation) {
 	t.Helper()
-	testutil.Must(t, yaml.Unmarshal(description, &all))
+	testutil.Must(t, yaml.Unmarshal(openAPISpec, &all))
 	operations = map[string]operation{}
 	for path, methods := range all["paths"].(object) {
 		var shared []any
-		for method, what := range methods.(object) {
+		for method, spec := range methods.(object) {
 			if method == "parameters" {
-				shared = what.([]any)
+				shared = spec.([]any)
 			}
 		}
-		for method, what := range methods.(object) {
+		for method, spec := range methods.(object) {
 			if method == "parameters" {
 				continue
 			}
-			said := what.(object)
-			o := operation{roles: texts(said["x-roles"]), problems: texts(said["x-problems"])}
-			_, demands := said["security"]
-			_, refuses := said["responses"].(object)["401"]
-			if o.secured = demands && refuses; demands != refuses {
+			fields := spec.(object)
+			o := operation{roles: toStrings(fields["x-roles"]), problems: toStrings(fields["x-problems"])}
+			_, hasSecurity := fields["security"]
+			_, has401 := fields["responses"].(object)["401"]
+			if o.secured = hasSecurity && has401; hasSecurity != has401 {
 				t.Errorf("%s %s: a login, or 401, is missing", method, path)
 			}
-			own, _ := said["parameters"].([]any)
+			own, _ := fields["parameters"].([]any)
 			for _, p := range slices.Concat(shared, own) {
 				p := resolve(t, all, p)
 				switch name := p["name"].(string); p["in"] {
@@ -77,7 +77,7 @@ func described(t *testing.T) (all object, operations map[string]operation) {
 	return all, operations
 }
 
-func texts(list any) (out []string) {
+func toStrings(list any) (out []string) {
 	items, _ := list.([]any)
 	for _, i := range items {
 		out = append(out, fmt.Sprint(i))
@@ -90,7 +90,7 @@ func resolve(t *testing.T, all object, at any) object {
 	t.Helper()
 	n, ok := at.(object)
 	if !ok {
-		t.Fatalf("%v is no object", at)
+		t.Fatalf("%v is not an object", at)
 	}
 	ref, refers := n["$ref"].(string)
 	if !refers {
@@ -114,32 +114,32 @@ func (emptyHost) Metrics() *metrics.Page { return metrics.NewUnlabelled().Handle
 
 // routesOfMachines returns the routes that only machines have, and checks that they are described.
 func routesOfMachines(t *testing.T, operations map[string]operation) map[string][]string {
-	s := start(t, newBook(), "proposer1").server
-	port := routes.Port{Host: emptyHost{}, Guard: &httpbase.Guard{}, Faults: &httpbase.Faults{Log: quiet()}}
-	answered := map[string][]string{}
+	s := startNode(t, newAddressBook(), "proposer1").server
+	port := routes.Port{Host: emptyHost{}, Guard: &httpbase.Guard{}, Faults: &httpbase.Faults{Log: discardLogger()}}
+	served := map[string][]string{}
 	for _, route := range routes.New(&httpio.Endpoint{Node: s.Node.Node}, s.role, s.links, port).Router.Routes {
 		if !strings.HasPrefix(route.Path, "/machine/") {
 			continue
 		}
 		name := http.MethodGet + " " + route.Path
-		if answered[name] = []string{"machine"}; !slices.Equal(operations[name].roles, answered[name]) {
+		if served[name] = []string{"machine"}; !slices.Equal(operations[name].roles, served[name]) {
 			t.Errorf("%s of a machine is not described", name)
 		}
 	}
-	return answered
+	return served
 }
 
 // Every route of a node is described, with its role and its parameters, and every described route exists.
 func TestOpenAPIMatchesTheRoutes(t *testing.T) {
 	t.Parallel()
-	all, operations := described(t)
+	all, operations := parseOpenAPI(t)
 	if all["openapi"] != "3.1.0" {
 		t.Errorf("it is of version %v", all["openapi"])
 	}
-	book := newBook()
-	answered := routesOfMachines(t, operations)
+	book := newAddressBook()
+	served := routesOfMachines(t, operations)
 	for _, id := range []paxos.NodeID{"acceptor1", "proposer1", "learner1", "client1"} {
-		n := start(t, book, id)
+		n := startNode(t, book, id)
 		for _, route := range n.routes {
 			name := route.Method + " " + routeParameter.ReplaceAllString(route.Path, "{$1}")
 			o, ok := operations[name]
@@ -149,10 +149,10 @@ func TestOpenAPIMatchesTheRoutes(t *testing.T) {
 			if !ok || !slices.Contains(o.roles, string(roleOf(id))) {
 				t.Errorf("%s of a %s is not described", name, roleOf(id))
 			}
-			answered[name] = append(answered[name], string(roleOf(id)))
-			of := route.Class
-			if needs := of == routes.User || of == routes.Admin || of == routes.Login ||
-				of == routes.RootOperators; ok && needs != o.secured {
+			served[name] = append(served[name], string(roleOf(id)))
+			class := route.Class
+			if needs := class == routes.User || class == routes.Admin || class == routes.Login ||
+				class == routes.RootOperators; ok && needs != o.secured {
 				t.Errorf("%s of a %s: needs a login: %v, but the description says %v",
 					name, roleOf(id), needs, o.secured)
 			}
@@ -163,14 +163,14 @@ func TestOpenAPIMatchesTheRoutes(t *testing.T) {
 			}
 		}
 		r, b := n.call(t, http.MethodGet, "/openapi.yaml", nil)
-		if r.StatusCode != http.StatusOK || string(b) != string(description) ||
+		if r.StatusCode != http.StatusOK || string(b) != string(openAPISpec) ||
 			r.Header.Get("Content-Type") != "application/yaml" {
 			t.Errorf("%s answers %d, %d bytes of %s", id, r.StatusCode, len(b), r.Header.Get("Content-Type"))
 		}
 	}
 	for name, o := range operations {
 		for _, role := range o.roles {
-			if !slices.Contains(answered[name], role) {
+			if !slices.Contains(served[name], role) {
 				t.Errorf("%s of a %s is described, and not answered", name, role)
 			}
 		}
@@ -179,7 +179,7 @@ func TestOpenAPIMatchesTheRoutes(t *testing.T) {
 
 // Every reference resolves, and every component is referred to.
 func TestOpenAPIReferencesResolve(t *testing.T) {
-	all, _ := described(t)
+	all, _ := parseOpenAPI(t)
 	used := map[string]bool{}
 	var walk func(any)
 	walk = func(at any) {
@@ -190,8 +190,8 @@ func TestOpenAPIReferencesResolve(t *testing.T) {
 				resolve(t, all, at)
 			}
 			schemes, _ := at["security"].([]any)
-			for _, one := range schemes {
-				for name := range one.(object) {
+			for _, scheme := range schemes {
+				for name := range scheme.(object) {
 					used["#/components/securitySchemes/"+name] = true
 				}
 			}
@@ -205,18 +205,19 @@ func TestOpenAPIReferencesResolve(t *testing.T) {
 		}
 	}
 	walk(all)
-	spare := []string{"PaxosChosen", "PaxosVoted", "Event", "Health", "PaxosSeeds"}
+	unreferenced := []string{"PaxosChosen", "PaxosVoted", "Event", "Health", "PaxosSeeds"}
 	for kind, list := range all["components"].(object) {
 		for name := range list.(object) {
-			if !used["#/components/"+kind+"/"+name] && !slices.Contains(spare, name) {
+			if !used["#/components/"+kind+"/"+name] && !slices.Contains(unreferenced, name) {
 				t.Errorf("nothing refers to %s/%s", kind, name)
 			}
 		}
 	}
 }
 
-// raised matches the error codes in the source: those of the store, of its state machine, and of the HTTP layer.
-var raised = map[string]*regexp.Regexp{
+// errorCodePatterns matches the error codes in the source: those of the store, of its state machine, and of the HTTP
+// layer.
+var errorCodePatterns = map[string]*regexp.Regexp{
 	"../../node/serve/errors.go": regexp.MustCompile(`Code = "([a-z_-]+)"`),
 	"../../store/failures.go":    regexp.MustCompile(`(?:NewError\(|Code = )"([a-z_-]+)"`),
 	"../../store/reader.go":      regexp.MustCompile(`Code = "([a-z_-]+)"`),
@@ -229,37 +230,37 @@ var raised = map[string]*regexp.Regexp{
 
 // The description has the problems that the code returns, and no others.
 func TestOpenAPINamesTheProblems(t *testing.T) {
-	_, operations := described(t)
-	named, given := map[string]bool{}, map[string]bool{}
+	_, operations := parseOpenAPI(t)
+	inSpec, inSource := map[string]bool{}, map[string]bool{}
 	for _, o := range operations {
 		for _, p := range o.problems {
-			named[p] = true
+			inSpec[p] = true
 		}
 	}
-	for pattern, code := range raised {
+	for pattern, code := range errorCodePatterns {
 		files, err := filepath.Glob(pattern)
 		testutil.Must(t, err)
 		for _, name := range files {
 			text, err := os.ReadFile(name)
 			testutil.Must(t, err)
 			for _, m := range code.FindAllStringSubmatch(string(text), -1) {
-				given[m[1]] = true
+				inSource[m[1]] = true
 			}
 		}
 	}
-	delete(given, string(serve.Behind)) // reported as not-applied-yet
+	delete(inSource, string(serve.Behind)) // reported as not-applied-yet
 	// These problems do not belong to a particular endpoint.
 	for _, p := range []string{"not-found", "wrong-method", "internal", "foreign-host", "foreign-origin",
 		"unknown-encoding", "needs-tls", "needs-certificate"} {
-		delete(given, p)
+		delete(inSource, p)
 	}
-	for p := range given {
-		if !named[p] {
-			t.Errorf("no endpoint is said to give %s", p)
+	for p := range inSource {
+		if !inSpec[p] {
+			t.Errorf("no endpoint's description lists the problem %s", p)
 		}
 	}
-	for p := range named {
-		if !given[p] {
+	for p := range inSpec {
+		if !inSource[p] {
 			t.Errorf("%s is described, but never returned", p)
 		}
 	}
@@ -267,7 +268,7 @@ func TestOpenAPINamesTheProblems(t *testing.T) {
 
 // The description has the request headers that the store reads.
 func TestOpenAPINamesTheHeaders(t *testing.T) {
-	_, operations := described(t)
+	_, operations := parseOpenAPI(t)
 	for name, headers := range map[string][]string{
 		"GET /kv/{key}": {"Accept", "If-Match", "If-None-Match", client.HeaderToken},
 		"PUT /kv/{key}": {"Idempotency-Key", "If-Match", "If-None-Match", client.HeaderFence},
@@ -275,7 +276,7 @@ func TestOpenAPINamesTheHeaders(t *testing.T) {
 		"POST /lock/{name}": {"Idempotency-Key"},
 	} {
 		if got := operations[name].headers; !slices.Equal(got, headers) {
-			t.Errorf("%s is said to read %q, not %q", name, got, headers)
+			t.Errorf("%s is described with the headers %q, want %q", name, got, headers)
 		}
 	}
 }

@@ -37,7 +37,7 @@ func TestRepeatedLockRequestReportsTheCurrentState(t *testing.T) {
 		}
 		r, b = w.client.call(t, http.MethodDelete, fmt.Sprintf("%sl?token=%d", root, first.Token), nil)
 		decode[client.Placed](t, r.StatusCode, b, http.StatusOK)
-		w.acquired(t, root+"l", `{"ttl":"1h","value":"you"}`, http.StatusOK)
+		w.acquire(t, root+"l", `{"ttl":"1h","value":"you"}`, http.StatusOK)
 		r, b = ask()
 		wantProblem(t, root+": another holds it", r, b, http.StatusConflict, "urn:paxos:not-held", "is gone",
 			"request it again")
@@ -51,12 +51,12 @@ func TestRepeatedLockRequestReportsTheCurrentState(t *testing.T) {
 // With the header Prefer, a caller gets its place as soon as it is queued, and only the relevant part of a long queue.
 func TestQueueHonoursPreferAsyncAndMinimal(t *testing.T) {
 	w := newTestCluster(t)
-	w.acquired(t, "/lock/l", `{"ttl":"1h"}`, http.StatusOK)
-	w.acquired(t, "/lock/l?queue&timeout=500ms", `{"ttl":"1h"}`, http.StatusAccepted)
+	w.acquire(t, "/lock/l", `{"ttl":"1h"}`, http.StatusOK)
+	w.acquire(t, "/lock/l?queue&timeout=500ms", `{"ttl":"1h"}`, http.StatusAccepted)
 	r, b := w.client.call(t, http.MethodPost, "/lock/l?queue&timeout=50s", []byte(`{"ttl":"1h"}`), "Prefer",
 		"respond-async")
 	mine := decode[client.Placed](t, r.StatusCode, b, http.StatusAccepted)
-	for _, n := range w.both() {
+	for _, n := range w.readNodes() {
 		testutil.Until(t, "the learner answers within the short timeout", func() bool {
 			r, b = n.call(t, http.MethodGet, fmt.Sprintf("/lock/l?token=%d&timeout=100ms", mine.Token), nil, "Prefer",
 				"return=minimal")

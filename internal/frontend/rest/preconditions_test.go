@@ -14,7 +14,7 @@ func TestEachRepresentationHasItsTag(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	w.put(t, "k", "x") // revision 2
-	for _, n := range w.both() {
+	for _, n := range w.readNodes() {
 		for _, c := range []struct {
 			accept, has string
 			status      int

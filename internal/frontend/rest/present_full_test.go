@@ -17,19 +17,20 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// The test covers every way to watch, while keys are written, deleted and compacted.
+// A mirror is a copy of the keys that is kept up to date by a watch. The test covers every way to watch, while keys are
+// written, deleted and compacted.
 func TestMirrorsEqualTheStoreAtEveryRevision(t *testing.T) {
 	w := newTestCluster(t)
 	seed := testutil.Seed(t)
-	ctx, cancel := context.WithTimeout(t.Context(), 3*patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 3*testTimeout)
 	defer cancel()
 	s := w.client.server.writes.Store()
-	life, err := storetest.NewLife(ctx, s, seed)
+	workload, err := storetest.NewLife(ctx, s, seed)
 	testutil.Must(t, err)
 	c, err := client.New([]string{w.client.address})
 	testutil.Must(t, err)
 	defer c.Close()
-	ways := map[string]func(store.WatchSink) error{
+	watchers := map[string]func(store.WatchSink) error{
 		"GET /watch at the learner": func(to store.WatchSink) error {
 			return w.learner.watch(t, "initial&prefix="+storetest.Mirrored).mirror(to)
 		},
@@ -42,7 +43,7 @@ func TestMirrorsEqualTheStoreAtEveryRevision(t *testing.T) {
 					return &serve.Error{Code: kv.FailCompacted, Detail: err.Error()}
 				}
 				if err == nil {
-					err = changesTo(to, changes)
+					err = forwardChanges(to, changes)
 				}
 				if err != nil {
 					return err
@@ -52,16 +53,16 @@ func TestMirrorsEqualTheStoreAtEveryRevision(t *testing.T) {
 		},
 	}
 	var running sync.WaitGroup
-	for name, way := range ways {
+	for name, watch := range watchers {
 		for i := range uint64(3) {
-			m := &storetest.Mirror{Life: life}
+			m := &storetest.Mirror{Life: workload}
 			if i > 0 {
 				m.Slow = rand.New(rand.NewPCG(seed, i))
 			}
 			running.Go(func() {
-				err := way(m)
+				err := watch(m)
 				for store.IsCompacted(err) {
-					err = way(m)
+					err = watch(m)
 				}
 				if !errors.Is(err, storetest.ErrMirrored) {
 					t.Errorf("%s: %v", name, err)
@@ -70,7 +71,7 @@ func TestMirrorsEqualTheStoreAtEveryRevision(t *testing.T) {
 			})
 		}
 	}
-	if err := life.Run(ctx, 500); err != nil {
+	if err := workload.Run(ctx, 500); err != nil {
 		t.Error(err)
 	}
 	running.Wait()

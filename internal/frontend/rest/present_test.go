@@ -22,16 +22,16 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestAWatchBeginsWithThePresentKeys(t *testing.T) {
+func TestWatchWithInitialSendsExistingKeysFirst(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
-	for _, n := range w.both() {
+	for _, n := range w.readNodes() {
 		none := n.watch(t, "prefix=none/&initial")
 		now := w.put(t, "a/1", "x\ny").Revision
 		w.put(t, "b", "no")
-		all, one := n.watch(t, "prefix=a/&initial=true"), n.watch(t, "key=a/1&initial&prev&filter=put")
+		all, single := n.watch(t, "prefix=a/&initial=true"), n.watch(t, "key=a/1&initial&prev&filter=put")
 		none.want(fmt.Sprintf("begin %d:", now-1), fmt.Sprintf("end %d:", now-1))
-		for _, watch := range []*seen{all, one} {
+		for _, watch := range []*watchStream{all, single} {
 			begin, err := watch.next()
 			testutil.Must(t, err)
 			if text := string(begin.Raw); !strings.HasPrefix(text, "id:\n") {
@@ -40,14 +40,14 @@ func TestAWatchBeginsWithThePresentKeys(t *testing.T) {
 			watch.want(fmt.Sprintf("keys %d:put a/1=x\ny of %d;", now+1, now))
 			end, err := watch.next()
 			testutil.Must(t, err)
-			if got := told(t, end); got != fmt.Sprintf("end %d:", now+1) || end.ID != uint64(now+1) {
+			if got := formatEvent(t, end); got != fmt.Sprintf("end %d:", now+1) || end.ID != uint64(now+1) {
 				t.Errorf("the end is %s", end.Raw)
 			}
 		}
 		w.put(t, "a/1", "z")
 		last := w.put(t, "b", "no").Revision
 		all.want(fmt.Sprintf("%d:put a/1=z;", now+2))
-		one.want(fmt.Sprintf("%d:put a/1=z was x\ny;", now+2))
+		single.want(fmt.Sprintf("%d:put a/1=z was x\ny;", now+2))
 		// A reader that has seen the initial keys resumes after them, as long as the history reaches back so far.
 		id := fmt.Sprint(now + 1)
 		n.watch(t, "prefix=a/&initial", "Last-Event-ID", id).want(fmt.Sprintf("%d:put a/1=z;", now+2))
@@ -60,8 +60,8 @@ func TestAWatchBeginsWithThePresentKeys(t *testing.T) {
 	}
 }
 
-// changesTo passes the changes from a stream or the Go client to a sink.
-func changesTo(to store.WatchSink, c client.Changes) error {
+// forwardChanges passes the changes from a stream or the Go client to a sink.
+func forwardChanges(to store.WatchSink, c client.Changes) error {
 	events, keys := make([]kv.Event, len(c.Events)), make([]kv.KeyValue, len(c.Events))
 	for i, e := range c.Events {
 		keys[i] = kv.KeyValue{Key: e.Key, Value: e.Text(), Mod: kv.Revision(e.Mod)}
@@ -78,7 +78,8 @@ func changesTo(to store.WatchSink, c client.Changes) error {
 	return to.Changes(events)
 }
 
-func (w *seen) mirror(to store.WatchSink) error {
+// mirror passes all events of the watch to a sink, until either fails.
+func (w *watchStream) mirror(to store.WatchSink) error {
 	for {
 		e, err := w.next()
 		if err == nil {
@@ -98,39 +99,41 @@ func mirrorEvent(to store.WatchSink, e sentEvent) error {
 		if err := json.Unmarshal([]byte(data), &c); err != nil {
 			return err
 		}
-		return changesTo(to, c)
+		return forwardChanges(to, c)
 	case "progress":
 		return to.Progress(kv.Revision(e.ID), "")
 	}
 	return &serve.Error{Code: kv.FailCompacted, Detail: data}
 }
 
-// hook is a mirror that calls a function after the first initial keys.
-type hook struct {
+// hookedMirror is a mirror (a copy of the keys that a watch maintains) that calls a function after the first page of
+// initial keys.
+type hookedMirror struct {
 	*storetest.Mirror
-	then func()
+	afterFirstKeys func()
 }
 
-func (h *hook) InitialState(p store.InitialPart) error {
+func (h *hookedMirror) InitialState(p store.InitialPart) error {
 	err := h.Mirror.InitialState(p)
-	if p.Kind == store.InitialKeys && h.then != nil {
-		h.then()
-		h.then = nil
+	if p.Kind == store.InitialKeys && h.afterFirstKeys != nil {
+		h.afterFirstKeys()
+		h.afterFirstKeys = nil
 	}
 	return err
 }
 
-// inFront starts a proxy for a node, and returns its address. The proxy answers some requests itself, with a problem.
-func inFront(t *testing.T, n *testNode, refuses func(*http.Request) (status int, problem string)) string {
+// startProxy starts a proxy for a node, and returns its address. If intercept returns a status other than 0, the proxy
+// answers the request itself, with that problem.
+func startProxy(t *testing.T, n *testNode, intercept func(*http.Request) (status int, problem string)) string {
 	t.Helper()
 	target, err := url.Parse("http://" + n.address)
 	testutil.Must(t, err)
-	pass := httputil.NewSingleHostReverseProxy(target)
-	pass.FlushInterval = -1
+	proxy := httputil.NewSingleHostReverseProxy(target)
+	proxy.FlushInterval = -1
 	server := httptest.NewServer(http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
-		status, problem := refuses(r)
+		status, problem := intercept(r)
 		if status == 0 {
-			pass.ServeHTTP(out, r)
+			proxy.ServeHTTP(out, r)
 			return
 		}
 		out.Header().Set("Content-Type", "application/problem+json")
@@ -148,25 +151,25 @@ func TestWatchOfPresentKeysSurvivesALearnerFailure(t *testing.T) {
 	w := newTestCluster(t, flags...)
 	first, second := w.learner, w.startLearner(t, "learner2", flags...)
 	s := w.client.server.writes.Store()
-	life, err := storetest.NewLife(t.Context(), s, 0)
+	workload, err := storetest.NewLife(t.Context(), s, 0)
 	testutil.Must(t, err)
 	if r, _ := w.client.call(t, http.MethodGet, "/kv?prefix", nil); r.Header.Get(client.HeaderLearner) == "learner2" {
 		first, second = second, first
 	}
 	var refused atomic.Int32
-	later := inFront(t, second, func(r *http.Request) (int, string) {
+	proxyAddress := startProxy(t, second, func(r *http.Request) (int, string) {
 		if r.URL.Path == "/query" && refused.Add(1) <= 3 {
 			return http.StatusServiceUnavailable, `{"type":"urn:paxos:stuck","status":503}`
 		}
 		return 0, ""
 	})
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
-	m := &hook{&storetest.Mirror{Life: life}, func() {
+	m := &hookedMirror{&storetest.Mirror{Life: workload}, func() {
 		first.stop()
 		w.book.set(first.id)
-		w.book.set(second.id, later)
-		testutil.Must(t, life.Run(ctx, 10))
+		w.book.set(second.id, proxyAddress)
+		testutil.Must(t, workload.Run(ctx, 10))
 	}}
 	// The mirror takes the initial keys in the watch's own goroutine, so the learner stops between two pages.
 	stream, err := w.client.server.relay.Feed.Subscribe(ctx, flat.Subscription{

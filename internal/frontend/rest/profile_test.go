@@ -14,8 +14,8 @@ func TestProfilesAreServedOnlyWithPprof(t *testing.T) {
 	t.Parallel()
 	profiling.Lock()
 	defer profiling.Unlock()
-	book := newBook()
-	n := start(t, book, "client1", "--pprof")
+	book := newAddressBook()
+	n := startNode(t, book, "client1", "--pprof")
 	for path, want := range map[string]string{"/": "goroutine", "/goroutine?debug=1": "goroutine profile:",
 		"/cmdline": "rest", "/profile?seconds=1": "\x1f\x8b"} {
 		r, b := n.call(t, http.MethodGet, "/debug/pprof"+path, nil)
@@ -23,8 +23,8 @@ func TestProfilesAreServedOnlyWithPprof(t *testing.T) {
 			t.Errorf("%s: %d, without %q", path, r.StatusCode, want)
 		}
 	}
-	without := start(t, book, "client2")
+	without := startNode(t, book, "client2")
 	if r, _ := without.call(t, http.MethodGet, "/debug/pprof/", nil); r.StatusCode != http.StatusNotFound {
-		t.Errorf("nobody asked for profiles, and they are there: %d", r.StatusCode)
+		t.Errorf("profiles are served without --pprof: %d", r.StatusCode)
 	}
 }

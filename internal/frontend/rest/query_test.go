@@ -22,22 +22,22 @@ func TestBadQueriesAreRefused(t *testing.T) {
 	for name, c := range map[string]struct {
 		path, body string
 		status     int
-		says       string
+		wantText   string
 	}{
 		"no body":           {"/query", "", 400, "malformed query"},
 		"JSON":              {"/query", `{"key":"k"}`, 400, "GET /kv"},
-		"an unknown kind":   {"/query", "\x7f" + readOfK[1:], 400, "kind"},
-		"more at the end":   {"/query", readOfK + "x", 400, "malformed query"},
-		"a parameter":       {"/query?limit=1", readOfK, 400, "limit"},
-		"no consistency":    {"/query?consistency=some", readOfK, 400, "consistency"},
+		"an unknown kind":   {"/query", "\x7f" + queryForK[1:], 400, "kind"},
+		"more at the end":   {"/query", queryForK + "x", 400, "malformed query"},
+		"a parameter":       {"/query?limit=1", queryForK, 400, "limit"},
+		"no consistency":    {"/query?consistency=some", queryForK, 400, "consistency"},
 		"a write":           {"/query", string(put.Append(nil)), 403, "only the log changes keys"},
 		"a future revision": {"/query", string(future.Append(nil)), 400, "future"},
 	} {
 		r, b := w.learner.call(t, http.MethodPost, c.path, []byte(c.body))
-		wantProblem(t, name, r, b, c.status, c.says)
+		wantProblem(t, name, r, b, c.status, c.wantText)
 	}
-	for n := range len(readOfK) {
-		r, b := w.learner.call(t, http.MethodPost, "/query", []byte(readOfK[:n]))
+	for n := range len(queryForK) {
+		r, b := w.learner.call(t, http.MethodPost, "/query", []byte(queryForK[:n]))
 		wantProblem(t, "a part of a query", r, b, http.StatusBadRequest)
 	}
 	if status, b := w.learner.get(t, "/kv/k"); status != http.StatusNotFound {
@@ -46,9 +46,9 @@ func TestBadQueriesAreRefused(t *testing.T) {
 }
 
 func TestQueryNeedsTheRightsToItsKeys(t *testing.T) {
-	g := newGuardedCluster(t)
-	g.must(t, "PUT /kv/k", hidden)
-	learner, k := g.learner.as(g.authority.Client()), kv.Span{Key: "k"}
+	g := newAuthCluster(t)
+	g.mustRequest(t, "PUT /kv/k", secretText)
+	learner, k := g.learner.withTLS(g.authority.Client()), kv.Span{Key: "k"}
 	for name, c := range map[string]struct {
 		q              *query.Query
 		reader, writer int
@@ -68,7 +68,7 @@ func TestQueryNeedsTheRightsToItsKeys(t *testing.T) {
 		for user, want := range map[string]int{"root": 200, "reader": c.reader, "writer": c.writer} {
 			r, b := learner.call(t, http.MethodPost, "/query", c.q.Append(nil),
 				"Authorization", client.Basic(user, password))
-			if r.StatusCode != want || user == "writer" && strings.Contains(string(b), hidden) {
+			if r.StatusCode != want || user == "writer" && strings.Contains(string(b), secretText) {
 				t.Errorf("%s for %s: want %d, got %d %q", name, user, want, r.StatusCode, b)
 			}
 		}
@@ -78,10 +78,10 @@ func TestQueryNeedsTheRightsToItsKeys(t *testing.T) {
 func TestOnlyAQueryHasASortOrAFilter(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t, "--request-timeout=10s")
-	w.raise(t)
+	w.raiseVersion(t)
 	for _, r := range []kv.Range{{Sort: kv.Sort{Descending: true}}, {Filter: kv.Filter{MinMod: 2}}} {
 		r.Span = kv.Prefix("")
-		_, streamed := w.client.server.writes.Store().CheckStreamed(store.Call{Timeout: patience},
+		_, streamed := w.client.server.writes.Store().CheckStreamed(store.Call{Timeout: testTimeout},
 			kv.Encode(kv.Txn{Then: []kv.Op{{Range: &r}}}))
 		if streamed == nil || !strings.Contains(streamed.Error(), "a sort or a filter") {
 			t.Errorf("%+v: %v", r, streamed)

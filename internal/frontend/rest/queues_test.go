@@ -72,7 +72,7 @@ func TestLeaseEndDeletesItsKeys(t *testing.T) {
 		t.Errorf("a key with a lease: %s", b)
 	}
 	w.put(t, "held?keep_lease", "y")
-	for _, n := range w.both() {
+	for _, n := range w.readNodes() {
 		if r, _ := n.call(t, http.MethodGet, "/kv/held", nil); r.Header.Get(client.HeaderLease) != l.ID.String() {
 			t.Errorf("at %s the key's lease is %q", n.id, r.Header.Get(client.HeaderLease))
 		}
@@ -82,9 +82,9 @@ func TestLeaseEndDeletesItsKeys(t *testing.T) {
 			t.Errorf("leases at %s: %s", n.id, b)
 		}
 		status, b = n.get(t, "/lease/"+l.ID.String())
-		one := decode[client.Lease](t, status, b, http.StatusOK)
-		if one.ID != l.ID || one.TTL != 30000 || one.Remaining <= 0 || one.Remaining > 30000 || len(one.Keys) != 1 ||
-			one.Keys[0] != "held" {
+		got := decode[client.Lease](t, status, b, http.StatusOK)
+		if got.ID != l.ID || got.TTL != 30000 || got.Remaining <= 0 || got.Remaining > 30000 || len(got.Keys) != 1 ||
+			got.Keys[0] != "held" {
 			t.Errorf("the lease at %s: %s", n.id, b)
 		}
 	}
@@ -106,10 +106,10 @@ func TestLeaseEndDeletesItsKeys(t *testing.T) {
 	}
 }
 
-func TestALeaderProclaimsAndALockFences(t *testing.T) {
+func TestProclaimAndFenceNeedTheCurrentToken(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
-	leads := w.acquired(t, "/election/e", `{"value":"a"}`, http.StatusOK)
+	leads := w.acquire(t, "/election/e", `{"value":"a"}`, http.StatusOK)
 	r, b := w.client.call(t, http.MethodPut, fmt.Sprintf("/election/e?token=%d", leads.Token), []byte("b"))
 	if got := decode[client.Placed](t, r.StatusCode, b, http.StatusOK); !got.Held || got.Value != "b" ||
 		got.Token != leads.Token {
@@ -117,7 +117,7 @@ func TestALeaderProclaimsAndALockFences(t *testing.T) {
 	}
 	r, b = w.client.call(t, http.MethodPut, "/election/e?token=1", []byte("b"))
 	wantProblem(t, "not the leader", r, b, http.StatusConflict, "urn:paxos:not-held")
-	lock := w.acquired(t, "/lock/x:y,z", "", http.StatusOK)
+	lock := w.acquire(t, "/lock/x:y,z", "", http.StatusOK)
 	fence := fmt.Sprintf("x:y%%2Cz:%d", lock.Token)
 	w.put(t, "k", "1", "If-Fence", fence)
 	r, b = w.client.call(t, http.MethodDelete, fmt.Sprintf("/lock/x:y,z?token=%d", lock.Token), nil)
@@ -127,7 +127,7 @@ func TestALeaderProclaimsAndALockFences(t *testing.T) {
 	for _, c := range [][]string{{"PUT", "/kv/k", "2"}, {"DELETE", "/kv/k", ""}, {"POST", "/kv/k", `{"increment":"1"}`},
 		{"POST", "/txn", `{"then":[{"delete":{"key":"k"}}]}`}} {
 		r, b = w.client.call(t, c[0], c[1], []byte(c[2]), "If-Fence", fence)
-		wantProblem(t, c[0]+" by who held it", r, b, http.StatusPreconditionFailed, "urn:paxos:fenced")
+		wantProblem(t, c[0]+" by the former holder", r, b, http.StatusPreconditionFailed, "urn:paxos:fenced")
 	}
 	if _, b := w.client.get(t, "/kv/k"); string(b) != "1" {
 		t.Errorf("the value is %s", b)
@@ -138,7 +138,7 @@ func TestALeaderProclaimsAndALockFences(t *testing.T) {
 func TestDisconnectedWaiterLeavesTheQueue(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
-	w.acquired(t, "/lock/l", `{"ttl":"1h"}`, http.StatusOK)
+	w.acquire(t, "/lock/l", `{"ttl":"1h"}`, http.StatusOK)
 	length := func() (n int) {
 		testutil.Must(t, w.learner.loop.Inspect(t.Context(),
 			func() { n = len(w.learner.server.parts.Reader.Machine.Queue(kv.Locks, "l")) }))
@@ -149,19 +149,19 @@ func TestDisconnectedWaiterLeavesTheQueue(t *testing.T) {
 		r, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+w.client.address+path, nil)
 		testutil.Must(t, err)
 		go func() {
-			if response, err := web.Do(r); err == nil {
+			if response, err := httpClient.Do(r); err == nil {
 				_ = response.Body.Close()
 			}
 		}()
 		return cancel
 	}
-	away := wait("/lock/l?timeout=30s")
-	testutil.Until(t, "it waits", func() bool { return length() == 2 })
-	away()
-	testutil.Until(t, "it left", func() bool { return length() == 1 })
-	away = wait("/lock/l?timeout=30s&queue")
+	disconnect := wait("/lock/l?timeout=30s")
+	testutil.Until(t, "the request waits", func() bool { return length() == 2 })
+	disconnect()
+	testutil.Until(t, "the waiter has left", func() bool { return length() == 1 })
+	disconnect = wait("/lock/l?timeout=30s&queue")
 	testutil.Until(t, "another waits", func() bool { return length() == 2 })
-	away()
+	disconnect()
 	w.put(t, "k", "x")
 	if n := length(); n != 2 {
 		t.Errorf("a waiter that is still connected was removed: length %d", n)
@@ -173,28 +173,29 @@ func TestDisconnectedWaiterLeavesTheQueue(t *testing.T) {
 func TestRetryWithTheSameKeyKeepsItsPlace(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
-	first := w.acquired(t, "/lock/l", `{"ttl":"1h"}`, http.StatusOK)
+	first := w.acquire(t, "/lock/l", `{"ttl":"1h"}`, http.StatusOK)
 	queue := func() (places []kv.Place) {
 		testutil.Must(t, w.learner.loop.Inspect(t.Context(),
 			func() { places = w.learner.server.parts.Reader.Machine.Queue(kv.Locks, "l") }))
 		return places
 	}
-	ctx, away := context.WithCancel(t.Context())
+	ctx, disconnect := context.WithCancel(t.Context())
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+w.client.address+"/lock/l?timeout=30s", nil)
 	testutil.Must(t, err)
 	r.Header.Set("Idempotency-Key", "mine")
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		if response, err := web.Do(r); err == nil {
+		if response, err := httpClient.Do(r); err == nil {
 			_ = response.Body.Close()
 		}
 	}()
-	testutil.Until(t, "it waits", func() bool { return len(queue()) == 2 })
+	testutil.Until(t, "the request waits", func() bool { return len(queue()) == 2 })
 	token := queue()[1].Token
-	away()
+	disconnect()
 	<-ended
-	testutil.Until(t, "nobody is served", func() bool { return w.learner.server.parts.Reader.Watches.Count() == 0 })
+	testutil.Until(t, "the wait has ended at the learner",
+		func() bool { return w.learner.server.parts.Reader.Watches.Count() == 0 })
 	for range 3 { // an abandoned place would be released by then
 		w.put(t, "k", "x")
 	}
@@ -210,15 +211,15 @@ func TestRetryWithTheSameKeyKeepsItsPlace(t *testing.T) {
 func TestWaiterLosesItsPlaceWhenItsLeaseEnds(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
-	w.acquired(t, "/lock/l", `{"ttl":"1h"}`, http.StatusOK)
+	w.acquire(t, "/lock/l", `{"ttl":"1h"}`, http.StatusOK)
 	status, b := w.client.post(t, "/lease", `{"ttl":"1h"}`)
 	l := decode[client.Leased](t, status, b, http.StatusOK)
-	said := make(chan []byte, 1)
+	answers := make(chan []byte, 1)
 	go func() {
 		_, b := w.client.post(t, "/lock/l?timeout=50s", fmt.Sprintf(`{"lease":%q}`, l.ID))
-		said <- b
+		answers <- b
 	}()
-	testutil.Until(t, "it waits", func() bool {
+	testutil.Until(t, "the request waits", func() bool {
 		var n int
 		testutil.Must(t, w.learner.loop.Inspect(t.Context(),
 			func() { n = len(w.learner.server.parts.Reader.Machine.Queue(kv.Locks, "l")) }))
@@ -229,7 +230,7 @@ func TestWaiterLosesItsPlaceWhenItsLeaseEnds(t *testing.T) {
 	if r.StatusCode != http.StatusOK {
 		t.Fatalf("%d %s", r.StatusCode, b)
 	}
-	if b := <-said; !strings.Contains(string(b), "urn:paxos:not-held") ||
+	if b := <-answers; !strings.Contains(string(b), "urn:paxos:not-held") ||
 		!strings.Contains(string(b), "its lease has ended") || time.Since(began) > 40*time.Second {
 		t.Errorf("after %v: %s", time.Since(began), b)
 	}

@@ -30,26 +30,26 @@ type rawResponse struct {
 	text   string      // the body as received
 }
 
-var passing = []*regexp.Regexp{regexp.MustCompile(`"(?:[0-9a-f]{16}|-?[0-9]+)"`),
+var volatilePatterns = []*regexp.Regexp{regexp.MustCompile(`"(?:[0-9a-f]{16}|-?[0-9]+)"`),
 	regexp.MustCompile(`(/outcome/[0-9a-f]{16}/)[0-9]+`),
 	regexp.MustCompile(`"age_ms":[0-9]+`), regexp.MustCompile(`"position":[0-9]+`),
 	regexp.MustCompile(`(turned for )[^(]*`)}
 
-// ageless replaces the parts of a text that differ from one request to the next.
-func ageless(text string) string {
-	for _, p := range passing {
+// maskVolatile replaces the parts of a text that differ from one request to the next.
+func maskVolatile(text string) string {
+	for _, p := range volatilePatterns {
 		text = p.ReplaceAllString(text, "${1}<…>")
 	}
 	return text
 }
 
-// ask sends bytes, and reads the answer.
-func ask(t testing.TB, address, text string) rawResponse {
+// sendRaw sends bytes, and reads the answer.
+func sendRaw(t testing.TB, address, text string) rawResponse {
 	t.Helper()
 	conn, err := net.Dial("tcp", address)
 	testutil.Must(t, err)
 	defer func() { _ = conn.Close() }()
-	testutil.Must(t, conn.SetDeadline(time.Now().Add(patience)))
+	testutil.Must(t, conn.SetDeadline(time.Now().Add(testTimeout)))
 	_, err = io.WriteString(conn, text)
 	testutil.Must(t, err)
 	in := bufio.NewReader(conn)
@@ -63,7 +63,7 @@ func ask(t testing.TB, address, text string) rawResponse {
 		testutil.Must(t, err)
 	}
 	if n := r.ContentLength; n >= 0 && n != int64(len(b)) && r.StatusCode != http.StatusNotModified {
-		t.Errorf("%q: %d bytes are said, %d come", text, n, len(b))
+		t.Errorf("%q: Content-Length is %d, but the body has %d bytes", text, n, len(b))
 	}
 	header := r.Header.Clone()
 	if r.Header.Get("Date") != "" {
@@ -76,10 +76,11 @@ func ask(t testing.TB, address, text string) rawResponse {
 		if strings.HasPrefix(name, "Paxos-") && name != client.HeaderConsistency && name != client.HeaderLearner {
 			value = "…"
 		}
-		head = append(head, name+": "+ageless(value))
+		head = append(head, name+": "+maskVolatile(value))
 	}
-	return rawResponse{status: r.StatusCode, head: strings.Join(head, "\n"), body: ageless(string(b)), header: header,
-		text: string(b)}
+	return rawResponse{status: r.StatusCode, head: strings.Join(head, "\n"), body: maskVolatile(string(b)),
+		header: header,
+		text:   string(b)}
 }
 
 func requestText(line, body string, headers ...string) string {
@@ -95,11 +96,11 @@ func requestText(line, body string, headers ...string) string {
 
 func TestRequestsAreCountedByRoute(t *testing.T) {
 	t.Parallel()
-	n := start(t, newBook(), "learner1")
-	ask(t, n.address, requestText("GET /kv/a?consistency=stale", ""))
-	ask(t, n.address, requestText("GET /kv/b?consistency=stale", "", "If-None-Match: *"))
-	ask(t, n.address, requestText("GET /nowhere", ""))
-	ask(t, n.address, requestText("POST /learn", "", "Origin: http://site.example"))
+	n := startNode(t, newAddressBook(), "learner1")
+	sendRaw(t, n.address, requestText("GET /kv/a?consistency=stale", ""))
+	sendRaw(t, n.address, requestText("GET /kv/b?consistency=stale", "", "If-None-Match: *"))
+	sendRaw(t, n.address, requestText("GET /nowhere", ""))
+	sendRaw(t, n.address, requestText("POST /learn", "", "Origin: http://site.example"))
 	for _, want := range []string{
 		`requests{class="4xx",method="GET",node="learner1",role="learner",route="/kv/*key"} 2`,
 		`seconds_count{method="GET",node="learner1",role="learner",route="/kv/*key"} 2`,

@@ -17,11 +17,11 @@ import (
 
 func TestLargeValuesComeInPages(t *testing.T) {
 	const values, size = 70, 1_000_000
-	book := newBook()
-	learner, reader := start(t, book, "learner1"), start(t, book, "client1")
+	book := newAddressBook()
+	learner, reader := startNode(t, book, "learner1"), startNode(t, book, "client1")
 	testutil.Must(t, learner.loop.Inspect(t.Context(), func() {
 		for slot := range paxos.Slot(values) {
-			apply(t, learner, slot+1, strings.Repeat("x", size))
+			applyValue(t, learner, slot+1, strings.Repeat("x", size))
 		}
 	}))
 	path, got, pages := "/read?consistency=stale&timeout=20s", 0, 0
@@ -46,7 +46,7 @@ func TestLargeValuesComeInPages(t *testing.T) {
 	if 6*valuesBytes+storeio.ValuesMost*100 > 64<<20 { // 6 bytes per escaped byte, plus 100 per value
 		t.Error("a page may be larger than what is passed on")
 	}
-	if most := valuesBytes / size; pages != (values+most-1)/most {
-		t.Errorf("%d pages of at most %d values", pages, most)
+	if limit := valuesBytes / size; pages != (values+limit-1)/limit {
+		t.Errorf("%d pages of at most %d values", pages, limit)
 	}
 }

@@ -16,8 +16,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// says returns a learner that answers a query with a status, and with the value 200 if that is a success.
-func says(status int) behave {
+// replyWith returns a fake learner that answers a query with a status. For a success, the key's value is "200".
+func replyWith(status int) fakeHandler {
 	return func(w http.ResponseWriter, _ *http.Request, _ time.Duration) {
 		if w.WriteHeader(status); status != http.StatusOK {
 			_, _ = fmt.Fprintf(w, `{"type":"urn:paxos:test","status":%d}`, status)
@@ -28,54 +28,56 @@ func says(status int) behave {
 	}
 }
 
-// late returns a learner that answers only at the end of the request's timeout.
-func late(status int) behave {
-	return func(w http.ResponseWriter, r *http.Request, told time.Duration) {
-		timer := time.NewTimer(told)
+// replyLate is like replyWith, but answers only at the end of the request's timeout.
+func replyLate(status int) fakeHandler {
+	return func(w http.ResponseWriter, r *http.Request, timeout time.Duration) {
+		timer := time.NewTimer(timeout)
 		defer timer.Stop()
 		select {
 		case <-timer.C:
-			says(status)(w, r, told)
+			replyWith(status)(w, r, timeout)
 		case <-r.Context().Done():
 		}
 	}
 }
 
-func hangsUp(http.ResponseWriter, *http.Request, time.Duration) { panic(http.ErrAbortHandler) }
+func disconnect(http.ResponseWriter, *http.Request, time.Duration) { panic(http.ErrAbortHandler) }
 
 func TestReadWaitsForItsTimeout(t *testing.T) {
 	t.Parallel()
-	const patience = 2 * time.Second // a busy machine may use up a part of this
+	const timeout = 2 * time.Second // a busy machine may use up a part of this
 	for name, c := range map[string]struct {
-		turns  []behave
-		status int
-		asked  int
-		waits  bool // the read takes the whole timeout
+		handlers []fakeHandler
+		status   int
+		asked    int
+		waits    bool // the read takes the whole timeout
 	}{
-		"the first is behind, the second not":        {[]behave{late(504), says(200)}, 200, 2, false},
-		"the first is stuck, the second not":         {[]behave{says(503), says(200)}, 200, 2, false},
-		"the first hangs, the second does not":       {[]behave{hangs, says(200)}, 200, 2, false},
-		"the first hangs up, the second waits":       {[]behave{hangsUp, late(200)}, 200, 2, true},
-		"both are behind":                            {[]behave{late(504), late(504)}, 504, 2, true},
-		"the first is behind, the second is gone":    {[]behave{late(504), hangsUp, late(200)}, 200, 3, true},
-		"it stays behind, and the second is gone":    {[]behave{late(504), hangsUp, late(504)}, 504, 3, true},
-		"the question is wrong, whoever is asked":    {[]behave{says(400)}, 400, 1, false},
-		"the first is stuck, the second is stopping": {[]behave{says(500), says(503)}, 503, 2, false},
-		"nobody is there":                            {[]behave{hangsUp}, 503, 2, false},
+		"the first is behind, the second not":  {[]fakeHandler{replyLate(504), replyWith(200)}, 200, 2, false},
+		"the first is stuck, the second not":   {[]fakeHandler{replyWith(503), replyWith(200)}, 200, 2, false},
+		"the first hangs, the second does not": {[]fakeHandler{hang, replyWith(200)}, 200, 2, false},
+		"the first hangs up, the second waits": {[]fakeHandler{disconnect, replyLate(200)}, 200, 2, true},
+		"both are behind":                      {[]fakeHandler{replyLate(504), replyLate(504)}, 504, 2, true},
+		"the first is behind, the second is gone": {[]fakeHandler{replyLate(504), disconnect, replyLate(200)}, 200,
+			3, true},
+		"it stays behind, and the second is gone": {[]fakeHandler{replyLate(504), disconnect, replyLate(504)}, 504,
+			3, true},
+		"the question is wrong, whoever is asked":    {[]fakeHandler{replyWith(400)}, 400, 1, false},
+		"the first is stuck, the second is stopping": {[]fakeHandler{replyWith(500), replyWith(503)}, 503, 2, false},
+		"nobody is there":                            {[]fakeHandler{disconnect}, 503, 2, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			f := newFakes(t, c.turns...)
+			f := newFakeLearners(t, c.handlers...)
 			began := time.Now()
-			status, b := f.client.get(t, "/read?slot=7&timeout="+patience.String())
+			status, b := f.client.get(t, "/read?slot=7&timeout="+timeout.String())
 			took := time.Since(began)
 			f.mu.Lock()
 			defer f.mu.Unlock()
-			if status != c.status || len(f.told) != c.asked || f.told[0] > patience/2 ||
-				f.asked[0] == f.asked[min(1, c.asked-1)] && c.asked > 1 {
-				t.Errorf("%d %s; asked were %v, with %v", status, b, f.asked, f.told)
+			if status != c.status || len(f.timeouts) != c.asked || f.timeouts[0] > timeout/2 ||
+				f.learners[0] == f.learners[min(1, c.asked-1)] && c.asked > 1 {
+				t.Errorf("%d %s; the learners %v were asked, with the timeouts %v", status, b, f.learners, f.timeouts)
 			}
-			if c.waits && took < patience*9/10 {
+			if c.waits && took < timeout*9/10 {
 				t.Errorf("it gave up after %v", took)
 			}
 		})
@@ -84,15 +86,15 @@ func TestReadWaitsForItsTimeout(t *testing.T) {
 
 func TestWaitsForASlotDoNotBlockOtherReads(t *testing.T) {
 	t.Parallel()
-	const waits = 40 // more than a client service sends other queries at once
+	const waits = 40 // more than the ordinary queries that a client service sends at once
 	var arrived atomic.Int32
 	applied := make(chan struct{})
-	f := newFakes(t, func(w http.ResponseWriter, r *http.Request, told time.Duration) {
+	f := newFakeLearners(t, func(w http.ResponseWriter, r *http.Request, timeout time.Duration) {
 		if r.URL.Query().Has("session_token") {
 			arrived.Add(1)
 			<-applied
 		}
-		says(200)(w, r, told)
+		replyWith(200)(w, r, timeout)
 	})
 	var readers sync.WaitGroup
 	defer readers.Wait()
@@ -120,7 +122,7 @@ const valuesBytes = 8 << 20
 
 func TestTruncatedAnswerIsFetchedFromAnotherLearner(t *testing.T) {
 	t.Parallel()
-	breaks := func(size int) behave {
+	truncated := func(size int) fakeHandler {
 		return func(w http.ResponseWriter, _ *http.Request, _ time.Duration) {
 			w.Header().Set("Content-Length", fmt.Sprint(size))
 			_, _ = w.Write(make([]byte, size-1))
@@ -128,22 +130,22 @@ func TestTruncatedAnswerIsFetchedFromAnotherLearner(t *testing.T) {
 		}
 	}
 	for _, size := range []int{100, 1 << 20, 4 << 20} {
-		f := newFakes(t, breaks(size), says(200))
+		f := newFakeLearners(t, truncated(size), replyWith(200))
 		if status, b := f.client.get(t, "/kv/k?timeout=20s"); status != http.StatusOK || string(b) != "200" {
 			t.Errorf("after an answer of %d bytes: %d, %d bytes", size, status, len(b))
 		}
 	}
 }
 
-// apply puts a value into a learner's state, as if the learner had learned it. Call it only in the loop.
-func apply(t testing.TB, learner *testNode, slot paxos.Slot, value string) {
+// applyValue puts a value into a learner's state, as if the learner had learned it. Call it only in the loop.
+func applyValue(t testing.TB, learner *testNode, slot paxos.Slot, value string) {
 	t.Helper()
-	applyTo(t, learner.server.parts.Reader.Machine, slot, value)
+	applyValueTo(t, learner.server.parts.Reader.Machine, slot, value)
 }
 
-func applyTo(t testing.TB, m *kv.Machine, slot paxos.Slot, value string) {
+func applyValueTo(t testing.TB, m *kv.Machine, slot paxos.Slot, value string) {
 	t.Helper()
-	c := command(value)
+	c := appendCommand(value)
 	opened := paxos.Command{Session: c.Session, Sequence: 2, Body: kv.Encode(kv.Open{})}
 	if _, err := m.Apply(paxos.Entry{Slot: slot, Value: paxos.Value{Commands: []paxos.Command{opened,
 		c}}}); err != nil {

@@ -19,21 +19,21 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// openReads returns when the client service asks the learner over a stream of reads.
-func (w *testCluster) openReads(t testing.TB) {
+// awaitReadStream waits until the client service sends its reads to the learner over a stream.
+func (w *testCluster) awaitReadStream(t testing.TB) {
 	t.Helper()
 	testutil.Until(t, "a read goes over a stream", func() bool {
-		before := w.learner.streamed(t)
-		ask(t, w.client.address, requestText("GET /kv/a?consistency=stale", ""))
-		return w.learner.streamed(t) > before
+		before := w.learner.streamedQueries(t)
+		sendRaw(t, w.client.address, requestText("GET /kv/a?consistency=stale", ""))
+		return w.learner.streamedQueries(t) > before
 	})
 }
 
-// streamed returns the number of queries that arrived over streams.
-func (n *testNode) streamed(t testing.TB) int { return n.streamedAs(t, ".") }
+// streamedQueries returns the number of queries that arrived over streams.
+func (n *testNode) streamedQueries(t testing.TB) int { return n.streamedQueriesOfClass(t, ".") }
 
-// streamedAs is like streamed, but counts only statuses whose first digit matches a pattern.
-func (n *testNode) streamedAs(t testing.TB, digit string) (questions int) {
+// streamedQueriesOfClass is like streamed, but counts only statuses whose first digit matches a pattern.
+func (n *testNode) streamedQueriesOfClass(t testing.TB, digit string) (questions int) {
 	t.Helper()
 	_, page := n.get(t, "/metrics")
 	lines := regexp.MustCompile(`(?m)^requests\{class="` + digit + `xx",method="STREAM".*\} ([0-9]+)$`)
@@ -45,8 +45,8 @@ func (n *testNode) streamedAs(t testing.TB, digit string) (questions int) {
 	return questions
 }
 
-// hold blocks the loop until release is called.
-func (n *testNode) hold(t *testing.T) (release func()) {
+// blockLoop blocks the loop until release is called.
+func (n *testNode) blockLoop(t *testing.T) (release func()) {
 	t.Helper()
 	held, free := make(chan struct{}), make(chan struct{})
 	go func() { _ = n.loop.Inspect(context.Background(), func() { close(held); <-free }) }()
@@ -64,14 +64,14 @@ func TestConcurrentReadsShareOneQuestionToTheAcceptors(t *testing.T) {
 	for i := range 3 {
 		w.put(t, fmt.Sprint("k", i), fmt.Sprint("value ", i))
 	}
-	w.openReads(t)
-	release := w.learner.hold(t)
+	w.awaitReadStream(t)
+	release := w.learner.blockLoop(t)
 	questions := &w.learner.loop.Counts().SentOf[paxos.KindHighest]
 	before := questions.Load()
 	var running sync.WaitGroup
 	for i := range reads {
 		running.Go(func() {
-			got := ask(t, w.client.address, requestText(fmt.Sprintf("GET /kv/k%d", i%3), ""))
+			got := sendRaw(t, w.client.address, requestText(fmt.Sprintf("GET /kv/k%d", i%3), ""))
 			if got.status != http.StatusOK || got.body != fmt.Sprint("value ", i%3) {
 				t.Errorf("k%d: %d %s", i%3, got.status, got.body)
 			}
@@ -89,40 +89,40 @@ func TestReadIsRetriedWhenItsStreamBreaks(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	w.put(t, "a", "1")
-	between := &cutter{to: w.learner.address}
-	between.listen(t)
-	w.book.set("learner1", between.address)
+	proxy := &breakableProxy{to: w.learner.address}
+	proxy.listen(t)
+	w.book.set("learner1", proxy.address)
 	for range 3 {
-		w.openReads(t)
-		release := w.learner.hold(t)
+		w.awaitReadStream(t)
+		release := w.learner.blockLoop(t)
 		answered := make(chan rawResponse, 1)
-		go func() { answered <- ask(t, w.client.address, requestText("GET /kv/a", "")) }()
+		go func() { answered <- sendRaw(t, w.client.address, requestText("GET /kv/a", "")) }()
 		testutil.Until(t, "the read is in flight", func() bool { return w.learner.inFlight() >= 1 })
-		between.cut()
+		proxy.closeConns()
 		release()
 		if got := <-answered; got.status != http.StatusOK || got.body != "1" {
 			t.Fatalf("%d %s", got.status, got.body)
 		}
 		testutil.Until(t, "the learner has left the stream", func() bool {
-			between.cut() // a read that lasts a second starts a probe, which opens a new stream
-			return w.learner.programs() == 0
+			proxy.closeConns() // a read that lasts a second starts a probe, which opens a new stream
+			return w.learner.openStreams() == 0
 		})
 	}
 }
 
-// cutter forwards connections until it cuts all of them.
-type cutter struct {
+// breakableProxy forwards TCP connections, and can close all of them at once.
+type breakableProxy struct {
 	to, address string
 	mu          sync.Mutex
 	conns       []net.Conn
 }
 
-func (c *cutter) listen(t *testing.T) {
+func (c *breakableProxy) listen(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	testutil.Must(t, err)
 	c.address = l.Addr().String()
 	var running sync.WaitGroup
-	t.Cleanup(func() { _ = l.Close(); c.cut(); running.Wait() })
+	t.Cleanup(func() { _ = l.Close(); c.closeConns(); running.Wait() })
 	pass := func(from, to net.Conn) {
 		b := make([]byte, 32<<10)
 		for {
@@ -153,7 +153,7 @@ func (c *cutter) listen(t *testing.T) {
 	})
 }
 
-func (c *cutter) cut() {
+func (c *breakableProxy) closeConns() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, conn := range c.conns {
@@ -167,8 +167,8 @@ func TestTimeoutErrorNamesTheLearner(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	w.put(t, "a", "1")
-	w.openReads(t)
-	release := w.learner.hold(t)
+	w.awaitReadStream(t)
+	release := w.learner.blockLoop(t)
 	const rounding = 10 * time.Millisecond
 	begun := time.Now()
 	r, b := w.client.call(t, http.MethodGet, "/kv/a?timeout=100ms", nil)
@@ -185,7 +185,7 @@ func TestTimeoutErrorNamesTheLearner(t *testing.T) {
 	}
 	release()
 	for range 20 {
-		got := ask(t, w.client.address, requestText("GET /kv/a", ""))
+		got := sendRaw(t, w.client.address, requestText("GET /kv/a", ""))
 		if got.status != http.StatusOK || got.body != "1" {
 			t.Fatalf("%d %s", got.status, got.body)
 		}

@@ -29,14 +29,15 @@ func (w *testCluster) export(t *testing.T, path string) (lines []string) {
 }
 
 // postLines posts a body whose length is known, and returns the answers' kinds.
-func (w *testCluster) postLines(t *testing.T, path, body string, headers ...string) (list []oneAnswer, kinds string) {
+func (w *testCluster) postLines(t *testing.T, path, body string, headers ...string) (list []commandAnswer,
+	kinds string) {
 	t.Helper()
 	r, b := w.client.call(t, http.MethodPost, path, []byte(body), headers...)
 	if r.StatusCode != http.StatusOK {
 		t.Fatalf("%s of %.200q: %d %s", path, body, r.StatusCode, b)
 	}
 	for lines := bufio.NewScanner(bytes.NewReader(b)); lines.Scan(); {
-		var a oneAnswer
+		var a commandAnswer
 		testutil.Must(t, paxos.StrictJSON(lines.Bytes(), &a))
 		list, kinds = append(list, a), kinds+a.kind()+" "
 	}
@@ -45,23 +46,23 @@ func (w *testCluster) postLines(t *testing.T, path, body string, headers ...stri
 
 var ndjson = []string{"Content-Type", "application/x-ndjson"}
 
-// exported fills a store with text, bytes, an empty value and a value that looks like lines. It returns the exported
-// lines and the state.
-func exported(t *testing.T, w *testCluster) (lines []string, want string) {
+// fillAndExport fills a store with text, bytes, an empty value and a value that looks like lines. It returns the
+// exported lines and the state.
+func fillAndExport(t *testing.T, w *testCluster) (lines []string, want string) {
 	t.Helper()
 	for key, value := range map[string]string{"a": "1", "b/é \"q\"": "x },\r\n{ [y", "c": "\xff\x00", "d": ""} {
 		r, b := w.client.call(t, http.MethodPut, "/kv/"+escapedKey(key), []byte(value))
 		decode[client.Written](t, r.StatusCode, b, http.StatusOK)
 	}
-	return w.export(t, "/kv?prefix"), w.state(t)
+	return w.export(t, "/kv?prefix"), w.dumpKeys(t)
 }
 
 func escapedKey(key string) string {
 	return strings.NewReplacer(" ", "%20", `"`, "%22", "é", "%C3%A9").Replace(key)
 }
 
-// state returns the store's keys and values, without revisions.
-func (w *testCluster) state(t *testing.T) string {
+// dumpKeys returns the store's keys and values, without revisions.
+func (w *testCluster) dumpKeys(t *testing.T) string {
 	t.Helper()
 	status, b := w.client.get(t, "/kv?prefix")
 	out := map[string]string{}
@@ -77,7 +78,7 @@ func (w *testCluster) state(t *testing.T) string {
 func TestAnExportCanBePostedBack(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
-	lines, want := exported(t, w)
+	lines, want := fillAndExport(t, w)
 	pretty := ""
 	for _, line := range lines {
 		var b bytes.Buffer
@@ -102,7 +103,7 @@ func TestAnExportCanBePostedBack(t *testing.T) {
 			if _, kinds := w.postLines(t, path, body, ndjson...); kinds != strings.Repeat("written ", len(lines)) {
 				t.Errorf("%s, %s: %s", path, what, kinds)
 			}
-			if got := w.state(t); got != want {
+			if got := w.dumpKeys(t); got != want {
 				t.Errorf("%s, %s: the store is %s, not %s", path, what, got, want)
 			}
 		}
@@ -120,7 +121,7 @@ func TestLinesOfKeysAndValuesAreImported(t *testing.T) {
 			t.Errorf("%v: %s", headers, kinds)
 		}
 	}
-	if got := w.state(t); got != `{"a":"1","b":"\ufffd"}` {
+	if got := w.dumpKeys(t); got != `{"a":"1","b":"\ufffd"}` {
 		t.Errorf("the store is %s", got)
 	}
 	list, kinds := w.postLines(t, "/kv",
@@ -129,7 +130,7 @@ func TestLinesOfKeysAndValuesAreImported(t *testing.T) {
 		t.Errorf("%s: %+v", kinds, list)
 	}
 	if list, _ := w.postLines(t, "/send", `{"key":"d","value":"2"}`+"\n", ndjson...); list[0].Hint != "" {
-		t.Errorf("/send explains what it is for: %+v", list)
+		t.Errorf("/send returned a hint: %+v", list)
 	}
 	if _, b := w.client.get(t, "/kv/a"); string(b) != "1" {
 		t.Errorf("a value of the log changed a key: %s", b)
@@ -159,19 +160,19 @@ func TestImportNamesTheRefusedLines(t *testing.T) {
 			if !strings.HasSuffix(kinds, " written ") || list[0].Problem == nil {
 				t.Fatalf("%s %s: %s", path, line, kinds)
 			}
-			if said, _ := storehttp.CompactJSON(list[0].Problem); !strings.Contains(string(said), want) {
-				t.Errorf("%s %s: %s does not say %s", path, line, said, want)
+			if detail, _ := storehttp.CompactJSON(list[0].Problem); !strings.Contains(string(detail), want) {
+				t.Errorf("%s %s: %s does not say %s", path, line, detail, want)
 			}
 		}
 	}
 	for body, want := range map[string]string{`{"value":"1"}`: "a key is needed",
 		`{"put":{"key":"a","value":"1"}}`: "put", `{"keys":[]}`: "jq -c '.keys[]'"} {
 		list, _ := w.postLines(t, "/kv?import", body)
-		if said, _ := storehttp.CompactJSON(list[0].Problem); !strings.Contains(string(said), want) {
-			t.Errorf("%s: %s does not say %s", body, said, want)
+		if detail, _ := storehttp.CompactJSON(list[0].Problem); !strings.Contains(string(detail), want) {
+			t.Errorf("%s: %s does not say %s", body, detail, want)
 		}
 	}
-	if got := w.state(t); got != `{"z":"1"}` {
+	if got := w.dumpKeys(t); got != `{"z":"1"}` {
 		t.Errorf("the store is %s", got)
 	}
 }
@@ -180,33 +181,34 @@ func TestImportNamesTheRefusedLines(t *testing.T) {
 func TestMalformedBodyEndsAtItsFirstError(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
-	one := `{"put":{"key":"a","value":"1"}}`
+	putCommand := `{"put":{"key":"a","value":"1"}}`
 	for body, want := range map[string][2]string{
-		"\xff\xfe{\x00":            {"bad-request ", "UTF-16"},
-		"[" + one + "," + one:      {"written written bad-request ", "the list of commands is not closed"},
-		"[" + one + `,{"put":`:     {"written bad-request ", "the last command is incomplete"},
-		"[" + one + `,"x"]`:        {"written bad-request ", `unexpected '\"': each command must`},
-		"[" + one + "]]":           {"written bad-request ", `unexpected ']': each command must`},
-		"{\n\"put\":":              {"bad-request ", "the last command is incomplete"},
-		one + one + "x\n" + one:    {"bad-request written ", "something follows"},
-		one + `{"putt":1}` + "\n":  {"bad-request ", "something follows"},
-		`{"put":` + "\n" + one:     {"bad-request written ", "ends too early"},
-		"[" + one + `,{"putt":1}]`: {"written bad-request ", "putt"},
+		"\xff\xfe{\x00": {"bad-request ", "UTF-16"},
+		"[" + putCommand + "," + putCommand: {"written written bad-request ",
+			"the list of commands is not closed"},
+		"[" + putCommand + `,{"put":`:                {"written bad-request ", "the last command is incomplete"},
+		"[" + putCommand + `,"x"]`:                   {"written bad-request ", `unexpected '\"': each command must`},
+		"[" + putCommand + "]]":                      {"written bad-request ", `unexpected ']': each command must`},
+		"{\n\"put\":":                                {"bad-request ", "the last command is incomplete"},
+		putCommand + putCommand + "x\n" + putCommand: {"bad-request written ", "something follows"},
+		putCommand + `{"putt":1}` + "\n":             {"bad-request ", "something follows"},
+		`{"put":` + "\n" + putCommand:                {"bad-request written ", "ends too early"},
+		"[" + putCommand + `,{"putt":1}]`:            {"written bad-request ", "putt"},
 	} {
 		list, kinds := w.postLines(t, "/kv", body, ndjson...)
-		said := ""
+		detail := ""
 		for _, a := range list {
 			if a.Problem != nil {
 				b, err := storehttp.CompactJSON(a.Problem)
 				testutil.Must(t, err)
-				said += string(b)
+				detail += string(b)
 			}
 		}
-		if kinds != want[0] || !strings.Contains(said, want[1]) {
-			t.Errorf("%q: %s%s", body, kinds, said)
+		if kinds != want[0] || !strings.Contains(detail, want[1]) {
+			t.Errorf("%q: %s%s", body, kinds, detail)
 		}
 	}
-	r, b := w.client.call(t, http.MethodPost, "/kv", []byte(one+"\n"+one), "Content-Type",
+	r, b := w.client.call(t, http.MethodPost, "/kv", []byte(putCommand+"\n"+putCommand), "Content-Type",
 		"application/x-www-form-urlencoded")
 	wantProblem(t, "lines without their type", r, b, http.StatusBadRequest, "Content-Type: application/x-ndjson",
 		"--data-binary")

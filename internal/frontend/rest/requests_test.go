@@ -31,10 +31,11 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// tooLarge64 is 2^64, one more than the largest uint64.
 const tooLarge64 = "18446744073709551616"
 
-// every has one message of each kind that is sent between nodes.
-var every = []paxos.Message{paxos.Survey{}, paxos.Surveyed{}, paxos.Prepare{}, paxos.Promise{}, paxos.Accept{},
+// allMessages has one message of each kind that is sent between nodes.
+var allMessages = []paxos.Message{paxos.Survey{}, paxos.Surveyed{}, paxos.Prepare{}, paxos.Promise{}, paxos.Accept{},
 	paxos.Accepted{}, paxos.Nack{},
 	paxos.Heartbeat{}, paxos.Heard{}, paxos.Highest{}, paxos.HighestIs{}, paxos.Learn{}, paxos.CatchUp{},
 	paxos.Chosen{},
@@ -46,7 +47,7 @@ var every = []paxos.Message{paxos.Survey{}, paxos.Surveyed{}, paxos.Prepare{}, p
 		Disks: []paxos.StoreOf{{Acceptor: "acceptor1", Store: 1}}, Learners: []paxos.NodeID{"learner1"}}}}}
 
 func messageOf(kind paxos.Kind) paxos.Message {
-	for _, m := range every {
+	for _, m := range allMessages {
 		if m.Kind() == kind {
 			return m
 		}
@@ -75,7 +76,7 @@ func wrongFields(m paxos.Message) map[string][]string {
 }
 
 // wantUnavailable checks that the watch ends with the event "unavailable" before the next periodic progress event.
-func (w *seen) wantUnavailable() {
+func (w *watchStream) wantUnavailable() {
 	w.t.Helper()
 	var events string
 	for range 3 {
@@ -105,6 +106,7 @@ func newTwoLearners(t *testing.T, flags ...string) (w *testCluster, first *testN
 	return w, w.learner
 }
 
+// decode checks the status of an answer, and parses its JSON body.
 func decode[T any](t testing.TB, status int, b []byte, want int) (v T) {
 	t.Helper()
 	if status != want {
@@ -114,38 +116,40 @@ func decode[T any](t testing.TB, status int, b []byte, want int) (v T) {
 	return v
 }
 
-func put(key string) []byte {
+func putBody(key string) []byte {
 	return kv.Encode(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: key, Value: "v"}}}})
 }
 
-// readOfK is the body of a query for the key k.
-var readOfK = string(query.Range(&kv.Range{Span: kv.Span{Key: "k"}}).Append(nil))
+// queryForK is the body of a query for the key k.
+var queryForK = string(query.Range(&kv.Range{Span: kv.Span{Key: "k"}}).Append(nil))
 
-// acquired posts a request for a lock or an election, checks the status, and returns the place.
-func (w *testCluster) acquired(t testing.TB, path, body string, status int) client.Placed {
+// acquire posts a request for a lock or an election, checks the status, and returns the place.
+func (w *testCluster) acquire(t testing.TB, path, body string, status int) client.Placed {
 	t.Helper()
 	got, b := w.client.post(t, path, body)
 	return decode[client.Placed](t, got, b, status)
 }
 
-// fakes are two fake learners of a client service. Their behaviour depends on the order in which they are asked.
-type fakes struct {
-	client *testNode
-	mu     sync.Mutex
-	told   []time.Duration // the timeout in each question
-	asked  []string        // the learner of each question
+// fakeLearners is a client service with two fake learners, whose behaviour depends on the order in which they are
+// asked.
+type fakeLearners struct {
+	client   *testNode
+	mu       sync.Mutex
+	timeouts []time.Duration // the timeout of each request
+	learners []string        // the learner of each request
 }
 
-// behave is the handler of a fake learner; told is the request's timeout.
-type behave func(w http.ResponseWriter, r *http.Request, told time.Duration)
+// fakeHandler handles a request at a fake learner; timeout is the request's.
+type fakeHandler func(w http.ResponseWriter, r *http.Request, timeout time.Duration)
 
-func hangs(_ http.ResponseWriter, r *http.Request, _ time.Duration) { <-r.Context().Done() }
+func hang(_ http.ResponseWriter, r *http.Request, _ time.Duration) { <-r.Context().Done() }
 
-// newFakes returns fake learners. The n-th learner that gets a request behaves as turns[n].
-func newFakes(t testing.TB, turns ...behave) *fakes {
+// newFakeLearners starts a client service and its fake learners. The n-th request is handled by handlers[n], and later
+// requests by the last handler.
+func newFakeLearners(t testing.TB, handlers ...fakeHandler) *fakeLearners {
 	t.Helper()
-	book := newBook()
-	f := &fakes{client: start(t, book, "client1", "--learners", "learner2")}
+	book := newAddressBook()
+	f := &fakeLearners{client: startNode(t, book, "client1", "--learners", "learner2")}
 	for _, id := range []paxos.NodeID{"learner1", "learner2"} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.Header.Get("Upgrade") != "" {
@@ -156,13 +160,13 @@ func newFakes(t testing.TB, turns ...behave) *fakes {
 				return
 			}
 			_, _ = io.Copy(io.Discard, r.Body) // until then, the server does not notice that the client has left
-			told, err := time.ParseDuration(r.URL.Query().Get("timeout"))
+			timeout, err := time.ParseDuration(r.URL.Query().Get("timeout"))
 			testutil.Must(t, err)
 			f.mu.Lock()
-			turn := turns[min(len(f.told), len(turns)-1)]
-			f.told, f.asked = append(f.told, told), append(f.asked, string(id))
+			handler := handlers[min(len(f.timeouts), len(handlers)-1)]
+			f.timeouts, f.learners = append(f.timeouts, timeout), append(f.learners, string(id))
 			f.mu.Unlock()
-			turn(w, r, told)
+			handler(w, r, timeout)
 		}))
 		t.Cleanup(server.Close)
 		book.set(id, strings.TrimPrefix(server.URL, "http://"))
@@ -178,8 +182,8 @@ func (n *testNode) secure(t testing.TB, s *storeconfig.Settings) {
 	n.hub.Dialer = tlsnet.Dialer{Identity: identity, Policy: tlsnet.NewPolicy(s.TLS.Require)}
 	own, err := tls.LoadX509KeyPair(s.TLS.Certificate, s.TLS.Key)
 	testutil.Must(t, err)
-	n.url, n.web = "https://"+n.address,
-		asker(&tls.Config{Certificates: []tls.Certificate{own}, InsecureSkipVerify: true})
+	n.url, n.httpClient = "https://"+n.address,
+		newTLSClient(&tls.Config{Certificates: []tls.Certificate{own}, InsecureSkipVerify: true})
 }
 
 // cheapHandshake returns c with the fastest key exchange. It is for tests that connect anew for each request.
@@ -190,9 +194,9 @@ func cheapHandshake(c *tls.Config) *tls.Config {
 	return c
 }
 
-func asker(c *tls.Config) *http.Client {
+func newTLSClient(c *tls.Config) *http.Client {
 	return &http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: cheapHandshake(c)},
-		Timeout: patience}
+		Timeout: testTimeout}
 }
 
 // newSecureCluster returns a cluster whose nodes share a certificate, which is also an operator's.
@@ -207,24 +211,24 @@ func newSecureCluster(t testing.TB, flags ...string) (*testCluster, *authority.A
 	return newTestCluster(t, append(authority.Flags(dir), flags...)...), a
 }
 
-// as returns a view of the node whose requests use another TLS configuration.
-func (n *testNode) as(c *tls.Config) *testNode {
+// withTLS returns a view of the node whose requests use another TLS configuration.
+func (n *testNode) withTLS(c *tls.Config) *testNode {
 	other := *n
-	if other.web = asker(c); c == nil {
+	if other.httpClient = newTLSClient(c); c == nil {
 		other.url = "http://" + n.address
 	}
 	return &other
 }
 
-// raise raises a cluster to the first version that has users.
-func (w *testCluster) raise(t *testing.T) { w.raiseTo(t, paxos.FirstVersion+1) }
+// raiseVersion raises a cluster to the first version that has users.
+func (w *testCluster) raiseVersion(t *testing.T) { w.raiseVersionTo(t, paxos.FirstVersion+1) }
 
-// raiseTo raises the cluster to its next version.
-func (w *testCluster) raiseTo(t *testing.T, next paxos.Number) {
+// raiseVersionTo raises the cluster to its next version.
+func (w *testCluster) raiseVersionTo(t *testing.T, next paxos.Number) {
 	t.Helper()
 	raise := paxos.Command{Sequence: paxos.Sequence(next), Body: kv.Encode(kv.Raise{Version: next})}
-	learner := paxos.Header{Node: "learner1", Cluster: paxos.ClusterID{7}, Config: members.Stamp()}
-	testutil.Must(t, w.proposer.routed.Take(learner.Envelope("proposer1",
+	learner := paxos.Header{Node: "learner1", Cluster: paxos.ClusterID{7}, Config: testSeeds.Stamp()}
+	testutil.Must(t, w.proposer.routeServer.Take(learner.Envelope("proposer1",
 		paxos.Propose{Commands: []paxos.Command{raise}})))
 	testutil.Until(t, "the state has the version", func() bool {
 		version := make(chan paxos.Number, 1)
@@ -237,8 +241,8 @@ func (w *testCluster) raiseTo(t *testing.T, next paxos.Number) {
 	}
 }
 
-// seen is a watch that a test has opened.
-type seen struct {
+// watchStream is a watch that a test has opened.
+type watchStream struct {
 	t        testing.TB
 	lines    *bufio.Reader
 	response *http.Response
@@ -246,17 +250,17 @@ type seen struct {
 }
 
 // watch opens a watch at a node; it must answer 200.
-func (n *testNode) watch(t testing.TB, query string, headers ...string) *seen {
+func (n *testNode) watch(t testing.TB, query string, headers ...string) *watchStream {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 3*patience)
+	ctx, cancel := context.WithTimeout(context.Background(), 3*testTimeout)
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, n.url+"/watch?"+query, nil)
 	testutil.Must(t, err)
 	for i := 0; i+1 < len(headers); i += 2 {
 		r.Header.Set(headers[i], headers[i+1])
 	}
-	response, err := (&http.Client{Transport: n.web.Transport}).Do(r)
+	response, err := (&http.Client{Transport: n.httpClient.Transport}).Do(r)
 	testutil.Must(t, err)
-	w := &seen{t, bufio.NewReader(response.Body), response, func() { cancel(); _ = response.Body.Close() }}
+	w := &watchStream{t, bufio.NewReader(response.Body), response, func() { cancel(); _ = response.Body.Close() }}
 	t.Cleanup(w.stop)
 	if kind := response.Header.Get("Content-Type"); response.StatusCode != http.StatusOK ||
 		kind != "text/event-stream" {
@@ -272,7 +276,7 @@ type sentEvent struct {
 	Raw  []byte
 }
 
-func (w *seen) next() (e sentEvent, err error) {
+func (w *watchStream) next() (e sentEvent, err error) {
 	for line := ""; err == nil && line != "\n"; {
 		line, err = w.lines.ReadString('\n')
 		e.Raw = append(e.Raw, line...)
@@ -287,7 +291,7 @@ func (w *seen) next() (e sentEvent, err error) {
 }
 
 // want checks that these changes come next. Each has the form "revision:put key=value …".
-func (w *seen) want(list ...string) {
+func (w *watchStream) want(list ...string) {
 	w.t.Helper()
 	for _, want := range list {
 		got := ""
@@ -296,16 +300,16 @@ func (w *seen) want(list ...string) {
 			if err != nil {
 				w.t.Fatalf("instead of %s: %v", want, err)
 			}
-			got = told(w.t, e)
+			got = formatEvent(w.t, e)
 		}
 		if got != want {
-			w.t.Fatalf("told was %s, not %s", got, want)
+			w.t.Fatalf("got the event %s, want %s", got, want)
 		}
 	}
 }
 
-// told returns a short form of an event, or "" for progress.
-func told(t testing.TB, e sentEvent) string {
+// formatEvent returns a short form of an event, or "" for progress.
+func formatEvent(t testing.TB, e sentEvent) string {
 	t.Helper()
 	_, data, _ := strings.Cut(string(e.Raw), "data: ")
 	switch e.Name {
@@ -354,7 +358,7 @@ func told(t testing.TB, e sentEvent) string {
 // startLearner starts or restarts a learner, and waits until it answers.
 func (w *testCluster) startLearner(t testing.TB, id paxos.NodeID, flags ...string) *testNode {
 	t.Helper()
-	n := start(t, w.book, id, flags...)
+	n := startNode(t, w.book, id, flags...)
 	testutil.Must(t, n.loop.Submit(t.Context(), paxos.Envelope{To: id, Message: paxos.Directory{
 		Proposers: []paxos.NodeID{"proposer1"}, Clients: []paxos.NodeID{"client1"}, Leader: "proposer1"}}))
 	testutil.Until(t, string(id)+" answers", func() bool {

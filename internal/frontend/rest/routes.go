@@ -47,7 +47,7 @@ func (s *Server) AddRoutes(g routes.Groups) {
 	}
 }
 
-// pageRoutes adds the web page, and the routes that only it needs. It reads and writes keys like any program.
+// pageRoutes adds the web page, and the routes that only the page needs. For keys, the page uses the ordinary routes.
 func pageRoutes(g routes.Groups, p *page.Server) {
 	g.Open.GET("/ui", page.Redirect)
 	g.Open.GET("/ui/", page.GetFile)

@@ -27,7 +27,7 @@ import (
 	"paxos/paxos"
 )
 
-// Parts are the store's parts in one node. Those that its role lacks are nil.
+// Parts holds the store's components in one node. Components that the node's role lacks are nil.
 type Parts struct {
 	Shared   *store.Node
 	Reader   *store.Reader     // of a learner
@@ -80,26 +80,27 @@ func New(e *httpio.Endpoint, role routes.Role, links routes.Links, p Parts) *Ser
 func (s *Server) Prepare(c *gin.Context) {
 	httpio.RefineErrors(c, storeio.RefineError)
 	page.WithoutLoginDialog(c)
-	if strings.HasPrefix(c.FullPath(), "/ui") && httpio.IsSurplus(c) { // the page's feed would keep a probe's place
+	// A connection beyond the limit (a surplus one) is meant for a health probe. The page's feed would keep it open.
+	if strings.HasPrefix(c.FullPath(), "/ui") && httpio.IsSurplus(c) {
 		httpio.Fail(c, serve.ErrConnections)
 	}
 }
 
 // Guards implements routes.Frontend.
-func (s *Server) Guards(of routes.Class) (before, after []gin.HandlerFunc) {
+func (s *Server) Guards(class routes.Class) (before, after []gin.HandlerFunc) {
 	rootOnly := s.reads.Root
-	if s.page != nil { // a client service has no state to look into
+	if s.page != nil { // a client service has no state in which to look up users
 		rootOnly = s.page.Root
 	}
-	switch of {
+	switch class {
 	case routes.Open:
 		return nil, nil
 	case routes.User:
 		after = []gin.HandlerFunc{s.identifyUser}
 	case routes.Admin, routes.RootOperators:
-		after = []gin.HandlerFunc{s.Identify, rootOnly, s.exportInTurn}
+		after = []gin.HandlerFunc{s.Identify, rootOnly, s.reserveExport}
 	}
-	return []gin.HandlerFunc{s.audit(of)}, after
+	return []gin.HandlerFunc{s.audit(class)}, after
 }
 
 // identifyUser is middleware that identifies the caller. A stream of reads at a learner has no single caller, because
@@ -116,11 +117,11 @@ func (s *Server) identifyUser(c *gin.Context) {
 
 // ReadValue implements routes.Frontend.
 func (s *Server) ReadValue(c *gin.Context, body []byte) (key string, command []byte, err error) {
-	ask, err := writes.ReadSend(s.Endpoint, storeio.KeyHeader(c), body)
+	request, err := writes.ReadSend(s.Endpoint, storeio.KeyHeader(c), body)
 	if err != nil {
 		return "", nil, err
 	}
-	return ask.Key, kv.Append(*ask.Value), nil
+	return request.Key, kv.Append(*request.Value), nil
 }
 
 // ValueOf implements routes.Frontend.
@@ -156,7 +157,7 @@ func (s *Server) CutStreams() {
 	}
 }
 
-// getResponses shows what learners reported to this client service, the oldest first.
+// getResponses answers GET /get-responses: the outcomes that learners reported to this client service, oldest first.
 func (s *Server) getResponses(c *gin.Context) error {
 	limit, err := httpio.Limit(c, storeio.ValuesDefault, storeio.ValuesMost)
 	if err != nil {

@@ -14,10 +14,10 @@ import (
 // commandMargin is the number of bytes that a command may have in addition to one value (see serve.Admit).
 const commandMargin = 1<<20 - 1024
 
-// largest returns the largest command that is accepted with this limit of values. It is a transaction, because a single
-// value cannot be that large.
-func largest(limit int) paxos.Command {
-	c := command("")
+// largestCommand returns the largest command that is accepted with this limit of values. It is a transaction, because a
+// single value cannot be that large.
+func largestCommand(limit int) paxos.Command {
+	c := appendCommand("")
 	c.Key = strings.Repeat("k", paxos.MaxKeyBytes)
 	size, txn := limit+commandMargin, kv.Txn{}
 	put := func(padding, value int) {
@@ -42,8 +42,8 @@ func largest(limit int) paxos.Command {
 	panic("there is no command of that size")
 }
 
-// command returns a command that appends a value. Nobody waits for its result.
-func command(value string) paxos.Command {
+// appendCommand returns a command that appends a value. Nobody waits for its result.
+func appendCommand(value string) paxos.Command {
 	return paxos.Command{Session: paxos.SessionID(rand.Uint64() | 1), Sequence: 1, Body: kv.Append(value)}
 }
 

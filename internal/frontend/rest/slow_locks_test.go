@@ -28,14 +28,14 @@ func TestAQueueKeepsTheOrderOfArrival(t *testing.T) {
 			if i == 0 {
 				status = http.StatusOK
 			}
-			got := w.acquired(t, root+"l?queue&timeout=500ms", fmt.Sprintf(`{"lease":%q}`, lease), status)
+			got := w.acquire(t, root+"l?queue&timeout=500ms", fmt.Sprintf(`{"lease":%q}`, lease), status)
 			if got.Ahead != i {
 				t.Errorf("%s: %s came as number %d, and %d are ahead", root, lease, i, got.Ahead)
 			}
 			tokens = append(tokens, uint64(got.Token))
 		}
 		for i, lease := range leases {
-			for _, n := range w.both() {
+			for _, n := range w.readNodes() {
 				status, b := n.get(t, root+"l")
 				if q := decode[client.Queue](t, status, b, http.StatusOK); q.Holder == nil ||
 					q.Holder.Lease.String() != lease || len(q.Queue) != len(leases)-1-i {
@@ -51,7 +51,7 @@ func TestAQueueKeepsTheOrderOfArrival(t *testing.T) {
 func TestALockIsHeldByOneAtATime(t *testing.T) {
 	w := newTestCluster(t)
 	for root, q := range map[string]kv.Queue{"/lock/": kv.Locks, "/election/": kv.Elections} {
-		first := w.acquired(t, root+"a%20b", `{"ttl":"20s","value":"me"}`, http.StatusOK)
+		first := w.acquire(t, root+"a%20b", `{"ttl":"20s","value":"me"}`, http.StatusOK)
 		if !first.Held || first.Token == 0 || first.Lease == 0 || first.Value != "me" || first.Name != "a b" ||
 			first.Ahead != 0 {
 			t.Fatalf("%+v", first)
@@ -59,15 +59,15 @@ func TestALockIsHeldByOneAtATime(t *testing.T) {
 		r, b := w.client.call(t, http.MethodPost, root+"a%20b?timeout=500ms", nil)
 		wantProblem(t, "a second one", r, b, http.StatusConflict, "urn:paxos:not-held", "1 are ahead",
 			"the request left the queue")
-		waits := w.acquired(t, root+"a%20b?timeout=500ms&queue", `{"value":"you"}`, http.StatusAccepted)
-		if waits.Held || waits.Ahead != 1 || waits.Token <= first.Token {
-			t.Errorf("one that stays: %+v", waits)
+		waiter := w.acquire(t, root+"a%20b?timeout=500ms&queue", `{"value":"you"}`, http.StatusAccepted)
+		if waiter.Held || waiter.Ahead != 1 || waiter.Token <= first.Token {
+			t.Errorf("one that stays: %+v", waiter)
 		}
-		for _, n := range w.both() {
+		for _, n := range w.readNodes() {
 			status, b := n.get(t, root+"a%20b")
 			got := decode[client.Queue](t, status, b, http.StatusOK)
 			if got.Name != "a b" || got.Holder == nil || got.Holder.Token != first.Token || len(got.Queue) != 1 ||
-				got.Queue[0].Token != waits.Token || !got.Holder.Held {
+				got.Queue[0].Token != waiter.Token || !got.Holder.Held {
 				t.Errorf("the queue at %s: %s", n.id, b)
 			}
 			if status, b := n.get(t, root+"free"); status != http.StatusOK ||
@@ -75,15 +75,15 @@ func TestALockIsHeldByOneAtATime(t *testing.T) {
 				t.Errorf("a free one at %s: %d %s", n.id, status, b)
 			}
 		}
-		told := make(chan client.Queue, 2)
-		for _, n := range w.both() {
+		queues := make(chan client.Queue, 2)
+		for _, n := range w.readNodes() {
 			go func() {
-				status, b := n.get(t, fmt.Sprintf("%sa%%20b?token=%d&timeout=20s", root, waits.Token))
-				told <- decode[client.Queue](t, status, b, http.StatusOK)
+				status, b := n.get(t, fmt.Sprintf("%sa%%20b?token=%d&timeout=20s", root, waiter.Token))
+				queues <- decode[client.Queue](t, status, b, http.StatusOK)
 			}()
 		}
 		turn := make(chan client.Placed, 1)
-		go func() { turn <- w.acquired(t, root+"a%20b?timeout=20s", `{"value":"third"}`, http.StatusOK) }()
+		go func() { turn <- w.acquire(t, root+"a%20b?timeout=20s", `{"value":"third"}`, http.StatusOK) }()
 		testutil.Until(t, "three are in the queue", func() bool {
 			var queue []kv.Place
 			testutil.Must(t, w.learner.loop.Inspect(t.Context(),
@@ -95,11 +95,11 @@ func TestALockIsHeldByOneAtATime(t *testing.T) {
 			t.Errorf("released: %s", b)
 		}
 		for range 2 {
-			if q := <-told; q.Holder == nil || q.Holder.Token != waits.Token {
+			if q := <-queues; q.Holder == nil || q.Holder.Token != waiter.Token {
 				t.Errorf("a waiter got %+v", q)
 			}
 		}
-		r, _ = w.client.call(t, http.MethodDelete, fmt.Sprintf("%sa%%20b?token=%d", root, waits.Token), nil)
+		r, _ = w.client.call(t, http.MethodDelete, fmt.Sprintf("%sa%%20b?token=%d", root, waiter.Token), nil)
 		if third := <-turn; r.StatusCode != http.StatusOK || !third.Held || third.Value != "third" || third.Ahead != 0 {
 			t.Errorf("the third: %+v", third)
 		}

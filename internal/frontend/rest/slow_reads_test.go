@@ -23,7 +23,7 @@ func TestReadReportsItsTrueFreshness(t *testing.T) {
 	if status, b := w.learner.get(t, "/kv/k"); status != http.StatusOK {
 		t.Fatalf("%d %s", status, b)
 	}
-	for _, n := range w.both() {
+	for _, n := range w.readNodes() {
 		for query, want := range map[string]string{"": "linearizable", "?consistency=bounded&max_age=10s": "bounded",
 			"?consistency=stale":   "stale",
 			"?consistency=session": "session", "?consistency=session&session_token=" +
@@ -36,18 +36,18 @@ func TestReadReportsItsTrueFreshness(t *testing.T) {
 		}
 		r, b := n.getInTime(t, "/kv/k?consistency=session&timeout=100ms", client.HeaderToken,
 			storehttp.SessionToken(1000))
-		wantProblem(t, "what nobody has seen", r, b, http.StatusGatewayTimeout, "urn:paxos:not-applied-yet",
+		wantProblem(t, "a token from the future", r, b, http.StatusGatewayTimeout, "urn:paxos:not-applied-yet",
 			"slot 1000")
 	}
 	w.acceptor.stop()
-	for _, n := range w.both() {
+	for _, n := range w.readNodes() {
 		r, b := n.getInTime(t, "/kv/k?timeout=2s")
 		wantProblem(t, "without a quorum", r, b, http.StatusServiceUnavailable, "urn:paxos:no-quorum",
 			`"acceptors_answering":0,"acceptors_needed":1`)
 		r, b = n.getInTime(t, "/watch?prefix=&timeout=2s")
 		wantProblem(t, "a watch from now on", r, b, http.StatusServiceUnavailable, "urn:paxos:no-quorum")
 		r, b = n.getInTime(t, "/kv/k?consistency=bounded&max_age=1ms&timeout=2s")
-		wantProblem(t, "what is older", r, b, http.StatusServiceUnavailable, "urn:paxos:no-quorum")
+		wantProblem(t, "a state older than max_age", r, b, http.StatusServiceUnavailable, "urn:paxos:no-quorum")
 		for _, query := range []string{"?consistency=stale", "?consistency=bounded&max_age=1h",
 			"?consistency=session&session_token=" + written.SessionToken} {
 			if status, b := n.get(t, "/kv/k"+query); status != http.StatusOK || string(b) != "x" {
@@ -60,8 +60,8 @@ func TestReadReportsItsTrueFreshness(t *testing.T) {
 	}
 }
 
-// The client service reads over the stream, and the learner gets the same request. The test runs alone, because a
-// learner's refusal has only half a second to arrive.
+// The client service reads over its stream to the learner, and the learner gets the same request over HTTP. The test
+// runs alone, because a learner's refusal has only half a second to arrive.
 func TestReadOverTheStreamMatchesReadOverHTTP(t *testing.T) {
 	w := newTestCluster(t, "--request-timeout", "2s")
 	escape := strings.NewReplacer(" ", "%20", "é", "%C3%A9", "ö", "%C3%B6")
@@ -73,7 +73,7 @@ func TestReadOverTheStreamMatchesReadOverHTTP(t *testing.T) {
 	var lease client.Lease
 	testutil.Must(t, json.Unmarshal(b, &lease))
 	w.put(t, "leased?lease="+lease.ID.String(), "l")
-	w.openReads(t)
+	w.awaitReadStream(t)
 	for _, c := range []struct {
 		path, header string
 		status       int
@@ -98,31 +98,31 @@ func TestReadOverTheStreamMatchesReadOverHTTP(t *testing.T) {
 		if c.status == 504 {
 			class = "5" // the probe that follows succeeds
 		}
-		before := w.learner.streamedAs(t, class)
-		got := w.askBoth(t, requestText("GET /kv/"+c.path, "", headers...))
+		before := w.learner.streamedQueriesOfClass(t, class)
+		got := w.compareAtReadNodes(t, requestText("GET /kv/"+c.path, "", headers...))
 		// A read that the learner refers to an HTTP request is not counted.
-		streamed := w.learner.streamedAs(t, class) > before
-		left := c.status == 504 || strings.HasPrefix(c.path, "large")
-		if got.status != c.status || streamed == left {
+		streamed := w.learner.streamedQueriesOfClass(t, class) > before
+		overHTTP := c.status == 504 || strings.HasPrefix(c.path, "large")
+		if got.status != c.status || streamed == overHTTP {
 			t.Errorf("%s, %s: %d %s, over the stream %v", c.path, c.header, got.status, got.body, streamed)
 		}
 	}
 	w.acceptor.stop()
-	before := w.learner.streamed(t)
-	got := w.askBoth(t, requestText("GET /kv/a?timeout=2s", "", "Accept: application/json"))
+	before := w.learner.streamedQueries(t)
+	got := w.compareAtReadNodes(t, requestText("GET /kv/a?timeout=2s", "", "Accept: application/json"))
 	if got.status != http.StatusServiceUnavailable || !strings.Contains(got.body, "no-quorum") ||
-		w.learner.streamed(t) == before {
+		w.learner.streamedQueries(t) == before {
 		t.Errorf("without a quorum: %+v", got)
 	}
 }
 
-// askBoth sends the same bytes to the client service and the learner, checks that the answers are equal, and returns
-// one. It retries on a busy machine, as getInTime does.
-func (w *testCluster) askBoth(t testing.TB, text string) rawResponse {
+// compareAtReadNodes sends the same bytes to the client service and the learner, checks that the answers are equal, and
+// returns one. It retries on a busy machine, as getInTime does.
+func (w *testCluster) compareAtReadNodes(t testing.TB, text string) rawResponse {
 	t.Helper()
 	var got, want rawResponse
 	testutil.Until(t, "the learner answers in time", func() bool {
-		got, want = ask(t, w.client.address, text), ask(t, w.learner.address, text)
+		got, want = sendRaw(t, w.client.address, text), sendRaw(t, w.learner.address, text)
 		return !strings.Contains(got.body, "gave no answer within")
 	})
 	if got.status != want.status || got.head != want.head || got.body != want.body {

@@ -23,15 +23,15 @@ import (
 // A reader that disappears, or never reads, must not hold a goroutine and its answer for ever.
 func TestStalledReaderIsDisconnected(t *testing.T) {
 	t.Parallel()
-	n := start(t, newBook(), "learner1")
+	n := startNode(t, newAddressBook(), "learner1")
 	testutil.Must(t, n.loop.Inspect(t.Context(), func() {
 		for slot := range paxos.Slot(8) {
-			apply(t, n, slot+1, strings.Repeat("x", 1<<20))
+			applyValue(t, n, slot+1, strings.Repeat("x", 1<<20))
 		}
 	}))
 	n.server.PartTimeout = 100 * time.Millisecond
 	ended := make(chan string, 1)
-	routes := n.routed.HTTP.Handler
+	routes := n.routeServer.HTTP.Handler
 	web := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		defer func() { ended <- r.URL.Path }()
 		routes.ServeHTTP(w, r)
@@ -50,9 +50,9 @@ func TestStalledReaderIsDisconnected(t *testing.T) {
 		_, err = fmt.Fprintf(conn, "GET %s HTTP/1.1\r\nHost: x\r\n\r\n", path)
 		testutil.Must(t, err)
 		stop := make(chan struct{})
-		talking := make(chan struct{})
+		emitterDone := make(chan struct{})
 		go func() { // each message that this learner refuses produces an event
-			defer close(talking)
+			defer close(emitterDone)
 			for {
 				select {
 				case <-stop:
@@ -65,11 +65,11 @@ func TestStalledReaderIsDisconnected(t *testing.T) {
 		}()
 		select {
 		case <-ended:
-		case <-time.After(patience):
+		case <-time.After(testTimeout):
 			t.Errorf("%s: the node keeps waiting for a client that never reads", path)
 		}
 		close(stop)
-		<-talking
+		<-emitterDone
 		testutil.Must(t, conn.Close())
 	}
 }
@@ -78,8 +78,8 @@ func TestStalledReaderIsDisconnected(t *testing.T) {
 func TestSlowReaderGetsTheWholeAnswer(t *testing.T) {
 	t.Parallel()
 	rec := &slowWriter{ResponseRecorder: httptest.NewRecorder()}
-	n := start(t, newBook(), "learner1")
-	n.routed.HTTP.Handler.ServeHTTP(rec, httptest.NewRequest(http.MethodGet, "/health", nil))
+	n := startNode(t, newAddressBook(), "learner1")
+	n.routeServer.HTTP.Handler.ServeHTTP(rec, httptest.NewRequest(http.MethodGet, "/health", nil))
 	if rec.Code != http.StatusOK || len(rec.deadlines) < 2 {
 		t.Errorf("status %d, %d deadlines", rec.Code, len(rec.deadlines))
 	}
@@ -109,15 +109,15 @@ func (w *slowWriter) SetWriteDeadline(at time.Time) error {
 // The deadline for reading a request does not apply to its answer.
 func TestLongAnswerOutlastsTheReadDeadline(t *testing.T) {
 	t.Parallel()
-	n := start(t, newBook(), "learner1")
-	server := httptest.NewUnstartedServer(n.routed.HTTP.Handler)
+	n := startNode(t, newAddressBook(), "learner1")
+	server := httptest.NewUnstartedServer(n.routeServer.HTTP.Handler)
 	server.Config.ReadTimeout = 50 * time.Millisecond
 	server.Start()
 	t.Cleanup(server.Close)
-	for path, talk := range map[string]func(){
+	for path, emitEvent := range map[string]func(){
 		"/watch?prefix=&consistency=stale": func() {
 			testutil.Must(t, n.loop.Inspect(t.Context(), func() {
-				apply(t, n, n.server.parts.Reader.Machine.Applied(), "x")
+				applyValue(t, n, n.server.parts.Reader.Machine.Applied(), "x")
 			}))
 		},
 		"/view-logs?follow=1&format=text": func() {
@@ -128,7 +128,7 @@ func TestLongAnswerOutlastsTheReadDeadline(t *testing.T) {
 		testutil.Must(t, err)
 		lines := bufio.NewScanner(response.Body)
 		for began := time.Now(); time.Since(began) < 300*time.Millisecond; {
-			talk()
+			emitEvent()
 			if !lines.Scan() {
 				t.Errorf("%s ends after %v: %v", path, time.Since(began), lines.Err())
 				break
@@ -143,7 +143,7 @@ func TestLongAnswerOutlastsTheReadDeadline(t *testing.T) {
 func TestIdleConnectionsOutliveThoseOfLoadBalancers(t *testing.T) {
 	t.Parallel()
 	const kept = 10 * time.Minute
-	if got := start(t, newBook(), "client1").routed.HTTP.IdleTimeout; got <= kept {
+	if got := startNode(t, newAddressBook(), "client1").routeServer.HTTP.IdleTimeout; got <= kept {
 		t.Errorf("connections may be idle for %v, want more than %v", got, kept)
 	}
 }

@@ -18,16 +18,16 @@ import (
 // put sets a key at the client service.
 func (w *testCluster) put(t testing.TB, key, value string, headers ...string) client.Written {
 	t.Helper()
-	patient := "?timeout=20s" // machines that run tests are slow
+	timeout := "?timeout=20s" // machines that run tests are slow
 	if strings.Contains(key, "?") {
-		patient = "&timeout=20s"
+		timeout = "&timeout=20s"
 	}
-	r, b := w.client.call(t, http.MethodPut, "/kv/"+key+patient, []byte(value), headers...)
+	r, b := w.client.call(t, http.MethodPut, "/kv/"+key+timeout, []byte(value), headers...)
 	return decode[client.Written](t, r.StatusCode, b, http.StatusOK)
 }
 
-// both returns the nodes that answer reads: the learner and the client service.
-func (w *testCluster) both() []*testNode { return []*testNode{w.learner, w.client} }
+// readNodes returns the nodes that answer reads: the learner and the client service.
+func (w *testCluster) readNodes() []*testNode { return []*testNode{w.learner, w.client} }
 
 func TestAKeyIsWrittenReadAndDeleted(t *testing.T) {
 	t.Parallel()
@@ -45,7 +45,7 @@ func TestAKeyIsWrittenReadAndDeleted(t *testing.T) {
 		r.Header.Get("ETag") != `"3"` {
 		t.Errorf("a second put: %s", b)
 	}
-	for _, n := range w.both() {
+	for _, n := range w.readNodes() {
 		r, b := n.call(t, http.MethodGet, "/kv/config/color", nil)
 		h := r.Header
 		if r.StatusCode != http.StatusOK || string(b) != "blue" ||
@@ -104,7 +104,7 @@ func TestValuesAreAnyBytes(t *testing.T) {
 	for name, value := range map[string]string{"empty": "", "bytes": "\xff\x00\xfe", "nul": "\x00",
 		"text": "ção <&> \u2028"} {
 		w.put(t, name, value)
-		for _, n := range w.both() {
+		for _, n := range w.readNodes() {
 			if r, b := n.call(t, http.MethodGet, "/kv/"+name, nil); r.StatusCode != http.StatusOK ||
 				string(b) != value ||
 				(name == "bytes") != (r.Header.Get("Content-Type") == "application/octet-stream") {
@@ -215,7 +215,7 @@ func TestARangeComesInPagesOfOneRevision(t *testing.T) {
 		w.put(t, fmt.Sprintf("p/%d", i), "old")
 	}
 	w.put(t, "q", "x")
-	for _, n := range w.both() {
+	for _, n := range w.readNodes() {
 		var got []string
 		path := "/kv/p/?prefix&limit=3"
 		for more := path; more != ""; {
@@ -284,8 +284,8 @@ func TestTransactionIsAtomic(t *testing.T) {
 		t.Errorf("a condition that does not hold: %s", b)
 	}
 	for body, c := range map[string]struct {
-		status int
-		words  string
+		status   int
+		wantText string
 	}{
 		`{"then":[{"put":{"key":"x","value":"1"}},{"put":{"key":"x","value":"2"}}]}`: {400,
 			"urn:paxos:duplicate-key"},
@@ -296,14 +296,14 @@ func TestTransactionIsAtomic(t *testing.T) {
 		`{"fences":[{"lock":"l","token":"7"}],"then":[{"put":{"key":"x","value":""}}]}`: {412, "urn:paxos:fenced"},
 	} {
 		r, b := w.client.call(t, http.MethodPost, "/txn", []byte(body))
-		wantProblem(t, body, r, b, c.status, c.words, `"outcome":"/outcome/`)
+		wantProblem(t, body, r, b, c.status, c.wantText, `"outcome":"/outcome/`)
 	}
 }
 
 func TestRepeatedIdempotencyKeyGetsTheSameAnswer(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
-	second := start(t, w.book, "client2")
+	second := startNode(t, w.book, "client2")
 	testutil.Must(t, second.loop.Submit(t.Context(), paxos.Envelope{To: second.id,
 		Message: paxos.Directory{Proposers: []paxos.NodeID{"proposer1"}, Leader: "proposer1"}}))
 	testutil.Must(t, w.learner.loop.Submit(t.Context(),
@@ -343,7 +343,7 @@ func TestCompactedRevisionsAreGone(t *testing.T) {
 		got.Slot == 0 {
 		t.Errorf("%s", b)
 	}
-	for _, n := range w.both() {
+	for _, n := range w.readNodes() {
 		for _, path := range []string{"/kv/k?revision=2", "/kv/?prefix&revision=2", "/watch?key=k&from=2"} {
 			r, b := n.call(t, http.MethodGet, path, nil)
 			wantProblem(t, path, r, b, http.StatusGone, "urn:paxos:compacted")

@@ -16,8 +16,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// taken lists the kinds of message that each role must accept, both on their routes and over streams.
-var taken = map[paxos.RoleName][]paxos.Kind{
+// acceptedKinds lists the kinds of message that each role must accept, both on their routes and over streams.
+var acceptedKinds = map[paxos.RoleName][]paxos.Kind{
 	paxos.ProposerRole: {paxos.KindPropose, paxos.KindFinish, paxos.KindHandover, paxos.KindSurveyed,
 		paxos.KindPromise, paxos.KindAccepted, paxos.KindHeard, paxos.KindNack, paxos.KindConfigured,
 		paxos.KindLocate, paxos.KindRoute, paxos.KindProposed, paxos.KindRefused},
@@ -31,35 +31,35 @@ var taken = map[paxos.RoleName][]paxos.Kind{
 		paxos.KindConfigured, paxos.KindRoute},
 }
 
-// knock requests a stream. headers are pairs of name and value, which override the valid ones.
-func knock(t testing.TB, n *testNode, from paxos.NodeID, headers ...string) (*http.Response, []byte) {
+// requestStream requests a stream. headers are pairs of name and value, which override the valid ones.
+func requestStream(t testing.TB, n *testNode, from paxos.NodeID, headers ...string) (*http.Response, []byte) {
 	t.Helper()
 	return n.call(t, http.MethodPost, streamPath(n.id), nil,
 		append([]string{"Connection", "Upgrade", "Upgrade", transport.Protocol, transport.HeaderFrom, string(from),
-			transport.HeaderTo, string(n.id), transport.HeaderConfig, members.Stamp().String(),
+			transport.HeaderTo, string(n.id), transport.HeaderConfig, testSeeds.Stamp().String(),
 			transport.HeaderReads, fmt.Sprint(paxos.Reads)}, headers...)...)
 }
 
 // streamPath is an endpoint at which a node's streams are opened.
-func streamPath(id paxos.NodeID) string { return "/" + taken[roleOf(id)][0].String() }
+func streamPath(id paxos.NodeID) string { return "/" + acceptedKinds[roleOf(id)][0].String() }
 
-// peer plays another node, which has a stream to the node under test.
-type peer struct {
-	h     paxos.Header
-	hub   *transport.Hub
-	heard chan paxos.Envelope
+// fakePeer plays another node, which has a stream to the node under test.
+type fakePeer struct {
+	header   paxos.Header
+	hub      *transport.Hub
+	received chan paxos.Envelope
 }
 
-func dial(t testing.TB, n *testNode, from paxos.NodeID) *peer {
+func dialAsPeer(t testing.TB, n *testNode, from paxos.NodeID) *fakePeer {
 	t.Helper()
-	book := newBook()
+	book := newAddressBook()
 	book.set(n.id, n.address)
-	p := &peer{paxos.Header{Node: from, Cluster: paxos.ClusterID{7}, Config: members.Stamp()},
-		transport.NewHub(from, members.Stamp(), book, quiet()), make(chan paxos.Envelope, 100)}
+	p := &fakePeer{paxos.Header{Node: from, Cluster: paxos.ClusterID{7}, Config: testSeeds.Stamp()},
+		transport.NewHub(from, testSeeds.Stamp(), book, discardLogger()), make(chan paxos.Envelope, 100)}
 	p.hub.Handle(func(e paxos.Envelope) error {
 		select {
-		case p.heard <- e:
-		default: // nobody asked
+		case p.received <- e:
+		default: // the test does not read these messages
 		}
 		return nil
 	})
@@ -67,14 +67,14 @@ func dial(t testing.TB, n *testNode, from paxos.NodeID) *peer {
 	return p
 }
 
-func (p *peer) ask(t testing.TB, to paxos.NodeID, m paxos.Message) paxos.Message {
+func (p *fakePeer) request(t testing.TB, to paxos.NodeID, m paxos.Message) paxos.Message {
 	t.Helper()
-	p.hub.Send([]paxos.Envelope{p.h.Envelope(to, m)})
+	p.hub.Send([]paxos.Envelope{p.header.Envelope(to, m)})
 	select {
-	case e := <-p.heard:
+	case e := <-p.received:
 		return e.Message
-	case <-time.After(patience):
-		t.Fatalf("%s has no answer to %T", p.h.Node, m)
+	case <-time.After(testTimeout):
+		t.Fatalf("%s has no answer to %T", p.header.Node, m)
 		return nil
 	}
 }
@@ -83,9 +83,9 @@ func TestStreamsAreRefusedWithAReason(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	for name, c := range map[string]struct {
-		headers []string
-		status  int
-		words   string
+		headers  []string
+		status   int
+		wantText string
 	}{
 		"another version": {[]string{"Upgrade", "x-paxos/2"}, http.StatusUpgradeRequired, transport.Protocol},
 		"another node": {[]string{transport.HeaderTo, "acceptor2"}, http.StatusMisdirectedRequest,
@@ -97,12 +97,12 @@ func TestStreamsAreRefusedWithAReason(t *testing.T) {
 		"from nobody":      {[]string{transport.HeaderFrom, ""}, http.StatusBadRequest, "1 to 63 characters"},
 		"from no node": {[]string{transport.HeaderFrom, "a/b"}, http.StatusBadRequest,
 			"letters, digits and hyphens"},
-		"from one who asks local": {[]string{transport.HeaderFrom, "local-1"}, http.StatusBadRequest,
+		"from a reserved name": {[]string{transport.HeaderFrom, "local-1"}, http.StatusBadRequest,
 			"no node is called local-1"},
 	} {
 		for _, n := range w.all() {
-			r, b := knock(t, n, "proposer9", c.headers...)
-			wantProblem(t, name+" at "+string(n.id), r, b, c.status, c.words)
+			r, b := requestStream(t, n, "proposer9", c.headers...)
+			wantProblem(t, name+" at "+string(n.id), r, b, c.status, c.wantText)
 		}
 	}
 }
@@ -111,9 +111,9 @@ func TestStreamAcceptsTheMessagesOfItsRole(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	for _, n := range w.all() {
-		for _, m := range every {
+		for _, m := range allMessages {
 			e := paxos.Envelope{From: "proposer9", To: "nobody", Message: m}
-			if err := n.routed.Take(e); (err == nil) != slices.Contains(taken[roleOf(n.id)], m.Kind()) {
+			if err := n.routeServer.Take(e); (err == nil) != slices.Contains(acceptedKinds[roleOf(n.id)], m.Kind()) {
 				t.Errorf("%s takes %T: %v", n.id, m, err)
 			}
 		}
@@ -123,17 +123,17 @@ func TestStreamAcceptsTheMessagesOfItsRole(t *testing.T) {
 func TestStreamRejectsMisaddressedMessagesAndStaysOpen(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
-	s := dial(t, w.acceptor, "proposer9")
+	s := dialAsPeer(t, w.acceptor, "proposer9")
 	before := w.acceptor.loop.Counts().Rejected.Load()
 	for _, change := range []func(*paxos.Envelope){
 		func(e *paxos.Envelope) { e.To = "acceptor2" }, func(e *paxos.Envelope) { e.Cluster[3] = 1 },
 		func(e *paxos.Envelope) { e.Config.Number = 1 },
 	} {
-		e := s.h.Envelope("acceptor1", paxos.Highest{Question: 3})
+		e := s.header.Envelope("acceptor1", paxos.Highest{Question: 3})
 		change(&e)
-		testutil.Must(t, w.acceptor.routed.Take(e)) // an error would end the stream
+		testutil.Must(t, w.acceptor.routeServer.Take(e)) // an error would end the stream
 	}
-	if got := s.ask(t, "acceptor1", paxos.Highest{Question: 4}).(paxos.HighestIs); got.Question != 4 {
+	if got := s.request(t, "acceptor1", paxos.Highest{Question: 4}).(paxos.HighestIs); got.Question != 4 {
 		t.Errorf("the answer is %+v", got)
 	}
 	if n := w.acceptor.loop.Counts().Rejected.Load() - before; n != 3 {
@@ -144,20 +144,20 @@ func TestStreamRejectsMisaddressedMessagesAndStaysOpen(t *testing.T) {
 func TestAllThreeTransportsGiveTheSameAnswer(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
-	s := dial(t, w.acceptor, "proposer9")
+	s := dialAsPeer(t, w.acceptor, "proposer9")
 	ballot := paxos.Ballot{Number: 1000, Proposer: "proposer9", Start: 1}
 	low := paxos.Ballot{Number: 1, Proposer: "proposer0", Start: 1}
 	for _, m := range []paxos.Message{
 		paxos.Prepare{Ballot: ballot, First: 1 << 20}, // first: it makes the leader step down
 		paxos.Accept{Ballot: ballot, Proposals: []paxos.Proposal{{Slot: 9,
-			Value: paxos.Value{Commands: []paxos.Command{command("x")}}}}},
+			Value: paxos.Value{Commands: []paxos.Command{appendCommand("x")}}}}},
 		paxos.Prepare{Ballot: ballot, First: 9}, paxos.Highest{Question: 77}, paxos.CatchUp{First: 9},
 		paxos.Heartbeat{Ballot: ballot, Count: 1},
-		paxos.Prepare{Ballot: low}, paxos.Heartbeat{Ballot: low}, paxos.Form{NewConfig: members},
+		paxos.Prepare{Ballot: low}, paxos.Heartbeat{Ballot: low}, paxos.Form{NewConfig: testSeeds},
 	} {
-		e := s.h.Envelope("acceptor1", m)
+		e := s.header.Envelope("acceptor1", m)
 		path := "/" + m.Kind().String()
-		byStream := s.ask(t, "acceptor1", m)
+		byStream := s.request(t, "acceptor1", m)
 		text, err := paxos.EncodeJSON(e)
 		testutil.Must(t, err)
 		r, b := w.acceptor.call(t, http.MethodPost, path, text)
@@ -180,7 +180,7 @@ func TestAllThreeTransportsGiveTheSameAnswer(t *testing.T) {
 		if diff := cmp.Diff(byStream, byBinary.Message); diff != "" {
 			t.Errorf("%T: the stream's answer and the binary form's differ: %s", m, diff)
 		}
-		if byText.From != "acceptor1" || byText.Cluster != s.h.Cluster || byText.Config != s.h.Config {
+		if byText.From != "acceptor1" || byText.Cluster != s.header.Cluster || byText.Config != s.header.Config {
 			t.Errorf("%T: the answer's header is %+v", m, byText)
 		}
 	}

@@ -16,7 +16,7 @@ import (
 )
 
 func TestStuckErrorDoesNotBlameTheDiskWhileTheLoopRuns(t *testing.T) {
-	n := start(t, newBook(), "learner1")
+	n := startNode(t, newAddressBook(), "learner1")
 	testutil.Until(t, "a late answer is called busy", func() bool {
 		e := n.server.Stuck(context.DeadlineExceeded)
 		return strings.Contains(e.Detail, "is busy") && !strings.Contains(e.Hint, "disk")
@@ -24,11 +24,12 @@ func TestStuckErrorDoesNotBlameTheDiskWhileTheLoopRuns(t *testing.T) {
 }
 
 func isMessage(path string) bool {
-	return slices.ContainsFunc(taken[paxos.ClientRole], func(k paxos.Kind) bool { return "/"+k.String() == path })
+	return slices.ContainsFunc(acceptedKinds[paxos.ClientRole],
+		func(k paxos.Kind) bool { return "/"+k.String() == path })
 }
 
-// concrete returns a route's path with sample values for its parameters.
-func concrete(path string) string {
+// samplePath returns a route's path with sample values for its parameters.
+func samplePath(path string) string {
 	return strings.NewReplacer(":key", "0000000000000001", ":sequence", "1", ":id", "0000000000000001", ":name", "x",
 		":role", "r",
 		"*key", "k").Replace(path)
@@ -37,11 +38,11 @@ func concrete(path string) string {
 // See docs/design/protocol.md, Exactly once.
 func TestStoppingNodeDoesNotReportNotApplied(t *testing.T) {
 	t.Parallel()
-	n := start(t, newBook(), "client1")
+	n := startNode(t, newAddressBook(), "client1")
 	for _, err := range []error{node.ErrStopped, context.DeadlineExceeded, context.Canceled} {
 		if p := storehttp.Problem(n.server.LoopError(err, paxos.KindPropose)); p.Status != http.StatusGatewayTimeout ||
 			p.Type != "urn:paxos:unknown" {
-			t.Errorf("%v: a command that was taken is said to be %+v", err, p)
+			t.Errorf("%v: a command that the loop received is reported as %+v", err, p)
 		}
 	}
 	if p := storehttp.Problem(n.server.LoopError(node.ErrStopped,
@@ -52,28 +53,28 @@ func TestStoppingNodeDoesNotReportNotApplied(t *testing.T) {
 		paxos.KindPropose)); p.Status != http.StatusServiceUnavailable {
 		t.Errorf("a command that was never taken: %+v", p)
 	}
-	asked := make(chan string, 1)
+	status := make(chan string, 1)
 	go func() {
-		r, err := web.Post("http://"+n.address+"/send?timeout=20s", "application/json",
+		r, err := httpClient.Post("http://"+n.address+"/send?timeout=20s", "application/json",
 			strings.NewReader(`{"value":"x"}`))
 		if err != nil {
-			asked <- err.Error()
+			status <- err.Error()
 			return
 		}
-		asked <- r.Status
+		status <- r.Status
 		_ = r.Body.Close()
 	}()
 	testutil.Until(t, "the send is taken", func() bool { return n.loop.Counts().Steps.Load() > 0 })
 	n.stop()
 	// The caller gets an answer, not just a closed connection.
-	if got := <-asked; !strings.HasPrefix(got, "504 ") {
+	if got := <-status; !strings.HasPrefix(got, "504 ") {
 		t.Errorf("a send under way when the node stops: %s", got)
 	}
 }
 
-func TestANodeThatKnowsNoClusterSaysSo(t *testing.T) {
+func TestNodeWithoutClusterReportsNotInitialised(t *testing.T) {
 	t.Parallel()
-	n := start(t, newBook(), "proposer1")
+	n := startNode(t, newAddressBook(), "proposer1")
 	r, b := n.call(t, http.MethodPost, "/propose", []byte(`{"value":"x"}`))
 	wantProblem(t, "a proposal", r, b, http.StatusServiceUnavailable, "not-initialised",
 		"proposer1 does not know yet which cluster it belongs to")

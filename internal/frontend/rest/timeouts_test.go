@@ -14,7 +14,7 @@ func TestLongRequestTimeoutIsCappedNotRefused(t *testing.T) {
 		requestText("GET /kv/a", ""), requestText("GET /kv/a?prefix", ""), requestText("GET /lease", ""),
 		requestText("POST /kv", `{"commands":[{"put":{"key":"b","value":"1"}}]}`),
 	} {
-		if got := ask(t, w.client.address, request); got.status != http.StatusOK {
+		if got := sendRaw(t, w.client.address, request); got.status != http.StatusOK {
 			t.Errorf("%q: %d %s", request, got.status, got.body)
 		}
 	}

@@ -17,7 +17,7 @@ import (
 func TestAClusterWithTLSServesItsUsers(t *testing.T) {
 	t.Parallel()
 	w, a := newSecureCluster(t)
-	user := w.client.as(a.Client())
+	user := w.client.withTLS(a.Client())
 	for _, path := range []string{"/kv/a", "/kv/a?prev"} {
 		if r, b := user.call(t, http.MethodPut, path, []byte("some value")); r.StatusCode != http.StatusOK {
 			t.Errorf("PUT %s: %d %s", path, r.StatusCode, b)
@@ -39,18 +39,18 @@ func TestErrorWithoutTLSSuggestsAFix(t *testing.T) {
 	w, _ := newSecureCluster(t)
 	for _, n := range w.all() {
 		for _, path := range []string{"/health", "/kv/a", "/nowhere"} {
-			r, b := n.as(nil).call(t, http.MethodGet, path, nil)
+			r, b := n.withTLS(nil).call(t, http.MethodGet, path, nil)
 			wantProblem(t, path+" at "+string(n.id), r, b, http.StatusBadRequest, "urn:paxos:needs-tls", "https://")
 		}
 	}
-	r, b := w.client.as(nil).call(t, http.MethodPut, "/kv/a", []byte("value"))
+	r, b := w.client.withTLS(nil).call(t, http.MethodPut, "/kv/a", []byte("value"))
 	wantProblem(t, "a put", r, b, http.StatusBadRequest, "urn:paxos:needs-tls")
 }
 
 func TestCertificateLimitsANodeToItsRoleAndID(t *testing.T) {
 	t.Parallel()
 	w, a := newSecureCluster(t)
-	learner := w.acceptor.as(a.Client(a.Node(t, certs.Node{Role: paxos.LearnerRole, ID: "learner1"})))
+	learner := w.acceptor.withTLS(a.Client(a.Node(t, certs.Node{Role: paxos.LearnerRole, ID: "learner1"})))
 	for what, c := range map[string]struct {
 		path, body string
 		good       bool
@@ -64,7 +64,7 @@ func TestCertificateLimitsANodeToItsRoleAndID(t *testing.T) {
 			t.Errorf("%s: %d %s", what, r.StatusCode, b)
 		}
 	}
-	r, b := knock(t, learner, "proposer1")
+	r, b := requestStream(t, learner, "proposer1")
 	wantProblem(t, "a stream of another node", r, b, http.StatusForbidden, "needs-certificate",
 		"does not name proposer1")
 }
@@ -80,14 +80,14 @@ func TestStreamAcceptsOnlyMessagesOfTheSendersRole(t *testing.T) {
 		t.Error(err)
 	})
 	testutil.Must(t, err)
-	s := dial(t, w.acceptor, "learner2")
+	s := dialAsPeer(t, w.acceptor, "learner2")
 	s.hub.Dialer = tlsnet.Dialer{Identity: identity, Policy: tlsnet.NewPolicy(tlsnet.RequireAll)}
-	if got := s.ask(t, "acceptor1", paxos.Highest{Question: 4}).(paxos.HighestIs); got.Question != 4 {
+	if got := s.request(t, "acceptor1", paxos.Highest{Question: 4}).(paxos.HighestIs); got.Question != 4 {
 		t.Errorf("the answer is %+v", got)
 	}
 	opened, steps := s.hub.Opened.Load(), w.acceptor.loop.Counts().StepsOf[paxos.KindPrepare].Load()
 	ballot := paxos.Ballot{Number: 1000, Proposer: "learner2", Start: 1}
-	s.hub.Send([]paxos.Envelope{s.h.Envelope("acceptor1", paxos.Prepare{Ballot: ballot, First: 1})})
+	s.hub.Send([]paxos.Envelope{s.header.Envelope("acceptor1", paxos.Prepare{Ballot: ballot, First: 1})})
 	testutil.Until(t, "the stream ends, and another one is opened", func() bool { return s.hub.Opened.Load() > opened })
 	if n := w.acceptor.loop.Counts().StepsOf[paxos.KindPrepare].Load(); n != steps {
 		t.Error("the acceptor has taken a learner's Prepare")

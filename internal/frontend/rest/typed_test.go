@@ -12,12 +12,12 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// The Go calls of a front end return the same, whether the state is in this process or at a remote learner.
-func TestAClientServiceReadsAsALearnerDoes(t *testing.T) {
+// The Go API that front ends use returns the same results, whether the state is in this process or at a remote learner.
+func TestLeaseReadIsTheSameAtClientServiceAndLearner(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	s := w.client.server.writes.Store()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	lease, err := s.Lease(ctx, store.Call{}, kv.Grant{TTL: 60000})
 	testutil.Must(t, err)

@@ -38,8 +38,8 @@ var storeRouter = sync.OnceValue(func() (r *routes.Router) {
 	return r
 })
 
-// clientServiceHint returns the beginning of a hint if client services have a route for a request that this node has
-// none for. Otherwise it returns "".
+// clientServiceHint returns the beginning of a hint if this node has no route for a request, but client services have
+// one. Otherwise it returns "".
 func (s *Server) clientServiceHint(r *http.Request) string {
 	if s.Settings.Role == paxos.ClientRole || !storeRouter().Has(r.Method, r.URL.EscapedPath()) {
 		return ""

@@ -9,7 +9,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// A node of another role says so before it checks anything else.
+// A node of another role points to a client service before it checks anything else.
 func TestOtherRolesReferRequestsToAClientService(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)

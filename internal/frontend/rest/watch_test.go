@@ -13,16 +13,17 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// Expected events have the form "revision:put key=value was previous;".
 func TestWatchDeliversEveryChangeOnceInOrder(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	w.put(t, "a/1", "before")
-	for _, n := range w.both() {
+	for _, n := range w.readNodes() {
 		_, b := n.get(t, "/kv/?prefix&count_only")
 		var now client.Keys
 		testutil.Must(t, json.Unmarshal(b, &now))
 		r := int(now.Revision)
-		all, one := n.watch(t, "prefix=a/&prev"), n.watch(t, "key=a/1&filter=delete")
+		all, single := n.watch(t, "prefix=a/&prev"), n.watch(t, "key=a/1&filter=delete")
 		span := n.watch(t, "key=a/1&end=a/2&filter=put")
 		w.put(t, "a/1", "x\ny")
 		w.put(t, "b", "no")
@@ -32,7 +33,7 @@ func TestWatchDeliversEveryChangeOnceInOrder(t *testing.T) {
 		w.put(t, "a/1", "before")
 		all.want(fmt.Sprintf("%d:put a/1=x\ny was before;", r+1), fmt.Sprintf("%d:put a/2=2;delete a/1 was x\ny;", r+3),
 			fmt.Sprintf("%d:put a/1=before;", r+4))
-		one.want(fmt.Sprintf("%d:delete a/1;", r+3))
+		single.want(fmt.Sprintf("%d:delete a/1;", r+3))
 		span.want(fmt.Sprintf("%d:put a/1=x\ny;", r+1), fmt.Sprintf("%d:put a/1=before;", r+4))
 		// Watch from a past revision, and resume where another stream ended.
 		n.watch(t, fmt.Sprintf("prefix=a/&from=%d", r+3)).want(fmt.Sprintf("%d:put a/2=2;delete a/1;", r+3),
@@ -46,7 +47,7 @@ func TestWatchDeliversEveryChangeOnceInOrder(t *testing.T) {
 func TestWatchFromAFutureRevisionWaits(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
-	for _, n := range w.both() {
+	for _, n := range w.readNodes() {
 		_, b := n.get(t, "/kv/?prefix&count_only")
 		var now client.Keys
 		testutil.Must(t, json.Unmarshal(b, &now))
@@ -103,7 +104,7 @@ func TestSlowWatcherIsToldOfMissedChanges(t *testing.T) {
 	}
 	status, b := w.client.post(t, "/compact", fmt.Sprintf(`{"revision":"%d"}`, last.Revision))
 	decode[client.Compacted](t, status, b, http.StatusOK)
-	for told, expected := "", uint64(2); ; expected++ {
+	for resync, expected := "", uint64(2); ; expected++ {
 		e, err := watch.next()
 		testutil.Must(t, err)
 		if e.Name == "progress" {
@@ -111,10 +112,10 @@ func TestSlowWatcherIsToldOfMissedChanges(t *testing.T) {
 			continue
 		}
 		if e.Name == "resync" {
-			told = string(e.Raw)
-			if !strings.Contains(told, fmt.Sprintf(`{"revision":"%d","compacted":"%d"`, expected, last.Revision)) ||
+			resync = string(e.Raw)
+			if !strings.Contains(resync, fmt.Sprintf(`{"revision":"%d","compacted":"%d"`, expected, last.Revision)) ||
 				expected > uint64(last.Revision) {
-				t.Errorf("after revision %d: %s", expected-1, told)
+				t.Errorf("after revision %d: %s", expected-1, resync)
 			}
 			break
 		}

@@ -13,7 +13,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// watches counts the watches and waits that are open at a node.
+// watches returns the counter of the watches and lock waits that are open at a node.
 func (n *testNode) watches() *store.WatchLimit {
 	if n.server.parts.Reader != nil {
 		return n.server.parts.Reader.Watches
@@ -23,12 +23,12 @@ func (n *testNode) watches() *store.WatchLimit {
 
 func TestTooManyWatchesAreRefused(t *testing.T) {
 	w := newTestCluster(t)
-	for _, n := range w.both() {
+	for _, n := range w.readNodes() {
 		n.watches().Budget = &budget.Budget{Open: budget.NewAccount(budget.Terms{Size: 2 * store.WatchBytes}),
 			Loan: budget.NewAccount(budget.Terms{})}
 	}
-	for _, n := range w.both() {
-		list := []*seen{n.watch(t, "prefix=elsewhere/1/"), n.watch(t, "prefix=elsewhere/2/")}
+	for _, n := range w.readNodes() {
+		list := []*watchStream{n.watch(t, "prefix=elsewhere/1/"), n.watch(t, "prefix=elsewhere/2/")}
 		for _, path := range []string{"/watch?prefix=&timeout=300ms", "/lock/l?token=7&timeout=300ms"} {
 			r, b := n.call(t, http.MethodGet, path, nil)
 			wantProblem(t, path+" at "+string(n.id), r, b, http.StatusServiceUnavailable, "urn:paxos:overloaded",
@@ -37,7 +37,7 @@ func TestTooManyWatchesAreRefused(t *testing.T) {
 				t.Errorf("%s at %s does not say when to ask again", path, n.id)
 			}
 		}
-		wantBrowserToComeBack(t, n, "urn:paxos:overloaded")
+		wantReconnectEvent(t, n, "urn:paxos:overloaded")
 		if status, b := n.get(t, "/lock/l"); status != http.StatusOK {
 			t.Errorf("a read that does not wait: %d %s", status, b)
 		}
@@ -49,11 +49,11 @@ func TestTooManyWatchesAreRefused(t *testing.T) {
 	}
 	w.learner.stop()
 	w.book.set("learner1")
-	wantBrowserToComeBack(t, w.client, "urn:paxos:no-learner")
+	wantReconnectEvent(t, w.client, "urn:paxos:no-learner")
 }
 
-// wantBrowserToComeBack checks for the stream with which storeio.FailWatch asks a browser to reconnect.
-func wantBrowserToComeBack(t *testing.T, n *testNode, why string) {
+// wantReconnectEvent checks for the stream with which storeio.FailWatch asks a browser to reconnect.
+func wantReconnectEvent(t *testing.T, n *testNode, why string) {
 	t.Helper()
 	r, b := n.call(t, http.MethodGet, "/watch?prefix=&timeout=200ms", nil, "Accept", "text/event-stream")
 	if r.StatusCode != http.StatusOK || !strings.HasPrefix(string(b), "retry: 2000\nevent: unavailable\n") ||
@@ -65,8 +65,8 @@ func wantBrowserToComeBack(t *testing.T, n *testNode, why string) {
 func TestAWaitForALockEndsWithItsNode(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
-	w.acquired(t, "/lock/l", `{"ttl":"1h"}`, http.StatusOK)
-	next := w.acquired(t, "/lock/l?timeout=500ms&queue", `{"ttl":"1h"}`, http.StatusAccepted)
+	w.acquire(t, "/lock/l", `{"ttl":"1h"}`, http.StatusOK)
+	next := w.acquire(t, "/lock/l?timeout=500ms&queue", `{"ttl":"1h"}`, http.StatusAccepted)
 	ended := make(chan time.Duration, 1)
 	go func() {
 		begun := time.Now()
@@ -76,7 +76,7 @@ func TestAWaitForALockEndsWithItsNode(t *testing.T) {
 		}
 		ended <- time.Since(begun)
 	}()
-	testutil.Until(t, "it waits", func() bool { return w.learner.watches().Count() == 1 })
+	testutil.Until(t, "the request waits", func() bool { return w.learner.watches().Count() == 1 })
 	w.learner.stop()
 	if took := <-ended; took >= 50*time.Second {
 		t.Errorf("it outlived its node: %v", took)

@@ -21,8 +21,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// ways returns a Client that sends commands as HTTP requests, and one that sends them over a stream.
-func ways(t *testing.T, n *testNode) (requests, streamed *client.Client) {
+// newHTTPAndStreamClients returns a Client that sends commands as HTTP requests, and one that sends them over a stream.
+func newHTTPAndStreamClients(t *testing.T, n *testNode) (requests, streamed *client.Client) {
 	t.Helper()
 	connect := func(opts ...client.Option) *client.Client {
 		c, err := client.New([]string{n.address}, opts...)
@@ -30,25 +30,26 @@ func ways(t *testing.T, n *testNode) (requests, streamed *client.Client) {
 		t.Cleanup(c.Close)
 		return c
 	}
-	requests = connect(client.WithHTTPClient(&http.Client{Timeout: patience}))
+	requests = connect(client.WithHTTPClient(&http.Client{Timeout: testTimeout}))
 	streamed = connect()
 	for range 2 { // the second write opens the stream
 		_, err := streamed.Put(t.Context(), "opens/a/stream", "")
 		testutil.Must(t, err)
 	}
-	if got := n.programs(); got != 1 {
+	if got := n.openStreams(); got != 1 {
 		t.Fatalf("%d streams are open", got)
 	}
 	return requests, streamed
 }
 
-func (n *testNode) programs() int {
+// openStreams returns the number of streams that clients have open at the node.
+func (n *testNode) openStreams() int {
 	open, _ := n.server.streams.Count()
 	return open
 }
 
-// conversation is a stream whose frames the test reads and writes itself.
-type conversation struct {
+// rawStream is a stream whose frames the test reads and writes itself.
+type rawStream struct {
 	*wire.Frames
 	conn interface {
 		Write([]byte) (int, error)
@@ -56,7 +57,7 @@ type conversation struct {
 	}
 }
 
-func converse(t *testing.T, n *testNode) *conversation {
+func openRawStream(t *testing.T, n *testNode) *rawStream {
 	t.Helper()
 	r, err := http.NewRequest(http.MethodPost, "http://"+n.address+"/send", nil)
 	testutil.Must(t, err)
@@ -74,11 +75,11 @@ func converse(t *testing.T, n *testNode) *conversation {
 		t.Fatalf("%d %v", response.StatusCode, response.Header)
 	}
 	t.Cleanup(func() { _ = conn.Close() })
-	return &conversation{wire.NewFrames(conn), conn}
+	return &rawStream{wire.NewFrames(conn), conn}
 }
 
 // next returns the next frame that is not a heartbeat.
-func (c *conversation) next(t *testing.T) (wire.Kind, []byte) {
+func (c *rawStream) next(t *testing.T) (wire.Kind, []byte) {
 	t.Helper()
 	for {
 		kind, content, err := c.Next()
@@ -89,7 +90,7 @@ func (c *conversation) next(t *testing.T) (wire.Kind, []byte) {
 	}
 }
 
-func (c *conversation) say(t *testing.T, frames ...[]byte) {
+func (c *rawStream) write(t *testing.T, frames ...[]byte) {
 	t.Helper()
 	for _, f := range frames {
 		_, err := c.conn.Write(f)
@@ -100,7 +101,7 @@ func (c *conversation) say(t *testing.T, frames ...[]byte) {
 func TestStreamRefusesUnsupportedCommandsAndContinues(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
-	c := converse(t, w.client)
+	c := openRawStream(t, w.client)
 	list := func(limit int) []byte {
 		return kv.Encode(kv.Txn{Then: []kv.Op{{Append: &kv.ListAppend{Key: "l", Item: "1", Limit: limit}}}})
 	}
@@ -117,15 +118,15 @@ func TestStreamRefusesUnsupportedCommandsAndContinues(t *testing.T) {
 		{"no body", 0, "", nil, 400, "unknown command"},
 		{"another version", 0, "", []byte{9, 9}, 400, "operation 9"},
 		{"garbage", 0, "", []byte{1, 6, 0xff}, 400, "malformed"},
-		{"a key of the store's", 0, "", put("locks/x"), 400, "bad-request"},
-		{"no UTF-8", 0, "\xff", put("k"), 400, "UTF-8"},
-		{"too patient", 61 * time.Second, "", put("k"), 400, "timeout"},
-		{"too hasty", time.Microsecond, "", put("k"), 400, "timeout"},
+		{"a key of the store's", 0, "", putBody("locks/x"), 400, "bad-request"},
+		{"no UTF-8", 0, "\xff", putBody("k"), 400, "UTF-8"},
+		{"too patient", 61 * time.Second, "", putBody("k"), 400, "timeout"},
+		{"too hasty", time.Microsecond, "", putBody("k"), 400, "timeout"},
 		{"a list without end", 0, "", list(0), 413, "append"},
 		{"a list that is too long", 0, "", list(1<<20 + 1), 413, "append"},
 		{"a value", 0, "", kv.Append("\xff"), 400, "UTF-8"},
 	} {
-		c.say(t, wire.AppendWrite(nil, uint64(i), x.timeout, x.key, x.body))
+		c.write(t, wire.AppendWrite(nil, uint64(i), x.timeout, x.key, x.body))
 		kind, content := c.next(t)
 		id, text, err := wire.ReadRefused(content)
 		var p client.Problem
@@ -134,18 +135,18 @@ func TestStreamRefusesUnsupportedCommandsAndContinues(t *testing.T) {
 			t.Errorf("%s: %d %q", x.about, kind, content)
 		}
 	}
-	c.say(t, wire.AppendWrite(nil, 1<<40, 0, "", list(1<<20)))
+	c.write(t, wire.AppendWrite(nil, 1<<40, 0, "", list(1<<20)))
 	kind, content := c.next(t)
 	if a, err := wire.ReadApplied(content); kind != wire.KindApplied || err != nil || a.ID != 1<<40 || a.Slot == 0 ||
 		a.Name.Sequence == 0 {
-		t.Errorf("what is right: %d %q", kind, content)
+		t.Errorf("a valid command: %d %q", kind, content)
 	}
 }
 
 func TestAMalformedFrameEndsTheStreamWithAReason(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
-	good := wire.AppendWrite(nil, 1, 0, "", put("k"))
+	good := wire.AppendWrite(nil, 1, 0, "", putBody("k"))
 	for about, bytes := range map[string][]byte{
 		"too long":         {0xff, 0, 0, 0},
 		"kind 0":           {0, 0, 0, 1, 0},
@@ -158,8 +159,8 @@ func TestAMalformedFrameEndsTheStreamWithAReason(t *testing.T) {
 		"half a frame":     good[:len(good)-1],
 		"half of a length": {0, 0},
 	} {
-		c := converse(t, w.client)
-		c.say(t, bytes)
+		c := openRawStream(t, w.client)
+		c.write(t, bytes)
 		if strings.HasPrefix(about, "half") {
 			half, ok := c.conn.(interface{ CloseWrite() error })
 			if !ok {
@@ -181,27 +182,27 @@ func TestAMalformedFrameEndsTheStreamWithAReason(t *testing.T) {
 			}
 		}
 	}
-	w.client.lives(t)
-	testutil.Until(t, "all streams are over", func() bool { return w.client.programs() == 0 })
+	w.client.wantHealthy(t)
+	testutil.Until(t, "all streams are over", func() bool { return w.client.openStreams() == 0 })
 }
 
 func TestStoppingServiceAnswersPendingCommandsAndRefusesNewOnes(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
-	c := converse(t, w.client)
-	c.say(t, wire.AppendWrite(nil, 1, 0, "", put("k")))
+	c := openRawStream(t, w.client)
+	c.write(t, wire.AppendWrite(nil, 1, 0, "", putBody("k")))
 	if kind, _ := c.next(t); kind != wire.KindApplied {
 		t.Fatal(kind)
 	}
 	w.proposer.stop() // nothing is chosen from now on
-	c.say(t, wire.AppendWrite(nil, 2, 200*time.Millisecond, "", put("k")))
-	testutil.Until(t, "it is taken", func() bool { return w.client.inFlight() == 1 })
+	c.write(t, wire.AppendWrite(nil, 2, 200*time.Millisecond, "", putBody("k")))
+	testutil.Until(t, "the command is in flight", func() bool { return w.client.inFlight() == 1 })
 	stopped := make(chan struct{})
 	go func() { w.client.stop(); close(stopped) }()
-	if kind, words := c.next(t); kind != wire.KindLeaving || !strings.Contains(string(words), "stopping") {
-		t.Errorf("%d %q", kind, words)
+	if kind, reason := c.next(t); kind != wire.KindLeaving || !strings.Contains(string(reason), "stopping") {
+		t.Errorf("%d %q", kind, reason)
 	}
-	c.say(t, wire.AppendWrite(nil, 3, 0, "", put("k")))
+	c.write(t, wire.AppendWrite(nil, 3, 0, "", putBody("k")))
 	kinds := map[uint64]string{}
 	for len(kinds) < 2 {
 		kind, content := c.next(t)
@@ -228,18 +229,18 @@ func (n *testNode) inFlight() int {
 func TestStreamWithUnreadAnswersDelaysNoOtherStream(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
-	deaf := converse(t, w.client)
+	stalled := openRawStream(t, w.client)
 	body := kv.Encode(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "k", Value: strings.Repeat("v", 1<<10)}},
 		{Range: &kv.Range{Span: kv.Span{Key: "k"}}}}})
-	var said sync.WaitGroup
-	said.Go(func() {
+	var sender sync.WaitGroup
+	sender.Go(func() {
 		for id := uint64(1); id <= 4*2048; id++ {
-			if _, err := deaf.conn.Write(wire.AppendWrite(nil, id, time.Minute, "", body)); err != nil {
+			if _, err := stalled.conn.Write(wire.AppendWrite(nil, id, time.Minute, "", body)); err != nil {
 				return
 			}
 		}
 	})
-	streamed := beside(t, w.client, 2)
+	streamed := newStreamClient(t, w.client, 2)
 	for range 200 {
 		_, err := streamed.Put(t.Context(), "other", "v")
 		testutil.Must(t, err)
@@ -247,12 +248,12 @@ func TestStreamWithUnreadAnswersDelaysNoOtherStream(t *testing.T) {
 			t.Fatalf("%d commands are in flight", n)
 		}
 	}
-	testutil.Must(t, deaf.conn.Close())
-	said.Wait()
-	testutil.Until(t, "it is over", func() bool { return w.client.programs() == 1 })
+	testutil.Must(t, stalled.conn.Close())
+	sender.Wait()
+	testutil.Until(t, "the stalled stream has ended", func() bool { return w.client.openStreams() == 1 })
 }
 
-// No command is answered any more, so the stream never gets room again.
+// The test never reads, so the server cannot send the answer, and the stream's window stays full.
 func TestFullStreamEndsWhenItsClientDisconnects(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
@@ -271,8 +272,9 @@ func TestFullStreamEndsWhenItsClientDisconnects(t *testing.T) {
 	}
 }
 
-// beside returns a new Client with an open stream, and checks that the node then has the given number of streams.
-func beside(t *testing.T, n *testNode, streams int) *client.Client {
+// newStreamClient returns a new Client with an open stream, and checks that the node then has the given number of
+// streams.
+func newStreamClient(t *testing.T, n *testNode, streams int) *client.Client {
 	t.Helper()
 	c, err := client.New([]string{n.address})
 	testutil.Must(t, err)
@@ -281,7 +283,7 @@ func beside(t *testing.T, n *testNode, streams int) *client.Client {
 		_, err := c.Put(t.Context(), "opens/a/stream", "")
 		testutil.Must(t, err)
 	}
-	if got := n.programs(); got != streams {
+	if got := n.openStreams(); got != streams {
 		t.Fatalf("%d streams are open", got)
 	}
 	return c
@@ -297,8 +299,8 @@ func TestAnUpgradeToAnotherVersionIsRefused(t *testing.T) {
 	}
 }
 
-// pair is a connection and its other end.
-func pair(t testing.TB) (near, far net.Conn) {
+// newConnPair returns both ends of a TCP connection.
+func newConnPair(t testing.TB) (near, far net.Conn) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	testutil.Must(t, err)
@@ -315,7 +317,7 @@ func pair(t testing.TB) (near, far net.Conn) {
 func TestStreamClosesAfterAFaultDespiteHeartbeats(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
-	near, far := pair(t)
+	near, far := newConnPair(t)
 	ended := make(chan error, 1)
 	go func() { ended <- w.client.server.streams.Serve(streams.NewConn(near, nil), &storeio.StreamCaller{}) }()
 	go func() { _, _ = io.Copy(io.Discard, far) }()
@@ -333,7 +335,7 @@ func TestStreamClosesAfterAFaultDespiteHeartbeats(t *testing.T) {
 			return
 		case <-time.After(lastTimeout / 4):
 		}
-		if time.Since(begun) > patience {
+		if time.Since(begun) > testTimeout {
 			t.Fatal("the server keeps reading from the stream")
 		}
 	}

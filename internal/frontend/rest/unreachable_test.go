@@ -20,7 +20,7 @@ func TestErrorNamesUnreachableLearners(t *testing.T) {
 
 func TestHungLearnerIsReportedAsNotAnswering(t *testing.T) {
 	t.Parallel()
-	f := newFakes(t, hangs)
+	f := newFakeLearners(t, hang)
 	r, b := f.client.call(t, http.MethodGet, "/read?slot=1&timeout=300ms", nil)
 	wantProblem(t, "both hang", r, b, http.StatusServiceUnavailable, "learner1 at 127.0.0.1:", "learner2 at 127.0.0.1:",
 		" gave no answer within ")

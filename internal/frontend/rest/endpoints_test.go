@@ -117,7 +117,7 @@ func TestAsyncSendPointsToItsOutcome(t *testing.T) {
 func TestFollowerNamesTheLeader(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
-	other := start(t, w.book, "proposer2")
+	other := startNode(t, w.book, "proposer2")
 	testutil.Must(t, other.loop.Submit(context.Background(),
 		paxos.Envelope{To: other.id, Message: paxos.Directory{Leader: "proposer1"}}))
 	var b []byte
@@ -135,7 +135,7 @@ func TestFollowerNamesTheLeader(t *testing.T) {
 	if p.Leader != "proposer1" || p.Address != w.proposer.address {
 		t.Errorf("%s", b)
 	}
-	e := w.envelope(t, paxos.Propose{Commands: []paxos.Command{command("x")}})
+	e := w.envelope(t, paxos.Propose{Commands: []paxos.Command{appendCommand("x")}})
 	e.To = "proposer2"
 	r, got := other.call(t, http.MethodPost, "/propose", paxos.AppendEnvelope(nil, e), "Content-Type",
 		httpio.BinaryForm)
@@ -149,15 +149,15 @@ func TestFollowerNamesTheLeader(t *testing.T) {
 
 func TestBinaryMessageWithoutClusterIsRefused(t *testing.T) {
 	w := newTestCluster(t)
-	e := w.envelope(t, paxos.Propose{Commands: []paxos.Command{command("x")}})
+	e := w.envelope(t, paxos.Propose{Commands: []paxos.Command{appendCommand("x")}})
 	e.To, e.Cluster = w.proposer.id, paxos.ClusterID{}
 	r, b := w.proposer.call(t, http.MethodPost, "/propose", paxos.AppendEnvelope(nil, e), "Content-Type",
 		httpio.BinaryForm)
 	wantProblem(t, "the node fills in only JSON", r, b, http.StatusConflict, "wrong-cluster")
 }
 
-// The node fills in the cluster in one turn of its loop and checks it in a later one. With many callers and long turns,
-// some callers are between the two when it finds its cluster.
+// A proposer fills in the missing cluster id of a request in one turn of its loop, and checks the id in a later turn.
+// With many callers and long turns, some requests are between these two turns when the proposer learns its cluster.
 func TestProposeWithoutClusterNeverGetsWrongCluster(t *testing.T) {
 	w := newTestCluster(t)
 	for range 5 {
@@ -166,14 +166,14 @@ func TestProposeWithoutClusterNeverGetsWrongCluster(t *testing.T) {
 }
 
 func proposeWhileClusterIsFound(t *testing.T, w *testCluster) {
-	book := newBook()
-	other := start(t, book, "proposer2")
+	book := newAddressBook()
+	other := startNode(t, book, "proposer2")
 	defer other.stop()
 	var refused atomic.Int64
 	var callers sync.WaitGroup
 	for range 16 {
 		callers.Go(func() {
-			for until := time.Now().Add(patience); time.Now().Before(until); refused.Add(1) {
+			for until := time.Now().Add(testTimeout); time.Now().Before(until); refused.Add(1) {
 				status, b := other.post(t, "/propose", `{"value":"x"}`)
 				if status == http.StatusConflict {
 					t.Errorf("%d %s", status, b)
@@ -193,8 +193,8 @@ func proposeWhileClusterIsFound(t *testing.T, w *testCluster) {
 	}
 }
 
-// untilKnown repeats a call that times out. On a slow host, the leader's refusal may come too late.
-func untilKnown(t *testing.T, call func() (*http.Response, []byte)) (r *http.Response, body []byte) {
+// retryOnTimeout repeats a call that times out. On a slow host, the leader's refusal may come too late.
+func retryOnTimeout(t *testing.T, call func() (*http.Response, []byte)) (r *http.Response, body []byte) {
 	testutil.Until(t, "a refusal comes in time", func() bool {
 		r, body = call()
 		return r.StatusCode != http.StatusGatewayTimeout
@@ -202,7 +202,7 @@ func untilKnown(t *testing.T, call func() (*http.Response, []byte)) (r *http.Res
 	return r, body
 }
 
-func TestWithoutAcceptorsASendFailsAndSaysSo(t *testing.T) {
+func TestSendFailsWithCauseWithoutAcceptors(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	w.put(t, "k", "x") // the client service refuses all sends until a learner has reported to it
@@ -219,20 +219,20 @@ func TestWithoutAcceptorsASendFailsAndSaysSo(t *testing.T) {
 			return true
 		}
 	})
-	// With a key that the user chose, an earlier request may have sent the same command. A key that a program generates
-	// belongs to one call, which knows what it has sent.
-	for key, doubt := range map[string]bool{"mine": true, paxos.CallKeyPrefix + "1": false} {
-		r, b := untilKnown(t, func() (*http.Response, []byte) {
+	// With an idempotency key that the user chose, an earlier request may have sent the same command. A key that a
+	// client library generates belongs to one call, which knows what it has sent.
+	for key, mayBeApplied := range map[string]bool{"mine": true, paxos.CallKeyPrefix + "1": false} {
+		r, b := retryOnTimeout(t, func() (*http.Response, []byte) {
 			key += "1"
 			return w.client.call(t, http.MethodPost, "/send?timeout=300ms", []byte(`{"value":"x"}`), "Idempotency-Key",
 				key)
 		})
 		wantProblem(t, key, r, b, http.StatusServiceUnavailable, "urn:paxos:not-applied")
-		if strings.Contains(string(b), "that copy may be applied: see /outcome/"+key) != doubt {
+		if strings.Contains(string(b), "that copy may be applied: see /outcome/"+key) != mayBeApplied {
 			t.Errorf("under the key %s: %s", key, b)
 		}
 	}
-	r, b := untilKnown(t, func() (*http.Response, []byte) {
+	r, b := retryOnTimeout(t, func() (*http.Response, []byte) {
 		return w.client.call(t, http.MethodDelete, "/outcome/mine?timeout=300ms", nil)
 	})
 	wantProblem(t, "a key that cannot be burnt", r, b, http.StatusServiceUnavailable, "urn:paxos:not-applied",
@@ -271,12 +271,12 @@ func TestViewLogsServesEachFormatAndFollowsEvents(t *testing.T) {
 		" acceptor1 promise peer=proposer1 ballot=1.proposer1 slot=1") {
 		t.Errorf("text: %s", b)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 	defer cancel()
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet,
 		"http://"+w.learner.address+"/view-logs?follow=1&kind=applied&since=0", nil)
 	testutil.Must(t, err)
-	response, err := web.Do(r)
+	response, err := httpClient.Do(r)
 	testutil.Must(t, err)
 	defer func() { _ = response.Body.Close() }()
 	lines := bufio.NewScanner(response.Body)

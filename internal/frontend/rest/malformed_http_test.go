@@ -20,41 +20,42 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// raw opens a connection and writes to it.
-func raw(t testing.TB, n *testNode, text string) net.Conn {
+// dialAndWrite opens a connection and writes to it.
+func dialAndWrite(t testing.TB, n *testNode, text string) net.Conn {
 	t.Helper()
 	conn, err := net.Dial("tcp", n.address)
 	testutil.Must(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
-	testutil.Must(t, conn.SetDeadline(time.Now().Add(patience)))
+	testutil.Must(t, conn.SetDeadline(time.Now().Add(testTimeout)))
 	// The other side may hang up before it has read everything.
 	_, _ = conn.Write([]byte(text))
 	return conn
 }
 
-const head = "Host: x\r\nContent-Type: application/json\r\n"
+const jsonHeaders = "Host: x\r\nContent-Type: application/json\r\n"
 
-func TestHalfSentRequestsDelayNobody(t *testing.T) {
+func TestHalfSentRequestsDoNotDelayOthers(t *testing.T) {
 	w := newTestCluster(t)
 	before := runtime.NumGoroutine()
 	var conns []net.Conn
 	for _, n := range w.all() {
 		path := streamPath(n.id)
 		for _, text := range []string{
-			"", "P", "POST " + path, "POST " + path + " HTTP/1.1\r\n" + head, "POST " + path + " HTTP/1.1\r\n" + head +
+			"", "P", "POST " + path, "POST " + path + " HTTP/1.1\r\n" + jsonHeaders,
+			"POST " + path + " HTTP/1.1\r\n" + jsonHeaders +
 				"Content-Length: 100\r\n\r\n",
-			"POST " + path + " HTTP/1.1\r\n" + head + "Content-Length: 100\r\n\r\n{\"ballot\":",
-			"POST " + path + " HTTP/1.1\r\n" + head + "Transfer-Encoding: chunked\r\n\r\n5\r\n{\"b",
-			"POST " + path + " HTTP/1.1\r\n" + head + "Expect: 100-continue\r\nContent-Length: 9\r\n\r\n",
+			"POST " + path + " HTTP/1.1\r\n" + jsonHeaders + "Content-Length: 100\r\n\r\n{\"ballot\":",
+			"POST " + path + " HTTP/1.1\r\n" + jsonHeaders + "Transfer-Encoding: chunked\r\n\r\n5\r\n{\"b",
+			"POST " + path + " HTTP/1.1\r\n" + jsonHeaders + "Expect: 100-continue\r\nContent-Length: 9\r\n\r\n",
 			"GET /view-logs?follow=1 HTTP/1.1\r\nHost: x\r\n\r\n",
 		} {
 			for range 20 {
-				conns = append(conns, raw(t, n, text))
+				conns = append(conns, dialAndWrite(t, n, text))
 			}
 		}
 	}
 	for _, n := range w.all() {
-		n.lives(t)
+		n.wantHealthy(t)
 	}
 	if status, b := w.client.post(t, "/send", `{"value":"x"}`); status != http.StatusOK {
 		t.Errorf("a send beside %d half-sent requests: %d %s", len(conns), status, b)
@@ -65,10 +66,10 @@ func TestHalfSentRequestsDelayNobody(t *testing.T) {
 	testutil.Until(t, "as many goroutines as before", func() bool { return runtime.NumGoroutine() < before+30 })
 }
 
-// answerTo sends text and reads whatever comes back until the connection ends.
-func answerTo(t testing.TB, n *testNode, text string) (*http.Response, []byte) {
+// tryRaw sends text and reads whatever comes back until the connection ends.
+func tryRaw(t testing.TB, n *testNode, text string) (*http.Response, []byte) {
 	t.Helper()
-	conn := raw(t, n, text)
+	conn := dialAndWrite(t, n, text)
 	r, err := http.ReadResponse(bufio.NewReader(conn), nil)
 	if err != nil {
 		return nil, nil // closed without an answer
@@ -89,14 +90,16 @@ func TestInvalidHTTPIsRefusedOrDisconnected(t *testing.T) {
 		"another version": "GET /health HTTP/9.9\r\nHost: x\r\n\r\n",
 		"no host":         "GET /health HTTP/1.1\r\n\r\n",
 		"a bad header":    "GET /health HTTP/1.1\r\nHost: x\r\n bad\r\n\r\n",
-		"two lengths": "POST /prepare HTTP/1.1\r\n" + head +
+		"two lengths": "POST /prepare HTTP/1.1\r\n" + jsonHeaders +
 			"Content-Length: 2\r\nContent-Length: 3\r\n\r\n{}",
-		"a negative length": "POST /prepare HTTP/1.1\r\n" + head + "Content-Length: -1\r\n\r\n{}",
-		"a length of 2^64":  "POST /prepare HTTP/1.1\r\n" + head + "Content-Length: 18446744073709551616\r\n\r\n{}",
-		"a bad chunk": "POST /prepare HTTP/1.1\r\n" + head +
+		"a negative length": "POST /prepare HTTP/1.1\r\n" + jsonHeaders + "Content-Length: -1\r\n\r\n{}",
+		"a length of 2^64": "POST /prepare HTTP/1.1\r\n" + jsonHeaders +
+			"Content-Length: 18446744073709551616\r\n\r\n{}",
+		"a bad chunk": "POST /prepare HTTP/1.1\r\n" + jsonHeaders +
 			"Transfer-Encoding: chunked\r\n\r\nzz\r\n{}\r\n0\r\n\r\n",
-		"an unknown encoding": "POST /prepare HTTP/1.1\r\n" + head + "Transfer-Encoding: gzip\r\n\r\n{}",
-		"an announced 8 EiB": "POST /prepare HTTP/1.1\r\n" + head + "Content-Length: 9223372036854775807\r\n\r\n" +
+		"an unknown encoding": "POST /prepare HTTP/1.1\r\n" + jsonHeaders + "Transfer-Encoding: gzip\r\n\r\n{}",
+		"an announced 8 EiB": "POST /prepare HTTP/1.1\r\n" + jsonHeaders +
+			"Content-Length: 9223372036854775807\r\n\r\n" +
 			strings.Repeat(" ", httpio.MessageBytes+1),
 		"a proxy's request": "CONNECT example.org:443 HTTP/1.1\r\nHost: example.org\r\n\r\n",
 		"HTTP/2 by force":   "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n",
@@ -108,7 +111,7 @@ func TestInvalidHTTPIsRefusedOrDisconnected(t *testing.T) {
 			transport.Protocol + "\r\nPaxos-From: p\r\n\r\n",
 	} {
 		for _, n := range w.all() {
-			r, b := answerTo(t, n, text)
+			r, b := tryRaw(t, n, text)
 			if r != nil && (r.StatusCode < 400 || r.StatusCode == http.StatusInternalServerError) &&
 				!(strings.HasPrefix(text, "OPTIONS *") && r.StatusCode == http.StatusOK) {
 				t.Errorf("%s at %s: %d %s", name, n.id, r.StatusCode, b)
@@ -116,18 +119,19 @@ func TestInvalidHTTPIsRefusedOrDisconnected(t *testing.T) {
 		}
 	}
 	for _, n := range w.all() {
-		n.lives(t)
+		n.wantHealthy(t)
 	}
 }
 
 func TestGarbageAfterAnUpgradeEndsThatStreamOnly(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
-	healthy := dial(t, w.acceptor, "proposer7")
+	healthy := dialAsPeer(t, w.acceptor, "proposer7")
 	upgrade := func(more string) string {
 		return "POST /accept HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: " + transport.Protocol + "\r\n" +
 			transport.HeaderFrom + ": proposer9\r\n" + transport.HeaderReads + ": " + fmt.Sprint(paxos.Reads) + "\r\n" +
-			transport.HeaderTo + ": acceptor1\r\n" + transport.HeaderConfig + ": " + members.Stamp().String() + "\r\n" +
+			transport.HeaderTo + ": acceptor1\r\n" + transport.HeaderConfig + ": " + testSeeds.Stamp().String() +
+			"\r\n" +
 			more
 	}
 	for name, text := range map[string]string{
@@ -137,7 +141,7 @@ func TestGarbageAfterAnUpgradeEndsThatStreamOnly(t *testing.T) {
 		"as a chunked body":   upgrade("Transfer-Encoding: chunked\r\n\r\n") + "5\r\nhello\r\n0\r\n\r\n",
 		"all at once":         strings.Repeat(upgrade("\r\n"), 3),
 	} {
-		conn := raw(t, w.acceptor, text)
+		conn := dialAndWrite(t, w.acceptor, text)
 		got, err := io.ReadAll(conn)
 		if timeout, ok := err.(net.Error); ok && timeout.Timeout() {
 			t.Errorf("%s: the stream goes on after %q", name, got)
@@ -145,21 +149,22 @@ func TestGarbageAfterAnUpgradeEndsThatStreamOnly(t *testing.T) {
 		if bytes.Contains(got, []byte("500 Internal")) {
 			t.Errorf("%s: %s", name, got)
 		}
-		_ = healthy.ask(t, "acceptor1", paxos.Survey{})
+		_ = healthy.request(t, "acceptor1", paxos.Survey{})
 	}
-	w.acceptor.lives(t)
+	w.acceptor.wantHealthy(t)
 }
 
-func TestASlowBodyIsReadAndDelaysNobody(t *testing.T) {
+func TestSlowBodyIsReadAndDoesNotDelayOthers(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	body := `{"question":"7"}`
-	conn := raw(t, w.acceptor, fmt.Sprintf("POST /survey HTTP/1.1\r\n%sContent-Length: %d\r\n\r\n", head, len(body)))
+	conn := dialAndWrite(t, w.acceptor,
+		fmt.Sprintf("POST /survey HTTP/1.1\r\n%sContent-Length: %d\r\n\r\n", jsonHeaders, len(body)))
 	for i := range body {
 		_, err := conn.Write([]byte(body[i : i+1]))
 		testutil.Must(t, err)
 		if i%5 == 0 {
-			w.acceptor.lives(t)
+			w.acceptor.wantHealthy(t)
 		}
 	}
 	r, err := http.ReadResponse(bufio.NewReader(conn), nil)
