@@ -25,7 +25,8 @@ func (s *Server) GetChanges(c *gin.Context) error {
 		return err
 	}
 	out := api.KeyChanges{Changes: []api.KeyChange{}, Compacted: paxos.Number(view.Compacted())}
-	err = httpio.TicketOf(c).Work(c.Request.Context(), func() error { // it may walk the whole history
+	// The scan may cover the whole history, so it waits for a share of the processors.
+	err = httpio.TicketOf(c).Work(c.Request.Context(), func() error {
 		var groups []kv.ChangeGroup
 		var fail *kv.Failure
 		if groups, out.More, fail = view.LastChanges(span, limit); fail != nil {

@@ -60,7 +60,7 @@ func (k *Keys) GetWatch(c *gin.Context) error { return k.ServeWatch(c, k.Feed, k
 
 // replyKey answers with one key, as of ?revision= if that is given.
 func (k *Keys) replyKey(c *gin.Context, key string, asJSON bool) error {
-	ask, err := storeio.ParseKeyQuery(c)
+	request, err := storeio.ParseKeyQuery(c)
 	if err != nil {
 		return err
 	}
@@ -70,9 +70,9 @@ func (k *Keys) replyKey(c *gin.Context, key string, asJSON bool) error {
 	}
 	ctx, ticket := c.Request.Context(), httpio.TicketOf(c)
 	return ticket.Fit(ctx, func() error {
-		a := keyAnswer{key: key, has: ask.Has, asJSON: asJSON}
-		// A precondition may spare the value, which may be large or lost.
-		r := kv.Range{Span: kv.Span{Key: key}, Revision: ask.Revision, KeysOnly: ask.Has.IsSet()}
+		a := keyAnswer{key: key, preconditions: request.Has, asJSON: asJSON}
+		// With a precondition, read without the value first: it may not be needed, and it may be large or lost.
+		r := kv.Range{Span: kv.Span{Key: key}, Revision: request.Revision, KeysOnly: request.Has.IsSet()}
 		err := a.find(ctx, k.Feed.Source, read, r)
 		if err == nil && r.KeysOnly && a.status() == http.StatusOK {
 			r.KeysOnly = false
@@ -90,9 +90,9 @@ func (k *Keys) replyKey(c *gin.Context, key string, asJSON bool) error {
 
 // keyAnswer is the answer to a read of one key.
 type keyAnswer struct {
-	key    string
-	has    storeio.Preconditions
-	asJSON bool
+	key           string
+	preconditions storeio.Preconditions
+	asJSON        bool
 
 	found  *kv.KeyValue // nil if there is no such key
 	source store.Source
@@ -112,7 +112,7 @@ func (a *keyAnswer) status() int {
 	if a.found == nil {
 		return http.StatusNotFound
 	}
-	return a.has.Status(a.tag())
+	return a.preconditions.Status(a.tag())
 }
 
 // bytes returns the size of the value in the response.

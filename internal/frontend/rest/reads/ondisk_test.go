@@ -24,26 +24,26 @@ const diskKeys = 40
 
 var diskValue = strings.Repeat("v", 100<<10)
 
-// diskLearner has the keys k0 to k39 and the lock l on disk, and 8 MiB for its callers.
+// diskLearner has the keys k0 to k39 and the lock l on disk, and a memory budget of 8 MiB.
 type diskLearner struct {
-	*learner
+	*testLearner
 	t    *testing.T
 	disk *storetest.Disk
 }
 
 func newDiskLearner(t *testing.T) *diskLearner {
-	l := &diskLearner{learner: newLearner(t), t: t}
+	l := &diskLearner{testLearner: newLearner(t), t: t}
 	for i := range diskKeys {
 		_, err := l.store.Put(t.Context(), store.Call{}, fmt.Sprint("k", i), []byte(diskValue))
 		testutil.Must(t, err)
 	}
-	l.do(kv.Acquire{Name: "l", TTL: 3600_000, Value: diskValue})
+	l.execute(kv.Acquire{Name: "l", TTL: 3600_000, Value: diskValue})
 	l.disk = storetest.MoveValues(t, l.reader)
 	l.store.Budget.Memory.Resize(8 << 20)
 	return l
 }
 
-func (l *diskLearner) do(command any) kv.Revision {
+func (l *diskLearner) execute(command any) kv.Revision {
 	done, err := flat.New(flat.Options{Writes: l.store}).Do(l.t.Context(), store.Caller{}, command)
 	testutil.Must(l.t, err)
 	return done.Revision
@@ -109,17 +109,17 @@ func TestLookupLoadsOutsideTheLoop(t *testing.T) {
 			t.Errorf("the loop waits for the disk: %v", err)
 		}
 	})
-	c := l.open(t)
-	c.ask(t, staleRead(1, "k0"))
-	if a := c.answer(t); string(a.Body) != diskValue || l.disk.Loads() != 1 {
+	c := l.openStream(t)
+	c.send(t, staleRead(1, "k0"))
+	if a := c.readAnswer(t); string(a.Body) != diskValue || l.disk.Loads() != 1 {
 		t.Errorf("%d %.100s", a.Status, a.Body)
 	}
 }
 
 func TestWatchLoadsARevisionWhileItSends(t *testing.T) {
 	l := newDiskLearner(t)
-	revision := l.do(kv.Txn{Then: []kv.Op{{Delete: &kv.Delete{Span: kv.Prefix("k")}}}})
-	later := l.do(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "other"}}}})
+	revision := l.execute(kv.Txn{Then: []kv.Op{{Delete: &kv.Delete{Span: kv.Prefix("k")}}}})
+	later := l.execute(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "other"}}}})
 	path := fmt.Sprint("/watch?prefix=k&prev&from=", revision)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
@@ -137,7 +137,7 @@ func TestWatchLoadsARevisionWhileItSends(t *testing.T) {
 	compacted := false
 	_, data, _ = strings.Cut(l.get(t.Context(), path, func(body string) {
 		if !compacted && strings.Contains(body, "event: change") {
-			compacted = l.do(kv.Compact{Revision: later}) > 0
+			compacted = l.execute(kv.Compact{Revision: later}) > 0
 		}
 	}), "event: change")
 	if !compacted || strings.Contains(data, "\n\n") {

@@ -20,15 +20,15 @@ import (
 )
 
 const (
-	// pageBytes is about the most that the keys and values of a page have.
+	// pageBytes is the approximate limit on the keys and values of a page.
 	pageBytes = 8 << 20
-	// itemBytes is about what an item of a page takes in JSON, besides its texts.
+	// itemBytes is the approximate size of an item in JSON, without its key and value.
 	itemBytes = 100
 )
 
 // replyRange answers with one page of a range.
 func (k *Keys) replyRange(c *gin.Context, span kv.Span) error {
-	ask, err := storeio.ParseRange(c, span)
+	request, err := storeio.ParseRange(c, span)
 	if err != nil {
 		return err
 	}
@@ -36,28 +36,28 @@ func (k *Keys) replyRange(c *gin.Context, span kv.Span) error {
 	if err != nil {
 		return err
 	}
-	ask.NoCount = ask.Page.Count != 0 // the first page has counted
+	request.NoCount = request.Page.Count != 0 // the first page has counted the keys already
 	return replyPage(c, pageHandler{
 		read: func(bytes int) (kv.RangeResult, store.Source, error) {
-			return query.Page{Range: ask.Range, Bytes: bytes}.Read(c.Request.Context(), k.Feed.Source, read)
+			return query.Page{Range: request.Range, Bytes: bytes}.Read(c.Request.Context(), k.Feed.Source, read)
 		},
-		show: func(page kv.RangeResult, source store.Source) any {
-			return shownRange(ask, page, storeio.WriteSource(c.Writer.Header(), source))
+		format: func(page kv.RangeResult, source store.Source) any {
+			return rangeJSON(request, page, storeio.WriteSource(c.Writer.Header(), source))
 		},
 	})
 }
 
-func shownRange(ask storeio.RangeQuery, page kv.RangeResult, fresh api.Freshness) api.Keys {
+func rangeJSON(request storeio.RangeQuery, page kv.RangeResult, fresh api.Freshness) api.Keys {
 	keys := api.Keys{Keys: make([]api.KV, len(page.KVs)), Count: paxos.Number(page.Count), More: page.More,
 		Freshness: fresh}
-	if ask.NoCount {
-		keys.Count = paxos.Number(ask.Page.Count)
+	if request.NoCount {
+		keys.Count = paxos.Number(request.Page.Count)
 	}
 	for i, key := range page.KVs {
-		keys.Keys[i] = kvjson.ShownKey(key, ask.KeysOnly)
+		keys.Keys[i] = kvjson.ShownKey(key, request.KeysOnly)
 	}
 	if n := len(page.KVs); page.More && n > 0 {
-		next := storeio.Page{Revision: ask.Revision, Count: uint64(keys.Count), Last: page.KVs[n-1].Key}
+		next := storeio.Page{Revision: request.Revision, Count: uint64(keys.Count), Last: page.KVs[n-1].Key}
 		if next.Revision == 0 {
 			next.Revision = page.Revision
 		}
@@ -66,30 +66,31 @@ func shownRange(ask storeio.RangeQuery, page kv.RangeResult, fresh api.Freshness
 	return keys
 }
 
-// pageHandler has the two steps in which pages of keys and of values differ.
+// pageHandler holds the two steps that differ between pages of keys and pages of values.
 type pageHandler struct {
-	read func(bytes int) (kv.RangeResult, store.Source, error)
-	show func(kv.RangeResult, store.Source) any // returns the body, before it is encoded
+	read   func(bytes int) (kv.RangeResult, store.Source, error)
+	format func(kv.RangeResult, store.Source) any // returns the body, before it is encoded
 }
 
-// replyPage answers with a page when the budget has room for it. A large page is encoded in a turn at a processor.
-// After a wait for memory the page is read again, so that no waiter keeps an old state.
+// replyPage answers with a page once the budget has memory for it. A large page also waits for a share of the
+// processors before it is encoded. After a wait for memory the page is read again, so that a waiting request does not
+// keep an old state alive.
 func replyPage(c *gin.Context, h pageHandler) error {
 	var body []byte
 	ctx, ticket := c.Request.Context(), httpio.TicketOf(c)
 	err := ticket.Fit(ctx, func() error {
-		room, _ := ticket.Room()
-		most := max(room/query.PageShare, budget.LargeBytes)
-		page, source, err := h.read(int(min(most, pageBytes)))
+		available, _ := ticket.Room()
+		limit := max(available/query.PageShare, budget.LargeBytes)
+		page, source, err := h.read(int(min(limit, pageBytes)))
 		if err != nil {
 			return err
 		}
-		size := cutToJSONBytes(&page, most)
+		size := truncateToJSONBytes(&page, limit)
 		if err := ticket.WholeAnswer(size); err != nil {
 			return err
 		}
 		encode := func() (err error) {
-			body, err = storehttp.CompactJSON(h.show(page, source))
+			body, err = storehttp.CompactJSON(h.format(page, source))
 			return err
 		}
 		if size <= budget.LargeBytes {
@@ -103,11 +104,11 @@ func replyPage(c *gin.Context, h pageHandler) error {
 	return err
 }
 
-// cutToJSONBytes shortens a page to about so many bytes of JSON, and returns its size. The first key always stays.
-func cutToJSONBytes(page *kv.RangeResult, most int64) (size int64) {
+// truncateToJSONBytes shortens a page to about limit bytes of JSON, and returns its size. The first key always stays.
+func truncateToJSONBytes(page *kv.RangeResult, limit int64) (size int64) {
 	for i, key := range page.KVs {
 		next := size + itemBytes + textBytes(key.Key) + textBytes(key.Value)
-		if next > most && i > 0 {
+		if next > limit && i > 0 {
 			page.KVs, page.More = page.KVs[:i], true
 			break
 		}

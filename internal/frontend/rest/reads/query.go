@@ -15,8 +15,8 @@ import (
 	"paxos/paxos"
 )
 
-// leastWorkingPeriod bounds how often a learner says that it still works on a query.
-const leastWorkingPeriod = 10 * time.Millisecond
+// minKeepAlivePeriod is the shortest interval at which a learner signals that it is still working on a query.
+const minKeepAlivePeriod = 10 * time.Millisecond
 
 // PostQuery answers POST /query, by which client services read keys for all APIs.
 func (s *Server) PostQuery(c *gin.Context) error {
@@ -29,7 +29,7 @@ func (s *Server) PostQuery(c *gin.Context) error {
 		return err
 	}
 	q, err := query.ReadQuery(body)
-	if err == nil { // what is read has no limit but the number of operations
+	if err == nil { // a query is limited only in its number of operations
 		limits := kv.Limits{KeyBytes: len(body), ValueBytes: kv.MaxValue,
 			Operations: max(s.Node.Settings.MaxOperations, kv.MostParts)}
 		err = limits.Check(paxos.Command{Session: 1, Sequence: 1, Body: kv.Encode(q.Txn)})
@@ -39,12 +39,13 @@ func (s *Server) PostQuery(c *gin.Context) error {
 	}
 	var b []byte
 	var source store.Source
-	ctx, period := c.Request.Context(), max(s.Timeout(read.Timeout)*2/3, leastWorkingPeriod)
+	ctx, period := c.Request.Context(), max(s.Timeout(read.Timeout)*2/3, minKeepAlivePeriod)
 	t := httpio.TicketOf(c)
 	if t != nil {
-		t.Copies = func(int64) int64 { return 0 } // only the encoded answer stays
+		t.Copies = func(int64) int64 { return 0 } // reserve only for the encoded answer
 	}
-	httpio.WhileWorking(c, period, func() { // a feed that only waits is answered before the first period ends
+	// A query of the watch feed that only waits for changes is answered before the first period ends.
+	httpio.WhileWorking(c, period, func() {
 		err = t.Fit(ctx, func() error {
 			a, err := query.Learner{Reader: s.reader, Encodes: true}.Query(ctx, read, q)
 			if err == nil {

@@ -13,7 +13,7 @@ import (
 	"paxos/internal/store/storeio"
 )
 
-// EncodeRepair returns the body of POST /repair, which asks for the value of a head.
+// EncodeRepair returns the body of POST /repair, which asks for the value of the change that h describes.
 func EncodeRepair(h kv.Head) []byte {
 	return codec.PutID(codec.PutUint(codec.PutBytes(nil, h.Key), h.Mod), h.Hash)
 }
@@ -55,7 +55,8 @@ func (s *Server) GetRepair(c *gin.Context) error {
 	return storeio.Reply(c, http.StatusOK, losses)
 }
 
-// PutRepair answers PUT /repair, whose body is a lost value. It does not use the log, which may be waiting for it.
+// PutRepair answers PUT /repair, whose body is a lost value. It bypasses the log, because applying the log may be
+// blocked until this value arrives.
 func (s *Server) PutRepair(c *gin.Context) error {
 	value, err := httpio.ReadBody(c, kv.MaxValue)
 	if err != nil {

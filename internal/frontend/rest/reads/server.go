@@ -28,7 +28,7 @@ func New(e *storeio.Endpoint, r *store.Reader) *Server {
 	return s
 }
 
-// Streams are the streams of client services.
+// Streams returns the server of the client services' streams of reads.
 func (s *Server) Streams() *streams.Server { return s.streams }
 
 // AsksStream reports whether a request asks for a stream of reads.
@@ -44,8 +44,9 @@ func (s *Server) GetKV(c *gin.Context) error {
 	return s.Keys.GetKV(c)
 }
 
-// answer describes the source of a read in the header, also if the read has failed. It returns err.
-func answer(c *gin.Context, source store.Source, err error) (freshness api.Freshness, _ error) {
+// withFreshness describes the source of a read in the response's headers, even if the read has failed. It returns the
+// same description for the body, and err.
+func withFreshness(c *gin.Context, source store.Source, err error) (freshness api.Freshness, _ error) {
 	if source.Learner != "" {
 		freshness = storeio.WriteSource(c.Writer.Header(), source)
 	}
@@ -59,6 +60,6 @@ func (s *Server) state(c *gin.Context) (kv.UserView, api.Freshness, error) {
 		return kv.UserView{}, api.Freshness{}, err
 	}
 	view, source, err := s.reader.State(c.Request.Context(), read)
-	fresh, err := answer(c, source, err)
+	fresh, err := withFreshness(c, source, err)
 	return view, fresh, err
 }

@@ -37,7 +37,7 @@ func (s *Server) GetLease(c *gin.Context) error {
 		return err
 	}
 	lease, source, err := s.reader.LeaseFrom(c.Request.Context(), read, id)
-	fresh, err := answer(c, source, err)
+	fresh, err := withFreshness(c, source, err)
 	if err != nil {
 		return err
 	}
@@ -67,7 +67,7 @@ func (s *Server) GetQueue(q kv.Queue) httpio.Handler {
 		brief := token != 0 && httpio.Prefers(c, storehttp.Minimal)
 		places, source, err := s.reader.Places(c.Request.Context(), read,
 			store.PlaceQuery{Queue: q, Name: name, Token: token, Brief: brief}, s.Feed.Await)
-		fresh, err := answer(c, source, err)
+		fresh, err := withFreshness(c, source, err)
 		if err != nil {
 			return err
 		}

@@ -18,42 +18,42 @@ import (
 	"paxos/internal/wire"
 )
 
-// Of one stream of a client service, how many reads may be in flight, and how many share one
-// question to the acceptors and one look at the state.
+// streamWindow is how many reads may be in flight on one stream of a client service. maxGroupReads is how many of them
+// share one query to the acceptors and one lookup in the state.
 const (
-	streamWindow = 4096
-	mostTogether = 512
+	streamWindow  = 4096
+	maxGroupReads = 512
 )
 
 // StreamedValueBytes is the largest value that a stream carries. A larger one would hold up the other reads.
 const StreamedValueBytes = 128 << 10
 
-// newStreams serves the streams on which client services read keys, without a request for each.
+// newStreams returns the server of the streams on which client services read keys, without an HTTP request for each.
 func (s *Server) newStreams() *streams.Server {
 	return streams.New(s.Endpoint, streams.Options{Protocol: wire.ReadsProtocol, Path: "/kv", Window: streamWindow,
 		Abrupt: true,
 		Handle: func(st *streams.Stream) streams.Handler { return &readStream{server: s, stream: st} }})
 }
 
-// readStream answers the reads of one stream. Those that want the same freshness and came
-// together are one lookup.
+// readStream implements streams.Handler for one stream of reads. Reads that arrive together and need the same freshness
+// share one lookup.
 type readStream struct {
 	server *Server
 	stream *streams.Stream
-	groups []*readGroup           // that were not looked up yet; the reader's own
-	logins map[string]store.Login // by token; the reader's own too
+	groups []*readGroup           // not started yet; only the reading goroutine uses it
+	logins map[string]store.Login // by token; only the reading goroutine uses it
 	body   []byte                 // a buffer for answers
 
 	mu   sync.Mutex
-	done []*readGroup // looked up, and not answered
+	done []*readGroup // looked up, but not answered yet
 }
 
-// readGroup are reads that want the same freshness.
+// readGroup is a group of reads that need the same freshness.
 type readGroup struct {
 	store.Lookup
 	stream *readStream
 	ticks  int
-	reads  []streamedRead // of Lookup.Keys
+	reads  []streamedRead // parallel to Lookup.Keys
 }
 
 type streamedRead struct {
@@ -64,15 +64,15 @@ type streamedRead struct {
 
 var readGroups = sync.Pool{New: func() any {
 	g := &readGroup{}
-	g.Done = g.finished
+	g.Done = g.enqueueDone
 	return g
 }}
 
-// free keeps the group for later, unless its lists are large.
+// free returns the group to the pool, without its slices if they are large.
 func (g *readGroup) free() {
 	keys, reads := g.Keys, g.reads
 	clear(keys)
-	if cap(keys) > 2*mostTogether {
+	if cap(keys) > 2*maxGroupReads {
 		keys, reads = nil, nil
 	}
 	g.Reset()
@@ -83,21 +83,21 @@ func (g *readGroup) free() {
 var consistencies = [...]store.Consistency{wire.Linearizable: store.Linearizable, wire.AfterSession: store.Session,
 	wire.Stale: store.Stale}
 
-// groupsTried is how many groups are looked at for one that wants the same: mostly there are
-// no more, and a question too many does no harm.
-const groupsTried = 4
+// groupsSearched is how many of the newest groups are searched for a match. Usually there are no more, and an extra
+// group only costs an extra query.
+const groupsSearched = 4
 
-// group gives the group of a read. Timeouts that differ by less than a tick are the same.
-func (s *readStream) group(by store.Caller, r wire.Read) *readGroup {
+// groupFor returns the group for a read, or a new one. Timeouts that differ by less than a tick count as equal.
+func (s *readStream) groupFor(caller store.Caller, r wire.Read) *readGroup {
 	consistency, ticks := consistencies[r.Freshness], s.server.Settings.TicksUntil(r.Timeout)
-	for i := len(s.groups) - 1; i >= max(0, len(s.groups)-groupsTried); i-- {
+	for i := len(s.groups) - 1; i >= max(0, len(s.groups)-groupsSearched); i-- {
 		if g := s.groups[i]; g.Read.Consistency == consistency && g.ticks == ticks &&
-			g.Read.Caller == by {
+			g.Read.Caller == caller {
 			return g
 		}
 	}
 	g := readGroups.Get().(*readGroup)
-	g.stream, g.ticks, g.Read = s, ticks, store.Read{Caller: by,
+	g.stream, g.ticks, g.Read = s, ticks, store.Read{Caller: caller,
 		Freshness: store.Freshness{Consistency: consistency}, Timeout: r.Timeout}
 	s.groups = append(s.groups, g)
 	return g
@@ -105,7 +105,7 @@ func (s *readStream) group(by store.Caller, r wire.Read) *readGroup {
 
 func (s *readStream) Take(kind wire.Kind, content []byte) error {
 	var r wire.Read
-	var by store.Caller
+	var caller store.Caller
 	var token []byte
 	var err, denied error
 	switch kind {
@@ -113,7 +113,7 @@ func (s *readStream) Take(kind wire.Kind, content []byte) error {
 		r, err = wire.ReadRead(content)
 	case wire.KindReadAs:
 		if token, r, err = wire.ReadReadAs(content); err == nil {
-			by, denied = s.callerOf(token)
+			caller, denied = s.callerOf(token)
 		}
 	default:
 		err = fmt.Errorf("%w: kind %d is not for a learner", wire.ErrFrame, kind)
@@ -125,21 +125,22 @@ func (s *readStream) Take(kind wire.Kind, content []byte) error {
 		return fmt.Errorf("%w: a timeout of %v is not between 1ms and %v", wire.ErrFrame, r.Timeout, serve.MaxTimeout)
 	}
 	key := string(r.Key)
-	g := s.group(by, r)
+	g := s.groupFor(caller, r)
 	g.reads = append(g.reads, streamedRead{r.ID, r.JSON, r.Binary})
 	g.Keys = append(g.Keys, store.KeyRead{Key: key, Seen: r.Seen, Denied: denied, Skipped: key == "" ||
 		!r.Binary && s.server.CheckKey(key) != nil})
 	s.stream.Begin(0)
-	if len(g.reads) >= mostTogether {
+	if len(g.reads) >= maxGroupReads {
 		s.Flush()
 	}
 	return nil
 }
 
-// mostTokens is how many are remembered on one stream.
-const mostTokens = 1000
+// maxCachedTokens is how many login tokens one stream caches.
+const maxCachedTokens = 1000
 
-// callerOf gives whose token it is. It waits for nobody: after a refusal, the client service logs in anew.
+// callerOf returns the user of a token. It does not wait for a newer state: after a refusal, the client service logs in
+// again.
 func (s *readStream) callerOf(token []byte) (store.Caller, error) {
 	login, known := s.logins[string(token)]
 	if !known || !s.stream.Now.Before(login.Until) {
@@ -151,7 +152,7 @@ func (s *readStream) callerOf(token []byte) (store.Caller, error) {
 		if err != nil {
 			return store.Caller{}, err
 		}
-		if s.logins == nil || len(s.logins) >= mostTokens {
+		if s.logins == nil || len(s.logins) >= maxCachedTokens {
 			s.logins = map[string]store.Login{}
 		}
 		s.logins[string(token)] = login
@@ -167,8 +168,8 @@ func (s *readStream) Flush() {
 	s.groups = s.groups[:0]
 }
 
-// finished is called in the loop.
-func (g *readGroup) finished() {
+// enqueueDone passes a finished lookup to the writing goroutine. The node's loop calls it.
+func (g *readGroup) enqueueDone() {
 	s := g.stream
 	s.mu.Lock()
 	s.done = append(s.done, g)
@@ -176,7 +177,7 @@ func (g *readGroup) finished() {
 	s.stream.Ready()
 }
 
-// Overdue implements streams.Handler: a reader gives up by itself.
+// Overdue implements streams.Handler. It does nothing, because the client service times out its own reads.
 func (s *readStream) Overdue(time.Time) {}
 
 func (s *readStream) Answer(out *streams.Output) {
@@ -197,7 +198,7 @@ func (s *readStream) answer(out *streams.Output, g *readGroup) {
 		if k.Skipped = k.Skipped || k.Stored.Len() > StreamedValueBytes; !k.Skipped {
 			k.KV, missing = k.Stored.Peek() // a repair would hold up the other reads
 		}
-		var a wire.Answer // without a status, it tells the client service to send a request
+		var a wire.Answer // status 0 tells the client service to repeat the read over HTTP
 		if !k.Skipped && missing == nil {
 			a = s.encode(r, &k, g.Source, cmp.Or(refusal, k.Denied))
 			s.server.streams.Route.Answered(a.Status, time.Since(g.Begun), false)
@@ -210,8 +211,8 @@ func (s *readStream) answer(out *streams.Output, g *readGroup) {
 	g.free()
 }
 
-// encode returns the answer to one read, which is valid until the next call. Client services of the last release also
-// ask for the answer of REST.
+// encode returns the answer to one read, which is valid until the next call. The answer is binary, or a REST response,
+// which client services of the previous release still ask for.
 func (s *readStream) encode(r streamedRead, k *store.KeyRead, source store.Source, refusal error) wire.Answer {
 	if r.binary && refusal == nil {
 		found := query.AnswerOfKey(k, source)
@@ -234,6 +235,6 @@ func (s *readStream) encode(r streamedRead, k *store.KeyRead, source store.Sourc
 	}
 	header.Set("Content-Type", response.ContentType)
 	var head bytes.Buffer
-	_ = header.Write(&head) // a buffer takes everything
+	_ = header.Write(&head) // writing to a buffer cannot fail
 	return wire.Answer{Status: response.Status, Head: head.Bytes(), Body: response.Body}
 }

@@ -24,26 +24,26 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// learner is a Server over a store in memory.
-type learner struct {
+// testLearner is a Server over a store in memory.
+type testLearner struct {
 	*Server
 	store *store.Store
 	http  *httptest.Server
 	stop  context.CancelFunc
 }
 
-func newLearner(t testing.TB) *learner {
+func newLearner(t testing.TB) *testLearner {
 	t.Helper()
-	l := &learner{}
+	l := &testLearner{}
 	log, err := logging.New(io.Discard, "error", "json", "client1")
 	testutil.Must(t, err)
-	var life context.Context
-	life, l.stop = context.WithCancel(context.Background())
+	var lifetime context.Context
+	lifetime, l.stop = context.WithCancel(context.Background())
 	var reader *store.Reader
 	l.store, reader = storetest.New(t)
 	n := store.Node{Settings: l.store.Settings,
 		Node: &serve.Node{Settings: l.store.Node.Node.Settings, Loop: l.store.Loop, Started: l.store.Started}}
-	n.Life = life // it ends before the loop does
+	n.Life = lifetime // it ends before the loop does
 	base := &httpio.Endpoint{Node: n.Node, Log: log, PartTimeout: httpio.PartTimeout}
 	l.Server = New(&storeio.Endpoint{Endpoint: base, Node: &n}, reader)
 	engine := httpio.NewEngine()
@@ -57,13 +57,13 @@ func newLearner(t testing.TB) *learner {
 	return l
 }
 
-// peer is the other end of a stream of reads.
-type peer struct {
+// streamClient is the client service's end of a stream of reads.
+type streamClient struct {
 	*wire.Frames
 	io.ReadWriteCloser
 }
 
-func (l *learner) open(t testing.TB) peer {
+func (l *testLearner) openStream(t testing.TB) streamClient {
 	t.Helper()
 	r, err := http.NewRequest(http.MethodGet, l.http.URL+"/kv", nil)
 	testutil.Must(t, err)
@@ -78,17 +78,17 @@ func (l *learner) open(t testing.TB) peer {
 		t.Fatalf("%d %v", response.StatusCode, response.Header)
 	}
 	t.Cleanup(func() { _ = conn.Close() })
-	return peer{wire.NewFrames(conn), conn}
+	return streamClient{wire.NewFrames(conn), conn}
 }
 
-func (c peer) ask(t testing.TB, frames []byte) {
+func (c streamClient) send(t testing.TB, frames []byte) {
 	t.Helper()
 	_, err := c.Write(frames)
 	testutil.Must(t, err)
 }
 
-// answer returns the next answer. Its bytes are valid until the next call.
-func (c peer) answer(t testing.TB) wire.Answer {
+// readAnswer returns the next answer. Its bytes are valid until the next call.
+func (c streamClient) readAnswer(t testing.TB) wire.Answer {
 	t.Helper()
 	for {
 		kind, content, err := c.Next()
@@ -112,20 +112,20 @@ func TestStreamRefersUnsupportedReadsToHTTP(t *testing.T) {
 	l := newLearner(t)
 	_, err := l.store.Put(t.Context(), store.Call{}, "large", make([]byte, StreamedValueBytes+1))
 	testutil.Must(t, err)
-	c := l.open(t)
+	c := l.openStream(t)
 	for name, frame := range map[string][]byte{
 		"no key": staleRead(7, ""), "too long a key": staleRead(7, strings.Repeat("k", l.Node.Settings.MaxKeyBytes+1)),
 		"a large value": staleRead(7, "large"),
 		"what a session has seen": wire.AppendRead(nil,
 			wire.Read{ID: 7, Timeout: time.Second, Freshness: wire.AfterSession, Seen: 1 << 40}, "k"),
 	} {
-		c.ask(t, frame)
-		if a := c.answer(t); a.ID != 7 || a.Status != 0 {
+		c.send(t, frame)
+		if a := c.readAnswer(t); a.ID != 7 || a.Status != 0 {
 			t.Errorf("%s: %+v", name, a)
 		}
 	}
-	c.ask(t, staleRead(8, "k"))
-	if a := c.answer(t); a.ID != 8 || a.Status != http.StatusNotFound ||
+	c.send(t, staleRead(8, "k"))
+	if a := c.readAnswer(t); a.ID != 8 || a.Status != http.StatusNotFound ||
 		!bytes.Contains(a.Head, []byte("Paxos-Learner: "+l.Settings.ID+"\r\n")) {
 		t.Errorf("%+v", a)
 	}
@@ -133,7 +133,7 @@ func TestStreamRefersUnsupportedReadsToHTTP(t *testing.T) {
 
 func TestInvalidFrameEndsOnlyItsOwnStream(t *testing.T) {
 	l := newLearner(t)
-	other := l.open(t)
+	other := l.openStream(t)
 	for name, frame := range map[string][]byte{
 		"another kind":   wire.AppendWrite(nil, 1, time.Second, "", []byte("body")),
 		"half a read":    {0, 0, 0, 2, byte(wire.KindRead), 1},
@@ -141,8 +141,8 @@ func TestInvalidFrameEndsOnlyItsOwnStream(t *testing.T) {
 		"no timeout":     wire.AppendRead(nil, wire.Read{ID: 1}, "k"),
 		"a long timeout": wire.AppendRead(nil, wire.Read{ID: 1, Timeout: serve.MaxTimeout + time.Second}, "k"),
 	} {
-		c := l.open(t)
-		c.ask(t, frame)
+		c := l.openStream(t)
+		c.send(t, frame)
 		for faults := 0; ; faults++ {
 			kind, _, err := c.Next()
 			if err != nil {
@@ -156,49 +156,49 @@ func TestInvalidFrameEndsOnlyItsOwnStream(t *testing.T) {
 			}
 		}
 	}
-	other.ask(t, staleRead(1, "k"))
-	if a := other.answer(t); a.Status != http.StatusNotFound {
+	other.send(t, staleRead(1, "k"))
+	if a := other.readAnswer(t); a.Status != http.StatusNotFound {
 		t.Errorf("the other stream: %+v", a)
 	}
 }
 
-func TestAClientThatDoesNotReadItsAnswersDelaysNobody(t *testing.T) {
+func TestStalledClientDoesNotDelayOtherStreams(t *testing.T) {
 	l := newLearner(t)
 	_, err := l.store.Put(t.Context(), store.Call{}, "a", make([]byte, StreamedValueBytes))
 	testutil.Must(t, err)
-	deaf, wrote := l.open(t), make(chan struct{})
+	stalled, wrote := l.openStream(t), make(chan struct{})
 	go func() {
 		defer close(wrote)
-		for id := uint64(0); ; id++ { // until the learner takes no more, or gives up
-			if _, err := deaf.Write(staleRead(id, "a")); err != nil {
+		for id := uint64(0); ; id++ { // until the learner stops reading, or closes the stream
+			if _, err := stalled.Write(staleRead(id, "a")); err != nil {
 				return
 			}
 		}
 	}()
-	other := l.open(t)
+	other := l.openStream(t)
 	for id := range uint64(50) {
-		other.ask(t, staleRead(id, "a"))
-		if a := other.answer(t); a.ID != id || a.Status != http.StatusOK || len(a.Body) != StreamedValueBytes {
+		other.send(t, staleRead(id, "a"))
+		if a := other.readAnswer(t); a.ID != id || a.Status != http.StatusOK || len(a.Body) != StreamedValueBytes {
 			t.Fatalf("read %d: status %d, %d bytes", a.ID, a.Status, len(a.Body))
 		}
 	}
-	testutil.Must(t, deaf.Close())
+	testutil.Must(t, stalled.Close())
 	<-wrote
 }
 
 func TestConcurrentReadsShareOneCallToTheLoop(t *testing.T) {
 	const reads = 300
 	l := newLearner(t)
-	c := l.open(t)
+	c := l.openStream(t)
 	steps := &l.store.Loop.Counts().StepsOf[paxos.KindLocal]
 	before := steps.Load()
 	var all []byte
 	for id := range uint64(reads) {
 		all = wire.AppendRead(all, wire.Read{ID: id, Timeout: time.Second + time.Duration(id)*time.Microsecond}, "a")
 	}
-	c.ask(t, all)
+	c.send(t, all)
 	for range reads {
-		if a := c.answer(t); a.Status != http.StatusNotFound {
+		if a := c.readAnswer(t); a.Status != http.StatusNotFound {
 			t.Fatalf("%d %s", a.Status, a.Body)
 		}
 	}
@@ -207,9 +207,9 @@ func TestConcurrentReadsShareOneCallToTheLoop(t *testing.T) {
 	}
 }
 
-func TestNoMoreReadsAreInFlightThanTheWindowAllows(t *testing.T) {
+func TestWindowBoundsReadsInFlight(t *testing.T) {
 	l := newLearner(t)
-	c := l.open(t)
+	c := l.openStream(t)
 	inFlight := func() int {
 		_, reads := l.Streams().Count()
 		return reads
@@ -235,7 +235,7 @@ func TestNoMoreReadsAreInFlightThanTheWindowAllows(t *testing.T) {
 		if n := inFlight(); n > streamWindow {
 			t.Fatalf("%d reads are in flight", n)
 		}
-		answered[c.answer(t).ID] = true
+		answered[c.readAnswer(t).ID] = true
 	}
 	if len(answered) != 2*streamWindow {
 		t.Errorf("%d of %d reads have an answer", len(answered), 2*streamWindow)
@@ -243,21 +243,21 @@ func TestNoMoreReadsAreInFlightThanTheWindowAllows(t *testing.T) {
 }
 
 // A read that waits for the acceptors would hold up the client service, which can ask another learner.
-func TestALearnerThatStopsEndsItsStreamsAtOnce(t *testing.T) {
+func TestStoppingLearnerEndsItsStreamsAtOnce(t *testing.T) {
 	l := newLearner(t)
-	c := l.open(t)
-	c.ask(t, staleRead(1, "a"))
-	c.answer(t)
+	c := l.openStream(t)
+	c.send(t, staleRead(1, "a"))
+	c.readAnswer(t)
 	held, release := make(chan struct{}), make(chan struct{})
 	go func() { _ = l.store.Loop.Inspect(t.Context(), func() { close(held); <-release }) }()
 	<-held
 	defer close(release)
-	c.ask(t, staleRead(2, "a"))
+	c.send(t, staleRead(2, "a"))
 	l.stop()
 	for err := error(nil); err == nil; {
 		var kind wire.Kind
 		if kind, _, err = c.Next(); kind == wire.KindAnswer {
-			t.Error("an answer came from a loop that stands still")
+			t.Error("an answer came from a blocked loop")
 		}
 	}
 	near, far := net.Pipe()
@@ -275,12 +275,12 @@ func FuzzStream(f *testing.F) {
 	f.Add(wire.AppendRead(wire.AppendBeat(nil), wire.Read{ID: 9, Timeout: time.Millisecond, JSON: true}, "k"))
 	f.Add([]byte{0, 0, 0, 1, 6})
 	f.Fuzz(func(t *testing.T, b []byte) {
-		here, there := net.Pipe()
+		server, client := net.Pipe()
 		go func() {
-			_, _ = there.Write(b)
-			_ = there.Close()
+			_, _ = client.Write(b)
+			_ = client.Close()
 		}()
-		_ = l.Streams().Serve(streams.NewConn(here, nil), &storeio.StreamCaller{}) // any error is fine
+		_ = l.Streams().Serve(streams.NewConn(server, nil), &storeio.StreamCaller{}) // any error is fine
 		if open, reads := l.Streams().Count(); open != 0 || reads != 0 {
 			t.Errorf("%d streams with %d reads are open", open, reads)
 		}

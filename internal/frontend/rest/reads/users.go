@@ -46,7 +46,7 @@ func (s *Server) GetUsers(c *gin.Context) error {
 	return storeio.Reply(c, http.StatusOK, api.Users{Users: users.Names()})
 }
 
-// GetUser answers GET /auth/users/NAME. Everybody may ask about themselves.
+// GetUser answers GET /auth/users/NAME. Every user may ask about themselves.
 func (s *Server) GetUser(c *gin.Context) error {
 	name, err := storeio.UserName(c, "name")
 	if err != nil {
@@ -75,7 +75,7 @@ func (s *Server) GetRoles(c *gin.Context) error {
 	return storeio.Reply(c, http.StatusOK, api.Roles{Roles: users.Roles()})
 }
 
-// GetRole answers GET /auth/roles/NAME. Everybody may ask about a role of their own.
+// GetRole answers GET /auth/roles/NAME. Every user may ask about their own roles.
 func (s *Server) GetRole(c *gin.Context) error {
 	name, err := storeio.UserName(c, "name")
 	if err != nil {
@@ -110,8 +110,8 @@ func (s *Server) Root(c *gin.Context) {
 	}
 }
 
-// CheckRoot refuses who is not root among these users. Who gives a state away checks its users again: a learner that
-// was blank a moment ago may have all keys now.
+// CheckRoot returns an error unless the caller is root among these users. A handler that exports a state must check
+// again with that state's users: a learner that was blank a moment ago may have all keys now.
 func (s *Server) CheckRoot(c *gin.Context, users *kv.Users) error {
 	return s.reader.CheckRoot(users, storeio.CallerOf(c).Identity)
 }

@@ -18,15 +18,15 @@ import (
 
 // Together, these limits let a read of values answer within two seconds if there is no quorum.
 const (
-	quorumPatience   = 1400 * time.Millisecond // for all learners together
-	caughtUpPatience = 300 * time.Millisecond  // to find a learner that has caught up
+	quorumTimeout   = 1400 * time.Millisecond // for all learners together
+	caughtUpTimeout = 300 * time.Millisecond  // to find a learner that has caught up
 )
 
-// GetValues answers GET /get-values, which is stale unless it asks otherwise.
+// GetValues answers GET /get-values. The read is stale unless the request asks for another consistency.
 func (k *Keys) GetValues(c *gin.Context) error { return k.replyValues(c, false) }
 
 func (k *Keys) replyValues(c *gin.Context, isFreshByDefault bool) error {
-	ask, err := storeio.ParseValues(c)
+	request, err := storeio.ParseValues(c)
 	if err != nil {
 		return err
 	}
@@ -38,21 +38,21 @@ func (k *Keys) replyValues(c *gin.Context, isFreshByDefault bool) error {
 	if !isExplicit {
 		read.Consistency = store.Stale
 	}
-	if _, given := c.GetQuery("from"); !given && ask.Slot != 0 {
-		ask.From, ask.Position = ask.Slot, 0
+	if _, given := c.GetQuery("from"); !given && request.Slot != 0 {
+		request.From, request.Position = request.Slot, 0
 	}
-	span := kv.ValuesFrom(ask.From, ask.Position)
-	if ask.Slot != 0 {
-		span.End = kv.ValuesFrom(max(ask.Slot, ask.From)+1, 0).Key
+	span := kv.ValuesFrom(request.From, request.Position)
+	if request.Slot != 0 {
+		span.End = kv.ValuesFrom(max(request.Slot, request.From)+1, 0).Key
 	}
 	return replyPage(c, pageHandler{
 		read: func(bytes int) (kv.RangeResult, store.Source, error) {
-			r := valueReader{from: k.Feed.Source, ask: query.Page{Bytes: bytes, Counted: kv.ValueSpan(),
-				Range: kv.Range{Span: span, Limit: ask.Limit}}}
+			r := valueReader{origin: k.Feed.Source, request: query.Page{Bytes: bytes, Counted: kv.ValueSpan(),
+				Range: kv.Range{Span: span, Limit: request.Limit}}}
 			var err error
 			switch ctx := c.Request.Context(); {
-			case ask.Slot != 0:
-				err = r.readAfter(ctx, read, ask.Slot)
+			case request.Slot != 0:
+				err = r.readAfter(ctx, read, request.Slot)
 			case isFreshByDefault && !isExplicit:
 				err = r.readFreshOrCaughtUp(ctx, read)
 			default:
@@ -60,21 +60,21 @@ func (k *Keys) replyValues(c *gin.Context, isFreshByDefault bool) error {
 			}
 			return r.page, r.source, err
 		},
-		show: func(page kv.RangeResult, source store.Source) any { return shownValues(ask, page, source) },
+		format: func(page kv.RangeResult, source store.Source) any { return valuesJSON(request, page, source) },
 	})
 }
 
 // valueReader reads one page of the log of values. It keeps the result of its last attempt.
 type valueReader struct {
-	from query.Source
-	ask  query.Page
+	origin  query.Source
+	request query.Page
 
 	page   kv.RangeResult
 	source store.Source
 }
 
 func (r *valueReader) read(ctx context.Context, read store.Read) (err error) {
-	r.page, r.source, err = r.ask.Read(ctx, r.from, read)
+	r.page, r.source, err = r.request.Read(ctx, r.origin, read)
 	return err
 }
 
@@ -91,27 +91,28 @@ func (r *valueReader) readAfter(ctx context.Context, read store.Read, slot paxos
 	return err
 }
 
-// readFreshOrCaughtUp is linearizable. If no quorum answers, it takes the state of a learner that has caught up since
+// readFreshOrCaughtUp tries a linearizable read. If no quorum answers, it reads from a learner that has caught up since
 // its start, so that the log can be read while the acceptors are stopped.
 func (r *valueReader) readFreshOrCaughtUp(ctx context.Context, read store.Read) error {
-	end, least := time.Now().Add(read.Timeout), read.Timeout/4
-	read.Consistency, read.Timeout = store.Linearizable, min(read.Timeout-least, quorumPatience)
+	end, minTimeout := time.Now().Add(read.Timeout), read.Timeout/4
+	read.Consistency, read.Timeout = store.Linearizable, min(read.Timeout-minTimeout, quorumTimeout)
 	err := r.read(ctx, read)
 	if code := serve.CodeOf(err); code == serve.NotAppliedYet || code == serve.NoLearner || code == serve.NoAnswer {
-		if read.Timeout = time.Until(end) - least; read.Timeout > time.Millisecond { // a learner may be catching up
+		// A learner may be catching up.
+		if read.Timeout = time.Until(end) - minTimeout; read.Timeout > time.Millisecond {
 			err = r.read(ctx, read)
 		}
 	}
 	if serve.CodeOf(err) != serve.NoQuorum {
 		return err
 	}
-	read.Consistency, read.Timeout = store.Stale, max(time.Until(end), least)
+	read.Consistency, read.Timeout = store.Stale, max(time.Until(end), minTimeout)
 	if err := r.read(ctx, read); err != nil || r.source.Age >= 0 {
 		return err
 	}
 	first := r.source.Learner
 	read.Freshness = store.Freshness{Consistency: store.Bounded, MaxAge: store.LongestMaxAge}
-	read.Timeout = min(read.Timeout, caughtUpPatience)
+	read.Timeout = min(read.Timeout, caughtUpTimeout)
 	if err = r.read(ctx, read); err != nil && !serve.LacksRoom(err) {
 		return serve.NewError(serve.NoQuorum,
 			fmt.Sprintf("no quorum answers, and %s has not caught up since its start", first),
@@ -121,11 +122,11 @@ func (r *valueReader) readFreshOrCaughtUp(ctx context.Context, read store.Read) 
 	return err
 }
 
-func shownValues(ask storeio.ValuesQuery, page kv.RangeResult, source store.Source) api.Page {
+func valuesJSON(request storeio.ValuesQuery, page kv.RangeResult, source store.Source) api.Page {
 	out := api.Page{
 		Values:      make([]api.Value, 0, len(page.KVs)),
 		More:        page.More,
-		Next:        api.Cursor{Slot: ask.From, Position: ask.Position},
+		Next:        api.Cursor{Slot: request.From, Position: request.Position},
 		Applied:     source.Applied,
 		Count:       paxos.Number(page.Count),
 		Consistency: string(source.Consistency),
@@ -136,7 +137,7 @@ func shownValues(ask storeio.ValuesQuery, page kv.RangeResult, source store.Sour
 		v, isValue := kv.ValueOf(key)
 		if !isValue {
 			continue
-		} else if ask.Slot != 0 && v.Slot != ask.Slot {
+		} else if request.Slot != 0 && v.Slot != request.Slot {
 			out.More = false
 			break
 		}
