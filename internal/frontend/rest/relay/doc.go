@@ -1,5 +1,6 @@
-// Package relay has the reads of a client service. Package reads answers those of keys and values. Changes, leases,
-// queues, outcomes and users have no query: for these, relay checks the request and forwards it to a learner's route.
+// Package relay handles reads at a client service. Package reads answers the reads of keys and values, as queries.
+// Changes, leases, queues, outcomes and users cannot be read by a query: for these, relay checks the request and
+// forwards it to a learner's route.
 //
 // It neither chooses a learner nor retries: internal/store/learners does.
 package relay

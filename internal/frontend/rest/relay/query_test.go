@@ -25,12 +25,13 @@ type addressBook string
 func (b addressBook) Addresses(paxos.NodeID) []string { return []string{string(b)} }
 func (addressBook) Changed() <-chan struct{}          { return nil }
 
-func TestQueryWaitsForALearnerThatWorks(t *testing.T) {
-	const share = 800 * time.Millisecond
+// The fake learner needs twice the query's timeout, but httpio.WhileWorking signals that it is still working.
+func TestQueryOutlastsTimeoutWhileLearnerSignalsProgress(t *testing.T) {
+	const timeout = 800 * time.Millisecond
 	engine := httpio.NewEngine()
 	engine.POST("/query", func(c *gin.Context) {
 		_, _ = io.Copy(io.Discard, c.Request.Body)
-		httpio.WhileWorking(c, share/16, func() { <-time.After(2 * share) })
+		httpio.WhileWorking(c, timeout/16, func() { <-time.After(2 * timeout) })
 		_, _ = c.Writer.Write((&query.Answer{Revision: 7}).Append(nil))
 	})
 	learner := httptest.NewServer(engine)
@@ -39,7 +40,7 @@ func TestQueryWaitsForALearnerThatWorks(t *testing.T) {
 	s.Settings.Learners, s.Settings.RequestTimeout = []string{"learner1"}, time.Second
 	c := learners.New(s.Node, addressBook(learner.Listener.Addr().String()), tlsnet.Dialer{}, nil)
 	defer c.Close()
-	if a, err := c.Query(t.Context(), store.Read{Timeout: share}, &query.Query{}); err != nil || a.Revision != 7 {
+	if a, err := c.Query(t.Context(), store.Read{Timeout: timeout}, &query.Query{}); err != nil || a.Revision != 7 {
 		t.Errorf("%+v, %v", a, err)
 	}
 }

@@ -25,26 +25,26 @@ type Relay struct {
 	Learners *learners.Client
 }
 
-// GetChanges passes on GET /changes.
+// GetChanges forwards GET /changes.
 func (r *Relay) GetChanges(c *gin.Context) error {
 	if _, _, err := r.ParseChanges(c); err != nil {
 		return err
 	}
-	return r.passRead(c)
+	return r.forwardRead(c)
 }
 
-// GetLeases passes on GET /lease.
-func (r *Relay) GetLeases(c *gin.Context) error { return r.passRead(c) }
+// GetLeases forwards GET /lease.
+func (r *Relay) GetLeases(c *gin.Context) error { return r.forwardRead(c) }
 
-// GetLease passes on GET /lease/ID.
+// GetLease forwards GET /lease/ID.
 func (r *Relay) GetLease(c *gin.Context) error {
 	if _, err := storeio.LeaseID(c); err != nil {
 		return err
 	}
-	return r.passRead(c)
+	return r.forwardRead(c)
 }
 
-// GetQueue passes on GET /lock/NAME and /election/NAME.
+// GetQueue forwards GET /lock/NAME and /election/NAME.
 func (r *Relay) GetQueue(kv.Queue) httpio.Handler {
 	return func(c *gin.Context) error {
 		if _, err := storeio.QueueName(c); err != nil {
@@ -57,7 +57,7 @@ func (r *Relay) GetQueue(kv.Queue) httpio.Handler {
 		if token != 0 {
 			return r.forward(c, r.Learners.AwaitPlace, *c.Request.URL)
 		}
-		return r.passRead(c)
+		return r.forwardRead(c)
 	}
 }
 
@@ -67,7 +67,7 @@ func (r *Relay) GetOutcomeOfKey(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	return r.outcome(c, url.Values{"key": {key}})
+	return r.forwardOutcome(c, url.Values{"key": {key}})
 }
 
 // GetOutcomeOfName answers GET /outcome/SESSION/SEQUENCE.
@@ -76,47 +76,47 @@ func (r *Relay) GetOutcomeOfName(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	return r.outcome(c, url.Values{"session": {name.Session.String()},
+	return r.forwardOutcome(c, url.Values{"session": {name.Session.String()},
 		"sequence": {strconv.FormatUint(uint64(name.Sequence), 10)}})
 }
 
-func (r *Relay) outcome(c *gin.Context, query url.Values) error {
+func (r *Relay) forwardOutcome(c *gin.Context, query url.Values) error {
 	maps.Copy(query, c.Request.URL.Query())
 	return r.forward(c, r.Learners.Forward, url.URL{Path: "/outcome", RawQuery: query.Encode()})
 }
 
-// GetAuth passes on GET /auth.
-func (r *Relay) GetAuth(c *gin.Context) error { return r.passRead(c) }
+// GetAuth forwards GET /auth.
+func (r *Relay) GetAuth(c *gin.Context) error { return r.forwardRead(c) }
 
-// GetUsers passes on GET /auth/users.
-func (r *Relay) GetUsers(c *gin.Context) error { return r.passRead(c) }
+// GetUsers forwards GET /auth/users.
+func (r *Relay) GetUsers(c *gin.Context) error { return r.forwardRead(c) }
 
-// GetRoles passes on GET /auth/roles.
-func (r *Relay) GetRoles(c *gin.Context) error { return r.passRead(c) }
+// GetRoles forwards GET /auth/roles.
+func (r *Relay) GetRoles(c *gin.Context) error { return r.forwardRead(c) }
 
-// GetUser passes on GET /auth/users/NAME.
-func (r *Relay) GetUser(c *gin.Context) error { return r.passNamed(c) }
+// GetUser forwards GET /auth/users/NAME.
+func (r *Relay) GetUser(c *gin.Context) error { return r.forwardNamed(c) }
 
-// GetRole passes on GET /auth/roles/NAME.
-func (r *Relay) GetRole(c *gin.Context) error { return r.passNamed(c) }
+// GetRole forwards GET /auth/roles/NAME.
+func (r *Relay) GetRole(c *gin.Context) error { return r.forwardNamed(c) }
 
-func (r *Relay) passNamed(c *gin.Context) error {
+func (r *Relay) forwardNamed(c *gin.Context) error {
 	if _, err := storeio.UserName(c, "name"); err != nil {
 		return err
 	}
-	return r.passRead(c)
+	return r.forwardRead(c)
 }
 
-// passRead forwards a request to the learner's route of the same name.
-func (r *Relay) passRead(c *gin.Context) error {
+// forwardRead forwards a request to the learner's route of the same name.
+func (r *Relay) forwardRead(c *gin.Context) error {
 	return r.forward(c, r.Learners.Forward, *c.Request.URL)
 }
 
 // forwarder is learners.Client.Forward or AwaitPlace.
 type forwarder func(context.Context, store.Read, http.Header, *url.URL) (*learners.Response, error)
 
-// forward answers with a learner's response. It asks again if it had to wait for memory.
-func (r *Relay) forward(c *gin.Context, ask forwarder, to url.URL) error {
+// forward answers with a learner's response. It repeats the request if it had to wait for memory.
+func (r *Relay) forward(c *gin.Context, send forwarder, to url.URL) error {
 	read, err := r.ParseRead(c)
 	if err != nil {
 		return err
@@ -126,7 +126,7 @@ func (r *Relay) forward(c *gin.Context, ask forwarder, to url.URL) error {
 		header[name] = c.Request.Header.Values(name)
 	}
 	return httpio.TicketOf(c).Fit(c.Request.Context(), func() error {
-		got, err := ask(c.Request.Context(), read, header, &to)
+		got, err := send(c.Request.Context(), read, header, &to)
 		if err != nil {
 			return err
 		}
