@@ -35,14 +35,14 @@ const registerHint = `for example {"name":"web","port":8080,"lease":"00000000000
 
 // Post answers POST /services: it registers an instance on the caller's node until a lease ends.
 func (s *Server) Post(c *gin.Context) error {
-	var given api.Registration
-	if err := httpio.ReadJSON(c, catalog.MostBytes, &given, registerHint); err != nil {
+	var request api.Registration
+	if err := httpio.ReadJSON(c, catalog.MostBytes, &request, registerHint); err != nil {
 		return err
 	}
 	if err := httpio.Unconditional(c, storeio.ConditionHeaders...); err != nil {
 		return httpio.BadRequest(err, registerHint)
 	}
-	if given.Lease == 0 {
+	if request.Lease == 0 {
 		return httpio.BadRequest(errors.New(`field "lease" is missing`), registerHint)
 	}
 	timeout, err := s.ParseTimeout(c)
@@ -51,18 +51,19 @@ func (s *Server) Post(c *gin.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(c.Request.Context(), s.Timeout(timeout))
 	defer cancel()
-	by := catalog.Caller{Caller: storeio.CallerOf(c), Node: s.Catalog.NodeOf(c.Request.RemoteAddr)}
-	d := catalog.Definition{Name: given.Name, ID: given.ID, Address: given.Address, Port: given.Port, Tags: given.Tags,
-		Meta: given.Meta}
-	registration := catalog.Registration{Definition: d, Lease: given.Lease}
-	if h := given.Health; h != nil {
+	caller := catalog.Caller{Caller: storeio.CallerOf(c), Node: s.Catalog.NodeOf(c.Request.RemoteAddr)}
+	d := catalog.Definition{Name: request.Name, ID: request.ID, Address: request.Address, Port: request.Port,
+		Tags: request.Tags,
+		Meta: request.Meta}
+	registration := catalog.Registration{Definition: d, Lease: request.Lease}
+	if h := request.Health; h != nil {
 		registration.Health = &catalog.Result{Reported: catalog.Status(h.Status), Output: h.Output}
 	}
-	i, err := s.Catalog.Register(ctx, by, registration)
+	i, err := s.Catalog.Register(ctx, caller, registration)
 	if err != nil {
 		return err
 	}
-	return storeio.Reply(c, http.StatusOK, shown(i))
+	return storeio.Reply(c, http.StatusOK, instanceJSON(i))
 }
 
 // Get answers GET /services: it lists the instances of one service or of all. With the parameter after, it first waits
@@ -79,7 +80,7 @@ func (s *Server) Get(c *gin.Context) error {
 	ctx, span := c.Request.Context(), catalog.Span(c.Query("name"))
 	if after != 0 {
 		read.Timeout = s.Timeout(read.Timeout) / 2
-		if err := s.await(ctx, read, kv.Revision(after), span); store.IsCutOff(err) {
+		if err := s.awaitChange(ctx, read, kv.Revision(after), span); store.IsCutOff(err) {
 			return err // the read that follows finds any other error
 		}
 	}
@@ -89,7 +90,7 @@ func (s *Server) Get(c *gin.Context) error {
 	}
 	list := api.Services{Revision: paxos.Number(found.Revision), Instances: []api.Instance{}}
 	for _, i := range catalog.NewTable(found.Responses[0].KVs).Sorted() {
-		list.Instances = append(list.Instances, shown(i))
+		list.Instances = append(list.Instances, instanceJSON(i))
 	}
 	slices.SortStableFunc(list.Instances, func(a, b api.Instance) int { return strings.Compare(a.Name, b.Name) })
 	if err := s.Catalog.Trouble(); err != nil {
@@ -99,9 +100,9 @@ func (s *Server) Get(c *gin.Context) error {
 	return storeio.Reply(c, http.StatusOK, list)
 }
 
-// await returns when the span has changed after a revision, the read's time is over, the node stops, or the wait
-// fails. A new output of a check is not a change.
-func (s *Server) await(ctx context.Context, read store.Read, after kv.Revision, span kv.Span) error {
+// awaitChange returns when the span has changed after a revision, the read times out, the node stops, or the wait
+// fails. A new output of a health check does not count as a change.
+func (s *Server) awaitChange(ctx context.Context, read store.Read, after kv.Revision, span kv.Span) error {
 	ctx, cancel := context.WithTimeout(ctx, read.Timeout)
 	defer cancel()
 	defer context.AfterFunc(s.Life, cancel)()
@@ -113,7 +114,7 @@ func (s *Server) await(ctx context.Context, read store.Read, after kv.Revision, 
 	return err
 }
 
-func shown(i *catalog.Instance) api.Instance {
+func instanceJSON(i *catalog.Instance) api.Instance {
 	out := api.Instance{
 		Registration: api.Registration{Name: i.Name, ID: i.ID, Address: i.Host(), Port: i.Port, Tags: i.Tags,
 			Meta: i.Meta, Lease: i.Lease},
