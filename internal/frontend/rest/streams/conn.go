@@ -9,7 +9,7 @@ import (
 	"paxos/internal/wire"
 )
 
-// partBytes is the most that is written under one deadline.
+// partBytes is the largest number of bytes that are written under one deadline.
 const partBytes = 256 << 10
 
 // Conn is the connection of a stream. The peer may be slow, but not silent: it must send something within
@@ -17,30 +17,30 @@ const partBytes = 256 << 10
 // may read while another writes.
 type Conn struct {
 	net.Conn
-	first io.Reader // the bytes that came with the handshake, then the connection
-	until time.Time
+	reader       io.Reader // the bytes that came with the handshake, then the connection
+	readDeadline time.Time
 }
 
 // NewConn wraps conn. If early is not nil, it must yield the bytes that came with the handshake, and then those of
 // conn.
 func NewConn(conn net.Conn, early io.Reader) *Conn {
 	c := &Conn{Conn: conn}
-	c.first = conn
+	c.reader = conn
 	if early != nil {
-		c.first = early
+		c.reader = early
 	}
 	return c
 }
 
-// Read implements io.Reader. It moves the deadline once for each beat, and not for each call.
+// Read implements io.Reader. It extends the deadline once per heartbeat interval, not on each call.
 func (c *Conn) Read(b []byte) (int, error) {
-	if now := time.Now(); c.until.Sub(now) < wire.SilenceLimit-wire.BeatEvery {
-		c.until = now.Add(wire.SilenceLimit)
-		if err := c.SetReadDeadline(c.until); err != nil {
+	if now := time.Now(); c.readDeadline.Sub(now) < wire.SilenceLimit-wire.BeatEvery {
+		c.readDeadline = now.Add(wire.SilenceLimit)
+		if err := c.SetReadDeadline(c.readDeadline); err != nil {
 			return 0, err
 		}
 	}
-	return c.first.Read(b)
+	return c.reader.Read(b)
 }
 
 // Write implements io.Writer.

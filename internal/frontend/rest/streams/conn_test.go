@@ -39,15 +39,15 @@ func TestConnKeepsASlowPeerAndDropsASilentOne(t *testing.T) {
 			t.Errorf("it ended after %v", took)
 		}
 
-		much := bytes.Repeat([]byte("x"), 3*partBytes)
+		large := bytes.Repeat([]byte("x"), 3*partBytes)
 		go func() {
 			for range 3 {
 				<-time.After(wire.WriteLimit - time.Second)
 				_, _ = io.CopyN(io.Discard, far, partBytes)
 			}
 		}()
-		if n, err := c.Write(much); n != len(much) || err != nil {
-			t.Errorf("%d of %d bytes were written, %v", n, len(much), err)
+		if n, err := c.Write(large); n != len(large) || err != nil {
+			t.Errorf("%d of %d bytes were written, %v", n, len(large), err)
 		}
 	})
 }

@@ -19,14 +19,14 @@ import (
 	"paxos/internal/wire"
 )
 
-// Options of a Server.
+// Options configures a Server. A question is one request on a stream.
 type Options struct {
-	Protocol string // of the header Upgrade
+	Protocol string // the value of the header Upgrade
 	Path     string // for the metrics
 	// Window and Bytes bound the number and the approximate size of a stream's unanswered questions. At either bound,
 	// the server stops reading the stream. Bytes may be 0, for no bound.
 	Window, Bytes int
-	Keep          bool // the content of a question stays valid after Take
+	Keep          bool // the content of a question stays valid after Handler.Take returns
 	// Abrupt ends streams as soon as the node stops, without their pending answers. The peer then asks another node.
 	Abrupt bool
 	// Handle makes the handler of a new stream.
@@ -56,7 +56,7 @@ func Stopping(e *storeio.Endpoint) error {
 		Hint: "ask another node"}
 }
 
-// Open makes a request's connection a stream, and serves it until it ends.
+// Open upgrades a request's connection to a stream, and serves the stream until it ends.
 func (s *Server) Open(c *gin.Context) error {
 	if c.Request.Header.Get("Upgrade") != s.Protocol {
 		c.Header("Upgrade", s.Protocol)
@@ -67,7 +67,7 @@ func (s *Server) Open(c *gin.Context) error {
 		return Stopping(s.endpoint)
 	}
 	buffers := budget.Hold{Caller: storeio.CallerOf(c).Name(), Urgent: s.Abrupt}
-	if !s.endpoint.Budget.TryOpen(&buffers, keptBuffer) {
+	if !s.endpoint.Budget.TryOpen(&buffers, maxKeptBuffer) {
 		return serve.ErrBusy
 	}
 	defer buffers.Release()
@@ -80,10 +80,10 @@ func (s *Server) Open(c *gin.Context) error {
 		wire.HeaderFrom + ": " + string(s.endpoint.Settings.ID) + "\r\n" + wire.HeaderWindow + ": " +
 		strconv.Itoa(s.Window) + "\r\n\r\n"
 	early, _ := buffered.Reader.Peek(buffered.Reader.Buffered())
-	from := NewConn(conn, io.MultiReader(bytes.NewReader(bytes.Clone(early)), conn))
-	if _, err = from.Write([]byte(answer)); err == nil {
-		by := storeio.StreamCaller{Origin: storeio.CallerOf(c), Credentials: storeio.CredentialsOf(c.Request)}
-		err = s.Serve(from, &by)
+	streamConn := NewConn(conn, io.MultiReader(bytes.NewReader(bytes.Clone(early)), conn))
+	if _, err = streamConn.Write([]byte(answer)); err == nil {
+		caller := storeio.StreamCaller{Origin: storeio.CallerOf(c), Credentials: storeio.CredentialsOf(c.Request)}
+		err = s.Serve(streamConn, &caller)
 	}
 	_ = conn.Close()
 	s.endpoint.Log.WithField("peer", conn.RemoteAddr().String()).Debugf("a stream of %s ended: %v", s.Protocol, err)
@@ -91,12 +91,12 @@ func (s *Server) Open(c *gin.Context) error {
 }
 
 // Serve serves a stream until it ends, and returns the reason.
-func (s *Server) Serve(conn *Conn, by *storeio.StreamCaller) error {
-	stream := newStream(s, conn, by)
-	if !s.enter(stream) {
+func (s *Server) Serve(conn *Conn, caller *storeio.StreamCaller) error {
+	stream := newStream(s, conn, caller)
+	if !s.register(stream) {
 		return Stopping(s.endpoint)
 	}
-	defer s.leave(stream)
+	defer s.unregister(stream)
 	return stream.run()
 }
 
@@ -106,13 +106,13 @@ func (s *Server) Count() (open, questions int) {
 	defer s.mu.Unlock()
 	for stream := range s.open {
 		stream.mu.Lock()
-		questions += stream.open
+		questions += stream.pending
 		stream.mu.Unlock()
 	}
 	return len(s.open), questions
 }
 
-func (s *Server) enter(stream *Stream) bool {
+func (s *Server) register(stream *Stream) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.endpoint.Life.Err() != nil {
@@ -123,7 +123,7 @@ func (s *Server) enter(stream *Stream) bool {
 	return true
 }
 
-func (s *Server) leave(stream *Stream) {
+func (s *Server) unregister(stream *Stream) {
 	s.mu.Lock()
 	delete(s.open, stream)
 	s.mu.Unlock()
@@ -139,10 +139,10 @@ func (s *Server) Wait(ctx context.Context) error {
 	if none {
 		return nil
 	}
-	over := make(chan struct{})
-	go func() { s.running.Wait(); close(over) }()
+	done := make(chan struct{})
+	go func() { s.running.Wait(); close(done) }()
 	select {
-	case <-over:
+	case <-done:
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()

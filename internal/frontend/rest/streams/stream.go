@@ -13,12 +13,12 @@ import (
 	"paxos/internal/wire"
 )
 
-// Handler answers the questions of one stream. Take and Flush are called by the goroutine
-// that reads, the others by the one that writes.
+// Handler answers the questions (requests) of one stream. The reading goroutine calls Take and Flush, and the writing
+// goroutine calls the other methods.
 type Handler interface {
 	// Take handles a question, and calls Stream.Begin for it. An error ends the stream.
 	Take(kind wire.Kind, content []byte) error
-	// Flush is called when all questions that came together were taken.
+	// Flush is called after Take has been called for all questions that arrived together.
 	Flush()
 	// Answer appends the answers that have become ready since the last call, and calls Stream.End for them.
 	Answer(*Output)
@@ -26,7 +26,7 @@ type Handler interface {
 	Overdue(now time.Time)
 }
 
-// Output is what a stream writes next.
+// Output buffers the frames that a stream writes next. Handlers append to B.
 type Output struct {
 	B    []byte
 	conn *Conn
@@ -47,9 +47,9 @@ func (o *Output) write() {
 	o.B = o.B[:0]
 }
 
-// Stream is a connection with many questions.
+// Stream is a connection that carries many concurrent questions.
 type Stream struct {
-	Now     time.Time // when the last questions came; for Take
+	Now     time.Time // when the last questions arrived; for Take
 	Context context.Context
 	Caller  *storeio.StreamCaller
 	server  *Server
@@ -59,23 +59,23 @@ type Stream struct {
 	linked  budget.LinkReader
 	ticket  budget.Ticket // holds a large frame until its handler has passed it on
 	cancel  context.CancelFunc
-	ready   chan struct{} // there are answers
-	room    chan struct{} // a question was answered
+	ready   chan struct{} // signals that there are answers
+	freed   chan struct{} // signals that a question was answered
 
-	mu     sync.Mutex
-	open   int // questions that are not answered
-	bytes  int // the size of those questions
-	ending bool
+	mu      sync.Mutex
+	pending int // questions that are not answered
+	bytes   int // the size of those questions
+	ending  bool
 }
 
-func newStream(s *Server, conn *Conn, by *storeio.StreamCaller) *Stream {
-	st := &Stream{Caller: by, server: s, conn: conn, linked: budget.LinkReader{In: conn},
-		ready: make(chan struct{}, 1), room: make(chan struct{}, 1)}
+func newStream(s *Server, conn *Conn, caller *storeio.StreamCaller) *Stream {
+	st := &Stream{Caller: caller, server: s, conn: conn, linked: budget.LinkReader{In: conn},
+		ready: make(chan struct{}, 1), freed: make(chan struct{}, 1)}
 	if st.in = wire.NewFrames(&st.linked); s.Keep {
 		st.in = wire.NewKeptFrames(&st.linked)
 	}
 	st.Context, st.cancel = context.WithCancel(context.Background())
-	st.ticket = s.endpoint.Budget.Ticket(st.Context, by.Origin.Name(), &budget.Link{Cut: st.cancel}, budget.Forever)
+	st.ticket = s.endpoint.Budget.Ticket(st.Context, caller.Origin.Name(), &budget.Link{Cut: st.cancel}, budget.Forever)
 	st.handler = s.Handle(st)
 	return st
 }
@@ -94,17 +94,17 @@ func (s *Stream) Ready() { notify(s.ready) }
 func (s *Stream) Begin(bytes int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.open++
+	s.pending++
 	s.bytes += bytes
 }
 
 // End records that questions of this total size were answered.
 func (s *Stream) End(questions, bytes int) {
 	s.mu.Lock()
-	s.open -= questions
+	s.pending -= questions
 	s.bytes -= bytes
 	s.mu.Unlock()
-	notify(s.room)
+	notify(s.freed)
 }
 
 // Stopping reports whether the node is stopping, and so accepts no more questions.
@@ -124,54 +124,54 @@ func (s *Stream) run() error {
 		err := s.write()
 		wrote <- err
 		if err != nil {
-			s.cancel() // the reader may wait for room, which no answer will free
+			s.cancel() // the reader may be blocked on a full window, which no answer will free
 		}
 		_ = s.conn.SetReadDeadline(time.Unix(1, 0)) // unblock the reader
-		notify(s.room)
+		notify(s.freed)
 	}()
 	err := s.read()
 	s.mu.Lock()
 	s.ending = true
 	s.mu.Unlock()
 	s.Ready()
-	if failed := <-wrote; failed != nil {
-		return failed
+	if writeErr := <-wrote; writeErr != nil {
+		return writeErr
 	}
-	last := ""
+	fault := ""
 	if err != nil {
-		last = err.Error()
+		fault = err.Error()
 	}
-	s.close(last)
+	s.close(fault)
 	return err
 }
 
-// lastFrameLimit bounds the time for the last frame.
-const lastFrameLimit = 200 * time.Millisecond
+// lastFrameTimeout bounds the time for the last frame.
+const lastFrameTimeout = 200 * time.Millisecond
 
 // close sends the fault, if there is one, and waits briefly for the peer to close its end. Closing a connection with
 // unread input resets it, and the peer could lose the last frames.
 func (s *Stream) close(fault string) {
-	bare := s.conn.Conn // Conn would extend the deadline
-	_ = bare.SetDeadline(time.Now().Add(lastFrameLimit))
+	raw := s.conn.Conn // Conn would extend the deadline
+	_ = raw.SetDeadline(time.Now().Add(lastFrameTimeout))
 	if fault != "" {
-		if _, err := bare.Write(wire.AppendWords(nil, wire.KindFault, fault)); err != nil {
+		if _, err := raw.Write(wire.AppendWords(nil, wire.KindFault, fault)); err != nil {
 			return
 		}
 	}
-	if half, ok := httpbase.Innermost(bare).(interface{ CloseWrite() error }); ok && half.CloseWrite() == nil {
-		_, _ = io.Copy(io.Discard, bare)
+	if half, ok := httpbase.Innermost(raw).(interface{ CloseWrite() error }); ok && half.CloseWrite() == nil {
+		_, _ = io.Copy(io.Discard, raw)
 	}
 }
 
-// read takes questions until the other side ends (the error is then nil), or sends something
-// that cannot be read.
+// read passes questions to the handler until the peer closes the stream (the error is then nil), or sends a malformed
+// frame.
 func (s *Stream) read() error {
 	defer s.ticket.Release()
 	defer s.handler.Flush() // pass on the questions that were already read
 	for {
-		waits := s.in.Waits()
-		kind, content, err := s.next(waits)
-		if waits {
+		mustRead := s.in.Waits()
+		kind, content, err := s.next(mustRead)
+		if mustRead {
 			s.Now = time.Now()
 		}
 		switch {
@@ -185,15 +185,16 @@ func (s *Stream) read() error {
 		if err := s.handler.Take(kind, content); err != nil {
 			return err
 		}
-		if err := s.makeRoom(); err != nil {
+		if err := s.awaitWindow(); err != nil {
 			return err
 		}
 	}
 }
 
-// next returns the next frame. If that has to be read, next first passes on the earlier ones, and waits for room.
-func (s *Stream) next(waits bool) (wire.Kind, []byte, error) {
-	if waits {
+// next returns the next frame. If the frame is not buffered yet (mustRead), next first flushes the earlier questions,
+// and waits until the budget has memory for the frame.
+func (s *Stream) next(mustRead bool) (wire.Kind, []byte, error) {
+	if mustRead {
 		s.handler.Flush()
 		s.ticket.DropBody()
 		s.linked.Link = nil
@@ -211,18 +212,18 @@ func (s *Stream) next(waits bool) (wire.Kind, []byte, error) {
 	return s.in.Next()
 }
 
-// makeRoom waits while too many questions are open.
-func (s *Stream) makeRoom() error {
+// awaitWindow waits while too many questions are unanswered.
+func (s *Stream) awaitWindow() error {
 	for {
 		s.mu.Lock()
-		full := s.open >= s.server.Window || s.server.Bytes > 0 && s.bytes >= s.server.Bytes
+		full := s.pending >= s.server.Window || s.server.Bytes > 0 && s.bytes >= s.server.Bytes
 		s.mu.Unlock()
 		if !full {
 			return nil
 		}
 		s.handler.Flush()
 		select {
-		case <-s.room:
+		case <-s.freed:
 			s.Now = time.Now()
 		case <-s.Context.Done():
 			return s.Context.Err()
@@ -230,10 +231,10 @@ func (s *Stream) makeRoom() error {
 	}
 }
 
-// keptBuffer is the most that a buffer keeps for the next answers.
-const keptBuffer = 2 * httpbase.PartBytes
+// maxKeptBuffer is the largest output buffer that is kept for the next answers.
+const maxKeptBuffer = 2 * httpbase.PartBytes
 
-// write writes answers and beats until everything is answered that was read.
+// write writes answers and heartbeats until reading has ended and all questions are answered.
 func (s *Stream) write() error {
 	beat := time.NewTicker(wire.BeatEvery)
 	defer beat.Stop()
@@ -257,12 +258,12 @@ func (s *Stream) write() error {
 			return out.err
 		}
 		s.mu.Lock()
-		over := s.ending && s.open == 0
+		done := s.ending && s.pending == 0
 		s.mu.Unlock()
-		if over {
+		if done {
 			return nil
 		}
-		if cap(out.B) > keptBuffer {
+		if cap(out.B) > maxKeptBuffer {
 			out.B = nil
 		}
 	}
