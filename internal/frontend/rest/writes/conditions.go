@@ -15,13 +15,13 @@ import (
 	"paxos/internal/store/storeio"
 )
 
-// conditions reads the headers that say what must hold for a write of a key.
-func (s *Server) conditions(c *gin.Context, key string) (o store.Conditions, err error) {
-	if o.Fences, err = fences(c); err != nil {
+// parseConditions parses the headers that make a write of a key conditional: If-Fence, If-Match and If-None-Match.
+func (s *Server) parseConditions(c *gin.Context, key string) (o store.Conditions, err error) {
+	if o.Fences, err = parseFences(c); err != nil {
 		return o, httpio.BadRequest(err, storeio.TagHint)
 	}
 	for _, header := range []string{"If-Match", "If-None-Match"} {
-		list, err := s.matching(c, key, header)
+		list, err := s.matchConditions(c, key, header)
 		if err != nil {
 			return o, httpio.BadRequest(err, storeio.TagHint)
 		}
@@ -30,8 +30,8 @@ func (s *Server) conditions(c *gin.Context, key string) (o store.Conditions, err
 	return o, nil
 }
 
-// fences reads If-Fence: a lock's name, percent-encoded, a colon, a token.
-func fences(c *gin.Context) (list []kv.Fence, err error) {
+// parseFences parses the header If-Fence. Each entry is NAME:TOKEN, with the lock's name percent-encoded.
+func parseFences(c *gin.Context) (list []kv.Fence, err error) {
 	for _, line := range c.Request.Header.Values(api.HeaderFence) {
 		for text := range strings.SplitSeq(line, ",") {
 			text = strings.TrimSpace(text)
@@ -64,10 +64,10 @@ func checkLockName(name string) error {
 	return nil
 }
 
-// matching converts the header If-Match or If-None-Match of a write into conditions on the key's revision. It does not
-// matter which representation of the key a tag came from.
-func (s *Server) matching(c *gin.Context, key, header string) ([]kv.Compare, error) {
-	list, any, err := storeio.Tags(c, header)
+// matchConditions converts the header If-Match or If-None-Match of a write into conditions on the key's revision. It
+// does not matter which representation of the key a tag came from.
+func (s *Server) matchConditions(c *gin.Context, key, header string) ([]kv.Compare, error) {
+	list, isWildcard, err := storeio.Tags(c, header)
 	if err != nil || len(c.Request.Header.Values(header)) == 0 {
 		return nil, err
 	}
@@ -82,9 +82,9 @@ func (s *Server) matching(c *gin.Context, key, header string) ([]kv.Compare, err
 	slices.Sort(revisions)
 	revisions = slices.Compact(revisions)
 	switch {
-	case any && isNot:
+	case isWildcard && isNot:
 		return []kv.Compare{compare(kv.Equal, 0)}, nil // the key must not exist
-	case any:
+	case isWildcard:
 		return []kv.Compare{compare(kv.NotEqual, 0)}, nil
 	case isNot:
 		var all []kv.Compare
@@ -95,15 +95,15 @@ func (s *Server) matching(c *gin.Context, key, header string) ([]kv.Compare, err
 	case len(revisions) == 0:
 		return []kv.Compare{compare(kv.Less, 0)}, nil // never true
 	case len(revisions) > 1:
-		return []kv.Compare{compare(kv.Equal, s.likeliest(c, key, revisions))}, nil
+		return []kv.Compare{compare(kv.Equal, s.pickRevision(c, key, revisions))}, nil
 	}
 	return []kv.Compare{compare(kv.Equal, revisions[0])}, nil
 }
 
-// likeliest returns the key's current revision if that is among the sorted revisions, and otherwise the last of them. A
-// transaction cannot test for one of several revisions. Choosing beforehand is safe, because a key never returns to an
-// earlier revision.
-func (s *Server) likeliest(c *gin.Context, key string, revisions []kv.Revision) kv.Revision {
+// pickRevision returns the key's current revision if that is among the sorted revisions, and otherwise the last of
+// them. A transaction cannot test for one of several revisions. Choosing beforehand is safe, because a key never
+// returns to an earlier revision.
+func (s *Server) pickRevision(c *gin.Context, key string, revisions []kv.Revision) kv.Revision {
 	last := revisions[len(revisions)-1]
 	call, err := s.ParseCall(c)
 	if err != nil {

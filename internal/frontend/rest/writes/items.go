@@ -40,7 +40,7 @@ type itemFinder struct {
 // frame is an object or a list whose end has not been read yet.
 type frame struct {
 	object bool
-	name   string // the field whose value it is
+	name   string // the name of the field whose value this is
 }
 
 func (m *itemFinder) walk() error {
@@ -48,7 +48,7 @@ func (m *itemFinder) walk() error {
 	name, field := "", false // field is true if the value of name comes next
 	for {
 		if field && isItem(open, name) {
-			if err := m.take(); err != nil {
+			if err := m.extractItem(); err != nil {
 				return err
 			}
 			field = false
@@ -90,7 +90,7 @@ func isItem(open []frame, name string) bool {
 	return false
 }
 
-func (m *itemFinder) take() error {
+func (m *itemFinder) extractItem() error {
 	var item json.RawMessage
 	if err := m.dec.Decode(&item); err != nil {
 		return err
@@ -103,8 +103,8 @@ func (m *itemFinder) take() error {
 	return nil
 }
 
-// of returns the item with this index, as compact JSON.
-func (list items) of(number any) (string, error) {
+// itemAt returns the item with the given index, as compact JSON.
+func (list items) itemAt(number any) (string, error) {
 	i := -1
 	switch n := number.(type) {
 	case json.RawMessage:

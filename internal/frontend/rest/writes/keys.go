@@ -21,7 +21,7 @@ import (
 	"paxos/paxos"
 )
 
-func (s *Server) key(c *gin.Context) (string, error) {
+func (s *Server) parseKey(c *gin.Context) (string, error) {
 	key, err := s.PathKey(c)
 	if err == nil && key == "" {
 		err = api.ErrNoKey
@@ -31,9 +31,9 @@ func (s *Server) key(c *gin.Context) (string, error) {
 
 const putHint = "for example PUT /kv/config/color with the value as the body"
 
-// PutKV answers PUT /kv/KEY: it sets a key to the body, whatever bytes that has.
+// PutKV answers PUT /kv/KEY: it sets a key to the body, which may be any bytes.
 func (s *Server) PutKV(c *gin.Context) error {
-	key, err := s.key(c)
+	key, err := s.parseKey(c)
 	put := &kv.Put{Key: key}
 	if err == nil {
 		err = readPutParameters(c, put)
@@ -41,16 +41,16 @@ func (s *Server) PutKV(c *gin.Context) error {
 	if err != nil {
 		return httpio.BadRequest(err, putHint)
 	}
-	return s.change(c, key, func() (store.Write, error) {
-		value, err := s.value(c)
+	return s.writeKey(c, key, func() (store.Write, error) {
+		value, err := s.readValue(c)
 		put.Value = string(value)
 		return store.Write{Op: kv.Op{Put: put}}, err
 	})
 }
 
-// change executes a write of one key. It parses the conditions before it reads the body.
-func (s *Server) change(c *gin.Context, key string, readBody func() (store.Write, error)) error {
-	conditions, err := s.conditions(c, key)
+// writeKey executes a write of one key. It parses the conditions before it reads the body.
+func (s *Server) writeKey(c *gin.Context, key string, readBody func() (store.Write, error)) error {
+	conditions, err := s.parseConditions(c, key)
 	if err != nil {
 		return err
 	}
@@ -63,26 +63,26 @@ func (s *Server) change(c *gin.Context, key string, readBody func() (store.Write
 		return err
 	}
 	w.If, w.Fences = append(conditions.If, w.If...), conditions.Fences
-	done, err := s.store.Write(c.Request.Context(), call, w)
+	result, err := s.store.Write(c.Request.Context(), call, w)
 	if err != nil {
 		return err
 	}
 	if w.Delete != nil {
-		return storeio.Reply(c, http.StatusOK, s.shownDelete(done))
+		return storeio.Reply(c, http.StatusOK, s.deleteJSON(result))
 	}
-	if done.Key != nil {
-		c.Header("Etag", storeio.Tag{Revision: done.Key.Mod}.String())
+	if result.Key != nil {
+		c.Header("Etag", storeio.Tag{Revision: result.Key.Mod}.String())
 	}
-	return storeio.Reply(c, http.StatusOK, s.shownWrite(&w, done))
+	return storeio.Reply(c, http.StatusOK, s.writeJSON(&w, result))
 }
 
-func (s *Server) value(c *gin.Context) ([]byte, error) {
-	most := s.Settings.MaxValueBytes
-	b, err := httpio.ReadBody(c, int64(most))
+func (s *Server) readValue(c *gin.Context) ([]byte, error) {
+	limit := s.Settings.MaxValueBytes
+	b, err := httpio.ReadBody(c, int64(limit))
 	if e, ok := errors.AsType[*serve.Error](err); ok && e.Code == serve.TooLarge {
-		e.Detail = fmt.Sprintf("the value exceeds the limit of %d bytes", most)
+		e.Detail = fmt.Sprintf("the value exceeds the limit of %d bytes", limit)
 		if n := c.Request.ContentLength; n > 0 {
-			e.Detail = fmt.Sprintf("the value has %d bytes, at most %d are allowed", n, most)
+			e.Detail = fmt.Sprintf("the value has %d bytes, at most %d are allowed", n, limit)
 		}
 	}
 	return b, err
@@ -98,7 +98,7 @@ func readPutParameters(c *gin.Context, put *kv.Put) (err error) {
 	text, given := c.GetQuery("lease")
 	ttl, expires := c.GetQuery("ttl")
 	switch {
-	case count(given, put.KeepLease, expires) > 1:
+	case countTrue(given, put.KeepLease, expires) > 1:
 		return errors.New("parameters ttl, lease and keep_lease exclude each other")
 	case expires:
 		put.TTL, err = parseTTL(ttl)
@@ -128,7 +128,7 @@ func (s *Server) DeleteKV(c *gin.Context) error {
 		return httpio.BadRequest(err,
 			"for example DELETE /kv/config/color, or /kv/config/?prefix, or /kv/?prefix&all for all keys")
 	}
-	return s.change(c, span.Key, func() (store.Write, error) {
+	return s.writeKey(c, span.Key, func() (store.Write, error) {
 		return store.Write{Op: kv.Op{Delete: &kv.Delete{Span: span, Prev: prev}}}, nil
 	})
 }
@@ -159,7 +159,7 @@ const modifyHint = `to set the key to the body, use PUT (curl -X PUT); POST modi
 
 // PostKV answers POST /kv/KEY: it increments, appends to or swaps the current value.
 func (s *Server) PostKV(c *gin.Context) error {
-	key, err := s.key(c)
+	key, err := s.parseKey(c)
 	if err != nil {
 		return httpio.BadRequest(err, modifyHint)
 	}
@@ -167,7 +167,7 @@ func (s *Server) PostKV(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	return s.change(c, key, func() (store.Write, error) {
+	return s.writeKey(c, key, func() (store.Write, error) {
 		w, err := s.readChange(key, b)
 		if err != nil {
 			err = httpio.BadRequest(err, modifyHint)
@@ -208,13 +208,13 @@ func (s *Server) readChange(key string, b []byte) (w store.Write, err error) {
 		return w, err
 	}
 	switch {
-	case count(m.Increment != nil, m.Append != nil, m.Swap != nil) != 1:
+	case countTrue(m.Increment != nil, m.Append != nil, m.Swap != nil) != 1:
 		return w, errors.New("exactly one of increment, append and swap is needed")
 	case m.Increment != nil:
 		w.Increment = &kv.Increment{Key: key, By: int64(*m.Increment)}
 		return w, nil
 	case m.Append != nil:
-		item, err := items.of(m.Append)
+		item, err := items.itemAt(m.Append)
 		w.Append = &kv.ListAppend{Key: key, Item: item, Limit: s.Settings.MaxValueBytes}
 		return w, err
 	}
@@ -229,7 +229,7 @@ func (s *Server) readChange(key string, b []byte) (w store.Write, err error) {
 	return w, nil
 }
 
-func count(all ...bool) (n int) {
+func countTrue(all ...bool) (n int) {
 	for _, is := range all {
 		if is {
 			n++
@@ -263,26 +263,26 @@ func (w *swapJSON) read(key string) (*kv.Put, kv.Compare, error) {
 	return put, old, nil
 }
 
-// Compact answers POST /compact: it forgets history.
+// Compact answers POST /compact: it discards the history below a revision.
 func (s *Server) Compact(c *gin.Context) error {
 	const hint = `for example {"revision": "42"}`
-	var ask struct {
+	var request struct {
 		Revision *paxos.Number `json:"revision"`
 	}
-	if err := httpio.ReadJSON(c, httpbase.FewBytes, &ask, hint); err != nil {
+	if err := httpio.ReadJSON(c, httpbase.FewBytes, &request, hint); err != nil {
 		return err
 	}
-	if ask.Revision == nil || *ask.Revision == 0 {
+	if request.Revision == nil || *request.Revision == 0 {
 		return httpio.BadRequest(errors.New(`field "revision" is missing`), hint)
 	}
-	call, err := s.unconditional(c, hint)
+	call, err := s.parseUnconditional(c, hint)
 	if err != nil {
 		return err
 	}
-	done, err := s.store.Do(c.Request.Context(), call, kv.Compact{Revision: kv.Revision(*ask.Revision)})
+	result, err := s.store.Do(c.Request.Context(), call, kv.Compact{Revision: kv.Revision(*request.Revision)})
 	if err != nil {
 		return err
 	}
-	return storeio.Reply(c, http.StatusOK, api.Compacted{Revision: paxos.Number(done.Revision),
-		Compacted: *ask.Revision, Command: s.command(done.Command)})
+	return storeio.Reply(c, http.StatusOK, api.Compacted{Revision: paxos.Number(result.Revision),
+		Compacted: *request.Revision, Command: s.commandInfo(result.Command)})
 }

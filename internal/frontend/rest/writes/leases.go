@@ -76,21 +76,21 @@ func checkTTL(ms paxos.LogTime) (paxos.LogTime, error) {
 // PostLease answers POST /lease: it grants a lease.
 func (s *Server) PostLease(c *gin.Context) error {
 	const hint = `for example {"ttl":"30s"}`
-	var ask struct {
+	var request struct {
 		ttlJSON
 		Lease kv.LeaseID `json:"lease"`
 	}
-	if err := httpio.ReadJSON(c, httpbase.FewBytes, &ask, hint); err != nil {
+	if err := httpio.ReadJSON(c, httpbase.FewBytes, &request, hint); err != nil {
 		return err
 	}
-	ttl, err := ask.read()
+	ttl, err := request.read()
 	if err == nil && ttl == 0 {
 		err = errors.New(`field "ttl" is missing`)
 	}
 	if err != nil {
 		return httpio.BadRequest(err, hint)
 	}
-	return s.lease(c, kv.Grant{ID: ask.Lease, TTL: ttl}, hint)
+	return s.submitLease(c, kv.Grant{ID: request.Lease, TTL: ttl}, hint)
 }
 
 // PostKeepAlive answers POST /lease/ID/keepalive.
@@ -99,7 +99,7 @@ func (s *Server) PostKeepAlive(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	return s.lease(c, kv.KeepAlive{ID: id}, "")
+	return s.submitLease(c, kv.KeepAlive{ID: id}, "")
 }
 
 // DeleteLease answers DELETE /lease/ID.
@@ -108,21 +108,21 @@ func (s *Server) DeleteLease(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	return s.lease(c, kv.Revoke{ID: id}, "")
+	return s.submitLease(c, kv.Revoke{ID: id}, "")
 }
 
-func (s *Server) lease(c *gin.Context, command any, hint string) error {
-	call, err := s.unconditional(c, hint)
+func (s *Server) submitLease(c *gin.Context, command any, hint string) error {
+	call, err := s.parseUnconditional(c, hint)
 	if err != nil {
 		return err
 	}
-	done, err := s.store.Lease(c.Request.Context(), call, command)
+	result, err := s.store.Lease(c.Request.Context(), call, command)
 	if err != nil {
 		return err
 	}
-	return storeio.Reply(c, http.StatusOK, api.Leased{Lease: storeio.ShownLease(done.Lease),
-		Revision: paxos.Number(done.Revision),
-		Command:  s.command(done.Command)})
+	return storeio.Reply(c, http.StatusOK, api.Leased{Lease: storeio.ShownLease(result.Lease),
+		Revision: paxos.Number(result.Revision),
+		Command:  s.commandInfo(result.Command)})
 }
 
 // PostQueue answers POST /lock/NAME and /election/NAME: it joins the queue and waits until its place is the first. At
@@ -134,101 +134,101 @@ func (s *Server) PostQueue(q kv.Queue) httpio.Handler {
 			return err
 		}
 		const hint = `for example {"ttl":"10s","value":"who"}; all fields are optional`
-		ask, err := s.readAcquire(c, q, name)
+		request, err := s.readAcquire(c, q, name)
 		if err != nil {
 			return httpio.BadRequest(err, hint)
 		}
-		call, err := s.unconditional(c, hint)
+		call, err := s.parseUnconditional(c, hint)
 		if err != nil {
 			return err
 		}
-		done, err := s.store.Acquire(c.Request.Context(), call, ask)
+		result, err := s.store.Acquire(c.Request.Context(), call, request)
 		switch {
 		case c.Request.Context().Err() != nil && errors.Is(err, c.Request.Context().Err()):
 			s.Log.Debugf("the caller stopped waiting for %q: %v", name, err)
 			return nil
 		case err != nil:
 			return err
-		case done.Held:
-			return s.replyPlaced(c, http.StatusOK, done)
+		case result.Held:
+			return s.replyPlaced(c, http.StatusOK, result)
 		}
-		return s.replyPlaced(c, http.StatusAccepted, done)
+		return s.replyPlaced(c, http.StatusAccepted, result)
 	}
 }
 
-func (s *Server) replyPlaced(c *gin.Context, status int, done store.PlaceResult) error {
-	return storeio.Reply(c, status, api.Placed{Place: storeio.ShownPlace(done.Place),
-		Revision: paxos.Number(done.Revision), Command: s.command(done.Command)})
+func (s *Server) replyPlaced(c *gin.Context, status int, result store.PlaceResult) error {
+	return storeio.Reply(c, status, api.Placed{Place: storeio.ShownPlace(result.Place),
+		Revision: paxos.Number(result.Revision), Command: s.commandInfo(result.Command)})
 }
 
-func (s *Server) readAcquire(c *gin.Context, q kv.Queue, name string) (ask store.Acquire, err error) {
+func (s *Server) readAcquire(c *gin.Context, q kv.Queue, name string) (request store.Acquire, err error) {
 	b, err := httpio.ReadBody(c, s.JSONBytes())
 	if err != nil {
-		return ask, err
+		return request, err
 	}
-	var words struct {
+	var fields struct {
 		ttlJSON
 		Lease kv.LeaseID `json:"lease"`
 		Value string     `json:"value"`
 	}
 	if len(b) > 0 {
-		if err := paxos.StrictJSON(b, &words); err != nil {
-			return ask, err
+		if err := paxos.StrictJSON(b, &fields); err != nil {
+			return request, err
 		}
 	}
-	ask.Acquire = kv.Acquire{Queue: q, Name: name, Lease: words.Lease, Value: words.Value}
-	if ask.TTL, err = words.read(); err != nil {
-		return ask, err
+	request.Acquire = kv.Acquire{Queue: q, Name: name, Lease: fields.Lease, Value: fields.Value}
+	if request.TTL, err = fields.read(); err != nil {
+		return request, err
 	}
-	ask.NoWait = httpio.Prefers(c, "respond-async")
-	ask.Stay, err = httpio.Flag(c, "queue")
-	return ask, err
+	request.NoWait = httpio.Prefers(c, "respond-async")
+	request.Stay, err = httpio.Flag(c, "queue")
+	return request, err
 }
 
-// place parses the name and the token of a place in a queue, and the options common to all writes.
-func (s *Server) place(c *gin.Context) (name string, token kv.Revision, call store.Call, err error) {
+// parsePlace parses the name and the token of a place in a queue, and the options common to all writes.
+func (s *Server) parsePlace(c *gin.Context) (name string, token kv.Revision, call store.Call, err error) {
 	if name, err = storeio.QueueName(c); err != nil {
 		return name, 0, call, err
 	}
 	if token, err = storeio.Token(c, true); err != nil {
 		return name, 0, call, err
 	}
-	call, err = s.unconditional(c, "")
+	call, err = s.parseUnconditional(c, "")
 	return name, token, call, err
 }
 
 // DeleteQueue answers DELETE /lock/NAME and /election/NAME: it takes a place out of the queue.
 func (s *Server) DeleteQueue(q kv.Queue) httpio.Handler {
 	return func(c *gin.Context) error {
-		name, token, call, err := s.place(c)
+		name, token, call, err := s.parsePlace(c)
 		if err != nil {
 			return err
 		}
-		done, err := s.store.Release(c.Request.Context(), call, kv.Release{Queue: q, Name: name, Token: token})
+		result, err := s.store.Release(c.Request.Context(), call, kv.Release{Queue: q, Name: name, Token: token})
 		if err != nil {
 			return err
 		}
-		return s.replyPlaced(c, http.StatusOK, done)
+		return s.replyPlaced(c, http.StatusOK, result)
 	}
 }
 
 // PutElection answers PUT /election/NAME: it changes the value of the leader.
 func (s *Server) PutElection(c *gin.Context) error {
-	name, token, call, err := s.place(c)
+	name, token, call, err := s.parsePlace(c)
 	if err != nil {
 		return err
 	}
-	value, err := s.value(c)
+	value, err := s.readValue(c)
 	if err == nil && !utf8.Valid(value) {
 		err = httpio.BadRequest(errors.New("the value is not UTF-8"), "a proclaimed value must be text")
 	}
 	if err != nil {
 		return err
 	}
-	done, err := s.store.Proclaim(c.Request.Context(), call,
+	result, err := s.store.Proclaim(c.Request.Context(), call,
 		kv.Proclaim{Queue: kv.Elections, Name: name, Token: token, Value: string(value)})
 	if err != nil {
 		return err
 	}
-	return s.replyPlaced(c, http.StatusOK, done)
+	return s.replyPlaced(c, http.StatusOK, result)
 }

@@ -14,24 +14,24 @@ import (
 
 // A request may have thousands of lines, so the problem of a refused line names its number and its key.
 
-// shownKeyRunes bounds what a problem repeats of a key, which may be refused because it is too long.
-const shownKeyRunes = 256
+// maxKeyRunesInProblem bounds how much of a key a problem quotes. The key may have been refused for being too long.
+const maxKeyRunesInProblem = 256
 
 // problem converts an error of the command to a REST problem that names the line and its key.
 func (c *pendingCommand) problem(err error) *httpbase.ProblemDetails {
 	p := *storehttp.Problem(err)
 	if c.record && p.Kind() == string(store.NoLease) {
-		p.Hint = goneLeaseHint
+		p.Hint = endedLeaseHint
 	}
 	if c.line == 0 {
 		return &p
 	}
 	place := fmt.Sprintf("line %d", c.line)
 	switch {
-	case utf8.RuneCountInString(c.about) > shownKeyRunes:
-		place += fmt.Sprintf(", key %.*q…", shownKeyRunes, c.about)
-	case c.about != "":
-		place += fmt.Sprintf(", key %q", c.about)
+	case utf8.RuneCountInString(c.lineKey) > maxKeyRunesInProblem:
+		place += fmt.Sprintf(", key %.*q…", maxKeyRunesInProblem, c.lineKey)
+	case c.lineKey != "":
+		place += fmt.Sprintf(", key %q", c.lineKey)
 	}
 	p.Detail = place + ": " + p.Detail
 	return &p

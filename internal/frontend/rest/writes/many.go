@@ -42,16 +42,17 @@ const commandHint = `for example {"put":{"key":"a","value":"1"}}, {"value":"test
 // pendingCommand is a command from when it is read until it is answered.
 type pendingCommand struct {
 	store.Pending
-	write  *store.Write // nil for a value of the log
-	err    error        // the command is wrong, and was not submitted
-	record bool         // the line is an exported key (see record)
-	hint   string       // added to the answer
-	line   int          // of the request's body, from 1; 0 if it is not read line by line
-	about  string       // the key that the line names, "" if none
+	write   *store.Write // nil for a value of the log
+	err     error        // the command is invalid, and was not submitted
+	record  bool         // the line is an exported key (see record)
+	hint    string       // added to the answer
+	line    int          // of the request's body, from 1; 0 if it is not read line by line
+	lineKey string       // the key that the line names, "" if none
 }
 
 func (s *Server) newCommand(o commandJSON) (*pendingCommand, error) {
-	if given := count(o.Value != nil, o.Put != nil, o.Delete != nil, o.Increment != nil, o.Restore != nil); given != 1 {
+	if given := countTrue(o.Value != nil, o.Put != nil, o.Delete != nil, o.Increment != nil,
+		o.Restore != nil); given != 1 {
 		return nil, fmt.Errorf("exactly one of value, put, delete and increment is needed, not %d", given)
 	}
 	if o.Restore != nil {
@@ -94,7 +95,7 @@ type commandAnswer struct {
 	Hint    string                   `json:"hint,omitempty"`
 }
 
-// answer returns the outcome of a settled command. It calls forget if the login was refused.
+// answer returns the outcome of a finished command. It calls forget if the login was refused.
 func (s *Server) answer(c *pendingCommand, forget func()) commandAnswer {
 	a, err := s.successOf(c)
 	if err == nil {
@@ -110,26 +111,26 @@ func (s *Server) successOf(c *pendingCommand) (commandAnswer, error) {
 		return commandAnswer{}, c.err
 	} else if c.write == nil {
 		sent, err := c.SendResult()
-		return commandAnswer{Sent: new(s.shownSent(sent)), Hint: c.hint}, err
+		return commandAnswer{Sent: new(s.sentJSON(sent)), Hint: c.hint}, err
 	}
-	done, err := c.WriteResult(c.write)
+	result, err := c.WriteResult(c.write)
 	if c.write.Delete != nil {
-		return commandAnswer{Written: s.shownDelete(done), Hint: c.hint}, err
+		return commandAnswer{Written: s.deleteJSON(result), Hint: c.hint}, err
 	}
-	return commandAnswer{Written: s.shownWrite(c.write, done), Hint: c.hint}, err
+	return commandAnswer{Written: s.writeJSON(c.write, result), Hint: c.hint}, err
 }
 
 // forgetOnce returns a function that drops the caller's cached login, on its first call only.
-func (s *Server) forgetOnce(by store.Caller) func() {
-	return sync.OnceFunc(func() { s.Logins.ForgetCaller(by) })
+func (s *Server) forgetOnce(caller store.Caller) func() {
+	return sync.OnceFunc(func() { s.Logins.ForgetCaller(caller) })
 }
 
-// postList submits a list of commands at once, and answers when all are settled. If any command is invalid, it submits
-// none.
+// postList submits a list of commands at once, and answers when all have finished. If any command is invalid, it
+// submits none.
 func (s *Server) postList(c *gin.Context, b []byte, call store.Call) error {
 	commands, err := s.readList(b)
 	if err == nil {
-		err = unnamed(c)
+		err = refuseSingleCommandHeaders(c)
 	}
 	if err != nil {
 		return httpio.BadRequest(err,
@@ -140,7 +141,7 @@ func (s *Server) postList(c *gin.Context, b []byte, call store.Call) error {
 	for _, command := range commands {
 		command.Results = results
 	}
-	if !s.settle(c.Request.Context(), commands, call) {
+	if !s.submitAll(c.Request.Context(), commands, call) {
 		return s.LoopError(context.DeadlineExceeded, paxos.KindPropose)
 	}
 	answers, forget := make([]commandAnswer, len(commands)), s.forgetOnce(call.Caller)
@@ -154,13 +155,13 @@ func (s *Server) readList(b []byte) ([]*pendingCommand, error) {
 	if err := s.checkShape(b, "too many commands, at most %d are allowed"); err != nil {
 		return nil, err
 	}
-	var ask struct {
+	var request struct {
 		Commands []commandJSON `json:"commands"`
 	}
-	if err := paxos.StrictJSON(b, &ask); err != nil {
+	if err := paxos.StrictJSON(b, &request); err != nil {
 		return nil, err
 	}
-	list := ask.Commands
+	list := request.Commands
 	if len(list) == 0 {
 		return nil, fmt.Errorf("commands is empty; 1 to %d are needed", s.Node.Settings.MaxOperations)
 	}
@@ -174,33 +175,34 @@ func (s *Server) readList(b []byte) ([]*pendingCommand, error) {
 	return commands, nil
 }
 
-// unnamed refuses the headers that apply only to a single command: the idempotency key and the conditions.
-func unnamed(c *gin.Context) error {
+// refuseSingleCommandHeaders refuses the headers that apply only to a single command: the idempotency key and the
+// conditions.
+func refuseSingleCommandHeaders(c *gin.Context) error {
 	return httpio.Unconditional(c, append([]string{"Idempotency-Key"}, storeio.ConditionHeaders...)...)
 }
 
-// settle submits commands and waits for all of them. It returns false if the loop is stuck or ctx ends; the outcomes
+// submitAll submits commands and waits for all of them. It returns false if the loop is stuck or ctx ends; the outcomes
 // are then unknown.
-func (s *Server) settle(ctx context.Context, commands []*pendingCommand, call store.Call) bool {
+func (s *Server) submitAll(ctx context.Context, commands []*pendingCommand, call store.Call) bool {
 	timeout := s.store.Timeout(call.Timeout)
-	var left atomic.Int64
-	left.Store(int64(len(commands)))
+	var remaining atomic.Int64
+	remaining.Store(int64(len(commands)))
 	all := make(chan struct{})
-	soon, cancel := context.WithTimeout(ctx, timeout) // one limit for submitting all commands
+	submitCtx, cancel := context.WithTimeout(ctx, timeout) // one limit for submitting all commands
 	defer cancel()
 	for _, c := range commands {
-		s.store.Start(soon, &c.Pending, call, func() {
-			if left.Add(-1) == 0 {
+		s.store.Start(submitCtx, &c.Pending, call, func() {
+			if remaining.Add(-1) == 0 {
 				close(all)
 			}
 		})
 	}
-	alarm := time.NewTimer(timeout + s.Settings.RequestTimeout)
-	defer alarm.Stop()
+	timer := time.NewTimer(timeout + s.Settings.RequestTimeout)
+	defer timer.Stop()
 	select {
 	case <-all:
 		return true
-	case <-alarm.C:
+	case <-timer.C:
 	case <-ctx.Done():
 	}
 	return false
@@ -223,4 +225,4 @@ func isList(b []byte) bool {
 	return json.Unmarshal(b, &fields) == nil && fields.Commands != nil
 }
 
-var errHalf = errors.New("the last line is incomplete, and was not submitted")
+var errIncompleteLine = errors.New("the last line is incomplete, and was not submitted")

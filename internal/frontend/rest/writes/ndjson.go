@@ -58,33 +58,33 @@ func (s *Server) PostMany(c *gin.Context) error {
 // pendingLine is a line that has not been answered yet.
 type pendingLine struct {
 	*pendingCommand
-	charge int64         // its share of store.MostOfOne
-	over   chan struct{} // closed when it is settled
+	cost int64         // how much the line counts towards store.MostOfOne
+	done chan struct{} // closed when the command has finished
 }
 
 // ndjsonRequest is a request with one command on each line. It submits the lines as they arrive, and answers them in
 // order. The number of unanswered lines is bounded, so reading stops if the sender does not read the answers.
 type ndjsonRequest struct {
-	server    *Server
-	by        store.Caller
-	forget    func()        // see forgetOnce
-	timeout   time.Duration // of each command
-	control   *http.ResponseController
-	in        jsonlines.Reader
-	body      *budget.BodyReader // holds the line that is being read
-	results   *store.Results
-	imported  bool // the lines are exported keys, not commands
-	lastIsDue bool // an export has begun, and its last key has not arrived yet
-	explain   bool // add valueHint to the first value that has an idempotency key
+	server        *Server
+	caller        store.Caller
+	forgetLogin   func()        // see forgetOnce
+	timeout       time.Duration // of each command
+	control       *http.ResponseController
+	in            jsonlines.Reader
+	body          *budget.BodyReader // holds the line that is being read
+	results       *store.Results
+	imported      bool // the lines are exported keys, not commands
+	awaitsLastKey bool // an export has begun, and its last key has not arrived yet
+	addValueHint  bool // add valueHint to the first value that has an idempotency key
 
-	waiting  atomic.Int64  // the charge of lines that are not answered
-	answered chan struct{} // signals that a line was answered
-	queue    chan pendingLine
-	gone     context.Context // ends when the answers can no longer be written
+	pendingCost atomic.Int64  // the cost of the unanswered lines
+	answered    chan struct{} // signals that a line was answered
+	queue       chan pendingLine
+	writerCtx   context.Context // ends when the answers can no longer be written
 }
 
 func (s *Server) postLines(c *gin.Context, timeout time.Duration) error {
-	if err := unnamed(c); err != nil {
+	if err := refuseSingleCommandHeaders(c); err != nil {
 		return httpio.BadRequest(err, `with NDJSON, put each command's idempotency key into its field "key"`)
 	}
 	imported, err := httpio.Flag(c, "import")
@@ -96,20 +96,20 @@ func (s *Server) postLines(c *gin.Context, timeout time.Duration) error {
 		return err
 	}
 	// A read error cancels the request's context, but the lines that were already read must still be answered.
-	gone, stop := context.WithCancel(context.WithoutCancel(c.Request.Context()))
+	writerCtx, stop := context.WithCancel(context.WithoutCancel(c.Request.Context()))
 	defer stop()
 	body := &budget.BodyReader{Ticket: httpio.TicketOf(c), In: c.Request.Body}
 	results := s.store.NewResults(storeio.CallerOf(c))
 	defer results.Close()
-	r := &ndjsonRequest{body: body, server: s, by: storeio.CallerOf(c), timeout: timeout, control: control,
-		imported: imported,
-		results:  results,
-		forget:   s.forgetOnce(storeio.CallerOf(c)),
-		explain:  c.FullPath() == "/kv",
+	r := &ndjsonRequest{body: body, server: s, caller: storeio.CallerOf(c), timeout: timeout, control: control,
+		imported:     imported,
+		results:      results,
+		forgetLogin:  s.forgetOnce(storeio.CallerOf(c)),
+		addValueHint: c.FullPath() == "/kv",
 		in: jsonlines.Reader{In: bufio.NewReaderSize(body, 16<<10),
 			Most: int(s.JSONBytes()),
 			Noun: "command", Sized: c.Request.ContentLength >= 0},
-		answered: make(chan struct{}, 1), queue: make(chan pendingLine, store.MostOfOne), gone: gone}
+		answered: make(chan struct{}, 1), queue: make(chan pendingLine, store.MostOfOne), writerCtx: writerCtx}
 	// A stopping node reads no more lines, and answers those that it has read.
 	defer context.AfterFunc(s.Life, r.stopReading)()
 	c.Header("Content-Type", ndjson)
@@ -131,18 +131,19 @@ func (s *Server) postLines(c *gin.Context, timeout time.Duration) error {
 
 func (r *ndjsonRequest) stopReading() { _ = r.control.SetReadDeadline(time.Unix(1, 0)) }
 
-// read takes lines until there are no more.
+// read reads and submits lines until the body ends.
 func (r *ndjsonRequest) read() {
-	for r.makeRoom() {
+	for r.awaitCapacity() {
 		r.body.Reset()
 		text, err := r.in.Next()
 		switch {
 		case err == nil && len(bytes.TrimSpace(text)) == 0: // skip empty lines
 		case err == nil:
-			r.take(text)
+			r.submitLine(text)
 		case errors.Is(err, io.EOF) && len(text) == 0:
-			if r.lastIsDue {
-				r.refuse(httpio.BadRequest(errCutExport, "the keys so far were submitted; export the file again"), "")
+			if r.awaitsLastKey {
+				r.refuse(httpio.BadRequest(errTruncatedExport, "the keys so far were submitted; export the file again"),
+					"")
 			}
 			return
 		default:
@@ -152,15 +153,16 @@ func (r *ndjsonRequest) read() {
 	}
 }
 
-func (r *ndjsonRequest) isFull() bool { return r.waiting.Load() >= store.MostOfOne }
+// isFull reports whether the unanswered lines have reached store.MostOfOne, the limit for one request.
+func (r *ndjsonRequest) isFull() bool { return r.pendingCost.Load() >= store.MostOfOne }
 
-// makeRoom waits until another line may be submitted, and sets the deadline for reading it. It returns false if the
-// answers can no longer be written.
-func (r *ndjsonRequest) makeRoom() bool {
+// awaitCapacity waits until another line may be submitted, and sets the deadline for reading it. It returns false if
+// the answers can no longer be written.
+func (r *ndjsonRequest) awaitCapacity() bool {
 	for r.isFull() {
 		select {
 		case <-r.answered:
-		case <-r.gone.Done():
+		case <-r.writerCtx.Done():
 			return false
 		}
 	}
@@ -170,7 +172,7 @@ func (r *ndjsonRequest) makeRoom() bool {
 	if r.server.Life.Err() != nil { // the deadline above may have undone stopReading
 		r.stopReading()
 	}
-	return r.gone.Err() == nil
+	return r.writerCtx.Err() == nil
 }
 
 // endError returns the error to report for a body that could not be read to its end.
@@ -183,7 +185,7 @@ func (r *ndjsonRequest) endError(err error) error {
 	case serve.LacksRoom(err):
 		return serve.ErrBusy
 	case errors.Is(err, io.EOF):
-		return httpio.BadRequest(errHalf, "end each line with a line feed")
+		return httpio.BadRequest(errIncompleteLine, "end each line with a line feed")
 	case errors.As(err, new(kv.SizeError)), errors.As(err, new(jsonlines.FormError)):
 		return httpio.BadRequest(err, "the following lines were not read")
 	}
@@ -191,18 +193,18 @@ func (r *ndjsonRequest) endError(err error) error {
 		fmt.Sprintf("the next line must arrive within %v", lineTimeout))
 }
 
-// take submits a line, which has one command or, if line feeds were lost, several. If any of them is invalid, take
+// submitLine submits a line, which has one command or, if line feeds were lost, several. If any of them is invalid, it
 // submits none.
-func (r *ndjsonRequest) take(text []byte) {
+func (r *ndjsonRequest) submitLine(text []byte) {
 	c, err := r.readLine(text)
 	switch {
 	case err == nil:
 		r.start(c)
-	case !r.holdsSeveral(text):
+	case !r.hasSeveralCommands(text):
 		r.refuse(err, keyNamedIn(text))
 	default:
-		for one := range jsonlines.Objects(text) {
-			if c, err = r.readLine(one); err != nil || !r.makeRoom() {
+		for object := range jsonlines.Objects(text) {
+			if c, err = r.readLine(object); err != nil || !r.awaitCapacity() {
 				return
 			}
 			r.start(c)
@@ -210,26 +212,27 @@ func (r *ndjsonRequest) take(text []byte) {
 	}
 }
 
-// start submits the command of the present line.
+// start submits the command of the current line.
 func (r *ndjsonRequest) start(c *pendingCommand) {
-	c.line, c.about, c.Results = r.in.Line(), c.namedKey(), r.results
-	if r.explain && c.write == nil && c.Key != "" {
-		c.hint, r.explain = valueHint, false
+	c.line, c.lineKey, c.Results = r.in.Line(), c.namedKey(), r.results
+	if r.addValueHint && c.write == nil && c.Key != "" {
+		c.hint, r.addValueHint = valueHint, false
 	}
-	one := pendingLine{c, c.Charge(), make(chan struct{})}
-	r.waiting.Add(one.charge)
-	r.server.store.Start(r.gone, &c.Pending, store.Call{Caller: r.by, Timeout: r.timeout}, func() { close(one.over) })
-	r.push(one)
+	pending := pendingLine{c, c.Charge(), make(chan struct{})}
+	r.pendingCost.Add(pending.cost)
+	r.server.store.Start(r.writerCtx, &c.Pending, store.Call{Caller: r.caller, Timeout: r.timeout},
+		func() { close(pending.done) })
+	r.push(pending)
 }
 
-// holdsSeveral reports whether a line consists of several commands that are all valid. It discards the parsed commands,
-// which take far more memory than their text.
-func (r *ndjsonRequest) holdsSeveral(text []byte) (holds bool) {
-	for one := range jsonlines.Objects(text) {
-		if len(one) == len(bytes.TrimSpace(text)) { // the line itself, which was refused
+// hasSeveralCommands reports whether a line consists of several commands that are all valid. It discards the parsed
+// commands, which take far more memory than their text.
+func (r *ndjsonRequest) hasSeveralCommands(text []byte) (holds bool) {
+	for object := range jsonlines.Objects(text) {
+		if len(object) == len(bytes.TrimSpace(text)) { // the line itself, which was refused
 			return false
 		}
-		if _, err := r.readLine(one); err != nil {
+		if _, err := r.readLine(object); err != nil {
 			return false
 		}
 		holds = true
@@ -239,16 +242,16 @@ func (r *ndjsonRequest) holdsSeveral(text []byte) (holds bool) {
 
 // refuse answers an invalid line with an error. key is the key that the line names, if any.
 func (r *ndjsonRequest) refuse(err error, key string) {
-	one := pendingLine{&pendingCommand{err: err, line: r.in.Line(), about: key}, 1, make(chan struct{})}
-	close(one.over)
-	r.waiting.Add(one.charge)
-	r.push(one)
+	pending := pendingLine{&pendingCommand{err: err, line: r.in.Line(), lineKey: key}, 1, make(chan struct{})}
+	close(pending.done)
+	r.pendingCost.Add(pending.cost)
+	r.push(pending)
 }
 
-func (r *ndjsonRequest) push(one pendingLine) {
+func (r *ndjsonRequest) push(pending pendingLine) {
 	select {
-	case r.queue <- one:
-	case <-r.gone.Done():
+	case r.queue <- pending:
+	case <-r.writerCtx.Done():
 	}
 }
 
@@ -271,34 +274,34 @@ func (a *ndjsonAnswers) flush() bool {
 // write answers the lines in order. It returns false if the answers can no longer be written.
 func (r *ndjsonRequest) write(w gin.ResponseWriter) bool {
 	out := &ndjsonAnswers{to: w}
-	alarm := time.NewTimer(time.Hour)
-	defer alarm.Stop()
+	timer := time.NewTimer(time.Hour)
+	defer timer.Stop()
 	for {
-		one, more := r.next(out)
+		pending, more := r.next(out)
 		if !more {
 			return out.flush()
 		}
 		select {
-		case <-one.over:
+		case <-pending.done:
 		default:
 			if !out.flush() {
 				return false
 			}
-			alarm.Reset(r.timeout + r.server.Settings.RequestTimeout)
+			timer.Reset(r.timeout + r.server.Settings.RequestTimeout)
 			select {
-			case <-one.over:
-			case <-alarm.C:
+			case <-pending.done:
+			case <-timer.C:
 				// The loop is stuck, and may still write to the command.
-				one.pendingCommand = &pendingCommand{Pending: r.server.store.Late(one.Key), line: one.line,
-					about: one.about}
-			case <-r.gone.Done():
+				pending.pendingCommand = &pendingCommand{Pending: r.server.store.Late(pending.Key), line: pending.line,
+					lineKey: pending.lineKey}
+			case <-r.writerCtx.Done():
 				return false
 			}
 		}
-		line, _ := storehttp.CompactJSON(r.server.answer(one.pendingCommand, r.forget)) // it always encodes
+		line, _ := storehttp.CompactJSON(r.server.answer(pending.pendingCommand, r.forgetLogin)) // it always encodes
 		out.b = append(out.b, line...)
-		one.DropResult()
-		r.waiting.Add(-one.charge)
+		pending.DropResult()
+		r.pendingCost.Add(-pending.cost)
 		select {
 		case r.answered <- struct{}{}:
 		default:
@@ -310,19 +313,19 @@ func (r *ndjsonRequest) write(w gin.ResponseWriter) bool {
 }
 
 // next returns the next line to answer. It flushes the buffered answers before it waits.
-func (r *ndjsonRequest) next(out *ndjsonAnswers) (one pendingLine, more bool) {
+func (r *ndjsonRequest) next(out *ndjsonAnswers) (pending pendingLine, more bool) {
 	select {
-	case one, more = <-r.queue:
-		return one, more
+	case pending, more = <-r.queue:
+		return pending, more
 	default:
 	}
 	if !out.flush() {
-		return one, false
+		return pending, false
 	}
 	select {
-	case one, more = <-r.queue:
-		return one, more
-	case <-r.gone.Done():
-		return one, false
+	case pending, more = <-r.queue:
+		return pending, more
+	case <-r.writerCtx.Done():
+		return pending, false
 	}
 }

@@ -15,18 +15,18 @@ import (
 	"paxos/paxos"
 )
 
-// unreadable is a connection whose other side is gone.
-type unreadable struct{ gin.ResponseWriter }
+// brokenWriter is a connection whose peer has disconnected.
+type brokenWriter struct{ gin.ResponseWriter }
 
-func (unreadable) Write([]byte) (int, error) { return 0, errors.New("nobody reads") }
-func (unreadable) Flush()                    {}
+func (brokenWriter) Write([]byte) (int, error) { return 0, errors.New("nobody reads") }
+func (brokenWriter) Flush()                    {}
 
-// Once the answers cannot be written, a reader that waits for room would wait for ever.
+// Once the answers cannot be written, a reader that waits for capacity would wait for ever.
 func TestNDJSONEndsWhenAnAnswerCannotBeWritten(t *testing.T) {
 	r := &ndjsonRequest{server: newServer(t), timeout: time.Second, queue: make(chan pendingLine, 1),
-		answered: make(chan struct{}, 1), gone: t.Context()}
+		answered: make(chan struct{}, 1), writerCtx: t.Context()}
 	r.refuse(httpio.BadRequest(errors.New("no command"), ""), "")
-	if r.write(unreadable{}) {
+	if r.write(brokenWriter{}) {
 		t.Error("write reports that the answers are read")
 	}
 }
@@ -35,22 +35,23 @@ func TestNDJSONBoundsTheBytesInFlight(t *testing.T) {
 	s := newServer(t)
 	for size, want := range map[int]int{1: store.MostOfOne, 100 << 10: 11, 1 << 20: 1} {
 		r := &ndjsonRequest{server: s, timeout: time.Second, queue: make(chan pendingLine, store.MostOfOne),
-			gone: t.Context()}
+			writerCtx: t.Context()}
 		taken := 0
 		for ; !r.isFull(); taken++ { // nobody writes the answers
-			r.take([]byte(`{"put":{"key":"a","value":"` + strings.Repeat("v", size) + `"}}`))
+			r.submitLine([]byte(`{"put":{"key":"a","value":"` + strings.Repeat("v", size) + `"}}`))
 		}
 		if taken != want {
 			t.Errorf("%d lines of %d bytes are taken, not %d", taken, size, want)
 		}
 		close(r.queue)
 		for line := range r.queue {
-			<-line.over
+			<-line.done
 		}
 	}
 }
 
-// A line may be invalid, or refused by the store. Both are named, whatever the layout of the lines.
+// A line may be invalid, or refused by the store. In both cases the error names the line, however the lines are laid
+// out.
 func TestARefusedLineIsNamedByNumberAndKey(t *testing.T) {
 	s := newServer(t)
 	good := `{"key":"a","value":"1"}` + "\n"
@@ -64,7 +65,7 @@ func TestARefusedLineIsNamedByNumberAndKey(t *testing.T) {
 			`line 2, key "b": `},
 		"no JSON": {"/kv?import", good + "nonsense\n", "line 2: "},
 		"a key that is too long": {"/kv?import", `{"key":"` + long + `","value":"1"}`,
-			`line 1, key "` + long[:2*shownKeyRunes] + `"…: the key has 10000 bytes`},
+			`line 1, key "` + long[:2*maxKeyRunesInProblem] + `"…: the key has 10000 bytes`},
 		"an increment of a text": {"/kv", put + `{"increment":{"key":"a","by":1}}`, `line 2, key "a": `},
 		"a put of nothing": {"/kv", put + put + `{"put":{"key":"b"}}`,
 			`line 3, key "b": put: exactly one of value`},
@@ -73,7 +74,7 @@ func TestARefusedLineIsNamedByNumberAndKey(t *testing.T) {
 		"half a line":               {"/kv", "[\n" + put + ",\n\n" + `{"put":`, "line 5: the last command is incomplete"},
 		"an object of several ones": {"/kv", "{\n\"value\":\n\"1\"}\n\n{\n\"delete\":{}}\n", "line 5: "},
 	} {
-		w := s.ask(http.MethodPost, c.path, c.body, "Content-Type", ndjson)
+		w := s.doRequest(http.MethodPost, c.path, c.body, "Content-Type", ndjson)
 		lines := strings.Split(strings.TrimSpace(w.body), "\n")
 		var last struct {
 			Problem client.Problem `json:"problem"`
@@ -83,7 +84,7 @@ func TestARefusedLineIsNamedByNumberAndKey(t *testing.T) {
 			t.Errorf("%s: %s does not begin with %s (%v)", name, last.Problem.Detail, c.want, err)
 		}
 	}
-	w := s.ask(http.MethodPost, "/kv", `{"commands":[{"value":"3","key":"k"}]}`)
+	w := s.doRequest(http.MethodPost, "/kv", `{"commands":[{"value":"3","key":"k"}]}`)
 	if strings.Contains(w.body, "line ") || !strings.Contains(w.body, "urn:paxos:key-reused") {
 		t.Errorf("want key-reused without a line number: %s", w.body)
 	}

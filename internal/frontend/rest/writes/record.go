@@ -23,7 +23,7 @@ type record struct {
 	Mod         *paxos.Number `json:"mod_revision"`
 	Version     *paxos.Number `json:"version"`
 	api.Freshness
-	// The marks of paxosctl export.
+	// The fields that paxosctl export adds.
 	Leased bool `json:"leased"`
 	First  bool `json:"first"`
 	Last   bool `json:"last"`
@@ -37,13 +37,14 @@ const (
 		`curl needs --data-binary, since -d removes the line feeds`
 	valueHint = `a value was added to the log, under "key" as its idempotency key; ` +
 		`to set keys of the store, post such lines to /kv?import`
-	goneLeaseHint = `the key's lease has ended: omit "lease" to keep the key permanently, ` +
+	endedLeaseHint = `the key's lease has ended: omit "lease" to keep the key permanently, ` +
 		`or first grant the lease again under its id, with POST /lease`
-	ownHint = `nothing was written for this line: values, locks and elections are not imported; ` +
+	reservedKeyHint = `nothing was written for this line: values, locks and elections are not imported; ` +
 		`post {"value":"…"} to add a value to the log`
 )
 
-var errCutExport = errors.New(`the export is cut off: its first key announces a key with "last":true, and there is none`)
+var errTruncatedExport = errors.New(
+	`the export is cut off: its first key announces a key with "last":true, and there is none`)
 
 // isExported reports whether the record comes from a read. No command has these fields.
 func (r *record) isExported() bool { return r.Create != nil || r.Mod != nil || r.Version != nil }
@@ -51,20 +52,20 @@ func (r *record) isExported() bool { return r.Create != nil || r.Mod != nil || r
 // readLine reads a line of /kv or /send. In an import, each line is a record.
 func (req *ndjsonRequest) readLine(b []byte) (*pendingCommand, error) {
 	s, imported := req.server, req.imported
-	var wrong error
+	var commandErr error
 	if !imported {
 		var c *pendingCommand
-		if c, wrong = s.readCommand(b); wrong == nil {
+		if c, commandErr = s.readCommand(b); commandErr == nil {
 			return c, nil
 		}
 	}
 	var r record
 	if err := paxos.StrictJSON(b, &r); !imported && (err != nil || !r.isExported()) {
-		return nil, httpio.BadRequest(wrong, commandHint)
+		return nil, httpio.BadRequest(commandErr, commandHint)
 	} else if err != nil {
 		return nil, httpio.BadRequest(err, recordHint)
 	}
-	req.lastIsDue = (req.lastIsDue || r.First) && !r.Last
+	req.awaitsLastKey = (req.awaitsLastKey || r.First) && !r.Last
 	return s.putRecord(&r)
 }
 
@@ -83,7 +84,7 @@ func (s *Server) putRecord(r *record) (*pendingCommand, error) {
 		hint := recordHint
 		if slices.ContainsFunc([]string{"values/", "locks/", "elections/"},
 			func(own string) bool { return strings.HasPrefix(r.Key, own) }) {
-			hint = ownHint
+			hint = reservedKeyHint
 		}
 		return nil, httpio.BadRequest(err, hint)
 	}

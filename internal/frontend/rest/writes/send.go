@@ -49,23 +49,23 @@ func (s *Server) PostSend(c *gin.Context) error {
 		}
 		return s.postList(c, b, call)
 	}
-	ask, err := ReadSend(s.Endpoint, storeio.KeyHeader(c), b)
+	request, err := ReadSend(s.Endpoint, storeio.KeyHeader(c), b)
 	if err != nil {
 		return httpio.BadRequest(err, `for example {"value": "teste123"}`)
 	}
-	call.Key = ask.Key
-	sent, err := s.store.Send(c.Request.Context(), call, *ask.Value, given)
+	call.Key = request.Key
+	sent, err := s.store.Send(c.Request.Context(), call, *request.Value, given)
 	if err != nil {
 		return err
 	}
 	if sent.Pending {
-		return storeio.Reply(c, http.StatusAccepted, s.shownSent(sent))
+		return storeio.Reply(c, http.StatusAccepted, s.sentJSON(sent))
 	}
-	return storeio.Reply(c, http.StatusOK, s.shownSent(sent))
+	return storeio.Reply(c, http.StatusOK, s.sentJSON(sent))
 }
 
-func (s *Server) shownSent(sent store.SendResult) api.Sent {
-	c := s.command(sent.Command)
+func (s *Server) sentJSON(sent store.SendResult) api.Sent {
+	c := s.commandInfo(sent.Command)
 	out := api.Sent{Session: c.Session, Sequence: c.Sequence, Key: c.IdempotencyKey, Status: "applied", Slot: c.Slot,
 		Position: c.Position,
 		Client:   c.Client, Outcome: c.Outcome, Revision: paxos.Number(sent.Revision), SessionToken: c.SessionToken}
@@ -82,22 +82,23 @@ type SendJSON struct {
 }
 
 // ReadSend parses and checks a SendJSON. The idempotency key may also come from the header Idempotency-Key.
-func ReadSend(e *storeio.Endpoint, header []string, b []byte) (ask SendJSON, err error) {
-	if err := paxos.StrictJSON(b, &ask); err != nil {
-		return ask, err
+func ReadSend(e *storeio.Endpoint, header []string, b []byte) (request SendJSON, err error) {
+	if err := paxos.StrictJSON(b, &request); err != nil {
+		return request, err
 	}
-	if ask.Value == nil {
-		return ask, errors.New(`field "value" is missing`)
+	if request.Value == nil {
+		return request, errors.New(`field "value" is missing`)
 	}
-	if n, most := len(*ask.Value), e.Settings.MaxValueBytes; n > most {
-		return ask, kv.Oversize("the value has %d bytes, at most %d are allowed", n, most)
+	if n, limit := len(*request.Value), e.Settings.MaxValueBytes; n > limit {
+		return request, kv.Oversize("the value has %d bytes, at most %d are allowed", n, limit)
 	}
-	if ask.Key, err = storeio.IdempotencyKey(header, ask.Key); err != nil {
-		return ask, err
+	if request.Key, err = storeio.IdempotencyKey(header, request.Key); err != nil {
+		return request, err
 	}
-	_, err = store.CheckCommand(paxos.Command{Session: 1, Sequence: 1, Key: ask.Key, Body: kv.Append(*ask.Value)},
+	_, err = store.CheckCommand(paxos.Command{Session: 1, Sequence: 1, Key: request.Key,
+		Body: kv.Append(*request.Value)},
 		e.Node.Limits())
-	return ask, err
+	return request, err
 }
 
 // DeleteOutcomeOfKey answers DELETE /outcome/KEY. Unless a command was already applied under the key, it ensures that
@@ -110,7 +111,7 @@ func (s *Server) DeleteOutcomeOfKey(c *gin.Context) error {
 	return s.burn(c, kv.BurnKey(key))
 }
 
-// DeleteOutcomeOfName does the same for a command's name.
+// DeleteOutcomeOfName is like DeleteOutcomeOfKey, for a command that is named by its session and sequence.
 func (s *Server) DeleteOutcomeOfName(c *gin.Context) error {
 	name, err := storeio.CommandName(c.Param("key"), c.Param("sequence"))
 	if err != nil {

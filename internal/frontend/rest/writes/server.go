@@ -34,43 +34,44 @@ func (s *Server) Store() *store.Store { return s.store }
 // Streams returns the server of the Go clients' command streams.
 func (s *Server) Streams() *streams.Server { return s.streams }
 
-func (s *Server) command(c serve.Command) api.Command {
+func (s *Server) commandInfo(c serve.Command) api.Command {
 	return storeio.ShownCommand(c, s.Settings.ID)
 }
 
-func (s *Server) shownWrite(w *store.Write, done store.WriteResult) api.Written {
-	out := api.Written{Revision: paxos.Number(done.Revision), Succeeded: true, Prev: shownPrev(done.Prev),
-		Command: s.command(done.Command)}
-	if done.Key != nil {
-		key := kvjson.ShownKey(*done.Key, w.Increment == nil)
+func (s *Server) writeJSON(w *store.Write, result store.WriteResult) api.Written {
+	out := api.Written{Revision: paxos.Number(result.Revision), Succeeded: true, Prev: prevJSON(result.Prev),
+		Command: s.commandInfo(result.Command)}
+	if result.Key != nil {
+		key := kvjson.ShownKey(*result.Key, w.Increment == nil)
 		out.Key = &key
 	}
 	if w.Append != nil {
-		out.Count = paxos.Number(done.Count)
+		out.Count = paxos.Number(result.Count)
 	}
 	return out
 }
 
-func shownPrev(keys []kv.KeyValue) []api.KV {
+func prevJSON(keys []kv.KeyValue) []api.KV {
 	if keys == nil {
 		return nil
 	}
 	return kvjson.ShownKeys(keys, false)
 }
 
-// deleted is the answer to a delete. Unlike api.Written, it includes a count of 0.
-type deleted struct {
+// deleteAnswer is the answer to a delete. Unlike api.Written, it includes a count of 0.
+type deleteAnswer struct {
 	api.Written
 	Deleted paxos.Number `json:"deleted"`
 }
 
-func (s *Server) shownDelete(done store.WriteResult) deleted {
-	return deleted{api.Written{Revision: paxos.Number(done.Revision), Succeeded: true, Prev: shownPrev(done.Prev),
-		Command: s.command(done.Command)}, paxos.Number(done.Count)}
+func (s *Server) deleteJSON(result store.WriteResult) deleteAnswer {
+	return deleteAnswer{api.Written{Revision: paxos.Number(result.Revision), Succeeded: true,
+		Prev:    prevJSON(result.Prev),
+		Command: s.commandInfo(result.Command)}, paxos.Number(result.Count)}
 }
 
-// unconditional parses the options of a write that takes no conditions, and refuses condition headers.
-func (s *Server) unconditional(c *gin.Context, hint string) (store.Call, error) {
+// parseUnconditional parses the options of a write that takes no conditions, and refuses condition headers.
+func (s *Server) parseUnconditional(c *gin.Context, hint string) (store.Call, error) {
 	if err := httpio.Unconditional(c, storeio.ConditionHeaders...); err != nil {
 		return store.Call{}, httpio.BadRequest(err, hint)
 	}

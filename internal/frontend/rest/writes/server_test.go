@@ -32,14 +32,14 @@ func newServer(t testing.TB) *Server {
 	return New(&storeio.Endpoint{Endpoint: base, Node: s.Node}, s)
 }
 
-type answer struct {
+type testResponse struct {
 	status int
 	header http.Header
 	body   string
 }
 
-// ask sends an HTTP request. headers alternates between names and values.
-func (s *Server) ask(method, path, body string, headers ...string) answer {
+// doRequest sends an HTTP request. headers alternates between names and values.
+func (s *Server) doRequest(method, path, body string, headers ...string) testResponse {
 	engine := httpio.NewEngine()
 	for route, h := range map[string]httpio.Handler{
 		"POST /kv": s.PostMany, "POST /kv/*key": s.PostKV, "PUT /kv/*key": s.PutKV, "DELETE /kv/*key": s.DeleteKV,
@@ -49,7 +49,7 @@ func (s *Server) ask(method, path, body string, headers ...string) answer {
 		engine.Handle(method, path, httpio.Handle(h))
 	}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		r.RemoteAddr = "" // count as the same caller as fill
+		r.RemoteAddr = "" // count as the same caller as fillWindow
 		engine.ServeHTTP(w, r)
 	}))
 	defer server.Close()
@@ -62,18 +62,18 @@ func (s *Server) ask(method, path, body string, headers ...string) answer {
 	}
 	response, err := server.Client().Do(r)
 	if err != nil {
-		return answer{body: err.Error()}
+		return testResponse{body: err.Error()}
 	}
 	defer func() { _ = response.Body.Close() }()
 	b, err := io.ReadAll(response.Body)
 	if err != nil {
-		return answer{body: err.Error()}
+		return testResponse{body: err.Error()}
 	}
-	return answer{response.StatusCode, response.Header, string(b)}
+	return testResponse{response.StatusCode, response.Header, string(b)}
 }
 
-// hold blocks the loop until release is called.
-func (s *Server) hold(t testing.TB) (release func()) {
+// blockLoop blocks the loop until release is called.
+func (s *Server) blockLoop(t testing.TB) (release func()) {
 	t.Helper()
 	held, free := make(chan struct{}), make(chan struct{})
 	go func() { _ = s.Loop.Inspect(t.Context(), func() { close(held); <-free }) }()
@@ -81,28 +81,29 @@ func (s *Server) hold(t testing.TB) (release func()) {
 	return sync.OnceFunc(func() { close(free) })
 }
 
-// fill submits small commands until only room more are admitted. The loop must be held, so that none is settled.
-func (s *Server) fill(t testing.TB, room int) {
+// fillWindow fills the store's window of commands in flight, so that only remaining more small commands are admitted.
+// The loop must be blocked, so that none of them finishes.
+func (s *Server) fillWindow(t testing.TB, remaining int) {
 	t.Helper()
 	request, err := s.store.Check(store.Call{}, kv.Append("x"))
 	testutil.Must(t, err)
-	for s.store.Window().Status().Held == 0 { // until the bypass is full
+	for s.store.Window().Status().Held == 0 { // the first commands bypass the window
 		s.store.Start(t.Context(), &store.Pending{Request: request}, store.Call{Timeout: time.Minute}, func() {})
 	}
-	one := s.store.Window().Status()
-	(&budget.Hold{Account: s.store.Window()}).Force(one.Size - int64(1+room)*one.Held)
+	status := s.store.Window().Status()
+	(&budget.Hold{Account: s.store.Window()}).Force(status.Size - int64(1+remaining)*status.Held)
 }
 
-func TestAWriteWithoutRoomIsRefusedWithinItsTimeout(t *testing.T) {
+func TestWriteIsRefusedWithinItsTimeoutWhenWindowIsFull(t *testing.T) {
 	s := newServer(t)
-	release := s.hold(t)
+	release := s.blockLoop(t)
 	defer release()
-	s.fill(t, 0)
+	s.fillWindow(t, 0)
 	for request, body := range map[string]string{"PUT /kv/a": "1", "POST /send": `{"value":"x"}`,
 		"POST /txn": `{"then":[{"put":{"key":"a","value":"1"}}]}`, "DELETE /kv/a": ""} {
 		begun := time.Now()
 		method, path, _ := strings.Cut(request, " ")
-		got := s.ask(method, path+"?timeout=20ms", body)
+		got := s.doRequest(method, path+"?timeout=20ms", body)
 		if got.status != http.StatusServiceUnavailable || got.header.Get("Retry-After") != "1" ||
 			time.Since(begun) > time.Second || !strings.Contains(got.body, `"urn:paxos:not-applied"`) ||
 			!strings.Contains(got.body, "too many commands are waiting") {
@@ -111,13 +112,13 @@ func TestAWriteWithoutRoomIsRefusedWithinItsTimeout(t *testing.T) {
 	}
 }
 
-// Of a list, only the commands that find no room are refused.
+// In a list, only the commands that do not fit into the window are refused.
 func TestCommandsOfAListAreRefusedOneByOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newServer(t)
-		release := s.hold(t)
+		release := s.blockLoop(t)
 		defer release()
-		s.fill(t, 2)
+		s.fillWindow(t, 2)
 		time.AfterFunc(600*time.Millisecond, release) // by then the last command has given up waiting for room
 		recorder := httptest.NewRecorder()
 		c := gin.CreateTestContextOnly(recorder, httpio.NewEngine())
@@ -135,7 +136,7 @@ func TestCommandsOfAListAreRefusedOneByOne(t *testing.T) {
 func TestPostOfAPlainValueSuggestsPut(t *testing.T) {
 	s := newServer(t)
 	for _, value := range []string{"new", "5", `"text"`, "", `{"color":"red"}`} {
-		got := s.ask(http.MethodPost, "/kv/greeting", value, "Content-Type", "application/x-www-form-urlencoded")
+		got := s.doRequest(http.MethodPost, "/kv/greeting", value, "Content-Type", "application/x-www-form-urlencoded")
 		if got.status != http.StatusBadRequest ||
 			!strings.Contains(got.body, "to set the key to the body, use PUT (curl -X PUT)") {
 			t.Errorf("%q: %+v", value, got)

@@ -15,11 +15,11 @@ import (
 )
 
 // streamWindow and streamBytes bound the commands in flight on one stream, so that one program cannot fill the session.
-// mostTogether bounds the commands that are submitted in one call.
+// maxBatch bounds the commands that are submitted in one call.
 const (
 	streamWindow = 2048
 	streamBytes  = 32 << 20
-	mostTogether = 256
+	maxBatch     = 256
 )
 
 // newStreams returns the server for the streams of Go clients. A stream carries the commands of POST /send, /kv and
@@ -34,34 +34,34 @@ func (s *Server) newStreams() *streams.Server {
 		}})
 }
 
-// commandStream has the commands of one stream.
+// commandStream implements streams.Handler for the commands of one stream.
 type commandStream struct {
-	server   *Server
-	stream   *streams.Stream
-	results  *store.Results
-	together []store.Submission // awaits Flush; only the reading goroutine uses it
+	server  *Server
+	stream  *streams.Stream
+	results *store.Results
+	batch   []store.Submission // awaits Flush; only the reading goroutine uses it
 
 	mu      sync.Mutex
-	open    map[uint64]*streamedCommand // until their answers are written
-	settled []*streamedCommand          // their answers are not written yet
+	open    map[uint64]*streamedCommand // by id, until their answers are written
+	settled []*streamedCommand          // finished, but their answers are not written yet
 	spare   []*streamedCommand
 }
 
 // streamedCommand is a command from when it is read until its answer is written.
 type streamedCommand struct {
-	stream *commandStream
-	id     uint64
-	key    string
-	bytes  int
-	begun  time.Time
-	due    time.Time // the loop counts as stuck after this time
+	stream   *commandStream
+	id       uint64
+	key      string
+	bytes    int
+	begun    time.Time
+	deadline time.Time // the loop counts as stuck after this time
 
-	// Guarded by stream.mu until it is settled:
+	// Guarded by stream.mu until the command is settled (has its outcome):
 	isSettled bool
-	late      bool // it was answered without the loop, which may still settle it
+	late      bool // it timed out, and the loop may still refer to it
 	settled   paxos.Settled
 	err       error // of the loop
-	refusal   error // why it was not submitted
+	refusal   error // why the command was not submitted
 }
 
 var streamedCommands = sync.Pool{New: func() any { return &streamedCommand{} }}
@@ -77,7 +77,7 @@ func (s *commandStream) Take(kind wire.Kind, content []byte) error {
 	timeout := s.server.Timeout(w.Timeout)
 	c := streamedCommands.Get().(*streamedCommand)
 	*c = streamedCommand{stream: s, id: w.ID, key: string(w.Key), bytes: len(w.Body), begun: s.stream.Now,
-		due: s.stream.Now.Add(timeout + s.server.Settings.RequestTimeout)}
+		deadline: s.stream.Now.Add(timeout + s.server.Settings.RequestTimeout)}
 	s.mu.Lock()
 	_, twice := s.open[c.id]
 	if !twice {
@@ -92,30 +92,30 @@ func (s *commandStream) Take(kind wire.Kind, content []byte) error {
 		c.settle(nil, nil, streams.Stopping(s.server.Endpoint))
 		return nil
 	}
-	by, err := s.stream.Caller.Caller(s.stream.Context, s.server.Logins, s.stream.Now)
+	caller, err := s.stream.Caller.Caller(s.stream.Context, s.server.Logins, s.stream.Now)
 	if err != nil {
-		s.server.store.AuditRefusal(by, w.Body, err)
+		s.server.store.AuditRefusal(caller, w.Body, err)
 		c.settle(nil, nil, err)
 		return nil
 	}
-	r, err := s.server.store.CheckStreamed(store.Call{Caller: by, Key: c.key, Timeout: timeout}, w.Body)
+	r, err := s.server.store.CheckStreamed(store.Call{Caller: caller, Key: c.key, Timeout: timeout}, w.Body)
 	if err != nil {
 		c.settle(nil, nil, err)
 		return nil
 	}
-	s.together = append(s.together, store.Submission{Request: r, Ticks: s.server.Settings.TicksUntil(timeout),
+	s.batch = append(s.batch, store.Submission{Request: r, Ticks: s.server.Settings.TicksUntil(timeout),
 		Receiver: c})
-	if len(s.together) >= mostTogether {
+	if len(s.batch) >= maxBatch {
 		s.Flush()
 	}
 	return nil
 }
 
 func (s *commandStream) Flush() {
-	if len(s.together) > 0 {
-		s.server.store.Submit(s.stream.Context, s.together)
-		clear(s.together)
-		s.together = s.together[:0]
+	if len(s.batch) > 0 {
+		s.server.store.Submit(s.stream.Context, s.batch)
+		clear(s.batch)
+		s.batch = s.batch[:0]
 	}
 }
 
@@ -142,7 +142,7 @@ func (s *commandStream) Overdue(now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, c := range s.open {
-		if !c.isSettled && now.After(c.due) {
+		if !c.isSettled && now.After(c.deadline) {
 			c.isSettled, c.late, c.err = true, true, context.DeadlineExceeded
 			s.settled = append(s.settled, c)
 		}
@@ -193,9 +193,9 @@ func (c *streamedCommand) append(out *streams.Output, now time.Time) {
 			Name: c.settled.Name, Result: o.Result})
 		return
 	}
-	by := c.stream.stream.Caller
-	if c.refusal == nil && store.IsUnauthenticated(err) && by.Credentials != (store.Credentials{}) {
-		by.Refuse()
+	caller := c.stream.stream.Caller
+	if c.refusal == nil && store.IsUnauthenticated(err) && caller.Credentials != (store.Credentials{}) {
+		caller.Refuse()
 		err = store.LoginEnded()
 	}
 	problem := storehttp.Problem(err)

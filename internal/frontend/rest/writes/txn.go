@@ -29,7 +29,7 @@ func (s *Server) PostTxn(c *gin.Context) error {
 	}
 	if err == nil {
 		var more []kv.Fence
-		more, err = fences(c)
+		more, err = parseFences(c)
 		txn.Fences = append(txn.Fences, more...)
 	}
 	if err != nil {
@@ -39,14 +39,14 @@ func (s *Server) PostTxn(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	done, err := s.store.Do(c.Request.Context(), call, txn)
+	result, err := s.store.Do(c.Request.Context(), call, txn)
 	if err != nil {
 		return err
 	}
-	return storeio.Reply(c, http.StatusOK, api.Written{Revision: paxos.Number(done.Revision),
-		Succeeded: done.Succeeded,
-		Responses: kvjson.ShownAnswers(done.Responses, kvjson.Branch(txn, done.Succeeded)),
-		Command:   s.command(done.Command)})
+	return storeio.Reply(c, http.StatusOK, api.Written{Revision: paxos.Number(result.Revision),
+		Succeeded: result.Succeeded,
+		Responses: kvjson.ShownAnswers(result.Responses, kvjson.Branch(txn, result.Succeeded)),
+		Command:   s.commandInfo(result.Command)})
 }
 
 func (s *Server) readTxn(b []byte) (kv.Txn, error) {
@@ -54,17 +54,17 @@ func (s *Server) readTxn(b []byte) (kv.Txn, error) {
 	if err := s.checkShape(masked, "a transaction of more than %d operations and conditions"); err != nil {
 		return kv.Txn{}, err
 	}
-	var words api.Txn
-	if err := paxos.StrictJSON(masked, &words); err != nil {
+	var fields api.Txn
+	if err := paxos.StrictJSON(masked, &fields); err != nil {
 		return kv.Txn{}, err
 	}
-	return s.txnReader(found).Txn(&words)
+	return s.txnReader(found).Txn(&fields)
 }
 
 // txnReader returns a parser for a body whose items maskItems has replaced.
 func (s *Server) txnReader(found items) *kvjson.TxnReader {
 	return &kvjson.TxnReader{KeyBytes: s.Node.Settings.MaxKeyBytes, ValueBytes: s.Settings.MaxValueBytes,
-		Item: found.of}
+		Item: found.itemAt}
 }
 
 // checkShape refuses a body with more than --max-operations items in its lists, before it is decoded. The format of

@@ -15,7 +15,8 @@ import (
 	"paxos/paxos"
 )
 
-// newRestore makes the command that puts a key back. It is flat, so that it takes the values of all APIs.
+// newRestore returns the command that restores a key to an earlier value. It is a kv.Flat, whose larger limit admits
+// the values of all APIs.
 func (s *Server) newRestore(call store.Call, r *api.RestoreOp) (*pendingCommand, error) {
 	key := string(r.Key)
 	if _, _, isAnnotation := kv.AnnotationOf(key); isAnnotation { // a kv.Flat could forge sessions and owners
@@ -34,6 +35,7 @@ func (s *Server) newRestore(call store.Call, r *api.RestoreOp) (*pendingCommand,
 	return &pendingCommand{Pending: store.Pending{Request: request}, write: &store.Write{Op: t.Then[0]}}, err
 }
 
+// addRestored adds a put of r to t. If r has a revision, the key must still have that revision.
 func addRestored(t *kv.Txn, key string, r *api.RestoredValue) {
 	if r.Mod != nil {
 		t.If = append(t.If, kv.Compare{Span: kv.Span{Key: key}, Target: kv.TargetMod, Number: uint64(*r.Mod)})
@@ -44,29 +46,29 @@ func addRestored(t *kv.Txn, key string, r *api.RestoredValue) {
 // PostRevision answers POST /revision: it raises the revision before an import from another store.
 func (s *Server) PostRevision(c *gin.Context) error {
 	const hint = `for example {"above":"6312","prefixes_base64":["L3JlZ2lzdHJ5Lw=="]}`
-	var ask api.RevisionRaise
-	if err := httpio.ReadJSON(c, httpio.MessageBytes, &ask, hint); err != nil {
+	var request api.RevisionRaise
+	if err := httpio.ReadJSON(c, httpio.MessageBytes, &request, hint); err != nil {
 		return err
 	}
-	if ask.Above == 0 || len(ask.Prefixes) == 0 {
+	if request.Above == 0 || len(request.Prefixes) == 0 {
 		return httpio.BadRequest(errors.New(`the fields "above" and "prefixes_base64" are needed`), hint)
 	}
-	call, err := s.unconditional(c, hint)
+	call, err := s.parseUnconditional(c, hint)
 	if err != nil {
 		return err
 	}
-	if version := s.store.Version(); version < paxos.UndoVersion { // a learner of the last release would stop
+	if version := s.store.Version(); version < paxos.UndoVersion { // a learner of the previous release would stop
 		return store.FailureError(&kv.Failure{Code: kv.FailVersion, Detail: fmt.Sprintf(
 			"raising the revision needs cluster version %d, and the cluster has %d", paxos.UndoVersion, version)})
 	}
-	skip := kv.Skip{Above: kv.Revision(ask.Above)}
-	for _, prefix := range ask.Prefixes {
+	skip := kv.Skip{Above: kv.Revision(request.Above)}
+	for _, prefix := range request.Prefixes {
 		skip.Spans = append(skip.Spans, kv.FlatSpan(kv.Prefix(string(prefix))))
 	}
-	done, err := s.store.Do(c.Request.Context(), call, skip)
+	result, err := s.store.Do(c.Request.Context(), call, skip)
 	if err != nil {
 		return err
 	}
-	return storeio.Reply(c, http.StatusOK, api.Written{Revision: paxos.Number(done.Revision), Succeeded: true,
-		Command: s.command(done.Command)})
+	return storeio.Reply(c, http.StatusOK, api.Written{Revision: paxos.Number(result.Revision), Succeeded: true,
+		Command: s.commandInfo(result.Command)})
 }

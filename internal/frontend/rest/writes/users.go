@@ -15,7 +15,7 @@ import (
 )
 
 func (s *Server) changeUsers(c *gin.Context, command any) error {
-	call, err := s.unconditional(c, "")
+	call, err := s.parseUnconditional(c, "")
 	if err != nil {
 		return err
 	}
@@ -23,12 +23,12 @@ func (s *Server) changeUsers(c *gin.Context, command any) error {
 	if err != nil {
 		return err
 	}
-	done, err := s.store.Do(c.Request.Context(), call, prepared)
+	result, err := s.store.Do(c.Request.Context(), call, prepared)
 	if err != nil {
 		return err
 	}
 	s.Logins.ForgetChanged(command)
-	return storeio.Reply(c, http.StatusOK, api.UsersChanged{Command: s.command(done.Command)})
+	return storeio.Reply(c, http.StatusOK, api.UsersChanged{Command: s.commandInfo(result.Command)})
 }
 
 // EnableUsers answers POST /auth/enable.
@@ -41,34 +41,34 @@ const passwordHint = `for example {"password": "…"}, or {"no_password": true} 
 
 // passwordHash reads a password from the body, and returns its hash, or "" for no_password.
 func passwordHash(c *gin.Context) (string, error) {
-	var ask struct {
+	var request struct {
 		Password   string `json:"password"`
 		NoPassword bool   `json:"no_password"`
 	}
-	if err := httpio.ReadJSON(c, httpbase.FewBytes, &ask, passwordHint); err != nil {
+	if err := httpio.ReadJSON(c, httpbase.FewBytes, &request, passwordHint); err != nil {
 		return "", err
 	}
 	switch {
-	case ask.NoPassword == (ask.Password != ""):
+	case request.NoPassword == (request.Password != ""):
 		return "", httpio.BadRequest(errors.New("exactly one of password and no_password is needed"), passwordHint)
-	case ask.NoPassword:
+	case request.NoPassword:
 		return "", nil
 	}
-	return store.HashPassword(c.Request.Context(), ask.Password)
+	return store.HashPassword(c.Request.Context(), request.Password)
 }
 
-// setPassword answers a request that brings a user's password.
+// setPassword answers a request whose body has a user's password.
 func (s *Server) setPassword(c *gin.Context, command func(name, hash string) any) error {
 	name, err := storeio.UserName(c, "name")
 	if err != nil {
 		return err
 	}
 	// The state machine would also refuse a caller who is not root, but only after the costly hash.
-	if by := storeio.CallerOf(c); by.Token != "" {
-		login, _ := s.Logins.NewToken(c.Request.Context(), store.Credentials{Token: by.Token}, 0)
+	if caller := storeio.CallerOf(c); caller.Token != "" {
+		login, _ := s.Logins.NewToken(c.Request.Context(), store.Credentials{Token: caller.Token}, 0)
 		if login.User != "" && !login.Root {
 			denied := store.FailureError(kv.NotRoot(login.User))
-			s.store.AuditRefusal(by, kv.Encode(command(name, "")), denied)
+			s.store.AuditRefusal(caller, kv.Encode(command(name, "")), denied)
 			return denied
 		}
 	}
@@ -89,8 +89,8 @@ func (s *Server) PutPassword(c *gin.Context) error {
 	return s.setPassword(c, func(name, hash string) any { return kv.ChangePassword{Name: name, Hash: hash} })
 }
 
-// named returns the handler of a command whose only argument is the name in the path.
-func (s *Server) named(command func(name string) any) httpio.Handler {
+// nameHandler returns the handler of a command whose only argument is the name in the path.
+func (s *Server) nameHandler(command func(name string) any) httpio.Handler {
 	return func(c *gin.Context) error {
 		name, err := storeio.UserName(c, "name")
 		if err != nil {
@@ -102,21 +102,21 @@ func (s *Server) named(command func(name string) any) httpio.Handler {
 
 // DeleteUser answers DELETE /auth/users/NAME.
 func (s *Server) DeleteUser(c *gin.Context) error {
-	return s.named(func(name string) any { return kv.DeleteUser{Name: name} })(c)
+	return s.nameHandler(func(name string) any { return kv.DeleteUser{Name: name} })(c)
 }
 
 // PutRole answers PUT /auth/roles/NAME.
 func (s *Server) PutRole(c *gin.Context) error {
-	return s.named(func(name string) any { return kv.AddRole{Name: name} })(c)
+	return s.nameHandler(func(name string) any { return kv.AddRole{Name: name} })(c)
 }
 
 // DeleteRole answers DELETE /auth/roles/NAME.
 func (s *Server) DeleteRole(c *gin.Context) error {
-	return s.named(func(name string) any { return kv.DeleteRole{Name: name} })(c)
+	return s.nameHandler(func(name string) any { return kv.DeleteRole{Name: name} })(c)
 }
 
-// ofUser submits a command about the user and the role in the path.
-func (s *Server) ofUser(c *gin.Context, command func(user, role string) any) error {
+// changeRoleOfUser submits a command about the user and the role in the path.
+func (s *Server) changeRoleOfUser(c *gin.Context, command func(user, role string) any) error {
 	user, err := storeio.UserName(c, "name")
 	if err != nil {
 		return err
@@ -130,12 +130,12 @@ func (s *Server) ofUser(c *gin.Context, command func(user, role string) any) err
 
 // GrantRole answers PUT /auth/users/NAME/roles/ROLE.
 func (s *Server) GrantRole(c *gin.Context) error {
-	return s.ofUser(c, func(user, role string) any { return kv.GrantRole{User: user, Role: role} })
+	return s.changeRoleOfUser(c, func(user, role string) any { return kv.GrantRole{User: user, Role: role} })
 }
 
 // RevokeRole answers DELETE /auth/users/NAME/roles/ROLE.
 func (s *Server) RevokeRole(c *gin.Context) error {
-	return s.ofUser(c, func(user, role string) any { return kv.RevokeRole{User: user, Role: role} })
+	return s.changeRoleOfUser(c, func(user, role string) any { return kv.RevokeRole{User: user, Role: role} })
 }
 
 const permissionHint = `for example {"key": "config/", "prefix": true, "access": "read"}`
@@ -146,12 +146,12 @@ func (s *Server) GrantPermission(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	var ask api.Permission
+	var request api.Permission
 	limit := httpbase.FewBytes + int64(12*s.Node.Settings.MaxKeyBytes)
-	if err := httpio.ReadJSON(c, limit, &ask, permissionHint); err != nil {
+	if err := httpio.ReadJSON(c, limit, &request, permissionHint); err != nil {
 		return err
 	}
-	permission, err := storeio.ReadPermission(ask)
+	permission, err := storeio.ReadPermission(request)
 	if err != nil {
 		return httpio.BadRequest(err, permissionHint)
 	}
