@@ -13,40 +13,40 @@ import (
 	"paxos/paxos"
 )
 
-// How long an address is not asked for a stream again: where there is none (behind a proxy that passes no Upgrade
-// on), and where one could not be opened, or ended soon, which doubles up to LongestPause.
+// Pauses between attempts to open a stream. NoStreamPause applies if the address does not support streams, as behind a
+// proxy that drops the header Upgrade. firstPause applies after a failed attempt or a stream that ended early, and
+// doubles up to Address.LongestPause.
 const (
 	NoStreamPause = time.Minute
 	firstPause    = 100 * time.Millisecond
 	openTimeout   = time.Second
 )
 
-// Address is a node that can be asked, and the stream to it while one is open. The exported fields
-// do not change.
+// Address is the address of a node, with the stream to it while one is open. The exported fields must not change.
 type Address struct {
 	Transport http.RoundTripper
 	Base      string // the URL, without a path
-	// Of the request that opens a stream: Protocol is for the header Upgrade.
+	// These describe the HTTP request that opens a stream. Protocol is the value of the header Upgrade.
 	Method, Path, Protocol string
-	// LongestPause is how long the address is left alone at most, where no stream could be opened.
+	// LongestPause bounds the pause after a failed attempt to open a stream.
 	LongestPause time.Duration
-	// Window is how many questions may be in flight; one more is refused with ErrFull. 0: as many as
-	// the node says, and one more waits for room.
+	// Window is how many requests may be in flight; further ones fail with ErrFull. If Window is 0, the node announces
+	// the number, and further requests wait.
 	Window int
-	// Spares is for the user's calls. A pool for all addresses would let a test in a bubble of
-	// testing/synctest wait on a channel from outside, and stop its time.
+	// Spares is a pool in which the user of the package may keep its Calls. With one pool for all addresses, a test in
+	// a testing/synctest bubble could wait on a channel from outside the bubble, which would stop its clock.
 	Spares sync.Pool
 
 	stream atomic.Pointer[Stream]
 
 	mu      sync.Mutex
-	opening chan struct{} // closed when the attempt is over; nil if there is none
-	closing bool          // what is being opened is not needed
-	retry   time.Time
+	opening chan struct{} // closed when the attempt to open ends; nil if there is no attempt
+	closing bool          // Close was called during the attempt
+	retryAt time.Time
 	pause   time.Duration
 }
 
-// Stream gives the open stream, or nil.
+// Stream returns the open stream, or nil.
 func (a *Address) Stream() *Stream { return a.stream.Load() }
 
 // Open begins to open a stream, unless that is under way. It returns a channel that is closed when the attempt is
@@ -54,74 +54,74 @@ func (a *Address) Stream() *Stream { return a.stream.Load() }
 func (a *Address) Open() <-chan struct{} {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.opening != nil || a.Stream() != nil || time.Now().Before(a.retry) {
+	if a.opening != nil || a.Stream() != nil || time.Now().Before(a.retryAt) {
 		return a.opening
 	}
-	over := make(chan struct{})
-	a.opening = over
+	done := make(chan struct{})
+	a.opening = done
 	go func() {
-		s, lasting := a.dial()
+		s, unsupported := a.dial()
 		a.mu.Lock()
 		switch {
 		case s != nil:
 			a.stream.Store(s)
 			s.start()
-		case lasting:
-			a.retry = time.Now().Add(NoStreamPause)
+		case unsupported:
+			a.retryAt = time.Now().Add(NoStreamPause)
 		default:
-			a.delay()
+			a.backOff()
 		}
 		closing := a.closing
 		a.opening, a.closing = nil, false
 		a.mu.Unlock()
-		close(over)
+		close(done)
 		if closing {
 			a.Close()
 		}
 	}()
-	return over
+	return done
 }
 
-// delay is called with mu.
-func (a *Address) delay() {
+// backOff doubles the pause, and schedules the next attempt. The caller must hold a.mu.
+func (a *Address) backOff() {
 	a.pause = min(max(2*a.pause, firstPause), a.LongestPause)
-	a.retry = time.Now().Add(a.pause)
+	a.retryAt = time.Now().Add(a.pause)
 }
 
-// Close ends the stream when all on it is answered. Another one can be opened after it.
+// Close ends the stream once all its requests are answered. Another stream can be opened afterwards.
 func (a *Address) Close() {
 	a.mu.Lock()
 	a.closing = a.opening != nil
 	a.mu.Unlock()
 	if s := a.Stream(); s != nil {
-		s.leave(true)
+		s.drain(true)
 	}
 }
 
-// remove is called when a stream has ended, or takes no more questions. One that was good, or open
-// for a while, is opened again at once.
-func (a *Address) remove(s *Stream, good bool) {
+// remove forgets a stream that has ended, or accepts no more requests. If the stream was healthy, or open for a while,
+// the next one may be opened at once.
+func (a *Address) remove(s *Stream, healthy bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	good = good || time.Since(s.opened) > openTimeout
-	if good {
+	healthy = healthy || time.Since(s.opened) > openTimeout
+	if healthy {
 		a.pause = 0
 	}
-	if a.stream.CompareAndSwap(s, nil) && !good {
-		a.delay()
+	if a.stream.CompareAndSwap(s, nil) && !healthy {
+		a.backOff()
 	}
 }
 
-// dial asks for a stream. If it gives none, lasting says that the address has none.
-func (a *Address) dial() (s *Stream, lasting bool) {
+// dial tries to open a stream. If it returns nil, unsupported reports whether the address has no streams at all.
+func (a *Address) dial() (s *Stream, unsupported bool) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer func() {
 		if s == nil {
 			cancel()
 		}
 	}()
-	limit := time.AfterFunc(openTimeout, cancel)
-	defer limit.Stop()
+	timer := time.AfterFunc(openTimeout, cancel)
+	defer timer.Stop()
 	request, err := http.NewRequestWithContext(ctx, a.Method, a.Base+a.Path, http.NoBody)
 	if err != nil {
 		return nil, true
@@ -132,14 +132,14 @@ func (a *Address) dial() (s *Stream, lasting bool) {
 	if err != nil {
 		return nil, false
 	}
-	conn, whole := response.Body.(io.ReadWriteCloser) // not every transport hands it on
+	conn, isDuplex := response.Body.(io.ReadWriteCloser) // not every transport returns the connection
 	window := a.Window
 	if window == 0 {
 		window, _ = strconv.Atoi(response.Header.Get(wire.HeaderWindow))
 	}
 	code := response.StatusCode
 	opened := code == http.StatusSwitchingProtocols && response.Header.Get("Upgrade") == a.Protocol
-	if opened && whole && window > 0 && limit.Stop() {
+	if opened && isDuplex && window > 0 && timer.Stop() {
 		return newStream(a, conn, cancel, paxos.NodeID(response.Header.Get(wire.HeaderFrom)), window), false
 	}
 	_ = response.Body.Close()

@@ -6,43 +6,44 @@ import (
 )
 
 const (
-	// batchSize is how many questions are worth a write, however many are in flight.
+	// batchSize is how many queued requests are always written at once, however many are in flight.
 	batchSize = 64
 	// The factor and the upper bound of Hold.
 	holdPerRequest = 50 * time.Microsecond
-	longestHold    = 5 * time.Millisecond
-	// writeBytes is the most that one wire.WriteLimit is for: a slow connection is not a stuck one.
+	maxHold        = 5 * time.Millisecond
+	// writeBytes is the most that must be written within wire.WriteLimit, so that a slow connection does not count as
+	// stuck.
 	writeBytes = 256 << 10
-	// keptBytes is the most that a buffer keeps for the next frames.
-	keptBytes = 1 << 20
+	// maxKeptBuffer is the largest buffer that is kept for the next frames.
+	maxKeptBuffer = 1 << 20
 )
 
-// Hold returns how long a request may wait for others, to share a write, a turn and a sync with them. The time
-// follows the work that is in flight, about what one request costs the processors. It does not follow the network: on
-// a slow link, waiting for the earlier answers would cost a second round trip.
+// Hold returns how long a request may wait for others, so that they share a write, a turn of the node's loop and a disk
+// sync. The time grows with the requests in flight, by about the processor time of one request. It does not depend on
+// the network: on a slow link, waiting for the earlier answers would cost a second round trip.
 func Hold(inFlight int) time.Duration {
-	return min(time.Duration(inFlight)*holdPerRequest, longestHold)
+	return min(time.Duration(inFlight)*holdPerRequest, maxHold)
 }
 
-// queue has the frames that are not written. It is used with the stream's mu.
+// queue holds the frames that are not written yet. The stream's mu guards it.
 type queue struct {
-	frames  []byte
-	spare   []byte // the buffer for the next frames
-	length  int    // questions among them
-	urgent  bool   // something among them must not wait for others
-	batched int    // questions with Call.Batch that are not answered
-	left    uint64 // the id of the last question that may have left
-	writing bool
-	late    *time.Timer // for the question that was queued first
+	frames    []byte
+	spare     []byte // the buffer for the next frames
+	length    int    // the number of requests in frames
+	urgent    bool   // frames has something that must be written at once
+	batched   int    // unanswered requests with Call.Batch, including the queued ones
+	lastSent  uint64 // the id of the last request that may have been sent
+	writing   bool
+	holdTimer *time.Timer // ends the hold of the request that was queued first
 }
 
-// isWaiting reports whether queued questions wait for others, because they are few beside those in
-// flight: these have the same to wait for at the other side, and their answers bring more.
-func (q *queue) isWaiting() bool {
+// shouldHold reports whether the queued requests should wait for more. They should if they are few compared with the
+// requests in flight: the node is busy with those anyway, and their answers will cause new requests.
+func (q *queue) shouldHold() bool {
 	return !q.urgent && q.length < min((q.batched-q.length)/2, batchSize)
 }
 
-// schedule has the question written whose frame was appended. It is called with mu.
+// schedule arranges for the request that was just appended to frames to be written. The caller must hold s.mu.
 func (s *Stream) schedule(batch bool) {
 	s.length++
 	if batch {
@@ -51,12 +52,12 @@ func (s *Stream) schedule(batch bool) {
 		s.urgent = true
 	}
 	switch {
-	case s.isWaiting():
-		if s.length == 1 { // later ones do not delay the first
-			s.late.Reset(Hold(s.batched - s.length))
+	case s.shouldHold():
+		if s.length == 1 { // later requests do not extend the hold
+			s.holdTimer.Reset(Hold(s.batched - s.length))
 		}
-	case s.calls.count == 1 && !s.writing && len(s.frames) < placeBytes:
-		s.flush() // alone, it is sooner there without another goroutine
+	case s.calls.count == 1 && !s.writing && len(s.frames) < unitBytes:
+		s.flush() // a lone request is faster without another goroutine
 	default:
 		s.wakeWriter()
 	}
@@ -69,23 +70,23 @@ func (s *Stream) wakeWriter() {
 	}
 }
 
-// stopWaiting has queued questions written.
-func (s *Stream) stopWaiting() {
+// endHold makes the writer send the queued requests now.
+func (s *Stream) endHold() {
 	s.mu.Lock()
 	s.urgent = len(s.frames) > 0
 	s.mu.Unlock()
 	s.wakeWriter()
 }
 
-// write writes what others queue.
+// write is the writer goroutine. It sends the queued frames whenever it is woken.
 func (s *Stream) write() {
 	for {
 		select {
-		case <-s.over:
+		case <-s.done:
 			return
 		case <-s.wake:
 		}
-		runtime.Gosched() // who can run has a question too, mostly
+		runtime.Gosched() // runnable goroutines are likely to queue requests too
 		s.mu.Lock()
 		if len(s.frames) > 0 && !s.writing && !s.failed {
 			s.flush()
@@ -94,11 +95,11 @@ func (s *Stream) write() {
 	}
 }
 
-// flush writes what is queued. It is called with mu, which is unlocked meanwhile.
+// flush writes the queued frames. The caller must hold s.mu, which flush releases during the write.
 func (s *Stream) flush() {
 	frames := s.frames
 	s.frames, s.length, s.urgent = s.spare[:0], 0, false
-	s.left, s.writing = s.calls.last, true
+	s.lastSent, s.writing = s.calls.last, true
 	s.mu.Unlock()
 	for rest := frames; len(rest) > 0; {
 		s.wrote.Store(true)
@@ -109,12 +110,12 @@ func (s *Stream) flush() {
 		}
 		rest = rest[n:]
 	}
-	if cap(frames) > keptBytes {
+	if cap(frames) > maxKeptBuffer {
 		frames = nil
 	}
 	s.mu.Lock()
 	s.spare, s.writing = frames[:0], false
-	if len(s.frames) > 0 && !s.isWaiting() {
+	if len(s.frames) > 0 && !s.shouldHold() {
 		s.wakeWriter()
 	}
 }

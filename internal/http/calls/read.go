@@ -7,23 +7,24 @@ import (
 	"paxos/internal/wire"
 )
 
-// reader is what a stream reads: whatever comes, were it a part of a frame, is a sign of life.
-type reader struct{ *Stream }
+// activityReader reads from a stream's connection. It records that the peer is alive whenever any bytes arrive, even a
+// part of a frame.
+type activityReader struct{ *Stream }
 
-func (r reader) Read(b []byte) (int, error) {
+func (r activityReader) Read(b []byte) (int, error) {
 	n, err := r.conn.Read(b)
 	if n > 0 {
-		r.heard.Store(true)
+		r.received.Store(true)
 	}
 	return n, err
 }
 
-// read takes answers until the stream ends.
+// read handles incoming frames until the stream ends.
 func (s *Stream) read() {
-	for frames := wire.NewFrames(reader{s}); ; {
+	for frames := wire.NewFrames(activityReader{s}); ; {
 		kind, content, err := frames.Next()
 		if err == nil {
-			err = s.take(kind, content)
+			err = s.handleFrame(kind, content)
 		}
 		if err != nil {
 			s.fail(err)
@@ -32,14 +33,14 @@ func (s *Stream) read() {
 	}
 }
 
-// take takes a frame. An error ends the stream.
-func (s *Stream) take(kind wire.Kind, content []byte) error {
+// handleFrame handles one frame; kind 0 is a heartbeat. An error ends the stream.
+func (s *Stream) handleFrame(kind wire.Kind, content []byte) error {
 	switch kind {
 	case 0:
 	case wire.KindApplied, wire.KindRefused, wire.KindAnswer:
-		return s.answer(kind, content)
+		return s.deliver(kind, content)
 	case wire.KindLeaving:
-		s.leave(false)
+		s.drain(false)
 	case wire.KindFault:
 		return fmt.Errorf("the other side ended the stream: %.200q", content)
 	default:
@@ -48,21 +49,21 @@ func (s *Stream) take(kind wire.Kind, content []byte) error {
 	return nil
 }
 
-// answer hands an answer to who waits for it. All kinds of answers begin with the id.
-func (s *Stream) answer(kind wire.Kind, content []byte) error {
+// deliver passes an answer to the call that waits for it. All kinds of answers begin with the request's id.
+func (s *Stream) deliver(kind wire.Kind, content []byte) error {
 	r := codec.NewReader(content)
 	id := r.Uint("id")
 	s.mu.Lock()
 	found := s.calls.get(id)
-	if found == nil || id > s.left {
-		// One that has not left stays: who asked it is told that the stream ended.
+	if found == nil || id > s.lastSent {
+		// An unsent request stays in the table, so that its caller gets the error that ends the stream.
 		s.mu.Unlock()
 		return fmt.Errorf("%w: an answer to unknown request %d", wire.ErrFrame, id)
 	}
 	e := *found
 	s.calls.remove(found)
 	if e.batch {
-		if s.batched--; s.length > 0 && !s.isWaiting() {
+		if s.batched--; s.length > 0 && !s.shouldHold() {
 			s.wakeWriter()
 		}
 	}
@@ -70,10 +71,10 @@ func (s *Stream) answer(kind wire.Kind, content []byte) error {
 		s.awaited--
 	}
 	s.unlock()
-	s.room.Release(e.places)
+	s.capacity.Release(e.units)
 	if e.Call != nil {
 		e.Kind, e.Answer = kind, append(e.Answer[:0], content...)
-		e.end(nil)
+		e.finish(nil)
 	}
 	return nil
 }

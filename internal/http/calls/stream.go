@@ -16,17 +16,17 @@ import (
 )
 
 const (
-	// IdleTimeout is how long a stream stays open that nobody uses.
+	// IdleTimeout is how long an unused stream stays open.
 	IdleTimeout = 30 * time.Second
-	// answerTimeout is how long after its call's end a question is answered at the latest.
+	// answerTimeout is how long after its deadline a request may stay unanswered before the stream fails.
 	answerTimeout = time.Minute
-	// placeBytes is what one place of the window holds: a larger question takes several.
-	placeBytes = 16 << 10
-	// alarmGap is the least time between two looks at what is overdue, but for the first.
-	alarmGap = 5 * time.Millisecond
+	// unitBytes is the size of one unit of the window. A request takes one unit, and one more for each unitBytes.
+	unitBytes = 16 << 10
+	// minTimerGap is the shortest time between two checks for overdue calls, except before the first.
+	minTimerGap = 5 * time.Millisecond
 )
 
-// Errors of Do for a question that was not begun.
+// Do returns these errors for a request that it has not sent.
 var (
 	ErrNotTaken = errors.New("the stream accepts no more requests")
 	ErrFull     = errors.New("too many requests are waiting for an answer")
@@ -37,87 +37,87 @@ var (
 	errStuck  = fmt.Errorf("the peer read nothing for %v: %w", wire.WriteLimit, io.ErrUnexpectedEOF)
 )
 
-// Question is what is asked.
+// Question is the content of a request.
 type Question interface {
 	// Append appends the frame with this id. The stream is locked meanwhile.
 	Append(b []byte, id uint64) []byte
 }
 
-// Call is a question on its way, and its answer. It can be used again when Do has returned.
+// Call is a request in flight, and its answer. It can be reused after Do has returned.
 type Call struct {
-	Now   time.Time // about; Do sets it if it waited for room
-	Until time.Time // how long an answer is waited for
-	Bytes int       // of the question, if it may be large
-	Batch bool      // it may wait a moment, to be written with others
+	Now   time.Time // roughly the current time; Do updates it if it had to wait
+	Until time.Time // the deadline for the answer
+	Bytes int       // the size of the request, if it may be large
+	Batch bool      // the request may wait a moment, to be written with others
 
 	Kind   wire.Kind // of the answer
-	Answer []byte    // what follows the kind
-	Left   bool      // if there is no answer: the question may have left, or may still
+	Answer []byte    // the answer's frame, after the kind
+	Left   bool      // set without an answer if the request may have been sent, or may still be
 
 	err  error
-	done chan struct{} // has room for one
+	done chan struct{} // has capacity 1
 }
 
-// Stream is a connection for questions.
+// Stream is a connection that carries many concurrent requests.
 type Stream struct {
-	Address *Address
-	From    paxos.NodeID // who answers
-	conn    io.ReadWriteCloser
-	cancel  context.CancelFunc
-	window  int64
-	room    *semaphore.Weighted
-	opened  time.Time
-	wake    chan struct{} // there is something to write
-	over    chan struct{} // closed when it has failed, or is done with
-	heard   atomic.Bool   // something came since the last beat
-	wrote   atomic.Bool   // a write was begun since the last beat
+	Address  *Address
+	From     paxos.NodeID // the node that answers
+	conn     io.ReadWriteCloser
+	cancel   context.CancelFunc
+	window   int64
+	capacity *semaphore.Weighted
+	opened   time.Time
+	wake     chan struct{} // signals that there is something to write
+	done     chan struct{} // closed when the stream has ended
+	received atomic.Bool   // bytes arrived since the last heartbeat
+	wrote    atomic.Bool   // a write began since the last heartbeat
 
-	mu      sync.Mutex
-	calls   table
-	awaited int  // calls for which somebody waits
-	leaving bool // it takes no more questions
-	failed  bool
-	alarm   *time.Timer // for the call that ends next
-	alarmAt time.Time   // zero if there is none
+	mu            sync.Mutex
+	calls         table
+	awaited       int  // calls whose callers are still waiting
+	draining      bool // the stream accepts no more requests
+	failed        bool
+	deadlineTimer *time.Timer // fires at the earliest deadline of a call
+	nextDeadline  time.Time   // zero if there is none
 	queue
 }
 
 func newStream(a *Address, conn io.ReadWriteCloser, cancel context.CancelFunc, from paxos.NodeID, window int) *Stream {
 	s := &Stream{Address: a, From: from, conn: conn, cancel: cancel, window: int64(window), opened: time.Now(),
-		room: semaphore.NewWeighted(int64(window)), wake: make(chan struct{}, 1), over: make(chan struct{})}
-	s.alarm = time.AfterFunc(time.Hour, s.endOverdue)
-	s.late = time.AfterFunc(time.Hour, s.stopWaiting)
+		capacity: semaphore.NewWeighted(int64(window)), wake: make(chan struct{}, 1), done: make(chan struct{})}
+	s.deadlineTimer = time.AfterFunc(time.Hour, s.endOverdue)
+	s.holdTimer = time.AfterFunc(time.Hour, s.endHold)
 	return s
 }
 
 func (s *Stream) start() {
 	go s.read()
 	go s.write()
-	go s.watch()
+	go s.monitor()
 }
 
-// Do asks a question and waits for its answer. The error says why there is none, and c.Left whether
-// the question may have left.
+// Do sends a request and waits for its answer. If it returns an error, c.Left reports whether the request may have been
+// sent.
 func (s *Stream) Do(ctx context.Context, c *Call, q Question) error {
 	c.Left, c.err = false, nil
-	places := min(1+int64(c.Bytes/placeBytes), s.window)
-	if err := s.takeRoom(ctx, c, places); err != nil {
+	units := min(1+int64(c.Bytes/unitBytes), s.window)
+	if err := s.acquireWindow(ctx, c, units); err != nil {
 		return err
 	}
 	if c.done == nil {
 		c.done = make(chan struct{}, 1)
 	}
 	s.mu.Lock()
-	if s.leaving {
+	if s.draining {
 		s.mu.Unlock()
-		s.room.Release(places)
+		s.capacity.Release(units)
 		return ErrNotTaken
 	}
-	id := s.calls.add(entry{Call: c, places: places, until: c.Until, batch: c.Batch})
+	id := s.calls.add(entry{Call: c, units: units, deadline: c.Until, batch: c.Batch})
 	s.awaited++
-	if s.alarmAt.IsZero() || c.Until.Before(s.alarmAt) {
-		s.alarmAt = c.Until
-		s.alarm.Reset(time.Until(c.Until))
+	if s.nextDeadline.IsZero() || c.Until.Before(s.nextDeadline) {
+		s.nextDeadline = c.Until
+		s.deadlineTimer.Reset(time.Until(c.Until))
 	}
 	s.frames = q.Append(s.frames, id)
 	s.schedule(c.Batch)
@@ -134,9 +134,9 @@ func (s *Stream) Do(ctx context.Context, c *Call, q Question) error {
 	return c.err
 }
 
-// takeRoom takes places of the window, and waits for them if that is allowed.
-func (s *Stream) takeRoom(ctx context.Context, c *Call, places int64) error {
-	if s.room.TryAcquire(places) {
+// acquireWindow takes units of the window. If it is full, acquireWindow waits, unless Address.Window is set.
+func (s *Stream) acquireWindow(ctx context.Context, c *Call, units int64) error {
+	if s.capacity.TryAcquire(units) {
 		return nil
 	}
 	if s.Address.Window > 0 {
@@ -144,12 +144,12 @@ func (s *Stream) takeRoom(ctx context.Context, c *Call, places int64) error {
 	}
 	ctx, cancel := context.WithDeadline(ctx, c.Until)
 	defer cancel()
-	err := s.room.Acquire(ctx, places)
+	err := s.capacity.Acquire(ctx, units)
 	c.Now = time.Now()
 	return err
 }
 
-// abandon gives up a call, whose place stays taken. It reports false if the answer is there.
+// abandon gives up a call, whose units of the window stay taken. It returns false if the call has already finished.
 func (s *Stream) abandon(id uint64) bool {
 	s.mu.Lock()
 	e := s.calls.get(id)
@@ -162,100 +162,99 @@ func (s *Stream) abandon(id uint64) bool {
 	return awaited
 }
 
-// unlock unlocks mu, and ends the stream if it takes no more questions and nobody waits for an
-// answer.
+// unlock releases s.mu. It also ends the stream if that is draining, and no caller waits for an answer.
 func (s *Stream) unlock() {
-	done := s.leaving && s.awaited == 0
+	done := s.draining && s.awaited == 0
 	s.mu.Unlock()
 	if done {
 		s.fail(ErrNotTaken)
 	}
 }
 
-// leave makes the stream take no more questions, and end when all are answered. Good says that
-// nothing is wrong with the address.
-func (s *Stream) leave(good bool) {
-	s.Address.remove(s, good)
+// drain makes the stream refuse new requests, and end when all are answered. healthy means that nothing is wrong with
+// the address.
+func (s *Stream) drain(healthy bool) {
+	s.Address.remove(s, healthy)
 	s.mu.Lock()
-	s.leaving = true
+	s.draining = true
 	s.unlock()
 }
 
-// fail ends the stream.
-func (s *Stream) fail(why error) {
+// fail ends the stream, and finishes all waiting calls with cause.
+func (s *Stream) fail(cause error) {
 	s.mu.Lock()
 	if s.failed {
 		s.mu.Unlock()
 		return
 	}
-	s.failed, s.leaving = true, true
-	open, left := s.calls.entries, s.left
+	s.failed, s.draining = true, true
+	open, lastSent := s.calls.entries, s.lastSent
 	s.calls, s.awaited = table{}, 0
-	s.alarm.Stop()
-	s.late.Stop()
+	s.deadlineTimer.Stop()
+	s.holdTimer.Stop()
 	s.mu.Unlock()
 	s.Address.remove(s, false)
-	close(s.over)
+	close(s.done)
 	_ = s.conn.Close()
 	s.cancel()
 	for _, e := range open {
-		s.room.Release(e.places)
+		s.capacity.Release(e.units)
 		if e.Call != nil {
-			e.Left = e.id <= left
-			e.end(why)
+			e.Left = e.id <= lastSent
+			e.finish(cause)
 		}
 	}
 }
 
-func (c *Call) end(err error) {
+func (c *Call) finish(err error) {
 	c.err = err
 	c.done <- struct{}{}
 }
 
-// endOverdue ends the waiting of those whose time is over, and the stream if a question is not even
-// answered late.
+// endOverdue finishes the calls whose deadline has passed. It ends the stream if a request is still unanswered
+// answerTimeout after its deadline.
 func (s *Stream) endOverdue() {
 	now := time.Now()
 	s.mu.Lock()
-	s.alarmAt = time.Time{}
-	never := false
+	s.nextDeadline = time.Time{}
+	unanswered := false
 	for i := range s.calls.entries {
 		e := &s.calls.entries[i]
 		switch {
 		case e.id == 0:
 		case e.Call == nil:
-			never = never || now.Sub(e.until) > answerTimeout
-		case !now.Before(e.until):
+			unanswered = unanswered || now.Sub(e.deadline) > answerTimeout
+		case !now.Before(e.deadline):
 			e.Left = true
-			e.end(context.DeadlineExceeded)
+			e.finish(context.DeadlineExceeded)
 			e.Call = nil
 			s.awaited--
-		case s.alarmAt.IsZero() || e.until.Before(s.alarmAt):
-			s.alarmAt = e.until
+		case s.nextDeadline.IsZero() || e.deadline.Before(s.nextDeadline):
+			s.nextDeadline = e.deadline
 		}
 	}
-	if !s.alarmAt.IsZero() {
-		s.alarm.Reset(max(s.alarmAt.Sub(now), alarmGap))
+	if !s.nextDeadline.IsZero() {
+		s.deadlineTimer.Reset(max(s.nextDeadline.Sub(now), minTimerGap))
 	}
 	s.unlock()
-	if never {
+	if unanswered {
 		s.fail(errSilent)
 	}
 }
 
-// watch sends beats, and ends a stream that is silent, stuck or idle.
-func (s *Stream) watch() {
+// monitor sends heartbeats, and ends a stream that is silent, stuck or idle.
+func (s *Stream) monitor() {
 	ticker := time.NewTicker(wire.BeatEvery)
 	defer ticker.Stop()
 	var silent, stuck, idle time.Duration
 	for last := uint64(0); ; {
 		select {
-		case <-s.over:
+		case <-s.done:
 			return
 		case <-ticker.C:
 		}
 		silent, stuck, idle = silent+wire.BeatEvery, stuck+wire.BeatEvery, idle+wire.BeatEvery
-		if s.heard.Swap(false) {
+		if s.received.Swap(false) {
 			silent = 0
 		}
 		s.mu.Lock()
@@ -275,7 +274,7 @@ func (s *Stream) watch() {
 		case stuck >= wire.WriteLimit:
 			s.fail(errStuck)
 		case idle >= IdleTimeout:
-			s.leave(true)
+			s.drain(true)
 		}
 	}
 }

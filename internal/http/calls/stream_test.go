@@ -14,14 +14,14 @@ import (
 	"paxos/internal/wire"
 )
 
-// node is a fake transport to a node, which answers a question only when the test tells it to.
-type node struct {
-	conn  net.Conn
-	asked atomic.Int64 // questions received
+// fakeNode is a transport to a node that answers a request only when the test tells it to.
+type fakeNode struct {
+	conn     net.Conn
+	received atomic.Int64 // the number of requests received
 }
 
 // RoundTrip implements http.RoundTripper.
-func (n *node) RoundTrip(r *http.Request) (*http.Response, error) {
+func (n *fakeNode) RoundTrip(r *http.Request) (*http.Response, error) {
 	near, far := net.Pipe()
 	n.conn = far
 	go func() {
@@ -31,7 +31,7 @@ func (n *node) RoundTrip(r *http.Request) (*http.Response, error) {
 				return
 			}
 			if kind == wire.KindRead {
-				n.asked.Add(1)
+				n.received.Add(1)
 			}
 		}
 	}()
@@ -39,21 +39,23 @@ func (n *node) RoundTrip(r *http.Request) (*http.Response, error) {
 		Header: http.Header{"Upgrade": r.Header["Upgrade"], wire.HeaderWindow: {"2"}}}, nil
 }
 
-func (n *node) answer(id uint64) {
+func (n *fakeNode) answer(id uint64) {
 	_, _ = n.conn.Write(wire.AppendAnswer(nil, wire.Answer{ID: id}))
 	synctest.Wait()
 }
 
-type read struct{ Call }
+type readCall struct{ Call }
 
 // Append implements Question.
-func (*read) Append(b []byte, id uint64) []byte { return wire.AppendRead(b, wire.Read{ID: id}, "k") }
+func (*readCall) Append(b []byte, id uint64) []byte {
+	return wire.AppendRead(b, wire.Read{ID: id}, "k")
+}
 
-// withStream runs a test in simulated time. ask sends a question, and returns a channel for the call's error.
-func withStream(t *testing.T, window int, test func(t *testing.T, n *node, s *Stream,
-	ask func(batch bool) <-chan error)) {
+// withStream runs a test in simulated time. send sends a request, and returns a channel for the call's error.
+func withStream(t *testing.T, window int, test func(t *testing.T, n *fakeNode, s *Stream,
+	send func(batch bool) <-chan error)) {
 	synctest.Test(t, func(t *testing.T) {
-		n := &node{}
+		n := &fakeNode{}
 		a := &Address{Transport: n, Base: "http://a:1", Protocol: wire.ReadsProtocol, Window: window,
 			LongestPause: time.Second}
 		<-a.Open()
@@ -65,10 +67,10 @@ func withStream(t *testing.T, window int, test func(t *testing.T, n *node, s *St
 		test(t, n, s, func(batch bool) <-chan error {
 			ended := make(chan error, 1)
 			go func() {
-				r := &read{Call{Until: time.Now().Add(time.Second), Batch: batch}}
+				r := &readCall{Call{Until: time.Now().Add(time.Second), Batch: batch}}
 				err := s.Do(context.Background(), &r.Call, r)
 				if r.Left {
-					err = errors.Join(err, errLeft)
+					err = errors.Join(err, errMaybeSent)
 				}
 				ended <- err
 			}()
@@ -78,95 +80,96 @@ func withStream(t *testing.T, window int, test func(t *testing.T, n *node, s *St
 	})
 }
 
-var errLeft = errors.New("the question may have left")
+var errMaybeSent = errors.New("the request may have been sent")
 
-// While many questions are in flight, a few new ones that allow batching are held back, to be written together.
-func TestFewQuestionsAreQueuedBesideManyInFlight(t *testing.T) {
-	withStream(t, 10_000, func(t *testing.T, n *node, s *Stream, ask func(batch bool) <-chan error) {
-		asked, want := 0, 0
-		enter := func(batch bool) { asked++; ask(batch) }
-		writes := func(all bool, when string) {
+// While many requests are in flight, a few new ones that allow batching are held back, to be written together.
+// wantWritten(true) checks that all requests have reached the node, and wantWritten(false) that no further one has.
+func TestRequestsAreHeldWhileManyAreInFlight(t *testing.T) {
+	withStream(t, 10_000, func(t *testing.T, n *fakeNode, s *Stream, send func(batch bool) <-chan error) {
+		sent, want := 0, 0
+		enqueue := func(batch bool) { sent++; send(batch) }
+		wantWritten := func(all bool, when string) {
 			t.Helper()
 			if all {
-				want = asked
+				want = sent
 			}
-			if came := int(n.asked.Load()); came != want {
-				t.Fatalf("%s: %d of %d came, not %d", when, came, asked, want)
+			if arrived := int(n.received.Load()); arrived != want {
+				t.Fatalf("%s: %d of %d requests arrived, want %d", when, arrived, sent, want)
 			}
 		}
-		enter(true)
-		writes(true, "the first one")
+		enqueue(true)
+		wantWritten(true, "the first one")
 		for range 19 {
-			enter(true)
+			enqueue(true)
 		}
-		s.stopWaiting()
+		s.endHold()
 		synctest.Wait()
-		writes(true, "all that wait")
+		wantWritten(true, "after the hold has ended")
 		for i := range 9 {
-			enter(true)
-			writes(false, fmt.Sprintf("%d beside 20", i+1))
+			enqueue(true)
+			wantWritten(false, fmt.Sprintf("%d queued, 20 in flight", i+1))
 		}
 		n.answer(1)
-		writes(true, "9 beside 19")
-		enter(true)
-		writes(false, "one beside 28")
-		enter(false)
-		writes(true, "with one that does not wait")
-		enter(true)
-		writes(false, "one beside 29")
+		wantWritten(true, "9 queued, 19 in flight")
+		enqueue(true)
+		wantWritten(false, "1 queued, 28 in flight")
+		enqueue(false)
+		wantWritten(true, "with one that does not wait")
+		enqueue(true)
+		wantWritten(false, "1 queued, 29 in flight")
 		<-time.After(Hold(29) / 2)
 		n.answer(2)
-		enter(true)
-		writes(false, "two beside 28, some time later")
+		enqueue(true)
+		wantWritten(false, "2 queued, 28 in flight, some time later")
 		<-time.After(Hold(29) - Hold(29)/2 - 1)
-		writes(false, "just before the timeout of the first")
+		wantWritten(false, "just before the timeout of the first")
 		<-time.After(1)
 		synctest.Wait()
-		writes(true, "after the timeout, without an answer")
-		enter(true)
-		writes(false, "one beside 30")
-		for id := 3; id < asked; id++ {
+		wantWritten(true, "after the timeout, without an answer")
+		enqueue(true)
+		wantWritten(false, "1 queued, 30 in flight")
+		for id := 3; id < sent; id++ {
 			n.answer(uint64(id))
 		}
-		writes(true, "with nothing in flight any more")
+		wantWritten(true, "with nothing in flight any more")
 
-		enter(true)
-		writes(true, "the next one")
+		enqueue(true)
+		wantWritten(true, "the next one")
 		s.batched = 10_000
 		for range batchSize - 1 {
-			enter(true)
-			writes(false, "fewer than are worth a write")
+			enqueue(true)
+			wantWritten(false, "less than a full batch")
 		}
-		enter(true)
-		writes(true, "enough for a write of their own")
+		enqueue(true)
+		wantWritten(true, "a full batch")
 	})
 }
 
-func TestFullWindowRefusesOrDelaysAQuestion(t *testing.T) {
-	withStream(t, 2, func(t *testing.T, n *node, _ *Stream, ask func(bool) <-chan error) {
-		first, second := ask(false), ask(false)
-		if err := <-ask(false); !errors.Is(err, ErrFull) {
+func TestFullWindowRefusesOrDelaysARequest(t *testing.T) {
+	withStream(t, 2, func(t *testing.T, n *fakeNode, _ *Stream, send func(bool) <-chan error) {
+		first, second := send(false), send(false)
+		if err := <-send(false); !errors.Is(err, ErrFull) {
 			t.Error(err)
 		}
 		n.answer(1)
 		if err := <-first; err != nil {
 			t.Error(err)
 		}
-		if err := <-second; !errors.Is(err, context.DeadlineExceeded) || !errors.Is(err, errLeft) {
+		if err := <-second; !errors.Is(err, context.DeadlineExceeded) || !errors.Is(err, errMaybeSent) {
 			t.Error(err)
 		}
 	})
-	withStream(t, 0, func(t *testing.T, n *node, _ *Stream, ask func(bool) <-chan error) {
-		ask(false)
-		ask(false)
-		third, fourth := ask(false), ask(false)
+	withStream(t, 0, func(t *testing.T, n *fakeNode, _ *Stream, send func(bool) <-chan error) {
+		send(false)
+		send(false)
+		third, fourth := send(false), send(false)
 		n.answer(2)
-		if came := n.asked.Load(); came != 3 {
-			t.Errorf("%d came", came)
+		if arrived := n.received.Load(); arrived != 3 {
+			t.Errorf("%d requests arrived, want 3", arrived)
 		}
 		for _, waiting := range []<-chan error{third, fourth} {
 			if err := <-waiting; !errors.Is(err, context.DeadlineExceeded) ||
-				errors.Is(err, errLeft) != (waiting == third) {
+				errors.Is(err, errMaybeSent) != (waiting == third) {
 				t.Error(err)
 			}
 		}
@@ -175,7 +178,7 @@ func TestFullWindowRefusesOrDelaysAQuestion(t *testing.T) {
 
 // A caller may ask for a stream just after another caller's has opened. Close would miss a replaced stream.
 func TestOpenKeepsAnOpenStream(t *testing.T) {
-	withStream(t, 0, func(t *testing.T, _ *node, s *Stream, _ func(bool) <-chan error) {
+	withStream(t, 0, func(t *testing.T, _ *fakeNode, s *Stream, _ func(bool) <-chan error) {
 		if s.Address.Open() != nil || s.Address.Stream() != s {
 			t.Error("a second stream is opened")
 		}

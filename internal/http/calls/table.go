@@ -2,30 +2,30 @@ package calls
 
 import "time"
 
-// entry is a question that is not answered; its Call is nil if nobody waits any more.
+// entry is an unanswered request. Its Call is nil if the caller has stopped waiting.
 type entry struct {
 	*Call
-	id     uint64 // from 1 on; 0 if there is none
-	places int64  // of the window
-	until  time.Time
-	batch  bool
+	id       uint64 // from 1 on; 0 marks an empty entry
+	units    int64  // the units of the stream's window that the request holds
+	deadline time.Time
+	batch    bool
 }
 
-// table has the questions that are not answered, by their ids, each of which is above the last.
-// There is always room for twice as many.
+// table is a hash table of the unanswered requests, by id. Ids increase, and add skips those that would collide. The
+// table is at most half full.
 type table struct {
-	entries []entry // that of an id is at the remainder by their number
+	entries []entry // indexed by id % len(entries)
 	count   int
 	last    uint64
 }
 
-// add gives a question an id.
+// add stores an entry under a new id, and returns the id.
 func (t *table) add(e entry) uint64 {
 	if 2*t.count >= len(t.entries) {
 		t.grow()
 	}
 	t.last++
-	for t.at(t.last).id != 0 { // one that waits for long
+	for t.at(t.last).id != 0 { // an old request still occupies this index
 		t.last++
 	}
 	e.id = t.last
@@ -36,7 +36,7 @@ func (t *table) add(e entry) uint64 {
 
 func (t *table) at(id uint64) *entry { return &t.entries[id%uint64(len(t.entries))] }
 
-// grow doubles the entries: no two that were apart come together.
+// grow doubles the table. Ids that had different indexes still do, so there are no collisions.
 func (t *table) grow() {
 	before := t.entries
 	t.entries = make([]entry, max(2*len(before), 64))
@@ -47,7 +47,7 @@ func (t *table) grow() {
 	}
 }
 
-// get gives the entry of an id, nil if there is none.
+// get returns the entry of an id, or nil.
 func (t *table) get(id uint64) *entry {
 	if id == 0 || t.count == 0 || t.at(id).id != id {
 		return nil

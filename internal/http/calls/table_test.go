@@ -7,17 +7,17 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestEachQuestionIsFoundByItsID(t *testing.T) {
+func TestTableFindsEachEntryByID(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var all table
 		var open []uint64 // in the order of their ids; the first one is never answered
-		most, last := rapid.IntRange(2, 300).Draw(t, "most"), uint64(0)
+		maxOpen, last := rapid.IntRange(2, 300).Draw(t, "most"), uint64(0)
 		for range rapid.IntRange(1, 2000).Draw(t, "questions") {
-			id := all.add(entry{places: int64(last)})
+			id := all.add(entry{units: int64(last)})
 			if id <= last {
 				t.Fatalf("id %d after %d", id, last)
 			}
-			if open, last = append(open, id), id; len(open) > most {
+			if open, last = append(open, id), id; len(open) > maxOpen {
 				i := 1 + int(id)%(len(open)-1)
 				all.remove(all.get(open[i]))
 				open = slices.Delete(open, i, i+1)
@@ -25,12 +25,12 @@ func TestEachQuestionIsFoundByItsID(t *testing.T) {
 		}
 		for id := range last + 200 {
 			x := all.get(id)
-			if _, is := slices.BinarySearch(open, id); is != (x != nil) || is && x.id != id {
-				t.Fatalf("%d: %+v, %v", id, x, is)
+			if _, isOpen := slices.BinarySearch(open, id); isOpen != (x != nil) || isOpen && x.id != id {
+				t.Fatalf("%d: %+v, %v", id, x, isOpen)
 			}
 		}
 		if all.count != len(open) {
-			t.Fatalf("%d are %d", len(open), all.count)
+			t.Fatalf("%d requests are open, but the table counts %d", len(open), all.count)
 		}
 	})
 }
