@@ -10,26 +10,26 @@ import (
 	"paxos/paxos"
 )
 
-// There are two classes of idempotency keys. A user supplies a chosen key, and the table never forgets it before it
-// expires: a full table refuses new keys. A client library generates a drawn key for one call, and the table may forget
+// There are two classes of idempotency keys. A user supplies a user key, and the table never forgets it before it
+// expires: a full table refuses new keys. A client library generates a call key for one call, and the table may forget
 // it early.
 const (
-	chosen = iota
-	drawn
-	classes
+	userKeys = iota
+	callKeys
+	keyClasses
 )
 
 func classOf(key string) int {
 	if strings.HasPrefix(key, paxos.CallKeyPrefix) {
-		return drawn
+		return callKeys
 	}
-	return chosen
+	return userKeys
 }
 
 // ClassSet is a set of classes of idempotency keys.
-type ClassSet [classes]bool
+type ClassSet [keyClasses]bool
 
-// With returns the set with the class of key, unless key is empty.
+// With returns the set plus the class of key. An empty key adds nothing.
 func (set ClassSet) With(key string) ClassSet {
 	if key != "" {
 		set[classOf(key)] = true
@@ -38,7 +38,7 @@ func (set ClassSet) With(key string) ClassSet {
 }
 
 // keyLife is how long the keys of each class are remembered, in milliseconds of log time.
-var keyLife = [classes]paxos.LogTime{chosen: 24 * 60 * 60 * 1000, drawn: 10 * 60 * 1000}
+var keyLife = [keyClasses]paxos.LogTime{userKeys: 24 * 60 * 60 * 1000, callKeys: 10 * 60 * 1000}
 
 // BodyDigest identifies the body with which a key was first used. It is the body's SHA-256 or its Checksum.
 type BodyDigest [sha256.Size]byte
@@ -54,7 +54,7 @@ func Checksum(body []byte) (d BodyDigest) {
 
 func (d BodyDigest) matches(body []byte) bool { return d == Checksum(body) || d == sha256.Sum256(body) }
 
-// Outcome returns the outcome of the command with this idempotency key. If none is known, one may still come.
+// Outcome returns the outcome of the command with this idempotency key. If none is known, the command may still arrive.
 func (t *table) Outcome(key string) (o paxos.Outcome, known bool) {
 	l := &t.keyed[classOf(key)]
 	number, known := l.find(key)
@@ -83,7 +83,7 @@ func (t *table) Repeat(key string, body []byte, at paxos.Outcome) (_ paxos.Outco
 	return first, true
 }
 
-// Remember records the outcome of a key that has none. A user's key needs room (see Crowding).
+// Remember records the outcome of a key that has none yet. For a user key, check Crowding first.
 func (m *Machine) Remember(k KeyNote) {
 	k.used = m.time
 	m.keyed[classOf(k.Key)].add(&k)
@@ -95,25 +95,25 @@ func (m *Machine) RememberAgain(k KeyNote) {
 	class := classOf(k.Key)
 	l := &m.keyed[class]
 	for _, known := l.find(k.Key); known; _, known = l.find(k.Key) {
-		m.horizons[class] = max(m.horizons[class], l.note(l.first).slot+1)
+		m.horizons[class] = max(m.horizons[class], l.header(l.first).slot+1)
 		l.drop()
 	}
 	m.Remember(k)
 }
 
-// dropKeys forgets up to n expired keys of each class, and the oldest drawn keys until the others fit into their
-// bounds.
+// dropKeys forgets up to n expired keys of each class. It also forgets the oldest call keys until the rest fit within
+// their bounds.
 func (m *Machine) dropKeys(n int) {
-	most, life := m.maxKeys(drawn), keyLife
-	life[chosen] = cmp.Or(m.Bounds.KeyLife, life[chosen])
-	for class := range classes {
+	limit, life := m.maxKeys(callKeys), keyLife
+	life[userKeys] = cmp.Or(m.Bounds.KeyLife, life[userKeys])
+	for class := range keyClasses {
 		l := &m.keyed[class]
 		for left := n; l.count > 0; {
-			over := class == drawn && (l.count > most.Keys || l.bytes > most.Bytes)
+			over := class == callKeys && (l.count > limit.Keys || l.bytes > limit.Bytes)
 			if left == 0 && !over {
 				break
 			}
-			first := l.note(l.first)
+			first := l.header(l.first)
 			if !over {
 				if m.time-first.used <= life[class] {
 					break
@@ -126,7 +126,7 @@ func (m *Machine) dropKeys(n int) {
 	}
 }
 
-// Crowding describes a table that has no room for another key of a user.
+// Crowding describes a table that has no room for another user key.
 type Crowding struct {
 	Holding
 	ByLimit bool // the bound follows from Application.LimitBytes
@@ -135,12 +135,12 @@ type Crowding struct {
 // Crowding returns nil if the table has room for key. Otherwise the application must refuse the command: to forget
 // another key early would let that key's command take effect twice.
 func (m *Machine) Crowding(key string) *Crowding {
-	if key == "" || classOf(key) != chosen {
+	if key == "" || classOf(key) != userKeys {
 		return nil
 	}
-	l, most := &m.keyed[chosen], m.maxKeys(chosen)
-	if l.count < most.Keys && l.bytes < most.Bytes {
+	l, limit := &m.keyed[userKeys], m.maxKeys(userKeys)
+	if l.count < limit.Keys && l.bytes < limit.Bytes {
 		return nil
 	}
-	return &Crowding{Holding{l.count, l.bytes}, l.count < most.Keys && most.Bytes < m.Bounds.Keys[chosen].Bytes}
+	return &Crowding{Holding{l.count, l.bytes}, l.count < limit.Keys && limit.Bytes < m.Bounds.Keys[userKeys].Bytes}
 }

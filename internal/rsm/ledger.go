@@ -10,21 +10,24 @@ import (
 	"paxos/paxos"
 )
 
-// ledger holds the idempotency keys of one class with their outcomes, oldest first. Under load there are half a million
-// of them. To spare the garbage collector, the notes are stored without pointers: on pages, in their snapshot form.
+// ledger holds the idempotency keys of one class with their outcomes, oldest first. Each entry is a KeyNote, or note,
+// and has a number. Under load there are half a million notes. To spare the garbage collector, they are stored without
+// pointers: on pages, in their snapshot form.
 //
-// A frozen copy shares the pages, and sees only the notes between its own first and end. The original appends beyond.
+// A frozen copy shares the pages, and sees only the notes between its own first and end. The original keeps appending
+// after that end.
 type ledger struct {
-	// Note numbers wrap around. A page that ends early skips its remaining numbers.
-	first, end uint32
-	base       uint32 // the number at which the first page begins
-	pages      []*page
-	held       int    // dropped pages that the array behind pages still references
-	text       []byte // of the last page
-	count      int
-	bytes      int // the size of all notes
-	// places maps a key's hash to the newest note with that hash. A frozen copy has no map, and scans the hashes.
-	places map[uint32]uint32
+	// first is the number of the oldest note, and end that of the next note to add. The numbers wrap around. A page
+	// that ends early skips its remaining numbers.
+	first, end   uint32
+	base         uint32 // the number at which the first page begins
+	pages        []*page
+	droppedPages int    // dropped pages that the array behind pages still references
+	text         []byte // the encoded notes of the last page
+	count        int
+	bytes        int // the size of all notes
+	// byHash maps a key's hash to the newest note with that hash. A frozen copy has no map, and scans the hashes.
+	byHash map[uint32]uint32
 }
 
 // A page ends at pageSize notes or pageText bytes. So a large note is the last one on its page, and its memory is freed
@@ -47,7 +50,7 @@ type noteHeader struct {
 	slot paxos.Slot
 	used paxos.LogTime
 	size uint32
-	end  uint32 // of its text, on its page
+	end  uint32 // where its encoding ends in the page's text
 	back uint32 // the distance to the previous note with the same hash, or 0
 }
 
@@ -59,10 +62,10 @@ type KeyNote struct {
 	used    paxos.LogTime
 }
 
-// keyNoteRoom estimates the bytes of a note without its key and result.
-const keyNoteRoom = 128
+// keyNoteOverhead estimates the bytes of a note without its key and result.
+const keyNoteOverhead = 128
 
-func (k *KeyNote) size() int { return keyNoteRoom + len(k.Key) + len(k.Outcome.Result) }
+func (k *KeyNote) size() int { return keyNoteOverhead + len(k.Key) + len(k.Outcome.Result) }
 
 // follows reports whether k may follow other in a snapshot. One command may record many keys at one position.
 func (k *KeyNote) follows(other *KeyNote) bool {
@@ -95,22 +98,22 @@ func hashOf(key string) uint32 { return uint32(maphash.String(hashSeed, key)) & 
 // newLedger starts shortly before the numbers wrap around, so that tests cover that too.
 func newLedger() ledger {
 	const begin = math.MaxUint32 - 3*pageSize + 1
-	return ledger{first: begin, end: begin, base: begin, places: map[uint32]uint32{}}
+	return ledger{first: begin, end: begin, base: begin, byHash: map[uint32]uint32{}}
 }
 
 // at returns a note's page, and its index there.
-func (l *ledger) at(number uint32) (p *page, place uint32) {
+func (l *ledger) at(number uint32) (p *page, index uint32) {
 	n := number - l.base
 	return l.pages[n/pageSize], n % pageSize
 }
 
-func (l *ledger) note(number uint32) *noteHeader {
+func (l *ledger) header(number uint32) *noteHeader {
 	p, i := l.at(number)
 	return &p.notes[i]
 }
 
-// after returns the number of the next note, or l.end.
-func (l *ledger) after(number uint32) uint32 {
+// next returns the number of the next note, or l.end.
+func (l *ledger) next(number uint32) uint32 {
 	if p, i := l.at(number); p != l.pages[len(l.pages)-1] && i+1 == p.used {
 		return number - i + pageSize
 	}
@@ -138,12 +141,12 @@ func (l *ledger) key(number uint32) []byte {
 
 // find returns the number of a key's note.
 func (l *ledger) find(key string) (number uint32, known bool) {
-	if l.places == nil {
+	if l.byHash == nil {
 		return l.search(key)
 	}
-	number, known = l.places[hashOf(key)]
+	number, known = l.byHash[hashOf(key)]
 	for known && string(l.key(number)) != key {
-		back := l.note(number).back
+		back := l.header(number).back
 		known = back != 0 && back <= number-l.first
 		number -= back
 	}
@@ -191,10 +194,10 @@ func (l *ledger) add(k *KeyNote) {
 	p, i := l.at(l.end)
 	p.hashes[i] = hash
 	p.notes[i] = noteHeader{slot: k.Outcome.Slot, used: k.used, size: uint32(k.size()), end: uint32(len(l.text))}
-	if last, shared := l.places[hash]; shared {
+	if last, shared := l.byHash[hash]; shared {
 		p.notes[i].back = l.end - last
 	}
-	l.places[hash] = l.end
+	l.byHash[hash] = l.end
 	l.end++
 	l.count++
 	l.bytes += k.size()
@@ -202,14 +205,14 @@ func (l *ledger) add(k *KeyNote) {
 
 // addPage begins a new page, with room for about as much text as the last one had.
 func (l *ledger) addPage() {
-	room := 0
+	capacity := 0
 	if n := len(l.pages); n > 0 {
 		last, begin := l.pages[n-1], l.base+uint32(n-1)*pageSize
 		last.text, last.used = l.text, l.end-begin
 		l.end = begin + pageSize
-		room = min(len(l.text)+len(l.text)/8, pageText)
+		capacity = min(len(l.text)+len(l.text)/8, pageText)
 	}
-	l.pages, l.text = append(l.pages, new(page)), make([]byte, 0, room)
+	l.pages, l.text = append(l.pages, new(page)), make([]byte, 0, capacity)
 }
 
 // drop forgets the first note.
@@ -217,39 +220,39 @@ func (l *ledger) drop() {
 	p, i := l.at(l.first)
 	l.count--
 	l.bytes -= int(p.notes[i].size)
-	if l.places[p.hashes[i]] == l.first { // otherwise a newer note has the same hash
-		delete(l.places, p.hashes[i])
+	if l.byHash[p.hashes[i]] == l.first { // otherwise a newer note has the same hash
+		delete(l.byHash, p.hashes[i])
 	}
-	l.first = l.after(l.first)
+	l.first = l.next(l.first)
 	switch {
 	case l.count == 0:
-		l.first, l.base, l.pages, l.held, l.text, l.places = l.end, l.end, nil, 0, nil, map[uint32]uint32{}
+		l.first, l.base, l.pages, l.droppedPages, l.text, l.byHash = l.end, l.end, nil, 0, nil, map[uint32]uint32{}
 	case l.first-l.base == pageSize:
 		l.base, l.pages = l.first, l.pages[1:]
-		if l.held++; l.held > len(l.pages)/8 || len(p.text) >= pageText {
-			l.held, l.pages = 0, slices.Clone(l.pages)
+		if l.droppedPages++; l.droppedPages > len(l.pages)/8 || len(p.text) >= pageText {
+			l.droppedPages, l.pages = 0, slices.Clone(l.pages)
 		}
 	}
 }
 
 func (l *ledger) freeze() ledger {
 	f := *l
-	f.places = nil
+	f.byHash = nil
 	return f
 }
 
 // thaw makes a frozen copy writable, by copying what other copies might append to.
 func (l *ledger) thaw() {
-	l.pages, l.held, l.text = slices.Clone(l.pages), 0, slices.Clone(l.text)
+	l.pages, l.droppedPages, l.text = slices.Clone(l.pages), 0, slices.Clone(l.text)
 	if last := len(l.pages) - 1; last >= 0 {
-		own, n := new(page), l.end-l.base-uint32(last)*pageSize // the original may be appending beyond n
-		copy(own.hashes[:n], l.pages[last].hashes[:])
-		copy(own.notes[:n], l.pages[last].notes[:])
-		l.pages[last] = own
+		lastPage, n := new(page), l.end-l.base-uint32(last)*pageSize // the original may be appending beyond n
+		copy(lastPage.hashes[:n], l.pages[last].hashes[:])
+		copy(lastPage.notes[:n], l.pages[last].notes[:])
+		l.pages[last] = lastPage
 	}
-	l.places = make(map[uint32]uint32, l.count)
-	for n := l.first; n != l.end; n = l.after(n) {
+	l.byHash = make(map[uint32]uint32, l.count)
+	for n := l.first; n != l.end; n = l.next(n) {
 		p, i := l.at(n)
-		l.places[p.hashes[i]] = n
+		l.byHash[p.hashes[i]] = n
 	}
 }

@@ -11,12 +11,12 @@ import (
 // Application is the state machine below a Machine. For each slot the Machine calls Decode, BeginSlot, Execute for
 // each command that is new, and EndSlot.
 type Application interface {
-	// Decode reads the commands of a slot, and describes each in the same element of traits. It must not change the
-	// state, so that a slot with an unknown command has no effect at all.
+	// Decode parses the commands of a slot, and sets traits[i] for commands[i]. It must not change the state, so that a
+	// slot with an unknown command has no effect at all.
 	Decode(commands []paxos.Command, traits []Traits) error
 	BeginSlot(*paxos.Entry)
-	// Execute applies the command at at.Position, and returns at with the result, which it must not change later. It
-	// passes the layer's own commands to Machine.Perform.
+	// Execute applies the command at at.Position, and returns at with the result filled in. It must not change the
+	// result later. It passes this package's own commands to Machine.Perform.
 	Execute(c *paxos.Command, at paxos.Outcome) paxos.Outcome
 	EndSlot()
 
@@ -28,15 +28,16 @@ type Application interface {
 	LimitBytes() int
 }
 
-// Traits describes a command to the layer.
+// Traits describes a command to the Machine.
 type Traits struct {
-	Opens      bool     // it is an Open
+	Opens      bool     // the command is an Open
 	Idempotent bool     // a second copy changes nothing, so learners may propose it without a session
-	Parts      int      // of a bundle: the commands of several users under one name
-	PartKeys   ClassSet // of the idempotency keys of those parts
+	Parts      int      // for a bundle, the number of users' commands that travel under its one name
+	PartKeys   ClassSet // the classes of the idempotency keys of those parts
 }
 
-// Options say when snapshots are due. All learners need the same, or they take their snapshots at different slots.
+// Options say when snapshots are due. All learners need the same options, or they take their snapshots at different
+// slots.
 type Options struct {
 	SnapshotBytes int    // of log between two snapshots, and more for a large state; default 256 MiB
 	SnapshotSlots uint64 // default 100,000
@@ -67,8 +68,8 @@ func (m *Machine) Restored() { m.due = false }
 // whichever snapshot they were restored from.
 func (m *Machine) SnapshotDue() bool { return m.due }
 
-// dropAtOnce is how many expired idempotency keys a slot forgets, besides two for each of its commands.
-const dropAtOnce = 256
+// maxDropsPerSlot is how many expired idempotency keys a slot forgets, plus two for each of its commands.
+const maxDropsPerSlot = 256
 
 // Apply applies one slot, and returns an outcome for each command. After an error nothing has changed.
 func (m *Machine) Apply(entry paxos.Entry) ([]paxos.Outcome, error) {
@@ -87,7 +88,7 @@ func (m *Machine) Apply(entry paxos.Entry) ([]paxos.Outcome, error) {
 	for i := range m.traits {
 		work += m.traits[i].Parts
 	}
-	m.dropKeys(dropAtOnce + 2*work)
+	m.dropKeys(maxDropsPerSlot + 2*work)
 	if entry.Value.Began != 0 {
 		m.setMembers(m.members.Begin(entry.Value.Began, m.position()))
 	}
@@ -112,21 +113,21 @@ func (m *Machine) applyOnce(c *paxos.Command, at paxos.Outcome, traits *Traits) 
 		}
 		return m.app.Execute(c, at)
 	}
-	if first, known := m.seen(c.Name()); known {
+	if first, known := m.earlierOutcome(c.Name()); known {
 		return first
 	}
-	if verdict, refused := m.refused(c, traits); refused {
+	if verdict, refused := m.mustRefuse(c, traits); refused {
 		at.Verdict = verdict
 		return at
 	}
 	outcome := m.app.Execute(c, at)
-	m.note(c, outcome, at.Slot, m.time)
+	m.recordOutcome(c, outcome, at.Slot, m.time)
 	m.dropKeys(0) // not earlier: a forgotten key might come again in the same bundle
 	m.enforceBounds(c.Session)
 	return outcome
 }
 
-// Perform applies one of the layer's own commands. It ignores any other value.
+// Perform applies one of this package's own commands. It ignores any other value.
 func (m *Machine) Perform(command any, at paxos.Outcome) {
 	switch c := command.(type) {
 	case ExpireSession:
@@ -145,31 +146,32 @@ func (m *Machine) Perform(command any, at paxos.Outcome) {
 	}
 }
 
-// A snapshot is as large as the state, however short the log since the last one. So the snapshot of a large state is
-// due only after a log of 1/logPart of its size. An acceptor that cannot hold so much asks for earlier snapshots.
+// A snapshot is as large as the state, however short the log since the last snapshot. So the snapshot of a large state
+// is due only when the log has grown by 1/logPart of the state's size. An acceptor that cannot hold so much log asks
+// for earlier snapshots.
 const (
 	logPart           = 4
-	maxIntervalFactor = 2 // before paxos.MachinesVersion, the log is at most so many times SnapshotBytes
+	maxIntervalFactor = 2 // before paxos.MachinesVersion, the interval is at most this multiple of SnapshotBytes
 )
 
-// A save that writes only the changes is due after 1/incrementPart of SnapshotBytes. If the part that every save writes
-// in full exceeds 1/logPart of that interval, the interval grows, up to SnapshotBytes.
+// An incremental save, which writes only the changes, is due after 1/incrementPart of SnapshotBytes. If the part that
+// every save writes in full exceeds 1/logPart of that interval, the interval grows, up to SnapshotBytes.
 const incrementPart = 8
 
 // unsavedIncrements is how many increments a learner with a slow disk holds in memory. Together they may take as much
-// as the state's limit: that is the memory which whole snapshots need for a second state. A learner holds more of them
+// memory as the state's limit, which is what full snapshots need for a second state. A learner holds more increments
 // only if their log is below an eighth of that limit.
 const unsavedIncrements = 5
 
 // increment holds the arguments of CountIncrement.
 type increment struct {
 	counted        bool
-	changed, whole int
+	changed, fixed int
 }
 
-// CountIncrement says that the application's snapshots write only what has changed. It must then be called in every
-// EndSlot, with the bytes that the slot has changed, and the bytes that each snapshot writes in any case.
-func (m *Machine) CountIncrement(changed, whole int) { m.increment = increment{true, changed, whole} }
+// CountIncrement is for an application whose snapshots write only the changes. Such an application must call it in
+// every EndSlot, with the bytes that the slot has changed, and the fixed bytes that every snapshot writes.
+func (m *Machine) CountIncrement(changed, fixed int) { m.increment = increment{true, changed, fixed} }
 
 // countTowardsSnapshot decides whether a snapshot is due. One is also due at fixed slots, so that learners with
 // different options have snapshots in common: only states of the same slot can be compared.
@@ -190,21 +192,21 @@ func (m *Machine) countTowardsSnapshot(entry *paxos.Entry) {
 
 // interval returns the bytes between two snapshots.
 func (m *Machine) interval() uint64 {
-	least, part := uint64(m.options.SnapshotBytes), (m.app.StoredBytes()+m.StoredBytes())/logPart
+	base, part := uint64(m.options.SnapshotBytes), (m.app.StoredBytes()+m.StoredBytes())/logPart
 	switch {
 	case m.version < paxos.MachinesVersion:
-		return min(max(least, uint64(part)), maxIntervalFactor*least)
+		return min(max(base, uint64(part)), maxIntervalFactor*base)
 	case m.version < paxos.PacksVersion:
-		return max(least, uint64(part))
+		return max(base, uint64(part))
 	}
-	after := max(least, nearPowerOfTwo(part))
+	bytes := max(base, nearPowerOfTwo(part))
 	if m.increment.counted {
-		after = min(max(least/incrementPart, nearPowerOfTwo(logPart*(m.increment.whole+m.StoredBytes()))), least)
+		bytes = min(max(base/incrementPart, nearPowerOfTwo(logPart*(m.increment.fixed+m.StoredBytes()))), base)
 		if limit := m.app.LimitBytes(); limit > 0 {
-			after = min(after, uint64(limit/unsavedIncrements))
+			bytes = min(bytes, uint64(limit/unsavedIncrements))
 		}
 	}
-	return after
+	return bytes
 }
 
 // nearPowerOfTwo returns a power of two near n. An interval that grew smoothly with the state could move its next

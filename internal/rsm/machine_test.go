@@ -14,7 +14,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// testApp has no state. A body that is not one of the layer's commands has an effect, which it reports.
+// testApp is an Application without state. It calls onEffect for each command that is not one of package rsm's own.
 type testApp struct {
 	*Machine
 	onEffect func(*paxos.Command, paxos.Outcome)
@@ -28,15 +28,15 @@ func (*testApp) LimitBytes() int        { return 0 }
 
 func (*testApp) Decode(commands []paxos.Command, traits []Traits) error {
 	for i, c := range commands {
-		own, _ := Decode(c.Body)
-		traits[i] = TraitsOf(own)
+		command, _ := Decode(c.Body)
+		traits[i] = TraitsOf(command)
 	}
 	return nil
 }
 
 func (a *testApp) Execute(c *paxos.Command, at paxos.Outcome) paxos.Outcome {
-	if own, err := Decode(c.Body); err == nil {
-		a.Perform(own, at)
+	if command, err := Decode(c.Body); err == nil {
+		a.Perform(command, at)
 		return at
 	}
 	if first, known := a.Repeat(c.Key, c.Body, at); known {
@@ -60,57 +60,57 @@ func newTestMachine(b Bounds, onEffect func(*paxos.Command, paxos.Outcome)) *Mac
 	return app.Machine
 }
 
-// trial applies one random log to the model and to two machines.
-type trial struct {
+// modelTest applies one random log to the model and to two machines, and compares them.
+type modelTest struct {
 	*testing.T
-	dice     *rand.Rand
+	rng      *rand.Rand
 	model    model
 	steady   *Machine
 	restored *Machine // is often replaced by its snapshot
-	keys     int      // that clients choose from
+	keys     int      // the number of distinct idempotency keys that clients use
 	sent     []paxos.Command
 	effects  map[paxos.CommandName]bool
 	byKey    map[string]modelKey // the latest effect
 }
 
-func newTrial(t *testing.T, seed uint64) *trial {
-	dice := rand.New(rand.NewPCG(seed, 0))
-	r := &trial{T: t, dice: dice, keys: pick(dice, 3, 30, 1000), effects: map[paxos.CommandName]bool{},
+func newModelTest(t *testing.T, seed uint64) *modelTest {
+	rng := rand.New(rand.NewPCG(seed, 0))
+	r := &modelTest{T: t, rng: rng, keys: pick(rng, 3, 30, 1000), effects: map[paxos.CommandName]bool{},
 		byKey: map[string]modelKey{}}
-	holding := func() Holding { // at most dropAtOnce, because the model forgets all expired keys at once
-		return pick(dice, Holding{2, 1 << 20}, Holding{100, 1000}, Holding{pageSize + 20, 1 << 20})
+	holding := func() Holding { // at most maxDropsPerSlot: the model forgets all expired keys at once
+		return pick(rng, Holding{2, 1 << 20}, Holding{100, 1000}, Holding{pageSize + 20, 1 << 20})
 	}
 	b := Bounds{
-		Keys:     [classes]Holding{holding(), holding()},
-		Results:  pick(dice, 4, 30, 1<<20),
-		Sessions: pick(dice, 1, 3, 100, 100),
-		KeyLife:  pick[paxos.LogTime](dice, 0, 1000, 20_000),
+		Keys:     [keyClasses]Holding{holding(), holding()},
+		Results:  pick(rng, 4, 30, 1<<20),
+		Sessions: pick(rng, 1, 3, 100, 100),
+		KeyLife:  pick[paxos.LogTime](rng, 0, 1000, 20_000),
 	}
 	r.model = model{bounds: b, sessions: map[paxos.SessionID]*modelSession{}}
 	r.steady, r.restored = newTestMachine(b, r.checkOnce), newTestMachine(b, func(*paxos.Command, paxos.Outcome) {})
 	return r
 }
 
-func pick[T any](dice *rand.Rand, list ...T) T { return list[dice.IntN(len(list))] }
+func pick[T any](rng *rand.Rand, list ...T) T { return list[rng.IntN(len(list))] }
 
-// checkOnce checks directly that no command takes effect twice. That finds faults which the model shares.
-func (r *trial) checkOnce(c *paxos.Command, at paxos.Outcome) {
+// checkOnce checks directly that no command takes effect twice. That finds bugs which the model has too.
+func (r *modelTest) checkOnce(c *paxos.Command, at paxos.Outcome) {
 	if r.effects[c.Name()] {
 		r.Fatalf("slot %d: %+v takes effect twice", at.Slot, c)
 	}
 	if last, ok := r.byKey[c.Key]; ok && c.Key != "" && (c.Admitted <= last.outcome.Slot ||
-		classOf(c.Key) == chosen && r.steady.Time()-last.used <= r.model.life(chosen)) {
+		classOf(c.Key) == userKeys && r.steady.Time()-last.used <= r.model.life(userKeys)) {
 		r.Fatalf("slot %d: %+v takes effect during the life of its key: %+v", at.Slot, c, last)
 	}
 	r.effects[c.Name()], r.byKey[c.Key] = true, modelKey{used: r.steady.Time(), outcome: at}
 }
 
-// send adds a new command to those that may be chosen. Sessions that were forgotten are opened again.
-func (r *trial) send() {
+// send adds a new command to the commands that may be chosen. It reopens sessions that were forgotten.
+func (r *modelTest) send() {
 	n := len(r.sent) + 1
-	c := paxos.Command{Session: paxos.SessionID(1 + r.dice.IntN(4)), Sequence: paxos.Sequence(n),
-		Confirmed: paxos.Sequence(max(0, n-r.dice.IntN(60))), Admitted: r.steady.Applied(), Body: []byte("a")}
-	switch roll := r.dice.IntN(40); {
+	c := paxos.Command{Session: paxos.SessionID(1 + r.rng.IntN(4)), Sequence: paxos.Sequence(n),
+		Confirmed: paxos.Sequence(max(0, n-r.rng.IntN(60))), Admitted: r.steady.Applied(), Body: []byte("a")}
+	switch roll := r.rng.IntN(40); {
 	case roll == 0 || roll < 20 && r.model.sessions[c.Session] == nil:
 		c.Body = Encode(Open{})
 	case roll == 1:
@@ -118,25 +118,25 @@ func (r *trial) send() {
 	case roll == 2:
 		c.Session = 0
 	case roll < 30:
-		c.Key = fmt.Sprint(pick(r.dice, "key", paxos.CallKeyPrefix), r.dice.IntN(r.keys))
-		c.Body = []byte(pick(r.dice, "a", "a", "b"))
+		c.Key = fmt.Sprint(pick(r.rng, "key", paxos.CallKeyPrefix), r.rng.IntN(r.keys))
+		c.Body = []byte(pick(r.rng, "a", "a", "b"))
 	}
 	r.sent = append(r.sent, c)
 }
 
-// choose returns the next entry. A command may be chosen any number of times, however late.
-func (r *trial) choose() paxos.Entry {
+// nextEntry returns the next entry. A command may be chosen any number of times, however late.
+func (r *modelTest) nextEntry() paxos.Entry {
 	e := paxos.Entry{Slot: r.steady.Applied()}
-	e.Value.Time = r.steady.Time() + pick[paxos.LogTime](r.dice, 0, 250, 500)
-	if r.dice.IntN(80) == 0 {
-		e.Value.Time = pick(r.dice, 0, e.Value.Time+10*minute, e.Value.Time+day)
+	e.Value.Time = r.steady.Time() + pick[paxos.LogTime](r.rng, 0, 250, 500)
+	if r.rng.IntN(80) == 0 {
+		e.Value.Time = pick(r.rng, 0, e.Value.Time+10*minute, e.Value.Time+day)
 	}
 	for _, body := range r.steady.AppendChores(nil, e.Value.Time+1000) { // a learner's clock may be ahead
 		r.sent = append(r.sent, paxos.Command{Body: body})
 	}
-	for range 1 + r.dice.IntN(6) {
+	for range 1 + r.rng.IntN(6) {
 		r.send()
-		age := r.dice.IntN(min(len(r.sent), pick(r.dice, 1, 1, 8, 40, len(r.sent))))
+		age := r.rng.IntN(min(len(r.sent), pick(r.rng, 1, 1, 8, 40, len(r.sent))))
 		e.Value.Commands = append(e.Value.Commands, r.sent[len(r.sent)-1-age])
 	}
 	return e
@@ -146,22 +146,22 @@ func equalOutcomes(a, b paxos.Outcome) bool {
 	return bytes.Equal(paxos.AppendOutcome(nil, a), paxos.AppendOutcome(nil, b))
 }
 
-func (r *trial) applyNext() []paxos.Outcome {
-	e := r.choose()
+func (r *modelTest) applyNext() []paxos.Outcome {
+	e := r.nextEntry()
 	want := r.model.apply(e)
 	for _, m := range []*Machine{r.steady, r.restored} {
 		if got, err := m.Apply(e); err != nil || !slices.EqualFunc(got, want, equalOutcomes) {
 			r.Fatalf("%+v\n got %+v, %v\nwant %+v", e, got, err, want)
 		}
 	}
-	figures := func(m *Machine) any { return []any{m.Header(), m.SnapshotDue(), m.HeapBytes(), m.StoredBytes()} }
-	if a, b := figures(r.steady), figures(r.restored); !reflect.DeepEqual(a, b) {
+	summary := func(m *Machine) any { return []any{m.Header(), m.SnapshotDue(), m.HeapBytes(), m.StoredBytes()} }
+	if a, b := summary(r.steady), summary(r.restored); !reflect.DeepEqual(a, b) {
 		r.Fatalf("slot %d: the restored machine has %+v, want %+v", e.Slot, b, a)
 	}
 	return want
 }
 
-func (r *trial) encode(s *State) []byte {
+func (r *modelTest) encode(s *State) []byte {
 	var b bytes.Buffer
 	w := NewRecordWriter(&b, "")
 	s.WriteTable(w)
@@ -172,8 +172,8 @@ func (r *trial) encode(s *State) []byte {
 }
 
 // restore replaces the state of the second machine with a frozen state, or with its binary form.
-func (r *trial) restore(frozen State, table []byte) {
-	if r.dice.IntN(2) == 0 {
+func (r *modelTest) restore(frozen State, table []byte) {
+	if r.rng.IntN(2) == 0 {
 		h, header, in := frozen.Header(), codec.NewReader(nil), NewRecordReader(bytes.NewReader(table))
 		frozen = NewState()
 		frozen.SetHeader(&h, &header)
@@ -185,7 +185,7 @@ func (r *trial) restore(frozen State, table []byte) {
 	r.restored.Restored()
 }
 
-func (r *trial) run(verdicts map[paxos.Verdict]int) {
+func (r *modelTest) run(verdicts map[paxos.Verdict]int) {
 	for range 20 {
 		frozen, keys := r.steady.Freeze(), slices.Concat(r.model.keys[:]...)
 		table := r.encode(&frozen)
@@ -193,7 +193,7 @@ func (r *trial) run(verdicts map[paxos.Verdict]int) {
 			r.Fatalf("the machines differ before slot %d", frozen.Applied())
 		}
 		r.restore(frozen, table)
-		for range r.dice.IntN(40) {
+		for range r.rng.IntN(40) {
 			for _, o := range r.applyNext() {
 				verdicts[o.Verdict]++
 			}
@@ -218,7 +218,7 @@ func TestMachineAppliesEachCommandOnce(t *testing.T) {
 	defer func() { HashMask = wholeMask }()
 	for seed := range seeds {
 		HashMask = []uint32{wholeMask, 7}[seed%2]
-		if !t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) { newTrial(t, seed).run(verdicts) }) {
+		if !t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) { newModelTest(t, seed).run(verdicts) }) {
 			return
 		}
 	}

@@ -9,13 +9,13 @@ import (
 	"paxos/paxos"
 )
 
-// model is the table in plain maps and lists, with testApp built in.
+// model is a simple reference implementation of the table, in plain maps and slices, with testApp built in.
 type model struct {
 	bounds   Bounds
 	time     paxos.LogTime
 	sessions map[paxos.SessionID]*modelSession
-	keys     [classes][]modelKey // oldest first
-	horizons [classes]paxos.Slot
+	keys     [keyClasses][]modelKey // oldest first
+	horizons [keyClasses]paxos.Slot
 }
 
 type modelSession struct {
@@ -37,12 +37,12 @@ const (
 )
 
 func (m *model) life(class int) paxos.LogTime {
-	return [...]paxos.LogTime{chosen: cmp.Or(m.bounds.KeyLife, day), drawn: 10 * minute}[class]
+	return [...]paxos.LogTime{userKeys: cmp.Or(m.bounds.KeyLife, day), callKeys: 10 * minute}[class]
 }
 
 func (m *model) apply(e paxos.Entry) (outcomes []paxos.Outcome) {
 	m.time = max(m.time, e.Value.Time)
-	for class := range classes {
+	for class := range keyClasses {
 		for len(m.keys[class]) > 0 && m.time-m.keys[class][0].used > m.life(class) {
 			m.forgetKey(class)
 		}
@@ -55,18 +55,18 @@ func (m *model) apply(e paxos.Entry) (outcomes []paxos.Outcome) {
 }
 
 func (m *model) applyCommand(c paxos.Command, at paxos.Outcome) paxos.Outcome {
-	own, _ := Decode(c.Body)
-	if e, ok := own.(ExpireSession); ok {
+	command, _ := Decode(c.Body)
+	if e, ok := command.(ExpireSession); ok {
 		if s := m.sessions[e.Session]; s != nil && s.used == e.Used && m.time-s.used >= day {
 			m.forgetSession(e.Session)
 		}
 		return at
 	}
-	if own == (Open{}) && m.sessions[c.Session] == nil && c.Admitted >= m.horizons[chosen] {
-		m.sessions[c.Session] = &modelSession{since: m.horizons[chosen], notes: map[paxos.Sequence]paxos.Outcome{}}
+	if command == (Open{}) && m.sessions[c.Session] == nil && c.Admitted >= m.horizons[userKeys] {
+		m.sessions[c.Session] = &modelSession{since: m.horizons[userKeys], notes: map[paxos.Sequence]paxos.Outcome{}}
 	}
 	switch s := m.sessions[c.Session]; {
-	case s == nil && own == (Open{}):
+	case s == nil && command == (Open{}):
 		at.Verdict = paxos.Late
 	case s == nil:
 		at.Verdict = paxos.Expired
@@ -79,11 +79,11 @@ func (m *model) applyCommand(c paxos.Command, at paxos.Outcome) paxos.Outcome {
 	case c.Key != "" && c.Admitted < m.horizons[classOf(c.Key)]:
 		at.Verdict = paxos.Late
 	default:
-		if s.used, s.slot, s.confirmed = m.time, at.Slot, max(s.confirmed, c.Confirmed); own == nil {
+		if s.used, s.slot, s.confirmed = m.time, at.Slot, max(s.confirmed, c.Confirmed); command == nil {
 			at = m.execute(c, at)
 		}
 		s.notes[c.Sequence] = at
-		m.bound(c.Session)
+		m.enforceBounds(c.Session)
 	}
 	return at
 }
@@ -104,7 +104,7 @@ func (m *model) execute(c paxos.Command, at paxos.Outcome) paxos.Outcome {
 			return at
 		}
 	}
-	if c.Key != "" && class == chosen && m.room(chosen) <= 0 {
+	if c.Key != "" && class == userKeys && m.room(userKeys) <= 0 {
 		at.Result = []byte(noRoom)
 	} else if at.Result = resultAt(at); c.Key != "" {
 		m.keys[class] = append(m.keys[class], modelKey{c.Key, string(c.Body), m.time, at})
@@ -116,14 +116,14 @@ func (m *model) execute(c paxos.Command, at paxos.Outcome) paxos.Outcome {
 func (m *model) room(class int) int {
 	left := m.bounds.Keys[class]
 	for _, k := range m.keys[class] {
-		left = Holding{left.Keys - 1, left.Bytes - keyNoteRoom - len(k.key) - len(k.outcome.Result)}
+		left = Holding{left.Keys - 1, left.Bytes - keyNoteOverhead - len(k.key) - len(k.outcome.Result)}
 	}
 	return min(left.Keys, left.Bytes)
 }
 
-func (m *model) bound(id paxos.SessionID) {
-	for m.room(drawn) < 0 {
-		m.forgetKey(drawn)
+func (m *model) enforceBounds(id paxos.SessionID) {
+	for m.room(callKeys) < 0 {
+		m.forgetKey(callKeys)
 	}
 	s, size := m.sessions[id], 0
 	for _, sequence := range slices.Backward(slices.Sorted(maps.Keys(s.notes))) {
@@ -146,6 +146,6 @@ func (m *model) forgetKey(class int) {
 }
 
 func (m *model) forgetSession(id paxos.SessionID) {
-	m.horizons[chosen] = max(m.horizons[chosen], m.sessions[id].slot+1)
+	m.horizons[userKeys] = max(m.horizons[userKeys], m.sessions[id].slot+1)
 	delete(m.sessions, id)
 }

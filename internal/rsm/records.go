@@ -50,27 +50,27 @@ func (w *RecordWriter) Flush() (int64, error) {
 	return w.written, w.err
 }
 
-// RecordReader reads what a RecordWriter wrote. Its errors are those of the underlying reader, or wrap ErrFormat.
+// RecordReader reads the output of a RecordWriter. Its errors come from the underlying reader, or wrap ErrFormat.
 type RecordReader struct {
-	r     io.Reader
-	b     []byte // read from r, and not consumed yet
-	space []byte
-	rec   []byte
-	next  codec.Reader // what Next returns
+	r    io.Reader
+	b    []byte // read from r, and not consumed yet
+	buf  []byte
+	rec  []byte
+	next codec.Reader // Next returns a pointer to this reader
 }
 
 // NewRecordReader returns a reader of r.
 func NewRecordReader(r io.Reader) *RecordReader { return &RecordReader{r: r} }
 
-// more refills s.b. It returns io.EOF only at the end.
-func (s *RecordReader) more() error {
-	if s.space == nil {
-		s.space = make([]byte, BufferBytes)
+// fill refills s.b. It returns io.EOF only at the end.
+func (s *RecordReader) fill() error {
+	if s.buf == nil {
+		s.buf = make([]byte, BufferBytes)
 	}
 	for range 100 {
-		n, err := s.r.Read(s.space)
+		n, err := s.r.Read(s.buf)
 		if n > 0 {
-			s.b = s.space[:n]
+			s.b = s.buf[:n]
 			return nil
 		}
 		if err != nil {
@@ -84,7 +84,7 @@ func (s *RecordReader) more() error {
 func (s *RecordReader) ReadFull(p []byte) error {
 	for len(p) > 0 {
 		if len(s.b) == 0 {
-			if err := s.more(); errors.Is(err, io.EOF) {
+			if err := s.fill(); errors.Is(err, io.EOF) {
 				return fmt.Errorf("%w: the state ends early", ErrFormat)
 			} else if err != nil {
 				return err
@@ -154,7 +154,7 @@ func (s *RecordReader) Each(n int, read func(*codec.Reader)) error {
 // End returns an error unless all bytes are consumed.
 func (s *RecordReader) End() (err error) {
 	if len(s.b) == 0 {
-		err = s.more()
+		err = s.fill()
 	}
 	if err == nil {
 		return fmt.Errorf("%w: bytes after the state", ErrFormat)
