@@ -29,7 +29,7 @@ func (m application) Execute(c *paxos.Command, at paxos.Outcome) paxos.Outcome {
 		if options, bundle := unwrap(c.Body); bundle != nil {
 			return m.executeBundle(c.Key, options, bundle, at)
 		}
-		m.takeCheckpoint(at.Slot) // Checkpoint is never called within a slot
+		m.takeCheckpoint(at.Slot) // nil without a bundle is a check command
 	case Claim:
 		at.Result = appendResult(nil, m.claim(command), nil)
 	default:
@@ -38,9 +38,11 @@ func (m application) Execute(c *paxos.Command, at paxos.Outcome) paxos.Outcome {
 	return at
 }
 
+// executeBundle applies a bundle, unless its idempotency key was used before, its term is over, or its key does not
+// fit.
 func (m *Machine) executeBundle(key string, o Options, bundle []byte, at paxos.Outcome) paxos.Outcome {
 	if key != "" {
-		if m.Version() >= paxos.LeadVersion { // an older snapshot would not have the life
+		if m.Version() >= paxos.LeadVersion { // an older snapshot format cannot store keyLife
 			m.state.keyLife, m.Bounds.KeyLife = o.KeyLife, o.KeyLife
 		}
 		if first, known := m.Repeat(key, bundle, at); known {
@@ -65,18 +67,21 @@ func (m *Machine) executeBundle(key string, o Options, bundle []byte, at paxos.O
 	return at
 }
 
+// refuseAll returns the result of a bundle in which every command has the status why.
 func refuseAll(bundle []byte, why Status) (results []byte) {
 	_ = eachCommand(bundle, func([]byte) { results = appendResult(results, why, nil) }) // Decode has checked it
 	return results
 }
 
+// applyBundle passes a bundle's commands to the user's machine, adds their results to the state's hash, and returns
+// them.
 func (m *Machine) applyBundle(bundle []byte, note *rsm.KeyNote) (results []byte) {
-	// The log keeps the bundle for other learners, and the user's machine may change or keep what it gets.
+	// Copy the bundle: the log keeps it for other learners, and the user's machine may change or keep its input.
 	commands, results := m.parts[:0], m.scratch[:0]
 	_ = eachCommand(bytes.Clone(bundle), func(c []byte) { commands = append(commands, slices.Clip(c)) }) // see Decode
 	if slot := uint64(note.Outcome.Slot); m.HasOwnDisk() {
-		whole := appliedBundle{checksum: crc32.Checksum(bundle, castagnoli), time: m.Time(), KeyNote: *note}
-		results = m.applyToDisk(results, commands, whole)
+		applied := appliedBundle{checksum: crc32.Checksum(bundle, castagnoli), time: m.Time(), KeyNote: *note}
+		results = m.applyToDisk(results, commands, applied)
 	} else if timed, ok := m.guard.machine.(timedApplier); ok {
 		results = m.applyEach(results, commands, func(c []byte) []byte { return timed.ApplyAt(slot, m.logTime(), c) })
 	} else {
@@ -93,7 +98,7 @@ func (m *Machine) applyBundle(bundle []byte, note *rsm.KeyNote) (results []byte)
 
 func (m *Machine) logTime() time.Duration { return time.Duration(m.Time()) * time.Millisecond }
 
-// applyEach counts and applies commands of a bundle, and appends to the results of its earlier commands.
+// applyEach counts and applies commands of a bundle, and appends their results to results.
 func (m *Machine) applyEach(results []byte, commands [][]byte, apply func(command []byte) []byte) []byte {
 	for _, command := range commands {
 		if len(results) >= fullResultBytes {

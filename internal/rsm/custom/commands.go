@@ -26,18 +26,21 @@ const (
 	opClaim   = 67
 )
 
-// Stamp only brings the log time up to date. Every release reads it: it expires a session that cannot exist.
+// Stamp is a command that only advances the log time. Every release can read it: it expires a session that cannot
+// exist.
 var Stamp = rsm.Encode(rsm.ExpireSession{})
 
-// check makes every learner take a checkpoint (see Machine.Checkpoint). Learners propose it.
-var check = []byte{rsm.BodyVersion, opCheck}
+// checkBody is the check command, which makes every learner take a checkpoint (see Machine.Checkpoint). Learners
+// propose it.
+var checkBody = []byte{rsm.BodyVersion, opCheck}
 
 const (
-	// MaxParts is the most commands in a bundle.
+	// MaxParts is the maximum number of commands in a bundle.
 	MaxParts = 1024
 	// MaxResultBytes is the size of the largest result that reaches its caller.
 	MaxResultBytes = 4 << 20
-	// fullResultBytes is the size from which a bundle's result takes no further part, so that it fits into a message.
+	// Once a bundle's results reach fullResultBytes, its remaining commands are deferred, so that the results fit into
+	// a message.
 	fullResultBytes = 512 << 10
 )
 
@@ -64,8 +67,8 @@ func Bundle(commands ...[]byte) []byte {
 
 // Options apply to all commands of a bundle.
 type Options struct {
-	Term uint64 // if not 0, the commands take effect only during this term, of whichever task (see Claim)
-	// KeyLife counts for a bundle with an idempotency key. It becomes rsm.Bounds.KeyLife, for earlier keys too.
+	Term uint64 // if not 0, the commands take effect only during this term, of any task (see Claim)
+	// KeyLife applies to a bundle with an idempotency key. It becomes rsm.Bounds.KeyLife, for earlier keys too.
 	KeyLife paxos.LogTime
 }
 
@@ -93,7 +96,7 @@ func unwrap(body []byte) (o Options, bundle []byte) {
 
 func isBundle(c paxos.Command) bool { return hasOp(c.Body, opBundle) || hasOp(c.Body, opOptions) }
 
-func isCheck(c paxos.Command) bool { return string(c.Body) == string(check) }
+func isCheck(c paxos.Command) bool { return string(c.Body) == string(checkBody) }
 
 func hasOp(body []byte, op byte) bool {
 	return len(body) > 2 && body[0] == rsm.BodyVersion && body[1] == op
@@ -129,7 +132,7 @@ func EachResult(results []byte, f func(Status, []byte)) error {
 	return r.End(rsm.ErrFormat)
 }
 
-// decode returns a Claim or one of the layer's commands, or nil for a valid bundle or check.
+// decode returns a Claim or a command of package rsm, or nil for a valid bundle or check.
 func decode(c *paxos.Command, maxBytes int) (command any, traits rsm.Traits, err error) {
 	_, bundle := unwrap(c.Body)
 	switch {
@@ -180,7 +183,7 @@ func Rules(maxBytes int) rsm.Rules {
 			return bundle == nil // a user's command may add data
 		},
 		Raises: rsm.Raises,
-		NoOp:   check,
+		NoOp:   checkBody,
 		ReadState: func(r io.Reader) (paxos.State, error) {
 			s, err := Skim(r)
 			if err != nil {

@@ -12,12 +12,12 @@ import (
 	"paxos/paxos"
 )
 
-// A DiskMachine and the learner write to their disks independently. The learner saves partial states, and only after
-// the machine has made their commands durable. So after a crash the machine is ahead. The learner then replays the log
-// to rebuild its table of sessions and keys. It takes the results of those commands from the machine's receipts, which
-// were stored atomically with their effects.
+// A DiskMachine and the learner write to their disks independently. The learner saves partial states, which lack the
+// machine's data, and only after the machine has made their commands durable. So after a crash the machine is ahead.
+// The learner then replays the log to rebuild its table of sessions and keys. It takes the results of those commands
+// from the machine's receipts, which were stored atomically with their effects.
 
-// These are the types of package replica.
+// These are aliases for the types of package replica, which documents them.
 type (
 	DiskMachine = interface {
 		Begin() (Batch, error)
@@ -41,28 +41,29 @@ type (
 	}
 )
 
-// A batch ends with the learner's turn, or after the bundle that reaches one of these. Only a limit of the user's
-// machine ends it within a bundle.
+// A batch ends with the learner's turn, or after the bundle that reaches one of these limits. Only the MaxBatch of the
+// user's machine can end a batch within a bundle.
 const (
 	batchCommands = 4096
 	batchBytes    = 4 << 20 // of commands and results
 )
 
-// DiskHint is the advice for a DiskMachine that does not fit its learner's directory.
+// DiskHint is the advice for a DiskMachine whose files do not match its learner's directory.
 const DiskHint = "the machine's files and Config.Dir belong together: put back the ones that do. Or, if the other " +
 	"replicas are healthy, move the machine's files and the directory learner aside, and it fetches their state"
 
 // diskState holds a Machine's bookkeeping for its DiskMachine.
 type diskState struct {
 	index   uint64                   // of the last committed command
-	replays map[uint64]appliedBundle // by the index before the bundle
+	replays map[uint64]appliedBundle // from the receipts, by the index before each bundle
 
 	maxBatch    int    // commands; 0 if the machine sets no limit
 	receipt     []byte // of the open batch
 	batchBytes  int
-	slotResults int // bytes
+	slotResults int // bytes of results in the current slot
 
-	frozen       []position // of the states that the learner may start from, oldest first
+	frozen []position // the states that the learner may restart from, oldest first
+	// obsolete is the index below which receipts are no longer needed.
 	obsolete     uint64
 	dueSnapshots int // snapshots that are due at once
 }
@@ -81,12 +82,12 @@ func (m *Machine) Replaying() bool { return m.state.commands < m.disk.index }
 // Index returns the index of the last command that the user's machine has applied.
 func (m *Machine) Index() uint64 { return max(m.state.commands, m.disk.index) }
 
-// StoredIndex returns the index of the last command in a DiskMachine that has no owner yet. It fails if the machine has
-// applied no command but reports that it has data.
+// StoredIndex returns the index of the last command in a DiskMachine that no Machine owns yet. It fails if the machine
+// has applied no command but reports that it has data.
 func (g *Guard) StoredIndex() (index uint64, err error) {
-	err = g.call("Receipts", 0, func() (err error) {
+	err = g.run("Receipts", 0, func() (err error) {
 		if index, _, err = readReceipts(g.disk); err == nil && index == 0 {
-			must("IsEmpty", g.checkEmpty())
+			abortOnError("IsEmpty", g.checkEmpty())
 		}
 		return err
 	})
@@ -94,7 +95,7 @@ func (g *Guard) StoredIndex() (index uint64, err error) {
 }
 
 func (g *Guard) checkEmpty() error {
-	machine, ok := g.machine.(emptier)
+	machine, ok := g.machine.(emptyChecker)
 	if !ok {
 		return nil
 	}
@@ -110,8 +111,8 @@ func (m *Machine) readReceipts() (err error) {
 		m.disk.maxBatch = min(max(limiter.MaxBatch(), 0), batchCommands)
 	}
 	m.disk.index, m.disk.replays, err = readReceipts(m.guard.disk)
-	if err == nil && m.disk.index == 0 && m.config.Initial != nil { // its files may be those of a StateMachine
-		m.isUsed, err = m.config.Initial.Exists()
+	if err == nil && m.disk.index == 0 && m.config.Initial != nil { // its files may come from a StateMachine
+		m.mayHaveState, err = m.config.Initial.Exists()
 	}
 	return err
 }
@@ -131,8 +132,8 @@ func (m *Machine) checkReceipts() error {
 	return nil
 }
 
-// applyToDisk is applyEach for the commands of a whole bundle. It takes the results of those that the machine has
-// applied before from the receipts.
+// applyToDisk is applyEach for the commands of a whole bundle. For commands that the machine has already applied, it
+// takes the results from the receipts.
 func (m *Machine) applyToDisk(results []byte, commands [][]byte, bundle appliedBundle) []byte {
 	d := &m.disk
 	for len(commands) > 0 && m.Replaying() {
@@ -141,7 +142,7 @@ func (m *Machine) applyToDisk(results []byte, commands [][]byte, bundle appliedB
 		err := EachResult(stored.Outcome.Result, func(Status, []byte) { parts++ })
 		if err != nil || stored.checksum != bundle.checksum || stored.Outcome.Slot != bundle.Outcome.Slot ||
 			parts > len(commands) {
-			must("Receipts", fmt.Errorf("its command %d is not that of the log; %s", before+1, DiskHint))
+			abortOnError("Receipts", fmt.Errorf("its command %d is not that of the log; %s", before+1, DiskHint))
 		}
 		delete(d.replays, before)
 		m.state.commands += stored.commands
@@ -154,7 +155,7 @@ func (m *Machine) applyToDisk(results []byte, commands [][]byte, bundle appliedB
 	return results
 }
 
-// applyToBatch applies as many commands as the batch has room for, and returns the others.
+// applyToBatch applies as many commands as the batch has room for, and returns the remaining commands.
 func (m *Machine) applyToBatch(results []byte, commands [][]byte, piece appliedBundle) (_ []byte, rest [][]byte) {
 	d, before, from, n := &m.disk, m.state.commands, len(results), len(commands)
 	if d.maxBatch > 0 {
@@ -164,10 +165,10 @@ func (m *Machine) applyToBatch(results []byte, commands [][]byte, piece appliedB
 	results, rest = m.applyEach(results, commands[:n], func(command []byte) []byte {
 		d.batchBytes += len(command)
 		result, err := m.guard.batch.Apply(m.state.commands, m.logTime(), command)
-		must("Apply", err)
+		abortOnError("Apply", err)
 		return result
 	}), commands[n:]
-	if len(results) >= fullResultBytes { // the rest is deferred, and a receipt needs a command in each piece
+	if len(results) >= fullResultBytes { // defer the rest here: each piece in a receipt needs an applied command
 		results, rest = m.applyEach(results, rest, nil), nil
 	}
 	piece.commands, piece.Outcome.Result = m.state.commands-before, results[from:]
@@ -178,7 +179,7 @@ func (m *Machine) applyToBatch(results []byte, commands [][]byte, piece appliedB
 	return results, rest
 }
 
-// addReceipts brings a frozen state up to a machine that is Replaying: its slot, its time and its idempotency keys.
+// addReceipts advances a frozen state's slot, time and idempotency keys to those of a machine that is Replaying.
 func (m *Machine) addReceipts(s *State) {
 	s.State = s.Thaw()
 	for layer := rsm.New(&s.State, nil, rsm.Options{}); m.disk.replays[s.commands].commands > 0; {
@@ -191,11 +192,11 @@ func (m *Machine) addReceipts(s *State) {
 	}
 }
 
-// begin opens a batch unless one is open. Like commit, it must run in a call of the guard.
+// begin opens a batch unless one is open. Like commit, it must be called within Guard.run.
 func (m *Machine) begin() {
 	if m.guard.batch == nil {
 		batch, err := m.guard.disk.Begin()
-		must("Begin", err)
+		abortOnError("Begin", err)
 		m.guard.batch, m.disk.receipt, m.disk.batchBytes = batch, newReceipt(m.state.commands), 0
 	}
 }
@@ -210,7 +211,7 @@ func (m *Machine) commit() {
 	for oldest := m.config.OldestSnapshot(); len(d.frozen) > 0 && d.frozen[0].slot <= oldest; {
 		d.obsolete, d.frozen = d.frozen[0].index, d.frozen[1:]
 	}
-	must("Commit", m.guard.batch.Commit(Receipt{m.state.commands, sealReceipt(d.receipt), d.obsolete}))
+	abortOnError("Commit", m.guard.batch.Commit(Receipt{m.state.commands, sealReceipt(d.receipt), d.obsolete}))
 	m.guard.batch, d.index, d.receipt = nil, m.state.commands, nil
 }
 
@@ -219,13 +220,14 @@ func (m *Machine) Commit() error {
 	if m.guard.batch == nil {
 		return nil
 	}
-	return m.guard.call("Commit", m.Applied()-1, func() error { m.commit(); return nil })
+	return m.guard.run("Commit", m.Applied()-1, func() error { m.commit(); return nil })
 }
 
-// FreezePartial implements node.DiskMachine. The acceptors may truncate behind the result, so it syncs the machine.
+// FreezePartial implements node.DiskMachine. It syncs the machine, because the acceptors may truncate the log that the
+// result covers.
 func (m *Machine) FreezePartial() paxos.State {
-	s := &State{State: m.State.Freeze(), fields: m.state.fields}
-	if err := m.guard.call("Sync", m.Applied()-1, func() error {
+	s := &State{State: m.State.Freeze(), ownState: m.state.ownState}
+	if err := m.guard.run("Sync", m.Applied()-1, func() error {
 		m.commit()
 		if disk, ok := m.guard.machine.(syncer); ok {
 			return disk.Sync()
@@ -249,10 +251,10 @@ func (m *Machine) restoreDisk(data storedData) error {
 	d.frozen = append(d.frozen, position{m.Applied() - 1, index})
 	maps.DeleteFunc(d.replays, func(before uint64, _ appliedBundle) bool { return before < index })
 	if data == nil {
-		must("Receipts", m.checkReceipts())
+		abortOnError("Receipts", m.checkReceipts())
 		return nil
 	}
-	d.dueSnapshots = 2 // two partial snapshots displace the whole one, which each start would read
+	d.dueSnapshots = 2 // two partial snapshots replace the full one, which each start would read
 	if d.index > 0 && d.index >= index {
 		return nil
 	}
@@ -260,11 +262,11 @@ func (m *Machine) restoreDisk(data storedData) error {
 		return err
 	}
 	last, _, err := readReceipts(m.guard.disk)
-	if must("Receipts", err); last > index {
+	if abortOnError("Receipts", err); last > index {
 		return fmt.Errorf("the snapshot has the receipts of another cluster, up to command %d; leave them out of "+
 			"the data for InitFrom, and begin again on new directories", last)
 	}
-	m.begin() // the snapshot need not have had receipts
+	m.begin() // write a receipt, because the snapshot may have had none
 	m.commit()
 	return nil
 }

@@ -14,13 +14,13 @@ import (
 
 // testLearner calls a Machine as a learner does. Its fields survive a crash.
 type testLearner struct {
-	*history
-	dice      *rand.Rand
-	disk      *diskChain
-	isSyncer  bool
-	offers    []*State
-	snapshots []*State // at most two, the older first
-	counts    map[string]int
+	*referenceLog
+	rng        *rand.Rand
+	disk       *diskHashChain
+	isSyncer   bool
+	fullStates []*State
+	snapshots  []*State // at most two, the older first
+	counts     map[string]int
 }
 
 func (l *testLearner) oldestSnapshot() paxos.Slot {
@@ -55,18 +55,18 @@ func (l *testLearner) runOnce() error {
 	defer m.Stop()
 	var unsaved *State
 	for wanted := false; err == nil && int(m.Applied()) <= len(l.slots); {
-		switch roll := l.dice.IntN(40); {
+		switch roll := l.rng.IntN(40); {
 		case roll == 0: // the acceptors have truncated its next slots
-			offer := l.offers[min(len(l.offers), int(m.Applied())+l.dice.IntN(5))-1]
-			if unsaved, wanted, err = nil, false, l.save(offer); err == nil {
+			state := l.fullStates[min(len(l.fullStates), int(m.Applied())+l.rng.IntN(5))-1]
+			if unsaved, wanted, err = nil, false, l.save(state); err == nil {
 				l.counts["transfers"]++
-				err = m.Restore(offer)
+				err = m.Restore(state)
 			}
 		case roll < 10 && unsaved != nil:
 			unsaved, err = nil, l.save(unsaved)
 		case roll < 18 && unsaved == nil && wanted:
 			wanted = false
-			unsaved, err = stored(m.FreezePartial())
+			unsaved, err = saveAndLoad(m.FreezePartial())
 		case roll < 18:
 			err = m.Commit()
 		default:
@@ -80,19 +80,20 @@ func (l *testLearner) runOnce() error {
 	return m.Commit()
 }
 
-// run crashes at the given point, and often again while it recovers. It reports whether the log has that point.
+// run crashes the learner at the given crash point, and often again while it recovers. It reports whether that point
+// was reached.
 func (l *testLearner) run(point int) (crashed bool) {
 	l.disk.crashIn = point
 	err := l.runOnce()
-	for l.dice = rand.New(rand.NewPCG(l.dice.Uint64(), uint64(point))); errors.Is(err, errCrash); err = l.runOnce() {
-		crashed, l.disk.crashIn = true, l.dice.IntN(60)-30
+	for l.rng = rand.New(rand.NewPCG(l.rng.Uint64(), uint64(point))); errors.Is(err, errCrash); err = l.runOnce() {
+		crashed, l.disk.crashIn = true, l.rng.IntN(60)-30
 		if l.counts["crashes"]++; l.isSyncer {
-			l.disk.versions = l.disk.versions[:1+l.dice.IntN(len(l.disk.versions))]
+			l.disk.versions = l.disk.versions[:1+l.rng.IntN(len(l.disk.versions))]
 		}
-		if l.disk.maxBatch > 0 { // the program's next version
-			l.disk.maxBatch = 1 + l.dice.IntN(3)
+		if l.disk.maxBatch > 0 { // a new version of the program may change MaxBatch
+			l.disk.maxBatch = 1 + l.rng.IntN(3)
 		}
-		if len(l.snapshots) == 2 && l.snapshots[1].data == nil && l.dice.IntN(3) == 0 {
+		if len(l.snapshots) == 2 && l.snapshots[1].data == nil && l.rng.IntN(3) == 0 {
 			l.counts["damaged snapshots"]++
 			l.snapshots = l.snapshots[:1]
 		}
@@ -107,17 +108,17 @@ func TestDiskMachineSurvivesACrashAtEveryPoint(t *testing.T) {
 	seeds, counts := testutil.Size[uint64](3, 60), map[string]int{}
 	for seed := range seeds {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			h := drawHistory(t, seed)
-			offers := h.offers(newDiskChain())
+			h := newRandomLog(t, seed)
+			fullStates := h.fullStates(newDiskChain())
 			for point, crashed := 0, true; crashed; point++ {
-				l := testLearner{history: h, dice: rand.New(rand.NewPCG(seed, 1)), disk: newDiskChain(),
-					isSyncer: seed%2 == 1, offers: offers, counts: counts}
+				l := testLearner{referenceLog: h, rng: rand.New(rand.NewPCG(seed, 1)), disk: newDiskChain(),
+					isSyncer: seed%2 == 1, fullStates: fullStates, counts: counts}
 				l.disk.maxBatch = int(seed % 3)
 				crashed = l.run(point)
 			}
 		})
 	}
 	if t.Log(counts); len(counts) < 4 {
-		t.Error("too little has happened")
+		t.Error("some kinds of event never happened")
 	}
 }

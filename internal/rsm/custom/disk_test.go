@@ -14,7 +14,7 @@ import (
 )
 
 // applyNext applies the next slot to m, and returns an error unless m behaves like the machine in memory.
-func (h *history) applyNext(m *Machine) error {
+func (h *referenceLog) applyNext(m *Machine) error {
 	want := h.slots[m.Applied()-1]
 	outcomes, err := m.Apply(want.entry)
 	switch check := m.Checkpoint(); {
@@ -24,21 +24,21 @@ func (h *history) applyNext(m *Machine) error {
 		return a.Verdict == b.Verdict && a.Slot == b.Slot && a.Position == b.Position && bytes.Equal(a.Result, b.Result)
 	}):
 		return fmt.Errorf("slot %d has other outcomes", want.entry.Slot)
-	case !reflect.DeepEqual(m.state.fields, want.fields):
-		return fmt.Errorf("slot %d leads to %+v, want %+v", want.entry.Slot, m.state.fields, want.fields)
+	case !reflect.DeepEqual(m.state.ownState, want.state):
+		return fmt.Errorf("slot %d leads to %+v, want %+v", want.entry.Slot, m.state.ownState, want.state)
 	case check.Slot == want.checkpoint.Slot && check.Digest != want.checkpoint.Digest:
 		return fmt.Errorf("slot %d has another checkpoint", check.Slot)
 	}
 	return nil
 }
 
-// offers returns the whole states of a DiskMachine after each slot.
-func (h *history) offers(disk *diskChain) (states []*State) {
+// fullStates returns the full state of a DiskMachine after each slot.
+func (h *referenceLog) fullStates(disk *diskHashChain) (states []*State) {
 	var m *Machine
 	m = newMachine(disk, func() paxos.Slot { return m.Applied() - 2 })
 	for range h.slots {
 		testutil.Must(h.t, h.applyNext(m))
-		s, err := stored(m.Freeze())
+		s, err := saveAndLoad(m.Freeze())
 		testutil.Must(h.t, err)
 		m.FreezePartial()
 		states = append(states, s)
@@ -47,21 +47,21 @@ func (h *history) offers(disk *diskChain) (states []*State) {
 }
 
 func TestDiskMachineThatDoesNotFitIsRefused(t *testing.T) {
-	h, other := newHistory(t, paxos.LeadVersion), newHistory(t, paxos.LeadVersion)
+	h, other := newReferenceLog(t, paxos.LeadVersion), newReferenceLog(t, paxos.LeadVersion)
 	for range 8 {
-		h.choose(0, h.send("", Bundle([]byte("a"))))
+		h.appendSlot(0, h.newCommand("", Bundle([]byte("a"))))
 	}
-	other.choose(0, other.send("", Bundle([]byte("b"))))
+	other.appendSlot(0, other.newCommand("", Bundle([]byte("b"))))
 	ahead, foreign := newDiskChain(), newDiskChain()
-	partial := h.offers(ahead)[2]
+	partial := h.fullStates(ahead)[2]
 	partial.data = nil
-	other.offers(foreign)
+	other.fullStates(foreign)
 	m := newMachine(foreign, noSnapshot)
 	for want, err := range map[string]error{
 		"had made 2 durable":         newMachine(newDiskChain(), noSnapshot).Restore(partial),
 		"no receipt for command 3":   newMachine(ahead, noSnapshot).Restore(partial),
 		"no receipt for command 1":   newMachine(ahead, noSnapshot).Start(),
-		"use OpenDisk":               newMachine(&chain{}, nil).Restore(partial),
+		"use OpenDisk":               newMachine(&hashChain{}, nil).Restore(partial),
 		"1 is not that of the log; ": errors.Join(m.Start(), h.applyNext(m), h.applyNext(m)),
 	} {
 		if err == nil || !strings.Contains(err.Error(), want) {
@@ -70,10 +70,10 @@ func TestDiskMachineThatDoesNotFitIsRefused(t *testing.T) {
 	}
 }
 
-// The keys of the history expire, and are used again.
+// The idempotency keys in the log expire, and are used again.
 func TestStateFrozenDuringReplayHasTheLatestOutcomeOfEachKey(t *testing.T) {
 	for seed := range uint64(8) {
-		h, disk := drawHistory(t, seed), newDiskChain()
+		h, disk := newRandomLog(t, seed), newDiskChain()
 		m := newMachine(disk, noSnapshot)
 		for range h.slots {
 			testutil.Must(t, h.applyNext(m))
@@ -81,11 +81,11 @@ func TestStateFrozenDuringReplayHasTheLatestOutcomeOfEachKey(t *testing.T) {
 		testutil.Must(t, m.Commit())
 		m = newMachine(disk, noSnapshot)
 		testutil.Must(t, m.Start())
-		s, err := stored(m.Freeze())
+		s, err := saveAndLoad(m.Freeze())
 		testutil.Must(t, err)
 		for _, key := range []string{"0", "1", "2"} {
 			got, _ := s.Outcome(key)
-			if want, known := h.memory.Outcome(key); known && got.Slot != want.Slot {
+			if want, known := h.machine.Outcome(key); known && got.Slot != want.Slot {
 				t.Errorf("seed %d: key %s has the outcome of slot %d, want %d", seed, key, got.Slot, want.Slot)
 			}
 		}

@@ -20,7 +20,7 @@ import (
 // SlowAfter is how long a call of the user's machine may take before it is reported.
 const SlowAfter = time.Second
 
-// exclusive is the weight of a call that excludes all others. A reader has the weight 1.
+// exclusive is the semaphore weight of a call that excludes all others. A reader has the weight 1.
 const exclusive = math.MaxInt32
 
 // ErrInterrupted is wrapped by the error of a Restore that Guard.Interrupt has ended.
@@ -30,13 +30,14 @@ var ErrInterrupted = errors.New("the replica is closing")
 type GuardOptions struct {
 	// OnSlow is called while a call is still running after SlowAfter.
 	OnSlow func(method string, slot paxos.Slot)
-	// OnSnapshot gets the user's error after each attempt to write a snapshot, or nil.
+	// OnSnapshot is called after each attempt to write a snapshot, with the user's error or nil.
 	OnSnapshot func(error)
 	// CopiesViews writes each view into memory at once. It is for a simulation, which has one goroutine.
 	CopiesViews bool
 }
 
-// Guard makes all calls of a user's machine. It outlives the Machines of one replica, whose learner may start anew.
+// Guard makes all calls of a user's machine: it locks out readers, and turns panics into errors. A replica's learner
+// may restart with a new Machine, but keeps its Guard. The Machine that currently uses the guard is its owner.
 type Guard struct {
 	options GuardOptions
 	machine any          // for its optional methods
@@ -44,12 +45,12 @@ type Guard struct {
 	disk    DiskMachine
 	views   sync.WaitGroup // counts the unfinished views
 
-	// A call excludes the readers that hold lock. If the machine reads beside its writes, its readers hold restoring
-	// instead, which only Restore excludes. Unlike a sync.RWMutex, a semaphore lets a reader give up.
-	lock, restoring *semaphore.Weighted
-	readsBeside     bool
+	// run excludes the readers that hold lock. If the machine allows reads during its writes, its readers hold
+	// restoring instead, which only Restore excludes. Unlike a sync.RWMutex, a semaphore lets a reader give up.
+	lock, restoring    *semaphore.Weighted
+	hasConcurrentReads bool
 
-	isLocked bool  // by the owner
+	isLocked bool  // the owner holds lock
 	batch    Batch // if not nil, the owner keeps the lock between its calls
 
 	owner         atomic.Pointer[Machine]
@@ -67,7 +68,7 @@ func NewGuard(machine any, o GuardOptions) *Guard {
 	g := &Guard{options: o, machine: machine, lock: semaphore.NewWeighted(exclusive),
 		restoring: semaphore.NewWeighted(exclusive), created: time.Now()}
 	if reader, ok := machine.(concurrentReader); ok {
-		g.readsBeside = reader.ReadsBesideWrites()
+		g.hasConcurrentReads = reader.ReadsBesideWrites()
 	}
 	if g.disk, _ = machine.(DiskMachine); g.disk == nil {
 		g.memory = machine.(StateMachine)
@@ -84,7 +85,7 @@ func (g *Guard) SeesTime() bool {
 	return isTimed || g.HasOwnDisk()
 }
 
-// Close waits until no reader and no view uses the user's machine, and lets none begin. The owner must have stopped.
+// Close waits until no reader and no view uses the user's machine, and prevents new reads. The owner must have stopped.
 func (g *Guard) Close() {
 	g.owner.Store(nil)
 	for _, lock := range []*semaphore.Weighted{g.lock, g.restoring} {
@@ -94,15 +95,15 @@ func (g *Guard) Close() {
 	g.views.Wait()
 }
 
-// Interrupt makes the input of a running Restore fail, and that of all later ones.
+// Interrupt makes the input of a running Restore, and of every later Restore, fail.
 func (g *Guard) Interrupt() { g.isInterrupted.Store(true) }
 
 // maxGrace bounds how long the guard stays busy after a call.
 const maxGrace = 2 * time.Second
 
-// IsBusy reports whether the owner is in a call of the user's machine, or waits for readers before one. No time limit
-// may then end work that waits for the owner. After a call the guard stays busy for as long again, up to maxGrace, so
-// that the result can arrive. Any goroutine may call IsBusy.
+// IsBusy reports whether the owner is in a call of the user's machine, or is waiting for readers before a call. Work
+// that waits for the owner must not time out meanwhile. After a call the guard stays busy for as long as the call took,
+// up to maxGrace, so that the result can arrive. Any goroutine may call IsBusy.
 func (g *Guard) IsBusy() bool { return int64(time.Since(g.created)) < g.busyUntil.Load() }
 
 func (g *Guard) beginWork() (begun time.Duration) {
@@ -134,8 +135,8 @@ func (g *Guard) lockWithin(limit time.Duration) bool {
 	return g.isLocked
 }
 
-// call runs f alone. Its error is a *learner.MachineError. Only the owner may call it.
-func (g *Guard) call(method string, slot paxos.Slot, f func() error) error {
+// run calls f while it excludes all readers. Its error is a *learner.MachineError. Only the owner may call it.
+func (g *Guard) run(method string, slot paxos.Slot, f func() error) error {
 	defer g.endWork(g.beginWork())
 	if !g.isLocked {
 		_ = g.lock.Acquire(context.Background(), exclusive)
@@ -160,12 +161,12 @@ func (g *Guard) call(method string, slot paxos.Slot, f func() error) error {
 	return err
 }
 
-// callRestore is call for a function that may replace the user's state.
+// callRestore is like run, for a function that may replace the user's state.
 func (g *Guard) callRestore(slot paxos.Slot, f func() error) error {
 	defer g.endWork(g.beginWork())
 	_ = g.restoring.Acquire(context.Background(), exclusive)
 	defer g.restoring.Release(exclusive)
-	return g.call("Restore", slot, f)
+	return g.run("Restore", slot, f)
 }
 
 // restore calls the user's Restore, within callRestore.
@@ -190,21 +191,23 @@ func (r *interruptible) Read(b []byte) (int, error) {
 	return r.Reader.Read(b)
 }
 
-// rollBack ends the open batch. The user's machine then lacks commands that its owner has applied, so it has no owner.
+// rollBack rolls back the open batch. The user's machine then lacks commands that its owner has applied, so the owner
+// is cleared.
 func (g *Guard) rollBack() {
 	_ = protect("Rollback", 0, g.batch.Rollback) // the next owner reads the receipts
 	g.batch = nil
 	g.owner.Store(nil)
 }
 
-// methodError is the panic of must.
+// methodError is the value with which abortOnError panics.
 type methodError struct {
 	method string
 	err    error
 }
 
-// must ends the guard's call if a method of the user has failed. Package rsm passes no error up from a command.
-func must(method string, err error) {
+// abortOnError panics out of Guard.run if a method of the user's machine has failed. It must panic, because package rsm
+// has no way to return an error from a command.
+func abortOnError(method string, err error) {
 	if err != nil {
 		panic(methodError{method, err})
 	}

@@ -1,9 +1,9 @@
 // Package custom runs a program's own state machine as an application of package rsm. Package replica is its public
-// face, and documents the methods that such a machine has.
+// API, and documents the methods that such a machine has.
 //
-// The machine is foreign code, so this package trusts it little. A Guard turns its panics into errors and reports slow
-// calls. Equal machines may write different snapshots, so learners compare checkpoints instead: a hash of all results,
-// and the machine's own digest if it offers one.
+// The machine is the user's code, so this package does not trust it. A Guard turns its panics into errors and reports
+// slow calls. Equal machines may write different snapshots, so learners compare checkpoints instead: a hash of all
+// results, and the machine's own digest if it offers one.
 package custom
 
 import (
@@ -36,7 +36,7 @@ type (
 
 	concurrentReader interface{ ReadsBesideWrites() bool }
 	batchLimiter     interface{ MaxBatch() int }
-	emptier          interface{ IsEmpty() (bool, error) }
+	emptyChecker     interface{ IsEmpty() (bool, error) }
 )
 
 // restorer is a StateMachine or a DiskMachine.
@@ -55,50 +55,50 @@ type Config struct {
 	rsm.Options
 	// Initial may be nil if the user's machine is always new.
 	Initial InitialState
-	// OldestSnapshot is for a DiskMachine. It returns the slot of the older one of the learner's two snapshots, or 0.
+	// OldestSnapshot is for a DiskMachine. It returns the slot of the older of the learner's two snapshots, or 0.
 	OldestSnapshot func() paxos.Slot
 }
 
 // Machine implements node.Machine over a user's state machine. Only one goroutine may use it.
 type Machine struct {
 	*rsm.Machine
-	config  Config
-	state   State // without data, which is in the user's machine
-	guard   *Guard
-	parts   [][]byte // the commands of a bundle
-	scratch []byte   // for their results
-	decoded []any    // for each command of the slot: the result of decode
-	isUsed  bool     // the user's machine may hold state from an earlier run
-	disk    diskState
+	config       Config
+	state        State // without data, which is in the user's machine
+	guard        *Guard
+	parts        [][]byte // the commands of a bundle
+	scratch      []byte   // for their results
+	decoded      []any    // for each command of the slot: the result of decode
+	mayHaveState bool     // the user's machine may hold state from an earlier run
+	disk         diskState
 
 	progress atomic.Uint64
 
 	checkpoint paxos.StateIs
 	unchecked  bool          // results may have changed since the checkpoint
-	checkAt    paxos.LogTime // no check is proposed before
+	checkAt    paxos.LogTime // no check is proposed before this time
 }
 
-// New returns the machine before the first slot. It takes the user's machine from any earlier Machine of guard. Call
-// Restore if there is a snapshot, and then Start.
+// New returns the machine before the first slot. It takes over the user's machine from any earlier Machine of guard.
+// Call Restore if there is a snapshot, and then Start.
 func New(guard *Guard, c Config) *Machine {
 	m := &Machine{config: c, guard: guard, state: State{State: rsm.NewState()}}
 	m.Machine = rsm.New(&m.state.State, application{m}, c.Options)
-	method, prepare := "Snapshot", m.keepInitial
+	method, prepare := "Snapshot", m.saveInitial
 	if m.HasOwnDisk() {
 		method, prepare = "Receipts", m.readReceipts
 	}
-	_ = guard.call(method, 0, func() error { // Start returns the error
+	_ = guard.run(method, 0, func() error { // Start returns the error
 		guard.owner.Store(m)
 		return prepare()
 	})
 	return m
 }
 
-func (m *Machine) keepInitial() (err error) {
+func (m *Machine) saveInitial() (err error) {
 	if m.config.Initial == nil {
 		return nil
 	}
-	if m.isUsed, err = m.config.Initial.Exists(); m.isUsed || err != nil {
+	if m.mayHaveState, err = m.config.Initial.Exists(); m.mayHaveState || err != nil {
 		return err
 	}
 	return m.config.Initial.Write(m.guard.memory.Snapshot)
@@ -108,13 +108,13 @@ func (m *Machine) keepInitial() (err error) {
 func (m *Machine) Start() error {
 	return m.guard.callRestore(m.Applied()-1, func() error {
 		if m.HasOwnDisk() {
-			must("Receipts", m.checkReceipts())
+			abortOnError("Receipts", m.checkReceipts())
 		}
-		if m.isUsed {
+		if m.mayHaveState {
 			return m.config.Initial.Read(m.guard.restore)
 		}
 		if m.HasOwnDisk() && m.Index() == 0 {
-			must("IsEmpty", m.guard.checkEmpty())
+			abortOnError("IsEmpty", m.guard.checkEmpty())
 			_, m.unchecked = m.guard.machine.(digester) // the replicas may have begun with different data
 		}
 		return nil
@@ -124,16 +124,16 @@ func (m *Machine) Start() error {
 // Stop rolls back the batch that a failed turn has left open.
 func (m *Machine) Stop() {
 	if m.guard.batch != nil {
-		_ = m.guard.call("Rollback", m.Applied()-1, func() error { m.guard.rollBack(); return nil })
+		_ = m.guard.run("Rollback", m.Applied()-1, func() error { m.guard.rollBack(); return nil })
 	}
 }
 
 // Apply implements learner.Machine. If the user's machine fails, the error is a *learner.MachineError.
 func (m *Machine) Apply(entry paxos.Entry) (outcomes []paxos.Outcome, err error) {
-	if !m.callsUser(entry.Value.Commands) {
+	if !m.needsGuard(entry.Value.Commands) {
 		return m.Machine.Apply(entry)
 	}
-	if failed := m.guard.call("Apply", entry.Slot, func() error {
+	if failed := m.guard.run("Apply", entry.Slot, func() error {
 		outcomes, err = m.Machine.Apply(entry)
 		return nil
 	}); failed != nil {
@@ -142,11 +142,12 @@ func (m *Machine) Apply(entry paxos.Entry) (outcomes []paxos.Outcome, err error)
 	return outcomes, err
 }
 
-// digestWait is how long a check waits for readers. New readers queue behind it meanwhile.
+// digestWait is how long a check command waits for readers. New readers queue behind it meanwhile.
 const digestWait = 20 * time.Millisecond
 
-// callsUser reports whether a slot needs a call of the guard. The package's own commands do not wait for readers.
-func (m *Machine) callsUser(commands []paxos.Command) bool {
+// needsGuard reports whether a slot must be applied within Guard.run. This package's own commands do not wait for
+// readers.
+func (m *Machine) needsGuard(commands []paxos.Command) bool {
 	if m.guard.isLocked || m.guard.failure() != nil || slices.ContainsFunc(commands, isBundle) {
 		return true
 	}
@@ -159,8 +160,8 @@ func (m *Machine) Restore(state paxos.State) error {
 	s := state.(*State)
 	return m.guard.callRestore(s.Applied()-1, func() error {
 		m.commit()
-		m.state, m.Bounds.KeyLife = State{State: s.Thaw(), fields: s.fields}, s.keyLife
-		m.checkpoint, m.unchecked, m.isUsed = paxos.StateIs{}, true, false
+		m.state, m.Bounds.KeyLife = State{State: s.Thaw(), ownState: s.ownState}, s.keyLife
+		m.checkpoint, m.unchecked, m.mayHaveState = paxos.StateIs{}, true, false
 		m.Restored()
 		data, _ := s.data.(storedData)
 		switch {
@@ -176,7 +177,7 @@ func (m *Machine) Restore(state paxos.State) error {
 // Checkpoint returns the slot of the last check, and a digest of the state there. See learner.Config.Checkpoint.
 func (m *Machine) Checkpoint() paxos.StateIs { return m.checkpoint }
 
-// A check is proposed at most once in checkEvery, and so seldom that Digest takes about 1/digestShare of the time.
+// A check is proposed at most once per checkEvery, and rarely enough that Digest takes about 1/digestShare of the time.
 const (
 	checkEvery  = time.Second
 	digestShare = 100
@@ -199,14 +200,14 @@ func (m *Machine) takeCheckpoint(slot paxos.Slot) {
 	m.checkAt = m.Time() + paxos.LogTime(max(checkEvery, digestShare*time.Since(begun)).Milliseconds())
 }
 
-// stampAfter is the most log time, in milliseconds, that an idle cluster loses with its leader. A new leader continues
-// from the last stamp in the log.
+// stampAfter is the maximum log time, in milliseconds, that an idle cluster loses when its leader fails. A new leader
+// continues from the last Stamp in the log.
 const stampAfter = 1000
 
 // Chores implements node.Machine.
 func (m *Machine) Chores(now paxos.LogTime) (bodies [][]byte) {
 	if m.unchecked && now >= m.checkAt {
-		bodies = append(bodies, check)
+		bodies = append(bodies, checkBody)
 	} else if m.guard.SeesTime() && now >= m.Time()+stampAfter {
 		bodies = append(bodies, Stamp)
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 var (
-	// ErrReplaced means that a learner has stopped or started anew, and its earlier Machine is gone.
+	// ErrReplaced means that a learner has stopped or restarted, and its earlier Machine is no longer valid.
 	ErrReplaced = errors.New("the learner has stopped, or started anew")
 	// ErrAhead is wrapped by an error of ReadCaughtUp.
 	ErrAhead = errors.New("the machine has more commands than the log")
@@ -19,26 +19,27 @@ var (
 // writes, f only excludes Restore. Any goroutine may call Read, and several calls of f may overlap. It fails if m no
 // longer owns the user's machine.
 func (m *Machine) Read(ctx context.Context, f func()) error {
-	if m.guard.readsBeside {
+	if m.guard.hasConcurrentReads {
 		return m.readUnder(ctx, m.guard.restoring, f)
 	}
 	return m.readUnder(ctx, m.guard.lock, f)
 }
 
-// ReadCaughtUp is Read at a learner that has applied all that was chosen when it started. A DiskMachine that is still
-// ahead then has the commands of another log. It always waits for an open batch, whose results may be sent already.
+// ReadCaughtUp is like Read, for a learner that has applied everything that was chosen when it started. A DiskMachine
+// that is still ahead at that point has the commands of another log. ReadCaughtUp always waits for an open batch, whose
+// results may already have been sent.
 func (m *Machine) ReadCaughtUp(ctx context.Context, f func()) (ahead error) {
 	err := m.readUnder(ctx, m.guard.lock, func() {
 		if m.Replaying() {
 			ahead = fmt.Errorf("%w (%d, %d); %s", ErrAhead, m.Index(), m.state.commands, DiskHint)
-		} else if !m.guard.readsBeside {
+		} else if !m.guard.hasConcurrentReads {
 			f()
 		}
 	})
 	switch {
 	case err != nil:
 		return err
-	case ahead == nil && m.guard.readsBeside:
+	case ahead == nil && m.guard.hasConcurrentReads:
 		return m.Read(ctx, f)
 	}
 	return ahead

@@ -8,16 +8,16 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// concurrentChain is a diskChain that may be read while a batch is open.
-type concurrentChain struct{ *diskChain }
+// concurrentChain is a diskHashChain that may be read while a batch is open.
+type concurrentChain struct{ *diskHashChain }
 
 func (concurrentChain) ReadsBesideWrites() bool { return true }
 
 // A turn sends its results before it commits, so the open batch may hold an acknowledged command.
 func TestReadCaughtUpOfAConcurrentReaderWaitsForTheOpenBatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h, disk := newHistory(t, paxos.LeadVersion), newDiskChain()
-		h.choose(0, h.send("", Bundle([]byte("a"))))
+		h, disk := newReferenceLog(t, paxos.LeadVersion), newDiskChain()
+		h.appendSlot(0, h.newCommand("", Bundle([]byte("a"))))
 		m := newMachine(concurrentChain{disk}, noSnapshot)
 		testutil.Must(t, m.Start(), h.applyNext(m), h.applyNext(m))
 

@@ -19,7 +19,7 @@ const receiptForm = 1
 // appliedBundle is a bundle in a receipt, or the piece of a bundle that fits into the batch.
 type appliedBundle struct {
 	checksum    uint32 // of the bundle; it detects the log of another cluster
-	commands    uint64 // that were not deferred
+	commands    uint64 // the number of commands that were not deferred
 	time        paxos.LogTime
 	rsm.KeyNote // its Key may be empty, and its Outcome has no name
 }

@@ -26,13 +26,13 @@ const (
 // State is a frozen state. It implements paxos.State and snapshot.Skimmed.
 type State struct {
 	rsm.State
-	fields
+	ownState
 	data io.WriterTo // the user's snapshot; nil in a partial state
 }
 
-// fields holds this package's part of the replicated state.
-type fields struct {
-	commands uint64        // that the user's machine has applied; so it is the index of the last one
+// ownState holds this package's part of the replicated state.
+type ownState struct {
+	commands uint64        // the number that the user's machine has applied, and the index of the last
 	results  paxos.Digest  // a chain of hashes over all of their results
 	keyLife  paxos.LogTime // see Options
 	tenures  tenures
@@ -42,7 +42,7 @@ type fields struct {
 // those that the old cluster may have issued after s, because they fence effects outside the cluster.
 func (s *State) Successor(now uint64) *State {
 	next := *s
-	if next.Succeed(now); s.Version() >= paxos.TasksVersion { // the last release may have begun this restore
+	if next.Succeed(now); s.Version() >= paxos.TasksVersion { // the previous release may have begun this restore
 		next.tenures = tenures{{Term: rsm.SkipTo(s.tenures.lastTerm(), now)}}
 	}
 	return &next
@@ -50,7 +50,7 @@ func (s *State) Successor(now uint64) *State {
 
 // Imported returns a state that has nothing but a user's snapshot, which counts as its first command.
 func Imported(snapshot io.WriterTo) *State {
-	return &State{State: rsm.NewState(), fields: fields{commands: 1}, data: snapshot}
+	return &State{State: rsm.NewState(), ownState: ownState{commands: 1}, data: snapshot}
 }
 
 // WriteTo implements paxos.State.
@@ -62,7 +62,7 @@ func (s *State) WriteTo(w io.Writer) (int64, error) {
 	case failedData:
 		return 0, data.err
 	case *view:
-		if !data.take() {
+		if !data.claim() {
 			return 0, fmt.Errorf("%w: its view was released", paxos.ErrNoView)
 		}
 		defer data.finish()
@@ -111,7 +111,8 @@ func Skim(r io.Reader) (*State, error) {
 	return s, err
 }
 
-// SetSource says where the bytes that Skim has read can be read again. source must call read once, with all of them.
+// SetSource sets the source from which the bytes that Skim has read can be read again. source must call read once, with
+// all of those bytes.
 func (s *State) SetSource(source func(read func(io.Reader) error) error) {
 	if s.data != nil {
 		s.data = storedData(source)

@@ -13,7 +13,7 @@ import (
 // which each command of a leader carries (see Options). All tasks draw their terms from one sequence.
 type Tenure struct {
 	Term   uint64
-	Holder uint64 // a random id, or 0 after it has resigned
+	Holder uint64 // a random id, or 0 after the holder has resigned
 	Until  paxos.LogTime
 	Task   string // "" before paxos.TasksVersion
 }
@@ -26,10 +26,11 @@ func readTenureNumbers(r *codec.Reader) Tenure {
 	return Tenure{Term: r.Uint("term"), Holder: r.Uint("holder"), Until: paxos.LogTime(r.Uint("time"))}
 }
 
-// tenures has the latest tenure of each task, in the order of their terms. Frozen states share it, so it never changes.
+// tenures holds the latest tenure of each task, ordered by term. Frozen states share the slice, so it is never
+// modified.
 type tenures []Tenure
 
-func (ts tenures) of(task string) Tenure {
+func (ts tenures) ofTask(task string) Tenure {
 	if i := slices.IndexFunc(ts, func(t Tenure) bool { return t.Task == task }); i >= 0 {
 		return ts[i]
 	}
@@ -49,7 +50,7 @@ func (ts tenures) lastTerm() uint64 {
 
 func (ts tenures) append(b []byte, version paxos.Number) []byte {
 	if version < paxos.TasksVersion {
-		return ts.of("").appendNumbers(b)
+		return ts.ofTask("").appendNumbers(b)
 	}
 	return codec.PutList(b, ts, func(b []byte, t Tenure) []byte { return codec.PutBytes(t.appendNumbers(b), t.Task) })
 }
@@ -70,7 +71,7 @@ func readTenures(r *codec.Reader, version paxos.Number) (ts tenures) {
 }
 
 // Tenure returns the latest tenure of a task, which may have ended, or zero.
-func (m *Machine) Tenure(task string) Tenure { return m.state.tenures.of(task) }
+func (m *Machine) Tenure(task string) Tenure { return m.state.tenures.ofTask(task) }
 
 // LastTerm returns the latest term of any task.
 func (m *Machine) LastTerm() uint64 { return m.state.tenures.lastTerm() }
@@ -108,6 +109,7 @@ func decodeClaim(body []byte) (Claim, error) {
 	return Claim{t.Term, t.Holder, t.Until, t.Task}, r.End(rsm.ErrUnknownCommand)
 }
 
+// claim applies a Claim. It returns NotLeading unless the claim renews, resigns or begins a term.
 func (m *Machine) claim(c Claim) Status {
 	all, old := slices.Clone(m.state.tenures), m.Tenure(c.Task)
 	next := Tenure{c.Term, c.Holder, m.Time() + c.Duration, c.Task}

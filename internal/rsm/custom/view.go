@@ -17,11 +17,11 @@ import (
 //
 // While a DiskMachine is Replaying, the state is that of a later slot. It may then only begin a new cluster.
 func (m *Machine) Freeze() paxos.State {
-	s, g, slot := &State{State: m.State.Freeze(), fields: m.state.fields}, m.guard, m.Applied()-1
+	s, g, slot := &State{State: m.State.Freeze(), ownState: m.state.ownState}, m.guard, m.Applied()-1
 	if m.Replaying() {
 		m.addReceipts(s)
 	}
-	if err := g.call("Snapshot", slot, func() error {
+	if err := g.run("Snapshot", slot, func() error {
 		m.commit()
 		s.data = g.freeze(slot)
 		return nil
@@ -42,10 +42,11 @@ func (g *Guard) freeze(slot paxos.Slot) io.WriterTo {
 	if f, ok := g.machine.(freezer); ok {
 		return g.newView(f.Freeze(), slot)
 	}
-	return inMemory(func(w io.Writer) error { return g.noteSnapshot("Snapshot", slot, g.memory.Snapshot(w)) })
+	return copyToMemory(func(w io.Writer) error { return g.noteSnapshot("Snapshot", slot, g.memory.Snapshot(w)) })
 }
 
-// noteSnapshot reports the result of the user's method. If that is an error, it returns one with paxos.ErrNoView.
+// noteSnapshot passes the result of the user's method to OnSnapshot. If that result is an error, it returns an error
+// that wraps paxos.ErrNoView.
 func (g *Guard) noteSnapshot(method string, slot paxos.Slot, err error) error {
 	if err != nil {
 		err = &learner.MachineError{Slot: slot, Method: method, Err: err}
@@ -59,7 +60,7 @@ func (g *Guard) noteSnapshot(method string, slot paxos.Slot, err error) error {
 	return fmt.Errorf("%w: %v", paxos.ErrNoView, err) // the user's error must not match a disk error
 }
 
-func inMemory(write func(io.Writer) error) io.WriterTo {
+func copyToMemory(write func(io.Writer) error) io.WriterTo {
 	var b bytes.Buffer
 	if err := write(&b); err != nil {
 		return failedData{err}
@@ -77,33 +78,33 @@ type failedData struct{ err error }
 
 func (d failedData) WriteTo(io.Writer) (int64, error) { return 0, d.err }
 
-// view is the result of a user's Freeze. The caller for which take returns true must call finish.
+// view is the result of a user's Freeze. The caller for which claim returns true must call finish.
 type view struct {
-	guard   *Guard
-	frozen  io.WriterTo
-	slot    paxos.Slot
-	taken   atomic.Bool
-	written bool
+	guard     *Guard
+	frozen    io.WriterTo
+	slot      paxos.Slot
+	isClaimed atomic.Bool
+	written   bool
 }
 
-// abandonAfter is when a view is released if nobody has taken it. A node that stops drops its keeper's tasks, while its
-// loop may wait in Apply for their views.
+// abandonAfter is the time after which a view is released if nobody has claimed it. A node that stops drops its
+// keeper's tasks, while its loop may be waiting in Apply for their views.
 const abandonAfter = 2 * time.Second
 
 func (g *Guard) newView(frozen io.WriterTo, slot paxos.Slot) io.WriterTo {
 	v := &view{guard: g, frozen: frozen, slot: slot}
 	if g.views.Add(1); g.options.CopiesViews {
 		defer v.finish()
-		return inMemory(func(w io.Writer) error { _, err := v.WriteTo(w); return err })
+		return copyToMemory(func(w io.Writer) error { _, err := v.WriteTo(w); return err })
 	}
 	time.AfterFunc(abandonAfter, v.release)
 	return v
 }
 
-func (v *view) take() bool { return !v.taken.Swap(true) }
+func (v *view) claim() bool { return !v.isClaimed.Swap(true) }
 
 func (v *view) release() {
-	if v.take() {
+	if v.claim() {
 		v.finish()
 	}
 }
@@ -114,15 +115,15 @@ func (v *view) finish() {
 	if closer, ok := v.frozen.(io.Closer); ok {
 		_ = protect("Close", v.slot, closer.Close) // the view was only read
 	} else if !v.written {
-		_, _ = v.writeTo(&watchedWriter{err: errors.New("the snapshot is not needed")})
+		_, _ = v.writeTo(&stickyWriter{err: errors.New("the snapshot is not needed")})
 	}
 	v.frozen = nil
 }
 
 // WriteTo distinguishes the errors of w, which come from the disk, from those of the user's code.
-func (v *view) WriteTo(w io.Writer) (int64, error) { return v.writeTo(&watchedWriter{w: w}) }
+func (v *view) WriteTo(w io.Writer) (int64, error) { return v.writeTo(&stickyWriter{w: w}) }
 
-func (v *view) writeTo(out *watchedWriter) (_ int64, err error) {
+func (v *view) writeTo(out *stickyWriter) (_ int64, err error) {
 	v.written = true
 	panicked := protect("WriteTo", v.slot, func() error {
 		_, err = v.frozen.WriteTo(out)
@@ -137,13 +138,14 @@ func (v *view) writeTo(out *watchedWriter) (_ int64, err error) {
 	return out.written, v.guard.noteSnapshot("WriteTo", v.slot, err)
 }
 
-type watchedWriter struct {
+// stickyWriter counts the bytes written to w, and fails every write after the first error.
+type stickyWriter struct {
 	w       io.Writer
 	written int64
-	err     error // the first one
+	err     error // the first error
 }
 
-func (w *watchedWriter) Write(b []byte) (n int, _ error) {
+func (w *stickyWriter) Write(b []byte) (n int, _ error) {
 	if w.err == nil {
 		n, w.err = w.w.Write(b)
 		w.written += int64(n)
