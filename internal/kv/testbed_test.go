@@ -29,7 +29,8 @@ func newTestbed(t rapid.TB, options ...kv.Options) *testbed {
 	b := &testbed{t, kv.New(options...)}
 	opens := paxos.Entry{}
 	for id := paxos.SessionID(1); id <= 9; id++ {
-		opens.Value.Commands = append(opens.Value.Commands, paxos.Command{Session: id, Sequence: openSequence, Body: kv.Encode(kv.Open{})})
+		opens.Value.Commands = append(opens.Value.Commands,
+			paxos.Command{Session: id, Sequence: openSequence, Body: kv.Encode(kv.Open{})})
 	}
 	if _, err := b.m.Apply(opens); err != nil {
 		t.Fatal(err)
@@ -121,7 +122,8 @@ func wantOutcome(t testing.TB, what string, got paxos.Outcome, verdict paxos.Ver
 	position uint32) {
 	t.Helper()
 	if got.Verdict != verdict || got.Slot != slot || got.Position != position {
-		t.Errorf("%s: %v at %d.%d, want %v at %d.%d", what, got.Verdict, got.Slot, got.Position, verdict, slot, position)
+		t.Errorf("%s: %v at %d.%d, want %v at %d.%d", what, got.Verdict, got.Slot, got.Position, verdict, slot,
+			position)
 	}
 }
 
