@@ -8,8 +8,8 @@ import (
 	"paxos/paxos"
 )
 
-// ShownKey converts a key of the state machine to a KV. If bare is true, it omits the value.
-func ShownKey(k kv.KeyValue, bare bool) api.KV {
+// ShownKey converts a key of the state machine to its JSON form. If omitValue is true, it omits the value.
+func ShownKey(k kv.KeyValue, omitValue bool) api.KV {
 	out := api.KV{Key: k.Key, KeyBase64: api.BinaryKey(k.Key), Create: paxos.Number(k.Create), Mod: paxos.Number(k.Mod),
 		Version: paxos.Number(k.Version)}
 	if k.Lease != 0 {
@@ -17,7 +17,7 @@ func ShownKey(k kv.KeyValue, bare bool) api.KV {
 		out.Lease = &lease
 	}
 	switch {
-	case bare:
+	case omitValue:
 	case utf8.ValidString(k.Value):
 		value := k.Value
 		out.Value = &value
@@ -28,10 +28,10 @@ func ShownKey(k kv.KeyValue, bare bool) api.KV {
 }
 
 // ShownKeys applies [ShownKey] to a list.
-func ShownKeys(list []kv.KeyValue, bare bool) []api.KV {
+func ShownKeys(list []kv.KeyValue, omitValue bool) []api.KV {
 	out := make([]api.KV, len(list))
 	for i, k := range list {
-		out[i] = ShownKey(k, bare)
+		out[i] = ShownKey(k, omitValue)
 	}
 	return out
 }
@@ -62,11 +62,11 @@ func ShownAnswers(list []kv.Response, ops []kv.Op) []api.OpAnswer {
 			key := ShownKey(r.KVs[0], op.Append != nil)
 			a.Key, a.Count = &key, paxos.Number(r.Count)
 		default:
-			bare := op.Range != nil && op.Range.KeysOnly
+			omitValue := op.Range != nil && op.Range.KeysOnly
 			if op.Range == nil && r.More && len(r.KVs) == 1 && r.KVs[0].Value == "" {
-				bare = true // usually an append, which omits the value
+				omitValue = true // usually an append, which omits the value
 			}
-			a.Keys, a.Count, a.More = ShownKeys(r.KVs, bare), paxos.Number(r.Count), r.More
+			a.Keys, a.Count, a.More = ShownKeys(r.KVs, omitValue), paxos.Number(r.Count), r.More
 		}
 	}
 	return out
@@ -80,7 +80,7 @@ func Branch(t kv.Txn, succeeded bool) []kv.Op {
 	return t.Else
 }
 
-// KeyChangeOf returns the form in which a group of changes is shown.
+// KeyChangeOf converts a group of changes to its JSON form.
 func KeyChangeOf(g kv.ChangeGroup) api.KeyChange {
 	c := api.KeyChange{Revision: paxos.Number(g.Revision), Type: "put", Key: g.Key, Keys: g.Keys, User: g.User,
 		Expired: g.IsExpiry}

@@ -22,7 +22,7 @@ type TxnReader struct {
 	IsLocal bool
 }
 
-var errNoText = errors.New("a lock's name or a value is not UTF-8")
+var errNotUTF8 = errors.New("a lock's name or a value is not UTF-8")
 
 // Txn converts a transaction.
 func (r *TxnReader) Txn(in *api.Txn) (kv.Txn, error) { return r.txn(in, 1) }
@@ -36,7 +36,7 @@ func (r *TxnReader) txn(in *api.Txn, depth int) (t kv.Txn, err error) {
 		case f.Lock == "" || f.Token == 0:
 			err = errors.New("lock and token are needed")
 		case !utf8.ValidString(f.Lock):
-			err = errNoText
+			err = errNotUTF8
 		case len(f.Lock) > kv.MaxNameBytes:
 			err = kv.Oversize("a lock's name has at most %d bytes, and not %d", kv.MaxNameBytes, len(f.Lock))
 		}
@@ -46,11 +46,11 @@ func (r *TxnReader) txn(in *api.Txn, depth int) (t kv.Txn, err error) {
 		t.Fences = append(t.Fences, kv.Fence{Lock: f.Lock, Token: kv.Revision(f.Token)})
 	}
 	for i := range in.If {
-		on, err := r.condition(&in.If[i])
+		compare, err := r.condition(&in.If[i])
 		if err != nil {
 			return t, fmt.Errorf("if[%d]: %w", i, err)
 		}
-		t.If = append(t.If, on)
+		t.If = append(t.If, compare)
 	}
 	if t.Then, err = r.operations("then", in.Then, depth); err != nil {
 		return t, err
@@ -106,8 +106,8 @@ func (r *TxnReader) operation(o *api.Operation, depth int) (kv.Op, error) {
 		return kv.Op{}, errors.New("append: not supported by this TxnReader, because its Item function is not set")
 	case o.Append != nil:
 		item, err := r.Item(o.Append.Item)
-		key, wrong := r.key(o.Append.Key, o.Append.KeyBase64)
-		return kv.Op{Append: &kv.ListAppend{Key: key, Item: item, Limit: r.ValueBytes}}, errors.Join(err, wrong)
+		key, keyErr := r.key(o.Append.Key, o.Append.KeyBase64)
+		return kv.Op{Append: &kv.ListAppend{Key: key, Item: item, Limit: r.ValueBytes}}, errors.Join(err, keyErr)
 	}
 	t, err := r.txn(o.Txn, depth+1)
 	return kv.Op{Txn: &t}, err
@@ -135,9 +135,9 @@ func (r *TxnReader) CheckKey(key string) error {
 // Span converts a span. Its end may exceed KeyBytes by a trailing zero byte, so that the span can
 // include a key of the maximum length.
 func (r *TxnReader) Span(in api.KeySpan) (kv.Span, error) {
-	key, wrongKey := api.ReadKey("key", in.Key, in.KeyBase64)
-	end, wrongEnd := api.ReadKey("end", in.End, in.EndBase64)
-	err := errors.Join(wrongKey, wrongEnd, r.CheckKey(key), r.CheckKey(strings.TrimSuffix(end, "\x00")))
+	key, keyErr := api.ReadKey("key", in.Key, in.KeyBase64)
+	end, endErr := api.ReadKey("end", in.End, in.EndBase64)
+	err := errors.Join(keyErr, endErr, r.CheckKey(key), r.CheckKey(strings.TrimSuffix(end, "\x00")))
 	if err != nil {
 		return kv.Span{}, err
 	}
@@ -182,7 +182,7 @@ func (r *TxnReader) value(text *string, bytes []byte) (value string, given bool,
 	case text != nil && bytes != nil:
 		return "", false, errors.New("value and value_base64 exclude each other")
 	case text != nil && !utf8.ValidString(*text):
-		return "", false, errNoText
+		return "", false, errNotUTF8
 	case text != nil:
 		value, given = *text, true
 	case bytes != nil:
@@ -205,19 +205,19 @@ func (r *TxnReader) condition(in *api.Condition) (kv.Compare, error) {
 	if !ok {
 		return kv.Compare{}, fmt.Errorf("is: %.20q is not one of =, !=, <, >", in.Is)
 	}
-	on := kv.Compare{Span: span, Relation: relation, Target: kv.TargetValue}
+	compare := kv.Compare{Span: span, Relation: relation, Target: kv.TargetValue}
 	value, given, err := r.value(in.Value, in.ValueBase64)
 	if err != nil {
 		return kv.Compare{}, err
 	}
-	on.Value = value
+	compare.Value = value
 	count := 0
 	if given {
 		count++
 	}
 	number := func(target kv.Target, n *paxos.Number) {
 		if n != nil {
-			on.Target, on.Number, count = target, uint64(*n), count+1
+			compare.Target, compare.Number, count = target, uint64(*n), count+1
 		}
 	}
 	number(kv.TargetVersion, in.Version)
@@ -230,5 +230,5 @@ func (r *TxnReader) condition(in *api.Condition) (kv.Compare, error) {
 		return kv.Compare{}, errors.New("exactly one of value, value_base64, version, create_revision, mod_revision " +
 			"and lease is needed")
 	}
-	return on, nil
+	return compare, nil
 }
