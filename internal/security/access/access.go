@@ -1,7 +1,7 @@
-// Package access decides whether a new cluster is closed or open, from the settings of its nodes. An existing cluster
-// keeps the mode with which it was made.
+// Package access decides from the settings of its nodes whether a new cluster is closed, so that callers need
+// credentials, or open to anybody. An existing cluster keeps the mode with which it was created.
 //
-// It checks no caller: internal/node/routes and internal/store do.
+// The package does not check callers: internal/node/routes and internal/store do.
 package access
 
 import (
@@ -13,10 +13,11 @@ import (
 	"paxos/paxos"
 )
 
-// Mode says what a node's settings make of a new cluster.
+// Mode is the kind of access that a node's settings would give a new cluster.
 type Mode string
 
-// The first two make a closed cluster, and the next two an open one. No cluster is made with an exposed node.
+// Users and Certificates make a closed cluster. Insecure and Loopback make an open cluster. Exposed means that other
+// hosts can reach an unprotected port, and no cluster is created with such a node.
 const (
 	Users        Mode = "users"        // TLS and a gossip key
 	Certificates Mode = "certificates" // the same, and --tls-require certificates
@@ -25,10 +26,10 @@ const (
 	Exposed      Mode = "exposed"
 )
 
-// Closes reports whether a cluster of such nodes gives no key to a caller without a credential.
+// Closes reports whether a cluster of such nodes refuses callers without credentials.
 func (m Mode) Closes() bool { return m == Users || m == Certificates }
 
-// Advice names both ways out of an error of CheckNewCluster.
+// Advice describes the two remedies for an error of CheckNewCluster.
 func Advice(isReplica bool) string {
 	if isReplica {
 		return "give all replicas Config.TLSCert, TLSKey, TLSAuthority and GossipKey, or else Config.Insecure"
@@ -37,8 +38,8 @@ func Advice(isReplica bool) string {
 		"(PAXOS_INSECURE=true)"
 }
 
-// CheckNewCluster reports whether a cluster of these nodes is closed. It returns an error unless all nodes close it,
-// or all are on loopback or have --insecure. It ignores nodes of the last release, which report no Mode.
+// CheckNewCluster reports whether a cluster of these nodes is closed. It returns an error unless all nodes close it, or
+// all are on loopback or have --insecure. It ignores nodes of the previous release, which report no Mode.
 func CheckNewCluster(nodes map[paxos.NodeID]Mode) (isClosed bool, _ error) {
 	var closed, open, exposed []string
 	for _, id := range slices.Sorted(maps.Keys(nodes)) {
