@@ -1,8 +1,8 @@
-// Package auditlog writes who did what, as lines of JSON (--audit-log). internal/store records commands, and
-// internal/frontend/rest all other requests.
+// Package auditlog records who did what, as lines of JSON (--audit-log). internal/store records commands, and
+// internal/frontend/rest records all other requests.
 //
-// It is no journal: lines are written behind the requests and are not synced. Nor is it package audit, which judges
-// the protocol.
+// The log is not durable: lines are written asynchronously and are not synced. It is unrelated to package audit, which
+// checks the protocol.
 package auditlog
 
 import (
@@ -15,7 +15,7 @@ import (
 	"paxos/paxos"
 )
 
-// Verdict is what became of a request.
+// Verdict is the outcome of a request.
 type Verdict string
 
 // The verdicts.
@@ -23,7 +23,7 @@ const (
 	OK              Verdict = "ok"
 	Unauthenticated Verdict = "unauthenticated"
 	Denied          Verdict = "denied"
-	Failed          Verdict = "failed"  // for another cause than who asked; nothing was changed
+	Failed          Verdict = "failed"  // not for lack of rights; nothing was changed
 	Unknown         Verdict = "unknown" // the command may take effect
 )
 
@@ -32,7 +32,7 @@ const (
 type Entry struct {
 	Time     time.Time    `json:"time"`
 	Node     paxos.NodeID `json:"node"`
-	Caller   string       `json:"caller"` // the user, "" for nobody
+	Caller   string       `json:"caller"` // the user, or "" if anonymous
 	Operator string       `json:"operator,omitempty"`
 	Address  string       `json:"address"`
 	Verb     string       `json:"verb"`
@@ -40,12 +40,12 @@ type Entry struct {
 	Keys     []Key        `json:"keys,omitempty"`
 	Verdict  Verdict      `json:"verdict"`
 	Reason   string       `json:"reason,omitempty"` // the code of a command's error
-	Status   int          `json:"status,omitempty"` // of a request that is no command
+	Status   int          `json:"status,omitempty"` // the HTTP status of a request that is not a command
 	Revision paxos.Number `json:"revision,omitempty"`
-	Outcome  string       `json:"outcome,omitempty"` // where to ask what became of an Unknown command
+	Outcome  string       `json:"outcome,omitempty"` // the path at which to look up an Unknown command
 }
 
-// Key is a key, a range or a prefix. Its Key and End are any bytes.
+// Key is a key, a range or a prefix. Key and End may hold any bytes.
 type Key struct {
 	Verb   string `json:"verb,omitempty"`
 	Key    string `json:"key"`
@@ -53,7 +53,7 @@ type Key struct {
 	Prefix bool   `json:"prefix,omitempty"`
 }
 
-// MarshalJSON implements json.Marshaler. What is not UTF-8 is written as key_base64 or end_base64.
+// MarshalJSON implements json.Marshaler. A Key or End that is not UTF-8 is written as key_base64 or end_base64.
 func (k Key) MarshalJSON() ([]byte, error) {
 	line := struct {
 		Verb      string  `json:"verb,omitempty"`
@@ -71,12 +71,12 @@ func (k Key) MarshalJSON() ([]byte, error) {
 	}
 	var b bytes.Buffer
 	enc := json.NewEncoder(&b)
-	enc.SetEscapeHTML(false) // the encoder of the line decides
+	enc.SetEscapeHTML(false) // leave escaping to the encoder of the whole line
 	err := enc.Encode(line)
 	return b.Bytes(), err
 }
 
-// KeyOf returns a span as a line has it. Keys of etcd's and Consul's APIs get the names that their callers used.
+// KeyOf converts a span to its form in the log. Keys of etcd's and Consul's APIs get the names that their callers used.
 func KeyOf(s kv.Span) Key {
 	switch s = kv.FlatNames(s); s {
 	case kv.Prefix(""):

@@ -6,12 +6,12 @@ import (
 )
 
 // Open opens a file for appending, or standard output if the path is "-". When the file is moved or deleted, as
-// logrotate does, the next write makes a new one.
+// logrotate does, the next write creates a new file.
 func Open(path string) (io.WriteCloser, error) {
 	if path == "-" {
 		return standardOutput{os.Stdout}, nil
 	}
-	f := &file{path: path}
+	f := &reopeningFile{path: path}
 	return f, f.open()
 }
 
@@ -20,13 +20,14 @@ type standardOutput struct{ io.Writer }
 // Close implements io.Closer.
 func (standardOutput) Close() error { return nil }
 
-type file struct {
+// reopeningFile is a file that is opened again if its path no longer leads to it.
+type reopeningFile struct {
 	*os.File
 	path string
 	info os.FileInfo
 }
 
-func (f *file) open() error {
+func (f *reopeningFile) open() error {
 	next, err := os.OpenFile(f.path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
 	if err != nil {
 		return err
@@ -40,7 +41,7 @@ func (f *file) open() error {
 }
 
 // Write implements io.Writer.
-func (f *file) Write(b []byte) (int, error) {
+func (f *reopeningFile) Write(b []byte) (int, error) {
 	if now, err := os.Stat(f.path); err != nil || !os.SameFile(now, f.info) {
 		if err := f.open(); err != nil {
 			return 0, err

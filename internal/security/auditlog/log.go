@@ -14,10 +14,10 @@ import (
 )
 
 const (
-	// mostWaiting is how many bytes may wait for a slow disk. Further lines are lost: a node never waits for its
-	// audit log.
-	mostWaiting = 16 << 20
-	// closeLimit is how long a node that stops waits for such a disk.
+	// maxBuffered is how many bytes may wait for a slow disk. Further lines are lost: a node never waits for its audit
+	// log.
+	maxBuffered = 16 << 20
+	// closeLimit is how long Close waits for a slow disk.
 	closeLimit = time.Second
 )
 
@@ -28,26 +28,26 @@ type Log struct {
 	warn func(error)
 	lost atomic.Uint64
 
-	mu      sync.Mutex
-	waiting []byte
+	mu       sync.Mutex
+	buffered []byte
 
 	wake, stop chan struct{}
 	stopped    chan error
 
-	// Of the goroutine that writes:
-	reported uint64 // lost lines that a gap line tells of
+	// Only the writing goroutine uses these.
+	reported uint64 // lost lines that gap lines have reported
 	failing  bool   // the last write failed
 	torn     bool   // the output ends inside a line
 }
 
-// gap is the line that tells of lost lines.
-type gap struct {
+// gapLine is a line that reports how many lines were lost.
+type gapLine struct {
 	Time time.Time    `json:"time"`
 	Node paxos.NodeID `json:"node"`
 	Lost uint64       `json:"lost"`
 }
 
-// New starts a log. Of write errors in a row, warn gets the first.
+// New starts a log. It calls warn for the first error in each series of write errors.
 func New(out io.WriteCloser, node paxos.NodeID, warn func(error)) *Log {
 	l := &Log{
 		node:    node,
@@ -66,8 +66,8 @@ func (l *Log) Record(e Entry) {
 	e.Time, e.Node = time.Now().UTC(), l.node
 	line, err := json.Marshal(&e)
 	l.mu.Lock()
-	if err == nil && len(l.waiting) < mostWaiting {
-		l.waiting = append(append(l.waiting, plaintext.JSON(line)...), '\n')
+	if err == nil && len(l.buffered) < maxBuffered {
+		l.buffered = append(append(l.buffered, plaintext.JSON(line)...), '\n')
 	} else {
 		l.lost.Add(1)
 	}
@@ -78,7 +78,7 @@ func (l *Log) Record(e Entry) {
 	}
 }
 
-// Lost counts the lines that could not be written. A nil log has lost none.
+// Lost returns the number of lines that could not be written, or 0 for a nil log.
 func (l *Log) Lost() uint64 {
 	if l == nil {
 		return 0
@@ -86,7 +86,7 @@ func (l *Log) Lost() uint64 {
 	return l.lost.Load()
 }
 
-// Close writes what waits, and closes the output. A nil log has none.
+// Close writes the buffered lines, and closes the output. It does nothing for a nil log.
 func (l *Log) Close() error {
 	if l == nil {
 		return nil
@@ -115,19 +115,19 @@ func (l *Log) run() {
 
 func (l *Log) flush() {
 	l.mu.Lock()
-	lines := l.waiting
-	l.waiting = nil
+	lines := l.buffered
+	l.buffered = nil
 	l.mu.Unlock()
 	l.lost.Add(l.write(lines))
 	if lost := l.lost.Load(); lost > l.reported && !l.failing {
-		line, err := json.Marshal(gap{time.Now().UTC(), l.node, lost - l.reported})
+		line, err := json.Marshal(gapLine{time.Now().UTC(), l.node, lost - l.reported})
 		if err == nil && l.write(append(line, '\n')) == 0 {
 			l.reported = lost
 		}
 	}
 }
 
-// write returns how many of the lines were not written whole.
+// write writes lines, and returns how many of them were not written completely.
 func (l *Log) write(lines []byte) (lost uint64) {
 	if len(lines) == 0 {
 		return 0

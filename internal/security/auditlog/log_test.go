@@ -55,14 +55,14 @@ func TestFullDiskDropsLinesAndCountsThem(t *testing.T) {
 
 func TestStuckDiskBlocksNoCaller(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		disk := &fakeDisk{room: 4 * mostWaiting, stuck: make(chan struct{})}
+		disk := &fakeDisk{room: 4 * maxBuffered, stuck: make(chan struct{})}
 		l := New(disk, "client1", func(err error) { t.Error(err) })
 		for range 20 {
-			l.Record(Entry{Subject: strings.Repeat("s", mostWaiting/16)})
+			l.Record(Entry{Subject: strings.Repeat("s", maxBuffered/16)})
 			synctest.Wait()
 		}
-		if err := l.Close(); err == nil || l.Lost() != 3 { // one is being written, 16 wait
-			t.Errorf("%d lines are lost, and Close gives %v", l.Lost(), err)
+		if err := l.Close(); err == nil || l.Lost() != 3 { // one line is being written, and 16 are buffered
+			t.Errorf("%d lines are lost, and Close returns %v", l.Lost(), err)
 		}
 		close(disk.stuck)
 	})
