@@ -1,7 +1,8 @@
-// Package tokens makes and reads the tokens of users who logged in. Every learner can check a token, and none stores
-// it. Its key is made from the replicated state and from a secret of the nodes, so a backup is not enough to forge it.
+// Package tokens creates and verifies the tokens of users who have logged in. Every learner can verify a token, and
+// none stores it. The signing key is derived from the replicated state and from a secret of the nodes, so a backup is
+// not enough to forge a token.
 //
-// It checks no password and no right: internal/store does.
+// The package checks no passwords or rights: internal/store does.
 package tokens
 
 import (
@@ -18,25 +19,25 @@ import (
 	"paxos/paxos"
 )
 
-// prefix lets people and scanners see what a token is.
+// prefix lets people and secret scanners recognise a token.
 const prefix = "paxos_"
 
-// macBytes are as many of the digest as a token has.
+// macBytes is the length to which a token's signature is truncated.
 const macBytes = 16
 
 var errToken = errors.New("malformed token")
 
-// Source is what a learner makes its Keys from.
+// Source holds the inputs from which a learner derives its Keys.
 type Source struct {
 	Cluster paxos.ClusterID
 	Version paxos.Number // of the cluster
-	// Secrets are the gossip keys, in their order: at least one. An empty one stands for gossip without a key.
+	// Secrets are the gossip keys, in order. There is at least one, which is empty if gossip has no key.
 	Secrets [][]byte
 }
 
-// Keys returns the keys of the tokens of users, who must be enabled.
+// Keys returns the keys that sign tokens. Users must be enabled.
 func (s Source) Keys(users *kv.Users) (keys Keys) {
-	// Learners of the last release know only the state's key. They never made a closed cluster.
+	// Learners of the previous release know only the state's key. That release never created a closed cluster.
 	if s.Version < paxos.TokensVersion && !s.Cluster.IsClosed() {
 		keys = Keys{[]byte(users.TokenKey())}
 	}
@@ -52,17 +53,19 @@ func mac(key, text []byte) []byte {
 	return h.Sum(nil)
 }
 
-// Keys sign tokens. The first signs new ones, and all are accepted.
+// Keys sign tokens. The first key signs new tokens, and all keys are accepted.
 type Keys [][]byte
 
-// New returns a token that says who somebody is, and until when.
-func (k Keys) New(who kv.Identity, until time.Time) string {
-	b := codec.PutUint(codec.PutUint(codec.PutBytes(nil, who.User), who.Generation), uint64(until.UnixMilli()))
+// New returns a token that proves identity until the given time.
+func (k Keys) New(identity kv.Identity, until time.Time) string {
+	b := codec.PutUint(codec.PutUint(codec.PutBytes(nil, identity.User), identity.Generation),
+		uint64(until.UnixMilli()))
 	return prefix + base64.RawURLEncoding.EncodeToString(append(b, mac(k[0], b)[:macBytes]...))
 }
 
-// Read returns what a token says, if one of the keys has signed it.
-func (k Keys) Read(token string) (who kv.Identity, until time.Time, err error) {
+// Read verifies that one of the keys has signed a token, and returns its identity and expiry. It does not check the
+// expiry.
+func (k Keys) Read(token string) (identity kv.Identity, until time.Time, err error) {
 	text, has := strings.CutPrefix(token, prefix)
 	b, err := base64.RawURLEncoding.DecodeString(text)
 	if !has || err != nil || len(b) < macBytes {
@@ -73,10 +76,10 @@ func (k Keys) Read(token string) (who kv.Identity, until time.Time, err error) {
 		return kv.Identity{}, time.Time{}, errToken
 	}
 	r := codec.NewReader(b)
-	who = kv.Identity{User: r.String("user"), Generation: r.Uint("generation")}
+	identity = kv.Identity{User: r.String("user"), Generation: r.Uint("generation")}
 	until = time.UnixMilli(int64(r.Uint("end")))
-	if who.Generation == 0 { // it would outlive every password
+	if identity.Generation == 0 { // such a token would survive every change of password
 		r.Fail("generation")
 	}
-	return who, until, r.End(errToken)
+	return identity, until, r.End(errToken)
 }

@@ -26,26 +26,26 @@ func TestTokenNeedsTheClusterAndItsGossipKey(t *testing.T) {
 	source := func(id paxos.ClusterID, version paxos.Number, secrets ...[]byte) Keys {
 		return Source{id, version, secrets}.Keys(users)
 	}
-	fromBackup, present := Keys{[]byte(users.TokenKey())}, source(id, paxos.TokensVersion, a)
-	for name, x := range map[string]struct {
+	fromBackup, current := Keys{[]byte(users.TokenKey())}, source(id, paxos.TokensVersion, a)
+	for name, tc := range map[string]struct {
 		signs, reads Keys
 		accepted     bool
 	}{
-		"the same":             {present, present, true},
-		"a backup":             {fromBackup, present, false},
-		"a backup with the id": {source(id, paxos.TokensVersion, nil), present, false},
-		"a copy with the key":  {source(paxos.ClusterID{2}, paxos.TokensVersion, a), present, false},
+		"the same":             {current, current, true},
+		"a backup":             {fromBackup, current, false},
+		"a backup with the id": {source(id, paxos.TokensVersion, nil), current, false},
+		"a copy with the key":  {source(paxos.ClusterID{2}, paxos.TokensVersion, a), current, false},
 		"a key that is rotated in": {source(id, paxos.TokensVersion, b, a),
 			source(id, paxos.TokensVersion, a, b), true},
-		"a key that is removed":      {present, source(id, paxos.TokensVersion, b), false},
+		"a key that is removed":      {current, source(id, paxos.TokensVersion, b), false},
 		"from the last release":      {fromBackup, source(id, old, a), true},
 		"to the last release":        {source(id, old, a), fromBackup, true},
-		"to a learner that lags":     {present, source(id, old, a), true},
+		"to a learner that lags":     {current, source(id, old, a), true},
 		"a closed cluster, unraised": {fromBackup, source(id.Closed(), old, a), false},
 	} {
-		who := kv.Identity{User: kv.Root, Generation: 3}
-		got, _, err := x.reads.Read(x.signs.New(who, time.Now()))
-		if (err == nil && got == who) != x.accepted {
+		identity := kv.Identity{User: kv.Root, Generation: 3}
+		got, _, err := tc.reads.Read(tc.signs.New(identity, time.Now()))
+		if (err == nil && got == identity) != tc.accepted {
 			t.Errorf("%s: %v, %v", name, got, err)
 		}
 	}
