@@ -22,12 +22,11 @@ import (
 	"paxos/paxos"
 )
 
-// clockDifference is by how much the clocks of two machines may differ while a new
-// certificate is to be taken at once.
-const clockDifference = time.Hour
+// clockSkew is how far a new certificate is backdated, so that a host whose clock is behind accepts it at once.
+const clockSkew = time.Hour
 
-// mostNameCharacters is how long a common name can be (RFC 5280, appendix A.1).
-const mostNameCharacters = 64
+// maxNameLength is the maximum length of a common name, in characters (RFC 5280, appendix A.1).
+const maxNameLength = 64
 
 // Authority signs certificates.
 type Authority struct {
@@ -35,10 +34,10 @@ type Authority struct {
 	key         crypto.Signer
 }
 
-// NewKey makes the key of an authority or of a certificate.
+// NewKey generates a private key for an authority or a certificate.
 func NewKey() (crypto.Signer, error) { return ecdsa.GenerateKey(elliptic.P256(), rand.Reader) }
 
-// NewAuthority makes the authority of a cluster, which signs itself.
+// NewAuthority creates a self-signed authority for a cluster.
 func NewAuthority(cluster string, key crypto.Signer, valid time.Duration) (*Authority, error) {
 	if err := CheckName("cluster", cluster); err != nil {
 		return nil, err
@@ -50,18 +49,17 @@ func NewAuthority(cluster string, key crypto.Signer, valid time.Duration) (*Auth
 		KeyUsage:              x509.KeyUsageCertSign,
 		URIs:                  []*url.URL{clusterURI(cluster)},
 	}
-	// Two authorities of one cluster have two names, by which people tell them apart.
+	// A random suffix lets people tell two authorities of one cluster apart.
 	template.Subject.CommonName = "paxos authority " + strings.ToLower(rand.Text()[:6])
-	own := &Authority{template, key}
-	signed, err := own.Sign(template, key.Public(), valid)
+	self := &Authority{template, key}
+	signed, err := self.Sign(template, key.Public(), valid)
 	return &Authority{signed, key}, err
 }
 
-// DefaultCluster is what --cluster-name says if it is not given.
+// DefaultCluster is the default of --cluster-name.
 const DefaultCluster = "paxos"
 
-// Cluster is the cluster that a certificate of an authority, a node or an operator is
-// for, "" if it does not say.
+// Cluster returns the cluster named in the certificate of an authority, a node or an operator, or "" if there is none.
 func Cluster(c *x509.Certificate) string {
 	for _, uri := range c.URIs {
 		first, _, _ := strings.Cut(uri.Opaque, "/")
@@ -76,30 +74,30 @@ func clusterURI(cluster string) *url.URL {
 	return &url.URL{Scheme: Scheme, Opaque: url.PathEscape(cluster)}
 }
 
-// Sign makes a certificate from a template of this package for a public key. It ends
-// with its authority at the latest.
+// Sign creates a certificate for a public key, from a template of this package. The certificate expires no later than
+// its authority.
 func (a *Authority) Sign(template *x509.Certificate, public crypto.PublicKey, valid time.Duration) (*x509.Certificate,
 	error) {
 	now := time.Now()
-	whole := *template
-	whole.SerialNumber = nil // a random one
-	whole.NotBefore, whole.NotAfter = now.Add(-clockDifference), now.Add(valid)
-	if end := a.Certificate.NotAfter; !end.IsZero() && whole.NotAfter.After(end) {
-		whole.NotAfter = end
+	filled := *template
+	filled.SerialNumber = nil // x509 picks a random number
+	filled.NotBefore, filled.NotAfter = now.Add(-clockSkew), now.Add(valid)
+	if end := a.Certificate.NotAfter; !end.IsZero() && filled.NotAfter.After(end) {
+		filled.NotAfter = end
 	}
-	if now.After(whole.NotAfter) {
+	if now.After(filled.NotAfter) {
 		return nil, fmt.Errorf("the authority %q expired at %v",
 			a.Certificate.Subject.CommonName, a.Certificate.NotAfter)
 	}
-	raw, err := x509.CreateCertificate(rand.Reader, &whole, a.Certificate, public, a.key)
+	raw, err := x509.CreateCertificate(rand.Reader, &filled, a.Certificate, public, a.key)
 	if err != nil {
 		return nil, err
 	}
 	return x509.ParseCertificate(raw)
 }
 
-// ForNodes is the template of the certificate of nodes, which serves and asks. Users
-// reach them at hosts: DNS names and addresses.
+// ForNodes returns a template for the certificate of nodes, which use it both as servers and as clients. hosts are the
+// DNS names and IP addresses at which users reach the nodes.
 func ForNodes(cluster string, nodes []Node, hosts []string) (*x509.Certificate, error) {
 	if err := CheckName("cluster", cluster); err != nil {
 		return nil, err
@@ -107,7 +105,7 @@ func ForNodes(cluster string, nodes []Node, hosts []string) (*x509.Certificate, 
 	if len(nodes) == 0 {
 		return nil, errors.New("the certificate names no node")
 	}
-	template := leaf(string(nodes[0].ID), x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth)
+	template := leafTemplate(string(nodes[0].ID), x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth)
 	for _, n := range nodes {
 		if !slices.Contains(Roles, n.Role) {
 			return nil, fmt.Errorf("%q is not a node role", string(n.Role))
@@ -131,36 +129,37 @@ func ForNodes(cluster string, nodes []Node, hosts []string) (*x509.Certificate, 
 	return template, nil
 }
 
-// Roles are those of nodes.
+// Roles lists the roles that a node can have.
 var Roles = []paxos.RoleName{paxos.ProposerRole, paxos.AcceptorRole, paxos.LearnerRole, paxos.ClientRole}
 
-// LocalHosts are where users reach a node on their own machine, or through a port-forward.
+// LocalHosts are the hosts at which users reach a node on their own computer, or through a port-forward.
 var LocalHosts = []string{"localhost", "127.0.0.1", "::1"}
 
-// dnsName is one that a certificate can have; the first label may stand for any.
+// dnsName matches a DNS name that a certificate can have. The first label may be a wildcard.
 var dnsName = regexp.MustCompile(`^(\*\.)?[A-Za-z0-9_]([A-Za-z0-9_-]*[A-Za-z0-9_])?(\.[A-Za-z0-9_]([A-Za-z0-9_-]*[A-Za-z0-9_])?)*$`)
 
 func isDNSName(host string) bool {
 	last := host[strings.LastIndex(host, ".")+1:]
-	return len(host) <= 253 && dnsName.MatchString(host) && strings.Trim(last, "0123456789") != "" // 10.0.0 is none
+	// The last label must not be numeric, so that 10.0.0 is refused.
+	return len(host) <= 253 && dnsName.MatchString(host) && strings.Trim(last, "0123456789") != ""
 }
 
-// ForOperator is the template of an operator's certificate.
+// ForOperator returns a template for an operator's certificate.
 func ForOperator(cluster, name string) (*x509.Certificate, error) {
 	if err := errors.Join(CheckName("cluster", cluster), CheckName("operator", name)); err != nil {
 		return nil, err
 	}
-	template := leaf(name, x509.ExtKeyUsageClientAuth)
+	template := leafTemplate(name, x509.ExtKeyUsageClientAuth)
 	template.URIs = []*url.URL{OperatorURI(cluster, name)}
 	return template, nil
 }
 
-// ForUser is the template of the certificate of a user of the store.
+// ForUser returns a template for the certificate of a user of the store.
 func ForUser(name string) (*x509.Certificate, error) {
-	return leaf(name, x509.ExtKeyUsageClientAuth), CheckName("user", name)
+	return leafTemplate(name, x509.ExtKeyUsageClientAuth), CheckName("user", name)
 }
 
-func leaf(name string, usage ...x509.ExtKeyUsage) *x509.Certificate {
+func leafTemplate(name string, usage ...x509.ExtKeyUsage) *x509.Certificate {
 	return &x509.Certificate{
 		Subject:               pkix.Name{CommonName: name},
 		KeyUsage:              x509.KeyUsageDigitalSignature,
@@ -169,8 +168,7 @@ func leaf(name string, usage ...x509.ExtKeyUsage) *x509.Certificate {
 	}
 }
 
-// Again is the template of a certificate that is there: it gives another one for the
-// same names.
+// Again returns a template for a new certificate with the same names and usages as old.
 func Again(old *x509.Certificate) *x509.Certificate {
 	return &x509.Certificate{
 		RawSubject:            old.RawSubject,
@@ -184,16 +182,16 @@ func Again(old *x509.Certificate) *x509.Certificate {
 	}
 }
 
-// CheckName says what is wrong with the name of a cluster, a user or an operator.
+// CheckName validates the name of a cluster, a user or an operator. what names that kind, for the error.
 func CheckName(what, name string) error {
 	switch {
 	case name == "":
 		return fmt.Errorf("the name of the %s is empty", what)
 	case !utf8.ValidString(name) || strings.ContainsFunc(name, func(r rune) bool { return !unicode.IsPrint(r) }):
 		return fmt.Errorf("the name of the %s, %q, has characters that cannot be printed", what, name)
-	case utf8.RuneCountInString(name) > mostNameCharacters:
+	case utf8.RuneCountInString(name) > maxNameLength:
 		return fmt.Errorf("the name of the %s has %d characters: a certificate allows %d",
-			what, utf8.RuneCountInString(name), mostNameCharacters)
+			what, utf8.RuneCountInString(name), maxNameLength)
 	}
 	return nil
 }

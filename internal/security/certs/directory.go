@@ -15,22 +15,21 @@ import (
 	"time"
 )
 
-// Directory is a directory with the authority of a cluster, ca.crt and ca.key, and with
-// certificates that it has signed: NAME.crt and NAME.key. While one authority replaces
-// another, ca.crt has both, and ca.key is that of the one that signs.
+// Directory is the path of a directory that holds a cluster's authority (ca.crt and ca.key), and certificates that the
+// authority has signed (NAME.crt and NAME.key). While one authority replaces another, ca.crt holds both, and ca.key is
+// the key of the authority that signs.
 //
-// Each file is replaced as a whole. A crash between two files leaves a key without a
-// certificate, or one of another certificate: whoever makes or renews that certificate
-// next takes the key that is there.
+// Each file is replaced atomically. A crash between two files leaves a key without a certificate, or a key that does
+// not match its certificate. The next Issue or Renew of that certificate then uses the existing key.
 type Directory string
 
 const (
-	certificateEnd = ".crt"
-	keyEnd         = ".key"
-	authorityName  = "ca"
+	certificateSuffix = ".crt"
+	keySuffix         = ".key"
+	authorityName     = "ca"
 )
 
-// Errors of a directory; the text says more.
+// The methods of Directory wrap these errors, adding the file's name.
 var (
 	ErrExists  = errors.New("already exists")
 	ErrForeign = errors.New("was not signed by any authority")
@@ -38,22 +37,22 @@ var (
 	ErrNeeded  = errors.New("is needed")
 )
 
-// Certificate is the path of the certificate of this name.
+// Certificate returns the path of the certificate with this name.
 func (d Directory) Certificate(name string) string {
-	return filepath.Join(string(d), name+certificateEnd)
+	return filepath.Join(string(d), name+certificateSuffix)
 }
 
-// Key is the path of its key.
-func (d Directory) Key(name string) string { return keyOf(d.Certificate(name)) }
+// Key returns the path of that certificate's key.
+func (d Directory) Key(name string) string { return keyPathOf(d.Certificate(name)) }
 
-func keyOf(certificate string) string {
-	return strings.TrimSuffix(certificate, certificateEnd) + keyEnd
+func keyPathOf(certificate string) string {
+	return strings.TrimSuffix(certificate, certificateSuffix) + keySuffix
 }
 
-// AuthorityFile is the path of the authorities' certificates.
+// AuthorityFile returns the path of the authorities' certificates.
 func (d Directory) AuthorityFile() string { return d.Certificate(authorityName) }
 
-// Init makes the directory, if it is missing, and the authority of a cluster.
+// Init creates the directory, if it is missing, and the authority of a cluster.
 func (d Directory) Init(cluster string, valid time.Duration) (*Authority, error) {
 	if err := d.CheckMissing(authorityName); err != nil {
 		return nil, err
@@ -64,15 +63,15 @@ func (d Directory) Init(cluster string, valid time.Duration) (*Authority, error)
 	if err := os.MkdirAll(string(d), 0o750); err != nil {
 		return nil, err
 	}
-	key, err := keyIn(d.Key(authorityName))
+	key, err := loadOrCreateKey(d.Key(authorityName))
 	if err != nil {
 		return nil, err
 	}
-	made, err := NewAuthority(cluster, key, valid)
+	created, err := NewAuthority(cluster, key, valid)
 	if err != nil {
 		return nil, err
 	}
-	return made, addCertificate(d.AuthorityFile(), made.Certificate)
+	return created, addCertificate(d.AuthorityFile(), created.Certificate)
 }
 
 // CheckMissing returns ErrExists if a certificate has this name.
@@ -84,16 +83,16 @@ func (d Directory) CheckMissing(name string) error {
 	return nil
 }
 
-// keyIn gives the key in a file, and makes it if there is none.
-func keyIn(path string) (crypto.Signer, error) {
+// loadOrCreateKey returns the key in a file, and creates the file if it is missing.
+func loadOrCreateKey(path string) (crypto.Signer, error) {
 	key, err := readKey(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return newKeyIn(path)
+		return createKey(path)
 	}
 	return key, err
 }
 
-func newKeyIn(path string) (crypto.Signer, error) {
+func createKey(path string) (crypto.Signer, error) {
 	key, err := NewKey()
 	if err != nil {
 		return nil, err
@@ -102,7 +101,7 @@ func newKeyIn(path string) (crypto.Signer, error) {
 }
 
 // Authorities returns the signing authority and all trusted ones.
-func (d Directory) Authorities() (signs *Authority, trusted []*x509.Certificate, err error) {
+func (d Directory) Authorities() (signer *Authority, trusted []*x509.Certificate, err error) {
 	if trusted, err = Read(d.AuthorityFile()); err != nil {
 		return nil, nil, err
 	}
@@ -110,9 +109,9 @@ func (d Directory) Authorities() (signs *Authority, trusted []*x509.Certificate,
 	if err != nil {
 		return nil, trusted, err
 	}
-	for _, one := range trusted {
-		if isKeyOf(key, one) {
-			return &Authority{one, key}, trusted, nil
+	for _, cert := range trusted {
+		if isKeyOf(key, cert) {
+			return &Authority{cert, key}, trusted, nil
 		}
 	}
 	return nil, trusted, fmt.Errorf("%q is not the key of any authority in %q",
@@ -124,7 +123,7 @@ func isKeyOf(key crypto.Signer, certificate *x509.Certificate) bool {
 	return ok && public.Equal(certificate.PublicKey)
 }
 
-// Issue makes a certificate of this name, with a key of its own.
+// Issue creates a certificate with this name, and a key for it.
 func (d Directory) Issue(name string, template *x509.Certificate, valid time.Duration) (*x509.Certificate, error) {
 	authority, _, err := d.Authorities()
 	if err == nil {
@@ -133,38 +132,39 @@ func (d Directory) Issue(name string, template *x509.Certificate, valid time.Dur
 	if err != nil {
 		return nil, err
 	}
-	key, err := keyIn(d.Key(name))
+	key, err := loadOrCreateKey(d.Key(name))
 	if err != nil {
 		return nil, err
 	}
-	made, err := authority.Sign(template, key.Public(), valid)
+	created, err := authority.Sign(template, key.Public(), valid)
 	if err != nil {
 		return nil, err
 	}
-	return made, addCertificate(d.Certificate(name), made)
+	return created, addCertificate(d.Certificate(name), created)
 }
 
-// Files lists the certificates that are there, but for the authorities'.
+// Files returns the paths of all certificates except the authorities'.
 func (d Directory) Files() ([]string, error) {
 	entries, err := os.ReadDir(string(d))
 	var list []string
 	for _, e := range entries {
-		name, is := strings.CutSuffix(e.Name(), certificateEnd)
-		if is && name != "" && name != authorityName && !e.IsDir() {
+		name, ok := strings.CutSuffix(e.Name(), certificateSuffix)
+		if ok && name != "" && name != authorityName && !e.IsDir() {
 			list = append(list, filepath.Join(string(d), e.Name()))
 		}
 	}
 	return list, err
 }
 
-// defaultValid is how long a renewed certificate is good if the old one does not tell. Sign shortens longestValid to
+// defaultValid is the validity of a renewed certificate if the old validity is unknown. Sign shortens longestValid to
 // the life of the authority.
 const defaultValid, longestValid = 365 * 24 * time.Hour, 100 * 365 * 24 * time.Hour
 
-// validAgain returns the life of a renewed certificate. That is the old life, unless the authority had cut it short.
-// A node's certificate of a year or more gets the life of the authority, because no node can renew its own.
-func validAgain(old, authority *x509.Certificate) time.Duration {
-	life := old.NotAfter.Sub(old.NotBefore) - clockDifference
+// renewedValidity returns the validity of a renewed certificate. That is the old validity, unless the authority's
+// expiry had cut it short. A node's certificate of a year or more lasts as long as the authority, because no node can
+// renew its own.
+func renewedValidity(old, authority *x509.Certificate) time.Duration {
+	life := old.NotAfter.Sub(old.NotBefore) - clockSkew
 	wasCut := !old.NotAfter.Before(authority.NotAfter)
 	isNode := len(NamesIn(old, Cluster(old)).Nodes) > 0
 	switch {
@@ -176,9 +176,9 @@ func validAgain(old, authority *x509.Certificate) time.Duration {
 	return life
 }
 
-// Renew replaces the certificate in a file by one for the same names; if valid is 0, it
-// is good for as long as the old one was. It is for a new key if that is wanted; else for
-// the key beside it, or, if that is kept elsewhere, for the key that it was for. All else in the file stays.
+// Renew replaces the certificate in a file with a new certificate for the same names. If valid is 0, renewedValidity
+// decides. If newKey is set, Renew generates a new key. Otherwise it uses the key in the adjacent key file or, if the
+// key is kept elsewhere, the old certificate's public key. The rest of the file is preserved.
 func (d Directory) Renew(path string, valid time.Duration, newKey bool) (*x509.Certificate, error) {
 	authority, trusted, err := d.Authorities()
 	if err != nil {
@@ -189,14 +189,14 @@ func (d Directory) Renew(path string, valid time.Duration, newKey bool) (*x509.C
 		return nil, err
 	}
 	old := list[0]
-	by := SignedBy(old, trusted)
+	issuer := SignedBy(old, trusted)
 	switch {
 	case old.IsCA:
 		return nil, fmt.Errorf("%q %w", path, ErrNoLeaf)
-	case by == nil:
+	case issuer == nil:
 		return nil, fmt.Errorf("%q %w in %q", path, ErrForeign, d.AuthorityFile())
 	case valid == 0:
-		valid = validAgain(old, by)
+		valid = renewedValidity(old, issuer)
 	}
 	f, err := openPEM(path, 0o644)
 	if err != nil {
@@ -206,63 +206,63 @@ func (d Directory) Renew(path string, valid time.Duration, newKey bool) (*x509.C
 	if err != nil {
 		return nil, err
 	}
-	made, err := authority.Sign(Again(old), public, valid)
+	created, err := authority.Sign(Again(old), public, valid)
 	if err != nil {
 		return nil, err
 	}
-	f.setCertificate(old, made)
+	f.setCertificate(old, created)
 	if err := f.save(); err != nil {
 		return nil, err
 	}
-	return made, f.updateKeyFile(old, made)
+	return created, f.updateKeyFile(old, created)
 }
 
-// updateKeyFile replaces the copies that the key file beside a renewed certificate has: of the old certificate, and of
-// the old key if the new one is in f.
-func (f *pemFile) updateKeyFile(old, made *x509.Certificate) error {
-	beside, err := openPEM(keyOf(f.path), 0o600)
-	if err != nil || beside.path == f.path {
-		return nil // renewal needed nothing of it
+// updateKeyFile updates the key file next to a renewed certificate. It replaces a copy of the old certificate there,
+// and also the old key if the new key is in f.
+func (f *pemFile) updateKeyFile(old, created *x509.Certificate) error {
+	keyFile, err := openPEM(keyPathOf(f.path), 0o600)
+	if err != nil || keyFile.path == f.path {
+		return nil // there is no separate key file to update
 	}
-	before := beside.text
-	if slices.ContainsFunc(blocksOf(before), func(b placedBlock) bool { return bytes.Equal(b.Bytes, old.Raw) }) {
-		beside.setCertificate(old, made)
+	before := keyFile.text
+	if slices.ContainsFunc(blocksOf(before), func(b locatedBlock) bool { return bytes.Equal(b.Bytes, old.Raw) }) {
+		keyFile.setCertificate(old, created)
 	}
-	if key, err := readKey(beside.path); err == nil && isKeyOf(key, old) && !isKeyOf(key, made) {
+	if key, err := readKey(keyFile.path); err == nil && isKeyOf(key, old) && !isKeyOf(key, created) {
 		if key, err = readKey(f.path); err == nil {
-			err = beside.setKey(key)
+			err = keyFile.setKey(key)
 		}
 		if err != nil {
 			return err
 		}
 	}
-	if bytes.Equal(before, beside.text) {
+	if bytes.Equal(before, keyFile.text) {
 		return nil
 	}
-	return beside.save()
+	return keyFile.save()
 }
 
-// keyForRenewal returns the public key of the certificate that replaces old in f. A new key replaces the old one where
-// that is: in f, or else in the file beside it.
+// keyForRenewal returns the public key for the certificate that replaces old in f. A new key is stored where the old
+// key was: in f, or else in the adjacent key file.
 func (f *pemFile) keyForRenewal(old *x509.Certificate, newKey bool) (crypto.PublicKey, error) {
-	inside := slices.ContainsFunc(blocksOf(f.text), isKey)
-	if inside && !newKey {
+	hasKey := slices.ContainsFunc(blocksOf(f.text), isKey)
+	if hasKey && !newKey {
 		return old.PublicKey, nil
 	}
-	keyPath := keyOf(f.path)
-	if inside {
+	keyPath := keyPathOf(f.path)
+	if hasKey {
 		keyPath = f.path
 	}
 	key, err := readKey(keyPath)
 	switch missing := errors.Is(err, fs.ErrNotExist); {
 	case missing && !newKey:
 		return old.PublicKey, nil
-	case err != nil && !missing: // an encrypted key, say, which must not be overwritten
+	case err != nil && !missing: // such as an encrypted key, which must not be overwritten
 		return nil, err
 	case !newKey:
 		return key.Public(), nil
-	case !inside:
-		key, err = newKeyIn(keyPath)
+	case !hasKey:
+		key, err = createKey(keyPath)
 	default:
 		if key, err = NewKey(); err == nil {
 			err = f.setKey(key)
@@ -274,16 +274,16 @@ func (f *pemFile) keyForRenewal(old *x509.Certificate, newKey bool) (crypto.Publ
 	return key.Public(), nil
 }
 
-// SignedBy gives the authority that has signed a certificate, nil if it is none of these.
-func SignedBy(one *x509.Certificate, authorities []*x509.Certificate) *x509.Certificate {
-	i := slices.IndexFunc(authorities, func(a *x509.Certificate) bool { return one.CheckSignatureFrom(a) == nil })
+// SignedBy returns the authority in authorities that has signed cert, or nil.
+func SignedBy(cert *x509.Certificate, authorities []*x509.Certificate) *x509.Certificate {
+	i := slices.IndexFunc(authorities, func(a *x509.Certificate) bool { return cert.CheckSignatureFrom(a) == nil })
 	if i < 0 {
 		return nil
 	}
 	return authorities[i]
 }
 
-// Replace makes a new authority, which signs from now on. The others stay trusted.
+// Replace creates a new authority, which signs from now on. The old authorities stay trusted.
 func (d Directory) Replace(valid time.Duration) (*Authority, error) {
 	old, _, err := d.Authorities()
 	if err != nil {
@@ -293,27 +293,27 @@ func (d Directory) Replace(valid time.Duration) (*Authority, error) {
 	if err != nil {
 		return nil, err
 	}
-	made, err := NewAuthority(cmp.Or(Cluster(old.Certificate), DefaultCluster), key, valid)
+	created, err := NewAuthority(cmp.Or(Cluster(old.Certificate), DefaultCluster), key, valid)
 	if err != nil {
 		return nil, err
 	}
-	// In this order: after a crash between them the old one still signs.
-	if err := addCertificate(d.AuthorityFile(), made.Certificate); err != nil {
+	// Write the certificate before the key, so that the old authority still signs after a crash in between.
+	if err := addCertificate(d.AuthorityFile(), created.Certificate); err != nil {
 		return nil, err
 	}
-	return made, writeKey(d.Key(authorityName), key)
+	return created, writeKey(d.Key(authorityName), key)
 }
 
-// Forget takes the authorities that do not sign out of ca.crt, and gives them. While a
-// certificate in the directory that has not ended is of one of them, the error names it.
-func (d Directory) Forget() (gone []*x509.Certificate, err error) {
-	signs, trusted, err := d.Authorities()
+// Forget removes the authorities that no longer sign from ca.crt, and returns them. It fails with ErrNeeded if one of
+// them has signed an unexpired certificate in the directory.
+func (d Directory) Forget() (removed []*x509.Certificate, err error) {
+	signer, trusted, err := d.Authorities()
 	if err != nil {
 		return nil, err
 	}
-	gone = slices.DeleteFunc(slices.Clone(trusted), signs.Certificate.Equal)
+	removed = slices.DeleteFunc(slices.Clone(trusted), signer.Certificate.Equal)
 	files, err := d.Files()
-	if err != nil || len(gone) == 0 {
+	if err != nil || len(removed) == 0 {
 		return nil, err
 	}
 	for _, path := range files {
@@ -321,16 +321,16 @@ func (d Directory) Forget() (gone []*x509.Certificate, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if by := SignedBy(list[0], gone); by != nil && time.Now().Before(list[0].NotAfter) {
-			return nil, fmt.Errorf("%q %w by %q", by.Subject.CommonName, ErrNeeded, path)
+		if issuer := SignedBy(list[0], removed); issuer != nil && time.Now().Before(list[0].NotAfter) {
+			return nil, fmt.Errorf("%q %w by %q", issuer.Subject.CommonName, ErrNeeded, path)
 		}
 	}
 	f, err := openPEM(d.AuthorityFile(), 0o644)
 	if err != nil {
 		return nil, err
 	}
-	for _, one := range gone {
-		f.setCertificate(one, nil)
+	for _, cert := range removed {
+		f.setCertificate(cert, nil)
 	}
-	return gone, f.save()
+	return removed, f.save()
 }

@@ -24,8 +24,8 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-// made returns a directory with a cluster's authority, and a function that issues certificates in it.
-func made(t *testing.T, cluster string) (Directory,
+// newTestDirectory returns a directory with a cluster's authority, and a function that issues certificates in it.
+func newTestDirectory(t *testing.T, cluster string) (Directory,
 	func(name string, template *x509.Certificate, err error) *x509.Certificate) {
 	t.Helper()
 	d := Directory(filepath.Join(t.TempDir(), "certs"))
@@ -43,15 +43,15 @@ func made(t *testing.T, cluster string) (Directory,
 func trusts(t *testing.T, file string, c *x509.Certificate, host string, usage x509.ExtKeyUsage) bool {
 	t.Helper()
 	roots := x509.NewCertPool()
-	for _, one := range must(Read(file)) {
-		roots.AddCert(one)
+	for _, cert := range must(Read(file)) {
+		roots.AddCert(cert)
 	}
 	_, err := c.Verify(x509.VerifyOptions{Roots: roots, DNSName: host, KeyUsages: []x509.ExtKeyUsage{usage}})
 	return err == nil
 }
 
 func TestCertificateCarriesItsNamesAndUsages(t *testing.T) {
-	d, issue := made(t, "a/b c")
+	d, issue := newTestDirectory(t, "a/b c")
 	nodes := []Node{{paxos.AcceptorRole, "acceptor1"}, {paxos.LearnerRole, "learner1"}}
 	template, err := ForNodes("a/b c", nodes, []string{"localhost", "127.0.0.1", "::1", "*.example.org"})
 	node := issue("acceptor1", template, err)
@@ -85,7 +85,7 @@ func TestCertificateCarriesItsNamesAndUsages(t *testing.T) {
 }
 
 func TestKeysArePrivateAndNoFileIsOverwritten(t *testing.T) {
-	d, issue := made(t, "paxos")
+	d, issue := newTestDirectory(t, "paxos")
 	template, err := ForUser("alice")
 	issue("alice", template, err)
 	for _, name := range []string{"ca", "alice"} {
@@ -102,7 +102,7 @@ func TestKeysArePrivateAndNoFileIsOverwritten(t *testing.T) {
 }
 
 func TestCertificateExpiresWithItsAuthority(t *testing.T) {
-	d, _ := made(t, "paxos")
+	d, _ := newTestDirectory(t, "paxos")
 	template, _ := ForUser("alice")
 	long := must(d.Issue("alice", template, 100*day))
 	if end := must(Read(d.AuthorityFile()))[0].NotAfter; !long.NotAfter.Equal(end) {
@@ -112,13 +112,13 @@ func TestCertificateExpiresWithItsAuthority(t *testing.T) {
 
 // A crash between the two writes leaves a key without a certificate.
 func TestCrashBetweenKeyAndCertificateIsRecovered(t *testing.T) {
-	d, issue := made(t, "paxos")
-	key := must(newKeyIn(d.Key("alice")))
+	d, issue := newTestDirectory(t, "paxos")
+	key := must(createKey(d.Key("alice")))
 	template, err := ForUser("alice")
 	if !isKeyOf(key, issue("alice", template, err)) {
 		t.Error("a new certificate is for another key than the one that was there")
 	}
-	key = must(newKeyIn(d.Key("alice")))
+	key = must(createKey(d.Key("alice")))
 	if !isKeyOf(key, must(d.Renew(d.Certificate("alice"), day, false))) {
 		t.Error("the renewed certificate is for another key than the one that was there")
 	}
@@ -135,55 +135,55 @@ func TestCrashBetweenKeyAndCertificateIsRecovered(t *testing.T) {
 }
 
 func TestRenewingKeepsNamesAndKey(t *testing.T) {
-	d, issue := made(t, "paxos")
+	d, issue := newTestDirectory(t, "paxos")
 	template, err := ForNodes("paxos", []Node{{paxos.ClientRole, "client1"}}, []string{"localhost", "10.0.0.1"})
 	old := issue("client1", template, err)
 	path := d.Certificate("client1")
 	for _, newKey := range []bool{false, true} {
-		now := must(d.Renew(path, 2*day, newKey))
-		if diff := cmp.Diff(Again(old), Again(now)); diff != "" {
+		renewed := must(d.Renew(path, 2*day, newKey))
+		if diff := cmp.Diff(Again(old), Again(renewed)); diff != "" {
 			t.Error(diff)
 		}
 		key := must(readKey(d.Key("client1")))
-		if !isKeyOf(key, now) || isKeyOf(key, old) == newKey || !now.NotAfter.After(old.NotAfter) {
-			t.Errorf("new key %v: it has the wrong key, or ends too early: %v", newKey, now.NotAfter)
+		if !isKeyOf(key, renewed) || isKeyOf(key, old) == newKey || !renewed.NotAfter.After(old.NotAfter) {
+			t.Errorf("new key %v: it has the wrong key, or ends too early: %v", newKey, renewed.NotAfter)
 		}
 	}
-	if err := os.Remove(d.Key("client1")); err != nil { // it is on the node's machine only
+	if err := os.Remove(d.Key("client1")); err != nil { // as if only the node had the key
 		t.Fatal(err)
 	}
 	before := must(Read(path))[0]
-	if now := must(d.Renew(path, day,
-		false)); !before.PublicKey.(interface{ Equal(crypto.PublicKey) bool }).Equal(now.PublicKey) {
+	if renewed := must(d.Renew(path, day,
+		false)); !before.PublicKey.(interface{ Equal(crypto.PublicKey) bool }).Equal(renewed.PublicKey) {
 		t.Error("it is for another key than the one that is kept elsewhere")
 	}
-	foreign, _ := made(t, "paxos")
+	foreign, _ := newTestDirectory(t, "paxos")
 	if _, err := foreign.Renew(path, day, false); !errors.Is(err, ErrForeign) {
 		t.Errorf("another authority renews it: %v", err)
 	}
 }
 
 func TestRenewKeepsTheLifetime(t *testing.T) {
-	d, issue := made(t, "paxos")
+	d, issue := newTestDirectory(t, "paxos")
 	template, err := ForUser("alice")
 	issue("alice", template, err) // for a day
 	must(d.Issue("bob", template, 100*day))
 	must(d.Replace(1000 * day)) // or later certificates would expire with the first authority again
 	for name, want := range map[string]time.Duration{"alice": day, "bob": defaultValid} {
-		now := must(d.Renew(d.Certificate(name), 0, false))
-		if valid := now.NotAfter.Sub(now.NotBefore) - clockDifference; valid.Round(time.Minute) != want {
+		renewed := must(d.Renew(d.Certificate(name), 0, false))
+		if valid := renewed.NotAfter.Sub(renewed.NotBefore) - clockSkew; valid.Round(time.Minute) != want {
 			t.Errorf("%s: %v", name, valid)
 		}
 	}
 }
 
 func TestAnAuthorityReplacesAnother(t *testing.T) {
-	d, issue := made(t, "blue")
+	d, issue := newTestDirectory(t, "blue")
 	template, err := ForUser("alice")
 	old := issue("alice", template, err)
-	made := must(d.Replace(10 * day))
-	if Cluster(made.Certificate) != "blue" {
-		t.Errorf("the new one is for the cluster %q", Cluster(made.Certificate))
+	next := must(d.Replace(10 * day))
+	if Cluster(next.Certificate) != "blue" {
+		t.Errorf("the new one is for the cluster %q", Cluster(next.Certificate))
 	}
 	if !trusts(t, d.AuthorityFile(), old, "", x509.ExtKeyUsageClientAuth) {
 		t.Error("certificates of the old authority are no longer trusted")
@@ -191,22 +191,22 @@ func TestAnAuthorityReplacesAnother(t *testing.T) {
 	if _, err := d.Forget(); !errors.Is(err, ErrNeeded) || !strings.Contains(err.Error(), "alice.crt") {
 		t.Errorf("the old one is forgotten while it is needed: %v", err)
 	}
-	now := must(d.Renew(d.Certificate("alice"), day, false))
-	if gone, err := d.Forget(); err != nil || len(gone) != 1 {
-		t.Errorf("%d are forgotten: %v", len(gone), err)
+	renewed := must(d.Renew(d.Certificate("alice"), day, false))
+	if removed, err := d.Forget(); err != nil || len(removed) != 1 {
+		t.Errorf("%d are forgotten: %v", len(removed), err)
 	}
 	if trusts(t, d.AuthorityFile(), old, "", x509.ExtKeyUsageClientAuth) ||
-		!trusts(t, d.AuthorityFile(), now, "", x509.ExtKeyUsageClientAuth) {
-		t.Error("not just the new one is trusted in the end")
+		!trusts(t, d.AuthorityFile(), renewed, "", x509.ExtKeyUsageClientAuth) {
+		t.Error("after Forget, the new authority is not the only trusted one")
 	}
-	if gone, err := d.Forget(); err != nil || len(gone) != 0 {
-		t.Errorf("%d are forgotten once more: %v", len(gone), err)
+	if removed, err := d.Forget(); err != nil || len(removed) != 0 {
+		t.Errorf("%d are forgotten once more: %v", len(removed), err)
 	}
 }
 
 func TestInvalidCertificateNamesAreRefused(t *testing.T) {
-	one := []Node{{paxos.ClientRole, "client1"}}
-	hosts := func(host string) error { _, err := ForNodes("paxos", one, []string{host}); return err }
+	nodes := []Node{{paxos.ClientRole, "client1"}}
+	hosts := func(host string) error { _, err := ForNodes("paxos", nodes, []string{host}); return err }
 	user := func(name string) error { _, err := ForUser(name); return err }
 	for what, err := range map[string]error{
 		"no name": user(""), "a line break": user("a\nb"), "65 characters": user(strings.Repeat("é", 65)),

@@ -1,5 +1,5 @@
-// Package certs makes certificates and says for whom they speak: for nodes of a
-// cluster, for its operators, or for a user of the store.
+// Package certs creates certificates, and extracts the identities that a certificate names: nodes of a cluster, an
+// operator, or a user of the store.
 //
-// It opens no connection: internal/security/tlsnet does, and internal/ctl has the commands.
+// It opens no connection: internal/security/tlsnet does. internal/ctl has the commands.
 package certs

@@ -30,7 +30,7 @@ func TestNamesInACertificate(t *testing.T) {
 		"a malformed URI":           {[]*url.URL{malformed}, Names{}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			for i, uri := range test.uris { // as they come out of a certificate
+			for i, uri := range test.uris { // reparse the URIs, as reading a certificate does
 				again, err := url.Parse(uri.String())
 				if err != nil {
 					t.Fatal(err)

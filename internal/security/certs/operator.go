@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// renewedShare is the part of its life, at the end, in which an operator's certificate is renewed: a month of a year.
-const renewedShare = 12
+// An operator's certificate is renewed in the last 1/renewalDivisor of its life, such as the last month of a year.
+const renewalDivisor = 12
 
 // RenewOperator renews an operator's certificate that has expired or soon will, if the key of its authority is in the
 // same directory. It reports whether it did. It leaves the certificate of a replaced authority alone, because the nodes
@@ -17,16 +17,16 @@ const renewedShare = 12
 func RenewOperator(path string) (renewed bool, _ error) {
 	list, err := Read(path)
 	if err != nil {
-		return false, nil // whoever uses the file reports that
+		return false, nil // the caller reports this error when it uses the file
 	}
 	old, d := list[0], Directory(filepath.Dir(path))
 	if NamesIn(old, Cluster(old)).Operator == "" ||
-		time.Until(old.NotAfter) > old.NotAfter.Sub(old.NotBefore)/renewedShare {
+		time.Until(old.NotAfter) > old.NotAfter.Sub(old.NotBefore)/renewalDivisor {
 		return false, nil
 	}
-	signs, _, err := d.Authorities()
-	if err != nil || old.CheckSignatureFrom(signs.Certificate) != nil ||
-		!old.NotAfter.Before(signs.Certificate.NotAfter) {
+	signer, _, err := d.Authorities()
+	if err != nil || old.CheckSignatureFrom(signer.Certificate) != nil ||
+		!old.NotAfter.Before(signer.Certificate.NotAfter) {
 		return false, nil
 	}
 	_, err = d.Renew(path, 0, false)
@@ -42,10 +42,10 @@ func NewOperator(authorityPEM, keyPEM []byte, cluster, name string) (none tls.Ce
 	if err := errors.Join(err, nameErr, keyErr); err != nil {
 		return none, err
 	}
-	authority := Authority{pair.Leaf, pair.PrivateKey.(crypto.Signer)} // as all keys of crypto/tls are
-	made, err := authority.Sign(template, key.Public(), longestValid)
+	authority := Authority{pair.Leaf, pair.PrivateKey.(crypto.Signer)} // all keys of crypto/tls are signers
+	created, err := authority.Sign(template, key.Public(), longestValid)
 	if err != nil {
 		return none, err
 	}
-	return tls.Certificate{Certificate: [][]byte{made.Raw}, PrivateKey: key, Leaf: made}, nil
+	return tls.Certificate{Certificate: [][]byte{created.Raw}, PrivateKey: key, Leaf: created}, nil
 }

@@ -61,9 +61,9 @@ func TestRenewGivesAnExpiredNodeTheLifeOfTheAuthority(t *testing.T) {
 		d := issueForAYear(t)
 		<-time.After(2 * year)
 		for name, want := range map[string]time.Duration{"node": 8 * year, "user": year} {
-			made, err := d.Renew(d.Certificate(name), 0, false)
+			renewed, err := d.Renew(d.Certificate(name), 0, false)
 			testutil.Must(t, err)
-			if got := time.Until(made.NotAfter); got != want {
+			if got := time.Until(renewed.NotAfter); got != want {
 				t.Errorf("the %s's certificate lasts %v, not %v", name, got, want)
 			}
 		}

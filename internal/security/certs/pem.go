@@ -21,7 +21,7 @@ const (
 	keyType         = "PRIVATE KEY"
 )
 
-// ErrNotPEM means that a file has no certificate, or no key, that can be read.
+// ErrNotPEM means that a file has no readable certificate or key.
 var ErrNotPEM = errors.New("cannot be read")
 
 // errNoKey means that a file has no block with a private key.
@@ -43,23 +43,23 @@ func ReadPEM(path string) ([]byte, error) {
 	return bytes.ReplaceAll(text, []byte("\ufeff"), nil), nil
 }
 
-// placedBlock is a PEM block, and where it is in its text.
-type placedBlock struct {
+// locatedBlock is a PEM block with its byte range in the text.
+type locatedBlock struct {
 	*pem.Block
 	from, to int
 }
 
-func blocksOf(text []byte) (list []placedBlock) {
+func blocksOf(text []byte) (list []locatedBlock) {
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 		to := len(text) - len(rest)
-		list = append(list, placedBlock{block, bytes.LastIndex(text[:to], []byte("-----BEGIN")), to})
+		list = append(list, locatedBlock{block, bytes.LastIndex(text[:to], []byte("-----BEGIN")), to})
 	}
 	return list
 }
 
-func isKey(b placedBlock) bool { return strings.HasSuffix(b.Type, keyType) }
+func isKey(b locatedBlock) bool { return strings.HasSuffix(b.Type, keyType) }
 
-// Read reads all certificates of a PEM file; there is at least one.
+// Read returns all certificates in a PEM file. It fails if there is none.
 func Read(path string) ([]*x509.Certificate, error) {
 	text, err := ReadPEM(path)
 	if err != nil {
@@ -70,11 +70,11 @@ func Read(path string) ([]*x509.Certificate, error) {
 		if block.Type != certificateType {
 			continue
 		}
-		one, err := x509.ParseCertificate(block.Bytes)
+		cert, err := x509.ParseCertificate(block.Bytes)
 		if err != nil {
 			return nil, fmt.Errorf("a certificate in %q %w: %w", path, ErrNotPEM, err)
 		}
-		list = append(list, one)
+		list = append(list, cert)
 	}
 	if len(list) == 0 {
 		return nil, fmt.Errorf("%q %w as a certificate: it has no BEGIN CERTIFICATE line", path, ErrNotPEM)
@@ -124,7 +124,7 @@ func Pool(path string) (*x509.CertPool, error) {
 	return pool, nil
 }
 
-// WithKey returns a chain of certificates with the key of its first one, which it reads from a PEM file.
+// WithKey combines a chain of certificates with the key of its first certificate, which it reads from a PEM file.
 func WithKey(chain []*x509.Certificate, keyPath string) (tls.Certificate, error) {
 	key, err := readKey(keyPath)
 	if err != nil {
@@ -134,8 +134,8 @@ func WithKey(chain []*x509.Certificate, keyPath string) (tls.Certificate, error)
 		return tls.Certificate{}, fmt.Errorf("%q is not the key of the certificate", keyPath)
 	}
 	pair := tls.Certificate{PrivateKey: key, Leaf: chain[0]}
-	for _, one := range chain {
-		pair.Certificate = append(pair.Certificate, one.Raw)
+	for _, cert := range chain {
+		pair.Certificate = append(pair.Certificate, cert.Raw)
 	}
 	return pair, nil
 }
@@ -148,7 +148,7 @@ type pemFile struct {
 	mode fs.FileMode
 }
 
-// openPEM reads a file. A missing one is empty, and gets the mode.
+// openPEM reads a file. A missing file counts as empty, and is later created with mode.
 func openPEM(path string, mode fs.FileMode) (*pemFile, error) {
 	info, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -160,22 +160,22 @@ func openPEM(path string, mode fs.FileMode) (*pemFile, error) {
 	return &pemFile{path, text, info.Mode().Perm()}, err
 }
 
-// replace puts text in the place of the first block that matches, or else at the beginning.
-func (f *pemFile) replace(matches func(placedBlock) bool, text []byte) {
-	var old placedBlock
+// replace replaces the first block that matches with text. If no block matches, it prepends text.
+func (f *pemFile) replace(matches func(locatedBlock) bool, text []byte) {
+	var old locatedBlock
 	if blocks := blocksOf(f.text); slices.ContainsFunc(blocks, matches) {
 		old = blocks[slices.IndexFunc(blocks, matches)]
 	}
 	f.text = slices.Concat(f.text[:old.from], text, f.text[old.to:])
 }
 
-// setCertificate replaces a certificate by another one. If old is nil it adds one, and if next is nil it removes one.
+// setCertificate replaces the certificate old with next. If old is nil it adds next, and if next is nil it removes old.
 func (f *pemFile) setCertificate(old, next *x509.Certificate) {
 	var text []byte
 	if next != nil {
 		text = pem.EncodeToMemory(&pem.Block{Type: certificateType, Bytes: next.Raw})
 	}
-	f.replace(func(b placedBlock) bool { return old != nil && bytes.Equal(b.Bytes, old.Raw) }, text)
+	f.replace(func(b locatedBlock) bool { return old != nil && bytes.Equal(b.Bytes, old.Raw) }, text)
 }
 
 // setKey replaces the first private key, or adds one.

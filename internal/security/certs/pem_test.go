@@ -19,12 +19,12 @@ func contentOf(t *testing.T, path string) []byte {
 	return text
 }
 
-// withUser returns a directory with an authority and the certificate ann.
-func withUser(t *testing.T) Directory {
+// newDirectoryWithUser returns a directory with an authority and the certificate ann.
+func newDirectoryWithUser(t *testing.T) Directory {
 	d := Directory(t.TempDir())
 	_, err := d.Init(DefaultCluster, time.Hour)
-	template, wrong := ForUser("ann")
-	testutil.Must(t, err, wrong)
+	template, templateErr := ForUser("ann")
+	testutil.Must(t, err, templateErr)
 	_, err = d.Issue("ann", template, time.Hour)
 	testutil.Must(t, err)
 	return d
@@ -32,16 +32,16 @@ func withUser(t *testing.T) Directory {
 
 func TestRenewKeepsOtherContentOfTheFile(t *testing.T) {
 	for _, newKey := range []bool{false, true} {
-		d, note := withUser(t), []byte("# ann's, with the chain\n")
+		d, note := newDirectoryWithUser(t), []byte("# ann's, with the chain\n")
 		key, chain := contentOf(t, d.Key("ann")), contentOf(t, d.AuthorityFile())
 		path := filepath.Join(string(d), "a.pem")
 		testutil.Must(t, os.WriteFile(path, slices.Concat(note, key, contentOf(t, d.Certificate("ann")), chain), 0o600))
-		made, err := d.Renew(path, 0, newKey)
-		list, unread := Read(path)
-		info, missing := os.Stat(path)
-		testutil.Must(t, err, unread, missing)
+		renewed, err := d.Renew(path, 0, newKey)
+		list, readErr := Read(path)
+		info, statErr := os.Stat(path)
+		testutil.Must(t, err, readErr, statErr)
 		text := contentOf(t, path)
-		if _, err := WithKey(list, path); err != nil || len(list) != 2 || !list[0].Equal(made) ||
+		if _, err := WithKey(list, path); err != nil || len(list) != 2 || !list[0].Equal(renewed) ||
 			!bytes.HasPrefix(text, note) || bytes.Contains(text, key) == newKey || info.Mode().Perm() != 0o600 {
 			t.Errorf("new key %v: %v, mode %v:\n%s", newKey, err, info.Mode(), text)
 		}
@@ -49,16 +49,16 @@ func TestRenewKeepsOtherContentOfTheFile(t *testing.T) {
 }
 
 func TestReplaceAndForgetKeepOtherContentOfTheFiles(t *testing.T) {
-	d, note := withUser(t), []byte("# ask the platform team\n")
+	d, note := newDirectoryWithUser(t), []byte("# ask the platform team\n")
 	for _, path := range []string{d.AuthorityFile(), d.Key(authorityName), d.Key("ann")} {
 		testutil.Must(t, os.WriteFile(path, append(contentOf(t, path), note...), 0o600))
 	}
-	_, replaced := d.Replace(time.Hour)
-	_, renewed := d.Renew(d.Certificate("ann"), 0, true)
-	gone, forgot := d.Forget()
+	_, replaceErr := d.Replace(time.Hour)
+	_, renewErr := d.Renew(d.Certificate("ann"), 0, true)
+	removed, forgetErr := d.Forget()
 	_, trusted, err := d.Authorities()
-	if testutil.Must(t, replaced, renewed, forgot, err); len(gone) != 1 || len(trusted) != 1 {
-		t.Errorf("%d are forgotten, and %d trusted", len(gone), len(trusted))
+	if testutil.Must(t, replaceErr, renewErr, forgetErr, err); len(removed) != 1 || len(trusted) != 1 {
+		t.Errorf("%d are forgotten, and %d trusted", len(removed), len(trusted))
 	}
 	for _, path := range []string{d.AuthorityFile(), d.Key(authorityName), d.Key("ann")} {
 		if !bytes.HasSuffix(contentOf(t, path), note) {
@@ -68,7 +68,7 @@ func TestReplaceAndForgetKeepOtherContentOfTheFiles(t *testing.T) {
 }
 
 func TestWithKeyNamesTheFormOfAKey(t *testing.T) {
-	d := withUser(t)
+	d := newDirectoryWithUser(t)
 	chain, err := Read(d.Certificate("ann"))
 	testutil.Must(t, err)
 	text := contentOf(t, d.Key("ann"))
@@ -94,7 +94,7 @@ func TestWithKeyNamesTheFormOfAKey(t *testing.T) {
 
 func TestRenewKeepsBothFilesOfAPairInStep(t *testing.T) {
 	for _, bundle := range []func(Directory, string) string{Directory.Certificate, Directory.Key} {
-		d := withUser(t)
+		d := newDirectoryWithUser(t)
 		certificate, key := d.Certificate("ann"), d.Key("ann")
 		both := slices.Concat(contentOf(t, certificate), contentOf(t, key))
 		testutil.Must(t, os.WriteFile(bundle(d, "ann"), both, 0o600))
