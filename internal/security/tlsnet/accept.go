@@ -28,7 +28,7 @@ const (
 type Terms struct {
 	Protocols        []string // preferred to HTTP/1.1
 	NeedsCertificate bool     // the handshake fails without a client certificate
-	Policy           *Policy  // cuts the connection when the cluster begins to require more; may be nil
+	Policy           *Policy  // closes the connection when the cluster's rule forbids it; may be nil
 }
 
 // Accept runs the TLS handshake on an incoming connection, and returns the names in the caller's certificate. first
@@ -36,15 +36,15 @@ type Terms struct {
 // to be used without TLS.
 func (i *Identity) Accept(c net.Conn, first []byte, terms Terms) (*Conn, certs.Names, error) {
 	if len(first) == 0 || first[0] != handshakeRecord {
-		terms.Policy.cutAbove(c, RequireNodes)
+		terms.Policy.closeIfStricter(c, RequireNodes)
 		return nil, certs.Names{}, nil
 	}
-	below := newSocket(c, bytes.Clone(first))
+	sock := newSocket(c, bytes.Clone(first))
 	config := i.current().server
 	if terms.NeedsCertificate && config.ClientCAs == nil { // crypto/tls would trust the authorities of the system
 		return nil, certs.Names{}, Refusal(c, errNoAuthority)
 	}
-	secure := &Conn{below: below}
+	secure := &Conn{socket: sock}
 	if len(terms.Protocols) > 0 || terms.NeedsCertificate {
 		config = config.Clone()
 		config.NextProtos = slices.Concat(terms.Protocols, config.NextProtos)
@@ -56,11 +56,11 @@ func (i *Identity) Accept(c net.Conn, first []byte, terms Terms) (*Conn, certs.N
 			return nil, nil
 		}
 	}
-	secure.Conn = tls.Server(below, config)
+	secure.Conn = tls.Server(sock, config)
 	limited, cancel := context.WithTimeout(context.Background(), handshakeTimeout)
 	defer cancel()
 	if err := secure.HandshakeContext(limited); err != nil {
-		hearOut(c)
+		drainRefused(c)
 		return nil, certs.Names{}, Refusal(c, err)
 	}
 	state := secure.ConnectionState()
@@ -69,15 +69,15 @@ func (i *Identity) Accept(c net.Conn, first []byte, terms Terms) (*Conn, certs.N
 	case anonymous && terms.NeedsCertificate:
 		return nil, names, Refusal(c, errNoName)
 	case anonymous:
-		terms.Policy.cutAbove(c, RequireAll)
+		terms.Policy.closeIfStricter(c, RequireAll)
 	case len(names.Nodes) == 0:
 		i.callers.add(c, cmp.Or(names.Operator, names.User), state.VerifiedChains)
 	}
 	return secure, names, nil
 }
 
-// hearOut discards what a refused caller still sends.
-func hearOut(c net.Conn) {
+// drainRefused discards what a refused caller still sends.
+func drainRefused(c net.Conn) {
 	half, ok := c.(interface{ CloseWrite() error })
 	if !ok || half.CloseWrite() != nil || c.SetReadDeadline(time.Now().Add(refusedTimeout)) != nil {
 		return

@@ -9,9 +9,9 @@ import (
 )
 
 const (
-	// callerMemory is how long a certificate counts as in use after its last connection. It is long enough for a daily
-	// job.
-	callerMemory = 25 * time.Hour
+	// callerRetention is how long a certificate counts as in use after its last connection. It is long enough for a
+	// daily job.
+	callerRetention = 25 * time.Hour
 	// maxCallers bounds the table. Beyond it, the certificates that expire last are left out.
 	maxCallers = 256
 )
@@ -29,8 +29,8 @@ type callerUse struct {
 	replaced bool // the latest handshake under this name had another certificate
 }
 
-func (u *callerUse) isOver(now time.Time) bool {
-	return u.open == 0 && (u.replaced || now.Sub(u.closed) > callerMemory)
+func (u *callerUse) isUnused(now time.Time) bool {
+	return u.open == 0 && (u.replaced || now.Sub(u.closed) > callerRetention)
 }
 
 // callerTable holds the certificates that are in use.
@@ -42,7 +42,7 @@ type callerTable struct {
 // add records the verified chains of a new connection.
 func (t *callerTable) add(c net.Conn, name string, chains [][]*x509.Certificate) {
 	host, _, _ := net.SplitHostPort(c.RemoteAddr().String())
-	use := t.open(Caller{fmt.Sprintf("%.64s@%s", name, host), lastEnd(chains).UTC()})
+	use := t.open(Caller{fmt.Sprintf("%.64s@%s", name, host), latestExpiry(chains).UTC()})
 	afterClose(c, func() {
 		t.mu.Lock()
 		defer t.mu.Unlock()
@@ -62,7 +62,7 @@ func (t *callerTable) open(caller Caller) *callerUse {
 		if other.Name == caller.Name {
 			use.replaced = use != own
 		}
-		if use.isOver(now) {
+		if use.isUnused(now) {
 			delete(t.uses, other)
 		} else if other.Ends.After(last.Ends) {
 			last = other
@@ -83,7 +83,7 @@ func (i *Identity) Callers() (list []Caller) {
 	i.callers.mu.Lock()
 	defer i.callers.mu.Unlock()
 	for caller, use := range i.callers.uses {
-		if !use.isOver(time.Now()) {
+		if !use.isUnused(time.Now()) {
 			list = append(list, caller)
 		}
 	}

@@ -14,15 +14,15 @@ var errOldVersion = errors.New("nodes and operators need TLS 1.3")
 
 // serverConfig returns the config for incoming connections. It also accepts callers without a certificate.
 func (c *credentials) serverConfig(cluster string) *tls.Config {
-	ask := tls.VerifyClientCertIfGiven
-	if c.authorities == nil { // crypto/tls would trust those of the system
-		ask = tls.NoClientCert
+	clientAuth := tls.VerifyClientCertIfGiven
+	if c.authorities == nil { // crypto/tls would trust the system's authorities
+		clientAuth = tls.NoClientCert
 	}
 	return &tls.Config{
 		Certificates: []tls.Certificate{c.certificate},
 		MinVersion:   tls.VersionTLS12, // for users' programs; nodes and operators need TLS 1.3
 		NextProtos:   []string{"http/1.1"},
-		ClientAuth:   ask,
+		ClientAuth:   clientAuth,
 		ClientCAs:    c.authorities,
 		VerifyConnection: func(s tls.ConnectionState) error {
 			names := namesOf(s, cluster)
@@ -31,7 +31,7 @@ func (c *credentials) serverConfig(cluster string) *tls.Config {
 			}
 			return c.checkRevoked(s)
 		},
-		DynamicRecordSizingDisabled: true, // each record is a write
+		DynamicRecordSizingDisabled: true, // fewer records mean fewer writes
 	}
 }
 
@@ -47,7 +47,7 @@ func (c *credentials) checkRevoked(s tls.ConnectionState) error {
 
 // clientConfig returns the config for a connection to a node, whose certificate must name that node. The address is not
 // checked, because the addresses of pods change.
-func (c *credentials) clientConfig(cluster string, whom certs.Node) *tls.Config {
+func (c *credentials) clientConfig(cluster string, peer certs.Node) *tls.Config {
 	return &tls.Config{
 		Certificates:       []tls.Certificate{c.certificate},
 		MinVersion:         tls.VersionTLS13,
@@ -60,9 +60,9 @@ func (c *credentials) clientConfig(cluster string, whom certs.Node) *tls.Config 
 			if err != nil {
 				return err
 			}
-			if names := namesOf(s, cluster); !isNamed(names, whom) {
+			if names := namesOf(s, cluster); !isNamed(names, peer) {
 				return fmt.Errorf("the peer's certificate is for %v, not for %s of the cluster %s", names.Nodes,
-					nameOf(whom), cluster)
+					nameOf(peer), cluster)
 			}
 			return nil
 		},

@@ -9,16 +9,16 @@ import (
 
 // DirectWriter writes to a connection without waiting.
 type DirectWriter interface {
-	// WriteNow returns the number of bytes that the connection has accepted. If kept is true, some of them are still
-	// buffered because the socket had no room. The caller must then call Write, which sends them first.
-	WriteNow(b []byte) (n int, kept bool)
+	// WriteNow returns the number of bytes that the connection has accepted. If buffered is true, some of them are
+	// still in memory because the socket had no room. The caller must then call Write, which sends them first.
+	WriteNow(b []byte) (n int, buffered bool)
 }
 
 // DirectWriterOf returns the DirectWriter of a connection, or nil if the connection supports only Write.
 func DirectWriterOf(c net.Conn) DirectWriter {
 	switch c := c.(type) {
 	case *Conn:
-		if c.below.direct != nil {
+		if c.socket.direct != nil {
 			return c
 		}
 	case DirectWriter:
@@ -38,30 +38,30 @@ type Conn struct {
 	// a certificate.
 	OfferedHTTP1 bool
 
-	below *socket
+	socket *socket
 }
 
 // socket is the connection below TLS.
 type socket struct {
 	net.Conn
-	read    []byte // bytes that were read before the handshake
+	prefix  []byte // bytes that were read before the handshake
 	direct  *nonBlockingWriter
 	closing atomic.Bool
 
-	mu    sync.Mutex
-	keeps bool   // set during WriteNow: Write only appends to kept
-	kept  []byte // buffered bytes, which the next write sends first
+	mu          sync.Mutex
+	isBuffering bool   // set during WriteNow: Write only appends to buffered
+	buffered    []byte // the next write sends these bytes first
 }
 
-func newSocket(c net.Conn, read []byte) *socket {
-	return &socket{Conn: c, read: read, direct: newNonBlockingWriter(c)}
+func newSocket(c net.Conn, prefix []byte) *socket {
+	return &socket{Conn: c, prefix: prefix, direct: newNonBlockingWriter(c)}
 }
 
 // Read implements io.Reader.
 func (s *socket) Read(b []byte) (int, error) {
-	if len(s.read) > 0 {
-		n := copy(b, s.read)
-		s.read = s.read[n:]
+	if len(s.prefix) > 0 {
+		n := copy(b, s.prefix)
+		s.prefix = s.prefix[n:]
 		return n, nil
 	}
 	return s.Conn.Read(b)
@@ -72,18 +72,18 @@ func (s *socket) Write(b []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
-	case s.keeps:
-		s.kept = append(s.kept, b...)
+	case s.isBuffering:
+		s.buffered = append(s.buffered, b...)
 		return len(b), nil
 	case s.closing.Load() && s.direct != nil:
 		// Do not wait to send TLS's closing alert to a peer that does not read.
-		if len(s.kept) == 0 {
+		if len(s.buffered) == 0 {
 			s.direct.write(b)
 		}
 		return len(b), nil
-	case len(s.kept) > 0:
-		all := append(s.kept, b...)
-		s.kept = s.kept[:0]
+	case len(s.buffered) > 0:
+		all := append(s.buffered, b...)
+		s.buffered = s.buffered[:0]
 		if _, err := s.Conn.Write(all); err != nil {
 			return 0, err
 		}
@@ -92,42 +92,42 @@ func (s *socket) Write(b []byte) (int, error) {
 	return s.Conn.Write(b)
 }
 
-// keep makes Write buffer its bytes in kept. It returns false if another goroutine is writing, or if bytes are already
-// buffered.
-func (s *socket) keep() bool {
+// startBuffering makes Write append its bytes to s.buffered. It returns false if another goroutine is writing, or if
+// bytes are already buffered.
+func (s *socket) startBuffering() bool {
 	if !s.mu.TryLock() {
 		return false
 	}
 	defer s.mu.Unlock()
-	s.keeps = len(s.kept) == 0
-	return s.keeps
+	s.isBuffering = len(s.buffered) == 0
+	return s.isBuffering
 }
 
 // flush writes as many buffered bytes as the socket has room for, and reports whether any are left.
 func (s *socket) flush() (left bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.keeps = false
-	n := s.direct.write(s.kept)
-	s.kept = s.kept[:copy(s.kept, s.kept[n:])]
-	return len(s.kept) > 0
+	s.isBuffering = false
+	n := s.direct.write(s.buffered)
+	s.buffered = s.buffered[:copy(s.buffered, s.buffered[n:])]
+	return len(s.buffered) > 0
 }
 
 // WriteNow implements DirectWriter. It accepts all of b or none of it.
-func (c *Conn) WriteNow(b []byte) (n int, kept bool) {
-	if !c.below.keep() {
+func (c *Conn) WriteNow(b []byte) (n int, buffered bool) {
+	if !c.socket.startBuffering() {
 		return 0, false
 	}
 	n, err := c.Conn.Write(b)
-	kept = c.below.flush()
+	buffered = c.socket.flush()
 	if err != nil { // the next Write returns the same error
 		return 0, false
 	}
-	return n, kept
+	return n, buffered
 }
 
 // Close implements net.Conn. It does not wait for the peer.
 func (c *Conn) Close() error {
-	c.below.closing.Store(true)
+	c.socket.closing.Store(true)
 	return c.Conn.Close()
 }

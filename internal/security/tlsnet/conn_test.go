@@ -11,11 +11,11 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// pair returns both ends of a TLS connection.
-func pair(t testing.TB) (dialled, accepted *Conn) {
+// tlsPair returns both ends of a TLS connection.
+func tlsPair(t testing.TB) (dialled, accepted *Conn) {
 	t.Helper()
 	a := authority.New(t)
-	i := open(t, a, acceptor1, a.Node(t, acceptor1))
+	i := openIdentity(t, a, acceptor1, a.Node(t, acceptor1))
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	testutil.Must(t, err)
 	defer func() { _ = l.Close() }()
@@ -23,7 +23,7 @@ func pair(t testing.TB) (dialled, accepted *Conn) {
 	go func() {
 		c, err := l.Accept()
 		if err == nil {
-			accepted, _, err = i.Accept(c, []byte{handshakeRecord}[:read(c)], Terms{})
+			accepted, _, err = i.Accept(c, []byte{handshakeRecord}[:skipByte(c)], Terms{})
 		}
 		done <- err
 	}()
@@ -33,26 +33,26 @@ func pair(t testing.TB) (dialled, accepted *Conn) {
 	return c.(*Conn), accepted
 }
 
-// read reads one byte, whose value is known.
-func read(c net.Conn) int {
+// skipByte reads one byte, whose value the caller knows, and returns the number of bytes read.
+func skipByte(c net.Conn) int {
 	n, _ := c.Read(make([]byte, 1))
 	return n
 }
 
 func TestBufferedBytesAreSentWithTheNextWrite(t *testing.T) {
-	from, to := pair(t)
+	from, to := tlsPair(t)
 	w := DirectWriterOf(from)
 	if w == nil {
 		t.Fatal("there is no direct writer")
 	}
 	var sent bytes.Buffer
 	part := make([]byte, 60<<10)
-	for round, kept := byte(0), false; !kept; round++ {
+	for round, buffered := byte(0), false; !buffered; round++ {
 		for i := range part {
 			part[i] = round + byte(i%251)
 		}
 		var n int
-		if n, kept = w.WriteNow(part); n != len(part) {
+		if n, buffered = w.WriteNow(part); n != len(part) {
 			t.Fatalf("%d bytes were taken, of %d, after %d", n, len(part), sent.Len())
 		}
 		sent.Write(part)
@@ -72,15 +72,15 @@ func TestBufferedBytesAreSentWithTheNextWrite(t *testing.T) {
 	if !bytes.Equal(<-got, sent.Bytes()) {
 		t.Error("the received bytes differ from those sent")
 	}
-	if n, kept := w.WriteNow([]byte("more")); n != 4 || kept {
-		t.Errorf("after that %d bytes are taken, and kept: %t", n, kept)
+	if n, buffered := w.WriteNow([]byte("more")); n != 4 || buffered {
+		t.Errorf("after that %d bytes are taken, and kept: %t", n, buffered)
 	}
 }
 
 func TestCloseDoesNotBlock(t *testing.T) {
-	from, _ := pair(t)
-	for w, kept := DirectWriterOf(from), false; !kept; {
-		_, kept = w.WriteNow(make([]byte, 60<<10))
+	from, _ := tlsPair(t)
+	for w, buffered := DirectWriterOf(from), false; !buffered; {
+		_, buffered = w.WriteNow(make([]byte, 60<<10))
 	}
 	begun := time.Now()
 	testutil.Must(t, from.Close())

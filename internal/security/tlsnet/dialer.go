@@ -24,21 +24,21 @@ type Dialer struct {
 	Cluster func() paxos.Lineage
 }
 
-// greeting is sent as the TLS server name, which no node checks. It has 10 bytes, and the length 10 is encoded as a
+// serverName is the TLS server name, which no node checks. It has 10 bytes on purpose: the length 10 is encoded as a
 // newline. A node without TLS reads the handshake as HTTP, so it sees the end of a line and answers at once.
-const greeting = "paxos-node"
+const serverName = "paxos-node"
 
-// Dial connects to a node at an address. With TLS, the node's certificate must name whom. If whom has no id, any node
+// Dial connects to a node at an address. With TLS, the node's certificate must name peer. If peer has no id, any node
 // of that role is accepted.
-func (d Dialer) Dial(ctx context.Context, address string, whom certs.Node) (net.Conn, error) {
+func (d Dialer) Dial(ctx context.Context, address string, peer certs.Node) (net.Conn, error) {
 	c, err := d.Connect(ctx, address)
 	if err != nil || d.Identity == nil {
 		return c, err
 	}
-	config := d.Identity.current().clientConfig(d.Identity.owner.Cluster, whom)
-	config.ServerName = greeting
-	below := newSocket(c, nil)
-	secure := &Conn{Conn: tls.Client(below, config), below: below}
+	config := d.Identity.current().clientConfig(d.Identity.owner.Cluster, peer)
+	config.ServerName = serverName
+	sock := newSocket(c, nil)
+	secure := &Conn{Conn: tls.Client(sock, config), socket: sock}
 	limited, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	if err = secure.HandshakeContext(limited); err == nil {
@@ -51,9 +51,9 @@ func (d Dialer) Dial(ctx context.Context, address string, whom certs.Node) (net.
 	return nil, err
 }
 
-// To returns a DialContext for an http.Transport, which calls Dial with whom.
-func (d Dialer) To(whom certs.Node) func(ctx context.Context, network, address string) (net.Conn, error) {
-	return func(ctx context.Context, _, address string) (net.Conn, error) { return d.Dial(ctx, address, whom) }
+// To returns a DialContext for an http.Transport, which calls Dial with peer.
+func (d Dialer) To(peer certs.Node) func(ctx context.Context, network, address string) (net.Conn, error) {
+	return func(ctx context.Context, _, address string) (net.Conn, error) { return d.Dial(ctx, address, peer) }
 }
 
 // Connect opens a TCP connection, without TLS.

@@ -95,7 +95,7 @@ func (c *credentials) verify() (ends time.Time, err error) {
 		if err != nil {
 			return ends, usageError(err, usage)
 		}
-		ends = lastEnd(chains)
+		ends = latestExpiry(chains)
 	}
 	return ends, nil
 }
@@ -108,17 +108,17 @@ func usageError(err error, usage x509.ExtKeyUsage) error {
 	return fmt.Errorf("a node's certificate must allow server and client use, but lacks %s: %w", usage, err)
 }
 
-// lastEnd returns the time from which none of the chains is valid.
-func lastEnd(chains [][]*x509.Certificate) (last time.Time) {
+// latestExpiry returns the time from which none of the chains is valid.
+func latestExpiry(chains [][]*x509.Certificate) (last time.Time) {
 	for _, chain := range chains {
-		if end := firstEnd(chain); end.After(last) {
+		if end := earliestExpiry(chain); end.After(last) {
 			last = end
 		}
 	}
 	return last
 }
 
-func firstEnd(chain []*x509.Certificate) time.Time {
+func earliestExpiry(chain []*x509.Certificate) time.Time {
 	end := chain[0].NotAfter
 	for _, c := range chain {
 		if c.NotAfter.Before(end) {

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// lookEvery is the minimum time between two checks of the files for changes.
-const lookEvery = time.Second
+// reloadEvery is the minimum time between two checks of the files for changes.
+const reloadEvery = time.Second
 
 // Identity holds a node's certificate, key and authorities, and reloads them when their files change. If the new files
 // are unusable, for example half written, it keeps the old content. It is safe for concurrent use.
@@ -19,19 +19,19 @@ type Identity struct {
 
 	callers callerTable
 
-	mu     sync.Mutex
-	looked time.Time
-	states []os.FileInfo // the files' states when they were read; nil forces a reload
-	used   *credentials
-	told   string
+	mu          sync.Mutex
+	checkedAt   time.Time
+	states      []os.FileInfo // the files' states when they were read; nil forces a reload
+	loaded      *credentials
+	lastWarning string
 }
 
 // Open reads the files of a node.
 func Open(f Files, o Owner, warn func(error)) (*Identity, error) {
-	i := &Identity{files: f, owner: o, warn: warn, looked: time.Now(), states: f.states()}
+	i := &Identity{files: f, owner: o, warn: warn, checkedAt: time.Now(), states: f.states()}
 	i.callers.uses = map[Caller]*callerUse{}
 	var err error
-	i.used, err = f.read(o)
+	i.loaded, err = f.read(o)
 	return i, err
 }
 
@@ -41,32 +41,32 @@ func (i *Identity) Ends() time.Time { return i.current().ends }
 func (i *Identity) current() *credentials {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if now := time.Now(); now.Sub(i.looked) >= lookEvery {
-		i.looked = now
-		i.look()
+	if now := time.Now(); now.Sub(i.checkedAt) >= reloadEvery {
+		i.checkedAt = now
+		i.reload()
 	}
-	return i.used
+	return i.loaded
 }
 
-// look reloads the files if any of them has changed.
-func (i *Identity) look() {
+// reload reloads the files if any of them has changed.
+func (i *Identity) reload() {
 	states := i.files.states()
-	if states != nil && same(states, i.states) {
+	if states != nil && sameFiles(states, i.states) {
 		return
 	}
-	read, err := i.files.read(i.owner)
-	if err == nil && !i.owner.isNode() && time.Now().After(read.ends) {
+	creds, err := i.files.read(i.owner)
+	if err == nil && !i.owner.isNode() && time.Now().After(creds.ends) {
 		err = fmt.Errorf("--etcd-tls-cert: %s has expired", i.files.Certificate)
 	}
 	if err != nil {
 		i.states = nil
-		if text := err.Error(); text != i.told {
-			i.told = text
+		if text := err.Error(); text != i.lastWarning {
+			i.lastWarning = text
 			i.warn(err)
 		}
 		return
 	}
-	i.used, i.states, i.told = read, states, ""
+	i.loaded, i.states, i.lastWarning = creds, states, ""
 }
 
 // states returns the FileInfo of each file, or nil if a file is missing.
@@ -85,7 +85,7 @@ func (f Files) states() []os.FileInfo {
 	return states
 }
 
-func same(a, b []os.FileInfo) bool {
+func sameFiles(a, b []os.FileInfo) bool {
 	if len(a) != len(b) {
 		return false
 	}

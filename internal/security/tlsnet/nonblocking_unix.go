@@ -11,7 +11,7 @@ import (
 type nonBlockingWriter struct {
 	conn    syscall.RawConn
 	try     func(fd uintptr) bool // created once, to avoid allocating a closure for each write
-	left    []byte
+	pending []byte
 	written int
 }
 
@@ -27,7 +27,7 @@ func newNonBlockingWriter(conn net.Conn) *nonBlockingWriter {
 	}
 	w := &nonBlockingWriter{conn: raw}
 	w.try = func(fd uintptr) bool {
-		if n, err := syscall.Write(int(fd), w.left); err == nil {
+		if n, err := syscall.Write(int(fd), w.pending); err == nil {
 			w.written = n
 		}
 		return true
@@ -40,20 +40,20 @@ func (w *nonBlockingWriter) write(b []byte) int {
 	if len(b) == 0 {
 		return 0
 	}
-	w.left, w.written = b, 0
+	w.pending, w.written = b, 0
 	_ = w.conn.Write(w.try)
-	w.left = nil
+	w.pending = nil
 	return w.written
 }
 
 // WriteNow implements DirectWriter.
-func (w *nonBlockingWriter) WriteNow(b []byte) (n int, kept bool) { return w.write(b), false }
+func (w *nonBlockingWriter) WriteNow(b []byte) (n int, buffered bool) { return w.write(b), false }
 
 // SegmentBytes returns how many bytes a full TCP packet of a connection carries, or 0 if that is unknown.
 func SegmentBytes(conn net.Conn) (bytes int) {
 	w := newNonBlockingWriter(conn)
 	if secure, ok := conn.(*Conn); ok {
-		w = secure.below.direct
+		w = secure.socket.direct
 	}
 	if w != nil {
 		_ = w.conn.Control(func(fd uintptr) {

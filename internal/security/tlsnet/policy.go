@@ -18,18 +18,18 @@ type Policy struct {
 	flag Requirement
 	rule atomic.Pointer[Rule] // stored under mu
 
-	mu     sync.Mutex
-	term   context.Context // ends when the rule changes
-	end    context.CancelFunc
-	agreed Rule                     // see Agreed
-	news   chan struct{}            // closed and replaced when agreed changes
-	weaker map[net.Conn]Requirement // the open connections without a certificate, and the most that each satisfies
+	mu            sync.Mutex
+	term          context.Context // ends when the rule changes
+	end           context.CancelFunc
+	agreed        Rule                     // see Agreed
+	agreedChanged chan struct{}            // closed and replaced when agreed changes
+	anonymous     map[net.Conn]Requirement // open connections without a certificate, and the strictest rule each meets
 }
 
 // NewPolicy returns the policy of a process with this --tls-require.
 func NewPolicy(flag Requirement) *Policy {
-	p := &Policy{flag: flag, agreed: Rule{Require: RequireNone}, news: make(chan struct{}),
-		weaker: map[net.Conn]Requirement{}}
+	p := &Policy{flag: flag, agreed: Rule{Require: RequireNone}, agreedChanged: make(chan struct{}),
+		anonymous: map[net.Conn]Requirement{}}
 	p.rule.Store(&Rule{Require: flag})
 	p.term, p.end = context.WithCancel(context.Background())
 	return p
@@ -55,27 +55,27 @@ func (p *Policy) Current() (Rule, context.Context) {
 func (p *Policy) Agreed() (Rule, <-chan struct{}) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.agreed, p.news
+	return p.agreed, p.agreedChanged
 }
 
 // Adopt merges a rule from this process's disk, or from another process that has shown its certificate.
-func (p *Policy) Adopt(heard Rule) {
+func (p *Policy) Adopt(other Rule) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if agreed := p.agreed.merge(heard); agreed != p.agreed {
-		close(p.news)
-		p.agreed, p.news = agreed, make(chan struct{})
+	if agreed := p.agreed.merge(other); agreed != p.agreed {
+		close(p.agreedChanged)
+		p.agreed, p.agreedChanged = agreed, make(chan struct{})
 	}
 	before := *p.rule.Load()
-	next := before.merge(heard).merge(Rule{p.flag, heard.Generation})
+	next := before.merge(other).merge(Rule{p.flag, other.Generation})
 	if next == before {
 		return
 	}
 	p.rule.Store(&next)
-	for c, satisfied := range p.weaker {
+	for c, satisfied := range p.anonymous {
 		if next.Require.Exceeds(satisfied) {
-			delete(p.weaker, c)
-			cut(c)
+			delete(p.anonymous, c)
+			closeAsync(c)
 		}
 	}
 	p.end()
@@ -89,25 +89,25 @@ func (p *Policy) Lower() {
 	}
 }
 
-// cutAbove arranges for c to be closed when the rule becomes stricter than satisfied. Otherwise a watch would outlive
-// the rule that admitted it.
-func (p *Policy) cutAbove(c net.Conn, satisfied Requirement) {
+// closeIfStricter arranges for c to be closed when the rule becomes stricter than satisfied. Otherwise a watch would
+// outlive the rule that admitted it.
+func (p *Policy) closeIfStricter(c net.Conn, satisfied Requirement) {
 	if p == nil {
 		return
 	}
 	p.mu.Lock()
-	p.weaker[c] = satisfied
+	p.anonymous[c] = satisfied
 	p.mu.Unlock()
 	afterClose(c, func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		delete(p.weaker, c)
+		delete(p.anonymous, c)
 	})
 }
 
-// cut ends the output of c at once, and closes c in the background: Close calls back into the policy, whose lock
+// closeAsync ends the output of c at once, and closes c in the background: Close calls back into the policy, whose lock
 // the caller holds.
-func cut(c net.Conn) {
+func closeAsync(c net.Conn) {
 	if half, ok := c.(interface{ CloseWrite() error }); ok {
 		_ = half.CloseWrite() // fails only if c is closed already
 	}

@@ -20,11 +20,11 @@ const (
 	RequireNone         Requirement = "none"
 )
 
-var ascending = []Requirement{RequireNone, RequireNodes, RequireAll, RequireCertificates}
+var byStrictness = []Requirement{RequireNone, RequireNodes, RequireAll, RequireCertificates}
 
 // Exceeds reports whether r is stricter than other.
 func (r Requirement) Exceeds(other Requirement) bool {
-	return slices.Index(ascending, r) > slices.Index(ascending, other)
+	return slices.Index(byStrictness, r) > slices.Index(byStrictness, other)
 }
 
 const (
@@ -46,12 +46,12 @@ func (r Rule) String() string { return fmt.Sprintf("%s %d", r.Require, r.Generat
 
 // ParseRule is the inverse of Rule.String.
 func ParseRule(text string) (Rule, error) {
-	word, number, _ := strings.Cut(strings.TrimSpace(text), " ")
+	require, number, _ := strings.Cut(strings.TrimSpace(text), " ")
 	generation, err := strconv.ParseUint(number, 10, 63)
-	if err != nil || !slices.Contains(ascending, Requirement(word)) {
+	if err != nil || !slices.Contains(byStrictness, Requirement(require)) {
 		return Rule{}, fmt.Errorf("%.40q is not a value of --tls-require and a number", text)
 	}
-	return Rule{Requirement(word), generation}, nil
+	return Rule{Requirement(require), generation}, nil
 }
 
 // merge returns the rule of the later generation, or else the stricter one. This order is total, so nodes agree

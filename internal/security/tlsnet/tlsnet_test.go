@@ -36,7 +36,7 @@ func filesIn(dir string) Files {
 		Authorities: filepath.Join(dir, "ca.pem")}
 }
 
-func open(t testing.TB, a *authority.Authority, n certs.Node, c tls.Certificate) *Identity {
+func openIdentity(t testing.TB, a *authority.Authority, n certs.Node, c tls.Certificate) *Identity {
 	t.Helper()
 	dir := t.TempDir()
 	a.Write(t, dir, c)
@@ -45,23 +45,23 @@ func open(t testing.TB, a *authority.Authority, n certs.Node, c tls.Certificate)
 	return i
 }
 
-// server is a node's port that echoes each connection's input, and reports who connected.
-type server struct {
+// echoServer is a node's port that echoes each connection's input, and reports who connected.
+type echoServer struct {
 	net.Listener
-	came chan result
+	results chan acceptResult
 }
 
-type result struct {
+type acceptResult struct {
 	names  certs.Names
 	secure bool
 	err    error
 }
 
-func serve(t testing.TB, i *Identity) *server {
+func startEchoServer(t testing.TB, i *Identity) *echoServer {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	testutil.Must(t, err)
-	s := &server{l, make(chan result, 8)}
+	s := &echoServer{l, make(chan acceptResult, 8)}
 	var running sync.WaitGroup
 	running.Go(func() {
 		for {
@@ -76,7 +76,7 @@ func serve(t testing.TB, i *Identity) *server {
 	return s
 }
 
-func (s *server) answer(i *Identity, c net.Conn) {
+func (s *echoServer) answer(i *Identity, c net.Conn) {
 	defer func() { _ = c.Close() }()
 	first := make([]byte, 100)
 	n, err := c.Read(first)
@@ -84,7 +84,7 @@ func (s *server) answer(i *Identity, c net.Conn) {
 		return
 	}
 	secure, names, err := i.Accept(c, first[:n], Terms{})
-	s.came <- result{names, secure != nil, err}
+	s.results <- acceptResult{names, secure != nil, err}
 	switch {
 	case err != nil:
 	case secure != nil:
@@ -96,9 +96,9 @@ func (s *server) answer(i *Identity, c net.Conn) {
 	}
 }
 
-// dialled connects, and checks for an echo.
-func dialled(d Dialer, address string, whom certs.Node) (net.Conn, error) {
-	c, err := d.Dial(context.Background(), address, whom)
+// dialAndEcho connects, and checks for an echo.
+func dialAndEcho(d Dialer, address string, peer certs.Node) (net.Conn, error) {
+	c, err := d.Dial(context.Background(), address, peer)
 	if err != nil {
 		return nil, err
 	}
@@ -116,29 +116,30 @@ func dialled(d Dialer, address string, whom certs.Node) (net.Conn, error) {
 
 func TestNodesKnowEachOtherByTheirCertificates(t *testing.T) {
 	a := authority.New(t)
-	s := serve(t, open(t, a, acceptor1, a.Node(t, acceptor1)))
-	d := Dialer{Identity: open(t, a, learner1, a.Node(t, learner1)), Policy: NewPolicy(RequireNone)}
-	for _, whom := range []certs.Node{acceptor1, {Role: paxos.AcceptorRole}} {
-		c, err := dialled(d, s.Addr().String(), whom)
+	s := startEchoServer(t, openIdentity(t, a, acceptor1, a.Node(t, acceptor1)))
+	d := Dialer{Identity: openIdentity(t, a, learner1, a.Node(t, learner1)), Policy: NewPolicy(RequireNone)}
+	for _, peer := range []certs.Node{acceptor1, {Role: paxos.AcceptorRole}} {
+		c, err := dialAndEcho(d, s.Addr().String(), peer)
 		testutil.Must(t, err)
 		defer func() { _ = c.Close() }()
-		if got := <-s.came; !got.secure || len(got.names.Nodes) != 1 || got.names.Nodes[0].ID != "learner1" {
-			t.Errorf("%+v came", got)
+		if got := <-s.results; !got.secure || len(got.names.Nodes) != 1 || got.names.Nodes[0].ID != "learner1" {
+			t.Errorf("the server saw %+v", got)
 		}
 	}
-	for _, whom := range []certs.Node{{Role: paxos.AcceptorRole, ID: "acceptor2"},
+	for _, peer := range []certs.Node{{Role: paxos.AcceptorRole, ID: "acceptor2"},
 		{Role: paxos.LearnerRole, ID: "acceptor1"},
 		{Role: paxos.LearnerRole}} {
-		if _, err := dialled(d, s.Addr().String(), whom); err == nil || !strings.Contains(err.Error(), ", not for") {
-			t.Errorf("%v was asked for: %v", whom, err)
+		if _, err := dialAndEcho(d, s.Addr().String(), peer); err == nil ||
+			!strings.Contains(err.Error(), ", not for") {
+			t.Errorf("%v was asked for: %v", peer, err)
 		}
-		<-s.came
+		<-s.results
 	}
 }
 
 func TestForeignAndExpiredCertificatesAreRefused(t *testing.T) {
 	a, other := authority.New(t), authority.New(t)
-	s := serve(t, open(t, a, acceptor1, a.Node(t, acceptor1)))
+	s := startEchoServer(t, openIdentity(t, a, acceptor1, a.Node(t, acceptor1)))
 	past := time.Now().Add(-time.Minute)
 	ended := a.Issue(t, x509.Certificate{URIs: []*url.URL{learner1.URI(authority.Cluster)}, NotAfter: past})
 	for what, c := range map[string]tls.Certificate{"expired": ended, "unknown": other.Node(t, learner1)} {
@@ -147,26 +148,27 @@ func TestForeignAndExpiredCertificatesAreRefused(t *testing.T) {
 			_, err = conn.Read(make([]byte, 1)) // the refusal comes after the handshake
 			_ = conn.Close()
 		}
-		if got := <-s.came; got.err == nil || !strings.Contains(got.err.Error(), what) || err == nil ||
+		if got := <-s.results; got.err == nil || !strings.Contains(got.err.Error(), what) || err == nil ||
 			!strings.Contains(err.Error(), "remote error: tls") {
 			t.Errorf("%s: the node says %v, the other side hears %v", what, got.err, err)
 		}
 	}
 	// The dialer must refuse such certificates too.
-	for what, i := range map[string]*Identity{"expired": open(t, a, learner1, ended),
-		"unknown": open(t, other, learner1, other.Node(t, learner1))} {
-		port := serve(t, i)
-		d := Dialer{Identity: open(t, a, acceptor1, a.Node(t, acceptor1)), Policy: NewPolicy(RequireNone)}
-		if _, err := dialled(d, port.Addr().String(), learner1); err == nil || !strings.Contains(err.Error(), what) {
+	for what, i := range map[string]*Identity{"expired": openIdentity(t, a, learner1, ended),
+		"unknown": openIdentity(t, other, learner1, other.Node(t, learner1))} {
+		port := startEchoServer(t, i)
+		d := Dialer{Identity: openIdentity(t, a, acceptor1, a.Node(t, acceptor1)), Policy: NewPolicy(RequireNone)}
+		if _, err := dialAndEcho(d, port.Addr().String(), learner1); err == nil ||
+			!strings.Contains(err.Error(), what) {
 			t.Errorf("%s: %v", what, err)
 		}
-		<-port.came
+		<-port.results
 	}
 }
 
 func TestTLS12IsForUsersOnly(t *testing.T) {
 	a := authority.New(t)
-	s := serve(t, open(t, a, acceptor1, a.Node(t, acceptor1)))
+	s := startEchoServer(t, openIdentity(t, a, acceptor1, a.Node(t, acceptor1)))
 	for _, test := range []struct {
 		own  []tls.Certificate
 		good bool
@@ -178,7 +180,7 @@ func TestTLS12IsForUsersOnly(t *testing.T) {
 		if err == nil {
 			_ = c.Close()
 		}
-		if got := <-s.came; (err == nil) != test.good || test.good != (got.err == nil) {
+		if got := <-s.results; (err == nil) != test.good || test.good != (got.err == nil) {
 			t.Errorf("%+v: %v, %v", got.names, err, got.err)
 		}
 	}
@@ -186,7 +188,7 @@ func TestTLS12IsForUsersOnly(t *testing.T) {
 
 func TestPlainNodesAreReachedUnlessTLSIsRequired(t *testing.T) {
 	a := authority.New(t)
-	i := open(t, a, learner1, a.Node(t, learner1))
+	i := openIdentity(t, a, learner1, a.Node(t, learner1))
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	testutil.Must(t, err)
 	var running sync.WaitGroup
@@ -207,7 +209,7 @@ func TestPlainNodesAreReachedUnlessTLSIsRequired(t *testing.T) {
 				_, _ = c.Write([]byte("good"))
 			} else {
 				_, _ = c.Write([]byte("HTTP/1.1 400 Bad Request\r\n\r\n"))
-				hearOut(c)
+				drainRefused(c)
 			}
 			_ = c.Close()
 		}
@@ -232,11 +234,11 @@ func TestPlainNodesAreReachedUnlessTLSIsRequired(t *testing.T) {
 
 func TestConnectionsWithoutTLSAreLeftAsTheyAre(t *testing.T) {
 	a := authority.New(t)
-	s := serve(t, open(t, a, acceptor1, a.Node(t, acceptor1)))
-	c, err := dialled(Dialer{}, s.Addr().String(), acceptor1)
+	s := startEchoServer(t, openIdentity(t, a, acceptor1, a.Node(t, acceptor1)))
+	c, err := dialAndEcho(Dialer{}, s.Addr().String(), acceptor1)
 	testutil.Must(t, err)
 	_ = c.Close()
-	if got := <-s.came; got.secure || got.err != nil {
+	if got := <-s.results; got.secure || got.err != nil {
 		t.Errorf("%+v", got)
 	}
 }
@@ -251,29 +253,29 @@ func TestFilesAreReadAgainWhenTheyChange(t *testing.T) {
 		}
 		first, second := until(10*time.Minute), until(20*time.Minute)
 		a.Write(t, dir, first)
-		var told []string
+		var warnings []string
 		i, err := Open(filesIn(dir), Owner{acceptor1, authority.Cluster}, func(err error) {
-			told = append(told, err.Error())
+			warnings = append(warnings, err.Error())
 		})
 		testutil.Must(t, err)
 		want := func(what string, c tls.Certificate, words ...string) {
 			t.Helper()
 			for range 3 {
-				<-time.After(lookEvery)
+				<-time.After(reloadEvery)
 				if !i.Ends().Equal(c.Leaf.NotAfter) {
 					t.Errorf("%s: the certificate ends at %v, want %v", what, i.Ends(), c.Leaf.NotAfter)
 				}
 			}
-			if len(told) != len(words) {
-				t.Errorf("%s: the log has %q", what, told)
+			if len(warnings) != len(words) {
+				t.Errorf("%s: the log has %q", what, warnings)
 				return
 			}
 			for n, word := range words {
-				if !strings.Contains(told[n], word) {
-					t.Errorf("%s: the log has %q", what, told)
+				if !strings.Contains(warnings[n], word) {
+					t.Errorf("%s: the log has %q", what, warnings)
 				}
 			}
-			told = nil
+			warnings = nil
 		}
 		want("at first", first)
 		good, err := os.ReadFile(filepath.Join(dir, "cert.pem"))
@@ -293,14 +295,14 @@ func TestFilesAreReadAgainWhenTheyChange(t *testing.T) {
 func TestEtcdsPortKeepsItsCertificateOverAnExpiredOne(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		a, told := authority.New(t), ""
+		a, warnings := authority.New(t), ""
 		a.Write(t, dir, a.User(t, "etcd"))
-		i, err := Open(filesIn(dir), Owner{}, func(err error) { told = err.Error() })
+		i, err := Open(filesIn(dir), Owner{}, func(err error) { warnings = err.Error() })
 		testutil.Must(t, err)
 		a.Write(t, dir, a.Issue(t, x509.Certificate{NotAfter: time.Now()}))
-		<-time.After(lookEvery)
-		if time.Now().After(i.Ends()) || !strings.Contains(told, "has expired") {
-			t.Errorf("it ends at %v, and the log has %q", i.Ends(), told)
+		<-time.After(reloadEvery)
+		if time.Now().After(i.Ends()) || !strings.Contains(warnings, "has expired") {
+			t.Errorf("it ends at %v, and the log has %q", i.Ends(), warnings)
 		}
 	})
 }
@@ -309,7 +311,7 @@ func TestErrorsExplainInvalidFiles(t *testing.T) {
 	a, other := authority.New(t), authority.New(t)
 	owner := Owner{acceptor1, authority.Cluster}
 	good := a.Node(t, acceptor1)
-	for want, spoil := range map[string]func(dir string, f *Files){
+	for want, breakFiles := range map[string]func(dir string, f *Files){
 		"--tls-cert: open":                    func(_ string, f *Files) { f.Certificate += "x" },
 		"--tls-key: open":                     func(_ string, f *Files) { f.Key += "x" },
 		"--tls-ca: open":                      func(_ string, f *Files) { f.Authorities += "x" },
@@ -331,7 +333,7 @@ func TestErrorsExplainInvalidFiles(t *testing.T) {
 		f := filesIn(dir)
 		testutil.Must(t, f.Check(owner), os.Link(f.Certificate, filepath.Join(dir, "own.pem")),
 			os.Link(f.Key, filepath.Join(dir, "own.key")))
-		spoil(dir, &f)
+		breakFiles(dir, &f)
 		if err := f.Check(owner); err == nil || !strings.Contains(err.Error(), want) ||
 			strings.Contains(err.Error(), "\n") {
 			t.Errorf("%q: %v", want, err)
