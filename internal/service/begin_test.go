@@ -12,19 +12,19 @@ import (
 
 func TestNodeIsReadyWhenItHasCaughtUp(t *testing.T) {
 	testcluster.Run(t, fourHosts, func(t *testing.T, c *testcluster.Cluster) {
-		acceptor := startVoter(t, c)
+		acceptor := startInitialisedAcceptor(t, c)
 		learner, client := start(c.Host("learner1")), start(c.Host("client1"))
 		c.Within(testcluster.Bound, "readiness", func() error { return errors.Join(learner.Ready(), client.Ready()) })
-		if health(t, learner).Cluster.IsZero() {
+		if healthChecker(t, learner).Cluster.IsZero() {
 			t.Error("the learner is ready and knows no cluster")
 		}
 		acceptor.Stop() // a node's readiness does not depend on other nodes
 		testutil.Must(t, learner.Ready(), client.Ready())
 
 		// A learner whose acceptors do not answer may have missed everything.
-		lonely := start(c.NewCluster(fourHosts).Host("learner1"))
+		isolated := start(c.NewCluster(fourHosts).Host("learner1"))
 		c.Sleep(4900 * time.Millisecond)
-		ready := lonely.Do(lonely.Role, "GET /readyz", "")
+		ready := isolated.Do(isolated.Role, "GET /readyz", "")
 		testutil.Must(t, ready.Want(http.StatusServiceUnavailable, "urn:paxos:starting"))
 	})
 }

@@ -23,9 +23,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// gathering holds the addresses of a cluster of ten nodes with default settings. They all run in this process, so that
-// one profile covers them.
-type gathering struct {
+// benchCluster holds the addresses of a cluster of ten nodes with default settings. They all run in this process, so
+// that one profile covers them.
+type benchCluster struct {
 	proposers, acceptors, learners, clients []string
 }
 
@@ -39,14 +39,14 @@ func runOnOS(b *testing.B, role paxos.RoleName, flags []string) {
 	b.Cleanup(func() { testutil.Must(b, <-ended) })
 }
 
-func gather(b *testing.B) gathering {
+func startBenchCluster(b *testing.B) benchCluster {
 	b.Helper()
 	// Use a real disk, because syncs dominate the result.
 	dir, err := os.MkdirTemp(".", "bench-data-")
 	testutil.Must(b, err)
 	b.Cleanup(func() { testutil.Must(b, os.RemoveAll(dir)) })
 	seed := ports.Free(b)
-	var g gathering
+	var g benchCluster
 	start := func(role paxos.RoleName, n int, disk bool, to *[]string) {
 		for i := 1; i <= n; i++ {
 			id := fmt.Sprintf("%s%d", role, i)
@@ -59,7 +59,7 @@ func gather(b *testing.B) gathering {
 				flags = append(flags, "--data", filepath.Join(dir, id))
 			}
 			runOnOS(b, role, flags)
-			alive(b, address)
+			awaitLive(b, address)
 			*to = append(*to, address)
 		}
 	}
@@ -78,21 +78,21 @@ func gather(b *testing.B) gathering {
 	return g
 }
 
-// keepAlive is a minimal HTTP client. It sends one request after another on one connection, and uses almost no CPU.
-type keepAlive struct {
+// rawClient is a minimal HTTP client. It sends one request after another on one connection, and uses almost no CPU.
+type rawClient struct {
 	conn net.Conn
 	in   *bufio.Reader
 }
 
-func dial(b *testing.B, address string) *keepAlive {
+func dial(b *testing.B, address string) *rawClient {
 	conn, err := net.Dial("tcp", address)
 	testutil.Must(b, err)
 	b.Cleanup(func() { _ = conn.Close() })
-	return &keepAlive{conn, bufio.NewReader(conn)}
+	return &rawClient{conn, bufio.NewReader(conn)}
 }
 
-// ask sends a raw HTTP request, and reads the whole response.
-func (k *keepAlive) ask(request []byte) error {
+// roundTrip sends a raw HTTP request, and reads the whole response.
+func (k *rawClient) roundTrip(request []byte) error {
 	if _, err := k.conn.Write(request); err != nil {
 		return err
 	}
@@ -126,22 +126,22 @@ func BenchmarkWholeCluster(b *testing.B) {
 	get := func(user, n int) []byte {
 		return fmt.Appendf(nil, "GET /kv/bench/%d/%d HTTP/1.1\r\nHost: a\r\n\r\n", user, 0)
 	}
-	g := gather(b)
+	g := startBenchCluster(b)
 	run := func(name string, users int, addresses []string, request func(user, n int) []byte) {
 		b.Run(fmt.Sprintf("%s/users=%d", name, users), func(b *testing.B) {
 			var left atomic.Int64
 			left.Store(int64(b.N))
 			var running sync.WaitGroup
-			crowd := make([]*keepAlive, users)
-			for u := range crowd {
-				crowd[u] = dial(b, addresses[u%len(addresses)])
+			clients := make([]*rawClient, users)
+			for u := range clients {
+				clients[u] = dial(b, addresses[u%len(addresses)])
 			}
 			b.ReportAllocs()
 			b.ResetTimer()
-			for u, k := range crowd {
+			for u, k := range clients {
 				running.Go(func() {
 					for n := 0; left.Add(-1) >= 0; n++ {
-						if err := k.ask(request(u, n)); err != nil {
+						if err := k.roundTrip(request(u, n)); err != nil {
 							b.Error(err)
 							return
 						}

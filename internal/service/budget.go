@@ -10,7 +10,7 @@ import (
 	"paxos/internal/base/metrics"
 )
 
-// accounts returns the accounts in which this node's callers take turns, by name.
+// accounts returns the shares of the budget for which this node's callers queue, by name.
 func (n *storeNode) accounts() map[string]*budget.Account {
 	b := &n.Budget
 	all := map[string]*budget.Account{"memory": b.Memory, "connections": b.Open, "files": b.Files,
@@ -21,18 +21,19 @@ func (n *storeNode) accounts() map[string]*budget.Account {
 	return all
 }
 
-// logMostConnections logs if the budget cannot honour --max-connections.
-func (n *storeNode) logMostConnections() {
-	most := n.Budget.MostConnections()
-	if most >= int64(n.Settings.MaxConnections) || n.Host != nil && n.Store == nil { // a machine says it once
+// logConnectionLimit logs if the budget cannot honour --max-connections.
+func (n *storeNode) logConnectionLimit() {
+	limit := n.Budget.MostConnections()
+	if limit >= int64(n.Settings.MaxConnections) || n.Host != nil && n.Store == nil { // a machine logs it once
 		return
 	}
 	n.Log.Infof("--max-connections is %d, but this process's memory and ulimit -n allow only %d connections",
-		n.Settings.MaxConnections, most)
+		n.Settings.MaxConnections, limit)
 }
 
-// crowded returns api.Health.Crowded. Only nodes that serve callers report it.
-func (n *storeNode) crowded() (list []api.Share) {
+// crowdedShares returns the shares that have waiters or are more than half used, for api.Health.Crowded. Only nodes
+// that serve callers report them.
+func (n *storeNode) crowdedShares() (list []api.Share) {
 	if n.Store == nil && n.Reader == nil {
 		return nil
 	}
@@ -53,7 +54,7 @@ func (n *storeNode) crowded() (list []api.Share) {
 }
 
 func (n *storeNode) addBudgetMetrics() {
-	each := func(read func(budget.Status) float64) func(metrics.Emit) {
+	perAccount := func(read func(budget.Status) float64) func(metrics.Emit) {
 		return func(emit metrics.Emit) {
 			for name, account := range n.accounts() {
 				emit(name, read(account.Status()))
@@ -62,16 +63,16 @@ func (n *storeNode) addBudgetMetrics() {
 	}
 	set := n.Metrics
 	set.Gauges("paxos_budget_used_ratio", "The part of a share that callers hold.", "share",
-		each(func(s budget.Status) float64 { return float64(s.Held) / float64(s.Size) }))
+		perAccount(func(s budget.Status) float64 { return float64(s.Held) / float64(s.Size) }))
 	set.Gauges("paxos_budget_waiting", "Requests that wait for their turn.", "share",
-		each(func(s budget.Status) float64 { return float64(s.Waiters) }))
+		perAccount(func(s budget.Status) float64 { return float64(s.Waiters) }))
 	set.Counters("paxos_budget_refused_total", "Waits that ended without a turn.", "share",
-		each(func(s budget.Status) float64 { return float64(s.Refused) }))
+		perAccount(func(s budget.Status) float64 { return float64(s.Refused) }))
 	set.Gauges("paxos_heaviest_caller_ratio",
 		"The part of a crowded share that each of its three heaviest callers holds or waits for.", "caller",
 		func(emit metrics.Emit) {
 			percents := map[string]int{"": 0} // so that the metric always exists
-			for _, share := range n.crowded() {
+			for _, share := range n.crowdedShares() {
 				for _, c := range share.Heaviest {
 					percents[c.Name] = max(percents[c.Name], c.Percent)
 				}

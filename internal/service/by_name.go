@@ -12,16 +12,17 @@ import (
 	"paxos/paxos"
 )
 
-// machineWord may stand in place of a role. It may be left out if --machine or PAXOS_MACHINE is set.
-const machineWord = "machine"
+// machineArg is the argument that runs a machine instead of a single role. It is optional if --machine or PAXOS_MACHINE
+// is set.
+const machineArg = "machine"
 
 // MainByName runs the role that the program's name selects, or else its first argument. So one binary can replace the
 // four programs.
 func MainByName() {
 	tuning.Restart()
 	role := paxos.RoleName(filepath.Base(os.Args[0]))
-	if _, ok := about[role]; !ok {
-		if args, is := machineArguments(os.Args[1:]); is {
+	if _, ok := roleDescriptions[role]; !ok {
+		if args, isMachine := machineArguments(os.Args[1:]); isMachine {
 			cmd := MachineCommand()
 			cmd.SetArgs(args)
 			execute(cmd)
@@ -38,16 +39,16 @@ func MainByName() {
 }
 
 // machineArguments reports whether the arguments ask for a machine, and returns its flags.
-func machineArguments(args []string) (flags []string, is bool) {
+func machineArguments(args []string) (flags []string, isMachine bool) {
 	if len(args) > 0 && !strings.HasPrefix(args[0], "-") {
-		return args[1:], args[0] == machineWord
+		return args[1:], args[0] == machineArg
 	}
-	return args, os.Getenv(config.EnvName(machineWord)) != "" ||
-		slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "--"+machineWord) })
+	return args, os.Getenv(config.EnvName(machineArg)) != "" ||
+		slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "--"+machineArg) })
 }
 
-// roleOf returns the role that the first argument names. If it names none, text is the output that was requested
-// instead, or err says what is wrong.
+// roleOf returns the role that the first argument names. If it names none, roleOf returns either text to print, such as
+// the help, or a usage error.
 func roleOf(args []string) (role paxos.RoleName, text string, err error) {
 	switch {
 	case len(args) == 0:
@@ -69,7 +70,7 @@ func helpOfRoles() string {
 		"or the name under which this program is called.\n\nUsage:\n  node ROLE [flags]\n" +
 		"  node --machine NAME --machines NAME=HOST,... --data DIR [flags]\n\nRoles:\n")
 	for _, role := range paxos.Roles() {
-		fmt.Fprintf(&b, "  %-9s %s\n", role, about[role])
+		fmt.Fprintf(&b, "  %-9s %s\n", role, roleDescriptions[role])
 	}
 	b.WriteString("\n" + aboutMachine + "\n\n\"node ROLE --help\" and \"node machine --help\" show the flags.\n")
 	return b.String()

@@ -34,7 +34,8 @@ func (n *storeNode) newCatalog() (*catalog.Registry, error) {
 		Log: n.Log}), nil
 }
 
-// countOtherClients includes those that gossip has lately declared dead, because they may only be cut off.
+// countOtherClients returns the number of other client services. It includes those that gossip has recently declared
+// dead, because they may only be cut off.
 func (n *storeNode) countOtherClients() (count int) {
 	for _, m := range n.Gossip.Members() {
 		if m.Role == paxos.ClientRole && m.ID != n.Settings.ID && m.State != gossip.Left {
@@ -47,7 +48,7 @@ func (n *storeNode) countOtherClients() (count int) {
 func catalogUser(s *storeconfig.Catalog, hasTLS bool) (store.Credentials, error) {
 	if s.PasswordFile == "" && s.User != "" && !hasTLS {
 		return store.Credentials{}, errors.New("--catalog-user needs it, unless the nodes have TLS")
-	} else if s.PasswordFile == "" { // over TLS, learners believe a client service that names a user
+	} else if s.PasswordFile == "" { // over TLS, learners trust a client service that names a user
 		return store.Credentials{Certificate: s.User}, nil
 	}
 	text, err := os.ReadFile(s.PasswordFile)
@@ -65,8 +66,8 @@ func (n *storeNode) isOwnPort(to netip.AddrPort) bool {
 	return isPortOf(n.Network.System, n.Gossip.Members(), n.edges.listeners, to)
 }
 
-// isPortOf reports whether an address has both a host and a port of the cluster. Gossip does not publish the ports for
-// Consul and DNS, so other nodes are assumed to use the same ones as this node.
+// isPortOf reports whether the address to has both a host and a port of the cluster. Gossip does not publish the ports
+// for Consul and DNS, so other nodes are assumed to use the same ports as this node.
 func isPortOf(system network.System, members []gossip.Member, listeners []api.Listener, to netip.AddrPort) bool {
 	var addresses []string
 	for _, l := range listeners {
@@ -90,8 +91,8 @@ func isPortOf(system network.System, members []gossip.Member, listeners []api.Li
 	return ownHost || err != nil
 }
 
-// addCatalogTask runs the copy of the catalog, the checker and DNS. The loop waits for them when the node stops, so
-// that a checker can give up its key.
+// addCatalogTask adds tasks that run the copy of the catalog, the checker and DNS. When the node stops, the loop waits
+// for them, so that a checker can release its key.
 func (n *storeNode) addCatalogTask() {
 	e, done := &n.edges, make(chan struct{})
 	e.shutdowns = append(e.shutdowns, func(ctx context.Context) {

@@ -21,14 +21,14 @@ func TestOldImageOfADiskIsRefused(t *testing.T) {
 			testutil.Must(t, a.Do(a.Role, "GET /health", "").Decode(&h))
 			return h.State.Life
 		}
-		send(c, "before")
+		appendValue(c, "before")
 		a.Stop()
 		a.Start()
-		send(c, "after a restart")
+		appendValue(c, "after a restart")
 		a.Stop()
 		image := a.CopyDisk()
 		a.Start()
-		send(c, "after the image was taken")
+		appendValue(c, "after the image was taken")
 		if why := leaderAt(t, p).Acceptors[0].Cloned; why != "" || !cloned(0) {
 			t.Fatalf("an ordinary disk is refused: %q", why)
 		}
@@ -52,19 +52,19 @@ func TestOldImageOfADiskIsRefused(t *testing.T) {
 // They hear the real acceptor only over the streams that it opens itself.
 func TestAcceptorIsHeardDespiteABlankProcessWithItsID(t *testing.T) {
 	testcluster.Run(t, fourHosts, func(t *testing.T, c *testcluster.Cluster) {
-		voter := startVoter(t, c, "--join=")
+		voter := startInitialisedAcceptor(t, c, "--join=")
 		join := "--join=" + voter.Address(testcluster.GossipPort)
-		twin := start(c.AddHost("twin", paxos.AcceptorRole), "--id=acceptor1", join)
-		peers := "--peers=acceptor1=" + twin.Address(testcluster.Port(twin.Role))
-		for _, h := range c.Except(voter, twin) {
+		duplicate := start(c.AddHost("twin", paxos.AcceptorRole), "--id=acceptor1", join)
+		peers := "--peers=acceptor1=" + duplicate.Address(testcluster.Port(duplicate.Role))
+		for _, h := range c.Except(voter, duplicate) {
 			start(h, join, peers)
 		}
 		c.Until("the configuration is in the log", func() bool {
-			known := health(t, voter).Configuration
+			known := healthChecker(t, voter).Configuration
 			return known != nil && known.At > 0
 		})
-		send(c, "beside the twin")
+		appendValue(c, "beside the twin")
 		newcomer := start(c.AddHost("acceptor2", paxos.AcceptorRole), join, peers)
-		c.Until("a newcomer finds the cluster", func() bool { return !health(t, newcomer).Cluster.IsZero() })
+		c.Until("a newcomer finds the cluster", func() bool { return !healthChecker(t, newcomer).Cluster.IsZero() })
 	})
 }

@@ -12,12 +12,14 @@ import (
 	"paxos/paxos"
 )
 
-// A client service looks at its cluster's id every closeEvery, and tries every closeRetry while users are missing.
+// A client service checks its cluster's id every closeEvery. While users are not enabled, it retries from closeRetry
+// on.
 const closeEvery, closeRetry = time.Second, 50 * time.Millisecond
 
-// closeClusters enables the users of each cluster that was made closed, until ctx ends. A recovery gives a running
-// client service another cluster, whose state may predate the users.
-func (n *storeNode) closeClusters(ctx context.Context) {
+// enforceClosedClusters enables users in each cluster that was created closed, so that callers need credentials. It
+// runs until ctx ends, because a recovery moves a running client service to another cluster, whose state may predate
+// the users.
+func (n *storeNode) enforceClosedClusters(ctx context.Context) {
 	var closed paxos.ClusterID
 	for pause := closeRetry; n.Settings.IsProtected() && sleep.For(ctx, pause); {
 		switch cluster := n.Shared.Cluster(); {
@@ -33,12 +35,12 @@ func (n *storeNode) closeClusters(ctx context.Context) {
 	}
 }
 
-// isClosed reports whether the node is known to belong to a cluster that was made closed.
+// isClosed reports whether the node is known to belong to a cluster that was created closed.
 func (n *storeNode) isClosed() bool { return n.Settings.TLS.On() && n.cluster().IsClosed() }
 
-// enableUsers makes root a user without a password, and enables users. In the backup of an open cluster, anybody may
-// have set that password. The commands name no user, so the state machine refuses them once users are enabled.
-// Several client services may therefore do this at once.
+// enableUsers creates the user root, removes its password, and enables users. The password is removed because anybody
+// may have set it in the backup of an open cluster. The commands name no user, so the state machine refuses them once
+// users are enabled. Several client services may therefore do this at once.
 func (n *storeNode) enableUsers(ctx context.Context) error {
 	login, err := n.Learners.Login(ctx, store.Credentials{Certificate: kv.Root}, 0)
 	if err != nil || login.User != "" && !login.IsLocked() {

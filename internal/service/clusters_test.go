@@ -23,8 +23,8 @@ var threeMachines = testcluster.Options{Machines: 3}
 func withTwoClusters(t *testing.T, test func(s checker, a, b []*testcluster.Host)) {
 	testcluster.Run(t, threeMachines, func(t *testing.T, c *testcluster.Cluster) {
 		s, other := checker{t, c}, c.NewCluster(threeMachines)
-		s.serves("of-a", c.Hosts...)
-		s.serves("of-b", other.Hosts...)
+		s.awaitServing("of-a", c.Hosts...)
+		s.awaitServing("of-b", other.Hosts...)
 		test(s, c.Hosts, other.Hosts)
 	})
 }
@@ -52,8 +52,8 @@ type checker struct {
 	*testcluster.Cluster
 }
 
-// prints repeats a command of paxosctl until it succeeds and prints want.
-func (s checker) prints(h *testcluster.Host, want string, args ...string) {
+// awaitOutput repeats a command of paxosctl until it succeeds and prints want.
+func (s checker) awaitOutput(h *testcluster.Host, want string, args ...string) {
 	s.t.Helper()
 	s.Within(testutil.Patience, fmt.Sprintf("%q to print %q", args, want), func() error {
 		if r := h.Paxosctl(args...); r.Code != 0 || !strings.Contains(r.Out+r.Err, want) {
@@ -63,21 +63,21 @@ func (s checker) prints(h *testcluster.Host, want string, args ...string) {
 	})
 }
 
-// serves waits until each host accepts a put and answers a read. It fails at once if a host returns the other cluster's
-// value.
-func (s checker) serves(value string, hosts ...*testcluster.Host) {
+// awaitServing waits until each host accepts a put and answers a read. It fails at once if a host returns the other
+// cluster's value.
+func (s checker) awaitServing(value string, hosts ...*testcluster.Host) {
 	s.t.Helper()
 	for _, h := range hosts {
 		s.Until(h.HostName()+" serves "+value, func() bool {
-			s.neverOther(value, h)
-			return h.Put("whose", value).Err() == nil && s.neverOther(value, h)
+			s.checkReads(value, h)
+			return h.Put("whose", value).Err() == nil && s.checkReads(value, h)
 		})
 	}
 }
 
-// neverOther reads the key linearizably, stale and by prefix, and fails if it gets a different value. It reports
-// whether all reads were answered.
-func (s checker) neverOther(value string, h *testcluster.Host) (answered bool) {
+// checkReads reads the key linearizably, stale and by prefix, and fails the test if it gets the other cluster's value.
+// It reports whether all reads were answered.
+func (s checker) checkReads(value string, h *testcluster.Host) (answered bool) {
 	s.t.Helper()
 	answered = true
 	for _, query := range []string{"", "&consistency=stale", "&prefix=true"} {
@@ -90,48 +90,50 @@ func (s checker) neverOther(value string, h *testcluster.Host) (answered bool) {
 	return answered
 }
 
-func (s checker) backsUpItself(h *testcluster.Host) {
+// checkBackupCluster checks that a backup taken at h is of h's own cluster.
+func (s checker) checkBackupCluster(h *testcluster.Host) {
 	s.t.Helper()
-	s.prints(h, health(s.t, h).Cluster.String(), "backup", "-o", "json", filepath.Join(s.t.TempDir(), "backup"))
+	s.awaitOutput(h, healthChecker(s.t, h).Cluster.String(), "backup", "-o", "json",
+		filepath.Join(s.t.TempDir(), "backup"))
 }
 
 func TestClustersStayApartAfterAWrongAddress(t *testing.T) {
 	withTwoClusters(t, func(s checker, a, b []*testcluster.Host) {
 		b[0].Stop()
 		wrong := start(b[0], machinesAt(b[0], b[1], a[2]))
-		s.serves("of-b", b...)
-		s.serves("of-a", a...)
-		s.backsUpItself(a[0])
+		s.awaitServing("of-b", b...)
+		s.awaitServing("of-a", a...)
+		s.checkBackupCluster(a[0])
 		a[2].AwaitLog("stranger m1 at " + gossipOf(wrong))
-		s.prints(a[0], "stranger: m1 at "+gossipOf(wrong), "explain")
-		s.prints(b[1], "m1 expects a member at that address", "explain")
+		s.awaitOutput(a[0], "stranger: m1 at "+gossipOf(wrong), "explain")
+		s.awaitOutput(b[1], "m1 expects a member at that address", "explain")
 
 		// With an empty directory, the machine can find its own cluster only by its name.
 		wrong.Stop()
 		own := wrong.CopyDisk()
 		wrong.Wipe()
 		wrong.Start()
-		s.serves("of-b", wrong)
-		s.serves("of-a", a...)
+		s.awaitServing("of-b", wrong)
+		s.awaitServing("of-a", a...)
 
 		wrong.Stop()
 		wrong.PutBack(own)
 		start(wrong, machinesAt(b...))
-		s.serves("of-b", b...)
-		s.serves("of-a", a...)
+		s.awaitServing("of-b", b...)
+		s.awaitServing("of-a", a...)
 	})
 }
 
 func TestClustersStayApartAfterAWrongAddressBeforeInit(t *testing.T) {
 	testcluster.Run(t, threeMachines, func(t *testing.T, c *testcluster.Cluster) {
 		s, a, b := checker{t, c}, c.Hosts, c.NewCluster(testcluster.Options{Machines: 3, Stopped: true}).Hosts
-		s.serves("of-a", a...)
+		s.awaitServing("of-a", a...)
 		start(b[0], machinesAt(b[0], b[1], a[2])).AwaitLog("has its own m1 at " + gossipOf(a[0]))
 		b[1].Start()
 		b[2].Start()
-		s.prints(b[1], "", "init")
-		s.serves("of-b", b...)
-		s.serves("of-a", a...)
+		s.awaitOutput(b[1], "", "init")
+		s.awaitServing("of-b", b...)
+		s.awaitServing("of-a", a...)
 	})
 }
 
@@ -140,16 +142,16 @@ func TestClustersStayApartAfterAWrongAddressBeforeInit(t *testing.T) {
 func TestClustersStayApartAfterAWrongPeerWhileTheSeedsAreSlow(t *testing.T) {
 	testcluster.Run(t, oneMachine, func(t *testing.T, c *testcluster.Cluster) {
 		s, a, b := checker{t, c}, start(c.Host("m1")), start(c.NewCluster(oneMachine).Host("m1"))
-		s.serves("of-a", a)
-		s.serves("of-b", b)
+		s.awaitServing("of-a", a)
+		s.awaitServing("of-b", b)
 		client := c.AddHost("client1", paxos.ClientRole)
 		c.SetLink(client, a, memnet.Link{Delay: 250 * time.Millisecond})
 		start(client, "--peers=m1-learner="+b.Address(testcluster.Port(paxos.LearnerRole)))
 		for began := time.Now(); time.Since(began) < 2*time.Second; c.Sleep(20 * time.Millisecond) {
-			s.neverOther("of-a", client)
+			s.checkReads("of-a", client)
 		}
 		c.Heal()
-		s.serves("of-a", client)
+		s.awaitServing("of-a", client)
 	})
 }
 
@@ -157,7 +159,7 @@ func TestClustersStayApartOnASwappedDirectory(t *testing.T) {
 	withTwoClusters(t, func(s checker, a, b []*testcluster.Host) {
 		// After this wrong setting, the directory has had the same two other seeds as the first cluster's m1.
 		b[0].Stop()
-		s.serves("of-b", start(b[0], machinesAt(b[0], a[1], a[2])))
+		s.awaitServing("of-b", start(b[0], machinesAt(b[0], a[1], a[2])))
 		stop(a[0], b[0])
 		wrong, own := a[0], a[0].CopyDisk()
 		for _, roles := range [][]paxos.RoleName{nil, {paxos.LearnerRole}} {
@@ -171,12 +173,12 @@ func TestClustersStayApartOnASwappedDirectory(t *testing.T) {
 				}
 				return r.Want(http.StatusServiceUnavailable, "its seeds belong to cluster")
 			})
-			s.neverOther("of-a", wrong)
+			s.checkReads("of-a", wrong)
 			wrong.Stop()
 			wrong.PutBack(own, roles...)
 		}
 		wrong.Start()
-		s.serves("of-a", a...)
+		s.awaitServing("of-a", a...)
 	})
 }
 
@@ -188,10 +190,10 @@ func TestClustersStayApartOnASwappedDirectoryThatItsClusterReaches(t *testing.T)
 		wrong.PutBack(b[0].Disk)
 		wrong.Start()
 		s.Until("m2 reaches it", func() bool { return strings.Contains(wrong.Log()[logged:], "m2-acceptor joined") })
-		if r := wrong.Paxosctl("put", "whose", "of-a", "--timeout", "2s"); r.Code == 0 || s.neverOther("of-a", wrong) {
+		if r := wrong.Paxosctl("put", "whose", "of-a", "--timeout", "2s"); r.Code == 0 || s.checkReads("of-a", wrong) {
 			s.t.Errorf("a machine serves the other cluster: %+v", r)
 		}
-		s.serves("of-b", b[1], b[2])
+		s.awaitServing("of-b", b[1], b[2])
 	})
 }
 
@@ -200,11 +202,11 @@ func TestClustersStayApartAtAReusedAddress(t *testing.T) {
 		stop(a[0], b[0])
 		a[0].Disk, b[0].Disk = b[0].Disk, a[0].Disk
 		moved := start(a[0], machinesAt(a[0], b[1], b[2]))
-		s.serves("of-b", moved, b[1], b[2])
-		s.serves("of-a", a[1], a[2])
-		s.backsUpItself(a[1])
-		s.prints(a[1], "stranger: m1 at "+gossipOf(moved), "explain")
-		header := "Paxos-Cluster: " + health(s.t, a[1]).Cluster.String()
+		s.awaitServing("of-b", moved, b[1], b[2])
+		s.awaitServing("of-a", a[1], a[2])
+		s.checkBackupCluster(a[1])
+		s.awaitOutput(a[1], "stranger: m1 at "+gossipOf(moved), "explain")
+		header := "Paxos-Cluster: " + healthChecker(s.t, a[1]).Cluster.String()
 		for _, path := range []string{"/kv/whose", "/watch?key=whose", "/snapshot", "/health"} {
 			if r := moved.Do(paxos.LearnerRole, "GET "+path, "", header); r.Status != http.StatusConflict {
 				s.t.Errorf("%s for another cluster: %v", path, r)
@@ -215,8 +217,8 @@ func TestClustersStayApartAtAReusedAddress(t *testing.T) {
 		moved.Stop()
 		swapped := start(b[0])
 		swapped.AwaitLog("stranger m2 at " + gossipOf(b[1]))
-		s.serves("of-b", b[1], b[2])
-		if s.neverOther("of-b", swapped) {
+		s.awaitServing("of-b", b[1], b[2])
+		if s.checkReads("of-b", swapped) {
 			s.t.Error("a machine serves with the other cluster's directory")
 		}
 
@@ -224,25 +226,25 @@ func TestClustersStayApartAtAReusedAddress(t *testing.T) {
 		a[0].Disk, b[0].Disk = b[0].Disk, a[0].Disk
 		start(a[0], machinesAt(a...))
 		start(b[0], machinesAt(b...))
-		s.serves("of-a", a...)
-		s.serves("of-b", b...)
+		s.awaitServing("of-a", a...)
+		s.awaitServing("of-b", b...)
 	})
 }
 
 func TestGrownClusterOutlivesItsFirstMachine(t *testing.T) {
 	testcluster.Run(t, oneMachine, func(t *testing.T, c *testcluster.Cluster) {
 		s, m1, m2, m3 := checker{t, c}, c.Host("m1"), c.AddHost("m2", ""), c.AddHost("m3", "")
-		s.serves("of-a", start(m1))
+		s.awaitServing("of-a", start(m1))
 		m1.Stop()
 		start(m1, "--join="+gossipOf(m2))
 		c.Start()
-		s.prints(m1, "", "member", "add", "m2", "m3")
+		s.awaitOutput(m1, "", "member", "add", "m2", "m3")
 		stop(m1, m3)
-		s.serves("of-a", m2, start(m3))
+		s.awaitServing("of-a", m2, start(m3))
 
 		// One intact peers.json is enough, and a damaged file does not prevent a start.
 		stop(m2, m3)
 		testutil.Must(t, m3.Disk.Put(m3.Dir(paxos.AcceptorRole)+"/peers.json", nil))
-		s.serves("of-a", start(m2), start(m3))
+		s.awaitServing("of-a", start(m2), start(m3))
 	})
 }

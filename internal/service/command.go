@@ -21,7 +21,7 @@ import (
 // ErrUsage is wrapped by errors that mean a wrong flag or value: exit code 2.
 var ErrUsage = assembly.ErrUsage
 
-var about = map[paxos.RoleName]string{
+var roleDescriptions = map[paxos.RoleName]string{
 	paxos.ProposerRole: "A proposer leads the cluster, or stands by to lead it.",
 	paxos.AcceptorRole: "An acceptor stores promises and accepted values on disk.",
 	paxos.LearnerRole:  "A learner counts votes, applies what is chosen, and answers reads.",
@@ -30,12 +30,12 @@ var about = map[paxos.RoleName]string{
 
 const aboutMachine = "A machine runs a proposer, an acceptor, a learner and a client service in one process."
 
-// Command returns the program of a role. cmd/ and local clusters use the same one.
+// Command returns the command that runs a role. cmd/ and local clusters share it.
 func Command(role paxos.RoleName) *cobra.Command {
-	cmd := newCommand(string(role), about[role])
+	cmd := newCommand(string(role), roleDescriptions[role])
 	settings := storeconfig.Flags(cmd.Flags(), role)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		becomeServer()
+		configureSignals()
 		env := OS(os.Stderr)
 		if err := readSettings(cmd, env.Network, settings.Read); err != nil {
 			return err
@@ -46,13 +46,13 @@ func Command(role paxos.RoleName) *cobra.Command {
 	return cmd
 }
 
-// MachineCommand makes the program of a machine.
+// MachineCommand returns the command that runs a machine.
 func MachineCommand() *cobra.Command {
-	cmd := newCommand(machineWord, aboutMachine)
+	cmd := newCommand(machineArg, aboutMachine)
 	cmd.Example = "  node --machine m1 --machines m1=10.0.0.1,m2=10.0.0.2,m3=10.0.0.3 --data /var/lib/paxos"
 	settings := storeconfig.MachineFlags(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		becomeServer()
+		configureSignals()
 		env := OS(os.Stderr)
 		if err := readSettings(cmd, env.Network, settings.Read); err != nil {
 			return err
@@ -84,16 +84,16 @@ func newCommand(name, short string) *cobra.Command {
 	return cmd
 }
 
-// becomeServer decides what ends this process. A closed terminal, a rotation of logs (SIGHUP) and a reader of the log
-// that is gone (SIGPIPE) do not; Go already ignores SIGUSR1 and SIGUSR2. A crash ends it with SIGABRT. By default Go
-// would exit with 2, which tells a supervisor that a setting is wrong, and that a restart is useless.
-func becomeServer() {
+// configureSignals decides what ends this process. A closed terminal or a log rotation (SIGHUP), and a closed log pipe
+// (SIGPIPE), do not; Go already ignores SIGUSR1 and SIGUSR2. A crash ends the process with SIGABRT. By default Go would
+// exit with 2, which tells a supervisor that a setting is wrong, and that a restart is useless.
+func configureSignals() {
 	signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE)
 	debug.SetTraceback("crash")
 }
 
-// Main runs the program of a role and ends the process: 0 after SIGTERM or
-// SIGINT, 1 when the node had to end, 2 for a wrong flag or value.
+// Main runs a role and exits: with 0 after SIGTERM or SIGINT, 1 if the node has failed, and 2 for an invalid flag or
+// value.
 func Main(role paxos.RoleName) { execute(Command(role)) }
 
 func execute(cmd *cobra.Command) {

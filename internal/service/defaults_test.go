@@ -19,20 +19,20 @@ import (
 // errBuilt stops a node that a test has built, before the node serves.
 var errBuilt = errors.New("the node is built")
 
-// unstarted is an application that stops its node as soon as the node is built.
-type unstarted struct {
+// buildOnlyApp is an application that stops its node as soon as the node is built.
+type buildOnlyApp struct {
 	*process
 	built *storeNode
 }
 
-func (u unstarted) Start(n assembly.Node) (assembly.Service, error) {
+func (u buildOnlyApp) Start(n assembly.Node) (assembly.Service, error) {
 	u.built.Node = n
 	u.built.machine, _ = n.Machine.(*storeMachine)
 	return nil, errBuilt
 }
 
-// builtWithDefaults builds a node with the required flags, and the flags in more.
-func builtWithDefaults(t *testing.T, role paxos.RoleName, more ...string) (n *storeNode) {
+// buildNode builds a node with the required flags, and the flags in more.
+func buildNode(t *testing.T, role paxos.RoleName, more ...string) (n *storeNode) {
 	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
 	settings := storeconfig.Flags(flags, role)
 	args := []string{"--id", string(role) + "1", "--listen", "127.0.0.1:0", "--gossip-listen", "127.0.0.1:0",
@@ -44,7 +44,7 @@ func builtWithDefaults(t *testing.T, role paxos.RoleName, more ...string) (n *st
 	testutil.Must(t, err, flags.Parse(append(args, more...)), settings.Check())
 	n = new(storeNode)
 	o := assembly.Options{Environment: assembly.OS(), Log: log,
-		Application: unstarted{&process{nodes: []*storeconfig.Settings{settings}}, n}}
+		Application: buildOnlyApp{&process{nodes: []*storeconfig.Settings{settings}}, n}}
 	if err := assembly.Run(t.Context(), settings.Settings, o); err != errBuilt {
 		t.Fatal(err)
 	}
@@ -62,7 +62,7 @@ func TestDefaultsReachTheirRoles(t *testing.T) {
 			"machine.Machine.layer.options.SnapshotSlots": 100_000, "machine.history.Revisions": 200_000,
 			"machine.history.Bytes": 256 << 20},
 	} {
-		r := builtWithDefaults(t, role)
+		r := buildNode(t, role)
 		for path, want := range fields {
 			field := reflect.ValueOf(r)
 			for name := range strings.SplitSeq(path, ".") {
@@ -79,7 +79,7 @@ func TestDefaultsReachTheirRoles(t *testing.T) {
 }
 
 func TestHistoryCannotFillTheState(t *testing.T) {
-	r := builtWithDefaults(t, paxos.LearnerRole, "--state-limit-bytes=100000000")
+	r := buildNode(t, paxos.LearnerRole, "--state-limit-bytes=100000000")
 	if got := r.machine.limit.history(r.machine.Machine, r.machine.history).Bytes; got != 50_000_000 {
 		t.Errorf("%d bytes of history are kept, want half of the state's limit", got)
 	}

@@ -24,17 +24,17 @@ import (
 	"paxos/paxos"
 )
 
-// edges are the front ends of a client service for programs written for etcd and Consul.
+// edges holds a client service's front ends other than REST: etcd's API, Consul's API and DNS.
 type edges struct {
-	etcd, consul net.Listener // nil for none
+	etcd, consul net.Listener // nil if the port is not open
 	dnsTCP       net.Listener
-	dnsUDP       net.PacketConn // is open if dnsTCP is
+	dnsUDP       net.PacketConn // open if dnsTCP is
 	etcdURL      string
-	identity     *tlsnet.Identity // of etcd's port, if it has its own
+	identity     *tlsnet.Identity // the certificate of etcd's port, if it has its own
 	status       atomic.Pointer[edge.Status]
-	looking      sync.Mutex      // held while the next status is built
-	leader       paxos.NodeID    // as of the node's last judgement; guarded by looking
-	machines     map[string]bool // that were members in any configuration seen; guarded by looking
+	statusMu     sync.Mutex      // held while the next status is built
+	leader       paxos.NodeID    // as of the node's last judgement; guarded by statusMu
+	machines     map[string]bool // all machines ever seen as members; guarded by statusMu
 	shutdowns    []func(context.Context)
 	listeners    []api.Listener
 	tasks        []func(context.Context, *routes.Server) // run beside the loop
@@ -47,7 +47,7 @@ func (n *storeNode) listenForEdges() {
 		if address == "" {
 			return nil
 		}
-		told := api.Listener{API: name, Address: address}
+		status := api.Listener{API: name, Address: address}
 		var l net.Listener
 		var err error
 		if name == "dns" {
@@ -56,13 +56,13 @@ func (n *storeNode) listenForEdges() {
 			l, err = n.Network.Listen(n.Life, address)
 		}
 		if err != nil {
-			told.Error = err.Error()
+			status.Error = err.Error()
 			n.Log.Warnf("--%s-listen: this node continues without that API: %v", name, err)
 		} else {
-			told.Address = l.Addr().String()
-			n.Log.Infof("%s answers the API of %s on %s", n.Settings.ID, name, told.Address)
+			status.Address = l.Addr().String()
+			n.Log.Infof("%s answers the API of %s on %s", n.Settings.ID, name, status.Address)
 		}
-		n.edges.listeners = append(n.edges.listeners, told)
+		n.edges.listeners = append(n.edges.listeners, status)
 		return l
 	}
 	n.edges.etcd, n.edges.consul = listen("etcd", n.Settings.EtcdListen), listen("consul", n.Settings.ConsulListen)
@@ -74,7 +74,7 @@ func (n *storeNode) listenForEdges() {
 
 // makeEdges makes a server for each listener.
 func (n *storeNode) makeEdges() error {
-	if n.edges.consul != nil || n.edges.dnsTCP != nil { // nothing else needs the copy or the checker
+	if n.edges.consul != nil || n.edges.dnsTCP != nil { // only Consul and DNS need the catalog's copy and checker
 		n.addCatalogTask()
 	}
 	if n.edges.etcd == nil && n.edges.consul == nil {
@@ -82,7 +82,7 @@ func (n *storeNode) makeEdges() error {
 	}
 	n.edges.machines = map[string]bool{}
 	n.edges.status.Store(&edge.Status{})
-	n.lookAtCluster(paxos.ClusterID{})
+	n.refreshStatus(paxos.ClusterID{})
 	parts := &edge.Parts{
 		Settings:     n.Settings,
 		Store:        n.flat,
@@ -116,7 +116,7 @@ func (n *storeNode) makeEdges() error {
 	return nil
 }
 
-// newEtcd returns the front end for etcd, with the certificates of its own if it has any.
+// newEtcd returns the front end for etcd. It loads that port's own certificates, if they are configured.
 func (n *storeNode) newEtcd(parts edge.Parts) (_ *etcd.Server, err error) {
 	if files := n.Settings.EtcdTLS; files.Certificate != "" {
 		parts.OwnTLS = true
@@ -127,7 +127,7 @@ func (n *storeNode) newEtcd(parts edge.Parts) (_ *etcd.Server, err error) {
 			return nil, err
 		}
 		n.edges.identity = parts.Identity
-		if time.Now().After(parts.Identity.Ends()) { // the other ports work, and a new file needs no restart
+		if time.Now().After(parts.Identity.Ends()) { // only warn: the other ports work, and a new file needs no restart
 			n.Log.Warnf("--etcd-tls-cert: %s has expired, so etcd's clients cannot connect", files.Certificate)
 		}
 	}
@@ -141,10 +141,11 @@ func (n *storeNode) newEtcd(parts edge.Parts) (_ *etcd.Server, err error) {
 	return s, err
 }
 
-// judgeEvery is how often the front ends of a serving node get its judgement. Otherwise they get it at every tick.
+// judgeEvery is how often the front ends' leader is updated while there is a leader. Without a leader, it is updated at
+// every tick.
 const judgeEvery = 100 * time.Millisecond
 
-// followJudgement keeps the leader in the status of the front ends.
+// followJudgement keeps the leader in the front ends' status up to date, from routes.Server.Judge.
 func (n *storeNode) followJudgement(ctx context.Context, server *routes.Server) {
 	var members *paxos.Configuration
 	for pause := n.Settings.Tick; sleep.For(ctx, tuning.UntilNext(pause)); {
@@ -152,55 +153,56 @@ func (n *storeNode) followJudgement(ctx context.Context, server *routes.Server) 
 		if pause = judgeEvery; leader == "" {
 			pause = n.Settings.Tick
 		}
-		n.edges.looking.Lock()
+		n.edges.statusMu.Lock()
 		changed := leader != n.edges.leader || members != n.Loop.Configuration()
 		n.edges.leader, members = leader, n.Loop.Configuration()
-		n.edges.looking.Unlock()
+		n.edges.statusMu.Unlock()
 		if changed {
-			n.lookAtCluster(paxos.ClusterID{})
+			n.refreshStatus(paxos.ClusterID{})
 		}
 	}
 }
 
-// followCluster keeps the status of the front ends current, and publishes them once the cluster is known.
+// followCluster keeps the front ends' status up to date, and announces the etcd port by gossip once the cluster is
+// known.
 func (n *storeNode) followCluster(ctx context.Context, _ *routes.Server) {
 	var cluster paxos.ClusterID
 	ticker := time.NewTicker(judgeEvery)
 	defer ticker.Stop()
-	for soon := ticker.C; ; {
+	for poll := ticker.C; ; {
 		changed := n.Gossip.Changed()
-		if soon != nil {
+		if poll != nil {
 			found := make(chan paxos.ClusterID, 1)
 			if n.Loop.Inspect(ctx, func() { found <- n.Session.Header().Cluster }) != nil {
 				return
 			}
 			if cluster = <-found; !cluster.IsZero() {
-				if soon = nil; n.Gossip.SetEtcd(n.edges.etcdURL) != nil {
+				if poll = nil; n.Gossip.SetEtcd(n.edges.etcdURL) != nil {
 					n.Log.Warnf("other etcd members will not list this node: "+
 						"%q is too long for gossip", n.edges.etcdURL)
 				}
 			}
 		}
-		n.lookAtCluster(cluster)
+		n.refreshStatus(cluster)
 		select {
 		case <-changed:
-		case <-soon:
+		case <-poll:
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-// removeEtcdMember returns when the status of the front ends lacks the member.
+// removeEtcdMember removes a member, and returns once the front ends' status no longer lists it.
 func (n *storeNode) removeEtcdMember(id paxos.NodeID) {
 	n.Gossip.RemoveEtcdMember(id)
-	n.lookAtCluster(paxos.ClusterID{})
+	n.refreshStatus(paxos.ClusterID{})
 }
 
-// lookAtCluster renews the status of the front ends. With a zero cluster it keeps the one that is known.
-func (n *storeNode) lookAtCluster(cluster paxos.ClusterID) {
-	n.edges.looking.Lock()
-	defer n.edges.looking.Unlock()
+// refreshStatus rebuilds the front ends' status. If cluster is zero, it keeps the cluster that is already known.
+func (n *storeNode) refreshStatus(cluster paxos.ClusterID) {
+	n.edges.statusMu.Lock()
+	defer n.edges.statusMu.Unlock()
 	old := n.edges.status.Load()
 	now := &edge.Status{Cluster: cmp.Or(cluster, old.Cluster), Ballot: max(n.Gossip.Leader().Ballot.Number, old.Ballot)}
 	if id := n.edges.leader; id != "" {
@@ -210,7 +212,7 @@ func (n *storeNode) lookAtCluster(cluster paxos.ClusterID) {
 	if n.edges.etcd != nil {
 		now.Members = append(now.Members, edge.Member{ID: n.Settings.ID, URL: n.edges.etcdURL})
 	}
-	left := n.edges.machinesThatLeft(n.Loop.Configuration())
+	left := n.edges.formerMachines(n.Loop.Configuration())
 	for _, m := range n.Gossip.EtcdMembers() {
 		if m.Away && slices.Contains(left, m.ID.Machine()) {
 			n.Gossip.RemoveEtcdMember(m.ID)
@@ -229,8 +231,8 @@ func (n *storeNode) lookAtCluster(cluster paxos.ClusterID) {
 	n.edges.status.Store(now)
 }
 
-// machinesThatLeft returns the machines that were members, and are not in c. It must be called with e.looking.
-func (e *edges) machinesThatLeft(c *paxos.Configuration) (left []string) {
+// formerMachines returns the machines that were members, and are not in c. The caller must hold e.statusMu.
+func (e *edges) formerMachines(c *paxos.Configuration) (left []string) {
 	if c == nil {
 		return nil
 	}

@@ -18,7 +18,8 @@ func (n *storeNode) findFaults() {
 	}
 }
 
-// applyCuts reads the faults, and returns when the next one ends: the zero time if none is on.
+// applyCuts reads the faults, and applies their network cuts to the hub. It returns the time at which the next fault
+// ends, or zero if no fault is active.
 func (n *storeNode) applyCuts() (next time.Time) {
 	faults, err := n.LocalFaults.List()
 	if err != nil {

@@ -28,15 +28,15 @@ func start(h *testcluster.Host, flags ...string) *testcluster.Host {
 	return h
 }
 
-// startVoter starts the only acceptor, and initialises the cluster without the other nodes.
-func startVoter(t *testing.T, c *testcluster.Cluster, flags ...string) *testcluster.Host {
+// startInitialisedAcceptor starts the only acceptor, and initialises the cluster without the other nodes.
+func startInitialisedAcceptor(t *testing.T, c *testcluster.Cluster, flags ...string) *testcluster.Host {
 	t.Helper()
 	a := start(c.Host("acceptor1"), flags...)
 	testutil.Must(t, a.Do(a.Role, "POST /init?force", "").Err())
 	return a
 }
 
-func health(t *testing.T, h *testcluster.Host) (health client.Health) {
+func healthChecker(t *testing.T, h *testcluster.Host) (health client.Health) {
 	t.Helper()
 	testutil.Must(t, h.Do(cmp.Or(h.Role, paxos.ClientRole), "GET /health", "").Decode(&health))
 	return health
@@ -48,22 +48,22 @@ func leaderAt(t *testing.T, h *testcluster.Host) (l client.Leader) {
 	return l
 }
 
-// send appends a value once.
-func send(c *testcluster.Cluster, value string) {
+// appendValue appends a value once.
+func appendValue(c *testcluster.Cluster, value string) {
 	body := fmt.Sprintf(`{"value":%q,"key":%q}`, value, value)
 	c.Within(testcluster.Bound, "the value "+value, func() error {
 		return c.With(paxos.ClientRole)[0].Do(paxos.ClientRole, "POST /send", body).Err()
 	})
 }
 
-// sendUntil sends values until ok returns true.
-func sendUntil(t *testing.T, c *testcluster.Cluster, what string, ok func() bool) (sent int) {
+// appendUntil sends values until ok returns true.
+func appendUntil(t *testing.T, c *testcluster.Cluster, what string, ok func() bool) (sent int) {
 	t.Helper()
 	for ; !ok(); sent++ {
 		if sent == 2000 {
 			t.Fatalf("%s: not after %d values", what, sent)
 		}
-		send(c, fmt.Sprintf("%s %d", what, sent))
+		appendValue(c, fmt.Sprintf("%s %d", what, sent))
 		c.Sleep(20 * time.Millisecond)
 	}
 	return sent
@@ -78,12 +78,12 @@ func flipBit(t *testing.T, h *testcluster.Host, name string, offset func(size in
 	testutil.Must(t, h.Disk.Put(name, content))
 }
 
-func filesEnding(h *testcluster.Host, suffix string) []string {
+func filesWithSuffix(h *testcluster.Host, suffix string) []string {
 	return slices.DeleteFunc(h.Disk.Files(), func(name string) bool { return !strings.HasSuffix(name, suffix) })
 }
 
-// wantEnd checks that a host's process ends by itself, with a text in its error. It returns the error.
-func wantEnd(t *testing.T, h *testcluster.Host, text string) error {
+// wantExit checks that a host's process ends by itself, with a text in its error. It returns the error.
+func wantExit(t *testing.T, h *testcluster.Host, text string) error {
 	t.Helper()
 	began := time.Now()
 	err := h.Wait()

@@ -26,15 +26,15 @@ func TestNodeWaitsForItsLockedDirectory(t *testing.T) {
 			testutil.Must(t, err)
 			flags := []string{"--data", dir, "--allow-unsafe-filesystem"}
 			p := launch(t, role, ports.Free(t), nil, append(flags, "--lock-wait", "1m")...)
-			testutil.Until(t, "it says for whom it waits", func() bool {
-				return strings.Contains(p.said.String(), "waiting at most 1m") &&
-					strings.Contains(p.said.String(), "its predecessor")
+			testutil.Until(t, "the node logs the holder of the lock", func() bool {
+				return strings.Contains(p.output.String(), "waiting at most 1m") &&
+					strings.Contains(p.output.String(), "its predecessor")
 			})
 			if code, _, err := get(p.address, "/livez"); err == nil {
 				t.Errorf("it answers %d with another's directory", code)
 			}
 			testutil.Must(t, lock.Unlock())
-			alive(t, p.address)
+			awaitLive(t, p.address)
 			launch(t, role, ports.Free(t), nil, flags...).wantFailure(t, "is held by "+string(role)+"1")
 			p.stop(t)
 		})
@@ -52,7 +52,7 @@ func TestWaitForALockedDirectoryEndsOnSignalOrTimeout(t *testing.T) {
 			p := launch(t, paxos.AcceptorRole, ports.Free(t), nil, append(dataFlags(dir), "--lock-wait", wait)...)
 			if wait == "10m" {
 				testutil.Until(t, "it waits", func() bool {
-					return strings.Contains(p.said.String(), "waiting at most")
+					return strings.Contains(p.output.String(), "waiting at most")
 				})
 				testutil.Must(t, p.cmd.Process.Signal(syscall.SIGTERM))
 			}
@@ -65,15 +65,15 @@ func TestSecondProcessOnADirectoryExitsAndNamesTheHolder(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	first := launch(t, paxos.AcceptorRole, ports.Free(t), nil, dataFlags(dir)...)
-	alive(t, first.address)
+	awaitLive(t, first.address)
 	for name, address := range map[string]string{"at another address": ports.Free(t), "at the same address": first.address} {
 		second := launch(t, paxos.AcceptorRole, address, nil, dataFlags(dir)...)
 		if code := second.exitCode(t); code != 1 {
 			t.Errorf("%s: it exits with %d", name, code)
 		}
 		for _, want := range []string{dir + " is held by acceptor1", "process "} {
-			if !strings.Contains(second.said.String(), want) {
-				t.Errorf("%s: it does not say %q:\n%s", name, want, second.said.String())
+			if !strings.Contains(second.output.String(), want) {
+				t.Errorf("%s: it does not say %q:\n%s", name, want, second.output.String())
 			}
 		}
 	}
@@ -82,14 +82,14 @@ func TestSecondProcessOnADirectoryExitsAndNamesTheHolder(t *testing.T) {
 	}
 	first.stop(t)
 	third := launch(t, paxos.AcceptorRole, first.address, nil, dataFlags(dir)...)
-	alive(t, third.address)
+	awaitLive(t, third.address)
 	third.stop(t)
 }
 
 func TestNodeExitsIfItsAddressIsInUse(t *testing.T) {
 	t.Parallel()
 	first := launch(t, paxos.ProposerRole, ports.Free(t), nil)
-	alive(t, first.address)
+	awaitLive(t, first.address)
 	launch(t, paxos.ProposerRole, first.address, nil).wantFailure(t, "--listen: listen tcp "+first.address)
 }
 

@@ -24,10 +24,10 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// figures holds the process metrics from a node's /metrics.
-type figures struct{ goroutines, files, memory float64 }
+// processStats holds the process metrics from a node's /metrics.
+type processStats struct{ goroutines, files, memory float64 }
 
-func figuresOf(t testing.TB, address string) (f figures) {
+func readProcessStats(t testing.TB, address string) (f processStats) {
 	t.Helper()
 	code, b, err := get(address, "/metrics")
 	testutil.Must(t, err)
@@ -49,12 +49,12 @@ func figuresOf(t testing.TB, address string) (f figures) {
 	return f
 }
 
-func (f figures) String() string {
+func (f processStats) String() string {
 	return fmt.Sprintf("%.0f goroutines, %.0f files, %.0f MB", f.goroutines, f.files, f.memory/1e6)
 }
 
-// crowd opens n connections that send nothing.
-func crowd(t testing.TB, address string, n int) []net.Conn {
+// openIdleConns opens n connections that send nothing.
+func openIdleConns(t testing.TB, address string, n int) []net.Conn {
 	t.Helper()
 	conns := make([]net.Conn, n)
 	var group errgroup.Group
@@ -66,12 +66,12 @@ func crowd(t testing.TB, address string, n int) []net.Conn {
 		})
 	}
 	err := group.Wait()
-	t.Cleanup(func() { disperse(conns) })
+	t.Cleanup(func() { closeConns(conns) })
 	testutil.Must(t, err)
 	return conns
 }
 
-func disperse(conns []net.Conn) {
+func closeConns(conns []net.Conn) {
 	for _, c := range conns {
 		if c != nil {
 			_ = c.(*net.TCPConn).SetLinger(0) // avoid leaving the port in TIME_WAIT
@@ -80,10 +80,10 @@ func disperse(conns []net.Conn) {
 	}
 }
 
-const idlers = 10_000
+const idleConns = 10_000
 
-// filesFor raises this process's limit on open files to n, or skips the test if it cannot.
-func filesFor(t testing.TB, n uint64) {
+// raiseFileLimit raises this process's limit on open files to n, or skips the test if it cannot.
+func raiseFileLimit(t testing.TB, n uint64) {
 	t.Helper()
 	var limit syscall.Rlimit
 	testutil.Must(t, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit))
@@ -96,67 +96,67 @@ func filesFor(t testing.TB, n uint64) {
 
 func TestTenThousandIdleConnectionsAreCheapAndGetClosed(t *testing.T) {
 	t.Parallel()
-	filesFor(t, idlers+500)
+	raiseFileLimit(t, idleConns+500)
 	p := launch(t, "acceptor", ports.Free(t), nil, "--data", filepath.Join(t.TempDir(), "data"), "--allow-unsafe-filesystem")
 	initialise(t, p.address)
-	before := figuresOf(t, p.address)
+	before := readProcessStats(t, p.address)
 	t.Logf("before: %v", before)
-	var first figures
+	var first processStats
 	asked := 0
 	for wave := range 2 {
 		began := time.Now()
-		conns := crowd(t, p.address, idlers)
+		conns := openIdleConns(t, p.address, idleConns)
 		opened := time.Since(began)
 		for range 20 {
 			asked++
 			began := time.Now()
-			if code, b, err := postQuestion(p.address, asked); err != nil || code != http.StatusOK {
-				t.Fatalf("beside %d idle connections question %d gets %d %s %v", idlers, asked, code, b, err)
+			if code, b, err := postMarkedRequest(p.address, asked); err != nil || code != http.StatusOK {
+				t.Fatalf("beside %d idle connections question %d gets %d %s %v", idleConns, asked, code, b, err)
 			}
 			if took := time.Since(began); took > 2*time.Second {
-				t.Errorf("beside %d idle connections an answer took %v", idlers, took)
+				t.Errorf("beside %d idle connections an answer took %v", idleConns, took)
 			}
 		}
-		during := figuresOf(t, p.address)
+		during := readProcessStats(t, p.address)
 		t.Logf("wave %d, open after %v: %v", wave+1, opened, during)
-		if opened < 4*time.Second && during.files < idlers/2 {
+		if opened < 4*time.Second && during.files < idleConns/2 {
 			t.Errorf("the connections are not open: %v", during)
 		}
-		wantHungUp(t, conns[len(conns)-1])
-		testutil.Until(t, "the silent are gone", func() bool {
-			f := figuresOf(t, p.address)
+		wantClosedByNode(t, conns[len(conns)-1])
+		testutil.Until(t, "the idle connections are closed", func() bool {
+			f := readProcessStats(t, p.address)
 			return f.files < before.files+100 && f.goroutines < before.goroutines+100
 		})
-		disperse(conns)
-		after := figuresOf(t, p.address)
+		closeConns(conns)
+		after := readProcessStats(t, p.address)
 		t.Logf("wave %d, after: %v", wave+1, after)
 		if wave == 0 {
 			first = after
 		} else if !raced.On { // the race detector does not release its shadow memory
 			// The node returns unused memory to the system when it is idle.
-			looks := time.NewTicker(time.Second) // poll slowly, or the node is never idle
-			defer looks.Stop()
-			testutil.Until(t, "the second crowd left no more than the first", func() bool {
-				<-looks.C
-				return figuresOf(t, p.address).memory <= 1.3*first.memory
+			ticker := time.NewTicker(time.Second) // poll slowly, or the node is never idle
+			defer ticker.Stop()
+			testutil.Until(t, "memory after the second wave is near that after the first", func() bool {
+				<-ticker.C
+				return readProcessStats(t, p.address).memory <= 1.3*first.memory
 			})
 		}
-		if during.memory-before.memory > idlers*100_000 && !raced.On {
+		if during.memory-before.memory > idleConns*100_000 && !raced.On {
 			t.Errorf("more than 100 kB for a connection: %v, then %v", before, during)
 		}
 	}
 	p.stop(t)
 }
 
-// wantHungUp checks that the node closes a connection that sends nothing.
-func wantHungUp(t testing.TB, c net.Conn) {
+// wantClosedByNode checks that the node closes a connection that sends nothing.
+func wantClosedByNode(t testing.TB, c net.Conn) {
 	t.Helper()
-	testutil.Must(t, c.SetReadDeadline(time.Now().Add(patience)))
+	testutil.Must(t, c.SetReadDeadline(time.Now().Add(testTimeout)))
 	b, err := io.ReadAll(c)
 	if errors.Is(err, os.ErrDeadlineExceeded) {
-		t.Errorf("a connection that says nothing is still open after %v", patience)
+		t.Errorf("a connection that says nothing is still open after %v", testTimeout)
 	}
 	if len(b) > 0 && !strings.Contains(string(b), "408") {
-		t.Errorf("it was told %q", b)
+		t.Errorf("the idle connection received %q", b)
 	}
 }

@@ -21,9 +21,9 @@ import (
 
 // recorder records file operations and sent messages in a single order.
 type recorder struct {
-	mu    sync.Mutex
-	now   int
-	deeds []deed
+	mu     sync.Mutex
+	now    int
+	events []ioEvent
 }
 
 func (r *recorder) tick() int {
@@ -33,8 +33,8 @@ func (r *recorder) tick() int {
 	return r.now
 }
 
-// during calls do, and records d with the start and end of that call.
-func (r *recorder) during(d deed, do func() error) error {
+// record calls do, and records d with the start and end of that call.
+func (r *recorder) record(d ioEvent, do func() error) error {
 	d.began = r.tick()
 	err := do()
 	d.ended = never
@@ -43,75 +43,78 @@ func (r *recorder) during(d deed, do func() error) error {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.deeds = append(r.deeds, d)
+	r.events = append(r.events, d)
 	return err
 }
 
-// recorded returns the deeds so far. The journal may add more at any time: it prepares segments in the background.
-func (r *recorder) recorded() []deed {
+// snapshot returns the events so far. The journal may add more at any time: it prepares segments in the background.
+func (r *recorder) snapshot() []ioEvent {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return slices.Clone(r.deeds)
+	return slices.Clone(r.events)
 }
 
 // Send implements node.Network.
 func (r *recorder) Send(envelopes []paxos.Envelope) {
 	for _, e := range envelopes {
-		_ = r.during(deed{kind: answers, says: speaksFor(e.Message)}, func() error { return nil })
+		_ = r.record(ioEvent{kind: answerEvent, marks: marksOf(e.Message)}, func() error { return nil })
 	}
 }
 
-// watchedFS wraps the real file system, and records writes and syncs.
-type watchedFS struct {
+// recordingFS wraps the real file system, and records writes and syncs.
+type recordingFS struct {
 	wal.FS
 	r *recorder
 }
 
-type watchedFile struct {
+type recordingFile struct {
 	wal.File
 	name string
 	r    *recorder
 }
 
-func (f watchedFS) Create(name string) (wal.File, error) { return f.watch(name)(f.FS.Create(name)) }
-func (f watchedFS) Open(name string) (wal.File, error)   { return f.watch(name)(f.FS.Open(name)) }
+func (f recordingFS) Create(name string) (wal.File, error) { return f.wrap(name)(f.FS.Create(name)) }
+func (f recordingFS) Open(name string) (wal.File, error)   { return f.wrap(name)(f.FS.Open(name)) }
 
-func (f watchedFS) watch(name string) func(wal.File, error) (wal.File, error) {
+func (f recordingFS) wrap(name string) func(wal.File, error) (wal.File, error) {
 	return func(file wal.File, err error) (wal.File, error) {
 		if err != nil {
 			return nil, err
 		}
 		// A segment is created under a temporary name, and stays open when it is renamed.
-		return watchedFile{file, strings.TrimSuffix(name, ".tmp"), f.r}, nil
+		return recordingFile{file, strings.TrimSuffix(name, ".tmp"), f.r}, nil
 	}
 }
 
-func (f watchedFile) WriteAt(p []byte, offset int64) (n int, err error) {
-	err = f.r.during(deed{kind: writes, file: f.name, data: records(slices.Clone(p))}, func() error { n, err = f.File.WriteAt(p, offset); return err })
+func (f recordingFile) WriteAt(p []byte, offset int64) (n int, err error) {
+	err = f.r.record(ioEvent{kind: writeEvent, file: f.name, data: stripSectorTags(slices.Clone(p))},
+		func() error { n, err = f.File.WriteAt(p, offset); return err })
 	return n, err
 }
 
-func (f watchedFile) Sync() error {
-	return f.r.during(deed{kind: syncs, file: f.name}, f.File.Sync)
+func (f recordingFile) Sync() error {
+	return f.r.record(ioEvent{kind: syncEvent, file: f.name}, f.File.Sync)
 }
 
-func (f watchedFile) SyncData() error {
-	return f.r.during(deed{kind: syncs, file: f.name}, f.File.SyncData)
+func (f recordingFile) SyncData() error {
+	return f.r.record(ioEvent{kind: syncEvent, file: f.name}, f.File.SyncData)
 }
 
-var alone = paxos.Seeds{Acceptors: []paxos.NodeID{"acceptor1"}, Learners: []paxos.NodeID{"learner1"}}
+var singleSeeds = paxos.Seeds{Acceptors: []paxos.NodeID{"acceptor1"}, Learners: []paxos.NodeID{"learner1"}}
 
-// watchedLoop runs an initialised acceptor whose disk and network operations are recorded in r.
-func watchedLoop(t *testing.T, r *recorder) (*node.Loop, paxos.Header) {
+// startRecordedLoop runs an initialised acceptor whose disk and network operations are recorded in r.
+func startRecordedLoop(t *testing.T, r *recorder) (*node.Loop, paxos.Header) {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "data")
-	disk, found, err := node.OpenDisk(watchedFS{wal.OS(), r}, dir, "acceptor1", wal.Options{SegmentBytes: 1 << 16, AllowUnsafeFS: true})
+	disk, found, err := node.OpenDisk(recordingFS{wal.OS(), r}, dir, "acceptor1",
+		wal.Options{SegmentBytes: 1 << 16, AllowUnsafeFS: true})
 	if err != nil {
 		t.Fatal(err)
 	}
 	testutil.Must(t, wal.OS().Mkdir(dir))
-	a := acceptor.New(acceptor.Config{Node: "acceptor1", Seeds: alone, FreshCluster: paxos.ClusterID{1}, FreshStore: 1,
-		PageBytes: 1 << 20}, found.Identity)
+	a := acceptor.New(acceptor.Config{Node: "acceptor1", Seeds: singleSeeds, FreshCluster: paxos.ClusterID{1},
+		FreshStore: 1,
+		PageBytes:  1 << 20}, found.Identity)
 	l := node.New(node.Options{Role: a, Store: disk, Network: r, Tick: time.Millisecond, Now: time.Now})
 	ctx, stop := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
@@ -122,21 +125,22 @@ func watchedLoop(t *testing.T, r *recorder) (*node.Loop, paxos.Header) {
 			t.Error(err)
 		}
 	})
-	_, err = l.Do(context.Background(), paxos.Envelope{To: "acceptor1", Config: alone.Stamp(), Message: paxos.Init{}})
+	_, err = l.Do(context.Background(),
+		paxos.Envelope{To: "acceptor1", Config: singleSeeds.Stamp(), Message: paxos.Init{}})
 	testutil.Must(t, err)
-	return l, paxos.Header{Node: "proposer1", Cluster: paxos.ClusterID{1}, Config: alone.Stamp()}
+	return l, paxos.Header{Node: "proposer1", Cluster: paxos.ClusterID{1}, Config: singleSeeds.Stamp()}
 }
 
 func TestNoAnswerIsSentBeforeItsSyncWithinOneProcess(t *testing.T) {
 	t.Parallel()
 	r := &recorder{}
-	l, h := watchedLoop(t, r)
-	const asked = 900
+	l, h := startRecordedLoop(t, r)
+	const requests = 900
 	var group errgroup.Group
 	group.SetLimit(8)
-	for i := range asked {
+	for i := range requests {
 		group.Go(func() error {
-			path, body := question(i + 1)
+			path, body := markedRequest(i + 1)
 			kind := map[string]paxos.Kind{"/prepare": paxos.KindPrepare, "/accept": paxos.KindAccept}[path]
 			e, err := paxos.DecodeJSON(kind, []byte(body))
 			if err != nil {
@@ -146,17 +150,17 @@ func TestNoAnswerIsSentBeforeItsSyncWithinOneProcess(t *testing.T) {
 		})
 	}
 	testutil.Must(t, group.Wait())
-	testutil.Until(t, "all answers", func() bool { return l.Counts().Sent.Load() >= asked })
-	var deeds []deed
-	testutil.Must(t, l.Inspect(context.Background(), func() { deeds = r.recorded() }))
-	spoken, err := checkOrder(deeds)
+	testutil.Until(t, "all answers", func() bool { return l.Counts().Sent.Load() >= requests })
+	var events []ioEvent
+	testutil.Must(t, l.Inspect(context.Background(), func() { events = r.snapshot() }))
+	checked, err := checkOrder(events)
 	testutil.Must(t, err)
-	if spoken < asked {
-		t.Fatalf("%d questions, %d ballots spoken for", asked, spoken)
+	if checked < requests {
+		t.Fatalf("%d questions, %d marks checked", requests, checked)
 	}
-	unsynced := slices.DeleteFunc(slices.Clone(deeds), func(d deed) bool { return d.kind == syncs })
+	unsynced := slices.DeleteFunc(slices.Clone(events), func(d ioEvent) bool { return d.kind == syncEvent })
 	if _, err := checkOrder(unsynced); err == nil {
 		t.Error("without its syncs the order passes")
 	}
-	t.Logf("%d questions, %d ballots spoken for, %d syncs", asked, spoken, len(deeds)-len(unsynced))
+	t.Logf("%d questions, %d marks checked, %d syncs", requests, checked, len(events)-len(unsynced))
 }

@@ -24,12 +24,12 @@ func TestLearnerResumesFromItsSnapshotAfterTruncation(t *testing.T) {
 		if slot := l.Metric(l.Role, "paxos_snapshot_slot"); slot != 0 {
 			t.Fatalf("a new learner has a snapshot of slot %v", slot)
 		}
-		sent := sendUntil(t, c, "truncated", func() bool {
+		sent := appendUntil(t, c, "truncated", func() bool {
 			var h struct{ Floor paxos.Slot }
 			testutil.Must(t, a.Do(a.Role, "POST /survey", "{}").Decode(&h))
 			return h.Floor > 10
 		})
-		sent += sendUntil(t, c, "rolled", func() bool {
+		sent += appendUntil(t, c, "rolled", func() bool {
 			return a.Metric(a.Role, "paxos_disk_bytes") >= 2*65536 && a.Metric(a.Role, "paxos_journal_segments") >= 2
 		})
 		previous, last := l.Metric(l.Role, "paxos_snapshot_previous_slot"), l.Metric(l.Role, "paxos_snapshot_slot")
@@ -41,7 +41,7 @@ func TestLearnerResumesFromItsSnapshotAfterTruncation(t *testing.T) {
 		}
 		l.Stop()
 		// Damage the newest snapshot. The learner must load the previous snapshot, and replay the log from there.
-		snapshots := filesEnding(l, ".snapshot")
+		snapshots := filesWithSuffix(l, ".snapshot")
 		if len(snapshots) != 2 {
 			t.Fatalf("the snapshots are %q", snapshots)
 		}
@@ -53,7 +53,7 @@ func TestLearnerResumesFromItsSnapshotAfterTruncation(t *testing.T) {
 			var page struct{ Count string }
 			return l.Do(l.Role, "GET /get-values?limit=1", "").Decode(&page) == nil && page.Count == fmt.Sprint(sent)
 		})
-		send(c, "and on")
+		appendValue(c, "and on")
 	})
 }
 
@@ -70,12 +70,12 @@ func identityOf(t *testing.T, l *testcluster.Host) wal.Stored {
 func TestLearnerRefusesAForeignDisk(t *testing.T) {
 	testcluster.Run(t, fourNodes, func(t *testing.T, c *testcluster.Cluster) {
 		l := c.Host("learner1")
-		send(c, "one")
+		appendValue(c, "one")
 		// With the origin in this file, the learner still reaches the acceptors after its cluster id is changed below.
-		c.Until("the peers are saved", func() bool { return len(filesEnding(l, "peers.json")) == 1 })
+		c.Until("the peers are saved", func() bool { return len(filesWithSuffix(l, "peers.json")) == 1 })
 		l.Stop()
 		stored := identityOf(t, l)
-		for _, name := range filesEnding(l, ".snapshot") { // a snapshot would reveal the wrong cluster id first
+		for _, name := range filesWithSuffix(l, ".snapshot") { // a snapshot would reveal the wrong cluster id first
 			testutil.Must(t, l.Disk.Remove(name))
 		}
 		renamed, resized, foreign := stored, stored, stored
@@ -88,20 +88,20 @@ func TestLearnerRefusesAForeignDisk(t *testing.T) {
 			"the acceptors to cluster " + stored.Cluster.String() + ".": foreign,
 		} {
 			testutil.Must(t, wal.WriteIdentity(l.Disk, l.Dir(l.Role), other))
-			if code := service.ExitCode(wantEnd(t, start(l), want)); code != 1 {
+			if code := service.ExitCode(wantExit(t, start(l), want)); code != 1 {
 				t.Errorf("%s: the exit code is %d", want, code)
 			}
 		}
 		testutil.Must(t, wal.WriteIdentity(l.Disk, l.Dir(l.Role), stored))
 		l.Start()
-		send(c, "two")
+		appendValue(c, "two")
 	})
 }
 
 func TestLearnerRetriesAFailedWriteOfItsPeers(t *testing.T) {
 	testcluster.Run(t, fourNodes, func(t *testing.T, c *testcluster.Cluster) {
 		l := c.Host("learner1")
-		isSaved := func() bool { return len(filesEnding(l, "peers.json")) == 1 }
+		isSaved := func() bool { return len(filesWithSuffix(l, "peers.json")) == 1 }
 		c.Until("the peers are saved", isSaved)
 		l.Stop()
 		testutil.Must(t, l.Disk.Remove(l.Dir(l.Role)+"/peers.json"))
@@ -113,7 +113,7 @@ func TestLearnerRetriesAFailedWriteOfItsPeers(t *testing.T) {
 		})
 		l.Start()
 		l.AwaitLog("cannot save the members' addresses, retrying")
-		send(c, "one")
+		appendValue(c, "one")
 		l.Disk.Inject(nil)
 		c.Until("the peers are saved again", isSaved)
 	})
@@ -126,7 +126,7 @@ func TestSnapshotNamesItsClusterWithoutAQuorum(t *testing.T) {
 		cluster := identityOf(t, l).Cluster
 		c.Host("acceptor1").Stop()
 		l.Stop()
-		h := health(t, start(l))
+		h := healthChecker(t, start(l))
 		if !h.Cluster.IsZero() || h.Disk == nil || h.Disk.Cluster == nil || *h.Disk.Cluster != cluster {
 			t.Errorf("/health shows the cluster %s, and the disk as %+v", h.Cluster, h.Disk)
 		}
@@ -144,8 +144,9 @@ func TestFullDiskAppearsInLogMetricsAndHealth(t *testing.T) {
 			`"sequence":"%[1]d","admitted":"1","client":"","key":"","confirmed":"1","body":%q}]}}]}`
 	)
 	testcluster.Run(t, fourHosts, func(t *testing.T, c *testcluster.Cluster) {
-		a := startVoter(t, c, fmt.Sprint("--disk-limit-bytes=", limit))
-		c.Until("there is a reserve for the next start", func() bool { return len(filesEnding(a, "spare.tmp")) == 1 })
+		a := startInitialisedAcceptor(t, c, fmt.Sprint("--disk-limit-bytes=", limit))
+		c.Until("there is a reserve for the next start",
+			func() bool { return len(filesWithSuffix(a, "spare.tmp")) == 1 })
 		c.Until("the disk is looked at", func() bool { return a.Metric(a.Role, "paxos_disk_full") == 0 })
 		testutil.Must(t, a.Do(a.Role, "POST /prepare", ballot+"}").Err())
 		body := base64.StdEncoding.EncodeToString(kv.Append(strings.Repeat("x", 30000)))
@@ -154,11 +155,11 @@ func TestFullDiskAppearsInLogMetricsAndHealth(t *testing.T) {
 		}
 		c.Until("the disk is full", func() bool { return a.Metric(a.Role, "paxos_disk_full") == 1 })
 		a.AwaitLog("the disk is full: the journal in ")
-		if d := health(t, a).Disk; d == nil || !d.Full || d.Size != limit || d.Used < d.Size*9/10 ||
+		if d := healthChecker(t, a).Disk; d == nil || !d.Full || d.Size != limit || d.Used < d.Size*9/10 ||
 			d.Free != max(0, d.Size-d.Used) || !strings.Contains(d.Why, d.Path) {
 			t.Errorf("/health shows the disk as %+v", d)
 		}
-		heard := a.Do(a.Role, "POST /heartbeat", ballot+`,"count":"1","chosen":"1"}`)
-		testutil.Must(t, heard.Want(http.StatusOK, `"full":true`))
+		reply := a.Do(a.Role, "POST /heartbeat", ballot+`,"count":"1","chosen":"1"}`)
+		testutil.Must(t, reply.Want(http.StatusOK, `"full":true`))
 	})
 }

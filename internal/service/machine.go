@@ -22,7 +22,7 @@ type storeMachine struct {
 	disk    *node.LearnerDisk
 	shelf   *packs.Shelf
 	log     *logrus.Entry
-	history kv.History // how much of it to keep
+	history kv.History // how much history to keep
 	values  string     // --values
 	limit   stateLimit
 	rights  rightsFile
@@ -38,7 +38,7 @@ type storeMachine struct {
 	storedAtStart int64
 
 	free     int64  // free bytes of the volume, as fitVolume last saw them
-	short    bool   // free is too small for a state on disk
+	isShort  bool   // free is too small for a state on disk
 	obstacle string // why --values disk has had no effect, as last logged
 }
 
@@ -57,7 +57,7 @@ func (p *process) NewMachine(disk *node.LearnerDisk, log *logrus.Entry) node.Mac
 	m.lost.Store(&lostKeys{})
 	m.limit.own = kv.Limit{Learner: s.ID, Bytes: int(s.StateBytes()), Compacts: s.HistoryBytes > 0}
 	m.limit.own.DiskBytes = int(s.StoredLimit) // see fitVolume
-	m.limit.most.Store(s.StateBytes())
+	m.limit.limitBytes.Store(s.StateBytes())
 	return m
 }
 
@@ -65,10 +65,10 @@ func (m *storeMachine) Full() bool {
 	if m.budget != nil {
 		m.budget.SetState(int64(m.Sizes().ChargedBytes))
 	}
-	return m.limit.judge(m.Machine, m.log)
+	return m.limit.update(m.Machine, m.log)
 }
 
-// Chores returns the commands that maintain the state, state this learner's limit, and make room on a full disk.
+// Chores returns the commands that maintain the state, announce this learner's limit, and make room on a full disk.
 func (m *storeMachine) Chores(now paxos.LogTime) [][]byte {
 	bodies := m.Machine.Chores(now, m.limit.history(m.Machine, m.history))
 	if limit := m.Announce(m.limit.own); limit != nil {
@@ -80,11 +80,11 @@ func (m *storeMachine) Chores(now paxos.LogTime) [][]byte {
 	if forget := m.ForgetLast(); forget != nil && (m.disk.Keeper.Stats().NoRoom || m.isCrowded()) {
 		bodies = append(bodies, forget)
 	}
-	hitForChores(bodies, "expire-before-propose", "compact-before-propose")
+	hitChoreFailpoints(bodies, "expire-before-propose", "compact-before-propose")
 	return bodies
 }
 
-// isCrowded reports whether the state is full, or would be if its history did not give way to writes.
+// isCrowded reports whether the state is full, or would be full if its history were not discarded for new writes.
 func (m *storeMachine) isCrowded() bool {
 	return m.limit.isFull() || m.TightestRoom().Exceeded(true)
 }
@@ -98,13 +98,14 @@ func (m *storeMachine) Apply(entry paxos.Entry) ([]paxos.Outcome, error) {
 	for _, c := range entry.Value.Commands {
 		bodies = append(bodies, c.Body)
 	}
-	hitForChores(bodies, "expire-before-apply", "compact-before-apply")
-	defer hitForChores(bodies, "expire-after-apply", "compact-after-apply")
+	hitChoreFailpoints(bodies, "expire-before-apply", "compact-before-apply")
+	defer hitChoreFailpoints(bodies, "expire-after-apply", "compact-after-apply")
 	return m.apply(entry)
 }
 
-// hitForChores hits one failpoint if bodies has the end of a lease, and the other if it has a compaction.
-func hitForChores(bodies [][]byte, onExpire, onCompact string) {
+// hitChoreFailpoints hits the failpoint onExpire if bodies contains a lease's expiry, and onCompact if it contains a
+// compaction.
+func hitChoreFailpoints(bodies [][]byte, onExpire, onCompact string) {
 	hit := func(name string, chore any) {
 		isChore := func(b []byte) bool { return bytes.HasPrefix(b, kv.Encode(chore)[:2]) }
 		if failpoint.Asked() && slices.ContainsFunc(bodies, isChore) {

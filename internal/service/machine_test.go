@@ -18,7 +18,7 @@ var oneMachine = testcluster.Options{Machines: 1, Stopped: true}
 func TestMachineAloneInitialisesItselfAndKeepsItsData(t *testing.T) {
 	testcluster.Run(t, oneMachine, func(t *testing.T, c *testcluster.Cluster) {
 		m := start(c.Host("m1"), "--log-format=json")
-		send(c, "teste123")
+		appendValue(c, "teste123")
 		c.Within(testcluster.Bound, "the machine to be ready", m.Ready)
 		for _, probe := range []string{"GET /machine/readyz", "GET /machine/livez"} {
 			testutil.Must(t, m.Do(paxos.ClientRole, probe, "").Want(http.StatusOK, "ok"))
@@ -47,7 +47,7 @@ func TestMachineAloneInitialisesItselfAndKeepsItsData(t *testing.T) {
 		m.Stop()
 
 		start(m, "--data="+m.Dir(paxos.AcceptorRole))
-		if err := wantEnd(t, m, "single node (m1-acceptor)"); !errors.Is(err, service.ErrUsage) {
+		if err := wantExit(t, m, "single node (m1-acceptor)"); !errors.Is(err, service.ErrUsage) {
 			t.Errorf("in the directory of an acceptor: %v", err)
 		}
 	})

@@ -14,17 +14,17 @@ func (n *storeNode) addMetrics() {
 	switch s.Role {
 	case paxos.LearnerRole:
 		n.machineMetrics(n.LoopMetrics)
-		set.Gauge("paxos_watchers", watchers, n.watching)
+		set.Gauge("paxos_watchers", watchersHelp, n.countWatches)
 		n.addBudgetMetrics()
 	case paxos.ClientRole:
 		n.served = set.OpenCounts("paxos_reads_served_total",
 			"Reads that were passed on, by the learner that answered.", "learner", s.Learners...)
-		set.Gauge("paxos_watchers", watchers, n.watching)
+		set.Gauge("paxos_watchers", watchersHelp, n.countWatches)
 		n.addBudgetMetrics()
 	}
 }
 
-const watchers = "Watches, and waits for locks and elections, that are open at this node. Its memory limits them."
+const watchersHelp = "Watches, and waits for locks and elections, that are open at this node. Its memory limits them."
 
 func (n *storeNode) machineMetrics(g *metrics.Group) {
 	m := n.machine
@@ -51,7 +51,7 @@ func (n *storeNode) machineMetrics(g *metrics.Group) {
 	g.Gauge("paxos_stored_bytes", "Keys and values in packs, history included.",
 		func() float64 { return float64(m.limit.diskUsed.Load()) })
 	g.Gauge("paxos_stored_limit_bytes", "The lowest --stored-limit-bytes; 0 without packs.",
-		func() float64 { return float64(m.limit.diskMost.Load()) })
+		func() float64 { return float64(m.limit.diskLimit.Load()) })
 	n.Metrics.Gauge("paxos_pack_files", "Open packs and twins.",
 		func() float64 { return float64(m.shelf.Stats().Files) })
 	n.Metrics.Counter("paxos_pack_flaws_total", "Packs found damaged.",
@@ -62,8 +62,8 @@ func (n *storeNode) machineMetrics(g *metrics.Group) {
 		func() float64 { return float64(m.lost.Load().count) })
 }
 
-// watching returns the number of open watches and waits for locks.
-func (n *storeNode) watching() float64 {
+// countWatches returns the number of open watches and waits for locks.
+func (n *storeNode) countWatches() float64 {
 	switch {
 	case n.Reader != nil:
 		return float64(n.Reader.Watches.Count())

@@ -17,22 +17,23 @@ import (
 // a process's disk and socket operations. It comes from strace on a real process, or from wrappers around the file
 // system and the network.
 
-// deed is one write, sync or answer. began and ended are positions in the single order of all beginnings and ends. If
-// the operation did not succeed, ended is never.
-type deed struct {
-	kind         kindOfDeed
+// ioEvent is one write, sync or answer. began and ended are positions in the total order of all beginnings and ends. If
+// the operation did not succeed, ended is never. A mark is a unique string that identifies a ballot or a vote, both in
+// an answer and in the bytes of the journal.
+type ioEvent struct {
+	kind         eventKind
 	file         string
 	began, ended int
 	data         []byte   // the bytes of a write
-	says         []string // the marks of the ballots and votes that an answer reports
+	marks        []string // the marks of the ballots and votes that an answer reports
 }
 
-type kindOfDeed string
+type eventKind string
 
 const (
-	writes  kindOfDeed = "write"
-	syncs   kindOfDeed = "sync"
-	answers kindOfDeed = "answer"
+	writeEvent  eventKind = "write"
+	syncEvent   eventKind = "sync"
+	answerEvent eventKind = "answer"
 
 	never = 1 << 60
 )
@@ -40,28 +41,29 @@ const (
 // checkOrder checks that every mark in an answer was durable before the answer began. The mark must have been written
 // to the journal, and a sync of that file must have begun after the write and ended before the answer. checkOrder
 // returns the number of marks that it has checked.
-func checkOrder(deeds []deed) (spoken int, err error) {
-	for _, a := range deeds {
-		if a.kind != answers {
+func checkOrder(events []ioEvent) (checked int, err error) {
+	for _, a := range events {
+		if a.kind != answerEvent {
 			continue
 		}
-		for _, mark := range a.says {
-			spoken++
-			if !covered(deeds, mark, a.began) {
-				return spoken, fmt.Errorf("an answer (at %d) speaks for %s, of which nothing was durable", a.began, mark)
+		for _, mark := range a.marks {
+			checked++
+			if !isDurable(events, mark, a.began) {
+				return checked, fmt.Errorf("an answer (at %d) reports %s, which was not durable", a.began, mark)
 			}
 		}
 	}
-	return spoken, nil
+	return checked, nil
 }
 
-func covered(deeds []deed, mark string, before int) bool {
-	for _, w := range deeds {
-		if w.kind != writes || w.ended >= before || !bytes.Contains(w.data, []byte(mark)) {
+// isDurable reports whether mark was written and then synced before the given position.
+func isDurable(events []ioEvent, mark string, before int) bool {
+	for _, w := range events {
+		if w.kind != writeEvent || w.ended >= before || !bytes.Contains(w.data, []byte(mark)) {
 			continue
 		}
-		if slices.ContainsFunc(deeds, func(s deed) bool {
-			return s.kind == syncs && s.file == w.file && s.began > w.ended && s.ended < before
+		if slices.ContainsFunc(events, func(s ioEvent) bool {
+			return s.kind == syncEvent && s.file == w.file && s.began > w.ended && s.ended < before
 		}) {
 			return true
 		}
@@ -69,17 +71,17 @@ func covered(deeds []deed, mark string, before int) bool {
 	return false
 }
 
-// records returns the content of a batch without the tags of its sectors.
-func records(batch []byte) (b []byte) {
+// stripSectorTags returns the content of a batch without the tags of its sectors.
+func stripSectorTags(batch []byte) (b []byte) {
 	for sector := range slices.Chunk(batch, wal.SectorBytes) {
 		b = append(b, sector[min(8, len(sector)):]...)
 	}
 	return b
 }
 
-// speaksFor returns the marks of the ballots and votes that an answer reports. A ballot's mark is its proposer's id,
+// marksOf returns the marks of the ballots and votes that an answer reports. A ballot's mark is its proposer's id,
 // which is different in every request of these tests.
-func speaksFor(m paxos.Message) []string {
+func marksOf(m paxos.Message) []string {
 	switch m := m.(type) {
 	case paxos.Promise:
 		return []string{string(m.Ballot.Proposer)}
@@ -99,8 +101,8 @@ func speaksFor(m paxos.Message) []string {
 	return nil
 }
 
-// inHTTP is like speaksFor, for a raw HTTP response.
-func inHTTP(text []byte) []string {
+// marksOfHTTP is like marksOf, for a raw HTTP response.
+func marksOfHTTP(text []byte) []string {
 	_, body, ok := bytes.Cut(text, []byte("\r\n\r\n"))
 	if !ok || !bytes.HasPrefix(text, []byte("HTTP/1.1 ")) {
 		return nil
@@ -112,16 +114,16 @@ func inHTTP(text []byte) []string {
 	for _, kind := range []paxos.Kind{paxos.KindPromise, paxos.KindAccepted, paxos.KindNack} {
 		if head.Message == kind.String() {
 			if e, err := paxos.DecodeJSON(kind, body); err == nil {
-				return speaksFor(e.Message)
+				return marksOf(e.Message)
 			}
 		}
 	}
 	return nil
 }
 
-// question returns the i-th Prepare or Accept. Its ballot is higher than all earlier ballots, and has a unique proposer
-// id.
-func question(i int) (path, body string) {
+// markedRequest returns the i-th Prepare or Accept. Its ballot is higher than all earlier ballots, and has a unique
+// proposer id.
+func markedRequest(i int) (path, body string) {
 	ballot := fmt.Sprintf(`"ballot":{"number":"%d","proposer":"mark-%05d","start":"0000000000000001"}`, i, i)
 	if i%3 == 0 {
 		return "/prepare", "{" + ballot + `,"first":"1000000"}`
@@ -134,9 +136,9 @@ func question(i int) (path, body string) {
 // was written, because the promise has already put it on disk.
 func voteMark(slot paxos.Slot) string { return fmt.Sprintf("vote-%05d", slot) }
 
-// postQuestion posts the i-th question. An Accept over HTTP needs a promise, so it prepares the ballot first.
-func postQuestion(address string, i int) (code int, answer []byte, err error) {
-	path, body := question(i)
+// postMarkedRequest posts the i-th question. An Accept over HTTP needs a promise, so it prepares the ballot first.
+func postMarkedRequest(address string, i int) (code int, answer []byte, err error) {
+	path, body := markedRequest(i)
 	if ballot, _, accept := strings.Cut(body, `,"proposals"`); accept {
 		if code, answer, err = post(address, "/prepare", ballot+`,"first":"1000000"}`); code != http.StatusOK {
 			return code, answer, err
@@ -146,27 +148,27 @@ func postQuestion(address string, i int) (code int, answer []byte, err error) {
 }
 
 func TestCheckOrderDetectsWrongOrders(t *testing.T) {
-	good := []deed{
-		{kind: writes, file: "1.wal", began: 1, ended: 2, data: []byte("xx mark-00001 xx")},
-		{kind: syncs, file: "1.wal", began: 3, ended: 5},
-		{kind: answers, began: 6, ended: 7, says: []string{"mark-00001"}},
+	good := []ioEvent{
+		{kind: writeEvent, file: "1.wal", began: 1, ended: 2, data: []byte("xx mark-00001 xx")},
+		{kind: syncEvent, file: "1.wal", began: 3, ended: 5},
+		{kind: answerEvent, began: 6, ended: 7, marks: []string{"mark-00001"}},
 	}
 	if n, err := checkOrder(good); n != 1 || err != nil {
 		t.Fatalf("a good order: %d, %v", n, err)
 	}
-	for name, doctor := range map[string]func(d []deed){
-		"no sync":                               func(d []deed) { d[1].kind = "read" },
-		"a sync that never ended":               func(d []deed) { d[1].ended = never },
-		"a sync that ended after the answer":    func(d []deed) { d[1].ended = 8 },
-		"a sync that began before the write":    func(d []deed) { d[1].began = 0 },
-		"a sync that began during the write":    func(d []deed) { d[0].ended = 4 },
-		"a sync of another file":                func(d []deed) { d[1].file = "2.wal" },
-		"a write of something else":             func(d []deed) { d[0].data = []byte("mark-00002") },
-		"an answer that speaks for another too": func(d []deed) { d[2].says = append(d[2].says, "mark-00002") },
-		"an answer before everything":           func(d []deed) { d[2].began = 0 },
+	for name, corrupt := range map[string]func(d []ioEvent){
+		"no sync":                               func(d []ioEvent) { d[1].kind = "read" },
+		"a sync that never ended":               func(d []ioEvent) { d[1].ended = never },
+		"a sync that ended after the answer":    func(d []ioEvent) { d[1].ended = 8 },
+		"a sync that began before the write":    func(d []ioEvent) { d[1].began = 0 },
+		"a sync that began during the write":    func(d []ioEvent) { d[0].ended = 4 },
+		"a sync of another file":                func(d []ioEvent) { d[1].file = "2.wal" },
+		"a write of something else":             func(d []ioEvent) { d[0].data = []byte("mark-00002") },
+		"an answer that speaks for another too": func(d []ioEvent) { d[2].marks = append(d[2].marks, "mark-00002") },
+		"an answer before everything":           func(d []ioEvent) { d[2].began = 0 },
 	} {
 		bad := slices.Clone(good)
-		doctor(bad)
+		corrupt(bad)
 		if _, err := checkOrder(bad); err == nil {
 			t.Errorf("%s goes unnoticed", name)
 		}

@@ -22,7 +22,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-const patience = testutil.Patience
+const testTimeout = testutil.Patience
 
 // roleVariable names the environment variable that makes a child process of this test run a role, or a "machine".
 const roleVariable = "PAXOS_TEST_ROLE"
@@ -41,24 +41,24 @@ func TestMain(m *testing.M) {
 	}))
 }
 
-// plain returns the flags of a node that finds no other nodes, unless more adds addresses.
-func plain(address string, more ...string) []string {
+// baseFlags returns the flags of a node that finds no other nodes, unless more adds addresses.
+func baseFlags(address string, more ...string) []string {
 	return append([]string{"--listen", address, "--gossip-listen", "127.0.0.1:0", "--local", "--acceptors", "acceptor1", "--learners", "learner1"}, more...)
 }
 
-// output collects what a process prints.
-type output struct {
+// syncBuffer collects what a process prints.
+type syncBuffer struct {
 	mu sync.Mutex
 	b  bytes.Buffer
 }
 
-func (o *output) Write(p []byte) (int, error) {
+func (o *syncBuffer) Write(p []byte) (int, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.b.Write(p)
 }
 
-func (o *output) String() string {
+func (o *syncBuffer) String() string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.b.String()
@@ -69,20 +69,20 @@ func (o *output) String() string {
 type process struct {
 	cmd     *exec.Cmd
 	address string
-	said    output
+	output  syncBuffer
 }
 
 // launch starts a node of the role in a new process. before is a command to run it under, such as strace, or nil.
 func launch(t testing.TB, role paxos.RoleName, address string, before []string, flags ...string) *process {
 	t.Helper()
-	return spawn(t, role, address, slices.Concat(before, os.Args[:1], plain(address, flags...)))
+	return spawn(t, role, address, slices.Concat(before, os.Args[:1], baseFlags(address, flags...)))
 }
 
 func spawn(t testing.TB, role paxos.RoleName, address string, args []string) *process {
 	t.Helper()
 	p := &process{cmd: exec.Command(args[0], args[1:]...), address: address}
 	p.cmd.Env = append(os.Environ(), roleVariable+"="+string(role))
-	p.cmd.Stderr, p.cmd.Stdout = &p.said, &p.said
+	p.cmd.Stderr, p.cmd.Stdout = &p.output, &p.output
 	// Use a new process group, so that the cleanup also kills the children.
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	testutil.Must(t, p.cmd.Start())
@@ -96,8 +96,8 @@ func (p *process) exitCode(t testing.TB) int {
 	go func() { ended <- p.cmd.Wait() }()
 	select {
 	case <-ended:
-	case <-time.After(patience):
-		t.Fatalf("the process does not end; it said:\n%s", p.said.String())
+	case <-time.After(testTimeout):
+		t.Fatalf("the process does not end; it said:\n%s", p.output.String())
 	}
 	return p.cmd.ProcessState.ExitCode()
 }
@@ -106,19 +106,19 @@ func (p *process) stop(t testing.TB) {
 	t.Helper()
 	testutil.Must(t, p.cmd.Process.Signal(syscall.SIGTERM))
 	if code := p.exitCode(t); code != 0 {
-		t.Fatalf("after SIGTERM it exits with %d and says:\n%s", code, p.said.String())
+		t.Fatalf("after SIGTERM it exits with %d and says:\n%s", code, p.output.String())
 	}
 }
 
 func get(address, path string) (int, []byte, error) {
-	return answerOf(http.Get("http://" + address + path))
+	return readResponse(http.Get("http://" + address + path))
 }
 
 func post(address, path, body string) (int, []byte, error) {
-	return answerOf(http.Post("http://"+address+path, "application/json", strings.NewReader(body)))
+	return readResponse(http.Post("http://"+address+path, "application/json", strings.NewReader(body)))
 }
 
-func answerOf(r *http.Response, err error) (int, []byte, error) {
+func readResponse(r *http.Response, err error) (int, []byte, error) {
 	if err != nil {
 		return 0, nil, err
 	}
@@ -127,7 +127,7 @@ func answerOf(r *http.Response, err error) (int, []byte, error) {
 	return r.StatusCode, b, err
 }
 
-func alive(t testing.TB, address string) {
+func awaitLive(t testing.TB, address string) {
 	t.Helper()
 	testutil.Until(t, address+" answers", func() bool {
 		code, _, err := get(address, "/livez")
@@ -149,7 +149,7 @@ func healthOf(t testing.TB, address string) (h client.Health) {
 // initialise forms a cluster with the acceptor at address as its only acceptor.
 func initialise(t testing.TB, address string) {
 	t.Helper()
-	alive(t, address)
+	awaitLive(t, address)
 	code, b, err := post(address, "/init?force", "")
 	testutil.Must(t, err)
 	if code != http.StatusOK {
@@ -166,8 +166,8 @@ func (p *process) wantFailure(t testing.TB, texts ...string) {
 	t.Helper()
 	code := p.exitCode(t)
 	for _, text := range texts {
-		if code != 1 || !strings.Contains(p.said.String(), text) {
-			t.Errorf("the process exits with %d, want 1 with %q:\n%s", code, text, &p.said)
+		if code != 1 || !strings.Contains(p.output.String(), text) {
+			t.Errorf("the process exits with %d, want 1 with %q:\n%s", code, text, &p.output)
 		}
 	}
 }

@@ -24,8 +24,8 @@ func (p proposers) Running() (leader paxos.NodeID, all []paxos.NodeID) {
 }
 
 func (p proposers) leader() paxos.NodeID {
-	p.node.edges.looking.Lock()
-	defer p.node.edges.looking.Unlock()
+	p.node.edges.statusMu.Lock()
+	defer p.node.edges.statusMu.Unlock()
 	return p.node.edges.leader
 }
 
@@ -60,7 +60,7 @@ func (p proposers) request(ctx context.Context, id paxos.NodeID, method, path st
 		return err
 	}
 	hub.Dialer.SetCluster(request.Header)
-	dial := func(_ context.Context, _, address string) (net.Conn, error) { // it does TLS if the nodes have it
+	dial := func(_ context.Context, _, address string) (net.Conn, error) { // with TLS, if the nodes use it
 		return hub.Dialer.Dial(ctx, address, certs.Node{Role: paxos.ProposerRole, ID: id})
 	}
 	response, err := (&http.Transport{DialContext: dial, DisableKeepAlives: true}).RoundTrip(request)

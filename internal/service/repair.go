@@ -21,25 +21,25 @@ import (
 )
 
 const (
-	// copyTimeout is how long another learner may take to send a value, besides the time for its bytes at copyRate.
+	// copyTimeout is how long another learner may take to send a value, plus the time for its bytes at copyRate.
 	copyTimeout = 2 * time.Second
 	copyRate    = 100 << 10 // bytes a second
-	// A learner that has not answered is skipped for silenceMemory, or each value of a pack would wait for it.
-	silenceMemory = 3 * time.Second
+	// A learner that has not answered is skipped for skipSilentFor, or each value of a pack would wait for it.
+	skipSilentFor = 3 * time.Second
 	// Every retryEvery, up to retriesAtOnce lost values are asked for again.
 	retryEvery    = time.Second
 	retriesAtOnce = 100
-	// shownKeys bounds the lost keys that /health lists.
-	shownKeys = 20
-	// listedLosses bounds the values that GET /repair lists.
-	listedLosses = 1000
+	// maxListedKeys bounds the lost keys that /health lists.
+	maxListedKeys = 20
+	// maxListedLosses bounds the values that GET /repair lists.
+	maxListedLosses = 1000
 )
 
 // copier gets copies of damaged values from the other learners. Any goroutine may use it.
 type copier struct {
 	node      *storeNode
 	transport *http.Transport
-	silent    sync.Map // by address, the time.Time of its last failure
+	failedAt  sync.Map // maps an address to the time.Time of its last failure
 }
 
 func newCopier(n *storeNode) *copier {
@@ -49,9 +49,9 @@ func newCopier(n *storeNode) *copier {
 	return &copier{node: n, transport: &http.Transport{DialContext: dial, IdleConnTimeout: copyTimeout}}
 }
 
-// own returns the copy in this learner's current state, or "". A state that the learner is fetching may lack a value
-// that the current one has.
-func (c *copier) own(h kv.Head) string {
+// localCopy returns the value from this learner's current state, or "". A state that the learner is fetching may lack a
+// value that the current state has.
+func (c *copier) localCopy(h kv.Head) string {
 	ctx, cancel := context.WithTimeout(c.node.Life, copyTimeout)
 	defer cancel()
 	found := make(chan *kv.View, 1)
@@ -61,20 +61,20 @@ func (c *copier) own(h kv.Head) string {
 	return (<-found).CopyOf(h.Key, h.Mod, h.Hash)
 }
 
-// each yields what this learner and the others have for a value.
-func (c *copier) each(h kv.Head, yield func(string) bool) {
+// eachCopy yields this learner's copy of a value, and then each other learner's copy. A missing copy is "".
+func (c *copier) eachCopy(h kv.Head, yield func(string) bool) {
 	n := c.node
-	if !yield(c.own(h)) {
+	if !yield(c.localCopy(h)) {
 		return
 	}
 	for _, id := range paxos.Union(n.Configuration().ListedLearners(), n.Gossip.Of(paxos.LearnerRole)) {
 		for _, address := range n.Hub.Addresses(id) {
-			failed, _ := c.silent.Load(address)
-			if at, ok := failed.(time.Time); id == n.Settings.ID || ok && time.Since(at) < silenceMemory {
+			failed, _ := c.failedAt.Load(address)
+			if at, ok := failed.(time.Time); id == n.Settings.ID || ok && time.Since(at) < skipSilentFor {
 				continue
 			}
-			if value, err := c.ask(address, h); err != nil {
-				c.silent.Store(address, time.Now())
+			if value, err := c.fetchCopy(address, h); err != nil {
+				c.failedAt.Store(address, time.Now())
 			} else if !yield(value) {
 				return
 			}
@@ -82,8 +82,8 @@ func (c *copier) each(h kv.Head, yield func(string) bool) {
 	}
 }
 
-// ask returns "" if the learner answers that it has no copy.
-func (c *copier) ask(address string, h kv.Head) (string, error) {
+// fetchCopy asks the learner at address for a value. It returns "" if that learner has no copy.
+func (c *copier) fetchCopy(address string, h kv.Head) (string, error) {
 	ctx, cancel := context.WithTimeout(c.node.Life, copyTimeout+time.Duration(h.Size)*time.Second/copyRate)
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+address+"/repair",
@@ -108,7 +108,7 @@ func (c *copier) ask(address string, h kv.Head) (string, error) {
 // slot.
 func (m *storeMachine) apply(entry paxos.Entry) ([]paxos.Outcome, error) {
 	outcomes, err := m.Machine.Apply(entry)
-	m.rights.keep(m.Users(), false) // before anybody hears of the outcomes
+	m.rights.save(m.Users(), false) // before any caller learns the outcomes
 	if missing, ok := errors.AsType[*kv.MissingError](err); ok {
 		m.awaited = awaitedValue{entry.Slot, missing.Change}
 		select {
@@ -119,7 +119,7 @@ func (m *storeMachine) apply(entry paxos.Entry) ([]paxos.Outcome, error) {
 	return outcomes, err
 }
 
-// awaitedValue is the value that a slot has missed at its last try. Only the loop may touch it.
+// awaitedValue is the value that a slot lacked at its last attempt. Only the loop may touch it.
 type awaitedValue struct {
 	slot   paxos.Slot
 	change *kv.Change
@@ -133,7 +133,7 @@ func (m *storeMachine) awaitedChange() *kv.Change {
 	return m.awaited.change
 }
 
-// putAwaitedFirst reorders lost changes, and reports whether the next slot needs the first one.
+// putAwaitedFirst moves the change that the next slot needs to the front of lost, and reports whether lost contains it.
 func (m *storeMachine) putAwaitedFirst(lost []*kv.Change) bool {
 	awaited := m.awaitedChange()
 	i := slices.IndexFunc(lost, func(c *kv.Change) bool { return awaited != nil && c.Location() == awaited.Location() })
@@ -146,7 +146,7 @@ func (m *storeMachine) putAwaitedFirst(lost []*kv.Change) bool {
 // losses describes lost changes. It must be called in the loop.
 func (m *storeMachine) losses(lost []*kv.Change) api.Losses {
 	out, isAwaited := api.Losses{Waits: m.awaitedChange() != nil}, m.putAwaitedFirst(lost)
-	for i, c := range lost[:min(len(lost), listedLosses)] {
+	for i, c := range lost[:min(len(lost), maxListedLosses)] {
 		h := c.Head()
 		out.Values = append(out.Values, api.LostValue{
 			Key:      []byte(h.Key),
@@ -174,7 +174,7 @@ func (n *storeNode) keysArePublic() bool {
 		!n.Settings.TLS.NeedsCertificate()
 }
 
-// repairValues repairs the values that commands need, and retries the lost ones in turn, until ctx ends.
+// repairValues repairs the values that commands need, and retries the lost values in rotation, until ctx ends.
 func (n *storeNode) repairValues(ctx context.Context) {
 	retry := time.NewTicker(retryEvery)
 	defer retry.Stop()
@@ -194,24 +194,26 @@ func (n *storeNode) repairValues(ctx context.Context) {
 	}
 }
 
-// lostKeys are the keys whose present or awaited values a learner has found neither on its disk nor at another learner.
+// lostKeys lists the keys whose current or awaited values a learner has found neither on its disk nor at another
+// learner.
 type lostKeys struct {
 	count int
-	shown []string
+	names []string
 }
 
-// noteLostKeys must be called in the loop. It hides the names from /health if not everybody may read them.
+// noteLostKeys updates the lost keys that /health reports. It hides their names unless everybody may read them. It must
+// be called in the loop.
 func (n *storeNode) noteLostKeys(lost []*kv.Change) {
 	m := n.machine
 	m.putAwaitedFirst(lost)
 	lost = slices.DeleteFunc(lost, func(c *kv.Change) bool { return !m.Shows(c) && c != m.awaitedChange() })
 	keys := &lostKeys{count: len(lost)}
 	if n.keysArePublic() {
-		for _, c := range lost[:min(len(lost), shownKeys)] {
-			keys.shown = append(keys.shown, strconv.Quote(c.Head().Key))
+		for _, c := range lost[:min(len(lost), maxListedKeys)] {
+			keys.names = append(keys.names, strconv.Quote(c.Head().Key))
 		}
 	}
 	m.lost.Store(keys)
 }
 
-func (k *lostKeys) describe(d *api.Disk) { d.LostValues, d.LostKeys = k.count, k.shown }
+func (k *lostKeys) describe(d *api.Disk) { d.LostValues, d.LostKeys = k.count, k.names }

@@ -46,10 +46,10 @@ func testRequirementBindsAll(t *testing.T, c *testcluster.Cluster) {
 	}{{"all", nil}, {"certificates", c.Authority.Client()}} {
 		caller := newTLSCaller(c, step.config)
 		c.Await("a write", func() error { return lax.Put("k", "secret").Err() })
-		c.Until("the caller is served", func() bool { return len(servedTo(caller, lax)) >= 3 })
+		c.Until("the caller is served", func() bool { return len(servedRequests(caller, lax)) >= 3 })
 		watchesEnded := watchUntilCut(t, caller, lax)
 		restartRequiring(c, strict, step.requirement)
-		if served := servedTo(caller, c.Hosts...); served != nil {
+		if served := servedRequests(caller, c.Hosts...); served != nil {
 			t.Fatalf("%s requires %s, but others serve %q", strict, step.requirement, served)
 		}
 		c.Until("open watches end", watchesEnded)
@@ -70,7 +70,8 @@ func testRequirementBindsAll(t *testing.T, c *testcluster.Cluster) {
 	refuses := func(h *testcluster.Host) {
 		t.Helper()
 		for pause := time.Millisecond; pause < 3*time.Second; pause *= 4 {
-			served := append(servedTo(newTLSCaller(c, nil), h), servedTo(newTLSCaller(c, c.Authority.Client()), h)...)
+			served := append(servedRequests(newTLSCaller(c, nil), h),
+				servedRequests(newTLSCaller(c, c.Authority.Client()), h)...)
 			if c.Sleep(pause); served != nil {
 				t.Fatalf("after its start %s serves %q", h, served)
 			}
@@ -113,7 +114,7 @@ func TestTLSRequirementIsLoweredOnlyByAnOperator(t *testing.T) {
 			a.Client(authority.New(t).Operator(t, "eve"))} {
 			newTLSCaller(c, config).status(m2.Address(testcluster.Port(paxos.ClientRole)), "POST /lower-tls", "")
 		}
-		if served := servedTo(plain, c.Hosts...); served != nil {
+		if served := servedRequests(plain, c.Hosts...); served != nil {
 			t.Fatalf("no operator has lowered the requirement, but the nodes serve %q", served)
 		}
 		m3.Stop() // its directory must not raise the requirement again
@@ -121,14 +122,14 @@ func TestTLSRequirementIsLoweredOnlyByAnOperator(t *testing.T) {
 		m3.Start()
 		c.AwaitReady()
 		for _, h := range c.Hosts {
-			c.Until(h.Name+" serves without TLS", func() bool { return servedTo(plain, h) != nil })
+			c.Until(h.Name+" serves without TLS", func() bool { return servedRequests(plain, h) != nil })
 		}
 		m3.Stop()
 		m3.Flags = withoutTLS
 		m3.Start()
-		c.Until("m3 serves without a certificate", func() bool { return servedTo(plain, m3) != nil })
+		c.Until("m3 serves without a certificate", func() bool { return servedRequests(plain, m3) != nil })
 		restartRequiring(c, m1, "all")
-		if served := servedTo(plain, m2); served != nil {
+		if served := servedRequests(plain, m2); served != nil {
 			t.Errorf("the requirement is raised again, but m2 serves %q", served)
 		}
 	})

@@ -25,9 +25,9 @@ func restartRequiring(c *testcluster.Cluster, h *testcluster.Host, requirement s
 	c.Sleep(2 * time.Second)
 }
 
-// servedTo sends the hosts requests for keys, and requests that nodes send each other. It returns the requests that
-// succeeded.
-func servedTo(caller tlsCaller, hosts ...*testcluster.Host) (served []string) {
+// servedRequests sends the hosts requests for keys, and requests that nodes send each other. It returns the requests
+// that succeeded.
+func servedRequests(caller tlsCaller, hosts ...*testcluster.Host) (served []string) {
 	for _, h := range hosts {
 		try := func(role paxos.RoleName, port int, line, body string) {
 			if h.Has(role) && caller.status(h.Address(port), line, body) == http.StatusOK {
@@ -60,7 +60,7 @@ func TestTLSRequirementIsHeardOnlyFromCertifiedNodes(t *testing.T) {
 			}
 			testutil.Must(t, response.Body.Close())
 		}
-		if servedTo(newTLSCaller(c, nil), h) == nil {
+		if servedRequests(newTLSCaller(c, nil), h) == nil {
 			t.Error("a caller without a node's certificate has raised the requirement")
 		}
 		restartRequiring(c, h, "all")

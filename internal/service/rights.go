@@ -35,7 +35,8 @@ type storedRights struct {
 	Revision uint64          `json:"revision"`
 }
 
-// read returns the revision that the learner's users must have. Without a file that is ifMissing.
+// read returns the revision that the learner's users must reach before it serves them. If there is no file for this
+// cluster, it returns ifMissing.
 func (f *rightsFile) read(ifMissing uint64) uint64 {
 	var found storedRights
 	err := f.disk.File(rightsName).Read(func(from io.Reader) error { return json.NewDecoder(from).Decode(&found) })
@@ -52,8 +53,9 @@ func (f *rightsFile) read(ifMissing uint64) uint64 {
 
 func (f *rightsFile) exists() bool { return !f.stored.Cluster.IsZero() }
 
-// keep makes the revision of enabled users durable. With create, it also writes a file that says there were none.
-func (f *rightsFile) keep(users *kv.Users, create bool) {
+// save makes the revision of enabled users durable. If create is set, it also writes a missing file while users are
+// disabled.
+func (f *rightsFile) save(users *kv.Users, create bool) {
 	next := storedRights{}
 	if users.Enabled() {
 		next.Revision = users.Revision()
@@ -76,14 +78,15 @@ func (f *rightsFile) keep(users *kv.Users, create bool) {
 	f.retryAt = time.Now().Add(rightsRetry)
 }
 
-// guardRights locks the learner until it has the rights that it had before. A learner with TLS and a new disk cannot
-// know whether its cluster has users, so it waits until it has caught up.
+// guardRights makes the learner serve only operators until its users have the revision that they had before the
+// restart. A learner with TLS and a new disk cannot know whether its cluster has users, so it waits until it has caught
+// up.
 func (n *storeNode) guardRights() {
 	file, ifMissing := &n.machine.rights, uint64(0)
-	distrusts := n.Settings.TLS.ForNodes() && !n.Settings.Insecure
-	if distrusts {
+	mayHaveUsers := n.Settings.TLS.ForNodes() && !n.Settings.Insecure
+	if mayHaveUsers {
 		ifMissing = store.UnknownRights
 	}
 	n.Reader.RequireRights(file.read(ifMissing))
-	n.Loop.AfterTurns(func() { file.keep(n.machine.Users(), distrusts && !file.exists() && !n.Reader.IsLocked()) })
+	n.Loop.AfterTurns(func() { file.save(n.machine.Users(), mayHaveUsers && !file.exists() && !n.Reader.IsLocked()) })
 }

@@ -16,7 +16,7 @@ import (
 func TestEachRoleStartsAndStopsWhenItsContextEnds(t *testing.T) {
 	testcluster.Run(t, fourHosts, func(t *testing.T, c *testcluster.Cluster) {
 		for _, n := range c.Hosts {
-			if h := health(t, start(n)); h.Role != n.Role || h.Status != "waiting" || h.Why == "" {
+			if h := healthChecker(t, start(n)); h.Role != n.Role || h.Status != "waiting" || h.Why == "" {
 				t.Errorf("/health says %+v", h)
 			}
 			c.Sleep(5100 * time.Millisecond) // a node that waits to be initialised is ready after 5 s
@@ -35,13 +35,13 @@ func TestEachRoleStartsAndStopsWhenItsContextEnds(t *testing.T) {
 // wantSuccessor ends the leader, and checks that another proposer leads long before its election timeout.
 func wantSuccessor(t *testing.T, c *testcluster.Cluster, end func(*testcluster.Host)) *testcluster.Host {
 	const timeout = "--election-timeout=5s"
-	startVoter(t, c, timeout)
+	startInitialisedAcceptor(t, c, timeout)
 	first := start(c.Host("proposer1"), timeout)
 	c.Leader()
 	second := start(c.AddHost("proposer2", paxos.ProposerRole), timeout)
 	c.Until("the proposers know each other and their cluster", func() bool {
 		return strings.Contains(first.Do(first.Role, "GET /gossip/nodes", "").Body, "proposer2") &&
-			health(t, second).Status == "ok"
+			healthChecker(t, second).Status == "ok"
 	})
 	if leaderAt(t, second).Leading {
 		t.Fatal("two proposers lead")
@@ -71,17 +71,17 @@ func TestKilledLeaderIsReplacedBeforeTheElectionTimeout(t *testing.T) {
 
 func TestAcceptorWithADamagedDiskRunsButDoesNotVote(t *testing.T) {
 	testcluster.Run(t, fourHosts, func(t *testing.T, c *testcluster.Cluster) {
-		a := startVoter(t, c)
+		a := startInitialisedAcceptor(t, c)
 		a.Stop()
 		segment := a.Dir(a.Role) + "/0000000000000001.wal"
 		flipBit(t, a, segment, func(int) int { return 20 })
 		start(a)
 		c.Await("the acceptor", func() error { return a.Do(a.Role, "GET /livez", "").Err() })
-		h := health(t, a)
+		h := healthChecker(t, a)
 		if h.Status != "mute" || !strings.Contains(h.Why, segment+" is damaged at byte 0") || h.Starts != 2 {
 			t.Errorf("/health says %+v", h)
 		}
-		path, body := question(3)
+		path, body := markedRequest(3)
 		testutil.Must(t, a.Do(a.Role, "GET /readyz", "").Want(http.StatusServiceUnavailable, ""),
 			a.Do(a.Role, "POST "+path, body).Want(http.StatusConflict, `"reason":"not-member"`))
 	})
@@ -89,7 +89,7 @@ func TestAcceptorWithADamagedDiskRunsButDoesNotVote(t *testing.T) {
 
 func TestCommandsThatNoLearnerCouldReadAreNotAdmitted(t *testing.T) {
 	testcluster.Run(t, fourHosts, func(t *testing.T, c *testcluster.Cluster) {
-		a := startVoter(t, c)
+		a := startInitialisedAcceptor(t, c)
 		p := start(c.Host("proposer1"), "--join=", "--peers=acceptor1="+a.Address(testcluster.Port(a.Role)))
 		c.Until("it leads", func() bool { return leaderAt(t, p).Leading })
 		const unknown = `{"commands":[{"session":"0000000000000001","sequence":"1","body":"CQE="}]}`

@@ -1,6 +1,6 @@
-// Package service runs the store: it is the assembly.Application whose state machine is kv, and whose users come by
-// REST, etcd's API and Consul's. It also has what belongs to a whole process: flags, signals, exit codes and systemd.
-// The programs in cmd/ are a few lines around it.
+// Package service runs the key-value store: it is the assembly.Application whose state machine is kv, and whose users
+// connect by REST, etcd's API and Consul's. It also handles everything that belongs to a whole process: flags, signals,
+// exit codes and systemd. The programs in cmd/ are thin wrappers around it.
 package service
 
 import (
@@ -50,7 +50,7 @@ func OS(log io.Writer) Environment {
 	return e
 }
 
-// Run runs a node until ctx ends (nil) or until it must not go on.
+// Run runs a node. It returns nil when ctx ends, or an error if the node cannot continue.
 func Run(ctx context.Context, s *storeconfig.Settings, env Environment) error {
 	p := &process{Environment: env, nodes: []*storeconfig.Settings{s}}
 	return p.run(s.ID, func(o assembly.Options) error { return assembly.Run(ctx, s.Settings, o) })
@@ -65,7 +65,7 @@ func RunMachine(ctx context.Context, s *storeconfig.Machine, env Environment) er
 		defer reporting.Wait()
 		ctx, stop := context.WithCancel(ctx)
 		defer stop()
-		reporting.Go(func() { env.tellSystemd(ctx, routes.HostHealth{Host: m}, o.Log) })
+		reporting.Go(func() { env.reportToSystemd(ctx, routes.HostHealth{Host: m}, o.Log) })
 		return m.Run(ctx)
 	})
 }
@@ -76,7 +76,7 @@ func (p *process) run(name paxos.NodeID, run func(assembly.Options) error) error
 	if err != nil {
 		return err
 	}
-	if s.AuditLog != "" { // a wrong path is reported before a large state is loaded
+	if s.AuditLog != "" { // report a wrong path before a large state is loaded
 		out, err := openAuditLog(s)
 		if err != nil {
 			return err
@@ -86,7 +86,7 @@ func (p *process) run(name paxos.NodeID, run func(assembly.Options) error) error
 	err = run(assembly.Options{Environment: p.Environment.Environment, Application: p, Log: log, Version: Version(),
 		TraceDir: os.Getenv(audit.TraceVariable)})
 	if err == nil {
-		log.Info(local.ToldToStop) // after all else
+		log.Info(local.ToldToStop) // this must be the last line
 	}
 	return err
 }

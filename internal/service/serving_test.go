@@ -10,9 +10,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// signsOf returns, for each health indicator, whether it reports the machine as healthy.
-func signsOf(m *testcluster.Host) map[string]bool {
-	signs := map[string]bool{
+// healthIndicators returns, for each health indicator, whether it reports the machine as healthy.
+func healthIndicators(m *testcluster.Host) map[string]bool {
+	indicators := map[string]bool{
 		"systemd":         m.SystemdStatus() == "ready",
 		"/machine/readyz": m.Do(paxos.AcceptorRole, "GET /machine/readyz", "").Err() == nil,
 		"etcd's /health":  m.Request(testcluster.EtcdPort, "GET /health", "").Err() == nil,
@@ -25,9 +25,10 @@ func signsOf(m *testcluster.Host) map[string]bool {
 			Serving bool
 		}
 		_ = json.Unmarshal([]byte(m.Do(role, "GET /health", "").Body), &h) // no answer counts as unhealthy
-		signs["status of the "+string(role)], signs["serving at the "+string(role)] = h.Status == "ok", h.Serving
+		indicators["status of the "+string(role)], indicators["serving at the "+string(role)] = h.Status == "ok",
+			h.Serving
 	}
-	return signs
+	return indicators
 }
 
 func TestHealthIndicatorsFollowTheQuorum(t *testing.T) {
@@ -36,21 +37,21 @@ func TestHealthIndicatorsFollowTheQuorum(t *testing.T) {
 		probe := func(headers ...string) testcluster.Response {
 			return m1.Do(paxos.ClientRole, "GET /machine/readyz", "", headers...)
 		}
-		wantSigns := func(well bool) {
+		wantHealthy := func(healthy bool) {
 			t.Helper()
 			c.Sleep(testcluster.Bound) // the cluster is idle
-			for sign, says := range signsOf(m1) {
-				if says != well {
-					t.Errorf("%s says %v", sign, says)
+			for indicator, got := range healthIndicators(m1) {
+				if got != healthy {
+					t.Errorf("%s says %v", indicator, got)
 				}
 			}
-			if r := m1.Do(paxos.ClientRole, "POST /send?timeout=200ms", `{"value":"v"}`); (r.Err() == nil) != well {
-				t.Fatalf("the signs must say %v, but a write gets %v", well, r)
+			if r := m1.Do(paxos.ClientRole, "POST /send?timeout=200ms", `{"value":"v"}`); (r.Err() == nil) != healthy {
+				t.Fatalf("the indicators must report %v, but a write gets %v", healthy, r)
 			}
 		}
-		wantAlone := func() { // each role reports ready, but the machine does not
+		wantNoQuorum := func() { // each role reports ready, but the machine does not
 			t.Helper()
-			wantSigns(false)
+			wantHealthy(false)
 			for _, role := range paxos.Roles() {
 				testutil.Must(t, m1.Do(role, "GET /readyz", "").Want(http.StatusOK, "ok"))
 			}
@@ -59,21 +60,21 @@ func TestHealthIndicatorsFollowTheQuorum(t *testing.T) {
 				m1.Do(paxos.ClientRole, "GET /machine/livez", "").Want(http.StatusOK, "ok"))
 		}
 		m1.Start()
-		wantAlone()
+		wantNoQuorum()
 		testutil.Must(t, probe("Paxos-Allow: all").Want(http.StatusBadRequest, ""))
 
 		c.Start()
-		wantSigns(false)
+		wantHealthy(false)
 		testutil.Must(t, probe("Paxos-Allow: uninitialised").Err(), m1.Do(paxos.AcceptorRole, "POST /init", "").Err())
-		wantSigns(true)
+		wantHealthy(true)
 
 		m2.Stop()
 		m3.Stop()
-		wantAlone()
+		wantNoQuorum()
 		m1.Stop()
 		m1.Start()
-		wantAlone()
+		wantNoQuorum()
 		m2.Start()
-		wantSigns(true)
+		wantHealthy(true)
 	})
 }

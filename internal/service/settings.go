@@ -27,7 +27,7 @@ func readSettings(cmd *cobra.Command, n *network.Network,
 func logWarnings(w io.Writer, flags *pflag.FlagSet, warnings []string) {
 	name := flags.Lookup("id")
 	if name == nil {
-		name = flags.Lookup(machineWord)
+		name = flags.Lookup(machineArg)
 	}
 	log, err := logging.New(w, "warn", flags.Lookup("log-format").Value.String(), name.Value.String())
 	for _, warning := range warnings {

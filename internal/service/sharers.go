@@ -13,8 +13,9 @@ import (
 // sharersEvery is how often a learner asks the others for their volumes.
 const sharersEvery = 30 * time.Second
 
-// countSharers counts the other learners that are on this learner's volume, until ctx ends. A silent one stays counted.
-func (n *storeNode) countSharers(ctx context.Context, server *routes.Server) {
+// countVolumeSharers keeps counting the other learners whose data is on this learner's volume, until ctx ends. A
+// learner that stops answering stays counted.
+func (n *storeNode) countVolumeSharers(ctx context.Context, server *routes.Server) {
 	sharers := map[paxos.NodeID]bool{}
 	for pause := volumeEvery; sleep.For(ctx, pause); pause = min(2*pause, sharersEvery) {
 		own, members := n.machine.volume.Load(), n.Configuration()

@@ -31,7 +31,7 @@ func unitSetting(t *testing.T, name string) (values []string) {
 func TestSignalsOfAnOrdinaryHostDoNotEndANode(t *testing.T) {
 	t.Parallel()
 	p := launch(t, paxos.ProposerRole, ports.Free(t), nil)
-	alive(t, p.address)
+	awaitLive(t, p.address)
 	for _, signal := range []os.Signal{syscall.SIGHUP, syscall.SIGPIPE, syscall.SIGUSR1, syscall.SIGUSR2} {
 		testutil.Must(t, p.cmd.Process.Signal(signal))
 		healthOf(t, p.address)
@@ -44,10 +44,10 @@ func TestNodeOutlivesTheReaderOfItsLog(t *testing.T) {
 	reader, log, err := os.Pipe()
 	testutil.Must(t, err, reader.Close())
 	p := &process{address: ports.Free(t)}
-	p.cmd = exec.CommandContext(t.Context(), os.Args[0], plain(p.address)...)
+	p.cmd = exec.CommandContext(t.Context(), os.Args[0], baseFlags(p.address)...)
 	p.cmd.Env, p.cmd.Stderr = append(os.Environ(), roleVariable+"=proposer"), log
 	testutil.Must(t, p.cmd.Start(), log.Close())
-	alive(t, p.address)
+	awaitLive(t, p.address)
 	p.stop(t)
 }
 
@@ -55,13 +55,13 @@ func TestNodeOutlivesTheReaderOfItsLog(t *testing.T) {
 func TestCrashDoesNotExitLikeAWrongSetting(t *testing.T) {
 	t.Parallel()
 	p := launch(t, paxos.ProposerRole, ports.Free(t), withoutCore)
-	alive(t, p.address)
+	awaitLive(t, p.address)
 	testutil.Must(t, p.cmd.Process.Signal(syscall.SIGABRT))
 	if p.exitCode(t); p.cmd.ProcessState.Sys().(syscall.WaitStatus).Signal() != syscall.SIGABRT {
 		t.Errorf("the node ended with %s, want SIGABRT", p.cmd.ProcessState)
 	}
-	if !strings.Contains(p.said.String(), "internal/node.(*Loop).Run") {
-		t.Errorf("the log lacks the stack of the loop:\n%s", p.said.String())
+	if !strings.Contains(p.output.String(), "internal/node.(*Loop).Run") {
+		t.Errorf("the log lacks the stack of the loop:\n%s", p.output.String())
 	}
 	if code := launch(t, paxos.ProposerRole, p.address, nil, "--tick", "2s").exitCode(t); code != 2 {
 		t.Errorf("a wrong setting exits with %d, want 2", code)

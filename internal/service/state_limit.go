@@ -13,9 +13,9 @@ import (
 
 // These are shares of the state's limit, in percent.
 const (
-	mostHistoryPercent  = 50
-	leastHistoryPercent = 2
-	fillPercent         = 90 // history may fill the state up to this share
+	maxHistoryPercent = 50
+	minHistoryPercent = 2
+	fillPercent       = 90 // history may fill the state up to this share
 )
 
 // While its disk is short of room, a learner limits the history to 1/shortHistoryPart of its reserve.
@@ -24,15 +24,15 @@ const shortHistoryPart = 32
 // stateLimit tracks a learner's limits on the size of the state. The learner proposes its limit to the log, and the
 // state machine enforces it by refusing writes.
 type stateLimit struct {
-	own        kv.Limit
-	stored     atomic.Int64           // the approximate size of a snapshot, as of the last judge
-	used, most atomic.Int64           // the charged size and the limit in force, at the same moment
-	cause      atomic.Pointer[string] // nil unless the state is full
+	own              kv.Limit
+	stored           atomic.Int64           // the approximate size of a snapshot, as of the last update
+	used, limitBytes atomic.Int64           // the charged size and the limit in force, as of then
+	cause            atomic.Pointer[string] // nil unless the state is full
 
-	ownMemory, ownDisk atomic.Int64 // copies of the limits in own, for goroutines outside the loop
-	diskUsed, diskMost atomic.Int64 // of kv.View.DiskRoom, while the values are on disk
-	reserve            int          // bytes of the disk that must stay free
-	shortage           string       // "" or why the reserve is not free; the leader then refuses writes
+	ownMemory, ownDisk  atomic.Int64 // copies of the limits in own, for goroutines outside the loop
+	diskUsed, diskLimit atomic.Int64 // of kv.View.DiskRoom, while the values are on disk
+	reserve             int          // bytes of the disk that must stay free
+	shortage            string       // why the reserve is not free, or ""; the leader then refuses writes
 }
 
 func (l *stateLimit) isFull() bool { return l.cause.Load() != nil }
@@ -54,20 +54,20 @@ func (l *stateLimit) inForce(machine *kv.Machine) kv.Limit {
 }
 
 // history returns how much history to keep. History shrinks to make room for keys and remembered results, so that
-// overwrites cannot fill the state, and deletes free it. An operator who disables the byte limit on history must
-// compact.
+// overwrites cannot fill the state, and deletes free memory. An operator who disables the byte limit on history must
+// compact manually.
 func (l *stateLimit) history(machine *kv.Machine, wanted kv.History) kv.History {
 	sizes, disk := machine.Sizes(), machine.DiskRoom()
-	most := historyWithin(l.inForce(machine).Bytes, max(sizes.ChargedBytes, sizes.StateBytes)-sizes.HistoryBytes)
+	limit := historyWithin(l.inForce(machine).Bytes, max(sizes.ChargedBytes, sizes.StateBytes)-sizes.HistoryBytes)
 	if machine.OnDisk() {
 		// kv.History.Bytes also counts the values, which take no memory now. Their share is assumed to stay the same.
-		withValues := float64(most) * float64(machine.HistoryBytes()+1) / float64(sizes.HistoryBytes+1)
-		most = int(min(withValues, float64(historyWithin(disk.Most, disk.Used-disk.History))))
+		withValues := float64(limit) * float64(machine.HistoryBytes()+1) / float64(sizes.HistoryBytes+1)
+		limit = int(min(withValues, float64(historyWithin(disk.Most, disk.Used-disk.History))))
 	}
 	if l.shortage != "" {
-		most = min(most, 1+l.reserve/shortHistoryPart)
+		limit = min(limit, 1+l.reserve/shortHistoryPart)
 	}
-	wanted.Bytes = min(wanted.Bytes, most)
+	wanted.Bytes = min(wanted.Bytes, limit)
 	return wanted
 }
 
@@ -77,24 +77,24 @@ func historyWithin(limit, others int) int {
 	if percent == 0 {
 		return math.MaxInt / 2 // no bound; MaxInt would overflow as a float64
 	}
-	return min(mostHistoryPercent*percent, max(fillPercent*percent-others, leastHistoryPercent*percent))
+	return min(maxHistoryPercent*percent, max(fillPercent*percent-others, minHistoryPercent*percent))
 }
 
-// judge notes whether the state is full, and reports whether the leader has to refuse writes. It must be called in the
-// loop.
-func (l *stateLimit) judge(machine *kv.Machine, log *logrus.Entry) bool {
-	sizes, limit, was := machine.Sizes(), l.inForce(machine), l.isFull()
+// update records whether the state is full, and reports whether the leader has to refuse writes. It must be called in
+// the loop.
+func (l *stateLimit) update(machine *kv.Machine, log *logrus.Entry) bool {
+	sizes, limit, wasFull := machine.Sizes(), l.inForce(machine), l.isFull()
 	l.stored.Store(int64(sizes.StoredBytes))
-	size, byLeader := sizes.ChargedBytes, false
+	size, leaderRefuses := sizes.ChargedBytes, false
 	l.used.Store(int64(size))
-	l.most.Store(int64(limit.Bytes))
+	l.limitBytes.Store(int64(limit.Bytes))
 	if disk := machine.DiskRoom(); machine.OnDisk() {
 		l.diskUsed.Store(int64(disk.Used))
-		l.diskMost.Store(int64(disk.Most))
-		byLeader = l.shortage != ""
+		l.diskLimit.Store(int64(disk.Most))
+		leaderRefuses = l.shortage != ""
 	}
-	if !byLeader && !machine.Full() {
-		if l.cause.Store(nil); was {
+	if !leaderRefuses && !machine.Full() {
+		if l.cause.Store(nil); wasFull {
 			log.Warn("the state has room again")
 		}
 		return false
@@ -111,8 +111,8 @@ func (l *stateLimit) judge(machine *kv.Machine, log *logrus.Entry) bool {
 	cause := cmp.Or(l.shortage, fmt.Sprintf("the state has %d bytes, and %s allows %d at %s: delete keys and compact "+
 		"until it is below %d %% of that, or give the learners %s",
 		room.Used, room.Flag, room.Most, room.Learner, kv.ResumePercent, remedy))
-	if l.cause.Store(&cause); !was {
+	if l.cause.Store(&cause); !wasFull {
 		log.Warnf("the state is full: %s", cause)
 	}
-	return byLeader
+	return leaderRefuses
 }

@@ -34,7 +34,7 @@ type process struct {
 	copier atomic.Pointer[copier]       // likewise
 }
 
-// storeNode is the store's part of one life of a node. It implements assembly.Service.
+// storeNode is the store's part of a node, from one start until the next stop. It implements assembly.Service.
 type storeNode struct {
 	assembly.Node
 	rest.Parts
@@ -122,7 +122,7 @@ func (n *storeNode) start() (err error) {
 		}
 	}
 	n.Describe = n.describe
-	n.logMostConnections()
+	n.logConnectionLimit()
 	n.findFaults()
 	n.listenForEdges()
 	return n.makeEdges()
@@ -134,7 +134,7 @@ func (n *storeNode) describe(h *api.Health) {
 			h.Discovery = err.Error()
 		}
 	}
-	if h.Listeners, h.Crowded = n.edges.listeners, n.crowded(); n.flat != nil {
+	if h.Listeners, h.Crowded = n.edges.listeners, n.crowdedShares(); n.flat != nil {
 		h.RefusedReads = n.flat.RefusedReads()
 	}
 	h.Limits = &api.Limits{KeyBytes: paxos.Number(n.Settings.MaxKeyBytes),
@@ -149,8 +149,8 @@ func (n *storeNode) describe(h *api.Health) {
 		}
 		limit := &n.machine.limit
 		h.Disk.State, h.Disk.StateFull = paxos.Number(limit.stored.Load()), limit.why()
-		h.Limits.StateBytes, h.Limits.UsedBytes = paxos.Number(limit.most.Load()), paxos.Number(limit.used.Load())
-		h.Limits.DiskBytes = paxos.Number(limit.diskMost.Load())
+		h.Limits.StateBytes, h.Limits.UsedBytes = paxos.Number(limit.limitBytes.Load()), paxos.Number(limit.used.Load())
+		h.Limits.DiskBytes = paxos.Number(limit.diskLimit.Load())
 		h.Limits.DiskUsedBytes = paxos.Number(limit.diskUsed.Load())
 		h.Limits.OwnStateBytes = paxos.Number(limit.ownMemory.Load())
 		h.Limits.OwnDiskBytes = paxos.Number(limit.ownDisk.Load())
@@ -165,14 +165,14 @@ func (n *storeNode) Run(ctx context.Context, server *routes.Server) {
 	}
 	if n.machine != nil {
 		running.Go(func() { n.watchVolume(ctx) })
-		running.Go(func() { n.countSharers(ctx, server) })
+		running.Go(func() { n.countVolumeSharers(ctx, server) })
 		running.Go(func() { n.repairValues(ctx) })
 	}
 	if n.Store != nil {
-		running.Go(func() { n.closeClusters(ctx) })
+		running.Go(func() { n.enforceClosedClusters(ctx) })
 	}
 	if n.Host == nil {
-		running.Go(func() { n.process.tellSystemd(ctx, server, n.Log) })
+		running.Go(func() { n.process.reportToSystemd(ctx, server, n.Log) })
 	}
 	n.followFaults(ctx)
 }
@@ -192,7 +192,7 @@ func (n *storeNode) Close() {
 	}
 }
 
-// isDead reports whether gossip calls a node dead.
+// isDead reports whether gossip considers a node dead.
 func (n *storeNode) isDead(id paxos.NodeID) bool {
 	return slices.ContainsFunc(n.Gossip.Members(), func(m gossip.Member) bool {
 		return m.ID == id && m.State == gossip.Dead

@@ -17,8 +17,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// traced starts an acceptor under strace, or skips the test if strace is not usable.
-func traced(t *testing.T, file string) *process {
+// launchUnderStrace starts an acceptor under strace, or skips the test if strace is not usable.
+func launchUnderStrace(t *testing.T, file string) *process {
 	t.Helper()
 	why := "strace is not installed"
 	strace, err := exec.LookPath("strace")
@@ -38,10 +38,10 @@ func traced(t *testing.T, file string) *process {
 func TestNoAnswerLeavesARealAcceptorBeforeItsSync(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "trace")
-	p := traced(t, file)
+	p := launchUnderStrace(t, file)
 	initialise(t, p.address)
-	const alone, together = 60, 150
-	interview(t, p.address, alone, together)
+	const sequential, concurrent = 60, 150
+	sendMarkedRequests(t, p.address, sequential, concurrent)
 	// Find the node's process id. The first lines may come from threads that ended when the program executed itself
 	// again. The thread of the last sync is alive, and Linux accepts its id in place of the process's.
 	text, err := os.ReadFile(file)
@@ -56,23 +56,24 @@ func TestNoAnswerLeavesARealAcceptorBeforeItsSync(t *testing.T) {
 	testutil.Must(t, err)
 	testutil.Must(t, syscall.Kill(pid, syscall.SIGTERM))
 	if code := p.exitCode(t); code != 0 {
-		t.Fatalf("it exits with %d and says:\n%s", code, p.said.String())
+		t.Fatalf("it exits with %d and says:\n%s", code, p.output.String())
 	}
 	text, err = os.ReadFile(file)
 	testutil.Must(t, err)
-	deeds, err := parseTrace(text)
+	events, err := parseTrace(text)
 	testutil.Must(t, err)
-	spoken, err := checkOrder(deeds)
+	checked, err := checkOrder(events)
 	testutil.Must(t, err)
-	if spoken < alone+together {
-		t.Fatalf("%d questions were answered; the trace shows %d answers", alone+together, spoken)
+	if checked < sequential+concurrent {
+		t.Fatalf("%d questions were answered; the trace shows %d answers", sequential+concurrent, checked)
 	}
-	t.Logf("%d answers, %d deeds in the trace", spoken, len(deeds))
-	doctorTrace(t, text, deeds)
+	t.Logf("%d answers, %d events in the trace", checked, len(events))
+	checkCorruptedTraceFails(t, text, events)
 }
 
-// doctorTrace checks the checker: this trace must fail without its syncs, and with an answer moved before its sync.
-func doctorTrace(t *testing.T, text []byte, deeds []deed) {
+// checkCorruptedTraceFails checks the checker: this trace must fail without its syncs, and with an answer moved before
+// its sync.
+func checkCorruptedTraceFails(t *testing.T, text []byte, events []ioEvent) {
 	t.Helper()
 	lines := slices.DeleteFunc(bytes.SplitAfter(text, []byte("\n")), func(line []byte) bool { return bytes.Contains(line, []byte("fdatasync")) })
 	unsynced, err := parseTrace(bytes.Join(lines, nil))
@@ -80,15 +81,15 @@ func doctorTrace(t *testing.T, text []byte, deeds []deed) {
 	if _, err := checkOrder(unsynced); err == nil {
 		t.Error("the trace without its syncs passes")
 	}
-	speaking := slices.IndexFunc(deeds, func(d deed) bool { return d.kind == answers && len(d.says) > 0 })
-	early := slices.Clone(deeds)
+	firstAnswer := slices.IndexFunc(events, func(d ioEvent) bool { return d.kind == answerEvent && len(d.marks) > 0 })
+	early := slices.Clone(events)
 	last := early[0]
-	for _, d := range deeds[:speaking] {
-		if d.kind == syncs {
+	for _, d := range events[:firstAnswer] {
+		if d.kind == syncEvent {
 			last = d
 		}
 	}
-	early[speaking].began = last.ended - 1
+	early[firstAnswer].began = last.ended - 1
 	if _, err := checkOrder(early); err == nil {
 		t.Error("the trace passes with an answer that began before the sync had ended")
 	}

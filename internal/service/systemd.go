@@ -14,8 +14,8 @@ import (
 	"paxos/internal/node/routes"
 )
 
-// health is what the probes of a node or of a machine check.
-type health interface {
+// healthChecker has the health checks of a node or of a machine.
+type healthChecker interface {
 	CheckLive() error
 	CheckReady(context.Context) error
 	CheckRoom(context.Context) error
@@ -28,10 +28,10 @@ const (
 	reportsPerWatchdog  = 4
 )
 
-// tellSystemd reports a process's health until ctx ends (sd_notify(3)). Without systemd it returns at once.
-// "systemctl restart" waits for READY=1, so whoever restarts one machine after the other keeps a quorum. READY=1
-// cannot be taken back, so a later loss of the quorum shows only in STATUS.
-func (e Environment) tellSystemd(ctx context.Context, h health, log *logrus.Entry) {
+// reportToSystemd reports a process's health until ctx ends (sd_notify(3)). Without systemd it returns at once.
+// "systemctl restart" waits for READY=1, so restarting one machine after the other keeps a quorum. READY=1 cannot be
+// taken back, so a later loss of the quorum shows only in STATUS.
+func (e Environment) reportToSystemd(ctx context.Context, h healthChecker, log *logrus.Entry) {
 	if e.Systemd == nil {
 		return
 	}
@@ -51,7 +51,7 @@ func (e Environment) tellSystemd(ctx context.Context, h health, log *logrus.Entr
 	}
 }
 
-func systemdState(ctx context.Context, h health) (state string, ready bool) {
+func systemdState(ctx context.Context, h healthChecker) (state string, ready bool) {
 	status := func(err error) string { return "STATUS=" + strings.ReplaceAll(err.Error(), "\n", "; ") }
 	if err := h.CheckLive(); err != nil {
 		return status(err), false

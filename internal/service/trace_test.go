@@ -24,16 +24,16 @@ var (
 )
 
 // parseTrace parses the output of strace.
-func parseTrace(text []byte) ([]deed, error) {
-	var deeds []deed
-	open := map[string]int{} // the index of each unfinished deed, by process and call
+func parseTrace(text []byte) ([]ioEvent, error) {
+	var events []ioEvent
+	open := map[string]int{} // the index of each unfinished event, by process and call
 	lines := bufio.NewScanner(bytes.NewReader(text))
 	lines.Buffer(nil, 16<<20)
 	for at := 1; lines.Scan(); at++ {
 		line := lines.Text()
 		if m := restLine.FindStringSubmatch(line); m != nil {
 			if i, ok := open[m[1]+m[2]]; ok && okResult.MatchString(m[3]) {
-				deeds[i].ended = at
+				events[i].ended = at
 			}
 			delete(open, m[1]+m[2])
 			continue
@@ -52,38 +52,38 @@ func parseTrace(text []byte) ([]deed, error) {
 		d.began, d.ended = at, never
 		switch {
 		case strings.HasSuffix(line, "<unfinished ...>"):
-			open[m[1]+m[2]] = len(deeds)
+			open[m[1]+m[2]] = len(events)
 		case okResult.MatchString(line):
 			d.ended = at
 		}
-		deeds = append(deeds, d)
+		events = append(events, d)
 	}
-	return deeds, lines.Err()
+	return events, lines.Err()
 }
 
-func parseCall(name, file, rest string) (d deed, err error) {
+func parseCall(name, file, rest string) (d ioEvent, err error) {
 	journal := strings.HasSuffix(file, ".wal")
 	switch {
 	case journal && (name == "fdatasync" || name == "fsync"):
-		return deed{kind: syncs, file: file}, nil
+		return ioEvent{kind: syncEvent, file: file}, nil
 	case name == "fdatasync" || name == "fsync":
-		return deed{}, nil
+		return ioEvent{}, nil
 	}
-	data, err := quoted(rest)
+	data, err := parseCString(rest)
 	if err != nil {
-		return deed{}, fmt.Errorf("%s: %w", name, err)
+		return ioEvent{}, fmt.Errorf("%s: %w", name, err)
 	}
 	switch {
 	case journal && name == "pwrite64":
-		return deed{kind: writes, file: file, data: records(data)}, nil
+		return ioEvent{kind: writeEvent, file: file, data: stripSectorTags(data)}, nil
 	case strings.HasPrefix(file, "socket:"):
-		return deed{kind: answers, says: inHTTP(data)}, nil
+		return ioEvent{kind: answerEvent, marks: marksOfHTTP(data)}, nil
 	}
-	return deed{}, nil
+	return ioEvent{}, nil
 }
 
-// quoted decodes the C string literal in a call's arguments.
-func quoted(args string) ([]byte, error) {
+// parseCString decodes the C string literal in a call's arguments.
+func parseCString(args string) ([]byte, error) {
 	_, s, ok := strings.Cut(args, `"`)
 	var b []byte
 	for ok && s != "" {
@@ -116,23 +116,23 @@ func quoted(args string) ([]byte, error) {
 	return nil, fmt.Errorf("no whole string in %.80q", args)
 }
 
-// interview sends a number of questions one at a time (alone), and then more concurrently (together).
-func interview(t *testing.T, address string, alone, together int) {
+// sendMarkedRequests sends some requests one at a time, and then more requests concurrently.
+func sendMarkedRequests(t *testing.T, address string, sequential, concurrent int) {
 	t.Helper()
 	ask := func(i int) error {
-		code, b, err := postQuestion(address, i)
+		code, b, err := postMarkedRequest(address, i)
 		if err == nil && code != http.StatusOK && code != http.StatusConflict {
 			err = fmt.Errorf("question %d: %d: %s", i, code, b)
 		}
 		return err
 	}
-	for i := range alone {
+	for i := range sequential {
 		testutil.Must(t, ask(i+1))
 	}
 	var group errgroup.Group
 	group.SetLimit(8)
-	for i := range together {
-		group.Go(func() error { return ask(alone + i + 1) })
+	for i := range concurrent {
+		group.Go(func() error { return ask(sequential + i + 1) })
 	}
 	testutil.Must(t, group.Wait())
 }
@@ -158,11 +158,11 @@ func TestTracesAreReadInTheOrderOfTheirCalls(t *testing.T) {
 		"no sync":                          {[]string{write, answer}, false},
 		"the sync of the directory's file": {[]string{write, strings.ReplaceAll(begin, ".wal", ".tmp"), end, answer}, false},
 	} {
-		deeds, err := parseTrace([]byte(strings.Join(c.lines, "\n") + "\n"))
+		events, err := parseTrace([]byte(strings.Join(c.lines, "\n") + "\n"))
 		testutil.Must(t, err)
-		spoken, err := checkOrder(deeds)
-		if spoken != 1 || (err == nil) != c.good {
-			t.Errorf("%s: %d answers, %v", name, spoken, err)
+		checked, err := checkOrder(events)
+		if checked != 1 || (err == nil) != c.good {
+			t.Errorf("%s: %d answers, %v", name, checked, err)
 		}
 	}
 }

@@ -17,10 +17,11 @@ func TestTracesOfRealNodesPassTheAudit(t *testing.T) {
 	sent := 0
 	testcluster.Run(t, fourNodes, func(t *testing.T, c *testcluster.Cluster) {
 		l := c.Host("learner1")
-		sent = sendUntil(t, c, "truncated", func() bool { return l.Metric(l.Role, "paxos_snapshot_previous_slot") > 0 })
+		sent = appendUntil(t, c, "truncated",
+			func() bool { return l.Metric(l.Role, "paxos_snapshot_previous_slot") > 0 })
 		l.Stop()
 		l.Start()
-		send(c, "and on")
+		appendValue(c, "and on")
 		for _, name := range []string{"client1", "learner1", "proposer1", "acceptor1"} {
 			c.Host(name).Stop()
 		}
@@ -42,6 +43,6 @@ func TestNodeExitsIfItCannotCreateItsTrace(t *testing.T) {
 	testutil.Must(t, os.WriteFile(path, nil, 0o600))
 	t.Setenv(audit.TraceVariable, filepath.Join(path, "x"))
 	testcluster.Run(t, fourHosts, func(t *testing.T, c *testcluster.Cluster) {
-		_ = wantEnd(t, start(c.Host("proposer1")), audit.TraceVariable)
+		_ = wantExit(t, start(c.Host("proposer1")), audit.TraceVariable)
 	})
 }

@@ -28,7 +28,7 @@ func (p *process) NewShelf(keeper snapshot.Options, log *logrus.Entry) snapshot.
 		Copies: func(h kv.Head) iter.Seq[string] {
 			return func(yield func(string) bool) {
 				if c := p.copier.Load(); c != nil {
-					c.each(h, yield)
+					c.eachCopy(h, yield)
 				}
 			}
 		},
@@ -41,7 +41,7 @@ func (m *storeMachine) wantsDisk() bool {
 	case storeconfig.ValuesOnDisk:
 		return !m.OnDisk() && m.mayMoveValues()
 	case storeconfig.ValuesAuto:
-		// There is no way back, so a disk that has no room for growth is left to the operator.
+		// The move cannot be undone, so if the disk has no room for growth, the operator must decide.
 		return m.disk.Cluster().IsMarked() && m.ShouldMoveValues() && m.DiskRoom().Used <= m.limit.own.DiskBytes/2 &&
 			m.mayMoveValues()
 	}
@@ -53,7 +53,7 @@ func (m *storeMachine) mayMoveValues() bool {
 	obstacle, size := "", m.DiskRoom().Used
 	switch {
 	case m.Version() < paxos.OldestVersion:
-		return false // it is about to be raised
+		return false // the version is about to be raised
 	case size > m.limit.own.DiskBytes:
 		obstacle = "they exceed --stored-limit-bytes: raise it, or enlarge the disk"
 	case int64(packs.Copies(m.Members())*size+m.limit.reserve) > m.free:

@@ -22,7 +22,7 @@ func TestNodeExitsIfItsClusterHasANewerVersion(t *testing.T) {
 	defer newer.Close()
 	p := launch(t, paxos.ProposerRole, ports.Free(t), nil,
 		"--id", "proposer1", "--peers", "acceptor1="+newer.Listener.Addr().String())
-	if code := p.exitCode(t); code == 0 || !strings.Contains(p.said.String(), "use release 9 or a later one") {
-		t.Errorf("it exits with %d, and says:\n%s", code, p.said.String())
+	if code := p.exitCode(t); code == 0 || !strings.Contains(p.output.String(), "use release 9 or a later one") {
+		t.Errorf("it exits with %d, and says:\n%s", code, p.output.String())
 	}
 }

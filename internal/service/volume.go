@@ -21,20 +21,20 @@ import (
 
 const (
 	volumeEvery  = time.Second
-	unknownBytes = 1 << 50 // of a file system that reports no size
-	// One copy of the state may take 1/volumePart of the volume. Another learner's copy takes as much in a transfer,
-	// and the rest is for dead values and a machine's journal.
+	unknownBytes = 1 << 50 // the assumed size of a file system that reports none
+	// One copy of the state may take 1/volumePart of the volume. Another learner's copy takes as much during a
+	// transfer, and the rest is for overwritten values and a machine's journal.
 	volumePart = 3
 	// A state that exceeds its share of a volume at the start may grow by 1/growthPart.
 	growthPart = 4
-	// Some file systems report a size that wavers. A limit is stated anew only if it differs by 1/waverPart.
-	waverPart = 32
-	// A learner keeps room for the log of eight saves, which is --snapshot-bytes, but at most 1/reservePart of what
-	// it can use. It needs that room to save deletions, and to copy the survivors of a pack.
+	// Some file systems report a size that fluctuates. A new limit is announced only if it differs by 1/jitterPart.
+	jitterPart = 32
+	// A learner reserves room for the log of eight saves, which is --snapshot-bytes, but at most 1/reservePart of its
+	// usable space. It needs that room to save deletions, and to copy the live values out of a pack.
 	reservePart = 8
 	// Writes resume when the free room exceeds the reserve by 1/resumePart.
 	resumePart = 4
-	// After saves of releaseBytes, their memory is worth returning.
+	// Memory is returned to the system whenever saves have written another releaseBytes.
 	releaseBytes = 16 << 20
 )
 
@@ -43,13 +43,13 @@ func (n *storeNode) watchVolume(ctx context.Context) {
 	m, files := n.machine, &budget.Hold{Account: n.Budget.Files, Caller: "packs"}
 	defer files.Release()
 	var saves extraSaves
-	var garbage releases
+	var releaser memoryReleaser
 	for held := int64(0); ; {
 		stats, keeper := m.shelf.Stats(), m.disk.Keeper.Stats()
 		files.Force(stats.Files - held)
 		files.Return(held - stats.Files)
 		held = stats.Files
-		garbage.note(stats)
+		releaser.note(stats)
 		lost := m.shelf.Lost()
 		space, err := n.process.Disk.SpaceOf(n.Settings.Data)
 		if err != nil {
@@ -57,7 +57,7 @@ func (n *storeNode) watchVolume(ctx context.Context) {
 		} else if n.Loop.Inspect(ctx, func() {
 			n.fitVolume(space, keeper.NoRoom)
 			n.noteLostKeys(lost)
-			now := packsOutlook{stats, m.DiskRoom().Used, m.short}
+			now := packsState{stats, m.DiskRoom().Used, m.isShort}
 			now.Untidy = needsTidying(stats, keeper) || now.Copies > packs.Copies(m.Members())
 			if m.OnDisk() && saves.isDue(now, keeper, time.Now()) {
 				n.Role.Learner.SaveAgain()
@@ -79,30 +79,30 @@ func (n *storeNode) fitVolume(space wal.Space, noRoom bool) {
 	members.Configuration = cmp.Or(members.Configuration, s.Seeds().Unformed()) // a restored state has none at first
 	size, copies := space.Used+space.Free, int64(packs.Copies(members))
 	m.volume.Store(&space.Volume)
-	whole := size / volumePart / copies
-	// A store may have grown while it had the volume to itself, and a restart must stop no write.
+	unshared := size / volumePart / copies
+	// A store may have grown while it had the volume to itself, and a restart must not make it refuse writes.
 	m.storedAtStart = cmp.Or(m.storedAtStart, 1+int64(m.DiskRoom().Used))
-	share := max(whole/(1+m.sharers.Load()), min(whole, m.storedAtStart+m.storedAtStart/growthPart))
-	most, own := int(cmp.Or(s.StoredLimit, share)), &m.limit.own
-	if max(most-own.DiskBytes, own.DiskBytes-most) > most/waverPart {
-		own.DiskBytes = most
+	share := max(unshared/(1+m.sharers.Load()), min(unshared, m.storedAtStart+m.storedAtStart/growthPart))
+	limit, own := int(cmp.Or(s.StoredLimit, share)), &m.limit.own
+	if max(limit-own.DiskBytes, own.DiskBytes-limit) > limit/jitterPart {
+		own.DiskBytes = limit
 	}
 	own.Bytes = int(s.StateBytes()) // the process's memory may change
 	m.limit.ownMemory.Store(int64(own.Bytes))
 	m.limit.ownDisk.Store(int64(own.DiskBytes))
 	if m.OnDisk() {
-		m.limit.diskUsed.Store(int64(m.DiskRoom().Used)) // recover needs it of a learner that has found no quorum
+		m.limit.diskUsed.Store(int64(m.DiskRoom().Used)) // recovery needs this even if no quorum was found
 	}
 	usable := space.Free + m.disk.Keeper.Stats().DiskBytes // other files may take the rest
 	needed := min(copies*int64(s.SnapshotBytes), min(size, usable)/reservePart)
 	m.limit.reserve = int(needed)
-	if m.short {
+	if m.isShort {
 		needed += needed / resumePart
 	}
-	m.free, m.short, m.limit.shortage = space.Free, m.OnDisk() && (noRoom || space.Free < needed), ""
+	m.free, m.isShort, m.limit.shortage = space.Free, m.OnDisk() && (noRoom || space.Free < needed), ""
 	l := n.Role.Learner
 	// A learner that needs a transfer could not apply the deletions that end a shortage, so it must not stop writes.
-	if l.NoteShortage(m.short); m.short && l.IsNeeded() && l.Behind() == 0 {
+	if l.NoteShortage(m.isShort); m.isShort && l.IsNeeded() && l.Behind() == 0 {
 		m.limit.shortage = fmt.Sprintf("the disk of %s has too little room to save values: %s has %d of %d bytes "+
 			"free; delete keys and compact, remove other files, or enlarge the disk", s.ID, s.Data, space.Free, size)
 	}
@@ -115,7 +115,8 @@ func (m *storeMachine) LogRevision() uint64 { return uint64(m.Revision()) }
 // values on disk, it can use the memory that is reserved for snapshots of the whole state.
 func (m *storeMachine) MostUnsaved() int { return m.limit.own.Bytes / 2 }
 
-// CheckLearners refuses a change to so few learners that each would need twins, unless these fit.
+// CheckLearners refuses a change that leaves so few learners that each must keep twins of its packs, unless the twins
+// fit.
 func (m *storeMachine) CheckLearners(wanted []paxos.NodeID) error {
 	if !m.OnDisk() || len(wanted) >= packs.LearnersWithoutTwins || packs.Copies(m.Members()) > 1 {
 		return nil
@@ -133,7 +134,7 @@ func (m *storeMachine) CheckLearners(wanted []paxos.NodeID) error {
 // CheckNewLearner refuses a learner whose limits would stop all writes as soon as it is a member.
 func (m *storeMachine) CheckNewLearner(id paxos.NodeID, limits api.Limits) error {
 	check := func(room kv.Room, own paxos.Number) error {
-		lowers := room.Most == 0 || int(own) < room.Most-room.Most/waverPart // a full store may replace a machine
+		lowers := room.Most == 0 || int(own) < room.Most-room.Most/jitterPart // a full store may replace a machine
 		if room.Most, room.Used = int(own), room.Used-room.History; lowers && room.Exceeded(false) {
 			return fmt.Errorf("the state has %d bytes, and %s allows %d at %s", room.Used, room.Flag, room.Most, id)
 		}
@@ -146,54 +147,56 @@ func (m *storeMachine) CheckNewLearner(id paxos.NodeID, limits api.Limits) error
 	return err
 }
 
-// packsOutlook has the inputs that decide what a save can free or repair.
-type packsOutlook struct {
+// packsState holds the inputs that decide what a save can free or repair.
+type packsState struct {
 	packs.Stats
 	stored int // bytes of the state
 	short  bool
 }
 
-// needsTidying reports whether the packs call for an extra snapshot. That is a regular one, which lets the acceptors
-// truncate. So a little garbage that an interim snapshot has left waits for the next save.
+// needsTidying reports whether the packs need an extra snapshot. An extra snapshot counts as a regular snapshot, and
+// lets the acceptors truncate. So a little garbage that an interim snapshot has left waits for the next save.
 func needsTidying(shelf packs.Stats, keeper snapshot.Stats) bool {
 	garbage := shelf.DiskBytes - shelf.KeptBytes*int64(shelf.Copies)
 	return shelf.NeedsRepair || shelf.Untidy && (keeper.Newest == keeper.Last || garbage > packs.DefaultPackBytes)
 }
 
-// futileSaves is how many extra saves in a row may change nothing. Three remove a pack: one retires it, one displaces
-// the older root, and one audits. The others are for retries on a full disk.
-const futileSaves = 8
+// maxFutileSaves is how many extra saves in a row may change nothing. Removing a pack takes three saves: the first
+// retires the pack, the second replaces the older root, and the third audits. The rest allow for retries on a full
+// disk.
+const maxFutileSaves = 8
 
 // extraSaves paces the snapshots that a learner takes only to tidy its packs.
 type extraSaves struct {
-	outlook packsOutlook
-	futile  int       // saves since the outlook changed
-	saved   int64     // the keeper's count at the last call
-	next    time.Time // no save is due before
+	last   packsState
+	futile int       // saves since last has changed
+	saved  int64     // the keeper's count at the last call
+	next   time.Time // no save is due before this time
 }
 
 // isDue reports whether the learner should save now. After any save it waits as long as that save took, so a busy
 // learner has only its regular saves.
-func (e *extraSaves) isDue(outlook packsOutlook, keeper snapshot.Stats, now time.Time) bool {
+func (e *extraSaves) isDue(state packsState, keeper snapshot.Stats, now time.Time) bool {
 	if keeper.Saved != e.saved || keeper.NoRoom {
 		e.futile++
 	}
 	if keeper.Saved != e.saved {
 		e.saved, e.next = keeper.Saved, now.Add(keeper.LastTook)
 	}
-	if outlook != e.outlook {
-		e.outlook, e.futile = outlook, 0
+	if state != e.last {
+		e.last, e.futile = state, 0
 	}
-	return (outlook.Untidy || outlook.short) && e.futile < futileSaves && now.After(e.next)
+	return (state.Untidy || state.short) && e.futile < maxFutileSaves && now.After(e.next)
 }
 
-// releases tells Go's collector what saves have freed. A removed pack keeps its blocks until its file is collected.
-type releases struct {
+// memoryReleaser returns the memory and disk space that saves have freed. A removed pack keeps its disk blocks until
+// the garbage collector has closed its file.
+type memoryReleaser struct {
 	last        packs.Stats // at the last release
 	collections int         // forced collections that remain
 }
 
-func (r *releases) note(stats packs.Stats) {
+func (r *memoryReleaser) note(stats packs.Stats) {
 	tuning.NoteStored(stats.KeptBytes)
 	removed := stats.Removed != r.last.Removed
 	if removed || stats.DiskBytes-r.last.DiskBytes >= releaseBytes {
@@ -201,7 +204,7 @@ func (r *releases) note(stats packs.Stats) {
 		r.last = stats
 	}
 	if removed && stats.Short {
-		r.collections = 2 // a reader's view may outlast the first
+		r.collections = 2 // a reader's view may survive the first collection
 	}
 	if r.collections > 0 {
 		r.collections--

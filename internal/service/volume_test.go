@@ -13,7 +13,7 @@ import (
 
 func TestExtraSavesEndWithoutProgress(t *testing.T) {
 	var saves extraSaves
-	keeper, outlook, now := snapshot.Stats{LastTook: 5 * time.Second}, packsOutlook{}, time.Unix(0, 0)
+	keeper, outlook, now := snapshot.Stats{LastTook: 5 * time.Second}, packsState{}, time.Unix(0, 0)
 	want := func(total int64, seconds int, when string) {
 		for range seconds {
 			if now = now.Add(time.Second); saves.isDue(outlook, keeper, now) {
@@ -27,14 +27,14 @@ func TestExtraSavesEndWithoutProgress(t *testing.T) {
 	want(0, 100, "while the packs are tidy")
 	outlook.Untidy = true
 	want(2, 10, "in the time of two saves")
-	want(futileSaves, 1000, "while nothing changes")
+	want(maxFutileSaves, 1000, "while nothing changes")
 	outlook.Flaws++
-	want(2*futileSaves, 1000, "after a new flaw")
+	want(2*maxFutileSaves, 1000, "after a new flaw")
 }
 
 func TestValuesMoveByThemselvesOnlyInANewCluster(t *testing.T) {
 	for cluster, want := range map[paxos.ClusterID]bool{{7}: false, paxos.ClusterID{7}.Marked(): true} {
-		m := builtWithDefaults(t, paxos.LearnerRole).machine
+		m := buildNode(t, paxos.LearnerRole).machine
 		testutil.Must(t, m.disk.Adopt(cluster))
 		m.free, m.limit.own.DiskBytes = 6<<30, 1<<30
 		apply := func(command any) {

@@ -7,11 +7,11 @@ import (
 	"paxos/paxos"
 )
 
-// wired returns the configuration that a node with these flags passes to its role. It reads the role's own field,
+// roleConfig returns the configuration that a node with these flags passes to its role. It reads the role's own field,
 // because what the node reports would not prove that the role received it.
-func wired(t *testing.T, role paxos.RoleName, flags ...string) reflect.Value {
+func roleConfig(t *testing.T, role paxos.RoleName, flags ...string) reflect.Value {
 	t.Helper()
-	n := builtWithDefaults(t, role, flags...)
+	n := buildNode(t, role, flags...)
 	roles := map[paxos.RoleName]any{paxos.AcceptorRole: n.Acceptor, paxos.ProposerRole: n.Proposer,
 		paxos.LearnerRole: n.Learner, paxos.ClientRole: n.Session}
 	return reflect.ValueOf(roles[role]).Elem().FieldByName("cfg")
@@ -27,7 +27,7 @@ func TestRandomIDsDifferBetweenStarts(t *testing.T) {
 		paxos.ClientRole:   {"Session", "Seed"},
 	}
 	for _, role := range paxos.Roles() {
-		first, second := wired(t, role), wired(t, role)
+		first, second := roleConfig(t, role), roleConfig(t, role)
 		for _, field := range random[role] {
 			a, b := first.FieldByName(field), second.FieldByName(field)
 			if !a.IsValid() || a.IsZero() || b.IsZero() || a.Equal(b) {
@@ -53,7 +53,7 @@ func TestEachSettingReachesItsRole(t *testing.T) {
 		{paxos.ClientRole, []string{"--tick", "10ms"},
 			map[string]int64{"SurveyTicks": 10, "ResendTicks": 30, "RetryTicks": 3, "FreshTicks": 500, "AbandonTicks": 60_000, "TouchTicks": 360_000}},
 	} {
-		cfg := wired(t, c.role, c.flags...)
+		cfg := roleConfig(t, c.role, c.flags...)
 		for field, want := range c.want {
 			got := cfg.FieldByName(field)
 			if !got.IsValid() || got.CanInt() && got.Int() != want || got.CanUint() && got.Uint() != uint64(want) {
