@@ -27,8 +27,9 @@ var etcdAlerts = [][2]string{
 		`last_over_time(etcd_server_quota_backend_bytes{job=~".*etcd.*"}[5m])) * 100 > 95`},
 }
 
-// alerts returns how many series fire for each of etcdAlerts, and how many members are up, under a real Prometheus.
-func alerts(t *testing.T, cluster *local.Cluster) func() string {
+// startAlertMonitor starts a real Prometheus that scrapes the cluster. The returned function describes the current
+// state, such as "up 1, leader 1": how many members are up, and how many series fire for each of etcdAlerts.
+func startAlertMonitor(t *testing.T, cluster *local.Cluster) func() string {
 	dir, address := t.TempDir(), ports.Free(t)
 	var targets []string
 	for _, n := range cluster.Of(paxos.ClientRole) {
@@ -36,7 +37,7 @@ func alerts(t *testing.T, cluster *local.Cluster) func() string {
 	}
 	writeFile(t, dir, "prometheus.yml", "scrape_configs: [{job_name: etcd, scrape_interval: 1s, "+
 		"static_configs: [{targets: [%s]}]}]", strings.Join(targets, ", "))
-	startDaemon(t, installed(context.Background(), t, dir, "prometheus", "--config.file=prometheus.yml",
+	startDaemon(t, installedCommand(context.Background(), t, dir, "prometheus", "--config.file=prometheus.yml",
 		"--storage.tsdb.path=data", "--web.listen-address="+address))
 	series := func(expression string) int {
 		return strings.Count(fetch("http://"+address+"/api/v1/query?query="+url.QueryEscape(expression)), `"value":`)
@@ -52,11 +53,12 @@ func alerts(t *testing.T, cluster *local.Cluster) func() string {
 	}
 }
 
+// TestAlertsOfEtcd checks that etcd's alerts fire when the quorum is lost or the store is full, and only then.
 func TestAlertsOfEtcd(t *testing.T) {
 	cluster := startCluster(t, local.Options{PortOffset: ports.Offset(t), Machines: 3,
 		Args: []string{"--state-limit-bytes=8388608", "--values=memory"}})
-	state := alerts(t, cluster)
-	settles := func(want string) {
+	state := startAlertMonitor(t, cluster)
+	waitForStable := func(want string) {
 		t.Helper()
 		var since time.Time
 		eventually(t, want, func() bool {
@@ -66,33 +68,35 @@ func TestAlertsOfEtcd(t *testing.T) {
 			return time.Since(since) > 3*time.Second
 		})
 	}
-	settles("up 3")
-	c, ctx, value := connect(t, cluster.Of(paxos.ClientRole)[0].Etcd), patient(t), strings.Repeat("v", 100_000)
-	for range 300 { // history alone is no reason
+	waitForStable("up 3")
+	c, ctx, value := connectEtcd(t, cluster.Of(paxos.ClientRole)[0].Etcd), timeoutContext(t),
+		strings.Repeat("v", 100_000)
+	for range 300 { // Old revisions alone must not fire the "full" alert.
 		_, err := c.Put(ctx, "same", value)
 		testutil.Must(t, err)
 	}
 	testutil.Must(t, cluster.Kill("m3-client"))
-	settles("up 2")
+	waitForStable("up 2")
 	testutil.Must(t, cluster.Kill("m2-client"))
-	settles("up 1, members 1, leader 1")
+	waitForStable("up 1, members 1, leader 1")
 	testutil.Must(t, cluster.Start("m2-client", "m3-client"))
-	settles("up 3")
-	// A refusal may end when the history is compacted. One that lasts means that the keys fill the state.
-	keys, taken := 0, time.Now()
+	waitForStable("up 3")
+	// A put that is refused for lack of space may succeed once the history is compacted. If the refusals last, the
+	// current keys fill the state.
+	keys, lastAccepted := 0, time.Now()
 	eventually(t, "the keys fill the state", func() bool {
-		for ; ; keys, taken = keys+1, time.Now() {
+		for ; ; keys, lastAccepted = keys+1, time.Now() {
 			_, err := c.Put(ctx, fmt.Sprint("k", keys), value)
 			if errors.Is(err, rpctypes.ErrNoSpace) {
-				return time.Since(taken) > 2*time.Second
+				return time.Since(lastAccepted) > 2*time.Second
 			}
 			testutil.Must(t, err)
 		}
 	})
-	settles("up 3, full 3")
+	waitForStable("up 3, full 3")
 	_, err := c.Delete(ctx, "k", clientv3.WithPrefix())
 	testutil.Must(t, err)
-	settles("up 3")
+	waitForStable("up 3")
 	page := fetch("http://" + cluster.Of(paxos.ClientRole)[0].Etcd + "/metrics")
 	for _, name := range []string{"etcd_disk_wal_fsync_duration_seconds_count ", "etcd_server_proposals_pending ",
 		"process_resident_memory_bytes "} {

@@ -27,58 +27,61 @@ func cacheDir(t testing.TB, name string) string {
 	return dir
 }
 
-// output runs a program that must succeed.
-func output(t testing.TB, program string, args ...string) string {
+// mustOutput runs a program and returns its standard output. The test fails if the program does.
+func mustOutput(t testing.TB, program string, args ...string) string {
 	t.Helper()
-	var complaints bytes.Buffer
+	var stderr bytes.Buffer
 	cmd := exec.CommandContext(t.Context(), program, args...)
-	cmd.Stderr = &complaints
+	cmd.Stderr = &stderr
 	out, err := cmd.Output()
 	if err != nil {
-		t.Fatalf("%s %s: %v\n%s%s", program, strings.Join(args, " "), err, out, &complaints)
+		t.Fatalf("%s %s: %v\n%s%s", program, strings.Join(args, " "), err, out, &stderr)
 	}
 	return string(out)
 }
 
+// mainPackages maps etcd's programs to their import paths.
 var mainPackages = map[string]string{
 	"etcd":    "go.etcd.io/etcd/server/v3",
 	"etcdctl": "go.etcd.io/etcd/etcdctl/v3",
 	"etcdutl": "go.etcd.io/etcd/etcdutl/v3",
 }
 
-// built has the paths of the programs that are up to date. A test builds its programs before it calls t.Parallel.
-var built = map[string]string{}
+// builtPrograms maps the programs that this run has built to their paths. It has no lock, so a test must build its
+// programs before it calls t.Parallel.
+var builtPrograms = map[string]string{}
 
-// program builds paxosctl or one of mainPackages, once, and returns its path.
-func program(t testing.TB, name string) string {
+// buildProgram builds paxosctl or one of mainPackages, once, and returns its path.
+func buildProgram(t testing.TB, name string) string {
 	t.Helper()
 	switch dir := cacheDir(t, "bin"); {
-	case built[name] != "":
+	case builtPrograms[name] != "":
 	case name == "paxosctl":
-		built[name] = harness.Program(t, dir, "-C", "../..") // with the libraries of its own go.mod
+		builtPrograms[name] = harness.Program(t, dir, "-C", "../..") // with the libraries of its own go.mod
 	default:
-		output(t, "go", "build", noDebugInfo, "-o", filepath.Join(dir, name), mainPackages[name])
-		built[name] = filepath.Join(dir, name)
+		mustOutput(t, "go", "build", noDebugInfo, "-o", filepath.Join(dir, name), mainPackages[name])
+		builtPrograms[name] = filepath.Join(dir, name)
 	}
-	return built[name]
+	return builtPrograms[name]
 }
 
 // module is a third-party module with tests.
 type module struct {
 	path    string
-	name    string   // of its directory in testdata, whose files replace its own
-	removed []string // patterns of files that do not compile beside these
-	edits   []string // pairs of texts: in the tests at its top, the second replaces the first
-	// dropped is a replace directive of its own go.mod. If it is set, the module is built with that file, not ours.
-	dropped string
+	name    string   // the directory in testdata whose files replace the module's own
+	removed []string // patterns of the module's files that do not compile with the replacements
+	edits   []string // old and new strings, in pairs, to replace in the module's top-level tests
+	// dropReplace names a replace directive to remove from the module's go.mod. If it is set, the module is built with
+	// its own go.mod instead of ours.
+	dropReplace string
 }
 
-// prepare copies the module into the cache, with our files. It returns the copy, and a go.mod that uses it, because the
-// go command allows no overlay for a file in the module cache.
+// prepare copies the module into the cache and adds our files from testdata. It returns the copy's directory and a
+// go.mod that uses the copy. A copy is needed because the go command allows no overlay for a file in the module cache.
 func (m module) prepare(t *testing.T) (dir, modFile string) {
 	t.Helper()
 	var source struct{ Dir, Version string }
-	testutil.Must(t, json.Unmarshal([]byte(output(t, "go", "mod", "download", "-json", m.path)), &source))
+	testutil.Must(t, json.Unmarshal([]byte(mustOutput(t, "go", "mod", "download", "-json", m.path)), &source))
 	home := cacheDir(t, m.name+"-"+source.Version)
 	dir, modFile = filepath.Join(home, "module"), filepath.Join(home, "go.mod")
 	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
@@ -104,14 +107,14 @@ func (m module) prepare(t *testing.T) (dir, modFile string) {
 		}
 		return os.WriteFile(filepath.Join(dir, name), readFile(t, filepath.Join(ours, name)), 0o644)
 	}))
-	if m.dropped != "" {
-		output(t, "go", "mod", "edit", "-C", dir, "-dropreplace", m.dropped)
+	if m.dropReplace != "" {
+		mustOutput(t, "go", "mod", "edit", "-C", dir, "-dropreplace", m.dropReplace)
 		return dir, ""
 	}
 	sums := append(readFile(t, "go.sum"), readFile(t, filepath.Join(dir, "go.sum"))...)
 	testutil.Must(t, os.WriteFile(modFile, readFile(t, "go.mod"), 0o644),
 		os.WriteFile(filepath.Join(home, "go.sum"), sums, 0o644))
-	output(t, "go", "mod", "edit", "-replace", m.path+"="+dir, modFile)
+	mustOutput(t, "go", "mod", "edit", "-replace", m.path+"="+dir, modFile)
 	return dir, modFile
 }
 

@@ -23,13 +23,13 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// agent is the host:port of Consul's API, here or at a real Consul.
-type agent string
+// consulAgent is the host:port of a Consul API, served by a client service or by a real Consul.
+type consulAgent string
 
 var agentClient = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 2000}}
 
 // request makes a request of the form "METHOD PATH", below /v1/.
-func (a agent) request(ctx context.Context, line, body string) (*http.Response, string, error) {
+func (a consulAgent) request(ctx context.Context, line, body string) (*http.Response, string, error) {
 	method, path, _ := strings.Cut(line, " ")
 	request, err := http.NewRequestWithContext(ctx, method, "http://"+string(a)+"/v1/"+path, strings.NewReader(body))
 	if err != nil {
@@ -44,8 +44,8 @@ func (a agent) request(ctx context.Context, line, body string) (*http.Response, 
 	return response, string(text), err
 }
 
-// do is request for one that must get the status 200.
-func (a agent) do(ctx context.Context, line, body string) (string, error) {
+// do sends a request and returns the response body. Any status other than 200 is an error.
+func (a consulAgent) do(ctx context.Context, line, body string) (string, error) {
 	response, text, err := a.request(ctx, line, body)
 	if err == nil && response.StatusCode != http.StatusOK {
 		err = fmt.Errorf("%s: %s: %s", line, response.Status, text)
@@ -53,17 +53,17 @@ func (a agent) do(ctx context.Context, line, body string) (string, error) {
 	return text, err
 }
 
-func (a agent) must(t testing.TB, line, body string) string {
+func (a consulAgent) mustDo(t testing.TB, line, body string) string {
 	t.Helper()
-	text, err := a.do(patient(t), line, body)
+	text, err := a.do(timeoutContext(t), line, body)
 	testutil.Must(t, err)
 	return text
 }
 
-// passing returns the ports of a service's passing instances, sorted.
-func (a agent) passing(t testing.TB, service string) (ports []string) {
+// passingPorts returns the sorted ports of a service's passing instances.
+func (a consulAgent) passingPorts(t testing.TB, service string) (ports []string) {
 	var list []struct{ Service struct{ Port json.Number } }
-	testutil.Must(t, json.Unmarshal([]byte(a.must(t, "GET health/service/"+service+"?passing", "")), &list))
+	testutil.Must(t, json.Unmarshal([]byte(a.mustDo(t, "GET health/service/"+service+"?passing", "")), &list))
 	for _, entry := range list {
 		ports = append(ports, entry.Service.Port.String())
 	}
@@ -71,8 +71,8 @@ func (a agent) passing(t testing.TB, service string) (ports []string) {
 	return ports
 }
 
-// targets returns the ports of a service's SRV records, sorted.
-func targets(server, service string) (ports []string, _ error) {
+// srvPorts returns the sorted ports of a service's SRV records.
+func srvPorts(server, service string) (ports []string, _ error) {
 	query := new(dns.Msg).SetQuestion(service+".service.consul.", dns.TypeSRV).SetEdns0(8192, false)
 	reply, _, err := (&dns.Client{Timeout: 10 * time.Second}).Exchange(query, server)
 	if err != nil {
@@ -90,13 +90,13 @@ func portOf(address string) string {
 	return port
 }
 
-// backend is an instance of the service web. It answers with its port, and its path /health fails on demand.
+// backend is an instance of the service "web". It responds with its port, and its /health fails while failing is set.
 type backend struct {
 	port    string
 	failing atomic.Bool
 }
 
-func startBackend(t *testing.T, a agent) *backend {
+func startBackend(t *testing.T, a consulAgent) *backend {
 	b := &backend{}
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/health" && b.failing.Load() {
@@ -107,13 +107,13 @@ func startBackend(t *testing.T, a agent) *backend {
 	b.port = portOf(server.Listener.Addr().String())
 	server.Start()
 	t.Cleanup(server.Close)
-	a.must(t, "PUT agent/service/register", fmt.Sprintf(`{"Name":"web","ID":"%[1]s","Port":%[1]s,
+	a.mustDo(t, "PUT agent/service/register", fmt.Sprintf(`{"Name":"web","ID":"%[1]s","Port":%[1]s,
 		"Check":{"HTTP":"%s/health","Interval":"1s","DeregisterCriticalServiceAfter":"1m"}}`, b.port, server.URL))
 	return b
 }
 
-// checker returns the client service that probes.
-func checker(t *testing.T, cluster *local.Cluster) (id paxos.NodeID) {
+// waitForChecker waits until a client service runs the health checks, and returns its ID.
+func waitForChecker(t *testing.T, cluster *local.Cluster) (id paxos.NodeID) {
 	t.Helper()
 	var addresses []string
 	for _, n := range cluster.Of(paxos.ClientRole) {
@@ -123,7 +123,7 @@ func checker(t *testing.T, cluster *local.Cluster) (id paxos.NodeID) {
 	testutil.Must(t, err)
 	defer c.Close()
 	eventually(t, "there is a checker", func() bool {
-		found, err := c.Get(patient(t), kv.Catalog.Key("_catalog/checker"))
+		found, err := c.Get(timeoutContext(t), kv.Catalog.Key("_catalog/checker"))
 		id = paxos.NodeID(found.Text())
 		return err == nil
 	})

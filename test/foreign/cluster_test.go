@@ -17,23 +17,23 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// patience is how long a test waits for a process.
-const patience = 2 * time.Minute
+// waitTimeout is how long a test waits for a process.
+const waitTimeout = 2 * time.Minute
 
-func patient(t testing.TB) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+func timeoutContext(t testing.TB) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	t.Cleanup(cancel)
 	return ctx
 }
 
-// startCluster starts a local cluster, which ends with the test. It fails unless the client services themselves have
-// the ports of their front ends: no test may write to a stranger who has one.
+// startCluster starts a local cluster that stops when the test ends. It fails unless the client services themselves
+// listen on the etcd and Consul ports, so that no test writes to an unrelated server on such a port.
 func startCluster(t testing.TB, o local.Options) *local.Cluster {
 	t.Helper()
-	o.Dir, o.Program, o.Attached = harness.Dir(t), []string{program(t, "paxosctl"), "node"}, true
+	o.Dir, o.Program, o.Attached = harness.Dir(t), []string{buildProgram(t, "paxosctl"), "node"}, true
 	c := harness.New(t, o)
-	c.BootReady(patience)
-	c.WaitVersion(patient(t))
+	c.BootReady(waitTimeout)
+	c.WaitVersion(timeoutContext(t))
 	for _, n := range c.Of(paxos.ClientRole) {
 		requireListeners(t, c.Cluster, n.ID, n.Etcd, n.Consul)
 	}
@@ -42,18 +42,19 @@ func startCluster(t testing.TB, o local.Options) *local.Cluster {
 
 func requireListeners(t testing.TB, c *local.Cluster, id paxos.NodeID, etcd, consul string) {
 	t.Helper()
-	health, err := c.Health(patient(t), id)
+	health, err := c.Health(timeoutContext(t), id)
 	testutil.Must(t, err)
 	open := map[client.Listener]bool{}
 	for _, l := range health.Listeners {
 		open[l] = true
 	}
 	if !open[client.Listener{API: "etcd", Address: etcd}] || !open[client.Listener{API: "consul", Address: consul}] {
-		t.Fatalf("%s must have %s and %s, and has %+v: stop whoever has them", id, etcd, consul, health.Listeners)
+		t.Fatalf("%s must listen on %s and %s, but listens on %+v: free these ports", id, etcd, consul,
+			health.Listeners)
 	}
 }
 
-func connect(t *testing.T, endpoints ...string) *clientv3.Client {
+func connectEtcd(t *testing.T, endpoints ...string) *clientv3.Client {
 	t.Helper()
 	c, err := clientv3.New(clientv3.Config{Endpoints: endpoints, Logger: zap.NewNop()})
 	testutil.Must(t, err)
@@ -64,9 +65,9 @@ func connect(t *testing.T, endpoints ...string) *clientv3.Client {
 // startEtcd starts a real etcd on a data directory, and returns its address. It ends with the test.
 func startEtcd(t *testing.T, data string) string {
 	t.Helper()
-	address, _ := startRelease(t, program(t, "etcd"), data, "--unsafe-no-fsync")
-	c, ctx := connect(t, address), patient(t)
-	for ; ; time.Sleep(50 * time.Millisecond) { // it tells the version of its storage a moment after it answers
+	address, _ := startEtcdBinary(t, buildProgram(t, "etcd"), data, "--unsafe-no-fsync")
+	c, ctx := connectEtcd(t, address), timeoutContext(t)
+	for ; ; time.Sleep(50 * time.Millisecond) { // etcd reports its storage version shortly after it starts to answer
 		status, err := c.Status(ctx, address)
 		if err != nil {
 			t.Fatalf("etcd does not answer: %v", err)
@@ -77,8 +78,8 @@ func startEtcd(t *testing.T, data string) string {
 	}
 }
 
-// startRelease starts any etcd, and returns its address and a function that stops it cleanly.
-func startRelease(t *testing.T, path, data string, flags ...string) (address string, stop func()) {
+// startEtcdBinary starts the etcd at path, and returns its address and a function that stops it cleanly.
+func startEtcdBinary(t *testing.T, path, data string, flags ...string) (address string, stop func()) {
 	address, peer := ports.Free(t), "http://"+ports.Free(t)
 	cmd := exec.Command(path, append(flags, "--name", "client1", "--data-dir", data,
 		"--listen-client-urls", "http://"+address, "--advertise-client-urls", "http://"+address,

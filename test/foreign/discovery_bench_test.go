@@ -28,18 +28,18 @@ const (
 	benchRounds   = 5
 )
 
-// fleet is three machines, or three Consul servers.
-type fleet []server
+// serverGroup is one side of the comparison: three machines, or three Consul servers.
+type serverGroup []catalogServer
 
-// BenchmarkDiscovery measures three machines beside three Consul servers, in turns and through the same client. It
+// BenchmarkDiscovery compares three machines with three Consul servers, measured alternately with the same client. It
 // prints the medians of the rounds, and of their ratios. Run it with -benchtime 1x.
 func BenchmarkDiscovery(b *testing.B) {
 	cluster := startCluster(b, local.Options{PortOffset: ports.Offset(b), Machines: 3})
-	var ours fleet
+	var ours serverGroup
 	for _, n := range cluster.Of(paxos.ClientRole) {
-		ours = append(ours, server{agent(n.Consul), n.DNS, cluster.State(n.ID).PID})
+		ours = append(ours, catalogServer{consulAgent(n.Consul), n.DNS, cluster.State(n.ID).PID})
 	}
-	theirs := fleet(startConsul(b, 3))
+	theirs := serverGroup(startConsul(b, 3))
 	ours.fill(b, 0, benchServices)
 	theirs.fill(b, 0, benchServices)
 
@@ -47,9 +47,9 @@ func BenchmarkDiscovery(b *testing.B) {
 		"ms of CPU for that", "DNS answers a second"}
 	figures := make([][3][]float64, len(rows)) // ours, theirs, and the ratio
 	for range benchRounds {
-		here, there := ours.measure(b), theirs.measure(b)
+		ourResult, theirResult := ours.measure(b), theirs.measure(b)
 		for i := range rows {
-			for side, figure := range []float64{here[i], there[i], here[i] / there[i]} {
+			for side, figure := range []float64{ourResult[i], theirResult[i], ourResult[i] / theirResult[i]} {
 				figures[i][side] = append(figures[i][side], figure)
 			}
 		}
@@ -68,14 +68,15 @@ func BenchmarkDiscovery(b *testing.B) {
 func median(list []float64) float64 { return slices.Sorted(slices.Values(list))[len(list)/2] }
 
 // register registers an instance with a passing TTL check.
-func (f fleet) register(ctx context.Context, service, instance int) error {
+func (f serverGroup) register(ctx context.Context, service, instance int) error {
 	_, err := f[instance%len(f)].do(ctx, "PUT agent/service/register", fmt.Sprintf(`{"Name":"s%d","ID":"s%[1]d-%d",
 		"Address":"10.0.0.%d","Port":80,"Tags":["a"],"Check":{"TTL":"24h","Status":"passing"}}`,
 		service, instance, instance%250+1))
 	return err
 }
 
-func (f fleet) fill(b *testing.B, from, to int) {
+// fill registers all instances of the services whose numbers are in [from, to).
+func (f serverGroup) fill(b *testing.B, from, to int) {
 	var group errgroup.Group
 	group.SetLimit(48)
 	for i := from * perService; i < to*perService; i++ {
@@ -85,7 +86,7 @@ func (f fleet) fill(b *testing.B, from, to int) {
 }
 
 // cpuMillis returns the CPU time that the servers have used.
-func (f fleet) cpuMillis(b *testing.B) (sum float64) {
+func (f serverGroup) cpuMillis(b *testing.B) (sum float64) {
 	const millisPerTick = 10
 	for _, s := range f {
 		_, stat, _ := strings.Cut(string(readFile(b, fmt.Sprintf("/proc/%d/stat", s.pid))), ") ")
@@ -98,46 +99,48 @@ func (f fleet) cpuMillis(b *testing.B) (sum float64) {
 	return sum
 }
 
-func (f fleet) measure(b *testing.B) []float64 {
+// measure runs one round, and returns a figure for each row of BenchmarkDiscovery.
+func (f serverGroup) measure(b *testing.B) []float64 {
 	return slices.Concat(f.changeCost(b, benchServices, 200), f.changeCost(b, 1, 10), []float64{f.dnsRate(b)})
 }
 
-// changeCost spreads the blocking readers over some services, and registers new instances of these one after the other.
-// It returns the median time until all readers of the service have the instance, and the servers' CPU time for each.
-func (f fleet) changeCost(b *testing.B, services, changes int) []float64 {
+// changeCost spreads the blocking readers over some services, and registers new instances of these services one by one.
+// It returns the median time until all readers of a service see the new instance, and the servers' CPU time per change.
+func (f serverGroup) changeCost(b *testing.B, services, changes int) []float64 {
 	ctx, stop := context.WithCancel(b.Context())
-	var reading, waiting sync.WaitGroup
+	var readers, pending sync.WaitGroup
 	var awaited atomic.Pointer[string]
 	awaited.Store(new(`"ID"`))
-	waiting.Add(benchReaders)
+	pending.Add(benchReaders)
 	for reader := range benchReaders {
-		reading.Go(func() { f[reader%len(f)].follow(ctx, b, reader%services, &awaited, waiting.Done) })
+		readers.Go(func() { f[reader%len(f)].follow(ctx, b, reader%services, &awaited, pending.Done) })
 	}
-	waiting.Wait()
+	pending.Wait()
 	<-time.After(time.Second) // until all readers block
 	var times []float64
 	before := f.cpuMillis(b)
 	for i := range changes {
 		awaited.Store(new(fmt.Sprintf(`"s%d-%d"`, i%services, perService+i)))
-		waiting.Add(benchReaders / services)
-		begun := time.Now()
+		pending.Add(benchReaders / services)
+		start := time.Now()
 		testutil.Must(b, f.register(ctx, i%services, perService+i))
-		waiting.Wait()
-		times = append(times, time.Since(begun).Seconds()*1000)
-		<-time.After(time.Since(begun)) // until they block again
+		pending.Wait()
+		times = append(times, time.Since(start).Seconds()*1000)
+		<-time.After(time.Since(start)) // until they block again
 	}
 	cpu := f.cpuMillis(b) - before
 	stop()
-	reading.Wait()
+	readers.Wait()
 	for i := range changes {
 		instance := perService + i
-		f[instance%len(f)].must(b, fmt.Sprintf("PUT agent/service/deregister/s%d-%d", i%services, instance), "")
+		f[instance%len(f)].mustDo(b, fmt.Sprintf("PUT agent/service/deregister/s%d-%d", i%services, instance), "")
 	}
 	return []float64{median(times), cpu / float64(changes)}
 }
 
-// follow makes blocking reads of a service. It calls found once for each awaited text that an answer has.
-func (s server) follow(ctx context.Context, b *testing.B, service int, awaited *atomic.Pointer[string], found func()) {
+// follow makes blocking reads of a service. It calls found once for each awaited text that appears in a response.
+func (s catalogServer) follow(ctx context.Context, b *testing.B, service int, awaited *atomic.Pointer[string],
+	found func()) {
 	var last *string
 	for index := "0"; ; {
 		line := fmt.Sprintf("GET health/service/s%d?passing&index=%s", service, index)
@@ -156,7 +159,8 @@ func (s server) follow(ctx context.Context, b *testing.B, service int, awaited *
 	}
 }
 
-func (f fleet) dnsRate(b *testing.B) float64 {
+// dnsRate returns how many DNS queries the servers answer per second.
+func (f serverGroup) dnsRate(b *testing.B) float64 {
 	const callers, seconds = 12, 3
 	var answers atomic.Int64
 	var group errgroup.Group
@@ -182,13 +186,13 @@ func (f fleet) dnsRate(b *testing.B) float64 {
 }
 
 // readCost returns the median of the servers' CPU time for a read of one service.
-func (f fleet) readCost(b *testing.B) float64 {
+func (f serverGroup) readCost(b *testing.B) float64 {
 	const reads = 3000
 	var costs []float64
 	for range benchRounds {
 		before := f.cpuMillis(b)
 		for i := range reads {
-			f[i%len(f)].must(b, fmt.Sprint("GET health/service/s", i%benchServices), "")
+			f[i%len(f)].mustDo(b, fmt.Sprint("GET health/service/s", i%benchServices), "")
 		}
 		costs = append(costs, (f.cpuMillis(b)-before)/reads)
 	}

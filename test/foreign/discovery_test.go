@@ -17,34 +17,35 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// A follower returns the ports of the instances of web that a program uses now.
-type follower func() []string
+// A discoveryClient returns the ports of the instances of the service "web" that a program currently uses.
+type discoveryClient func() []string
 
 // TestDiscovery runs programs that find and register services. They all use client2, while the leader and then the
 // checker, client1, are killed.
 func TestDiscovery(t *testing.T) {
 	cluster := startCluster(t, local.Options{PortOffset: ports.Offset(t)})
 	clients := cluster.Of(paxos.ClientRole)
-	at, a := clients[1], agent(clients[1].Consul)
-	testutil.Must(t, cluster.Stop(patient(t), at.ID))
-	first := startBackend(t, agent(clients[0].Consul))
-	checker(t, cluster)
-	testutil.Must(t, cluster.Start(at.ID), cluster.WaitJoined(patient(t), nil, at.ID))
+	node, a := clients[1], consulAgent(clients[1].Consul)
+	testutil.Must(t, cluster.Stop(timeoutContext(t), node.ID))
+	first := startBackend(t, consulAgent(clients[0].Consul))
+	waitForChecker(t, cluster)
+	testutil.Must(t, cluster.Start(node.ID), cluster.WaitJoined(timeoutContext(t), nil, node.ID))
 
-	followers := map[string]follower{"dig": dig(t, at), "python-consul": pythonFollower(t, at)}
-	registrants := []registrant{pythonRegistrant(t, at)}
+	discoverers := map[string]discoveryClient{"dig": digClient(t, node), "python-consul": pythonClient(t, node)}
+	registrants := []registrant{pythonRegistrant(t, node)}
 	if !testing.Short() {
-		followers["Prometheus"], followers["Traefik"], followers["HAProxy"] = prometheus(t, at), traefik(t, at),
-			haproxy(t, at)
-		registrants = append(registrants, vaultRegistrant(t, at), patroniRegistrant(t, at))
+		discoverers["Prometheus"] = startPrometheus(t, node)
+		discoverers["Traefik"] = startTraefik(t, node)
+		discoverers["HAProxy"] = startHAProxy(t, node)
+		registrants = append(registrants, vaultRegistrant(t, node), patroniRegistrant(t, node))
 	}
-	step := func(backends []*backend, change func(registrant), passing, registered int) {
+	checkStep := func(backends []*backend, change func(registrant), passing, registered int) {
 		var want []string
 		for _, b := range backends {
 			want = append(want, b.port)
 		}
 		slices.Sort(want)
-		for name, ports := range followers {
+		for name, ports := range discoverers {
 			eventually(t, fmt.Sprintf("%s uses %v", name, want), func() bool {
 				return slices.Equal(slices.Compact(slices.Sorted(slices.Values(ports()))), want)
 			})
@@ -52,27 +53,27 @@ func TestDiscovery(t *testing.T) {
 		for _, r := range registrants {
 			change(r)
 			eventually(t, fmt.Sprintf("%d of %d %s are passing", passing, registered, r.service), func() bool {
-				all := a.must(t, "GET catalog/service/"+r.service, "")
-				return len(a.passing(t, r.service)) == passing && strings.Count(all, `"ServiceID"`) == registered
+				all := a.mustDo(t, "GET catalog/service/"+r.service, "")
+				return len(a.passingPorts(t, r.service)) == passing && strings.Count(all, `"ServiceID"`) == registered
 			})
 		}
 	}
 	second := startBackend(t, a)
-	step([]*backend{first, second}, func(r registrant) { r.come() }, 1, 1)
+	checkStep([]*backend{first, second}, func(r registrant) { r.register() }, 1, 1)
 
 	failOver(t, cluster)
 	third := startBackend(t, a)
 	second.failing.Store(true)
-	step([]*backend{first, third}, func(r registrant) { r.fail() }, 0, 1)
+	checkStep([]*backend{first, third}, func(r registrant) { r.fail() }, 0, 1)
 
-	if id := checker(t, cluster); id != "client1" {
+	if id := waitForChecker(t, cluster); id != "client1" {
 		t.Fatalf("the failover has made %s the checker", id)
 	}
 	testutil.Must(t, cluster.Kill("client1"))
 	second.failing.Store(false)
 	third.failing.Store(true)
-	a.must(t, "PUT agent/service/deregister/"+first.port, "")
-	step([]*backend{second}, func(r registrant) { r.leave() }, 0, 0)
+	a.mustDo(t, "PUT agent/service/deregister/"+first.port, "")
+	checkStep([]*backend{second}, func(r registrant) { r.deregister() }, 0, 0)
 }
 
 // fetch returns the body of a page, or "".
@@ -97,8 +98,8 @@ func matches(pattern, text string) (list []string) {
 	return list
 }
 
-// answering returns the ports of the backends that answer through a proxy.
-func answering(proxy string) follower {
+// proxyClient finds the backends that a proxy uses by sending requests through it.
+func proxyClient(proxy string) discoveryClient {
 	return func() (ports []string) {
 		for range 8 {
 			ports = append(ports, fetch("http://"+proxy))
@@ -107,23 +108,23 @@ func answering(proxy string) follower {
 	}
 }
 
-func dig(t *testing.T, at local.Node) follower {
+func digClient(t *testing.T, node local.Node) discoveryClient {
 	dir := t.TempDir()
 	return func() []string {
-		out := mustRun(t, dir, "dig", "@127.0.0.1", "-p", portOf(at.DNS), "+short", "web.service.consul", "SRV")
+		out := mustRun(t, dir, "dig", "@127.0.0.1", "-p", portOf(node.DNS), "+short", "web.service.consul", "SRV")
 		return matches(`1 1 (\d+) 7f000001\.addr\.dc1\.consul\.`, out)
 	}
 }
 
-func pythonFollower(t *testing.T, at local.Node) follower {
+func pythonClient(t *testing.T, node local.Node) discoveryClient {
 	return func() []string {
-		ports, err := python(t, "consul_services.py", portOf(at.Consul), "list")
+		ports, err := runPython(t, "consul_services.py", portOf(node.Consul), "list")
 		testutil.Must(t, err)
 		return ports
 	}
 }
 
-func prometheus(t *testing.T, at local.Node) follower {
+func startPrometheus(t *testing.T, node local.Node) discoveryClient {
 	dir, address := t.TempDir(), ports.Free(t)
 	writeFile(t, dir, "prometheus.yml", `
 scrape_configs:
@@ -131,25 +132,25 @@ scrape_configs:
     consul_sd_configs: [{server: %q, refresh_interval: 1s}]
     relabel_configs:
       - {source_labels: [__meta_consul_service, __meta_consul_health], regex: web;passing, action: keep}
-`, at.Consul)
-	startDaemon(t, installed(context.Background(), t, dir, "prometheus", "--config.file=prometheus.yml",
+`, node.Consul)
+	startDaemon(t, installedCommand(context.Background(), t, dir, "prometheus", "--config.file=prometheus.yml",
 		"--storage.tsdb.path=data", "--web.listen-address="+address))
 	return func() []string {
 		return matches(`"scrapeUrl":"http://127.0.0.1:(\d+)`, fetch("http://"+address+"/api/v1/targets?state=active"))
 	}
 }
 
-func traefik(t *testing.T, at local.Node) follower {
+func startTraefik(t *testing.T, node local.Node) discoveryClient {
 	address := ports.Free(t)
-	startDaemon(t, installed(context.Background(), t, t.TempDir(), "traefik",
+	startDaemon(t, installedCommand(context.Background(), t, t.TempDir(), "traefik",
 		"--global.checkNewVersion=false", "--global.sendAnonymousUsage=false", "--entryPoints.web.address="+address,
-		"--providers.consulCatalog.endpoint.address="+at.Consul, "--providers.consulCatalog.watch=true",
+		"--providers.consulCatalog.endpoint.address="+node.Consul, "--providers.consulCatalog.watch=true",
 		"--providers.consulCatalog.refreshInterval=1h",
 		`--providers.consulCatalog.defaultRule=Path("/{{if ne .Name "web"}}{{.Name}}{{end}}")`))
-	return answering(address)
+	return proxyClient(address)
 }
 
-func haproxy(t *testing.T, at local.Node) follower {
+func startHAProxy(t *testing.T, node local.Node) discoveryClient {
 	dir, address := t.TempDir(), ports.Free(t)
 	writeFile(t, dir, "haproxy.cfg", `
 resolvers paxos
@@ -164,21 +165,23 @@ listen web
   timeout client 5s
   timeout server 5s
   server-template web 4 _web._tcp.service.consul resolvers paxos resolve-opts allow-dup-ip resolve-prefer ipv4
-`, at.DNS, address)
-	startDaemon(t, installed(context.Background(), t, dir, "haproxy", "-db", "-f", "haproxy.cfg"))
-	return answering(address)
+`, node.DNS, address)
+	startDaemon(t, installedCommand(context.Background(), t, dir, "haproxy", "-db", "-f", "haproxy.cfg"))
+	return proxyClient(address)
 }
 
-// registrant is a program that registers itself.
+// registrant is a program that registers itself as a service. Its functions make it register, fail its check, and
+// deregister.
 type registrant struct {
-	service           string
-	come, fail, leave func()
+	service                    string
+	register, fail, deregister func()
 }
 
-func pythonRegistrant(t *testing.T, at local.Node) registrant {
+func pythonRegistrant(t *testing.T, node local.Node) registrant {
 	run := func(verb string) func() {
 		return func() {
-			if out, err := python(t, "consul_services.py", portOf(at.Consul), verb); err != nil || out[0] != "True" {
+			out, err := runPython(t, "consul_services.py", portOf(node.Consul), verb)
+			if err != nil || out[0] != "True" {
 				t.Fatalf("%s: %q, %v", verb, out, err)
 			}
 		}
@@ -186,24 +189,24 @@ func pythonRegistrant(t *testing.T, at local.Node) registrant {
 	return registrant{"script", run("come"), run("fail"), run("leave")}
 }
 
-// vaultRegistrant fails by being sealed.
-func vaultRegistrant(t *testing.T, at local.Node) registrant {
-	v := startVault(t, fmt.Sprintf(`storage "consul" { address = %q }`, at.Consul))
-	come := func() {
+// vaultRegistrant starts Vault, which fails its check when it is sealed.
+func vaultRegistrant(t *testing.T, node local.Node) registrant {
+	v := startVault(t, fmt.Sprintf(`storage "consul" { address = %q }`, node.Consul))
+	register := func() {
 		v.call(t, "PUT sys/unseal", v.initialise(t), nil)
 		v.call(t, "POST sys/mounts/kv", `{"type":"kv"}`, nil)
 	}
-	return registrant{"vault", come, func() { v.call(t, "PUT sys/seal", "", nil) }, v.stop}
+	return registrant{"vault", register, func() { v.call(t, "PUT sys/seal", "", nil) }, v.stop}
 }
 
-// patroniRegistrant fails by being frozen, so that its check times out.
-func patroniRegistrant(t *testing.T, at local.Node) registrant {
+// patroniRegistrant starts Patroni, which fails its check by timeout when it is paused.
+func patroniRegistrant(t *testing.T, node local.Node) registrant {
 	p := startPatroni(t, "first",
-		fmt.Sprintf("consul: {host: %q, register_service: true, service_check_interval: 1s}", at.Consul))
-	leave := func() {
+		fmt.Sprintf("consul: {host: %q, register_service: true, service_check_interval: 1s}", node.Consul))
+	deregister := func() {
 		testutil.Must(t, p.Signal(syscall.SIGCONT, false))
 		p.stop()
 	}
 	return registrant{"demo", func() { p.await(t, "select 1", "1") },
-		func() { testutil.Must(t, p.Signal(syscall.SIGSTOP, false)) }, leave}
+		func() { testutil.Must(t, p.Signal(syscall.SIGSTOP, false)) }, deregister}
 }

@@ -1,10 +1,10 @@
-// Package foreign lets programs and tests that were written for etcd and Consul judge the front ends:
+// Package foreign checks the front ends with third-party programs and tests written for etcd and Consul:
 //   - Textbook: clientv3, python-etcd3 and python-consul work with their defaults; ten processes count to 10,000 by
 //     compare and swap while the leader is killed.
 //   - Etcdctl: the 122 commands of etcdctl.txt print what they print on a real etcd; make-mirror and check perf work; a
 //     real etcd starts from our snapshot.
 //   - MoveIn: after seeded random operations on etcd 3.4 and 3.7, every range, lease and login answers the same from
-//     the restored snapshot. So does a store that moves here and back, beside a twin that stays on etcd.
+//     the restored snapshot. So does a store that moves here and back, compared with one that stays on etcd.
 //   - AlertsOfEtcd: under Prometheus, etcd's alerts for no leader, too few members and a full database fire when they
 //     should, and only then.
 //   - Programs: Patroni, Vault (on both APIs), OpenTofu and Consul's tool keep their locks and data while the leader is
@@ -13,7 +13,7 @@
 //     and Patroni register their own, while the leader and then the checker are killed.
 //   - SameCatalog: after each of 2,000 seeded changes, the catalog's routes and DNS answer as a real Consul does, but
 //     for the differences in docs/guides/services.md.
-//   - Outage: through five minutes without a quorum DNS answers, and afterwards no living instance has changed.
+//   - Outage: through five minutes without a quorum DNS answers, and afterwards no healthy instance has changed.
 //   - Suites/clientv3: at least 95 % of etcd's tests of KV, watch, lease, concurrency, naming and recipes must pass.
 //   - Suites/common: etcd's tests with the real etcdctl.
 //   - Suites/apiserver: the tests of Kubernetes' storage/etcd3 and cacher.
@@ -24,9 +24,9 @@
 //     machines; etcd's validators check that the history is linearizable and that watches keep every rule. The long
 //     form needs root and FUSE.
 //
-// With -short each is a part of itself. The tree has no foreign code: it comes from the module proxy, in the versions
-// of go.mod, and is built in the user's cache directory. It is not test/etcd, which compares the state machine with
-// etcd's, without a front end.
+// With -short each test runs a subset. The repository has no third-party code: that comes from the module proxy, in
+// the versions of go.mod, and is built in the user's cache directory. A different package, test/etcd, compares the
+// state machine with etcd's, without a front end.
 //
 // The suites run on stores in memory. A failing test is run once more on its own, and the output reports the retry.
 // Other programs are built in paxos-foreign, under the cache directory. With -short, the only servers needed

@@ -23,31 +23,34 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// side is a server as etcdctl sees it.
-type side struct {
+// etcdctlTarget is a server that the test runs etcdctl against: ours, or a real etcd.
+type etcdctlTarget struct {
 	etcdctl, address string
-	lease            string      // the one that was granted last
-	running          []*exec.Cmd // the newest last
+	lease            string      // the ID of the last lease granted
+	running          []*exec.Cmd // background commands, the newest last
 }
 
-func (s *side) command(t *testing.T, line string) *exec.Cmd {
+// command builds etcdctl's command for a line of testdata/etcdctl.txt. The text after " <<< " is its input, with | for
+// a line break. LEASE stands for the last lease granted.
+func (s *etcdctlTarget) command(t *testing.T, line string) *exec.Cmd {
 	line, input, _ := strings.Cut(line, " <<< ")
 	args := []string{"--endpoints", s.address, "--command-timeout", "30s", "--dial-timeout", "30s"}
 	for word := range strings.FieldsSeq(line) {
 		args = append(args, strings.NewReplacer(`""`, "", "LEASE", s.lease).Replace(word))
 	}
-	cmd := exec.CommandContext(patient(t), s.etcdctl, args...)
+	cmd := exec.CommandContext(timeoutContext(t), s.etcdctl, args...)
 	cmd.Env, cmd.Stdin = []string{}, strings.NewReader(strings.ReplaceAll(input, "|", "\n"))
 	return cmd
 }
 
 var (
-	granted    = regexp.MustCompile(`^lease (\w+) granted`)
-	background = regexp.MustCompile(`^(\d)& (.*)`)
+	leaseGrantedPattern = regexp.MustCompile(`^lease (\w+) granted`)
+	backgroundPattern   = regexp.MustCompile(`^(\d)& (.*)`)
 )
 
-// play runs a line of testdata/etcdctl.txt, and returns the output and the exit code.
-func (s *side) play(t *testing.T, line string) (string, int) {
+// runLine runs a line of testdata/etcdctl.txt, and returns the output and the exit code. "N& COMMAND" starts a command
+// in the background and returns its first N lines, and "end" stops the newest such command.
+func (s *etcdctlTarget) runLine(t *testing.T, line string) (string, int) {
 	t.Helper()
 	if line == "end" {
 		cmd := s.running[len(s.running)-1]
@@ -56,7 +59,7 @@ func (s *side) play(t *testing.T, line string) (string, int) {
 		_ = cmd.Wait()                                        // some commands die of the signal, others handle it
 		return "", 0
 	}
-	if m := background.FindStringSubmatch(line); m != nil {
+	if m := backgroundPattern.FindStringSubmatch(line); m != nil {
 		cmd := s.command(t, m[2])
 		out, err := cmd.StdoutPipe()
 		testutil.Must(t, err)
@@ -69,7 +72,7 @@ func (s *side) play(t *testing.T, line string) (string, int) {
 	if cmd.ProcessState == nil {
 		t.Fatal(err)
 	}
-	if m := granted.FindSubmatch(out); m != nil {
+	if m := leaseGrantedPattern.FindSubmatch(out); m != nil {
 		s.lease = string(m[1])
 	}
 	return string(out), cmd.ProcessState.ExitCode()
@@ -83,10 +86,11 @@ func firstLines(from io.Reader, n int) (text string, missing int) {
 	return text, n
 }
 
-// masks hide what two real etcds need not agree on: addresses, ids, times, and the state of their logs and files.
+// masks hide the output on which even two real etcds may differ: addresses, ids, times, and the state of logs and
+// files. For a command that matches verbs, each match of pattern is replaced.
 var masks = []struct {
-	verbs, what *regexp.Regexp
-	with        string
+	verbs, pattern *regexp.Regexp
+	replacement    string
 }{
 	{re(``), re(`(?m)^\{"level".*\n`), ""}, // the client's log
 	{re(``), re(`127\.0\.0\.1:\d+`), "ADDRESS"},
@@ -107,7 +111,7 @@ func re(expression string) *regexp.Regexp { return regexp.MustCompile(expression
 func mask(line, output string) string {
 	for _, m := range masks {
 		if m.verbs.MatchString(line) {
-			output = m.what.ReplaceAllString(output, m.with)
+			output = m.pattern.ReplaceAllString(output, m.replacement)
 		}
 	}
 	return output
@@ -115,11 +119,11 @@ func mask(line, output string) string {
 
 func TestEtcdctl(t *testing.T) {
 	cluster := startCluster(t, local.Options{PortOffset: ports.Offset(t), Clients: 1}) // one member, as etcd has
-	etcdctl := program(t, "etcdctl")
-	ours := &side{etcdctl: etcdctl, address: cluster.Of(paxos.ClientRole)[0].Etcd}
-	theirs := &side{etcdctl: etcdctl, address: startEtcd(t, filepath.Join(harness.Dir(t), "etcd"))}
+	etcdctl := buildProgram(t, "etcdctl")
+	ours := &etcdctlTarget{etcdctl: etcdctl, address: cluster.Of(paxos.ClientRole)[0].Etcd}
+	theirs := &etcdctlTarget{etcdctl: etcdctl, address: startEtcd(t, filepath.Join(harness.Dir(t), "etcd"))}
 	t.Run("outputs", func(t *testing.T) { compareOutputs(t, theirs, ours) })
-	t.Run("refused", func(t *testing.T) { refusedVerbs(t, ours) })
+	t.Run("refused", func(t *testing.T) { checkRefusedVerbs(t, ours) })
 	t.Run("make-mirror", func(t *testing.T) { makeMirror(t, theirs, ours) })
 	t.Run("snapshot", func(t *testing.T) { restoreSnapshot(t, theirs, ours) })
 	if !testing.Short() {
@@ -127,15 +131,15 @@ func TestEtcdctl(t *testing.T) {
 	}
 }
 
-func compareOutputs(t *testing.T, theirs, ours *side) {
+func compareOutputs(t *testing.T, theirs, ours *etcdctlTarget) {
 	equal := 0
 	for line := range strings.Lines(string(readFile(t, "testdata/etcdctl.txt"))) {
 		line, fails := strings.CutPrefix(strings.TrimSpace(line), "! ")
 		if line == "" || line[0] == '#' {
 			continue
 		}
-		want, wantCode := theirs.play(t, line)
-		got, gotCode := ours.play(t, line)
+		want, wantCode := theirs.runLine(t, line)
+		got, gotCode := ours.runLine(t, line)
 		switch diff := cmp.Diff(mask(line, want), mask(line, got)); {
 		case fails != (wantCode != 0):
 			t.Errorf("%s: the script is wrong, since etcd ends with %d:\n%s", line, wantCode, want)
@@ -148,8 +152,9 @@ func compareOutputs(t *testing.T, theirs, ours *side) {
 	t.Logf("%d commands have equal outputs", equal)
 }
 
-func refusedVerbs(t *testing.T, ours *side) {
-	members, _ := ours.play(t, "member list")
+// checkRefusedVerbs checks that changes of members and downgrades through etcd's API are refused as unimplemented.
+func checkRefusedVerbs(t *testing.T, ours *etcdctlTarget) {
+	members, _ := ours.runLine(t, "member list")
 	id, _, _ := strings.Cut(members, ",")
 	peer := " --peer-urls http://" + ports.Closed(t)
 	for line, method := range map[string]string{
@@ -159,7 +164,7 @@ func refusedVerbs(t *testing.T, ours *side) {
 		"member promote " + id:       "MemberPromote",
 		"downgrade validate 3.6":     "Downgrade",
 	} {
-		out, code := ours.play(t, line)
+		out, code := ours.runLine(t, line)
 		out = mask(line, out)
 		if code == 0 || !strings.Contains(out, "Unimplemented") || !strings.Contains(out, method) {
 			t.Errorf("%s ends with %d, and must be refused as %s:\n%s", line, code, method, out)
@@ -167,9 +172,9 @@ func refusedVerbs(t *testing.T, ours *side) {
 	}
 }
 
-// contents returns the keys with a prefix, and their values.
-func contents(t *testing.T, c *clientv3.Client, prefix string) (list []string) {
-	got, err := c.Get(patient(t), prefix, clientv3.WithPrefix())
+// listKeyValues returns the keys with a prefix, and their values.
+func listKeyValues(t *testing.T, c *clientv3.Client, prefix string) (list []string) {
+	got, err := c.Get(timeoutContext(t), prefix, clientv3.WithPrefix())
 	testutil.Must(t, err)
 	for _, kv := range got.Kvs {
 		list = append(list, fmt.Sprintf("%q=%q", kv.Key, kv.Value))
@@ -177,20 +182,20 @@ func contents(t *testing.T, c *clientv3.Client, prefix string) (list []string) {
 	return list
 }
 
-func makeMirror(t *testing.T, theirs, ours *side) {
+func makeMirror(t *testing.T, theirs, ours *etcdctlTarget) {
 	const prefix = "moved/"
-	from, to := connect(t, theirs.address), connect(t, ours.address)
+	from, to := connectEtcd(t, theirs.address), connectEtcd(t, ours.address)
 	write := func(op clientv3.Op) {
-		_, err := from.Do(patient(t), op)
+		_, err := from.Do(timeoutContext(t), op)
 		testutil.Must(t, err)
 	}
-	mirrored := func() bool { return slices.Equal(contents(t, from, prefix), contents(t, to, prefix)) }
+	mirrored := func() bool { return slices.Equal(listKeyValues(t, from, prefix), listKeyValues(t, to, prefix)) }
 	for i := range 50 {
 		write(clientv3.OpPut(prefix+strconv.Itoa(i), strings.Repeat("v", i)))
 	}
 	write(clientv3.OpPut(prefix+"\x00\xff", "\xfe"))
-	theirs.play(t, "0& make-mirror --prefix "+prefix+" "+ours.address)
-	defer theirs.play(t, "end")
+	theirs.runLine(t, "0& make-mirror --prefix "+prefix+" "+ours.address)
+	defer theirs.runLine(t, "end")
 	testutil.Until(t, "the keys are copied", mirrored)
 	write(clientv3.OpDelete(prefix+"1", clientv3.WithPrefix()))
 	write(clientv3.OpPut(prefix+"2", "changed"))
@@ -199,36 +204,36 @@ func makeMirror(t *testing.T, theirs, ours *side) {
 
 // restoreSnapshot restores our snapshot into a real etcd, which must have our keys with their revisions, and our
 // leases.
-func restoreSnapshot(t *testing.T, theirs, ours *side) {
+func restoreSnapshot(t *testing.T, theirs, ours *etcdctlTarget) {
 	dir := harness.Dir(t)
 	file, data := filepath.Join(dir, "snapshot"), filepath.Join(dir, "restored")
 	var saved []string
-	for _, s := range []*side{theirs, ours} { // our snapshot is saved last, so its file remains
-		s.play(t, "lease grant 600")
-		s.play(t, "put leased 1 --lease LEASE")
-		out, code := s.play(t, "snapshot save "+file)
+	for _, s := range []*etcdctlTarget{theirs, ours} { // our snapshot is saved last, so its file remains
+		s.runLine(t, "lease grant 600")
+		s.runLine(t, "put leased 1 --lease LEASE")
+		out, code := s.runLine(t, "snapshot save "+file)
 		saved = append(saved, fmt.Sprint(code, " ", mask("snapshot", out)))
 	}
 	if saved[0] != saved[1] || saved[0][0] != '0' {
 		t.Fatalf("snapshot save at etcd: %s\nat ours: %s", saved[0], saved[1])
 	}
-	etcdutl := program(t, "etcdutl")
-	output(t, etcdutl, "snapshot", "status", file)
-	output(t, etcdutl, "snapshot", "restore", file, "--data-dir", data, "--name", "client1",
+	etcdutl := buildProgram(t, "etcdutl")
+	mustOutput(t, etcdutl, "snapshot", "status", file)
+	mustOutput(t, etcdutl, "snapshot", "restore", file, "--data-dir", data, "--name", "client1",
 		"--initial-cluster", "client1=http://127.0.0.1:1", "--initial-advertise-peer-urls", "http://127.0.0.1:1")
-	restored := &side{etcdctl: ours.etcdctl, address: startEtcd(t, data), lease: ours.lease}
+	restored := &etcdctlTarget{etcdctl: ours.etcdctl, address: startEtcd(t, data), lease: ours.lease}
 	for _, line := range []string{`get "" --prefix -w json`, "lease timetolive LEASE --keys", "put next 1 -w json"} {
-		want, code := ours.play(t, line)
-		got, _ := restored.play(t, line)
+		want, code := ours.runLine(t, line)
+		got, _ := restored.runLine(t, line)
 		if diff := cmp.Diff(mask(line, want), mask(line, got)); diff != "" || code != 0 {
 			t.Errorf("%s ends with %d at ours (-), and differs at the restored etcd (+):\n%s", line, code, diff)
 		}
 	}
 }
 
-// checkPerf has etcdctl write binary keys for a minute, and judge the rate and the latencies.
-func checkPerf(t *testing.T, ours *side) {
-	out, code := ours.play(t, "check perf")
+// checkPerf runs "etcdctl check perf", which writes binary keys for a minute and rates throughput and latency.
+func checkPerf(t *testing.T, ours *etcdctlTarget) {
+	out, code := ours.runLine(t, "check perf")
 	verdicts := re(`(PASS|FAIL).*`).FindAllString(out, -1)
 	if t.Logf("%q", verdicts); code != 0 || !slices.Contains(verdicts, "PASS") {
 		t.Errorf("it ends with %d:\n%s", code, out[max(0, len(out)-1000):])

@@ -13,7 +13,7 @@ import (
 	"paxos/paxos"
 )
 
-// The second byte of a command's body says what it is. The numbers are in logs on disks, and never change.
+// The second byte of a command's body is its opcode. Opcodes are stored in logs on disk, so they never change.
 var (
 	opTxn     = kv.Encode(kv.Txn{})[1]
 	opFlat    = kv.Encode(kv.Flat{})[1]
@@ -24,7 +24,7 @@ var (
 )
 
 // persistedRequests converts a log to requests for etcd's validators. It uses a state machine only to find duplicate
-// commands and the ids of leases. etcd's model decides what a request does.
+// commands and the ids of leases. etcd's model decides the effect of each request.
 func persistedRequests(log []paxos.Entry) (requests []model.EtcdRequest, _ error) {
 	machine := kv.New()
 	for _, entry := range log {
@@ -49,7 +49,7 @@ func persistedRequests(log []paxos.Entry) (requests []model.EtcdRequest, _ error
 // requestsOf converts a command. Commands about sessions, versions and members yield no request.
 func requestsOf(body, result []byte) (requests []model.EtcdRequest, err error) {
 	r := codec.NewReader(body[2:])
-	var one model.EtcdRequest
+	var request model.EtcdRequest
 	switch body[1] {
 	case opBundle:
 		for range r.Length(2, "parts") {
@@ -64,21 +64,21 @@ func requestsOf(body, result []byte) (requests []model.EtcdRequest, err error) {
 	case opTxn, opFlat: // they have the same operands
 		var flat kv.Flat
 		flat, err = kv.DecodeFlat(slices.Concat([]byte{body[0], opFlat}, body[2:]))
-		one.Type, one.Txn = model.Txn, txnOf(flat.Txn)
+		request.Type, request.Txn = model.Txn, txnOf(flat.Txn)
 	case opGrant:
 		granted, err := kv.DecodeResult(result)
 		if err != nil || granted.Failure != nil {
 			return nil, err
 		}
-		one.Type, one.LeaseGrant = model.LeaseGrant, &model.LeaseGrantRequest{LeaseID: int64(granted.Lease.ID)}
+		request.Type, request.LeaseGrant = model.LeaseGrant, &model.LeaseGrantRequest{LeaseID: int64(granted.Lease.ID)}
 	case opRevoke:
-		one.Type, one.LeaseRevoke = model.LeaseRevoke, &model.LeaseRevokeRequest{LeaseID: int64(r.ID("lease"))}
+		request.Type, request.LeaseRevoke = model.LeaseRevoke, &model.LeaseRevokeRequest{LeaseID: int64(r.ID("lease"))}
 	case opCompact:
-		one.Type, one.Compact = model.Compact, &model.CompactRequest{Revision: int64(r.Uint("revision"))}
+		request.Type, request.Compact = model.Compact, &model.CompactRequest{Revision: int64(r.Uint("revision"))}
 	default:
 		return nil, nil
 	}
-	return []model.EtcdRequest{one}, err
+	return []model.EtcdRequest{request}, err
 }
 
 // txnOf converts a transaction of etcd's traffic, which compares only versions and mod revisions, for equality.

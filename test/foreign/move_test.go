@@ -26,10 +26,10 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestMoveIn restores what real etcds have stored, and asks both sides the same.
+// TestMoveIn restores the data of real etcds into a cluster, and checks that both answer the same reads alike.
 func TestMoveIn(t *testing.T) {
 	old, err := exec.LookPath("etcd")
-	if err != nil || !strings.Contains(output(t, old, "--version"), "etcd Version: 3.4.") {
+	if err != nil || !strings.Contains(mustOutput(t, old, "--version"), "etcd Version: 3.4.") {
 		t.Fatalf("this test needs etcd 3.4 in PATH (docs/design/testing.md): %v", err)
 	}
 	for _, c := range []struct {
@@ -38,37 +38,37 @@ func TestMoveIn(t *testing.T) {
 		ofMember      bool
 	}{
 		{"a snapshot of 3.4 onto machines", old, 3, false},
-		{"a snapshot of 3.7 onto ten nodes", program(t, "etcd"), 0, false},
+		{"a snapshot of 3.7 onto ten nodes", buildProgram(t, "etcd"), 0, false},
 		{"a member of 3.4 onto ten nodes", old, 0, true},
-		{"a member of 3.7 onto machines", program(t, "etcd"), 3, true},
+		{"a member of 3.7 onto machines", buildProgram(t, "etcd"), 3, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			data := filepath.Join(harness.Dir(t), "etcd")
-			address, stop := startRelease(t, c.program, data)
-			m := &move{t: t, ctx: patient(t), dice: rand.New(rand.NewPCG(testutil.Seed(t), 0))}
-			revision := m.fill(connect(t, address), 3000)
-			want, file := m.answers(address), filepath.Join(data, "member", "snap", "db")
+			address, stop := startEtcdBinary(t, c.program, data)
+			m := &migration{t: t, ctx: timeoutContext(t), rng: rand.New(rand.NewPCG(testutil.Seed(t), 0))}
+			revision := m.fill(connectEtcd(t, address), 3000)
+			want, file := m.readAll(address), filepath.Join(data, "member", "snap", "db")
 			if !c.ofMember {
-				file = save(t, configOf(address, "root"))
+				file = saveSnapshot(t, configOf(address, "root"))
 			}
 			stop()
-			cluster := startBlank(t, local.Options{Machines: c.machines})
-			t.Log(output(t, program(t, "paxosctl"), "restore", file, "--data", cluster.Dir()))
+			cluster := startBlankCluster(t, local.Options{Machines: c.machines})
+			t.Log(mustOutput(t, buildProgram(t, "paxosctl"), "restore", file, "--data", cluster.Dir()))
 			ours := cluster.Of(paxos.ClientRole)[0].Etcd
-			if diff := cmp.Diff(want, m.answers(ours)); diff != "" {
+			if diff := cmp.Diff(want, m.readAll(ours)); diff != "" {
 				t.Error(diff)
 			}
-			m.goesOn(ours, revision)
+			m.checkAfterRestore(ours, revision)
 			t.Logf("%d answers are equal", len(want))
 		})
 	}
 }
 
-func startBlank(t *testing.T, o local.Options) *local.Cluster {
-	o.Dir, o.Program, o.Attached = harness.Dir(t), []string{program(t, "paxosctl"), "node"}, true
+func startBlankCluster(t *testing.T, o local.Options) *local.Cluster {
+	o.Dir, o.Program, o.Attached = harness.Dir(t), []string{buildProgram(t, "paxosctl"), "node"}, true
 	o.PortOffset = ports.Offset(t)
 	c := harness.New(t, o)
-	testutil.Must(t, c.Start(), c.WaitAnswering(patient(t), nil))
+	testutil.Must(t, c.Start(), c.WaitAnswering(timeoutContext(t), nil))
 	for _, n := range c.Of(paxos.ClientRole) {
 		requireListeners(t, c.Cluster, n.ID, n.Etcd, n.Consul)
 	}
@@ -82,42 +82,42 @@ func configOf(address, user string) clientv3.Config {
 
 func passwordOf(user string) string { return strings.Repeat(user, 2) }
 
-func save(t *testing.T, config clientv3.Config) string {
+func saveSnapshot(t *testing.T, config clientv3.Config) string {
 	file := filepath.Join(t.TempDir(), "snapshot.db")
-	_, err := snapshot.SaveWithVersion(patient(t), zap.NewNop(), config, file)
+	_, err := snapshot.SaveWithVersion(timeoutContext(t), zap.NewNop(), config, file)
 	testutil.Must(t, err)
 	return file
 }
 
-// move is one store that moves.
-type move struct {
+// migration generates random data in a store that is moved between etcd and our cluster, and reads the data back.
+type migration struct {
 	t      *testing.T
 	ctx    context.Context
-	dice   *rand.Rand
-	leases []clientv3.LeaseID // also those that were revoked
-	jumps  []jump
+	rng    *rand.Rand
+	leases []clientv3.LeaseID // including revoked leases
+	jumps  []revisionJump
 }
 
-// Some prefixes are those of the store's own keys.
+// Some of the prefixes are also those of the store's own keys.
 var (
-	prefixes = []string{"/registry/pods/", "a", "locks/", "values/", "elections.\xff", "\x00\xff\x02", "\xff"}
-	people   = []string{"ann", "bob", "çé", "root"}
+	prefixes       = []string{"/registry/pods/", "a", "locks/", "values/", "elections.\xff", "\x00\xff\x02", "\xff"}
+	permanentUsers = []string{"ann", "bob", "çé", "root"}
 )
 
-// visitor is a user who comes and goes.
-const visitor = "visitor"
+// temporaryUser is a user whom the random changes add and delete.
+const temporaryUser = "visitor"
 
-func (m *move) must(_ any, err error) {
+func (m *migration) must(_ any, err error) {
 	m.t.Helper()
 	testutil.Must(m.t, err)
 }
 
-func (m *move) key() string { return fmt.Sprint(pick(m.dice, prefixes...), m.dice.IntN(40)) }
+func (m *migration) randomKey() string { return fmt.Sprint(pick(m.rng, prefixes...), m.rng.IntN(40)) }
 
 // changeKeys makes random changes, and returns the last revision.
-func (m *move) changeKeys(c *clientv3.Client, changes int) int64 {
+func (m *migration) changeKeys(c *clientv3.Client, changes int) int64 {
 	for range changes {
-		err := m.change(c)
+		err := m.randomChange(c)
 		if !errors.Is(err, rpctypes.ErrLeaseNotFound) && !errors.Is(err, rpctypes.ErrCompacted) {
 			testutil.Must(m.t, err)
 		}
@@ -129,24 +129,24 @@ func (m *move) changeKeys(c *clientv3.Client, changes int) int64 {
 	return last.Header.Revision
 }
 
-func (m *move) grant(c *clientv3.Client) error {
-	request := &pb.LeaseGrantRequest{ID: m.dice.Int64(), TTL: 3600 + m.dice.Int64N(6000)}
+func (m *migration) grant(c *clientv3.Client) error {
+	request := &pb.LeaseGrantRequest{ID: m.rng.Int64(), TTL: 3600 + m.rng.Int64N(6000)}
 	m.leases = append(m.leases, clientv3.LeaseID(request.ID))
 	_, err := pb.NewLeaseClient(c.ActiveConnection()).LeaseGrant(m.ctx, request)
 	return err
 }
 
 // fill makes random changes, enables users, and returns the last revision.
-func (m *move) fill(c *clientv3.Client, changes int) int64 {
+func (m *migration) fill(c *clientv3.Client, changes int) int64 {
 	m.must(c.Get(m.ctx, "none")) // waits for the server
 	revision := m.changeKeys(c, changes)
 	m.must(c.UserAddWithOptions(m.ctx, "certified", "", &clientv3.UserAddOptions{NoPassword: true}))
-	for _, name := range people {
+	for _, name := range permanentUsers {
 		m.must(c.UserAdd(m.ctx, name, passwordOf(name)))
 		m.must(c.RoleAdd(m.ctx, name))
 		m.must(c.UserGrantRole(m.ctx, name, name))
-		for _, i := range m.dice.Perm(len(prefixes))[:3] {
-			if access := clientv3.PermissionType(m.dice.IntN(3)); name != "root" {
+		for _, i := range m.rng.Perm(len(prefixes))[:3] {
+			if access := clientv3.PermissionType(m.rng.IntN(3)); name != "root" {
 				m.must(c.RoleGrantPermission(m.ctx, name, prefixes[i], clientv3.GetPrefixRangeEnd(prefixes[i]), access))
 			}
 		}
@@ -156,31 +156,31 @@ func (m *move) fill(c *clientv3.Client, changes int) int64 {
 	return revision
 }
 
-func (m *move) change(c *clientv3.Client) (err error) {
-	value := strings.Repeat(string([]byte{byte(m.dice.IntN(256))}), m.dice.IntN(1<<m.dice.IntN(14)))
-	switch n := m.dice.IntN(100); {
+func (m *migration) randomChange(c *clientv3.Client) (err error) {
+	value := strings.Repeat(string([]byte{byte(m.rng.IntN(256))}), m.rng.IntN(1<<m.rng.IntN(14)))
+	switch n := m.rng.IntN(100); {
 	case n < 2 || len(m.leases) == 0:
 		err = m.grant(c)
 	case n < 3:
-		_, err = c.Revoke(m.ctx, pick(m.dice, m.leases...))
+		_, err = c.Revoke(m.ctx, pick(m.rng, m.leases...))
 	case n < 4:
 		var now *clientv3.GetResponse
 		if now, err = c.Get(m.ctx, "none"); err == nil {
-			_, err = c.Compact(m.ctx, max(1, now.Header.Revision-m.dice.Int64N(50)))
+			_, err = c.Compact(m.ctx, max(1, now.Header.Revision-m.rng.Int64N(50)))
 		}
 	case n < 6:
-		_, err = c.Delete(m.ctx, m.key(), clientv3.WithPrefix())
+		_, err = c.Delete(m.ctx, m.randomKey(), clientv3.WithPrefix())
 	case n < 20:
-		_, err = c.Txn(m.ctx).Then(clientv3.OpDelete(m.key()), clientv3.OpPut(m.key()+"x", value)).Commit()
+		_, err = c.Txn(m.ctx).Then(clientv3.OpDelete(m.randomKey()), clientv3.OpPut(m.randomKey()+"x", value)).Commit()
 	case n < 45:
-		_, err = c.Put(m.ctx, m.key(), value, clientv3.WithLease(pick(m.dice, m.leases...)))
+		_, err = c.Put(m.ctx, m.randomKey(), value, clientv3.WithLease(pick(m.rng, m.leases...)))
 	default:
-		_, err = c.Put(m.ctx, m.key(), value)
+		_, err = c.Put(m.ctx, m.randomKey(), value)
 	}
 	return err
 }
 
-func (m *move) login(config clientv3.Config) (*clientv3.Client, error) {
+func (m *migration) login(config clientv3.Config) (*clientv3.Client, error) {
 	c, err := clientv3.New(config)
 	if err == nil {
 		m.t.Cleanup(func() { _ = c.Close() })
@@ -188,11 +188,12 @@ func (m *move) login(config clientv3.Config) (*clientv3.Client, error) {
 	return c, err
 }
 
-// answers returns what each user is told of the ranges, and root of leases and users.
-func (m *move) answers(address string) (list []string) {
+// readAll returns, as text, the result of each user's logins and range reads, and root's view of users, roles and
+// leases.
+func (m *migration) readAll(address string) (list []string) {
 	add := func(question string, answer any, err error) { list = append(list, fmt.Sprint(question, answer, err)) }
 	var root *clientv3.Client
-	for _, name := range people {
+	for _, name := range permanentUsers {
 		wrong := configOf(address, name)
 		wrong.Password += "!"
 		_, err := m.login(wrong)
@@ -203,14 +204,14 @@ func (m *move) answers(address string) (list []string) {
 			got, err := c.Get(m.ctx, prefix, clientv3.WithPrefix())
 			if add(fmt.Sprintf("%s reads %q", name, prefix), nil, err); err == nil {
 				for _, k := range got.Kvs {
-					add("", fmt.Sprintf("%q %q %d %d %d %x", k.Key, k.Value, m.withoutJumps(k.CreateRevision),
-						m.withoutJumps(k.ModRevision), k.Version, k.Lease), nil)
+					add("", fmt.Sprintf("%q %q %d %d %d %x", k.Key, k.Value, m.referenceRevision(k.CreateRevision),
+						m.referenceRevision(k.ModRevision), k.Version, k.Lease), nil)
 				}
 			}
 		}
 		root = c
 	}
-	_, err := m.login(configOf(address, visitor))
+	_, err := m.login(configOf(address, temporaryUser))
 	add("the visitor logs in", nil, err)
 	users, err := root.UserList(m.ctx)
 	testutil.Must(m.t, err)
@@ -233,19 +234,21 @@ func (m *move) answers(address string) (list []string) {
 		slices.SortFunc(l.Keys, slices.Compare)
 		add(fmt.Sprint("lease ", id), fmt.Sprintf("%d %v %q", l.GrantedTTL, l.TTL > 0, l.Keys), nil)
 	}
-	_, err = connect(m.t, address).Get(m.ctx, "a")
+	_, err = connectEtcd(m.t, address).Get(m.ctx, "a")
 	add("nobody reads", nil, err)
 	return list
 }
 
-// goesOn checks that the revision grows, that old watchers are notified, and that a lease's end still deletes its keys.
-func (m *move) goesOn(address string, revision int64) {
-	c := m.root(address)
+// checkAfterRestore checks that the revision keeps growing, that a watcher from before the move is told of a
+// compaction, and that revoking a lease still deletes its keys.
+func (m *migration) checkAfterRestore(address string, revision int64) {
+	c := m.loginAsRoot(address)
 	if put, err := c.Put(m.ctx, "next", ""); err != nil || put.Header.Revision <= revision {
 		m.t.Errorf("after revision %d: %v, %v", revision, put, err)
 	}
-	if told := <-c.Watch(m.ctx, "", clientv3.WithPrefix(), clientv3.WithRev(revision+1)); told.CompactRevision == 0 {
-		m.t.Errorf("a watcher from before the move is told %+v", told)
+	response := <-c.Watch(m.ctx, "", clientv3.WithPrefix(), clientv3.WithRev(revision+1))
+	if response.CompactRevision == 0 {
+		m.t.Errorf("a watcher from before the move is told %+v", response)
 	}
 	leases, err := c.Leases(m.ctx)
 	testutil.Must(m.t, err)
@@ -264,23 +267,25 @@ func (m *move) goesOn(address string, revision int64) {
 func TestMoveInListsWhatDoesNotFit(t *testing.T) {
 	data := filepath.Join(harness.Dir(t), "etcd")
 	address := startEtcd(t, data)
-	m, c := &move{t: t, ctx: patient(t)}, connect(t, address)
+	m, c := &migration{t: t, ctx: timeoutContext(t)}, connectEtcd(t, address)
 	m.must(c.Put(m.ctx, strings.Repeat("k", 5000), ""))
 	m.must(c.Put(m.ctx, "large", strings.Repeat("v", 1<<20+1<<18)))
 	m.must(c.UserAdd(m.ctx, "system:ann", "secret"))
-	file := save(t, configOf(address, ""))
-	cut := filepath.Join(t.TempDir(), "cut.db")
-	testutil.Must(t, os.WriteFile(cut, readFile(t, file)[:1<<20], 0o600))
-	cluster := startBlank(t, local.Options{Args: []string{"--max-value-bytes=100000", "--state-limit-bytes=1048576"}})
+	file := saveSnapshot(t, configOf(address, ""))
+	truncated := filepath.Join(t.TempDir(), "cut.db")
+	testutil.Must(t, os.WriteFile(truncated, readFile(t, file)[:1<<20], 0o600))
+	cluster := startBlankCluster(t, local.Options{Args: []string{"--max-value-bytes=100000",
+		"--state-limit-bytes=1048576"}})
 	for file, want := range map[string][]string{
-		file: {"exit status 4", "--max-key-bytes allows 4096", `key "large"`, `user "system:ann"`, "--state-limit-bytes"},
-		cut:  {"exit status 1", "cut.db is cut off"},
+		file: {"exit status 4", "--max-key-bytes allows 4096", `key "large"`, `user "system:ann"`,
+			"--state-limit-bytes"},
+		truncated: {"exit status 1", "cut.db is cut off"},
 		filepath.Join(data, "member", "snap", "db"): {"exit status 4", "a running etcd"},
 	} {
-		out, err := exec.Command(program(t, "paxosctl"), "restore", file, "--data", cluster.Dir()).CombinedOutput()
-		for _, words := range want {
-			if !strings.Contains(fmt.Sprint(string(out), err), words) {
-				t.Errorf("restore %s does not say %q: %s, %v", file, words, out, err)
+		out, err := exec.Command(buildProgram(t, "paxosctl"), "restore", file, "--data", cluster.Dir()).CombinedOutput()
+		for _, text := range want {
+			if !strings.Contains(fmt.Sprint(string(out), err), text) {
+				t.Errorf("restore %s does not say %q: %s, %v", file, text, out, err)
 			}
 		}
 	}

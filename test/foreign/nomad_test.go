@@ -20,7 +20,8 @@ func onLoopbackOnly(line ...string) []string {
 	return append([]string{"unshare", "--net", "--mount", "sh", "-c", `ip link set lo up && exec "$@"`, "sh"}, line...)
 }
 
-// Nomad would ask the metadata services of clouds. It is told not to, and has no way out of its namespace.
+// nomadSettings configures Nomad. It turns off Nomad's requests to cloud metadata services, which the network namespace
+// would block too.
 const nomadSettings = `
 disable_update_check = true
 data_dir  = "%[1]s/data"
@@ -80,7 +81,7 @@ job "web" {
 
 func TestNomadRunsAServiceThroughAFailover(t *testing.T) {
 	if os.Getenv(isolatedVariable) == "" {
-		program(t, "paxosctl") // while the module proxy can be reached
+		buildProgram(t, "paxosctl") // build now: the module proxy is unreachable from the namespace
 		line := onLoopbackOnly(os.Args[0], "-test.run", "^"+t.Name()+"$")
 		cmd := exec.CommandContext(t.Context(), line[0], line[1:]...)
 		cmd.Env = append(os.Environ(), isolatedVariable+"=1")
@@ -92,7 +93,7 @@ func TestNomadRunsAServiceThroughAFailover(t *testing.T) {
 	cluster, dir := startCluster(t, local.Options{}), t.TempDir()
 	address := cluster.Of(paxos.ClientRole)[0].Consul
 	writeFile(t, dir, "nomad.hcl", nomadSettings, dir, address)
-	agent := startDaemon(t, installed(context.Background(), t, dir, "nomad", "agent", "-config=nomad.hcl"))
+	agent := startDaemon(t, installedCommand(context.Background(), t, dir, "nomad", "agent", "-config=nomad.hcl"))
 	agent.waitFor(t, "node registration complete")
 	wantHealthy := func(n int) {
 		eventually(t, "the instances are registered and healthy", func() bool {

@@ -20,14 +20,14 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// patroni runs two PostgreSQL servers on a store with users. The primary keeps its role through a failover of the
-// store, and the replica takes over when the primary stops.
-func patroni(t *testing.T, cluster *local.Cluster) {
+// testPatroni runs two PostgreSQL servers on a store with users. The primary must keep its role through a failover of
+// the store, and the replica must take over when the primary stops.
+func testPatroni(t *testing.T, cluster *local.Cluster) {
 	clients := cluster.Of(paxos.ClientRole)
 	for _, command := range []string{"user add root:root-password", "role add root", "user grant-role root root",
 		"user add patroni:patroni-password", "role add patroni", "user grant-role patroni patroni",
 		"role grant-permission patroni --prefix readwrite /service/", "auth enable"} {
-		output(t, program(t, "etcdctl"), append(strings.Fields(command), "--endpoints", clients[0].Etcd)...)
+		mustOutput(t, buildProgram(t, "etcdctl"), append(strings.Fields(command), "--endpoints", clients[0].Etcd)...)
 	}
 	store := fmt.Sprintf("etcd3: {hosts: %q, use_proxies: true, username: patroni, password: patroni-password}",
 		clients[0].Etcd+","+clients[1].Etcd)
@@ -49,6 +49,7 @@ func patroni(t *testing.T, cluster *local.Cluster) {
 	replica.await(t, "select count(*), pg_is_in_recovery() from marks", "2|f")
 }
 
+// postgres is a PostgreSQL server that Patroni runs.
 type postgres struct {
 	*daemon
 	dir, port string
@@ -76,7 +77,7 @@ postgresql:
   parameters: {unix_socket_directories: ""}
   authentication: {superuser: {username: postgres}, replication: {username: replicator}}
 `, name, store, ports.Free(t), address, dir, programs[0])
-	cmd := installed(context.Background(), t, dir, "patroni", "patroni.yml")
+	cmd := installedCommand(context.Background(), t, dir, "patroni", "patroni.yml")
 	dropRoot(t, cmd)
 	_, port, err := net.SplitHostPort(address)
 	testutil.Must(t, err)
@@ -100,8 +101,8 @@ func dropRoot(t *testing.T, cmd *exec.Cmd) {
 func (p *postgres) await(t *testing.T, query, want string) {
 	t.Helper()
 	eventually(t, query+" returns "+want, func() bool {
-		out, err := installed(patient(t), t, p.dir, "psql", "-qAt", "-h", "127.0.0.1", "-p", p.port, "-U", "postgres",
-			"-c", query).Output()
+		out, err := installedCommand(timeoutContext(t), t, p.dir, "psql", "-qAt", "-h", "127.0.0.1", "-p", p.port,
+			"-U", "postgres", "-c", query).Output()
 		return err == nil && strings.TrimSpace(string(out)) == want
 	})
 }

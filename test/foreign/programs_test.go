@@ -18,23 +18,23 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestPrograms runs programs that people keep on etcd and Consul, each through a failover of the store.
+// TestPrograms runs programs that store their data in etcd or Consul, each through a failover of the store.
 func TestPrograms(t *testing.T) {
-	programs := map[string]func(*testing.T, *local.Cluster){"consul": consulTool}
+	programs := map[string]func(*testing.T, *local.Cluster){"consul": testConsulTool}
 	if !testing.Short() {
-		programs["OpenTofu"] = openTofu
-		programs["Patroni"] = patroni
-		programs["Vault on Consul"] = vaultOnConsul
-		programs["Vault on etcd"] = vaultOnEtcd
+		programs["OpenTofu"] = testOpenTofu
+		programs["Patroni"] = testPatroni
+		programs["Vault on Consul"] = testVaultOnConsul
+		programs["Vault on etcd"] = testVaultOnEtcd
 	}
 	for name, run := range programs {
 		t.Run(name, func(t *testing.T) { run(t, startCluster(t, local.Options{PortOffset: ports.Offset(t)})) })
 	}
 }
 
-// installed returns a command that runs in dir. Its update check is off, and it gets no variable of the user that
-// could name another address.
-func installed(ctx context.Context, t testing.TB, dir, name string, args ...string) *exec.Cmd {
+// installedCommand returns a command that runs an installed program in dir. It turns off the program's update check,
+// and passes none of the user's environment variables that could point to another server.
+func installedCommand(ctx context.Context, t testing.TB, dir, name string, args ...string) *exec.Cmd {
 	t.Helper()
 	if _, err := exec.LookPath(name); err != nil {
 		t.Fatalf("%v: docs/design/testing.md says how to install it", err)
@@ -46,7 +46,7 @@ func installed(ctx context.Context, t testing.TB, dir, name string, args ...stri
 
 func mustRun(t *testing.T, dir, name string, args ...string) string {
 	t.Helper()
-	out, err := installed(patient(t), t, dir, name, args...).CombinedOutput()
+	out, err := installedCommand(timeoutContext(t), t, dir, name, args...).CombinedOutput()
 	if err != nil {
 		t.Fatalf("%s %s: %v\n%s", name, strings.Join(args, " "), err, out)
 	}
@@ -88,7 +88,7 @@ func (d *daemon) waitFor(t *testing.T, text string) {
 
 func (d *daemon) wantSuccess(t *testing.T) {
 	t.Helper()
-	if !d.Exits(patience) {
+	if !d.Exits(waitTimeout) {
 		t.Fatalf("%s does not end", d.cmd)
 	}
 	if !d.cmd.ProcessState.Success() {
@@ -96,12 +96,13 @@ func (d *daemon) wantSuccess(t *testing.T) {
 	}
 }
 
-// eventually waits longer than testutil.Until, and asks less often: these programs take seconds for a step.
-func eventually(t testing.TB, what string, holds func() bool) {
+// eventually waits until condition is true. It waits longer than testutil.Until and polls less often, because these
+// programs take seconds for a step.
+func eventually(t testing.TB, what string, condition func() bool) {
 	t.Helper()
-	for ctx := patient(t); !holds(); time.Sleep(200 * time.Millisecond) {
+	for ctx := timeoutContext(t); !condition(); time.Sleep(200 * time.Millisecond) {
 		if ctx.Err() != nil {
-			t.Fatalf("waited in vain until %s", what)
+			t.Fatalf("timed out waiting until %s", what)
 		}
 	}
 }
@@ -109,9 +110,9 @@ func eventually(t testing.TB, what string, holds func() bool) {
 // failOver kills the leader and the other nodes named, and waits for the next leader.
 func failOver(t *testing.T, cluster *local.Cluster, others ...paxos.NodeID) {
 	t.Helper()
-	leader, err := cluster.WaitLeader(patient(t))
+	leader, err := cluster.WaitLeader(timeoutContext(t))
 	testutil.Must(t, err, cluster.Kill(append(others, leader)...))
-	_, err = cluster.WaitLeader(patient(t))
+	_, err = cluster.WaitLeader(timeoutContext(t))
 	testutil.Must(t, err)
 }
 
@@ -123,10 +124,10 @@ func writeFile(t testing.TB, dir, name, format string, args ...any) {
 // holdUntilDone is a shell command that keeps its caller's lock until the file "done" exists.
 const holdUntilDone = "echo holding; until [ -e done ]; do sleep 0.1; done"
 
-func consulTool(t *testing.T, cluster *local.Cluster) {
+func testConsulTool(t *testing.T, cluster *local.Cluster) {
 	dir, address := t.TempDir(), "-http-addr="+cluster.Of(paxos.ClientRole)[0].Consul
 	start := func(args ...string) *daemon {
-		return startDaemon(t, installed(context.Background(), t, dir, "consul", args...))
+		return startDaemon(t, installedCommand(context.Background(), t, dir, "consul", args...))
 	}
 	mustRun(t, dir, "consul", "kv", "put", address, "-flags=7", "app/mode", "before")
 	for command, want := range map[string]string{"members": "proposer3", "info": "known_servers = 3",
@@ -136,14 +137,14 @@ func consulTool(t *testing.T, cluster *local.Cluster) {
 		}
 	}
 	watch := start("watch", address, "-type=key", "-key=app/mode", "cat")
-	watch.waitFor(t, "YmVmb3Jl") // before
+	watch.waitFor(t, "YmVmb3Jl") // "before" in base64
 	first := start("lock", address, "job", holdUntilDone)
 	first.waitFor(t, "holding")
 	second := start("lock", address, "job", "test -e done")
 
 	failOver(t, cluster)
 	mustRun(t, dir, "consul", "kv", "put", address, "-flags=7", "app/mode", "after")
-	watch.waitFor(t, "YWZ0ZXI=") // after
+	watch.waitFor(t, "YWZ0ZXI=") // "after" in base64
 	writeFile(t, dir, "done", "")
 	first.wantSuccess(t)
 	second.wantSuccess(t)
@@ -155,7 +156,7 @@ func consulTool(t *testing.T, cluster *local.Cluster) {
 	}
 }
 
-func openTofu(t *testing.T, cluster *local.Cluster) {
+func testOpenTofu(t *testing.T, cluster *local.Cluster) {
 	dir := t.TempDir()
 	writeFile(t, dir, "main.tf", `
 terraform {
@@ -171,11 +172,12 @@ resource "terraform_data" "slow" {
 output "result" { value = terraform_data.slow.output }
 `, cluster.Of(paxos.ClientRole)[0].Consul, holdUntilDone)
 	mustRun(t, dir, "tofu", "init")
-	apply := startDaemon(t, installed(context.Background(), t, dir, "tofu", "apply", "-auto-approve", "-no-color"))
+	apply := startDaemon(t, installedCommand(context.Background(), t, dir, "tofu", "apply", "-auto-approve",
+		"-no-color"))
 	apply.waitFor(t, "(local-exec): holding")
 
 	failOver(t, cluster)
-	out, err := installed(patient(t), t, dir, "tofu", "plan").CombinedOutput()
+	out, err := installedCommand(timeoutContext(t), t, dir, "tofu", "plan").CombinedOutput()
 	if err == nil || !strings.Contains(string(out), "Error acquiring the state lock") {
 		t.Errorf("a second run was not locked out: %v\n%s", err, out)
 	}

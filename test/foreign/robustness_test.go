@@ -31,10 +31,11 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// With PAXOS_PACKS the values move to tiny packs, which are also damaged.
+// TestRobustness runs etcd's test traffic under faults, and checks the history with etcd's validators. With PAXOS_PACKS
+// set, the values are stored in tiny packs, and the faults include damage to packs.
 func TestRobustness(t *testing.T) {
-	// etcd's 200 ms suit runs with one fault. Here they would leave so many writes with unknown outcomes that no
-	// checker finishes.
+	// etcd's timeout of 200 ms suits runs with a single fault. Here it would leave so many writes with unknown outcomes
+	// that the linearizability checker would not finish.
 	traffic.RequestTimeout = 10 * time.Second
 	type scenario struct {
 		name     string
@@ -43,8 +44,9 @@ func TestRobustness(t *testing.T) {
 		machines bool
 	}
 	scenarios, phase := []scenario{
-		{"EtcdPutDeleteLease", compacting{traffic.EtcdPutDeleteLease}, []string{"kill", "pause", "cut"}, false},
-		{"EtcdPut", compacting{traffic.EtcdPut}, chaos.Faults, false},
+		{"EtcdPutDeleteLease", safeCompactionTraffic{traffic.EtcdPutDeleteLease}, []string{"kill", "pause", "cut"},
+			false},
+		{"EtcdPut", safeCompactionTraffic{traffic.EtcdPut}, chaos.Faults, false},
 		{"Kubernetes", traffic.Kubernetes, chaos.Faults, false},
 		{"KubernetesCreateDelete", traffic.KubernetesCreateDelete, []string{"kill", "stop", "cut"}, false},
 	}, 10*time.Second
@@ -52,8 +54,8 @@ func TestRobustness(t *testing.T) {
 		scenarios = []scenario{{"Kubernetes", traffic.Kubernetes, []string{"kill", "pause"}, false}}
 		phase = 6 * time.Second
 	} else {
-		// Machines play one scenario of etcd and one of Kubernetes, and ten nodes the other two. So each shape
-		// meets every fault.
+		// One etcd scenario and one Kubernetes scenario run on machines, and the other two on ten nodes. So both
+		// layouts are tested with every fault.
 		seed := testutil.Seed(t)
 		for _, i := range []uint64{seed % 2, 2 + seed%2} {
 			scenarios[i].name, scenarios[i].machines = "machines/"+scenarios[i].name, true
@@ -71,15 +73,16 @@ func TestRobustness(t *testing.T) {
 				t.Fatalf("of the faults %q only %q are possible here: %v", s.faults, possible, why)
 			}
 			result, err := chaos.Run(t.Context(), chaos.Options{
-				Program:  program(t, "paxosctl"),
+				Program:  buildProgram(t, "paxosctl"),
 				Dir:      dir,
 				Seed:     testutil.Seed(t),
 				Phase:    phase,
 				Faults:   s.faults,
 				Machines: s.machines,
 				Packs:    packs,
-				Guest:    &guest{t: t, traffic: s.traffic, log: zaptest.NewLogger(t, zaptest.Level(zap.ErrorLevel))},
-				Tell:     t.Logf,
+				Guest: &etcdWorkload{t: t, traffic: s.traffic,
+					log: zaptest.NewLogger(t, zaptest.Level(zap.ErrorLevel))},
+				Tell: t.Logf,
 			})
 			if err != nil || len(result.Wrong) > 0 {
 				t.Fatalf("%v %q", err, result.Wrong)
@@ -89,8 +92,8 @@ func TestRobustness(t *testing.T) {
 	}
 }
 
-// guest is etcd's traffic and validators, as a chaos.Guest.
-type guest struct {
+// etcdWorkload implements chaos.Guest with etcd's traffic and validators.
+type etcdWorkload struct {
 	t       *testing.T
 	traffic traffic.Traffic
 	log     *zap.Logger
@@ -99,27 +102,27 @@ type guest struct {
 	callers      *client.ClientSet
 	watchers     *client.ClientSet // one at each endpoint, of all keys, for the whole run
 	finish       chan struct{}
-	working      sync.WaitGroup
-	lastRevision chan int64 // up to which the watchers go on
-	watched      chan error
-	revision     atomic.Int64 // that a probe has seen last
+	workers      sync.WaitGroup
+	lastRevision chan int64 // the revision at which the watchers stop
+	watchResult  chan error
+	revision     atomic.Int64 // the last revision that a probe has seen
 }
 
 // Begin implements chaos.Guest.
-func (g *guest) Begin(ctx context.Context, endpoints []string, succeeded func(reads, writes int64)) error {
+func (g *etcdWorkload) Begin(ctx context.Context, endpoints []string, succeeded func(reads, writes int64)) error {
 	ids, now := identity.NewIDProvider(), time.Now()
 	g.endpoints, g.callers, g.watchers = endpoints, client.NewSet(ids, now), client.NewSet(ids, now)
-	g.finish, g.lastRevision, g.watched = make(chan struct{}), make(chan int64, 1), make(chan error, 1)
+	g.finish, g.lastRevision, g.watchResult = make(chan struct{}), make(chan int64, 1), make(chan error, 1)
 	if err := traffic.CheckEmptyDatabaseAtStart(ctx, g.log, endpoints, g.callers); err != nil {
 		return err
 	}
 	go func() {
-		g.watched <- client.CollectClusterWatchEvents(ctx, client.CollectClusterWatchEventsParam{
+		g.watchResult <- client.CollectClusterWatchEvents(ctx, client.CollectClusterWatchEventsParam{
 			Lg: g.log, Endpoints: endpoints, MaxRevisionChan: g.lastRevision, ClientSet: g.watchers})
 	}()
-	probe := connect(g.t, endpoints...)
+	probe := connectEtcd(g.t, endpoints...)
 	for range probes {
-		g.working.Go(func() { g.follow(ctx, probe, succeeded) })
+		g.workers.Go(func() { g.runProbe(ctx, probe, succeeded) })
 	}
 	load := traffic.KeyValueMedium
 	calls := traffic.RunTrafficLoopParam{
@@ -141,26 +144,26 @@ func (g *guest) Begin(ctx context.Context, endpoints []string, succeeded func(re
 	}
 	compactions := traffic.RunCompactLoopParam{Period: traffic.CompactionDefault.Period, Finish: g.finish}
 	return errors.Join(
-		traffic.SimulateKeyValueTraffic(ctx, &g.working, &load, endpoints, g.callers, g.traffic, calls),
-		traffic.SimulateWatchTraffic(ctx, &g.working, &watches.Config, endpoints, g.callers, g.traffic, watches),
-		traffic.SimulateCompactionTraffic(ctx, &g.working, &traffic.CompactionDefault, endpoints, g.callers, g.traffic,
+		traffic.SimulateKeyValueTraffic(ctx, &g.workers, &load, endpoints, g.callers, g.traffic, calls),
+		traffic.SimulateWatchTraffic(ctx, &g.workers, &watches.Config, endpoints, g.callers, g.traffic, watches),
+		traffic.SimulateCompactionTraffic(ctx, &g.workers, &traffic.CompactionDefault, endpoints, g.callers, g.traffic,
 			compactions))
 }
 
-// probes is how many callers only look whether the store answers. A fault holds up some of them.
+// probes is the number of callers that only check whether the store answers. A fault blocks some of them.
 const probes = 8
 
-// follow reports its own reads, and the writes that their revisions reveal, because etcd's traffic reports nothing
+// runProbe reports its own reads, and the writes that their revisions reveal, because etcd's traffic reports nothing
 // until it ends.
-func (g *guest) follow(ctx context.Context, c *clientv3.Client, succeeded func(reads, writes int64)) {
-	every(100*time.Millisecond, g.finish, func() {
+func (g *etcdWorkload) runProbe(ctx context.Context, c *clientv3.Client, succeeded func(reads, writes int64)) {
+	repeatEvery(100*time.Millisecond, g.finish, func() {
 		if got, err := c.Get(ctx, "none"); err == nil {
 			succeeded(1, got.Header.Revision-g.revision.Swap(got.Header.Revision)) // the sum is the last revision
 		}
 	})
 }
 
-func every(period time.Duration, until <-chan struct{}, do func()) {
+func repeatEvery(period time.Duration, until <-chan struct{}, do func()) {
 	ticker := time.NewTicker(period)
 	defer ticker.Stop()
 	for {
@@ -173,13 +176,14 @@ func every(period time.Duration, until <-chan struct{}, do func()) {
 	}
 }
 
-// compacting replaces a traffic's loop of compactions. etcd's own loop takes the revision from Status, which is not
-// linearizable, and panics if that member is behind the last compaction.
-type compacting struct{ traffic.Traffic }
+// safeCompactionTraffic replaces a traffic's compaction loop. etcd's own loop takes the revision from Status, which is
+// not linearizable, and panics if that member is behind the last compaction.
+type safeCompactionTraffic struct{ traffic.Traffic }
 
-// RunCompactLoop implements traffic.Traffic. Some of its revisions are compacted, and some are in the future.
-func (compacting) RunCompactLoop(ctx context.Context, c *client.RecordingClient, p traffic.RunCompactLoopParam) {
-	every(p.Period, p.Finish, func() {
+// RunCompactLoop implements traffic.Traffic. It also requests revisions that are already compacted or in the future.
+func (safeCompactionTraffic) RunCompactLoop(ctx context.Context, c *client.RecordingClient,
+	p traffic.RunCompactLoopParam) {
+	repeatEvery(p.Period, p.Finish, func() {
 		if got, err := c.Get(ctx, "none"); err == nil {
 			_, _ = c.Compact(ctx, max(1, got.Header.Revision+5-rand.Int64N(50))) // the client records the answer
 		}
@@ -187,9 +191,9 @@ func (compacting) RunCompactLoop(ctx context.Context, c *client.RecordingClient,
 }
 
 // End implements chaos.Guest. The validators need a last write that has succeeded.
-func (g *guest) End(ctx context.Context) error {
+func (g *etcdWorkload) End(ctx context.Context) error {
 	close(g.finish)
-	g.working.Wait()
+	g.workers.Wait()
 	defer close(g.lastRevision)
 	c, err := g.callers.NewClient(g.endpoints)
 	if err != nil {
@@ -204,7 +208,7 @@ func (g *guest) End(ctx context.Context) error {
 	}
 	g.lastRevision <- last.Header.Revision
 	select {
-	case err := <-g.watched:
+	case err := <-g.watchResult:
 		return err
 	case <-ctx.Done():
 		return fmt.Errorf("a watcher does not get to revision %d: %w", last.Header.Revision, ctx.Err())
@@ -212,7 +216,7 @@ func (g *guest) End(ctx context.Context) error {
 }
 
 // Judge implements chaos.Guest.
-func (g *guest) Judge(log []paxos.Entry) error {
+func (g *etcdWorkload) Judge(log []paxos.Entry) error {
 	persisted, err := persistedRequests(log)
 	if err != nil {
 		return err
@@ -235,14 +239,14 @@ func (g *guest) Judge(log []paxos.Entry) error {
 		}
 	}
 	g.t.Log("now events are taken out of a watch on purpose, and the validators must print what is missing")
-	if !loseEvents(reports) || judge(zap.NewNop()).Watch.Status != validate.Failure {
+	if !dropWatchResponse(reports) || judge(zap.NewNop()).Watch.Status != validate.Failure {
 		return errors.New("the validators do not notice events that are taken out of a watch")
 	}
 	return nil
 }
 
-// loseEvents takes a response out of the middle of a watch, and reports whether there was one.
-func loseEvents(reports []report.ClientReport) bool {
+// dropWatchResponse removes a response from the middle of a watch. It reports whether it found a watch long enough.
+func dropWatchResponse(reports []report.ClientReport) bool {
 	isEmpty := func(r model.WatchResponse) bool { return len(r.Events) == 0 }
 	for _, r := range reports {
 		for i := range r.Watch {

@@ -19,52 +19,56 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestMoveInAndBack moves a store from etcd to here and back, while its twin stays on one etcd. Both get the same
-// random operations at each stage.
+// TestMoveInAndBack moves a store from etcd to our cluster and back, while a reference store stays on one etcd. Both
+// get the same random operations at each stage, and must answer alike.
 func TestMoveInAndBack(t *testing.T) {
 	changes := 3000
 	if testing.Short() {
 		changes = 150
 	}
-	program(t, "etcdutl") // before any deadline runs
-	cluster, seed := startBlank(t, local.Options{Machines: 3}), testutil.Seed(t)
-	twin := &move{t: t, dice: rand.New(rand.NewPCG(seed, 0))}
-	moved := &move{t: t, dice: rand.New(rand.NewPCG(seed, 0))}
-	home, address := startQuickEtcd(t, harness.Dir(t)), startQuickEtcd(t, harness.Dir(t))
-	twin.ctx, moved.ctx = patient(t), patient(t)
-	twin.fill(connect(t, home), changes)
-	moved.fill(connect(t, address), changes)
+	buildProgram(t, "etcdutl") // build before any timeout starts
+	cluster, seed := startBlankCluster(t, local.Options{Machines: 3}), testutil.Seed(t)
+	reference := &migration{t: t, rng: rand.New(rand.NewPCG(seed, 0))}
+	moved := &migration{t: t, rng: rand.New(rand.NewPCG(seed, 0))}
+	refAddress, address := startQuickEtcd(t, harness.Dir(t)), startQuickEtcd(t, harness.Dir(t))
+	reference.ctx, moved.ctx = timeoutContext(t), timeoutContext(t)
+	reference.fill(connectEtcd(t, refAddress), changes)
+	moved.fill(connectEtcd(t, address), changes)
 	compare := func(stage string) {
-		twin.ctx, moved.ctx = patient(t), patient(t)
-		moved.jumps = append(moved.jumps, jump{from: twin.revision(home), to: moved.revision(address)})
-		if diff := cmp.Diff(twin.stage(home, changes), moved.stage(address, changes)); diff != "" {
+		reference.ctx, moved.ctx = timeoutContext(t), timeoutContext(t)
+		moved.jumps = append(moved.jumps, revisionJump{from: reference.revision(refAddress),
+			to: moved.revision(address)})
+		if diff := cmp.Diff(reference.runStage(refAddress, changes), moved.runStage(address, changes)); diff != "" {
 			t.Fatalf("%s: %s", stage, diff)
 		}
 	}
 	compare("before the move")
 
-	output(t, program(t, "paxosctl"), "restore", save(t, configOf(address, "root")), "--data", cluster.Dir())
+	mustOutput(t, buildProgram(t, "paxosctl"), "restore", saveSnapshot(t, configOf(address, "root")),
+		"--data", cluster.Dir())
 	address = cluster.Of(paxos.ClientRole)[0].Etcd
 	compare("here")
 
-	address = moved.leave(address, 1000*int64(seed%2))
+	address = moved.restoreToEtcd(address, 1000*int64(seed%2))
 	compare("back on etcd")
-	shown := output(t, program(t, "paxosctl"), "backup", "verify", save(t, configOf(address, "root")))
-	if !strings.Contains(shown, fmt.Sprint(moved.revision(address))) {
-		t.Errorf("that etcd's snapshot is not of its revision: %s", shown)
+	printed := mustOutput(t, buildProgram(t, "paxosctl"), "backup", "verify",
+		saveSnapshot(t, configOf(address, "root")))
+	if !strings.Contains(printed, fmt.Sprint(moved.revision(address))) {
+		t.Errorf("that etcd's snapshot is not of its revision: %s", printed)
 	}
 }
 
-// Right after a restore, no key and no deletion has the store's revision.
+// This test moves a store back to etcd right after its restore, when no key and no deletion has the store's revision.
+// The data comes from etcd's v2 API, through "etcdctl migrate".
 func TestMoveInAfterMigrateAndStraightBack(t *testing.T) {
 	old, err := exec.LookPath("etcd")
 	testutil.Must(t, err)
-	program(t, "etcdutl") // before any deadline runs
-	program(t, "etcd")
-	cluster, data := startBlank(t, local.Options{Machines: 1}), harness.Dir(t)
-	address, stop := startRelease(t, old, data, "--enable-v2")
-	m := &move{t: t, ctx: patient(t), dice: rand.New(rand.NewPCG(testutil.Seed(t), 0))}
-	m.must(connect(t, address).Get(m.ctx, "ready"))
+	buildProgram(t, "etcdutl") // build before any timeout starts
+	buildProgram(t, "etcd")
+	cluster, data := startBlankCluster(t, local.Options{Machines: 1}), harness.Dir(t)
+	address, stop := startEtcdBinary(t, old, data, "--enable-v2")
+	m := &migration{t: t, ctx: timeoutContext(t), rng: rand.New(rand.NewPCG(testutil.Seed(t), 0))}
+	m.must(connectEtcd(t, address).Get(m.ctx, "ready"))
 	for _, key := range []string{"a", "b", "b", "b", "c"} {
 		request, err := http.NewRequestWithContext(m.ctx, http.MethodPut,
 			"http://"+address+"/v2/keys/"+key+"?value=v", nil)
@@ -74,35 +78,37 @@ func TestMoveInAfterMigrateAndStraightBack(t *testing.T) {
 		testutil.Must(t, response.Body.Close())
 	}
 	stop()
-	output(t, filepath.Join(filepath.Dir(old), "etcdctl"), "migrate", "--data-dir", data)
-	address, _ = startRelease(t, old, data, "--bcrypt-cost=4")
-	m.fill(connect(t, address), 0)
-	want := m.answers(address)
+	mustOutput(t, filepath.Join(filepath.Dir(old), "etcdctl"), "migrate", "--data-dir", data)
+	address, _ = startEtcdBinary(t, old, data, "--bcrypt-cost=4")
+	m.fill(connectEtcd(t, address), 0)
+	want := m.readAll(address)
 	if !strings.Contains(fmt.Sprint(want), `"/b"`) {
 		t.Fatalf("the keys were not migrated: %q", want)
 	}
-	output(t, program(t, "paxosctl"), "restore", save(t, configOf(address, "root")), "--data", cluster.Dir())
-	if diff := cmp.Diff(want, m.answers(m.leave(cluster.Of(paxos.ClientRole)[0].Etcd, 1000))); diff != "" {
+	mustOutput(t, buildProgram(t, "paxosctl"), "restore", saveSnapshot(t, configOf(address, "root")),
+		"--data", cluster.Dir())
+	if diff := cmp.Diff(want, m.readAll(m.restoreToEtcd(cluster.Of(paxos.ClientRole)[0].Etcd, 1000))); diff != "" {
 		t.Error(diff)
 	}
 }
 
-// startQuickEtcd does not wait for etcd, because startEtcd's question would need a login.
+// startQuickEtcd starts etcd without waiting for it, because startEtcd's status request would need a login.
 func startQuickEtcd(t *testing.T, data string) string {
-	address, _ := startRelease(t, program(t, "etcd"), data, "--unsafe-no-fsync", "--bcrypt-cost=4")
+	address, _ := startEtcdBinary(t, buildProgram(t, "etcd"), data, "--unsafe-no-fsync", "--bcrypt-cost=4")
 	return address
 }
 
-// leave restores our snapshot with etcd's tools, and returns that etcd's address.
-func (m *move) leave(ours string, bump int64) string {
+// restoreToEtcd restores our snapshot with etcd's tools, which raise the revision by bump. It returns the address of
+// the new etcd.
+func (m *migration) restoreToEtcd(ours string, bump int64) string {
 	t, revision := m.t, m.revision(ours)
-	file, data := save(t, configOf(ours, "root")), filepath.Join(harness.Dir(t), "etcd")
+	file, data := saveSnapshot(t, configOf(ours, "root")), filepath.Join(harness.Dir(t), "etcd")
 	var status struct{ Revision int64 }
-	shown := output(t, program(t, "etcdutl"), "snapshot", "status", file, "-w", "json")
-	if testutil.Must(t, json.Unmarshal([]byte(shown), &status)); status.Revision != revision || revision >= 1e14 {
-		t.Errorf("at revision %d, etcdutl shows %s", revision, shown)
+	printed := mustOutput(t, buildProgram(t, "etcdutl"), "snapshot", "status", file, "-w", "json")
+	if testutil.Must(t, json.Unmarshal([]byte(printed), &status)); status.Revision != revision || revision >= 1e14 {
+		t.Errorf("at revision %d, etcdutl shows %s", revision, printed)
 	}
-	output(t, program(t, "etcdutl"), "snapshot", "restore", file, "--data-dir", data,
+	mustOutput(t, buildProgram(t, "etcdutl"), "snapshot", "restore", file, "--data-dir", data,
 		fmt.Sprint("--bump-revision=", bump), fmt.Sprint("--mark-compacted=", bump > 0))
 	address := startQuickEtcd(t, data)
 	if got := m.revision(address); got != revision+bump {
@@ -111,11 +117,11 @@ func (m *move) leave(ours string, bump int64) string {
 	return address
 }
 
-// jump says that a store is at revision to when its twin is at revision from.
-type jump struct{ from, to int64 }
+// revisionJump records that a moved store is at revision to when the reference store is at revision from.
+type revisionJump struct{ from, to int64 }
 
-// withoutJumps returns the twin's revision for one of this store.
-func (m *move) withoutJumps(revision int64) int64 {
+// referenceRevision converts a revision of this store to the matching revision of the reference store.
+func (m *migration) referenceRevision(revision int64) int64 {
 	skipped := int64(0)
 	for _, j := range m.jumps {
 		if revision >= j.to {
@@ -125,39 +131,40 @@ func (m *move) withoutJumps(revision int64) int64 {
 	return revision - skipped
 }
 
-func (m *move) root(address string) *clientv3.Client {
+func (m *migration) loginAsRoot(address string) *clientv3.Client {
 	c, err := m.login(configOf(address, "root"))
 	testutil.Must(m.t, err)
 	return c
 }
 
-func (m *move) revision(address string) int64 {
-	got, err := m.root(address).Get(m.ctx, "none")
+func (m *migration) revision(address string) int64 {
+	got, err := m.loginAsRoot(address).Get(m.ctx, "none")
 	testutil.Must(m.t, err)
 	return got.Header.Revision
 }
 
-// stage changes keys, leases and users at random. It returns all answers before and after that.
-func (m *move) stage(address string, changes int) []string {
-	list, c := m.answers(address), m.root(address)
+// runStage changes keys, leases and users at random. It returns the results of all reads before and after the changes.
+func (m *migration) runStage(address string, changes int) []string {
+	list, c := m.readAll(address), m.loginAsRoot(address)
 	for range 25 {
 		list = append(list, fmt.Sprint(m.changeUsers(c)))
 	}
-	list = append(list, fmt.Sprint("revision ", m.withoutJumps(m.changeKeys(c, changes))))
-	return append(list, m.answers(address)...)
+	list = append(list, fmt.Sprint("revision ", m.referenceRevision(m.changeKeys(c, changes))))
+	return append(list, m.readAll(address)...)
 }
 
-// changeUsers leaves root alone, and deletes none of the people. Its error is part of the comparison.
-func (m *move) changeUsers(c *clientv3.Client) (err error) {
-	user, role := pick(m.dice, "ann", "bob", "çé", visitor), pick(m.dice, "ann", "bob", "çé", "other")
-	prefix := pick(m.dice, prefixes...)
-	switch n, end := m.dice.IntN(16), clientv3.GetPrefixRangeEnd(prefix); {
+// changeUsers makes one random change to users or roles. It never changes root or deletes one of permanentUsers. The
+// caller compares the error too.
+func (m *migration) changeUsers(c *clientv3.Client) (err error) {
+	user, role := pick(m.rng, "ann", "bob", "çé", temporaryUser), pick(m.rng, "ann", "bob", "çé", "other")
+	prefix := pick(m.rng, prefixes...)
+	switch n, end := m.rng.IntN(16), clientv3.GetPrefixRangeEnd(prefix); {
 	case n < 2:
-		_, err = c.UserAdd(m.ctx, visitor, passwordOf(visitor))
+		_, err = c.UserAdd(m.ctx, temporaryUser, passwordOf(temporaryUser))
 	case n < 3:
-		_, err = c.UserDelete(m.ctx, visitor)
+		_, err = c.UserDelete(m.ctx, temporaryUser)
 	case n < 4:
-		_, err = c.UserChangePassword(m.ctx, visitor, passwordOf(visitor)+pick(m.dice, "", "!"))
+		_, err = c.UserChangePassword(m.ctx, temporaryUser, passwordOf(temporaryUser)+pick(m.rng, "", "!"))
 	case n < 6:
 		_, err = c.RoleAdd(m.ctx, role)
 	case n < 7:
@@ -167,7 +174,7 @@ func (m *move) changeUsers(c *clientv3.Client) (err error) {
 	case n < 11:
 		_, err = c.UserRevokeRole(m.ctx, user, role)
 	case n < 15:
-		_, err = c.RoleGrantPermission(m.ctx, role, prefix, end, clientv3.PermissionType(m.dice.IntN(3)))
+		_, err = c.RoleGrantPermission(m.ctx, role, prefix, end, clientv3.PermissionType(m.rng.IntN(3)))
 	default:
 		_, err = c.RoleRevokePermission(m.ctx, role, prefix, end)
 	}

@@ -26,31 +26,33 @@ var (
 	}}
 	apiserver = module{path: "k8s.io/apiserver", name: "apiserver"}
 	consulAPI = module{
-		path:    "github.com/hashicorp/consul/api",
-		name:    "consul",
-		dropped: "github.com/hashicorp/consul/sdk", // its serf needs an older memberlist than ours
-		removed: []string{"config_entry*_test.go", "connect_intention_test.go", "operator_*_test.go", "peering_test*"},
+		path:        "github.com/hashicorp/consul/api",
+		name:        "consul",
+		dropReplace: "github.com/hashicorp/consul/sdk", // its serf needs an older memberlist than ours
+		removed: []string{"config_entry*_test.go", "connect_intention_test.go", "operator_*_test.go",
+			"peering_test*"},
 		edits: []string{"*testutil.TestServerConfig", "*testutil.TestServerConfig", "*testutil.TestServer",
 			"*storeServer", "testutil.NewTestServerConfigT(", "startStore("},
 	}
 )
 
-// suite is foreign packages whose tests are counted together.
+// suite is a group of third-party packages whose test results are counted together.
 type suite struct {
 	name     string
 	module   module
 	packages []string
-	// atOnce is how many processes run at a time. Most of etcd's tests only wait.
-	atOnce int
-	// together has one process run all tests of a package, since some depend on those before. Else each has its own.
-	together bool
-	// The short form runs the tests of shortPackages that match short.
+	// parallelism is how many processes run at a time. Most of etcd's tests only wait.
+	parallelism int
+	// sharedProcess runs all tests of a package in one process, because some depend on earlier tests. Otherwise each
+	// test has its own process.
+	sharedProcess bool
+	// With -short, only the tests of shortPackages that match short are run.
 	shortPackages []string
 	short         string
 	// wanted matches the tests that belong to the suite; "" stands for all.
 	wanted string
-	// leastPercent of the tests must pass, not counting those that skip themselves.
-	leastPercent int
+	// minPassPercent is the share of the tests that must pass, not counting tests that skip themselves.
+	minPassPercent int
 }
 
 const clientTests = "integration/clientv3"
@@ -60,33 +62,33 @@ var suites = []suite{{
 	module: etcdTests,
 	packages: []string{clientTests, clientTests + "/watch", clientTests + "/lease", clientTests + "/concurrency",
 		clientTests + "/naming", clientTests + "/experimental/recipes"},
-	atOnce:        8,
-	shortPackages: []string{clientTests, clientTests + "/watch", clientTests + "/concurrency"},
-	leastPercent:  95,
+	parallelism:    8,
+	shortPackages:  []string{clientTests, clientTests + "/watch", clientTests + "/concurrency"},
+	minPassPercent: 95,
 }, {
 	name:          "common",
 	module:        etcdTests,
 	packages:      []string{"common"},
-	atOnce:        3,
+	parallelism:   3,
 	shortPackages: []string{"common"},
 	short:         "^Test(Lease|Role|User|Txn|Compact|Endpoint|AuthEnable|AuthDisable|AuthTxn|AuthWatch)",
 }, {
-	name:         "apiserver",
-	module:       apiserver,
-	packages:     []string{"pkg/storage/etcd3", "pkg/storage/cacher"},
-	atOnce:       2,
-	together:     true,
-	leastPercent: 100,
+	name:           "apiserver",
+	module:         apiserver,
+	packages:       []string{"pkg/storage/etcd3", "pkg/storage/cacher"},
+	parallelism:    2,
+	sharedProcess:  true,
+	minPassPercent: 100,
 }, {
-	name:     "consul",
-	module:   consulAPI,
-	packages: []string{"."},
-	atOnce:   4,
+	name:        "consul",
+	module:      consulAPI,
+	packages:    []string{"."},
+	parallelism: 4,
 	wanted: "^Test(API_(Client(Acq|CAS|Del|Keys|List|Put|Watch)|KV|Session|Lock|Semaphore|Catalog|Health|Agent|" +
 		"(Node|Service)Maintenance)|Agent)",
 }}
 
-// job is one process of a foreign test program.
+// job is one run of a third-party test binary.
 type job struct {
 	program, dir string
 	flags, tests []string
@@ -111,7 +113,7 @@ func (s suite) run(t *testing.T) {
 	leftOut := s.leftOut(t)
 	jobs := s.jobs(t, leftOut)
 	var running errgroup.Group
-	running.SetLimit(s.atOnce)
+	running.SetLimit(s.parallelism)
 	for _, j := range jobs {
 		running.Go(func() error {
 			j.run(t)
@@ -122,7 +124,7 @@ func (s suite) run(t *testing.T) {
 	verdicts := map[string][]string{}
 	for _, j := range jobs {
 		for _, test := range j.tests {
-			verdict := j.judge(t, test)
+			verdict := j.verdictWithRetry(t, test)
 			verdicts[verdict] = append(verdicts[verdict], test)
 		}
 		if j.err != nil && !strings.Contains(j.output, "--- FAIL") && j.verdict(j.tests[0]) != "FAIL" {
@@ -135,8 +137,8 @@ func (s suite) run(t *testing.T) {
 	}
 	t.Logf("%s: %d of %d passed, %d failed, %d left out, %d skip themselves %v", s.name, passed,
 		passed+failed+skipped+len(leftOut), failed, len(leftOut), skipped, verdicts["SKIP"])
-	if passed == 0 || 100*passed < s.leastPercent*(passed+failed+len(leftOut)) {
-		t.Errorf("too few passed: it must be %d %%, and one at least", s.leastPercent)
+	if passed == 0 || 100*passed < s.minPassPercent*(passed+failed+len(leftOut)) {
+		t.Errorf("too few tests passed: want %d %%, and at least one", s.minPassPercent)
 	}
 }
 
@@ -164,29 +166,29 @@ func (s suite) jobs(t *testing.T, leftOut []string) (jobs []*job) {
 	for _, p := range s.packages {
 		build = append(build, path.Join(s.module.path, p))
 	}
-	output(t, "go", build...)
+	mustOutput(t, "go", build...)
 	var flags []string
 	if s.name == "common" {
-		flags = []string{"-bin-dir", filepath.Dir(program(t, "etcdctl"))}
+		flags = []string{"-bin-dir", filepath.Dir(buildProgram(t, "etcdctl"))}
 	}
 	if s.name == "consul" {
-		flags = []string{"-paxosctl", program(t, "paxosctl")}
+		flags = []string{"-paxosctl", buildProgram(t, "paxosctl")}
 	}
 	wanted := regexp.MustCompile(cmp.Or(*only, s.short, s.wanted))
 	for _, p := range s.packages {
-		whole := job{program: filepath.Join(bin, path.Base(path.Join(s.module.path, p))+".test"),
+		packageJob := job{program: filepath.Join(bin, path.Base(path.Join(s.module.path, p))+".test"),
 			dir: filepath.Join(dir, p), flags: flags, isolated: s.name == "consul"}
-		for _, test := range whole.list(t) {
+		for _, test := range packageJob.list(t) {
 			if wanted.MatchString(test) && !slices.Contains(leftOut, test) {
-				whole.tests = append(whole.tests, test)
+				packageJob.tests = append(packageJob.tests, test)
 			}
 		}
 		size := 1
-		if s.together {
-			size = max(1, len(whole.tests))
+		if s.sharedProcess {
+			size = max(1, len(packageJob.tests))
 		}
-		for tests := range slices.Chunk(whole.tests, size) {
-			part := whole
+		for tests := range slices.Chunk(packageJob.tests, size) {
+			part := packageJob
 			part.tests = tests
 			jobs = append(jobs, &part)
 		}
@@ -215,7 +217,7 @@ func (j *job) run(t *testing.T) {
 		line = onLoopbackOnly(line...)
 	}
 	cmd := exec.CommandContext(t.Context(), line[0], line[1:]...)
-	// Without a variable of the user's, etcdctl and the clients ask only the addresses that the test gives them.
+	// The user's environment is not passed on, so etcdctl and the clients use only the test's addresses.
 	cmd.Dir, cmd.Env = j.dir, []string{"TMPDIR=" + os.TempDir(), "PATH=" + os.Getenv("PATH")}
 	out, err := cmd.CombinedOutput()
 	j.output, j.err = string(out), err
@@ -231,22 +233,22 @@ func (j *job) verdict(test string) string {
 	return "FAIL"
 }
 
-// judge returns the verdict on a test. Many tests allow the server only milliseconds, which parallel tests may use up.
-// So a failed test is run again alone, and both results are reported.
-func (j *job) judge(t *testing.T, test string) string {
+// verdictWithRetry returns the verdict on a test. Many tests allow the server only milliseconds, which parallel tests
+// may use up. So a failed test is run again alone, and both results are reported.
+func (j *job) verdictWithRetry(t *testing.T, test string) string {
 	if verdict := j.verdict(test); verdict != "FAIL" {
 		return verdict
 	}
-	alone := *j
-	alone.tests = []string{test}
-	alone.run(t)
-	if alone.err != nil {
-		t.Errorf("%s fails, also alone:\n%s", test, lastLines(alone.output))
+	retry := *j
+	retry.tests = []string{test}
+	retry.run(t)
+	if retry.err != nil {
+		t.Errorf("%s fails, also alone:\n%s", test, lastLines(retry.output))
 		return "FAIL"
 	}
-	own, _, _ := strings.Cut(j.output, "--- FAIL: "+test+" (")
-	t.Logf("%s passed only at the second try. The first one said:\n%s", test, lastLines(own))
-	return alone.verdict(test)
+	firstOutput, _, _ := strings.Cut(j.output, "--- FAIL: "+test+" (")
+	t.Logf("%s passed only at the second try. The first one said:\n%s", test, lastLines(firstOutput))
+	return retry.verdict(test)
 }
 
 var (

@@ -14,27 +14,27 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// vaultOnEtcd starts Vault while client1 is down. Vault takes its endpoints from the member list, so it survives the
-// later loss of client2 only if client1 stayed in that list.
-func vaultOnEtcd(t *testing.T, cluster *local.Cluster) {
+// testVaultOnEtcd starts Vault while client1 is down. Vault takes its endpoints from the member list, so it survives
+// the later loss of client2 only if client1 stayed in that list.
+func testVaultOnEtcd(t *testing.T, cluster *local.Cluster) {
 	clients := cluster.Of(paxos.ClientRole)
-	c := connect(t, clients[1].Etcd)
+	c := connectEtcd(t, clients[1].Etcd)
 	eventually(t, "both members are listed", func() bool {
-		list, err := c.MemberList(patient(t))
+		list, err := c.MemberList(timeoutContext(t))
 		return err == nil && len(list.Members) == 2
 	})
-	testutil.Must(t, cluster.Stop(patient(t), "client1"))
+	testutil.Must(t, cluster.Stop(timeoutContext(t), "client1"))
 	storage := fmt.Sprintf(`storage "etcd" {
   address    = "http://%s,http://%s"
   ha_enabled = "true"
 }`, clients[0].Etcd, clients[1].Etcd)
 	vaultThroughFailover(t, storage, func() {
-		testutil.Must(t, cluster.Start("client1"), cluster.WaitJoined(patient(t), nil, "client1"))
+		testutil.Must(t, cluster.Start("client1"), cluster.WaitJoined(timeoutContext(t), nil, "client1"))
 		failOver(t, cluster, "client2")
 	})
 }
 
-func vaultOnConsul(t *testing.T, cluster *local.Cluster) {
+func testVaultOnConsul(t *testing.T, cluster *local.Cluster) {
 	storage := fmt.Sprintf(`storage "consul" { address = %q }`, cluster.Of(paxos.ClientRole)[0].Consul)
 	vaultThroughFailover(t, storage, func() { failOver(t, cluster) })
 }
@@ -77,11 +77,11 @@ api_addr      = "http://%[2]s"
 cluster_addr  = "https://%[3]s"
 disable_mlock = true
 `, storage, address, peer)
-	cmd := installed(context.Background(), t, dir, "vault", "server", "-config=vault.hcl")
+	cmd := installedCommand(context.Background(), t, dir, "vault", "server", "-config=vault.hcl")
 	return &vault{daemon: startDaemon(t, cmd), address: address}
 }
 
-// initialise sets the token, and returns the body that unseals.
+// initialise initialises Vault and sets v.token. It returns the body of the request that unseals Vault.
 func (v *vault) initialise(t *testing.T) (unseal string) {
 	var secrets struct {
 		Keys  []string
@@ -97,7 +97,7 @@ func (v *vault) call(t *testing.T, line, body string, answer any) {
 	t.Helper()
 	method, path, _ := strings.Cut(line, " ")
 	eventually(t, "Vault answers "+line, func() bool {
-		request, err := http.NewRequestWithContext(patient(t), method, "http://"+v.address+"/v1/"+path,
+		request, err := http.NewRequestWithContext(timeoutContext(t), method, "http://"+v.address+"/v1/"+path,
 			strings.NewReader(body))
 		testutil.Must(t, err)
 		request.Header.Set("X-Vault-Token", v.token)
