@@ -32,7 +32,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// Cluster is the members of one store.
+// Cluster is a group of members that share one store.
 type Cluster struct {
 	Members []*Member
 
@@ -47,14 +47,15 @@ type Member struct {
 
 	cluster *Cluster
 	id      paxos.NodeID
-	runs    atomic.Bool
+	running atomic.Bool
 
 	mu     sync.Mutex
 	server *etcd.Server
 	served chan struct{} // closed when server has ended
 }
 
-// New starts members over an empty store, which end with the test. If progressEvery is 0, it is the product's.
+// New starts size members over an empty store. They stop when the test ends. progressEvery is the interval of progress
+// notifications to watchers; 0 means the default.
 func New(t testing.TB, size int, progressEvery time.Duration) *Cluster {
 	c := &Cluster{t: t, node: edgetest.New(t), progressEvery: progressEvery}
 	for i := range size {
@@ -75,23 +76,23 @@ func (c *Cluster) Stop() {
 	}
 }
 
-// Leader returns the index of the member that is named as the leader while there is one.
+// Leader returns the index of the first running member, which is reported as the leader while a majority runs.
 func (c *Cluster) Leader() int {
-	return slices.IndexFunc(c.Members, func(m *Member) bool { return m.runs.Load() })
+	return slices.IndexFunc(c.Members, func(m *Member) bool { return m.running.Load() })
 }
 
 func (c *Cluster) status() *edge.Status {
-	now := *c.node.Status()
-	now.Members = nil
+	status := *c.node.Status()
+	status.Members = nil
 	for _, m := range c.Members {
-		if m.runs.Load() {
-			now.Members = append(now.Members, edge.Member{ID: m.id, URL: m.URL()})
+		if m.running.Load() {
+			status.Members = append(status.Members, edge.Member{ID: m.id, URL: m.URL()})
 		}
 	}
-	if len(now.Members) <= len(c.Members)/2 {
-		now.Leader = ""
+	if len(status.Members) <= len(c.Members)/2 {
+		status.Leader = ""
 	}
-	return &now
+	return &status
 }
 
 // Query implements query.Source.
@@ -105,21 +106,21 @@ func (c *Cluster) Query(ctx context.Context, r store.Read, q *query.Query) (quer
 // URL is the member's endpoint.
 func (m *Member) URL() string { return "http://" + m.Address }
 
-// Start starts the member, unless it runs.
+// Start starts the member, unless it is running.
 func (m *Member) Start() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.runs.Load() {
+	if m.running.Load() {
 		return nil
 	}
 	c := m.cluster
 	parts, settings, options := *c.node.Parts, *c.node.Settings, c.node.Store.Options
-	own := *settings.Settings
-	own.ID, settings.Settings, options.Source = m.id, &own, c
-	measures := metrics.New(string(m.id), string(paxos.ClientRole))
+	nodeSettings := *settings.Settings
+	nodeSettings.ID, settings.Settings, options.Source = m.id, &nodeSettings, c
+	registry := metrics.New(string(m.id), string(paxos.ClientRole))
 	parts.Settings, parts.Store = &settings, flat.New(options)
-	parts.Status, parts.Metrics = c.status, measures.Handler()
-	parts.Requests = measures.Requests(requestsMetric, "Requests.", "seconds", "Their time.")
+	parts.Status, parts.Metrics = c.status, registry.Handler()
+	parts.Requests = registry.Requests(requestsMetric, "Requests.", "seconds", "Their time.")
 	server, err := etcd.New(&parts)
 	if err != nil {
 		return err
@@ -131,7 +132,7 @@ func (m *Member) Start() error {
 	}
 	served := make(chan struct{})
 	m.server, m.served = server, served
-	m.runs.Store(true)
+	m.running.Store(true)
 	go func() {
 		defer close(served)
 		server.Serve(l)
@@ -139,11 +140,11 @@ func (m *Member) Start() error {
 	return nil
 }
 
-// Stop stops the member, if it runs.
+// Stop stops the member, if it is running.
 func (m *Member) Stop() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if !m.runs.Swap(false) {
+	if !m.running.Swap(false) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
@@ -152,7 +153,7 @@ func (m *Member) Stop() {
 	<-m.served
 }
 
-// Watchers is how many watchers are open at the member.
+// Watchers returns how many watchers are open at the member.
 func (m *Member) Watchers() int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -161,8 +162,8 @@ func (m *Member) Watchers() int {
 
 const requestsMetric = "requests"
 
-// Calls returns how many calls the member has answered since its start. It counts the lines of its metrics that have
-// all these words.
+// Calls returns how many calls the member has answered since its start. It sums the lines of the request metric that
+// contain all the given words.
 func (m *Member) Calls(words ...string) (sum int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
