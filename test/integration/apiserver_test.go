@@ -28,24 +28,25 @@ import (
 // apiServer is a real kube-apiserver, in the network namespace of a machine and outside its cgroup.
 type apiServer struct {
 	*hostCluster
-	process harness.Process
-	address string
-	web     *http.Client
+	process    harness.Process
+	address    string
+	httpClient *http.Client
 }
 
 func newAPIServer(c *hostCluster) *apiServer {
 	h, dir := c.hosts[1], c.t.TempDir()
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
 	testutil.Must(c.t, err)
-	keyFile, tokens, ip := filepath.Join(dir, "key"), filepath.Join(dir, "tokens"), c.world.Address(h.Name).String()
+	keyFile, tokens, ip := filepath.Join(dir, "key"), filepath.Join(dir, "tokens"), c.network.Address(h.Name).String()
 	block := &pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)}
 	testutil.Must(c.t, os.WriteFile(keyFile, pem.EncodeToMemory(block), 0o600),
 		os.WriteFile(tokens, []byte("secret,admin,1,system:masters\n"), 0o600))
-	a := &apiServer{hostCluster: c, address: "https://" + ip + ":6443", web: &http.Client{Transport: &http.Transport{
-		DialContext: c.world.Dial, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}}
+	a := &apiServer{hostCluster: c, address: "https://" + ip + ":6443",
+		httpClient: &http.Client{Transport: &http.Transport{
+			DialContext: c.network.Dial, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}}
 	a.process.Log = filepath.Join(dir, "log")
 	a.process.Command = func() *exec.Cmd {
-		return c.world.Command(c.t.Context(), h.Name, "kube-apiserver", "--etcd-servers=http://"+h.Etcd,
+		return c.network.Command(c.t.Context(), h.Name, "kube-apiserver", "--etcd-servers=http://"+h.Etcd,
 			"--advertise-address="+ip, "--cert-dir="+dir, "--token-auth-file="+tokens,
 			"--service-account-issuer=test", "--service-account-key-file="+keyFile,
 			"--service-account-signing-key-file="+keyFile, "--service-cluster-ip-range=10.96.0.0/24")
@@ -58,13 +59,13 @@ func newAPIServer(c *hostCluster) *apiServer {
 	return a
 }
 
-// send returns the answer to a request, or nil unless it has succeeded.
+// send returns the response body, or nil if the request failed. Status 409, "already exists", counts as success.
 func (a *apiServer) send(method, path, body string) []byte {
 	r, err := http.NewRequestWithContext(a.t.Context(), method, a.address+path, strings.NewReader(body))
 	testutil.Must(a.t, err)
 	r.Header.Set("Authorization", "Bearer secret")
 	r.Header.Set("Accept", "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,*/*")
-	response, err := a.web.Do(r)
+	response, err := a.httpClient.Do(r)
 	if err != nil {
 		return nil
 	}
@@ -80,15 +81,16 @@ func (a *apiServer) restart() {
 	a.Await(3*time.Minute, "a ready API server", func() bool { return a.send(http.MethodGet, "/readyz", "") != nil })
 }
 
-// listingAPIServer restarts an API server whose Secrets exceed the callers' share, and then twice the whole memory.
-func listingAPIServer(t *testing.T) {
+// testAPIServerListsLargeSecrets restarts an API server, which then lists all Secrets. At first the Secrets exceed the
+// machine's memory budget for callers, and then twice its whole memory.
+func testAPIServerListsLargeSecrets(t *testing.T) {
 	const secretBytes, secrets = 800_000, "/api/v1/namespaces/default/secrets"
-	a, made := newAPIServer(startOnHosts(t, machineMemory)), 0
+	a, created := newAPIServer(startOnHosts(t, machineMemory)), 0
 	data := base64.StdEncoding.EncodeToString(bytes.Repeat([]byte{'v'}, secretBytes))
 	a.restart()
 	for _, total := range []int{40, 2*machineMemory/secretBytes + 1} {
-		for ; made < total; made++ {
-			secret := fmt.Sprintf(`{"metadata":{"name":"large%d"},"data":{"k":%q}}`, made, data)
+		for ; created < total; created++ {
+			secret := fmt.Sprintf(`{"metadata":{"name":"large%d"},"data":{"k":%q}}`, created, data)
 			testutil.Must(t, harness.Until(t.Context(), time.Minute, "a Secret is stored", func() bool {
 				return a.send(http.MethodPost, secrets, secret) != nil
 			}))

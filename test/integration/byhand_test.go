@@ -15,29 +15,31 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// This test runs the commands of the guide to Paxos by hand, on a cluster that already has a log, a replaced member and
+// a new leader. The student is a helper that sends the proposer's messages by hand.
 func TestByHandGuideWorksAfterHistoryAndChangedMembers(t *testing.T) {
-	inBothShapes(t, func(t *testing.T, c *cluster) {
+	onNodesAndMachines(t, func(t *testing.T, c *cluster) {
 		c.AwaitVersion(paxos.Reads)
-		c.do("send before")
+		c.mustCtl("send before")
 		lines := []string{"local add acceptor4", "member replace acceptor1=acceptor4", "local remove acceptor1"}
 		if c.leader().Machine() != "" {
 			lines = []string{"local add m4", "member replace m1=m4", "local remove m1"}
 		}
 		for _, line := range lines {
-			c.do(line)
+			c.mustCtl(line)
 		}
-		s := c.NewStudent()
+		student := c.NewStudent()
 		leader := c.leader()
 		c.must(c.Kill(leader))
-		s.Write()
+		student.Write()
 		testutil.Must(t, c.Start(leader), c.WaitAnswering(harness.Context(t), nil))
 		nodes := map[paxos.RoleName][]paxos.NodeID{}
 		for _, role := range paxos.Roles() {
 			nodes[role] = c.IDs(role)
 		}
-		at := func(id paxos.NodeID) string { return c.At(id, "") }
-		harness.ByHand{Root: "../..", Nodes: nodes, Address: at}.Play(t)
-		s.CheckAll(c.audit)
+		addressOf := func(id paxos.NodeID) string { return c.At(id, "") }
+		harness.ByHand{Root: "../..", Nodes: nodes, Address: addressOf}.Play(t)
+		student.CheckAll(c.audit)
 		var got []string
 		all, _ := c.Values(nodes[paxos.LearnerRole][0])
 		for _, v := range all {
@@ -50,9 +52,9 @@ func TestByHandGuideWorksAfterHistoryAndChangedMembers(t *testing.T) {
 	})
 }
 
-func TestByHandMistakesAreNamed(t *testing.T) {
+func TestByHandMistakesGetHelpfulErrors(t *testing.T) {
 	t.Parallel()
-	c := bootExactly(t, local.Options{})
+	c := startExactCluster(t, local.Options{})
 	for _, x := range []struct {
 		to               paxos.NodeID
 		path, body, want string
@@ -78,13 +80,13 @@ func TestByHandMistakesAreNamed(t *testing.T) {
 	}
 }
 
-// inBothShapes runs a test on ten nodes and on three machines.
-func inBothShapes(t *testing.T, test func(*testing.T, *cluster)) {
+// onNodesAndMachines runs a test on ten nodes and on three machines.
+func onNodesAndMachines(t *testing.T, test func(*testing.T, *cluster)) {
 	t.Parallel()
 	for name, o := range map[string]local.Options{"ten nodes": {}, "three machines": {Machines: 3}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			test(t, bootExactly(t, o))
+			test(t, startExactCluster(t, o))
 		})
 	}
 }

@@ -57,7 +57,7 @@ func (fd capture) flows(t *testing.T) map[flow][]byte {
 			break
 		}
 		testutil.Must(t, err)
-		segment, header := packet[4*int(packet[0]&15):n], 8 // of UDP and ICMP
+		segment, header := packet[4*int(packet[0]&15):n], 8 // skip the IP header; UDP and ICMP have 8 more bytes
 		f := flow{int(packet[9]), int(binary.BigEndian.Uint16(segment)), int(binary.BigEndian.Uint16(segment[2:]))}
 		if f.protocol == unix.IPPROTO_TCP {
 			header = 4 * int(segment[12]>>4)
@@ -66,14 +66,14 @@ func (fd capture) flows(t *testing.T) map[flow][]byte {
 	}
 	stats, err := unix.GetsockoptTpacketStats(int(fd), unix.SOL_PACKET, unix.PACKET_STATISTICS)
 	if err != nil || stats.Drops > 0 {
-		t.Fatalf("the capture is not whole: %+v, %v", stats, err)
+		t.Fatalf("the capture dropped packets: %+v, %v", stats, err)
 	}
 	t.Logf("captured: %d packets, %d bytes, %d flows", stats.Packets, size, len(flows))
 	return flows
 }
 
-// reveals reports whether a text has a secret: as it is, in hex, or at any offset within base64.
-func reveals(text, secret string) bool {
+// containsSecret reports whether text contains the secret: literally, in hex, or at any offset within base64.
+func containsSecret(text, secret string) bool {
 	digits := hex.EncodeToString([]byte(secret))
 	forms := []string{secret, digits, strings.ToUpper(digits)}
 	for skip := range 3 {
@@ -88,15 +88,15 @@ const withAuditLogs = `PAXOS_AUDIT_LOG="$5.audit" exec "$@"`
 
 func TestNoSecretIsInTrafficOrLogs(t *testing.T) {
 	t.Parallel()
-	if !alone(t) {
+	if !runInNetworkNamespace(t) {
 		return
 	}
-	system(t, "ip link set lo up")
+	runSystemCommand(t, "ip link set lo up")
 	// The run without TLS is the control: it must reveal everything that the run with TLS must hide.
 	for _, secure := range []bool{false, true} {
 		t.Run(fmt.Sprint("TLS=", secure), func(t *testing.T) {
 			socket := startCapture(t)
-			c := bootExactly(t, local.Options{TLS: secure, Program: through(withAuditLogs),
+			c := startExactCluster(t, local.Options{TLS: secure, Program: viaShellScript(withAuditLogs),
 				Args: []string{"--log-level", "debug"}})
 			c.enableUsers("known/", "values/")
 			secrets := c.useSecrets()
@@ -113,7 +113,9 @@ func (c *cluster) useSecrets() map[string]string {
 	ctx, value, wrong := harness.Context(c.t), rand.Text(), rand.Text()
 	login, err := c.Store().Login(ctx, time.Hour)
 	c.must(err)
-	as := func(who client.Option) *client.Client { return c.StoreWith(nil, append(c.userOptions(), who)...) }
+	clientWith := func(credentials client.Option) *client.Client {
+		return c.StoreWith(nil, append(c.userOptions(), credentials)...)
+	}
 	expect := func(want error) func(any, error) {
 		return func(_ any, err error) {
 			if c.t.Helper(); !errors.Is(err, want) {
@@ -121,17 +123,17 @@ func (c *cluster) useSecrets() map[string]string {
 			}
 		}
 	}
-	c.must(c.Kill("learner2")) // it gets the value by catch-up
+	c.must(c.Kill("learner2")) // so that it gets the value by catch-up
 	withoutStream := c.StoreWith(nil, client.WithHTTPClient(c.HTTP))
-	for _, to := range []*client.Client{withoutStream, as(client.WithToken(login.Token))} {
-		expect(nil)(to.Put(ctx, "known/key", value))
-		expect(nil)(to.Swap(ctx, "known/key", value, value))
-		expect(nil)(to.Append(ctx, "known/list", value))
-		expect(nil)(to.Txn(ctx, client.Txn{Then: []client.Operation{client.ThenPut("known/txn", value)}}))
-		expect(client.ErrConflict)(to.Increment(ctx, "known/key", 1))
-		expect(client.ErrDenied)(to.Put(ctx, "elsewhere", value))
+	for _, store := range []*client.Client{withoutStream, clientWith(client.WithToken(login.Token))} {
+		expect(nil)(store.Put(ctx, "known/key", value))
+		expect(nil)(store.Swap(ctx, "known/key", value, value))
+		expect(nil)(store.Append(ctx, "known/list", value))
+		expect(nil)(store.Txn(ctx, client.Txn{Then: []client.Operation{client.ThenPut("known/txn", value)}}))
+		expect(client.ErrConflict)(store.Increment(ctx, "known/key", 1))
+		expect(client.ErrDenied)(store.Put(ctx, "elsewhere", value))
 	}
-	expect(client.ErrDenied)(as(client.WithUser(users.Name, wrong)).Put(ctx, "known/key", value))
+	expect(client.ErrDenied)(clientWith(client.WithUser(users.Name, wrong)).Put(ctx, "known/key", value))
 	c.Within(5*time.Second, "the value is sent", func() bool {
 		f, _, _ := c.Send("client2", value, harness.SendTimeout)
 		return f == history.Acknowledged
@@ -150,13 +152,14 @@ func (c *cluster) useSecrets() map[string]string {
 	return map[string]string{"value": value, "password": users.Password, "wrong password": wrong, "token": login.Token}
 }
 
+// searchLogs fails the test if a secret appears in any node's logs, audit log, metrics or health.
 func (c *cluster) searchLogs(secrets map[string]string) {
 	texts := map[string]string{}
 	for _, id := range c.IDs("") {
 		for _, path := range []string{"/view-logs?limit=10000", "/view-logs?format=text", "/metrics", "/health"} {
-			texts[string(id)+path] = c.page(id, path)
+			texts[string(id)+path] = c.getBody(id, path)
 		}
-		texts[string(id)+".log"] = c.log(id)
+		texts[string(id)+".log"] = c.readLog(id)
 	}
 	for _, id := range append(c.IDs(paxos.LearnerRole), c.IDs(paxos.ClientRole)...) {
 		name := string(id) + ".audit"
@@ -169,7 +172,7 @@ func (c *cluster) searchLogs(secrets map[string]string) {
 	}
 	for where, text := range texts {
 		for name, secret := range secrets {
-			if reveals(text, secret) {
+			if containsSecret(text, secret) {
 				c.t.Errorf("the %s is in %s", name, where)
 			}
 		}
@@ -177,12 +180,13 @@ func (c *cluster) searchLogs(secrets map[string]string) {
 	c.t.Logf("%d logs and pages were searched", len(texts))
 }
 
+// searchTraffic checks that the captured traffic has no secret with TLS, and every secret without TLS.
 func (c *cluster) searchTraffic(flows map[flow][]byte, secrets map[string]string) {
 	atAcceptors := false // only other nodes send values to acceptors
 	for name, secret := range secrets {
 		found := 0
 		for f, payload := range flows {
-			if reveals(string(payload), secret) {
+			if containsSecret(string(payload), secret) {
 				found++
 				atAcceptors = atAcceptors || name == "value" && c.isAtAcceptor(f)
 			}
@@ -203,13 +207,14 @@ func (c *cluster) isAtAcceptor(f flow) bool {
 	})
 }
 
-// insideVariable marks the test's second process, the one in the namespace.
-const insideVariable = "PAXOS_TEST_NETWORK"
+// inNamespaceVariable is set in the test's second process, which runs in the network namespace.
+const inNamespaceVariable = "PAXOS_TEST_NETWORK"
 
-// alone runs the test again in a network namespace. It reports whether this process already is that second run.
-func alone(t *testing.T) bool {
+// runInNetworkNamespace runs the test again in a new network namespace, and returns false. In that second process it
+// returns true at once.
+func runInNetworkNamespace(t *testing.T) bool {
 	t.Helper()
-	if os.Getenv(insideVariable) != "" {
+	if os.Getenv(inNamespaceVariable) != "" {
 		return true
 	}
 	if os.Getuid() != 0 {
@@ -221,7 +226,7 @@ func alone(t *testing.T) bool {
 		}
 	}
 	cmd := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v", "-test.count=1", "-test.timeout=5m")
-	cmd.Env = append(os.Environ(), insideVariable+"=1")
+	cmd.Env = append(os.Environ(), inNamespaceVariable+"=1")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
 	out, err := cmd.CombinedOutput()
 	t.Logf("%s", out)
@@ -234,8 +239,8 @@ func alone(t *testing.T) bool {
 	return false
 }
 
-// system runs a command that must succeed.
-func system(t *testing.T, words string) {
+// runSystemCommand runs a command that must succeed.
+func runSystemCommand(t *testing.T, words string) {
 	t.Helper()
 	argv := strings.Fields(words)
 	if out, err := exec.Command(argv[0], argv[1:]...).CombinedOutput(); err != nil {

@@ -33,9 +33,11 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// through returns a local.Options.Program that starts each node through a shell script. The script gets the whole
-// command line as its arguments; "$5" is the node's id.
-func through(script string) []string { return []string{"sh", "-c", script, "sh", program, "node"} }
+// viaShellScript returns a local.Options.Program that starts each node through a shell script. The script gets the
+// whole command line as its arguments; "$5" is the node's id.
+func viaShellScript(script string) []string {
+	return []string{"sh", "-c", script, "sh", program, "node"}
+}
 
 // cluster is a running cluster, with helpers to inject faults and check the results.
 type cluster struct {
@@ -43,26 +45,26 @@ type cluster struct {
 	t *testing.T
 }
 
-// start brings up a fresh cluster of ten and waits for a leader.
-func start(t *testing.T, args ...string) *cluster {
+// startCluster starts a new cluster of ten nodes and waits for a leader.
+func startCluster(t *testing.T, args ...string) *cluster {
 	t.Helper()
-	return bootAs(t, local.Options{Args: args})
+	return startClusterWith(t, local.Options{Args: args})
 }
 
-// bootAs starts a cluster with the given options, initialises it, and waits for a leader. The test's seed decides
-// whether it has TLS and users.
-func bootAs(t *testing.T, o local.Options) *cluster {
+// startClusterWith starts a cluster with the given options, initialises it, and waits for a leader. The test's seed
+// decides whether it has TLS and users.
+func startClusterWith(t *testing.T, o local.Options) *cluster {
 	t.Helper()
 	o.TLS = testutil.Secure(t)
-	c := bootExactly(t, o)
+	c := startExactCluster(t, o)
 	if o.TLS {
 		c.enableUsers("")
 	}
 	return c
 }
 
-// bootExactly is like bootAs, but does not add TLS and users at random.
-func bootExactly(t *testing.T, o local.Options) *cluster {
+// startExactCluster is like startClusterWith, but does not add TLS and users at random.
+func startExactCluster(t *testing.T, o local.Options) *cluster {
 	t.Helper()
 	c := newCluster(t, o)
 	c.Boot(testutil.Patience)

@@ -1,25 +1,22 @@
-// Package integration starts real clusters (ten processes of the real
-// binaries' code, real disks, real sockets on 127.0.0.1), breaks them on
-// purpose, and judges what they acknowledged. Bounds in seconds are printed; a
-// test fails only after a minute or five times its bound, so that a slow day is no
-// failure and a hang is.
+// Package integration tests real clusters: ten processes that run the real binaries' code, with real disks and real
+// sockets on 127.0.0.1. The tests inject faults, and then check the writes that were acknowledged. They print their
+// time bounds, but fail only after a minute or five times the bound, so that a slow host passes and a hang fails.
 //
-// It has the tests that need real processes: a paused leader, the use of disks, memory and processors, packets on a
-// wire, paxosctl local, and a kill at each step that internal/base/failpoint has a name for. Other kills, cuts, lost
-// disks and changes of members are in test/cluster, in simulated time.
+// This package has the tests that need real processes: a paused leader, the use of disks, memory and processors,
+// captured packets, paxosctl local, and a kill at each step that internal/base/failpoint names. Other kills, network
+// cuts, lost disks and changes of members are in test/cluster, in simulated time.
 //
-// TestOverload has the greedy callers of test/support/greedy, memory cgroups and thin links.
+// TestOverload uses the greedy callers of test/support/greedy, memory cgroups and slow links.
 //
-// Rights are taken away, and certificates and keys exchanged, under load. In the other tests, testutil.Secure draws
-// whether they have TLS too, and work as a user who is not root.
+// Some tests revoke rights, and replace certificates and keys, under load. In the other tests, testutil.Secure decides
+// at random whether the cluster has TLS and the test works as a user other than root.
 //
-// CI runs the tests with the build tag "full", and the gate adds those with the tag "release". Each test has a cluster
-// of its own, and all but those that measure run in parallel.
+// CI runs the tests with the build tag "full", and the release gate adds the tests with the tag "release". Each test
+// has a cluster of its own. All tests run in parallel, except the ones that measure.
 //
-// Longer forms run with PAXOS_LONG=1; PAXOS_SEED, which every such run prints,
-// draws the same faults again. It has no code of its own; processes are
-// handled by test/support/harness, all faults at once and a checker of histories are
-// test/chaos's, and rules without processes are played in test/transcripts.
+// PAXOS_LONG=1 selects longer runs. Each prints its PAXOS_SEED, which replays the same faults. The package has only
+// tests: test/support/harness manages the processes, test/chaos combines all faults and checks histories, and
+// test/transcripts tests the protocol's rules without processes.
 //
 // These values of -run select the tests of TLS and users. A write counts as failed if the Go client returns an error
 // after trying for 10 s.

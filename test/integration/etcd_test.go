@@ -27,15 +27,15 @@ func (c *cluster) gateway(n int, path string, request map[string]any) *http.Resp
 	if request["needs_leader"] != nil { // a field that the gateway does not know, and so ignores
 		r.Header.Set("Grpc-Metadata-Hasleader", "true")
 	}
-	patient := *c.HTTP
-	patient.Timeout = 2 * time.Minute
-	response, err := patient.Do(r)
+	httpClient := *c.HTTP
+	httpClient.Timeout = 2 * time.Minute
+	response, err := httpClient.Do(r)
 	c.must(err)
 	c.t.Cleanup(func() { _ = response.Body.Close() })
 	return response
 }
 
-// gatewayHas reports whether the answer to such a request has a text.
+// gatewayHas sends a request to the gateway, and reports whether the response contains text.
 func (c *cluster) gatewayHas(n int, path string, request map[string]any, text string) bool {
 	c.t.Helper()
 	answer, err := io.ReadAll(c.gateway(n, path, request).Body)
@@ -55,30 +55,30 @@ func TestEtcdAPISurvivesLostLearnersAndReportsALostQuorum(t *testing.T) {
 		t.Error("the user reads beyond their rights")
 	}
 	watch := json.NewDecoder(c.gateway(0, "watch", map[string]any{"create_request": map[string]any{"key": key}}).Body)
-	var told struct {
+	var message struct {
 		Result struct {
 			Events []struct{ KV struct{ Key, Value []byte } }
 		}
 	}
-	c.must(watch.Decode(&told))
+	c.must(watch.Decode(&message))
 	for i, learner := range c.IDs(paxos.LearnerRole) {
 		c.must(c.Pause(learner))
 		value := bytes.Repeat([]byte{byte(i)}, 1+i*1_400_000)
 		if !c.gatewayHas(1, "kv/put", map[string]any{"key": key, "value": value}, `"revision"`) ||
 			!c.gatewayHas(0, "kv/range", map[string]any{"key": key}, fmt.Sprintf(`"version":"%d"`, i+1)) {
-			t.Fatalf("a put is not read while %s is silent", learner)
+			t.Fatalf("a put cannot be read back while %s is paused", learner)
 		}
-		c.must(watch.Decode(&told))
-		e := told.Result.Events
+		c.must(watch.Decode(&message))
+		e := message.Result.Events
 		if len(e) != 1 || !bytes.Equal(e[0].KV.Key, key) || !bytes.Equal(e[0].KV.Value, value) {
-			t.Fatalf("the watch tells %d other events while %s is silent", len(e), learner)
+			t.Fatalf("the watch returned %d unexpected events while %s is paused", len(e), learner)
 		}
 		c.must(c.Resume(learner))
 	}
 	c.must(c.Kill(c.IDs(paxos.AcceptorRole)[:2]...))
 	c.Within(5*time.Second, "nobody leads", func() bool {
-		ask := map[string]any{"key": key, "serializable": true, "needs_leader": true}
-		return c.gatewayHas(0, "kv/range", ask, "etcdserver: no leader")
+		request := map[string]any{"key": key, "serializable": true, "needs_leader": true}
+		return c.gatewayHas(0, "kv/range", request, "etcdserver: no leader")
 	})
 	if !c.gatewayHas(0, "kv/range", map[string]any{"key": key, "serializable": true}, `"version":"2"`) {
 		t.Error("a serializable read needs a quorum")

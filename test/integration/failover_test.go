@@ -14,7 +14,7 @@ import (
 // TestLeaderKilled kills the leader repeatedly under load, and logs how long it takes until a write succeeds again.
 func TestLeaderKilled(t *testing.T) {
 	t.Parallel()
-	c := start(t)
+	c := startCluster(t)
 	h := history.New("value-")
 	load := c.StartSenders(h, 4)
 	kills := testutil.Size(3, 10)
@@ -41,11 +41,12 @@ func TestLeaderKilled(t *testing.T) {
 	load.Stop()
 	slices.Sort(times)
 	median := times[len(times)/2]
-	t.Logf("first success after the leader's kill -9: median of %d kills %v (bound 2s), all: %v", kills, median.Round(time.Millisecond), rounded(times))
+	t.Logf("first success after the leader's kill -9: median of %d kills %v (bound 2s), all: %v", kills,
+		median.Round(time.Millisecond), roundToMillis(times))
 	c.CheckSends(h)
 }
 
-func rounded(times []time.Duration) []time.Duration {
+func roundToMillis(times []time.Duration) []time.Duration {
 	list := slices.Clone(times)
 	for i := range list {
 		list[i] = list[i].Round(time.Millisecond)

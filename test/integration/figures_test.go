@@ -16,8 +16,8 @@ import (
 	"paxos/paxos"
 )
 
-// needProc skips the test if there is no /proc.
-func needProc(t *testing.T) {
+// skipWithoutProc skips the test if there is no /proc.
+func skipWithoutProc(t *testing.T) {
 	t.Helper()
 	if _, err := os.Stat("/proc/self/stat"); err != nil {
 		t.Skip("!!! there is no /proc here: figures of processes are NOT tested")
@@ -27,8 +27,8 @@ func needProc(t *testing.T) {
 // clockTick is the unit of /proc/PID/stat (USER_HZ, 100 on every Linux).
 const clockTick = 10 * time.Millisecond
 
-// cpu is the processor time that a node's process has used since its start.
-func (c *cluster) cpu(id paxos.NodeID) time.Duration {
+// cpuTime returns the processor time that a node's process has used since its start.
+func (c *cluster) cpuTime(id paxos.NodeID) time.Duration {
 	c.t.Helper()
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", c.State(id).PID))
 	c.must(err)
@@ -43,16 +43,16 @@ func (c *cluster) cpu(id paxos.NodeID) time.Duration {
 	return sum
 }
 
-// cpuOf returns the total processor time of the nodes.
-func (c *cluster) cpuOf(ids ...paxos.NodeID) (sum time.Duration) {
+// totalCPUTime returns the total processor time of the nodes.
+func (c *cluster) totalCPUTime(ids ...paxos.NodeID) (sum time.Duration) {
 	for _, id := range ids {
-		sum += c.cpu(id)
+		sum += c.cpuTime(id)
 	}
 	return sum
 }
 
-// memory returns the resident memory of a node's process in bytes, or 0 if it is not running.
-func (c *cluster) memory(id paxos.NodeID) int64 {
+// residentBytes returns the resident memory of a node's process in bytes, or 0 if it is not running.
+func (c *cluster) residentBytes(id paxos.NodeID) int64 {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", c.State(id).PID))
 	if err != nil {
 		return 0
@@ -66,9 +66,9 @@ func (c *cluster) memory(id paxos.NodeID) int64 {
 	return 0
 }
 
-// disk returns the disk space of a node's data directory in bytes. If there are more than two snapshots, it omits the
-// oldest. That snapshot is removed once the newest is written, and a sample sees it only by chance.
-func (c *cluster) disk(id paxos.NodeID) (sum int64) {
+// diskBytes returns the disk space of a node's data directory in bytes. If there are more than two snapshots, it omits
+// the oldest. That snapshot is removed once the newest is written, and a sample sees it only by chance.
+func (c *cluster) diskBytes(id paxos.NodeID) (sum int64) {
 	var snapshots []int64 // by name, and so by slot
 	_ = filepath.WalkDir(c.DataDir(id), func(_ string, d fs.DirEntry, err error) error {
 		if err != nil {

@@ -18,7 +18,7 @@ import (
 func TestFullDiskAcceptsWritesAfterDeletesAndCompaction(t *testing.T) {
 	t.Parallel()
 	const limit, size = 16 << 20, 200 << 10
-	c := start(t, "--disk-limit-bytes", strconv.Itoa(limit), "--segment-bytes", strconv.Itoa(1<<20))
+	c := startCluster(t, "--disk-limit-bytes", strconv.Itoa(limit), "--segment-bytes", strconv.Itoa(1<<20))
 	value := strings.Repeat("v", size)
 	put := func(key string) int { return c.Call(http.MethodPut, "client1", "/kv/"+key, value) }
 	for round := range 2 {
@@ -35,7 +35,7 @@ func TestFullDiskAcceptsWritesAfterDeletesAndCompaction(t *testing.T) {
 		if !full {
 			t.Logf("round %d: learners were faster than the writer", round)
 		} else if round == 0 {
-			c.shownFull()
+			c.checkFullDisksNamePath()
 		}
 		if code := c.Call(http.MethodDelete, "client1", "/kv/a", ""); code != http.StatusOK {
 			t.Fatalf("a full disk refuses a delete: status %d", code)
@@ -57,8 +57,8 @@ func TestFullDiskAcceptsWritesAfterDeletesAndCompaction(t *testing.T) {
 	c.CheckAlive()
 }
 
-// shownFull checks that each acceptor that still reports a full disk also names its path.
-func (c *cluster) shownFull() {
+// checkFullDisksNamePath checks that each acceptor that still reports a full disk also names the disk's path.
+func (c *cluster) checkFullDisksNamePath() {
 	for _, id := range c.IDs(paxos.AcceptorRole) {
 		var h client.Health
 		if c.Get(id, "/health", &h) && h.Disk != nil && h.Disk.Full && !strings.Contains(h.Disk.Why, h.Disk.Path) {

@@ -26,13 +26,13 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// hostCluster is three machines, each in a network namespace and a memory cgroup of its own. The test fails if one ends
-// by itself. They run the paxosctl in PAXOS_TEST_PROGRAM, if that is set.
+// hostCluster is three machines, each in its own network namespace and memory cgroup. The test fails if a machine exits
+// by itself. If PAXOS_TEST_PROGRAM is set, the machines run that paxosctl.
 type hostCluster struct {
 	harness.API
-	t     *testing.T
-	world *netns.World
-	hosts []*host // the leader at the start is the first
+	t       *testing.T
+	network *netns.World
+	hosts   []*host // hosts[0] was the leader at the start
 }
 
 type host struct {
@@ -43,30 +43,32 @@ type host struct {
 
 func (h *host) id(role paxos.RoleName) paxos.NodeID { return paxos.NodeOf(h.Name, role) }
 
+// startOnHosts starts and initialises a hostCluster whose machines may each use memory bytes.
 func startOnHosts(t *testing.T, memory int, flags ...string) *hostCluster {
-	names, dir, enter := []string{"m1", "m2", "m3"}, t.TempDir(), harness.MemoryCgroups(t, memory)
+	names, dir, enterCgroup := []string{"m1", "m2", "m3"}, t.TempDir(), harness.MemoryCgroups(t, memory)
 	world, err := netns.NewFree("hosts", names...)
 	testutil.Must(t, err)
-	c := &hostCluster{t: t, world: world}
+	c := &hostCluster{t: t, network: world}
 	t.Cleanup(c.close)
 	var nodes []local.Node
 	var machines []string
 	for _, name := range names {
-		at := func(port int) string { return fmt.Sprint(world.Address(name), ":", port) }
+		address := func(port int) string { return fmt.Sprint(world.Address(name), ":", port) }
 		h := &host{data: filepath.Join(dir, name), Target: greedy.Target{
-			Name: name, Dial: world.Dial, REST: at(6001), Etcd: at(2379), Consul: at(8500), DNS: at(8600),
+			Name: name, Dial: world.Dial, REST: address(6001), Etcd: address(2379), Consul: address(8500),
+			DNS: address(8600),
 		}}
 		h.process.Log = h.data + ".log"
 		h.process.Command = func() *exec.Cmd {
 			return exec.Command("sh", slices.Concat([]string{
-				"-c", enter + ` && PAXOS_INSECURE=true exec "$@"`, "sh", "nsenter", "--net=" + world.Path(name),
+				"-c", enterCgroup + ` && PAXOS_INSECURE=true exec "$@"`, "sh", "nsenter", "--net=" + world.Path(name),
 				cmp.Or(os.Getenv("PAXOS_TEST_PROGRAM"), program), "node", "machine",
 				"--machine", name, "--machines", strings.Join(machines, ","), "--data", h.data,
 				"--etcd-listen", h.Etcd, "--consul-listen", h.Consul, "--dns-listen", h.DNS,
 			}, harness.DiskFlags(dir), flags)...)
 		}
 		for i, role := range paxos.Roles() {
-			nodes = append(nodes, local.Node{ID: h.id(role), Role: role, Address: at(3001 + 1000*i)})
+			nodes = append(nodes, local.Node{ID: h.id(role), Role: role, Address: address(3001 + 1000*i)})
 		}
 		c.hosts, machines = append(c.hosts, h), append(machines, fmt.Sprint(name, "=", world.Address(name)))
 	}
@@ -102,7 +104,7 @@ func (c *hostCluster) close() {
 			c.t.Log(h.process.LastLines())
 		}
 	}
-	testutil.Must(c.t, c.world.Close())
+	testutil.Must(c.t, c.network.Close())
 }
 
 func (c *hostCluster) start(hosts ...*host) {
@@ -126,7 +128,7 @@ func (c *hostCluster) awaitWrites(hosts ...*host) {
 	c.t.Helper()
 	txn := client.Txn{Then: []client.Operation{client.ThenDelete(client.One("absent"))}}
 	for _, h := range hosts {
-		c.Await(memoryPatience, "a write at "+h.Name, func() bool {
+		c.Await(memoryStepTimeout, "a write at "+h.Name, func() bool {
 			if !h.process.Running() {
 				c.t.Fatalf("%s has ended", h)
 			}
@@ -155,15 +157,15 @@ func (c *hostCluster) metric(h *host, role paxos.RoleName, name string) float64 
 	return c.numberAfter(name, text)
 }
 
-// proc returns a number from a file of the machine's process in /proc.
-func (c *hostCluster) proc(h *host, file, label string) float64 {
+// procNumber returns a number from a file of the machine's process in /proc.
+func (c *hostCluster) procNumber(h *host, file, label string) float64 {
 	c.t.Helper()
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", h.process.PID(), file))
 	testutil.Must(c.t, err)
 	return c.numberAfter(label+":", text)
 }
 
-// run runs greedy callers, and then checks that all machines take writes.
+// run runs greedy callers for at most limit, and then checks that all machines accept writes.
 func (c *hostCluster) run(limit time.Duration, groups ...greedy.Group) []greedy.Result {
 	c.t.Helper()
 	began := time.Now()
@@ -175,7 +177,7 @@ func (c *hostCluster) run(limit time.Duration, groups ...greedy.Group) []greedy.
 	c.awaitWrites(c.hosts...)
 	peaks := map[string]int{}
 	for _, h := range c.hosts {
-		peaks[h.Name] = int(c.proc(h, "status", "VmHWM")) >> 10
+		peaks[h.Name] = int(c.procNumber(h, "status", "VmHWM")) >> 10
 	}
 	c.t.Logf("the callers ran for %v; most resident MiB so far: %v", took, peaks)
 	return results

@@ -22,8 +22,9 @@ import (
 	"paxos/test/support/harness"
 )
 
-// stream sends a message as a faulty proposer would: on a stream, where nobody checks the rules.
-func (c *cluster) stream(e paxos.Envelope) {
+// sendOnStream sends a message as a faulty proposer would: on a stream between nodes, which bypasses the checks that
+// messages sent by hand must pass.
+func (c *cluster) sendOnStream(e paxos.Envelope) {
 	to := e.To
 	request, err := http.NewRequestWithContext(harness.Context(c.t), http.MethodPost, c.At(to, "/accept"), nil)
 	c.must(err)
@@ -47,33 +48,37 @@ func (c *cluster) stream(e paxos.Envelope) {
 	c.must(err)
 }
 
-// haveStopped reports whether all learners have stopped with these words, alone or within their machines.
-func (c *cluster) haveStopped(learners []paxos.NodeID, words string) bool {
+// learnersStoppedWith reports whether all learners have stopped with an error that contains text. On a machine only the
+// learner stops, and the acceptor's /health has the error.
+func (c *cluster) learnersStoppedWith(learners []paxos.NodeID, text string) bool {
 	return !slices.ContainsFunc(learners, func(id paxos.NodeID) bool {
 		var h client.Health
 		if id.Machine() != "" && c.Get(id.Neighbour(paxos.AcceptorRole), "/health", &h) {
-			return !strings.Contains(h.Stopped[id], words)
+			return !strings.Contains(h.Stopped[id], text)
 		}
-		return !strings.Contains(c.State(id).Hint, words)
+		return !strings.Contains(c.State(id).Hint, text)
 	})
 }
 
+// This test forces a second value into a chosen slot. The learners must stop and refuse to restart, and their saved
+// state must restore into a new cluster.
 func TestLearnerKeepsItsStateAfterABrokenInvariant(t *testing.T) {
-	inBothShapes(t, func(t *testing.T, c *cluster) {
-		s, learners := c.NewStudent(), c.IDs(paxos.LearnerRole)
-		s.CheckAll(c.audit)
+	onNodesAndMachines(t, func(t *testing.T, c *cluster) {
+		student, learners := c.NewStudent(), c.IDs(paxos.LearnerRole)
+		student.CheckAll(c.audit)
 		c.Await(harness.Patience, "the learners see a second value in slot 1", func() bool {
-			if promise, _ := s.Look(); promise.Proposer != "me" { // at first, and if a leader was faster
-				for _, id := range s.Acceptors {
-					c.stream(s.Envelope(id, harness.Proposal(harness.Above(promise), 1, paxos.Value{Time: 1})))
+			if promise, _ := student.Look(); promise.Proposer != "me" { // at first, or if a leader overtook us
+				for _, id := range student.Acceptors {
+					c.sendOnStream(student.Envelope(id,
+						harness.Proposal(harness.Above(promise), 1, paxos.Value{Time: 1})))
 				}
 			}
-			return c.haveStopped(learners, "two different values are chosen in slot 1")
+			return c.learnersStoppedWith(learners, "two different values are chosen in slot 1")
 		})
 		c.must(c.Kill())
 		c.must(c.Start())
 		c.Await(harness.Patience, "the learners refuse to start", func() bool {
-			return c.haveStopped(learners, "it does not start again")
+			return c.learnersStoppedWith(learners, "it does not start again")
 		})
 		c.Await(harness.Patience, "explain and audit name the cause", func() bool {
 			_, advice := c.ctl("explain --data " + c.Dir())
@@ -95,8 +100,8 @@ func TestLearnerKeepsItsStateAfterABrokenInvariant(t *testing.T) {
 		c.must(c.Kill())
 		next.must(next.Start())
 		next.must(next.WaitAnswering(harness.Context(t), nil))
-		next.do("restore " + filepath.Join(dir, "broken.backup"))
-		for _, key := range s.Written {
+		next.mustCtl("restore " + filepath.Join(dir, "broken.backup"))
+		for _, key := range student.Written {
 			next.AwaitAnswer(next.IDs(paxos.ClientRole)[0], "/kv/"+key, http.StatusOK, key)
 		}
 	})

@@ -32,10 +32,10 @@ import (
 )
 
 const (
-	largeLimit      = 30 * time.Minute // for each step
-	largeMemory     = 1 << 30
-	largeValueBytes = 16_000
-	largeCallers    = 32
+	largeStepTimeout = 30 * time.Minute // for each step
+	largeMemory      = 1 << 30
+	largeValueBytes  = 16_000
+	largeCallers     = 32
 
 	packCopies  = 2   // a lone learner keeps each pack twice
 	diskPerCopy = 2.5 // times the state, at most
@@ -47,14 +47,16 @@ var (
 	shuffled = flag.Bool("large-shuffled", false, "overwrite them in random order, which needs more disk")
 )
 
-// TestMachineWithALargeState fills one machine in a cgroup of 1 GiB, overwrites all values, kills and starts it, makes
-// a backup under writes, and restores that. paxosctl has the same limit. The test needs root.
+// TestMachineWithALargeState fills one machine in a cgroup of 1 GiB, overwrites all values, kills and starts the
+// machine, makes a backup under writes, and restores the backup. paxosctl has the same memory limit. The test needs
+// root.
 //
-// The long form has 1 and then 10 GiB, needs 40 GiB in TMPDIR, and also judges the disk and the time of the start.
-// Values are overwritten oldest first, so whole packs die. With -large-shuffled, all packs live until the end.
+// With PAXOS_LONG the state has 1 and then 10 GiB, the test needs 40 GiB in TMPDIR, and it also checks disk use and
+// start time. Values are overwritten oldest first, so whole packs become garbage. With -large-shuffled, every pack
+// keeps some live values until the end.
 func TestMachineWithALargeState(t *testing.T) {
-	if !testutil.Long() { // other tests take the processors
-		tryLargeState(t, 16<<20, "--values", "disk", "--snapshot-bytes", fmt.Sprint(32<<20), "--election-timeout", "3s")
+	if !testutil.Long() { // a long election timeout, because other tests load the processors
+		runLargeState(t, 16<<20, "--values", "disk", "--snapshot-bytes", fmt.Sprint(32<<20), "--election-timeout", "3s")
 		return
 	}
 	const factor = 10
@@ -62,7 +64,7 @@ func TestMachineWithALargeState(t *testing.T) {
 	checkFreeDisk(t, size)
 	var starts []time.Duration
 	for _, size := range []int64{size / factor, size} {
-		t.Run(fmt.Sprint(size>>20, " MiB"), func(t *testing.T) { starts = append(starts, tryLargeState(t, size)) })
+		t.Run(fmt.Sprint(size>>20, " MiB"), func(t *testing.T) { starts = append(starts, runLargeState(t, size)) })
 	}
 	if len(starts) == 2 {
 		ratio := starts[1].Seconds() / starts[0].Seconds()
@@ -86,20 +88,21 @@ func checkFreeDisk(t *testing.T, size int64) {
 	}
 }
 
+// largeMachine is a cluster that a test fills with size bytes of values.
 type largeMachine struct {
 	*cluster
 	size   int64
-	script string // runs its arguments in a new cgroup
-	to     *client.Client
+	script string // a shell script that runs its arguments in a new cgroup
+	store  *client.Client
 }
 
-// tryLargeState returns the time from the kill to the first write.
-func tryLargeState(t *testing.T, size int64, args ...string) time.Duration {
+// runLargeState runs all steps with a state of size bytes. It returns the time from the kill to the first write.
+func runLargeState(t *testing.T, size int64, args ...string) time.Duration {
 	m := &largeMachine{size: size, script: harness.MemoryCgroups(t, largeMemory) + ` && exec "$@"`}
-	options := local.Options{Machines: 1, Program: through(m.script), Args: args}
-	m.cluster = bootExactly(t, options)
+	options := local.Options{Machines: 1, Program: viaShellScript(m.script), Args: args}
+	m.cluster = startExactCluster(t, options)
 	m.AwaitVersion(paxos.Reads)
-	m.to = m.Store()
+	m.store = m.Store()
 	m.step("fill", m.withoutElection(func() { m.putAll(0, false) }))
 	m.step("overwrite", m.withoutElection(func() { m.putAll(1, *shuffled) }))
 	start := m.step("kill, start and a write", func() {
@@ -116,7 +119,7 @@ func tryLargeState(t *testing.T, size int64, args ...string) time.Duration {
 			sleep.For(t.Context(), 10*time.Millisecond) // the backup keeps garbage on the disk
 			return m.put(n%m.keys(), 1)
 		})
-		m.runConfined(nil, "backup", backup, "--rate", "0")
+		m.runInCgroup(nil, "backup", backup, "--rate", "0")
 	}))
 	m.must(m.Kill())
 	m.must(os.RemoveAll(m.Dir())) // makes room for the next cluster
@@ -125,7 +128,7 @@ func tryLargeState(t *testing.T, size int64, args ...string) time.Duration {
 	m.must(m.Start())
 	m.must(m.WaitAnswering(harness.Context(t), nil))
 	m.connect()
-	m.to = m.Store()
+	m.store = m.Store()
 	m.step("restore and a write", func() {
 		m.restore(backup)
 		m.awaitWrite()
@@ -163,7 +166,7 @@ func (m *largeMachine) step(what string, run func()) time.Duration {
 	return took
 }
 
-// allocatedBytes returns the disk that the files below dir take. It skips files that are removed meanwhile.
+// allocatedBytes returns the disk space of the files below dir. It skips files that are removed meanwhile.
 func allocatedBytes(dir string) (sum int64) {
 	_ = filepath.Walk(dir, func(_ string, info fs.FileInfo, err error) error {
 		if err == nil {
@@ -185,8 +188,11 @@ func (m *largeMachine) number(pattern, text string) int {
 	return n
 }
 
+// withoutElection wraps run, so that the test fails if an election happens during it.
 func (m *largeMachine) withoutElection(run func()) func() {
-	elections := func() int { return m.number(`paxos_elections_stood_total\{.*\}`, m.page("m1-proposer", "/metrics")) }
+	elections := func() int {
+		return m.number(`paxos_elections_stood_total\{.*\}`, m.getBody("m1-proposer", "/metrics"))
+	}
 	return func() {
 		before := elections()
 		run()
@@ -196,6 +202,7 @@ func (m *largeMachine) withoutElection(run func()) func() {
 	}
 }
 
+// largeKey returns the nth key. Multiplying by a prime scatters consecutive keys over 1,000 prefixes.
 func largeKey(n int) string { return fmt.Sprintf("large/%03d/%07d", n*7919%1000, n) }
 
 func largeValue(n, round int) string {
@@ -206,12 +213,12 @@ func largeValue(n, round int) string {
 func (m *largeMachine) put(n, round int) error {
 	ctx, cancel := context.WithTimeout(context.Background(), harness.Patience)
 	defer cancel()
-	_, err := m.to.Put(ctx, largeKey(n), largeValue(n, round))
+	_, err := m.store.Put(ctx, largeKey(n), largeValue(n, round))
 	return err
 }
 
 func (m *largeMachine) awaitWrite() {
-	m.Await(largeLimit, "a write", func() bool {
+	m.Await(largeStepTimeout, "a write", func() bool {
 		if m.State("m1-learner").PID == 0 {
 			m.t.Fatal("the machine has ended")
 		}
@@ -251,7 +258,7 @@ func (m *largeMachine) checkAll() {
 	m.eachKey(func(n int) error {
 		ctx, cancel := context.WithTimeout(context.Background(), harness.Patience)
 		defer cancel()
-		got, err := m.to.Get(ctx, largeKey(n))
+		got, err := m.store.Get(ctx, largeKey(n))
 		if err == nil && (got.Value == nil || *got.Value != largeValue(n, 1)) {
 			return fmt.Errorf("%s has the wrong value", largeKey(n))
 		}
@@ -265,13 +272,13 @@ func (m *largeMachine) restore(backup string) {
 	out, err := cat.StdoutPipe()
 	m.must(err)
 	m.must(cat.Start())
-	m.runConfined(out, "restore", "-")
+	m.runInCgroup(out, "restore", "-")
 	m.must(cat.Wait())
 }
 
-// runConfined runs paxosctl in a cgroup of its own.
-func (m *largeMachine) runConfined(stdin io.Reader, args ...string) {
-	ctx, cancel := context.WithTimeout(m.t.Context(), largeLimit)
+// runInCgroup runs paxosctl in a cgroup of its own.
+func (m *largeMachine) runInCgroup(stdin io.Reader, args ...string) {
+	ctx, cancel := context.WithTimeout(m.t.Context(), largeStepTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "sh", "-c", m.script, "sh", program)
 	cmd.Args = append(append(cmd.Args, args...), "--data", m.Dir())

@@ -18,7 +18,7 @@ import (
 // get two values.
 func TestLeaderPaused(t *testing.T) {
 	t.Parallel()
-	c := start(t)
+	c := startCluster(t)
 	h := history.New("value-")
 	load := c.StartSenders(h, 4)
 	old := c.leader()
@@ -44,8 +44,7 @@ func TestLeaderPaused(t *testing.T) {
 	c.CheckSameSlots()
 }
 
-// proposeDirectly posts n values to one proposer concurrently, and records its answers in h. The history's checker
-// judges them later.
+// proposeDirectly posts n values to one proposer concurrently, and records the outcomes in h for CheckSends.
 func (c *cluster) proposeDirectly(h *history.History, id paxos.NodeID, n int) *sync.WaitGroup {
 	var wg sync.WaitGroup
 	var begun sync.WaitGroup
@@ -62,7 +61,7 @@ func (c *cluster) proposeDirectly(h *history.History, id paxos.NodeID, n int) *s
 	return &wg
 }
 
-// propose posts a value to a proposer itself.
+// propose posts a value directly to a proposer.
 func (c *cluster) propose(id paxos.NodeID, value string) (history.Fate, client.Sent) {
 	status, body, err := c.Post(id, "/propose", map[string]string{"value": value})
 	var answer struct{ Placed []paxos.Placed }

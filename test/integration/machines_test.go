@@ -16,12 +16,12 @@ import (
 func TestMachinesTakeOverFromTenNodesUnderLoad(t *testing.T) {
 	t.Parallel()
 	const members = "acceptor1 acceptor2 acceptor3 learner1 learner2 proposer1 proposer2 proposer3"
-	c, written := start(t), harness.Written{}
+	c, written := startCluster(t), harness.Written{}
 	c.AwaitVersion(paxos.MachinesVersion)
 	c.PutNew(written, 50)
 	old := c.StartCheckedLoad()
 	for _, line := range []string{"local add m1 m2 m3", "member add m1 m2 m3", "member remove " + members} {
-		c.do(line)
+		c.mustCtl(line)
 		old.Progress()
 	}
 	machines, o := c.clone(), c.Options
@@ -29,7 +29,7 @@ func TestMachinesTakeOverFromTenNodesUnderLoad(t *testing.T) {
 	machines.SetOptions(o)
 	moved := machines.StartCounters("moved/")
 	old.End("at the old client services")
-	c.do("local remove client1 client2 " + members)
+	c.mustCtl("local remove client1 client2 " + members)
 	moved.End("at the machines")
 	c.AwaitMachines("m1", "m2", "m3")
 	c.CheckWritten(written)
@@ -43,18 +43,18 @@ func TestMachinesTakeOverFromTenNodesUnderLoad(t *testing.T) {
 
 func TestMachinesWithTLSAndUsers(t *testing.T) {
 	t.Parallel()
-	c := bootExactly(t, local.Options{Machines: 3, TLS: true})
+	c := startExactCluster(t, local.Options{Machines: 3, TLS: true})
 	c.enableUsers("served")
-	c.do("put secret 1")
+	c.mustCtl("put secret 1")
 	for _, id := range c.IDs(paxos.ClientRole) {
 		c.CheckServes(id, string(id))
 		if status := c.status(id, "/kv/secret"); status != http.StatusForbidden {
 			t.Errorf("%s answers %s, who may not read the key, with %d", id, users.Name, status)
 		}
 	}
-	c.do("local add m4")
-	c.do("member replace m1=m4")
-	c.do("local remove m1")
-	c.do("local kill m2")
+	c.mustCtl("local add m4")
+	c.mustCtl("member replace m1=m4")
+	c.mustCtl("local remove m1")
+	c.mustCtl("local kill m2")
 	c.CheckServes("m4-client", "with the vote of a new machine")
 }

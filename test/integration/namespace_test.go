@@ -33,14 +33,15 @@ const (
 // no kubelet, so the pods stay pending.
 func TestUndoOfADeletedNamespace(t *testing.T) {
 	a := newAPIServer(startOnHosts(t, 1<<30))
-	place := t.TempDir()
-	follower := a.beside("follower", program, "backup", "--follow", "--every", "1s", "--to", place,
+	archiveDir := t.TempDir()
+	follower := a.newSideProcess("follower", program, "backup", "--follow", "--every", "1s", "--to", archiveDir,
 		"--endpoints", a.hosts[0].REST)
 	follower.start()
 	a.restart()
 	kubeconfig := filepath.Join(t.TempDir(), "kubeconfig")
 	testutil.Must(t, os.WriteFile(kubeconfig, fmt.Appendf(nil, kubeconfigJSON, a.address), 0o600))
-	controllers := a.beside("controllers", "kube-controller-manager", "--kubeconfig", kubeconfig, "--secure-port=0",
+	controllers := a.newSideProcess("controllers", "kube-controller-manager", "--kubeconfig", kubeconfig,
+		"--secure-port=0",
 		"--leader-elect=false", "--kube-api-qps=200", "--kube-api-burst=400")
 	controllers.start()
 	a.fillNamespace("other", 2, 10)
@@ -50,17 +51,17 @@ func TestUndoOfADeletedNamespace(t *testing.T) {
 	a.send(http.MethodDelete, "/api/v1/namespaces/shop", "")
 	var changes []client.KeyChange
 	a.Await(5*time.Minute, "the archive has the end of the namespace", func() bool {
-		out, _ := a.paxosctl("backup", "changes", place, "/registry/namespaces/shop", "-o", "json")
+		out, _ := a.paxosctl("backup", "changes", archiveDir, "/registry/namespaces/shop", "-o", "json")
 		return json.Unmarshal(out, &changes) == nil && len(changes) > 0 && changes[len(changes)-1].Type == "delete"
 	})
 	controllers.stop()
-	out, err := a.paxosctl("restore", place, "--revision", fmt.Sprint(changes[1].Revision-1),
+	out, err := a.paxosctl("restore", archiveDir, "--revision", fmt.Sprint(changes[1].Revision-1),
 		"--match", "/registry/namespaces/shop", "--match", "/registry/*/shop/*")
 	t.Logf("%s", out)
 	testutil.Must(t, err)
 	controllers.start()
 
-	// The controllers have caught up when they fill a new namespace. What they might still do gets a minute.
+	// The controllers have caught up once they fill a new namespace. Then they get a minute for any late changes.
 	a.fillNamespace("later", 1, 0)
 	sleep.For(t.Context(), time.Minute)
 	if now := a.objectsIn("shop", "uid"); !maps.Equal(shop, now) {
@@ -72,17 +73,17 @@ func TestUndoOfADeletedNamespace(t *testing.T) {
 	t.Logf("%d objects are the same as before, with their owners", len(shop))
 }
 
-// companion is a program beside the API server.
-type companion struct {
+// sideProcess is a program that runs in the API server's network namespace.
+type sideProcess struct {
 	t       *testing.T
 	process harness.Process
 }
 
-func (a *apiServer) beside(name string, line ...string) *companion {
-	c := &companion{t: a.t}
+func (a *apiServer) newSideProcess(name string, line ...string) *sideProcess {
+	c := &sideProcess{t: a.t}
 	c.process.Log = filepath.Join(a.t.TempDir(), name)
 	c.process.Command = func() *exec.Cmd {
-		return a.world.Command(a.t.Context(), a.hosts[1].Name, line[0], line[1:]...)
+		return a.network.Command(a.t.Context(), a.hosts[1].Name, line[0], line[1:]...)
 	}
 	a.t.Cleanup(func() {
 		if c.stop(); a.t.Failed() {
@@ -92,13 +93,13 @@ func (a *apiServer) beside(name string, line ...string) *companion {
 	return c
 }
 
-func (c *companion) start() { testutil.Must(c.t, c.process.Start(func(error) {})) }
+func (c *sideProcess) start() { testutil.Must(c.t, c.process.Start(func(error) {})) }
 
-func (c *companion) stop() { testutil.Must(c.t, c.process.End(syscall.SIGKILL)) }
+func (c *sideProcess) stop() { testutil.Must(c.t, c.process.End(syscall.SIGKILL)) }
 
 func (a *apiServer) paxosctl(args ...string) ([]byte, error) {
 	args = append(args, "--endpoints", a.hosts[0].REST)
-	return a.world.Command(a.t.Context(), a.hosts[1].Name, program, args...).CombinedOutput()
+	return a.network.Command(a.t.Context(), a.hosts[1].Name, program, args...).CombinedOutput()
 }
 
 // fillNamespace creates a namespace, and waits until each Deployment has its three pods.

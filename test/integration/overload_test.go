@@ -19,30 +19,31 @@ import (
 )
 
 const (
+	// chartMemory is a machine's memory limit in the Helm chart.
 	chartMemory = 2 << 30
 	// storedBytes is the size of the values that these tests fill a store with.
 	storedBytes = 50_000
 )
 
-// TestOverload needs root. Without PAXOS_LONG it runs only one crowd of callers, for a few seconds.
+// TestOverload needs root. Without PAXOS_LONG it runs only one random load, for a few seconds.
 func TestOverload(t *testing.T) {
 	if !testutil.Long() {
 		t.Parallel()
-		t.Run("crowds/256MiB", func(t *testing.T) { randomCrowds(t, machineMemory, 1, 4*time.Second) })
+		t.Run("crowds/256MiB", func(t *testing.T) { testRandomLoads(t, machineMemory, 1, 4*time.Second) })
 		return
 	}
-	t.Run("listers", slowListers)
-	t.Run("apiserver", listingAPIServer)
-	t.Run("starved", starvedMachine)
+	t.Run("listers", testSlowListers)
+	t.Run("apiserver", testAPIServerListsLargeSecrets)
+	t.Run("starved", testCPUStarvedMachine)
 	for _, api := range []greedy.API{greedy.Etcd, greedy.Gateway, greedy.REST, greedy.Consul} {
-		t.Run("watchers/"+string(api), func(t *testing.T) { stalledWatchers(t, api) })
+		t.Run("watchers/"+string(api), func(t *testing.T) { testStalledWatchers(t, api) })
 	}
-	t.Run("bulk", bulkWritersOnThinLinks)
-	t.Run("return/log", func(t *testing.T) { returnOverThinLink(t, 12e6, false) })
-	t.Run("return/truncated", func(t *testing.T) { returnOverThinLink(t, 20e6, true) })
-	t.Run("restart", restartUnderWrites)
-	t.Run("crowds/256MiB", func(t *testing.T) { randomCrowds(t, machineMemory, 30, 20*time.Second) })
-	t.Run("crowds/2GiB", func(t *testing.T) { randomCrowds(t, chartMemory, 30, 20*time.Second) })
+	t.Run("bulk", testBulkWritersOnSlowLinks)
+	t.Run("return/log", func(t *testing.T) { testCatchUpOverSlowLink(t, 12e6, false) })
+	t.Run("return/truncated", func(t *testing.T) { testCatchUpOverSlowLink(t, 20e6, true) })
+	t.Run("restart", testRestartUnderWrites)
+	t.Run("crowds/256MiB", func(t *testing.T) { testRandomLoads(t, machineMemory, 30, 20*time.Second) })
+	t.Run("crowds/2GiB", func(t *testing.T) { testRandomLoads(t, chartMemory, 30, 20*time.Second) })
 }
 
 func (c *hostCluster) fill(bytes int) {
@@ -50,7 +51,8 @@ func (c *hostCluster) fill(bytes int) {
 	testutil.Must(c.t, c.hosts[0].Fill(c.t.Context(), bytes/storedBytes, storedBytes))
 }
 
-func slowListers(t *testing.T) {
+// testSlowListers checks that callers who list the whole store, and read slowly, all get complete responses.
+func testSlowListers(t *testing.T) {
 	const callers, stored = 60, 50e6
 	c := startOnHosts(t, chartMemory)
 	c.fill(stored)
@@ -62,8 +64,9 @@ func slowListers(t *testing.T) {
 	}
 }
 
-// With 512 MiB, a machine sets GOMEMLIMIT to 460 MiB.
-func stalledWatchers(t *testing.T, api greedy.API) {
+// testStalledWatchers checks that a machine survives watchers that stop reading. With 512 MiB, a machine sets
+// GOMEMLIMIT to 460 MiB.
+func testStalledWatchers(t *testing.T, api greedy.API) {
 	c := startOnHosts(t, 512<<20)
 	c.fill(20e6)
 	watchers := greedy.Group{At: c.hosts[1].Target, API: api, Call: greedy.Watch, Callers: 60, Stalls: true}
@@ -95,9 +98,10 @@ func (c *hostCluster) holdLeases() (check func()) {
 	}
 }
 
-func bulkWritersOnThinLinks(t *testing.T) {
+// testBulkWritersOnSlowLinks checks that writers who saturate the links cause no election and no lost lease.
+func testBulkWritersOnSlowLinks(t *testing.T) {
 	c := startOnHosts(t, chartMemory)
-	testutil.Must(t, c.world.LimitSending(100e6))
+	testutil.Must(t, c.network.LimitSending(100e6))
 	defer c.holdLeases()()
 	writers := greedy.Group{At: c.hosts[1].Target, API: greedy.Etcd, Call: greedy.Put, Callers: 48, ValueBytes: 500e3}
 	// In 30 s a link carries 375 values to each of two machines.
@@ -106,58 +110,62 @@ func bulkWritersOnThinLinks(t *testing.T) {
 	}
 }
 
-func returnOverThinLink(t *testing.T, missed float64, truncated bool) {
-	const bits = 10e6
+// testCatchUpOverSlowLink restarts a machine that has missed some writes. It must catch up without being sent much more
+// than it missed. With truncated set, the log is gone, so the machine needs a snapshot.
+func testCatchUpOverSlowLink(t *testing.T, missedBytes float64, truncated bool) {
+	const bitsPerSecond = 10e6
 	var flags []string
 	if truncated {
 		flags = []string{"--snapshot-bytes=2000000"}
 	}
 	c := startOnHosts(t, chartMemory, flags...)
-	leader, away := c.hosts[0], c.hosts[1]
-	applied := c.metric(away, paxos.LearnerRole, "paxos_applied_watermark_slot")
-	c.kill(away)
-	if c.fill(int(missed)); truncated {
+	leader, lagging := c.hosts[0], c.hosts[1]
+	applied := c.metric(lagging, paxos.LearnerRole, "paxos_applied_watermark_slot")
+	c.kill(lagging)
+	if c.fill(int(missedBytes)); truncated {
 		c.Await(time.Minute, "a truncation", func() bool {
 			return c.metric(leader, paxos.AcceptorRole, "paxos_floor_slot") > applied+1
 		})
 	}
-	testutil.Must(t, c.world.LimitSending(bits), c.world.LimitReceiving(away.Name, bits))
+	testutil.Must(t, c.network.LimitSending(bitsPerSecond), c.network.LimitReceiving(lagging.Name, bitsPerSecond))
 	defer c.holdLeases()()
-	before, began := c.received(away), time.Now()
-	c.start(away)
-	ideal := time.Duration(missed * 8 / bits * float64(time.Second))
-	err := harness.Until(t.Context(), 4*ideal, away.Name+" is up to date", func() bool {
-		status, _, _ := c.Fetch(away.id(paxos.LearnerRole), "/kv/absent")
+	before, began := c.received(lagging), time.Now()
+	c.start(lagging)
+	ideal := time.Duration(missedBytes * 8 / bitsPerSecond * float64(time.Second))
+	err := harness.Until(t.Context(), 4*ideal, lagging.Name+" is up to date", func() bool {
+		status, _, _ := c.Fetch(lagging.id(paxos.LearnerRole), "/kv/absent")
 		return status == http.StatusNotFound
 	})
 	took := time.Since(began).Round(time.Millisecond)
-	sent := c.received(away) - before
-	t.Logf("%s lacked %.0f MB, which take %v; it was sent %.1f MB in %v", away, missed/1e6, ideal, sent/1e6, took)
-	if err != nil || sent > 1.5*missed {
-		t.Errorf("it was sent %.2f times what it lacked, want at most 1.5; error: %v", sent/missed, err)
+	sent := c.received(lagging) - before
+	t.Logf("%s lacked %.0f MB, which take %v; it was sent %.1f MB in %v", lagging, missedBytes/1e6, ideal, sent/1e6,
+		took)
+	if err != nil || sent > 1.5*missedBytes {
+		t.Errorf("it was sent %.2f times what it lacked, want at most 1.5; error: %v", sent/missedBytes, err)
 	}
 }
 
 // received returns the bytes that have arrived at a host, with the packets' headers.
 func (c *hostCluster) received(h *host) float64 {
-	text, err := c.world.Command(c.t.Context(), h.Name, "cat", "/proc/net/dev").Output()
+	text, err := c.network.Command(c.t.Context(), h.Name, "cat", "/proc/net/dev").Output()
 	testutil.Must(c.t, err)
 	return c.numberAfter("eth0:", text)
 }
 
-// A start reads the snapshot once, and the journal at most twice: to check it, and to apply it.
-func restartUnderWrites(t *testing.T) {
+// testRestartUnderWrites checks how much a restart reads: the snapshot once, and the journal at most twice, to check it
+// and to apply it.
+func testRestartUnderWrites(t *testing.T) {
 	c := startOnHosts(t, 2*chartMemory)
 	c.fill(450e6) // the first snapshot is due after 256 MiB
 	ctx, stop := context.WithCancel(t.Context())
-	var writing sync.WaitGroup
-	defer writing.Wait()
+	var load sync.WaitGroup
+	defer load.Wait()
 	defer stop()
 	leader := c.hosts[0]
 	revision := c.metric(leader, paxos.LearnerRole, "paxos_revision")
 	writers := greedy.Group{At: leader.Target, API: greedy.Etcd, Call: greedy.Put, Callers: 32, ValueBytes: 10_000}
-	writing.Go(func() { greedy.Run(ctx, memoryPatience, writers) })
-	c.Await(memoryPatience, "1,000 further writes", func() bool {
+	load.Go(func() { greedy.Run(ctx, memoryStepTimeout, writers) })
+	c.Await(memoryStepTimeout, "1,000 further writes", func() bool {
 		return c.metric(leader, paxos.LearnerRole, "paxos_revision") > revision+1000
 	})
 	c.kill(c.hosts...)
@@ -171,7 +179,7 @@ func restartUnderWrites(t *testing.T) {
 	c.awaitWrites(c.hosts...)
 	t.Logf("all take writes after %v", time.Since(began).Round(time.Millisecond))
 	for _, h := range c.hosts {
-		read, limit := c.proc(h, "io", "rchar"), snapshots[h]+2*journals[h]
+		read, limit := c.procNumber(h, "io", "rchar"), snapshots[h]+2*journals[h]
 		t.Logf("%s has %.0f MB of snapshots and %.0f MB of journal, and read %.0f MB",
 			h, snapshots[h]/1e6, journals[h]/1e6, read/1e6)
 		if read > limit {
@@ -190,32 +198,33 @@ func bytesIn(t *testing.T, dir string) (sum float64) {
 	return sum
 }
 
-// randomCrowds sends one crowd after another. Each has a group of every API, and most of them call one machine.
-func randomCrowds(t *testing.T, memory, crowds int, each time.Duration) {
-	dice := rand.New(rand.NewPCG(testutil.Seed(t), 0))
+// testRandomLoads runs one random load after another. Each load has a group of callers for every API, and most groups
+// call the same machine.
+func testRandomLoads(t *testing.T, memory, rounds int, roundTime time.Duration) {
+	rng := rand.New(rand.NewPCG(testutil.Seed(t), 0))
 	c := startOnHosts(t, memory)
 	c.fill(memory / 32)
 	testutil.Must(t, c.hosts[0].Register(t.Context(), 50))
-	for n := range crowds {
+	for n := range rounds {
 		var groups []greedy.Group
-		favourite := c.hosts[dice.IntN(len(c.hosts))]
+		mainTarget := c.hosts[rng.IntN(len(c.hosts))]
 		for _, api := range greedy.APIs {
-			at := favourite
-			if dice.IntN(4) == 0 {
-				at = c.hosts[dice.IntN(len(c.hosts))]
+			target := mainTarget
+			if rng.IntN(4) == 0 {
+				target = c.hosts[rng.IntN(len(c.hosts))]
 			}
-			g := greedy.Draw(dice, at.Target, api, 200)
-			g.Shared, g.Pause = dice.IntN(2) == 0, time.Duration(dice.IntN(500))*time.Millisecond
+			g := greedy.Draw(rng, target.Target, api, 200)
+			g.Shared, g.Pause = rng.IntN(2) == 0, time.Duration(rng.IntN(500))*time.Millisecond
 			groups = append(groups, g)
 		}
 		t.Log("crowd", n+1)
-		lift := func() {}
-		if slow, share := c.hosts[dice.IntN(len(c.hosts))], 100+dice.IntN(400); dice.IntN(3) == 0 {
+		liftCPULimit := func() {}
+		if slow, share := c.hosts[rng.IntN(len(c.hosts))], 100+rng.IntN(400); rng.IntN(3) == 0 {
 			t.Logf("%s has %d thousandths of a processor", slow, share)
-			lift = harness.LimitCPU(t, slow.process.PID(), share)
+			liftCPULimit = harness.LimitCPU(t, slow.process.PID(), share)
 		}
-		results := c.run(each, groups...)
-		lift()
+		results := c.run(roundTime, groups...)
+		liftCPULimit()
 		for _, r := range results {
 			if r.CutOff > 0 {
 				t.Errorf("the links are whole, and %d calls were told that their node is cut off: %v", r.CutOff, r)

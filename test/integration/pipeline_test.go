@@ -15,10 +15,10 @@ import (
 	"paxos/test/support/harness"
 )
 
-// Records of TLS hold several requests, or a part of one.
+// A TLS record may hold several pipelined requests, or only part of one. All must be answered in order.
 func TestPipelinedRequestsOverTLS(t *testing.T) {
 	t.Parallel()
-	c := bootExactly(t, local.Options{TLS: true, Args: []string{"--request-timeout", "30s"}})
+	c := startExactCluster(t, local.Options{TLS: true, Args: []string{"--request-timeout", "30s"}})
 	c.must(c.WaitUse(harness.Context(t), nil))
 	service := c.Of(paxos.ClientRole)[0]
 	conn, err := dialTLS(service, c.operatorTLS())
@@ -26,20 +26,20 @@ func TestPipelinedRequestsOverTLS(t *testing.T) {
 	defer func() { _ = conn.Close() }()
 	var requests []byte
 	var wanted []string
-	ask := func(line, body, want string) {
+	addRequest := func(line, body, want string) {
 		requests = fmt.Appendf(requests, "%s HTTP/1.1\r\nHost: %s\r\nContent-Length: %d\r\n\r\n%s", line,
 			service.Address, len(body), body)
 		wanted = append(wanted, want)
 	}
 	for i, size := range []int{1, 1, 1, 4000, 1, 16 << 10, 50_000, 1, 1 << 20, 1, 1} {
 		value := strings.Repeat(string(rune('A'+i)), size)
-		ask("PUT /kv/key", value, `"revision"`)
-		ask("GET /kv/key", "", value)
+		addRequest("PUT /kv/key", value, `"revision"`)
+		addRequest("GET /kv/key", "", value)
 		if i == 6 {
-			ask("GET /health", "", `"client1"`)
+			addRequest("GET /health", "", `"client1"`)
 		}
 	}
-	go func() { _, _ = conn.Write(requests) }() // if it fails, answers are missing
+	go func() { _, _ = conn.Write(requests) }() // a failure shows as missing responses
 	answers := bufio.NewReader(conn)
 	for i, want := range wanted {
 		response, err := http.ReadResponse(answers, nil)

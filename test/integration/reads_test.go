@@ -14,25 +14,27 @@ import (
 // Linearizable reads at learners must be correct or refused.
 func TestReadsWithTheLeaderPaused(t *testing.T) {
 	t.Parallel()
-	c := start(t)
+	c := startCluster(t)
 	c.CheckReadsThrough("leader paused", c.leader, func(id paxos.NodeID) { c.must(c.Pause(id)) },
 		func(id paxos.NodeID) { c.must(c.Resume(id)) })
 }
 
-// usage is the processor time of the nodes of a cluster over a while.
-type usage struct{ leader, proposers, acceptors, learners time.Duration }
+// cpuUsage is the processor time that a cluster's nodes have used, by role.
+type cpuUsage struct{ leader, proposers, acceptors, learners time.Duration }
 
-func (c *cluster) usage(leader paxos.NodeID) usage {
-	return usage{c.cpu(leader), c.cpuOf(c.IDs(paxos.ProposerRole)...), c.cpuOf(c.IDs(paxos.AcceptorRole)...),
-		c.cpuOf(c.IDs(paxos.LearnerRole)...)}
+func (c *cluster) usage(leader paxos.NodeID) cpuUsage {
+	return cpuUsage{c.cpuTime(leader), c.totalCPUTime(c.IDs(paxos.ProposerRole)...),
+		c.totalCPUTime(c.IDs(paxos.AcceptorRole)...),
+		c.totalCPUTime(c.IDs(paxos.LearnerRole)...)}
 }
 
-func (u usage) since(old usage) usage {
-	return usage{u.leader - old.leader, u.proposers - old.proposers, u.acceptors - old.acceptors, u.learners - old.learners}
+func (u cpuUsage) since(old cpuUsage) cpuUsage {
+	return cpuUsage{u.leader - old.leader, u.proposers - old.proposers, u.acceptors - old.acceptors,
+		u.learners - old.learners}
 }
 
 // usageOver measures the processor time during an interval.
-func (c *cluster) usageOver(leader paxos.NodeID, length time.Duration) usage {
+func (c *cluster) usageOver(leader paxos.NodeID, length time.Duration) cpuUsage {
 	c.t.Helper()
 	before := c.usage(leader)
 	for began := time.Now(); time.Since(began) < length; time.Sleep(20 * time.Millisecond) {
@@ -42,16 +44,16 @@ func (c *cluster) usageOver(leader paxos.NodeID, length time.Duration) usage {
 
 // With both learners serving, the leader's CPU does not grow with reads. The test measures, so it is not parallel.
 func TestReadsCostTheLeaderNothing(t *testing.T) {
-	needProc(t)
-	c := start(t)
-	to := c.Store()
-	if _, err := to.Put(harness.Context(t), "x", "teste123"); err != nil {
+	skipWithoutProc(t)
+	c := startCluster(t)
+	store := c.Store()
+	if _, err := store.Put(harness.Context(t), "x", "teste123"); err != nil {
 		t.Fatal(err)
 	}
 	leader := c.leader()
 	length := 4 * time.Second
 	idle := c.usageOver(leader, length)
-	count, stop := c.readAlways("x", 8)
+	count, stop := c.startReaders("x", 8)
 	busy := c.usageOver(leader, length)
 	reads := count.Load()
 	stop()
@@ -71,8 +73,8 @@ func TestReadsCostTheLeaderNothing(t *testing.T) {
 	}
 }
 
-// readAlways reads a key at both learners until stop is called.
-func (c *cluster) readAlways(key string, perLearner int) (count *atomic.Int64, stop func()) {
+// startReaders reads a key at both learners until stop is called.
+func (c *cluster) startReaders(key string, perLearner int) (count *atomic.Int64, stop func()) {
 	count, load := new(atomic.Int64), harness.NewLoad(c.t)
 	for _, id := range c.IDs(paxos.LearnerRole) {
 		for range perLearner {

@@ -48,7 +48,7 @@ func fillVolume(t *testing.T, dir string) (free func()) {
 
 // startWithValues returns three machines with size bytes of values in packs. m1 has a volume of 640 MiB.
 func startWithValues(t *testing.T, size int64) *largeMachine {
-	m := &largeMachine{size: size, cluster: bootExactly(t, local.Options{Machines: 3,
+	m := &largeMachine{size: size, cluster: startExactCluster(t, local.Options{Machines: 3,
 		Args: []string{"--values=disk", "--segment-bytes=4194304", "--snapshot-bytes=4194304"}})}
 	m.AwaitVersion(paxos.Reads)
 	m.must(m.Kill("m1-learner"))
@@ -60,7 +60,7 @@ func startWithValues(t *testing.T, size int64) *largeMachine {
 
 // fill writes all values, and waits until each learner has them.
 func (m *largeMachine) fill() {
-	m.to = m.Store()
+	m.store = m.Store()
 	m.putAll(1, false)
 	for _, id := range m.IDs(paxos.LearnerRole) {
 		_, err := m.Store(id).Get(harness.Context(m.t), largeKey(0))
@@ -91,6 +91,8 @@ func (m *largeMachine) disturbRecovery(pattern string, disturb func(*os.Process)
 	return out.String()
 }
 
+// This test makes a recovery fail for lack of disk space at several stages, and then interrupts it. A last attempt must
+// still recover every key.
 func TestRecoveryOnASmallVolumeLosesNothing(t *testing.T) {
 	m := startWithValues(t, 100<<20)
 	m.must(m.Kill("m2-learner", "m3-learner"))
@@ -102,12 +104,12 @@ func TestRecoveryOnASmallVolumeLosesNothing(t *testing.T) {
 	}
 
 	free := fillVolume(t, volume)
-	m.play([]drill{{recoverOntoM1, exit.Unavailable, "free bytes for the recovered state"}})
+	m.runSteps([]ctlStep{{recoverOntoM1, exit.Unavailable, "free bytes for the recovered state"}})
 	free()
 	small, roomy := t.TempDir(), t.TempDir()
 	mountVolume(t, small, 16)
 	t.Setenv("TMPDIR", small)
-	m.play([]drill{{recoverOntoM1, exit.Failure, "set TMPDIR"}})
+	m.runSteps([]ctlStep{{recoverOntoM1, exit.Failure, "set TMPDIR"}})
 	t.Setenv("TMPDIR", roomy)
 	wantOldFiles()
 
@@ -116,10 +118,10 @@ func TestRecoveryOnASmallVolumeLosesNothing(t *testing.T) {
 		t.Errorf("a volume that runs full: %s", out)
 	}
 	free()
-	m.play([]drill{{strings.TrimSuffix(recoverOntoM1, "--accept-loss"), exit.OK, "Nothing was changed"}})
+	m.runSteps([]ctlStep{{strings.TrimSuffix(recoverOntoM1, "--accept-loss"), exit.OK, "Nothing was changed"}})
 	m.disturbRecovery("*.aside", func(p *os.Process) { m.must(p.Signal(syscall.SIGTERM)) })
-	m.play([]drill{{recoverOntoM1, exit.OK, fmt.Sprintf("it has %d keys", m.keys())}})
-	m.to = m.Store("m1-client")
+	m.runSteps([]ctlStep{{recoverOntoM1, exit.OK, fmt.Sprintf("it has %d keys", m.keys())}})
+	m.store = m.Store("m1-client")
 	m.checkAll()
 }
 
@@ -145,9 +147,9 @@ func TestBackupOfMachinesWithDifferentDamage(t *testing.T) {
 		m.damageValue(id, n)
 	}
 	backup := filepath.Join(t.TempDir(), "backup")
-	m.do("backup --rate 0 " + backup)
+	m.mustCtl("backup --rate 0 " + backup)
 	for _, id := range m.IDs(paxos.LearnerRole) {
-		m.to = m.Store(id)
+		m.store = m.Store(id)
 		m.checkAll()
 	}
 	m.CheckAlive()
@@ -157,12 +159,12 @@ func TestBackupOfMachinesWithDifferentDamage(t *testing.T) {
 func TestRecoveryWithALargeState(t *testing.T) {
 	m := &largeMachine{size: testutil.Size[int64](16<<20, 2<<30),
 		script: harness.MemoryCgroups(t, 512<<20) + ` && exec "$@"`}
-	m.cluster = bootExactly(t, local.Options{Machines: 3, Program: through(m.script)})
+	m.cluster = startExactCluster(t, local.Options{Machines: 3, Program: viaShellScript(m.script)})
 	m.AwaitVersion(paxos.Reads)
 	m.fill()
 	m.must(m.Kill("m2-learner", "m3-learner"))
-	m.play([]drill{{strings.TrimSuffix(recoverOntoM1, "--accept-loss"), exit.OK, "Nothing was changed"}})
-	m.step("recover", func() { m.runConfined(nil, strings.Fields(recoverOntoM1)...) })
-	m.to = m.Store("m1-client")
+	m.runSteps([]ctlStep{{strings.TrimSuffix(recoverOntoM1, "--accept-loss"), exit.OK, "Nothing was changed"}})
+	m.step("recover", func() { m.runInCgroup(nil, strings.Fields(recoverOntoM1)...) })
+	m.store = m.Store("m1-client")
 	m.step("read all recovered values", m.checkAll)
 }

@@ -17,20 +17,21 @@ import (
 	"paxos/test/support/users"
 )
 
-// writerResult holds the answers to a writer that counts up in a key until it is denied.
+// writerResult holds the outcomes of a writer that puts 1, 2, 3, ... into one key until it is denied.
 type writerResult struct {
 	acknowledged int            // the last acknowledged value
 	last         client.Command // the command that wrote it
 	unknown      int            // the last value whose outcome is unknown
 }
 
-func (w *writerResult) writeUntilDenied(ctx context.Context, to *client.Client, key string, begun *atomic.Int64) error {
+func (w *writerResult) writeUntilDenied(ctx context.Context, store *client.Client, key string,
+	started *atomic.Int64) error {
 	for value := 1; ; value++ {
-		written, err := to.Put(ctx, key, fmt.Sprint(value))
+		written, err := store.Put(ctx, key, fmt.Sprint(value))
 		switch {
 		case err == nil:
 			if w.acknowledged == 0 {
-				begun.Add(1)
+				started.Add(1)
 			}
 			w.acknowledged, w.last = value, written.Command
 		case errors.Is(err, client.ErrUnknown) && ctx.Err() == nil:
@@ -71,9 +72,9 @@ func (c *cluster) watchUntilEnd(id paxos.NodeID, prefix string) <-chan watchEnd 
 // would time out.
 func TestRevokedRightStopsAThousandWriters(t *testing.T) {
 	c := startSecure(t, "taken/", "kept/")
-	var ways []*client.Client // a stream and requests, at each client service
+	var clients []*client.Client // for each client service, one with a stream and one with HTTP requests
 	for _, id := range c.IDs(paxos.ClientRole) {
-		ways = append(ways, c.Store(id), c.StoreWith([]paxos.NodeID{id}, client.WithHTTPClient(c.HTTP)))
+		clients = append(clients, c.Store(id), c.StoreWith([]paxos.NodeID{id}, client.WithHTTPClient(c.HTTP)))
 	}
 	watches := map[string]<-chan watchEnd{}
 	for _, id := range []paxos.NodeID{"client1", "learner2"} {
@@ -83,45 +84,45 @@ func TestRevokedRightStopsAThousandWriters(t *testing.T) {
 	}
 	var writers sync.WaitGroup
 	t.Cleanup(writers.Wait)
-	var begun atomic.Int64
+	var started atomic.Int64
 	ctx, root, results := harness.Context(t), c.operator(), map[string]*writerResult{}
 	for i := range 1000 {
 		key, w := fmt.Sprint("taken/", i), &writerResult{}
 		results[key] = w
 		writers.Go(func() {
-			if err := w.writeUntilDenied(ctx, ways[i%len(ways)], key, &begun); err != nil {
+			if err := w.writeUntilDenied(ctx, clients[i%len(clients)], key, &started); err != nil {
 				t.Error(err)
 			}
 		})
 		// On a busy machine, hundreds of concurrent TLS handshakes would all time out and start over.
 		if len(results)%50 == 0 {
-			c.Within(10*time.Second, "all write", func() bool { return begun.Load() == int64(len(results)) })
+			c.Within(10*time.Second, "all write", func() bool { return started.Load() == int64(len(results)) })
 		}
 	}
-	c.Within(10*time.Second, "all write", func() bool { return begun.Load() == int64(len(results)) })
-	asked := time.Now()
+	c.Within(10*time.Second, "all write", func() bool { return started.Load() == int64(len(results)) })
+	revokeStart := time.Now()
 	revoked, err := root.RevokePermission(ctx, users.Role, users.Below("taken/"))
 	c.must(err)
-	answered := time.Now()
+	revokeEnd := time.Now()
 	writers.Wait()
 	for name, watch := range watches {
 		end := <-watch
-		late := end.at.Sub(answered).Round(time.Millisecond)
-		t.Logf("the watch of %s ended %v after the answer (bound 1s)", name, late)
-		if !errors.Is(end.err, client.ErrDenied) || end.at.Before(asked) || late > 5*time.Second {
-			t.Errorf("the watch of %s ended after %v: %v", name, late, end.err)
+		delay := end.at.Sub(revokeEnd).Round(time.Millisecond)
+		t.Logf("the watch of %s ended %v after the answer (bound 1s)", name, delay)
+		if !errors.Is(end.err, client.ErrDenied) || end.at.Before(revokeStart) || delay > 5*time.Second {
+			t.Errorf("the watch of %s ended after %v: %v", name, delay, end.err)
 		}
 	}
-	for _, way := range ways {
-		_, err := way.Put(ctx, "kept/key", "still allowed")
+	for _, store := range clients {
+		_, err := store.Put(ctx, "kept/key", "still allowed")
 		c.must(err)
 	}
-	c.judgeWriters(results, revoked.Command)
+	c.checkWriters(results, revoked.Command)
 	c.AwaitEqualStates()
 }
 
-// judgeWriters checks that no write follows the revocation in the log, and that no denied write took effect.
-func (c *cluster) judgeWriters(results map[string]*writerResult, revoked client.Command) {
+// checkWriters checks that no write follows the revocation in the log, and that no denied write took effect.
+func (c *cluster) checkWriters(results map[string]*writerResult, revoked client.Command) {
 	var keys, writes, unknown int
 	var highest paxos.Slot
 	for stored, err := range c.operator().GetPrefix(harness.Context(c.t), "taken/") {

@@ -24,18 +24,18 @@ import (
 	"paxos/test/support/harness"
 )
 
-// everywhere waits until something holds for each node.
-func (c *cluster) everywhere(what string, holds func(local.Node) bool) {
+// awaitOnAllNodes waits until condition has been true for each node.
+func (c *cluster) awaitOnAllNodes(what string, condition func(local.Node) bool) {
 	c.t.Helper()
 	left := c.Nodes()
 	c.Within(5*time.Second, what, func() bool {
-		left = slices.DeleteFunc(left, holds)
+		left = slices.DeleteFunc(left, condition)
 		return len(left) == 0
 	})
 }
 
 // restart restarts nodes one at a time. It waits until each is ready before it stops the next.
-func (c *cluster) restart(l *harness.Counters, ids ...paxos.NodeID) {
+func (c *cluster) restart(load *harness.Counters, ids ...paxos.NodeID) {
 	c.t.Helper()
 	for _, id := range ids {
 		c.stop(id)
@@ -45,7 +45,7 @@ func (c *cluster) restart(l *harness.Counters, ids ...paxos.NodeID) {
 		for ; c.status(id, "/readyz") != http.StatusOK; time.Sleep(10 * time.Millisecond) {
 			c.must(ctx.Err())
 		}
-		l.Progress()
+		load.Progress()
 	}
 }
 
@@ -54,7 +54,7 @@ func (c *cluster) status(id paxos.NodeID, path string) int {
 	return c.Call(http.MethodGet, id, path, "")
 }
 
-// dialTLS connects to a node. It shows its certificate even if the node does not ask for one of that authority.
+// dialTLS connects to a node. It presents its certificate even if the node does not list that certificate's authority.
 func dialTLS(n local.Node, config *tls.Config) (*tls.Conn, error) {
 	config = config.Clone()
 	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
@@ -64,15 +64,15 @@ func dialTLS(n local.Node, config *tls.Config) (*tls.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := askOver(conn); err != nil { // with TLS 1.3 a refusal comes after the handshake
+	if err := getHealthOver(conn); err != nil { // with TLS 1.3 a refusal comes after the handshake
 		_ = conn.Close()
 		return nil, err
 	}
 	return conn, nil
 }
 
-// askOver sends a request over this very connection, and reads the answer.
-func askOver(conn net.Conn) error {
+// getHealthOver sends GET /health over conn, and reads the response.
+func getHealthOver(conn net.Conn) error {
 	_, err := fmt.Fprintf(conn, "GET /health HTTP/1.1\r\nHost: %s\r\n\r\n", conn.RemoteAddr())
 	if err = errors.Join(err, conn.SetDeadline(time.Now().Add(harness.Patience))); err != nil {
 		return err
@@ -92,7 +92,7 @@ func (c *cluster) renew(args string) {
 		c.t.Fatalf("certs renew %s: %s", args, out)
 	}
 	config := c.operatorTLS()
-	c.everywhere("in use: certs renew "+args, func(n local.Node) bool {
+	c.awaitOnAllNodes("in use: certs renew "+args, func(n local.Node) bool {
 		want, err := certs.Read(c.Secrets().Certificate(string(n.ID)))
 		c.must(err)
 		conn, err := dialTLS(n, config)
@@ -100,13 +100,13 @@ func (c *cluster) renew(args string) {
 	})
 }
 
-// oneOfEach lists the nodes that are restarted to show that all roles can open new connections to each other.
-var oneOfEach = []paxos.NodeID{"acceptor1", "proposer1", "learner1", "client1"}
+// oneNodePerRole lists the nodes that are restarted to show that all roles can open new connections to each other.
+var oneNodePerRole = []paxos.NodeID{"acceptor1", "proposer1", "learner1", "client1"}
 
 func TestCertificatesAndTheirAuthorityAreExchangedUnderLoad(t *testing.T) {
 	t.Parallel()
 	c := startSecure(t, "load/")
-	l := c.StartCounters("load/renewal/")
+	load := c.StartCounters("load/renewal/")
 	old := c.operatorTLS()
 	var open []*tls.Conn
 	for _, n := range c.Nodes() {
@@ -119,22 +119,22 @@ func TestCertificatesAndTheirAuthorityAreExchangedUnderLoad(t *testing.T) {
 	c.renew("--new-key")
 	for i, n := range c.Nodes() {
 		now, err := certs.Read(c.Secrets().Certificate(string(n.ID)))
-		c.must(errors.Join(err, askOver(open[i])))
+		c.must(errors.Join(err, getHealthOver(open[i])))
 		if open[i].ConnectionState().PeerCertificates[0].Equal(now[0]) {
 			t.Errorf("%s has its old certificate", n.ID)
 		}
 	}
 	// An election opens streams too, so on a busy machine this need not be 0.
 	t.Logf("%d open connections still answer; nodes opened %d streams meanwhile", len(open), c.streamsOpened()-streams)
-	l.End("certificates renewed")
+	load.End("certificates renewed")
 
-	l = c.StartCounters("load/authority/")
+	load = c.StartCounters("load/authority/")
 	c.renew("--authority")
-	c.renew("certs/operator.local.crt") // a node that takes this one has read the new ca.crt
+	c.renew("certs/operator.local.crt") // a node that accepts this certificate has read the new ca.crt
 	c.renew("")
 	c.renew("--forget")
 	old.RootCAs = c.operatorTLS().RootCAs
-	c.everywhere("the old authority is refused", func(n local.Node) bool {
+	c.awaitOnAllNodes("the old authority is refused", func(n local.Node) bool {
 		conn, err := dialTLS(n, old)
 		if err == nil {
 			_ = conn.Close()
@@ -142,13 +142,13 @@ func TestCertificatesAndTheirAuthorityAreExchangedUnderLoad(t *testing.T) {
 		return err != nil && strings.Contains(err.Error(), "unknown certificate authority")
 	})
 	c.connect()
-	c.restart(l, oneOfEach...)
-	l.End("authority exchanged")
+	c.restart(load, oneNodePerRole...)
+	load.End("authority exchanged")
 }
 
 func (c *cluster) streamsOpened() (sum int) {
 	for _, id := range c.IDs("") {
-		_, rest, _ := strings.Cut(c.page(id, "/metrics"), "\npaxos_streams_opened_total")
+		_, rest, _ := strings.Cut(c.getBody(id, "/metrics"), "\npaxos_streams_opened_total")
 		_, number, _ := strings.Cut(rest, " ")
 		var n int
 		_, err := fmt.Sscan(number, &n)
@@ -158,8 +158,8 @@ func (c *cluster) streamsOpened() (sum int) {
 	return sum
 }
 
-// page returns the body of an answer, which must have status 200.
-func (c *cluster) page(id paxos.NodeID, path string) string {
+// getBody returns the body of an answer, which must have status 200.
+func (c *cluster) getBody(id paxos.NodeID, path string) string {
 	c.t.Helper()
 	text, err := c.Read(id, path)
 	c.must(err)
@@ -171,8 +171,8 @@ func (c *cluster) writeGossipKeys(text string) {
 	c.must(errors.Join(os.WriteFile(file+".new", []byte(text), 0o600), os.Rename(file+".new", file)))
 }
 
-// joinable returns how many nodes let a process with these gossip keys join. keys may be empty.
-func (c *cluster) joinable(keys string) int {
+// countJoinable returns how many nodes let a process with these gossip keys join. keys may be empty.
+func (c *cluster) countJoinable(keys string) int {
 	o := gossip.Options{Node: "client9", Role: paxos.ClientRole, Bind: "127.0.0.1:0", REST: c.Nodes()[0].Address,
 		Label: certs.DefaultCluster, Fast: true}
 	if keys != "" {
@@ -186,7 +186,7 @@ func (c *cluster) joinable(keys string) int {
 	for _, n := range c.Nodes() {
 		addresses = append(addresses, n.Gossip)
 	}
-	n, _ := g.Join(addresses) // the error says that it is 0
+	n, _ := g.Join(addresses) // Join fails only if n is 0
 	return n
 }
 
@@ -196,27 +196,27 @@ func TestTheGossipKeyIsExchangedUnderLoad(t *testing.T) {
 	text, err := os.ReadFile(c.Secrets().GossipKeyFile())
 	c.must(err)
 	old, next := string(text), gossip.NewKey()
-	l := c.StartCounters("load/")
+	load := c.StartCounters("load/")
 	for step, keys := range []string{old + next, next + old, next} {
 		c.writeGossipKeys(keys)
-		c.everywhere("the keys are read", func(n local.Node) bool {
-			return strings.Count(c.log(n.ID), "gossip: the keys are") == step+2
+		c.awaitOnAllNodes("the keys are read", func(n local.Node) bool {
+			return strings.Count(c.readLog(n.ID), "gossip: the keys are") == step+2
 		})
 	}
-	c.restart(l, "client1") // it finds the others by gossip alone
-	l.End("gossip key exchanged")
-	if withOld, withNext := c.joinable(old), c.joinable(next); withOld != 0 || withNext == 0 {
+	c.restart(load, "client1") // it finds the others by gossip alone
+	load.End("gossip key exchanged")
+	if withOld, withNext := c.countJoinable(old), c.countJoinable(next); withOld != 0 || withNext == 0 {
 		t.Errorf("%d nodes can be joined with the old key, and %d with the new one", withOld, withNext)
 	}
-	if strings.Contains(c.log("client1"), noGossipKey) {
+	if strings.Contains(c.readLog("client1"), noGossipKey) {
 		t.Error("a node with a gossip key warns that it has none")
 	}
 }
 
-// requiring returns a handle on the same cluster, which starts nodes with TLS and this --tls-require.
-func (c *cluster) requiring(who string) *cluster {
+// withTLSRequire returns a handle on the same cluster, which starts nodes with TLS and this --tls-require.
+func (c *cluster) withTLSRequire(require string) *cluster {
 	next, o := c.clone(), c.Options
-	o.TLS, o.Args = true, []string{"--tls-require", who}
+	o.TLS, o.Args = true, []string{"--tls-require", require}
 	next.SetOptions(o)
 	next.connect()
 	return next
@@ -224,14 +224,14 @@ func (c *cluster) requiring(who string) *cluster {
 
 func TestPlainClusterGetsTLSAndAGossipKeyUnderLoad(t *testing.T) {
 	t.Parallel()
-	plain := bootExactly(t, local.Options{})
+	plain := startExactCluster(t, local.Options{})
 	plain.must(plain.Secrets().Make(plain.Nodes()))
 	key := gossip.NewKey()
-	round := func(l *harness.Counters, require, keys string) *cluster {
-		c := plain.requiring(require)
+	round := func(load *harness.Counters, require, keys string) *cluster {
+		c := plain.withTLSRequire(require)
 		c.writeGossipKeys(keys)
-		c.restart(l, c.IDs("")...)
-		l.End("all restarted with --tls-require " + require)
+		c.restart(load, c.IDs("")...)
+		load.End("all restarted with --tls-require " + require)
 		return c
 	}
 	round(plain.StartCounters("none/"), "none", "plain\n"+key)
@@ -242,7 +242,7 @@ func TestPlainClusterGetsTLSAndAGossipKeyUnderLoad(t *testing.T) {
 			t.Errorf("%s answers a read without TLS with status %d", id, got)
 		}
 	}
-	if n := c.joinable(""); n != 0 {
+	if n := c.countJoinable(""); n != 0 {
 		t.Errorf("%d nodes can be joined without a gossip key", n)
 	}
 	c.AwaitEqualStates()

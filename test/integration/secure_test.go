@@ -24,7 +24,7 @@ import (
 // startSecure brings up a cluster with TLS, a gossip key, and a user who may access the keys with these prefixes.
 func startSecure(t *testing.T, prefixes ...string) *cluster {
 	t.Helper()
-	c := bootExactly(t, local.Options{TLS: true})
+	c := startExactCluster(t, local.Options{TLS: true})
 	c.enableUsers(prefixes...)
 	return c
 }
@@ -43,25 +43,26 @@ func (c *cluster) ctl(line string) (int, string) {
 	return cmd.ProcessState.ExitCode(), string(out)
 }
 
-// drill is a command line of paxosctl, with its expected exit code and a part of its expected output.
-type drill struct {
-	line string
-	code int
-	says string
+// ctlStep is a command line of paxosctl, with its expected exit code and a part of its expected output.
+type ctlStep struct {
+	line       string
+	code       int
+	wantOutput string
 }
 
-// play repeats each command line until it has the expected result, because the cluster needs a moment to notice a
+// runSteps repeats each command line until it has the expected result, because the cluster needs a moment to notice a
 // fault.
-func (c *cluster) play(drills []drill) {
+func (c *cluster) runSteps(drills []ctlStep) {
 	c.t.Helper()
 	for _, d := range drills {
 		for began := time.Now(); ; time.Sleep(50 * time.Millisecond) {
 			code, out := c.ctl(d.line + " --data " + c.Dir())
-			if code == d.code && strings.Contains(out, d.says) {
+			if code == d.code && strings.Contains(out, d.wantOutput) {
 				break
 			}
 			if time.Since(began) > 20*time.Second {
-				c.t.Fatalf("paxosctl %s: want exit code %d and %q, got %d:\n%s", d.line, d.code, d.says, code, out)
+				c.t.Fatalf("paxosctl %s: want exit code %d and %q, got %d:\n%s", d.line, d.code, d.wantOutput, code,
+					out)
 			}
 		}
 	}
@@ -72,7 +73,7 @@ func TestDrillsPassWithTLSAndUsers(t *testing.T) {
 	c := startSecure(t, "ann/", "values/")
 	c.must(os.WriteFile(filepath.Join(c.Dir(), "password"), []byte(users.Password), 0o600))
 	const asUser = " --password-file password --user " + users.Name
-	c.play([]drill{
+	c.runSteps([]ctlStep{
 		{"put ann/color green" + asUser, exit.OK, ""},
 		{"put color green" + asUser, exit.Denied, "may not write"},
 		{"local kill leader", exit.OK, "proposer"},
@@ -99,22 +100,22 @@ func TestDrillsPassWithTLSAndUsers(t *testing.T) {
 // Without TLS, paxosctl local up has no certificate, so its own test write and read are denied.
 func TestLocalClusterWithUsersAndNoTLSRestarts(t *testing.T) {
 	t.Parallel()
-	c := bootExactly(t, local.Options{})
+	c := startExactCluster(t, local.Options{})
 	c.enableUsers()
 	c.must(c.Kill())
-	c.play([]drill{{"local up --detach", exit.OK, "leads"}})
+	c.runSteps([]ctlStep{{"local up --detach", exit.OK, "leads"}})
 }
 
 func TestNodeWithTLSAndNoGossipKeyWarns(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, local.Options{TLS: true, Args: []string{"--gossip-key-file="}})
 	c.must(c.Start())
-	c.Within(5*time.Second, "it warns", func() bool { return strings.Contains(c.log("client1"), noGossipKey) })
+	c.Within(5*time.Second, "it warns", func() bool { return strings.Contains(c.readLog("client1"), noGossipKey) })
 }
 
 const noGossipKey = "TLS does not cover gossip"
 
-func (c *cluster) log(id paxos.NodeID) string {
+func (c *cluster) readLog(id paxos.NodeID) string {
 	text, err := os.ReadFile(c.LogFile(id))
 	c.must(err)
 	return string(text)
@@ -123,7 +124,7 @@ func (c *cluster) log(id paxos.NodeID) string {
 // A node caches for a second that users are disabled, and meanwhile sends its queries without a user.
 func TestUserIsNotRefusedWhileAnotherNodeEnablesUsers(t *testing.T) {
 	t.Parallel()
-	c := bootExactly(t, local.Options{})
+	c := startExactCluster(t, local.Options{})
 	c.Authorization = client.Basic(users.Name, users.Password)
 	ctx, root, enabled := harness.Context(t), c.StoreWith([]paxos.NodeID{"client1"}), make(chan error, 1)
 	go func() { enabled <- users.Enable(ctx, root, "") }()
@@ -138,8 +139,8 @@ func TestUserIsNotRefusedWhileAnotherNodeEnablesUsers(t *testing.T) {
 	c.must(<-enabled)
 }
 
-// do runs paxosctl once, and returns its output. It fails the test unless the exit code is 0.
-func (c *cluster) do(line string) string {
+// mustCtl runs paxosctl once, and returns its output. It fails the test unless the exit code is 0.
+func (c *cluster) mustCtl(line string) string {
 	c.t.Helper()
 	code, out := c.ctl(line + " --data " + c.Dir())
 	if strings.HasPrefix(line, "local ") {

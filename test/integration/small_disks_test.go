@@ -18,8 +18,8 @@ import (
 	"paxos/test/support/harness"
 )
 
-// onSmallDisks moves the directory of each acceptor and learner to a file system of its own. Mounting needs root.
-func (c *cluster) onSmallDisks(options string) {
+// moveToSmallDisks moves the directory of each acceptor and learner to a file system of its own. Mounting needs root.
+func (c *cluster) moveToSmallDisks(options string) {
 	c.WaitVersion(harness.Context(c.t))
 	ids := append(c.IDs(paxos.AcceptorRole), c.IDs(paxos.LearnerRole)...)
 	c.must(c.Kill(ids...))
@@ -34,11 +34,12 @@ func (c *cluster) onSmallDisks(options string) {
 	c.leader()
 }
 
-// fillDisks puts new keys until writes have been refused for so long that learners could have made room.
+// fillDisks puts new keys until writes have been refused for 3 s, which is long enough for the learners to free space
+// if they could.
 func (c *cluster) fillDisks(value string) {
-	for n, refused := 0, time.Now(); time.Since(refused) < 3*time.Second; n++ {
+	for n, lastAccepted := 0, time.Now(); time.Since(lastAccepted) < 3*time.Second; n++ {
 		if c.Call(http.MethodPut, "client1", fmt.Sprint("/kv/large/", n), value) != http.StatusInsufficientStorage {
-			refused = time.Now()
+			lastAccepted = time.Now()
 		} else {
 			<-time.After(100 * time.Millisecond)
 		}
@@ -47,8 +48,8 @@ func (c *cluster) fillDisks(value string) {
 
 func TestEmptyStoreOnSmallDisksTakesWritesAgain(t *testing.T) {
 	t.Parallel()
-	c := bootAs(t, local.Options{Args: []string{"--allow-unsafe-filesystem"}})
-	c.onSmallDisks("size=128m")
+	c := startClusterWith(t, local.Options{Args: []string{"--allow-unsafe-filesystem"}})
+	c.moveToSmallDisks("size=128m")
 	c.fillDisks(strings.Repeat("v", 900_000))
 	store := c.Store("client1")
 	deleted, err := store.DeletePrefix(harness.Context(t), "large/")
@@ -61,10 +62,10 @@ func TestEmptyStoreOnSmallDisksTakesWritesAgain(t *testing.T) {
 	c.CheckAlive()
 }
 
-func TestDiskWithoutInodesSaysSo(t *testing.T) {
+func TestDiskWithoutInodesReportsTheCause(t *testing.T) {
 	t.Parallel()
-	c := bootAs(t, local.Options{Args: []string{"--segment-bytes=1048576", "--allow-unsafe-filesystem"}})
-	c.onSmallDisks("size=400m,nr_inodes=30")
+	c := startClusterWith(t, local.Options{Args: []string{"--segment-bytes=1048576", "--allow-unsafe-filesystem"}})
+	c.moveToSmallDisks("size=400m,nr_inodes=30")
 	written := harness.Written{}
 	c.PutNew(written, 5)
 	for n := 0; os.WriteFile(filepath.Join(c.DataDir("acceptor1"), fmt.Sprint("other", n)), nil, 0o600) == nil; n++ {

@@ -16,17 +16,18 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// askAtOnce sends n requests at once to the Consul port of a machine with a tenth of a processor. None may fail.
-func (c *hostCluster) askAtOnce(h *host, n int, request func(i int) *http.Request) {
+// sendConcurrently limits a machine to a tenth of a processor, and sends n concurrent reads of missing keys to its
+// Consul port. Each must get a 404.
+func (c *hostCluster) sendConcurrently(h *host, n int, request func(i int) *http.Request) {
 	defer harness.LimitCPU(c.t, h.process.PID(), 100)()
-	web := &http.Client{Transport: &http.Transport{DialContext: c.world.Dial}, Timeout: 5 * time.Minute}
-	defer web.CloseIdleConnections()
+	httpClient := &http.Client{Transport: &http.Transport{DialContext: c.network.Dial}, Timeout: 5 * time.Minute}
+	defer httpClient.CloseIdleConnections()
 	var callers sync.WaitGroup
 	var mu sync.Mutex
 	failures, begun := map[string]int{}, time.Now()
 	for i := range n {
 		callers.Go(func() {
-			response, err := web.Do(request(i))
+			response, err := httpClient.Do(request(i))
 			if err == nil {
 				text, _ := io.ReadAll(response.Body)
 				if err = response.Body.Close(); response.StatusCode != http.StatusNotFound {
@@ -53,16 +54,18 @@ func (c *hostCluster) consulGet(h *host, path string) *http.Request {
 	return r
 }
 
-// starvedMachine checks that a machine with little CPU is only slow. It must neither refuse callers nor report that it
-// is cut off.
-func starvedMachine(t *testing.T) {
+// testCPUStarvedMachine checks that a machine with little CPU is only slow. It must neither refuse callers nor report
+// that it is cut off.
+func testCPUStarvedMachine(t *testing.T) {
 	c := startOnHosts(t, chartMemory)
 	h := c.hosts[1]
-	c.askAtOnce(h, 1500, func(i int) *http.Request { return c.consulGet(h, fmt.Sprint("k", i, "?index=1&wait=5s")) })
+	c.sendConcurrently(h, 1500, func(i int) *http.Request {
+		return c.consulGet(h, fmt.Sprint("k", i, "?index=1&wait=5s"))
+	})
 
 	const users = 40
 	admin, err := client.New([]string{c.hosts[0].REST},
-		client.WithHTTPClient(&http.Client{Transport: &http.Transport{DialContext: c.world.Dial}}))
+		client.WithHTTPClient(&http.Client{Transport: &http.Transport{DialContext: c.network.Dial}}))
 	testutil.Must(t, err)
 	defer admin.Close()
 	must := func(_ client.UsersChanged, err error) { testutil.Must(t, err) }
@@ -75,7 +78,7 @@ func starvedMachine(t *testing.T) {
 		must(admin.GrantRole(harness.Context(t), name, "root"))
 	}
 	must(admin.EnableAuth(harness.Context(t)))
-	c.askAtOnce(h, users, func(i int) *http.Request {
+	c.sendConcurrently(h, users, func(i int) *http.Request {
 		r := c.consulGet(h, "k")
 		r.SetBasicAuth(fmt.Sprint("user", i), "secret")
 		return r

@@ -24,92 +24,92 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// crashing is a load whose effects can be counted afterwards. Every write is repeated until it is acknowledged,
+// crashLoad is a load whose effects can be counted after crashes. Every write is repeated until it is acknowledged,
 // whatever happens to the cluster.
-type crashing struct {
-	c     *cluster
-	adds  atomic.Int64
-	items []int    // by worker, how many were appended to its list
-	puts  []string // by worker, the last value
-	long  kv.LeaseID
+type crashLoad struct {
+	c          *cluster
+	increments atomic.Int64
+	items      []int    // by worker, how many were appended to its list
+	puts       []string // by worker, the last value
+	longLease  kv.LeaseID
 
-	mu    sync.Mutex
-	short []kv.LeaseID
+	mu          sync.Mutex
+	shortLeases []kv.LeaseID
 }
 
 const crashWorkers = 8
 
-func newCrashing(c *cluster) *crashing {
-	l := &crashing{c: c, items: make([]int, crashWorkers), puts: make([]string, crashWorkers)}
+func newCrashLoad(c *cluster) *crashLoad {
+	l := &crashLoad{c: c, items: make([]int, crashWorkers), puts: make([]string, crashWorkers)}
 	ctx := harness.Context(c.t)
-	to := c.Store()
+	store := c.Store()
 	// Make the state larger than one part of a snapshot.
 	for n := range 48 {
-		_, err := to.Put(ctx, fmt.Sprintf("crash/ballast/%d", n), strings.Repeat("b", 64<<10))
+		_, err := store.Put(ctx, fmt.Sprintf("crash/ballast/%d", n), strings.Repeat("b", 64<<10))
 		c.must(err)
 	}
-	lease, err := to.Grant(ctx, time.Hour)
+	lease, err := store.Grant(ctx, time.Hour)
 	c.must(err)
-	l.long = lease.ID
-	_, err = to.Put(ctx, "crash/held", "by a lease of an hour", client.WithLease(l.long))
+	l.longLease = lease.ID
+	_, err = store.Put(ctx, "crash/held", "by a lease of an hour", client.WithLease(l.longLease))
 	c.must(err)
 	return l
 }
 
-func (l *crashing) start() *harness.Load {
+func (l *crashLoad) start() *harness.Load {
 	load := harness.NewLoad(l.c.t)
 	for i := range crashWorkers {
-		to := l.c.Store()
+		store := l.c.Store()
 		load.Go(func(n int) error {
 			ctx, cancel := context.WithTimeout(context.Background(), harness.Patience)
 			defer cancel()
-			return l.write(ctx, to, i, n)
+			return l.write(ctx, store, i, n)
 		})
 	}
 	return load
 }
 
 // write sends one write, and counts it if it is acknowledged.
-func (l *crashing) write(ctx context.Context, to *client.Client, i, n int) error {
+func (l *crashLoad) write(ctx context.Context, store *client.Client, i, n int) error {
 	switch n % 8 {
 	case 0, 1, 2:
-		_, err := to.Increment(ctx, "crash/counter", 1)
+		_, err := store.Increment(ctx, "crash/counter", 1)
 		if err == nil {
-			l.adds.Add(1)
+			l.increments.Add(1)
 		}
 		return err
 	case 3, 4:
-		_, err := to.Append(ctx, fmt.Sprintf("crash/list/%d", i), l.items[i])
+		_, err := store.Append(ctx, fmt.Sprintf("crash/list/%d", i), l.items[i])
 		if err == nil {
 			l.items[i]++
 		}
 		return err
 	case 5, 6:
 		value := fmt.Sprintf("%s%d", strings.Repeat("p", 2000), n)
-		_, err := to.Put(ctx, fmt.Sprintf("crash/put/%d", i), value)
+		_, err := store.Put(ctx, fmt.Sprintf("crash/put/%d", i), value)
 		if err == nil {
 			l.puts[i] = value
 		}
 		return err
 	}
 	if i == 0 {
-		return l.compact(ctx, to)
+		return l.compact(ctx, store)
 	}
-	return l.lease(ctx, to)
+	return l.lease(ctx, store)
 }
 
 // lease grants a lease that is never renewed, and attaches a key to it.
-func (l *crashing) lease(ctx context.Context, to *client.Client) error {
-	lease, err := to.Grant(ctx, time.Second)
+func (l *crashLoad) lease(ctx context.Context, store *client.Client) error {
+	lease, err := store.Grant(ctx, time.Second)
 	if errors.Is(err, client.ErrNotFound) {
-		return nil // it ended before the answer to a repeated request
+		return nil // the lease expired before a retry of the grant was answered
 	} else if err != nil {
 		return err
 	}
 	l.mu.Lock()
-	l.short = append(l.short, lease.ID)
+	l.shortLeases = append(l.shortLeases, lease.ID)
 	l.mu.Unlock()
-	_, err = to.Put(ctx, leasedKey(lease.ID), "x", client.WithLease(lease.ID))
+	_, err = store.Put(ctx, leasedKey(lease.ID), "x", client.WithLease(lease.ID))
 	if errors.Is(err, client.ErrNotFound) {
 		return nil // the lease expired first
 	}
@@ -118,76 +118,77 @@ func (l *crashing) lease(ctx context.Context, to *client.Client) error {
 
 func leasedKey(id kv.LeaseID) string { return "crash/leased/" + id.String() }
 
-func (l *crashing) compact(ctx context.Context, to *client.Client) error {
-	page, err := to.Count(ctx, client.One("crash/counter"))
+func (l *crashLoad) compact(ctx context.Context, store *client.Client) error {
+	page, err := store.Count(ctx, client.One("crash/counter"))
 	if err != nil || page.Revision < 200 {
 		return err
 	}
-	_, err = to.Compact(ctx, uint64(page.Revision-50))
+	_, err = store.Compact(ctx, uint64(page.Revision-50))
 	if errors.Is(err, client.ErrCompacted) {
-		return nil // a learner's own command came first
+		return nil // a learner's automatic compaction came first
 	}
 	return err
 }
 
-// judge checks at one learner that each acknowledged write took effect exactly once.
-func (l *crashing) judge(id paxos.NodeID) {
+// checkWrites checks at one learner that each acknowledged write took effect exactly once.
+func (l *crashLoad) checkWrites(id paxos.NodeID) {
 	t := l.c.t
 	t.Helper()
-	ctx, at := harness.Context(t), l.c.Store(id)
-	counter, err := at.Get(ctx, "crash/counter")
+	ctx, store := harness.Context(t), l.c.Store(id)
+	counter, err := store.Get(ctx, "crash/counter")
 	l.c.must(err)
-	if n, err := counter.Int(); err != nil || n != l.adds.Load() {
-		t.Errorf("%s: the counter is %d %v; %d increments were acknowledged, and none is under way", id, n, err, l.adds.Load())
+	if n, err := counter.Int(); err != nil || n != l.increments.Load() {
+		t.Errorf("%s: the counter is %d %v; %d increments were acknowledged, and none is under way", id, n, err,
+			l.increments.Load())
 	}
 	for i, n := range l.items {
-		var whole []string
+		var wantItems []string
 		for item := range n {
-			whole = append(whole, fmt.Sprint(item))
+			wantItems = append(wantItems, fmt.Sprint(item))
 		}
-		list, err := at.Get(ctx, fmt.Sprintf("crash/list/%d", i))
-		if expected := "[" + strings.Join(whole, ",") + "]"; err != nil || list.Text() != expected {
+		list, err := store.Get(ctx, fmt.Sprintf("crash/list/%d", i))
+		if expected := "[" + strings.Join(wantItems, ",") + "]"; err != nil || list.Text() != expected {
 			t.Errorf("%s: list %d is %.200q %v; %d items were acknowledged", id, i, list.Text(), err, n)
 		}
 	}
 	for i, value := range l.puts {
-		got, err := at.Get(ctx, fmt.Sprintf("crash/put/%d", i))
+		got, err := store.Get(ctx, fmt.Sprintf("crash/put/%d", i))
 		if err != nil || got.Text() != value {
 			t.Errorf("%s: worker %d's key is %.20q… %v", id, i, got.Text(), err)
 		}
 	}
-	lease, err := at.Lease(ctx, l.long)
+	lease, err := store.Lease(ctx, l.longLease)
 	if err != nil || !slices.Equal(lease.Keys, []string{"crash/held"}) {
 		t.Errorf("%s: the lease of an hour: %+v %v", id, lease, err)
 	}
-	if _, err := at.Get(ctx, "crash/held"); err != nil {
+	if _, err := store.Get(ctx, "crash/held"); err != nil {
 		t.Errorf("%s: what the lease of an hour holds: %v", id, err)
 	}
 }
 
-// over waits until the short leases have expired and their keys are gone, on both learners.
-func (l *crashing) over() {
+// awaitLeasesExpired waits until the short leases have expired and their keys are gone, on both learners.
+func (l *crashLoad) awaitLeasesExpired() {
 	c := l.c
 	c.t.Helper()
 	for _, id := range c.IDs(paxos.LearnerRole) {
-		at := c.Store(id)
-		c.Within(3*time.Second, fmt.Sprintf("%d leases are over at %s", len(l.short), id), func() bool {
+		store := c.Store(id)
+		c.Within(3*time.Second, fmt.Sprintf("%d leases are over at %s", len(l.shortLeases), id), func() bool {
 			ctx, cancel := context.WithTimeout(context.Background(), testutil.Patience)
 			defer cancel()
-			leases, err := at.Leases(ctx)
-			return err == nil && slices.Equal(leases.Leases, []kv.LeaseID{l.long})
+			leases, err := store.Leases(ctx)
+			return err == nil && slices.Equal(leases.Leases, []kv.LeaseID{l.longLease})
 		})
-		count, err := at.Count(harness.Context(c.t), client.Prefix("crash/leased/"))
+		count, err := store.Count(harness.Context(c.t), client.Prefix("crash/leased/"))
 		if err != nil || count.Count != 0 {
 			c.t.Errorf("%s: %d keys outlived their leases %v", id, count.Count, err)
 		}
 	}
-	l.short = nil
+	l.shortLeases = nil
 }
 
-// victim returns the node that performs a step, and whether its disk must be emptied first. A transfer needs a learner
-// with an empty disk.
-func victim(step string) (id paxos.NodeID, blank bool) {
+// nodeForStep returns the node that performs a step, and whether its disk must be emptied first. A transfer needs a
+// learner with an empty disk.
+func nodeForStep(step string) (id paxos.NodeID, blank bool) {
 	switch kind, _, _ := strings.Cut(step, "-"); kind {
 	case "truncate":
 		return "acceptor1", false
@@ -197,15 +198,15 @@ func victim(step string) (id paxos.NodeID, blank bool) {
 	return "learner1", false
 }
 
-// withFailpoints is a script that gives a node the failpoint that arm has written for it, for one start.
+// withFailpoints is a script that passes a node the failpoint that restartWithFailpoint wrote, for one start.
 const withFailpoints = `[ ! -e "$5.failpoint" ] || { export ` + failpoint.Variable + `="$(cat "$5.failpoint")"; rm "$5.failpoint"; }
 exec "$@"`
 
-// arm starts a node that will kill itself at the step. Steps for chunks and parts occur several times, so the node dies
-// at the second occurrence, which is in the middle.
-func (c *cluster) arm(step string) paxos.NodeID {
+// restartWithFailpoint starts a node that will kill itself at the step. Steps for chunks and parts occur several times,
+// so the node dies at the second occurrence, which is in the middle.
+func (c *cluster) restartWithFailpoint(step string) paxos.NodeID {
 	c.t.Helper()
-	id, blank := victim(step)
+	id, blank := nodeForStep(step)
 	c.must(c.Kill(id))
 	if blank {
 		c.must(os.RemoveAll(c.DataDir(id)))
@@ -223,9 +224,9 @@ func (c *cluster) arm(step string) paxos.NodeID {
 // transfer of a snapshot. A run tests a third of the steps, chosen by its seed. With PAXOS_LONG it tests all.
 func TestAllNodesKilledAtEachStep(t *testing.T) {
 	t.Parallel()
-	c := bootAs(t, local.Options{Program: through(withFailpoints),
+	c := startClusterWith(t, local.Options{Program: viaShellScript(withFailpoints),
 		Args: []string{"--snapshot-bytes=262144", "--segment-bytes=131072", "--history-revisions=60"}})
-	l := newCrashing(c)
+	l := newCrashLoad(c)
 	began := time.Now()
 	// This store keeps its values in memory. test/release kills learners at the steps of packs.
 	steps := slices.DeleteFunc(slices.Clone(failpoint.Names), func(step string) bool {
@@ -237,28 +238,29 @@ func TestAllNodesKilledAtEachStep(t *testing.T) {
 		steps = slices.DeleteFunc(slices.Clone(steps), func(step string) bool { return slices.Index(failpoint.Names, step)%3 != first })
 	}
 	for _, step := range steps {
-		l.killedAt(step)
+		l.killAllAt(step)
 		if t.Failed() {
 			t.Fatalf("after %s", step)
 		}
 	}
-	t.Logf("%d steps in %v, %d increments", len(steps), time.Since(began).Round(time.Millisecond), l.adds.Load())
+	t.Logf("%d steps in %v, %d increments", len(steps), time.Since(began).Round(time.Millisecond), l.increments.Load())
 }
 
-func (l *crashing) killedAt(step string) {
+// killAllAt lets one node kill itself at step, under load. It then kills and restarts all nodes, and checks the writes.
+func (l *crashLoad) killAllAt(step string) {
 	c := l.c
 	c.t.Helper()
 	began := time.Now()
 	load := l.start()
-	id := c.arm(step)
+	id := c.restartWithFailpoint(step)
 	c.Within(5*time.Second, fmt.Sprintf("%s kills itself at %s", id, step), func() bool {
 		return c.State(id).Status == local.Stopped
 	})
 	c.must(c.Kill())
-	before := l.adds.Load()
+	before := l.increments.Load()
 	c.must(c.Start())
 	c.Within(5*time.Second, "writes go on after all were killed", func() bool {
-		return l.adds.Load() > before+20 || c.t.Failed()
+		return l.increments.Load() > before+20 || c.t.Failed()
 	})
 	load.Stop()
 	c.Within(5*time.Second, "no process refuses to start", func() bool {
@@ -267,9 +269,9 @@ func (l *crashing) killedAt(step string) {
 		})
 	})
 	for _, id := range c.IDs(paxos.LearnerRole) {
-		l.judge(id)
+		l.checkWrites(id)
 	}
-	l.over()
+	l.awaitLeasesExpired()
 	c.AwaitEqualStates()
 	c.t.Logf("%s: all killed and back, nothing lost, nothing twice: %v", step, time.Since(began).Round(time.Millisecond))
 }

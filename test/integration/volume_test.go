@@ -23,21 +23,21 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// volume is a load of many writes to few keys, together with its measurements.
-type volume struct {
-	c       *cluster
-	total   int
-	keys    int
-	done    atomic.Int64
-	wrong   atomic.Int64
-	last    []string // by key, the value that was acknowledged last
-	took    [][]timed
-	samples []sample
-	windows []window
+// volumeLoad is a load of many writes to few keys, together with its measurements.
+type volumeLoad struct {
+	c        *cluster
+	total    int
+	keys     int
+	done     atomic.Int64
+	failures atomic.Int64
+	last     []string // by key, the value that was acknowledged last
+	timings  [][]writeTiming
+	samples  []sample
+	windows  []snapshotWindow
 }
 
-// timed is how long a write took, and when.
-type timed struct {
+// writeTiming is when a write began, and how long it took.
+type writeTiming struct {
 	began time.Time
 	took  time.Duration
 }
@@ -48,16 +48,16 @@ type sample struct {
 	disk, memory map[paxos.NodeID]int64
 }
 
-// window is a time in which a learner writes a snapshot.
-type window struct{ from, to time.Time }
+// snapshotWindow is an interval in which a learner was writing a snapshot.
+type snapshotWindow struct{ from, to time.Time }
 
 const valueBytes = 256
 
-// load sends all writes. The keys are divided among the writers, so that the last value of each key is known.
-func (v *volume) load(writers int) {
-	v.last, v.took = make([]string, v.keys), make([][]timed, writers)
+// run sends all writes. The keys are divided among the writers, so that the last value of each key is known.
+func (v *volumeLoad) run(writers int) {
+	v.last, v.timings = make([]string, v.keys), make([][]writeTiming, writers)
 	var wg sync.WaitGroup
-	for i, to := range v.c.Stores(writers) {
+	for i, store := range v.c.Stores(writers) {
 		wg.Go(func() {
 			for n := 0; v.done.Add(1) <= int64(v.total); n++ {
 				key := (i + n*writers) % v.keys
@@ -66,31 +66,31 @@ func (v *volume) load(writers int) {
 				value := fmt.Sprintf("%s%0*d", strings.Repeat("v", valueBytes-20), 20, n)
 				began := time.Now()
 				ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
-				_, err := to.Put(ctx, volumeKey(key), value, client.WithoutKey())
+				_, err := store.Put(ctx, volumeKey(key), value, client.WithoutKey())
 				cancel()
 				if err != nil {
-					v.wrong.Add(1)
+					v.failures.Add(1)
 					v.c.t.Errorf("put: %v", err)
 					return
 				}
 				v.last[key] = value
-				v.took[i] = append(v.took[i], timed{began, time.Since(began)})
+				v.timings[i] = append(v.timings[i], writeTiming{began, time.Since(began)})
 			}
 		})
 	}
 	stop := make(chan struct{})
-	var watching sync.WaitGroup
-	watching.Go(func() { v.sample(stop) })
-	watching.Go(func() { v.lookForSnapshots(stop) })
+	var samplers sync.WaitGroup
+	samplers.Go(func() { v.sample(stop) })
+	samplers.Go(func() { v.lookForSnapshots(stop) })
 	wg.Wait()
 	close(stop)
-	watching.Wait()
+	samplers.Wait()
 }
 
 func volumeKey(n int) string { return fmt.Sprintf("volume/%04d", n) }
 
 // sample measures every node every 100 ms until stop is closed.
-func (v *volume) sample(stop chan struct{}) {
+func (v *volumeLoad) sample(stop chan struct{}) {
 	ticker := time.NewTicker(100 * time.Millisecond)
 	defer ticker.Stop()
 	for ended := false; !ended; {
@@ -101,22 +101,22 @@ func (v *volume) sample(stop chan struct{}) {
 		}
 		s := sample{min(v.done.Load(), int64(v.total)), map[paxos.NodeID]int64{}, map[paxos.NodeID]int64{}}
 		for _, id := range v.c.IDs("") {
-			s.disk[id], s.memory[id] = v.c.disk(id), v.c.memory(id)
+			s.disk[id], s.memory[id] = v.c.diskBytes(id), v.c.residentBytes(id)
 		}
 		v.samples = append(v.samples, s)
 	}
 }
 
 // lookForSnapshots records the windows in which a snapshot is being written. Its file then has a temporary name.
-func (v *volume) lookForSnapshots(stop chan struct{}) {
+func (v *volumeLoad) lookForSnapshots(stop chan struct{}) {
 	ticker := time.NewTicker(5 * time.Millisecond)
 	defer ticker.Stop()
-	var open *window
+	var open *snapshotWindow
 	for {
 		now := time.Now()
 		if v.c.snapshotUnderWay() {
 			if open == nil {
-				open = &window{from: now}
+				open = &snapshotWindow{from: now}
 			}
 			open.to = now
 		} else if open != nil {
@@ -140,54 +140,55 @@ func (c *cluster) snapshotUnderWay() bool {
 	return false
 }
 
-// most returns each node's highest figure in a part of the run. from and to are fractions of the total writes.
-func (v *volume) most(what func(sample) map[paxos.NodeID]int64, from, to float64) map[paxos.NodeID]int64 {
+// peaks returns each node's highest figure in a part of the run. from and to are fractions of the total writes.
+func (v *volumeLoad) peaks(measure func(sample) map[paxos.NodeID]int64, from, to float64) map[paxos.NodeID]int64 {
 	highest := map[paxos.NodeID]int64{}
 	for _, s := range v.samples {
 		if at := float64(s.writes) / float64(v.total); at < from || at > to {
 			continue
 		}
-		for id, n := range what(s) {
+		for id, n := range measure(s) {
 			highest[id] = max(highest[id], n)
 		}
 	}
 	return highest
 }
 
-// steady is the fraction of the writes after which disk and memory use must stop growing. The long form takes five
-// snapshots, and the third is finished by then.
-const steady = 0.7
+// steadyFraction is the fraction of the writes after which disk and memory use must stop growing. With PAXOS_LONG the
+// learners take five snapshots, and the third is finished by then.
+const steadyFraction = 0.7
 
-func onDisk(s sample) map[paxos.NodeID]int64   { return s.disk }
-func inMemory(s sample) map[paxos.NodeID]int64 { return s.memory }
+func diskUse(s sample) map[paxos.NodeID]int64   { return s.disk }
+func memoryUse(s sample) map[paxos.NodeID]int64 { return s.memory }
 
-// bounded checks that disk or memory use does not grow with the number of writes. It peaks once there are two snapshots
-// and the log between them.
-func (v *volume) bounded(name string, what func(sample) map[paxos.NodeID]int64, slack, limit int64) {
+// checkBounded checks that disk or memory use does not grow with the number of writes. Use peaks once there are two
+// snapshots and the log between them.
+func (v *volumeLoad) checkBounded(name string, measure func(sample) map[paxos.NodeID]int64, slack, limit int64) {
 	v.c.t.Helper()
-	first, second := v.most(what, 0, steady), v.most(what, steady, 1)
+	first, second := v.peaks(measure, 0, steadyFraction), v.peaks(measure, steadyFraction, 1)
 	for _, id := range slices.Sorted(maps.Keys(second)) {
 		if first[id] == 0 && second[id] == 0 {
 			continue
 		}
 		quarters := ""
 		for q := range 4 {
-			quarters += " " + megabytes(v.most(what, float64(q)/4, float64(q+1)/4)[id])
+			quarters += " " + megabytes(v.peaks(measure, float64(q)/4, float64(q+1)/4)[id])
 		}
 		v.c.t.Logf("%s of %s, most in each quarter of the writes:%s", name, id, quarters)
 		if second[id] > first[id]+first[id]/4+slack || second[id] > limit {
-			v.c.t.Errorf("%s of %s grows with the writes: %s, and %s after %.0f %% of them (limit %s)", name, id, megabytes(first[id]), megabytes(second[id]), 100*steady, megabytes(limit))
+			v.c.t.Errorf("%s of %s grows with the writes: %s, and %s after %.0f %% of them (limit %s)", name, id,
+				megabytes(first[id]), megabytes(second[id]), 100*steadyFraction, megabytes(limit))
 		}
 	}
 }
 
 // percentile99 returns the 99th percentile of the latency of the writes that ok selects, or 0 if there are fewer than
 // 200.
-func (v *volume) percentile99(ok func(timed) bool) time.Duration {
+func (v *volumeLoad) percentile99(include func(writeTiming) bool) time.Duration {
 	var list []time.Duration
-	for _, writes := range v.took {
+	for _, writes := range v.timings {
 		for _, w := range writes {
-			if ok(w) {
+			if include(w) {
 				list = append(list, w.took)
 			}
 		}
@@ -199,19 +200,19 @@ func (v *volume) percentile99(ok func(timed) bool) time.Duration {
 	return list[len(list)*99/100]
 }
 
-func (w window) has(one timed) bool {
-	return !one.began.After(w.to) && !one.began.Add(one.took).Before(w.from)
+func (w snapshotWindow) overlaps(timing writeTiming) bool {
+	return !timing.began.After(w.to) && !timing.began.Add(timing.took).Before(w.from)
 }
 
-// tails compares the tail latency while a snapshot is written with the usual tail latency.
-func (v *volume) tails() (usual time.Duration, ratio float64) {
+// tailLatencies returns the usual p99 latency of writes, and the ratio of the median p99 during snapshots to it.
+func (v *volumeLoad) tailLatencies() (usual time.Duration, ratio float64) {
 	v.c.t.Helper()
-	usual = v.percentile99(func(one timed) bool {
-		return !slices.ContainsFunc(v.windows, func(w window) bool { return w.has(one) })
+	usual = v.percentile99(func(timing writeTiming) bool {
+		return !slices.ContainsFunc(v.windows, func(w snapshotWindow) bool { return w.overlaps(timing) })
 	})
 	var during []time.Duration
 	for _, w := range v.windows {
-		if p := v.percentile99(w.has); p > 0 {
+		if p := v.percentile99(w.overlaps); p > 0 {
 			v.c.t.Logf("snapshot written in %v: p99 of the writes meanwhile %v", w.to.Sub(w.from).Round(time.Millisecond), p.Round(time.Microsecond))
 			during = append(during, p)
 		}
@@ -223,15 +224,16 @@ func (v *volume) tails() (usual time.Duration, ratio float64) {
 	return usual, float64(during[len(during)/2]) / float64(usual)
 }
 
-// judge compares all keys at every learner with what was acknowledged last.
-func (v *volume) judge() {
+// checkKeys compares all keys at every learner with their last acknowledged values.
+func (v *volumeLoad) checkKeys() {
 	v.c.t.Helper()
 	for _, id := range v.c.IDs(paxos.LearnerRole) {
 		n := 0
 		for kv, err := range v.c.Store(id).GetPrefix(harness.Context(v.c.t), "volume/") {
 			v.c.must(err)
 			if n >= v.keys || kv.Key != volumeKey(n) || kv.Text() != v.last[n] {
-				v.c.t.Fatalf("%s: key %d is %s=%.40q, acknowledged was %.40q", id, n, kv.Key, kv.Text(), v.last[min(n, v.keys-1)])
+				v.c.t.Fatalf("%s: key %d is %s=%.40q, want the acknowledged %.40q", id, n, kv.Key, kv.Text(),
+					v.last[min(n, v.keys-1)])
 			}
 			n++
 		}
@@ -241,8 +243,8 @@ func (v *volume) judge() {
 	}
 }
 
-// freshLearner empties a learner's disk, starts the learner, and waits until it answers a linearizable read.
-func (c *cluster) freshLearner(id paxos.NodeID) {
+// restartWithEmptyDisk empties a learner's disk, starts the learner, and waits until it answers a linearizable read.
+func (c *cluster) restartWithEmptyDisk(id paxos.NodeID) {
 	c.t.Helper()
 	c.must(c.Kill(id))
 	c.must(os.RemoveAll(c.DataDir(id)))
@@ -252,13 +254,13 @@ func (c *cluster) freshLearner(id paxos.NodeID) {
 		_, err := c.Read(id, "/kv/"+volumeKey(0)+"?timeout=500ms")
 		return err == nil
 	})
-	c.t.Logf("%v after its start, with %v of processor time", time.Since(began).Round(time.Millisecond), c.cpu(id))
+	c.t.Logf("%v after its start, with %v of processor time", time.Since(began).Round(time.Millisecond), c.cpuTime(id))
 }
 
 // The test writes 256 B many times to 1,000 keys. The nodes' disk and memory use must stay bounded, and a fresh learner
 // must serve soon. The test measures, so it is not parallel.
 func TestDiskAndMemoryStayBounded(t *testing.T) {
-	needProc(t)
+	skipWithoutProc(t)
 	// Everything is scaled down alike: snapshots, segments, history, writes.
 	total, scale := 40_000, 5<<18
 	diskLimit, memoryLimit := int64(40<<20), int64(400<<20)
@@ -271,18 +273,18 @@ func TestDiskAndMemoryStayBounded(t *testing.T) {
 		total, args = 1_000_000, []string{fmt.Sprint("--snapshot-bytes=", 64<<20)} // so there are several snapshots
 		diskLimit, memoryLimit = 1<<30, 2<<30
 	}
-	c := start(t, args...)
-	v := &volume{c: c, total: total, keys: 1000}
+	c := startCluster(t, args...)
+	v := &volumeLoad{c: c, total: total, keys: 1000}
 	began := time.Now()
-	v.load(64)
+	v.run(64)
 	took := time.Since(began)
 	t.Logf("%d writes of %d B to %d keys in %v: %d a second", total, valueBytes, v.keys, took.Round(time.Millisecond), int64(total)*int64(time.Second)/int64(took))
-	if v.wrong.Load() > 0 {
-		t.Fatalf("%d writers failed", v.wrong.Load())
+	if v.failures.Load() > 0 {
+		t.Fatalf("%d writers failed", v.failures.Load())
 	}
-	v.bounded("disk", onDisk, 2<<20, diskLimit)
-	v.bounded("memory", inMemory, 48<<20, memoryLimit)
-	usual, ratio := v.tails()
+	v.checkBounded("disk", diskUse, 2<<20, diskLimit)
+	v.checkBounded("memory", memoryUse, 48<<20, memoryLimit)
+	usual, ratio := v.tailLatencies()
 	t.Logf("%d snapshots; usual p99 of writes %v, while a snapshot is written %.2f times that (bound 3)", len(v.windows), usual.Round(time.Microsecond), ratio)
 	if len(v.windows) < 3 {
 		t.Errorf("only %d snapshots were seen", len(v.windows))
@@ -291,19 +293,19 @@ func TestDiskAndMemoryStayBounded(t *testing.T) {
 		t.Errorf("writes wait for snapshots: p99 is %.2f times its usual", ratio)
 	}
 	for _, id := range c.IDs(paxos.AcceptorRole) {
-		n := c.dropped(id)
+		n := c.truncatedSegments(id)
 		t.Logf("%s has truncated %d segments", id, n)
 		if n == 0 {
 			t.Errorf("%s has truncated nothing", id)
 		}
 	}
-	c.freshLearner("learner2")
-	v.judge()
+	c.restartWithEmptyDisk("learner2")
+	v.checkKeys()
 	c.AwaitEqualStates()
 }
 
-// dropped returns how many segments an acceptor has removed from its journal.
-func (c *cluster) dropped(id paxos.NodeID) (n uint64) {
+// truncatedSegments returns how many segments an acceptor has removed from its journal.
+func (c *cluster) truncatedSegments(id paxos.NodeID) (n uint64) {
 	c.t.Helper()
 	segments, err := filepath.Glob(filepath.Join(c.DataDir(id), "*.wal"))
 	c.must(err)
