@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// version is an object at one time. Its revision is the resourceVersion; its stamp names the write of the load
-// that made it, and is empty for objects of controllers.
+// version is the state of a Kubernetes object at one time. revision is its resourceVersion. stamp identifies the test's
+// write that produced it, and is empty for objects that controllers create.
 type version struct {
 	revision int64
 	stamp    string
@@ -23,7 +23,7 @@ type change struct {
 	deleted bool
 }
 
-// listing is the answer to a list, all pages together.
+// listing is the result of a list request, with all its pages.
 type listing struct {
 	source   string
 	revision int64
@@ -31,13 +31,13 @@ type listing struct {
 	objects  state
 }
 
-// watchRun is what an informer saw between two of its lists: the first of them, and the events after it.
+// watchRun is one list of an informer, and the watch events that followed until its next list.
 type watchRun struct {
 	listing
 	events []change
 }
 
-// end returns the last revision of which the run knows.
+// end returns the last revision that the run has seen.
 func (r watchRun) end() int64 {
 	if len(r.events) == 0 {
 		return r.revision
@@ -45,10 +45,10 @@ func (r watchRun) end() int64 {
 	return r.events[len(r.events)-1].revision
 }
 
-// history is all that one informer saw. What happened between the end of a run and the next run is unknown to it.
+// history is everything that one informer saw. It has gaps between the end of one run and the next run.
 type history []watchRun
 
-// at returns the informer's state at a revision, or nil if it did not watch then.
+// at returns the informer's state at a revision, or nil if the revision falls into a gap.
 func (h history) at(revision int64) state {
 	for i, r := range h {
 		if revision < r.revision || revision > r.end() && i < len(h)-1 {
@@ -87,8 +87,8 @@ func (h history) checkOrder() error {
 	return nil
 }
 
-// checkWrites returns an error if a write that was made while the informer watched is not among its events.
-// A lost deletion shows in the lists.
+// checkWrites returns an error if a write that was made while the informer watched is not among its events. It skips
+// deletions: checkListings detects a lost one.
 func (h history) checkWrites(writes []change) error {
 	for i, r := range h {
 		seen := map[change]bool{}
@@ -123,9 +123,9 @@ func (h history) checkListings(listings []listing) (equal int, err error) {
 	return equal, nil
 }
 
-// checkKept returns an error unless the stored objects are those that the acknowledged writes leave.
-// It compares stamps alone, because a controller that writes a status raises the revision.
-func checkKept(writes []change, stored state) error {
+// checkWritesAreStored returns an error unless the stored objects are exactly the result of the acknowledged writes. It
+// compares only stamps, because a controller that writes a status raises the revision.
+func checkWritesAreStored(writes []change, stored state) error {
 	want, got := state{}, state{}
 	for _, w := range writes {
 		w.revision = 0

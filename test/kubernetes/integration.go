@@ -21,28 +21,28 @@ const (
 	stagingVersion    = "v0.34.4" // of the modules that Kubernetes keeps below staging/
 )
 
-// packages are those of test/integration that are run.
+// packages are the packages of Kubernetes' test/integration that are run.
 var packages = []string{"apiserver", "apimachinery", "garbagecollector", "namespace"}
 
-// certificateDirs are where test servers that are built with -trimpath keep the certificates that they make, below
-// TEST_SRCDIR/TEST_WORKSPACE.
+// certificateDirs are the directories, below TEST_SRCDIR/TEST_WORKSPACE, in which test servers that are built with
+// -trimpath store their generated certificates.
 var certificateDirs = []string{
 	kubernetesModule + "@" + kubernetesVersion + "/cmd/kube-apiserver/app/testing/testdata",
 	"k8s.io/apiextensions-apiserver@v0.0.0/pkg/cmd/server/testing/testdata",
 }
 
-const ownEtcd = "it starts an etcd of its own"
+const reasonOwnEtcd = "it starts an etcd of its own"
 
 // leftOut gives the reason for each test that is not run.
 var leftOut = map[string]string{
-	"apiserver/TestHealthHandler":                 ownEtcd,
-	"apiserver/TestWatchCacheUpdatedByEtcd":       ownEtcd,
-	"apimachinery/TestReflectorWatchListFallback": ownEtcd,
+	"apiserver/TestHealthHandler":                 reasonOwnEtcd,
+	"apiserver/TestWatchCacheUpdatedByEtcd":       reasonOwnEtcd,
+	"apimachinery/TestReflectorWatchListFallback": reasonOwnEtcd,
 
 	"garbagecollector/TestCascadingDeleteOnCRDConversionFailure": "it calls a webhook at a host outside the test",
 }
 
-// suite runs Kubernetes' tests on two stores. Each test has a key prefix of its own there.
+// suite runs Kubernetes' tests on two stores: ours and a real etcd. Each test uses its own key prefix.
 type suite struct {
 	dir        string
 	ours, etcd string // URLs
@@ -54,9 +54,9 @@ type verdicts map[string]string
 
 // tally counts tests by how their verdicts compare.
 type tally struct {
-	passed, subtests int
-	neither, differ  []string
-	repeated         []string
+	passed, subtests  int
+	notPassed, differ []string
+	repeated          []string
 }
 
 func (s suite) run(ctx context.Context, only string) error {
@@ -78,7 +78,7 @@ func (s suite) run(ctx context.Context, only string) error {
 			if !pattern.MatchString(name) {
 				continue
 			}
-			if reason, left := leftOut[pkg+"/"+name]; left {
+			if reason, isLeftOut := leftOut[pkg+"/"+name]; isLeftOut {
 				log.Printf("%s/%s is left out: %s", pkg, name, reason)
 			} else if err := s.compare(ctx, pkg, name, &t); err != nil {
 				return err
@@ -88,9 +88,9 @@ func (s suite) run(ctx context.Context, only string) error {
 	return t.verdict()
 }
 
-// build compiles the tests in a module of their own. Kubernetes' go.mod replaces its staging modules by directories
-// that the module proxy leaves out, so this module replaces them by their releases. It requires them too, as a tidy
-// module would: their versions are part of the keys of Go's build cache, which other builds of Kubernetes fill.
+// build compiles the tests in a new module. Kubernetes' go.mod replaces its staging modules with directories that the
+// module proxy omits, so the new module replaces them with their releases. It also requires them, as a tidy module
+// would. Their versions are part of the keys of Go's build cache, so other builds of Kubernetes are reused.
 func (s *suite) build(ctx context.Context) error {
 	dir := filepath.Join(s.dir, "tests")
 	if err := os.Mkdir(dir, 0o700); err != nil {
@@ -110,12 +110,12 @@ func (s *suite) build(ctx context.Context) error {
 		return err
 	}
 	s.source = module.Dir
-	theirs, err := os.ReadFile(module.GoMod)
+	kubernetesGoMod, err := os.ReadFile(module.GoMod)
 	if err != nil {
 		return err
 	}
 	text := fmt.Sprintf("module tests\n\ngo 1.24.0\n\nrequire %s %s\n", kubernetesModule, kubernetesVersion)
-	for _, match := range regexp.MustCompile(`(\S+) => \./staging/`).FindAllSubmatch(theirs, -1) {
+	for _, match := range regexp.MustCompile(`(\S+) => \./staging/`).FindAllSubmatch(kubernetesGoMod, -1) {
 		if !strings.Contains(string(match[1]), "/sample-") { // no test needs the samples
 			text += fmt.Sprintf("require %s v0.0.0\nreplace %[1]s => %[1]s %s\n", match[1], stagingVersion)
 		}
@@ -139,7 +139,8 @@ func (s *suite) build(ctx context.Context) error {
 	return nil
 }
 
-// workspace returns the port of a store, so that two test servers never write the same certificate at once.
+// workspace returns the TEST_WORKSPACE for a store, which is its port. So two test servers never write the same
+// certificate at once.
 func workspace(url string) string { return url[strings.LastIndex(url, ":")+1:] }
 
 func (s suite) command(ctx context.Context, pkg, url string, args ...string) *exec.Cmd {
@@ -175,14 +176,14 @@ func (s suite) compare(ctx context.Context, pkg, name string, t *tally) error {
 	return nil
 }
 
-// runTest runs one test in a process of its own, so that a panic ends no other, and keeps its output.
+// runTest runs one test in its own process, so that a panic affects no other test, and saves its output.
 func (s suite) runTest(ctx context.Context, pkg, name, url, label string) (verdicts, error) {
 	out, err := s.command(ctx, pkg, url, "-test.v", "-test.timeout=10m", "-test.run=^"+name+"$").CombinedOutput()
 	file := filepath.Join(s.dir, "logs", pkg+"."+name+"."+label+".log")
 	if err := os.WriteFile(file, out, 0o600); err != nil {
 		return nil, err
 	}
-	// Where nobody listens at the URL, the tests start an etcd and pass on it.
+	// If nothing listens at the URL, the tests start their own etcd, and would pass without testing the store.
 	if !strings.Contains(string(out), "etcd already running at "+url) {
 		return nil, errors.Join(fmt.Errorf("%s did not reach %s, see %s", name, url, file), err)
 	}
@@ -203,8 +204,8 @@ func parseVerdicts(out string) verdicts {
 	return v
 }
 
-// agree reports whether a test has the same verdict on both stores. Where it fails on both, the same subtests
-// must fail. Those of a test that passes are not compared by name: some have a revision or an address in it.
+// agree reports whether a test has the same verdict on both stores. If it fails on both, the same subtests must fail.
+// If it passes, subtests are not compared, because some of their names contain a revision or an address.
 func agree(name string, ours, etcd verdicts) bool {
 	return ours[name] == "PASS" && etcd[name] == "PASS" || maps.Equal(ours, etcd)
 }
@@ -217,18 +218,18 @@ func (t *tally) add(test, name string, ours, etcd verdicts) {
 		t.passed++
 		t.subtests += len(ours) - 1
 	default:
-		t.neither = append(t.neither, test)
+		t.notPassed = append(t.notPassed, test)
 	}
 }
 
 func (t *tally) verdict() error {
 	fmt.Printf("pass on both: %d tests with %d subtests\n", t.passed, t.subtests)
-	fmt.Printf("fail or skip alike on both: %d %v\n", len(t.neither), t.neither)
+	fmt.Printf("fail or skip alike on both: %d %v\n", len(t.notPassed), t.notPassed)
 	fmt.Printf("run twice: %d %v\n", len(t.repeated), t.repeated)
 	switch {
 	case len(t.differ) > 0:
 		return fmt.Errorf("the verdicts of %d tests differ: %v", len(t.differ), t.differ)
-	case t.passed <= len(t.neither):
+	case t.passed <= len(t.notPassed):
 		return errors.New("at most half of the tests pass on etcd, so the comparison shows nothing")
 	}
 	return nil

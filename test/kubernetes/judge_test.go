@@ -9,18 +9,19 @@ func put(name string, revision int64, stamp string) change {
 	return change{name: name, version: version{revision: revision, stamp: stamp}}
 }
 
+// These changes are named by object and revision: a2 is the write of "a" at revision 2.
 var (
 	a2, b3, a4 = put("a", 2, "0"), put("b", 3, "1"), put("a", 4, "2")
 	b5         = change{name: "b", version: version{revision: 5}, deleted: true}
 	writes     = []change{a2, b3, a4, {name: "b", deleted: true}}
 )
 
-func watched(events ...change) history {
+func historyOf(events ...change) history {
 	return history{{listing: listing{revision: 1, objects: state{}}, events: events}}
 }
 
-// relisted is an informer that misses revisions 3 and 4, and lists anew.
-var relisted = append(watched(a2), watchRun{
+// relisted is the history of an informer that misses revisions 3 and 4, and lists again.
+var relisted = append(historyOf(a2), watchRun{
 	listing: listing{revision: 4, objects: state{"a": a4.version, "b": b3.version}},
 	events:  []change{b5},
 })
@@ -30,13 +31,13 @@ func TestEventsAreJudged(t *testing.T) {
 		history
 		ordered, complete bool
 	}{
-		"all":              {watched(a2, b3, a4, b5), true, true},
+		"all":              {historyOf(a2, b3, a4, b5), true, true},
 		"a new list":       {relisted, true, true},
-		"one is missing":   {watched(a2, a4, b5), true, false},
-		"the end is lost":  {watched(a2, b3), true, false},
-		"another value":    {watched(a2, put("b", 3, "9"), a4, b5), true, false},
-		"one comes twice":  {watched(a2, b3, b3, a4, b5), false, true},
-		"two are reversed": {watched(a2, a4, b3, b5), false, true},
+		"one is missing":   {historyOf(a2, a4, b5), true, false},
+		"the end is lost":  {historyOf(a2, b3), true, false},
+		"another value":    {historyOf(a2, put("b", 3, "9"), a4, b5), true, false},
+		"one comes twice":  {historyOf(a2, b3, b3, a4, b5), false, true},
+		"two are reversed": {historyOf(a2, a4, b3, b5), false, true},
 	} {
 		order, missing := c.checkOrder(), c.checkWrites(writes)
 		if (order == nil) != c.ordered || (missing == nil) != c.complete {
@@ -46,7 +47,7 @@ func TestEventsAreJudged(t *testing.T) {
 }
 
 func TestListingsAreJudgedAtTheirRevision(t *testing.T) {
-	all, at3 := watched(a2, b3, a4, b5), state{"a": a2.version, "b": b3.version}
+	all, at3 := historyOf(a2, b3, a4, b5), state{"a": a2.version, "b": b3.version}
 	for name, c := range map[string]struct {
 		history
 		listing
@@ -66,8 +67,9 @@ func TestListingsAreJudgedAtTheirRevision(t *testing.T) {
 	}
 }
 
-func TestALostWriteIsSeen(t *testing.T) {
-	if err := checkKept(writes, state{"a": {revision: 7, stamp: "2"}, "of a controller": {revision: 6}}); err != nil {
+func TestLostWriteIsDetected(t *testing.T) {
+	if err := checkWritesAreStored(writes,
+		state{"a": {revision: 7, stamp: "2"}, "of a controller": {revision: 6}}); err != nil {
 		t.Error(err)
 	}
 	for lost, stored := range map[string]state{
@@ -75,7 +77,7 @@ func TestALostWriteIsSeen(t *testing.T) {
 		"update":   {"a": a2.version},
 		"deletion": {"a": a4.version, "b": b3.version},
 	} {
-		if checkKept(writes, stored) == nil {
+		if checkWritesAreStored(writes, stored) == nil {
 			t.Errorf("a lost %s passes", lost)
 		}
 	}

@@ -1,8 +1,8 @@
-// Command kubernetes is the load and the judge of scripts/kubernetes-on-paxos.sh. It starts no server: the
-// script starts the cluster, etcd and Kubernetes' programs, and passes their addresses.
+// Command kubernetes generates the load and checks the results for scripts/kubernetes-on-paxos.sh. It starts no server:
+// the script starts the cluster, etcd and Kubernetes' programs, and passes their addresses.
 //
-// The verb soak writes to a kube-apiserver while nodes are killed, and judges what watches and lists showed.
-// The verb integration runs Kubernetes' own tests on the cluster and on etcd, and compares the verdicts.
+// The subcommand soak writes to a kube-apiserver while nodes are killed, and checks what watches and lists returned.
+// The subcommand integration runs Kubernetes' own tests on the cluster and on etcd, and compares the verdicts.
 package main
 
 import (
@@ -59,13 +59,13 @@ func run(ctx context.Context, args []string) error {
 	return errUsage
 }
 
-// patience is how long a request may fail, or a watch lag, before the run fails.
-const patience = 90 * time.Second
+// retryTimeout is how long a request may fail, or a watch lag, before the run fails.
+const retryTimeout = 90 * time.Second
 
-// retry calls try until it succeeds. After patience it returns the last error.
+// retry calls try until it succeeds. After retryTimeout it returns the last error.
 func retry(ctx context.Context, try func() error) error {
 	for begin := time.Now(); ; {
-		if err := try(); err == nil || time.Since(begin) > patience || !sleep.For(ctx, 250*time.Millisecond) {
+		if err := try(); err == nil || time.Since(begin) > retryTimeout || !sleep.For(ctx, 250*time.Millisecond) {
 			return err
 		}
 	}

@@ -26,8 +26,8 @@ func revisionOf(resourceVersion string) int64 {
 	return n
 }
 
-// informer is the store behind a reflector of client-go, the part of every informer that lists and watches.
-// It records what it is told.
+// informer is the store of a client-go reflector, which is the part of every informer that lists and watches. It
+// records each list and each event.
 type informer struct {
 	source string
 	mu     sync.Mutex
@@ -79,11 +79,12 @@ func (i *informer) history() history {
 	return slices.Clone(i.runs)
 }
 
-// listPages lists in pages, at a resourceVersion. It returns an error if a request fails, and a fault if the pages
-// contradict each other.
-func listPages(ctx context.Context, api dynamic.ResourceInterface, at string) (l listing, fault, err error) {
+// listPages lists all objects in pages, at a resourceVersion. It returns err if a request fails, and inconsistency if
+// the pages disagree on the total number of objects.
+func listPages(ctx context.Context, api dynamic.ResourceInterface, resourceVersion string) (l listing,
+	inconsistency, err error) {
 	l.objects = state{}
-	options := metav1.ListOptions{Limit: pageSize, ResourceVersion: at}
+	options := metav1.ListOptions{Limit: pageSize, ResourceVersion: resourceVersion}
 	var totals []int
 	for items := 0; ; {
 		page, err := api.List(ctx, options)
@@ -102,8 +103,8 @@ func listPages(ctx context.Context, api dynamic.ResourceInterface, at string) (l
 		}
 		l.revision = revisionOf(page.GetResourceVersion())
 		if totals = append(totals, items, len(l.objects)); slices.Min(totals) != slices.Max(totals) {
-			fault = fmt.Errorf("the pages at revision %d count different totals: %v", l.revision, totals)
+			inconsistency = fmt.Errorf("the pages at revision %d count different totals: %v", l.revision, totals)
 		}
-		return l, fault, nil
+		return l, inconsistency, nil
 	}
 }

@@ -21,6 +21,7 @@ import (
 	"paxos/internal/base/sleep"
 )
 
+// kills is how often nodes are killed during a run.
 const kills = 3
 
 // load says how many objects of a resource there are, and how they are written.
@@ -28,7 +29,7 @@ type load struct {
 	id       schema.GroupVersionResource
 	manifest manifest
 	writers  int
-	objects  int           // of each writer
+	objects  int           // per writer
 	interval time.Duration // between two writes of a writer, after the fill
 }
 
@@ -39,11 +40,11 @@ var loads = []load{
 	{id: pods},
 }
 
-// resource is a load with all that is recorded of it.
+// resource is a load with its clients, and the writes, events and lists recorded for it.
 type resource struct {
 	load
 	cached, direct dynamic.ResourceInterface
-	ledger         ledger
+	writeLog       writeLog
 	informers      []*informer
 	listings       []listing
 }
@@ -55,8 +56,8 @@ type apiServer struct {
 	http *http.Client
 }
 
-// soak is one run. Writes go to the API server cached. The API server direct has no watch cache, so each page
-// of its lists is a Range, and each of its watches a Watch, of the store.
+// soak is one run, with two API servers. Writes go to the server "cached". The server "direct" has no watch cache, so
+// it sends the store a Range for each page of a list, and a Watch for each watch.
 type soak struct {
 	dir            string
 	length         time.Duration
@@ -82,7 +83,7 @@ func runSoak(ctx context.Context, dir string, length time.Duration) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	s := &soak{dir: dir, length: length}
-	for _, step := range []func(context.Context) error{s.prepare, s.fill, s.churn, s.judge} {
+	for _, step := range []func(context.Context) error{s.prepare, s.fill, s.runLoad, s.judge} {
 		if err := step(ctx); err != nil {
 			return err
 		}
@@ -150,7 +151,7 @@ func (s *soak) fill(ctx context.Context) error {
 			for err == nil && w.n < w.objects {
 				err = w.create(ctx)
 			}
-			w.n += (10 - w.n%10) % 10 // so that the first step creates, and the objects never get fewer
+			w.n += (10 - w.n%10) % 10 // round up, so that step creates before it deletes
 			return err
 		})
 	}
@@ -161,8 +162,8 @@ func (s *soak) fill(ctx context.Context) error {
 	return nil
 }
 
-// churn writes, lists and kills for the length of the run. Requests that are under way at its end finish.
-func (s *soak) churn(ctx context.Context) error {
+// runLoad writes, lists and kills nodes for the length of the run. Requests in flight at the end may finish.
+func (s *soak) runLoad(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	running, cancel := context.WithTimeout(ctx, s.length)
 	defer cancel()
@@ -204,7 +205,7 @@ func (s *soak) kill(ctx context.Context, learner string) error {
 		name, _, _ := strings.Cut(row, " ")
 		names = append(names, name)
 	}
-	down := min(s.length/12, 75*time.Second) // in a long run a list falls into this time
+	down := min(s.length/12, 75*time.Second) // in a long run, a list happens meanwhile
 	log.Printf("killed %s; they start again in %s", strings.Join(names, " and "), down)
 	sleep.For(ctx, down)
 	_, err = local("start")
@@ -225,20 +226,21 @@ func (s *soak) listAll(ctx context.Context) error {
 	return nil
 }
 
-func (r *resource) list(ctx context.Context, source string, api dynamic.ResourceInterface, at string) error {
+func (r *resource) list(ctx context.Context, source string, api dynamic.ResourceInterface,
+	resourceVersion string) error {
 	var l listing
-	var fault error
-	floor := r.ledger.floor()
+	var inconsistency error
+	floor := r.writeLog.floor()
 	err := retry(ctx, func() (err error) {
-		if l, fault, err = listPages(ctx, api, at); err != nil && ctx.Err() == nil {
+		if l, inconsistency, err = listPages(ctx, api, resourceVersion); err != nil && ctx.Err() == nil {
 			log.Printf("%s, %s, is tried again: %v", r.id.Resource, source, err)
 		}
 		return err
 	})
-	if err = errors.Join(err, fault); err != nil {
+	if err = errors.Join(err, inconsistency); err != nil {
 		return fmt.Errorf("%s: %w", source, err)
 	}
-	if l.source = source; at == "" {
+	if l.source = source; resourceVersion == "" {
 		l.floor = floor
 	}
 	r.listings = append(r.listings, l)

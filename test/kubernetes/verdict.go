@@ -15,33 +15,33 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// firstCheck is the time by which kube-apiserver has compared each watch cache with the store: it does so every
+// firstCacheCheck is the time by which kube-apiserver has compared each watch cache with the store: it does so every
 // 5 to 7.5 minutes, and has no flag for it.
-const firstCheck = 8 * time.Minute
+const firstCacheCheck = 8 * time.Minute
 
-// judge prints the figures of the run, and returns all that is wrong.
+// judge prints the figures of the run, and returns all violations.
 func (s *soak) judge(ctx context.Context) error {
-	wrong := []error{retry(ctx, func() error { return s.checkPods(ctx) })}
+	errs := []error{retry(ctx, func() error { return s.checkPods(ctx) })}
 	if err := s.listAll(ctx); err != nil {
-		return errors.Join(append(wrong, err)...)
+		return errors.Join(append(errs, err)...)
 	}
 	for _, r := range s.resources {
-		wrong = append(wrong, r.judge(ctx))
+		errs = append(errs, r.judge(ctx))
 	}
-	return errors.Join(append(wrong, s.checkCompaction(ctx), s.checkMetrics(ctx))...)
+	return errors.Join(append(errs, s.checkCompaction(ctx), s.checkMetrics(ctx))...)
 }
 
 func (r *resource) judge(ctx context.Context) error {
-	stored, l := r.listings[len(r.listings)-1].objects, &r.ledger
+	stored, l := r.listings[len(r.listings)-1].objects, &r.writeLog
 	fmt.Printf("%s: %d in the store", r.id.Resource, len(stored))
 	if r.writers > 0 {
 		fmt.Printf(", %d writes acknowledged, %d requests repeated, the slowest write took %s",
 			len(l.writes), l.repeats, l.slowest.Round(time.Millisecond))
 	}
 	fmt.Println()
-	var wrong []error
-	if err := checkKept(l.writes, stored); err != nil {
-		wrong = append(wrong, fmt.Errorf("%s in the store, against the acknowledged writes: %w", r.id.Resource, err))
+	var errs []error
+	if err := checkWritesAreStored(l.writes, stored); err != nil {
+		errs = append(errs, fmt.Errorf("%s in the store, against the acknowledged writes: %w", r.id.Resource, err))
 	}
 	for _, i := range r.informers {
 		var h history
@@ -52,7 +52,7 @@ func (r *resource) judge(ctx context.Context) error {
 			equal, err = h.checkListings(r.listings)
 			return errors.Join(err, h.checkOrder(), h.checkWrites(l.writes), compare(stored, h.at(1<<62)))
 		}); err != nil {
-			wrong = append(wrong, fmt.Errorf("the informer of %s on the %s: %w", r.id.Resource, i.source, err))
+			errs = append(errs, fmt.Errorf("the informer of %s on the %s: %w", r.id.Resource, i.source, err))
 		}
 		for _, run := range h {
 			events += len(run.events)
@@ -60,11 +60,11 @@ func (r *resource) judge(ctx context.Context) error {
 		fmt.Printf("  informer on the %s: %d events, listed anew %d times, equal to %d of %d lists\n",
 			i.source, events, len(h)-1, equal, len(r.listings))
 	}
-	return errors.Join(wrong...)
+	return errors.Join(errs...)
 }
 
-// checkPods returns an error unless there are exactly the pods that the Deployments ask for, each bound to the
-// node. That takes a controller manager and a scheduler whose caches are in step.
+// checkPods returns an error unless there are exactly the pods that the Deployments ask for, each bound to the node.
+// That holds only if the caches of the controller manager and the scheduler are up to date.
 func (s *soak) checkPods(ctx context.Context) error {
 	owners, err := s.direct.Resource(deployments).Namespace(namespace).List(ctx, metav1.ListOptions{})
 	if err != nil {
@@ -114,7 +114,7 @@ func (s *soak) checkCompaction(ctx context.Context) error {
 	})
 }
 
-// checkMetrics judges the API server's own comparisons of its watch caches with the store.
+// checkMetrics checks the results of the API server's own comparisons of its watch caches with the store.
 func (s *soak) checkMetrics(ctx context.Context) error {
 	metrics, err := s.cached.get(ctx, "/metrics")
 	if err != nil {
@@ -129,8 +129,8 @@ func (s *soak) checkMetrics(ctx context.Context) error {
 	if failed > 0 {
 		return errors.New("kube-apiserver found a watch cache that differs from the store")
 	}
-	if s.length < firstCheck {
-		fmt.Printf("  none is required of a run shorter than %s\n", firstCheck)
+	if s.length < firstCacheCheck {
+		fmt.Printf("  none is required of a run shorter than %s\n", firstCacheCheck)
 		return nil
 	}
 	for _, r := range s.resources {

@@ -16,29 +16,29 @@ import (
 	"paxos/internal/base/sleep"
 )
 
-// ledger holds the acknowledged writes of one resource.
-type ledger struct {
+// writeLog holds the acknowledged writes of one resource.
+type writeLog struct {
 	mu      sync.Mutex
 	writes  []change
-	highest int64 // revision
-	repeats int   // of requests whose outcome was unknown
+	highest int64 // the highest acknowledged revision
+	repeats int   // retries of requests whose outcome was unknown
 	slowest time.Duration
 }
 
-func (l *ledger) record(c change, repeats int, took time.Duration) {
+func (l *writeLog) record(c change, repeats int, took time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.writes = append(l.writes, c)
 	l.highest, l.repeats, l.slowest = max(l.highest, c.revision), l.repeats+repeats, max(l.slowest, took)
 }
 
-func (l *ledger) floor() int64 {
+func (l *writeLog) floor() int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.highest
 }
 
-// writer makes one write at a time to objects that no other writer has.
+// writer makes one write at a time, to objects that no other writer touches.
 type writer struct {
 	*resource
 	prefix    string
@@ -64,8 +64,8 @@ func (w *writer) create(ctx context.Context) error {
 	return w.update(ctx, name)
 }
 
-// update creates or replaces an object, on the condition that it is as it was last acknowledged. So a conflict
-// at the first attempt means that a write was lost or applied twice.
+// update creates or replaces an object, on the condition that it is unchanged since its last acknowledged write. So a
+// conflict at the first attempt means that a write was lost or applied twice.
 func (w *writer) update(ctx context.Context, name string) error {
 	o, stamp := decode(w.manifest(name, w.n)), strconv.Itoa(w.n)
 	o.SetName(name)
@@ -82,7 +82,7 @@ func (w *writer) update(ctx context.Context, name string) error {
 		} else {
 			answer, err = w.cached.Create(ctx, o, metav1.CreateOptions{})
 		}
-		if repeated && contradicts(err) {
+		if repeated && isUnexpectedState(err) {
 			refusal := err
 			answer, err = w.direct.Get(ctx, name, metav1.GetOptions{})
 			if err == nil && versionOf(answer).stamp != stamp {
@@ -115,21 +115,21 @@ func (w *writer) write(ctx context.Context, request func(repeated bool) (change,
 	for begin, repeats := time.Now(), 0; ; repeats++ {
 		c, err := request(repeats > 0)
 		if err == nil {
-			w.ledger.record(c, repeats, time.Since(begin))
+			w.writeLog.record(c, repeats, time.Since(begin))
 			return nil
 		}
-		if contradicts(err) || time.Since(begin) > patience || !sleep.For(ctx, 250*time.Millisecond) {
+		if isUnexpectedState(err) || time.Since(begin) > retryTimeout || !sleep.For(ctx, 250*time.Millisecond) {
 			return fmt.Errorf("attempt %d to write %s of %s: %w", repeats+1, c.name, w.id.Resource, err)
 		}
 	}
 }
 
-// contradicts reports whether an error says that an object is not as its writer left it.
-func contradicts(err error) bool {
+// isUnexpectedState reports whether an error says that an object is not as its writer left it.
+func isUnexpectedState(err error) bool {
 	return apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err) || apierrors.IsNotFound(err)
 }
 
-// createOnce creates an object that the load needs and does not judge.
+// createOnce creates an object that the load needs and does not check.
 func createOnce(ctx context.Context, api dynamic.ResourceInterface, text string) error {
 	return retry(ctx, func() error {
 		if _, err := api.Create(ctx, decode(text), metav1.CreateOptions{}); !apierrors.IsAlreadyExists(err) {
