@@ -17,25 +17,27 @@ import (
 	"github.com/prometheus/prometheus/util/annotations"
 )
 
-// store is an in-memory storage for Prometheus' engine.
-type store struct {
+// seriesStore is an in-memory storage for Prometheus' engine.
+type seriesStore struct {
 	storage.Querier // nil; for the methods that are never called
 	series          []storage.Series
 }
 
-// stored puts the series of several networks into one store, each network with its own labels.
-func stored(t *testing.T, networks map[string]watched) *store {
+// newSeriesStore puts the series of several clusters into one store. The map's keys are the labels that tell the
+// clusters apart.
+func newSeriesStore(t *testing.T, clusters map[string]clusterMetrics) *seriesStore {
 	t.Helper()
-	s := &store{Querier: storage.NoopQuerier()}
-	for told, w := range networks {
+	s := &seriesStore{Querier: storage.NoopQuerier()}
+	for clusterLabels, w := range clusters {
 		for _, name := range slices.Sorted(maps.Keys(w)) {
-			metric, err := parser.NewParser(parser.Options{}).ParseMetric(strings.Replace(name, "{", "{"+told+",", 1))
+			metric, err := parser.NewParser(parser.Options{}).ParseMetric(strings.Replace(name, "{",
+				"{"+clusterLabels+",", 1))
 			if err != nil {
 				t.Fatal(err)
 			}
 			var list []chunks.Sample
 			for i, c := 0, w[name]; i <= c.minutes; i++ {
-				list = append(list, sample{int64(i) * time.Minute.Milliseconds(), c.first + float64(i)*c.more})
+				list = append(list, sample{int64(i) * time.Minute.Milliseconds(), c.first + float64(i)*c.perMinute})
 			}
 			s.series = append(s.series, storage.NewListSeries(metric, list))
 		}
@@ -44,26 +46,29 @@ func stored(t *testing.T, networks map[string]watched) *store {
 }
 
 // Select returns the series that fit all matchers. The engine filters by time.
-func (s *store) Select(_ context.Context, _ bool, _ *storage.SelectHints, matchers ...*labels.Matcher) storage.SeriesSet {
-	found := &selection{}
-	for _, one := range s.series {
-		if !slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return !m.Matches(one.Labels().Get(m.Name)) }) {
-			found.series = append(found.series, one)
+func (s *seriesStore) Select(_ context.Context, _ bool, _ *storage.SelectHints,
+	matchers ...*labels.Matcher) storage.SeriesSet {
+	found := &seriesSet{}
+	for _, series := range s.series {
+		if !slices.ContainsFunc(matchers, func(m *labels.Matcher) bool {
+			return !m.Matches(series.Labels().Get(m.Name))
+		}) {
+			found.series = append(found.series, series)
 		}
 	}
 	return found
 }
 
-// selection is a set of series that can be iterated once.
-type selection struct {
+// seriesSet is a set of series that can be iterated once.
+type seriesSet struct {
 	series []storage.Series
 	next   int
 }
 
-func (s *selection) Next() bool                        { s.next++; return s.next <= len(s.series) }
-func (s *selection) At() storage.Series                { return s.series[s.next-1] }
-func (s *selection) Err() error                        { return nil }
-func (s *selection) Warnings() annotations.Annotations { return nil }
+func (s *seriesSet) Next() bool                        { s.next++; return s.next <= len(s.series) }
+func (s *seriesSet) At() storage.Series                { return s.series[s.next-1] }
+func (s *seriesSet) Err() error                        { return nil }
+func (s *seriesSet) Warnings() annotations.Annotations { return nil }
 
 // sample is a value with its time in milliseconds.
 type sample struct {

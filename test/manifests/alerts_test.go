@@ -12,101 +12,106 @@ import (
 	"github.com/prometheus/prometheus/storage"
 )
 
-// watched has the samples of one network, by series.
-type watched map[string]course
+// clusterMetrics holds the metrics of one cluster, by series name with labels.
+type clusterMetrics map[string]linearSeries
 
-// course is a series with one sample a minute: the first value, and the increase per minute.
-type course struct {
-	first, more float64
-	minutes     int
+// linearSeries has one sample a minute. It starts at first, grows by perMinute, and ends after the given minutes.
+type linearSeries struct {
+	first, perMinute float64
+	minutes          int
 }
 
-// minutes is how long Prometheus has been scraping.
-const minutes = 90
+// scrapeMinutes is how long Prometheus has been scraping.
+const scrapeMinutes = 90
 
-// steady returns a constant series. risen returns one that grows by the given amount per minute.
-func steady(v float64) course { return course{v, 0, minutes} }
+// constant returns a series that never changes.
+func constant(v float64) linearSeries { return linearSeries{v, 0, scrapeMinutes} }
 
-func risen(perMinute float64) course { return course{0, perMinute, minutes} }
+// rising returns a series that starts at 0 and grows by perMinute.
+func rising(perMinute float64) linearSeries { return linearSeries{0, perMinute, scrapeMinutes} }
 
-// put sets a series of a node. more has further labels.
-func (w watched) put(metric, node string, values course, more ...string) {
-	labels := []string{fmt.Sprintf("node=%q,role=%q,pod=%q", node, role(node), node+"-x")}
-	w[metric+"{"+strings.Join(append(labels, more...), ",")+"}"] = values
+// put sets a series of a node.
+func (w clusterMetrics) put(metric, node string, values linearSeries, extraLabels ...string) {
+	labels := []string{fmt.Sprintf("node=%q,role=%q,pod=%q", node, roleOfID(node), node+"-x")}
+	w[metric+"{"+strings.Join(append(labels, extraLabels...), ",")+"}"] = values
 }
 
-// lose makes nodes disappear for the last ten minutes.
-func (w watched) lose(nodes ...string) {
+// dropNodes makes nodes disappear for the last ten minutes.
+func (w clusterMetrics) dropNodes(nodes ...string) {
 	for series, values := range w {
 		for _, n := range nodes {
 			if strings.Contains(series, fmt.Sprintf("node=%q", n)) {
-				values.minutes = minutes - 10
+				values.minutes = scrapeMinutes - 10
 				w[series] = values
 			}
 		}
 	}
 }
 
-// well returns a healthy network of ten nodes.
-func well() watched {
-	w := watched{}
-	for _, n := range (shape{acceptors: 3}).ids() {
+// healthyMetrics returns the metrics of a healthy cluster of ten nodes.
+func healthyMetrics() clusterMetrics {
+	w := clusterMetrics{}
+	for _, n := range (expectedShape{acceptors: 3}).ids() {
 		for metric, v := range map[string]float64{"up": 1, "paxos_cluster_known": 1, "paxos_loop_answered": 1, "paxos_loop_idle_seconds": 0,
 			"process_resident_memory_bytes": 300e6, "go_gc_gomemlimit_bytes": 900e6} {
-			w.put(metric, n, steady(v))
+			w.put(metric, n, constant(v))
 		}
-		w.put("paxos_configuration_complete", n, steady(1))
-		if role(n) == "acceptor" || role(n) == "learner" {
-			w.put("paxos_outside", n, steady(0))
+		w.put("paxos_configuration_complete", n, constant(1))
+		if roleOfID(n) == "acceptor" || roleOfID(n) == "learner" {
+			w.put("paxos_outside", n, constant(0))
 		}
-		w.put("paxos_build_info", n, steady(1), `version="v1",commit="abc"`)
-		w.put("paxos_gossip_members", n, steady(0), `state="suspect"`)
-		w.put("paxos_gossip_members", n, steady(10), `state="alive"`)
-		w.put("paxos_messages_lost_total", n, risen(0))
-		w.put("paxos_audit_lines_lost_total", n, risen(0))
-		w.put("paxos_certificate_left_seconds", n, steady(31*86400))
-		w.put("paxos_caller_certificate_left_seconds", n, steady(31*86400), `caller="ann@10.0.0.9"`)
-		one := map[string]map[string]course{
-			"proposer": {"paxos_leading": steady(0), "paxos_failures_tolerated": steady(1), "paxos_acceptors_needed": steady(2), "paxos_acceptors_configured": steady(3),
-				"paxos_chosen_watermark_slot": steady(50000), "paxos_elections_stood_total": risen(0), "paxos_acceptors_cloned": steady(0)},
-			"acceptor": {"paxos_voting": steady(1), "paxos_disk_full": steady(0), "paxos_disk_used_ratio": steady(.1)},
-			"learner": {"paxos_applied_watermark_slot": steady(50000), "paxos_lag_seconds": steady(0), "paxos_behind_truncated_log": steady(0), "paxos_acceptors_cloned": steady(0),
-				"paxos_snapshot_slot": steady(49000), "paxos_snapshot_every_slots": steady(100000)},
-			"client": {"paxos_session_open": steady(1)},
-		}[role(n)]
-		for metric, values := range one {
+		w.put("paxos_build_info", n, constant(1), `version="v1",commit="abc"`)
+		w.put("paxos_gossip_members", n, constant(0), `state="suspect"`)
+		w.put("paxos_gossip_members", n, constant(10), `state="alive"`)
+		w.put("paxos_messages_lost_total", n, rising(0))
+		w.put("paxos_audit_lines_lost_total", n, rising(0))
+		w.put("paxos_certificate_left_seconds", n, constant(31*86400))
+		w.put("paxos_caller_certificate_left_seconds", n, constant(31*86400), `caller="ann@10.0.0.9"`)
+		ofRole := map[string]map[string]linearSeries{
+			"proposer": {"paxos_leading": constant(0), "paxos_failures_tolerated": constant(1),
+				"paxos_acceptors_needed": constant(2), "paxos_acceptors_configured": constant(3),
+				"paxos_chosen_watermark_slot": constant(50000), "paxos_elections_stood_total": rising(0),
+				"paxos_acceptors_cloned": constant(0)},
+			"acceptor": {"paxos_voting": constant(1), "paxos_disk_full": constant(0),
+				"paxos_disk_used_ratio": constant(.1)},
+			"learner": {"paxos_applied_watermark_slot": constant(50000), "paxos_lag_seconds": constant(0),
+				"paxos_behind_truncated_log": constant(0), "paxos_acceptors_cloned": constant(0),
+				"paxos_snapshot_slot": constant(49000), "paxos_snapshot_every_slots": constant(100000)},
+			"client": {"paxos_session_open": constant(1)},
+		}[roleOfID(n)]
+		for metric, values := range ofRole {
 			w.put(metric, n, values)
 		}
-		switch role(n) {
+		switch roleOfID(n) {
 		case "acceptor":
-			w.put("paxos_nacks_total", n, risen(0), `reason="two-values"`)
+			w.put("paxos_nacks_total", n, rising(0), `reason="two-values"`)
 			for le, v := range map[string]float64{"0.01": 60, "1": 60, "+Inf": 60} {
-				w.put("paxos_journal_sync_seconds_bucket", n, risen(v), fmt.Sprintf("le=%q", le))
+				w.put("paxos_journal_sync_seconds_bucket", n, rising(v), fmt.Sprintf("le=%q", le))
 			}
 		case "learner":
-			w[fmt.Sprintf("kubelet_volume_stats_available_bytes{persistentvolumeclaim=%q}", n)] = steady(80)
-			w[fmt.Sprintf("kubelet_volume_stats_capacity_bytes{persistentvolumeclaim=%q}", n)] = steady(100)
+			w[fmt.Sprintf("kubelet_volume_stats_available_bytes{persistentvolumeclaim=%q}", n)] = constant(80)
+			w[fmt.Sprintf("kubelet_volume_stats_capacity_bytes{persistentvolumeclaim=%q}", n)] = constant(100)
 		case "client":
-			w.put("paxos_sends_total", n, risen(600), `outcome="applied"`)
-			w.put("paxos_sends_total", n, risen(0), `outcome="unknown"`)
-			w.put("paxos_sends_total", n, risen(0), `outcome="not_applied"`)
-			w.put("paxos_learner_silence_seconds", n, steady(0), `learner="learner1"`)
-			w.put("paxos_learner_silence_seconds", n, steady(0), `learner="learner2"`)
+			w.put("paxos_sends_total", n, rising(600), `outcome="applied"`)
+			w.put("paxos_sends_total", n, rising(0), `outcome="unknown"`)
+			w.put("paxos_sends_total", n, rising(0), `outcome="not_applied"`)
+			w.put("paxos_learner_silence_seconds", n, constant(0), `learner="learner1"`)
+			w.put("paxos_learner_silence_seconds", n, constant(0), `learner="learner2"`)
 		}
 	}
-	w.put("paxos_leading", "proposer2", steady(1))
+	w.put("paxos_leading", "proposer2", constant(1))
 	return w
 }
 
-// firing evaluates every rule once, and returns the firing alerts with their labels and values.
-func firing(t *testing.T, rules []alarm, s *store) map[string]promql.Vector {
+// firingAlerts evaluates every rule once, and returns the firing alerts with their labels and values.
+func firingAlerts(t *testing.T, rules []alertRule, s *seriesStore) map[string]promql.Vector {
 	t.Helper()
-	ask := storage.QueryableFunc(func(int64, int64) (storage.Querier, error) { return s, nil })
+	queryable := storage.QueryableFunc(func(int64, int64) (storage.Querier, error) { return s, nil })
 	engine := promql.NewEngine(promql.EngineOpts{MaxSamples: 1e6, Timeout: time.Minute})
 	defer func() { _ = engine.Close() }()
 	all := map[string]promql.Vector{}
 	for _, r := range rules {
-		q, err := engine.NewInstantQuery(t.Context(), ask, nil, r.expr, time.Unix(minutes*60, 0))
+		q, err := engine.NewInstantQuery(t.Context(), queryable, nil, r.expr, time.Unix(scrapeMinutes*60, 0))
 		if err != nil {
 			t.Fatalf("%s: %v", r.alert, err)
 		}
@@ -122,30 +127,30 @@ func firing(t *testing.T, rules []alarm, s *store) map[string]promql.Vector {
 	return all
 }
 
-type alarm struct{ alert, expr string }
+type alertRule struct{ alert, expr string }
 
-func alertRules(t *testing.T) (list []alarm) {
+func alertRules(t *testing.T) (list []alertRule) {
 	t.Helper()
-	groups, errs := parseRules(monitoring(t, "rules.yaml"))
+	groups, errs := parseRules(readMonitoringFile(t, "rules.yaml"))
 	if len(errs) > 0 {
 		t.Fatal(errs)
 	}
 	for _, g := range groups.Groups {
 		for _, r := range g.Rules {
-			list = append(list, alarm{r.Alert, r.Expr})
+			list = append(list, alertRule{r.Alert, r.Expr})
 		}
 	}
 	return list
 }
 
-// trouble is a fault of a network, and the alerts that must fire, each with the value in its text.
-type trouble struct {
-	damage func(watched)
+// alertCase is a fault of a cluster, and the alerts that must fire, each with its expected value.
+type alertCase struct {
+	damage func(clusterMetrics)
 	alerts map[string]float64
 }
 
-// namesIn lists the metrics that an expression uses.
-func namesIn(t *testing.T, expression string) (names []string) {
+// metricNamesIn lists the metrics that an expression uses.
+func metricNamesIn(t *testing.T, expression string) (names []string) {
 	t.Helper()
 	e, err := parser.NewParser(parser.Options{}).ParseExpr(expression)
 	if err != nil {

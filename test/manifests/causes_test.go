@@ -12,8 +12,8 @@ import (
 	"testing"
 )
 
-// methods lists the methods of a package of the product, as Type.method.
-func methods(t *testing.T, pkg string) map[string]bool {
+// methodsOf lists the methods of a package of the product, as Type.method.
+func methodsOf(t *testing.T, pkg string) map[string]bool {
 	t.Helper()
 	found := map[string]bool{}
 	fsys := os.DirFS(filepath.Join(repository, pkg))
@@ -33,8 +33,8 @@ func methods(t *testing.T, pkg string) map[string]bool {
 		for _, d := range file.Decls {
 			if f, ok := d.(*ast.FuncDecl); ok && f.Recv != nil {
 				if star, ok := f.Recv.List[0].Type.(*ast.StarExpr); ok {
-					if on, ok := star.X.(*ast.Ident); ok {
-						found[on.Name+"."+f.Name.Name] = true
+					if receiver, ok := star.X.(*ast.Ident); ok {
+						found[receiver.Name+"."+f.Name.Name] = true
 					}
 				}
 			}
@@ -43,17 +43,18 @@ func methods(t *testing.T, pkg string) map[string]bool {
 	return found
 }
 
-// A line of the table whose function no longer exists may be obsolete.
+// Each entry of the table of allowed connections names the methods that open the connection. If a method no longer
+// exists, the entry may be obsolete.
 func TestConnectionTableNamesExistingFunctions(t *testing.T) {
 	known := map[string]map[string]bool{}
-	for _, l := range slices.Concat(whom, errands) {
+	for _, l := range slices.Concat(nodeConnections, backupConnections) {
 		for cause := range strings.FieldsSeq(l.cause) {
 			pkg, method, _ := strings.Cut(cause, ".")
 			if known[pkg] == nil {
-				known[pkg] = methods(t, pkg)
+				known[pkg] = methodsOf(t, pkg)
 			}
 			if !known[pkg][method] {
-				t.Errorf("%s speaks to %s because of %s, which is not there any more", l.from, l.to, cause)
+				t.Errorf("the connection from %s to %s names %s, which no longer exists", l.from, l.to, cause)
 			}
 		}
 	}

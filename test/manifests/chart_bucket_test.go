@@ -8,7 +8,7 @@ import (
 )
 
 func TestChartGivesTheFollowerWhatItsBucketNeeds(t *testing.T) {
-	objects := copiesByName(chart(t, "archive.enabled=true,archive.bucketSecret=s,bucket.caSecret=ca,"+
+	objects := copiesByName(renderChart(t, "archive.enabled=true,archive.bucketSecret=s,bucket.caSecret=ca,"+
 		"bucket.serviceAccount.annotations.role=backup,bucket.volumes[0].name=token,"+
 		"bucket.volumes[0].secret.secretName=t,bucket.volumeMounts[0].name=token,bucket.volumeMounts[0].mountPath=/t"))
 	pod := objects["Deployment archive"].(*appsv1.Deployment).Spec.Template.Spec

@@ -40,7 +40,7 @@ func helmTemplate(values string) (*rendered, error) {
 	return r, nil
 }
 
-func chart(t *testing.T, values string) *rendered {
+func renderChart(t *testing.T, values string) *rendered {
 	t.Helper()
 	r, err := helmTemplate(values)
 	if err != nil {
@@ -81,7 +81,7 @@ func podsOf(r *rendered) (pods []corev1.PodTemplateSpec) {
 func TestChartEqualsTheCompactOverlay(t *testing.T) {
 	// The chart may share its namespace with other programs, and it does the work of the scripts.
 	want := copiesByName(rendering(t, compact), "Namespace paxos", "NetworkPolicy default-deny")
-	got := copiesByName(chart(t, "storage.size=5Gi,tls.enabled=false"), "Secret paxos-gossip-key",
+	got := copiesByName(renderChart(t, "storage.size=5Gi,tls.enabled=false"), "Secret paxos-gossip-key",
 		"Job paxos-post-install", "Job paxos-pre-rollback", "Pod paxos-test", "NetworkPolicy paxosctl")
 	delete(got["StatefulSet m"].(*appsv1.StatefulSet).Spec.Template.Annotations, "paxos/settings")
 	// The overlay always mounts the certificate that the deploy script may make.
@@ -94,19 +94,20 @@ func TestChartEqualsTheCompactOverlay(t *testing.T) {
 }
 
 func TestChartOfFiveMachinesKeepsAQuorumOfThree(t *testing.T) {
-	r := chart(t, "machines=5,etcd.enabled=true,consul.enabled=true,settings.PAXOS_LOG_LEVEL=debug,tls.enabled=false")
-	set := of[*appsv1.StatefulSet](r)[0]
+	r := renderChart(t,
+		"machines=5,etcd.enabled=true,consul.enabled=true,settings.PAXOS_LOG_LEVEL=debug,tls.enabled=false")
+	set := objectsOf[*appsv1.StatefulSet](r)[0]
 	s := machineIn(t, r, "m-5", "10.1.2.3").Common
 	if *set.Spec.Replicas != 5 || len(s.Acceptors) != 5 || s.LogLevel != "debug" || s.ConsulListen == "" {
 		t.Errorf("%d pods have the settings %+v", *set.Spec.Replicas, s)
 	}
-	if budget := of[*policyv1.PodDisruptionBudget](r)[0]; budget.Spec.MinAvailable.IntVal != 3 {
+	if budget := objectsOf[*policyv1.PodDisruptionBudget](r)[0]; budget.Spec.MinAvailable.IntVal != 3 {
 		t.Errorf("the budget is %v", budget.Spec.MinAvailable)
 	}
 }
 
 func TestChartOpensDNSAndLetsChecksOut(t *testing.T) {
-	r := chart(t, "dns.enabled=true,checkNetworks={10.244.0.0/16,fd00::/64},tls.enabled=false")
+	r := renderChart(t, "dns.enabled=true,checkNetworks={10.244.0.0/16,fd00::/64},tls.enabled=false")
 	nodes := machineIn(t, r, "m-1", "10.1.2.3").Nodes
 	if s := nodes[len(nodes)-1]; s.DNSListen == "" || len(s.Catalog.Networks) != 2 {
 		t.Errorf("a pod has the settings %+v", s)
@@ -125,9 +126,9 @@ func TestChartsPodsAreRestrictedAndLackTheAuthoritysKey(t *testing.T) {
 	const all = "tls.enabled=true,users.enabled=true,etcd.enabled=true,backup.enabled=true,monitoring.enabled=true"
 	for _, values := range []string{all, all + ",backup.bucketSecret=bucket", all + ",renderOnly=true",
 		all + ",archive.enabled=true,archive.bucketSecret=bucket,archive.rate=50,archive.encryptTo={age1abc}"} {
-		for _, pod := range podsOf(chart(t, values)) {
+		for _, pod := range podsOf(renderChart(t, values)) {
 			c := pod.Spec.Containers[0]
-			if why := refused(&pod); why != nil {
+			if why := restrictedViolations(&pod); why != nil {
 				t.Errorf("the restricted profile refuses %s: %v", c.Name, why)
 			}
 			if slices.ContainsFunc(c.VolumeMounts, func(m corev1.VolumeMount) bool { return m.Name == "authority" }) {
@@ -140,7 +141,7 @@ func TestChartsPodsAreRestrictedAndLackTheAuthoritysKey(t *testing.T) {
 func TestChartsBackupDeadlineFollowsTheVolumes(t *testing.T) {
 	for values, want := range map[string]int64{"storage.size=20Gi": 3300, "storage.size=1Ti": 73300,
 		"storage.size=100Gi,backup.rate=2": 35800, "backup.deadlineSeconds=9000": 9000} {
-		job := of[*batchv1.CronJob](chart(t, "backup.enabled=true,"+values))[0]
+		job := objectsOf[*batchv1.CronJob](renderChart(t, "backup.enabled=true,"+values))[0]
 		if got := *job.Spec.JobTemplate.Spec.ActiveDeadlineSeconds; got != want {
 			t.Errorf("%s: the deadline is %d s, not %d", values, got, want)
 		}
@@ -148,7 +149,7 @@ func TestChartsBackupDeadlineFollowsTheVolumes(t *testing.T) {
 }
 
 func TestChartRefusesWrongValues(t *testing.T) {
-	for values, says := range map[string]string{
+	for values, wantText := range map[string]string{
 		"machines=4":               "machines",
 		"replicas=3":               "replicas",
 		"storage.size=much":        "size",
@@ -162,8 +163,8 @@ func TestChartRefusesWrongValues(t *testing.T) {
 		"users.program.name=root":                      "choose another name",
 		"settings.PAXOS_MACHINES=a=b":                  "is set by the chart",
 	} {
-		if _, err := helmTemplate(values); err == nil || !strings.Contains(err.Error(), says) {
-			t.Errorf("%s: want an error with %q, got %v", values, says, err)
+		if _, err := helmTemplate(values); err == nil || !strings.Contains(err.Error(), wantText) {
+			t.Errorf("%s: want an error with %q, got %v", values, wantText, err)
 		}
 	}
 }
@@ -179,7 +180,7 @@ func TestChartClosesANewClusterUnlessItIsToldNotTo(t *testing.T) {
 		"users.enabled=false": {"true", true, false},
 		"tls.enabled=false":   {"true", false, false},
 	} {
-		objects := copiesByName(chart(t, values))
+		objects := copiesByName(renderChart(t, values))
 		settings := objects["ConfigMap paxos-config"].(*corev1.ConfigMap).Data
 		hook := objects["Job paxos-post-install"].(*batchv1.Job).Spec.Template.Spec.Containers[0].Args
 		if settings["PAXOS_INSECURE"] != want.insecure || (settings["PAXOS_TLS_CERT"] != "") != want.tls ||

@@ -17,7 +17,7 @@ import (
 // more rights than a node.
 func checkBackup(r *rendered) []string {
 	var f findings
-	jobs := of[*batchv1.CronJob](r)
+	jobs := objectsOf[*batchv1.CronJob](r)
 	if !strings.HasPrefix(r.name, combined+"backup") {
 		f.expect("number of CronJobs", len(jobs), 0)
 		return append(f, checkFollower(r)...)
@@ -28,35 +28,35 @@ func checkBackup(r *rendered) []string {
 	spec, job := jobs[0].Spec, jobs[0].Spec.JobTemplate.Spec
 	f.expect("concurrencyPolicy", spec.ConcurrencyPolicy, batchv1.ForbidConcurrent)
 	if minute, rest, _ := strings.Cut(spec.Schedule, " "); rest != "* * * *" || minute == "*" {
-		f.say("schedule %q is not once an hour", spec.Schedule)
+		f.addf("schedule %q is not once an hour", spec.Schedule)
 	}
 	for what, limit := range map[string]*int64{"startingDeadlineSeconds": spec.StartingDeadlineSeconds,
 		"activeDeadlineSeconds": job.ActiveDeadlineSeconds} {
 		if limit == nil || time.Duration(*limit)*time.Second >= time.Hour {
-			f.say("%s is not below the hour after which the next backup is due", what)
+			f.addf("%s is not below the hour after which the next backup is due", what)
 		}
 	}
 	if spec.SuccessfulJobsHistoryLimit == nil || spec.FailedJobsHistoryLimit == nil ||
 		*spec.FailedJobsHistoryLimit < 1 {
-		f.say("it is not said how many jobs are kept, or no failed one is")
+		f.addf("the limits of the job history are not set, or keep no failed job")
 	}
 	pod := job.Template
 	f.expect("restartPolicy", pod.Spec.RestartPolicy, corev1.RestartPolicyNever)
 	if pod.Labels["role"] != "" || pod.Labels["app.kubernetes.io/name"] == "paxos" {
-		f.say("by its labels %v the backup's pod is taken for a node", pod.Labels)
+		f.addf("by its labels %v the backup's pod is taken for a node", pod.Labels)
 	}
 	c := pod.Spec.Containers[0]
-	f = append(f, soft("backup", pod.Spec)...)
-	f = append(f, unbound("backup", c)...)
+	f = append(f, hardeningViolations("backup", pod.Spec)...)
+	f = append(f, resourceViolations("backup", c)...)
 	f.expect("image", c.Image, container(nodes(r)[0]).Image)
 	f.expect("imagePullPolicy", c.ImagePullPolicy, corev1.PullIfNotPresent)
 	f.expect("command line", slices.Concat(c.Command, c.Args),
 		[]string{"paxosctl", "backup", "--to", "$(BACKUP_TO)", "--keep", "24"})
 	host, port, _ := strings.Cut(env(c, "PAXOS_ENDPOINTS"), ":")
 	if s := service(r, host); s == nil || itoa(s.Spec.Ports[0].Port) != port {
-		f.say("no Service is at PAXOS_ENDPOINTS %s:%s", host, port)
+		f.addf("no Service is at PAXOS_ENDPOINTS %s:%s", host, port)
 	}
-	return append(f, checkBackupsPlace(r, pod.Spec, c)...)
+	return append(f, checkBackupDestination(r, pod.Spec, c)...)
 }
 
 // checkFollower checks the one Deployment of components/archive that is not a node.
@@ -64,7 +64,7 @@ func checkFollower(r *rendered) (f findings) {
 	if r.name != combined+"archive" {
 		return nil
 	}
-	all := of[*appsv1.Deployment](r)
+	all := objectsOf[*appsv1.Deployment](r)
 	i := slices.IndexFunc(all, func(d *appsv1.Deployment) bool { return d.Name == "backup" })
 	if i < 0 || all[i].Spec.Template.Labels["role"] != "" {
 		return findings{"there is no Deployment backup without a role"}
@@ -73,12 +73,13 @@ func checkFollower(r *rendered) (f findings) {
 	f.expect("image", c.Image, container(nodes(r)[0]).Image)
 	f.expect("command line", slices.Concat(c.Command, c.Args),
 		[]string{"paxosctl", "backup", "--to", "$(BACKUP_TO)", "--follow", "--keep-for", "7d"})
-	return slices.Concat(f, soft("backup", pod), unbound("backup", c), checkOwnKey("backup", pod, true),
-		checkBackupsPlace(r, pod, c))
+	return slices.Concat(f, hardeningViolations("backup", pod), resourceViolations("backup", c),
+		checkOwnKey("backup", pod, true),
+		checkBackupDestination(r, pod, c))
 }
 
-// checkBackupsPlace checks that backups go to a directory on the claim, or to the place in the Secret.
-func checkBackupsPlace(r *rendered, pod corev1.PodSpec, c corev1.Container) []string {
+// checkBackupDestination checks that backups go to a directory on the claim, or to the bucket that the Secret names.
+func checkBackupDestination(r *rendered, pod corev1.PodSpec, c corev1.Container) []string {
 	var f findings
 	if r.name == combined+"backup" {
 		if len(pod.Volumes) != 2 || len(c.VolumeMounts) != 2 || pod.Volumes[0].Name != c.VolumeMounts[0].Name {
@@ -87,33 +88,34 @@ func checkBackupsPlace(r *rendered, pod corev1.PodSpec, c corev1.Container) []st
 		volume, at := pod.Volumes[0], c.VolumeMounts[0].MountPath
 		// The volume's root may have a lost+found, and may belong to another user.
 		f.expect("the directory above BACKUP_TO", path.Dir(env(c, "BACKUP_TO")), at)
-		claims := of[*corev1.PersistentVolumeClaim](r)
+		claims := objectsOf[*corev1.PersistentVolumeClaim](r)
 		found := slices.ContainsFunc(claims, func(p *corev1.PersistentVolumeClaim) bool {
 			return volume.PersistentVolumeClaim != nil && volume.PersistentVolumeClaim.ClaimName == p.Name &&
-				numbers[role(p.Name)] == 0
+				rolePorts[roleOfID(p.Name)] == 0
 		})
 		if !found {
-			f.say("the volume is no claim of its own")
+			f.addf("the volume is no claim of its own")
 		}
 		return f
 	}
 	f.expect("BACKUP_TO beside the Secret's", env(c, "BACKUP_TO"), "")
 	if len(c.EnvFrom) != 1 || c.EnvFrom[0].SecretRef == nil || c.EnvFrom[0].SecretRef.Name != "paxos-backup" {
-		f.say("the variables do not come from the Secret paxos-backup")
+		f.addf("the variables do not come from the Secret paxos-backup")
 	}
 	f.expect("volumes, with the certificate", len(pod.Volumes), 1)
 	return f
 }
 
-// plantedInBackup returns defects for components/backup.
-func plantedInBackup() map[string]plant {
+// backupDefects returns defects to plant in components/backup. Each has the check that must find it, a text of the
+// finding, and the change.
+func backupDefects() map[string]defect {
 	job := func(damage func(*batchv1.CronJobSpec, *corev1.PodTemplateSpec)) func(*rendered) {
 		return func(r *rendered) {
-			c := of[*batchv1.CronJob](r)[0]
+			c := objectsOf[*batchv1.CronJob](r)[0]
 			damage(&c.Spec, &c.Spec.JobTemplate.Spec.Template)
 		}
 	}
-	return map[string]plant{
+	return map[string]defect{
 		"two backups at once": {"backup", "concurrencyPolicy", job(func(s *batchv1.CronJobSpec,
 			_ *corev1.PodTemplateSpec) {
 			s.ConcurrencyPolicy = batchv1.AllowConcurrent
@@ -140,14 +142,14 @@ func plantedInBackup() map[string]plant {
 			})},
 		"a backup that asks nobody": {"backup", "PAXOS_ENDPOINTS",
 			job(func(_ *batchv1.CronJobSpec, p *corev1.PodTemplateSpec) {
-				set(&p.Spec.Containers[0], "PAXOS_ENDPOINTS", "clients:6000")
+				setEnv(&p.Spec.Containers[0], "PAXOS_ENDPOINTS", "clients:6000")
 			})},
 	}
 }
 
 func TestBucketPolicyOpensOnlyTheBucket(t *testing.T) {
 	name := combined + "backup-to-bucket"
-	for says, damage := range map[string]func(*networkingv1.NetworkPolicySpec){
+	for wantText, damage := range map[string]func(*networkingv1.NetworkPolicySpec){
 		"from backup to user TCP 80": func(s *networkingv1.NetworkPolicySpec) {
 			s.Egress[0] = networkingv1.NetworkPolicyEgressRule{}
 		},
@@ -157,10 +159,10 @@ func TestBucketPolicyOpensOnlyTheBucket(t *testing.T) {
 		},
 	} {
 		broken := rendering(t, name).clone()
-		inPolicy("backup-to-bucket", damage)(broken)
-		found, _ := differences(broken, openings[name])
-		if !slices.ContainsFunc(found, func(f string) bool { return strings.HasPrefix(f, says+":") }) {
-			t.Errorf("not a word of %q", says)
+		editPolicy("backup-to-bucket", damage)(broken)
+		found, _ := policyMismatches(broken, extraAccessOf[name])
+		if !slices.ContainsFunc(found, func(f string) bool { return strings.HasPrefix(f, wantText+":") }) {
+			t.Errorf("no finding begins with %q", wantText)
 		}
 	}
 }

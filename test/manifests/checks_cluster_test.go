@@ -22,21 +22,21 @@ func checkDisruption(r *rendered) []string {
 		acceptors.Acceptors = append(acceptors.Acceptors, paxos.NodeID(id))
 	}
 	budgets := map[string]*policyv1.PodDisruptionBudget{}
-	for _, b := range of[*policyv1.PodDisruptionBudget](r) {
+	for _, b := range objectsOf[*policyv1.PodDisruptionBudget](r) {
 		budgets[b.Name] = b
 	}
-	for _, of := range roles {
-		b := budgets[string(of)+"s"]
+	for _, roleName := range roles {
+		b := budgets[string(roleName)+"s"]
 		if b == nil || b.Spec.MinAvailable == nil || b.Spec.MaxUnavailable != nil {
-			f.say("there is no PodDisruptionBudget of %ss that says how many must stay", of)
+			f.addf("there is no PodDisruptionBudget of %ss that says how many must stay", roleName)
 			continue
 		}
-		stay, all := b.Spec.MinAvailable, len(ofRole(r, string(of)))
-		if stay.IntValue() < 1 || stay.IntValue() >= all {
-			f.say("%s of %d %ss must stay", stay, all, of)
+		minAvailable, total := b.Spec.MinAvailable, len(ofRole(r, string(roleName)))
+		if minAvailable.IntValue() < 1 || minAvailable.IntValue() >= total {
+			f.addf("%s of %d %ss must stay", minAvailable, total, roleName)
 		}
-		if of == paxos.AcceptorRole {
-			f.expect("how many acceptors must stay", stay.String(), acceptors.Quorum())
+		if roleName == paxos.AcceptorRole {
+			f.expect("how many acceptors must stay", minAvailable.String(), acceptors.Quorum())
 		}
 	}
 	f.expect("number of PodDisruptionBudgets", len(budgets), len(roles))
@@ -48,18 +48,19 @@ func checkDisruption(r *rendered) []string {
 func checkAdmission(r *rendered) []string {
 	var f findings
 	const name = "paxos-one-pod-per-node"
-	policies, bindings := of[*admissionv1.ValidatingAdmissionPolicy](r), of[*admissionv1.ValidatingAdmissionPolicyBinding](r)
+	policies, bindings := objectsOf[*admissionv1.ValidatingAdmissionPolicy](r),
+		objectsOf[*admissionv1.ValidatingAdmissionPolicyBinding](r)
 	if len(policies) != 1 || len(bindings) != 1 || policies[0].Name != name || bindings[0].Name != name {
-		f.say("there is not one policy and one binding, both called %s", name)
+		f.addf("there is not one policy and one binding, both called %s", name)
 		return f
 	}
 	p, b := policies[0], bindings[0]
 	if p.Spec.FailurePolicy == nil || *p.Spec.FailurePolicy != admissionv1.Fail {
-		f.say("what cannot be judged is let through")
+		f.addf("the failure policy is not Fail")
 	}
 	f.expect("number of validations", len(p.Spec.Validations), 1)
 	if p.Spec.MatchConstraints == nil {
-		f.say("the policy matches nothing")
+		f.addf("the policy matches nothing")
 	} else {
 		seen := map[string]bool{}
 		for _, rule := range p.Spec.MatchConstraints.ResourceRules {
@@ -73,14 +74,14 @@ func checkAdmission(r *rendered) []string {
 		}
 		for _, want := range []string{"apps/deployments CREATE", "apps/deployments UPDATE", "apps/deployments/scale UPDATE"} {
 			if !seen[want] {
-				f.say("the policy is not asked about %s", want)
+				f.addf("the policy is not asked about %s", want)
 			}
 		}
 	}
 	f.expect("the binding's policy", b.Spec.PolicyName, name)
 	f.expect("what the binding does", b.Spec.ValidationActions, []admissionv1.ValidationAction{admissionv1.Deny})
 	if m := b.Spec.MatchResources; m == nil || m.NamespaceSelector == nil || m.NamespaceSelector.MatchLabels["kubernetes.io/metadata.name"] != namespace {
-		f.say("the binding is not for the namespace %s alone", namespace)
+		f.addf("the binding is not for the namespace %s alone", namespace)
 	}
 	return f
 }
@@ -95,7 +96,7 @@ func checkReferences(r *rendered) []string {
 		for _, v := range spec.Volumes {
 			switch {
 			case v.Name == tlsVolume: // checkTLS
-			case v.EmptyDir != nil: // checkFronts
+			case v.EmptyDir != nil: // checkFrontEnds
 			case v.Secret != nil:
 				f.expect(d.Name+": Secret of volume "+v.Name, v.Secret.SecretName, "paxos-gossip-key")
 				f.expect(d.Name+": it is optional", v.Secret.Optional != nil && *v.Secret.Optional, false)
@@ -103,20 +104,20 @@ func checkReferences(r *rendered) []string {
 			case v.PersistentVolumeClaim != nil:
 				f.expect(d.Name+": claim of volume "+v.Name, v.PersistentVolumeClaim.ClaimName, d.Name)
 			default:
-				f.say("%s: volume %s is neither a Secret nor a claim", d.Name, v.Name)
+				f.addf("%s: volume %s is neither a Secret nor a claim", d.Name, v.Name)
 			}
 		}
 		if !key {
-			f.say("%s does not mount the gossip key", d.Name)
+			f.addf("%s does not mount the gossip key", d.Name)
 		}
 		froms := container(d).EnvFrom
 		if len(froms) != 1 || froms[0].ConfigMapRef == nil || froms[0].ConfigMapRef.Optional != nil {
-			f.say("%s does not take the ConfigMap", d.Name)
+			f.addf("%s does not take the ConfigMap", d.Name)
 		} else if configMap(r, froms[0].ConfigMapRef.Name).Name == "" {
-			f.say("%s: there is no ConfigMap %s", d.Name, froms[0].ConfigMapRef.Name)
+			f.addf("%s: there is no ConfigMap %s", d.Name, froms[0].ConfigMapRef.Name)
 		}
 	}
-	for _, i := range of[*networkingv1.Ingress](r) {
+	for _, i := range objectsOf[*networkingv1.Ingress](r) {
 		for _, rule := range i.Spec.Rules {
 			for _, p := range rule.HTTP.Paths {
 				// Access to another role's port would let a caller act as a node.
@@ -141,7 +142,7 @@ func checkVolumes(r *rendered) []string {
 		for _, v := range d.Spec.Template.Spec.Volumes {
 			m, mounted := mounts[v.Name]
 			if !mounted {
-				f.say("%s: volume %s is mounted nowhere", d.Name, v.Name)
+				f.addf("%s: volume %s is mounted nowhere", d.Name, v.Name)
 			}
 			f.expect(d.Name+": volume "+v.Name+" is read-only", m.ReadOnly, v.Secret != nil)
 			delete(mounts, v.Name)
@@ -150,11 +151,12 @@ func checkVolumes(r *rendered) []string {
 			case v.Secret != nil:
 				f.expect(d.Name+": the gossip key's file", path.Join(m.MountPath, "key"), env(c, "PAXOS_GOSSIP_KEY_FILE"))
 			case v.PersistentVolumeClaim != nil && !strings.HasPrefix(env(c, "PAXOS_DATA"), m.MountPath+"/"):
-				f.say("%s: PAXOS_DATA is %q, which is not on the claim at %s", d.Name, env(c, "PAXOS_DATA"), m.MountPath)
+				f.addf("%s: PAXOS_DATA is %q, which is not on the claim at %s", d.Name,
+					env(c, "PAXOS_DATA"), m.MountPath)
 			}
 		}
 		for name := range mounts {
-			f.say("%s: mount %s has no volume", d.Name, name)
+			f.addf("%s: mount %s has no volume", d.Name, name)
 		}
 		if hasDisk(d.Name) {
 			f.expect(d.Name+": PAXOS_DATA", env(c, "PAXOS_DATA"), "/data/paxos")
@@ -166,8 +168,8 @@ func checkVolumes(r *rendered) []string {
 // nodePort returns a node's port outside the cluster: 3030N, 3040N, 3050N or 3060N.
 func nodePort(id string) int32 {
 	var n int32
-	_, _ = fmt.Sscanf(strings.TrimPrefix(id, role(id)), "%d", &n)
-	return 30000 + numbers[role(id)]/10 + n
+	_, _ = fmt.Sscanf(strings.TrimPrefix(id, roleOfID(id)), "%d", &n)
+	return 30000 + rolePorts[roleOfID(id)]/10 + n
 }
 
 // checkNodePorts checks that each node has the node port for its name, or that no node has one.
@@ -175,10 +177,10 @@ func checkNodePorts(r *rendered) []string {
 	var f findings
 	seen := map[int32]string{}
 	wanted := []string{}
-	if shapes[r.name].nodeports {
-		wanted = shapes[r.name].ids()
+	if expectedShapes[r.name].nodeports {
+		wanted = expectedShapes[r.name].ids()
 	}
-	for _, s := range of[*corev1.Service](r) {
+	for _, s := range objectsOf[*corev1.Service](r) {
 		want := slices.Contains(wanted, s.Name)
 		f.expect("Service "+s.Name+" is open outside", s.Spec.Type == corev1.ServiceTypeNodePort, want)
 		for _, p := range s.Spec.Ports {
@@ -191,7 +193,7 @@ func checkNodePorts(r *rendered) []string {
 			}
 			f.expect("Service "+s.Name+": node port", p.NodePort, nodePort(s.Name))
 			if other := seen[p.NodePort]; other != "" {
-				f.say("node port %d is %s's and %s's", p.NodePort, other, s.Name)
+				f.addf("node port %d is %s's and %s's", p.NodePort, other, s.Name)
 			}
 			seen[p.NodePort] = s.Name
 		}
@@ -200,8 +202,8 @@ func checkNodePorts(r *rendered) []string {
 	return f
 }
 
-// checkWhom compares the policies with the table of allowed connections.
-func checkWhom(r *rendered) []string {
-	found, _ := differences(r, openings[r.name])
+// checkConnections compares the NetworkPolicies with the table of allowed connections.
+func checkConnections(r *rendered) []string {
+	found, _ := policyMismatches(r, extraAccessOf[r.name])
 	return found
 }

@@ -18,8 +18,8 @@ import (
 
 const configName = "paxos-config"
 
-// perNode are the flags that the ConfigMap may leave out, with the reason.
-var perNode = map[string]string{
+// perNodeFlags are the flags that the ConfigMap must leave out, with the reason.
+var perNodeFlags = map[string]string{
 	"id":               "each pod's own: its label app",
 	"listen":           "each role's own port, in its template",
 	"advertise":        "the pod's address, in its template",
@@ -33,8 +33,9 @@ var perNode = map[string]string{
 	"consul-listen":    "beside the container's port, by components/consul",
 }
 
-// differs lists the values that differ from the flag's default, with the reason. "" stands for all renderings.
-var differs = map[string]map[string]string{
+// nonDefaults lists, by rendering, the flags that differ from their default, with the reason. "" stands for all
+// renderings.
+var nonDefaults = map[string]map[string]string{
 	"": {
 		"join":             "by the headless Service; on one machine nodes are told of each other",
 		"lock-wait":        "the successor of a deleted pod starts while the old one still ends",
@@ -74,36 +75,36 @@ func checkTunables(r *rendered) []string {
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		flag, key := all[name], config.EnvName(name)
 		known[key] = true
-		value, there := data[key]
+		value, present := data[key]
 		switch {
-		case perNode[name] != "" && there:
-			f.say("%s is in the ConfigMap, and is %s", key, perNode[name])
+		case perNodeFlags[name] != "" && present:
+			f.addf("%s is in the ConfigMap, and is %s", key, perNodeFlags[name])
 			continue
-		case perNode[name] != "":
+		case perNodeFlags[name] != "":
 			continue
-		case !there:
-			f.say("%s (--%s: %s) is not in the ConfigMap", key, name, flag.Usage)
+		case !present:
+			f.addf("%s (--%s: %s) is not in the ConfigMap", key, name, flag.Usage)
 			continue
 		}
 		if err := flag.Value.Set(value); err != nil {
-			f.say("%s=%q: %v", key, value, err)
+			f.addf("%s=%q: %v", key, value, err)
 		}
-		reason := differs[""][name] + differs[r.name][name]
-		if strings.HasPrefix(name, "tls-") && required[r.name] != "" {
+		reason := nonDefaults[""][name] + nonDefaults[r.name][name]
+		if strings.HasPrefix(name, "tls-") && tlsRequire[r.name] != "" {
 			reason = "it has TLS (checkTLS)"
 		}
 		if name == "insecure" && configMap(r, configName).Annotations["paxos/users"] == "" {
 			reason = "it has no users"
 		}
 		if same := flag.Value.String() == flag.DefValue; !same && reason == "" {
-			f.say("%s=%q is not the default %s, and there is no reason", key, value, flag.DefValue)
+			f.addf("%s=%q is not the default %s, and there is no reason", key, value, flag.DefValue)
 		} else if same && reason != "" {
-			f.say("%s is the default, though %s", key, reason)
+			f.addf("%s is the default, though %s", key, reason)
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(data)) {
 		if !known[key] {
-			f.say("%s: there is no such setting", key)
+			f.addf("%s: there is no such setting", key)
 		}
 	}
 	return f
@@ -115,10 +116,10 @@ func checkConfiguration(r *rendered) []string {
 	data := configMap(r, configName).Data
 	f.expect("PAXOS_ACCEPTORS", data["PAXOS_ACCEPTORS"], strings.Join(ofRole(r, "acceptor"), ","))
 	f.expect("PAXOS_LEARNERS", data["PAXOS_LEARNERS"], strings.Join(ofRole(r, "learner"), ","))
-	// The key of the Secret and the label that everything gossips under.
+	// Nodes find each other through a headless Service.
 	host, _, _ := strings.Cut(data["PAXOS_JOIN"], ":")
 	if s := service(r, host); s == nil || s.Spec.ClusterIP != corev1.ClusterIPNone {
-		f.say("PAXOS_JOIN is %s: no headless Service has this name", data["PAXOS_JOIN"])
+		f.addf("PAXOS_JOIN is %s: no headless Service has this name", data["PAXOS_JOIN"])
 	}
 	return f
 }
@@ -127,51 +128,51 @@ func checkConfiguration(r *rendered) []string {
 func checkSettings(r *rendered) []string {
 	var f findings
 	for _, d := range nodes(r) {
-		told, err := environment(r, d)
+		variables, err := environment(r, d)
 		if err != nil {
-			f.say("%s: %v", d.Name, err)
+			f.addf("%s: %v", d.Name, err)
 			continue
 		}
 		set := pflag.NewFlagSet(d.Name, pflag.ContinueOnError)
-		s := storeconfig.Flags(set, paxos.RoleName(role(d.Name)))
+		s := storeconfig.Flags(set, paxos.RoleName(roleOfID(d.Name)))
 		all := flags()
-		for _, key := range slices.Sorted(maps.Keys(told)) {
+		for _, key := range slices.Sorted(maps.Keys(variables)) {
 			name := strings.ReplaceAll(strings.ToLower(strings.TrimPrefix(key, "PAXOS_")), "_", "-")
 			switch {
 			case !strings.HasPrefix(key, "PAXOS_"):
 			case all[name] == nil:
-				f.say("%s: %s: there is no such setting", d.Name, key)
+				f.addf("%s: %s: there is no such setting", d.Name, key)
 			case set.Lookup(name) != nil:
-				if err := set.Set(name, told[key]); err != nil {
-					f.say("%s: %s: %v", d.Name, key, err)
+				if err := set.Set(name, variables[key]); err != nil {
+					f.addf("%s: %s: %v", d.Name, key, err)
 				}
-			case !fromMap(r, key):
-				f.say("%s: %s is none of a %s's settings", d.Name, key, role(d.Name))
+			case !inConfigMap(r, key):
+				f.addf("%s: %s is none of a %s's settings", d.Name, key, roleOfID(d.Name))
 			}
 		}
 		s.TLS = config.TLS{} // Check would read files that only a pod has; checkTLS looks at these settings
 		if err := s.Check(); err != nil {
-			f.say("%s would not start: %v", d.Name, err)
+			f.addf("%s would not start: %v", d.Name, err)
 		}
 		f.expect(d.Name+": its id", s.ID, d.Name)
 	}
 	return f
 }
 
-func fromMap(r *rendered, key string) bool {
-	_, there := configMap(r, configName).Data[key]
-	return there
+func inConfigMap(r *rendered, key string) bool {
+	_, present := configMap(r, configName).Data[key]
+	return present
 }
 
 // environment returns the variables that the kubelet would give a pod.
 func environment(r *rendered, d *appsv1.Deployment) (map[string]string, error) {
-	told := map[string]string{}
+	variables := map[string]string{}
 	c := container(d)
 	for _, from := range c.EnvFrom {
 		if from.ConfigMapRef == nil || from.ConfigMapRef.Name != configName || from.Prefix != "" {
 			return nil, fmt.Errorf("it takes variables from something else than %s", configName)
 		}
-		maps.Copy(told, configMap(r, configName).Data)
+		maps.Copy(variables, configMap(r, configName).Data)
 	}
 	for _, v := range c.Env {
 		value := v.Value
@@ -192,12 +193,12 @@ func environment(r *rendered, d *appsv1.Deployment) (map[string]string, error) {
 				return nil, fmt.Errorf("%s comes from %s", v.Name, path)
 			}
 		}
-		for name, before := range told {
+		for name, before := range variables {
 			value = strings.ReplaceAll(value, "$("+name+")", before)
 		}
-		told[v.Name] = value
+		variables[v.Name] = value
 	}
-	return told, nil
+	return variables, nil
 }
 
 // checkRoom checks that the limits fit. An acceptor uses a little memory for each slot in its journal, and a slot takes
@@ -210,18 +211,18 @@ func checkRoom(r *rendered) []string {
 	if err != nil {
 		return []string{"PAXOS_DISK_LIMIT_BYTES: " + err.Error()}
 	}
-	for _, claim := range of[*corev1.PersistentVolumeClaim](r) {
+	for _, claim := range objectsOf[*corev1.PersistentVolumeClaim](r) {
 		storage := claim.Spec.Resources.Requests.Storage()
 		for _, d := range nodes(r) {
-			if d.Name != claim.Name || role(d.Name) != "acceptor" {
+			if d.Name != claim.Name || roleOfID(d.Name) != "acceptor" {
 				continue
 			}
 			c := container(d)
-			if soft := env(c, "GOMEMLIMIT"); journal.Value() > memory(soft) {
-				f.say("%s: a journal of %v is more than the memory of %s", d.Name, &journal, soft)
+			if goMemLimit := env(c, "GOMEMLIMIT"); journal.Value() > parseMemoryLimit(goMemLimit) {
+				f.addf("%s: a journal of %v is more than the memory of %s", d.Name, &journal, goMemLimit)
 			}
 			if 10*journal.Value() > 7*storage.Value() {
-				f.say("%s: a journal of %v is more than 70 %% of the volume of %v", d.Name, &journal, storage)
+				f.addf("%s: a journal of %v is more than 70 %% of the volume of %v", d.Name, &journal, storage)
 			}
 		}
 	}

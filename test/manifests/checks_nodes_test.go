@@ -18,13 +18,13 @@ func checkNodes(r *rendered) []string {
 	for _, d := range nodes(r) {
 		have = append(have, d.Name)
 		if d.Spec.Replicas == nil || *d.Spec.Replicas != 1 {
-			f.say("%s does not say that it has one replica", d.Name)
+			f.addf("%s does not say that it has one replica", d.Name)
 		}
 		f.expect(d.Name+": strategy", d.Spec.Strategy.Type, appsv1.RecreateDeploymentStrategyType)
 		f.expect(d.Name+": minReadySeconds", d.Spec.MinReadySeconds, 0)
 	}
 	slices.Sort(have)
-	f.expect("the list of nodes", have, shapes[r.name].ids())
+	f.expect("the list of nodes", have, expectedShapes[r.name].ids())
 	return f
 }
 
@@ -34,7 +34,7 @@ func checkNamespaces(r *rendered) []string {
 	for _, o := range r.objects {
 		m, err := meta.Accessor(o)
 		if err != nil {
-			f.say("%v", err)
+			f.addf("%v", err)
 			continue
 		}
 		kind := o.GetObjectKind().GroupVersionKind().Kind
@@ -45,9 +45,9 @@ func checkNamespaces(r *rendered) []string {
 		f.expect(kind+" "+m.GetName()+": namespace", m.GetNamespace(), want)
 		f.expect(kind+" "+m.GetName()+": label app.kubernetes.io/part-of", m.GetLabels()["app.kubernetes.io/part-of"], "paxos")
 	}
-	all := of[*corev1.Namespace](r)
+	all := objectsOf[*corev1.Namespace](r)
 	if len(all) != 1 || all[0].Name != namespace {
-		f.say("there is not the one namespace %s", namespace)
+		f.addf("there is not the one namespace %s", namespace)
 		return f
 	}
 	f.expect("the profile that the namespace enforces", all[0].Labels["pod-security.kubernetes.io/enforce"], "restricted")
@@ -59,8 +59,9 @@ func checkNamespaces(r *rendered) []string {
 func checkLabels(r *rendered) []string {
 	var f findings
 	for _, d := range nodes(r) {
-		want := map[string]string{"app": d.Name, "role": role(d.Name), "app.kubernetes.io/name": "paxos", "app.kubernetes.io/part-of": "paxos",
-			"app.kubernetes.io/component": role(d.Name), "app.kubernetes.io/instance": d.Name}
+		want := map[string]string{"app": d.Name, "role": roleOfID(d.Name), "app.kubernetes.io/name": "paxos",
+			"app.kubernetes.io/part-of":   "paxos",
+			"app.kubernetes.io/component": roleOfID(d.Name), "app.kubernetes.io/instance": d.Name}
 		f.expect(d.Name+": labels of the pod", d.Spec.Template.Labels, want)
 		f.expect(d.Name+": labels of the Deployment", d.Labels, want)
 		if s := service(r, d.Name); s != nil {
@@ -83,7 +84,7 @@ func selected(r *rendered, s labels.Selector) (list []string) {
 
 func ofRole(r *rendered, wanted string) (list []string) {
 	for _, d := range nodes(r) {
-		if role(d.Name) == wanted {
+		if roleOfID(d.Name) == wanted {
 			list = append(list, d.Name)
 		}
 	}
@@ -95,10 +96,10 @@ func ofRole(r *rendered, wanted string) (list []string) {
 // their intended pods.
 func checkSelectors(r *rendered) []string {
 	var f findings
-	by := func(s *metav1.LabelSelector) []string {
+	selectedBy := func(s *metav1.LabelSelector) []string {
 		selector, err := metav1.LabelSelectorAsSelector(s)
 		if err != nil {
-			f.say("%v", err)
+			f.addf("%v", err)
 			return nil
 		}
 		return selected(r, selector)
@@ -106,24 +107,24 @@ func checkSelectors(r *rendered) []string {
 	var all []string
 	for _, d := range nodes(r) {
 		all = append(all, d.Name)
-		f.expect("what Deployment "+d.Name+" selects", by(d.Spec.Selector), []string{d.Name})
+		f.expect("what Deployment "+d.Name+" selects", selectedBy(d.Spec.Selector), []string{d.Name})
 	}
 	slices.Sort(all)
-	for _, s := range of[*corev1.Service](r) {
+	for _, s := range objectsOf[*corev1.Service](r) {
 		want := []string{s.Name}
 		switch {
-		case s.Name == "client" || frontPorts[s.Name] != 0:
+		case s.Name == "client" || frontEndPorts[s.Name] != 0:
 			want = ofRole(r, "client")
 		case s.Name == "paxos-gossip":
 			want = all
-		case numbers[role(s.Name)] == 0:
+		case rolePorts[roleOfID(s.Name)] == 0:
 			want = nil
 		}
 		f.expect("what Service "+s.Name+" selects", selected(r, labels.SelectorFromValidatedSet(s.Spec.Selector)), want)
 	}
-	for _, b := range of[*policyv1.PodDisruptionBudget](r) {
-		want := ofRole(r, role(b.Spec.Selector.MatchLabels["role"]))
-		f.expect("what PodDisruptionBudget "+b.Name+" selects", by(b.Spec.Selector), want)
+	for _, b := range objectsOf[*policyv1.PodDisruptionBudget](r) {
+		want := ofRole(r, roleOfID(b.Spec.Selector.MatchLabels["role"]))
+		f.expect("what PodDisruptionBudget "+b.Name+" selects", selectedBy(b.Spec.Selector), want)
 		f.expect("its name", b.Name, b.Spec.Selector.MatchLabels["role"]+"s")
 	}
 	return f
@@ -135,32 +136,32 @@ func checkServices(r *rendered) []string {
 	for _, d := range nodes(r) {
 		s := service(r, d.Name)
 		if s == nil {
-			f.say("%s has no Service", d.Name)
+			f.addf("%s has no Service", d.Name)
 			continue
 		}
 		f.expect("Service "+s.Name+": publishNotReadyAddresses", s.Spec.PublishNotReadyAddresses, true)
-		want := []string{port("http", numbers[role(d.Name)], tcp)}
-		if role(d.Name) == "client" {
+		want := []string{port("http", rolePorts[roleOfID(d.Name)], tcp)}
+		if roleOfID(d.Name) == "client" {
 			want = append(want, webPort)
 		}
 		f.expect("Service "+s.Name+": ports", portsOf(s), want)
 	}
 	if s := service(r, "client"); s == nil {
-		f.say("there is no Service client for users")
+		f.addf("there is no Service client for users")
 	} else {
 		f.expect("Service client: publishNotReadyAddresses", s.Spec.PublishNotReadyAddresses, false)
 		f.expect("Service client: ports", portsOf(s), []string{port("http", 6000, tcp), webPort})
 	}
-	for _, s := range of[*corev1.Service](r) {
+	for _, s := range objectsOf[*corev1.Service](r) {
 		for _, p := range s.Spec.Ports {
 			if p.Protocol == tcp && (p.AppProtocol == nil || *p.AppProtocol != "tcp") {
-				f.say("Service %s: a mesh would read port %s as HTTP, and refuse the streams of nodes", s.Name, p.Name)
+				f.addf("Service %s: a mesh would read port %s as HTTP, and refuse the streams of nodes", s.Name, p.Name)
 			}
 		}
 	}
 	s := service(r, "paxos-gossip")
 	if s == nil {
-		f.say("there is no Service paxos-gossip")
+		f.addf("there is no Service paxos-gossip")
 		return f
 	}
 	f.expect("Service paxos-gossip: clusterIP", s.Spec.ClusterIP, corev1.ClusterIPNone)
@@ -187,14 +188,14 @@ func portsOf(s *corev1.Service) (list []string) {
 func checkClaims(r *rendered) []string {
 	var f findings
 	var have, want []string
-	for _, c := range of[*corev1.PersistentVolumeClaim](r) {
+	for _, c := range objectsOf[*corev1.PersistentVolumeClaim](r) {
 		have = append(have, c.Name)
 		f.expect(c.Name+": label app of the claim", c.Labels["app"], c.Name)
 		if len(c.Spec.AccessModes) != 1 || c.Spec.AccessModes[0] != corev1.ReadWriteOnce && c.Spec.AccessModes[0] != corev1.ReadWriteOncePod {
-			f.say("%s: access modes are %v", c.Name, c.Spec.AccessModes)
+			f.addf("%s: access modes are %v", c.Name, c.Spec.AccessModes)
 		}
 		if c.Spec.Resources.Requests.Storage().IsZero() {
-			f.say("%s asks for no storage", c.Name)
+			f.addf("%s asks for no storage", c.Name)
 		}
 	}
 	for _, d := range nodes(r) {
@@ -206,7 +207,7 @@ func checkClaims(r *rendered) []string {
 			return v.PersistentVolumeClaim != nil && v.PersistentVolumeClaim.ClaimName == d.Name
 		})
 		if !found {
-			f.say("%s does not mount the claim %s", d.Name, d.Name)
+			f.addf("%s does not mount the claim %s", d.Name, d.Name)
 		}
 	}
 	if r.name == combined+"backup" {

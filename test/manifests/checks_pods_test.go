@@ -21,9 +21,9 @@ func checkContainers(r *rendered) []string {
 		spec := d.Spec.Template.Spec
 		f.expect(d.Name+": number of containers", len(spec.Containers), 1)
 		f.expect(d.Name+": number of others", len(spec.InitContainers)+len(spec.EphemeralContainers), 0)
-		c, number := container(d), itoa(numbers[role(d.Name)])
-		f.expect(d.Name+": container", c.Name, role(d.Name))
-		f.expect(d.Name+": command", c.Command, []string{role(d.Name)})
+		c, number := container(d), itoa(rolePorts[roleOfID(d.Name)])
+		f.expect(d.Name+": container", c.Name, roleOfID(d.Name))
+		f.expect(d.Name+": command", c.Command, []string{roleOfID(d.Name)})
 		f.expect(d.Name+": args", c.Args, []string{})
 		var have []string
 		for _, p := range c.Ports {
@@ -31,22 +31,22 @@ func checkContainers(r *rendered) []string {
 			f.expect(d.Name+": hostPort", p.HostPort, 0)
 		}
 		ports := []string{"TCP http " + number, "TCP gossip 7946", "UDP gossip-udp 7946"}
-		for _, api := range frontsOf(r, d.Name) {
-			ports = append(ports, "TCP "+api+" "+itoa(frontPorts[api]))
+		for _, api := range frontEndsOf(r, d.Name) {
+			ports = append(ports, "TCP "+api+" "+itoa(frontEndPorts[api]))
 		}
 		f.expect(d.Name+": ports", have, ports)
 		for name, want := range map[string]string{"PAXOS_LISTEN": "0.0.0.0:" + number, "PAXOS_ADVERTISE": "$(POD_IP):" + number,
 			"PAXOS_GOSSIP_LISTEN": "0.0.0.0:7946", "PAXOS_GOSSIP_ADVERTISE": "$(POD_IP):7946", "PAXOS_GOSSIP_KEY_FILE": "/etc/paxos/gossip/key"} {
 			f.expect(d.Name+": "+name, env(c, name), want)
 		}
-		f = append(f, checkOrder(d.Name, c)...)
+		f = append(f, checkEnvOrder(d.Name, c)...)
 	}
 	return f
 }
 
-// checkOrder checks that a variable refers only to earlier ones. Kubernetes would leave a later one, such as
+// checkEnvOrder checks that a variable refers only to earlier ones. Kubernetes would leave a later one, such as
 // "$(POD_IP)", unexpanded.
-func checkOrder(id string, c corev1.Container) []string {
+func checkEnvOrder(id string, c corev1.Container) []string {
 	var f findings
 	seen := map[string]bool{}
 	for _, v := range c.Env {
@@ -55,11 +55,11 @@ func checkOrder(id string, c corev1.Container) []string {
 			_, rest, _ = strings.Cut(rest, "$(")
 			name, rest, _ = strings.Cut(rest, ")")
 			if !seen[name] {
-				f.say("%s: %s uses %s, which is not said before it", id, v.Name, name)
+				f.addf("%s: %s uses %s, which is not said before it", id, v.Name, name)
 			}
 		}
 		if seen[v.Name] {
-			f.say("%s: %s is said twice", id, v.Name)
+			f.addf("%s: %s is said twice", id, v.Name)
 		}
 		seen[v.Name] = true
 	}
@@ -77,15 +77,16 @@ func checkProbes(r *rendered) []string {
 			least      time.Duration // how long it must fail before the kubelet acts
 		}{{"startup", "/livez", c.StartupProbe, time.Minute}, {"liveness", "/livez", c.LivenessProbe, 20 * time.Second}, {"readiness", "/readyz", c.ReadinessProbe, 0}} {
 			if p.probe == nil || p.probe.HTTPGet == nil {
-				f.say("%s has no %s probe over HTTP", d.Name, p.name)
+				f.addf("%s has no %s probe over HTTP", d.Name, p.name)
 				continue
 			}
 			f.expect(d.Name+": path of the "+p.name+" probe", p.probe.HTTPGet.Path, p.path)
 			f.expect(d.Name+": port of the "+p.name+" probe", p.probe.HTTPGet.Port.String(), "http")
 			f.expect(d.Name+": host of the "+p.name+" probe", p.probe.HTTPGet.Host, "")
-			patience := time.Duration(cmp.Or(p.probe.PeriodSeconds, 10)*cmp.Or(p.probe.FailureThreshold, 3)) * time.Second
-			if patience < p.least {
-				f.say("%s: the %s probe gives up after %v", d.Name, p.name, patience)
+			timeToFail := time.Duration(cmp.Or(p.probe.PeriodSeconds, 10)*cmp.Or(p.probe.FailureThreshold,
+				3)) * time.Second
+			if timeToFail < p.least {
+				f.addf("%s: the %s probe gives up after %v", d.Name, p.name, timeToFail)
 			}
 		}
 	}
@@ -96,75 +97,78 @@ func checkProbes(r *rendered) []string {
 func checkHardening(r *rendered) []string {
 	var f findings
 	for _, d := range nodes(r) {
-		f = append(f, soft(d.Name, d.Spec.Template.Spec)...)
+		f = append(f, hardeningViolations(d.Name, d.Spec.Template.Spec)...)
 	}
 	return f
 }
 
-// soft lists a pod's violations of these restrictions.
-func soft(name string, spec corev1.PodSpec) []string {
+// hardeningViolations lists a pod's violations of the restrictions of checkHardening.
+func hardeningViolations(name string, spec corev1.PodSpec) []string {
 	var f findings
-	no, yes := func(b *bool) bool { return b != nil && !*b }, func(b *bool) bool { return b != nil && *b }
+	isFalse, isTrue := func(b *bool) bool { return b != nil && !*b }, func(b *bool) bool { return b != nil && *b }
 	for _, c := range spec.Containers {
 		pod, own := spec.SecurityContext, c.SecurityContext
 		if pod == nil || own == nil {
-			f.say("%s has no security context", name)
+			f.addf("%s has no security context", name)
 			continue
 		}
-		for what, right := range map[string]bool{
-			"automountServiceAccountToken is not false": no(spec.AutomountServiceAccountToken),
-			"enableServiceLinks is not false":           no(spec.EnableServiceLinks),
+		for what, ok := range map[string]bool{
+			"automountServiceAccountToken is not false": isFalse(spec.AutomountServiceAccountToken),
+			"enableServiceLinks is not false":           isFalse(spec.EnableServiceLinks),
 			"it has a service account":                  spec.ServiceAccountName == "" || spec.ServiceAccountName == "default",
-			"runAsNonRoot is not true":                  yes(pod.RunAsNonRoot),
-			"it does not run as 65532:65532":            is(pod.RunAsUser, 65532) && is(pod.RunAsGroup, 65532) && own.RunAsUser == nil && own.RunAsGroup == nil,
-			"its disks are not group 65532's":           is(pod.FSGroup, 65532),
-			"seccomp is not RuntimeDefault":             pod.SeccompProfile != nil && pod.SeccompProfile.Type == corev1.SeccompProfileTypeRuntimeDefault,
-			"the root file system is not read-only":     yes(own.ReadOnlyRootFilesystem),
-			"privileges may be escalated":               no(own.AllowPrivilegeEscalation),
-			"not all capabilities are dropped":          own.Capabilities != nil && slices.Equal(own.Capabilities.Drop, []corev1.Capability{"ALL"}) && len(own.Capabilities.Add) == 0,
-			"it is in the machine's own namespaces":     !spec.HostNetwork && !spec.HostPID && !spec.HostIPC,
+			"runAsNonRoot is not true":                  isTrue(pod.RunAsNonRoot),
+			"it does not run as 65532:65532": pointsTo(pod.RunAsUser, 65532) &&
+				pointsTo(pod.RunAsGroup, 65532) && own.RunAsUser == nil && own.RunAsGroup == nil,
+			"its disks are not group 65532's": pointsTo(pod.FSGroup, 65532),
+			"seccomp is not RuntimeDefault": pod.SeccompProfile != nil &&
+				pod.SeccompProfile.Type == corev1.SeccompProfileTypeRuntimeDefault,
+			"the root file system is not read-only": isTrue(own.ReadOnlyRootFilesystem),
+			"privileges may be escalated":           isFalse(own.AllowPrivilegeEscalation),
+			"not all capabilities are dropped": own.Capabilities != nil &&
+				slices.Equal(own.Capabilities.Drop, []corev1.Capability{"ALL"}) && len(own.Capabilities.Add) == 0,
+			"it is in the machine's own namespaces": !spec.HostNetwork && !spec.HostPID && !spec.HostIPC,
 		} {
-			if !right {
-				f.say("%s: %s", name, what)
+			if !ok {
+				f.addf("%s: %s", name, what)
 			}
 		}
 	}
 	return f
 }
 
-func is(n *int64, want int64) bool { return n != nil && *n == want }
+func pointsTo(n *int64, want int64) bool { return n != nil && *n == want }
 
 // checkResources checks the resource requests, and that the garbage collector's limit is below the kernel's.
 func checkResources(r *rendered) []string {
 	var f findings
 	for _, d := range nodes(r) {
 		c := container(d)
-		if !c.Resources.Limits.Cpu().IsZero() && role(d.Name) == "acceptor" {
-			f.say("%s has a limit of processor time: it holds back every write", d.Name)
+		if !c.Resources.Limits.Cpu().IsZero() && roleOfID(d.Name) == "acceptor" {
+			f.addf("%s has a limit of processor time: it holds back every write", d.Name)
 		}
-		f = append(f, unbound(d.Name, c)...)
+		f = append(f, resourceViolations(d.Name, c)...)
 	}
 	return f
 }
 
-// unbound lists the resource settings that a container lacks.
-func unbound(name string, c corev1.Container) []string {
+// resourceViolations lists the resource settings that a container lacks.
+func resourceViolations(name string, c corev1.Container) []string {
 	var f findings
 	if c.Resources.Requests.Cpu().IsZero() || c.Resources.Requests.Memory().IsZero() {
-		f.say("%s does not request processor and memory", name)
+		f.addf("%s does not request processor and memory", name)
 	}
-	limit, soft := c.Resources.Limits.Memory(), memory(env(c, "GOMEMLIMIT"))
+	limit, goMemLimit := c.Resources.Limits.Memory(), parseMemoryLimit(env(c, "GOMEMLIMIT"))
 	if limit.Cmp(*c.Resources.Requests.Memory()) < 0 {
-		f.say("%s: less memory is allowed (%v) than requested", name, limit)
+		f.addf("%s: less memory is allowed (%v) than requested", name, limit)
 	}
-	if share := float64(soft) / float64(max(1, limit.Value())); share < 0.80 || share > 0.95 {
-		f.say("%s: GOMEMLIMIT is %.0f %% of the memory limit %v, not 80 to 95", name, 100*share, limit)
+	if share := float64(goMemLimit) / float64(max(1, limit.Value())); share < 0.80 || share > 0.95 {
+		f.addf("%s: GOMEMLIMIT is %.0f %% of the memory limit %v, not 80 to 95", name, 100*share, limit)
 	}
 	return f
 }
 
-// memory reads GOMEMLIMIT: the runtime knows the units B, KiB, MiB, GiB and TiB.
-func memory(text string) int64 {
+// parseMemoryLimit returns the bytes of a GOMEMLIMIT in KiB, MiB, GiB or TiB, or 0 for any other text.
+func parseMemoryLimit(text string) int64 {
 	q, err := resource.ParseQuantity(strings.TrimSuffix(text, "B"))
 	if err != nil || !strings.HasSuffix(text, "iB") {
 		return 0
@@ -177,19 +181,19 @@ func checkStopping(r *rendered) []string {
 	var f findings
 	stop, err := stopLimit()
 	if err != nil {
-		f.say("%v", err)
+		f.addf("%v", err)
 	}
 	for _, d := range nodes(r) {
 		need := stop
 		if l := container(d).Lifecycle; l != nil && l.PreStop != nil {
 			if l.PreStop.Sleep == nil {
-				f.say("%s: preStop is no sleep; the image has no shell", d.Name)
+				f.addf("%s: preStop is no sleep; the image has no shell", d.Name)
 				continue
 			}
 			need += time.Duration(l.PreStop.Sleep.Seconds) * time.Second
 		}
 		if grace := graceOf(d); grace < need+need/2 {
-			f.say("%s: %v of grace; stopping takes up to %v, and half as much again is wanted", d.Name, grace, need)
+			f.addf("%s: %v of grace; stopping takes up to %v, and half as much again is wanted", d.Name, grace, need)
 		}
 	}
 	return f
@@ -215,7 +219,7 @@ func checkImages(r *rendered) []string {
 		f.expect(d.Name+": imagePullPolicy", c.ImagePullPolicy, corev1.PullIfNotPresent)
 	}
 	if strings.HasSuffix(want, ":latest") || !strings.Contains(want, ":") {
-		f.say("image %s: no version is said", want)
+		f.addf("image %s: no version is said", want)
 	}
 	return f
 }

@@ -11,19 +11,20 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// shape describes what a rendering should contain.
-type shape struct {
+// expectedShape describes what a rendering should contain. A rendering is the output of kustomize for an overlay, or
+// for base with components.
+type expectedShape struct {
 	acceptors int
 	nodeports bool
 }
 
-var shapes = map[string]shape{
+var expectedShapes = map[string]expectedShape{
 	"base": {3, false}, "kind": {3, true}, "minikube": {3, true}, "five-acceptors": {5, true}, "production": {3, false},
 	combined + "nodeports": {3, true}, combined + "ingress": {3, false}, combined + "monitoring": {3, false}, combined + "operators": {3, false},
 	combined + "prometheus-operator": {3, false}, combined + "backup": {3, false}, combined +
 		"backup-to-bucket": {3, false}, combined + "archive": {3, false},
 	combined + "tls": {3, false}, combined + "tls-only": {3, false}, combined + "users": {3, false},
-	combined + "etcd": {3, false}, combined + "consul": {3, false}, allFronts: {3, true},
+	combined + "etcd": {3, false}, combined + "consul": {3, false}, allFrontEnds: {3, true},
 }
 
 // checks are the checks that every rendering must pass. Each returns its findings.
@@ -32,14 +33,15 @@ var checks = map[string]func(*rendered) []string{
 	"containers": checkContainers, "probes": checkProbes, "hardening": checkHardening, "resources": checkResources, "stopping": checkStopping,
 	"images": checkImages, "disruption": checkDisruption, "admission": checkAdmission, "namespaces": checkNamespaces,
 	"tunables": checkTunables, "configuration": checkConfiguration, "settings": checkSettings, "room": checkRoom,
-	"references": checkReferences, "volumes": checkVolumes, "node ports": checkNodePorts, "restricted": checkRestricted, "who speaks": checkWhom,
-	"backup": checkBackup, "tls": checkTLS, "front ends": checkFronts,
+	"references": checkReferences, "volumes": checkVolumes, "node ports": checkNodePorts, "restricted": checkRestricted,
+	"who speaks": checkConnections,
+	"backup":     checkBackup, "tls": checkTLS, "front ends": checkFrontEnds,
 }
 
 func TestEveryRenderingIsSound(t *testing.T) {
-	for _, r := range everything(t) {
-		if _, known := shapes[r.name]; !known {
-			t.Errorf("what %q is meant to be is not said", r.name)
+	for _, r := range allRenderings(t) {
+		if _, known := expectedShapes[r.name]; !known {
+			t.Errorf("%q is missing from expectedShapes", r.name)
 		}
 		for _, name := range slices.Sorted(maps.Keys(checks)) {
 			for _, finding := range checks[name](r) {
@@ -53,17 +55,17 @@ func TestEveryRenderingIsSound(t *testing.T) {
 // findings collects a check's messages.
 type findings []string
 
-func (f *findings) say(format string, args ...any) { *f = append(*f, fmt.Sprintf(format, args...)) }
+func (f *findings) addf(format string, args ...any) { *f = append(*f, fmt.Sprintf(format, args...)) }
 
 // expect adds a finding unless got and want print the same.
 func (f *findings) expect(what string, got, want any) {
 	if g, w := fmt.Sprint(got), fmt.Sprint(want); g != w {
-		f.say("%s is %s, not %s", what, g, w)
+		f.addf("%s is %s, not %s", what, g, w)
 	}
 }
 
 // ids returns the nodes that a rendering must have, by role.
-func (s shape) ids() []string {
+func (s expectedShape) ids() []string {
 	var list []string
 	for _, r := range []struct {
 		role string
@@ -77,14 +79,14 @@ func (s shape) ids() []string {
 	return list
 }
 
-func role(id string) string { return strings.TrimRight(id, "0123456789") }
+func roleOfID(id string) string { return strings.TrimRight(id, "0123456789") }
 
-func hasDisk(id string) bool { return role(id) == "acceptor" || role(id) == "learner" }
+func hasDisk(id string) bool { return roleOfID(id) == "acceptor" || roleOfID(id) == "learner" }
 
 // nodes returns the Deployments of nodes.
 func nodes(r *rendered) (list []*appsv1.Deployment) {
-	for _, d := range of[*appsv1.Deployment](r) {
-		if numbers[role(d.Name)] != 0 {
+	for _, d := range objectsOf[*appsv1.Deployment](r) {
+		if rolePorts[roleOfID(d.Name)] != 0 {
 			list = append(list, d)
 		}
 	}
@@ -100,7 +102,7 @@ func container(d *appsv1.Deployment) corev1.Container {
 }
 
 func service(r *rendered, name string) *corev1.Service {
-	for _, s := range of[*corev1.Service](r) {
+	for _, s := range objectsOf[*corev1.Service](r) {
 		if s.Name == name {
 			return s
 		}
@@ -109,7 +111,7 @@ func service(r *rendered, name string) *corev1.Service {
 }
 
 func configMap(r *rendered, name string) *corev1.ConfigMap {
-	for _, c := range of[*corev1.ConfigMap](r) {
+	for _, c := range objectsOf[*corev1.ConfigMap](r) {
 		if c.Name == name {
 			return c
 		}

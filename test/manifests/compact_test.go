@@ -19,11 +19,11 @@ import (
 // compact is the overlay of machines. The checks of single nodes do not apply to it.
 const compact = "compact"
 
-func machines(t *testing.T) (*rendered, *appsv1.StatefulSet) {
+func compactStatefulSet(t *testing.T) (*rendered, *appsv1.StatefulSet) {
 	t.Helper()
 	r := rendering(t, compact)
-	sets := of[*appsv1.StatefulSet](r)
-	if len(sets) != 1 || len(of[*appsv1.Deployment](r))+len(of[*corev1.PersistentVolumeClaim](r)) > 0 {
+	sets := objectsOf[*appsv1.StatefulSet](r)
+	if len(sets) != 1 || len(objectsOf[*appsv1.Deployment](r))+len(objectsOf[*corev1.PersistentVolumeClaim](r)) > 0 {
 		t.Fatalf("the overlay has %d StatefulSets, or objects of single nodes", len(sets))
 	}
 	return r, sets[0]
@@ -35,12 +35,12 @@ func machineIn(t *testing.T, r *rendered, pod, ip string) *storeconfig.Machine {
 	set := pflag.NewFlagSet("", pflag.ContinueOnError)
 	m := storeconfig.MachineFlags(set)
 	env := map[string]string{}
-	for _, settings := range of[*corev1.ConfigMap](r) {
+	for _, settings := range objectsOf[*corev1.ConfigMap](r) {
 		for name, value := range settings.Data {
 			env[name] = value
 		}
 	}
-	for _, v := range of[*appsv1.StatefulSet](r)[0].Spec.Template.Spec.Containers[0].Env {
+	for _, v := range objectsOf[*appsv1.StatefulSet](r)[0].Spec.Template.Spec.Containers[0].Env {
 		env[v.Name] = strings.ReplaceAll(v.Value, "$(POD_IP)", ip)
 	}
 	delete(env, "POD_IP")
@@ -60,7 +60,7 @@ func machineIn(t *testing.T, r *rendered, pod, ip string) *storeconfig.Machine {
 }
 
 func TestCompactHasAServiceForEveryNodeOfItsMachines(t *testing.T) {
-	r, set := machines(t)
+	r, set := compactStatefulSet(t)
 	c := set.Spec.Template.Spec.Containers[0]
 	if got := set.Annotations["paxos/machines"]; got != fmt.Sprint(*set.Spec.Replicas) {
 		t.Errorf("the annotation says %s machines, and there are %d", got, *set.Spec.Replicas)
@@ -88,24 +88,25 @@ func TestCompactHasAServiceForEveryNodeOfItsMachines(t *testing.T) {
 }
 
 func TestCompactIsRestrictedAndKeepsAQuorum(t *testing.T) {
-	r, set := machines(t)
-	if why := refused(&set.Spec.Template); why != nil {
+	r, set := compactStatefulSet(t)
+	if why := restrictedViolations(&set.Spec.Template); why != nil {
 		t.Errorf("the restricted profile refuses the pods: %v", why)
 	}
-	if budgets := of[*policyv1.PodDisruptionBudget](r); len(budgets) != 1 || budgets[0].Spec.MinAvailable.IntVal != 2 {
+	if budgets := objectsOf[*policyv1.PodDisruptionBudget](r); len(budgets) != 1 ||
+		budgets[0].Spec.MinAvailable.IntVal != 2 {
 		t.Errorf("the budgets are %v", budgets)
 	}
-	j := &judge{}
-	for _, p := range of[*networkingv1.NetworkPolicy](r) {
+	j := &policyEvaluator{}
+	for _, p := range objectsOf[*networkingv1.NetworkPolicy](r) {
 		j.policies = append(j.policies, *p)
 	}
 	ports := set.Spec.Template.Spec.Containers[0].Ports
-	pod := func(name string) end {
-		return end{name: name, namespace: namespace, labels: set.Spec.Template.Labels, ports: ports}
+	pod := func(name string) endpoint {
+		return endpoint{name: name, namespace: namespace, labels: set.Spec.Template.Labels, ports: ports}
 	}
 	for _, p := range ports {
 		fromMachine := j.allows(pod("m-1"), pod("m-2"), p.ContainerPort, p.Protocol)
-		fromUser := j.allows(end{name: "user", namespace: "apps"}, pod("m-2"), p.ContainerPort, p.Protocol)
+		fromUser := j.allows(endpoint{name: "user", namespace: "apps"}, pod("m-2"), p.ContainerPort, p.Protocol)
 		if !fromMachine || fromUser != (p.Name == "http") {
 			t.Errorf("port %s is open to machines: %t, and to users: %t", p.Name, fromMachine, fromUser)
 		}

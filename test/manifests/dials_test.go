@@ -19,31 +19,31 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// unseen lists the lines of the table that a short run does not show in the logs.
-var unseen = map[string]string{
+// notLogged lists the allowed connections that a short run does not show in the logs, with the reason.
+var notLogged = map[string]string{
 	"client to learner": "reads are plain HTTP, not a stream; that they are answered shows them",
 	"client to client":  "the web page's feed asks by plain HTTP, and only while a page is open",
 }
 
-// This test compares the table with ten real processes. Every stream that was opened or attempted must be allowed, and
-// every line that is marked first must have been seen.
+// This test compares the table of allowed connections, nodeConnections, with ten real processes. Every stream that was
+// opened or attempted must be allowed, and every entry marked initiates must have been seen.
 func TestConnectionTableMatchesRealNodes(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts ten processes")
 	}
-	c := town(t)
+	c := newLoggingCluster(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
 	// On a busy machine the leader may change before it is stopped, so that no handover happens. The run is repeated
 	// until all connections were seen.
 	var seen map[string]int
-	for lives := 0; lives < 4 && !complete(seen); lives++ {
-		live(ctx, t, c)
-		seen = dials(t, c)
+	for attempts := 0; attempts < 4 && !allSeen(seen); attempts++ {
+		exerciseCluster(ctx, t, c)
+		seen = loggedConnections(t, c)
 	}
-	for _, l := range whom {
+	for _, l := range nodeConnections {
 		pair := l.from + " to " + l.to
-		if silent(l, seen) {
+		if isMissing(l, seen) {
 			t.Errorf("no %s was seen opening a stream to a %s", l.from, l.to)
 		}
 		t.Logf("%-20s %4d seen", pair, seen[pair])
@@ -55,18 +55,18 @@ func TestConnectionTableMatchesRealNodes(t *testing.T) {
 	}
 }
 
-// silent reports whether a line that must be seen was not.
-func silent(l line, seen map[string]int) bool {
+// isMissing reports whether a connection that must appear in the logs was not seen.
+func isMissing(l allowedConnection, seen map[string]int) bool {
 	pair := l.from + " to " + l.to
-	return l.first && unseen[pair] == "" && seen[pair] == 0
+	return l.initiates && notLogged[pair] == "" && seen[pair] == 0
 }
 
-func complete(seen map[string]int) bool {
-	return !slices.ContainsFunc(whom, func(l line) bool { return silent(l, seen) })
+func allSeen(seen map[string]int) bool {
+	return !slices.ContainsFunc(nodeConnections, func(l allowedConnection) bool { return isMissing(l, seen) })
 }
 
-// town builds the program, and returns a cluster of ten nodes that log every stream.
-func town(t *testing.T) *local.Cluster {
+// newLoggingCluster builds the program, and returns a cluster of ten nodes that log every stream.
+func newLoggingCluster(t *testing.T) *local.Cluster {
 	t.Helper()
 	dir := t.TempDir()
 	program, err := testutil.Builder{Module: repository}.Build("./cmd/paxosctl", dir)
@@ -89,9 +89,9 @@ func town(t *testing.T) *local.Cluster {
 	return c
 }
 
-// live triggers every kind of connection. A cluster is created, written to and read. A lease ends, a leader stops and
-// hands over, and a leader and a learner are killed and restarted.
-func live(ctx context.Context, t *testing.T, c *local.Cluster) {
+// exerciseCluster triggers every kind of connection. A cluster is created, written to and read. A lease ends, a leader
+// stops and hands over, and a leader and a learner are killed and restarted.
+func exerciseCluster(ctx context.Context, t *testing.T, c *local.Cluster) {
 	t.Helper()
 	check := func(err error) {
 		t.Helper()
@@ -120,7 +120,7 @@ func live(ctx context.Context, t *testing.T, c *local.Cluster) {
 		}
 	}
 	use("before")
-	check(lapse(ctx, addresses))
+	check(expireLease(ctx, addresses))
 	check(c.Stop(ctx, leader))
 	next, err := c.WaitLeader(ctx)
 	check(err)
@@ -140,8 +140,8 @@ func live(ctx context.Context, t *testing.T, c *local.Cluster) {
 	check(c.Stop(ctx))
 }
 
-// lapse lets a lease expire, which makes learners propose.
-func lapse(ctx context.Context, addresses []string) error {
+// expireLease lets a lease expire, which makes learners propose.
+func expireLease(ctx context.Context, addresses []string) error {
 	user, err := client.New(addresses)
 	if err != nil {
 		return err
@@ -156,9 +156,9 @@ func lapse(ctx context.Context, addresses []string) error {
 	}
 }
 
-// dials reads the connections from the nodes' logs. A receiver logs the caller, and a caller logs the target of a
-// failed or lost connection.
-func dials(t *testing.T, c *local.Cluster) map[string]int {
+// loggedConnections reads the connections from the nodes' logs. A receiver logs the caller, and a caller logs the
+// target of a failed or lost connection.
+func loggedConnections(t *testing.T, c *local.Cluster) map[string]int {
 	t.Helper()
 	roles := map[string]string{}
 	for _, n := range c.Nodes() {
@@ -172,15 +172,15 @@ func dials(t *testing.T, c *local.Cluster) map[string]int {
 		}
 		lines := bufio.NewScanner(f)
 		for lines.Scan() {
-			var said struct{ Msg, Peer string }
-			if json.Unmarshal(lines.Bytes(), &said) != nil || roles[said.Peer] == "" {
+			var entry struct{ Msg, Peer string }
+			if json.Unmarshal(lines.Bytes(), &entry) != nil || roles[entry.Peer] == "" {
 				continue
 			}
 			switch {
-			case strings.HasPrefix(said.Msg, "incoming stream ended"):
-				seen[roles[said.Peer]+" to "+string(n.Role)]++
-			case strings.HasPrefix(said.Msg, "no stream"):
-				seen[string(n.Role)+" to "+roles[said.Peer]]++
+			case strings.HasPrefix(entry.Msg, "incoming stream ended"):
+				seen[roles[entry.Peer]+" to "+string(n.Role)]++
+			case strings.HasPrefix(entry.Msg, "no stream"):
+				seen[string(n.Role)+" to "+roles[entry.Peer]]++
 			}
 		}
 		if err := lines.Err(); err != nil {

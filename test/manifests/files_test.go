@@ -16,8 +16,8 @@ import (
 	"sigs.k8s.io/kustomize/api/types"
 )
 
-// alone lists the files under k8s/ that no kustomization names, with the reason.
-var alone = map[string]string{
+// standaloneFiles lists the files under k8s/ that no kustomization names, with the reason.
+var standaloneFiles = map[string]string{
 	"kind.yaml": "for kind create cluster --config (TestKindOpensTheNodePorts)",
 }
 
@@ -53,10 +53,10 @@ func TestEveryFileIsUsed(t *testing.T) {
 		}
 	}
 	if len(missing) > 0 {
-		t.Errorf("named, and not there: %q", missing)
+		t.Errorf("referenced files are missing: %q", missing)
 	}
 	err = fs.WalkDir(k8s, ".", func(name string, d fs.DirEntry, err error) error {
-		if err == nil && !d.IsDir() && !used[name] && alone[name] == "" {
+		if err == nil && !d.IsDir() && !used[name] && standaloneFiles[name] == "" {
 			t.Errorf("k8s/%s is used by nothing", name)
 		}
 		return err
@@ -64,14 +64,14 @@ func TestEveryFileIsUsed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name := range alone {
+	for name := range standaloneFiles {
 		if _, err := fs.Stat(k8s, name); err != nil || used[name] {
 			t.Errorf("k8s/%s is not there, or used after all", name)
 		}
 	}
 }
 
-// namedIn lists what a directory's kustomization names, itself included.
+// namedIn lists the files and directories that a directory's kustomization names, and the kustomization itself.
 func namedIn(k8s fs.FS, dir string) ([]string, error) {
 	file := path.Join(dir, "kustomization.yaml")
 	text, err := fs.ReadFile(k8s, file)
@@ -115,7 +115,7 @@ func TestYAMLHasNoDuplicateKeys(t *testing.T) {
 			return err
 		}
 		seen++
-		for _, finding := range twice(text) {
+		for _, finding := range duplicateKeys(text) {
 			t.Errorf("%s: %s", name, finding)
 		}
 		return nil
@@ -123,19 +123,19 @@ func TestYAMLHasNoDuplicateKeys(t *testing.T) {
 	if err != nil || seen < 30 {
 		t.Errorf("%d files read: %v", seen, err)
 	}
-	if found := twice([]byte("a: 1\nb: {c: 1, c: 2}\n")); len(found) != 1 {
-		t.Errorf("a key that is said twice is not seen: %v", found)
+	if found := duplicateKeys([]byte("a: 1\nb: {c: 1, c: 2}\n")); len(found) != 1 {
+		t.Errorf("a duplicate key is not detected: %v", found)
 	}
 }
 
-func twice(text []byte) (found []string) {
+func duplicateKeys(text []byte) (found []string) {
 	list, err := documents(text)
 	if err != nil {
 		return []string{err.Error()}
 	}
 	for _, document := range list {
-		var whatever any
-		if err := yaml.Unmarshal(document, &whatever); err != nil {
+		var decoded any
+		if err := yaml.Unmarshal(document, &decoded); err != nil {
 			found = append(found, err.Error())
 		}
 	}
@@ -158,7 +158,7 @@ func TestKindOpensTheNodePorts(t *testing.T) {
 		"an unknown field":  strings.Replace(string(text), "hostPort", "hostport", 1),
 	} {
 		if len(checkKind([]byte(bad))) == 0 {
-			t.Errorf("kind.yaml with %s is taken", what)
+			t.Errorf("kind.yaml with %s is accepted", what)
 		}
 	}
 }
@@ -180,7 +180,7 @@ func checkKind(text []byte) []string {
 			have = append(have, fmt.Sprintf("%s %s:%d to %d", m.Protocol, m.ListenAddress, m.HostPort, m.ContainerPort))
 		}
 	}
-	for _, id := range shapes["five-acceptors"].ids() {
+	for _, id := range expectedShapes["five-acceptors"].ids() {
 		want = append(want, fmt.Sprintf("TCP 127.0.0.1:%d to %[1]d", nodePort(id)))
 	}
 	slices.Sort(have)
@@ -209,7 +209,7 @@ func TestTheDockerfile(t *testing.T) {
 		"a build platform": strings.Replace(string(text), "FROM golang", "FROM --platform=$BUILDPLATFORM golang", 1),
 	} {
 		if bad == string(text) || len(checkDockerfile(bad)) == 0 {
-			t.Errorf("a Dockerfile with %s is taken", what)
+			t.Errorf("a Dockerfile with %s is accepted", what)
 		}
 	}
 }
@@ -218,8 +218,8 @@ func TestTheDockerfile(t *testing.T) {
 func checkDockerfile(text string) []string {
 	var f findings
 	var from, users []string
-	whole := strings.ReplaceAll(text, "\\\n", " ")
-	for line := range strings.Lines(whole) {
+	joined := strings.ReplaceAll(text, "\\\n", " ")
+	for line := range strings.Lines(joined) {
 		words := strings.Fields(line)
 		if len(words) == 0 {
 			continue
@@ -227,7 +227,7 @@ func checkDockerfile(text string) []string {
 		comment := strings.HasPrefix(words[0], "#")
 		switch {
 		case comment && strings.HasPrefix(strings.ReplaceAll(strings.ToLower(line), " ", ""), "#syntax="):
-			f.say("a syntax line asks a registry for a builder")
+			f.addf("a syntax line asks a registry for a builder")
 		case comment:
 		case words[0] == "FROM":
 			from = append(from, words[1])
@@ -236,17 +236,17 @@ func checkDockerfile(text string) []string {
 		case strings.Contains(line, "<<"), slices.ContainsFunc(words, func(w string) bool {
 			return strings.HasPrefix(w, "--mount") || strings.HasPrefix(w, "--link") || strings.HasPrefix(w, "--chmod") || strings.HasPrefix(w, "--network")
 		}):
-			f.say("only BuildKit knows: %s", strings.TrimSpace(line))
+			f.addf("only BuildKit knows: %s", strings.TrimSpace(line))
 		}
 	}
 	f.expect("the stages", from, []string{"golang:1.26", "scratch"})
 	if len(users) != 1 || users[0] != "65532:65532" && users[0] != "65532" {
-		f.say("the user is %q, not 65532", users)
+		f.addf("the user is %q, not 65532", users)
 	}
 	for _, want := range []string{"CGO_ENABLED=0", "-trimpath", "stampedVersion", "stampedCommit",
 		"ca-certificates.crt /etc/ssl/certs/"} {
-		if !strings.Contains(whole, want) {
-			f.say("it does not say %s", want)
+		if !strings.Contains(joined, want) {
+			f.addf("it does not say %s", want)
 		}
 	}
 	return f

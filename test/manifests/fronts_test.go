@@ -14,48 +14,48 @@ import (
 	"paxos/internal/node/config"
 )
 
-// frontPorts are the ports of the front ends, by the name that component, Service and port have.
-var frontPorts = map[string]int32{"etcd": 2379, "consul": 8500}
+// frontEndPorts are the ports of the front ends. The key names the component, the Service and the port.
+var frontEndPorts = map[string]int32{"etcd": 2379, "consul": 8500}
 
-// allFronts has both front ends, between components that change the same objects.
-const allFronts = combined + "nodeports + etcd + consul + tls-only"
+// allFrontEnds names a rendering with both front ends, listed between other components that patch the same objects.
+const allFrontEnds = combined + "nodeports + etcd + consul + tls-only"
 
-// frontsOf lists the front ends that a node is meant to have.
-func frontsOf(r *rendered, id string) (list []string) {
-	if role(id) == "client" && openings[r.name].etcd {
+// frontEndsOf lists the front ends that a node is meant to have.
+func frontEndsOf(r *rendered, id string) (list []string) {
+	if roleOfID(id) == "client" && extraAccessOf[r.name].etcd {
 		list = append(list, "etcd")
 	}
-	if role(id) == "client" && openings[r.name].consul {
+	if roleOfID(id) == "client" && extraAccessOf[r.name].consul {
 		list = append(list, "consul")
 	}
 	return list
 }
 
-// checkFronts checks that a front end listens and has a Service only where it is enabled.
-func checkFronts(r *rendered) []string {
+// checkFrontEnds checks that a front end listens and has a Service only where it is enabled.
+func checkFrontEnds(r *rendered) []string {
 	var f findings
-	for api, number := range frontPorts {
+	for api, number := range frontEndPorts {
 		s := service(r, api)
-		f.expect("that there is a Service "+api, s != nil, slices.Contains(frontsOf(r, "client1"), api))
+		f.expect("that there is a Service "+api, s != nil, slices.Contains(frontEndsOf(r, "client1"), api))
 		if s != nil {
 			f.expect("Service "+api+": ports", portsOf(s), []string{port(api, number, tcp)})
 			f.expect("Service "+api+": publishNotReadyAddresses", s.Spec.PublishNotReadyAddresses, false)
 		}
 		for _, d := range nodes(r) {
 			name, want := config.EnvName(api+"-listen"), ""
-			if slices.Contains(frontsOf(r, d.Name), api) {
+			if slices.Contains(frontEndsOf(r, d.Name), api) {
 				want = "0.0.0.0:" + itoa(number)
 			}
 			f.expect(d.Name+": "+name, env(container(d), name), want)
 		}
 	}
 	url := "http://etcd.paxos.svc:2379"
-	if required[r.name] == "all" {
+	if tlsRequire[r.name] == "all" {
 		url = "https://etcd.paxos.svc:2379"
 	}
 	f.expect("PAXOS_ETCD_ADVERTISE", configMap(r, configName).Data["PAXOS_ETCD_ADVERTISE"], url)
 	for _, d := range nodes(r) {
-		f = append(f, checkTemporary(d, slices.Contains(frontsOf(r, d.Name), "etcd"))...)
+		f = append(f, checkTemporary(d, slices.Contains(frontEndsOf(r, d.Name), "etcd"))...)
 	}
 	return f
 }
@@ -65,7 +65,7 @@ func checkTemporary(d *appsv1.Deployment, wanted bool) (f findings) {
 	var paths []string
 	for _, v := range d.Spec.Template.Spec.Volumes {
 		if v.EmptyDir != nil && (v.EmptyDir.Medium != corev1.StorageMediumDefault || v.EmptyDir.SizeLimit != nil) {
-			f.say("%s: volume %s is in memory, or has a limit that a grown store exceeds", d.Name, v.Name)
+			f.addf("%s: volume %s is in memory, or has a limit that a grown store exceeds", d.Name, v.Name)
 		}
 		for _, m := range container(d).VolumeMounts {
 			if v.EmptyDir != nil && m.Name == v.Name {
@@ -74,26 +74,28 @@ func checkTemporary(d *appsv1.Deployment, wanted bool) (f findings) {
 		}
 	}
 	if wanted && !slices.Equal(paths, []string{"/tmp"}) || !wanted && len(paths) > 0 {
-		f.say("%s: its temporary directories are %q", d.Name, paths)
+		f.addf("%s: its temporary directories are %q", d.Name, paths)
 	}
 	return f
 }
 
-func plantedInFronts() map[string]plant {
+// frontEndDefects returns defects to plant in allFrontEnds, for TestChecksFindPlantedDefects.
+func frontEndDefects() map[string]defect {
 	const check = "front ends"
-	return map[string]plant{
+	return map[string]defect{
 		"no Service etcd":  {check, "Service etcd", without[*corev1.Service]("etcd")},
-		"http to TLS only": {check, "ADVERTISE", inMap("PAXOS_ETCD_ADVERTISE", "http://etcd.paxos.svc:2379")},
-		"Consul at pods that end": {check, "publishNotReady", inService("consul", func(s *corev1.Service) {
+		"http to TLS only": {check, "ADVERTISE", editConfig("PAXOS_ETCD_ADVERTISE", "http://etcd.paxos.svc:2379")},
+		"Consul at pods that end": {check, "publishNotReady", editService("consul", func(s *corev1.Service) {
 			s.Spec.PublishNotReadyAddresses = true
 		})},
-		"etcd for its pod only": {check, "ETCD_LISTEN", inPod("client2", func(_ *corev1.PodSpec, c *corev1.Container) {
-			set(c, "PAXOS_ETCD_LISTEN", "127.0.0.1:2379")
-		})},
-		"no room for a snapshot": {check, "temporary", inPod("client1", func(p *corev1.PodSpec, _ *corev1.Container) {
+		"etcd for its pod only": {check, "ETCD_LISTEN",
+			editPod("client2", func(_ *corev1.PodSpec, c *corev1.Container) {
+				setEnv(c, "PAXOS_ETCD_LISTEN", "127.0.0.1:2379")
+			})},
+		"no room for a snapshot": {check, "temporary", editPod("client1", func(p *corev1.PodSpec, _ *corev1.Container) {
 			p.Volumes = p.Volumes[:len(p.Volumes)-1]
 		})},
-		"a snapshot in memory": {check, "memory", inPod("client1", func(p *corev1.PodSpec, _ *corev1.Container) {
+		"a snapshot in memory": {check, "memory", editPod("client1", func(p *corev1.PodSpec, _ *corev1.Container) {
 			p.Volumes[len(p.Volumes)-1].EmptyDir.Medium = corev1.StorageMediumMemory
 		})},
 	}
@@ -101,14 +103,14 @@ func plantedInFronts() map[string]plant {
 
 // The test narrows the policy "client" as that policy's comment suggests.
 func TestNarrowingRESTAccessNarrowsTheFrontEnds(t *testing.T) {
-	for api, number := range frontPorts {
+	for api, number := range frontEndPorts {
 		r := rendering(t, combined+api).clone()
-		inPolicy("client", func(s *networkingv1.NetworkPolicySpec) {
+		editPolicy("client", func(s *networkingv1.NetworkPolicySpec) {
 			s.Ingress[0].From = []networkingv1.NetworkPolicyPeer{{IPBlock: &networkingv1.IPBlock{CIDR: "10.1.0.1/32"}}}
 		})(r)
-		j, ends := townOf(r)
-		to := ends[slices.IndexFunc(ends, func(e end) bool { return e.name == "client1" })]
-		for _, from := range strangers() {
+		j, ends := networkOf(r)
+		to := ends[slices.IndexFunc(ends, func(e endpoint) bool { return e.name == "client1" })]
+		for _, from := range nonNodeEndpoints() {
 			if got := j.allows(from, to, number, tcp); got != (from.name == "user") {
 				t.Errorf("from %s to %s: the policies say %t", from.name, api, got)
 			}
@@ -117,7 +119,7 @@ func TestNarrowingRESTAccessNarrowsTheFrontEnds(t *testing.T) {
 }
 
 // The test merges as kubectl apply does, which identifies ports by number. Gossip has two ports with one number.
-func TestFrontEndsComeAndGoByApply(t *testing.T) {
+func TestApplyAddsAndRemovesFrontEnds(t *testing.T) {
 	must := func(text []byte, err error) []byte {
 		t.Helper()
 		if err != nil {
@@ -131,14 +133,15 @@ func TestFrontEndsComeAndGoByApply(t *testing.T) {
 	}
 	schema, err := strategicpatch.NewPatchMetaFromStruct(appsv1.Deployment{})
 	must(nil, err)
-	for _, way := range [][2]string{{"base", allFronts}, {allFronts, "base"}, {allFronts, combined + "consul"}} {
-		was, want := must(json.Marshal(client(way[0]))), client(way[1])
+	for _, transition := range [][2]string{{"base", allFrontEnds}, {allFrontEnds, "base"},
+		{allFrontEnds, combined + "consul"}} {
+		was, want := must(json.Marshal(client(transition[0]))), client(transition[1])
 		patch := must(strategicpatch.CreateThreeWayMergePatch(was, must(json.Marshal(want)), was, schema, true))
 		var got appsv1.Deployment
 		merged := must(strategicpatch.StrategicMergePatchUsingLookupPatchMeta(was, patch, schema))
 		must(nil, json.Unmarshal(merged, &got))
 		if !equality.Semantic.DeepEqual(got.Spec, want.Spec) {
-			t.Errorf("from %s to %s, by %s: %+v", way[0], way[1], patch, got.Spec)
+			t.Errorf("from %s to %s, by %s: %+v", transition[0], transition[1], patch, got.Spec)
 		}
 	}
 }

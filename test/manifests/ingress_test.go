@@ -15,12 +15,13 @@ import (
 	"paxos/paxos"
 )
 
-// closed lists a client service's paths that are not for users, apart from those of messages. They are for nodes,
-// Prometheus, the kubelet, and operators, who have another way in.
-var closed = []string{"/gossip", "/gossip/nodes", "/view-logs", "/metrics", "/livez", "/readyz", "/ui", "/lower-tls"}
+// internalPaths lists a client service's paths that are not for users, apart from messagePaths. They are for nodes,
+// Prometheus, the kubelet and operators, none of which use the Ingress.
+var internalPaths = []string{"/gossip", "/gossip/nodes", "/view-logs", "/metrics", "/livez", "/readyz",
+	"/ui", "/lower-tls"}
 
-// messages returns the paths at which nodes send messages to each other.
-func messages() (list []string) {
+// messagePaths returns the paths at which nodes send messages to each other.
+func messagePaths() (list []string) {
 	for k := paxos.Kind(0); ; k++ {
 		word := k.String()
 		if strings.HasPrefix(word, "unknown(") {
@@ -45,8 +46,8 @@ func clientPaths(t *testing.T) (list []string) {
 		t.Fatal(err)
 	}
 	for _, p := range slices.Sorted(maps.Keys(api.Paths)) {
-		for _, what := range api.Paths[p] {
-			if o, _ := what.(map[string]any); o != nil && slices.Contains(o["x-roles"].([]any), any("client")) {
+		for _, operation := range api.Paths[p] {
+			if o, _ := operation.(map[string]any); o != nil && slices.Contains(o["x-roles"].([]any), any("client")) {
 				list = append(list, p)
 				break
 			}
@@ -58,8 +59,8 @@ func clientPaths(t *testing.T) (list []string) {
 // paths are the paths of an Ingress.
 type paths = []networkingv1.HTTPIngressPath
 
-// routed returns the Ingress path that matches a request, exactly or as a prefix of whole elements, or "".
-func routed(list paths, request string) string {
+// matchingPath returns the Ingress path that matches a request, exactly or as a prefix of whole elements, or "".
+func matchingPath(list paths, request string) string {
 	for _, p := range list {
 		switch {
 		case p.PathType == nil:
@@ -76,40 +77,40 @@ var parameter = regexp.MustCompile(`\{[a-z]+\}`)
 // checkIngress checks that every path for users leads to the client services, and that no other path is routed.
 func checkIngress(r *rendered, all []string) []string {
 	var f findings
-	for _, in := range of[*networkingv1.Ingress](r) {
+	for _, in := range objectsOf[*networkingv1.Ingress](r) {
 		if len(in.Annotations) > 0 || in.Spec.IngressClassName != nil {
-			f.say("%s is for one controller only", in.Name)
+			f.addf("%s is for one controller only", in.Name)
 		}
 		if in.Spec.DefaultBackend != nil || len(in.Spec.Rules) != 1 || in.Spec.Rules[0].HTTP == nil {
-			f.say("%s has a default backend, or other than one rule", in.Name)
+			f.addf("%s has a default backend, or other than one rule", in.Name)
 			continue
 		}
 		list := in.Spec.Rules[0].HTTP.Paths
 		used := map[string]bool{}
 		for _, p := range list {
 			if s := p.Backend.Service; s == nil || s.Name != "client" || s.Port.Name != "http" {
-				f.say("%s leads elsewhere than to the port http of client", p.Path)
+				f.addf("%s leads elsewhere than to the port http of client", p.Path)
 			}
 		}
 		for _, p := range all {
-			if slices.Contains(closed, p) || slices.Contains(messages(), p) || strings.HasPrefix(p, "/ui/") {
+			if slices.Contains(internalPaths, p) || slices.Contains(messagePaths(), p) || strings.HasPrefix(p, "/ui/") {
 				continue
 			}
-			to := routed(list, parameter.ReplaceAllString(p, "x"))
+			to := matchingPath(list, parameter.ReplaceAllString(p, "x"))
 			if used[to] = true; to == "" {
-				f.say("%s is a user's, and is not routed", p)
+				f.addf("%s is a user's, and is not routed", p)
 			}
 		}
-		for _, p := range slices.Concat(closed, messages(), []string{"", "/any"}) {
+		for _, p := range slices.Concat(internalPaths, messagePaths(), []string{"", "/any"}) {
 			for _, request := range []string{p, p + "/", p + "/x"} {
-				if to := routed(list, request); to != "" {
-					f.say("%s is no user's, and goes to %s", request, to)
+				if to := matchingPath(list, request); to != "" {
+					f.addf("%s is no user's, and goes to %s", request, to)
 				}
 			}
 		}
 		for _, p := range list {
 			if !used[p.Path] {
-				f.say("nothing goes to %s", p.Path)
+				f.addf("nothing goes to %s", p.Path)
 			}
 		}
 	}
@@ -118,14 +119,14 @@ func checkIngress(r *rendered, all []string) []string {
 
 func TestIngressRoutesOnlyUserPaths(t *testing.T) {
 	all := clientPaths(t)
-	for _, p := range append(closed, "/notify", "/proposed", "/refused", "/surveyed") {
+	for _, p := range append(internalPaths, "/notify", "/proposed", "/refused", "/surveyed") {
 		if !slices.Contains(all, p) {
 			t.Errorf("a client service has no %s, or it is not seen", p)
 		}
 	}
 	r := rendering(t, combined+"ingress")
-	if n := len(of[*networkingv1.Ingress](r)); n != 1 {
-		t.Fatalf("there are %d of them", n)
+	if n := len(objectsOf[*networkingv1.Ingress](r)); n != 1 {
+		t.Fatalf("there are %d Ingresses, want 1", n)
 	}
 	for _, finding := range checkIngress(r, all) {
 		t.Error(finding)
@@ -135,7 +136,7 @@ func TestIngressRoutesOnlyUserPaths(t *testing.T) {
 			return append(list, networkingv1.HTTPIngressPath{Path: path, PathType: &kind, Backend: list[0].Backend})
 		}
 	}
-	plants := map[string]func(paths) paths{
+	defects := map[string]func(paths) paths{
 		"/notify is no user's, and goes to /": add("/", networkingv1.PathTypePrefix),
 		"/notify is no user's":                add("/notify", networkingv1.PathTypeExact),
 		"/gossip/nodes is no user's":          add("/gossip", networkingv1.PathTypePrefix),
@@ -143,29 +144,30 @@ func TestIngressRoutesOnlyUserPaths(t *testing.T) {
 		"/metrics is no user's":               add("/metrics", networkingv1.PathTypeExact),
 		"nothing goes to /scan":               add("/scan", networkingv1.PathTypeExact),
 		"leads elsewhere":                     func(l paths) paths { l[0].Backend.Service.Name = "learner1"; return l },
-		"/kv/{key} is a user's":               kindOf("/kv", networkingv1.PathTypeExact),
-		"/lease/{id}/keepalive is a user's":   kindOf("/lease", networkingv1.PathTypeExact),
+		"/kv/{key} is a user's":               setPathType("/kv", networkingv1.PathTypeExact),
+		"/lease/{id}/keepalive is a user's":   setPathType("/lease", networkingv1.PathTypeExact),
 	}
-	for i, p := range of[*networkingv1.Ingress](r)[0].Spec.Rules[0].HTTP.Paths {
-		plants[p.Path] = func(l paths) paths { return slices.Delete(l, i, i+1) }
+	for i, p := range objectsOf[*networkingv1.Ingress](r)[0].Spec.Rules[0].HTTP.Paths {
+		defects[p.Path] = func(l paths) paths { return slices.Delete(l, i, i+1) }
 	}
 	tuned := r.clone()
-	of[*networkingv1.Ingress](tuned)[0].Annotations = map[string]string{"nginx.ingress.kubernetes.io/proxy-buffering": "off"}
+	objectsOf[*networkingv1.Ingress](tuned)[0].Annotations = map[string]string{
+		"nginx.ingress.kubernetes.io/proxy-buffering": "off"}
 	if found := strings.Join(checkIngress(tuned, all), "\n"); !strings.Contains(found, "one controller") {
-		t.Errorf("an annotation of one controller is taken: %q", found)
+		t.Errorf("an annotation of one controller is accepted: %q", found)
 	}
-	for says, damage := range plants {
+	for wantText, damage := range defects {
 		broken := r.clone()
-		http := of[*networkingv1.Ingress](broken)[0].Spec.Rules[0].HTTP
+		http := objectsOf[*networkingv1.Ingress](broken)[0].Spec.Rules[0].HTTP
 		http.Paths = damage(http.Paths)
-		if found := strings.Join(checkIngress(broken, all), "\n"); !strings.Contains(found, says) {
-			t.Errorf("not a word of %q: %q", says, found)
+		if found := strings.Join(checkIngress(broken, all), "\n"); !strings.Contains(found, wantText) {
+			t.Errorf("no finding contains %q: %q", wantText, found)
 		}
 	}
-	t.Logf("%d paths of client services, %d defects planted", len(all), len(plants))
+	t.Logf("%d paths of client services, %d defects planted", len(all), len(defects))
 }
 
-func kindOf(path string, kind networkingv1.PathType) func(paths) paths {
+func setPathType(path string, kind networkingv1.PathType) func(paths) paths {
 	return func(l paths) paths {
 		for i := range l {
 			if l[i].Path == path {

@@ -29,7 +29,7 @@ spec:
 
 // The test compares the operator's rules with their source, rules.yaml, and checks that the component includes them.
 func TestThePrometheusRule(t *testing.T) {
-	_, groups, found := strings.Cut(string(monitoring(t, "rules.yaml")), "\ngroups:\n")
+	_, groups, found := strings.Cut(string(readMonitoringFile(t, "rules.yaml")), "\ngroups:\n")
 	if !found {
 		t.Fatal("rules.yaml has no groups")
 	}
@@ -51,7 +51,7 @@ func TestThePrometheusRule(t *testing.T) {
 	if string(have) != want.String() {
 		t.Errorf("%s is not what rules.yaml says; -rewrite writes it anew", path)
 	}
-	list := of[*monitoringv1.PrometheusRule](rendering(t, combined+"prometheus-operator"))
+	list := objectsOf[*monitoringv1.PrometheusRule](rendering(t, combined+"prometheus-operator"))
 	if len(list) != 1 || len(list[0].Spec.Groups) != 1 || len(list[0].Spec.Groups[0].Rules) < 5 {
 		t.Errorf("the component has no PrometheusRule with the group of rules: %v", list)
 	}
@@ -60,9 +60,9 @@ func TestThePrometheusRule(t *testing.T) {
 // The PodMonitor must select the nodes.
 func TestThePodMonitor(t *testing.T) {
 	r := rendering(t, combined+"prometheus-operator")
-	list := of[*monitoringv1.PodMonitor](r)
+	list := objectsOf[*monitoringv1.PodMonitor](r)
 	if len(list) != 1 || len(list[0].Spec.PodMetricsEndpoints) == 0 {
-		t.Fatalf("the component has %d PodMonitors, or one that asks nobody", len(list))
+		t.Fatalf("the component has %d PodMonitors, or one without endpoints", len(list))
 	}
 	for _, d := range nodes(r) {
 		for key, value := range list[0].Spec.Selector.MatchLabels {
@@ -73,7 +73,7 @@ func TestThePodMonitor(t *testing.T) {
 		for _, e := range list[0].Spec.PodMetricsEndpoints {
 			named := slices.ContainsFunc(container(d).Ports, func(p corev1.ContainerPort) bool { return e.Port != nil && p.Name == *e.Port })
 			if !named {
-				t.Errorf("%s has no port of the name that it asks", d.Name)
+				t.Errorf("%s lacks the port that the PodMonitor names", d.Name)
 			}
 		}
 	}

@@ -16,10 +16,11 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// The scheduler scores a host 0 if it lacks the label of any soft constraint (podtopologyspread, initPreScoreState).
+// The scheduler scores a host 0 if it lacks the label of any soft constraint (podtopologyspread, initPreScoreState). So
+// the only constraint must be on host names.
 func TestSpreadOverHostsNeedsNoZoneLabelsAndHonoursTaints(t *testing.T) {
-	for _, r := range []*rendered{rendering(t, compact), chart(t, ""), chart(t, "spread=DoNotSchedule")} {
-		pod := of[*appsv1.StatefulSet](r)[0].Spec.Template.Spec
+	for _, r := range []*rendered{rendering(t, compact), renderChart(t, ""), renderChart(t, "spread=DoNotSchedule")} {
+		pod := objectsOf[*appsv1.StatefulSet](r)[0].Spec.Template.Spec
 		if len(pod.TopologySpreadConstraints) != 1 {
 			t.Fatalf("the constraints are %v", pod.TopologySpreadConstraints)
 		}
@@ -36,7 +37,7 @@ func TestSpreadOverHostsNeedsNoZoneLabelsAndHonoursTaints(t *testing.T) {
 }
 
 func TestServicesOfMachinesHaveAPortForBrowsers(t *testing.T) {
-	for _, r := range []*rendered{rendering(t, compact), chart(t, "")} {
+	for _, r := range []*rendered{rendering(t, compact), renderChart(t, "")} {
 		for _, name := range []string{"client", "m-1-client", "m-2-client", "m-3-client"} {
 			if ports := portsOf(service(r, name)); !slices.Contains(ports, webPort) {
 				t.Errorf("%s has the ports %q", name, ports)
@@ -46,7 +47,7 @@ func TestServicesOfMachinesHaveAPortForBrowsers(t *testing.T) {
 }
 
 func TestMachinesAdvertiseTheirPodsAddressOfEitherFamily(t *testing.T) {
-	for _, r := range []*rendered{rendering(t, compact), chart(t, "tls.enabled=false")} {
+	for _, r := range []*rendered{rendering(t, compact), renderChart(t, "tls.enabled=false")} {
 		for _, ip := range []string{"10.1.2.3", "fd00:10:244::5", "fd00:1:2:3:4:5:6:7"} {
 			client := machineIn(t, r, "m-1", ip).Nodes[3]
 			if client.Advertise != net.JoinHostPort(ip, "6000") ||
@@ -60,10 +61,10 @@ func TestMachinesAdvertiseTheirPodsAddressOfEitherFamily(t *testing.T) {
 func TestChartRunsAllPodsAsTheGivenUser(t *testing.T) {
 	// With --reuse-values, an upgrade from a chart without this value has none.
 	for uid, want := range map[string]int64{"1000680000": 1000680000, "null": 65532, "auto": 0} {
-		for _, pod := range podsOf(chart(t, "backup.enabled=true,uid="+uid)) {
+		for _, pod := range podsOf(renderChart(t, "backup.enabled=true,uid="+uid)) {
 			c := pod.Spec.SecurityContext
 			for _, id := range []*int64{c.RunAsUser, c.RunAsGroup, c.FSGroup} {
-				if want == 0 && id != nil || want != 0 && !is(id, want) {
+				if want == 0 && id != nil || want != 0 && !pointsTo(id, want) {
 					t.Errorf("uid=%s: %s has %v", uid, pod.Spec.Containers[0].Name, c)
 				}
 			}
@@ -72,7 +73,7 @@ func TestChartRunsAllPodsAsTheGivenUser(t *testing.T) {
 }
 
 func TestChartAllowsAnotherNameServer(t *testing.T) {
-	r := chart(t, "dnsEgress[0].to[0].ipBlock.cidr=10.96.0.10/32,dnsEgress[0].ports[0].port=5353")
+	r := renderChart(t, "dnsEgress[0].to[0].ipBlock.cidr=10.96.0.10/32,dnsEgress[0].ports[0].port=5353")
 	rules := copiesByName(r)["NetworkPolicy dns"].(*networkingv1.NetworkPolicy).Spec.Egress
 	if len(rules) != 2 || rules[1].To[0].IPBlock.CIDR != "10.96.0.10/32" || rules[1].Ports[0].Port.IntVal != 5353 {
 		t.Errorf("the rules are %v", rules)

@@ -16,11 +16,12 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 )
 
-// The policy must admit only the API server's address.
-func TestThePolicyOfOperators(t *testing.T) {
+// The test widens or narrows the policy "operators" in several ways. Each change must show as a mismatch with the table
+// of allowed connections.
+func TestOperatorsPolicyAdmitsOnlyTheAPIServer(t *testing.T) {
 	for _, name := range []string{combined + "operators", "production"} {
 		r := rendering(t, name)
-		for says, damage := range map[string]func(*networkingv1.NetworkPolicySpec){
+		for wantText, damage := range map[string]func(*networkingv1.NetworkPolicySpec){
 			"from outside to acceptor1 TCP 4000":    func(s *networkingv1.NetworkPolicySpec) { s.Ingress[0].From = nil },
 			"from user to acceptor1 TCP 4000":       func(s *networkingv1.NetworkPolicySpec) { s.Ingress[0].From[0].IPBlock.CIDR = "10.0.0.0/8" },
 			"from machine to learner2 TCP 5000":     func(s *networkingv1.NetworkPolicySpec) { s.Ingress[0].From[0].IPBlock.CIDR = "192.0.0.0/16" },
@@ -31,10 +32,10 @@ func TestThePolicyOfOperators(t *testing.T) {
 			"from api server to learner1 TCP 5000": func(s *networkingv1.NetworkPolicySpec) { s.Ingress[0].From[0].IPBlock.CIDR = "198.51.100.0/24" },
 		} {
 			broken := r.clone()
-			inPolicy("operators", damage)(broken)
-			found, _ := differences(broken, openings[name])
-			if !slices.ContainsFunc(found, func(f string) bool { return strings.HasPrefix(f, says+":") }) {
-				t.Errorf("%s: not a word of %q", name, says)
+			editPolicy("operators", damage)(broken)
+			found, _ := policyMismatches(broken, extraAccessOf[name])
+			if !slices.ContainsFunc(found, func(f string) bool { return strings.HasPrefix(f, wantText+":") }) {
+				t.Errorf("%s: no finding begins with %q", name, wantText)
 			}
 		}
 	}
@@ -55,31 +56,33 @@ func checkProduction(r *rendered) []string {
 		apart := false
 		if a := pod.Spec.Affinity; a != nil && a.PodAntiAffinity != nil {
 			for _, term := range a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution {
-				apart = apart || term.TopologyKey == corev1.LabelHostname && keepsApart(r, d.Name, term.LabelSelector, term.MatchLabelKeys)
+				apart = apart || term.TopologyKey == corev1.LabelHostname &&
+					selectsOwnRole(r, d.Name, term.LabelSelector, term.MatchLabelKeys)
 			}
 		}
 		if !apart {
-			f.say("%s may share a machine with another %s", d.Name, role(d.Name))
+			f.addf("%s may share a machine with another %s", d.Name, roleOfID(d.Name))
 		}
 		spread := slices.ContainsFunc(pod.Spec.TopologySpreadConstraints, func(c corev1.TopologySpreadConstraint) bool {
-			return c.TopologyKey == corev1.LabelTopologyZone && c.MaxSkew == 1 && keepsApart(r, d.Name, c.LabelSelector, c.MatchLabelKeys)
+			return c.TopologyKey == corev1.LabelTopologyZone && c.MaxSkew == 1 &&
+				selectsOwnRole(r, d.Name, c.LabelSelector, c.MatchLabelKeys)
 		})
 		if !spread {
-			f.say("%s is not spread over zones", d.Name)
+			f.addf("%s is not spread over zones", d.Name)
 		}
 	}
-	for _, c := range of[*corev1.PersistentVolumeClaim](r) {
+	for _, c := range objectsOf[*corev1.PersistentVolumeClaim](r) {
 		f.expect(c.Name+": access modes", c.Spec.AccessModes, []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOncePod})
 		if c.Spec.StorageClassName == nil || *c.Spec.StorageClassName == "" {
-			f.say("%s has no storage class", c.Name)
+			f.addf("%s has no storage class", c.Name)
 		}
 	}
 	return f
 }
 
-// keepsApart reports whether a node's term selects exactly the nodes of its role. matchLabelKeys adds the node's own
-// value of each such label.
-func keepsApart(r *rendered, id string, s *metav1.LabelSelector, keys []string) bool {
+// selectsOwnRole reports whether a node's term selects exactly the nodes of its role. matchLabelKeys adds the node's
+// own value of each such label.
+func selectsOwnRole(r *rendered, id string, s *metav1.LabelSelector, keys []string) bool {
 	selector, err := metav1.LabelSelectorAsSelector(s)
 	if err != nil {
 		return false
@@ -90,16 +93,16 @@ func keepsApart(r *rendered, id string, s *metav1.LabelSelector, keys []string) 
 			own = d.Spec.Template.Labels
 		}
 	}
-	var means []string
+	var matched []string
 	for _, d := range nodes(r) {
 		set := labels.Set(d.Spec.Template.Labels)
 		same := !slices.ContainsFunc(keys, func(key string) bool { return set[key] != own[key] })
 		if same && selector.Matches(set) {
-			means = append(means, d.Name)
+			matched = append(matched, d.Name)
 		}
 	}
-	slices.Sort(means)
-	return slices.Equal(means, ofRole(r, role(id)))
+	slices.Sort(matched)
+	return slices.Equal(matched, ofRole(r, roleOfID(id)))
 }
 
 // TestManualStatesTheProductionDiskSize compares the sentence below the table of settings
@@ -112,7 +115,7 @@ func TestManualStatesTheProductionDiskSize(t *testing.T) {
 	r := rendering(t, "production")
 	journal := resource.MustParse(configMap(r, configName).Data["PAXOS_DISK_LIMIT_BYTES"])
 	var volume *resource.Quantity
-	for _, claim := range of[*corev1.PersistentVolumeClaim](r) {
+	for _, claim := range objectsOf[*corev1.PersistentVolumeClaim](r) {
 		volume = claim.Spec.Resources.Requests.Storage()
 	}
 	gib := func(q *resource.Quantity) string {

@@ -15,7 +15,7 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 )
 
-func monitoring(t *testing.T, name string) []byte {
+func readMonitoringFile(t *testing.T, name string) []byte {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(repository, "k8s/components/monitoring", name))
 	if err != nil {
@@ -29,7 +29,7 @@ var grafana = strings.NewReplacer("$__rate_interval", "1m", "${__rate_interval}"
 
 // The test parses the rules as Prometheus does.
 func TestAlertRulesParse(t *testing.T) {
-	text := monitoring(t, "rules.yaml")
+	text := readMonitoringFile(t, "rules.yaml")
 	groups, errs := parseRules(text)
 	for _, err := range errs {
 		t.Error(err)
@@ -46,12 +46,12 @@ func TestAlertRulesParse(t *testing.T) {
 	}
 	t.Logf("%d rules", n)
 	for what, bad := range map[string]string{
-		"an expression that is none": strings.Replace(string(text), "(paxos", "((paxos", 1),
-		"an unknown field":           strings.Replace(string(text), "for:", "during:", 1),
-		"a template that is none":    strings.Replace(string(text), "{{ $value", "{{ $value |", 1),
+		"an invalid expression": strings.Replace(string(text), "(paxos", "((paxos", 1),
+		"an unknown field":      strings.Replace(string(text), "for:", "during:", 1),
+		"an invalid template":   strings.Replace(string(text), "{{ $value", "{{ $value |", 1),
 	} {
 		if _, errs := parseRules([]byte(bad)); bad == string(text) || len(errs) == 0 {
-			t.Errorf("rules with %s are taken", what)
+			t.Errorf("rules with %s are accepted", what)
 		}
 	}
 }
@@ -63,7 +63,7 @@ func parseRules(text []byte) (*rulefmt.RuleGroups, []error) {
 // TestDashboardExpressionsParse parses every expression of the dashboard.
 func TestDashboardExpressionsParse(t *testing.T) {
 	var board any
-	if err := json.Unmarshal(monitoring(t, "dashboard.json"), &board); err != nil {
+	if err := json.Unmarshal(readMonitoringFile(t, "dashboard.json"), &board); err != nil {
 		t.Fatal(err)
 	}
 	all := expressions(board)
@@ -78,7 +78,7 @@ func TestDashboardExpressionsParse(t *testing.T) {
 	}
 	t.Logf("%d expressions", len(all))
 	if _, err := promql.ParseExpr(grafana.Replace("sum(rate(paxos_x[$__rate_interval])")); err == nil {
-		t.Error("an expression that is none is taken")
+		t.Error("an invalid expression is accepted")
 	}
 }
 

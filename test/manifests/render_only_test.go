@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
+// renderOnly has the chart's values for tools such as Argo CD, which render the chart and apply the result themselves.
 const renderOnly = "renderOnly=true,tls.enabled=true,users.enabled=true,backup.enabled=true"
 
 func initialises(pod corev1.PodSpec) bool {
@@ -19,8 +20,8 @@ func initialises(pod corev1.PodSpec) bool {
 }
 
 func TestRenderOnlyIsRepeatableAndHasNoKeysOrHooks(t *testing.T) {
-	r := chart(t, renderOnly)
-	if diff := cmp.Diff(r.objects, chart(t, renderOnly).objects); diff != "" {
+	r := renderChart(t, renderOnly)
+	if diff := cmp.Diff(r.objects, renderChart(t, renderOnly).objects); diff != "" {
 		t.Errorf("two renderings differ:\n%s", diff)
 	}
 	for name, o := range copiesByName(r) {
@@ -32,13 +33,13 @@ func TestRenderOnlyIsRepeatableAndHasNoKeysOrHooks(t *testing.T) {
 
 func TestSyncNeverInitialises(t *testing.T) {
 	for _, values := range []string{"", renderOnly} {
-		for _, job := range of[*batchv1.Job](chart(t, values)) {
+		for _, job := range objectsOf[*batchv1.Job](renderChart(t, values)) {
 			if initialises(job.Spec.Template.Spec) && job.Annotations["argocd.argoproj.io/hook"] != "Skip" {
 				t.Errorf("%q: Argo CD runs %s", values, job.Name)
 			}
 		}
 	}
-	manual := copiesByName(chart(t, renderOnly))["CronJob paxos-init"].(*batchv1.CronJob).Spec
+	manual := copiesByName(renderChart(t, renderOnly))["CronJob paxos-init"].(*batchv1.CronJob).Spec
 	if !initialises(manual.JobTemplate.Spec.Template.Spec) || !*manual.Suspend {
 		t.Errorf("paxos-init is %v", manual)
 	}
@@ -47,8 +48,8 @@ func TestSyncNeverInitialises(t *testing.T) {
 // The API server refuses a change of a Job's pod.
 func TestJobWithAnotherPodHasAnotherName(t *testing.T) {
 	for _, values := range []string{"backup.enabled=true", renderOnly} {
-		before := copiesByName(chart(t, values))
-		for _, job := range of[*batchv1.Job](chart(t, values+",image.tag=next")) {
+		before := copiesByName(renderChart(t, values))
+		for _, job := range objectsOf[*batchv1.Job](renderChart(t, values+",image.tag=next")) {
 			if job.Annotations["helm.sh/hook"] == "" && before["Job "+job.Name] != nil {
 				t.Errorf("%q: the Job %s blocks an upgrade", values, job.Name)
 			}
@@ -57,10 +58,10 @@ func TestJobWithAnotherPodHasAnotherName(t *testing.T) {
 }
 
 // The drill "template" of test/e2e shows that an API server refuses these changes.
-func TestRenderOnlyBindsItsRefusalsToWhatMustNotChange(t *testing.T) {
-	r := chart(t, renderOnly)
-	policy := of[*admissionv1.ValidatingAdmissionPolicy](r)[0]
-	binding := of[*admissionv1.ValidatingAdmissionPolicyBinding](r)[0].Spec
+func TestRenderOnlyAdmissionPolicyCoversImmutableSettings(t *testing.T) {
+	r := renderChart(t, renderOnly)
+	policy := objectsOf[*admissionv1.ValidatingAdmissionPolicy](r)[0]
+	binding := objectsOf[*admissionv1.ValidatingAdmissionPolicyBinding](r)[0].Spec
 	if binding.PolicyName != policy.Name ||
 		binding.MatchResources.NamespaceSelector.MatchLabels[corev1.LabelMetadataName] != namespace {
 		t.Errorf("the binding is %v", binding)

@@ -29,14 +29,14 @@ const (
 	namespace  = "paxos"
 )
 
-// rendered is what kubectl apply -k would send, or why it would not.
+// rendered is a rendering: the objects that kubectl apply -k would send, or the error of kustomize.
 type rendered struct {
 	name    string
 	objects []runtime.Object
 	err     error
 }
 
-// combined begins the names of the renderings that are not overlays: base with a component.
+// combined is the prefix of the names of renderings that are not overlays, but base with components.
 const combined = "base + "
 
 // renderings renders everything once: base, every overlay, and base with every component. The results are shared, so
@@ -49,7 +49,7 @@ var renderings = sync.OnceValues(func() (map[string]*rendered, error) {
 	}
 	for _, dir := range append(dirs, filepath.Join(repository, "k8s/base/kustomization.yaml")) {
 		dir = filepath.Dir(dir)
-		add(all, filepath.Base(dir), dir)
+		addRendering(all, filepath.Base(dir), dir)
 	}
 	components, err := filepath.Glob(filepath.Join(repository, "k8s/components/*/kustomization.yaml"))
 	if err != nil {
@@ -64,10 +64,10 @@ var renderings = sync.OnceValues(func() (map[string]*rendered, error) {
 			return nil, err
 		}
 	}
-	return all, addCombined(all, strings.Split(strings.TrimPrefix(allFronts, combined), " + ")...)
+	return all, addCombined(all, strings.Split(strings.TrimPrefix(allFrontEnds, combined), " + ")...)
 })
 
-func add(all map[string]*rendered, name, dir string) {
+func addRendering(all map[string]*rendered, name, dir string) {
 	r, err := render(dir)
 	if err != nil {
 		r = &rendered{err: err}
@@ -101,7 +101,7 @@ func addCombined(all map[string]*rendered, components ...string) (err error) {
 	if err := os.WriteFile(filepath.Join(dir, "kustomization.yaml"), []byte(text), 0o600); err != nil {
 		return err
 	}
-	add(all, combined+strings.Join(components, " + "), dir)
+	addRendering(all, combined+strings.Join(components, " + "), dir)
 	return nil
 }
 
@@ -132,7 +132,7 @@ func decodeAll(resources resmap.ResMap) (*rendered, error) {
 
 // decode decodes one document as its declared kind. It refuses unknown kinds, unknown fields and duplicate keys.
 func decode(text []byte) (runtime.Object, error) {
-	object, kind, err := strict().Decode(text, nil, nil)
+	object, kind, err := strictDecoder().Decode(text, nil, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -140,7 +140,7 @@ func decode(text []byte) (runtime.Object, error) {
 	return object, nil
 }
 
-var strict = sync.OnceValue(func() *json.Serializer {
+var strictDecoder = sync.OnceValue(func() *json.Serializer {
 	if err := monitoringv1.AddToScheme(scheme.Scheme); err != nil {
 		panic(err)
 	}
@@ -149,8 +149,8 @@ var strict = sync.OnceValue(func() *json.Serializer {
 	return json.NewSerializerWithOptions(json.DefaultMetaFactory, scheme.Scheme, scheme.Scheme, json.SerializerOptions{Yaml: true, Strict: true})
 })
 
-// of lists the objects of one type.
-func of[T runtime.Object](r *rendered) (list []T) {
+// objectsOf lists the objects of one type.
+func objectsOf[T runtime.Object](r *rendered) (list []T) {
 	for _, o := range r.objects {
 		if o, ok := o.(T); ok {
 			list = append(list, o)
@@ -168,8 +168,8 @@ func (r *rendered) clone() *rendered {
 	return c
 }
 
-// everything returns all renderings of single nodes, sorted by name.
-func everything(t *testing.T) []*rendered {
+// allRenderings returns all renderings of single nodes, sorted by name.
+func allRenderings(t *testing.T) []*rendered {
 	t.Helper()
 	all, err := renderings()
 	if err != nil {
@@ -208,7 +208,7 @@ func rendering(t *testing.T, name string) *rendered {
 func TestEveryOverlayRendersAndDecodes(t *testing.T) {
 	missing := []string{"base", "kind", "minikube", "five-acceptors", "production", combined + "nodeports", combined + "ingress", combined + "monitoring", combined + "operators",
 		combined + "prometheus-operator", combined + "backup", combined + "backup-to-bucket"}
-	for _, r := range everything(t) {
+	for _, r := range allRenderings(t) {
 		missing = slices.DeleteFunc(missing, func(name string) bool { return name == r.name && len(r.objects) > 30 })
 		kinds := map[string]int{}
 		seen := map[string]bool{}
@@ -232,7 +232,7 @@ func TestEveryOverlayRendersAndDecodes(t *testing.T) {
 		t.Logf("%-22s %3d objects: %s", r.name, len(r.objects), strings.Join(parts, ", "))
 	}
 	if len(missing) > 0 {
-		t.Errorf("not there, or next to empty: %q", missing)
+		t.Errorf("renderings are missing or almost empty: %q", missing)
 	}
 }
 
@@ -250,7 +250,7 @@ func TestTheDecoderIsStrict(t *testing.T) {
 		"an unknown API group": strings.Replace(good, "v1", "paxos.example/v1", 1),
 	} {
 		if _, err := decode([]byte(bad)); err == nil {
-			t.Errorf("%s is taken", what)
+			t.Errorf("%s is accepted", what)
 		}
 	}
 }

@@ -39,12 +39,12 @@ func templates(r *rendered) map[string]*corev1.PodTemplateSpec {
 func checkRestricted(r *rendered) []string {
 	var f findings
 	all := templates(r)
-	if len(all) < len(shapes[r.name].ids()) {
-		f.say("there are %d pods only", len(all))
+	if len(all) < len(expectedShapes[r.name].ids()) {
+		f.addf("there are %d pods only", len(all))
 	}
 	for name, template := range all {
-		for _, why := range refused(template) {
-			f.say("%s: %s", name, why)
+		for _, why := range restrictedViolations(template) {
+			f.addf("%s: %s", name, why)
 		}
 	}
 	slices.Sort(f)
@@ -53,7 +53,7 @@ func checkRestricted(r *rendered) []string {
 
 var evaluator = sync.OnceValues(func() (policy.Evaluator, error) { return policy.NewEvaluator(policy.DefaultChecks(), nil) })
 
-func refused(template *corev1.PodTemplateSpec) (why []string) {
+func restrictedViolations(template *corev1.PodTemplateSpec) (why []string) {
 	evaluator, err := evaluator()
 	if err != nil {
 		return []string{err.Error()}
@@ -70,7 +70,7 @@ func refused(template *corev1.PodTemplateSpec) (why []string) {
 // A pod without a security context must be refused, for the expected reasons.
 func TestRestrictedProfileRefusesABarePod(t *testing.T) {
 	bare := &corev1.PodTemplateSpec{Spec: corev1.PodSpec{HostNetwork: true, Containers: []corev1.Container{{Name: "bare", Image: "bare"}}}}
-	why := strings.Join(refused(bare), "; ")
+	why := strings.Join(restrictedViolations(bare), "; ")
 	for _, want := range []string{"allowPrivilegeEscalation", "unrestricted capabilities", "runAsNonRoot", "seccompProfile", "host namespaces"} {
 		if !strings.Contains(why, want) {
 			t.Errorf("a bare pod is refused because %q; %q is missing", why, want)

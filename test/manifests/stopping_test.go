@@ -11,14 +11,14 @@ import (
 	"time"
 )
 
-// stopLimit is how long a node takes to stop at most: to hand over, to end requests, to say goodbye. The constants are
-// not exported, so it reads them from the source.
+// stopLimit returns the longest time that a node takes to stop: to hand over, to finish requests, and to leave gossip.
+// The constants are not exported, so it reads them from the source.
 func stopLimit() (time.Duration, error) {
-	drain, noDrain := durationConstant("internal/node/assembly/node.go", "drainLimit")
-	requests, noRequests := durationConstant("internal/node/assembly/node.go", "requestsLimit")
-	leave, noLeave := durationConstant("gossip/gossip.go", "leaveTimeout")
+	drain, drainErr := durationConstant("internal/node/assembly/node.go", "drainLimit")
+	requests, requestsErr := durationConstant("internal/node/assembly/node.go", "requestsLimit")
+	leave, leaveErr := durationConstant("gossip/gossip.go", "leaveTimeout")
 	// handOver waits half a second longer than the drain.
-	return drain + 500*time.Millisecond + requests + leave, errors.Join(noDrain, noRequests, noLeave)
+	return drain + 500*time.Millisecond + requests + leave, errors.Join(drainErr, requestsErr, leaveErr)
 }
 
 func durationConstant(source, name string) (time.Duration, error) {
@@ -37,7 +37,7 @@ func durationConstant(source, name string) (time.Duration, error) {
 	return 0, fmt.Errorf("%s has no constant %s any more", source, name)
 }
 
-// duration reads time.Second and 500 * time.Millisecond.
+// duration evaluates an expression such as time.Second or 500 * time.Millisecond.
 func duration(e ast.Expr) (time.Duration, bool) {
 	switch e := e.(type) {
 	case *ast.SelectorExpr:
@@ -48,8 +48,8 @@ func duration(e ast.Expr) (time.Duration, bool) {
 		return time.Duration(n), err == nil
 	case *ast.BinaryExpr:
 		x, ok := duration(e.X)
-		y, also := duration(e.Y)
-		return x * y, ok && also && e.Op == token.MUL
+		y, okY := duration(e.Y)
+		return x * y, ok && okY && e.Op == token.MUL
 	}
 	return 0, false
 }

@@ -24,9 +24,9 @@ const (
 	secretPrefix = "paxos-tls-"
 )
 
-// required says which callers must use TLS, for the renderings that require it.
-var required = map[string]string{
-	"production": "all", combined + "tls-only": "all", combined + "tls": "nodes", allFronts: "all",
+// tlsRequire maps each rendering with TLS to its PAXOS_TLS_REQUIRE, which says which callers must use TLS.
+var tlsRequire = map[string]string{
+	"production": "all", combined + "tls-only": "all", combined + "tls": "nodes", allFrontEnds: "all",
 }
 
 var tlsFiles = map[string]string{"PAXOS_TLS_CERT": "tls.crt", "PAXOS_TLS_KEY": "tls.key", "PAXOS_TLS_CA": "ca.crt"}
@@ -76,7 +76,7 @@ func (i issuer) DeepCopyObject() runtime.Object { return &i }
 // nodes require.
 func checkTLS(r *rendered) []string {
 	var f findings
-	settings, require := configMap(r, configName), required[r.name]
+	settings, require := configMap(r, configName), tlsRequire[r.name]
 	f.expect("PAXOS_TLS_REQUIRE", settings.Data["PAXOS_TLS_REQUIRE"], require)
 	f.expect("that users are required", settings.Annotations["paxos/users"] == "required",
 		r.name == "production" || r.name == combined+"users")
@@ -92,7 +92,7 @@ func checkTLS(r *rendered) []string {
 			f.expect(d.Name+": TLS of a probe", secure, require == "all")
 		}
 	}
-	for _, job := range of[*batchv1.CronJob](r) {
+	for _, job := range objectsOf[*batchv1.CronJob](r) {
 		f = append(f, checkOwnKey(job.Name, job.Spec.JobTemplate.Spec.Template.Spec, true)...)
 	}
 	if r.name == combined+"tls" {
@@ -101,6 +101,7 @@ func checkTLS(r *rendered) []string {
 	return f
 }
 
+// checkOwnKey checks that a pod mounts its own TLS Secret, and whether that Secret is optional.
 func checkOwnKey(owner string, pod corev1.PodSpec, optional bool) (f findings) {
 	i := slices.IndexFunc(pod.Volumes, func(v corev1.Volume) bool { return v.Name == tlsVolume && v.Secret != nil })
 	mount := func(m corev1.VolumeMount) bool {
@@ -117,31 +118,32 @@ func checkOwnKey(owner string, pod corev1.PodSpec, optional bool) (f findings) {
 
 // checkCertificates checks that cert-manager issues the certificates that nodes and tools accept, from one authority.
 func checkCertificates(r *rendered) (f findings) {
-	bySecret, signs := map[string]*certificate{}, map[string]string{}
-	for _, c := range of[*certificate](r) {
+	bySecret, issuerSecrets := map[string]*certificate{}, map[string]string{}
+	for _, c := range objectsOf[*certificate](r) {
 		bySecret[c.Spec.SecretName] = c
 	}
-	for _, i := range of[*issuer](r) {
-		signs[i.Name] = i.Spec.CA.SecretName
+	for _, i := range objectsOf[*issuer](r) {
+		issuerSecrets[i.Name] = i.Spec.CA.SecretName
 	}
 	if a := bySecret["paxos-authority"]; a == nil || !a.Spec.IsCA || a.Spec.PrivateKey.RotationPolicy != "Never" {
-		f.say("there is no authority that keeps its key")
+		f.addf("there is no authority that keeps its key")
 	}
-	for _, owner := range append(shapes[r.name].ids(), "operator", "backup") {
+	for _, owner := range append(expectedShapes[r.name].ids(), "operator", "backup") {
 		c := bySecret[secretPrefix+owner]
 		if c == nil {
-			f.say("%s has no Certificate", owner)
+			f.addf("%s has no Certificate", owner)
 			continue
 		}
 		want, issued := certs.Names{Operator: owner}, &x509.Certificate{}
-		if role(owner) != owner {
-			want = certs.Names{Nodes: []certs.Node{{Role: paxos.RoleName(role(owner)), ID: paxos.NodeID(owner)}}}
+		if roleOfID(owner) != owner {
+			want = certs.Names{Nodes: []certs.Node{{Role: paxos.RoleName(roleOfID(owner)), ID: paxos.NodeID(owner)}}}
 			f.expect(owner+": that it serves a port-forward", slices.Contains(c.Spec.Usages, "server auth") &&
 				slices.Contains(c.Spec.DNSNames, "localhost") && slices.Contains(c.Spec.IPAddresses, "127.0.0.1"), true)
 		}
-		for _, door := range []string{"client", "etcd", "consul"} {
-			for _, name := range []string{door, door + ".paxos", door + ".paxos.svc"} {
-				f.expect(owner+": that it names "+name, slices.Contains(c.Spec.DNSNames, name), role(owner) == "client")
+		for _, serviceName := range []string{"client", "etcd", "consul"} {
+			for _, name := range []string{serviceName, serviceName + ".paxos", serviceName + ".paxos.svc"} {
+				f.expect(owner+": that it names "+name, slices.Contains(c.Spec.DNSNames, name),
+					roleOfID(owner) == "client")
 			}
 		}
 		for _, text := range c.Spec.URIs {
@@ -154,7 +156,7 @@ func checkCertificates(r *rendered) (f findings) {
 		cluster := configMap(r, configName).Data["PAXOS_CLUSTER_NAME"]
 		f.expect(owner+": whom it names", certs.NamesIn(issued, cluster), want)
 		f.expect(owner+": client auth", slices.Contains(c.Spec.Usages, "client auth"), true)
-		f.expect(owner+": its authority", signs[c.Spec.IssuerRef.Name], "paxos-authority")
+		f.expect(owner+": its authority", issuerSecrets[c.Spec.IssuerRef.Name], "paxos-authority")
 		f.expect(owner+": renewal before the alert", c.Spec.Duration.Duration/3 > 30*24*time.Hour, true)
 	}
 	return f

@@ -12,8 +12,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 )
 
-// end is one end of a connection: a pod, or an address outside all pods.
-type end struct {
+// endpoint is one end of a connection: a pod, or an address outside all pods.
+type endpoint struct {
 	name      string
 	namespace string // "" outside of the cluster
 	labels    labels.Set
@@ -21,42 +21,43 @@ type end struct {
 	address   netip.Addr
 }
 
-func (e end) pod() bool { return e.namespace != "" }
+func (e endpoint) isPod() bool { return e.namespace != "" }
 
-// judge says which connections NetworkPolicies let through, by the rules of the
-// API's documentation (networking.k8s.io/v1, and the page "Network Policies").
-// What the documentation leaves to the network plugin (pods in the machine's own
-// network, ipBlocks that name pods) it takes literally.
-type judge struct {
+// policyEvaluator decides which connections NetworkPolicies allow, by the rules of the API's documentation
+// (networking.k8s.io/v1, and the page "Network Policies"). Where the documentation leaves the result to the network
+// plugin (pods on the host network, ipBlocks that cover pods), it applies the policy literally.
+type policyEvaluator struct {
 	policies   []networkingv1.NetworkPolicy
 	namespaces map[string]labels.Set
 	compiled   map[*metav1.LabelSelector]labels.Selector
 }
 
 // allows reports whether a connection may reach a pod's port. The port is the pod's own, not the Service's.
-func (j *judge) allows(from, to end, port int32, protocol corev1.Protocol) bool {
-	if from.pod() && from.namespace == to.namespace && from.name == to.name {
-		return true // a pod cannot be kept from itself
+func (j *policyEvaluator) allows(from, to endpoint, port int32, protocol corev1.Protocol) bool {
+	if from.isPod() && from.namespace == to.namespace && from.name == to.name {
+		return true // no policy blocks a pod from itself
 	}
-	return j.oneWay(networkingv1.PolicyTypeEgress, from, to, to, port, protocol) &&
-		j.oneWay(networkingv1.PolicyTypeIngress, to, from, to, port, protocol)
+	return j.allowsDirection(networkingv1.PolicyTypeEgress, from, to, to, port, protocol) &&
+		j.allowsDirection(networkingv1.PolicyTypeIngress, to, from, to, port, protocol)
 }
 
-// oneWay judges one direction, at the end that it concerns: a pod that no policy
-// selects is not isolated, and what several policies allow adds up.
-func (j *judge) oneWay(direction networkingv1.PolicyType, self, other, target end, port int32, protocol corev1.Protocol) bool {
-	if !self.pod() {
+// allowsDirection evaluates the ingress or egress policies of self. A pod that no policy selects is not isolated.
+// Otherwise one matching rule of any policy is enough.
+func (j *policyEvaluator) allowsDirection(direction networkingv1.PolicyType, self, other, target endpoint, port int32,
+	protocol corev1.Protocol) bool {
+	if !self.isPod() {
 		return true
 	}
 	isolated := false
 	for i := range j.policies {
 		p := &j.policies[i]
-		if p.Namespace != self.namespace || !j.selects(&p.Spec.PodSelector, self.labels) || !slices.Contains(directions(p), direction) {
+		if p.Namespace != self.namespace || !j.selects(&p.Spec.PodSelector, self.labels) ||
+			!slices.Contains(directions(p), direction) {
 			continue
 		}
 		isolated = true
 		for _, r := range rules(p, direction) {
-			if j.peers(p, r.peers, other) && portsFit(r.ports, target, port, protocol) {
+			if j.peersMatch(p, r.peers, other) && portsMatch(r.ports, target, port, protocol) {
 				return true
 			}
 		}
@@ -95,27 +96,27 @@ func rules(p *networkingv1.NetworkPolicy, direction networkingv1.PolicyType) (li
 	return list
 }
 
-// peers reports whether a rule matches the other end. An empty list matches all.
-func (j *judge) peers(p *networkingv1.NetworkPolicy, list []networkingv1.NetworkPolicyPeer, other end) bool {
+// peersMatch reports whether a rule matches the other end. An empty list matches all.
+func (j *policyEvaluator) peersMatch(p *networkingv1.NetworkPolicy, list []networkingv1.NetworkPolicyPeer,
+	other endpoint) bool {
 	return len(list) == 0 || slices.ContainsFunc(list, func(peer networkingv1.NetworkPolicyPeer) bool {
 		switch {
 		case peer.IPBlock != nil:
 			return inBlock(peer.IPBlock, other.address)
-		case !other.pod():
+		case !other.isPod():
 			return false
 		case peer.NamespaceSelector == nil && other.namespace != p.Namespace:
 			return false
 		case peer.NamespaceSelector != nil && !j.selects(peer.NamespaceSelector, j.namespaces[other.namespace]):
 			return false
 		}
-		// In one entry both selectors must fit; a missing one leaves it open.
+		// Within one entry both selectors must match. A missing pod selector matches all pods.
 		return peer.PodSelector == nil && peer.NamespaceSelector != nil || j.selects(peer.PodSelector, other.labels)
 	})
 }
 
-// selects applies a selector; an empty one selects everything, a missing one
-// nothing.
-func (j *judge) selects(s *metav1.LabelSelector, set labels.Set) bool {
+// selects applies a selector. An empty selector matches everything, and a nil selector nothing.
+func (j *policyEvaluator) selects(s *metav1.LabelSelector, set labels.Set) bool {
 	selector := j.compiled[s]
 	if selector == nil {
 		var err error
@@ -138,9 +139,9 @@ func inBlock(b *networkingv1.IPBlock, address netip.Addr) bool {
 	return address.IsValid() && within(b.CIDR) && !slices.ContainsFunc(b.Except, within)
 }
 
-// portsFit reports whether a rule matches this port of the target. An empty list matches every port. A name refers to a
-// port of the target's containers.
-func portsFit(list []networkingv1.NetworkPolicyPort, target end, port int32, protocol corev1.Protocol) bool {
+// portsMatch reports whether a rule matches this port of the target. An empty list matches every port. A name refers to
+// a port of the target's containers.
+func portsMatch(list []networkingv1.NetworkPolicyPort, target endpoint, port int32, protocol corev1.Protocol) bool {
 	return len(list) == 0 || slices.ContainsFunc(list, func(p networkingv1.NetworkPolicyPort) bool {
 		wanted := corev1.ProtocolTCP
 		if p.Protocol != nil {
@@ -169,46 +170,47 @@ func protocolOf(c corev1.ContainerPort) corev1.Protocol {
 	return c.Protocol
 }
 
-// flaws lists what an API server would refuse in a policy that decodes without error. The judge's verdict on such a
-// policy is meaningless.
-func flaws(p *networkingv1.NetworkPolicy) (found []string) {
-	say := func(format string, args ...any) {
+// validationErrors lists what an API server would refuse in a policy that decodes without error. The evaluator's
+// verdict on such a policy is meaningless.
+func validationErrors(p *networkingv1.NetworkPolicy) (found []string) {
+	addf := func(format string, args ...any) {
 		found = append(found, fmt.Sprintf("NetworkPolicy %s: %s", p.Name, fmt.Sprintf(format, args...)))
 	}
 	selector := func(s *metav1.LabelSelector) {
 		if _, err := metav1.LabelSelectorAsSelector(s); err != nil {
-			say("%v", err)
+			addf("%v", err)
 		}
 	}
 	selector(&p.Spec.PodSelector)
 	for _, t := range p.Spec.PolicyTypes {
 		if t != networkingv1.PolicyTypeIngress && t != networkingv1.PolicyTypeEgress {
-			say("there is no policy type %q", t)
+			addf("there is no policy type %q", t)
 		}
 	}
 	for _, r := range append(rules(p, networkingv1.PolicyTypeIngress), rules(p, networkingv1.PolicyTypeEgress)...) {
 		for _, peer := range r.peers {
 			switch {
 			case peer.IPBlock == nil && peer.PodSelector == nil && peer.NamespaceSelector == nil:
-				say("a peer names nobody")
+				addf("a peer names nobody")
 			case peer.IPBlock != nil && (peer.PodSelector != nil || peer.NamespaceSelector != nil):
-				say("a peer is an ipBlock and a selector at once")
+				addf("a peer is an ipBlock and a selector at once")
 			case peer.IPBlock != nil:
-				found = append(found, flawsOfBlock(p.Name, peer.IPBlock)...)
+				found = append(found, ipBlockErrors(p.Name, peer.IPBlock)...)
 			}
 			selector(peer.PodSelector)
 			selector(peer.NamespaceSelector)
 		}
 		for _, port := range r.ports {
-			if port.EndPort != nil && (port.Port == nil || port.Port.Type == intstr.String || *port.EndPort < port.Port.IntVal) {
-				say("endPort %d has no port below it", *port.EndPort)
+			if port.EndPort != nil &&
+				(port.Port == nil || port.Port.Type == intstr.String || *port.EndPort < port.Port.IntVal) {
+				addf("endPort %d has no port below it", *port.EndPort)
 			}
 		}
 	}
 	return found
 }
 
-func flawsOfBlock(name string, b *networkingv1.IPBlock) (found []string) {
+func ipBlockErrors(name string, b *networkingv1.IPBlock) (found []string) {
 	outer, err := netip.ParsePrefix(b.CIDR)
 	if err != nil {
 		return []string{fmt.Sprintf("NetworkPolicy %s: %v", name, err)}
