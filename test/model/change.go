@@ -14,24 +14,27 @@ import (
 	"paxos/proposer"
 )
 
-// The search of a change runs two proposers and up to six acceptors, with the real state machines. Its network is that
-// of the other search, but an Accept travels slot by slot, as it does when it is sent again.
+// This file sets up the second search, in which the set of acceptors changes (docs/design/membership.md). It runs two
+// real proposers and up to six real acceptors. As in the main search, a sent message may arrive at any time, but an
+// Accept is split into one message per slot, as when it is sent again.
 //
-// Configured is not a message: any node may learn any configuration of the chosen prefix at any time. Acceptors are not
-// told that a configuration has begun, because they have no rule for that. Likewise a leader may receive any Configure
-// or Hold that learners could have proposed. The search answers surveys and heartbeats itself: it says that nobody
-// leads, and that the newcomers are or are not ready. Nacks are lost: a proposer gives up its ballot when it campaigns
-// again. No node crashes, and nothing is truncated. Real learners are shown the votes of each state, and asked to read.
+// Configured is not modelled as a message: any node may learn any configuration of the chosen prefix at any time.
+// Acceptors are not told that a configuration has begun, because they have no rule for that. Likewise a leader may
+// receive any Configure or Hold that learners could have proposed. The search answers surveys and heartbeats itself: it
+// says that nobody leads, and that the new acceptors are or are not ready. Nacks are lost: a proposer gives up its
+// ballot when it campaigns again. No node crashes, and nothing is truncated. In each state, real learners receive all
+// votes and are asked for a read.
 
-const mostDisks = 6
+const maxDisks = 6
 
-const theLearner paxos.NodeID = "l1"
+const learnerID paxos.NodeID = "l1"
 
+// setSyntax matches a set of acceptors, one digit each, with optional quorum sizes: "123" or "123r1w3".
 var setSyntax = regexp.MustCompile(`^([1-6]+)(?:r([1-6])w([1-6]))?$`)
 
-// diskAt returns the disk of the acceptor at a place.
-func diskAt(place int) paxos.StoreOf {
-	n := place - firstAcceptor + 1
+// diskAt returns the disk of the acceptor with this index in a state.
+func diskAt(index int) paxos.StoreOf {
+	n := index - firstAcceptor + 1
 	return paxos.StoreOf{Acceptor: paxos.NodeID(fmt.Sprint("a", n)), Store: paxos.StoreID(10 + n)}
 }
 
@@ -43,13 +46,13 @@ func parseChange(text string) (sets [][]paxos.Set, err error) {
 			m := setSyntax.FindStringSubmatch(choice)
 			if m == nil {
 				return nil, fmt.Errorf("%q is no set: digits from 1 to %d are needed, e.g. 123 or 123r1w3",
-					choice, mostDisks)
+					choice, maxDisks)
 			}
 			var disks []paxos.StoreOf
 			for _, digit := range m[1] {
 				disks = append(disks, diskAt(firstAcceptor+int(digit-'1')))
 			}
-			set := paxos.NewSet(disks, []paxos.NodeID{theLearner})
+			set := paxos.NewSet(disks, []paxos.NodeID{learnerID})
 			if m[2] != "" {
 				set.Read, set.Write = uint32(m[2][0]-'0'), uint32(m[3][0]-'0')
 			}
@@ -79,62 +82,63 @@ func (o Options) checkChange() error {
 	return err
 }
 
-// newRoom creates the room for a place, with the search's initial configuration.
-func (s *changeSearch) newRoom(place int) paxos.Role {
+// newRole creates the proposer or acceptor with this index, with the search's initial configuration.
+func (s *changeSearch) newRole(index int) paxos.Role {
 	c := s.start.Configuration
-	if place < firstAcceptor {
-		p := s.opts.newProposer(names[place], 1)
+	if index < firstAcceptor {
+		p := s.opts.newProposer(nodeNames[index], 1)
 		adopt(p, c)
 		return p
 	}
-	disk := diskAt(place)
+	disk := diskAt(index)
 	id := paxos.Identity{Standing: paxos.Waiting, Cluster: cluster, Node: disk.Acceptor, Store: disk.Store,
 		Configuration: c}
 	if c.Lists(disk) {
 		id.Standing = paxos.Member
 	}
 	a := acceptor.New(acceptor.Config{Node: disk.Acceptor, Seeds: configuration, PageBytes: 1 << 20}, id)
-	if s.opts.plant.acceptor != nil {
-		return s.opts.plant.acceptor(a)
+	if s.opts.bug.acceptor != nil {
+		return s.opts.bug.acceptor(a)
 	}
 	return a
 }
 
-// hear runs a turn in which a room receives a message from a node that knows the configuration of a slot.
-func hear(role paxos.Role, from paxos.NodeID, at paxos.Slot, m paxos.Message) paxos.Effects {
-	return turn(role, paxos.Header{Node: from, Cluster: cluster, Config: stamp, At: at}.Envelope(role.Header().Node, m))
+// receive runs a turn in which role receives m. The sender knows the configuration that was decided in configSlot.
+func receive(role paxos.Role, from paxos.NodeID, configSlot paxos.Slot, m paxos.Message) paxos.Effects {
+	return runTurn(role,
+		paxos.Header{Node: from, Cluster: cluster, Config: stamp, At: configSlot}.Envelope(role.Header().Node, m))
 }
 
-// adopt lets a new proposer or learner find its cluster.
+// adopt makes a new proposer or learner adopt the cluster, by sending it a survey reply from each disk.
 func adopt(role paxos.Role, c *paxos.Configuration) {
 	for _, d := range c.ListedDisks() {
-		hear(role, d.Acceptor, 0,
+		receive(role, d.Acceptor, 0,
 			paxos.Surveyed{Standing: paxos.Member, Store: d.Store, Life: firstLife, Configuration: c})
 	}
 }
 
-// play does one step with a real room.
-func (s *changeSearch) play(role paxos.Role, step uint32) paxos.Effects {
-	switch step & stepKinds {
+// runStep runs one step on a real role.
+func (s *changeSearch) runStep(role paxos.Role, step uint32) paxos.Effects {
+	switch step & stepKindMask {
 	case stepCampaign:
-		return stand(role.(proposerRoom), step&stepContent == newcomersReady)
+		return campaignInChange(role.(proposerRole), step&stepArgMask == newcomersReady)
 	case stepFinish:
-		first := s.start.Configuration.At + 1 // no disk has what came before the search
-		return hear(role, theLearner, 0, paxos.Finish{First: first, Next: role.(proposerRoom).Status().Chosen})
+		first := s.start.Configuration.At + 1 // no disk holds the slots before the search's start
+		return receive(role, learnerID, 0, paxos.Finish{First: first, Next: role.(proposerRole).Status().Chosen})
 	}
-	e := s.words.get(step & stepContent).envelope
-	if s.opts.plant.hears != nil {
-		e = s.opts.plant.hears(0, e)
+	e := s.messages.get(step & stepArgMask).envelope
+	if s.opts.bug.rewrite != nil {
+		e = s.opts.bug.rewrite(0, e)
 	}
-	return hear(role, e.From, 0, e.Message)
+	return receive(role, e.From, 0, e.Message)
 }
 
-// newcomersReady is the content of a stepCampaign in which all disks say that they know the newest configuration.
+// newcomersReady is the argument of a stepCampaign in which all disks say that they know the newest configuration.
 const newcomersReady = 1
 
-// stand advances a proposer's time until it prepares another ballot. A leader moves to a newer configuration if one is
-// ready.
-func stand(p proposerRoom, ready bool) (sum paxos.Effects) {
+// campaignInChange advances a proposer's time until it prepares another ballot. If ready is set, the disks report that
+// they know the newest configuration, so a leader moves to it.
+func campaignInChange(p proposerRole, ready bool) (sum paxos.Effects) {
 	before := p.Status()
 	c, at := before.Configuration, paxos.Slot(0)
 	if ready {
@@ -143,22 +147,22 @@ func stand(p proposerRoom, ready bool) (sum paxos.Effects) {
 	if ready && before.Leading && before.Ballot.Config < c.Number {
 		for _, d := range c.ListedDisks() {
 			heard := paxos.Heard{Ballot: before.Ballot, Store: d.Store, Life: firstLife}
-			sum = joined(sum, hear(p, d.Acceptor, at, heard))
+			sum = mergeEffects(sum, receive(p, d.Acceptor, at, heard))
 		}
 	}
 	for range 10000 {
 		if now := p.Status(); now.Phase == proposer.Preparing && now.Ballot != before.Ballot || sum.Broken != nil {
 			return sum
 		}
-		out := flushed(p, p.Tick())
-		sum = joined(sum, out)
+		out := withFlush(p, p.Tick())
+		sum = mergeEffects(sum, out)
 		i := slices.IndexFunc(out.Send, func(e paxos.Envelope) bool { return e.Message.Kind() == paxos.KindSurvey })
 		if i < 0 {
 			continue
 		}
 		question := out.Send[i].Message.(paxos.Survey).Question
 		for _, d := range c.ListedDisks() {
-			sum = joined(sum, hear(p, d.Acceptor, at, paxos.Surveyed{Question: question,
+			sum = mergeEffects(sum, receive(p, d.Acceptor, at, paxos.Surveyed{Question: question,
 				Standing: paxos.Member, Store: d.Store, Life: firstLife, Silent: electionTicks}))
 		}
 	}
@@ -166,41 +170,43 @@ func stand(p proposerRoom, ready bool) (sum paxos.Effects) {
 	return sum
 }
 
-// word is a message in transit. Its place is the receiver's, or -1 if the receiver takes no steps.
-type word struct {
+// changeMessage is a message in transit. index is the receiver's index in a state, or -1 if the receiver takes no
+// steps.
+type changeMessage struct {
 	envelope paxos.Envelope
-	place    int
+	index    int
 	key      key
 }
 
-// word returns the number of a message.
-func (s *changeSearch) word(from, to paxos.NodeID, m paxos.Message) uint32 {
+// internMessage returns the ID of a message.
+func (s *changeSearch) internMessage(from, to paxos.NodeID, m paxos.Message) uint32 {
 	e := paxos.Envelope{From: from, To: to, Message: m}
 	k := keyOf(paxos.AppendEnvelope(nil, e))
-	return s.words.intern(k, func(w *word) { *w = word{e, slices.Index(s.names, to), k} })
+	return s.messages.intern(k, func(w *changeMessage) { *w = changeMessage{e, slices.Index(s.names, to), k} })
 }
 
-// wordsOf returns the numbers of the messages that a room sent, omitting those that no node uses.
-func (s *changeSearch) wordsOf(sent []paxos.Envelope) (ids []uint32) {
+// internMessages returns the IDs of the messages that a role sent, omitting the kinds that no node here uses.
+func (s *changeSearch) internMessages(sent []paxos.Envelope) (ids []uint32) {
 	for _, e := range sent {
-		m, ok := s.opts.normal(e.Message)
+		m, ok := s.opts.normalise(e.Message)
 		switch m := m.(type) {
 		case paxos.Nack:
 		case paxos.Accept:
 			for _, p := range m.Proposals {
-				one := paxos.Accept{Ballot: m.Ballot, Chosen: m.Chosen, Proposals: []paxos.Proposal{p}}
-				ids = append(ids, s.word(e.From, e.To, one))
+				single := paxos.Accept{Ballot: m.Ballot, Chosen: m.Chosen, Proposals: []paxos.Proposal{p}}
+				ids = append(ids, s.internMessage(e.From, e.To, single))
 			}
 		default:
 			if ok {
-				ids = append(ids, s.word(e.From, e.To, m))
+				ids = append(ids, s.internMessage(e.From, e.To, m))
 			}
 		}
 	}
 	return ids
 }
 
-// proposal returns the step that delivers a Configure or a Hold to a leader. Its body is only a name.
+// proposal returns the step that delivers a Configure or a Hold to a leader. The command's body is only a name, which
+// s.commands maps back to the command.
 func (s *changeSearch) proposal(command any) uint32 {
 	var name string
 	switch c := command.(type) {
@@ -211,14 +217,14 @@ func (s *changeSearch) proposal(command any) uint32 {
 	}
 	s.commands[name] = command
 	chore := paxos.Command{Sequence: paxos.Sequence(keyOf([]byte(name)).lo), Body: []byte(name)}
-	return stepSubmit | s.word(theLearner, "", paxos.Propose{Commands: []paxos.Command{chore}})
+	return stepSubmit | s.internMessage(learnerID, "", paxos.Propose{Commands: []paxos.Command{chore}})
 }
 
-// proposals are what a learner with this state may propose.
+// proposals returns the steps for the commands that a learner with these members may propose.
 func (s *changeSearch) proposals(m paxos.Members) (steps []uint32) {
 	c := m.Configuration
-	if m.Awaits(theLearner) {
-		return []uint32{s.proposal(paxos.Hold{Base: c.At, Learner: theLearner, Previous: c.At})}
+	if m.Awaits(learnerID) {
+		return []uint32{s.proposal(paxos.Hold{Base: c.At, Learner: learnerID, Previous: c.At})}
 	}
 	if next := int(c.Number) + 1; c.Complete() && next < len(s.sets) {
 		for _, set := range s.sets[next] {
@@ -228,16 +234,16 @@ func (s *changeSearch) proposals(m paxos.Members) (steps []uint32) {
 	return steps
 }
 
-// membersMachine is a state machine that has only members, and remembers what was applied.
+// membersMachine is a state machine that holds only the cluster's members, and records what was applied.
 type membersMachine struct {
-	applied
-	below    paxos.Slot // slots that were applied before
+	recordingMachine
+	below    paxos.Slot // the slots that were applied before the search's start
 	members  paxos.Members
 	commands map[string]any
 }
 
 // Applied implements learner.Machine.
-func (m *membersMachine) Applied() paxos.Slot { return m.below + m.applied.Applied() }
+func (m *membersMachine) Applied() paxos.Slot { return m.below + m.recordingMachine.Applied() }
 
 // Apply implements learner.Machine.
 func (m *membersMachine) Apply(e paxos.Entry) ([]paxos.Outcome, error) {
@@ -248,7 +254,7 @@ func (m *membersMachine) Apply(e paxos.Entry) ([]paxos.Outcome, error) {
 	for _, c := range e.Value.Commands {
 		m.members, _ = rsm.ChangeMembers(m.members, m.commands[string(c.Body)], at, paxos.Reads)
 	}
-	return m.applied.Apply(e)
+	return m.recordingMachine.Apply(e)
 }
 
 // newMachine returns a machine in the search's initial state.

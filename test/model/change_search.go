@@ -10,72 +10,72 @@ import (
 	"paxos/paxos"
 )
 
-// changeState is the number of a changeNode for each place; 0 where there is no node.
-type changeState [firstAcceptor + mostDisks]uint32
+// changeState is a state of the whole cluster: the ID of a changeNode for each proposer and acceptor, or 0 for none.
+type changeState [firstAcceptor + maxDisks]uint32
 
-// changeNode is one immutable state of one node: its room, and everything that it has ever sent and accepted.
+// changeNode is one immutable state of one node: its role's state, and everything that it has ever sent and accepted.
 type changeNode struct {
-	room      uint32
-	said      []uint32 // words, sorted
-	votes     []uint32 // that were durable, sorted
-	taken     []uint32 // commands and Finish, each of which comes once; sorted
+	roleID    uint32
+	sent      []uint32 // IDs of messages, sorted
+	votes     []uint32 // IDs of the votes that were ever durable, sorted
+	submitted []uint32 // steps of commands and Finish, each allowed once; sorted
 	campaigns int
 	broken    string
 
-	key   key
-	facts key // of all that a ledger depends on
-	memo  memo
+	key      key
+	factsKey key // covers everything that logFacts depends on
+	memo     memo
 }
 
-// changeRoom is one state of a real room, and the steps that bring a new room to that state.
-type changeRoom struct {
-	place   int
-	way     []uint32
+// changeRoleState is one state of a real proposer or acceptor. path has the steps that bring a new one to that state.
+type changeRoleState struct {
+	index   int
+	path    []uint32
 	key     key
 	leads   bool
-	next    paxos.Slot // of a leader
-	highest uint32     // an acceptor's answer to a read, as a word; 0 if it gives none
+	next    paxos.Slot // a leader's next free slot
+	highest uint32     // the ID of an acceptor's reply to a read; 0 if it sends none
 	steps   map[uint32]*changeStep
 }
 
-// changeStep is what a room does in a step.
+// changeStep is the result of a step: the role's next state, and its output.
 type changeStep struct {
-	room        uint32
-	said, votes []uint32
+	roleID      uint32
+	sent, votes []uint32
 	broken      string
 }
 
-// trail is the step by which a state was first reached, from the state with the number parent.
-type trail struct {
+// parentLink is the step by which a state was first reached, from the state with the number parent.
+type parentLink struct {
 	parent, step uint32
-	place        uint8
+	index        uint8
 }
 
-// changeSearch is one run with Options.Change, on one thread.
+// changeSearch is one run of the search in which the acceptors change (Options.Change). It uses one thread.
 type changeSearch struct {
 	opts     Options
 	sets     [][]paxos.Set
 	start    paxos.Members
-	names    []paxos.NodeID // by place
+	names    []paxos.NodeID // by index in a state
 	commands map[string]any // by body
 	submits  [firstAcceptor][]uint32
 
-	dumper  dumper
-	words   table[word]
-	votes   table[vote]
-	rooms   table[changeRoom]
-	nodes   table[changeNode]
-	ledgers map[key]*ledger
-	reads   map[string]bool
+	dumper     dumper
+	messages   table[changeMessage]
+	votes      table[vote]
+	roleStates table[changeRoleState]
+	nodes      table[changeNode]
+	factsCache map[key]*logFacts
+	reads      map[string]bool
 
-	first  changeState
-	trails []trail
-	result Result
+	first   changeState
+	parents []parentLink
+	result  Result
 }
 
 func newChangeSearch(opts Options) *changeSearch {
-	s := &changeSearch{opts: opts, names: slices.Clone(names[:firstAcceptor]), commands: map[string]any{},
-		ledgers: map[key]*ledger{}, reads: map[string]bool{}}
+	s := &changeSearch{opts: opts, names: slices.Clone(nodeNames[:firstAcceptor]), commands: map[string]any{},
+		factsCache: map[key]*logFacts{}, reads: map[string]bool{}}
 	s.dumper.change = true
 	s.sets, _ = parseChange(opts.Change)
 	s.start, _ = s.start.Configure(&paxos.Configure{Set: s.sets[0][0]}, paxos.Position{Slot: 1})
@@ -83,78 +83,79 @@ func newChangeSearch(opts Options) *changeSearch {
 		s.start, _ = s.start.Configure(&paxos.Configure{Base: 1, Set: s.sets[1][0]}, paxos.Position{Slot: 2})
 	}
 	all := slices.Concat(s.sets...)
-	for place := firstAcceptor; place < len(s.first); place++ {
-		s.names = append(s.names, diskAt(place).Acceptor)
+	for index := firstAcceptor; index < len(s.first); index++ {
+		s.names = append(s.names, diskAt(index).Acceptor)
 	}
-	for place := range s.first {
-		lists := func(set paxos.Set) bool { return set.Has(diskAt(place)) }
-		if place < firstAcceptor || slices.ContainsFunc(all, lists) {
-			s.first[place] = s.internNode(&changeNode{room: s.internRoom(s.newRoom(place), place, nil)})
+	for index := range s.first {
+		lists := func(set paxos.Set) bool { return set.Has(diskAt(index)) }
+		if index < firstAcceptor || slices.ContainsFunc(all, lists) {
+			s.first[index] = s.internNode(&changeNode{roleID: s.internRole(s.newRole(index), index, nil)})
 		}
 	}
 	for k := range opts.Commands {
-		step := stepSubmit | s.word(client, "", paxos.Propose{Commands: []paxos.Command{command(uint32(k))}})
-		for place := range firstAcceptor {
-			if !opts.Own || k%firstAcceptor == place {
-				s.submits[place] = append(s.submits[place], step)
+		step := stepSubmit | s.internMessage(client, "", paxos.Propose{Commands: []paxos.Command{command(uint32(k))}})
+		for index := range firstAcceptor {
+			if !opts.Own || k%firstAcceptor == index {
+				s.submits[index] = append(s.submits[index], step)
 			}
 		}
 	}
 	return s
 }
 
-func (s *changeSearch) internRoom(role paxos.Role, place int, way []uint32) uint32 {
-	k := keyOf(s.dumper.dump([]byte{byte(place)}, reflect.ValueOf(role)))
-	return s.rooms.intern(k, func(r *changeRoom) {
-		*r = changeRoom{place: place, way: way, key: k, steps: map[uint32]*changeStep{}}
-		if p, ok := role.(proposerRoom); ok {
+func (s *changeSearch) internRole(role paxos.Role, index int, path []uint32) uint32 {
+	k := keyOf(s.dumper.dump([]byte{byte(index)}, reflect.ValueOf(role)))
+	return s.roleStates.intern(k, func(r *changeRoleState) {
+		*r = changeRoleState{index: index, path: path, key: k, steps: map[uint32]*changeStep{}}
+		if p, ok := role.(proposerRole); ok {
 			r.leads, r.next = p.Status().Leading, p.Status().Next
-		} else if m, ok := hear(role, theLearner, 0, paxos.Highest{}).Send[0].Message.(paxos.HighestIs); ok {
+		} else if m, ok := receive(role, learnerID, 0, paxos.Highest{}).Send[0].Message.(paxos.HighestIs); ok {
 			m.Life = firstLife
-			r.highest = s.word(s.names[place], theLearner, m)
+			r.highest = s.internMessage(s.names[index], learnerID, m)
 		}
 	})
 }
 
-// step returns a room's output for a step. It runs a real room the first time, and caches the result.
-func (s *changeSearch) step(r *changeRoom, step uint32) *changeStep {
+// step returns a role's output for a step. It runs a real role the first time, and caches the result.
+func (s *changeSearch) step(r *changeRoleState, step uint32) *changeStep {
 	if known := r.steps[step]; known != nil {
 		return known
 	}
-	role := s.newRoom(r.place)
-	for _, before := range r.way {
-		s.play(role, before)
+	role := s.newRole(r.index)
+	for _, before := range r.path {
+		s.runStep(role, before)
 	}
-	out := s.play(role, step)
+	out := s.runStep(role, step)
 	s.result.Played++
-	done := &changeStep{said: s.wordsOf(out.Send), room: s.internRoom(role, r.place, append(slices.Clip(r.way), step))}
+	result := &changeStep{sent: s.internMessages(out.Send),
+		roleID: s.internRole(role, r.index, append(slices.Clip(r.path), step))}
 	if out.Broken != nil {
-		done.broken = out.Broken.Error()
+		result.broken = out.Broken.Error()
 	}
 	for _, record := range out.Persist {
 		if accepted, ok := record.(paxos.AcceptedRecord); ok {
 			for _, p := range accepted.Proposals {
-				done.votes = append(done.votes, internVote(&s.votes, p.Slot, accepted.Ballot, p.Value))
+				result.votes = append(result.votes, internVote(&s.votes, p.Slot, accepted.Ballot, p.Value))
 			}
 		}
 	}
-	r.steps[step] = done
-	return done
+	r.steps[step] = result
+	return result
 }
 
 func (s *changeSearch) internNode(d *changeNode) uint32 {
-	room := s.rooms.get(d.room)
-	b := number(nil, uint64(room.highest))
-	for _, id := range d.said {
-		if s.words.get(id).envelope.To == theLearner {
-			b = number(b, uint64(id))
+	role := s.roleStates.get(d.roleID)
+	b := appendUvarint(nil, uint64(role.highest))
+	for _, id := range d.sent {
+		if s.messages.get(id).envelope.To == learnerID {
+			b = appendUvarint(b, uint64(id))
 		}
 	}
 	facts := keyOf(fmt.Append(b, d.votes))
-	k := keyOf(fmt.Append(nil, d.room, d.said, d.votes, d.taken, d.campaigns, d.broken))
+	k := keyOf(fmt.Append(nil, d.roleID, d.sent, d.votes, d.submitted, d.campaigns, d.broken))
 	return s.nodes.intern(k, func(n *changeNode) {
-		n.room, n.said, n.votes, n.taken = d.room, d.said, d.votes, d.taken
-		n.campaigns, n.broken, n.key, n.facts = d.campaigns, d.broken, k, facts
+		n.roleID, n.sent, n.votes, n.submitted = d.roleID, d.sent, d.votes, d.submitted
+		n.campaigns, n.broken, n.key, n.factsKey = d.campaigns, d.broken, k, facts
 	})
 }
 
@@ -164,24 +165,24 @@ func (s *changeSearch) next(id, step uint32) uint32 {
 	if next, ok := n.memo.get(step); ok {
 		return next
 	}
-	room, next, may := s.rooms.get(n.room), id, true
-	d := &changeNode{said: n.said, votes: n.votes, taken: n.taken, campaigns: n.campaigns}
-	switch kind := step & stepKinds; kind {
+	role, next, allowed := s.roleStates.get(n.roleID), id, true
+	d := &changeNode{sent: n.sent, votes: n.votes, submitted: n.submitted, campaigns: n.campaigns}
+	switch kind := step & stepKindMask; kind {
 	case stepCampaign:
 		d.campaigns++
-		may = d.campaigns <= s.opts.Campaigns[room.place]
+		allowed = d.campaigns <= s.opts.Campaigns[role.index]
 	case stepSubmit, stepFinish:
-		d.taken, may = added(n.taken, step)
-		may = may && room.leads && (kind == stepFinish || int(room.next) <= s.opts.Slots)
+		d.submitted, allowed = withElement(n.submitted, step)
+		allowed = allowed && role.leads && (kind == stepFinish || int(role.next) <= s.opts.Slots)
 	}
-	if may {
-		done := s.step(room, step)
-		d.room, d.broken = done.room, done.broken
-		for _, id := range done.said {
-			d.said, _ = added(d.said, id)
+	if allowed {
+		done := s.step(role, step)
+		d.roleID, d.broken = done.roleID, done.broken
+		for _, id := range done.sent {
+			d.sent, _ = withElement(d.sent, id)
 		}
 		for _, id := range done.votes {
-			d.votes, _ = added(d.votes, id)
+			d.votes, _ = withElement(d.votes, id)
 		}
 		next = s.internNode(d)
 	}
@@ -189,33 +190,33 @@ func (s *changeSearch) next(id, step uint32) uint32 {
 	return next
 }
 
-// steps calls try with every step that may come next, and the place that takes it.
-func (s *changeSearch) steps(st *changeState, l *ledger, try func(place int, step uint32)) {
-	for place, id := range st {
+// steps calls try with every step that may come next, and the index of the node that takes it.
+func (s *changeSearch) steps(st *changeState, l *logFacts, try func(index int, step uint32)) {
+	for index, id := range st {
 		if id == 0 {
 			continue
 		}
-		for _, said := range s.nodes.get(id).said {
-			if to := s.words.get(said).place; to >= 0 {
-				try(to, stepMessage|said)
+		for _, message := range s.nodes.get(id).sent {
+			if to := s.messages.get(message).index; to >= 0 {
+				try(to, stepMessage|message)
 			}
 		}
-		for i, step := range l.tellings {
-			if c := l.configurations[i+1]; place < firstAcceptor || c.Since != c.At { // no acceptor reads Since
-				try(place, step)
+		for i, step := range l.announcements {
+			if c := l.configurations[i+1]; index < firstAcceptor || c.Since != c.At { // no acceptor reads Since
+				try(index, step)
 			}
 		}
 	}
-	for place := range firstAcceptor {
-		try(place, stepCampaign)
-		try(place, stepCampaign|newcomersReady)
-		for _, steps := range [][]uint32{s.submits[place], l.proposals} {
+	for index := range firstAcceptor {
+		try(index, stepCampaign)
+		try(index, stepCampaign|newcomersReady)
+		for _, steps := range [][]uint32{s.submits[index], l.proposals} {
 			for _, step := range steps {
-				try(place, step)
+				try(index, step)
 			}
 		}
 		if s.opts.Finish {
-			try(place, stepFinish)
+			try(index, stepFinish)
 		}
 	}
 }
@@ -229,111 +230,112 @@ func (s *changeSearch) keyOf(st *changeState) (k key) {
 	return k
 }
 
-// reached is a state with its number in the trails.
-type reached struct {
+// numberedState is a state with its index in changeSearch.parents.
+type numberedState struct {
 	state  changeState
 	number uint32
 }
 
-// run walks the space, breadth first.
+// run visits all states, breadth first.
 func (s *changeSearch) run(ctx context.Context) Result {
 	r, began, seen := &s.result, time.Now(), newVisited()
 	seen.add(s.keyOf(&s.first), 0)
-	s.trails = []trail{{}}
-	level := []reached{{state: s.first}}
+	s.parents = []parentLink{{}}
+	level := []numberedState{{state: s.first}}
 	for r.Why == "" && len(level) > 0 && (s.opts.Depth == 0 || r.Depth < s.opts.Depth) {
-		var next []reached
+		var next []numberedState
 		for len(level) > 0 && r.Why == "" {
 			next = s.expand(&level[0], seen, next)
-			if level = level[1:]; r.Why == "" && len(level)%chunk == 0 && len(level)+len(next) > 0 {
-				r.Why = s.bound(ctx, began)
+			if level = level[1:]; r.Why == "" && len(level)%batchSize == 0 && len(level)+len(next) > 0 {
+				r.Why = s.stopReason(ctx, began)
 			}
 		}
 		if level = append(level, next...); r.Why == "" && len(level) > 0 {
 			r.Depth++
 		}
 	}
-	r.States, r.Families, r.Frontier, r.Complete = uint64(len(s.trails)), uint64(len(s.trails)), len(level), r.Why == ""
-	r.Rooms, r.Messages = uint64(s.rooms.count.Load()), uint64(s.words.count.Load())
-	r.Seconds, r.Megabytes = time.Since(began).Seconds(), memory()
+	r.States, r.Families, r.Frontier, r.Complete = uint64(len(s.parents)), uint64(len(s.parents)),
+		len(level), r.Why == ""
+	r.Rooms, r.Messages = uint64(s.roleStates.count.Load()), uint64(s.messages.count.Load())
+	r.Seconds, r.Megabytes = time.Since(began).Seconds(), peakMiB()
 	return *r
 }
 
-// bound returns why the run must end, or "".
-func (s *changeSearch) bound(ctx context.Context, began time.Time) string {
+// stopReason returns why the run must end, or "".
+func (s *changeSearch) stopReason(ctx context.Context, began time.Time) string {
 	switch o := &s.opts; {
 	case ctx.Err() != nil:
 		return "it was interrupted"
-	case o.States > 0 && uint64(len(s.trails)) >= o.States:
+	case o.States > 0 && uint64(len(s.parents)) >= o.States:
 		return "the bound of states is reached"
 	case o.For > 0 && time.Since(began) >= o.For:
 		return "its time is over"
-	case o.Megabytes > 0 && memory() >= o.Megabytes:
+	case o.Megabytes > 0 && peakMiB() >= o.Megabytes:
 		return "the bound of memory is reached"
 	}
 	return ""
 }
 
-// expand appends the new states that one step leads to, and judges them.
-func (s *changeSearch) expand(from *reached, seen *visited, next []reached) []reached {
-	r, before := &s.result, s.ledgerOf(&from.state)
-	s.steps(&from.state, before, func(place int, step uint32) {
+// expand checks the unvisited states that are one step away from a state, and appends them to next.
+func (s *changeSearch) expand(from *numberedState, seen *visitedSet, next []numberedState) []numberedState {
+	r, before := &s.result, s.factsOf(&from.state)
+	s.steps(&from.state, before, func(index int, step uint32) {
 		st := from.state
-		if st[place] = s.next(st[place], step); st == from.state || r.Violation != nil {
+		if st[index] = s.next(st[index], step); st == from.state || r.Violation != nil {
 			return
 		}
 		r.Transitions++
 		after := before
-		if place >= firstAcceptor {
-			after = s.ledgerOf(&st)
+		if index >= firstAcceptor {
+			after = s.factsOf(&st)
 		}
 		r.Chosen += uint64(len(after.chosen) - len(before.chosen))
 		if !seen.add(s.keyOf(&st), 0) {
 			return
 		}
-		next = append(next, reached{st, uint32(len(s.trails))})
-		s.trails = append(s.trails, trail{from.number, step, uint8(place)})
-		if bad := s.judge(after, s.nodes.get(from.state[place]), s.nodes.get(st[place])); bad != nil {
-			r.Why, r.Violation = "a violation", &Violation{bad.checker, bad.text, s.lastWay()}
+		next = append(next, numberedState{st, uint32(len(s.parents))})
+		s.parents = append(s.parents, parentLink{from.number, step, uint8(index)})
+		if failed := s.check(after, s.nodes.get(from.state[index]), s.nodes.get(st[index])); failed != nil {
+			r.Why, r.Violation = "a violation", &Violation{failed.checker, failed.text, s.lastTrace()}
 		}
 	})
 	return next
 }
 
-// lastWay describes the steps to the state that was reached last.
-func (s *changeSearch) lastWay() (lines []string) {
-	var way []trail
-	for i := uint32(len(s.trails) - 1); i > 0; i = s.trails[i].parent {
-		way = append(way, s.trails[i])
+// lastTrace describes the steps to the state that was reached last.
+func (s *changeSearch) lastTrace() (lines []string) {
+	var path []parentLink
+	for i := uint32(len(s.parents) - 1); i > 0; i = s.parents[i].parent {
+		path = append(path, s.parents[i])
 	}
-	slices.Reverse(way)
+	slices.Reverse(path)
 	st := s.first
-	for i, t := range way {
-		does := "stands for election"
-		switch kind := t.step & stepKinds; {
+	for i, t := range path {
+		action := "stands for election"
+		switch kind := t.step & stepKindMask; {
 		case t.step == stepCampaign|newcomersReady:
-			does += ", or moves: all disks know its configuration"
+			action += ", or moves: all disks know its configuration"
 		case kind == stepFinish:
-			does = "is asked to finish all slots"
+			action = "is asked to finish all slots"
 		case kind != stepCampaign:
-			e := s.words.get(t.step & stepContent).envelope
-			does = fmt.Sprintf("hears of %s: %s", e.From, sentence(e.Message))
+			e := s.messages.get(t.step & stepArgMask).envelope
+			action = fmt.Sprintf("hears of %s: %s", e.From, formatMessage(e.Message))
 		}
-		lines = append(lines, fmt.Sprintf("%d. %s %s", i+1, s.names[t.place], does))
-		old := s.nodes.get(st[t.place])
-		st[t.place] = s.next(st[t.place], t.step)
-		for _, e := range s.saidSince(old, s.nodes.get(st[t.place])) {
-			lines = append(lines, fmt.Sprintf("    %s says to %s: %s", e.From, e.To, sentence(e.Message)))
+		lines = append(lines, fmt.Sprintf("%d. %s %s", i+1, s.names[t.index], action))
+		old := s.nodes.get(st[t.index])
+		st[t.index] = s.next(st[t.index], t.step)
+		for _, e := range s.sentSince(old, s.nodes.get(st[t.index])) {
+			lines = append(lines, fmt.Sprintf("    %s says to %s: %s", e.From, e.To, formatMessage(e.Message)))
 		}
 	}
 	return lines
 }
 
-// saidSince returns the messages that a node has sent since an older state.
-func (s *changeSearch) saidSince(old, now *changeNode) (list []*paxos.Envelope) {
-	for _, id := range now.said {
-		if _, had := slices.BinarySearch(old.said, id); !had {
-			list = append(list, &s.words.get(id).envelope)
+// sentSince returns the messages that a node has sent since an older state.
+func (s *changeSearch) sentSince(old, now *changeNode) (list []*paxos.Envelope) {
+	for _, id := range now.sent {
+		if _, had := slices.BinarySearch(old.sent, id); !had {
+			list = append(list, &s.messages.get(id).envelope)
 		}
 	}
 	return list

@@ -22,11 +22,12 @@ func (p oldDisksNotAsked) Step(e paxos.Envelope) (out paxos.Effects) {
 		for _, old := range stores {
 			if c := p.Status().Configuration; !c.Has(old) {
 				m.Store, m.Entries = old.Store, nil
-				out = joined(out, p.Proposer.Step(paxos.Envelope{From: old.Acceptor, Cluster: cluster, Message: m}))
+				out = mergeEffects(out,
+					p.Proposer.Step(paxos.Envelope{From: old.Acceptor, Cluster: cluster, Message: m}))
 			}
 		}
 	}
-	return joined(out, p.Proposer.Step(e))
+	return mergeEffects(out, p.Proposer.Step(e))
 }
 
 // beganTooLow plants a bug: the leader reports Began in the first gap that it fills.
@@ -47,9 +48,9 @@ func (p beganTooLow) Flush() paxos.Effects {
 	return out
 }
 
-// rewriting returns a planted bug that rewrites one type of message before a node handles it.
-func rewriting[M paxos.Message](rewrite func(*M)) plant {
-	return plant{hears: func(_ uint8, e paxos.Envelope) paxos.Envelope {
+// rewriteBug returns a planted bug that rewrites one type of message before a node handles it.
+func rewriteBug[M paxos.Message](rewrite func(*M)) plantedBug {
+	return plantedBug{rewrite: func(_ uint8, e paxos.Envelope) paxos.Envelope {
 		if m, ok := e.Message.(M); ok {
 			rewrite(&m)
 			e.Message = m
@@ -59,29 +60,29 @@ func rewriting[M paxos.Message](rewrite func(*M)) plant {
 }
 
 func TestEveryPlantedBugOfAChangeIsFound(t *testing.T) {
-	notAsked := plant{only: "one-value-per-slot",
-		proposer: func(p *proposer.Proposer) proposerRoom { return oldDisksNotAsked{p} }}
-	tooLow := plant{proposer: func(p *proposer.Proposer) proposerRoom { return beganTooLow{p} }}
-	unbound := rewriting(func(m *paxos.HighestIs) { m.Bound = 0 })
-	begunAtOnce := rewriting(func(m *paxos.Configured) {
+	notAsked := plantedBug{onlyChecker: "one-value-per-slot",
+		proposer: func(p *proposer.Proposer) proposerRole { return oldDisksNotAsked{p} }}
+	tooLow := plantedBug{proposer: func(p *proposer.Proposer) proposerRole { return beganTooLow{p} }}
+	unbound := rewriteBug(func(m *paxos.HighestIs) { m.Bound = 0 })
+	begunAtOnce := rewriteBug(func(m *paxos.Configured) {
 		if c := *m.Configuration; c.Since == 0 {
 			c.Since, m.Configuration = c.At, &c
 		}
 	})
-	begunAtOnce.only = "one-value-per-slot"
+	begunAtOnce.onlyChecker = "one-value-per-slot"
 	for name, c := range map[string]struct {
 		opts    Options
 		checker string
 	}{
-		"old-disks-not-asked": {Options{Change: "1,2", Campaigns: [2]int{1, 1}, Commands: 1, Slots: 3, plant: notAsked},
+		"old-disks-not-asked": {Options{Change: "1,2", Campaigns: [2]int{1, 1}, Commands: 1, Slots: 3, bug: notAsked},
 			"one-value-per-slot"},
 		"old-disks-not-asked, one of three replaced": {Options{Change: "123,124", Decided: true,
-			Campaigns: [2]int{1, 1}, Commands: 1, Own: true, Slots: 3, plant: notAsked}, "one-value-per-slot"},
+			Campaigns: [2]int{1, 1}, Commands: 1, Own: true, Slots: 3, bug: notAsked}, "one-value-per-slot"},
 		"began-too-low": {Options{Change: "1,2", Decided: true, Campaigns: [2]int{1, 1}, Commands: 2, Slots: 4,
-			plant: tooLow}, "configuration"},
+			bug: tooLow}, "configuration"},
 		"begun-when-decided": {Options{Change: "1,2", Campaigns: [2]int{1, 1}, Commands: 1, Slots: 3,
-			plant: begunAtOnce}, "one-value-per-slot"},
-		"bound-ignored-by-reads": {Options{Change: "1,2", Campaigns: [2]int{2, 0}, Slots: 2, plant: unbound}, "read"},
+			bug: begunAtOnce}, "one-value-per-slot"},
+		"bound-ignored-by-reads": {Options{Change: "1,2", Campaigns: [2]int{2, 0}, Slots: 2, bug: unbound}, "read"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.opts.Window, c.opts.Workers, c.opts.States = 2, 1, 2_000_000
@@ -99,8 +100,8 @@ func TestTheSearchReachesTheEndOfAChange(t *testing.T) {
 	s := newChangeSearch(Options{Change: "1,2", Campaigns: [2]int{2, 0}, Slots: 4, Window: 1})
 	r := s.run(context.Background())
 	complete := false
-	for _, l := range s.ledgers {
-		c := l.numbered(1)
+	for _, l := range s.factsCache {
+		c := l.configuration(1)
 		complete = complete || c != nil && c.Complete()
 	}
 	if !r.Complete || r.Frontier > 0 || r.Violation != nil || !complete {

@@ -10,9 +10,10 @@ import (
 	"paxos/proposer"
 )
 
-// projected lists the fields that the comparison of rooms ignores, each with the reason why no step of this package
-// depends on it. Every other field, including any new one, is compared.
-var projected = map[string]string{
+// ignoredFields lists the fields that are ignored when two states of a role are compared. Each has the reason why no
+// step of the model checker depends on it. Every other field, including any new one, is compared. In the reasons,
+// "room" means a role's state, and "the same" repeats the reason above.
+var ignoredFields = map[string]string{
 	"acceptor.Acceptor.cfg":         "told at the start; what differs by start is compared beside the room",
 	"acceptor.voteLog.cfg":          "told at the start",
 	"acceptor.Voter.Votes":          "it is Acceptor.log",
@@ -75,8 +76,8 @@ var projected = map[string]string{
 	"learner.Learner.room":      "the same",
 }
 
-// withFixedMembers are left out unless the members change (Options.Change).
-var withFixedMembers = map[string]string{
+// ignoredWithFixedMembers are ignored unless the members change (Options.Change).
+var ignoredWithFixedMembers = map[string]string{
 	"acceptor.Acceptor.identity": "never changes once the disk is a member's",
 	"acceptor.Acceptor.known":    "never changes",
 	"proposer.Proposer.voters":   "the same",
@@ -84,45 +85,48 @@ var withFixedMembers = map[string]string{
 	"proposer.preparation.disks": "the same",
 }
 
-// whileLeading are fields of proposer.Proposals that mean something only while it has a ballot.
-var whileLeading = map[string]string{"proposer.Proposals.Next": "drawn anew by Begin, and read by leaders only"}
+// leaderOnlyFields are fields of proposer.Proposals that matter only while it has a ballot.
+var leaderOnlyFields = map[string]string{"proposer.Proposals.Next": "drawn anew by Begin, and read by leaders only"}
 
-// withoutLives are ignored unless messages carry their disk's history (Options.Lives), because nothing else reads them.
-var withoutLives = map[string]string{
+// ignoredWithoutLives are ignored unless messages carry their disk's history (Options.Lives), because nothing else
+// reads them.
+var ignoredWithoutLives = map[string]string{
 	"acceptor.Acceptor.position": "said only in the lives of messages",
 	"acceptor.Acceptor.began":    "the same",
 }
 
-// dumper serialises rooms so that equal rooms yield equal bytes.
+// dumper serialises the states of roles, so that equal states yield equal bytes.
 type dumper struct {
 	lives  bool
 	change bool
-	plans  sync.Map // reflect.Type to []planned
+	plans  sync.Map // reflect.Type to []fieldPlan
 }
 
-type planned struct {
+// fieldPlan names a struct field to serialise.
+type fieldPlan struct {
 	index   int
-	leading bool // only if the room leads
+	leading bool // only if the proposer leads
 }
 
-func (d *dumper) plan(t reflect.Type) []planned {
+// plan returns the fields of a struct type that are not ignored. The result is cached.
+func (d *dumper) plan(t reflect.Type) []fieldPlan {
 	if p, ok := d.plans.Load(t); ok {
-		return p.([]planned)
+		return p.([]fieldPlan)
 	}
-	var list []planned
+	var list []fieldPlan
 	for i := range t.NumField() {
 		name := t.String() + "." + t.Field(i).Name
-		_, leading := whileLeading[name]
-		if projected[name] == "" && (d.lives || withoutLives[name] == "") &&
-			(d.change || withFixedMembers[name] == "") {
-			list = append(list, planned{i, leading})
+		_, leading := leaderOnlyFields[name]
+		if ignoredFields[name] == "" && (d.lives || ignoredWithoutLives[name] == "") &&
+			(d.change || ignoredWithFixedMembers[name] == "") {
+			list = append(list, fieldPlan{i, leading})
 		}
 	}
 	d.plans.Store(t, list)
 	return list
 }
 
-func number(b []byte, n uint64) []byte {
+func appendUvarint(b []byte, n uint64) []byte {
 	for n >= 0x80 {
 		b = append(b, byte(n)|0x80)
 		n >>= 7
@@ -130,8 +134,8 @@ func number(b []byte, n uint64) []byte {
 	return append(b, byte(n))
 }
 
-func mark(b []byte, yes bool) []byte {
-	if yes {
+func appendBool(b []byte, v bool) []byte {
+	if v {
 		return append(b, 1)
 	}
 	return append(b, 0)
@@ -141,15 +145,15 @@ func mark(b []byte, yes bool) []byte {
 func (d *dumper) dump(b []byte, v reflect.Value) []byte {
 	switch v.Kind() {
 	case reflect.Bool:
-		return mark(b, v.Bool())
+		return appendBool(b, v.Bool())
 	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
-		return number(b, uint64(v.Int()))
+		return appendUvarint(b, uint64(v.Int()))
 	case reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:
-		return number(b, v.Uint())
+		return appendUvarint(b, v.Uint())
 	case reflect.String:
-		return append(number(b, uint64(v.Len())), v.String()...)
+		return append(appendUvarint(b, uint64(v.Len())), v.String()...)
 	case reflect.Slice, reflect.Array:
-		b = number(b, uint64(v.Len()))
+		b = appendUvarint(b, uint64(v.Len()))
 		for i := range v.Len() {
 			b = d.dump(b, v.Index(i))
 		}
@@ -157,12 +161,12 @@ func (d *dumper) dump(b []byte, v reflect.Value) []byte {
 	case reflect.Map:
 		return d.dumpMap(b, v)
 	case reflect.Pointer:
-		if b = mark(b, !v.IsNil()); v.IsNil() {
+		if b = appendBool(b, !v.IsNil()); v.IsNil() {
 			return b
 		}
 		return d.dump(b, v.Elem())
 	case reflect.Interface:
-		if b = mark(b, !v.IsNil()); v.IsNil() {
+		if b = appendBool(b, !v.IsNil()); v.IsNil() {
 			return b
 		}
 		return d.dump(append(b, v.Elem().Type().String()...), v.Elem())
@@ -179,7 +183,7 @@ func (d *dumper) dumpMap(b []byte, v reflect.Value) []byte {
 		entries = append(entries, d.dump(d.dump(nil, it.Key()), it.Value()))
 	}
 	slices.SortFunc(entries, bytes.Compare)
-	b = number(b, uint64(len(entries)))
+	b = appendUvarint(b, uint64(len(entries)))
 	for _, e := range entries {
 		b = append(b, e...)
 	}
@@ -197,7 +201,7 @@ func dumpFinishTimers(b []byte, p reflect.Value) []byte {
 			age = tick - phase1.Elem().FieldByName("lastProgress").Int()
 		}
 	}
-	return number(number(b, uint64(wait)), uint64(age))
+	return appendUvarint(appendUvarint(b, uint64(wait)), uint64(age))
 }
 
 func (d *dumper) dumpStruct(b []byte, v reflect.Value) []byte {

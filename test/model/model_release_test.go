@@ -10,11 +10,11 @@ import (
 // TestSymmetryReductionCoversAllStates compares two searches. One shares a state machine among the three acceptors,
 // and groups states that differ only in their names. The other has three separate acceptors.
 func TestSymmetryReductionCoversAllStates(t *testing.T) {
-	for name, o := range small {
+	for name, o := range smallSpaces {
 		t.Run(name, func(t *testing.T) {
-			families := visit(t, o)
+			families := mustSearch(t, o)
 			o.AsIs = true
-			all := visit(t, o)
+			all := mustSearch(t, o)
 			if families.Families != all.States || families.States >= all.States || families.Depth != all.Depth {
 				t.Errorf("families: %+v\nall: %+v", families, all)
 			}
@@ -37,15 +37,15 @@ func TestRunReportsUnexpandedStates(t *testing.T) {
 	}
 }
 
-func TestASmallSpaceIsVisitedToItsEndAndIsTheSameEveryTime(t *testing.T) {
-	for name, o := range small {
+func TestSmallSpacesAreCompleteAndDeterministic(t *testing.T) {
+	for name, o := range smallSpaces {
 		t.Run(name, func(t *testing.T) {
-			one := visit(t, o)
+			one := mustSearch(t, o)
 			if !one.Complete || one.States < 100 {
 				t.Fatalf("%+v", one)
 			}
 			o.Workers = 2
-			two := visit(t, o)
+			two := mustSearch(t, o)
 			if one.States != two.States || one.Families != two.Families || one.Transitions != two.Transitions || one.Depth != two.Depth || one.Chosen != two.Chosen {
 				t.Errorf("one worker: %+v\ntwo workers: %+v", one, two)
 			}
@@ -70,11 +70,12 @@ func TestEqualNodeStatesBehaveAlike(t *testing.T) {
 			if r := s.run(context.Background()); r.Violation != nil {
 				t.Fatal(r.Violation)
 			}
-			twins, compared := s.w.compareTwins(t)
-			if twins < 100 || compared < 1000 {
-				t.Errorf("%d rooms were reached in two ways, %d steps were compared: too few", twins, compared)
+			duplicates, compared := s.w.compareEqualRoles(t)
+			if duplicates < 100 || compared < 1000 {
+				t.Errorf("%d role states were reached in two ways, %d steps were compared: too few",
+					duplicates, compared)
 			}
-			t.Logf("%d rooms reached in two ways, %d steps compared", twins, compared)
+			t.Logf("%d role states reached in two ways, %d steps compared", duplicates, compared)
 		})
 	}
 }

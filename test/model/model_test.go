@@ -17,7 +17,7 @@ import (
 	"paxos/proposer"
 )
 
-func visit(t *testing.T, o Options) Result {
+func mustSearch(t *testing.T, o Options) Result {
 	t.Helper()
 	o.Window, o.Workers = max(1, o.Window), max(1, o.Workers)
 	r, err := Run(context.Background(), o)
@@ -30,8 +30,8 @@ func visit(t *testing.T, o Options) Result {
 	return r
 }
 
-// small lists state spaces that can be searched completely. Each has a feature that the others lack.
-var small = map[string]Options{
+// smallSpaces lists state spaces that can be searched completely. Each has a feature that the others lack.
+var smallSpaces = map[string]Options{
 	"a crash":             {Campaigns: [2]int{1, 0}, Commands: 1, Slots: 1, Crashes: 1},
 	"a crash, with lives": {Campaigns: [2]int{1, 0}, Commands: 1, Slots: 1, Crashes: 1, Lives: true},
 	"heartbeats":          {Campaigns: [2]int{1, 0}, Commands: 1, Slots: 1, Crashes: 1, Beats: true},
@@ -41,28 +41,29 @@ var small = map[string]Options{
 	"two proposers":       {Campaigns: [2]int{1, 1}, Slots: 1},
 }
 
-// compareTwins repeats every recorded step of a node on an equal node that was reached by another path.
-func (w *world) compareTwins(t *testing.T) (twins, compared int) {
-	type edge struct{ room, step uint32 }
+// compareEqualRoles finds the role states that were reached by two paths. It repeats each recorded step of such a state
+// on a role that came by the other path, and checks that the result is the same.
+func (w *stateSpace) compareEqualRoles(t *testing.T) (duplicates, compared int) {
+	type edge struct{ roleID, step uint32 }
 	into, onward := map[uint32][]edge{}, map[uint32][]edge{}
 	for i := range w.steps {
 		for at, to := range w.steps[i].known {
 			e := edge{uint32(at >> 32), uint32(at)}
-			into[to.room] = append(into[to.room], e)
-			onward[e.room] = append(onward[e.room], e)
+			into[to.roleID] = append(into[to.roleID], e)
+			onward[e.roleID] = append(onward[e.roleID], e)
 		}
 	}
-	fresh := func(e edge) func() (*hands, uint8) {
-		return func() (*hands, uint8) {
-			h := newHands()
-			role, r := w.take(h, e.room), w.rooms.get(e.room)
-			w.play(role, r.place, e.step)
+	fresh := func(e edge) func() (*roleCache, uint8) {
+		return func() (*roleCache, uint8) {
+			h := newRoleCache()
+			role, r := w.liveRole(h, e.roleID), w.roleStates.get(e.roleID)
+			w.runStep(role, r.index, e.step)
 			h.live[0] = role
-			return h, r.place
+			return h, r.index
 		}
 	}
 	for id, ways := range into {
-		kept := w.rooms.get(id)
+		kept := w.roleStates.get(id)
 		if kept.parent == 0 {
 			continue
 		}
@@ -70,24 +71,26 @@ func (w *world) compareTwins(t *testing.T) (twins, compared int) {
 		if i < 0 {
 			continue
 		}
-		twins++
+		duplicates++
 		for _, e := range onward[id] {
-			h, place := fresh(ways[i])()
+			h, index := fresh(ways[i])()
 			role := h.live[0]
-			effects := w.play(role, place, e.step)
-			want := w.steps[mixed(uint64(id)<<32|uint64(e.step))&63].known[uint64(id)<<32|uint64(e.step)]
-			got := result{output: w.output(place, &effects), room: w.internRoom(h, role, &room{place: place, starts: kept.starts})}
+			effects := w.runStep(role, index, e.step)
+			want := w.steps[mix64(uint64(id)<<32|uint64(e.step))&63].known[uint64(id)<<32|uint64(e.step)]
+			got := stepResult{output: w.internOutput(index, &effects),
+				roleID: w.internRole(h, role, &roleState{index: index, starts: kept.starts})}
 			if got != want {
-				t.Errorf("room %d of %s does %v on step %x, and %v when it came another way", id, names[place], want, e.step, got)
+				t.Errorf("state %d of %s yields %v on step %x, but %v when reached by another path", id,
+					nodeNames[index], want, e.step, got)
 			}
 			compared++
 		}
 	}
-	return twins, compared
+	return duplicates, compared
 }
 
 func TestEveryIgnoredFieldExists(t *testing.T) {
-	there := map[string]bool{}
+	exists := map[string]bool{}
 	var walk func(reflect.Type)
 	walk = func(x reflect.Type) {
 		switch x.Kind() {
@@ -96,20 +99,21 @@ func TestEveryIgnoredFieldExists(t *testing.T) {
 		case reflect.Struct:
 			for i := range x.NumField() {
 				name := x.String() + "." + x.Field(i).Name
-				if !there[name] {
-					there[name] = true
+				if !exists[name] {
+					exists[name] = true
 					walk(x.Field(i).Type)
 				}
 			}
 		}
 	}
-	for _, room := range []any{acceptor.Acceptor{}, proposer.Proposer{}, learner.Learner{}} {
-		walk(reflect.TypeOf(room))
+	for _, role := range []any{acceptor.Acceptor{}, proposer.Proposer{}, learner.Learner{}} {
+		walk(reflect.TypeOf(role))
 	}
-	for _, list := range []map[string]string{projected, whileLeading, withoutLives, withFixedMembers} {
+	for _, list := range []map[string]string{ignoredFields, leaderOnlyFields, ignoredWithoutLives,
+		ignoredWithFixedMembers} {
 		for name, why := range list {
-			if !there[name] || why == "" {
-				t.Errorf("%q is left out (%q), and no room has it", name, why)
+			if !exists[name] || why == "" {
+				t.Errorf("%q is left out (%q), but no role has such a field", name, why)
 			}
 		}
 	}
@@ -148,7 +152,7 @@ func TestToolOutputAndExitCodes(t *testing.T) {
 	}
 }
 
-func TestHelpIsAResult(t *testing.T) {
+func TestHelpGoesToStdout(t *testing.T) {
 	var out, errs bytes.Buffer
 	if code := Main([]string{"-h"}, &out, &errs); code != 0 || errs.Len() > 0 || !strings.Contains(out.String(), "-campaigns") {
 		t.Errorf("exit %d\n%s%s", code, out.String(), errs.String())
@@ -179,10 +183,10 @@ func TestSpaceIsAddedToTheTotalsOnce(t *testing.T) {
 
 func TestDepthBoundsOnlyTheTraceLength(t *testing.T) {
 	o := Options{Campaigns: [2]int{1, 0}, Commands: 1, Slots: 1, Window: 1, Workers: 1}
-	whole := visit(t, o)
+	whole := mustSearch(t, o)
 	last := uint64(1)
 	for o.Depth = 1; o.Depth <= whole.Depth+1; o.Depth++ {
-		r := visit(t, o)
+		r := mustSearch(t, o)
 		if want := min(o.Depth, whole.Depth); !r.Complete || r.Depth != want || (r.Frontier == 0) != (o.Depth > whole.Depth) || r.States < last || (r.States == whole.States) != (o.Depth >= whole.Depth) {
 			t.Errorf("-depth %d: %+v", o.Depth, r)
 		}
@@ -193,17 +197,18 @@ func TestDepthBoundsOnlyTheTraceLength(t *testing.T) {
 // The second command belongs to a proposer that never leads, so it must have no effect.
 func TestOwnCommandIsSubmittedToOneProposerOnly(t *testing.T) {
 	o := Options{Campaigns: [2]int{1, 0}, Commands: 1, Slots: 2}
-	one := visit(t, o)
+	one := mustSearch(t, o)
 	o.Commands = 2
-	both := visit(t, o)
+	both := mustSearch(t, o)
 	o.Own = true
-	if own := visit(t, o); own.States != one.States || own.Transitions != one.Transitions || both.States <= one.States {
+	if own := mustSearch(t, o); own.States != one.States || own.Transitions != one.Transitions ||
+		both.States <= one.States {
 		t.Errorf("%d states with one command, %d with two, %d with two of which one is another proposer's", one.States, both.States, own.States)
 	}
 	o = Options{Campaigns: [2]int{1, 1}, Commands: 2, Own: true, Slots: 2, Depth: 9}
-	own := visit(t, o)
+	own := mustSearch(t, o)
 	o.Commands = 1
-	if first := visit(t, o); own.States <= first.States {
+	if first := mustSearch(t, o); own.States <= first.States {
 		t.Errorf("%d states with a command for each of two proposers, %d with one for the first", own.States, first.States)
 	}
 }
@@ -222,7 +227,7 @@ func TestInterruptedToolExitsWith1(t *testing.T) {
 	}
 }
 
-func TestAnInterruptedRunSaysSo(t *testing.T) {
+func TestInterruptedRunReportsWhy(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), 1500*time.Millisecond)
 	defer cancel()
 	r, err := Run(ctx, Default())

@@ -10,7 +10,7 @@ import (
 	"paxos/proposer"
 )
 
-// Options bound the space and the run.
+// Options bound the state space and the run.
 type Options struct {
 	// Campaigns is how often each of the two proposers stands for election.
 	Campaigns [2]int
@@ -22,7 +22,7 @@ type Options struct {
 	// Crashes is the total number of acceptor crashes, and Restarts that of proposer restarts.
 	Crashes  int
 	Restarts int
-	// Window of the proposers.
+	// Window is how many slots a leader may have in flight.
 	Window int
 	// Pages makes acceptors report their votes one slot at a time.
 	Pages bool
@@ -30,18 +30,17 @@ type Options struct {
 	// finish all slots.
 	Beats  bool
 	Finish bool
-	// Learner makes the learner's state a part of the state. Without it, a
-	// learner is shown all votes of every state in a few orders.
+	// Learner makes the learner's state a part of the cluster's state. Without it, a new learner receives all votes of
+	// every state in a few orders.
 	Learner bool
-	// Lives makes acceptors' messages carry their disk's history. Without it every message counts, even a late one from
-	// a process that has ended.
+	// Lives makes acceptors' messages carry their disk's life: its count of starts and records. Without it every
+	// message counts, even a late one from a process that has ended.
 	Lives bool
-	// AsIs visits all states, also those that differ only in which acceptor is
-	// which.
+	// AsIs turns off the symmetry reduction, so that states that differ only in the acceptors' names are all visited.
 	AsIs bool
 	// Change, unless it is empty, lets the acceptors change (change.go). It lists the sets in their order, with a digit
-	// for each acceptor: "123,124". In "1,2+3" the second set is one of two, and "123r1w3" has these sizes of quorums.
-	// Decided begins where the first Configure is applied.
+	// for each acceptor: "123,124". In "1,2+3" the second set is either 2 or 3. "123r1w3" has a read quorum of 1 and a
+	// write quorum of 3. Decided starts the search after the first Configure is applied.
 	Change  string
 	Decided bool
 	// Depth is the most steps from the initial state; 0 means no bound.
@@ -53,30 +52,30 @@ type Options struct {
 	For       time.Duration
 	Megabytes uint64
 
-	// Say, if not nil, is called every few seconds.
+	// Say, if not nil, is called with the progress every few seconds.
 	Say func(Result)
 
-	plant plant
+	bug plantedBug
 }
 
-// plant holds the hooks through which tests plant bugs.
-type plant struct {
-	acceptor func(*acceptor.Acceptor) acceptorRoom
-	proposer func(*proposer.Proposer) proposerRoom
-	// loses selects the records that the disk acknowledges but does not store.
-	loses func(paxos.Record) bool
-	// hears rewrites a message before a place receives it.
-	hears func(place uint8, e paxos.Envelope) paxos.Envelope
-	// only names the one checker that may report; "" means all.
-	only string
+// plantedBug holds the hooks through which tests plant bugs.
+type plantedBug struct {
+	acceptor func(*acceptor.Acceptor) acceptorRole
+	proposer func(*proposer.Proposer) proposerRole
+	// losesRecord selects the records that the disk acknowledges but does not store.
+	losesRecord func(paxos.Record) bool
+	// rewrite changes a message before the node at index receives it.
+	rewrite func(index uint8, e paxos.Envelope) paxos.Envelope
+	// onlyChecker names the one checker that may report; "" means all.
+	onlyChecker string
 }
 
-// Default is the space of the long run. It takes more than a night.
+// Default returns the options of the long run, which takes more than a night.
 func Default() Options {
 	return Options{Campaigns: [2]int{2, 2}, Commands: 2, Slots: 2, Crashes: 1, Restarts: 1, Window: 2, Beats: true, Workers: 2}
 }
 
-// Short are the small spaces that the gate visits. Each is visited to its end, or to its depth.
+// Short returns the small state spaces that the release gate searches, each completely or up to its Depth.
 func Short() []Options {
 	return append([]Options{
 		{Campaigns: [2]int{1, 1}, Commands: 1, Slots: 1, Window: 1, Workers: 2},
@@ -89,19 +88,19 @@ func Short() []Options {
 	}, shortChanges()...)
 }
 
-// shortChanges are those of the small spaces in which the acceptors change.
+// shortChanges returns the small state spaces in which the acceptors change.
 func shortChanges() []Options {
-	one, both := [2]int{2, 0}, [2]int{1, 1} // one leader that moves, or two that stand once each
+	oneLeader, twoLeaders := [2]int{2, 0}, [2]int{1, 1} // one campaigns twice, or two once each
 	list := []Options{
-		{Change: "1,2", Campaigns: both, Commands: 1, Slots: 3},
-		{Change: "1,2", Campaigns: one, Commands: 1, Slots: 3},
-		{Change: "1,2", Decided: true, Campaigns: both, Commands: 2, Own: true, Slots: 4},
-		{Change: "1,2", Decided: true, Campaigns: both, Commands: 1, Own: true, Slots: 3, Finish: true},
+		{Change: "1,2", Campaigns: twoLeaders, Commands: 1, Slots: 3},
+		{Change: "1,2", Campaigns: oneLeader, Commands: 1, Slots: 3},
+		{Change: "1,2", Decided: true, Campaigns: twoLeaders, Commands: 2, Own: true, Slots: 4},
+		{Change: "1,2", Decided: true, Campaigns: twoLeaders, Commands: 1, Own: true, Slots: 3, Finish: true},
 		{Change: "1,2+3", Campaigns: [2]int{2, 1}, Slots: 2},
-		{Change: "1,2,3", Decided: true, Campaigns: one, Slots: 5},
-		{Change: "123,124", Decided: true, Campaigns: both, Commands: 1, Own: true, Slots: 3, Depth: 16},
-		{Change: "123,1", Decided: true, Campaigns: both, Commands: 1, Own: true, Slots: 3},
-		{Change: "123r1w3,124r3w1", Decided: true, Campaigns: both, Commands: 1, Own: true, Slots: 3, Depth: 16},
+		{Change: "1,2,3", Decided: true, Campaigns: oneLeader, Slots: 5},
+		{Change: "123,124", Decided: true, Campaigns: twoLeaders, Commands: 1, Own: true, Slots: 3, Depth: 16},
+		{Change: "123,1", Decided: true, Campaigns: twoLeaders, Commands: 1, Own: true, Slots: 3},
+		{Change: "123r1w3,124r3w1", Decided: true, Campaigns: twoLeaders, Commands: 1, Own: true, Slots: 3, Depth: 16},
 	}
 	for i := range list {
 		list[i].Window, list[i].Workers = 1, 1
@@ -111,30 +110,30 @@ func shortChanges() []Options {
 
 // These bounds are the most that the tables of a state can hold.
 const (
-	mostCampaigns = 3
-	mostCommands  = 4
-	mostSlots     = 8
-	mostCrashes   = 6
+	maxCampaigns = 3
+	maxCommands  = 4
+	maxSlots     = 8
+	maxCrashes   = 6
 )
 
 // Check returns an error, with a remedy, if the options are invalid.
 func (o Options) Check() error {
 	for _, c := range o.Campaigns {
-		if c < 0 || c > mostCampaigns {
-			return fmt.Errorf("%d campaigns of a proposer: 0 to %d are possible", c, mostCampaigns)
+		if c < 0 || c > maxCampaigns {
+			return fmt.Errorf("%d campaigns of a proposer: 0 to %d are possible", c, maxCampaigns)
 		}
 	}
 	switch {
 	case o.Campaigns == [2]int{}:
 		return errors.New("no campaigns at all: nobody would ever say anything; give one proposer 1")
-	case o.Commands < 0 || o.Commands > mostCommands:
-		return fmt.Errorf("%d commands: 0 to %d are possible", o.Commands, mostCommands)
-	case o.Slots < 1 || o.Slots > mostSlots:
-		return fmt.Errorf("%d slots: 1 to %d are possible", o.Slots, mostSlots)
-	case o.Crashes < 0 || o.Crashes > mostCrashes:
-		return fmt.Errorf("%d crashes of acceptors: 0 to %d are possible", o.Crashes, mostCrashes)
-	case o.Restarts < 0 || o.Restarts > mostCrashes:
-		return fmt.Errorf("%d restarts of proposers: 0 to %d are possible", o.Restarts, mostCrashes)
+	case o.Commands < 0 || o.Commands > maxCommands:
+		return fmt.Errorf("%d commands: 0 to %d are possible", o.Commands, maxCommands)
+	case o.Slots < 1 || o.Slots > maxSlots:
+		return fmt.Errorf("%d slots: 1 to %d are possible", o.Slots, maxSlots)
+	case o.Crashes < 0 || o.Crashes > maxCrashes:
+		return fmt.Errorf("%d crashes of acceptors: 0 to %d are possible", o.Crashes, maxCrashes)
+	case o.Restarts < 0 || o.Restarts > maxCrashes:
+		return fmt.Errorf("%d restarts of proposers: 0 to %d are possible", o.Restarts, maxCrashes)
 	case o.Window < 1:
 		return fmt.Errorf("a window of %d: a leader needs at least 1 slot", o.Window)
 	case o.Workers < 1 || o.Workers > 64:

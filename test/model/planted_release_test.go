@@ -13,20 +13,20 @@ import (
 	"paxos/proposer"
 )
 
-// forgetful is an acceptor that restarts without its promises.
-type forgetful struct{ *acceptor.Acceptor }
+// forgetfulAcceptor is an acceptor that restarts without its promises.
+type forgetfulAcceptor struct{ *acceptor.Acceptor }
 
-func (f forgetful) Restore(r paxos.Record) error {
+func (f forgetfulAcceptor) Restore(r paxos.Record) error {
 	if r.RecordKind() == paxos.PromisedKind {
 		return nil
 	}
 	return f.Acceptor.Restore(r)
 }
 
-// unwritten is an acceptor that does not persist its promises.
-type unwritten struct{ *acceptor.Acceptor }
+// unpersistedAcceptor is an acceptor that does not persist its promises.
+type unpersistedAcceptor struct{ *acceptor.Acceptor }
 
-func (u unwritten) Step(e paxos.Envelope) paxos.Effects {
+func (u unpersistedAcceptor) Step(e paxos.Envelope) paxos.Effects {
 	out := u.Acceptor.Step(e)
 	if _, ok := e.Message.(paxos.Prepare); ok {
 		out.Persist = nil
@@ -34,81 +34,103 @@ func (u unwritten) Step(e paxos.Envelope) paxos.Effects {
 	return out
 }
 
-// believing counts one acceptor's message as if two had sent it.
-type believing struct{ *proposer.Proposer }
+// doubleCountingProposer counts one acceptor's message as if two had sent it.
+type doubleCountingProposer struct{ *proposer.Proposer }
 
-func (b believing) Step(e paxos.Envelope) paxos.Effects {
+func (b doubleCountingProposer) Step(e paxos.Envelope) paxos.Effects {
 	other := map[paxos.NodeID]paxos.NodeID{"a1": "a2", "a2": "a3", "a3": "a1"}[e.From]
 	out := b.Proposer.Step(e)
 	if other == "" || e.Message.Kind() != paxos.KindPromise && e.Message.Kind() != paxos.KindAccepted {
 		return out
 	}
-	e.Message = renamed(e.Message, paxos.StoreIn(stores, e.From), paxos.StoreIn(stores, other))
+	e.Message = replaceStore(e.Message, paxos.StoreIn(stores, e.From), paxos.StoreIn(stores, other))
 	e.From = other
-	return joined(out, b.Proposer.Step(e))
+	return mergeEffects(out, b.Proposer.Step(e))
 }
 
-func believe(p *proposer.Proposer) proposerRoom { return believing{p} }
+func newDoubleCounter(p *proposer.Proposer) proposerRole { return doubleCountingProposer{p} }
 
-// plants lists the planted bugs, each with the checker that must report it.
-var plants = map[string]struct {
+// plantedBugs lists the planted bugs, each with the checker that must report it.
+var plantedBugs = map[string]struct {
 	opts    Options
 	checker string
-	way     int // at most so many steps
+	way     int // the most steps that the trace may have
 	long    bool
 }{
 	"an acceptor comes back without its promises, and writes below them": {
-		Options{Campaigns: [2]int{1, 1}, Commands: 1, Slots: 1, Crashes: 1, plant: plant{
-			acceptor: func(a *acceptor.Acceptor) acceptorRoom { return forgetful{a} }}}, "promise-regress", 6, false},
+		Options{Campaigns: [2]int{1, 1}, Commands: 1, Slots: 1, Crashes: 1, bug: plantedBug{
+			acceptor: func(a *acceptor.Acceptor) acceptorRole {
+				return forgetfulAcceptor{a}
+			}}}, "promise-regress", 6, false},
 	"a crash loses a promise that was written": {
-		Options{Campaigns: [2]int{1, 1}, Commands: 2, Slots: 1, Crashes: 1, plant: plant{
-			loses: func(r paxos.Record) bool { return r.RecordKind() == paxos.PromisedKind }}}, "promise-regress", 6, false},
+		Options{Campaigns: [2]int{1, 1}, Commands: 2, Slots: 1, Crashes: 1, bug: plantedBug{
+			losesRecord: func(r paxos.Record) bool {
+				return r.RecordKind() == paxos.PromisedKind
+			}}}, "promise-regress", 6, false},
 	"a proposer counts one promise as two, and two values are chosen": {
-		Options{Campaigns: [2]int{1, 1}, Commands: 2, Slots: 1, AsIs: true, plant: plant{only: "one-value-per-slot", proposer: believe}}, "one-value-per-slot", 12, true},
+		Options{Campaigns: [2]int{1, 1}, Commands: 2, Slots: 1, AsIs: true,
+			bug: plantedBug{onlyChecker: "one-value-per-slot", proposer: newDoubleCounter}},
+		"one-value-per-slot", 12, true},
 	"a crash loses a vote that was written": {
-		Options{Campaigns: [2]int{1, 1}, Commands: 2, Slots: 1, Crashes: 1, plant: plant{only: "safe-proposal",
-			loses: func(r paxos.Record) bool { return r.RecordKind() == paxos.AcceptedKind }}}, "safe-proposal", 20, true},
+		Options{Campaigns: [2]int{1, 1}, Commands: 2, Slots: 1, Crashes: 1,
+			bug: plantedBug{onlyChecker: "safe-proposal",
+				losesRecord: func(r paxos.Record) bool {
+					return r.RecordKind() == paxos.AcceptedKind
+				}}}, "safe-proposal", 20, true},
 	"a crash loses a promise that was told": {
-		Options{Campaigns: [2]int{1, 1}, Slots: 1, Crashes: 1, Lives: true, plant: plant{only: "clone",
-			loses: func(r paxos.Record) bool { return r.RecordKind() == paxos.PromisedKind }}}, "clone", 12, false},
+		Options{Campaigns: [2]int{1, 1}, Slots: 1, Crashes: 1, Lives: true, bug: plantedBug{onlyChecker: "clone",
+			losesRecord: func(r paxos.Record) bool {
+				return r.RecordKind() == paxos.PromisedKind
+			}}}, "clone", 12, false},
 	"an acceptor promises before it writes": {
-		Options{Campaigns: [2]int{1, 0}, Slots: 1, plant: plant{
-			acceptor: func(a *acceptor.Acceptor) acceptorRoom { return unwritten{a} }}}, "promise-regress", 2, false},
+		Options{Campaigns: [2]int{1, 0}, Slots: 1, bug: plantedBug{
+			acceptor: func(a *acceptor.Acceptor) acceptorRole {
+				return unpersistedAcceptor{a}
+			}}}, "promise-regress", 2, false},
 	"an acceptor writes what it refuses to read": {
-		Options{Campaigns: [2]int{1, 0}, Slots: 1, plant: plant{
-			acceptor: func(a *acceptor.Acceptor) acceptorRoom { return twice{a} }}}, "broken", 2, false},
+		Options{Campaigns: [2]int{1, 0}, Slots: 1, bug: plantedBug{
+			acceptor: func(a *acceptor.Acceptor) acceptorRole {
+				return doubleWritingAcceptor{a}
+			}}}, "broken", 2, false},
 	"a proposer overlooks what was accepted": {
-		Options{Campaigns: [2]int{1, 1}, Commands: 2, Slots: 1, plant: plant{hears: func(_ uint8, e paxos.Envelope) paxos.Envelope {
-			if m, ok := e.Message.(paxos.Promise); ok {
-				m.Entries = nil
-				e.Message = m
-			}
-			return e
-		}}}, "safe-proposal", 20, true},
+		Options{Campaigns: [2]int{1, 1}, Commands: 2, Slots: 1,
+			bug: plantedBug{rewrite: func(_ uint8, e paxos.Envelope) paxos.Envelope {
+				if m, ok := e.Message.(paxos.Promise); ok {
+					m.Entries = nil
+					e.Message = m
+				}
+				return e
+			}}}, "safe-proposal", 20, true},
 	"a proposer counts one promise as two": {
-		Options{Campaigns: [2]int{1, 1}, Commands: 2, Slots: 1, AsIs: true, plant: plant{only: "safe-proposal", proposer: believe}}, "safe-proposal", 20, false},
+		Options{Campaigns: [2]int{1, 1}, Commands: 2, Slots: 1, AsIs: true,
+			bug: plantedBug{onlyChecker: "safe-proposal", proposer: newDoubleCounter}}, "safe-proposal", 20, false},
 	"a proposer counts one vote as two": {
-		Options{Campaigns: [2]int{1, 0}, Commands: 1, Slots: 1, AsIs: true, plant: plant{only: "acknowledged", proposer: believe}}, "acknowledged", 20, false},
+		Options{Campaigns: [2]int{1, 0}, Commands: 1, Slots: 1, AsIs: true,
+			bug: plantedBug{onlyChecker: "acknowledged", proposer: newDoubleCounter}}, "acknowledged", 20, false},
 	"an acceptor takes a lower ballot for its own": {
-		Options{Campaigns: [2]int{1, 1}, Commands: 2, Slots: 1, plant: plant{hears: func(place uint8, e paxos.Envelope) paxos.Envelope {
-			if m, ok := e.Message.(paxos.Accept); ok {
-				m.Ballot = paxos.Ballot{Number: 2, Proposer: "p2", Start: 1}
-				e.Message = m
-			}
-			return e
-		}}}, "one-value-per-ballot", 20, true},
+		Options{Campaigns: [2]int{1, 1}, Commands: 2, Slots: 1,
+			bug: plantedBug{rewrite: func(index uint8, e paxos.Envelope) paxos.Envelope {
+				if m, ok := e.Message.(paxos.Accept); ok {
+					m.Ballot = paxos.Ballot{Number: 2, Proposer: "p2", Start: 1}
+					e.Message = m
+				}
+				return e
+			}}}, "one-value-per-ballot", 20, true},
 	"an acceptor believes more of the watermark than it is told": {
-		Options{Campaigns: [2]int{1, 1}, Commands: 2, Slots: 2, plant: plant{hears: func(_ uint8, e paxos.Envelope) paxos.Envelope {
-			if m, ok := e.Message.(paxos.Accept); ok {
-				m.Chosen++
-				e.Message = m
-			}
-			return e
-		}}}, "watermark", 20, true},
+		Options{Campaigns: [2]int{1, 1}, Commands: 2, Slots: 2,
+			bug: plantedBug{rewrite: func(_ uint8, e paxos.Envelope) paxos.Envelope {
+				if m, ok := e.Message.(paxos.Accept); ok {
+					m.Chosen++
+					e.Message = m
+				}
+				return e
+			}}}, "watermark", 20, true},
 	"a learner counts votes for nothing": {
-		Options{Campaigns: [2]int{1, 0}, Commands: 1, Slots: 1, Learner: true, plant: plant{hears: anyBallot}}, "applied-chosen", 20, false},
+		Options{Campaigns: [2]int{1, 0}, Commands: 1, Slots: 1, Learner: true, bug: plantedBug{rewrite: anyBallot}},
+		"applied-chosen", 20, false},
 	"a learner that is shown all votes counts votes for nothing": {
-		Options{Campaigns: [2]int{1, 0}, Commands: 1, Slots: 1, plant: plant{hears: anyBallot}}, "applied-chosen", 20, false},
+		Options{Campaigns: [2]int{1, 0}, Commands: 1, Slots: 1, bug: plantedBug{rewrite: anyBallot}},
+		"applied-chosen", 20, false},
 }
 
 // anyBallot makes a learner count votes whatever their ballot is.
@@ -125,9 +147,9 @@ func anyBallot(_ uint8, e paxos.Envelope) paxos.Envelope {
 }
 
 func TestEveryPlantedBugIsFoundWithAShortTrace(t *testing.T) {
-	for name, c := range plants {
+	for name, c := range plantedBugs {
 		if c.long && raced.On {
-			continue // minutes with the detector; the others show it as much
+			continue // takes minutes with the race detector
 		}
 		t.Run(name, func(t *testing.T) {
 			c.opts.Window, c.opts.Workers, c.opts.States = 2, 2, 3_000_000
@@ -136,7 +158,7 @@ func TestEveryPlantedBugIsFoundWithAShortTrace(t *testing.T) {
 			case err != nil:
 				t.Fatal(err)
 			case r.Violation == nil:
-				t.Fatalf("nobody noticed: %+v", r)
+				t.Fatalf("no violation was found: %+v", r)
 			case r.Violation.Checker != c.checker:
 				t.Errorf("%s reports %q; want a report from %s", r.Violation.Checker, r.Violation.Text, c.checker)
 			}

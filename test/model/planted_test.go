@@ -7,10 +7,10 @@ import (
 	"paxos/paxos"
 )
 
-// twice writes every promise twice.
-type twice struct{ *acceptor.Acceptor }
+// doubleWritingAcceptor is a planted bug: an acceptor that writes every promise twice.
+type doubleWritingAcceptor struct{ *acceptor.Acceptor }
 
-func (t twice) Step(e paxos.Envelope) paxos.Effects {
+func (t doubleWritingAcceptor) Step(e paxos.Envelope) paxos.Effects {
 	out := t.Acceptor.Step(e)
 	for _, r := range out.Persist {
 		if r.RecordKind() == paxos.PromisedKind {

@@ -10,17 +10,17 @@ import (
 
 // Result is what a run has found.
 type Result struct {
-	States      uint64 // distinct; of each family that differs by names of acceptors only, one
-	Families    uint64 // how many states these stand for
+	States      uint64 // distinct states, up to renaming of acceptors
+	Families    uint64 // distinct states, counting all renamings
 	Transitions uint64 // steps that led from a state to another one
-	Depth       int    // steps of the longest of all shortest ways
-	Frontier    int    // states from which no step was taken yet
-	Rooms       uint64 // distinct states of single rooms
-	Played      uint64 // steps of real rooms
-	Messages    uint64 // different ones
+	Depth       int    // the greatest distance of a state from the first
+	Frontier    int    // states that are not expanded yet
+	Rooms       uint64 // distinct states of single roles
+	Played      uint64 // steps that real roles have run
+	Messages    uint64 // distinct messages
 	Chosen      uint64 // transitions that made a value chosen
 	Seconds     float64
-	Megabytes   uint64 // the most memory that was had from the system
+	Megabytes   uint64 // peak memory obtained from the system
 	// Complete means that all states within the bounds, including Options.Depth, were visited. Otherwise Why says what
 	// ended the run.
 	Complete  bool
@@ -28,34 +28,34 @@ type Result struct {
 	Violation *Violation
 }
 
-// Violation is a state that breaks an invariant, and a shortest trace to it.
+// Violation is a state that breaks an invariant. Way is a shortest trace to it.
 type Violation struct {
 	Checker string
 	Text    string
 	Way     []string
 }
 
-const chunk = 4096 // states that a worker takes at once
+const batchSize = 4096 // states that a worker takes at once
 
 // search is one run.
 type search struct {
-	w       *world
-	opts    Options
-	began   time.Time
-	visited *visited
-	level   [][]state // of this depth, in chunks
-	taken   atomic.Int64
-	states  atomic.Uint64
-	workers []*worker
-	stop    atomic.Pointer[string]
-	depth   atomic.Int64
-	beyond  int // states of the next depth, when the run was ended
+	w             *stateSpace
+	opts          Options
+	began         time.Time
+	visited       *visitedSet
+	level         [][]state // the states at the current depth, in batches
+	nextBatch     atomic.Int64
+	states        atomic.Uint64
+	workers       []*worker
+	stop          atomic.Pointer[string]
+	depth         atomic.Int64
+	nextLevelSize int // states at the next depth when the run stopped
 }
 
 // worker expands states. It keeps its counts and findings to itself until the level ends.
 type worker struct {
 	*search
-	hands       *hands
+	cache       *roleCache
 	next        [][]state
 	families    uint64
 	transitions uint64
@@ -63,12 +63,13 @@ type worker struct {
 	found       []finding
 }
 
+// finding is a violation, with the keys of the states before and after the step.
 type finding struct {
 	from, to key
-	wrong    *wrong
+	failure  *failure
 }
 
-// Run walks the space.
+// Run searches the state space that opts bound.
 func Run(ctx context.Context, opts Options) (Result, error) {
 	if err := opts.Check(); err != nil {
 		return Result{}, err
@@ -80,11 +81,12 @@ func Run(ctx context.Context, opts Options) (Result, error) {
 }
 
 func newSearch(opts Options) *search {
-	s := &search{w: &world{opts: opts, dumper: dumper{lives: opts.Lives}}, opts: opts, began: time.Now(), visited: newVisited()}
+	s := &search{w: &stateSpace{opts: opts, dumper: dumper{lives: opts.Lives}}, opts: opts, began: time.Now(),
+		visited: newVisited()}
 	for range opts.Workers {
-		s.workers = append(s.workers, &worker{search: s, hands: newHands()})
+		s.workers = append(s.workers, &worker{search: s, cache: newRoleCache()})
 	}
-	first, family, _ := s.w.canonical(s.workers[0].hands, s.w.beginning(s.workers[0].hands))
+	first, family, _ := s.w.canonical(s.workers[0].cache, s.w.initialState(s.workers[0].cache))
 	s.workers[0].families += uint64(family)
 	s.visited.add(s.w.keyOf(first), 0)
 	s.states.Store(1)
@@ -92,44 +94,45 @@ func newSearch(opts Options) *search {
 	return s
 }
 
-func (w *world) beginning(h *hands) state {
+func (w *stateSpace) initialState(h *roleCache) state {
 	var s state
-	for place := range uint8(places) {
+	for index := range uint8(numNodes) {
 		switch {
-		case place == learnerPlace && !w.opts.Learner:
-		case place >= firstAcceptor && place < learnerPlace && !w.opts.AsIs:
-			s[place] = w.first(h, firstAcceptor)
+		case index == learnerIndex && !w.opts.Learner:
+		case index >= firstAcceptor && index < learnerIndex && !w.opts.AsIs:
+			s[index] = w.initialNode(h, firstAcceptor)
 		default:
-			s[place] = w.first(h, place)
+			s[index] = w.initialNode(h, index)
 		}
 	}
 	return s
 }
 
-// keyOf returns a state's key, which depends on its nodes and their places.
-func (w *world) keyOf(s state) key {
+// keyOf returns a state's key, which depends on its nodes and their positions. The constants are odd multipliers that
+// spread the bits.
+func (w *stateSpace) keyOf(s state) key {
 	var k key
-	for place, id := range s {
+	for index, id := range s {
 		if id != 0 {
 			n := w.nodes.get(id).key
-			by := 2*uint64(place)*0x9e3779b97f4a7c15 + 0xc2b2ae3d27d4eb4f
-			k.hi += n.hi * by
-			k.lo += mixed(n.lo^n.hi>>32) * by
+			multiplier := 2*uint64(index)*0x9e3779b97f4a7c15 + 0xc2b2ae3d27d4eb4f
+			k.hi += n.hi * multiplier
+			k.lo += mix64(n.lo^n.hi>>32) * multiplier
 		}
 	}
-	k.hi, k.lo = mixed(k.hi), mixed(k.lo)
+	k.hi, k.lo = mix64(k.hi), mix64(k.lo)
 	if k == (key{}) {
-		k.lo = 1 // the empty cell's key
+		k.lo = 1 // the zero key marks an empty cell of visitedSet
 	}
 	return k
 }
 
 func (s *search) run(ctx context.Context) Result {
-	watch := make(chan struct{})
-	var watching sync.WaitGroup
-	watching.Go(func() { s.watch(ctx, watch) })
+	done := make(chan struct{})
+	var monitor sync.WaitGroup
+	monitor.Go(func() { s.enforceLimits(ctx, done) })
 	var result Result
-	for s.opts.Depth == 0 || s.deep() < s.opts.Depth {
+	for s.opts.Depth == 0 || s.currentDepth() < s.opts.Depth {
 		s.expand()
 		size := 0
 		var next [][]state
@@ -146,40 +149,40 @@ func (s *search) run(ctx context.Context) Result {
 			break
 		}
 		if size == 0 || s.stop.Load() != nil {
-			s.beyond = size
+			s.nextLevelSize = size
 			break
 		}
 		s.depth.Add(1)
 		s.level = next
 	}
-	close(watch)
-	watching.Wait()
+	close(done)
+	monitor.Wait()
 	violation := result.Violation
 	result = s.result()
 	result.Violation = violation
-	result.Complete = violation == nil && (result.Frontier == 0 || s.opts.Depth > 0 && s.deep() == s.opts.Depth)
+	result.Complete = violation == nil && (result.Frontier == 0 || s.opts.Depth > 0 && s.currentDepth() == s.opts.Depth)
 	if why := s.stop.Load(); why != nil && !result.Complete {
 		result.Why = *why
 	}
 	return result
 }
 
-// deep is how many steps the states of this level are from the first one.
-func (s *search) deep() int { return int(s.depth.Load()) }
+// currentDepth returns how many steps the states of this level are from the initial state.
+func (s *search) currentDepth() int { return int(s.depth.Load()) }
 
 // expand takes every state of this depth one step further.
 func (s *search) expand() {
-	s.taken.Store(0)
+	s.nextBatch.Store(0)
 	var all sync.WaitGroup
 	for _, wk := range s.workers {
 		all.Go(func() {
 			for s.stop.Load() == nil {
-				i := int(s.taken.Add(1)) - 1
+				i := int(s.nextBatch.Add(1)) - 1
 				if i >= len(s.level) {
 					return
 				}
 				for _, st := range s.level[i] {
-					wk.from(st)
+					wk.expandState(st)
 				}
 				s.level[i] = nil
 				if s.opts.States > 0 && s.states.Load() >= s.opts.States {
@@ -193,34 +196,34 @@ func (s *search) expand() {
 
 func (s *search) end(why string) { s.stop.CompareAndSwap(nil, &why) }
 
-// from visits all states that one step leads to.
-func (wk *worker) from(st state) {
+// expandState checks all unvisited states that are one step away from st, and queues them for the next level.
+func (wk *worker) expandState(st state) {
 	from := wk.w.keyOf(st)
-	wk.w.successors(wk.hands, &st, func(next state, place int, _ uint32) {
+	wk.w.successors(wk.cache, &st, func(next state, index int, _ uint32) {
 		wk.transitions++
-		wk.chosen += wk.w.newlyChosen(&next, place, st[place])
-		c, family, _ := wk.w.canonical(wk.hands, next)
+		wk.chosen += wk.w.newlyChosen(&next, index, st[index])
+		c, family, _ := wk.w.canonical(wk.cache, next)
 		k := wk.w.keyOf(c)
 		if !wk.visited.add(k, from.lo) {
 			return
 		}
 		wk.search.states.Add(1)
 		wk.families += uint64(family)
-		if bad := wk.w.judge(wk.hands, &next, place, st[place]); bad != nil {
-			wk.found = append(wk.found, finding{from, k, bad})
+		if failed := wk.w.check(wk.cache, &next, index, st[index]); failed != nil {
+			wk.found = append(wk.found, finding{from, k, failed})
 			return
 		}
 		last := len(wk.next) - 1
-		if last < 0 || len(wk.next[last]) == chunk {
-			wk.next = append(wk.next, make([]state, 0, chunk))
+		if last < 0 || len(wk.next[last]) == batchSize {
+			wk.next = append(wk.next, make([]state, 0, batchSize))
 			last++
 		}
 		wk.next[last] = append(wk.next[last], c)
 	})
 }
 
-// watch ends the run when its time or memory is used up, and reports progress.
-func (s *search) watch(ctx context.Context, done chan struct{}) {
+// enforceLimits ends the run when its time or memory is used up, and reports progress.
+func (s *search) enforceLimits(ctx context.Context, done chan struct{}) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	for seconds := 1; ; seconds++ {
@@ -235,32 +238,34 @@ func (s *search) watch(ctx context.Context, done chan struct{}) {
 		if s.opts.For > 0 && time.Since(s.began) >= s.opts.For {
 			s.end("its time is over")
 		}
-		if s.opts.Megabytes > 0 && memory() > s.opts.Megabytes {
+		if s.opts.Megabytes > 0 && peakMiB() > s.opts.Megabytes {
 			s.end("the bound of memory is reached")
 		}
 		if s.opts.Say != nil && seconds%5 == 0 {
-			s.opts.Say(Result{States: s.states.Load(), Depth: s.deep(), Played: s.w.played.Load(), Rooms: uint64(s.w.rooms.count.Load()),
-				Seconds: time.Since(s.began).Seconds(), Megabytes: memory()})
+			s.opts.Say(Result{States: s.states.Load(), Depth: s.currentDepth(), Played: s.w.stepsRun.Load(),
+				Rooms:   uint64(s.w.roleStates.count.Load()),
+				Seconds: time.Since(s.began).Seconds(), Megabytes: peakMiB()})
 		}
 	}
 }
 
-// memory returns the memory that the process has obtained from the system, which never decreases.
-func memory() uint64 {
+// peakMiB returns the memory that the process has obtained from the system, which never decreases.
+func peakMiB() uint64 {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	return m.Sys >> 20
 }
 
 func (s *search) result() Result {
-	r := Result{States: s.states.Load(), Depth: s.deep(), Rooms: uint64(s.w.rooms.count.Load()), Played: s.w.played.Load(),
-		Messages: uint64(s.w.contents.count.Load()), Seconds: time.Since(s.began).Seconds(), Megabytes: memory()}
+	r := Result{States: s.states.Load(), Depth: s.currentDepth(), Rooms: uint64(s.w.roleStates.count.Load()),
+		Played:   s.w.stepsRun.Load(),
+		Messages: uint64(s.w.messages.count.Load()), Seconds: time.Since(s.began).Seconds(), Megabytes: peakMiB()}
 	for _, wk := range s.workers {
 		r.Families += wk.families
 		r.Transitions += wk.transitions
 		r.Chosen += wk.chosen
 	}
-	r.Frontier = s.beyond
+	r.Frontier = s.nextLevelSize
 	for _, c := range s.level {
 		r.Frontier += len(c)
 	}

@@ -1,78 +1,78 @@
 package model
 
-// successors calls yield with every state that one step leads to, and with the
-// place that made the step.
-func (w *world) successors(h *hands, s *state, yield func(next state, place int, step uint32)) {
+// successors calls yield with every state that is one step away from s, and with the index of the node that took the
+// step. In a step that delivers a message, id<<2|n packs the message's ID and the number of its sender.
+func (w *stateSpace) successors(h *roleCache, s *state, yield func(next state, index int, step uint32)) {
 	crashes, restarts := 0, 0
-	var nodes [places]*node
-	for place, id := range s {
+	var nodes [numNodes]*node
+	for index, id := range s {
 		if id != 0 {
-			nodes[place] = w.nodes.get(id)
+			nodes[index] = w.nodes.get(id)
 		}
 		switch {
 		case id == 0:
-		case place < firstAcceptor:
-			restarts += int(nodes[place].starts) - 1
-		case place < learnerPlace:
-			crashes += int(nodes[place].starts) - 1
+		case index < firstAcceptor:
+			restarts += int(nodes[index].starts) - 1
+		case index < learnerIndex:
+			crashes += int(nodes[index].starts) - 1
 		}
 	}
-	try := func(place int, step uint32) {
-		if next := w.next(h, s[place], step); next != s[place] {
+	try := func(index int, step uint32) {
+		if next := w.next(h, s[index], step); next != s[index] {
 			t := *s
-			t[place] = next
-			yield(t, place, step)
+			t[index] = next
+			yield(t, index, step)
 		}
 	}
-	for place := range firstAcceptor {
-		w.proposerSteps(h, s, nodes, place, try)
-		if restarts < w.opts.Restarts && nodes[place].campaigns > 0 {
-			try(place, stepCrash)
+	for index := range firstAcceptor {
+		w.proposerSteps(h, s, nodes, index, try)
+		if restarts < w.opts.Restarts && nodes[index].campaigns > 0 {
+			try(index, stepCrash)
 		}
 	}
-	for i := range acceptors {
-		place := firstAcceptor + i
+	for i := range numAcceptors {
+		index := firstAcceptor + i
 		for from := range firstAcceptor {
-			for _, id := range nodes[from].to[place] {
-				try(place, stepMessage|id<<2|uint32(from))
+			for _, id := range nodes[from].sentTo[index] {
+				try(index, stepMessage|id<<2|uint32(from))
 				if crashes < w.opts.Crashes {
-					try(place, stepSilent|id<<2|uint32(from))
+					try(index, stepCrashBeforeSend|id<<2|uint32(from))
 				}
 			}
 		}
 		if crashes < w.opts.Crashes {
-			try(place, stepCrash)
+			try(index, stepCrash)
 		}
-		if nodes[learnerPlace] != nil {
-			for _, id := range nodes[place].to[learnerPlace] {
-				try(learnerPlace, stepMessage|id<<2|uint32(i))
+		if nodes[learnerIndex] != nil {
+			for _, id := range nodes[index].sentTo[learnerIndex] {
+				try(learnerIndex, stepMessage|id<<2|uint32(i))
 			}
 		}
 	}
 }
 
-// proposerSteps are those of one proposer, without its crash.
-func (w *world) proposerSteps(h *hands, s *state, nodes [places]*node, place int, try func(int, uint32)) {
-	for i := range acceptors {
-		for _, id := range nodes[firstAcceptor+i].to[place] {
-			try(place, stepMessage|id<<2|uint32(i))
+// proposerSteps calls try with every step of one proposer, except its crash.
+func (w *stateSpace) proposerSteps(h *roleCache, s *state, nodes [numNodes]*node, index int, try func(int, uint32)) {
+	for i := range numAcceptors {
+		for _, id := range nodes[firstAcceptor+i].sentTo[index] {
+			try(index, stepMessage|id<<2|uint32(i))
 		}
 	}
-	if int(nodes[place].campaigns) < w.opts.Campaigns[place] {
+	if int(nodes[index].campaigns) < w.opts.Campaigns[index] {
 		for _, pair := range pairs {
 			a, b := nodes[firstAcceptor+pair[0]], nodes[firstAcceptor+pair[1]]
-			try(place, campaignStep(pair[0], w.surveyOf(h, a.room), pair[1], w.surveyOf(h, b.room)))
+			try(index, campaignStep(pair[0], w.surveyOf(h, a.roleID), pair[1], w.surveyOf(h, b.roleID)))
 		}
 	}
 	for k := range w.opts.Commands {
-		if !w.opts.Own || k%firstAcceptor == place {
-			try(place, stepSubmit|uint32(k))
+		if !w.opts.Own || k%firstAcceptor == index {
+			try(index, stepSubmit|uint32(k))
 		}
 	}
 	if w.opts.Beats {
-		try(place, stepBeat)
+		try(index, stepHeartbeat)
 	}
 	if w.opts.Finish {
-		try(place, stepFinish)
+		try(index, stepFinish)
 	}
 }

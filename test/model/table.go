@@ -20,16 +20,16 @@ func (k key) append(b []byte) []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, k.hi), k.lo)
 }
 
-// scattered mixes k with a number, so that a sum of such keys identifies their set.
-func (k key) scattered(by uint64) key {
-	by = (by + 1) * 0x9e3779b97f4a7c15
-	return key{mixed(k.hi ^ by), mixed(k.lo ^ by<<1)}
+// mixWith mixes k with a number, so that a sum of such keys identifies their set.
+func (k key) mixWith(salt uint64) key {
+	salt = (salt + 1) * 0x9e3779b97f4a7c15
+	return key{mix64(k.hi ^ salt), mix64(k.lo ^ salt<<1)}
 }
 
 func (k key) plus(o key) key { return key{k.hi + o.hi, k.lo + o.lo} }
 
-// mixed is the finisher of MurmurHash3, a permutation of 64-bit numbers.
-func mixed(h uint64) uint64 {
+// mix64 is the finaliser of MurmurHash3, a permutation of 64-bit numbers.
+func mix64(h uint64) uint64 {
 	h ^= h >> 33
 	h *= 0xff51afd7ed558ccd
 	h ^= h >> 33
@@ -40,15 +40,15 @@ func mixed(h uint64) uint64 {
 const (
 	chunkBits = 10
 	chunkSize = 1 << chunkBits
-	chunkMost = 1 << 16
+	maxChunks = 1 << 16
 )
 
-// table numbers values by their keys, from 1 on. A lookup by number takes no lock. The numbers depend on the order of
-// arrival, so no count may depend on them.
+// table interns values: it gives each distinct key an ID, from 1 on. A lookup by ID takes no lock. The IDs depend on
+// the order of arrival, so no result of the search may depend on them.
 type table[T any] struct {
 	mu     sync.RWMutex
 	ids    map[key]uint32
-	chunks [chunkMost]atomic.Pointer[[chunkSize]T]
+	chunks [maxChunks]atomic.Pointer[[chunkSize]T]
 	count  atomic.Uint32
 }
 
@@ -75,7 +75,7 @@ func (t *table[T]) intern(k key, fill func(*T)) uint32 {
 		t.ids = map[key]uint32{}
 	}
 	id := t.count.Load() + 1
-	if id>>chunkBits >= chunkMost {
+	if id>>chunkBits >= maxChunks {
 		panic("model: a table is full: the bounds are too wide for this program")
 	}
 	chunk := &t.chunks[id>>chunkBits]
@@ -88,14 +88,15 @@ func (t *table[T]) intern(k key, fill func(*T)) uint32 {
 	return id
 }
 
-// memo caches the results of one room's or node's steps. Readers take no lock, and there is one writer at a time.
+// memo is a hash table with open addressing that maps a node's steps to their results. Readers take no lock, and there
+// is one writer at a time.
 type memo struct {
 	mu    sync.Mutex
 	cells atomic.Pointer[[]atomic.Uint64] // step<<32 | result; 0 is empty
 	used  int
 }
 
-func slot(step uint32, mask int) int { return int(step*0x9e3779b1>>7) & mask }
+func cellIndex(step uint32, mask int) int { return int(step*0x9e3779b1>>7) & mask }
 
 func (m *memo) get(step uint32) (uint32, bool) {
 	cells := m.cells.Load()
@@ -103,7 +104,7 @@ func (m *memo) get(step uint32) (uint32, bool) {
 		return 0, false
 	}
 	mask := len(*cells) - 1
-	for i := slot(step, mask); ; i = (i + 1) & mask {
+	for i := cellIndex(step, mask); ; i = (i + 1) & mask {
 		c := (*cells)[i].Load()
 		if c == 0 {
 			return 0, false
@@ -127,22 +128,22 @@ func (m *memo) put(step, result uint32) {
 		if cells != nil {
 			for i := range *cells {
 				if c := (*cells)[i].Load(); c != 0 {
-					place(grown, c)
+					insertCell(grown, c)
 				}
 			}
 		}
 		cells = &grown
 		m.cells.Store(cells)
 	}
-	if place(*cells, uint64(step)<<32|uint64(result)) {
+	if insertCell(*cells, uint64(step)<<32|uint64(result)) {
 		m.used++
 	}
 }
 
-// place inserts a cell. It returns false if the cell was already there.
-func place(cells []atomic.Uint64, c uint64) bool {
+// insertCell inserts a cell. It returns false if the cell was already there.
+func insertCell(cells []atomic.Uint64, c uint64) bool {
 	mask := len(cells) - 1
-	for i := slot(uint32(c>>32), mask); ; i = (i + 1) & mask {
+	for i := cellIndex(uint32(c>>32), mask); ; i = (i + 1) & mask {
 		old := cells[i].Load()
 		if old>>32 == c>>32 && old != 0 {
 			return false

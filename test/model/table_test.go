@@ -11,8 +11,8 @@ func TestVisitedSetAddsAStateOnceAndKeepsItsParent(t *testing.T) {
 	v := newVisited()
 	parents := map[key]uint64{}
 	for i := range 200_000 {
-		k := key{lo: mixed(1 + uint64(i)%150_000)}
-		k.hi = mixed(k.lo)
+		k := key{lo: mix64(1 + uint64(i)%150_000)}
+		k.hi = mix64(k.lo)
 		_, known := parents[k]
 		if v.add(k, uint64(i)) == known {
 			t.Fatalf("state %d: known %v", i, known)
@@ -29,7 +29,7 @@ func TestVisitedSetAddsAStateOnceAndKeepsItsParent(t *testing.T) {
 }
 
 // The test reads while other goroutines write.
-func TestAMemoGivesWhatWasPut(t *testing.T) {
+func TestMemoReturnsWhatWasPut(t *testing.T) {
 	var m memo
 	var all sync.WaitGroup
 	for range 4 {
@@ -49,7 +49,7 @@ func TestAMemoGivesWhatWasPut(t *testing.T) {
 	}
 }
 
-func TestATableGivesEqualThingsOneNumber(t *testing.T) {
+func TestTableGivesEqualKeysOneNumber(t *testing.T) {
 	var tab table[int]
 	var all sync.WaitGroup
 	for range 4 {
@@ -57,13 +57,13 @@ func TestATableGivesEqualThingsOneNumber(t *testing.T) {
 			for i := range 3000 {
 				id := tab.intern(key{uint64(i), 1}, func(to *int) { *to = i })
 				if got := *tab.get(id); got != i {
-					t.Errorf("%d is under the number of %d", got, i)
+					t.Errorf("got %d under the ID of %d", got, i)
 				}
 			}
 		})
 	}
 	all.Wait()
 	if tab.count.Load() != 3000 {
-		t.Errorf("%d numbers for 3000 things", tab.count.Load())
+		t.Errorf("%d IDs for 3000 keys", tab.count.Load())
 	}
 }

@@ -47,7 +47,7 @@ type tool struct {
 	short     bool
 	members   bool
 	complete  bool
-	least     uint64
+	minStates uint64
 	sums      string
 	out, err  io.Writer
 }
@@ -81,7 +81,7 @@ func (t *tool) flags() *flag.FlagSet {
 		"visit the small spaces; of the other flags only -workers, -memory, -least and -sums count")
 	f.BoolVar(&t.members, "members", false, "check the rules by which acceptors and learners change")
 	f.BoolVar(&t.complete, "complete", false, "exit 1 if the run ended before there were no more states within the bounds, -depth among them")
-	f.Uint64Var(&t.least, "least", 0, "exit 1 if there were fewer distinct states, all runs together")
+	f.Uint64Var(&t.minStates, "least", 0, "exit 1 if there were fewer distinct states, all runs together")
 	f.StringVar(&t.sums, "sums", "", "a file of sums to which the run is added, each space once, e.g. docs/figures/model.json")
 	return f
 }
@@ -101,7 +101,7 @@ func Main(args []string, out, errs io.Writer) int {
 		return 0
 	}
 	if err == nil && t.sums != "" {
-		err = t.fresh(runs)
+		err = t.checkNotCounted(runs)
 	}
 	if err != nil {
 		fmt.Fprintf(errs, "model: %v; see -h\n", err)
@@ -112,15 +112,15 @@ func Main(args []string, out, errs io.Writer) int {
 	return t.run(ctx, runs)
 }
 
-// runs are the spaces to visit.
+// runs returns the state spaces that the flags select.
 func (t *tool) runs(f *flag.FlagSet) ([]Options, error) {
 	if f.NArg() > 0 {
 		return nil, fmt.Errorf("%q is no flag", f.Arg(0))
 	}
-	a, b, two := strings.Cut(t.campaigns, ",")
+	a, b, hasComma := strings.Cut(t.campaigns, ",")
 	first, err1 := strconv.Atoi(a)
 	second, err2 := strconv.Atoi(b)
-	if !two || err1 != nil || err2 != nil {
+	if !hasComma || err1 != nil || err2 != nil {
 		return nil, fmt.Errorf("-campaigns %q: two numbers with a comma are needed, e.g. 2,1", t.campaigns)
 	}
 	t.opts.Campaigns = [2]int{first, second}
@@ -132,7 +132,7 @@ func (t *tool) runs(f *flag.FlagSet) ([]Options, error) {
 		}
 	}
 	for i := range list {
-		list[i].Say = t.say
+		list[i].Say = t.printProgress
 		if err := list[i].Check(); err != nil {
 			return nil, err
 		}
@@ -140,12 +140,12 @@ func (t *tool) runs(f *flag.FlagSet) ([]Options, error) {
 	return list, nil
 }
 
-func (t *tool) say(r Result) {
+func (t *tool) printProgress(r Result) {
 	fmt.Fprintf(t.err, "model: %.0f s: %d states, depth %d, %d rooms, %d MiB\n", r.Seconds, r.States, r.Depth, r.Rooms, r.Megabytes)
 }
 
 func (t *tool) run(ctx context.Context, runs []Options) int {
-	figures.Commit() // HEAD may move while this runs
+	figures.Commit() // cache the commit now, because HEAD may move during the run
 	began, code := time.Now(), 0
 	sums := map[string]int64{}
 	notes := map[string]string{}
@@ -158,7 +158,7 @@ func (t *tool) run(ctx context.Context, runs []Options) int {
 		}
 		t.print(opts, r)
 		peak = max(peak, r.Megabytes)
-		notes[opts.String()] = fmt.Sprintf("%d states, %s", r.States, r.end())
+		notes[opts.String()] = fmt.Sprintf("%d states, %s", r.States, r.outcome())
 		sums["states"] += int64(r.States)
 		sums["states they stand for"] += int64(r.Families)
 		sums["transitions"] += int64(r.Transitions)
@@ -179,20 +179,21 @@ func (t *tool) run(ctx context.Context, runs []Options) int {
 			code = 1
 		}
 	}
-	if t.least > 0 && uint64(sums["states"]) < t.least {
-		fmt.Fprintf(t.err, "model: %d states, and at least %d were demanded: widen the bounds\n", sums["states"], t.least)
+	if t.minStates > 0 && uint64(sums["states"]) < t.minStates {
+		fmt.Fprintf(t.err, "model: %d states, and at least %d were demanded: widen the bounds\n",
+			sums["states"], t.minStates)
 		code = 1
 	}
 	if t.sums != "" && code == 0 {
 		notes["peak memory"] = fmt.Sprintf("%d MiB", peak)
-		return t.add(began, sums, notes)
+		return t.addToTotals(began, sums, notes)
 	}
 	return code
 }
 
-// fresh refuses a space that is in the file already: its states would be counted
+// checkNotCounted refuses a state space that is already in the file of totals, because its states would be counted
 // twice.
-func (t *tool) fresh(runs []Options) error {
+func (t *tool) checkNotCounted(runs []Options) error {
 	f, err := figures.Read(t.sums)
 	if err != nil {
 		return err
@@ -206,7 +207,7 @@ func (t *tool) fresh(runs []Options) error {
 	return nil
 }
 
-func (t *tool) add(began time.Time, sums map[string]int64, notes map[string]string) int {
+func (t *tool) addToTotals(began time.Time, sums map[string]int64, notes map[string]string) int {
 	leg := figures.NewLeg(began)
 	leg.Sums, leg.Notes = sums, notes
 	file, err := figures.Add(t.sums, "model", leg)
@@ -218,7 +219,7 @@ func (t *tool) add(began time.Time, sums map[string]int64, notes map[string]stri
 	return 0
 }
 
-// String says which space it is, as the flags of the command.
+// String describes the state space as the command's flags.
 func (o Options) String() string {
 	s := fmt.Sprintf("-campaigns %d,%d -commands %d -slots %d -window %d -crashes %d -restarts %d -beats=%v",
 		o.Campaigns[0], o.Campaigns[1], o.Commands, o.Slots, o.Window, o.Crashes, o.Restarts, o.Beats)
@@ -237,8 +238,8 @@ func (o Options) String() string {
 	return s
 }
 
-// end describes in one word how the run ended.
-func (r Result) end() string {
+// outcome describes in one word how the run ended.
+func (r Result) outcome() string {
 	if r.Complete && r.Frontier == 0 {
 		return "complete"
 	}

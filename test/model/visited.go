@@ -2,9 +2,9 @@ package model
 
 import "sync"
 
-// visited is the set of all states seen, as keys of 128 bits. Each has 64 bits of its parent's key, which is enough to
-// rebuild a trace.
-type visited struct{ shards [256]shard }
+// visitedSet is the set of all states seen, as keys of 128 bits. It is a sharded hash table with open addressing. Each
+// entry also has 64 bits of its parent's key, which is enough to rebuild a trace.
+type visitedSet struct{ shards [256]shard }
 
 type shard struct {
 	mu    sync.Mutex
@@ -17,8 +17,8 @@ type cell struct {
 	parent uint64
 }
 
-func newVisited() *visited {
-	v := &visited{}
+func newVisited() *visitedSet {
+	v := &visitedSet{}
 	for i := range v.shards {
 		v.shards[i].cells = make([]cell, 64)
 	}
@@ -26,7 +26,7 @@ func newVisited() *visited {
 }
 
 // add reports whether the state is new.
-func (v *visited) add(k key, parent uint64) bool {
+func (v *visitedSet) add(k key, parent uint64) bool {
 	s := &v.shards[k.lo>>56]
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -62,7 +62,7 @@ func (s *shard) grow() {
 }
 
 // parent returns the parent of a state, identified by the lower half of its key.
-func (v *visited) parent(lo uint64) uint64 {
+func (v *visitedSet) parent(lo uint64) uint64 {
 	s := &v.shards[lo>>56]
 	mask := uint64(len(s.cells) - 1)
 	for i := lo & mask; ; i = (i + 1) & mask {
