@@ -11,36 +11,38 @@ const (
 	maxSlots   = 6
 )
 
-// ballotModel is Multi-Paxos whose ballots belong to configurations.
+// ballotModel is Multi-Paxos whose ballots belong to configurations. docs/design/membership.md has its rules and terms:
+// the command Configure adds a configuration, Began marks the slot Since from which the old disks are not needed, and
+// Read and Write are the quorum sizes of phases 1 and 2. A disk is an acceptor.
 //
-// It has no messages, like Lamport's specification Voting. A proposal may be accepted at any later time or never.
-// A disk that promised a ballot or a higher one can answer its Prepare, since its votes in lower ballots are
+// The model has no messages, like Lamport's specification Voting. A proposal may be accepted at any later time or
+// never. A disk that promised a ballot or a higher one can answer its Prepare, since its votes in lower ballots are
 // final. A node may know the configuration of any prefix of the chosen slots.
 type ballotModel struct {
-	configs  []config // the first is what init made
-	ballots  []int    // the configuration of each ballot, by rising Number; each has one leader, once
-	slots    int
-	applied  bool // ballot 0 has chosen Configure of configuration 1 in slot 1 at the start
-	sameID   set  // disks of one acceptor id
-	finishes bool // leaders finish slots below their first
-	// slowRead adds one read that is judged later than it was answered. All others take no time.
+	configs          []config // configs[0] is the initial configuration
+	ballots          []int    // each ballot's index in configs, by rising ballot number
+	slots            int
+	startsConfigured bool // at the start, ballot 0 has chosen Configure(1) in slot 1
+	sameID           set  // disks that share one acceptor id
+	finishes         bool // leaders may finish slots below the first they prepared
+	// slowRead adds one read whose replies are checked in later states. All other reads take no time.
 	slowRead bool
 	bug      bug
 }
 
 type config struct {
 	quorums
-	number int
-	before int // index of the configuration that it may follow
+	number      int
+	predecessor int // index of the configuration that it may follow
 }
 
 type ballotState struct {
-	promised  [maxDisks]int8   // ballot; -1: none
-	free      [maxBallots]int8 // the first slot above all that its phase 1 filled; 0: it does not lead
-	from      [maxBallots]int8 // the first slot of its phase 1, if leaders finish slots
-	proposals [maxBallots][maxSlots + 1]value
-	votes     [maxBallots][maxSlots + 1]set
-	slowRead  answers
+	promised      [maxDisks]int8   // each disk's promised ballot, or -1
+	nextFree      [maxBallots]int8 // each ballot's next free slot; 0 if it does not lead
+	firstPrepared [maxBallots]int8 // the first slot of its phase 1, if leaders finish slots
+	proposals     [maxBallots][maxSlots + 1]value
+	votes         [maxBallots][maxSlots + 1]set
+	slowRead      readReplies
 }
 
 // A value is a kind plus the index of a ballot (command) or of a configuration (configure, began).
@@ -65,12 +67,13 @@ func (v value) String() string {
 	return fmt.Sprintf("%s(%d)", names[v.kind()], v.index())
 }
 
-// A view is the configuration after a prefix of the log.
+// A view is a node's knowledge after a prefix of the log: the configuration, the slot that last changed it (at), and
+// the slot in which it began (since).
 type view struct {
-	config    int
-	at, since int
-	begun     bool
-	lowest    int // Since of the configuration before
+	config        int
+	at, since     int
+	begun         bool
+	previousSince int // the previous configuration's since
 }
 
 func (m *ballotModel) start() ballotState {
@@ -78,8 +81,8 @@ func (m *ballotModel) start() ballotState {
 	for d := range s.promised {
 		s.promised[d] = -1
 	}
-	if m.applied {
-		s.free[0] = 2
+	if m.startsConfigured {
+		s.nextFree[0] = 2
 		s.proposals[0][1], s.votes[0][1] = configure+1, m.configs[0].disks
 		for d := range m.configs[0].disks.members() {
 			s.promised[d] = 0
@@ -91,27 +94,27 @@ func (m *ballotModel) start() ballotState {
 func (m *ballotModel) configOf(b int) config { return m.configs[m.ballots[b]] }
 
 // listed returns the disks of a configuration and of the one before.
-func (m *ballotModel) listed(c config) set { return c.disks | m.configs[c.before].disks }
+func (m *ballotModel) listed(c config) set { return c.disks | m.configs[c.predecessor].disks }
 
-// below compares ballots by configuration first. Ballot -1 is below all.
-func (m *ballotModel) below(a, b int) bool {
+// isLower compares ballots, by configuration first. Ballot -1 is lower than all.
+func (m *ballotModel) isLower(a, b int) bool {
 	if a < 0 || b < 0 || m.bug == numberBeforeConfig {
 		return a < b
 	}
 	return cmp.Or(m.configOf(a).number-m.configOf(b).number, a-b) < 0
 }
 
-// counted returns the disks that are credited with the messages of these disks.
-func (m *ballotModel) counted(disks set) set {
+// creditedDisks returns the disks that are credited with the messages of these disks. Without a bug they are the same.
+func (m *ballotModel) creditedDisks(disks set) set {
 	if m.bug == disksCountedByID && disks&m.sameID != 0 {
 		return disks | m.sameID
 	}
 	return disks
 }
 
-// isChosen is the rule Chosen: Write disks of the ballot's configuration accepted.
+// isChosen reports whether Write disks of ballot b's configuration have voted in the slot.
 func (m *ballotModel) isChosen(s *ballotState, b, slot int, newest view) bool {
-	votes := m.counted(s.votes[b][slot])
+	votes := m.creditedDisks(s.votes[b][slot])
 	return m.configOf(b).canWrite(votes) || m.bug == votesByNewest && m.configs[newest.config].canWrite(votes)
 }
 
@@ -131,8 +134,9 @@ func (m *ballotModel) views(s *ballotState) []view {
 		}
 		x := s.proposals[chosenBy][slot]
 		switch {
-		case x.kind() == configure && m.configs[x.index()].before == v.config && (v.begun || m.bug == nextBeforeBegun):
-			v = view{config: x.index(), at: slot, lowest: v.since}
+		case x.kind() == configure && m.configs[x.index()].predecessor == v.config &&
+			(v.begun || m.bug == nextBeforeBegun):
+			v = view{config: x.index(), at: slot, previousSince: v.since}
 		case !v.begun && (x == began+value(v.config) || m.bug == begunByAnyValue && m.ballots[chosenBy] == v.config):
 			v.at, v.since, v.begun = slot, slot, true
 		}
@@ -149,11 +153,11 @@ func (m *ballotModel) steps(s ballotState, next stepFunc[ballotState]) {
 			continue
 		}
 		m.promise(s, b, next)
-		if m.takers(&s, b) == 0 {
+		if m.acceptingDisks(&s, b) == 0 {
 			continue
 		}
 		for _, v := range known {
-			if s.free[b] == 0 {
+			if s.nextFree[b] == 0 {
 				m.lead(s, leader{b, v}, len(views), next)
 			} else {
 				m.finish(s, leader{b, v}, next)
@@ -167,12 +171,13 @@ func (m *ballotModel) steps(s ballotState, next stepFunc[ballotState]) {
 		}
 	}
 	if m.slowRead && s.slowRead.chosen == 0 {
-		s.slowRead = m.answers(&s)
-		next(rule, s, "all disks answer a read")
+		s.slowRead = m.readRepliesAt(&s)
+		next(guaranteed, s, "all disks answer a read")
 	}
 }
 
-// leaderViews returns what the leader of a ballot may know: nothing until its configuration is decided.
+// leaderViews returns the views that the leader of a ballot may have. There are none until its configuration is
+// decided.
 func (m *ballotModel) leaderViews(s *ballotState, b int, views []view) []view {
 	var known []view
 	for slot, v := range views {
@@ -192,43 +197,43 @@ func (m *ballotModel) leaderViews(s *ballotState, b int, views []view) []view {
 
 func (m *ballotModel) promise(s ballotState, b int, next stepFunc[ballotState]) {
 	for d := range m.listed(m.configOf(b)).members() {
-		if m.below(int(s.promised[d]), b) {
+		if m.isLower(int(s.promised[d]), b) {
 			t := s
-			m.raise(&t, d, b)
-			next(rule, t, "disk %v promises ballot %d, of configuration %d", only(d), b, m.ballots[b])
+			m.raisePromise(&t, d, b)
+			next(guaranteed, t, "disk %v promises ballot %d, of configuration %d", singleton(d), b, m.ballots[b])
 		}
 	}
 }
 
-// takers returns the disks that would accept a proposal of the ballot.
-func (m *ballotModel) takers(s *ballotState, b int) set {
+// acceptingDisks returns the disks that would accept a proposal of the ballot.
+func (m *ballotModel) acceptingDisks(s *ballotState, b int) set {
 	var disks set
 	for d := range m.configOf(b).disks.members() {
-		if !m.below(b, int(s.promised[d])) {
-			disks |= only(d)
+		if !m.isLower(b, int(s.promised[d])) {
+			disks |= singleton(d)
 		}
 	}
 	return disks
 }
 
 func (m *ballotModel) accept(s ballotState, b, slot int, next stepFunc[ballotState]) {
-	for d := range (m.takers(&s, b) &^ s.votes[b][slot]).members() {
+	for d := range (m.acceptingDisks(&s, b) &^ s.votes[b][slot]).members() {
 		t := s
-		t.votes[b][slot] |= only(d)
-		m.raise(&t, d, b)
-		next(rule, t, "disk %v accepts %v in slot %d, ballot %d", only(d), s.proposals[b][slot], slot, b)
+		t.votes[b][slot] |= singleton(d)
+		m.raisePromise(&t, d, b)
+		next(guaranteed, t, "disk %v accepts %v in slot %d, ballot %d", singleton(d), s.proposals[b][slot], slot, b)
 	}
 }
 
-// raise raises a disk's promise. Once no disk accepts a ballot, only its votes matter, and forgetting the rest makes
-// many states equal.
-func (m *ballotModel) raise(s *ballotState, d, promise int) {
+// raisePromise raises a disk's promise. Once no disk accepts a ballot, only its votes matter, so the ballot's other
+// state is cleared. That makes many states equal.
+func (m *ballotModel) raisePromise(s *ballotState, d, promise int) {
 	s.promised[d] = int8(promise)
 	for b := range m.ballots {
-		if s.free[b] == 0 || m.takers(s, b) != 0 {
+		if s.nextFree[b] == 0 || m.acceptingDisks(s, b) != 0 {
 			continue
 		}
-		s.free[b], s.from[b] = 0, 0
+		s.nextFree[b], s.firstPrepared[b] = 0, 0
 		for slot, votes := range s.votes[b] {
 			if votes == 0 {
 				s.proposals[b][slot] = none
@@ -251,5 +256,5 @@ func (m *ballotModel) violation(s ballotState) string {
 			chosen = s.proposals[b][slot]
 		}
 	}
-	return cmp.Or(m.staleRead(m.answers(&s), views), m.staleRead(s.slowRead, views))
+	return cmp.Or(m.staleRead(m.readRepliesAt(&s), views), m.staleRead(s.slowRead, views))
 }

@@ -1,6 +1,7 @@
 package members
 
-// A bug is a wrong rule that a model follows in place of the right one. The empty bug is none.
+// A bug is a wrong rule that a model follows in place of the right one, to show that the search finds it. The model's
+// file has the wrong rule beside the right one. "" means no bug.
 type bug string
 
 // Bugs of ballotModel.

@@ -4,9 +4,9 @@
 //   - ballots.go: ballots of several configurations choose one value in a slot (leader.go), and reads miss none
 //     (reads.go).
 //   - queries.go: a read misses no chosen slot although several queries are in flight.
-//   - election.go: a candidate stands in the configuration in which it can lead.
+//   - election.go: a candidate campaigns in the configuration in which it can lead.
 //   - healing.go: two processes of one id neither stop the cluster nor replace each other for ever.
-//   - snapshots.go: every chosen slot can be had after truncation, and after those who left are deleted.
+//   - snapshots.go: no chosen slot is lost by truncation, or when the nodes that left are deleted.
 //   - init.go: blank acceptors beside a cluster do not become a second one.
 //
 // search.go visits every state of a model breadth first, or walks it at random. spaces.go lists the bounds, and

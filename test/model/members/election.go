@@ -1,16 +1,18 @@
 package members
 
-// electionModel is a proposer between Configure and Began. It has no slots: a disk is bound, which means that it
-// promised in the new configuration and refuses all ballots of the old, or it is not.
+// electionModel is a proposer during a change of acceptors, between the commands Configure and Began
+// (docs/design/membership.md). It has no slots. A disk is either bound or not: a bound disk has promised in the new
+// configuration, and refuses all ballots of the old one.
 //
-// The proposer's rule is a function of the disks that it hears. By chance it hears any subset of the living disks;
-// a disk that does not know the new configuration yet is one that it does not hear. In the end it hears them all,
-// and then there is one way on: so a goal that can be reached is reached.
+// The proposer's rule is a function of the disks that it hears. In an optional step it hears any subset of the living
+// disks; a disk that does not know the new configuration yet counts as not heard. Eventually it hears all living disks,
+// and then its next step is determined. So a goal that can be reached will be reached.
 type electionModel struct {
 	old, new quorums
-	mortal   set // disks that may die for good, at any moment
+	mayDie   set // disks that may die permanently, at any moment
 	claim    claim
-	// lastResort also stands in the new configuration if the disks not known to be bound are no old quorum.
+	// lastResort makes the proposer also campaign in the new configuration when the disks that are not known to be
+	// bound are too few for an old quorum.
 	lastResort bool
 	bug        bug
 }
@@ -48,64 +50,64 @@ type electionState struct {
 
 func (m *electionModel) start() electionState           { return electionState{role: leadsOld} }
 func (m *electionModel) violation(electionState) string { return "" }
-func (m *electionModel) living(s electionState) set     { return (m.old.disks | m.new.disks) &^ s.dead }
+func (m *electionModel) aliveDisks(s electionState) set { return (m.old.disks | m.new.disks) &^ s.dead }
 
 func (m *electionModel) steps(s electionState, next stepFunc[electionState]) {
-	living := m.living(s)
-	for heard := range living.subsets() {
-		if t, what := m.act(s, heard); what != "" {
+	alive := m.aliveDisks(s)
+	for heard := range alive.subsets() {
+		if t, action := m.act(s, heard); action != "" {
 			t.wasReady = t.wasReady || m.new.canLead(heard)
-			next(heard == living, t, "the proposer hears %v and %s", heard, what)
+			next(heard == alive, t, "the proposer hears %v and %s", heard, action)
 		}
 	}
-	for d := range living.members() {
-		if t := s; m.mortal.has(d) {
-			t.dead |= only(d)
-			next(chance, t, "disk %v dies", only(d))
+	for d := range alive.members() {
+		if t := s; m.mayDie.has(d) {
+			t.dead |= singleton(d)
+			next(optional, t, "disk %v dies", singleton(d))
 		}
 		if t := s; s.prepared {
-			t.bound |= only(d)
-			next(chance, t, "disk %v promises in the new configuration", only(d))
+			t.bound |= singleton(d)
+			next(optional, t, "disk %v promises in the new configuration", singleton(d))
 		}
 	}
 	if t := s; m.old.canLead(s.bound) && m.new.canLead(s.bound) {
 		t.begun = true
-		next(chance, t, "Began of another leader is applied")
+		next(optional, t, "Began of another leader is applied")
 	}
 	s.role = candidate
-	next(chance, s, "the proposer restarts")
+	next(optional, s, "the proposer restarts")
 }
 
-// act is the proposer's rule. It returns "" if the proposer stays as it is.
+// act is the proposer's rule. It returns the next state and a description, which is "" if the proposer does nothing.
 func (m *electionModel) act(s electionState, heard set) (electionState, string) {
-	as := func(r role, what string) (electionState, string) {
+	become := func(r role, action string) (electionState, string) {
 		s.role, s.prepared = r, s.prepared || r == preparesNew
-		return s, what
+		return s, action
 	}
 	switch s.role {
 	case candidate:
 		if s.begun || m.isReady(heard) || m.isLastResort(s, heard) {
-			return as(preparesNew, "stands in the new configuration")
+			return become(preparesNew, "stands in the new configuration")
 		}
 		if m.old.canLead(heard &^ s.bound) {
-			return as(leadsOld, "leads in the old configuration")
+			return become(leadsOld, "leads in the old configuration")
 		}
 	case leadsOld:
 		if m.isReady(heard) {
-			return as(preparesNew, "moves to the new configuration")
+			return become(preparesNew, "moves to the new configuration")
 		}
 		if s.begun || !m.old.canWrite(heard) || m.bug == oneRefusalUnseats && heard&s.bound&m.old.disks != 0 {
-			return as(candidate, "steps down")
+			return become(candidate, "steps down")
 		}
 	case preparesNew:
 		s.bound |= heard
 		if m.new.canRead(heard) && (s.begun || m.old.canLead(heard)) {
-			return as(leadsNew, "binds them, and leads in the new configuration")
+			return become(leadsNew, "binds them, and leads in the new configuration")
 		}
-		return as(candidate, "binds them, and is not elected")
+		return become(candidate, "binds them, and is not elected")
 	case leadsNew:
 		if !m.new.canWrite(heard) {
-			return as(candidate, "steps down")
+			return become(candidate, "steps down")
 		}
 		if !s.begun {
 			s.begun = true
@@ -115,8 +117,8 @@ func (m *electionModel) act(s electionState, heard set) (electionState, string) 
 	return s, ""
 }
 
-// isReady reports whether max(Read, Write) disks of both configurations answer. Without the old ones phase 1 fails,
-// and binds the disks with which a leader of the old configuration could have gone on.
+// isReady reports whether max(Read, Write) disks of both configurations answer. Without the old disks, phase 1 would
+// fail after binding disks that a leader of the old configuration could have kept using.
 func (m *electionModel) isReady(heard set) bool {
 	return m.bug == standsUnready || m.new.canLead(heard) && (m.old.canLead(heard) || m.bug == movesWithoutOldDisks)
 }
@@ -128,23 +130,23 @@ func (m *electionModel) isLastResort(s electionState, heard set) bool {
 	return m.lastResort && !m.old.canLead(^(heard & s.bound))
 }
 
-// chooses reports whether the proposer leads, with Write disks that accept.
+// chooses reports whether the proposer can get values chosen: it leads, and Write disks accept.
 func (m *electionModel) chooses(s electionState) bool {
-	living := m.living(s)
-	return s.role == leadsOld && m.old.canWrite(living&^s.bound) || s.role == leadsNew && m.new.canWrite(living)
+	alive := m.aliveDisks(s)
+	return s.role == leadsOld && m.old.canWrite(alive&^s.bound) || s.role == leadsNew && m.new.canWrite(alive)
 }
 
 func (m *electionModel) isGoal(s electionState) bool {
-	_, what := m.act(s, m.living(s))
-	return what == "" && m.chooses(s) && (s.begun || m.claim != alwaysBegins)
+	_, action := m.act(s, m.aliveDisks(s))
+	return action == "" && m.chooses(s) && (s.begun || m.claim != alwaysBegins)
 }
 
-func (m *electionModel) owesProgress(s electionState) bool {
-	living := m.living(s)
+func (m *electionModel) requiresProgress(s electionState) bool {
+	alive := m.aliveDisks(s)
 	switch m.claim {
 	case whenPossible:
-		inNew := m.new.canLead(living) && (s.begun || m.old.canLead(living))
-		inOld := m.old.canLead(living&^s.bound) && s.role != preparesNew // a Prepare cannot be taken back
+		inNew := m.new.canLead(alive) && (s.begun || m.old.canLead(alive))
+		inOld := m.old.canLead(alive&^s.bound) && s.role != preparesNew // a Prepare cannot be taken back
 		return m.chooses(s) || inNew || inOld
 	case unlessEverReady:
 		return !s.wasReady

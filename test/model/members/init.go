@@ -1,9 +1,10 @@
 package members
 
-// initModel is a cluster whose first acceptors a, b and c are replaced by d, e and f; g is its learner. The first
-// acceptors are emptied and started anew with their old seeds, and init is asked.
+// initModel checks that init cannot create a second cluster. A cluster's first acceptors a, b and c, the seeds, are
+// replaced by d, e and f; g is its learner. The seeds are then emptied and restarted with their old settings, and
+// somebody runs init.
 type initModel struct {
-	// isolated lets gossip show no node of the cluster. No rule helps then: the seeds look as on their first day.
+	// isolated lets gossip show no node of the cluster. No rule helps then, because the seeds look like a new cluster.
 	isolated bool
 	bug      bug
 }
@@ -15,9 +16,9 @@ const (
 )
 
 type initState struct {
-	belongs set // nodes whose disks name the cluster: as members, waiting, or having left
-	listed  set
-	second  bool // init made a second cluster
+	belongs       set // nodes whose disks name the cluster: as members, waiting, or having left
+	listed        set
+	secondCluster bool // init made a second cluster
 }
 
 func (m *initModel) start() initState {
@@ -27,23 +28,23 @@ func (m *initModel) start() initState {
 func (m *initModel) steps(s initState, next stepFunc[initState]) {
 	for n := range initNodes.members() {
 		t := s
-		t.belongs ^= only(n)
+		t.belongs ^= singleton(n)
 		switch {
 		case !s.belongs.has(n):
-			next(chance, t, "%v finds the cluster, and waits", only(n))
+			next(optional, t, "%v finds the cluster, and waits", singleton(n))
 		case !s.listed.has(n):
-			next(chance, t, "%v starts anew with a blank disk", only(n))
+			next(optional, t, "%v starts anew with a blank disk", singleton(n))
 		}
 		if t, successor := s, n+seeds.size(); (seeds & s.listed).has(n) && s.belongs.has(successor) {
-			t.listed ^= only(n) | only(successor)
-			next(chance, t, "%v replaces %v", only(successor), only(n))
+			t.listed ^= singleton(n) | singleton(successor)
+			next(optional, t, "%v replaces %v", singleton(successor), singleton(n))
 		}
 	}
 	for shown := range (initNodes &^ seeds).subsets() {
 		for silent := range shown.subsets() {
 			if t := s; (m.isolated || shown&s.belongs != 0) && m.allowsInit(s, shown, silent) {
-				t.second = true
-				next(chance, t, "init is done: gossip shows the seeds and %v; %v are silent", shown, silent)
+				t.secondCluster = true
+				next(optional, t, "init is done: gossip shows the seeds and %v; %v are silent", shown, silent)
 			}
 		}
 	}
@@ -64,7 +65,7 @@ func (m *initModel) allowsInit(s initState, shown, silent set) bool {
 }
 
 func (m *initModel) violation(s initState) string {
-	if s.second {
+	if s.secondCluster {
 		return "there are two clusters"
 	}
 	return ""

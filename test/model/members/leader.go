@@ -2,7 +2,8 @@ package members
 
 import "cmp"
 
-// A leader is a ballot, with what its proposer knows.
+// A leader is a ballot of ballotModel, with its proposer's view of the configuration. docs/design/membership.md has the
+// rules that this file models. A disk is an acceptor.
 type leader struct {
 	ballot int
 	view
@@ -12,18 +13,19 @@ type leader struct {
 func (m *ballotModel) promisers(s *ballotState, b int) set {
 	var disks set
 	for d := range m.listed(m.configOf(b)).members() {
-		if !m.below(int(s.promised[d]), b) {
-			disks |= only(d)
+		if !m.isLower(int(s.promised[d]), b) {
+			disks |= singleton(d)
 		}
 	}
 	return disks
 }
 
-// isAsked is the rule Asked: Read disks of the ballot's configuration and, unless that has begun at or below the
-// first slot, max(Read, Write) disks of the one before.
-func (m *ballotModel) isAsked(l leader, first int, disks set) bool {
+// hasPhase1Quorum reports whether the disks suffice for a phase 1 that covers the slots from first on. It needs Read
+// disks of the ballot's configuration. Unless that configuration has begun at or below first, it also needs max(Read,
+// Write) disks of the previous one.
+func (m *ballotModel) hasPhase1Quorum(l leader, first int, disks set) bool {
 	c := m.configs[l.config]
-	old, disks := m.configs[c.before], m.counted(disks)
+	old, disks := m.configs[c.predecessor], m.creditedDisks(disks)
 	switch {
 	case !c.canRead(disks):
 		return false
@@ -35,18 +37,19 @@ func (m *ballotModel) isAsked(l leader, first int, disks set) bool {
 	return old.canLead(disks)
 }
 
-// reported returns the value of the highest ballot below b that the disks accepted in the slot, or none.
-func (m *ballotModel) reported(s *ballotState, b, slot int, disks set) value {
+// highestReported returns the value of the highest ballot below b that the disks accepted in the slot, or none.
+func (m *ballotModel) highestReported(s *ballotState, b, slot int, disks set) value {
 	highest, x := -1, none
 	for c := range m.ballots {
-		if s.votes[c][slot]&disks != 0 && m.below(c, b) && m.below(highest, c) {
+		if s.votes[c][slot]&disks != 0 && m.isLower(c, b) && m.isLower(highest, c) {
 			highest, x = c, s.proposals[c][slot]
 		}
 	}
 	return x
 }
 
-// lead ends phase 1. That begins above At, and at the first gap at the latest.
+// lead completes phase 1, for every possible first slot and quorum. The first slot is above the slot of the leader's
+// view, and no later than gap, the first slot that is not chosen.
 func (m *ballotModel) lead(s ballotState, l leader, gap int, next stepFunc[ballotState]) {
 	lowest := l.at + 1
 	if m.bug == leadsBelowSince {
@@ -54,20 +57,20 @@ func (m *ballotModel) lead(s ballotState, l leader, gap int, next stepFunc[ballo
 	}
 	for first := lowest; first <= min(gap, m.slots+1); first++ {
 		for disks := range m.promisers(&s, l.ballot).subsets() {
-			if m.isAsked(l, first, disks) {
+			if m.hasPhase1Quorum(l, first, disks) {
 				t := m.proposeAgain(s, l, first, disks)
-				next(rule, t, "ballot %d leads from slot %d with the promises of %v", l.ballot, first, disks)
+				next(guaranteed, t, "ballot %d leads from slot %d with the promises of %v", l.ballot, first, disks)
 			}
 		}
 	}
 }
 
-// proposeAgain proposes the values that phase 1 reported, with no-ops in the gaps. The rule Began: unless the
-// configuration is known to have begun, Began goes into the first slot above.
+// proposeAgain proposes the values that phase 1 reported, with no-ops in the gaps. Unless the configuration is known to
+// have begun, it then proposes Began in the next slot.
 func (m *ballotModel) proposeAgain(s ballotState, l leader, first int, disks set) ballotState {
 	b, free := l.ballot, first
 	for slot := first; slot <= m.slots; slot++ {
-		if x := m.reported(&s, b, slot, disks); x != none {
+		if x := m.highestReported(&s, b, slot, disks); x != none {
 			s.proposals[b][slot], free = x, slot+1
 		}
 	}
@@ -82,9 +85,9 @@ func (m *ballotModel) proposeAgain(s ballotState, l leader, first int, disks set
 		s.proposals[b][free] = began + value(l.config)
 		free++
 	}
-	s.free[b] = int8(free)
+	s.nextFree[b] = int8(free)
 	if m.finishes {
-		s.from[b] = int8(first)
+		s.firstPrepared[b] = int8(first)
 	}
 	return s
 }
@@ -92,15 +95,15 @@ func (m *ballotModel) proposeAgain(s ballotState, l leader, first int, disks set
 // finish repeats phase 1 for a slot below the leader's first, and proposes in it.
 func (m *ballotModel) finish(s ballotState, l leader, next stepFunc[ballotState]) {
 	b := l.ballot
-	for slot := max(1, l.lowest); slot < int(s.from[b]); slot++ {
+	for slot := max(1, l.previousSince); slot < int(s.firstPrepared[b]); slot++ {
 		if s.proposals[b][slot] != none {
 			continue
 		}
 		for disks := range m.promisers(&s, b).subsets() {
-			if m.isAsked(l, slot, disks) || m.bug == finishAsksNewOnly && m.configOf(b).canRead(disks) {
+			if m.hasPhase1Quorum(l, slot, disks) || m.bug == finishAsksNewOnly && m.configOf(b).canRead(disks) {
 				t := s
-				t.proposals[b][slot] = cmp.Or(m.reported(&s, b, slot, disks), noop)
-				next(rule, t, "ballot %d finishes slot %d with the promises of %v", b, slot, disks)
+				t.proposals[b][slot] = cmp.Or(m.highestReported(&s, b, slot, disks), noop)
+				next(guaranteed, t, "ballot %d finishes slot %d with the promises of %v", b, slot, disks)
 			}
 		}
 	}
@@ -111,11 +114,11 @@ func (m *ballotModel) finish(s ballotState, l leader, next stepFunc[ballotState]
 func (m *ballotModel) propose(s ballotState, b int, views []view, next stepFunc[ballotState]) {
 	values := []value{command + value(b)}
 	for c := 1; c < len(m.configs); c++ {
-		if m.configs[c].before == views[len(views)-1].config {
+		if m.configs[c].predecessor == views[len(views)-1].config {
 			values = append(values, configure+value(c))
 		}
 	}
-	for slot := int(s.free[b]); 0 < slot && slot <= m.slots; slot++ {
+	for slot := int(s.nextFree[b]); 0 < slot && slot <= m.slots; slot++ {
 		for _, x := range values {
 			if t := s; s.proposals[b][slot] == none {
 				t.proposals[b][slot] = x

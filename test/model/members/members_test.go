@@ -21,7 +21,7 @@ func TestTheRulesHaveNoViolation(t *testing.T) {
 
 // With -v this test prints a shortest trace of each bug.
 func TestEveryPlantedBugAndLimitIsFound(t *testing.T) {
-	for _, s := range append(plantedSpaces(), limits()...) {
+	for _, s := range append(plantedSpaces(), knownLimits()...) {
 		t.Run(s.name, func(t *testing.T) {
 			r := s.run()
 			if r.violation == "" {
@@ -40,8 +40,8 @@ func TestRandomWalksFindABugAfterTwoChanges(t *testing.T) {
 	}
 }
 
-// A disk that has left the cluster no longer waits. So without the silence rule a voting disk is replaced once, not
-// endlessly.
+// The bug replaces a disk even if it still votes. A disk that has left does not wait to join again, so this happens
+// once, and not endlessly.
 func TestReplacementsEndUnlessDisksAreEmptied(t *testing.T) {
 	if r := search(&healingModel{bug: healsAVotingDisk}); r.violation != "" {
 		t.Fatal(r)

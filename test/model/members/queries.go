@@ -7,8 +7,8 @@ const maxQueries = 4
 // queryModel is a learner with several read queries in flight, in one configuration. A reply counts for its own query
 // and for all earlier ones. Queries and replies may be lost, late, repeated or out of order.
 //
-// It shows that a read uses only replies that were made after it arrived, which is what reads.go assumes for a change
-// of members.
+// It shows that a read uses only replies that were made after the read arrived. reads.go relies on that for a change of
+// members.
 type queryModel struct {
 	quorums
 	slots, queries int8
@@ -17,7 +17,7 @@ type queryModel struct {
 
 type queryState struct {
 	highest [maxDisks]int8 // the highest slot that each disk has accepted
-	sent    int8           // how many queries
+	sent    int8           // how many queries were sent
 	queries [maxQueries]query
 }
 
@@ -26,7 +26,7 @@ type query struct {
 	replied set            // the disks that have sent a reply
 	replies [maxDisks]int8 // the slots in these replies
 	counted set
-	highest int8 // its reads wait for this slot
+	highest int8 // the query's reads wait for this slot
 }
 
 func (m *queryModel) start() queryState { return queryState{} }
@@ -37,7 +37,7 @@ func (m *queryModel) chosen(s *queryState) int8 {
 		var voters set
 		for d := range m.disks.members() {
 			if s.highest[d] >= slot {
-				voters |= only(d)
+				voters |= singleton(d)
 			}
 		}
 		if m.canWrite(voters) {
@@ -50,24 +50,24 @@ func (m *queryModel) steps(s queryState, next stepFunc[queryState]) {
 	if after := s; s.sent < m.queries {
 		after.queries[s.sent].needed = m.chosen(&s)
 		after.sent++
-		next(chance, after, "a read arrives, and query %d is sent", s.sent)
+		next(optional, after, "a read arrives, and query %d is sent", s.sent)
 	}
 	if after := s; m.bug == readJoinsQuery && s.sent > 0 && !m.canRead(s.queries[s.sent-1].counted) {
 		after.queries[s.sent-1].needed = m.chosen(&s)
-		next(chance, after, "a read arrives, and joins query %d", s.sent-1)
+		next(optional, after, "a read arrives, and joins query %d", s.sent-1)
 	}
 	for d := range m.disks.members() {
 		if after := s; s.highest[d] < m.slots {
 			after.highest[d]++
-			next(chance, after, "%v accepts slot %d", only(d), after.highest[d])
+			next(optional, after, "%v accepts slot %d", singleton(d), after.highest[d])
 		}
 		for i := range s.sent {
 			after := s
-			after.queries[i].replied |= only(d)
+			after.queries[i].replied |= singleton(d)
 			after.queries[i].replies[d] = s.highest[d]
-			next(rule, after, "%v replies to query %d with slot %d", only(d), i, s.highest[d])
+			next(guaranteed, after, "%v replies to query %d with slot %d", singleton(d), i, s.highest[d])
 			if s.queries[i].replied.has(d) {
-				next(rule, m.count(s, i, d), "the reply of %v to query %d arrives", only(d), i)
+				next(guaranteed, m.count(s, i, d), "the reply of %v to query %d arrives", singleton(d), i)
 			}
 		}
 	}
@@ -80,7 +80,7 @@ func (m *queryModel) count(s queryState, number int8, d int) queryState {
 		if m.canRead(q.counted) || i > number && m.bug != earlierReplyCounts || i != number && q.counted.has(d) {
 			continue
 		}
-		q.counted |= only(d)
+		q.counted |= singleton(d)
 		if i == number || m.bug != laterSlotIgnored {
 			q.highest = max(q.highest, s.queries[number].replies[d])
 		}

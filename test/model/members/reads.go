@@ -2,16 +2,16 @@ package members
 
 import "fmt"
 
-// answers are the replies that all disks would send to a read at one moment. Later replies only have higher slots and
-// bounds.
-type answers struct {
+// readReplies are the replies that all disks would send to a read at one moment. In later replies, highest and bound
+// can only be greater.
+type readReplies struct {
 	chosen  int8           // the highest chosen slot: the read must wait for it
 	highest [maxDisks]int8 // the highest slot that the disk accepted
 	bound   [maxDisks]int8 // the number of the configuration of its promise
 }
 
-func (m *ballotModel) answers(s *ballotState) answers {
-	var a answers
+func (m *ballotModel) readRepliesAt(s *ballotState) readReplies {
+	var a readReplies
 	for slot := 1; slot <= m.slots; slot++ {
 		for b := range m.ballots {
 			if m.configOf(b).canWrite(s.votes[b][slot]) {
@@ -23,7 +23,7 @@ func (m *ballotModel) answers(s *ballotState) answers {
 		}
 	}
 	if a.chosen == 0 {
-		return answers{}
+		return readReplies{}
 	}
 	for d, b := range s.promised {
 		if b >= 0 {
@@ -33,10 +33,13 @@ func (m *ballotModel) answers(s *ballotState) answers {
 	return a
 }
 
-// staleRead looks for a learner whose read misses a chosen slot. A read needs Read disks of a configuration of
-// which none is bound above it and, if that has not begun, Read disks of the one before. It waits for the highest
-// slot that they tell, and for At: the answers may be older than the news that the configuration has begun.
-func (m *ballotModel) staleRead(a answers, views []view) string {
+// staleRead describes a read that misses a chosen slot, at a learner with any of the views, or returns "".
+//
+// A read needs replies from Read disks of the learner's configuration that have promised nothing in a later one. If the
+// configuration has not begun, it also needs Read disks of the previous one. The read waits for the highest slot in the
+// replies. It also waits for the view's own slot, because the replies may be older than the news that the configuration
+// has begun.
+func (m *ballotModel) staleRead(a readReplies, views []view) string {
 	for _, v := range views {
 		if v.at >= int(a.chosen) && m.bug != readsBelowAt {
 			continue
@@ -45,13 +48,13 @@ func (m *ballotModel) staleRead(a answers, views []view) string {
 		var behind, unbound set
 		for d := range m.listed(c).members() {
 			if a.highest[d] < a.chosen {
-				behind |= only(d)
+				behind |= singleton(d)
 			}
 			if int(a.bound[d]) <= c.number || m.bug == boundIgnoredByReads {
-				unbound |= only(d)
+				unbound |= singleton(d)
 			}
 		}
-		if c.canRead(behind&unbound) && (v.begun || m.configs[c.before].canRead(behind)) {
+		if c.canRead(behind&unbound) && (v.begun || m.configs[c.predecessor].canRead(behind)) {
 			return fmt.Sprintf("a read in configuration %d at %v misses slot %d", v.config, behind, a.chosen)
 		}
 	}

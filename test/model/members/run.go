@@ -7,7 +7,7 @@ import (
 	"paxos/internal/base/figures"
 )
 
-// The random walks in each space that is too large to search.
+// These are the numbers of random walks in each space that is too large to search.
 const (
 	shortWalks = 2_000
 	longWalks  = 20_000
@@ -38,7 +38,7 @@ func Run(out io.Writer, short bool) bool {
 			fmt.Fprintf(out, "VIOLATION: %v", r)
 		}
 	}
-	for _, s := range limits() {
+	for _, s := range knownLimits() {
 		r := s.run()
 		ok = ok && r.violation != ""
 		fmt.Fprintf(out, "known limit, %s: %v", s.name, r)

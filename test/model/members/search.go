@@ -15,25 +15,25 @@ type model[S comparable] interface {
 	violation(s S) string
 }
 
-// A liveModel also promises progress: from every state that owes it, steps of kind rule can reach the goal.
+// A liveModel also promises progress: from every state that requires progress, guaranteed steps can reach the goal.
 type liveModel[S comparable] interface {
-	owesProgress(s S) bool
+	requiresProgress(s S) bool
 	isGoal(s S) bool
 }
 
-// A stepFunc takes the state after a step, and the step's line in a trace in the form of fmt.Printf.
+// A stepFunc receives the state after a step, and a description of the step as for fmt.Printf.
 type stepFunc[S comparable] func(kind stepKind, after S, format string, args ...any)
 
 type stepKind bool
 
 const (
-	rule   stepKind = true  // the nodes take this step sooner or later
-	chance stepKind = false // a fault, a delay or a person: progress must not depend on it
+	guaranteed stepKind = true  // the nodes take this step sooner or later
+	optional   stepKind = false // a fault, a delay or an operator: progress must not need it
 )
 
 // A result is the outcome of a search or of random walks.
 type result struct {
-	states    int // distinct ones of a search; all steps of walks
+	states    int // distinct states of a search, or steps of all walks
 	violation string
 	trace     []string
 }
@@ -43,7 +43,7 @@ func search[S comparable](m model[S]) result {
 	live, isLive := m.(liveModel[S])
 	states, parents := []S{m.start()}, []int32{0}
 	index := map[S]int32{m.start(): 0}
-	sources := map[int32][]int32{} // the states from which a rule leads to this one
+	predecessors := map[int32][]int32{} // the states with a guaranteed step to each state
 	failure := func(at int32, violation string) result {
 		path := []S{states[at]}
 		for ; at != 0; at = parents[at] {
@@ -63,21 +63,21 @@ func search[S comparable](m model[S]) result {
 				index[after] = to
 				states, parents = append(states, after), append(parents, at)
 			}
-			if isLive && kind == rule {
-				sources[to] = append(sources[to], at)
+			if isLive && kind == guaranteed {
+				predecessors[to] = append(predecessors[to], at)
 			}
 		})
 	}
 	if isLive {
-		if at := firstStuck(live, states, sources); at >= 0 {
+		if at := firstStuck(live, states, predecessors); at >= 0 {
 			return failure(at, "no progress: from here the rules never reach their goal")
 		}
 	}
 	return result{states: len(states)}
 }
 
-// firstStuck returns the first state that owes progress and cannot reach the goal, or -1.
-func firstStuck[S comparable](m liveModel[S], states []S, sources map[int32][]int32) int32 {
+// firstStuck returns the first state that requires progress and cannot reach the goal, or -1.
+func firstStuck[S comparable](m liveModel[S], states []S, predecessors map[int32][]int32) int32 {
 	reachesGoal := make([]bool, len(states))
 	var queue []int32
 	for at, s := range states {
@@ -88,11 +88,11 @@ func firstStuck[S comparable](m liveModel[S], states []S, sources map[int32][]in
 	for ; len(queue) > 0; queue = queue[1:] {
 		if at := queue[0]; !reachesGoal[at] {
 			reachesGoal[at] = true
-			queue = append(queue, sources[at]...)
+			queue = append(queue, predecessors[at]...)
 		}
 	}
 	for at, s := range states {
-		if !reachesGoal[at] && m.owesProgress(s) {
+		if !reachesGoal[at] && m.requiresProgress(s) {
 			return int32(at)
 		}
 	}

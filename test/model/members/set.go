@@ -12,13 +12,13 @@ type set uint8
 func setOf(names string) set {
 	var s set
 	for _, name := range names {
-		s |= only(int(name - 'a'))
+		s |= singleton(int(name - 'a'))
 	}
 	return s
 }
 
-func only(i int) set         { return 1 << i }
-func (s set) has(i int) bool { return s&only(i) != 0 }
+func singleton(i int) set    { return 1 << i }
+func (s set) has(i int) bool { return s&singleton(i) != 0 }
 func (s set) size() int      { return bits.OnesCount8(uint8(s)) }
 
 func (s set) members() iter.Seq[int] {
@@ -53,9 +53,9 @@ type quorums struct {
 }
 
 // majorities returns the named disks with quorums of more than half.
-func majorities(names string) quorums { return sized(names, len(names)/2+1, len(names)/2+1) }
+func majorities(names string) quorums { return withSizes(names, len(names)/2+1, len(names)/2+1) }
 
-func sized(names string, read, write int) quorums { return quorums{setOf(names), read, write} }
+func withSizes(names string, read, write int) quorums { return quorums{setOf(names), read, write} }
 
 func (q quorums) canRead(s set) bool  { return (s & q.disks).size() >= q.read }
 func (q quorums) canWrite(s set) bool { return (s & q.disks).size() >= q.write }

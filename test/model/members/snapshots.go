@@ -4,90 +4,95 @@ import "fmt"
 
 const maxLearners = 4
 
-// snapshotModel is a log that is chosen and applied at once, with the learners' snapshots of it. It assumes the
-// worst: every change replaces all disks, all disks truncate together, and whoever left is deleted as soon as the
-// change is complete. One learner loses its disk or dies, once. A cluster has two learners at least.
+// snapshotModel checks that no slot is lost when members change. A change takes three commands
+// (docs/design/membership.md): Configure, then Began, then a Hold from each of two learners that have a snapshot of the
+// change. The change is then complete.
+//
+// Slots are chosen and applied at once. The model assumes the worst: every change replaces all disks, all disks
+// truncate together, and the nodes that left are deleted as soon as the change is complete. One learner loses its disk
+// or dies, once. A cluster has at least two learners.
 type snapshotModel struct {
-	learners set // all that there are; a and b are listed first
-	changes  int // of the whole configuration
-	swaps    int // of learners only, while a change is not complete, besides those that replace a dead learner
+	learners set // all learners; a and b are the first members
+	changes  int // the most changes of the whole configuration
+	swaps    int // the most changes of learners during a change, not counting dead ones
 	commands int
 	bug      bug
 }
 
 type snapshotState struct {
-	top, floor     int8 // the last chosen slot; the last one that the disks have truncated or taken with them
-	at, since      int8 // since is 0 until the configuration has begun
-	listed, before set  // learners; before is empty when the configuration is complete
-	holders, dead  set
+	lastChosen, floor int8 // floor is the last slot that the disks no longer have
+	at, since         int8 // the slots of the last change and of Began (0 until then)
+	listed, previous  set  // learners; previous is empty once the change is complete
+	holders, dead     set
 
-	snapshot [maxLearners]int8 // its slot
-	kept     [maxLearners]int8 // the slot that acceptors believe it to have
-	hold     [maxLearners]int8 // Base of a Hold that may be applied at any time; 0: none
+	snapshot    [maxLearners]int8 // the slot of each learner's snapshot
+	reported    [maxLearners]int8 // the snapshot slot that the acceptors were told
+	pendingHold [maxLearners]int8 // Base of a Hold that may be applied at any time, or 0
 
 	changes, swaps, commands int8
 	failed                   bool
 }
 
 func (m *snapshotModel) start() snapshotState {
-	return snapshotState{top: 1, at: 1, since: 1, listed: setOf("ab")}
+	return snapshotState{lastChosen: 1, at: 1, since: 1, listed: setOf("ab")}
 }
 
-// advance chooses a slot that sets At. Acceptors forget what learners reported, and hear it again.
+// advance chooses a slot that changes the configuration. Acceptors forget the learners' reports, and get new ones.
 func (s *snapshotState) advance() {
-	s.top++
-	s.at, s.kept = s.top, s.snapshot
+	s.lastChosen++
+	s.at, s.reported = s.lastChosen, s.snapshot
 }
 
 // awaitsHolders reports whether the configuration has begun and is not complete.
-func (s *snapshotState) awaitsHolders() bool { return s.since != 0 && s.before != 0 }
+func (s *snapshotState) awaitsHolders() bool { return s.since != 0 && s.previous != 0 }
 
 func (m *snapshotModel) steps(s snapshotState, visit stepFunc[snapshotState]) {
 	next := func(kind stepKind, after snapshotState, format string, args ...any) {
-		visit(kind, m.forget(after), format, args...)
+		visit(kind, m.normalise(after), format, args...)
 	}
 	if t := s; int(s.commands) < m.commands {
-		t.top++
+		t.lastChosen++
 		t.commands++
-		next(chance, t, "slot %d: a command", t.top)
+		next(optional, t, "slot %d: a command", t.lastChosen)
 	}
 	if t := s; s.since == 0 {
 		t.advance()
-		t.since = t.top
-		next(rule, t, "slot %d: Began", t.top)
+		t.since = t.lastChosen
+		next(guaranteed, t, "slot %d: Began", t.lastChosen)
 	}
 	for learners := range m.learners.subsets() {
 		if learners.size() >= 2 {
 			m.configure(s, learners, next)
 		}
 	}
-	for l := range (s.listed | s.before).members() {
+	for l := range (s.listed | s.previous).members() {
 		m.applyHold(s, l, next)
 		if !s.dead.has(l) {
-			m.learn(s, l, next)
+			m.learnerSteps(s, l, next)
 		}
 	}
 	m.truncate(s, next)
 }
 
-// forget clears what can have no effect any more, which makes many states equal.
-func (m *snapshotModel) forget(s snapshotState) snapshotState {
+// normalise clears the fields that can have no effect any more, which makes many states equal.
+func (m *snapshotModel) normalise(s snapshotState) snapshotState {
 	for l := range maxLearners {
 		if s.snapshot[l] < min(s.floor, s.at) {
 			s.snapshot[l] = 0
 		}
-		if s.kept[l] <= s.floor {
-			s.kept[l] = 0
+		if s.reported[l] <= s.floor {
+			s.reported[l] = 0
 		}
-		if !m.counts(s, s.hold[l]) {
-			s.hold[l] = 0
+		if !m.holdCounts(s, s.pendingHold[l]) {
+			s.pendingHold[l] = 0
 		}
 	}
 	return s
 }
 
-// counts reports whether a Hold with this Base counts. At only rises, so a Hold that does not count now never will.
-func (m *snapshotModel) counts(s snapshotState, base int8) bool {
+// holdCounts reports whether a Hold with this Base counts. Base must equal s.at, which only rises, so a Hold that does
+// not count now never will.
+func (m *snapshotModel) holdCounts(s snapshotState, base int8) bool {
 	return base == s.at || base != 0 && m.bug == lateHoldCounts
 }
 
@@ -95,82 +100,84 @@ func (m *snapshotModel) configure(s snapshotState, learners set, next stepFunc[s
 	t := s
 	t.advance()
 	t.listed = learners
-	if s.before == 0 && int(s.changes) < m.changes {
+	if s.previous == 0 && int(s.changes) < m.changes {
 		t.changes++
-		t.before, t.since = s.listed, 0
-		next(chance, t, "slot %d: Configure with the learners %v", t.top, learners)
+		t.previous, t.since = s.listed, 0
+		next(optional, t, "slot %d: Configure with the learners %v", t.lastChosen, learners)
 	}
 	if !s.awaitsHolders() || learners == s.listed || m.bug == learnersFixed {
 		return
 	}
-	t.before |= s.listed &^ learners
+	t.previous |= s.listed &^ learners
 	if m.bug != holdersKept {
 		t.holders = 0
 	}
 	if (s.listed&^s.dead).size() < 2 && learners&s.dead == 0 {
-		next(rule, t, "slot %d: Configure replaces the dead learner: %v", t.top, learners)
+		next(guaranteed, t, "slot %d: Configure replaces the dead learner: %v", t.lastChosen, learners)
 	} else if int(s.swaps) < m.swaps {
 		t.swaps++
-		next(chance, t, "slot %d: Configure changes only the learners, to %v", t.top, learners)
+		next(optional, t, "slot %d: Configure changes only the learners, to %v", t.lastChosen, learners)
 	}
 }
 
-// learn has the steps of a living learner.
-func (m *snapshotModel) learn(s snapshotState, l int, next stepFunc[snapshotState]) {
+// learnerSteps calls next with the steps of a living learner.
+func (m *snapshotModel) learnerSteps(s snapshotState, l int, next stepFunc[snapshotState]) {
 	t := s
-	t.snapshot[l], t.kept[l] = s.top, s.top
-	next(rule, t, "learner %v writes a snapshot of slot %d", only(l), s.top)
+	t.snapshot[l], t.reported[l] = s.lastChosen, s.lastChosen
+	next(guaranteed, t, "learner %v writes a snapshot of slot %d", singleton(l), s.lastChosen)
 	if t := s; s.awaitsHolders() && s.listed.has(l) && s.snapshot[l] >= s.at {
-		t.hold[l] = s.at
-		next(rule, t, "learner %v proposes Hold with Base %d", only(l), s.at)
+		t.pendingHold[l] = s.at
+		next(guaranteed, t, "learner %v proposes Hold with Base %d", singleton(l), s.at)
 	}
 	if t := s; !s.failed {
 		t.failed, t.snapshot[l] = true, 0
-		next(chance, t, "learner %v loses its disk", only(l))
-		t.dead = only(l)
-		next(chance, t, "learner %v dies", only(l))
+		next(optional, t, "learner %v loses its disk", singleton(l))
+		t.dead = singleton(l)
+		next(optional, t, "learner %v dies", singleton(l))
 	}
 }
 
 func (m *snapshotModel) applyHold(s snapshotState, l int, next stepFunc[snapshotState]) {
-	base := s.hold[l]
-	if !m.counts(s, base) || !s.awaitsHolders() || !s.listed.has(l) {
+	base := s.pendingHold[l]
+	if !m.holdCounts(s, base) || !s.awaitsHolders() || !s.listed.has(l) {
 		return
 	}
-	s.holders |= only(l)
+	s.holders |= singleton(l)
 	if s.holders.size() < 2 {
-		next(rule, s, "Hold of %v with Base %d is applied", only(l), base)
+		next(guaranteed, s, "Hold of %v with Base %d is applied", singleton(l), base)
 		return
 	}
-	for leaver := range (s.before &^ s.listed).members() {
+	for leaver := range (s.previous &^ s.listed).members() {
 		s.snapshot[leaver] = 0
 	}
 	s.advance()
-	s.before, s.holders, s.floor = 0, 0, max(s.floor, s.since-1)
-	next(rule, s, "slot %d: Hold of %v with Base %d completes; who left is deleted", s.top, only(l), base)
+	s.previous, s.holders, s.floor = 0, 0, max(s.floor, s.since-1)
+	next(guaranteed, s, "slot %d: Hold of %v with Base %d completes; who left is deleted", s.lastChosen,
+		singleton(l), base)
 }
 
 // truncate raises the floor to a slot that two listed learners have reported.
 func (m *snapshotModel) truncate(s snapshotState, next stepFunc[snapshotState]) {
 	counted := s.listed
 	if m.bug == leaversSnapshotCounts {
-		counted |= s.before
+		counted |= s.previous
 	}
 	for pair := range counted.subsets() {
 		t := s
-		t.floor = s.top
+		t.floor = s.lastChosen
 		for l := range pair.members() {
-			t.floor = min(t.floor, s.kept[l])
+			t.floor = min(t.floor, s.reported[l])
 		}
 		if pair.size() == 2 && t.floor > s.floor {
-			next(chance, t, "disks truncate up to slot %d for the snapshots of %v", t.floor, pair)
+			next(optional, t, "disks truncate up to slot %d for the snapshots of %v", t.floor, pair)
 		}
 	}
 }
 
-// violation demands a learner that others ask, with a snapshot of all slots that the disks no longer serve.
+// violation requires that some learner that others would ask has a snapshot of all slots that the disks no longer
+// serve.
 func (m *snapshotModel) violation(s snapshotState) string {
-	asked := s.listed | s.before
+	asked := s.listed | s.previous
 	if m.bug == leavingLearnersNotAsked {
 		asked = s.listed
 	}
@@ -182,7 +189,7 @@ func (m *snapshotModel) violation(s snapshotState) string {
 	return fmt.Sprintf("slot %d can be had from nobody", s.floor)
 }
 
-func (m *snapshotModel) owesProgress(snapshotState) bool { return true }
+func (m *snapshotModel) requiresProgress(snapshotState) bool { return true }
 
 // isGoal reports whether the configuration is complete.
-func (m *snapshotModel) isGoal(s snapshotState) bool { return s.before == 0 }
+func (m *snapshotModel) isGoal(s snapshotState) bool { return s.previous == 0 }
