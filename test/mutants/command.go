@@ -37,14 +37,14 @@ a scenario was printed; 1: one survived, or could not be judged, or it was inter
 `
 
 type options struct {
-	only    string
-	list    bool
-	shrunk  bool
-	plant   string
-	sums    string
-	program string
-	swarm   Swarm
-	likely  map[string]uint64 // see recordedSeeds
+	only        string
+	list        bool
+	shrinkOnly  bool
+	plant       string
+	sums        string
+	program     string
+	swarm       Swarm
+	likelySeeds map[string]uint64 // see recordedSeeds
 }
 
 // Run runs the command mutants, and returns the exit code.
@@ -54,9 +54,10 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	flags.SetOutput(stderr)
 	flags.StringVar(&o.only, "only", "", "the names of some mutants, with commas between them; default: all")
 	flags.BoolVar(&o.list, "list", false, "print what each mutant is, and end")
-	flags.BoolVar(&o.shrunk, "shrink", false, "look for a seed that shows the one mutant of -only, and print the smallest scenario that still does")
+	flags.BoolVar(&o.shrinkOnly, "shrink", false,
+		"look for a seed that shows the one mutant of -only, and print the smallest scenario that still does")
 	flags.StringVar(&o.plant, "plant", "", "write the overlay of the one mutant of -only into this directory, and end")
-	// On two cores that is some 7,000 seeds, and the rarest mutant needs about 1,200.
+	// On two cores, three minutes are about 7,000 seeds. The hardest mutant needs about 1,200.
 	flags.DurationVar(&o.swarm.For, "for", 3*time.Minute,
 		"how long a program is judged, by this host's clock; at most 1h")
 	flags.Uint64Var(&o.swarm.First, "seed", 1, "the first seed of the swarm")
@@ -83,10 +84,10 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	switch {
 	case o.plant != "":
 		err = writeOverlay(chosen[0], o.plant, stdout)
-	case o.shrunk:
+	case o.shrinkOnly:
 		err = o.shrink(ctx, chosen[0], stdout, stderr)
 	default:
-		survived, err = o.hunt(ctx, chosen, stdout, stderr)
+		survived, err = o.judgeAll(ctx, chosen, stdout, stderr)
 	}
 	if err != nil {
 		fmt.Fprintln(stderr, "mutants:", err)
@@ -97,9 +98,9 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	return 0
 }
 
-func (o *options) check(rest int) ([]Mutant, error) {
+func (o *options) check(numArgs int) ([]Mutant, error) {
 	switch {
-	case rest > 0:
+	case numArgs > 0:
 		return nil, errors.New("there are only flags")
 	case o.swarm.For <= 0 || o.swarm.For > time.Hour:
 		return nil, errors.New("-for takes more than nothing, and at most an hour")
@@ -110,10 +111,10 @@ func (o *options) check(rest int) ([]Mutant, error) {
 	if o.only != "" {
 		names = strings.Split(o.only, ",")
 	}
-	if o.shrunk && (len(names) != 1 || o.sums != "" || o.list) {
+	if o.shrinkOnly && (len(names) != 1 || o.sums != "" || o.list) {
 		return nil, errors.New("-shrink is for one mutant: give its name to -only, and leave out -sums and -list")
 	}
-	if o.plant != "" && (len(names) != 1 || o.sums != "" || o.list || o.shrunk) {
+	if o.plant != "" && (len(names) != 1 || o.sums != "" || o.list || o.shrinkOnly) {
 		return nil, errors.New("-plant is for one mutant: give its name to -only, and leave out the other flags")
 	}
 	return Select(names)
@@ -138,15 +139,15 @@ func writeOverlay(m Mutant, dir string, stdout io.Writer) error {
 	return err
 }
 
-// hunt judges the program without a bug, and then each mutant.
-func (o *options) hunt(ctx context.Context, chosen []Mutant, stdout, stderr io.Writer) (survived int, err error) {
+// judgeAll runs the swarm on the program without a bug, and then on each mutant. It prints a table of the verdicts.
+func (o *options) judgeAll(ctx context.Context, chosen []Mutant, stdout, stderr io.Writer) (survived int, err error) {
 	begun := time.Now()
-	figures.Commit() // now: HEAD may move
+	figures.Commit() // cache the commit now, because HEAD may move
 	root, err := Root(".")
 	if err != nil {
 		return 0, err
 	}
-	if o.likely, err = recordedSeeds(root); err != nil {
+	if o.likelySeeds, err = recordedSeeds(root); err != nil {
 		return 0, err
 	}
 	dir, err := os.MkdirTemp("", "mutants")
@@ -154,9 +155,9 @@ func (o *options) hunt(ctx context.Context, chosen []Mutant, stdout, stderr io.W
 		return 0, err
 	}
 	defer os.RemoveAll(dir)
-	at := &progress{to: stderr}
-	defer at.begin()()
-	clean, err := o.clean(ctx, root, dir, at)
+	prog := &progress{to: stderr}
+	defer prog.start()()
+	clean, err := o.judgeClean(ctx, root, dir, prog)
 	switch {
 	case ctx.Err() != nil:
 		return 0, errors.New("interrupted before the program without a bug was judged: nothing is said of any mutant")
@@ -168,21 +169,21 @@ func (o *options) hunt(ctx context.Context, chosen []Mutant, stdout, stderr io.W
 	fmt.Fprintf(stdout, "%-30s %-20s %6s %8s\n", "mutant", "caught by", "seed", "seconds")
 	leg := figures.Leg{Sums: map[string]int64{"events": clean.Events, "seeds": clean.Seeds}, Notes: map[string]string{}}
 	for i, m := range chosen {
-		at.say("mutant %d of %d: %s", i+1, len(chosen), m.Name)
-		v, err := o.one(ctx, root, filepath.Join(dir, m.Name), m)
+		prog.setStatus("mutant %d of %d: %s", i+1, len(chosen), m.Name)
+		v, err := o.judgeMutant(ctx, root, filepath.Join(dir, m.Name), m)
 		if err != nil && ctx.Err() != nil {
 			return survived, fmt.Errorf("interrupted after %d of %d mutants: nothing is said of the others", i, len(chosen))
 		}
 		leg.Sums["mutants judged"]++
 		leg.Sums["events"] += v.Events
 		leg.Sums["seeds"] += v.Seeds
-		leg.Notes[m.Name] = verdict(v, err)
+		leg.Notes[m.Name] = describeVerdict(v, err)
 		if err == nil && v.Caught() {
 			leg.Sums["mutants caught"]++
 		} else {
 			survived++
 		}
-		row(stdout, stderr, m.Name, v, err)
+		printRow(stdout, stderr, m.Name, v, err)
 	}
 	fmt.Fprintf(stdout, "\n%d of %d caught\n", len(chosen)-survived, len(chosen))
 	if survived < len(chosen) {
@@ -190,27 +191,28 @@ func (o *options) hunt(ctx context.Context, chosen []Mutant, stdout, stderr io.W
 			"\"$(go run ./test/cmd/mutants -only MUTANT -plant DIR)\" %s "+
 			"-seed SEED -v\n", o.program)
 	}
-	return survived, o.keep(leg, begun, stdout)
+	return survived, o.saveTotals(leg, begun, stdout)
 }
 
-// row is a mutant's line of the table.
-func row(stdout, stderr io.Writer, name string, v Verdict, err error) {
+// printRow prints a mutant's row of the table.
+func printRow(stdout, stderr io.Writer, name string, v Verdict, err error) {
 	switch {
 	case err != nil:
-		fmt.Fprintf(stdout, "%-30s could not be judged: %s\n", name, short(err.Error()))
+		fmt.Fprintf(stdout, "%-30s could not be judged: %s\n", name, firstLine(err.Error()))
 		fmt.Fprintf(stderr, "%s: %v\n", name, err)
 	case v.Caught():
-		fmt.Fprintf(stdout, "%-30s %-20s %6d %8.1f  %s\n", name, v.Checker, v.Seed, v.Took.Seconds(), short(v.Text))
+		fmt.Fprintf(stdout, "%-30s %-20s %6d %8.1f  %s\n", name, v.Checker, v.Seed, v.Took.Seconds(), firstLine(v.Text))
 	case v.Late:
-		fmt.Fprintf(stdout, "%-30s %-20s %6s %8.1f  %s\n", name, "SURVIVED", "", v.Took.Seconds(), verdict(v, nil))
+		fmt.Fprintf(stdout, "%-30s %-20s %6s %8.1f  %s\n", name, "SURVIVED", "", v.Took.Seconds(),
+			describeVerdict(v, nil))
 	default:
 		fmt.Fprintf(stdout, "%-30s %-20s %6s %8.1f  it passed %d seeds\n", name, "SURVIVED", "", v.Took.Seconds(), v.Seeds)
 	}
 }
 
-// clean judges the program without a bug: if it fails, nothing is proven.
-func (o *options) clean(ctx context.Context, root, dir string, at *progress) (Verdict, error) {
-	at.say("the program without a bug")
+// judgeClean runs the swarm on the program without a bug. If that fails, a mutant's failure would prove nothing.
+func (o *options) judgeClean(ctx context.Context, root, dir string, prog *progress) (Verdict, error) {
+	prog.setStatus("the program without a bug")
 	program := filepath.Join(dir, "clean")
 	if err := Build(ctx, root, "", o.program, program); err != nil {
 		return Verdict{}, err
@@ -222,8 +224,8 @@ func (o *options) clean(ctx context.Context, root, dir string, at *progress) (Ve
 	return v, err
 }
 
-// one plants, builds and judges a mutant, and then removes its files.
-func (o *options) one(ctx context.Context, root, dir string, m Mutant) (Verdict, error) {
+// judgeMutant plants, builds and judges a mutant, and then removes its files.
+func (o *options) judgeMutant(ctx context.Context, root, dir string, m Mutant) (Verdict, error) {
 	defer os.RemoveAll(dir)
 	overlay, err := m.Plant(root, dir)
 	if err != nil {
@@ -236,10 +238,10 @@ func (o *options) one(ctx context.Context, root, dir string, m Mutant) (Verdict,
 	if err := Build(ctx, root, overlay, o.program, program); err != nil {
 		return Verdict{}, err
 	}
-	return o.swarm.judgeFrom(ctx, program, o.likely[m.Name])
+	return o.swarm.judgeFrom(ctx, program, o.likelySeeds[m.Name])
 }
 
-func verdict(v Verdict, err error) string {
+func describeVerdict(v Verdict, err error) string {
 	switch {
 	case err != nil:
 		return "not judged"
@@ -251,8 +253,8 @@ func verdict(v Verdict, err error) string {
 	return fmt.Sprintf(caughtFormat+", after %.1f s", v.Checker, v.Seed, v.Took.Seconds())
 }
 
-// short shortens a text to fit a line of a table.
-func short(text string) string {
+// firstLine returns the first line of a text, cut to 100 characters.
+func firstLine(text string) string {
 	text, _, _ = strings.Cut(text, "\n")
 	if r := []rune(text); len(r) > 100 {
 		return string(r[:100]) + "…"
@@ -260,7 +262,7 @@ func short(text string) string {
 	return text
 }
 
-func (o *options) keep(leg figures.Leg, begun time.Time, stdout io.Writer) error {
+func (o *options) saveTotals(leg figures.Leg, begun time.Time, stdout io.Writer) error {
 	if o.sums == "" {
 		return nil
 	}
@@ -273,18 +275,18 @@ func (o *options) keep(leg figures.Leg, begun time.Time, stdout io.Writer) error
 	return err
 }
 
-// progress says every few seconds what is going on.
+// progress prints the current status every few seconds.
 type progress struct {
-	to  io.Writer
-	now atomic.Pointer[string]
+	to     io.Writer
+	status atomic.Pointer[string]
 }
 
-func (p *progress) say(format string, args ...any) {
+func (p *progress) setStatus(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
-	p.now.Store(&text)
+	p.status.Store(&text)
 }
 
-func (p *progress) begin() (end func()) {
+func (p *progress) start() (end func()) {
 	done, ended := make(chan struct{}), make(chan struct{})
 	begun := time.Now()
 	go func() {
@@ -296,7 +298,7 @@ func (p *progress) begin() (end func()) {
 			case <-done:
 				return
 			case <-tick.C:
-				if text := p.now.Load(); text != nil {
+				if text := p.status.Load(); text != nil {
 					fmt.Fprintf(p.to, "%6.0f s: %s\n", time.Since(begun).Seconds(), *text)
 				}
 			}

@@ -1,5 +1,6 @@
-// Package mutants holds planted bugs, of kinds that real systems shipped, and shows that the simulator or a named test
-// finds each of them. It judges nothing itself: packages sim and audit do. test/cmd/mutants runs it.
+// Package mutants is mutation testing. It holds deliberate bugs, of kinds that real systems have shipped, and shows
+// that the simulator or a named test finds each of them. It checks no invariant itself: packages sim and audit do.
+// test/cmd/mutants runs it.
 //
 // A mutant is a file NAME.mutant, with a head and one or more edits:
 //
@@ -12,9 +13,9 @@
 //
 // The old lines must occur exactly once in the file; indentation does not count. An edit has no line numbers and no
 // context, so it needs a change only when its own lines change. Edits go into copies of the files, which go build
-// -overlay uses in their place: a planted bug never stands in the product's code.
+// -overlay uses in their place, so the product's files never contain a planted bug.
 //
-// Every mutant meets the same seeds, which the program without a bug passes. A mutant that survives shows that a
-// checker is missing. If no simulation can see the bug, the line "# Test: ./PACKAGE TestName" in the head names the
-// test that must fail.
+// Every mutant runs the same swarm of simulations: the seeds that the program without a bug passes. A mutant that
+// survives shows that a checker is missing. If no simulation can see the bug, the line "# Test: ./PACKAGE TestName" in
+// the head names the test that must fail.
 package mutants

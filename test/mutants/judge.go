@@ -29,22 +29,22 @@ type Verdict struct {
 	Seeds   int64 // how many ran
 	Events  int64
 	Took    time.Duration
-	Late    bool // it was found after the time of the swarm was over
+	Late    bool // the failure was found after the swarm's time was over
 }
 
 // Caught reports whether the swarm found a failure within its limits.
 func (v Verdict) Caught() bool { return v.Checker != "" && !v.Late }
 
-// line is a line of the simulator's output: a failure, or the summary.
-type line struct {
+// outputLine is a line of the simulator's output: a failure, or the summary.
+type outputLine struct {
 	Seed    uint64           `json:"seed"`
 	Checker string           `json:"checker"`
 	Text    string           `json:"text"`
 	Sums    map[string]int64 `json:"sums"`
 }
 
-// grace is how long a simulation may continue after its swarm's time is over, so that it is judged to its end.
-const grace = time.Minute
+// gracePeriod is how long a simulation may continue after its swarm's time is over, so that it can finish its checks.
+const gracePeriod = time.Minute
 
 // Judge runs a simulator's swarm until the first failure. An error means that there is no verdict.
 func (s Swarm) Judge(ctx context.Context, program string) (Verdict, error) {
@@ -52,9 +52,9 @@ func (s Swarm) Judge(ctx context.Context, program string) (Verdict, error) {
 	if s.Seeds > 0 {
 		args = append(args, "-seeds", strconv.FormatInt(s.Seeds, 10))
 	}
-	bounded, cancel := context.WithTimeout(ctx, s.For+grace)
+	runCtx, cancel := context.WithTimeout(ctx, s.For+gracePeriod)
 	defer cancel()
-	run := exec.CommandContext(bounded, program, args...)
+	run := exec.CommandContext(runCtx, program, args...)
 	run.Cancel = func() error { return run.Process.Signal(syscall.SIGTERM) }
 	run.WaitDelay = 5 * time.Second
 	var out, errs bytes.Buffer
@@ -65,27 +65,27 @@ func (s Swarm) Judge(ctx context.Context, program string) (Verdict, error) {
 	switch {
 	case ctx.Err() != nil:
 		return Verdict{}, ctx.Err()
-	case bounded.Err() != nil:
+	case runCtx.Err() != nil:
 		return Verdict{}, fmt.Errorf("it ran for %v and was asked for %v: a world does not end", took.Round(time.Second), s.For)
 	}
-	v, broken := read(out.Bytes(), errs.String(), err)
+	v, parseErr := parseVerdict(out.Bytes(), errs.String(), err)
 	v.Took, v.Late = took, v.Checker != "" && took > s.For
-	return v, broken
+	return v, parseErr
 }
 
-// read parses the simulator's exit code, 0 or 1, and its output. A crash is not a verdict, because it names no seed to
-// replay.
-func read(out []byte, errs string, err error) (Verdict, error) {
+// parseVerdict parses the simulator's exit code, 0 or 1, and its output. A crash is not a verdict, because it names no
+// seed to replay.
+func parseVerdict(out []byte, errs string, err error) (Verdict, error) {
 	var v Verdict
 	var exit *exec.ExitError
 	if err != nil && !errors.As(err, &exit) {
 		return v, err
 	}
 	if exit != nil && exit.ExitCode() != 1 {
-		return v, fmt.Errorf("the simulator ended with %w, and named no seed; it said %q", err, crash(errs))
+		return v, fmt.Errorf("the simulator ended with %w, and named no seed; it said %q", err, crashMessage(errs))
 	}
 	for _, text := range bytes.Split(bytes.TrimSpace(out), []byte("\n")) {
-		var l line
+		var l outputLine
 		if err := json.Unmarshal(text, &l); err != nil {
 			return v, fmt.Errorf("the simulator said %q, which is not JSON; and %q", text, strings.TrimSpace(errs))
 		}
@@ -106,10 +106,10 @@ func read(out []byte, errs string, err error) (Verdict, error) {
 	return v, nil
 }
 
-// crash returns a program's crash message, without the goroutine stacks.
-func crash(errs string) string {
-	for _, begins := range []string{"panic: ", "fatal error: "} {
-		if at := strings.Index(errs, begins); at >= 0 {
+// crashMessage returns a program's crash message, without the goroutine stacks.
+func crashMessage(errs string) string {
+	for _, prefix := range []string{"panic: ", "fatal error: "} {
+		if at := strings.Index(errs, prefix); at >= 0 {
 			errs, _, _ = strings.Cut(errs[at:], "\n")
 		}
 	}

@@ -12,10 +12,10 @@ import (
 type Mutant struct {
 	Name    string
 	Bug     string   // what is wrong
-	Shipped string   // who shipped one like it, or of which kind it is
-	Notice  string   // what should notice it
-	Test    string   // package and name of the Go test that judges it, where no swarm can see it; "": the swarm
-	Files   []string // that it touches, from the top of the repository
+	Shipped string   // which real system had such a bug, or its kind
+	Notice  string   // what should detect it
+	Test    string   // "PACKAGE TestName" that must fail; "" to use the simulator
+	Files   []string // the files that it edits, from the top of the repository
 	edits   []edit
 }
 
@@ -23,9 +23,9 @@ type Mutant struct {
 var embedded embed.FS
 
 // All returns the mutants, sorted by name.
-func All() ([]Mutant, error) { return list(embedded) }
+func All() ([]Mutant, error) { return loadMutants(embedded) }
 
-func list(from fs.FS) ([]Mutant, error) {
+func loadMutants(from fs.FS) ([]Mutant, error) {
 	files, err := fs.Glob(from, "*.mutant")
 	if err != nil {
 		return nil, err

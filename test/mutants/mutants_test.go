@@ -19,7 +19,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func every(t *testing.T) []Mutant {
+func allMutants(t *testing.T) []Mutant {
 	t.Helper()
 	all, err := All()
 	if err != nil {
@@ -35,7 +35,7 @@ func TestThereAreMutantsOfEachKind(t *testing.T) {
 		"learner-counts-across-ballots", "slot-skipped", "session-table-not-in-snapshot", "truncated-above-snapshot", "snapshot-regresses",
 		"read-without-quorum", "read-index-reused", "torn-tail-kept", "segment-name-not-synced", "sync-error-ignored", "leader-keeps-leading",
 		"lease-expired-unchecked", "window-ignored", "accept-keeps-promise"}
-	all := every(t)
+	all := allMutants(t)
 	if len(all) < 30 {
 		t.Errorf("there are %d mutants, 30 are wanted", len(all))
 	}
@@ -49,7 +49,7 @@ func TestThereAreMutantsOfEachKind(t *testing.T) {
 func TestPlantWritesOnlyCopies(t *testing.T) {
 	root, dir := fakeRepository(t), t.TempDir()
 	t.Chdir(root)
-	m := planted(t, "caught", "return true")
+	m := fakeMutant(t, "caught", "return true")
 	var out bytes.Buffer
 	testutil.Must(t, writeOverlay(m, dir, &out))
 	if err := writeOverlay(m, ".", &out); err == nil {
@@ -59,7 +59,7 @@ func TestPlantWritesOnlyCopies(t *testing.T) {
 	for path, want := range map[string]string{
 		strings.TrimSpace(out.String()): fmt.Sprintf("%q:%q", original, copied),
 		copied:                          "func wrong() bool { return true }",
-		original:                        small,
+		original:                        fakeSimulatorSource,
 	} {
 		if text, err := os.ReadFile(path); err != nil || !strings.Contains(string(text), want) {
 			t.Errorf("%s lacks %q (%v):\n%s", path, want, err, text)
@@ -97,7 +97,7 @@ func TestMutantHeaderMustBeComplete(t *testing.T) {
 		head + "--- a/go.mod\n":          `is not "@ FILE"`,
 		head + "@ go.mod\n+x\n":          `has no "-" line`,
 	} {
-		_, err := list(fstest.MapFS{"bad.mutant": {Data: []byte(text)}})
+		_, err := loadMutants(fstest.MapFS{"bad.mutant": {Data: []byte(text)}})
 		if err == nil || !strings.HasPrefix(err.Error(), "test/mutants/bad.mutant: ") {
 			t.Errorf("%q: the error %v does not name the file", text, err)
 		}
@@ -116,8 +116,8 @@ func repository(t *testing.T) string {
 	return root
 }
 
-// fake creates a program that prints what a simulator would.
-func fake(t *testing.T, script string) string {
+// fakeSimulator creates a program that prints what a simulator would.
+func fakeSimulator(t *testing.T, script string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "sim")
 	if err := os.WriteFile(path, []byte("#!/bin/sh\n"+script), 0o755); err != nil {
@@ -139,7 +139,7 @@ func TestSimulatorOutputDecidesTheVerdict(t *testing.T) {
 		"no sums, no verdict":               {"echo '{}'", "", "how many seeds"},
 		"words are no verdict":              {"echo fine", "", "not JSON"},
 	} {
-		v, err := Swarm{First: 1, For: 60e9, Workers: 1}.Judge(context.Background(), fake(t, c.script))
+		v, err := Swarm{First: 1, For: 60e9, Workers: 1}.Judge(context.Background(), fakeSimulator(t, c.script))
 		if c.wrong == "" && (err != nil || v.Checker != c.checker) || c.wrong != "" && (err == nil || !strings.Contains(err.Error(), c.wrong)) {
 			t.Errorf("%s: %+v, %v", name, v, err)
 		}
@@ -153,31 +153,33 @@ func TestSimulatorOutputDecidesTheVerdict(t *testing.T) {
 }
 
 func TestMutantFoundTooLateIsNotCaught(t *testing.T) {
-	program := fake(t, `echo '{"seed":5,"checker":"late"}'`+"\n"+`echo '{"sums":{"seeds":7},"seconds":1}'`+"\nexit 1")
+	program := fakeSimulator(t,
+		`echo '{"seed":5,"checker":"late"}'`+"\n"+`echo '{"sums":{"seeds":7},"seconds":1}'`+"\nexit 1")
 	for length, caught := range map[time.Duration]bool{time.Minute: true, time.Nanosecond: false} {
 		v, err := Swarm{First: 1, For: length, Workers: 1}.Judge(context.Background(), program)
-		if err != nil || v.Caught() != caught || !caught && !strings.Contains(verdict(v, err), "too late: found by late at seed 5") {
-			t.Errorf("within %v: %+v, %v: %s", length, v, err, verdict(v, err))
+		if err != nil || v.Caught() != caught ||
+			!caught && !strings.Contains(describeVerdict(v, err), "too late: found by late at seed 5") {
+			t.Errorf("within %v: %+v, %v: %s", length, v, err, describeVerdict(v, err))
 		}
 	}
 }
 
 func TestSwarmIsTheSameForEveryProgram(t *testing.T) {
 	dir := t.TempDir()
-	said := filepath.Join(dir, "args")
-	program := fake(t, `echo "$@" >>`+said+"\n"+`echo '{"sums":{"seeds":7},"seconds":1}'`)
+	argsFile := filepath.Join(dir, "args")
+	program := fakeSimulator(t, `echo "$@" >>`+argsFile+"\n"+`echo '{"sums":{"seeds":7},"seconds":1}'`)
 	for _, s := range []Swarm{{First: 1, For: 60e9, Workers: 2}, {First: 1, Seeds: 7, For: 60e9, Workers: 2}} {
 		if _, err := s.Judge(context.Background(), program); err != nil {
 			t.Fatal(err)
 		}
 	}
 	want := "-seed 1 -for 1m0s -workers 2 -fail-fast -o json\n-seed 1 -for 1m0s -workers 2 -fail-fast -o json -seeds 7\n"
-	if got, err := os.ReadFile(said); err != nil || string(got) != want {
+	if got, err := os.ReadFile(argsFile); err != nil || string(got) != want {
 		t.Errorf("the programs were called with\n%swant\n%s%v", got, want, err)
 	}
 }
 
-func TestTheCommandRefusesWhatItCannotDo(t *testing.T) {
+func TestCommandRefusesInvalidFlags(t *testing.T) {
 	for why, args := range map[string][]string{
 		`there is no mutant "x"`:        {"-only", "ballot-reused,x"},
 		"only flags":                    {"ballot-reused"},
@@ -203,19 +205,20 @@ func TestTheCommandRefusesWhatItCannotDo(t *testing.T) {
 	}
 }
 
-// TestHuntSeparatesCaughtAndSurvivingMutants plants bugs in a small program, which
+// TestJudgeAllSeparatesCaughtAndSurvivingMutants plants bugs in a small program, which
 // stands in for the simulator.
-func TestHuntSeparatesCaughtAndSurvivingMutants(t *testing.T) {
+func TestJudgeAllSeparatesCaughtAndSurvivingMutants(t *testing.T) {
 	if _, err := exec.LookPath("go"); err != nil {
 		t.Skip("no go to build with")
 	}
 	root := fakeRepository(t)
-	caught, survivor, broken := planted(t, "caught", "return true"), planted(t, "survivor", "return 1 > 2"), planted(t, "broken", "return")
+	caught, survivor, broken := fakeMutant(t, "caught", "return true"), fakeMutant(t, "survivor", "return 1 > 2"),
+		fakeMutant(t, "broken", "return")
 	t.Chdir(root)
 	sums := filepath.Join(root, "sums.json")
 	o := options{program: "./test/cmd/sim", sums: sums, swarm: Swarm{First: 1, For: 20e9, Workers: 1}}
 	var out, errs bytes.Buffer
-	survived, err := o.hunt(context.Background(), []Mutant{caught, survivor, broken}, &out, &errs)
+	survived, err := o.judgeAll(context.Background(), []Mutant{caught, survivor, broken}, &out, &errs)
 	if err != nil || survived != 2 {
 		t.Fatalf("%d survived, %v:\n%s%s", survived, err, out.String(), errs.String())
 	}
@@ -235,14 +238,18 @@ func TestHuntSeparatesCaughtAndSurvivingMutants(t *testing.T) {
 		t.Errorf("the output lacks why a mutant could not be judged: %s", errs.String())
 	}
 	ctx, interrupt := context.WithCancel(context.Background())
-	if _, err := o.hunt(ctx, []Mutant{caught, survivor}, interrupter{&out, "caught  ", interrupt}, &errs); err == nil || !strings.Contains(err.Error(), "interrupted after 1 of 2 mutants: nothing is said of the others") {
+	if _, err := o.judgeAll(ctx, []Mutant{caught, survivor}, interrupter{&out, "caught  ", interrupt},
+		&errs); err == nil ||
+		!strings.Contains(err.Error(), "interrupted after 1 of 2 mutants: nothing is said of the others") {
 		t.Errorf("an interrupted hunt: %v", err)
 	}
-	if _, err := o.hunt(ctx, []Mutant{caught}, &out, &errs); err == nil || !strings.Contains(err.Error(), "nothing is said of any mutant") {
+	if _, err := o.judgeAll(ctx, []Mutant{caught}, &out, &errs); err == nil ||
+		!strings.Contains(err.Error(), "nothing is said of any mutant") {
 		t.Errorf("a hunt that is interrupted at once: %v", err)
 	}
 	o.swarm = Swarm{First: 8, For: 20e9, Workers: 1}
-	if _, err := o.hunt(context.Background(), []Mutant{caught}, &out, &errs); err == nil || !strings.Contains(err.Error(), "proves nothing") {
+	if _, err := o.judgeAll(context.Background(), []Mutant{caught}, &out, &errs); err == nil ||
+		!strings.Contains(err.Error(), "proves nothing") {
 		t.Errorf("a program that fails without a bug: %v", err)
 	}
 }
@@ -252,7 +259,7 @@ func fakeRepository(t *testing.T) (root string) {
 	t.Helper()
 	root = t.TempDir()
 	for name, text := range map[string]string{
-		"go.mod": "module small\n\ngo 1.26\n", "test/mutants/x": "", "test/cmd/sim/main.go": small,
+		"go.mod": "module small\n\ngo 1.26\n", "test/mutants/x": "", "test/cmd/sim/main.go": fakeSimulatorSource,
 	} {
 		path := filepath.Join(root, name)
 		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
@@ -265,8 +272,8 @@ func fakeRepository(t *testing.T) (root string) {
 	return root
 }
 
-// planted is a mutant of the small program.
-func planted(t *testing.T, name, body string) Mutant {
+// fakeMutant returns a mutant that replaces the body of the function wrong in fakeSimulatorSource.
+func fakeMutant(t *testing.T, name, body string) Mutant {
 	t.Helper()
 	m, err := parse(name, "# Bug: b\n# Shipped: s\n# Notice: n\n@ test/cmd/sim/main.go\n"+
 		"-func wrong() bool { return false }\n+func wrong() bool { "+body+" }\n")
@@ -279,18 +286,20 @@ func planted(t *testing.T, name, body string) Mutant {
 // interrupter is a writer that interrupts the run when it receives a given text.
 type interrupter struct {
 	io.Writer
-	words     string
+	trigger   string
 	interrupt func()
 }
 
 func (i interrupter) Write(b []byte) (int, error) {
-	if strings.HasPrefix(string(b), i.words) {
+	if strings.HasPrefix(string(b), i.trigger) {
 		i.interrupt()
 	}
 	return i.Writer.Write(b)
 }
 
-const small = `package main
+// fakeSimulatorSource stands in for the simulator. It logs its arguments, and reports a failure if wrong returns true
+// or the first seed is 8.
+const fakeSimulatorSource = `package main
 
 import (
 	"fmt"

@@ -8,7 +8,7 @@ import (
 	"paxos/internal/base/figures"
 )
 
-// recordedFile has the verdicts of the last full run, from the top of the repository.
+// recordedFile holds the verdicts of the last full run. The path is relative to the top of the repository.
 const recordedFile = "docs/figures/mutants.json"
 
 // caughtFormat begins the note of a mutant that was caught.
@@ -28,12 +28,12 @@ func recordedSeeds(root string) (map[string]uint64, error) {
 	return seeds, err
 }
 
-// judgeFrom is Judge, but first plays one seed that is likely to fail. That seed must be one of the swarm's, because
-// only those are known to pass without a bug.
+// judgeFrom is like Judge, but first runs one seed that is likely to fail. That seed must be in the swarm's range,
+// because only those seeds are known to pass without a bug.
 func (s Swarm) judgeFrom(ctx context.Context, program string, likely uint64) (Verdict, error) {
 	if likely >= s.First && likely < s.First+uint64(s.Seeds) {
-		one := Swarm{First: likely, Seeds: 1, For: s.For, Workers: 1}
-		if v, err := one.Judge(ctx, program); err != nil || v.Caught() {
+		single := Swarm{First: likely, Seeds: 1, For: s.For, Workers: 1}
+		if v, err := single.Judge(ctx, program); err != nil || v.Caught() {
 			return v, err
 		}
 	}

@@ -20,10 +20,10 @@ func TestRecordedSeedsAreThoseOfCaughtMutants(t *testing.T) {
 	leg := figures.NewLeg(time.Now())
 	leg.Sums = map[string]int64{"mutants judged": 4}
 	leg.Notes = map[string]string{
-		"caught":   verdict(Verdict{Checker: "stale-read", Seed: 17}, nil),
-		"late":     verdict(Verdict{Checker: "stale-read", Seed: 18, Late: true}, nil),
-		"tested":   verdict(Verdict{Checker: "go test"}, nil),
-		"survivor": verdict(Verdict{Seeds: 19}, nil),
+		"caught":   describeVerdict(Verdict{Checker: "stale-read", Seed: 17}, nil),
+		"late":     describeVerdict(Verdict{Checker: "stale-read", Seed: 18, Late: true}, nil),
+		"tested":   describeVerdict(Verdict{Checker: "go test"}, nil),
+		"survivor": describeVerdict(Verdict{Seeds: 19}, nil),
 	}
 	_, err := figures.Replace(path, "mutants", leg)
 	testutil.Must(t, err)
@@ -33,10 +33,10 @@ func TestRecordedSeedsAreThoseOfCaughtMutants(t *testing.T) {
 }
 
 func TestRecordedSeedIsPlayedFirstIfTheSwarmHasIt(t *testing.T) {
-	// Seeds 5 and 9 fail. The script names the first seed that it was given, and logs it.
+	// Seeds 5 and 9 fail. The script logs the first seed that it is given.
 	for likely, want := range map[uint64]string{5: "5\n", 4: "4\n1\n", 9: "1\n", 0: "1\n"} {
 		log := filepath.Join(t.TempDir(), "seeds")
-		program := fake(t, `echo $2 >>`+log+`; echo '{"sums":{"seeds":1}}'
+		program := fakeSimulator(t, `echo $2 >>`+log+`; echo '{"sums":{"seeds":1}}'
 case $2 in 5|9) echo '{"seed":'$2',"checker":"late"}'; exit 1; esac`)
 		v, err := Swarm{First: 1, Seeds: 8, For: time.Minute, Workers: 1}.judgeFrom(t.Context(), program, likely)
 		played, _ := os.ReadFile(log)

@@ -31,7 +31,7 @@ type listedPackage struct {
 // listPackages returns the packages that the mutants change, and their dependencies, by import path.
 func listPackages(t *testing.T, root string) map[string]listedPackage {
 	list := exec.Command("go", "list", "-export", "-deps", "-json=ImportPath,Export,GoFiles")
-	for _, m := range every(t) {
+	for _, m := range allMutants(t) {
 		for _, file := range m.Files {
 			list.Args = append(list.Args, "./"+path.Dir(file))
 		}
@@ -49,7 +49,7 @@ func listPackages(t *testing.T, root string) map[string]listedPackage {
 }
 
 func TestEveryMutantNamesATestThatExists(t *testing.T) {
-	for _, m := range every(t) {
+	for _, m := range allMutants(t) {
 		dir, name, named := strings.Cut(m.Test, " ")
 		if !named {
 			continue
@@ -74,7 +74,7 @@ func TestEveryMutantHasValidTypes(t *testing.T) {
 		return os.Open(packages[name].Export)
 	})}
 mutants:
-	for _, m := range every(t) {
+	for _, m := range allMutants(t) {
 		for _, changed := range m.Files {
 			if strings.HasSuffix(changed, "_test.go") {
 				t.Errorf("%s changes the test %s: plant a bug in the product", m.Name, changed)

@@ -14,24 +14,25 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// If nodes or users change how they draw random numbers, a saved scenario describes another run and no longer shows its
-// bug. Then find it again: go run ./test/cmd/mutants -only MUTANT -shrink.
+// Each saved scenario must fail with its mutant, and pass without. If the simulator changes how it draws random
+// numbers, a scenario describes another run and no longer shows its bug. Then find it again: go run ./test/cmd/mutants
+// -only MUTANT -shrink.
 func TestSavedScenarioShowsOnlyItsBug(t *testing.T) {
 	root := repository(t)
 	testutil.DependOnProduct(t)
 	testutil.DependOn(t, filepath.Join(root, "internal/sim"))
 	files, err := filepath.Glob(filepath.Join(root, "internal/sim", "testdata", "*.json"))
-	if err != nil || len(files) != len(kept) {
-		t.Fatalf("%d scenarios are kept, and %d have a mutant here: %v", len(files), len(kept), err)
+	if err != nil || len(files) != len(savedScenarios) {
+		t.Fatalf("%d scenarios are kept, and %d have a mutant here: %v", len(files), len(savedScenarios), err)
 	}
 	clean := filepath.Join(t.TempDir(), "clean")
 	if err := Build(t.Context(), root, "", "./test/cmd/sim", clean); err != nil {
 		t.Fatal(err)
 	}
-	for name, bug := range kept {
+	for name, bug := range savedScenarios {
 		t.Run(name, func(t *testing.T) {
 			scenario := filepath.Join(root, "internal/sim", "testdata", name+".json")
-			if found := objections(t, clean, scenario); len(found) > 0 {
+			if found := failingCheckers(t, clean, scenario); len(found) > 0 {
 				t.Errorf("without a bug it shows %v", found)
 			}
 			all, err := Select([]string{bug})
@@ -39,12 +40,12 @@ func TestSavedScenarioShowsOnlyItsBug(t *testing.T) {
 				t.Fatal(err)
 			}
 			o := options{program: "./test/cmd/sim"}
-			program, end, err := o.planted(t.Context(), all[0])
+			program, cleanup, err := o.buildMutant(t.Context(), all[0])
 			if err != nil {
 				t.Fatal(err)
 			}
-			defer end()
-			if len(objections(t, program, scenario)) == 0 {
+			defer cleanup()
+			if len(failingCheckers(t, program, scenario)) == 0 {
 				t.Errorf("it does not show %s any more, because the worlds have changed. Find it anew:\n"+
 					"  go run ./test/cmd/mutants -only %s -shrink > internal/sim/testdata/%s.json", bug, bug, name)
 			}
@@ -52,8 +53,8 @@ func TestSavedScenarioShowsOnlyItsBug(t *testing.T) {
 	}
 }
 
-// objections returns the checkers that fail on a scenario.
-func objections(t *testing.T, program, scenario string) (list []string) {
+// failingCheckers returns the checkers that fail on a scenario.
+func failingCheckers(t *testing.T, program, scenario string) (list []string) {
 	t.Helper()
 	if _, err := os.Stat(scenario); err != nil {
 		t.Fatal(err)
@@ -62,7 +63,7 @@ func objections(t *testing.T, program, scenario string) (list []string) {
 	out, _ := exec.CommandContext(t.Context(), program, "-scenario", scenario, "-o", "json").Output()
 	sums := false
 	for _, text := range bytes.Split(bytes.TrimSpace(out), []byte("\n")) {
-		var l line
+		var l outputLine
 		if err := json.Unmarshal(text, &l); err != nil {
 			t.Fatalf("it said %q: %v", text, err)
 		}

@@ -11,8 +11,8 @@ import (
 	"path/filepath"
 )
 
-// planted builds the program with a mutant into a directory that end removes.
-func (o *options) planted(ctx context.Context, m Mutant) (program string, end func(), err error) {
+// buildMutant builds the simulator with a mutant, in a temporary directory that cleanup removes.
+func (o *options) buildMutant(ctx context.Context, m Mutant) (program string, cleanup func(), err error) {
 	root, err := Root(".")
 	if err != nil {
 		return "", nil, err
@@ -21,38 +21,39 @@ func (o *options) planted(ctx context.Context, m Mutant) (program string, end fu
 	if err != nil {
 		return "", nil, err
 	}
-	end = func() { os.RemoveAll(dir) }
+	cleanup = func() { os.RemoveAll(dir) }
 	overlay, err := m.Plant(root, dir)
 	program = filepath.Join(dir, "program")
 	if err == nil {
 		err = Build(ctx, root, overlay, o.program, program)
 	}
 	if err != nil {
-		end()
+		cleanup()
 		return "", nil, err
 	}
-	return program, end, nil
+	return program, cleanup, nil
 }
 
 // shrink finds a seed that reveals a mutant, and prints the smallest scenario that still does. internal/sim/testdata
 // keeps such scenarios for bugs that were found.
 func (o *options) shrink(ctx context.Context, m Mutant, stdout, stderr io.Writer) error {
-	at := &progress{to: stderr}
-	defer at.begin()()
-	at.say("a seed that shows %s", m.Name)
-	program, end, err := o.planted(ctx, m)
+	prog := &progress{to: stderr}
+	defer prog.start()()
+	prog.setStatus("a seed that shows %s", m.Name)
+	program, cleanup, err := o.buildMutant(ctx, m)
 	if err != nil {
 		return err
 	}
-	defer end()
+	defer cleanup()
 	v, err := o.swarm.Judge(ctx, program)
 	if err == nil && v.Checker == "" {
-		err = fmt.Errorf("%d seeds, and none shows %s: more time is needed (-for), or other seeds (-seed)", v.Seeds, m.Name)
+		err = fmt.Errorf("%d seeds, and none shows %s: more time is needed (-for), or other seeds (-seed)",
+			v.Seeds, m.Name)
 	}
 	if err != nil {
 		return err
 	}
-	at.say("the smallest scenario: %s, as at seed %d", v.Checker, v.Seed)
+	prog.setStatus("the smallest scenario: %s, as at seed %d", v.Checker, v.Seed)
 	var out, errs bytes.Buffer
 	run := exec.CommandContext(ctx, program, "-seed", fmt.Sprint(v.Seed), "-shrink")
 	run.Stdout, run.Stderr = &out, &errs
