@@ -26,19 +26,20 @@ var releaseTree = flag.String("release", "", "write testdata/api.txt from the re
 // apiFile lists the API of the last release. It is stored, because a clone may lack the release's commit.
 const apiFile = "testdata/api.txt"
 
-// public lists the packages that the user docs show.
-var public = []string{"client", "replica", "replica/replicatest"}
+// publicPackages lists the packages that the user docs show.
+var publicPackages = []string{"client", "replica", "replica/replicatest"}
 
 // valueMethod matches the methods by which a program prints, encodes or tests a value of an exposed type. The other
 // methods of such a type belong to the protocol, and may change.
 var valueMethod = regexp.MustCompile(`^(String|Error|IsZero|(Unm|M)arshal(Text|JSON))$`)
 
-// renamed gives the type of a lease's id its public name. The user docs never showed its package.
-var renamed = strings.NewReplacer("kv.LeaseID", "LeaseID", "kv type LeaseID", "client type LeaseID",
+// leaseIDRenamer maps the released name of the type of a lease's id to its public name. The user docs never showed its
+// old package.
+var leaseIDRenamer = strings.NewReplacer("kv.LeaseID", "LeaseID", "kv type LeaseID", "client type LeaseID",
 	"kv method (LeaseID", "client method (LeaseID", "kv method (*LeaseID", "client method (*LeaseID")
 
-// withdrawn matches the names that only the server and paxosctl used, and that no user doc showed.
-var withdrawn = regexp.MustCompile(`^kv type (KeyValue|Op|Response|Span|Txn)\b|^client (func|type|method) [(*]*` +
+// withdrawnNames matches the names that only the server and paxosctl used, and that no user doc showed.
+var withdrawnNames = regexp.MustCompile(`^kv type (KeyValue|Op|Response|Span|Txn)\b|^client (func|type|method) [(*]*` +
 	`(TxnReader|Shown(Keys?|Answers)|Branch|BinaryKey|ReadKey|RestoreKeys|ParseInt|NoAnswer)\b`)
 
 // TestGoClientKeepsTheLastReleasesAPI checks that each name in the public packages has kept its type, and each
@@ -49,9 +50,10 @@ func TestGoClientKeepsTheLastReleasesAPI(t *testing.T) {
 	}
 	text, err := os.ReadFile(apiFile)
 	testutil.Must(t, err)
-	released, now := strings.Split(strings.TrimSpace(string(text)), "\n"), listAPI(t, "../..")
+	released, current := strings.Split(strings.TrimSpace(string(text)), "\n"), listAPI(t, "../..")
 	for _, line := range released {
-		if _, found := slices.BinarySearch(now, renamed.Replace(line)); !found && !withdrawn.MatchString(line) {
+		if _, found := slices.BinarySearch(current, leaseIDRenamer.Replace(line)); !found &&
+			!withdrawnNames.MatchString(line) {
 			t.Errorf("removed or changed: %s", line)
 		}
 	}
@@ -79,7 +81,7 @@ type apiList struct {
 	listed  map[typeName]bool // definitions, which may be listed under an alias
 }
 
-// scope is the place of a declaration.
+// scope is the package directory and the file of a declaration.
 type scope struct {
 	dir  string
 	file *ast.File
@@ -88,12 +90,12 @@ type scope struct {
 // listAPI returns the sorted lines of apiFile for a source tree.
 func listAPI(t *testing.T, root string) []string {
 	l := apiList{t, root, map[string][]*ast.File{}, map[string]bool{}, map[typeName]bool{}, map[typeName]bool{}}
-	for _, dir := range public {
-		for in, d := range l.declarations(dir) {
-			l.addPublic(in, d)
+	for _, dir := range publicPackages {
+		for sc, d := range l.declarations(dir) {
+			l.addPublic(sc, d)
 		}
 	}
-	// The types that an exposed type names in turn are not held.
+	// The types that an exposed type refers to in turn are not part of the promise.
 	for typ := range maps.Clone(l.exposed) {
 		if !l.listed[typ] {
 			l.addType(typ, typ, valueMethod.MatchString)
@@ -127,20 +129,20 @@ func (l *apiList) declarations(dir string) iter.Seq2[scope, ast.Node] {
 }
 
 // addPublic lists a declaration of a public package.
-func (l *apiList) addPublic(in scope, d ast.Node) {
+func (l *apiList) addPublic(sc scope, d ast.Node) {
 	switch d := d.(type) {
 	case *ast.FuncDecl:
-		if d.Recv == nil && d.Name.IsExported() && !in.namesInternalType(d.Type) {
-			l.lines[in.dir+" func "+d.Name.Name+strings.TrimPrefix(l.text(in, d.Type), "func")] = true
+		if d.Recv == nil && d.Name.IsExported() && !sc.namesInternalType(d.Type) {
+			l.lines[sc.dir+" func "+d.Name.Name+strings.TrimPrefix(l.text(sc, d.Type), "func")] = true
 		}
 	case *ast.GenDecl:
 		for _, spec := range d.Specs {
 			switch spec := spec.(type) {
 			case *ast.ValueSpec:
-				l.addValues(in, d.Tok, spec)
+				l.addValues(sc, d.Tok, spec)
 			case *ast.TypeSpec:
-				name := typeName{in.dir, spec.Name.Name}
-				definition, isForeign := in.resolve(spec.Type)
+				name := typeName{sc.dir, spec.Name.Name}
+				definition, isForeign := sc.resolve(spec.Type)
 				if !isForeign || !spec.Assign.IsValid() {
 					definition = name
 				}
@@ -152,37 +154,37 @@ func (l *apiList) addPublic(in scope, d ast.Node) {
 	}
 }
 
-func (l *apiList) addValues(in scope, kind token.Token, spec *ast.ValueSpec) {
+func (l *apiList) addValues(sc scope, kind token.Token, spec *ast.ValueSpec) {
 	for i, name := range spec.Names {
 		if !name.IsExported() {
 			continue
 		}
-		line := in.dir + " " + kind.String() + " " + name.Name
+		line := sc.dir + " " + kind.String() + " " + name.Name
 		if kind == token.CONST && i < len(spec.Values) {
-			line += " = " + l.constant(in, spec.Values[i])
+			line += " = " + l.constant(sc, spec.Values[i])
 		}
 		l.lines[line] = true
 	}
 }
 
 // constant returns the text of a constant's value. It follows a reference to another package of this module.
-func (l *apiList) constant(in scope, value ast.Expr) string {
-	if other, ok := in.resolve(value); ok {
-		for there, d := range l.declarations(other.dir) {
+func (l *apiList) constant(sc scope, value ast.Expr) string {
+	if other, ok := sc.resolve(value); ok {
+		for otherScope, d := range l.declarations(other.dir) {
 			for n := range ast.Preorder(d) {
 				if spec, ok := n.(*ast.ValueSpec); ok && spec.Names[0].Name == other.name {
-					return l.text(there, spec.Values[0])
+					return l.text(otherScope, spec.Values[0])
 				}
 			}
 		}
 	}
-	return l.text(in, value)
+	return l.text(sc, value)
 }
 
 // addType lists the fields and the wanted methods of a definition under a name. The two differ for an alias.
 func (l *apiList) addType(name, definition typeName, wanted func(method string) bool) {
 	l.listed[definition] = true
-	for in, d := range l.declarations(definition.dir) {
+	for sc, d := range l.declarations(definition.dir) {
 		switch d := d.(type) {
 		case *ast.FuncDecl:
 			if d.Recv == nil || !wanted(d.Name.Name) {
@@ -191,23 +193,23 @@ func (l *apiList) addType(name, definition typeName, wanted func(method string) 
 			receiver := types.ExprString(d.Recv.List[0].Type)
 			if base, _, _ := strings.Cut(strings.TrimPrefix(receiver, "*"), "["); base == definition.name {
 				receiver = strings.Replace(receiver, base, name.name, 1)
-				signature := strings.TrimPrefix(l.text(in, d.Type), "func")
+				signature := strings.TrimPrefix(l.text(sc, d.Type), "func")
 				l.lines[name.dir+" method ("+receiver+") "+d.Name.Name+signature] = true
 			}
 		case *ast.GenDecl:
 			for _, spec := range d.Specs {
 				if spec, ok := spec.(*ast.TypeSpec); ok && spec.Name.Name == definition.name {
-					l.addFields(in, name.dir+" type "+name.name, spec.Type)
+					l.addFields(sc, name.dir+" type "+name.name, spec.Type)
 				}
 			}
 		}
 	}
 }
 
-func (l *apiList) addFields(in scope, prefix string, typ ast.Expr) {
+func (l *apiList) addFields(sc scope, prefix string, typ ast.Expr) {
 	structure, ok := typ.(*ast.StructType)
 	if !ok {
-		l.lines[prefix+" "+l.text(in, typ)] = true
+		l.lines[prefix+" "+l.text(sc, typ)] = true
 		return
 	}
 	l.lines[prefix+" struct"] = true
@@ -217,48 +219,48 @@ func (l *apiList) addFields(in scope, prefix string, typ ast.Expr) {
 			tag = " " + f.Tag.Value
 		}
 		if len(f.Names) == 0 {
-			l.lines[prefix+", embeds "+l.text(in, f.Type)+tag] = true
+			l.lines[prefix+", embeds "+l.text(sc, f.Type)+tag] = true
 		}
 		for _, name := range f.Names {
 			if name.IsExported() {
-				l.lines[prefix+", "+name.Name+" "+l.text(in, f.Type)+tag] = true
+				l.lines[prefix+", "+name.Name+" "+l.text(sc, f.Type)+tag] = true
 			}
 		}
 	}
 }
 
-// text returns a type or a value on one line, without the names of parameters. It records the types in it that belong
-// to other packages of this module than the public ones.
-func (l *apiList) text(in scope, of ast.Node) string {
-	ast.Inspect(of, func(n ast.Node) bool {
+// text returns a type or a value on one line, without the names of parameters. It marks as exposed each type in it that
+// belongs to a non-public package of this module.
+func (l *apiList) text(sc scope, node ast.Node) string {
+	ast.Inspect(node, func(n ast.Node) bool {
 		switch n := n.(type) {
 		case *ast.FuncType:
 			removeNames(n.Params)
 			removeNames(n.Results)
 		case *ast.SelectorExpr:
-			if typ, ok := in.resolve(n); ok && !slices.Contains(public, typ.dir) {
+			if typ, ok := sc.resolve(n); ok && !slices.Contains(publicPackages, typ.dir) {
 				l.exposed[typ] = true
 			}
 			return false
 		case *ast.Ident:
-			if n.IsExported() && !slices.Contains(public, in.dir) {
-				l.exposed[typeName{in.dir, n.Name}] = true
+			if n.IsExported() && !slices.Contains(publicPackages, sc.dir) {
+				l.exposed[typeName{sc.dir, n.Name}] = true
 			}
 		}
 		return true
 	})
 	var b bytes.Buffer
-	testutil.Must(l.t, printer.Fprint(&b, token.NewFileSet(), of))
+	testutil.Must(l.t, printer.Fprint(&b, token.NewFileSet(), node))
 	return strings.Join(strings.Fields(b.String()), " ")
 }
 
 // resolve returns the type that a node such as kv.LeaseID names, and reports whether that is a type of this module.
-func (in scope) resolve(n ast.Node) (typeName, bool) {
+func (sc scope) resolve(n ast.Node) (typeName, bool) {
 	selector, ok := n.(*ast.SelectorExpr)
 	if !ok {
 		return typeName{}, false
 	}
-	for _, spec := range in.file.Imports {
+	for _, spec := range sc.file.Imports {
 		dir, isOurs := strings.CutPrefix(strings.Trim(spec.Path.Value, `"`), "paxos/")
 		if pkg, ok := selector.X.(*ast.Ident); ok && isOurs && pkg.Name == path.Base(dir) {
 			return typeName{dir, selector.Sel.Name}, true
@@ -268,9 +270,9 @@ func (in scope) resolve(n ast.Node) (typeName, bool) {
 }
 
 // namesInternalType reports whether a signature has a type that no other module can import.
-func (in scope) namesInternalType(signature ast.Node) bool {
+func (sc scope) namesInternalType(signature ast.Node) bool {
 	for n := range ast.Preorder(signature) {
-		if typ, ok := in.resolve(n); ok && strings.HasPrefix(typ.dir, "internal/") {
+		if typ, ok := sc.resolve(n); ok && strings.HasPrefix(typ.dir, "internal/") {
 			return true
 		}
 	}

@@ -27,12 +27,12 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestArchiveFollowsAnUpgrade upgrades one node after another under writes, and raises the version. On the way it kills
-// the follower of the last release, and today's continues its archive.
+// TestArchiveFollowsAnUpgrade upgrades one node after another under writes, and raises the version. Meanwhile it kills
+// the last release's archive follower, and today's follower must continue the same archive.
 func TestArchiveFollowsAnUpgrade(t *testing.T) {
 	t.Parallel()
-	old, now := lastRelease(t), today(t)
-	m := start(t, old, local.Options{Args: []string{"--snapshot-slots=500", "--history-revisions=0"}})
+	old, now := lastRelease(t), todaysPrograms(t)
+	m := startCluster(t, old, local.Options{Args: []string{"--snapshot-slots=500", "--history-revisions=0"}})
 	dir, services := t.TempDir(), m.services()
 	follow := func(p Programs) (kill func()) {
 		follower := exec.CommandContext(t.Context(), p.Ctl, "backup", "--follow", "--every", "1s", "--to", dir,
@@ -43,8 +43,8 @@ func TestArchiveFollowsAnUpgrade(t *testing.T) {
 	}
 	kill := follow(old)
 	defer func() { kill() }()
-	m.Await(stepLimit, "the archive has a base", func() bool { return len(spansIn(t, dir)) > 0 })
-	continuesBackups(t, old, now, services[0])
+	m.Await(stepTimeout, "the archive has a base", func() bool { return len(spansIn(t, dir)) > 0 })
+	checkKeepCountsOldBackups(t, old, now, services[0])
 	load := Use(t, old, now, 100*time.Millisecond, services)
 	for i, id := range m.processes() {
 		if m.replace(id, now); i%3 == 2 {
@@ -56,7 +56,7 @@ func TestArchiveFollowsAnUpgrade(t *testing.T) {
 			awaitArchive(t, m, dir)
 		}
 	}
-	m.Await(stepLimit, "the version is raised", func() bool {
+	m.Await(stepTimeout, "the version is raised", func() bool {
 		v, err := m.Store().RaiseVersion(t.Context(), m.Of(paxos.LearnerRole)[0].Address)
 		return err == nil && v.Version == paxos.Reads
 	})
@@ -68,8 +68,8 @@ func TestArchiveFollowsAnUpgrade(t *testing.T) {
 	Run(t, dir, now.Ctl, "backup", "verify", dir)
 }
 
-// continuesBackups checks that today's --keep counts and removes the backups of the last release.
-func continuesBackups(t *testing.T, old, now Programs, service string) {
+// checkKeepCountsOldBackups checks that today's --keep counts and removes the backups of the last release.
+func checkKeepCountsOldBackups(t *testing.T, old, now Programs, service string) {
 	dir := t.TempDir()
 	backUp := func(p Programs) []string {
 		Run(t, dir, p.Ctl, "backup", "--to", dir, "--keep", "2", "--endpoints", service)
@@ -85,25 +85,25 @@ func continuesBackups(t *testing.T, old, now Programs, service string) {
 }
 
 // awaitArchive returns the state of learner1, once the archive has all its slots.
-func awaitArchive(t *testing.T, m *mixed, dir string) *kv.View {
+func awaitArchive(t *testing.T, m *mixedCluster, dir string) *kv.View {
 	answer, err := m.Read("learner1", "/snapshot?latest")
 	testutil.Must(t, err)
 	cluster, err := kv.Read(strings.NewReader(string(answer)))
 	testutil.Must(t, err)
-	m.Await(stepLimit, "the archive has all slots", func() bool {
+	m.Await(stepTimeout, "the archive has all slots", func() bool {
 		return spansIn(t, dir)[0].Last >= cluster.Applied()-1
 	})
 	return cluster
 }
 
-func placeAt(t *testing.T, dir string) backups.Place {
+func backupPlace(t *testing.T, dir string) backups.Place {
 	place, err := backups.At(dir, backups.S3{})
 	testutil.Must(t, err)
 	return place
 }
 
 func spansIn(t *testing.T, dir string) []archive.Span {
-	catalog, err := archive.List(t.Context(), placeAt(t, dir))
+	catalog, err := archive.List(t.Context(), backupPlace(t, dir))
 	survey := catalog.Survey(time.Now())
 	if testutil.Must(t, err); len(survey.Spans) > 1 {
 		t.Fatalf("the archive has the gaps %v", survey.Gaps())
@@ -111,7 +111,7 @@ func spansIn(t *testing.T, dir string) []archive.Span {
 	return survey.Spans
 }
 
-// compareRevisions replays an archive up to drawn revisions, and compares the keys with the history in a state.
+// compareRevisions replays an archive up to random revisions, and compares the keys with the cluster's own history.
 func compareRevisions(t *testing.T, dir string, cluster *kv.View) {
 	span := spansIn(t, dir)[0]
 	file, err := os.Open(filepath.Join(dir, span.Bases[0].Name()))
@@ -119,10 +119,10 @@ func compareRevisions(t *testing.T, dir string, cluster *kv.View) {
 	defer file.Close()
 	_, base, _, err := snapshot.Load(file, "the base", func(r io.Reader) (paxos.State, error) { return kv.Read(r) })
 	testutil.Must(t, err)
-	first, dice := max(base.(*kv.View).Revision(), cluster.Compacted()), rand.New(rand.NewPCG(testutil.Seed(t), 0))
+	first, rng := max(base.(*kv.View).Revision(), cluster.Compacted()), rand.New(rand.NewPCG(testutil.Seed(t), 0))
 	for range 100 {
-		revision := first + kv.Revision(dice.Uint64N(uint64(cluster.Revision()-first)+1))
-		log := archive.Reader{Place: placeAt(t, dir)}.Log(t.Context(), span)
+		revision := first + kv.Revision(rng.Uint64N(uint64(cluster.Revision()-first)+1))
+		log := archive.Reader{Place: backupPlace(t, dir)}.Log(t.Context(), span)
 		entries, err := log.Source(dir, span.Last)
 		testutil.Must(t, err)
 		start := salvage.OfBase("the base", span.Bases[0].Cluster, &salvage.Base{State: base})

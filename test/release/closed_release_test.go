@@ -15,12 +15,13 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestClosedClusterServesNoOutsiderDuringAnUpgrade closes a cluster of the last release by its users. An outsider tries
-// all ports while the machines are upgraded, taken back, upgraded again and raised.
+// TestClosedClusterServesNoOutsiderDuringAnUpgrade enables users on a cluster of the last release. A caller without a
+// credential tries all ports while the machines are upgraded, rolled back and upgraded again, and while the cluster
+// version is raised.
 func TestClosedClusterServesNoOutsiderDuringAnUpgrade(t *testing.T) {
 	t.Parallel()
-	old, now := lastRelease(t), today(t)
-	m := stopped(t, old, local.Options{Machines: 3, TLS: true})
+	old, now := lastRelease(t), todaysPrograms(t)
+	m := newStoppedCluster(t, old, local.Options{Machines: 3, TLS: true})
 	m.Boot(2 * time.Minute)
 	files, _ := m.TLS()
 	operator, err := files.Config()
@@ -29,7 +30,7 @@ func TestClosedClusterServesNoOutsiderDuringAnUpgrade(t *testing.T) {
 		return []client.Option{client.WithTLS(operator)}
 	})
 	m.AwaitVersion(Last().Version)
-	m.begin()
+	m.startAndAwaitReady()
 	m.addFlags("--raise-after=0")
 	asOperator := func(p Programs, args ...string) {
 		command := exec.CommandContext(t.Context(), p.Ctl, args...)
@@ -40,7 +41,7 @@ func TestClosedClusterServesNoOutsiderDuringAnUpgrade(t *testing.T) {
 	}
 	asOperator(old, "put", "private", "v")
 	asOperator(old, "auth", "enable", "--add-root")
-	m.alike()
+	m.awaitEqualSnapshots()
 
 	o := outsider.Start(t, outsider.Options{Ports: m.ports(), Pause: 200 * time.Millisecond})
 	defer o.Stop()
@@ -58,7 +59,7 @@ func TestClosedClusterServesNoOutsiderDuringAnUpgrade(t *testing.T) {
 	}
 }
 
-func (m *mixed) ports() (list []outsider.Port) {
+func (m *mixedCluster) ports() (list []outsider.Port) {
 	for _, n := range m.Nodes() {
 		list = append(list, outsider.Port{API: n.Role, Address: n.Address})
 		if n.Role == paxos.ClientRole {

@@ -31,7 +31,7 @@ func storeClusters(t *testing.T, version paxos.Number, nodes, backup, archive Pr
 			m.awaitCtl(backup, "backup", c.path("paxos.backup"))
 		}
 		testutil.Must(t, m.Kill()) // a learner that is stopped gracefully would save journalKeys too
-		for _, id := range m.withDisks() {
+		for _, id := range m.processesWithDisks() {
 			copyWithoutHost(t, m.DataDir(id), filepath.Join(c.path(c.shape), string(id)))
 		}
 		if c.shape == "nodes" {
@@ -40,10 +40,10 @@ func storeClusters(t *testing.T, version paxos.Number, nodes, backup, archive Pr
 	}
 }
 
-// fill returns a new cluster with the contents that checkContents expects. Machines keep their values on disk, from
-// the version on that can.
-func (c storedCluster) fill(t *testing.T, p Programs) *mixed {
-	m := stopped(t, p, shapes[c.shape])
+// fill returns a new cluster with the contents that checkContents expects. Machines keep their values on disk if the
+// version supports that.
+func (c storedCluster) fill(t *testing.T, p Programs) *mixedCluster {
+	m := newStoppedCluster(t, p, shapes[c.shape])
 	m.addFlags("--segment-bytes=16384", "--snapshot-slots=40")
 	if c.shape == "machines" && c.version >= paxos.PacksVersion {
 		m.addFlags("--values=disk")
@@ -52,12 +52,12 @@ func (c storedCluster) fill(t *testing.T, p Programs) *mixed {
 	if c.version > paxos.FirstVersion {
 		m.AwaitVersion(c.version)
 	}
-	m.begin()
-	m.write([]string{fmt.Sprintf(`POST /lease - {"ttl":"8760h","lease":"%v"}`, storedLease)})
+	m.startAndAwaitReady()
+	m.sendRequests([]string{fmt.Sprintf(`POST /lease - {"ttl":"8760h","lease":"%v"}`, storedLease)})
 	m.put(savedKeys)
 	if c.version > paxos.FirstVersion {
 		m.enableUsers()
-		m.write([]string{`PUT /auth/roles/readers - `, `PUT /auth/users/ann - {"no_password":true}`,
+		m.sendRequests([]string{`PUT /auth/roles/readers - `, `PUT /auth/users/ann - {"no_password":true}`,
 			`PUT /auth/users/ann/roles/readers - `})
 	}
 	for _, id := range m.IDs(paxos.LearnerRole) {
@@ -73,14 +73,14 @@ func (c storedCluster) fill(t *testing.T, p Programs) *mixed {
 	return m
 }
 
-func (m *mixed) put(keys keySet) {
+func (m *mixedCluster) put(keys keySet) {
 	m.t.Helper()
 	for key, value := range keys {
 		path := "/kv/" + url.PathEscape(key)
 		if key == leasedKey {
 			path += fmt.Sprint("?lease=", storedLease)
 		}
-		m.write([]string{"PUT " + path + " - " + value})
+		m.sendRequests([]string{"PUT " + path + " - " + value})
 	}
 }
 
@@ -88,7 +88,7 @@ func (m *mixed) put(keys keySet) {
 func (c storedCluster) storeArchive(t *testing.T, p Programs) {
 	m, dir := c.load(t, p), c.path("archive")
 	m.addFlags("--raise-after=0")
-	m.run()
+	m.startProcesses()
 	testutil.Must(t, os.Mkdir(dir, 0o755))
 	follower := m.command(p, "backup", "--follow", "--every", "1s", "--to", dir)
 	testutil.Must(t, follower.Start())

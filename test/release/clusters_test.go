@@ -24,8 +24,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// storedCluster names the data directories of a whole cluster that a release wrote, in testdata/clusters. Beside them
-// lie a backup and an archive of the cluster of single nodes.
+// storedCluster names the data directories of a whole cluster that a release wrote, in testdata/clusters. Each version
+// also has a backup and an archive of its cluster of single nodes.
 type storedCluster struct {
 	version paxos.Number
 	shape   string // a key of shapes
@@ -47,8 +47,8 @@ func storedClusters() (list []storedCluster) {
 	return list
 }
 
-// forStored runs a test in parallel for each stored cluster, or in the short form for one that is drawn.
-func forStored(t *testing.T, clusters []storedCluster, test func(*testing.T, storedCluster)) {
+// forEachStoredCluster runs a test in parallel for each stored cluster, or without PAXOS_LONG for a random one.
+func forEachStoredCluster(t *testing.T, clusters []storedCluster, test func(*testing.T, storedCluster)) {
 	t.Parallel()
 	for _, c := range testutil.Sample(t, 1, clusters) {
 		t.Run(c.String(), func(t *testing.T) {
@@ -59,12 +59,12 @@ func forStored(t *testing.T, clusters []storedCluster, test func(*testing.T, sto
 }
 
 // load returns a stopped cluster in which these processes, or else all, have copies of their stored directories.
-func (c storedCluster) load(t *testing.T, p Programs, processes ...paxos.NodeID) *mixed {
+func (c storedCluster) load(t *testing.T, p Programs, processes ...paxos.NodeID) *mixedCluster {
 	t.Helper()
-	m := stopped(t, p, shapes[c.shape])
+	m := newStoppedCluster(t, p, shapes[c.shape])
 	m.actAsRoot()
 	if len(processes) == 0 {
-		processes = m.withDisks()
+		processes = m.processesWithDisks()
 	}
 	for _, id := range processes {
 		testutil.Must(t, os.CopyFS(m.DataDir(id), os.DirFS(filepath.Join(c.path(c.shape), string(id)))))
@@ -72,8 +72,8 @@ func (c storedCluster) load(t *testing.T, p Programs, processes ...paxos.NodeID)
 	return m
 }
 
-// withDisks returns the processes that have a data directory.
-func (m *mixed) withDisks() []paxos.NodeID {
+// processesWithDisks returns the processes that have a data directory.
+func (m *mixedCluster) processesWithDisks() []paxos.NodeID {
 	return slices.DeleteFunc(m.processes(), func(id paxos.NodeID) bool {
 		return slices.Contains(m.IDs(paxos.ClientRole), id) || slices.Contains(m.IDs(paxos.ProposerRole), id)
 	})
@@ -82,8 +82,8 @@ func (m *mixed) withDisks() []paxos.NodeID {
 // keySet maps keys to their values.
 type keySet map[string]string
 
-// The keys of a stored cluster. Its snapshots have savedKeys, its journals and its backup also journalKeys, and its
-// archive also archivedKeys. The keys below filler/ only make the learners save.
+// The keys of a stored cluster. Its snapshots have savedKeys. Its journals and its backup also have journalKeys, and
+// its archive also has archivedKeys. The keys below filler/ only make the learners save snapshots.
 var (
 	savedKeys = keySet{"colour": "green", "olá": "mundo", "binary": "\x00\xff\n", "empty": "",
 		"large": strings.Repeat("large ", 300), leasedKey: "up"}
@@ -124,8 +124,9 @@ func (c storedCluster) checkContents(t *testing.T, store *client.Client, read cl
 	}
 }
 
-// checkServes checks that a cluster serves at a version that today's nodes speak, with the contents of a stored one.
-func (c storedCluster) checkServes(m *mixed, keys ...keySet) {
+// checkServes checks that a cluster serves at a version that today's nodes support, and has the stored cluster's
+// contents.
+func (c storedCluster) checkServes(m *mixedCluster, keys ...keySet) {
 	m.t.Helper()
 	service := m.awaitService()
 	store := m.Store(service)
@@ -140,7 +141,7 @@ func (c storedCluster) checkServes(m *mixed, keys ...keySet) {
 
 // awaitService waits until the first learner has paxos.OldestVersion or a higher one, and the first client service is
 // ready. It returns that service.
-func (m *mixed) awaitService() paxos.NodeID {
+func (m *mixedCluster) awaitService() paxos.NodeID {
 	m.t.Helper()
 	learner, service := m.IDs(paxos.LearnerRole)[0], m.IDs(paxos.ClientRole)[0]
 	m.await(learner, "the cluster has a version that serves", func(paxos.NodeID) string {
@@ -148,13 +149,13 @@ func (m *mixed) awaitService() paxos.NodeID {
 		if !m.Get(learner, "/health", &h) || h.ClusterVersion == nil || h.ClusterVersion.Version < paxos.OldestVersion {
 			return fmt.Sprintf("%+v", h.ClusterVersion)
 		}
-		return m.ready(service)
+		return m.whyNotReady(service)
 	})
 	return service
 }
 
 // ctl runs paxosctl as root on the cluster, and returns what it prints.
-func (m *mixed) ctl(p Programs, args ...string) (string, error) {
+func (m *mixedCluster) ctl(p Programs, args ...string) (string, error) {
 	out, err := m.command(p, args...).CombinedOutput()
 	if err != nil {
 		err = fmt.Errorf("paxosctl %q: %w\n%s", args, err, out)
@@ -162,7 +163,7 @@ func (m *mixed) ctl(p Programs, args ...string) (string, error) {
 	return string(out), err
 }
 
-func (m *mixed) command(p Programs, args ...string) *exec.Cmd {
+func (m *mixedCluster) command(p Programs, args ...string) *exec.Cmd {
 	password := filepath.Join(m.t.TempDir(), "password")
 	testutil.Must(m.t, os.WriteFile(password, []byte(rootPassword), 0o600))
 	c := exec.CommandContext(harness.Context(m.t), p.Ctl, args...)
@@ -171,7 +172,7 @@ func (m *mixed) command(p Programs, args ...string) *exec.Cmd {
 }
 
 // awaitCtl repeats a command of paxosctl until it succeeds, as nodes that have just started may not know each other.
-func (m *mixed) awaitCtl(p Programs, args ...string) {
+func (m *mixedCluster) awaitCtl(p Programs, args ...string) {
 	m.t.Helper()
 	m.await("paxosctl", "paxosctl succeeds", func(paxos.NodeID) string {
 		if _, err := m.ctl(p, args...); err != nil {
@@ -181,29 +182,30 @@ func (m *mixed) awaitCtl(p Programs, args ...string) {
 	})
 }
 
-// run starts these processes, or else all, and waits until they answer.
-func (m *mixed) run(processes ...paxos.NodeID) {
+// startProcesses starts these processes, or else all, and waits until they answer.
+func (m *mixedCluster) startProcesses(processes ...paxos.NodeID) {
 	m.t.Helper()
 	nodes := local.NodesOf(processes...)
 	testutil.Must(m.t, m.Start(nodes...), m.WaitAnswering(harness.Context(m.t), nil, nodes...))
 }
 
-// TestStoredClusterRaisesItselfWithoutAMember takes the step "stop all, replace, start" while members stay down, and
-// with --raise-after 0. Those members join later, on their old directories.
+// TestStoredClusterRaisesItselfWithoutAMember upgrades by "stop all, replace, start", with --raise-after 0, while some
+// members stay down. The cluster must still reach a version that serves. The other members join later, on their old
+// directories.
 func TestStoredClusterRaisesItselfWithoutAMember(t *testing.T) {
-	forStored(t, storedClusters(), func(t *testing.T, c storedCluster) {
-		m := c.load(t, today(t))
+	forEachStoredCluster(t, storedClusters(), func(t *testing.T, c storedCluster) {
+		m := c.load(t, todaysPrograms(t))
 		m.addFlags("--raise-after=0")
-		m.run(map[string][]paxos.NodeID{
+		m.startProcesses(map[string][]paxos.NodeID{
 			"nodes":    {"acceptor1", "acceptor2", "learner1", "proposer1", "client1"},
 			"machines": {"m1", "m2"},
 		}[c.shape]...)
 		c.checkServes(m, savedKeys, journalKeys)
-		m.run(m.withDisks()...)
+		m.startProcesses(m.processesWithDisks()...)
 		for _, id := range slices.Concat(m.IDs(paxos.AcceptorRole), m.IDs(paxos.LearnerRole)) {
-			m.await(id, string(id)+" is ready", m.ready)
+			m.await(id, string(id)+" is ready", m.whyNotReady)
 		}
-		m.alike()
+		m.awaitEqualSnapshots()
 	})
 }
 
@@ -211,18 +213,18 @@ func TestStoredClusterRaisesItselfWithoutAMember(t *testing.T) {
 // by release 6 or a later one, from the log of a cluster of their version.
 func TestStoredBackupAndArchiveRestore(t *testing.T) {
 	clusters := slices.DeleteFunc(storedClusters(), func(c storedCluster) bool { return c.shape != "nodes" })
-	forStored(t, clusters, func(t *testing.T, c storedCluster) {
+	forEachStoredCluster(t, clusters, func(t *testing.T, c storedCluster) {
 		c.checkServes(restore(t, c.path("paxos.backup")), savedKeys, journalKeys)
 		c.checkServes(restore(t, c.path("archive")), savedKeys, journalKeys, archivedKeys)
 	})
 }
 
 // restore returns a new machine that has restored a backup or an archive. --raise-after must not matter to it.
-func restore(t *testing.T, source string) *mixed {
+func restore(t *testing.T, source string) *mixedCluster {
 	t.Helper()
-	m := stopped(t, today(t), local.Options{Machines: 1, Args: []string{"--raise-after=0"}})
+	m := newStoppedCluster(t, todaysPrograms(t), local.Options{Machines: 1, Args: []string{"--raise-after=0"}})
 	m.actAsRoot()
-	m.run()
-	m.awaitCtl(today(t), "restore", source)
+	m.startProcesses()
+	m.awaitCtl(todaysPrograms(t), "restore", source)
 	return m
 }

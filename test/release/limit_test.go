@@ -11,12 +11,14 @@ import (
 	"paxos/paxos"
 )
 
-// ballast makes the history so large that the learner states its limit, which the snapshots then hold.
-var ballast = []string{"PUT /kv/ballast - " + strings.Repeat("b", 64<<10), "DELETE /kv/ballast - "}
+// largeHistoryRequests make the history so large that the learner proposes its size limit, which the snapshots then
+// hold.
+var largeHistoryRequests = []string{"PUT /kv/ballast - " + strings.Repeat("b", 64<<10), "DELETE /kv/ballast - "}
 
 // journalLimit is the limit that the stored journal holds.
 var journalLimit = kv.Limit{Learner: "learner1", Bytes: 123_456_789}
 
+// lacksLimit reports whether the journal's records lack the command with journalLimit, in the form of any version.
 func lacksLimit(records []paxos.Record) bool {
 	compacting := journalLimit // from paxos.CompactionVersion on
 	compacting.Compacts = true

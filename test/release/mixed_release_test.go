@@ -20,16 +20,16 @@ import (
 // client services while the leader is killed. Then each node restarts as the other program, on the same data.
 func TestNodesOfTheLastReleaseWorkBesideTodays(t *testing.T) {
 	t.Parallel()
-	old, now := lastRelease(t), today(t)
-	m := start(t, old, local.Options{})
+	old, now := lastRelease(t), todaysPrograms(t)
+	m := startCluster(t, old, local.Options{})
 	clients := m.Of(paxos.ClientRole)
 	for round, pair := range [][2]Programs{{old, now}, {now, old}} {
 		m.stop()
-		m.use(pair[1], m.processes()...)
-		m.use(pair[0], "proposer1", "acceptor1", "learner1", "client1")
-		m.begin()
-		m.work(round, old, now, clients)
-		m.alike()
+		m.setPrograms(pair[1], m.processes()...)
+		m.setPrograms(pair[0], "proposer1", "acceptor1", "learner1", "client1")
+		m.startAndAwaitReady()
+		m.runUsersThroughFailover(round, old, now, clients)
+		m.awaitEqualSnapshots()
 	}
 	for _, p := range []Programs{old, now} {
 		for _, c := range clients {
@@ -45,23 +45,23 @@ func TestNodesOfTheLastReleaseWorkBesideTodays(t *testing.T) {
 	}
 }
 
-// work runs each user's program at each client service, all at once, and kills the leader
-// meanwhile.
-func (m *mixed) work(round int, old, now Programs, clients []local.Node) {
+// runUsersThroughFailover runs the user program of both releases at each client service, all at once, and kills the
+// leader meanwhile.
+func (m *mixedCluster) runUsersThroughFailover(round int, old, now Programs, clients []local.Node) {
 	m.t.Helper()
-	type end struct {
+	type result struct {
 		name string
 		out  []byte
 		err  error
 	}
-	ends := make(chan end, 4)
+	results := make(chan result, 4)
 	for i, p := range []Programs{old, now} {
 		for j := range clients {
 			name := fmt.Sprintf("round%d-%d-%d", round, i, j)
 			c := exec.CommandContext(m.t.Context(), p.User, name, clients[j].Address)
 			go func() {
 				out, err := c.CombinedOutput()
-				ends <- end{name, bytes.TrimSpace(out), err}
+				results <- result{name, bytes.TrimSpace(out), err}
 			}()
 		}
 	}
@@ -70,8 +70,8 @@ func (m *mixed) work(round int, old, now Programs, clients []local.Node) {
 	leader, err := m.WaitLeader(ctx)
 	testutil.Must(m.t, err)
 	testutil.Must(m.t, m.Kill(leader))
-	for range cap(ends) {
-		if e := <-ends; e.err != nil {
+	for range cap(results) {
+		if e := <-results; e.err != nil {
 			m.t.Errorf("%s: %v: %s", e.name, e.err, e.out)
 		}
 	}

@@ -53,41 +53,41 @@ func compile(t *testing.T, commit string, build func(testing.TB, string) Program
 	return compiled.programs[commit]
 }
 
-func today(t *testing.T) Programs { return compile(t, "today", BuildToday) }
+func todaysPrograms(t *testing.T) Programs { return compile(t, "today", BuildToday) }
 
 func lastRelease(t *testing.T) Programs { return compile(t, Last().Commit, Last().Build) }
 
-// mixed is a cluster in which each process has its own program.
-type mixed struct {
+// mixedCluster is a cluster in which each process can run a different release.
+type mixedCluster struct {
 	*harness.Cluster
 	t        *testing.T
 	wrapper  string                  // the script that starts a node with its program
 	programs map[paxos.NodeID]string // by process
 }
 
-// stopped returns a cluster of which no node runs yet. All processes have the given programs.
-func stopped(t *testing.T, p Programs, o local.Options) *mixed {
+// newStoppedCluster returns a cluster of which no node runs yet. All processes have the given programs.
+func newStoppedCluster(t *testing.T, p Programs, o local.Options) *mixedCluster {
 	t.Helper()
 	dir := t.TempDir()
-	m := &mixed{t: t, wrapper: filepath.Join(dir, "node"), programs: map[paxos.NodeID]string{}}
+	m := &mixedCluster{t: t, wrapper: filepath.Join(dir, "node"), programs: map[paxos.NodeID]string{}}
 	o.Dir, o.PortOffset, o.Program = filepath.Join(dir, "cluster"), ports.Offset(t), []string{"sh", m.wrapper}
 	m.Cluster = harness.New(t, o)
-	m.use(p, m.processes()...)
+	m.setPrograms(p, m.processes()...)
 	return m
 }
 
-// start returns a new cluster that takes writes, and has at least the last release's version.
-func start(t *testing.T, p Programs, o local.Options) *mixed {
+// startCluster returns a new cluster that takes writes, and has at least the last release's version.
+func startCluster(t *testing.T, p Programs, o local.Options) *mixedCluster {
 	t.Helper()
-	m := stopped(t, p, o)
+	m := newStoppedCluster(t, p, o)
 	m.Boot(2 * time.Minute)
 	m.AwaitVersion(Last().Version)
-	m.begin()
+	m.startAndAwaitReady()
 	return m
 }
 
 // processes returns the nodes or machines, in the order in which docs/operate/upgrade.md replaces them.
-func (m *mixed) processes() (list []paxos.NodeID) {
+func (m *mixedCluster) processes() (list []paxos.NodeID) {
 	for _, role := range []paxos.RoleName{paxos.AcceptorRole, paxos.LearnerRole, paxos.ClientRole, paxos.ProposerRole} {
 		for _, id := range m.IDs(role) {
 			if process := local.ProcessOf(id); !slices.Contains(list, process) {
@@ -99,15 +99,15 @@ func (m *mixed) processes() (list []paxos.NodeID) {
 }
 
 // services returns the addresses of the client services.
-func (m *mixed) services() (addresses []string) {
+func (m *mixedCluster) services() (addresses []string) {
 	for _, n := range m.Of(paxos.ClientRole) {
 		addresses = append(addresses, n.Address)
 	}
 	return addresses
 }
 
-// use sets the programs with which these processes start from now on.
-func (m *mixed) use(p Programs, processes ...paxos.NodeID) {
+// setPrograms sets the programs with which these processes start from now on.
+func (m *mixedCluster) setPrograms(p Programs, processes ...paxos.NodeID) {
 	for _, id := range processes {
 		m.programs[id] = p.Ctl
 	}
@@ -119,47 +119,47 @@ func (m *mixed) use(p Programs, processes ...paxos.NodeID) {
 }
 
 // addFlags gives further flags to the nodes that start from now on.
-func (m *mixed) addFlags(flags ...string) {
+func (m *mixedCluster) addFlags(flags ...string) {
 	o := m.Options
 	o.Args = slices.Concat(o.Args, flags)
 	m.SetOptions(o)
 }
 
 // stop ends these processes gracefully, or all if there are none.
-func (m *mixed) stop(processes ...paxos.NodeID) {
+func (m *mixedCluster) stop(processes ...paxos.NodeID) {
 	m.t.Helper()
 	ctx, cancel := context.WithTimeout(m.t.Context(), testutil.Patience)
 	defer cancel()
 	testutil.Must(m.t, m.Stop(ctx, local.NodesOf(processes...)...))
 }
 
-// replace restarts a process with other programs, as a rolling upgrade does. It waits until the cluster can do without
-// the process, and afterwards until the process is ready.
-func (m *mixed) replace(process paxos.NodeID, p Programs) {
+// replace restarts a process with other programs, as a rolling upgrade does. It first waits until the process is safe
+// to stop, and afterwards until the process is ready.
+func (m *mixedCluster) replace(process paxos.NodeID, p Programs) {
 	m.t.Helper()
 	nodes := local.NodesOf(process)
-	m.awaitSpare(process)
+	m.awaitSafeToStop(process)
 	m.stop(process)
-	m.use(p, process)
+	m.setPrograms(p, process)
 	testutil.Must(m.t, m.Start(nodes...))
 	for _, id := range nodes {
-		m.await(id, string(id)+" is ready", m.ready)
+		m.await(id, string(id)+" is ready", m.whyNotReady)
 	}
 }
 
-// awaitSpare waits until the cluster can do without a process.
-func (m *mixed) awaitSpare(process paxos.NodeID) {
+// awaitSafeToStop waits until the cluster can do without a process.
+func (m *mixedCluster) awaitSafeToStop(process paxos.NodeID) {
 	m.t.Helper()
 	for _, id := range local.NodesOf(process) {
-		m.await(id, string(id)+" can be missed", m.spare)
+		m.await(id, string(id)+" can be missed", m.whyNeeded)
 	}
 }
 
-// begin starts all nodes, and waits until they take writes.
-func (m *mixed) begin() { m.BootReady(2 * time.Minute) }
+// startAndAwaitReady starts all nodes, and waits until they take writes.
+func (m *mixedCluster) startAndAwaitReady() { m.BootReady(2 * time.Minute) }
 
-// alike waits until all learners give the same snapshot.
-func (m *mixed) alike() {
+// awaitEqualSnapshots waits until all learners return the same snapshot.
+func (m *mixedCluster) awaitEqualSnapshots() {
 	m.t.Helper()
 	store := m.Store()
 	m.Await(testutil.Patience, "the learners' states are equal", func() bool {
@@ -180,27 +180,27 @@ func (m *mixed) alike() {
 	})
 }
 
-// await waits until why returns no objection about the node.
-func (m *mixed) await(id paxos.NodeID, what string, why func(paxos.NodeID) string) {
+// await waits until whyNot returns "" for the node. On a timeout, the failure shows the last reason.
+func (m *mixedCluster) await(id paxos.NodeID, what string, whyNot func(paxos.NodeID) string) {
 	m.t.Helper()
 	var last string
-	done := func() bool { last = why(id); return last == "" }
+	done := func() bool { last = whyNot(id); return last == "" }
 	if err := harness.Until(m.t.Context(), time.Minute, what, done); err != nil {
 		m.t.Fatalf("%v: %s; %s: %+v", err, last, id, m.State(id))
 	}
 }
 
-// ready returns why a node is not ready, or "".
-func (m *mixed) ready(id paxos.NodeID) string {
+// whyNotReady returns why a node is not ready, or "".
+func (m *mixedCluster) whyNotReady(id paxos.NodeID) string {
 	if _, err := m.Read(id, "/readyz"); err != nil {
 		return err.Error()
 	}
 	return ""
 }
 
-// spare says why a node cannot be stopped, as scripts/lib/turns.sh does: the leader must
-// hear all other acceptors, and the other learners must be ready.
-func (m *mixed) spare(id paxos.NodeID) string {
+// whyNeeded returns why a node cannot be stopped now, or "". As in scripts/lib/turns.sh, the leader must hear all other
+// acceptors, and the other learners must be ready.
+func (m *mixedCluster) whyNeeded(id paxos.NodeID) string {
 	switch n, _ := m.Node(id); n.Role {
 	case paxos.AcceptorRole:
 		for _, p := range m.Of(paxos.ProposerRole) {
@@ -217,7 +217,7 @@ func (m *mixed) spare(id paxos.NodeID) string {
 		return "nobody leads"
 	case paxos.LearnerRole:
 		for _, other := range m.IDs(paxos.LearnerRole) {
-			if why := m.ready(other); other != id && why != "" {
+			if why := m.whyNotReady(other); other != id && why != "" {
 				return why
 			}
 		}

@@ -20,16 +20,16 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// ledger writes values that differ, and remembers the revision of each.
-type ledger struct {
+// putLog sends puts of distinct values, and remembers the revision of each.
+type putLog struct {
 	mu   sync.Mutex
-	puts map[paxos.Number]put
+	puts map[paxos.Number]testPut
 }
 
-func (l *ledger) write(ctx context.Context, to *client.Client, p put) error {
-	ctx, cancel := context.WithTimeout(ctx, stepLimit)
+func (l *putLog) write(ctx context.Context, store *client.Client, p testPut) error {
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	written, err := to.Put(ctx, p.key, p.value())
+	written, err := store.Put(ctx, p.key, p.value())
 	if err != nil {
 		return err
 	}
@@ -42,18 +42,18 @@ func (l *ledger) write(ctx context.Context, to *client.Client, p put) error {
 	return nil
 }
 
-func (l *ledger) count() int {
+func (l *putLog) count() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return len(l.puts)
 }
 
-// check demands that a learner's history is exactly the acknowledged puts, and that its keys are the latest of them.
-func (l *ledger) check(t *testing.T, learner *client.Client) {
+// check verifies that a learner's history is exactly the acknowledged puts, and that each key has its latest value.
+func (l *putLog) check(t *testing.T, learner *client.Client) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), stepLimit)
+	ctx, cancel := context.WithTimeout(t.Context(), stepTimeout)
 	defer cancel()
-	left, latest := len(l.puts), map[string]put{}
+	left, latest := len(l.puts), map[string]testPut{}
 	for changes, err := range learner.Watch(ctx, client.Prefix("ledger/"), client.WatchFrom(uint64(1))) {
 		testutil.Must(t, err)
 		p, known := l.puts[changes.Revision]
@@ -83,51 +83,54 @@ func TestUpgradeToPacksLosesNothing(t *testing.T) {
 	if testutil.Long() {
 		keys, args = 10_000, []string{"--snapshot-slots=500"}
 	}
-	m := start(t, lastRelease(t), local.Options{Args: append(args, "--history-revisions=0", "--history-bytes=0")})
-	turns := m.processes()
-	began, l, to := time.Now(), &ledger{puts: map[paxos.Number]put{}}, m.Store()
+	m := startCluster(t, lastRelease(t),
+		local.Options{Args: append(args, "--history-revisions=0", "--history-bytes=0")})
+	processes := m.processes()
+	began, l, store := time.Now(), &putLog{puts: map[paxos.Number]testPut{}}, m.Store()
 	filling, ctx := errgroup.WithContext(t.Context())
 	filling.SetLimit(64)
 	for n := range keys {
-		filling.Go(func() error { return l.write(ctx, to, put{fmt.Sprint("ledger/", n), 0, 10 << 10}) })
+		filling.Go(func() error { return l.write(ctx, store, testPut{fmt.Sprint("ledger/", n), 0, 10 << 10}) })
 	}
 	testutil.Must(t, filling.Wait())
 	load := harness.NewLoad(t)
-	for i, to := range m.Stores(4) {
+	for i, store := range m.Stores(4) {
 		load.Go(func(n int) error {
 			sleep.For(t.Context(), 10*time.Millisecond)
-			return l.write(t.Context(), to, put{fmt.Sprint("ledger/", (4*n+i)%keys), n + 1, 1 << 10})
+			return l.write(t.Context(), store, testPut{fmt.Sprint("ledger/", (4*n+i)%keys), n + 1, 1 << 10})
 		})
 	}
 	restart := func(after string, ids ...paxos.NodeID) {
 		testutil.Must(t, m.Kill(ids...), m.Start(ids...))
 		enough := l.count() + 10
-		m.Await(stepLimit, "writes go on after "+after, func() bool {
+		m.Await(stepTimeout, "writes go on after "+after, func() bool {
 			return t.Failed() ||
-				l.count() > enough && !slices.ContainsFunc(ids, func(id paxos.NodeID) bool { return m.ready(id) != "" })
+				l.count() > enough && !slices.ContainsFunc(ids, func(id paxos.NodeID) bool {
+					return m.whyNotReady(id) != ""
+				})
 		})
 		t.Logf("%v: %d writes after %s", time.Since(began).Round(100*time.Millisecond), l.count(), after)
 	}
-	for _, id := range turns {
-		m.use(today(t), id)
+	for _, id := range processes {
+		m.setPrograms(todaysPrograms(t), id)
 		restart("the upgrade of "+string(id), id)
 	}
-	m.Await(stepLimit, "the version is raised", func() bool {
-		v, err := to.RaiseVersion(t.Context(), m.Of(paxos.LearnerRole)[0].Address)
+	m.Await(stepTimeout, "the version is raised", func() bool {
+		v, err := store.RaiseVersion(t.Context(), m.Of(paxos.LearnerRole)[0].Address)
 		return err == nil && v.Version == paxos.Reads
 	})
-	restart("the raise", turns...)
+	restart("the raise", processes...)
 	for _, step := range []string{"pack-before-sync", "pack-before-dir-sync", "snapshot-before-rename",
 		"snapshot-before-dir-sync", "pack-before-sync" /* leaves a stray pack */, "pack-before-delete"} {
 		for m.moveValuesUntil(step); len(m.filesOf("learner1", "*.pack")) == 0; m.moveValuesUntil(step) {
-			m.moveValuesUntil("pack-before-sync") // the kill hit a whole snapshot, which the replay saves first
+			m.moveValuesUntil("pack-before-sync") // the kill hit a snapshot without packs
 		}
 	}
-	restart("the move", turns...)
-	m.Await(stepLimit, "both learners have only roots", func() bool {
+	restart("the move", processes...)
+	m.Await(stepTimeout, "both learners have only roots", func() bool {
 		return len(m.filesOf("learner1", "*.snapshot"))+len(m.filesOf("learner2", "*.snapshot")) == 0
 	})
-	restart("the last whole snapshot", turns...)
+	restart("the last whole snapshot", processes...)
 	load.Stop()
 	for _, id := range m.IDs(paxos.LearnerRole) {
 		if l.check(t, m.Store(id)); len(m.filesOf(id, "*.root")) == 0 {

@@ -16,32 +16,33 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// stepLimit allows for a start with a large store, on a busy host.
-const stepLimit = 10 * time.Minute
+// stepTimeout allows for a start with a large store, on a busy host.
+const stepTimeout = 10 * time.Minute
 
-type put struct {
+// testPut describes a put. Its value has about size bytes, and is derived from the key and the number.
+type testPut struct {
 	key          string
 	number, size int
 }
 
-func (p put) value() string {
+func (p testPut) value() string {
 	return strings.Repeat(fmt.Sprintf("%20s%12d", p.key, p.number), p.size/32)
 }
 
 // moveValuesUntil restarts learner1 with --values disk, and waits until it has killed itself at a failpoint.
-func (m *mixed) moveValuesUntil(step string) {
+func (m *mixedCluster) moveValuesUntil(step string) {
 	m.t.Helper()
 	usual, armed := m.Options, m.Options
 	armed.Program = append([]string{"env", failpoint.Variable + "=" + step + "=kill"}, usual.Program...)
 	armed.Args = append(slices.Clone(usual.Args), "--values=disk")
 	m.SetOptions(armed)
 	testutil.Must(m.t, m.Kill("learner1"), m.Start("learner1"))
-	m.Await(stepLimit, "learner1 reaches "+step, func() bool { return m.State("learner1").Status == local.Stopped })
+	m.Await(stepTimeout, "learner1 reaches "+step, func() bool { return m.State("learner1").Status == local.Stopped })
 	m.t.Logf("killed at %s, with %d packs", step, len(m.filesOf("learner1", "*.pack")))
 	m.SetOptions(usual)
 }
 
-func (m *mixed) filesOf(id paxos.NodeID, pattern string) []string {
+func (m *mixedCluster) filesOf(id paxos.NodeID, pattern string) []string {
 	names, err := filepath.Glob(filepath.Join(m.DataDir(id), pattern))
 	testutil.Must(m.t, err)
 	return names
@@ -51,12 +52,13 @@ func (m *mixed) filesOf(id paxos.NodeID, pattern string) []string {
 func TestStoredPacksAreReadWhole(t *testing.T) {
 	t.Parallel()
 	const dir = "testdata/packs"
-	if *store {
-		o := one
+	if *storeFlag {
+		o := smallestCluster
 		o.Args = append(slices.Clone(o.Args), "--values=disk")
 		storeToday(t, o, dir)
 	}
 	for version := paxos.PacksVersion; version <= paxos.Reads; version++ {
-		stopped(t, today(t), one).open(filepath.Join(dir, fmt.Sprint("version", version)), "*.root")
+		newStoppedCluster(t, todaysPrograms(t),
+			smallestCluster).checkStoredDirectories(filepath.Join(dir, fmt.Sprint("version", version)), "*.root")
 	}
 }

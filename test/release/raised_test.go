@@ -23,7 +23,7 @@ var nextVersion = max(paxos.Reads, Last().Version+1)
 // nextRelease returns today's programs, built to read nextVersion even while today's tree has no new format.
 func nextRelease(t *testing.T) Programs {
 	if paxos.Reads == nextVersion {
-		return today(t)
+		return todaysPrograms(t)
 	}
 	return compile(t, "next", func(t testing.TB, dir string) Programs {
 		testutil.DependOnProduct(t)
@@ -50,7 +50,7 @@ func nextRelease(t *testing.T) Programs {
 func TestTheLastReleaseLeavesARaisedClusterAlone(t *testing.T) {
 	t.Parallel()
 	old, next := lastRelease(t), nextRelease(t)
-	m := start(t, old, local.Options{Args: []string{"--snapshot-slots=20"}})
+	m := startCluster(t, old, local.Options{Args: []string{"--snapshot-slots=20"}})
 	store, learner := m.Store(), m.Of(paxos.LearnerRole)[0].Address
 	put := func(value string) {
 		t.Helper()
@@ -65,13 +65,13 @@ func TestTheLastReleaseLeavesARaisedClusterAlone(t *testing.T) {
 		m.replace(id, next)
 	}
 	m.await("learner1", "all nodes read the next version, and it is not raised", func(paxos.NodeID) string {
-		return lacks(m.answer("learner1 /health"),
+		return jsonMismatch(m.query("learner1 /health"),
 			fmt.Sprintf(`{"cluster_version":{"version":"%d","missing":[],"raised_in_seconds":null}}`, Last().Version))
 	})
 	put("held")
 	m.replace("learner2", old)
 	m.await("learner1", "learner2 holds the raise", func(paxos.NodeID) string {
-		return lacks(m.answer("learner1 /health"), `{"cluster_version":{"missing":["learner2"]}}`)
+		return jsonMismatch(m.query("learner1 /health"), `{"cluster_version":{"missing":["learner2"]}}`)
 	})
 	if _, err := store.RaiseVersion(t.Context(), learner); !errors.Is(err, client.ErrConflict) ||
 		!strings.Contains(err.Error(), "[learner2]") ||
@@ -87,22 +87,22 @@ func TestTheLastReleaseLeavesARaisedClusterAlone(t *testing.T) {
 	})
 	put("after")
 	m.checkLastReleaseRefuses(nextVersion)
-	m.use(next, m.processes()...)
-	m.begin()
+	m.setPrograms(next, m.processes()...)
+	m.startAndAwaitReady()
 	if got, err := store.Get(t.Context(), "key"); err != nil || got.Text() != "after" {
 		t.Errorf("afterwards: %+v, %v", got, err)
 	}
-	m.alike()
+	m.awaitEqualSnapshots()
 }
 
-// TestAClusterOfTodayGoesBackToTheLastRelease takes a cluster that today's nodes made back to the last release. Once
-// today's version is higher, such a cluster is born with it, and the last release must refuse its directories.
+// TestAClusterOfTodayGoesBackToTheLastRelease rolls a cluster that today's nodes created back to the last release. If
+// today's version is higher, the cluster starts with that version, and the last release must refuse its directories.
 func TestAClusterOfTodayGoesBackToTheLastRelease(t *testing.T) {
 	t.Parallel()
 	for name, o := range shapes {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			m := start(t, today(t), withFrequentSnapshots(o))
+			m := startCluster(t, todaysPrograms(t), withFrequentSnapshots(o))
 			if paxos.Reads > Last().Version {
 				m.checkLastReleaseRefuses(paxos.Reads)
 			} else {
@@ -113,7 +113,7 @@ func TestAClusterOfTodayGoesBackToTheLastRelease(t *testing.T) {
 }
 
 // checkLastReleaseRefuses stops a cluster of a higher version, and starts the last release on each of its directories.
-func (m *mixed) checkLastReleaseRefuses(version paxos.Number) {
+func (m *mixedCluster) checkLastReleaseRefuses(version paxos.Number) {
 	m.t.Helper()
 	needed := fmt.Sprintf("release %d or a later one", version)
 	withDisks := append(m.IDs(paxos.AcceptorRole), m.IDs(paxos.LearnerRole)...)
@@ -125,9 +125,9 @@ func (m *mixed) checkLastReleaseRefuses(version paxos.Number) {
 	}
 	m.stop()
 	for _, id := range withDisks {
-		said := m.startRefused(local.ProcessOf(id), lastRelease(m.t), "LOCK") // which names its last owner
-		if !strings.Contains(said, needed) || strings.Contains(said, "emptied") {
-			m.t.Errorf("the last release's %s says %s", id, said)
+		output := m.startRefused(local.ProcessOf(id), lastRelease(m.t), "LOCK") // LOCK names its last owner
+		if !strings.Contains(output, needed) || strings.Contains(output, "emptied") {
+			m.t.Errorf("the last release's %s says %s", id, output)
 		}
 	}
 }

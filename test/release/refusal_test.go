@@ -22,14 +22,14 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// heldCluster returns a cluster of the last release that --raise-after 0 holds below paxos.OldestVersion.
-func heldCluster(t *testing.T, shape string, isStored bool) *mixed {
+// heldCluster returns a cluster of the last release whose version --raise-after 0 keeps below paxos.OldestVersion.
+func heldCluster(t *testing.T, shape string, isStored bool) *mixedCluster {
 	t.Helper()
-	var m *mixed
+	var m *mixedCluster
 	if isStored {
 		m = storedCluster{paxos.OldestVersion - 1, shape}.load(t, lastRelease(t))
 	} else {
-		m = stopped(t, lastRelease(t), shapes[shape])
+		m = newStoppedCluster(t, lastRelease(t), shapes[shape])
 	}
 	m.addFlags("--raise-after=0")
 	m.Boot(2 * time.Minute)
@@ -38,25 +38,26 @@ func heldCluster(t *testing.T, shape string, isStored bool) *mixed {
 }
 
 // raise repeats paxosctl version --raise while it fails. Just after a machine has restarted, a learner of the last
-// release does not know yet what that machine reads, and raises the cluster half-way.
-func (m *mixed) raise() {
+// release does not know yet which version that machine supports, and raises the version only part of the way.
+func (m *mixedCluster) raise() {
 	m.t.Helper()
 	m.await("paxosctl", "the version is raised", func(paxos.NodeID) string {
-		if _, err := m.ctl(today(m.t), "version", "--raise"); err != nil {
+		if _, err := m.ctl(todaysPrograms(m.t), "version", "--raise"); err != nil {
 			return err.Error()
 		}
 		return ""
 	})
-	out, err := m.ctl(today(m.t), "version")
+	out, err := m.ctl(todaysPrograms(m.t), "version")
 	if want := fmt.Sprintf("cluster version %d\n", Last().Version); err != nil || !strings.Contains(out, want) {
 		m.t.Errorf("after the raise, paxosctl version says %q, %v", out, err)
 	}
 	m.AwaitVersion(Last().Version)
 }
 
-// TestNodeRefusesAClusterThatIsHeldTooLow replaces one process of each kind in a cluster of the last release that is
-// held below paxos.OldestVersion. The process must name the way out, and leave the way back open.
-func TestNodeRefusesAClusterThatIsHeldTooLow(t *testing.T) {
+// TestNodeRefusesAClusterWithTooLowAVersion upgrades one process of each kind in a cluster of the last release whose
+// version is below paxos.OldestVersion. The process must exit, name the command that raises the version, and leave its
+// directory unchanged so that it can be rolled back.
+func TestNodeRefusesAClusterWithTooLowAVersion(t *testing.T) {
 	t.Parallel()
 	type held struct {
 		shape    string
@@ -69,18 +70,18 @@ func TestNodeRefusesAClusterThatIsHeldTooLow(t *testing.T) {
 			t.Parallel()
 			m := heldCluster(t, c.shape, c.isStored)
 			processes, ignored := []paxos.NodeID{"acceptor1", "learner1", "client1", "proposer1"}, []string{}
-			if c.shape == "machines" { // a machine locks its directory before it asks, and a lock names its owner
+			if c.shape == "machines" { // a machine writes its lock file before it checks the version
 				processes, ignored = []paxos.NodeID{"m1"}, []string{"LOCK"}
 			}
 			for _, process := range processes {
-				m.awaitSpare(process)
+				m.awaitSafeToStop(process)
 				m.stop(process)
-				said := m.startRefused(process, today(t), ignored...)
-				if !strings.Contains(said, "paxosctl version --raise") {
-					t.Errorf("today's %s says %s", process, said)
+				output := m.startRefused(process, todaysPrograms(t), ignored...)
+				if !strings.Contains(output, "paxosctl version --raise") {
+					t.Errorf("today's %s says %s", process, output)
 				}
 				if c.shape == "machines" {
-					if out, err := m.ctl(today(t), "version", "--raise"); err == nil {
+					if out, err := m.ctl(todaysPrograms(t), "version", "--raise"); err == nil {
 						t.Errorf("a raise without %s succeeds: %s", process, out)
 					}
 				}
@@ -88,19 +89,19 @@ func TestNodeRefusesAClusterThatIsHeldTooLow(t *testing.T) {
 			}
 			m.raise()
 			for _, process := range processes {
-				m.replace(process, today(t))
+				m.replace(process, todaysPrograms(t))
 			}
 			m.CheckServes(m.IDs(paxos.ClientRole)[0], "raised")
-			m.alike()
+			m.awaitEqualSnapshots()
 			m.CheckAlive()
 		})
 	}
 }
 
-// TestNodeStaysBesideALoneSurvivorThatReplays starts today's nodes beside the only running learner of a raised cluster.
-// That learner is of the last release and has no snapshot, so it reports version 1. Today's nodes know no better: the
-// only directory that they have is a learner's from before the raise.
-func TestNodeStaysBesideALoneSurvivorThatReplays(t *testing.T) {
+// TestNodeKeepsRunningBesideALearnerThatReportsAnOldVersion starts today's nodes beside the only running learner of a
+// raised cluster. That learner is of the last release and has no snapshot, so it reports version 1. Today's nodes
+// cannot know the real version: their only directory is a learner's from before the raise. They must not exit.
+func TestNodeKeepsRunningBesideALearnerThatReportsAnOldVersion(t *testing.T) {
 	t.Parallel()
 	for _, shape := range testutil.Size([]string{"machines"}, []string{"machines", "nodes"}) {
 		t.Run(shape, func(t *testing.T) {
@@ -113,20 +114,20 @@ func TestNodeStaysBesideALoneSurvivorThatReplays(t *testing.T) {
 			dir := m.DataDir(m.IDs(paxos.LearnerRole)[1])
 			m.stop(newcomers[0])
 			testutil.Must(t, os.CopyFS(outdated, os.DirFS(dir)))
-			m.run(newcomers[0])
+			m.startProcesses(newcomers[0])
 			m.raise()
 			testutil.Must(t, m.Kill(), os.RemoveAll(m.DataDir(newcomers[0])), os.CopyFS(dir, os.DirFS(outdated)))
 
-			m.run(survivor)
+			m.startProcesses(survivor)
 			learner := m.IDs(paxos.LearnerRole)[0]
 			m.await(learner, "the survivor reports version 1", func(paxos.NodeID) string {
-				return lacks(m.answer(string(learner)+" /health"), `{"cluster_version":{"version":"1"}}`)
+				return jsonMismatch(m.query(string(learner)+" /health"), `{"cluster_version":{"version":"1"}}`)
 			})
-			m.use(today(t), newcomers...)
-			m.run(newcomers...)
+			m.setPrograms(todaysPrograms(t), newcomers...)
+			m.startProcesses(newcomers...)
 			m.awaitGossip(local.NodesOf(newcomers...), learner)
 			isNewcomer := func(id paxos.NodeID) bool { return slices.Contains(newcomers, id) }
-			m.run(slices.DeleteFunc(m.processes(), isNewcomer)...)
+			m.startProcesses(slices.DeleteFunc(m.processes(), isNewcomer)...)
 			got, err := m.Store().Get(harness.Context(t), "served")
 			if err != nil || got.Text() != "held" {
 				t.Errorf("with a quorum: %v, %v", got, err)
@@ -138,7 +139,7 @@ func TestNodeStaysBesideALoneSurvivorThatReplays(t *testing.T) {
 }
 
 // awaitGossip waits until these nodes have heard of a peer.
-func (m *mixed) awaitGossip(nodes []paxos.NodeID, peer paxos.NodeID) {
+func (m *mixedCluster) awaitGossip(nodes []paxos.NodeID, peer paxos.NodeID) {
 	m.t.Helper()
 	for _, id := range nodes {
 		m.await(id, fmt.Sprint(id, " has heard of ", peer), func(paxos.NodeID) string {
@@ -150,23 +151,23 @@ func (m *mixed) awaitGossip(nodes []paxos.NodeID, peer paxos.NodeID) {
 	}
 }
 
-// startRefused starts a process with programs that must exit, and must change no file in its directory but those with
-// the ignored names. It returns what the process printed.
-func (m *mixed) startRefused(process paxos.NodeID, p Programs, ignored ...string) string {
+// startRefused starts a process with programs that must exit without changing any file in its directory, except files
+// with the ignored names. It returns what the process printed.
+func (m *mixedCluster) startRefused(process paxos.NodeID, p Programs, ignored ...string) string {
 	m.t.Helper()
 	nodes := local.NodesOf(process)
 	before := digests(m.t, m.DataDir(process), ignored)
 	testutil.Must(m.t, os.Truncate(m.LogFile(nodes[0]), 0))
-	m.use(p, process)
+	m.setPrograms(p, process)
 	testutil.Must(m.t, m.Start(nodes...))
 	hasEnded := func() bool { return m.State(nodes[0]).Status == local.Stopped }
 	m.Await(testutil.Patience, string(process)+" exits", hasEnded)
 	if diff := cmp.Diff(before, digests(m.t, m.DataDir(process), ignored)); diff != "" {
 		m.t.Errorf("%s changed its directory (-before +after):\n%s", process, diff)
 	}
-	said, err := os.ReadFile(m.LogFile(nodes[0]))
+	output, err := os.ReadFile(m.LogFile(nodes[0]))
 	testutil.Must(m.t, err)
-	return string(said)
+	return string(output)
 }
 
 // digests returns the digest of each file below dir, which may be missing.

@@ -18,7 +18,7 @@ type Release struct {
 	Version paxos.Number // the highest cluster version that it reads
 }
 
-// All lists the releases whose nodes today's must work with: only the last one. .ci/ci.sh reads its commit here.
+// All lists the releases that today's nodes must work with: only the last one. .ci/ci.sh reads its commit here.
 var All = []Release{
 	{Commit: "caf089ff", Version: 6},
 }
@@ -26,7 +26,7 @@ var All = []Release{
 // Last returns the last release.
 func Last() Release { return All[len(All)-1] }
 
-// Programs are paxosctl and two programs of users, which are compiled with the Go client of the same tree.
+// Programs are the paths of paxosctl and of two test programs that use the Go client, all built from one tree.
 type Programs struct{ Ctl, User, Users string }
 
 // userPrograms are the directories of programs that use nothing newer than the last release.
@@ -64,8 +64,8 @@ func (r Release) Tree(t testing.TB) string {
 	return tree
 }
 
-// Build compiles the release's programs into dir. With -trimpath the build cache serves a tree in any directory, and
-// shares the libraries with .ci/run.
+// Build compiles the release's programs into dir. With -trimpath the build cache is reused for a tree in any directory,
+// and shares the libraries with .ci/run.
 func (r Release) Build(t testing.TB, dir string) Programs {
 	t.Helper()
 	return build(t, dir, testutil.Builder{Module: r.Tree(t), Flags: []string{"-trimpath"}})
@@ -80,10 +80,10 @@ func BuildToday(t testing.TB, dir string) Programs {
 
 func build(t testing.TB, dir string, b testutil.Builder) Programs {
 	t.Helper()
-	one := func(pkg string) string {
+	buildOne := func(pkg string) string {
 		path, err := b.Build("./"+pkg, dir)
 		testutil.Must(t, err)
 		return path
 	}
-	return Programs{one("cmd/paxosctl"), one(userPrograms[0]), one(userPrograms[1])}
+	return Programs{buildOne("cmd/paxosctl"), buildOne(userPrograms[0]), buildOne(userPrograms[1])}
 }

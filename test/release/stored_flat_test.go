@@ -12,12 +12,12 @@ import (
 	"paxos/paxos"
 )
 
-// flatNumbers are those of the commands kv.Flat and kv.Renew.
-var flatNumbers = []byte{32, 33}
+// flatOpcodes are the opcodes of the commands kv.Flat and kv.Renew.
+var flatOpcodes = []byte{32, 33}
 
-// proposeFlat gives the commands of the front ends for etcd and Consul, in a session of their own. They write a name
-// that is escaped, its annotation and a key that is not UTF-8, and they renew two leases.
-func (m *mixed) proposeFlat(session paxos.SessionID, name string) {
+// proposeFlat proposes the commands that the front ends for etcd and Consul use, in a new session. They write a key
+// that needs escaping, its annotation and a key that is not UTF-8, and they renew two leases.
+func (m *mixedCluster) proposeFlat(session paxos.SessionID, name string) {
 	m.t.Helper()
 	escaped := kv.FlatKey("locks/" + name)
 	flat := kv.Flat{Txn: kv.Txn{Then: []kv.Op{
@@ -28,13 +28,13 @@ func (m *mixed) proposeFlat(session paxos.SessionID, name string) {
 	}}}
 	m.proposeAsRoot(session, kv.Encode(kv.Renew{IDs: []kv.LeaseID{0xa1, 0xa3}}), kv.Encode(flat))
 	m.await("learner1", "the flat transaction is applied", func(paxos.NodeID) string {
-		return lacks(m.answer("learner1 /read?key="+url.QueryEscape(escaped)), `{"value":"escaped"}`)
+		return jsonMismatch(m.query("learner1 /read?key="+url.QueryEscape(escaped)), `{"value":"escaped"}`)
 	})
 }
 
-// proposeOwners gives the commands of paxos.OwnersVersion: it gives a lease an owner, and changes users under the guard
-// of root's login.
-func (m *mixed) proposeOwners(session paxos.SessionID) {
+// proposeOwners proposes the commands that paxos.OwnersVersion added: one gives a lease an owner, and one deletes a
+// user on the condition that root can still log in.
+func (m *mixedCluster) proposeOwners(session paxos.SessionID) {
 	m.t.Helper()
 	owner := kv.Put{Key: kv.OwnerKey(kv.Root, 0xa1), Lease: 0xa1}
 	m.proposeAsRoot(session, kv.Encode(kv.Flat{Txn: kv.Txn{Then: []kv.Op{{Put: &owner}}}}),
@@ -56,16 +56,16 @@ func conditionalBundle(key string) []byte {
 	return kv.Encode(kv.Bundle{put(0, "created"), put(1, "updated"), put(1, "too late")})
 }
 
-func (m *mixed) proposeConditional(session paxos.SessionID, key string) {
+func (m *mixedCluster) proposeConditional(session paxos.SessionID, key string) {
 	m.t.Helper()
 	m.proposeAsRoot(session, conditionalBundle(key))
 	m.await("learner1", "the conditional puts are applied", func(paxos.NodeID) string {
-		return lacks(m.answer("learner1 /read?key="+url.QueryEscape(key)), `{"value":"updated"}`)
+		return jsonMismatch(m.query("learner1 /read?key="+url.QueryEscape(key)), `{"value":"updated"}`)
 	})
 }
 
 // proposeAsRoot opens a session, and proposes commands in it.
-func (m *mixed) proposeAsRoot(session paxos.SessionID, bodies ...[]byte) {
+func (m *mixedCluster) proposeAsRoot(session paxos.SessionID, bodies ...[]byte) {
 	m.t.Helper()
 	commands := []paxos.Command{{Session: session, Sequence: 1, Body: kv.Encode(kv.Open{})}}
 	for i, body := range bodies {
@@ -78,9 +78,9 @@ func (m *mixed) proposeAsRoot(session paxos.SessionID, bodies ...[]byte) {
 	}
 }
 
-// lacksFlat reports whether records lack one of these commands, as root gives it.
+// lacksFlat reports whether records lack a command of root with one of flatOpcodes.
 func lacksFlat(records []paxos.Record) bool {
-	return slices.ContainsFunc(flatNumbers, func(n byte) bool {
+	return slices.ContainsFunc(flatOpcodes, func(n byte) bool {
 		return !slices.ContainsFunc(rootCommands(records), func(body []byte) bool { return body[1] == n })
 	})
 }
@@ -98,7 +98,7 @@ func rootCommands(records []paxos.Record) (bodies [][]byte) {
 		accepted, _ := r.(paxos.AcceptedRecord)
 		for _, p := range accepted.Proposals {
 			for _, c := range p.Value.Commands {
-				if body, is := bytes.CutPrefix(c.Body, root); is {
+				if body, isRoot := bytes.CutPrefix(c.Body, root); isRoot {
 					bodies = append(bodies, body)
 				}
 			}

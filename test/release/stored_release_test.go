@@ -24,10 +24,10 @@ func TestStoredDirectoriesKeepTheirKeysThroughTheRaise(t *testing.T) {
 		dir := filepath.Dir(answers)
 		t.Run(dir, func(t *testing.T) {
 			t.Parallel()
-			m := stopped(t, today(t), one)
+			m := newStoppedCluster(t, todaysPrograms(t), smallestCluster)
 			m.copyDirectories(dir)
 			m.actAsRoot()
-			m.run()
+			m.startProcesses()
 			m.awaitService()
 			m.compareAnswers(dir, "applied_watermark", "session_token", "next") // a leader adds slots
 			_, err := m.Store().Put(harness.Context(t), "expires", "1", client.WithTTL(time.Hour))

@@ -25,32 +25,33 @@ import (
 	"paxos/test/support/testutil"
 )
 
-var store = flag.Bool("store", false, "keep what today's programs store, in testdata")
+var storeFlag = flag.Bool("store", false, "keep what today's programs store, in testdata")
 
-// stored holds, for each format version, the directories of an acceptor and a learner, and that learner's answers.
+// storedDir holds, for each format version, the directories of an acceptor and a learner, and that learner's answers.
 // Later releases must open them even when the old programs can no longer be built.
-const stored = "testdata/stored"
+const storedDir = "testdata/stored"
 
-// one is the smallest cluster; its acceptor alone is a quorum.
-var one = local.Options{Proposers: 1, Acceptors: 1, Learners: 1, Clients: 1,
+// smallestCluster is the smallest cluster; its acceptor alone is a quorum.
+var smallestCluster = local.Options{Proposers: 1, Acceptors: 1, Learners: 1, Clients: 1,
 	Args: []string{"--segment-bytes=16384", "--snapshot-slots=40"}}
 
 // TestStoredDirectoriesAreReadWhole starts today's acceptor and learner on the directories that a release wrote. They
 // must answer every query as that release did.
 func TestStoredDirectoriesAreReadWhole(t *testing.T) {
 	t.Parallel()
-	if *store {
-		storeToday(t, one, stored)
-		storeClusters(t, paxos.Reads, today(t), today(t), today(t))
+	if *storeFlag {
+		storeToday(t, smallestCluster, storedDir)
+		storeClusters(t, paxos.Reads, todaysPrograms(t), todaysPrograms(t), todaysPrograms(t))
 	}
-	releases, err := os.ReadDir(stored)
+	releases, err := os.ReadDir(storedDir)
 	testutil.Must(t, err)
 	if len(releases) != int(paxos.Reads) {
 		t.Errorf("a version has no directory: go test -tags full ./test/release -run TestStoredDirectoriesAre -store")
 	}
 	for _, r := range releases {
 		t.Run(r.Name(), func(t *testing.T) {
-			stopped(t, today(t), one).open(filepath.Join(stored, r.Name()), "*.snapshot")
+			newStoppedCluster(t, todaysPrograms(t),
+				smallestCluster).checkStoredDirectories(filepath.Join(storedDir, r.Name()), "*.snapshot")
 		})
 	}
 }
@@ -61,23 +62,25 @@ func storeToday(t *testing.T, o local.Options, dir string) {
 		t.Fatalf("version %d was released with %s, so its directories must not change; a new form needs a "+
 			"higher paxos.Reads", last.Version, last.Commit)
 	}
-	m := start(t, today(t), o)
+	m := startCluster(t, todaysPrograms(t), o)
 	m.await("learner1", "the cluster has today's version", func(paxos.NodeID) string {
-		return lacks(m.answer("learner1 /health"), fmt.Sprintf(`{"cluster_version":{"version":"%d"}}`, paxos.Reads))
+		return jsonMismatch(m.query("learner1 /health"),
+			fmt.Sprintf(`{"cluster_version":{"version":"%d"}}`, paxos.Reads))
 	})
 	m.fill()
-	m.write([]string{"PUT /kv/checksummed - " + strings.Repeat("c", 4096)})
-	m.keep(filepath.Join(dir, fmt.Sprint("version", paxos.Reads)))
+	m.sendRequests([]string{"PUT /kv/checksummed - " + strings.Repeat("c", 4096)})
+	m.saveDirectories(filepath.Join(dir, fmt.Sprint("version", paxos.Reads)))
 }
 
-// open starts today's acceptor and learner on copies of the directories, and compares. Two of the learner's files must
-// match the pattern.
-func (m *mixed) open(from, pattern string) {
+// checkStoredDirectories checks that the stored journal has every kind of record and command of its version. It then
+// starts today's acceptor and learner on copies of the directories, and compares the answers. Two of the learner's
+// files must match the pattern.
+func (m *mixedCluster) checkStoredDirectories(from, pattern string) {
 	m.t.Helper()
 	m.copyDirectories(from)
 	records := m.records()
 	if filepath.Base(from) != "version1" && lacksFlat(records) {
-		m.t.Errorf("the journal lacks one of the commands %v", flatNumbers)
+		m.t.Errorf("the journal lacks one of the commands %v", flatOpcodes)
 	}
 	if filepath.Base(from) >= fmt.Sprint("version", paxos.MachinesVersion) && lacksConditional(records) {
 		m.t.Error("the journal lacks a bundle of conditional puts")
@@ -104,28 +107,28 @@ func (m *mixed) open(from, pattern string) {
 	m.t.Logf("%d answers were compared; records by kind: %v", m.compareAnswers(from), kinds)
 }
 
-func (m *mixed) copyDirectories(from string) {
+func (m *mixedCluster) copyDirectories(from string) {
 	m.t.Helper()
-	for _, id := range m.withDisks() {
+	for _, id := range m.processesWithDisks() {
 		testutil.Must(m.t, os.CopyFS(m.DataDir(id), os.DirFS(filepath.Join(from, string(id)))))
 	}
 }
 
-// compareAnswers asks the questions that are stored in a directory, and returns their number. It does not compare the
-// ignored fields of the answers.
-func (m *mixed) compareAnswers(dir string, ignored ...string) int {
+// compareAnswers sends the queries that are stored in a directory, compares the answers except for the ignored fields,
+// and returns their number.
+func (m *mixedCluster) compareAnswers(dir string, ignored ...string) int {
 	m.t.Helper()
 	text, err := os.ReadFile(filepath.Join(dir, "answers.txt"))
 	testutil.Must(m.t, err)
 	answers := strings.Split(strings.TrimSpace(string(text)), "\n\n")
 	m.await("learner1", "it has applied the whole log", func(paxos.NodeID) string {
 		question, want, _ := strings.Cut(answers[0], "\n")
-		return lacks(m.answer(question), want, ignored...)
+		return jsonMismatch(m.query(question), want, ignored...)
 	})
 	for _, answer := range answers {
 		question, want, _ := strings.Cut(answer, "\n")
-		got := m.answer(question)
-		if why := lacks(got, want, ignored...); why != "" {
+		got := m.query(question)
+		if why := jsonMismatch(got, want, ignored...); why != "" {
 			m.t.Errorf("%s: %s\nis   %s\nnot  %s", question, why, got, want)
 		}
 	}
@@ -133,7 +136,7 @@ func (m *mixed) compareAnswers(dir string, ignored ...string) int {
 }
 
 // records returns the records of the acceptor's journal.
-func (m *mixed) records() []paxos.Record {
+func (m *mixedCluster) records() []paxos.Record {
 	m.t.Helper()
 	d, found, err := node.OpenDisk(wal.OS(), m.DataDir("acceptor1"), "acceptor1", wal.Options{AllowUnsafeFS: true})
 	testutil.Must(m.t, err)
@@ -144,54 +147,55 @@ func (m *mixed) records() []paxos.Record {
 	return found.Records
 }
 
-// lacks returns the first part of the JSON want that got does not have, or "". It does not compare texts for people,
-// nor the ignored fields of the outermost object.
-func lacks(got, want string, ignored ...string) string {
-	var is, was any
-	if err := errors.Join(json.Unmarshal([]byte(got), &is), json.Unmarshal([]byte(want), &was)); err != nil {
+// jsonMismatch describes the first part of the JSON want that got does not have, or returns "". It does not compare
+// texts meant for people, nor the ignored fields of the outermost object.
+func jsonMismatch(got, want string, ignored ...string) string {
+	var gotValue, wantValue any
+	if err := errors.Join(json.Unmarshal([]byte(got), &gotValue),
+		json.Unmarshal([]byte(want), &wantValue)); err != nil {
 		return err.Error()
 	}
-	if fields, ok := was.(map[string]any); ok {
+	if fields, ok := wantValue.(map[string]any); ok {
 		maps.DeleteFunc(fields, func(name string, _ any) bool { return slices.Contains(ignored, name) })
 	}
-	return missing("", is, was)
+	return valueMismatch("", gotValue, wantValue)
 }
 
-func missing(at string, is, was any) string {
-	switch was := was.(type) {
+func valueMismatch(path string, got, want any) string {
+	switch want := want.(type) {
 	case map[string]any:
-		now, _ := is.(map[string]any)
-		for _, name := range slices.Sorted(maps.Keys(was)) {
+		gotParts, _ := got.(map[string]any)
+		for _, name := range slices.Sorted(maps.Keys(want)) {
 			if name == "title" || name == "detail" || name == "hint" {
 				continue
 			}
-			if why := missing(at+"."+name, now[name], was[name]); why != "" {
+			if why := valueMismatch(path+"."+name, gotParts[name], want[name]); why != "" {
 				return why
 			}
 		}
 		return ""
 	case []any:
-		now, _ := is.([]any)
-		for i := range min(len(now), len(was)) {
-			if why := missing(fmt.Sprintf("%s.%d", at, i), now[i], was[i]); why != "" {
+		gotParts, _ := got.([]any)
+		for i := range min(len(gotParts), len(want)) {
+			if why := valueMismatch(fmt.Sprintf("%s.%d", path, i), gotParts[i], want[i]); why != "" {
 				return why
 			}
 		}
-		if len(now) != len(was) {
-			return fmt.Sprintf("%s has %d items, not %d", at, len(now), len(was))
+		if len(gotParts) != len(want) {
+			return fmt.Sprintf("%s has %d items, not %d", path, len(gotParts), len(want))
 		}
 		return ""
 	}
-	if is != was {
-		return fmt.Sprintf("%s is %v, not %v", at, is, was)
+	if got != want {
+		return fmt.Sprintf("%s is %v, not %v", path, got, want)
 	}
 	return ""
 }
 
 var volatilePattern = regexp.MustCompile(`"(age_ms|remaining_ms)":([0-9]+)`)
 
-// answer sends a query of the form "learner1 /path". It rounds values that change with time to hours.
-func (m *mixed) answer(question string) string {
+// query sends a query of the form "learner1 /path". It rounds values that change with time to hours.
+func (m *mixedCluster) query(question string) string {
 	id, path, _ := strings.Cut(question, " ")
 	n, _ := m.Node(paxos.NodeID(id))
 	r, err := http.Get("http://root:secret@" + n.Address + path)
@@ -211,9 +215,9 @@ func (m *mixed) answer(question string) string {
 	})
 }
 
-// written lists the requests that fill the store: method, path, idempotency key or -, and body. TOKEN stands for the
-// last token that was returned.
-var written = []string{
+// fillRequests lists the requests that fill the store: method, path, idempotency key or -, and body. TOKEN stands for
+// the last token that was returned.
+var fillRequests = []string{
 	`PUT /kv/colour - red`, `PUT /kv/colour - green`, `PUT /kv/ol%C3%A1 - mundo`, `PUT /kv/empty - `,
 	"PUT /kv/binary - \x00\xff\n",
 	`PUT /kv/large - ` + strings.Repeat("large ", 300),
@@ -240,11 +244,11 @@ var written = []string{
 
 // fill sends all requests, across several snapshots. It then restarts all nodes and repeats most of them, so that the
 // journal has a promise after its floor.
-func (m *mixed) fill() {
+func (m *mixedCluster) fill() {
 	m.t.Helper()
-	m.write(ballast)
-	m.write(written)
-	m.write([]string{`PUT /kv/expires/replaced?ttl=8760h - 1`, `PUT /kv/expires/kept?ttl=8760h - 1`})
+	m.sendRequests(largeHistoryRequests)
+	m.sendRequests(fillRequests)
+	m.sendRequests([]string{`PUT /kv/expires/replaced?ttl=8760h - 1`, `PUT /kv/expires/kept?ttl=8760h - 1`})
 	m.proposeOwners(3)
 	m.proposeConditional(5, "conditional/in a snapshot")
 	m.proposeFlat(1, "in a snapshot")
@@ -252,23 +256,23 @@ func (m *mixed) fill() {
 	for i := range 150 {
 		many = append(many, fmt.Sprintf("PUT /kv/many/%d - %d", i%3, i))
 	}
-	m.write(many[:100])
-	m.write(imported("in-a-snapshot"))
-	m.write(many[100:])
+	m.sendRequests(many[:100])
+	m.sendRequests(undoRequests("in-a-snapshot"))
+	m.sendRequests(many[100:])
 	m.stop()
 	m.addFlags(fmt.Sprint("--state-limit-bytes=", journalLimit.Bytes))
-	m.begin()
-	m.write([]string{`POST /compact - {"revision":"165"}`, `DELETE /kv/many/0 - `, `PUT /kv/colour last-1 blue`,
+	m.startAndAwaitReady()
+	m.sendRequests([]string{`POST /compact - {"revision":"165"}`, `DELETE /kv/many/0 - `, `PUT /kv/colour last-1 blue`,
 		`POST /send order-3 {"value":"three pears"}`, `PUT /kv/expires/replaced?ttl=8000h - 2`,
 		`PUT /auth/users/ann - {"no_password":true}`, `PUT /auth/users/ann/roles/dir - `})
 	m.proposeOwners(4)
 	m.proposeConditional(6, journalKey)
 	m.proposeFlat(2, "in the journal")
-	m.write(imported("in-the-journal"))
+	m.sendRequests(undoRequests("in-the-journal"))
 }
 
-// imported returns the requests of paxos.UndoVersion: a skip of revisions, and a restore that compares a deletion.
-func imported(key string) []string {
+// undoRequests returns the requests of paxos.UndoVersion: a skip of revisions, and a restore that compares a deletion.
+func undoRequests(key string) []string {
 	name := base64.StdEncoding.EncodeToString([]byte(key))
 	return []string{fmt.Sprintf(`POST /revision - {"above":"1","prefixes_base64":[%q]}`, name),
 		fmt.Sprintf(`POST /kv - {"commands":[{"restore":{"key_base64":%q,"value_base64":"dg==","mod_revision":"0",`+
@@ -277,7 +281,8 @@ func imported(key string) []string {
 
 var tokenPattern = regexp.MustCompile(`"token":"([0-9]+)"`)
 
-func (m *mixed) write(requests []string) {
+// sendRequests sends requests in the format of fillRequests as root. Each must succeed.
+func (m *mixedCluster) sendRequests(requests []string) {
 	m.t.Helper()
 	token := ""
 	for _, line := range requests {
@@ -302,13 +307,13 @@ func (m *mixed) write(requests []string) {
 	}
 }
 
-// keep waits until writes have ended, saves the answers of the release's nodes, and copies their directories.
-func (m *mixed) keep(to string) {
+// saveDirectories stops the writes, saves the learner's answers, and copies the nodes' directories.
+func (m *mixedCluster) saveDirectories(to string) {
 	m.t.Helper()
 	m.stop("client1", "proposer1")
 	var text strings.Builder
-	for _, q := range m.questions() {
-		fmt.Fprintf(&text, "%s\n%s\n\n", q, m.answer(q))
+	for _, q := range m.storedQueries() {
+		fmt.Fprintf(&text, "%s\n%s\n\n", q, m.query(q))
 	}
 	m.stop()
 	testutil.Must(m.t, os.RemoveAll(to))
@@ -319,9 +324,9 @@ func (m *mixed) keep(to string) {
 	testutil.Must(m.t, os.WriteFile(filepath.Join(to, "answers.txt"), []byte(text.String()), 0o644))
 }
 
-// questions returns the queries for the learner: the current state, each revision that is not compacted, and the last
-// compacted one. None asks for a future revision.
-func (m *mixed) questions() (list []string) {
+// storedQueries returns the queries for the learner: the current state, each revision that is not compacted, and the
+// last compacted one. None asks for a future revision.
+func (m *mixedCluster) storedQueries() (list []string) {
 	stale := "consistency=stale"
 	list = []string{"/kv/?prefix&" + stale, "/get-values", "/lease?" + stale, "/lock/printer?" + stale,
 		"/lock/free?" + stale, "/election/chair?" + stale, "/auth?" + stale, "/auth/users/ann?" + stale,
@@ -334,7 +339,7 @@ func (m *mixed) questions() (list []string) {
 	}
 	for revision := 160; revision < 300; revision++ {
 		question := fmt.Sprintf("/kv/?prefix&revision=%d&%s", revision, stale)
-		if strings.Contains(m.answer("learner1 "+question), "future") {
+		if strings.Contains(m.query("learner1 "+question), "future") {
 			break
 		}
 		list = append(list, question)

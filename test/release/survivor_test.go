@@ -12,21 +12,21 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestLoneSurvivorOfAStoredClusterGivesItsData starts one learner or one machine of a cluster whose other disks are
-// lost. Without a quorum the version cannot rise, and the data must still come out in every way.
-func TestLoneSurvivorOfAStoredClusterGivesItsData(t *testing.T) {
-	forStored(t, storedClusters(), func(t *testing.T, c storedCluster) {
+// TestLoneSurvivorOfAStoredClusterExportsItsData starts one learner or one machine of a cluster whose other disks are
+// lost. Without a quorum the version cannot rise. A backup, stale reads and recover must still yield the data.
+func TestLoneSurvivorOfAStoredClusterExportsItsData(t *testing.T) {
+	forEachStoredCluster(t, storedClusters(), func(t *testing.T, c storedCluster) {
 		survivor, frontEnd := paxos.NodeID("learner1"), []paxos.NodeID{"client1", "proposer1"}
 		if c.shape == "machines" {
 			survivor, frontEnd = "m1", []paxos.NodeID{"m1"}
 		}
-		m, backup := c.load(t, today(t), survivor), filepath.Join(t.TempDir(), "survivor.backup")
+		m, backup := c.load(t, todaysPrograms(t), survivor), filepath.Join(t.TempDir(), "survivor.backup")
 		m.addFlags("--raise-after=0")
-		m.run(survivor)
-		m.awaitCtl(today(t), "backup", "--stale", backup)
+		m.startProcesses(survivor)
+		m.awaitCtl(todaysPrograms(t), "backup", "--stale", backup)
 		c.checkServes(restore(t, backup), savedKeys)
 
-		m.run(frontEnd...)
+		m.startProcesses(frontEnd...)
 		service := m.IDs(paxos.ClientRole)[0]
 		c.checkContents(t, m.Store(service), client.Stale, savedKeys)
 		if status := m.putAsRoot(service, "/kv/refused?timeout=200ms"); status != http.StatusServiceUnavailable {
@@ -34,18 +34,18 @@ func TestLoneSurvivorOfAStoredClusterGivesItsData(t *testing.T) {
 		}
 
 		if c.shape == "machines" { // its acceptor's journal has the writes after the snapshot
-			m.awaitCtl(today(t), "recover", "--accept-loss", "--without", "m2,m3", "--onto", "m1")
+			m.awaitCtl(todaysPrograms(t), "recover", "--accept-loss", "--without", "m2,m3", "--onto", "m1")
 			c.checkServes(m, savedKeys, journalKeys)
 		} else {
-			m.run(m.IDs(paxos.AcceptorRole)...)
-			m.awaitCtl(today(t), "recover", "--accept-loss", "--without", "learner2")
+			m.startProcesses(m.IDs(paxos.AcceptorRole)...)
+			m.awaitCtl(todaysPrograms(t), "recover", "--accept-loss", "--without", "learner2")
 			c.checkServes(m, savedKeys)
 		}
 	})
 }
 
 // putAsRoot sends one put, and returns its status.
-func (m *mixed) putAsRoot(service paxos.NodeID, path string) int {
+func (m *mixedCluster) putAsRoot(service paxos.NodeID, path string) int {
 	m.t.Helper()
 	request, err := http.NewRequestWithContext(m.t.Context(), http.MethodPut, m.At(service, path), nil)
 	testutil.Must(m.t, err)

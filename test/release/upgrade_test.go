@@ -21,15 +21,15 @@ const rootPassword = "secret"
 // shapes are the two ways to install a cluster.
 var shapes = map[string]local.Options{"nodes": {}, "machines": {Machines: 3}}
 
-// TestUpgradeAndRollbackFailNoWrite upgrades a cluster of the last release process by process, and takes it back.
-// Meanwhile users of both releases write, read, watch, lock and log in. The short form has only machines.
+// TestUpgradeAndRollbackFailNoWrite upgrades a cluster of the last release process by process, and rolls it back.
+// Meanwhile users of both releases write, read, watch, lock and log in. Without PAXOS_LONG it tests only machines.
 func TestUpgradeAndRollbackFailNoWrite(t *testing.T) {
 	t.Parallel()
 	for _, shape := range testutil.Size([]string{"machines"}, []string{"machines", "nodes"}) {
 		t.Run(shape, func(t *testing.T) {
 			t.Parallel()
-			old, now := lastRelease(t), today(t)
-			m := start(t, old, withFrequentSnapshots(shapes[shape]))
+			old, now := lastRelease(t), todaysPrograms(t)
+			m := startCluster(t, old, withFrequentSnapshots(shapes[shape]))
 			m.addFlags("--raise-after=0")
 			m.rollUnderLoad(testutil.Size([]Programs{now, old}, []Programs{now, old, now, old, now})...)
 		})
@@ -42,16 +42,16 @@ func withFrequentSnapshots(o local.Options) local.Options {
 }
 
 // rollUnderLoad replaces all processes with each of the programs in turn. No user may notice it.
-func (m *mixed) rollUnderLoad(programs ...Programs) {
+func (m *mixedCluster) rollUnderLoad(programs ...Programs) {
 	m.t.Helper()
 	m.enableUsers()
 	pause := testutil.Size(50*time.Millisecond, 10*time.Millisecond)
-	load := Use(m.t, lastRelease(m.t), today(m.t), pause, m.services(), "ROOT_PASSWORD="+rootPassword)
+	load := Use(m.t, lastRelease(m.t), todaysPrograms(m.t), pause, m.services(), "ROOT_PASSWORD="+rootPassword)
 	for _, p := range programs {
 		for _, process := range m.processes() {
 			for _, id := range local.NodesOf(process) {
 				if strings.Contains(string(id), "learner") {
-					m.await(id, string(id)+" has written a snapshot", m.saved)
+					m.await(id, string(id)+" has written a snapshot", m.whyNoSnapshot)
 				}
 			}
 			m.replace(process, p)
@@ -65,19 +65,19 @@ func (m *mixed) rollUnderLoad(programs ...Programs) {
 	if writes, err := store.Get(m.t.Context(), "locked/writes"); err != nil || sum.Text() != writes.Text() {
 		m.t.Errorf("%s writes were made under a lock, and their sum is %s: %v", writes.Text(), sum.Text(), err)
 	}
-	m.alike()
+	m.awaitEqualSnapshots()
 }
 
-// enableUsers adds root, and makes the store need users.
-func (m *mixed) enableUsers() {
+// enableUsers adds root, and enables authentication.
+func (m *mixedCluster) enableUsers() {
 	m.t.Helper()
-	m.write([]string{`PUT /auth/users/root - {"password":"` + rootPassword + `"}`,
+	m.sendRequests([]string{`PUT /auth/users/root - {"password":"` + rootPassword + `"}`,
 		`PUT /auth/users/root/roles/root - `, `POST /auth/enable - `})
 	m.actAsRoot()
 }
 
-// actAsRoot makes Store return clients of root.
-func (m *mixed) actAsRoot() {
+// actAsRoot makes Store return clients that log in as root.
+func (m *mixedCluster) actAsRoot() {
 	m.Connect(http.DefaultTransport, func() []client.Option {
 		return []client.Option{client.WithUser("root", rootPassword)}
 	})
@@ -85,8 +85,8 @@ func (m *mixed) actAsRoot() {
 
 var savedPattern = regexp.MustCompile(`(?m)^paxos_snapshots_saved_total\{[^}]*\} ([0-9]+)$`)
 
-// saved returns an objection until a learner has written a snapshot since its start.
-func (m *mixed) saved(id paxos.NodeID) string {
+// whyNoSnapshot returns "" once a learner has written a snapshot since its start, and a reason until then.
+func (m *mixedCluster) whyNoSnapshot(id paxos.NodeID) string {
 	text, err := m.Read(id, "/metrics")
 	if err != nil {
 		return err.Error()

@@ -14,21 +14,22 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// Load is a group of running Users programs.
+// Load is a group of running copies of the program testdata/users.
 type Load struct {
-	t       testing.TB
-	running []*running
+	t         testing.TB
+	processes []*userProcess
 }
 
-// running is a program that writes until its standard input is closed.
-type running struct {
+// userProcess is a program that writes until its standard input is closed.
+type userProcess struct {
 	*exec.Cmd
 	stdin  io.Closer
 	output bytes.Buffer
 }
 
-// Use starts the users of the last release and today's, who work until End. Each client service is the first choice of
-// some of them. Each user waits for the pause between two rounds. env has further variables for testdata/users.
+// Use starts the program testdata/users, as built by the last release and by today's tree, and lets it run until End.
+// Each client service is the first endpoint of one copy of each build. pause is the time between two rounds of
+// requests. env has further environment variables.
 func Use(t testing.TB, old, now Programs, pause time.Duration, services []string, env ...string) *Load {
 	t.Helper()
 	l := &Load{t: t}
@@ -36,47 +37,48 @@ func Use(t testing.TB, old, now Programs, pause time.Duration, services []string
 		for i := range services {
 			name := fmt.Sprintf("%s-%d", user.of, i)
 			args := slices.Concat([]string{pause.String(), name}, services[i:], services[:i])
-			r := &running{Cmd: exec.CommandContext(t.Context(), user.program, args...)}
+			r := &userProcess{Cmd: exec.CommandContext(t.Context(), user.program, args...)}
 			r.Env = append(r.Environ(), env...)
 			stdin, err := r.StdinPipe()
 			testutil.Must(t, err)
 			r.stdin, r.Stdout, r.Stderr = stdin, &r.output, &r.output
 			testutil.Must(t, r.Start())
-			l.running = append(l.running, r)
+			l.processes = append(l.processes, r)
 		}
 	}
 	return l
 }
 
-// told is the output of testdata/users.
-type told struct {
+// userReport is the output of testdata/users.
+type userReport struct {
 	Writes              int
 	Failed, Lost, Twice []string
 	Slowest             time.Duration
 }
 
-// End lets the users check their results, and prints the figures of all.
+// End stops the programs, which then check their results. It logs the totals, and fails the test if a write failed, was
+// lost or was applied twice.
 func (l *Load) End() {
 	l.t.Helper()
-	for _, r := range l.running {
+	for _, r := range l.processes {
 		testutil.Must(l.t, r.stdin.Close())
 	}
-	var all told
-	for _, r := range l.running {
-		var one told
-		if err := r.Wait(); err != nil || json.Unmarshal(r.output.Bytes(), &one) != nil {
+	var total userReport
+	for _, r := range l.processes {
+		var report userReport
+		if err := r.Wait(); err != nil || json.Unmarshal(r.output.Bytes(), &report) != nil {
 			l.t.Errorf("%v: %v: %s", r.Args, err, &r.output)
 		}
-		all.Writes += one.Writes
-		all.Failed = append(all.Failed, one.Failed...)
-		all.Lost = append(all.Lost, one.Lost...)
-		all.Twice = append(all.Twice, one.Twice...)
-		all.Slowest = max(all.Slowest, one.Slowest)
+		total.Writes += report.Writes
+		total.Failed = append(total.Failed, report.Failed...)
+		total.Lost = append(total.Lost, report.Lost...)
+		total.Twice = append(total.Twice, report.Twice...)
+		total.Slowest = max(total.Slowest, report.Slowest)
 	}
 	l.t.Logf("%d writes: %d failed, %d lost, %d twice; the slowest took %v",
-		all.Writes, len(all.Failed), len(all.Lost), len(all.Twice), all.Slowest.Round(time.Millisecond))
-	if wrong := slices.Concat(all.Failed, all.Lost, all.Twice); len(wrong) > 0 || all.Writes < 1000 {
+		total.Writes, len(total.Failed), len(total.Lost), len(total.Twice), total.Slowest.Round(time.Millisecond))
+	if problems := slices.Concat(total.Failed, total.Lost, total.Twice); len(problems) > 0 || total.Writes < 1000 {
 		l.t.Errorf("%d writes, of which this went wrong:\n%s",
-			all.Writes, strings.Join(wrong[:min(20, len(wrong))], "\n"))
+			total.Writes, strings.Join(problems[:min(20, len(problems))], "\n"))
 	}
 }
