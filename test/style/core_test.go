@@ -17,7 +17,7 @@ const coreLines = 110
 var coreNames = strings.Fields(`Ballot Slot Value Digest Proposal Entry Vote StoreOf Voters Quorum
 	Prepare Promise Accept Accepted Record PromisedRecord AcceptedRecord`)
 
-// roleTypes are the types that list a role's parts.
+// roleTypes maps each role's package to its main type, which holds the role's parts.
 var roleTypes = map[string]string{"acceptor": "Acceptor", "proposer": "Proposer", "learner": "Learner"}
 
 // receiverOf returns the name of a method's type, or "".
@@ -65,7 +65,7 @@ func TestCoreFilesHaveOnlyTheRulesOfThePaper(t *testing.T) {
 		if found++; core.fset.Position(core.file.FileEnd).Line > coreLines {
 			t.Errorf("%s has more than %d lines", core.path, coreLines)
 		}
-		var foreign []string // what the other files of its package declare, the role and its Config among them
+		var foreign []string // names that the package's other files declare, such as the role
 		for _, other := range all {
 			if other.pkg == core.pkg && other.path != core.path {
 				foreign = append(foreign, declaredNames(other.file)...)
@@ -93,10 +93,11 @@ func TestCoreFilesHaveOnlyTheRulesOfThePaper(t *testing.T) {
 	}
 }
 
-// roleUsers are the types and functions that may name their role, besides its own methods: its constructors and
-// companions.
+// roleUsers are the types and functions that may name their role, besides its own methods: its constructors, and the
+// types that inspect it from outside.
 var roleUsers = []string{"New", "Recovery", "NewRecovery", "Recover", "Witness", "NewWitness"}
 
+// The parts of a role, such as its election or its queue, must not refer to the role that holds them.
 func TestNoPartSeesItsRole(t *testing.T) {
 	for _, s := range sources(t) {
 		role, ok := roleTypes[s.pkg]

@@ -11,13 +11,13 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// ownersChoice ends every failure of this file.
+// ownersChoice is the end of every failure message in this file.
 const ownersChoice = "the project's owner chose it, and only the owner may replace it"
 
-// roles each have a package of rules and a program.
+// roles are the four kinds of node. Each has a program in cmd.
 var roles = []string{"proposer", "acceptor", "learner", "client"}
 
-// essentialImports are what every node program links, and why.
+// essentialImports are the packages that every node program must link, with their purpose.
 var essentialImports = map[string]string{
 	"github.com/gin-gonic/gin":        "routes the REST API",
 	"github.com/hashicorp/memberlist": "finds the other nodes",

@@ -13,9 +13,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// mostInstantiatedBytes bounds the machine code that a package compiles for the generic types of one other package.
+// maxInstantiatedBytes bounds the machine code that a package compiles for the generic types of one other package.
 // One instance of btree has about 60 KiB.
-const mostInstantiatedBytes = 32 << 10
+const maxInstantiatedBytes = 32 << 10
 
 // genericUsers lists the packages that may exceed the bound, because they call the methods themselves.
 var genericUsers = map[string][]string{"github.com/tidwall/btree": {"paxos/internal/kv", "paxos/internal/rsm"}}
@@ -42,7 +42,7 @@ func TestNoPackageCompilesGenericsOfItsImports(t *testing.T) {
 		testutil.Must(t, err)
 		for owner, size := range instantiatedBytes(string(symbols)) {
 			switch {
-			case owner == pkg || size <= mostInstantiatedBytes:
+			case owner == pkg || size <= maxInstantiatedBytes:
 			case slices.Contains(genericUsers[owner], pkg):
 				allowed++
 			default:

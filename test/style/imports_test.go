@@ -23,7 +23,7 @@ var tiers = [][]string{
 	{"gossip", "client", "internal/disk/wal", "internal/base/failpoint", "internal/base/logging",
 		"internal/base/metrics", "internal/base/quantile", "internal/base/raced",
 		"internal/base/tuning", "internal/base/jsonlines", "internal/http/ginmode"},
-	// Both build on wal.FS: the keeper of snapshots, and a disk for tests.
+	// These build on wal.FS: the storage of snapshots, and a disk for tests.
 	{"internal/disk/snapshot", "internal/disk/wal/memfs", "internal/disk/scratch"},
 	{"internal/disk/packs", "internal/disk/etcddb"},
 	{"internal/disk/salvage"},
@@ -91,14 +91,15 @@ var tiers = [][]string{
 	{"test/bench/peers"},
 	{"test/bench/run"},
 	{"test/bench"},
-	{"test/etcd"},                           // a module of its own: nothing may import it, and it may know etcd
-	{"test/foreign/memory", "test/foreign"}, // the same, for the tests of others
-	{"test/manifests"},                      // the same, for what reads manifests and rules
-	{"packaging"},                           // the same, for the tools of a release
+	{"test/etcd"},                           // its own module: nothing may import it, and it may use etcd
+	{"test/foreign/memory", "test/foreign"}, // likewise, for third-party tests
+	{"test/manifests"},                      // likewise, for manifests and alert rules
+	{"packaging"},                           // likewise, for the release tools
 }
 
-// pure lists the protocol's deterministic packages: same input, same output.
-var pure = []string{"internal/base/codec", "paxos", "internal/rsm", "proposer", "acceptor", "learner", "internal/kv",
+// purePackages lists the protocol's deterministic packages: same input, same output.
+var purePackages = []string{"internal/base/codec", "paxos", "internal/rsm", "proposer", "acceptor", "learner",
+	"internal/kv",
 	"internal/session", "internal/base/trees", "internal/base/leaseid", "acceptor/internal/trial",
 	"learner/internal/snapshots"}
 
@@ -112,9 +113,10 @@ var pureImports = []string{"bytes", "cmp", "crypto/sha256", "encoding", "encodin
 // pureShared are this module's packages that every pure package may import.
 var pureShared = []string{"paxos/internal/base/codec", "paxos/paxos", "paxos/internal/rsm"}
 
-// pureLibraries are the libraries that a pure package may import too. States are kept in copy-on-write trees, so that
-// freezing them takes no time. kv needs the others for its changes: a value is hashed, moves to disk while views read
-// it, and shares one allocation with its key until then. A digest in paxos uses the same hash.
+// pureLibraries maps further imports to the pure packages that may use them. States are kept in copy-on-write trees, so
+// that freezing a state takes no time. kv needs xxhash to hash values, sync/atomic because a value moves to disk while
+// views read it, and unsafe because a value in memory shares one allocation with its key. paxos uses xxhash for
+// digests.
 var pureLibraries = map[string][]string{"github.com/tidwall/btree": {"internal/kv", "internal/base/trees"},
 	"paxos/internal/base/trees":     {"internal/kv", "internal/rsm"},
 	"paxos/internal/base/leaseid":   {"internal/kv"},
@@ -155,7 +157,7 @@ var owners = map[string][]string{
 	"sigs.k8s.io/kind/": {"test/e2e", "test/manifests"},
 	"k8s.io/": {"test/foreign", "internal/cluster/kube", "test/e2e", "test/manifests",
 		"test/kubernetes"},
-	// it would let a node write files that the journal does not know
+	// With newfile, a node could write files outside its journal.
 	"paxos/internal/base/newfile": append([]string{"internal/security/certs"}, commandLine...),
 }
 
@@ -173,7 +175,7 @@ func TestImportsPointOneWay(t *testing.T) {
 	for _, s := range sources(t) {
 		own := tier(s.pkg)
 		if own < 0 {
-			t.Errorf("%s: package %q has no place in the order of the house (tiers)", s.path, s.pkg)
+			t.Errorf("%s: package %q is missing from tiers", s.path, s.pkg)
 			continue
 		}
 		for _, path := range imports(s) {
@@ -190,13 +192,13 @@ func TestImportsPointOneWay(t *testing.T) {
 
 func TestPurePackagesImportOnlyPurePackages(t *testing.T) {
 	for _, s := range sources(t) {
-		if s.test || !slices.Contains(pure, s.pkg) {
+		if s.test || !slices.Contains(purePackages, s.pkg) {
 			continue
 		}
 		for _, path := range imports(s) {
 			if !slices.Contains(pureShared, path) && !slices.Contains(pureImports, path) &&
 				!slices.Contains(pureLibraries[path], s.pkg) {
-				t.Errorf("%s is in a pure room and imports %s", s.path, path)
+				t.Errorf("%s is in a pure package and imports %s", s.path, path)
 			}
 		}
 	}
@@ -204,13 +206,13 @@ func TestPurePackagesImportOnlyPurePackages(t *testing.T) {
 
 func TestPurePackagesHaveNoGoroutinesAndPrintNothing(t *testing.T) {
 	for _, s := range sources(t) {
-		if s.test || !slices.Contains(pure, s.pkg) {
+		if s.test || !slices.Contains(purePackages, s.pkg) {
 			continue
 		}
 		ast.Inspect(s.file, func(n ast.Node) bool {
 			switch n := n.(type) {
 			case *ast.GoStmt, *ast.SelectStmt, *ast.ChanType, *ast.SendStmt:
-				t.Errorf("%s:%d: goroutines and channels do not belong into a pure room", s.path, s.line(n))
+				t.Errorf("%s:%d: goroutines and channels are not allowed in a pure package", s.path, s.line(n))
 			case *ast.SelectorExpr:
 				if x, ok := n.X.(*ast.Ident); ok && x.Name == "fmt" && strings.Contains(n.Sel.Name, "rint") && !strings.HasPrefix(n.Sel.Name, "Sprint") {
 					t.Errorf("%s:%d: fmt.%s prints", s.path, s.line(n), n.Sel.Name)
@@ -224,28 +226,27 @@ func TestPurePackagesHaveNoGoroutinesAndPrintNothing(t *testing.T) {
 func TestLibrariesAreImportedOnlyByTheirOwners(t *testing.T) {
 	for _, s := range sources(t) {
 		for _, path := range imports(s) {
-			for library, rooms := range owners {
-				if strings.HasPrefix(path, library) && !slices.Contains(rooms, s.pkg) {
-					t.Errorf("%s imports %s, which only %q may know", s.path, path, rooms)
+			for library, allowed := range owners {
+				if strings.HasPrefix(path, library) && !slices.Contains(allowed, s.pkg) {
+					t.Errorf("%s imports %s, which only %q may import", s.path, path, allowed)
 				}
 			}
 		}
 	}
 }
 
-// files are the functions that access files directly.
-var files = []string{"Open", "OpenFile", "Create", "CreateTemp", "Mkdir", "MkdirAll", "Rename", "Remove", "RemoveAll", "WriteFile", "Truncate"}
+// fileFunctions are the functions of package os that access files directly.
+var fileFunctions = []string{"Open", "OpenFile", "Create", "CreateTemp", "Mkdir", "MkdirAll", "Rename", "Remove",
+	"RemoveAll", "WriteFile", "Truncate"}
 
-func TestOnlyTheJournalAndTheSnapshotsKnowFiles(t *testing.T) {
+func TestOnlyStoragePackagesOpenFiles(t *testing.T) {
 	// internal/cluster/local, the tests and the bench handle a cluster's directories from outside.
-	// internal/disk/snapshot reaches its files through wal.FS alone, and internal/node
-	// hands that through.
-	// The files of test tools are not a node's data: traces of what a node did, sums
-	// of long runs, seeds that failed.
-	proof := []string{"internal/audit", "internal/base/figures"}
+	// internal/disk/snapshot needs no exception: it reaches its files only through a wal.FS, which internal/node passes
+	// on. The files of test tools are not a node's data: they hold traces, totals of long runs, and seeds that failed.
+	testTools := []string{"internal/audit", "internal/base/figures"}
 	// Backups are not a node's data either, and may be on any file system. Nor are certificates:
 	// paxosctl makes them, and nodes only read them. The audit log is never read.
-	allowed := append(proof, "internal/disk/wal", "internal/cluster/local", "internal/disk/backups",
+	allowed := append(testTools, "internal/disk/wal", "internal/cluster/local", "internal/disk/backups",
 		"internal/base/newfile",
 		"internal/security/certs", "internal/security/auditlog", "packaging", "examples/banks", "examples/jobs",
 		"examples/sqlite", "examples/sqlite/database",
@@ -262,8 +263,8 @@ func TestOnlyTheJournalAndTheSnapshotsKnowFiles(t *testing.T) {
 			if !ok {
 				return true
 			}
-			if x, ok := sel.X.(*ast.Ident); ok && x.Name == "os" && slices.Contains(files, sel.Sel.Name) {
-				t.Errorf("%s:%d: os.%s: only the journal knows files", s.path, s.line(n), sel.Sel.Name)
+			if x, ok := sel.X.(*ast.Ident); ok && x.Name == "os" && slices.Contains(fileFunctions, sel.Sel.Name) {
+				t.Errorf("%s:%d: os.%s: this package may not access files", s.path, s.line(n), sel.Sel.Name)
 			}
 			return true
 		})
@@ -271,7 +272,7 @@ func TestOnlyTheJournalAndTheSnapshotsKnowFiles(t *testing.T) {
 }
 
 // A package with a wal.FS could write files that neither the journal nor the snapshots know.
-func TestOnlyTheKeepersOfDisksNameTheFileSystem(t *testing.T) {
+func TestOnlyStoragePackagesUseWalFS(t *testing.T) {
 	allowed := []string{"internal/disk/wal/memfs", "internal/disk/snapshot", "internal/node", "test/crash",
 		"internal/disk/packs", "test/chaos/lossfs", "test/support/testcluster"}
 	for _, s := range sources(t) {

@@ -8,27 +8,27 @@ import (
 	"testing"
 )
 
-// folders is the order of the folders of internal. Each imports only those before it.
+// folders is the order of the folders of internal. Each may import only the folders before it.
 var folders = []string{"base", "rsm", "security", "http", "disk", "node", "store", "cluster", "page", "frontend",
 	"service", "ctl"}
 
 func TestImportsBetweenFoldersPointOneWay(t *testing.T) {
-	place := func(pkg string) int {
+	rank := func(pkg string) int {
 		return slices.IndexFunc(folders, func(f string) bool { return strings.HasPrefix(pkg+"/", "internal/"+f+"/") })
 	}
 	for _, s := range sources(t) {
 		for _, path := range imports(s) {
 			other, ours := strings.CutPrefix(path, "paxos/")
-			own := place(s.pkg)
+			own := rank(s.pkg)
 			if ours && !s.test && own >= 0 && !strings.HasSuffix(s.pkg, "test") &&
-				(place(other) > own || own == 0 && place(other) != 0) {
+				(rank(other) > own || own == 0 && rank(other) != 0) {
 				t.Errorf("%s imports %s, whose folder is above its own", s.path, path)
 			}
 		}
 	}
 }
 
-// The list has indirect imports too. net/http/pprof would add routes to the user's program.
+// The check includes indirect imports. net/http/pprof is barred because it would add routes to the user's program.
 func TestReplicaLinksNothingOfTheStore(t *testing.T) {
 	out, err := exec.CommandContext(t.Context(), "go", "list", "-deps", "paxos/replica").Output()
 	if err != nil || !strings.Contains(string(out), "paxos/internal/node/assembly") {
@@ -44,7 +44,7 @@ func TestReplicaLinksNothingOfTheStore(t *testing.T) {
 	}
 }
 
-// The page is left out: its scenes act as a user's program.
+// internal/page is exempt, because its demonstration scenes act as a user's program.
 func TestServerDoesNotImportTheGoClient(t *testing.T) {
 	server := regexp.MustCompile(`^internal/(node|store|frontend|service|disk)(/|$)`)
 	for _, s := range sources(t) {

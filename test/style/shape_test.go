@@ -11,18 +11,20 @@ import (
 )
 
 const (
-	screen    = 70  // lines of a function
-	afternoon = 400 // lines of a file
+	maxFunctionLines = 70
+	maxFileLines     = 400
 
-	packageFiles = 25   // of a package below internal/frontend/rest and internal/store, without tests
-	packageLines = 4000 // of it
+	maxPackageFiles = 25   // for each package in sizeLimitedDirs, without tests
+	maxPackageLines = 4000 // likewise
 )
 
 // The limits keep the packages of REST and of the store small.
 func TestRESTAndStorePackagesStaySmall(t *testing.T) {
 	files, lines := map[string]int{}, map[string]int{}
 	for _, s := range sources(t) {
-		if s.test || !slices.ContainsFunc(orderly, func(dir string) bool { return strings.HasPrefix(s.pkg+"/", dir) }) {
+		if s.test || !slices.ContainsFunc(sizeLimitedDirs, func(dir string) bool {
+			return strings.HasPrefix(s.pkg+"/", dir)
+		}) {
 			continue
 		}
 		text, err := os.ReadFile(filepath.Join(root, s.path))
@@ -33,9 +35,9 @@ func TestRESTAndStorePackagesStaySmall(t *testing.T) {
 		lines[s.pkg] += bytes.Count(text, []byte("\n"))
 	}
 	for pkg := range files {
-		if files[pkg] > packageFiles || lines[pkg] > packageLines {
+		if files[pkg] > maxPackageFiles || lines[pkg] > maxPackageLines {
 			t.Errorf("%s has %d files and %d lines; split it before it has more than %d or %d",
-				pkg, files[pkg], lines[pkg], packageFiles, packageLines)
+				pkg, files[pkg], lines[pkg], maxPackageFiles, maxPackageLines)
 		}
 	}
 }
@@ -55,39 +57,40 @@ func TestInternalPackagesHaveFewFiles(t *testing.T) {
 	}
 }
 
-// orderly are the packages whose size is limited.
-var orderly = []string{"internal/frontend/rest/", "internal/store/", "internal/node/transport/",
+// sizeLimitedDirs are the directories whose packages have a limited size.
+var sizeLimitedDirs = []string{"internal/frontend/rest/", "internal/store/", "internal/node/transport/",
 	"internal/node/routes/", "internal/node/assembly/", "internal/base/tuning/",
 	"internal/frontend/edge/"}
 
 func TestFunctionsAndFilesAreShort(t *testing.T) {
 	for _, s := range sources(t) {
-		if n := s.fset.Position(s.file.FileEnd).Line; n > afternoon {
-			t.Errorf("%s has %d lines; %d are an afternoon", s.path, n, afternoon)
+		if n := s.fset.Position(s.file.FileEnd).Line; n > maxFileLines {
+			t.Errorf("%s has %d lines; the limit is %d", s.path, n, maxFileLines)
 		}
 		ast.Inspect(s.file, func(n ast.Node) bool {
 			f, ok := n.(*ast.FuncDecl)
 			if !ok {
 				return true
 			}
-			if lines := s.fset.Position(f.End()).Line - s.line(f) + 1; lines > screen {
-				t.Errorf("%s:%d: %s has %d lines; %d fit a screen", s.path, s.line(f), f.Name.Name, lines, screen)
+			if lines := s.fset.Position(f.End()).Line - s.line(f) + 1; lines > maxFunctionLines {
+				t.Errorf("%s:%d: %s has %d lines; the limit is %d", s.path, s.line(f), f.Name.Name, lines,
+					maxFunctionLines)
 			}
 			return true
 		})
 	}
 }
 
-func TestEveryPackageSaysWhatItIs(t *testing.T) {
-	said := map[string]bool{}
+func TestEveryPackageHasADocComment(t *testing.T) {
+	documented := map[string]bool{}
 	for _, s := range sources(t) {
 		if s.file.Doc != nil && len(s.file.Doc.Text()) > 40 {
-			said[s.pkg] = true
-		} else if _, known := said[s.pkg]; !known {
-			said[s.pkg] = false
+			documented[s.pkg] = true
+		} else if _, known := documented[s.pkg]; !known {
+			documented[s.pkg] = false
 		}
 	}
-	for pkg, ok := range said {
+	for pkg, ok := range documented {
 		if !ok {
 			t.Errorf("package %s has no comment that says what it is", pkg)
 		}
@@ -95,17 +98,17 @@ func TestEveryPackageSaysWhatItIs(t *testing.T) {
 }
 
 // A sleep is allowed only between two checks of a polling loop.
-func TestNobodySleeps(t *testing.T) {
+func TestSleepIsOnlyInPollingLoops(t *testing.T) {
 	for _, s := range sources(t) {
-		between := map[ast.Node]bool{}
+		inPollingLoop := map[ast.Node]bool{}
 		ast.Inspect(s.file, func(n ast.Node) bool {
-			if loop, ok := n.(*ast.ForStmt); ok && loop.Post != nil && s.test && !slices.Contains(pure, s.pkg) {
+			if loop, ok := n.(*ast.ForStmt); ok && loop.Post != nil && s.test && !slices.Contains(purePackages, s.pkg) {
 				if post, ok := loop.Post.(*ast.ExprStmt); ok {
-					between[post.X] = true
+					inPollingLoop[post.X] = true
 				}
 			}
 			call, ok := n.(*ast.CallExpr)
-			if !ok || between[call] {
+			if !ok || inPollingLoop[call] {
 				return true
 			}
 			if sel, ok := call.Fun.(*ast.SelectorExpr); ok && sel.Sel.Name == "Sleep" {
@@ -118,7 +121,7 @@ func TestNobodySleeps(t *testing.T) {
 	}
 }
 
-// unfinished are marks that say that something is not done.
+// unfinished are the markers of unfinished work. They are split so that a search does not find this file.
 var unfinished = []string{"TO" + "DO", "FIX" + "ME", "X" + "XX", "not " + "implemented"}
 
 func TestNothingIsLeftUnfinished(t *testing.T) {

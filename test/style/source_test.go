@@ -23,8 +23,9 @@ type source struct {
 	fset *token.FileSet
 }
 
-// nested lists the modules inside this one to which the same rules apply. Any other module in the tree is not checked.
-var nested = []string{"test/bench", "examples/sqlite", "test/etcd", "test/foreign", "test/manifests"}
+// nestedModules lists the modules inside this one to which the same rules apply. Any other module in the tree is not
+// checked.
+var nestedModules = []string{"test/bench", "examples/sqlite", "test/etcd", "test/foreign", "test/manifests"}
 
 // sources returns every Go file of the module, and of those in nested. All tests share the result.
 func sources(t *testing.T) []source {
@@ -74,7 +75,7 @@ var parseSources = sync.OnceValues(func() (list []source, err error) {
 func otherModule(dir string) bool {
 	found, _ := filepath.Glob(filepath.Join(dir, "go.mod"))
 	rel, err := filepath.Rel(root, dir)
-	return len(found) > 0 && (err != nil || !slices.Contains(nested, filepath.ToSlash(rel)))
+	return len(found) > 0 && (err != nil || !slices.Contains(nestedModules, filepath.ToSlash(rel)))
 }
 
 func imports(s source) []string {
