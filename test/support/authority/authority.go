@@ -1,5 +1,5 @@
-// Package authority signs certificates for tests, and writes the files that nodes read. For users there is
-// internal/security/certs.
+// Package authority signs certificates for tests, and writes the files that nodes read. The product's own certificates
+// come from internal/security/certs.
 package authority
 
 import (
@@ -22,7 +22,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// Cluster is the one that the certificates of an Authority name: the default of --cluster-name.
+// Cluster is the cluster name in an Authority's certificates. It is the default of --cluster-name.
 const Cluster = "paxos"
 
 // Authority signs certificates that last for an hour.
@@ -55,9 +55,9 @@ func (a *Authority) sign(t testing.TB, c x509.Certificate) (*x509.Certificate, c
 	}
 	der, err := x509.CreateCertificate(rand.Reader, &c, parent, key.Public(), signer)
 	testutil.Must(t, err)
-	made, err := x509.ParseCertificate(der)
+	signed, err := x509.ParseCertificate(der)
 	testutil.Must(t, err)
-	return made, key
+	return signed, key
 }
 
 // Issue signs a certificate from a template, which needs only the fields that distinguish it.
@@ -67,8 +67,8 @@ func (a *Authority) Issue(t testing.TB, c x509.Certificate) tls.Certificate {
 	if c.ExtKeyUsage == nil {
 		c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
 	}
-	made, key := a.sign(t, c)
-	return tls.Certificate{Certificate: [][]byte{made.Raw}, PrivateKey: key, Leaf: made}
+	signed, key := a.sign(t, c)
+	return tls.Certificate{Certificate: [][]byte{signed.Raw}, PrivateKey: key, Leaf: signed}
 }
 
 // Node makes a node's certificate.
@@ -125,7 +125,7 @@ func (a *Authority) Write(t testing.TB, dir string, c tls.Certificate) {
 	}
 }
 
-// Flags are the flags of a node that uses what Write wrote.
+// Flags returns the flags that make a node use the files that Write put into dir.
 func Flags(dir string) []string {
 	return []string{"--tls-cert", filepath.Join(dir, "cert.pem"), "--tls-key", filepath.Join(dir, "key.pem"),
 		"--tls-ca",
