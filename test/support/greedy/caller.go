@@ -14,11 +14,11 @@ import (
 	"paxos/internal/base/sleep"
 )
 
-// caller is one member of a crowd.
+// caller is one of the concurrent callers of a running Group.
 type caller struct {
-	*crowd
+	*groupRun
 	http *http.Transport
-	key  string // of its puts
+	key  string // the key that this caller puts
 }
 
 // call makes one call, and returns how many bytes it has read.
@@ -69,9 +69,10 @@ func (c caller) callClient(ctx context.Context) (bytes int64, err error) {
 
 const (
 	burstQueries = 16
-	burstLimit   = 5 * time.Second // a datagram may be lost
+	burstTimeout = 5 * time.Second // a datagram may be lost
 )
 
+// callSocket holds an idle connection open, or sends a burst of DNS queries and reads the replies.
 func (c caller) callSocket(ctx context.Context) (bytes int64, _ error) {
 	network := "tcp"
 	if c.API == DNSByUDP && c.Call != Connect {
@@ -89,7 +90,7 @@ func (c caller) callSocket(ctx context.Context) (bytes int64, _ error) {
 	}
 	resolver := &dns.Conn{Conn: conn, UDPSize: dns.DefaultMsgSize}
 	if network == "tcp" {
-		resolver.Conn = pacedConn{conn, pace{ctx, c.Rate}}
+		resolver.Conn = pacedConn{conn, rateLimit{ctx, c.Rate}}
 	}
 	for range burstQueries {
 		if err := resolver.WriteMsg(new(dns.Msg).SetQuestion(service+".service.consul.", dns.TypeSRV)); err != nil {
@@ -97,7 +98,7 @@ func (c caller) callSocket(ctx context.Context) (bytes int64, _ error) {
 		}
 	}
 	for range burstQueries {
-		_ = conn.SetReadDeadline(time.Now().Add(burstLimit))
+		_ = conn.SetReadDeadline(time.Now().Add(burstTimeout))
 		answer, err := resolver.ReadMsg()
 		if err != nil || c.stall(ctx) != nil {
 			return bytes, err
@@ -109,14 +110,14 @@ func (c caller) callSocket(ctx context.Context) (bytes int64, _ error) {
 	return bytes, nil
 }
 
-// pace limits a transfer to rate bytes a second, unless rate is 0.
-type pace struct {
+// rateLimit limits a transfer to rate bytes a second, unless rate is 0.
+type rateLimit struct {
 	ctx  context.Context
 	rate int
 }
 
-// step reads or writes the part of b that takes at most a tenth of a second.
-func (p pace) step(transfer func([]byte) (int, error), b []byte) (int, error) {
+// step transfers as much of b as the rate allows in a tenth of a second, and sleeps for the time that this should take.
+func (p rateLimit) step(transfer func([]byte) (int, error), b []byte) (int, error) {
 	if p.rate == 0 {
 		return transfer(b)
 	}
@@ -129,14 +130,14 @@ func (p pace) step(transfer func([]byte) (int, error), b []byte) (int, error) {
 
 type pacedReader struct {
 	io.Reader
-	pace
+	rateLimit
 }
 
 func (r pacedReader) Read(b []byte) (int, error) { return r.step(r.Reader.Read, b) }
 
 type pacedConn struct {
 	net.Conn
-	pace
+	rateLimit
 }
 
 func (c pacedConn) Read(b []byte) (int, error) { return c.step(c.Conn.Read, b) }
@@ -151,12 +152,12 @@ func (c pacedConn) Write(b []byte) (written int, err error) {
 // pacedClient returns a Go client whose connections each have the group's rate.
 func (g Group) pacedClient(ctx context.Context) (*client.Client, error) {
 	paced := g.At
-	paced.Dial = func(dialing context.Context, network, address string) (net.Conn, error) {
-		conn, err := g.At.Dial(dialing, network, address)
+	paced.Dial = func(dialCtx context.Context, network, address string) (net.Conn, error) {
+		conn, err := g.At.Dial(dialCtx, network, address)
 		if err != nil {
 			return nil, err
 		}
-		return pacedConn{conn, pace{ctx, g.Rate}}, nil
+		return pacedConn{conn, rateLimit{ctx, g.Rate}}, nil
 	}
 	return paced.client()
 }

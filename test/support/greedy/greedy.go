@@ -1,8 +1,8 @@
-// Package greedy has callers of every API that take more than their share: they list everything, write large values,
-// send or read slowly, stop reading, or only hold connections. Their requests are all valid.
+// Package greedy has callers of every API that use more than their share of a server: they list everything, write large
+// values, send or read slowly, stop reading, or only hold connections. Their requests are all valid.
 //
-// It runs in real and in simulated time, and reaches only the Target that a test gives it. It judges nothing: the
-// tests in test/cluster and test/integration do.
+// The callers run in real or simulated time, and reach only the Target that a test gives them. The package only counts
+// the outcomes: the tests in test/cluster and test/integration check them.
 package greedy
 
 import (
@@ -41,16 +41,17 @@ const (
 	DNSByUDP API = "dns-udp"
 )
 
-// APIs lists all APIs. Those with keys come first.
+// APIs lists all APIs. The APIs that access keys come first.
 var APIs = []API{REST, GoClient, Etcd, Gateway, Consul, DNS, DNSByUDP}
 
-// Call is what a caller asks for. Over DNS, each but Connect is a burst of queries for the service of Register.
+// Call is the kind of request that a caller makes. Over DNS, every Call except Connect is a burst of queries for the
+// service that Register adds.
 type Call string
 
 // The calls.
 const (
-	List    Call = "list"    // all keys of Fill
-	Watch   Call = "watch"   // all keys of Fill and Put, from the oldest revision that the store has
+	List    Call = "list"    // list all keys that Fill wrote
+	Watch   Call = "watch"   // watch the keys of Fill and Put, from the oldest stored revision
 	Put     Call = "put"     // each caller overwrites a key of its own
 	Connect Call = "connect" // a connection without a request
 )
@@ -61,7 +62,7 @@ type Group struct {
 	API        API
 	Call       Call
 	Callers    int
-	Calls      int           // of each caller, failed ones included; 0 means until the time is over
+	Calls      int           // per caller, including failed calls; 0 means until the time is up
 	ValueBytes int           // of a Put
 	Rate       int           // bytes a second that a caller sends or reads; 0 means no limit
 	Stalls     bool          // a caller never reads its answer
@@ -69,22 +70,23 @@ type Group struct {
 	Pause      time.Duration // between two calls of a caller
 }
 
-// Draw returns a random group of up to so many callers of an API.
-func Draw(dice *rand.Rand, at Target, api API, callers int) Group {
-	g := Group{At: at, API: api, Callers: 1 + dice.IntN(callers)}
-	switch g.Call = []Call{List, List, Watch, Watch, Put, Put, Connect}[dice.IntN(7)]; g.Call {
+// Draw returns a random group for an API, with at most the given number of callers, or ten times that for Connect.
+func Draw(rng *rand.Rand, target Target, api API, callers int) Group {
+	g := Group{At: target, API: api, Callers: 1 + rng.IntN(callers)}
+	switch g.Call = []Call{List, List, Watch, Watch, Put, Put, Connect}[rng.IntN(7)]; g.Call {
 	case Connect:
 		g.Callers *= 10
 		return g
 	case Put:
-		g.ValueBytes = 500_000 >> dice.IntN(4)
+		g.ValueBytes = 500_000 >> rng.IntN(4)
 	}
-	g.Rate = []int{0, 0, 1e3, 1e5, 1e7}[dice.IntN(5)]
-	g.Stalls = g.Call != Put && dice.IntN(2) == 0
+	g.Rate = []int{0, 0, 1e3, 1e5, 1e7}[rng.IntN(5)]
+	g.Stalls = g.Call != Put && rng.IntN(2) == 0
 	return g
 }
 
-// Result is what a group has got. A call that is still open when the time is over is neither done nor failed.
+// Result counts the outcomes of a group's calls. A call that is still open when the time is up is neither done nor
+// failed.
 type Result struct {
 	Group
 	Done, Failed int
@@ -117,8 +119,8 @@ func Run(ctx context.Context, limit time.Duration, groups ...Group) []Result {
 	return results
 }
 
-// crowd is a running Group.
-type crowd struct {
+// groupRun is a running Group.
+type groupRun struct {
 	Group
 	store *client.Client
 	value string
@@ -129,7 +131,7 @@ type crowd struct {
 }
 
 func (g Group) run(ctx context.Context) Result {
-	c := &crowd{Group: g, value: newValue(g.ValueBytes), result: Result{Group: g}}
+	c := &groupRun{Group: g, value: newValue(g.ValueBytes), result: Result{Group: g}}
 	var err error
 	if c.store, err = c.pacedClient(ctx); err != nil {
 		return Result{Group: g, Failed: g.Callers, FirstError: err}
@@ -144,8 +146,8 @@ func (g Group) run(ctx context.Context) Result {
 		if !g.Shared {
 			transport = g.At.transport(g.API)
 		}
-		one := caller{crowd: c, http: transport, key: fmt.Sprint(putPrefix, n)}
-		running.Go(func() { one.run(ctx) })
+		member := caller{groupRun: c, http: transport, key: fmt.Sprint(putPrefix, n)}
+		running.Go(func() { member.run(ctx) })
 	}
 	running.Wait()
 	return c.result
@@ -175,8 +177,8 @@ func (c caller) run(ctx context.Context) {
 	}
 }
 
-// stall waits until the time is over, if the group's callers do not read.
-func (c *crowd) stall(ctx context.Context) error {
+// stall blocks until the time is up if the group's callers do not read their responses. It returns ctx.Err().
+func (c *groupRun) stall(ctx context.Context) error {
 	if c.Stalls {
 		c.mu.Lock()
 		c.result.Stalled++

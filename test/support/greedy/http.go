@@ -87,7 +87,7 @@ func (c caller) request(ctx context.Context) (*http.Request, error) {
 	if err != nil || len(body) == 0 {
 		return request, err
 	}
-	request.Body = io.NopCloser(pacedReader{bytes.NewReader(body), pace{ctx, c.Rate}})
+	request.Body = io.NopCloser(pacedReader{bytes.NewReader(body), rateLimit{ctx, c.Rate}})
 	if c.API == Etcd {
 		request.Header = http.Header{"Content-Type": {"application/grpc"}, "Te": {"trailers"}}
 	} else {
@@ -118,7 +118,7 @@ func (c caller) callHTTP(ctx context.Context) (int64, error) {
 	}
 	// io.Discard by itself would read 8 KiB at a time, which is too little for the timers of a high rate.
 	discard := struct{ io.Writer }{io.Discard}
-	n, err := io.CopyBuffer(discard, pacedReader{response.Body, pace{ctx, c.Rate}}, make([]byte, windowBytes))
+	n, err := io.CopyBuffer(discard, pacedReader{response.Body, rateLimit{ctx, c.Rate}}, make([]byte, windowBytes))
 	if err == nil && c.API == Etcd {
 		err = grpcError(response.Trailer)
 	}
@@ -132,14 +132,14 @@ func grpcError(h http.Header) error {
 	return nil
 }
 
-// oldestRevision returns the first revision that is not compacted, or 1 if the target does not tell.
+// oldestRevision returns the first revision that is not compacted, or 1 if the target reports no compaction.
 func (t Target) oldestRevision(ctx context.Context) int64 {
 	header, _ := t.send(ctx, http.MethodGet, t.REST+"/kv/absent?revision=1", "")
 	compacted, _ := strconv.ParseInt(header.Get("Paxos-Compacted"), 10, 64)
 	return compacted + 1
 }
 
-// send sends one request. Any status but 200 is an error, which comes with the header.
+// send sends one request. Any status but 200 is an error, and the header is returned even then.
 func (t Target) send(ctx context.Context, method, url, body string) (http.Header, error) {
 	request, err := http.NewRequestWithContext(ctx, method, "http://"+url, strings.NewReader(body))
 	if err != nil {

@@ -19,9 +19,9 @@ const (
 	putPrefix  = prefix + "put/"
 	service    = "greedy"
 
-	fillers   = 8
-	fillLimit = 5 * time.Minute
-	leaseTTL  = 10 * time.Second
+	fillWriters = 8
+	fillTimeout = 5 * time.Minute
+	leaseTTL    = 10 * time.Second
 )
 
 func (t Target) client() (*client.Client, error) {
@@ -44,10 +44,10 @@ func (t Target) Fill(ctx context.Context, keys, valueBytes int) error {
 		return err
 	}
 	defer store.Close()
-	ctx, cancel := context.WithTimeout(ctx, fillLimit)
+	ctx, cancel := context.WithTimeout(ctx, fillTimeout)
 	defer cancel()
 	writers, ctx := errgroup.WithContext(ctx)
-	writers.SetLimit(fillers)
+	writers.SetLimit(fillWriters)
 	value := newValue(valueBytes)
 	for i := range keys {
 		writers.Go(func() error {
@@ -67,33 +67,33 @@ func (t Target) Register(ctx context.Context, instances int) (err error) {
 	return err
 }
 
-// HoldLeases plays a modest program at each target, which renews a lease of 10 s there until release is called.
+// HoldLeases simulates a well-behaved program at each target, which renews a lease of 10 s until release is called.
 // release returns an error if a lease was not granted, or not renewed in time.
 func HoldLeases(ctx context.Context, targets ...Target) (release func() error) {
 	ctx, cancel := context.WithCancel(ctx)
-	ended := make(chan error, len(targets))
+	results := make(chan error, len(targets))
 	for _, t := range targets {
-		if err := t.holdLease(ctx, ended); err != nil {
-			ended <- fmt.Errorf("grant a lease at %s: %w", t, err)
+		if err := t.holdLease(ctx, results); err != nil {
+			results <- fmt.Errorf("grant a lease at %s: %w", t, err)
 		}
 	}
 	return func() (err error) {
 		cancel()
 		for range targets {
-			err = errors.Join(err, <-ended)
+			err = errors.Join(err, <-results)
 		}
 		return err
 	}
 }
 
-func (t Target) holdLease(ctx context.Context, ended chan<- error) error {
+func (t Target) holdLease(ctx context.Context, result chan<- error) error {
 	store, err := t.client()
 	if err != nil {
 		return err
 	}
-	granting, cancel := context.WithTimeout(ctx, leaseTTL)
+	grantCtx, cancel := context.WithTimeout(ctx, leaseTTL)
 	defer cancel()
-	lease, err := store.Grant(granting, leaseTTL)
+	lease, err := store.Grant(grantCtx, leaseTTL)
 	if err != nil {
 		store.Close()
 		return err
@@ -102,14 +102,14 @@ func (t Target) holdLease(ctx context.Context, ended chan<- error) error {
 		defer store.Close()
 		err := store.KeepAliveUntil(ctx, lease.ID)
 		if err == nil { // the first renewal has no deadline, and may still be waiting
-			checking, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaseTTL)
+			checkCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaseTTL)
 			defer cancel()
-			_, err = store.KeepAlive(checking, lease.ID)
+			_, err = store.KeepAlive(checkCtx, lease.ID)
 		}
 		if err != nil {
 			err = fmt.Errorf("the lease at %s is lost: %w", t, err)
 		}
-		ended <- err
+		result <- err
 	}()
 	return nil
 }
