@@ -22,7 +22,7 @@ import (
 // API sends a test's requests to nodes. Unlike the Go client, it never retries or tries another node.
 type API struct {
 	HTTP *http.Client
-	// Authorization is the user's header, or "" while the store needs no users.
+	// Authorization is the Authorization header of the test's user, or "" while users are disabled.
 	Authorization string
 	// Simulated says that the test runs in simulated time. Bounds are then strict, and loads are paced.
 	Simulated bool
@@ -152,7 +152,8 @@ func (a *API) Await(limit time.Duration, what string, ok func() bool) time.Durat
 	return time.Since(began).Round(time.Millisecond)
 }
 
-// Within waits until ok returns true, and logs the time beside the bound. It fails the test after the bound's limit.
+// Within waits until ok returns true, and logs the time taken beside the expected bound. It fails the test at the
+// deadline that limit derives from the bound.
 func (a *API) Within(bound time.Duration, what string, ok func() bool) {
 	a.t.Helper()
 	took := a.Await(a.limit(bound), what, ok)
@@ -184,8 +185,8 @@ func (a *API) CheckLog(h *history.History, limit time.Duration) {
 		}
 		return len(logs[0]) >= h.Count(history.Acknowledged) && slices.Equal(logs[0], logs[1])
 	})
-	for _, wrong := range h.Judge(logs[0]) {
-		a.t.Error(wrong)
+	for _, violation := range h.Judge(logs[0]) {
+		a.t.Error(violation)
 	}
 	a.t.Logf("%d acknowledged, %d refused, %d unknown; %d in both logs after %v",
 		h.Count(history.Acknowledged), h.Count(history.Refused), h.Count(history.Unknown), len(logs[0]), took)

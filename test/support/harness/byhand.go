@@ -14,10 +14,11 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// ByHand is a cluster on which the round by hand and the duel of docs/guides/course.md are played.
+// ByHand describes a cluster on which to run lessons 4 and 5 of docs/guides/course.md: a round of Paxos by hand, and a
+// duel of proposers.
 type ByHand struct {
 	Root    string                            // the top of the repository
-	Nodes   map[paxos.RoleName][]paxos.NodeID // they take the places of the guide's nodes, in order
+	Nodes   map[paxos.RoleName][]paxos.NodeID // these replace the guide's nodes, in order
 	Address func(paxos.NodeID) string
 	// Kubectl replaces the beginning of the guide's kubectl line. If it is set, the lines for kind run first.
 	Kubectl string
@@ -32,7 +33,7 @@ func (h ByHand) Play(t testing.TB) {
 			pairs = append(pairs, fmt.Sprint("127.0.0.1:", port+i), h.Address(id), fmt.Sprint(role, i+1), string(id))
 		}
 	}
-	here := strings.NewReplacer(pairs...)
+	replacer := strings.NewReplacer(pairs...)
 	guide, err := os.ReadFile(filepath.Join(h.Root, "docs/guides/course.md"))
 	testutil.Must(t, err)
 	setup := ""
@@ -47,21 +48,21 @@ func (h ByHand) Play(t testing.TB) {
 	if !found {
 		t.Fatal("the course lacks lessons 4 and 5")
 	}
-	for _, b := range markdown.Blocks(strings.Split(here.Replace(lessons), "\n")) {
+	for _, b := range markdown.Blocks(strings.Split(replacer.Replace(lessons), "\n")) {
 		for i, line := range b.Commands {
 			want, flags := "…", " --fail-with-body --fail-early"
 			if i == len(b.Commands)-1 && b.Output != "" {
 				want, flags = b.Output, ""
 			}
 			var out []byte
-			mayLag := strings.Contains(line, "/learn") || strings.Contains(line, "/read") // a learner answers
-			var isRight bool
-			_ = Until(t.Context(), time.Minute, line, func() bool { // isRight has the verdict
+			mayLag := strings.Contains(line, "/learn") || strings.Contains(line, "/read") // a learner may be behind
+			var matches bool
+			_ = Until(t.Context(), time.Minute, line, func() bool { // matches holds the result
 				out, err = exec.Command("sh", "-c", setup+line+flags).CombinedOutput()
-				isRight = err == nil && markdown.Matches(want, string(out))
-				return isRight || !mayLag
+				matches = err == nil && markdown.Matches(want, string(out))
+				return matches || !mayLag
 			})
-			if !isRight {
+			if !matches {
 				t.Fatalf("%s\nprinted %s (%v)\nwant %s", line, out, err, want)
 			}
 		}

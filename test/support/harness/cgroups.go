@@ -13,8 +13,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// MemoryCgroups creates a cgroup of either version. It returns a shell command that moves its shell into a new child
-// of that cgroup, with so many bytes and no swap. The test fails if the kernel kills a process there.
+// MemoryCgroups creates a cgroup, v1 or v2. It returns a shell command that moves its shell into a new child of that
+// cgroup, with the given memory limit and no swap. The test fails if the kernel kills a process there.
 func MemoryCgroups(t testing.TB, bytes int) (enter string) {
 	own, err := os.ReadFile("/proc/self/cgroup")
 	testutil.Must(t, err)
@@ -52,7 +52,7 @@ func removeCgroups(t testing.TB, dir, events string) {
 	testutil.Must(t, os.Remove(dir))
 }
 
-// LimitCPU gives a process of MemoryCgroups so many thousandths of a processor, until lift is called.
+// LimitCPU limits a process that runs in MemoryCgroups to some thousandths of a processor, until lift is called.
 func LimitCPU(t testing.TB, pid, thousandths int) (lift func()) {
 	write := func(dir, file string, value any) {
 		testutil.Must(t, os.WriteFile(filepath.Join(dir, file), fmt.Append(nil, value), 0o600))

@@ -13,7 +13,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// CheckAlive fails if a process ended that nobody stopped.
+// CheckAlive fails the test unless every node, apart from the exceptions, answers /health.
 func (a *API) CheckAlive(except ...paxos.NodeID) {
 	a.t.Helper()
 	for _, id := range a.IDs("") {
@@ -130,20 +130,20 @@ func (a *API) CheckSameSlots() {
 	// A learner that has just fetched a snapshot keeps no slots, until the next one is chosen.
 	a.Within(10*time.Second, "learner1 has chosen slots", func() bool {
 		a.Call(http.MethodPut, "client1", "/kv/one-more-slot", "")
-		return len(a.chosen("learner1")) > 0
+		return len(a.chosenEntries("learner1")) > 0
 	})
-	one, two := a.chosen("learner1"), a.chosen("learner2")
-	for slot, entry := range one {
-		if other, ok := two[slot]; ok && other != entry {
+	first, second := a.chosenEntries("learner1"), a.chosenEntries("learner2")
+	for slot, entry := range first {
+		if other, ok := second[slot]; ok && other != entry {
 			a.t.Errorf("slot %d holds two values: %s and %s", slot, entry, other)
 		}
 	}
 }
 
-func (a *API) chosen(learner paxos.NodeID) map[paxos.Slot]string {
+func (a *API) chosenEntries(learner paxos.NodeID) map[paxos.Slot]string {
 	a.t.Helper()
 	slots := map[paxos.Slot]string{}
-	for first := paxos.Slot(0); ; { // 0 is the first slot that it keeps
+	for first := paxos.Slot(0); ; { // 0 asks for the first slot that the learner keeps
 		var page struct {
 			Watermark paxos.Slot `json:"watermark"`
 			Entries   []struct {

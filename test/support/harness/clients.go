@@ -14,7 +14,7 @@ import (
 	"paxos/test/support/users"
 )
 
-// Patience is long enough for a write to outlive whatever a test breaks.
+// Patience is a timeout long enough for a write to outlast any fault that a test injects.
 const Patience = 90 * time.Second
 
 // Context returns a context that ends after Patience, or after the cleanups that the test registers later.
@@ -30,7 +30,7 @@ func (a *API) Connect(transport http.RoundTripper, userOptions func() []client.O
 	a.userOptions = userOptions
 }
 
-// userTransport asks for keys and values as the user, if there is one, and for all else as the operator.
+// userTransport sends requests for keys and values as the user, if there is one, and all others as the operator.
 type userTransport struct {
 	next http.RoundTripper
 	api  *API
@@ -45,13 +45,13 @@ func (u userTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return u.next.RoundTrip(r)
 }
 
-// Store returns the user's Go client of these nodes, or else of all client services.
+// Store returns a Go client that acts as the user. It connects to these nodes, or else to all client services.
 func (a *API) Store(ids ...paxos.NodeID) *client.Client {
 	a.t.Helper()
 	return a.StoreWith(ids, a.userOptions()...)
 }
 
-// StoreWith is Store with other options than the user's.
+// StoreWith is like Store, but uses the given options instead of the user's.
 func (a *API) StoreWith(ids []paxos.NodeID, options ...client.Option) *client.Client {
 	a.t.Helper()
 	if len(ids) == 0 {
@@ -67,7 +67,7 @@ func (a *API) StoreWith(ids []paxos.NodeID, options ...client.Option) *client.Cl
 	return s
 }
 
-// EnableUsers adds a user who may access the keys with these prefixes. Later requests are that user's.
+// EnableUsers adds a user who may access the keys with these prefixes. Later requests are sent as that user.
 func (a *API) EnableUsers(operator *client.Client, prefixes ...string) {
 	a.t.Helper()
 	testutil.Must(a.t, users.Enable(Context(a.t), operator, prefixes...))

@@ -1,8 +1,8 @@
 // Package harness builds the program, starts real processes, and puts them under load.
 //
 // A Cluster runs on 127.0.0.1 through internal/cluster/local. Tests that put each node into a network namespace start a
-// Process per node instead. Both kinds talk to their nodes through an API, and run their users as a Load. So may a
-// cluster in simulated time.
+// Process per node instead. Both kinds of test talk to their nodes through an API, and generate traffic with a Load.
+// API and Load also work with a cluster in simulated time.
 //
 // The package injects no faults: the tests do. Earlier releases are built by test/release.
 package harness
@@ -24,7 +24,7 @@ func Build(dir string, flags ...string) (string, error) {
 	return testutil.Builder{Flags: flags}.Build("paxos/cmd/paxosctl", dir)
 }
 
-// Program is Build for a test. If PAXOS_TEST_PROGRAM is set, it returns that program instead.
+// Program calls Build for a test. If PAXOS_TEST_PROGRAM is set, it returns that program instead.
 func Program(t testing.TB, dir string, flags ...string) string {
 	t.Helper()
 	if given := os.Getenv("PAXOS_TEST_PROGRAM"); given != "" {

@@ -36,7 +36,8 @@ func (a *API) newLoad() *Load {
 	return l
 }
 
-// Go starts a worker that calls step with 0, 1, 2 and so on, at least once. An error fails the test and ends it.
+// Go starts a worker that calls step with 0, 1, 2 and so on, at least once. An error fails the test and ends the
+// worker.
 func (l *Load) Go(step func(n int) error) {
 	l.workers.Go(func() {
 		for n := 0; n == 0 || !l.stopped.Load(); n++ {

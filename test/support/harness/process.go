@@ -20,11 +20,11 @@ type Process struct {
 	Log     string           // the file that its output is appended to
 	Command func() *exec.Cmd // called at each start
 
-	mu       sync.Mutex
-	process  *os.Process   // nil unless it is running
-	expected bool          // it may exit
-	gone     chan struct{} // closed when it has exited
-	state    *os.ProcessState
+	mu           sync.Mutex
+	process      *os.Process   // nil unless it is running
+	exitExpected bool          // an exit is not reported as an error
+	exited       chan struct{} // closed when it has exited
+	state        *os.ProcessState
 }
 
 // Start starts the process unless it is running. If it exits unexpectedly, report is called.
@@ -44,14 +44,14 @@ func (p *Process) Start(report func(error)) error {
 	if err := local.Spawn(cmd); err != nil {
 		return fmt.Errorf("%s: %w", p.name(), err)
 	}
-	gone := make(chan struct{})
-	p.process, p.expected, p.gone = cmd.Process, false, gone
+	exited := make(chan struct{})
+	p.process, p.exitExpected, p.exited = cmd.Process, false, exited
 	go func() {
-		defer close(gone)
+		defer close(exited)
 		_ = cmd.Wait() // ProcessState has the result
 		p.mu.Lock()
 		p.state, p.process = cmd.ProcessState, nil
-		expected := p.expected
+		expected := p.exitExpected
 		p.mu.Unlock()
 		if !expected {
 			report(fmt.Errorf("unexpected exit (%v): %s", cmd.ProcessState, p.LastLines()))
@@ -67,7 +67,7 @@ func (p *Process) Signal(s syscall.Signal, exit bool) error {
 	if p.process == nil {
 		return nil
 	}
-	p.expected = p.expected || exit
+	p.exitExpected = p.exitExpected || exit
 	if err := p.process.Signal(s); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return fmt.Errorf("%s: %w", p.name(), err)
 	}
@@ -78,7 +78,7 @@ func (p *Process) Signal(s syscall.Signal, exit bool) error {
 func (p *Process) MayExit(may bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.expected = may
+	p.exitExpected = may
 }
 
 // Running reports whether the process exists, even if it is paused.
@@ -101,13 +101,13 @@ func (p *Process) PID() int {
 // Exits reports whether the process is gone within limit.
 func (p *Process) Exits(limit time.Duration) bool {
 	p.mu.Lock()
-	gone := p.gone
+	exited := p.exited
 	p.mu.Unlock()
-	if gone == nil {
+	if exited == nil {
 		return true // it never ran
 	}
 	select {
-	case <-gone:
+	case <-exited:
 		return true
 	case <-time.After(limit):
 		return false

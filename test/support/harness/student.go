@@ -12,24 +12,25 @@ import (
 	"paxos/paxos"
 )
 
-// Student sends messages by hand, and remembers what must stay true.
+// Student sends Paxos messages by hand, as a reader of docs/guides/course.md does. It records the acknowledged writes
+// and the accepted values, to check that the messages do no damage.
 type Student struct {
 	api       *API
-	header    paxos.Envelope // an acceptor's answer
+	header    paxos.Envelope // an acceptor's reply, for its cluster and configuration
 	Acceptors []paxos.NodeID
-	users     *client.Client
+	store     *client.Client
 	Written   []string   // acknowledged keys; each is its own value
 	LastSlot  paxos.Slot // of the last acknowledged write
 
 	mu       sync.Mutex
 	accepted map[string]paxos.Digest // by ballot and slot
-	Answers  map[string]int          // by route and status
+	Answers  map[string]int          // counts of responses, by route and status
 }
 
 // NewStudent waits until the cluster has the newest version, and writes one key.
 func (a *API) NewStudent() *Student {
 	s := &Student{api: a, Acceptors: a.IDs(paxos.AcceptorRole),
-		users: a.Store(), accepted: map[string]paxos.Digest{}, Answers: map[string]int{}}
+		store: a.Store(), accepted: map[string]paxos.Digest{}, Answers: map[string]int{}}
 	a.AwaitVersion(paxos.Reads)
 	s.Write()
 	s.api.Await(Patience, "an acceptor knows the cluster", func() bool {
@@ -44,7 +45,7 @@ func (a *API) NewStudent() *Student {
 func (s *Student) Write() {
 	key := fmt.Sprint("key", len(s.Written))
 	s.api.Await(Patience, "a write is acknowledged", func() bool {
-		w, err := s.users.Put(Context(s.api.t), key, key)
+		w, err := s.store.Put(Context(s.api.t), key, key)
 		s.LastSlot = w.Slot
 		return err == nil
 	})
@@ -58,12 +59,12 @@ func (s *Student) Envelope(to paxos.NodeID, m paxos.Message) paxos.Envelope {
 
 // Tell posts a message, and returns the status and the body of the answer. The status is 0 if the node is down.
 func (s *Student) Tell(to paxos.NodeID, m paxos.Message, binary bool) (int, []byte) {
-	form, body := "application/x-paxos", paxos.AppendEnvelope(nil, s.Envelope(to, m))
+	contentType, body := "application/x-paxos", paxos.AppendEnvelope(nil, s.Envelope(to, m))
 	if !binary {
-		form = "application/json"
+		contentType = "application/json"
 		body, _ = paxos.EncodeJSON(s.Envelope(to, m))
 	}
-	r, err := s.api.HTTP.Post(s.api.At(to, "/"+m.Kind().String()), form, bytes.NewReader(body))
+	r, err := s.api.HTTP.Post(s.api.At(to, "/"+m.Kind().String()), contentType, bytes.NewReader(body))
 	if err != nil {
 		return 0, nil
 	}
@@ -77,17 +78,17 @@ func (s *Student) Tell(to paxos.NodeID, m paxos.Message, binary bool) (int, []by
 	}
 	if accept, ok := m.(paxos.Accept); ok && r.StatusCode == http.StatusOK {
 		for _, p := range accept.Proposals {
-			place := fmt.Sprint(accept.Ballot, accept.Ballot.Start, " in slot ", p.Slot)
-			if old, had := s.accepted[place]; had && old != p.Value.Digest() {
-				s.api.t.Errorf("two values were accepted under ballot %s", place)
+			ballotAndSlot := fmt.Sprint(accept.Ballot, accept.Ballot.Start, " in slot ", p.Slot)
+			if old, had := s.accepted[ballotAndSlot]; had && old != p.Value.Digest() {
+				s.api.t.Errorf("two values were accepted under ballot %s", ballotAndSlot)
 			}
-			s.accepted[place] = p.Value.Digest()
+			s.accepted[ballotAndSlot] = p.Value.Digest()
 		}
 	}
 	return r.StatusCode, body
 }
 
-// Ask returns an acceptor's answer to m, if it is a T.
+// Ask sends m to an acceptor, and returns the reply if it has type T.
 func Ask[T paxos.Message](s *Student, to paxos.NodeID, m paxos.Message) (answer T, ok bool) {
 	_, body := s.Tell(to, m, true)
 	e, _ := paxos.DecodeEnvelope(body)
@@ -117,7 +118,8 @@ func Proposal(b paxos.Ballot, slot paxos.Slot, v paxos.Value) paxos.Accept {
 	return paxos.Accept{Ballot: b, Proposals: []paxos.Proposal{{Slot: slot, Value: v}}}
 }
 
-// CheckAll fails the test unless all nodes run, every learner has every acknowledged write, and audit is content.
+// CheckAll fails the test unless all nodes run, every learner has every acknowledged write, and audit finds no
+// violation.
 func (s *Student) CheckAll(audit func() (code int, output string)) {
 	s.Write()
 	for _, id := range s.api.IDs(paxos.LearnerRole) {

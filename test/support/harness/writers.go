@@ -14,7 +14,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// SendTimeout is the timeout that sends ask the client service for.
+// SendTimeout is the timeout parameter of requests to /send.
 const SendTimeout = "1500ms"
 
 // StartSenders starts n workers that send values through all client services in turn.
@@ -35,7 +35,7 @@ func (a *API) SendOne(h *history.History, id paxos.NodeID) bool {
 	return fate == history.Acknowledged
 }
 
-// CheckSends checks the learners' logs against h. They have a bound of 10 s to agree.
+// CheckSends checks the learners' logs against h. The learners are expected to agree within 10 s.
 func (a *API) CheckSends(h *history.History) {
 	a.t.Helper()
 	a.CheckLog(h, a.limit(10*time.Second))
@@ -55,21 +55,21 @@ type Counters struct {
 // StartCounters starts eight writers of keys with a prefix, and waits for their first writes.
 func (a *API) StartCounters(prefix string) *Counters {
 	l := &Counters{Load: a.newLoad(), api: a}
-	for i, to := range a.Stores(8) {
+	for i, store := range a.Stores(8) {
 		l.Go(func(n int) error {
 			if i == 0 {
-				defer to.Close() // so that there are handshakes all the time
+				defer store.Close() // closes idle connections, to force new handshakes
 			}
-			return l.increment(to, fmt.Sprint(prefix, i), n+1)
+			return l.increment(store, fmt.Sprint(prefix, i), n+1)
 		})
 	}
 	l.Progress()
 	return l
 }
 
-func (l *Counters) increment(to *client.Client, key string, want int) error {
+func (l *Counters) increment(store *client.Client, key string, want int) error {
 	began := time.Now()
-	written, err := to.Increment(context.Background(), key, 1) // with the client's default of 10 s
+	written, err := store.Increment(context.Background(), key, 1) // with the client's default of 10 s
 	if err != nil {
 		return fmt.Errorf("increment %s: %w", key, err)
 	}
@@ -82,7 +82,7 @@ func (l *Counters) increment(to *client.Client, key string, want int) error {
 	return nil
 }
 
-// Progress waits for more writes than can be under way.
+// Progress waits for 20 more writes. That is more than can be in flight, so some began after the call.
 func (l *Counters) Progress() {
 	count := func() int {
 		l.mu.Lock()
@@ -115,8 +115,8 @@ type CheckedLoad struct {
 
 // StartCheckedLoad starts the writers and the readers.
 func (a *API) StartCheckedLoad() CheckedLoad {
-	own := *a // the load keeps these nodes when the members change
-	return CheckedLoad{own.StartCounters("counters/"), own.laddersAt(2, 1, a.IDs(paxos.ClientRole))}
+	frozen := *a // the load keeps these nodes when the members change
+	return CheckedLoad{frozen.StartCounters("counters/"), frozen.startReadCheckerAt(2, 1, a.IDs(paxos.ClientRole))}
 }
 
 // End waits for further writes, and stops the load.
@@ -124,7 +124,7 @@ func (l CheckedLoad) End(what string) {
 	l.api.t.Helper()
 	l.Counters.End(what)
 	l.reads.Stop()
-	got := l.reads.now()
+	got := l.reads.tally()
 	l.api.t.Logf("beside them %d writes, and %d reads of which none was stale; %d reads were refused", got.Writes,
 		got.Reads, got.Refusals)
 	if got.Reads == 0 {
@@ -132,22 +132,23 @@ func (l CheckedLoad) End(what string) {
 	}
 }
 
-// Written is the revision at which each key was acknowledged.
+// Written maps each acknowledged key to the revision of its write.
 type Written map[string]paxos.Number
 
 // PutNew writes n new keys, and adds them to written.
 func (a *API) PutNew(written Written, n int) {
 	a.t.Helper()
-	to := a.Store()
+	store := a.Store()
 	for range n {
 		key := fmt.Sprintf("truth/%04d", len(written))
-		w, err := to.Put(Context(a.t), key, key)
+		w, err := store.Put(Context(a.t), key, key)
 		testutil.Must(a.t, err)
 		written[key] = paxos.Number(w.Revision)
 	}
 }
 
-// CountMissing returns how many written keys the store lacks. It must have all of them up to a revision.
+// CountMissing returns how many written keys the store lacks. It fails the test if a key up to revision upTo is
+// missing.
 func (a *API) CountMissing(written Written, upTo paxos.Number) (missing int) {
 	a.t.Helper()
 	keys := a.Keys()

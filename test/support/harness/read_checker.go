@@ -14,67 +14,70 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// Ladders are keys that each have one writer, who counts upwards. So every read can be checked.
+// Ladders is a load that detects stale reads. Each key has one writer, which writes 1, 2, 3 and so on, so the valid
+// range of every read is known.
 type Ladders struct {
 	*Load
-	api   *API
-	slots []ladder
+	api  *API
+	keys []counterKey
 
 	writes, reads, refusals atomic.Int64
 }
 
-type ladder struct {
+// counterKey is one key of the load.
+type counterKey struct {
 	key string
-	// issued is the last value that was sent. seen is the highest that was acknowledged or read, and so the minimum for
-	// every later read.
-	issued, seen atomic.Int64
+	// lastSent is the last value that was sent. highestSeen is the highest value that was acknowledged or read, and so
+	// the minimum for every later read.
+	lastSent, highestSeen atomic.Int64
 }
 
-func (r *ladder) note(value int64) {
+// observe raises highestSeen to value.
+func (r *counterKey) observe(value int64) {
 	for {
-		old := r.seen.Load()
-		if old >= value || r.seen.CompareAndSwap(old, value) {
+		old := r.highestSeen.Load()
+		if old >= value || r.highestSeen.CompareAndSwap(old, value) {
 			return
 		}
 	}
 }
 
-// StartLadders starts writers of as many keys, and readers at every learner and
-// through every client service, until Stop is called.
+// StartLadders starts one writer for each key, and the given number of readers at every learner and client service.
+// They run until Stop is called.
 func (a *API) StartLadders(keys, readers int) *Ladders {
-	return a.laddersAt(keys, readers, append(a.IDs(paxos.LearnerRole), a.IDs(paxos.ClientRole)...))
+	return a.startReadCheckerAt(keys, readers, append(a.IDs(paxos.LearnerRole), a.IDs(paxos.ClientRole)...))
 }
 
-// laddersAt is StartLadders with readers at some nodes only.
-func (a *API) laddersAt(keys, readers int, at []paxos.NodeID) *Ladders {
-	r := &Ladders{Load: a.newLoad(), api: a, slots: make([]ladder, keys)}
-	for i := range r.slots {
-		r.slots[i].key = "ladder/" + strconv.Itoa(i)
-		ctx, to := Context(a.t), a.Store()
-		r.Go(func(n int) error { return r.write(ctx, to, &r.slots[i], int64(n+1)) })
+// startReadCheckerAt starts the load with readers at the given nodes only.
+func (a *API) startReadCheckerAt(keys, readers int, nodes []paxos.NodeID) *Ladders {
+	r := &Ladders{Load: a.newLoad(), api: a, keys: make([]counterKey, keys)}
+	for i := range r.keys {
+		r.keys[i].key = "ladder/" + strconv.Itoa(i)
+		ctx, store := Context(a.t), a.Store()
+		r.Go(func(n int) error { return r.write(ctx, store, &r.keys[i], int64(n+1)) })
 	}
-	for _, id := range at {
+	for _, id := range nodes {
 		for n := range readers {
-			r.Go(func(turn int) error { return r.read(id, &r.slots[(n+turn)%keys]) })
+			r.Go(func(turn int) error { return r.read(id, &r.keys[(n+turn)%keys]) })
 		}
 	}
 	return r
 }
 
-func (r *Ladders) write(ctx context.Context, to *client.Client, s *ladder, value int64) error {
-	s.issued.Store(value)
-	if _, err := to.Put(ctx, s.key, strconv.FormatInt(value, 10)); err != nil {
-		return fmt.Errorf("put %s=%d: %w", s.key, value, err)
+func (r *Ladders) write(ctx context.Context, store *client.Client, counter *counterKey, value int64) error {
+	counter.lastSent.Store(value)
+	if _, err := store.Put(ctx, counter.key, strconv.FormatInt(value, 10)); err != nil {
+		return fmt.Errorf("put %s=%d: %w", counter.key, value, err)
 	}
-	s.note(value)
+	counter.observe(value)
 	r.writes.Add(1)
 	return nil
 }
 
-func (r *Ladders) read(id paxos.NodeID, s *ladder) error {
-	floor := s.seen.Load()
-	status, text, err := r.api.Fetch(id, "/kv/"+s.key+"?timeout=500ms")
-	ceiling := s.issued.Load()
+func (r *Ladders) read(id paxos.NodeID, counter *counterKey) error {
+	floor := counter.highestSeen.Load()
+	status, text, err := r.api.Fetch(id, "/kv/"+counter.key+"?timeout=500ms")
+	ceiling := counter.lastSent.Load()
 	switch {
 	case err != nil:
 		return fmt.Errorf("read at %s: %w", id, err)
@@ -89,9 +92,9 @@ func (r *Ladders) read(id paxos.NodeID, s *ladder) error {
 	value, err := strconv.ParseInt(string(text), 10, 64)
 	if err != nil || value < floor || value > ceiling {
 		r.api.t.Errorf("STALE: %s at %s is %q; %d was acknowledged or read before this read began, "+
-			"%d was sent before it ended", s.key, id, text, floor, ceiling)
+			"%d was sent before it ended", counter.key, id, text, floor, ceiling)
 	}
-	s.note(value)
+	counter.observe(value)
 	r.reads.Add(1)
 	return nil
 }
@@ -99,7 +102,7 @@ func (r *Ladders) read(id paxos.NodeID, s *ladder) error {
 // Tally counts what happened during a fault.
 type Tally struct{ Writes, Reads, Refusals int64 }
 
-func (r *Ladders) now() Tally {
+func (r *Ladders) tally() Tally {
 	return Tally{r.writes.Load(), r.reads.Load(), r.refusals.Load()}
 }
 
@@ -110,15 +113,15 @@ func (t Tally) since(old Tally) Tally {
 // During waits for at least the given time, and returns what happened meanwhile.
 func (r *Ladders) During(length time.Duration, what string) Tally {
 	r.api.t.Helper()
-	before := r.now()
+	before := r.tally()
 	sleep.For(r.api.t.Context(), length)
-	got := r.now().since(before)
+	got := r.tally().since(before)
 	r.api.t.Logf("%s, %v: %d writes acknowledged, %d reads right, %d refused",
 		what, length, got.Writes, got.Reads, got.Refusals)
 	return got
 }
 
-// faultLength is how long a fault lasts while reads are judged.
+// faultLength returns how long a fault lasts while reads are checked.
 func faultLength() time.Duration {
 	if testutil.Long() {
 		return 30 * time.Second
@@ -127,7 +130,7 @@ func faultLength() time.Duration {
 }
 
 // CheckReadsThrough checks every read before, during and after a fault of the leader. Reads need no leader, so most
-// must be answered meanwhile. None may be older than a write that was acknowledged before it began.
+// must be answered during the fault. No read may miss a write that was acknowledged before the read began.
 func (a *API) CheckReadsThrough(what string, findLeader func() paxos.NodeID, fault, heal func(leader paxos.NodeID)) {
 	a.t.Helper()
 	r := a.StartLadders(4, 2)
