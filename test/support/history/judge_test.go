@@ -8,8 +8,7 @@ import (
 	"paxos/client"
 )
 
-// TestJudgeDetectsForgedLogs forges logs: a judge that cannot fail proves
-// nothing.
+// TestJudgeDetectsForgedLogs checks that Judge accepts valid logs, and names the violation in each invalid log.
 func TestJudgeDetectsForgedLogs(t *testing.T) {
 	h := New("my-")
 	h.Note("my-a", Acknowledged, client.Sent{Slot: 1})
@@ -33,12 +32,12 @@ func TestJudgeDetectsForgedLogs(t *testing.T) {
 		"two in one place":         {[]client.Value{a, b, {Slot: 2, Value: "my-d"}}, "out of order"},
 		"a log in another order":   {[]client.Value{b, a}, "out of order"},
 	} {
-		wrong := strings.Join(h.Judge(forged.log), "; ")
-		if forged.want == "" && wrong != "" {
-			t.Errorf("%s: judged wrong: %s", name, wrong)
+		violations := strings.Join(h.Judge(forged.log), "; ")
+		if forged.want == "" && violations != "" {
+			t.Errorf("%s: judged wrong: %s", name, violations)
 		}
-		if forged.want != "" && !strings.Contains(wrong, forged.want) {
-			t.Errorf("%s: got %q, want %q", name, wrong, forged.want)
+		if forged.want != "" && !strings.Contains(violations, forged.want) {
+			t.Errorf("%s: got %q, want %q", name, violations, forged.want)
 		}
 	}
 }
@@ -48,21 +47,23 @@ func TestJudgeChecksRealTimeOrder(t *testing.T) {
 	zero := time.Now()
 	at := func(second int) time.Time { return zero.Add(time.Duration(second) * time.Second) }
 	for name, x := range map[string]struct {
-		second call
+		second acknowledgedSend
 		wrong  bool
 	}{
-		"after it, and behind it":   {call{client.Value{Value: "b", Slot: 6}, at(3), at(4)}, false},
-		"after it, and before it":   {call{client.Value{Value: "b", Slot: 4}, at(3), at(4)}, true},
-		"at once, and before it":    {call{client.Value{Value: "b", Slot: 4}, at(1), at(4)}, false},
-		"in one slot, and before":   {call{client.Value{Value: "b", Slot: 5, Position: 1}, at(3), at(4)}, true},
-		"in one slot, and behind":   {call{client.Value{Value: "b", Slot: 5, Position: 3}, at(3), at(4)}, false},
-		"without a known beginning": {call{client.Value{Value: "b", Slot: 4}, time.Time{}, at(4)}, false},
+		"after it, and behind it": {acknowledgedSend{client.Value{Value: "b", Slot: 6}, at(3), at(4)}, false},
+		"after it, and before it": {acknowledgedSend{client.Value{Value: "b", Slot: 4}, at(3), at(4)}, true},
+		"at once, and before it":  {acknowledgedSend{client.Value{Value: "b", Slot: 4}, at(1), at(4)}, false},
+		"in one slot, and before": {acknowledgedSend{client.Value{Value: "b", Slot: 5, Position: 1}, at(3), at(4)},
+			true},
+		"in one slot, and behind": {acknowledgedSend{client.Value{Value: "b", Slot: 5, Position: 3}, at(3), at(4)},
+			false},
+		"without a known beginning": {acknowledgedSend{client.Value{Value: "b", Slot: 4}, time.Time{}, at(4)}, false},
 	} {
 		h := New("")
-		h.calls["a"] = call{client.Value{Value: "a", Slot: 5, Position: 2}, at(0), at(2)}
-		h.calls["b"] = x.second
-		if wrong := h.realTime(); (len(wrong) > 0) != x.wrong {
-			t.Errorf("%s: %q", name, wrong)
+		h.acknowledged["a"] = acknowledgedSend{client.Value{Value: "a", Slot: 5, Position: 2}, at(0), at(2)}
+		h.acknowledged["b"] = x.second
+		if violations := h.realTimeViolations(); (len(violations) > 0) != x.wrong {
+			t.Errorf("%s: %q", name, violations)
 		}
 	}
 }
