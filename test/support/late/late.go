@@ -1,5 +1,5 @@
-// Package late provides an HTTP/2 server, and a connection to it whose writes arrive at once but return only later.
-// Tests use it to check whether a client knows that a request may have arrived.
+// Package late provides an HTTP/2 server, and a connection to it whose Write delivers the data at once but does not
+// return until the test ends. Tests use it to check whether a client knows that a request may have arrived.
 //
 // The checks are in package client and internal/cluster/kube.
 package late
@@ -14,7 +14,7 @@ import (
 	"testing"
 )
 
-// Way is the server and the connection to it.
+// Way is the test server, with the transport that holds the connection to it.
 type Way struct {
 	URL       string
 	Transport *http.Transport
@@ -22,7 +22,7 @@ type Way struct {
 	Arrived chan struct{}
 }
 
-// conn is a connection whose writes return only when it is released.
+// conn is a connection whose writes, once late is set, block until release is closed.
 type conn struct {
 	net.Conn
 	late    *atomic.Bool
