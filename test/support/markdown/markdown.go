@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// Prose returns a page's lines, with those inside fences made empty.
+// Prose returns a page's lines, with the lines of fenced blocks made empty.
 func Prose(lines []string) []string {
 	list := make([]string, len(lines))
 	fenced := false
@@ -28,13 +28,13 @@ func Prose(lines []string) []string {
 
 // Block is a fenced block of command lines, and the example answers to the last one.
 type Block struct {
-	Line     int // of its first command, from 1
+	Line     int // the line number of its first command, from 1
 	Commands []string
 	Examples []Example
 	Output   string // from a text fence right below the block
 }
 
-// Example is a status and an answer: JSON if the fence says so.
+// Example is an example response: an HTTP status and a body. JSON is set if the body's fence is marked json.
 type Example struct {
 	Status string
 	JSON   bool
@@ -76,7 +76,7 @@ func Blocks(lines []string) []Block {
 	return list
 }
 
-// Fence returns the lines of the fence that begins at line i, and its last line.
+// Fence returns the body of the fenced block that begins at line i, and the index of its closing line.
 func Fence(lines []string, i int) (body []string, end int) {
 	for i++; i < len(lines) && lines[i] != "```"; i++ {
 		body = append(body, lines[i])
@@ -87,13 +87,13 @@ func Fence(lines []string, i int) (body []string, end int) {
 // commands joins lines that end in a backslash, and leaves out comments.
 func commands(lines []string) []string {
 	var list []string
-	before := ""
+	continued := ""
 	for _, line := range lines {
 		if rest, more := strings.CutSuffix(line, "\\"); more {
-			before += rest
+			continued += rest
 			continue
 		}
-		line, before = strings.TrimSpace(before+line), ""
+		line, continued = strings.TrimSpace(continued+line), ""
 		if line != "" && !strings.HasPrefix(line, "#") {
 			list = append(list, line)
 		}

@@ -5,13 +5,13 @@ import (
 	"strings"
 )
 
-// varying matches the parts of an output that depend on the cluster's past.
+// varying matches the parts of an output that depend on the cluster's history: slots, ballots and proposers.
 var varying = []*regexp.Regexp{
 	regexp.MustCompile(`slot(":"| )\d+`),
 	regexp.MustCompile(`(\d+\.)?proposer\d`),
 }
 
-// configuration matches the beginning of a ballot after a change of members.
+// configuration matches a ballot with the prefix that it has after a change of members, as in "5:7.proposer1".
 var configuration = regexp.MustCompile(`\b\d+:(\d+\.[a-z])`)
 
 // Matches reports whether a command printed the output that a page shows. An ellipsis stands for any text. Slot
