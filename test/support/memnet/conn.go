@@ -13,17 +13,17 @@ import (
 )
 
 const (
-	windowBytes  = 1 << 20  // written and not yet read, in one direction; a further Write waits
-	segmentBytes = 16 << 10 // connections take turns on a link by segments of at most this size
-	packetBytes  = 1500     // a full segment on the thinnest links
-	maxUnacked   = 10       // segments that still pass when only the way back is cut
+	windowBytes  = 1 << 20  // the most bytes written and not yet read, in one direction; then Write waits
+	segmentBytes = 16 << 10 // connections that share a link take turns, one segment at a time
+	packetBytes  = 1500     // the segment size on the slowest links
+	maxUnacked   = 10       // segments that still pass when only the reverse direction is cut
 
-	firstRetry = 200 * time.Millisecond // of a segment that is lost; the wait doubles up to lastRetry
+	firstRetry = 200 * time.Millisecond // the first wait to resend a lost segment; doubles up to lastRetry
 	lastRetry  = 2 * time.Minute
 	maxRetries = 15
 )
 
-// segment is a part of a stream. One without data ends the stream.
+// segment is a part of a stream. A segment without data ends the stream.
 type segment struct {
 	data    []byte
 	arrives time.Time
@@ -32,14 +32,14 @@ type segment struct {
 // conn is one end of a TCP connection.
 type conn struct {
 	owner *Process
-	at    netip.AddrPort
+	addr  netip.AddrPort
 	peer  *conn
 
-	readers, writers waiters
-	received         bytes.Buffer
-	closed, shut     bool  // by Close, and by CloseWrite
-	eof              bool  // the peer has ended its stream
-	broken           error // why the connection has failed, or nil
+	readers, writers    waiters
+	received            bytes.Buffer
+	closed, writeClosed bool  // by Close, and by CloseWrite
+	eof                 bool  // the peer has ended its stream
+	failure             error // why the connection has failed, or nil
 
 	unsent, inflight   []segment
 	pending            int // bytes in both lists
@@ -48,7 +48,7 @@ type conn struct {
 }
 
 func (p *Process) newConn(at netip.AddrPort) *conn {
-	c := &conn{owner: p, at: at}
+	c := &conn{owner: p, addr: at}
 	c.readers.L, c.writers.L, p.sockets[c] = &p.net.mu, &p.net.mu, true
 	return c
 }
@@ -59,16 +59,16 @@ func (c *conn) Read(b []byte) (int, error) {
 	for ; ; c.readers.wait(c.owner.net) {
 		switch {
 		case c.closed:
-			return 0, tcpError("read", c.peer.at, net.ErrClosed)
+			return 0, tcpError("read", c.peer.addr, net.ErrClosed)
 		case c.readers.expired():
-			return 0, tcpError("read", c.peer.at, os.ErrDeadlineExceeded)
+			return 0, tcpError("read", c.peer.addr, os.ErrDeadlineExceeded)
 		case c.received.Len() > 0 || len(b) == 0:
 			c.peer.writers.Broadcast()
 			return c.received.Read(b)
 		case c.eof:
 			return 0, io.EOF
-		case c.broken != nil:
-			return 0, tcpError("read", c.peer.at, c.broken)
+		case c.failure != nil:
+			return 0, tcpError("read", c.peer.addr, c.failure)
 		}
 	}
 }
@@ -77,9 +77,9 @@ func (c *conn) Write(b []byte) (written int, _ error) {
 	c.writers.L.Lock()
 	defer c.writers.L.Unlock()
 	for ; ; c.writers.wait(c.owner.net) {
-		n, err := c.take(b[written:])
+		n, err := c.enqueue(b[written:])
 		if err != nil {
-			return written, tcpError("write", c.peer.at, err)
+			return written, tcpError("write", c.peer.addr, err)
 		}
 		if written += n; written == len(b) {
 			return written, nil
@@ -89,21 +89,21 @@ func (c *conn) Write(b []byte) (written int, _ error) {
 
 // WriteNow implements tlsnet.DirectWriter, so that streams between nodes take the same path as on a real socket.
 func (c *conn) WriteNow(b []byte) (n int, kept bool) {
-	c.owner.net.locked(func() { n, _ = c.take(b) }) // the next Write returns the error
+	c.owner.net.locked(func() { n, _ = c.enqueue(b) }) // the next Write returns the error
 	return n, false
 }
 
-// take sends as much of b as the window allows.
-func (c *conn) take(b []byte) (int, error) {
+// enqueue sends as much of b as the window allows, and returns how many bytes that is.
+func (c *conn) enqueue(b []byte) (int, error) {
 	switch {
 	case c.closed:
 		return 0, net.ErrClosed
-	case c.shut:
+	case c.writeClosed:
 		return 0, syscall.EPIPE
 	case c.writers.expired():
 		return 0, os.ErrDeadlineExceeded
-	case c.broken != nil:
-		return 0, c.broken
+	case c.failure != nil:
+		return 0, c.failure
 	}
 	n := min(len(b), windowBytes-c.pending-c.peer.received.Len())
 	for data := range slices.Chunk(bytes.Clone(b[:n]), c.segmentSize()) {
@@ -114,10 +114,10 @@ func (c *conn) take(b []byte) (int, error) {
 	return n, nil
 }
 
-// segmentSize returns what the link carries in a millisecond, within limits. A write waits for one segment of each
-// other connection, so a thin link needs small ones.
+// segmentSize returns how many bytes the link carries in a millisecond, within limits. A write waits for one segment of
+// each other connection, so a slow link needs small segments.
 func (c *conn) segmentSize() int {
-	if bits := c.owner.net.link(c.at.Addr(), c.peer.at.Addr()).Bandwidth; bits > 0 {
+	if bits := c.owner.net.link(c.addr.Addr(), c.peer.addr.Addr()).Bandwidth; bits > 0 {
 		return min(max(bits/8/1000, packetBytes), segmentBytes)
 	}
 	return segmentBytes
@@ -127,22 +127,22 @@ func (c *conn) segmentSize() int {
 func (c *conn) send() {
 	n := c.owner.net
 	for len(c.unsent) > 0 && !time.Now().Before(c.nextSend.at) {
-		if !n.drops(c.peer.at, c.at, 0) {
+		if !n.drops(c.peer.addr, c.addr, 0) {
 			c.unacked = 0
 		}
 		data := c.unsent[0].data
-		if n.drops(c.at, c.peer.at, len(data)) || c.unacked >= maxUnacked {
+		if n.drops(c.addr, c.peer.addr, len(data)) || c.unacked >= maxUnacked {
 			c.nextSend.set(n, time.Now().Add(min(firstRetry<<c.retries, lastRetry)), c.send)
 			if c.retries++; c.retries > maxRetries {
 				c.fail(syscall.ETIMEDOUT)
 			}
 			break
 		}
-		left, arrives := n.transmit(c.at.Addr(), c.peer.at.Addr(), len(data))
+		departs, arrives := n.transmit(c.addr.Addr(), c.peer.addr.Addr(), len(data))
 		c.unsent, c.inflight = c.unsent[1:], append(c.inflight, segment{data, arrives})
 		c.unacked, c.retries = c.unacked+1, 0
-		if left.After(time.Now()) {
-			c.nextSend.set(n, left, c.send)
+		if departs.After(time.Now()) {
+			c.nextSend.set(n, departs, c.send)
 		}
 	}
 	c.deliver()
@@ -160,7 +160,7 @@ func (c *conn) deliver() {
 			c.peer.eof = true
 		case !c.peer.closed:
 			c.peer.received.Write(s.data)
-		case !c.owner.net.drops(c.peer.at, c.at, 0):
+		case !c.owner.net.drops(c.peer.addr, c.addr, 0):
 			c.failAfterPeerData()
 		}
 		c.pending -= len(s.data)
@@ -177,21 +177,21 @@ func (c *conn) failAfterPeerData() {
 }
 
 func (c *conn) fail(err error) {
-	c.broken, c.unsent = err, nil
+	c.failure, c.unsent = err, nil
 	c.readers.Broadcast()
 	c.writers.Broadcast()
 }
 
 func (c *conn) endStream() {
-	if !c.shut && c.broken == nil {
-		c.shut, c.unsent = true, append(c.unsent, segment{})
+	if !c.writeClosed && c.failure == nil {
+		c.writeClosed, c.unsent = true, append(c.unsent, segment{})
 		c.send()
 	}
 }
 
 func (c *conn) release() {
 	delete(c.owner.sockets, c)
-	if c.owner.net.off[c.at.Addr()] {
+	if c.owner.net.poweredOff[c.addr.Addr()] {
 		c.fail(syscall.ENETDOWN)
 	}
 	c.closed, c.received = true, bytes.Buffer{}
@@ -213,6 +213,6 @@ func (c *conn) SetDeadline(t time.Time) error {
 func (c *conn) SetReadDeadline(t time.Time) error  { return c.readers.setDeadline(t) }
 func (c *conn) SetWriteDeadline(t time.Time) error { return c.writers.setDeadline(t) }
 func (c *conn) Close() error                       { return c.owner.close(c) }
-func (c *conn) LocalAddr() net.Addr                { return net.TCPAddrFromAddrPort(c.at) }
-func (c *conn) RemoteAddr() net.Addr               { return net.TCPAddrFromAddrPort(c.peer.at) }
-func (c *conn) String() string                     { return "tcp " + c.at.String() + " to " + c.peer.at.String() }
+func (c *conn) LocalAddr() net.Addr                { return net.TCPAddrFromAddrPort(c.addr) }
+func (c *conn) RemoteAddr() net.Addr               { return net.TCPAddrFromAddrPort(c.peer.addr) }
+func (c *conn) String() string                     { return "tcp " + c.addr.String() + " to " + c.peer.addr.String() }

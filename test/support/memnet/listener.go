@@ -16,7 +16,7 @@ const synRetry = time.Second
 
 type listener struct {
 	owner   *Process
-	at      netip.AddrPort
+	addr    netip.AddrPort
 	backlog []*conn
 	changed sync.Cond
 }
@@ -29,7 +29,7 @@ func (p *Process) Listen(at netip.AddrPort) (net.Listener, error) {
 	if err != nil {
 		return nil, tcpError("listen", at, err)
 	}
-	l := &listener{owner: p, at: at, changed: sync.Cond{L: &p.net.mu}}
+	l := &listener{owner: p, addr: at, changed: sync.Cond{L: &p.net.mu}}
 	p.net.listeners[at], p.sockets[l] = l, true
 	return l, nil
 }
@@ -44,12 +44,12 @@ func (l *listener) Accept() (net.Conn, error) {
 			return c, nil
 		}
 	}
-	return nil, tcpError("accept", l.at, net.ErrClosed)
+	return nil, tcpError("accept", l.addr, net.ErrClosed)
 }
 
 func (l *listener) release() {
 	delete(l.owner.sockets, l)
-	delete(l.owner.net.listeners, l.at)
+	delete(l.owner.net.listeners, l.addr)
 	for _, c := range l.backlog {
 		c.release()
 	}
@@ -57,17 +57,18 @@ func (l *listener) release() {
 }
 
 func (l *listener) Close() error   { return l.owner.close(l) }
-func (l *listener) Addr() net.Addr { return net.TCPAddrFromAddrPort(l.at) }
-func (l *listener) String() string { return "tcp " + l.at.String() }
+func (l *listener) Addr() net.Addr { return net.TCPAddrFromAddrPort(l.addr) }
+func (l *listener) String() string { return "tcp " + l.addr.String() }
 
 // Dial implements network.System.
 func (p *Process) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
-	var there, back time.Time
+	var synArrives, ackArrives time.Time
 	p.net.locked(func() {
-		_, there = p.net.transmit(p.ip, to.Addr(), 0)
-		_, back = p.net.transmit(to.Addr(), p.ip, 0)
+		_, synArrives = p.net.transmit(p.ip, to.Addr(), 0)
+		_, ackArrives = p.net.transmit(to.Addr(), p.ip, 0)
 	})
-	for pause := time.Until(there) + time.Until(back); sleep.For(ctx, pause); pause = max(synRetry, 2*pause) {
+	roundTrip := time.Until(synArrives) + time.Until(ackArrives)
+	for pause := roundTrip; sleep.For(ctx, pause); pause = max(synRetry, 2*pause) {
 		if c, err := p.connect(to); err != nil {
 			return nil, tcpError("dial", to, err)
 		} else if c != nil {
@@ -89,9 +90,9 @@ func (p *Process) connect(to netip.AddrPort) (*conn, error) {
 	if l == nil {
 		return nil, syscall.ECONNREFUSED
 	}
-	near, far := p.newConn(from), l.owner.newConn(to)
-	near.peer, far.peer = far, near
-	l.backlog = append(l.backlog, far)
+	local, remote := p.newConn(from), l.owner.newConn(to)
+	local.peer, remote.peer = remote, local
+	l.backlog = append(l.backlog, remote)
 	l.changed.Broadcast()
-	return near, nil
+	return local, nil
 }

@@ -1,8 +1,8 @@
 // Package memnet is a network in memory, with TCP, UDP and a resolver, for tests in a testing/synctest bubble. Each
 // direction between two hosts has a delay and a bandwidth, and can be cut.
 //
-// It is not a TCP stack: it has no congestion control, and loses bytes only to a cut. A cut is silent, and a sender
-// behind it backs off as Linux does.
+// It is not a TCP stack: it has no congestion control, and loses bytes only on a cut link. A cut causes no error, and
+// the sender retries with backoff as Linux does.
 package memnet
 
 import (
@@ -22,7 +22,7 @@ const baseDelay = 200 * time.Microsecond
 // Link describes one direction between two hosts. The zero value has no faults.
 type Link struct {
 	Cut bool
-	// DropsFrom, if not 0, drops packets with at least so many bytes of data. With 1 only handshakes and ACKs pass.
+	// DropsFrom, if not 0, drops packets with at least this many bytes of data. With 1 only handshakes and ACKs pass.
 	DropsFrom int
 	Delay     time.Duration
 	Bandwidth int // bits a second, shared by all connections; 0 means no limit
@@ -41,7 +41,7 @@ type Net struct {
 	listeners   map[netip.AddrPort]*listener
 	packetConns map[netip.AddrPort]*packetConn
 	links       map[[2]netip.Addr]*link
-	off         map[netip.Addr]bool // hosts without power
+	poweredOff  map[netip.Addr]bool // hosts without power
 	lastPort    uint16
 
 	names       map[string][]netip.Addr
@@ -54,7 +54,7 @@ func New() *Net {
 		listeners:   map[netip.AddrPort]*listener{},
 		packetConns: map[netip.AddrPort]*packetConn{},
 		links:       map[[2]netip.Addr]*link{},
-		off:         map[netip.Addr]bool{},
+		poweredOff:  map[netip.Addr]bool{},
 		names:       map[string][]netip.Addr{},
 	}
 }
@@ -68,7 +68,7 @@ func (n *Net) locked(f func()) {
 // SetLink sets the faults of one direction.
 func (n *Net) SetLink(from, to netip.Addr, l Link) { n.locked(func() { n.link(from, to).Link = l }) }
 
-// Block drops all that one host sends to a port, as a firewall does.
+// Block drops all traffic from one host to a port, as a firewall does.
 func (n *Net) Block(from netip.Addr, to netip.AddrPort) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -94,7 +94,7 @@ func (n *Net) Sent(from, to netip.Addr) (bytes int) {
 // SetName sets the addresses of a host name. Without addresses the name is unknown.
 func (n *Net) SetName(name string, ips ...netip.Addr) { n.locked(func() { n.names[name] = ips }) }
 
-// SetLookupDelay sets how long each lookup takes. It is 5 s where the first of two DNS servers is silent.
+// SetLookupDelay sets how long each lookup takes. For example, 5 s simulates a first DNS server that does not answer.
 func (n *Net) SetLookupDelay(d time.Duration) { n.locked(func() { n.lookupDelay = d }) }
 
 func (n *Net) lookUp(ctx context.Context, name string) (ips []netip.Addr, err error) {
@@ -117,29 +117,30 @@ func (n *Net) link(from, to netip.Addr) *link {
 	return n.links[key]
 }
 
-// drops reports whether a packet with so many bytes of data is lost.
+// drops reports whether a packet with this many bytes of data is lost.
 func (n *Net) drops(from, to netip.AddrPort, bytes int) bool {
 	a, b := from.Addr(), to.Addr()
 	if a == b {
 		return false
 	}
 	l := n.link(a, b)
-	return l.Cut || l.DropsFrom > 0 && bytes >= l.DropsFrom || n.off[a] || n.off[b] ||
+	return l.Cut || l.DropsFrom > 0 && bytes >= l.DropsFrom || n.poweredOff[a] || n.poweredOff[b] ||
 		slices.Contains(l.blocked, to.Port())
 }
 
-// transmit puts bytes on a link behind those that are already on it. It returns when they have left, and when they
+// transmit queues bytes on a link, behind earlier traffic. It returns the times at which they leave the sender and
 // arrive.
-func (n *Net) transmit(from, to netip.Addr, bytes int) (left, arrives time.Time) {
-	if left = time.Now(); from == to {
-		return left, left
+func (n *Net) transmit(from, to netip.Addr, bytes int) (departs, arrives time.Time) {
+	if departs = time.Now(); from == to {
+		return departs, departs
 	}
 	l := n.link(from, to)
 	if l.sent += bytes; l.Bandwidth > 0 {
-		left = left.Add(max(0, l.busyUntil.Sub(left)) + time.Duration(bytes*8)*time.Second/time.Duration(l.Bandwidth))
-		l.busyUntil = left
+		sendTime := time.Duration(bytes*8) * time.Second / time.Duration(l.Bandwidth)
+		departs = departs.Add(max(0, l.busyUntil.Sub(departs)) + sendTime)
+		l.busyUntil = departs
 	}
-	return left, left.Add(baseDelay + l.Delay)
+	return departs, departs.Add(baseDelay + l.Delay)
 }
 
 // alarm calls a function, with the network locked, at the time that was last set.

@@ -19,7 +19,7 @@ type packet struct {
 // packetConn is a UDP port.
 type packetConn struct {
 	owner    *Process
-	at       netip.AddrPort
+	addr     netip.AddrPort
 	readers  waiters
 	received []packet
 }
@@ -29,7 +29,7 @@ func (p *Process) ListenPacket(at netip.AddrPort) (net.PacketConn, error) {
 	p.net.mu.Lock()
 	defer p.net.mu.Unlock()
 	at, err := bind(p, at, p.net.packetConns)
-	c := &packetConn{owner: p, at: at}
+	c := &packetConn{owner: p, addr: at}
 	if err != nil {
 		return nil, c.error("listen", err)
 	}
@@ -60,13 +60,13 @@ func (c *packetConn) WriteTo(b []byte, address net.Addr) (int, error) {
 	if !c.owner.sockets[c] {
 		return 0, c.error("write", net.ErrClosed)
 	}
-	if !n.drops(c.at, to, len(b)) {
-		p := packet{c.at, bytes.Clone(b)}
-		_, arrives := n.transmit(c.at.Addr(), to.Addr(), len(b))
+	if !n.drops(c.addr, to, len(b)) {
+		p := packet{c.addr, bytes.Clone(b)}
+		_, arrives := n.transmit(c.addr.Addr(), to.Addr(), len(b))
 		new(alarm).set(n, arrives, func() {
-			if far := n.packetConns[to]; far != nil && len(far.received) < maxPackets {
-				far.received = append(far.received, p)
-				far.readers.Broadcast()
+			if remote := n.packetConns[to]; remote != nil && len(remote.received) < maxPackets {
+				remote.received = append(remote.received, p)
+				remote.readers.Broadcast()
 			}
 		})
 	}
@@ -75,7 +75,7 @@ func (c *packetConn) WriteTo(b []byte, address net.Addr) (int, error) {
 
 func (c *packetConn) release() {
 	delete(c.owner.sockets, c)
-	delete(c.owner.net.packetConns, c.at)
+	delete(c.owner.net.packetConns, c.addr)
 	c.readers.Broadcast()
 }
 
@@ -87,5 +87,5 @@ func (c *packetConn) SetDeadline(t time.Time) error     { return c.readers.setDe
 func (c *packetConn) SetReadDeadline(t time.Time) error { return c.readers.setDeadline(t) }
 func (c *packetConn) SetWriteDeadline(time.Time) error  { return nil } // a write never waits
 func (c *packetConn) Close() error                      { return c.owner.close(c) }
-func (c *packetConn) LocalAddr() net.Addr               { return net.UDPAddrFromAddrPort(c.at) }
-func (c *packetConn) String() string                    { return "udp " + c.at.String() }
+func (c *packetConn) LocalAddr() net.Addr               { return net.UDPAddrFromAddrPort(c.addr) }
+func (c *packetConn) String() string                    { return "udp " + c.addr.String() }

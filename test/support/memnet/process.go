@@ -12,7 +12,7 @@ import (
 // firstFreePort is the lowest port that the network chooses.
 const firstFreePort = 32768
 
-// Process is one life of one process on a host. It implements network.System.
+// Process is one run of a process on a host. It implements network.System.
 type Process struct {
 	net     *Net
 	ip      netip.Addr
@@ -29,11 +29,11 @@ type socket interface {
 
 // Start returns a new process on the host with this address, and turns the host's power on.
 func (n *Net) Start(ip netip.Addr) *Process {
-	n.locked(func() { delete(n.off, ip) })
+	n.locked(func() { delete(n.poweredOff, ip) })
 	return &Process{net: n, ip: ip, sockets: map[socket]bool{}}
 }
 
-// Kill closes the sockets of the process as a kernel does, and refuses it new ones.
+// Kill closes the process's sockets as a kernel does. The process cannot open new sockets afterwards.
 func (p *Process) Kill() {
 	p.net.mu.Lock()
 	defer p.net.mu.Unlock()
@@ -43,9 +43,9 @@ func (p *Process) Kill() {
 	}
 }
 
-// PowerOff is like Kill, but tells no peer. The host is silent until its next Start.
+// PowerOff is like Kill, but peers are not notified. The host is silent until its next Start.
 func (p *Process) PowerOff() {
-	p.net.locked(func() { p.net.off[p.ip] = true })
+	p.net.locked(func() { p.net.poweredOff[p.ip] = true })
 	p.Kill()
 }
 
@@ -70,7 +70,8 @@ func (p *Process) IsOwn(ip netip.Addr) (bool, error) {
 	return ip == p.ip || ip.IsLoopback() || ip.IsUnspecified(), nil
 }
 
-// bind returns the address of a new socket that asks for at. taken has the sockets of its kind.
+// bind returns the address for a new socket that requests at, and picks a free port if at has port 0. taken holds the
+// existing sockets of the same protocol.
 func bind[S any](p *Process, at netip.AddrPort, taken map[netip.AddrPort]*S) (netip.AddrPort, error) {
 	bound := netip.AddrPortFrom(p.ip, at.Port())
 	for at.Port() == 0 && (bound.Port() == 0 || taken[bound] != nil) {
