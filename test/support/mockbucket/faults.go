@@ -16,7 +16,7 @@ const SlowCompletion = 130 * time.Second
 // Away is a Fault that cuts every connection.
 func Away(http.ResponseWriter, *http.Request, func(http.ResponseWriter)) { panic(http.ErrAbortHandler) }
 
-// Throttling is a Fault that refuses every request for now.
+// Throttling is a Fault that refuses every request with S3's temporary error SlowDown.
 func Throttling(w http.ResponseWriter, _ *http.Request, _ func(http.ResponseWriter)) {
 	Refuse(w, http.StatusServiceUnavailable, "SlowDown")
 }
@@ -35,18 +35,19 @@ func CutAnswer(w http.ResponseWriter, _ *http.Request, serve func(http.ResponseW
 	panic(http.ErrAbortHandler)
 }
 
-// Unreliable returns a Fault that fails about a third of the requests in all those ways, and completes uploads slowly.
+// Unreliable returns a Fault that fails about a third of the requests with one of the three faults above, and completes
+// uploads slowly.
 func Unreliable(seed uint64) Fault {
 	var mu sync.Mutex
-	dice := rand.New(rand.NewPCG(seed, 3))
+	rng := rand.New(rand.NewPCG(seed, 3))
 	return func(w http.ResponseWriter, r *http.Request, serve func(http.ResponseWriter)) {
 		mu.Lock()
-		drawn := dice.IntN(9)
+		choice := rng.IntN(9)
 		if mu.Unlock(); IsCompletion(r) {
 			sleep.For(r.Context(), SlowCompletion)
 		}
-		if faults := []Fault{Away, Throttling, CutAnswer}; drawn < len(faults) {
-			faults[drawn](w, r, serve)
+		if faults := []Fault{Away, Throttling, CutAnswer}; choice < len(faults) {
+			faults[choice](w, r, serve)
 			return
 		}
 		serve(w)

@@ -33,7 +33,7 @@ const (
 	Plain     Kind = ""
 	Google    Kind = "Google"    // answers 404 to the DELETE of a missing key
 	Locked    Kind = "locked"    // lets no object be replaced or removed
-	Versioned Kind = "versioned" // only hides what is removed, and says so in its answer
+	Versioned Kind = "versioned" // a DELETE only adds a delete marker, and reports that
 )
 
 // Kinds lists all kinds.
@@ -43,12 +43,12 @@ var Kinds = []Kind{Plain, Google, Locked, Versioned}
 type Store struct {
 	Kind Kind // set it before the first request
 
-	mu      sync.Mutex
-	writes  map[string]int
-	fault   Fault
-	objects map[string][]byte
-	uploads map[string]map[int][]byte
-	begun   int
+	mu           sync.Mutex
+	writes       map[string]int
+	fault        Fault
+	objects      map[string][]byte
+	uploads      map[string]map[int][]byte
+	lastUploadID int
 }
 
 // SetFault sends all later requests to f, or to the store if f is nil.
@@ -140,7 +140,7 @@ func (s *Store) serve(w http.ResponseWriter, r *http.Request, body []byte) {
 			_, _ = io.WriteString(w, answer)
 		}
 	case r.Method == http.MethodPut, r.Method == http.MethodDelete:
-		s.change(w, r.Method, key, body)
+		s.putOrDelete(w, r.Method, key, body)
 	default:
 		s.mu.Lock()
 		content, exists := s.objects[key]
@@ -152,7 +152,7 @@ func (s *Store) serve(w http.ResponseWriter, r *http.Request, body []byte) {
 	}
 }
 
-func (s *Store) change(w http.ResponseWriter, method, key string, body []byte) {
+func (s *Store) putOrDelete(w http.ResponseWriter, method, key string, body []byte) {
 	s.mu.Lock()
 	_, exists := s.objects[key]
 	if s.writes == nil {
@@ -205,6 +205,7 @@ func (s *Store) list(w io.Writer, prefix, after string) {
 	_ = xml.NewEncoder(w).Encode(page) // the caller may be gone
 }
 
+// serveUpload starts, extends, completes or aborts a multipart upload. exists is false for an unknown upload ID.
 func (s *Store) serveUpload(r *http.Request, bucket, key string, body []byte) (answer string, exists bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -213,10 +214,10 @@ func (s *Store) serveUpload(r *http.Request, bucket, key string, body []byte) (a
 		if s.uploads == nil {
 			s.uploads = map[string]map[int][]byte{}
 		}
-		s.begun++
-		s.uploads[strconv.Itoa(s.begun)] = map[int][]byte{}
+		s.lastUploadID++
+		s.uploads[strconv.Itoa(s.lastUploadID)] = map[int][]byte{}
 		return fmt.Sprintf("<InitiateMultipartUploadResult><UploadId>%d</UploadId></InitiateMultipartUploadResult>",
-			s.begun), true
+			s.lastUploadID), true
 	}
 	parts, exists := s.uploads[id]
 	if exists && r.Method == http.MethodPut {
@@ -227,10 +228,10 @@ func (s *Store) serveUpload(r *http.Request, bucket, key string, body []byte) (a
 	if delete(s.uploads, id); !exists || r.Method == http.MethodDelete {
 		return "", exists
 	}
-	var named struct{ Part []struct{ PartNumber int } }
-	_ = xml.Unmarshal(body, &named) // then the object is empty
+	var completion struct{ Part []struct{ PartNumber int } }
+	_ = xml.Unmarshal(body, &completion) // an invalid body yields an empty object
 	var content [][]byte
-	for _, part := range named.Part {
+	for _, part := range completion.Part {
 		content = append(content, parts[part.PartNumber])
 	}
 	if s.objects == nil {
