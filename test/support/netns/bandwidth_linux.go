@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// LimitSending limits what each host sends to so many bits a second, behind a queue of 50 ms.
+// LimitSending limits what each host sends to the given bits per second, with a queue of 50 ms.
 func (w *World) LimitSending(bits int) error {
 	for _, host := range w.hosts {
 		if err := w.limit(host, "eth0", bits); err != nil {

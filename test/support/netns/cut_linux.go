@@ -9,8 +9,8 @@ import (
 	"sync"
 )
 
-// Cut cuts links. It cuts those of one host at the same moment, and the hosts in quick succession. Cutting a link twice
-// has no further effect.
+// Cut cuts links. All links into one host are cut at the same moment, and the hosts follow in quick succession. Cutting
+// a link twice has no further effect.
 func (w *World) Cut(links ...Link) error { return w.change(links, true) }
 
 // Heal restores the given links, or all if none is given. It ignores links that are not cut.
@@ -28,7 +28,7 @@ func (w *World) change(links []Link, cut bool) error {
 	for _, l := range links {
 		for _, host := range []string{l.From, l.To} {
 			if !slices.Contains(w.hosts, host) {
-				return w.stranger(host)
+				return w.unknownHostError(host)
 			}
 		}
 		if l.From == l.To {
@@ -49,18 +49,18 @@ func (w *World) change(links []Link, cut bool) error {
 		}
 	}
 	// Update the hosts in parallel, so that the cuts are nearly simultaneous.
-	failed := make([]error, len(w.hosts))
+	errs := make([]error, len(w.hosts))
 	var group sync.WaitGroup
 	for i, host := range w.hosts {
 		if changed[host] {
-			group.Go(func() { failed[i] = w.setRules(host) })
+			group.Go(func() { errs[i] = w.setRules(host) })
 		}
 	}
 	group.Wait()
-	return errors.Join(failed...)
+	return errors.Join(errs...)
 }
 
-// setRules sets the hosts whose packets a host drops.
+// setRules installs a host's firewall rules, which drop the packets that arrive over cut links.
 func (w *World) setRules(host string) error {
 	var rules strings.Builder
 	rules.WriteString("*filter\n:INPUT ACCEPT\n:FORWARD ACCEPT\n:OUTPUT ACCEPT\n")

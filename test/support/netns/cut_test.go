@@ -17,29 +17,30 @@ import (
 )
 
 func TestCutBlocksOnlyOneDirectionOfOneLink(t *testing.T) {
-	w := world(t, "one", "two", "three")
-	say, heard := map[string]io.Writer{}, map[string]*bufio.Scanner{}
+	w := newWorld(t, "one", "two", "three")
+	senders, receivers := map[string]io.Writer{}, map[string]*bufio.Scanner{}
 	for _, host := range []string{"one", "two", "three"} {
-		say[host], _ = part(t, w, host, "say")
-		_, heard[host] = part(t, w, host, "hear")
-		if heard[host].Scan(); heard[host].Text() != "ready" {
-			t.Fatalf("%s hears nothing: %q", host, heard[host].Text())
+		senders[host], _ = startHelper(t, w, host, "say")
+		_, receivers[host] = startHelper(t, w, host, "hear")
+		if receivers[host].Scan(); receivers[host].Text() != "ready" {
+			t.Fatalf("%s hears nothing: %q", host, receivers[host].Text())
 		}
 	}
-	// A datagram counts as lost if a later one, sent over a link that is not cut, arrives first.
+	// arrives reports whether a datagram gets through. It counts as lost if a later control datagram arrives first.
+	// That one is sent from the bridge, which no cut affects.
 	n := 0
-	arrives := func(from, to string, patience time.Duration) bool {
+	arrives := func(from, to string, timeout time.Duration) bool {
 		t.Helper()
 		n++
-		witness, err := w.Dial(t.Context(), "udp", to+":7000")
+		control, err := w.Dial(t.Context(), "udp", to+":7000")
 		testutil.Must(t, err)
 		text, after := fmt.Sprint("number ", n), fmt.Sprint("after ", n)
-		_, err = fmt.Fprintf(say[from], "%s:7000 %s\n", w.Address(to), text)
+		_, err = fmt.Fprintf(senders[from], "%s:7000 %s\n", w.Address(to), text)
 		testutil.Must(t, err)
-		timer := time.AfterFunc(patience, func() { _, _ = io.WriteString(witness, after) })
-		defer func() { timer.Stop(); testutil.Must(t, witness.Close()) }()
-		for heard[to].Scan() {
-			if got := heard[to].Text(); got == text || got == after {
+		timer := time.AfterFunc(timeout, func() { _, _ = io.WriteString(control, after) })
+		defer func() { timer.Stop(); testutil.Must(t, control.Close()) }()
+		for receivers[to].Scan() {
+			if got := receivers[to].Text(); got == text || got == after {
 				return got == text
 			}
 		}
@@ -48,11 +49,11 @@ func TestCutBlocksOnlyOneDirectionOfOneLink(t *testing.T) {
 	}
 	check := func(when string, from, to string, want bool) {
 		t.Helper()
-		patience := 300 * time.Millisecond
+		timeout := 300 * time.Millisecond
 		if want {
-			patience = 10 * time.Second // a busy machine must not look like a cut
+			timeout = 10 * time.Second // a busy machine must not look like a cut
 		}
-		if got := arrives(from, to, patience); got != want {
+		if got := arrives(from, to, timeout); got != want {
 			t.Errorf("%s: what %s sends to %s arrives: %v", when, from, to, got)
 		}
 	}
@@ -70,15 +71,15 @@ func TestCutBlocksOnlyOneDirectionOfOneLink(t *testing.T) {
 	testutil.Must(t, w.Heal())
 	check("all healed", "one", "two", true)
 	check("all healed", "two", "one", true)
-	testutil.Must(t, w.Cut(around("two", "one", "three")...))
+	testutil.Must(t, w.Cut(linksOf("two", "one", "three")...))
 	check("isolated", "three", "two", false)
 	check("isolated", "two", "three", false)
 	check("isolated", "one", "three", true)
 }
 
 func TestAnIsolatedHostIsReachedFromOutsideOnly(t *testing.T) {
-	w := world(t, "one", "two")
-	part(t, w, "two", "serve")
+	w := newWorld(t, "one", "two")
+	startHelper(t, w, "two", "serve")
 	get := func() string {
 		http := &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{DialContext: w.Dial, DisableKeepAlives: true}}
 		for begun := time.Now(); ; time.Sleep(20 * time.Millisecond) {
@@ -93,8 +94,8 @@ func TestAnIsolatedHostIsReachedFromOutsideOnly(t *testing.T) {
 			}
 		}
 	}
-	dial := func(patience time.Duration) error { // bash can connect without another program
-		ctx, cancel := context.WithTimeout(t.Context(), patience)
+	dial := func(timeout time.Duration) error { // bash can connect without another program
+		ctx, cancel := context.WithTimeout(t.Context(), timeout)
 		defer cancel()
 		return w.Command(ctx, "one", "bash", "-c", fmt.Sprintf("</dev/tcp/%s/80", w.Address("two"))).Run()
 	}
@@ -102,7 +103,7 @@ func TestAnIsolatedHostIsReachedFromOutsideOnly(t *testing.T) {
 		t.Errorf("the caller comes from %s", from)
 	}
 	testutil.Must(t, dial(10*time.Second))
-	testutil.Must(t, w.Cut(around("two", "one")...))
+	testutil.Must(t, w.Cut(linksOf("two", "one")...))
 	get()
 	if dial(500*time.Millisecond) == nil {
 		t.Error("one reaches two, which is isolated")

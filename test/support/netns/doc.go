@@ -1,17 +1,14 @@
-// Package netns makes small networks of real kernels for tests: a namespace of
-// its own for each host, a bridge in another that joins them, and cuts between
-// two hosts, each way for itself. Nothing of the machine's own network changes:
-// the caller reaches a world from inside, too.
+// Package netns builds small networks of Linux network namespaces for tests. Such a network is a World: one namespace
+// for each host, and one more with a bridge that joins them. A test can cut each direction between two hosts
+// separately. The machine's own network is never changed: even World.Dial connects from inside the bridge's namespace.
 //
-// It loses packets and limits bandwidth, but adds no delay of its own and no
-// duplicates, and it knows nothing of Paxos. It needs root, iproute2 and
-// iptables, on Linux; elsewhere New says so. Its neighbours: test/chaos cuts
-// links with it at random; sim and memnet are networks in memory.
+// The package can drop packets and limit bandwidth, but adds no delay and no duplicates, and it knows nothing of Paxos.
+// It needs Linux, root, iproute2 and iptables; elsewhere New returns an error. test/chaos uses it to cut links at
+// random. Packages sim and memnet are networks in memory.
 //
-// A cut drops what arrives, so a connection that stands across it is not told.
-// Over TCP a cut of one way soon silences the other one too: what is sent
-// arrives, but is never confirmed, so that after some segments nothing new
-// follows, and no new connection is made. Datagrams do go one way for ever.
+// A cut drops packets at the receiver, so an open connection gets no error. Over TCP, a cut of one direction soon
+// silences the other too: data still arrives but is never acknowledged, so the sender stops after some segments, and no
+// new connection can be made. Datagrams keep flowing in the direction that is not cut.
 package netns
 
 import (
@@ -28,15 +25,15 @@ type Link struct {
 	From, To string
 }
 
-const mostHosts = 250
+const maxHosts = 250
 
 // checkNames returns an error if the names of a world are invalid.
 func checkNames(prefix string, hosts []string) error {
 	if err := checkName("prefix", prefix); err != nil {
 		return err
 	}
-	if len(hosts) == 0 || len(hosts) > mostHosts {
-		return fmt.Errorf("%d hosts: 1 to %d fit into a world", len(hosts), mostHosts)
+	if len(hosts) == 0 || len(hosts) > maxHosts {
+		return fmt.Errorf("%d hosts: 1 to %d fit into a world", len(hosts), maxHosts)
 	}
 	seen := map[string]bool{bridgeName: true}
 	for _, h := range hosts {

@@ -20,8 +20,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// World is a bridge in a namespace of its own, and a namespace for each host.
-// Its methods may be called by many goroutines.
+// World is a test network: a namespace for each host, joined by a bridge in a further namespace. It is safe for
+// concurrent use.
 type World struct {
 	prefix string
 	hosts  []string
@@ -40,15 +40,15 @@ const (
 )
 
 const (
-	buildLimit = 10 * time.Second
-	mostWorlds = 64
+	buildTimeout = 10 * time.Second
+	maxWorlds    = 64
 )
 
-// namespaces is where iproute2 keeps its names.
+// namespaces is the directory in which iproute2 keeps named namespaces.
 const namespaces = "/run/netns"
 
-// home is this process's original namespace.
-var home = sync.OnceValues(func() (*os.File, error) { return os.Open("/proc/self/ns/net") })
+// originalNamespace is this process's original namespace.
+var originalNamespace = sync.OnceValues(func() (*os.File, error) { return os.Open("/proc/self/ns/net") })
 
 // Possible returns why this host cannot create a world, or nil. It finds out by trying, once.
 func Possible() error { return possible() }
@@ -75,10 +75,10 @@ func New(prefix string, hosts ...string) (*World, error) {
 	if err := checkNames(prefix, hosts); err != nil {
 		return nil, err
 	}
-	if _, err := home(); err != nil {
+	if _, err := originalNamespace(); err != nil {
 		return nil, err
 	}
-	lock, err := take(prefix)
+	lock, err := lockPrefix(prefix)
 	if err != nil {
 		return nil, err
 	}
@@ -97,10 +97,10 @@ func New(prefix string, hosts ...string) (*World, error) {
 }
 
 // NewFree creates a world with the first of the prefixes base0, base1 and so on that no running process has. So several
-// runs may share a host, and each cleans up after a killed one.
+// test runs may share a machine, and each removes what a killed run has left under its prefix.
 func NewFree(base string, hosts ...string) (*World, error) {
 	var err error
-	for i := range mostWorlds {
+	for i := range maxWorlds {
 		var w *World
 		if w, err = New(base+strconv.Itoa(i), hosts...); !errors.Is(err, ErrInUse) {
 			return w, err
@@ -109,8 +109,8 @@ func NewFree(base string, hosts ...string) (*World, error) {
 	return nil, err
 }
 
-// take locks the prefix until this process exits or the world is closed.
-func take(prefix string) (*os.File, error) {
+// lockPrefix locks the prefix until this process exits or the world is closed.
+func lockPrefix(prefix string) (*os.File, error) {
 	for {
 		lock, err := os.OpenFile(filepath.Join(os.TempDir(), "paxos-netns-"+prefix+".lock"), os.O_RDWR|os.O_CREATE, 0o600)
 		if err != nil {
@@ -126,8 +126,8 @@ func take(prefix string) (*os.File, error) {
 		}
 		// The previous owner removed the file when it closed its world. A lock on a removed file excludes nobody.
 		held, err := lock.Stat()
-		named, gone := os.Stat(lock.Name())
-		if err == nil && gone == nil && os.SameFile(held, named) {
+		named, statErr := os.Stat(lock.Name())
+		if err == nil && statErr == nil && os.SameFile(held, named) {
 			return lock, nil
 		}
 		if err = errors.Join(err, lock.Close()); err != nil {
@@ -146,7 +146,8 @@ func (w *World) build() error {
 			return err
 		}
 	}
-	inside := "link set lo up\nlink add br0 type bridge\naddr add " + network + bridgeHost + netmask + " dev br0\nlink set br0 up\n"
+	bridgeCommands := "link set lo up\nlink add br0 type bridge\naddr add " + network + bridgeHost + netmask +
+		" dev br0\nlink set br0 up\n"
 	for i, host := range w.hosts {
 		port := "v" + strconv.Itoa(i+1)
 		// Both ends are created in their namespaces, never in the host's own. The kernel reports the link as up at once
@@ -155,20 +156,21 @@ func (w *World) build() error {
 			"type", "veth", "peer", "name", "eth0", "netns", w.namespace(host)); err != nil {
 			return err
 		}
-		inside += "link set " + port + " master br0\nlink set " + port + " up\n"
-		own := "link set lo up\naddr add " + w.Address(host).String() + netmask + " dev eth0\nlink set eth0 up\n"
-		if err := ip(own, "-n", w.namespace(host), "-batch", "-"); err != nil {
+		bridgeCommands += "link set " + port + " master br0\nlink set " + port + " up\n"
+		hostCommands := "link set lo up\naddr add " + w.Address(host).String() + netmask +
+			" dev eth0\nlink set eth0 up\n"
+		if err := ip(hostCommands, "-n", w.namespace(host), "-batch", "-"); err != nil {
 			return err
 		}
 	}
-	if err := ip(inside, "-n", w.namespace(bridgeName), "-batch", "-"); err != nil {
+	if err := ip(bridgeCommands, "-n", w.namespace(bridgeName), "-batch", "-"); err != nil {
 		return err
 	}
-	return w.wait()
+	return w.waitForBridge()
 }
 
-// wait waits until the bridge forwards what each host sends.
-func (w *World) wait() error {
+// waitForBridge waits until the bridge forwards what each host sends.
+func (w *World) waitForBridge() error {
 	ticker := time.NewTicker(10 * time.Millisecond)
 	defer ticker.Stop()
 	for begun := time.Now(); ; <-ticker.C {
@@ -177,8 +179,8 @@ func (w *World) wait() error {
 		if err != nil || n == len(w.hosts) {
 			return err
 		}
-		if time.Since(begun) > buildLimit {
-			return fmt.Errorf("after %v the bridge forwards for %d of %d hosts", buildLimit, n, len(w.hosts))
+		if time.Since(begun) > buildTimeout {
+			return fmt.Errorf("after %v the bridge forwards for %d of %d hosts", buildTimeout, n, len(w.hosts))
 		}
 	}
 }
@@ -214,12 +216,12 @@ func (w *World) Command(ctx context.Context, host, name string, args ...string) 
 	// caller.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true}
 	if !slices.Contains(w.hosts, host) {
-		cmd.Err = w.stranger(host)
+		cmd.Err = w.unknownHostError(host)
 	}
 	return cmd
 }
 
-func (w *World) stranger(host string) error {
+func (w *World) unknownHostError(host string) error {
 	return fmt.Errorf("there is no host %q in the world; there are %s", host, strings.Join(w.hosts, ", "))
 }
 
@@ -234,29 +236,29 @@ func (w *World) Dial(ctx context.Context, kind, address string) (net.Conn, error
 		host = at.String()
 	}
 	if _, err := netip.ParseAddr(host); err != nil {
-		return nil, w.stranger(host)
+		return nil, w.unknownHostError(host)
 	}
 	// A socket stays in the namespace of the thread that created it. For a numeric address, Dial creates it in the
 	// caller's thread.
 	runtime.LockOSThread()
-	if err := enter(w.bridge); err != nil {
+	if err := enterNamespace(w.bridge); err != nil {
 		runtime.UnlockOSThread()
 		return nil, err
 	}
 	conn, err := new(net.Dialer).DialContext(ctx, kind, net.JoinHostPort(host, port))
-	back, _ := home()
-	if failed := enter(back); failed != nil {
+	original, _ := originalNamespace()
+	if restoreErr := enterNamespace(original); restoreErr != nil {
 		// A thread in another namespace must not be reused: it stays locked, and ends with its goroutine.
 		if conn != nil {
 			_ = conn.Close()
 		}
-		return nil, fmt.Errorf("a thread is lost in another network: %w", failed)
+		return nil, fmt.Errorf("a thread is lost in another network: %w", restoreErr)
 	}
 	runtime.UnlockOSThread()
 	return conn, err
 }
 
-func enter(namespace *os.File) error {
+func enterNamespace(namespace *os.File) error {
 	if err := unix.Setns(int(namespace.Fd()), unix.CLONE_NEWNET); err != nil {
 		return fmt.Errorf("setns: %w", err)
 	}
@@ -280,21 +282,21 @@ func (w *World) clear() error {
 	}
 	for _, e := range entries {
 		if strings.HasPrefix(e.Name(), w.prefix+".") {
-			err = errors.Join(err, kill(e.Name()), ip("", "netns", "del", e.Name()))
+			err = errors.Join(err, killAllIn(e.Name()), ip("", "netns", "del", e.Name()))
 		}
 	}
 	return err
 }
 
-func kill(namespace string) error {
+func killAllIn(namespace string) error {
 	out, err := run("", "ip", "netns", "pids", namespace)
 	for _, field := range strings.Fields(string(out)) {
-		pid, failed := strconv.Atoi(field)
-		if failed == nil {
-			failed = syscall.Kill(pid, syscall.SIGKILL)
+		pid, killErr := strconv.Atoi(field)
+		if killErr == nil {
+			killErr = syscall.Kill(pid, syscall.SIGKILL)
 		}
-		if failed != nil && !errors.Is(failed, syscall.ESRCH) {
-			err = errors.Join(err, fmt.Errorf("kill %s: %w", field, failed))
+		if killErr != nil && !errors.Is(killErr, syscall.ESRCH) {
+			err = errors.Join(err, fmt.Errorf("kill %s: %w", field, killErr))
 		}
 	}
 	return err

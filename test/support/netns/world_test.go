@@ -26,17 +26,17 @@ const roleVariable = "PAXOS_TEST_NETNS"
 
 func TestMain(m *testing.M) {
 	var err error
-	switch part, value, _ := strings.Cut(os.Getenv(roleVariable), " "); part {
+	switch role, value, _ := strings.Cut(os.Getenv(roleVariable), " "); role {
 	case "":
 		os.Exit(m.Run())
 	case "hear":
-		err = hear()
+		err = receiveDatagrams()
 	case "say":
-		err = say()
+		err = sendDatagrams()
 	case "serve":
 		err = http.ListenAndServe(":80", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, r.RemoteAddr) }))
 	case "world":
-		err = abandon(value)
+		err = holdWorldUntilKilled(value)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -44,8 +44,8 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// hear prints the datagrams that arrive.
-func hear() error {
+// receiveDatagrams prints the datagrams that arrive.
+func receiveDatagrams() error {
 	conn, err := net.ListenPacket("udp", ":7000")
 	if err != nil {
 		return err
@@ -60,8 +60,8 @@ func hear() error {
 	}
 }
 
-// say sends a datagram for each line "HOST:PORT TEXT".
-func say() error {
+// sendDatagrams sends a datagram for each line "HOST:PORT TEXT".
+func sendDatagrams() error {
 	conn, err := net.ListenPacket("udp", ":0")
 	if err != nil {
 		return err
@@ -79,32 +79,32 @@ func say() error {
 	return nil
 }
 
-// abandon creates a world with a running process, and waits to be killed.
-func abandon(prefix string) error {
+// holdWorldUntilKilled creates a world with a running process, and waits to be killed.
+func holdWorldUntilKilled(prefix string) error {
 	w, err := netns.New(prefix, "one", "two")
 	if err != nil {
 		return err
 	}
 	// Command is not used, because its process would die with this one.
-	left := exec.Command("ip", "netns", "exec", prefix+".two", "sleep", "600")
-	if err := left.Start(); err != nil {
+	orphan := exec.Command("ip", "netns", "exec", prefix+".two", "sleep", "600")
+	if err := orphan.Start(); err != nil {
 		return err
 	}
-	fmt.Println(left.Process.Pid)
+	fmt.Println(orphan.Process.Pid)
 	_, err = io.Copy(io.Discard, os.Stdin)
 	return errors.Join(err, w.Close())
 }
 
-func possible(t *testing.T) {
+func skipUnlessPossible(t *testing.T) {
 	t.Helper()
 	if err := netns.Possible(); err != nil {
 		t.Skipf("!!! %v: networks of namespaces are NOT tested", err)
 	}
 }
 
-func world(t *testing.T, hosts ...string) *netns.World {
+func newWorld(t *testing.T, hosts ...string) *netns.World {
 	t.Helper()
-	possible(t)
+	skipUnlessPossible(t)
 	w, err := netns.NewFree("netns-test", hosts...)
 	if err != nil {
 		t.Fatal(err)
@@ -119,16 +119,16 @@ func world(t *testing.T, hosts ...string) *netns.World {
 
 func link(from, to string) netns.Link { return netns.Link{From: from, To: to} }
 
-// around returns the links between a host and others, in both directions.
-func around(host string, others ...string) (links []netns.Link) {
+// linksOf returns the links between a host and others, in both directions.
+func linksOf(host string, others ...string) (links []netns.Link) {
 	for _, other := range others {
 		links = append(links, link(host, other), link(other, host))
 	}
 	return links
 }
 
-// part starts the test binary on a host, in a helper role.
-func part(t *testing.T, w *netns.World, host, role string) (io.Writer, *bufio.Scanner) {
+// startHelper starts the test binary on a host, in a helper role.
+func startHelper(t *testing.T, w *netns.World, host, role string) (io.Writer, *bufio.Scanner) {
 	t.Helper()
 	cmd := w.Command(t.Context(), host, os.Args[0])
 	cmd.Env, cmd.Stderr = append(os.Environ(), roleVariable+"="+role), os.Stderr
@@ -142,7 +142,7 @@ func part(t *testing.T, w *netns.World, host, role string) (io.Writer, *bufio.Sc
 }
 
 func TestHostNetworkIsUnchanged(t *testing.T) {
-	w := world(t, "one", "two")
+	w := newWorld(t, "one", "two")
 	testutil.Must(t, w.Cut(link("one", "two")))
 	conn, err := w.Dial(t.Context(), "udp", "one:9")
 	testutil.Must(t, err)
@@ -167,7 +167,7 @@ func TestHostNetworkIsUnchanged(t *testing.T) {
 }
 
 func TestLeftoversOfADeadProcessAreRemoved(t *testing.T) {
-	possible(t)
+	skipUnlessPossible(t)
 	name := "netns-test-of-" + strconv.Itoa(os.Getpid()) // the test removes it in the end
 	cmd := exec.Command(os.Args[0])
 	cmd.Env, cmd.Stderr = append(os.Environ(), roleVariable+"=world "+name), os.Stderr
@@ -192,18 +192,18 @@ func TestLeftoversOfADeadProcessAreRemoved(t *testing.T) {
 		t.Errorf("the old world's host is there: %v", err)
 	}
 	testutil.Must(t, w.Close())
-	gone := func() bool { // a zombie counts as dead
+	isDead := func() bool { // a zombie counts as dead
 		stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 		return err != nil || bytes.Contains(stat, []byte(") Z "))
 	}
-	testutil.Until(t, "what ran in the old world has ended", gone)
+	testutil.Until(t, "what ran in the old world has ended", isDead)
 	if left, _ := exec.Command("ip", "netns", "list").Output(); bytes.Contains(left, []byte(name+".")) {
 		t.Errorf("there are still\n%s", left)
 	}
 }
 
 func TestCommandsDieWithTheirWorld(t *testing.T) {
-	possible(t)
+	skipUnlessPossible(t)
 	w, err := netns.NewFree("netns-test", "one")
 	testutil.Must(t, err)
 	cmd := w.Command(t.Context(), "one", "sleep", "600")
@@ -215,8 +215,8 @@ func TestCommandsDieWithTheirWorld(t *testing.T) {
 }
 
 func TestTwoRunsShareAMachine(t *testing.T) {
-	one := world(t, "one")
-	two := world(t, "one")
+	one := newWorld(t, "one")
+	two := newWorld(t, "one")
 	if err := one.Command(t.Context(), "one", "ip", "link", "set", "eth0", "down").Run(); err != nil {
 		t.Fatal(err)
 	}
@@ -238,7 +238,7 @@ func TestWrongNamesAreRefused(t *testing.T) {
 			t.Errorf("%q %q: %v", c.prefix, c.hosts, err)
 		}
 	}
-	w := world(t, "one", "two")
+	w := newWorld(t, "one", "two")
 	for name, err := range map[string]error{
 		"cut": w.Cut(link("one", "three")), "heal": w.Heal(link("three", "one")), "itself": w.Cut(link("one", "one")),
 		"command": w.Command(t.Context(), "three", "true").Run(),
