@@ -14,7 +14,8 @@ import (
 // attempt is a request. Its line is a method and a path.
 type attempt struct{ line, body string }
 
-// repeatedAttempts has one attempt for each way to the state. "Kw==" is "+", and "AA==" is 0.
+// repeatedAttempts has one request for each way to read or change the store. In base64, "Kw==" is "+", and "AA==" is
+// the byte 0.
 var repeatedAttempts = map[API][]attempt{
 	paxos.ClientRole: {
 		{"PUT /kv/planted?timeout=20s", "x"},
@@ -38,7 +39,7 @@ var repeatedAttempts = map[API][]attempt{
 	},
 }
 
-// foreignAttempts are further routes of the APIs that access.md does not list route by route.
+// foreignAttempts are further routes of Consul's and etcd's APIs, which access.md does not list one by one.
 var foreignAttempts = map[API][]attempt{
 	Consul: {
 		{"PUT /v1/txn", `[{"KV":{"Verb":"set","Key":"planted"}}]`},

@@ -1,5 +1,5 @@
-// Package outsider is a caller without a credential, for the tests of closed clusters. It fails a test if any port
-// lets it in.
+// Package outsider is a caller without a credential, for the tests of closed clusters, which require one from their
+// first start. It fails the test if any request succeeds.
 package outsider
 
 import (
@@ -52,7 +52,7 @@ type Outsider struct {
 	options  Options
 	http     *http.Client
 	cancel   context.CancelFunc
-	trying   sync.WaitGroup
+	workers  sync.WaitGroup
 	refusals atomic.Int64 // with 401 or 403
 }
 
@@ -61,7 +61,7 @@ var schemes = []string{"https://", "http://"}
 // trustAll lets the outsider connect before it could know the cluster's authority.
 func trustAll() *tls.Config { return &tls.Config{InsecureSkipVerify: true} }
 
-// Start repeats one attempt for each way to the state, at all ports, until Stop.
+// Start sends the repeatedAttempts to all ports, again and again, until Stop is called.
 func Start(t testing.TB, options Options) *Outsider {
 	if options.Dial == nil {
 		options.Dial = (&net.Dialer{Timeout: time.Second}).DialContext
@@ -71,7 +71,7 @@ func Start(t testing.TB, options Options) *Outsider {
 	o := &Outsider{t: t, options: options, http: &http.Client{Transport: transport}, cancel: cancel}
 	for _, port := range options.Ports {
 		for _, a := range repeatedAttempts[port.API] {
-			o.trying.Go(func() {
+			o.workers.Go(func() {
 				for i := 0; sleep.For(ctx, options.Pause); i++ {
 					o.try(ctx, schemes[i%len(schemes)]+port.Address, a)
 				}
@@ -84,7 +84,7 @@ func Start(t testing.TB, options Options) *Outsider {
 // Stop ends the attempts. It fails the test if no port has ever asked for a credential.
 func (o *Outsider) Stop() {
 	o.cancel()
-	o.trying.Wait()
+	o.workers.Wait()
 	o.http.CloseIdleConnections()
 	if o.t.Logf("the outsider was refused %d times", o.refusals.Load()); o.refusals.Load() == 0 {
 		o.t.Error("the outsider has not reached the cluster")
@@ -94,13 +94,13 @@ func (o *Outsider) Stop() {
 // TryAll tries every route that access.md denies, and the other APIs, once at each port.
 func (o *Outsider) TryAll() {
 	documented := documentedAttempts(o.t)
-	var trying sync.WaitGroup
+	var workers sync.WaitGroup
 	for _, port := range o.options.Ports {
 		attempts, isForeign := foreignAttempts[port.API]
 		if !isForeign {
 			attempts = documented
 		}
-		trying.Go(func() {
+		workers.Go(func() {
 			for _, a := range attempts {
 				ctx, cancel := context.WithTimeout(o.t.Context(), time.Second)
 				o.try(ctx, schemes[0]+port.Address, a)
@@ -111,7 +111,7 @@ func (o *Outsider) TryAll() {
 			}
 		})
 	}
-	trying.Wait()
+	workers.Wait()
 }
 
 func (o *Outsider) try(ctx context.Context, base string, a attempt) {
