@@ -7,34 +7,34 @@ import (
 )
 
 var (
-	givenMu sync.Mutex
-	given   = map[string]bool{} // to this process, by Free and Closed
+	handedOutMu sync.Mutex
+	handedOut   = map[string]bool{} // the addresses that Free and Closed have returned
 )
 
-// once draws addresses until it has one that this process has not used before.
-func once(t testing.TB, draw func() (address string, drop func(), err error)) string {
+// unusedAddress calls pick until it returns an address that this process has not used before. It releases the others.
+func unusedAddress(t testing.TB, pick func() (address string, release func(), err error)) string {
 	t.Helper()
-	givenMu.Lock()
-	defer givenMu.Unlock()
+	handedOutMu.Lock()
+	defer handedOutMu.Unlock()
 	for {
-		address, drop, err := draw()
+		address, release, err := pick()
 		if err != nil {
 			t.Fatal(err)
 		}
-		if !given[address] {
-			given[address] = true
+		if !handedOut[address] {
+			handedOut[address] = true
 			return address
 		}
-		drop()
+		release()
 	}
 }
 
 // Free returns a local address on which nobody listens now, for a server that the caller starts later. Neither Free nor
-// Closed returns it to this process again. Free leaves a connection of that port in TIME_WAIT, so for a minute the
-// system picks the port for no other socket. A listener with SO_REUSEADDR, as Go's are, can still name it.
+// Closed returns that address again in this process. Free leaves a connection of the port in TIME_WAIT, so for a minute
+// the system assigns the port to no other socket. A listener with SO_REUSEADDR, as in Go, can still bind it.
 func Free(t testing.TB) string {
 	t.Helper()
-	return once(t, func() (string, func(), error) {
+	return unusedAddress(t, func() (string, func(), error) {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
 			return "", nil, err

@@ -13,7 +13,7 @@ import (
 // gets it, but nobody listens on it. A port that was merely closed might be given to a server of the same test.
 func Closed(t testing.TB) string {
 	t.Helper()
-	return once(t, func() (string, func(), error) {
+	return unusedAddress(t, func() (string, func(), error) {
 		syscall.ForkLock.RLock()
 		fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
 		if err == nil {
@@ -23,8 +23,8 @@ func Closed(t testing.TB) string {
 		if err != nil {
 			return "", nil, err
 		}
-		drop := sync.OnceFunc(func() { _ = syscall.Close(fd) })
-		t.Cleanup(drop)
+		release := sync.OnceFunc(func() { _ = syscall.Close(fd) })
+		t.Cleanup(release)
 		if err := syscall.Bind(fd, &syscall.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}}); err != nil {
 			return "", nil, err
 		}
@@ -32,6 +32,6 @@ func Closed(t testing.TB) string {
 		if err != nil {
 			return "", nil, err
 		}
-		return fmt.Sprintf("127.0.0.1:%d", name.(*syscall.SockaddrInet4).Port), drop, nil
+		return fmt.Sprintf("127.0.0.1:%d", name.(*syscall.SockaddrInet4).Port), release, nil
 	})
 }

@@ -9,33 +9,33 @@ import (
 	"testing"
 )
 
-func TestAClosedAddressRefusesAndStaysTaken(t *testing.T) {
+func TestClosedAddressRefusesAndStaysBound(t *testing.T) {
 	t.Parallel()
 	closed := map[string]bool{}
 	for range 200 {
-		at := Closed(t)
-		if closed[at] {
-			t.Fatalf("%s was given twice", at)
+		addr := Closed(t)
+		if closed[addr] {
+			t.Fatalf("%s was given twice", addr)
 		}
-		closed[at] = true
-		if c, err := net.Dial("tcp", at); !errors.Is(err, syscall.ECONNREFUSED) {
-			t.Fatalf("a connection to %s: %v, %v, not refused", at, c, err)
+		closed[addr] = true
+		if c, err := net.Dial("tcp", addr); !errors.Is(err, syscall.ECONNREFUSED) {
+			t.Fatalf("a connection to %s: %v, %v, not refused", addr, c, err)
 		}
-		if l, err := net.Listen("tcp", at); !errors.Is(err, syscall.EADDRINUSE) {
-			t.Fatalf("a server at %s: %v, %v, not refused", at, l, err)
+		if l, err := net.Listen("tcp", addr); !errors.Is(err, syscall.EADDRINUSE) {
+			t.Fatalf("a server at %s: %v, %v, not refused", addr, l, err)
 		}
 	}
 }
 
-func TestAFreeAddressIsGivenOnce(t *testing.T) {
+func TestFreeNeverRepeatsAnAddress(t *testing.T) {
 	t.Parallel()
 	seen := map[string]bool{}
 	for range 2000 {
-		at := Free(t)
-		if seen[at] {
-			t.Fatalf("%s was given twice", at)
+		addr := Free(t)
+		if seen[addr] {
+			t.Fatalf("%s was given twice", addr)
 		}
-		seen[at] = true
+		seen[addr] = true
 	}
 	l, err := net.Listen("tcp", Free(t))
 	if err != nil {

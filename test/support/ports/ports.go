@@ -42,13 +42,13 @@ func Reserve() (offset int, release func() error, err error) {
 	return 0, nil, fmt.Errorf("all %d port offsets from %d on are in use", offsets, firstOffset)
 }
 
-// offsetPatience is how long Offset waits for another test to release an offset, which happens on many cores.
-const offsetPatience = 5 * time.Minute
+// offsetTimeout is how long Offset waits for another test to release an offset. With many cores, all may be in use.
+const offsetTimeout = 5 * time.Minute
 
 // Offset reserves an offset until the test ends. Call it before registering the cleanup that stops the cluster.
 func Offset(t testing.TB) int {
 	t.Helper()
-	for retry, deadline := time.Tick(time.Second), time.Now().Add(offsetPatience); ; <-retry {
+	for retry, deadline := time.Tick(time.Second), time.Now().Add(offsetTimeout); ; <-retry {
 		offset, release, err := Reserve()
 		if err == nil {
 			t.Cleanup(func() { _ = release() })

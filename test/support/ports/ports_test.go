@@ -9,7 +9,7 @@ import (
 
 func TestReserveReturnsOffsetsThatShareNoPort(t *testing.T) {
 	owners := map[int]int{}
-	for range offsets / 3 { // enough to draw one twice; other packages need theirs meanwhile
+	for range offsets / 3 { // enough for a collision; other packages need offsets too
 		offset := Offset(t)
 		for _, first := range rolePorts {
 			for port := first + offset; port < first+offset+portsPerRole; port++ {
