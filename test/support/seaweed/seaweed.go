@@ -1,5 +1,5 @@
-// Package seaweed runs SeaweedFS for tests: a store that speaks S3, with a disk, on free
-// ports of this machine. It knows nothing of the product.
+// Package seaweed runs SeaweedFS for tests: a real S3-compatible store, with a disk, on free local ports. It imports
+// nothing of the product.
 package seaweed
 
 import (
@@ -21,7 +21,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// Key and Secret are the credentials that every Server knows.
+// Key and Secret are the credentials that every Server accepts.
 const (
 	Key    = "test-key"
 	Secret = "test-secret"
@@ -34,12 +34,11 @@ type Server struct {
 	program, dir string
 	flags        []string
 	process      *exec.Cmd
-	life         io.Closer // the process lives no longer than this is open
+	stdin        io.Closer // closing it kills the process
 	ports        []string
 }
 
-// Start starts a server, and skips the test if there is no SeaweedFS. It ends with the
-// test.
+// Start starts a server that stops when the test ends. It skips the test if SeaweedFS is not installed.
 func Start(t testing.TB) *Server {
 	t.Helper()
 	program, err := exec.LookPath("weed")
@@ -47,8 +46,9 @@ func Start(t testing.TB) *Server {
 		t.Skip("!!! there is no weed (SeaweedFS): buckets are NOT tested")
 	}
 	s := &Server{program: program, dir: t.TempDir()}
-	known := fmt.Sprintf(`{"identities":[{"name":"test","credentials":[{"accessKey":%q,"secretKey":%q}],"actions":["Admin"]}]}`, Key, Secret)
-	testutil.Must(t, os.WriteFile(filepath.Join(s.dir, "s3.json"), []byte(known), 0o600),
+	identities := fmt.Sprintf(`{"identities":[{"name":"test","credentials":[{"accessKey":%q,"secretKey":%q}],`+
+		`"actions":["Admin"]}]}`, Key, Secret)
+	testutil.Must(t, os.WriteFile(filepath.Join(s.dir, "s3.json"), []byte(identities), 0o600),
 		os.Mkdir(filepath.Join(s.dir, "data"), 0o700))
 	s.flags = []string{"server", "-dir=data", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-filer", "-s3",
 		"-s3.config=s3.json", "-s3.port.iceberg=0",
@@ -72,12 +72,12 @@ func (s *Server) Stop() {
 	if s.process == nil {
 		return
 	}
-	_ = s.life.Close()
+	_ = s.stdin.Close()
 	_ = s.process.Wait()
 	s.process = nil
-	for _, port := range s.ports { // it leaves them wherever it is started
-		left, _ := filepath.Glob("/tmp/seaweedfs-*-" + port + ".sock")
-		for _, path := range left {
+	for _, port := range s.ports { // SeaweedFS always leaves socket files in /tmp
+		sockets, _ := filepath.Glob("/tmp/seaweedfs-*-" + port + ".sock")
+		for _, path := range sockets {
 			_ = os.Remove(path)
 		}
 	}
@@ -91,27 +91,27 @@ func (s *Server) Again(t testing.TB) {
 	s.process = exec.Command("sh",
 		append([]string{"-c", `"$@" </dev/null & read -r _; kill -9 $!`, "sh", s.program}, s.flags...)...)
 	s.process.Dir, s.process.Env = s.dir, []string{"HOME=" + s.dir, "PATH=" + os.Getenv("PATH")}
-	said := &bytes.Buffer{}
-	s.process.Stdout, s.process.Stderr = said, said
-	life, err := s.process.StdinPipe()
+	output := &bytes.Buffer{}
+	s.process.Stdout, s.process.Stderr = output, output
+	stdin, err := s.process.StdinPipe()
 	testutil.Must(t, err, s.process.Start())
-	s.life = life
+	s.stdin = stdin
 	t.Cleanup(func() {
 		if t.Failed() {
 			s.Stop()
-			t.Logf("SeaweedFS said:\n%s", said)
+			t.Logf("SeaweedFS said:\n%s", output)
 		}
 	})
-	looks := time.NewTicker(10 * time.Millisecond)
-	defer looks.Stop()
-	for end := time.Now().Add(5 * testutil.Patience); !s.answers(); <-looks.C {
+	ticker := time.NewTicker(10 * time.Millisecond)
+	defer ticker.Stop()
+	for end := time.Now().Add(5 * testutil.Patience); !s.isUp(); <-ticker.C {
 		if time.Now().After(end) {
 			t.Fatal("SeaweedFS does not answer")
 		}
 	}
 }
 
-func (s *Server) answers() bool {
+func (s *Server) isUp() bool {
 	r, err := http.Get(s.Endpoint + "/status")
 	if err != nil {
 		return false
@@ -120,7 +120,7 @@ func (s *Server) answers() bool {
 	return r.StatusCode == http.StatusOK
 }
 
-// Client is a client of the server.
+// Client returns an S3 client of the server.
 func (s *Server) Client(t testing.TB) *minio.Client {
 	t.Helper()
 	c, err := minio.New(s.Endpoint[len("http://"):], &minio.Options{Creds: credentials.NewStaticV4(Key, Secret, "")})
@@ -142,8 +142,8 @@ func (s *Server) Write(t testing.TB, bucket, key string, content []byte) {
 	testutil.Must(t, err)
 }
 
-// Environment sets this test's variables for the endpoint and the credentials, as a user's shell would, and no others
-// that identify a user.
+// Environment sets the AWS variables for the endpoint and the credentials, as a user's shell would. It clears the
+// variables that could select other credentials.
 func (s *Server) Environment(t *testing.T) {
 	t.Helper()
 	for _, name := range []string{"AWS_ENDPOINT_URL_S3", "AWS_REGION", "AWS_DEFAULT_REGION", "AWS_SESSION_TOKEN",
