@@ -24,9 +24,9 @@ import (
 )
 
 const (
-	// frozenAfter is the real time after which a simulated clock that stands still counts as stuck.
+	// frozenAfter is the real time after which a simulated clock that has not advanced counts as stuck.
 	frozenAfter = 3 * time.Minute
-	// drainTime lets the libraries' own timers run out. memberlist's outlive its Shutdown, and cannot be waited for.
+	// drainTime lets the libraries' timers expire. memberlist's timers outlive its Shutdown, and cannot be waited for.
 	drainTime = time.Minute
 	// shownLines is how much of the nodes' logs a failure prints.
 	shownLines = 300
@@ -35,7 +35,7 @@ const (
 // UserIP is the address of the test's own host.
 var UserIP = netip.MustParseAddr("127.62.0.250")
 
-// bubble is what the clusters of one test share.
+// bubble is a testing/synctest bubble, with the network and the logs that all clusters of one test share.
 type bubble struct {
 	// Net is the network, and User the test's own process on it.
 	Net  *memnet.Net
@@ -45,22 +45,22 @@ type bubble struct {
 	// Authority has issued all certificates. It is nil without TLS.
 	Authority *authority.Authority
 
-	t           *testing.T
-	tls         *tls.Config
-	all         []*Host
-	lives       sync.WaitGroup
-	story, logs syncBuffer
+	t              *testing.T
+	tls            *tls.Config
+	allHosts       []*Host
+	processes      sync.WaitGroup
+	scenario, logs syncBuffer
 }
 
 func inBubble(t *testing.T, secure bool, test func(*bubble)) {
-	var beats atomic.Int64
-	watching, stop := context.WithCancel(context.Background())
+	var ticks atomic.Int64
+	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
-	go watchClock(watching, t.Name(), &beats)
+	go watchClock(ctx, t.Name(), &ticks)
 	synctest.Test(t, func(t *testing.T) {
-		var beat func()
-		beat = func() { beats.Add(1); time.AfterFunc(100*time.Millisecond, beat) }
-		beat()
+		var tick func()
+		tick = func() { ticks.Add(1); time.AfterFunc(100*time.Millisecond, tick) }
+		tick()
 		b := &bubble{t: t, Net: memnet.New()}
 		user := b.Net.Start(UserIP)
 		if b.User = network.New(user); secure {
@@ -74,11 +74,11 @@ func inBubble(t *testing.T, secure bool, test func(*bubble)) {
 	})
 }
 
-// watchClock runs outside the bubble. A goroutine that spins, or waits for a mutex that is held across a wait, stops
-// the simulated clock in silence.
-func watchClock(ctx context.Context, test string, beats *atomic.Int64) {
-	for last := int64(0); sleep.For(ctx, frozenAfter); last = beats.Load() {
-		if beats.Load() == last {
+// watchClock runs outside the bubble, and panics if ticks stops growing. Without it, a goroutine that spins, or waits
+// for a mutex that is held across a wait, would stop the simulated clock and hang the test silently.
+func watchClock(ctx context.Context, test string, ticks *atomic.Int64) {
+	for last := int64(0); sleep.For(ctx, frozenAfter); last = ticks.Load() {
+		if ticks.Load() == last {
 			debug.SetTraceback("all")
 			panic(test + ": the simulated clock stands still; look for a goroutine that is not durably blocked")
 		}
@@ -93,31 +93,31 @@ func (b *bubble) Dial(ctx context.Context, _, address string) (net.Conn, error) 
 // Logf adds a line to the scenario that a failure prints.
 func (b *bubble) Logf(format string, args ...any) {
 	line := time.Now().Format("15:04:05.000 ") + fmt.Sprintf(format, args...)
-	fmt.Fprintln(&b.story, line)
+	fmt.Fprintln(&b.scenario, line)
 	fmt.Fprintln(&b.logs, "###", line)
 }
 
-// end stops all processes, and checks that nothing of them is left.
+// end stops all processes, and checks that they have left no sockets or goroutines behind.
 func (b *bubble) end(user *memnet.Process) {
-	story, logs := b.story.String(), strings.Split(b.logs.String(), "\n")
+	scenario, logs := b.scenario.String(), strings.Split(b.logs.String(), "\n")
 	user.Kill()
 	b.User.EndLookups()
-	for _, h := range b.all {
-		if h.life != nil {
-			h.life.stop()
+	for _, h := range b.allHosts {
+		if h.current != nil {
+			h.current.stop()
 		}
 	}
-	b.lives.Wait()
+	b.processes.Wait()
 	synctest.Wait()
-	for _, h := range b.all {
-		h.bury()
+	for _, h := range b.allHosts {
+		h.cleanUpProcess()
 	}
 	for _, stack := range productGoroutines() {
 		b.t.Errorf("a goroutine outlives its process:\n%s", stack)
 	}
 	sleep.For(context.Background(), drainTime)
 	if b.t.Failed() {
-		b.t.Logf("scenario:\n%s\nlogs:\n%s", story, strings.Join(logs[max(0, len(logs)-shownLines):], "\n"))
+		b.t.Logf("scenario:\n%s\nlogs:\n%s", scenario, strings.Join(logs[max(0, len(logs)-shownLines):], "\n"))
 	}
 }
 

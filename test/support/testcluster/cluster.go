@@ -38,29 +38,29 @@ type Options struct {
 	Machines int
 	// Nodes replaces the number of single nodes of some roles. They are named proposer1, proposer2 and so on.
 	Nodes map[paxos.RoleName]int
-	// StateMachine, if set, makes the machines replicas. It is called at each start of one.
+	// StateMachine, if set, makes the machines replicas. It is called each time a replica starts.
 	StateMachine func(host string) replica.StateMachine
-	// DiskMachine is like StateMachine. The machine's own disk is the test's concern.
+	// DiskMachine is like StateMachine. The test must manage the state machine's own disk.
 	DiskMachine func(host string) replica.DiskMachine
-	// KeyLife is that of replica.Config.
+	// KeyLife sets replica.Config.KeyLife.
 	KeyLife time.Duration
 	// Flags, in the form --name=value, go to every process that has such a flag.
 	Flags []string
 	// Names makes the hosts refer to each other by NAME.test, not by IP address.
 	Names bool
-	// TLS gives every process a certificate, and the test that of an operator.
+	// TLS gives every process a certificate, and the test an operator's certificate.
 	TLS bool
 	// GossipKey encrypts the gossip. With TLS, a new cluster is then closed.
 	GossipKey bool
-	// DrawTLS sets TLS if testutil.Secure says so.
+	// DrawTLS lets testutil.Secure decide whether TLS is set.
 	DrawTLS bool
-	// Memory is the bytes that each process divides into its budget. The state's limit does not follow it.
+	// Memory is the bytes that each process divides into its budget. It does not change the limit of the state.
 	Memory int64
 	// Stopped leaves Start and Init to the test.
 	Stopped bool
 }
 
-// Drawn returns the options with DrawTLS decided.
+// Drawn returns the options with DrawTLS resolved into TLS.
 func (o Options) Drawn(t testing.TB) Options {
 	t.Helper()
 	o.TLS, o.DrawTLS = o.TLS || o.DrawTLS && testutil.Secure(t), false
@@ -77,8 +77,8 @@ type Cluster struct {
 	Hosts         []*Host
 	GossipKeyFile string // "" without Options.GossipKey
 
-	options  Options
-	founders []*Host // the hosts that the cluster began with
+	options      Options
+	initialHosts []*Host // the hosts that the cluster began with
 }
 
 // Run calls test in a bubble, with a cluster that is initialised and serves. A failure prints what was done to the
@@ -105,7 +105,7 @@ func (b *bubble) NewCluster(o Options) *Cluster {
 			c.AddHost(fmt.Sprint(role, i+1), role)
 		}
 	}
-	if c.founders = slices.Clone(c.Hosts); !o.Stopped {
+	if c.initialHosts = slices.Clone(c.Hosts); !o.Stopped {
 		c.Start()
 		c.Init()
 	}
@@ -116,9 +116,9 @@ func (b *bubble) NewCluster(o Options) *Cluster {
 // does not make it a member.
 func (c *Cluster) AddHost(name string, role paxos.RoleName) *Host {
 	// The addresses are in the loopback range, so that a dial that escapes the bubble stays on this machine.
-	h := &Host{Name: name, Role: role, IP: netip.AddrFrom4([4]byte{127, 62, 0, byte(len(c.all) + 1)}),
+	h := &Host{Name: name, Role: role, IP: netip.AddrFrom4([4]byte{127, 62, 0, byte(len(c.allHosts) + 1)}),
 		Disk: memfs.New(), cluster: c}
-	c.Hosts, c.all = append(c.Hosts, h), append(c.all, h)
+	c.Hosts, c.allHosts = append(c.Hosts, h), append(c.allHosts, h)
 	if c.options.Names {
 		c.Net.SetName(h.HostName(), h.IP)
 	}
@@ -204,7 +204,7 @@ func (c *Cluster) SetLink(from, to *Host, l memnet.Link) {
 	c.Net.SetLink(from.IP, to.IP, l)
 }
 
-// Cut drops all that one host sends to another.
+// Cut drops all traffic from one host to another, in that direction only.
 func (c *Cluster) Cut(from, to *Host) { c.SetLink(from, to, memnet.Link{Cut: true}) }
 
 // Block closes one port of a host to the other hosts.
@@ -235,7 +235,7 @@ func (c *Cluster) Heal() {
 // Sleep lets simulated time pass.
 func (c *Cluster) Sleep(d time.Duration) { sleep.For(context.Background(), d) }
 
-// Await is Within for 30 s.
+// Await calls Within with a limit of 30 s.
 func (c *Cluster) Await(what string, check func() error) {
 	c.t.Helper()
 	c.Within(30*time.Second, what, check)

@@ -28,21 +28,21 @@ type diskLimits struct {
 	size  atomic.Int64 // 0 stands for defaultDiskBytes
 	delay atomic.Int64 // of a sync, as a time.Duration
 
-	others atomic.Int64           // bytes of other programs' files
-	volume atomic.Pointer[string] // nil for no name
+	otherFileBytes atomic.Int64           // bytes of other programs' files
+	volume         atomic.Pointer[string] // nil for no name
 }
 
 // SetDiskSize sets the size of the host's disk in bytes. A write that needs more fails with ENOSPC.
 func (h *Host) SetDiskSize(bytes int64) { h.limits.size.Store(bytes) }
 
-// FillDisk makes the disk one of this size, of which other files leave so many bytes free.
+// FillDisk sets the disk's size, and fills it with other programs' files until only free bytes are left.
 func (h *Host) FillDisk(size, free int64) {
 	h.SetDiskSize(size)
-	h.limits.others.Store(size - free - h.Disk.Used())
+	h.limits.otherFileBytes.Store(size - free - h.Disk.Used())
 }
 
 // RemoveOtherFiles removes the files of FillDisk.
-func (h *Host) RemoveOtherFiles() { h.limits.others.Store(0) }
+func (h *Host) RemoveOtherFiles() { h.limits.otherFileBytes.Store(0) }
 
 // SetVolume sets wal.Space.Volume.
 func (h *Host) SetVolume(name string) { h.limits.volume.Store(&name) }
@@ -75,10 +75,10 @@ func (h *Host) PutBack(copied *memfs.Disk, roles ...paxos.RoleName) {
 	}
 }
 
-// Wipe is PutBack with an empty disk.
+// Wipe empties the directories of these roles, or else the whole disk. The host must be down.
 func (h *Host) Wipe(roles ...paxos.RoleName) { h.PutBack(memfs.New(), roles...) }
 
-// volume is a disk as one life of a process sees it. It implements wal.Volume.
+// volume is a disk as one run of a process sees it. It implements wal.Volume.
 type volume struct {
 	*memfs.Disk
 	limits *diskLimits
@@ -86,8 +86,8 @@ type volume struct {
 	locks  sync.Map        // the holder of each locked directory
 }
 
-func (v *volume) Create(name string) (wal.File, error) { return v.opened(v.Disk.Create(name)) }
-func (v *volume) Open(name string) (wal.File, error)   { return v.opened(v.Disk.Open(name)) }
+func (v *volume) Create(name string) (wal.File, error) { return v.wrapFile(v.Disk.Create(name)) }
+func (v *volume) Open(name string) (wal.File, error)   { return v.wrapFile(v.Disk.Open(name)) }
 func (v *volume) CheckFileSystem(string) error         { return nil }
 func (v *volume) MountOf(string) string                { return "/" }
 
@@ -95,7 +95,8 @@ func (v *volume) SyncDir(dir string) error {
 	return v.sync(func() error { return v.Disk.SyncDir(dir) })
 }
 
-// sync fails once the process is killed: its next life has a copy of the disk, which this sync may have missed.
+// sync waits for the disk's delay and calls do. It fails once the process is killed, because the next run uses a copy
+// of the disk that may lack the synced data.
 func (v *volume) sync(do func() error) error {
 	if delay := v.limits.delay.Load(); delay > 0 {
 		sleep.For(v.alive, time.Duration(delay))
@@ -107,7 +108,7 @@ func (v *volume) sync(do func() error) error {
 }
 
 func (v *volume) SpaceOf(string) (wal.Space, error) {
-	used := v.Used() + v.limits.others.Load()
+	used := v.Used() + v.limits.otherFileBytes.Load()
 	return wal.Space{Used: used, Free: max(0, cmp.Or(v.limits.size.Load(), defaultDiskBytes)-used),
 		Volume: *cmp.Or(v.limits.volume.Load(), new(string))}, nil
 }
@@ -134,7 +135,7 @@ type file struct {
 	volume *volume
 }
 
-func (v *volume) opened(f wal.File, err error) (wal.File, error) {
+func (v *volume) wrapFile(f wal.File, err error) (wal.File, error) {
 	if err != nil {
 		return nil, err
 	}

@@ -19,8 +19,8 @@ import (
 	"paxos/test/support/memnet"
 )
 
-// endLimit is how long Wait waits for a process to end by itself.
-const endLimit = 2 * time.Minute
+// exitTimeout is how long Wait waits for a process to end by itself.
+const exitTimeout = 2 * time.Minute
 
 // Host is a host with one process: a single node, a machine or a replica. A test may change its fields while it is
 // down.
@@ -40,11 +40,11 @@ type Host struct {
 	cluster *Cluster
 	limits  diskLimits
 	log     syncBuffer
-	life    *life // nil while the host is down
+	current *incarnation // nil while the host is down
 }
 
-// life is one run of a host's process.
-type life struct {
+// incarnation is one run of a host's process, from its start to its end.
+type incarnation struct {
 	process *memnet.Process
 	alive   context.Context // ends when the process is killed
 	kill    func()
@@ -57,14 +57,14 @@ type life struct {
 }
 
 // Write logs a line, unless the process is killed.
-func (l *life) Write(line []byte) (int, error) {
+func (l *incarnation) Write(line []byte) (int, error) {
 	if l.alive.Err() != nil {
 		return len(line), nil
 	}
 	return l.log.Write(line)
 }
 
-func (l *life) notify(state string) error {
+func (l *incarnation) notify(state string) error {
 	_, status, _ := strings.Cut(state, "STATUS=")
 	l.status.Store(status)
 	return nil
@@ -72,7 +72,7 @@ func (l *life) notify(state string) error {
 
 // SystemdStatus returns the last status that the running process has reported to systemd.
 func (h *Host) SystemdStatus() string {
-	status, _ := h.life.status.Load().(string)
+	status, _ := h.current.status.Load().(string)
 	return status
 }
 
@@ -89,16 +89,16 @@ func (h *Host) ID(role paxos.RoleName) paxos.NodeID {
 	return paxos.NodeOf(h.Name, role)
 }
 
-// Log returns what the host's process has logged in all its lives.
+// Log returns what the host's process has logged in all its runs.
 func (h *Host) Log() string { return h.log.String() }
 
 // Running reports whether the process was started, and has not ended.
 func (h *Host) Running() bool {
-	if h.life == nil {
+	if h.current == nil {
 		return false
 	}
 	select {
-	case <-h.life.ended:
+	case <-h.current.ended:
 		return false
 	default:
 		return true
@@ -111,19 +111,19 @@ func (h *Host) Start() {
 	if h.Running() {
 		c.t.Fatalf("%s is already running", h)
 	}
-	h.bury()
+	h.cleanUpProcess()
 	c.Logf("start %s", h)
-	l := &life{process: c.Net.Start(h.IP), log: io.MultiWriter(&h.log, &c.logs), ended: make(chan struct{})}
+	l := &incarnation{process: c.Net.Start(h.IP), log: io.MultiWriter(&h.log, &c.logs), ended: make(chan struct{})}
 	l.alive, l.kill = context.WithCancel(context.Background())
 	ctx, stop := context.WithCancel(l.alive)
-	h.life, l.stop = l, stop
+	h.current, l.stop = l, stop
 	disk := &volume{Disk: h.Disk, limits: &h.limits, alive: l.alive}
 	env := service.Environment{Log: l, Systemd: l.notify}
 	env.Network, env.Disk = network.New(l.process), disk
 	env.Limits = h.Limits
 	env.Limits.Memory = cmp.Or(h.Limits.Memory, c.options.Memory)
 	run := h.program(env, l)
-	c.lives.Go(func() {
+	c.processes.Go(func() {
 		defer close(l.ended)
 		l.err = run(ctx)
 	})
@@ -133,7 +133,7 @@ func (h *Host) Start() {
 // Terminate tells the process to stop, as SIGTERM does. Call Wait afterwards.
 func (h *Host) Terminate() {
 	h.cluster.Logf("stop %s", h)
-	h.life.stop()
+	h.current.stop()
 }
 
 // Stop terminates the process, and waits for it to end without an error.
@@ -149,18 +149,18 @@ func (h *Host) Stop() {
 func (h *Host) Wait() (err error) {
 	h.cluster.t.Helper()
 	select {
-	case <-h.life.ended:
-	case <-time.After(endLimit):
-		h.cluster.t.Fatalf("%s still runs after %v", h, endLimit)
+	case <-h.current.ended:
+	case <-time.After(exitTimeout):
+		h.cluster.t.Fatalf("%s still runs after %v", h, exitTimeout)
 	}
-	err, h.life.err = h.life.err, nil
-	h.bury()
+	err, h.current.err = h.current.err, nil
+	h.cleanUpProcess()
 	return err
 }
 
-// bury checks for leftovers of a process that has ended.
-func (h *Host) bury() {
-	l, t := h.life, h.cluster.t
+// cleanUpProcess forgets a process that has ended. It fails the test if the process failed or left sockets open.
+func (h *Host) cleanUpProcess() {
+	l, t := h.current, h.cluster.t
 	if l == nil {
 		return
 	}
@@ -172,43 +172,44 @@ func (h *Host) bury() {
 		t.Errorf("sockets outlive %s: %q", h, open)
 	}
 	l.process.Kill()
-	h.life = nil
+	h.current = nil
 }
 
 // Kill ends the process as SIGKILL does: its ports close, and the disk keeps all that it has written.
 func (h *Host) Kill() {
 	h.cluster.Logf("kill %s", h)
-	h.fence((*memnet.Process).Kill)
+	h.killWith((*memnet.Process).Kill)
 }
 
 // PowerOff ends the process as a power cut does: the host falls silent, and the disk loses what was not synced.
 func (h *Host) PowerOff() {
 	h.cluster.Logf("power off %s", h)
-	h.fence((*memnet.Process).PowerOff)
+	h.killWith((*memnet.Process).PowerOff)
 	h.Disk.Crash(memfs.Lose)
 }
 
-// fence takes the network and the disk away from the process. Goroutines cannot be killed, so it then stops unseen.
-func (h *Host) fence(disconnect func(*memnet.Process)) {
+// killWith simulates a kill. Goroutines cannot be killed, so it takes the network and the disk away from the process,
+// which then shuts down without any visible effect.
+func (h *Host) killWith(disconnect func(*memnet.Process)) {
 	synctest.Wait() // nothing runs until the disk is copied
 	if !h.Running() {
-		h.bury()
+		h.cleanUpProcess()
 		return
 	}
 	h.Disk = h.Disk.Clone()
-	disconnect(h.life.process)
-	h.life.kill()
-	h.life = nil
+	disconnect(h.current.process)
+	h.current.kill()
+	h.current = nil
 }
 
 // Replica waits until the host's replica is open, and returns it.
 func (h *Host) Replica() *replica.Replica {
 	h.cluster.t.Helper()
-	for h.life.replica.Load() == nil {
+	for h.current.replica.Load() == nil {
 		if !h.Running() {
 			h.cluster.t.Fatalf("%s did not open: %v", h, h.Wait())
 		}
 		h.cluster.Sleep(time.Millisecond)
 	}
-	return h.life.replica.Load()
+	return h.current.replica.Load()
 }

@@ -14,7 +14,7 @@ import (
 	"paxos/test/support/authority"
 )
 
-// Result is what a run of paxosctl did.
+// Result is the exit code and the output of a run of paxosctl.
 type Result struct {
 	Code     int
 	Out, Err string
@@ -40,7 +40,7 @@ func (c *Cluster) PreparePaxosctl(args ...string) func(context.Context) Result {
 	return c.PrepareWithClock(0, args...)
 }
 
-// PrepareWithClock is PreparePaxosctl on a host whose clock is ahead by so much.
+// PrepareWithClock is like PreparePaxosctl, on a host whose clock is ahead by the given duration.
 func (c *Cluster) PrepareWithClock(ahead time.Duration, args ...string) func(context.Context) Result {
 	return c.paxosctl(UserIP, c.With(paxos.ClientRole), ahead, args)
 }

@@ -19,7 +19,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// The ports of every host, besides those of Port.
+// Every host listens on these ports, and on the HTTP ports that Port returns.
 const (
 	GossipPort = 16001
 	EtcdPort   = 2379
@@ -42,7 +42,7 @@ func (h *Host) HostName() string {
 func (h *Host) Address(port int) string { return net.JoinHostPort(h.HostName(), strconv.Itoa(port)) }
 
 // program returns the function that runs the host's process until ctx ends.
-func (h *Host) program(env service.Environment, l *life) func(ctx context.Context) error {
+func (h *Host) program(env service.Environment, l *incarnation) func(ctx context.Context) error {
 	c, set := h.cluster, pflag.NewFlagSet("", pflag.ContinueOnError)
 	if h.Role != "" {
 		s := storeconfig.Flags(set, h.Role)
@@ -68,7 +68,7 @@ func (h *Host) program(env service.Environment, l *life) func(ctx context.Contex
 		if err == nil {
 			l.replica.Store(r)
 			<-ctx.Done()
-			_ = r.Close() // a replica outlives its failure, so the test asks Replica.Err
+			_ = r.Close() // a failed replica stays open, so tests check Replica.Err
 		}
 		return err
 	}
@@ -76,7 +76,8 @@ func (h *Host) program(env service.Environment, l *life) func(ctx context.Contex
 
 func (o *Options) hasReplicas() bool { return o.StateMachine != nil || o.DiskMachine != nil }
 
-// arguments returns the flags of the host that set has. Of several with one name, the last counts.
+// arguments returns the host's flags, without those of the product's flags that set does not define. If several have
+// the same name, the last wins.
 func (h *Host) arguments(set *pflag.FlagSet) (args []string) {
 	seen := map[string]bool{}
 	for _, flag := range slices.Backward(slices.Concat(h.defaultFlags(), h.cluster.options.Flags, h.Flags)) {
@@ -90,7 +91,8 @@ func (h *Host) arguments(set *pflag.FlagSet) (args []string) {
 
 func (h *Host) defaultFlags() []string {
 	c := h.cluster
-	// A segment is filled with zeros when it is made, which would cost a start a second at the default size.
+	// Segments are small, because a new segment is filled with zeros. At the default size that adds a second to a
+	// start.
 	flags := []string{"--data=" + dataDir, "--segment-bytes=262144", "--log-format=text", "--log-level=info"}
 	if !c.options.hasReplicas() {
 		flags = append(flags, "--etcd-listen="+h.Address(EtcdPort), "--consul-listen="+h.Address(ConsulPort),
@@ -107,7 +109,7 @@ func (h *Host) defaultFlags() []string {
 	}
 	list := func(name string, role paxos.RoleName, entry func(*Host) string) string {
 		var entries []string
-		for _, other := range c.founders {
+		for _, other := range c.initialHosts {
 			if role == "" || other.Has(role) {
 				entries = append(entries, entry(other))
 			}
@@ -125,13 +127,13 @@ func (h *Host) defaultFlags() []string {
 }
 
 // IssueCertificate returns the flags that name a new certificate for the host.
-func (h *Host) IssueCertificate(by *authority.Authority) (flags []string) {
+func (h *Host) IssueCertificate(issuer *authority.Authority) (flags []string) {
 	c, nodes := h.cluster, certs.OfMachine(h.Name)
 	if h.Role != "" {
 		nodes = []certs.Node{{Role: h.Role, ID: h.ID(h.Role)}}
 	}
 	dir := c.t.TempDir()
-	by.Write(c.t, dir, by.Node(c.t, nodes...))
+	issuer.Write(c.t, dir, issuer.Node(c.t, nodes...))
 	for pair := range slices.Chunk(authority.Flags(dir), 2) {
 		flags = append(flags, strings.Join(pair, "="))
 	}

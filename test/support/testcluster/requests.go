@@ -26,8 +26,8 @@ import (
 )
 
 const (
-	requestLimit = 2 * time.Minute
-	dnsLimit     = 5 * time.Second
+	requestTimeout = 2 * time.Minute
+	dnsTimeout     = 5 * time.Second
 )
 
 // Response is the answer to an HTTP request. If none came, Status is 0 and Body has the error.
@@ -64,7 +64,7 @@ func (h *Host) URL(port int) string {
 
 // Request sends one request, such as "GET /health", to a port. Headers have the form "Name: value".
 func (h *Host) Request(port int, line, body string, headers ...string) Response {
-	ctx, cancel := context.WithTimeout(context.Background(), requestLimit)
+	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
 	defer cancel()
 	method, path, _ := strings.Cut(line, " ")
 	request, err := http.NewRequestWithContext(ctx, method, h.URL(port)+path, strings.NewReader(body))
@@ -87,12 +87,12 @@ func (h *Host) Request(port int, line, body string, headers ...string) Response 
 	return Response{response.StatusCode, response.Header, string(text)}
 }
 
-// Do is Request at the host's node of a role.
+// Do sends a request to the host's node of a role. See Request.
 func (h *Host) Do(role paxos.RoleName, line, body string, headers ...string) Response {
 	return h.Request(Port(role), line, body, headers...)
 }
 
-// Consul is Request at Consul's API.
+// Consul sends a request to the host's Consul API. See Request.
 func (h *Host) Consul(line, body string, headers ...string) Response {
 	return h.Request(ConsulPort, line, body, headers...)
 }
@@ -143,10 +143,10 @@ func (c *Cluster) Client(hosts ...*Host) *client.Client {
 		urls = append(urls, h.URL(Port(paxos.ClientRole)))
 	}
 	transport := &http.Transport{DialContext: c.Dial, TLSClientConfig: c.tls, MaxIdleConnsPerHost: 64}
-	made, err := client.New(urls, client.WithHTTPClient(&http.Client{Transport: transport}))
+	store, err := client.New(urls, client.WithHTTPClient(&http.Client{Transport: transport}))
 	testutil.Must(c.t, err)
-	c.t.Cleanup(made.Close)
-	return made
+	c.t.Cleanup(store.Close)
+	return store
 }
 
 // Etcd returns a new connection to etcd's API at the host. It is closed when the test ends.
@@ -175,7 +175,7 @@ func (h *Host) DNS(name string, kind uint16) (*dns.Msg, error) {
 	}
 	defer conn.Close()
 	_, err = conn.WriteTo(query, &net.UDPAddr{IP: h.IP.AsSlice(), Port: DNSPort})
-	if err = cmp.Or(err, conn.SetDeadline(time.Now().Add(dnsLimit))); err != nil {
+	if err = cmp.Or(err, conn.SetDeadline(time.Now().Add(dnsTimeout))); err != nil {
 		return nil, err
 	}
 	packet, answer := make([]byte, dns.MinMsgSize), new(dns.Msg)

@@ -11,14 +11,14 @@ import (
 
 // Target returns the host's client service for greedy callers, who call from the test's host.
 func (h *Host) Target() greedy.Target {
-	at := func(port int) string { return netip.AddrPortFrom(h.IP, uint16(port)).String() }
+	address := func(port int) string { return netip.AddrPortFrom(h.IP, uint16(port)).String() }
 	return greedy.Target{
 		Name:   h.Name,
 		Dial:   h.cluster.dialTCPOrUDP,
-		REST:   at(Port(paxos.ClientRole)),
-		Etcd:   at(EtcdPort),
-		Consul: at(ConsulPort),
-		DNS:    at(DNSPort),
+		REST:   address(Port(paxos.ClientRole)),
+		Etcd:   address(EtcdPort),
+		Consul: address(ConsulPort),
+		DNS:    address(DNSPort),
 	}
 }
 
