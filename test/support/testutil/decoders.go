@@ -30,20 +30,20 @@ func WantLittleMemory(t testing.TB, what string, inputBytes int, decode func()) 
 	}
 }
 
-// ExtremeJSON returns the widest, deepest and longest JSON of about size bytes, by name. List is a text with a list in
-// the place of its %s, and text one with a string there.
+// ExtremeJSON returns the widest, deepest and longest JSON documents of about size bytes, by name. list and text are
+// templates: the %s in list is replaced by a JSON list, and the %s in text by a JSON string.
 func ExtremeJSON(list, text string, size int) map[string]string {
-	in := func(form, part string) string { return strings.Replace(form, "%s", part, 1) }
+	fill := func(form, part string) string { return strings.Replace(form, "%s", part, 1) }
 	var fields strings.Builder
 	for i := 0; fields.Len() < size; i++ {
 		fields.WriteString(`"f` + strconv.Itoa(i) + `":0,`)
 	}
 	return map[string]string{
-		"many objects": in(list, "["+strings.Repeat("{},", size/3)+"{}]"),
-		"many numbers": in(list, "["+strings.Repeat("0,", size/2)+"0]"),
+		"many objects": fill(list, "["+strings.Repeat("{},", size/3)+"{}]"),
+		"many numbers": fill(list, "["+strings.Repeat("0,", size/2)+"0]"),
 		"many fields":  "{" + fields.String() + `"f":0}`,
-		"deep lists":   in(list, strings.Repeat("[", size/2)+strings.Repeat("]", size/2)),
-		"deep objects": in(list, "["+strings.Repeat(`{"txn":`, size/8)+"0"+strings.Repeat("}", size/8)+"]"),
-		"a long text":  in(text, `"`+strings.Repeat("AAAA", size/4)+`"`),
+		"deep lists":   fill(list, strings.Repeat("[", size/2)+strings.Repeat("]", size/2)),
+		"deep objects": fill(list, "["+strings.Repeat(`{"txn":`, size/8)+"0"+strings.Repeat("}", size/8)+"]"),
+		"a long text":  fill(text, `"`+strings.Repeat("AAAA", size/4)+`"`),
 	}
 }

@@ -6,10 +6,10 @@ import (
 	"testing"
 )
 
-// Long reports whether PAXOS_LONG asks for the long forms of tests, as the gate does.
+// Long reports whether PAXOS_LONG is set. It selects the long forms of tests, which the release gate runs.
 func Long() bool { return os.Getenv("PAXOS_LONG") != "" }
 
-// Size returns short, or long in the long form.
+// Size returns long if PAXOS_LONG is set, and short otherwise.
 func Size[T any](short, long T) T {
 	if Long() {
 		return long
@@ -17,7 +17,7 @@ func Size[T any](short, long T) T {
 	return short
 }
 
-// Sample returns n of the cases, drawn by Seed, or all of them in the long form.
+// Sample returns n of the cases, chosen at random by Seed, or all cases if PAXOS_LONG is set.
 func Sample[T any](t testing.TB, n int, cases []T) []T {
 	t.Helper()
 	if Long() || n >= len(cases) {

@@ -7,9 +7,9 @@ import (
 	"testing"
 )
 
-// Secure reports whether a test that works either way gets TLS, and a user who is not root. PAXOS_SECURE=1 or
-// PAXOS_SECURE=0 decides that for all tests. Otherwise short forms are plain, and a long form draws from PAXOS_SEED and
-// its name: a third are secure. Each call of one test has the same result.
+// Secure reports whether a test that works either way should use TLS and a user other than root. PAXOS_SECURE=1 or
+// PAXOS_SECURE=0 decides that for all tests. Otherwise the result is false without PAXOS_LONG. With PAXOS_LONG it is
+// true for a third of the tests, chosen by PAXOS_SEED and the test's name. All calls in one test return the same.
 func Secure(t testing.TB) bool {
 	t.Helper()
 	if given := os.Getenv("PAXOS_SECURE"); given != "" || !Long() {

@@ -9,13 +9,13 @@ import (
 	"time"
 )
 
-// Patience is the one deadline of tests in real time: for an event that must happen, and for a timeout that must not
+// Patience is the common deadline of tests in real time: for an event that must happen, and for a timeout that must not
 // fire. It is long, so that a slow host does not look like a fault. Tighter bounds belong in simulated time.
 const Patience = time.Minute
 
-const lookEvery = 2 * time.Millisecond
+const pollInterval = 2 * time.Millisecond
 
-// Must ends the test at an error.
+// Must fails the test at the first error that is not nil.
 func Must(t testing.TB, errs ...error) {
 	t.Helper()
 	for _, err := range errs {
@@ -25,13 +25,12 @@ func Must(t testing.TB, errs ...error) {
 	}
 }
 
-// Until waits until the condition holds, and ends the test if it does not within
-// Patience. What names the condition.
-func Until(t testing.TB, what string, holds func() bool) {
+// Until waits until condition is true, and fails the test after Patience. The failure message begins with what.
+func Until(t testing.TB, what string, condition func() bool) {
 	t.Helper()
-	looks := time.NewTicker(lookEvery)
-	defer looks.Stop()
-	for end := time.Now().Add(Patience); !holds(); <-looks.C {
+	ticker := time.NewTicker(pollInterval)
+	defer ticker.Stop()
+	for end := time.Now().Add(Patience); !condition(); <-ticker.C {
 		if time.Now().After(end) {
 			t.Fatalf("%s: not after %v", what, Patience)
 		}
@@ -46,12 +45,12 @@ func Seed(t testing.TB) uint64 {
 	return n
 }
 
-// seedOr returns PAXOS_SEED, or otherwise if that is not set.
-func seedOr(t testing.TB, otherwise uint64) uint64 {
+// seedOr returns PAXOS_SEED, or fallback if it is not set.
+func seedOr(t testing.TB, fallback uint64) uint64 {
 	t.Helper()
 	text := os.Getenv("PAXOS_SEED")
 	if text == "" {
-		return otherwise
+		return fallback
 	}
 	n, err := strconv.ParseUint(text, 10, 64)
 	if err != nil {

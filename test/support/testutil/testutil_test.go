@@ -12,35 +12,36 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// ended is a fake test that records why it failed.
-type ended struct {
+// fakeTest is a fake test that records why it failed.
+type fakeTest struct {
 	testing.TB
-	why string
+	failure string
 }
 
-func (*ended) Helper() {}
+func (*fakeTest) Helper() {}
 
-func (e *ended) Fatal(args ...any) { e.Fatalf("%s", fmt.Sprint(args...)) }
+func (e *fakeTest) Fatal(args ...any) { e.Fatalf("%s", fmt.Sprint(args...)) }
 
-func (e *ended) Fatalf(format string, args ...any) {
-	e.why = fmt.Sprintf(format, args...)
+func (e *fakeTest) Fatalf(format string, args ...any) {
+	e.failure = fmt.Sprintf(format, args...)
 	runtime.Goexit()
 }
 
-func why(test func(t testing.TB)) string {
-	var e ended
+// failureOf runs test with a fakeTest, and returns its failure message, or "".
+func failureOf(test func(t testing.TB)) string {
+	var e fakeTest
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		test(&e)
 	}()
 	<-done
-	return e.why
+	return e.failure
 }
 
 func TestMustEndsAtTheFirstError(t *testing.T) {
 	for want, errs := range map[string][]error{"": {nil, nil}, "one": {nil, errors.New("one"), errors.New("two")}} {
-		if got := why(func(t testing.TB) { testutil.Must(t, errs...) }); got != want {
+		if got := failureOf(func(t testing.TB) { testutil.Must(t, errs...) }); got != want {
 			t.Errorf("%v: it ended with %q", errs, got)
 		}
 	}
@@ -49,12 +50,12 @@ func TestMustEndsAtTheFirstError(t *testing.T) {
 func TestUntilNamesWhatItWaitedFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		begun := time.Now()
-		if got := why(func(t testing.TB) {
+		if got := failureOf(func(t testing.TB) {
 			testutil.Until(t, "a second", func() bool { return time.Since(begun) >= time.Second })
 		}); got != "" || time.Since(begun) > 2*time.Second {
 			t.Errorf("it ended after %v with %q", time.Since(begun), got)
 		}
-		if got := why(func(t testing.TB) {
+		if got := failureOf(func(t testing.TB) {
 			testutil.Until(t, "never",
 				func() bool { return false })
 		}); got != "never: not after 1m0s" {
@@ -63,14 +64,14 @@ func TestUntilNamesWhatItWaitedFor(t *testing.T) {
 	})
 }
 
-func TestASeedCanBeGivenAgain(t *testing.T) {
+func TestSeedIsReadFromTheEnvironment(t *testing.T) {
 	t.Setenv("PAXOS_SEED", "7")
 	if n := testutil.Seed(t); n != 7 {
 		t.Errorf("the seed is %d", n)
 	}
 }
 
-func TestSampleFollowsTheSeedAndIsWholeInTheLongForm(t *testing.T) {
+func TestSampleFollowsTheSeedAndKeepsAllInLongRuns(t *testing.T) {
 	cases := []int{0, 1, 2, 3, 4, 5, 6, 7, 8, 9}
 	t.Setenv("PAXOS_LONG", "")
 	t.Setenv("PAXOS_SEED", "1")
