@@ -1,4 +1,4 @@
-// Package users gives the cluster of a test or a benchmark a user who is not root, and makes the store need users. It
+// Package users enables authentication in the cluster of a test or a benchmark, and adds a user who is not root. It
 // makes no certificates: internal/cluster/local and test/support/authority do.
 package users
 
@@ -16,7 +16,7 @@ const (
 	Role     = "workers"
 )
 
-// Enable adds the user, who may read and write below the prefixes, and root.
+// Enable adds root and the user, who may read and write the keys with these prefixes. It then enables authentication.
 func Enable(ctx context.Context, c *client.Client, prefixes ...string) error {
 	_, err := c.AddUser(ctx, "root", "root's "+Password)
 	if errors.Is(err, client.ErrConflict) { // a closed cluster has root from the start
@@ -34,7 +34,7 @@ func Enable(ctx context.Context, c *client.Client, prefixes ...string) error {
 	return err
 }
 
-// Below is the permission to read and write all keys with a prefix.
+// Below returns the permission to read and write all keys with a prefix.
 func Below(prefix string) client.Permission {
 	return client.Permission{Key: prefix, Prefix: true, Access: "readwrite"}
 }
