@@ -202,7 +202,8 @@ func TestCutOffCheckerRemovesNoInstance(t *testing.T) {
 		s.register("web", target, Check{ID: target, TCP: target, Interval: time.Second, RemoveAfter: 1})
 	}
 	startRegistry(t, s.Registry)
-	testutil.Until(t, "the checker reports that it is cut off", func() bool { return errors.Is(s.Trouble(), errCutOff) })
+	testutil.Until(t, "the checker reports that it is cut off",
+		func() bool { return errors.Is(s.Trouble(), errCutOff) })
 	if list := NewTable(s.keys(Span(""))).Sorted(); len(list) != 2 {
 		t.Errorf("%d instances are left", len(list))
 	}
