@@ -9,23 +9,23 @@ import (
 
 func TestLearnerThatIsBehindHoldsFewValues(t *testing.T) {
 	const slots = 40
-	d, large := newFixture(t), strings.Repeat("v", 1<<20)
+	f, large := newFixture(t), strings.Repeat("v", 1<<20)
 	choose := func(slot paxos.Slot) {
-		d.learn("a1", vote(slot, ballot(1), large))
-		d.learn("a2", withoutValue(vote(slot, ballot(1), large)))
+		f.learn("a1", vote(slot, ballot(1), large))
+		f.learn("a2", withoutValue(vote(slot, ballot(1), large)))
 	}
 	for slot := paxos.Slot(2); slot <= slots; slot++ {
 		choose(slot)
 	}
 	choose(1)
-	held := len(d.m.applied)
+	held := len(f.m.applied)
 	if held < 8 || held > 17 {
 		t.Fatalf("the learner held %d values of 1 MiB", held)
 	}
 	for slot := paxos.Slot(held + 1); slot <= slots; slot++ {
-		d.learn("a1", vote(slot, ballot(1), large)) // its earlier votes still count
+		f.learn("a1", vote(slot, ballot(1), large)) // its earlier votes still count
 	}
-	if len(d.m.applied) != slots {
-		t.Errorf("%d of %d slots are applied when the other values have come", len(d.m.applied), slots)
+	if len(f.m.applied) != slots {
+		t.Errorf("%d of %d slots are applied when the other values have come", len(f.m.applied), slots)
 	}
 }

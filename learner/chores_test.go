@@ -13,7 +13,7 @@ import (
 func TestChoresAreProposedAtTheLogsTimeAndOnce(t *testing.T) {
 	var asked []paxos.LogTime
 	m := &machine{}
-	d := newFixtureWith(t, m, func(c *learner.Config) {
+	f := newFixtureWith(t, m, func(c *learner.Config) {
 		noPulls(c)
 		c.ChoreTicks, c.TickMillis = 10, 10
 		c.Chores = func(now paxos.LogTime) [][]byte {
@@ -26,15 +26,15 @@ func TestChoresAreProposedAtTheLogsTimeAndOnce(t *testing.T) {
 	})
 	v := value("x")
 	v.Time = 500
-	d.learn("a1", paxos.Vote{Slot: 1, Ballot: ballot(1), Digest: v.Digest(), Value: &v})
-	d.learn("a2", paxos.Vote{Slot: 1, Ballot: ballot(1), Digest: v.Digest(), Value: &v})
-	d.tick(40)
+	f.learn("a1", paxos.Vote{Slot: 1, Ballot: ballot(1), Digest: v.Digest(), Value: &v})
+	f.learn("a2", paxos.Vote{Slot: 1, Ballot: ballot(1), Digest: v.Digest(), Value: &v})
+	f.tick(40)
 	if diff := cmp.Diff("[590 690 790 890]", fmt.Sprint(asked)); diff != "" {
 		t.Error("the estimated log times are wrong: ", diff)
 	}
 	for _, id := range []paxos.NodeID{"p1", "p2"} {
 		found := 0
-		for _, e := range d.sent {
+		for _, e := range f.sent {
 			if p, ok := e.Message.(paxos.Propose); ok && e.To == id {
 				found++
 				if c := p.Commands[0]; c.Session != 0 || c.Sequence == 0 || c.Client != "" || c.Admitted != 2 || string(c.Body) != "expire" {
@@ -46,23 +46,23 @@ func TestChoresAreProposedAtTheLogsTimeAndOnce(t *testing.T) {
 			t.Errorf("%s is asked %d times", id, found)
 		}
 	}
-	d.deliver("c1", paxos.Directory{Proposers: []paxos.NodeID{"p1", "p2"}, Leader: "p2"})
-	d.sent = nil
-	d.tick(20) // the chore was not applied
-	if got := takeSent[paxos.Propose](d); len(got["p1"]) != 1 || len(got["p2"]) != 1 {
+	f.deliver("c1", paxos.Directory{Proposers: []paxos.NodeID{"p1", "p2"}, Leader: "p2"})
+	f.sent = nil
+	f.tick(20) // the chore was not applied
+	if got := takeSent[paxos.Propose](f); len(got["p1"]) != 1 || len(got["p2"]) != 1 {
 		t.Errorf("%v", got)
 	}
 }
 
 func TestLearnerBehindTheTruncatedLogProposesNoChores(t *testing.T) {
 	asked := 0
-	d := newFixtureWith(t, &machine{}, func(c *learner.Config) {
+	f := newFixtureWith(t, &machine{}, func(c *learner.Config) {
 		c.ChoreTicks, c.Chores = 1, func(paxos.LogTime) [][]byte { asked++; return nil }
 	})
-	d.chooseSlots(1)
-	d.reportTruncated(50)
+	f.chooseSlots(1)
+	f.reportTruncated(50)
 	before := asked
-	if d.tick(5); before == 0 || asked != before {
+	if f.tick(5); before == 0 || asked != before {
 		t.Errorf("it looked for chores %d times before it was behind, and %d times afterwards", before, asked-before)
 	}
 }

@@ -100,33 +100,33 @@ func newFixture(t tester) *fixture { return newFixtureWith(t, &machine{}, func(*
 
 // newFixtureWith is like newFixture, with another machine and settings.
 func newFixtureWith(t tester, m *machine, change func(*learner.Config)) *fixture {
-	d := &fixture{t: t, m: m}
+	f := &fixture{t: t, m: m}
 	cfg := learner.Config{Node: "l1", Seeds: config, PullTicks: pullTicks, FinishTicks: finishTicks,
 		BeatTicks: beatTicks, PageBytes: 300}
 	change(&cfg)
-	d.l = learner.New(cfg, d.m)
-	d.deliver("c1", paxos.Directory{Proposers: []paxos.NodeID{"p1", "p2"}, Clients: []paxos.NodeID{"c1"}})
+	f.l = learner.New(cfg, f.m)
+	f.deliver("c1", paxos.Directory{Proposers: []paxos.NodeID{"p1", "p2"}, Clients: []paxos.NodeID{"c1"}})
 	for _, id := range []paxos.NodeID{"a1", "a2"} {
-		d.deliver(id, paxos.Surveyed{Standing: paxos.Member, Store: paxos.StoreIn(stores, id), Stores: stores})
+		f.deliver(id, paxos.Surveyed{Standing: paxos.Member, Store: paxos.StoreIn(stores, id), Stores: stores})
 	}
-	d.sent = nil
-	return d
+	f.sent = nil
+	return f
 }
 
 // collect records the effects of one call to the learner.
-func (d *fixture) collect(out paxos.Effects) {
-	if out.Broken != nil && d.broken == nil {
-		d.broken = out.Broken
+func (f *fixture) collect(out paxos.Effects) {
+	if out.Broken != nil && f.broken == nil {
+		f.broken = out.Broken
 	}
 	if len(out.Persist) > 0 {
-		d.t.Fatal("a learner must not persist records")
+		f.t.Fatal("a learner must not persist records")
 	}
-	d.sent, d.events = append(d.sent, out.Send...), append(d.events, out.Events...)
+	f.sent, f.events = append(f.sent, out.Send...), append(f.events, out.Events...)
 }
 
 // deliver passes a message from a node to the learner.
-func (d *fixture) deliver(id paxos.NodeID, m paxos.Message) {
-	d.collect(d.l.Step(paxos.Envelope{From: id, To: "l1", Cluster: cluster, Config: config.Stamp(),
+func (f *fixture) deliver(id paxos.NodeID, m paxos.Message) {
+	f.collect(f.l.Step(paxos.Envelope{From: id, To: "l1", Cluster: cluster, Config: config.Stamp(),
 		Message: withDefaultLife(m)}))
 }
 
@@ -140,17 +140,17 @@ func withDefaultLife(m paxos.Message) paxos.Message {
 	return v.Interface().(paxos.Message)
 }
 
-func (d *fixture) tick(n int) {
+func (f *fixture) tick(n int) {
 	for range n {
-		d.collect(d.l.Tick())
-		d.collect(d.l.Flush())
+		f.collect(f.l.Tick())
+		f.collect(f.l.Flush())
 	}
 }
 
 // takeSent removes the sent messages of type M and returns them by receiver.
-func takeSent[M paxos.Message](d *fixture) map[paxos.NodeID][]M {
+func takeSent[M paxos.Message](f *fixture) map[paxos.NodeID][]M {
 	list := map[paxos.NodeID][]M{}
-	d.sent = slices.DeleteFunc(d.sent, func(e paxos.Envelope) bool {
+	f.sent = slices.DeleteFunc(f.sent, func(e paxos.Envelope) bool {
 		m, ok := e.Message.(M)
 		if ok {
 			list[e.To] = append(list[e.To], m)
@@ -176,24 +176,24 @@ func withoutValue(v paxos.Vote) paxos.Vote {
 	return v
 }
 
-func (d *fixture) learn(id paxos.NodeID, votes ...paxos.Vote) {
-	d.deliver(id, paxos.Learn{Store: paxos.StoreIn(stores, id), Votes: votes})
+func (f *fixture) learn(id paxos.NodeID, votes ...paxos.Vote) {
+	f.deliver(id, paxos.Learn{Store: paxos.StoreIn(stores, id), Votes: votes})
 }
 
 // chooseSlots delivers a quorum of votes for each slot, under ballot 1 and with the value "s<slot>".
-func (d *fixture) chooseSlots(slots ...paxos.Slot) {
+func (f *fixture) chooseSlots(slots ...paxos.Slot) {
 	for _, s := range slots {
-		d.learn("a1", vote(s, ballot(1), fmt.Sprint("s", s)))
-		d.learn("a2", vote(s, ballot(1), fmt.Sprint("s", s)))
+		f.learn("a1", vote(s, ballot(1), fmt.Sprint("s", s)))
+		f.learn("a2", vote(s, ballot(1), fmt.Sprint("s", s)))
 	}
 }
 
-func (d *fixture) wantApplied(want ...string) {
-	d.t.Helper()
-	if got := d.m.bodies(); !slices.Equal(got, want) {
-		d.t.Fatalf("applied %v, want %v", got, want)
+func (f *fixture) wantApplied(want ...string) {
+	f.t.Helper()
+	if got := f.m.bodies(); !slices.Equal(got, want) {
+		f.t.Fatalf("applied %v, want %v", got, want)
 	}
-	if d.broken != nil {
-		d.t.Fatal(d.broken)
+	if f.broken != nil {
+		f.t.Fatal(f.broken)
 	}
 }

@@ -8,36 +8,36 @@ import (
 )
 
 func TestFollowAsksAnotherLearnerWhileVotesAreMissing(t *testing.T) {
-	d := newFixtureWith(t, &machine{}, func(c *learner.Config) { c.FollowTicks = pullTicks })
+	f := newFixtureWith(t, &machine{}, func(c *learner.Config) { c.FollowTicks = pullTicks })
 	mustAsk := func(when string, want int) {
 		t.Helper()
-		d.collect(d.l.Flush())
-		if got := takeSent[paxos.CatchUp](d); len(got["l2"]) != want || len(got) > want {
+		f.collect(f.l.Flush())
+		if got := takeSent[paxos.CatchUp](f); len(got["l2"]) != want || len(got) > want {
 			t.Fatalf("%s: the requests are %v, want %d to l2", when, got, want)
 		}
 	}
 	answer := func(slot paxos.Slot) {
 		entry := paxos.Entry{Slot: slot, Ballot: ballot(1), Value: value("x")}
-		d.deliver("l2", paxos.Chosen{First: slot, Watermark: slot + 1, Entries: []paxos.Entry{entry}})
+		f.deliver("l2", paxos.Chosen{First: slot, Watermark: slot + 1, Entries: []paxos.Entry{entry}})
 	}
-	d.learn("a1", vote(1, ballot(1), "x"))
+	f.learn("a1", vote(1, ballot(1), "x"))
 	mustAsk("at the first vote", 0)
-	d.tick(pullTicks)
+	f.tick(pullTicks)
 	mustAsk("at the first pull", 1)
 	answer(1)
 	mustAsk("while idle", 0)
 
-	d.learn("a1", vote(2, ballot(1), "x"))
+	f.learn("a1", vote(2, ballot(1), "x"))
 	mustAsk("at the next vote", 1)
 	mustAsk("before the answer", 0)
-	d.deliver("l2", paxos.Chosen{First: 2, Watermark: 2})
+	f.deliver("l2", paxos.Chosen{First: 2, Watermark: 2})
 	mustAsk("after an empty answer", 0)
-	d.tick(1)
+	f.tick(1)
 	mustAsk("a tick after an empty answer", 1)
 	answer(2)
 
-	d.chooseSlots(3)
-	d.learn("a1", vote(4, ballot(1), "x"))
+	f.chooseSlots(3)
+	f.learn("a1", vote(4, ballot(1), "x"))
 	mustAsk("after a quorum of votes", 0)
-	d.wantApplied("1:x", "2:x", "3:s3")
+	f.wantApplied("1:x", "2:x", "3:s3")
 }

@@ -20,7 +20,7 @@ func forkedHistory(at, next paxos.Slot) *paxos.History {
 // newResumedFixture returns a learner that has started from a snapshot of slot 100, and has a waiting read.
 func newResumedFixture(t *testing.T, eras []paxos.Era) *fixture {
 	m := &machine{restoredSlot: 100}
-	d := newFixtureWith(t, m, func(c *learner.Config) {
+	f := newFixtureWith(t, m, func(c *learner.Config) {
 		c.Store, c.Eras = 21, func() []paxos.Era {
 			eras := eras
 			for _, e := range m.applied {
@@ -29,78 +29,78 @@ func newResumedFixture(t *testing.T, eras []paxos.Era) *fixture {
 			return eras
 		}
 	})
-	d.deliver("reader", paxos.AskRead{Ticks: 1000})
-	d.tick(1)
-	return d
+	f.deliver("reader", paxos.AskRead{Ticks: 1000})
+	f.tick(1)
+	return f
 }
 
 // replyHistory answers the latest query for some acceptors.
-func (d *fixture) replyHistory(h *paxos.History, highest paxos.Slot, ids ...paxos.NodeID) {
+func (f *fixture) replyHistory(h *paxos.History, highest paxos.Slot, ids ...paxos.NodeID) {
 	var question paxos.Number
-	for _, e := range d.sent {
+	for _, e := range f.sent {
 		if m, ok := e.Message.(paxos.Highest); ok {
 			question = m.Question
 		}
 	}
 	for _, id := range ids {
-		d.deliver(id, paxos.HighestIs{Question: question, Store: paxos.StoreIn(stores, id), Slot: highest, History: h})
+		f.deliver(id, paxos.HighestIs{Question: question, Store: paxos.StoreIn(stores, id), Slot: highest, History: h})
 	}
-	d.collect(d.l.Flush())
+	f.collect(f.l.Flush())
 }
 
-func (d *fixture) mustStopForHistory() {
-	d.t.Helper()
-	if !strings.Contains(fmt.Sprint(d.broken), paxos.OtherHistory) || len(takeSent[paxos.ReadIs](d)) > 0 {
-		d.t.Fatalf("the learner goes on, or has allowed a read: %v", d.broken)
+func (f *fixture) mustStopForHistory() {
+	f.t.Helper()
+	if !strings.Contains(fmt.Sprint(f.broken), paxos.OtherHistory) || len(takeSent[paxos.ReadIs](f)) > 0 {
+		f.t.Fatalf("the learner goes on, or has allowed a read: %v", f.broken)
 	}
 }
 
 func TestHistoryOfAMinorityIsNotServed(t *testing.T) {
 	for _, next := range []paxos.Slot{82, 101, 5000} {
-		d := newResumedFixture(t, ownHistory.Eras)
-		d.replyHistory(ownHistory, 100, "a3")
-		d.replyHistory(forkedHistory(81, next), next-1, "a2")
-		d.chooseSlots(101)
-		d.deliver("l2", paxos.SnapshotAsk{})
-		d.tick(50)
-		d.wantApplied()
-		for _, e := range d.sent {
+		f := newResumedFixture(t, ownHistory.Eras)
+		f.replyHistory(ownHistory, 100, "a3")
+		f.replyHistory(forkedHistory(81, next), next-1, "a2")
+		f.chooseSlots(101)
+		f.deliver("l2", paxos.SnapshotAsk{})
+		f.tick(50)
+		f.wantApplied()
+		for _, e := range f.sent {
 			if e.Message.Kind() != paxos.KindHighest {
 				t.Fatalf("a learner in doubt sends %+v", e)
 			}
 		}
-		if d.l.Doubt() == "" {
+		if f.l.Doubt() == "" {
 			t.Error("the learner does not say why it waits")
 		}
-		d.replyHistory(forkedHistory(81, next), next-1, "a1")
-		d.mustStopForHistory()
+		f.replyHistory(forkedHistory(81, next), next-1, "a1")
+		f.mustStopForHistory()
 	}
 }
 
 func TestHistoryBeyondTheLogIsNotServedAtAnyVersion(t *testing.T) {
 	for _, eras := range [][]paxos.Era{nil, ownHistory.Eras} {
-		d := newResumedFixture(t, eras)
-		d.replyHistory(nil, 80, "a1", "a2")
-		d.wantApplied()
-		d.replyHistory(nil, 99, "a3")
-		d.mustStopForHistory()
+		f := newResumedFixture(t, eras)
+		f.replyHistory(nil, 80, "a1", "a2")
+		f.wantApplied()
+		f.replyHistory(nil, 99, "a3")
+		f.mustStopForHistory()
 	}
 }
 
 func TestHistoryWithANewEraWaitsForAQuorumToKeepIt(t *testing.T) {
-	d := newResumedFixture(t, ownHistory.Eras)
-	d.replyHistory(ownHistory, 101, "a1", "a2")
+	f := newResumedFixture(t, ownHistory.Eras)
+	f.replyHistory(ownHistory, 101, "a1", "a2")
 	v := vote(101, ballot(2), "x")
 	v.Value.Author = 3
 	v.Digest = v.Value.Digest()
-	d.learn("a1", v)
-	d.learn("a2", v)
-	d.collect(d.l.Flush())
+	f.learn("a1", v)
+	f.learn("a2", v)
+	f.collect(f.l.Flush())
 	for want, id := range []paxos.NodeID{"a1", "a2"} {
-		d.replyHistory(forkedHistory(101, 102), 101, id)
-		d.deliver("l2", paxos.CatchUp{First: 101})
-		got := [...]int{len(takeSent[paxos.ReadIs](d)), len(takeSent[paxos.Notify](d)),
-			len(takeSent[paxos.Chosen](d)["l2"][0].Entries)}
+		f.replyHistory(forkedHistory(101, 102), 101, id)
+		f.deliver("l2", paxos.CatchUp{First: 101})
+		got := [...]int{len(takeSent[paxos.ReadIs](f)), len(takeSent[paxos.Notify](f)),
+			len(takeSent[paxos.Chosen](f)["l2"][0].Entries)}
 		if got != [...]int{want, want, want} {
 			t.Errorf("after the reply of %s: %v reads, outcomes and entries", id, got)
 		}
@@ -108,14 +108,14 @@ func TestHistoryWithANewEraWaitsForAQuorumToKeepIt(t *testing.T) {
 }
 
 func TestHistoryOfAnotherLearnerMustExtendTheLocalOne(t *testing.T) {
-	d := newResumedFixture(t, ownHistory.Eras)
-	d.replyHistory(ownHistory, 900, "a1", "a2")
-	d.tick(2 * pullTicks)
-	d.deliver("l2", paxos.Chosen{First: 101, Entries: []paxos.Entry{{Slot: 101}}, History: forkedHistory(81, 900)})
-	d.wantApplied()
-	d.deliver("a1", paxos.Voted{Store: 11, First: 101, Floor: 500})
-	d.deliver("l2", paxos.SnapshotPart{Slot: 800, Size: 1, History: forkedHistory(81, 900)})
-	if len(takeSent[paxos.SnapshotAsk](d)) != 1 || len(takeSent[paxos.WritePart](d)) > 0 {
+	f := newResumedFixture(t, ownHistory.Eras)
+	f.replyHistory(ownHistory, 900, "a1", "a2")
+	f.tick(2 * pullTicks)
+	f.deliver("l2", paxos.Chosen{First: 101, Entries: []paxos.Entry{{Slot: 101}}, History: forkedHistory(81, 900)})
+	f.wantApplied()
+	f.deliver("a1", paxos.Voted{Store: 11, First: 101, Floor: 500})
+	f.deliver("l2", paxos.SnapshotPart{Slot: 800, Size: 1, History: forkedHistory(81, 900)})
+	if len(takeSent[paxos.SnapshotAsk](f)) != 1 || len(takeSent[paxos.WritePart](f)) > 0 {
 		t.Error("the learner has asked for no snapshot, or takes one of another history")
 	}
 }

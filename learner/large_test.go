@@ -30,76 +30,76 @@ func valueSender(slot paxos.Slot) paxos.NodeID {
 }
 
 // wantCatchUps checks the CatchUp requests sent since the last call, each as "receiver slot".
-func (d *fixture) wantCatchUps(want ...string) {
-	d.t.Helper()
+func (f *fixture) wantCatchUps(want ...string) {
+	f.t.Helper()
 	asked := []string{}
-	for to, list := range takeSent[paxos.CatchUp](d) {
+	for to, list := range takeSent[paxos.CatchUp](f) {
 		for _, m := range list {
 			asked = append(asked, fmt.Sprint(to, " ", m.First))
 		}
 	}
 	if diff := cmp.Diff(append([]string{}, want...), asked); diff != "" {
-		d.t.Fatalf("asked: %s", diff)
+		f.t.Fatalf("asked: %s", diff)
 	}
-	d.sent = nil
+	f.sent = nil
 }
 
 // Only one acceptor sends a large value. Learners wait for that acceptor while it keeps up, and otherwise ask
 // another one at once.
 func TestLargeValueIsAwaitedUnlessItsSenderIsBehind(t *testing.T) {
-	d := newFixture(t)
+	f := newFixture(t)
 	dead := valueSender(2)
 	slot, applied := paxos.Slot(1), []string{}
 	next := func() (voter paxos.NodeID) {
 		for _, id := range config.Acceptors {
 			if id != dead {
 				voter = id
-				d.learn(id, largeVote(id, slot))
+				f.learn(id, largeVote(id, slot))
 			}
 		}
 		applied = append(applied, fmt.Sprint(slot, ":s", slot))
 		return voter
 	}
 	next()
-	d.learn(dead, largeVote(dead, slot))
-	d.wantApplied(applied...)
-	d.wantCatchUps()
+	f.learn(dead, largeVote(dead, slot))
+	f.wantApplied(applied...)
+	f.wantCatchUps()
 
 	slot = 2
 	next()
-	d.wantCatchUps() // the value may still arrive
-	d.tick(1)
+	f.wantCatchUps() // the value may still arrive
+	f.tick(1)
 	first := config.Acceptors[0]
 	if first == dead {
 		first = config.Acceptors[1]
 	}
-	d.wantCatchUps(fmt.Sprint(first, " 2"))
-	d.tick(1)
-	d.sent = nil       // ignore the regular pull
+	f.wantCatchUps(fmt.Sprint(first, " 2"))
+	f.tick(1)
+	f.sent = nil       // ignore the regular pull
 	answer := func() { // More is set, but the learner must not ask for the next page
 		v := value(fmt.Sprint("s", slot))
-		d.deliver(first, paxos.Voted{Store: paxos.StoreIn(stores, first), First: slot, Next: slot + 1, More: true,
+		f.deliver(first, paxos.Voted{Store: paxos.StoreIn(stores, first), First: slot, Next: slot + 1, More: true,
 			Votes: []paxos.Vote{{Slot: slot, Ballot: ballot(1), Digest: v.Digest(), Value: &v}}})
-		d.wantApplied(applied...)
+		f.wantApplied(applied...)
 	}
 	answer()
 	for slot = 3; slot <= 11; slot++ {
 		next()
 		if valueSender(slot) != dead {
-			d.wantApplied(applied...)
-			d.wantCatchUps()
+			f.wantApplied(applied...)
+			f.wantCatchUps()
 			continue
 		}
-		d.wantCatchUps(fmt.Sprint(first, " ", slot)) // at once
+		f.wantCatchUps(fmt.Sprint(first, " ", slot)) // at once
 		answer()
 	}
 	for ; slot <= 100; slot++ { // the dead acceptor is back, but slow
 		next()
-		waits := len(takeSent[paxos.CatchUp](d)) == 0
+		waits := len(takeSent[paxos.CatchUp](f)) == 0
 		if late := slot > 11+24; valueSender(slot) == dead && waits != late {
 			t.Fatalf("slot %d: it is waited for: %v", slot, waits)
 		}
-		d.learn(dead, largeVote(dead, slot))
-		d.wantApplied(applied...)
+		f.learn(dead, largeVote(dead, slot))
+		f.wantApplied(applied...)
 	}
 }

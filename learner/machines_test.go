@@ -9,80 +9,80 @@ import (
 )
 
 // twoQueries starts a query for the read r1, and a later one for r2.
-func twoQueries(t *testing.T) (d *fixture, first, second paxos.Number) {
-	d = newFixtureWith(t, &machine{}, noPulls)
-	d.read("r1", paxos.AskRead{At: 1})
-	d.flush()
-	first = d.wantQuery()
-	d.read("r2", paxos.AskRead{At: 2})
-	d.flush()
-	return d, first, d.wantQuery()
+func twoQueries(t *testing.T) (f *fixture, first, second paxos.Number) {
+	f = newFixtureWith(t, &machine{}, noPulls)
+	f.read("r1", paxos.AskRead{At: 1})
+	f.flush()
+	first = f.wantQuery()
+	f.read("r2", paxos.AskRead{At: 2})
+	f.flush()
+	return f, first, f.wantQuery()
 }
 
 func TestReplyToAnEarlierQueryDoesNotServeALaterRead(t *testing.T) {
-	d, first, second := twoQueries(t)
-	d.replyHighest("a1", first, 0)
-	d.replyHighest("a2", first, 0)
-	d.replyHighest("a3", second, 0)
-	if replies := takeSent[paxos.ReadIs](d); len(replies["r1"]) != 1 || len(replies["r2"]) != 0 {
+	f, first, second := twoQueries(t)
+	f.replyHighest("a1", first, 0)
+	f.replyHighest("a2", first, 0)
+	f.replyHighest("a3", second, 0)
+	if replies := takeSent[paxos.ReadIs](f); len(replies["r1"]) != 1 || len(replies["r2"]) != 0 {
 		t.Errorf("the readers got %+v", replies)
 	}
 }
 
 func TestReplyToALaterQueryServesAnEarlierRead(t *testing.T) {
-	d, first, second := twoQueries(t)
-	d.replyHighest("a1", first, 0)
-	d.replyHighest("a2", second, 1)
-	if replies := takeSent[paxos.ReadIs](d); len(replies) != 0 {
+	f, first, second := twoQueries(t)
+	f.replyHighest("a1", first, 0)
+	f.replyHighest("a2", second, 1)
+	if replies := takeSent[paxos.ReadIs](f); len(replies) != 0 {
 		t.Fatalf("slot 1 is not applied, and the readers got %+v", replies)
 	}
-	d.chooseSlots(1)
-	if replies := takeSent[paxos.ReadIs](d); len(replies["r1"]) != 1 || len(replies["r2"]) != 0 {
+	f.chooseSlots(1)
+	if replies := takeSent[paxos.ReadIs](f); len(replies["r1"]) != 1 || len(replies["r2"]) != 0 {
 		t.Errorf("the readers got %+v", replies)
 	}
 }
 
 func TestQueriesInFlightAreBounded(t *testing.T) {
-	d := newFixtureWith(t, &machine{}, noPulls)
+	f := newFixtureWith(t, &machine{}, noPulls)
 	const reads = 40
 	for i := range reads {
-		d.read(paxos.NodeID(fmt.Sprint("r", i)), paxos.AskRead{At: int64(i + 1)})
-		d.flush()
+		f.read(paxos.NodeID(fmt.Sprint("r", i)), paxos.AskRead{At: int64(i + 1)})
+		f.flush()
 	}
-	sent := takeSent[paxos.Highest](d)["a1"]
+	sent := takeSent[paxos.Highest](f)["a1"]
 	last := sent[len(sent)-1].Question
 	if len(sent) != 32 {
 		t.Errorf("%d queries are in flight", len(sent))
 	}
-	d.tick(20)
-	q := d.wantQuery() // a new query for all
+	f.tick(20)
+	q := f.wantQuery() // a new query for all
 	if q <= last {
 		t.Errorf("query %d was sent before some of its reads came", q)
 	}
-	d.replyHighest("a1", q, 0)
-	d.replyHighest("a2", q, 0)
-	if replies := takeSent[paxos.ReadIs](d); len(replies) != reads {
+	f.replyHighest("a1", q, 0)
+	f.replyHighest("a2", q, 0)
+	if replies := takeSent[paxos.ReadIs](f); len(replies) != reads {
 		t.Errorf("%d of %d readers were answered", len(replies), reads)
 	}
 }
 
 func TestLearnerRefusesADiskThatAnotherMachineRemembersAsNewer(t *testing.T) {
-	d := newFixture(t)
-	d.deliver("", paxos.Remembered{Disk: stores[0], Life: paxos.Life{Starts: 2, Run: 2, Began: 1, Position: 9}})
-	d.deliver("a1", paxos.Learn{Store: stores[0].Store, Life: paxos.Life{Starts: 3, Run: 3, Began: 5, Position: 5}})
-	if clones := d.l.Status().Clones; len(clones) != 1 || clones[0].Node != "a1" {
+	f := newFixture(t)
+	f.deliver("", paxos.Remembered{Disk: stores[0], Life: paxos.Life{Starts: 2, Run: 2, Began: 1, Position: 9}})
+	f.deliver("a1", paxos.Learn{Store: stores[0].Store, Life: paxos.Life{Starts: 3, Run: 3, Began: 5, Position: 5}})
+	if clones := f.l.Status().Clones; len(clones) != 1 || clones[0].Node != "a1" {
 		t.Errorf("the clones are %+v", clones)
 	}
 }
 
 func TestLearnerReportsAFullStateAtOnce(t *testing.T) {
 	full := false
-	d := newFixtureWith(t, &machine{}, func(c *learner.Config) {
+	f := newFixtureWith(t, &machine{}, func(c *learner.Config) {
 		c.Store, c.ReportTicks, c.Full = 21, 1000, func() bool { return full }
 	})
 	for _, full = range []bool{true, false} {
-		d.tick(2)
-		if kept := takeSent[paxos.Kept](d)["a1"]; len(kept) != 1 || kept[0].Full != full {
+		f.tick(2)
+		if kept := takeSent[paxos.Kept](f)["a1"]; len(kept) != 1 || kept[0].Full != full {
 			t.Errorf("full is %t, and the acceptor was told %+v", full, kept)
 		}
 	}
@@ -96,18 +96,18 @@ func TestLearnersOfMachinesSaveSnapshotsInTurns(t *testing.T) {
 // checkTurn checks how many ticks the second learner waits after a snapshot of the given duration.
 func checkTurn(t *testing.T, took, wait int) {
 	seeds := paxos.Seeds{Acceptors: config.Acceptors, Learners: []paxos.NodeID{"m1-learner", "m2-learner"}}
-	d := newFixtureWith(t, &machine{snapshotEvery: 1}, func(c *learner.Config) {
+	f := newFixtureWith(t, &machine{snapshotEvery: 1}, func(c *learner.Config) {
 		c.Node, c.Seeds, c.Store, c.ReportTicks = "m2-learner", seeds, 21, 1000
 	})
-	saves := func() int { return len(takeSent[paxos.SaveSnapshot](d)[paxos.Keeper]) }
-	d.chooseSlots(1)
-	d.tick(took)
-	d.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: 1})
+	saves := func() int { return len(takeSent[paxos.SaveSnapshot](f)[paxos.Keeper]) }
+	f.chooseSlots(1)
+	f.tick(took)
+	f.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: 1})
 	first := saves()
-	d.chooseSlots(2)
-	d.tick(wait - 1)
+	f.chooseSlots(2)
+	f.tick(wait - 1)
 	early := saves()
-	d.tick(1)
+	f.tick(1)
 	if inTurn := saves(); first != 1 || early != 0 || inTurn != 1 {
 		t.Errorf("it began %d snapshots at first, %d before its turn, and %d in its turn", first, early, inTurn)
 	}
@@ -138,11 +138,11 @@ var rolledBackLives = []paxos.Life{rolledBackLife, earlierLife}
 
 func TestRememberedWithdrawsTheRepliesOfAnOldVolume(t *testing.T) {
 	for _, life := range append(rolledBackLives, currentLife) {
-		d, first, _ := twoQueries(t)
-		d.deliver("a2", paxos.HighestIs{Question: first, Store: 12, Life: life})
-		d.deliver("", paxos.Remembered{Disk: stores[1], Life: currentLife})
-		d.replyHighest("a1", first, 0)
-		if replies := takeSent[paxos.ReadIs](d); (len(replies) > 0) != (life == currentLife) {
+		f, first, _ := twoQueries(t)
+		f.deliver("a2", paxos.HighestIs{Question: first, Store: 12, Life: life})
+		f.deliver("", paxos.Remembered{Disk: stores[1], Life: currentLife})
+		f.replyHighest("a1", first, 0)
+		if replies := takeSent[paxos.ReadIs](f); (len(replies) > 0) != (life == currentLife) {
 			t.Errorf("after a reply with %+v the readers got %+v", life, replies)
 		}
 	}
@@ -150,12 +150,12 @@ func TestRememberedWithdrawsTheRepliesOfAnOldVolume(t *testing.T) {
 
 func TestRememberedWithdrawsTheVotesOfAnOldVolume(t *testing.T) {
 	for _, life := range rolledBackLives {
-		d, v := newFixture(t), vote(1, ballot(1), "x")
-		d.learnFrom(life, v)
-		d.deliver("", paxos.Remembered{Disk: stores[1], Life: currentLife})
-		d.learn("a1", v)
-		d.wantApplied()
-		d.learn("a3", v)
-		d.wantApplied("1:x")
+		f, v := newFixture(t), vote(1, ballot(1), "x")
+		f.learnFrom(life, v)
+		f.deliver("", paxos.Remembered{Disk: stores[1], Life: currentLife})
+		f.learn("a1", v)
+		f.wantApplied()
+		f.learn("a3", v)
+		f.wantApplied("1:x")
 	}
 }

@@ -16,116 +16,116 @@ func newNoOpFixture(t tester) *fixture {
 }
 
 // savedSlots returns the slots of the snapshots sent to the keeper since the last call.
-func (d *fixture) savedSlots() (list []paxos.Slot) {
-	for _, s := range takeSent[paxos.SaveSnapshot](d)[paxos.Keeper] {
+func (f *fixture) savedSlots() (list []paxos.Slot) {
+	for _, s := range takeSent[paxos.SaveSnapshot](f)[paxos.Keeper] {
 		list = append(list, s.State.Applied()-1)
 	}
 	return list
 }
 
 func TestFullAcceptorTriggersTwoExtraSnapshots(t *testing.T) {
-	d := newNoOpFixture(t)
+	f := newNoOpFixture(t)
 	full := paxos.Nack{Reason: paxos.DiskFull}
-	d.chooseSlots(1, 2, 3)
-	d.deliver("a9", full)
-	d.deliver("a1", paxos.Nack{Reason: paxos.NotMember})
-	if got := d.savedSlots(); len(got) > 0 {
+	f.chooseSlots(1, 2, 3)
+	f.deliver("a9", full)
+	f.deliver("a1", paxos.Nack{Reason: paxos.NotMember})
+	if got := f.savedSlots(); len(got) > 0 {
 		t.Fatalf("saved %v without a request", got)
 	}
-	d.deliver("a1", full)
-	d.deliver("a2", full)
-	if got := d.savedSlots(); len(got) != 1 || got[0] != 3 {
+	f.deliver("a1", full)
+	f.deliver("a2", full)
+	if got := f.savedSlots(); len(got) != 1 || got[0] != 3 {
 		t.Fatalf("slots %v are saved, not 3", got)
 	}
-	d.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: 3})
-	d.sent = nil
-	d.deliver("a1", full)
-	d.deliver("a2", full)
-	if got := takeSent[paxos.Propose](d)["p1"]; len(got) != 1 || string(got[0].Commands[0].Body) != "nothing" ||
+	f.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: 3})
+	f.sent = nil
+	f.deliver("a1", full)
+	f.deliver("a2", full)
+	if got := takeSent[paxos.Propose](f)["p1"]; len(got) != 1 || string(got[0].Commands[0].Body) != "nothing" ||
 		got[0].Commands[0].Session != 0 {
 		t.Fatalf("want a no-op for the second snapshot, got %+v", got)
 	}
-	d.chooseSlots(4, 5)
-	if got := d.savedSlots(); len(got) != 1 || got[0] != 4 {
+	f.chooseSlots(4, 5)
+	if got := f.savedSlots(); len(got) != 1 || got[0] != 4 {
 		t.Fatalf("slots %v are saved, not 4", got)
 	}
-	d.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: 4, Previous: 3})
-	if got := d.savedSlots(); len(got) > 0 {
+	f.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: 4, Previous: 3})
+	if got := f.savedSlots(); len(got) > 0 {
 		t.Errorf("saved %v after the requests ended", got)
 	}
 }
 
 func TestSnapshotOnAFullDiskIsRetried(t *testing.T) {
-	d := newNoOpFixture(t)
+	f := newNoOpFixture(t)
 	full := paxos.Nack{Reason: paxos.DiskFull}
-	d.chooseSlots(1, 2)
-	d.deliver("a1", full)
-	d.deliver(paxos.Keeper, paxos.SnapshotSaved{NoRoom: true})
-	d.savedSlots()
-	d.deliver("a1", full)
-	if got := d.savedSlots(); len(got) > 0 {
+	f.chooseSlots(1, 2)
+	f.deliver("a1", full)
+	f.deliver(paxos.Keeper, paxos.SnapshotSaved{NoRoom: true})
+	f.savedSlots()
+	f.deliver("a1", full)
+	if got := f.savedSlots(); len(got) > 0 {
 		t.Errorf("slots %v are saved at once again", got)
 	}
-	d.tick(3 * reportTicks)
-	d.deliver("a1", full)
-	if got := d.savedSlots(); len(got) != 1 || got[0] != 2 {
+	f.tick(3 * reportTicks)
+	f.deliver("a1", full)
+	if got := f.savedSlots(); len(got) != 1 || got[0] != 2 {
 		t.Errorf("slots %v are saved, not 2", got)
 	}
 }
 
 func TestSnapshotOnAFullDiskIsRetriedWithoutARequest(t *testing.T) {
-	d := newFixtureWith(t, &machine{snapshotEvery: 2}, withDisk)
-	d.chooseSlots(1, 2)
-	if got := d.savedSlots(); len(got) != 1 {
+	f := newFixtureWith(t, &machine{snapshotEvery: 2}, withDisk)
+	f.chooseSlots(1, 2)
+	if got := f.savedSlots(); len(got) != 1 {
 		t.Fatalf("slots %v are saved", got)
 	}
-	d.deliver(paxos.Keeper, paxos.SnapshotSaved{NoRoom: true})
-	d.chooseSlots(3)
-	d.tick(62 * reportTicks)
-	if got := d.savedSlots(); len(got) > 0 {
+	f.deliver(paxos.Keeper, paxos.SnapshotSaved{NoRoom: true})
+	f.chooseSlots(3)
+	f.tick(62 * reportTicks)
+	if got := f.savedSlots(); len(got) > 0 {
 		t.Errorf("slots %v are saved too soon", got)
 	}
-	d.tick(2 * reportTicks)
-	if got := d.savedSlots(); len(got) != 1 || got[0] != 3 {
+	f.tick(2 * reportTicks)
+	if got := f.savedSlots(); len(got) != 1 || got[0] != 3 {
 		t.Errorf("slots %v are saved, not 3", got)
 	}
-	d.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: 3})
-	d.chooseSlots(4)
-	d.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: 4, Previous: 3})
-	d.chooseSlots(5)
-	d.savedSlots()
-	d.tick(99 * reportTicks)
-	if got := d.savedSlots(); len(got) > 0 {
+	f.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: 3})
+	f.chooseSlots(4)
+	f.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: 4, Previous: 3})
+	f.chooseSlots(5)
+	f.savedSlots()
+	f.tick(99 * reportTicks)
+	if got := f.savedSlots(); len(got) > 0 {
 		t.Errorf("there was room, and %v are saved again", got)
 	}
 }
 
 func TestAStateWithoutRoomShrinksSlotBySlot(t *testing.T) {
 	left := 3
-	d := newFixtureWith(t, &machine{}, func(c *learner.Config) {
+	f := newFixtureWith(t, &machine{}, func(c *learner.Config) {
 		withDisk(c)
 		c.NoOp, c.Sweeping = []byte("nothing"), func() bool { return left > 0 }
 	})
 	full := paxos.Nack{Reason: paxos.DiskFull}
-	d.chooseSlots(1)
-	if got := takeSent[paxos.Propose](d); len(got) > 0 {
+	f.chooseSlots(1)
+	if got := takeSent[paxos.Propose](f); len(got) > 0 {
 		t.Fatalf("there is room, and %v is proposed", got)
 	}
-	d.deliver("a1", full)
-	d.deliver(paxos.Keeper, paxos.SnapshotSaved{NoRoom: true})
+	f.deliver("a1", full)
+	f.deliver(paxos.Keeper, paxos.SnapshotSaved{NoRoom: true})
 	for slot := paxos.Slot(2); left > 0; slot++ {
-		if got := takeSent[paxos.Propose](d)["p1"]; len(got) != 1 || string(got[0].Commands[0].Body) != "nothing" {
+		if got := takeSent[paxos.Propose](f)["p1"]; len(got) != 1 || string(got[0].Commands[0].Body) != "nothing" {
 			t.Fatalf("before slot %d %+v is proposed", slot, got)
 		}
 		left--
-		d.chooseSlots(slot)
+		f.chooseSlots(slot)
 	}
-	if got := takeSent[paxos.Propose](d); len(got) > 0 {
+	if got := takeSent[paxos.Propose](f); len(got) > 0 {
 		t.Errorf("the state is small, and %v is proposed", got)
 	}
-	d.savedSlots()
-	d.deliver("a1", full)
-	if got := d.savedSlots(); len(got) != 1 || got[0] != 4 {
+	f.savedSlots()
+	f.deliver("a1", full)
+	if got := f.savedSlots(); len(got) != 1 || got[0] != 4 {
 		t.Errorf("slots %v are saved at once, not 4", got)
 	}
 }

@@ -32,22 +32,22 @@ func TestStatesAreCompared(t *testing.T) {
 		for _, first := range []bool{true, false} {
 			cfg := config
 			cfg.Learners = c.learners
-			d := newFixtureWith(t, &machine{}, func(l *learner.Config) { withDisk(l); l.Seeds = cfg })
+			f := newFixtureWith(t, &machine{}, func(l *learner.Config) { withDisk(l); l.Seeds = cfg })
 			if first {
-				d.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: 2, Digest: own})
+				f.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: 2, Digest: own})
 			}
 			for _, id := range []paxos.NodeID{"l2", "l3", "l9"} {
 				if digest, ok := c.says[id]; ok {
-					d.deliver(id, paxos.StateIs{Slot: 2, Digest: digest})
-					d.deliver(id, paxos.StateIs{Slot: 4, Digest: digest})
+					f.deliver(id, paxos.StateIs{Slot: 2, Digest: digest})
+					f.deliver(id, paxos.StateIs{Slot: 4, Digest: digest})
 				}
 			}
 			if !first {
-				d.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: 2, Digest: own})
+				f.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: 2, Digest: own})
 			}
-			d.tick(c.ticks)
-			if (d.broken != nil) != (c.stops != "") || d.broken != nil && !strings.Contains(d.broken.Error(), c.stops) {
-				t.Errorf("%s (own first: %v): %v", name, first, d.broken)
+			f.tick(c.ticks)
+			if (f.broken != nil) != (c.stops != "") || f.broken != nil && !strings.Contains(f.broken.Error(), c.stops) {
+				t.Errorf("%s (own first: %v): %v", name, first, f.broken)
 			}
 		}
 	}
@@ -60,30 +60,30 @@ func TestDisputeWithoutTheThirdLearnerTimesOut(t *testing.T) {
 	}{"beside many snapshots": {40, 0}, "after a late digest": {1, 4000}} {
 		cfg := config
 		cfg.Learners = []paxos.NodeID{"l1", "l2", "l3"}
-		d := newFixtureWith(t, &machine{}, func(l *learner.Config) { withDisk(l); l.Seeds = cfg })
+		f := newFixtureWith(t, &machine{}, func(l *learner.Config) { withDisk(l); l.Seeds = cfg })
 		for slot := paxos.Slot(1); slot <= c.slots; slot++ {
-			d.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: slot, Digest: paxos.Digest{1}})
-			d.tick(c.delay)
-			d.deliver("l2", paxos.StateIs{Slot: slot, Digest: paxos.Digest{2}})
-			d.tick(3000 / int(c.slots))
+			f.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: slot, Digest: paxos.Digest{1}})
+			f.tick(c.delay)
+			f.deliver("l2", paxos.StateIs{Slot: slot, Digest: paxos.Digest{2}})
+			f.tick(3000 / int(c.slots))
 		}
-		if d.broken == nil {
+		if f.broken == nil {
 			t.Errorf("%s: the learner goes on", name)
 		}
 	}
 }
 
 func TestOnlyTheLastStatesAreRemembered(t *testing.T) {
-	d := newFixtureWith(t, &machine{}, withDisk)
+	f := newFixtureWith(t, &machine{}, withDisk)
 	for slot := range paxos.Slot(100) {
-		d.deliver("l2", paxos.StateIs{Slot: slot + 1, Digest: paxos.Digest{byte(slot)}})
+		f.deliver("l2", paxos.StateIs{Slot: slot + 1, Digest: paxos.Digest{byte(slot)}})
 	}
-	d.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: 3, Digest: paxos.Digest{99}})
-	if d.broken != nil {
-		t.Error("the old digest of slot 3 was still compared: ", d.broken)
+	f.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: 3, Digest: paxos.Digest{99}})
+	if f.broken != nil {
+		t.Error("the old digest of slot 3 was still compared: ", f.broken)
 	}
-	d.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: 99, Digest: paxos.Digest{99}})
-	if d.broken == nil {
+	f.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: 99, Digest: paxos.Digest{99}})
+	if f.broken == nil {
 		t.Error("the recent digest of slot 99 was not compared")
 	}
 }
@@ -93,19 +93,19 @@ func TestCheckpointDisputeLastsUntilAMajoritySettlesIt(t *testing.T) {
 	for _, settled := range []bool{false, true} {
 		cfg, checkpoint := config, paxos.StateIs{Digest: own}
 		cfg.Learners = []paxos.NodeID{"l1", "l2", "l3"}
-		d := newFixtureWith(t, &machine{}, func(l *learner.Config) {
+		f := newFixtureWith(t, &machine{}, func(l *learner.Config) {
 			withDisk(l)
 			l.Seeds, l.Checkpoint = cfg, func() paxos.StateIs { return checkpoint }
 		})
-		for i := 0; i < 35 && d.broken == nil; i++ { // many more checkpoints than are kept
+		for i := 0; i < 35 && f.broken == nil; i++ { // many more checkpoints than are kept
 			checkpoint.Slot++
-			if d.deliver("l2", paxos.StateIs{Slot: checkpoint.Slot, Digest: other}); settled && i > 0 {
-				d.deliver("l3", checkpoint)
+			if f.deliver("l2", paxos.StateIs{Slot: checkpoint.Slot, Digest: other}); settled && i > 0 {
+				f.deliver("l3", checkpoint)
 			}
-			d.tick(100)
+			f.tick(100)
 		}
-		if (d.broken == nil) != settled {
-			t.Errorf("l3 agrees: %v; the learner ends with: %v", settled, d.broken)
+		if (f.broken == nil) != settled {
+			t.Errorf("l3 agrees: %v; the learner ends with: %v", settled, f.broken)
 		}
 	}
 }

@@ -16,73 +16,73 @@ func newThinFixture(t *testing.T, link *paxos.Link) *fixture {
 }
 
 // wantValuesFrom checks which nodes were asked for values since the last call, and that no Finish was sent.
-func (d *fixture) wantValuesFrom(want ...paxos.NodeID) {
-	d.t.Helper()
+func (f *fixture) wantValuesFrom(want ...paxos.NodeID) {
+	f.t.Helper()
 	var asked []paxos.NodeID
-	for _, e := range d.sent {
+	for _, e := range f.sent {
 		if m, ok := e.Message.(paxos.CatchUp); ok && !m.Digests || e.Message.Kind() == paxos.KindFinish {
 			asked = append(asked, e.To)
 		}
 	}
-	if d.sent = nil; !slices.Equal(asked, want) {
-		d.t.Fatalf("asked %v, want %v", asked, want)
+	if f.sent = nil; !slices.Equal(asked, want) {
+		f.t.Fatalf("asked %v, want %v", asked, want)
 	}
 }
 
 func TestLearnerFetchesEachValueFromOneNodeUntilItIsLost(t *testing.T) {
 	link := paxos.Link{Losses: 1, Patience: finishTicks, Calm: 1000}
-	d := newThinFixture(t, &link)
-	d.tick(pullTicks)
-	d.deliver("l2", paxos.Chosen{First: 1, Watermark: 3, Floor: 3})
-	d.wantValuesFrom("l2")
+	f := newThinFixture(t, &link)
+	f.tick(pullTicks)
+	f.deliver("l2", paxos.Chosen{First: 1, Watermark: 3, Floor: 3})
+	f.wantValuesFrom("l2")
 	page := func(id paxos.NodeID, first paxos.Slot, votes ...paxos.Vote) {
-		d.deliver(id, paxos.Voted{Store: paxos.StoreIn(stores, id), First: first, Votes: votes})
+		f.deliver(id, paxos.Voted{Store: paxos.StoreIn(stores, id), First: first, Votes: votes})
 	}
 	one, two := vote(1, ballot(1), "s1"), vote(2, ballot(1), "s2")
 	for _, id := range config.Acceptors {
 		page(id, 1, withoutValue(one), withoutValue(two))
 	}
 	link.Calm = 0
-	d.tick(5 * finishTicks)
-	d.wantValuesFrom("a1")
+	f.tick(5 * finishTicks)
+	f.wantValuesFrom("a1")
 	page("a1", 1, one)
-	d.wantValuesFrom("a1")
+	f.wantValuesFrom("a1")
 	link.Losses++
-	d.tick(pullTicks)
-	d.deliver("l2", paxos.Chosen{First: 2, Watermark: 3, Floor: 3})
-	d.wantValuesFrom("l2", "a2")
+	f.tick(pullTicks)
+	f.deliver("l2", paxos.Chosen{First: 2, Watermark: 3, Floor: 3})
+	f.wantValuesFrom("l2", "a2")
 	page("a2", 2, two)
-	d.wantApplied("1:s1", "2:s2")
+	f.wantApplied("1:s1", "2:s2")
 }
 
 func TestLearnerWaitsForAValueWhileItsLinkMakesProgress(t *testing.T) {
 	link := paxos.Link{Losses: 1, Patience: finishTicks}
-	d := newThinFixture(t, &link)
-	d.learn("a1", withoutValue(vote(1, ballot(1), "s1")))
-	d.learn("a2", withoutValue(vote(1, ballot(1), "s1"))) // a3 sends the value of slot 1
-	d.tick(3 * finishTicks)
-	d.wantValuesFrom()
+	f := newThinFixture(t, &link)
+	f.learn("a1", withoutValue(vote(1, ballot(1), "s1")))
+	f.learn("a2", withoutValue(vote(1, ballot(1), "s1"))) // a3 sends the value of slot 1
+	f.tick(3 * finishTicks)
+	f.wantValuesFrom()
 	link.Calm = link.Patience
-	d.tick(1)
-	d.wantValuesFrom("a1")
+	f.tick(1)
+	f.wantValuesFrom("a1")
 }
 
 // A Finish of chosen slots sends their values to all acceptors again.
 func TestLearnerPullsAMissingValueBeforeItAsksForAFinish(t *testing.T) {
 	link := paxos.Link{Losses: 1, Patience: finishTicks}
-	d := newThinFixture(t, &link)
-	d.learn("a1", withoutValue(vote(2, ballot(1), "s2")))
-	d.tick(9 * pullTicks)
-	d.wantValuesFrom()
+	f := newThinFixture(t, &link)
+	f.learn("a1", withoutValue(vote(2, ballot(1), "s2")))
+	f.tick(9 * pullTicks)
+	f.wantValuesFrom()
 	link.Calm = 1000
-	d.tick(pullTicks)
-	for _, m := range takeSent[paxos.Finish](d)["p1"] {
+	f.tick(pullTicks)
+	for _, m := range takeSent[paxos.Finish](f)["p1"] {
 		if m.First < m.Next {
 			t.Errorf("it sends %+v before it has pulled", m)
 		}
 	}
 	link.Losses++
-	if asked := d.tickAndListPulls(3 * pullTicks); len(asked) < len(config.Acceptors) {
+	if asked := f.tickAndListPulls(3 * pullTicks); len(asked) < len(config.Acceptors) {
 		t.Errorf("it asks only %v", asked)
 	}
 }
