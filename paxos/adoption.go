@@ -12,11 +12,11 @@ type Adoption struct {
 	// ReplacedBy is the cluster that replaced this one in a recovery, if any is known.
 	ReplacedBy ClusterID
 
-	claims map[NodeID]claim // each acceptor's latest claim, until a cluster is adopted
-	told   map[NodeID]int   // the tick of the last Configured to each node
+	claims       map[NodeID]claim // each acceptor's latest claim, until a cluster is adopted
+	lastSentTick map[NodeID]int   // the tick of the last Configured to each node
 }
 
-// claim is an acceptor's description of itself.
+// claim is an acceptor's survey reply about its own cluster, disk and configuration.
 type claim struct {
 	cluster       ClusterID
 	disk          StoreOf
@@ -104,7 +104,7 @@ func (a *Adoption) Take(cluster ClusterID, c *Configuration) bool {
 	case c.At <= a.At():
 		return false
 	}
-	a.Configuration, a.told = c, nil
+	a.Configuration, a.lastSentTick = c, nil
 	return true
 }
 
@@ -125,12 +125,12 @@ func (a *Adoption) Tell(e *Envelope, tick, interval int) (Configured, bool) {
 	if e.At >= a.At() || e.Cluster != a.Cluster || e.From == "" || e.From.IsLocal() {
 		return Configured{}, false
 	}
-	if last, told := a.told[e.From]; told && tick-last < interval {
+	if last, wasSent := a.lastSentTick[e.From]; wasSent && tick-last < interval {
 		return Configured{}, false
 	}
-	if a.told == nil || len(a.told) >= maxTracked {
-		a.told = map[NodeID]int{}
+	if a.lastSentTick == nil || len(a.lastSentTick) >= maxTracked {
+		a.lastSentTick = map[NodeID]int{}
 	}
-	a.told[e.From] = tick
+	a.lastSentTick[e.From] = tick
 	return Configured{a.Configuration}, true
 }

@@ -7,9 +7,9 @@ import (
 	"paxos/paxos"
 )
 
-var members = []paxos.StoreOf{{Acceptor: "a1", Store: 11}, {Acceptor: "a2", Store: 12}, {Acceptor: "a3", Store: 13}}
+var memberDisks = []paxos.StoreOf{{Acceptor: "a1", Store: 11}, {Acceptor: "a2", Store: 12}, {Acceptor: "a3", Store: 13}}
 
-func member(stores []paxos.StoreOf) paxos.Surveyed {
+func memberReply(stores []paxos.StoreOf) paxos.Surveyed {
 	return paxos.Surveyed{Standing: paxos.Member, Stores: stores}
 }
 
@@ -17,18 +17,18 @@ func TestClusterIsAdoptedOnceAQuorumReportsIt(t *testing.T) {
 	x := paxos.ClusterID{1}
 	var a paxos.Adoption
 	for range 2 {
-		if a.Hear(three, "a2", x, member(members)) || a.Done() {
+		if a.Hear(threeSeeds, "a2", x, memberReply(memberDisks)) || a.Done() {
 			t.Fatal("one acceptor, heard twice, made a quorum")
 		}
 	}
 	if a.IsVoter("a1", 11) {
-		t.Error("somebody votes before a cluster is adopted")
+		t.Error("a disk is a voter before a cluster is adopted")
 	}
-	if !a.Hear(three, "a3", x, member(members)) || !a.Done() || a.Cluster != x ||
-		!slices.Equal(a.Configuration.Disks, members) {
-		t.Fatalf("a quorum stated it, and what is adopted is %+v", a)
+	if !a.Hear(threeSeeds, "a3", x, memberReply(memberDisks)) || !a.Done() || a.Cluster != x ||
+		!slices.Equal(a.Configuration.Disks, memberDisks) {
+		t.Fatalf("after the reports of a quorum, the adoption is %+v", a)
 	}
-	if a.Hear(three, "a1", x, member(members)) {
+	if a.Hear(threeSeeds, "a1", x, memberReply(memberDisks)) {
 		t.Error("it was adopted a second time")
 	}
 	for _, c := range []struct {
@@ -46,10 +46,10 @@ func TestAnAdoptedClusterStays(t *testing.T) {
 	x, y := paxos.ClusterID{1}, paxos.ClusterID{2}
 	others := []paxos.StoreOf{{Acceptor: "a1", Store: 21}, {Acceptor: "a2", Store: 22}, {Acceptor: "a3", Store: 23}}
 	var a paxos.Adoption
-	a.Hear(three, "a1", x, member(members))
-	a.Hear(three, "a2", x, member(members))
-	for _, id := range three.Acceptors {
-		if a.Hear(three, id, y, member(others)) {
+	a.Hear(threeSeeds, "a1", x, memberReply(memberDisks))
+	a.Hear(threeSeeds, "a2", x, memberReply(memberDisks))
+	for _, id := range threeSeeds.Acceptors {
+		if a.Hear(threeSeeds, id, y, memberReply(others)) {
 			t.Error("another cluster took its place")
 		}
 	}
@@ -66,24 +66,27 @@ func TestAdoptionCountsOnlyReportsOfMembers(t *testing.T) {
 		cluster paxos.ClusterID
 		m       paxos.Surveyed
 	}{
-		{"a stranger", "a9", x, member(members)},
-		{"a learner", "l1", x, member(members)},
-		{"no cluster", "a2", paxos.ClusterID{}, member(members)},
-		{"one that is forming", "a2", x, paxos.Surveyed{Standing: paxos.Forming, Stores: members}},
-		{"one that is mute", "a2", x, paxos.Surveyed{Standing: paxos.Mute, Stores: members}},
-		{"no stores", "a2", x, member(nil)},
-		{"a store too few", "a2", x, member(members[:2])},
-		{"a store of nobody", "a2", x, member([]paxos.StoreOf{members[0], members[1], {Acceptor: "a9", Store: 19}})},
-		{"a store without a name", "a2", x, member([]paxos.StoreOf{members[0], members[1], {Acceptor: "a3"}})},
-		{"other stores", "a2", x, member([]paxos.StoreOf{members[0], members[1], {Acceptor: "a3", Store: 99}})},
-		{"another cluster with the same stores", "a2", y, member(members)},
+		{"a stranger", "a9", x, memberReply(memberDisks)},
+		{"a learner", "l1", x, memberReply(memberDisks)},
+		{"no cluster", "a2", paxos.ClusterID{}, memberReply(memberDisks)},
+		{"one that is forming", "a2", x, paxos.Surveyed{Standing: paxos.Forming, Stores: memberDisks}},
+		{"one that is mute", "a2", x, paxos.Surveyed{Standing: paxos.Mute, Stores: memberDisks}},
+		{"no stores", "a2", x, memberReply(nil)},
+		{"a store too few", "a2", x, memberReply(memberDisks[:2])},
+		{"a store of an unknown acceptor", "a2", x,
+			memberReply([]paxos.StoreOf{memberDisks[0], memberDisks[1], {Acceptor: "a9", Store: 19}})},
+		{"a store without an id", "a2", x, memberReply([]paxos.StoreOf{memberDisks[0], memberDisks[1],
+			{Acceptor: "a3"}})},
+		{"other stores", "a2", x, memberReply([]paxos.StoreOf{memberDisks[0], memberDisks[1],
+			{Acceptor: "a3", Store: 99}})},
+		{"another cluster with the same stores", "a2", y, memberReply(memberDisks)},
 	} {
 		var a paxos.Adoption
-		a.Hear(three, "a1", x, member(members))
-		if a.Hear(three, c.from, c.cluster, c.m) || a.Done() {
+		a.Hear(threeSeeds, "a1", x, memberReply(memberDisks))
+		if a.Hear(threeSeeds, c.from, c.cluster, c.m) || a.Done() {
 			t.Errorf("%s was counted", c.name)
 		}
-		if !a.Hear(three, "a3", x, member(members)) || a.Cluster != x {
+		if !a.Hear(threeSeeds, "a3", x, memberReply(memberDisks)) || a.Cluster != x {
 			t.Errorf("after %s a quorum was not heard any more", c.name)
 		}
 	}
@@ -93,20 +96,20 @@ func TestAdoptionCountsOnlyEachAcceptorsLastReport(t *testing.T) {
 	x := paxos.ClusterID{1}
 	others := []paxos.StoreOf{{Acceptor: "a1", Store: 21}, {Acceptor: "a2", Store: 22}, {Acceptor: "a3", Store: 23}}
 	var a paxos.Adoption
-	a.Hear(three, "a1", x, member(others))
-	a.Hear(three, "a1", x, member(members))
-	if a.Hear(three, "a2", x, member(others)) {
+	a.Hear(threeSeeds, "a1", x, memberReply(others))
+	a.Hear(threeSeeds, "a1", x, memberReply(memberDisks))
+	if a.Hear(threeSeeds, "a2", x, memberReply(others)) {
 		t.Error("an acceptor's earlier report still counted")
 	}
-	if !a.Hear(three, "a2", x, member(members)) {
-		t.Error("what both say now was not counted")
+	if !a.Hear(threeSeeds, "a2", x, memberReply(memberDisks)) {
+		t.Error("the latest reports of both acceptors were not counted")
 	}
 }
 
 func TestOneAcceptorIsAQuorumOfOne(t *testing.T) {
 	one := paxos.Seeds{Acceptors: []paxos.NodeID{"a1"}}
 	var a paxos.Adoption
-	if !a.Hear(one, "a1", paxos.ClusterID{1}, member(members[:1])) {
+	if !a.Hear(one, "a1", paxos.ClusterID{1}, memberReply(memberDisks[:1])) {
 		t.Error("not adopted")
 	}
 }

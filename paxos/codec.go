@@ -22,7 +22,7 @@ var ErrFormat = errors.New("malformed binary form")
 
 type reader struct {
 	codec.Reader
-	// known caches node ids, because a message repeats the same few.
+	// known caches node ids, because a message repeats the same few ids.
 	known [4]NodeID
 	next  int // the index in known to replace next
 }

@@ -107,6 +107,8 @@ func DecodeEnvelope(b []byte) (Envelope, error) {
 	return e, nil
 }
 
+// decoders has the decoder of each message's body. The number passed to codec.ReadList is the minimum encoded size of
+// an item, which lets it reject an impossible length before it allocates.
 var decoders = map[Kind]func(*reader) Message{
 	KindSurvey: func(r *reader) Message { return Survey{Number(r.Uint("question"))} },
 	KindSurveyed: func(r *reader) Message {

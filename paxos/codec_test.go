@@ -16,10 +16,10 @@ import (
 )
 
 func TestEveryMessageSurvivesABinaryRoundTrip(t *testing.T) {
-	for _, like := range every {
-		t.Run(like.Kind().String(), func(t *testing.T) {
+	for _, prototype := range allMessages {
+		t.Run(prototype.Kind().String(), func(t *testing.T) {
 			rapid.Check(t, func(t *rapid.T) {
-				e := filledEnvelope(drawn{t}, like)
+				e := randomEnvelope(rapidSource{t}, prototype)
 				got, err := paxos.DecodeEnvelope(paxos.AppendEnvelope(nil, e))
 				if err != nil {
 					t.Fatal(err)
@@ -33,9 +33,9 @@ func TestEveryMessageSurvivesABinaryRoundTrip(t *testing.T) {
 }
 
 func TestEveryRecordSurvivesABinaryRoundTrip(t *testing.T) {
-	for _, like := range everyRecord {
+	for _, prototype := range allRecords {
 		rapid.Check(t, func(t *rapid.T) {
-			rec := filled(drawn{t}, like)
+			rec := randomValue(rapidSource{t}, prototype)
 			got, err := paxos.DecodeRecord(rec.RecordKind(), paxos.AppendRecord(nil, rec))
 			if err != nil {
 				t.Fatal(err)
@@ -49,7 +49,7 @@ func TestEveryRecordSurvivesABinaryRoundTrip(t *testing.T) {
 
 func TestEveryOutcomeSurvivesABinaryRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		o := filled(drawn{t}, paxos.Outcome{})
+		o := randomValue(rapidSource{t}, paxos.Outcome{})
 		got, err := paxos.DecodeOutcome(paxos.AppendOutcome(nil, o))
 		if err != nil {
 			t.Fatal(err)
@@ -61,45 +61,46 @@ func TestEveryOutcomeSurvivesABinaryRoundTrip(t *testing.T) {
 }
 
 func TestAppendKeepsTheExistingBytes(t *testing.T) {
-	for _, like := range every {
-		e := filledEnvelope(newDice(int(like.Kind())), like)
+	for _, prototype := range allMessages {
+		e := randomEnvelope(newDice(int(prototype.Kind())), prototype)
 		if got := paxos.AppendEnvelope([]byte("before"), e); !bytes.Equal(got, append([]byte("before"), paxos.AppendEnvelope(nil, e)...)) {
-			t.Errorf("%v: appended to something it is another message", like.Kind())
+			t.Errorf("%v: the encoding depends on the existing bytes", prototype.Kind())
 		}
 	}
 }
 
-// lacksOptional reports whether cut is an optional field. The bytes before it are then valid in version 1.
+// lacksOptional reports whether the bytes that were cut off begin with an optional field. The bytes before them are
+// then valid in version 1.
 func lacksOptional(cut []byte) bool {
 	return bytes.HasPrefix(cut, []byte{0x80, 0}) || bytes.HasPrefix(cut, []byte{0x81, 0})
 }
 
 func TestTruncatedOrOverlongMessageIsRefused(t *testing.T) {
-	for _, like := range every {
-		whole := paxos.AppendEnvelope(nil, filledEnvelope(newDice(7), like))
+	for _, prototype := range allMessages {
+		whole := paxos.AppendEnvelope(nil, randomEnvelope(newDice(7), prototype))
 		for n := range len(whole) {
 			if _, err := paxos.DecodeEnvelope(whole[:n]); !errors.Is(err, paxos.ErrFormat) &&
 				!lacksOptional(whole[n:]) {
-				t.Fatalf("%v cut to %d of %d bytes: %v", like.Kind(), n, len(whole), err)
+				t.Fatalf("%v cut to %d of %d bytes: %v", prototype.Kind(), n, len(whole), err)
 			}
 		}
 		if _, err := paxos.DecodeEnvelope(append(whole, 0)); err == nil || !strings.Contains(err.Error(), "1 bytes too many") {
-			t.Errorf("%v with a byte too many: %v", like.Kind(), err)
+			t.Errorf("%v with a byte too many: %v", prototype.Kind(), err)
 		}
 	}
 }
 
 func TestTruncatedOrOverlongRecordIsRefused(t *testing.T) {
-	for _, like := range everyRecord {
-		whole := paxos.AppendRecord(nil, filled(newDice(7), like))
+	for _, prototype := range allRecords {
+		whole := paxos.AppendRecord(nil, randomValue(newDice(7), prototype))
 		for n := range len(whole) {
-			if _, err := paxos.DecodeRecord(like.RecordKind(), whole[:n]); !errors.Is(err, paxos.ErrFormat) &&
+			if _, err := paxos.DecodeRecord(prototype.RecordKind(), whole[:n]); !errors.Is(err, paxos.ErrFormat) &&
 				!lacksOptional(whole[n:]) {
-				t.Fatalf("kind %d cut to %d of %d bytes: %v", like.RecordKind(), n, len(whole), err)
+				t.Fatalf("kind %d cut to %d of %d bytes: %v", prototype.RecordKind(), n, len(whole), err)
 			}
 		}
-		if _, err := paxos.DecodeRecord(like.RecordKind(), append(whole, 0)); !errors.Is(err, paxos.ErrFormat) {
-			t.Errorf("kind %d with a byte too many: %v", like.RecordKind(), err)
+		if _, err := paxos.DecodeRecord(prototype.RecordKind(), append(whole, 0)); !errors.Is(err, paxos.ErrFormat) {
+			t.Errorf("kind %d with a byte too many: %v", prototype.RecordKind(), err)
 		}
 	}
 }
@@ -141,12 +142,12 @@ func TestAFloorOfAnOlderVersionIsRead(t *testing.T) {
 		t.Errorf("%+v, %v", got, err)
 	}
 	if _, err := paxos.DecodeRecord(3, b); !errors.Is(err, paxos.ErrFormat) {
-		t.Errorf("with something behind it: %v", err)
+		t.Errorf("with a trailing byte: %v", err)
 	}
 }
 
-// binaryOf returns an encoded message of the given kind with a hand-written body.
-func binaryOf(kind paxos.Kind, content ...byte) []byte {
+// rawMessage returns an encoded message of the given kind with a hand-written body.
+func rawMessage(kind paxos.Kind, content ...byte) []byte {
 	b := paxos.AppendEnvelope(nil, paxos.Envelope{From: "a", To: "b", Message: paxos.Init{}})
 	b[1] = byte(kind)
 	return append(b, content...)
@@ -157,13 +158,15 @@ func TestOnlyTheCanonicalEncodingOfAValueIsAccepted(t *testing.T) {
 		name string
 		b    []byte
 	}{
-		{"a varint with a needless zero", binaryOf(paxos.KindHighest, 0x81, 0x00)},
-		{"a varint above 64 bits", binaryOf(paxos.KindHighest, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x02)},
-		{"a truth of 2", binaryOf(paxos.KindVoted, append(make([]byte, 19), 1, 1, 2, 0, 0)...)},
-		{"a progress nobody knows", binaryOf(paxos.KindInitialised, append([]byte{4}, make([]byte, 18)...)...)},
-		{"a text that is not UTF-8", binaryOf(paxos.KindInitialised, append(make([]byte, 18), 1, 0xff)...)},
-		{"a node id with a blank", binaryOf(paxos.KindInitialised, append(make([]byte, 17), 1, 3, 'a', ' ', 'b', 0)...)},
-		{"more things than bytes", binaryOf(paxos.KindProposed, 1)},
+		{"a varint with a needless zero", rawMessage(paxos.KindHighest, 0x81, 0x00)},
+		{"a varint above 64 bits", rawMessage(paxos.KindHighest, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff,
+			0x02)},
+		{"a bool of 2", rawMessage(paxos.KindVoted, append(make([]byte, 19), 1, 1, 2, 0, 0)...)},
+		{"an unknown progress", rawMessage(paxos.KindInitialised, append([]byte{4}, make([]byte, 18)...)...)},
+		{"a text that is not UTF-8", rawMessage(paxos.KindInitialised, append(make([]byte, 18), 1, 0xff)...)},
+		{"a node id with a blank", rawMessage(paxos.KindInitialised,
+			append(make([]byte, 17), 1, 3, 'a', ' ', 'b', 0)...)},
+		{"more items than bytes", rawMessage(paxos.KindProposed, 1)},
 	} {
 		if _, err := paxos.DecodeEnvelope(c.b); !errors.Is(err, paxos.ErrFormat) {
 			t.Errorf("%s: %v", c.name, err)
@@ -181,8 +184,8 @@ func TestAKeyAboveTheLimitIsRefused(t *testing.T) {
 	}
 }
 
-// allocated returns roughly how many bytes f allocates.
-func allocated(f func()) uint64 {
+// allocatedBytes returns roughly how many bytes f allocates.
+func allocatedBytes(f func()) uint64 {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	f()
@@ -193,12 +196,12 @@ func allocated(f func()) uint64 {
 // Each list length in each message is replaced by a huge one, with no items after it.
 func TestASmallMessageAllocatesLittle(t *testing.T) {
 	huge := []byte{0xff, 0xff, 0xff, 0xff, 0x0f}
-	for _, like := range every {
-		whole := paxos.AppendEnvelope(nil, filledEnvelope(newDice(int(like.Kind())+100), like))
+	for _, prototype := range allMessages {
+		whole := paxos.AppendEnvelope(nil, randomEnvelope(newDice(int(prototype.Kind())+100), prototype))
 		for n := 2; n <= len(whole); n++ {
 			bad := append(bytes.Clone(whole[:n]), huge...)
-			if got := allocated(func() { paxos.DecodeEnvelope(bad) }); got > 64<<10+64*uint64(len(bad)) {
-				t.Fatalf("%v: %d bytes made the reader allocate %d", like.Kind(), len(bad), got)
+			if got := allocatedBytes(func() { paxos.DecodeEnvelope(bad) }); got > 64<<10+64*uint64(len(bad)) {
+				t.Fatalf("%v: %d bytes made the reader allocate %d", prototype.Kind(), len(bad), got)
 			}
 		}
 	}
@@ -207,9 +210,9 @@ func TestASmallMessageAllocatesLittle(t *testing.T) {
 func TestALongMessageAllocatesAFewTimesItsLength(t *testing.T) {
 	for _, kind := range []paxos.Kind{paxos.KindAccepted, paxos.KindAccept, paxos.KindForm, paxos.KindPropose, paxos.KindNotify} {
 		for skip := range 64 {
-			b := append(binaryOf(kind, make([]byte, skip)...), 0x80, 0x80, 0x04) // a length of 65536
+			b := append(rawMessage(kind, make([]byte, skip)...), 0x80, 0x80, 0x04) // a length of 65536
 			b = append(b, make([]byte, 1<<20)...)
-			if got := allocated(func() { paxos.DecodeEnvelope(b) }); got > 64*uint64(len(b)) {
+			if got := allocatedBytes(func() { paxos.DecodeEnvelope(b) }); got > 64*uint64(len(b)) {
 				t.Fatalf("%v: %d bytes made the reader allocate %d", kind, len(b), got)
 			}
 		}

@@ -9,14 +9,14 @@ import (
 	"paxos/paxos"
 )
 
-var three = paxos.Seeds{Acceptors: []paxos.NodeID{"a1", "a2", "a3"}, Learners: []paxos.NodeID{"l1", "l2"}}
+var threeSeeds = paxos.Seeds{Acceptors: []paxos.NodeID{"a1", "a2", "a3"}, Learners: []paxos.NodeID{"l1", "l2"}}
 
 func TestAConfigurationNamesEveryNodeOnce(t *testing.T) {
 	for _, c := range []struct {
 		config paxos.Seeds
 		want   string
 	}{
-		{three, ""},
+		{threeSeeds, ""},
 		{paxos.Seeds{Acceptors: []paxos.NodeID{"a1"}}, ""},
 		{paxos.Seeds{}, "at least one acceptor"},
 		{paxos.Seeds{Learners: []paxos.NodeID{"l1"}}, "at least one acceptor"},
@@ -48,11 +48,11 @@ func TestStampDependsOnTheAcceptorsAndTheNumber(t *testing.T) {
 	}
 	base := stamp(0, "a1", "a2", "a3", "a4", "a5")
 	if base != stamp(0, "a5", "a3", "a1", "a2", "a4") {
-		t.Error("the order in which acceptors are listed matters")
+		t.Error("the order of the acceptors changes the stamp")
 	}
 	if base != (paxos.Seeds{Acceptors: []paxos.NodeID{"a1", "a2", "a3", "a4", "a5"},
 		Learners: []paxos.NodeID{"l1"}}).Stamp() {
-		t.Error("learners do not vote, and yet they matter")
+		t.Error("the learners change the stamp")
 	}
 	for name, other := range map[string]paxos.Stamp{
 		"shrunk to three": stamp(0, "a1", "a2", "a3"), "one more": stamp(0, "a1", "a2", "a3", "a4", "a5", "a6"),
@@ -69,48 +69,52 @@ func TestStampDependsOnTheAcceptorsAndTheNumber(t *testing.T) {
 		t.Error("stamping sorted the configuration's own list")
 	}
 	if base.IsZero() || !(paxos.Stamp{}).IsZero() {
-		t.Error("only the absent stamp is zero")
+		t.Error("IsZero must be true only for the absent stamp")
 	}
 }
 
 func TestHeaderRefusesMessagesForOthers(t *testing.T) {
 	x, y, none := paxos.ClusterID{1}, paxos.ClusterID{2}, paxos.ClusterID{}
-	stamp, other := three.Stamp(), paxos.Seeds{Acceptors: []paxos.NodeID{"a1"}}.Stamp()
+	stamp, other := threeSeeds.Stamp(), paxos.Seeds{Acceptors: []paxos.NodeID{"a1"}}.Stamp()
 	ordinary := []paxos.Message{
 		paxos.Prepare{}, paxos.Promise{}, paxos.Accept{}, paxos.Accepted{}, paxos.Nack{}, paxos.Heartbeat{}, paxos.Heard{},
 		paxos.Highest{}, paxos.HighestIs{}, paxos.Learn{}, paxos.CatchUp{}, paxos.Chosen{}, paxos.Voted{}, paxos.Finish{},
 		paxos.Propose{}, paxos.Proposed{}, paxos.Refused{}, paxos.Notify{}, paxos.Handover{},
 	}
 	survey := []paxos.Message{paxos.Survey{}, paxos.Surveyed{}}
-	making := []paxos.Message{paxos.Init{}, paxos.Initialised{}, paxos.Form{}, paxos.Formed{}, paxos.Enroll{}}
+	formation := []paxos.Message{paxos.Init{}, paxos.Initialised{}, paxos.Form{}, paxos.Formed{}, paxos.Enroll{}}
 	local := []paxos.Message{paxos.Directory{}, paxos.Submit{}, paxos.Settled{}}
 	for _, c := range []struct {
 		name       string
-		mine, said paxos.ClusterID
+		own, sent  paxos.ClusterID
 		pass, stop [][]paxos.Message
 	}{
-		{"the same cluster", x, x, [][]paxos.Message{ordinary, survey, making, local}, nil},
-		{"another cluster", x, y, [][]paxos.Message{making, local}, [][]paxos.Message{ordinary, survey}},
-		{"the sender knows none", x, none, [][]paxos.Message{survey, making, local}, [][]paxos.Message{ordinary}},
-		{"the node knows none", none, x, [][]paxos.Message{survey, making, local}, [][]paxos.Message{ordinary}},
-		{"neither knows one", none, none, [][]paxos.Message{survey, making, local}, [][]paxos.Message{ordinary}},
+		{"the same cluster", x, x, [][]paxos.Message{ordinary, survey, formation, local}, nil},
+		{"another cluster", x, y, [][]paxos.Message{formation, local}, [][]paxos.Message{ordinary, survey}},
+		{"the sender knows none", x, none, [][]paxos.Message{survey, formation, local}, [][]paxos.Message{ordinary}},
+		{"the node knows none", none, x, [][]paxos.Message{survey, formation, local}, [][]paxos.Message{ordinary}},
+		{"neither knows one", none, none, [][]paxos.Message{survey, formation, local}, [][]paxos.Message{ordinary}},
 	} {
-		h := paxos.Header{Node: "a1", Cluster: c.mine, Config: stamp}
+		h := paxos.Header{Node: "a1", Cluster: c.own, Config: stamp}
 		for _, m := range slices.Concat(c.pass...) {
-			if err := h.Check(paxos.Envelope{From: "p", To: "a1", Cluster: c.said, Config: stamp, Message: m}); err != nil {
+			if err := h.Check(paxos.Envelope{From: "p", To: "a1", Cluster: c.sent, Config: stamp,
+				Message: m}); err != nil {
 				t.Errorf("%s: %T: %v", c.name, m, err)
 			}
 		}
 		for _, m := range slices.Concat(c.stop...) {
-			if err := h.Check(paxos.Envelope{From: "p", To: "a1", Cluster: c.said, Config: stamp, Message: m}); err == nil || !strings.Contains(err.Error(), "cluster") {
+			if err := h.Check(paxos.Envelope{From: "p", To: "a1", Cluster: c.sent, Config: stamp,
+				Message: m}); err == nil || !strings.Contains(err.Error(), "cluster") {
 				t.Errorf("%s: %T: %v", c.name, m, err)
 			}
 		}
-		for _, m := range slices.Concat(ordinary, survey, making) {
-			if err := h.Check(paxos.Envelope{To: "a2", Cluster: c.said, Config: stamp, Message: m}); err == nil || err.Error() != "this is a1, not a2" {
+		for _, m := range slices.Concat(ordinary, survey, formation) {
+			if err := h.Check(paxos.Envelope{To: "a2", Cluster: c.sent, Config: stamp, Message: m}); err == nil ||
+				err.Error() != "this is a1, not a2" {
 				t.Errorf("%T for another node: %v", m, err)
 			}
-			if err := h.Check(paxos.Envelope{To: "a1", Cluster: c.said, Config: other, Message: m}); err == nil || !strings.Contains(err.Error(), "configuration") {
+			if err := h.Check(paxos.Envelope{To: "a1", Cluster: c.sent, Config: other, Message: m}); err == nil ||
+				!strings.Contains(err.Error(), "configuration") {
 				t.Errorf("%T under another configuration: %v", m, err)
 			}
 		}
@@ -118,8 +122,9 @@ func TestHeaderRefusesMessagesForOthers(t *testing.T) {
 }
 
 func TestHeaderAddressesOutgoingMessages(t *testing.T) {
-	h := paxos.Header{Node: "a1", Cluster: paxos.ClusterID{1}, Config: three.Stamp()}
-	want := paxos.Envelope{From: "a1", To: "p1", Cluster: paxos.ClusterID{1}, Config: three.Stamp(), Message: paxos.Init{}}
+	h := paxos.Header{Node: "a1", Cluster: paxos.ClusterID{1}, Config: threeSeeds.Stamp()}
+	want := paxos.Envelope{From: "a1", To: "p1", Cluster: paxos.ClusterID{1}, Config: threeSeeds.Stamp(),
+		Message: paxos.Init{}}
 	if got := h.Envelope("p1", paxos.Init{}); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
@@ -138,25 +143,26 @@ func TestEveryQuorumHasAValueSenderAndSendersAreMinimal(t *testing.T) {
 		for i := range n {
 			c.Acceptors = append(c.Acceptors, paxos.NodeID(fmt.Sprint("a", (i*3)%n, "x", i))) // in no order
 		}
-		told := map[paxos.NodeID]int{}
+		valuesSent := map[paxos.NodeID]int{}
 		for slot := paxos.Slot(1); slot <= paxos.Slot(7*n); slot++ {
-			tell, alone := 0, 0
+			senders, largeSenders := 0, 0
 			for _, id := range c.Acceptors {
 				if c.Unformed().Tells(id, slot, false) {
-					tell++
-					told[id]++
+					senders++
+					valuesSent[id]++
 				}
 				if c.Unformed().Tells(id, slot, true) {
-					alone++
+					largeSenders++
 				}
 			}
-			if silent := n - tell; silent != c.Quorum()-1 || alone != 1 {
-				t.Fatalf("of %d acceptors, %d say nothing of the value of slot %d, and %d tell a large one", n, silent, slot, alone)
+			if silent := n - senders; silent != c.Quorum()-1 || largeSenders != 1 {
+				t.Fatalf("of %d acceptors, %d omit the value of slot %d, and %d send it if it is large", n, silent,
+					slot, largeSenders)
 			}
 		}
 		for _, id := range c.Acceptors {
-			if told[id] != told[c.Acceptors[0]] {
-				t.Errorf("of %d acceptors, some tell more values than others: %v", n, told)
+			if valuesSent[id] != valuesSent[c.Acceptors[0]] {
+				t.Errorf("of %d acceptors, some send more values than others: %v", n, valuesSent)
 			}
 		}
 	}

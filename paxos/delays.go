@@ -3,8 +3,8 @@ package paxos
 // Delays computes retransmission timeouts. Needless resends slow down a busy cluster, which causes
 // more resends. So the timeout grows with each resend, and when replies are slow.
 type Delays struct {
-	base int // the minimum timeout in ticks
-	slow int // a decaying maximum of recent reply times
+	base      int // the minimum timeout in ticks
+	replyTime int // a decaying maximum of recent reply times
 }
 
 // NewDelays returns a Delays whose minimum timeout is base ticks.
@@ -16,10 +16,10 @@ const maxDelayFactor = 3
 
 // Note records a reply time: the number of ticks from the first send of a message to its reply.
 func (d *Delays) Note(ticks int) {
-	d.slow = max(min(ticks, maxDelayFactor*d.base), d.slow-(d.slow+7)/8)
+	d.replyTime = max(min(ticks, maxDelayFactor*d.base), d.replyTime-(d.replyTime+7)/8)
 }
 
 // Wait returns the timeout in ticks for a message that was sent the given number of times.
 func (d *Delays) Wait(times int) int {
-	return d.base*min(1<<min(max(times-1, 0), 8), maxDelayFactor) + d.slow
+	return d.base*min(1<<min(max(times-1, 0), 8), maxDelayFactor) + d.replyTime
 }

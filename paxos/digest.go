@@ -20,7 +20,7 @@ import (
 // copy an author, so acceptors refuse such a value if it is sent by hand.
 type Digest [sha256.Size]byte
 
-// largeBodyBytes is the least size of a large body. Digests depend on it, so it must never change.
+// largeBodyBytes is the minimum size of a large body. Digests depend on it, so it must never change.
 const largeBodyBytes = 4 << 10
 
 // HasLargeBody reports whether Checksums would make v's digest cheaper.

@@ -61,7 +61,7 @@ type FloorRecord struct {
 	History  *History // repeated like the promise; nil if the acceptor has none
 }
 
-// HistoryRecord stores the history that the acceptor vouches for.
+// HistoryRecord stores the History that the acceptor confirms to learners.
 type HistoryRecord struct{ History History }
 
 // IdentityRecord stores the acceptor's identity. It is made durable before the other records and

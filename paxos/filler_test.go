@@ -13,8 +13,8 @@ import (
 	"paxos/paxos"
 )
 
-// every has one message of each kind that has a binary form.
-var every = []paxos.Message{
+// allMessages has one message of each kind that has a binary form.
+var allMessages = []paxos.Message{
 	paxos.Survey{}, paxos.Surveyed{}, paxos.Prepare{}, paxos.Promise{}, paxos.Accept{}, paxos.Accepted{}, paxos.Nack{},
 	paxos.Heartbeat{}, paxos.Heard{}, paxos.Highest{}, paxos.HighestIs{}, paxos.Learn{}, paxos.CatchUp{}, paxos.Chosen{},
 	paxos.Voted{}, paxos.Finish{}, paxos.Propose{}, paxos.Proposed{}, paxos.Refused{}, paxos.Notify{}, paxos.Handover{},
@@ -23,38 +23,39 @@ var every = []paxos.Message{
 	paxos.Locate{}, paxos.Route{},
 }
 
-// everyRecord has one record of each kind.
-var everyRecord = []paxos.Record{paxos.PromisedRecord{}, paxos.AcceptedRecord{}, paxos.FloorRecord{},
+// allRecords has one record of each kind.
+var allRecords = []paxos.Record{paxos.PromisedRecord{}, paxos.AcceptedRecord{}, paxos.FloorRecord{},
 	paxos.IdentityRecord{}, paxos.HistoryRecord{}}
 
 // source supplies random numbers: paxos.Dice for fixed seeds, or rapid for inputs that shrink.
 type source interface{ Below(n int) int }
 
-type drawn struct{ t *rapid.T }
+type rapidSource struct{ t *rapid.T }
 
-func (d drawn) Below(n int) int { return rapid.IntRange(0, n-1).Draw(d.t, "n") }
+func (d rapidSource) Below(n int) int { return rapid.IntRange(0, n-1).Draw(d.t, "n") }
 
-// firstVersion is a source that omits the fields and enum values added in cluster version 2.
-type firstVersion struct{ source }
+// version1Source is a source that omits the fields and enum values added in cluster version 2.
+type version1Source struct{ source }
 
-// secondSource is a source that omits the fields added after cluster version 2.
-type secondSource struct{ source }
+// version2Source is a source that omits the fields added after cluster version 2.
+type version2Source struct{ source }
 
-// fourthSource is a source that omits the fields added after cluster version 4.
-type fourthSource struct{ source }
+// version4Source is a source that omits the fields added after cluster version 4.
+type version4Source struct{ source }
 
-// fifthSource is a source that omits the fields added after cluster version 5.
-type fifthSource struct{ source }
+// version5Source is a source that omits the fields added after cluster version 5.
+type version5Source struct{ source }
 
+// These list the fields that each cluster version added, and the sizes of the enumerations in version 1.
 var (
-	sixthVersion  = []string{"StateIs.Era", "Value.Checksums"}
-	secondVersion = []string{"Ballot.Config", "Value.Began", "Surveyed.Configuration", "HighestIs.Bound",
+	version6Fields = []string{"StateIs.Era", "Value.Checksums"}
+	version2Fields = []string{"Ballot.Config", "Value.Began", "Surveyed.Configuration", "HighestIs.Bound",
 		"Identity.Configuration"}
-	laterVersions = []string{"Kept.Full", "Propose.Forward"}
-	fifthVersion  = []string{"Value.Author", "Surveyed.History", "Promise.History",
+	version3And4Fields = []string{"Kept.Full", "Propose.Forward"}
+	version5Fields     = []string{"Value.Author", "Surveyed.History", "Promise.History",
 		"Highest.History", "Highest.Keep", "HighestIs.History", "HighestIs.Contradicts", "Chosen.History",
 		"SnapshotPart.History", "FloorRecord.History", "CatchUp.Digests", "Kept.Spare", "StateIs.Short"}
-	firstEnumSizes = map[reflect.Type]int{reflect.TypeFor[paxos.Standing](): 4, reflect.TypeFor[paxos.Reason](): 15}
+	version1EnumSizes = map[reflect.Type]int{reflect.TypeFor[paxos.Standing](): 4, reflect.TypeFor[paxos.Reason](): 15}
 )
 
 func newDice(seed int) *paxos.Dice {
@@ -69,70 +70,70 @@ var enumSizes = map[reflect.Type]int{
 }
 
 var (
-	texts = []string{"", "a", "<&>", "ção 中 \u2028", "\x00\"\\\n", "\U0001f600", strings.Repeat("k", 256)}
-	ids   = []paxos.NodeID{"", "a", "acceptor1", "P-9", paxos.NodeID(strings.Repeat("z", 63))}
-	ints  = []uint64{0, 1, 127, 128, 1<<32 - 1, 1 << 32, 1<<53 + 1, 1<<63 - 1, 1 << 63, 1<<64 - 1}
+	sampleTexts = []string{"", "a", "<&>", "ção 中 \u2028", "\x00\"\\\n", "\U0001f600", strings.Repeat("k", 256)}
+	sampleIDs   = []paxos.NodeID{"", "a", "acceptor1", "P-9", paxos.NodeID(strings.Repeat("z", 63))}
+	sampleInts  = []uint64{0, 1, 127, 128, 1<<32 - 1, 1 << 32, 1<<53 + 1, 1<<63 - 1, 1 << 63, 1<<64 - 1}
 )
 
 // fill sets every field of v to a random value that survives encoding: empty lists are nil, and ids
 // and texts are well formed.
-func fill(l source, v reflect.Value) {
+func fill(src source, v reflect.Value) {
 	if n, ok := enumSizes[v.Type()]; ok {
-		if _, old := l.(firstVersion); old {
-			n = cmp.Or(firstEnumSizes[v.Type()], n)
+		if _, old := src.(version1Source); old {
+			n = cmp.Or(version1EnumSizes[v.Type()], n)
 		}
-		v.SetUint(uint64(l.Below(n)))
+		v.SetUint(uint64(src.Below(n)))
 		return
 	}
 	if c, ok := v.Addr().Interface().(**paxos.Configuration); ok {
-		*c = drawConfiguration(l)
+		*c = drawConfiguration(src)
 		return
 	}
 	switch v.Kind() {
 	case reflect.Bool:
-		v.SetBool(l.Below(2) == 1)
+		v.SetBool(src.Below(2) == 1)
 	case reflect.Uint8:
-		v.SetUint(uint64(l.Below(256)))
+		v.SetUint(uint64(src.Below(256)))
 	case reflect.Uint32:
-		v.SetUint(uint64(uint32(ints[l.Below(len(ints))])))
+		v.SetUint(uint64(uint32(sampleInts[src.Below(len(sampleInts))])))
 	case reflect.Uint64:
-		v.SetUint(ints[l.Below(len(ints))])
+		v.SetUint(sampleInts[src.Below(len(sampleInts))])
 	case reflect.String:
 		if v.Type() == reflect.TypeFor[paxos.NodeID]() {
-			v.SetString(string(ids[l.Below(len(ids))]))
+			v.SetString(string(sampleIDs[src.Below(len(sampleIDs))]))
 		} else {
-			v.SetString(texts[l.Below(len(texts))])
+			v.SetString(sampleTexts[src.Below(len(sampleTexts))])
 		}
 	case reflect.Array:
 		for i := range v.Len() {
-			fill(l, v.Index(i))
+			fill(src, v.Index(i))
 		}
 	case reflect.Slice:
-		if n := l.Below(4); n > 0 {
+		if n := src.Below(4); n > 0 {
 			v.Set(reflect.MakeSlice(v.Type(), n, n))
 			for i := range n {
-				fill(l, v.Index(i))
+				fill(src, v.Index(i))
 			}
 		}
 	case reflect.Pointer:
-		if l.Below(2) == 1 {
+		if src.Below(2) == 1 {
 			v.Set(reflect.New(v.Type().Elem()))
-			fill(l, v.Elem())
+			fill(src, v.Elem())
 		}
 	case reflect.Struct:
 		for i := range v.NumField() {
 			name := v.Type().Name() + "." + v.Type().Field(i).Name
-			_, first := l.(firstVersion)
-			_, second := l.(secondSource)
-			_, fourth := l.(fourthSource)
-			_, fifth := l.(fifthSource)
-			if first && slices.Contains(secondVersion, name) ||
-				(first || second) && slices.Contains(laterVersions, name) ||
-				(first || second || fourth) && slices.Contains(fifthVersion, name) ||
-				(first || second || fourth || fifth) && slices.Contains(sixthVersion, name) {
+			_, first := src.(version1Source)
+			_, second := src.(version2Source)
+			_, fourth := src.(version4Source)
+			_, fifth := src.(version5Source)
+			if first && slices.Contains(version2Fields, name) ||
+				(first || second) && slices.Contains(version3And4Fields, name) ||
+				(first || second || fourth) && slices.Contains(version5Fields, name) ||
+				(first || second || fourth || fifth) && slices.Contains(version6Fields, name) {
 				continue
 			}
-			fill(l, v.Field(i))
+			fill(src, v.Field(i))
 		}
 	default:
 		panic(fmt.Sprintf("nothing to fill a %v with", v.Type()))
@@ -140,42 +141,43 @@ func fill(l source, v reflect.Value) {
 }
 
 // drawConfiguration returns a valid configuration, because decoding rejects any other.
-func drawConfiguration(l source) *paxos.Configuration {
-	one := func(number paxos.Number, at paxos.Slot) *paxos.Configuration {
+func drawConfiguration(src source) *paxos.Configuration {
+	newConfig := func(number paxos.Number, at paxos.Slot) *paxos.Configuration {
 		c := &paxos.Configuration{Number: number, At: at, Since: at,
-			Set: paxos.NewSet(members[l.Below(3):], three.Learners)}
-		fill(l, reflect.ValueOf(&c.Time).Elem())
-		fill(l, reflect.ValueOf(&c.Instead).Elem())
+			Set: paxos.NewSet(memberDisks[src.Below(3):], threeSeeds.Learners)}
+		fill(src, reflect.ValueOf(&c.Time).Elem())
+		fill(src, reflect.ValueOf(&c.Instead).Elem())
 		return c
 	}
-	c := one(7, 1<<40)
-	if l.Below(2) == 1 {
-		c.Before, c.Since = one(6, 300), c.Since*paxos.Slot(l.Below(2))
+	c := newConfig(7, 1<<40)
+	if src.Below(2) == 1 {
+		c.Before, c.Since = newConfig(6, 300), c.Since*paxos.Slot(src.Below(2))
 	}
 	return c
 }
 
-func filled[T any](l source, like T) T {
-	v := reflect.New(reflect.TypeOf(like))
-	fill(l, v.Elem())
+// randomValue returns a random value with the dynamic type of prototype.
+func randomValue[T any](src source, prototype T) T {
+	v := reflect.New(reflect.TypeOf(prototype))
+	fill(src, v.Elem())
 	return v.Elem().Interface().(T)
 }
 
-func filledEnvelope(l source, like paxos.Message) paxos.Envelope {
-	e := paxos.Envelope{Message: filled(l, like)}
-	fill(l, reflect.ValueOf(&e.From).Elem())
-	fill(l, reflect.ValueOf(&e.To).Elem())
-	fill(l, reflect.ValueOf(&e.Cluster).Elem())
-	fill(l, reflect.ValueOf(&e.Config).Elem())
-	if _, old := l.(firstVersion); !old {
-		fill(l, reflect.ValueOf(&e.At).Elem())
+func randomEnvelope(src source, prototype paxos.Message) paxos.Envelope {
+	e := paxos.Envelope{Message: randomValue(src, prototype)}
+	fill(src, reflect.ValueOf(&e.From).Elem())
+	fill(src, reflect.ValueOf(&e.To).Elem())
+	fill(src, reflect.ValueOf(&e.Cluster).Elem())
+	fill(src, reflect.ValueOf(&e.Config).Elem())
+	if _, old := src.(version1Source); !old {
+		fill(src, reflect.ValueOf(&e.At).Elem())
 	}
 	return e
 }
 
 func TestTheListOfMessagesIsComplete(t *testing.T) {
 	seen := map[paxos.Kind]bool{}
-	for _, m := range every {
+	for _, m := range allMessages {
 		seen[m.Kind()] = true
 	}
 	known := 0
@@ -185,8 +187,8 @@ func TestTheListOfMessagesIsComplete(t *testing.T) {
 			t.Errorf("no message of kind %v is tested", k)
 		}
 	}
-	if known != len(every) {
-		t.Errorf("%d kinds have a name, %d messages are tested", known, len(every))
+	if known != len(allMessages) {
+		t.Errorf("%d kinds have a name, %d messages are tested", known, len(allMessages))
 	}
 }
 

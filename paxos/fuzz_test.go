@@ -12,9 +12,9 @@ import (
 
 // FuzzDecodeEnvelope checks that a decoded envelope encodes to the same bytes, and survives JSON.
 func FuzzDecodeEnvelope(f *testing.F) {
-	for _, like := range every {
+	for _, prototype := range allMessages {
 		for seed := range 2 {
-			f.Add(paxos.AppendEnvelope(nil, filledEnvelope(newDice(int(like.Kind())*10+seed), like)))
+			f.Add(paxos.AppendEnvelope(nil, randomEnvelope(newDice(int(prototype.Kind())*10+seed), prototype)))
 		}
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -44,9 +44,9 @@ func FuzzDecodeEnvelope(f *testing.F) {
 
 // FuzzDecodeRecord checks that a decoded record encodes to what was read.
 func FuzzDecodeRecord(f *testing.F) {
-	for _, like := range everyRecord {
+	for _, prototype := range allRecords {
 		for seed := range 3 {
-			f.Add(byte(like.RecordKind()), paxos.AppendRecord(nil, filled(newDice(seed), like)))
+			f.Add(byte(prototype.RecordKind()), paxos.AppendRecord(nil, randomValue(newDice(seed), prototype)))
 		}
 	}
 	const floorWithoutPosition = 3
@@ -60,7 +60,7 @@ func FuzzDecodeRecord(f *testing.F) {
 			}
 			return
 		}
-		if kind == floorWithoutPosition { // it is read as today's floor, at position 0
+		if kind == floorWithoutPosition { // it is decoded as the current FloorRecord, at position 0
 			kind, b = byte(paxos.FloorKind), append(bytes.Clone(b), 0)
 		}
 		if rec.RecordKind() != paxos.RecordKind(kind) {
@@ -72,10 +72,10 @@ func FuzzDecodeRecord(f *testing.F) {
 	})
 }
 
-// FuzzDecodeOutcome checks the same for outcomes, which are also embedded in results.
+// FuzzDecodeOutcome checks that a decoded outcome encodes to the same bytes. Outcomes are also embedded in results.
 func FuzzDecodeOutcome(f *testing.F) {
 	for seed := range 4 {
-		f.Add(paxos.AppendOutcome(nil, filled(newDice(seed), paxos.Outcome{})))
+		f.Add(paxos.AppendOutcome(nil, randomValue(newDice(seed), paxos.Outcome{})))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		o, err := paxos.DecodeOutcome(b)
@@ -90,23 +90,23 @@ func FuzzDecodeOutcome(f *testing.F) {
 
 // FuzzDecodeJSON checks that JSON input either gets a readable error or means the same in both forms.
 func FuzzDecodeJSON(f *testing.F) {
-	for _, like := range every {
-		text, err := paxos.EncodeJSON(filledEnvelope(newDice(int(like.Kind())), like))
+	for _, prototype := range allMessages {
+		text, err := paxos.EncodeJSON(randomEnvelope(newDice(int(prototype.Kind())), prototype))
 		if err != nil {
 			f.Fatal(err)
 		}
-		f.Add(byte(like.Kind()), text)
+		f.Add(byte(prototype.Kind()), text)
 	}
 	for _, text := range []string{``, `null`, `{}`, `{"first":-1}`, `{"First":"1","first":"2"}`, `{"first":18446744073709551616}`,
 		`{"ballot":[]}`, `{"from":"\ud800"}`, "{\"from\":\"\xff\"}", `{}{}`} {
 		f.Add(byte(paxos.KindPrepare), []byte(text))
 	}
 	f.Fuzz(func(t *testing.T, kind byte, text []byte) {
-		k := every[int(kind)%len(every)].Kind()
+		k := allMessages[int(kind)%len(allMessages)].Kind()
 		e, err := paxos.DecodeJSON(k, text)
 		if err != nil {
 			if leaksGo(err.Error()) {
-				t.Fatalf("no sentence for a person: %v", err)
+				t.Fatalf("the error exposes Go internals: %v", err)
 			}
 			return
 		}

@@ -14,40 +14,42 @@ import (
 // has a digest of 100 samples of each kind in version 1; forms2.txt adds the fields of version 2, forms4.txt
 // those of versions 3 and 4, and each later file those of its version.
 func TestBinaryFormsMatchTheGoldenFiles(t *testing.T) {
-	compareForms(t, "testdata/forms.txt", every[:len(every)-3], func(seed int) source {
-		return firstVersion{newDice(seed)}
+	compareForms(t, "testdata/forms.txt", allMessages[:len(allMessages)-3], func(seed int) source {
+		return version1Source{newDice(seed)}
 	})
-	compareForms(t, "testdata/forms2.txt", every[:len(every)-2], func(seed int) source {
-		return secondSource{newDice(seed)}
+	compareForms(t, "testdata/forms2.txt", allMessages[:len(allMessages)-2], func(seed int) source {
+		return version2Source{newDice(seed)}
 	})
-	compareForms(t, "testdata/forms4.txt", every, func(seed int) source { return fourthSource{newDice(seed)} })
-	compareForms(t, "testdata/forms5.txt", every, func(seed int) source { return fifthSource{newDice(seed)} })
-	compareForms(t, "testdata/forms6.txt", every, func(seed int) source { return newDice(seed) })
+	compareForms(t, "testdata/forms4.txt", allMessages, func(seed int) source { return version4Source{newDice(seed)} })
+	compareForms(t, "testdata/forms5.txt", allMessages, func(seed int) source { return version5Source{newDice(seed)} })
+	compareForms(t, "testdata/forms6.txt", allMessages, func(seed int) source { return newDice(seed) })
 }
 
-func compareForms(t *testing.T, file string, messages []paxos.Message, dice func(seed int) source) {
+func compareForms(t *testing.T, file string, messages []paxos.Message, newSource func(seed int) source) {
 	t.Helper()
 	var got strings.Builder
 	add := func(name string, form func(source) []byte) {
 		h := sha256.New()
 		for seed := range 100 {
-			h.Write(form(dice(seed)))
+			h.Write(form(newSource(seed)))
 		}
 		fmt.Fprintf(&got, "%s %x\n", name, h.Sum(nil)[:8])
 	}
-	for _, like := range messages {
-		add(like.Kind().String(), func(l source) []byte { return paxos.AppendEnvelope(nil, filledEnvelope(l, like)) })
-	}
-	for _, like := range everyRecord {
-		_, fifth := dice(0).(fifthSource)
-		if _, newest := dice(0).(*paxos.Dice); like.RecordKind() == paxos.HistoryKind && !fifth && !newest {
-			continue
-		}
-		add(fmt.Sprint("record-", like.RecordKind()), func(l source) []byte {
-			return paxos.AppendRecord(nil, filled(l, like))
+	for _, prototype := range messages {
+		add(prototype.Kind().String(), func(src source) []byte {
+			return paxos.AppendEnvelope(nil, randomEnvelope(src, prototype))
 		})
 	}
-	add("outcome", func(l source) []byte { return paxos.AppendOutcome(nil, filled(l, paxos.Outcome{})) })
+	for _, prototype := range allRecords {
+		_, fifth := newSource(0).(version5Source)
+		if _, newest := newSource(0).(*paxos.Dice); prototype.RecordKind() == paxos.HistoryKind && !fifth && !newest {
+			continue
+		}
+		add(fmt.Sprint("record-", prototype.RecordKind()), func(src source) []byte {
+			return paxos.AppendRecord(nil, randomValue(src, prototype))
+		})
+	}
+	add("outcome", func(src source) []byte { return paxos.AppendOutcome(nil, randomValue(src, paxos.Outcome{})) })
 	want, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)

@@ -13,7 +13,7 @@ import (
 // (docs/design/protocol.md, Histories). A leader creates at most one value for a slot, so the authors of a log's values
 // identify that log. They change only at elections, so a short list holds them all.
 
-// MaxEras is how many eras a History keeps. Older ones remain only in the sums.
+// MaxEras is how many eras a History keeps. Older eras are reflected only in Era.Sum.
 const MaxEras = 512
 
 // Era is a run of slots whose values have the same Author. It ends where the next era begins.
@@ -79,7 +79,7 @@ func (h *History) index(slot Slot) int {
 	return sort.Search(len(h.Eras), func(i int) bool { return h.Eras[i].First > slot }) - 1
 }
 
-// At returns the era of a slot, or false if h does not reach that far, or not that far back.
+// At returns the era of a slot. It reports false if h ends before the slot, or no longer has its era.
 func (h *History) At(slot Slot) (Era, bool) {
 	if slot < 1 || slot >= h.End() {
 		return Era{}, false
@@ -90,7 +90,8 @@ func (h *History) At(slot Slot) (Era, bool) {
 	return firstEra, !h.HasEras()
 }
 
-// For returns as much of h as a node needs whose history ends at next or later. It returns nil if h has no eras.
+// For returns the part of h that a node needs for a comparison, if that node's history ends at next or later. It
+// returns nil if h has no eras.
 func (h *History) For(next Slot) *History {
 	if !h.HasEras() {
 		return nil
@@ -98,10 +99,10 @@ func (h *History) For(next Slot) *History {
 	return &History{h.Next, h.Eras[max(0, h.index(max(next, 1)-1)):]}
 }
 
-// recentEras is how many eras go into messages and answers that are asked for several times a second.
+// recentEras is how many eras are included in messages and answers that are requested several times a second.
 const recentEras = 32
 
-// Recent returns the end of h, or nil if h has no eras.
+// Recent returns h with only its last recentEras eras, or nil if h has no eras.
 func (h *History) Recent() *History {
 	if !h.HasEras() {
 		return nil
@@ -112,7 +113,7 @@ func (h *History) Recent() *History {
 // Conflicts reports whether two histories prove that different values were chosen in some slot.
 //
 // They do if their eras differ at the last slot that both have. Keeping the history costs ten bytes and one comparison
-// per slot. Without old disks all histories are prefixes of one log, and never conflict.
+// per slot. Unless old copies of disks were restored, all histories are prefixes of one log, and never conflict.
 func (h *History) Conflicts(other *History) bool {
 	slot := max(1, min(h.End(), other.End())) - 1
 	a, hasA := h.At(slot)
@@ -121,7 +122,7 @@ func (h *History) Conflicts(other *History) bool {
 }
 
 // Covers reports whether h agrees with other, and has reached other's last era. Two histories that are covered by the
-// same one do not conflict.
+// same history do not conflict.
 func (h *History) Covers(other *History) bool {
 	return h.Last().First >= other.Last().First && !h.Conflicts(other)
 }
@@ -129,8 +130,8 @@ func (h *History) Covers(other *History) bool {
 // Histories holds the history that each acceptor's disk last reported to a node.
 type Histories map[StoreOf]*History
 
-// Dispute reports whether h conflicts with the history of a disk of c, and no quorum takes h's side against that disk.
-// A history that ends before the two part takes no side.
+// Dispute reports whether h conflicts with the history of a disk of c, and no quorum supports h against that disk. A
+// history that ends before the two diverge supports neither.
 func (all Histories) Dispute(c *Configuration, h *History) bool {
 	return slices.ContainsFunc(c.Disks, func(disk StoreOf) bool {
 		rival := all[disk]
@@ -146,8 +147,9 @@ func (all Histories) Refute(c *Configuration, h *History) bool {
 	return c.CanVouch(func(disk StoreOf) bool { return all[disk].Conflicts(h) })
 }
 
-// CanVouch reports whether the disks for which agrees is true are enough to vouch for a history. That takes the smaller
-// of the two quorums, so that neither reads nor writes need more acceptors than they would without histories.
+// CanVouch reports whether the disks for which agrees is true are enough to confirm (vouch for) a history. That takes
+// the smaller of the two quorums, so that neither reads nor writes need more acceptors than they would without
+// histories.
 func (c *Configuration) CanVouch(agrees func(StoreOf) bool) bool {
 	return c.Count(agrees) >= int(min(c.Read, c.Write)) || c.Since == 0 && c.Before != nil && c.Before.CanVouch(agrees)
 }

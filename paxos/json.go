@@ -129,7 +129,7 @@ func StrictJSON(b []byte, to any) error {
 	dec.DisallowUnknownFields()
 	err := dec.Decode(to)
 	var syntax *json.SyntaxError
-	var wrong *json.UnmarshalTypeError
+	var typeErr *json.UnmarshalTypeError
 	switch {
 	case err == nil:
 	case errors.Is(err, io.EOF):
@@ -138,10 +138,10 @@ func StrictJSON(b []byte, to any) error {
 		return errors.New("the JSON ends too early")
 	case errors.As(err, &syntax):
 		return fmt.Errorf("malformed JSON at byte %d: %s", syntax.Offset, syntax.Error())
-	case errors.As(err, &wrong) && wrong.Field != "":
-		return fmt.Errorf("field %q is a JSON %s; %s is needed", wrong.Field, wrong.Value, kindOfJSON(wrong.Type))
-	case errors.As(err, &wrong):
-		return fmt.Errorf("a JSON %s was given; %s is needed", wrong.Value, kindOfJSON(wrong.Type))
+	case errors.As(err, &typeErr) && typeErr.Field != "":
+		return fmt.Errorf("field %q is a JSON %s; %s is needed", typeErr.Field, typeErr.Value, kindOfJSON(typeErr.Type))
+	case errors.As(err, &typeErr):
+		return fmt.Errorf("a JSON %s was given; %s is needed", typeErr.Value, kindOfJSON(typeErr.Type))
 	default:
 		return errors.New(strings.TrimPrefix(err.Error(), "json: "))
 	}

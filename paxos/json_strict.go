@@ -17,7 +17,7 @@ func checkUnambiguous(b []byte) error {
 	}
 	dec := json.NewDecoder(bytes.NewReader(b))
 	var open []map[string]bool // the fields of each open object; nil for a list
-	key := false               // the next string is a field's name
+	expectsName := false       // the next string is a field's name
 	for {
 		token, err := dec.Token()
 		if err != nil {
@@ -33,18 +33,18 @@ func checkUnambiguous(b []byte) error {
 			default:
 				open = open[:len(open)-1]
 			}
-			key = len(open) > 0 && open[len(open)-1] != nil
+			expectsName = len(open) > 0 && open[len(open)-1] != nil
 			continue
 		case string:
-			if key {
+			if expectsName {
 				if err := checkField(open[len(open)-1], t); err != nil {
 					return err
 				}
-				key = false
+				expectsName = false
 				continue
 			}
 		}
-		key = len(open) > 0 && open[len(open)-1] != nil
+		expectsName = len(open) > 0 && open[len(open)-1] != nil
 	}
 }
 

@@ -13,15 +13,15 @@ import (
 )
 
 func TestBothFormsOfEveryMessageAgree(t *testing.T) {
-	for _, like := range every {
-		t.Run(like.Kind().String(), func(t *testing.T) {
+	for _, prototype := range allMessages {
+		t.Run(prototype.Kind().String(), func(t *testing.T) {
 			rapid.Check(t, func(t *rapid.T) {
-				e := filledEnvelope(drawn{t}, like)
+				e := randomEnvelope(rapidSource{t}, prototype)
 				text, err := paxos.EncodeJSON(e)
 				if err != nil {
 					t.Fatal(err)
 				}
-				got, err := paxos.DecodeJSON(like.Kind(), text)
+				got, err := paxos.DecodeJSON(prototype.Kind(), text)
 				if err != nil {
 					t.Fatalf("%v\n%s", err, text)
 				}
@@ -35,7 +35,7 @@ func TestBothFormsOfEveryMessageAgree(t *testing.T) {
 
 // A message field with the name of a header field would be lost.
 func TestMessageFieldNamesDifferFromHeaderFieldNames(t *testing.T) {
-	for _, m := range every {
+	for _, m := range allMessages {
 		for i := range reflect.TypeOf(m).NumField() {
 			switch name := reflect.TypeOf(m).Field(i).Tag.Get("json"); name {
 			case "message", "from", "to", "cluster", "config", "":
@@ -147,8 +147,8 @@ func leaksGo(text string) bool {
 // A value of the wrong type in any field gets an error that a user can understand.
 func TestWrongTypeInAnyFieldGetsAReadableError(t *testing.T) {
 	wrong := []any{nil, true, -1.5, 7.0, "\x01", []any{}, []any{7.0}, map[string]any{"no": 1.0}}
-	for _, like := range every {
-		text, err := paxos.EncodeJSON(filledEnvelope(newDice(int(like.Kind())*3+1), like))
+	for _, prototype := range allMessages {
+		text, err := paxos.EncodeJSON(randomEnvelope(newDice(int(prototype.Kind())*3+1), prototype))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -160,8 +160,8 @@ func TestWrongTypeInAnyFieldGetsAReadableError(t *testing.T) {
 			for _, w := range wrong {
 				fields[name] = w
 				bad, _ := json.Marshal(fields)
-				if _, err := paxos.DecodeJSON(like.Kind(), bad); err != nil && leaksGo(err.Error()) {
-					t.Errorf("%v, %s = %v: %v", like.Kind(), name, w, err)
+				if _, err := paxos.DecodeJSON(prototype.Kind(), bad); err != nil && leaksGo(err.Error()) {
+					t.Errorf("%v, %s = %v: %v", prototype.Kind(), name, w, err)
 				}
 			}
 			fields[name] = right

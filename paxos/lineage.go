@@ -7,13 +7,13 @@ import (
 
 // Lineage says which cluster a process belongs to. The zero Lineage means that it belongs to none yet.
 //
-// A recovery or a restore gives a running cluster a new id, and for a while nodes of both ids must find each other.
+// A recovery or a restore gives a running cluster a new id, and for a while nodes with both ids must find each other.
 // So a process keeps the id of its first cluster as its origin.
 //
 // Acceptors and learners keep the origin and the members' gossip addresses in peers.json. A node ignores these
-// addresses if its own has changed, because the directory may then be another cluster's. A process whose seeds are
-// strangers takes no message and answers no read until it has met its own cluster; at a seed, if its address has
-// changed.
+// addresses if its own address has changed, because the directory may then belong to another cluster. If the seeds of a
+// process are strangers, it accepts no message and answers no read until it has met its own cluster. If its own address
+// has changed, it must meet that cluster at a seed.
 type Lineage struct {
 	Cluster ClusterID `json:"cluster"`
 	Origin  ClusterID `json:"origin"` // equals Cluster unless the id has changed

@@ -3,14 +3,16 @@ package paxos
 import "math"
 
 // Link is what a node's transport knows about its streams with one peer. Roles use it to tell a slow message from a
-// lost one (docs/design/protocol.md, Thin links). It is only a hint: safety does not depend on it. Times are in ticks.
+// lost one on a thin link: a link with low bandwidth (docs/design/protocol.md, Thin links). It is only a hint: safety
+// does not depend on it. Times are in ticks.
 type Link struct {
 	// Losses changes whenever a message may have been lost, in either direction. It is 0 while there is no stream.
 	Losses int64
-	// Calm is the time since values last arrived, in either direction, that had to queue for the link.
+	// Calm is the time since the link was last congested: since values that had to queue for it last arrived, in either
+	// direction.
 	Calm int
 	// Lag is the time since the last sign that a leader's messages reach an acceptor whose answers are late. It is at
-	// least 1, or 0 if the transport gives no such signs.
+	// least 1, or 0 if the transport reports no such signs.
 	Lag int
 	// Patience is how long an answer may take on a link that is not congested.
 	Patience int
@@ -20,8 +22,8 @@ type Link struct {
 
 // Times in multiples of Link.Patience.
 const (
-	thinFor     = 25 // how long congestion marks a link as thin
-	longestWait = 75 // for an answer; a peer may also have ignored the request
+	thinDuration = 25 // how long congestion marks a link as thin
+	longestWait  = 75 // the longest wait for an answer; a peer may also have ignored the request
 )
 
 // IsBusy reports whether the link is congested and delivers values.
@@ -31,7 +33,7 @@ func (l Link) IsBusy() bool { return l.Calm < l.Patience }
 func (l Link) LagsWithin(ticks int) bool { return l.Lag > 0 && l.Lag < ticks }
 
 // IsThin reports whether the link has lately been congested.
-func (l Link) IsThin() bool { return l.Calm < thinFor*l.Patience }
+func (l Link) IsThin() bool { return l.Calm < thinDuration*l.Patience }
 
 // Links returns the Link to a peer. It may be nil: then every message that is overdue counts as lost.
 type Links func(NodeID) Link
@@ -56,7 +58,7 @@ func (links Links) NewRequest(to NodeID, now int) Request {
 	return Request{to, now, links.To(to).Losses}
 }
 
-// HasKept reports whether the link has lost neither a request nor its answer.
+// HasKept reports whether the link cannot have lost the request or its answer, and longestWait has not passed.
 func (links Links) HasKept(r Request, now int) bool {
 	if r.losses == 0 {
 		return false
@@ -85,7 +87,7 @@ func (k Kind) CarriesValues() bool {
 	return false
 }
 
-// SmallProposeBytes is the most bytes of commands in a small Propose.
+// SmallProposeBytes is the maximum size of the commands in a small Propose.
 const SmallProposeBytes = 4 << 10
 
 // IsSmall reports whether m may overtake its sender's other Propose messages, unless they are small too. So the renewal

@@ -18,8 +18,8 @@ type Life struct {
 	Position Number `json:"position"`
 }
 
-// Lives detects disks that were rolled back or copied (docs/design/protocol.md, Clones). It knows the messages that
-// one node has received since it started, and what it was told to Remember.
+// Lives detects disks that were rolled back or copied (docs/design/protocol.md, Clones). It knows the messages that one
+// node has received since it started, and the facts passed to Remember.
 //
 // A disk that was not rolled back or copied keeps two invariants through any crash. First, Starts is incremented
 // durably before any message is sent, so no two runs report the same Starts. Second, a Position is reported only
@@ -52,13 +52,13 @@ func (l *Lives) Hear(from NodeID, store StoreID, life Life) bool {
 	if life.Starts == 0 {
 		return false
 	}
-	of := StoreOf{from, store}
-	h := l.disks[of]
+	disk := StoreOf{from, store}
+	h := l.disks[disk]
 	if h == nil {
 		if l.disks == nil {
 			l.disks = map[StoreOf]*diskHistory{}
 		}
-		l.disks[of] = &diskHistory{Life: life}
+		l.disks[disk] = &diskHistory{Life: life}
 		return true
 	}
 	if h.why == "" {
@@ -107,11 +107,11 @@ func (l *Lives) Clones(stores []StoreOf) []Clone {
 	return list
 }
 
-// Remembered is what an acceptor's process has heard of a disk, also before its last start. It is a local message to a
-// proposer or a learner.
+// Remembered holds what an acceptor's process knows about a disk, including what it knew before its last start. It is a
+// local message to a proposer or a learner.
 //
-// A proposer or a learner that has just started remembers nothing. It would count an old copy of a disk, and with one
-// other disk could overwrite a chosen value. So it takes over what an acceptor remembers, before any message of that
+// A proposer or a learner that has just started remembers nothing. It would count an old copy of a disk, which together
+// with one other disk could overwrite a chosen value. So it adopts an acceptor's knowledge before any message from that
 // acceptor counts.
 type Remembered struct {
 	Disk StoreOf `json:"disk"`
@@ -119,7 +119,7 @@ type Remembered struct {
 	Why  string  `json:"why,omitempty"` // if set, the disk is a clone
 }
 
-// All returns what is known of all disks, sorted by acceptor and store id.
+// All returns the known state of all disks, sorted by acceptor and store id.
 func (l *Lives) All() (list []Remembered) {
 	for disk, h := range l.disks {
 		list = append(list, Remembered{disk, h.Life, h.why})
@@ -130,9 +130,10 @@ func (l *Lives) All() (list []Remembered) {
 	return list
 }
 
-// Remember treats m like a late message from the disk, and takes over its verdict. It reports whether messages that
-// have counted so far would count no more. The caller must then withdraw them, or they could form a quorum with the
-// messages of the acceptor that sent m: the learner withdraws open votes and replies, and the proposer steps down.
+// Remember treats m like a late message from the disk, and adopts its verdict on whether the disk is a clone. It
+// reports whether messages that have counted so far no longer count. The caller must then withdraw them, or they could
+// form a quorum with the messages of the acceptor that sent m: the learner withdraws open votes and replies, and the
+// proposer steps down.
 func (l *Lives) Remember(m Remembered) (withdraw bool) {
 	var before diskHistory
 	if h := l.disks[m.Disk]; h != nil {

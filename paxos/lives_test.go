@@ -17,20 +17,26 @@ func life(starts paxos.Number, run paxos.StartID, began, position paxos.Number) 
 
 func TestLivesOfOneDiskAreAcceptedInAnyOrder(t *testing.T) {
 	for name, c := range map[string]struct {
-		words []paxos.Life
+		lives []paxos.Life
 		count []bool
 	}{
-		"records follow records":     {[]paxos.Life{life(1, 7, 0, 0), life(1, 7, 0, 5), life(1, 7, 0, 9)}, []bool{true, true, true}},
-		"a start follows":            {[]paxos.Life{life(1, 7, 0, 5), life(2, 8, 5, 5), life(2, 8, 5, 6)}, []bool{true, true, true}},
-		"a start that wrote more":    {[]paxos.Life{life(1, 7, 0, 5), life(2, 8, 6, 6)}, []bool{true, true}},
-		"starts that said nothing":   {[]paxos.Life{life(1, 7, 0, 5), life(9, 8, 5, 5)}, []bool{true, true}},
-		"overtaken within a start":   {[]paxos.Life{life(1, 7, 0, 5), life(1, 7, 0, 3), life(1, 7, 0, 5), life(2, 8, 5, 5)}, []bool{true, true, true, true}},
-		"late, of an ended process":  {[]paxos.Life{life(2, 8, 5, 9), life(1, 7, 0, 5), life(2, 8, 5, 7)}, []bool{true, false, true}},
-		"late, of long ago":          {[]paxos.Life{life(4, 8, 5, 9), life(2, 6, 1, 5), life(1, 7, 0, 1), life(4, 8, 5, 9)}, []bool{true, false, false, true}},
-		"nobody has a start of zero": {[]paxos.Life{{}, life(0, 7, 0, 99), life(1, 7, 0, 0)}, []bool{false, false, true}},
+		"records follow records": {[]paxos.Life{life(1, 7, 0, 0), life(1, 7, 0, 5), life(1, 7, 0, 9)},
+			[]bool{true, true, true}},
+		"a start follows": {[]paxos.Life{life(1, 7, 0, 5), life(2, 8, 5, 5), life(2, 8, 5, 6)},
+			[]bool{true, true, true}},
+		"a start that wrote more": {[]paxos.Life{life(1, 7, 0, 5), life(2, 8, 6, 6)}, []bool{true, true}},
+		"starts without messages": {[]paxos.Life{life(1, 7, 0, 5), life(9, 8, 5, 5)}, []bool{true, true}},
+		"overtaken within a start": {[]paxos.Life{life(1, 7, 0, 5), life(1, 7, 0, 3), life(1, 7, 0, 5),
+			life(2, 8, 5, 5)}, []bool{true, true, true, true}},
+		"late, of an ended process": {[]paxos.Life{life(2, 8, 5, 9), life(1, 7, 0, 5), life(2, 8, 5, 7)},
+			[]bool{true, false, true}},
+		"late, of long ago": {[]paxos.Life{life(4, 8, 5, 9), life(2, 6, 1, 5), life(1, 7, 0, 1),
+			life(4, 8, 5, 9)}, []bool{true, false, false, true}},
+		"a start count of zero": {[]paxos.Life{{}, life(0, 7, 0, 99), life(1, 7, 0, 0)},
+			[]bool{false, false, true}},
 	} {
 		var l paxos.Lives
-		for i, w := range c.words {
+		for i, w := range c.lives {
 			if got := l.Hear("a1", 11, w); got != c.count[i] {
 				t.Errorf("%s: message %d counts: %v", name, i+1, got)
 			}
@@ -44,14 +50,19 @@ func TestLivesOfOneDiskAreAcceptedInAnyOrder(t *testing.T) {
 func TestDiskThatContradictsItselfIsRefusedPermanently(t *testing.T) {
 	for name, c := range map[string]struct {
 		before []paxos.Life
-		word   paxos.Life
+		life   paxos.Life
 		want   string
 	}{
-		"one state was started twice":           {[]paxos.Life{life(3, 7, 5, 5)}, life(3, 8, 5, 5), "start 3 is both run 0000000000000007 and run 0000000000000008"},
-		"an old image was put back":             {[]paxos.Life{life(3, 7, 5, 9)}, life(4, 8, 8, 8), "it had 9 records before, and 8 when start 4 began"},
-		"and has written as much since":         {[]paxos.Life{life(3, 7, 5, 9)}, life(4, 8, 8, 20), "it had 9 records before, and 8 when start 4 began"},
-		"what was overtaken does not hide it":   {[]paxos.Life{life(3, 7, 5, 9), life(3, 7, 5, 6)}, life(4, 8, 8, 8), "it had 9 records before"},
-		"nor a start that followed":             {[]paxos.Life{life(3, 7, 5, 9), life(4, 8, 9, 9)}, life(5, 9, 8, 8), "it had 9 records before"},
+		"one state was started twice": {[]paxos.Life{life(3, 7, 5, 5)}, life(3, 8, 5, 5),
+			"start 3 is both run 0000000000000007 and run 0000000000000008"},
+		"an old image was put back": {[]paxos.Life{life(3, 7, 5, 9)}, life(4, 8, 8, 8),
+			"it had 9 records before, and 8 when start 4 began"},
+		"an old image that has grown": {[]paxos.Life{life(3, 7, 5, 9)}, life(4, 8, 8, 20),
+			"it had 9 records before, and 8 when start 4 began"},
+		"an old image after a late message": {[]paxos.Life{life(3, 7, 5, 9), life(3, 7, 5, 6)}, life(4, 8, 8, 8),
+			"it had 9 records before"},
+		"an old image after a restart": {[]paxos.Life{life(3, 7, 5, 9), life(4, 8, 9, 9)}, life(5, 9, 8, 8),
+			"it had 9 records before"},
 		"a copy was started, the first goes on": {[]paxos.Life{life(4, 8, 9, 9)}, life(3, 7, 5, 10), "start 3 has 10 records, and start 4 began with 9"},
 		"the copy has written more":             {[]paxos.Life{life(4, 8, 9, 30)}, life(3, 7, 5, 10), "start 3 has 10 records, and start 4 began with 9"},
 	} {
@@ -61,10 +72,10 @@ func TestDiskThatContradictsItselfIsRefusedPermanently(t *testing.T) {
 				t.Errorf("%s: %+v does not count", name, w)
 			}
 		}
-		if l.Hear("a1", 11, c.word) || !strings.Contains(l.Why("a1", 11), c.want) {
+		if l.Hear("a1", 11, c.life) || !strings.Contains(l.Why("a1", 11), c.want) {
 			t.Errorf("%s: %q", name, l.Why("a1", 11))
 		}
-		for _, w := range append(c.before, c.word, life(99, 1, 1<<40, 1<<40)) {
+		for _, w := range append(c.before, c.life, life(99, 1, 1<<40, 1<<40)) {
 			if l.Hear("a1", 11, w) {
 				t.Errorf("%s: %+v counts again", name, w)
 			}
@@ -79,16 +90,17 @@ func TestLivesOfDifferentDisksAreIndependent(t *testing.T) {
 	var l paxos.Lives
 	l.Hear("a1", 11, life(1, 7, 0, 5))
 	l.Hear("a1", 11, life(1, 8, 0, 5))
-	for _, of := range []paxos.StoreOf{{Acceptor: "a2", Store: 12}, {Acceptor: "a1", Store: 21}, {Acceptor: "a2", Store: 11}} {
-		if l.Why(of.Acceptor, of.Store) != "" || !l.Hear(of.Acceptor, of.Store, life(1, 9, 0, 0)) {
-			t.Errorf("%+v pays for another", of)
+	for _, disk := range []paxos.StoreOf{{Acceptor: "a2", Store: 12}, {Acceptor: "a1", Store: 21},
+		{Acceptor: "a2", Store: 11}} {
+		if l.Why(disk.Acceptor, disk.Store) != "" || !l.Hear(disk.Acceptor, disk.Store, life(1, 9, 0, 0)) {
+			t.Errorf("%+v is refused because of another disk", disk)
 		}
 	}
 	want := []paxos.Clone{{Node: "a1", Why: l.Why("a1", 11)}}
-	if diff := cmp.Diff(want, l.Clones(members)); diff != "" {
+	if diff := cmp.Diff(want, l.Clones(memberDisks)); diff != "" {
 		t.Error(diff)
 	}
-	if got := new(paxos.Lives).Clones(members); got == nil || len(got) > 0 {
+	if got := new(paxos.Lives).Clones(memberDisks); got == nil || len(got) > 0 {
 		t.Errorf("clones before any message: %v", got)
 	}
 }
@@ -99,12 +111,12 @@ type fakeDisk struct {
 	now             paxos.Life
 }
 
-var runs paxos.StartID
+var lastRunID paxos.StartID
 
 func (d *fakeDisk) start() {
 	d.starts++
-	runs++
-	d.now = life(d.starts, runs, d.records, d.records)
+	lastRunID++
+	d.now = life(d.starts, lastRunID, d.records, d.records)
 }
 
 func (d *fakeDisk) write(n int) paxos.Life {
@@ -130,22 +142,22 @@ func TestTwoHistoriesOfADiskAreNeverBothCounted(t *testing.T) {
 		if rapid.Bool().Draw(t, "the first is started again too") {
 			disk.start()
 		}
-		var words [2][]paxos.Life
+		var lives [2][]paxos.Life
 		for i, d := range []*fakeDisk{&disk, &image} {
-			for range rapid.IntRange(1, 4).Draw(t, "words") {
-				words[i] = append(words[i], d.write(rapid.IntRange(1, 3).Draw(t, "records")))
+			for range rapid.IntRange(1, 4).Draw(t, "messages") {
+				lives[i] = append(lives[i], d.write(rapid.IntRange(1, 3).Draw(t, "records")))
 			}
 		}
 		var l paxos.Lives
 		var counted [2]bool
 		for n := range rapid.IntRange(2, 12).Draw(t, "heard") {
 			i := rapid.IntRange(0, 1).Draw(t, "which")
-			w := rapid.SampledFrom(words[i]).Draw(t, "word")
+			w := rapid.SampledFrom(lives[i]).Draw(t, "message")
 			if w.Position > common && l.Hear("a1", 11, w) {
 				counted[i] = true
 			}
 			if counted[0] && counted[1] {
-				t.Fatalf("after %d messages both histories have counted: %+v", n+1, words)
+				t.Fatalf("after %d messages both histories have counted: %+v", n+1, lives)
 			}
 		}
 		if l.Why("a1", 11) != "" {

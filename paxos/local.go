@@ -77,8 +77,8 @@ var ErrNoView = errors.New("the state machine has no snapshot now")
 // has changed, and the same call may succeed after a repair.
 var ErrMissingValue = errors.New("a value is damaged")
 
-// Release lets a frozen state free what it holds, such as a transaction. Call it when the state is written, or will not
-// be written.
+// Release lets a frozen state free its resources, such as a transaction. Call it when the state has been written, or
+// will not be written.
 func Release(s State) {
 	if r, ok := s.(interface{ Release() }); ok {
 		r.Release()
@@ -129,7 +129,7 @@ type OfferSaved struct{ Why string }
 type ReadPart struct {
 	To    NodeID
 	Ask   SnapshotAsk
-	Offer bool // read the offer, and no snapshot
+	Offer bool // read the offer instead of a snapshot
 }
 
 // PartRead answers ReadPart.
@@ -143,7 +143,7 @@ type PartRead struct {
 type WritePart struct {
 	From NodeID
 	Part SnapshotPart
-	// Configuration is the newest known one. The room that a root's files need depends on it.
+	// Configuration is the newest known one. The space that a snapshot's files need depends on it.
 	Configuration *Configuration
 }
 
@@ -157,8 +157,8 @@ type PartWritten struct {
 	State   State
 	Damaged string
 	NoRoom  bool // with Damaged: the snapshot is too large for the disk
-	// Total is the size of the files that follow a root, and Have how much of that the keeper has. Both are 0 until a
-	// root has arrived. Learners' files differ, so only From can continue such a transfer.
+	// Total is the size of the files that follow a snapshot's root file, and Have is how much of that the keeper has.
+	// Both are 0 until the root has arrived. Learners' files differ, so only From can continue such a transfer.
 	Have, Total int64
 }
 

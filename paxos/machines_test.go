@@ -28,7 +28,7 @@ func TestNodeIDNamesItsMachine(t *testing.T) {
 	}
 }
 
-func TestCopiesOutlastTheMachinesThatMayFail(t *testing.T) {
+func TestCopiesExceedTheToleratedMachineFailures(t *testing.T) {
 	for n, want := range map[int]int{1: 1, 2: 2, 3: 2, 4: 2, 5: 3, 7: 4} {
 		if set := machines(n); set.Copies() != want {
 			t.Errorf("%d machines need %d copies, want %d", n, set.Copies(), want)
@@ -36,7 +36,7 @@ func TestCopiesOutlastTheMachinesThatMayFail(t *testing.T) {
 	}
 	apart := machines(5)
 	if apart.Learners = []paxos.NodeID{"l1", "l2", "l3"}; apart.Copies() != 2 {
-		t.Errorf("learners that fail by themselves need %d copies", apart.Copies())
+		t.Errorf("learners on separate hosts need %d copies", apart.Copies())
 	}
 }
 
@@ -57,8 +57,8 @@ func TestRememberedVerdictOnACloneIsAdopted(t *testing.T) {
 	var old, fresh paxos.Lives
 	old.Hear("a1", 1, paxos.Life{Starts: 1, Run: 1, Position: 9})
 	old.Hear("a1", 1, paxos.Life{Starts: 2, Run: 2, Began: 4, Position: 4})
-	for _, heard := range old.All() {
-		fresh.Remember(heard)
+	for _, remembered := range old.All() {
+		fresh.Remember(remembered)
 	}
 	if fresh.Hear("a1", 1, paxos.Life{Starts: 3, Run: 3, Began: 20, Position: 20}) {
 		t.Error("the clone counts again")

@@ -26,7 +26,7 @@ func setOf(acceptors string, learners ...paxos.NodeID) paxos.Set {
 	return paxos.NewSet(disks, learners)
 }
 
-func sized(s paxos.Set, read, write uint32) paxos.Set {
+func withQuorums(s paxos.Set, read, write uint32) paxos.Set {
 	s.Read, s.Write = read, write
 	return s
 }
@@ -39,16 +39,17 @@ func inSlot(slot paxos.Slot) paxos.Position {
 var (
 	oldSet, newSet = setOf("123", "l1", "l2", "l3"), setOf("124", "l1", "l2", "l4")
 
-	initial  = &paxos.Configuration{At: 2, Time: 200, Set: oldSet, Since: 1}
-	decided  = &paxos.Configuration{Number: 1, At: 5, Time: 500, Set: newSet, Before: initial}
-	begun    = &paxos.Configuration{Number: 1, At: 7, Time: 700, Set: newSet, Since: 7, Before: initial}
-	complete = &paxos.Configuration{Number: 1, At: 9, Time: 900, Set: newSet, Since: 7}
+	initialConfig  = &paxos.Configuration{At: 2, Time: 200, Set: oldSet, Since: 1}
+	decidedConfig  = &paxos.Configuration{Number: 1, At: 5, Time: 500, Set: newSet, Before: initialConfig}
+	begunConfig    = &paxos.Configuration{Number: 1, At: 7, Time: 700, Set: newSet, Since: 7, Before: initialConfig}
+	completeConfig = &paxos.Configuration{Number: 1, At: 9, Time: 900, Set: newSet, Since: 7}
 )
 
-func heldBy(c *paxos.Configuration, holders ...paxos.NodeID) paxos.Members {
+func membersOf(c *paxos.Configuration, holders ...paxos.NodeID) paxos.Members {
 	return paxos.Members{Configuration: c, Holders: holders}
 }
 
+// apply applies a Configure or a Hold in a slot. A paxos.Number stands for the beginning of that configuration.
 func apply(m paxos.Members, command any, slot paxos.Slot) (paxos.Members, bool) {
 	switch c := command.(type) {
 	case paxos.Configure:
@@ -67,11 +68,11 @@ func TestChangeIsDecidedThenBegunThenCompleted(t *testing.T) {
 		want    paxos.Members
 		due     bool
 	}{
-		{2, paxos.Configure{Set: oldSet}, heldBy(initial), false},
-		{5, paxos.Configure{Base: 2, Set: newSet}, heldBy(decided), false},
-		{7, paxos.Number(1), heldBy(begun), true},
-		{8, paxos.Hold{Base: 7, Learner: "l4"}, heldBy(begun, "l4"), false},
-		{9, paxos.Hold{Base: 7, Learner: "l1"}, heldBy(complete), false},
+		{2, paxos.Configure{Set: oldSet}, membersOf(initialConfig), false},
+		{5, paxos.Configure{Base: 2, Set: newSet}, membersOf(decidedConfig), false},
+		{7, paxos.Number(1), membersOf(begunConfig), true},
+		{8, paxos.Hold{Base: 7, Learner: "l4"}, membersOf(begunConfig, "l4"), false},
+		{9, paxos.Hold{Base: 7, Learner: "l1"}, membersOf(completeConfig), false},
 	} {
 		var due bool
 		m, due = apply(m, c.command, c.slot)
@@ -88,25 +89,28 @@ func TestCommandForAnotherConfigurationDoesNothing(t *testing.T) {
 		command any
 		slot    paxos.Slot
 	}{
-		"a change before the first":         {heldBy(nil), paxos.Configure{Base: 2, Set: other}, 20},
-		"the first one again":               {heldBy(initial), paxos.Configure{Set: other}, 20},
-		"a change of an older one":          {heldBy(complete), paxos.Configure{Base: 2, Set: other}, 20},
-		"a change in the slot of the last":  {heldBy(complete), paxos.Configure{Base: 9, Set: other}, 9},
-		"an unsound change":                 {heldBy(complete), paxos.Configure{Base: 9, Set: sized(other, 1, 2)}, 20},
-		"a change before the last began":    {heldBy(decided), paxos.Configure{Base: 5, Set: other}, 20},
-		"other learners before it began":    {heldBy(decided), paxos.Configure{Base: 5, Set: setOf("124", "l1")}, 20},
-		"other disks before it is complete": {heldBy(begun), paxos.Configure{Base: 7, Set: other}, 20},
-		"other sizes before it is complete": {heldBy(begun), paxos.Configure{Base: 7, Set: sized(newSet, 3, 1)}, 20},
-		"Began without a configuration":     {heldBy(nil), paxos.Number(1), 20},
-		"Began of another number":           {heldBy(decided), paxos.Number(2), 20},
-		"a second Began":                    {heldBy(begun), paxos.Number(1), 20},
-		"Hold without a configuration":      {heldBy(nil), paxos.Hold{Learner: "l1"}, 20},
-		"Hold before it began":              {heldBy(decided), paxos.Hold{Base: 5, Learner: "l1"}, 20},
-		"Hold in the slot of Began":         {heldBy(begun), paxos.Hold{Base: 7, Learner: "l1"}, 7},
-		"a late Hold":                       {heldBy(begun, "l2"), paxos.Hold{Base: 2, Learner: "l1"}, 20},
-		"a second Hold of one learner":      {heldBy(begun, "l1"), paxos.Hold{Base: 7, Learner: "l1"}, 20},
-		"Hold of a learner that leaves":     {heldBy(begun, "l1"), paxos.Hold{Base: 7, Learner: "l3"}, 20},
-		"Hold when it is complete":          {heldBy(complete), paxos.Hold{Base: 9, Learner: "l1"}, 20},
+		"a change before the first":        {membersOf(nil), paxos.Configure{Base: 2, Set: other}, 20},
+		"the first one again":              {membersOf(initialConfig), paxos.Configure{Set: other}, 20},
+		"a change of an older one":         {membersOf(completeConfig), paxos.Configure{Base: 2, Set: other}, 20},
+		"a change in the slot of the last": {membersOf(completeConfig), paxos.Configure{Base: 9, Set: other}, 9},
+		"an unsound change": {membersOf(completeConfig),
+			paxos.Configure{Base: 9, Set: withQuorums(other, 1, 2)}, 20},
+		"a change before the last began": {membersOf(decidedConfig), paxos.Configure{Base: 5, Set: other}, 20},
+		"other learners before it began": {membersOf(decidedConfig),
+			paxos.Configure{Base: 5, Set: setOf("124", "l1")}, 20},
+		"other disks before it is complete": {membersOf(begunConfig), paxos.Configure{Base: 7, Set: other}, 20},
+		"other sizes before it is complete": {membersOf(begunConfig),
+			paxos.Configure{Base: 7, Set: withQuorums(newSet, 3, 1)}, 20},
+		"Began without a configuration": {membersOf(nil), paxos.Number(1), 20},
+		"Began of another number":       {membersOf(decidedConfig), paxos.Number(2), 20},
+		"a second Began":                {membersOf(begunConfig), paxos.Number(1), 20},
+		"Hold without a configuration":  {membersOf(nil), paxos.Hold{Learner: "l1"}, 20},
+		"Hold before it began":          {membersOf(decidedConfig), paxos.Hold{Base: 5, Learner: "l1"}, 20},
+		"Hold in the slot of Began":     {membersOf(begunConfig), paxos.Hold{Base: 7, Learner: "l1"}, 7},
+		"a late Hold":                   {membersOf(begunConfig, "l2"), paxos.Hold{Base: 2, Learner: "l1"}, 20},
+		"a second Hold of one learner":  {membersOf(begunConfig, "l1"), paxos.Hold{Base: 7, Learner: "l1"}, 20},
+		"Hold of a learner that leaves": {membersOf(begunConfig, "l1"), paxos.Hold{Base: 7, Learner: "l3"}, 20},
+		"Hold when it is complete":      {membersOf(completeConfig), paxos.Hold{Base: 9, Learner: "l1"}, 20},
 	} {
 		if got, due := apply(c.state, c.command, c.slot); due || !cmp.Equal(got, c.state) {
 			t.Errorf("%s: snapshot due: %v\n%s", name, due, cmp.Diff(c.state, got))
@@ -116,16 +120,16 @@ func TestCommandForAnotherConfigurationDoesNothing(t *testing.T) {
 
 func TestARefusedChangeSaysWhy(t *testing.T) {
 	for base, want := range map[paxos.Slot]error{2: paxos.ErrOtherBase, 7: paxos.ErrIncomplete} {
-		if err := heldBy(begun).Refuses(&paxos.Configure{Base: base, Set: oldSet}); !errors.Is(err, want) {
+		if err := membersOf(begunConfig).Refuses(&paxos.Configure{Base: base, Set: oldSet}); !errors.Is(err, want) {
 			t.Errorf("base %d: %v", base, err)
 		}
 	}
 }
 
 func TestASoleLearnerCompletesWithTwoSnapshots(t *testing.T) {
-	sole := *begun
+	sole := *begunConfig
 	sole.Learners = []paxos.NodeID{"l1"}
-	m, due := apply(heldBy(&sole), paxos.Hold{Base: 7, Learner: "l1", Previous: 6}, 8)
+	m, due := apply(membersOf(&sole), paxos.Hold{Base: 7, Learner: "l1", Previous: 6}, 8)
 	if m.Configuration.Complete() || !due {
 		t.Fatalf("with one snapshot: %+v; another is due: %v", m.Configuration, due)
 	}
@@ -135,22 +139,22 @@ func TestASoleLearnerCompletesWithTwoSnapshots(t *testing.T) {
 }
 
 func TestLearnersMayChangeBeforeAChangeIsComplete(t *testing.T) {
-	set, before := setOf("124", "l1", "l5"), *initial
+	set, before := setOf("124", "l1", "l5"), *initialConfig
 	before.Learners = []paxos.NodeID{"l1", "l2", "l3", "l4"}
-	want := heldBy(&paxos.Configuration{Number: 1, At: 8, Time: 800, Set: set, Since: 7, Before: &before})
-	got, due := apply(heldBy(begun, "l2"), paxos.Configure{Base: 7, Set: set}, 8)
+	want := membersOf(&paxos.Configuration{Number: 1, At: 8, Time: 800, Set: set, Since: 7, Before: &before})
+	got, due := apply(membersOf(begunConfig, "l2"), paxos.Configure{Base: 7, Set: set}, 8)
 	if diff := cmp.Diff(want, got); diff != "" || !due {
 		t.Errorf("snapshot due: %v\n%s", due, diff)
 	}
-	if len(initial.Learners) != 3 || begun.At != 7 {
+	if len(initialConfig.Learners) != 3 || begunConfig.At != 7 {
 		t.Error("a configuration that nodes share was changed")
 	}
 }
 
 func TestInvalidMemberSetIsRefused(t *testing.T) {
-	var crowd []paxos.StoreOf
+	var tooMany []paxos.StoreOf
 	for n := range paxos.MaxMembers + 1 {
-		crowd = append(crowd, diskOf(n))
+		tooMany = append(tooMany, diskOf(n))
 	}
 	unsorted := setOf("123", "l1")
 	slices.Reverse(unsorted.Disks)
@@ -159,15 +163,15 @@ func TestInvalidMemberSetIsRefused(t *testing.T) {
 		says string
 	}{
 		{setOf("", "l1"), "1 to 64 acceptors"},
-		{paxos.NewSet(crowd, three.Learners), "1 to 64 acceptors"},
+		{paxos.NewSet(tooMany, threeSeeds.Learners), "1 to 64 acceptors"},
 		{setOf("1"), "1 to 64 learners"},
-		{sized(setOf("1234", "l1"), 2, 2), "do not always overlap"},
-		{sized(oldSet, 0, 3), "do not always overlap"},
-		{sized(oldSet, 4, 1), "a quorum of 4 exceeds the 3 acceptors"},
+		{withQuorums(setOf("1234", "l1"), 2, 2), "do not always overlap"},
+		{withQuorums(oldSet, 0, 3), "do not always overlap"},
+		{withQuorums(oldSet, 4, 1), "a quorum of 4 exceeds the 3 acceptors"},
 		{unsorted, "not sorted"},
 		{setOf("112", "l1"), "named twice"},
 		{setOf("1", "a1"), "named twice"},
-		{paxos.NewSet([]paxos.StoreOf{{Acceptor: "a1"}}, three.Learners), "no store id"},
+		{paxos.NewSet([]paxos.StoreOf{{Acceptor: "a1"}}, threeSeeds.Learners), "no store id"},
 	} {
 		if err := c.set.Check(); err == nil || !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%+v: %v, want %q", c.set, err, c.says)
@@ -194,7 +198,7 @@ func TestChangeSurvivesTheLossOfNewMembersIfAQuorumRemains(t *testing.T) {
 		{"1", "1234", 3, 3, 0, false},
 		{"1", "2", 1, 1, 0, false},
 	} {
-		from, to := setOf(c.from, "l1"), sized(setOf(c.to, "l1"), c.read, c.write)
+		from, to := setOf(c.from, "l1"), withQuorums(setOf(c.to, "l1"), c.read, c.write)
 		if got := from.Outlasts(&to, func(d paxos.StoreOf) bool { return d != diskOf(c.silent) }); got != c.want {
 			t.Errorf("%+v: %v", c, got)
 		}

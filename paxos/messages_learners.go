@@ -6,7 +6,8 @@ package paxos
 // Quorum Reads, HotStorage'19, section 3).
 type Highest struct {
 	Question Number `json:"question"`
-	// History is the end of the learner's history. If Keep is set it is the whole, and the acceptor is to store it.
+	// History is the end of the learner's history. If Keep is set, it is the whole history, and the acceptor must store
+	// it.
 	History *History `json:"history,omitempty"`
 	Keep    bool     `json:"keep,omitempty"`
 }
@@ -19,7 +20,8 @@ type HighestIs struct {
 	Slot     Slot    `json:"slot"`
 	// Bound is the configuration number of the acceptor's promise.
 	Bound Number `json:"bound,omitempty"`
-	// History is the acceptor's. Contradicts means that it has voted for a chosen value that the learner's lacks.
+	// History is the acceptor's history. Contradicts means that the acceptor has voted for a chosen value that the
+	// learner's history lacks.
 	Contradicts bool     `json:"contradicts,omitempty"`
 	History     *History `json:"history,omitempty"`
 }
@@ -38,7 +40,7 @@ type Chosen struct {
 	Watermark Slot    `json:"watermark"`
 	Floor     Slot    `json:"floor"`
 	Entries   []Entry `json:"entries"`
-	// History is the sender's. A quorum has vouched for it.
+	// History is the sender's history, which a quorum has confirmed.
 	History *History `json:"history,omitempty"`
 }
 

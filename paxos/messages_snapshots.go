@@ -10,7 +10,7 @@ type Kept struct {
 	Previous Slot    `json:"previous"`
 	// Full means that the learner's state is over its limit, so only commands that free space should be admitted.
 	Full bool `json:"full,omitempty"`
-	// Spare asks the acceptor to keep up to so many bytes of log for the slowest learner, because the state is costly
+	// Spare asks the acceptor to keep up to this many bytes of log for the slowest learner, because the state is costly
 	// to fetch.
 	Spare Number `json:"spare,omitempty"`
 }
@@ -32,15 +32,15 @@ type SnapshotAsk struct {
 	Offset Number `json:"offset"`
 }
 
-// SnapshotPart answers SnapshotAsk. Size and Digest describe the whole snapshot, so that any
-// learner that has it can send the rest. Slot 0 means that there is no snapshot. If the snapshot is a root, which
-// needs PacksVersion, the offsets from Size on are those of the files that it names.
+// SnapshotPart answers SnapshotAsk. Size and Digest describe the whole snapshot, so that any learner that has it can
+// send the rest. Slot 0 means that there is no snapshot. From PacksVersion on, the snapshot may be a root file that
+// names further files. Offsets from Size on then refer to those files.
 type SnapshotPart struct {
 	Slot   Slot   `json:"slot"`
 	Size   Number `json:"size"`
 	Digest Digest `json:"digest"`
 	Offset Number `json:"offset"`
 	Bytes  []byte `json:"bytes"`
-	// History is the sender's, and includes that of the snapshot.
+	// History is the sender's history, which includes the history of the snapshot.
 	History *History `json:"history,omitempty"`
 }

@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// This file has the words and the messages of Paxos Made Simple. The order of a message's fields is that of its JSON.
+// This file has the terms and the messages of Paxos Made Simple. A message's fields are in the order of its JSON.
 
 // Ballot is a proposal number (Paxos Made Simple, section 2.2): one attempt to lead, by one start
 // of one proposer. Ballots are ordered by Config, Number, Proposer and Start. The zero Ballot is
@@ -47,7 +47,7 @@ func (b Ballot) String() string {
 // Voters is a set of acceptors. An acceptor is named by its disk, because the disk is what remembers its votes.
 type Voters map[StoreOf]bool
 
-// Quorum reports whether so many voters are enough for a phase. Every quorum of phase 1 must share a voter with every
+// Quorum reports whether a set of voters is enough for a phase. Every quorum of phase 1 must share a voter with every
 // quorum of phase 2. More than half of the acceptors is the usual rule for both.
 type Quorum func(Voters) bool
 

@@ -30,8 +30,8 @@ func (v votes) From(paxos.Slot) (entries []paxos.Entry, next paxos.Slot, more bo
 	return entries, 0, false
 }
 
-// world is a network of voters, proposers and one learner. A message is the function that handles it.
-type world struct {
+// network is a network of voters, proposers and one learner. A message is the function that handles it.
+type network struct {
 	t        *testing.T
 	messages []func()
 	voters   [voters]acceptor.Voter
@@ -39,17 +39,17 @@ type world struct {
 	chosen   map[paxos.Slot]paxos.Digest
 }
 
-func (w *world) send(message func()) { w.messages = append(w.messages, message) }
+func (w *network) send(message func()) { w.messages = append(w.messages, message) }
 
 // broadcast sends a message to all voters.
-func (w *world) broadcast(message func(*acceptor.Voter, paxos.StoreOf)) {
+func (w *network) broadcast(message func(*acceptor.Voter, paxos.StoreOf)) {
 	for i := range w.voters {
 		w.send(func() { message(&w.voters[i], paxos.StoreOf{Store: paxos.StoreID(i)}) })
 	}
 }
 
 // campaign runs both phases of a ballot, which proposes its own value in every slot where it may.
-func (w *world) campaign(ballot paxos.Ballot) {
+func (w *network) campaign(ballot paxos.Ballot) {
 	promises, leads := proposer.NewPromises(ballot), false
 	w.broadcast(func(v *acceptor.Voter, id paxos.StoreOf) {
 		if promise, _, ok := v.Prepare(paxos.Prepare{Ballot: ballot, First: 1}); ok {
@@ -63,7 +63,7 @@ func (w *world) campaign(ballot paxos.Ballot) {
 	})
 }
 
-func (w *world) lead(ballot paxos.Ballot, dictated []paxos.Proposal) {
+func (w *network) lead(ballot paxos.Ballot, dictated []paxos.Proposal) {
 	proposals := &proposer.Proposals{Chosen: 1}
 	for proposals.Begin(ballot, dictated); proposals.Next <= slots; {
 		proposals.Append(paxos.Value{Commands: []paxos.Command{{Body: fmt.Append(nil, ballot, proposals.Next)}}})
@@ -90,7 +90,7 @@ func (w *world) lead(ballot paxos.Ballot, dictated []paxos.Proposal) {
 }
 
 // seeChosen is called when a proposer or the learner believes that a value is chosen.
-func (w *world) seeChosen(v paxos.Vote) {
+func (w *network) seeChosen(v paxos.Vote) {
 	if earlier, ok := w.chosen[v.Slot]; ok && earlier != v.Digest {
 		w.t.Fatalf("ballot %v has chosen a second value in slot %d", v.Ballot, v.Slot)
 	}
@@ -98,20 +98,20 @@ func (w *world) seeChosen(v paxos.Vote) {
 }
 
 // deliver takes a message at random. A faulty network loses a fifth of them, and repeats a fifth.
-func (w *world) deliver(dice *rand.Rand, isFaulty bool) {
-	i, fate := dice.IntN(len(w.messages)), dice.IntN(5)
+func (w *network) deliver(random *rand.Rand, isFaulty bool) {
+	i, roll := random.IntN(len(w.messages)), random.IntN(5)
 	message := w.messages[i]
-	if !isFaulty || fate != 0 {
+	if !isFaulty || roll != 0 {
 		w.messages = append(w.messages[:i], w.messages[i+1:]...)
 	}
-	if !isFaulty || fate != 1 {
+	if !isFaulty || roll != 1 {
 		message()
 	}
 }
 
 func TestPaxosChoosesOneValueInASlot(t *testing.T) {
 	for seed := range uint64(1000) {
-		w, dice := &world{t: t, chosen: map[paxos.Slot]paxos.Digest{}}, rand.New(rand.NewPCG(seed, 0))
+		w, random := &network{t: t, chosen: map[paxos.Slot]paxos.Digest{}}, rand.New(rand.NewPCG(seed, 0))
 		for i := range w.voters {
 			w.voters[i].Votes = votes{}
 		}
@@ -120,9 +120,9 @@ func TestPaxosChoosesOneValueInASlot(t *testing.T) {
 		}
 		const ballots = 8 // the last ballot has a reliable network and no rival
 		for number := range paxos.Number(ballots) {
-			w.campaign(paxos.Ballot{Number: number + 1, Proposer: paxos.NodeID(fmt.Sprint(dice.IntN(proposers)))})
-			for steps := dice.IntN(30); len(w.messages) > 0 && (steps > 0 || number == ballots-1); steps-- {
-				w.deliver(dice, number < ballots-1)
+			w.campaign(paxos.Ballot{Number: number + 1, Proposer: paxos.NodeID(fmt.Sprint(random.IntN(proposers)))})
+			for steps := random.IntN(30); len(w.messages) > 0 && (steps > 0 || number == ballots-1); steps-- {
+				w.deliver(random, number < ballots-1)
 			}
 		}
 		for slot := paxos.Slot(1); slot <= slots; slot++ {

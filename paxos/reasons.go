@@ -35,7 +35,7 @@ const (
 	Cloned
 	// UnknownConfiguration: the acceptor does not know the ballot's configuration yet.
 	UnknownConfiguration
-	// OldVersion: the cluster is below OldestVersion. A client service tells only its users so.
+	// OldVersion: the cluster is below OldestVersion. A client service sends this reason only to its users.
 	OldVersion
 )
 

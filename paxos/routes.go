@@ -46,7 +46,7 @@ const MaxHops = 3
 
 // Times in intervals between two probes.
 const (
-	routeProbes    = 4   // how long a reply counts
+	routeProbes    = 4   // how long a reply stays valid
 	proposerProbes = 300 // how long a silent proposer is still asked, although gossip does not list it
 )
 
@@ -60,11 +60,11 @@ const (
 // the shortest route after two election timeouts. It keeps asking the leader, and so returns to the direct link when
 // that heals.
 type Routes struct {
-	interval int
-	tick     int
-	asked    int          // the tick of the latest probe
-	replies  []RouteReply // the latest of each proposer, sorted by From
-	best     RouteReply
+	interval  int
+	tick      int
+	probeTick int          // the tick of the latest probe
+	replies   []RouteReply // the latest of each proposer, sorted by From
+	best      RouteReply
 }
 
 // RouteReply is a proposer's Route, and the tick at which it arrived.
@@ -94,8 +94,8 @@ func (r *Routes) Tick(found []NodeID) []NodeID {
 	if r.interval == 0 || r.tick%r.interval != 0 {
 		return nil
 	}
-	previous := r.asked
-	r.asked = r.tick
+	previous := r.probeTick
+	r.probeTick = r.tick
 	if r.best.From != "" && r.best.Hops == 0 && r.best.Tick >= previous {
 		return []NodeID{r.best.From}
 	}
@@ -126,8 +126,8 @@ func (r *Routes) Hear(from NodeID, m Route) {
 	r.choose()
 }
 
-// Confirm records other proof that a proposer leads and is in reach. Under load, a Locate may wait behind many
-// commands, and the direct route must not expire meanwhile.
+// Confirm records other evidence than a Route that a proposer leads and is reachable. Under load, a Locate may wait
+// behind many commands, and the direct route must not expire meanwhile.
 func (r *Routes) Confirm(leader NodeID) {
 	switch {
 	case r.best.From != leader || r.best.Hops > 0:

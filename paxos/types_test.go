@@ -47,10 +47,10 @@ func TestTheOrderOfBallotsIsTotal(t *testing.T) {
 			t.Fatalf("%+v and %+v are ordered both ways", a, b)
 		}
 		if (a.Compare(b) == 0) != (a == b) {
-			t.Fatalf("%+v and %+v are equal only in the order", a, b)
+			t.Fatalf("%+v and %+v are ordered inconsistently with ==", a, b)
 		}
 		if a.Compare(b) <= 0 && b.Compare(c) <= 0 && a.Compare(c) > 0 {
-			t.Fatalf("%+v, %+v, %+v go round", a, b, c)
+			t.Fatalf("%+v, %+v, %+v form a cycle", a, b, c)
 		}
 		if a != (paxos.Ballot{}) && !(paxos.Ballot{}).Less(a) {
 			t.Fatalf("the zero ballot is not below %+v", a)
@@ -103,7 +103,7 @@ func TestADigestChangesWithEveryPartOfAValue(t *testing.T) {
 
 func TestDigestSurvivesEncoding(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		v := filled(drawn{t}, paxos.Value{})
+		v := randomValue(rapidSource{t}, paxos.Value{})
 		e := paxos.Envelope{Message: paxos.Accept{Proposals: []paxos.Proposal{{Slot: 1, Value: v}}}}
 		got, err := paxos.DecodeEnvelope(paxos.AppendEnvelope(nil, e))
 		if err != nil {
@@ -121,9 +121,9 @@ func TestOnlyAValueWithoutCommandsIsANoop(t *testing.T) {
 	}
 }
 
-func TestAValuesSizeIsAboutItsBinaryForm(t *testing.T) {
+func TestValueSizeBoundsItsEncodedSize(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		v := filled(drawn{t}, paxos.Value{})
+		v := randomValue(rapidSource{t}, paxos.Value{})
 		binary := len(paxos.AppendEnvelope(nil, paxos.Envelope{Message: paxos.Accept{Proposals: []paxos.Proposal{{Value: v}}}}))
 		if binary > v.Size()+64 {
 			t.Fatalf("the reported size is %d bytes, the real size %d", v.Size(), binary)
@@ -132,7 +132,7 @@ func TestAValuesSizeIsAboutItsBinaryForm(t *testing.T) {
 }
 
 // The generator is splitmix64; its first numbers for this seed are published.
-func TestTheDiceAreSplitmix64(t *testing.T) {
+func TestDiceIsSplitmix64(t *testing.T) {
 	d := paxos.Dice(1234567)
 	for _, want := range []int{6457827717110365317, 3203168211198807973, 9817491932198370423 - math.MaxInt64} {
 		if got := d.Below(math.MaxInt64); got != want {
@@ -141,7 +141,7 @@ func TestTheDiceAreSplitmix64(t *testing.T) {
 	}
 }
 
-func TestTheDiceStayInTheirRangeAndReachAllOfIt(t *testing.T) {
+func TestDiceCoversExactlyItsRange(t *testing.T) {
 	d := paxos.Dice(1)
 	for _, n := range []int{1, 2, 3, 10, 100} {
 		seen := map[int]bool{}

@@ -22,22 +22,23 @@ const (
 	LimitVersion Number = 4
 	// HistoryVersion adds Value.Author, and the History in messages, journals and snapshots.
 	HistoryVersion Number = 5
-	// CompactionVersion lets the state machine compact the history that is in the way of a write (kv.Limit.Compacts).
+	// CompactionVersion lets the state machine compact history to make room for a write (kv.Limit.Compacts).
 	CompactionVersion Number = 5
 	// PacksVersion lets a state keep its values on disk (kv.MoveValues), and learners save and send roots and packs.
 	PacksVersion Number = 5
-	// LeadVersion adds the claims of replica.Replica.Lead, and a chosen life of idempotency keys (package custom).
+	// LeadVersion adds the claims of replica.Replica.Lead, and a configurable lifetime of idempotency keys (package
+	// custom).
 	LeadVersion Number = 5
 	// TasksVersion adds named tasks to the claims of replica.Replica.LeadTask (package custom).
 	TasksVersion Number = 6
 	// ChecksumsVersion adds Value.Checksums.
 	ChecksumsVersion Number = 6
-	// TokensVersion binds the tokens of users to their cluster and its gossip key. Earlier tokens end.
+	// TokensVersion binds the tokens of users to their cluster and its gossip key. Earlier tokens become invalid.
 	TokensVersion Number = 7
 	// UndoVersion adds kv.Skip, and conditions on the last deletion of a key (kv.TargetDeletion).
 	UndoVersion Number = 7
 	// OldestVersion is the version of the last release. A node speaks only to nodes that read it, and a cluster below
-	// it takes no new data until it is raised. Stored data of every lower version still opens.
+	// it accepts no new data until it is raised. Stored data of every lower version still opens.
 	OldestVersion Number = 6
 	// Reads is the newest version that this program can read. It is also the number of this release.
 	Reads Number = 7
