@@ -10,11 +10,11 @@ import (
 // BenchmarkASlot measures a leader's work for a slot of 64 commands, from the Propose messages of
 // two client services to the replies.
 func BenchmarkASlot(b *testing.B) {
-	l := newLab(b)
+	f := newFixture(b)
 	cfg := configOf("p1", 7)
 	cfg.MaxBatch, cfg.MaxBatchBytes, cfg.MaxWaiting = 1000, 1<<20, 1000
-	l.p = proposer.New(cfg)
-	l.elect()
+	f.p = proposer.New(cfg)
+	f.elect()
 	var messages [2]paxos.Propose
 	clients := []paxos.NodeID{"c1", "c2"}
 	for i := range messages {
@@ -24,22 +24,22 @@ func BenchmarkASlot(b *testing.B) {
 		}
 	}
 	step := func(from paxos.NodeID, m paxos.Message) {
-		l.p.Step(paxos.Envelope{From: from, To: "p1", Cluster: cluster, Config: config.Stamp(), Message: m})
+		f.p.Step(paxos.Envelope{From: from, To: "p1", Cluster: cluster, Config: config.Stamp(), Message: m})
 	}
 	life := paxos.Life{Starts: 1, Run: 1, Position: 1}
 	b.ReportAllocs()
 	for b.Loop() {
-		slot := l.p.Status().Next
+		slot := f.p.Status().Next
 		for i := range messages {
 			messages[i].Attempt++
 			step(clients[i], messages[i])
 		}
-		l.p.Flush()
+		f.p.Flush()
 		for _, s := range stores[:2] {
-			step(s.Acceptor, paxos.Accepted{Ballot: l.ballot, Store: s.Store, Life: life, Slots: []paxos.Slot{slot}})
+			step(s.Acceptor, paxos.Accepted{Ballot: f.ballot, Store: s.Store, Life: life, Slots: []paxos.Slot{slot}})
 		}
-		l.p.Flush()
-		if s := l.p.Status(); s.Chosen != slot+1 {
+		f.p.Flush()
+		if s := f.p.Status(); s.Chosen != slot+1 {
 			b.Fatalf("slot %d is not chosen: %+v", slot, s)
 		}
 	}

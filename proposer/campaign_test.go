@@ -7,25 +7,26 @@ import (
 	"paxos/proposer"
 )
 
-// losses makes the proposer campaign and lose n times.
-func (l *lab) losses(n int) {
-	l.t.Helper()
+// loseElections makes the proposer campaign and lose n times.
+func (f *fixture) loseElections(n int) {
+	f.t.Helper()
 	for range n {
-		b := l.campaign()
-		l.from("a1", paxos.Nack{Ballot: b, Reason: paxos.Preempted, Promise: paxos.Ballot{Number: b.Number + 1, Proposer: "p9"}})
+		b := f.campaign()
+		f.deliver("a1", paxos.Nack{Ballot: b, Reason: paxos.Preempted,
+			Promise: paxos.Ballot{Number: b.Number + 1, Proposer: "p9"}})
 	}
 }
 
 // ticksToCampaign returns how many ticks of silence pass before the proposer campaigns.
-func (l *lab) ticksToCampaign() int {
-	l.t.Helper()
+func (f *fixture) ticksToCampaign() int {
+	f.t.Helper()
 	for n := range 2000 {
-		l.calm(1, allSilent)
-		if l.p.Status().Phase == proposer.Preparing {
+		f.tickWithSurveys(1, allSilent)
+		if f.p.Status().Phase == proposer.Preparing {
 			return n
 		}
 	}
-	l.t.Fatal("it never stands")
+	f.t.Fatal("the proposer never campaigns")
 	return 0
 }
 
@@ -34,13 +35,14 @@ func TestBackOffResetsAfterAStableLeader(t *testing.T) {
 	for seed := range uint64(20) {
 		cfg := configOf("p1", 7)
 		cfg.Seed = seed
-		l := &lab{t: t, p: proposer.New(cfg)}
-		l.losses(6)
-		l.calm(10*electionTicks, map[paxos.NodeID]uint32{"a1": 0, "a2": 0, "a3": 0})
-		longest = max(longest, l.ticksToCampaign())
+		f := &fixture{t: t, p: proposer.New(cfg)}
+		f.loseElections(6)
+		f.tickWithSurveys(10*electionTicks, map[paxos.NodeID]uint32{"a1": 0, "a2": 0, "a3": 0})
+		longest = max(longest, f.ticksToCampaign())
 	}
 	if longest > 3*electionTicks {
-		t.Errorf("after a long lead of another it waited %d ticks of silence; an election timeout is %d", longest, electionTicks)
+		t.Errorf("after a stable leader, the proposer waited %d ticks of silence; an election timeout is %d", longest,
+			electionTicks)
 	}
 }
 
@@ -49,10 +51,10 @@ func TestBackOffResetsAfterAStableLeader(t *testing.T) {
 func TestFarHigherPromiseIsReachedInSteps(t *testing.T) {
 	const stride = 1 << 32
 	promises := map[paxos.NodeID]paxos.Number{"a1": 3 * stride, "a2": 5, "a3": 6}
-	l := newLab(t)
+	f := newFixture(t)
 	used := map[paxos.Ballot]bool{}
 	for range 10 {
-		b := l.standBeside(promises)
+		b := f.campaignWithPromises(promises)
 		if used[b] {
 			t.Fatalf("ballot %v is used twice", b)
 		}
@@ -61,79 +63,80 @@ func TestFarHigherPromiseIsReachedInSteps(t *testing.T) {
 		for _, id := range config.Acceptors {
 			switch {
 			case b.Number < promises[id]:
-				l.from(id, paxos.Nack{Ballot: b, Reason: paxos.Preempted, Promise: paxos.Ballot{Number: promises[id], Proposer: "p9"}})
+				f.deliver(id, paxos.Nack{Ballot: b, Reason: paxos.Preempted,
+					Promise: paxos.Ballot{Number: promises[id], Proposer: "p9"}})
 			case b.Number-promises[id] > stride:
 				t.Fatalf("ballot %v is out of reach for %s with promise %d", b, id, promises[id])
 			default:
 				promises[id] = b.Number
-				l.promise(id, paxos.Promise{Ballot: b})
+				f.replyPromise(id, paxos.Promise{Ballot: b})
 				taken++
 			}
 		}
 		if taken == len(config.Acceptors) {
-			l.mustLead()
+			f.wantLeading()
 			return
 		}
 	}
 	t.Fatalf("no leader after ten steps: %v", promises)
 }
 
-// standBeside answers surveys with the given promises until the proposer campaigns.
-func (l *lab) standBeside(promises map[paxos.NodeID]paxos.Number) paxos.Ballot {
-	l.t.Helper()
+// campaignWithPromises answers surveys with the given promises until the proposer campaigns.
+func (f *fixture) campaignWithPromises(promises map[paxos.NodeID]paxos.Number) paxos.Ballot {
+	f.t.Helper()
 	for range 4000 {
 		for _, id := range config.Acceptors {
-			m := l.surveyed(id, electionTicks)
+			m := f.surveyReply(id, electionTicks)
 			m.Promise = paxos.Ballot{Number: promises[id], Proposer: "p9"}
-			l.from(id, m)
+			f.deliver(id, m)
 		}
-		l.tick(1)
-		if l.p.Status().Phase == proposer.Preparing {
-			return l.ballot
+		f.tick(1)
+		if f.p.Status().Phase == proposer.Preparing {
+			return f.ballot
 		}
 	}
-	l.t.Fatal("it never stands")
+	f.t.Fatal("the proposer never campaigns")
 	return paxos.Ballot{}
 }
 
 func TestCopyOfACommandInFlightIsRefusedAsUncertain(t *testing.T) {
-	l := newLab(t)
-	l.elect()
-	l.propose(1, 1)
-	l.flush()
+	f := newFixture(t)
+	f.elect()
+	f.propose(1, 1)
+	f.flush()
 	var all []int
 	for s := range maxWaiting {
 		all = append(all, s+2)
 	}
 	for range 2 {
-		l.propose(0, all...)
+		f.propose(0, all...)
 	}
-	l.sent = nil
-	l.propose(2, 1, maxWaiting+5)
-	if got := sentOf[paxos.Refused](l); len(got) != 1 || !got[0].Uncertain {
+	f.sent = nil
+	f.propose(2, 1, maxWaiting+5)
+	if got := takeSent[paxos.Refused](f); len(got) != 1 || !got[0].Uncertain {
 		t.Errorf("command 1 is in flight, and its copy is answered with %+v", got)
 	}
-	l.propose(3, maxWaiting+6)
-	if got := sentOf[paxos.Refused](l); len(got) != 1 || got[0].Uncertain {
+	f.propose(3, maxWaiting+6)
+	if got := takeSent[paxos.Refused](f); len(got) != 1 || got[0].Uncertain {
 		t.Errorf("nothing of this message is in flight: %+v", got)
 	}
 }
 
 func TestAnotherProcessWithTheSameIDMayLead(t *testing.T) {
-	l := newLab(t)
+	f := newFixture(t)
 	led := func(start paxos.StartID) paxos.NodeID {
 		for _, id := range config.Acceptors {
-			m := l.surveyed(id, 0)
+			m := f.surveyReply(id, 0)
 			m.Led = paxos.Ballot{Number: 5, Proposer: "p1", Start: start}
-			l.from(id, m)
+			f.deliver(id, m)
 		}
-		l.tick(1)
-		return l.p.Status().Leader
+		f.tick(1)
+		return f.p.Status().Leader
 	}
 	if got := led(99); got != "p1" {
-		t.Errorf("%q leads, it is p1 with another start id", got)
+		t.Errorf("the leader is %q, want p1 with another start id", got)
 	}
 	if got := led(7); got != "" {
-		t.Errorf("its own lost attempt is taken for the leader %q", got)
+		t.Errorf("the proposer mistakes its own lost ballot for the leader %q", got)
 	}
 }

@@ -19,13 +19,13 @@ func TestChecksumsNeedALargeBodyAndTheirVersion(t *testing.T) {
 	} {
 		cfg := configOf("p1", 7)
 		cfg.Version = func() paxos.Number { return c.version }
-		l := &lab{t: t, p: proposer.New(cfg)}
-		l.elect()
+		f := &fixture{t: t, p: proposer.New(cfg)}
+		f.elect()
 		put := command(1)
 		put.Body = make([]byte, c.bytes)
-		l.from("c1", paxos.Propose{Attempt: 1, Commands: []paxos.Command{put}})
-		l.flush()
-		sent := l.proposals("a1")
+		f.deliver("c1", paxos.Propose{Attempt: 1, Commands: []paxos.Command{put}})
+		f.flush()
+		sent := f.proposals("a1")
 		if len(sent) != 1 || sent[0].Value.Checksums != c.want || sent[0].Value.Author == 0 {
 			t.Errorf("%+v: the leader proposes %v", c, sent)
 		}

@@ -7,48 +7,49 @@ import (
 	"paxos/proposer"
 )
 
-// closedPortWait returns how many ticks pass before the proposer campaigns, or -1 if it never does.
-// The acceptors in gone find the leader's port closed; the others still hear the leader.
-func closedPortWait(t *testing.T, seed uint64, failed int, gone ...paxos.NodeID) int {
+// closedPortWait returns how many ticks pass before the proposer campaigns, or -1 if it never does. The acceptors in
+// portClosedAt find the leader's port closed; the others still hear the leader.
+func closedPortWait(t *testing.T, seed uint64, lostElections int, portClosedAt ...paxos.NodeID) int {
 	t.Helper()
 	cfg := configOf("p1", 7)
 	cfg.Seed, cfg.ElectionTicks = seed, 80
-	l := &lab{t: t, p: proposer.New(cfg)}
-	said := map[paxos.NodeID]uint32{"a1": 0, "a2": 0, "a3": 0}
-	l.calm(5, said)
-	for range failed {
-		l.campaignAt(80)
-		l.from("a1", paxos.Nack{Ballot: l.ballot, Reason: paxos.Preempted, Promise: paxos.Ballot{Number: l.ballot.Number + 1, Proposer: "p9"}})
+	f := &fixture{t: t, p: proposer.New(cfg)}
+	silence := map[paxos.NodeID]uint32{"a1": 0, "a2": 0, "a3": 0}
+	f.tickWithSurveys(5, silence)
+	for range lostElections {
+		f.campaignAfterSilence(80)
+		f.deliver("a1", paxos.Nack{Ballot: f.ballot, Reason: paxos.Preempted,
+			Promise: paxos.Ballot{Number: f.ballot.Number + 1, Proposer: "p9"}})
 	}
-	for _, id := range gone {
-		said[id] = paxos.NobodyListens
+	for _, id := range portClosedAt {
+		silence[id] = paxos.NobodyListens
 	}
 	for n := range 1000 {
-		l.calm(1, said)
-		if l.p.Status().Phase == proposer.Preparing {
+		f.tickWithSurveys(1, silence)
+		if f.p.Status().Phase == proposer.Preparing {
 			return n
 		}
 	}
 	return -1
 }
 
-func (l *lab) campaignAt(silent uint32) {
-	l.t.Helper()
+func (f *fixture) campaignAfterSilence(silent uint32) {
+	f.t.Helper()
 	for range 4000 {
-		l.calm(1, map[paxos.NodeID]uint32{"a1": silent, "a2": silent, "a3": silent})
-		if l.p.Status().Phase == proposer.Preparing {
+		f.tickWithSurveys(1, map[paxos.NodeID]uint32{"a1": silent, "a2": silent, "a3": silent})
+		if f.p.Status().Phase == proposer.Preparing {
 			return
 		}
 	}
-	l.t.Fatal("it never stands")
+	f.t.Fatal("the proposer never campaigns")
 }
 
-func TestAClosedPortAtAQuorumEndsTheWaitSoon(t *testing.T) {
+func TestClosedPortAtAQuorumShortensTheBackoff(t *testing.T) {
 	waits, longest := map[int]bool{}, 0
 	for seed := range uint64(60) {
 		n := closedPortWait(t, seed, 0, "a1", "a3")
 		if n < 0 {
-			t.Fatal("a quorum finds the leader's port closed, and it does not stand")
+			t.Fatal("a quorum finds the leader's port closed, and the proposer does not campaign")
 		}
 		waits[n], longest = true, max(longest, n)
 	}
@@ -81,10 +82,10 @@ func TestWaitStaysRandomWithAShortTimeout(t *testing.T) {
 	for seed := range uint64(20) {
 		cfg := configOf("p1", 7)
 		cfg.Seed, cfg.ElectionTicks = seed, 5
-		l := &lab{t: t, p: proposer.New(cfg)}
+		f := &fixture{t: t, p: proposer.New(cfg)}
 		n := 0
-		for ; l.p.Status().Phase != proposer.Preparing && n < 100; n++ {
-			l.calm(1, map[paxos.NodeID]uint32{"a1": paxos.NobodyListens, "a2": paxos.NobodyListens})
+		for ; f.p.Status().Phase != proposer.Preparing && n < 100; n++ {
+			f.tickWithSurveys(1, map[paxos.NodeID]uint32{"a1": paxos.NobodyListens, "a2": paxos.NobodyListens})
 		}
 		waits[n] = true
 	}

@@ -10,18 +10,18 @@ import (
 	"paxos/proposer"
 )
 
-// full returns a leader to which the given acceptors have reported full disks. Commands with even
+// newLeaderWithFullDisks returns a leader to which the given acceptors have reported full disks. Commands with even
 // sequences free space.
-func full(t *testing.T, ids ...paxos.NodeID) (*lab, paxos.Ballot) {
+func newLeaderWithFullDisks(t *testing.T, ids ...paxos.NodeID) (*fixture, paxos.Ballot) {
 	cfg := configOf("p1", 7)
 	cfg.AddsNoData = func(c paxos.Command) bool { return c.Sequence%2 == 0 }
-	l := &lab{t: t, p: proposer.New(cfg)}
-	b := l.elect()
+	f := &fixture{t: t, p: proposer.New(cfg)}
+	b := f.elect()
 	for _, id := range []paxos.NodeID{"a1", "a2", "a3"} {
-		l.from(id, paxos.Heard{Ballot: b, Store: paxos.StoreIn(stores, id), Full: slices.Contains(ids, id)})
+		f.deliver(id, paxos.Heard{Ballot: b, Store: paxos.StoreIn(stores, id), Full: slices.Contains(ids, id)})
 	}
-	l.sent = nil
-	return l, b
+	f.sent = nil
+	return f, b
 }
 
 func TestFullDisksAdmitOnlyCommandsThatFreeRoom(t *testing.T) {
@@ -31,14 +31,14 @@ func TestFullDisksAdmitOnlyCommandsThatFreeRoom(t *testing.T) {
 	}{
 		"all have room": {nil, nil},
 		"two have room": {[]paxos.NodeID{"a3"}, nil},
-		"one has room":  {[]paxos.NodeID{"a1", "a3"}, names(1, 3)},
-		"none has room": {[]paxos.NodeID{"a1", "a2", "a3"}, names(1, 3)},
+		"one has room":  {[]paxos.NodeID{"a1", "a3"}, commandNames(1, 3)},
+		"none has room": {[]paxos.NodeID{"a1", "a2", "a3"}, commandNames(1, 3)},
 	} {
-		l, _ := full(t, c.full...)
-		l.propose(1, 1, 2, 3, 4)
-		l.flush()
+		f, _ := newLeaderWithFullDisks(t, c.full...)
+		f.propose(1, 1, 2, 3, 4)
+		f.flush()
 		var refused []paxos.CommandName
-		for _, m := range sentOf[paxos.Refused](l) {
+		for _, m := range takeSent[paxos.Refused](f) {
 			if m.Reason != paxos.DiskFull || m.Uncertain || m.Attempt != 1 {
 				t.Errorf("%s: %+v", name, m)
 			}
@@ -48,7 +48,7 @@ func TestFullDisksAdmitOnlyCommandsThatFreeRoom(t *testing.T) {
 			t.Errorf("%s: %s", name, diff)
 		}
 		taken := 0
-		for _, p := range l.proposals("a1") {
+		for _, p := range f.proposals("a1") {
 			taken += len(p.Value.Commands)
 		}
 		if taken+len(refused) != 4 {
@@ -58,51 +58,51 @@ func TestFullDisksAdmitOnlyCommandsThatFreeRoom(t *testing.T) {
 }
 
 func TestCommandsAreAdmittedAgainOnceSpaceIsFreed(t *testing.T) {
-	l, b := full(t, "a1", "a3")
-	l.from("a1", paxos.Heard{Ballot: b, Store: paxos.StoreIn(stores, "a1")})
-	l.from("a3", paxos.Heard{Ballot: b, Store: paxos.StoreIn(stores, "a3")})
-	l.propose(1, 1)
-	l.flush()
-	if got := sentOf[paxos.Refused](l); len(got) > 0 || len(l.proposals("a1")) != 1 {
+	f, b := newLeaderWithFullDisks(t, "a1", "a3")
+	f.deliver("a1", paxos.Heard{Ballot: b, Store: paxos.StoreIn(stores, "a1")})
+	f.deliver("a3", paxos.Heard{Ballot: b, Store: paxos.StoreIn(stores, "a3")})
+	f.propose(1, 1)
+	f.flush()
+	if got := takeSent[paxos.Refused](f); len(got) > 0 || len(f.proposals("a1")) != 1 {
 		t.Errorf("refused: %+v", got)
 	}
 }
 
 func TestFullDiskDoesNotRefuseACopyOfACommandInFlight(t *testing.T) {
-	l, b := full(t)
-	l.propose(1, 1)
-	l.flush()
-	l.from("a1", paxos.Heard{Ballot: b, Store: paxos.StoreIn(stores, "a1"), Full: true})
-	l.from("a2", paxos.Heard{Ballot: b, Store: paxos.StoreIn(stores, "a2"), Full: true})
-	l.propose(2, 1)
-	l.flush()
-	if got := sentOf[paxos.Refused](l); len(got) > 0 {
-		t.Errorf("it may still be chosen: %+v", got)
+	f, b := newLeaderWithFullDisks(t)
+	f.propose(1, 1)
+	f.flush()
+	f.deliver("a1", paxos.Heard{Ballot: b, Store: paxos.StoreIn(stores, "a1"), Full: true})
+	f.deliver("a2", paxos.Heard{Ballot: b, Store: paxos.StoreIn(stores, "a2"), Full: true})
+	f.propose(2, 1)
+	f.flush()
+	if got := takeSent[paxos.Refused](f); len(got) > 0 {
+		t.Errorf("a command that may still be chosen was refused: %+v", got)
 	}
 }
 
 func TestFullDiskOfASilentAcceptorIsIgnored(t *testing.T) {
-	l, _ := full(t, "a3")
-	l.alive(configOf("p1", 7).ElectionTicks)
-	l.sent = nil
-	l.propose(1, 1)
-	l.flush()
-	if got := sentOf[paxos.Refused](l); len(got) > 0 || len(l.proposals("a1")) != 1 {
+	f, _ := newLeaderWithFullDisks(t, "a3")
+	f.tickWithHeartbeats(configOf("p1", 7).ElectionTicks)
+	f.sent = nil
+	f.propose(1, 1)
+	f.flush()
+	if got := takeSent[paxos.Refused](f); len(got) > 0 || len(f.proposals("a1")) != 1 {
 		t.Errorf("a3 does not answer any more; refused: %+v", got)
 	}
 }
 
 func TestFullDiskGetsProposalsOnlyWhenTheQuorumNeedsIt(t *testing.T) {
-	l, _ := full(t, "a3")
-	l.propose(1, 1)
-	l.flush()
-	if st := l.p.Status(); len(l.proposals("a3")) > 0 || st.Tolerated() != 0 {
-		t.Errorf("a3 got %v, and %d more may fail", l.proposals("a3"), st.Tolerated())
+	f, _ := newLeaderWithFullDisks(t, "a3")
+	f.propose(1, 1)
+	f.flush()
+	if st := f.p.Status(); len(f.proposals("a3")) > 0 || st.Tolerated() != 0 {
+		t.Errorf("a3 got %v, and %d more may fail", f.proposals("a3"), st.Tolerated())
 	}
-	l, _ = full(t, "a2", "a3")
-	l.propose(1, 2)
-	l.flush()
-	if len(l.proposals("a3")) != 1 {
+	f, _ = newLeaderWithFullDisks(t, "a2", "a3")
+	f.propose(1, 2)
+	f.flush()
+	if len(f.proposals("a3")) != 1 {
 		t.Error("a3 did not get the command that frees space")
 	}
 }

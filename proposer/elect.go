@@ -6,22 +6,22 @@ import (
 	"paxos/paxos"
 )
 
-// These handlers watch for a missing leader, and begin a campaign when the election (election.go) says so.
+// These handlers watch for a missing leader, and begin a campaign when the type election (election.go) decides so.
 
 // survey asks the acceptors when they last heard a leader.
 func (p *Proposer) survey() {
 	m := p.election.nextSurvey()
-	if p.adopt.Done() {
+	if p.adoption.Done() {
 		p.sendAcceptors(m)
 		return
 	}
-	for _, id := range p.adopt.Candidates(p.cfg.Seeds, p.discovered) {
+	for _, id := range p.adoption.Candidates(p.cfg.Seeds, p.discovered) {
 		p.send(id, m)
 	}
 }
 
 func (p *Proposer) handleSurveyed(e *paxos.Envelope, m paxos.Surveyed) {
-	if p.adopt.Hear(p.cfg.Seeds, e.From, e.Cluster, m) {
+	if p.adoption.Hear(p.cfg.Seeds, e.From, e.Cluster, m) {
 		p.configChanged()
 	}
 	if !p.isAcceptor(e.From) || !p.election.isCurrent(&m) {
@@ -35,8 +35,8 @@ func (p *Proposer) handleSurveyed(e *paxos.Envelope, m paxos.Surveyed) {
 	if p.noteHistory(disk, m.History); !p.counts(disk, m.Life) {
 		return
 	}
-	p.election.hear(disk, &m, p.tick)
-	p.readiness.hear(disk, e.At, p.adopt.Configuration, p.tick)
+	p.election.recordSurvey(disk, &m, p.tick)
+	p.readiness.record(disk, e.At, p.adoption.Configuration, p.tick)
 	if p.phase != Following {
 		return
 	}
@@ -49,19 +49,19 @@ func (p *Proposer) handleSurveyed(e *paxos.Envelope, m paxos.Surveyed) {
 
 // isAcceptor reports whether a node is a listed acceptor, or a seed until a cluster is adopted.
 func (p *Proposer) isAcceptor(id paxos.NodeID) bool {
-	if !p.adopt.Done() {
+	if !p.adoption.Done() {
 		return slices.Contains(p.cfg.Seeds.Acceptors, id)
 	}
-	return p.adopt.Configuration.ListsAcceptor(id)
+	return p.adoption.Configuration.ListsAcceptor(id)
 }
 
-// MissesLeader reports whether an election is due, so that a late tick would lengthen an outage.
+// MissesLeader reports whether an election is due. While it is, a late tick would lengthen an outage.
 func (p *Proposer) MissesLeader() bool {
 	return p.mayCampaign() && p.election.isLeaderMissing(p.activeConfig(), 0, p.tick)
 }
 
 func (p *Proposer) mayCampaign() bool {
-	return p.phase == Following && p.stopping == nil && p.adopt.Done()
+	return p.phase == Following && p.stopping == nil && p.adoption.Done()
 }
 
 // tickFollowing counts down the backoff while the leader is missing, and then surveys again.
@@ -71,7 +71,7 @@ func (p *Proposer) tickFollowing() {
 		return
 	}
 	if ticks, isNew := p.election.drawBackoff(p.activeConfig(), p.tick); isNew {
-		p.event(paxos.Event{Kind: paxos.EventBackoff, Count: ticks * int(p.cfg.TickMillis)})
+		p.emit(paxos.Event{Kind: paxos.EventBackoff, Count: ticks * int(p.cfg.TickMillis)})
 	}
 	if p.election.tickBackoff() {
 		p.survey()
@@ -80,41 +80,41 @@ func (p *Proposer) tickFollowing() {
 
 // handleHandover campaigns at once, at the request of a stopping leader. Phase 1 runs as usual.
 func (p *Proposer) handleHandover(m paxos.Handover) {
-	p.event(paxos.Event{Kind: paxos.EventHandover, Ballot: m.Ballot})
+	p.emit(paxos.Event{Kind: paxos.EventHandover, Ballot: m.Ballot})
 	if p.mayCampaign() && p.election.takeHandover(m.Ballot) {
 		p.campaign(p.activeConfig())
 	}
 }
 
-// answering returns how many voting disks answer us. Just after stepping down we have no survey
+// countAnswering returns how many voting disks answer us. Just after stepping down we have no survey
 // replies yet, so it returns our last count as leader.
-func (p *Proposer) answering() int {
+func (p *Proposer) countAnswering() int {
 	switch {
 	case p.phase != Leading && p.election.isFresh(p.tick):
 		return p.election.lastAnswering
-	case !p.adopt.Done():
+	case !p.adoption.Done():
 		return 0
 	}
-	return p.activeConfig().Count(p.answers)
+	return p.activeConfig().Count(p.isAnswering)
 }
 
-// needed returns how many disks must answer for us to remain or become the leader.
-func (p *Proposer) needed() int {
+// quorumNeeded returns how many disks must answer for us to remain or become the leader.
+func (p *Proposer) quorumNeeded() int {
 	switch {
 	case p.phase == Leading:
 		return int(p.voters.Write)
-	case !p.adopt.Done():
+	case !p.adoption.Done():
 		return p.cfg.Seeds.Quorum()
 	}
 	return p.activeConfig().Lead()
 }
 
-// answers reports whether a voting disk has answered recently.
-func (p *Proposer) answers(disk paxos.StoreOf) bool {
+// isAnswering reports whether a voting disk has answered recently.
+func (p *Proposer) isAnswering(disk paxos.StoreOf) bool {
 	if p.phase == Leading {
-		return p.hears(disk)
+		return p.isAnsweringLeader(disk)
 	}
-	_, ok := p.election.recent(disk, p.tick)
+	_, ok := p.election.recentSurvey(disk, p.tick)
 	return ok
 }
 

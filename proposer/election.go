@@ -6,17 +6,17 @@ const (
 	maxDoublings   = 5       // how often the backoff range may double
 	stableTimeouts = 4       // the backoff range resets after this many election timeouts with a leader
 	maxBallotStep  = 1 << 32 // how far a ballot number may exceed an acceptor's promise
-	recentSurveys  = 3       // for how many intervals of surveys a reply counts
+	recentSurveys  = 3       // how many survey intervals a reply stays valid
 )
 
 // election decides when to campaign, and with which ballot number. Safety needs only that begin never repeats a number;
-// all else ensures progress (Paxos Made Simple, section 2.4). The handlers are in elect.go.
+// everything else ensures progress (Paxos Made Simple, section 2.4). The handlers are in elect.go.
 //
 // A proposer surveys the acceptors. If a quorum has heard no leader, it waits for a random backoff, surveys again, and
-// campaigns if the quorum still hears none.
+// campaigns if the quorum still hears no leader.
 type election struct {
 	timeout, interval int // Config.ElectionTicks and Config.SurveyTicks
-	dice              paxos.Dice
+	random            paxos.Dice
 
 	question  paxos.Number // numbers the latest survey
 	surveys   map[paxos.StoreOf]surveyReply
@@ -37,7 +37,7 @@ type surveyReply struct {
 }
 
 func newElection(cfg Config) election {
-	return election{timeout: cfg.ElectionTicks, interval: cfg.SurveyTicks, dice: paxos.Dice(cfg.Seed),
+	return election{timeout: cfg.ElectionTicks, interval: cfg.SurveyTicks, random: paxos.Dice(cfg.Seed),
 		surveys: map[paxos.StoreOf]surveyReply{}, backoff: -1}
 }
 
@@ -55,8 +55,8 @@ func (e *election) isCurrent(m *paxos.Surveyed) bool {
 	return m.Question+2 >= e.question && m.Question <= e.question
 }
 
-// hear records the reply of a disk that may vote.
-func (e *election) hear(disk paxos.StoreOf, m *paxos.Surveyed, now int) {
+// recordSurvey records the reply of a disk that may vote.
+func (e *election) recordSurvey(disk paxos.StoreOf, m *paxos.Surveyed, now int) {
 	e.noteBallot(m.Promise)
 	e.restarted = e.restarted || m.Led.IsZero() && m.History != nil
 	e.surveys[disk] = surveyReply{*m, now}
@@ -66,8 +66,8 @@ func (e *election) noteBallot(b paxos.Ballot) { e.maxNumber = max(e.maxNumber, b
 
 func (e *election) forgetSurveys() { clear(e.surveys) }
 
-// recent returns a disk's last survey reply, and whether it is recent enough to count.
-func (e *election) recent(disk paxos.StoreOf, now int) (surveyReply, bool) {
+// recentSurvey returns a disk's last survey reply, and whether it is recent enough to count.
+func (e *election) recentSurvey(disk paxos.StoreOf, now int) (surveyReply, bool) {
 	s, ok := e.surveys[disk]
 	return s, ok && now-s.tick <= recentSurveys*e.interval
 }
@@ -78,7 +78,7 @@ func (e *election) isFresh(now int) bool { return now-e.followingSince <= recent
 // liveBallot returns the highest ballot whose leader an acceptor has heard lately, or zero.
 func (e *election) liveBallot(now int) (best paxos.Ballot) {
 	for disk := range e.surveys {
-		if s, ok := e.recent(disk, now); ok && int(s.Silent) < e.timeout && best.Less(s.Led) {
+		if s, ok := e.recentSurvey(disk, now); ok && int(s.Silent) < e.timeout && best.Less(s.Led) {
 			best = s.Led
 		}
 	}
@@ -91,7 +91,7 @@ func (e *election) liveBallot(now int) (best paxos.Ballot) {
 // refuse our ballot.
 func (e *election) isLeaderMissing(c *paxos.Configuration, since paxos.Number, now int) bool {
 	return c.Count(func(disk paxos.StoreOf) bool {
-		s, ok := e.recent(disk, now)
+		s, ok := e.recentSurvey(disk, now)
 		return ok && s.Question >= since && int(s.Silent) >= e.timeout && s.Promise.Config <= c.Number
 	}) >= c.Lead()
 }
@@ -104,7 +104,8 @@ func (e *election) tickWithLeader() {
 	}
 }
 
-// drawBackoff begins the wait before a campaign, and returns its ticks. It reports false if the wait has begun before.
+// drawBackoff begins the wait before a campaign, and returns its length in ticks. It reports false if the wait has
+// already begun.
 //
 // The range doubles with each lost election. It is shorter if a quorum finds the leader's port closed. Some backoff
 // must remain, because all proposers learn of a closed port at once and would duel.
@@ -114,12 +115,12 @@ func (e *election) drawBackoff(c *paxos.Configuration, now int) (ticks int, isNe
 	}
 	base := max(1, e.timeout/2)
 	if c.Count(func(disk paxos.StoreOf) bool {
-		s, ok := e.recent(disk, now)
+		s, ok := e.recentSurvey(disk, now)
 		return ok && s.Silent == paxos.NobodyListens
 	}) >= c.Lead() {
 		base = max(2, e.timeout/8)
 	}
-	e.backoff = e.dice.Below(base << min(e.failures, maxDoublings))
+	e.backoff = e.random.Below(base << min(e.failures, maxDoublings))
 	return e.backoff, true
 }
 
@@ -159,7 +160,7 @@ func (e *election) takeHandover(b paxos.Ballot) bool {
 func (e *election) begin(last paxos.Number, now int) paxos.Number {
 	next := e.maxNumber + 1
 	for disk := range e.surveys {
-		if s, ok := e.recent(disk, now); ok {
+		if s, ok := e.recentSurvey(disk, now); ok {
 			next = min(next, s.Promise.Number+maxBallotStep)
 		}
 	}
@@ -180,8 +181,9 @@ func (e *election) lose() {
 	e.failures++
 }
 
-// resume begins to follow after a leadership, to which so many acceptors answered in the end.
-func (e *election) resume(answering, now int) {
+// resumeFollowing resets the election after we have stopped leading. answering is how many acceptors answered at that
+// time.
+func (e *election) resumeFollowing(answering, now int) {
 	e.cancel()
 	e.forgetSurveys()
 	e.lastAnswering, e.followingSince = answering, now

@@ -79,9 +79,9 @@ func (p *Proposer) serveFinish() {
 		return
 	}
 	// Lower slots predate the listed disks, and only learners' snapshots have them.
-	available := paxos.Finish{First: p.adopt.Configuration.Lowest(), Next: p.proposals.Chosen}
+	available := paxos.Finish{First: p.adoption.Configuration.Lowest(), Next: p.proposals.Chosen}
 	if m, ok := p.lead.finisher.take(available, p.tick, p.cfg.ElectionTicks/2); ok {
-		p.event(paxos.Event{Kind: paxos.EventFinish, Ballot: p.ballot, Slot: m.First})
+		p.emit(paxos.Event{Kind: paxos.EventFinish, Ballot: p.ballot, Slot: m.First})
 		p.beginPhase1(m.First, m.Next)
 	}
 }
@@ -106,17 +106,19 @@ func (p *Proposer) repeatChosen() {
 	}
 	chosen, lost := p.phase1.chosenValues(p.ballot, p.lead.first)
 	if p.phase1 = nil; lost != 0 {
-		p.broken("slot %d is below the chosen watermark %d, but a quorum has no value for it", lost, p.proposals.Chosen)
+		p.failInvariant("slot %d is below the chosen watermark %d, but a quorum has no value for it", lost,
+			p.proposals.Chosen)
 		return
 	}
 	p.proposals.Repeat(chosen)
 }
 
-// addBelowLimit takes the part of a page that a Finish needs. It lowers the limit if the values so far are large
-// enough. A report that has reached the limit needs no further pages, so an empty one completes it.
+// addBelowLimit adds the part of a page of promises that a Finish needs. It lowers the limit if the values so far reach
+// maxFinishBytes. A disk's report that has reached the limit needs no further pages, so an empty page is added to
+// complete it.
 func (c *preparation) addBelowLimit(disk paxos.StoreOf, m paxos.Promise) {
 	if m.Floor > c.first {
-		c.limit = c.first // the learner needs a snapshot, and later slots are of no use to it before that
+		c.limit = c.first // the learner needs a snapshot first, so later slots are useless to it
 	}
 	m.Entries = slices.DeleteFunc(slices.Clone(m.Entries), func(e paxos.Entry) bool { return e.Slot >= c.limit })
 	c.promises.Add(disk, m)

@@ -6,11 +6,12 @@ import (
 	"paxos/paxos"
 )
 
-// lagTimeouts is how many election timeouts a proposer waits for an acceptor that it reaches. Another one would face
-// the same slow disk. But a disk that hangs must count as failed.
+// lagTimeouts is how many election timeouts a proposer waits for an acceptor that is reachable but slow. Stepping down
+// would not help, because another proposer would face the same slow disk. But a disk that hangs must eventually count
+// as failed.
 const lagTimeouts = 5
 
-// flowControl lets a proposer send no more than its links can take, and send again only what may be lost
+// flowControl limits what a proposer sends to the capacity of its links, and resends only messages that may be lost
 // (docs/design/protocol.md, Thin links).
 type flowControl struct {
 	links   paxos.Links
@@ -26,11 +27,11 @@ func newFlowControl(cfg Config) flowControl {
 
 // room returns how many more bytes the links to a write quorum can take. Commands beyond that stay in the queue, where
 // they are served fairly. A slower acceptor falls behind, and delays nobody.
-func (f *flowControl) room(voters *paxos.Configuration, isSpared func(paxos.StoreOf) bool) int {
+func (f *flowControl) room(voters *paxos.Configuration, isSkipped func(paxos.StoreOf) bool) int {
 	rooms := make([]int, 0, 8)
 	for _, disk := range voters.Disks {
 		room := 0
-		if !isSpared(disk) {
+		if !isSkipped(disk) {
 			room = f.links.To(disk.Acceptor).Room
 		}
 		rooms = append(rooms, room)
@@ -40,11 +41,11 @@ func (f *flowControl) room(voters *paxos.Configuration, isSpared func(paxos.Stor
 }
 
 // newRequests records an Accept that is sent now, in the order of the voters.
-func (f *flowControl) newRequests(voters *paxos.Configuration, isSpared func(paxos.StoreOf) bool,
+func (f *flowControl) newRequests(voters *paxos.Configuration, isSkipped func(paxos.StoreOf) bool,
 	now int) []paxos.Request {
 	requests := make([]paxos.Request, len(voters.Disks))
 	for i, disk := range voters.Disks {
-		if !isSpared(disk) {
+		if !isSkipped(disk) {
 			requests[i] = f.links.NewRequest(disk.Acceptor, now)
 		}
 	}
@@ -59,12 +60,12 @@ func (f *flowControl) expects(r paxos.Request, now int) bool {
 	return (!refused || at < r.Tick) && f.links.Expects(r, now)
 }
 
-// isArriving reports whether that answer seems to be on a congested link.
+// isArriving reports whether an expected answer seems to be delayed on a congested link.
 func (f *flowControl) isArriving(r paxos.Request, now int) bool {
 	return f.expects(r, now) && f.links.To(r.To).IsBusy()
 }
 
-// isMerelyLate reports whether our messages reach an acceptor that has not answered since the given tick.
-func (f *flowControl) isMerelyLate(id paxos.NodeID, since, now int) bool {
+// isSlowButReachable reports whether our messages reach an acceptor that has not answered since the given tick.
+func (f *flowControl) isSlowButReachable(id paxos.NodeID, since, now int) bool {
 	return now-since < lagTimeouts*f.timeout && f.refused[id] < since && f.links.To(id).LagsWithin(f.timeout)
 }

@@ -3,20 +3,21 @@ package proposer
 import "paxos/paxos"
 
 // forwarder keeps a route to the leader. A proposer that does not lead forwards the commands of client services that
-// have no shorter one (docs/design/protocol.md, Broken links).
+// have no shorter route (docs/design/protocol.md, Broken links).
 //
-// A refusal stays true on the way back, because there is only one copy of an attempt. Each proposer handles an attempt
-// at most once (attempts.stale), and either refuses it, queues it, or forwards it to one other proposer. For the same
-// reason an attempt cannot travel in a circle.
+// A refusal is still true when it reaches the client service, because there is only one copy of an attempt. Each
+// proposer handles an attempt at most once (attempts.stale), and either refuses it, queues it, or forwards it to one
+// other proposer. For the same reason an attempt cannot travel in a circle.
 type forwarder struct {
 	proposers  []paxos.NodeID // found by gossip
 	routes     paxos.Routes
 	lastFinish int // the tick of the last forwarded Finish
 }
 
-// hear records another proposer's route. A route that ends at this node is of no use, and outlives our leadership.
-func (f *forwarder) hear(from paxos.NodeID, m paxos.Route, own paxos.NodeID) {
-	if m.Leader == own {
+// recordRoute records another proposer's route. It ignores a route that ends at this node, which may be left over from
+// our own leadership.
+func (f *forwarder) recordRoute(from paxos.NodeID, m paxos.Route, self paxos.NodeID) {
+	if m.Leader == self {
 		m.Leader = ""
 	}
 	f.routes.Hear(from, m)
@@ -42,14 +43,14 @@ func (f *forwarder) admitFinish(now int) bool {
 // the proposers that cannot open one to the leader's port.
 func (p *Proposer) tickRoutes() {
 	for _, id := range p.forwarder.routes.Tick(p.forwarder.proposers) {
-		if id != p.cfg.Node && p.adopt.Done() {
+		if id != p.cfg.Node && p.adoption.Done() {
 			p.send(id, paxos.Locate{})
 		}
 	}
 }
 
 func (p *Proposer) handleLocate(from paxos.NodeID) {
-	m := paxos.Route{Answering: uint32(p.answering()), Needed: uint32(p.needed())}
+	m := paxos.Route{Answering: uint32(p.countAnswering()), Needed: uint32(p.quorumNeeded())}
 	if p.lead != nil && p.stopping == nil {
 		m.Leader, m.Chosen, m.Full = p.cfg.Node, p.proposals.Chosen, p.diskFull()
 	} else if next, ok := p.nextHop(from); ok {
@@ -74,7 +75,7 @@ func (p *Proposer) forwardPropose(from paxos.NodeID, m paxos.Propose) bool {
 	if ok && !p.attempts.stale(m) {
 		p.attempts.forward(m.Commands[0].Session, from, next.From)
 		p.send(next.From, m)
-		p.event(paxos.Event{Kind: paxos.EventPropose, Peer: from, Count: p.cfg.Counting.Of(m.Commands...)})
+		p.emit(paxos.Event{Kind: paxos.EventPropose, Peer: from, Count: p.cfg.Counting.Of(m.Commands...)})
 	}
 	return ok
 }
@@ -82,7 +83,7 @@ func (p *Proposer) forwardPropose(from paxos.NodeID, m paxos.Propose) bool {
 // forwardRefused sends a refusal back on the path of the session's latest attempt. If that attempt took another path,
 // the refusal is lost, and the client service treats the outcome as unknown.
 func (p *Proposer) forwardRefused(from paxos.NodeID, m paxos.Refused) {
-	if to := p.attempts.wayBack(from, m); to != "" {
+	if to := p.attempts.refusalTarget(from, m); to != "" {
 		p.send(to, m)
 	}
 }

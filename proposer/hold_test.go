@@ -7,50 +7,50 @@ import (
 )
 
 func TestHoldSuspendsLeadershipUntilItExpires(t *testing.T) {
-	l := newLab(t)
-	l.elect()
-	l.propose(1, 1)
-	l.flush()
-	l.p.Hold(200, 5)
-	if l.alive(1); l.p.Stopped() {
+	f := newFixture(t)
+	f.elect()
+	f.propose(1, 1)
+	f.flush()
+	f.p.Hold(200, 5)
+	if f.tickWithHeartbeats(1); f.p.Stopped() {
 		t.Fatal("the leader yields with a slot in flight")
 	}
-	l.accepted("a1", 1)
-	l.accepted("a2", 1)
-	l.flush()
-	l.alive(1)
-	if s := l.p.Status(); s.Leading || s.Retired || s.HeldMillis != 198*100 {
+	f.replyAccepted("a1", 1)
+	f.replyAccepted("a2", 1)
+	f.flush()
+	f.tickWithHeartbeats(1)
+	if s := f.p.Status(); s.Leading || s.Retired || s.HeldMillis != 198*100 {
 		t.Fatalf("the status is %+v", s)
 	}
-	l.sent = nil
-	if l.calm(190, allSilent); len(sentOf[paxos.Prepare](l)) > 0 {
+	f.sent = nil
+	if f.tickWithSurveys(190, allSilent); len(takeSent[paxos.Prepare](f)) > 0 {
 		t.Fatal("a held proposer campaigns")
 	}
-	if l.calm(100, allSilent); len(sentOf[paxos.Prepare](l)) == 0 {
+	if f.tickWithSurveys(100, allSilent); len(takeSent[paxos.Prepare](f)) == 0 {
 		t.Error("the proposer does not campaign after the hold")
 	}
 }
 
 func TestHoldEndsACampaign(t *testing.T) {
-	l := newLab(t)
-	l.campaign()
-	l.p.Hold(200, 5)
-	l.promise("a1", paxos.Promise{})
-	l.promise("a2", paxos.Promise{})
-	if l.p.Status().Leading {
+	f := newFixture(t)
+	f.campaign()
+	f.p.Hold(200, 5)
+	f.replyPromise("a1", paxos.Promise{})
+	f.replyPromise("a2", paxos.Promise{})
+	if f.p.Status().Leading {
 		t.Fatal("late promises elect a held proposer")
 	}
-	l.p.Release()
-	l.elect()
+	f.p.Release()
+	f.elect()
 }
 
 func TestHoldAndReleaseDoNotUndoAStop(t *testing.T) {
-	l := newLab(t)
-	l.p.Hold(10, 5)
-	l.take(l.p.Stop("", 5))
-	l.p.Hold(10, 5)
-	l.p.Release()
-	if l.calm(100, allSilent); len(sentOf[paxos.Prepare](l)) > 0 || !l.p.Status().Retired {
-		t.Errorf("the proposer campaigns after Stop: %+v", l.p.Status())
+	f := newFixture(t)
+	f.p.Hold(10, 5)
+	f.collect(f.p.Stop("", 5))
+	f.p.Hold(10, 5)
+	f.p.Release()
+	if f.tickWithSurveys(100, allSilent); len(takeSent[paxos.Prepare](f)) > 0 || !f.p.Status().Retired {
+		t.Errorf("the proposer campaigns after Stop: %+v", f.p.Status())
 	}
 }

@@ -30,7 +30,7 @@ func (p *Proposer) handlePropose(from paxos.NodeID, m paxos.Propose) {
 		return
 	}
 	p.queue.push(p.admit(m.Commands, w), w)
-	p.event(paxos.Event{Kind: paxos.EventPropose, Peer: from, Count: p.cfg.Counting.Of(m.Commands...)})
+	p.emit(paxos.Event{Kind: paxos.EventPropose, Peer: from, Count: p.cfg.Counting.Of(m.Commands...)})
 }
 
 // refusePropose returns why to refuse all commands of a message, or paxos.NoReason.
@@ -40,7 +40,8 @@ func (p *Proposer) refusePropose(from paxos.NodeID, commands []paxos.Command) pa
 	switch leads := p.lead != nil; {
 	case p.stopping != nil && (leads || !p.stopping.isHold()):
 		return paxos.Stopping
-	case !leads && isSure && p.answering() < p.needed() && !p.forwarder.hasRoute(): // a leader would know better
+	// With a route to a leader, our own count says nothing about the quorum.
+	case !leads && isSure && p.countAnswering() < p.quorumNeeded() && !p.forwarder.hasRoute():
 		return paxos.NoQuorum
 	case !leads:
 		return paxos.NotLeading
@@ -74,19 +75,19 @@ func (p *Proposer) admit(commands []paxos.Command, w waiter) []paxos.Command {
 
 // diskFull reports whether a write needs the vote of a nearly full disk.
 func (p *Proposer) diskFull() bool {
-	return p.cfg.AddsNoData != nil && p.lead.needsFullDisk(p.voters, p.hears)
+	return p.cfg.AddsNoData != nil && p.lead.needsFullDisk(p.voters, p.isAnsweringLeader)
 }
 
-// spares reports whether a disk gets no proposals, because it is nearly full and a quorum has room. The disk keeps the
-// rest of its room for the deletes and renewals that need its vote if another acceptor fails.
-func (p *Proposer) spares(disk paxos.StoreOf) bool {
+// skipsFullDisk reports whether a disk gets no proposals, because it is nearly full and a quorum has room. The disk
+// keeps the rest of its room for the deletes and renewals that need its vote if another acceptor fails.
+func (p *Proposer) skipsFullDisk(disk paxos.StoreOf) bool {
 	return p.lead.full[disk] && p.cfg.AddsNoData != nil && !p.diskFull()
 }
 
 func (p *Proposer) refuse(to waiter, names []paxos.CommandName, why paxos.Reason, uncertain bool) {
 	p.send(to.sender, paxos.Refused{Attempt: to.attempt, Commands: names, Reason: why, Uncertain: uncertain,
-		Leader: p.leader(), Answering: uint32(p.answering()), Needed: uint32(p.needed())})
-	p.event(paxos.Event{Kind: paxos.EventRefused, Peer: to.sender, Count: len(names), Reason: why})
+		Leader: p.leader(), Answering: uint32(p.countAnswering()), Needed: uint32(p.quorumNeeded())})
+	p.emit(paxos.Event{Kind: paxos.EventRefused, Peer: to.sender, Count: len(names), Reason: why})
 }
 
 // sendAccepts is phase 2a. It sends every proposal that is due, several slots per Accept.
@@ -95,11 +96,12 @@ func (p *Proposer) sendAccepts() {
 		return
 	}
 	var batch []paxos.Proposal
-	size, room, requests := 0, p.flow.room(p.voters, p.spares), p.flow.newRequests(p.voters, p.spares, p.tick)
+	size, room, requests := 0, p.flow.room(p.voters, p.skipsFullDisk), p.flow.newRequests(p.voters, p.skipsFullDisk,
+		p.tick)
 	send := func() {
 		if len(batch) > 0 {
 			p.sendVoters(paxos.Accept{Ballot: p.ballot, Chosen: p.proposals.Chosen, Proposals: batch})
-			p.event(paxos.Event{Kind: paxos.EventAccept, Ballot: p.ballot, Slot: batch[0].Slot, Count: len(batch)})
+			p.emit(paxos.Event{Kind: paxos.EventAccept, Ballot: p.ballot, Slot: batch[0].Slot, Count: len(batch)})
 			batch, size = nil, 0
 		}
 	}
@@ -170,7 +172,7 @@ func (p *Proposer) handleAccepted(from paxos.NodeID, m paxos.Accepted) {
 	}
 	for _, slot := range p.proposals.Add(disk, m, p.voters.IsWriteQuorum) {
 		f := p.lead.removeInflight(slot)
-		p.event(paxos.Event{Kind: paxos.EventChosen, Ballot: p.ballot, Slot: slot,
+		p.emit(paxos.Event{Kind: paxos.EventChosen, Ballot: p.ballot, Slot: slot,
 			Count: p.cfg.Counting.Of(f.value.Commands...)})
 		p.flow.delays.Note(p.tick - f.firstSent)
 		for i, w := range f.waiters {
@@ -190,7 +192,7 @@ func (p *Proposer) handleAccepted(from paxos.NodeID, m paxos.Accepted) {
 func (p *Proposer) handleHeard(e *paxos.Envelope, m paxos.Heard) {
 	if disk := (paxos.StoreOf{Acceptor: e.From, Store: m.Store}); p.recordReply(disk, m.Life, m.Ballot) {
 		p.lead.full[disk] = m.Full
-		p.readiness.hear(disk, e.At, p.adopt.Configuration, p.tick)
+		p.readiness.record(disk, e.At, p.adoption.Configuration, p.tick)
 	}
 }
 
@@ -211,10 +213,10 @@ func (p *Proposer) noteAlive(disk paxos.StoreOf) {
 	p.display.noteContact(disk.Acceptor, p.tick)
 }
 
-// hears reports whether a disk counts as answering the ballot that we lead.
-func (p *Proposer) hears(disk paxos.StoreOf) bool {
+// isAnsweringLeader reports whether a disk counts as answering the ballot that we lead.
+func (p *Proposer) isAnsweringLeader(disk paxos.StoreOf) bool {
 	at, heard := p.lead.lastHeard[disk]
-	return heard && (p.tick-at < p.cfg.ElectionTicks || p.flow.isMerelyLate(disk.Acceptor, at, p.tick))
+	return heard && (p.tick-at < p.cfg.ElectionTicks || p.flow.isSlowButReachable(disk.Acceptor, at, p.tick))
 }
 
 // handleNack handles an acceptor's refusal of our ballot. A leader or candidate that learns of a
@@ -240,7 +242,7 @@ func (p *Proposer) handleNack(from paxos.NodeID, m paxos.Nack) {
 			p.stepDown(paxos.TooFar)
 		}
 	case paxos.TwoValues:
-		p.broken("%s holds another value for slot %d under ballot %v", from, m.Slot, m.Ballot)
+		p.failInvariant("%s holds another value for slot %d under ballot %v", from, m.Slot, m.Ballot)
 	}
 }
 
@@ -262,7 +264,7 @@ func (p *Proposer) handleBelowFloor(m paxos.Nack) {
 
 // tickLeading steps down if it hears no quorum, and otherwise runs the leader's timers.
 func (p *Proposer) tickLeading() {
-	if p.answering() < p.needed() {
+	if p.countAnswering() < p.quorumNeeded() {
 		p.stepDown(paxos.NoQuorum)
 		return
 	}
@@ -289,7 +291,7 @@ func (p *Proposer) resendAccepts() {
 		f.lastSent, f.requests = p.tick, slices.Clone(f.requests)
 		f.sends++
 		for i, disk := range p.voters.Disks {
-			if !p.proposals.votes[slot][disk] && !p.spares(disk) && !p.flow.expects(f.requests[i], p.tick) {
+			if !p.proposals.votes[slot][disk] && !p.skipsFullDisk(disk) && !p.flow.expects(f.requests[i], p.tick) {
 				f.requests[i] = p.cfg.Links.NewRequest(disk.Acceptor, p.tick)
 				p.send(disk.Acceptor, paxos.Accept{Ballot: p.ballot, Chosen: p.proposals.Chosen,
 					Proposals: []paxos.Proposal{{Slot: slot, Value: f.value}}})

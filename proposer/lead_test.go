@@ -10,72 +10,74 @@ import (
 	"paxos/proposer"
 )
 
-// mostUnchosen returns how far the leader has run ahead of the chosen watermark.
-func mostUnchosen(s proposer.Status) int { return int(s.Next - s.Chosen) }
+// slotsAhead returns how far the leader has run ahead of the chosen watermark.
+func slotsAhead(s proposer.Status) int { return int(s.Next - s.Chosen) }
 
 func TestLeaderStaysWithinTheWindow(t *testing.T) {
-	l := newLab(t)
-	l.elect()
+	f := newFixture(t)
+	f.elect()
 	for s := 1; s <= window+2; s++ {
-		l.propose(paxos.Number(s), s)
-		l.flush()
+		f.propose(paxos.Number(s), s)
+		f.flush()
 	}
-	if s := l.p.Status(); mostUnchosen(s) != window || s.InFlight != window || s.Waiting != 2 {
+	if s := f.p.Status(); slotsAhead(s) != window || s.InFlight != window || s.Waiting != 2 {
 		t.Fatalf("%+v", s)
 	}
-	l.sent = nil
+	f.sent = nil
 	// Slots 2 and 3 are chosen; the watermark stays, and so does the window.
-	l.accepted("a1", 2, 3)
-	l.accepted("a3", 2, 3)
-	l.flush()
-	if got := l.proposals("a1"); len(got) > 0 || l.p.Status().Chosen != 1 {
-		t.Fatalf("proposed %v at watermark %d", shown(got), l.p.Status().Chosen)
+	f.replyAccepted("a1", 2, 3)
+	f.replyAccepted("a3", 2, 3)
+	f.flush()
+	if got := f.proposals("a1"); len(got) > 0 || f.p.Status().Chosen != 1 {
+		t.Fatalf("proposed %v at watermark %d", formatProposals(got), f.p.Status().Chosen)
 	}
-	l.accepted("a1", 1)
-	l.accepted("a2", 1)
-	l.flush()
-	if diff := cmp.Diff([]string{"5:body 5,body 6"}, shown(l.proposals("a1"))); diff != "" || l.p.Status().Chosen != 4 {
-		t.Errorf("watermark %d: %s", l.p.Status().Chosen, diff)
+	f.replyAccepted("a1", 1)
+	f.replyAccepted("a2", 1)
+	f.flush()
+	if diff := cmp.Diff([]string{"5:body 5,body 6"}, formatProposals(f.proposals("a1"))); diff != "" ||
+		f.p.Status().Chosen != 4 {
+		t.Errorf("watermark %d: %s", f.p.Status().Chosen, diff)
 	}
 }
 
 func TestQuorumCountsDistinctDisksOfMembers(t *testing.T) {
-	l := newLab(t)
-	l.elect()
-	l.propose(1, 1)
-	l.flush()
-	l.sent = nil
-	other := l.ballot
+	f := newFixture(t)
+	f.elect()
+	f.propose(1, 1)
+	f.flush()
+	f.sent = nil
+	other := f.ballot
 	other.Start++
 	for name, e := range map[string]struct {
 		from paxos.NodeID
 		m    paxos.Accepted
 	}{
-		"the first":            {"a1", paxos.Accepted{Ballot: l.ballot, Store: 11, Slots: []paxos.Slot{1, 1, 1}}},
-		"its copy":             {"a1", paxos.Accepted{Ballot: l.ballot, Store: 11, Slots: []paxos.Slot{1}}},
-		"one through a2's way": {"a2", paxos.Accepted{Ballot: l.ballot, Store: 11, Slots: []paxos.Slot{1}}},
-		"another disk of a2":   {"a2", paxos.Accepted{Ballot: l.ballot, Store: 99, Slots: []paxos.Slot{1}}},
-		"another ballot":       {"a2", paxos.Accepted{Ballot: other, Store: 12, Slots: []paxos.Slot{1}}},
-		"a stranger":           {"p2", paxos.Accepted{Ballot: l.ballot, Store: 12, Slots: []paxos.Slot{1}}},
-		"another slot":         {"a2", paxos.Accepted{Ballot: l.ballot, Store: 12, Slots: []paxos.Slot{2, 0, 1 << 60}}},
+		"the first":             {"a1", paxos.Accepted{Ballot: f.ballot, Store: 11, Slots: []paxos.Slot{1, 1, 1}}},
+		"its copy":              {"a1", paxos.Accepted{Ballot: f.ballot, Store: 11, Slots: []paxos.Slot{1}}},
+		"a1's disk, sent by a2": {"a2", paxos.Accepted{Ballot: f.ballot, Store: 11, Slots: []paxos.Slot{1}}},
+		"another disk of a2":    {"a2", paxos.Accepted{Ballot: f.ballot, Store: 99, Slots: []paxos.Slot{1}}},
+		"another ballot":        {"a2", paxos.Accepted{Ballot: other, Store: 12, Slots: []paxos.Slot{1}}},
+		"a stranger":            {"p2", paxos.Accepted{Ballot: f.ballot, Store: 12, Slots: []paxos.Slot{1}}},
+		"another slot": {"a2", paxos.Accepted{Ballot: f.ballot, Store: 12,
+			Slots: []paxos.Slot{2, 0, 1 << 60}}},
 	} {
-		l.from(e.from, e.m)
-		l.flush()
-		if l.p.Status().Chosen != 1 || len(sentOf[paxos.Proposed](l)) > 0 {
+		f.deliver(e.from, e.m)
+		f.flush()
+		if f.p.Status().Chosen != 1 || len(takeSent[paxos.Proposed](f)) > 0 {
 			t.Fatalf("%s made a quorum", name)
 		}
 	}
-	l.accepted("a3", 1)
-	l.flush()
+	f.replyAccepted("a3", 1)
+	f.flush()
 	want := []paxos.Proposed{{Placed: []paxos.Placed{{Session: 5, Sequence: 1, Slot: 1}}}}
-	if diff := cmp.Diff(want, sentOf[paxos.Proposed](l)); diff != "" || l.p.Status().Chosen != 2 {
-		t.Errorf("watermark %d: %s", l.p.Status().Chosen, diff)
+	if diff := cmp.Diff(want, takeSent[paxos.Proposed](f)); diff != "" || f.p.Status().Chosen != 2 {
+		t.Errorf("watermark %d: %s", f.p.Status().Chosen, diff)
 	}
 }
 
 // slotsOf returns, per slot, the sequences proposed to an acceptor since the last call.
-func slotsOf(l *lab, acceptor paxos.NodeID) (got [][]paxos.Sequence) {
-	for _, p := range l.proposals(acceptor) {
+func slotsOf(f *fixture, acceptor paxos.NodeID) (got [][]paxos.Sequence) {
+	for _, p := range f.proposals(acceptor) {
 		var slot []paxos.Sequence
 		for _, c := range p.Value.Commands {
 			slot = append(slot, c.Sequence)
@@ -86,83 +88,83 @@ func slotsOf(l *lab, acceptor paxos.NodeID) (got [][]paxos.Sequence) {
 }
 
 func TestABatchKeepsItsLimitsAndItsOrder(t *testing.T) {
-	l := newLab(t)
-	l.elect()
-	l.propose(1, 1, 2, 3, 4)
+	f := newFixture(t)
+	f.elect()
+	f.propose(1, 1, 2, 3, 4)
 	big := command(5)
 	big.Body = make([]byte, 1500)
-	l.from("c1", paxos.Propose{Attempt: 2, Commands: []paxos.Command{big, command(6)}})
-	l.flush()
-	if diff := cmp.Diff([][]paxos.Sequence{{1, 2, 3}, {4}, {5}, {6}}, slotsOf(l, "a2")); diff != "" {
+	f.deliver("c1", paxos.Propose{Attempt: 2, Commands: []paxos.Command{big, command(6)}})
+	f.flush()
+	if diff := cmp.Diff([][]paxos.Sequence{{1, 2, 3}, {4}, {5}, {6}}, slotsOf(f, "a2")); diff != "" {
 		t.Error(diff)
 	}
 }
 
 // Waiting for an earlier slot would cost a second round trip.
 func TestCommandDoesNotWaitForSlotsInFlight(t *testing.T) {
-	l := newLab(t)
-	l.elect()
-	l.propose(1, 1, 2, 3)
-	l.flush()
-	l.propose(2, 4)
-	l.flush()
-	l.propose(3, 5)
-	l.flush()
-	if diff := cmp.Diff([][]paxos.Sequence{{1, 2, 3}, {4}, {5}}, slotsOf(l, "a2")); diff != "" {
+	f := newFixture(t)
+	f.elect()
+	f.propose(1, 1, 2, 3)
+	f.flush()
+	f.propose(2, 4)
+	f.flush()
+	f.propose(3, 5)
+	f.flush()
+	if diff := cmp.Diff([][]paxos.Sequence{{1, 2, 3}, {4}, {5}}, slotsOf(f, "a2")); diff != "" {
 		t.Error(diff)
 	}
 }
 
 func TestAnswersNameTheSlotOfEachCommand(t *testing.T) {
-	l := newLab(t)
-	l.elect()
-	l.propose(1, 1, 2)
-	l.from("c2", paxos.Propose{Attempt: 9, Commands: []paxos.Command{{Session: 6, Sequence: 1, Client: "c2"}}})
-	l.flush()
-	l.sent = nil
-	l.accepted("a1", 1)
-	l.accepted("a2", 1)
-	l.flush()
+	f := newFixture(t)
+	f.elect()
+	f.propose(1, 1, 2)
+	f.deliver("c2", paxos.Propose{Attempt: 9, Commands: []paxos.Command{{Session: 6, Sequence: 1, Client: "c2"}}})
+	f.flush()
+	f.sent = nil
+	f.replyAccepted("a1", 1)
+	f.replyAccepted("a2", 1)
+	f.flush()
 	want := []paxos.Proposed{
 		{Placed: []paxos.Placed{{Session: 5, Sequence: 1, Slot: 1}, {Session: 5, Sequence: 2, Slot: 1, Position: 2}}},
 		{Placed: []paxos.Placed{{Session: 6, Sequence: 1, Slot: 1, Position: 1}}},
 	}
-	if diff := cmp.Diff(want, sentOf[paxos.Proposed](l)); diff != "" {
+	if diff := cmp.Diff(want, takeSent[paxos.Proposed](f)); diff != "" {
 		t.Error(diff)
 	}
 }
 
 func TestPendingCommandIsNotProposedTwice(t *testing.T) {
-	l := newLab(t)
-	l.elect()
-	l.propose(1, 1)
-	l.propose(2, 1)
-	l.flush()
-	l.propose(3, 1)
-	l.flush()
-	if diff := cmp.Diff([]string{"1:body 1"}, shown(l.proposals("a1"))); diff != "" {
+	f := newFixture(t)
+	f.elect()
+	f.propose(1, 1)
+	f.propose(2, 1)
+	f.flush()
+	f.propose(3, 1)
+	f.flush()
+	if diff := cmp.Diff([]string{"1:body 1"}, formatProposals(f.proposals("a1"))); diff != "" {
 		t.Error(diff)
 	}
-	l.accepted("a1", 1)
-	l.accepted("a2", 1)
-	l.propose(4, 1) // its answer was lost: it is proposed again, and has no second effect
-	l.flush()
-	if diff := cmp.Diff([]string{"2:body 1"}, shown(l.proposals("a1"))); diff != "" {
+	f.replyAccepted("a1", 1)
+	f.replyAccepted("a2", 1)
+	f.propose(4, 1) // its answer was lost: it is proposed again, and has no second effect
+	f.flush()
+	if diff := cmp.Diff([]string{"2:body 1"}, formatProposals(f.proposals("a1"))); diff != "" {
 		t.Error(diff)
 	}
 }
 
 func TestAcceptIsResentOnlyToSilentAcceptors(t *testing.T) {
-	l := newLab(t)
-	l.elect()
-	l.propose(1, 1)
-	l.flush()
-	l.accepted("a2", 1)
-	l.sent = nil
-	l.alive(resendTicks)
+	f := newFixture(t)
+	f.elect()
+	f.propose(1, 1)
+	f.flush()
+	f.replyAccepted("a2", 1)
+	f.sent = nil
+	f.tickWithHeartbeats(resendTicks)
 	var to []paxos.NodeID
-	for _, e := range l.sent {
-		if m, ok := e.Message.(paxos.Accept); ok && slices.Equal(shown(m.Proposals), []string{"1:body 1"}) {
+	for _, e := range f.sent {
+		if m, ok := e.Message.(paxos.Accept); ok && slices.Equal(formatProposals(m.Proposals), []string{"1:body 1"}) {
 			to = append(to, e.To)
 		}
 	}
@@ -173,183 +175,188 @@ func TestAcceptIsResentOnlyToSilentAcceptors(t *testing.T) {
 
 // Resends would slow the replies down further.
 func TestAcceptIsNotResentWhileRepliesAreSlow(t *testing.T) {
-	l := newLab(t)
-	l.elect()
+	f := newFixture(t)
+	f.elect()
 	copies := func(slot paxos.Slot) (list []int) {
-		l.propose(paxos.Number(slot), int(slot))
-		l.flush()
+		f.propose(paxos.Number(slot), int(slot))
+		f.flush()
 		for tick := range 3*resendTicks + 1 {
-			if len(l.proposals("a1")) > 0 {
+			if len(f.proposals("a1")) > 0 {
 				list = append(list, tick)
 			}
-			l.alive(1)
+			f.tickWithHeartbeats(1)
 		}
-		l.accepted("a1", slot)
-		l.accepted("a2", slot)
+		f.replyAccepted("a1", slot)
+		f.replyAccepted("a2", slot)
 		return list
 	}
 	if got := copies(1); !slices.Equal(got, []int{0, resendTicks, 3 * resendTicks}) {
-		t.Errorf("nothing was slow, and copies left at %v", got)
+		t.Errorf("without slow replies, copies were sent at ticks %v", got)
 	}
 	if got := copies(2); !slices.Equal(got, []int{0}) {
-		t.Errorf("the one before was late, and copies left at %v", got)
+		t.Errorf("after a slow reply, copies were sent at ticks %v", got)
 	}
 }
 
 func TestALeaderThatHearsOfAHigherBallotStepsDownAtOnce(t *testing.T) {
-	l := newLab(t)
-	l.elect()
-	higher := paxos.Ballot{Number: l.ballot.Number, Proposer: "p2", Start: 1}
-	other := l.ballot
+	f := newFixture(t)
+	f.elect()
+	higher := paxos.Ballot{Number: f.ballot.Number, Proposer: "p2", Start: 1}
+	other := f.ballot
 	other.Start--
 	for name, e := range map[string]struct {
 		from paxos.NodeID
 		m    paxos.Nack
 	}{
 		"of another ballot":   {"a1", paxos.Nack{Ballot: other, Reason: paxos.Preempted, Promise: higher}},
-		"by a stranger":       {"p2", paxos.Nack{Ballot: l.ballot, Reason: paxos.Preempted, Promise: higher}},
-		"by the own ballot":   {"a1", paxos.Nack{Ballot: l.ballot, Reason: paxos.Preempted, Promise: l.ballot}},
-		"by a lower ballot":   {"a1", paxos.Nack{Ballot: l.ballot, Reason: paxos.Preempted, Promise: other}},
-		"of one without vote": {"a1", paxos.Nack{Ballot: l.ballot, Reason: paxos.NotMember}},
+		"by a stranger":       {"p2", paxos.Nack{Ballot: f.ballot, Reason: paxos.Preempted, Promise: higher}},
+		"by the own ballot":   {"a1", paxos.Nack{Ballot: f.ballot, Reason: paxos.Preempted, Promise: f.ballot}},
+		"by a lower ballot":   {"a1", paxos.Nack{Ballot: f.ballot, Reason: paxos.Preempted, Promise: other}},
+		"of one without vote": {"a1", paxos.Nack{Ballot: f.ballot, Reason: paxos.NotMember}},
 	} {
-		l.from(e.from, e.m)
-		if !l.p.Status().Leading {
+		f.deliver(e.from, e.m)
+		if !f.p.Status().Leading {
 			t.Fatalf("a refusal %s ended its lead", name)
 		}
 	}
-	l.propose(1, 1)
-	l.flush()
-	l.sent = nil
-	l.from("a1", paxos.Nack{Ballot: l.ballot, Reason: paxos.Preempted, Promise: higher})
-	if l.p.Status().Leading {
+	f.propose(1, 1)
+	f.flush()
+	f.sent = nil
+	f.deliver("a1", paxos.Nack{Ballot: f.ballot, Reason: paxos.Preempted, Promise: higher})
+	if f.p.Status().Leading {
 		t.Fatal("it still leads")
 	}
-	l.accepted("a2", 1)
-	l.accepted("a3", 1)
-	l.tick(3)
-	if len(sentOf[paxos.Accept](l)) > 0 || len(sentOf[paxos.Heartbeat](l)) > 0 || len(sentOf[paxos.Proposed](l)) > 0 {
-		t.Error("it goes on as if it led")
+	f.replyAccepted("a2", 1)
+	f.replyAccepted("a3", 1)
+	f.tick(3)
+	if len(takeSent[paxos.Accept](f)) > 0 || len(takeSent[paxos.Heartbeat](f)) > 0 ||
+		len(takeSent[paxos.Proposed](f)) > 0 {
+		t.Error("the former leader still sends a leader's messages")
 	}
 }
 
-func TestOnlyUnsentCommandsAreRefusedForCertain(t *testing.T) {
-	l := newLab(t)
-	l.elect()
+func TestStepDownRefusesOnlyUnsentCommandsAsNotApplied(t *testing.T) {
+	f := newFixture(t)
+	f.elect()
 	for s := 1; s <= window; s++ { // each into a slot of its own
-		l.propose(paxos.Number(s), s)
-		l.flush()
+		f.propose(paxos.Number(s), s)
+		f.flush()
 	}
-	l.propose(9, 5, 6) // these wait for the window
-	l.flush()
-	l.accepted("a1", 2)
-	l.accepted("a2", 2) // slot 2 is chosen, so its command is not refused
-	l.flush()
-	l.sent = nil
-	l.from("a3", paxos.Nack{Ballot: l.ballot, Reason: paxos.Preempted, Promise: paxos.Ballot{Number: 99, Proposer: "p2"}})
-	got := sentOf[paxos.Refused](l)
+	f.propose(9, 5, 6) // these wait for the window
+	f.flush()
+	f.replyAccepted("a1", 2)
+	f.replyAccepted("a2", 2) // slot 2 is chosen, so its command is not refused
+	f.flush()
+	f.sent = nil
+	f.deliver("a3", paxos.Nack{Ballot: f.ballot, Reason: paxos.Preempted,
+		Promise: paxos.Ballot{Number: 99, Proposer: "p2"}})
+	got := takeSent[paxos.Refused](f)
 	want := []paxos.Refused{
-		{Attempt: 1, Commands: names(1), Reason: paxos.SteppedDown, Uncertain: true, Answering: 2, Needed: 2},
-		{Attempt: 3, Commands: names(3), Reason: paxos.SteppedDown, Uncertain: true, Answering: 2, Needed: 2},
-		{Attempt: 4, Commands: names(4), Reason: paxos.SteppedDown, Uncertain: true, Answering: 2, Needed: 2},
-		{Attempt: 9, Commands: names(5, 6), Reason: paxos.NotLeading, Answering: 2, Needed: 2},
+		{Attempt: 1, Commands: commandNames(1), Reason: paxos.SteppedDown, Uncertain: true, Answering: 2, Needed: 2},
+		{Attempt: 3, Commands: commandNames(3), Reason: paxos.SteppedDown, Uncertain: true, Answering: 2, Needed: 2},
+		{Attempt: 4, Commands: commandNames(4), Reason: paxos.SteppedDown, Uncertain: true, Answering: 2, Needed: 2},
+		{Attempt: 9, Commands: commandNames(5, 6), Reason: paxos.NotLeading, Answering: 2, Needed: 2},
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
 	}
-	l.propose(10, 7)
-	if got := sentOf[paxos.Refused](l); len(got) != 1 || got[0].Uncertain || got[0].Reason != paxos.NotLeading {
+	f.propose(10, 7)
+	if got := takeSent[paxos.Refused](f); len(got) != 1 || got[0].Uncertain || got[0].Reason != paxos.NotLeading {
 		t.Errorf("a former leader answers %+v", got)
 	}
 }
 
 func TestLeaderWithoutAQuorumReportsItAndRefusesCommands(t *testing.T) {
-	l := newLab(t)
-	l.elect()
-	l.propose(1, 1)
-	l.flush()
+	f := newFixture(t)
+	f.elect()
+	f.propose(1, 1)
+	f.flush()
 	for range electionTicks + 1 {
-		l.from("a1", paxos.Heard{Ballot: l.ballot, Store: 11})
-		l.tick(1)
+		f.deliver("a1", paxos.Heard{Ballot: f.ballot, Store: 11})
+		f.tick(1)
 	}
-	if s := l.p.Status(); s.Leading || s.Answering != 1 || s.Needed != 2 {
+	if s := f.p.Status(); s.Leading || s.Answering != 1 || s.Needed != 2 {
 		t.Fatalf("%+v", s)
 	}
-	if got := sentOf[paxos.Refused](l); len(got) != 1 || !got[0].Uncertain {
-		t.Errorf("what was under way: %+v", got)
+	if got := takeSent[paxos.Refused](f); len(got) != 1 || !got[0].Uncertain {
+		t.Errorf("want an uncertain refusal of the command in flight, got %+v", got)
 	}
 	for n := range paxos.Number(10 * surveyTicks) {
-		l.from("a1", l.surveyed("a1", electionTicks))
-		l.tick(1)
-		l.propose(2+n, 2)
-		want := []paxos.Refused{{Attempt: 2 + n, Commands: names(2), Reason: paxos.NoQuorum, Answering: 1, Needed: 2}}
-		if diff := cmp.Diff(want, sentOf[paxos.Refused](l)); diff != "" {
+		f.deliver("a1", f.surveyReply("a1", electionTicks))
+		f.tick(1)
+		f.propose(2+n, 2)
+		want := []paxos.Refused{{Attempt: 2 + n, Commands: commandNames(2), Reason: paxos.NoQuorum, Answering: 1,
+			Needed: 2}}
+		if diff := cmp.Diff(want, takeSent[paxos.Refused](f)); diff != "" {
 			t.Fatal(diff)
 		}
 	}
 }
 
 func TestAFollowerNamesTheLeader(t *testing.T) {
-	l := newLab(t)
+	f := newFixture(t)
 	for range 4 * surveyTicks {
 		for _, id := range config.Acceptors {
-			m := l.surveyed(id, 1)
+			m := f.surveyReply(id, 1)
 			m.Led = paxos.Ballot{Number: 4, Proposer: "p2", Start: 1}
-			l.from(id, m)
+			f.deliver(id, m)
 		}
-		l.tick(1)
+		f.tick(1)
 	}
-	l.propose(3, 1)
-	want := []paxos.Refused{{Attempt: 3, Commands: names(1), Reason: paxos.NotLeading, Leader: "p2", Answering: 3, Needed: 2}}
-	if diff := cmp.Diff(want, sentOf[paxos.Refused](l)); diff != "" {
+	f.propose(3, 1)
+	want := []paxos.Refused{{Attempt: 3, Commands: commandNames(1), Reason: paxos.NotLeading, Leader: "p2",
+		Answering: 3, Needed: 2}}
+	if diff := cmp.Diff(want, takeSent[paxos.Refused](f)); diff != "" {
 		t.Error(diff)
 	}
 }
 
 // A duplicate of a refused attempt is never admitted, and a duplicate of an admitted one is never refused.
 func TestAnAttemptIsAnsweredOnce(t *testing.T) {
-	l := newLab(t)
-	l.calm(20, map[paxos.NodeID]uint32{"a1": 0, "a2": 0, "a3": 0})
-	l.propose(1, 1)
-	if got := sentOf[paxos.Refused](l); len(got) != 1 || got[0].Uncertain {
+	f := newFixture(t)
+	f.tickWithSurveys(20, map[paxos.NodeID]uint32{"a1": 0, "a2": 0, "a3": 0})
+	f.propose(1, 1)
+	if got := takeSent[paxos.Refused](f); len(got) != 1 || got[0].Uncertain {
 		t.Fatalf("%+v", got)
 	}
-	l.elect()
-	l.propose(1, 1)
-	l.flush()
-	if got := l.proposals("a1"); len(got) > 0 {
-		t.Fatalf("what was refused for certain is proposed: %v", shown(got))
+	f.elect()
+	f.propose(1, 1)
+	f.flush()
+	if got := f.proposals("a1"); len(got) > 0 {
+		t.Fatalf("an attempt that was refused as not applied is proposed: %v", formatProposals(got))
 	}
-	l.propose(2, 1)
-	l.flush()
-	if got := l.proposals("a1"); len(got) != 1 {
-		t.Fatalf("a new attempt is not taken: %v", shown(got))
+	f.propose(2, 1)
+	f.flush()
+	if got := f.proposals("a1"); len(got) != 1 {
+		t.Fatalf("a new attempt is not taken: %v", formatProposals(got))
 	}
-	l.from("a3", paxos.Nack{Ballot: l.ballot, Reason: paxos.Preempted, Promise: paxos.Ballot{Number: 99, Proposer: "p2"}})
-	if got := sentOf[paxos.Refused](l); len(got) != 1 || !got[0].Uncertain {
+	f.deliver("a3", paxos.Nack{Ballot: f.ballot, Reason: paxos.Preempted,
+		Promise: paxos.Ballot{Number: 99, Proposer: "p2"}})
+	if got := takeSent[paxos.Refused](f); len(got) != 1 || !got[0].Uncertain {
 		t.Fatalf("%+v", got)
 	}
-	l.propose(2, 1)
-	l.propose(1, 1)
-	if got := sentOf[paxos.Refused](l); len(got) > 0 {
-		t.Errorf("an Accept left for it, and a copy is refused: %+v", got)
+	f.propose(2, 1)
+	f.propose(1, 1)
+	if got := takeSent[paxos.Refused](f); len(got) > 0 {
+		t.Errorf("a duplicate of a proposed attempt was refused: %+v", got)
 	}
 }
 
 func TestUnnumberedAttemptsAreAllAnswered(t *testing.T) {
-	l := newLab(t)
+	f := newFixture(t)
 	for range 3 {
-		l.propose(0, 1)
-		if got := sentOf[paxos.Refused](l); len(got) != 1 {
+		f.propose(0, 1)
+		if got := takeSent[paxos.Refused](f); len(got) != 1 {
 			t.Errorf("%+v", got)
 		}
 	}
 }
 
 func TestAnotherValueInItsOwnBallotIsABrokenInvariant(t *testing.T) {
-	l := newLab(t)
-	l.elect()
-	l.from("a1", paxos.Nack{Ballot: l.ballot, Slot: 1, Reason: paxos.TwoValues})
-	if l.broken == nil {
-		t.Error("it goes on")
+	f := newFixture(t)
+	f.elect()
+	f.deliver("a1", paxos.Nack{Ballot: f.ballot, Slot: 1, Reason: paxos.TwoValues})
+	if f.broken == nil {
+		t.Error("the proposer reported no broken invariant")
 	}
 }

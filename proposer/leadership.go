@@ -11,12 +11,13 @@ const (
 	maxInflightBytes = 8 << 20 // all proposals wait while this many bytes are in flight
 )
 
-// leadership is what a leader knows besides its Proposals. It is made at an election, and dropped on stepping down.
+// leadership holds a leader's state, apart from its Proposals. It is created at an election, and dropped on stepping
+// down.
 type leadership struct {
 	first     paxos.Slot             // the chosen watermark at the election
 	lastHeard map[paxos.StoreOf]int  // the tick of each disk's last reply
 	full      map[paxos.StoreOf]bool // disks that are nearly full
-	author    paxos.Number           // of our new values; 0 before paxos.HistoryVersion
+	author    paxos.Number           // the Value.Author of our new values; 0 before paxos.HistoryVersion
 	timeBase  paxos.LogTime          // the log time at timeTick
 	timeTick  int
 
@@ -59,7 +60,7 @@ func (l *leadership) logTime(now int, tickMillis uint64) paxos.LogTime {
 	return l.timeBase + paxos.LogTime(uint64(now-l.timeTick)*tickMillis)
 }
 
-// maySend reports whether another slot may be proposed, if the links have room for so many bytes.
+// maySend reports whether another slot may be proposed, given the bytes for which the links have room.
 func (l *leadership) maySend(room int) bool {
 	return l.moving == nil && (len(l.inflight) == 0 || room > 0 && l.inflightBytes < maxInflightBytes)
 }
@@ -85,22 +86,23 @@ func (l *leadership) removeInflight(slot paxos.Slot) *inflightSlot {
 
 // needsFullDisk reports whether a write needs the vote of a nearly full disk, among those that answer.
 func (l *leadership) needsFullDisk(voters *paxos.Configuration, answers func(paxos.StoreOf) bool) bool {
-	room, full := 0, 0
+	withRoom, full := 0, 0
 	for _, disk := range voters.Disks {
 		switch {
 		case !answers(disk):
 		case l.full[disk]:
 			full++
 		default:
-			room++
+			withRoom++
 		}
 	}
-	return full > 0 && room < int(voters.Write)
+	return full > 0 && withRoom < int(voters.Write)
 }
 
-// gapValue returns a no-op for a gap between the values of earlier leaders. It differs from our own no-op in its
-// author, because acceptors assume that nothing interrupts the era of Ballot.Author below our watermark.
-func gapValue(own paxos.Value) paxos.Value {
-	own.Author &^= 1
-	return own
+// gapValue returns a no-op for a gap between the values of earlier leaders. Its author differs from ours in the lowest
+// bit, because acceptors assume that the values of Ballot.Author form one unbroken era below our watermark (see
+// paxos.History).
+func gapValue(noop paxos.Value) paxos.Value {
+	noop.Author &^= 1
+	return noop
 }

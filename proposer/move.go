@@ -10,9 +10,9 @@ import "paxos/paxos"
 const drainTicks = 2
 
 // move is a leader's transition to the next configuration. Commands are queued but not proposed.
-type move struct{ since int } // tick
+type move struct{ since int } // since is the tick at which the move began
 
-// readiness holds what each disk knows of the newest configuration, until that has begun.
+// readiness records which configuration each disk knows, until the newest configuration has begun.
 type readiness map[paxos.StoreOf]knownConfig
 
 // knownConfig records how recent a disk's configuration is (Configuration.At), and when the disk last answered.
@@ -21,7 +21,7 @@ type knownConfig struct {
 	tick int
 }
 
-func (r readiness) hear(disk paxos.StoreOf, at paxos.Slot, newest *paxos.Configuration, now int) {
+func (r readiness) record(disk paxos.StoreOf, at paxos.Slot, newest *paxos.Configuration, now int) {
 	if newest.Since == 0 {
 		r[disk] = knownConfig{max(at, r[disk].at), now}
 	}
@@ -36,24 +36,24 @@ func (r readiness) hear(disk paxos.StoreOf, at paxos.Slot, newest *paxos.Configu
 // know; the proposer then sends the configuration and retries. A Finish for slots below Since repeats phase 1 in both
 // configurations, for at most an election timeout. Only replies after the tick since count.
 func (r readiness) isReady(c *paxos.Configuration, since int) bool {
-	answers := func(least paxos.Slot) func(paxos.StoreOf) bool {
+	answers := func(minAt paxos.Slot) func(paxos.StoreOf) bool {
 		return func(disk paxos.StoreOf) bool {
 			k, ok := r[disk]
-			return ok && k.tick > since && k.at >= least
+			return ok && k.tick > since && k.at >= minAt
 		}
 	}
 	return c.Count(answers(c.At)) >= c.Lead() && c.Before.Count(answers(0)) >= c.Before.Lead()
 }
 
 func (p *Proposer) isNewestReady() bool {
-	return p.readiness.isReady(p.adopt.Configuration, p.tick-p.cfg.ElectionTicks)
+	return p.readiness.isReady(p.adoption.Configuration, p.tick-p.cfg.ElectionTicks)
 }
 
 // activeConfig returns the configuration in which we lead or would campaign. We stay in the previous configuration
 // until the newest is ready. A campaign in the newest could otherwise halt the cluster: it might fail for lack of new
 // acceptors, and the old disks that had promised its ballot would refuse all ballots of the previous configuration.
 func (p *Proposer) activeConfig() *paxos.Configuration {
-	c := p.adopt.Configuration
+	c := p.adoption.Configuration
 	switch {
 	case p.phase != Following:
 		return p.voters
@@ -65,10 +65,10 @@ func (p *Proposer) activeConfig() *paxos.Configuration {
 
 // configChanged reacts to a newer configuration. We step down once a configuration later than our ballot's has begun.
 func (p *Proposer) configChanged() {
-	c := p.adopt.Configuration
+	c := p.adoption.Configuration
 	clear(p.readiness)
 	if c.At > 0 {
-		p.event(paxos.Event{Kind: paxos.EventConfigured, Slot: c.At, Count: int(c.Number)})
+		p.emit(paxos.Event{Kind: paxos.EventConfigured, Slot: c.At, Count: int(c.Number)})
 	}
 	if p.phase == Following {
 		return
@@ -86,7 +86,7 @@ func (p *Proposer) configChanged() {
 
 // maybeMove moves a leader to the newest configuration as soon as that is ready.
 func (p *Proposer) maybeMove() {
-	c := p.adopt.Configuration
+	c := p.adoption.Configuration
 	if p.lead.moving == nil {
 		if p.ballot.Config == c.Number || p.stopping != nil || !p.isNewestReady() {
 			return

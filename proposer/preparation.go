@@ -14,8 +14,8 @@ type preparation struct {
 	lastProgress int // tick
 	lastSent     int // tick
 
-	// These are the highest in any page, and hold even if that page's report stays incomplete. Slots below a floor or a
-	// chosen watermark are chosen, even if no report shows their values.
+	// These are the highest values in any page, and are valid even if that disk's report stays incomplete. Slots below
+	// a floor or a chosen watermark are chosen, even if no report shows their values.
 	floor, chosen paxos.Slot
 	time          paxos.LogTime
 }
@@ -54,7 +54,7 @@ func (c *preparation) expects(disk paxos.StoreOf, m *paxos.Promise) bool {
 		(!m.More || m.Next > m.First)
 }
 
-// add takes a page that is expected.
+// add adds a page for which expects has returned true.
 func (c *preparation) add(disk paxos.StoreOf, m paxos.Promise, now int) {
 	c.lastProgress, c.reports[disk].next = now, m.Next
 	c.floor, c.chosen, c.time = max(c.floor, m.Floor), max(c.chosen, m.Chosen, m.History.End()), max(c.time, m.Time)
@@ -72,8 +72,8 @@ func (c *preparation) isQuorum(voters paxos.Voters) bool {
 	return c.own.Count(has) >= int(c.own.Read) && (c.before == nil || c.before.Count(has) >= c.before.Lead())
 }
 
-// isWaiting reports whether a disk whose report is incomplete meets a condition.
-func (c *preparation) isWaiting(meets func(paxos.StoreOf, *report) bool) bool {
+// anyIncomplete reports whether any disk with an incomplete report meets a condition.
+func (c *preparation) anyIncomplete(meets func(paxos.StoreOf, *report) bool) bool {
 	for _, disk := range c.disks {
 		if !c.isComplete(disk) && meets(disk, c.reports[disk]) {
 			return true

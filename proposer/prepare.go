@@ -13,8 +13,8 @@ func (p *Proposer) campaign(c *paxos.Configuration) {
 	number := p.election.begin(p.ballot.Number, p.tick)
 	p.ballot = paxos.Ballot{Config: c.Number, Number: number, Proposer: p.cfg.Node, Start: p.cfg.Start}
 	p.phase, p.voters = Preparing, c
-	p.proposals.Chosen = max(p.proposals.Chosen, p.adopt.At()+1) // all slots up to a configuration's At are chosen
-	p.event(paxos.Event{Kind: paxos.EventCampaign, Ballot: p.ballot, Slot: p.proposals.Chosen})
+	p.proposals.Chosen = max(p.proposals.Chosen, p.adoption.At()+1) // all slots up to a configuration's At are chosen
+	p.emit(paxos.Event{Kind: paxos.EventCampaign, Ballot: p.ballot, Slot: p.proposals.Chosen})
 	p.beginPhase1(p.proposals.Chosen, 0)
 }
 
@@ -33,7 +33,7 @@ func (p *Proposer) sendPrepares() {
 			p.requestPage(disk)
 		}
 	}
-	p.event(paxos.Event{Kind: paxos.EventPrepare, Ballot: p.ballot, Slot: c.first})
+	p.emit(paxos.Event{Kind: paxos.EventPrepare, Ballot: p.ballot, Slot: c.first})
 }
 
 func (p *Proposer) requestPage(disk paxos.StoreOf) {
@@ -54,7 +54,7 @@ func (p *Proposer) handlePromise(from paxos.NodeID, m paxos.Promise) {
 		p.requestPage(disk)
 		return
 	}
-	p.event(paxos.Event{Kind: paxos.EventPromise, Peer: from, Ballot: m.Ballot, Slot: c.first,
+	p.emit(paxos.Event{Kind: paxos.EventPromise, Peer: from, Ballot: m.Ballot, Slot: c.first,
 		Count: len(c.promises.highest)})
 	switch {
 	case !c.promises.HasQuorum(c.isQuorum):
@@ -65,13 +65,13 @@ func (p *Proposer) handlePromise(from paxos.NodeID, m paxos.Promise) {
 	}
 }
 
-// becomeLeader ends the phase 1 of an election, and begins phase 2 with what it has dictated.
+// becomeLeader ends the phase 1 of an election, and begins phase 2 with the values that phase 1 has dictated.
 func (p *Proposer) becomeLeader() {
 	c := p.phase1
 	// Slots that are known to be chosen must not be filled with no-ops (docs/design/protocol.md, Many slots).
 	first := max(c.first, c.floor, c.chosen)
 	p.display.noteElection(p.lead, p.tick)
-	p.phase, p.phase1, p.lead = Leading, nil, newLeadership(first, max(c.time, p.adopt.Configuration.Time), p.tick)
+	p.phase, p.phase1, p.lead = Leading, nil, newLeadership(first, max(c.time, p.adoption.Configuration.Time), p.tick)
 	for _, disk := range c.own.Disks {
 		// If the phase 2 quorum (Write) is larger than the phase 1 quorum (Read), the leader also needs disks that
 		// have not promised yet. Give those disks an election timeout to answer.
@@ -79,19 +79,20 @@ func (p *Proposer) becomeLeader() {
 			p.lead.lastHeard[disk] = p.tick
 		}
 	}
-	own := p.newValue(nil)
+	noop := p.newValue(nil)
 	p.proposals.Chosen = first
-	p.proposals.Begin(p.ballot, c.promises.Dictated(first, gapValue(own)))
+	p.proposals.Begin(p.ballot, c.promises.Dictated(first, gapValue(noop)))
 	if c.before != nil {
 		// The new configuration begins here: the old one has chosen nothing from this slot on, and never will.
-		own.Began = c.own.Number
+		noop.Began = c.own.Number
 	}
-	// If our quorum has old disks, a no-op starts the second history now. Otherwise a learner that starts later would
-	// spread the lost slots to the other learners, and our first command would conflict with them all.
+	// If our quorum was restored from old disks, a no-op starts the new history now (see paxos.History). Otherwise a
+	// learner that starts later would spread the lost slots to the other learners, and our first command would conflict
+	// with them all.
 	if afterRestart := p.election.win(); afterRestart || c.before != nil {
-		p.proposals.Append(own)
+		p.proposals.Append(noop)
 	}
-	p.event(paxos.Event{Kind: paxos.EventElected, Ballot: p.ballot, Slot: first, Count: int(p.proposals.Next - first)})
+	p.emit(paxos.Event{Kind: paxos.EventElected, Ballot: p.ballot, Slot: first, Count: int(p.proposals.Next - first)})
 	p.sendHeartbeat()
 }
 
@@ -100,29 +101,29 @@ func (p *Proposer) tickPreparing() {
 	p.awaitPages()
 	c := p.phase1
 	isLate := func(disk paxos.StoreOf, _ *report) bool {
-		return p.flow.isMerelyLate(disk.Acceptor, c.lastProgress, p.tick)
+		return p.flow.isSlowButReachable(disk.Acceptor, c.lastProgress, p.tick)
 	}
 	switch {
-	case p.tick-c.lastProgress >= p.cfg.ElectionTicks && !c.isWaiting(isLate):
+	case p.tick-c.lastProgress >= p.cfg.ElectionTicks && !c.anyIncomplete(isLate):
 		p.stepDown(paxos.NoQuorum)
 	case p.tick-c.lastSent >= p.cfg.ResendTicks:
 		p.sendPrepares()
 	}
 }
 
-// beyondTheLog is a slot from which on no acceptor has anything to report.
-const beyondTheLog = math.MaxInt64
+// slotPastEnd is so high that no acceptor has anything to report from it on.
+const slotPastEnd = math.MaxInt64
 
-// awaitPages counts a page that is arriving over a thin link as progress. Meanwhile a candidate asks the acceptors for
-// empty pages, so that they do not miss a leader.
+// awaitPages counts a page that is arriving over a slow link as progress. Meanwhile a candidate asks the acceptors for
+// empty pages, so that they do not report a missing leader.
 func (p *Proposer) awaitPages() {
 	c := p.phase1
-	if !c.isWaiting(func(_ paxos.StoreOf, r *report) bool { return p.flow.isArriving(r.request, p.tick) }) {
+	if !c.anyIncomplete(func(_ paxos.StoreOf, r *report) bool { return p.flow.isArriving(r.request, p.tick) }) {
 		return
 	}
 	if c.lastProgress = p.tick; p.phase == Preparing && p.tick%p.cfg.HeartbeatTicks == 0 {
 		for _, disk := range c.disks {
-			p.send(disk.Acceptor, paxos.Prepare{Ballot: p.ballot, First: beyondTheLog})
+			p.send(disk.Acceptor, paxos.Prepare{Ballot: p.ballot, First: slotPastEnd})
 		}
 	}
 }

@@ -68,7 +68,7 @@ type Proposer struct {
 	cfg        Config
 	stamp      paxos.Stamp // of cfg.Seeds
 	tick       int
-	adopt      paxos.Adoption
+	adoption   paxos.Adoption
 	discovered []paxos.NodeID // acceptors found by gossip
 
 	phase     Phase
@@ -110,7 +110,7 @@ func New(cfg Config) *Proposer {
 
 // Header implements paxos.Role.
 func (p *Proposer) Header() paxos.Header {
-	return paxos.Header{Node: p.cfg.Node, Cluster: p.adopt.Cluster, Config: p.stamp, At: p.adopt.At()}
+	return paxos.Header{Node: p.cfg.Node, Cluster: p.adoption.Cluster, Config: p.stamp, At: p.adoption.At()}
 }
 
 // Step handles one message.
@@ -138,7 +138,7 @@ func (p *Proposer) Step(e paxos.Envelope) paxos.Effects {
 		p.handleHandover(m)
 
 	case paxos.Configured:
-		if p.adopt.Take(e.Cluster, m.Configuration) {
+		if p.adoption.Take(e.Cluster, m.Configuration) {
 			p.configChanged()
 		}
 	case paxos.Directory:
@@ -155,9 +155,9 @@ func (p *Proposer) Step(e paxos.Envelope) paxos.Effects {
 	case paxos.Locate:
 		p.handleLocate(e.From)
 	case paxos.Route:
-		p.forwarder.hear(e.From, m, p.cfg.Node)
+		p.forwarder.recordRoute(e.From, m, p.cfg.Node)
 	}
-	if m, due := p.adopt.Tell(&e, p.tick, p.cfg.TellTicks); due {
+	if m, due := p.adoption.Tell(&e, p.tick, p.cfg.TellTicks); due {
 		p.send(e.From, m)
 	}
 	return p.effects()
@@ -211,27 +211,27 @@ func (p *Proposer) send(to paxos.NodeID, m paxos.Message) {
 
 // sendAcceptors sends m to all listed acceptors, old and new during a change of members.
 func (p *Proposer) sendAcceptors(m paxos.Message) {
-	for _, id := range p.adopt.Configuration.ListedAcceptors() {
+	for _, id := range p.adoption.Configuration.ListedAcceptors() {
 		p.send(id, m)
 	}
 }
 
-// sendVoters sends m to the acceptors that vote in our ballot, unless we spare their disks.
+// sendVoters sends m to the acceptors that vote in our ballot, except those for which skipsFullDisk is true.
 func (p *Proposer) sendVoters(m paxos.Message) {
 	for _, disk := range p.voters.Disks {
-		if !p.spares(disk) {
+		if !p.skipsFullDisk(disk) {
 			p.send(disk.Acceptor, m)
 		}
 	}
 }
 
-func (p *Proposer) event(e paxos.Event) { p.out.Events = append(p.out.Events, e) }
+func (p *Proposer) emit(e paxos.Event) { p.out.Events = append(p.out.Events, e) }
 
-func (p *Proposer) broken(format string, args ...any) {
+func (p *Proposer) failInvariant(format string, args ...any) {
 	p.out.Broken = fmt.Errorf("broken invariant at %s: %s", p.cfg.Node, fmt.Sprintf(format, args...))
 }
 
 // Known returns what the proposer knows about its cluster.
-func (p *Proposer) Known() *paxos.Adoption { return &p.adopt }
+func (p *Proposer) Known() *paxos.Adoption { return &p.adoption }
 
 func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }

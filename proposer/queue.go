@@ -25,7 +25,7 @@ type attempts struct {
 
 type attempt struct {
 	number paxos.Number
-	large  paxos.Number // the latest that was not small
+	large  paxos.Number // the number of the latest attempt that was not small (Propose.IsSmall)
 	used   int          // attempts.count at the time; the lowest is evicted first
 	// from sent the attempt, and to is where it was forwarded. Both are "" if it was not forwarded.
 	from, to paxos.NodeID
@@ -38,9 +38,9 @@ func (a *attempts) forward(session paxos.SessionID, from, to paxos.NodeID) {
 	a.latest[session] = latest
 }
 
-// wayBack returns the node to which a proposer's refusal goes on, or "". That is the sender of the session's latest
-// attempt, if that attempt went to this proposer.
-func (a *attempts) wayBack(from paxos.NodeID, m paxos.Refused) paxos.NodeID {
+// refusalTarget returns the node to which a proposer's refusal must be forwarded, or "". That is the sender of the
+// session's latest attempt, if that attempt was forwarded to the refusing proposer.
+func (a *attempts) refusalTarget(from paxos.NodeID, m paxos.Refused) paxos.NodeID {
 	if len(m.Commands) == 0 {
 		return ""
 	}
@@ -50,8 +50,8 @@ func (a *attempts) wayBack(from paxos.NodeID, m paxos.Refused) paxos.NodeID {
 	return ""
 }
 
-// stale reports whether m was seen before, or a later attempt of its session that may not overtake it. If not, it
-// records m.
+// stale reports whether m is a duplicate, or arrives after a later attempt of its session that was not allowed to
+// overtake it. If not, it records m.
 func (a *attempts) stale(m paxos.Propose) bool {
 	if m.Attempt == 0 || len(m.Commands) == 0 {
 		return false
@@ -123,9 +123,9 @@ type flow struct {
 	served   int // bytes; a new flow starts at queue.served
 }
 
-// turn returns the virtual time at which the flow's first command is due. A large command pays in advance, so a renewal
-// of a lease does not wait for one large command of every sender.
-func (f *flow) turn() int {
+// dueAt returns the virtual time at which the flow's first command is due. A large command's size counts in advance, so
+// a lease renewal does not wait for one large command of every sender.
+func (f *flow) dueAt() int {
 	if f.large {
 		return f.served + f.messages[0].commands[0].Size()
 	}
@@ -156,7 +156,7 @@ func (q *queue) flowOf(sender paxos.NodeID, large bool) *flow {
 // hasRoom reports whether sender may queue more commands. The sender's queued and new commands together must not
 // exceed the queue's free space. So one sender can fill only about half of the queue (A. Choudhury and E. Hahne,
 // Dynamic Queue Length Thresholds for Shared-Memory Packet Switches, 1998). An empty queue takes any one message.
-func (q *queue) hasRoom(sender paxos.NodeID, more []paxos.Command, mostCommands, mostBytes int) bool {
+func (q *queue) hasRoom(sender paxos.NodeID, more []paxos.Command, maxCommands, maxBytes int) bool {
 	if q.count == 0 {
 		return true
 	}
@@ -165,7 +165,7 @@ func (q *queue) hasRoom(sender paxos.NodeID, more []paxos.Command, mostCommands,
 	for i := range more {
 		bytes += more[i].Size()
 	}
-	return small.count+large.count+len(more) <= mostCommands-q.count && bytes <= mostBytes-q.bytes
+	return small.count+large.count+len(more) <= maxCommands-q.count && bytes <= maxBytes-q.bytes
 }
 
 func (q *queue) len() int { return q.count }
@@ -223,10 +223,10 @@ func (q *queue) append(fresh []paxos.Command, w waiter) {
 // take removes and returns up to n commands whose total size is at most bytes. It takes the first command even if that
 // command alone exceeds the limit.
 func (q *queue) take(n, bytes int) ([]paxos.Command, []waiter) {
-	room := min(n, q.count, batchCapacity)
-	commands, waiters := make([]paxos.Command, 0, room), make([]waiter, 0, room)
+	capacity := min(n, q.count, batchCapacity)
+	commands, waiters := make([]paxos.Command, 0, capacity), make([]waiter, 0, capacity)
 	for len(commands) < n && q.count > 0 {
-		f := slices.MinFunc(q.flows, func(a, b *flow) int { return a.turn() - b.turn() })
+		f := slices.MinFunc(q.flows, func(a, b *flow) int { return a.dueAt() - b.dueAt() })
 		m := &f.messages[0]
 		size := m.commands[0].Size()
 		if len(commands) > 0 && size > bytes {

@@ -19,27 +19,27 @@ type voter struct {
 	silent   uint32
 }
 
-// duel simulates a few proposers, textbook acceptors, and a network that loses, duplicates and
+// simulation simulates a few proposers, textbook acceptors, and a network that loses, duplicates and
 // reorders messages. It records every proposal and vote.
-type duel struct {
+type simulation struct {
 	t         *rapid.T
-	dice      paxos.Dice // uniform, whereas rapid prefers small numbers
+	random    paxos.Dice // uniform, whereas rapid prefers small numbers
 	proposers map[paxos.NodeID]*proposer.Proposer
 	voters    map[paxos.NodeID]*voter
-	mail      []paxos.Envelope
+	inFlight  []paxos.Envelope
 	starts    int
 
 	proposed map[paxos.Slot]map[paxos.Ballot]paxos.Digest
 	votes    map[paxos.Slot]map[paxos.Ballot]map[paxos.NodeID]bool
-	won      map[paxos.Slot]paxos.Digest
+	chosen   map[paxos.Slot]paxos.Digest
 	top      paxos.Slot // above the highest slot that was ever proposed
 }
 
-func newDuel(t *rapid.T) *duel {
-	d := &duel{t: t, dice: paxos.Dice(rapid.Uint64().Draw(t, "seed")),
+func newSimulation(t *rapid.T) *simulation {
+	d := &simulation{t: t, random: paxos.Dice(rapid.Uint64().Draw(t, "seed")),
 		proposers: map[paxos.NodeID]*proposer.Proposer{}, voters: map[paxos.NodeID]*voter{},
 		proposed: map[paxos.Slot]map[paxos.Ballot]paxos.Digest{}, votes: map[paxos.Slot]map[paxos.Ballot]map[paxos.NodeID]bool{},
-		won: map[paxos.Slot]paxos.Digest{}}
+		chosen: map[paxos.Slot]paxos.Digest{}}
 	for _, id := range config.Acceptors {
 		d.voters[id] = &voter{accepted: map[paxos.Slot]paxos.Entry{}, chosen: 1, silent: 100}
 	}
@@ -49,30 +49,30 @@ func newDuel(t *rapid.T) *duel {
 }
 
 // start starts or restarts a proposer.
-func (d *duel) start(id paxos.NodeID) {
+func (d *simulation) start(id paxos.NodeID) {
 	d.starts++
 	d.proposers[id] = proposer.New(configOf(id, paxos.StartID(d.starts)))
 }
 
-func (d *duel) say(from, to paxos.NodeID, m paxos.Message) {
-	d.mail = append(d.mail, paxos.Envelope{From: from, To: to, Cluster: cluster, Config: config.Stamp(),
+func (d *simulation) send(from, to paxos.NodeID, m paxos.Message) {
+	d.inFlight = append(d.inFlight, paxos.Envelope{From: from, To: to, Cluster: cluster, Config: config.Stamp(),
 		Message: withLife(m)})
 }
 
-func (d *duel) take(out paxos.Effects) {
+func (d *simulation) collect(out paxos.Effects) {
 	if out.Broken != nil {
 		d.t.Fatal(out.Broken)
 	}
 	for _, e := range out.Send {
 		if m, ok := e.Message.(paxos.Accept); ok {
-			d.accepts(m)
+			d.checkAccept(m)
 		}
 	}
-	d.mail = append(d.mail, out.Send...)
+	d.inFlight = append(d.inFlight, out.Send...)
 }
 
-// accepts checks that a ballot proposes one value per slot, and that its watermark covers only chosen slots.
-func (d *duel) accepts(m paxos.Accept) {
+// checkAccept checks that a ballot proposes one value per slot, and that its watermark covers only chosen slots.
+func (d *simulation) checkAccept(m paxos.Accept) {
 	for _, p := range m.Proposals {
 		digest := p.Value.Digest()
 		if d.proposed[p.Slot] == nil {
@@ -85,22 +85,22 @@ func (d *duel) accepts(m paxos.Accept) {
 		d.top = max(d.top, p.Slot+1)
 	}
 	for s := paxos.Slot(1); s < m.Chosen; s++ {
-		if _, ok := d.won[s]; !ok {
+		if _, ok := d.chosen[s]; !ok {
 			d.t.Fatalf("%v calls slot %d chosen, and it is not", m.Ballot, s)
 		}
 	}
 }
 
-// hear implements the acceptor of Paxos Made Simple, section 2.2.
-func (d *duel) hear(e paxos.Envelope) {
+// stepAcceptor implements the acceptor of Paxos Made Simple, section 2.2.
+func (d *simulation) stepAcceptor(e paxos.Envelope) {
 	v, store := d.voters[e.To], paxos.StoreIn(stores, e.To)
 	switch m := e.Message.(type) {
 	case paxos.Survey:
-		d.say(e.To, e.From, paxos.Surveyed{Question: m.Question, Standing: paxos.Member, Store: store, Stores: stores,
+		d.send(e.To, e.From, paxos.Surveyed{Question: m.Question, Standing: paxos.Member, Store: store, Stores: stores,
 			Promise: v.promise, Silent: v.silent, Chosen: v.chosen, Floor: 1})
 	case paxos.Prepare:
 		if m.Ballot.Less(v.promise) {
-			d.say(e.To, e.From, paxos.Nack{Ballot: m.Ballot, Reason: paxos.Preempted, Promise: v.promise, Floor: 1})
+			d.send(e.To, e.From, paxos.Nack{Ballot: m.Ballot, Reason: paxos.Preempted, Promise: v.promise, Floor: 1})
 			return
 		}
 		v.promise, v.silent = m.Ballot, 0
@@ -114,22 +114,22 @@ func (d *duel) hear(e paxos.Envelope) {
 				page.Entries, page.Next = append(page.Entries, entry), s+1
 			}
 		}
-		d.say(e.To, e.From, page)
+		d.send(e.To, e.From, page)
 	case paxos.Accept:
 		if m.Ballot.Less(v.promise) {
-			d.say(e.To, e.From, paxos.Nack{Ballot: m.Ballot, Reason: paxos.Preempted, Promise: v.promise, Floor: 1})
+			d.send(e.To, e.From, paxos.Nack{Ballot: m.Ballot, Reason: paxos.Preempted, Promise: v.promise, Floor: 1})
 			return
 		}
 		v.promise, v.silent, v.chosen = m.Ballot, 0, max(v.chosen, m.Chosen)
 		for _, p := range m.Proposals {
 			v.accepted[p.Slot] = paxos.Entry{Slot: p.Slot, Ballot: m.Ballot, Value: p.Value}
 			d.vote(e.To, p.Slot, m.Ballot, p.Value.Digest())
-			d.say(e.To, e.From, paxos.Accepted{Ballot: m.Ballot, Store: store, Slots: []paxos.Slot{p.Slot}})
+			d.send(e.To, e.From, paxos.Accepted{Ballot: m.Ballot, Store: store, Slots: []paxos.Slot{p.Slot}})
 		}
 	}
 }
 
-func (d *duel) vote(id paxos.NodeID, slot paxos.Slot, b paxos.Ballot, digest paxos.Digest) {
+func (d *simulation) vote(id paxos.NodeID, slot paxos.Slot, b paxos.Ballot, digest paxos.Digest) {
 	if d.votes[slot] == nil {
 		d.votes[slot] = map[paxos.Ballot]map[paxos.NodeID]bool{}
 	}
@@ -138,51 +138,52 @@ func (d *duel) vote(id paxos.NodeID, slot paxos.Slot, b paxos.Ballot, digest pax
 	}
 	d.votes[slot][b][id] = true
 	if len(d.votes[slot][b]) >= config.Quorum() {
-		if old, ok := d.won[slot]; ok && old != digest {
+		if old, ok := d.chosen[slot]; ok && old != digest {
 			d.t.Fatalf("two values are chosen in slot %d, the second under %+v", slot, b)
 		}
-		d.won[slot] = digest
+		d.chosen[slot] = digest
 	}
 }
 
-// move takes one random step.
-func (d *duel) move(n int) {
-	id := []paxos.NodeID{"p1", "p2"}[d.dice.Below(2)]
+// step takes one random step.
+func (d *simulation) step(n int) {
+	id := []paxos.NodeID{"p1", "p2"}[d.random.Below(2)]
 	p := d.proposers[id]
-	switch what := d.dice.Below(60); {
-	case what < 6:
+	switch roll := d.random.Below(60); {
+	case roll < 6:
 		for _, v := range d.voters {
 			v.silent++
 		}
-		d.take(p.Tick())
-	case what == 6:
+		d.collect(p.Tick())
+	case roll == 6:
 		for _, v := range d.voters {
 			v.silent = 100
 		}
-	case what < 10:
-		d.take(p.Step(paxos.Envelope{From: "c1", To: id, Message: paxos.Propose{Attempt: paxos.Number(n), Commands: []paxos.Command{command(n)}}}))
-	case what < 15:
-		d.take(p.Flush())
-	case what == 15:
-		d.take(p.Step(paxos.Envelope{From: "l1", To: id,
-			Message: paxos.Finish{First: paxos.Slot(d.dice.Below(5)), Next: 9}}))
-	case what == 16:
-		d.take(p.Step(paxos.Envelope{From: "p9", To: id, Message: paxos.Handover{Ballot: d.voters["a1"].promise}}))
-	case what == 17 && d.dice.Below(6) == 0:
+	case roll < 10:
+		d.collect(p.Step(paxos.Envelope{From: "c1", To: id,
+			Message: paxos.Propose{Attempt: paxos.Number(n), Commands: []paxos.Command{command(n)}}}))
+	case roll < 15:
+		d.collect(p.Flush())
+	case roll == 15:
+		d.collect(p.Step(paxos.Envelope{From: "l1", To: id,
+			Message: paxos.Finish{First: paxos.Slot(d.random.Below(5)), Next: 9}}))
+	case roll == 16:
+		d.collect(p.Step(paxos.Envelope{From: "p9", To: id, Message: paxos.Handover{Ballot: d.voters["a1"].promise}}))
+	case roll == 17 && d.random.Below(6) == 0:
 		d.start(id)
-	case len(d.mail) > 0:
-		i := d.dice.Below(min(len(d.mail), 6))
-		e := d.mail[i]
-		if fate := d.dice.Below(25); fate > 0 { // 0 duplicates the message, 1 loses it
-			d.mail = slices.Delete(d.mail, i, i+1)
-			if fate == 1 {
+	case len(d.inFlight) > 0:
+		i := d.random.Below(min(len(d.inFlight), 6))
+		e := d.inFlight[i]
+		if fault := d.random.Below(25); fault > 0 { // 0 duplicates the message, 1 loses it
+			d.inFlight = slices.Delete(d.inFlight, i, i+1)
+			if fault == 1 {
 				return
 			}
 		}
 		if to := d.proposers[e.To]; to != nil {
-			d.take(to.Step(e))
+			d.collect(to.Step(e))
 		} else if d.voters[e.To] != nil {
-			d.hear(e)
+			d.stepAcceptor(e)
 		}
 	}
 }
@@ -190,9 +191,9 @@ func (d *duel) move(n int) {
 func TestOneValueIsChosenPerSlotOnAFaultyNetwork(t *testing.T) {
 	chosen, leads := 0, map[string]bool{}
 	rapid.Check(t, func(t *rapid.T) {
-		d := newDuel(t)
+		d := newSimulation(t)
 		for n := range 1200 {
-			d.move(n + 1)
+			d.step(n + 1)
 			for id, p := range d.proposers {
 				if p.Status().Leading {
 					leads[fmt.Sprint(id)] = true
@@ -202,7 +203,7 @@ func TestOneValueIsChosenPerSlotOnAFaultyNetwork(t *testing.T) {
 				}
 			}
 		}
-		chosen += len(d.won)
+		chosen += len(d.chosen)
 	})
 	t.Logf("%d slots were chosen", chosen)
 	if chosen < 50 || len(leads) < 2 {

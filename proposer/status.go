@@ -35,10 +35,11 @@ type Status struct {
 func (p *Proposer) Status() Status {
 	millis := func(ticks int) paxos.Number { return paxos.Number(ticks) * paxos.Number(p.cfg.TickMillis) }
 	s := Status{
-		Phase: p.phase, Leading: p.phase == Leading, Cluster: p.adopt.Cluster, Ballot: p.ballot, Leader: p.leader(),
+		Phase: p.phase, Leading: p.phase == Leading, Cluster: p.adoption.Cluster, Ballot: p.ballot, Leader: p.leader(),
 		Chosen: p.proposals.Chosen, Next: p.proposals.Next, Waiting: p.queue.len(),
-		Answering: p.answering(), Needed: p.needed(), Fresh: p.phase != Leading && p.election.isFresh(p.tick),
-		Acceptors: p.acceptors(), Configuration: p.adopt.Configuration,
+		Answering: p.countAnswering(), Needed: p.quorumNeeded(), Fresh: p.phase != Leading &&
+			p.election.isFresh(p.tick),
+		Acceptors: p.acceptors(), Configuration: p.adoption.Configuration,
 		Retired:    p.stopping != nil && !p.stopping.isHold(),
 		HeldMillis: millis(p.stopping.heldTicks(p.tick)), MovedMillis: millis(p.display.moveTicks),
 	}
@@ -48,8 +49,8 @@ func (p *Proposer) Status() Status {
 	return s
 }
 
-// Tolerated returns how many more acceptors may fail. One with a full disk counts as failed. The result is negative
-// only if too few answer.
+// Tolerated returns how many more acceptors may fail. An acceptor with a full disk counts as failed. The result is
+// negative only if too few answer.
 func (s *Status) Tolerated() int {
 	spare := s.Answering - s.Needed
 	for _, a := range s.Acceptors {
@@ -83,7 +84,7 @@ type Seen struct {
 	Full bool `json:"disk_full"`
 }
 
-// display holds what is only shown to people. No rule depends on it.
+// display holds the data that is only reported in Status. No rule depends on it.
 type display struct {
 	contacts   map[paxos.NodeID]contact
 	heartbeats paxos.Number // sent since the start
@@ -114,7 +115,7 @@ func (d *display) noteElection(before *leadership, now int) {
 // acceptors describes the acceptors of the active configuration, or the seeds until a cluster is adopted.
 func (p *Proposer) acceptors() []Seen {
 	var disks []paxos.StoreOf
-	if p.adopt.Done() {
+	if p.adoption.Done() {
 		disks = p.activeConfig().Disks
 	} else {
 		disks = p.cfg.Seeds.Unformed().Disks
@@ -122,9 +123,9 @@ func (p *Proposer) acceptors() []Seen {
 	list := make([]Seen, len(disks))
 	for i, disk := range disks {
 		s, id := &list[i], disk.Acceptor
-		s.Node, s.Answering = id, p.answers(disk)
+		s.Node, s.Answering = id, p.isAnswering(disk)
 		s.Full = p.phase == Leading && p.lead.full[disk]
-		s.Cloned = p.trust.evidence(disk, p.adopt.Configuration)
+		s.Cloned = p.trust.evidence(disk, p.adoption.Configuration)
 		c, heard := p.display.contacts[id]
 		if !heard {
 			continue
@@ -133,7 +134,7 @@ func (p *Proposer) acceptors() []Seen {
 		s.SilentMillis = paxos.Number(p.tick-c.tick) * paxos.Number(p.cfg.TickMillis)
 		if m := c.reply; m != nil {
 			s.Standing, s.Why, s.Promise = m.Standing.String(), m.Why, m.Promise
-			s.Stranger = m.Standing == paxos.Member && p.adopt.Done() && !p.adopt.IsVoter(id, m.Store)
+			s.Stranger = m.Standing == paxos.Member && p.adoption.Done() && !p.adoption.IsVoter(id, m.Store)
 		}
 	}
 	return list

@@ -9,7 +9,7 @@ import (
 
 // shutdown is the state of a proposer after Stop or Hold.
 type shutdown struct {
-	ticks     int // left for draining
+	ticks     int // the ticks left for finishing pending commands
 	successor paxos.NodeID
 	done      bool
 	until     int // the tick at which a Hold ends; 0 after Stop
@@ -42,15 +42,15 @@ func (p *Proposer) stepDown(why paxos.Reason) {
 	if p.lead == nil {
 		p.election.lose()
 	} else {
-		p.election.resume(p.answering(), p.tick)
+		p.election.resumeFollowing(p.countAnswering(), p.tick)
 	}
-	led := p.lead
+	ended := p.lead
 	p.phase, p.phase1, p.lead = Following, nil, nil
-	p.event(paxos.Event{Kind: paxos.EventSteppedDown, Ballot: p.ballot, Reason: why})
-	if led == nil {
+	p.emit(paxos.Event{Kind: paxos.EventSteppedDown, Ballot: p.ballot, Reason: why})
+	if ended == nil {
 		return
 	}
-	p.abandonInflight(led)
+	p.abandonInflight(ended)
 	if why != paxos.NoQuorum {
 		why = paxos.NotLeading
 	}

@@ -7,18 +7,18 @@ import (
 )
 
 // trust decides whether a disk's messages count. Paxos assumes that disks never forget, but a disk may be a clone: one
-// that was rolled back or copied. And after old copies of all disks were put back, one acceptor may hold another log
-// than the others, so that its watermark, floor and votes would mix the two
-// (docs/design/protocol.md, Histories).
+// that was rolled back or copied. And after old copies of all disks were restored, one acceptor may hold a different
+// log than the others. Counting its watermark, floor and votes would mix the two logs (docs/design/protocol.md,
+// Histories).
 type trust struct {
 	lives     paxos.Lives
 	histories paxos.Histories
 	disputed  []paxos.StoreOf // the disks whose histories are in dispute
 }
 
-// judge reports whether a listed disk's message counts, and if not, whether the disk is a clone. The message must not
-// predate the acceptor's latest known start.
-func (t *trust) judge(disk paxos.StoreOf, life paxos.Life) (counts, isClone bool) {
+// checkDisk reports whether a listed disk's message counts, and if not, whether the disk is a clone. The message must
+// not predate the acceptor's latest known start.
+func (t *trust) checkDisk(disk paxos.StoreOf, life paxos.Life) (counts, isClone bool) {
 	if slices.Contains(t.disputed, disk) {
 		return false, false
 	}
@@ -26,8 +26,8 @@ func (t *trust) judge(disk paxos.StoreOf, life paxos.Life) (counts, isClone bool
 	return counts, !counts && t.lives.Why(disk.Acceptor, disk.Store) != ""
 }
 
-// hearHistory records a listed disk's history, and reports whether that puts any further disk in dispute.
-func (t *trust) hearHistory(disk paxos.StoreOf, h *paxos.History, c *paxos.Configuration) (isNewDispute bool) {
+// recordHistory records a listed disk's history, and reports whether that puts any further disk in dispute.
+func (t *trust) recordHistory(disk paxos.StoreOf, h *paxos.History, c *paxos.Configuration) (isNewDispute bool) {
 	before := t.disputed
 	t.histories[disk], t.disputed = h, nil
 	for _, disk := range c.ListedDisks() {
@@ -54,19 +54,19 @@ func (t *trust) evidence(disk paxos.StoreOf, c *paxos.Configuration) string {
 
 // counts reports whether a message from disk may count toward a quorum.
 func (p *Proposer) counts(disk paxos.StoreOf, life paxos.Life) bool {
-	if !p.adopt.IsVoter(disk.Acceptor, disk.Store) {
+	if !p.adoption.IsVoter(disk.Acceptor, disk.Store) {
 		return false
 	}
-	counts, isClone := p.trust.judge(disk, life)
+	counts, isClone := p.trust.checkDisk(disk, life)
 	if isClone {
-		p.event(paxos.Event{Kind: paxos.EventRejected, Peer: disk.Acceptor, Reason: paxos.Cloned})
+		p.emit(paxos.Event{Kind: paxos.EventRejected, Peer: disk.Acceptor, Reason: paxos.Cloned})
 	}
 	return counts
 }
 
 // noteHistory records a disk's history. If that puts a disk in dispute, we forget what that disk may have told us.
 func (p *Proposer) noteHistory(disk paxos.StoreOf, h *paxos.History) {
-	if !p.adopt.IsVoter(disk.Acceptor, disk.Store) || !p.trust.hearHistory(disk, h, p.adopt.Configuration) {
+	if !p.adoption.IsVoter(disk.Acceptor, disk.Store) || !p.trust.recordHistory(disk, h, p.adoption.Configuration) {
 		return
 	}
 	if p.phase != Following {
