@@ -14,10 +14,10 @@ import (
 // drainLimit is how long Close waits for calls. Without a quorum they would take a minute.
 const drainLimit = 3 * time.Second
 
-// Close refuses new calls, and ends the context of Lead. It gives that work and running calls 3 s to finish, and the
-// calls longer while the state machine works. It makes the input of a running Restore fail. It then hands the
-// leadership over, stops the replica, and returns Err. When it returns, the replica no longer uses the state machine,
-// the directory or the ports. It is safe to call it again.
+// Close refuses new calls, and ends the context of Lead. It gives Lead's work and running calls 3 s to finish, and
+// gives the calls longer while the state machine is busy. It makes the input of a running Restore fail. It then hands
+// the leadership over, stops the replica, and returns Err. When it returns, the replica no longer uses the state
+// machine, the directory or the ports. It is safe to call it again.
 func (r *Replica) Close() error {
 	r.beginClosing()
 	r.guard.Interrupt()
@@ -35,29 +35,30 @@ func (r *Replica) Close() error {
 	return r.Err()
 }
 
-// stampTime writes a leader's log time to the log, from where its successor continues.
+// stampTime writes the current log time to the log if this replica leads, so that its successor continues from that
+// time.
 func (r *Replica) stampTime(ctx context.Context) {
 	client := r.client.Load()
 	if client == nil || !r.guard.SeesTime() {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*lastAttempt)
+	ctx, cancel := context.WithTimeout(ctx, 2*minAttemptTime)
 	defer cancel()
 	if (routes.HostHealth{Host: r.host}).Judge(ctx).Leader == client.Settings.ID.Neighbour(paxos.ProposerRole) {
-		_ = r.submitBody(ctx, custom.Stamp) // at most a second is lost without it
+		_ = r.submitBody(ctx, custom.Stamp) // if this fails, at most a second of log time is lost
 	}
 }
 
-// enter counts a call that Close must wait for, until leave. It reports false if the replica is closing.
-func (r *Replica) enter() bool {
+// beginCall counts a call that Close must wait for, until endCall. It reports false if the replica is closing.
+func (r *Replica) beginCall() bool {
 	if r.calls.Add(1); r.closing.Err() != nil {
-		r.leave()
+		r.endCall()
 		return false
 	}
 	return true
 }
 
-func (r *Replica) leave() { r.calls.Add(-1) }
+func (r *Replica) endCall() { r.calls.Add(-1) }
 
 // whileServing returns a context that also ends when the replica is closing or has failed, with that as its cause.
 func (r *Replica) whileServing(ctx context.Context) (context.Context, context.CancelFunc) {

@@ -16,7 +16,7 @@ import (
 
 func TestCloseLetsCallsFinish(t *testing.T) {
 	t.Parallel()
-	run(t, replicas(3), newCounts, func(t *testing.T, c cluster[*counts]) {
+	runCluster(t, withReplicas(3), newCounter, func(t *testing.T, c cluster[*counter]) {
 		for _, h := range c.Hosts {
 			h.SetDiskDelay(20 * time.Millisecond)
 		}
@@ -37,7 +37,7 @@ func TestCloseLetsCallsFinish(t *testing.T) {
 
 func TestCloseWaitsForARead(t *testing.T) {
 	t.Parallel()
-	run(t, replicas(1), newCounts, func(t *testing.T, c cluster[*counts]) {
+	runCluster(t, withReplicas(1), newCounter, func(t *testing.T, c cluster[*counter]) {
 		r := c.replica(0)
 		var reading atomic.Bool
 		go func() {
@@ -54,9 +54,9 @@ func TestCloseWaitsForARead(t *testing.T) {
 	})
 }
 
-// newSlowCounts returns a machine whose commands specify how long they take to apply.
-func newSlowCounts() *counts {
-	c := newCounts()
+// newSlowMachine returns a machine whose commands specify how long they take to apply.
+func newSlowMachine() *counter {
+	c := newCounter()
 	c.hook = func(command string) []byte {
 		takes, _ := time.ParseDuration(command)
 		<-time.After(takes)
@@ -71,10 +71,10 @@ func TestCheckSucceedsWhileCallsSucceed(t *testing.T) {
 		callers int
 		command string
 		limit   time.Duration // of a check
-	}{{192, "20ms", 200 * time.Millisecond}, {1, "4s", patience}} {
+	}{{192, "20ms", 200 * time.Millisecond}, {1, "4s", testTimeout}} {
 		t.Run(fmt.Sprint(load.callers), func(t *testing.T) {
 			t.Parallel()
-			run(t, replicas(3), newSlowCounts, func(t *testing.T, c cluster[*counts]) {
+			runCluster(t, withReplicas(3), newSlowMachine, func(t *testing.T, c cluster[*counter]) {
 				r := c.replica(0)
 				var callers sync.WaitGroup
 				defer callers.Wait()
@@ -89,7 +89,7 @@ func TestCheckSucceedsWhileCallsSucceed(t *testing.T) {
 				}
 				for _, pause := range []time.Duration{100 * time.Millisecond, 3 * time.Second, 3 * time.Second} {
 					c.Sleep(pause)
-					testutil.Must(t, r.Check(within(t, load.limit)), c.Hosts[0].Ready())
+					testutil.Must(t, r.Check(timeoutCtx(t, load.limit)), c.Hosts[0].Ready())
 				}
 			})
 		})
@@ -98,11 +98,11 @@ func TestCheckSucceedsWhileCallsSucceed(t *testing.T) {
 
 func TestCheckFailsWhileApplyHangs(t *testing.T) {
 	t.Parallel()
-	run(t, replicas(1), newSlowCounts, func(t *testing.T, c cluster[*counts]) {
+	runCluster(t, withReplicas(1), newSlowMachine, func(t *testing.T, c cluster[*counter]) {
 		r := c.replica(0)
-		_, _ = r.Propose(within(t, time.Second), []byte("20s"))
+		_, _ = r.Propose(timeoutCtx(t, time.Second), []byte("20s"))
 		for _, limit := range []time.Duration{100 * time.Millisecond, 2 * time.Second, time.Hour} {
-			if r.Check(within(t, limit)) == nil {
+			if r.Check(timeoutCtx(t, limit)) == nil {
 				t.Errorf("Check finds nothing wrong within %v", limit)
 			}
 		}

@@ -16,8 +16,8 @@ import (
 	"paxos/paxos"
 )
 
-// Config says who a replica is. Name and Dir are required, and either Members, or Address and Join.
-// No environment variable changes it.
+// Config identifies and configures a replica. Name and Dir are required, and either Members, or Address and Join. No
+// environment variable changes it.
 type Config struct {
 	// Name identifies this replica, and must never change.
 	Name string
@@ -30,12 +30,13 @@ type Config struct {
 
 	// Address is the HOST or HOST:PORT of a replica that is not in Members. [Replica.AddMember] makes it a member.
 	Address string
-	// Join has the HOST or HOST:PORT of running replicas, separated by commas. One is enough, and it need not run
-	// once Dir knows the members. A replica with Join never creates a cluster by itself, as the only one in Members
-	// otherwise does. So that one needs Join for good when its cluster grows.
+	// Join has the HOST or HOST:PORT of running replicas, separated by commas. One is enough, and it need not run once
+	// Dir knows the members. A replica that is alone in Members creates a cluster by itself, unless it has Join. So
+	// once its cluster has grown, that replica must always be opened with Join.
 	Join string
-	// Reader makes a replica that has the state and takes all calls, but neither votes nor orders commands. It must not
-	// be in Members. Readers add no failure that the cluster survives, and no quorum waits for them.
+	// Reader makes a replica that has the state and accepts all calls, but neither votes nor orders commands. It must
+	// not be in Members. Readers do not raise the number of failures that the cluster survives, and no quorum waits for
+	// them.
 	Reader bool
 	// TLSCert, TLSKey and TLSAuthority are PEM files, as paxosctl certs writes them for a machine. With them only nodes
 	// and operators of the cluster can send messages or read the state. GossipKey is a file that protects gossip.
@@ -44,7 +45,7 @@ type Config struct {
 	// port can then read and change the state.
 	Insecure bool
 	// KeyLife is how long [Replica.ProposeOnce] remembers a key: at least a second, and by default 24 hours. Give all
-	// replicas the same, because the life that came with the latest key counts for all keys.
+	// replicas the same value, because the value sent with the latest key applies to all keys.
 	KeyLife time.Duration
 	// Log receives warnings and errors. The default is standard error.
 	Log io.Writer
@@ -60,7 +61,7 @@ var fieldNames = strings.NewReplacer("--machines", "Config.Members", "--machine"
 	"--data", "Config.Dir", "--address", "Config.Address", "--tls-cert", "Config.TLSCert", "--tls-key", "Config.TLSKey",
 	"--tls-ca", "Config.TLSAuthority")
 
-// settings returns the checked settings of the machine that the replica is, and warnings for the log.
+// settings returns the checked settings of the machine that runs the replica, and warnings for the log.
 func (c *Config) settings(n *network.Network) (m *config.Machine, warnings []string, err error) {
 	if c.KeyLife != 0 && c.KeyLife < time.Second {
 		return nil, nil, fmt.Errorf("Config.KeyLife: %v is less than a second", c.KeyLife)

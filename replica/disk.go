@@ -22,8 +22,8 @@ import (
 type DiskMachine interface {
 	// Begin opens a batch. Only one is open at a time, and no other method is called until it has ended.
 	Begin() (Batch, error)
-	// Receipts returns a copy of the Data of all stored receipts, in any order. They tell the replica where the machine
-	// stands. A new machine has none.
+	// Receipts returns a copy of the Data of all stored receipts, in any order. They tell the replica which commands
+	// the machine has applied. A new machine has none.
 	Receipts() ([][]byte, error)
 	// Freeze quickly returns a view of all committed batches. It is called only when another replica or a backup needs
 	// the state. The view may include the receipts.
@@ -48,15 +48,15 @@ type Batch = interface {
 
 // Receipt records a batch and its results. After a crash, the replica answers repeated calls from it.
 type Receipt = struct {
-	// Index is that of the last command so far. Store Data under it, in place of any receipt with the same Index.
+	// Index is the index of the last command so far. Store Data under it, replacing any receipt with the same Index.
 	Index uint64
 	Data  []byte
 	// Obsolete says which receipts to delete: those with a lower Index.
 	Obsolete uint64
 }
 
-// View is a state that later calls of its machine do not change. They may wait for it: WriteTo and Close are called
-// on another goroutine, and never wait for them. WriteTo is called at most once, and Close always.
+// View is a state that later calls to its machine do not change. Those calls may wait for the view, because WriteTo and
+// Close are called on another goroutine, and never wait for them. WriteTo is called at most once, and Close always.
 type View = interface {
 	io.WriterTo
 	io.Closer
@@ -64,31 +64,33 @@ type View = interface {
 
 // Syncer is a [DiskMachine] whose batches are atomic but not durable: a crash may undo the latest ones.
 type Syncer interface {
-	// Sync makes all committed batches durable. The log is truncated only behind a Sync.
+	// Sync makes all committed batches durable. The log is truncated only up to the last Sync.
 	Sync() error
 }
 
 // BatchLimiter is a [DiskMachine] that limits its batches. With one command in a batch, a command that fails may roll
 // the whole transaction back, as INSERT OR ROLLBACK does in SQL. Batch.Apply then begins another one for the receipt.
 type BatchLimiter interface {
-	// MaxBatch returns the most commands in a batch, or 0 for no limit of its own. Replicas may differ in it.
+	// MaxBatch returns the maximum number of commands in a batch, or 0 for no limit. It may differ between replicas.
 	MaxBatch() int
 }
 
 // Emptier is a [DiskMachine] that can tell whether it has data. OpenDisk refuses it if it has data but no receipts,
 // because the other replicas would never get that data: see [Replica.InitFrom].
 type Emptier interface {
-	// IsEmpty reports whether the machine is as a new one. It is called only while the machine has applied no command.
+	// IsEmpty reports whether the machine has no data. It is called only while the machine has applied no command.
 	IsEmpty() (bool, error)
 }
 
-// OpenDisk is [Open] for a machine that keeps its own disk. It continues where the machine stands. The machine's files
-// and Dir belong together, and OpenDisk refuses one without the other. Close the machine after the replica.
+// OpenDisk is [Open] for a machine that keeps its own disk. It continues after the machine's last command. The
+// machine's files and Dir belong together, and OpenDisk refuses one without the other. Close the machine after the
+// replica.
 func OpenDisk(c Config, machine DiskMachine) (*Replica, error) {
 	return OpenIn(osEnvironment(), c, machine)
 }
 
-// checkOwnDisk refuses a used DiskMachine beside a new directory. Its commands may be those of another cluster.
+// checkOwnDisk refuses a DiskMachine that has commands if the directory is new, because the commands may be those of
+// another cluster.
 func (r *Replica) checkOwnDisk(env assembly.Environment) error {
 	if !r.guard.HasOwnDisk() {
 		return nil

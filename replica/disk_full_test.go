@@ -11,9 +11,9 @@ import (
 
 func TestDiskMachineIsRebuiltFromOneOffer(t *testing.T) {
 	t.Parallel()
-	runOnDisk(t, replicas(3, "--snapshot-slots=16", "--heal-after=1s"), func(t *testing.T, c diskCluster) {
+	runOnDisk(t, withReplicas(3, "--snapshot-slots=16", "--heal-after=1s"), func(t *testing.T, c diskCluster) {
 		proposeOnce(t, c.replica(0), "key", "a")
-		c.fill(t, 99)
+		c.fillUntilTruncated(t, 99)
 		for _, h := range c.Hosts[:2] {
 			h.Stop() // so that it has no log in memory
 			h.Start()
@@ -38,7 +38,7 @@ func TestDiskMachineIsRebuiltFromOneOffer(t *testing.T) {
 		c.Sleep(35 * time.Second) // an offer lasts 30 s
 		freezes := 0
 		for i, h := range c.Hosts {
-			c.disk(i).with(func() { freezes += c.disk(i).freezes })
+			c.disk(i).withLock(func() { freezes += c.disk(i).freezes })
 			if files := fmt.Sprint(h.Disk.Files()); strings.Contains(files, "offer") || c.replica(i).Err() != nil {
 				t.Errorf("%s has the files %s, and the error %v", h, files, c.replica(i).Err())
 			}
@@ -52,7 +52,7 @@ func TestDiskMachineIsRebuiltFromOneOffer(t *testing.T) {
 // After a kill, the survivor's machine is ahead of its learner, which cannot replay the log without a quorum.
 func TestDiskMachineOfASurvivorHasAllKeysInItsBackup(t *testing.T) {
 	t.Parallel()
-	runOnDisk(t, replicas(3), func(t *testing.T, c diskCluster) {
+	runOnDisk(t, withReplicas(3), func(t *testing.T, c diskCluster) {
 		for n := range 5 {
 			proposeOnce(t, c.replica(0), fmt.Sprint(n), "a")
 		}

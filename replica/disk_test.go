@@ -18,8 +18,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// diskCounts is counts as a DiskMachine. It outlives its replica, as a file does.
-type diskCounts struct {
+// diskCounter counts commands like counter, but is a DiskMachine. It outlives its replica, as a file does.
+type diskCounter struct {
 	mu        sync.Mutex
 	committed diskContents // its maps never change
 	synced    diskContents
@@ -33,28 +33,28 @@ type diskContents struct {
 	Receipts map[uint64][]byte
 }
 
-// with runs f under the lock, and returns the committed contents.
-func (d *diskCounts) with(f func()) diskContents {
+// withLock runs f under the lock, and returns the committed contents.
+func (d *diskCounter) withLock(f func()) diskContents {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	f()
 	return d.committed
 }
 
-func (d *diskCounts) contents() diskContents { return d.with(func() {}) }
+func (d *diskCounter) contents() diskContents { return d.withLock(func() {}) }
 
-func (d *diskCounts) losePower() { d.with(func() { d.committed = d.synced }) }
+func (d *diskCounter) losePower() { d.withLock(func() { d.committed = d.synced }) }
 
-func (d *diskCounts) Sync() error {
-	d.with(func() { d.synced = d.committed })
+func (d *diskCounter) Sync() error {
+	d.withLock(func() { d.synced = d.committed })
 	return nil
 }
 
-func (d *diskCounts) Receipts() ([][]byte, error) {
+func (d *diskCounter) Receipts() ([][]byte, error) {
 	return slices.Collect(maps.Values(d.contents().Receipts)), nil
 }
 
-func (d *diskCounts) Freeze() (replica.View, error) { return d.with(func() { d.freezes++ }), nil }
+func (d *diskCounter) Freeze() (replica.View, error) { return d.withLock(func() { d.freezes++ }), nil }
 
 // WriteTo leaves the receipts out, and pads the rest, so that a transfer has several parts.
 func (c diskContents) WriteTo(w io.Writer) (int64, error) {
@@ -65,14 +65,14 @@ func (c diskContents) WriteTo(w io.Writer) (int64, error) {
 
 func (diskContents) Close() error { return nil }
 
-func (d *diskCounts) Restore(r io.Reader) error {
+func (d *diskCounter) Restore(r io.Reader) error {
 	var c diskContents
 	err := gob.NewDecoder(r).Decode(&c)
-	d.with(func() { d.committed = c })
+	d.withLock(func() { d.committed = c })
 	return err
 }
 
-func (d *diskCounts) Begin() (replica.Batch, error) {
+func (d *diskCounter) Begin() (replica.Batch, error) {
 	old := d.contents()
 	b := &countsBatch{d, diskContents{old.Index, map[string]int{}, map[uint64][]byte{}}}
 	maps.Copy(b.Counts, old.Counts)
@@ -81,7 +81,7 @@ func (d *diskCounts) Begin() (replica.Batch, error) {
 }
 
 type countsBatch struct {
-	disk *diskCounts
+	disk *diskCounter
 	diskContents
 }
 
@@ -97,7 +97,7 @@ func (b *countsBatch) Commit(r replica.Receipt) (err error) {
 	b.Receipts[r.Index] = r.Data
 	maps.DeleteFunc(b.Receipts, func(index uint64, _ []byte) bool { return index < r.Obsolete })
 	d := b.disk
-	d.with(func() {
+	d.withLock(func() {
 		if d.committed = b.diskContents; d.failAfter != "" && b.Counts[d.failAfter] > 0 {
 			d.failAfter, err = "", errors.New("the disk is gone")
 		}
@@ -107,27 +107,27 @@ func (b *countsBatch) Commit(r replica.Receipt) (err error) {
 
 func (*countsBatch) Rollback() error { return nil }
 
-// diskCluster is a testcluster of diskCounts.
+// diskCluster is a testcluster whose state machines are diskCounters.
 type diskCluster struct {
 	*testcluster.Cluster
-	disks map[string]*diskCounts // by host; a host without one gets a new one when it starts
+	disks map[string]*diskCounter // by host; a host without one gets a new one when it starts
 }
 
 func (c diskCluster) replica(i int) *replica.Replica { return c.Hosts[i].Replica() }
 
-func (c diskCluster) disk(i int) *diskCounts { return c.disks[c.Hosts[i].Name] }
+func (c diskCluster) disk(i int) *diskCounter { return c.disks[c.Hosts[i].Name] }
 
 func (c diskCluster) wantCount(t *testing.T, i int, name string, want int) {
 	t.Helper()
 	got := 0
-	testutil.Must(t, c.replica(i).Read(within(t, patience), func() { got = c.disk(i).contents().Counts[name] }))
+	testutil.Must(t, c.replica(i).Read(timeoutCtx(t, testTimeout), func() { got = c.disk(i).contents().Counts[name] }))
 	if got != want {
 		t.Errorf("replica %d counts %d of %q, want %d", i, got, name, want)
 	}
 }
 
-// fill proposes "a" n times, and waits until the log is truncated.
-func (c diskCluster) fill(t *testing.T, n int) {
+// fillUntilTruncated proposes "a" n times, and waits until the log is truncated.
+func (c diskCluster) fillUntilTruncated(t *testing.T, n int) {
 	for range n {
 		propose(t, c.replica(0), "a")
 	}
@@ -137,16 +137,16 @@ func (c diskCluster) fill(t *testing.T, n int) {
 }
 
 func runOnDisk(t *testing.T, o testcluster.Options, test func(*testing.T, diskCluster)) {
-	runWrapped(t, o, func(d *diskCounts) replica.DiskMachine { return d }, test)
+	runWrapped(t, o, func(d *diskCounter) replica.DiskMachine { return d }, test)
 }
 
-// runWrapped is runOnDisk for machines that add methods to diskCounts.
-func runWrapped(t *testing.T, o testcluster.Options, wrap func(*diskCounts) replica.DiskMachine,
+// runWrapped is runOnDisk for machines that add methods to diskCounter.
+func runWrapped(t *testing.T, o testcluster.Options, wrap func(*diskCounter) replica.DiskMachine,
 	test func(*testing.T, diskCluster)) {
-	disks := map[string]*diskCounts{}
+	disks := map[string]*diskCounter{}
 	o.DiskMachine = func(host string) replica.DiskMachine {
 		if disks[host] == nil {
-			disks[host] = &diskCounts{}
+			disks[host] = &diskCounter{}
 		}
 		return wrap(disks[host])
 	}
@@ -155,29 +155,29 @@ func runWrapped(t *testing.T, o testcluster.Options, wrap func(*diskCounts) repl
 
 func proposeOnce(t *testing.T, r *replica.Replica, key, command string) string {
 	t.Helper()
-	result, err := r.ProposeOnce(within(t, patience), key, []byte(command))
+	result, err := r.ProposeOnce(timeoutCtx(t, testTimeout), key, []byte(command))
 	testutil.Must(t, err)
 	return string(result)
 }
 
 func TestDiskMachineKeepsResultsThroughCrashes(t *testing.T) {
 	t.Parallel()
-	runOnDisk(t, replicas(1, "--snapshot-slots=16"), func(t *testing.T, c diskCluster) {
+	runOnDisk(t, withReplicas(1, "--snapshot-slots=16"), func(t *testing.T, c diskCluster) {
 		h := c.Hosts[0]
 		powerOff := func() { h.PowerOff(); c.disk(0).losePower() }
-		c.fill(t, 100)
-		for life, end := range []func(){h.Kill, powerOff, h.Stop, h.Kill, powerOff, h.Stop} {
-			for n := range 7 * (life + 1) { // all but the last seven are repetitions
+		c.fillUntilTruncated(t, 100)
+		for run, end := range []func(){h.Kill, powerOff, h.Stop, h.Kill, powerOff, h.Stop} {
+			for n := range 7 * (run + 1) { // all but the last seven are repetitions
 				if got := proposeOnce(t, c.replica(0), fmt.Sprint(n), "b"); got != fmt.Sprint(n+1) {
-					t.Fatalf("in life %d, key %d returns %s", life, n, got)
+					t.Fatalf("in life %d, key %d returns %s", run, n, got)
 				}
 			}
 			end()
 			h.Start()
-			c.wantCount(t, 0, "b", 7*(life+1))
+			c.wantCount(t, 0, "b", 7*(run+1))
 		}
 		d := c.disk(0)
-		d.with(func() {
+		d.withLock(func() {
 			if d.freezes > 0 || len(d.committed.Receipts) > 3*16 {
 				t.Errorf("it was frozen %d times, and has %d receipts", d.freezes, len(d.committed.Receipts))
 			}
@@ -187,8 +187,8 @@ func TestDiskMachineKeepsResultsThroughCrashes(t *testing.T) {
 
 func TestDiskMachineSurvivesACommitOfUnknownOutcome(t *testing.T) {
 	t.Parallel()
-	runOnDisk(t, replicas(1), func(t *testing.T, c diskCluster) {
-		c.disk(0).with(func() { c.disk(0).failAfter = "a" })
+	runOnDisk(t, withReplicas(1), func(t *testing.T, c diskCluster) {
+		c.disk(0).withLock(func() { c.disk(0).failAfter = "a" })
 		proposeOnce(t, c.replica(0), "key", "a")
 		if e, ok := errors.AsType[*replica.MachineError](awaitFailure(t, c.replica(0))); !ok || e.Method != "Commit" {
 			t.Fatalf("the failure is %v", c.replica(0).Err())
@@ -204,8 +204,8 @@ func TestDiskMachineSurvivesACommitOfUnknownOutcome(t *testing.T) {
 
 func TestDiskMachineAndItsDirectoryBelongTogether(t *testing.T) {
 	t.Parallel()
-	runOnDisk(t, replicas(1, "--snapshot-slots=16"), func(t *testing.T, c diskCluster) {
-		c.fill(t, 100)
+	runOnDisk(t, withReplicas(1, "--snapshot-slots=16"), func(t *testing.T, c diskCluster) {
+		c.fillUntilTruncated(t, 100)
 		h := c.Hosts[0]
 		refused := func(want string) {
 			h.Start()
@@ -229,7 +229,7 @@ func TestDiskMachineAndItsDirectoryBelongTogether(t *testing.T) {
 
 func TestDiskMachineOfAnotherClusterStopsItsReplica(t *testing.T) {
 	t.Parallel()
-	runOnDisk(t, replicas(1), func(t *testing.T, c diskCluster) {
+	runOnDisk(t, withReplicas(1), func(t *testing.T, c diskCluster) {
 		h, foreign := c.Hosts[0], c.disk(0)
 		propose(t, c.replica(0), "a")
 		h.Stop()
@@ -245,7 +245,7 @@ func TestDiskMachineOfAnotherClusterStopsItsReplica(t *testing.T) {
 		c.Sleep(5 * time.Second)
 		hint := "belong together: put back the ones that do"
 		if h.Running() {
-			wantErrorText(t, c.replica(0).ReadStale(t.Context(), func() { t.Error("it reads") }), hint)
+			wantErrorText(t, c.replica(0).ReadStale(t.Context(), func() { t.Error("f was called") }), hint)
 			h.Stop()
 		} else { // it has caught up within Open
 			wantErrorText(t, h.Wait(), hint)

@@ -16,21 +16,21 @@ import (
 func TestDivergenceOfAllReplicasExplainsHowToKeepTheState(t *testing.T) {
 	t.Parallel()
 	made := 0
-	create := func() *counts {
+	create := func() *counter {
 		made++
-		c, results := newCounts(), map[string][]byte{"random": fmt.Append(nil, made)}
+		c, results := newCounter(), map[string][]byte{"random": fmt.Append(nil, made)}
 		c.hook = func(command string) []byte { return results[command] }
 		return c
 	}
-	way := regexp.MustCompile("open all replicas on new directories" + `.* paxosctl restore (\S+)`)
-	run(t, replicas(3, "--snapshot-slots=8"), create, func(t *testing.T, c cluster[*counts]) {
+	advice := regexp.MustCompile("open all replicas on new directories" + `.* paxosctl restore (\S+)`)
+	runCluster(t, withReplicas(3, "--snapshot-slots=8"), create, func(t *testing.T, c cluster[*counter]) {
 		for range 30 {
 			propose(t, c.replica(0), "a")
 		}
-		_, _ = c.replica(0).Propose(within(t, time.Second), []byte("random")) // the replica may stop before it answers
+		_, _ = c.replica(0).Propose(timeoutCtx(t, time.Second), []byte("random")) // it may stop before it answers
 		for i := range c.Hosts {
 			c.Within(10*time.Second, "the divergence", func() error {
-				if err := c.replica(i).Err(); !errors.Is(err, replica.ErrDiverged) || !way.MatchString(err.Error()) {
+				if err := c.replica(i).Err(); !errors.Is(err, replica.ErrDiverged) || !advice.MatchString(err.Error()) {
 					return fmt.Errorf("replica %d: %v", i, err)
 				}
 				return nil
@@ -41,7 +41,7 @@ func TestDivergenceOfAllReplicasExplainsHowToKeepTheState(t *testing.T) {
 		}
 		c.Hosts[0].Start()
 		err := c.Hosts[0].Wait()
-		named := way.FindStringSubmatch(fmt.Sprint(err))
+		named := advice.FindStringSubmatch(fmt.Sprint(err))
 		if named == nil {
 			t.Fatalf("the next Open: %v", err)
 		}

@@ -40,16 +40,16 @@ type StateMachine interface {
 // TimedApplier is a StateMachine that needs to know where or when a command is applied.
 type TimedApplier interface {
 	// ApplyAt is called instead of Apply. Several commands may share a slot. logTime is the same at all replicas, and
-	// never goes back. It counts from the cluster's start, and stands still while the cluster has no leader. A leader
-	// that fails takes about a second with it.
+	// never goes back. It counts from the cluster's start, and stands still while the cluster has no leader. About a
+	// second of it is lost when a leader fails.
 	ApplyAt(slot uint64, logTime time.Duration, command []byte) (result []byte)
 }
 
 // Freezer is a StateMachine whose snapshots do not pause Apply. Without it, a replica copies each snapshot into memory.
 type Freezer interface {
-	// Freeze quickly returns a view of the state that neither Apply nor Restore changes. The view's WriteTo must
-	// write what Snapshot would. It is called at most once, while the other methods go on, and never waits for them:
-	// Apply may wait for the view. A view that is an [io.Closer] is closed, written or not. Any other view that is
+	// Freeze quickly returns a view of the state that neither Apply nor Restore changes. The view's WriteTo must write
+	// the same as Snapshot would. WriteTo is called at most once, concurrently with the other methods, and never waits
+	// for them, so Apply may wait for the view. A view that is an [io.Closer] is always closed. Any other view that is
 	// not needed is written to a writer that fails.
 	Freeze() io.WriterTo
 }
@@ -64,7 +64,7 @@ type Digester interface {
 // ConcurrentReader is a StateMachine or a [DiskMachine] that can be read while it applies commands, as SQLite in WAL
 // mode and bbolt can. A slow read then delays no command, and a slow command no [Replica.ReadStale].
 type ConcurrentReader interface {
-	// ReadsBesideWrites is called once, by Open. If it returns true, the functions of Read and ReadStale run beside all
-	// methods but Restore. They must then see no part of a batch before its Commit.
+	// ReadsBesideWrites is called once, by Open. If it returns true, the functions passed to Read and ReadStale run
+	// concurrently with all methods but Restore. They must then see no part of a batch before its Commit.
 	ReadsBesideWrites() bool
 }

@@ -33,8 +33,8 @@ var (
 	ErrDiverged = errors.New("the replica has diverged")
 )
 
-// diverged adds the remedies to the error of a learner that has seen a broken invariant. dir is Config.Dir.
-func diverged(cause error, dir string) error {
+// divergedError adds advice to the error of a learner that has seen a broken invariant. dir is Config.Dir.
+func divergedError(cause error, dir string) error {
 	dir = filepath.Join(dir, string(paxos.LearnerRole))
 	return fmt.Errorf("%w: %w. First make the state machine deterministic. If most replicas have diverged, only "+
 		"their files broken.backup have the state: open all replicas on new directories with new machines, do not "+

@@ -26,13 +26,13 @@ func TestPanicInApplyKeepsTheAcceptorVotingAndLosesNoData(t *testing.T) {
 		}
 		return nil
 	})
-	run(t, replicas(3), poisoned, func(t *testing.T, c cluster[*counts]) {
+	runCluster(t, withReplicas(3), poisoned, func(t *testing.T, c cluster[*counter]) {
 		propose(t, c.replica(1), "poison")
 		failure, ok := errors.AsType[*replica.MachineError](awaitFailure(t, c.replica(0)))
 		if !ok || failure.Method != "Apply" || failure.Slot == 0 || !strings.Contains(failure.Error(), "a bug") {
 			t.Fatalf("the failure is %v", c.replica(0).Err())
 		}
-		if err := c.replica(0).Read(t.Context(), func() { t.Error("it reads") }); !errors.As(err, &failure) {
+		if err := c.replica(0).Read(t.Context(), func() { t.Error("f was called") }); !errors.As(err, &failure) {
 			t.Errorf("a read: %v", err)
 		}
 		c.Hosts[2].Stop()
@@ -46,7 +46,7 @@ func TestPanicInApplyKeepsTheAcceptorVotingAndLosesNoData(t *testing.T) {
 
 func TestSlowApplyKeepsTheAcceptorVotingAndIsReported(t *testing.T) {
 	t.Parallel()
-	run(t, replicas(3), newCounts, func(t *testing.T, c cluster[*counts]) {
+	runCluster(t, withReplicas(3), newCounter, func(t *testing.T, c cluster[*counter]) {
 		release := make(chan struct{})
 		c.machine(0).hook = func(string) []byte { <-release; return nil }
 		defer close(release)
@@ -55,27 +55,27 @@ func TestSlowApplyKeepsTheAcceptorVotingAndIsReported(t *testing.T) {
 			propose(t, c.replica(1), "a") // the quorum needs the vote of replica 0
 		}
 		c.Hosts[0].AwaitLog("the state machine's Apply at slot ")
-		if err := c.replica(0).Read(within(t, time.Second), func() { t.Error("it reads") }); err == nil {
+		if err := c.replica(0).Read(timeoutCtx(t, time.Second), func() { t.Error("f was called") }); err == nil {
 			t.Error("a read has no error")
 		}
 	})
 }
 
-// unsaved panics in Snapshot once it has applied a command.
-type unsaved struct{ *counts }
+// panickingSnapshotter panics in Snapshot once it has applied a command.
+type panickingSnapshotter struct{ *counter }
 
-func (u unsaved) Snapshot(w io.Writer) error {
+func (u panickingSnapshotter) Snapshot(w io.Writer) error {
 	if len(u.byName) > 0 && u.hook != nil {
 		panic("no encoder")
 	}
-	return u.counts.Snapshot(w)
+	return u.counter.Snapshot(w)
 }
 
 func TestPanicInSnapshotKeepsTheAcceptorVoting(t *testing.T) {
 	t.Parallel()
 	first := withHook(0, func(string) []byte { return nil })
-	create := func() unsaved { return unsaved{first()} }
-	run(t, replicas(3, "--snapshot-slots=4"), create, func(t *testing.T, c cluster[unsaved]) {
+	create := func() panickingSnapshotter { return panickingSnapshotter{first()} }
+	runCluster(t, withReplicas(3, "--snapshot-slots=4"), create, func(t *testing.T, c cluster[panickingSnapshotter]) {
 		for range 8 {
 			propose(t, c.replica(1), "a")
 		}
@@ -88,13 +88,13 @@ func TestPanicInSnapshotKeepsTheAcceptorVoting(t *testing.T) {
 	})
 }
 
-// digested offers a digest, in which a test can plant a difference that no result shows.
-type digested struct {
-	*counts
+// digestMachine has a digest, in which a test can plant a difference that no result shows.
+type digestMachine struct {
+	*counter
 	wrong *atomic.Bool
 }
 
-func (d digested) Digest() []byte {
+func (d digestMachine) Digest() []byte {
 	if d.wrong.Load() {
 		return []byte("wrong")
 	}
@@ -109,8 +109,8 @@ func TestDivergedReplicaIsNoticed(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			second := withHook(1, hook)
-			create := func() digested { return digested{second(), new(atomic.Bool)} }
-			run(t, replicas(3), create, func(t *testing.T, c cluster[digested]) {
+			create := func() digestMachine { return digestMachine{second(), new(atomic.Bool)} }
+			runCluster(t, withReplicas(3), create, func(t *testing.T, c cluster[digestMachine]) {
 				c.machine(1).wrong.Store(hook == nil)
 				propose(t, c.replica(0), "a")
 				if err := awaitFailure(t, c.replica(1)); !errors.Is(err, replica.ErrDiverged) {
@@ -129,7 +129,7 @@ func TestDivergedReplicaIsNoticed(t *testing.T) {
 
 func TestFailedDiskClosesOnlyItsReplica(t *testing.T) {
 	t.Parallel()
-	run(t, replicas(3, "--snapshot-slots=4"), newCounts, func(t *testing.T, c cluster[*counts]) {
+	runCluster(t, withReplicas(3, "--snapshot-slots=4"), newCounter, func(t *testing.T, c cluster[*counter]) {
 		dir := c.Hosts[0].Dir(paxos.LearnerRole)
 		testutil.Must(t, c.Hosts[0].Disk.Graft(dir, memfs.New())) // removes the directory
 		for range 8 {
@@ -145,15 +145,15 @@ func TestFailedDiskClosesOnlyItsReplica(t *testing.T) {
 	})
 }
 
-// timed has all optional methods that concern Apply and snapshots.
-type timed struct {
-	*counts
+// timedMachine has all optional methods that concern Apply and snapshots.
+type timedMachine struct {
+	*counter
 	slot    uint64
 	logTime time.Duration
 	writing chan struct{} // a frozen view waits until it is closed
 }
 
-func (m *timed) ApplyAt(slot uint64, logTime time.Duration, command []byte) []byte {
+func (m *timedMachine) ApplyAt(slot uint64, logTime time.Duration, command []byte) []byte {
 	if slot < m.slot || logTime < m.logTime {
 		panic("the log goes back")
 	}
@@ -161,24 +161,26 @@ func (m *timed) ApplyAt(slot uint64, logTime time.Duration, command []byte) []by
 	return m.Apply(command)
 }
 
-type frozenCounts struct {
-	*counts
+type frozenCounter struct {
+	*counter
 	writing chan struct{}
 }
 
-func (m *timed) Freeze() io.WriterTo {
-	return frozenCounts{&counts{byName: maps.Clone(m.byName)}, m.writing}
+func (m *timedMachine) Freeze() io.WriterTo {
+	return frozenCounter{&counter{byName: maps.Clone(m.byName)}, m.writing}
 }
 
-func (f frozenCounts) WriteTo(w io.Writer) (int64, error) {
+func (f frozenCounter) WriteTo(w io.Writer) (int64, error) {
 	<-f.writing
 	return 0, f.Snapshot(w)
 }
 
 func TestFreezerDoesNotPauseApply(t *testing.T) {
 	t.Parallel()
-	create := func() *timed { return &timed{counts: newCounts(), writing: make(chan struct{})} }
-	run(t, replicas(1, "--snapshot-slots=8"), create, func(t *testing.T, c cluster[*timed]) {
+	create := func() *timedMachine {
+		return &timedMachine{counter: newCounter(), writing: make(chan struct{})}
+	}
+	runCluster(t, withReplicas(1, "--snapshot-slots=8"), create, func(t *testing.T, c cluster[*timedMachine]) {
 		for range 30 {
 			propose(t, c.replica(0), "a")
 		}

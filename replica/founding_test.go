@@ -23,10 +23,10 @@ func wantHint(t *testing.T, message any, part string) {
 	}
 }
 
-func TestGrownClusterRefusesItsFoundingSettings(t *testing.T) {
+func TestGrownClusterRefusesItsSingleNodeSettings(t *testing.T) {
 	t.Parallel()
 	for want, o := range map[string]testcluster.Options{
-		"Config.Join": {Machines: 1, StateMachine: func(string) replica.StateMachine { return newCounts() }},
+		"Config.Join": {Machines: 1, StateMachine: func(string) replica.StateMachine { return newCounter() }},
 		"--join":      {Machines: 1},
 	} {
 		t.Run(want, func(t *testing.T) {
@@ -59,18 +59,20 @@ func TestGrownClusterRefusesItsFoundingSettings(t *testing.T) {
 	}
 }
 
-func TestDeathJustAfterInitStopsNeitherLeadNorRemoval(t *testing.T) {
+func TestLeadAndRemovalWorkAfterACrashJustAfterInit(t *testing.T) {
 	t.Parallel()
-	o := replicas(3)
+	o := withReplicas(3)
 	o.Stopped = true
 	for name, restarts := range map[string]bool{"at once": false, "after a restart of all": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			run(t, o, newCounts, func(t *testing.T, c cluster[*counts]) {
+			runCluster(t, o, newCounter, func(t *testing.T, c cluster[*counter]) {
 				c.Start()
 				testutil.Must(t, c.Hosts[0].Do(paxos.AcceptorRole, "POST /init", "{}").Err())
 				c.Hosts[2].Kill()
-				lead := func() error { return c.replica(0).Lead(within(t, 10*time.Second), func(context.Context) {}) }
+				lead := func() error {
+					return c.replica(0).Lead(timeoutCtx(t, 10*time.Second), func(context.Context) {})
+				}
 				if restarts {
 					for _, h := range c.Hosts[:2] {
 						h.Kill()
@@ -78,7 +80,7 @@ func TestDeathJustAfterInitStopsNeitherLeadNorRemoval(t *testing.T) {
 					}
 				}
 				testutil.Must(t, lead())
-				testutil.Must(t, c.replica(0).RemoveMember(within(t, patience), "m3"))
+				testutil.Must(t, c.replica(0).RemoveMember(timeoutCtx(t, testTimeout), "m3"))
 			})
 		})
 	}
@@ -86,8 +88,8 @@ func TestDeathJustAfterInitStopsNeitherLeadNorRemoval(t *testing.T) {
 
 func TestReplicaJoinsAfterAllFoundersAreGone(t *testing.T) {
 	t.Parallel()
-	run(t, replicas(1, "--join=127.62.0.2:16001"), newCounts, func(t *testing.T, c cluster[*counts]) {
-		ctx, m2 := within(t, time.Minute), c.AddHost("m2", "")
+	runCluster(t, withReplicas(1, "--join=127.62.0.2:16001"), newCounter, func(t *testing.T, c cluster[*counter]) {
+		ctx, m2 := timeoutCtx(t, time.Minute), c.AddHost("m2", "")
 		propose(t, c.replica(0), "a")
 		m2.Start()
 		testutil.Must(t, c.replica(0).ReplaceMember(ctx, "m1", "m2"))
@@ -102,15 +104,15 @@ func TestReplicaJoinsAfterAllFoundersAreGone(t *testing.T) {
 	})
 }
 
-// emptyOrNot is a replica.Emptier.
-type emptyOrNot struct{ *diskCounts }
+// emptierDisk is a replica.Emptier.
+type emptierDisk struct{ *diskCounter }
 
-func (d emptyOrNot) IsEmpty() (bool, error) { return len(d.contents().Counts) == 0, nil }
+func (d emptierDisk) IsEmpty() (bool, error) { return len(d.contents().Counts) == 0, nil }
 
 func TestDiskMachineWithDataButNoReceiptsIsRefused(t *testing.T) {
 	t.Parallel()
-	wrap := func(d *diskCounts) replica.DiskMachine { return emptyOrNot{d} }
-	runWrapped(t, replicas(1), wrap, func(t *testing.T, c diskCluster) {
+	wrap := func(d *diskCounter) replica.DiskMachine { return emptierDisk{d} }
+	runWrapped(t, withReplicas(1), wrap, func(t *testing.T, c diskCluster) {
 		h := c.Hosts[0]
 		h.Stop()
 		c.disk(0).committed.Counts = map[string]int{"a": 1000}
@@ -125,22 +127,22 @@ func TestDiskMachineWithDataButNoReceiptsIsRefused(t *testing.T) {
 	})
 }
 
-// unequalDisk has data that no command wrote, and a digest that shows it.
-type unequalDisk struct {
-	*diskCounts
+// divergentDisk has data that no command wrote, and a digest that shows it.
+type divergentDisk struct {
+	*diskCounter
 	data []byte
 }
 
-func (d unequalDisk) Digest() []byte { return d.data }
+func (d divergentDisk) Digest() []byte { return d.data }
 
 func TestDiskMachineWithOtherDataDivergesBeforeAnyCommand(t *testing.T) {
 	t.Parallel()
 	data := [][]byte{nil, nil, []byte("1000")}
-	wrap := func(d *diskCounts) replica.DiskMachine {
+	wrap := func(d *diskCounter) replica.DiskMachine {
 		defer func() { data = data[1:] }()
-		return unequalDisk{d, data[0]}
+		return divergentDisk{d, data[0]}
 	}
-	o := replicas(3)
+	o := withReplicas(3)
 	o.Stopped = true
 	runWrapped(t, o, wrap, func(t *testing.T, c diskCluster) {
 		c.Start()

@@ -11,9 +11,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestFullDiskIsAwaited(t *testing.T) {
+func TestReplicaWaitsForSpaceOnAFullDisk(t *testing.T) {
 	t.Parallel()
-	run(t, replicas(3), newCounts, func(t *testing.T, c cluster[*counts]) {
+	runCluster(t, withReplicas(3), newCounter, func(t *testing.T, c cluster[*counter]) {
 		full := c.Hosts[0]
 		full.SetDiskSize(1)
 		c.Sleep(time.Second)

@@ -15,18 +15,19 @@ import (
 	"paxos/test/support/testutil"
 )
 
-const patience = 30 * time.Second
+const testTimeout = 30 * time.Second
 
-// counts counts its commands. Its snapshots are in map order, and padded so that a transfer has several parts.
-type counts struct {
+// counter counts how often each command was applied. Its snapshots are in map order, and padded so that a
+// transfer has several parts.
+type counter struct {
 	byName map[string]int
 	hook   func(command string) []byte // if set, it runs first, and a result that is not nil replaces the count
 	pad    int
 }
 
-func newCounts() *counts { return &counts{byName: map[string]int{}} }
+func newCounter() *counter { return &counter{byName: map[string]int{}} }
 
-func (c *counts) Apply(command []byte) []byte {
+func (c *counter) Apply(command []byte) []byte {
 	name := string(command)
 	clear(command) // a machine may modify the command
 	var result []byte
@@ -44,7 +45,7 @@ type entry struct {
 	Count     int
 }
 
-func (c *counts) Snapshot(w io.Writer) error {
+func (c *counter) Snapshot(w io.Writer) error {
 	for name, n := range c.byName {
 		if err := json.NewEncoder(w).Encode(entry{name, strings.Repeat("x", c.pad), n}); err != nil {
 			return err
@@ -53,7 +54,7 @@ func (c *counts) Snapshot(w io.Writer) error {
 	return nil
 }
 
-func (c *counts) Restore(r io.Reader) error {
+func (c *counter) Restore(r io.Reader) error {
 	clear(c.byName)
 	for in := json.NewDecoder(r); ; {
 		var e entry
@@ -75,12 +76,13 @@ type cluster[M replica.StateMachine] struct {
 func (c cluster[M]) replica(i int) *replica.Replica { return c.Hosts[i].Replica() }
 func (c cluster[M]) machine(i int) M                { return c.machines[c.Hosts[i].Name] }
 
-// replicas returns the options of n replicas.
-func replicas(n int, flags ...string) testcluster.Options {
+// withReplicas returns the options of n replicas.
+func withReplicas(n int, flags ...string) testcluster.Options {
 	return testcluster.Options{Machines: n, Flags: flags}
 }
 
-func run[M replica.StateMachine](t *testing.T, o testcluster.Options, create func() M,
+// runCluster runs test on a simulated cluster of replicas, whose state machines come from create.
+func runCluster[M replica.StateMachine](t *testing.T, o testcluster.Options, create func() M,
 	test func(*testing.T, cluster[M])) {
 	machines := map[string]M{}
 	o.StateMachine = func(host string) replica.StateMachine {
@@ -91,10 +93,10 @@ func run[M replica.StateMachine](t *testing.T, o testcluster.Options, create fun
 }
 
 // withHook returns a constructor whose i-th machine, counted from 0, has the hook.
-func withHook(i int, hook func(string) []byte) func() *counts {
+func withHook(i int, hook func(string) []byte) func() *counter {
 	made := -1
-	return func() *counts {
-		c := newCounts()
+	return func() *counter {
+		c := newCounter()
 		if made++; made == i {
 			c.hook = hook
 		}
@@ -102,7 +104,7 @@ func withHook(i int, hook func(string) []byte) func() *counts {
 	}
 }
 
-func within(t *testing.T, limit time.Duration) context.Context {
+func timeoutCtx(t *testing.T, limit time.Duration) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), limit)
 	t.Cleanup(cancel)
 	return ctx
@@ -110,19 +112,19 @@ func within(t *testing.T, limit time.Duration) context.Context {
 
 func propose(t *testing.T, r *replica.Replica, command string) string {
 	t.Helper()
-	result, err := r.Propose(within(t, patience), []byte(command))
+	result, err := r.Propose(timeoutCtx(t, testTimeout), []byte(command))
 	testutil.Must(t, err)
 	return string(result)
 }
 
 // countAt reads a count, linearizably, from a replica whose state machine is m.
-func countAt(t *testing.T, r *replica.Replica, m *counts, name string) (count int) {
+func countAt(t *testing.T, r *replica.Replica, m *counter, name string) (count int) {
 	t.Helper()
-	testutil.Must(t, r.Read(within(t, patience), func() { count = m.byName[name] }))
+	testutil.Must(t, r.Read(timeoutCtx(t, testTimeout), func() { count = m.byName[name] }))
 	return count
 }
 
-func wantCount(t *testing.T, c cluster[*counts], i int, name string, want int) {
+func wantCount(t *testing.T, c cluster[*counter], i int, name string, want int) {
 	t.Helper()
 	if got := countAt(t, c.replica(i), c.machine(i), name); got != want {
 		t.Errorf("replica %d counts %d of %q, want %d", i, got, name, want)

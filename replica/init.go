@@ -26,7 +26,7 @@ import (
 // Members run. Calling it again on the same disk does no harm. Never call it at each start: if all disks were
 // lost, it would hide the loss behind an empty cluster. A cluster of one needs no Init.
 func (r *Replica) Init(ctx context.Context) error {
-	acceptor, err := r.founder(ctx)
+	acceptor, err := r.foundingAcceptor(ctx)
 	if err == nil {
 		err = acceptor.server.Init(ctx)
 	}
@@ -39,7 +39,8 @@ func (r *Replica) Init(ctx context.Context) error {
 	return r.awaitService(ctx)
 }
 
-// withAccessAdvice words the refusal of an open cluster for a program, and returns other errors unchanged.
+// withAccessAdvice rewords the refusal to create an unprotected cluster in terms of Config, and returns other errors
+// unchanged.
 func withAccessAdvice(err error) error {
 	if p, ok := errors.AsType[*httpbase.ProblemDetails](err); ok && p.Kind() == "open-cluster" {
 		return fmt.Errorf("%s; %s", p.Detail, access.Advice(true))
@@ -54,10 +55,10 @@ func withAccessAdvice(err error) error {
 // [Config.Join], or it has created itself already. Keep the data, and propose nothing, until InitFrom has returned nil:
 // enough replicas then have it. After an error, repeat the call at the same replica, with the same data.
 func (r *Replica) InitFrom(ctx context.Context, data io.ReadSeeker) error {
-	hash, file := sha256.New(), rereadable{ctx, data}
+	hash, file := sha256.New(), contextFile{ctx, data}
 	_, err := file.WriteTo(hash)
 	if err == nil {
-		err = r.beginWith(ctx, custom.Imported(file), paxos.Digest(hash.Sum(nil)))
+		err = r.createClusterFrom(ctx, custom.Imported(file), paxos.Digest(hash.Sum(nil)))
 	}
 	if err != nil {
 		return fmt.Errorf("replica: init: %w", err)
@@ -68,7 +69,7 @@ func (r *Replica) InitFrom(ctx context.Context, data io.ReadSeeker) error {
 // Restore is InitFrom for a file that [Replica.Backup] or paxosctl backup wrote. It does what paxosctl restore does, so
 // the new cluster also remembers the idempotency keys.
 func (r *Replica) Restore(ctx context.Context, backup io.ReadSeeker) error {
-	file := rereadable{ctx, backup}
+	file := contextFile{ctx, backup}
 	state, digest, err := file.load(func(r io.Reader) (paxos.State, error) { return custom.Skim(r) })
 	if err == nil {
 		skimmed := state.(*custom.State)
@@ -76,7 +77,7 @@ func (r *Replica) Restore(ctx context.Context, backup io.ReadSeeker) error {
 			_, _, err := file.load(func(r io.Reader) (paxos.State, error) { return skimmed, read(r) })
 			return err
 		})
-		err = r.beginWith(ctx, skimmed, digest)
+		err = r.createClusterFrom(ctx, skimmed, digest)
 	}
 	if err != nil {
 		return fmt.Errorf("replica: restore: %w", err)
@@ -84,13 +85,13 @@ func (r *Replica) Restore(ctx context.Context, backup io.ReadSeeker) error {
 	return nil
 }
 
-// rereadable reads a user's file, until ctx ends.
-type rereadable struct {
+// contextFile reads a user's file, and fails once ctx has ended.
+type contextFile struct {
 	ctx  context.Context
 	file io.ReadSeeker
 }
 
-func (f rereadable) Read(b []byte) (int, error) {
+func (f contextFile) Read(b []byte) (int, error) {
 	if err := f.ctx.Err(); err != nil {
 		return 0, err
 	}
@@ -98,7 +99,7 @@ func (f rereadable) Read(b []byte) (int, error) {
 }
 
 // WriteTo writes the whole file.
-func (f rereadable) WriteTo(w io.Writer) (int64, error) {
+func (f contextFile) WriteTo(w io.Writer) (int64, error) {
 	if _, err := f.file.Seek(0, io.SeekStart); err != nil {
 		return 0, err
 	}
@@ -106,7 +107,7 @@ func (f rereadable) WriteTo(w io.Writer) (int64, error) {
 }
 
 // load reads the whole file as a backup.
-func (f rereadable) load(decode func(io.Reader) (paxos.State, error)) (paxos.State, paxos.Digest, error) {
+func (f contextFile) load(decode func(io.Reader) (paxos.State, error)) (paxos.State, paxos.Digest, error) {
 	if _, err := f.file.Seek(0, io.SeekStart); err != nil {
 		return nil, paxos.Digest{}, err
 	}
@@ -117,19 +118,19 @@ func (f rereadable) load(decode func(io.Reader) (paxos.State, error)) (paxos.Sta
 var errNotNew = errors.New("a replica already has the state of a cluster, which may be newer; to go on with that " +
 	"cluster, leave out this call; to begin another, keep the present directories, and open all replicas on new ones")
 
-// beginWith creates a cluster from a state. Only this replica installs it, and the others fetch it as after a lost
-// disk.
-func (r *Replica) beginWith(ctx context.Context, state *custom.State, digest paxos.Digest) error {
+// createClusterFrom creates a cluster from a state. Only this replica installs the state, and the others fetch it as
+// they would after losing a disk.
+func (r *Replica) createClusterFrom(ctx context.Context, state *custom.State, digest paxos.Digest) error {
 	if r.host.IsAlone() {
 		return errors.New("a cluster of one has created itself already, at Open; open the replica on a new " +
 			"directory, with its own address in Config.Join")
-	} else if !r.enter() {
+	} else if !r.beginCall() {
 		return ErrClosed
 	}
-	defer r.leave()
+	defer r.endCall()
 	ctx, stop := r.whileServing(ctx)
 	defer stop()
-	acceptor, err := r.founder(ctx)
+	acceptor, err := r.foundingAcceptor(ctx)
 	if err != nil {
 		return err
 	}
@@ -155,24 +156,24 @@ func (r *Replica) beginWith(ctx context.Context, state *custom.State, digest pax
 	return cmp.Or(r.Err(), err)
 }
 
-// raiseNewCluster gives a cluster that begins with a backup the newest version that its replicas read. If one of them
-// has just failed, the cluster serves all the same, and is raised as after an upgrade.
+// raiseNewCluster raises a cluster that begins with a backup to the newest version that its replicas read. If a replica
+// has just failed, the cluster still serves, and is raised later, as after an upgrade.
 func (r *Replica) raiseNewCluster(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, r.settings.RequestTimeout)
 	defer cancel()
 	for n := r.learner.Load(); n != nil; {
 		v, err := n.role.RaiseVersion(ctx)
-		if err != nil || len(v.Missing) == 0 || !sleep.For(ctx, copiesEvery) { // a stream may still be opening
+		if err != nil || len(v.Missing) == 0 || !sleep.For(ctx, copiesPollInterval) { // a stream may still be opening
 			return
 		}
 	}
 }
 
-// restoredWay is the same as in paxosctl restore (see paxos.RestoredID).
+// restoredWay must equal the value that paxosctl restore uses (see paxos.RestoredID).
 const restoredWay = "short"
 
-// restoredID returns the id of the cluster that begins with some data. If an earlier call has installed the state, it
-// returns that call's id.
+// restoredID returns the id of the cluster that begins with the data that has this digest. If an earlier call has
+// installed the state, it returns that call's id.
 func (r *Replica) restoredID(ctx context.Context, acceptor *service, digest paxos.Digest) (id paxos.ClusterID,
 	isInstalled bool, _ error) {
 	n, err := r.await(ctx, &r.learner)
@@ -209,7 +210,7 @@ func (r *Replica) install(ctx context.Context, header snapshot.Header, state *cu
 	return cmp.Or(contextError(ctx), err)
 }
 
-const copiesEvery = 100 * time.Millisecond
+const copiesPollInterval = 100 * time.Millisecond
 
 // awaitCopies waits until the state is on as many disks as a change of members would wait for.
 func (r *Replica) awaitCopies(ctx context.Context) error {
@@ -222,7 +223,7 @@ func (r *Replica) awaitCopies(ctx context.Context) error {
 		healths := n.server.Healths(ctx, paxos.LearnerRole, c.Learners)
 		if len(slices.DeleteFunc(healths, lacksState)) >= min(c.Copies(), len(c.Learners)) {
 			return nil
-		} else if !sleep.For(ctx, copiesEvery) {
+		} else if !sleep.For(ctx, copiesPollInterval) {
 			return fmt.Errorf("too few replicas have the state yet: %w", contextError(ctx))
 		}
 	}
@@ -237,8 +238,8 @@ func lacksState(h *api.Health) bool {
 	return err != nil || json.Unmarshal(text, &status) != nil || status.Snapshot == 0
 }
 
-// founder returns the acceptor of a replica that may create a cluster.
-func (r *Replica) founder(ctx context.Context) (*service, error) {
+// foundingAcceptor returns the acceptor of a replica that may create a cluster.
+func (r *Replica) foundingAcceptor(ctx context.Context) (*service, error) {
 	if r.isReader || !r.settings.Seeds().IsAcceptor(paxos.NodeOf(r.name, paxos.AcceptorRole)) {
 		return nil, errors.New("only a replica in Config.Members can create a cluster; AddMember admits any other")
 	}

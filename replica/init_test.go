@@ -23,23 +23,24 @@ func snapshotOf(t *testing.T, c diskContents) *bytes.Reader {
 }
 
 func termOf(t *testing.T, r *replica.Replica) (term uint64) {
-	testutil.Must(t, r.Lead(within(t, patience), func(ctx context.Context) { term = replica.Term(ctx) }))
+	testutil.Must(t, r.Lead(timeoutCtx(t, testTimeout), func(ctx context.Context) { term = replica.Term(ctx) }))
 	return term
 }
 
 func TestInitFromAndRestoreBeginWithData(t *testing.T) {
 	t.Parallel()
-	o := replicas(3)
+	o := withReplicas(3)
 	o.Stopped, o.TLS = true, true
 	runOnDisk(t, o, func(t *testing.T, c diskCluster) {
-		ctx, data := within(t, 5*time.Minute), snapshotOf(t, diskContents{Index: 1, Counts: map[string]int{"a": 1000}})
+		ctx := timeoutCtx(t, 5*time.Minute)
+		data := snapshotOf(t, diskContents{Index: 1, Counts: map[string]int{"a": 1000}})
 		c.Hosts[0].Start()
 		c.Hosts[1].Start()
-		wantErrorText(t, c.replica(1).InitFrom(within(t, 7*time.Second), data), "no answer from m3-learner")
+		wantErrorText(t, c.replica(1).InitFrom(timeoutCtx(t, 7*time.Second), data), "no answer from m3-learner")
 		c.Hosts[2].Start()
 		c.Sleep(time.Second)
 		c.Hosts[0].SetDiskDelay(time.Second) // it has installed the state, and formed no cluster
-		if err := c.replica(1).InitFrom(within(t, time.Second), data); !errors.Is(err, context.DeadlineExceeded) {
+		if err := c.replica(1).InitFrom(timeoutCtx(t, time.Second), data); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("a call that ends early: %v", err)
 		}
 		c.Hosts[0].SetDiskDelay(0)
@@ -74,8 +75,8 @@ func TestInitFromAndRestoreBeginWithData(t *testing.T) {
 
 func TestReaderServesButDoesNotVote(t *testing.T) {
 	t.Parallel()
-	run(t, replicas(3), newCounts, func(t *testing.T, c cluster[*counts]) {
-		ctx, reader, isReader := within(t, time.Minute), c.AddHost("r1", ""), true
+	runCluster(t, withReplicas(3), newCounter, func(t *testing.T, c cluster[*counter]) {
+		ctx, reader, isReader := timeoutCtx(t, time.Minute), c.AddHost("r1", ""), true
 		reader.Flags = []string{"--machines="}
 		reader.Configure = func(config *replica.Config) { config.Join, config.Reader = c.Hosts[1].HostName(), isReader }
 		reader.Start()
@@ -108,7 +109,7 @@ func TestReaderServesButDoesNotVote(t *testing.T) {
 
 func TestLeadTaskHasALeaderForEachName(t *testing.T) {
 	t.Parallel()
-	run(t, replicas(3, "--snapshot-slots=8"), newCounts, func(t *testing.T, c cluster[*counts]) {
+	runCluster(t, withReplicas(3, "--snapshot-slots=8"), newCounter, func(t *testing.T, c cluster[*counter]) {
 		turns := make(chan context.Context, 10)
 		for i, task := range []string{"mail", "index", "index"} {
 			r := c.replica(i / 2)
@@ -136,7 +137,7 @@ func TestLeadTaskHasALeaderForEachName(t *testing.T) {
 			replica.ErrTooLarge) {
 			t.Errorf("a long name: %v", err)
 		}
-		_ = c.replica(1).LeadTask(within(t, time.Second), "index", nil)
+		_ = c.replica(1).LeadTask(timeoutCtx(t, time.Second), "index", nil)
 		wantHint(t, c.Hosts[1].Log(), "own name with LeadTask")
 	})
 }

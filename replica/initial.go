@@ -13,22 +13,22 @@ import (
 // mistake permanent.
 func (r *Replica) initialState(disk *node.LearnerDisk) custom.InitialState {
 	exists, err := r.initial.Exists()
-	if exists || err != nil || disk.Cluster().IsZero() && r.heldInitial.snapshot == nil {
+	if exists || err != nil || disk.Cluster().IsZero() && r.initialInMemory.snapshot == nil {
 		return r.initial
 	}
-	return &r.heldInitial
+	return &r.initialInMemory
 }
 
-// heldState is a custom.InitialState in memory, for a learner that restarts within the process.
-type heldState struct{ snapshot *bytes.Buffer }
+// memoryState is a custom.InitialState in memory, for a learner that restarts within the process.
+type memoryState struct{ snapshot *bytes.Buffer }
 
-func (s *heldState) Exists() (bool, error) { return s.snapshot != nil, nil }
+func (s *memoryState) Exists() (bool, error) { return s.snapshot != nil, nil }
 
-func (s *heldState) Write(write func(io.Writer) error) error {
+func (s *memoryState) Write(write func(io.Writer) error) error {
 	s.snapshot = new(bytes.Buffer)
 	return write(s.snapshot)
 }
 
-func (s *heldState) Read(read func(io.Reader) error) error {
+func (s *memoryState) Read(read func(io.Reader) error) error {
 	return read(bytes.NewReader(s.snapshot.Bytes()))
 }

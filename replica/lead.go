@@ -22,27 +22,27 @@ const (
 // cluster leads at a time. When work begins, this replica has applied all commands of earlier leaders.
 //
 // The context of work ends when this replica may be replaced, with the cause [ErrNotLeading]. work must then return,
-// and Lead waits for its next turn. A slow read or command does not end it, and neither does one that hangs. A command
-// that is proposed under that context, or one derived from it, is never applied after a successor has begun, however
-// long the process was paused. To fence other effects of work, use [Term].
+// and Lead waits to lead again. A read or command that is slow, or hangs, does not end the context. A command that is
+// proposed under that context, or one derived from it, is never applied after a successor has begun, however long the
+// process was paused. To fence other effects of work, use [Term].
 //
-// Lead returns nil if work returns while its context lives. It returns an error when ctx ends, or the replica is
+// Lead returns nil if work returns before its context has ended. It returns an error when ctx ends, or the replica is
 // closed or has failed. A successor then begins at once, and after a crash in about five seconds.
 func (r *Replica) Lead(ctx context.Context, work func(context.Context)) error {
 	return r.LeadTask(ctx, "", work)
 }
 
 // LeadTask is Lead for one of several tasks. Each name, of up to 255 bytes, has its own leader. Lead's task is "".
-// Tasks cannot be nested: ctx must not be a leader's in the same cluster.
+// Tasks cannot be nested: ctx must not come from Lead or LeadTask in the same cluster.
 func (r *Replica) LeadTask(ctx context.Context, task string, work func(context.Context)) error {
 	if len(task) > maxTaskBytes {
 		return fmt.Errorf("replica: lead: %w: a task's name has at most %d bytes", ErrTooLarge, maxTaskBytes)
 	} else if outer, _ := r.leadershipOf(ctx); outer.term != 0 {
 		return errors.New("replica: lead: the context is that of another task, whose term would not fence this one")
-	} else if !r.enter() {
+	} else if !r.beginCall() {
 		return fmt.Errorf("replica: lead: %w", ErrClosed)
 	}
-	defer r.leave()
+	defer r.endCall()
 	r.leads.Add(1)
 	defer r.leads.Add(-1)
 	if _, isRunning := r.tasks.LoadOrStore(task, true); isRunning {
@@ -51,20 +51,20 @@ func (r *Replica) LeadTask(ctx context.Context, task string, work func(context.C
 	} else {
 		defer r.tasks.Delete(task)
 	}
-	claim := custom.Claim{Duration: paxos.LogTime(termLife.Milliseconds()), Task: task}
+	claim := custom.Claim{Duration: paxos.LogTime(termDuration.Milliseconds()), Task: task}
 	ctx, stop := r.whileServing(ctx)
 	defer stop()
 	for ; ctx.Err() == nil; sleep.For(ctx, claimEvery) {
 		claim.Holder = random.ID()
-		if t := r.freeTerm(ctx, claim); t != nil && t.serve(ctx, work) {
+		if t := r.nextTermIfFree(ctx, claim); t != nil && t.serve(ctx, work) {
 			return nil
 		}
 	}
 	return fmt.Errorf("replica: lead: %w", context.Cause(ctx))
 }
 
-// freeTerm returns the next term of the claim's task if the last one seems to have ended, and otherwise nil.
-func (r *Replica) freeTerm(ctx context.Context, claim custom.Claim) (free *term) {
+// nextTermIfFree returns the next term of the claim's task if the last one seems to have ended, and otherwise nil.
+func (r *Replica) nextTermIfFree(ctx context.Context, claim custom.Claim) (free *term) {
 	if n := r.learner.Load(); n != nil {
 		_ = n.Loop.Inspect(ctx, func() { // a learner that does not respond should not lead
 			if n.machine.Version() >= paxos.OldestVersion && !n.Learner.Outside() &&
@@ -95,8 +95,8 @@ type leadership struct {
 	term    uint64
 	replica *Replica
 	cluster paxos.ClusterID
-	end     context.CancelCauseFunc // of the leader's context
-	outer   context.Context         // that of Lead, which may be a leader's in another cluster
+	end     context.CancelCauseFunc // cancels the leader's context
+	outer   context.Context         // the context passed to Lead, which may be a leader's in another cluster
 }
 
 // leadershipOf returns the innermost leadership of ctx in this replica's cluster, or zero. A term means nothing to
@@ -108,14 +108,14 @@ func (r *Replica) leadershipOf(ctx context.Context) (leadership, error) {
 		if err != nil {
 			return l, err
 		}
-		var own paxos.ClusterID
-		if err := n.Inspect(ctx, func() { own = n.role.Core().Header().Cluster }); err != nil {
+		var cluster paxos.ClusterID
+		if err := n.Inspect(ctx, func() { cluster = n.role.Core().Header().Cluster }); err != nil {
 			return l, cmp.Or(contextError(ctx), err)
 		}
 		switch {
-		case own == l.cluster:
+		case cluster == l.cluster:
 			return l, nil
-		case own.IsZero():
+		case cluster.IsZero():
 			return l, errors.New("the context is that of another replica's Lead, and this one has no cluster yet")
 		}
 		l, _ = l.outer.Value(leadershipKey{}).(leadership)
@@ -123,7 +123,7 @@ func (r *Replica) leadershipOf(ctx context.Context) (leadership, error) {
 	return l, nil
 }
 
-// contextError is ctx.Err. If the end of a term has ended ctx, it also matches ErrNotLeading.
+// contextError is like ctx.Err. If ctx has ended because its term has, the error also matches ErrNotLeading.
 func contextError(ctx context.Context) error {
 	switch cause := context.Cause(ctx); {
 	case errors.Is(cause, ErrNotLeading):

@@ -13,15 +13,15 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// turn is one call of Lead's function.
-type turn struct {
+// leadTurn is one call of Lead's function.
+type leadTurn struct {
 	replica int
 	ctx     context.Context
 }
 
 // leadEverywhere calls Lead at all replicas, and fails the test if two turns overlap.
-func leadEverywhere(t *testing.T, c cluster[*counts]) (next func(limit time.Duration) turn) {
-	turns, leaders := make(chan turn, 100), new(atomic.Int32)
+func leadEverywhere(t *testing.T, c cluster[*counter]) (next func(limit time.Duration) leadTurn) {
+	turns, leaders := make(chan leadTurn, 100), new(atomic.Int32)
 	for i := range c.Hosts {
 		r := c.replica(i)
 		go func() {
@@ -30,12 +30,12 @@ func leadEverywhere(t *testing.T, c cluster[*counts]) (next func(limit time.Dura
 					t.Error("two replicas lead")
 				}
 				defer leaders.Add(-1)
-				turns <- turn{i, ctx}
+				turns <- leadTurn{i, ctx}
 				<-ctx.Done()
 			})
 		}()
 	}
-	return func(limit time.Duration) (next turn) {
+	return func(limit time.Duration) (next leadTurn) {
 		select {
 		case next = <-turns:
 		case <-time.After(limit):
@@ -47,7 +47,7 @@ func leadEverywhere(t *testing.T, c cluster[*counts]) (next func(limit time.Dura
 
 func TestLeadFencesAReplacedLeader(t *testing.T) {
 	t.Parallel()
-	run(t, replicas(3, "--snapshot-slots=8"), newCounts, func(t *testing.T, c cluster[*counts]) {
+	runCluster(t, withReplicas(3, "--snapshot-slots=8"), newCounter, func(t *testing.T, c cluster[*counter]) {
 		next := leadEverywhere(t, c)
 		first := next(time.Second)
 		c.Sleep(10 * time.Second)
@@ -84,17 +84,17 @@ func TestLeadFencesAReplacedLeader(t *testing.T) {
 
 func TestLeadBeginsAtOnceInANewCluster(t *testing.T) {
 	t.Parallel()
-	o := replicas(1)
+	o := withReplicas(1)
 	o.Stopped = true
-	run(t, o, newCounts, func(t *testing.T, c cluster[*counts]) {
+	runCluster(t, o, newCounter, func(t *testing.T, c cluster[*counter]) {
 		c.Start()
 		r := c.replica(0)
 		propose(t, r, "a")
 		for range 3 {
-			testutil.Must(t, r.Lead(within(t, 3*time.Second), func(context.Context) {}))
+			testutil.Must(t, r.Lead(timeoutCtx(t, 3*time.Second), func(context.Context) {}))
 		}
 		wait := func(ctx context.Context) { <-ctx.Done() }
-		if err := r.Lead(within(t, time.Second), wait); !errors.Is(err, context.DeadlineExceeded) {
+		if err := r.Lead(timeoutCtx(t, time.Second), wait); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("after its context has ended: %v", err)
 		}
 		time.AfterFunc(time.Second, func() { _ = r.Close() })
@@ -106,9 +106,9 @@ func TestLeadBeginsAtOnceInANewCluster(t *testing.T) {
 
 func TestKeyLifeIsConfigurable(t *testing.T) {
 	t.Parallel()
-	o := replicas(1, "--snapshot-slots=2")
+	o := withReplicas(1, "--snapshot-slots=2")
 	o.KeyLife = 5 * time.Second
-	run(t, o, newCounts, func(t *testing.T, c cluster[*counts]) {
+	runCluster(t, o, newCounter, func(t *testing.T, c cluster[*counter]) {
 		proposeOnce(t, c.replica(0), "key", "a")
 		c.Sleep(4 * time.Second)
 		early := proposeOnce(t, c.replica(0), "key", "a")

@@ -49,14 +49,14 @@ func (r *Replica) ReplaceMember(ctx context.Context, oldName, newName string) er
 type memberEdit func(*membership.Plan, *api.MemberChange) error
 
 func (r *Replica) changeMembers(ctx context.Context, edit memberEdit, names ...string) error {
-	if !r.enter() {
+	if !r.beginCall() {
 		return fmt.Errorf("replica: change members: %w", ErrClosed)
 	}
-	defer r.leave()
+	defer r.endCall()
 	ctx, stop := r.whileServing(ctx)
 	defer stop()
 	change := &membership.Change{Plan: membership.Plan{Warn: r.log.Infof}, Cluster: ownLearner{r}}
-	if err := r.discover(ctx, &change.Plan, names); err != nil {
+	if err := r.fillPlan(ctx, &change.Plan, names); err != nil {
 		return err
 	}
 	want, err := change.Want(ctx, func(want *api.MemberChange) error { return edit(&change.Plan, want) })
@@ -67,16 +67,16 @@ func (r *Replica) changeMembers(ctx context.Context, edit memberEdit, names ...s
 	case err == nil:
 		return nil
 	case ok && e.Code == exit.Unknown:
-		return unknown(fmt.Errorf("%w: %w", err, context.Cause(ctx)))
+		return unknownError(fmt.Errorf("%w: %w", err, context.Cause(ctx)))
 	case ok && e.Code != exit.Usage:
 		return fmt.Errorf("replica: change members: %w (%s)", err, e.Hint)
 	}
 	return fmt.Errorf("replica: change members: %w", err)
 }
 
-// discover tells a plan the members and the running nodes. It waits a little for a cluster or a named replica that has
+// fillPlan adds the members and the running nodes to a plan. It waits briefly for a cluster or a named replica that has
 // just started.
-func (r *Replica) discover(ctx context.Context, p *membership.Plan, names []string) error {
+func (r *Replica) fillPlan(ctx context.Context, p *membership.Plan, names []string) error {
 	for _, name := range names {
 		if err := paxos.CheckNodeID(paxos.NodeID(name)); err != nil {
 			return fmt.Errorf("replica: change members: %w", err)
@@ -85,7 +85,7 @@ func (r *Replica) discover(ctx context.Context, p *membership.Plan, names []stri
 	begun := time.Now()
 	err := r.withLearner(ctx, "change members", func(ctx context.Context, n *service) (err error) {
 		if !n.isOutside() {
-			err = n.readLatest(ctx, func() {}) // an old view may show the wanted members
+			err = n.readLatest(ctx, func() {}) // a stale state might falsely show the wanted members
 		}
 		if err == nil {
 			p.Now, err = n.server.Membership(ctx)
@@ -128,20 +128,20 @@ func (o ownLearner) Membership(ctx context.Context) (api.Membership, error) {
 	return n.server.Membership(ctx)
 }
 
-func (o ownLearner) Submit(ctx context.Context, step api.MemberChange) (now api.Membership, retry bool, err error) {
+func (o ownLearner) Submit(ctx context.Context, step api.MemberChange) (members api.Membership, retry bool, err error) {
 	n, err := o.await(ctx, &o.learner)
 	if err != nil {
-		return now, true, err
+		return members, true, err
 	}
 	if n.isOutside() {
-		if now, err = n.server.Membership(ctx); err != nil || membership.HasMembers(now, &step) {
-			return now, err != nil, err // an earlier attempt has removed this replica
+		if members, err = n.server.Membership(ctx); err != nil || membership.HasMembers(members, &step) {
+			return members, err != nil, err // an earlier attempt has removed this replica
 		}
-		return now, false, errors.New("this replica is not a member: make the call at a member")
+		return members, false, errors.New("this replica is not a member: make the call at a member")
 	}
-	now, err = n.server.ChangeMembers(ctx, &step, n.Timeout(0))
+	members, err = n.server.ChangeMembers(ctx, &step, n.Timeout(0))
 	e, ok := errors.AsType[*serve.Error](err)
-	return now, ok && e.Code != serve.BadRequest && e.Code != serve.TooLarge, err
+	return members, ok && e.Code != serve.BadRequest && e.Code != serve.TooLarge, err
 }
 
 func (o ownLearner) FullDisks(ctx context.Context, ids []paxos.NodeID) []paxos.NodeID {
@@ -152,7 +152,7 @@ func (o ownLearner) FullDisks(ctx context.Context, ids []paxos.NodeID) []paxos.N
 	return n.server.FullDisks(ctx, ids)
 }
 
-// checkReader refuses a reader on a voter's directory. The cluster would lack that vote, and nothing would say why.
+// checkReader refuses a reader on a voter's directory. The cluster would silently lack that vote.
 func (r *Replica) checkReader(env assembly.Environment) error {
 	names, _ := env.Disk.ReadDir(filepath.Join(r.settings.Data, string(paxos.AcceptorRole)))
 	if !r.isReader || len(names) == 0 {

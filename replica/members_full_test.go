@@ -9,12 +9,12 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestMembersChangeFromGo(t *testing.T) {
+func TestAddReplaceAndRemoveMember(t *testing.T) {
 	t.Parallel()
-	o := replicas(3)
+	o := withReplicas(3)
 	o.TLS = true
-	run(t, o, newCounts, func(t *testing.T, c cluster[*counts]) {
-		r, ctx := c.replica(0), within(t, 50*time.Second) // less than --heal-after
+	runCluster(t, o, newCounter, func(t *testing.T, c cluster[*counter]) {
+		r, ctx := c.replica(0), timeoutCtx(t, 50*time.Second) // less than --heal-after
 		propose(t, r, "a")
 		c.AddHost("m4", "").Start()
 		testutil.Must(t, r.AddMember(ctx, "m4"), r.AddMember(ctx, "m4"))
@@ -30,8 +30,8 @@ func TestMembersChangeFromGo(t *testing.T) {
 		c.Hosts[2].Start()
 		testutil.Must(t, r.ReplaceMember(ctx, "m3", "m3"), r.ReadStale(ctx, func() {}), r.RemoveMember(ctx, "m1"))
 		wantMembers(t, r, "m3 m4 m5")
-		wantErrorText(t, r.ReadStale(within(t, time.Second), func() { t.Error("it reads") }), "not a member")
-		wantErrorText(t, r.Read(within(t, time.Second), func() { t.Error("it reads") }), "not a member")
+		wantErrorText(t, r.ReadStale(timeoutCtx(t, time.Second), func() { t.Error("f was called") }), "not a member")
+		wantErrorText(t, r.Read(timeoutCtx(t, time.Second), func() { t.Error("f was called") }), "not a member")
 		wantErrorText(t, r.Check(ctx), "not a member")
 		wantErrorText(t, r.RemoveMember(ctx, "m3"), "make the call at a member")
 
@@ -45,8 +45,8 @@ func TestMembersChangeFromGo(t *testing.T) {
 
 func TestMembersRefuseUnsafeChanges(t *testing.T) {
 	t.Parallel()
-	run(t, replicas(3), newCounts, func(t *testing.T, c cluster[*counts]) {
-		r, ctx := c.replica(0), within(t, time.Minute)
+	runCluster(t, withReplicas(3), newCounter, func(t *testing.T, c cluster[*counter]) {
+		r, ctx := c.replica(0), timeoutCtx(t, time.Minute)
 		wantErrorText(t, r.AddMember(ctx, ""), "change members")
 		wantErrorText(t, r.AddMember(ctx, "m9"), "m9 is not a member, and no node of that name runs")
 		wantErrorText(t, r.RemoveMember(ctx, "m2-acceptor"), "give its Config.Name")

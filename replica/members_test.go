@@ -20,7 +20,7 @@ func wantErrorText(t *testing.T, err error, text string) {
 
 func statusOf(t *testing.T, r *replica.Replica) replica.Status {
 	t.Helper()
-	status, err := r.Status(within(t, patience))
+	status, err := r.Status(timeoutCtx(t, testTimeout))
 	testutil.Must(t, err)
 	return status
 }
@@ -35,29 +35,30 @@ func wantMembers(t *testing.T, r *replica.Replica, want string) {
 // Replacing the only member takes two steps, and the caller must still be a member for the second.
 func TestOnlyMemberIsReplaced(t *testing.T) {
 	t.Parallel()
-	run(t, replicas(1, "--join=127.62.0.1:16001,127.62.0.2:16001"), newCounts, func(t *testing.T, c cluster[*counts]) {
-		r, ctx := c.replica(0), within(t, patience)
-		propose(t, r, "a")
-		wantErrorText(t, r.RemoveMember(ctx, "m1"), "invalid configuration")
-		added := c.AddHost("m2", "")
-		added.Start()
-		testutil.Must(t, r.ReplaceMember(ctx, "m1", "m2"))
-		c.Hosts[0].Stop()
-		wantCount(t, c, 1, "a", 1)
-	})
+	runCluster(t, withReplicas(1, "--join=127.62.0.1:16001,127.62.0.2:16001"), newCounter,
+		func(t *testing.T, c cluster[*counter]) {
+			r, ctx := c.replica(0), timeoutCtx(t, testTimeout)
+			propose(t, r, "a")
+			wantErrorText(t, r.RemoveMember(ctx, "m1"), "invalid configuration")
+			added := c.AddHost("m2", "")
+			added.Start()
+			testutil.Must(t, r.ReplaceMember(ctx, "m1", "m2"))
+			c.Hosts[0].Stop()
+			wantCount(t, c, 1, "a", 1)
+		})
 }
 
 func TestMembersChangeIsResumed(t *testing.T) {
 	t.Parallel()
-	run(t, replicas(3), newCounts, func(t *testing.T, c cluster[*counts]) {
+	runCluster(t, withReplicas(3), newCounter, func(t *testing.T, c cluster[*counter]) {
 		for _, h := range c.Hosts {
 			h.SetDiskDelay(50 * time.Millisecond)
 		}
-		err := c.replica(0).RemoveMember(within(t, 250*time.Millisecond), "m3")
+		err := c.replica(0).RemoveMember(timeoutCtx(t, 250*time.Millisecond), "m3")
 		if !errors.Is(err, replica.ErrUnknown) || !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("a call that ends early: %v", err)
 		}
-		testutil.Must(t, c.replica(0).RemoveMember(within(t, patience), "m3"))
+		testutil.Must(t, c.replica(0).RemoveMember(timeoutCtx(t, testTimeout), "m3"))
 		wantMembers(t, c.replica(0), "m1 m2")
 	})
 }

@@ -25,7 +25,7 @@ type mixedLoad struct {
 	targets      []mixedTarget    // the latest process of each host, which may have ended
 	errs         map[string]error // by command
 	acknowledged []string
-	terms        []int // for each term of Lead, the commands of earlier terms when it began
+	terms        []int // for each term of Lead, how many commands of earlier terms were applied when it began
 	events       map[string]int
 }
 
@@ -36,22 +36,22 @@ type mixedTarget struct {
 	counts func() map[string]int // call it inside a read
 }
 
-func (l *mixedLoad) locked(f func()) {
+func (l *mixedLoad) withLock(f func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	f()
 }
 
-func (l *mixedLoad) count(event string) { l.locked(func() { l.events[event]++ }) }
+func (l *mixedLoad) count(event string) { l.withLock(func() { l.events[event]++ }) }
 
-func (l *mixedLoad) pick(dice *rand.Rand) (r mixedTarget) {
-	l.locked(func() { r = l.targets[dice.IntN(len(l.targets))] })
+func (l *mixedLoad) pick(random *rand.Rand) (r mixedTarget) {
+	l.withLock(func() { r = l.targets[random.IntN(len(l.targets))] })
 	return r
 }
 
 // newCommand returns commands of one length, so that one could take the place of another in a buffer.
 func (l *mixedLoad) newCommand(kind string) (command string) {
-	l.locked(func() {
+	l.withLock(func() {
 		command = fmt.Sprintf("%-8s %6d", kind, len(l.errs))
 		l.errs[command] = replica.ErrUnknown
 	})
@@ -73,7 +73,7 @@ func (l *mixedLoad) propose(ctx context.Context, r mixedTarget, key, command str
 	clear(buffer)
 	switch unknown := errors.Is(err, replica.ErrUnknown); {
 	case err == nil && bytes.Equal(result, mixedResult(command)):
-		l.locked(func() { l.acknowledged = append(l.acknowledged, command) })
+		l.withLock(func() { l.acknowledged = append(l.acknowledged, command) })
 		l.count(strings.Fields(command)[0])
 	case unknown == errors.Is(err, replica.ErrNotApplied) || errors.Is(err, replica.ErrKeyReused):
 		l.t.Errorf("%q at %s returns %.40q, %v", command, r.name, result, err)
@@ -81,31 +81,31 @@ func (l *mixedLoad) propose(ctx context.Context, r mixedTarget, key, command str
 		l.count("unknown")
 	}
 	if err == nil || key == "" { // an error says nothing about other calls with the key
-		l.locked(func() { l.errs[command] = err })
+		l.withLock(func() { l.errs[command] = err })
 	}
 	return err
 }
 
-// impatient is a context that ends as soon as a call waits for it.
-type impatient struct {
+// cancelOnWaitContext is a context that ends as soon as a call waits for it.
+type cancelOnWaitContext struct {
 	context.Context
 	cancel func()
 }
 
-func (c impatient) Done() <-chan struct{} { c.cancel(); return c.Context.Done() }
+func (c cancelOnWaitContext) Done() <-chan struct{} { c.cancel(); return c.Context.Done() }
 
-func (l *mixedLoad) call(dice *rand.Rand) {
-	r := l.pick(dice)
+func (l *mixedLoad) call(random *rand.Rand) {
+	r := l.pick(random)
 	ctx, cancel := context.WithTimeout(l.t.Context(), 3*time.Second)
 	defer cancel()
-	switch roll := dice.IntN(20); {
+	switch roll := random.IntN(20); {
 	case roll < 2:
 		short, cancel := context.WithCancel(ctx)
 		defer cancel()
-		l.propose(impatient{short, cancel}, r, "", l.newCommand("ended"))
+		l.propose(cancelOnWaitContext{short, cancel}, r, "", l.newCommand("ended"))
 		l.propose(ctx, r, "", l.newCommand("plain"))
 	case roll < 6:
-		l.proposeOnce(dice)
+		l.proposeOnce(random)
 	case roll < 9:
 		l.read(ctx, r)
 	case roll == 9:
@@ -116,11 +116,11 @@ func (l *mixedLoad) call(dice *rand.Rand) {
 }
 
 // proposeOnce retries at any replica, with growing timeouts, until it has received the result twice.
-func (l *mixedLoad) proposeOnce(dice *rand.Rand) {
+func (l *mixedLoad) proposeOnce(random *rand.Rand) {
 	command := l.newCommand("once")
 	for results, wait := 0, 200*time.Millisecond; results < 2 && sleep.For(l.ctx, time.Millisecond); {
 		ctx, cancel := context.WithTimeout(l.t.Context(), wait)
-		if l.propose(ctx, l.pick(dice), command, command) == nil {
+		if l.propose(ctx, l.pick(random), command, command) == nil {
 			results++
 		}
 		cancel()
@@ -130,7 +130,7 @@ func (l *mixedLoad) proposeOnce(dice *rand.Rand) {
 
 func (l *mixedLoad) read(ctx context.Context, r mixedTarget) {
 	var before []string
-	l.locked(func() { before = l.acknowledged[max(0, len(l.acknowledged)-20):] })
+	l.withLock(func() { before = l.acknowledged[max(0, len(l.acknowledged)-20):] })
 	_ = r.Read(ctx, func() {
 		l.count("Read")
 		for _, command := range before {
@@ -153,14 +153,14 @@ func (l *mixedLoad) readStale(ctx context.Context, r mixedTarget) {
 
 // startHeavy begins the calls that are too costly to repeat all the time. A large result defers the rest of its bundle.
 func (l *mixedLoad) startHeavy(r mixedTarget) {
-	ctx := within(l.t, patience)
+	ctx := timeoutCtx(l.t, testTimeout)
 	for _, kind := range []string{"plain", "large", "plain", "plain"} {
 		l.callers.Go(func() { l.propose(ctx, r, "", l.newCommand(kind)) })
 	}
 	l.callers.Go(func() {
 		var latest string
 		var backup bytes.Buffer
-		l.locked(func() { latest = l.acknowledged[len(l.acknowledged)-1] })
+		l.withLock(func() { latest = l.acknowledged[len(l.acknowledged)-1] })
 		if r.Backup(ctx, &backup) != nil {
 			return
 		}
@@ -184,7 +184,7 @@ func commandsBefore(term int, counts map[string]int) (n int) {
 func (l *mixedLoad) lead(ctx context.Context, r mixedTarget) {
 	var term int
 	if r.ReadStale(ctx, func() {
-		l.locked(func() { term, l.terms = len(l.terms), append(l.terms, commandsBefore(len(l.terms), r.counts())) })
+		l.withLock(func() { term, l.terms = len(l.terms), append(l.terms, commandsBefore(len(l.terms), r.counts())) })
 	}) != nil {
 		return
 	}

@@ -18,9 +18,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// hookedDisk is diskCounts with the hook of counts.
+// hookedDisk is diskCounter with the hook of counter.
 type hookedDisk struct {
-	*diskCounts
+	*diskCounter
 	hook func(command string) []byte
 }
 
@@ -30,7 +30,7 @@ type hookedBatch struct {
 }
 
 func (d hookedDisk) Begin() (replica.Batch, error) {
-	batch, err := d.diskCounts.Begin()
+	batch, err := d.diskCounter.Begin()
 	return hookedBatch{batch, d.hook}, err
 }
 
@@ -39,13 +39,13 @@ func (b hookedBatch) Apply(index uint64, logTime time.Duration, command []byte) 
 	return b.hook(string(command)), err
 }
 
-// mixedCluster changes its members and fails under a mixedLoad.
+// mixedCluster is a cluster that goes through faults and changes of members while a mixedLoad calls it.
 type mixedCluster struct {
 	*testcluster.Cluster
 	mixedLoad
-	dice         *rand.Rand
+	random       *rand.Rand
 	members      []*testcluster.Host
-	disks        map[string]*diskCounts
+	disks        map[string]*diskCounter
 	states       map[string]func() map[string]int // of each host's latest process
 	stalledUntil atomic.Int64                     // each Apply waits until this Unix time, in milliseconds
 }
@@ -58,16 +58,16 @@ func (c *mixedCluster) hook(command string) []byte {
 }
 
 func (c *mixedCluster) newStateMachine(host string) replica.StateMachine {
-	m := &counts{byName: map[string]int{}, hook: c.hook}
+	m := &counter{byName: map[string]int{}, hook: c.hook}
 	c.states[host] = func() map[string]int { return m.byName }
 	return m
 }
 
 // newDiskMachine keeps only the synced data. It makes a copy, because the test cannot see when a killed process stops.
 func (c *mixedCluster) newDiskMachine(host string) replica.DiskMachine {
-	d := &diskCounts{}
+	d := &diskCounter{}
 	if old := c.disks[host]; old != nil {
-		old.with(func() { d.committed, d.synced = old.synced, old.synced })
+		old.withLock(func() { d.committed, d.synced = old.synced, old.synced })
 	}
 	c.disks[host], c.states[host] = d, func() map[string]int { return d.contents().Counts }
 	return hookedDisk{d, c.hook}
@@ -77,13 +77,13 @@ func (c *mixedCluster) target(h *testcluster.Host) mixedTarget {
 	return mixedTarget{h.Replica(), h.Name, c.states[h.Name]}
 }
 
-// use starts a host unless it runs, and directs the load at it.
-func (c *mixedCluster) use(h *testcluster.Host) *testcluster.Host {
+// startWithLoad starts a host unless it runs, and directs the load at it.
+func (c *mixedCluster) startWithLoad(h *testcluster.Host) *testcluster.Host {
 	if !h.Running() {
 		h.Start()
 	}
 	r := c.target(h)
-	c.locked(func() {
+	c.withLock(func() {
 		c.targets = append(slices.DeleteFunc(c.targets, func(old mixedTarget) bool { return old.name == h.Name }), r)
 	})
 	c.callers.Go(func() {
@@ -94,17 +94,17 @@ func (c *mixedCluster) use(h *testcluster.Host) *testcluster.Host {
 	return h
 }
 
-func (c *mixedCluster) anyMember() *testcluster.Host { return c.members[c.dice.IntN(len(c.members))] }
+func (c *mixedCluster) anyMember() *testcluster.Host { return c.members[c.random.IntN(len(c.members))] }
 
 func (c *mixedCluster) newHost() *testcluster.Host {
-	return c.use(c.AddHost(fmt.Sprint("m", len(c.Hosts)+1), ""))
+	return c.startWithLoad(c.AddHost(fmt.Sprint("m", len(c.Hosts)+1), ""))
 }
 
 // change removes one member and adds another. Either may be nil.
 func (c *mixedCluster) change(leaves, joins *testcluster.Host) {
 	c.Logf("change the members: %v leaves, %v joins", leaves, joins)
 	c.members = slices.DeleteFunc(c.members, func(h *testcluster.Host) bool { return h == leaves })
-	r, ctx := c.anyMember().Replica(), within(c.t, 3*time.Minute)
+	r, ctx := c.anyMember().Replica(), timeoutCtx(c.t, 3*time.Minute)
 	c.Within(3*time.Minute, "the change", func() error { // it is refused while members still recover
 		switch {
 		case leaves == nil:
@@ -128,7 +128,7 @@ func (c *mixedCluster) restart(h *testcluster.Host, end func(*testcluster.Host))
 	testutil.Must(c.t, h.Replica().Err())
 	end(h)
 	c.Sleep(500 * time.Millisecond)
-	c.use(h)
+	c.startWithLoad(h)
 }
 
 func (c *mixedCluster) loseDisk() {
@@ -144,8 +144,8 @@ func (c *mixedCluster) stall() {
 	c.Sleep(4 * time.Second)
 }
 
-// disturb takes each action once, in a random order.
-func (c *mixedCluster) disturb() {
+// runFaults takes each action once, in a random order.
+func (c *mixedCluster) runFaults() {
 	actions := []func(){
 		func() { c.change(nil, c.newHost()); c.change(c.anyMember(), nil) },
 		func() { c.change(c.anyMember(), c.newHost()) },
@@ -155,7 +155,7 @@ func (c *mixedCluster) disturb() {
 		c.loseDisk,
 		c.stall,
 	}
-	for _, i := range c.dice.Perm(len(actions)) {
+	for _, i := range c.random.Perm(len(actions)) {
 		c.startHeavy(c.target(c.anyMember()))
 		actions[i]()
 		for _, h := range c.members {
@@ -170,22 +170,22 @@ func (c *mixedCluster) runLoad(t *testing.T) {
 	defer stop()
 	c.mixedLoad = mixedLoad{t: t, ctx: ctx, errs: map[string]error{}, events: map[string]int{}}
 	for _, h := range c.Hosts {
-		c.members = append(c.members, c.use(h))
+		c.members = append(c.members, c.startWithLoad(h))
 	}
-	testutil.Must(t, c.propose(within(t, patience), c.pick(c.dice), "", c.newCommand("plain")))
+	testutil.Must(t, c.propose(timeoutCtx(t, testTimeout), c.pick(c.random), "", c.newCommand("plain")))
 	for range 12 {
-		dice := rand.New(rand.NewPCG(c.dice.Uint64(), 0))
+		random := rand.New(rand.NewPCG(c.random.Uint64(), 0))
 		c.callers.Go(func() {
 			const beat = 100 * time.Millisecond // calls at the same instant share bundles
 			for sleep.For(ctx, time.Until(time.Now().Truncate(beat).Add(beat))) {
-				c.call(dice)
+				c.call(random)
 			}
 		})
 	}
-	c.disturb()
+	c.runFaults()
 	for _, event := range []string{"once", "lead", "fenced", "unknown", "Read", "ReadStale", "large", "Backup"} {
 		c.Await(event, func() (err error) {
-			c.locked(func() {
+			c.withLock(func() {
 				if c.events[event] == 0 {
 					err = fmt.Errorf("the events are %v", c.events)
 				}
@@ -200,7 +200,8 @@ func (c *mixedCluster) readAll() {
 		var first, counts map[string]int
 		for _, h := range c.members {
 			r := c.target(h)
-			testutil.Must(c.t, r.Read(within(c.t, patience), func() { counts = maps.Clone(r.counts()) }), r.Err())
+			testutil.Must(c.t, r.Read(timeoutCtx(c.t, testTimeout), func() { counts = maps.Clone(r.counts()) }),
+				r.Err())
 			if c.check(h.Name, counts); first == nil {
 				first = counts
 			} else if !maps.Equal(counts, first) {
@@ -222,9 +223,9 @@ func TestMixedCallsApplyOnceThroughChangesOfMembers(t *testing.T) {
 		onDisk := seed%2 == 1
 		t.Run(fmt.Sprintf("seed=%d,disk=%t", seed, onDisk), func(t *testing.T) {
 			t.Parallel()
-			c := &mixedCluster{dice: rand.New(rand.NewPCG(seed, 0)), disks: map[string]*diskCounts{},
+			c := &mixedCluster{random: rand.New(rand.NewPCG(seed, 0)), disks: map[string]*diskCounter{},
 				states: map[string]func() map[string]int{}}
-			o := replicas(3, "--snapshot-slots=64")
+			o := withReplicas(3, "--snapshot-slots=64")
 			if onDisk {
 				o.DiskMachine = c.newDiskMachine
 			} else {

@@ -66,7 +66,8 @@ func closePort(socket io.Closer, kind int, at netip.AddrPort) error {
 	return err
 }
 
-// isBound tries to bind a port. No child may copy that socket, and package net takes ForkLock itself on some systems.
+// isBound reports whether a port is still in use, by trying to bind it. It uses system calls under ForkLock, so that no
+// child copies the new socket. Package net cannot be used there, because it takes ForkLock itself on some systems.
 func isBound(kind int, at netip.AddrPort) bool {
 	ip, port := at.Addr().Unmap(), int(at.Port())
 	family, address := syscall.AF_INET6, syscall.Sockaddr(&syscall.SockaddrInet6{Addr: ip.As16(), Port: port})

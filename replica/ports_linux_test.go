@@ -43,7 +43,7 @@ func holdSockets(t *testing.T, kind int, at netip.AddrPort) {
 
 func TestCloseFreesPortsThatAChildHasCopied(t *testing.T) {
 	t.Parallel()
-	c := replicatest.NewCluster(t, 1, newCounts)
+	c := replicatest.NewCluster(t, 1, newCounter)
 	at := netip.MustParseAddrPort(strings.TrimPrefix(c.Configs[0].Members, "m1="))
 	holdSockets(t, syscall.SOCK_STREAM, at)
 	c.Stop(0)

@@ -17,12 +17,13 @@ import (
 	"paxos/paxos"
 )
 
-// Propose has a command applied once at every replica, and returns its result. It works at any replica, and waits
-// through elections until ctx ends, but no longer than a minute unless the state machine is busy. Its error matches
-// [ErrNotApplied] or [ErrUnknown]. A command may have 1 MiB, or what --max-value-bytes allows, and a result 4 MiB.
+// Propose submits a command, which every replica applies once, and returns its result. It works at any replica, and
+// waits through elections until ctx ends, but no longer than a minute unless the state machine is busy. Its error
+// matches [ErrNotApplied] or [ErrUnknown]. A command may have 1 MiB, or as much as --max-value-bytes allows, and a
+// result 4 MiB.
 //
 // The result is that of this replica's state machine. If the machine is seconds late, it may be the result on which a
-// majority of the replicas agree. If it has stopped applying, the agreement of all replicas in reach is enough.
+// majority of the replicas agree. If it has stopped applying, the agreement of all reachable replicas is enough.
 func (r *Replica) Propose(ctx context.Context, command []byte) (result []byte, err error) {
 	return r.ProposeOnce(ctx, "", command)
 }
@@ -34,36 +35,36 @@ func (r *Replica) Propose(ctx context.Context, command []byte) (result []byte, e
 // A cluster remembers 2^20 keys, in 256 MiB with their results, and refuses more. With the default life of 24 hours
 // that is 12 calls a second; with a minute it is 17,000.
 func (r *Replica) ProposeOnce(ctx context.Context, key string, command []byte) (result []byte, err error) {
-	if !r.enter() {
-		return nil, notApplied(ErrClosed)
+	if !r.beginCall() {
+		return nil, notAppliedError(ErrClosed)
 	}
-	defer r.leave()
+	defer r.endCall()
 	switch {
 	case len(command) > r.settings.MaxValueBytes:
-		return nil, notApplied(fmt.Errorf("%w: %w", ErrTooLarge,
+		return nil, notAppliedError(fmt.Errorf("%w: %w", ErrTooLarge,
 			custom.TooLarge(len(command), r.settings.MaxValueBytes)))
 	case len(key) > maxKeyBytes:
-		return nil, notApplied(fmt.Errorf("%w: a key has at most %d bytes", ErrTooLarge, maxKeyBytes))
+		return nil, notAppliedError(fmt.Errorf("%w: a key has at most %d bytes", ErrTooLarge, maxKeyBytes))
 	case !utf8.ValidString(key):
-		return nil, notApplied(errors.New("the idempotency key is not UTF-8"))
+		return nil, notAppliedError(errors.New("the idempotency key is not UTF-8"))
 	case ctx.Err() != nil:
-		return nil, notApplied(contextError(ctx))
+		return nil, notAppliedError(contextError(ctx))
 	}
 	if key != "" {
 		key = keyPrefix + key
 	}
 	leader, err := r.leadershipOf(ctx)
 	if err != nil {
-		return nil, notApplied(err)
+		return nil, notAppliedError(err)
 	}
-	p, _ := r.spares.Get().(*proposal)
+	p, _ := r.proposalPool.Get().(*proposal)
 	if p == nil {
 		p = &proposal{answered: make(chan answer, 1)}
 	}
 	p.key, p.command = key, append(p.command[:0], command...)
 	p.term, p.isBody = leader.term, false
 	if result, err = r.submit(ctx, p); leader.term != 0 && errors.Is(err, ErrNotLeading) {
-		leader.end(ErrNotLeading) // after a pause of the host, its clock may not know
+		leader.end(ErrNotLeading) // after a pause of the host, the term's timer may not have fired
 	}
 	return result, err
 }
@@ -79,7 +80,7 @@ func (r *Replica) submit(ctx context.Context, p *proposal) (result []byte, err e
 	for deadline := deadlineOf(ctx); ; {
 		client, err := r.await(ctx, &r.client)
 		if err != nil {
-			return nil, notApplied(err)
+			return nil, notAppliedError(err)
 		}
 		p.ticks = r.ticksBefore(deadline)
 		client.proposals.Add(ctx, r.settings.RequestTimeout, 1, p)
@@ -87,16 +88,16 @@ func (r *Replica) submit(ctx context.Context, p *proposal) (result []byte, err e
 		select {
 		case a = <-p.answered:
 		case <-ctx.Done():
-			return nil, unknown(contextError(ctx))
+			return nil, unknownError(contextError(ctx))
 		}
 		switch {
 		case a.err == errDeferred:
 		case !a.retry:
-			r.spares.Put(p) // not on the other paths, where the loop may still have it
+			r.proposalPool.Put(p) // not on the other paths, where the loop may still have it
 			return bytes.Clone(a.result), a.err
-		case time.Until(deadline) < lastAttempt && r.guard.IsBusy() && time.Until(deadlineOf(ctx)) >= lastAttempt:
+		case time.Until(deadline) < minAttemptTime && r.guard.IsBusy() && time.Until(deadlineOf(ctx)) >= minAttemptTime:
 			deadline = deadlineOf(ctx) // the session opens only when the state machine has reached its first command
-		case time.Until(deadline) < lastAttempt:
+		case time.Until(deadline) < minAttemptTime:
 			return nil, a.err
 		default:
 			if err := r.pause(ctx); err != nil {
@@ -106,41 +107,42 @@ func (r *Replica) submit(ctx context.Context, p *proposal) (result []byte, err e
 	}
 }
 
-// keyPrefix keeps a user's key from beginning with paxos.CallKeyPrefix, which would shorten its life.
+// keyPrefix keeps a user's key from beginning with paxos.CallKeyPrefix, which would shorten its lifetime.
 const (
 	keyPrefix   = "k"
 	maxKeyBytes = paxos.MaxKeyBytes - len(keyPrefix)
 )
 
-// lastAttempt is the least remaining time that justifies another attempt, which may turn "not applied" into "unknown".
-const lastAttempt = 250 * time.Millisecond
+// minAttemptTime is the minimum remaining time for another attempt, since an attempt may turn "not applied" into
+// "unknown".
+const minAttemptTime = 250 * time.Millisecond
 
-// ticksBefore returns how long the session may pursue a command. That ends shortly before the deadline, so that the
-// caller can still hear "not applied", but is at least half of the time. It is rounded down to four bits, because only
-// equal waits share a bundle.
+// ticksBefore returns how long the session may keep trying a command. That ends shortly before the deadline, so that
+// the caller can still be told "not applied", but is at least half of the time. It is rounded down to four significant
+// bits, because only proposals with equal timeouts share a bundle.
 func (r *Replica) ticksBefore(deadline time.Time) int {
 	left := time.Until(deadline)
-	ticks := r.settings.Ticks(left - min(lastAttempt, left)/2)
+	ticks := r.settings.Ticks(left - min(minAttemptTime, left)/2)
 	dropped := max(bits.Len(uint(ticks))-4, 0)
 	return ticks >> dropped << dropped
 }
 
-func notApplied(cause error) error { return fmt.Errorf("replica: %w: %w", ErrNotApplied, cause) }
+func notAppliedError(cause error) error { return fmt.Errorf("replica: %w: %w", ErrNotApplied, cause) }
 
-func unknown(cause error) error { return fmt.Errorf("replica: %w: %w", ErrUnknown, cause) }
+func unknownError(cause error) error { return fmt.Errorf("replica: %w: %w", ErrUnknown, cause) }
 
 // proposal is a command on its way to the client service's loop.
 type proposal struct {
 	key      string
 	command  []byte
-	isBody   bool   // command is not a user's, and goes into no bundle
+	isBody   bool   // command is an internal command of package custom, and is never bundled
 	term     uint64 // see custom.Options
 	ticks    int
-	answered chan answer // once for each attempt
+	answered chan answer // receives one answer for each attempt
 }
 
-// joins reports whether two proposals may share a bundle.
-func (p *proposal) joins(q *proposal) bool {
+// mayBundleWith reports whether two proposals may share a bundle.
+func (p *proposal) mayBundleWith(q *proposal) bool {
 	return p.ticks == q.ticks && p.term == q.term && p.key == "" && q.key == "" && !p.isBody && !q.isBody
 }
 
@@ -153,8 +155,8 @@ type answer struct {
 // bundleBytes is about the size of the largest bundle. A larger one saves little more, and delays its first answers.
 const bundleBytes = 64 << 10
 
-// appendBundles turns the proposals of one turn into few commands. A bundle needs one name, one note in its session and
-// one place in each message, however many proposals it holds.
+// appendBundles bundles the proposals of one turn of the loop into few commands. A bundle needs one name, one record in
+// its session and one entry in each message, however many proposals it holds.
 func (s *service) appendBundles(to []node.Question, list []*proposal) []node.Question {
 	slices.SortStableFunc(list, func(a, b *proposal) int { return cmp.Compare(a.ticks, b.ticks) })
 	buffer := make([][]byte, 0, len(list))
@@ -162,7 +164,7 @@ func (s *service) appendBundles(to []node.Question, list []*proposal) []node.Que
 		first := list[0]
 		commands, size := append(buffer, first.command), len(first.command)
 		for _, p := range list[1:min(len(list), custom.MaxParts)] {
-			if size += len(p.command); size > bundleBytes || !p.joins(first) {
+			if size += len(p.command); size > bundleBytes || !p.mayBundleWith(first) {
 				break
 			}
 			commands = append(commands, p.command)
@@ -196,11 +198,12 @@ var errDeferred = errors.New("deferred")
 
 // partErrors are the errors for the statuses of a bundle's parts.
 var partErrors = [...]error{
-	custom.ResultLost: unknown(fmt.Errorf("%w: the command was applied, but its result has more than %d bytes",
+	custom.ResultLost: unknownError(fmt.Errorf("%w: the command was applied, but its result has more than %d bytes",
 		ErrTooLarge, custom.MaxResultBytes)),
-	custom.Deferred:     errDeferred,
-	custom.NoRoomForKey: notApplied(errors.New("too many idempotency keys are remembered; shorten Config.KeyLife")),
-	custom.NotLeading:   notApplied(ErrNotLeading),
+	custom.Deferred: errDeferred,
+	custom.NoRoomForKey: notAppliedError(
+		errors.New("too many idempotency keys are remembered; shorten Config.KeyLife")),
+	custom.NotLeading: notAppliedError(ErrNotLeading),
 }
 
 // answerAll sends each proposal of a bundle its part of the session's answer. It runs in the loop.
@@ -209,7 +212,7 @@ func answerAll(bundled []*proposal, e paxos.Envelope, err error) {
 	var rest answer
 	switch failure := serve.FateError(&settled, ""); {
 	case err != nil:
-		rest.err = unknown(fmt.Errorf("%w: %w", ErrClosed, err))
+		rest.err = unknownError(fmt.Errorf("%w: %w", ErrClosed, err))
 	case settled.Fate == paxos.FatePending:
 	case failure == nil:
 		err := custom.EachResult(settled.Outcome.Result, func(status custom.Status, result []byte) {
@@ -221,13 +224,13 @@ func answerAll(bundled []*proposal, e paxos.Envelope, err error) {
 		if len(bundled) == 0 {
 			return
 		}
-		rest.err = unknown(cmp.Or(err, errors.New("the answer lacks its result")))
+		rest.err = unknownError(cmp.Or(err, errors.New("the answer lacks its result")))
 	case settled.Fate == paxos.FateNotApplied:
-		rest = answer{err: notApplied(errors.New(failure.Detail)), retry: true}
+		rest = answer{err: notAppliedError(errors.New(failure.Detail)), retry: true}
 	case failure.Code == serve.KeyReused:
-		rest.err = notApplied(ErrKeyReused)
+		rest.err = notAppliedError(ErrKeyReused)
 	default:
-		rest.err = unknown(errors.New(failure.Detail))
+		rest.err = unknownError(errors.New(failure.Detail))
 	}
 	for _, p := range bundled {
 		p.answered <- rest

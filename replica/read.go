@@ -34,9 +34,10 @@ func (s *service) readLatest(ctx context.Context, f func()) error {
 	return s.machine.ReadCaughtUp(ctx, f)
 }
 
-// ReadStale is Read without a quorum: f sees what this replica has applied, however old that is. After a restart it may
-// see an older state than before. A replica that began with neither a snapshot nor a [DiskMachine] that has commands
-// must first catch up once, so that an empty state does not pass for the real one. The replica must be a member.
+// ReadStale is Read without a quorum: f sees the commands that this replica has applied, however old they are. After a
+// restart it may see an older state than before. A replica that began with neither a snapshot nor a [DiskMachine] that
+// has commands must first catch up once, so that an empty state is not mistaken for the real one. The replica must be a
+// member.
 func (r *Replica) ReadStale(ctx context.Context, f func()) error {
 	return r.withLearner(ctx, "read", func(ctx context.Context, n *service) error {
 		if err := cmp.Or(r.Err(), n.checkState(ctx)); err != nil {
@@ -46,7 +47,8 @@ func (r *Replica) ReadStale(ctx context.Context, f func()) error {
 	})
 }
 
-// checkState returns why the learner cannot serve stale reads. After its first success it does not wait for the loop.
+// checkState returns why the learner cannot serve stale reads, or nil. After its first success it does not wait for the
+// loop.
 func (s *service) checkState(ctx context.Context) (refusal error) {
 	if s.hasState.Load() && !s.isOutside() {
 		return nil
@@ -80,32 +82,34 @@ func (s *service) isOutside() bool {
 // The view of a [Freezer] or [DiskMachine] is streamed, and stays open until w has taken it. Neither ctx nor Close
 // interrupts a Write that blocks.
 func (r *Replica) Backup(ctx context.Context, w io.Writer) error {
-	var failed error // of the only attempt that writes
-	err := r.withLearner(ctx, "backup", func(soon context.Context, n *service) error {
-		if err := n.readLatest(soon, func() {}); err != nil {
+	var writeErr error // the error of the only attempt that writes
+	err := r.withLearner(ctx, "backup", func(attemptCtx context.Context, n *service) error {
+		if err := n.readLatest(attemptCtx, func() {}); err != nil {
 			return err
 		}
 		var state paxos.State
-		var own paxos.Header
-		if err := n.Loop.Inspect(soon, func() { state, own = n.machine.Freeze(), n.Learner.Header() }); err != nil {
+		var nodeHeader paxos.Header
+		if err := n.Loop.Inspect(attemptCtx, func() {
+			state, nodeHeader = n.machine.Freeze(), n.Learner.Header()
+		}); err != nil {
 			return err
 		}
 		defer paxos.Release(state)
 		// A view that is not written soon is released, so the header must not wait for w.
 		out := bufio.NewWriter(backupWriter{w, ctx, n.Life})
-		header := snapshot.Header{Cluster: own.Cluster, Config: own.Config, Slot: state.Applied() - 1}
-		if _, failed = snapshot.Write(out, header, state); failed == nil {
-			failed = out.Flush()
+		header := snapshot.Header{Cluster: nodeHeader.Cluster, Config: nodeHeader.Config, Slot: state.Applied() - 1}
+		if _, writeErr = snapshot.Write(out, header, state); writeErr == nil {
+			writeErr = out.Flush()
 		}
 		return nil
 	})
-	if failed != nil {
-		return fmt.Errorf("replica: backup: %w", failed)
+	if writeErr != nil {
+		return fmt.Errorf("replica: backup: %w", writeErr)
 	}
 	return err
 }
 
-// backupWriter fails when the call or the learner's life has ended.
+// backupWriter fails once the call has ended or the learner has stopped.
 type backupWriter struct {
 	to         io.Writer
 	call, life context.Context
@@ -120,12 +124,13 @@ func (w backupWriter) Write(b []byte) (int, error) {
 	return w.to.Write(b)
 }
 
-// withLearner runs the call with this name. It repeats attempt until that succeeds, within the limit of Read.
+// withLearner runs a public call at the learner; name is for errors. It repeats attempt until that succeeds, within the
+// time limit of Read.
 func (r *Replica) withLearner(ctx context.Context, name string, attempt func(context.Context, *service) error) error {
-	if !r.enter() {
+	if !r.beginCall() {
 		return fmt.Errorf("replica: %s: %w", name, ErrClosed)
 	}
-	defer r.leave()
+	defer r.endCall()
 	ctx, cancel := sleep.Limit(ctx, serve.MaxTimeout, r.guard.IsBusy)
 	defer cancel()
 	for last := error(nil); ; { // last is why the previous attempt failed

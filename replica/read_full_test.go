@@ -29,7 +29,7 @@ func (w hookedWriter) Write(b []byte) (int, error) {
 
 func TestBackupOfADiskMachineIsRestored(t *testing.T) {
 	t.Parallel()
-	runOnDisk(t, replicas(3), func(t *testing.T, c diskCluster) {
+	runOnDisk(t, withReplicas(3), func(t *testing.T, c diskCluster) {
 		proposeOnce(t, c.replica(0), "key", "a")
 		ctx, cancel := context.WithCancel(t.Context())
 		if err := c.replica(1).Backup(ctx, hookedWriter{io.Discard, cancel}); !errors.Is(err, context.Canceled) {
@@ -56,7 +56,7 @@ func TestBackupOfADiskMachineIsRestored(t *testing.T) {
 
 func TestBackupOfADiskMachineNeedsItsFiles(t *testing.T) {
 	t.Parallel()
-	runOnDisk(t, replicas(3), func(t *testing.T, c diskCluster) {
+	runOnDisk(t, withReplicas(3), func(t *testing.T, c diskCluster) {
 		survivor, dir := c.Hosts[0], t.TempDir()
 		propose(t, survivor.Replica(), "a")
 		for _, h := range c.Hosts {
@@ -70,7 +70,7 @@ func TestBackupOfADiskMachineNeedsItsFiles(t *testing.T) {
 			t.Error(result)
 		}
 		survivor.Start()
-		testutil.Must(t, survivor.Replica().ReadStale(within(t, time.Second), func() {}))
+		testutil.Must(t, survivor.Replica().ReadStale(timeoutCtx(t, time.Second), func() {}))
 		result := survivor.Paxosctl("backup", "--stale", "-")
 		if result.Code != 0 {
 			t.Fatal(result.Err)

@@ -17,10 +17,10 @@ import (
 
 func TestReadStaleNeedsNoQuorumButAState(t *testing.T) {
 	t.Parallel()
-	run(t, replicas(3, "--snapshot-slots=32"), newCounts, func(t *testing.T, c cluster[*counts]) {
+	runCluster(t, withReplicas(3, "--snapshot-slots=32"), newCounter, func(t *testing.T, c cluster[*counter]) {
 		h, count := c.Hosts[0], 0
 		read := func(limit time.Duration) error {
-			return h.Replica().ReadStale(within(t, limit), func() { count = c.machine(0).byName["a"] })
+			return h.Replica().ReadStale(timeoutCtx(t, limit), func() { count = c.machine(0).byName["a"] })
 		}
 		propose(t, h.Replica(), "a")
 		c.Isolate(h)
@@ -32,7 +32,7 @@ func TestReadStaleNeedsNoQuorumButAState(t *testing.T) {
 		wantErrorText(t, read(time.Second), "began without a state")
 		testutil.Must(t, h.Do(paxos.LearnerRole, "GET /snapshot", "").Want(503, "began without a state"))
 		c.Heal()
-		if err := read(patience); err != nil || count != 1 {
+		if err := read(testTimeout); err != nil || count != 1 {
 			t.Errorf("after it has caught up: %d, %v", count, err)
 		}
 		for statusOf(t, h.Replica()).SnapshotSlot == 0 {
@@ -50,9 +50,9 @@ func TestReadStaleNeedsNoQuorumButAState(t *testing.T) {
 
 func TestStatusFollowsTheReplica(t *testing.T) {
 	t.Parallel()
-	run(t, replicas(3), newCounts, func(t *testing.T, c cluster[*counts]) {
+	runCluster(t, withReplicas(3), newCounter, func(t *testing.T, c cluster[*counter]) {
 		r := c.replica(1)
-		testutil.Must(t, r.Lead(within(t, patience), func(context.Context) { propose(t, r, "a") }))
+		testutil.Must(t, r.Lead(timeoutCtx(t, testTimeout), func(context.Context) { propose(t, r, "a") }))
 		c.Until("it is not behind", func() bool { return statusOf(t, r).Behind == 0 })
 		if s := statusOf(t, r); s.Name != "m2" || s.Cluster == "" || s.Leader != c.Leader().Name || s.Term != 1 ||
 			s.Applied != 1 || s.Slot == 0 || !s.CaughtUp || strings.Join(s.Running, " ") != "m1 m2 m3" {
@@ -67,23 +67,23 @@ func TestStatusFollowsTheReplica(t *testing.T) {
 	})
 }
 
-// unwritable fails to write snapshots on demand.
-type unwritable struct {
-	*counts
+// failingSnapshotter fails to write snapshots on demand.
+type failingSnapshotter struct {
+	*counter
 	fails atomic.Bool
 }
 
-func (u *unwritable) Snapshot(w io.Writer) error {
+func (u *failingSnapshotter) Snapshot(w io.Writer) error {
 	if u.fails.Load() {
 		return errors.New("no encoder")
 	}
-	return u.counts.Snapshot(w)
+	return u.counter.Snapshot(w)
 }
 
 func TestBackupReportsTheErrorOfSnapshot(t *testing.T) {
 	t.Parallel()
-	create := func() *unwritable { return &unwritable{counts: newCounts()} }
-	run(t, replicas(1), create, func(t *testing.T, c cluster[*unwritable]) {
+	create := func() *failingSnapshotter { return &failingSnapshotter{counter: newCounter()} }
+	runCluster(t, withReplicas(1), create, func(t *testing.T, c cluster[*failingSnapshotter]) {
 		r := c.replica(0)
 		c.machine(0).fails.Store(true)
 		testutil.Must(t, c.Hosts[0].Do(paxos.LearnerRole, "GET /snapshot", "").

@@ -28,26 +28,26 @@ import (
 
 // Replica is one copy of a replicated state machine. Its methods are safe for concurrent use.
 type Replica struct {
-	settings    *config.Settings
-	host        *assembly.Machine
-	guard       *custom.Guard
-	slow        atomic.Int64 // calls of the state machine that were reported as slow
-	isOpen      atomic.Bool  // Open has succeeded
-	spares      sync.Pool    // of *proposal
-	log         *logrus.Entry
-	initial     snapshot.Single // see custom.InitialState
-	heldInitial heldState       // see initialState
-	keyLife     time.Duration
-	name        string
-	isReader    bool
-	tasks       sync.Map              // the names for which LeadTask runs
-	snapshotErr atomic.Pointer[error] // the result of the latest snapshot
+	settings        *config.Settings
+	host            *assembly.Machine
+	guard           *custom.Guard
+	slowCalls       atomic.Int64 // calls of the state machine that were reported as slow
+	isOpen          atomic.Bool  // Open has succeeded
+	proposalPool    sync.Pool    // of *proposal
+	log             *logrus.Entry
+	initial         snapshot.Single // see custom.InitialState
+	initialInMemory memoryState     // see initialState
+	keyLife         time.Duration
+	name            string
+	isReader        bool
+	tasks           sync.Map              // the names for which LeadTask runs
+	snapshotErr     atomic.Pointer[error] // the result of the latest snapshot
 
-	calls, leads atomic.Int64    // see enter
+	calls, leads atomic.Int64    // running calls (see beginCall), and how many of them are LeadTask
 	closing      context.Context // ends when Close is called
 	beginClosing context.CancelFunc
 
-	// These are nil while their nodes start anew, and after they have stopped.
+	// These are nil while their nodes restart, and after they have stopped.
 	client, learner, acceptor atomic.Pointer[service]
 
 	close  context.CancelFunc
@@ -108,7 +108,7 @@ func open(env assembly.Environment, c *Config, machine any) (*Replica, error) {
 		Version: "library", Custom: true, Busy: r.guard.IsBusy})
 	r.host.OnLearnerStop = func(err error) {
 		if errors.As(err, new(*learner.InvariantError)) {
-			r.fail(diverged(err, r.settings.Data))
+			r.fail(divergedError(err, r.settings.Data))
 		} else if !errors.Is(err, custom.ErrInterrupted) {
 			r.fail(err)
 		}
@@ -125,7 +125,7 @@ func open(env assembly.Environment, c *Config, machine any) (*Replica, error) {
 }
 
 func (r *Replica) noteSlow(method string, slot paxos.Slot) {
-	r.slow.Add(1)
+	r.slowCalls.Add(1)
 	r.log.Warnf("the state machine's %s at slot %d has not returned within %v", method, slot, custom.SlowAfter)
 }
 
@@ -150,8 +150,8 @@ func (r *Replica) start() {
 }
 
 // Check returns nil if this replica has caught up, reaches a leader with a quorum, and does not count as failed because
-// its disk is full. Otherwise it says why not. It is the judgement of /machine/readyz, but the replica must also be
-// a member.
+// its disk is full. Otherwise it returns the reason. It makes the same checks as /machine/readyz, but the replica must
+// also be a member.
 //
 // If the state machine is busy, Check waits until it has applied one more command. It fails if the machine has been
 // working on the same backlog for 10 s.
@@ -188,7 +188,7 @@ func (r *Replica) await(ctx context.Context, node *atomic.Pointer[service]) (*se
 	}
 }
 
-// pause waits before another attempt. It returns an error if there must be none.
+// pause waits before another attempt. It returns an error if the caller must not try again.
 func (r *Replica) pause(ctx context.Context) error {
 	sleep.For(ctx, retryEvery)
 	if r.closing.Err() != nil {

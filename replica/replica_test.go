@@ -25,7 +25,7 @@ import (
 // TestMain checks that Close leaves no goroutine. Gossip's last probe ends a little later, on its own timer.
 func TestMain(m *testing.M) {
 	code := m.Run()
-	for end := time.Now().Add(patience); goleak.Find() != nil; {
+	for end := time.Now().Add(testTimeout); goleak.Find() != nil; {
 		if time.Now().After(end) {
 			log.Fatal(goleak.Find())
 		}
@@ -35,13 +35,13 @@ func TestMain(m *testing.M) {
 
 func TestProposeAppliesEachCommandOnce(t *testing.T) {
 	t.Parallel()
-	c := replicatest.NewCluster(t, 3, newCounts)
+	c := replicatest.NewCluster(t, 3, newCounter)
 	var callers sync.WaitGroup
 	var seen sync.Map
 	for n := range 60 {
 		callers.Go(func() {
 			for range 20 {
-				result, err := c.Replicas[n%3].Propose(within(t, patience), []byte("a"))
+				result, err := c.Replicas[n%3].Propose(timeoutCtx(t, testTimeout), []byte("a"))
 				if _, twice := seen.LoadOrStore(string(result), true); err != nil || twice {
 					t.Errorf("the result is %q, %v", result, err)
 				}
@@ -58,7 +58,7 @@ func TestProposeAppliesEachCommandOnce(t *testing.T) {
 
 func TestReadSeesEveryAcknowledgedCommand(t *testing.T) {
 	t.Parallel()
-	run(t, replicas(3), newCounts, func(t *testing.T, c cluster[*counts]) {
+	runCluster(t, withReplicas(3), newCounter, func(t *testing.T, c cluster[*counter]) {
 		for n := range 100 {
 			propose(t, c.replica(n%3), "a")
 			wantCount(t, c, (n+1)%3, "a", n+1)
@@ -68,14 +68,14 @@ func TestReadSeesEveryAcknowledgedCommand(t *testing.T) {
 
 func TestProposeOnceAppliesAKeyOnce(t *testing.T) {
 	t.Parallel()
-	run(t, replicas(3), newCounts, func(t *testing.T, c cluster[*counts]) {
+	runCluster(t, withReplicas(3), newCounter, func(t *testing.T, c cluster[*counter]) {
 		for _, h := range c.Hosts {
-			result, err := h.Replica().ProposeOnce(within(t, patience), "key", []byte("a"))
+			result, err := h.Replica().ProposeOnce(timeoutCtx(t, testTimeout), "key", []byte("a"))
 			if err != nil || string(result) != "1" {
 				t.Errorf("the result is %q, %v", result, err)
 			}
 		}
-		_, err := c.replica(0).ProposeOnce(within(t, patience), "key", []byte("b"))
+		_, err := c.replica(0).ProposeOnce(timeoutCtx(t, testTimeout), "key", []byte("b"))
 		if !errors.Is(err, replica.ErrKeyReused) || !errors.Is(err, replica.ErrNotApplied) {
 			t.Errorf("another command under the key: %v", err)
 		}
@@ -88,21 +88,21 @@ func TestProposeKeepsItsLimits(t *testing.T) {
 	t.Parallel()
 	sizes := map[string]int{"large": 400 << 10, "huge": 4<<20 + 1}
 	create := withHook(0, func(name string) []byte { return make([]byte, sizes[name]) })
-	run(t, replicas(1), create, func(t *testing.T, c cluster[*counts]) {
+	runCluster(t, withReplicas(1), create, func(t *testing.T, c cluster[*counter]) {
 		r := c.replica(0)
 		propose(t, r, strings.Repeat("x", 1<<20))
 		_, err := r.Propose(t.Context(), make([]byte, 1<<20+1))
 		if !errors.Is(err, replica.ErrTooLarge) || !errors.Is(err, replica.ErrNotApplied) {
 			t.Errorf("a command over the limit: %v", err)
 		}
-		_, err = r.Propose(within(t, patience), []byte("huge"))
+		_, err = r.Propose(timeoutCtx(t, testTimeout), []byte("huge"))
 		if !errors.Is(err, replica.ErrTooLarge) || !errors.Is(err, replica.ErrUnknown) {
 			t.Errorf("a result over the limit: %v", err)
 		}
 		var callers sync.WaitGroup
 		for range 40 { // together their results would not fit into a message
 			callers.Go(func() {
-				if result, err := r.Propose(within(t, patience), []byte("large")); err != nil ||
+				if result, err := r.Propose(timeoutCtx(t, testTimeout), []byte("large")); err != nil ||
 					len(result) != sizes["large"] {
 					t.Errorf("a result of %d bytes, %v", len(result), err)
 				}
@@ -115,18 +115,18 @@ func TestProposeKeepsItsLimits(t *testing.T) {
 
 func TestCallsWithoutAQuorumReportWhetherTheyMayApply(t *testing.T) {
 	t.Parallel()
-	run(t, replicas(3), newCounts, func(t *testing.T, c cluster[*counts]) {
+	runCluster(t, withReplicas(3), newCounter, func(t *testing.T, c cluster[*counter]) {
 		r := c.replica(0)
 		c.Hosts[1].Stop()
 		c.Hosts[2].Stop()
 		c.Until("a command is certainly not applied", func() bool {
-			_, err := r.Propose(within(t, time.Second), []byte(fmt.Sprint(time.Now())))
+			_, err := r.Propose(timeoutCtx(t, time.Second), []byte(fmt.Sprint(time.Now())))
 			if errors.Is(err, replica.ErrNotApplied) == errors.Is(err, replica.ErrUnknown) {
 				t.Fatalf("without a quorum: %v", err)
 			}
 			return errors.Is(err, replica.ErrNotApplied) && strings.Contains(err.Error(), "no quorum")
 		})
-		err := r.Read(within(t, 2*time.Second), func() { t.Error("it reads") })
+		err := r.Read(timeoutCtx(t, 2*time.Second), func() { t.Error("f was called") })
 		if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "no quorum") {
 			t.Errorf("a read: %v", err)
 		}
@@ -140,9 +140,9 @@ func TestCallsWithoutAQuorumReportWhetherTheyMayApply(t *testing.T) {
 	})
 }
 
-func TestOpenNamesWhatIsWrong(t *testing.T) {
+func TestOpenReportsInvalidConfig(t *testing.T) {
 	t.Parallel()
-	c := replicatest.NewCluster(t, 1, newCounts)
+	c := replicatest.NewCluster(t, 1, newCounter)
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	testutil.Must(t, err)
 	defer func() { _ = taken.Close() }()
@@ -166,7 +166,8 @@ func TestOpenNamesWhatIsWrong(t *testing.T) {
 	} {
 		config := c.Configs[0]
 		change(&config)
-		if r, err := replica.Open(config, newCounts()); r != nil || err == nil || !strings.Contains(err.Error(), want) {
+		if r, err := replica.Open(config, newCounter()); r != nil || err == nil ||
+			!strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
@@ -177,7 +178,7 @@ func TestOpenNamesWhatIsWrong(t *testing.T) {
 // A node of the store must not become a peer: its commands would stop all learners.
 func TestStreamsOfTheStoreAreRefused(t *testing.T) {
 	t.Parallel()
-	run(t, replicas(1), newCounts, func(t *testing.T, c cluster[*counts]) {
+	runCluster(t, withReplicas(1), newCounter, func(t *testing.T, c cluster[*counter]) {
 		response := c.Hosts[0].Do(paxos.ClientRole, "POST /notify", "", "Connection: Upgrade",
 			"Upgrade: "+transport.Protocol)
 		testutil.Must(t, response.Want(http.StatusUpgradeRequired, ""))

@@ -8,7 +8,7 @@ import (
 
 func TestProposeIgnoresTheResultOfAFasterBrokenReplica(t *testing.T) {
 	t.Parallel()
-	run(t, replicas(3), newCounts, func(t *testing.T, c cluster[*counts]) {
+	runCluster(t, withReplicas(3), newCounter, func(t *testing.T, c cluster[*counter]) {
 		slow := make(chan struct{})
 		var failed atomic.Int32
 		for i := range 2 {
@@ -20,7 +20,7 @@ func TestProposeIgnoresTheResultOfAFasterBrokenReplica(t *testing.T) {
 		defer close(slow)
 		for i, call := range []struct{ key, command string }{{"", "a"}, {"", "b"}, {"k", "c"}, {"k", "c"}} {
 			callers.Go(func() {
-				got, err := c.replica(i%2).ProposeOnce(within(t, patience), call.key, []byte(call.command))
+				got, err := c.replica(i%2).ProposeOnce(timeoutCtx(t, testTimeout), call.key, []byte(call.command))
 				if string(got) != "1" || err != nil {
 					t.Errorf("%+v at m%d: got %q, %v", call, 1+i%2, got, err)
 				}

@@ -19,7 +19,7 @@ import (
 	"paxos/paxos"
 )
 
-// service is the replica's part of one life of one of its four nodes. It implements assembly.Service.
+// service is the replica's state in one of its four nodes, for one run of that node. It implements assembly.Service.
 type service struct {
 	*serve.Node
 	replica   *Replica
@@ -49,16 +49,16 @@ func (a application) NewMachine(disk *node.LearnerDisk, _ *logrus.Entry) node.Ma
 }
 
 func (a application) Start(n assembly.Node) (assembly.Service, error) {
-	machine, learns := n.Machine.(*custom.Machine)
-	if learns {
+	machine, isLearner := n.Machine.(*custom.Machine)
+	if isLearner {
 		if err := machine.Start(); err != nil {
 			return nil, err
 		}
 		n.Metrics.Counter("paxos_slow_calls_total", "Calls of the state machine that took more than a second.",
-			func() float64 { return float64(a.slow.Load()) })
+			func() float64 { return float64(a.slowCalls.Load()) })
 	}
 	return &service{Node: n.Node, replica: a.Replica, machine: machine, role: n.Role, gossip: n.Links.Gossip,
-		isResumed: learns && machine.Index() > 0}, nil
+		isResumed: isLearner && machine.Index() > 0}, nil
 }
 
 // Run lets the replica's methods use this node until it begins to stop.

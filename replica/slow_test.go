@@ -23,10 +23,10 @@ import (
 // longerThanLimits exceeds every fixed limit of a call.
 const longerThanLimits = 70 * time.Second
 
-// digestedDisk makes the replicas propose checks.
-type digestedDisk struct{ *diskCounts }
+// digestDisk is a replica.Digester, so the replicas propose commands that compare their digests.
+type digestDisk struct{ *diskCounter }
 
-func (d digestedDisk) Digest() []byte { return []byte{byte(d.contents().Index)} }
+func (d digestDisk) Digest() []byte { return []byte{byte(d.contents().Index)} }
 
 // readSlowly starts a read, and returns a channel that is closed at its end.
 func readSlowly(t *testing.T, c *testcluster.Cluster, r *replica.Replica, takes time.Duration) <-chan struct{} {
@@ -44,15 +44,15 @@ func readSlowly(t *testing.T, c *testcluster.Cluster, r *replica.Replica, takes 
 
 func TestSlowReadDelaysNoOtherRead(t *testing.T) {
 	t.Parallel()
-	runWrapped(t, replicas(3), func(d *diskCounts) replica.DiskMachine { return digestedDisk{d} },
+	runWrapped(t, withReplicas(3), func(d *diskCounter) replica.DiskMachine { return digestDisk{d} },
 		func(t *testing.T, c diskCluster) {
 			r := c.replica(0)
 			c.Sleep(300 * time.Millisecond)
 			propose(t, r, "a")
-			propose(t, r, "a") // its check comes during the read
+			propose(t, r, "a") // the comparison of its digest comes during the read
 			ended := readSlowly(t, c.Cluster, r, 12*time.Second)
 			for range 100 {
-				ctx := within(t, 100*time.Millisecond)
+				ctx := timeoutCtx(t, 100*time.Millisecond)
 				_, err := r.Status(ctx)
 				testutil.Must(t, err, r.ReadStale(ctx, func() {}), r.Read(ctx, func() {}))
 				c.Sleep(100 * time.Millisecond)
@@ -61,13 +61,13 @@ func TestSlowReadDelaysNoOtherRead(t *testing.T) {
 		})
 }
 
-// besideDisk is a replica.ConcurrentReader. The command "slow" takes 12 s.
-type besideDisk struct{ *diskCounts }
+// concurrentDisk is a replica.ConcurrentReader. The command "slow" takes 12 s.
+type concurrentDisk struct{ *diskCounter }
 
-func (besideDisk) ReadsBesideWrites() bool { return true }
+func (concurrentDisk) ReadsBesideWrites() bool { return true }
 
-func (d besideDisk) Begin() (replica.Batch, error) {
-	b, err := d.diskCounts.Begin()
+func (d concurrentDisk) Begin() (replica.Batch, error) {
+	b, err := d.diskCounter.Begin()
 	return slowBatch{b}, err
 }
 
@@ -81,42 +81,42 @@ func (b slowBatch) Apply(index uint64, logTime time.Duration, command []byte) ([
 }
 
 func (b slowBatch) Commit(r replica.Receipt) error {
-	<-time.After(10 * time.Millisecond) // the results are sent before
+	<-time.After(10 * time.Millisecond) // the results are sent before the commit ends
 	return b.Batch.Commit(r)
 }
 
 func TestConcurrentReaderAndItsWritesDoNotWaitForEachOther(t *testing.T) {
 	t.Parallel()
-	runWrapped(t, replicas(3), func(d *diskCounts) replica.DiskMachine { return besideDisk{d} },
+	runWrapped(t, withReplicas(3), func(d *diskCounter) replica.DiskMachine { return concurrentDisk{d} },
 		func(t *testing.T, c diskCluster) {
 			r := c.replica(0)
 			ended := readSlowly(t, c.Cluster, r, 12*time.Second)
 			for n := 1; n <= 20; n++ {
-				_, err := r.Propose(within(t, 100*time.Millisecond), []byte("a"))
+				_, err := r.Propose(timeoutCtx(t, 100*time.Millisecond), []byte("a"))
 				testutil.Must(t, err)
 				c.wantCount(t, 0, "a", n)
 			}
 			<-ended
-			_, _ = r.Propose(within(t, time.Second), []byte("slow"))
-			testutil.Must(t, c.replica(1).ReadStale(within(t, 100*time.Millisecond), func() {}))
+			_, _ = r.Propose(timeoutCtx(t, time.Second), []byte("slow"))
+			testutil.Must(t, c.replica(1).ReadStale(timeoutCtx(t, 100*time.Millisecond), func() {}))
 			c.wantCount(t, 1, "slow", 1)
 		})
 }
 
 func TestProposeUsesAShortDeadline(t *testing.T) {
 	t.Parallel()
-	run(t, replicas(1), newSlowCounts, func(t *testing.T, c cluster[*counts]) {
+	runCluster(t, withReplicas(1), newSlowMachine, func(t *testing.T, c cluster[*counter]) {
 		propose(t, c.replica(0), "0s")
 		c.Sleep(2 * time.Second) // the new cluster's own commands are over
 		c.Hosts[0].SetDiskDelay(15 * time.Millisecond)
-		_, err := c.replica(0).Propose(within(t, 100*time.Millisecond), []byte("0s"))
+		_, err := c.replica(0).Propose(timeoutCtx(t, 100*time.Millisecond), []byte("0s"))
 		testutil.Must(t, err)
 	})
 }
 
 func TestLeadKeepsItsTermThroughSlowCalls(t *testing.T) {
 	t.Parallel()
-	run(t, replicas(3), newSlowCounts, func(t *testing.T, c cluster[*counts]) {
+	runCluster(t, withReplicas(3), newSlowMachine, func(t *testing.T, c cluster[*counter]) {
 		next := leadEverywhere(t, c)
 		first := next(time.Second)
 		r := c.replica(first.replica)
@@ -139,7 +139,7 @@ func TestLeadKeepsItsTermThroughSlowCalls(t *testing.T) {
 
 func TestLeadBeginsUnderSlowCommands(t *testing.T) {
 	t.Parallel()
-	run(t, replicas(3), newSlowCounts, func(t *testing.T, c cluster[*counts]) {
+	runCluster(t, withReplicas(3), newSlowMachine, func(t *testing.T, c cluster[*counter]) {
 		ctx, stop := context.WithCancel(t.Context())
 		var callers sync.WaitGroup
 		defer callers.Wait()
@@ -160,8 +160,8 @@ func TestLeadBeginsUnderSlowCommands(t *testing.T) {
 
 func TestSlowApplyDoesNotFailAChangeOfMembers(t *testing.T) {
 	t.Parallel()
-	run(t, replicas(3), newSlowCounts, func(t *testing.T, c cluster[*counts]) {
-		_, _ = c.replica(0).Propose(within(t, time.Second), []byte("30s"))
+	runCluster(t, withReplicas(3), newSlowMachine, func(t *testing.T, c cluster[*counter]) {
+		_, _ = c.replica(0).Propose(timeoutCtx(t, time.Second), []byte("30s"))
 		if got := c.Paxosctl("member", "remove", "m3"); got.Code != 0 {
 			t.Fatal(got)
 		}
@@ -171,12 +171,12 @@ func TestSlowApplyDoesNotFailAChangeOfMembers(t *testing.T) {
 
 func TestSlowApplyDoesNotFailCalls(t *testing.T) {
 	t.Parallel()
-	run(t, replicas(3), newSlowCounts, func(t *testing.T, c cluster[*counts]) {
+	runCluster(t, withReplicas(3), newSlowMachine, func(t *testing.T, c cluster[*counter]) {
 		r, errs := c.replica(0), make(chan error)
 		propose(t, r, "0s")
 		calls := []func() error{
 			func() error { _, err := r.Propose(t.Context(), []byte(longerThanLimits.String())); return err },
-			func() error { _, err := c.replica(1).Propose(t.Context(), []byte("0s")); return err }, // its first
+			func() error { _, err := c.replica(1).Propose(t.Context(), []byte("0s")); return err }, // its first call
 			func() error { return r.Read(t.Context(), func() {}) },
 			func() error { return r.Backup(t.Context(), io.Discard) },
 		}
@@ -200,7 +200,7 @@ func TestSlowApplyDoesNotFailCalls(t *testing.T) {
 
 // slowState writes its snapshots slowly once the test enables that.
 type slowState struct {
-	*counts
+	*counter
 	isSlow *atomic.Bool
 }
 
@@ -210,17 +210,17 @@ func (s slowState) pause() {
 	}
 }
 
-func (s slowState) Snapshot(w io.Writer) error { s.pause(); return s.counts.Snapshot(w) }
-func (s slowState) Restore(r io.Reader) error  { s.pause(); return s.counts.Restore(r) }
+func (s slowState) Snapshot(w io.Writer) error { s.pause(); return s.counter.Snapshot(w) }
+func (s slowState) Restore(r io.Reader) error  { s.pause(); return s.counter.Restore(r) }
 
 func TestSlowSnapshotsDoNotFailPaxosctl(t *testing.T) {
 	t.Parallel()
 	var isSlow atomic.Bool
-	create := func() slowState { return slowState{newSlowCounts(), &isSlow} }
-	run(t, replicas(1, "--join=127.62.0.1:16001"), create, func(t *testing.T, c cluster[slowState]) {
+	create := func() slowState { return slowState{newSlowMachine(), &isSlow} }
+	runCluster(t, withReplicas(1, "--join=127.62.0.1:16001"), create, func(t *testing.T, c cluster[slowState]) {
 		file := filepath.Join(t.TempDir(), "backup")
 		propose(t, c.replica(0), "0s")
-		_, _ = c.replica(0).Propose(within(t, time.Second), []byte("25s"))
+		_, _ = c.replica(0).Propose(timeoutCtx(t, time.Second), []byte("25s"))
 		isSlow.Store(true)
 		if got := c.Paxosctl("backup", file); got.Code != 0 {
 			t.Fatal(got)
@@ -235,7 +235,7 @@ func TestSlowSnapshotsDoNotFailPaxosctl(t *testing.T) {
 			t.Fatal(got)
 		}
 		isSlow.Store(false)
-		if got := countAt(t, c.replica(0), c.machine(0).counts, "25s"); got != 1 {
+		if got := countAt(t, c.replica(0), c.machine(0).counter, "25s"); got != 1 {
 			t.Errorf("the count is %d", got)
 		}
 	})
@@ -243,7 +243,7 @@ func TestSlowSnapshotsDoNotFailPaxosctl(t *testing.T) {
 
 // slowRestore reads its snapshot at about 80 KB a second.
 type slowRestore struct {
-	*diskCounts
+	*diskCounter
 	restores *atomic.Int32
 }
 
@@ -253,7 +253,7 @@ func (d slowRestore) Restore(r io.Reader) error {
 	if err != nil {
 		return err
 	}
-	return d.diskCounts.Restore(bytes.NewReader(text))
+	return d.diskCounter.Restore(bytes.NewReader(text))
 }
 
 type slowReader struct{ io.Reader }
@@ -267,9 +267,9 @@ func (r slowReader) Read(b []byte) (int, error) {
 // loseDiskOfSlowRestore runs test while m3 restores the state of the others, which takes 25 s.
 func loseDiskOfSlowRestore(t *testing.T, test func(_ *testing.T, _ diskCluster, restores *atomic.Int32)) {
 	var restores atomic.Int32
-	wrap := func(d *diskCounts) replica.DiskMachine { return slowRestore{d, &restores} }
-	runWrapped(t, replicas(3, "--snapshot-slots=16", "--heal-after=5s"), wrap, func(t *testing.T, c diskCluster) {
-		c.fill(t, 99)
+	wrap := func(d *diskCounter) replica.DiskMachine { return slowRestore{d, &restores} }
+	runWrapped(t, withReplicas(3, "--snapshot-slots=16", "--heal-after=5s"), wrap, func(t *testing.T, c diskCluster) {
+		c.fillUntilTruncated(t, 99)
 		for _, h := range c.Hosts[:2] {
 			h.Stop() // so that it has no log in memory
 			h.Start()

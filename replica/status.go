@@ -9,7 +9,8 @@ import (
 	"paxos/paxos"
 )
 
-// Status is what one replica knows. It may be out of date, so do not use it to decide who works: see [Replica.Lead].
+// Status is one replica's view of the cluster. It may be out of date, so do not use it to decide which replica runs
+// background work: see [Replica.Lead].
 type Status struct {
 	// Name is Config.Name.
 	Name string
@@ -48,8 +49,8 @@ type Status struct {
 	SnapshotErr error
 }
 
-// Status needs no quorum. It waits for a busy state machine as Read does, and fails if the replica is closed or has
-// failed.
+// Status returns the replica's status. It needs no quorum. It waits for a busy state machine as Read does, and fails if
+// the replica is closed or has failed.
 func (r *Replica) Status(ctx context.Context) (s Status, _ error) {
 	err := r.withLearner(ctx, "status", func(ctx context.Context, n *service) error {
 		if err := n.Loop.Inspect(ctx, func() { s = n.status() }); err != nil {

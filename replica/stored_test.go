@@ -16,22 +16,22 @@ import (
 	"paxos/test/support/testutil"
 )
 
-var write = flag.Bool("write", false, "write the newest version's directory anew; only until it is released")
+var rewrite = flag.Bool("write", false, "write the newest version's directory anew; only until it is released")
 
 // The directory has a snapshot with an idempotency key, and a log beyond it.
 func TestStoredDirectoryOpens(t *testing.T) {
 	t.Parallel()
 	for version := paxos.Number(4); version <= paxos.Reads; version++ {
 		stored := fmt.Sprint("testdata/version", version)
-		t.Run(stored, func(t *testing.T) { openStored(t, stored, *write && version == paxos.Reads) })
+		t.Run(stored, func(t *testing.T) { openStored(t, stored, *rewrite && version == paxos.Reads) })
 	}
 }
 
 func openStored(t *testing.T, stored string, writeFirst bool) {
 	t.Parallel()
-	c := replicatest.NewCluster(t, 1, newCounts, "--snapshot-slots=16", "--segment-bytes=65536")
+	c := replicatest.NewCluster(t, 1, newCounter, "--snapshot-slots=16", "--segment-bytes=65536")
 	once := func() string {
-		result, err := c.Replicas[0].ProposeOnce(within(t, patience), "first", []byte("a"))
+		result, err := c.Replicas[0].ProposeOnce(timeoutCtx(t, testTimeout), "first", []byte("a"))
 		testutil.Must(t, err)
 		return string(result)
 	}
@@ -42,7 +42,7 @@ func openStored(t *testing.T, stored string, writeFirst bool) {
 			propose(t, c.Replicas[0], "a")
 		}
 		c.Stop(0)
-		store(t, c.Configs[0].Dir, stored)
+		saveTestdata(t, c.Configs[0].Dir, stored)
 	}
 	c.LoseDisk(0)
 	testutil.Must(t, os.CopyFS(c.Configs[0].Dir, os.DirFS(stored)))
@@ -59,9 +59,10 @@ func awaitNewestVersion(t *testing.T, dir string) {
 	})
 }
 
-func store(t *testing.T, dir, stored string) {
+// saveTestdata copies a data directory to the testdata directory stored.
+func saveTestdata(t *testing.T, dir, stored string) {
 	testutil.Must(t, os.RemoveAll(stored), os.CopyFS(stored, os.DirFS(dir)))
-	for _, pattern := range []string{"LOCK", "*/LOCK", "*/spare.tmp", "*/peers.json"} { // of this host
+	for _, pattern := range []string{"LOCK", "*/LOCK", "*/spare.tmp", "*/peers.json"} { // specific to this host
 		names, _ := filepath.Glob(filepath.Join(stored, pattern))
 		for _, name := range names {
 			testutil.Must(t, os.Remove(name))
@@ -73,23 +74,23 @@ func store(t *testing.T, dir, stored string) {
 func TestStoredDirectoryOfADiskMachineOpens(t *testing.T) {
 	t.Parallel()
 	const stored = "testdata/disk5"
-	machine := &diskCounts{}
-	c := replicatest.NewDiskCluster(t, 1, func(string) (*diskCounts, error) { return machine, nil },
+	machine := &diskCounter{}
+	c := replicatest.NewDiskCluster(t, 1, func(string) (*diskCounter, error) { return machine, nil },
 		"--segment-bytes=65536")
-	if *write && paxos.Reads == 5 {
+	if *rewrite && paxos.Reads == 5 {
 		awaitNewestVersion(t, c.Configs[0].Dir)
 		proposeOnce(t, c.Replicas[0], "first", "a")
 		c.Stop(0)
 		c.Start(0)
 		proposeOnce(t, c.Replicas[0], "second", "a")
 		c.Stop(0)
-		store(t, c.Configs[0].Dir, stored)
+		saveTestdata(t, c.Configs[0].Dir, stored)
 		snapshots, _ := filepath.Glob(stored + "/learner/*.snapshot")
 		text, err := json.Marshal(machine.contents())
 		testutil.Must(t, err, os.Remove(snapshots[1]), os.WriteFile(stored+"/machine.json", text, 0o600))
 	}
 	c.LoseDisk(0)
-	machine = &diskCounts{}
+	machine = &diskCounter{}
 	text, err := os.ReadFile(stored + "/machine.json")
 	testutil.Must(t, err, json.Unmarshal(text, &machine.committed), os.CopyFS(c.Configs[0].Dir, os.DirFS(stored)))
 	c.Start(0)

@@ -17,13 +17,13 @@ import (
 
 func TestIdleLogTimeSurvivesItsLeader(t *testing.T) {
 	t.Parallel()
-	create := func() *timed {
-		m := &timed{counts: newCounts(), writing: make(chan struct{})}
+	create := func() *timedMachine {
+		m := &timedMachine{counter: newCounter(), writing: make(chan struct{})}
 		m.hook = func(string) []byte { return []byte(m.logTime.String()) }
 		close(m.writing)
 		return m
 	}
-	run(t, replicas(3), create, func(t *testing.T, c cluster[*timed]) {
+	runCluster(t, withReplicas(3), create, func(t *testing.T, c cluster[*timedMachine]) {
 		const idle = 20900 * time.Millisecond
 		for _, killed := range []bool{false, true} {
 			leader := c.Leader()
@@ -45,30 +45,30 @@ func TestIdleLogTimeSurvivesItsLeader(t *testing.T) {
 	})
 }
 
-// bulky has a large snapshot, and no state in memory.
-type bulky struct {
+// largeMachine has a large snapshot, and no state in memory.
+type largeMachine struct {
 	size int64
 	heap int64 // during Restore
 }
 
-const bulkyBytes = 48 << 20
+const largeSnapshotBytes = 48 << 20
 
-type zeros int64
+type zeroView int64
 
-func (z zeros) WriteTo(w io.Writer) (n int64, err error) {
+func (z zeroView) WriteTo(w io.Writer) (n int64, err error) {
 	for b := make([]byte, 1<<20); n < int64(z) && err == nil; n += int64(len(b)) {
 		_, err = w.Write(b)
 	}
 	return n, err
 }
 
-func (m *bulky) Apply([]byte) []byte { m.size = bulkyBytes; return nil }
+func (m *largeMachine) Apply([]byte) []byte { m.size = largeSnapshotBytes; return nil }
 
-func (m *bulky) Snapshot(w io.Writer) error { _, err := zeros(m.size).WriteTo(w); return err }
+func (m *largeMachine) Snapshot(w io.Writer) error { _, err := zeroView(m.size).WriteTo(w); return err }
 
-func (m *bulky) Freeze() io.WriterTo { return zeros(m.size) }
+func (m *largeMachine) Freeze() io.WriterTo { return zeroView(m.size) }
 
-func (m *bulky) Restore(r io.Reader) (err error) {
+func (m *largeMachine) Restore(r io.Reader) (err error) {
 	m.heap = liveHeap()
 	m.size, err = io.Copy(io.Discard, r)
 	return err
@@ -83,7 +83,7 @@ func liveHeap() int64 {
 
 // This test measures the heap, so it does not run in parallel.
 func TestRestoreStreamsItsSnapshot(t *testing.T) {
-	c := replicatest.NewCluster(t, 1, func() *bulky { return &bulky{} }, "--snapshot-slots=64")
+	c := replicatest.NewCluster(t, 1, func() *largeMachine { return &largeMachine{} }, "--snapshot-slots=64")
 	for range 64 {
 		propose(t, c.Replicas[0], "a")
 	}
@@ -91,14 +91,14 @@ func TestRestoreStreamsItsSnapshot(t *testing.T) {
 		names, _ := filepath.Glob(c.Configs[0].Dir + "/learner/*.snapshot")
 		return slices.ContainsFunc(names, func(name string) bool {
 			info, err := os.Stat(name)
-			return err == nil && info.Size() > bulkyBytes
+			return err == nil && info.Size() > largeSnapshotBytes
 		})
 	})
 	c.Stop(0)
 	before := liveHeap()
 	c.Start(0)
 	c.Stop(0)
-	if m := c.Machines[0]; m.heap == 0 || m.heap-before > bulkyBytes/2 || m.size != bulkyBytes {
+	if m := c.Machines[0]; m.heap == 0 || m.heap-before > largeSnapshotBytes/2 || m.size != largeSnapshotBytes {
 		t.Errorf("Restore has read %d bytes, and the heap has grown by %d", m.size, m.heap-before)
 	}
 }

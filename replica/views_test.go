@@ -16,8 +16,8 @@ import (
 
 func TestStateInAFileIsAppliedOnce(t *testing.T) {
 	t.Parallel()
-	file := newCounts()
-	run(t, replicas(1), func() *counts { return file }, func(t *testing.T, c cluster[*counts]) {
+	file := newCounter()
+	runCluster(t, withReplicas(1), func() *counter { return file }, func(t *testing.T, c cluster[*counter]) {
 		for range 10 {
 			propose(t, c.replica(0), "a")
 		}
@@ -27,26 +27,26 @@ func TestStateInAFileIsAppliedOnce(t *testing.T) {
 	})
 }
 
-// locking cannot apply while a view is open, like bbolt when its file grows.
-type locking struct {
-	*counts
+// lockingMachine cannot apply while a view is open, like bbolt when its file grows.
+type lockingMachine struct {
+	*counter
 	lock             chan struct{}
 	frozen, complete atomic.Int32
 }
 
-func (m *locking) Apply(command []byte) []byte {
+func (m *lockingMachine) Apply(command []byte) []byte {
 	m.lock <- struct{}{}
 	defer func() { <-m.lock }()
-	return m.counts.Apply(command)
+	return m.counter.Apply(command)
 }
 
-func (m *locking) Freeze() io.WriterTo {
+func (m *lockingMachine) Freeze() io.WriterTo {
 	m.lock <- struct{}{}
 	m.frozen.Add(1)
 	return m
 }
 
-func (m *locking) WriteTo(w io.Writer) (int64, error) {
+func (m *lockingMachine) WriteTo(w io.Writer) (int64, error) {
 	defer func() { <-m.lock }()
 	<-time.After(50 * time.Millisecond)
 	err := m.Snapshot(w)
@@ -58,11 +58,13 @@ func (m *locking) WriteTo(w io.Writer) (int64, error) {
 
 func TestFreezerMayMakeApplyWait(t *testing.T) {
 	t.Parallel()
-	create := func() *locking { return &locking{counts: newCounts(), lock: make(chan struct{}, 1)} }
-	run(t, replicas(3, "--snapshot-slots=4"), create, func(t *testing.T, c cluster[*locking]) {
+	create := func() *lockingMachine {
+		return &lockingMachine{counter: newCounter(), lock: make(chan struct{}, 1)}
+	}
+	runCluster(t, withReplicas(3, "--snapshot-slots=4"), create, func(t *testing.T, c cluster[*lockingMachine]) {
 		var callers sync.WaitGroup
 		for i := range 9 {
-			r, ctx := c.replica(i%3), within(t, patience)
+			r, ctx := c.replica(i%3), timeoutCtx(t, testTimeout)
 			callers.Go(func() {
 				for range 20 {
 					if _, err := r.Propose(ctx, []byte("a")); err != nil {
@@ -82,23 +84,23 @@ func TestFreezerMayMakeApplyWait(t *testing.T) {
 	})
 }
 
-// flaky fails at its first snapshot with a command.
-type flaky struct {
-	*counts
+// flakySnapshotter fails its first snapshot after a command.
+type flakySnapshotter struct {
+	*counter
 	attempts atomic.Int32
 }
 
-func (m *flaky) Snapshot(w io.Writer) error {
+func (m *flakySnapshotter) Snapshot(w io.Writer) error {
 	if len(m.byName) > 0 && m.attempts.Add(1) == 1 {
 		return fmt.Errorf("no encoder: %w", context.Canceled) // must not be mistaken for a normal stop
 	}
-	return m.counts.Snapshot(w)
+	return m.counter.Snapshot(w)
 }
 
 func TestErrorOfSnapshotIsReportedAndRetried(t *testing.T) {
 	t.Parallel()
-	create := func() *flaky { return &flaky{counts: newCounts()} }
-	run(t, replicas(3, "--snapshot-slots=64"), create, func(t *testing.T, c cluster[*flaky]) {
+	create := func() *flakySnapshotter { return &flakySnapshotter{counter: newCounter()} }
+	runCluster(t, withReplicas(3, "--snapshot-slots=64"), create, func(t *testing.T, c cluster[*flakySnapshotter]) {
 		for range 64 {
 			propose(t, c.replica(1), "a")
 		}

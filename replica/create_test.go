@@ -15,26 +15,28 @@ import (
 
 func TestReplicasStartAtTheNewestVersion(t *testing.T) {
 	t.Parallel()
-	for name, way := range map[string]struct {
+	for name, method := range map[string]struct {
 		replicas int
 		create   func(*testing.T, diskCluster) error
 	}{
 		"by itself": {1, func(*testing.T, diskCluster) error { return nil }},
-		"Init":      {3, func(t *testing.T, c diskCluster) error { return c.replica(0).Init(within(t, time.Minute)) }},
+		"Init": {3, func(t *testing.T, c diskCluster) error {
+			return c.replica(0).Init(timeoutCtx(t, time.Minute))
+		}},
 		"InitFrom": {3, func(t *testing.T, c diskCluster) error {
-			return c.replica(0).InitFrom(within(t, time.Minute), snapshotOf(t, diskContents{Index: 1}))
+			return c.replica(0).InitFrom(timeoutCtx(t, time.Minute), snapshotOf(t, diskContents{Index: 1}))
 		}},
 	} {
 		for _, after := range []time.Duration{0, time.Hour} {
 			t.Run(fmt.Sprint(name, ", ", after), func(t *testing.T) {
 				t.Parallel()
-				o := replicas(way.replicas, fmt.Sprint("--raise-after=", after))
+				o := withReplicas(method.replicas, fmt.Sprint("--raise-after=", after))
 				o.Stopped = true
 				runOnDisk(t, o, func(t *testing.T, c diskCluster) {
 					c.Start()
-					testutil.Must(t, way.create(t, c))
+					testutil.Must(t, method.create(t, c))
 					propose(t, c.replica(0), "a")
-					status, err := c.replica(0).Status(within(t, time.Minute))
+					status, err := c.replica(0).Status(timeoutCtx(t, time.Minute))
 					if err != nil || status.Version != int(paxos.Reads) {
 						t.Errorf("after the first command, the version is %d; error: %v", status.Version, err)
 					}
@@ -44,14 +46,14 @@ func TestReplicasStartAtTheNewestVersion(t *testing.T) {
 	}
 }
 
-func TestOpenReplicasNeedConsent(t *testing.T) {
+func TestInitOfExposedReplicasNeedsInsecure(t *testing.T) {
 	t.Parallel()
-	o := replicas(3, "--bind=0.0.0.0")
+	o := withReplicas(3, "--bind=0.0.0.0")
 	o.Stopped = true
 	runOnDisk(t, o, func(t *testing.T, c diskCluster) {
 		c.Start()
-		for _, err := range []error{c.replica(0).Init(within(t, time.Minute)),
-			c.replica(0).InitFrom(within(t, time.Minute), snapshotOf(t, diskContents{Index: 1}))} {
+		for _, err := range []error{c.replica(0).Init(timeoutCtx(t, time.Minute)),
+			c.replica(0).InitFrom(timeoutCtx(t, time.Minute), snapshotOf(t, diskContents{Index: 1}))} {
 			if err == nil || !strings.Contains(err.Error(), "Config.Insecure") {
 				t.Errorf("a new cluster: %v", err)
 			}
@@ -61,6 +63,6 @@ func TestOpenReplicasNeedConsent(t *testing.T) {
 			h.Configure = func(c *replica.Config) { c.Insecure = true }
 		}
 		c.Start()
-		testutil.Must(t, c.replica(0).Init(within(t, time.Minute)))
+		testutil.Must(t, c.replica(0).Init(timeoutCtx(t, time.Minute)))
 	})
 }
