@@ -1,7 +1,7 @@
 package packs
 
-// ErrBooks is the error of a failed audit.
-var ErrBooks = errBooks
+// ErrAccounting is the error of a failed audit.
+var ErrAccounting = errAccounting
 
 // ForgetFirstPack acts like a bug that clears the bits of values that are still needed.
-func (s *Shelf) ForgetFirstPack() { delete(s.saved.shares, s.saved.packs()[0]) }
+func (s *Shelf) ForgetFirstPack() { delete(s.saved.usage, s.saved.packs()[0]) }

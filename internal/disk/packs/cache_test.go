@@ -13,7 +13,7 @@ func TestStageDropsOnlyBulkPacksFromTheCache(t *testing.T) {
 	for loadTime, wantCached := range map[time.Duration]bool{time.Second: true, time.Millisecond: false} {
 		synctest.Test(t, func(t *testing.T) {
 			l := newLearner(t, 1)
-			l.do(kv.MoveValues{})
+			l.apply(kv.MoveValues{})
 			for key := range keys {
 				l.put(key)
 			}
@@ -22,7 +22,7 @@ func TestStageDropsOnlyBulkPacksFromTheCache(t *testing.T) {
 			if cached := l.disk.Cached(); cached >= keys*valueBytes != wantCached {
 				t.Errorf("after a load of %v, %d bytes are cached", loadTime, cached)
 			}
-			l.wantState()
+			l.checkState()
 		})
 	}
 }

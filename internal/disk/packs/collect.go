@@ -8,52 +8,54 @@ import (
 )
 
 const (
-	// Packs smaller than 1/smallPart of Options.PackBytes are merged once there are joinAt of them.
-	smallPart = 16
-	joinAt    = 4
-	// Disk space is short if less than shortPacks times Options.PackBytes is free for each copy. That is twice the free
-	// space at which a learner stops writes, so garbage is collected before writes stop.
-	shortPacks = 8
-	// An audit is a walk over the whole state (see makePlan). It is due when the retired packs reach 1/auditPart of the
-	// state's size, or auditBytes for each change that the walk will visit. So audits cost constant time for each byte
-	// written.
-	auditPart  = 8
-	auditBytes = 1 << 10
+	// Packs smaller than Options.PackBytes/smallPackDivisor are merged once there are minPacksToMerge of them.
+	smallPackDivisor = 16
+	minPacksToMerge  = 4
+	// Disk space is low if less than lowSpacePacks times Options.PackBytes is free for each copy. That is twice the
+	// free space at which a learner stops writes, so garbage is collected before writes stop.
+	lowSpacePacks = 8
+	// An audit is a walk over the whole state (see makePlan), after which the files of retired packs may be removed. It
+	// is due when these packs reach 1/auditDivisor of the state's size, or auditBytesPerChange for each change that the
+	// walk will visit. So audits cost constant time for each byte written.
+	auditDivisor        = 8
+	auditBytesPerChange = 1 << 10
 )
 
-// pressure says how much garbage a disk can afford: dead changes may take 1/pressure of the bytes of the kept changes.
+// pressure says how much garbage a disk can afford. A change is one version of a key; it is kept while the state
+// contains it, and dead afterwards. Dead changes may take 1/pressure of the bytes of the kept changes.
 type pressure int64
 
 const (
-	roomy pressure = 1
-	// crowded leaves space for a transfer, during which a learner holds another learner's packs beside its own.
-	crowded pressure = 4
-	short   pressure = 16
+	lowPressure pressure = 1
+	// mediumPressure leaves space for a transfer, during which a learner holds another learner's packs beside its own.
+	mediumPressure pressure = 4
+	highPressure   pressure = 16
 )
 
 // pressureAt returns the pressure on a disk that has room free bytes for each copy.
 func (s *Shelf) pressureAt(room int64) pressure {
-	switch all, _ := s.saved.weights(); {
-	case room < shortPacks*s.opts.PackBytes:
-		return short
+	switch all, _ := s.saved.sizes(); {
+	case room < lowSpacePacks*s.opts.PackBytes:
+		return highPressure
 	case room < all+all/2:
-		return crowded
+		return mediumPressure
 	}
-	return roomy
+	return lowPressure
 }
 
 // isWasteful reports whether packs should be collected, given the bytes of all their changes and of their kept changes.
 func (s *Shelf) isWasteful(all, kept int64) bool { return all-kept > kept/int64(s.pressure) }
 
-// collect removes packs from a plan, and returns their kept changes, sorted. It picks flawed packs, the emptiest packs
-// and small packs, until the kept changes would fill a pack. The result never exceeds most bytes.
-func (s *Shelf) collect(p *plan, most int64) (survivors []*kv.Change) {
-	all, kept := p.weights()
-	isSmall := func(pack *pack) bool { return pack.weight < s.opts.PackBytes/smallPart }
+// collect removes packs from a plan, and returns their kept changes, sorted, which the caller must write to new packs.
+// It picks damaged packs, the emptiest packs and small packs, until the kept changes would fill a pack. The result
+// never exceeds maxBytes.
+func (s *Shelf) collect(p *plan, maxBytes int64) (moved []*kv.Change) {
+	all, kept := p.sizes()
+	isSmall := func(pack *pack) bool { return pack.changeBytes < s.opts.PackBytes/smallPackDivisor }
 	packs, small, fill := p.packs(), 0, map[*pack]float64{}
 	for _, pack := range packs {
 		if !pack.flawed.Load() {
-			fill[pack] = float64(p.shares[pack].weight) / float64(pack.weight)
+			fill[pack] = float64(p.usage[pack].keptBytes) / float64(pack.changeBytes)
 		}
 		if isSmall(pack) {
 			small++
@@ -62,22 +64,22 @@ func (s *Shelf) collect(p *plan, most int64) (survivors []*kv.Change) {
 	slices.SortStableFunc(packs, func(a, b *pack) int { return cmp.Compare(fill[a], fill[b]) })
 	var taken int64
 	for _, pack := range packs {
-		part := p.shares[pack]
-		wanted := fill[pack] == 0 || small >= joinAt && isSmall(pack) ||
-			s.isWasteful(all, kept) && s.isWasteful(pack.weight, part.weight)
-		if !wanted || taken >= s.opts.PackBytes || taken+part.weight > most {
+		usage := p.usage[pack]
+		wanted := fill[pack] == 0 || small >= minPacksToMerge && isSmall(pack) ||
+			s.isWasteful(all, kept) && s.isWasteful(pack.changeBytes, usage.keptBytes)
+		if !wanted || taken >= s.opts.PackBytes || taken+usage.keptBytes > maxBytes {
 			continue
 		}
 		for i, c := range pack.changes {
-			if part.kept.has(uint32(i)) {
-				survivors = append(survivors, c)
+			if usage.kept.has(uint32(i)) {
+				moved = append(moved, c)
 			}
 		}
-		all, taken = all-pack.weight+part.weight, taken+part.weight
-		delete(p.shares, pack)
+		all, taken = all-pack.changeBytes+usage.keptBytes, taken+usage.keptBytes
+		delete(p.usage, pack)
 	}
-	slices.SortFunc(survivors, (*kv.Change).Compare)
-	return survivors
+	slices.SortFunc(moved, (*kv.Change).Compare)
+	return moved
 }
 
 // isAuditDue reports whether the next save should walk the whole state, so that retired packs can be removed. A damaged
@@ -90,9 +92,10 @@ func (s *Shelf) isAuditDue() bool {
 		}
 		retired += r.size
 	}
-	for pack := range s.saved.shares {
+	for pack := range s.saved.usage {
 		changes += int64(pack.count)
 	}
-	_, kept := s.saved.weights()
-	return s.dayHasPassed || retired > 0 && (s.pressure == short || retired >= min(kept/auditPart, changes*auditBytes))
+	_, kept := s.saved.sizes()
+	return s.scanRoundDone ||
+		retired > 0 && (s.pressure == highPressure || retired >= min(kept/auditDivisor, changes*auditBytesPerChange))
 }

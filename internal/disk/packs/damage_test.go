@@ -15,50 +15,53 @@ import (
 	"paxos/test/support/testutil"
 )
 
-var harms = map[string]func(l *learner, name string){
-	"a flipped value": func(l *learner, name string) { l.flip(name, 5) },
-	"a flipped head":  func(l *learner, name string) { l.flip(name, -1) },
-	"a lost file":     func(l *learner, name string) { testutil.Must(l.t, l.disk.Remove(name), l.disk.SyncDir(dir)) },
-	"an empty file":   func(l *learner, name string) { testutil.Must(l.t, l.disk.Put(name, nil)) },
+// corruptions lists ways to damage a pack's file.
+var corruptions = map[string]func(l *testLearner, name string){
+	"a flipped value": func(l *testLearner, name string) { l.flipBit(name, 5) },
+	"a flipped head":  func(l *testLearner, name string) { l.flipBit(name, -1) },
+	"a lost file": func(l *testLearner, name string) {
+		testutil.Must(l.t, l.disk.Remove(name), l.disk.SyncDir(dataDir))
+	},
+	"an empty file": func(l *testLearner, name string) { testutil.Must(l.t, l.disk.Put(name, nil)) },
 }
 
 func TestScanFindsDamageAndATwinRepairsIt(t *testing.T) {
-	for name, harm := range harms {
+	for name, corrupt := range corruptions {
 		for i, suffix := range []string{".pack", ".twin", ".pack", ".twin"} {
-			l := filled(t, 40)
-			if harm(l, l.files(suffix)[1]); i >= 2 {
+			l := newFilledLearner(t, 40)
+			if corrupt(l, l.files(suffix)[1]); i >= 2 {
 				l.start()
 			}
 			for range l.shelf.Stats().Packs {
 				testutil.Must(t, l.shelf.Scan(func(int64) error { return nil }))
 			}
-			if l.wantState(); !l.shelf.Stats().Untidy {
+			if l.checkState(); !l.shelf.Stats().Untidy {
 				t.Fatalf("%s in a %s is not noticed", name, suffix)
 			}
 			saved := l.save()
 			for _, other := range l.files(map[string]string{".pack": ".twin", ".twin": ".pack"}[suffix]) {
 				testutil.Must(t, l.disk.Remove(other))
 			}
-			if l.start(); l.found.Kept.Slot != saved.Slot {
-				t.Fatalf("%s in a %s is not repaired: %v", name, suffix, l.found.Damaged)
+			if l.start(); l.opened.Kept.Slot != saved.Slot {
+				t.Fatalf("%s in a %s is not repaired: %v", name, suffix, l.opened.Damaged)
 			}
-			l.wantState()
+			l.checkState()
 		}
 	}
 }
 
-func TestLostHeadsKeepTheFilesUntilANewerRoot(t *testing.T) {
-	for name, harm := range harms {
+func TestUnreadableRootsKeepTheirFilesUntilANewerRoot(t *testing.T) {
+	for name, corrupt := range corruptions {
 		if name == "a flipped value" {
 			continue
 		}
-		l := filled(t, 40)
-		early := filled(t, 3).View()
-		harm(l, l.files(".pack")[1])
-		harm(l, l.files(".twin")[1])
+		l := newFilledLearner(t, 40)
+		early := newFilledLearner(t, 3).View()
+		corrupt(l, l.files(".pack")[1])
+		corrupt(l, l.files(".twin")[1])
 		before := l.disk.Files()
-		if l.start(); l.found.State != nil || l.found.Kept.Slot != 0 || len(l.found.Damaged) != 2 {
-			t.Fatalf("%s: %+v", name, l.found)
+		if l.start(); l.opened.State != nil || l.opened.Kept.Slot != 0 || len(l.opened.Damaged) != 2 {
+			t.Fatalf("%s: %+v", name, l.opened)
 		}
 		_, err := l.trySave(early)
 		testutil.Must(t, err)
@@ -68,46 +71,46 @@ func TestLostHeadsKeepTheFilesUntilANewerRoot(t *testing.T) {
 		if l.save(); slices.ContainsFunc(before, func(f string) bool { return slices.Contains(l.disk.Files(), f) }) {
 			t.Fatalf("%s: after a newer root %v remain", name, l.disk.Files())
 		}
-		l.wantState()
+		l.checkState()
 	}
 }
 
 func TestPreviousRootReplacesADamagedOne(t *testing.T) {
-	l := filled(t, 40)
+	l := newFilledLearner(t, 40)
 	l.put(1)
 	saved := l.save()
-	l.flip(l.files(".root")[1], 100)
-	if l.start(); l.found.Kept.Slot != saved.Previous || l.found.Kept.Previous != 0 {
-		t.Fatalf("%+v", l.found)
+	l.flipBit(l.files(".root")[1], 100)
+	if l.start(); l.opened.Kept.Slot != saved.Previous || l.opened.Kept.Previous != 0 {
+		t.Fatalf("%+v", l.opened)
 	}
-	l.wantState()
+	l.checkState()
 }
 
 // damagePack flips the first value in both copies of a pack, and restarts the learner with these peers.
-func (l *learner) damagePack(index int, peers ...*learner) {
-	l.flip(l.files(".pack")[index], 5)
-	l.flip(l.files(".twin")[index], 5)
-	l.peers = append([]*learner{}, peers...)
+func (l *testLearner) damagePack(index int, peers ...*testLearner) {
+	l.flipBit(l.files(".pack")[index], 5)
+	l.flipBit(l.files(".twin")[index], 5)
+	l.peers = append([]*testLearner{}, peers...)
 	l.start()
 }
 
 func TestDamagedValueIsRepairedFromAPeer(t *testing.T) {
-	l := filled(t, 40)
-	l.damagePack(1, replayed(l, 2))
-	if l.wantState(); l.shelf.Stats().Repairs != 1 {
+	l := newFilledLearner(t, 40)
+	l.damagePack(1, newPeerOf(l, 2))
+	if l.checkState(); l.shelf.Stats().Repairs != 1 {
 		t.Fatalf("%+v", l.shelf.Stats())
 	}
 	l.save()
 	l.peers = nil
 	l.start()
-	l.wantState()
+	l.checkState()
 }
 
 func TestLostValueFailsOnlyItsOwnReads(t *testing.T) {
-	l := filled(t, 40)
-	peer := replayed(l, 2)
+	l := newFilledLearner(t, 40)
+	peer := newPeerOf(l, 2)
 	l.damagePack(1)
-	for range 2 { // saves and restarts keep all the rest
+	for range 2 { // the other values survive saves and restarts
 		if !l.lacksValue() || len(l.shelf.Lost()) != 1 {
 			t.Fatalf("lost: %v", l.shelf.Lost())
 		}
@@ -117,12 +120,12 @@ func TestLostValueFailsOnlyItsOwnReads(t *testing.T) {
 		}
 	}
 	l.peers = append(l.peers, peer)
-	l.wantState()
+	l.checkState()
 }
 
 func TestSlotThatMissesAValueChangesNothing(t *testing.T) {
-	l := filled(t, 40)
-	peer := replayed(l, 2)
+	l := newFilledLearner(t, 40)
+	peer := newPeerOf(l, 2)
 	l.damagePack(1)
 	slot, before := l.Applied(), encode(peer.View())
 	entry := paxos.Entry{Slot: slot}
@@ -147,22 +150,22 @@ func TestSlotThatMissesAValueChangesNothing(t *testing.T) {
 		t.Errorf("the outcomes are %v, not %v", got, want)
 	}
 	l.log = append(l.log, entry)
-	l.wantState()
+	l.checkState()
 }
 
-func TestTransferGoesOnPastAnUnreadableSector(t *testing.T) {
-	from := filled(t, 40)
-	peer := replayed(from, 2)
-	from.peers = []*learner{}
+func TestTransferContinuesPastAnUnreadableSector(t *testing.T) {
+	from := newFilledLearner(t, 40)
+	peer := newPeerOf(from, 2)
+	from.peers = []*testLearner{}
 	from.start()
 	d := newDownload(from)
-	d.to.peers = []*learner{peer}
+	d.to.peers = []*testLearner{peer}
 	d.to.start()
 	bad := strings.TrimSuffix(from.files(".pack")[1], ".pack")
 	content, err := from.disk.Content(bad + ".pack")
 	testutil.Must(t, err)
-	from.flip(bad+".pack", 5)
-	from.flip(bad+".twin", 5)
+	from.flipBit(bad+".pack", 5)
+	from.flipBit(bad+".twin", 5)
 	failed := false
 	from.disk.Inject(func(op memfs.Op) *memfs.Fault { // only the first read of the whole pack
 		if failed || op.Kind != memfs.ReadOp || !strings.HasPrefix(op.Name, bad) || op.Size != len(content) {
@@ -176,11 +179,11 @@ func TestTransferGoesOnPastAnUnreadableSector(t *testing.T) {
 	}
 }
 
-func TestRewrittenDamagedPackIsRemovedWithoutWaitingForADay(t *testing.T) {
-	l := filled(t, 2000)
-	l.save() // audits
+func TestDamagedPackIsRemovedSoonAfterItsRewrite(t *testing.T) {
+	l := newFilledLearner(t, 2000)
+	l.save() // this save runs an audit
 	damaged := l.files(".pack")[1]
-	l.flip(damaged, 0)
+	l.flipBit(damaged, 0)
 	for range l.shelf.Stats().Packs {
 		testutil.Must(t, l.shelf.Scan(func(int64) error { return nil }))
 	}
@@ -193,5 +196,5 @@ func TestRewrittenDamagedPackIsRemovedWithoutWaitingForADay(t *testing.T) {
 	if slices.Contains(l.files(".pack"), damaged) {
 		t.Errorf("%s is still there", damaged)
 	}
-	l.wantState()
+	l.checkState()
 }

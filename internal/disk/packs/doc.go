@@ -4,8 +4,8 @@
 // whether it is kept.
 //
 // A root is a snapshot file that lists packs instead of holding the values. A learner has two, the newest and the
-// previous one. This package does not decide when to save, and does not write roots: package snapshot does, and calls
-// this package through the interface snapshot.Shelf.
+// previous one. A Shelf manages the packs of one learner. This package does not decide when to save, and does not write
+// roots: package snapshot does, and calls this package through the interface snapshot.Shelf.
 //
 // # Formats
 //

@@ -100,5 +100,5 @@ func changeChecksum(c *kv.Change, inTrail bool) uint64 {
 // headBytes estimates the encoded size of a head, without its key.
 const headBytes = 24
 
-// weight estimates how many bytes a change takes in a pack.
-func weight(c *kv.Change) int64 { return int64(c.Len()) + headBytes }
+// changeSize estimates how many bytes a change takes in a pack.
+func changeSize(c *kv.Change) int64 { return int64(c.Len()) + headBytes }

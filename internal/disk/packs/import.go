@@ -27,10 +27,11 @@ func (s *Shelf) Body(state paxos.State) io.WriterTo {
 	if !ok || !view.OnDisk() {
 		return nil
 	}
-	return &root{plan: &plan{sum: sumOf(view)}, view: view}
+	return &root{plan: &plan{sum: stateChecksum(view)}, view: view}
 }
 
-func sumOf(view *kv.View) (sum uint64) {
+// stateChecksum returns the checksum that a root stores for a state: the sum of the checksums of all its changes.
+func stateChecksum(view *kv.View) (sum uint64) {
 	trail := view.Trail()
 	for c := range view.Changes() {
 		sum += changeChecksum(c, trail.Has(c))

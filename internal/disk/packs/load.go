@@ -23,7 +23,8 @@ func (s *Shelf) Load(files []snapshot.File, body io.Reader) (snapshot.Root, erro
 	return r, nil
 }
 
-// loadedRoot is a root that was read from disk. It owns the open files of its packs, and Abort closes them.
+// loadedRoot is a root, a snapshot file that lists packs, that was read from disk. It owns the open files of its packs,
+// and Abort closes them.
 type loadedRoot struct {
 	*root
 	loader *loader
@@ -60,7 +61,7 @@ func (s *Shelf) loadRoot(files []snapshot.File, body io.Reader) (_ *loadedRoot, 
 	if err != nil {
 		return nil, asDamage(s.opts.Dir, 0, err)
 	}
-	if r.plan = s.walk(r.view); r.sum != sum {
+	if r.plan = s.planFromWalk(r.view); r.sum != sum {
 		return nil, &snapshot.DamageError{File: s.opts.Dir, Reason: "the packs do not have the sum of their root"}
 	}
 	return &loadedRoot{r, l}, nil
@@ -74,7 +75,7 @@ func (s *Shelf) Check(files []snapshot.File) error {
 	}
 	defer l.close()
 	loaded := map[string]*pack{}
-	for p := range s.saved.shares {
+	for p := range s.saved.usage {
 		loaded[p.stem] = p
 	}
 	for _, f := range files {
@@ -116,7 +117,7 @@ func (l *loader) close() {
 		}
 	}
 	l.opened = nil
-	l.shelf.count()
+	l.shelf.updateStats()
 }
 
 func (s *Shelf) newLoader() (*loader, error) {
@@ -150,8 +151,8 @@ func (l *loader) load(f snapshot.File) (*pack, error) {
 	if err := p.decodeHeads(l.buffer, kept); err != nil {
 		return nil, asDamage(l.shelf.path(f.Name), p.headsAt, err)
 	}
-	if l.exists(p.stem + unsoundSuffix) {
-		p.noteFlaw(fmt.Errorf("%s had a damaged value before this start", l.shelf.path(f.Name)))
+	if l.exists(p.stem + flawMarkerSuffix) {
+		p.markFlawed(fmt.Errorf("%s had a damaged value before this start", l.shelf.path(f.Name)))
 	}
 	return p, nil
 }
@@ -168,14 +169,14 @@ func (l *loader) open(p *pack) error {
 		if err != nil {
 			return err
 		}
-		p.setFiles(append(p.files(), packedFile{file, p.path(suffix)})...)
+		p.setFiles(append(p.files(), packFile{file, p.path(suffix)})...)
 	}
 	if !l.exists(p.stem + snapshot.FileSuffix) {
 		missing := asDamage(p.path(snapshot.FileSuffix), 0, fs.ErrNotExist)
 		if len(p.files()) == 0 {
 			return missing
 		}
-		p.noteFlaw(missing)
+		p.markFlawed(missing)
 	}
 	return nil
 }
@@ -189,7 +190,7 @@ func (p *pack) decodeHeads(heads []byte, kept bitset) error {
 			h.Key = string(key)
 			p.changes[i] = kv.NewChange(&h, &kv.Location{Pack: p, Hash: h.Hash, Offset: uint32(offset), Index: i})
 		}
-		offset, p.weight = offset+int64(h.Size), p.weight+int64(len(key))+int64(h.Size)+headBytes
+		offset, p.changeBytes = offset+int64(h.Size), p.changeBytes+int64(len(key))+int64(h.Size)+headBytes
 	}
 	if offset != p.headsAt {
 		r.Fail("the values do not end where the heads begin")

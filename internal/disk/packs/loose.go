@@ -9,7 +9,7 @@ import (
 // Loose is a file of values that no Shelf manages, such as a tool's temporary file. It implements kv.Pack.
 type Loose struct{ File io.ReaderAt }
 
-// At returns the location of the value at an offset, which may exceed 4 GiB.
+// At returns the location of the value at an offset, which may exceed 4 GiB: its high 32 bits are stored in Index.
 func (f *Loose) At(offset int64, hash uint64) *kv.Location {
 	return &kv.Location{Pack: f, Hash: hash, Offset: uint32(offset), Index: uint32(offset >> 32)}
 }

@@ -19,41 +19,41 @@ import (
 )
 
 const (
-	unsoundSuffix = ".unsound"
-	tempSuffix    = snapshot.TwinSuffix + ".tmp"
-	bufferBytes   = 256 << 10
+	flawMarkerSuffix = ".unsound"
+	tempSuffix       = snapshot.TwinSuffix + ".tmp"
+	bufferBytes      = 256 << 10
 )
 
 // pack is an open pack. It implements kv.Pack and kv.Repairer.
 type pack struct {
 	shelf  *Shelf
-	stem   string                       // its name without a suffix
-	copies atomic.Pointer[[]packedFile] // one or two
-	flawed atomic.Bool                  // a copy is damaged or lost, so the next save rewrites the pack
+	stem   string                     // its name without a suffix
+	copies atomic.Pointer[[]packFile] // one or two
+	flawed atomic.Bool                // a copy is damaged or lost, so the next save rewrites the pack
 
 	// Readers of values do not use these fields.
 	layout
-	weight  int64        // total bytes of its changes; see the function weight
-	changes []*kv.Change // by index, with nil for dead ones; nil once the pack has retired
+	changeBytes int64        // total bytes of its changes; see changeSize
+	changes     []*kv.Change // by index, with nil for dead changes; nil once no root needs it
 }
 
-// packedFile is one copy of a pack.
-type packedFile struct {
+// packFile is one copy of a pack.
+type packFile struct {
 	wal.File
 	path string
 }
 
 func (p *pack) path(suffix string) string { return p.shelf.path(p.stem + suffix) }
 
-func (p *pack) files() []packedFile { return *p.copies.Load() }
+func (p *pack) files() []packFile { return *p.copies.Load() }
 
-func (p *pack) setFiles(files ...packedFile) { p.copies.Store(&files) }
+func (p *pack) setFiles(files ...packFile) { p.copies.Store(&files) }
 
 func (p *pack) diskBytes() int64 { return p.size * int64(len(p.files())) }
 
 // Load implements kv.Pack.
 func (p *pack) Load(at *kv.Location, size int) string {
-	if p.flawed.Load() { // a bad sector can take seconds to fail
+	if p.flawed.Load() { // prefer a repaired value: a bad sector can take seconds to fail
 		if value := p.shelf.repairs.value(at); value != "" {
 			return value
 		}
@@ -76,7 +76,7 @@ func (p *pack) read(b []byte, offset int64, hash uint64) (first error) {
 			return nil
 		}
 		first = cmp.Or(first, asDamage(f.path, offset, err))
-		p.noteFlaw(first)
+		p.markFlawed(first)
 	}
 	return first
 }
@@ -102,7 +102,7 @@ func asDamage(path string, offset int64, err error) error {
 
 func isDamage(err error) bool { return errors.As(err, new(*snapshot.DamageError)) }
 
-func (p *pack) noteFlaw(err error) {
+func (p *pack) markFlawed(err error) {
 	if !p.flawed.Swap(true) {
 		p.shelf.flaws.Add(1)
 		p.shelf.needsRepair.Store(true)
@@ -110,11 +110,11 @@ func (p *pack) noteFlaw(err error) {
 	}
 }
 
-// markUnsound creates a marker file, so that the next start treats the pack as flawed. Without the marker, the damage
-// would be forgotten until a scan finds it again.
-func (p *pack) markUnsound() error {
+// writeFlawMarker creates a marker file, so that the next start treats the pack as flawed. Without the marker, the
+// damage would be forgotten until a scan finds it again.
+func (p *pack) writeFlawMarker() error {
 	opts := &p.shelf.opts
-	f, err := opts.FS.Create(p.path(unsoundSuffix))
+	f, err := opts.FS.Create(p.path(flawMarkerSuffix))
 	if err == nil {
 		err = errors.Join(f.Sync(), f.Close())
 	} else if errors.Is(err, fs.ErrExist) {
@@ -125,7 +125,7 @@ func (p *pack) markUnsound() error {
 
 // verify reads one synced copy from the disk, and checks the heads and the kept values. at returns the location of a
 // value, or nil to skip that value.
-func (p *pack) verify(f packedFile, at func(index int) *kv.Location, pause func() error) error {
+func (p *pack) verify(f packFile, at func(index int) *kv.Location, pause func() error) error {
 	damaged, err := p.findDamage(f, at, pause)
 	if err == nil && len(damaged) > 0 {
 		return asDamage(f.path, int64(at(damaged[0]).Offset), errHash)
@@ -134,7 +134,7 @@ func (p *pack) verify(f packedFile, at func(index int) *kv.Location, pause func(
 }
 
 // findDamage is like verify, but returns the indexes of the values that do not match their hashes.
-func (p *pack) findDamage(f packedFile, at func(int) *kv.Location, pause func() error) (damaged []int, _ error) {
+func (p *pack) findDamage(f packFile, at func(int) *kv.Location, pause func() error) (damaged []int, _ error) {
 	if err := wal.Forget(f.File); err != nil {
 		return nil, err
 	}

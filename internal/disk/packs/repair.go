@@ -12,10 +12,10 @@ import (
 )
 
 const (
-	// repairedBytes bounds the repaired values that wait in memory for a save. A dropped value is fetched again.
-	repairedBytes = 64 << 20
-	// loggedLosses bounds the warnings of a learner whose whole disk is unreadable.
-	loggedLosses = 100
+	// maxRepairedBytes bounds the repaired values that wait in memory for a save. A dropped value is fetched again.
+	maxRepairedBytes = 64 << 20
+	// maxLoggedLosses bounds the warnings of a learner whose whole disk is unreadable.
+	maxLoggedLosses = 100
 )
 
 // repairs holds the damaged values of a shelf, until a save has written them to new packs. Any goroutine may use it.
@@ -39,8 +39,8 @@ func (r *repairs) value(at *kv.Location) string {
 	return r.all[at].value
 }
 
-// note records the result of a repair, and reports whether the caller should warn of a newly lost value.
-func (r *repairs) note(at *kv.Location, result repair) (warn bool) {
+// record stores the result of a repair, and reports whether the caller should warn of a newly lost value.
+func (r *repairs) record(at *kv.Location, result repair) (warn bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	old, known := r.all[at]
@@ -48,9 +48,9 @@ func (r *repairs) note(at *kv.Location, result repair) (warn bool) {
 		return false // another goroutine was faster
 	}
 	r.remove(at)
-	if r.bytes+len(result.value) > repairedBytes {
+	if r.bytes+len(result.value) > maxRepairedBytes {
 		for other, entry := range r.all {
-			if entry.value != "" && r.bytes > repairedBytes/2 {
+			if entry.value != "" && r.bytes > maxRepairedBytes/2 {
 				r.remove(other)
 			}
 		}
@@ -60,7 +60,7 @@ func (r *repairs) note(at *kv.Location, result repair) (warn bool) {
 		return false
 	}
 	r.lost++
-	return !known && r.lost <= loggedLosses
+	return !known && r.lost <= maxLoggedLosses
 }
 
 // remove deletes an entry. The caller must hold mu.
@@ -78,7 +78,7 @@ func (s *Shelf) forgetRepaired() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for at, entry := range r.all {
-		if home, _ := s.home(entry.change); home == nil || entry.change.Location() != at {
+		if owner, _ := s.packOf(entry.change); owner == nil || entry.change.Location() != at {
 			r.remove(at)
 		}
 	}
@@ -105,7 +105,7 @@ func (s *Shelf) Supply(value string) (repaired int) {
 	hash := xxhash.Sum64String(value)
 	for _, c := range s.Lost() {
 		if h := c.Head(); len(value) == int(h.Size) && hash == h.Hash {
-			s.repairs.note(c.Location(), repair{c, value})
+			s.repairs.record(c.Location(), repair{c, value})
 			s.needsRepair.Store(true)
 			repaired++
 		}
@@ -134,7 +134,7 @@ func (p *pack) Repair(c *kv.Change) bool {
 	if value == "" {
 		value = s.fetch(h)
 	}
-	if s.repairs.note(at, repair{c, value}) {
+	if s.repairs.record(at, repair{c, value}) {
 		s.opts.Warn(&kv.MissingError{Change: c})
 	}
 	if value != "" {
@@ -143,9 +143,10 @@ func (p *pack) Repair(c *kv.Change) bool {
 	return value != ""
 }
 
-// mend verifies a received pack, and overwrites its damaged values with other learners' copies. A value without a copy
-// is a hole, and an error unless mayHaveHoles is set.
-func (s *Shelf) mend(p *pack, f packedFile, mayHaveHoles bool, pause func() error) (hasHoles bool, _ error) {
+// repairReceivedPack verifies a received pack, and overwrites its damaged values with other learners' copies. A value
+// without a copy is a hole, and an error unless mayHaveHoles is set.
+func (s *Shelf) repairReceivedPack(p *pack, f packFile, mayHaveHoles bool,
+	pause func() error) (hasHoles bool, _ error) {
 	damaged, err := p.findDamage(f, p.locationOf, pause)
 	if err != nil || len(damaged) == 0 {
 		return false, err

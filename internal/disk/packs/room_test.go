@@ -10,11 +10,11 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// filledAmong returns one of these learners, with 400 keys in packs.
-func filledAmong(t *testing.T, learners ...paxos.NodeID) *learner {
+// newFilledMember returns a learner with 400 keys in packs, in a cluster with the given learners.
+func newFilledMember(t *testing.T, learners ...paxos.NodeID) *testLearner {
 	l := newLearner(t, 1)
-	l.do(paxos.Configure{Set: learnerSet(learners...)})
-	l.do(kv.MoveValues{})
+	l.apply(paxos.Configure{Set: learnerSet(learners...)})
+	l.apply(kv.MoveValues{})
 	for key := range 400 {
 		l.put(key)
 	}
@@ -23,45 +23,45 @@ func filledAmong(t *testing.T, learners ...paxos.NodeID) *learner {
 }
 
 func TestGarbageLeavesRoomForATransfer(t *testing.T) {
-	l, dice := filledAmong(t, "l1", "l2", "l3"), rand.New(rand.NewPCG(1, 1))
+	l, rng := newFilledMember(t, "l1", "l2", "l3"), rand.New(rand.NewPCG(1, 1))
 	l.volume = 3 * l.shelf.DiskBytes()
 	for range 200 {
 		for range 7 {
-			l.put(dice.IntN(400))
+			l.put(rng.IntN(400))
 		}
-		l.do(kv.Compact{Revision: l.Revision()})
+		l.apply(kv.Compact{Revision: l.Revision()})
 		if l.save(); l.shelf.DiskBytes() > l.volume/2 {
 			t.Fatalf("packs take %d of %d bytes", l.shelf.DiskBytes(), l.volume)
 		}
 	}
-	l.wantState()
+	l.checkState()
 }
 
 func TestTwinsAreNotWrittenWithoutRoom(t *testing.T) {
-	l := filledAmong(t, "l1", "l2", "l3")
+	l := newFilledMember(t, "l1", "l2", "l3")
 	l.volume = l.disk.Used() * 3 / 2
-	l.do(paxos.Configure{Base: l.Members().Configuration.At, Set: learnerSet("l1", "l2")})
+	l.apply(paxos.Configure{Base: l.Members().Configuration.At, Set: learnerSet("l1", "l2")})
 	if saved := l.save(); !saved.NoRoom || len(l.files(".twin")) > 0 {
 		t.Errorf("%+v, with %d twins", saved, len(l.files(".twin")))
 	}
 }
 
 func TestScanRemovesNeedlessTwins(t *testing.T) {
-	l := filled(t, 100)
-	l.do(paxos.Configure{Set: learnerSet("l1", "l2", "l3")})
+	l := newFilledLearner(t, 100)
+	l.apply(paxos.Configure{Set: learnerSet("l1", "l2", "l3")})
 	l.save()
-	l.flip(l.files(".pack")[0], 0)
+	l.flipBit(l.files(".pack")[0], 0)
 	for range l.files(".pack") {
 		testutil.Must(t, l.shelf.Scan(func(int64) error { return nil }))
 	}
 	if twins := l.files(".twin"); len(twins) != 1 {
 		t.Errorf("only the damaged pack needs its twin, but there are %v", twins)
 	}
-	l.wantState()
+	l.checkState()
 }
 
 func TestStateDoesNotDependOnWhenSavesAreDue(t *testing.T) {
-	l, eager := filled(t, 50), kv.New(kv.Options{SnapshotBytes: 1000, SnapshotSlots: 7})
+	l, eager := newFilledLearner(t, 50), kv.New(kv.Options{SnapshotBytes: 1000, SnapshotSlots: 7})
 	for _, entry := range l.log {
 		_, err := eager.Apply(entry)
 		testutil.Must(t, err)

@@ -24,23 +24,23 @@ import (
 
 func neverPause(int64) error { return nil }
 
-// lyingDisk flips the first bit of each new file whose name contains a text, and reports no error.
-type lyingDisk struct {
+// corruptingDisk flips the first bit of each new file whose name contains a text, and reports no error.
+type corruptingDisk struct {
 	*memfs.Disk
 	text string
 }
 
-func (d lyingDisk) Create(name string) (wal.File, error) {
+func (d corruptingDisk) Create(name string) (wal.File, error) {
 	f, err := d.Disk.Create(name)
 	if strings.Contains(name, d.text) {
-		f = lyingFile{f}
+		f = corruptingFile{f}
 	}
 	return f, err
 }
 
-type lyingFile struct{ wal.File }
+type corruptingFile struct{ wal.File }
 
-func (f lyingFile) WriteAt(b []byte, offset int64) (int, error) {
+func (f corruptingFile) WriteAt(b []byte, offset int64) (int, error) {
 	if b = bytes.Clone(b); offset == 0 {
 		b[0] ^= 1
 	}
@@ -55,29 +55,29 @@ func learnerSet(learners ...paxos.NodeID) paxos.Set {
 func TestSaveReadsEachCopyBack(t *testing.T) {
 	for suffix, learners := range map[string][]paxos.NodeID{".pack": {"l1", "l2", "l3"}, ".twin": {"l1"}} {
 		l := newLearner(t, 1)
-		l.do(paxos.Configure{Set: learnerSet(learners...)})
-		l.do(kv.MoveValues{})
+		l.apply(paxos.Configure{Set: learnerSet(learners...)})
+		l.apply(kv.MoveValues{})
 		l.put(1)
-		shelf := packs.New(packs.Options{FS: lyingDisk{l.disk, suffix}, Dir: dir, ID: 7})
+		shelf := packs.New(packs.Options{FS: corruptingDisk{l.disk, suffix}, Dir: dataDir, ID: 7})
 		if _, err := shelf.Stage(l.View(), neverPause); !errors.As(err, new(*snapshot.DamageError)) {
 			t.Errorf("a disk that changes a %s: %v", suffix, err)
 		}
-		l.wantState()
+		l.checkState()
 	}
 }
 
 func TestAuditStopsTheLearnerBeforeANeededPackIsRemoved(t *testing.T) {
-	l := filled(t, 40)
+	l := newFilledLearner(t, 40)
 	needed := l.files(".pack")[0]
 	l.shelf.ForgetFirstPack()
 	for range 100 {
 		l.put(1000)
-		l.do(kv.Compact{Revision: l.Revision() - 3})
+		l.apply(kv.Compact{Revision: l.Revision() - 3})
 		_, err := l.trySave(l.View())
 		if !slices.Contains(l.files(".pack"), needed) {
 			t.Fatal("the pack was removed")
 		}
-		if errors.Is(err, packs.ErrBooks) {
+		if errors.Is(err, packs.ErrAccounting) {
 			return
 		}
 		testutil.Must(t, err)
@@ -85,37 +85,38 @@ func TestAuditStopsTheLearnerBeforeANeededPackIsRemoved(t *testing.T) {
 	t.Error("no audit has noticed it")
 }
 
-// A learner proposes its Hold when the keeper reports a root of the new configuration.
+// A learner proposes paxos.Hold, which lets a change of members complete, once it has saved a root with the new
+// configuration. If that configuration needs twins, they must be durable by then.
 func TestHoldWaitsForTwins(t *testing.T) {
 	l := newLearner(t, 1)
-	l.do(paxos.Configure{Set: learnerSet("l1", "l2", "l3")})
-	l.do(kv.MoveValues{})
+	l.apply(paxos.Configure{Set: learnerSet("l1", "l2", "l3")})
+	l.apply(kv.MoveValues{})
 	for key := range 40 {
 		l.put(key)
 	}
 	if l.save(); len(l.files(".twin")) > 0 {
 		t.Fatal("one of three learners keeps twins")
 	}
-	l.do(paxos.Configure{Base: l.Members().Configuration.At, Set: learnerSet("l1", "l2")})
+	l.apply(paxos.Configure{Base: l.Members().Configuration.At, Set: learnerSet("l1", "l2")})
 	saved := l.save()
 	l.disk.Crash(memfs.Lose)
 	for _, name := range l.files(".pack") {
 		testutil.Must(t, l.disk.Remove(name))
 	}
-	if l.start(); l.found.Kept.Slot != saved.Slot {
-		t.Fatalf("the twins alone are not enough: %v", l.found.Damaged)
+	if l.start(); l.opened.Kept.Slot != saved.Slot {
+		t.Fatalf("the twins alone are not enough: %v", l.opened.Damaged)
 	}
-	l.wantState()
+	l.checkState()
 }
 
 func TestNoRootIsWrittenBeforePacksVersion(t *testing.T) {
-	l := &learner{t: t, disk: memfs.NewWith(dir)}
+	l := &testLearner{t: t, disk: memfs.NewWith(dataDir)}
 	l.start()
 	for version := paxos.FirstVersion + 1; version < paxos.PacksVersion; version++ {
-		l.do(kv.Raise{Version: version})
+		l.apply(kv.Raise{Version: version})
 	}
-	l.do(kv.Open{})
-	l.do(kv.MoveValues{})
+	l.apply(kv.Open{})
+	l.apply(kv.MoveValues{})
 	l.put(1)
 	if l.save(); !slices.Equal(l.disk.Files(), l.files(".snapshot")) {
 		t.Errorf("the files are %v", l.disk.Files())
@@ -124,13 +125,13 @@ func TestNoRootIsWrittenBeforePacksVersion(t *testing.T) {
 
 // stagedRoot returns the disk, the files and the body of a root with one pack, which has changes of all kinds.
 func stagedRoot(t *testing.T) (*memfs.Disk, []snapshot.File, []byte) {
-	l, dice := newLearner(t, 1), rand.New(rand.NewPCG(1, 1))
-	l.do(paxos.Configure{Set: learnerSet("l1", "l2", "l3")})
-	l.do(kv.MoveValues{})
+	l, rng := newLearner(t, 1), rand.New(rand.NewPCG(1, 1))
+	l.apply(paxos.Configure{Set: learnerSet("l1", "l2", "l3")})
+	l.apply(kv.MoveValues{})
 	for range 40 {
-		l.do(randomCommand(dice, l.Revision()))
+		l.apply(randomCommand(rng, l.Revision()))
 	}
-	root, err := packs.New(packs.Options{FS: l.disk, Dir: dir, ID: 7}).Stage(l.View(), neverPause)
+	root, err := packs.New(packs.Options{FS: l.disk, Dir: dataDir, ID: 7}).Stage(l.View(), neverPause)
 	testutil.Must(t, err)
 	return l.disk, root.Files(), encode(root)
 }
@@ -138,24 +139,24 @@ func stagedRoot(t *testing.T) (*memfs.Disk, []snapshot.File, []byte) {
 func TestStartVerifiesTheSum(t *testing.T) {
 	disk, files, body := stagedRoot(t)
 	body[0]++
-	_, err := packs.New(packs.Options{FS: disk, Dir: dir}).Load(files, bytes.NewReader(body))
+	_, err := packs.New(packs.Options{FS: disk, Dir: dataDir}).Load(files, bytes.NewReader(body))
 	if !errors.As(err, new(*snapshot.DamageError)) {
 		t.Errorf("a wrong sum: %v", err)
 	}
 }
 
 // garble returns a copy of b with one random change.
-func garble(dice *rand.Rand, b []byte) []byte {
-	b, at := bytes.Clone(b), dice.IntN(len(b))
-	switch dice.IntN(5) {
+func garble(rng *rand.Rand, b []byte) []byte {
+	b, at := bytes.Clone(b), rng.IntN(len(b))
+	switch rng.IntN(5) {
 	case 0:
 		return b[:at]
 	case 1:
-		return slices.Replace(b, at, at+1, codec.PutUint(nil, dice.Uint64()>>dice.IntN(64))...)
+		return slices.Replace(b, at, at+1, codec.PutUint(nil, rng.Uint64()>>rng.IntN(64))...)
 	case 2:
-		b[at] = byte(dice.IntN(3))
+		b[at] = byte(rng.IntN(3))
 	default:
-		b[at] ^= 1 << dice.IntN(8)
+		b[at] ^= 1 << rng.IntN(8)
 	}
 	return b
 }
@@ -165,26 +166,26 @@ func TestParsersSurviveGarbledRootsNotesAndHeads(t *testing.T) {
 	disk, files, rightBody := stagedRoot(t)
 	name, note := files[0].Name, codec.NewReader(files[0].Note)
 	headsAt, count, _, kept := note.Uint("heads"), note.Uint("count"), note.ID("hash"), note.Rest()
-	pack, err := disk.Content(path.Join(dir, name))
+	pack, err := disk.Content(path.Join(dataDir, name))
 	testutil.Must(t, err)
 	var want []string
 	for seed := range uint64(1000) {
-		dice := rand.New(rand.NewPCG(seed, 2))
-		part := func(number uint64, b []byte) []byte {
+		rng := rand.New(rand.NewPCG(seed, 2))
+		usage := func(number uint64, b []byte) []byte {
 			if seed > 0 && seed%4 == number {
-				return garble(dice, b)
+				return garble(rng, b)
 			}
 			return b
 		}
-		heads := part(0, pack[headsAt:])
-		testutil.Must(t, disk.Put(path.Join(dir, name), slices.Concat(pack[:headsAt], heads)))
+		heads := usage(0, pack[headsAt:])
+		testutil.Must(t, disk.Put(path.Join(dataDir, name), slices.Concat(pack[:headsAt], heads)))
 		note := append(codec.PutID(codec.PutUint(codec.PutUint(nil, headsAt), count), xxhash.Sum64(heads)), kept...)
 		list := codec.PutUint(codec.PutBytes(codec.PutUint(nil, 1), name), headsAt+uint64(len(heads)))
 		var payload bytes.Buffer
 		out := rsm.NewRecordWriter(&payload, snapshot.RootMark)
-		out.Write(part(1, codec.PutBytes(list, part(2, note))))
+		out.Write(usage(1, codec.PutBytes(list, usage(2, note))))
 		_, _ = out.Flush()
-		payload.Write(part(3, rightBody))
+		payload.Write(usage(3, rightBody))
 		var got []string
 		testutil.WantLittleMemory(t, "a root", len(pack), func() { got, err = loadValues(disk, &payload) })
 		if seed == 0 {
@@ -202,7 +203,7 @@ func loadValues(disk *memfs.Disk, payload *bytes.Buffer) (all []string, _ error)
 	if err != nil {
 		return nil, err
 	}
-	root, err := packs.New(packs.Options{FS: disk, Dir: dir}).Load(files, body)
+	root, err := packs.New(packs.Options{FS: disk, Dir: dataDir}).Load(files, body)
 	if err != nil {
 		return nil, err
 	}

@@ -46,15 +46,15 @@ func (s Salvage) Keys(files []snapshot.File, body io.Reader) (*kv.View, error) {
 			}
 		}
 	}
-	view, err := build(body, slices.SortedFunc(maps.Values(changes), (*kv.Change).Compare))
+	view, err := buildView(body, slices.SortedFunc(maps.Values(changes), (*kv.Change).Compare))
 	if err != nil && len(unread) > 0 {
 		return nil, fmt.Errorf("packs that are missing or damaged: %d, such as %s", len(unread), unread[0])
 	}
 	return view, err
 }
 
-// build creates the state, with the same checks that a learner makes when it starts.
-func build(body io.Reader, changes []*kv.Change) (*kv.View, error) {
+// buildView creates the state, with the same checks that a learner makes when it starts.
+func buildView(body io.Reader, changes []*kv.Change) (*kv.View, error) {
 	var sum uint64
 	if err := binary.Read(body, binary.LittleEndian, &sum); err != nil {
 		return nil, err
@@ -62,7 +62,7 @@ func build(body io.Reader, changes []*kv.Change) (*kv.View, error) {
 	var all merger
 	all.add(changes)
 	view, err := kv.ReadRoot(body, all.next)
-	if err == nil && sumOf(view) != sum {
+	if err == nil && stateChecksum(view) != sum {
 		return nil, fmt.Errorf("%w: the packs do not have the sum of their root", kv.ErrFormat)
 	}
 	return view, err

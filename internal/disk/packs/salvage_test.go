@@ -15,7 +15,7 @@ import (
 )
 
 // salvage returns the encoded state of the first learner's newest root.
-func salvage(t *testing.T, learners ...*learner) ([]byte, error) {
+func salvage(t *testing.T, learners ...*testLearner) ([]byte, error) {
 	all := packs.Salvage{}
 	var wanted []byte
 	var own, every []snapshot.File
@@ -55,13 +55,13 @@ func salvage(t *testing.T, learners ...*learner) ([]byte, error) {
 }
 
 func TestSalvageTakesEachValueFromAnIntactCopy(t *testing.T) {
-	a, b := filled(t, 60), newLearner(t, 2)
+	a, b := newFilledLearner(t, 60), newLearner(t, 2)
 	b.log = slices.Clone(a.log)
 	b.start()
 	_, err := b.trySave(b.View())
 	testutil.Must(t, err)
 	want := encode(a.View())
-	check := func(what, wantErr string, learners ...*learner) {
+	check := func(what, wantErr string, learners ...*testLearner) {
 		t.Helper()
 		got, err := salvage(t, learners...)
 		if wantErr == "" && !bytes.Equal(got, want) ||
@@ -70,21 +70,21 @@ func TestSalvageTakesEachValueFromAnIntactCopy(t *testing.T) {
 		}
 	}
 	check("no damage", "", a)
-	a.flip(a.files(".pack")[0], 0)
-	b.flip(b.files(".pack")[0], 150)
+	a.flipBit(a.files(".pack")[0], 0)
+	b.flipBit(b.files(".pack")[0], 150)
 	check("a lost value", `the value of "k0"`, a)
 	check("two damaged learners", "", a, b)
-	a.flip(a.files(".pack")[1], -1)
+	a.flipBit(a.files(".pack")[1], -1)
 	check("lost heads", "missing or damaged: 1", a)
 	check("heads from the other learner", "", a, b)
-	a.flip(a.files(".pack")[1], -1)
+	a.flipBit(a.files(".pack")[1], -1)
 	b.put(0)
 	b.save()
 	check("a value from a later state", "", a, b)
 }
 
 func TestImportPredictsTheDigestOfItsRoot(t *testing.T) {
-	from, to := filled(t, 60), newLearner(t, 2)
+	from, to := newFilledLearner(t, 60), newLearner(t, 2)
 	var backup bytes.Buffer
 	_, err := snapshot.Write(&backup, snapshot.Header{Cluster: cluster, Slot: from.Applied() - 1}, from.View())
 	testutil.Must(t, err)

@@ -14,9 +14,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func randomCommand(dice *rand.Rand, revision kv.Revision) any {
-	key, lease := fmt.Sprint("k", dice.IntN(30)), kv.LeaseID(dice.IntN(6)/5)
-	value := strings.Repeat(fmt.Sprint(dice.IntN(9)), dice.IntN(1<<dice.IntN(9)))
+func randomCommand(rng *rand.Rand, revision kv.Revision) any {
+	key, lease := fmt.Sprint("k", rng.IntN(30)), kv.LeaseID(rng.IntN(6)/5)
+	value := strings.Repeat(fmt.Sprint(rng.IntN(9)), rng.IntN(1<<rng.IntN(9)))
 	put := kv.Op{Put: &kv.Put{Key: key, Value: value, Lease: lease, Prev: true}}
 	commands := []any{
 		txn(kv.Op{Delete: &kv.Delete{Span: kv.Prefix(key), Prev: true}}),
@@ -25,31 +25,32 @@ func randomCommand(dice *rand.Rand, revision kv.Revision) any {
 		txn(kv.Op{Append: &kv.ListAppend{Key: key + "l", Item: "1"}}),
 		kv.Txn{If: []kv.Compare{{Span: kv.Span{Key: key}, Target: kv.TargetValue, Relation: kv.Less, Value: value}}},
 		kv.Flat{Txn: txn(kv.Op{Range: &kv.Range{Span: kv.Prefix("k1"), Limit: 2, Sort: kv.Sort{By: kv.SortByValue}}})},
-		kv.Compact{Revision: revision - min(revision, kv.Revision(dice.IntN(40)))},
+		kv.Compact{Revision: revision - min(revision, kv.Revision(rng.IntN(40)))},
 		kv.Grant{ID: 1, TTL: kv.MaxTTL},
 		kv.Revoke{ID: 1},
 	}
-	if i := dice.IntN(2 * len(commands)); i < len(commands) {
+	if i := rng.IntN(2 * len(commands)); i < len(commands) {
 		return commands[i]
 	}
 	return txn(put, kv.Op{Put: &kv.Put{Key: key + "x", Value: key}})
 }
 
-// One learner never saves. The other saves late, and loses its power, at random.
+// model keeps its values in memory until the end. l saves old views and loses power, both at random. All results must
+// agree.
 func TestResultsDoNotDependOnWhereValuesAre(t *testing.T) {
 	for seed := range uint64(20) {
-		dice := rand.New(rand.NewPCG(seed, 1))
-		model, l, movesAt := newLearner(t, 1), newLearner(t, 2), dice.IntN(150)
+		rng := rand.New(rand.NewPCG(seed, 1))
+		model, l, movesAt := newLearner(t, 1), newLearner(t, 2), rng.IntN(150)
 		var frozen *kv.View
 		for i := range 600 {
-			command := randomCommand(dice, l.Revision())
+			command := randomCommand(rng, l.Revision())
 			if i == movesAt {
 				command = kv.MoveValues{}
 			}
-			if !bytes.Equal(model.do(command), l.do(command)) {
+			if !bytes.Equal(model.apply(command), l.apply(command)) {
 				t.Fatalf("seed %d: the results of slot %d differ", seed, l.Applied()-1)
 			}
-			switch n := dice.IntN(80); {
+			switch n := rng.IntN(80); {
 			case n < 15 && frozen == nil:
 				frozen = l.View()
 			case n < 30 && frozen != nil:
@@ -57,32 +58,32 @@ func TestResultsDoNotDependOnWhereValuesAre(t *testing.T) {
 				testutil.Must(t, err)
 				frozen = nil
 			case n == 79:
-				l.disk.Crash(dice.IntN)
-				if l.start(); len(l.found.Damaged) > 0 {
-					t.Fatalf("seed %d: %v", seed, l.found.Damaged)
+				l.disk.Crash(rng.IntN)
+				if l.start(); len(l.opened.Damaged) > 0 {
+					t.Fatalf("seed %d: %v", seed, l.opened.Damaged)
 				}
 				frozen = nil
-				l.wantState()
+				l.checkState()
 			}
 		}
 		if a, b := model.save(), l.save(); a.Digest != b.Digest || len(l.files(".root")) != 2 {
 			t.Fatalf("seed %d: the digests are %v and %v, of %v", seed, a.Digest, b.Digest, l.files(".root"))
 		}
-		l.wantState()
+		l.checkState()
 	}
 }
 
 func TestDigestCoversValues(t *testing.T) {
-	a, b := filled(t, 5), filled(t, 5)
-	a.do(txn(kv.Op{Put: &kv.Put{Key: "k", Value: "a"}}))
-	b.do(txn(kv.Op{Put: &kv.Put{Key: "k", Value: "b"}}))
+	a, b := newFilledLearner(t, 5), newFilledLearner(t, 5)
+	a.apply(txn(kv.Op{Put: &kv.Put{Key: "k", Value: "a"}}))
+	b.apply(txn(kv.Op{Put: &kv.Put{Key: "k", Value: "b"}}))
 	if a.save().Digest == b.save().Digest {
 		t.Error("different states have one digest")
 	}
 }
 
 func TestSaveWritesOnlyWhatChangedAndStartReadsNoValue(t *testing.T) {
-	l, bytesOf := filled(t, 500), map[memfs.Kind]int{}
+	l, bytesOf := newFilledLearner(t, 500), map[memfs.Kind]int{}
 	l.disk.Inject(func(op memfs.Op) *memfs.Fault {
 		if strings.HasSuffix(op.Name, ".pack") {
 			bytesOf[op.Kind] += op.Size
@@ -98,20 +99,20 @@ func TestSaveWritesOnlyWhatChangedAndStartReadsNoValue(t *testing.T) {
 
 func TestSpaceIsFreedAndOldViewsStayReadable(t *testing.T) {
 	const keys, copies = 400, 2
-	l, dice := filled(t, keys), rand.New(rand.NewPCG(1, 1))
+	l, rng := newFilledLearner(t, keys), rand.New(rand.NewPCG(1, 1))
 	old, want := l.View(), encode(l.View())
 	for range 300 {
 		for range 8 {
-			l.put(dice.IntN(keys))
+			l.put(rng.IntN(keys))
 		}
-		l.do(kv.Compact{Revision: l.Revision() - 20})
+		l.apply(kv.Compact{Revision: l.Revision() - 20})
 		if l.save(); l.disk.Used() > copies*l.shelf.Stats().KeptBytes*5/2 {
 			t.Fatalf("%d bytes are used: %+v", l.disk.Used(), l.shelf.Stats())
 		}
 	}
-	l.do(txn(kv.Op{Delete: &kv.Delete{Span: kv.Prefix("k")}}))
+	l.apply(txn(kv.Op{Delete: &kv.Delete{Span: kv.Prefix("k")}}))
 	l.put(0)
-	l.do(kv.Compact{Revision: l.Revision()})
+	l.apply(kv.Compact{Revision: l.Revision()})
 	for saves := 0; saves == 0 || l.shelf.Stats().Untidy; saves++ {
 		if l.save(); saves == 3 {
 			t.Fatalf("it stays untidy: %+v", l.shelf.Stats())
@@ -124,11 +125,11 @@ func TestSpaceIsFreedAndOldViewsStayReadable(t *testing.T) {
 
 func TestSaveOnAFullDiskLeavesNoTrace(t *testing.T) {
 	for n := 1; ; n++ {
-		l := filled(t, 30)
+		l := newFilledLearner(t, 30)
 		for key := range 20 {
 			l.put(key)
 		}
-		l.do(kv.Compact{Revision: l.Revision() - 20})
+		l.apply(kv.Compact{Revision: l.Revision() - 20})
 		before, left := l.disk.Files(), n
 		l.disk.Inject(func(op memfs.Op) *memfs.Fault {
 			if op.Kind == memfs.WriteOp || op.Kind == memfs.CreateOp || op.Kind == memfs.SyncOp {
@@ -144,19 +145,19 @@ func TestSaveOnAFullDiskLeavesNoTrace(t *testing.T) {
 		if l.disk.Inject(nil); !slices.Equal(l.disk.Files(), before) {
 			t.Fatalf("operation %d left %v", n, l.disk.Files())
 		}
-		l.wantState()
+		l.checkState()
 		saved := l.save()
-		if l.start(); l.found.Kept != saved {
-			t.Fatalf("operation %d: %+v", n, l.found)
+		if l.start(); l.opened.Kept != saved {
+			t.Fatalf("operation %d: %+v", n, l.opened)
 		}
-		l.wantState()
+		l.checkState()
 	}
 }
 
 func TestImportWritesEachValueOnce(t *testing.T) {
-	source := filled(t, 50)
-	source.do(txn(kv.Op{Delete: &kv.Delete{Span: kv.Prefix("k1")}}))
-	source.do(kv.Compact{Revision: 20})
+	source := newFilledLearner(t, 50)
+	source.apply(txn(kv.Op{Delete: &kv.Delete{Span: kv.Prefix("k1")}}))
+	source.apply(kv.Compact{Revision: 20})
 	want, l := source.save(), newLearner(t, 2)
 	for _, adopted := range []bool{false, true} {
 		view, release, err := l.shelf.Import(bytes.NewReader(encode(source.View())), func(int64) error { return nil })
@@ -174,22 +175,22 @@ func TestImportWritesEachValueOnce(t *testing.T) {
 	}
 	l.log = source.log
 	l.disk.Crash(memfs.Lose)
-	if l.start(); l.found.Kept.Slot != want.Slot {
-		t.Fatalf("%+v", l.found)
+	if l.start(); l.opened.Kept.Slot != want.Slot {
+		t.Fatalf("%+v", l.opened)
 	}
-	l.wantState()
+	l.checkState()
 }
 
 func TestStartRemovesThePacksOfAnInterruptedFirstSave(t *testing.T) {
 	l := newLearner(t, 1)
 	l.put(1)
 	l.save()
-	l.do(kv.MoveValues{})
+	l.apply(kv.MoveValues{})
 	_, err := l.shelf.Stage(l.View(), func(int64) error { return nil })
 	testutil.Must(t, err)
 	l.disk.Crash(memfs.Keep)
 	if l.start(); len(l.disk.Files()) != 1 {
 		t.Errorf("these remain: %v", l.disk.Files())
 	}
-	l.wantState()
+	l.checkState()
 }

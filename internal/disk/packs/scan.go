@@ -25,17 +25,17 @@ type urgentScans struct {
 // ScanInterval implements snapshot.Shelf.
 func (s *Shelf) ScanInterval() time.Duration {
 	if flaws := s.flaws.Load(); flaws != s.urgent.flaws {
-		s.urgent = urgentScans{flaws, len(s.saved.shares)}
+		s.urgent = urgentScans{flaws, len(s.saved.usage)}
 	}
 	if s.urgent.left > 0 {
 		return urgentInterval
 	}
-	for p := range s.saved.shares {
+	for p := range s.saved.usage {
 		if s.hasNeedlessTwin(p) {
 			return urgentInterval
 		}
 	}
-	return min(time.Hour, scanPeriod/time.Duration(1+len(s.saved.shares)))
+	return min(time.Hour, scanPeriod/time.Duration(1+len(s.saved.usage)))
 }
 
 // Scan implements snapshot.Shelf. It verifies one pack. If the pack is damaged, the next save rewrites it, and takes
@@ -46,15 +46,15 @@ func (s *Shelf) Scan(pause snapshot.Pause) error {
 	if s.urgent.left--; p == nil {
 		return nil
 	}
-	defer s.count()
+	defer s.updateStats()
 	for _, f := range p.files() {
 		file, err := s.opts.FS.Open(f.path) // reopen it: the open file would not show that it was deleted
 		if err == nil {
-			err = p.verify(packedFile{file, f.path}, p.locationOf, func() error { return pause(0) })
+			err = p.verify(packFile{file, f.path}, p.locationOf, func() error { return pause(0) })
 			err = errors.Join(err, file.Close())
 		}
 		if err = asDamage(f.path, 0, err); isDamage(err) {
-			p.noteFlaw(err)
+			p.markFlawed(err)
 		} else if err != nil {
 			return err
 		}
@@ -77,12 +77,12 @@ func (s *Shelf) nextToScan() *pack {
 		return nil
 	}
 	slices.Reverse(packs)
-	i := slices.IndexFunc(packs, func(p *pack) bool { return p.stem < s.scanned })
-	if s.scanned == "" {
+	i := slices.IndexFunc(packs, func(p *pack) bool { return p.stem < s.lastScanned })
+	if s.lastScanned == "" {
 		i = int(s.opts.ID % uint64(len(packs)))
 	} else if i < 0 {
-		i, s.dayHasPassed = 0, !s.audited || len(s.retired) > 0
+		i, s.scanRoundDone = 0, !s.audited || len(s.retired) > 0
 	}
-	s.scanned = packs[i].stem
+	s.lastScanned = packs[i].stem
 	return packs[i]
 }

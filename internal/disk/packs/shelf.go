@@ -49,14 +49,14 @@ type Shelf struct {
 	saved   *plan
 	trail   *kv.Trail // nil if there is no root
 	copies  int
-	audited bool // a walk has confirmed that its state needs no other pack
+	audited bool // a walk over the whole state has confirmed that it needs no other pack
 
-	retired      map[string]retiredPack // by stem
-	pressure     pressure               // at the last save
-	stagedAt     time.Time              // when the last save began; before that, when the shelf was created
-	scanned      string                 // the stem of the pack that was scanned last
-	dayHasPassed bool                   // all packs were scanned since the last walk
-	urgent       urgentScans
+	retired       map[string]retiredPack // by stem
+	pressure      pressure               // at the last save
+	stagedAt      time.Time              // when the last save began; before that, when the shelf was created
+	lastScanned   string                 // the stem of the pack that was scanned last
+	scanRoundDone bool                   // all packs were scanned since the last walk
+	urgent        urgentScans
 
 	mu       sync.Mutex
 	number   uint64          // of the last new pack
@@ -86,7 +86,7 @@ func New(opts Options) *Shelf {
 		opts.Warn = func(error) {}
 	}
 	return &Shelf{opts: opts, saved: &plan{}, retired: map[string]retiredPack{}, reserved: map[string]bool{},
-		pressure: roomy, stagedAt: time.Now(), repairs: repairs{all: map[*kv.Location]repair{}}}
+		pressure: lowPressure, stagedAt: time.Now(), repairs: repairs{all: map[*kv.Location]repair{}}}
 }
 
 func (s *Shelf) path(name string) string { return filepath.Join(s.opts.Dir, name) }
@@ -130,14 +130,14 @@ func (s *Shelf) Tidy(needed []snapshot.File) error {
 		return err
 	}
 	s.mu.Lock()
-	spared := maps.Clone(s.reserved) // after ReadDir, because an Import may be running
+	keep := maps.Clone(s.reserved) // after ReadDir, because an Import may be running
 	s.mu.Unlock()
 	for _, f := range needed {
-		spared[stemOf(f.Name)] = true
+		keep[stemOf(f.Name)] = true
 	}
-	suffixes := []string{snapshot.FileSuffix, snapshot.TwinSuffix, unsoundSuffix, tempSuffix}
+	suffixes := []string{snapshot.FileSuffix, snapshot.TwinSuffix, flawMarkerSuffix, tempSuffix}
 	for _, name := range names {
-		if stem := stemOf(name); !spared[stem] && slices.Contains(suffixes, name[len(stem):]) {
+		if stem := stemOf(name); !keep[stem] && slices.Contains(suffixes, name[len(stem):]) {
 			failpoint.Hit("pack-before-delete")
 			if err := s.remove(name); err != nil {
 				return err
@@ -145,8 +145,8 @@ func (s *Shelf) Tidy(needed []snapshot.File) error {
 			s.removed.Add(1)
 		}
 	}
-	maps.DeleteFunc(s.retired, func(stem string, _ retiredPack) bool { return !spared[stem] })
-	s.count()
+	maps.DeleteFunc(s.retired, func(stem string, _ retiredPack) bool { return !keep[stem] })
+	s.updateStats()
 	return nil
 }
 
@@ -184,13 +184,14 @@ func (s *Shelf) Stats() Stats {
 // DiskBytes implements snapshot.Shelf.
 func (s *Shelf) DiskBytes() int64 { return s.Stats().DiskBytes }
 
-func (s *Shelf) count() {
-	all, kept := s.saved.weights()
-	stats := Stats{Packs: len(s.saved.shares), Copies: s.copies, KeptBytes: kept, Short: s.pressure == short}
+// updateStats recomputes the statistics, and whether a save would free space or repair a pack.
+func (s *Shelf) updateStats() {
+	all, kept := s.saved.sizes()
+	stats := Stats{Packs: len(s.saved.usage), Copies: s.copies, KeptBytes: kept, Short: s.pressure == highPressure}
 	stats.Files = int64(s.copies * len(s.retired))
 	s.hasGarbage.Store(s.isWasteful(all, kept) || s.isAuditDue())
 	s.needsRepair.Store(false)
-	for p := range s.saved.shares {
+	for p := range s.saved.usage {
 		stats.Files += int64(len(p.files()))
 		if stats.DiskBytes += p.diskBytes(); p.flawed.Load() || len(p.files()) < s.copies {
 			s.needsRepair.Store(true)

@@ -17,7 +17,8 @@ import (
 	"paxos/paxos"
 )
 
-// root implements snapshot.Root.
+// root implements snapshot.Root. It is a state, the plan that assigns its changes to packs, and the batch of new packs
+// that it needs.
 type root struct {
 	*plan
 	batch  batch
@@ -25,8 +26,8 @@ type root struct {
 	walked bool // the plan agrees with a walk over view
 }
 
-// LearnersWithoutTwins is the number of learners from which on packs need no twins. Smaller clusters need them, because
-// a learner's two roots share their packs, so the older root is not a second copy.
+// LearnersWithoutTwins is the smallest number of learners with which packs need no twins. Smaller clusters need them,
+// because a learner's two roots share their packs, so the older root is not a second copy.
 const LearnersWithoutTwins = 3
 
 // Copies returns how many copies of each pack a learner keeps. During a change of members, the smaller set of learners
@@ -63,7 +64,7 @@ func (s *Shelf) Stage(state paxos.State, pause snapshot.Pause) (snapshot.Root, e
 	}
 	var fresh int64
 	for _, c := range r.unsaved {
-		fresh += weight(c)
+		fresh += changeSize(c)
 	}
 	r.batch.isBulk, s.stagedAt = float64(fresh) > bulkRate*time.Since(s.stagedAt).Seconds(), time.Now()
 	// Changes from collected packs get packs of their own, because they tend to live longer than new changes.
@@ -90,17 +91,17 @@ func (r *root) write(lists ...[]*kv.Change) error {
 		return err
 	}
 	for _, p := range r.batch.packs {
-		part := &share{newBitset(p.count), p.weight}
+		usage := &packUsage{newBitset(p.count), p.changeBytes}
 		for i := range uint32(p.count) {
-			part.kept.set(i)
+			usage.kept.set(i)
 		}
-		r.shares[p.pack] = part
+		r.usage[p.pack] = usage
 	}
 	for _, p := range r.packs() {
 		if !p.flawed.Load() {
 			continue
 		}
-		if err := p.markUnsound(); err != nil {
+		if err := p.writeFlawMarker(); err != nil {
 			return err
 		}
 	}
@@ -113,9 +114,9 @@ func (r *root) write(lists ...[]*kv.Change) error {
 // have failed only briefly, and an operator may still be able to use the damaged bytes.
 func (r *root) add(c *kv.Change) error {
 	value, missing := c.Read()
-	if home, index := r.batch.shelf.home(c); missing != nil && home != nil {
-		r.keep(home, index, c)
-		return r.batch.rest()
+	if owner, index := r.batch.shelf.packOf(c); missing != nil && owner != nil {
+		r.keep(owner, index, c)
+		return r.batch.throttle()
 	}
 	return r.batch.add(c, value)
 }
@@ -132,8 +133,8 @@ func (r *root) addTwins() error {
 	}
 	for _, p := range single {
 		err := r.batch.addTwin(p, p.locationOf)
-		if isDamage(err) && isDamage(p.verify(p.files()[0], p.locationOf, r.batch.rest)) {
-			p.noteFlaw(err) // the next save rewrites the pack, with a twin
+		if isDamage(err) && isDamage(p.verify(p.files()[0], p.locationOf, r.batch.throttle)) {
+			p.markFlawed(err) // the next save rewrites the pack, with a twin
 		} else if err != nil {
 			return err
 		}
@@ -163,15 +164,15 @@ func (r *root) State() paxos.State { return r.view }
 func (r *root) Files() (files []snapshot.File) {
 	for _, p := range r.packs() {
 		files = append(files,
-			snapshot.File{Name: p.stem + snapshot.FileSuffix, Size: p.size, Note: p.encodeNote(r.shares[p].kept)})
+			snapshot.File{Name: p.stem + snapshot.FileSuffix, Size: p.size, Note: p.encodeNote(r.usage[p].kept)})
 	}
 	return files
 }
 
 func (r *root) WriteTo(w io.Writer) (int64, error) {
 	sum, err := w.Write(binary.LittleEndian.AppendUint64(nil, r.sum))
-	rest, later := r.view.WriteRoot(w)
-	return int64(sum) + rest, cmp.Or(err, later)
+	rest, rootErr := r.view.WriteRoot(w)
+	return int64(sum) + rest, cmp.Or(err, rootErr)
 }
 
 func (r *root) Abort() error { return r.batch.discard() }
@@ -182,24 +183,24 @@ func (r *root) Commit() {
 	for _, p := range r.batch.packs {
 		p.move()
 	}
-	for p := range s.saved.shares {
-		if r.shares[p] == nil {
+	for p := range s.saved.usage {
+		if r.usage[p] == nil {
 			p.changes, s.retired[p.stem] = nil, retiredPack{p.size, p.diskBytes(), p.flawed.Load()}
 		}
 	}
-	for p, part := range r.shares {
+	for p, usage := range r.usage {
 		s.releaseStem(p.stem)
 		delete(s.retired, p.stem) // a fetched root may name it again
-		before := bytes.Repeat([]byte{0xff}, len(part.kept))
-		if old := s.saved.shares[p]; old != nil {
+		before := bytes.Repeat([]byte{0xff}, len(usage.kept))
+		if old := s.saved.usage[p]; old != nil {
 			before = old.kept
 		}
-		p.forgetDead(before, part.kept)
+		p.forgetDead(before, usage.kept)
 	}
 	s.saved, s.trail, s.audited, s.copies = r.plan, r.view.Trail(), r.walked, Copies(r.view.Members())
-	s.dayHasPassed = s.dayHasPassed && !r.walked
+	s.scanRoundDone = s.scanRoundDone && !r.walked
 	s.forgetRepaired()
-	s.count()
+	s.updateStats()
 }
 
 // forgetDead drops the changes whose bits were cleared.

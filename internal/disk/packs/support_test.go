@@ -20,49 +20,50 @@ import (
 )
 
 const (
-	dir       = "/data"
+	dataDir   = "/data"
 	packBytes = 2000
 )
 
 var cluster = paxos.ClusterID{1}
 
-// learner is a state machine with a keeper and tiny packs. Its state has no members, so it keeps twins.
-type learner struct {
+// testLearner is a state machine with a snapshot.Keeper and tiny packs, on a disk in memory. Its state has no members,
+// so it keeps twins.
+type testLearner struct {
 	*kv.Machine
 	t      testing.TB
-	id     uint64 // of this start
+	id     uint64 // the Options.ID of this start
 	disk   *memfs.Disk
 	shelf  *packs.Shelf
 	keeper *snapshot.Keeper
-	found  snapshot.Found
+	opened snapshot.Found
 	log    []paxos.Entry
-	peers  []*learner // that repair its values
-	volume int64      // the size of the disk, or 0 for no bound
+	peers  []*testLearner // the learners that supply copies of damaged values
+	volume int64          // the size of the disk, or 0 for no bound
 }
 
 // newLearner returns a learner with an open session, whose values are still in memory.
-func newLearner(t testing.TB, id uint64) *learner {
-	l := &learner{t: t, id: id << 32, disk: memfs.NewWith(dir)}
+func newLearner(t testing.TB, id uint64) *testLearner {
+	l := &testLearner{t: t, id: id << 32, disk: memfs.NewWith(dataDir)}
 	l.start()
 	for version := paxos.FirstVersion + 1; version <= paxos.Reads; version++ {
-		l.do(kv.Raise{Version: version})
+		l.apply(kv.Raise{Version: version})
 	}
-	l.do(kv.Open{})
+	l.apply(kv.Open{})
 	return l
 }
 
 // start opens the disk, and replays the log.
-func (l *learner) start() {
+func (l *testLearner) start() {
 	l.t.Helper()
 	l.id++
-	l.shelf = packs.New(packs.Options{FS: l.disk, Dir: dir, ID: l.id, PackBytes: packBytes, Room: l.room,
+	l.shelf = packs.New(packs.Options{FS: l.disk, Dir: dataDir, ID: l.id, PackBytes: packBytes, Room: l.room,
 		Copies: l.copies()})
 	var err error
-	l.keeper, l.found, err = snapshot.Open(snapshot.Options{FS: l.disk, Dir: dir, Cluster: cluster,
+	l.keeper, l.opened, err = snapshot.Open(snapshot.Options{FS: l.disk, Dir: dataDir, Cluster: cluster,
 		Decode: kv.ReadState, Shelf: l.shelf, Sizes: snapshot.Sizes{Chunk: 512}})
 	testutil.Must(l.t, err)
-	if l.Machine = kv.New(); l.found.State != nil {
-		testutil.Must(l.t, l.Restore(l.found.State))
+	if l.Machine = kv.New(); l.opened.State != nil {
+		testutil.Must(l.t, l.Restore(l.opened.State))
 	}
 	for _, entry := range l.log[min(int(l.Applied()-1), len(l.log)):] {
 		_, err := l.Apply(entry)
@@ -70,10 +71,10 @@ func (l *learner) start() {
 	}
 }
 
-func (l *learner) room() (int64, error) { return cmp.Or(l.volume, 1<<50) - l.disk.Used(), nil }
+func (l *testLearner) room() (int64, error) { return cmp.Or(l.volume, 1<<50) - l.disk.Used(), nil }
 
-// do applies a command in a slot of its own, and returns its encoded result.
-func (l *learner) do(command any) []byte {
+// apply applies a command in a slot of its own, and returns its encoded result.
+func (l *testLearner) apply(command any) []byte {
 	l.t.Helper()
 	slot := l.Applied()
 	c := paxos.Command{Session: 1, Sequence: paxos.Sequence(slot), Confirmed: paxos.Sequence(slot), Admitted: slot,
@@ -91,11 +92,11 @@ func (l *learner) do(command any) []byte {
 func txn(ops ...kv.Op) kv.Txn { return kv.Txn{Then: ops} }
 
 // put gives a key a new value of 100 bytes.
-func (l *learner) put(key int) {
-	l.do(txn(kv.Op{Put: &kv.Put{Key: fmt.Sprint("k", key), Value: fmt.Sprintf("%0100d", l.Applied())}}))
+func (l *testLearner) put(key int) {
+	l.apply(txn(kv.Op{Put: &kv.Put{Key: fmt.Sprint("k", key), Value: fmt.Sprintf("%0100d", l.Applied())}}))
 }
 
-func (l *learner) trySave(view *kv.View) (paxos.SnapshotSaved, error) {
+func (l *testLearner) trySave(view *kv.View) (paxos.SnapshotSaved, error) {
 	answers, err := l.keeper.Do(paxos.SaveSnapshot{Cluster: cluster, State: view})
 	if err != nil {
 		return paxos.SnapshotSaved{}, err
@@ -104,18 +105,18 @@ func (l *learner) trySave(view *kv.View) (paxos.SnapshotSaved, error) {
 }
 
 // save saves the state after one more slot.
-func (l *learner) save() paxos.SnapshotSaved {
+func (l *testLearner) save() paxos.SnapshotSaved {
 	l.t.Helper()
-	l.do(kv.Touch{})
+	l.apply(kv.Touch{})
 	saved, err := l.trySave(l.View())
 	testutil.Must(l.t, err)
 	return saved
 }
 
-// filled returns a learner with the given number of keys in packs, and two roots.
-func filled(t testing.TB, keys int) *learner {
+// newFilledLearner returns a learner with the given number of keys in packs, and two roots.
+func newFilledLearner(t testing.TB, keys int) *testLearner {
 	l := newLearner(t, 1)
-	l.do(kv.MoveValues{})
+	l.apply(kv.MoveValues{})
 	for key := range keys {
 		l.put(key)
 	}
@@ -124,12 +125,12 @@ func filled(t testing.TB, keys int) *learner {
 	return l
 }
 
-func (l *learner) files(suffix string) []string {
+func (l *testLearner) files(suffix string) []string {
 	return slices.DeleteFunc(l.disk.Files(), func(name string) bool { return !strings.HasSuffix(name, suffix) })
 }
 
-// flip changes a bit of a file in place. A negative offset counts from the end.
-func (l *learner) flip(name string, offset int) {
+// flipBit changes a bit of a file in place. A negative offset counts from the end.
+func (l *testLearner) flipBit(name string, offset int) {
 	b, err := l.disk.Content(name)
 	testutil.Must(l.t, err)
 	f, err := l.disk.Open(name)
@@ -140,7 +141,7 @@ func (l *learner) flip(name string, offset int) {
 }
 
 // copies returns nil for a learner without peers.
-func (l *learner) copies() func(kv.Head) iter.Seq[string] {
+func (l *testLearner) copies() func(kv.Head) iter.Seq[string] {
 	if l.peers == nil {
 		return nil
 	}
@@ -155,7 +156,7 @@ func (l *learner) copies() func(kv.Head) iter.Seq[string] {
 }
 
 // lacksValue reads all values, and reports whether one cannot be repaired.
-func (l *learner) lacksValue() bool {
+func (l *testLearner) lacksValue() bool {
 	_, err := l.View().WriteTo(io.Discard)
 	return errors.Is(err, paxos.ErrMissingValue)
 }
@@ -166,8 +167,8 @@ func encode(state io.WriterTo) []byte {
 	return b.Bytes()
 }
 
-// wantState compares the whole state with that of a machine that has applied the log in memory.
-func (l *learner) wantState() {
+// checkState compares the whole state with that of a machine that has applied the log in memory.
+func (l *testLearner) checkState() {
 	l.t.Helper()
 	model := kv.New()
 	for _, entry := range l.log {

@@ -28,9 +28,9 @@ type transfer struct {
 	// verified holds the packs that are ready for Load, by stem. It is kept when the expected root changes, because a
 	// busy sender has a newer root long before a large state is verified.
 	verified map[string]verifiedPack
-	// repeated is the name of the last received file that was damaged. If that file arrives damaged again, the sender's
-	// copy is damaged.
-	repeated string
+	// lastDamaged is the name of the last received file that was damaged. If that file arrives damaged again, the
+	// sender's copy is damaged.
+	lastDamaged string
 }
 
 type verifiedPack struct {
@@ -47,18 +47,18 @@ func (s *Shelf) NewTransfer() snapshot.Transfer {
 }
 
 // withFile calls use with an open file. It returns a *snapshot.DamageError if the file is missing.
-func (t *transfer) withFile(name string, use func(packedFile) error) error {
+func (t *transfer) withFile(name string, use func(packFile) error) error {
 	path := t.shelf.path(name)
 	file, err := t.shelf.opts.FS.Open(path)
 	if err != nil {
 		return asDamage(path, 0, err)
 	}
-	return errors.Join(use(packedFile{file, path}), file.Close())
+	return errors.Join(use(packFile{file, path}), file.Close())
 }
 
 // sizeOf returns the size of a file, or 0 if it is missing.
 func (t *transfer) sizeOf(name string) (size int64, err error) {
-	err = t.withFile(name, func(f packedFile) (err error) {
+	err = t.withFile(name, func(f packFile) (err error) {
 		size, err = f.Size()
 		return err
 	})
@@ -70,14 +70,14 @@ func (t *transfer) sizeOf(name string) (size int64, err error) {
 
 // verify reads one copy of a pack from the disk, and checks its heads and the values that f keeps.
 func (t *transfer) verify(f snapshot.File, suffix string, pause snapshot.Pause) error {
-	return t.withPack(f, suffix, func(p *pack, file packedFile) error {
+	return t.withPack(f, suffix, func(p *pack, file packFile) error {
 		return p.verify(file, p.locationOf, func() error { return pause(0) })
 	})
 }
 
 // withPack calls use with one copy of a pack whose heads are intact. The pack has the changes that f keeps.
-func (t *transfer) withPack(f snapshot.File, suffix string, use func(*pack, packedFile) error) error {
-	return t.withFile(stemOf(f.Name)+suffix, func(file packedFile) error {
+func (t *transfer) withPack(f snapshot.File, suffix string, use func(*pack, packFile) error) error {
+	return t.withFile(stemOf(f.Name)+suffix, func(file packFile) error {
 		layout, kept, err := decodeNote(f)
 		if err != nil {
 			return asDamage(file.path, 0, err)
@@ -104,7 +104,7 @@ func (t *transfer) ReadAt(f snapshot.File, b []byte, offset int64) (err error) {
 			return err
 		}
 	}
-	return t.withFile(stem+suffix, func(file packedFile) error {
+	return t.withFile(stem+suffix, func(file packFile) error {
 		if n, err := file.ReadAt(b, offset); errors.Is(err, syscall.EIO) && t.shelf.opts.Copies != nil {
 			wal.ReadSectors(file, b, offset) // the receiver repairs the values in bad sectors
 		} else if n < len(b) {
@@ -124,12 +124,12 @@ func (t *transfer) bestCopy(f snapshot.File) (best string, err error) {
 		if err = t.verify(f, suffix, func(int64) error { return nil }); !isDamage(err) {
 			return suffix, err
 		}
-		for p := range t.shelf.saved.shares {
+		for p := range t.shelf.saved.usage {
 			if p.stem == stemOf(f.Name) {
-				p.noteFlaw(err)
+				p.markFlawed(err)
 			}
 		}
-		if t.shelf.opts.Copies != nil && t.withPack(f, suffix, func(*pack, packedFile) error { return nil }) == nil {
+		if t.shelf.opts.Copies != nil && t.withPack(f, suffix, func(*pack, packFile) error { return nil }) == nil {
 			best = cmp.Or(best, suffix)
 		}
 	}
@@ -186,7 +186,7 @@ func (t *transfer) Expect(files []snapshot.File) error {
 	maps.DeleteFunc(t.verified, func(stem string, v verifiedPack) bool {
 		return !wanted[stem] || !l.exists(stem+v.suffix)
 	})
-	for p := range t.shelf.saved.shares {
+	for p := range t.shelf.saved.usage {
 		if p.flawed.Load() {
 			delete(t.verified, p.stem)
 		}
@@ -249,7 +249,7 @@ func (t *transfer) Resume(f snapshot.File, pause snapshot.Pause) (int64, error) 
 // rewriteEnd rewrites and syncs the end of a file, which an earlier process may not have synced. A sync alone is not
 // enough: after a failed sync, the kernel marks pages as clean that never reached the disk.
 func (t *transfer) rewriteEnd(name string, size int64) error {
-	return t.withFile(name, func(f packedFile) error {
+	return t.withFile(name, func(f packFile) error {
 		b := make([]byte, min(size, partSyncBytes+snapshot.PartBytes))
 		if n, err := f.ReadAt(b, size-int64(len(b))); n < len(b) {
 			return cmp.Or(t.shelf.remove(name), asDamage(f.path, size, err))
@@ -263,13 +263,14 @@ func (t *transfer) rewriteEnd(name string, size int64) error {
 // damaged.
 func (t *transfer) finishPart(f snapshot.File, pause snapshot.Pause) (hasHoles bool, _ error) {
 	name := stemOf(f.Name) + snapshot.PartSuffix
-	if err := t.withFile(name, packedFile.Sync); err != nil {
+	if err := t.withFile(name, packFile.Sync); err != nil {
 		return false, err
 	}
-	err := t.withPack(f, snapshot.PartSuffix, func(p *pack, file packedFile) (err error) {
-		mayHaveHoles := t.shelf.opts.Copies != nil && t.repeated == name
-		if hasHoles, err = t.shelf.mend(p, file, mayHaveHoles, func() error { return pause(0) }); isDamage(err) {
-			t.repeated = name
+	err := t.withPack(f, snapshot.PartSuffix, func(p *pack, file packFile) (err error) {
+		mayHaveHoles := t.shelf.opts.Copies != nil && t.lastDamaged == name
+		hasHoles, err = t.shelf.repairReceivedPack(p, file, mayHaveHoles, func() error { return pause(0) })
+		if isDamage(err) {
+			t.lastDamaged = name
 		}
 		return err
 	})
@@ -348,8 +349,8 @@ func (r *fetchedRoot) rename(files []snapshot.File) error {
 			obsolete = append(obsolete, twin)
 		}
 		if !v.hasHoles {
-			obsolete = append(obsolete, stem+unsoundSuffix)
-		} else if err := (&pack{shelf: s, stem: stem}).markUnsound(); err != nil {
+			obsolete = append(obsolete, stem+flawMarkerSuffix)
+		} else if err := (&pack{shelf: s, stem: stem}).writeFlawMarker(); err != nil {
 			return err
 		}
 		r.transfer.verified[stem] = verifiedPack{suffix: snapshot.FileSuffix, kept: v.kept, hasHoles: v.hasHoles}

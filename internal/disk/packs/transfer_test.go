@@ -19,15 +19,17 @@ import (
 
 const partBytes = 700
 
-// download plays the learner's role in a transfer, with parts of partBytes.
+// download drives a transfer of a snapshot between two keepers, as the learner role does, in parts of partBytes.
 type download struct {
-	from, to  *learner
+	from, to  *testLearner
 	alter     func(packPart *paxos.SnapshotPart)
 	last      paxos.PartWritten
-	packBytes int64 // sent so far
+	packBytes int64 // bytes of packs sent so far
 }
 
-func newDownload(from *learner) *download { return &download{from: from, to: newLearner(from.t, 9)} }
+func newDownload(from *testLearner) *download {
+	return &download{from: from, to: newLearner(from.t, 9)}
+}
 
 func (d *download) isOver() bool { return d.last.State != nil || d.last.Damaged != "" }
 
@@ -51,8 +53,8 @@ func (d *download) run(parts int) error {
 	return nil
 }
 
-// again restarts with the source's newest root, and transfers at most the given number of parts.
-func (d *download) again(parts int) {
+// restart begins again with the source's newest root, and transfers at most the given number of parts.
+func (d *download) restart(parts int) {
 	d.to.t.Helper()
 	d.last = paxos.PartWritten{}
 	testutil.Must(d.to.t, d.run(parts))
@@ -61,41 +63,41 @@ func (d *download) again(parts int) {
 // finish completes a transfer, and checks its result.
 func (d *download) finish() {
 	d.to.t.Helper()
-	if d.again(1000); d.last.State == nil {
+	if d.restart(1000); d.last.State == nil {
 		d.to.t.Fatalf("the transfer ends with %+v", d.last)
 	}
-	d.wantDurable()
+	d.checkDurable()
 }
 
-// wantDurable checks that the receiver has the source's root after a power failure, with two intact copies.
-func (d *download) wantDurable() {
+// checkDurable checks that the receiver has the source's root after a power failure, with two intact copies.
+func (d *download) checkDurable() {
 	to := d.to
 	to.t.Helper()
 	to.log = slices.Clone(d.from.log)
 	to.disk.Crash(memfs.Lose)
-	if to.start(); to.found.Kept.Slot != d.last.Slot {
-		to.t.Fatalf("found %+v", to.found)
+	if to.start(); to.opened.Kept.Slot != d.last.Slot {
+		to.t.Fatalf("found %+v", to.opened)
 	}
 	for range to.shelf.Stats().Packs {
 		testutil.Must(to.t, to.shelf.Scan(func(int64) error { return nil }))
 	}
-	if to.wantState(); to.shelf.Stats().Flaws > 0 || len(to.files(".twin")) != len(to.files(".pack")) {
+	if to.checkState(); to.shelf.Stats().Flaws > 0 || len(to.files(".twin")) != len(to.files(".pack")) {
 		to.t.Fatalf("%+v in %v", to.shelf.Stats(), to.disk.Files())
 	}
 }
 
 func TestTransferSendsNoByteTwice(t *testing.T) {
-	d := newDownload(filled(t, 60))
+	d := newDownload(newFilledLearner(t, 60))
 	for parts := 0; !d.isOver(); parts++ {
 		if d.from.save(); parts%2 == 1 {
 			d.to.disk.Kill()
 			d.to.start()
 		}
-		if d.again(2); !d.isOver() && d.last.Have != d.packBytes || parts > 100 {
+		if d.restart(2); !d.isOver() && d.last.Have != d.packBytes || parts > 100 {
 			t.Fatalf("after %d bytes: %+v", d.packBytes, d.last)
 		}
 	}
-	d.wantDurable()
+	d.checkDurable()
 	d.from.put(1)
 	d.from.save()
 	if d.finish(); d.packBytes != d.from.shelf.DiskBytes()/2 {
@@ -107,8 +109,8 @@ func TestTransferSendsNoByteTwice(t *testing.T) {
 }
 
 func TestTransferEndsUnderWritesAndSaves(t *testing.T) {
-	d := newDownload(filled(t, 200))
-	d.to.do(kv.MoveValues{})
+	d := newDownload(newFilledLearner(t, 200))
+	d.to.apply(kv.MoveValues{})
 	for round := 0; !d.isOver() && round < 100; round++ {
 		for key := range 5 {
 			d.from.put((5*round + key) % 200)
@@ -117,11 +119,11 @@ func TestTransferEndsUnderWritesAndSaves(t *testing.T) {
 		d.to.save() // saves a lower slot, and cleans up
 		testutil.Must(t, d.run(4))
 	}
-	d.wantDurable()
+	d.checkDurable()
 }
 
 func TestTransferVerifiesEveryValue(t *testing.T) {
-	from := filled(t, 30)
+	from := newFilledLearner(t, 30)
 	for at := paxos.Number(0); at < paxos.Number(from.shelf.DiskBytes()/2); at += 97 {
 		d, flips := newDownload(from), 0
 		d.alter = func(p *paxos.SnapshotPart) {
@@ -130,7 +132,7 @@ func TestTransferVerifiesEveryValue(t *testing.T) {
 				flips++
 			}
 		}
-		if d.again(100); d.last.Damaged == "" || flips != 2 || len(d.to.files(".root"))+len(d.to.files(".pack")) > 0 {
+		if d.restart(100); d.last.Damaged == "" || flips != 2 || len(d.to.files(".root"))+len(d.to.files(".pack")) > 0 {
 			t.Fatalf("byte %d was wrong %d times: %+v, %v", at, flips, d.last, d.to.disk.Files())
 		}
 		d.alter = nil
@@ -139,28 +141,28 @@ func TestTransferVerifiesEveryValue(t *testing.T) {
 }
 
 func TestTransferFromADamagedSource(t *testing.T) {
-	for name, harm := range harms {
-		d := newDownload(filled(t, 40))
+	for name, corrupt := range corruptions {
+		d := newDownload(newFilledLearner(t, 40))
 		pack, twin := d.from.files(".pack")[1], d.from.files(".twin")[1]
-		harm(d.from, pack)
+		corrupt(d.from, pack)
 		if d.finish(); d.from.shelf.Stats().Flaws != 1 {
 			t.Fatalf("the source does not notice %s", name)
 		}
-		harm(d.from, twin)
+		corrupt(d.from, twin)
 		d = newDownload(d.from)
-		if d.again(100); d.last.Damaged != "it has no snapshot" {
+		if d.restart(100); d.last.Damaged != "it has no snapshot" {
 			t.Fatalf("%s in both copies: %+v", name, d.last)
 		}
 	}
 }
 
 func TestTransferReplacesOnlyTheDamagedPack(t *testing.T) {
-	for name, harm := range harms {
+	for name, corrupt := range corruptions {
 		for _, suffixes := range [][]string{{".pack"}, {".twin"}, {".pack", ".twin"}} {
-			d := newDownload(filled(t, 60))
+			d := newDownload(newFilledLearner(t, 60))
 			d.finish()
 			for _, suffix := range suffixes {
-				harm(d.to, d.to.files(suffix)[1])
+				corrupt(d.to, d.to.files(suffix)[1])
 			}
 			d.to.lacksValue()
 			d.to.start()
@@ -173,8 +175,8 @@ func TestTransferReplacesOnlyTheDamagedPack(t *testing.T) {
 	}
 }
 
-// replayed returns a learner with the log of l, and packs of its own.
-func replayed(l *learner, id uint64) *learner {
+// newPeerOf returns another learner that has replayed l's log, and saved it in packs of its own.
+func newPeerOf(l *testLearner, id uint64) *testLearner {
 	other := newLearner(l.t, id)
 	other.log = slices.Clone(l.log)
 	other.start()
@@ -183,13 +185,13 @@ func replayed(l *learner, id uint64) *learner {
 	return other
 }
 
-func TestTransferLooksForItsSourceAfterARestart(t *testing.T) {
-	d := newDownload(filled(t, 60))
-	d.again(6)
+func TestTransferKeepsPartsWhenAnotherSourceAnswersAfterRestart(t *testing.T) {
+	d := newDownload(newFilledLearner(t, 60))
+	d.restart(6)
 	d.to.start()
 	parts := d.to.files(".part")
-	d.from = replayed(d.from, 2)
-	if d.again(100); d.last.Damaged == "" || !slices.Equal(parts, d.to.files(".part")) {
+	d.from = newPeerOf(d.from, 2)
+	if d.restart(100); d.last.Damaged == "" || !slices.Equal(parts, d.to.files(".part")) {
 		t.Fatalf("%+v, %v", d.last, d.to.disk.Files())
 	}
 	if d.finish(); len(d.to.files(".part")) > 0 {
@@ -198,8 +200,8 @@ func TestTransferLooksForItsSourceAfterARestart(t *testing.T) {
 }
 
 func TestTransferSurvivesAFailureOfAnyOperation(t *testing.T) {
-	from, failure := filled(t, 20), errors.New("the disk fails")
-	old := replayed(from, 2)
+	from, failure := newFilledLearner(t, 20), errors.New("the disk fails")
+	old := newPeerOf(from, 2)
 	from.put(1)
 	from.save()
 	for kind, end := range []func(*memfs.Disk){
@@ -208,7 +210,7 @@ func TestTransferSurvivesAFailureOfAnyOperation(t *testing.T) {
 		func(d *memfs.Disk) { d.Crash(rand.New(rand.NewPCG(uint64(d.Ops()), 1)).IntN) },
 	} {
 		for n := 1; ; n++ {
-			d := &download{from: from, to: replayed(old, 2)}
+			d := &download{from: from, to: newPeerOf(old, 2)}
 			last := d.to.disk.Ops() + n
 			d.to.disk.Inject(func(op memfs.Op) *memfs.Fault {
 				if op.N < last {
@@ -220,23 +222,24 @@ func TestTransferSurvivesAFailureOfAnyOperation(t *testing.T) {
 				break
 			}
 			end(d.to.disk)
-			if d.to.start(); d.to.found.State == nil || len(d.to.found.Damaged) > 0 {
-				t.Fatalf("end %d at operation %d: %+v", kind, n, d.to.found)
+			if d.to.start(); d.to.opened.State == nil || len(d.to.opened.Damaged) > 0 {
+				t.Fatalf("end %d at operation %d: %+v", kind, n, d.to.opened)
 			}
-			d.again(100)
-			d.wantDurable()
+			d.restart(100)
+			d.checkDurable()
 		}
 	}
 }
 
 func TestTransferWaitsForRoomForBothCopies(t *testing.T) {
-	d := newDownload(filled(t, 60))
+	d := newDownload(newFilledLearner(t, 60))
 	room := d.from.shelf.DiskBytes() - 1
 	var err error
-	d.to.keeper, _, err = snapshot.Open(snapshot.Options{FS: d.to.disk, Dir: dir, Cluster: cluster, Shelf: d.to.shelf,
+	d.to.keeper, _, err = snapshot.Open(snapshot.Options{FS: d.to.disk, Dir: dataDir,
+		Cluster: cluster, Shelf: d.to.shelf,
 		Room: func() (int64, error) { return room, nil }})
 	testutil.Must(t, err)
-	if d.again(100); !d.last.NoRoom || d.packBytes > 0 || d.to.keeper.Stats().RefusedBytes != room+1 {
+	if d.restart(100); !d.last.NoRoom || d.packBytes > 0 || d.to.keeper.Stats().RefusedBytes != room+1 {
 		t.Fatalf("%+v", d.last)
 	}
 	room++
@@ -245,14 +248,14 @@ func TestTransferWaitsForRoomForBothCopies(t *testing.T) {
 
 func TestTransferThatFillsTheDiskLeavesNothing(t *testing.T) {
 	for _, suffix := range []string{"2.part", "2.twin.tmp"} {
-		d := newDownload(filled(t, 60))
+		d := newDownload(newFilledLearner(t, 60))
 		d.to.disk.Inject(func(op memfs.Op) *memfs.Fault {
 			if op.Kind == memfs.WriteOp && strings.HasSuffix(op.Name, suffix) {
 				return &memfs.Fault{Err: syscall.ENOSPC}
 			}
 			return nil
 		})
-		if d.again(100); d.last.Damaged == "" || len(d.to.disk.Files()) > 0 || d.to.shelf.DiskBytes() > 0 {
+		if d.restart(100); d.last.Damaged == "" || len(d.to.disk.Files()) > 0 || d.to.shelf.DiskBytes() > 0 {
 			t.Fatalf("%s: %+v, %v", suffix, d.last, d.to.disk.Files())
 		}
 		d.to.disk.Inject(nil)
@@ -260,22 +263,22 @@ func TestTransferThatFillsTheDiskLeavesNothing(t *testing.T) {
 	}
 }
 
-// A learner that catches up during a transfer goes on with its own state, whose packs the fetched root does not name.
+// A learner that catches up during a transfer keeps its own state, whose packs the fetched root does not list.
 func TestSaveAfterAnIgnoredTransfer(t *testing.T) {
-	to := filled(t, 40)
-	d := &download{from: replayed(to, 2), to: to}
+	to := newFilledLearner(t, 40)
+	d := &download{from: newPeerOf(to, 2), to: to}
 	for range 2 { // the second root lets the receiver remove its own packs
 		d.from.save()
-		if d.again(100); d.last.State == nil {
+		if d.restart(100); d.last.State == nil {
 			t.Fatal(cmp.Or(d.last.Damaged, "no end"))
 		}
-		to.do(kv.Touch{})
+		to.apply(kv.Touch{})
 	}
 	to.put(1)
 	saved := to.save()
 	to.disk.Crash(memfs.Lose)
-	if to.start(); to.found.Kept != saved {
-		t.Fatalf("%+v", to.found)
+	if to.start(); to.opened.Kept != saved {
+		t.Fatalf("%+v", to.opened)
 	}
-	to.wantState()
+	to.checkState()
 }

@@ -23,11 +23,11 @@ type batch struct {
 	pause   snapshot.Pause
 	written int64
 	packs   []*newPack
-	copies  int  // how many each pack gets
+	copies  int  // how many copies each pack gets
 	isBulk  bool // see bulkRate
 
-	out   *bufio.Writer // to the last pack, or nil if that is finished
-	heads []byte        // of the last pack
+	out   *bufio.Writer // writes to the last pack; nil if that pack is finished
+	heads []byte        // the encoded heads of the last pack
 }
 
 // newPack is a pack whose changes may not point to it yet.
@@ -45,20 +45,21 @@ func (p *newPack) locationOf(index int) *kv.Location {
 	return p.locations[index]
 }
 
+// move points the pack's changes to their locations in it.
 func (p *newPack) move() {
 	for i, c := range p.changes {
 		c.Move(p.locations[i])
 	}
 }
 
-func (b *batch) rest() error { return b.pause(b.written) }
+func (b *batch) throttle() error { return b.pause(b.written) }
 
 func (b *batch) last() *newPack { return b.packs[len(b.packs)-1] }
 
 // add appends a change to the last pack, or starts a new pack. Between two calls of finish, changes must be added in
 // sorted order. value is "" if the change's value is lost.
 func (b *batch) add(c *kv.Change, value string) error {
-	if b.out != nil && b.last().weight+weight(c) > b.shelf.opts.PackBytes {
+	if b.out != nil && b.last().changeBytes+changeSize(c) > b.shelf.opts.PackBytes {
 		if err := b.finish(); err != nil {
 			return err
 		}
@@ -71,7 +72,7 @@ func (b *batch) add(c *kv.Change, value string) error {
 	p, h := b.last(), c.Head()
 	at := &kv.Location{Pack: p.pack, Hash: h.Hash, Offset: uint32(p.headsAt), Index: uint32(p.count)}
 	p.changes, p.locations, b.heads = append(p.changes, c), append(p.locations, at), appendHead(b.heads, &h)
-	p.count, p.headsAt, p.weight = p.count+1, p.headsAt+int64(h.Size), p.weight+weight(c)
+	p.count, p.headsAt, p.changeBytes = p.count+1, p.headsAt+int64(h.Size), p.changeBytes+changeSize(c)
 	if len(value) != int(h.Size) {
 		value, p.holes[p.count-1] = strings.Repeat("\x00", int(h.Size)), true
 		p.flawed.Store(true)
@@ -92,12 +93,12 @@ func (b *batch) begin() error {
 		}
 		return err
 	}
-	p.setFiles(packedFile{file, p.path(snapshot.FileSuffix)})
+	p.setFiles(packFile{file, p.path(snapshot.FileSuffix)})
 	b.out, b.heads = b.writer(p.files()[0]), b.heads[:0]
 	return nil
 }
 
-func (b *batch) writer(f packedFile) *bufio.Writer {
+func (b *batch) writer(f packFile) *bufio.Writer {
 	size := int(min(bufferBytes, b.shelf.opts.PackBytes))
 	return bufio.NewWriterSize(pausingWriter{snapshot.NewSyncingWriter(f.File), b}, size)
 }
@@ -110,7 +111,7 @@ type pausingWriter struct {
 func (w pausingWriter) Write(b []byte) (int, error) {
 	n, err := w.Writer.Write(b)
 	w.batch.written += int64(n)
-	return n, cmp.Or(err, w.batch.rest())
+	return n, cmp.Or(err, w.batch.throttle())
 }
 
 // finish ends the last pack, syncs it and reads it back. It does not sync the directory.
@@ -128,7 +129,7 @@ func (b *batch) finish() error {
 	if err := p.files()[0].Sync(); err != nil {
 		return err
 	}
-	if err := p.verify(p.files()[0], p.locationOf, b.rest); err != nil {
+	if err := p.verify(p.files()[0], p.locationOf, b.throttle); err != nil {
 		return fmt.Errorf("reading it back: %w", err)
 	}
 	return b.dropFromCache(p.pack)
@@ -154,13 +155,13 @@ func (b *batch) addTwin(p *pack, at func(index int) *kv.Location) error {
 	if err != nil {
 		return err
 	}
-	twin := packedFile{file, p.path(snapshot.TwinSuffix)}
+	twin := packFile{file, p.path(snapshot.TwinSuffix)}
 	out := b.writer(twin)
 	_, err = out.ReadFrom(io.NewSectionReader(source, 0, p.size))
 	for _, step := range []func() error{
 		out.Flush,
 		twin.Sync,
-		func() error { return p.verify(twin, at, b.rest) },
+		func() error { return p.verify(twin, at, b.throttle) },
 		func() error { return fsys.Rename(temp, twin.path) },
 	} {
 		if err == nil {
