@@ -5,26 +5,27 @@ import (
 	"paxos/paxos"
 )
 
-// Deleted data leaves the disk only by a save, and a save needs room. So a learner keeps some room in a file, as
-// CockroachDB does with its ballast. The file is removed for each save that does not make the state larger.
+// Deleting keys frees disk space only through a save, and a save itself needs space. So a learner reserves some space
+// in a ballast file, as CockroachDB does. The file is removed before a save on a nearly full disk, unless the state has
+// grown.
 const (
 	// ballastName has the suffix of unfinished files, so that a start on a full disk may remove it.
 	ballastName = "ballast.tmp"
-	// The ballast has leastBallast bytes, which is more than Options.Room leaves to other files. It adds 1/ballastPart
-	// of the keeper's files, for the values that a save copies out of sparse packs. A keeper with less than
-	// leastBallast bytes of files needs no ballast.
-	leastBallast = 4 << 20
-	ballastPart  = 8
-	mostBallast  = 36 << 20
+	// The ballast has minBallast bytes, which is more than Options.Room leaves to other files. It adds 1/ballastDivisor
+	// of the size of the keeper's files, for the values that a save copies out of sparse packs. A keeper with less than
+	// minBallast bytes of files needs no ballast.
+	minBallast     = 4 << 20
+	ballastDivisor = 8
+	maxBallast     = 36 << 20
 	// The ballast grows only while the free room is at least ballastMargin times its new size.
 	ballastMargin = 4
 )
 
 // ballast is the state of the file ballastName.
 type ballast struct {
-	bytes  int64 // 0 if there is no file
-	wanted int64 // the size to restore after a save on a nearly full disk
-	stored int   // storedBytes of the last state that was saved or loaded
+	bytes      int64 // 0 if there is no file
+	wanted     int64 // the size to restore after a save on a nearly full disk
+	stateBytes int   // storedBytes of the last state that was saved or loaded
 }
 
 // storedBytes estimates the size of a state. It returns 0 if the state has no method StoredBytes.
@@ -37,7 +38,7 @@ func storedBytes(state paxos.State) int {
 
 // findBallast records the ballast that an earlier process has left. state may be nil.
 func (k *Keeper) findBallast(state paxos.State) {
-	if k.ballast.stored = storedBytes(state); k.opts.Room == nil {
+	if k.ballast.stateBytes = storedBytes(state); k.opts.Room == nil {
 		return
 	}
 	if file, err := k.opts.FS.Open(k.path(ballastName)); err == nil {
@@ -47,11 +48,11 @@ func (k *Keeper) findBallast(state paxos.State) {
 	}
 }
 
-// lendBallast frees the ballast's room for the save of a state, if room is short and the state has not grown.
-func (k *Keeper) lendBallast(state paxos.State) error {
+// freeBallastIfNeeded removes the ballast before a state is saved, if space is short and the state has not grown.
+func (k *Keeper) freeBallastIfNeeded(state paxos.State) error {
 	room, err := k.room()
 	b := &k.ballast
-	if isShort := room < b.bytes || k.stats.noRoom.Load(); err == nil && isShort && storedBytes(state) <= b.stored {
+	if isShort := room < b.bytes || k.stats.noRoom.Load(); err == nil && isShort && storedBytes(state) <= b.stateBytes {
 		return k.dropBallast()
 	}
 	return err
@@ -65,22 +66,23 @@ func (k *Keeper) dropBallast() error {
 	return k.remove([]string{ballastName})
 }
 
-// fitBallast resizes the ballast in proportion to the keeper's files. It grows only as far as the disk has room.
-func (k *Keeper) fitBallast() error {
+// resizeBallast resizes the ballast in proportion to the keeper's files. It grows only as far as the disk has room.
+func (k *Keeper) resizeBallast() error {
 	b, files := &k.ballast, k.stats.diskBytes.Load()
 	room, err := k.room()
 	if err != nil || k.opts.Room == nil {
 		return err
 	}
-	size := min(leastBallast+files/ballastPart, mostBallast)
-	if files < leastBallast {
+	size := min(minBallast+files/ballastDivisor, maxBallast)
+	if files < minBallast {
 		size = 0
 	}
 	if size < b.wanted || room >= ballastMargin*size {
 		b.wanted = size
 	}
-	size = max(min(b.wanted, min(room, mostBallast)+b.bytes), 0)
-	if max(size-b.bytes, b.bytes-size) <= size/4 || size < b.bytes && size < b.wanted { // other files never shrink it
+	size = max(min(b.wanted, min(room, maxBallast)+b.bytes), 0)
+	// Keep a ballast that is within a quarter of the new size. Never shrink it just because other files have grown.
+	if max(size-b.bytes, b.bytes-size) <= size/4 || size < b.bytes && size < b.wanted {
 		return nil
 	}
 	if err := k.dropBallast(); err != nil || size == 0 {

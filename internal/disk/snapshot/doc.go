@@ -46,8 +46,8 @@
 //
 // # Roots
 //
-// If a Shelf keeps a state in files of its own, the keeper saves a root. That is a snapshot file with this payload, in
-// which numbers are varints, and names and notes follow their lengths:
+// A Shelf may keep most of a state in data files of its own (shelf.go). The Keeper then saves a root. That is a
+// snapshot file with this payload, in which numbers are varints, and names and notes follow their lengths:
 //
 //	| "root" 1 | bytes of the list | n | n × (name, size, note) | body |
 //

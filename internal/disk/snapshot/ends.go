@@ -16,13 +16,13 @@ func Ends(file io.ReaderAt, size int64, name string) (Header, paxos.Digest, erro
 	if _, err := file.ReadAt(head, 0); err != nil && !errors.Is(err, io.EOF) {
 		return Header{}, paxos.Digest{}, err
 	}
-	s, err := newSource(bytes.NewReader(head), name, nil)
+	s, err := newChunkReader(bytes.NewReader(head), name, nil)
 	if err != nil {
 		return Header{}, paxos.Digest{}, err
 	}
-	s.at = max(s.at, size-endBytes)
-	s.from = io.NewSectionReader(file, s.at, endBytes)
-	err = s.end()
+	s.offset = max(s.offset, size-trailerBytes)
+	s.from = io.NewSectionReader(file, s.offset, trailerBytes)
+	err = s.readTrailer()
 	if errors.Is(err, io.EOF) {
 		err = nil
 	}

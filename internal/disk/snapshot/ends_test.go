@@ -11,22 +11,22 @@ import (
 
 func TestEndsDetectsTruncation(t *testing.T) {
 	for _, size := range []int{0, 3000} {
-		whole, digest := written(t, stateAt(7, size))
-		look := func(b []byte) (snapshot.Header, error) {
+		whole, digest := encodeSnapshot(t, stateAt(7, size))
+		readEnds := func(b []byte) (snapshot.Header, error) {
 			h, d, err := snapshot.Ends(bytes.NewReader(b), int64(len(b)), "file")
 			if err == nil && d != digest {
 				t.Errorf("the digest is %x, not %x", d, digest)
 			}
 			return h, err
 		}
-		h, err := look(whole)
+		h, err := readEnds(whole)
 		testutil.Must(t, err)
-		if want := (snapshot.Header{Cluster: cluster, Config: stamp, Slot: 7}); h != want {
+		if want := (snapshot.Header{Cluster: testCluster, Config: testStamp, Slot: 7}); h != want {
 			t.Errorf("it is the snapshot of %+v, not %+v", h, want)
 		}
 		for n := range whole {
 			var damage *snapshot.DamageError
-			h, err := look(whole[:n])
+			h, err := readEnds(whole[:n])
 			if !errors.As(err, &damage) || (h.Slot == 7) != (n >= 64) {
 				t.Fatalf("the first %d bytes: slot %d, %v", n, h.Slot, err)
 			}
@@ -34,15 +34,15 @@ func TestEndsDetectsTruncation(t *testing.T) {
 		for _, n := range []int{0, 20, len(whole) - 40, len(whole) - 1} {
 			damaged := bytes.Clone(whole)
 			damaged[n] ^= 4
-			if _, err := look(damaged); err == nil {
+			if _, err := readEnds(damaged); err == nil {
 				t.Errorf("byte %d was changed, but the file was accepted", n)
 			}
 		}
-		if _, err := look(append(bytes.Clone(whole), 0)); err == nil {
+		if _, err := readEnds(append(bytes.Clone(whole), 0)); err == nil {
 			t.Error("a file with trailing bytes was accepted")
 		}
 		var unknown *snapshot.UnknownError
-		if _, err := look(snapshot.WithVersion(whole, 2)); !errors.As(err, &unknown) {
+		if _, err := readEnds(snapshot.WithVersion(whole, 2)); !errors.As(err, &unknown) {
 			t.Errorf("another version: %v", err)
 		}
 	}

@@ -22,7 +22,7 @@ func Sealed(content []byte) []byte {
 	}
 	le.PutUint32(b[headerCRC:], crc32.Checksum(b[:headerCRC], castagnoli))
 	at := headerBytes
-	for index := uint64(0); at+chunkHeadBytes <= len(b) && le.Uint32(b[at:]) != endMark; index++ {
+	for index := uint64(0); at+chunkHeadBytes <= len(b) && le.Uint32(b[at:]) != trailerMark; index++ {
 		length := uint64(le.Uint32(b[at:]))
 		if length > uint64(len(b)-at-chunkHeadBytes) {
 			return b
@@ -31,10 +31,10 @@ func Sealed(content []byte) []byte {
 		le.PutUint32(b[at+4:], chunkSum(b[at:at+4], b[at+chunkHeadBytes:next], index))
 		at = next
 	}
-	if at+endBytes <= len(b) {
+	if at+trailerBytes <= len(b) {
 		digest := sha256.Sum256(b[:at])
 		copy(b[at+16:], digest[:])
-		le.PutUint32(b[at+4:], endSum(b[at:at+endBytes]))
+		le.PutUint32(b[at+4:], trailerSum(b[at:at+trailerBytes]))
 	}
 	return b
 }

@@ -9,13 +9,14 @@ import (
 	"paxos/paxos"
 )
 
-// A root is sent like a snapshot. Its files follow in order, at offsets that begin at the root's size. The receiver
-// skips the bytes that it already has, so little is lost if the source moves on to a newer root.
+// A root is a snapshot file that lists data files (see shelf.go). It is sent like a snapshot. Its data files follow in
+// order, at offsets that begin at the root's size. The receiver skips the bytes that it already has, so little is lost
+// if the source moves on to a newer root.
 
 // incomingFiles is the second phase of a transfer, which begins when a root has arrived.
 type incomingFiles struct {
 	list     []File
-	admitted bool  // the disk has room for them
+	admitted bool  // the disk has room for the files
 	index    int   // the files before this one are verified
 	start    int64 // the offset of that file in the transfer
 	next     int64 // the offset of its first missing byte in the transfer
@@ -29,7 +30,7 @@ func sizeOf(files []File) (size int64) {
 	return size
 }
 
-// files returns the files that f names.
+// files returns the data files that f lists, or nil if f is not a root.
 func (f keptFile) files() []File {
 	if f.root == nil {
 		return nil
@@ -50,17 +51,17 @@ func (k *Keeper) readFiles(files []File, offset int64) ([]byte, error) {
 }
 
 // listFiles returns the files that a verified root names, or nil if the incoming file is a snapshot.
-func (k *Keeper) listFiles(i *incoming) (*incomingFiles, error) {
+func (k *Keeper) listFiles(i *incomingSnapshot) (*incomingFiles, error) {
 	if k.transfer == nil {
 		return nil, nil
 	}
 	name, mark := k.path(i.name()), make([]byte, len(RootMark))
-	s, err := sourceOf(i.file, name, nil)
+	s, err := openChunkReader(i.file, name, nil)
 	if err != nil {
 		return nil, err
 	}
 	if _, err := io.ReadFull(s, mark); err != nil || string(mark) != RootMark {
-		return nil, nil // Decode meets the same error
+		return nil, nil // Decode will report any error
 	}
 	info, err := readRoot(io.NewSectionReader(i.file, 0, i.size), name, func([]File, io.Reader) error { return nil })
 	if err != nil {
@@ -69,8 +70,8 @@ func (k *Keeper) listFiles(i *incoming) (*incomingFiles, error) {
 	return &incomingFiles{list: info.files, start: i.size}, nil
 }
 
-// takeFilePart stores a part if it is the next one, and asks for the first byte that is still missing.
-func (k *Keeper) takeFilePart(m paxos.WritePart) ([]paxos.Message, error) {
+// storeFilePart stores a part if it is the next one, and asks for the first byte that is still missing.
+func (k *Keeper) storeFilePart(m paxos.WritePart) ([]paxos.Message, error) {
 	files, b := k.incoming.files, m.Part.Bytes
 	if !files.admitted {
 		if refusal, err := k.admit(m); refusal != nil || err != nil {
@@ -108,11 +109,11 @@ func (k *Keeper) admit(m paxos.WritePart) ([]paxos.Message, error) {
 	if err != nil {
 		return nil, err
 	}
-	// After a restart the learner does not know which source it was using. Refusing once each source whose files mostly
-	// differ from those on disk leads it back to that source.
+	// After a restart the learner has forgotten which source it was using. So refuse, once, each source whose files
+	// mostly differ from the files on disk. The learner then tries the other sources, and finds the original one.
 	if k.refusedSources != nil && !k.refusedSources[m.From] && inventory.Unrelated > inventory.Present {
 		k.refusedSources[m.From] = true
-		return refused(m, fmt.Sprintf("%d bytes of another learner's files are here", inventory.Unrelated)), nil
+		return refusalReply(m, fmt.Sprintf("%d bytes of another learner's files are here", inventory.Unrelated)), nil
 	}
 	k.refusedSources = nil
 	if err := cmp.Or(k.tidy(), k.transfer.Expect(files.list)); err != nil {

@@ -21,9 +21,9 @@ const (
 	headerCRC      = headerBytes - 4
 	chunkHeadBytes = 8
 	// ChunkBytes is the payload size of every chunk but the last.
-	ChunkBytes = 1 << 20
-	endBytes   = 48
-	endMark    = 1<<32 - 1
+	ChunkBytes   = 1 << 20
+	trailerBytes = 48
+	trailerMark  = 1<<32 - 1
 	// MaxBytes limits the size of a snapshot received from another learner.
 	MaxBytes = 1 << 40
 )
@@ -72,8 +72,8 @@ func decodeHeader(b []byte) (h Header, reason string, unknown bool) {
 	return h, "", false
 }
 
-// seal fills in the length and the checksum of a chunk whose payload is already in place.
-func seal(chunk []byte, index uint64) {
+// sealChunk fills in the length and the checksum of a chunk whose payload is already in place.
+func sealChunk(chunk []byte, index uint64) {
 	le.PutUint32(chunk, uint32(len(chunk)-chunkHeadBytes))
 	le.PutUint32(chunk[4:], chunkSum(chunk[:4], chunk[chunkHeadBytes:], index))
 }
@@ -85,37 +85,39 @@ func chunkSum(length, payload []byte, index uint64) uint32 {
 	return crc32.Update(sum, castagnoli, payload)
 }
 
-// encodeEnd returns the trailer. before is the number of bytes that precede it.
-func encodeEnd(before int64, digest paxos.Digest) []byte {
-	b := make([]byte, endBytes)
-	le.PutUint32(b, endMark)
+// encodeTrailer returns the trailer. before is the number of bytes that precede it.
+func encodeTrailer(before int64, digest paxos.Digest) []byte {
+	b := make([]byte, trailerBytes)
+	le.PutUint32(b, trailerMark)
 	le.PutUint64(b[8:], uint64(before))
 	copy(b[16:], digest[:])
-	le.PutUint32(b[4:], endSum(b))
+	le.PutUint32(b[4:], trailerSum(b))
 	return b
 }
 
-func endSum(b []byte) uint32 {
-	return crc32.Update(crc32.Checksum(b[:4], castagnoli), castagnoli, b[8:endBytes])
+func trailerSum(b []byte) uint32 {
+	return crc32.Update(crc32.Checksum(b[:4], castagnoli), castagnoli, b[8:trailerBytes])
 }
 
 const (
-	wholeSuffix    = ".snapshot"
-	tempSuffix     = wholeSuffix + ".tmp"
-	damagedSuffix  = wholeSuffix + ".damaged"
+	snapshotSuffix = ".snapshot"
+	tempSuffix     = snapshotSuffix + ".tmp"
+	damagedSuffix  = snapshotSuffix + ".damaged"
 	rootSuffix     = ".root"
 	incomingSuffix = ".incoming"
 )
 
-func wholeName(slot paxos.Slot) string { return fmt.Sprintf("%016x%s", uint64(slot), wholeSuffix) }
+func snapshotName(slot paxos.Slot) string {
+	return fmt.Sprintf("%016x%s", uint64(slot), snapshotSuffix)
+}
 
 func rootName(slot paxos.Slot) string { return fmt.Sprintf("%016x%s", uint64(slot), rootSuffix) }
 
-// wholeSlot returns the slot in the name of a complete snapshot or root, or 0 if name is not such a name.
-func wholeSlot(name string) paxos.Slot {
+// slotOfName returns the slot in the name of a complete snapshot or root, or 0 if name is not such a name.
+func slotOfName(name string) paxos.Slot {
 	digits, _, _ := strings.Cut(name, ".")
 	n, err := strconv.ParseUint(digits, 16, 64)
-	if err != nil || wholeName(paxos.Slot(n)) != name && rootName(paxos.Slot(n)) != name {
+	if err != nil || snapshotName(paxos.Slot(n)) != name && rootName(paxos.Slot(n)) != name {
 		return 0
 	}
 	return paxos.Slot(n)
@@ -133,9 +135,9 @@ type keptFile struct {
 	fileID
 	root  *rootInfo // nil for a snapshot
 	saved time.Time // zero if unknown
-	// incomparable is as in paxos.SnapshotSaved. It is known only of the newest file.
+	// incomparable is as in paxos.SnapshotSaved. It is known only for the newest file.
 	incomparable bool
-	unread       bool // it was not verified, because it is large
+	unverified   bool // Open did not verify it, because it is large
 	interim      bool // see interim.go
 }
 
@@ -148,7 +150,7 @@ func (f keptFile) name() string {
 	if f.root != nil {
 		return rootName(f.slot)
 	}
-	return wholeName(f.slot)
+	return snapshotName(f.slot)
 }
 
 func (w fileID) incomingName() string {
@@ -172,4 +174,4 @@ func parseIncomingName(name string) (w fileID, ok bool) {
 }
 
 // minFileBytes is the size of a snapshot without chunks.
-const minFileBytes = headerBytes + endBytes
+const minFileBytes = headerBytes + trailerBytes

@@ -13,22 +13,22 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// contentOf returns the bytes of a state's snapshot file.
-func contentOf(tb testing.TB, s toy, chunk int) []byte {
+// savedFileBytes returns the bytes of a state's snapshot file.
+func savedFileBytes(tb testing.TB, s testState, chunk int) []byte {
 	tb.Helper()
-	disk := memfs.NewWith(dir)
-	o := options(disk)
+	disk := memfs.NewWith(dataDir)
+	o := testOptions(disk)
 	o.Sizes.Chunk = chunk
 	k, _, err := snapshot.Open(o)
 	testutil.Must(tb, err)
 	mustSave(tb, k, s)
-	content, err := disk.Content(files(disk, ".snapshot")[0])
+	content, err := disk.Content(filesWithSuffix(disk, ".snapshot")[0])
 	testutil.Must(tb, err)
 	return content
 }
 
-// readAnyToy is readToy for arbitrary input. It allocates only for the bytes that arrive.
-func readAnyToy(r io.Reader) (paxos.State, error) {
+// readFuzzedState is like readTestState, for arbitrary input. It allocates only for the bytes that arrive.
+func readFuzzedState(r io.Reader) (paxos.State, error) {
 	var head [16]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
 		return nil, err
@@ -41,11 +41,11 @@ func readAnyToy(r io.Reader) (paxos.State, error) {
 	if _, err := io.CopyN(&body, r, int64(size)); err != nil {
 		return nil, err
 	}
-	return toy{applied: paxos.Slot(binary.LittleEndian.Uint64(head[:])), body: body.Bytes()}, nil
+	return testState{applied: paxos.Slot(binary.LittleEndian.Uint64(head[:])), body: body.Bytes()}, nil
 }
 
-// payload returns the payload of an intact snapshot file, and the length of its trailer.
-func payload(content []byte) (whole []byte, end int) {
+// payloadOf returns the payload of an intact snapshot file, and the length of its trailer.
+func payloadOf(content []byte) (whole []byte, end int) {
 	b := content[64:]
 	for n := binary.LittleEndian.Uint32(b); n != 1<<32-1; n = binary.LittleEndian.Uint32(b) {
 		whole, b = append(whole, b[8:8+n]...), b[8+n:]
@@ -62,29 +62,29 @@ func FuzzContainer(f *testing.F) {
 	}
 	for _, size := range []int{0, 5, 300} {
 		for _, chunk := range []int{0, 16, 100} {
-			add(contentOf(f, stateAt(7, size), chunk))
+			add(savedFileBytes(f, stateAt(7, size), chunk))
 		}
 	}
-	sound := contentOf(f, stateAt(7, 300), 100)
-	add(snapshot.WithVersion(sound, 2))
-	add(contentOf(f, stateAt(8, 5), 0))
-	add(append(bytes.Clone(sound), 0))
-	add(sound[:len(sound)-1])
-	later := bytes.Clone(sound)
+	valid := savedFileBytes(f, stateAt(7, 300), 100)
+	add(snapshot.WithVersion(valid, 2))
+	add(savedFileBytes(f, stateAt(8, 5), 0))
+	add(append(bytes.Clone(valid), 0))
+	add(valid[:len(valid)-1])
+	later := bytes.Clone(valid)
 	later[64+8]++ // the state's applied watermark
 	add(later)
-	longer := contentOf(f, toy{applied: 8, body: []byte("and more")}, 0)
+	longer := savedFileBytes(f, testState{applied: 8, body: []byte("and more")}, 0)
 	longer[64+8+8]-- // the state's length
 	add(longer)
 	f.Fuzz(func(t *testing.T, content []byte, sealed bool) {
 		if sealed {
 			content = snapshot.Sealed(content)
 		}
-		disk := memfs.NewWith(dir)
-		const name = dir + "/0000000000000007.snapshot"
+		disk := memfs.NewWith(dataDir)
+		const name = dataDir + "/0000000000000007.snapshot"
 		testutil.Must(t, disk.Put(name, content))
-		o := options(disk)
-		o.Decode = readAnyToy
+		o := testOptions(disk)
+		o.Decode = readFuzzedState
 		_, found, err := snapshot.Open(o)
 		if err != nil {
 			var unknown *snapshot.UnknownError
@@ -93,7 +93,7 @@ func FuzzContainer(f *testing.F) {
 				t.Fatalf("neither a snapshot nor refused: %v", err)
 			}
 			if now, err := disk.Content(name); err != nil || !bytes.Equal(now, content) {
-				t.Fatalf("it was refused, and is not as it was: %v", err)
+				t.Fatalf("Open refused the file, but changed it: %v", err)
 			}
 			return
 		}
@@ -106,12 +106,14 @@ func FuzzContainer(f *testing.F) {
 		var written bytes.Buffer
 		_, err = found.State.WriteTo(&written)
 		testutil.Must(t, err)
-		if whole, end := payload(content); found.Kept.Slot != 7 || found.State.Applied() != 8 || len(found.Damaged) > 0 || !bytes.Equal(written.Bytes(), whole) || end != 48 {
-			t.Fatalf("it is taken for %+v, with %d bytes of %d, and %d at its end", found.Kept, written.Len(), len(whole), end)
+		if whole, end := payloadOf(content); found.Kept.Slot != 7 || found.State.Applied() != 8 ||
+			len(found.Damaged) > 0 || !bytes.Equal(written.Bytes(), whole) || end != 48 {
+			t.Fatalf("Open found %+v: state of %d bytes, payload of %d, trailer of %d", found.Kept,
+				written.Len(), len(whole), end)
 		}
 		disk.Crash(memfs.Lose)
 		if _, again, err := snapshot.Open(o); err != nil || again.Kept != found.Kept {
-			t.Fatalf("read again it is %+v, and was %+v: %v", again.Kept, found.Kept, err)
+			t.Fatalf("after a crash Open found %+v, want %+v: %v", again.Kept, found.Kept, err)
 		}
 	})
 }

@@ -31,24 +31,25 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-const dir = "/data"
+const dataDir = "/data"
 
 var (
-	cluster  = paxos.ClusterID{1, 2, 3}
-	stamp    = paxos.Stamp{Number: 1, Acceptors: 7}
-	errPower = errors.New("the power is gone")
+	testCluster = paxos.ClusterID{1, 2, 3}
+	testStamp   = paxos.Stamp{Number: 1, Acceptors: 7}
+	errPower    = errors.New("the power is gone")
 )
 
-// toy is a state that consists of arbitrary bytes.
-type toy struct {
+// testState is a state that consists of arbitrary bytes. It is encoded as applied and len(body), 8 bytes each, and
+// body.
+type testState struct {
 	applied paxos.Slot
 	body    []byte
 	piece   int // WriteTo writes pieces of this size; 0 writes all at once
 }
 
-func (s toy) Applied() paxos.Slot { return s.applied }
+func (s testState) Applied() paxos.Slot { return s.applied }
 
-func (s toy) WriteTo(w io.Writer) (n int64, err error) {
+func (s testState) WriteTo(w io.Writer) (n int64, err error) {
 	b := binary.LittleEndian.AppendUint64(nil, uint64(s.applied))
 	b = binary.LittleEndian.AppendUint64(b, uint64(len(s.body)))
 	b = append(b, s.body...)
@@ -65,12 +66,12 @@ func (s toy) WriteTo(w io.Writer) (n int64, err error) {
 
 var errUnreadable = errors.New("version 9 is unknown")
 
-func readToy(r io.Reader) (paxos.State, error) {
+func readTestState(r io.Reader) (paxos.State, error) {
 	var head [16]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
 		return nil, err
 	}
-	s := toy{applied: paxos.Slot(binary.LittleEndian.Uint64(head[:]))}
+	s := testState{applied: paxos.Slot(binary.LittleEndian.Uint64(head[:]))}
 	s.body = make([]byte, binary.LittleEndian.Uint64(head[8:]))
 	if _, err := io.ReadFull(r, s.body); err != nil {
 		return nil, err
@@ -82,33 +83,33 @@ func readToy(r io.Reader) (paxos.State, error) {
 }
 
 // stateAt returns a state of the given size that depends only on slot.
-func stateAt(slot paxos.Slot, size int) toy {
-	dice := rand.New(rand.NewPCG(uint64(slot), 5))
+func stateAt(slot paxos.Slot, size int) testState {
+	rng := rand.New(rand.NewPCG(uint64(slot), 5))
 	body := make([]byte, size)
 	for i := range body {
-		body[i] = byte(dice.Uint32())
+		body[i] = byte(rng.Uint32())
 	}
-	return toy{applied: slot + 1, body: body}
+	return testState{applied: slot + 1, body: body}
 }
 
-func same(a paxos.State, b toy) bool {
-	s, ok := a.(toy)
+func equalState(a paxos.State, b testState) bool {
+	s, ok := a.(testState)
 	return ok && s.applied == b.applied && bytes.Equal(s.body, b.body)
 }
 
-func options(disk *memfs.Disk) snapshot.Options {
-	return snapshot.Options{FS: disk, Dir: dir, Cluster: cluster, Decode: readToy}
+func testOptions(disk *memfs.Disk) snapshot.Options {
+	return snapshot.Options{FS: disk, Dir: dataDir, Cluster: testCluster, Decode: readTestState}
 }
 
-func open(t testing.TB, disk *memfs.Disk) (*snapshot.Keeper, snapshot.Found) {
+func openKeeper(t testing.TB, disk *memfs.Disk) (*snapshot.Keeper, snapshot.Found) {
 	t.Helper()
-	k, found, err := snapshot.Open(options(disk))
+	k, found, err := snapshot.Open(testOptions(disk))
 	testutil.Must(t, err)
 	return k, found
 }
 
-func save(k *snapshot.Keeper, s paxos.State) (paxos.SnapshotSaved, error) {
-	answers, err := k.Do(paxos.SaveSnapshot{Cluster: cluster, Config: stamp, State: s})
+func saveState(k *snapshot.Keeper, s paxos.State) (paxos.SnapshotSaved, error) {
+	answers, err := k.Do(paxos.SaveSnapshot{Cluster: testCluster, Config: testStamp, State: s})
 	if err != nil {
 		return paxos.SnapshotSaved{}, err
 	}
@@ -120,12 +121,12 @@ func save(k *snapshot.Keeper, s paxos.State) (paxos.SnapshotSaved, error) {
 
 func mustSave(t testing.TB, k *snapshot.Keeper, s paxos.State) paxos.SnapshotSaved {
 	t.Helper()
-	saved, err := save(k, s)
+	saved, err := saveState(k, s)
 	testutil.Must(t, err)
 	return saved
 }
 
-func part(t testing.TB, k *snapshot.Keeper, slot paxos.Slot, offset paxos.Number) paxos.SnapshotPart {
+func readPart(t testing.TB, k *snapshot.Keeper, slot paxos.Slot, offset paxos.Number) paxos.SnapshotPart {
 	t.Helper()
 	answers, err := k.Do(paxos.ReadPart{To: "l2", Ask: paxos.SnapshotAsk{Slot: slot, Offset: offset}})
 	testutil.Must(t, err)
@@ -136,8 +137,9 @@ func part(t testing.TB, k *snapshot.Keeper, slot paxos.Slot, offset paxos.Number
 	return read.Part
 }
 
-// write passes a part to the keeper, and returns its replies. saved is zero unless the part completes a transfer.
-func write(k *snapshot.Keeper, p paxos.SnapshotPart) (written paxos.PartWritten, saved paxos.SnapshotSaved, err error) {
+// writePart passes a part to the keeper, and returns its replies. saved is zero unless the part completes a transfer.
+func writePart(k *snapshot.Keeper, p paxos.SnapshotPart) (
+	written paxos.PartWritten, saved paxos.SnapshotSaved, err error) {
 	answers, err := k.Do(paxos.WritePart{From: "l1", Part: p})
 	if err != nil {
 		return written, saved, err
@@ -154,7 +156,7 @@ func write(k *snapshot.Keeper, p paxos.SnapshotPart) (written paxos.PartWritten,
 
 func mustWrite(t testing.TB, k *snapshot.Keeper, p paxos.SnapshotPart) (paxos.PartWritten, paxos.SnapshotSaved) {
 	t.Helper()
-	written, saved, err := write(k, p)
+	written, saved, err := writePart(k, p)
 	testutil.Must(t, err)
 	return written, saved
 }
@@ -170,8 +172,8 @@ func failFrom(disk *memfs.Disk, n int) {
 	})
 }
 
-// pickers returns several arguments for Disk.Crash, by name.
-func pickers() map[string]func(int) int {
+// crashModes returns arguments for Disk.Crash, named by what survives of the unsynced data.
+func crashModes() map[string]func(int) int {
 	list := map[string]func(int) int{"nothing": memfs.Lose, "everything": memfs.Keep}
 	for seed := range uint64(4) {
 		list[fmt.Sprint("dice ", seed)] = rand.New(rand.NewPCG(seed, 7)).IntN
@@ -179,7 +181,7 @@ func pickers() map[string]func(int) int {
 	return list
 }
 
-func files(disk *memfs.Disk, suffix string) (list []string) {
+func filesWithSuffix(disk *memfs.Disk, suffix string) (list []string) {
 	for _, name := range disk.Files() {
 		if strings.HasSuffix(name, suffix) {
 			list = append(list, name)

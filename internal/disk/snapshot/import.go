@@ -11,14 +11,14 @@ import (
 	"paxos/paxos"
 )
 
-// Importer is a Shelf that can take a whole state that does not fit into memory. Any goroutine may call its methods.
+// Importer is a Shelf that can import a state that does not fit into memory. Any goroutine may call its methods.
 type Importer interface {
-	// ImportState decodes a state, and streams its bulk into files that a save of the state adopts. discard removes
-	// these files.
+	// ImportState decodes a state, and streams its values into data files, which a later save of the state adopts.
+	// discard removes these files.
 	ImportState(io.Reader, Pause) (_ paxos.State, discard func() error, _ error)
-	// SkimState decodes a state without its bulk. The result must not be saved or served.
+	// SkimState decodes a state without its values. The result must not be saved or served.
 	SkimState(io.Reader) (paxos.State, error)
-	// Body returns the body of the state's root, or nil if the state is saved whole.
+	// Body returns the body of the state's root, or nil if the state is saved as an ordinary snapshot.
 	Body(paxos.State) io.WriterTo
 	// RemoveStrays removes the files of earlier processes. Call it only if the disk has no root.
 	RemoveStrays() error
@@ -31,21 +31,21 @@ type ImportMode int
 const (
 	ToCompare ImportMode = iota // write nothing; the state must not be saved or served
 	ToSave
-	ToSaveFirst // the disk has never had a state, so its files are those of interrupted imports
+	ToSaveFirst // like ToSave, but first remove the files of interrupted imports; only if the disk never had a state
 )
 
 // Imported is a state that was read from a backup.
 type Imported struct {
 	Header
 	State paxos.State
-	// FileDigest is that of the backup, and SavedDigest the one that a keeper reports after it has saved State.
+	// FileDigest is the backup's digest. SavedDigest is the digest that a keeper reports after it has saved State.
 	FileDigest, SavedDigest paxos.Digest
 	// Discard removes the state's files. Call it only if neither the keeper nor the learner can use the state.
 	Discard func() error
 }
 
-// Import is like Load, but leaves the bulk of a large state in the keeper's directory. It also returns errors of that
-// disk. Any goroutine may call it, but only one at a time.
+// Import is like Load, but writes the values of a large state to the keeper's directory instead of memory. It also
+// returns errors of that disk. Any goroutine may call it, but only one at a time.
 func (k *Keeper) Import(from io.Reader, name string, mode ImportMode) (Imported, error) {
 	if k.opts.Skims && mode != ToCompare {
 		return k.importSkimmed(from, name)
@@ -84,14 +84,14 @@ func (k *Keeper) Import(from io.Reader, name string, mode ImportMode) (Imported,
 	return in, nil
 }
 
-// ImportWhole is Import into memory.
+// ImportWhole is like Import, but keeps the whole state in memory.
 func ImportWhole(from io.Reader, name string, decode func(io.Reader) (paxos.State, error)) (Imported, error) {
 	h, state, digest, err := Load(from, name, decode)
 	return Imported{h, state, digest, digest, func() error { return nil }}, err
 }
 
-// Stoppable is a source for Load that a decoder stops when its own disk fails. Load would otherwise read all the rest,
-// and blame the file.
+// Stoppable is a reader for Load that a decoder can stop when the disk that it writes to fails. Load would otherwise
+// read the rest of the file, and report the failure as a fault of the file.
 type Stoppable struct {
 	io.Reader
 	err error

@@ -13,17 +13,18 @@ import (
 )
 
 func saveInterim(k *snapshot.Keeper, slot paxos.Slot) (paxos.SnapshotSaved, error) {
-	answers, err := k.Do(paxos.SaveSnapshot{Cluster: cluster, Config: stamp, State: stateAt(slot, 900), Interim: true})
+	answers, err := k.Do(paxos.SaveSnapshot{Cluster: testCluster, Config: testStamp,
+		State: stateAt(slot, 900), Interim: true})
 	if err != nil {
 		return paxos.SnapshotSaved{}, err
 	}
 	return answers[0].(paxos.SnapshotSaved), nil
 }
 
-// withInterim returns a disk with the regular snapshots 2 and 4, and the interim snapshot 6.
-func withInterim(t *testing.T) (*memfs.Disk, *snapshot.Keeper) {
-	disk := memfs.NewWith(dir)
-	k, _ := open(t, disk)
+// newDiskWithInterim returns a disk with the regular snapshots 2 and 4, and the interim snapshot 6.
+func newDiskWithInterim(t *testing.T) (*memfs.Disk, *snapshot.Keeper) {
+	disk := memfs.NewWith(dataDir)
+	k, _ := openKeeper(t, disk)
 	mustSave(t, k, stateAt(2, 900))
 	mustSave(t, k, stateAt(4, 900))
 	for _, slot := range []paxos.Slot{5, 6} {
@@ -36,18 +37,18 @@ func withInterim(t *testing.T) (*memfs.Disk, *snapshot.Keeper) {
 // wantKept restarts the keeper, and checks the slots of the previous, the last and the interim snapshot.
 func wantKept(t *testing.T, disk *memfs.Disk, want ...paxos.Slot) {
 	t.Helper()
-	_, found := open(t, disk)
+	_, found := openKeeper(t, disk)
 	got := []paxos.Slot{found.Kept.Previous, found.Kept.Slot, found.Kept.Interim}
 	marks := int(min(want[2], 1))
-	if !slices.Equal(got, want) || !same(found.State, stateAt(slices.Max(want), 900)) ||
-		len(files(disk, ".interim")) != marks || len(files(disk, ".snapshot")) != 2+marks {
+	if !slices.Equal(got, want) || !equalState(found.State, stateAt(slices.Max(want), 900)) ||
+		len(filesWithSuffix(disk, ".interim")) != marks || len(filesWithSuffix(disk, ".snapshot")) != 2+marks {
 		t.Errorf("kept %v, want %v: %v", got, want, disk.Files())
 	}
 }
 
 func TestInterimSnapshotReplacesOnlyInterimSnapshots(t *testing.T) {
-	disk, k := withInterim(t)
-	if offered := part(t, k, 0, 0).Slot; offered != 4 {
+	disk, k := newDiskWithInterim(t)
+	if offered := readPart(t, k, 0, 0).Slot; offered != 4 {
 		t.Errorf("other learners get slot %d", offered)
 	}
 	wantKept(t, disk.Clone(), 2, 4, 6)
@@ -55,15 +56,15 @@ func TestInterimSnapshotReplacesOnlyInterimSnapshots(t *testing.T) {
 	wantKept(t, disk, 4, 7, 0)
 }
 
-func TestInterimSnapshotServesAsTheRegularOneOfItsSlot(t *testing.T) {
-	disk, k := withInterim(t)
+func TestRegularSaveOfSameSlotPromotesInterimSnapshot(t *testing.T) {
+	disk, k := newDiskWithInterim(t)
 	mustSave(t, k, stateAt(6, 900))
 	wantKept(t, disk, 4, 6, 0)
 }
 
-func TestInterimSnapshotTakesNoRoomFromASave(t *testing.T) {
-	disk, k := withInterim(t)
-	oldest := files(disk, ".snapshot")[0]
+func TestSaveOnFullDiskPromotesInterimSnapshot(t *testing.T) {
+	disk, k := newDiskWithInterim(t)
+	oldest := filesWithSuffix(disk, ".snapshot")[0]
 	isFull := true
 	disk.Inject(func(op memfs.Op) *memfs.Fault {
 		isFull = isFull && op.Name != oldest
@@ -77,13 +78,13 @@ func TestInterimSnapshotTakesNoRoomFromASave(t *testing.T) {
 }
 
 func TestInterimSnapshotStaysInterimAfterPowerFailure(t *testing.T) {
-	for name, pick := range pickers() {
+	for name, pick := range crashModes() {
 		for n, isSaved := 0, false; !isSaved; n++ {
-			disk, k := withInterim(t)
+			disk, k := newDiskWithInterim(t)
 			failFrom(disk, n)
 			_, err := saveInterim(k, 8)
 			disk.Crash(pick)
-			_, found := open(t, disk.Clone())
+			_, found := openKeeper(t, disk.Clone())
 			if isSaved = err == nil; isSaved || found.Kept.Interim == 8 {
 				wantKept(t, disk, 2, 4, 8)
 			} else {
@@ -96,10 +97,11 @@ func TestInterimSnapshotStaysInterimAfterPowerFailure(t *testing.T) {
 	}
 }
 
-// The last release takes an interim snapshot for a regular one, and the acceptors' floor may then rest on it.
+// The previous release treats an interim snapshot as a regular one, so the acceptors may have truncated their log
+// because of it. A marker below the newest snapshot must therefore be ignored.
 func TestInterimSnapshotBelowARegularOneIsRegular(t *testing.T) {
-	disk, k := withInterim(t)
+	disk, k := newDiskWithInterim(t)
 	mustSave(t, k, stateAt(7, 900))
-	testutil.Must(t, disk.Put(strings.Replace(files(disk, ".snapshot")[0], ".snapshot", ".interim", 1), nil))
+	testutil.Must(t, disk.Put(strings.Replace(filesWithSuffix(disk, ".snapshot")[0], ".snapshot", ".interim", 1), nil))
 	wantKept(t, disk, 4, 7, 0)
 }

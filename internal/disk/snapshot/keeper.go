@@ -31,7 +31,7 @@ type Options struct {
 	Decode func(io.Reader) (paxos.State, error)
 	// Skims says that Decode returns Skimmed states.
 	Skims bool
-	// Shelf, if not nil, may keep a state in files of its own.
+	// Shelf, if not nil, may keep a state in data files of its own. The snapshot file is then a root, which lists them.
 	Shelf Shelf
 	// Room, if not nil, returns how many more bytes the keeper may write to the disk.
 	Room func() (int64, error)
@@ -43,15 +43,15 @@ type Options struct {
 // learners with different chunk sizes would write different files even for identical state bytes.
 type Sizes struct {
 	Chunk    int // the payload of a full chunk, at most ChunkBytes
-	Sync     int // written between two syncs
-	Previous int // of the largest previous snapshot that Open verifies
+	Sync     int // the bytes written between two syncs
+	Previous int // the size of the largest previous snapshot that Open verifies
 }
 
 // Verifying a previous snapshot above previousBytes would double the time of a start. Such a file stays on the disk in
 // case the newest one is damaged, but it is not reported, so the acceptors do not count it for truncation.
 const previousBytes = 128 << 20
 
-func (s Sizes) complete() Sizes {
+func (s Sizes) withDefaults() Sizes {
 	return Sizes{cmp.Or(s.Chunk, ChunkBytes), cmp.Or(s.Sync, syncBytes), cmp.Or(s.Previous, previousBytes)}
 }
 
@@ -76,12 +76,12 @@ type Keeper struct {
 	opts         Options
 	kept         []keptFile   // newest first
 	unusable     []paxos.Slot // roots that are damaged, or name damaged files; see tidy
-	incoming     *incoming
+	incoming     *incomingSnapshot
 	offer        fileID       // see paxos.SaveOffer; zero if there is none
 	betweenSteps func() error // called between the steps of a long task; see Run
 	failed       error
 	queue        queue
-	stats        counts
+	stats        counters
 	ballast      ballast
 	yield        func() error // like betweenSteps, but does not pause
 	behind       atomic.Bool  // see SetBehind
@@ -98,7 +98,7 @@ type Keeper struct {
 // large, sets damaged snapshots aside, and removes unfinished saves. It returns a file system error, an *UnknownError
 // or a *ForeignError. After any error the node must exit.
 func Open(opts Options) (*Keeper, Found, error) {
-	opts.Sizes = opts.Sizes.complete()
+	opts.Sizes = opts.Sizes.withDefaults()
 	k := &Keeper{opts: opts, betweenSteps: func() error { return nil }}
 	k.queue.wake = make(chan struct{}, 1)
 	if k.yield = k.betweenSteps; opts.Shelf != nil {
@@ -117,7 +117,7 @@ func Open(opts Options) (*Keeper, Found, error) {
 		err = k.findSnapshots(names, &found)
 	}
 	if err == nil {
-		err = cmp.Or(k.removeStaleMarks(names), k.undoFirstSave())
+		err = cmp.Or(k.removeStaleMarkers(names), k.undoFirstSave())
 	}
 	// A transfer that was nearly complete may have put its files on the shelf, where no root names them yet.
 	if err == nil && (k.incoming == nil || k.incoming.slot <= k.newest()) {
@@ -128,7 +128,7 @@ func Open(opts Options) (*Keeper, Found, error) {
 	}
 	k.updateStats()
 	k.findBallast(found.State)
-	if found.Kept = k.saved(); found.State == nil && len(k.unusable) > 0 {
+	if found.Kept = k.describeKept(); found.State == nil && len(k.unusable) > 0 {
 		found.Lost = slices.Max(k.unusable)
 	}
 	return k, found, nil
@@ -153,7 +153,7 @@ func (k *Keeper) clean(names []string) error {
 			if k.incoming != nil {
 				remove = append(remove, k.incoming.name())
 			}
-			k.incoming = &incoming{fileID: w, sync: int64(k.opts.Sizes.Sync)}
+			k.incoming = &incomingSnapshot{fileID: w, syncEvery: int64(k.opts.Sizes.Sync)}
 		}
 	}
 	return k.remove(remove)
@@ -175,7 +175,7 @@ func (k *Keeper) remove(names []string) error {
 func (k *Keeper) findSnapshots(names []string, found *Found) error {
 	var older []string // not verified, because two newer snapshots are intact
 	for i := len(names) - 1; i >= 0; i-- {
-		slot := wholeSlot(names[i])
+		slot := slotOfName(names[i])
 		if slot == 0 {
 			continue
 		}
@@ -189,7 +189,7 @@ func (k *Keeper) findSnapshots(names []string, found *Found) error {
 			err = k.setAside(names[i], names)
 		} else if err == nil {
 			w.incomparable = isIncomparable(state)
-			w.interim = len(k.regular()) == 0 && slices.Contains(names, markName(slot))
+			w.interim = len(k.regular()) == 0 && slices.Contains(names, interimMarkerName(slot))
 			k.kept = append(k.kept, w)
 			if state != nil {
 				found.State = state
@@ -238,12 +238,12 @@ func (k *Keeper) verifyFile(name string, slot paxos.Slot, decode bool) (w keptFi
 	case w.size <= int64(k.opts.Sizes.Previous):
 		_, _, err = verify(file, path, k.betweenSteps)
 	default:
-		w.unread = true
+		w.unverified = true
 	}
 	return w, state, err
 }
 
-// firstDamage returns the error of reading a file from its beginning, which names the place better than Ends does.
+// firstDamage returns the error of reading a file from its beginning, which locates the damage better than Ends does.
 func firstDamage(file wal.File, path string) error {
 	_, err := readAll(file, path, nil, func() error { return nil })
 	return err
@@ -252,11 +252,11 @@ func firstDamage(file wal.File, path string) error {
 // setAside renames a damaged snapshot so that an operator can inspect it, and removes older files that were set aside.
 // A root keeps its name, so the next start can use it if a lost pack was put back.
 func (k *Keeper) setAside(name string, names []string) error {
-	if slot := wholeSlot(name); name == rootName(slot) {
+	if slot := slotOfName(name); name == rootName(slot) {
 		k.unusable = append(k.unusable, slot)
 		return nil
 	}
-	to := strings.TrimSuffix(name, wholeSuffix) + damagedSuffix
+	to := strings.TrimSuffix(name, snapshotSuffix) + damagedSuffix
 	var remove []string
 	for _, other := range names {
 		if strings.HasSuffix(other, damagedSuffix) && other < to {
@@ -272,8 +272,9 @@ func (k *Keeper) setAside(name string, names []string) error {
 	return k.remove(remove)
 }
 
-// keep durably renames a complete, synced and verified file to its final name, and records it as the newest snapshot.
-func (k *Keeper) keep(from string, w keptFile, cluster paxos.ClusterID, renamed func()) error {
+// install durably renames a complete, synced and verified file to its final name, and records it as the newest
+// snapshot.
+func (k *Keeper) install(from string, w keptFile, cluster paxos.ClusterID, renamed func()) error {
 	if k.opts.Cluster.IsZero() {
 		if k.opts.Bind != nil {
 			if err := k.opts.Bind(cluster); err != nil {
@@ -336,10 +337,10 @@ func (k *Keeper) Close() error {
 // Exists reports whether dir holds any complete snapshot.
 func Exists(fsys wal.FS, dir string) (bool, error) {
 	names, err := fsys.ReadDir(dir)
-	return slices.ContainsFunc(names, func(name string) bool { return wholeSlot(name) != 0 }), err
+	return slices.ContainsFunc(names, func(name string) bool { return slotOfName(name) != 0 }), err
 }
 
 // Endings returns the suffixes of the files that Open loads or resumes.
 func Endings() []string {
-	return []string{wholeSuffix, rootSuffix, FileSuffix, TwinSuffix, PartSuffix, incomingSuffix}
+	return []string{snapshotSuffix, rootSuffix, FileSuffix, TwinSuffix, PartSuffix, incomingSuffix}
 }

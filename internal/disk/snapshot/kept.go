@@ -22,8 +22,8 @@ func (k *Keeper) newest() paxos.Slot {
 	return k.kept[0].slot
 }
 
-// saved describes the complete snapshots. It leaves out a previous one that was not verified.
-func (k *Keeper) saved() (s paxos.SnapshotSaved) {
+// describeKept describes the complete snapshots. It leaves out a previous one that was not verified.
+func (k *Keeper) describeKept() (s paxos.SnapshotSaved) {
 	regular := k.regular()
 	if len(regular) < len(k.kept) {
 		s.Interim = k.newest()
@@ -34,7 +34,7 @@ func (k *Keeper) saved() (s paxos.SnapshotSaved) {
 			s.Digest = last.root.digest
 		}
 	}
-	if len(regular) > 1 && !regular[1].unread {
+	if len(regular) > 1 && !regular[1].unverified {
 		s.Previous = regular[1].slot
 	}
 	return s
@@ -56,7 +56,7 @@ func (k *Keeper) prune() error {
 		case w.interim && i == 0:
 			kept = append(kept, w)
 		case w.interim:
-			names, marks = append(names, w.name()), append(marks, markName(w.slot))
+			names, marks = append(names, w.name()), append(marks, interimMarkerName(w.slot))
 		case regular < 2:
 			kept, regular = append(kept, w), regular+1
 		default:

@@ -14,7 +14,7 @@ import (
 const childVariable = "PAXOS_TEST_SNAPSHOT_CHILD"
 
 func realOptions(dir string) snapshot.Options {
-	return snapshot.Options{FS: wal.OS(), Dir: dir, Cluster: cluster, Decode: readToy}
+	return snapshot.Options{FS: wal.OS(), Dir: dir, Cluster: testCluster, Decode: readTestState}
 }
 
 // runChild receives the snapshot of slot 30 from another keeper, and then saves that of slot 40.
@@ -27,7 +27,7 @@ func runChild(dir string) error {
 	defer func() { _ = os.RemoveAll(source) }()
 	from, _, err := snapshot.Open(realOptions(source))
 	if err == nil {
-		_, err = save(from, stateAt(30, transferSize))
+		_, err = saveState(from, stateAt(30, transferSize))
 	}
 	if err != nil {
 		return err
@@ -36,20 +36,20 @@ func runChild(dir string) error {
 	if err != nil {
 		return err
 	}
-	if err := give(from, to); err != nil {
+	if err := copySnapshot(from, to); err != nil {
 		return err
 	}
-	_, err = save(to, stateAt(40, transferSize))
+	_, err = saveState(to, stateAt(40, transferSize))
 	return err
 }
 
-func give(from, to *snapshot.Keeper) error {
+func copySnapshot(from, to *snapshot.Keeper) error {
 	for next := paxos.Number(0); ; {
 		answers, err := from.Do(paxos.ReadPart{Ask: paxos.SnapshotAsk{Slot: 30, Offset: next}})
 		if err != nil {
 			return err
 		}
-		w, _, err := write(to, answers[0].(paxos.PartRead).Part)
+		w, _, err := writePart(to, answers[0].(paxos.PartRead).Part)
 		if err != nil || w.State != nil {
 			return err
 		}

@@ -13,25 +13,25 @@ import (
 func TestCrashBetweenChunksKeepsOldSnapshot(t *testing.T) {
 	old, next := stateAt(10, 100), stateAt(20, 5*snapshot.ChunkBytes+9)
 	for n := 1; ; n += 2 {
-		disk := memfs.NewWith(dir)
-		k, _ := open(t, disk)
+		disk := memfs.NewWith(dataDir)
+		k, _ := openKeeper(t, disk)
 		mustSave(t, k, old)
 		failFrom(disk, n)
-		_, err := save(k, next)
+		_, err := saveState(k, next)
 		if err == nil {
 			break
 		}
 		disk.Crash(memfs.Keep)
-		_, found := open(t, disk)
-		if !same(found.State, old) && !same(found.State, next) || len(found.Damaged) > 0 {
+		_, found := openKeeper(t, disk)
+		if !equalState(found.State, old) && !equalState(found.State, next) || len(found.Damaged) > 0 {
 			t.Fatalf("crash before operation %d: found %+v", n, found.Kept)
 		}
 	}
 }
 
 func TestLargeSnapshotIsSyncedInPieces(t *testing.T) {
-	disk := memfs.NewWith(dir)
-	k, _ := open(t, disk)
+	disk := memfs.NewWith(dataDir)
+	k, _ := openKeeper(t, disk)
 	written, most := 0, 0
 	disk.Inject(func(op memfs.Op) *memfs.Fault {
 		switch op.Kind {
@@ -51,14 +51,14 @@ func TestLargeSnapshotIsSyncedInPieces(t *testing.T) {
 
 func TestTransferWithDamagedPartIsDiscarded(t *testing.T) {
 	from := sourceKeeper(t, transferSize, 20)
-	size := part(t, from, 0, 0).Size
+	size := readPart(t, from, 0, 0).Size
 	for _, at := range []paxos.Number{0, 9, 20, 45, 63, 64, 72, snapshot.PartBytes + 5, size - 49, size - 48, size - 44, size - 40, size - 1} {
-		disk := memfs.NewWith(dir)
-		to, _ := open(t, disk)
+		disk := memfs.NewWith(dataDir)
+		to, _ := openKeeper(t, disk)
 		var w paxos.PartWritten
 		var saved paxos.SnapshotSaved
 		for n := 0; n < 9 && w.State == nil && w.Damaged == ""; n++ {
-			p := part(t, from, 20, w.Next)
+			p := readPart(t, from, 20, w.Next)
 			if at >= p.Offset && at < p.Offset+paxos.Number(len(p.Bytes)) {
 				p.Bytes[at-p.Offset] ^= 4
 			}
@@ -68,7 +68,7 @@ func TestTransferWithDamagedPartIsDiscarded(t *testing.T) {
 			t.Fatalf("byte %d of %d: %q, files %q", at, size, w.Damaged, disk.Files())
 		}
 		// The next attempt must succeed.
-		if w, _ := fetch(t, from, to, 0, 0, 99); !same(w.State, stateAt(20, transferSize)) {
+		if w, _ := fetch(t, from, to, 0, 0, 99); !equalState(w.State, stateAt(20, transferSize)) {
 			t.Fatalf("after damage at byte %d: %q", at, w.Damaged)
 		}
 	}

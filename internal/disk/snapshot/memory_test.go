@@ -11,12 +11,12 @@ import (
 
 // observedState calls observe after each of its writes.
 type observedState struct {
-	toy
+	testState
 	observe func()
 }
 
 func (s observedState) WriteTo(w io.Writer) (int64, error) {
-	return s.toy.WriteTo(observedWriter{w, s.observe})
+	return s.testState.WriteTo(observedWriter{w, s.observe})
 }
 
 type observedWriter struct {
@@ -32,8 +32,8 @@ func (w observedWriter) Write(p []byte) (int, error) {
 // A snapshot is evicted from the page cache as it is written and read back. Otherwise it would take as much memory as
 // the state.
 func TestSaveUsesLittlePageCache(t *testing.T) {
-	disk := memfs.NewWith(dir)
-	o := options(disk)
+	disk := memfs.NewWith(dataDir)
+	o := testOptions(disk)
 	o.Sizes = snapshot.Sizes{Chunk: 600, Sync: 1500}
 	k, _, err := snapshot.Open(o)
 	testutil.Must(t, err)
@@ -48,11 +48,11 @@ func TestSaveUsesLittlePageCache(t *testing.T) {
 }
 
 func TestLargePreviousSnapshotIsKeptButNotReported(t *testing.T) {
-	disk := memfs.NewWith(dir)
-	k, _ := open(t, disk)
+	disk := memfs.NewWith(dataDir)
+	k, _ := openKeeper(t, disk)
 	mustSave(t, k, stateAt(10, 600))
 	mustSave(t, k, stateAt(20, 600))
-	opts := options(disk)
+	opts := testOptions(disk)
 	opts.Sizes.Previous = 500
 	k, found, err := snapshot.Open(opts)
 	if err != nil || found.Kept.Slot != 20 || found.Kept.Previous != 0 || len(disk.Files()) != 2 {

@@ -10,20 +10,22 @@ import (
 	"paxos/paxos"
 )
 
+// An offer is a snapshot that is written only so that another learner can fetch it (see paxos.SaveOffer). It is not one
+// of the kept snapshots, and its name makes the next start remove it.
 const offerName = "offer" + tempSuffix
 
 const (
-	// offerSpares is the room that an offer must leave free, or three quarters of the room if that is less. It is twice
-	// the room at which an acceptor stops, because the state machine needs some too.
-	offerSpares = 512 << 20
+	// offerReserveBytes is the space that an offer must leave free, or three quarters of the free space if that is
+	// less. It is twice the free space at which an acceptor stops, because the state machine needs some too.
+	offerReserveBytes = 512 << 20
 	// offerSkips is how many offers are refused without an attempt after one did not fit, unless the room has grown.
 	offerSkips = 30
 )
 
 // offerRefusal remembers an offer that did not fit.
 type offerRefusal struct {
-	room  int64
-	skips int // the refusals that remain
+	room  int64 // the free space before that offer
+	skips int   // how many more offers to refuse without an attempt
 }
 
 func (k *Keeper) saveOffer(m paxos.SaveOffer) (_ []paxos.Message, err error) {
@@ -55,7 +57,7 @@ func (k *Keeper) writeOffer(m paxos.SaveOffer) (fileID, error) {
 	defer func() { k.betweenSteps = paced }()
 	k.betweenSteps = func() error {
 		room, err := k.room()
-		if err == nil && room < min(offerSpares, before/4*3) {
+		if err == nil && room < min(offerReserveBytes, before/4*3) {
 			k.lastRefusal, err = offerRefusal{before, offerSkips}, noRoom
 		}
 		return cmp.Or(err, k.yield())
@@ -63,7 +65,7 @@ func (k *Keeper) writeOffer(m paxos.SaveOffer) (fileID, error) {
 	return k.writeTemp(offerName, Header{m.Cluster, m.Config, m.State.Applied() - 1}, m.State)
 }
 
-// readOffer is readPart for the offer.
+// readOffer is like readPart, but reads from the offer.
 func (k *Keeper) readOffer(m paxos.ReadPart) (_ []paxos.Message, err error) {
 	w := k.offer
 	part := paxos.SnapshotPart{Slot: w.slot, Size: paxos.Number(w.size), Digest: w.digest}

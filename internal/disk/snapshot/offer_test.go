@@ -9,7 +9,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// growingState takes a MiB of room for each byte that it writes.
+// growingState uses up one MiB of free space for each byte that it writes.
 type growingState struct{ room *int64 }
 
 func (growingState) Applied() paxos.Slot { return 2 }
@@ -27,7 +27,7 @@ func TestOfferLeavesRoomForTheAcceptor(t *testing.T) {
 	k, _, err := Open(Options{FS: wal.OS(), Dir: t.TempDir(), Room: func() (int64, error) { return room, nil }})
 	testutil.Must(t, err)
 	for _, c := range []struct {
-		before, least int64 // MiB
+		before, least int64 // free MiB before and after the offer
 		saved         bool
 	}{{1200, 511, false}, {1200, 1200, false}, {1600, 600, true}} {
 		room = c.before << 20

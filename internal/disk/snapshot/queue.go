@@ -62,17 +62,18 @@ func (q *queue) next(readsOnly bool) (m paxos.Message, ok bool) {
 }
 
 // Run executes queued tasks and passes their replies to answer. It returns nil when ctx is done, or the first error
-// from Do or answer. While it writes or verifies a snapshot, Run serves reads between chunks, and keeps to a pace. It
-// does not rest while it is behind (see SetBehind) or receives a root, because writes would have to wait for that.
+// from Do or answer. While it writes or verifies a snapshot, Run serves reads between chunks, and pauses to leave the
+// disk to other work. It does not pause while it is behind (see SetBehind) or receives a root, because writes would
+// have to wait for that.
 func (k *Keeper) Run(ctx context.Context, answer func(context.Context, paxos.Message) error) error {
 	var steps *pace.Pace
 	k.yield = func() error {
-		runtime.Gosched() // a machine may have one processor
+		runtime.Gosched() // the host may have only one processor
 		return k.serve(ctx, answer, true)
 	}
 	k.betweenSteps = func() error {
-		if !k.behind.Load() { // when behind, it does not even yield the processor, or the writes would outrun it
-			steps.SetParts(k.parts())
+		if !k.behind.Load() { // when behind, do not even yield the processor, or writes would outrun the save
+			steps.SetParts(k.paceParts())
 			steps.Rest(ctx)
 		}
 		return k.serve(ctx, answer, true)
@@ -98,7 +99,7 @@ func (k *Keeper) Run(ctx context.Context, answer func(context.Context, paxos.Mes
 }
 
 const (
-	// keeperParts lets the keeper work during half of the time.
+	// The keeper works 1/keeperParts of the time, and pauses for the rest.
 	keeperParts = 2
 	// No write waits for an interim snapshot, so it works only 1/gentleParts of the time at first. After gentleTime it
 	// speeds up, so that a large one still ends in time.
@@ -106,16 +107,17 @@ const (
 	gentleTime  = 4 * time.Second
 )
 
-func (k *Keeper) parts() int {
+func (k *Keeper) paceParts() int {
 	if time.Since(k.interimBegan) < gentleTime {
 		return gentleParts
 	}
 	return keeperParts
 }
 
-// SetBehind says whether a newer state with values on disk waits for the keeper. The learner holds the new values in
-// memory, and soon stops applying. So while the keeper is behind, it does not rest, and it abandons the save of a whole
-// state, which the newer state replaces anyway. Any goroutine may call SetBehind.
+// SetBehind tells the keeper whether a newer state, whose values belong on disk, is waiting to be saved. Until then the
+// learner holds the new values in memory, and soon stops applying. So while the keeper is behind, it does not pause,
+// and it abandons the save of an ordinary snapshot, which the newer state replaces anyway. Any goroutine may call
+// SetBehind.
 func (k *Keeper) SetBehind(is bool) { k.behind.Store(is) }
 
 // yieldAfter adapts k.yield to the type Pause.
@@ -178,16 +180,16 @@ type Stats struct {
 	RefusedBytes   int64         // the size of another learner's snapshot that did not fit, or 0
 }
 
-type counts struct {
-	lastBytes, diskBytes, took, saved, taken, partsRead atomic.Int64
-	slots                                               atomic.Pointer[paxos.SnapshotSaved]
-	lastSaved                                           atomic.Pointer[time.Time]
-	refusedBytes                                        atomic.Int64
-	noRoom                                              atomic.Bool
+type counters struct {
+	lastBytes, diskBytes, took, saved, received, partsRead atomic.Int64
+	slots                                                  atomic.Pointer[paxos.SnapshotSaved]
+	lastSaved                                              atomic.Pointer[time.Time]
+	refusedBytes                                           atomic.Int64
+	noRoom                                                 atomic.Bool
 }
 
 func (k *Keeper) updateStats() {
-	k.stats.slots.Store(new(k.saved()))
+	k.stats.slots.Store(new(k.describeKept()))
 	size := k.offer.size
 	for n, w := range k.kept {
 		if n == 0 {
@@ -218,7 +220,7 @@ func (k *Keeper) Stats() Stats {
 		DiskBytes:    s.diskBytes.Load(),
 		LastTook:     time.Duration(s.took.Load()),
 		Saved:        s.saved.Load(),
-		Taken:        s.taken.Load(),
+		Taken:        s.received.Load(),
 		PartsRead:    s.partsRead.Load(),
 		PartsDropped: k.queue.dropped.Load(),
 		NoRoom:       s.noRoom.Load(),

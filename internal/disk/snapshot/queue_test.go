@@ -35,8 +35,8 @@ func (r *replyRecorder) replies() []paxos.Message {
 	return append([]paxos.Message(nil), r.list...)
 }
 
-// run runs the keeper until the test ends. The channel receives the result of Run.
-func run(t testing.TB, k *snapshot.Keeper,
+// startKeeper runs the keeper until the test ends. The channel receives the result of Run.
+func startKeeper(t testing.TB, k *snapshot.Keeper,
 	answer func(context.Context, paxos.Message) error) (stop func(), ended chan error) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -46,7 +46,7 @@ func run(t testing.TB, k *snapshot.Keeper,
 	return cancel, ended
 }
 
-func wait(t testing.TB, ended chan error) error {
+func waitForRun(t testing.TB, ended chan error) error {
 	t.Helper()
 	select {
 	case err := <-ended:
@@ -58,9 +58,9 @@ func wait(t testing.TB, ended chan error) error {
 }
 
 func TestRunExecutesConcurrentSavesInOrder(t *testing.T) {
-	k, _ := open(t, memfs.NewWith(dir))
+	k, _ := openKeeper(t, memfs.NewWith(dataDir))
 	var r replyRecorder
-	stop, ended := run(t, k, r.record)
+	stop, ended := startKeeper(t, k, r.record)
 	const savers, each = 4, 25
 	var wg sync.WaitGroup
 	var mu sync.Mutex
@@ -70,7 +70,7 @@ func TestRunExecutesConcurrentSavesInOrder(t *testing.T) {
 			for range each {
 				mu.Lock()
 				slot++
-				k.Take(paxos.SaveSnapshot{Cluster: cluster, Config: stamp, State: stateAt(slot, 10)})
+				k.Take(paxos.SaveSnapshot{Cluster: testCluster, Config: testStamp, State: stateAt(slot, 10)})
 				mu.Unlock()
 				k.Take(paxos.ReadPart{To: "l2"})
 				_ = k.Stats()
@@ -97,36 +97,37 @@ func TestRunExecutesConcurrentSavesInOrder(t *testing.T) {
 		t.Fatalf("%+v", s)
 	}
 	stop()
-	if err := wait(t, ended); err != nil {
+	if err := waitForRun(t, ended); err != nil {
 		t.Fatal(err)
 	}
 }
 
 func TestTakeNeverWaitsAndOnlyReadsAreDropped(t *testing.T) {
-	disk := memfs.NewWith(dir)
-	k, _ := open(t, disk)
+	disk := memfs.NewWith(dataDir)
+	k, _ := openKeeper(t, disk)
 	mustSave(t, k, stateAt(1, 10))
 	for range 100 { // Run has not started yet
 		k.Take(paxos.ReadPart{To: "l2"})
 	}
 	for slot := paxos.Slot(2); slot <= 40; slot++ {
-		k.Take(paxos.SaveSnapshot{Cluster: cluster, Config: stamp, State: stateAt(slot, 10)})
+		k.Take(paxos.SaveSnapshot{Cluster: testCluster, Config: testStamp, State: stateAt(slot, 10)})
 	}
 	if s := k.Stats(); s.PartsDropped != 92 {
 		t.Fatalf("%d reads were dropped", s.PartsDropped)
 	}
 	var r replyRecorder
-	run(t, k, r.record)
-	testutil.Until(t, "what waited is done", func() bool { return len(r.replies()) == 8+39 })
+	startKeeper(t, k, r.record)
+	testutil.Until(t, "all queued tasks are answered", func() bool { return len(r.replies()) == 8+39 })
 }
 
 func TestPartsAreReadWhileASnapshotIsWritten(t *testing.T) {
-	k, _ := open(t, memfs.NewWith(dir))
+	k, _ := openKeeper(t, memfs.NewWith(dataDir))
 	mustSave(t, k, stateAt(1, 10))
 	var r replyRecorder
-	slow := slowState{toy: stateAt(9, 0), begun: make(chan struct{}), seen: func() bool { return len(r.replies()) > 0 }}
-	run(t, k, r.record)
-	k.Take(paxos.SaveSnapshot{Cluster: cluster, Config: stamp, State: &slow})
+	slow := slowState{testState: stateAt(9, 0), begun: make(chan struct{}),
+		stop: func() bool { return len(r.replies()) > 0 }}
+	startKeeper(t, k, r.record)
+	k.Take(paxos.SaveSnapshot{Cluster: testCluster, Config: testStamp, State: &slow})
 	<-slow.begun
 	k.Take(paxos.ReadPart{To: "l2", Ask: paxos.SnapshotAsk{Slot: 1}})
 	testutil.Until(t, "both are answered", func() bool { return len(r.replies()) == 2 })
@@ -135,19 +136,19 @@ func TestPartsAreReadWhileASnapshotIsWritten(t *testing.T) {
 	}
 }
 
-// slowState writes chunks until seen returns true.
+// slowState writes chunks until stop returns true.
 type slowState struct {
-	toy
+	testState
 	begun chan struct{}
-	seen  func() bool
+	stop  func() bool
 }
 
 func (s *slowState) WriteTo(w io.Writer) (n int64, err error) {
 	close(s.begun)
 	chunk := make([]byte, snapshot.ChunkBytes)
-	for end := time.Now().Add(testutil.Patience); !s.seen(); {
+	for end := time.Now().Add(testutil.Patience); !s.stop(); {
 		if time.Now().After(end) {
-			return n, errors.New("nothing was seen")
+			return n, errors.New("the stop condition never held")
 		}
 		if _, err := w.Write(chunk); err != nil {
 			return n, err
@@ -159,7 +160,7 @@ func (s *slowState) WriteTo(w io.Writer) (n int64, err error) {
 
 // timedState takes a fixed time for each piece that it writes.
 type timedState struct {
-	toy
+	testState
 	pieces int
 	each   time.Duration
 	pauses []time.Duration // the delays that the keeper added
@@ -183,11 +184,11 @@ func (s *timedState) WriteTo(w io.Writer) (n int64, err error) {
 // A save must not pause after every small piece, because on a busy machine each pause lasts longer than intended.
 func TestSavePausesHalfOfTheTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		k, _ := open(t, memfs.NewWith(dir))
+		k, _ := openKeeper(t, memfs.NewWith(dataDir))
 		var r replyRecorder
-		stop, ended := run(t, k, r.record)
-		s := &timedState{toy: stateAt(9, 0), pieces: 1000, each: 100 * time.Microsecond}
-		k.Take(paxos.SaveSnapshot{Cluster: cluster, Config: stamp, State: s})
+		stop, ended := startKeeper(t, k, r.record)
+		s := &timedState{testState: stateAt(9, 0), pieces: 1000, each: 100 * time.Microsecond}
+		k.Take(paxos.SaveSnapshot{Cluster: testCluster, Config: testStamp, State: s})
 		<-time.After(time.Second)
 		if len(r.replies()) != 1 {
 			t.Fatalf("it is not saved: %+v", r.replies())
@@ -197,22 +198,22 @@ func TestSavePausesHalfOfTheTime(t *testing.T) {
 			sum += p
 		}
 		if worked := time.Duration(s.pieces) * s.each; sum < worked*9/10 || sum > worked*11/10 || len(s.pauses) > s.pieces/20 {
-			t.Errorf("it worked for %v, and gave way for %v, %d times", worked, sum, len(s.pauses))
+			t.Errorf("the save worked for %v, and paused for %v in %d pauses", worked, sum, len(s.pauses))
 		}
 		stop()
-		testutil.Must(t, wait(t, ended))
+		testutil.Must(t, waitForRun(t, ended))
 	})
 }
 
 func TestKeeperThatIsBehindAbandonsAWholeSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		disk := memfs.NewWith(dir)
-		k, _ := open(t, disk)
+		disk := memfs.NewWith(dataDir)
+		k, _ := openKeeper(t, disk)
 		mustSave(t, k, stateAt(1, 10))
 		var r replyRecorder
-		stop, ended := run(t, k, r.record)
-		s := &timedState{toy: stateAt(9, 0), pieces: 1000, each: time.Millisecond}
-		k.Take(paxos.SaveSnapshot{Cluster: cluster, Config: stamp, State: s})
+		stop, ended := startKeeper(t, k, r.record)
+		s := &timedState{testState: stateAt(9, 0), pieces: 1000, each: time.Millisecond}
+		k.Take(paxos.SaveSnapshot{Cluster: testCluster, Config: testStamp, State: s})
 		<-time.After(100 * time.Millisecond)
 		k.SetBehind(true)
 		<-time.After(10 * time.Millisecond)
@@ -221,13 +222,13 @@ func TestKeeperThatIsBehindAbandonsAWholeSnapshot(t *testing.T) {
 			t.Errorf("answers %+v, files %q", replies, disk.Files())
 		}
 		stop()
-		testutil.Must(t, wait(t, ended))
+		testutil.Must(t, waitForRun(t, ended))
 	})
 }
 
 func TestRunStopsOnFailureWithoutReply(t *testing.T) {
-	disk := memfs.NewWith(dir)
-	k, _ := open(t, disk)
+	disk := memfs.NewWith(dataDir)
+	k, _ := openKeeper(t, disk)
 	disk.Inject(func(op memfs.Op) *memfs.Fault {
 		if op.Kind == memfs.SyncOp {
 			return &memfs.Fault{Err: errPower}
@@ -235,47 +236,47 @@ func TestRunStopsOnFailureWithoutReply(t *testing.T) {
 		return nil
 	})
 	var r replyRecorder
-	_, ended := run(t, k, r.record)
-	k.Take(paxos.SaveSnapshot{Cluster: cluster, Config: stamp, State: stateAt(1, 10)})
-	if err := wait(t, ended); !errors.Is(err, errPower) || len(r.replies()) != 0 {
+	_, ended := startKeeper(t, k, r.record)
+	k.Take(paxos.SaveSnapshot{Cluster: testCluster, Config: testStamp, State: stateAt(1, 10)})
+	if err := waitForRun(t, ended); !errors.Is(err, errPower) || len(r.replies()) != 0 {
 		t.Fatalf("%v, answers %v", err, r.replies())
 	}
 }
 
 func TestRunStopsDuringSave(t *testing.T) {
-	disk := memfs.NewWith(dir)
-	k, _ := open(t, disk)
-	slow := slowState{toy: stateAt(9, 0), begun: make(chan struct{}), seen: func() bool { return false }}
-	stop, ended := run(t, k, func(context.Context, paxos.Message) error { return fmt.Errorf("answered") })
-	k.Take(paxos.SaveSnapshot{Cluster: cluster, Config: stamp, State: &slow})
+	disk := memfs.NewWith(dataDir)
+	k, _ := openKeeper(t, disk)
+	slow := slowState{testState: stateAt(9, 0), begun: make(chan struct{}), stop: func() bool { return false }}
+	stop, ended := startKeeper(t, k, func(context.Context, paxos.Message) error { return fmt.Errorf("answered") })
+	k.Take(paxos.SaveSnapshot{Cluster: testCluster, Config: testStamp, State: &slow})
 	<-slow.begun
 	stop()
-	if err := wait(t, ended); err != nil {
+	if err := waitForRun(t, ended); err != nil {
 		t.Fatal(err)
 	}
-	if _, found := open(t, disk); found.State != nil || len(disk.Files()) != 0 {
+	if _, found := openKeeper(t, disk); found.State != nil || len(disk.Files()) != 0 {
 		t.Fatalf("found %+v, files %q", found, disk.Files())
 	}
-	last := paxos.SaveSnapshot{Cluster: cluster, Config: stamp, State: stateAt(12, 600)}
+	last := paxos.SaveSnapshot{Cluster: testCluster, Config: testStamp, State: stateAt(12, 600)}
 	if saved, err := k.SaveLast(t.Context(), last); err != nil || saved.Slot != 12 {
 		t.Errorf("the last snapshot: %+v, %v", saved, err)
 	}
 }
 
 func TestSaveLastLeavesNoFileAfterDeadline(t *testing.T) {
-	disk := memfs.NewWith(dir)
-	k, _ := open(t, disk)
+	disk := memfs.NewWith(dataDir)
+	k, _ := openKeeper(t, disk)
 	ctx, cancel := context.WithTimeout(t.Context(), 0)
 	defer cancel()
-	_, err := k.SaveLast(ctx, paxos.SaveSnapshot{Cluster: cluster, Config: stamp, State: stateAt(12, 600)})
+	_, err := k.SaveLast(ctx, paxos.SaveSnapshot{Cluster: testCluster, Config: testStamp, State: stateAt(12, 600)})
 	if !errors.Is(err, context.DeadlineExceeded) || len(disk.Files()) != 0 {
 		t.Errorf("error %v, files %q", err, disk.Files())
 	}
 }
 
 func TestDoFailsOnUnknownTask(t *testing.T) {
-	k, _ := open(t, memfs.NewWith(dir))
+	k, _ := openKeeper(t, memfs.NewWith(dataDir))
 	if _, err := k.Do(paxos.Survey{}); err == nil {
-		t.Fatal("it does what it does not know")
+		t.Fatal("Do accepted an unknown task")
 	}
 }

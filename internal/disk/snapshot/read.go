@@ -14,34 +14,35 @@ import (
 	"paxos/paxos"
 )
 
-// source reads and verifies a snapshot from its beginning. It holds one chunk in memory.
-type source struct {
-	from   io.Reader
-	name   string
-	at     int64 // all bytes before this offset are verified
-	index  uint64
-	head   Header
-	sum    hash.Hash // of all bytes before at; if nil, the trailer's digest is not verified
-	heads  uint32    // checksum over the length and CRC of every chunk
-	digest paxos.Digest
-	err    error  // the first error from next, which all later calls return
-	buf    []byte // bytes read from at onwards
-	rest   []byte // the part of the current payload that Read has not returned yet
+// chunkReader reads and verifies a snapshot from its beginning. It holds one chunk in memory.
+type chunkReader struct {
+	from          io.Reader
+	name          string
+	offset        int64 // all bytes before this offset are verified
+	index         uint64
+	head          Header
+	sum           hash.Hash // of all bytes before offset; if nil, the trailer's digest is not verified
+	chunkHeadsCRC uint32    // checksum over the length and CRC of every chunk
+	digest        paxos.Digest
+	err           error  // the first error from next, which all later calls return
+	buf           []byte // bytes read from offset onwards
+	rest          []byte // the part of the current payload that Read has not returned yet
 }
 
-func sourceOf(file wal.File, name string, sum hash.Hash) (*source, error) {
+func openChunkReader(file wal.File, name string, sum hash.Hash) (*chunkReader, error) {
 	size, err := file.Size()
 	if err != nil {
 		return nil, err
 	}
-	return newSource(&uncachedFile{file: file, size: size}, name, sum)
+	return newChunkReader(&uncachedFile{file: file, size: size}, name, sum)
 }
 
-// newSource reads the header. If sum is not nil, the source also verifies the digest. newSource and next return a
-// *DamageError, an *UnknownError or the reader's error. next returns io.EOF after the last chunk of an intact file.
-func newSource(from io.Reader, name string, sum hash.Hash) (*source, error) {
-	s := &source{from: from, name: name, sum: sum}
-	b, err := s.take(headerBytes)
+// newChunkReader reads the header. If sum is not nil, the reader also verifies the digest. newChunkReader and next
+// return a *DamageError, an *UnknownError or the reader's error. next returns io.EOF after the last chunk of an intact
+// file.
+func newChunkReader(from io.Reader, name string, sum hash.Hash) (*chunkReader, error) {
+	s := &chunkReader{from: from, name: name, sum: sum}
+	b, err := s.peek(headerBytes)
 	if begin := s.buf[:min(len(s.buf), len(magic))]; !bytes.HasPrefix(magic, begin) {
 		return nil, &DamageError{File: name, Reason: "not a snapshot", Begins: s.buf}
 	}
@@ -56,16 +57,16 @@ func newSource(from io.Reader, name string, sum hash.Hash) (*source, error) {
 		return nil, s.damage("%s", reason)
 	}
 	s.head = h
-	s.pass()
+	s.advance()
 	return s, nil
 }
 
-func (s *source) damage(format string, args ...any) error {
-	return &DamageError{File: s.name, Offset: s.at, Reason: fmt.Sprintf(format, args...)}
+func (s *chunkReader) damage(format string, args ...any) error {
+	return &DamageError{File: s.name, Offset: s.offset, Reason: fmt.Sprintf(format, args...)}
 }
 
-// take returns the n bytes at s.at without advancing. n must not decrease until pass is called.
-func (s *source) take(n int) ([]byte, error) {
+// peek returns the n bytes at s.offset without advancing. n must not decrease until advance is called.
+func (s *chunkReader) peek(n int) ([]byte, error) {
 	have := len(s.buf)
 	s.buf = slices.Grow(s.buf, n-have)[:n]
 	got, err := io.ReadFull(s.from, s.buf[have:])
@@ -76,41 +77,41 @@ func (s *source) take(n int) ([]byte, error) {
 	if !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
 		return nil, err
 	}
-	ends := s.at + int64(len(s.buf))
-	return nil, &DamageError{File: s.name, Offset: s.at, Reason: fmt.Sprintf("the file ends at byte %d", ends),
+	endOffset := s.offset + int64(len(s.buf))
+	return nil, &DamageError{File: s.name, Offset: s.offset, Reason: fmt.Sprintf("the file ends at byte %d", endOffset),
 		Cut: true}
 }
 
-// pass advances past the bytes that take returned.
-func (s *source) pass() {
+// advance moves past the bytes that peek returned.
+func (s *chunkReader) advance() {
 	if s.sum != nil {
 		s.sum.Write(s.buf)
 	}
-	s.at += int64(len(s.buf))
+	s.offset += int64(len(s.buf))
 	s.buf = s.buf[:0]
 }
 
 // next returns the next chunk's payload, which is valid until the next call.
-func (s *source) next() (payload []byte, err error) {
+func (s *chunkReader) next() (payload []byte, err error) {
 	if s.err == nil {
 		payload, s.err = s.chunk()
 	}
 	return payload, s.err
 }
 
-func (s *source) chunk() ([]byte, error) {
-	b, err := s.take(chunkHeadBytes)
+func (s *chunkReader) chunk() ([]byte, error) {
+	b, err := s.peek(chunkHeadBytes)
 	if err != nil {
 		return nil, err
 	}
 	length := le.Uint32(b)
-	if length == endMark {
-		return nil, s.end()
+	if length == trailerMark {
+		return nil, s.readTrailer()
 	}
 	if length == 0 || length > ChunkBytes {
 		return nil, s.damage("a chunk of %d bytes", length)
 	}
-	if b, err = s.take(chunkHeadBytes + int(length)); err != nil {
+	if b, err = s.peek(chunkHeadBytes + int(length)); err != nil {
 		return nil, err
 	}
 	payload := b[chunkHeadBytes:]
@@ -118,26 +119,26 @@ func (s *source) chunk() ([]byte, error) {
 		return nil, s.damage("the checksum of a chunk does not match")
 	}
 	s.index++
-	s.heads = crc32.Update(s.heads, castagnoli, b[:chunkHeadBytes])
-	s.pass()
+	s.chunkHeadsCRC = crc32.Update(s.chunkHeadsCRC, castagnoli, b[:chunkHeadBytes])
+	s.advance()
 	return payload, nil
 }
 
-// end verifies the trailer, and that no data follows it. It returns io.EOF on success.
-func (s *source) end() error {
-	b, err := s.take(endBytes)
+// readTrailer verifies the trailer, and that no data follows it. It returns io.EOF on success.
+func (s *chunkReader) readTrailer() error {
+	b, err := s.peek(trailerBytes)
 	switch {
 	case err != nil:
 		return err
-	case le.Uint32(b[4:]) != endSum(b):
+	case le.Uint32(b[4:]) != trailerSum(b):
 		return s.damage("the checksum of the trailer does not match")
-	case le.Uint64(b[8:]) != uint64(s.at):
+	case le.Uint64(b[8:]) != uint64(s.offset):
 		return s.damage("the trailer counts %d bytes before it", le.Uint64(b[8:]))
 	case s.sum != nil && !bytes.Equal(b[16:], s.sum.Sum(nil)):
 		return s.damage("the content does not match its digest")
 	}
 	copy(s.digest[:], b[16:])
-	s.at += endBytes
+	s.offset += trailerBytes
 	var one [1]byte
 	if _, err := io.ReadFull(s.from, one[:]); err == nil {
 		return s.damage("data follows the trailer")
@@ -148,7 +149,7 @@ func (s *source) end() error {
 }
 
 // Read implements io.Reader over the payloads.
-func (s *source) Read(p []byte) (int, error) {
+func (s *chunkReader) Read(p []byte) (int, error) {
 	if len(p) == 0 {
 		return 0, nil
 	}
@@ -183,6 +184,7 @@ func (f *uncachedFile) Read(b []byte) (int, error) {
 	return n, err
 }
 
+// forgetPieces is the number of steps in which uncachedFile drops a file from the page cache.
 const forgetPieces = 256
 
 // verify reads a synced file in full, checks its checksums and its digest, and returns its header and identity.
@@ -191,16 +193,16 @@ func verify(file wal.File, name string, betweenSteps func() error) (Header, file
 	if err != nil {
 		return Header{}, fileID{}, err
 	}
-	return s.head, fileID{s.head.Slot, s.at, s.digest}, nil
+	return s.head, fileID{s.head.Slot, s.offset, s.digest}, nil
 }
 
 // readAll reads a file to its end, from the disk instead of the page cache if possible. It calls betweenSteps after
 // each chunk.
-func readAll(file wal.File, name string, sum hash.Hash, betweenSteps func() error) (*source, error) {
+func readAll(file wal.File, name string, sum hash.Hash, betweenSteps func() error) (*chunkReader, error) {
 	if err := wal.Forget(file); err != nil {
 		return nil, err
 	}
-	s, err := sourceOf(file, name, sum)
+	s, err := openChunkReader(file, name, sum)
 	if err != nil {
 		return nil, err
 	}
@@ -220,21 +222,21 @@ func readAll(file wal.File, name string, sum hash.Hash, betweenSteps func() erro
 
 // load decodes the state in a file that is already verified.
 func load(file wal.File, name string, decode func(io.Reader) (paxos.State, error)) (paxos.State, error) {
-	s, err := sourceOf(file, name, nil)
+	s, err := openChunkReader(file, name, nil)
 	if err != nil {
 		return nil, err
 	}
-	return s.state(decode)
+	return s.decodeState(decode)
 }
 
-// state decodes the state and reads the rest of the file. Damage takes precedence over an error from decode.
-func (s *source) state(decode func(io.Reader) (paxos.State, error)) (paxos.State, error) {
-	failed := &errorRecorder{from: s}
-	state, err := decode(failed)
-	left, _ := io.Copy(io.Discard, failed)
+// decodeState decodes the state and reads the rest of the file. Damage takes precedence over an error from decode.
+func (s *chunkReader) decodeState(decode func(io.Reader) (paxos.State, error)) (paxos.State, error) {
+	recorder := &errorRecorder{from: s}
+	state, err := decode(recorder)
+	left, _ := io.Copy(io.Discard, recorder)
 	switch {
-	case failed.err != nil:
-		return nil, failed.err // the original error, not the decoder's version of it
+	case recorder.err != nil:
+		return nil, recorder.err // the original error, not the decoder's version of it
 	case err != nil:
 		return nil, &UnknownError{s.name, err.Error()}
 	case state.Applied() != s.head.Slot+1:

@@ -16,10 +16,11 @@ import (
 	"paxos/paxos"
 )
 
-// RootMark begins the payload of a root.
+// RootMark begins the payload of a root: a snapshot file that lists a Shelf's data files instead of holding their data.
 const RootMark = "root\x01"
 
-// fileName matches what a root may name. A root can come from another node, so it must not reach other files.
+// fileName matches the names that a root may list. A root can come from another node, so it must not refer to other
+// files.
 var fileName = regexp.MustCompile(`^[0-9a-f-]{1,64}` + regexp.QuoteMeta(FileSuffix) + `$`)
 
 // rootInfo is what the keeper remembers of a root.
@@ -80,7 +81,7 @@ func ReadFiles(payload io.Reader) (files []File, body io.Reader, err error) {
 
 // readRoot verifies a root's own file, and passes its parts to use. Damage takes precedence over an error from use.
 func readRoot(from io.Reader, name string, use func(files []File, body io.Reader) error) (*rootInfo, error) {
-	s, err := newSource(from, name, sha256.New())
+	s, err := newChunkReader(from, name, sha256.New())
 	if err != nil {
 		return nil, err
 	}
@@ -117,7 +118,8 @@ func loadRoot(from io.Reader, name string, slot paxos.Slot, load loadFunc) (info
 	return info, root, err
 }
 
-// verifyRoot is verifyFile for a root. If decode is set, it loads the state, and makes the root the shelf's newest.
+// verifyRoot is the part of verifyFile for a root. If decode is set, it loads the state, and makes the root the shelf's
+// newest.
 func (k *Keeper) verifyRoot(from io.Reader, w *keptFile, decode bool) (_ paxos.State, err error) {
 	name := k.path(rootName(w.slot))
 	if k.opts.Shelf == nil {

@@ -19,29 +19,29 @@ import (
 // state is not newer than the newest snapshot, save writes nothing and replies with the existing snapshots. If the disk
 // is full, save replies NoRoom. That error is not fatal, because nothing relies on the temporary file.
 func (k *Keeper) save(m paxos.SaveSnapshot) ([]paxos.Message, error) {
-	if err := k.lendBallast(m.State); err != nil {
+	if err := k.freeBallastIfNeeded(m.State); err != nil {
 		return nil, err
 	}
-	answers, err := k.saveInRoom(m)
+	answers, err := k.trySave(m)
 	if err == nil && answers[0].(paxos.SnapshotSaved).NoRoom && len(k.kept) > 2 {
 		// An interim snapshot must not make a save fail. Promoting it removes the oldest snapshot, which frees room.
 		if err = k.promote(); err == nil {
-			answers, err = k.saveInRoom(m)
+			answers, err = k.trySave(m)
 		}
 	}
 	if err != nil {
 		return nil, err
 	}
 	k.updateStats()
-	return answers, k.fitBallast()
+	return answers, k.resizeBallast()
 }
 
-func (k *Keeper) saveInRoom(m paxos.SaveSnapshot) ([]paxos.Message, error) {
+func (k *Keeper) trySave(m paxos.SaveSnapshot) ([]paxos.Message, error) {
 	h := Header{m.Cluster, m.Config, m.State.Applied() - 1}
 	if h.Slot == 0 || m.Cluster.IsZero() {
 		return nil, fmt.Errorf("cannot save a snapshot of slot %d of cluster %q", h.Slot, m.Cluster.String())
 	}
-	name := wholeName(h.Slot)
+	name := snapshotName(h.Slot)
 	if err := checkHeader(name, h, k.opts.Cluster); err != nil {
 		return nil, err
 	}
@@ -50,28 +50,28 @@ func (k *Keeper) saveInRoom(m paxos.SaveSnapshot) ([]paxos.Message, error) {
 		if !m.Interim {
 			err = k.promote()
 		}
-		return []paxos.Message{k.saved()}, err
+		return []paxos.Message{k.describeKept()}, err
 	}
 	if err := k.dropFiles(h.Slot); err != nil {
 		return nil, err
 	}
-	if err := k.raise(m.State); wal.NoSpace(err) {
+	if err := k.raiseVersion(m.State); wal.NoSpace(err) {
 		return []paxos.Message{paxos.SnapshotSaved{NoRoom: true}}, nil
 	} else if err != nil {
 		return nil, err
 	}
 	begin := time.Now()
-	aside := strings.TrimSuffix(name, wholeSuffix) + tempSuffix
-	w, root, err := k.stageMarked(aside, h, m)
+	tempName := strings.TrimSuffix(name, snapshotSuffix) + tempSuffix
+	w, root, err := k.stageMarked(tempName, h, m)
 	if errors.Is(err, paxos.ErrNoView) {
-		return []paxos.Message{paxos.SnapshotSaved{NoView: true}}, k.remove([]string{aside})
+		return []paxos.Message{paxos.SnapshotSaved{NoView: true}}, k.remove([]string{tempName})
 	}
 	if wal.NoSpace(err) {
 		k.stats.noRoom.Store(true)
-		return []paxos.Message{paxos.SnapshotSaved{NoRoom: true}}, cmp.Or(k.remove([]string{aside}), k.tidy())
+		return []paxos.Message{paxos.SnapshotSaved{NoRoom: true}}, cmp.Or(k.remove([]string{tempName}), k.tidy())
 	}
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
-		return nil, cmp.Or(k.remove([]string{aside}), err)
+		return nil, cmp.Or(k.remove([]string{tempName}), err)
 	}
 	if err != nil {
 		return nil, err
@@ -80,7 +80,7 @@ func (k *Keeper) saveInRoom(m paxos.SaveSnapshot) ([]paxos.Message, error) {
 	k.stats.refusedBytes.Store(0)
 	w.incomparable = isIncomparable(m.State)
 	failpoint.Hit("snapshot-before-rename")
-	err = k.keep(aside, w, m.Cluster, func() { failpoint.Hit("snapshot-before-dir-sync") })
+	err = k.install(tempName, w, m.Cluster, func() { failpoint.Hit("snapshot-before-dir-sync") })
 	if err != nil {
 		return nil, err
 	}
@@ -90,11 +90,11 @@ func (k *Keeper) saveInRoom(m paxos.SaveSnapshot) ([]paxos.Message, error) {
 	}
 	k.stats.took.Store(int64(time.Since(begin)))
 	k.stats.saved.Add(1)
-	k.ballast.stored = storedBytes(m.State)
-	return []paxos.Message{k.saved()}, k.prune()
+	k.ballast.stateBytes = storedBytes(m.State)
+	return []paxos.Message{k.describeKept()}, k.prune()
 }
 
-func (k *Keeper) raise(state paxos.State) error {
+func (k *Keeper) raiseVersion(state paxos.State) error {
 	if s, ok := state.(interface{ Version() paxos.Number }); ok && k.opts.Raise != nil {
 		return k.opts.Raise(s.Version())
 	}
@@ -146,12 +146,12 @@ func (k *Keeper) writeTemp(name string, h Header, state io.WriterTo) (fileID, er
 }
 
 func (k *Keeper) writeAll(file wal.File, name string, h Header, state io.WriterTo) (fileID, error) {
-	to := &syncedFile{file: file, sync: int64(k.opts.Sizes.Sync)}
-	s, err := newSink(to, h, k.opts.Sizes.Chunk)
+	to := &syncedFile{file: file, syncEvery: int64(k.opts.Sizes.Sync)}
+	s, err := newChunkWriter(to, h, k.opts.Sizes.Chunk)
 	if err != nil {
 		return fileID{}, err
 	}
-	s.betweenSteps = func() error { return k.pause(s.at) }
+	s.betweenSteps = func() error { return k.pause(s.offset) }
 	if _, err := state.WriteTo(s); err != nil {
 		return fileID{}, err
 	}
@@ -171,8 +171,8 @@ func (k *Keeper) writeAll(file wal.File, name string, h Header, state io.WriterT
 	if err != nil {
 		return fileID{}, fmt.Errorf("reading it back: %w", err)
 	}
-	if read.head != h || read.digest != digest || read.heads != s.heads {
+	if read.head != h || read.digest != digest || read.chunkHeadsCRC != s.chunkHeadsCRC {
 		return fileID{}, fmt.Errorf("%s: the data read back differs from the data written", k.path(name))
 	}
-	return fileID{h.Slot, read.at, digest}, nil
+	return fileID{h.Slot, read.offset, digest}, nil
 }

@@ -15,8 +15,8 @@ import (
 )
 
 func TestKeeperKeepsLastTwoAndOpensNewest(t *testing.T) {
-	disk := memfs.NewWith(dir)
-	k, found := open(t, disk)
+	disk := memfs.NewWith(dataDir)
+	k, found := openKeeper(t, disk)
 	if found.State != nil || found.Kept != (paxos.SnapshotSaved{}) {
 		t.Fatalf("an empty disk has %+v", found)
 	}
@@ -28,12 +28,12 @@ func TestKeeperKeepsLastTwoAndOpensNewest(t *testing.T) {
 			t.Fatalf("slot %d: %+v", slot, last)
 		}
 	}
-	if got := files(disk, ""); len(got) != 2 {
+	if got := filesWithSuffix(disk, ""); len(got) != 2 {
 		t.Fatalf("the files are %q", got)
 	}
 	disk.Crash(memfs.Lose)
-	k, found = open(t, disk)
-	if found.Kept != last || !same(found.State, stateAt(50, 3000)) || len(found.Damaged) != 0 {
+	k, found = openKeeper(t, disk)
+	if found.Kept != last || !equalState(found.State, stateAt(50, 3000)) || len(found.Damaged) != 0 {
 		t.Fatalf("found %+v, saved %+v", found, last)
 	}
 	if s := k.Stats(); s.Last != 50 || s.Previous != 40 || s.LastBytes < 3000 || s.DiskBytes != 2*s.LastBytes {
@@ -43,10 +43,10 @@ func TestKeeperKeepsLastTwoAndOpensNewest(t *testing.T) {
 
 func TestSaveRoundTripsStatesOfAnySize(t *testing.T) {
 	for _, size := range []int{0, 1, 511, snapshot.ChunkBytes - 17, snapshot.ChunkBytes - 16, snapshot.ChunkBytes - 15, 9*snapshot.ChunkBytes + 5} {
-		disk := memfs.NewWith(dir)
-		k, _ := open(t, disk)
+		disk := memfs.NewWith(dataDir)
+		k, _ := openKeeper(t, disk)
 		mustSave(t, k, stateAt(7, size))
-		if _, found := open(t, disk); !same(found.State, stateAt(7, size)) {
+		if _, found := openKeeper(t, disk); !equalState(found.State, stateAt(7, size)) {
 			t.Errorf("%d bytes were not read back", size)
 		}
 	}
@@ -55,28 +55,28 @@ func TestSaveRoundTripsStatesOfAnySize(t *testing.T) {
 func TestTwoLearnersWriteTheSameBytes(t *testing.T) {
 	var first []byte
 	for _, piece := range []int{0, 1000, 7, snapshot.ChunkBytes + 1} {
-		disk := memfs.NewWith(dir)
-		k, _ := open(t, disk)
+		disk := memfs.NewWith(dataDir)
+		k, _ := openKeeper(t, disk)
 		if piece == 7 {
 			mustSave(t, k, stateAt(5, 100)) // earlier snapshots must not matter
 		}
 		s := stateAt(9, 2*snapshot.ChunkBytes+99)
 		s.piece = piece
 		mustSave(t, k, s)
-		content, err := disk.Content(dir + "/0000000000000009.snapshot")
+		content, err := disk.Content(dataDir + "/0000000000000009.snapshot")
 		testutil.Must(t, err)
 		if first == nil {
 			first = content
 		}
 		if !bytes.Equal(content, first) {
-			t.Errorf("in pieces of %d the file is another", piece)
+			t.Errorf("the file differs when the state is written in pieces of %d bytes", piece)
 		}
 	}
 }
 
 func TestSaveOfOlderStateChangesNothing(t *testing.T) {
-	disk := memfs.NewWith(dir)
-	k, _ := open(t, disk)
+	disk := memfs.NewWith(dataDir)
+	k, _ := openKeeper(t, disk)
 	mustSave(t, k, stateAt(10, 100))
 	want := mustSave(t, k, stateAt(20, 100))
 	for _, slot := range []paxos.Slot{5, 10, 20} {
@@ -87,38 +87,38 @@ func TestSaveOfOlderStateChangesNothing(t *testing.T) {
 }
 
 func TestForeignSnapshotIsFatal(t *testing.T) {
-	disk := memfs.NewWith(dir)
-	k, _ := open(t, disk)
+	disk := memfs.NewWith(dataDir)
+	k, _ := openKeeper(t, disk)
 	mustSave(t, k, stateAt(10, 100))
 	var foreign *snapshot.ForeignError
 	for name, change := range map[string]func(*snapshot.Options){
 		"cluster": func(o *snapshot.Options) { o.Cluster = paxos.ClusterID{9} }, "none yet": func(o *snapshot.Options) { o.Cluster = paxos.ClusterID{} },
 	} {
-		o := options(disk)
+		o := testOptions(disk)
 		change(&o)
 		if _, _, err := snapshot.Open(o); !errors.As(err, &foreign) || !strings.Contains(err.Error(), name) {
 			t.Errorf("another %s: %v", name, err)
 		}
 	}
 	for name, m := range map[string]paxos.SaveSnapshot{
-		"cluster":    {Cluster: paxos.ClusterID{9}, Config: stamp, State: stateAt(30, 1)},
-		"no cluster": {Config: stamp, State: stateAt(30, 1)},
-		"nothing":    {Cluster: cluster, Config: stamp, State: toy{applied: 1}},
+		"cluster":    {Cluster: paxos.ClusterID{9}, Config: testStamp, State: stateAt(30, 1)},
+		"no cluster": {Config: testStamp, State: stateAt(30, 1)},
+		"nothing":    {Cluster: testCluster, Config: testStamp, State: testState{applied: 1}},
 	} {
-		k, _ := open(t, disk)
+		k, _ := openKeeper(t, disk)
 		if _, err := k.Do(m); err == nil {
-			t.Errorf("another %s is saved", name)
+			t.Errorf("invalid snapshot (%s) was saved", name)
 		}
 	}
 }
 
 func TestBindIsCalledBeforeFirstSnapshotIsKept(t *testing.T) {
-	disk := memfs.NewWith(dir)
-	o := options(disk)
+	disk := memfs.NewWith(dataDir)
+	o := testOptions(disk)
 	o.Cluster = paxos.ClusterID{}
 	var bound []paxos.ClusterID
 	o.Bind = func(c paxos.ClusterID) error {
-		if len(files(disk, ".snapshot")) > 0 {
+		if len(filesWithSuffix(disk, ".snapshot")) > 0 {
 			t.Error("a snapshot was kept first")
 		}
 		bound = append(bound, c)
@@ -128,42 +128,45 @@ func TestBindIsCalledBeforeFirstSnapshotIsKept(t *testing.T) {
 	testutil.Must(t, err)
 	mustSave(t, k, stateAt(1, 10))
 	mustSave(t, k, stateAt(2, 10))
-	if !slices.Equal(bound, []paxos.ClusterID{cluster}) {
+	if !slices.Equal(bound, []paxos.ClusterID{testCluster}) {
 		t.Fatalf("bound to %v", bound)
 	}
-	if _, err := k.Do(paxos.SaveSnapshot{Cluster: paxos.ClusterID{9}, Config: stamp, State: stateAt(3, 10)}); err == nil {
-		t.Fatal("another cluster's is saved")
+	if _, err := k.Do(paxos.SaveSnapshot{Cluster: paxos.ClusterID{9}, Config: testStamp,
+		State: stateAt(3, 10)}); err == nil {
+		t.Fatal("a snapshot of another cluster was saved")
 	}
 }
 
 func TestOpenFailsOnIntactButUnreadableSnapshot(t *testing.T) {
-	disk := memfs.NewWith(dir)
-	k, _ := open(t, disk)
+	disk := memfs.NewWith(dataDir)
+	k, _ := openKeeper(t, disk)
 	mustSave(t, k, stateAt(10, 100))
-	mustSave(t, k, toy{applied: 21, body: []byte("unreadable")})
+	mustSave(t, k, testState{applied: 21, body: []byte("unreadable")})
 	var unknown *snapshot.UnknownError
-	if _, _, err := snapshot.Open(options(disk)); !errors.As(err, &unknown) || !strings.Contains(err.Error(), errUnreadable.Error()) {
+	if _, _, err := snapshot.Open(testOptions(disk)); !errors.As(err, &unknown) ||
+		!strings.Contains(err.Error(), errUnreadable.Error()) {
 		t.Fatalf("%v", err)
 	}
-	if got := files(disk, ".damaged"); len(got) != 0 {
+	if got := filesWithSuffix(disk, ".damaged"); len(got) != 0 {
 		t.Fatalf("it was set aside: %q", got)
 	}
 }
 
-// saves lists the slots that the crash tests save.
-var saves = []paxos.Slot{10, 20, 30, 40}
+// crashTestSlots lists the slots that the crash tests save.
+var crashTestSlots = []paxos.Slot{10, 20, 30, 40}
 
 // crashSize makes a state of several sectors in one chunk.
 const crashSize = 3000
 
-// saveAll opens the disk, and saves the slots from saves[from] on. It returns how many of all saves were acknowledged.
+// saveAll opens the disk, and saves the slots from crashTestSlots[from] on. It returns how many of all saves were
+// acknowledged.
 func saveAll(disk *memfs.Disk, from int) (done int, err error) {
-	k, _, err := snapshot.Open(options(disk))
+	k, _, err := snapshot.Open(testOptions(disk))
 	if err != nil {
 		return from, err
 	}
-	for done = from; done < len(saves); done++ {
-		if _, err := save(k, stateAt(saves[done], crashSize)); err != nil {
+	for done = from; done < len(crashTestSlots); done++ {
+		if _, err := saveState(k, stateAt(crashTestSlots[done], crashSize)); err != nil {
 			return done, err
 		}
 	}
@@ -174,22 +177,23 @@ func saveAll(disk *memfs.Disk, from int) (done int, err error) {
 // checkSaves returns which of the two it found.
 func checkSaves(t *testing.T, disk *memfs.Disk, n int, what string) int {
 	t.Helper()
-	_, found, err := snapshot.Open(options(disk))
+	_, found, err := snapshot.Open(testOptions(disk))
 	if err != nil {
 		t.Fatalf("%s: %v", what, err)
 	}
 	if len(found.Damaged) > 0 {
-		t.Fatalf("%s: a damaged one bore the name of a whole one: %v", what, found.Damaged)
+		t.Fatalf("%s: a damaged file has a final name: %v", what, found.Damaged)
 	}
-	for at := n; at <= min(n+1, len(saves)); at++ {
+	for at := n; at <= min(n+1, len(crashTestSlots)); at++ {
 		var last, previous paxos.Slot
 		if at > 0 {
-			last = saves[at-1]
+			last = crashTestSlots[at-1]
 		}
 		if at > 1 {
-			previous = saves[at-2]
+			previous = crashTestSlots[at-2]
 		}
-		if found.Kept.Slot == last && found.Kept.Previous == previous && (at == 0 || same(found.State, stateAt(last, crashSize))) {
+		if found.Kept.Slot == last && found.Kept.Previous == previous &&
+			(at == 0 || equalState(found.State, stateAt(last, crashSize))) {
 			return at
 		}
 	}
@@ -199,9 +203,9 @@ func checkSaves(t *testing.T, disk *memfs.Disk, n int, what string) int {
 
 func TestCrashDuringSaveLeavesOldOrNewSnapshot(t *testing.T) {
 	crashes := 0
-	for name, pick := range pickers() {
+	for name, pick := range crashModes() {
 		for n := 1; ; n++ {
-			disk := memfs.NewWith(dir)
+			disk := memfs.NewWith(dataDir)
 			failFrom(disk, n)
 			done, err := saveAll(disk, 0)
 			if err == nil {
@@ -212,15 +216,15 @@ func TestCrashDuringSaveLeavesOldOrNewSnapshot(t *testing.T) {
 			what := fmt.Sprintf("crash before operation %d, %s survives", n, name)
 			at := checkSaves(t, disk, done, what)
 			disk.Crash(memfs.Lose)
-			if again := checkSaves(t, disk, at, what+", then another"); again != at {
-				t.Fatalf("%s: what was read after it did not last", what)
+			if again := checkSaves(t, disk, at, what+", then a second crash"); again != at {
+				t.Fatalf("%s: the snapshot found after the crash was not durable", what)
 			}
-			if done, err := saveAll(disk, at); err != nil || done != len(saves) {
-				t.Fatalf("%s, then life went on: %d saves, %v", what, done, err)
+			if done, err := saveAll(disk, at); err != nil || done != len(crashTestSlots) {
+				t.Fatalf("%s, then more saves: %d saves, %v", what, done, err)
 			}
-			checkSaves(t, disk, len(saves), what+", then life went on")
-			if got := files(disk, ""); len(got) != 2 {
-				t.Fatalf("%s, then life went on: the files are %q", what, got)
+			checkSaves(t, disk, len(crashTestSlots), what+", then more saves")
+			if got := filesWithSuffix(disk, ""); len(got) != 2 {
+				t.Fatalf("%s, then more saves: the files are %q", what, got)
 			}
 		}
 	}
@@ -231,8 +235,8 @@ func TestCrashDuringSaveLeavesOldOrNewSnapshot(t *testing.T) {
 
 func TestFailedOperationIsFinal(t *testing.T) {
 	for n := 1; ; n++ {
-		disk := memfs.NewWith(dir)
-		k, _ := open(t, disk)
+		disk := memfs.NewWith(dataDir)
+		k, _ := openKeeper(t, disk)
 		at := disk.Ops() + n
 		disk.Inject(func(op memfs.Op) *memfs.Fault {
 			if op.N == at {
@@ -240,7 +244,7 @@ func TestFailedOperationIsFinal(t *testing.T) {
 			}
 			return nil
 		})
-		_, err := save(k, stateAt(10, 3000))
+		_, err := saveState(k, stateAt(10, 3000))
 		disk.Inject(nil)
 		if disk.Ops() < at {
 			return
@@ -249,15 +253,15 @@ func TestFailedOperationIsFinal(t *testing.T) {
 			t.Fatalf("operation %d failed, and the error is %v", n, err)
 		}
 		ops := disk.Ops()
-		if _, err := save(k, stateAt(20, 3000)); !errors.Is(err, errPower) || disk.Ops() != ops {
+		if _, err := saveState(k, stateAt(20, 3000)); !errors.Is(err, errPower) || disk.Ops() != ops {
 			t.Fatalf("after a failure at operation %d the disk is touched again: %v", n, err)
 		}
 		// The process exits, and the page cache survives.
 		disk.Kill()
-		_, found := open(t, disk)
-		again, _ := open(t, disk)
+		_, found := openKeeper(t, disk)
+		again, _ := openKeeper(t, disk)
 		disk.Crash(memfs.Lose)
-		_, after := open(t, disk)
+		_, after := openKeeper(t, disk)
 		if found.Kept != after.Kept || len(after.Damaged) > 0 {
 			t.Fatalf("operation %d failed: found %+v, after a crash %+v", n, found.Kept, after)
 		}
@@ -266,79 +270,81 @@ func TestFailedOperationIsFinal(t *testing.T) {
 }
 
 func TestOpenDetectsEveryFlippedBit(t *testing.T) {
-	disk := memfs.NewWith(dir)
-	k, _ := open(t, disk)
+	disk := memfs.NewWith(dataDir)
+	k, _ := openKeeper(t, disk)
 	mustSave(t, k, stateAt(10, 600))
 	mustSave(t, k, stateAt(20, 600))
-	name := dir + "/0000000000000014.snapshot"
+	name := dataDir + "/0000000000000014.snapshot"
 	content, err := disk.Content(name)
 	testutil.Must(t, err)
-	harm := func(what string, harmed []byte) {
+	checkDamaged := func(what string, damaged []byte) {
 		t.Helper()
 		d := disk.Clone()
-		testutil.Must(t, d.Put(name, harmed))
-		k, found, err := snapshot.Open(options(d))
+		testutil.Must(t, d.Put(name, damaged))
+		k, found, err := snapshot.Open(testOptions(d))
 		testutil.Must(t, err)
-		if found.Kept.Slot != 10 || found.Kept.Previous != 0 || !same(found.State, stateAt(10, 600)) || len(found.Damaged) != 1 {
+		if found.Kept.Slot != 10 || found.Kept.Previous != 0 || !equalState(found.State, stateAt(10, 600)) ||
+			len(found.Damaged) != 1 {
 			t.Fatalf("%s: found %+v", what, found)
 		}
-		if got := files(d, ".damaged"); len(got) != 1 {
+		if got := filesWithSuffix(d, ".damaged"); len(got) != 1 {
 			t.Fatalf("%s: it was not set aside: %q", what, d.Files())
 		}
-		if at%97 == 0 {
+		if corruptionCount%97 == 0 {
 			mustSave(t, k, stateAt(20, 600)) // the damaged file's name is free again
-			if _, found := open(t, d); found.Kept.Slot != 20 || found.Kept.Previous != 10 {
+			if _, found := openKeeper(t, d); found.Kept.Slot != 20 || found.Kept.Previous != 10 {
 				t.Fatalf("%s: saved again, found %+v", what, found)
 			}
 		}
-		at++
+		corruptionCount++
 	}
 	for at := range content {
 		for _, bit := range []byte{1, 16, 128} {
-			harmed := bytes.Clone(content)
-			harmed[at] ^= bit
-			harm(fmt.Sprintf("bit %x of byte %d", bit, at), harmed)
+			damaged := bytes.Clone(content)
+			damaged[at] ^= bit
+			checkDamaged(fmt.Sprintf("bit %x of byte %d", bit, at), damaged)
 		}
-		harm(fmt.Sprintf("cut at byte %d", at), content[:at])
+		checkDamaged(fmt.Sprintf("cut at byte %d", at), content[:at])
 	}
-	harm("a byte more", append(bytes.Clone(content), 0))
-	other, err := disk.Content(dir + "/000000000000000a.snapshot")
+	checkDamaged("a byte more", append(bytes.Clone(content), 0))
+	other, err := disk.Content(dataDir + "/000000000000000a.snapshot")
 	testutil.Must(t, err)
-	harm("another's content", other)
+	checkDamaged("another's content", other)
 	begin, end := 64, len(content)-48
-	harm("another's chunk", slices.Concat(content[:begin], other[begin:end], content[end:]))
+	checkDamaged("another's chunk", slices.Concat(content[:begin], other[begin:end], content[end:]))
 }
 
-// at counts the damaged files, so that a sample of them gets further checks.
-var at int
+// corruptionCount counts the damaged files, so that a sample of them gets further checks.
+var corruptionCount int
 
 func TestDamagedPreviousSnapshotIsNotReported(t *testing.T) {
-	disk := memfs.NewWith(dir)
-	k, _ := open(t, disk)
+	disk := memfs.NewWith(dataDir)
+	k, _ := openKeeper(t, disk)
 	mustSave(t, k, stateAt(10, 600))
 	mustSave(t, k, stateAt(20, 600))
-	name := dir + "/000000000000000a.snapshot"
+	name := dataDir + "/000000000000000a.snapshot"
 	content, err := disk.Content(name)
 	testutil.Must(t, err)
 	content[300] ^= 1
 	testutil.Must(t, disk.Put(name, content))
-	if _, found := open(t, disk); found.Kept.Slot != 20 || found.Kept.Previous != 0 || len(found.Damaged) != 1 {
+	if _, found := openKeeper(t, disk); found.Kept.Slot != 20 || found.Kept.Previous != 0 || len(found.Damaged) != 1 {
 		t.Fatalf("found %+v", found)
 	}
 }
 
 func TestOpenFailsOnUnknownFormatVersion(t *testing.T) {
-	disk := memfs.NewWith(dir)
-	k, _ := open(t, disk)
+	disk := memfs.NewWith(dataDir)
+	k, _ := openKeeper(t, disk)
 	mustSave(t, k, stateAt(10, 600))
-	name := dir + "/000000000000000a.snapshot"
+	name := dataDir + "/000000000000000a.snapshot"
 	content, err := disk.Content(name)
 	testutil.Must(t, err)
 	testutil.Must(t, disk.Put(name, snapshot.WithVersion(content, 2)))
 	var unknown *snapshot.UnknownError
-	if _, _, err := snapshot.Open(options(disk)); !errors.As(err, &unknown) || !strings.Contains(err.Error(), "format version 2 is unknown") {
+	if _, _, err := snapshot.Open(testOptions(disk)); !errors.As(err, &unknown) ||
+		!strings.Contains(err.Error(), "format version 2 is unknown") {
 		t.Fatalf("%v", err)
 	}
 	testutil.Must(t, disk.Put(name, snapshot.WithVersion(content, 1)))
-	open(t, disk)
+	openKeeper(t, disk)
 }

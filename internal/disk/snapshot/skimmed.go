@@ -25,7 +25,8 @@ func (k *Keeper) setSource(state paxos.State, name string) {
 
 const importName = "import" + tempSuffix
 
-// importSkimmed is Import for a Skimmed state. It copies the backup, as the state's source.
+// importSkimmed implements Import for a Skimmed state. It copies the backup to a file, which becomes the state's
+// source.
 func (k *Keeper) importSkimmed(from io.Reader, name string) (in Imported, err error) {
 	discard := func() error { return k.remove([]string{importName}) }
 	err = writeFile(k.opts.FS, k.path(importName), func(to *syncedFile) (err error) {
@@ -62,7 +63,7 @@ func writeFile(fsys wal.FS, path string, write func(*syncedFile) error) error {
 	if err != nil {
 		return err
 	}
-	return cmp.Or(write(&syncedFile{file: file, sync: syncBytes}), file.Sync(), file.Close())
+	return cmp.Or(write(&syncedFile{file: file, syncEvery: syncBytes}), file.Sync(), file.Close())
 }
 
 // Single is one file in the format of snapshots, with any payload.
@@ -101,14 +102,15 @@ type writeFunc func(io.Writer) error
 
 func (f writeFunc) WriteTo(w io.Writer) (int64, error) { return 0, f(w) }
 
-// Read passes the payload to read. It checks each chunk's checksum first, and returns any damage even if read does not.
+// Read passes the payload to read. It verifies each chunk's checksum first, and returns any damage even if read ignores
+// the error.
 func (s Single) Read(read func(io.Reader) error) error {
 	file, err := s.fs.Open(s.path)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = file.Close() }()
-	payload, err := sourceOf(file, s.path, nil)
+	payload, err := openChunkReader(file, s.path, nil)
 	if err != nil {
 		return err
 	}

@@ -23,15 +23,15 @@ func TestSaveWithoutRoomKeepsOlderSnapshots(t *testing.T) {
 		},
 		"the last of the disk is for others": func(_ *memfs.Disk, room *int64) { *room = -1 },
 	} {
-		disk, room := memfs.NewWith(dir), int64(1<<30)
-		o := options(disk)
+		disk, room := memfs.NewWith(dataDir), int64(1<<30)
+		o := testOptions(disk)
 		o.Room = func() (int64, error) { return room, nil }
 		k, _, err := snapshot.Open(o)
 		testutil.Must(t, err)
 		mustSave(t, k, stateAt(10, 100))
 		mustSave(t, k, stateAt(20, 100))
 		sabotage(disk, &room)
-		answers, err := k.Do(paxos.SaveSnapshot{Cluster: cluster, Config: stamp, State: stateAt(30, 3000)})
+		answers, err := k.Do(paxos.SaveSnapshot{Cluster: testCluster, Config: testStamp, State: stateAt(30, 3000)})
 		if err != nil || len(answers) != 1 || !answers[0].(paxos.SnapshotSaved).NoRoom || !k.Stats().NoRoom {
 			t.Fatalf("%s: %+v, %v", what, answers, err)
 		}
@@ -48,12 +48,13 @@ func TestSaveWithoutRoomKeepsOlderSnapshots(t *testing.T) {
 }
 
 func TestSaveLeavesRoomOnlyIfSnapshotIsLarge(t *testing.T) {
-	o := options(memfs.NewWith(dir))
+	o := testOptions(memfs.NewWith(dataDir))
 	o.Room = func() (int64, error) { return 100, nil }
 	k, _, err := snapshot.Open(o)
 	testutil.Must(t, err)
 	for size, noRoom := range map[int]bool{3 << 20: false, 8 << 20: true} {
-		answers, err := k.Do(paxos.SaveSnapshot{Cluster: cluster, Config: stamp, State: stateAt(paxos.Slot(size), size)})
+		answers, err := k.Do(paxos.SaveSnapshot{Cluster: testCluster, Config: testStamp,
+			State: stateAt(paxos.Slot(size), size)})
 		if err != nil || len(answers) != 1 || answers[0].(paxos.SnapshotSaved).NoRoom != noRoom {
 			t.Errorf("%d bytes: %+v, %v", size, answers, err)
 		}
@@ -62,19 +63,20 @@ func TestSaveLeavesRoomOnlyIfSnapshotIsLarge(t *testing.T) {
 
 func TestTransferWithoutRoomIsDiscarded(t *testing.T) {
 	for _, kind := range []memfs.Kind{memfs.CreateOp, memfs.WriteOp} {
-		from, disk := sourceKeeper(t, 500, 20), memfs.NewWith(dir)
-		to, _ := open(t, disk)
+		from, disk := sourceKeeper(t, 500, 20), memfs.NewWith(dataDir)
+		to, _ := openKeeper(t, disk)
 		disk.Inject(func(op memfs.Op) *memfs.Fault {
 			if op.Kind == kind {
 				return &memfs.Fault{Err: syscall.ENOSPC}
 			}
 			return nil
 		})
-		if w, _ := mustWrite(t, to, part(t, from, 20, 0)); !strings.Contains(w.Damaged, "no space") || len(disk.Files()) > 0 {
+		if w, _ := mustWrite(t, to, readPart(t, from, 20, 0)); !strings.Contains(w.Damaged, "no space") ||
+			len(disk.Files()) > 0 {
 			t.Fatalf("%s: %+v, %q", kind, w, disk.Files())
 		}
 		disk.Inject(nil)
-		if w, _ := fetch(t, from, to, 20, 0, 9); !same(w.State, stateAt(20, 500)) {
+		if w, _ := fetch(t, from, to, 20, 0, 9); !equalState(w.State, stateAt(20, 500)) {
 			t.Errorf("%s: %+v", kind, w)
 		}
 	}

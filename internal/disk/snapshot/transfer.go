@@ -25,7 +25,7 @@ func (k *Keeper) readPart(m paxos.ReadPart) ([]paxos.Message, error) {
 	part, err := k.partFor(m.Ask)
 	if rejectionReason(err) != "" {
 		// A newer root may not need the damaged file. Otherwise the receiver must ask another learner.
-		if part, err = (paxos.SnapshotPart{}), nil; m.Ask.Slot != k.offered().slot {
+		if part, err = (paxos.SnapshotPart{}), nil; m.Ask.Slot != k.snapshotToSend().slot {
 			part, err = k.partFor(paxos.SnapshotAsk{})
 		}
 	}
@@ -37,7 +37,7 @@ func (k *Keeper) partFor(ask paxos.SnapshotAsk) (part paxos.SnapshotPart, err er
 	if len(k.kept) == 0 {
 		return part, nil
 	}
-	w, offset := k.offered(), int64(0)
+	w, offset := k.snapshotToSend(), int64(0)
 	for _, other := range k.kept {
 		if other.slot == ask.Slot {
 			w, offset = other, int64(min(ask.Offset, paxos.Number(other.size+sizeOf(other.files()))))
@@ -65,59 +65,59 @@ func (k *Keeper) readAt(name string, offset, n int64) ([]byte, error) {
 	return b, nil
 }
 
-// incoming is a snapshot being received. Its file reaches the full size only when the last byte is written.
-type incoming struct {
+// incomingSnapshot is a snapshot being received. Its file reaches the full size only when the last byte is written.
+type incomingSnapshot struct {
 	fileID
-	file     wal.File // nil after a restart, until the first part arrives
-	next     int64    // all bytes before this offset are written
-	unsynced int64
-	sync     int64 // bytes between two syncs
+	file      wal.File // nil after a restart, until the first part arrives
+	next      int64    // all bytes before this offset are written
+	unsynced  int64
+	syncEvery int64 // bytes between two syncs
 
 	// These fields are set when the file is complete and verified.
 	cluster paxos.ClusterID
 	files   *incomingFiles // nil unless it is a root
 }
 
-func (i *incoming) name() string { return i.incomingName() }
+func (i *incomingSnapshot) name() string { return i.incomingName() }
 
 // writePart stores the next part of another learner's snapshot. There is one transfer at a time: a part with another
 // slot, size or digest starts a new transfer from offset 0. A transfer that fills the disk is discarded.
 func (k *Keeper) writePart(m paxos.WritePart) ([]paxos.Message, error) {
-	answers, err := k.takePart(m)
+	answers, err := k.storePart(m)
 	if wal.NoSpace(err) && k.incoming != nil {
-		return refused(m, err.Error()), cmp.Or(k.discardIncoming(), k.dropFiles(m.Part.Slot))
+		return refusalReply(m, err.Error()), cmp.Or(k.discardIncoming(), k.dropFiles(m.Part.Slot))
 	}
 	if why := rejectionReason(err); why != "" && k.incoming != nil {
-		return refused(m, why), k.discardIncoming()
+		return refusalReply(m, why), k.discardIncoming()
 	}
 	return answers, err
 }
 
-func (k *Keeper) takePart(m paxos.WritePart) ([]paxos.Message, error) {
+func (k *Keeper) storePart(m paxos.WritePart) ([]paxos.Message, error) {
 	p := m.Part
 	w := fileID{p.Slot, int64(p.Size), p.Digest}
-	if why := k.refuse(w); why != "" {
-		return refused(m, why), nil
+	if why := k.refusalReason(w); why != "" {
+		return refusalReply(m, why), nil
 	}
 	if k.incoming == nil || k.incoming.fileID != w {
 		if refusal, err := k.checkRoom(m, w.size); refusal != nil || err != nil {
 			return refusal, err
 		}
 	}
-	if err := k.begin(w); err != nil {
+	if err := k.beginTransfer(w); err != nil {
 		return nil, err
 	}
 	i := k.incoming
 	if i.files != nil {
-		return k.takeFilePart(m)
+		return k.storeFilePart(m)
 	}
 	if k.transfer != nil && p.Offset >= p.Size {
-		p.Bytes = nil // they belong to the files of a root that has not arrived yet
+		p.Bytes = nil // these bytes belong to the data files of a root that has not arrived yet
 	}
 	if uint64(len(p.Bytes)) > uint64(p.Size-min(p.Offset, p.Size)) {
 		why := fmt.Sprintf("a part of %d bytes at offset %d is outside a snapshot of %d bytes",
 			len(p.Bytes), p.Offset, p.Size)
-		return refused(m, why), k.discardIncoming()
+		return refusalReply(m, why), k.discardIncoming()
 	}
 	if int64(p.Offset) == i.next && len(p.Bytes) > 0 {
 		if err := i.write(p.Bytes); err != nil {
@@ -127,7 +127,7 @@ func (k *Keeper) takePart(m paxos.WritePart) ([]paxos.Message, error) {
 	if i.next < i.size {
 		return []paxos.Message{paxos.PartWritten{From: m.From, Slot: p.Slot, Next: paxos.Number(i.next)}}, nil
 	}
-	return k.complete(m)
+	return k.completeTransfer(m)
 }
 
 // checkRoom returns a refusal unless the disk has room for size more bytes.
@@ -149,12 +149,12 @@ func (k *Keeper) checkRoom(m paxos.WritePart, size int64) ([]paxos.Message, erro
 	return []paxos.Message{refusal}, err
 }
 
-func refused(m paxos.WritePart, why string) []paxos.Message {
+func refusalReply(m paxos.WritePart, why string) []paxos.Message {
 	return []paxos.Message{paxos.PartWritten{From: m.From, Slot: m.Part.Slot, Damaged: why}}
 }
 
-// refuse returns the reason to reject snapshot w regardless of its content, or "" if there is none.
-func (k *Keeper) refuse(w fileID) string {
+// refusalReason returns the reason to reject snapshot w regardless of its content, or "" if there is none.
+func (k *Keeper) refusalReason(w fileID) string {
 	last := k.newest()
 	switch {
 	case w.slot == 0:
@@ -167,16 +167,16 @@ func (k *Keeper) refuse(w fileID) string {
 	return ""
 }
 
-// begin makes w the current transfer. A new transfer starts at offset 0. A transfer left by an earlier process resumes
-// after its last intact chunk.
-func (k *Keeper) begin(w fileID) error {
+// beginTransfer makes w the current transfer. A new transfer starts at offset 0. A transfer left by an earlier process
+// resumes after its last intact chunk.
+func (k *Keeper) beginTransfer(w fileID) error {
 	if k.incoming != nil && k.incoming.fileID != w {
 		if err := k.discardIncoming(); err != nil {
 			return err
 		}
 	}
 	if k.incoming == nil {
-		k.incoming = &incoming{fileID: w, sync: int64(k.opts.Sizes.Sync)}
+		k.incoming = &incomingSnapshot{fileID: w, syncEvery: int64(k.opts.Sizes.Sync)}
 		file, err := k.opts.FS.Create(k.path(w.incomingName()))
 		if err != nil {
 			return err
@@ -198,10 +198,10 @@ func (k *Keeper) begin(w fileID) error {
 // resume finds the intact prefix that an earlier process received, and writes it again unchanged. That process may have
 // exited after a failed sync, and the kernel then marks pages clean that never reached the disk. Package
 // internal/disk/wal rewrites its last batch for the same reason.
-func (i *incoming) resume(name string, betweenSteps func() error) error {
-	s, err := sourceOf(i.file, name, sha256.New())
+func (i *incomingSnapshot) resume(name string, betweenSteps func() error) error {
+	s, err := openChunkReader(i.file, name, sha256.New())
 	for err == nil {
-		if err = i.rewriteUpTo(s.at); err == nil {
+		if err = i.rewriteUpTo(s.offset); err == nil {
 			err = betweenSteps()
 		}
 		if err == nil {
@@ -209,7 +209,7 @@ func (i *incoming) resume(name string, betweenSteps func() error) error {
 		}
 	}
 	if errors.Is(err, io.EOF) {
-		return i.rewriteUpTo(s.at)
+		return i.rewriteUpTo(s.offset)
 	}
 	if errors.As(err, new(*DamageError)) || errors.As(err, new(*UnknownError)) {
 		return nil // the rest is requested again
@@ -217,7 +217,7 @@ func (i *incoming) resume(name string, betweenSteps func() error) error {
 	return err
 }
 
-func (i *incoming) rewriteUpTo(to int64) error {
+func (i *incomingSnapshot) rewriteUpTo(to int64) error {
 	b := make([]byte, to-i.next)
 	if got, err := i.file.ReadAt(b, i.next); got < len(b) {
 		return errors.Join(io.ErrUnexpectedEOF, err)
@@ -225,14 +225,14 @@ func (i *incoming) rewriteUpTo(to int64) error {
 	return i.write(b)
 }
 
-func (i *incoming) write(b []byte) error {
+func (i *incomingSnapshot) write(b []byte) error {
 	failpoint.Hit("transfer-before-write")
 	if _, err := i.file.WriteAt(b, i.next); err != nil {
 		return err
 	}
 	failpoint.Hit("transfer-after-write")
 	i.next += int64(len(b))
-	if i.unsynced += int64(len(b)); i.unsynced < i.sync {
+	if i.unsynced += int64(len(b)); i.unsynced < i.syncEvery {
 		return nil
 	}
 	i.unsynced = 0
@@ -250,9 +250,9 @@ func (k *Keeper) discardIncoming() error {
 	return k.remove([]string{name})
 }
 
-// complete finishes a transfer. It syncs, verifies and decodes the file, and only then gives it its final name.
-// A root must first get its files.
-func (k *Keeper) complete(m paxos.WritePart) ([]paxos.Message, error) {
+// completeTransfer finishes a transfer. It syncs, verifies and decodes the file, and only then gives it its final name.
+// If the file is a root, its data files must be received first.
+func (k *Keeper) completeTransfer(m paxos.WritePart) ([]paxos.Message, error) {
 	i := k.incoming
 	failpoint.Hit("transfer-before-sync")
 	if err := i.file.Sync(); err != nil {
@@ -263,7 +263,7 @@ func (k *Keeper) complete(m paxos.WritePart) ([]paxos.Message, error) {
 		return nil, err
 	}
 	if i.files != nil {
-		return k.takeFilePart(m)
+		return k.storeFilePart(m)
 	}
 	state, err := load(i.file, k.path(i.name()), k.opts.Decode)
 	if err == nil {
@@ -272,32 +272,33 @@ func (k *Keeper) complete(m paxos.WritePart) ([]paxos.Message, error) {
 	if err != nil {
 		return nil, err
 	}
-	k.setSource(state, wholeName(i.slot))
+	k.setSource(state, snapshotName(i.slot))
 	return k.finishTransfer(m, state)
 }
 
 // keepIncoming gives the incoming file its final name.
 func (k *Keeper) keepIncoming(w keptFile, state paxos.State) error {
-	if err := errors.Join(k.Close(), k.raise(state)); err != nil {
+	if err := errors.Join(k.Close(), k.raiseVersion(state)); err != nil {
 		return err
 	}
 	i := k.incoming
 	k.incoming = nil
 	failpoint.Hit("transfer-before-rename")
-	return k.keep(i.name(), w, i.cluster, func() { failpoint.Hit("transfer-before-dir-sync") })
+	return k.install(i.name(), w, i.cluster, func() { failpoint.Hit("transfer-before-dir-sync") })
 }
 
 // finishTransfer returns the replies to the last part of a transfer.
 func (k *Keeper) finishTransfer(m paxos.WritePart, state paxos.State) ([]paxos.Message, error) {
 	failpoint.Hit("transfer-after-dir-sync")
-	k.stats.taken.Add(1)
-	k.ballast.stored = storedBytes(state)
+	k.stats.received.Add(1)
+	k.ballast.stateBytes = storedBytes(state)
 	k.stats.noRoom.Store(false)
-	return []paxos.Message{k.saved(), paxos.PartWritten{From: m.From, Slot: m.Part.Slot, State: state}}, k.prune()
+	return []paxos.Message{k.describeKept(),
+		paxos.PartWritten{From: m.From, Slot: m.Part.Slot, State: state}}, k.prune()
 }
 
 // verifyIncoming verifies a received file.
-func (k *Keeper) verifyIncoming(i *incoming) error {
+func (k *Keeper) verifyIncoming(i *incomingSnapshot) error {
 	name := k.path(i.name())
 	h, w, err := verify(i.file, name, k.betweenSteps)
 	if err != nil {

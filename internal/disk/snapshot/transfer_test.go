@@ -18,7 +18,7 @@ const transferSize = 2*snapshot.ChunkBytes + 123
 // sourceKeeper returns another learner's keeper, with snapshots of these slots.
 func sourceKeeper(t testing.TB, size int, slots ...paxos.Slot) *snapshot.Keeper {
 	t.Helper()
-	k, _ := open(t, memfs.NewWith(dir))
+	k, _ := openKeeper(t, memfs.NewWith(dataDir))
 	for _, slot := range slots {
 		mustSave(t, k, stateAt(slot, size))
 	}
@@ -30,7 +30,7 @@ func sourceKeeper(t testing.TB, size int, slots ...paxos.Slot) *snapshot.Keeper 
 func fetch(t testing.TB, from, to *snapshot.Keeper, slot paxos.Slot, next paxos.Number, parts int) (w paxos.PartWritten, s paxos.SnapshotSaved) {
 	t.Helper()
 	for ; parts > 0 && w.State == nil && w.Damaged == ""; parts-- {
-		p := part(t, from, slot, next)
+		p := readPart(t, from, slot, next)
 		w, s = mustWrite(t, to, p)
 		slot, next = p.Slot, w.Next
 	}
@@ -38,27 +38,28 @@ func fetch(t testing.TB, from, to *snapshot.Keeper, slot paxos.Slot, next paxos.
 }
 
 func TestTransferCopiesSnapshot(t *testing.T) {
-	from, disk := sourceKeeper(t, transferSize, 10, 20), memfs.NewWith(dir)
-	to, _ := open(t, disk)
+	from, disk := sourceKeeper(t, transferSize, 10, 20), memfs.NewWith(dataDir)
+	to, _ := openKeeper(t, disk)
 	w, saved := fetch(t, from, to, 0, 0, 99)
-	if !same(w.State, stateAt(20, transferSize)) || w.Next != 0 || saved.Slot != 20 || saved.Previous != 0 || saved.Digest != part(t, from, 0, 0).Digest {
+	if !equalState(w.State, stateAt(20, transferSize)) || w.Next != 0 || saved.Slot != 20 || saved.Previous != 0 ||
+		saved.Digest != readPart(t, from, 0, 0).Digest {
 		t.Fatalf("next %d, damaged %q, %+v", w.Next, w.Damaged, saved)
 	}
 	disk.Crash(memfs.Lose)
-	to, found := open(t, disk)
-	if found.Kept != saved || !same(found.State, stateAt(20, transferSize)) || len(disk.Files()) != 1 {
+	to, found := openKeeper(t, disk)
+	if found.Kept != saved || !equalState(found.State, stateAt(20, transferSize)) || len(disk.Files()) != 1 {
 		t.Fatalf("found %+v in %q", found.Kept, disk.Files())
 	}
 	// A received snapshot can be sent on.
-	third, _ := open(t, memfs.NewWith(dir))
-	if w, _ := fetch(t, to, third, 20, 0, 99); !same(w.State, stateAt(20, transferSize)) {
+	third, _ := openKeeper(t, memfs.NewWith(dataDir))
+	if w, _ := fetch(t, to, third, 20, 0, 99); !equalState(w.State, stateAt(20, transferSize)) {
 		t.Fatalf("handed on: %q", w.Damaged)
 	}
 }
 
 func TestReadPartServesRequestedOrNewestSlot(t *testing.T) {
-	empty, _ := open(t, memfs.NewWith(dir))
-	if p := part(t, empty, 0, 0); p.Slot != 0 || p.Size != 0 || p.Bytes != nil {
+	empty, _ := openKeeper(t, memfs.NewWith(dataDir))
+	if p := readPart(t, empty, 0, 0); p.Slot != 0 || p.Size != 0 || p.Bytes != nil {
 		t.Fatalf("from nothing: %+v", p)
 	}
 	from := sourceKeeper(t, transferSize, 10, 20, 30)
@@ -66,18 +67,18 @@ func TestReadPartServesRequestedOrNewestSlot(t *testing.T) {
 		slot, want     paxos.Slot
 		offset, wantAt paxos.Number
 	}{{0, 30, 0, 0}, {20, 20, 0, 0}, {20, 20, 5, 5}, {10, 30, 5, 0}, {40, 30, 5, 0}, {0, 30, 5, 0}} {
-		p := part(t, from, c.slot, c.offset)
+		p := readPart(t, from, c.slot, c.offset)
 		if p.Slot != c.want || p.Offset != c.wantAt || len(p.Bytes) != snapshot.PartBytes {
 			t.Errorf("slot %d from byte %d: slot %d from byte %d, %d bytes", c.slot, c.offset, p.Slot, p.Offset, len(p.Bytes))
 		}
 	}
-	size := part(t, from, 30, 0).Size
+	size := readPart(t, from, 30, 0).Size
 	for _, offset := range []paxos.Number{size, size + 1, 1<<64 - 1} {
-		if p := part(t, from, 30, offset); p.Offset != size || len(p.Bytes) != 0 {
+		if p := readPart(t, from, 30, offset); p.Offset != size || len(p.Bytes) != 0 {
 			t.Errorf("from byte %d of %d: %d bytes from %d on", offset, size, len(p.Bytes), p.Offset)
 		}
 	}
-	if p := part(t, from, 30, size-3); len(p.Bytes) != 3 {
+	if p := readPart(t, from, 30, size-3); len(p.Bytes) != 3 {
 		t.Errorf("the end has %d bytes", len(p.Bytes))
 	}
 }
@@ -88,21 +89,21 @@ func TestTransferResumesFromAnotherLearnerAfterRestart(t *testing.T) {
 		for name, end := range map[string]func(*memfs.Disk){
 			"killed": (*memfs.Disk).Kill, "crash that keeps all": func(d *memfs.Disk) { d.Crash(memfs.Keep) }, "crash that keeps nothing": func(d *memfs.Disk) { d.Crash(memfs.Lose) },
 		} {
-			disk := memfs.NewWith(dir)
-			to, _ := open(t, disk)
+			disk := memfs.NewWith(dataDir)
+			to, _ := openKeeper(t, disk)
 			before, _ := fetch(t, first, to, 20, 0, parts)
 			end(disk)
-			to, found := open(t, disk)
+			to, found := openKeeper(t, disk)
 			if found.State != nil {
 				t.Fatal("half a snapshot was loaded")
 			}
 			// The first part is sent again, and the reply has the offset at which to resume.
 			w, _ := fetch(t, second, to, 20, 0, 1)
 			if kept := name != "crash that keeps nothing"; kept && (w.Next+snapshot.ChunkBytes < before.Next || w.Next == 0) {
-				t.Fatalf("%s after %d parts: it goes on at %d, not near %d", name, parts, w.Next, before.Next)
+				t.Fatalf("%s after %d parts: the transfer resumes at %d, not near %d", name, parts, w.Next, before.Next)
 			}
 			w, saved := fetch(t, second, to, 20, w.Next, 99)
-			if !same(w.State, stateAt(20, transferSize)) || saved.Slot != 20 {
+			if !equalState(w.State, stateAt(20, transferSize)) || saved.Slot != 20 {
 				t.Fatalf("%s after %d parts: %q", name, parts, w.Damaged)
 			}
 			if len(disk.Files()) != 1 {
@@ -113,19 +114,19 @@ func TestTransferResumesFromAnotherLearnerAfterRestart(t *testing.T) {
 }
 
 func TestTransferRequestsDamagedPartAgainAfterRestart(t *testing.T) {
-	from, disk := sourceKeeper(t, transferSize, 20), memfs.NewWith(dir)
-	to, _ := open(t, disk)
-	mustWrite(t, to, part(t, from, 20, 0))
-	p := part(t, from, 20, snapshot.PartBytes)
+	from, disk := sourceKeeper(t, transferSize, 20), memfs.NewWith(dataDir)
+	to, _ := openKeeper(t, disk)
+	mustWrite(t, to, readPart(t, from, 20, 0))
+	p := readPart(t, from, 20, snapshot.PartBytes)
 	p.Bytes[10] ^= 1 // the end of the first chunk
 	mustWrite(t, to, p)
 	disk.Kill()
-	to, _ = open(t, disk)
+	to, _ = openKeeper(t, disk)
 	w, _ := fetch(t, from, to, 20, 0, 1)
 	if w.Next == 0 || w.Next > 100 {
-		t.Fatalf("it goes on at byte %d", w.Next)
+		t.Fatalf("the transfer resumes at byte %d", w.Next)
 	}
-	if w, _ := fetch(t, from, to, 20, w.Next, 99); !same(w.State, stateAt(20, transferSize)) {
+	if w, _ := fetch(t, from, to, 20, w.Next, 99); !equalState(w.State, stateAt(20, transferSize)) {
 		t.Fatalf("%q", w.Damaged)
 	}
 }
@@ -133,61 +134,62 @@ func TestTransferRequestsDamagedPartAgainAfterRestart(t *testing.T) {
 // After a failed sync, reads return the written bytes, but no later sync writes them (see memfs). So the part of a
 // transfer that an earlier process left may not be on the disk.
 func TestTransferRewritesDataAfterFailedSync(t *testing.T) {
-	from, disk := sourceKeeper(t, 5000, 20), memfs.NewWith(dir)
-	to, _ := open(t, disk)
+	from, disk := sourceKeeper(t, 5000, 20), memfs.NewWith(dataDir)
+	to, _ := openKeeper(t, disk)
 	disk.Inject(func(op memfs.Op) *memfs.Fault {
 		if op.Kind == memfs.SyncOp {
 			return &memfs.Fault{Err: errPower}
 		}
 		return nil
 	})
-	if _, _, err := write(to, part(t, from, 20, 0)); !errors.Is(err, errPower) {
+	if _, _, err := writePart(to, readPart(t, from, 20, 0)); !errors.Is(err, errPower) {
 		t.Fatal(err)
 	}
 	disk.Kill()
-	to, _ = open(t, disk)
+	to, _ = openKeeper(t, disk)
 	w, saved := fetch(t, from, to, 20, 0, 9)
 	if saved.Slot != 20 {
 		t.Fatalf("%+v", w)
 	}
 	disk.Crash(memfs.Lose)
-	if _, found := open(t, disk); found.Kept != saved || !same(found.State, stateAt(20, 5000)) {
+	if _, found := openKeeper(t, disk); found.Kept != saved || !equalState(found.State, stateAt(20, 5000)) {
 		t.Fatalf("what was reported as saved is gone: %+v", found)
 	}
 }
 
 func TestTransferAnswersMisplacedPartWithNextOffset(t *testing.T) {
 	from := sourceKeeper(t, transferSize, 20)
-	to, _ := open(t, memfs.NewWith(dir))
-	if w, _ := mustWrite(t, to, part(t, from, 20, snapshot.PartBytes)); w.Next != 0 || w.Damaged != "" {
+	to, _ := openKeeper(t, memfs.NewWith(dataDir))
+	if w, _ := mustWrite(t, to, readPart(t, from, 20, snapshot.PartBytes)); w.Next != 0 || w.Damaged != "" {
 		t.Fatalf("it begins in the middle: %+v", w)
 	}
-	mustWrite(t, to, part(t, from, 20, 0))
+	mustWrite(t, to, readPart(t, from, 20, 0))
 	for _, offset := range []paxos.Number{0, 5, 2 * snapshot.PartBytes} {
-		if w, _ := mustWrite(t, to, part(t, from, 20, offset)); w.Next != snapshot.PartBytes || w.Damaged != "" {
+		if w, _ := mustWrite(t, to, readPart(t, from, 20, offset)); w.Next != snapshot.PartBytes || w.Damaged != "" {
 			t.Errorf("a part from byte %d on: %+v", offset, w)
 		}
 	}
-	if w, _ := fetch(t, from, to, 20, snapshot.PartBytes, 99); !same(w.State, stateAt(20, transferSize)) {
+	if w, _ := fetch(t, from, to, 20, snapshot.PartBytes, 99); !equalState(w.State, stateAt(20, transferSize)) {
 		t.Fatalf("%q", w.Damaged)
 	}
 }
 
 func TestTransferRestartsForAnotherSnapshot(t *testing.T) {
-	first, second, disk := sourceKeeper(t, transferSize, 20), sourceKeeper(t, transferSize, 30), memfs.NewWith(dir)
-	to, _ := open(t, disk)
+	first, second, disk := sourceKeeper(t, transferSize, 20), sourceKeeper(t, transferSize, 30), memfs.NewWith(dataDir)
+	to, _ := openKeeper(t, disk)
 	fetch(t, first, to, 20, 0, 2)
-	if w, _ := mustWrite(t, to, part(t, second, 30, snapshot.PartBytes)); w.Next != 0 || len(files(disk, ".incoming")) != 1 {
+	if w, _ := mustWrite(t, to, readPart(t, second, 30, snapshot.PartBytes)); w.Next != 0 ||
+		len(filesWithSuffix(disk, ".incoming")) != 1 {
 		t.Fatalf("%+v, %q", w, disk.Files())
 	}
-	if w, _ := fetch(t, second, to, 30, 0, 99); !same(w.State, stateAt(30, transferSize)) {
+	if w, _ := fetch(t, second, to, 30, 0, 99); !equalState(w.State, stateAt(30, transferSize)) {
 		t.Fatalf("%q", w.Damaged)
 	}
 }
 
 func TestTransferRefusesInvalidParts(t *testing.T) {
 	from := sourceKeeper(t, 500, 20)
-	whole := part(t, from, 20, 0)
+	whole := readPart(t, from, 20, 0)
 	for want, change := range map[string]func(*paxos.SnapshotPart){
 		"has 112 to 1099511627776 bytes": func(p *paxos.SnapshotPart) { p.Size = 1<<40 + 1 },
 		"not 18446744073709551615":       func(p *paxos.SnapshotPart) { p.Size = 1<<64 - 1 },
@@ -203,8 +205,8 @@ func TestTransferRefusesInvalidParts(t *testing.T) {
 		"it is not the snapshot that its parts announced":         func(p *paxos.SnapshotPart) { p.Slot = 21 },
 		"byte 0: it is not the snapshot that its parts announced": func(p *paxos.SnapshotPart) { p.Digest[3] ^= 1 },
 	} {
-		disk := memfs.NewWith(dir)
-		o := options(disk)
+		disk := memfs.NewWith(dataDir)
+		o := testOptions(disk)
 		o.Room = func() (int64, error) { return 700, nil }
 		to, _, err := snapshot.Open(o)
 		testutil.Must(t, err)
@@ -220,34 +222,38 @@ func TestTransferRefusesInvalidParts(t *testing.T) {
 }
 
 func TestTransferChecksClusterButNotConfiguration(t *testing.T) {
-	for _, of := range []paxos.ClusterID{{9}, cluster} {
-		o := options(memfs.NewWith(dir))
-		o.Cluster = of
+	for _, sourceCluster := range []paxos.ClusterID{{9}, testCluster} {
+		o := testOptions(memfs.NewWith(dataDir))
+		o.Cluster = sourceCluster
 		from, _, err := snapshot.Open(o)
 		testutil.Must(t, err)
-		_, err = from.Do(paxos.SaveSnapshot{Cluster: of, Config: paxos.Stamp{Number: 7}, State: stateAt(20, 100)})
+		_, err = from.Do(paxos.SaveSnapshot{Cluster: sourceCluster, Config: paxos.Stamp{Number: 7},
+			State: stateAt(20, 100)})
 		testutil.Must(t, err)
-		disk := memfs.NewWith(dir)
-		to, _ := open(t, disk)
-		w, _ := mustWrite(t, to, part(t, from, 0, 0))
-		if thrown := w.Damaged != "" && w.State == nil && len(disk.Files()) == 0; thrown != (of != cluster) {
-			t.Errorf("of cluster %s: %q, files %q", of, w.Damaged, disk.Files())
+		disk := memfs.NewWith(dataDir)
+		to, _ := openKeeper(t, disk)
+		w, _ := mustWrite(t, to, readPart(t, from, 0, 0))
+		discarded := w.Damaged != "" && w.State == nil && len(disk.Files()) == 0
+		if discarded != (sourceCluster != testCluster) {
+			t.Errorf("of cluster %s: %q, files %q", sourceCluster, w.Damaged, disk.Files())
 		}
 	}
 }
 
 // An unreadable snapshot comes from a newer release. To continue without it would skip its data.
 func TestTransferOfUnreadableSnapshotIsFatal(t *testing.T) {
-	from, _ := open(t, memfs.NewWith(dir))
-	_, err := from.Do(paxos.SaveSnapshot{Cluster: cluster, Config: stamp, State: toy{applied: 21, body: []byte("unreadable")}})
+	from, _ := openKeeper(t, memfs.NewWith(dataDir))
+	_, err := from.Do(paxos.SaveSnapshot{Cluster: testCluster, Config: testStamp,
+		State: testState{applied: 21, body: []byte("unreadable")}})
 	testutil.Must(t, err)
-	disk := memfs.NewWith(dir)
-	p := part(t, from, 0, 0)
+	disk := memfs.NewWith(dataDir)
+	p := readPart(t, from, 0, 0)
 	// A restarted node that has the file on its disk must fail too.
 	for range 2 {
-		to, _ := open(t, disk)
+		to, _ := openKeeper(t, disk)
 		var unknown *snapshot.UnknownError
-		if w, _, err := write(to, p); !errors.As(err, &unknown) || !strings.Contains(err.Error(), errUnreadable.Error()) || w.State != nil {
+		if w, _, err := writePart(to, p); !errors.As(err, &unknown) ||
+			!strings.Contains(err.Error(), errUnreadable.Error()) || w.State != nil {
 			t.Fatalf("%v, %+v", err, w)
 		}
 		testutil.Must(t, to.Close())
@@ -255,23 +261,23 @@ func TestTransferOfUnreadableSnapshotIsFatal(t *testing.T) {
 }
 
 func TestSaveDiscardsOlderTransfer(t *testing.T) {
-	from, disk := sourceKeeper(t, transferSize, 20), memfs.NewWith(dir)
-	to, _ := open(t, disk)
+	from, disk := sourceKeeper(t, transferSize, 20), memfs.NewWith(dataDir)
+	to, _ := openKeeper(t, disk)
 	fetch(t, from, to, 20, 0, 2)
 	mustSave(t, to, stateAt(25, 100))
-	if got := files(disk, ".incoming"); len(got) != 0 {
+	if got := filesWithSuffix(disk, ".incoming"); len(got) != 0 {
 		t.Fatalf("%q", got)
 	}
 }
 
-// transfer opens the disk, and writes the parts of a snapshot.
-func transfer(disk *memfs.Disk, parts []paxos.SnapshotPart) error {
-	to, _, err := snapshot.Open(options(disk))
+// receiveParts opens the disk, and writes the parts of a snapshot.
+func receiveParts(disk *memfs.Disk, parts []paxos.SnapshotPart) error {
+	to, _, err := snapshot.Open(testOptions(disk))
 	if err != nil {
 		return err
 	}
 	for _, p := range parts {
-		w, _, err := write(to, p)
+		w, _, err := writePart(to, p)
 		if err != nil || w.State != nil {
 			return err
 		}
@@ -284,7 +290,7 @@ func transfer(disk *memfs.Disk, parts []paxos.SnapshotPart) error {
 
 func TestCrashDuringTransferLosesNoSnapshot(t *testing.T) {
 	from := sourceKeeper(t, 5000, 30)
-	whole := part(t, from, 30, 0)
+	whole := readPart(t, from, 30, 0)
 	var parts []paxos.SnapshotPart
 	for at := 0; at < len(whole.Bytes); at += 1800 {
 		p := whole
@@ -292,35 +298,35 @@ func TestCrashDuringTransferLosesNoSnapshot(t *testing.T) {
 		parts = append(parts, p)
 	}
 	crashes := 0
-	for name, pick := range pickers() {
+	for name, pick := range crashModes() {
 		for n := 1; ; n++ {
-			disk := memfs.NewWith(dir)
-			k, _ := open(t, disk)
+			disk := memfs.NewWith(dataDir)
+			k, _ := openKeeper(t, disk)
 			mustSave(t, k, stateAt(10, 900))
 			mustSave(t, k, stateAt(20, 900))
 			failFrom(disk, n)
-			err := transfer(disk, parts)
+			err := receiveParts(disk, parts)
 			if err == nil {
 				break
 			}
 			disk.Crash(pick)
 			crashes++
 			what := fmt.Sprintf("crash before operation %d, %s survives", n, name)
-			to, found := open(t, disk)
-			old := found.Kept.Slot == 20 && found.Kept.Previous == 10 && same(found.State, stateAt(20, 900))
-			taken := found.Kept.Slot == 30 && found.Kept.Previous == 20 && same(found.State, stateAt(30, 5000))
+			to, found := openKeeper(t, disk)
+			old := found.Kept.Slot == 20 && found.Kept.Previous == 10 && equalState(found.State, stateAt(20, 900))
+			taken := found.Kept.Slot == 30 && found.Kept.Previous == 20 && equalState(found.State, stateAt(30, 5000))
 			if !old && !taken || len(found.Damaged) > 0 {
 				t.Fatalf("%s: found %+v", what, found)
 			}
 			if taken {
 				continue
 			}
-			if w, _ := fetch(t, from, to, 30, 0, 3); !same(w.State, stateAt(30, 5000)) {
-				t.Fatalf("%s: then it cannot be taken: %+v", what, w)
+			if w, _ := fetch(t, from, to, 30, 0, 3); !equalState(w.State, stateAt(30, 5000)) {
+				t.Fatalf("%s: the repeated transfer failed: %+v", what, w)
 			}
 			disk.Crash(memfs.Lose)
-			if _, found := open(t, disk); found.Kept.Slot != 30 || found.Kept.Previous != 20 {
-				t.Fatalf("%s, then taken, then another: %+v", what, found.Kept)
+			if _, found := openKeeper(t, disk); found.Kept.Slot != 30 || found.Kept.Previous != 20 {
+				t.Fatalf("%s, then a transfer and a second crash: %+v", what, found.Kept)
 			}
 		}
 	}

@@ -22,11 +22,11 @@ type syncedFile struct {
 	at          int64
 	unsynced    int64
 	writtenBack int64 // writeback was started for the bytes before this offset
-	sync        int64 // bytes between two syncs
+	syncEvery   int64 // bytes between two syncs
 }
 
 // NewSyncingWriter returns a writer of an empty file, which syncs at intervals. The caller must sync at the end.
-func NewSyncingWriter(file wal.File) io.Writer { return &syncedFile{file: file, sync: syncBytes} }
+func NewSyncingWriter(file wal.File) io.Writer { return &syncedFile{file: file, syncEvery: syncBytes} }
 
 func (f *syncedFile) Write(b []byte) (int, error) {
 	n, err := f.file.WriteAt(b, f.at)
@@ -34,7 +34,7 @@ func (f *syncedFile) Write(b []byte) (int, error) {
 		return n, err
 	}
 	f.at += int64(n)
-	if f.unsynced += int64(n); f.unsynced < f.sync {
+	if f.unsynced += int64(n); f.unsynced < f.syncEvery {
 		return n, f.writeBack()
 	}
 	f.unsynced, f.writtenBack = 0, f.at
@@ -45,7 +45,7 @@ func (f *syncedFile) Write(b []byte) (int, error) {
 	return n, wal.Forget(f.file)
 }
 
-// writeBack starts to write each pace.StepBytes to the disk, so that the next sync finds little to write.
+// writeBack starts the disk's writeback after each pace.StepBytes, so that the next sync has little left to write.
 func (f *syncedFile) writeBack() error {
 	from := f.writtenBack
 	if f.at-from < pace.StepBytes {
@@ -55,20 +55,20 @@ func (f *syncedFile) writeBack() error {
 	return wal.WriteBack(f.file, from, f.at-from)
 }
 
-// sink splits the bytes of a state into chunks. It holds one chunk in memory.
-type sink struct {
-	to           io.Writer
-	at           int64
-	index        uint64
-	sum          hash.Hash
-	heads        uint32 // checksum over the length and CRC of every chunk
-	chunk        []byte // room for the length and CRC, then the payload so far
-	betweenSteps func() error
+// chunkWriter splits the bytes of a state into chunks. It holds one chunk in memory.
+type chunkWriter struct {
+	to            io.Writer
+	offset        int64
+	index         uint64
+	sum           hash.Hash
+	chunkHeadsCRC uint32 // checksum over the length and CRC of every chunk
+	chunk         []byte // room for the length and CRC, then the payload so far
+	betweenSteps  func() error
 }
 
-// newSink writes the header. chunk is the payload size of a full chunk, in bytes.
-func newSink(to io.Writer, h Header, chunk int) (*sink, error) {
-	s := &sink{
+// newChunkWriter writes the header. chunk is the payload size of a full chunk, in bytes.
+func newChunkWriter(to io.Writer, h Header, chunk int) (*chunkWriter, error) {
+	s := &chunkWriter{
 		to:           to,
 		sum:          sha256.New(),
 		chunk:        make([]byte, chunkHeadBytes, chunkHeadBytes+chunk),
@@ -77,16 +77,16 @@ func newSink(to io.Writer, h Header, chunk int) (*sink, error) {
 	return s, s.put(h.encode())
 }
 
-func (s *sink) put(b []byte) error {
+func (s *chunkWriter) put(b []byte) error {
 	if _, err := s.to.Write(b); err != nil {
 		return err
 	}
 	s.sum.Write(b)
-	s.at += int64(len(b))
+	s.offset += int64(len(b))
 	return nil
 }
 
-func (s *sink) Write(p []byte) (written int, err error) {
+func (s *chunkWriter) Write(p []byte) (written int, err error) {
 	for len(p) > 0 {
 		n := min(len(p), cap(s.chunk)-len(s.chunk))
 		s.chunk = append(s.chunk, p[:n]...)
@@ -103,12 +103,12 @@ func (s *sink) Write(p []byte) (written int, err error) {
 	return written, nil
 }
 
-func (s *sink) flush() error {
+func (s *chunkWriter) flush() error {
 	if len(s.chunk) == chunkHeadBytes {
 		return nil
 	}
-	seal(s.chunk, s.index)
-	s.heads = crc32.Update(s.heads, castagnoli, s.chunk[:chunkHeadBytes])
+	sealChunk(s.chunk, s.index)
+	s.chunkHeadsCRC = crc32.Update(s.chunkHeadsCRC, castagnoli, s.chunk[:chunkHeadBytes])
 	failpoint.Hit("snapshot-before-chunk")
 	if err := s.put(s.chunk); err != nil {
 		return err
@@ -120,10 +120,10 @@ func (s *sink) flush() error {
 }
 
 // finish writes the last chunk and the trailer, and returns the digest.
-func (s *sink) finish() (paxos.Digest, error) {
+func (s *chunkWriter) finish() (paxos.Digest, error) {
 	if err := s.flush(); err != nil {
 		return paxos.Digest{}, err
 	}
 	digest := paxos.Digest(s.sum.Sum(nil))
-	return digest, s.put(encodeEnd(s.at, digest))
+	return digest, s.put(encodeTrailer(s.offset, digest))
 }

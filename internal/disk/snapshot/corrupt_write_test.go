@@ -35,50 +35,51 @@ func (f corruptingFile) WriteAt(b []byte, at int64) (int, error) {
 }
 
 // wantSaveFails saves a state on a corruptingDisk, and checks that the save fails and leaves no snapshot.
-func wantSaveFails(t *testing.T, what string, o snapshot.Options, disk *memfs.Disk, s toy,
+func wantSaveFails(t *testing.T, what string, o snapshot.Options, disk *memfs.Disk, s testState,
 	alter func(b []byte, at int64)) {
 	t.Helper()
 	o.FS = corruptingDisk{disk, alter}
 	k, _, err := snapshot.Open(o)
 	testutil.Must(t, err)
-	if _, err := k.Do(paxos.SaveSnapshot{Cluster: cluster, Config: stamp, State: s}); err == nil {
+	if _, err := k.Do(paxos.SaveSnapshot{Cluster: testCluster, Config: testStamp, State: s}); err == nil {
 		t.Fatalf("%s was corrupted, but the save succeeded", what)
 	}
-	if names := files(disk, ".snapshot"); len(names) > 0 {
-		t.Fatalf("%s is not what was written: %q are kept", what, names)
+	if names := filesWithSuffix(disk, ".snapshot"); len(names) > 0 {
+		t.Fatalf("%s was corrupted, but the snapshots %q were kept", what, names)
 	}
 }
 
 // A file that differs from the written bytes never gets its final name.
 func TestSaveDetectsCorruptedWrite(t *testing.T) {
-	whole := memfs.NewWith(dir)
-	k, _ := open(t, whole)
+	whole := memfs.NewWith(dataDir)
+	k, _ := openKeeper(t, whole)
 	mustSave(t, k, stateAt(7, 3000))
-	content, err := whole.Content(dir + "/0000000000000007.snapshot")
+	content, err := whole.Content(dataDir + "/0000000000000007.snapshot")
 	testutil.Must(t, err)
 	for n := range content {
-		disk := memfs.NewWith(dir)
-		wantSaveFails(t, fmt.Sprintf("byte %d", n), options(disk), disk, stateAt(7, 3000), func(b []byte, at int64) {
-			if int64(n) >= at && int64(n) < at+int64(len(b)) {
-				b[int64(n)-at] ^= 4
-			}
-		})
+		disk := memfs.NewWith(dataDir)
+		wantSaveFails(t, fmt.Sprintf("byte %d", n), testOptions(disk), disk, stateAt(7, 3000),
+			func(b []byte, at int64) {
+				if int64(n) >= at && int64(n) < at+int64(len(b)) {
+					b[int64(n)-at] ^= 4
+				}
+			})
 	}
 }
 
 // A lost write leaves the disk's earlier content. That may be the same chunk of an older snapshot, with a valid
 // checksum.
 func TestSaveDetectsChunkOfOlderSnapshot(t *testing.T) {
-	older := memfs.NewWith(dir)
-	o := options(older)
+	older := memfs.NewWith(dataDir)
+	o := testOptions(older)
 	o.Sizes = snapshot.Sizes{Chunk: 600, Sync: 1500}
 	k, _, err := snapshot.Open(o)
 	testutil.Must(t, err)
 	mustSave(t, k, stateAt(6, 3000))
-	content, err := older.Content(dir + "/0000000000000006.snapshot")
+	content, err := older.Content(dataDir + "/0000000000000006.snapshot")
 	testutil.Must(t, err)
-	disk := memfs.NewWith(dir)
-	o.FS, o.Dir = disk, dir
+	disk := memfs.NewWith(dataDir)
+	o.FS, o.Dir = disk, dataDir
 	chunks := 0
 	wantSaveFails(t, "a chunk", o, disk, stateAt(7, 3000), func(b []byte, at int64) {
 		if chunks++; chunks == 4 { // the header is the first write
