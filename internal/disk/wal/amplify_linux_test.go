@@ -38,8 +38,8 @@ func forgetAll(t *testing.T, dir string) {
 	}
 }
 
-// dirOnDisk returns a temporary directory on the checkout's disk, because /tmp may be in memory. One among the sources
-// would drop the cached result of every test that calls testutil.DependOnProduct.
+// dirOnDisk returns a temporary directory on the checkout's disk, because /tmp may be in memory. It uses bin, because a
+// directory among the sources would invalidate the cached result of every test that calls testutil.DependOnProduct.
 func dirOnDisk(t *testing.T) string {
 	const ignored = "../../../bin"
 	testutil.Must(t, os.MkdirAll(ignored, 0o755))
@@ -49,19 +49,21 @@ func dirOnDisk(t *testing.T) string {
 	return dir
 }
 
-// That must hold for a new segment, and for one that Open has read.
+// A batch of one sector must write at most a few pages, both in a new segment and in a segment that Open has read.
 func TestSmallBatchCausesSmallDiskWrite(t *testing.T) {
 	dir := dirOnDisk(t)
 	opts := wal.Options{Create: true, AllowUnsafeFS: true, SegmentBytes: 4 << 20, Inline: true}
 	const batches = 64
 	for _, when := range []string{"new", "opened again"} {
-		j, err := wal.Open(wal.OS(), filepath.Join(dir, "journal"), bind, opts, func(byte, []byte) error { return nil })
+		j, err := wal.Open(wal.OS(), filepath.Join(dir, "journal"), testBinding, opts, func(byte, []byte) error {
+			return nil
+		})
 		testutil.Must(t, err)
-		j.Append(1, body(1, 1<<20)) // advance to where the kernel uses large folios
+		j.Append(1, testPayload(1, 1<<20)) // advance to where the kernel uses large folios
 		testutil.Must(t, j.Sync())
 		before := writtenBytes(t)
 		for range batches {
-			j.Append(1, body(1, 100))
+			j.Append(1, testPayload(1, 100))
 			testutil.Must(t, j.Sync())
 		}
 		if each := (writtenBytes(t) - before) / batches; each == 0 || each > 8<<10 {
@@ -76,12 +78,15 @@ func TestSmallBatchCausesSmallDiskWrite(t *testing.T) {
 // Each batch ends in a page that is not cached, which the kernel would read if the batch were not padded.
 func TestSyncCausesNoDiskRead(t *testing.T) {
 	dir := dirOnDisk(t)
-	j, err := wal.Open(wal.OS(), filepath.Join(dir, "journal"), bind, wal.Options{Create: true, AllowUnsafeFS: true, SegmentBytes: 4 << 20, Inline: true}, func(byte, []byte) error { return nil })
+	opts := wal.Options{Create: true, AllowUnsafeFS: true, SegmentBytes: 4 << 20, Inline: true}
+	j, err := wal.Open(wal.OS(), filepath.Join(dir, "journal"), testBinding, opts, func(byte, []byte) error {
+		return nil
+	})
 	testutil.Must(t, err)
 	before := ioBytes(t, "read_bytes")
 	const batches = 64
 	for range batches {
-		j.Append(1, body(1, 10_000))
+		j.Append(1, testPayload(1, 10_000))
 		testutil.Must(t, j.Sync())
 	}
 	if read := ioBytes(t, "read_bytes") - before; read > batches*4096/2 {
@@ -95,7 +100,7 @@ func TestLargeBatchesAreWrittenOnce(t *testing.T) {
 	opts := wal.Options{Create: true, AllowUnsafeFS: true, SegmentBytes: 2 << 20, Inline: true}
 	read := 0
 	open := func() *wal.Journal {
-		j, err := wal.Open(wal.OS(), filepath.Join(dir, "journal"), bind, opts, func(byte, []byte) error {
+		j, err := wal.Open(wal.OS(), filepath.Join(dir, "journal"), testBinding, opts, func(byte, []byte) error {
 			read++
 			return nil
 		})
@@ -105,7 +110,7 @@ func TestLargeBatchesAreWrittenOnce(t *testing.T) {
 	const batches, size = 100, 300 << 10
 	j, before := open(), writtenBytes(t)
 	for range batches {
-		j.Append(1, body(1, size))
+		j.Append(1, testPayload(1, size))
 		testutil.Must(t, j.Sync())
 	}
 	if written := writtenBytes(t) - before; written > batches*size*3/2 {

@@ -9,18 +9,18 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func inBackground(create bool) wal.Options {
+func backgroundOptions(create bool) wal.Options {
 	return wal.Options{SegmentBytes: 8 * wal.SectorBytes, Create: create}
 }
 
 // The journal's content must not depend on how far a background preparation has come when a batch is written, a segment
 // is full, or Close is called.
 func TestPreparationInTheBackground(t *testing.T) {
-	disk := memfs.NewWith(dir)
+	disk := memfs.NewWith(dataDir)
 	var want []string
-	for life := range 40 {
-		j, got := mustOpen(t, disk, inBackground(life == 0))
-		same(t, got, want)
+	for start := range 40 {
+		j, got := mustOpen(t, disk, backgroundOptions(start == 0))
+		checkRecordsEqual(t, got, want)
 		done := make(chan struct{})
 		go func() { // Stats is safe for concurrent use
 			defer close(done)
@@ -28,8 +28,8 @@ func TestPreparationInTheBackground(t *testing.T) {
 				_ = j.Stats()
 			}
 		}()
-		for i := range life % 7 {
-			want = append(want, put(t, j, 700*(i%3), 40)...)
+		for i := range start % 7 {
+			want = append(want, syncBatch(t, j, 700*(i%3), 40)...)
 		}
 		<-done
 		testutil.Must(t, j.Close())
@@ -39,8 +39,8 @@ func TestPreparationInTheBackground(t *testing.T) {
 
 // A roll waits for a segment that is not ready yet.
 func TestRollWaitsForPreparation(t *testing.T) {
-	disk := memfs.NewWith(dir)
-	j, _ := mustOpen(t, disk, inBackground(true))
+	disk := memfs.NewWith(dataDir)
+	j, _ := mustOpen(t, disk, backgroundOptions(true))
 	release := make(chan struct{})
 	disk.Inject(func(op memfs.Op) *memfs.Fault {
 		if op.Kind == memfs.CreateOp {
@@ -54,7 +54,7 @@ func TestRollWaitsForPreparation(t *testing.T) {
 	go func() {
 		err := j.Sync()
 		if err == nil {
-			j.Append(1, body(1, 3000))
+			j.Append(1, testPayload(1, 3000))
 			err = j.Sync()
 		}
 		failed <- err

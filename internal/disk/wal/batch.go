@@ -14,7 +14,7 @@ var largeBuffers sync.Pool // of *[]byte
 
 // takeBuffer returns an empty buffer for at least need bytes. A new buffer has room for at least wanted bytes.
 func takeBuffer(need, wanted int) []byte {
-	if need > largeBatchBytes { // a batch grows record by record, and each new buffer would be a copy
+	if need > largeBatchBytes { // a growing batch would otherwise be copied again and again
 		if pooled, ok := largeBuffers.Get().(*[]byte); ok && cap(*pooled) >= need {
 			return (*pooled)[:0]
 		}
@@ -33,12 +33,12 @@ func releaseLarge(b []byte) []byte {
 
 // batch holds the records appended since the last Sync, already laid out in sectors. seal writes its header and tags.
 type batch struct {
-	seed  uint32
-	buf   []byte // whole sectors; unused bytes are zero
-	body  int    // bytes of the body in use, including the batch header
-	sum   uint32
-	count int // records
-	small [recordHeadBytes]byte
+	seed    uint32
+	buf     []byte // whole sectors; unused bytes are zero
+	body    int    // bytes of the body in use, including the batch header
+	sum     uint32
+	count   int // records
+	scratch [recordHeadBytes]byte
 }
 
 func newBatch(seed uint32) *batch {
@@ -75,20 +75,20 @@ func (b *batch) grow(n int) {
 
 func (b *batch) append(kind byte, payload []byte) {
 	b.grow(recordHeadBytes + len(payload) + recordTailBytes)
-	le.PutUint32(b.small[:], uint32(len(payload)))
-	b.small[4] = kind
-	b.sum = crc32.Update(b.sum, castagnoli, b.small[:])
+	le.PutUint32(b.scratch[:], uint32(len(payload)))
+	b.scratch[4] = kind
+	b.sum = crc32.Update(b.sum, castagnoli, b.scratch[:])
 	b.sum = crc32.Update(b.sum, castagnoli, payload)
-	b.put(b.small[:])
+	b.put(b.scratch[:])
 	b.put(payload)
-	le.PutUint32(b.small[:], b.sum)
-	b.put(b.small[:recordTailBytes])
+	le.PutUint32(b.scratch[:], b.sum)
+	b.put(b.scratch[:recordTailBytes])
 	b.count++
 }
 
 func (b *batch) put(p []byte) {
 	for len(p) > 0 {
-		at := int(placeOf(b.body))
+		at := int(diskOffset(b.body))
 		if at >= len(b.buf) {
 			b.extend()
 		}
@@ -117,34 +117,35 @@ const pageBytes = 4096
 func (b *batch) padded(offset, size int64) []byte {
 	end := offset + int64(len(b.buf))
 	pad := min((end+pageBytes-1)/pageBytes*pageBytes, size) - end
-	whole := append(b.buf, zeros[:pad]...)
-	b.buf = whole[:len(b.buf)]
-	return whole
+	complete := append(b.buf, zeros[:pad]...)
+	b.buf = complete[:len(b.buf)]
+	return complete
 }
 
-// flaw describes a defect in a batch's body. at is an offset in the body.
-type flaw struct {
+// bodyDefect describes a defect in a batch's body. at is an offset in the body.
+type bodyDefect struct {
 	at     int
 	reason string
 }
 
 // checkRecords verifies a batch's body (without tags). If visit is not nil, checkRecords calls it for each record after
 // verifying that record's checksum.
-func checkRecords(h batchHeader, body []byte, seed uint32, visit func(at int, kind byte, payload []byte) error) (*flaw, error) {
+func checkRecords(h batchHeader, body []byte, seed uint32,
+	visit func(at int, kind byte, payload []byte) error) (*bodyDefect, error) {
 	at, end, sum := batchHeaderBytes, batchHeaderBytes+int(h.length), seed
 	for at < end {
 		left := end - at - recordHeadBytes - recordTailBytes
 		if left < 0 {
-			return &flaw{at, "a record is cut short by the end of its batch"}, nil
+			return &bodyDefect{at, "a record is cut short by the end of its batch"}, nil
 		}
 		n := le.Uint32(body[at:])
 		if int64(n) > int64(left) {
-			return &flaw{at, "a record's length reaches beyond its batch"}, nil
+			return &bodyDefect{at, "a record's length reaches beyond its batch"}, nil
 		}
 		tail := at + recordHeadBytes + int(n)
 		sum = crc32.Update(sum, castagnoli, body[at:tail])
 		if sum != le.Uint32(body[tail:]) {
-			return &flaw{at, "the checksum of a record does not match"}, nil
+			return &bodyDefect{at, "the checksum of a record does not match"}, nil
 		}
 		if visit != nil {
 			if err := visit(at, body[at+4], body[at+recordHeadBytes:tail:tail]); err != nil {
@@ -154,10 +155,10 @@ func checkRecords(h batchHeader, body []byte, seed uint32, visit func(at int, ki
 		at = tail + recordTailBytes
 	}
 	if sum != h.sum {
-		return &flaw{0, "the records do not match the batch's checksum"}, nil
+		return &bodyDefect{0, "the records do not match the batch's checksum"}, nil
 	}
 	if !isZero(body[end:]) {
-		return &flaw{end, "the padding after the last record is not zero"}, nil
+		return &bodyDefect{end, "the padding after the last record is not zero"}, nil
 	}
 	return nil, nil
 }

@@ -15,9 +15,9 @@ func BenchmarkSync(b *testing.B) {
 	for _, records := range []int{1, 32} {
 		b.Run(fmt.Sprintf("records=%d", records), func(b *testing.B) {
 			opts := wal.Options{Create: true, AllowUnsafeFS: true}
-			j, err := wal.Open(wal.OS(), filepath.Join(b.TempDir(), "journal"), bind, opts, nil)
+			j, err := wal.Open(wal.OS(), filepath.Join(b.TempDir(), "journal"), testBinding, opts, nil)
 			testutil.Must(b, err)
-			payload := body(1, 256)
+			payload := testPayload(1, 256)
 			b.SetBytes(int64(records * len(payload)))
 			b.ReportAllocs()
 			for b.Loop() {
@@ -37,7 +37,7 @@ func BenchmarkPages(b *testing.B) {
 	piece := make([]byte, wal.DefaultSegmentBytes)
 	for _, pages := range []string{"new", "freed"} {
 		b.Run(pages, func(b *testing.B) {
-			dir, err := os.MkdirTemp(".", "bench-data-") // on a disk, whatever /tmp is
+			dir, err := os.MkdirTemp(".", "bench-data-") // on a real disk; /tmp may be in memory
 			testutil.Must(b, err)
 			defer func() { testutil.Must(b, os.RemoveAll(dir)) }()
 			f, err := wal.OS().Create(filepath.Join(dir, "pages"))
@@ -64,9 +64,9 @@ func BenchmarkOpen(b *testing.B) {
 	path := filepath.Join(b.TempDir(), "journal")
 	opts := wal.Options{Create: true, AllowUnsafeFS: true}
 	skip := func(byte, []byte) error { return nil }
-	j, err := wal.Open(wal.OS(), path, bind, opts, skip)
+	j, err := wal.Open(wal.OS(), path, testBinding, opts, skip)
 	testutil.Must(b, err)
-	payload := body(1, 256)
+	payload := testPayload(1, 256)
 	for range 500 {
 		for range 128 {
 			j.Append(1, payload)
@@ -76,7 +76,7 @@ func BenchmarkOpen(b *testing.B) {
 	testutil.Must(b, j.Close())
 	b.SetBytes(500 * 128 * 256)
 	for b.Loop() {
-		j, err := wal.Open(wal.OS(), path, bind, opts, skip)
+		j, err := wal.Open(wal.OS(), path, testBinding, opts, skip)
 		testutil.Must(b, err)
 		testutil.Must(b, j.Close())
 	}

@@ -16,24 +16,24 @@ func TestCrashDuringRecovery(t *testing.T) {
 	for name, rounds := range scenarios {
 		for _, killed := range []bool{false, true} {
 			t.Run(fmt.Sprint(name, ", killed ", killed), func(t *testing.T) {
-				for n := range operations(t, rounds) {
-					o := &owner{disk: memfs.NewWith(dir)}
+				for n := range countOperations(t, rounds) {
+					o := &crashModel{disk: memfs.NewWith(dataDir)}
 					failFrom(o.disk, n+1)
 					_ = o.run(t, rounds)
-					dice := rand.New(rand.NewPCG(uint64(n), 2))
+					rng := rand.New(rand.NewPCG(uint64(n), 2))
 					if killed {
 						o.disk.Kill()
 					} else {
-						o.disk.Crash(dice.IntN)
+						o.disk.Crash(rng.IntN)
 					}
-					crashTheRecovery(t, o, uint64(n))
+					crashDuringRecovery(t, o, uint64(n))
 				}
 			})
 		}
 	}
 }
 
-func crashTheRecovery(t *testing.T, o *owner, n uint64) {
+func crashDuringRecovery(t *testing.T, o *crashModel, n uint64) {
 	t.Helper()
 	for m := 1; ; m++ {
 		for way, pick := range []func(int) int{memfs.Lose, memfs.Keep, rand.New(rand.NewPCG(n, uint64(m))).IntN} {

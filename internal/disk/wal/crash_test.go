@@ -14,8 +14,8 @@ import (
 
 var errPower = errors.New("the power is gone")
 
-// owner uses a journal across crashes, and tracks which records the journal must hold.
-type owner struct {
+// crashModel uses a journal across crashes, and tracks which records the journal must hold.
+type crashModel struct {
 	disk    *memfs.Disk
 	created bool     // Open has succeeded once, so the journal exists
 	synced  []string // must survive every crash
@@ -25,16 +25,16 @@ type owner struct {
 
 // run opens the journal, and writes a batch for each round, or drops segments for a nil round. It stops at the first
 // error.
-func (o *owner) run(t *testing.T, rounds [][]int) error {
+func (o *crashModel) run(t *testing.T, rounds [][]int) error {
 	t.Helper()
-	opts := small(!o.created)
+	opts := smallOptions(!o.created)
 	var at uint64
 	opts.AtBatch = func(p wal.Position) { at = p.Segment }
-	in := map[uint64]int{} // the number of synced records in each segment
+	recordsIn := map[uint64]int{} // the number of synced records in each segment
 	var got []string
-	j, err := wal.Open(o.disk, dir, bind, opts, func(kind byte, payload []byte) error {
-		got = append(got, record(kind, payload))
-		in[at]++
+	j, err := wal.Open(o.disk, dataDir, testBinding, opts, func(kind byte, payload []byte) error {
+		got = append(got, formatRecord(kind, payload))
+		recordsIn[at]++
 		return nil
 	})
 	if err != nil {
@@ -45,7 +45,7 @@ func (o *owner) run(t *testing.T, rounds [][]int) error {
 	for _, sizes := range rounds {
 		if sizes == nil {
 			drop := j.Position().Segment
-			for number, n := range in {
+			for number, n := range recordsIn {
 				if number < drop {
 					o.dropped += n
 				}
@@ -56,14 +56,14 @@ func (o *owner) run(t *testing.T, rounds [][]int) error {
 			continue
 		}
 		for i, n := range sizes {
-			kind, payload := byte(i), body(len(o.synced)+i, n)
+			kind, payload := byte(i), testPayload(len(o.synced)+i, n)
 			j.Append(kind, payload)
-			o.pending = append(o.pending, record(kind, payload))
+			o.pending = append(o.pending, formatRecord(kind, payload))
 		}
 		if err := j.Sync(); err != nil {
 			return err
 		}
-		in[j.Position().Segment] += len(o.pending)
+		recordsIn[j.Position().Segment] += len(o.pending)
 		o.synced, o.pending = append(o.synced, o.pending...), nil
 	}
 	return j.Close()
@@ -71,7 +71,7 @@ func (o *owner) run(t *testing.T, rounds [][]int) error {
 
 // check verifies that a journal holds all synced records, all or none of the pending records, and nothing else. From
 // then on, the records that it found count as synced.
-func (o *owner) check(t *testing.T, got []string) {
+func (o *crashModel) check(t *testing.T, got []string) {
 	t.Helper()
 	for start := 0; start <= o.dropped; start++ {
 		if slices.Equal(got, o.synced[start:]) {
@@ -83,12 +83,12 @@ func (o *owner) check(t *testing.T, got []string) {
 			return
 		}
 	}
-	t.Fatalf("%d records are there; %d were said (the first %d may be dropped), %d asked:\n got %.20q\nsaid %.20q",
+	t.Fatalf("found %d records; %d were synced (the first %d may be dropped), %d pending:\n got %.20q\nwant %.20q",
 		len(got), len(o.synced), o.dropped, len(o.pending), got, o.synced)
 }
 
 // fork returns an independent copy.
-func (o *owner) fork() *owner {
+func (o *crashModel) fork() *crashModel {
 	out := *o
 	out.disk = o.disk.Clone()
 	out.synced, out.pending = slices.Clone(o.synced), slices.Clone(o.pending)
@@ -106,13 +106,13 @@ func failFrom(disk *memfs.Disk, n int) {
 	})
 }
 
-// outcomes calls try with an argument for Crash for each possible outcome of a crash, or for a sample if there are
-// many.
-func outcomes(disk *memfs.Disk, try func(pick func(int) int)) {
+// forEachCrashOutcome calls try once for each possible outcome of a crash, or for a sample if there are many. It passes
+// the argument for Disk.Crash that selects that outcome.
+func forEachCrashOutcome(disk *memfs.Disk, try func(pick func(int) int)) {
 	ways := 1
 	disk.Clone().Crash(func(n int) int { ways = min(ways*n, 1<<20); return 0 })
-	const some = 200
-	if ways <= some {
+	const maxOutcomes = 200
+	if ways <= maxOutcomes {
 		for way := range ways {
 			rest := way
 			try(func(n int) int { defer func() { rest /= n }(); return rest % n })
@@ -121,13 +121,14 @@ func outcomes(disk *memfs.Disk, try func(pick func(int) int)) {
 	}
 	try(memfs.Lose)
 	try(memfs.Keep)
-	for seed := range uint64(some - 2) {
+	for seed := range uint64(maxOutcomes - 2) {
 		try(rand.New(rand.NewPCG(seed, 1)).IntN)
 	}
 }
 
-// The scenarios cover the creation, batches of one and of several sectors, rolls with and without a link, a segment
-// that is sized for a large batch, and a drop.
+// Each scenario lists the record sizes of its batches; nil drops the old segments. They cover the creation, batches of
+// one and of several sectors, rolls with and without a link, a segment that is sized for a large batch, and a drop. A
+// record of 6*504-49 bytes fills a segment: six sectors, less the batch's and the record's framing.
 var scenarios = map[string][][]int{
 	"create, append, roll":                               {{5, 5}, {900}, {1200}, {1200}, {10}},
 	"roll behind the first batch, larger than a segment": {{6*504 - 49}, {10}, {5000}, {7}},
@@ -135,10 +136,10 @@ var scenarios = map[string][][]int{
 	"drop at the roll": {{1500}, {1500}, {1200}, {1300, 150}, nil, {1}},
 }
 
-// operations returns the number of disk operations of a scenario without faults.
-func operations(t *testing.T, rounds [][]int) int {
+// countOperations returns the number of disk operations of a scenario without faults.
+func countOperations(t *testing.T, rounds [][]int) int {
 	t.Helper()
-	o := &owner{disk: memfs.NewWith(dir)}
+	o := &crashModel{disk: memfs.NewWith(dataDir)}
 	before := o.disk.Ops()
 	testutil.Must(t, o.run(t, rounds))
 	return o.disk.Ops() - before
@@ -147,23 +148,23 @@ func operations(t *testing.T, rounds [][]int) int {
 func TestCrashAtEveryOperation(t *testing.T) {
 	for name, rounds := range scenarios {
 		t.Run(name, func(t *testing.T) {
-			for n := range operations(t, rounds) {
-				o := &owner{disk: memfs.NewWith(dir)}
+			for n := range countOperations(t, rounds) {
+				o := &crashModel{disk: memfs.NewWith(dataDir)}
 				failFrom(o.disk, n+1)
 				if err := o.run(t, rounds); err != nil && !errors.Is(err, errPower) {
 					t.Fatalf("operation %d: %v", n, err)
 				}
-				outcomes(o.disk, func(pick func(int) int) {
+				forEachCrashOutcome(o.disk, func(pick func(int) int) {
 					after := o.fork()
 					after.disk.Crash(pick)
-					recoverAndGoOn(t, after)
+					recoverAndAppend(t, after)
 				})
 			}
 		})
 	}
 }
 
-func recoverAndGoOn(t *testing.T, o *owner) {
+func recoverAndAppend(t *testing.T, o *crashModel) {
 	t.Helper()
 	for range 2 {
 		if err := o.run(t, [][]int{{33}, {800}}); err != nil {
@@ -178,23 +179,23 @@ func recoverAndGoOn(t *testing.T, o *owner) {
 func TestReplayedRecordsAreDurable(t *testing.T) {
 	for name, rounds := range scenarios {
 		t.Run(name, func(t *testing.T) {
-			for n := range operations(t, rounds) {
-				o := &owner{disk: memfs.NewWith(dir)}
+			for n := range countOperations(t, rounds) {
+				o := &crashModel{disk: memfs.NewWith(dataDir)}
 				failAt(o.disk, n+1)
 				if err := o.run(t, rounds); err != nil && !errors.Is(err, errDisk) {
 					t.Fatalf("operation %d: %v", n, err)
 				}
 				o.disk.Kill()
 				// The next process opens the journal, and then the power fails.
-				j, got, err := read(o.disk, small(!o.created))
+				j, got, err := openJournal(o.disk, smallOptions(!o.created))
 				testutil.Must(t, err)
 				o.check(t, got)
 				o.created = true
 				testutil.Must(t, j.Close())
-				outcomes(o.disk, func(pick func(int) int) {
+				forEachCrashOutcome(o.disk, func(pick func(int) int) {
 					after := o.fork()
 					after.disk.Crash(pick)
-					recoverAndGoOn(t, after)
+					recoverAndAppend(t, after)
 				})
 			}
 		})
@@ -204,7 +205,7 @@ func TestReplayedRecordsAreDurable(t *testing.T) {
 func TestCrashesAtRandom(t *testing.T) {
 	for seed := range uint64(150) {
 		rng := rand.New(rand.NewPCG(seed, 3))
-		o := &owner{disk: memfs.NewWith(dir)}
+		o := &crashModel{disk: memfs.NewWith(dataDir)}
 		for range 12 {
 			failFrom(o.disk, 5+rng.IntN(60))
 			var rounds [][]int
@@ -232,10 +233,10 @@ func TestCrashesAtRandom(t *testing.T) {
 
 // The tests above depend on outcomes to produce torn batches.
 func TestCrashOutcomesIncludeTornBatches(t *testing.T) {
-	o := &owner{disk: memfs.NewWith(dir)}
+	o := &crashModel{disk: memfs.NewWith(dataDir)}
 	testutil.Must(t, o.run(t, [][]int{{1}}))
-	j, _ := mustOpen(t, o.disk, small(false))
-	j.Append(1, body(1, 1100))
+	j, _ := mustOpen(t, o.disk, smallOptions(false))
+	j.Append(1, testPayload(1, 1100))
 	o.disk.Inject(func(op memfs.Op) *memfs.Fault {
 		if op.Kind == memfs.SyncDataOp {
 			return &memfs.Fault{Err: errPower}
@@ -246,11 +247,11 @@ func TestCrashOutcomesIncludeTornBatches(t *testing.T) {
 		t.Fatal(err)
 	}
 	found := map[string]int{}
-	outcomes(o.disk, func(pick func(int) int) {
+	forEachCrashOutcome(o.disk, func(pick func(int) int) {
 		disk := o.disk.Clone()
 		disk.Crash(pick)
 		before := imageOf(t, disk)[segment(1)]
-		_, got := mustOpen(t, disk, small(false))
+		_, got := mustOpen(t, disk, smallOptions(false))
 		cut := fmt.Sprint(before) != fmt.Sprint(imageOf(t, disk)[segment(1)])
 		found[fmt.Sprintf("%d records, cut %v", len(got), cut)]++
 	})

@@ -28,14 +28,14 @@ func failAt(disk *memfs.Disk, n int) {
 // Whichever operation fails first, the journal returns that error from then on, and never uses the disk again.
 func TestFirstFailureIsFinal(t *testing.T) {
 	kinds := map[memfs.Kind]bool{}
-	disk := memfs.NewWith(dir)
-	j, _ := mustOpen(t, disk, small(true))
+	disk := memfs.NewWith(dataDir)
+	j, _ := mustOpen(t, disk, smallOptions(true))
 	total := disk.Ops()
-	testutil.Must(t, work(j))
+	testutil.Must(t, exerciseJournal(j))
 	total = disk.Ops() - total
 	for n := 1; n <= total; n++ {
-		disk := memfs.NewWith(dir)
-		j, _ := mustOpen(t, disk, small(true))
+		disk := memfs.NewWith(dataDir)
+		j, _ := mustOpen(t, disk, smallOptions(true))
 		var kind memfs.Kind
 		failing := disk.Ops() + n
 		disk.Inject(func(op memfs.Op) *memfs.Fault {
@@ -45,13 +45,13 @@ func TestFirstFailureIsFinal(t *testing.T) {
 			kind = op.Kind
 			return &memfs.Fault{Err: syscall.EIO, Short: op.Size / 2}
 		})
-		err := work(j)
+		err := exerciseJournal(j)
 		if err == nil && n > total-6 {
 			continue // it failed in the preparation of a segment that was never needed
 		}
 		kinds[kind] = true
 		ops := disk.Ops()
-		if !errors.Is(err, syscall.EIO) || !strings.Contains(err.Error(), dir) {
+		if !errors.Is(err, syscall.EIO) || !strings.Contains(err.Error(), dataDir) {
 			t.Fatalf("operation %d (%s): %v", n, kind, err)
 		}
 		j.Append(1, []byte("more"))
@@ -75,10 +75,11 @@ func TestFirstFailureIsFinal(t *testing.T) {
 	}
 }
 
-// work makes a journal use every kind of disk operation. It ends with a roll, which reveals a failed preparation.
-func work(j *wal.Journal) error {
+// exerciseJournal makes a journal use every kind of disk operation. It ends with a roll, which reveals a failed
+// preparation.
+func exerciseJournal(j *wal.Journal) error {
 	for _, n := range []int{10, 1400, 1400, 6000, 10} {
-		j.Append(1, body(n, n))
+		j.Append(1, testPayload(n, n))
 		if err := j.Sync(); err != nil {
 			return err
 		}
@@ -86,45 +87,46 @@ func work(j *wal.Journal) error {
 	if err := j.DropBefore(j.Position().Segment); err != nil {
 		return err
 	}
-	j.Append(1, body(1, 9000))
+	j.Append(1, testPayload(1, 9000))
 	return j.Sync()
 }
 
 // A failed preparation fails the next Sync, although no record depends on its segment yet. It is not retried.
 func TestFailedPreparationFailsJournal(t *testing.T) {
 	for _, kind := range []memfs.Kind{memfs.CreateOp, memfs.WriteOp, memfs.SyncOp, memfs.RenameOp, memfs.SyncDirOp} {
-		disk := memfs.NewWith(dir)
-		j, _ := mustOpen(t, disk, small(true))
+		disk := memfs.NewWith(dataDir)
+		j, _ := mustOpen(t, disk, smallOptions(true))
 		failed := 0
 		disk.Inject(func(op memfs.Op) *memfs.Fault {
-			if op.Kind == kind && strings.HasPrefix(op.Name, dir) && (kind == memfs.SyncDirOp || strings.Contains(op.Name, segment(2))) {
+			if op.Kind == kind && strings.HasPrefix(op.Name, dataDir) &&
+				(kind == memfs.SyncDirOp || strings.Contains(op.Name, segment(2))) {
 				failed++
 				return &memfs.Fault{Err: errDisk}
 			}
 			return nil
 		})
-		want := put(t, j, 1000)
-		j.Append(0, body(0, 1000))
+		want := syncBatch(t, j, 1000)
+		j.Append(0, testPayload(0, 1000))
 		if err := j.Sync(); !errors.Is(err, errDisk) || failed != 1 {
 			t.Errorf("%s: got %v after %d failures", kind, err, failed)
 		}
 		disk.Crash(memfs.Lose)
-		_, got := mustOpen(t, disk, small(false))
-		same(t, got, want)
+		_, got := mustOpen(t, disk, smallOptions(false))
+		checkRecordsEqual(t, got, want)
 	}
 }
 
 func TestOpenReturnsDiskErrors(t *testing.T) {
-	o := &owner{disk: memfs.NewWith(dir)}
+	o := &crashModel{disk: memfs.NewWith(dataDir)}
 	testutil.Must(t, o.run(t, [][]int{{1400}, {1400}, {1400}, {1400}}))
 	// A torn batch and a leftover file make Open use every kind of operation.
 	im := imageOf(t, o.disk)
 	im[segment(3)+".tmp"] = []byte("x")
 	torn := im[segment(2)]
 	for n := 1; ; n++ {
-		disk := im.with(segment(2), zeroed(torn, 5)).disk(t)
+		disk := im.with(segment(2), withZeroSector(torn, 5)).disk(t)
 		failAt(disk, n)
-		j, _, err := read(disk, small(true))
+		j, _, err := openJournal(disk, smallOptions(true))
 		if err == nil {
 			testutil.Must(t, j.Close())
 			break
@@ -136,7 +138,7 @@ func TestOpenReturnsDiskErrors(t *testing.T) {
 }
 
 func TestOversizedBatchFailsJournal(t *testing.T) {
-	j, _ := mustOpen(t, memfs.NewWith(dir), small(true))
+	j, _ := mustOpen(t, memfs.NewWith(dataDir), smallOptions(true))
 	// Pages that are never touched cost nothing.
 	payload, err := syscall.Mmap(-1, 0, wal.MaxBatchBytes, syscall.PROT_READ, syscall.MAP_ANON|syscall.MAP_PRIVATE)
 	testutil.Must(t, err)
@@ -150,15 +152,15 @@ func TestOversizedBatchFailsJournal(t *testing.T) {
 // Segment 2 holds only a torn batch, while segment 1 still has room. The process that zeroes the batch dies before the
 // sync. The next process reads an empty segment 2, and appends to segment 1. It must first make the zeros durable.
 func TestOpenSyncsSegmentThatReadsAsEmpty(t *testing.T) {
-	disk := memfs.NewWith(dir)
-	j, _ := mustOpen(t, disk, small(true))
-	want := put(t, j, 900)
-	put(t, j, 2500)
+	disk := memfs.NewWith(dataDir)
+	j, _ := mustOpen(t, disk, smallOptions(true))
+	want := syncBatch(t, j, 900)
+	syncBatch(t, j, 2500)
 	if j.Position().Segment != 2 {
 		t.Fatalf("position: %+v", j.Position())
 	}
 	im := imageOf(t, disk).with(segment(3), nil)
-	disk = im.with(segment(2), zeroed(im[segment(2)], 2)).disk(t)
+	disk = im.with(segment(2), withZeroSector(im[segment(2)], 2)).disk(t)
 	disk.Inject(func(op memfs.Op) *memfs.Fault {
 		if op.Kind == memfs.SyncDataOp && strings.HasSuffix(op.Name, segment(2)) {
 			return &memfs.Fault{Err: errPower}
@@ -167,30 +169,30 @@ func TestOpenSyncsSegmentThatReadsAsEmpty(t *testing.T) {
 	})
 	// A failed sync marks the pages clean, but a killed process leaves them dirty. So write the zeros again, as that
 	// process had done.
-	if _, _, err := read(disk, small(false)); !errors.Is(err, errPower) {
+	if _, _, err := openJournal(disk, smallOptions(false)); !errors.Is(err, errPower) {
 		t.Fatal(err)
 	}
 	disk.Kill()
-	f, err := disk.Open(dir + "/" + segment(2))
+	f, err := disk.Open(dataDir + "/" + segment(2))
 	testutil.Must(t, err)
 	_, err = f.WriteAt(make([]byte, 7*wal.SectorBytes), wal.SectorBytes)
 	testutil.Must(t, err)
 	disk.Kill()
-	j, got := mustOpen(t, disk, small(false))
-	same(t, got, want)
-	want = append(want, put(t, j, 40)...)
+	j, got := mustOpen(t, disk, smallOptions(false))
+	checkRecordsEqual(t, got, want)
+	want = append(want, syncBatch(t, j, 40)...)
 	if j.Position().Segment != 1 {
 		t.Fatalf("position: %+v", j.Position())
 	}
 	disk.Crash(memfs.Lose)
-	_, got = mustOpen(t, disk, small(false))
-	same(t, got, want)
+	_, got = mustOpen(t, disk, smallOptions(false))
+	checkRecordsEqual(t, got, want)
 }
 
 // Open erases a torn batch, but the sync of the zeros fails. The next Open must not assume that the batch is gone from
 // the disk.
 func TestTornBatchIsErasedAgainAfterFailedSync(t *testing.T) {
-	disk := memfs.NewWith(dir)
+	disk := memfs.NewWith(dataDir)
 	disk.TakeAdvice()
 	opts := wal.Options{SegmentBytes: 64 * wal.SectorBytes, Create: true, Inline: true}
 	noSync := func(op memfs.Op) *memfs.Fault {
@@ -200,9 +202,9 @@ func TestTornBatchIsErasedAgainAfterFailedSync(t *testing.T) {
 		return nil
 	}
 	j, want := mustOpen(t, disk, opts)
-	want = append(want, put(t, j, 10)...)
+	want = append(want, syncBatch(t, j, 10)...)
 	disk.Inject(noSync)
-	j.Append(1, body(1, 9000))
+	j.Append(1, testPayload(1, 9000))
 	if err := j.Sync(); !errors.Is(err, errDisk) {
 		t.Fatal(err)
 	}
@@ -216,13 +218,14 @@ func TestTornBatchIsErasedAgainAfterFailedSync(t *testing.T) {
 	})
 	opts.Create = false
 	disk.Inject(noSync)
-	if _, err := wal.Open(disk, dir, bind, opts, func(byte, []byte) error { return nil }); !errors.Is(err, errDisk) {
+	_, err := wal.Open(disk, dataDir, testBinding, opts, func(byte, []byte) error { return nil })
+	if !errors.Is(err, errDisk) {
 		t.Fatal(err)
 	}
 	for range 3 {
 		disk.Kill()
 		j, got := mustOpen(t, disk, opts)
-		same(t, got, want)
-		want = append(want, put(t, j, 10)...)
+		checkRecordsEqual(t, got, want)
+		want = append(want, syncBatch(t, j, 10)...)
 	}
 }

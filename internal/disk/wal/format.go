@@ -162,7 +162,7 @@ func (h *batchHeader) extent() int64 {
 
 func sectorsFor(body int64) int64 { return (body + bodyBytes - 1) / bodyBytes }
 
-// placeOf converts an offset in a batch's body to an offset from the start of the batch on disk.
-func placeOf(at int) int64 {
+// diskOffset converts an offset in a batch's body to an offset from the start of the batch on disk.
+func diskOffset(at int) int64 {
 	return int64(at/bodyBytes)*SectorBytes + tagBytes + int64(at%bodyBytes)
 }

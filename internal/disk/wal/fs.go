@@ -72,7 +72,7 @@ func Forget(f File) error {
 	return nil
 }
 
-// ForgetBefore is Forget for the bytes before an offset. It keeps what the kernel has read ahead.
+// ForgetBefore is like Forget, but only for the bytes before an offset. It keeps what the kernel has read ahead.
 func ForgetBefore(f File, offset int64) error {
 	if f, ok := f.(interface{ ForgetBefore(offset int64) error }); ok {
 		return f.ForgetBefore(offset)
@@ -115,10 +115,10 @@ type osFS struct{}
 type osFile struct{ *os.File }
 
 func (osFS) Create(name string) (File, error) {
-	return opened(os.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600))
+	return wrapFile(os.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600))
 }
 
-func (osFS) Open(name string) (File, error) { return opened(os.OpenFile(name, os.O_RDWR, 0)) }
+func (osFS) Open(name string) (File, error) { return wrapFile(os.OpenFile(name, os.O_RDWR, 0)) }
 
 func (osFS) Rename(from, to string) error { return os.Rename(from, to) }
 
@@ -148,7 +148,7 @@ func (osFS) ReadDir(dir string) ([]string, error) {
 	return names, nil
 }
 
-func opened(f *os.File, err error) (File, error) {
+func wrapFile(f *os.File, err error) (File, error) {
 	if err != nil {
 		return nil, err
 	}

@@ -50,7 +50,8 @@ var bootID = sync.OnceValue(func() string {
 	return string(id)
 })
 
-// spaceIn counts in f_frsize. f_bsize is the best size of a transfer, which is far larger on some shared folders.
+// spaceIn converts the result of statfs(2), whose counts are in units of f_frsize. f_bsize is only the preferred size
+// of a transfer, which is far larger on some shared folders.
 func spaceIn(stat *syscall.Statfs_t) Space {
 	block := cmp.Or(int64(stat.Frsize), int64(stat.Bsize))
 	return Space{Used: (int64(stat.Blocks) - int64(stat.Bfree)) * block, Free: int64(stat.Bavail) * block,
@@ -59,8 +60,8 @@ func spaceIn(stat *syscall.Statfs_t) Space {
 
 func sameFileSystem(a, b os.FileInfo) bool {
 	first, ok := a.Sys().(*syscall.Stat_t)
-	second, also := b.Sys().(*syscall.Stat_t)
-	return ok && also && first.Dev == second.Dev
+	second, secondOK := b.Sys().(*syscall.Stat_t)
+	return ok && secondOK && first.Dev == second.Dev
 }
 
 // From posix_fadvise(2).
@@ -69,7 +70,7 @@ const fadviseDontNeed = 4
 // Forget asks the kernel to drop the file's synced content from the page cache, so that later reads come from the disk.
 func (f osFile) Forget() error { return f.ForgetBefore(0) }
 
-// ForgetBefore is Forget for the bytes before an offset; 0 stands for the end.
+// ForgetBefore is like Forget, but only for the bytes before an offset; 0 stands for the end.
 func (f osFile) ForgetBefore(offset int64) error {
 	_, _, errno := syscall.Syscall6(syscall.SYS_FADVISE64, f.Fd(), 0, uintptr(offset), fadviseDontNeed, 0, 0)
 	return f.adviceError("fadvise", errno)
@@ -102,7 +103,8 @@ const (
 	flagNoCOW      = 0x800000
 )
 
-// KeepInPlace is chattr +C. It ignores errors: most file systems lack the flag, and the file works without it.
+// KeepInPlace disables copy-on-write, like chattr +C. It ignores errors: most file systems lack the flag, and the file
+// works without it.
 func (f osFile) KeepInPlace() {
 	fd := int(f.Fd())
 	flags, err := unix.IoctlGetUint32(fd, unix.FS_IOC_GETFLAGS)

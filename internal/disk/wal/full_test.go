@@ -11,21 +11,23 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// tightDisk reports a given amount of free space.
-type tightDisk struct {
+// limitedDisk reports a given amount of free space.
+type limitedDisk struct {
 	*memfs.Disk
 	free int64
 }
 
-func (d *tightDisk) SpaceOf(string) (wal.Space, error) { return wal.Space{Used: 1, Free: d.free}, nil }
+func (d *limitedDisk) SpaceOf(string) (wal.Space, error) {
+	return wal.Space{Used: 1, Free: d.free}, nil
+}
 
 func TestJournalKeepsUsingLastSegmentOnFullDisk(t *testing.T) {
-	disk := &tightDisk{memfs.NewWith(dir), 1 << 30}
-	j, _ := mustOpen(t, disk, small(true))
-	all := put(t, j, 10)
+	disk := &limitedDisk{memfs.NewWith(dataDir), 1 << 30}
+	j, _ := mustOpen(t, disk, smallOptions(true))
+	all := syncBatch(t, j, 10)
 	disk.free = wal.SpareBytes // too little for SpareBytes and a segment
 	for range 8 {
-		all = append(all, put(t, j, 1000)...) // the second segment was made ahead
+		all = append(all, syncBatch(t, j, 1000)...) // the second segment was made ahead
 		if j.Stats().LastSegment {
 			break
 		}
@@ -34,28 +36,28 @@ func TestJournalKeepsUsingLastSegmentOnFullDisk(t *testing.T) {
 	if !last || left < 1000 {
 		t.Fatalf("%d bytes are left, and it is the last segment: %v", left, last)
 	}
-	all = append(all, put(t, j, 10)...)
+	all = append(all, syncBatch(t, j, 10)...)
 	disk.free = 1 << 30
 	if _, last := j.Room(); last {
 		t.Error("the journal did not notice that there is room again")
 	}
 	for range 8 {
-		all = append(all, put(t, j, 1000)...)
+		all = append(all, syncBatch(t, j, 1000)...)
 	}
 	if j.Stats().LastSegment {
-		t.Error("it calls a segment the last one, and there is room")
+		t.Error("LastSegment is set although the disk has room")
 	}
 	testutil.Must(t, j.Close())
-	j, got := mustOpen(t, disk, small(false))
-	same(t, got, all)
+	j, got := mustOpen(t, disk, smallOptions(false))
+	checkRecordsEqual(t, got, all)
 	testutil.Must(t, j.Close())
 }
 
 // No record depends on a prepared segment, so a full disk is not fatal, and the preparation is retried.
 func TestPreparationIsRetriedAfterFullDisk(t *testing.T) {
 	for _, kind := range []memfs.Kind{memfs.CreateOp, memfs.WriteOp} {
-		disk := memfs.NewWith(dir)
-		j, _ := mustOpen(t, disk, small(true))
+		disk := memfs.NewWith(dataDir)
+		j, _ := mustOpen(t, disk, smallOptions(true))
 		full := true
 		disk.Inject(func(op memfs.Op) *memfs.Fault {
 			if full && op.Kind == kind && strings.Contains(op.Name, segment(2)) {
@@ -63,24 +65,24 @@ func TestPreparationIsRetriedAfterFullDisk(t *testing.T) {
 			}
 			return nil
 		})
-		all := put(t, j, 10)
+		all := syncBatch(t, j, 10)
 		if !j.Stats().LastSegment || len(disk.Files()) != 1 {
 			t.Fatalf("%s: %+v, %q", kind, j.Stats(), disk.Files())
 		}
 		full = false
 		for range 8 {
-			all = append(all, put(t, j, 1000)...)
+			all = append(all, syncBatch(t, j, 1000)...)
 		}
 		testutil.Must(t, j.Close())
-		j, got := mustOpen(t, disk, small(false))
-		same(t, got, all)
+		j, got := mustOpen(t, disk, smallOptions(false))
+		checkRecordsEqual(t, got, all)
 		testutil.Must(t, j.Close())
 	}
 }
 
 func TestRestartOnFullDiskRemovesTemporaryFiles(t *testing.T) {
-	disk := memfs.NewWith(dir)
-	wal.KeepSpare(disk, dir)
+	disk := memfs.NewWith(dataDir)
+	wal.KeepSpare(disk, dataDir)
 	before := len(disk.Files())
 	full := true
 	disk.Inject(func(op memfs.Op) *memfs.Fault {
@@ -92,45 +94,46 @@ func TestRestartOnFullDiskRemovesTemporaryFiles(t *testing.T) {
 		}
 		return nil
 	})
-	testutil.Must(t, wal.Restart(disk, dir, wal.Stored{Starts: 3}))
+	testutil.Must(t, wal.Restart(disk, dataDir, wal.Stored{Starts: 3}))
 	if files := disk.Files(); before != 1 || len(files) != 1 || filepath.Base(files[0]) != "identity" {
 		t.Errorf("%d files were there, now there are %q", before, files)
 	}
 }
 
 func TestKeepSpareCompletesShortFile(t *testing.T) {
-	disk := memfs.NewWith(dir)
+	disk := memfs.NewWith(dataDir)
 	disk.Inject(func(op memfs.Op) *memfs.Fault {
 		if op.Kind == memfs.WriteOp {
 			return &memfs.Fault{Err: syscall.ENOSPC, Short: op.Size / 2}
 		}
 		return nil
 	})
-	wal.KeepSpare(disk, dir)
+	wal.KeepSpare(disk, dataDir)
 	disk.Inject(nil)
 	name := disk.Files()[0]
 	short, err := disk.Content(name)
 	testutil.Must(t, err)
-	wal.KeepSpare(disk, dir)
-	whole, err := disk.Content(name)
+	wal.KeepSpare(disk, dataDir)
+	complete, err := disk.Content(name)
 	testutil.Must(t, err)
-	if len(whole) != 2*len(short) {
-		t.Errorf("it had %d bytes, and has %d", len(short), len(whole))
+	if len(complete) != 2*len(short) {
+		t.Errorf("it had %d bytes, and has %d", len(short), len(complete))
 	}
 }
 
-// copyOnWrite is a disk like btrfs: when it is full, only a file that was marked while it was empty can be overwritten.
-type copyOnWrite struct {
+// copyOnWriteDisk is a disk like btrfs: when it is full, a file can be overwritten only if KeepInPlace was called while
+// the file was empty.
+type copyOnWriteDisk struct {
 	*memfs.Disk
 	inPlace map[string]bool
 }
 
-func (d *copyOnWrite) Create(name string) (wal.File, error) {
+func (d *copyOnWriteDisk) Create(name string) (wal.File, error) {
 	f, err := d.Disk.Create(name)
 	return markableFile{f, func() { d.inPlace[strings.TrimSuffix(name, ".tmp")] = true }}, err
 }
 
-func (d *copyOnWrite) fillUp() {
+func (d *copyOnWriteDisk) fillUp() {
 	d.Inject(func(op memfs.Op) *memfs.Fault {
 		if op.Kind == memfs.CreateOp || op.Kind == memfs.WriteOp && !d.inPlace[strings.TrimSuffix(op.Name, ".tmp")] {
 			return &memfs.Fault{Err: syscall.ENOSPC}
@@ -152,20 +155,20 @@ func (f markableFile) KeepInPlace() {
 
 func TestJournalWritesOnAFullCopyOnWriteDisk(t *testing.T) {
 	for _, isOld := range []bool{false, true} {
-		disk := &copyOnWrite{memfs.NewWith(dir), map[string]bool{}}
-		j, _ := mustOpen(t, disk, small(true))
-		all := put(t, j, 10)
+		disk := &copyOnWriteDisk{memfs.NewWith(dataDir), map[string]bool{}}
+		j, _ := mustOpen(t, disk, smallOptions(true))
+		all := syncBatch(t, j, 10)
 		if isOld { // an earlier release has made the segments, and the journal outgrows them
 			clear(disk.inPlace)
 			for j.Stats().Segments < 4 {
-				all = append(all, put(t, j, 1000)...)
+				all = append(all, syncBatch(t, j, 1000)...)
 			}
 		}
 		disk.fillUp()
-		all = append(all, put(t, j, 10)...)
+		all = append(all, syncBatch(t, j, 10)...)
 		testutil.Must(t, j.Close())
-		j, got := mustOpen(t, disk, small(false))
-		same(t, got, all)
+		j, got := mustOpen(t, disk, smallOptions(false))
+		checkRecordsEqual(t, got, all)
 		testutil.Must(t, j.Close())
 	}
 }

@@ -14,27 +14,27 @@ import (
 // FuzzSegments opens a journal of two segments with arbitrary content. Open must refuse it, or replay the same records
 // again after another batch is appended.
 func FuzzSegments(f *testing.F) {
-	disk := memfs.NewWith(dir)
-	j, _ := mustOpen(f, disk, small(true))
-	put(f, j, 1, 2, 300)
+	disk := memfs.NewWith(dataDir)
+	j, _ := mustOpen(f, disk, smallOptions(true))
+	syncBatch(f, j, 1, 2, 300)
 	one := imageOf(f, disk)
 	f.Add(one[segment(1)], []byte{})
 	f.Add(one[segment(1)], one[segment(2)])
-	put(f, j, 1200)
-	put(f, j, 1200)
-	put(f, j, 0)
+	syncBatch(f, j, 1200)
+	syncBatch(f, j, 1200)
+	syncBatch(f, j, 0)
 	two := imageOf(f, disk)
 	f.Add(two[segment(1)], two[segment(2)])
-	f.Add(zeroed(two[segment(1)], 4), two[segment(2)])
-	f.Add(two[segment(1)], zeroed(two[segment(2)], 3))
-	f.Add(two[segment(1)], zeroed(two[segment(2)], 1))
+	f.Add(withZeroSector(two[segment(1)], 4), two[segment(2)])
+	f.Add(two[segment(1)], withZeroSector(two[segment(2)], 3))
+	f.Add(two[segment(1)], withZeroSector(two[segment(2)], 1))
 	f.Fuzz(func(t *testing.T, first, second []byte) {
-		disk := memfs.NewWith(dir)
-		testutil.Must(t, disk.Put(dir+"/"+segment(1), first))
+		disk := memfs.NewWith(dataDir)
+		testutil.Must(t, disk.Put(dataDir+"/"+segment(1), first))
 		if len(second) > 0 {
-			testutil.Must(t, disk.Put(dir+"/"+segment(2), second))
+			testutil.Must(t, disk.Put(dataDir+"/"+segment(2), second))
 		}
-		j, got, err := read(disk, small(false))
+		j, got, err := openJournal(disk, smallOptions(false))
 		if err != nil {
 			var damage *wal.DamageError
 			var foreign *wal.ForeignError
@@ -43,23 +43,23 @@ func FuzzSegments(f *testing.F) {
 			}
 			return
 		}
-		want := append(slices.Clone(got), put(t, j, 77)...)
-		_, got = mustOpen(t, disk, small(false))
-		same(t, got, want)
+		want := append(slices.Clone(got), syncBatch(t, j, 77)...)
+		_, got = mustOpen(t, disk, smallOptions(false))
+		checkRecordsEqual(t, got, want)
 	})
 }
 
 // FuzzIdentity reads an identity file with any content.
 func FuzzIdentity(f *testing.F) {
-	disk := memfs.NewWith(dir)
-	testutil.Must(f, wal.WriteIdentity(disk, dir, sampleIdentity))
+	disk := memfs.NewWith(dataDir)
+	testutil.Must(f, wal.WriteIdentity(disk, dataDir, sampleIdentity))
 	f.Add(imageOf(f, disk)["identity"])
 	f.Add(identityFile("{\"format\": 1}\n"))
 	f.Add([]byte("crc32c 00000000\n"))
 	f.Fuzz(func(t *testing.T, text []byte) {
-		disk := memfs.NewWith(dir)
-		testutil.Must(t, disk.Put(dir+"/identity", text))
-		stored, found, err := wal.ReadIdentity(disk, dir)
+		disk := memfs.NewWith(dataDir)
+		testutil.Must(t, disk.Put(dataDir+"/identity", text))
+		stored, found, err := wal.ReadIdentity(disk, dataDir)
 		if errors.As(err, new(*paxos.NewerError)) {
 			return
 		}
@@ -70,7 +70,7 @@ func FuzzIdentity(f *testing.F) {
 		if !found {
 			t.Fatal("an existing file is reported as missing")
 		}
-		testutil.Must(t, wal.WriteIdentity(disk, dir, stored))
+		testutil.Must(t, wal.WriteIdentity(disk, dataDir, stored))
 		if again := imageOf(t, disk)["identity"]; string(again) != string(text) {
 			t.Fatalf("%q was read as %q", text, again)
 		}

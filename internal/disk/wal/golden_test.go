@@ -17,14 +17,14 @@ var update = flag.Bool("update", false, "write the golden files anew")
 // The files in testdata/v1 define format version 1. A release that writes this version must write exactly these bytes,
 // and a release that reads it must read these files.
 func TestFormatMatchesGoldenFiles(t *testing.T) {
-	disk := memfs.NewWith(dir)
-	testutil.Must(t, wal.WriteIdentity(disk, dir, sampleIdentity))
-	j, want := mustOpen(t, disk, small(true))
+	disk := memfs.NewWith(dataDir)
+	testutil.Must(t, wal.WriteIdentity(disk, dataDir, sampleIdentity))
+	j, want := mustOpen(t, disk, smallOptions(true))
 	for _, sizes := range [][]int{{0, 1, 40}, {1300}, {1300}} {
-		want = append(want, put(t, j, sizes...)...)
+		want = append(want, syncBatch(t, j, sizes...)...)
 	}
 	written := imageOf(t, disk)
-	recorded := image{}
+	recorded := dirImage{}
 	for name, content := range written {
 		path := filepath.Join("testdata", "v1", name)
 		if *update {
@@ -33,22 +33,22 @@ func TestFormatMatchesGoldenFiles(t *testing.T) {
 		golden, err := os.ReadFile(path)
 		testutil.Must(t, err)
 		if !bytes.Equal(golden, content) {
-			t.Errorf("%s is written otherwise than on record", name)
+			t.Errorf("%s differs from its golden file", name)
 		}
 		recorded[name] = golden
 	}
-	_, got := mustOpen(t, recorded.disk(t), small(false))
-	same(t, got, want)
+	_, got := mustOpen(t, recorded.disk(t), smallOptions(false))
+	checkRecordsEqual(t, got, want)
 }
 
 // Two journals of one store can diverge, for example after a disk was restored from a copy. A sector of one must not be
 // accepted in the other.
 func TestSectorOfDivergedJournalIsDamage(t *testing.T) {
-	past := func(first byte) []byte {
-		disk := memfs.NewWith(dir)
-		j, _ := mustOpen(t, disk, small(true))
+	buildSegment := func(first byte) []byte {
+		disk := memfs.NewWith(dataDir)
+		j, _ := mustOpen(t, disk, smallOptions(true))
 		for i, n := range []int{10, 900, 20} {
-			payload := body(i, n)
+			payload := testPayload(i, n)
 			if i < 2 {
 				payload[n-1] = first
 			}
@@ -57,7 +57,7 @@ func TestSectorOfDivergedJournalIsDamage(t *testing.T) {
 		}
 		return imageOf(t, disk)[segment(1)]
 	}
-	one, other := past('x'), past('y')
+	one, other := buildSegment('x'), buildSegment('y')
 	for from := 1; from <= 4; from++ {
 		for to := from + 1; to <= 5; to++ {
 			mixed := bytes.Clone(one)
@@ -66,7 +66,8 @@ func TestSectorOfDivergedJournalIsDamage(t *testing.T) {
 			if from == 1 && to == 5 || bytes.Equal(mixed, one) {
 				continue
 			}
-			_, _, err := read(image{segment(1): mixed, segment(2): fresh(t, 2)}.disk(t), small(false))
+			_, _, err := openJournal(dirImage{segment(1): mixed,
+				segment(2): emptySegment(t, 2)}.disk(t), smallOptions(false))
 			wantDamage(t, err, segment(1))
 		}
 	}
@@ -75,7 +76,8 @@ func TestSectorOfDivergedJournalIsDamage(t *testing.T) {
 			mixed := bytes.Clone(one)
 			copy(mixed[to*512:][:512], one[sector*512:])
 			if sector != to {
-				_, _, err := read(image{segment(1): mixed, segment(2): fresh(t, 2)}.disk(t), small(false))
+				_, _, err := openJournal(dirImage{segment(1): mixed,
+					segment(2): emptySegment(t, 2)}.disk(t), smallOptions(false))
 				wantDamage(t, err, segment(1))
 			}
 		}
@@ -87,20 +89,20 @@ func TestTornBatchBeforeLastIsDamage(t *testing.T) {
 	w := newDamageCase(t)
 	next := bytes.Clone(w.im[segment(3)])
 	for sector := w.from; sector < w.to; sector++ {
-		torn := w.im.with(segment(2), zeroed(w.im[segment(2)], sector))
-		for at := w.to; at < 8; at++ { // In the same segment…
-			behind := bytes.Clone(torn[segment(2)])
-			copy(behind[at*512:][:512], w.im[segment(2)][w.from*512:])
-			_, _, err := w.open(t, torn.with(segment(2), behind).disk(t), segment(2))
+		torn := w.im.with(segment(2), withZeroSector(w.im[segment(2)], sector))
+		for at := w.to; at < 8; at++ { // data later in the same segment
+			altered := bytes.Clone(torn[segment(2)])
+			copy(altered[at*512:][:512], w.im[segment(2)][w.from*512:])
+			_, _, err := w.open(t, torn.with(segment(2), altered).disk(t), segment(2))
 			if sector == w.from && err == nil {
 				continue // this looks like a torn batch whose first sector is missing
 			}
 			wantDamage(t, err, segment(2))
 		}
-		for at := 1; at < 8; at++ { // …or in the next one.
-			behind := bytes.Clone(next)
-			copy(behind[at*512:][:512], w.im[segment(2)][w.from*512:])
-			_, _, err := w.open(t, torn.with(segment(3), behind).disk(t), segment(3))
+		for at := 1; at < 8; at++ { // data in the next segment
+			altered := bytes.Clone(next)
+			copy(altered[at*512:][:512], w.im[segment(2)][w.from*512:])
+			_, _, err := w.open(t, torn.with(segment(3), altered).disk(t), segment(3))
 			wantDamage(t, err, segment(3))
 		}
 	}

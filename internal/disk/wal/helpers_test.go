@@ -15,20 +15,20 @@ import (
 	"paxos/test/support/testutil"
 )
 
-const dir = "/data"
+const dataDir = "/data"
 
-var bind = wal.Binding{Cluster: paxos.ClusterID{1, 2, 3}, Store: 0xfeed}
+var testBinding = wal.Binding{Cluster: paxos.ClusterID{1, 2, 3}, Store: 0xfeed}
 
-// small returns options for segments of one header and seven sectors.
-func small(create bool) wal.Options {
+// smallOptions returns options for segments of one header and seven sectors.
+func smallOptions(create bool) wal.Options {
 	return wal.Options{SegmentBytes: 8 * wal.SectorBytes, Create: create, Inline: true}
 }
 
-// record formats a record for comparisons.
-func record(kind byte, payload []byte) string { return fmt.Sprintf("%d:%s", kind, payload) }
+// formatRecord formats a record for comparisons.
+func formatRecord(kind byte, payload []byte) string { return fmt.Sprintf("%d:%s", kind, payload) }
 
-// body returns n nonzero bytes that depend on seed.
-func body(seed, n int) []byte {
+// testPayload returns n nonzero bytes that depend on seed.
+func testPayload(seed, n int) []byte {
 	b := make([]byte, n)
 	for i := range b {
 		b[i] = byte('a' + (seed*7+i)%26)
@@ -36,10 +36,10 @@ func body(seed, n int) []byte {
 	return b
 }
 
-func read(fs wal.FS, opts wal.Options) (*wal.Journal, []string, error) {
+func openJournal(fs wal.FS, opts wal.Options) (*wal.Journal, []string, error) {
 	var got []string
-	j, err := wal.Open(fs, dir, bind, opts, func(kind byte, payload []byte) error {
-		got = append(got, record(kind, payload))
+	j, err := wal.Open(fs, dataDir, testBinding, opts, func(kind byte, payload []byte) error {
+		got = append(got, formatRecord(kind, payload))
 		return nil
 	})
 	return j, got, err
@@ -47,27 +47,27 @@ func read(fs wal.FS, opts wal.Options) (*wal.Journal, []string, error) {
 
 func mustOpen(t testing.TB, fs wal.FS, opts wal.Options) (*wal.Journal, []string) {
 	t.Helper()
-	j, got, err := read(fs, opts)
+	j, got, err := openJournal(fs, opts)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return j, got
 }
 
-// put appends and syncs one batch with a record for each size, and returns the records.
-func put(t testing.TB, j *wal.Journal, sizes ...int) (all []string) {
+// syncBatch appends and syncs one batch with a record for each size, and returns the records.
+func syncBatch(t testing.TB, j *wal.Journal, sizes ...int) (all []string) {
 	t.Helper()
 	for i, n := range sizes {
 		seed := int(j.Position().Batch)*31 + i
-		kind, payload := byte(seed%5), body(seed, n)
+		kind, payload := byte(seed%5), testPayload(seed, n)
 		j.Append(kind, payload)
-		all = append(all, record(kind, payload))
+		all = append(all, formatRecord(kind, payload))
 	}
 	testutil.Must(t, j.Sync())
 	return all
 }
 
-func same(t testing.TB, got, want []string) {
+func checkRecordsEqual(t testing.TB, got, want []string) {
 	t.Helper()
 	if !slices.Equal(got, want) {
 		t.Fatalf("got %d records, want %d:\n got %.300q\nwant %.300q", len(got), len(want), got, want)
@@ -88,12 +88,12 @@ func wantDamage(t testing.TB, err error, file string) {
 	}
 }
 
-// image maps the names of a directory's files to their content.
-type image map[string][]byte
+// dirImage maps the names of a directory's files to their content.
+type dirImage map[string][]byte
 
-func imageOf(t testing.TB, disk *memfs.Disk) image {
+func imageOf(t testing.TB, disk *memfs.Disk) dirImage {
 	t.Helper()
-	im := image{}
+	im := dirImage{}
 	for _, name := range disk.Files() {
 		content, err := disk.Content(name)
 		testutil.Must(t, err)
@@ -103,8 +103,8 @@ func imageOf(t testing.TB, disk *memfs.Disk) image {
 }
 
 // with returns a copy of the image with one file replaced, or removed if content is nil.
-func (im image) with(name string, content []byte) image {
-	out := image{}
+func (im dirImage) with(name string, content []byte) dirImage {
+	out := dirImage{}
 	for n, c := range im {
 		if n != name {
 			out[n] = c
@@ -116,19 +116,19 @@ func (im image) with(name string, content []byte) image {
 	return out
 }
 
-func (im image) disk(t testing.TB) *memfs.Disk {
+func (im dirImage) disk(t testing.TB) *memfs.Disk {
 	t.Helper()
-	disk := memfs.NewWith(dir)
+	disk := memfs.NewWith(dataDir)
 	for name, content := range im {
-		testutil.Must(t, disk.Put(filepath.Join(dir, name), content))
+		testutil.Must(t, disk.Put(filepath.Join(dataDir, name), content))
 	}
 	return disk
 }
 
 func segment(n int) string { return fmt.Sprintf("%016x.wal", n) }
 
-// zeroed returns a copy of a file in which one sector was never written.
-func zeroed(content []byte, sector int) []byte {
+// withZeroSector returns a copy of a file in which one sector was never written.
+func withZeroSector(content []byte, sector int) []byte {
 	out := bytes.Clone(content)
 	clear(out[sector*wal.SectorBytes:][:wal.SectorBytes])
 	return out

@@ -17,39 +17,39 @@ import (
 )
 
 var sampleIdentity = wal.Stored{Format: 1, Starts: 1<<64 - 1, Identity: paxos.Identity{
-	Standing: paxos.Forming, Cluster: bind.Cluster, Node: "acceptor2", Store: bind.Store,
+	Standing: paxos.Forming, Cluster: testBinding.Cluster, Node: "acceptor2", Store: testBinding.Store,
 	Config: paxos.Seeds{Number: 3, Acceptors: []paxos.NodeID{"acceptor1", "acceptor2"},
 		Learners: []paxos.NodeID{"learner1"}},
 }}
 
 func TestIdentityIsReadAsItWasWritten(t *testing.T) {
-	disk := memfs.NewWith(dir)
-	if _, found, err := wal.ReadIdentity(disk, dir); found || err != nil {
+	disk := memfs.NewWith(dataDir)
+	if _, found, err := wal.ReadIdentity(disk, dataDir); found || err != nil {
 		t.Fatalf("an empty directory: found %v, %v", found, err)
 	}
 	for _, want := range []wal.Stored{sampleIdentity, {Format: 1}} {
-		testutil.Must(t, wal.WriteIdentity(disk, dir, want))
+		testutil.Must(t, wal.WriteIdentity(disk, dataDir, want))
 		disk.Crash(memfs.Lose)
-		got, found, err := wal.ReadIdentity(disk, dir)
+		got, found, err := wal.ReadIdentity(disk, dataDir)
 		if !found || err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("got %+v, found %v, %v; want %+v", got, found, err, want)
 		}
 	}
 	text := imageOf(t, disk)["identity"]
 	if !bytes.Contains(text, []byte("\n  \"standing\": \"blank\",\n")) {
-		t.Errorf("not for people to read: %s", text)
+		t.Errorf("the identity is not indented JSON: %s", text)
 	}
 }
 
 func TestIdentityThatCannotBeReadBackIsNotWritten(t *testing.T) {
-	disk := memfs.NewWith(dir)
-	testutil.Must(t, wal.WriteIdentity(disk, dir, sampleIdentity))
+	disk := memfs.NewWith(dataDir)
+	testutil.Must(t, wal.WriteIdentity(disk, dataDir, sampleIdentity))
 	bad := sampleIdentity
 	bad.Standing = 77
-	if err := wal.WriteIdentity(disk, dir, bad); err == nil {
+	if err := wal.WriteIdentity(disk, dataDir, bad); err == nil {
 		t.Error("an identity of unknown standing was written")
 	}
-	if got, _, err := wal.ReadIdentity(disk, dir); err != nil || !reflect.DeepEqual(got, sampleIdentity) {
+	if got, _, err := wal.ReadIdentity(disk, dataDir); err != nil || !reflect.DeepEqual(got, sampleIdentity) {
 		t.Errorf("got %+v, %v", got, err)
 	}
 }
@@ -60,8 +60,8 @@ func identityFile(text string) []byte {
 }
 
 func TestIdentityWithUnexpectedContentIsDamage(t *testing.T) {
-	disk := memfs.NewWith(dir)
-	testutil.Must(t, wal.WriteIdentity(disk, dir, sampleIdentity))
+	disk := memfs.NewWith(dataDir)
+	testutil.Must(t, wal.WriteIdentity(disk, dataDir, sampleIdentity))
 	good := string(imageOf(t, disk)["identity"])
 	json := good[:strings.LastIndex(good, "crc32c ")]
 	cases := map[string]string{
@@ -80,19 +80,19 @@ func TestIdentityWithUnexpectedContentIsDamage(t *testing.T) {
 		if text == json {
 			t.Fatalf("%s: the case changes nothing", name)
 		}
-		testutil.Must(t, disk.Put(dir+"/identity", identityFile(text)))
-		_, found, err := wal.ReadIdentity(disk, dir)
+		testutil.Must(t, disk.Put(dataDir+"/identity", identityFile(text)))
+		_, found, err := wal.ReadIdentity(disk, dataDir)
 		if found {
 			t.Errorf("%s: was accepted as an identity", name)
 		}
 		wantDamage(t, err, "/identity")
 	}
-	testutil.Must(t, disk.Put(dir+"/identity", identityFile(json)))
-	if _, found, err := wal.ReadIdentity(disk, dir); !found || err != nil {
+	testutil.Must(t, disk.Put(dataDir+"/identity", identityFile(json)))
+	if _, found, err := wal.ReadIdentity(disk, dataDir); !found || err != nil {
 		t.Errorf("the good one: found %v, %v", found, err)
 	}
-	testutil.Must(t, disk.Put(dir+"/identity", make([]byte, 2<<20)))
-	_, _, err := wal.ReadIdentity(disk, dir)
+	testutil.Must(t, disk.Put(dataDir+"/identity", make([]byte, 2<<20)))
+	_, _, err := wal.ReadIdentity(disk, dataDir)
 	wantDamage(t, err, "/identity")
 }
 
@@ -102,51 +102,51 @@ func TestIdentityCrashes(t *testing.T) {
 	next := sampleIdentity
 	next.Standing, next.Starts = paxos.Member, 1
 	for n := 1; ; n++ {
-		disk := memfs.NewWith(dir)
-		testutil.Must(t, wal.WriteIdentity(disk, dir, sampleIdentity))
+		disk := memfs.NewWith(dataDir)
+		testutil.Must(t, wal.WriteIdentity(disk, dataDir, sampleIdentity))
 		failed := disk.Clone()
 		failFrom(disk, n)
 		failAt(failed, n)
-		err := wal.WriteIdentity(disk, dir, next)
+		err := wal.WriteIdentity(disk, dataDir, next)
 		if err == nil {
 			return
 		}
 		if !errors.Is(err, errPower) {
 			t.Fatal(err)
 		}
-		outcomes(disk, func(pick func(int) int) {
+		forEachCrashOutcome(disk, func(pick func(int) int) {
 			after := disk.Clone()
 			after.Crash(pick)
-			oldOrNew(t, after, next)
+			checkOldOrNewIdentity(t, after, next)
 		})
-		if err := wal.WriteIdentity(failed, dir, next); !errors.Is(err, errDisk) {
+		if err := wal.WriteIdentity(failed, dataDir, next); !errors.Is(err, errDisk) {
 			t.Fatal(err)
 		}
 		failed.Kill()
-		oldOrNew(t, failed, next)
+		checkOldOrNewIdentity(t, failed, next)
 	}
 }
 
-func oldOrNew(t *testing.T, disk *memfs.Disk, next wal.Stored) {
+func checkOldOrNewIdentity(t *testing.T, disk *memfs.Disk, next wal.Stored) {
 	t.Helper()
-	got, found, err := wal.ReadIdentity(disk, dir)
+	got, found, err := wal.ReadIdentity(disk, dataDir)
 	if !found || err != nil || !reflect.DeepEqual(got, sampleIdentity) && !reflect.DeepEqual(got, next) {
 		t.Fatalf("got %+v, found %v, %v", got, found, err)
 	}
 	disk.Crash(memfs.Lose)
-	again, found, err := wal.ReadIdentity(disk, dir)
+	again, found, err := wal.ReadIdentity(disk, dataDir)
 	if !found || err != nil || !reflect.DeepEqual(again, got) {
 		t.Fatalf("read %+v, and after a crash %+v, found %v, %v", got, again, found, err)
 	}
-	testutil.Must(t, wal.WriteIdentity(disk, dir, next))
+	testutil.Must(t, wal.WriteIdentity(disk, dataDir, next))
 }
 
 func TestReadIdentityReturnsDiskErrors(t *testing.T) {
 	for n := 1; ; n++ {
-		disk := memfs.NewWith(dir)
-		testutil.Must(t, wal.WriteIdentity(disk, dir, sampleIdentity))
+		disk := memfs.NewWith(dataDir)
+		testutil.Must(t, wal.WriteIdentity(disk, dataDir, sampleIdentity))
 		failAt(disk, n)
-		_, found, err := wal.ReadIdentity(disk, dir)
+		_, found, err := wal.ReadIdentity(disk, dataDir)
 		if err == nil {
 			break
 		}
@@ -172,22 +172,22 @@ func TestIdentityOnRealDisk(t *testing.T) {
 
 // A release without cluster versions takes the suffix for a part of the node id, and so does not change the disk.
 func TestIdentityNamesRequiredRelease(t *testing.T) {
-	disk := memfs.NewWith(dir)
+	disk := memfs.NewWith(dataDir)
 	raised := sampleIdentity
 	raised.Version = 2
-	testutil.Must(t, wal.WriteIdentity(disk, dir, raised))
+	testutil.Must(t, wal.WriteIdentity(disk, dataDir, raised))
 	text := string(imageOf(t, disk)["identity"])
 	if want := `"node": "acceptor2 in a cluster of version 2, which needs release 2 or a later one",`; !strings.Contains(text, want) {
 		t.Errorf("it lacks %s:\n%s", want, text)
 	}
-	if got, _, err := wal.ReadIdentity(disk, dir); err != nil || !reflect.DeepEqual(got, raised) {
+	if got, _, err := wal.ReadIdentity(disk, dataDir); err != nil || !reflect.DeepEqual(got, raised) {
 		t.Errorf("got %+v, %v", got, err)
 	}
 }
 
 func TestIdentityOfNewerReleaseIsNotDamage(t *testing.T) {
-	disk := memfs.NewWith(dir)
-	testutil.Must(t, wal.WriteIdentity(disk, dir, sampleIdentity))
+	disk := memfs.NewWith(dataDir)
+	testutil.Must(t, wal.WriteIdentity(disk, dataDir, sampleIdentity))
 	good := string(imageOf(t, disk)["identity"])
 	json := good[:strings.LastIndex(good, "crc32c ")]
 	for text, says := range map[string]string{
@@ -196,8 +196,8 @@ func TestIdentityOfNewerReleaseIsNotDamage(t *testing.T) {
 		strings.Replace(json, `"acceptor2",`, `"acceptor2 in a cluster of version 70, etc.",`,
 			1): "use release 70 or a later one",
 	} {
-		testutil.Must(t, disk.Put(dir+"/identity", identityFile(text)))
-		_, found, err := wal.ReadIdentity(disk, dir)
+		testutil.Must(t, disk.Put(dataDir+"/identity", identityFile(text)))
+		_, found, err := wal.ReadIdentity(disk, dataDir)
 		if found || !errors.As(err, new(*paxos.NewerError)) || !strings.Contains(err.Error(), says) {
 			t.Errorf("found %v, %v", found, err)
 		}

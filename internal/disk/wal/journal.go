@@ -12,11 +12,11 @@ import (
 	"paxos/internal/base/pace"
 )
 
-// maxFreeing limits the file descriptors that one drop holds.
+// maxFreeing limits the file descriptors that one DropBefore keeps open.
 const maxFreeing = 512
 
-// minFreeToPause is the free space that a disk must have for free to pause between segments. An acceptor counts as full
-// well below that.
+// minFreeToPause is the free space that a disk must have for Journal.free to pause between segments. An acceptor counts
+// as full well below that.
 const minFreeToPause = 1 << 30
 
 // Journal is an open journal. Only Stats is safe for concurrent use.
@@ -33,16 +33,16 @@ type Journal struct {
 	synced    Position
 	oldest    uint64 // the first segment that is kept
 	pending   *batch
-	link      *batch // always empty, see roll
+	linkBatch *batch // always empty; see roll
 	meanBatch int    // the bytes of recent batches, as a moving average
-	reader    reader
+	reader    batchReader
 	freeing   sync.WaitGroup // see free
-	closing   atomic.Bool    // ends the pauses of free
+	closing   atomic.Bool    // tells Journal.free to stop pausing
 
-	preparing  *preparation // nil until the segment after current is requested
-	ready      *segment     // the result of preparing, if it succeeded
-	prepareErr error        // the result of preparing, if it failed
-	tryAt      int64        // after a preparation found no room, the offset in current at which to retry
+	preparing   *preparation // nil until the segment after current is requested
+	ready       *segment     // the result of preparing, if it succeeded
+	prepareErr  error        // the result of preparing, if it failed
+	retryOffset int64        // after a preparation found no room, the offset in current at which to retry
 
 	err   error // the first failure; no I/O starts after it
 	stats struct {
@@ -107,7 +107,7 @@ func (j *Journal) DropBefore(number uint64) error {
 	if err := j.remove(from, number); err != nil {
 		return j.fail(err)
 	}
-	if j.tryAt = 0; j.preparing == nil {
+	if j.retryOffset = 0; j.preparing == nil {
 		j.prepareNext()
 	}
 	return nil
@@ -131,7 +131,7 @@ func (j *Journal) remove(from, to uint64) error {
 		if err != nil {
 			return err
 		}
-		j.count(-1, -size)
+		j.addSegmentStats(-1, -size)
 		if len(files) > maxFreeing {
 			_ = files[0].Close()
 			files = files[1:]
@@ -192,7 +192,7 @@ func (j *Journal) Stats() Stats {
 	}
 }
 
-func (j *Journal) count(segments, bytes int64) {
+func (j *Journal) addSegmentStats(segments, bytes int64) {
 	j.stats.segments.Add(segments)
 	j.stats.diskBytes.Add(bytes)
 }
@@ -219,7 +219,7 @@ func (j *Journal) flush() error {
 	}
 	begin := j.opts.Now()
 	need := int64(len(j.pending.buf))
-	if need > room(j.current.size, j.offset) {
+	if need > roomInSegment(j.current.size, j.offset) {
 		if err := j.roll(need); err != nil {
 			return err
 		}
@@ -271,24 +271,25 @@ func (j *Journal) write(b *batch) error {
 // new segment. Usually the last batch already does, because the preparation finished long before. Otherwise roll writes
 // an empty batch, the link, for which every segment reserves a sector.
 func (j *Journal) roll(need int64) error {
-	next, err := j.await(need)
+	next, err := j.nextSegment(need)
 	if err != nil {
 		return err
 	}
 	if j.last.newest < next.number {
-		j.link.reset()
-		if err := j.write(j.link); err != nil {
+		j.linkBatch.reset()
+		if err := j.write(j.linkBatch); err != nil {
 			return err
 		}
 	}
 	j.previous.closeAndEvict()
 	j.previous, j.current, j.offset = j.current, next, SectorBytes
-	j.preparing, j.ready, j.tryAt = nil, nil, 0
+	j.preparing, j.ready, j.retryOffset = nil, nil, 0
 	return nil
 }
 
-// await returns the next segment, with room for need bytes. It waits for the preparation or creates the segment itself.
-func (j *Journal) await(need int64) (*segment, error) {
+// nextSegment returns the next segment, with room for need bytes. It waits for the preparation or creates the segment
+// itself.
+func (j *Journal) nextSegment(need int64) (*segment, error) {
 	if j.preparing != nil && j.ready == nil && j.prepareErr == nil {
 		j.preparing.endSlowFill()
 		j.receive(<-j.preparing.done)
@@ -296,21 +297,21 @@ func (j *Journal) await(need int64) (*segment, error) {
 	if j.prepareErr != nil {
 		return nil, j.prepareErr
 	}
-	if j.ready != nil && need <= room(j.ready.size, SectorBytes) {
+	if j.ready != nil && need <= roomInSegment(j.ready.size, SectorBytes) {
 		return j.ready, nil
 	}
 	// No segment was prepared, or the batch is too large for the prepared segment.
 	size := max(j.opts.SegmentBytes, SectorBytes+need+SectorBytes)
 	var never atomic.Bool
-	s, err := createSegment(j.fs, j.dir, j.plan(j.current.number+1, size), &never)
+	s, err := createSegment(j.fs, j.dir, j.planSegment(j.current.number+1, size), &never)
 	if err != nil {
 		return nil, err
 	}
 	if j.ready != nil {
 		_ = j.ready.file.Close() // Nothing was ever written to it.
-		j.count(-1, -j.ready.size)
+		j.addSegmentStats(-1, -j.ready.size)
 	}
-	j.count(1, s.size)
+	j.addSegmentStats(1, s.size)
 	j.ready = s
 	return s, nil
 }
@@ -330,16 +331,16 @@ func (j *Journal) poll() {
 // receive records the result of a preparation. If the disk had no room, the preparation is discarded and retried later.
 func (j *Journal) receive(p preparationResult) {
 	if errors.Is(p.err, errNoRoom) {
-		j.preparing, j.tryAt = nil, j.offset+j.current.size/8
+		j.preparing, j.retryOffset = nil, j.offset+j.current.size/8
 		return
 	}
 	j.ready, j.prepareErr = p.segment, p.err
 	if p.segment != nil {
-		j.count(1, p.segment.size)
+		j.addSegmentStats(1, p.segment.size)
 	}
 }
 
-func (j *Journal) plan(number uint64, size int64) segmentPlan {
+func (j *Journal) planSegment(number uint64, size int64) segmentPlan {
 	return segmentPlan{
 		segmentHeader:   segmentHeader{binding: j.bind, number: number, size: size},
 		forLargeBatches: j.meanBatch >= largeBatchBytes,

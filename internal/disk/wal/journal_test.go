@@ -15,6 +15,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// Each case lists the record sizes of its batches. A sector holds 504 bytes of body, a batch header takes 40, and a
+// record's framing takes 9.
 func TestOpenReplaysSyncedRecords(t *testing.T) {
 	cases := map[string][][]int{
 		"nothing":                    {},
@@ -29,21 +31,21 @@ func TestOpenReplaysSyncedRecords(t *testing.T) {
 	}
 	for name, batches := range cases {
 		t.Run(name, func(t *testing.T) {
-			disk := memfs.NewWith(dir)
-			j, want := mustOpen(t, disk, small(true))
+			disk := memfs.NewWith(dataDir)
+			j, want := mustOpen(t, disk, smallOptions(true))
 			for i, sizes := range batches {
-				want = append(want, put(t, j, sizes...)...)
+				want = append(want, syncBatch(t, j, sizes...)...)
 				if i%2 == 1 { // Opened again at every other batch.
 					testutil.Must(t, j.Close())
 					disk.Crash(memfs.Lose)
 					var got []string
-					j, got = mustOpen(t, disk, small(false))
-					same(t, got, want)
+					j, got = mustOpen(t, disk, smallOptions(false))
+					checkRecordsEqual(t, got, want)
 				}
 			}
 			disk.Crash(memfs.Lose)
-			_, got := mustOpen(t, disk, small(false))
-			same(t, got, want)
+			_, got := mustOpen(t, disk, smallOptions(false))
+			checkRecordsEqual(t, got, want)
 		})
 	}
 }
@@ -54,18 +56,18 @@ func TestJournalOnRealDisk(t *testing.T) {
 	var want, got []string
 	open := func() *wal.Journal {
 		got = nil
-		j, err := wal.Open(wal.OS(), path, bind, opts, func(kind byte, payload []byte) error {
-			got = append(got, record(kind, payload))
+		j, err := wal.Open(wal.OS(), path, testBinding, opts, func(kind byte, payload []byte) error {
+			got = append(got, formatRecord(kind, payload))
 			return nil
 		})
 		testutil.Must(t, err)
-		same(t, got, want)
+		checkRecordsEqual(t, got, want)
 		return j
 	}
 	j := open()
 	for range 3 {
 		for range 20 {
-			want = append(want, put(t, j, 3000, 5000)...)
+			want = append(want, syncBatch(t, j, 3000, 5000)...)
 		}
 		testutil.Must(t, j.Close())
 		j = open()
@@ -78,59 +80,60 @@ func TestJournalOnRealDisk(t *testing.T) {
 
 func TestOpenCreatesJournalOnlyWithCreate(t *testing.T) {
 	disk := memfs.New()
-	_, _, err := read(disk, small(false))
-	wantDamage(t, err, dir)
-	testutil.Must(t, disk.Mkdir(dir))
-	testutil.Must(t, disk.Put(dir+"/"+segment(1)+".tmp", []byte("left by a crash")))
-	_, _, err = read(disk, small(false))
-	wantDamage(t, err, dir)
-	if found, err := wal.Exists(disk, dir); found || err != nil {
+	_, _, err := openJournal(disk, smallOptions(false))
+	wantDamage(t, err, dataDir)
+	testutil.Must(t, disk.Mkdir(dataDir))
+	testutil.Must(t, disk.Put(dataDir+"/"+segment(1)+".tmp", []byte("left by a crash")))
+	_, _, err = openJournal(disk, smallOptions(false))
+	wantDamage(t, err, dataDir)
+	if found, err := wal.Exists(disk, dataDir); found || err != nil {
 		t.Errorf("Exists without segments: %v, %v", found, err)
 	}
-	j, _ := mustOpen(t, disk, small(true))
+	j, _ := mustOpen(t, disk, smallOptions(true))
 	testutil.Must(t, j.Close())
-	if found, err := wal.Exists(disk, dir); !found || err != nil {
+	if found, err := wal.Exists(disk, dataDir); !found || err != nil {
 		t.Errorf("Exists with a segment: %v, %v", found, err)
 	}
-	if files := disk.Files(); !slices.Equal(files, []string{dir + "/" + segment(1)}) {
+	if files := disk.Files(); !slices.Equal(files, []string{dataDir + "/" + segment(1)}) {
 		t.Errorf("files: %q", files)
 	}
 }
 
 func TestOpenRefusesForeignSegment(t *testing.T) {
-	disk := memfs.NewWith(dir)
-	j, _ := mustOpen(t, disk, small(true))
-	put(t, j, 1)
-	for _, other := range []wal.Binding{{Cluster: bind.Cluster, Store: 1}, {Cluster: paxos.ClusterID{9}, Store: bind.Store}} {
+	disk := memfs.NewWith(dataDir)
+	j, _ := mustOpen(t, disk, smallOptions(true))
+	syncBatch(t, j, 1)
+	for _, other := range []wal.Binding{{Cluster: testBinding.Cluster, Store: 1},
+		{Cluster: paxos.ClusterID{9}, Store: testBinding.Store}} {
 		var foreign *wal.ForeignError
-		_, err := wal.Open(disk, dir, other, small(true), nil)
-		if !errors.As(err, &foreign) || foreign.Have != bind || foreign.Want != other {
+		_, err := wal.Open(disk, dataDir, other, smallOptions(true), nil)
+		if !errors.As(err, &foreign) || foreign.Have != testBinding || foreign.Want != other {
 			t.Errorf("got %v", err)
 		}
 		if !strings.Contains(err.Error(), "000000000000feed") {
 			t.Errorf("%q does not name the store", err)
 		}
 	}
-	if _, err := wal.Open(disk, dir, wal.Binding{}, small(true), nil); err == nil {
-		t.Error("a journal was bound to nothing")
+	if _, err := wal.Open(disk, dataDir, wal.Binding{}, smallOptions(true), nil); err == nil {
+		t.Error("Open accepted a zero Binding")
 	}
 }
 
 func TestReplayErrorNamesFileAndOffset(t *testing.T) {
-	disk := memfs.NewWith(dir)
-	j, _ := mustOpen(t, disk, small(true))
-	put(t, j, 600, 10)
+	disk := memfs.NewWith(dataDir)
+	j, _ := mustOpen(t, disk, smallOptions(true))
+	syncBatch(t, j, 600, 10)
 	before := imageOf(t, disk)
 	unknown := errors.New("kind unknown")
 	calls := 0
-	_, err := wal.Open(disk, dir, bind, small(false), func(byte, []byte) error {
+	_, err := wal.Open(disk, dataDir, testBinding, smallOptions(false), func(byte, []byte) error {
 		if calls++; calls == 2 {
 			return unknown
 		}
 		return nil
 	})
 	var at *wal.ReplayError
-	// Header 40 and record 9+600 bytes of body make one sector and 145 bytes.
+	// The batch header (40 bytes) and the first record (9+600) fill one sector and 145 bytes of the next.
 	if !errors.Is(err, unknown) || !errors.As(err, &at) || at.Offset != 512+512+8+145 || !strings.HasSuffix(at.File, segment(1)) {
 		t.Fatalf("got %v (%+v)", err, at)
 	}
@@ -142,18 +145,18 @@ func TestReplayErrorNamesFileAndOffset(t *testing.T) {
 }
 
 func TestDropBefore(t *testing.T) {
-	disk := memfs.NewWith(dir)
-	j, _ := mustOpen(t, disk, small(true))
+	disk := memfs.NewWith(dataDir)
+	j, _ := mustOpen(t, disk, smallOptions(true))
 	kept := map[uint64][]string{}
 	for range 12 {
-		got := put(t, j, 1200)
+		got := syncBatch(t, j, 1200)
 		kept[j.Position().Segment] = append(kept[j.Position().Segment], got...)
 	}
 	if j.Position().Segment != 6 || j.Position().Batch != 12 {
 		t.Fatalf("position: %+v", j.Position())
 	}
 	if err := j.DropBefore(7); err == nil {
-		t.Error("segments before one that keeps nothing were dropped")
+		t.Error("DropBefore accepted a segment that is not in use yet")
 	}
 	testutil.Must(t, j.DropBefore(1))
 	j.Append(1, []byte("on the way"))
@@ -162,35 +165,36 @@ func TestDropBefore(t *testing.T) {
 		t.Errorf("4, 5, 6 and the prepared 7 are left: %+v", s)
 	}
 	testutil.Must(t, j.DropBefore(3))
-	want := slices.Concat(kept[4], kept[5], kept[6], []string{record(1, []byte("on the way"))})
+	want := slices.Concat(kept[4], kept[5], kept[6], []string{formatRecord(1, []byte("on the way"))})
 	disk.Crash(memfs.Lose)
-	opts := small(false)
+	opts := smallOptions(false)
 	var positions []wal.Position
 	opts.AtBatch = func(p wal.Position) { positions = append(positions, p) }
 	j, got := mustOpen(t, disk, opts)
-	same(t, got, want)
+	checkRecordsEqual(t, got, want)
 	if p := positions[0]; p.Segment != 4 || p.Batch != 7 || positions[len(positions)-1] != j.Position() {
 		t.Errorf("positions: %+v, at the end %+v", positions, j.Position())
 	}
 	testutil.Must(t, j.DropBefore(6))
 	testutil.Must(t, j.DropBefore(6))
 	disk.Crash(memfs.Lose)
-	if files := disk.Files(); !slices.Equal(files, []string{dir + "/" + segment(6), dir + "/" + segment(7), dir + "/" + segment(8)}) {
+	if files := disk.Files(); !slices.Equal(files,
+		[]string{dataDir + "/" + segment(6), dataDir + "/" + segment(7), dataDir + "/" + segment(8)}) {
 		t.Errorf("files: %q", files)
 	}
 }
 
 // If a crash interrupts a drop, any of the dropped segments may remain.
 func TestOpenFinishesInterruptedDrop(t *testing.T) {
-	disk := memfs.NewWith(dir)
-	j, _ := mustOpen(t, disk, small(true))
+	disk := memfs.NewWith(dataDir)
+	j, _ := mustOpen(t, disk, smallOptions(true))
 	for range 7 {
-		put(t, j, 1200)
+		syncBatch(t, j, 1200)
 	}
 	before := imageOf(t, disk)
 	testutil.Must(t, j.DropBefore(4))
 	after := imageOf(t, disk)
-	_, want := mustOpen(t, after.disk(t), small(false))
+	_, want := mustOpen(t, after.disk(t), smallOptions(false))
 	for left := range 1 << 3 {
 		im := after
 		for number := range 3 {
@@ -199,8 +203,8 @@ func TestOpenFinishesInterruptedDrop(t *testing.T) {
 			}
 		}
 		disk := im.disk(t)
-		_, got := mustOpen(t, disk, small(false))
-		same(t, got, want)
+		_, got := mustOpen(t, disk, smallOptions(false))
+		checkRecordsEqual(t, got, want)
 		disk.Crash(memfs.Lose)
 		if files := imageOf(t, disk); len(files) != len(after) {
 			t.Errorf("%03b: %d files are left of %d", left, len(files), len(after))
@@ -209,100 +213,100 @@ func TestOpenFinishesInterruptedDrop(t *testing.T) {
 }
 
 func TestMissingAndMisplacedSegments(t *testing.T) {
-	disk := memfs.NewWith(dir)
-	j, _ := mustOpen(t, disk, small(true))
+	disk := memfs.NewWith(dataDir)
+	j, _ := mustOpen(t, disk, smallOptions(true))
 	for range 7 {
-		put(t, j, 1200)
+		syncBatch(t, j, 1200)
 	}
 	testutil.Must(t, j.DropBefore(2))
 	im := imageOf(t, disk) // 2, 3 and 4 hold batches, 5 is prepared.
-	put(t, j, 10)
+	syncBatch(t, j, 10)
 	later := imageOf(t, disk)
 	cases := []struct {
 		name string
-		im   image
+		im   dirImage
 		file string
 	}{
 		{"the first is missing", im.with(segment(2), nil), segment(2)},
 		{"one in the middle is missing", im.with(segment(3), nil), segment(3)},
 		{"the last is missing", im.with(segment(5), nil).with(segment(4), nil), "is missing"},
 		{"the announced next one is missing", later.with(segment(5), nil), segment(5)},
-		{"only the prepared one is left", image{segment(5): im[segment(5)]}, segment(4)},
+		{"only the prepared one is left", dirImage{segment(5): im[segment(5)]}, segment(4)},
 		{"one has the name of another", im.with(segment(3), im[segment(4)]), segment(3)},
 		{"one is there twice", im.with(segment(6), im[segment(4)]), segment(6)},
 		{"a prepared one is in the middle", im.with(segment(5), nil).with(segment(4), im[segment(5)]), segment(4)},
-		{"an empty one too many", later.with(segment(6), fresh(t, 6)), segment(5)},
-		{"an older state of one", later.with(segment(4), zeroed(later[segment(4)], 1)), segment(4)},
+		{"an empty one too many", later.with(segment(6), emptySegment(t, 6)), segment(5)},
+		{"an older state of one", later.with(segment(4), withZeroSector(later[segment(4)], 1)), segment(4)},
 		{"no segment's name", im.with("5.wal", im[segment(5)]), "5.wal"},
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
-			_, _, err := read(c.im.disk(t), small(true))
+			_, _, err := openJournal(c.im.disk(t), smallOptions(true))
 			wantDamage(t, err, c.file)
 		})
 	}
 }
 
-// fresh returns an empty segment with the given number.
-func fresh(t *testing.T, number int) []byte {
+// emptySegment returns an empty segment with the given number.
+func emptySegment(t *testing.T, number int) []byte {
 	t.Helper()
-	disk := memfs.NewWith(dir)
-	j, _ := mustOpen(t, disk, small(true))
+	disk := memfs.NewWith(dataDir)
+	j, _ := mustOpen(t, disk, smallOptions(true))
 	for range number - 1 {
-		put(t, j, 6*504-49)
+		syncBatch(t, j, 6*504-49)
 	}
 	return imageOf(t, disk)[segment(number)]
 }
 
 func TestOpenDetectsMissingLastSegment(t *testing.T) {
-	// The batch that fills segment 1 is the first one: it was written before
-	// segment 2 existed. The link must announce it.
-	disk := memfs.NewWith(dir)
-	j, _ := mustOpen(t, disk, small(true))
-	put(t, j, 6*504-49)
-	put(t, j, 9000)
+	// The first batch fills segment 1, and was written before segment 2 existed. So the link, an empty batch at the end
+	// of segment 1, must name segment 2.
+	disk := memfs.NewWith(dataDir)
+	j, _ := mustOpen(t, disk, smallOptions(true))
+	syncBatch(t, j, 6*504-49)
+	syncBatch(t, j, 9000)
 	im := imageOf(t, disk).with(segment(3), nil)
-	if _, got := mustOpen(t, im.disk(t), small(false)); len(got) != 2 {
+	if _, got := mustOpen(t, im.disk(t), smallOptions(false)); len(got) != 2 {
 		t.Errorf("without the prepared segment: %d records", len(got))
 	}
-	_, _, err := read(im.with(segment(2), nil).disk(t), small(false))
+	_, _, err := openJournal(im.with(segment(2), nil).disk(t), smallOptions(false))
 	wantDamage(t, err, segment(2))
 }
 
 func TestStats(t *testing.T) {
 	now := time.Unix(0, 0)
-	opts := small(true)
+	opts := smallOptions(true)
 	opts.Now = func() time.Time { now = now.Add(time.Millisecond); return now }
-	var told []int
+	var syncedCounts []int
 	opts.Synced = func(records int, took time.Duration) {
 		if took != time.Millisecond {
 			t.Errorf("a sync took %v", took)
 		}
-		told = append(told, records)
+		syncedCounts = append(syncedCounts, records)
 	}
-	j, _ := mustOpen(t, memfs.NewWith(dir), opts)
-	put(t, j, 1, 1)
+	j, _ := mustOpen(t, memfs.NewWith(dataDir), opts)
+	syncBatch(t, j, 1, 1)
 	testutil.Must(t, j.Sync()) // Nothing to write.
-	put(t, j, 600)
+	syncBatch(t, j, 600)
 	want := wal.Stats{DiskBytes: 2 * 4096, Segments: 2, WrittenBytes: 3 * 512, Records: 3, Syncs: 2, LastSync: time.Millisecond}
 	if got := j.Stats(); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
-	if !slices.Equal(told, []int{2, 1}) {
-		t.Errorf("the syncs are told to have had %v records", told)
+	if !slices.Equal(syncedCounts, []int{2, 1}) {
+		t.Errorf("Synced reported %v records, want [2 1]", syncedCounts)
 	}
 }
 
 func TestOptionsAreChecked(t *testing.T) {
 	for _, size := range []int64{-512, 512, 1536, 4095} {
-		if _, _, err := read(memfs.NewWith(dir), wal.Options{SegmentBytes: size, Create: true}); err == nil {
+		if _, _, err := openJournal(memfs.NewWith(dataDir), wal.Options{SegmentBytes: size, Create: true}); err == nil {
 			t.Errorf("segments of %d bytes were accepted", size)
 		}
 	}
 }
 
 func TestClosedJournalReturnsErrClosed(t *testing.T) {
-	j, _ := mustOpen(t, memfs.NewWith(dir), small(true))
+	j, _ := mustOpen(t, memfs.NewWith(dataDir), smallOptions(true))
 	j.Append(1, nil)
 	testutil.Must(t, j.Close())
 	j.Append(1, nil)

@@ -28,17 +28,17 @@ func Lock(dir string, who string) (Unlocker, error) {
 	if err != nil {
 		return nil, fmt.Errorf("data directory %s: %w", dir, err)
 	}
-	if err := take(f, dir, who); err != nil {
+	if err := acquireFlock(f, dir, who); err != nil {
 		_ = f.Close()
 		return nil, err
 	}
 	return &dirLock{f}, nil
 }
 
-func take(f *os.File, dir, who string) error {
+func acquireFlock(f *os.File, dir, who string) error {
 	err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 	if errors.Is(err, syscall.EWOULDBLOCK) {
-		return &HeldError{Dir: dir, Holder: holder(f)}
+		return &HeldError{Dir: dir, Holder: readHolder(f)}
 	}
 	if err != nil {
 		return fmt.Errorf("data directory %s: flock: %w", dir, err)
@@ -59,7 +59,7 @@ func take(f *os.File, dir, who string) error {
 	return err
 }
 
-func holder(f *os.File) string {
+func readHolder(f *os.File) string {
 	text, err := io.ReadAll(io.LimitReader(f, 512))
 	if line := strings.TrimSpace(string(text)); err == nil && line != "" {
 		return line

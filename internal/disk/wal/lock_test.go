@@ -28,7 +28,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-func fromAnotherProcess(t *testing.T, dir string) string {
+func lockFromAnotherProcess(t *testing.T, dir string) string {
 	t.Helper()
 	self, err := os.Executable()
 	testutil.Must(t, err)
@@ -43,18 +43,18 @@ func TestLockNamesHolderToSecondProcess(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "made", "on", "the", "way")
 	first, err := wal.Lock(path, "acceptor1")
 	testutil.Must(t, err)
-	said := fromAnotherProcess(t, path)
+	output := lockFromAnotherProcess(t, path)
 	for _, part := range []string{path, "acceptor1", fmt.Sprintf("process %d on", os.Getpid()), "must never share"} {
-		if !strings.Contains(said, part) {
-			t.Errorf("%q does not say %q", said, part)
+		if !strings.Contains(output, part) {
+			t.Errorf("%q does not say %q", output, part)
 		}
 	}
-	if strings.Contains(said, "acceptor9") {
-		t.Errorf("%q: the second one has written into the lock", said)
+	if strings.Contains(output, "acceptor9") {
+		t.Errorf("%q: the second one has written into the lock", output)
 	}
 	testutil.Must(t, first.Unlock())
-	if said := fromAnotherProcess(t, path); said != "<nil>" {
-		t.Errorf("a free directory: %s", said)
+	if output := lockFromAnotherProcess(t, path); output != "<nil>" {
+		t.Errorf("a free directory: %s", output)
 	}
 	// The second process has exited without Unlock, and the kernel has released its lock.
 	again, err := wal.Lock(path, "acceptor1")
@@ -87,10 +87,11 @@ func TestOpenRefusesTmpfs(t *testing.T) {
 	path, err := os.MkdirTemp(memory, "wal")
 	testutil.Must(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(path) })
-	if _, err := wal.Open(wal.OS(), path, bind, wal.Options{Create: true}, nil); !errors.As(err, &unsafe) {
+	if _, err := wal.Open(wal.OS(), path, testBinding, wal.Options{Create: true}, nil); !errors.As(err, &unsafe) {
 		t.Errorf("Open: %v", err)
 	}
-	j, err := wal.Open(wal.OS(), path, bind, wal.Options{Create: true, AllowUnsafeFS: true, SegmentBytes: 4096}, nil)
+	j, err := wal.Open(wal.OS(), path, testBinding,
+		wal.Options{Create: true, AllowUnsafeFS: true, SegmentBytes: 4096}, nil)
 	testutil.Must(t, err)
 	testutil.Must(t, j.Close())
 }

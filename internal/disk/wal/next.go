@@ -8,7 +8,8 @@ import (
 )
 
 // A node that joins a recovered cluster first writes its new files beside the old ones, through Next. It writes the new
-// identity last. Until then the old files are in force, and from then on Switch puts the new ones in their place.
+// identity last, which commits the change: until then the old files are valid, and from then on Switch replaces them
+// with the new files.
 
 const nextSuffix = ".next"
 

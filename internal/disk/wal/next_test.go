@@ -18,7 +18,7 @@ func TestSwitchLeavesTheOldOrTheNewFilesAfterAnyCrash(t *testing.T) {
 		return wal.WriteFile(fsys, "/data/identity", []byte(text))
 	}
 	for ops, finished := 0, false; !finished; ops++ {
-		for _, keeps := range []func(int) int{memfs.Lose, func(n int) int { return n - 1 }} {
+		for _, crashMode := range []func(int) int{memfs.Lose, func(n int) int { return n - 1 }} {
 			disk := memfs.NewWith("/data")
 			testutil.Must(t, write(disk, "old"))
 			last := disk.Ops() + ops
@@ -31,7 +31,7 @@ func TestSwitchLeavesTheOldOrTheNewFilesAfterAnyCrash(t *testing.T) {
 			staged := write(wal.Next(disk), "new") == nil
 			finished = staged && wal.Switch(disk, "/data", ".state") == nil
 			disk.Inject(nil)
-			disk.Crash(keeps)
+			disk.Crash(crashMode)
 			testutil.Must(t, wal.Switch(disk, "/data", ".state"))
 			identity, _ := disk.Content("/data/identity")
 			state, _ := disk.Content("/data/1.state")

@@ -18,7 +18,7 @@ import (
 // Open returns a *DamageError, a *ForeignError, a *paxos.NewerError, a *ReplayError that wraps replay's error, an
 // *UnsafeFileSystemError, or a file system error.
 func Open(fsys FS, dir string, bind Binding, opts Options, replay func(kind byte, payload []byte) error) (*Journal, error) {
-	opts, err := opts.complete()
+	opts, err := opts.withDefaults()
 	if err != nil {
 		return nil, err
 	}
@@ -39,11 +39,12 @@ func Open(fsys FS, dir string, bind Binding, opts Options, replay func(kind byte
 	if err := r.list(); err != nil {
 		return nil, err
 	}
-	j := &Journal{fs: fsys, dir: dir, bind: bind, opts: opts, pending: newBatch(bind.seed()), link: newBatch(bind.seed())}
+	j := &Journal{fs: fsys, dir: dir, bind: bind, opts: opts, pending: newBatch(bind.seed()),
+		linkBatch: newBatch(bind.seed())}
 	if len(r.segments) == 0 {
 		err = r.create(j)
 	} else if err = r.recover(replay); err == nil {
-		err = r.settle(j)
+		err = r.makeDurable(j)
 	}
 	if err != nil {
 		_ = j.closeFiles()
@@ -69,12 +70,12 @@ type recovery struct {
 	bind Binding
 	opts Options
 
-	segments []uint64     // all segments in the directory, ascending
-	temps    []string     // unfinished segments left by a crash
-	run      []uint64     // the longest suffix of segments without a gap
-	last     scannedBatch // the last complete batch; its number is 0 if there is none
-	torn     *place
-	oldest   uint64
+	segments   []uint64     // all segments in the directory, ascending
+	temps      []string     // unfinished segments left by a crash
+	contiguous []uint64     // the longest suffix of segments without a gap
+	last       scannedBatch // the last complete batch; its number is 0 if there is none
+	torn       *location
+	oldest     uint64
 }
 
 func (r *recovery) list() error {
@@ -105,29 +106,29 @@ func (r *recovery) create(j *Journal) error {
 		return err
 	}
 	var never atomic.Bool
-	s, err := createSegment(r.fs, r.dir, j.plan(1, r.opts.SegmentBytes), &never)
+	s, err := createSegment(r.fs, r.dir, j.planSegment(1, r.opts.SegmentBytes), &never)
 	if err != nil {
 		return err
 	}
 	j.current, j.offset, j.oldest = s, SectorBytes, 1
-	j.count(1, s.size)
+	j.addSegmentStats(1, s.size)
 	return nil
 }
 
 // recover verifies and replays the journal in one pass. It first looks for the last batch, which names the segment at
 // which the replay begins. That batch is in one of the last two segments, or else the journal is not complete.
-func (r *recovery) recover(to func(kind byte, payload []byte) error) error {
+func (r *recovery) recover(replayRecord func(kind byte, payload []byte) error) error {
 	first := len(r.segments) - 1
 	for first > 0 && r.segments[first-1] == r.segments[first]-1 {
 		first--
 	}
-	r.run = r.segments[first:]
-	tail, err := r.pass(r.run[max(0, len(r.run)-2):], nil)
+	r.contiguous = r.segments[first:]
+	tail, err := r.scanSegments(r.contiguous[max(0, len(r.contiguous)-2):], nil)
 	if err != nil {
 		return err
 	}
-	replay := replayTo(r.bind.seed(), r.opts, to)
-	whole, err := r.pass(r.run, func(b *scannedBatch) error {
+	replay := replayTo(r.bind.seed(), r.opts, replayRecord)
+	complete, err := r.scanSegments(r.contiguous, func(b *scannedBatch) error {
 		if b.segment.number < tail.last.oldest {
 			return nil
 		}
@@ -136,19 +137,19 @@ func (r *recovery) recover(to func(kind byte, payload []byte) error) error {
 	if err != nil {
 		return err
 	}
-	r.last, r.torn, r.oldest = whole.last, whole.torn, max(1, whole.last.oldest)
+	r.last, r.torn, r.oldest = complete.last, complete.torn, max(1, complete.last.oldest)
 	if r.oldest < tail.last.oldest {
 		return damage(tail.last.segment.name, tail.last.offset, "the last batch vanished while the journal was read")
 	}
 	return r.checkComplete()
 }
 
-func (r *recovery) pass(run []uint64, visit func(*scannedBatch) error) (*scan, error) {
-	s := &scan{seed: r.bind.seed(), visit: visit}
-	if run[0] == 1 {
+func (r *recovery) scanSegments(numbers []uint64, visit func(*scannedBatch) error) (*scanner, error) {
+	s := &scanner{seed: r.bind.seed(), visit: visit}
+	if numbers[0] == 1 {
 		s.next = 1
 	}
-	for _, number := range run {
+	for _, number := range numbers {
 		seg, err := openSegment(r.fs, r.dir, number, r.bind)
 		if err != nil {
 			return nil, err
@@ -156,7 +157,7 @@ func (r *recovery) pass(run []uint64, visit func(*scannedBatch) error) (*scan, e
 		// After a failed sync, the page cache may hold data that never reached the disk. For example, a torn batch that
 		// an earlier process zeroed could look erased now and reappear later.
 		if err = Forget(seg.file); err == nil {
-			err = s.read(seg)
+			err = s.scanSegment(seg)
 		}
 		_ = seg.file.Close()
 		if err != nil {
@@ -173,7 +174,7 @@ func (r *recovery) checkComplete() error {
 	if r.last.number != 0 {
 		current, newest = r.last.segment.number, r.last.newest
 	}
-	first, end := r.run[0], r.run[len(r.run)-1]
+	first, end := r.contiguous[0], r.contiguous[len(r.contiguous)-1]
 	switch {
 	case first > r.oldest:
 		return damage(filepath.Join(r.dir, segmentName(first-1)), 0, "the segment is missing: the journal begins with segment %d", r.oldest)
@@ -187,8 +188,8 @@ func (r *recovery) checkComplete() error {
 	return nil
 }
 
-// settle makes the replayed journal durable, and prepares j for appending.
-func (r *recovery) settle(j *Journal) error {
+// makeDurable makes the replayed journal durable, and prepares j for appending.
+func (r *recovery) makeDurable(j *Journal) error {
 	// An earlier process may have died before it synced the directory.
 	if err := r.fs.SyncDir(r.dir); err != nil {
 		return err
@@ -200,12 +201,12 @@ func (r *recovery) settle(j *Journal) error {
 		j.last, j.offset = r.last.batchHeader, r.last.offset+r.last.extent()
 		j.synced = r.last.position()
 	}
-	for number := r.oldest; number <= r.run[len(r.run)-1]; number++ {
+	for number := r.oldest; number <= r.contiguous[len(r.contiguous)-1]; number++ {
 		s, err := openSegment(r.fs, r.dir, number, r.bind)
 		if err != nil {
 			return err
 		}
-		j.count(1, s.size)
+		j.addSegmentStats(1, s.size)
 		switch number {
 		case current:
 			j.current = s
@@ -216,7 +217,7 @@ func (r *recovery) settle(j *Journal) error {
 			s.closeAndEvict()
 			continue
 		}
-		if err := r.settleSegment(s); err != nil {
+		if err := r.makeSegmentDurable(s); err != nil {
 			return err
 		}
 	}
@@ -225,13 +226,13 @@ func (r *recovery) settle(j *Journal) error {
 	return r.clean(r.oldest)
 }
 
-// settleSegment makes the current or the prepared segment durable as it was read: its last batch and the zeros after
-// that batch. It also erases a torn batch, which must happen before anything is appended. The next batch reuses the
-// torn batch's number, so a leftover sector would be mistaken for part of the new batch.
-func (r *recovery) settleSegment(s *segment) error {
+// makeSegmentDurable makes the current or the prepared segment durable as it was read: its last batch and the zeros
+// after that batch. It also erases a torn batch, which must happen before anything is appended. The next batch reuses
+// the torn batch's number, so a leftover sector would be mistaken for part of the new batch.
+func (r *recovery) makeSegmentDurable(s *segment) error {
 	if r.torn != nil && r.torn.segment.number == s.number {
 		var never atomic.Bool
-		if err := zero(s.file, r.torn.offset, s.size, &never); err != nil {
+		if err := writeZeros(s.file, r.torn.offset, s.size, &never); err != nil {
 			return err
 		}
 	}
@@ -243,7 +244,7 @@ func (r *recovery) settleSegment(s *segment) error {
 	if err := s.file.SyncData(); err != nil {
 		return err
 	}
-	return Forget(s.file) // for the same reason as in fill
+	return Forget(s.file) // see fill for the reason
 }
 
 // clean removes the leftovers of crashes: unfinished segments, and dropped segments before oldest.

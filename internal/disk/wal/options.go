@@ -24,14 +24,14 @@ type Options struct {
 	Now func() time.Time
 	// AtBatch, if not nil, is called during Open with each batch's position, before the batch's records are replayed.
 	AtBatch func(Position)
-	// Torn, if not nil, is called with the place of an incomplete last batch that Open has erased.
+	// Torn, if not nil, is called with the location of an incomplete last batch that Open has erased.
 	Torn func(file string, offset int64)
 	// Synced, if not nil, is called after each Sync or DropBefore that wrote a batch, with the number of records made
 	// durable and the time taken. It must not block.
 	Synced func(records int, took time.Duration)
 }
 
-func (o Options) complete() (Options, error) {
+func (o Options) withDefaults() (Options, error) {
 	if o.SegmentBytes == 0 {
 		o.SegmentBytes = DefaultSegmentBytes
 	}

@@ -45,10 +45,10 @@ func (f *queuedFile) WriteAt(b []byte, offset int64) (int, error) {
 	return f.File.WriteAt(b, offset)
 }
 
-func (f *queuedFile) Sync() error     { return f.inTurn(f.File.Sync) }
-func (f *queuedFile) SyncData() error { return f.inTurn(f.File.SyncData) }
+func (f *queuedFile) Sync() error     { return f.queueSync(f.File.Sync) }
+func (f *queuedFile) SyncData() error { return f.queueSync(f.File.SyncData) }
 
-func (f *queuedFile) inTurn(sync func() error) error {
+func (f *queuedFile) queueSync(sync func() error) error {
 	f.disk.syncing <- struct{}{}
 	defer func() { <-f.disk.syncing }()
 	<-time.After(stepTime * time.Duration(f.unsynced) / pace.StepBytes)
@@ -59,7 +59,7 @@ func (f *queuedFile) inTurn(sync func() error) error {
 const pacedSegmentBytes = 8 * pace.StepBytes
 
 func openQueued(t *testing.T) (*queuedDisk, *wal.Journal) {
-	disk := &queuedDisk{Disk: memfs.NewWith(dir), syncing: make(chan struct{}, 1)}
+	disk := &queuedDisk{Disk: memfs.NewWith(dataDir), syncing: make(chan struct{}, 1)}
 	j, _ := mustOpen(t, disk, wal.Options{SegmentBytes: pacedSegmentBytes, Create: true})
 	return disk, j
 }
@@ -72,7 +72,7 @@ func TestNewSegmentDelaysASyncByOneStepAtMost(t *testing.T) {
 			var want []string
 			for j.Position().Segment < 3 {
 				begun := <-time.After(pause)
-				want = append(want, put(t, j, pace.StepBytes/8)...)
+				want = append(want, syncBatch(t, j, pace.StepBytes/8)...)
 				if took := time.Since(begun); took > stepTime*3/2 {
 					t.Errorf("with pauses of %v, the sync at %+v took %v", pause, j.Position(), took)
 				}
@@ -82,18 +82,18 @@ func TestNewSegmentDelaysASyncByOneStepAtMost(t *testing.T) {
 			}
 			testutil.Must(t, j.Close())
 			disk.Crash(memfs.Lose)
-			j, got := mustOpen(t, disk.Disk, small(false))
-			same(t, got, want)
+			j, got := mustOpen(t, disk.Disk, smallOptions(false))
+			checkRecordsEqual(t, got, want)
 			testutil.Must(t, j.Close())
 		})
 	}
 }
 
 // Linux reports a failed write to one sync only, so the segment's last sync would succeed.
-func TestNewSegmentWhoseStepFailsEndsTheJournal(t *testing.T) {
+func TestFailedSyncDuringPreparationFailsJournal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk, j := openQueued(t)
-		put(t, j, 10)
+		syncBatch(t, j, 10)
 		disk.Inject(func(op memfs.Op) *memfs.Fault {
 			if op.Kind == memfs.SyncDataOp {
 				return &memfs.Fault{Err: errDisk}

@@ -7,9 +7,10 @@ import (
 )
 
 // Wreck reads the intact batches of a segment that may be damaged anywhere. It is for recovery tools only: it cannot
-// tell what is missing, so no acceptor may vote on what it finds.
+// tell what is missing, so no acceptor may vote based on its results.
 type Wreck struct {
-	// Binding is that of the journal. It is zero if no batch is intact, and Damaged counts the unreadable sectors.
+	// Binding is the journal's binding, or zero if no batch is intact. Damaged counts the sectors and batches that
+	// cannot be read.
 	Binding Binding
 	Damaged int
 
@@ -65,8 +66,8 @@ func (w *Wreck) header(sector []byte, candidates []Binding) (batchHeader, bool) 
 	return batchHeader{}, false
 }
 
-// Batch passes the records of the batch at offset to visit, up to the first damaged one. It reports whether that was
-// all of them.
+// Batch passes the records of the batch at offset to visit, up to the first damaged record. It reports whether all
+// records were intact.
 func (w *Wreck) Batch(offset int64, visit func(kind byte, payload []byte)) bool {
 	w.body = w.read(w.body[:0], offset, SectorBytes)
 	h, ok := w.header(w.body, nil)

@@ -11,24 +11,24 @@ import (
 )
 
 func TestWreckLosesOnlyTheDamagedBatch(t *testing.T) {
-	disk := memfs.NewWith(dir)
-	j, _ := mustOpen(t, disk, small(true))
-	batches := [][]string{put(t, j, 10, 20), put(t, j, wal.SectorBytes), put(t, j, 30)}
+	disk := memfs.NewWith(dataDir)
+	j, _ := mustOpen(t, disk, smallOptions(true))
+	batches := [][]string{syncBatch(t, j, 10, 20), syncBatch(t, j, wal.SectorBytes), syncBatch(t, j, 30)}
 	testutil.Must(t, j.Close())
 	intact := imageOf(t, disk)[segment(1)]
-	batchIn := []int{-1, 0, 1, 1, 2} // by sector
+	batchIn := []int{-1, 0, 1, 1, 2} // the batch in each sector; -1 for the header
 	for sector, lost := range batchIn {
 		content := bytes.Clone(intact)
 		copy(content[sector*wal.SectorBytes:], bytes.Repeat([]byte{0xaa}, wal.SectorBytes))
 		var got, want []string
-		wreck := wal.ReadWreck(bytes.NewReader(content), int64(len(content)), []wal.Binding{{Store: 1}, bind},
-			func(_ int64, kind byte, payload []byte) { got = append(got, record(kind, payload)) })
+		wreck := wal.ReadWreck(bytes.NewReader(content), int64(len(content)), []wal.Binding{{Store: 1}, testBinding},
+			func(_ int64, kind byte, payload []byte) { got = append(got, formatRecord(kind, payload)) })
 		for i, batch := range batches {
 			if i != lost {
 				want = slices.Concat(want, batch)
 			}
 		}
-		if same(t, got, want); wreck.Binding != bind || (wreck.Damaged > 0) != (lost >= 0) {
+		if checkRecordsEqual(t, got, want); wreck.Binding != testBinding || (wreck.Damaged > 0) != (lost >= 0) {
 			t.Errorf("sector %d: binding %v, %d damaged", sector, wreck.Binding, wreck.Damaged)
 		}
 	}

@@ -2,27 +2,27 @@ package wal
 
 import "fmt"
 
-// scan is one pass over a journal's segments, in order. It detects damage and a torn last batch, and writes nothing.
-type scan struct {
+// scanner is one pass over a journal's segments, in order. It detects damage and a torn last batch, and writes nothing.
+type scanner struct {
 	seed  uint32
 	visit func(b *scannedBatch) error // nil in a pass that only verifies
 
 	next   uint64       // the expected number of the next batch; 0 accepts any number
 	last   scannedBatch // the last complete batch; its number is 0 if there is none
-	torn   *place       // the start of the torn batch, or nil
+	torn   *location    // the start of the torn batch, or nil
 	window window
 	body   []byte
 }
 
-// place is a position in a segment, in bytes.
-type place struct {
+// location is a position in a segment, in bytes.
+type location struct {
 	segment *segment
 	offset  int64
 }
 
 // scannedBatch is a complete batch and its place.
 type scannedBatch struct {
-	place
+	location
 	batchHeader
 	body []byte // without the tags; valid until the next batch is read
 }
@@ -31,8 +31,8 @@ func (f *scannedBatch) position() Position {
 	return Position{Segment: f.segment.number, Batch: f.number, Offset: f.offset}
 }
 
-// read scans one segment, whose file must be open.
-func (s *scan) read(seg *segment) error {
+// scanSegment scans one segment, whose file must be open.
+func (s *scanner) scanSegment(seg *segment) error {
 	s.window.reset(seg)
 	for offset := int64(SectorBytes); offset < seg.size; {
 		sector, err := s.window.sector(offset)
@@ -40,7 +40,7 @@ func (s *scan) read(seg *segment) error {
 			return err
 		}
 		if isZero(sector) {
-			return s.end(seg, offset)
+			return s.checkTail(seg, offset)
 		}
 		if s.torn != nil {
 			return s.dataAfterTorn(seg, offset)
@@ -49,14 +49,14 @@ func (s *scan) read(seg *segment) error {
 		if err != nil {
 			return err
 		}
-		whole, err := s.gather(seg, offset, h)
+		complete, err := s.readBody(seg, offset, h)
 		if err != nil {
 			return err
 		}
-		if whole {
-			err = s.accept(scannedBatch{place{seg, offset}, h, s.body})
+		if complete {
+			err = s.verifyBatch(scannedBatch{location{seg, offset}, h, s.body})
 		} else {
-			s.torn = &place{seg, offset}
+			s.torn = &location{seg, offset}
 		}
 		if err != nil {
 			return err
@@ -67,7 +67,7 @@ func (s *scan) read(seg *segment) error {
 }
 
 // header decodes and checks the header of the batch that is expected at offset.
-func (s *scan) header(seg *segment, offset int64, sector []byte) (batchHeader, error) {
+func (s *scanner) header(seg *segment, offset int64, sector []byte) (batchHeader, error) {
 	h, ok := decodeBatchHeader(sector[tagBytes:], s.seed)
 	want := s.next
 	if want == 0 {
@@ -90,33 +90,33 @@ func (s *scan) header(seg *segment, offset int64, sector []byte) (batchHeader, e
 	return h, nil
 }
 
-// gather assembles a batch's body from its sectors into s.body, and reports whether every sector was written.
-func (s *scan) gather(seg *segment, offset int64, h batchHeader) (whole bool, err error) {
+// readBody assembles a batch's body from its sectors into s.body, and reports whether every sector was written.
+func (s *scanner) readBody(seg *segment, offset int64, h batchHeader) (complete bool, err error) {
 	if s.body = s.body[:0]; cap(s.body) < int(h.extent()) {
 		s.body = takeBuffer(int(h.extent()), 2*cap(s.body))
 	}
-	whole = true
+	complete = true
 	for at := offset; at < offset+h.extent(); at += SectorBytes {
 		sector, err := s.window.sector(at)
 		switch {
 		case err != nil:
 			return false, err
 		case isZero(sector):
-			whole = false
+			complete = false
 		case !hasTag(sector, h.number):
 			return false, damage(seg.name, at, "a sector of batch %d has a wrong tag", h.number)
 		}
 		s.body = append(s.body, sector[tagBytes:]...)
 	}
-	return whole, nil
+	return complete, nil
 }
 
-// accept verifies a batch that has all of its sectors. A crash cannot explain a checksum mismatch in such a batch, so a
-// mismatch is damage, even in the last batch.
-func (s *scan) accept(b scannedBatch) error {
+// verifyBatch verifies a batch that has all of its sectors. A crash cannot explain a checksum mismatch in such a batch,
+// so a mismatch is damage, even in the last batch.
+func (s *scanner) verifyBatch(b scannedBatch) error {
 	flaw, _ := checkRecords(b.batchHeader, b.body, s.seed, nil)
 	if flaw != nil {
-		return damage(b.segment.name, b.offset+placeOf(flaw.at), "batch %d: %s", b.number, flaw.reason)
+		return damage(b.segment.name, b.offset+diskOffset(flaw.at), "batch %d: %s", b.number, flaw.reason)
 	}
 	s.last, s.next = b, b.number+1
 	if s.visit == nil {
@@ -125,10 +125,10 @@ func (s *scan) accept(b scannedBatch) error {
 	return s.visit(&s.last)
 }
 
-// end checks the rest of a segment, from the first unwritten sector after a batch. The rest must be zero too, unless
-// that sector is the missing first sector of a torn batch. Then the batch's length is unknown, and its other sectors
-// may be anywhere in the rest of the segment.
-func (s *scan) end(seg *segment, offset int64) error {
+// checkTail checks the rest of a segment, from the first unwritten sector after a batch. The rest must be zero too,
+// unless that sector is the missing first sector of a torn batch. Then the batch's length is unknown, and its other
+// sectors may be anywhere in the rest of the segment.
+func (s *scanner) checkTail(seg *segment, offset int64) error {
 	for at := offset; at < seg.size; at += SectorBytes {
 		sector, err := s.window.sector(at)
 		if err != nil {
@@ -137,33 +137,33 @@ func (s *scan) end(seg *segment, offset int64) error {
 		if isZero(sector) {
 			continue
 		}
-		if s.torn != nil && *s.torn != (place{seg, offset}) {
+		if s.torn != nil && *s.torn != (location{seg, offset}) {
 			return s.dataAfterTorn(seg, at)
 		}
 		if s.next == 0 || !hasTag(sector, s.next) {
 			return damage(seg.name, at, "data follows the end of the journal at byte %d", offset)
 		}
 		if s.torn == nil {
-			s.torn = &place{seg, offset}
+			s.torn = &location{seg, offset}
 		}
 	}
 	return nil
 }
 
-func (s *scan) dataAfterTorn(seg *segment, at int64) error {
+func (s *scanner) dataAfterTorn(seg *segment, at int64) error {
 	return damage(seg.name, at, "data follows batch %d, which lacks a sector (%s, byte %d)",
 		s.next, s.torn.segment.name, s.torn.offset)
 }
 
 // replayTo returns a scan visitor that passes each record of a batch to the callback to.
-func replayTo(seed uint32, opts Options, to func(kind byte, payload []byte) error) func(*scannedBatch) error {
+func replayTo(seed uint32, opts Options, replayRecord func(kind byte, payload []byte) error) func(*scannedBatch) error {
 	return func(b *scannedBatch) error {
 		if opts.AtBatch != nil {
 			opts.AtBatch(b.position())
 		}
 		_, err := checkRecords(b.batchHeader, b.body, seed, func(at int, kind byte, payload []byte) error {
-			if err := to(kind, payload); err != nil {
-				return &ReplayError{File: b.segment.name, Offset: b.offset + placeOf(at), Err: err}
+			if err := replayRecord(kind, payload); err != nil {
+				return &ReplayError{File: b.segment.name, Offset: b.offset + diskOffset(at), Err: err}
 			}
 			return nil
 		})

@@ -19,9 +19,9 @@ type segment struct {
 	size   int64
 }
 
-// room returns the bytes available for a batch at offset in a segment of the given size. The last sector is reserved
-// for the link (see Journal.roll).
-func room(size, offset int64) int64 { return size - SectorBytes - offset }
+// roomInSegment returns the bytes available for a batch at offset in a segment of the given size. The last sector is
+// reserved for the link (see Journal.roll).
+func roomInSegment(size, offset int64) int64 { return size - SectorBytes - offset }
 
 // closeAndEvict closes a fully synced segment, so errors do not matter. It also drops the segment from the page cache:
 // only readers that lag far behind need it, and the memory is better used for newer data.
@@ -46,7 +46,7 @@ type segmentPlan struct {
 	slowFill context.Context
 }
 
-// largeBatchBytes is the mean size of batches from which a segment is reserved, and not filled with zeros.
+// largeBatchBytes is the mean batch size above which a segment's space is only reserved, and not filled with zeros.
 const largeBatchBytes = 64 << 10
 
 // createSegment creates a segment and makes its content and name durable. It replaces an empty segment with the same
@@ -65,8 +65,8 @@ func createSegment(fsys FS, dir string, h segmentPlan, stop *atomic.Bool) (*segm
 	s.file = file
 	err = fill(file, h, stop)
 	if NoSpace(err) {
-		if left := errors.Join(file.Close(), fsys.Remove(temp)); left != nil {
-			return nil, fmt.Errorf("making segment %s: %w", s.name, left)
+		if cleanupErr := errors.Join(file.Close(), fsys.Remove(temp)); cleanupErr != nil {
+			return nil, fmt.Errorf("making segment %s: %w", s.name, cleanupErr)
 		}
 		return nil, fmt.Errorf("making segment %s: %w: %w", s.name, errNoRoom, err)
 	}
@@ -94,10 +94,10 @@ func fill(file File, h segmentPlan, stop *atomic.Bool) error {
 	var err error
 	switch {
 	case reserve(file, h.size) != nil:
-		err = zero(file, SectorBytes, h.size, stop)
+		err = writeZeros(file, SectorBytes, h.size, stop)
 	case h.forLargeBatches:
 	case h.slowFill == nil:
-		err = zero(file, SectorBytes, h.size, stop)
+		err = writeZeros(file, SectorBytes, h.size, stop)
 	default:
 		err = zeroSlowly(h.slowFill, file, h.size)
 	}
@@ -115,7 +115,7 @@ func fill(file File, h segmentPlan, stop *atomic.Bool) error {
 	return Forget(file)
 }
 
-func zero(file File, from, to int64, stop *atomic.Bool) error {
+func writeZeros(file File, from, to int64, stop *atomic.Bool) error {
 	for from < to {
 		if stop.Load() {
 			return errStopped
@@ -129,7 +129,7 @@ func zero(file File, from, to int64, stop *atomic.Bool) error {
 	return nil
 }
 
-// backgroundParts lets the journal's background work take an eighth of the time.
+// The journal's background work runs 1/backgroundParts of the time, and pauses for the rest.
 const backgroundParts = 8
 
 // zeroSlowly writes zeros into a reserved segment, with pauses, until ctx ends. The remaining blocks read as zeros too.
@@ -209,11 +209,11 @@ type preparationResult struct {
 	err     error
 }
 
-func prepare(fsys FS, dir string, h segmentPlan, inline bool, made func(error)) *preparation {
+func prepare(fsys FS, dir string, h segmentPlan, inline bool, onDone func(error)) *preparation {
 	p := &preparation{done: make(chan preparationResult, 1), endSlowFill: func() {}}
 	run := func() {
 		s, err := createSegment(fsys, dir, h, &p.stop)
-		made(err)
+		onDone(err)
 		p.done <- preparationResult{s, err}
 	}
 	if inline {

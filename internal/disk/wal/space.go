@@ -64,24 +64,24 @@ func Occupy(fsys FS, name string, size int64) error {
 
 const spareFileBytes = 64 << 10
 
-// Restart is WriteIdentity for a process that has just started. If the disk is full, Restart removes the spare file and
-// the unfinished files of earlier processes, and tries again.
+// Restart is like WriteIdentity, for a process that has just started. If the disk is full, Restart removes the spare
+// file and the unfinished files of earlier processes, and tries again.
 func Restart(fsys FS, dir string, s Stored) error {
 	err := WriteIdentity(fsys, dir, s)
 	if !NoSpace(err) {
 		return err
 	}
-	names, failed := fsys.ReadDir(dir)
-	if failed != nil {
+	names, cleanupErr := fsys.ReadDir(dir)
+	if cleanupErr != nil {
 		return err
 	}
 	for _, name := range names {
 		if strings.HasSuffix(name, tempSuffix) {
-			failed = errors.Join(failed, fsys.Remove(filepath.Join(dir, name)))
+			cleanupErr = errors.Join(cleanupErr, fsys.Remove(filepath.Join(dir, name)))
 		}
 	}
-	if failed != nil {
-		return errors.Join(err, failed)
+	if cleanupErr != nil {
+		return errors.Join(err, cleanupErr)
 	}
 	return WriteIdentity(fsys, dir, s)
 }
@@ -112,10 +112,10 @@ func (j *Journal) hasRoomForSegment() bool { return j.hasFree(j.opts.SegmentByte
 
 // hasFree reports whether the disk has the given bytes free, or its free space is unknown. Any goroutine may call it.
 func (j *Journal) hasFree(bytes int64) bool {
-	fsys, tells := j.fs.(interface {
+	fsys, ok := j.fs.(interface {
 		SpaceOf(dir string) (Space, error)
 	})
-	if !tells {
+	if !ok {
 		return true
 	}
 	space, err := fsys.SpaceOf(j.dir)
@@ -126,8 +126,8 @@ func (j *Journal) hasFree(bytes int64) bool {
 func (j *Journal) prepareNext() {
 	if !j.hasRoomForSegment() {
 		j.stats.last.Store(true)
-	} else if j.offset >= j.tryAt {
-		h := j.plan(j.current.number+1, j.opts.SegmentBytes)
+	} else if j.offset >= j.retryOffset {
+		h := j.planSegment(j.current.number+1, j.opts.SegmentBytes)
 		j.preparing = prepare(j.fs, j.dir, h, j.opts.Inline,
 			func(err error) { j.stats.last.Store(errors.Is(err, errNoRoom)) })
 	}
@@ -136,5 +136,5 @@ func (j *Journal) prepareNext() {
 // Room returns roughly how many bytes can be appended without more disk space, and whether the disk lacks room for
 // another segment. Unlike Stats, it is not safe for concurrent use.
 func (j *Journal) Room() (bytes int64, last bool) {
-	return room(j.current.size, j.offset), j.stats.last.Load() && !j.hasRoomForSegment()
+	return roomInSegment(j.current.size, j.offset), j.stats.last.Load() && !j.hasRoomForSegment()
 }

@@ -16,7 +16,7 @@ import (
 
 func TestSpaceOfReportsUsageOrMissingDirectory(t *testing.T) {
 	if runtime.GOOS != "linux" {
-		t.Skip("only Linux tells")
+		t.Skip("SpaceOf works only on Linux")
 	}
 	s, err := wal.SpaceOf(t.TempDir())
 	if err != nil || s.Used < 0 || s.Free <= 0 {
@@ -27,7 +27,7 @@ func TestSpaceOfReportsUsageOrMissingDirectory(t *testing.T) {
 	}
 }
 
-func TestForgottenContentIsReadFromTheDisk(t *testing.T) {
+func TestForgetKeepsFileContent(t *testing.T) {
 	f, err := wal.OS().Create(filepath.Join(t.TempDir(), "f"))
 	if err != nil {
 		t.Fatal(err)
@@ -48,7 +48,7 @@ func TestForgottenContentIsReadFromTheDisk(t *testing.T) {
 			t.Fatal(err)
 		}
 	} else if runtime.GOOS == "linux" {
-		t.Fatal("the machine's files cannot forget")
+		t.Fatal("OS files lack the method Forget")
 	}
 	got := make([]byte, len(want))
 	if _, err := f.ReadAt(got, 0); err != nil || string(got) != string(want) {
@@ -58,67 +58,67 @@ func TestForgottenContentIsReadFromTheDisk(t *testing.T) {
 
 // Written and replayed segments are evicted from the page cache.
 func TestJournalUsesLittlePageCache(t *testing.T) {
-	disk := memfs.NewWith(dir)
-	j, _ := mustOpen(t, disk, small(true))
+	disk := memfs.NewWith(dataDir)
+	j, _ := mustOpen(t, disk, smallOptions(true))
 	// The previous, the current and the next segment, and the sectors that were read last.
-	most := 4 * int(small(true).SegmentBytes)
-	look := func(when string) {
+	most := 4 * int(smallOptions(true).SegmentBytes)
+	checkCache := func(when string) {
 		t.Helper()
 		if held := disk.Cached(); held > most {
 			t.Fatalf("%s: %d bytes are held", when, held)
 		}
 	}
 	for range 100 {
-		put(t, j, 900)
-		look("written")
+		syncBatch(t, j, 900)
+		checkCache("written")
 	}
 	testutil.Must(t, j.Close())
-	_, _ = mustOpen(t, disk, small(false))
-	look("opened again")
+	_, _ = mustOpen(t, disk, smallOptions(false))
+	checkCache("opened again")
 }
 
-// openFiles tracks the open files of a disk, by the names under which they were opened.
-type openFiles struct {
+// trackingDisk tracks the open files of a disk, by the names under which they were opened.
+type trackingDisk struct {
 	*memfs.Disk
-	open map[*openFile]string
+	open map[*trackedFile]string
 }
 
-type openFile struct {
+type trackedFile struct {
 	wal.File
-	of openFiles
+	disk trackingDisk
 }
 
-func (d openFiles) remember(name string, f wal.File, err error) (wal.File, error) {
+func (d trackingDisk) remember(name string, f wal.File, err error) (wal.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	o := &openFile{f, d}
+	o := &trackedFile{f, d}
 	d.open[o] = name
 	return o, nil
 }
 
-func (d openFiles) Create(name string) (wal.File, error) {
+func (d trackingDisk) Create(name string) (wal.File, error) {
 	f, err := d.Disk.Create(name)
 	return d.remember(name, f, err)
 }
 
-func (d openFiles) Open(name string) (wal.File, error) {
+func (d trackingDisk) Open(name string) (wal.File, error) {
 	f, err := d.Disk.Open(name)
 	return d.remember(name, f, err)
 }
 
-func (f *openFile) Close() error {
-	delete(f.of.open, f)
+func (f *trackedFile) Close() error {
+	delete(f.disk.open, f)
 	return f.File.Close()
 }
 
 // A file that is removed while it is open still takes its disk space.
 func TestDropBeforeClosesSegments(t *testing.T) {
-	disk := openFiles{memfs.NewWith(dir), map[*openFile]string{}}
-	j, err := wal.Open(disk, dir, bind, small(true), func(byte, []byte) error { return nil })
+	disk := trackingDisk{memfs.NewWith(dataDir), map[*trackedFile]string{}}
+	j, err := wal.Open(disk, dataDir, testBinding, smallOptions(true), func(byte, []byte) error { return nil })
 	testutil.Must(t, err)
 	for range 20 {
-		put(t, j, 900)
+		syncBatch(t, j, 900)
 	}
 	now := j.Position().Segment
 	testutil.Must(t, j.DropBefore(now))
@@ -133,19 +133,19 @@ func TestDropBeforeClosesSegments(t *testing.T) {
 	}
 }
 
-// slowToFree is a disk on which the close of a removed file blocks until the test receives its name.
-type slowToFree struct {
+// slowFreeDisk is a disk on which closing a removed file blocks until the test receives its name.
+type slowFreeDisk struct {
 	*memfs.Disk
 	freed chan string
 }
 
 type slowFile struct {
 	wal.File
-	disk slowToFree
+	disk slowFreeDisk
 	name string
 }
 
-func (d slowToFree) Open(name string) (wal.File, error) {
+func (d slowFreeDisk) Open(name string) (wal.File, error) {
 	f, err := d.Disk.Open(name)
 	return slowFile{f, d, name}, err
 }
@@ -160,21 +160,21 @@ func (f slowFile) Close() error {
 // If the drop or the write waits for the disk, synctest reports a deadlock.
 func TestDropFreesSpaceInTheBackground(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		disk, opts := slowToFree{memfs.NewWith(dir), make(chan string)}, small(true)
+		disk, opts := slowFreeDisk{memfs.NewWith(dataDir), make(chan string)}, smallOptions(true)
 		opts.Inline = false
-		j, err := wal.Open(disk, dir, bind, opts, func(byte, []byte) error { return nil })
+		j, err := wal.Open(disk, dataDir, testBinding, opts, func(byte, []byte) error { return nil })
 		testutil.Must(t, err)
 		for range 20 {
-			put(t, j, 900)
+			syncBatch(t, j, 900)
 		}
 		testutil.Must(t, j.DropBefore(3))
-		put(t, j, 900)
+		syncBatch(t, j, 900)
 		closed := make(chan error, 1)
 		go func() { closed <- j.Close() }()
 		if synctest.Wait(); len(closed) > 0 {
 			t.Error("Close returned while dropped segments were open")
 		}
-		same(t, []string{<-disk.freed, <-disk.freed}, []string{segment(1), segment(2)})
+		checkRecordsEqual(t, []string{<-disk.freed, <-disk.freed}, []string{segment(1), segment(2)})
 		testutil.Must(t, <-closed)
 	})
 }

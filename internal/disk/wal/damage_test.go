@@ -21,58 +21,58 @@ import (
 //   - If sectors of the last batch are unwritten, that whole batch is erased, and the journal keeps all others.
 //   - If sectors of an earlier batch are unwritten, the journal is refused.
 type damageCase struct {
-	im     image
+	im     dirImage
 	stored wal.Stored
 	want   []string // the records of all batches
 	last   int      // how many of them are in the last batch
 	from   int      // the last batch's first sector in segment 2
-	to     int      // and the one after its last
+	to     int      // the sector after that batch
 }
 
-const identity = "identity"
+const identityFileName = "identity"
 
 func newDamageCase(t *testing.T) damageCase {
 	t.Helper()
-	disk := memfs.NewWith(dir)
+	disk := memfs.NewWith(dataDir)
 	w := damageCase{stored: wal.Stored{Format: 1, Starts: 1 << 60, Identity: paxos.Identity{
-		Standing: paxos.Member, Cluster: bind.Cluster, Node: "acceptor1", Store: bind.Store,
+		Standing: paxos.Member, Cluster: testBinding.Cluster, Node: "acceptor1", Store: testBinding.Store,
 		Config: paxos.Seeds{Acceptors: []paxos.NodeID{"acceptor1"}},
-		Stores: []paxos.StoreOf{{Acceptor: "acceptor1", Store: bind.Store}},
+		Stores: []paxos.StoreOf{{Acceptor: "acceptor1", Store: testBinding.Store}},
 	}}}
-	testutil.Must(t, wal.WriteIdentity(disk, dir, w.stored))
-	j, _ := mustOpen(t, disk, small(true))
+	testutil.Must(t, wal.WriteIdentity(disk, dataDir, w.stored))
+	j, _ := mustOpen(t, disk, smallOptions(true))
 	for _, sizes := range [][]int{{3, 400, 0}, {1000}, {700}, {20}, {5}} {
-		w.want = append(w.want, put(t, j, sizes...)...)
+		w.want = append(w.want, syncBatch(t, j, sizes...)...)
 	}
 	if j.Position().Segment != 2 {
 		t.Fatalf("position: %+v", j.Position())
 	}
 	before := j.Stats().WrittenBytes
 	w.from = 3
-	w.want = append(w.want, put(t, j, 300, 0, 900)...)
+	w.want = append(w.want, syncBatch(t, j, 300, 0, 900)...)
 	w.last = 3
 	w.to = w.from + int(j.Stats().WrittenBytes-before)/wal.SectorBytes
 	w.im = imageOf(t, disk)
 	if s := w.im[segment(2)]; len(w.im) != 4 || w.to != 6 || bytes.Equal(s[w.from*512:w.to*512], make([]byte, 3*512)) ||
 		!bytes.Equal(s[w.to*512:], make([]byte, 2*512)) {
-		t.Fatalf("the walk's journal is not the one that its tests are about")
+		t.Fatalf("the journal does not have the layout that these tests assume")
 	}
 	return w
 }
 
-// open reads the identity and the journal, as a member acceptor does. It skips the identity if the changed file is
-// another one.
+// open reads the identity and the journal, as a member acceptor does. It skips the identity unless that is the changed
+// file.
 func (w damageCase) open(t *testing.T, disk *memfs.Disk, changed string) (*wal.Journal, []string, error) {
 	t.Helper()
-	if changed != identity {
-		return read(disk, small(false))
+	if changed != identityFileName {
+		return openJournal(disk, smallOptions(false))
 	}
-	stored, found, err := wal.ReadIdentity(disk, dir)
+	stored, found, err := wal.ReadIdentity(disk, dataDir)
 	if err != nil {
 		return nil, nil, err
 	}
 	if !found {
-		if exists, err := wal.Exists(disk, dir); err != nil || !exists {
+		if exists, err := wal.Exists(disk, dataDir); err != nil || !exists {
 			t.Fatalf("no identity, and Exists says %v, %v", exists, err)
 		}
 		return nil, nil, fmt.Errorf("identity is damaged at byte 0: it is gone, must not vote: %w", &wal.DamageError{})
@@ -80,17 +80,17 @@ func (w damageCase) open(t *testing.T, disk *memfs.Disk, changed string) (*wal.J
 	if !reflect.DeepEqual(stored, w.stored) {
 		t.Fatalf("the identity has become %+v", stored)
 	}
-	return read(disk, small(false))
+	return openJournal(disk, smallOptions(false))
 }
 
-func TestWalkUntouched(t *testing.T) {
+func TestOpenAcceptsUndamagedFiles(t *testing.T) {
 	w := newDamageCase(t)
-	_, got, err := w.open(t, w.im.disk(t), identity)
+	_, got, err := w.open(t, w.im.disk(t), identityFileName)
 	testutil.Must(t, err)
-	same(t, got, w.want)
+	checkRecordsEqual(t, got, w.want)
 }
 
-func TestWalkFlippedBytes(t *testing.T) {
+func TestOpenRefusesEveryFlippedByte(t *testing.T) {
 	w := newDamageCase(t)
 	// All cases share one disk, because a refused Open changes nothing.
 	disk := w.im.disk(t)
@@ -104,19 +104,19 @@ func TestWalkFlippedBytes(t *testing.T) {
 				if mask == 0 {
 					continue
 				}
-				testutil.Must(t, disk.Put(filepath.Join(dir, name), flipped))
+				testutil.Must(t, disk.Put(filepath.Join(dataDir, name), flipped))
 				_, _, err := w.open(t, disk, name)
 				wantDamage(t, err, name)
 			}
 		}
-		testutil.Must(t, disk.Put(filepath.Join(dir, name), content))
+		testutil.Must(t, disk.Put(filepath.Join(dataDir, name), content))
 	}
-	_, got, err := w.open(t, disk, identity)
+	_, got, err := w.open(t, disk, identityFileName)
 	testutil.Must(t, err)
-	same(t, got, w.want)
+	checkRecordsEqual(t, got, w.want)
 }
 
-func TestWalkCutAndGrownFiles(t *testing.T) {
+func TestOpenRefusesCutGrownAndMissingFiles(t *testing.T) {
 	w := newDamageCase(t)
 	for name, content := range w.im {
 		for n := range content {
@@ -129,33 +129,33 @@ func TestWalkCutAndGrownFiles(t *testing.T) {
 		}
 		_, got, err := w.open(t, w.im.with(name, nil).disk(t), name)
 		if name == segment(3) && err == nil {
-			same(t, got, w.want)
+			checkRecordsEqual(t, got, w.want)
 			continue
 		}
 		wantDamage(t, err, name)
 	}
 }
 
-func TestWalkTornLastBatch(t *testing.T) {
+func TestOpenErasesTornLastBatch(t *testing.T) {
 	w := newDamageCase(t)
 	for lost := 1; lost < 1<<(w.to-w.from); lost++ {
 		content := w.im[segment(2)]
 		for i := range w.to - w.from {
 			if lost>>i&1 == 1 {
-				content = zeroed(content, w.from+i)
+				content = withZeroSector(content, w.from+i)
 			}
 		}
 		im := w.im.with(segment(2), content)
 		disk := im.disk(t)
-		j, got := mustOpen(t, disk, small(false))
+		j, got := mustOpen(t, disk, smallOptions(false))
 		want := slices.Clone(w.want[:len(w.want)-w.last])
-		same(t, got, want)
+		checkRecordsEqual(t, got, want)
 		if tail := imageOf(t, disk)[segment(2)][w.from*512:]; !bytes.Equal(tail, make([]byte, len(tail))) {
 			t.Fatalf("sectors %b lost: the torn batch was not removed", lost)
 		}
-		want = append(want, put(t, j, 50)...)
-		_, got = mustOpen(t, disk, small(false))
-		same(t, got, want)
+		want = append(want, syncBatch(t, j, 50)...)
+		_, got = mustOpen(t, disk, smallOptions(false))
+		checkRecordsEqual(t, got, want)
 
 		// Also flip each byte in the rest of the batch.
 		for at := w.from * 512; at < w.to*512; at++ {
@@ -165,18 +165,18 @@ func TestWalkTornLastBatch(t *testing.T) {
 			flipped := bytes.Clone(content)
 			flipped[at] ^= 0xff
 			if _, got, err := w.open(t, im.with(segment(2), flipped).disk(t), segment(2)); err == nil {
-				same(t, got, w.want[:len(w.want)-w.last])
+				checkRecordsEqual(t, got, w.want[:len(w.want)-w.last])
 			}
 		}
 	}
 }
 
-func TestWalkUnwrittenSectorsElsewhere(t *testing.T) {
+func TestOpenRefusesUnwrittenSectorsBeforeLastBatch(t *testing.T) {
 	w := newDamageCase(t)
 	for _, name := range []string{segment(1), segment(2)} {
 		for sector := range 8 {
 			content := w.im[name]
-			gone := zeroed(content, sector)
+			gone := withZeroSector(content, sector)
 			if bytes.Equal(gone, content) || name == segment(2) && sector >= w.from {
 				continue
 			}

@@ -1,11 +1,11 @@
 package wal
 
-// reader rereads single batches for Journal.Read. A caller usually asks for the following batch next, so reader keeps
-// the segment open and keeps the bytes that it read ahead.
-type reader struct {
-	scan
+// batchReader rereads single batches for Journal.Read. A caller usually asks for the following batch next, so
+// batchReader keeps the segment open and keeps the bytes that it read ahead.
+type batchReader struct {
+	scanner
 	seg *segment
-	// synced is the last synced batch at the time piece was reset. Later batches may be missing from piece.
+	// synced is the last synced batch at the time the window was reset. Later batches may be missing from the window.
 	synced uint64
 }
 
@@ -39,7 +39,7 @@ func (j *Journal) read(at Position, visit func(kind byte, payload []byte)) error
 	return r.readBatch(at, visit)
 }
 
-func (r *reader) readBatch(at Position, visit func(kind byte, payload []byte)) error {
+func (r *batchReader) readBatch(at Position, visit func(kind byte, payload []byte)) error {
 	sector, err := r.window.sector(at.Offset)
 	if err != nil {
 		return err
@@ -48,24 +48,27 @@ func (r *reader) readBatch(at Position, visit func(kind byte, payload []byte)) e
 	if err != nil {
 		return err
 	}
-	whole, err := r.gather(r.seg, at.Offset, h)
+	complete, err := r.readBody(r.seg, at.Offset, h)
 	switch {
 	case err != nil:
 		return err
-	case !whole || h.number != at.Batch:
+	case !complete || h.number != at.Batch:
 		return damage(r.seg.name, at.Offset, "batch %d is missing", at.Batch)
 	}
-	flaw, _ := checkRecords(h, r.body, r.seed, func(_ int, kind byte, payload []byte) error { visit(kind, payload); return nil })
+	flaw, _ := checkRecords(h, r.body, r.seed, func(_ int, kind byte, payload []byte) error {
+		visit(kind, payload)
+		return nil
+	})
 	if flaw != nil {
-		return damage(r.seg.name, at.Offset+placeOf(flaw.at), "batch %d: %s", at.Batch, flaw.reason)
+		return damage(r.seg.name, at.Offset+diskOffset(flaw.at), "batch %d: %s", at.Batch, flaw.reason)
 	}
 	r.body = releaseLarge(r.body)
 	return nil
 }
 
-func (r *reader) close() {
+func (r *batchReader) close() {
 	if r.seg != nil {
 		_ = r.seg.file.Close() // it was only read
-		*r = reader{}
+		*r = batchReader{}
 	}
 }
