@@ -21,7 +21,7 @@ type Doubt struct {
 // DoubtKind is the kind of change that a Doubt describes.
 type DoubtKind string
 
-// The kinds of doubt: a change of a name, the growth of a file, and the content of a sector.
+// The kinds of change: a change of a name, the growth of a file, and the content of a sector.
 const (
 	NameDoubt   DoubtKind = "name"
 	GrowthDoubt DoubtKind = "growth"
@@ -106,7 +106,7 @@ func (n *node) clone(done map[*node]*node) *node {
 	}
 	out.view, out.durable = names(n.view), names(n.durable)
 	for _, c := range n.changes {
-		out.changes = append(out.changes, change{c.to, c.from, c.file.clone(done)})
+		out.changes = append(out.changes, nameChange{c.to, c.from, c.file.clone(done)})
 	}
 	return out
 }

@@ -46,14 +46,14 @@ func (d *Disk) TakeAdvice() {
 type node struct {
 	dir           bool
 	view, durable map[string]*node
-	changes       []change // from durable to view, in order
+	changes       []nameChange // from durable to view, in order
 
 	content content
 }
 
-// change is a change of names that is not durable yet. to is the file's new name, and from is its old name. Either may
-// be empty.
-type change struct {
+// nameChange is a change of names that is not durable yet. to is the file's new name, and from is its old name. Either
+// may be empty.
+type nameChange struct {
 	to, from string
 	file     *node
 }
@@ -62,14 +62,14 @@ func newDir() *node {
 	return &node{dir: true, view: map[string]*node{}, durable: map[string]*node{}}
 }
 
-func (n *node) apply(c change) {
+func (n *node) apply(c nameChange) {
 	c.applyTo(n.view)
 	n.changes = append(n.changes, c)
 }
 
 // applyTo applies a change to a set of names. If a crash has lost earlier changes, the old name may be missing, and
 // then the change does nothing.
-func (c change) applyTo(names map[string]*node) {
+func (c nameChange) applyTo(names map[string]*node) {
 	if c.from != "" {
 		if names[c.from] != c.file {
 			return
@@ -118,7 +118,7 @@ func (d *Disk) Create(name string) (wal.File, error) {
 		if dir.view[base] != nil {
 			return fs.ErrExist
 		}
-		dir.apply(change{to: base, file: &node{}})
+		dir.apply(nameChange{to: base, file: &node{}})
 		return nil
 	})
 }
@@ -152,7 +152,7 @@ func (d *Disk) open(kind Kind, name string, do func(dir *node, base string) erro
 func (d *Disk) doOnName(kind Kind, name string, do func(dir *node, base string) error) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if f := d.step(kind, name, 0); f != nil {
+	if f := d.countOp(kind, name, 0); f != nil {
 		return pathError(string(kind), name, f.Err)
 	}
 	dir, base, err := d.find(name)
@@ -179,7 +179,7 @@ func (d *Disk) Rename(from, to string) error {
 		if other != dir || file.dir {
 			return fs.ErrInvalid
 		}
-		dir.apply(change{from: base, to: target, file: file})
+		dir.apply(nameChange{from: base, to: target, file: file})
 		return nil
 	})
 }
@@ -194,7 +194,7 @@ func (d *Disk) Remove(name string) error {
 		if n.dir {
 			return fs.ErrInvalid
 		}
-		dir.apply(change{from: base, file: n})
+		dir.apply(nameChange{from: base, file: n})
 		return nil
 	})
 }
@@ -205,7 +205,7 @@ func (d *Disk) Mkdir(name string) error {
 		if dir.view[base] != nil {
 			return fs.ErrExist
 		}
-		dir.apply(change{to: base, file: newDir()})
+		dir.apply(nameChange{to: base, file: newDir()})
 		return nil
 	})
 }
@@ -214,7 +214,7 @@ func (d *Disk) Mkdir(name string) error {
 func (d *Disk) ReadDir(name string) ([]string, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if f := d.step(ReadDirOp, name, 0); f != nil {
+	if f := d.countOp(ReadDirOp, name, 0); f != nil {
 		return nil, pathError(string(ReadDirOp), name, f.Err)
 	}
 	dir, err := d.walk(name)
@@ -228,7 +228,7 @@ func (d *Disk) ReadDir(name string) ([]string, error) {
 func (d *Disk) SyncDir(name string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if f := d.step(SyncDirOp, name, 0); f != nil {
+	if f := d.countOp(SyncDirOp, name, 0); f != nil {
 		return pathError(string(SyncDirOp), name, f.Err)
 	}
 	dir, err := d.walk(name)

@@ -11,6 +11,8 @@ import (
 	"paxos/internal/disk/wal/memfs"
 )
 
+// must fails the test if err is not nil, and otherwise returns v. Use it as must(f())(t), or as must(0, err)(t) for a
+// bare error.
 func must[T any](v T, err error) func(testing.TB) T {
 	return func(t testing.TB) T {
 		t.Helper()
@@ -21,13 +23,13 @@ func must[T any](v T, err error) func(testing.TB) T {
 	}
 }
 
-func write(t testing.TB, f wal.File, at int, c byte, n int) {
+func fillAt(t testing.TB, f wal.File, at int, c byte, n int) {
 	t.Helper()
 	must(f.WriteAt(slices.Repeat([]byte{c}, n), int64(at)))(t)
 }
 
-// sectors condenses a file to the first byte of each sector, '.' for zero.
-func sectors(t testing.TB, d *memfs.Disk, name string) (out string) {
+// summarizeSectors condenses a file to the first byte of each sector, '.' for zero.
+func summarizeSectors(t testing.TB, d *memfs.Disk, name string) (out string) {
 	t.Helper()
 	content := must(d.Content(name))(t)
 	for at := 0; at < len(content); at += wal.SectorBytes {
@@ -39,14 +41,14 @@ func sectors(t testing.TB, d *memfs.Disk, name string) (out string) {
 	return out
 }
 
-// after returns the distinct results of see for all possible outcomes of a crash.
-func after(d *memfs.Disk, see func(*memfs.Disk) string) (all []string) {
+// crashOutcomes returns the distinct results of observe for all possible outcomes of a crash.
+func crashOutcomes(d *memfs.Disk, observe func(*memfs.Disk) string) (all []string) {
 	ways := 1
 	d.Clone().Crash(func(n int) int { ways *= n; return 0 })
 	for way := range ways {
-		after := d.Clone()
-		after.Crash(func(n int) int { defer func() { way /= n }(); return way % n })
-		all = append(all, see(after))
+		crashed := d.Clone()
+		crashed.Crash(func(n int) int { defer func() { way /= n }(); return way % n })
+		all = append(all, observe(crashed))
 	}
 	slices.Sort(all)
 	return slices.Compact(all)
@@ -55,22 +57,23 @@ func after(d *memfs.Disk, see func(*memfs.Disk) string) (all []string) {
 func TestUnsyncedSectorsSurviveIndependently(t *testing.T) {
 	d := memfs.New()
 	f := must(d.Create("/f"))(t)
-	write(t, f, 0, 'a', 1024)
+	fillAt(t, f, 0, 'a', 1024)
 	for _, err := range []error{f.Sync(), d.SyncDir("/")} {
 		must(0, err)(t)
 	}
-	write(t, f, 512, 'b', 512)
-	write(t, f, 0, 'c', 1024)
-	got := after(d, func(d *memfs.Disk) string { return sectors(t, d, "/f") })
+	fillAt(t, f, 512, 'b', 512)
+	fillAt(t, f, 0, 'c', 1024)
+	got := crashOutcomes(d, func(d *memfs.Disk) string { return summarizeSectors(t, d, "/f") })
 	if want := []string{"aa", "ab", "ac", "ca", "cb", "cc"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	must(0, f.SyncData())(t)
-	if got := after(d, func(d *memfs.Disk) string { return sectors(t, d, "/f") }); !slices.Equal(got, []string{"cc"}) {
+	got = crashOutcomes(d, func(d *memfs.Disk) string { return summarizeSectors(t, d, "/f") })
+	if !slices.Equal(got, []string{"cc"}) {
 		t.Errorf("after a sync: %q", got)
 	}
-	write(t, f, 1024, 'd', 512)
-	got = after(d, func(d *memfs.Disk) string { return sectors(t, d, "/f") })
+	fillAt(t, f, 1024, 'd', 512)
+	got = crashOutcomes(d, func(d *memfs.Disk) string { return summarizeSectors(t, d, "/f") })
 	if want := []string{"cc", "cc.", "ccd"}; !slices.Equal(got, want) {
 		t.Errorf("grown: got %q, want %q", got, want)
 	}
@@ -82,13 +85,13 @@ func TestUnsyncedNamesSurviveIndependently(t *testing.T) {
 	must(0, d.SyncDir("/"))(t)
 	must(0, d.Rename("/a", "/b"))(t)
 	must(d.Create("/c"))(t)
-	got := after(d, func(d *memfs.Disk) string { return fmt.Sprint(d.Files()) })
+	got := crashOutcomes(d, func(d *memfs.Disk) string { return fmt.Sprint(d.Files()) })
 	if want := []string{"[/a /c]", "[/a]", "[/b /c]", "[/b]"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
-func TestCrashAtDescribesEachDoubt(t *testing.T) {
+func TestCrashAtDescribesEachUnsyncedChange(t *testing.T) {
 	d := memfs.New()
 	must(0, d.Mkdir("/dir"))(t)
 	must(0, d.SyncDir("/"))(t)
@@ -96,8 +99,8 @@ func TestCrashAtDescribesEachDoubt(t *testing.T) {
 	must(d.Create("/dir/c"))(t)
 	must(0, d.Rename("/dir/a", "/dir/b"))(t)
 	must(0, d.Remove("/dir/c"))(t)
-	write(t, f, 0, 'a', 600)
-	write(t, f, 512, 'b', 10)
+	fillAt(t, f, 0, 'a', 600)
+	fillAt(t, f, 512, 'b', 10)
 	var got []string
 	d.CrashAt(func(x memfs.Doubt) int { got = append(got, fmt.Sprint(x)); return x.N - 1 })
 	want := []string{
@@ -112,29 +115,29 @@ func TestCrashAtDescribesEachDoubt(t *testing.T) {
 func TestFailedSyncLeavesPagesCleanAndUnwritten(t *testing.T) {
 	d := memfs.New()
 	f := must(d.Create("/f"))(t)
-	write(t, f, 0, 'a', 1024)
+	fillAt(t, f, 0, 'a', 1024)
 	for _, err := range []error{f.Sync(), d.SyncDir("/")} {
 		must(0, err)(t)
 	}
-	write(t, f, 0, 'b', 1024)
+	fillAt(t, f, 0, 'b', 1024)
 	broken := errors.New("broken")
 	d.Inject(func(memfs.Op) *memfs.Fault { return &memfs.Fault{Err: broken} })
 	if err := f.SyncData(); !errors.Is(err, broken) {
 		t.Fatal(err)
 	}
 	d.Inject(nil)
-	write(t, f, 512, 'c', 512)
+	fillAt(t, f, 512, 'c', 512)
 	must(0, f.Sync())(t)
-	if seen := sectors(t, d, "/f"); seen != "bc" {
+	if seen := summarizeSectors(t, d, "/f"); seen != "bc" {
 		t.Errorf("seen: %s", seen)
 	}
-	got := after(d, func(d *memfs.Disk) string { return sectors(t, d, "/f") })
+	got := crashOutcomes(d, func(d *memfs.Disk) string { return summarizeSectors(t, d, "/f") })
 	if want := []string{"ac", "bc"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	for _, want := range []string{"bc", "ac"} {
 		must(0, wal.Forget(f))(t)
-		if seen := sectors(t, d, "/f"); seen != want {
+		if seen := summarizeSectors(t, d, "/f"); seen != want {
 			t.Errorf("forgotten, and read again: %s, want %s", seen, want)
 		}
 		d.TakeAdvice()
@@ -145,7 +148,7 @@ func TestFailedSyncLeavesPagesCleanAndUnwritten(t *testing.T) {
 func TestIdenticalWriteAddsNoOutcomeButDirtiesSector(t *testing.T) {
 	d := memfs.New()
 	f := must(d.Create("/f"))(t)
-	write(t, f, 0, 'a', 512)
+	fillAt(t, f, 0, 'a', 512)
 	for _, err := range []error{f.Sync(), d.SyncDir("/")} {
 		must(0, err)(t)
 	}
@@ -155,16 +158,16 @@ func TestIdenticalWriteAddsNoOutcomeButDirtiesSector(t *testing.T) {
 		d.Clone().Crash(func(n int) int { ways *= n; return 0 })
 		return ways
 	}
-	write(t, f, 0, 'a', 512)
-	write(t, f, 512, 0, 512)
+	fillAt(t, f, 0, 'a', 512)
+	fillAt(t, f, 512, 0, 512)
 	if n := count(); n != 2 {
-		t.Errorf("a sector as it was, and one of zeros behind the end: %d outcomes; the file has grown or not", n)
+		t.Errorf("an unchanged sector and an appended zero sector: %d outcomes, want 2 (grown or not)", n)
 	}
 	must(0, f.Sync())(t)
-	write(t, f, 0, 'b', 512)
-	write(t, f, 0, 'b', 512)
+	fillAt(t, f, 0, 'b', 512)
+	fillAt(t, f, 0, 'b', 512)
 	if n := count(); n != 2 {
-		t.Errorf("a sector written twice alike has %d outcomes", n)
+		t.Errorf("two identical writes of a sector: %d outcomes, want 2", n)
 	}
 	d.Inject(func(memfs.Op) *memfs.Fault { return &memfs.Fault{Err: errors.New("broken")} })
 	if f.Sync() == nil {
@@ -172,12 +175,14 @@ func TestIdenticalWriteAddsNoOutcomeButDirtiesSector(t *testing.T) {
 	}
 	d.Inject(nil)
 	must(0, f.Sync())(t)
-	if got := after(d, func(d *memfs.Disk) string { return sectors(t, d, "/f") }); !slices.Equal(got, []string{"a.", "b."}) {
+	got := crashOutcomes(d, func(d *memfs.Disk) string { return summarizeSectors(t, d, "/f") })
+	if !slices.Equal(got, []string{"a.", "b."}) {
 		t.Errorf("a sync after a failed one has written it: %q", got)
 	}
-	write(t, f, 0, 'b', 512)
+	fillAt(t, f, 0, 'b', 512)
 	must(0, f.Sync())(t)
-	if got := after(d, func(d *memfs.Disk) string { return sectors(t, d, "/f") }); !slices.Equal(got, []string{"b."}) {
+	got = crashOutcomes(d, func(d *memfs.Disk) string { return summarizeSectors(t, d, "/f") })
+	if !slices.Equal(got, []string{"b."}) {
 		t.Errorf("written again and synced: %q", got)
 	}
 }
@@ -185,36 +190,36 @@ func TestIdenticalWriteAddsNoOutcomeButDirtiesSector(t *testing.T) {
 func TestCloneIsIndependent(t *testing.T) {
 	d := memfs.New()
 	f := must(d.Create("/f"))(t)
-	write(t, f, 0, 'a', 1024)
+	fillAt(t, f, 0, 'a', 1024)
 	for _, err := range []error{f.Sync(), d.SyncDir("/")} {
 		must(0, err)(t)
 	}
-	write(t, f, 512, 'b', 512)
+	fillAt(t, f, 512, 'b', 512)
 	copied := d.Clone()
 	if d.Fingerprint() != copied.Fingerprint() {
 		t.Error("a copy has another fingerprint")
 	}
 	g := must(copied.Open("/f"))(t)
-	write(t, f, 0, 'c', 512)
+	fillAt(t, f, 0, 'c', 512)
 	if d.Fingerprint() == copied.Fingerprint() {
 		t.Error("two disks have one fingerprint")
 	}
-	write(t, g, 512, 'd', 1024)
+	fillAt(t, g, 512, 'd', 1024)
 	must(0, g.Sync())(t)
 	all := func(d *memfs.Disk) []string {
-		return after(d, func(d *memfs.Disk) string { return sectors(t, d, "/f") })
+		return crashOutcomes(d, func(d *memfs.Disk) string { return summarizeSectors(t, d, "/f") })
 	}
-	if got := all(d); sectors(t, d, "/f") != "cb" || !slices.Equal(got, []string{"aa", "ab", "ca", "cb"}) {
+	if got := all(d); summarizeSectors(t, d, "/f") != "cb" || !slices.Equal(got, []string{"aa", "ab", "ca", "cb"}) {
 		t.Errorf("the first: %q", got)
 	}
-	if got := all(copied); sectors(t, copied, "/f") != "add" || !slices.Equal(got, []string{"add"}) {
+	if got := all(copied); summarizeSectors(t, copied, "/f") != "add" || !slices.Equal(got, []string{"add"}) {
 		t.Errorf("the copy: %q", got)
 	}
 	copied.Crash(memfs.Lose)
 	g = must(copied.Open("/f"))(t)
-	write(t, g, 0, 'e', 512)
+	fillAt(t, g, 0, 'e', 512)
 	copied.Crash(memfs.Lose)
-	if got := sectors(t, copied, "/f"); got != "add" {
+	if got := summarizeSectors(t, copied, "/f"); got != "add" {
 		t.Errorf("what was not synced after a crash stayed: %s", got)
 	}
 	before := copied.Fingerprint()
@@ -228,7 +233,7 @@ func TestKillAndCrashInvalidateOpenFiles(t *testing.T) {
 	for name, end := range map[string]func(*memfs.Disk){"kill": (*memfs.Disk).Kill, "crash": func(d *memfs.Disk) { d.Crash(memfs.Keep) }} {
 		d := memfs.New()
 		f := must(d.Create("/f"))(t)
-		write(t, f, 0, 'a', 512)
+		fillAt(t, f, 0, 'a', 512)
 		end(d)
 		if _, err := f.WriteAt([]byte{1}, 0); !errors.Is(err, fs.ErrClosed) {
 			t.Errorf("%s: write: %v", name, err)
@@ -236,7 +241,7 @@ func TestKillAndCrashInvalidateOpenFiles(t *testing.T) {
 		if err := f.Sync(); !errors.Is(err, fs.ErrClosed) {
 			t.Errorf("%s: sync: %v", name, err)
 		}
-		if seen := sectors(t, d, "/f"); seen != "a" {
+		if seen := summarizeSectors(t, d, "/f"); seen != "a" {
 			t.Errorf("%s: seen: %s", name, seen)
 		}
 	}
@@ -268,11 +273,11 @@ func TestNameOperationsReturnStandardErrors(t *testing.T) {
 	must(0, d.Mkdir("/dir"))(t)
 	must(d.Create("/dir/f"))(t)
 	for name, c := range map[string]struct{ err, want error }{
-		"create again":     {second(d.Create("/dir/f")), fs.ErrExist},
-		"open missing":     {second(d.Open("/dir/g")), fs.ErrNotExist},
-		"open directory":   {second(d.Open("/dir")), fs.ErrNotExist},
-		"create nowhere":   {second(d.Create("/no/f")), fs.ErrNotExist},
-		"list nowhere":     {second(d.ReadDir("/no")), fs.ErrNotExist},
+		"create again":     {errorOf(d.Create("/dir/f")), fs.ErrExist},
+		"open missing":     {errorOf(d.Open("/dir/g")), fs.ErrNotExist},
+		"open directory":   {errorOf(d.Open("/dir")), fs.ErrNotExist},
+		"create nowhere":   {errorOf(d.Create("/no/f")), fs.ErrNotExist},
+		"list nowhere":     {errorOf(d.ReadDir("/no")), fs.ErrNotExist},
 		"sync nowhere":     {d.SyncDir("/no"), fs.ErrNotExist},
 		"remove missing":   {d.Remove("/dir/g"), fs.ErrNotExist},
 		"remove directory": {d.Remove("/dir"), fs.ErrInvalid},
@@ -290,4 +295,4 @@ func TestNameOperationsReturnStandardErrors(t *testing.T) {
 	}
 }
 
-func second[T any](_ T, err error) error { return err }
+func errorOf[T any](_ T, err error) error { return err }

@@ -52,7 +52,7 @@ func (d *Disk) Ops() int {
 	return d.ops
 }
 
-func (d *Disk) step(kind Kind, name string, size int) *Fault {
+func (d *Disk) countOp(kind Kind, name string, size int) *Fault {
 	d.ops++
 	if d.fault == nil {
 		return nil

@@ -48,7 +48,7 @@ func (c *content) write(p []byte, offset int) {
 	for n := offset / sector; n*sector < offset+len(p); n++ {
 		// A write of the same bytes adds no outcome to a crash. It still marks the sector dirty, so that the next sync
 		// writes it after a failed one.
-		if versions := c.pending[n]; !equal(sectorOf(c.view, n), last(versions, sectorOf(c.durable, n))) {
+		if versions := c.pending[n]; !equalPadded(sectorOf(c.view, n), lastVersion(versions, sectorOf(c.durable, n))) {
 			c.pending[n] = append(versions[:len(versions):len(versions)], slices.Clone(sectorOf(c.view, n)))
 		}
 		c.dirty[n] = true
@@ -56,16 +56,16 @@ func (c *content) write(p []byte, offset int) {
 	c.cached += len(p)
 }
 
-func last(versions [][]byte, old []byte) []byte {
+func lastVersion(versions [][]byte, old []byte) []byte {
 	if len(versions) == 0 {
 		return old
 	}
 	return versions[len(versions)-1]
 }
 
-// equal compares a written sector with an older version. If the file has grown since, the older version counts as
+// equalPadded compares a written sector with an older version. If the file has grown since, the older version counts as
 // padded with zeros.
-func equal(written, old []byte) bool {
+func equalPadded(written, old []byte) bool {
 	n := min(len(old), len(written))
 	return bytes.Equal(written[:n], old[:n]) && bytes.Equal(written[n:], zeros[:len(written)-n])
 }
@@ -138,7 +138,7 @@ func (f *file) begin(kind Kind, size int) (short int, err error) {
 	if f.closed || f.boot != f.disk.boot {
 		return 0, pathError(string(kind), f.name, fs.ErrClosed)
 	}
-	if fault := f.disk.step(kind, f.name, size); fault != nil {
+	if fault := f.disk.countOp(kind, f.name, size); fault != nil {
 		return fault.Short, pathError(string(kind), f.name, fault.Err)
 	}
 	return size, nil
