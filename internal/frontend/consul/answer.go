@@ -45,7 +45,8 @@ func jsonAnswer(v any) answer {
 
 func listAnswer[T any](list []T) answer { return framedListAnswer("[", list, "]") }
 
-// framedListAnswer encodes one item at a time, so that a long list is not in memory twice.
+// framedListAnswer returns a JSON list between the texts before and after. It encodes one item at a time, so that a
+// long list is not in memory twice.
 func framedListAnswer[T any](before string, list []T, after string) answer {
 	return answer{status: http.StatusOK, contentType: jsonType, body: func(w io.Writer) error {
 		_, err := io.WriteString(w, before)
@@ -75,37 +76,37 @@ func (a *answer) write(w http.ResponseWriter) {
 	}
 	w.WriteHeader(a.status)
 	if a.body != nil {
-		_ = a.body(w) // or the caller is gone, and the connection is closed
+		_ = a.body(w) // fails only if the client is gone
 	}
 }
 
-// refusal is an error with the status and the text of its answer.
-type refusal struct {
+// httpError is an error with the status and the text of its HTTP response.
+type httpError struct {
 	status int
 	text   string
 }
 
-func (r *refusal) Error() string { return r.text }
+func (r *httpError) Error() string { return r.text }
 
-func refuse(status int, format string, args ...any) error {
-	return &refusal{status, fmt.Sprintf(format, args...)}
+func httpErrorf(status int, format string, args ...any) error {
+	return &httpError{status, fmt.Sprintf(format, args...)}
 }
 
 func badRequest(format string, args ...any) error {
-	return refuse(http.StatusBadRequest, format, args...)
+	return httpErrorf(http.StatusBadRequest, format, args...)
 }
 
-// answerOf gives an error as Consul would. The only status from 500 on is 500: some clients take the others for
-// success.
-func answerOf(err error) answer {
-	if r, is := errors.AsType[*refusal](err); is {
+// errorAnswer converts an error to the response that Consul would send. The only 5xx status that it uses is 500,
+// because some clients treat the others as success.
+func errorAnswer(err error) answer {
+	if r, ok := errors.AsType[*httpError](err); ok {
 		return textAnswer(r.status, err.Error())
 	}
 	if errors.Is(err, catalog.ErrUnknown) {
 		return textAnswer(http.StatusNotFound, err.Error())
 	}
-	e, ours := errors.AsType[*serve.Error](serve.FromBudget(err))
-	if !ours {
+	e, isServeErr := errors.AsType[*serve.Error](serve.FromBudget(err))
+	if !isServeErr {
 		return textAnswer(http.StatusInternalServerError, err.Error())
 	}
 	status, text := http.StatusInternalServerError, e.Detail

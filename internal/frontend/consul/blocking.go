@@ -13,16 +13,16 @@ import (
 // How long a blocking read waits, as in Consul.
 const (
 	defaultWait = 5 * time.Minute
-	mostWait    = 10 * time.Minute
-	// waitSpread is the part of the wait that chance may add, so that callers do not come back together.
+	maxWait     = 10 * time.Minute
+	// A random time of up to wait/waitSpread is added, so that callers do not all return together.
 	waitSpread = 16
 )
 
 // readOptions are the parameters that all reads have.
 type readOptions struct {
-	fresh flat.Freshness
-	after kv.Revision // the index that the caller has; 0 does not block
-	until time.Time
+	fresh    flat.Freshness
+	minIndex kv.Revision // the parameter index: block until a later change; 0 does not block
+	deadline time.Time
 }
 
 func (r *request) readOptions() (o readOptions, err error) {
@@ -30,8 +30,8 @@ func (r *request) readOptions() (o readOptions, err error) {
 		return o, err
 	}
 	if r.query.Get("index") != "" {
-		after, err := r.number("index")
-		if o.after = kv.Revision(after); err != nil {
+		after, err := r.uintParam("index")
+		if o.minIndex = kv.Revision(after); err != nil {
 			return o, err
 		}
 	}
@@ -41,29 +41,29 @@ func (r *request) readOptions() (o readOptions, err error) {
 			return o, badRequest("Invalid wait time: %.40q is not a duration such as 30s or 5m", text)
 		}
 	}
-	if wait = min(wait, mostWait); wait <= 0 {
+	if wait = min(wait, maxWait); wait <= 0 {
 		wait = defaultWait
 	}
-	o.until = r.begun.Add(wait + rand.N(wait/waitSpread+1)) // #nosec G404 -- it only spreads load
+	o.deadline = r.startTime.Add(wait + rand.N(wait/waitSpread+1)) // #nosec G404 -- it only spreads load
 	return o, nil
 }
 
-// state is what one read has found.
-type state struct {
+// readResult is the result of one read of the store.
+type readResult struct {
 	responses []kv.Response
-	revision  kv.Revision // of the store
-	newest    kv.Revision // the last change of a key that was found
-	// index is newest if one key was asked for and found. Else it is the store's revision, because a key that was
-	// deleted leaves no revision behind.
+	revision  kv.Revision // the store's revision
+	newest    kv.Revision // the highest mod revision of the keys that were found
+	// index is the value of X-Consul-Index. It is newest if a single key was requested and found. Otherwise it is the
+	// store's revision, because a deleted key leaves no revision behind.
 	index kv.Revision
 }
 
-func (s *Server) readState(ctx context.Context, r *request, fresh flat.Freshness, ranges []kv.Op) (state, error) {
+func (s *Server) readState(ctx context.Context, r *request, fresh flat.Freshness, ranges []kv.Op) (readResult, error) {
 	result, err := s.readRanges(ctx, r, fresh, ranges)
 	if err != nil {
-		return state{}, err
+		return readResult{}, err
 	}
-	found := state{responses: result.Responses, revision: result.Revision, index: result.Revision}
+	found := readResult{responses: result.Responses, revision: result.Revision, index: result.Revision}
 	for _, response := range result.Responses {
 		for i := range response.KVs {
 			found.newest = max(found.newest, response.KVs[i].Mod)
@@ -75,77 +75,80 @@ func (s *Server) readState(ctx context.Context, r *request, fresh flat.Freshness
 	return found, nil
 }
 
-// read reads ranges: the keys that the caller asks for, and perhaps their annotations. If the request has an index, it
-// first waits until they have changed after it, the wait is over, or the node stops.
-func (s *Server) read(ctx context.Context, r *request, ranges ...kv.Op) (state, error) {
+// read reads ranges: the keys that the caller asks for, and perhaps their annotations. If the request has an index,
+// read first waits until the ranges have changed after that index, the wait is over, or the node stops.
+func (s *Server) read(ctx context.Context, r *request, ranges ...kv.Op) (readResult, error) {
 	o, err := r.readOptions()
 	if err != nil {
-		return state{}, err
+		return readResult{}, err
 	}
-	if o.after == 0 {
-		return s.readPromptly(ctx, r, o.fresh, ranges)
+	if o.minIndex == 0 {
+		return s.readNonblocking(ctx, r, o.fresh, ranges)
 	}
-	var found state
-	look := func(ctx context.Context) (err error) {
+	var found readResult
+	readOnce := func(ctx context.Context) (err error) {
 		found, err = s.readBlocking(ctx, r, o.fresh, ranges)
 		return err
 	}
 	set := s.Store.NewWatchSet()
 	defer set.Close()
-	if err := set.UnlessCutOff(ctx, look); err != nil || found.newest > o.after {
+	if err := set.UnlessCutOff(ctx, readOnce); err != nil || found.newest > o.minIndex {
 		return found, err
 	}
-	// Only the history tells of deletions since the caller's index. An index that the store has not reached is of
-	// another store, so the next change ends the wait.
-	from := min(o.after, found.revision) + 1
+	// Watch from the caller's index, because only the history shows deletions since then. An index above the store's
+	// revision comes from another store, so the next change ends the wait.
+	from := min(o.minIndex, found.revision) + 1
 	if found.index == found.newest && ranges[0].Range.End == "" {
-		from = found.revision + 1 // the key is as the caller knows it, and its index may be compacted
+		from = found.revision + 1 // the key is unchanged, and its index may be compacted
 	}
 	spans := make([]kv.Span, len(ranges))
 	for i := range ranges {
 		spans[i] = ranges[i].Range.Span
 	}
-	waiting, cancel := context.WithDeadline(ctx, o.until)
+	waitCtx, cancel := context.WithDeadline(ctx, o.deadline)
 	defer cancel()
-	defer context.AfterFunc(s.life, cancel)()
-	found = state{}
-	_, err = set.Await(waiting, r.by, from, spans...)
-	if err != nil && waiting.Err() == nil {
-		return state{}, err
+	defer context.AfterFunc(s.serveCtx, cancel)()
+	found = readResult{}
+	_, err = set.Await(waitCtx, r.caller, from, spans...)
+	if err != nil && waitCtx.Err() == nil {
+		return readResult{}, err
 	}
-	quiet := err != nil
-	if err = set.UnlessCutOff(ctx, look); quiet && found.newest <= o.after {
-		found.index = min(found.index, o.after) // callers take another index for a change
+	timedOut := err != nil
+	if err = set.UnlessCutOff(ctx, readOnce); timedOut && found.newest <= o.minIndex {
+		found.index = min(found.index, o.minIndex) // callers would treat a new index as a change
 	}
 	return found, err
 }
 
-// readPatience is how long a read without an index waits for its turns. Consul's clients do not tell their deadlines.
-const readPatience = 10 * time.Second
+// readQueueTimeout is how long a read without an index waits for its turns in the memory budget. Consul's clients do
+// not send their deadlines.
+const readQueueTimeout = 10 * time.Second
 
-// readPromptly is readState for a caller who does not expect to wait.
-func (s *Server) readPromptly(ctx context.Context, r *request, fresh flat.Freshness, ranges []kv.Op) (state, error) {
-	var found state
+// readNonblocking is readState for a request without an index. It limits the wait for memory.
+func (s *Server) readNonblocking(ctx context.Context, r *request, fresh flat.Freshness,
+	ranges []kv.Op) (readResult, error) {
+	var found readResult
 	t := budget.TicketOf(ctx)
 	if t != nil {
-		t.Patience = min(t.Patience, readPatience)
+		t.Patience = min(t.Patience, readQueueTimeout)
 	}
-	err := t.Fit(ctx, func() (err error) { // so that all waits share the patience
+	err := t.Fit(ctx, func() (err error) { // all waits share one time limit
 		found, err = s.readState(ctx, r, fresh, ranges)
 		return err
 	})
 	return found, err
 }
 
-// stopPatience is how long a read is tried while the node stops.
-const stopPatience = time.Second
+// shutdownReadTimeout limits a read while the node stops.
+const shutdownReadTimeout = time.Second
 
-// readBlocking is readState for a blocking query. The first state is not kept during the wait: it may be large, and a
-// node that is cut off must say so.
-func (s *Server) readBlocking(ctx context.Context, r *request, fresh flat.Freshness, ranges []kv.Op) (state, error) {
-	if s.life.Err() != nil {
+// readBlocking is readState for a blocking query. Such a query reads again after its wait, instead of keeping the first
+// result: that result may be large, and a node that was cut off meanwhile must report it.
+func (s *Server) readBlocking(ctx context.Context, r *request, fresh flat.Freshness,
+	ranges []kv.Op) (readResult, error) {
+	if s.serveCtx.Err() != nil {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, stopPatience)
+		ctx, cancel = context.WithTimeout(ctx, shutdownReadTimeout)
 		defer cancel()
 	}
 	return s.readState(ctx, r, fresh, ranges)

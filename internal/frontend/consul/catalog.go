@@ -27,22 +27,23 @@ type catalogRoute struct {
 	path   string
 	scope  scope
 	answer func(*listing) answer
-	// aspects are the changes that wake a blocking read. As in Consul, they do so even if tag, passing or filter hide
-	// them, and a further instance wakes the readers of catalog/services: programs use that as a signal.
+	// aspects are the kinds of change that wake a blocking read. As in Consul, they do so even if the parameters tag,
+	// passing or filter hide the change, and a new instance of a known service wakes the readers of catalog/services:
+	// programs use that as a signal.
 	aspects catalog.Aspects
-	// watched is set if one event cannot tell whether the route has news. A reader then wakes only if the result of
-	// watched differs from that at its index.
+	// watched is set if a single event does not show whether the route's answer has changed. A blocking read then wakes
+	// only if the result of watched differs from its result at the caller's index.
 	watched func(*listing) any
 }
 
-const ofRegistrations = catalog.OfServices | catalog.OfNodes
+const registrationAspects = catalog.OfServices | catalog.OfNodes
 
 var catalogRoutes = []catalogRoute{
 	{"catalog/services", wholeCatalog, (*listing).names, catalog.OfServices, nil},
-	{"catalog/service/*", namedService, (*listing).flatServices, ofRegistrations, nil},
+	{"catalog/service/*", namedService, (*listing).flatServices, registrationAspects, nil},
 	{"catalog/nodes", wholeCatalog, (*listing).nodeList, catalog.OfNodes | catalog.OfNodeList, watchedNodes},
-	{"catalog/node/*", namedNode, (*listing).nodeWithMap, ofRegistrations, nil},
-	{"catalog/node-services/*", namedNode, (*listing).nodeWithList, ofRegistrations, nil},
+	{"catalog/node/*", namedNode, (*listing).nodeWithMap, registrationAspects, nil},
+	{"catalog/node-services/*", namedNode, (*listing).nodeWithList, registrationAspects, nil},
 	{"health/service/*", namedService, (*listing).health, catalog.OfHealth, nil},
 	{"health/checks/*", namedService, (*listing).checkList, catalog.OfServiceChecks, nil},
 	{"health/node/*", namedNode, (*listing).checkList, catalog.OfChecks, nil},
@@ -55,10 +56,10 @@ var catalogRoutes = []catalogRoute{
 	{"agent/health/service/name/*", callersNode, (*listing).healthByName, catalog.OfHealth, nil},
 }
 
-func watchedNodes(l *listing) any { return selected(l, l.nodes, shapeNode) }
+func watchedNodes(l *listing) any { return convertAndFilter(l, l.nodes, toNodeJSON) }
 
 func watchedChecks(l *listing) any {
-	return selected(l, l.checksInState(), func(c checkShape) checkShape {
+	return convertAndFilter(l, l.checksInState(), func(c checkJSON) checkJSON {
 		c.Output = ""
 		return c
 	})
@@ -69,22 +70,22 @@ func (s *Server) addCatalogRoutes() {
 	for _, route := range catalogRoutes {
 		s.addRoute("GET /v1/"+route.path, "service-get", func(ctx context.Context, r *request) (answer, error) {
 			return s.readCatalog(ctx, r, route)
-		}, otherBytes)
+		}, maxOtherBodyBytes)
 	}
 	s.addRoute("GET /v1/catalog/datacenters", "", func(context.Context, *request) (answer, error) {
 		return jsonAnswer([]string{datacenter}), nil
-	}, otherBytes)
+	}, maxOtherBodyBytes)
 }
 
-// readCatalog answers a read. A user who may not read all services gets those that the user may read.
+// readCatalog answers a read. A user who may not read all services gets only the permitted ones.
 func (s *Server) readCatalog(ctx context.Context, r *request, route catalogRoute) (answer, error) {
-	filter, badFilter := parseFilter(r.query.Get("filter"))
-	options, badOption := r.readOptions()
-	_, notFlag := r.flag("passing")
-	if err := cmp.Or(route.checkName(r.name), badFilter, badOption, notFlag); err != nil {
+	filter, filterErr := parseFilter(r.query.Get("filter"))
+	options, optionsErr := r.readOptions()
+	_, passingErr := r.boolParam("passing")
+	if err := cmp.Or(route.checkName(r.name), filterErr, optionsErr, passingErr); err != nil {
 		return answer{}, err
 	}
-	if r.query.Has("node-meta") || filter != nil { // a node's change may alter what these select
+	if r.query.Has("node-meta") || filter != nil { // a change of a node may alter what these select
 		route.aspects |= catalog.OfNodes
 	}
 	c := &catalogRead{request: r, readOptions: options, server: s, route: &route, spans: []kv.Span{catalog.Span("")}}
@@ -92,19 +93,19 @@ func (s *Server) readCatalog(ctx context.Context, r *request, route catalogRoute
 		c.spans[0] = catalog.Span(r.name)
 	}
 	for {
-		a, err := c.answer(ctx, filter)
-		if err != nil || a.hash == "" || a.hash != r.query.Get("hash") || !time.Now().Before(c.until) ||
-			s.life.Err() != nil {
+		a, err := c.buildAnswer(ctx, filter)
+		if err != nil || a.hash == "" || a.hash != r.query.Get("hash") || !time.Now().Before(c.deadline) ||
+			s.serveCtx.Err() != nil {
 			return a, err
 		}
-		c.after = a.index // the caller has this answer, so wait for a change
+		c.minIndex = a.index // the caller already has this answer, so wait for a change
 	}
 }
 
-func (c *catalogRead) answer(ctx context.Context, filter *filter) (answer, error) {
+func (c *catalogRead) buildAnswer(ctx context.Context, filter *filter) (answer, error) {
 	found, err := c.read(ctx)
 	if denied := err; flat.CodeOf(denied) == kv.FailDenied && c.route.scope != namedService {
-		if c.spans, err = c.server.Catalog.ReadableSpans(ctx, c.by, c.fresh); len(c.spans) == 0 {
+		if c.spans, err = c.server.Catalog.ReadableSpans(ctx, c.caller, c.fresh); len(c.spans) == 0 {
 			return answer{}, cmp.Or(err, denied)
 		}
 		found, err = c.read(ctx)
@@ -119,7 +120,7 @@ func (c *catalogRead) answer(ctx context.Context, filter *filter) (answer, error
 	return a, l.err
 }
 
-// checkName checks the end of a request's path.
+// checkName checks the part of a request's path that matches the route's *.
 func (route *catalogRoute) checkName(name string) error {
 	if strings.HasSuffix(route.path, "*") && name == "" {
 		return badRequest("Missing name: the path must end with one")
@@ -142,14 +143,14 @@ func (c *catalogRead) nodeName() string {
 }
 
 // list returns the nodes and instances of a state that the route's scope and the parameter node-meta select.
-func (c *catalogRead) list(found state) *listing {
-	keys := slices.Clip(found.responses[0].KVs) // other reads share them
+func (c *catalogRead) list(found readResult) *listing {
+	keys := slices.Clip(found.responses[0].KVs) // clip, because other reads share the slice
 	for _, response := range found.responses[1:] {
 		keys = append(keys, response.KVs...)
 	}
-	table, only := catalog.NewTable(keys), c.nodeName()
+	table, nodeName := catalog.NewTable(keys), c.nodeName()
 	unwanted := func(n catalog.Node) bool {
-		return only != "" && !strings.EqualFold(n.Name, only) || !hasMeta(n, c.query["node-meta"])
+		return nodeName != "" && !strings.EqualFold(n.Name, nodeName) || !hasMeta(n, c.query["node-meta"])
 	}
 	l := &listing{request: c.request}
 	l.instances = slices.DeleteFunc(table.Sorted(), func(i *catalog.Instance) bool { return unwanted(i.Node) })

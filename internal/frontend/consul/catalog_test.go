@@ -18,19 +18,20 @@ import (
 
 const registerPath = "/v1/agent/service/register"
 
-func (n *node) register(id string, tags ...string) {
+// register registers an instance of the service "web", with a passing TTL check whose ID is "service:" + id.
+func (n *testNode) register(id string, tags ...string) {
 	n.t.Helper()
-	n.ok(n.client.Agent().ServiceRegister(&api.AgentServiceRegistration{
+	n.must(n.client.Agent().ServiceRegister(&api.AgentServiceRegistration{
 		Name: "web", ID: id, Port: 80, Tags: tags, Meta: map[string]string{"id": id},
 		Check: &api.AgentServiceCheck{TTL: "1h", Status: "passing"},
 	}))
 }
 
-// ids returns the IDs of a service's instances, each with its node's address.
-func (n *node) ids(tag string, passing bool, filter string) string {
+// instanceIDs returns the selected instances of the service "web", each as ID@ADDRESS with its node's address.
+func (n *testNode) instanceIDs(tag string, passing bool, filter string) string {
 	n.t.Helper()
 	list, _, err := n.client.Health().Service("WEB", tag, passing, &api.QueryOptions{Filter: filter})
-	n.ok(err)
+	n.must(err)
 	var ids []string
 	for _, e := range list {
 		ids = append(ids, e.Service.ID+"@"+e.Node.Address)
@@ -45,14 +46,14 @@ func TestServicesAreSelectedByTagHealthAndFilter(t *testing.T) {
 	other := catalog.Caller{Node: n.Catalog.NodeOf("10.0.0.7:1")}
 	sameID := catalog.Definition{Name: "web", ID: "b"}
 	_, err := n.Catalog.Register(t.Context(), other, catalog.Registration{Definition: sameID})
-	n.ok(err)
-	n.ok(n.client.Agent().UpdateTTL("service:a/1", "slow", "warn"))
+	n.must(err)
+	n.must(n.client.Agent().UpdateTTL("service:a/1", "slow", "warn"))
 	for _, c := range [][2]string{
-		{n.ids("", false, ""), "b@10.0.0.7 a/1@127.0.0.1 b@127.0.0.1"},
-		{n.ids("Blue", false, ""), "a/1@127.0.0.1 b@127.0.0.1"},
-		{n.ids("", true, ""), "b@10.0.0.7 b@127.0.0.1"},
-		{n.ids("", false, `"v2" in Service.Tags or Service.Meta.id == "a/1"`), "a/1@127.0.0.1 b@127.0.0.1"},
-		{n.ids("", false, `any Checks as c { c.Status == warning }`), "a/1@127.0.0.1"},
+		{n.instanceIDs("", false, ""), "b@10.0.0.7 a/1@127.0.0.1 b@127.0.0.1"},
+		{n.instanceIDs("Blue", false, ""), "a/1@127.0.0.1 b@127.0.0.1"},
+		{n.instanceIDs("", true, ""), "b@10.0.0.7 b@127.0.0.1"},
+		{n.instanceIDs("", false, `"v2" in Service.Tags or Service.Meta.id == "a/1"`), "a/1@127.0.0.1 b@127.0.0.1"},
+		{n.instanceIDs("", false, `any Checks as c { c.Status == warning }`), "a/1@127.0.0.1"},
 	} {
 		if c[0] != c[1] {
 			t.Errorf("got %q, want %q", c[0], c[1])
@@ -63,12 +64,12 @@ func TestServicesAreSelectedByTagHealthAndFilter(t *testing.T) {
 	n.expect(404, "", "GET", "/v1/kv/_catalog?recurse", "")
 	n.expect(200, "true", "DELETE", "/v1/kv/?recurse", "")
 
-	n.ok(n.client.Agent().ServiceDeregister("b"))
-	if got := n.ids("", false, ""); got != "b@10.0.0.7 a/1@127.0.0.1" {
+	n.must(n.client.Agent().ServiceDeregister("b"))
+	if got := n.instanceIDs("", false, ""); got != "b@10.0.0.7 a/1@127.0.0.1" {
 		t.Errorf("after one host has deregistered: %q", got)
 	}
 	_, err = n.client.Catalog().Deregister(&api.CatalogDeregistration{Node: other.Node.Name}, nil)
-	n.ok(err)
+	n.must(err)
 	n.expect(200, "null", "GET", "/v1/catalog/node/"+other.Node.Name, "")
 }
 
@@ -84,10 +85,10 @@ func TestBlockingReadOfAServiceWakesOnlyForItsChanges(t *testing.T) {
 		return meta, err
 	}
 	meta, err := read(nil)
-	n.ok(err)
+	n.must(err)
 	index := meta.LastIndex
 	for _, c := range [][2]string{{"check/fail/service:a", "critical"}, {"service/deregister/a", "gone"}} {
-		wait := n.block(read, index)
+		wait := n.startBlockingRead(read, index)
 		n.register("a")
 		n.expect(200, "", "PUT", registerPath, fmt.Sprintf(`{"name":"web%d"}`, index))
 		if c[1] == "critical" {
@@ -165,7 +166,7 @@ func TestBadReadsOfTheCatalogNameTheParameter(t *testing.T) {
 	n.expect(400, "Missing name", "GET", "/v1/health/service/", "")
 	for _, filter := range []string{"Service ==", "Nothing == 1", "Service.Port == x", "Service.ID matches `(`",
 		"Service.Port is empty", "Service.Tags == a", "a in Service.Port", "Service.Port matches a",
-		strings.Repeat("(", 100) + "a == 1" + strings.Repeat(")", 100), strings.Repeat("x", filterBytes+1)} {
+		strings.Repeat("(", 100) + "a == 1" + strings.Repeat(")", 100), strings.Repeat("x", maxFilterBytes+1)} {
 		n.expect(400, "Invalid filter", "GET", "/v1/health/service/web?filter="+url.QueryEscape(filter), "")
 	}
 }
@@ -173,8 +174,8 @@ func TestBadReadsOfTheCatalogNameTheParameter(t *testing.T) {
 func TestCatalogEnforcesRights(t *testing.T) {
 	n := newNode(t)
 	n.register("a")
-	as := n.enableUsers()
-	n.expect(403, `all keys from "_catalog/s/"`, "GET", "/v1/catalog/services", "", as("ann")...)
+	authHeader := n.enableUsers()
+	n.expect(403, `all keys from "_catalog/s/"`, "GET", "/v1/catalog/services", "", authHeader("ann")...)
 	for role, p := range map[string]kv.Permission{
 		"ann":    {Span: kv.Prefix("_catalog/s/web/"), Access: kv.MayReadWrite},
 		"bob":    {Span: kv.Prefix("_catalog/s/db/"), Access: kv.MayReadWrite},
@@ -182,10 +183,11 @@ func TestCatalogEnforcesRights(t *testing.T) {
 	} {
 		root := store.Caller{Identity: kv.Identity{User: kv.Root}}
 		_, err := n.Store.Do(t.Context(), root, kv.GrantPermission{Role: role, Permission: p})
-		n.ok(err)
+		n.must(err)
 	}
-	n.expect(403, `all keys from "_catalog/s/db/"`, "GET", "/v1/health/service/db", "", as("ann")...)
-	n.expect(403, "", "PUT", registerPath, `{"name":"db","check":{"ttl":"1h","status":"passing"}}`, as("reader")...)
+	n.expect(403, `all keys from "_catalog/s/db/"`, "GET", "/v1/health/service/db", "", authHeader("ann")...)
+	n.expect(403, "", "PUT", registerPath, `{"name":"db","check":{"ttl":"1h","status":"passing"}}`,
+		authHeader("reader")...)
 	leases, err := n.Store.Ask(t.Context(), store.Caller{Identity: kv.Identity{User: kv.Root}}, flat.Linearizable,
 		&query.Query{Kind: query.Leases})
 	if err != nil || len(leases.Leases) != 1 {
@@ -209,7 +211,7 @@ func TestCatalogEnforcesRights(t *testing.T) {
 			if strings.Contains(c.allowed, user) {
 				status = 200
 			}
-			n.expect(status, "", method, "/v1/"+path, c.body, as(user)...)
+			n.expect(status, "", method, "/v1/"+path, c.body, authHeader(user)...)
 		}
 	}
 }

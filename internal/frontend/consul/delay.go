@@ -7,15 +7,16 @@ import (
 	"paxos/internal/store/flat"
 )
 
-// findDelays finds the lock delays that run in the trees that a draft deletes. They go on, because the holder that has
-// expired may still be at work. Each span of d.delays holds only the guards of such delays, and its condition fails if
-// a lock is acquired there meanwhile.
+// findDelays finds the lock delays that are running in the trees that a draft deletes. A lock delay is a guard (see
+// entry.go) whose session has expired. Such a guard must survive the deletion, because the former holder may still be
+// working. findDelays adds conditions to d.delays. The span of each holds only such guards, and the condition fails if
+// a lock is acquired in that span meanwhile.
 func (s *Server) findDelays(ctx context.Context, r *request, d *draft) error {
-	for _, prefix := range d.deleted {
+	for _, prefix := range d.deletedPrefixes {
 		guards, holders := kv.Leased.Span(treeSpan(prefix)), kv.Lasting.Span(treeSpan(prefix))
-		read, err := s.Store.Txn(ctx, r.by, flat.Linearizable, kv.Txn{
+		read, err := s.Store.Txn(ctx, r.caller, flat.Linearizable, kv.Txn{
 			If:   []kv.Compare{{Span: guards, Target: kv.TargetVersion, Relation: kv.Greater}}, // if there is a guard
-			Then: []kv.Op{rangeOf(guards), {Range: &kv.Range{Span: holders, KeysOnly: true}}},
+			Then: []kv.Op{rangeOp(guards), {Range: &kv.Range{Span: holders, KeysOnly: true}}},
 		})
 		if err != nil && flat.CodeOf(err) != kv.FailDenied { // deleting a tree needs only the right to write
 			return err
@@ -30,7 +31,7 @@ func (s *Server) findDelays(ctx context.Context, r *request, d *draft) error {
 	return nil
 }
 
-// delaySpans returns a span for each run of guards whose keys have no living holder.
+// delaySpans returns a span for each run of consecutive guards whose keys are not held by a live session.
 func delaySpans(guards, annotations []kv.KeyValue) (spans []kv.Span) {
 	held := map[string]bool{}
 	for _, a := range annotations {
@@ -57,12 +58,12 @@ func (d *draft) deleteGuards(rest kv.Span) (list []kv.Op) {
 			continue
 		}
 		if rest.Key < delay.Span.Key {
-			list = append(list, deleteOf(kv.Span{Key: rest.Key, End: delay.Span.Key}))
+			list = append(list, deleteOp(kv.Span{Key: rest.Key, End: delay.Span.Key}))
 		}
 		rest.Key = delay.Span.End
 	}
 	if rest.Key < rest.End {
-		list = append(list, deleteOf(rest))
+		list = append(list, deleteOp(rest))
 	}
 	return list
 }

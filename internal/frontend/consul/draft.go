@@ -11,17 +11,18 @@ import (
 	"paxos/internal/kv"
 )
 
-// A draft is the part of the store that a transaction touches, in memory. Operations are played on it in their order,
-// and each sees what those before it did. The store gets only the last state of each key.
+// A draft is an in-memory copy of the part of the store that a Consul transaction touches. The operations are simulated
+// on it in order, and each sees the effects of the earlier ones. Only the final state of each key is written to the
+// store. entry.go explains how a key of Consul is stored, with its annotation and its guard.
 type draft struct {
-	operations []operation
-	names      []string // of keys, sorted
-	keys       map[string]*draftKey
-	ids        []string            // of the sessions that want a lock
-	sessions   map[string]*session // those of them that exist
-	deleted    []string            // prefixes
-	delays     []kv.Compare        // see findDelays
-	// revision is the index of what the operations write. Until the store has told it, it is above all others.
+	operations      []operation
+	names           []string // the names of the keys, sorted
+	keys            map[string]*draftKey
+	sessionIDs      []string            // the sessions named by lock operations
+	sessions        map[string]*session // the sessions in sessionIDs; nil if missing
+	deletedPrefixes []string
+	delays          []kv.Compare // see findDelays
+	// revision is the index of the transaction's writes. It is MaxUint64 until the store has reported the real one.
 	revision index
 }
 
@@ -37,7 +38,7 @@ type draftKey struct {
 
 type keyState struct {
 	entry
-	lease      kv.LeaseID // of the key itself
+	lease      kv.LeaseID // the lease of the key itself
 	guardLease kv.LeaseID // 0 for no guard
 }
 
@@ -52,27 +53,27 @@ func newDraft(operations []operation) *draft {
 		if !o.isTree() {
 			d.keys[o.Key] = &draftKey{}
 		}
-		if o.Verb == verbLock && isSessionID(o.Session) && !slices.Contains(d.ids, o.Session) {
-			d.ids = append(d.ids, o.Session)
+		if o.Verb == verbLock && isSessionID(o.Session) && !slices.Contains(d.sessionIDs, o.Session) {
+			d.sessionIDs = append(d.sessionIDs, o.Session)
 		}
 	}
 	d.names = slices.Sorted(maps.Keys(d.keys))
 	return d
 }
 
-// keyRanges are the reads whose responses load takes.
+// keyRanges returns the reads of the draft's keys and sessions. Pass their responses to load.
 func (d *draft) keyRanges() (list []kv.Op) {
 	for _, name := range d.names {
 		key := keySpan(name)
-		list = append(list, rangeOf(key), rangeOf(kv.Lasting.Span(key)), rangeOf(kv.Leased.Span(key)))
+		list = append(list, rangeOp(key), rangeOp(kv.Lasting.Span(key)), rangeOp(kv.Leased.Span(key)))
 	}
-	for _, id := range d.ids {
-		list = append(list, rangeOf(sessionSpan(id)))
+	for _, id := range d.sessionIDs {
+		list = append(list, rangeOp(sessionSpan(id)))
 	}
 	return list
 }
 
-// treeRanges are the reads whose responses play takes.
+// treeRanges returns the reads for the get-tree operations. Pass their responses to simulate.
 func (d *draft) treeRanges() (list []kv.Op) {
 	for _, o := range d.operations {
 		if o.Verb == verbGetTree {
@@ -82,7 +83,7 @@ func (d *draft) treeRanges() (list []kv.Op) {
 	return list
 }
 
-// load takes the responses to keyRanges, and gives those after them.
+// load fills the draft from the responses to keyRanges, and returns the remaining responses.
 func (d *draft) load(responses []kv.Response) (rest []kv.Response, err error) {
 	for _, name := range d.names {
 		k := d.keys[name]
@@ -93,20 +94,20 @@ func (d *draft) load(responses []kv.Response) (rest []kv.Response, err error) {
 			return nil, err
 		}
 		if k.annotation.Lease != 0 && k.before.Session == "" {
-			k.before.guardLease = 0 // the holder lives, and has lost the key to a delete of another API
+			k.before.guardLease = 0 // the session is alive, but another API has deleted its key
 		}
 	}
-	for i, id := range d.ids {
+	for i, id := range d.sessionIDs {
 		if d.sessions[id], err = onlySession(responses[i]); err != nil {
 			return nil, err
 		}
 	}
-	return responses[len(d.ids):], nil
+	return responses[len(d.sessionIDs):], nil
 }
 
-// play plays all operations, from the state that was loaded.
-func (d *draft) play(trees []kv.Response) (done outcome, _ error) {
-	d.deleted = nil
+// simulate runs all operations, starting from the state that was loaded. trees are the responses to treeRanges.
+func (d *draft) simulate(trees []kv.Response) (out txnOutcome, _ error) {
+	d.deletedPrefixes = nil
 	for _, k := range d.keys {
 		k.keyState, k.changed = k.before, false
 	}
@@ -115,25 +116,25 @@ func (d *draft) play(trees []kv.Response) (done outcome, _ error) {
 		case verbGetTree:
 			stored, err := entriesOf(trees)
 			if err != nil {
-				return outcome{}, err
+				return txnOutcome{}, err
 			}
-			done.results, trees = append(done.results, d.tree(o.Key, stored)...), trees[2:]
+			out.results, trees = append(out.results, d.tree(o.Key, stored)...), trees[2:]
 		case verbDeleteTree:
 			d.deleteTree(o.Key)
 		default:
 			k := d.keys[o.Key]
-			if why := d.refuses(k, o); why != "" {
+			if why := d.failureReason(k, o); why != "" {
 				noSession := o.Verb == verbLock && d.sessions[o.Session] == nil
-				done.failures = append(done.failures, failure{i, why, noSession})
+				out.failures = append(out.failures, failure{i, why, noSession})
 			} else if result, has := d.apply(k, o); has {
-				done.results = append(done.results, result)
+				out.results = append(out.results, result)
 			}
 		}
 	}
-	return done, nil
+	return out, nil
 }
 
-// tree gives the entries with a prefix, of which the store has given its own.
+// tree returns the entries with a prefix: the stored entries, with the draft's changes applied.
 func (d *draft) tree(prefix string, stored []entry) []entry {
 	list := slices.DeleteFunc(stored, func(e entry) bool { return d.keys[e.Key] != nil || d.isDeleted(e.Key) })
 	for _, name := range d.names {
@@ -148,14 +149,14 @@ func (d *draft) tree(prefix string, stored []entry) []entry {
 }
 
 func (d *draft) isDeleted(name string) bool {
-	return slices.ContainsFunc(d.deleted, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
+	return slices.ContainsFunc(d.deletedPrefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 }
 
-// deleteTree keeps d.deleted free of prefixes of each other.
+// deleteTree deletes the keys with a prefix. No entry of d.deletedPrefixes is ever a prefix of another.
 func (d *draft) deleteTree(prefix string) {
 	inTree := func(name string) bool { return strings.HasPrefix(name, prefix) }
 	if !d.isDeleted(prefix) {
-		d.deleted = append(slices.DeleteFunc(d.deleted, inTree), prefix)
+		d.deletedPrefixes = append(slices.DeleteFunc(d.deletedPrefixes, inTree), prefix)
 	}
 	for name, k := range d.keys {
 		if inTree(name) {
@@ -164,8 +165,9 @@ func (d *draft) deleteTree(prefix string) {
 	}
 }
 
-// refuses says why an operation on one key fails, "" if it does not. Programs look for parts of these texts.
-func (d *draft) refuses(k *draftKey, o *operation) string {
+// failureReason returns why an operation on one key fails, or "" if it succeeds. Programs look for parts of these
+// texts.
+func (d *draft) failureReason(k *draftKey, o *operation) string {
 	k.observed = k.observed || o.Verb != verbSet && o.Verb != verbDelete
 	needsKey := o.Verb == verbGet || o.Verb == verbCheckIndex || o.Verb == verbCheckSession
 	needsIndex := o.Verb == verbCAS || o.Verb == verbCheckIndex || o.Verb == verbDeleteCAS && k.exists()
@@ -176,7 +178,7 @@ func (d *draft) refuses(k *draftKey, o *operation) string {
 		return fmt.Sprintf("key %q doesn't exist", o.Key)
 	case o.Verb == verbCheckNotExists && k.exists():
 		return fmt.Sprintf("key %q exists", o.Key)
-	case needsIndex && (k.ModifyIndex != o.Index || k.changed && k.exists()): // nobody knows the new index
+	case needsIndex && (k.ModifyIndex != o.Index || k.changed && k.exists()): // no caller knows the new index
 		return fmt.Sprintf("%s of key %q failed, index is stale", o.Verb, o.Key)
 	case (o.Verb == verbUnlock || o.Verb == verbCheckSession) && k.Session != o.Session:
 		return fmt.Sprintf("%s of key %q failed, lock isn't held by session %.40q", o.Verb, o.Key, o.Session)
@@ -192,7 +194,7 @@ func (d *draft) refuses(k *draftKey, o *operation) string {
 	return ""
 }
 
-// apply applies an operation on one key that is not refused, and gives its result if it has one.
+// apply applies an operation on one key that has passed failureReason, and returns its result if it has one.
 func (d *draft) apply(k *draftKey, o *operation) (result entry, has bool) {
 	switch o.Verb {
 	case verbGet, verbGetOrEmpty:
@@ -212,7 +214,7 @@ func (d *draft) apply(k *draftKey, o *operation) (result entry, has bool) {
 
 func (d *draft) set(k *draftKey, o *operation) {
 	next := k.keyState
-	next.Value, next.Flags = value(o.Value), o.Flags
+	next.Value, next.Flags = entryValue(o.Value), o.Flags
 	switch {
 	case o.Verb == verbLock && k.Session == "":
 		holder := d.sessions[o.Session]
@@ -235,7 +237,7 @@ func (d *draft) set(k *draftKey, o *operation) {
 	k.keyState, k.changed = next, true
 }
 
-// remove deletes a key with its lock. The delay after a holder that has ended goes on.
+// remove deletes a key and its lock. A lock delay that is running after its holder's end continues.
 func (k *draftKey) remove() {
 	if !k.exists() {
 		return

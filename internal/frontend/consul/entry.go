@@ -15,15 +15,15 @@ import (
 //	its kv.Lasting annotation  extras  the holder's; when that ends, the state machine puts it again without one
 //	its kv.Leased annotation   none    the holder's delay lease, which ends LockDelay after the other
 //
-// The second is there only if the key has flags or was ever locked. The third is the guard: while it is there, no
-// other session gets the lock.
+// The second exists only if the key has flags or was ever locked. The third is the guard, which implements Consul's
+// lock delay: while it exists, no other session gets the lock.
 
 // entry is a key as Consul shows it. It exists if CreateIndex is not 0.
 type entry struct {
 	LockIndex   uint64
 	Key         string
 	Flags       uint64
-	Value       value
+	Value       entryValue
 	Session     string `json:",omitempty"`
 	CreateIndex index
 	ModifyIndex index
@@ -31,25 +31,25 @@ type entry struct {
 
 func (e *entry) exists() bool { return e.CreateIndex != 0 }
 
-// index is a revision that JSON has as a number, where a kv.Revision is a text.
+// index is a revision that JSON encodes as a number. A kv.Revision is encoded as a string.
 type index uint64
 
-// value is any bytes.
-type value string
+// entryValue is a key's value, which may be any bytes.
+type entryValue string
 
-// MarshalJSON implements json.Marshaler: it gives base64, or null for no bytes.
-func (v value) MarshalJSON() ([]byte, error) {
+// MarshalJSON implements json.Marshaler. It returns base64, or null for an empty value.
+func (v entryValue) MarshalJSON() ([]byte, error) {
 	if v == "" {
 		return []byte("null"), nil
 	}
 	return append(base64.StdEncoding.AppendEncode([]byte{'"'}, []byte(v)), '"'), nil
 }
 
-// extras are the fields of an entry that a key of the store lacks. Their JSON is on disks.
+// extras are the fields of an entry that a key of the store lacks. Their JSON is stored, so it must stay compatible.
 type extras struct {
 	Flags     uint64 `json:"flags,omitempty"`
 	LockIndex uint64 `json:"lockIndex,omitempty"`
-	Session   string `json:"session,omitempty"` // counts only while the annotation has a lease
+	Session   string `json:"session,omitempty"` // valid only while the annotation has a lease
 }
 
 func (e *entry) extras() extras { return extras{e.Flags, e.LockIndex, e.Session} }
@@ -57,32 +57,32 @@ func (e *entry) extras() extras { return extras{e.Flags, e.LockIndex, e.Session}
 // FlagsAnnotation returns the key and the value that give a stored key its flags. It must be written after that key, or
 // together with it.
 func FlagsAnnotation(key string, flags uint64) (annotation, value string) {
-	return kv.Lasting.Key(key), encode(extras{Flags: flags})
+	return kv.Lasting.Key(key), toJSON(extras{Flags: flags})
 }
 
-// CopyFlags returns the value of the annotation to, with the flags of the annotation from. Its lock stays. An empty
-// value stands for a key without an annotation.
+// CopyFlags returns the value of the annotation to, with its flags replaced by those of the annotation from. The lock
+// in to is kept. An empty value stands for a key without an annotation.
 func CopyFlags(to, from string) (value string, differs bool) {
 	var target, source extras
-	_, _ = json.Unmarshal([]byte(to), &target), json.Unmarshal([]byte(from), &source) // what is unreadable has no flags
+	_, _ = json.Unmarshal([]byte(to), &target), json.Unmarshal([]byte(from), &source) // invalid JSON has no flags
 	differs, target.Flags = target.Flags != source.Flags, source.Flags
-	return encode(target), differs
+	return toJSON(target), differs
 }
 
-func encode(v any) string {
-	b, _ := json.Marshal(v) // it is given only structs of numbers and texts
+func toJSON(v any) string {
+	b, _ := json.Marshal(v) // callers pass only values that always encode
 	return string(b)
 }
 
-// isCurrent reports whether a key exists, and an annotation is of it. The other APIs delete a key and leave its
-// annotation.
+// isCurrent reports whether a key exists, and an annotation belongs to it and not to a deleted key of the same name.
+// The other APIs delete a key without deleting its annotation.
 func isCurrent(key, annotation *kv.KeyValue) bool {
 	return key.Create != 0 && annotation.Mod >= key.Create
 }
 
 // entryOf joins a key and its kv.Lasting annotation. Either is zero if it is missing.
 func entryOf(name string, key, annotation *kv.KeyValue) (entry, error) {
-	e := entry{Key: name, Value: value(key.Value), CreateIndex: index(key.Create), ModifyIndex: index(key.Mod)}
+	e := entry{Key: name, Value: entryValue(key.Value), CreateIndex: index(key.Create), ModifyIndex: index(key.Mod)}
 	if !isCurrent(key, annotation) {
 		return e, nil
 	}
@@ -101,10 +101,10 @@ func keySpan(name string) kv.Span { return kv.Span{Key: kv.FlatKey(name)} }
 
 func treeSpan(prefix string) kv.Span { return kv.FlatSpan(kv.Prefix(prefix)) }
 
-func rangeOf(s kv.Span) kv.Op { return kv.Op{Range: &kv.Range{Span: s}} }
+func rangeOp(s kv.Span) kv.Op { return kv.Op{Range: &kv.Range{Span: s}} }
 
-// entryRanges are the reads whose responses entriesOf takes.
-func entryRanges(keys kv.Span) []kv.Op { return []kv.Op{rangeOf(keys), rangeOf(kv.Lasting.Span(keys))} }
+// entryRanges returns the reads of a span's keys and annotations. Pass their responses to entriesOf.
+func entryRanges(keys kv.Span) []kv.Op { return []kv.Op{rangeOp(keys), rangeOp(kv.Lasting.Span(keys))} }
 
 // entriesOf joins the keys of the first response with their annotations in the second.
 func entriesOf(responses []kv.Response) (list []entry, err error) {
@@ -123,7 +123,7 @@ func entriesOf(responses []kv.Response) (list []entry, err error) {
 	return list, nil
 }
 
-// onlyKey gives the key of a response, zero if it has none.
+// onlyKey returns the key of a response, or zero if it has none.
 func onlyKey(r kv.Response) kv.KeyValue {
 	if len(r.KVs) == 0 {
 		return kv.KeyValue{}

@@ -12,13 +12,13 @@ import (
 	"paxos/internal/store/catalog"
 )
 
-// externalService is the service of catalog/register. Callers send back what they have read, so the fields that only
-// answers have are ignored.
+// externalService is the service in a body of catalog/register. Callers send back what they have read, so the fields
+// that occur only in responses are ignored.
 type externalService catalog.Definition
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (s *externalService) UnmarshalJSON(b []byte) error {
-	err := serviceFields((*catalog.Definition)(s), fields{
+	err := serviceFields((*catalog.Definition)(s), fieldMap{
 		"Service": &s.Name, "CreateIndex": nil, "ModifyIndex": nil, "ContentHash": nil,
 		"Datacenter": new(scopeField("dc")),
 	}).decode(b)
@@ -37,7 +37,7 @@ type externalCheck struct {
 // UnmarshalJSON implements json.Unmarshaler.
 func (c *externalCheck) UnmarshalJSON(b []byte) error {
 	var d probeDefinition
-	err := fields{
+	err := fieldMap{
 		"Node": &c.node, "ServiceID": &c.serviceID, "CheckID": &c.ID, "Name": &c.Name, "Notes": &c.Notes,
 		"Status": &c.Status, "Output": &c.Output, "Type": &c.Kind, "Definition": &d,
 		"ServiceName": nil, "ServiceTags": nil, "CreateIndex": nil, "ModifyIndex": nil,
@@ -49,18 +49,18 @@ func (c *externalCheck) UnmarshalJSON(b []byte) error {
 		}
 	}
 	if len(d) > 0 {
-		c.Definition = json.RawMessage(encode(d))
+		c.Definition = json.RawMessage(toJSON(d))
 	}
 	return err
 }
 
-// probeDefinition is the fields of a check's Definition that are not empty. Their types are checked, because a wrong
-// one would make clients fail to read any list with that check.
+// probeDefinition holds the non-empty fields of a check's Definition. Their types are checked, because a wrong type
+// would make clients fail to decode any list that includes this check.
 type probeDefinition map[string]any
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (d *probeDefinition) UnmarshalJSON(b []byte) error {
-	known := fields{
+	known := fieldMap{
 		"HTTP": new(string), "Method": new(string), "Body": new(string), "Header": new(map[string][]string),
 		"TCP": new(string), "UDP": new(string), "GRPC": new(string), "OSService": new(string),
 		"TLSServerName": new(string), "TLSSkipVerify": new(bool), "TCPUseTLS": new(bool), "GRPCUseTLS": new(bool),
@@ -69,7 +69,7 @@ func (d *probeDefinition) UnmarshalJSON(b []byte) error {
 	err := known.decode(b)
 	*d = probeDefinition{}
 	for name, value := range known {
-		if period, is := value.(*duration); is && *period != 0 {
+		if period, ok := value.(*duration); ok && *period != 0 {
 			(*d)[name] = time.Duration(*period).String()
 		} else if !reflect.ValueOf(value).Elem().IsZero() {
 			(*d)[name] = value
@@ -78,7 +78,7 @@ func (d *probeDefinition) UnmarshalJSON(b []byte) error {
 	return err
 }
 
-// registerExternal writes any node, with a service and checks. As in Consul, nothing runs these checks.
+// registerExternal registers any node, with a service and checks. As in Consul, nothing runs these checks.
 func (s *Server) registerExternal(ctx context.Context, r *request) (answer, error) {
 	e := catalog.ExternalRegistration{Checks: map[string][]catalog.StaticCheck{}}
 	var (
@@ -86,7 +86,7 @@ func (s *Server) registerExternal(ctx context.Context, r *request) (answer, erro
 		last    *externalCheck
 		checks  []*externalCheck
 	)
-	err := fields{
+	err := fieldMap{
 		"Node": &e.Node.Name, "ID": &e.Node.ID, "Address": &e.Node.Address, "NodeMeta": &e.Node.Meta,
 		"TaggedAddresses": &e.Node.TaggedAddresses, "SkipNodeUpdate": &e.KeepNode, "Datacenter": new(scopeField("dc")),
 		"Service": &service, "Check": &last, "Checks": &checks,
@@ -104,32 +104,33 @@ func (s *Server) registerExternal(ctx context.Context, r *request) (answer, erro
 		}
 		e.Checks[c.serviceID] = append(e.Checks[c.serviceID], c.StaticCheck)
 	}
-	if r.asked.Subject = e.Node.Name + "/"; service != nil {
+	if r.auditEntry.Subject = e.Node.Name + "/"; service != nil {
 		e.Service = (*catalog.Definition)(service)
-		r.asked.Subject += cmp.Or(service.ID, service.Name)
+		r.auditEntry.Subject += cmp.Or(service.ID, service.Name)
 	}
-	return jsonAnswer(true), s.Catalog.RegisterExternal(ctx, r.by, e)
+	return jsonAnswer(true), s.Catalog.RegisterExternal(ctx, r.caller, e)
 }
 
-// deregisterOthers removes a check, an instance, or any node with its instances. As in Consul, they need not exist.
-func (s *Server) deregisterOthers(ctx context.Context, r *request) (answer, error) {
-	by := catalog.Caller{Caller: r.by}
+// deregisterExternal removes a check, an instance, or any node with its instances. As in Consul, it is not an error if
+// they do not exist.
+func (s *Server) deregisterExternal(ctx context.Context, r *request) (answer, error) {
+	caller := catalog.Caller{Caller: r.caller}
 	var serviceID, checkID string
-	err := fields{"Node": &by.Node.Name, "ServiceID": &serviceID, "CheckID": &checkID,
+	err := fieldMap{"Node": &caller.Node.Name, "ServiceID": &serviceID, "CheckID": &checkID,
 		"Datacenter": new(scopeField("dc")), "Address": nil, "WriteRequest": nil}.withScope().decode(r.body)
 	if err != nil {
 		return answer{}, decodeFailed(err)
 	}
-	by.Node.Name = strings.ToLower(by.Node.Name)
-	switch r.asked.Subject = by.Node.Name + "/" + cmp.Or(serviceID, checkID); {
-	case by.Node.Name == "":
+	caller.Node.Name = strings.ToLower(caller.Node.Name)
+	switch r.auditEntry.Subject = caller.Node.Name + "/" + cmp.Or(serviceID, checkID); {
+	case caller.Node.Name == "":
 		return answer{}, badRequest("field Node is missing")
 	case serviceID != "":
-		err = s.Catalog.Deregister(ctx, by, serviceID)
+		err = s.Catalog.Deregister(ctx, caller, serviceID)
 	case checkID != "":
-		err = s.Catalog.RemoveCheck(ctx, by, checkID)
+		err = s.Catalog.RemoveCheck(ctx, caller, checkID)
 	default:
-		err = s.Catalog.DeregisterNode(ctx, by)
+		err = s.Catalog.DeregisterNode(ctx, caller)
 	}
 	if errors.Is(err, catalog.ErrUnknown) {
 		err = nil

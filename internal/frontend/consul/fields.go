@@ -14,15 +14,16 @@ import (
 	"paxos/internal/store/catalog"
 )
 
-// fields maps the names of a JSON object to pointers that take their values. Nil ignores a field.
-type fields map[string]any
+// fieldMap maps the field names of a JSON object to the pointers that receive their values. A nil pointer ignores the
+// field.
+type fieldMap map[string]any
 
-// foldName lets a name be written in any case, and with underscores, as Consul does.
+// foldName normalizes a field name. Like Consul, it ignores case and underscores.
 func foldName(name string) string { return strings.ToLower(strings.ReplaceAll(name, "_", "")) }
 
-// decode reads an object. Clients send fields that they do not use, so an unknown one may be empty. One with a value is
-// refused, because ignoring it would change what the caller has asked for.
-func (f fields) decode(b []byte) error {
+// decode decodes a JSON object. Clients send fields that they do not use, so an unknown field is allowed if it is
+// empty. An unknown field with a value is refused, because ignoring it would change what the caller asked for.
+func (f fieldMap) decode(b []byte) error {
 	var object map[string]json.RawMessage
 	if err := json.Unmarshal(b, &object); err != nil {
 		return fmt.Errorf("%.40q is not a JSON object", b)
@@ -41,7 +42,7 @@ func (f fields) decode(b []byte) error {
 		default:
 			err := json.Unmarshal(value, f[name])
 			if _, wrongType := errors.AsType[*json.UnmarshalTypeError](err); wrongType {
-				err = fmt.Errorf("%.40q is not %s", value, expected[reflect.TypeOf(f[name]).Elem().Kind()])
+				err = fmt.Errorf("%.40q is not %s", value, typeDescriptions[reflect.TypeOf(f[name]).Elem().Kind()])
 			}
 			if err != nil {
 				return fmt.Errorf("field %s: %w", name, err)
@@ -51,7 +52,7 @@ func (f fields) decode(b []byte) error {
 	return nil
 }
 
-var expected = map[reflect.Kind]string{
+var typeDescriptions = map[reflect.Kind]string{
 	reflect.String: "a string",
 	reflect.Int:    "a whole number without quotes",
 	reflect.Bool:   "true or false",
@@ -65,7 +66,7 @@ func isEmptyJSON(text []byte) bool {
 	return json.Unmarshal(text, &value) == nil && isEmpty(value)
 }
 
-// isEmpty reports whether a value of JSON asks for nothing, such as {"Native":false}.
+// isEmpty reports whether a decoded JSON value has only zero values, such as {"Native":false}.
 func isEmpty(value any) bool {
 	switch value := value.(type) {
 	case []any:
@@ -93,14 +94,14 @@ func (d *duration) UnmarshalJSON(b []byte) error {
 		return nil
 	}
 	parsed, err := time.ParseDuration(text)
-	// Whoever writes a small number means seconds.
+	// Refuse a value below a millisecond: the caller probably meant seconds.
 	if *d = duration(parsed); err != nil || parsed != 0 && parsed < time.Millisecond {
 		return fmt.Errorf(`invalid duration: %.40q is not a duration such as "10s"`, strings.Trim(string(b), `"`))
 	}
 	return nil
 }
 
-// checkBody is a check as it is registered.
+// checkBody is a check in the body of a registration.
 type checkBody struct {
 	catalog.Check
 	serviceID string
@@ -108,7 +109,7 @@ type checkBody struct {
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (c *checkBody) UnmarshalJSON(b []byte) error {
-	return fields{
+	return fieldMap{
 		"ID": &c.ID, "CheckID": &c.ID, "Name": &c.Name, "Notes": &c.Notes, "ServiceID": &c.serviceID,
 		"Status": &c.Initial, "DeregisterCriticalServiceAfter": (*duration)(&c.RemoveAfter),
 		"TTL": (*duration)(&c.TTL), "HTTP": &c.HTTP, "TCP": &c.TCP,
@@ -121,8 +122,8 @@ func (c *checkBody) UnmarshalJSON(b []byte) error {
 }
 
 // serviceFields adds the fields that a service has in both kinds of registration.
-func serviceFields(d *catalog.Definition, f fields) fields {
-	maps.Copy(f, fields{
+func serviceFields(d *catalog.Definition, f fieldMap) fieldMap {
+	maps.Copy(f, fieldMap{
 		"ID": &d.ID, "Address": &d.Address, "Port": &d.Port, "Tags": &d.Tags, "Meta": &d.Meta,
 		"Weights": &d.Weights, "TaggedAddresses": &d.TaggedAddresses, "EnableTagOverride": &d.EnableTagOverride,
 		"Token": nil, "Locality": nil,
@@ -134,7 +135,7 @@ func serviceFields(d *catalog.Definition, f fields) fields {
 func parseService(b []byte) (d catalog.Definition, _ error) {
 	var first checkBody
 	var checks []checkBody
-	err := serviceFields(&d, fields{"Name": &d.Name, "Check": &first, "Checks": &checks}).decode(b)
+	err := serviceFields(&d, fieldMap{"Name": &d.Name, "Check": &first, "Checks": &checks}).decode(b)
 	if d.ID == "" {
 		d.ID = d.Name
 	}

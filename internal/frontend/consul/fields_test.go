@@ -15,8 +15,8 @@ import (
 	"paxos/internal/store/catalog"
 )
 
-// harmless has the fields that may be ignored, each with the reason.
-var harmless = map[string]string{
+// ignoredFields lists the fields that may be ignored, each with the reason.
+var ignoredFields = map[string]string{
 	"Namespace":   "its sample is the only namespace",
 	"Partition":   "its sample is the only partition",
 	"Locality":    "only the mesh routes by it",
@@ -30,8 +30,8 @@ var harmless = map[string]string{
 	"CatalogRegistration.SkipNodeUpdate": "the node is new; TestCatalogRegisterKeepsExternalServices has an old one",
 }
 
-// samples has values for the fields that do not take any value of their type.
-var samples = map[string]any{
+// sampleValues has values for the fields that do not accept an arbitrary value of their type.
+var sampleValues = map[string]any{
 	"Interval": "7s", "Timeout": "7s", "TTL": "7h", "DeregisterCriticalServiceAfter": "7h", "Status": "warning",
 	"HTTP": "http://10.0.0.8/", "TCP": "10.0.0.8:80", "Method": "HEAD", "ServiceID": "other",
 	"Weights": map[string]int{"Passing": 3}, "Connect": map[string]bool{"Native": true},
@@ -65,24 +65,24 @@ func sampleOf(t reflect.Type) any {
 
 // requestForm describes how to send one request type of Consul's client.
 type requestForm struct {
-	value   any
-	path    string
-	frame   string // the body, with %s for the value
-	least   string // a value with only the fields that it needs
-	refused string // the fields that are refused
+	value        any
+	path         string
+	bodyTemplate string // the body, with %s for the value
+	minimal      string // the JSON of a value with only the required fields
+	refused      string // the fields that are refused
 }
 
 const (
-	nodeFrame   = `{"Node":"ip-127-0-0-1","Address":"127.0.0.1",`
-	leastProbe  = `"HTTP":"http://10.0.0.7/","Interval":"5s","FailuresBeforeCritical":5}`
-	otherProbes = "ScriptArgs DockerContainerID Shell Body TCPUseTLS UDP GRPC GRPCUseTLS H2PING H2PingUseTLS " +
+	nodeFrame    = `{"Node":"ip-127-0-0-1","Address":"127.0.0.1",`
+	minimalProbe = `"HTTP":"http://10.0.0.7/","Interval":"5s","FailuresBeforeCritical":5}`
+	otherProbes  = "ScriptArgs DockerContainerID Shell Body TCPUseTLS UDP GRPC GRPCUseTLS H2PING H2PingUseTLS " +
 		"AliasNode AliasService"
 )
 
 var requestForms = []requestForm{
 	{api.AgentServiceRegistration{}, registerPath, `%s`, `{"Name":"db"}`, "Kind SocketPath Proxy Connect"},
-	{api.AgentServiceCheck{}, registerPath, `{"Name":"db","Check":%s}`, `{` + leastProbe, otherProbes},
-	{api.AgentCheckRegistration{}, "/v1/agent/check/register", `%s`, `{"Name":"c","ServiceID":"web",` + leastProbe,
+	{api.AgentServiceCheck{}, registerPath, `{"Name":"db","Check":%s}`, `{` + minimalProbe, otherProbes},
+	{api.AgentCheckRegistration{}, "/v1/agent/check/register", `%s`, `{"Name":"c","ServiceID":"web",` + minimalProbe,
 		otherProbes},
 	{api.CatalogRegistration{}, externalPath, `%s`, `{"Node":"n","Address":"n"}`, "Datacenter"},
 	{api.AgentService{}, externalPath, nodeFrame + `"Service":%s}`, `{"Service":"db"}`,
@@ -94,32 +94,32 @@ var requestForms = []requestForm{
 
 // send registers two services, and then sends the minimal value with the fields in more added. It returns the refusal,
 // or else what the catalog holds afterwards.
-func (f *requestForm) send(n *node, more map[string]any) (stored, refusal string) {
+func (f *requestForm) send(n *testNode, more map[string]any) (stored, refusal string) {
 	for _, name := range []string{"ip-127-0-0-1", "n", "sample"} {
 		n.expect(200, "", "PUT", "/v1/catalog/deregister", `{"Node":"`+name+`"}`)
 	}
 	n.expect(200, "", "PUT", registerPath, `{"Name":"web"}`)
 	n.expect(200, "", "PUT", registerPath, `{"Name":"other"}`)
 	var value map[string]any
-	n.ok(json.Unmarshal([]byte(f.least), &value))
+	n.must(json.Unmarshal([]byte(f.minimal), &value))
 	if more["TTL"] != nil {
 		value["HTTP"], value["Interval"] = nil, nil
 	} else if more["TCP"] != nil {
 		value["HTTP"] = nil
 	}
 	maps.Copy(value, more)
-	if response, body := n.call("PUT", f.path, fmt.Sprintf(f.frame, encode(value))); response.StatusCode != 200 {
+	if response, body := n.call("PUT", f.path, fmt.Sprintf(f.bodyTemplate, toJSON(value))); response.StatusCode != 200 {
 		return "", response.Status + ": " + body
 	}
-	for _, k := range n.write(rangeOf(catalog.Span(""))).Responses[0].KVs {
+	for _, k := range n.write(rangeOp(catalog.Span(""))).Responses[0].KVs {
 		stored += k.Key + k.Value
 	}
 	return stored, ""
 }
 
-// A field counts as honoured if it changes what the catalog holds. The tests of the checker and of the reads show what
-// follows from that.
-func TestEveryFieldOfARegistrationIsHonouredHarmlessOrRefused(t *testing.T) {
+// Each field of the request types of Consul's client must change what the catalog holds, be listed in ignoredFields, or
+// be refused by name. The tests of the checker and of the reads cover the effects of the stored fields.
+func TestRegistrationFieldsAreStoredIgnoredOrRefused(t *testing.T) {
 	n := newNode(t)
 	n.Settings.Catalog.Networks = []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")} // no checker runs
 	for _, form := range requestForms {
@@ -134,8 +134,9 @@ func TestEveryFieldOfARegistrationIsHonouredHarmlessOrRefused(t *testing.T) {
 				continue
 			}
 			full, sample := kind.Name()+"."+name, sampleOf(field.Type)
-			stored, refusal := form.send(n, map[string]any{name: cmp.Or(samples[full], samples[name], sample)})
-			switch ignored := harmless[name]+harmless[full] != ""; {
+			stored, refusal := form.send(n,
+				map[string]any{name: cmp.Or(sampleValues[full], sampleValues[name], sample)})
+			switch ignored := ignoredFields[name]+ignoredFields[full] != ""; {
 			case strings.Contains(" "+form.refused+" ", " "+name+" "):
 				cause, _, _ := strings.Cut(strings.ToLower(refusal), "; there are")
 				if !strings.HasPrefix(cause, "400") || !strings.Contains(cause, strings.ToLower(name)) {
@@ -153,10 +154,10 @@ func TestEveryFieldOfARegistrationIsHonouredHarmlessOrRefused(t *testing.T) {
 func TestFieldsWithoutEffectAreAccepted(t *testing.T) {
 	n := newNode(t)
 	n.expect(200, "", "PUT", registerPath, `{"Name":"web","Connect":{"Native":false,"SidecarService":null}}`)
-	n.ok(n.client.Agent().ServiceRegister(&api.AgentServiceRegistration{Name: "web",
+	n.must(n.client.Agent().ServiceRegister(&api.AgentServiceRegistration{Name: "web",
 		Proxy: &api.AgentServiceConnectProxyConfig{}, Connect: &api.AgentServiceConnect{}}))
 	_, err := n.client.Catalog().Register(&api.CatalogRegistration{Node: "n", Address: "n",
 		Service: &api.AgentService{Service: "db"}, Check: &api.AgentCheck{Name: "c"}}, nil)
-	n.ok(err)
+	n.must(err)
 	n.expect(400, `field "connect"`, "PUT", registerPath, `{"name":"web","connect":{"sidecar_service":{}}}`)
 }

@@ -14,12 +14,13 @@ import (
 
 // Bounds of the parameter filter. The parser's work can grow exponentially with the depth of parentheses.
 const (
-	filterBytes = 4 << 10
-	filterSteps = 1 << 20
+	maxFilterBytes = 4 << 10
+	maxFilterSteps = 1 << 20
 )
 
-// filter is the parameter of that name. Consul uses an early release of go-bexpr, whose selectors reach through lists
-// and through missing keys of maps. Later releases need that spelled out, so a filter is translated.
+// filter is the parsed query parameter "filter". Consul uses an early release of go-bexpr, whose selectors implicitly
+// reach through lists and through missing keys of maps. The release used here needs that spelled out, so the filter is
+// translated before it is evaluated.
 type filter struct {
 	parsed    grammar.Expression
 	evaluator *bexpr.Evaluator // nil before the first item
@@ -33,13 +34,13 @@ func invalidFilter(err error) error { return badRequest("Invalid filter: %.300q"
 func parseFilter(text string) (*filter, error) {
 	if text == "" {
 		return nil, nil
-	} else if len(text) > filterBytes {
-		return nil, badRequest("Invalid filter: it has %d bytes, at most %d are allowed", len(text), filterBytes)
+	} else if len(text) > maxFilterBytes {
+		return nil, badRequest("Invalid filter: it has %d bytes, at most %d are allowed", len(text), maxFilterBytes)
 	}
 	escaped := stringLiteral.ReplaceAllStringFunc(text, escapeSlash)
-	parsed, err := grammar.Parse("", []byte(escaped), grammar.MaxExpressions(filterSteps))
-	if err != nil && escaped != text { // a selector is written as a JSON pointer
-		parsed, err = grammar.Parse("", []byte(text), grammar.MaxExpressions(filterSteps))
+	parsed, err := grammar.Parse("", []byte(escaped), grammar.MaxExpressions(maxFilterSteps))
+	if err != nil && escaped != text { // the literal was a selector, written as a JSON pointer
+		parsed, err = grammar.Parse("", []byte(text), grammar.MaxExpressions(maxFilterSteps))
 	}
 	if err != nil {
 		return nil, invalidFilter(err)
@@ -60,7 +61,7 @@ func (f *filter) matches(item any) (matches bool, err error) {
 	if f.evaluator == nil {
 		text := translate(f.parsed, reflect.TypeOf(item)).text
 		// The translation may be nested more deeply.
-		if f.evaluator, err = bexpr.CreateEvaluator(text, bexpr.WithMaxExpressions(4*filterSteps)); err != nil {
+		if f.evaluator, err = bexpr.CreateEvaluator(text, bexpr.WithMaxExpressions(4*maxFilterSteps)); err != nil {
 			return false, invalidFilter(err)
 		}
 	}
@@ -87,8 +88,8 @@ type clause struct {
 }
 
 // operand returns the text for use beside an operator, in parentheses only if it needs them.
-func (c clause) operand(of precedence) string {
-	if c.level < of {
+func (c clause) operand(outer precedence) string {
+	if c.level < outer {
 		return "(" + c.text + ")"
 	}
 	return c.text
@@ -100,7 +101,8 @@ func and(a, b clause) clause {
 
 func or(a, b clause) clause { return clause{a.operand(orLevel) + " or " + b.operand(orLevel), orLevel} }
 
-// translate returns an expression on items of a type in the language of go-bexpr.
+// translate converts an expression in Consul's dialect to the current syntax of go-bexpr. item is the type of the
+// filtered items.
 func translate(e grammar.Expression, item reflect.Type) clause {
 	switch e := e.(type) {
 	case *grammar.UnaryExpression:
@@ -120,27 +122,28 @@ func translate(e grammar.Expression, item reflect.Type) clause {
 	return translateMatch(match, "", item, match.Selector.Path)
 }
 
-// translateMatch translates a match whose selector has reached a value of type t, and continues with the path rest.
-func translateMatch(m *grammar.MatchExpression, reached string, t reflect.Type, rest []string) clause {
+// translateMatch translates a match. selector is the part of its path that is translated already, t is the type that
+// this part selects, and rest is the remaining path.
+func translateMatch(m *grammar.MatchExpression, selector string, t reflect.Type, rest []string) clause {
 	switch kind := t.Kind(); {
 	case len(rest) == 0:
 	case kind == reflect.Pointer:
-		return translateMatch(m, reached, t.Elem(), rest)
+		return translateMatch(m, selector, t.Elem(), rest)
 	case kind == reflect.Struct:
 		if field, found := t.FieldByName(rest[0]); found {
-			return translateMatch(m, selectorText(reached, rest[0]), field.Type, rest[1:])
+			return translateMatch(m, selectorText(selector, rest[0]), field.Type, rest[1:])
 		}
 	case kind == reflect.Slice && strings.Trim(rest[0], "0123456789") != "": // one item must match
 		inner := translateMatch(m, "item", t.Elem(), rest)
-		return clause{fmt.Sprintf("any %s as item { %s }", reached, inner.text), quantifierLevel}
+		return clause{fmt.Sprintf("any %s as item { %s }", selector, inner.text), quantifierLevel}
 	case kind == reflect.Map && len(rest) > 1:
-		inner := translateMatch(m, selectorText(reached, rest[0]), t.Elem(), rest[1:])
+		inner := translateMatch(m, selectorText(selector, rest[0]), t.Elem(), rest[1:])
 		if m.Operator.NotPresentDisposition() {
-			return or(clause{quote(rest[0]) + " not in " + reached, matchLevel}, inner)
+			return or(clause{quote(rest[0]) + " not in " + selector, matchLevel}, inner)
 		}
-		return and(clause{quote(rest[0]) + " in " + reached, matchLevel}, inner)
+		return and(clause{quote(rest[0]) + " in " + selector, matchLevel}, inner)
 	}
-	text := selectorText(reached, rest...) + " " + operators[m.Operator]
+	text := selectorText(selector, rest...) + " " + operators[m.Operator]
 	if m.Value != nil {
 		text += " " + quote(m.Value.Raw)
 	}
@@ -169,7 +172,8 @@ func selectorText(text string, path ...string) string {
 	return text
 }
 
-// quote returns a string literal. The parser ends one at the first double quote, even after a backslash.
+// quote returns a string literal. It escapes double quotes as \x22, because the parser ends a literal at the first
+// double quote, even after a backslash.
 func quote(text string) string {
 	quoted := strconv.Quote(text)
 	return escapeSlash(`"` + strings.ReplaceAll(quoted[1:len(quoted)-1], `\"`, `\x22`) + `"`)

@@ -71,7 +71,7 @@ func TestFilterSelectsAsInConsul(t *testing.T) {
 		`Checks.Name is empty or (all Checks as _, c { c.Status == passing })`: "a",
 		`not (crit in Checks.Status and Service.Connect.Native == false)`:      "a",
 	} {
-		if got := strings.ReplaceAll(n.ids("", false, filter), "@127.0.0.1", ""); got != want {
+		if got := strings.ReplaceAll(n.instanceIDs("", false, filter), "@127.0.0.1", ""); got != want {
 			t.Errorf("%s selects %q, want %q", filter, got, want)
 		}
 	}

@@ -31,7 +31,8 @@ func (r *request) freshness() (flat.Freshness, error) {
 	return flat.Freshness{MaxAge: min(fresh.MaxAge, bound), OutageAge: min(fresh.OutageAge, bound)}, err
 }
 
-// cacheControl returns the bounds in the header Cache-Control. As in Consul, it counts only with the parameter cached.
+// cacheControl returns the bounds in the header Cache-Control. As in Consul, the header applies only if the request has
+// the parameter cached.
 func (r *request) cacheControl() (flat.Freshness, error) {
 	if !r.query.Has("cached") {
 		return flat.CaughtUp, nil
@@ -55,16 +56,17 @@ func (r *request) cacheControl() (flat.Freshness, error) {
 	return flat.Freshness{MaxAge: maxAge, OutageAge: max(maxAge, ifError)}, nil
 }
 
-// readRanges reads ranges from one state, and notes its age in the request.
+// readRanges reads ranges from one state of the store, and records that state's age in the request.
 func (s *Server) readRanges(ctx context.Context, r *request, fresh flat.Freshness,
 	ranges []kv.Op) (query.Answer, error) {
-	a, err := s.Store.Ask(ctx, r.by, fresh, &query.Query{Kind: query.Read, Txn: kv.Flat{Txn: kv.Txn{Then: ranges}}})
+	a, err := s.Store.Ask(ctx, r.caller, fresh, &query.Query{Kind: query.Read, Txn: kv.Flat{Txn: kv.Txn{Then: ranges}}})
 	r.age = flat.AgeOf(&a)
 	return a, err
 }
 
-// describeState sets the headers that tell which state an answer is from. Header.Set would change Consul's spelling.
-func (s *Server) describeState(h http.Header, r *request, index kv.Revision) {
+// setStateHeaders sets the headers that describe the state an answer was read from. It avoids Header.Set, which would
+// change Consul's spelling of their names.
+func (s *Server) setStateHeaders(h http.Header, r *request, index kv.Revision) {
 	h["X-Consul-Index"] = []string{strconv.FormatUint(uint64(index), 10)}
 	h["X-Consul-KnownLeader"] = []string{strconv.FormatBool(s.Status().Leader != "")}
 	h["X-Consul-LastContact"] = []string{strconv.FormatInt(r.age.Milliseconds(), 10)}

@@ -10,8 +10,8 @@ import (
 )
 
 func TestFreshnessOfARequest(t *testing.T) {
-	seconds := func(most, inOutage time.Duration) *flat.Freshness {
-		return &flat.Freshness{MaxAge: most * time.Second, OutageAge: inOutage * time.Second}
+	seconds := func(maxAge, inOutage time.Duration) *flat.Freshness {
+		return &flat.Freshness{MaxAge: maxAge * time.Second, OutageAge: inOutage * time.Second}
 	}
 	for _, c := range []struct {
 		query, cacheControl string
@@ -34,7 +34,7 @@ func TestFreshnessOfARequest(t *testing.T) {
 	} {
 		query, _ := url.ParseQuery(c.query)
 		got, err := (&request{query: query, header: http.Header{"Cache-Control": {c.cacheControl}}}).freshness()
-		refused := err != nil && answerOf(err).status == http.StatusBadRequest
+		refused := err != nil && errorAnswer(err).status == http.StatusBadRequest
 		if refused != (c.want == nil) || !refused && got != *c.want {
 			t.Errorf("?%s with %q: got %v, %v; want %v", c.query, c.cacheControl, got, err, c.want)
 		}

@@ -13,23 +13,24 @@ import (
 	"paxos/internal/store/flat"
 )
 
-// keyRoom is what the keys of annotations need beyond a name, in bytes.
-const keyRoom = 16
+// annotationKeyBytes is how much longer an annotation's key may be than the name that it describes.
+const annotationKeyBytes = 16
 
 // checkName checks the name of a key, or a prefix, which may be empty.
 func (s *Server) checkName(name string, isPrefix bool) error {
 	if name == "" && !isPrefix {
 		return badRequest("Missing key name")
 	}
-	if most := s.Settings.MaxKeyBytes - keyRoom; len(name) > most {
-		return refuse(http.StatusRequestEntityTooLarge, "Key too long: it has %d bytes, at most %d are allowed",
-			len(name), most)
+	if limit := s.Settings.MaxKeyBytes - annotationKeyBytes; len(name) > limit {
+		return httpErrorf(http.StatusRequestEntityTooLarge, "Key too long: it has %d bytes, at most %d are allowed",
+			len(name), limit)
 	}
 	return nil
 }
 
-// listCopies returns the bytes that a listAnswer of keys needs: the list of entries, and the JSON of one value.
-func listCopies(size int64) int64 { return size/4 + 4*min(size, valueBytes) }
+// listCopies estimates the extra memory that a listAnswer needs for keys of the given total size: the list of entries,
+// and the JSON of one value.
+func listCopies(size int64) int64 { return size/4 + 4*min(size, maxValueBytes) }
 
 func (s *Server) getKeys(ctx context.Context, r *request) (answer, error) {
 	span, isPrefix := keySpan(r.name), r.query.Has("recurse") || r.query.Has("keys")
@@ -62,7 +63,7 @@ func (s *Server) getNames(ctx context.Context, r *request) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	separator := cmp.Or(r.query.Get("separator"), r.query.Get("seperator")) // Consul takes both
+	separator := cmp.Or(r.query.Get("separator"), r.query.Get("seperator")) // Consul accepts both spellings
 	names := make([]string, len(found.responses[0].KVs))
 	for i, key := range found.responses[0].KVs {
 		names[i] = kv.FlatName(key.Key)
@@ -78,7 +79,7 @@ func (s *Server) getNames(ctx context.Context, r *request) (answer, error) {
 	return a, nil
 }
 
-// putVerbs are the verbs of a PUT with one of these parameters.
+// putVerbs maps the query parameter of a PUT to its verb.
 var putVerbs = map[string]verb{"": verbSet, "cas": verbCAS, "acquire": verbLock, "release": verbUnlock}
 
 func (s *Server) putKey(ctx context.Context, r *request) (answer, error) {
@@ -91,15 +92,15 @@ func (s *Server) putKey(ctx context.Context, r *request) (answer, error) {
 	if o.lacksSession() {
 		return answer{}, badRequest("Missing session: use the ID that PUT /v1/session/create returned")
 	}
-	if o.Flags, err = r.number("flags"); err != nil {
+	if o.Flags, err = r.uintParam("flags"); err != nil {
 		return answer{}, err
 	}
 	return s.executeOne(ctx, r, o)
 }
 
 func (s *Server) deleteKeys(ctx context.Context, r *request) (answer, error) {
-	if said := r.query.Get("recurse"); strings.EqualFold(said, "false") || said == "0" {
-		r.query.Del("recurse") // Consul would delete the tree, which nobody means by this
+	if recurse := r.query.Get("recurse"); strings.EqualFold(recurse, "false") || recurse == "0" {
+		r.query.Del("recurse") // Consul would delete the tree, which the caller cannot intend
 	}
 	mode, err := r.oneOf("cas", "recurse")
 	if err != nil {
@@ -108,23 +109,23 @@ func (s *Server) deleteKeys(ctx context.Context, r *request) (answer, error) {
 	return s.executeOne(ctx, r, operation{Verb: deleteVerbs[mode], Key: r.name})
 }
 
-// deleteVerbs are the verbs of a DELETE with one of these parameters.
+// deleteVerbs maps the query parameter of a DELETE to its verb.
 var deleteVerbs = map[string]verb{"": verbDelete, "cas": verbDeleteCAS, "recurse": verbDeleteTree}
 
-// executeOne executes an operation with the index of the parameter cas, and answers whether it succeeded.
+// executeOne executes one operation, with the parameter cas as its Index. The answer is true or false.
 func (s *Server) executeOne(ctx context.Context, r *request, o operation) (answer, error) {
-	cas, err := r.number("cas")
+	cas, err := r.uintParam("cas")
 	o.Index = index(cas)
-	if err := cmp.Or(err, s.check(&o)); err != nil {
+	if err := cmp.Or(err, s.checkOperation(&o)); err != nil {
 		return answer{}, err
 	}
-	r.asked.Verb, r.asked.Keys = auditVerbs[o.Verb], []auditlog.Key{{Key: o.Key, Prefix: o.isTree()}}
-	done, err := s.execute(ctx, r, flat.Linearizable, []operation{o})
+	r.auditEntry.Verb, r.auditEntry.Keys = auditVerbs[o.Verb], []auditlog.Key{{Key: o.Key, Prefix: o.isTree()}}
+	result, err := s.execute(ctx, r, flat.Linearizable, []operation{o})
 	if err != nil {
 		return answer{}, err
 	}
-	if len(done.failures) > 0 && done.failures[0].noSession {
-		return answer{}, refuse(http.StatusInternalServerError, "%s", done.failures[0].What)
+	if len(result.failures) > 0 && result.failures[0].noSession {
+		return answer{}, httpErrorf(http.StatusInternalServerError, "%s", result.failures[0].What)
 	}
-	return jsonAnswer(len(done.failures) == 0), nil
+	return jsonAnswer(len(result.failures) == 0), nil
 }

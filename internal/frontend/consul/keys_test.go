@@ -64,23 +64,23 @@ func TestAnswersMatchConsulsFormat(t *testing.T) {
 
 func TestCheckAndSet(t *testing.T) {
 	n := newNode(t)
-	n.no(n.kv.CAS(&api.KVPair{Key: "k", ModifyIndex: 1}, nil))
-	n.yes(n.kv.CAS(&api.KVPair{Key: "k", Value: []byte("v"), Flags: 1<<64 - 1}, nil))
-	n.no(n.kv.CAS(&api.KVPair{Key: "k"}, nil))
+	n.wantFalse(n.kv.CAS(&api.KVPair{Key: "k", ModifyIndex: 1}, nil))
+	n.wantTrue(n.kv.CAS(&api.KVPair{Key: "k", Value: []byte("v"), Flags: 1<<64 - 1}, nil))
+	n.wantFalse(n.kv.CAS(&api.KVPair{Key: "k"}, nil))
 	first := n.get("k")
-	n.yes(n.kv.CAS(first, nil))
+	n.wantTrue(n.kv.CAS(first, nil))
 	if again := n.get("k"); again.ModifyIndex != first.ModifyIndex || again.Flags != 1<<64-1 {
-		t.Errorf("the same value again made %+v of %+v", again, first)
+		t.Errorf("after writing the same value: got %+v, was %+v", again, first)
 	}
 	n.put("k", "v")
 	plain := n.get("k")
-	if plain.ModifyIndex <= first.ModifyIndex || plain.Flags != 0 || n.annotations(kv.Lasting) > 0 {
-		t.Errorf("a put without flags made %+v of %+v", plain, first)
+	if plain.ModifyIndex <= first.ModifyIndex || plain.Flags != 0 || n.countAnnotations(kv.Lasting) > 0 {
+		t.Errorf("after a put without flags: got %+v, was %+v", plain, first)
 	}
-	n.no(n.kv.CAS(first, nil))
-	n.no(n.kv.DeleteCAS(first, nil))
-	n.yes(n.kv.DeleteCAS(n.get("k"), nil))
-	n.yes(n.kv.DeleteCAS(first, nil))
+	n.wantFalse(n.kv.CAS(first, nil))
+	n.wantFalse(n.kv.DeleteCAS(first, nil))
+	n.wantTrue(n.kv.DeleteCAS(n.get("k"), nil))
+	n.wantTrue(n.kv.DeleteCAS(first, nil))
 	if left := n.get("k"); left != nil {
 		t.Errorf("%+v is left", left)
 	}
@@ -117,7 +117,7 @@ func TestCountersLoseNoIncrement(t *testing.T) {
 
 func TestKeysAreSharedWithTheOtherAPIs(t *testing.T) {
 	n := newNode(t)
-	n.do(kv.Acquire{Name: "own", TTL: 60_000})
+	n.submit(kv.Acquire{Name: "own", TTL: 60_000})
 	names := []string{"a//b/../ç ?", "elections/x", "locks/x", "locks0", "values/x"}
 	for _, name := range names {
 		n.write(kv.Op{Put: &kv.Put{Key: kv.FlatKey(name), Value: "theirs"}})
@@ -125,12 +125,12 @@ func TestKeysAreSharedWithTheOtherAPIs(t *testing.T) {
 			t.Errorf("%s is %+v", name, pair)
 		}
 		_, err := n.kv.Put(&api.KVPair{Key: name, Value: []byte("ours"), Flags: 7}, nil)
-		n.ok(err)
-		if got := onlyKey(n.write(rangeOf(keySpan(name))).Responses[0]); got.Value != "ours" {
+		n.must(err)
+		if got := onlyKey(n.write(rangeOp(keySpan(name))).Responses[0]); got.Value != "ours" {
 			t.Errorf("%s is stored as %+v", name, got)
 		}
 	}
-	id := n.session(api.SessionEntry{})
+	id := n.createSession(api.SessionEntry{})
 	if got, _, err := n.kv.Keys("", "", nil); err != nil || !slices.Equal(got, names) {
 		t.Errorf("all keys are %q, %v", got, err)
 	}
@@ -139,18 +139,18 @@ func TestKeysAreSharedWithTheOtherAPIs(t *testing.T) {
 	n.expect(200, "true", "DELETE", "/v1/kv/?recurse", "")
 	n.expect(200, "[]", "GET", "/v1/kv/?keys", "")
 	n.expect(200, id, "GET", "/v1/session/list", "")
-	own := n.do(kv.Txn{Then: []kv.Op{rangeOf(kv.Locks.Span("own"))}}).Responses[0].Count
-	if own != 1 || n.annotations(kv.Lasting) != 0 {
-		t.Errorf("%d of the store's locks and %d annotations are left", own, n.annotations(kv.Lasting))
+	own := n.submit(kv.Txn{Then: []kv.Op{rangeOp(kv.Locks.Span("own"))}}).Responses[0].Count
+	if own != 1 || n.countAnnotations(kv.Lasting) != 0 {
+		t.Errorf("%d of the store's locks and %d annotations are left", own, n.countAnnotations(kv.Lasting))
 	}
 }
 
 func TestAPutKeepsTheLeaseOfAnotherAPI(t *testing.T) {
 	n := newNode(t)
-	lease := n.do(kv.Grant{TTL: 60_000}).Lease.ID
+	lease := n.submit(kv.Grant{TTL: 60_000}).Lease.ID
 	n.write(kv.Op{Put: &kv.Put{Key: "k", Lease: lease}})
 	n.expect(200, "true", "PUT", "/v1/kv/k?flags=3", "v")
-	n.do(kv.Revoke{ID: lease})
+	n.submit(kv.Revoke{ID: lease})
 	n.expect(404, "", "GET", "/v1/kv/k", "")
 	n.write(kv.Op{Put: &kv.Put{Key: "k"}})
 	n.expect(200, `"Flags":0`, "GET", "/v1/kv/k", "")
@@ -168,7 +168,7 @@ func TestBlockingReadsWakeOnChanges(t *testing.T) {
 		pairs, meta, err = n.kv.List("a/", o)
 		return meta, err
 	}
-	wait := n.block(get, 1)
+	wait := n.startBlockingRead(get, 1)
 	n.put("a/other", "v")
 	n.put("a/k", "1")
 	index := wait()
@@ -177,13 +177,13 @@ func TestBlockingReadsWakeOnChanges(t *testing.T) {
 	}
 	n.put("b", "1")
 	n.put("b", "2")
-	n.do(kv.Compact{Revision: n.Store.Revision()})
-	wait = n.block(get, index)
+	n.submit(kv.Compact{Revision: n.Store.Revision()})
+	wait = n.startBlockingRead(get, index)
 	n.put("a/k", "2")
 	if index = wait(); string(pair.Value) != "2" {
 		t.Fatalf("with a compacted index: %+v", pair)
 	}
-	wait = n.block(list, index)
+	wait = n.startBlockingRead(list, index)
 	n.put("b", "3")
 	n.expect(200, "true", "DELETE", "/v1/kv/a/k", "")
 	if after := wait(); after <= index || len(pairs) != 1 {
@@ -195,7 +195,7 @@ func TestBlockingReadsWakeOnChanges(t *testing.T) {
 	}
 }
 
-func TestBlockingReadsEnd(t *testing.T) {
+func TestBlockingReadsEndAtTimeoutOrShutdown(t *testing.T) {
 	n := newNode(t)
 	n.put("a/k", "v")
 	n.put("b", "v")
@@ -213,11 +213,11 @@ func TestBlockingReadsEnd(t *testing.T) {
 			t.Errorf("%s: index %s after %v", path, got, time.Since(begun))
 		}
 	}
-	wait := n.block(func(o *api.QueryOptions) (*api.QueryMeta, error) {
+	wait := n.startBlockingRead(func(o *api.QueryOptions) (*api.QueryMeta, error) {
 		_, meta, err := n.kv.Get("a/k", o)
 		return meta, err
 	}, 2)
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	n.server.Shutdown(ctx)
 	if index := wait(); index != 2 || n.Store.Watching() != 0 {
@@ -245,7 +245,7 @@ func TestBadInputIsRefusedAndChangesNothing(t *testing.T) {
 		{400, "Missing session", "PUT", "kv/k?acquire=", ""},
 		{500, "invalid session", "PUT", "kv/k?acquire=x", ""},
 		{500, "invalid session", "PUT", "kv/k?acquire=" + newSessionID(), ""},
-		{413, "524288", "PUT", "kv/k", strings.Repeat("v", valueBytes+1)},
+		{413, "524288", "PUT", "kv/k", strings.Repeat("v", maxValueBytes+1)},
 		{413, "4080", "PUT", "kv/" + strings.Repeat("k", 4081), ""},
 		{405, "GET, PUT, DELETE", "POST", "kv/k", "v"},
 		{404, "but not this one", "GET", "event/list", ""},
@@ -256,7 +256,7 @@ func TestBadInputIsRefusedAndChangesNothing(t *testing.T) {
 		{400, "operation 1: unknown KV verb", "PUT", "txn", `[{"KV":{"Verb":"set","Key":"k"}},{"KV":{"Verb":"x"}}]`},
 		{413, "too many operations", "PUT", "txn", "[" + strings.Repeat("{},", 128) + "{}]"},
 		{413, "Value too large", "PUT", "txn",
-			`[{"KV":{"Verb":"set","Key":"k","Value":"` + strings.Repeat("AAAA", valueBytes/3+1) + `"}}]`},
+			`[{"KV":{"Verb":"set","Key":"k","Value":"` + strings.Repeat("AAAA", maxValueBytes/3+1) + `"}}]`},
 		{400, "Invalid Session TTL", "PUT", "session/create", `{"TTL":"1ms"}`},
 		{400, "Invalid Session TTL", "PUT", "session/create", `{"TTL":"25h"}`},
 		{400, "Invalid Behavior", "PUT", "session/create", `{"Behavior":"keep"}`},
@@ -273,22 +273,23 @@ func TestBadInputIsRefusedAndChangesNothing(t *testing.T) {
 	if revision := n.write().Revision; revision != 1 {
 		t.Errorf("the store is at revision %d", revision)
 	}
-	n.expect(200, "true", "PUT", "/v1/kv/values/"+strings.Repeat("k", 4073)+"?flags=1", strings.Repeat("v", valueBytes))
+	n.expect(200, "true", "PUT", "/v1/kv/values/"+strings.Repeat("k", 4073)+"?flags=1",
+		strings.Repeat("v", maxValueBytes))
 }
 
 func TestTruncatedOrEndlessBodyIsNotStored(t *testing.T) {
 	n := newNode(t)
 	for rest, want := range map[string]string{
 		"Content-Length: 10\r\n\r\nhalf": " 400 ",
-		"Transfer-Encoding: chunked\r\n\r\nffffff\r\n" + strings.Repeat("v", valueBytes+1): " 413 ",
+		"Transfer-Encoding: chunked\r\n\r\nffffff\r\n" + strings.Repeat("v", maxValueBytes+1): " 413 ",
 	} {
-		conn, err := net.DialTimeout("tcp", n.address, patience)
-		n.ok(err)
+		conn, err := net.DialTimeout("tcp", n.address, testTimeout)
+		n.must(err)
 		defer conn.Close()
-		n.ok(conn.SetDeadline(time.Now().Add(patience)))
+		n.must(conn.SetDeadline(time.Now().Add(testTimeout)))
 		_, err = io.WriteString(conn, "PUT /v1/kv/k HTTP/1.1\r\nHost: localhost\r\n"+rest)
-		n.ok(err)
-		n.ok(conn.(*net.TCPConn).CloseWrite())
+		n.must(err)
+		n.must(conn.(*net.TCPConn).CloseWrite())
 		if got, err := io.ReadAll(conn); !strings.Contains(string(got), want) {
 			t.Errorf("got %q, %v; want%s", got, err, want)
 		}
@@ -305,7 +306,7 @@ func TestClusterFailuresReturn500(t *testing.T) {
 		{serve.Refused(paxos.DiskFull, 0, 0), "full", "leader"},
 		{&serve.Error{Code: serve.Unknown, Detail: "the outcome is unknown"}, "unknown", "nothing was changed"},
 	} {
-		a, text := answerOf(c.err), &strings.Builder{}
+		a, text := errorAnswer(c.err), &strings.Builder{}
 		if err := a.body(text); err != nil || a.status != http.StatusInternalServerError ||
 			!strings.Contains(text.String(), c.text) || strings.Contains(text.String(), c.not) {
 			t.Errorf("%v: got %d %s", c.err, a.status, text)
@@ -316,23 +317,23 @@ func TestClusterFailuresReturn500(t *testing.T) {
 func TestUserRightsAreEnforced(t *testing.T) {
 	n := newNode(t)
 	n.expect(200, "true", "PUT", "/v1/kv/secret", "v", "X-Consul-Token", "ignored")
-	held := n.session(api.SessionEntry{})
-	n.yes(n.kv.Acquire(&api.KVPair{Key: "secret", Session: held}, nil))
+	held := n.createSession(api.SessionEntry{})
+	n.wantTrue(n.kv.Acquire(&api.KVPair{Key: "secret", Session: held}, nil))
 	hash, err := bcrypt.GenerateFromPassword([]byte("password"), bcrypt.MinCost)
-	n.ok(err)
+	n.must(err)
 	for _, command := range []any{
 		kv.AddUser{Name: kv.Root, Hash: string(hash)}, kv.GrantRole{User: kv.Root, Role: kv.Root},
 		kv.AddUser{Name: "app", Hash: string(hash)}, kv.AddRole{Name: "app"}, kv.GrantRole{User: "app", Role: "app"},
 		kv.GrantPermission{Role: "app", Permission: kv.Permission{Span: kv.Prefix("app/"), Access: kv.MayReadWrite}},
 		kv.EnableUsers{TokenKey: strings.Repeat("k", 32)},
 	} {
-		n.do(command)
+		n.submit(command)
 	}
 	n.expect(403, "X-Consul-Token", "GET", "/v1/kv/app/k", "")
 	n.expect(403, "Permission denied", "PUT", "/v1/session/create", "", "X-Consul-Token", "wrong")
 	n.expect(200, "3001", "GET", "/v1/status/leader", "")
 	login, err := n.Store.Login(t.Context(), store.Caller{}, store.Credentials{Name: "app", Password: "password"})
-	n.ok(err)
+	n.must(err)
 	token := []string{"X-Consul-Token", login.Token}
 	n.expect(200, "true", "PUT", "/v1/kv/app/k?flags=1", "v", token...)
 	n.expect(200, "app/k", "GET", "/v1/kv/app/?recurse&index=999&wait=10ms&token="+login.Token, "")
@@ -346,9 +347,9 @@ func TestUserRightsAreEnforced(t *testing.T) {
 		token...)
 	app := n.clientWith(api.Config{HttpAuth: &api.HttpBasicAuth{Username: "app", Password: "password"}})
 	lock, err := app.LockKey("app/lock")
-	n.ok(err)
+	n.must(err)
 	_, err = lock.Lock(nil)
-	n.ok(err)
-	n.ok(lock.Unlock())
+	n.must(err)
+	n.must(lock.Unlock())
 	n.expect(200, "true", "DELETE", "/v1/kv/app/?recurse", "", token...)
 }

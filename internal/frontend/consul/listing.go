@@ -11,13 +11,13 @@ import (
 	"paxos/internal/store/catalog"
 )
 
-// listing is what a read of the catalog has found. Its methods make the answers of the routes.
+// listing is the result of a read of the catalog. Its methods build the answers of the catalogRoutes.
 type listing struct {
 	*request
 	nodes     []catalog.Node      // sorted by name; none in a read of one service
 	instances []*catalog.Instance // sorted by node and ID
 	filter    *filter             // nil for none
-	err       error               // of the filter
+	err       error               // the first error of the filter
 }
 
 // matches reports whether the filter selects an item.
@@ -28,11 +28,11 @@ func (l *listing) matches(item any) (matches bool) {
 	return matches || l.filter == nil
 }
 
-// selected returns those shapes of items that the filter selects.
-func selected[Item, Shape any](l *listing, items []Item, shape func(Item) Shape) []Shape {
+// convertAndFilter converts items to their JSON types, and returns the results that the filter selects.
+func convertAndFilter[Item, Shape any](l *listing, items []Item, convert func(Item) Shape) []Shape {
 	list := []Shape{}
 	for _, item := range items {
-		if list = append(list, shape(item)); !l.matches(&list[len(list)-1]) {
+		if list = append(list, convert(item)); !l.matches(&list[len(list)-1]) {
 			list = list[:len(list)-1]
 		}
 	}
@@ -54,23 +54,25 @@ func (l *listing) tagged() []*catalog.Instance {
 	})
 }
 
-func (l *listing) flatServices() answer { return listAnswer(selected(l, l.tagged(), shapeFlat)) }
-
-func (l *listing) health() answer {
-	passing, _ := l.flag("passing") // readCatalog has checked it
-	return listAnswer(selected(l, slices.DeleteFunc(l.tagged(), func(i *catalog.Instance) bool {
-		return passing && i.Status() != catalog.Passing
-	}), shapeHealth))
+func (l *listing) flatServices() answer {
+	return listAnswer(convertAndFilter(l, l.tagged(), toFlatJSON))
 }
 
-func (l *listing) checks() (list []checkShape) {
+func (l *listing) health() answer {
+	passing, _ := l.boolParam("passing") // readCatalog has checked it
+	return listAnswer(convertAndFilter(l, slices.DeleteFunc(l.tagged(), func(i *catalog.Instance) bool {
+		return passing && i.Status() != catalog.Passing
+	}), toHealthJSON))
+}
+
+func (l *listing) checks() (list []checkJSON) {
 	for _, n := range l.nodes {
-		list = append(list, shapeNodeChecks(n)...)
+		list = append(list, nodeChecksJSON(n)...)
 	}
 	for _, i := range l.instances {
-		list = append(list, shapeOwnChecks(i)...)
+		list = append(list, instanceChecksJSON(i)...)
 	}
-	list = slices.DeleteFunc(list, func(c checkShape) bool { return l.filter != nil && !l.matches(c) })
+	list = slices.DeleteFunc(list, func(c checkJSON) bool { return l.filter != nil && !l.matches(c) })
 	slices.SortFunc(list, compareChecks)
 	return list
 }
@@ -78,11 +80,11 @@ func (l *listing) checks() (list []checkShape) {
 func (l *listing) checkList() answer { return listAnswer(l.checks()) }
 
 func (l *listing) checkMap() answer {
-	return jsonAnswer(byID(l.checks(), func(c checkShape) string { return c.CheckID }))
+	return jsonAnswer(byID(l.checks(), func(c checkJSON) string { return c.CheckID }))
 }
 
-func (l *listing) checksInState() []checkShape {
-	return slices.DeleteFunc(l.checks(), func(c checkShape) bool { return c.Status != l.name })
+func (l *listing) checksInState() []checkJSON {
+	return slices.DeleteFunc(l.checks(), func(c checkJSON) bool { return c.Status != l.name })
 }
 
 func (l *listing) stateList() answer { return listAnswer(l.checksInState()) }
@@ -91,7 +93,7 @@ func (l *listing) stateList() answer { return listAnswer(l.checksInState()) }
 func (l *listing) names() answer {
 	tags := map[string][]string{}
 	for _, i := range l.instances {
-		if l.filter == nil || l.matches(shapeFlat(i)) {
+		if l.filter == nil || l.matches(toFlatJSON(i)) {
 			tags[i.Name] = append(tags[i.Name], i.Tags...)
 		}
 	}
@@ -102,67 +104,71 @@ func (l *listing) names() answer {
 	return jsonAnswer(tags)
 }
 
-func (l *listing) nodeList() answer { return listAnswer(selected(l, l.nodes, shapeNode)) }
+func (l *listing) nodeList() answer { return listAnswer(convertAndFilter(l, l.nodes, toNodeJSON)) }
 
 func (l *listing) nodeWithMap() answer { return l.nodeWith(l.servicesByID()) }
 
-func (l *listing) nodeWithList() answer { return l.nodeWith(selected(l, l.instances, shapeService)) }
+func (l *listing) nodeWithList() answer {
+	return l.nodeWith(convertAndFilter(l, l.instances, toServiceJSON))
+}
 
 func (l *listing) nodeWith(services any) answer {
 	if len(l.nodes) == 0 {
 		return jsonAnswer(nil)
 	}
-	return jsonAnswer(map[string]any{"Node": shapeNode(l.nodes[0]), "Services": services})
+	return jsonAnswer(map[string]any{"Node": toNodeJSON(l.nodes[0]), "Services": services})
 }
 
-func (l *listing) servicesByID() map[string]serviceShape {
-	return byID(selected(l, l.instances, shapeService), func(s serviceShape) string { return s.ID })
+func (l *listing) servicesByID() map[string]serviceJSON {
+	return byID(convertAndFilter(l, l.instances, toServiceJSON), func(s serviceJSON) string { return s.ID })
 }
 
 func (l *listing) serviceMap() answer { return jsonAnswer(l.servicesByID()) }
 
-// withInstance answers about the instance whose ID is in the path.
-func (l *listing) withInstance(about func(*catalog.Instance) answer) answer {
+// withInstance calls respond for the instance whose ID is in the path, or answers 404.
+func (l *listing) withInstance(respond func(*catalog.Instance) answer) answer {
 	for _, i := range l.instances {
 		if i.ID == l.name {
-			return about(i)
+			return respond(i)
 		}
 	}
-	return answerOf(refuse(http.StatusNotFound, "unknown service ID %.100q on the caller's node", l.name))
+	return errorAnswer(httpErrorf(http.StatusNotFound, "unknown service ID %.100q on the caller's node", l.name))
 }
 
-// oneService answers with a hash of the instance, by which Consul's clients wait for its next change.
+// oneService answers with the instance and a hash of it, which Consul's clients use to wait for its next change.
 func (l *listing) oneService() answer {
 	return l.withInstance(func(i *catalog.Instance) answer {
-		content := shapeService(i)
+		content := toServiceJSON(i)
 		content.CreateIndex, content.ModifyIndex = 0, 0
-		hash := strconv.FormatUint(xxhash.Sum64String(encode(content)), 16)
+		hash := strconv.FormatUint(xxhash.Sum64String(toJSON(content)), 16)
 		a := jsonAnswer(struct {
-			serviceShape
+			serviceJSON
 			ContentHash, Datacenter string
-		}{shapeService(i), hash, datacenter})
+		}{toServiceJSON(i), hash, datacenter})
 		a.hash = hash
 		return a
 	})
 }
 
 func (l *listing) healthByID() answer {
-	return l.withInstance(func(i *catalog.Instance) answer { return l.healthAnswer(shapeSummary(i), shapeSummary(i)) })
+	return l.withInstance(func(i *catalog.Instance) answer {
+		return l.healthAnswer(toSummaryJSON(i), toSummaryJSON(i))
+	})
 }
 
 func (l *listing) healthByName() answer {
-	list := selected(l, slices.DeleteFunc(l.instances, func(i *catalog.Instance) bool {
+	list := convertAndFilter(l, slices.DeleteFunc(l.instances, func(i *catalog.Instance) bool {
 		return !strings.EqualFold(i.Name, l.name)
-	}), shapeSummary)
+	}), toSummaryJSON)
 	if len(list) == 0 {
-		return answerOf(refuse(http.StatusNotFound, "unknown service %.100q on the caller's node", l.name))
+		return errorAnswer(httpErrorf(http.StatusNotFound, "unknown service %.100q on the caller's node", l.name))
 	}
-	return l.healthAnswer(list, slices.MaxFunc(list, func(a, b summaryShape) int {
+	return l.healthAnswer(list, slices.MaxFunc(list, func(a, b summaryJSON) int {
 		return healthStatuses[a.AggregatedStatus] - healthStatuses[b.AggregatedStatus]
 	}))
 }
 
-// healthStatuses are the statuses of HTTP by which a load balancer learns the health of an instance.
+// healthStatuses maps an instance's health to the HTTP status that load balancers check.
 var healthStatuses = map[catalog.Status]int{
 	catalog.Passing:  http.StatusOK,
 	catalog.Warning:  http.StatusTooManyRequests,
@@ -170,7 +176,7 @@ var healthStatuses = map[catalog.Status]int{
 	inMaintenance:    http.StatusServiceUnavailable,
 }
 
-func (l *listing) healthAnswer(body any, worst summaryShape) answer {
+func (l *listing) healthAnswer(body any, worst summaryJSON) answer {
 	a := jsonAnswer(body)
 	if l.query.Get("format") == "text" || strings.HasPrefix(l.header.Get("Accept"), "text/plain") {
 		a = textAnswer(http.StatusOK, string(worst.AggregatedStatus))

@@ -18,11 +18,11 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// patience bounds every wait of a test.
-const patience = testutil.Patience
+// testTimeout bounds every wait of a test.
+const testTimeout = testutil.Patience
 
-// node is a front end over an in-memory store, with Consul's own client connected to it.
-type node struct {
+// testNode is a front end over an in-memory store, with Consul's own client connected to it.
+type testNode struct {
 	*edgetest.Node
 	t       *testing.T
 	server  *Server
@@ -34,8 +34,8 @@ type node struct {
 	afterRead atomic.Pointer[func() error]
 }
 
-func newNode(t *testing.T) *node {
-	n := &node{Node: edgetest.New(t), t: t}
+func newNode(t *testing.T) *testNode {
+	n := &testNode{Node: edgetest.New(t), t: t}
 	n.source, n.Store.Source = n.Store.Source, n
 	n.server = New(n.Parts)
 	n.server.LeastTTL = 500 * time.Millisecond
@@ -46,7 +46,7 @@ func newNode(t *testing.T) *node {
 }
 
 // Query implements query.Source.
-func (n *node) Query(ctx context.Context, read store.Read, q *query.Query) (query.Answer, error) {
+func (n *testNode) Query(ctx context.Context, read store.Read, q *query.Query) (query.Answer, error) {
 	a, err := n.source.Query(ctx, read, q)
 	if q.Kind == query.Read {
 		if after := n.afterRead.Swap(nil); after != nil {
@@ -56,30 +56,30 @@ func (n *node) Query(ctx context.Context, read store.Read, q *query.Query) (quer
 	return a, err
 }
 
-func (n *node) clientWith(c api.Config) *api.Client {
+func (n *testNode) clientWith(c api.Config) *api.Client {
 	c.Address = n.address
 	client, err := api.NewClient(&c)
-	n.ok(err)
+	n.must(err)
 	return client
 }
 
-func (n *node) ok(err error) {
+func (n *testNode) must(err error) {
 	n.t.Helper()
 	if err != nil {
 		n.t.Fatal(err)
 	}
 }
 
-// yes checks that a write returned true and no error.
-func (n *node) yes(done bool, _ *api.WriteMeta, err error) {
+// wantTrue checks that a write returned true and no error.
+func (n *testNode) wantTrue(done bool, _ *api.WriteMeta, err error) {
 	n.t.Helper()
 	if !done || err != nil {
 		n.t.Fatalf("got %v, %v; want true", done, err)
 	}
 }
 
-// no checks that a write returned false and no error.
-func (n *node) no(done bool, _ *api.WriteMeta, err error) {
+// wantFalse checks that a write returned false and no error.
+func (n *testNode) wantFalse(done bool, _ *api.WriteMeta, err error) {
 	n.t.Helper()
 	if done || err != nil {
 		n.t.Fatalf("got %v, %v; want false", done, err)
@@ -87,23 +87,23 @@ func (n *node) no(done bool, _ *api.WriteMeta, err error) {
 }
 
 // call sends a request. header alternates between names and values.
-func (n *node) call(method, path, body string, header ...string) (*http.Response, string) {
+func (n *testNode) call(method, path, body string, header ...string) (*http.Response, string) {
 	n.t.Helper()
 	r, err := http.NewRequest(method, "http://"+n.address+path, strings.NewReader(body))
-	n.ok(err)
+	n.must(err)
 	for i := 0; i < len(header); i += 2 {
 		r.Header.Set(header[i], header[i+1])
 	}
-	response, err := (&http.Client{Timeout: patience}).Do(r)
-	n.ok(err)
+	response, err := (&http.Client{Timeout: testTimeout}).Do(r)
+	n.must(err)
 	defer response.Body.Close()
 	b, err := io.ReadAll(response.Body)
-	n.ok(err)
+	n.must(err)
 	return response, string(b)
 }
 
 // expect sends a request, and checks the answer's status and that its body contains a text.
-func (n *node) expect(status int, text, method, path, body string, header ...string) {
+func (n *testNode) expect(status int, text, method, path, body string, header ...string) {
 	n.t.Helper()
 	if response, got := n.call(method, path, body, header...); response.StatusCode != status ||
 		!strings.Contains(got, text) {
@@ -111,51 +111,53 @@ func (n *node) expect(status int, text, method, path, body string, header ...str
 	}
 }
 
-func (n *node) put(key, value string) {
+func (n *testNode) put(key, value string) {
 	n.t.Helper()
 	_, err := n.kv.Put(&api.KVPair{Key: key, Value: []byte(value)}, nil)
-	n.ok(err)
+	n.must(err)
 }
 
-func (n *node) get(key string) *api.KVPair {
+func (n *testNode) get(key string) *api.KVPair {
 	n.t.Helper()
 	pair, _, err := n.kv.Get(key, nil)
-	n.ok(err)
+	n.must(err)
 	return pair
 }
 
-func (n *node) session(options api.SessionEntry) string {
+func (n *testNode) createSession(options api.SessionEntry) string {
 	n.t.Helper()
 	id, _, err := n.client.Session().Create(&options, nil)
-	n.ok(err)
+	n.must(err)
 	return id
 }
 
-// do submits a command directly to the store, as another API would.
-func (n *node) do(command any) kv.Result {
+// submit submits a command directly to the store, as another API would.
+func (n *testNode) submit(command any) kv.Result {
 	n.t.Helper()
 	result, err := n.Store.Do(n.t.Context(), store.Caller{}, command)
-	n.ok(err)
+	n.must(err)
 	return result
 }
 
-func (n *node) write(ops ...kv.Op) kv.Result { return n.do(kv.Flat{Txn: kv.Txn{Then: ops}}) }
+func (n *testNode) write(ops ...kv.Op) kv.Result { return n.submit(kv.Flat{Txn: kv.Txn{Then: ops}}) }
 
-func (n *node) annotations(kind kv.Annotation) int {
-	return n.write(rangeOf(kind.Span(kv.Prefix("")))).Responses[0].Count
+func (n *testNode) countAnnotations(kind kv.Annotation) int {
+	return n.write(rangeOp(kind.Span(kv.Prefix("")))).Responses[0].Count
 }
 
-func (n *node) await(what string, holds func() bool) {
+func (n *testNode) waitUntil(what string, holds func() bool) {
 	n.t.Helper()
-	for end := time.Now().Add(patience); !holds(); time.Sleep(5 * time.Millisecond) {
+	for end := time.Now().Add(testTimeout); !holds(); time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(end) {
-			n.t.Fatalf("it did not happen that %s", what)
+			n.t.Fatalf("timed out waiting until %s", what)
 		}
 	}
 }
 
-// block starts a blocking read, and returns once the read is waiting. The returned function waits for the answer.
-func (n *node) block(read func(*api.QueryOptions) (*api.QueryMeta, error), index uint64) (wait func() uint64) {
+// startBlockingRead starts a blocking read, and returns once the read is waiting. The returned function waits for the
+// answer.
+func (n *testNode) startBlockingRead(read func(*api.QueryOptions) (*api.QueryMeta, error),
+	index uint64) (wait func() uint64) {
 	n.t.Helper()
 	var meta *api.QueryMeta
 	done := make(chan error, 1)
@@ -164,13 +166,13 @@ func (n *node) block(read func(*api.QueryOptions) (*api.QueryMeta, error), index
 		meta, err = read((&api.QueryOptions{WaitIndex: index}).WithContext(n.t.Context()))
 		done <- err
 	}()
-	n.await("the read waits", func() bool { return n.Store.Watching() > 0 })
+	n.waitUntil("the read waits", func() bool { return n.Store.Watching() > 0 })
 	return func() uint64 {
 		n.t.Helper()
 		select {
 		case err := <-done:
-			n.ok(err)
-		case <-time.After(patience):
+			n.must(err)
+		case <-time.After(testTimeout):
 			n.t.Fatal("the blocking read is not answered")
 		}
 		return meta.LastIndex

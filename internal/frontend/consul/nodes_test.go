@@ -18,9 +18,9 @@ const (
 	drainPath    = "/v1/agent/maintenance?enable="
 )
 
-func (n *node) expectPassing(want string) {
+func (n *testNode) expectPassing(want string) {
 	n.t.Helper()
-	if got := n.ids("", true, ""); got != want {
+	if got := n.instanceIDs("", true, ""); got != want {
 		n.t.Errorf("the passing instances are %q, want %q", got, want)
 	}
 }
@@ -28,26 +28,26 @@ func (n *node) expectPassing(want string) {
 func TestAgentSelfNamesTheCallersNode(t *testing.T) {
 	n := newNode(t)
 	name, err := n.client.Agent().NodeName()
-	n.ok(err)
+	n.must(err)
 	n.expect(200, `"Node":"`+name+`"`, "GET", "/v1/catalog/node/"+name, "")
 	n.expect(200, `"Node":"`+name+`"`, "GET", "/v1/catalog/nodes", "")
 	n.register("a")
 	n.expect(200, `"Services":[{"ID":"a"`, "GET", "/v1/catalog/node-services/"+name, "")
 	n.expect(200, "service:a", "GET", "/v1/health/node/"+name, "")
-	n.expect(200, n.session(api.SessionEntry{}), "GET", "/v1/session/node/"+name, "")
+	n.expect(200, n.createSession(api.SessionEntry{}), "GET", "/v1/session/node/"+name, "")
 }
 
 func TestAgentReportsTheHealthOfItsServices(t *testing.T) {
 	n := newNode(t)
 	n.register("a")
 	n.register("b")
-	n.ok(n.client.Agent().UpdateTTL("service:b", "", "warn"))
+	n.must(n.client.Agent().UpdateTTL("service:b", "", "warn"))
 	n.expect(200, `{"ID":"a"`, "GET", "/v1/agent/service/a", "")
 	n.expect(404, "unknown service", "GET", "/v1/agent/service/c", "")
 	n.expect(200, `{"AggregatedStatus":"passing"`, "GET", "/v1/agent/health/service/id/a", "")
 	n.expect(429, `[{"AggregatedStatus":"passing"`, "GET", "/v1/agent/health/service/name/web", "")
 	n.expect(404, "", "GET", "/v1/agent/health/service/name/db", "")
-	n.ok(n.client.Agent().UpdateTTL("service:a", "", "fail"))
+	n.must(n.client.Agent().UpdateTTL("service:a", "", "fail"))
 	n.expect(503, "critical", "GET", "/v1/agent/health/service/name/web?format=text", "")
 }
 
@@ -55,17 +55,17 @@ func TestNodeMaintenanceDrainsOneHost(t *testing.T) {
 	n := newNode(t)
 	other := catalog.Caller{Node: n.Catalog.NodeOf("10.0.0.7:1")}
 	_, err := n.Catalog.Register(t.Context(), other, catalog.Registration{Definition: catalog.Definition{Name: "web"}})
-	n.ok(err)
+	n.must(err)
 	n.register("a")
 	n.expectWakes("agent/maintenance?enable=true&reason=kernel", "", "health node-checks any critical")
 	n.expectWakes("agent/maintenance?enable=true&reason=other", "", "")
 	n.expectPassing("web@10.0.0.7")
-	n.ok(n.client.Agent().ServiceDeregister("a"))
+	n.must(n.client.Agent().ServiceDeregister("a"))
 	n.expect(200, `"Notes":"kernel"`, "GET", "/v1/agent/checks", "")
 	n.register("a")
 	n.register("b")
 	n.expectPassing("web@10.0.0.7")
-	n.ok(n.client.Agent().EnableServiceMaintenance("b", ""))
+	n.must(n.client.Agent().EnableServiceMaintenance("b", ""))
 	n.expectWakes("agent/maintenance?enable=false", "", "health node-checks any critical")
 	n.expectPassing("web@10.0.0.7 a@127.0.0.1")
 	n.expect(400, "enable", "PUT", drainPath, "")
@@ -78,7 +78,7 @@ func TestNodeMaintenanceReachesConcurrentRegistrations(t *testing.T) {
 		both.Go(func() { n.expect(200, "", "PUT", drainPath+fmt.Sprint(round%2 == 1), "") })
 		n.register(fmt.Sprint(round))
 		both.Wait()
-		if got, want := len(strings.Fields(n.ids("", true, ""))), (round+1)*(1-round%2); got != want {
+		if got, want := len(strings.Fields(n.instanceIDs("", true, ""))), (round+1)*(1-round%2); got != want {
 			t.Fatalf("round %d: %d instances pass, want %d", round, got, want)
 		}
 	}
@@ -106,7 +106,7 @@ func TestCatalogRegisterKeepsExternalServices(t *testing.T) {
 	n.expectWakes("catalog/deregister", `{"Node":"RDS","ServiceID":"web"}`, "names web health")
 	n.expect(200, `"Node":"RDS"`, "GET", "/v1/catalog/node/rds", "")
 	n.expectWakes("catalog/deregister", `{"Node":"RDS"}`, "nodes")
-	if left := n.annotations(kv.Catalog) + n.annotations(kv.Public); left != 0 {
+	if left := n.countAnnotations(kv.Catalog) + n.countAnnotations(kv.Public); left != 0 {
 		t.Errorf("%d keys are left", left)
 	}
 }
@@ -128,7 +128,7 @@ func TestCatalogRegisterRefusesBadInputWithoutEffect(t *testing.T) {
 	}
 	n.expect(413, "node", "PUT", externalPath,
 		`{"Node":"n","Address":"n","NodeMeta":{"a":"`+strings.Repeat("x", 20000)+`"}}`)
-	if n.annotations(kv.Catalog) != 0 {
+	if n.countAnnotations(kv.Catalog) != 0 {
 		t.Error("a refused request has changed the store")
 	}
 }
@@ -138,29 +138,31 @@ func TestListsShowTheServicesThatAUserMayRead(t *testing.T) {
 	n.register("a")
 	n.expect(200, "", "PUT", registerPath, `{"Name":"secret","Check":{"TTL":"1h"}}`)
 	n.expect(200, "", "PUT", drainPath+"true", "")
-	as := n.enableUsers()
+	authHeader := n.enableUsers()
 	for _, grant := range [][2]string{{"ann", "web/"}, {"ann", "w"}, {"ann", "cache/"}, {"bob", "secret/"}} {
 		_, err := n.Store.Do(t.Context(), store.Caller{Identity: kv.Identity{User: kv.Root}}, kv.GrantPermission{
 			Role:       grant[0],
 			Permission: kv.Permission{Span: kv.Prefix("_catalog/s/" + grant[1]), Access: kv.MayReadWrite},
 		})
-		n.ok(err)
+		n.must(err)
 	}
 	for _, path := range []string{"agent/services", "agent/checks", "agent/service/a", "catalog/services",
 		"catalog/node/ip-127-0-0-1", "health/node/ip-127-0-0-1", "health/state/any"} {
-		if _, body := n.call("GET", "/v1/"+path, "", as("ann")...); !strings.Contains(body, `"web"`) ||
+		if _, body := n.call("GET", "/v1/"+path, "", authHeader("ann")...); !strings.Contains(body, `"web"`) ||
 			strings.Contains(body, "secret") {
 			t.Errorf("%s returns %s", path, body)
 		}
 	}
-	before := n.index("health/state/any", as("ann")...)
-	n.expect(200, "", "PUT", "/v1/agent/check/pass/service:secret", "", as("bob")...)
-	if n.wakes("health/state/any", before, as("ann")...) || !n.wakes("health/state/any", before, as("bob")...) {
+	before := n.readIndex("health/state/any", authHeader("ann")...)
+	n.expect(200, "", "PUT", "/v1/agent/check/pass/service:secret", "", authHeader("bob")...)
+	if n.wakes("health/state/any", before, authHeader("ann")...) ||
+		!n.wakes("health/state/any", before, authHeader("bob")...) {
 		t.Error("a change must wake exactly the user who may read it")
 	}
-	n.expect(403, "", "PUT", drainPath+"false", "", as("ann")...)
-	n.expect(403, "", "PUT", drainPath+"true", "", as("ann")...)
-	n.expect(403, "", "PUT", externalPath, `{"Node":"n","Address":"n","Service":{"Service":"web"}}`, as("ann")...)
-	n.expect(200, "", "PUT", registerPath, `{"Name":"cache"}`, as("ann")...)
-	n.expect(200, "_node_maintenance", "GET", "/v1/health/service/cache", "", as("ann")...)
+	n.expect(403, "", "PUT", drainPath+"false", "", authHeader("ann")...)
+	n.expect(403, "", "PUT", drainPath+"true", "", authHeader("ann")...)
+	n.expect(403, "", "PUT", externalPath,
+		`{"Node":"n","Address":"n","Service":{"Service":"web"}}`, authHeader("ann")...)
+	n.expect(200, "", "PUT", registerPath, `{"Name":"cache"}`, authHeader("ann")...)
+	n.expect(200, "_node_maintenance", "GET", "/v1/health/service/cache", "", authHeader("ann")...)
 }

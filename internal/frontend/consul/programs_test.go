@@ -17,17 +17,17 @@ func TestAgentNamesItsNodeAndDatacenter(t *testing.T) {
 	newNode(t).expect(200, `"NodeName":"ip-127-0-0-1"`, "GET", "/v1/agent/self", "")
 }
 
-func TestTransactionHas128Operations(t *testing.T) {
+func TestTransactionAccepts128Operations(t *testing.T) {
 	n := newNode(t)
-	session := n.session(api.SessionEntry{})
-	as := n.enableUsers()
+	session := n.createSession(api.SessionEntry{})
+	authHeader := n.enableUsers()
 	for _, verb := range []string{"set", "lock", "unlock", "delete"} {
 		var operations []string
-		for i := range txnOperations {
+		for i := range maxTxnOperations {
 			operations = append(operations,
 				fmt.Sprintf(`{"KV":{"Verb":%q,"Key":"app/x%d","Flags":1,"Session":%q}}`, verb, i, session))
 		}
-		n.expect(200, `"Errors":null`, "PUT", "/v1/txn", "["+strings.Join(operations, ",")+"]", as("ann")...)
+		n.expect(200, `"Errors":null`, "PUT", "/v1/txn", "["+strings.Join(operations, ",")+"]", authHeader("ann")...)
 	}
 }
 
@@ -40,9 +40,9 @@ func TestLockDelayMayBeAFloat(t *testing.T) {
 	}
 }
 
-func TestOverloadIsToldAsOverload(t *testing.T) {
+func TestOverloadReturns429(t *testing.T) {
 	for _, err := range []error{serve.ErrBusy, serve.Refused(paxos.Overloaded, 0, 0)} {
-		a, text := answerOf(err), &strings.Builder{}
+		a, text := errorAnswer(err), &strings.Builder{}
 		if a.body(text) != nil || a.status != http.StatusTooManyRequests ||
 			!strings.HasSuffix(text.String(), "nothing was changed") {
 			t.Errorf("%v: %d %s", err, a.status, text)
@@ -56,7 +56,7 @@ func TestDecodersRefuseExtremeInputWithLittleMemory(t *testing.T) {
 		"/v1/txn":            {"%s", `[{"KV":{"Verb":"set","Key":"k","Value":%s}}]`},
 		"/v1/session/create": {`{"Name":%s}`, `{"Name":%s}`},
 	} {
-		for name, body := range testutil.ExtremeJSON(forms[0], forms[1], txnBytes-100) {
+		for name, body := range testutil.ExtremeJSON(forms[0], forms[1], maxTxnBytes-100) {
 			testutil.WantLittleMemory(t, path+" with "+name, len(body), func() {
 				if r, answer := n.call("PUT", path, body); r.StatusCode/100 != 4 {
 					t.Errorf("%s with %s: %d %.200s", path, name, r.StatusCode, answer)

@@ -14,35 +14,36 @@ import (
 
 // request is an HTTP request.
 type request struct {
-	name   string // the rest of the path: a key, a prefix, a session or a node
-	query  url.Values
-	body   []byte // is read when the caller is identified
-	begun  time.Time
-	header http.Header
-	age    time.Duration // of the state that was read last
-	peer   *edge.Peer
-	proof  store.Credentials
-	by     store.Caller // whom the proof names
-	// asked is the line of the audit log. Handlers fill in the verb and the keys, as the caller has named them.
-	asked auditlog.Entry
+	name        string // the rest of the path: a key, a prefix, a session or a node
+	query       url.Values
+	body        []byte // nil until the caller is identified
+	startTime   time.Time
+	header      http.Header
+	age         time.Duration // the age of the state that was read last
+	peer        *edge.Peer
+	credentials store.Credentials
+	caller      store.Caller // the user whom the credentials identify
+	// auditEntry is the request's line in the audit log. Handlers fill in the verb, and the keys as the caller named
+	// them.
+	auditEntry auditlog.Entry
 }
 
 func readRequest(r *http.Request) (_ *request, err error) {
-	q := &request{peer: edge.PeerOf(r), begun: time.Now(), header: r.Header}
-	// URL.Query would drop what it cannot read, and a write would lose its condition.
+	q := &request{peer: edge.PeerOf(r), startTime: time.Now(), header: r.Header}
+	// URL.Query would silently drop malformed parameters, so a write could lose its condition.
 	if q.query, err = url.ParseQuery(r.URL.RawQuery); err != nil {
 		return nil, badRequest("Invalid query: %v", err)
 	}
 	if err := checkScopeOf(q.query, r.Header); err != nil {
 		return nil, err
 	}
-	q.proof = q.peer.Credentials(cmp.Or(q.query.Get("token"), r.Header.Get("X-Consul-Token"),
+	q.credentials = q.peer.Credentials(cmp.Or(q.query.Get("token"), r.Header.Get("X-Consul-Token"),
 		r.Header.Get("Authorization")))
 	return q, nil
 }
 
-// number gives a parameter, 0 if it is missing.
-func (r *request) number(name string) (uint64, error) {
+// uintParam returns a numeric query parameter, or 0 if it is missing.
+func (r *request) uintParam(name string) (uint64, error) {
 	if !r.query.Has(name) {
 		return 0, nil
 	}
@@ -53,7 +54,7 @@ func (r *request) number(name string) (uint64, error) {
 	return n, nil
 }
 
-// oneOf gives which of the parameters a request has, "" for none. It refuses a request that has two.
+// oneOf returns which of the named parameters a request has, or "" for none. It refuses a request that has two.
 func (r *request) oneOf(names ...string) (found string, _ error) {
 	for _, name := range names {
 		if r.query.Has(name) && found != "" {

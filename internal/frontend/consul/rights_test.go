@@ -17,60 +17,60 @@ import (
 )
 
 // enableUsers creates the users root, ann, bob and reader. ann and bob may read and write below app/x, and reader may
-// only read there. It returns a function that returns a user's header.
-func (n *node) enableUsers() (as func(user string) []string) {
+// only read there. It returns a function that returns the name and value of a user's Authorization header.
+func (n *testNode) enableUsers() (authHeader func(user string) []string) {
 	hash, err := bcrypt.GenerateFromPassword([]byte("password"), bcrypt.MinCost)
-	n.ok(err)
+	n.must(err)
 	for user, access := range map[string]kv.Access{kv.Root: kv.MayRead, "ann": kv.MayReadWrite, "bob": kv.MayReadWrite,
 		"reader": kv.MayRead} {
-		n.do(kv.AddUser{Name: user, Hash: string(hash)})
-		n.do(kv.AddRole{Name: user})
-		n.do(kv.GrantRole{User: user, Role: user})
-		n.do(kv.GrantPermission{Role: user, Permission: kv.Permission{Span: kv.Prefix("app/x"), Access: access}})
+		n.submit(kv.AddUser{Name: user, Hash: string(hash)})
+		n.submit(kv.AddRole{Name: user})
+		n.submit(kv.GrantRole{User: user, Role: user})
+		n.submit(kv.GrantPermission{Role: user, Permission: kv.Permission{Span: kv.Prefix("app/x"), Access: access}})
 	}
-	n.do(kv.EnableUsers{TokenKey: strings.Repeat("k", kv.TokenKeyBytes)})
+	n.submit(kv.EnableUsers{TokenKey: strings.Repeat("k", kv.TokenKeyBytes)})
 	return func(user string) []string { return []string{"Authorization", client.Basic(user, "password")} }
 }
 
 func txnOf(verb, key string) string { return fmt.Sprintf(`[{"KV":{"Verb":%q,"Key":%q}}]`, verb, key) }
 
-func TestRightsEndAtTheirEdges(t *testing.T) {
+func TestTreeAccessNeedsRightsToTheWholePrefix(t *testing.T) {
 	n := newNode(t)
 	n.put("app/x1", "v")
 	n.put("app/y", "hidden")
-	n.do(kv.AddRole{Name: "edge"})
-	as := n.enableUsers()
+	n.submit(kv.AddRole{Name: "edge"})
+	authHeader := n.enableUsers()
 	root := store.Caller{Identity: kv.Identity{User: kv.Root}}
 	for _, command := range []any{kv.GrantRole{User: "ann", Role: "edge"}, kv.GrantPermission{Role: "edge",
 		Permission: kv.Permission{Span: kv.Span{Key: "lib/", End: "lib/m"}, Access: kv.MayReadWrite}}} {
 		_, err := n.Store.Do(t.Context(), root, command)
-		n.ok(err)
+		n.must(err)
 	}
 	// The prefix app/ begins outside a permitted range, and the prefix lib/ begins inside one.
 	for _, tree := range []string{"app/", "lib/", ""} {
 		for _, request := range []string{"GET ?recurse", "GET ?keys", "GET ?recurse&index=1&wait=1ms",
 			"DELETE ?recurse"} {
 			method, query, _ := strings.Cut(request, " ")
-			n.expect(403, "Permission denied", method, "/v1/kv/"+tree+query, "", as("ann")...)
+			n.expect(403, "Permission denied", method, "/v1/kv/"+tree+query, "", authHeader("ann")...)
 		}
 		for _, verb := range []string{"get-tree", "delete-tree"} {
-			n.expect(403, "Permission denied", "PUT", "/v1/txn", txnOf(verb, tree), as("ann")...)
+			n.expect(403, "Permission denied", "PUT", "/v1/txn", txnOf(verb, tree), authHeader("ann")...)
 		}
 	}
-	n.expect(200, "app/x1", "GET", "/v1/kv/app/x?recurse", "", as("ann")...)
+	n.expect(200, "app/x1", "GET", "/v1/kv/app/x?recurse", "", authHeader("ann")...)
 }
 
 func TestWriteThatChangesNothingNeedsTheRightToWrite(t *testing.T) {
 	n := newNode(t)
 	n.put("app/x", "same")
-	as := n.enableUsers()
+	authHeader := n.enableUsers()
 	for _, request := range []string{"PUT app/x", "PUT app/x?cas=1", "DELETE app/x-missing", "DELETE app/x?cas=1",
 		"PUT app/x?release=" + newSessionID()} {
 		method, path, _ := strings.Cut(request, " ")
-		n.expect(403, "Permission denied", method, "/v1/kv/"+path, "same", as("reader")...)
-		n.expect(200, "", method, "/v1/kv/"+path, "same", as("ann")...)
+		n.expect(403, "Permission denied", method, "/v1/kv/"+path, "same", authHeader("reader")...)
+		n.expect(200, "", method, "/v1/kv/"+path, "same", authHeader("ann")...)
 	}
-	n.expect(403, "Permission denied", "PUT", "/v1/txn", txnOf("delete", "app/x-missing"), as("reader")...)
+	n.expect(403, "Permission denied", "PUT", "/v1/txn", txnOf("delete", "app/x-missing"), authHeader("reader")...)
 	if revision := n.Store.Revision(); revision != 2 {
 		t.Errorf("the store is at revision %d", revision)
 	}
@@ -78,28 +78,28 @@ func TestWriteThatChangesNothingNeedsTheRightToWrite(t *testing.T) {
 
 func TestSessionBelongsToItsUserAndToRoot(t *testing.T) {
 	n := newNode(t)
-	as := n.enableUsers()
+	authHeader := n.enableUsers()
 	ann := n.clientWith(api.Config{HttpAuth: &api.HttpBasicAuth{Username: "ann", Password: "password"}})
-	for _, ender := range []string{"ann", kv.Root} {
+	for _, destroyer := range []string{"ann", kv.Root} {
 		id, _, err := ann.Session().Create(&api.SessionEntry{TTL: "1m"}, nil)
-		n.ok(err)
+		n.must(err)
 		for _, path := range []string{"session/destroy/", "session/renew/", "kv/app/x?acquire="} {
-			n.expect(403, "Permission denied", "PUT", "/v1/"+path+id, "", as("bob")...)
+			n.expect(403, "Permission denied", "PUT", "/v1/"+path+id, "", authHeader("bob")...)
 		}
 		first, second := leasesOf(id)
 		for _, command := range []any{kv.Revoke{ID: first}, kv.Revoke{ID: second}, kv.KeepAlive{ID: first},
 			kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "app/x2", Lease: first}}}},
-			kv.Txn{Then: []kv.Op{deleteOf(kv.Span{Key: kv.OwnerKey("ann", first)})}}} {
+			kv.Txn{Then: []kv.Op{deleteOp(kv.Span{Key: kv.OwnerKey("ann", first)})}}} {
 			_, err := n.Store.Do(t.Context(), store.Caller{Identity: kv.Identity{User: "bob"}}, command)
 			if flat.CodeOf(err) != kv.FailDenied {
 				t.Errorf("%T through another API: %v", command, err)
 			}
 		}
-		n.expect(200, "true", "PUT", "/v1/kv/app/x?acquire="+id, "", as("ann")...)
-		n.expect(403, "Permission denied", "PUT", "/v1/kv/app/x?acquire="+id, "", as("bob")...)
-		n.expect(200, id, "PUT", "/v1/session/renew/"+id, "", as("ann")...)
-		n.expect(200, "true", "PUT", "/v1/session/destroy/"+id, "", as(ender)...)
-		n.expect(404, "not found", "PUT", "/v1/session/renew/"+id, "", as("ann")...)
+		n.expect(200, "true", "PUT", "/v1/kv/app/x?acquire="+id, "", authHeader("ann")...)
+		n.expect(403, "Permission denied", "PUT", "/v1/kv/app/x?acquire="+id, "", authHeader("bob")...)
+		n.expect(200, id, "PUT", "/v1/session/renew/"+id, "", authHeader("ann")...)
+		n.expect(200, "true", "PUT", "/v1/session/destroy/"+id, "", authHeader(destroyer)...)
+		n.expect(404, "not found", "PUT", "/v1/session/renew/"+id, "", authHeader("ann")...)
 	}
 }
 
@@ -109,14 +109,14 @@ func (*logBuffer) Close() error { return nil }
 
 func TestAuditLogRecordsRequestedKeysAndVerdicts(t *testing.T) {
 	n := newNode(t)
-	as := n.enableUsers()
+	authHeader := n.enableUsers()
 	var out logBuffer
 	n.Store.Writes.Audit = auditlog.New(&out, "client1", func(err error) { t.Error(err) })
-	n.call("PUT", "/v1/kv/locks/\u202e?flags=1", "v", as("ann")...)
-	n.call("PUT", "/v1/kv/app/x?flags=1", "v", as("ann")...)
-	n.call("DELETE", "/v1/kv/app/x?recurse", "", as("reader")...)
+	n.call("PUT", "/v1/kv/locks/\u202e?flags=1", "v", authHeader("ann")...)
+	n.call("PUT", "/v1/kv/app/x?flags=1", "v", authHeader("ann")...)
+	n.call("DELETE", "/v1/kv/app/x?recurse", "", authHeader("reader")...)
 	n.call("PUT", "/v1/txn", txnOf("set", "app/x"))
-	n.ok(n.Store.Writes.Audit.Close())
+	n.must(n.Store.Writes.Audit.Close())
 	want := []string{
 		`"verb":"put","keys":[{"key":"locks/\u202e"}],"verdict":"denied"`,
 		`"verb":"put","keys":[{"key":"app/x"}],"verdict":"ok"`,

@@ -26,7 +26,7 @@ var scopeParameters = map[string][]string{
 	"sameness-group": nil,
 }
 
-// checkScope refuses a value of one of the scopeParameters that names something else than this store.
+// checkScope refuses a value of one of the scopeParameters that names something other than this store.
 func checkScope(parameter, value string) error {
 	own := scopeParameters[parameter]
 	if value == "" || slices.Contains(own, strings.ToLower(value)) {
@@ -51,7 +51,7 @@ func checkScopeOf(query url.Values, header http.Header) error {
 		checkScope("partition", header.Get("X-Consul-Partition")))
 }
 
-// scopeField is a field of a body that must pass checkScope as this parameter.
+// scopeField decodes a field of a body by calling checkScope on it. Its own value is the name of the parameter.
 type scopeField string
 
 // UnmarshalJSON implements json.Unmarshaler.
@@ -60,12 +60,12 @@ func (f *scopeField) UnmarshalJSON(b []byte) error {
 }
 
 // withScope adds the fields Namespace and Partition.
-func (f fields) withScope() fields {
+func (f fieldMap) withScope() fieldMap {
 	f["Namespace"], f["Partition"] = new(scopeField("ns")), new(scopeField("partition"))
 	return f
 }
 
-// bodyScope is the same for a body that is decoded into a struct.
+// bodyScope holds the scope fields of a body that is decoded into a struct instead of a fieldMap.
 type bodyScope struct{ Datacenter, Namespace, Partition string }
 
 func (s bodyScope) check() error {

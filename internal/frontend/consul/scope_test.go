@@ -26,7 +26,7 @@ func TestOtherDatacentersAndNamespacesAreRefused(t *testing.T) {
 	team := n.clientWith(api.Config{})
 	team.SetHeaders(http.Header{"X-Consul-Namespace": {"team"}})
 	if _, err := team.KV().DeleteTree("app/", nil); err == nil {
-		t.Error("a header has named another namespace")
+		t.Error("a request whose header names another namespace was accepted")
 	}
 	n.expect(200, "kept", "GET", "/v1/kv/app/a?raw", "")
 }
@@ -34,15 +34,15 @@ func TestOtherDatacentersAndNamespacesAreRefused(t *testing.T) {
 func TestClusterRoutesNameTheProposers(t *testing.T) {
 	n := newNode(t)
 	self, err := n.client.Agent().Self()
-	if n.ok(err); self["Config"]["Version"] != consulVersion || self["Stats"]["build"] == nil {
+	if n.must(err); self["Config"]["Version"] != consulVersion || self["Stats"]["build"] == nil {
 		t.Errorf("the agent is %v", self)
 	}
 	members, err := n.client.Agent().Members(false)
-	if n.ok(err); len(members) != 1 || members[0].Name != "proposer1" || members[0].Port != 3001 {
+	if n.must(err); len(members) != 1 || members[0].Name != "proposer1" || members[0].Port != 3001 {
 		t.Errorf("the members are %+v", members)
 	}
 	raft, err := n.client.Operator().RaftGetConfiguration(nil)
-	if n.ok(err); len(raft.Servers) != 1 || !raft.Servers[0].Leader {
+	if n.must(err); len(raft.Servers) != 1 || !raft.Servers[0].Leader {
 		t.Errorf("the servers are %+v", raft.Servers)
 	}
 }
@@ -50,9 +50,9 @@ func TestClusterRoutesNameTheProposers(t *testing.T) {
 func TestReadOfOneInstanceWaitsForAnotherHash(t *testing.T) {
 	n := newNode(t)
 	agent := n.client.Agent()
-	n.ok(agent.ServiceRegister(&api.AgentServiceRegistration{Name: "web", Port: 80}))
+	n.must(agent.ServiceRegister(&api.AgentServiceRegistration{Name: "web", Port: 80}))
 	first, meta, err := agent.Service("web", nil)
-	if n.ok(err); first.ContentHash == "" || meta.LastContentHash != first.ContentHash {
+	if n.must(err); first.ContentHash == "" || meta.LastContentHash != first.ContentHash {
 		t.Fatalf("the hashes are %q and %q", first.ContentHash, meta.LastContentHash)
 	}
 	changes := []*api.AgentServiceRegistration{{Name: "other"}, {Name: "web", Port: 81}}
@@ -65,12 +65,12 @@ func TestReadOfOneInstanceWaitsForAnotherHash(t *testing.T) {
 		return agent.ServiceRegister(next)
 	}
 	n.afterRead.Store(&change)
-	next, _, err := agent.Service("web", &api.QueryOptions{WaitHash: first.ContentHash, WaitTime: patience})
-	if n.ok(err); next.Port != 81 || next.ContentHash == first.ContentHash {
+	next, _, err := agent.Service("web", &api.QueryOptions{WaitHash: first.ContentHash, WaitTime: testTimeout})
+	if n.must(err); next.Port != 81 || next.ContentHash == first.ContentHash {
 		t.Errorf("the wait ends with %+v", next)
 	}
 	same, _, err := agent.Service("web", &api.QueryOptions{WaitHash: next.ContentHash, WaitTime: time.Millisecond})
-	if n.ok(err); same.ContentHash != next.ContentHash {
+	if n.must(err); same.ContentHash != next.ContentHash {
 		t.Errorf("a wait without a change ends with %+v", same)
 	}
 }

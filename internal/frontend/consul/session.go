@@ -19,7 +19,7 @@ import (
 	"paxos/paxos"
 )
 
-// What becomes of the keys that a session holds when it ends.
+// The values of Behavior, which says what happens to a session's locked keys when the session ends.
 const (
 	behaviorRelease = "release"
 	behaviorDelete  = "delete"
@@ -27,17 +27,17 @@ const (
 
 const (
 	defaultLockDelay = 15 * time.Second
-	mostLockDelay    = time.Minute // a longer one is cut, as in Consul
-	// ttlFactor is how many TTLs a session lasts without a renewal. It is Consul's, and programs count on it: Patroni
-	// asks for half the time for which it takes itself to be the leader.
+	maxLockDelay     = time.Minute // a longer delay is reduced to this, as in Consul
+	// ttlFactor is how many TTLs a session lasts without a renewal. Consul uses the same factor, and programs rely on
+	// it: Patroni asks for half the time for which it considers itself the leader.
 	ttlFactor = 2
 	// sessionPrefix begins the subjects of the kv.Public annotations that describe sessions.
 	sessionPrefix = "consul/session/"
 )
 
-// A session is a lease and an annotation that is attached to it. With a LockDelay it has a second lease, for its
-// guards. Its ID is the ids of both, which are random. An ID counts only while its annotation is there, so no ID
-// reaches a lease of another API.
+// A session is stored as a lease, and an annotation that is attached to that lease. With a LockDelay it has a second
+// lease, for the guards of its locks (see entry.go). Its ID consists of the random ids of both leases. An ID is valid
+// only while its annotation exists, so it cannot be used to access a lease of another API.
 type session struct {
 	ID string
 	sessionOptions
@@ -45,7 +45,7 @@ type session struct {
 	ModifyIndex index
 }
 
-// sessionOptions are what its maker says of a session. Their JSON is on disks.
+// sessionOptions are the fields that a session is created with. Their JSON is stored, so it must stay compatible.
 type sessionOptions struct {
 	Name      string
 	Node      string
@@ -63,7 +63,7 @@ type serviceCheck struct{ ID, Namespace string }
 // agentCheck is the check of a node's agent. There are no agents, so it never fails.
 const agentCheck = "serfHealth"
 
-// dependent returns what ties the session to the checks that it names.
+// dependent returns the record with which the catalog ends the session when one of its checks fails.
 func (s *session) dependent() catalog.Dependent {
 	ids := slices.Concat(s.Checks, s.NodeChecks)
 	for _, c := range s.ServiceChecks {
@@ -81,11 +81,11 @@ func (s *session) dependent() catalog.Dependent {
 // lockDelay is written as a number of nanoseconds.
 type lockDelay time.Duration
 
-// UnmarshalJSON implements json.Unmarshaler. As Consul does, it takes a text such as "15s", a number of seconds below
-// 1000, or a number of nanoseconds. A number may have a fraction, which is dropped.
+// UnmarshalJSON implements json.Unmarshaler. Like Consul, it accepts a string such as "15s", a number of seconds below
+// 1000, or a number of nanoseconds. A number's fraction is dropped.
 func (d *lockDelay) UnmarshalJSON(b []byte) (err error) {
 	var text string
-	delay := time.Duration(*d) // null leaves it
+	delay := time.Duration(*d) // null keeps the current value
 	if bytes.HasPrefix(b, []byte(`"`)) && json.Unmarshal(b, &text) == nil {
 		delay, err = time.ParseDuration(text)
 	} else {
@@ -93,17 +93,17 @@ func (d *lockDelay) UnmarshalJSON(b []byte) (err error) {
 		if err = json.Unmarshal(b, &number); number >= 1 && number < 1000 {
 			number = math.Trunc(number) * float64(time.Second)
 		}
-		delay = time.Duration(max(-1, min(math.Floor(number), float64(mostLockDelay))))
+		delay = time.Duration(max(-1, min(math.Floor(number), float64(maxLockDelay))))
 	}
 	if err != nil || delay < 0 {
 		return fmt.Errorf(`LockDelay %.40s is not a duration such as "15s"`, b)
 	}
-	*d = lockDelay(min(delay, mostLockDelay).Truncate(time.Millisecond))
+	*d = lockDelay(min(delay, maxLockDelay).Truncate(time.Millisecond))
 	return nil
 }
 
-// parseSession gives the options in the body of a request, and how long the session's lease lasts.
-func (s *Server) parseSession(body []byte) (o sessionOptions, lasts time.Duration, _ error) {
+// parseSession returns the options in the body of a request, and the TTL of the session's lease.
+func (s *Server) parseSession(body []byte) (o sessionOptions, leaseTTL time.Duration, _ error) {
 	o.LockDelay = lockDelay(defaultLockDelay)
 	if len(bytes.TrimSpace(body)) > 0 {
 		var scope bodyScope
@@ -121,11 +121,11 @@ func (s *Server) parseSession(body []byte) (o sessionOptions, lasts time.Duratio
 		return o, 0, badRequest("Invalid Behavior setting %.40q: use release or delete", o.Behavior)
 	}
 	ttl, err := time.ParseDuration(cmp.Or(o.TTL, "0s"))
-	if err != nil || ttl != 0 && (ttl < s.LeastTTL || ttl > mostTTL) {
+	if err != nil || ttl != 0 && (ttl < s.LeastTTL || ttl > maxTTL) {
 		return o, 0, badRequest("Invalid Session TTL %.40q: use a duration from %v to %v, or none", o.TTL, s.LeastTTL,
-			mostTTL)
+			maxTTL)
 	}
-	return o, cmp.Or(ttlFactor*ttl, kv.MaxTTL*time.Millisecond-mostLockDelay), nil
+	return o, cmp.Or(ttlFactor*ttl, kv.MaxTTL*time.Millisecond-maxLockDelay), nil
 }
 
 func logTime(d time.Duration) paxos.LogTime { return paxos.LogTime(d.Milliseconds()) }
@@ -140,7 +140,7 @@ func newSessionID() string {
 	return strings.Join([]string{digits[:8], digits[8:12], digits[12:16], digits[16:20], digits[20:]}, "-")
 }
 
-// leasesOf gives the halves of an ID, zero of any other text.
+// leasesOf returns the lease ids in the halves of a session ID, or zeros if id is malformed.
 func leasesOf(id string) (first, second kv.LeaseID) {
 	b, err := hex.DecodeString(strings.ReplaceAll(id, "-", ""))
 	if err != nil || len(b) != 16 {
@@ -149,13 +149,13 @@ func leasesOf(id string) (first, second kv.LeaseID) {
 	return kv.LeaseID(binary.BigEndian.Uint64(b)), kv.LeaseID(binary.BigEndian.Uint64(b[8:]))
 }
 
-// leaseOf gives the lease with which a session ends.
+// leaseOf returns the session's own lease. The session ends with it.
 func leaseOf(id string) kv.LeaseID {
 	lease, _ := leasesOf(id)
 	return lease
 }
 
-// delayLease gives the lease that ends LockDelay after the session, 0 if it has no delay.
+// delayLease returns the lease that ends LockDelay after the session, or 0 if the session has no delay.
 func (s *session) delayLease() kv.LeaseID {
 	if s.LockDelay == 0 {
 		return 0
@@ -164,7 +164,7 @@ func (s *session) delayLease() kv.LeaseID {
 	return lease
 }
 
-// leases gives the session's own lease, and then its delay lease if it has one.
+// leases returns the session's own lease, and then its delay lease if it has one.
 func (s *session) leases() []kv.LeaseID {
 	if s.LockDelay == 0 {
 		return []kv.LeaseID{leaseOf(s.ID)}
@@ -189,7 +189,7 @@ func sessionOf(annotation *kv.KeyValue) (*session, error) {
 	return s, nil
 }
 
-// onlySession gives the session of a response, nil if it has none.
+// onlySession returns the session of a response, or nil if it has none.
 func onlySession(r kv.Response) (*session, error) {
 	if len(r.KVs) == 0 {
 		return nil, nil

@@ -22,7 +22,7 @@ import (
 var asRoot = store.Caller{Identity: kv.Identity{User: kv.Root}}
 
 // runCatalog runs the catalog as another client service would, until the test ends.
-func (n *node) runCatalog() {
+func (n *testNode) runCatalog() {
 	ctx, cancel := context.WithCancel(n.t.Context())
 	var running sync.WaitGroup
 	running.Go(func() { catalog.New(n.Catalog.Options).Run(ctx) })
@@ -30,24 +30,24 @@ func (n *node) runCatalog() {
 }
 
 // lockWith creates a session from a request body, and acquires a key with it.
-func (n *node) lockWith(key, body string, header ...string) (id string) {
+func (n *testNode) lockWith(key, body string, header ...string) (id string) {
 	n.t.Helper()
-	_, made := n.call("PUT", "/v1/session/create", body, header...)
-	if _, err := fmt.Sscanf(made, `{"ID":%q}`, &id); err != nil {
-		n.t.Fatal(made)
+	_, createBody := n.call("PUT", "/v1/session/create", body, header...)
+	if _, err := fmt.Sscanf(createBody, `{"ID":%q}`, &id); err != nil {
+		n.t.Fatal(createBody)
 	}
 	n.expect(200, "true", "PUT", "/v1/kv/"+key+"?acquire="+id, "", header...)
 	return id
 }
 
 // expireChecks ends the lease of every check result, as if its TTL had passed.
-func (n *node) expireChecks() {
-	found, err := n.Store.Do(n.t.Context(), asRoot, kv.Flat{Txn: kv.Txn{Then: []kv.Op{rangeOf(catalog.Span(""))}}})
-	n.ok(err)
+func (n *testNode) expireChecks() {
+	found, err := n.Store.Do(n.t.Context(), asRoot, kv.Flat{Txn: kv.Txn{Then: []kv.Op{rangeOp(catalog.Span(""))}}})
+	n.must(err)
 	for _, k := range found.Responses[0].KVs {
 		if k.Lease != 0 {
 			_, err := n.Store.Do(n.t.Context(), asRoot, kv.Revoke{ID: k.Lease})
-			n.ok(err)
+			n.must(err)
 		}
 	}
 }
@@ -106,19 +106,19 @@ func TestSessionWithAMissingOrCriticalCheckIsRefused(t *testing.T) {
 
 func TestSessionEndsAfterItsCheckHasExpired(t *testing.T) {
 	t.Parallel()
-	for name, expire := range map[string]func(*node){
-		"while a client service watches": func(n *node) {
+	for name, expire := range map[string]func(*testNode){
+		"while a client service watches": func(n *testNode) {
 			n.runCatalog()
-			n.await("the copy is watched", func() bool { return n.Store.Watching() > 0 })
+			n.waitUntil("the copy is watched", func() bool { return n.Store.Watching() > 0 })
 			n.expireChecks()
 		},
-		"and recovered unseen": func(n *node) {
+		"and recovered unseen": func(n *testNode) {
 			n.expireChecks()
 			n.expect(200, "", "PUT", "/v1/agent/check/pass/service:a", "")
 			n.runCatalog()
 		},
-		"and the catalog is empty": func(n *node) {
-			n.write(deleteOf(catalog.Span("")), deleteOf(kv.Public.Span(kv.Prefix("catalog/ip-"))))
+		"and the catalog is empty": func(n *testNode) {
+			n.write(deleteOp(catalog.Span("")), deleteOp(kv.Public.Span(kv.Prefix("catalog/ip-"))))
 			n.runCatalog()
 		},
 	} {
@@ -127,7 +127,7 @@ func TestSessionEndsAfterItsCheckHasExpired(t *testing.T) {
 			n.register("a")
 			n.lockWith("k", `{"Checks":["service:a"],"Behavior":"delete"}`)
 			expire(n)
-			n.await("the key is deleted", func() bool { return n.get("k") == nil })
+			n.waitUntil("the key is deleted", func() bool { return n.get("k") == nil })
 		})
 	}
 }
@@ -142,12 +142,12 @@ func TestSessionEndsWhenItsProbeFails(t *testing.T) {
 	defer server.Close()
 	n := newNode(t)
 	n.Settings.Catalog.Networks = []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}
-	n.ok(n.client.Agent().ServiceRegister(&api.AgentServiceRegistration{Name: "a",
+	n.must(n.client.Agent().ServiceRegister(&api.AgentServiceRegistration{Name: "a",
 		Check: &api.AgentServiceCheck{HTTP: server.URL, Interval: "1s", Status: "passing"}}))
 	n.lockWith("k", onServiceCheck)
 	status.Store(500)
 	n.runCatalog()
-	n.await("the lock is free", func() bool { return n.get("k").Session == "" })
+	n.waitUntil("the lock is free", func() bool { return n.get("k").Session == "" })
 }
 
 func TestSessionEndedByACheckKeepsItsLockDelay(t *testing.T) {
@@ -155,16 +155,16 @@ func TestSessionEndedByACheckKeepsItsLockDelay(t *testing.T) {
 	n := newNode(t)
 	n.register("a")
 	n.lockWith("k", `{"Checks":["service:a"],"LockDelay":"500ms"}`)
-	next := &api.KVPair{Key: "k", Session: n.session(api.SessionEntry{})}
+	next := &api.KVPair{Key: "k", Session: n.createSession(api.SessionEntry{})}
 	n.expect(200, "", "PUT", "/v1/agent/check/fail/service:a", "")
-	n.no(n.kv.Acquire(next, nil))
+	n.wantFalse(n.kv.Acquire(next, nil))
 	begun := time.Now()
 	n.runCatalog() // the client service that ended the session is gone
-	n.await("the next session gets the lock", func() bool {
+	n.waitUntil("the next session gets the lock", func() bool {
 		got, _, err := n.kv.Acquire(next, nil)
 		return got && err == nil
 	})
-	if took, left := time.Since(begun), n.annotations(kv.Public); took < 500*time.Millisecond || left != 3 {
+	if took, left := time.Since(begun), n.countAnnotations(kv.Public); took < 500*time.Millisecond || left != 3 {
 		t.Errorf("after %v, %d annotations are left; want two pointers and a session", took, left)
 	}
 }
@@ -172,30 +172,30 @@ func TestSessionEndedByACheckKeepsItsLockDelay(t *testing.T) {
 func TestSessionOfAnotherUserEndsWithItsCheck(t *testing.T) {
 	n := newNode(t)
 	n.register("a")
-	n.do(kv.AddRole{Name: "services"})
-	n.do(kv.GrantPermission{Role: "services",
+	n.submit(kv.AddRole{Name: "services"})
+	n.submit(kv.GrantPermission{Role: "services",
 		Permission: kv.Permission{Span: kv.Prefix(catalog.Prefix), Access: kv.MayReadWrite}})
-	as := n.enableUsers()
+	authHeader := n.enableUsers()
 	for _, user := range []string{"ann", "bob"} {
 		_, err := n.Store.Do(t.Context(), asRoot, kv.GrantRole{User: user, Role: "services"})
-		n.ok(err)
+		n.must(err)
 	}
-	n.expect(400, "--catalog-user", "PUT", "/v1/session/create", onServiceCheck, as("ann")...)
+	n.expect(400, "--catalog-user", "PUT", "/v1/session/create", onServiceCheck, authHeader("ann")...)
 	n.Catalog.User = store.Credentials{Certificate: "bob"}
-	n.expect(403, "Permission denied", "PUT", "/v1/session/create", onServiceCheck, as("reader")...)
-	id := n.lockWith("app/x", onServiceCheck, as("ann")...)
-	n.expect(200, id, "PUT", "/v1/session/renew/"+id, "", as("ann")...)
-	n.expect(200, "", "PUT", "/v1/agent/check/fail/service:a", "", as("bob")...)
-	n.expect(404, "not found", "PUT", "/v1/session/renew/"+id, "", as("ann")...)
+	n.expect(403, "Permission denied", "PUT", "/v1/session/create", onServiceCheck, authHeader("reader")...)
+	id := n.lockWith("app/x", onServiceCheck, authHeader("ann")...)
+	n.expect(200, id, "PUT", "/v1/session/renew/"+id, "", authHeader("ann")...)
+	n.expect(200, "", "PUT", "/v1/agent/check/fail/service:a", "", authHeader("bob")...)
+	n.expect(404, "not found", "PUT", "/v1/session/renew/"+id, "", authHeader("ann")...)
 
 	// The catalog's user learns of a new session by its watch, and finds the session's check expired.
-	n.expect(200, "", "PUT", "/v1/agent/check/pass/service:a", "", as("bob")...)
+	n.expect(200, "", "PUT", "/v1/agent/check/pass/service:a", "", authHeader("bob")...)
 	n.runCatalog()
-	n.await("the copy is watched", func() bool { return n.Store.Watching() > 1 })
-	id = n.lockWith("app/x", onServiceCheck, as("ann")...)
+	n.waitUntil("the copy is watched", func() bool { return n.Store.Watching() > 1 })
+	id = n.lockWith("app/x", onServiceCheck, authHeader("ann")...)
 	n.expireChecks()
-	n.await("the lock is free", func() bool {
-		_, entry := n.call("GET", "/v1/kv/app/x", "", as("ann")...)
+	n.waitUntil("the lock is free", func() bool {
+		_, entry := n.call("GET", "/v1/kv/app/x", "", authHeader("ann")...)
 		return !strings.Contains(entry, id)
 	})
 }

@@ -14,13 +14,13 @@ func TestASessionEndsAfterTwiceItsTTLAndItsLocksAfterTheDelay(t *testing.T) {
 		t.Run(behavior, func(t *testing.T) {
 			t.Parallel()
 			n := newNode(t)
-			next := &api.KVPair{Key: "k", Session: n.session(api.SessionEntry{})}
-			id := n.session(api.SessionEntry{TTL: "1s", LockDelay: time.Second, Behavior: behavior})
-			n.yes(n.kv.Acquire(&api.KVPair{Key: "k", Value: []byte("v"), Flags: 5, Session: id}, nil))
+			next := &api.KVPair{Key: "k", Session: n.createSession(api.SessionEntry{})}
+			id := n.createSession(api.SessionEntry{TTL: "1s", LockDelay: time.Second, Behavior: behavior})
+			n.wantTrue(n.kv.Acquire(&api.KVPair{Key: "k", Value: []byte("v"), Flags: 5, Session: id}, nil))
 			n.expect(200, "true", "PUT", "/v1/kv/k?flags=5", "plain")
 			pair := n.get("k")
 			held := pair.ModifyIndex
-			wait := n.block(func(o *api.QueryOptions) (meta *api.QueryMeta, err error) {
+			wait := n.startBlockingRead(func(o *api.QueryOptions) (meta *api.QueryMeta, err error) {
 				pair, meta, err = n.kv.Get("k", o)
 				return meta, err
 			}, held)
@@ -34,9 +34,9 @@ func TestASessionEndsAfterTwiceItsTTLAndItsLocksAfterTheDelay(t *testing.T) {
 				pair != nil && (pair.Session != "" || pair.Flags != 5 || pair.ModifyIndex <= held) {
 				t.Errorf("after the end: %+v", pair)
 			}
-			n.await("the next one gets the lock", func() bool {
+			n.waitUntil("the next one gets the lock", func() bool {
 				got, _, err := n.kv.Acquire(next, nil)
-				n.ok(err)
+				n.must(err)
 				return got
 			})
 			if time.Since(renewed) < 3*time.Second {

@@ -14,43 +14,43 @@ import (
 	"paxos/internal/store/flat"
 )
 
-// createSession makes the leases, and then the annotations that describe the session, name its owner and bind it
-// to its checks. If a step fails, nobody learns the ID, and the leases end by themselves.
+// createSession grants the leases, and then writes the annotations that describe the session, name its owner and bind
+// it to its checks. If a step fails, the caller never gets the ID, and the leases expire.
 func (s *Server) createSession(ctx context.Context, r *request) (answer, error) {
-	options, lasts, err := s.parseSession(r.body)
+	options, leaseTTL, err := s.parseSession(r.body)
 	if err != nil {
 		return answer{}, err
 	}
 	options.Node = cmp.Or(options.Node, s.Catalog.NodeOf(r.peer.Address).Name)
-	made := session{ID: newSessionID(), sessionOptions: options}
-	puts, err := s.Catalog.Bind(ctx, r.by, made.dependent())
+	created := session{ID: newSessionID(), sessionOptions: options}
+	puts, err := s.Catalog.Bind(ctx, r.caller, created.dependent())
 	if err != nil {
 		return answer{}, err
 	}
-	for _, lease := range made.leases() {
-		if _, err := s.Store.Do(ctx, r.by, kv.Grant{ID: lease, TTL: logTime(lasts)}); err != nil {
+	for _, lease := range created.leases() {
+		if _, err := s.Store.Do(ctx, r.caller, kv.Grant{ID: lease, TTL: logTime(leaseTTL)}); err != nil {
 			return answer{}, err
 		}
-		lasts += time.Duration(options.LockDelay)
+		leaseTTL += time.Duration(options.LockDelay)
 	}
-	put := &kv.Put{Key: sessionSpan(made.ID).Key, Value: encode(options), Lease: leaseOf(made.ID)}
+	put := &kv.Put{Key: sessionSpan(created.ID).Key, Value: toJSON(options), Lease: leaseOf(created.ID)}
 	puts = append(puts, kv.Op{Put: put})
-	for _, lease := range made.leases() {
-		if r.by.User != "" {
-			puts = append(puts, kv.Op{Put: &kv.Put{Key: kv.OwnerKey(r.by.User, lease), Lease: lease}})
+	for _, lease := range created.leases() {
+		if r.caller.User != "" {
+			puts = append(puts, kv.Op{Put: &kv.Put{Key: kv.OwnerKey(r.caller.User, lease), Lease: lease}})
 		}
 	}
-	_, err = s.Store.Do(ctx, r.by, kv.Flat{Txn: kv.Txn{Then: puts}})
-	r.asked.Subject = made.ID
-	return jsonAnswer(struct{ ID string }{made.ID}), err
+	_, err = s.Store.Do(ctx, r.caller, kv.Flat{Txn: kv.Txn{Then: puts}})
+	r.auditEntry.Subject = created.ID
+	return jsonAnswer(struct{ ID string }{created.ID}), err
 }
 
-func notOwner(by store.Caller) error {
+func errNotOwner(caller store.Caller) error {
 	return &serve.Error{Code: kv.FailDenied, Detail: fmt.Sprintf("the session is another user's, or user %q may not "+
-		"write all keys that it holds", by.User)}
+		"write all keys that it holds", caller.User)}
 }
 
-// checkSessionID refuses the end of a path that cannot name a session.
+// checkSessionID refuses a text that is not a session ID.
 func checkSessionID(text string) error {
 	if text == "" {
 		return badRequest("Missing session: the path must end with its ID")
@@ -60,12 +60,12 @@ func checkSessionID(text string) error {
 	return nil
 }
 
-// findSession gives the session that a request names, nil if there is none.
+// findSession returns the session that a request names, or nil if there is none.
 func (s *Server) findSession(ctx context.Context, r *request) (*session, error) {
 	if err := checkSessionID(r.name); err != nil {
 		return nil, err
 	}
-	found, err := s.readState(ctx, r, flat.Linearizable, []kv.Op{rangeOf(sessionSpan(r.name))})
+	found, err := s.readState(ctx, r, flat.Linearizable, []kv.Op{rangeOp(sessionSpan(r.name))})
 	if err != nil {
 		return nil, err
 	}
@@ -78,28 +78,28 @@ func (s *Server) renewSession(ctx context.Context, r *request) (answer, error) {
 	if found == nil {
 		return notFound, err
 	}
-	result, err := s.Store.Renew(ctx, r.by, found.leases())
+	result, err := s.Store.Renew(ctx, r.caller, found.leases())
 	switch {
 	case err != nil:
 		return answer{}, err
 	case result.Responses[0].More:
-		return answer{}, notOwner(r.by)
+		return answer{}, errNotOwner(r.caller)
 	case result.Responses[0].Count == 0:
 		return notFound, nil
 	}
 	return listAnswer([]*session{found}), nil
 }
 
-// destroySession revokes the delay lease first, so that who is woken by the end of a lock finds no guard.
+// destroySession revokes the delay lease first. So a caller that is woken by the release of a lock finds no lock delay.
 func (s *Server) destroySession(ctx context.Context, r *request) (answer, error) {
 	found, err := s.findSession(ctx, r)
 	if found == nil {
 		return jsonAnswer(true), err
 	}
 	for _, lease := range slices.Backward(found.leases()) {
-		switch _, err := s.Store.Do(ctx, r.by, kv.Revoke{ID: lease}); {
+		switch _, err := s.Store.Do(ctx, r.caller, kv.Revoke{ID: lease}); {
 		case flat.CodeOf(err) == kv.FailDenied:
-			return answer{}, notOwner(r.by)
+			return answer{}, errNotOwner(r.caller)
 		case err != nil && flat.CodeOf(err) != kv.FailNoLease:
 			return answer{}, err
 		}
@@ -120,18 +120,18 @@ func (s *Server) listSessions(ctx context.Context, r *request) (answer, error) {
 }
 
 func (s *Server) readSessions(ctx context.Context, r *request, span kv.Span, node string) (answer, error) {
-	found, err := s.read(ctx, r, rangeOf(span))
+	found, err := s.read(ctx, r, rangeOp(span))
 	if err != nil {
 		return answer{}, err
 	}
 	var list []*session
 	for _, annotation := range found.responses[0].KVs {
-		one, err := sessionOf(&annotation)
+		sess, err := sessionOf(&annotation)
 		if err != nil {
 			return answer{}, err
 		}
-		if node == "" || one.Node == node {
-			list = append(list, one)
+		if node == "" || sess.Node == node {
+			list = append(list, sess)
 		}
 	}
 	a := listAnswer(list)

@@ -13,21 +13,21 @@ import (
 	"paxos/internal/store/catalog"
 )
 
-// The JSON of nodes, services and checks, as Consul has it. Lists and maps are never null. The parameter filter sees
-// the same fields, and also those tagged "-", which belong to features that the store lacks and are always empty.
+// These types are Consul's JSON for nodes, services and checks. Lists and maps are never null. The parameter filter
+// sees the same fields, and also those tagged "-", which belong to features that the store lacks and are always empty.
 
-type nodeShape struct {
+type nodeJSON struct {
 	ID, Node, Address, Datacenter string
 	TaggedAddresses, Meta         map[string]string
 
-	Partition, PeerName      string         `json:"-"`
-	Locality                 *localityShape `json:"-"`
-	CreateIndex, ModifyIndex index          `json:"-"`
+	Partition, PeerName      string        `json:"-"`
+	Locality                 *localityJSON `json:"-"`
+	CreateIndex, ModifyIndex index         `json:"-"`
 }
 
-func shapeNode(n catalog.Node) nodeShape {
+func toNodeJSON(n catalog.Node) nodeJSON {
 	id := sha256.Sum256([]byte(n.Name)) // Traefik tells instances apart by this and the service's ID
-	s := nodeShape{
+	s := nodeJSON{
 		ID:              cmp.Or(n.ID, fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:16])),
 		Node:            n.Name,
 		Address:         n.Address,
@@ -55,38 +55,38 @@ func addressTags(n catalog.Node, address string) []string {
 	return []string{"lan_ipv6", "wan_ipv6"}
 }
 
-type weightsShape struct{ Passing, Warning int }
+type weightsJSON struct{ Passing, Warning int }
 
-type endpointShape struct {
+type endpointJSON struct {
 	Address string
 	Port    int
 }
 
-type serviceShape struct {
+type serviceJSON struct {
 	ID, Service, Address     string
 	Port                     int
 	Tags                     []string
 	Meta                     map[string]string
-	TaggedAddresses          map[string]endpointShape `json:",omitempty"`
-	Weights                  weightsShape
+	TaggedAddresses          map[string]endpointJSON `json:",omitempty"`
+	Weights                  weightsJSON
 	EnableTagOverride        bool
 	CreateIndex, ModifyIndex index
 
-	Kind, SocketPath, Namespace, Partition, PeerName string       `json:"-"`
-	Proxy                                            *proxyShape  `json:"-"`
-	Connect                                          connectShape `json:"-"`
+	Kind, SocketPath, Namespace, Partition, PeerName string      `json:"-"`
+	Proxy                                            *proxyJSON  `json:"-"`
+	Connect                                          connectJSON `json:"-"`
 }
 
-func shapeService(i *catalog.Instance) serviceShape {
-	s := serviceShape{
+func toServiceJSON(i *catalog.Instance) serviceJSON {
+	s := serviceJSON{
 		ID:                i.ID,
 		Service:           i.Name,
 		Address:           i.Address,
 		Port:              i.Port,
 		Tags:              append([]string{}, i.Tags...),
 		Meta:              map[string]string{},
-		TaggedAddresses:   map[string]endpointShape{},
-		Weights:           weightsShape(i.Weights),
+		TaggedAddresses:   map[string]endpointJSON{},
+		Weights:           weightsJSON(i.Weights),
 		EnableTagOverride: i.EnableTagOverride,
 		CreateIndex:       index(i.Create),
 		ModifyIndex:       index(i.Mod),
@@ -94,15 +94,15 @@ func shapeService(i *catalog.Instance) serviceShape {
 	}
 	maps.Copy(s.Meta, i.Meta)
 	for _, tag := range addressTags(i.Node, i.Address) {
-		s.TaggedAddresses[tag] = endpointShape{i.Address, i.Port}
+		s.TaggedAddresses[tag] = endpointJSON{i.Address, i.Port}
 	}
 	for tag, endpoint := range i.TaggedAddresses {
-		s.TaggedAddresses[tag] = endpointShape(endpoint)
+		s.TaggedAddresses[tag] = endpointJSON(endpoint)
 	}
 	return s
 }
 
-type checkShape struct {
+type checkJSON struct {
 	Node, CheckID, Name, Status, Notes, Output, ServiceID, ServiceName, Type string
 	ServiceTags                                                              []string
 
@@ -112,9 +112,9 @@ type checkShape struct {
 	ExposedPort, CreateIndex, ModifyIndex             int    `json:"-"`
 }
 
-// shapeChecks returns the sorted shapes of checks, whose node and service are those of s.
-func shapeChecks(s checkShape, checks []catalog.StaticCheck) []checkShape {
-	list := make([]checkShape, len(checks))
+// toChecksJSON converts checks, and sorts them. It copies the fields of the node and the service from s.
+func toChecksJSON(s checkJSON, checks []catalog.StaticCheck) []checkJSON {
+	list := make([]checkJSON, len(checks))
 	for at, c := range checks {
 		s.CheckID, s.Name, s.Notes, s.Type = c.ID, c.Name, c.Notes, c.Kind
 		s.Status, s.Output, s.Definition = string(c.Status), c.Output, c.Definition
@@ -124,70 +124,70 @@ func shapeChecks(s checkShape, checks []catalog.StaticCheck) []checkShape {
 	return list
 }
 
-func shapeNodeChecks(n catalog.Node) []checkShape {
-	return shapeChecks(checkShape{Node: n.Name, ServiceTags: []string{}}, n.Checks)
+func nodeChecksJSON(n catalog.Node) []checkJSON {
+	return toChecksJSON(checkJSON{Node: n.Name, ServiceTags: []string{}}, n.Checks)
 }
 
-func shapeOwnChecks(i *catalog.Instance) []checkShape {
-	s := checkShape{Node: i.Node.Name, ServiceID: i.ID, ServiceName: i.Name, ServiceTags: append([]string{}, i.Tags...)}
-	return shapeChecks(s, i.OwnChecks())
+func instanceChecksJSON(i *catalog.Instance) []checkJSON {
+	s := checkJSON{Node: i.Node.Name, ServiceID: i.ID, ServiceName: i.Name, ServiceTags: append([]string{}, i.Tags...)}
+	return toChecksJSON(s, i.OwnChecks())
 }
 
-func compareChecks(a, b checkShape) int {
+func compareChecks(a, b checkJSON) int {
 	return cmp.Or(strings.Compare(a.Node, b.Node), strings.Compare(a.CheckID, b.CheckID))
 }
 
-type healthShape struct {
-	Node    nodeShape
-	Service serviceShape
-	Checks  []checkShape
+type healthJSON struct {
+	Node    nodeJSON
+	Service serviceJSON
+	Checks  []checkJSON
 }
 
-func shapeHealth(i *catalog.Instance) healthShape {
-	checks := slices.Insert(shapeOwnChecks(i), 0, shapeNodeChecks(i.Node)...)
-	return healthShape{shapeNode(i.Node), shapeService(i), checks}
+func toHealthJSON(i *catalog.Instance) healthJSON {
+	checks := slices.Insert(instanceChecksJSON(i), 0, nodeChecksJSON(i.Node)...)
+	return healthJSON{toNodeJSON(i.Node), toServiceJSON(i), checks}
 }
 
-// inMaintenance is a fourth status, which only a summaryShape has.
+// inMaintenance is a fourth status, which only a summaryJSON has.
 const inMaintenance catalog.Status = "maintenance"
 
-// summaryShape is an instance with the worst status of its checks.
-type summaryShape struct {
+// summaryJSON is an instance with the worst status of its checks.
+type summaryJSON struct {
 	AggregatedStatus catalog.Status
-	Service          serviceShape
-	Checks           []checkShape
+	Service          serviceJSON
+	Checks           []checkJSON
 }
 
-func shapeSummary(i *catalog.Instance) summaryShape {
-	h := shapeHealth(i)
+func toSummaryJSON(i *catalog.Instance) summaryJSON {
+	h := toHealthJSON(i)
 	if i.MaintenanceReason() != "" {
-		return summaryShape{inMaintenance, h.Service, h.Checks}
+		return summaryJSON{inMaintenance, h.Service, h.Checks}
 	}
-	return summaryShape{i.Status(), h.Service, h.Checks}
+	return summaryJSON{i.Status(), h.Service, h.Checks}
 }
 
-// flatShape is a node and one of its services in one object.
-type flatShape struct {
+// flatJSON is a node and one of its services in one object.
+type flatJSON struct {
 	ID, Node, Address, Datacenter          string
 	TaggedAddresses, NodeMeta              map[string]string
 	ServiceID, ServiceName, ServiceAddress string
 	ServicePort                            int
 	ServiceTags                            []string
 	ServiceMeta                            map[string]string
-	ServiceTaggedAddresses                 map[string]endpointShape `json:",omitempty"`
-	ServiceWeights                         weightsShape
+	ServiceTaggedAddresses                 map[string]endpointJSON `json:",omitempty"`
+	ServiceWeights                         weightsJSON
 	ServiceEnableTagOverride               bool
 	CreateIndex, ModifyIndex               index
 
-	ServiceKind, ServiceSocketPath, Namespace, Partition, PeerName string         `json:"-"`
-	ServiceProxy                                                   *proxyShape    `json:"-"`
-	ServiceConnect                                                 connectShape   `json:"-"`
-	ServiceLocality                                                *localityShape `json:"-"`
+	ServiceKind, ServiceSocketPath, Namespace, Partition, PeerName string        `json:"-"`
+	ServiceProxy                                                   *proxyJSON    `json:"-"`
+	ServiceConnect                                                 connectJSON   `json:"-"`
+	ServiceLocality                                                *localityJSON `json:"-"`
 }
 
-func shapeFlat(i *catalog.Instance) flatShape {
-	n, s := shapeNode(i.Node), shapeService(i)
-	return flatShape{
+func toFlatJSON(i *catalog.Instance) flatJSON {
+	n, s := toNodeJSON(i.Node), toServiceJSON(i)
+	return flatJSON{
 		ID:                       n.ID,
 		Node:                     n.Node,
 		Address:                  n.Address,
@@ -210,18 +210,18 @@ func shapeFlat(i *catalog.Instance) flatShape {
 	}
 }
 
-// All shapes share these empty values.
+// All results share these empty values.
 var (
-	noLocality localityShape
-	noProxy    proxyShape
+	noLocality localityJSON
+	noProxy    proxyJSON
 )
 
-type localityShape struct{ Region, Zone string }
+type localityJSON struct{ Region, Zone string }
 
-type connectShape struct{ Native bool }
+type connectJSON struct{ Native bool }
 
-// proxyShape has the fields of a mesh proxy. Its lists are empty, so no filter reaches the fields of their items.
-type proxyShape struct {
+// proxyJSON has the fields of a mesh proxy. Its lists are empty, so no filter reaches the fields of their items.
+type proxyJSON struct {
 	DestinationServiceName, DestinationServiceID, Mode string
 	LocalServiceAddress, LocalServiceSocketPath        string
 	LocalServicePort                                   int

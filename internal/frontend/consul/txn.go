@@ -41,7 +41,7 @@ var (
 	readVerbs  = []verb{verbGet, verbGetOrEmpty, verbGetTree, verbCheckIndex, verbCheckSession, verbCheckNotExists}
 )
 
-// auditVerbs are the words of the audit log for the verbs.
+// auditVerbs maps each verb to its name in the audit log.
 var auditVerbs = map[verb]string{
 	verbSet: "put", verbCAS: "put", verbLock: "acquire", verbUnlock: "release",
 	verbDelete: "delete", verbDeleteCAS: "delete", verbDeleteTree: "delete",
@@ -68,36 +68,37 @@ func (o *operation) lacksSession() bool {
 
 func (o *operation) isWrite() bool { return slices.Contains(writeVerbs, o.Verb) }
 
-func (s *Server) check(o *operation) error {
+func (s *Server) checkOperation(o *operation) error {
 	switch {
 	case !slices.Contains(writeVerbs, o.Verb) && !slices.Contains(readVerbs, o.Verb):
 		return badRequest("unknown KV verb %.40q: use one of %v", o.Verb, slices.Concat(writeVerbs, readVerbs))
-	case len(o.Value) > valueBytes:
-		return refuse(http.StatusRequestEntityTooLarge, "Value too large: it has %d bytes, at most %d are allowed",
-			len(o.Value), valueBytes)
+	case len(o.Value) > maxValueBytes:
+		return httpErrorf(http.StatusRequestEntityTooLarge, "Value too large: it has %d bytes, at most %d are allowed",
+			len(o.Value), maxValueBytes)
 	}
 	return cmp.Or(o.bodyScope.check(), s.checkName(o.Key, o.isTree()))
 }
 
-// failure says why an operation keeps its transaction from being applied.
+// failure says why an operation made its transaction fail.
 type failure struct {
 	OpIndex   int
 	What      string
 	noSession bool
 }
 
-// outcome is what became of a transaction. It has results, or failures and no effect.
-type outcome struct {
+// txnOutcome is the result of a transaction. It has either results, or failures and no effect.
+type txnOutcome struct {
 	results  []entry
 	failures []failure
 	revision kv.Revision
 }
 
 func (s *Server) parseTxn(body []byte) ([]operation, error) {
-	err := jsonlines.CheckShape(body, txnOperations)
+	err := jsonlines.CheckShape(body, maxTxnOperations)
 	if _, tooMany := errors.AsType[kv.SizeError](err); tooMany {
-		return nil, refuse(http.StatusRequestEntityTooLarge, "Transaction contains too many operations (more than %d)",
-			txnOperations)
+		return nil, httpErrorf(http.StatusRequestEntityTooLarge,
+			"Transaction contains too many operations (more than %d)",
+			maxTxnOperations)
 	}
 	var list []json.RawMessage
 	if err == nil {
@@ -108,17 +109,17 @@ func (s *Server) parseTxn(body []byte) ([]operation, error) {
 	}
 	operations := make([]operation, len(list))
 	for i, text := range list {
-		var one struct{ KV, Node, Service, Check *operation }
-		if err := json.Unmarshal(text, &one); err != nil {
+		var item struct{ KV, Node, Service, Check *operation }
+		if err := json.Unmarshal(text, &item); err != nil {
 			return nil, badRequest("Failed to parse body: operation %d: %v", i, err)
 		}
-		if one.KV == nil || one.Node != nil || one.Service != nil || one.Check != nil {
+		if item.KV == nil || item.Node != nil || item.Service != nil || item.Check != nil {
 			return nil, badRequest("operation %d is not a KV operation; for the others, use catalog/register", i)
 		}
-		if err := s.check(one.KV); err != nil {
+		if err := s.checkOperation(item.KV); err != nil {
 			return nil, fmt.Errorf("operation %d: %w", i, err)
 		}
-		operations[i] = *one.KV
+		operations[i] = *item.KV
 	}
 	return operations, nil
 }
@@ -132,82 +133,85 @@ func (s *Server) putTxn(ctx context.Context, r *request) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	r.asked.Keys = nil
+	r.auditEntry.Keys = nil
 	for _, o := range operations {
-		r.asked.Keys = append(r.asked.Keys, auditlog.Key{Verb: auditVerbs[o.Verb], Key: o.Key, Prefix: o.isTree()})
+		r.auditEntry.Keys = append(r.auditEntry.Keys,
+			auditlog.Key{Verb: auditVerbs[o.Verb], Key: o.Key, Prefix: o.isTree()})
 		if o.isWrite() {
 			fresh = flat.Linearizable
 		}
 	}
-	done, err := s.execute(ctx, r, fresh, operations)
+	result, err := s.execute(ctx, r, fresh, operations)
 	if err != nil {
 		return answer{}, err
 	}
-	results := make([]struct{ KV *entry }, len(done.results))
+	results := make([]struct{ KV *entry }, len(result.results))
 	for i := range results {
-		results[i].KV = &done.results[i]
+		results[i].KV = &result.results[i]
 	}
 	a := framedListAnswer(`{"Results":[`, results, `],"Errors":null}`)
-	if len(done.failures) > 0 {
-		a = framedListAnswer(`{"Results":null,"Errors":[`, done.failures, `]}`)
+	if len(result.failures) > 0 {
+		a = framedListAnswer(`{"Results":null,"Errors":[`, result.failures, `]}`)
 		a.status = http.StatusConflict
 	}
-	a.index = done.revision
+	a.index = result.revision
 	return a, nil
 }
 
 // execute applies all operations or none. It repeats only an attempt that certainly had no effect.
 func (s *Server) execute(ctx context.Context, r *request, fresh flat.Freshness,
-	operations []operation) (done outcome, _ error) {
+	operations []operation) (result txnOutcome, _ error) {
 	err := flat.RetryConflicts(ctx, func() (err error) {
-		done, err = s.attempt(ctx, r, fresh, operations)
+		result, err = s.attempt(ctx, r, fresh, operations)
 		return err
 	})
-	if r.asked.Revision = paxos.Number(done.revision); len(done.failures) > 0 {
-		r.asked.Reason = string(store.ConditionFailed)
+	if r.auditEntry.Revision = paxos.Number(result.revision); len(result.failures) > 0 {
+		r.auditEntry.Reason = string(store.ConditionFailed)
 	}
-	return done, err
+	return result, err
 }
 
-// attempt reads what the operations need, plays them on a draft, and writes its changes if what was read still holds.
+// attempt reads the keys that the operations need, and simulates the operations on a draft, an in-memory copy of those
+// keys. Then it writes the draft's changes, on condition that the keys are still as they were read.
 func (s *Server) attempt(ctx context.Context, r *request, fresh flat.Freshness,
-	operations []operation) (outcome, error) {
-	d, by := newDraft(operations), r.by
+	operations []operation) (txnOutcome, error) {
+	d, caller := newDraft(operations), r.caller
 	read, err := s.readRanges(ctx, r, fresh, slices.Concat(d.keyRanges(), d.treeRanges()))
 	if err != nil {
-		return outcome{}, err
+		return txnOutcome{}, err
 	}
 	trees, err := d.load(read.Responses)
 	if err != nil {
-		return outcome{}, err
+		return txnOutcome{}, err
 	}
-	done, err := d.play(trees)
-	if done.revision = read.Revision; err == nil {
+	result, err := d.simulate(trees)
+	if result.revision = read.Revision; err == nil {
 		err = s.findDelays(ctx, r, d)
 	}
 	if err != nil {
-		return done, err
+		return result, err
 	}
 	writes := d.writes()
-	if len(done.failures) > 0 || len(writes) == 0 {
-		if probe := d.rightsProbe(by, false); probe != nil {
-			_, err = s.Store.Txn(ctx, by, fresh, kv.Txn{Then: probe})
+	if len(result.failures) > 0 || len(writes) == 0 {
+		if probe := d.rightsProbe(caller, false); probe != nil {
+			_, err = s.Store.Txn(ctx, caller, fresh, kv.Txn{Then: probe})
 		}
-		return done, err
+		return result, err
 	}
-	// No condition can tell that a key has left a tree, so the command reads the trees again. They decide nothing.
+	// No condition can detect that a key was deleted from a tree, so the command reads the trees again. These reads
+	// affect only the results, not the writes.
 	command := kv.Txn{If: d.conditions(), Then: slices.Concat(d.treeRanges(), writes),
-		Else: d.rightsProbe(by, true)}
-	written, err := s.Store.Txn(ctx, by, fresh, command)
+		Else: d.rightsProbe(caller, true)}
+	written, err := s.Store.Txn(ctx, caller, fresh, command)
 	if err != nil {
-		return outcome{}, err
+		return txnOutcome{}, err
 	} else if !written.Succeeded {
-		return outcome{}, flat.ErrConflict
+		return txnOutcome{}, flat.ErrConflict
 	}
 	d.revision = index(written.Revision)
-	if done, err = d.play(written.Responses); err != nil {
-		return outcome{}, fmt.Errorf("the transaction was applied, but %w", err)
+	if result, err = d.simulate(written.Responses); err != nil {
+		return txnOutcome{}, fmt.Errorf("the transaction was applied, but %w", err)
 	}
-	done.revision = written.Revision
-	return done, nil
+	result.revision = written.Revision
+	return result, nil
 }

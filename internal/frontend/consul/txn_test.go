@@ -12,10 +12,10 @@ import (
 	"github.com/hashicorp/consul/api"
 )
 
-// model is a minimal reference implementation of Consul's key table.
-type model map[string]api.KVPair
+// kvModel is a minimal reference implementation of Consul's key table.
+type kvModel map[string]api.KVPair
 
-func (m model) tree(prefix string) (list api.KVPairs) {
+func (m kvModel) tree(prefix string) (list api.KVPairs) {
 	for _, name := range slices.Sorted(maps.Keys(m)) {
 		if strings.HasPrefix(name, prefix) {
 			list = append(list, new(m[name]))
@@ -24,7 +24,7 @@ func (m model) tree(prefix string) (list api.KVPairs) {
 	return list
 }
 
-func (m model) allows(o *api.KVTxnOp) bool {
+func (m kvModel) allows(o *api.KVTxnOp) bool {
 	old, exists := m[o.Key]
 	switch o.Verb {
 	case api.KVCAS:
@@ -46,7 +46,7 @@ func (m model) allows(o *api.KVTxnOp) bool {
 }
 
 // apply applies an operation that the model allows. before is the model's state before the transaction.
-func (m model) apply(o *api.KVTxnOp, before model, index uint64) api.KVPairs {
+func (m kvModel) apply(o *api.KVTxnOp, before kvModel, index uint64) api.KVPairs {
 	old, exists := m[o.Key]
 	pair := old
 	pair.Key = o.Key
@@ -80,39 +80,39 @@ func (m model) apply(o *api.KVTxnOp, before model, index uint64) api.KVPairs {
 	return api.KVPairs{&pair}
 }
 
-func randomOperation(dice *rand.Rand, m model, sessions []string) *api.KVTxnOp {
+func randomOperation(rng *rand.Rand, m kvModel, sessions []string) *api.KVTxnOp {
 	names := []string{"\x00", "a", "a/b", "a/c", "l", "locks/", "locks/x", "locks0", "values/x", "z"}
 	prefixes := []string{"", "a", "a/", "l", "locks.", "locks/", "locks0", "values/"}
 	verbs := slices.Concat(writeVerbs, readVerbs, []verb{verbSet, verbSet, verbSet, verbLock, verbLock})
 	o := &api.KVTxnOp{
-		Verb:    api.KVOp(verbs[dice.IntN(len(verbs))]),
-		Key:     names[dice.IntN(len(names))],
-		Value:   []byte{byte(dice.IntN(2))},
-		Flags:   dice.Uint64N(2),
-		Session: sessions[dice.IntN(len(sessions))],
+		Verb:    api.KVOp(verbs[rng.IntN(len(verbs))]),
+		Key:     names[rng.IntN(len(names))],
+		Value:   []byte{byte(rng.IntN(2))},
+		Flags:   rng.Uint64N(2),
+		Session: sessions[rng.IntN(len(sessions))],
 	}
-	if o.Index = m[o.Key].ModifyIndex; dice.IntN(8) == 0 {
+	if o.Index = m[o.Key].ModifyIndex; rng.IntN(8) == 0 {
 		o.Index = 1<<64 - 1
 	}
 	if strings.HasSuffix(string(o.Verb), "-tree") {
-		o.Key = prefixes[dice.IntN(len(prefixes))]
+		o.Key = prefixes[rng.IntN(len(prefixes))]
 	}
 	return o
 }
 
 func TestTransactionsMatchAModel(t *testing.T) {
-	n, m, dice := newNode(t), model{}, rand.New(rand.NewPCG(1, 2))
-	sessions := []string{n.session(api.SessionEntry{}), n.session(api.SessionEntry{Behavior: "delete"})}
+	n, m, rng := newNode(t), kvModel{}, rand.New(rand.NewPCG(1, 2))
+	sessions := []string{n.createSession(api.SessionEntry{}), n.createSession(api.SessionEntry{Behavior: "delete"})}
 	for step := range 1000 {
 		var operations api.KVTxnOps
 		var results api.KVPairs
 		var failed, gotFailed []int
 		next, index := maps.Clone(m), uint64(n.Store.Revision()+1)
-		for length := dice.IntN(7); len(operations) < length; {
-			o := randomOperation(dice, m, sessions)
+		for length := rng.IntN(7); len(operations) < length; {
+			o := randomOperation(rng, m, sessions)
 			if next.allows(o) {
 				results = append(results, next.apply(o, m, index)...)
-			} else if dice.IntN(4) == 0 {
+			} else if rng.IntN(4) == 0 {
 				failed = append(failed, len(operations))
 			} else {
 				continue
@@ -125,7 +125,7 @@ func TestTransactionsMatchAModel(t *testing.T) {
 			results = nil
 		}
 		done, response, _, err := n.kv.Txn(operations, nil)
-		n.ok(err)
+		n.must(err)
 		for _, e := range response.Errors {
 			gotFailed = append(gotFailed, e.OpIndex)
 		}
@@ -134,11 +134,11 @@ func TestTransactionsMatchAModel(t *testing.T) {
 			r.CreateIndex, r.ModifyIndex = min(r.CreateIndex, now), min(r.ModifyIndex, now)
 		}
 		all, _, err := n.kv.List("", nil)
-		n.ok(err)
+		n.must(err)
 		diff := cmp.Diff(results, append(api.KVPairs(nil), response.Results...)) + cmp.Diff(failed, gotFailed) +
 			cmp.Diff(m.tree(""), all)
 		if diff != "" || done != (failed == nil) {
-			t.Fatalf("step %d, %s: %v\n%s", step, encode(operations), done, diff)
+			t.Fatalf("step %d, %s: %v\n%s", step, toJSON(operations), done, diff)
 		}
 	}
 }
@@ -146,11 +146,11 @@ func TestTransactionsMatchAModel(t *testing.T) {
 func TestTheLongestTransactionFitsOneCommand(t *testing.T) {
 	n := newNode(t)
 	operations := api.KVTxnOps{{Verb: api.KVDeleteTree}}
-	for i := range txnOperations - 1 {
-		id := n.session(api.SessionEntry{})
+	for i := range maxTxnOperations - 1 {
+		id := n.createSession(api.SessionEntry{})
 		operations = append(operations, &api.KVTxnOp{Verb: api.KVLock, Key: fmt.Sprint("k", i), Session: id})
 	}
-	if done, response, _, err := n.kv.Txn(operations, nil); !done || len(response.Results) != txnOperations-1 {
+	if done, response, _, err := n.kv.Txn(operations, nil); !done || len(response.Results) != maxTxnOperations-1 {
 		t.Errorf("got %+v, %v", response, err)
 	}
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/hashicorp/consul/api"
 )
 
-// index returns the index with which a read is answered.
-func (n *node) index(path string, header ...string) string {
+// readIndex returns the index with which a read is answered.
+func (n *testNode) readIndex(path string, header ...string) string {
 	n.t.Helper()
 	response, body := n.call("GET", "/v1/"+path, "", header...)
 	if response.StatusCode != 200 {
@@ -19,9 +19,9 @@ func (n *node) index(path string, header ...string) string {
 }
 
 // wakes reports whether a blocking read returns because of a change after an index, rather than at its timeout.
-func (n *node) wakes(path, index string, header ...string) bool {
+func (n *testNode) wakes(path, index string, header ...string) bool {
 	n.t.Helper()
-	return n.index(path+"?wait=1ns&index="+index, header...) != index
+	return n.readIndex(path+"?wait=1ns&index="+index, header...) != index
 }
 
 var blockingReads = map[string]string{
@@ -30,10 +30,10 @@ var blockingReads = map[string]string{
 	"node-checks": "health/node/ip-127-0-0-1", "any": "health/state/any", "critical": "health/state/critical",
 }
 
-// expectWakes makes a change, which must wake exactly the named blockingReads.
-func (n *node) expectWakes(path, body, names string) {
+// expectWakes sends a PUT, and checks that it wakes exactly the blockingReads whose keys are listed in names.
+func (n *testNode) expectWakes(path, body, names string) {
 	n.t.Helper()
-	before := n.index("catalog/services")
+	before := n.readIndex("catalog/services")
 	n.expect(200, "", "PUT", "/v1/"+path, body)
 	for name, read := range blockingReads {
 		if got, want := n.wakes(read, before), slices.Contains(strings.Fields(names), name); got != want {
@@ -65,7 +65,7 @@ func TestBlockingReadKeepsWaitingAfterOtherChanges(t *testing.T) {
 	n := newNode(t)
 	n.register("a")
 	var found api.HealthChecks
-	wait := n.block(func(o *api.QueryOptions) (meta *api.QueryMeta, err error) {
+	wait := n.startBlockingRead(func(o *api.QueryOptions) (meta *api.QueryMeta, err error) {
 		found, meta, err = n.client.Health().State("critical", o)
 		return meta, err
 	}, uint64(n.Store.Revision()))
