@@ -6,26 +6,26 @@ import (
 	"paxos/internal/store/catalog"
 )
 
-// mostFollowed bounds the questions that one reply answers. A resolver asks for the other names itself.
-const mostFollowed = 32
+// maxFollowed limits the host names that one reply resolves. The resolver asks for any further names itself.
+const maxFollowed = 32
 
 // follow returns the records of a host name in this server's own domain (RFC 1034, section 4.3.2). It returns them only
 // once in each reply, which ends a loop of aliases.
 func (r *reply) follow(t *catalog.Table, name string, kind uint16) []dns.RR {
-	labels, ours := cutLast(labelsOf(name), domain)
+	labels, inDomain := cutLast(labelsOf(name), domain)
 	q := dns.Question{Name: dns.CanonicalName(name), Qtype: kind}
-	if !ours || r.followed[q] || len(r.followed) >= mostFollowed {
+	if !inDomain || r.followed[q] || len(r.followed) >= maxFollowed {
 		return nil
 	}
 	r.followed[q], q.Name = true, name
 	labels, _ = cutLast(labels, datacenter)
-	inner := &reply{Msg: new(dns.Msg), size: r.size, question: q, followed: r.followed}
+	inner := &reply{Msg: new(dns.Msg), maxBytes: r.maxBytes, question: q, followed: r.followed}
 	inner.resolve(t, labels)
 	return inner.Answer
 }
 
-// addAlias adds a CNAME to one of the host names, and that name's records. It prefers a name that leads to an address,
-// or to another domain.
+// addAlias adds a CNAME to one of the host names, and that name's records. It prefers a name that resolves to an
+// address, or to a name in another domain.
 func (r *reply) addAlias(t *catalog.Table, hosts []string) {
 	for _, host := range hosts {
 		r.Answer = []dns.RR{&dns.CNAME{Hdr: header(r.question.Name, dns.TypeCNAME), Target: dns.Fqdn(host)}}
@@ -42,7 +42,7 @@ func (r *reply) addAlias(t *catalog.Table, hosts []string) {
 
 // addAddressesOf adds the records of an SRV target that is a host name to the additional section, if they may fit.
 func (r *reply) addAddressesOf(t *catalog.Table, target string) {
-	if records := r.follow(t, target, dns.TypeANY); (len(r.Extra)+len(records))*leastRecordBytes <= r.size {
+	if records := r.follow(t, target, dns.TypeANY); (len(r.Extra)+len(records))*minRecordBytes <= r.maxBytes {
 		r.Extra = append(r.Extra, records...)
 	}
 }

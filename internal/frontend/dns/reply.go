@@ -15,11 +15,11 @@ import (
 const (
 	domain     = "consul"
 	datacenter = "dc1"
-	// leastRecordBytes is the size of an A record with a compressed name.
-	leastRecordBytes = 16
+	// minRecordBytes is the size of an A record with a compressed name.
+	minRecordBytes = 16
 )
 
-// soa has negative answers cached for no time, like all others.
+// soa returns the zone's SOA record. Its minimum TTL is 0, so negative answers are not cached, like all other answers.
 func soa() dns.RR {
 	return &dns.SOA{Hdr: header(domain+".", dns.TypeSOA), Ns: "ns." + domain + ".", Mbox: "hostmaster." + domain + ".",
 		Serial: 1, Refresh: 3600, Retry: 600, Expire: 86400}
@@ -32,9 +32,9 @@ func header(name string, kind uint16) dns.RR_Header {
 // reply is the answer to one question.
 type reply struct {
 	*dns.Msg
-	size     int // the most bytes that it may have
+	maxBytes int // the size limit of the message
 	question dns.Question
-	// followed has the questions that this reply has asked itself, to follow host names.
+	// followed has the questions that were resolved for this reply, so that each host name is followed only once.
 	followed map[dns.Question]bool
 }
 
@@ -67,15 +67,15 @@ func withoutScope(labels []string) []string {
 		labels = labels[:n-2]
 	}
 	if len(labels) == 1 && ownScope[labels[0]] != "" {
-		return nil // there are names below it
+		return nil // a bare dc, ns or ap exists, because there are names below it
 	}
 	labels, _ = cutLast(labels, datacenter)
 	return labels
 }
 
 func (r *reply) answer(registry *catalog.Registry, q dns.Question) {
-	labels, ours := cutLast(labelsOf(q.Name), domain)
-	if r.question = q; !ours || q.Qclass != dns.ClassINET && q.Qclass != dns.ClassANY {
+	labels, inDomain := cutLast(labelsOf(q.Name), domain)
+	if r.question = q; !inDomain || q.Qclass != dns.ClassINET && q.Qclass != dns.ClassANY {
 		r.Rcode = dns.RcodeRefused
 		return
 	}
@@ -104,7 +104,7 @@ func (r *reply) resolve(t *catalog.Table, labels []string) bool {
 	switch {
 	case n == 0, len(labels) == 1 && (name[0] == "node" || name[0] == "addr"),
 		n == 1 && strings.HasPrefix(name[0], "_"):
-		return true // or a resolver would deny all names below it (RFC 8020)
+		return true // NXDOMAIN would deny all names below it (RFC 8020)
 	case n == 2 && strings.HasPrefix(name[0], "_") && strings.HasPrefix(name[1], "_"): // RFC 2782
 		if name[1] == "_tcp" {
 			return r.addService(t, name[0][1:], "")
@@ -153,23 +153,24 @@ func (r *reply) addService(t *catalog.Table, name, tag string) bool {
 }
 
 // overflows reports whether the answer has more records than can fit.
-func (r *reply) overflows() bool { return len(r.Answer)*leastRecordBytes > r.size }
+func (r *reply) overflows() bool { return len(r.Answer)*minRecordBytes > r.maxBytes }
 
-// fit drops the records that do not fit. The bit TC tells a resolver to discard the reply and ask over TCP. So it is
-// never set there, nor for additional records (RFC 2181, section 9).
-func (r *reply) fit(tcp bool) {
+// truncateToFit drops the records that do not fit. The bit TC tells a resolver to discard the reply and ask over TCP.
+// So it is never set over TCP, nor if only additional records are dropped (RFC 2181, section 9).
+func (r *reply) truncateToFit(tcp bool) {
 	needed, extra := len(r.Answer)+len(r.Ns), slices.Clone(r.Extra)
-	r.Truncate(r.size)
+	r.Truncate(r.maxBytes)
 	r.Truncated = !tcp && len(r.Answer)+len(r.Ns) < needed
 	if len(r.Extra) < len(extra) {
-		// A resolver would take some of a name's addresses for all. OPT comes first in extra, and is always kept.
+		// Drop all addresses of a name that lost some, or a resolver would treat the rest as complete. OPT comes first
+		// in extra, and is always kept.
 		cut := extra[len(r.Extra)].Header().Name
 		r.Extra = slices.DeleteFunc(r.Extra, func(record dns.RR) bool { return record.Header().Name == cut })
 	}
 }
 
-// addHosts adds the addresses of the question's type, each once. A name can have only one CNAME and nothing beside it,
-// so a host name counts only if no host is an address.
+// addHosts adds the addresses of the question's type, each once. A name with a CNAME can have no other records, so a
+// host name is used only if none of the hosts is an address.
 func (r *reply) addHosts(t *catalog.Table, hosts []string) {
 	wanted, seen := r.question.Qtype, map[netip.Addr]bool{}
 	for at := 0; at < len(hosts) && !r.overflows(); at++ {

@@ -1,7 +1,7 @@
 // Package dns answers DNS queries about registered services, with Consul's names. docs/guides/services.md lists them.
 //
-// It is not a resolver, and identifies no caller. It reads only the copy that internal/store/catalog keeps, so it needs
-// no quorum.
+// It is not a resolver, and does not identify callers. It reads only the local copy of the catalog that
+// internal/store/catalog keeps, so it needs no quorum.
 package dns
 
 import (
@@ -17,8 +17,8 @@ import (
 	"paxos/internal/store/catalog"
 )
 
-// mostUDPBytes bounds the size that a query may ask for with EDNS.
-const mostUDPBytes = 8192
+// maxUDPBytes bounds the size that a query may ask for with EDNS.
+const maxUDPBytes = 8192
 
 // Server is the DNS front end of one client service.
 type Server struct {
@@ -45,7 +45,8 @@ func (s *Server) Serve(ctx context.Context, tcp net.Listener, udp net.PacketConn
 	}
 }
 
-// timedListener closes the connection of a caller who does not read. Package dns would wait forever, with the answer.
+// timedListener returns connections that are closed if the client does not read. The DNS library would otherwise wait
+// forever, and keep the answer in memory.
 type timedListener struct{ net.Listener }
 
 func (l timedListener) Accept() (net.Conn, error) {
@@ -59,7 +60,7 @@ func (l timedListener) Accept() (net.Conn, error) {
 type timedConn struct{ net.Conn }
 
 func (c timedConn) Write(b []byte) (int, error) {
-	_ = c.SetWriteDeadline(time.Now().Add(budget.StallLimit)) // or it is closed, and writing fails
+	_ = c.SetWriteDeadline(time.Now().Add(budget.StallLimit)) // if this fails, so does the write
 	n, err := c.Conn.Write(b)
 	if err != nil {
 		_ = c.Close()
@@ -69,22 +70,22 @@ func (c timedConn) Write(b []byte) (int, error) {
 
 // ServeDNS implements dns.Handler.
 func (s *Server) ServeDNS(w dns.ResponseWriter, query *dns.Msg) {
-	r := &reply{Msg: new(dns.Msg).SetReply(query), size: dns.MinMsgSize}
+	r := &reply{Msg: new(dns.Msg).SetReply(query), maxBytes: dns.MinMsgSize}
 	edns := query.IsEdns0()
 	if edns != nil {
-		r.SetEdns0(mostUDPBytes, false)
-		r.size = min(max(int(edns.UDPSize()), dns.MinMsgSize), mostUDPBytes)
+		r.SetEdns0(maxUDPBytes, false)
+		r.maxBytes = min(max(int(edns.UDPSize()), dns.MinMsgSize), maxUDPBytes)
 	}
 	_, tcp := w.LocalAddr().(*net.TCPAddr)
 	if tcp {
-		r.size = dns.MaxMsgSize
+		r.maxBytes = dns.MaxMsgSize
 	}
-	held := budget.Hold{Account: s.Memory, Caller: w.RemoteAddr().String(), Urgent: true}
-	defer held.Release()
+	memory := budget.Hold{Account: s.Memory, Caller: w.RemoteAddr().String(), Urgent: true}
+	defer memory.Release()
 	switch {
 	case s.Catalog.Settings.TLS.NeedsCertificate(): // another node has raised the cluster's requirement
 		r.Rcode = dns.RcodeRefused
-	case !held.Try(budget.CallBytes + int64(r.size)): // a resolver tries again, or asks another server
+	case !memory.Try(budget.CallBytes + int64(r.maxBytes)): // a resolver tries again, or asks another server
 		r.Rcode = dns.RcodeServerFailure
 	case edns != nil && edns.Version() != 0:
 		r.Rcode = dns.RcodeBadVers
@@ -95,6 +96,6 @@ func (s *Server) ServeDNS(w dns.ResponseWriter, query *dns.Msg) {
 	default:
 		r.answer(s.Catalog, query.Question[0])
 	}
-	r.fit(tcp)
-	_ = w.WriteMsg(r.Msg) // or the caller is gone
+	r.truncateToFit(tcp)
+	_ = w.WriteMsg(r.Msg) // fails only if the client is gone
 }

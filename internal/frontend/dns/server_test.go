@@ -17,8 +17,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// zone is a server over a store in memory.
-type zone struct {
+// testServer is a server over a store in memory.
+type testServer struct {
 	*edgetest.Node
 	t         *testing.T
 	ctx       context.Context
@@ -26,31 +26,31 @@ type zone struct {
 	addresses map[string]string // by network
 }
 
-func newZone(t *testing.T) *zone {
+func newTestServer(t *testing.T) *testServer {
 	tcp, errTCP := net.Listen("tcp", "127.0.0.1:0")
 	udp, errUDP := net.ListenPacket("udp", "127.0.0.1:0")
 	testutil.Must(t, errTCP, errUDP)
-	z := &zone{Node: edgetest.New(t), t: t, ctx: t.Context()}
+	z := &testServer{Node: edgetest.New(t), t: t, ctx: t.Context()}
 	z.addresses = map[string]string{"tcp": tcp.Addr().String(), "udp": udp.LocalAddr().String()}
 	z.running.Go(func() { (&Server{z.Catalog, z.Log, z.Store.Writes.Budget.Memory}).Serve(z.ctx, tcp, udp) })
 	t.Cleanup(z.running.Wait)
 	return z
 }
 
-func (z *zone) register(d catalog.Definition) {
+func (z *testServer) register(d catalog.Definition) {
 	by := catalog.Caller{Node: z.Catalog.NodeOf("10.0.0.7:1")}
 	_, err := z.Catalog.Register(z.ctx, by, catalog.Registration{Definition: d})
 	testutil.Must(z.t, err)
 }
 
 // load starts the registry, and waits until it has a copy of the catalog.
-func (z *zone) load() {
+func (z *testServer) load() {
 	z.running.Go(func() { z.Catalog.Run(z.ctx) })
 	testutil.Until(z.t, "the copy is loaded", func() bool { return z.Catalog.Look(func(*catalog.Table) {}) })
 }
 
 // ask sends a question of the form "TYPE NAME", with EDNS unless size is 0.
-func (z *zone) ask(network, question string, size uint16) *dns.Msg {
+func (z *testServer) ask(network, question string, size uint16) *dns.Msg {
 	kind, name, _ := strings.Cut(question, " ")
 	query := new(dns.Msg).SetQuestion(name+".", dns.StringToType[kind])
 	if size != 0 {
@@ -61,8 +61,8 @@ func (z *zone) ask(network, question string, size uint16) *dns.Msg {
 	return r
 }
 
-// summary returns the response code and the sorted data of all records.
-func summary(r *dns.Msg) string {
+// summarize returns the response code and the sorted data of all records.
+func summarize(r *dns.Msg) string {
 	var data []string
 	for _, record := range slices.Concat(r.Answer, r.Extra) {
 		data = append(data, strings.TrimPrefix(record.String(), record.Header().String()))
@@ -74,7 +74,7 @@ func summary(r *dns.Msg) string {
 }
 
 func TestNamesAndTheirRecords(t *testing.T) {
-	z := newZone(t)
+	z := newTestServer(t)
 	check := func(id string, s catalog.Status) []catalog.Check {
 		return []catalog.Check{{ID: id, TTL: time.Hour, Initial: s}}
 	}
@@ -91,7 +91,7 @@ func TestNamesAndTheirRecords(t *testing.T) {
 	} {
 		z.register(d)
 	}
-	if got := summary(z.ask("udp", "A web.service.consul", 0)); got != "SERVFAIL" {
+	if got := summarize(z.ask("udp", "A web.service.consul", 0)); got != "SERVFAIL" {
 		t.Errorf("before the copy is loaded: %s", got)
 	}
 	z.load()
@@ -121,18 +121,18 @@ func TestNamesAndTheirRecords(t *testing.T) {
 		"A example.org":                                        "REFUSED",
 	} {
 		for network := range z.addresses {
-			if got := summary(z.ask(network, question, 0)); got != want {
+			if got := summarize(z.ask(network, question, 0)); got != want {
 				t.Errorf("%s over %s: got %q, want %q", question, network, got, want)
 			}
 		}
 	}
 	if r := z.ask("udp", "SRV _web._tcp.service.consul", 0); len(r.Answer) != 4 || len(r.Extra) != 2 {
-		t.Errorf("all instances: %s", summary(r))
+		t.Errorf("all instances: %s", summarize(r))
 	}
 }
 
 func TestLargeAnswersAreTruncatedAndShuffled(t *testing.T) {
-	z := newZone(t)
+	z := newTestServer(t)
 	for i := range 600 {
 		z.register(catalog.Definition{Name: "web", ID: fmt.Sprint(i), Address: fmt.Sprintf("10.1.%d.%d", i/256, i%256)})
 	}
@@ -149,17 +149,17 @@ func TestLargeAnswersAreTruncatedAndShuffled(t *testing.T) {
 	}
 }
 
-func TestQueryWithoutRoomGetsServerFailure(t *testing.T) {
-	z := newZone(t)
+func TestQueryOverMemoryBudgetGetsServerFailure(t *testing.T) {
+	z := newTestServer(t)
 	z.load()
 	z.Store.Writes.Budget.Memory.Resize(1)
-	if got := summary(z.ask("udp", "A web.service.consul", 0)); got != "SERVFAIL" {
+	if got := summarize(z.ask("udp", "A web.service.consul", 0)); got != "SERVFAIL" {
 		t.Error(got)
 	}
 }
 
-func TestTruncationIsMarkedOnlyIfTCPWouldBringMoreAnswers(t *testing.T) {
-	z := newZone(t)
+func TestTruncatedBitIsSetOnlyIfTCPWouldReturnMoreAnswers(t *testing.T) {
+	z := newTestServer(t)
 	for name, instances := range map[string]int{"few": 9, "some": 30, "many": 1600} {
 		for i := range instances {
 			address := fmt.Sprintf("10.1.%d.%d", i/256, i%256)
@@ -190,7 +190,7 @@ func TestTruncationIsMarkedOnlyIfTCPWouldBringMoreAnswers(t *testing.T) {
 }
 
 func TestAddressInTheOwnDomainIsFollowed(t *testing.T) {
-	z := newZone(t)
+	z := newTestServer(t)
 	for name, addresses := range map[string]string{
 		"db":      "10.0.0.1 2001:db8::1",
 		"alias":   "db.service.consul",
@@ -219,7 +219,7 @@ func TestAddressInTheOwnDomainIsFollowed(t *testing.T) {
 		"A loop":      "loop.service.consul.",
 		"A choice":    "10.0.0.1, db.service.consul.",
 	} {
-		if got := summary(z.ask("udp", question+".service.consul", 0)); got != "NOERROR, "+want {
+		if got := summarize(z.ask("udp", question+".service.consul", 0)); got != "NOERROR, "+want {
 			t.Errorf("%s: got %q, want %q", question, got, want)
 		}
 	}
