@@ -18,15 +18,16 @@ import (
 // Peer is the other side of a connection. It is the connection's RemoteAddr.
 type Peer struct {
 	Address string
-	Names   certs.Names // of its certificate
-	Secure  bool        // it came with TLS
+	Names   certs.Names // the names in its certificate
+	Secure  bool        // the connection uses TLS
 
-	link *budget.Link // of Conn.Write
-	held *budget.Connection
+	link       *budget.Link // lets the memory budget see, and end, a stalled Conn.Write
+	connection *budget.Connection
 }
 
-// IsSurplus reports whether the connection is only for probes and renewals. See budget.Port.
-func (p *Peer) IsSurplus() bool { return p.held.IsSurplus() }
+// IsSurplus reports whether the connection exceeds the memory budget, and so may serve only health probes and lease
+// renewals. See budget.Port.
+func (p *Peer) IsSurplus() bool { return p.connection.IsSurplus() }
 
 // Network implements net.Addr.
 func (p *Peer) Network() string { return "tcp" }
@@ -34,22 +35,22 @@ func (p *Peer) Network() string { return "tcp" }
 // String implements net.Addr.
 func (p *Peer) String() string { return p.Address }
 
-// Origin is what the connection tells of a caller.
+// Origin returns the caller as far as the connection identifies it: its address, and whether it is an operator.
 func (p *Peer) Origin() store.Caller {
 	return store.Caller{Address: p.Address, Operator: p.Names.Operator}
 }
 
-// Credentials are those of a request with this header Authorization, which may also be a bare token, or empty.
+// Credentials returns the credentials of a request. authorization is its Authorization header, a bare token, or empty.
 func (p *Peer) Credentials(authorization string) store.Credentials {
 	return storehttp.Credentials(authorization, p.Address, p.Names)
 }
 
 type peerKey struct{}
 
-// PeerOf gives who makes a request of a server of NewHTTPServer.
+// PeerOf returns the peer of a request to a server from NewHTTPServer.
 func PeerOf(r *http.Request) *Peer { return r.Context().Value(peerKey{}).(*Peer) }
 
-// Conn is a connection whose first bytes have come.
+// Conn is a connection whose first bytes have arrived.
 type Conn struct {
 	net.Conn
 	Peer *Peer
@@ -58,11 +59,11 @@ type Conn struct {
 	OnlyHTTP2 bool
 }
 
-// RemoteAddr implements net.Conn: it gives Peer.
+// RemoteAddr implements net.Conn. It returns c.Peer.
 func (c *Conn) RemoteAddr() net.Addr { return c.Peer }
 
-// Write implements io.Writer. It gives up on a caller who does not read, however large the answer is. One who waits
-// for a long time is no such caller.
+// Write implements io.Writer. It fails if the client stops reading. The time limit applies to each part of b, so it
+// does not restrict the size of an answer, nor the time between two writes.
 func (c *Conn) Write(b []byte) (int, error) {
 	defer c.Peer.link.End()
 	return httpbase.WriteInParts(b, httpbase.PartBytes, func(part []byte) (int, error) {
@@ -71,41 +72,42 @@ func (c *Conn) Write(b []byte) (int, error) {
 	})
 }
 
-// Untimed returns the connection without the limit of Write.
+// Untimed returns the connection without Write's time limit.
 func (c *Conn) Untimed() net.Conn { return untimedConn{c} }
 
 type untimedConn struct{ *Conn }
 
 func (c untimedConn) Write(b []byte) (int, error) { return c.Conn.Conn.Write(b) }
 
-// Accept calls take for each connection, in a goroutine of its own, until ctx ends. With TLS, it
-// prefers the given protocols to HTTP/1.1.
-func (p *Parts) Accept(ctx context.Context, l net.Listener, take func(*Conn), protocols ...string) {
+// Accept calls handle for each connection, in a goroutine of its own, until ctx ends. With TLS, it prefers the given
+// protocols to HTTP/1.1.
+func (p *Parts) Accept(ctx context.Context, l net.Listener, handle func(*Conn), protocols ...string) {
 	const preface = "PRI"
-	opener := httpbase.Opener{FirstBytes: len(preface), Timeout: firstTimeout}
+	opener := httpbase.Opener{FirstBytes: len(preface), Timeout: firstBytesTimeout}
 	if p.Identity != nil {
 		opener.Secure = func(raw net.Conn, first []byte) (*tlsnet.Conn, certs.Names, error) {
-			return p.secure(raw, first, protocols)
+			return p.handshake(raw, first, protocols)
 		}
 	}
 	limits := httpbase.ConnectionLimits{Most: p.Settings.MaxConnections, Budget: p.Store.Writes.Budget}
 	failed := func(err error) { p.Log.Printf("http: Accept error: %v", err) }
 	_ = httpbase.AcceptEach(ctx, httpbase.LimitConnections(l, limits), failed, func(raw net.Conn) {
-		limitSurplusLife(raw)
+		limitSurplusLifetime(raw)
 		c, err := opener.Open(ctx, raw)
-		if err != nil { // TLS has told the peer, or the peer has sent nothing
+		if err != nil { // the handshake failed, or the peer sent nothing
 			return
 		}
-		peer := &Peer{Address: raw.RemoteAddr().String(), Names: c.Names, Secure: c.TLS != nil, held: c.Held,
+		peer := &Peer{Address: raw.RemoteAddr().String(), Names: c.Names, Secure: c.TLS != nil, connection: c.Held,
 			link: &budget.Link{Cut: func() { _ = raw.Close() }}}
-		take(&Conn{Conn: c, Peer: peer, OnlyHTTP2: string(c.First) == preface && (c.TLS == nil || !c.TLS.OfferedHTTP1)})
+		handle(&Conn{Conn: c, Peer: peer, OnlyHTTP2: string(c.First) == preface &&
+			(c.TLS == nil || !c.TLS.OfferedHTTP1)})
 	})
 }
 
-// limitSurplusLife closes a connection that is still surplus after surplusLife.
-func limitSurplusLife(raw net.Conn) {
+// limitSurplusLifetime closes a connection that still exceeds the memory budget after surplusLifetime.
+func limitSurplusLifetime(raw net.Conn) {
 	if held := budget.ConnectionOf(raw); held.IsSurplus() {
-		time.AfterFunc(surplusLife, func() {
+		time.AfterFunc(surplusLifetime, func() {
 			if held.IsSurplus() {
 				_ = raw.Close()
 			}
@@ -113,8 +115,8 @@ func limitSurplusLife(raw net.Conn) {
 	}
 }
 
-// secure is tlsnet.Identity.Accept on the terms of this port. It reports each refusal.
-func (p *Parts) secure(raw net.Conn, first []byte, protocols []string) (*tlsnet.Conn, certs.Names, error) {
+// handshake calls tlsnet.Identity.Accept with this port's TLS settings. It reports each refusal to HandshakeFailed.
+func (p *Parts) handshake(raw net.Conn, first []byte, protocols []string) (*tlsnet.Conn, certs.Names, error) {
 	settings := &p.Settings.TLS
 	terms := tlsnet.Terms{Protocols: protocols, NeedsCertificate: settings.NeedsCertificate(), Policy: settings.Policy}
 	secure, names, err := p.Identity.Accept(raw, first, terms)

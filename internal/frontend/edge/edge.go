@@ -1,7 +1,7 @@
-// Package edge has what the front ends for other systems' programs share: what they are given of their node, and how
-// their connections come in, with TLS or without.
+// Package edge holds the code that the front ends for etcd's and Consul's APIs share: their access to the node, and the
+// accepting of their connections, with or without TLS.
 //
-// It speaks no API itself: the packages etcd and consul below it do. They read and write through internal/store/flat.
+// It implements no API itself: the packages etcd and consul do. They read and write through internal/store/flat.
 package edge
 
 import (
@@ -24,42 +24,43 @@ import (
 	"paxos/paxos"
 )
 
-// Parts are what a front end has of its client service.
+// Parts are the components of a client service that a front end uses.
 type Parts struct {
 	Settings *storeconfig.Settings
 	Store    *flat.Store
 	Catalog  *catalog.Registry
-	Status   func() *Status   // never waits; nobody may change what it gives
+	Status   func() *Status   // never blocks; the result must not be modified
 	Identity *tlsnet.Identity // nil for no TLS
-	// OwnTLS says that Identity is the port's own, and not the node's.
+	// OwnTLS means that Identity belongs to this port, and not to the node.
 	OwnTLS bool
-	// HandshakeFailed counts and logs a caller whom TLS refuses.
+	// HandshakeFailed counts and logs a refused TLS handshake.
 	HandshakeFailed func(error)
 	// Limits asks a learner for its limits.
 	Limits func(context.Context) (api.Limits, error)
-	// RemoveMember takes a member that is away out of the list.
+	// RemoveMember removes a member that is Away from Status.Members.
 	RemoveMember func(paxos.NodeID)
-	// Refuse says why an HTTP request is not answered, nil if it is: a page of another site makes it, say.
+	// Refuse returns why an HTTP request must be refused, or nil. For example, it refuses requests from another site's
+	// page.
 	Refuse   func(*http.Request) error
-	Requests *metrics.Requests // nil for no measures
-	Metrics  *metrics.Page     // of the whole process
+	Requests *metrics.Requests // nil for no metrics
+	Metrics  *metrics.Page     // the metrics of the whole process
 	Log      *log.Logger       // for panics, and connections that fail
 }
 
 // NeedsTLS reports whether the port refuses connections without TLS.
 func (p *Parts) NeedsTLS() bool { return p.OwnTLS || p.Settings.TLS.ForAll() }
 
-// Status is what a client service knows of its cluster. All but Cluster and Leader comes from gossip.
+// Status is a client service's view of its cluster. All fields but Cluster and Leader come from gossip.
 type Status struct {
 	Cluster paxos.ClusterID
 	// Leader is the address of the proposer that leads, or "" if this node does not serve writes (rest.Judgement).
 	Leader    string
-	Ballot    paxos.Number // the number of the highest that this node has heard of
-	Proposers []Proposer   // by id
-	Members   []Member     // by id
+	Ballot    paxos.Number // the number of the highest ballot that this node has seen
+	Proposers []Proposer   // sorted by id
+	Members   []Member     // sorted by id
 }
 
-// Proposer is a proposer that runs.
+// Proposer is a running proposer.
 type Proposer struct {
 	ID      paxos.NodeID
 	Address string
@@ -69,7 +70,7 @@ type Proposer struct {
 type Member struct {
 	ID  paxos.NodeID
 	URL string
-	// Away says that it does not run now. It stays listed, so that clients use it again when it is back.
+	// Away means that the member is not running. It stays listed, so that clients use it again when it is back.
 	Away bool
 }
 
@@ -82,18 +83,19 @@ type Server interface {
 }
 
 const (
-	// Patience is how long an answer waits for its turn, if its request has no deadline.
+	// Patience is how long an answer waits for its turn in the memory budget, if its request has no deadline.
 	Patience = time.Minute
-	// firstTimeout is how long a connection may take for its first bytes, and a request for its header.
-	firstTimeout = 5 * time.Second
-	// surplusLife is how long a connection stays open without room in the budget. Others wait for its place.
-	surplusLife = 2 * time.Second
+	// firstBytesTimeout is how long a connection may take for its first bytes, and a request for its header.
+	firstBytesTimeout = 5 * time.Second
+	// surplusLifetime is how long a connection that exceeds the memory budget stays open. Other connections wait for
+	// its place.
+	surplusLifetime = 2 * time.Second
 	// writeTimeout is how long a caller may take to read a part of an answer.
 	writeTimeout = 30 * time.Second
 	idleTimeout  = 12 * time.Minute // as over REST
 )
 
-// NewHTTPServer makes a server for connections of Accept. It answers refusals in plain text.
+// NewHTTPServer returns a server for the connections from Accept. It sends refusals as plain text.
 func (p *Parts) NewHTTPServer(h http.Handler) *http.Server {
 	guarded := func(w http.ResponseWriter, r *http.Request) {
 		if !PeerOf(r).Secure && p.NeedsTLS() {
@@ -108,7 +110,7 @@ func (p *Parts) NewHTTPServer(h http.Handler) *http.Server {
 	}
 	return &http.Server{
 		Handler:           http.HandlerFunc(guarded),
-		ReadHeaderTimeout: firstTimeout,
+		ReadHeaderTimeout: firstBytesTimeout,
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    httpbase.FewBytes,
 		ErrorLog:          p.Log,
@@ -118,14 +120,16 @@ func (p *Parts) NewHTTPServer(h http.Handler) *http.Server {
 	}
 }
 
-// serveWithTicket serves a request whose context is a budget.Ticket.
+// serveWithTicket serves a request with a budget.Ticket as its context, through which the handler reserves memory.
 func (p *Parts) serveWithTicket(h http.Handler, w http.ResponseWriter, r *http.Request) {
 	peer := PeerOf(r)
 	link := peer.link
 	if peer.IsSurplus() {
 		w.Header().Set("Connection", "close")
 	}
-	if r.ProtoMajor == 2 { // over HTTP/1 each Write is one chunk, which some clients take for one message
+	// Only HTTP/2 gets a timedStream. Over HTTP/1, each part that it writes would be a chunk of its own, and some
+	// clients treat a chunk as a whole message.
+	if r.ProtoMajor == 2 {
 		isUrgent := r.Method == http.MethodGet || r.URL.Path == "/v3/lease/keepalive" // only etcd's port has HTTP/2
 		call := budget.Hold{Caller: peer.Address, Urgent: isUrgent}
 		if !p.Store.Writes.Budget.TryOpen(&call, budget.CallBytes) {
@@ -141,7 +145,8 @@ func (p *Parts) serveWithTicket(h http.Handler, w http.ResponseWriter, r *http.R
 	h.ServeHTTP(w, r.WithContext(&t))
 }
 
-// timedStream gives up on a caller who does not read one stream of HTTP/2, while the connection goes on.
+// timedStream limits the time of each write to an HTTP/2 stream, in case the client stops reading that one stream while
+// the connection stays alive.
 type timedStream struct {
 	http.ResponseWriter
 	link *budget.Link
@@ -150,8 +155,9 @@ type timedStream struct {
 // Unwrap is for http.ResponseController.
 func (w timedStream) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
-// timed removes the deadline afterwards, because it would also end a stream that only waits.
-func (w timedStream) timed(write func() error) error {
+// withDeadline calls write with a write deadline. It removes the deadline afterwards, because it would also end an idle
+// stream.
+func (w timedStream) withDeadline(write func() error) error {
 	w.link.Begin()
 	defer w.link.End()
 	control := http.NewResponseController(w.ResponseWriter)
@@ -161,19 +167,19 @@ func (w timedStream) timed(write func() error) error {
 
 func (w timedStream) Write(b []byte) (int, error) {
 	return httpbase.WriteInParts(b, httpbase.PartBytes, func(part []byte) (n int, err error) {
-		err = w.timed(func() error { n, err = w.ResponseWriter.Write(part); return err })
+		err = w.withDeadline(func() error { n, err = w.ResponseWriter.Write(part); return err })
 		return n, err
 	})
 }
 
 // FlushError is for http.ResponseController.
 func (w timedStream) FlushError() error {
-	return w.timed(http.NewResponseController(w.ResponseWriter).Flush)
+	return w.withDeadline(http.NewResponseController(w.ResponseWriter).Flush)
 }
 
-// ShutdownHTTP is Server.Shutdown for an HTTP server.
+// ShutdownHTTP implements Server.Shutdown for an HTTP server.
 func ShutdownHTTP(ctx context.Context, s *http.Server) {
 	if s.Shutdown(ctx) != nil {
-		_ = s.Close() // its error is that of listeners, which are closed already
+		_ = s.Close() // can fail only for the listeners, which are closed already
 	}
 }
