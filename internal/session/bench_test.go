@@ -8,24 +8,24 @@ import (
 	"paxos/paxos"
 )
 
-// traffic is a session with one user per command of a batch. Each user submits a command, all are
+// benchLoad is a session with one user per command of a batch. Each user submits a command, all are
 // proposed, and both learners report the outcomes.
-type traffic struct {
+type benchLoad struct {
 	s       *session.Session
 	submits []paxos.Envelope
 	last    paxos.Sequence
 	settled int
 }
 
-func newTraffic(t tester, users int) *traffic {
-	d := newDesk(t)
-	d.s = session.New(session.Config{Node: "c1", Seeds: config, Session: mine, Seed: 3, SurveyTicks: 10,
+func newBenchLoad(t tester, users int) *benchLoad {
+	d := newFixture(t)
+	d.s = session.New(session.Config{Node: "c1", Seeds: config, Session: sessionID, Seed: 3, SurveyTicks: 10,
 		ResendTicks: 30, RetryTicks: 3,
 		AbandonTicks: 1000, KeptOutcomes: 4096, MaxPending: 1 << 16, MaxBytes: 1 << 20})
-	d.meet()
-	d.from("l1", paxos.Notify{Applied: 5})
-	d.from("c1", paxos.Directory{Proposers: []paxos.NodeID{"p1"}, Leader: "p1"})
-	w := &traffic{s: d.s}
+	d.adoptCluster()
+	d.deliver("l1", paxos.Notify{Applied: 5})
+	d.deliver("c1", paxos.Directory{Proposers: []paxos.NodeID{"p1"}, Leader: "p1"})
+	w := &benchLoad{s: d.s}
 	body := make([]byte, 300)
 	for i := range users {
 		w.submits = append(w.submits, paxos.Envelope{From: paxos.NodeID(fmt.Sprintf("u%d", i)), To: "c1", Message: paxos.Submit{Body: body, Ticks: 150}})
@@ -33,30 +33,30 @@ func newTraffic(t tester, users int) *traffic {
 	return w
 }
 
-// lap takes one command of each user from submission to outcome.
-func (w *traffic) lap() {
+// runRound takes one command of each user from submission to outcome.
+func (w *benchLoad) runRound() {
 	for _, e := range w.submits {
 		w.s.Step(e)
 	}
 	w.s.Flush()
-	told := paxos.Notify{Applied: 9, Outcomes: make([]paxos.Outcome, len(w.submits))}
-	for i := range told.Outcomes {
+	notify := paxos.Notify{Applied: 9, Outcomes: make([]paxos.Outcome, len(w.submits))}
+	for i := range notify.Outcomes {
 		w.last++
-		told.Outcomes[i] = paxos.Outcome{Session: mine, Sequence: w.last, Slot: 9}
+		notify.Outcomes[i] = paxos.Outcome{Session: sessionID, Sequence: w.last, Slot: 9}
 	}
-	w.settled += len(w.s.Step(paxos.Envelope{From: "l1", To: "c1", Message: told}).Send)
-	w.settled += len(w.s.Step(paxos.Envelope{From: "l2", To: "c1", Message: told}).Send)
+	w.settled += len(w.s.Step(paxos.Envelope{From: "l1", To: "c1", Message: notify}).Send)
+	w.settled += len(w.s.Step(paxos.Envelope{From: "l2", To: "c1", Message: notify}).Send)
 }
 
 // BenchmarkCommand measures the session's work per command, with one tick per batch.
 func BenchmarkCommand(b *testing.B) {
 	for _, users := range []int{1, 64, 512} {
 		b.Run(fmt.Sprintf("users=%d", users), func(b *testing.B) {
-			w := newTraffic(b, users)
+			w := newBenchLoad(b, users)
 			b.ReportAllocs()
 			b.ResetTimer()
 			for n := 0; n < b.N; n += users {
-				w.lap()
+				w.runRound()
 				w.s.Tick()
 			}
 		})
@@ -65,7 +65,7 @@ func BenchmarkCommand(b *testing.B) {
 
 // BenchmarkTick measures a tick while many commands are pending.
 func BenchmarkTick(b *testing.B) {
-	w := newTraffic(b, 50_000)
+	w := newBenchLoad(b, 50_000)
 	for _, e := range w.submits {
 		submit := e.Message.(paxos.Submit)
 		submit.Ticks = 1 << 40
@@ -78,18 +78,18 @@ func BenchmarkTick(b *testing.B) {
 	}
 }
 
-// A command allocates the answer to its user, and little else that its batch does not share.
+// A command allocates the answer to its user. Nearly all other allocations are shared by its batch.
 func TestCommandAllocations(t *testing.T) {
 	const users = 256
-	w := newTraffic(t, users)
-	w.lap() // the first lap allocates what later laps reuse
-	w.lap()
-	laps := 0
-	got := testing.AllocsPerRun(20, func() { w.lap(); w.s.Tick(); laps++ }) / users
+	w := newBenchLoad(t, users)
+	w.runRound() // the first round allocates the memory that later rounds reuse
+	w.runRound()
+	rounds := 0
+	got := testing.AllocsPerRun(20, func() { w.runRound(); w.s.Tick(); rounds++ }) / users
 	if got > 1.2 {
 		t.Errorf("a command allocates %.2f times", got)
 	}
-	if want := (laps + 2) * users; w.settled != want {
+	if want := (rounds + 2) * users; w.settled != want {
 		t.Errorf("%d commands were settled, not %d", w.settled, want)
 	}
 }

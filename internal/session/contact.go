@@ -18,11 +18,11 @@ const (
 	OldVersion Problem = "old-version" // the cluster is still below paxos.OldestVersion
 )
 
-// Contact says whether a command would be applied now. It is kept up to date while the session is idle too.
+// Contact says whether a command would be applied now. The session keeps it up to date even while idle.
 type Contact struct {
-	// Problem is "" if the session has lately been in touch with a leader that has a quorum, and with a learner.
+	// Problem is "" if the session has recently heard from a leader that has a quorum, and from a learner.
 	Problem Problem `json:"problem,omitempty"`
-	// Leader is the leader in reach, or "". Via is the proposer that forwards commands to it, or "" if none is needed.
+	// Leader is the reachable leader, or "". Via is the proposer that forwards commands to it, or "" if none is needed.
 	Leader paxos.NodeID `json:"leader,omitempty"`
 	Via    paxos.NodeID `json:"via,omitempty"`
 	// Answering and Needed count acceptors. They explain NoCluster and NoQuorum.
@@ -54,11 +54,12 @@ func (c Contact) Why() string {
 	return ""
 }
 
-// contactProbes is how long a contact counts, in multiples of ProbeTicks. It outlasts an ordinary election.
+// contactProbes is how long a reply counts as recent, in multiples of ProbeTicks. That is longer than an ordinary
+// election.
 const contactProbes = 10
 
-// contacts is the evidence behind Contact.
-type contacts struct {
+// contactState is the evidence behind Contact.
+type contactState struct {
 	leader paxos.RouteReply // the latest route to a leader
 	// caughtUp is the last tick at which a learner made progress, or had applied all slots known to be chosen.
 	caughtUp int
@@ -67,7 +68,7 @@ type contacts struct {
 // tickContact sends the probes that are due.
 func (s *Session) tickContact() {
 	proposers := s.routes.Tick(s.directory.Proposers)
-	if s.cfg.ProbeTicks == 0 || !s.adopt.Done() {
+	if s.cfg.ProbeTicks == 0 || !s.adoption.Done() {
 		return
 	}
 	for _, id := range proposers {
@@ -87,8 +88,9 @@ func (s *Session) handleRoute(from paxos.NodeID, m paxos.Route) {
 	}
 }
 
-// followRoute takes note of the best route. If that is a new detour, the commands that were sent on the old route are
-// sent again without waiting for their timeouts. After a time without a leader, so are those that a link has lost.
+// followRoute records the best route to the leader. If that is a new route through a forwarding proposer, the commands
+// that were sent on the old route are resent without waiting for their timeouts. After a period without a leader, the
+// commands that a link has lost are resent too.
 func (s *Session) followRoute() {
 	best, old := s.routes.Best(), s.contacts.leader
 	if best.From == "" {
@@ -96,20 +98,20 @@ func (s *Session) followRoute() {
 	}
 	s.contacts.leader = best
 	if best.Hops > 0 && old.From != "" && old.From != best.From {
-		s.gone(old.From)
+		s.handleGone(old.From)
 	} else if best.Tick-old.Tick > 2*s.cfg.ProbeTicks && s.cfg.Links.To(best.From).Losses != 0 {
-		s.resendSoon(func(p *pending) bool { return !s.cfg.Links.HasKept(p.request, s.tick) })
+		s.resendSoon(func(p *pendingCommand) bool { return !s.cfg.Links.HasKept(p.request, s.tick) })
 	}
 }
 
-// LacksRoom reports whether the leader last said that no quorum has room.
+// LacksRoom reports whether the leader last said that no quorum has disk space.
 func (s *Session) LacksRoom() bool { return s.routes.Best().Full }
 
 func (s *Session) isRecent(tick int) bool { return s.tick-tick < contactProbes*s.cfg.ProbeTicks }
 
 func (s *Session) contact() Contact {
-	if !s.adopt.Done() {
-		return Contact{Problem: NoCluster, Answering: s.answering(), Needed: s.cfg.Seeds.Quorum()}
+	if !s.adoption.Done() {
+		return Contact{Problem: NoCluster, Answering: s.countAnswering(), Needed: s.cfg.Seeds.Quorum()}
 	}
 	route := s.contacts.leader
 	if route.From == "" || !s.isRecent(route.Tick) {

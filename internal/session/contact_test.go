@@ -15,49 +15,50 @@ var (
 	detour = paxos.Route{Leader: "p1", Hops: 1, Chosen: 5, Answering: 2, Needed: 2}
 )
 
-// network is a session among nodes that answer its probes.
-type network struct {
-	*desk
-	answers map[paxos.NodeID]paxos.Message // to Locate or Survey; for a learner, what it sends at each tick
-	located []paxos.NodeID                 // who got a Locate in the last run
+// probedFixture is a session among nodes that answer its probes.
+type probedFixture struct {
+	*fixture
+	answers map[paxos.NodeID]paxos.Message // each node's reply to Locate or Survey; a learner sends it every tick
+	located []paxos.NodeID                 // the proposers that got a Locate in the last run
 }
 
-func newNetwork(t *testing.T, changes ...func(*session.Config)) *network {
-	cfg := session.Config{Node: "c1", Seeds: config, Session: mine, SurveyTicks: 2,
+func newProbedFixture(t *testing.T, changes ...func(*session.Config)) *probedFixture {
+	cfg := session.Config{Node: "c1", Seeds: config, Session: sessionID, SurveyTicks: 2,
 		ProbeTicks:  probeTicks,
 		ResendTicks: 100, RetryTicks: retryTicks, MaxPending: maxPending, MaxBytes: maxBytes}
 	for _, change := range changes {
 		change(&cfg)
 	}
-	d := &desk{t: t, s: session.New(cfg)}
+	d := &fixture{t: t, s: session.New(cfg)}
 	if c := d.s.Status().Contact; c.Problem != session.NoCluster {
 		t.Fatalf("at the start: %+v", c)
 	}
-	d.meet()
-	d.from("c1", paxos.Directory{Proposers: []paxos.NodeID{"p1", "p2", "p3"}, Leader: "p1"})
-	return &network{desk: d, answers: map[paxos.NodeID]paxos.Message{"l1": paxos.Notify{Applied: 5}}}
+	d.adoptCluster()
+	d.deliver("c1", paxos.Directory{Proposers: []paxos.NodeID{"p1", "p2", "p3"}, Leader: "p1"})
+	return &probedFixture{fixture: d, answers: map[paxos.NodeID]paxos.Message{"l1": paxos.Notify{Applied: 5}}}
 }
 
-func (n *network) run(probes int) {
+// run advances the session by this number of probe intervals, and delivers the nodes' answers.
+func (n *probedFixture) run(probes int) {
 	n.located = nil
 	for range probes * probeTicks {
 		old := len(n.sent)
 		n.tick(1)
 		if m := n.answers["l1"]; m != nil {
-			n.from("l1", m)
+			n.deliver("l1", m)
 		}
 		for _, e := range n.sent[old:] {
 			if e.Message.Kind() == paxos.KindLocate {
 				n.located = append(n.located, e.To)
 			}
 			if m := n.answers[e.To]; m != nil && e.Message.Kind() != paxos.KindPropose {
-				n.from(e.To, m)
+				n.deliver(e.To, m)
 			}
 		}
 	}
 }
 
-func (n *network) mustHave(want session.Contact) {
+func (n *probedFixture) wantContact(want session.Contact) {
 	n.t.Helper()
 	if got := n.s.Status().Contact; got != want || got.OK() != (got.Why() == "") {
 		n.t.Fatalf("the contact is %+v (%q), want %+v", got, got.Why(), want)
@@ -65,22 +66,22 @@ func (n *network) mustHave(want session.Contact) {
 }
 
 func TestDetourIsTakenOnlyWhileTheLeaderIsOutOfReach(t *testing.T) {
-	n := newNetwork(t)
+	n := newProbedFixture(t)
 	n.answers["p1"], n.answers["p2"] = direct, detour
 	n.run(1)
 	if n.run(2); !slices.Equal(n.located, []paxos.NodeID{"p1", "p1"}) {
 		t.Errorf("while the leader answers, %v are probed", n.located)
 	}
-	n.mustHave(session.Contact{Leader: "p1"})
+	n.wantContact(session.Contact{Leader: "p1"})
 
 	delete(n.answers, "p1")
 	n.submit("u1", "x", 1000)
 	n.flush()
-	first := n.propose()
-	n.from("c1", paxos.Directory{Proposers: []paxos.NodeID{"p3"}}) // gossip does not help
+	first := n.takeOnlyPropose()
+	n.deliver("c1", paxos.Directory{Proposers: []paxos.NodeID{"p3"}}) // gossip does not help
 	n.run(6)
-	n.mustHave(session.Contact{Leader: "p1", Via: "p2"})
-	second := n.propose()
+	n.wantContact(session.Contact{Leader: "p1", Via: "p2"})
+	second := n.takeOnlyPropose()
 	if first.to != "p1" || first.Forward || second.to != "p2" || !second.Forward ||
 		second.Commands[0].Name() != first.Commands[0].Name() {
 		t.Fatalf("first %+v, then %+v", first, second)
@@ -88,25 +89,25 @@ func TestDetourIsTakenOnlyWhileTheLeaderIsOutOfReach(t *testing.T) {
 
 	n.answers["p1"] = direct
 	n.run(1)
-	n.mustHave(session.Contact{Leader: "p1"})
+	n.wantContact(session.Contact{Leader: "p1"})
 	n.submit("u2", "y", 1000)
 	n.flush()
-	if healed := n.propose(); healed.to != "p1" || healed.Forward {
+	if healed := n.takeOnlyPropose(); healed.to != "p1" || healed.Forward {
 		t.Fatalf("after the healing: %+v", healed)
 	}
 }
 
 func TestDetourIsUnknownUnlessItsRefusalReturns(t *testing.T) {
 	for refused, want := range map[bool]paxos.Fate{false: paxos.FateUnknown, true: paxos.FateNotApplied} {
-		n := newNetwork(t)
+		n := newProbedFixture(t)
 		n.answers["p2"] = detour
 		n.run(1)
 		n.submit("u1", "x", 1)
 		n.flush()
-		if attempt := n.propose(); refused {
+		if attempt := n.takeOnlyPropose(); refused {
 			n.refuse(attempt, paxos.DiskFull, false, "p1")
 		}
-		if n.tick(1); n.told("u1").Fate != want {
+		if n.tick(1); n.takeOnlyAnswer("u1").Fate != want {
 			t.Errorf("refused %t: the fate is not %v", refused, want)
 		}
 	}
@@ -126,15 +127,15 @@ func TestContactNamesTheProblemWhileIdle(t *testing.T) {
 		{map[paxos.NodeID]paxos.Message{"p1": paxos.Route{Leader: "p1", Chosen: 6}},
 			session.Contact{Problem: session.NoLearner, Leader: "p1"}},
 	} {
-		n := newNetwork(t)
+		n := newProbedFixture(t)
 		n.answers["p1"] = direct
 		n.run(2)
 		for id, m := range c.change {
 			n.answers[id] = m
 		}
 		n.run(6) // an election may take this long
-		n.mustHave(session.Contact{Leader: "p1"})
+		n.wantContact(session.Contact{Leader: "p1"})
 		n.run(6)
-		n.mustHave(c.want)
+		n.wantContact(c.want)
 	}
 }

@@ -9,10 +9,10 @@ import "paxos/paxos"
 //
 // A late command is renamed only within FreshTicks of its admission. After that, the cluster may
 // have forgotten that its idempotency key took effect, and would apply it twice.
-func (s *Session) canRename(o paxos.Outcome, p *pending) bool {
+func (s *Session) canRename(o paxos.Outcome, p *pendingCommand) bool {
 	switch o.Verdict {
 	case paxos.Late:
-		return s.applied > p.command.Admitted && (s.cfg.FreshTicks == 0 || s.tick-p.admitted < s.cfg.FreshTicks)
+		return s.applied > p.command.Admitted && (s.cfg.FreshTicks == 0 || s.tick-p.admittedAt < s.cfg.FreshTicks)
 	case paxos.Burnt:
 		return p.command.Key == "" && !p.renamed
 	}
@@ -20,18 +20,18 @@ func (s *Session) canRename(o paxos.Outcome, p *pending) bool {
 }
 
 // rename queues a command under a new name, and reports whether it did. It refuses if no user is waiting.
-func (s *Session) rename(p *pending) bool {
+func (s *Session) rename(p *pendingCommand) bool {
 	if p.user == "" {
 		return false
 	}
 	delete(s.pending, p.command.Sequence)
 	p.renamed = true // only once: if the new name is burnt too, that is deliberate
-	s.last++
-	p.command.Session, p.command.Sequence, p.command.Admitted = s.session, s.last, 0
-	p.open, p.copies, p.reports = p.open[:0], 0, nil
-	s.pending[s.last] = p
-	s.due.add(p.deadline, s.last)
-	s.unsent = append(s.unsent, s.last)
+	s.lastSequence++
+	p.command.Session, p.command.Sequence, p.command.Admitted = s.session, s.lastSequence, 0
+	p.openAttempts, p.copies, p.reports = p.openAttempts[:0], 0, nil
+	s.pending[s.lastSequence] = p
+	s.due.add(p.deadline, s.lastSequence)
+	s.unsent = append(s.unsent, s.lastSequence)
 	return true
 }
 
@@ -45,11 +45,12 @@ func (s *Session) keepOutcome(sequence paxos.Sequence) {
 // largeResult is the size in bytes from which a result counts towards KeptBytes.
 const largeResult = 1 << 10
 
-func (s *Session) settle(sequence paxos.Sequence, p *pending, answer paxos.Settled) {
+// settle ends a pending command, and sends the answer to its user, if a user is waiting.
+func (s *Session) settle(sequence paxos.Sequence, p *pendingCommand, answer paxos.Settled) {
 	delete(s.pending, sequence)
 	s.bytes -= len(p.command.Body)
 	if n := len(answer.Outcome.Result); n >= largeResult {
-		s.large[sequence] = n
+		s.largeResults[sequence] = n
 		s.largeBytes += n
 	}
 	s.fates.count(answer, s.cfg.Counting.Of(p.command))
@@ -62,45 +63,48 @@ func (s *Session) settle(sequence paxos.Sequence, p *pending, answer paxos.Settl
 	s.recycle(p)
 }
 
-const sparePending = 4096
+// maxSparePending bounds the pendingCommands that are kept for reuse.
+const maxSparePending = 4096
 
-func (s *Session) recycle(p *pending) {
-	if len(s.spare) < sparePending {
-		*p = pending{open: p.open[:0]}
+func (s *Session) recycle(p *pendingCommand) {
+	if len(s.spare) < maxSparePending {
+		*p = pendingCommand{openAttempts: p.openAttempts[:0]}
 		s.spare = append(s.spare, p)
 	}
 }
 
 // giveUp answers the user at the deadline. The answer is "not applied" only if every attempt was
 // definitely refused, and otherwise "unknown" (docs/design/protocol.md, Exactly once).
-func (s *Session) giveUp(sequence paxos.Sequence, p *pending) {
+func (s *Session) giveUp(sequence paxos.Sequence, p *pendingCommand) {
 	refusal := p.refusal
-	if first := s.pending[s.opening]; first != nil && p.command.Admitted == 0 {
+	if opening := s.pending[s.opening]; opening != nil && p.command.Admitted == 0 {
 		// The command was never sent because the session is not open. Report why: the opening
 		// command was refused, or no learner reported its outcome.
-		refusal = first.refusal
-		if sent := len(first.open) > 0; sent && (refusal.Reason == paxos.NoReason || refusal.Reason == paxos.NotLeading) {
+		refusal = opening.refusal
+		if sent := len(opening.openAttempts) > 0; sent &&
+			(refusal.Reason == paxos.NoReason || refusal.Reason == paxos.NotLeading) {
 			refusal = paxos.Refused{Reason: paxos.NoLearner}
 		}
 	}
 	answer := paxos.Settled{Fate: paxos.FateNotApplied, Reason: refusal.Reason,
-		Answering: int(refusal.Answering), Needed: s.needed(refusal)}
+		Answering: int(refusal.Answering), Needed: s.quorumSize(refusal)}
 	switch {
-	case !s.adopt.Done():
-		answer.Reason, answer.Answering = paxos.NoCluster, s.answering()
+	case !s.adoption.Done():
+		answer.Reason, answer.Answering = paxos.NoCluster, s.countAnswering()
 	case s.applied == 0:
 		answer.Reason = paxos.NoLearner
 	}
-	if len(p.open) > 0 {
+	if len(p.openAttempts) > 0 {
 		answer.Fate = paxos.FateUnknown
 		s.keepOutcome(sequence)
 	}
 	s.settle(sequence, p, answer)
 }
 
-func (s *Session) answering() int {
+// countAnswering returns the number of acceptors that have answered one of the last three surveys.
+func (s *Session) countAnswering() int {
 	n := 0
-	for _, at := range s.heard {
+	for _, at := range s.surveyedAt {
 		if s.tick-at <= 3*s.cfg.SurveyTicks {
 			n++
 		}
@@ -108,13 +112,13 @@ func (s *Session) answering() int {
 	return n
 }
 
-// needed returns the size of a write quorum, from the refusal if it has one, or from the configuration.
-func (s *Session) needed(refusal paxos.Refused) int {
+// quorumSize returns the size of a write quorum, from the refusal if it has one, or from the configuration.
+func (s *Session) quorumSize(refusal paxos.Refused) int {
 	switch {
 	case refusal.Needed > 0:
 		return int(refusal.Needed)
-	case s.adopt.Done():
-		return int(s.adopt.Configuration.Write)
+	case s.adoption.Done():
+		return int(s.adoption.Configuration.Write)
 	}
 	return s.cfg.Seeds.Quorum()
 }

@@ -7,16 +7,16 @@ import (
 	"paxos/paxos"
 )
 
-// gone handles the hint that a proposer's address no longer accepts connections. It schedules that
+// handleGone handles the hint that a proposer's address no longer accepts connections. It schedules that
 // proposer's commands for another proposer, under the same names. Their attempts stay open, because
 // the copies already sent may still be chosen.
-func (s *Session) gone(id paxos.NodeID) {
+func (s *Session) handleGone(id paxos.NodeID) {
 	s.avoid(id)
-	s.resendSoon(func(p *pending) bool { return p.proposer == id })
+	s.resendSoon(func(p *pendingCommand) bool { return p.proposer == id })
 }
 
-// resendSoon cuts the timeouts of the unanswered commands that are lost.
-func (s *Session) resendSoon(isLost func(*pending) bool) {
+// resendSoon shortens the timeouts of the unanswered commands for which isLost returns true.
+func (s *Session) resendSoon(isLost func(*pendingCommand) bool) {
 	var resend []paxos.Sequence
 	for _, sequence := range slices.Sorted(maps.Keys(s.pending)) {
 		if p := s.pending[sequence]; p.proposer != "" && isLost(p) {

@@ -7,20 +7,20 @@ import (
 )
 
 func TestCommandAtADeadLeaderIsResentSoonUnderItsName(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	d.submit("u1", "x", 100)
 	d.flush()
-	first := d.propose()
+	first := d.takeOnlyPropose()
 	if first.to != "p1" {
 		t.Fatalf("it asks %s, and p1 leads", first.to)
 	}
-	d.from("c1", paxos.Gone{Node: "p1"})
+	d.deliver("c1", paxos.Gone{Node: "p1"})
 	n := 0
 	for len(d.sent) == 0 && n < resendTicks-1 {
 		d.tick(1)
 		n++
 	}
-	again := d.propose()
+	again := d.takeOnlyPropose()
 	if again.to == "p1" || again.Attempt == first.Attempt || again.Commands[0].Name() != first.Commands[0].Name() || n > 2*retryTicks {
 		t.Errorf("after %d ticks %+v is sent again as %+v", n, first, again)
 	}
@@ -28,28 +28,28 @@ func TestCommandAtADeadLeaderIsResentSoonUnderItsName(t *testing.T) {
 	d.refuse(again, paxos.NotLeading, false, "")
 	for range 100 {
 		d.tick(1)
-		for _, a := range d.proposes() {
+		for _, a := range d.takeProposes() {
 			d.refuse(a, paxos.NotLeading, false, "")
 		}
 	}
-	if got := d.told("u1"); got.Fate != paxos.FateUnknown {
+	if got := d.takeOnlyAnswer("u1"); got.Fate != paxos.FateUnknown {
 		t.Errorf("p1 had a copy, and the user is told %+v", got)
 	}
 }
 
 func TestDeathOfAnotherProposerCausesNoResend(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	d.submit("u1", "x", 100)
 	d.flush()
-	d.propose()
-	d.from("c1", paxos.Gone{Node: "p2"})
+	d.takeOnlyPropose()
+	d.deliver("c1", paxos.Gone{Node: "p2"})
 	d.tick(resendTicks - 1)
-	if list := d.proposes(); len(list) > 0 {
+	if list := d.takeProposes(); len(list) > 0 {
 		t.Errorf("p2 is gone, but the command at p1 was resent: %+v", list)
 	}
 	d.submit("u2", "y", 100)
 	d.flush()
-	if a := d.propose(); a.to != "p1" {
+	if a := d.takeOnlyPropose(); a.to != "p1" {
 		t.Errorf("p1 leads, p2 is gone, and %s is asked", a.to)
 	}
 }
@@ -58,18 +58,18 @@ func TestDeathOfAnotherProposerCausesNoResend(t *testing.T) {
 // the silent one, or the next copy goes there again.
 func TestRefusingProposerIsNotTreatedAsSilent(t *testing.T) {
 	for seed := range 20 {
-		d := newDesk(t)
+		d := newFixture(t)
 		d.submit("u1", "x", 1000)
 		d.flush()
-		d.propose()
+		d.takeOnlyPropose()
 		for range seed {
 			d.submit("u2", "y", 1) // changes the random choices
 			d.flush()
 		}
-		d.proposes()
+		d.takeProposes()
 		d.tick(resendTicks)
 		for n := resendTicks; n < 2*resendTicks-1; n++ {
-			for _, a := range d.proposes() {
+			for _, a := range d.takeProposes() {
 				if a.to == "p1" {
 					t.Fatalf("after %d ticks p1 is asked again, which gave no answer %d ticks ago", n, n-resendTicks)
 				}

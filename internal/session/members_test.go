@@ -19,9 +19,9 @@ func TestSessionTrustsTheListedLearners(t *testing.T) {
 		{&paxos.Configuration{Number: 1, At: 3, Set: next, Before: first}, "l2", true},
 		{&paxos.Configuration{Number: 1, At: 4, Set: next, Since: 4}, "l2", false},
 	} {
-		d := newDesk(t)
-		d.from("l1", paxos.Configured{Configuration: c.c})
-		d.from(c.from, paxos.Notify{Applied: 9})
+		d := newFixture(t)
+		d.deliver("l1", paxos.Configured{Configuration: c.c})
+		d.deliver(c.from, paxos.Notify{Applied: 9})
 		if believed := d.s.Status().Applied == 9; believed != c.believed || d.s.Header().At != c.c.At {
 			t.Errorf("after slot %d %s is believed: %v", d.s.Header().At, c.from, believed)
 		}

@@ -25,7 +25,7 @@ func (s *Session) ensureOpen() bool {
 // submitOwn submits a command of the session itself, with no user and no deadline.
 func (s *Session) submitOwn(body []byte) paxos.Sequence {
 	s.enqueue(paxos.Command{Body: body}).deadline = math.MaxInt
-	return s.last
+	return s.lastSequence
 }
 
 // touch keeps an idle session alive.
@@ -55,7 +55,7 @@ func (s *Session) reopen() {
 		return
 	}
 	s.open, s.opening = false, 0
-	s.session = paxos.SessionID(1 + s.dice.Below(1<<62))
+	s.session = paxos.SessionID(1 + s.rng.Below(1<<62))
 	for _, p := range s.pending {
 		if p.command.Admitted == 0 && p.user != "" {
 			p.command.Session = s.session

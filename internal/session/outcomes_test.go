@@ -8,24 +8,24 @@ import (
 )
 
 // confirmedAfter settles n more commands and returns the last one's Confirmed.
-func (d *desk) confirmedAfter(n int) paxos.Sequence {
+func (d *fixture) confirmedAfter(n int) paxos.Sequence {
 	d.t.Helper()
 	var last paxos.Command
 	for range n {
 		d.submit("u", "more", 100)
 		d.flush()
-		last = d.propose().Commands[0]
-		d.from("l1", paxos.Notify{Applied: 9, Outcomes: []paxos.Outcome{outcome(last.Sequence)}})
+		last = d.takeOnlyPropose().Commands[0]
+		d.deliver("l1", paxos.Notify{Applied: 9, Outcomes: []paxos.Outcome{outcome(last.Sequence)}})
 	}
 	return last.Confirmed
 }
 
 func TestOutcomeCanBeQueriedLater(t *testing.T) {
-	d := newDesk(t)
-	d.from("u1", paxos.Submit{Body: []byte("later"), Ticks: 100, NoWait: true})
+	d := newFixture(t)
+	d.deliver("u1", paxos.Submit{Body: []byte("later"), Ticks: 100, NoWait: true})
 	d.flush()
-	sequence := d.propose().Commands[0].Sequence
-	d.from("l1", paxos.Notify{Applied: 9, Outcomes: []paxos.Outcome{outcome(sequence)}})
+	sequence := d.takeOnlyPropose().Commands[0].Sequence
+	d.deliver("l1", paxos.Notify{Applied: 9, Outcomes: []paxos.Outcome{outcome(sequence)}})
 	if got := d.confirmedAfter(3); got > sequence {
 		t.Errorf("%d is confirmed, and %d, for which nobody waited, cannot be asked for any more", got, sequence)
 	}
@@ -35,32 +35,34 @@ func TestOutcomeCanBeQueriedLater(t *testing.T) {
 	}
 }
 
-// keeping returns a session with a KeptOutcomes of 10 and the given KeptBytes.
-func keeping(t *testing.T, bytes int) *desk {
-	d := newDesk(t)
-	d.s = session.New(session.Config{Node: "c1", Seeds: config, Session: mine, SurveyTicks: 2, ResendTicks: resendTicks,
-		RetryTicks: retryTicks, AbandonTicks: abandonTicks, KeptOutcomes: 10, KeptBytes: bytes, MaxPending: maxPending, MaxBytes: maxBytes})
-	d.meet()
-	d.from("l1", paxos.Notify{Applied: 5})
-	d.from("c1", paxos.Directory{Proposers: []paxos.NodeID{"p1"}, Leader: "p1"})
+// newKeepingFixture returns a session with a KeptOutcomes of 10 and the given KeptBytes.
+func newKeepingFixture(t *testing.T, bytes int) *fixture {
+	d := newFixture(t)
+	d.s = session.New(session.Config{Node: "c1", Seeds: config, Session: sessionID, SurveyTicks: 2,
+		ResendTicks: resendTicks,
+		RetryTicks:  retryTicks, AbandonTicks: abandonTicks, KeptOutcomes: 10, KeptBytes: bytes,
+		MaxPending: maxPending, MaxBytes: maxBytes})
+	d.adoptCluster()
+	d.deliver("l1", paxos.Notify{Applied: 5})
+	d.deliver("c1", paxos.Directory{Proposers: []paxos.NodeID{"p1"}, Leader: "p1"})
 	d.sent = nil
 	return d
 }
 
 // Learners keep each session's results until the session confirms them.
 func TestFewerOutcomesAreKeptIfResultsAreLarge(t *testing.T) {
-	d := keeping(t, 10_000)
+	d := newKeepingFixture(t, 10_000)
 	for range 5 {
 		d.submit("u1", "read much", 100)
 		d.flush()
-		c := d.propose().Commands[0]
+		c := d.takeOnlyPropose().Commands[0]
 		if behind := c.Sequence - c.Confirmed; behind > 3 {
 			t.Errorf("with command %d only what is below %d is confirmed", c.Sequence, c.Confirmed)
 		}
 		o := outcome(c.Sequence)
 		o.Result = make([]byte, 5_000)
-		d.from("l1", paxos.Notify{Applied: 9, Outcomes: []paxos.Outcome{o}})
-		if got := d.told("u1"); got.Fate != paxos.FateKnown {
+		d.deliver("l1", paxos.Notify{Applied: 9, Outcomes: []paxos.Outcome{o}})
+		if got := d.takeOnlyAnswer("u1"); got.Fate != paxos.FateKnown {
 			t.Fatalf("%+v", got)
 		}
 	}
@@ -70,7 +72,7 @@ func TestFewerOutcomesAreKeptIfResultsAreLarge(t *testing.T) {
 }
 
 func TestLatestOutcomesAreKept(t *testing.T) {
-	d := keeping(t, 0)
+	d := newKeepingFixture(t, 0)
 	if got := d.confirmedAfter(30); got < 15 || got > 21 {
 		t.Errorf("the 30th command confirms all below %d; the last ten must stay askable, and not many more", got)
 	}
@@ -79,20 +81,20 @@ func TestLatestOutcomesAreKept(t *testing.T) {
 // A learner that has just started reports a low watermark. A command admitted with that watermark
 // is late and has no effect. The user must not notice.
 func TestLateCommandIsResentUnderANewName(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	d.submit("u1", "pay", 100)
 	d.flush()
-	first := d.propose().Commands[0]
+	first := d.takeOnlyPropose().Commands[0]
 	expired := outcome(first.Sequence)
 	expired.Verdict = paxos.Late
-	d.from("l1", paxos.Notify{Applied: 900, Outcomes: []paxos.Outcome{expired}})
+	d.deliver("l1", paxos.Notify{Applied: 900, Outcomes: []paxos.Outcome{expired}})
 	d.flush()
-	again := d.propose().Commands[0]
+	again := d.takeOnlyPropose().Commands[0]
 	if again.Sequence == first.Sequence || again.Admitted != 900 || string(again.Body) != "pay" {
 		t.Errorf("%+v follows %+v", again, first)
 	}
-	d.from("l1", paxos.Notify{Applied: 901, Outcomes: []paxos.Outcome{outcome(again.Sequence)}})
-	if got := d.told("u1"); got.Fate != paxos.FateKnown || got.Name != again.Name() {
+	d.deliver("l1", paxos.Notify{Applied: 901, Outcomes: []paxos.Outcome{outcome(again.Sequence)}})
+	if got := d.takeOnlyAnswer("u1"); got.Fate != paxos.FateKnown || got.Name != again.Name() {
 		t.Errorf("%+v", got)
 	}
 }
@@ -100,17 +102,18 @@ func TestLateCommandIsResentUnderANewName(t *testing.T) {
 // A command with an idempotency key, or a bundle, that was admitted long ago may have had an effect
 // that the cluster has forgotten.
 func TestVeryLateCommandIsNotResent(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	d.submit("u1", "pay", 100)
 	d.flush()
-	late := outcome(d.propose().Commands[0].Sequence)
+	late := outcome(d.takeOnlyPropose().Commands[0].Sequence)
 	late.Verdict = paxos.Late
 	d.tick(freshTicks)
 	d.flush()
 	d.sent = nil
-	d.from("l1", paxos.Notify{Applied: 900, Outcomes: []paxos.Outcome{late}})
+	d.deliver("l1", paxos.Notify{Applied: 900, Outcomes: []paxos.Outcome{late}})
 	d.flush()
-	if got := d.told("u1"); got.Fate != paxos.FateKnown || got.Outcome.Verdict != paxos.Late || len(d.proposes()) > 0 {
+	if got := d.takeOnlyAnswer("u1"); got.Fate != paxos.FateKnown || got.Outcome.Verdict != paxos.Late ||
+		len(d.takeProposes()) > 0 {
 		t.Errorf("%+v", got)
 	}
 }
@@ -118,57 +121,59 @@ func TestVeryLateCommandIsNotResent(t *testing.T) {
 // Somebody burns a name before the session assigns it. A command without an idempotency key then
 // gets another name, but a burnt key stays burnt.
 func TestNameBurntBeforeItIsAssignedIsHarmless(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	d.submit("u1", "pay", 100)
 	d.flush()
-	first := d.propose().Commands[0]
+	first := d.takeOnlyPropose().Commands[0]
 	burnt := outcome(first.Sequence)
 	burnt.Verdict = paxos.Burnt
-	d.from("l1", paxos.Notify{Applied: 9, Outcomes: []paxos.Outcome{burnt}})
+	d.deliver("l1", paxos.Notify{Applied: 9, Outcomes: []paxos.Outcome{burnt}})
 	d.flush()
-	again := d.propose().Commands[0]
-	d.from("l1", paxos.Notify{Applied: 10, Outcomes: []paxos.Outcome{outcome(again.Sequence)}})
-	if got := d.told("u1"); again.Sequence == first.Sequence || got.Outcome.Verdict != paxos.Applied {
+	again := d.takeOnlyPropose().Commands[0]
+	d.deliver("l1", paxos.Notify{Applied: 10, Outcomes: []paxos.Outcome{outcome(again.Sequence)}})
+	if got := d.takeOnlyAnswer("u1"); again.Sequence == first.Sequence || got.Outcome.Verdict != paxos.Applied {
 		t.Errorf("%+v after %+v: %+v", again, first, got)
 	}
-	d.from("u2", paxos.Submit{Body: []byte("keyed"), Key: "k", Ticks: 100})
+	d.deliver("u2", paxos.Submit{Body: []byte("keyed"), Key: "k", Ticks: 100})
 	d.flush()
-	burnt.Sequence = d.propose().Commands[0].Sequence
-	d.from("l1", paxos.Notify{Applied: 11, Outcomes: []paxos.Outcome{burnt}})
-	if got := d.told("u2"); got.Outcome.Verdict != paxos.Burnt {
+	burnt.Sequence = d.takeOnlyPropose().Commands[0].Sequence
+	d.deliver("l1", paxos.Notify{Applied: 11, Outcomes: []paxos.Outcome{burnt}})
+	if got := d.takeOnlyAnswer("u2"); got.Outcome.Verdict != paxos.Burnt {
 		t.Errorf("%+v", got)
 	}
 }
 
 func TestRefusalReportsAMissingLearner(t *testing.T) {
-	d := newStranger(t)
-	d.meet()
-	d.from("c1", paxos.Directory{Proposers: []paxos.NodeID{"p1"}})
+	d := newBareFixture(t)
+	d.adoptCluster()
+	d.deliver("c1", paxos.Directory{Proposers: []paxos.NodeID{"p1"}})
 	d.submit("u1", "pay", 5)
 	d.tick(6)
-	if got := d.told("u1"); got.Fate != paxos.FateNotApplied || got.Reason != paxos.NoLearner {
+	if got := d.takeOnlyAnswer("u1"); got.Fate != paxos.FateNotApplied || got.Reason != paxos.NoLearner {
 		t.Errorf("%+v", got)
 	}
 }
 
 func TestPendingBodiesAreBounded(t *testing.T) {
-	d := newDesk(t)
-	d.s = session.New(session.Config{Node: "c1", Seeds: config, Session: mine, SurveyTicks: 2, ResendTicks: resendTicks,
-		RetryTicks: retryTicks, AbandonTicks: abandonTicks, MaxPending: maxPending, MaxBytes: maxBytes, PendingBytes: 10})
-	d.meet()
-	d.from("l1", paxos.Notify{Applied: 5})
-	d.from("c1", paxos.Directory{Proposers: []paxos.NodeID{"p1"}, Leader: "p1"})
+	d := newFixture(t)
+	d.s = session.New(session.Config{Node: "c1", Seeds: config, Session: sessionID, SurveyTicks: 2,
+		ResendTicks: resendTicks,
+		RetryTicks:  retryTicks, AbandonTicks: abandonTicks, MaxPending: maxPending, MaxBytes: maxBytes,
+		PendingBytes: 10})
+	d.adoptCluster()
+	d.deliver("l1", paxos.Notify{Applied: 5})
+	d.deliver("c1", paxos.Directory{Proposers: []paxos.NodeID{"p1"}, Leader: "p1"})
 	d.submit("u1", "one larger than all", 5) // allowed if nothing else is pending
 	d.submit("u2", "x", 5)
-	if got := d.told("u2"); got.Fate != paxos.FateNotApplied || got.Reason != paxos.Overloaded {
+	if got := d.takeOnlyAnswer("u2"); got.Fate != paxos.FateNotApplied || got.Reason != paxos.Overloaded {
 		t.Errorf("%+v", got)
 	}
 	d.tick(6)
-	d.told("u1")
+	d.takeOnlyAnswer("u1")
 	for _, id := range []paxos.NodeID{"u3", "u4"} {
 		d.submit(id, "12345", 100)
 	}
-	if list := d.settled("u4"); len(list) > 0 {
+	if list := d.takeAnswers("u4"); len(list) > 0 {
 		t.Errorf("ten bytes fit: %+v", list)
 	}
 }

@@ -10,18 +10,19 @@ import (
 // off helps because each copy adds to the load.
 const maxBackoff = 8
 
+// retryLater schedules commands to be resent after a random delay, which grows with the number of copies sent.
 func (s *Session) retryLater(sequences []paxos.Sequence) {
 	for _, sequence := range sequences {
 		if p := s.pending[sequence]; p != nil {
 			wait := s.cfg.RetryTicks * min(max(1, p.copies), maxBackoff)
-			s.scheduleRetry(p, s.tick+1+wait/2+s.dice.Below(wait))
+			s.scheduleRetry(p, s.tick+1+wait/2+s.rng.Below(wait))
 		}
 	}
 }
 
-// refused handles a proposer's refusal of one attempt. Unless the refusal is marked Uncertain, that
+// handleRefused handles a proposer's refusal of one attempt. Unless the refusal is marked Uncertain, that
 // copy never takes effect.
-func (s *Session) refused(from paxos.NodeID, m paxos.Refused) {
+func (s *Session) handleRefused(from paxos.NodeID, m paxos.Refused) {
 	if from == s.directory.Leader && m.Leader != from {
 		s.directory.Leader = "" // gossip may take seconds to withdraw the claim
 	}
@@ -44,7 +45,7 @@ func (s *Session) refused(from paxos.NodeID, m paxos.Refused) {
 		}
 		p.refusal = m
 		if !m.Uncertain {
-			p.open = slices.DeleteFunc(p.open, func(a paxos.Number) bool { return a == m.Attempt })
+			p.openAttempts = slices.DeleteFunc(p.openAttempts, func(a paxos.Number) bool { return a == m.Attempt })
 		}
 		if m.Attempt != p.lastAttempt {
 			continue // a later copy is in flight, with its own timer
@@ -58,10 +59,10 @@ func (s *Session) refused(from paxos.NodeID, m paxos.Refused) {
 	if len(resend) == 0 {
 		return
 	}
-	if s.leader != "" && m.Reason == paxos.NotLeading && s.redirected != s.tick {
+	if s.leader != "" && m.Reason == paxos.NotLeading && s.redirectedAt != s.tick {
 		// Redirect to the leader at once, but only once per tick: two proposers that name each
 		// other must not bounce a command forever.
-		s.redirected = s.tick
+		s.redirectedAt = s.tick
 		s.unsent = append(s.unsent, resend...)
 		return
 	}

@@ -6,13 +6,13 @@ import (
 	"paxos/paxos"
 )
 
-// askedAfterRefusals has p1 refuse a command 20 times. It returns the first other proposer that is asked, or else p1.
-func askedAfterRefusals(t *testing.T, why paxos.Reason, leader paxos.NodeID) paxos.NodeID {
-	d := newDesk(t)
+// targetAfterRefusals has p1 refuse a command 20 times. It returns the first other proposer that is asked, or else p1.
+func targetAfterRefusals(t *testing.T, why paxos.Reason, leader paxos.NodeID) paxos.NodeID {
+	d := newFixture(t)
 	d.submit("u1", "x", 1000)
 	d.flush()
 	for range 20 {
-		a := d.propose()
+		a := d.takeOnlyPropose()
 		if a.to != "p1" {
 			return a.to
 		}
@@ -24,20 +24,20 @@ func askedAfterRefusals(t *testing.T, why paxos.Reason, leader paxos.NodeID) pax
 
 // A deposed leader that reaches no acceptor cannot name its successor, and gossip may name it for seconds more.
 func TestARefusalOutweighsGossipAboutTheLeader(t *testing.T) {
-	if askedAfterRefusals(t, paxos.NoQuorum, "") == "p1" {
+	if targetAfterRefusals(t, paxos.NoQuorum, "") == "p1" {
 		t.Error("only the deposed leader is asked")
 	}
 }
 
 func TestBusyLeaderIsRetriedDespiteGossip(t *testing.T) {
 	for _, why := range []paxos.Reason{paxos.Overloaded, paxos.DiskFull} {
-		d := newDesk(t)
+		d := newFixture(t)
 		d.submit("u1", "x", 1000)
 		d.flush()
-		d.from("c1", paxos.Directory{Proposers: []paxos.NodeID{"p1", "p2", "p3"}, Leader: "p2"})
-		d.refuse(d.propose(), why, false, "p1")
+		d.deliver("c1", paxos.Directory{Proposers: []paxos.NodeID{"p1", "p2", "p3"}, Leader: "p2"})
+		d.refuse(d.takeOnlyPropose(), why, false, "p1")
 		d.tick(resendTicks - 1)
-		if a := d.propose(); a.to != "p1" {
+		if a := d.takeOnlyPropose(); a.to != "p1" {
 			t.Errorf("after %v from the leader, %s is asked", why, a.to)
 		}
 	}
@@ -45,30 +45,30 @@ func TestBusyLeaderIsRetriedDespiteGossip(t *testing.T) {
 
 // Of two processes under one id, the one that does not lead names its own id.
 func TestAProposerThatNamesItselfIsAskedAgain(t *testing.T) {
-	if asked := askedAfterRefusals(t, paxos.NotLeading, "p1"); asked != "p1" {
+	if asked := targetAfterRefusals(t, paxos.NotLeading, "p1"); asked != "p1" {
 		t.Errorf("%s is asked", asked)
 	}
 }
 
 func TestAProposerThatNamesItselfYieldsToGossip(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	d.submit("u1", "x", 1000)
 	d.flush()
-	d.from("c1", paxos.Directory{Proposers: []paxos.NodeID{"p1", "p2", "p3"}, Leader: "p2"})
-	d.refuse(d.propose(), paxos.NotLeading, false, "p1")
+	d.deliver("c1", paxos.Directory{Proposers: []paxos.NodeID{"p1", "p2", "p3"}, Leader: "p2"})
+	d.refuse(d.takeOnlyPropose(), paxos.NotLeading, false, "p1")
 	d.tick(resendTicks - 1)
-	if a := d.propose(); a.to != "p2" {
+	if a := d.takeOnlyPropose(); a.to != "p2" {
 		t.Errorf("%s is asked, not the leader that gossip names", a.to)
 	}
 }
 
 func TestAProposerThatForwardsARefusalIsNotTakenForTheLeader(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	d.submit("u1", "x", 1000)
 	d.flush()
-	d.refuse(d.propose(), paxos.Overloaded, false, "p3")
+	d.refuse(d.takeOnlyPropose(), paxos.Overloaded, false, "p3")
 	d.tick(resendTicks - 1)
-	if a := d.propose(); a.to != "p3" {
+	if a := d.takeOnlyPropose(); a.to != "p3" {
 		t.Errorf("%s is asked, not the leader that the refusal names", a.to)
 	}
 }

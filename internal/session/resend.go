@@ -6,11 +6,11 @@ import (
 	"paxos/paxos"
 )
 
-// cheapBytes is the size of all pending commands up to which needless copies do no harm.
+// cheapBytes is the total size of pending commands up to which needless copies do no harm.
 const cheapBytes = 16 << 10
 
-// holdBack takes the large commands out of s.unsent for which a congested link has no room, and returns them. In the
-// link's queue they would outlive their deadlines, and delay the commands for which somebody still waits.
+// holdBack removes from s.unsent the large commands for which a congested link has no room, and returns them. In the
+// link's queue they would outlive their deadlines, and delay the commands whose users still wait.
 func (s *Session) holdBack() (held []paxos.Sequence) {
 	if s.bytes <= cheapBytes {
 		return nil
@@ -29,15 +29,15 @@ func (s *Session) holdBack() (held []paxos.Sequence) {
 			return false
 		}
 		held, p.refusal = append(held, sequence), paxos.Refused{Reason: paxos.Overloaded}
-		p.proposer, p.lastAttempt = "", 0 // nothing must queue it a second time
+		p.proposer, p.lastAttempt = "", 0 // so that no timer or refusal queues it a second time
 		return true
 	})
 	return held
 }
 
 // tickRetry queues an overdue command to be sent again, unless it is still on its way.
-func (s *Session) tickRetry(p *pending) {
-	if s.isUnderWay(p) {
+func (s *Session) tickRetry(p *pendingCommand) {
+	if s.isInFlight(p) {
 		s.scheduleRetry(p, s.tick+max(1, s.cfg.ResendTicks/3))
 		return
 	}
@@ -47,13 +47,14 @@ func (s *Session) tickRetry(p *pending) {
 	}
 }
 
-// isUnderWay reports whether another copy of a command would only add to the load. A leader answers every command that
+// isInFlight reports whether another copy of a command would only add to the load. A leader answers every command that
 // it gets, however long its queue is. So the session waits while its link to the leader has lost nothing, the leader
 // answers probes, and no learner has passed the command's slot.
-func (s *Session) isUnderWay(p *pending) bool {
+func (s *Session) isInFlight(p *pendingCommand) bool {
 	if own := s.learners[s.cfg.OwnLearner]; len(p.reports) > 0 {
-		// It is applied elsewhere. The own learner would reach a second copy even later than the first.
-		return s.bytes > cheapBytes && own.applied <= p.reports[0].Outcome.Slot && s.isRecent(min(own.tick, p.admitted))
+		// Another learner has applied the command. The own learner would reach a second copy even later than the first.
+		return s.bytes > cheapBytes && own.applied <= p.reports[0].Outcome.Slot &&
+			s.isRecent(min(own.tick, p.admittedAt))
 	}
 	route := s.routes.Best()
 	if p.proposer == "" || route.From != p.proposer || p.slot != 0 && p.slot < s.applied {
@@ -65,7 +66,7 @@ func (s *Session) isUnderWay(p *pending) bool {
 	return s.cfg.Links.HasKept(p.request, s.tick)
 }
 
-// notePlaces records where commands were chosen, and answers the users who wait only for that.
+// notePlaces records the slots in which commands were chosen, and answers the users who wait only for that.
 func (s *Session) notePlaces(placed []paxos.Placed) {
 	for _, at := range placed {
 		if p := s.pending[at.Sequence]; p != nil && p.command.Session == at.Session {

@@ -9,25 +9,25 @@ import (
 )
 
 func TestLargeCommandIsResentOnlyIfItOrItsOutcomeMayBeLost(t *testing.T) {
-	for name, fault := range map[string]func(*network, *paxos.Link){
-		"the link loses a message": func(_ *network, link *paxos.Link) { link.Losses++ },
-		"the leader is silent":     func(n *network, _ *paxos.Link) { delete(n.answers, "p1") },
-		"a learner passes its slot": func(n *network, _ *paxos.Link) {
-			n.from("p1", paxos.Proposed{Placed: []paxos.Placed{{Session: mine, Sequence: 1, Slot: 5}}})
+	for name, fault := range map[string]func(*probedFixture, *paxos.Link){
+		"the link loses a message": func(_ *probedFixture, link *paxos.Link) { link.Losses++ },
+		"the leader is silent":     func(n *probedFixture, _ *paxos.Link) { delete(n.answers, "p1") },
+		"a learner passes its slot": func(n *probedFixture, _ *paxos.Link) {
+			n.deliver("p1", paxos.Proposed{Placed: []paxos.Placed{{Session: sessionID, Sequence: 1, Slot: 5}}})
 			n.answers["l1"] = paxos.Notify{Applied: 6}
 		},
 	} {
 		link := paxos.Link{Losses: 1, Patience: resendTicks, Calm: 1000}
-		n := newNetwork(t, func(c *session.Config) {
+		n := newProbedFixture(t, func(c *session.Config) {
 			c.ResendTicks, c.Links = resendTicks, func(paxos.NodeID) paxos.Link { return link }
 		})
 		n.answers["p1"] = direct
 		n.run(2)
 		n.submit("local-1", strings.Repeat("v", 100<<10), 1000)
 		n.run(20)
-		n.propose()
+		n.takeOnlyPropose()
 		fault(n, &link)
-		if n.run(5); len(n.proposes()) == 0 {
+		if n.run(5); len(n.takeProposes()) == 0 {
 			t.Errorf("%s: the command is not sent again", name)
 		}
 	}
@@ -35,7 +35,7 @@ func TestLargeCommandIsResentOnlyIfItOrItsOutcomeMayBeLost(t *testing.T) {
 
 func TestSmallCommandOvertakesWhatACongestedLinkCannotTake(t *testing.T) {
 	link := paxos.Link{Losses: 1, Patience: resendTicks}
-	n := newNetwork(t, func(c *session.Config) {
+	n := newProbedFixture(t, func(c *session.Config) {
 		c.ResendTicks, c.Links = resendTicks, func(paxos.NodeID) paxos.Link { return link }
 	})
 	n.answers["p1"] = direct
@@ -44,7 +44,7 @@ func TestSmallCommandOvertakesWhatACongestedLinkCannotTake(t *testing.T) {
 	n.submit("local-2", "small", 1000)
 	for _, want := range []paxos.Sequence{2, 1} {
 		n.run(1)
-		if m := n.propose(); len(m.Commands) != 1 || m.Commands[0].Sequence != want {
+		if m := n.takeOnlyPropose(); len(m.Commands) != 1 || m.Commands[0].Sequence != want {
 			t.Fatalf("it sends %d commands, want only number %d", len(m.Commands), want)
 		}
 		link.Room = 1

@@ -7,16 +7,16 @@ import (
 	"paxos/paxos"
 )
 
-// acceptsOutcome reports whether the user may get the outcome that a learner reports. Without Config.OwnLearner, any
-// learner's will do. Otherwise one state machine may be broken, and faster than the others, so the user gets
-//   - the outcome of the own learner, or
-//   - that of most learners, if the own learner does not apply commands or is long overdue, or
-//   - that of all learners in reach, if the own learner does not apply commands.
+// acceptsOutcome reports whether the user may get the outcome that a learner reports. Without Config.OwnLearner, the
+// first report is enough. With it, one learner's state machine may be faulty, and also the fastest. So the user gets
+//   - the outcome from the own learner, or
+//   - the outcome from a majority of learners, if the own learner does not apply commands or is long overdue, or
+//   - the outcome on which all reachable learners agree, if the own learner does not apply commands.
 //
 // Until then the command stays pending and is resent. Learners report the first outcome again for each copy, so even
 // a learner that skipped the command by a snapshot reports it.
-func (s *Session) acceptsOutcome(p *pending, from paxos.NodeID, o paxos.Outcome) bool {
-	own, members := s.cfg.OwnLearner, s.adopt.Configuration
+func (s *Session) acceptsOutcome(p *pendingCommand, from paxos.NodeID, o paxos.Outcome) bool {
+	own, members := s.cfg.OwnLearner, s.adoption.Configuration
 	if own == "" || from == own || p.user == "" || p.untilChosen {
 		return true
 	}
@@ -25,7 +25,7 @@ func (s *Session) acceptsOutcome(p *pending, from paxos.NodeID, o paxos.Outcome)
 		p.reports = append(p.reports, Report{from, o})
 	}
 	applying := members.ListsLearner(own) && !s.cfg.OwnLearnerStopped()
-	if applying && s.isRecent(min(s.learners[own].tick, p.admitted)) {
+	if applying && s.isRecent(min(s.learners[own].tick, p.admittedAt)) {
 		return false
 	}
 	learners, agreeing, unanimous := members.ListedLearners(), 0, true
@@ -40,7 +40,7 @@ func (s *Session) acceptsOutcome(p *pending, from paxos.NodeID, o paxos.Outcome)
 }
 
 // hasReport reports whether a learner has reported the verdict and the result of o.
-func (p *pending) hasReport(learner paxos.NodeID, o paxos.Outcome) bool {
+func (p *pendingCommand) hasReport(learner paxos.NodeID, o paxos.Outcome) bool {
 	return slices.ContainsFunc(p.reports, func(r Report) bool {
 		return r.Learner == learner && r.Outcome.Verdict == o.Verdict && bytes.Equal(r.Outcome.Result, o.Result)
 	})

@@ -25,28 +25,29 @@ func TestOwnLearnerDecidesTheResult(t *testing.T) {
 		"it is not a member":               {"l4", false, "l3=bad l2=good l1=good"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			d := &desk{t: t, s: session.New(session.Config{Node: "c1", Seeds: seeds, Session: mine, SurveyTicks: 2,
-				ProbeTicks: 2, ResendTicks: resendTicks, RetryTicks: retryTicks, MaxPending: maxPending,
+			d := &fixture{t: t, s: session.New(session.Config{Node: "c1", Seeds: seeds, Session: sessionID,
+				SurveyTicks: 2,
+				ProbeTicks:  2, ResendTicks: resendTicks, RetryTicks: retryTicks, MaxPending: maxPending,
 				MaxBytes: maxBytes, OwnLearner: c.own, OwnLearnerStopped: func() bool { return c.stopped }})}
-			d.meet()
-			d.from("l1", paxos.Notify{Applied: 5})
-			d.from("c1", paxos.Directory{Proposers: []paxos.NodeID{"p1"}, Leader: "p1"})
+			d.adoptCluster()
+			d.deliver("l1", paxos.Notify{Applied: 5})
+			d.deliver("c1", paxos.Directory{Proposers: []paxos.NodeID{"p1"}, Leader: "p1"})
 			d.submit("u1", "x", 1000)
 			d.flush()
-			d.propose()
+			d.takeOnlyPropose()
 			for step := range strings.FieldsSeq(c.steps) {
-				if got := d.settled("u1"); len(got) > 0 {
+				if got := d.takeAnswers("u1"); len(got) > 0 {
 					t.Fatalf("before %s the user got %q", step, got[0].Outcome.Result)
 				}
 				if learner, result, ok := strings.Cut(step, "="); ok {
 					o := outcome(1)
 					o.Result = []byte(result)
-					d.from(paxos.NodeID(learner), paxos.Notify{Applied: 10, Outcomes: []paxos.Outcome{o}})
-				} else if d.tick(30); len(d.proposes()) == 0 {
+					d.deliver(paxos.NodeID(learner), paxos.Notify{Applied: 10, Outcomes: []paxos.Outcome{o}})
+				} else if d.tick(30); len(d.takeProposes()) == 0 {
 					t.Fatal("no copy was sent, so a learner that installed a snapshot would never report")
 				}
 			}
-			if got := d.told("u1").Outcome.Result; string(got) != "good" {
+			if got := d.takeOnlyAnswer("u1").Outcome.Result; string(got) != "good" {
 				t.Errorf("the user got %q", got)
 			}
 		})

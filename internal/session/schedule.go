@@ -43,10 +43,12 @@ func (s *schedule) take(tick int) []paxos.Sequence {
 }
 
 // scheduleRetry sets the tick at which p is sent again, replacing any earlier one.
-func (s *Session) scheduleRetry(p *pending, tick int) {
+func (s *Session) scheduleRetry(p *pendingCommand, tick int) {
 	p.retryAt = tick
 	s.due.add(tick, p.command.Sequence)
 }
 
 // isOpen reports whether the attempt may still get the command chosen.
-func (p *pending) isOpen(attempt paxos.Number) bool { return slices.Contains(p.open, attempt) }
+func (p *pendingCommand) isOpen(attempt paxos.Number) bool {
+	return slices.Contains(p.openAttempts, attempt)
+}

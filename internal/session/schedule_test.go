@@ -8,72 +8,72 @@ import (
 )
 
 func TestRenamedCommandIsAbandonedAtItsDeadline(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	d.submit("u1", "pay", 5)
 	d.flush()
-	late := outcome(d.propose().Commands[0].Sequence)
+	late := outcome(d.takeOnlyPropose().Commands[0].Sequence)
 	late.Verdict = paxos.Late
-	d.from("l1", paxos.Notify{Applied: 900, Outcomes: []paxos.Outcome{late}})
+	d.deliver("l1", paxos.Notify{Applied: 900, Outcomes: []paxos.Outcome{late}})
 	d.flush()
-	again := d.propose().Commands[0]
+	again := d.takeOnlyPropose().Commands[0]
 	d.tick(4)
-	if list := d.settled("u1"); len(list) > 0 {
+	if list := d.takeAnswers("u1"); len(list) > 0 {
 		t.Fatalf("answered before the deadline: %+v", list)
 	}
 	d.tick(1)
-	if got := d.told("u1"); got.Fate != paxos.FateUnknown || got.Name != again.Name() {
+	if got := d.takeOnlyAnswer("u1"); got.Fate != paxos.FateUnknown || got.Name != again.Name() {
 		t.Errorf("%+v", got)
 	}
 }
 
 // The command is resent only once, although two copies left in one tick and both answers were lost.
 func TestACommandIsSentAgainOnce(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	d.tick(1)
 	d.submit("u1", "pay", 100)
 	d.submit("u2", "pay too", 100)
 	d.flush()
-	d.refuse(d.propose(), paxos.NotLeading, false, "p2")
+	d.refuse(d.takeOnlyPropose(), paxos.NotLeading, false, "p2")
 	d.flush()
-	if a := d.propose(); a.to != "p2" || len(a.Commands) != 2 {
+	if a := d.takeOnlyPropose(); a.to != "p2" || len(a.Commands) != 2 {
 		t.Fatalf("after a redirect %+v", a)
 	}
 	d.tick(resendTicks)
-	if got := sequences(d.propose()); !slices.Equal(got, []paxos.Sequence{1, 2}) {
+	if got := sequences(d.takeOnlyPropose()); !slices.Equal(got, []paxos.Sequence{1, 2}) {
 		t.Errorf("sent again: %v", got)
 	}
 }
 
 // The order does not depend on when each retry was scheduled.
 func TestCommandsOfOneTickAreSentAgainInTheirOrder(t *testing.T) {
-	crossed := false
+	sameTick := false
 	for wait := range resendTicks { // for one of these, the random delay gives the same tick
-		d := newDesk(t)
+		d := newFixture(t)
 		d.submit("u1", "first", 100)
 		d.flush()
-		first := d.propose()
+		first := d.takeOnlyPropose()
 		d.submit("u2", "second", 100)
 		d.flush()
-		d.proposes()
+		d.takeProposes()
 		d.tick(wait)
 		d.refuse(first, paxos.NoQuorum, false, "")
 		for range 2 * resendTicks {
 			d.tick(1)
-			for _, a := range d.proposes() {
+			for _, a := range d.takeProposes() {
 				got := sequences(a)
-				crossed = crossed || len(got) == 2
+				sameTick = sameTick || len(got) == 2
 				if !slices.IsSorted(got) {
 					t.Fatalf("sent again: %v", got)
 				}
 			}
 		}
 	}
-	if !crossed {
+	if !sameTick {
 		t.Error("they were never due at one tick")
 	}
 }
 
-func sequences(a asked) (list []paxos.Sequence) {
+func sequences(a sentPropose) (list []paxos.Sequence) {
 	for _, c := range a.Commands {
 		list = append(list, c.Sequence)
 	}

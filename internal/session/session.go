@@ -36,8 +36,8 @@ type Config struct {
 	// then be set too, and reports whether that learner has stopped for good.
 	OwnLearner        paxos.NodeID
 	OwnLearnerStopped func() bool
-	// OwnLearnerBusy, if set, reports whether that learner waits for a user's code. A command that may be chosen then
-	// outlives its deadline.
+	// OwnLearnerBusy, if set, reports whether that learner is waiting for a user's state machine. The deadline of a
+	// command that may be chosen is then extended.
 	OwnLearnerBusy func() bool
 
 	TouchTicks   int
@@ -56,48 +56,48 @@ type Config struct {
 
 // Session sends commands until their outcomes are known. It implements paxos.Role.
 type Session struct {
-	cfg   Config
-	stamp paxos.Stamp // of the seeds
-	dice  paxos.Dice
-	adopt paxos.Adoption
-	tick  int
+	cfg      Config
+	stamp    paxos.Stamp // of the seeds
+	rng      paxos.Dice
+	adoption paxos.Adoption
+	tick     int
 
 	session  paxos.SessionID
 	open     bool
 	opening  paxos.Sequence // the pending opening command, or 0
 	lastUsed int            // the tick at which a command was last sent
 
-	applied    paxos.Slot // the highest watermark a learner reported
-	last       paxos.Sequence
-	confirmed  paxos.Sequence // every lower sequence is settled
-	pending    map[paxos.Sequence]*pending
-	spare      []*pending // for reuse
-	due        schedule
-	bytes      int                    // of the bodies in pending
-	large      map[paxos.Sequence]int // sizes of the large results that learners keep until confirmed
-	largeBytes int                    // their sum
-	abandoned  map[paxos.Sequence]int // outcomes that no user received, and until which tick to keep them
-	unsent     []paxos.Sequence
+	applied      paxos.Slot // the highest watermark a learner reported
+	lastSequence paxos.Sequence
+	confirmed    paxos.Sequence // every lower sequence is settled
+	pending      map[paxos.Sequence]*pendingCommand
+	spare        []*pendingCommand // for reuse
+	due          schedule
+	bytes        int                    // of the bodies in pending
+	largeResults map[paxos.Sequence]int // sizes of the large results that learners keep until confirmed
+	largeBytes   int                    // their sum
+	abandoned    map[paxos.Sequence]int // outcomes that no user received, and until which tick to keep them
+	unsent       []paxos.Sequence
 
-	attempt    paxos.Number
-	leader     paxos.NodeID // the presumed leader
-	avoided    paxos.NodeID // the last proposer that did not answer, or is stopping
-	avoidUntil int
-	redirected int // the tick of the last immediate redirect
-	directory  paxos.Directory
-	heard      map[paxos.NodeID]int // the tick at which each acceptor last answered a survey
-	reports    []Report             // the most recent ones, oldest first
-	learners   map[paxos.NodeID]learnerReport
-	routes     paxos.Routes
-	contacts   contacts
-	fates      Fates
-	delays     paxos.Delays
+	attempt      paxos.Number
+	leader       paxos.NodeID // the presumed leader
+	avoided      paxos.NodeID // the last proposer that did not answer, or is stopping
+	avoidUntil   int
+	redirectedAt int // the tick of the last immediate redirect
+	directory    paxos.Directory
+	surveyedAt   map[paxos.NodeID]int // the tick at which each acceptor last answered a survey
+	reports      []Report             // the most recent ones, oldest first
+	learners     map[paxos.NodeID]learnerReport
+	routes       paxos.Routes
+	contacts     contactState
+	fates        Fates
+	delays       paxos.Delays
 
 	out paxos.Effects
 }
 
-// pending is a command whose outcome is not known yet.
-type pending struct {
+// pendingCommand is a command whose outcome is not known yet.
+type pendingCommand struct {
 	command     paxos.Command
 	user        paxos.NodeID  // "" if no user is waiting
 	proposer    paxos.NodeID  // where it was last sent; "" after a refusal
@@ -106,31 +106,32 @@ type pending struct {
 	lastAttempt paxos.Number
 	copies      int // sends since the last refusal other than Overloaded
 	firstSent   int // the tick of the first of those sends
-	admitted    int // the tick at which it was first sent under this name
+	admittedAt  int // the tick at which it was first sent under this name
 	deadline    int
 	retryAt     int // the tick at which it is sent again
-	// open lists the attempts that were not definitely refused. While there is one, the command may take effect.
-	open        []paxos.Number
-	refusal     paxos.Refused // the last one, to explain a 503
-	renamed     bool
-	untilChosen bool     // see paxos.Submit
-	reports     []Report // the first of each learner, until acceptsOutcome accepts one
+	// openAttempts lists the attempts that were not definitely refused. While there is one, the command may take
+	// effect.
+	openAttempts []paxos.Number
+	refusal      paxos.Refused // the last one, to explain a 503
+	renamed      bool
+	untilChosen  bool     // see paxos.Submit
+	reports      []Report // the first of each learner, until acceptsOutcome accepts one
 }
 
 // New returns a session that does not know its cluster yet.
 func New(cfg Config) *Session {
 	return &Session{
-		cfg: cfg, stamp: cfg.Seeds.Stamp(), dice: paxos.Dice(cfg.Seed), session: cfg.Session, confirmed: 1,
-		delays: paxos.NewDelays(cfg.ResendTicks), pending: map[paxos.Sequence]*pending{},
+		cfg: cfg, stamp: cfg.Seeds.Stamp(), rng: paxos.Dice(cfg.Seed), session: cfg.Session, confirmed: 1,
+		delays: paxos.NewDelays(cfg.ResendTicks), pending: map[paxos.Sequence]*pendingCommand{},
 		due:       schedule{at: map[int][]paxos.Sequence{}},
-		abandoned: map[paxos.Sequence]int{}, large: map[paxos.Sequence]int{}, heard: map[paxos.NodeID]int{},
+		abandoned: map[paxos.Sequence]int{}, largeResults: map[paxos.Sequence]int{}, surveyedAt: map[paxos.NodeID]int{},
 		learners: map[paxos.NodeID]learnerReport{},
 		routes:   paxos.NewRoutes(cfg.ProbeTicks),
 	}
 }
 
 func (s *Session) Header() paxos.Header {
-	return paxos.Header{Node: s.cfg.Node, Cluster: s.adopt.Cluster, Config: s.stamp, At: s.adopt.At()}
+	return paxos.Header{Node: s.cfg.Node, Cluster: s.adoption.Cluster, Config: s.stamp, At: s.adoption.At()}
 }
 
 func (s *Session) Step(e paxos.Envelope) paxos.Effects {
@@ -138,31 +139,31 @@ func (s *Session) Step(e paxos.Envelope) paxos.Effects {
 	case paxos.Submit:
 		s.submit(e.From, m)
 	case paxos.Refused:
-		s.refused(e.From, m)
+		s.handleRefused(e.From, m)
 	case paxos.Proposed:
-		s.proposed(e.From, m)
+		s.handleProposed(e.From, m)
 	case paxos.Notify:
 		s.notify(e.From, m)
 	case paxos.Surveyed:
-		s.adopt.Hear(s.cfg.Seeds, e.From, e.Cluster, m)
+		s.adoption.Hear(s.cfg.Seeds, e.From, e.Cluster, m)
 		if m.Standing == paxos.Member {
-			s.heard[e.From] = s.tick
+			s.surveyedAt[e.From] = s.tick
 		}
 	case paxos.Route:
 		s.handleRoute(e.From, m)
 	case paxos.Configured:
-		s.adopt.Take(e.Cluster, m.Configuration)
+		s.adoption.Take(e.Cluster, m.Configuration)
 	case paxos.Directory:
 		s.directory = m
 	case paxos.Gone:
-		s.gone(m.Node)
+		s.handleGone(m.Node)
 	}
 	return s.effects()
 }
 
 // Flush implements paxos.Role. It sends all queued commands to one proposer, in as few messages as possible.
 func (s *Session) Flush() paxos.Effects {
-	if len(s.unsent) > 0 && s.adopt.Done() && s.applied > 0 {
+	if len(s.unsent) > 0 && s.adoption.Done() && s.applied > 0 {
 		if s.ensureOpen() {
 			held := append(s.holdUntilRaised(), s.holdBack()...)
 			s.propose(s.unsent)
@@ -177,8 +178,8 @@ func (s *Session) Flush() paxos.Effects {
 
 func (s *Session) Tick() paxos.Effects {
 	s.tick++
-	if !s.adopt.Done() && s.tick%s.cfg.SurveyTicks == 1%s.cfg.SurveyTicks {
-		for _, id := range s.adopt.Candidates(s.cfg.Seeds, s.directory.Acceptors) {
+	if !s.adoption.Done() && s.tick%s.cfg.SurveyTicks == 1%s.cfg.SurveyTicks {
+		for _, id := range s.adoption.Candidates(s.cfg.Seeds, s.directory.Acceptors) {
 			s.send(id, paxos.Survey{})
 		}
 	}
@@ -186,7 +187,7 @@ func (s *Session) Tick() paxos.Effects {
 		p := s.pending[sequence]
 		switch {
 		case p == nil:
-		case s.tick >= p.deadline && len(p.open) > 0 && s.cfg.OwnLearnerBusy != nil && s.cfg.OwnLearnerBusy():
+		case s.tick >= p.deadline && len(p.openAttempts) > 0 && s.cfg.OwnLearnerBusy != nil && s.cfg.OwnLearnerBusy():
 			p.deadline = s.tick + s.cfg.ResendTicks
 			if s.due.add(p.deadline, sequence); s.tick == p.retryAt {
 				s.tickRetry(p)
@@ -234,22 +235,23 @@ func (s *Session) submit(from paxos.NodeID, m paxos.Submit) {
 }
 
 // enqueue assigns the next name to a command and queues it for Flush.
-func (s *Session) enqueue(c paxos.Command) *pending {
-	s.last++
-	c.Session, c.Sequence, c.Client = s.session, s.last, s.cfg.Node
-	var p *pending
+func (s *Session) enqueue(c paxos.Command) *pendingCommand {
+	s.lastSequence++
+	c.Session, c.Sequence, c.Client = s.session, s.lastSequence, s.cfg.Node
+	var p *pendingCommand
 	if n := len(s.spare); n > 0 {
 		p, s.spare = s.spare[n-1], s.spare[:n-1]
 	} else {
-		p = &pending{}
+		p = &pendingCommand{}
 	}
 	p.command = c
-	s.pending[s.last] = p
+	s.pending[s.lastSequence] = p
 	s.bytes += len(c.Body)
-	s.unsent = append(s.unsent, s.last)
+	s.unsent = append(s.unsent, s.lastSequence)
 	return p
 }
 
+// propose sends the commands with these sequence numbers to a proposer, in batches, and schedules their resends.
 func (s *Session) propose(sequences []paxos.Sequence) {
 	to, forward := s.nextHop()
 	if to == "" {
@@ -261,7 +263,7 @@ func (s *Session) propose(sequences []paxos.Sequence) {
 	var commands []paxos.Command
 	bytes, limit := 0, s.cfg.MaxBytes
 	if s.bytes > paxos.SmallProposeBytes && s.cfg.Links.To(to).IsBusy() {
-		limit = paxos.SmallProposeBytes // small commands travel apart, so that they can overtake
+		limit = paxos.SmallProposeBytes // send small commands separately, so that they can overtake
 	}
 	flush := func() {
 		if len(commands) > 0 {
@@ -278,7 +280,7 @@ func (s *Session) propose(sequences []paxos.Sequence) {
 		c := &p.command
 		if c.Admitted == 0 {
 			// Every copy carries the watermark of the first send, so that learners can recognise an old copy.
-			c.Admitted, p.admitted = s.applied, s.tick
+			c.Admitted, p.admittedAt = s.applied, s.tick
 		}
 		c.Confirmed = floor
 		size := len(c.Body) + len(c.Key) + 64
@@ -292,7 +294,7 @@ func (s *Session) propose(sequences []paxos.Sequence) {
 		bytes += size
 		commands = append(commands, *c)
 		if !p.isOpen(s.attempt) {
-			p.open = append(p.open, s.attempt)
+			p.openAttempts = append(p.openAttempts, s.attempt)
 		}
 		if p.copies == 0 {
 			p.firstSent = s.tick
@@ -308,21 +310,21 @@ func (s *Session) propose(sequences []paxos.Sequence) {
 // behind the last sequence, or less if the results exceed KeptBytes. It never passes a command that
 // is pending or abandoned.
 func (s *Session) floor() paxos.Sequence {
-	for s.confirmed <= s.last && (s.last-s.confirmed >= paxos.Sequence(s.cfg.KeptOutcomes) ||
+	for s.confirmed <= s.lastSequence && (s.lastSequence-s.confirmed >= paxos.Sequence(s.cfg.KeptOutcomes) ||
 		s.cfg.KeptBytes > 0 && s.largeBytes > s.cfg.KeptBytes) {
 		_, kept := s.abandoned[s.confirmed]
 		if s.pending[s.confirmed] != nil || kept {
 			break
 		}
-		s.largeBytes -= s.large[s.confirmed]
-		delete(s.large, s.confirmed)
+		s.largeBytes -= s.largeResults[s.confirmed]
+		delete(s.largeResults, s.confirmed)
 		s.confirmed++
 	}
 	return s.confirmed
 }
 
-// proposed handles the news that commands are chosen: the sender leads. Their outcomes come from the learners.
-func (s *Session) proposed(from paxos.NodeID, m paxos.Proposed) {
+// handleProposed handles the report that commands are chosen: the sender leads. Their outcomes come from the learners.
+func (s *Session) handleProposed(from paxos.NodeID, m paxos.Proposed) {
 	s.leader, s.avoided = from, ""
 	s.notePlaces(m.Placed)
 	s.routes.Confirm(from)
@@ -331,7 +333,7 @@ func (s *Session) proposed(from paxos.NodeID, m paxos.Proposed) {
 
 // notify handles a learner's report of commands that are chosen, applied and on a quorum of disks.
 func (s *Session) notify(from paxos.NodeID, m paxos.Notify) {
-	if !s.adopt.Done() || !s.adopt.Configuration.ListsLearner(from) {
+	if !s.adoption.Done() || !s.adoption.Configuration.ListsLearner(from) {
 		return
 	}
 	if m.Applied > s.applied {

@@ -12,37 +12,38 @@ import (
 )
 
 func TestNothingIsSentBeforeTheClusterAndAWatermarkAreKnown(t *testing.T) {
-	d := newStranger(t)
-	d.from("c1", paxos.Directory{Proposers: []paxos.NodeID{"p1"}, Leader: "p1"})
+	d := newBareFixture(t)
+	d.deliver("c1", paxos.Directory{Proposers: []paxos.NodeID{"p1"}, Leader: "p1"})
 	d.submit("u1", "x", 100)
 	d.tick(5)
 	if len(d.sent) != 9 {
 		t.Errorf("in 5 ticks 3 surveys of 3 acceptors, not %+v", d.sent)
 	}
-	d.meet()
+	d.adoptCluster()
 	d.tick(5)
-	if got := d.proposes(); len(got) > 0 {
+	if got := d.takeProposes(); len(got) > 0 {
 		t.Fatalf("without a watermark it sent %+v", got)
 	}
-	d.from("l1", paxos.Notify{Applied: 5})
+	d.deliver("l1", paxos.Notify{Applied: 5})
 	d.flush()
-	a := d.propose()
-	want := []paxos.Command{{Session: mine, Sequence: 1, Confirmed: 1, Admitted: 5, Client: "c1", Body: []byte("x")}}
+	a := d.takeOnlyPropose()
+	want := []paxos.Command{{Session: sessionID, Sequence: 1, Confirmed: 1, Admitted: 5, Client: "c1",
+		Body: []byte("x")}}
 	if diff := cmp.Diff(want, a.Commands); diff != "" || a.to != "p1" {
 		t.Errorf("to %s: %s", a.to, diff)
 	}
 }
 
 func TestResentCommandKeepsItsNameAndAdmission(t *testing.T) {
-	d := newDesk(t)
-	d.from("u1", paxos.Submit{Key: "k", Body: []byte("x"), Ticks: 1000})
+	d := newFixture(t)
+	d.deliver("u1", paxos.Submit{Key: "k", Body: []byte("x"), Ticks: 1000})
 	d.flush()
-	first := d.propose()
+	first := d.takeOnlyPropose()
 	seen := map[paxos.Number]bool{first.Attempt: true}
 	for n := range 5 {
-		d.from("l1", paxos.Notify{Applied: paxos.Slot(100 * (n + 1))})
+		d.deliver("l1", paxos.Notify{Applied: paxos.Slot(100 * (n + 1))})
 		d.tick(resendTicks * min(1<<n, 3)) // each wait is longer than the last, up to a bound
-		again := d.propose()
+		again := d.takeOnlyPropose()
 		if diff := cmp.Diff(first.Commands, again.Commands); diff != "" {
 			t.Error(diff)
 		}
@@ -53,24 +54,24 @@ func TestResentCommandKeepsItsNameAndAdmission(t *testing.T) {
 	}
 	d.submit("u2", "y", 1000)
 	d.flush()
-	if c := d.propose().Commands[0]; c.Admitted != 500 || c.Sequence != 2 || c.Confirmed != 1 {
+	if c := d.takeOnlyPropose().Commands[0]; c.Admitted != 500 || c.Sequence != 2 || c.Confirmed != 1 {
 		t.Errorf("%+v", c)
 	}
 }
 
 // More copies would only delay the answer further.
 func TestResendWaitsLongerAfterASlowAnswer(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	copies := func(n paxos.Sequence) (list []int) {
 		d.submit("u1", "x", 1000)
 		d.flush()
 		for tick := range 3*resendTicks + 1 {
-			if len(d.proposes()) > 0 {
+			if len(d.takeProposes()) > 0 {
 				list = append(list, tick)
 			}
 			d.tick(1)
 		}
-		d.from("l1", paxos.Notify{Applied: 100, Outcomes: []paxos.Outcome{outcome(n)}})
+		d.deliver("l1", paxos.Notify{Applied: 100, Outcomes: []paxos.Outcome{outcome(n)}})
 		return list
 	}
 	if got := copies(1); !slices.Equal(got, []int{0, resendTicks, 3 * resendTicks}) {
@@ -82,90 +83,93 @@ func TestResendWaitsLongerAfterASlowAnswer(t *testing.T) {
 }
 
 func TestSilentProposerIsNotRetriedAtOnce(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	d.submit("u1", "x", 1000)
 	d.flush()
-	if a := d.propose(); a.to != "p1" {
+	if a := d.takeOnlyPropose(); a.to != "p1" {
 		t.Fatalf("asked %s", a.to)
 	}
 	d.tick(resendTicks)
-	if a := d.propose(); a.to == "p1" {
+	if a := d.takeOnlyPropose(); a.to == "p1" {
 		t.Error("the silent one is asked again, though others are there")
 	}
 }
 
 func TestTheOutcomeSettlesACommandOnce(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	d.submit("u1", "x", 100)
 	d.flush()
 	other := outcome(1)
 	other.Session++
-	d.from("p1", paxos.Notify{Applied: 7, Outcomes: []paxos.Outcome{outcome(1)}})
-	d.from("a1", paxos.Notify{Applied: 7, Outcomes: []paxos.Outcome{outcome(1)}})
-	d.from("l1", paxos.Notify{Applied: 7, Outcomes: []paxos.Outcome{other, outcome(2), outcome(0)}})
-	d.from("p1", paxos.Proposed{Placed: []paxos.Placed{{Session: mine, Sequence: 1, Slot: 9}}})
-	if got := d.settled("u1"); len(got) > 0 {
+	d.deliver("p1", paxos.Notify{Applied: 7, Outcomes: []paxos.Outcome{outcome(1)}})
+	d.deliver("a1", paxos.Notify{Applied: 7, Outcomes: []paxos.Outcome{outcome(1)}})
+	d.deliver("l1", paxos.Notify{Applied: 7, Outcomes: []paxos.Outcome{other, outcome(2), outcome(0)}})
+	d.deliver("p1", paxos.Proposed{Placed: []paxos.Placed{{Session: sessionID, Sequence: 1, Slot: 9}}})
+	if got := d.takeAnswers("u1"); len(got) > 0 {
 		t.Fatalf("got %+v from a node that cannot know the outcome", got)
 	}
 	for range 2 {
-		d.from("l1", paxos.Notify{Applied: 10, Outcomes: []paxos.Outcome{outcome(1)}})
-		d.from("l2", paxos.Notify{Applied: 10, Outcomes: []paxos.Outcome{outcome(1)}})
+		d.deliver("l1", paxos.Notify{Applied: 10, Outcomes: []paxos.Outcome{outcome(1)}})
+		d.deliver("l2", paxos.Notify{Applied: 10, Outcomes: []paxos.Outcome{outcome(1)}})
 	}
-	want := paxos.Settled{Fate: paxos.FateKnown, Name: paxos.CommandName{Session: mine, Sequence: 1}, Outcome: outcome(1)}
-	if diff := cmp.Diff(want, d.told("u1")); diff != "" {
+	want := paxos.Settled{Fate: paxos.FateKnown, Name: paxos.CommandName{Session: sessionID, Sequence: 1},
+		Outcome: outcome(1)}
+	if diff := cmp.Diff(want, d.takeOnlyAnswer("u1")); diff != "" {
 		t.Error(diff)
 	}
 	d.sent = nil
 	d.tick(200)
-	if got := d.proposes(); len(got) > 0 || len(d.settled("u1")) > 0 {
+	if got := d.takeProposes(); len(got) > 0 || len(d.takeAnswers("u1")) > 0 {
 		t.Errorf("settled, and sent again: %+v", got)
 	}
 }
 
 func TestNotAppliedRequiresThatEveryAttemptWasRefused(t *testing.T) {
 	for name, c := range map[string]struct {
-		play func(d *desk, first, second asked)
+		play func(d *fixture, first, second sentPropose)
 		want paxos.Fate
 	}{
-		"both refused": {func(d *desk, a, b asked) {
+		"both refused": {func(d *fixture, a, b sentPropose) {
 			d.refuse(a, paxos.NoQuorum, false, "")
 			d.refuse(b, paxos.NoQuorum, false, "")
 		}, paxos.FateNotApplied},
-		"neither answered":    {func(*desk, asked, asked) {}, paxos.FateUnknown},
-		"the first was lost":  {func(d *desk, _, b asked) { d.refuse(b, paxos.NoQuorum, false, "") }, paxos.FateUnknown},
-		"the second was lost": {func(d *desk, a, _ asked) { d.refuse(a, paxos.NoQuorum, false, "") }, paxos.FateUnknown},
-		"one refusal came twice": {func(d *desk, a, _ asked) {
+		"neither answered": {func(*fixture, sentPropose, sentPropose) {}, paxos.FateUnknown},
+		"the first was lost": {func(d *fixture, _, b sentPropose) { d.refuse(b, paxos.NoQuorum, false, "") },
+			paxos.FateUnknown},
+		"the second was lost": {func(d *fixture, a, _ sentPropose) { d.refuse(a, paxos.NoQuorum, false, "") },
+			paxos.FateUnknown},
+		"one refusal came twice": {func(d *fixture, a, _ sentPropose) {
 			d.refuse(a, paxos.NoQuorum, false, "")
 			d.refuse(a, paxos.NoQuorum, false, "")
 		}, paxos.FateUnknown},
-		"the first is uncertain": {func(d *desk, a, b asked) {
+		"the first is uncertain": {func(d *fixture, a, b sentPropose) {
 			d.refuse(a, paxos.SteppedDown, true, "")
 			d.refuse(b, paxos.NoQuorum, false, "")
 		}, paxos.FateUnknown},
-		"both are uncertain": {func(d *desk, a, b asked) {
+		"both are uncertain": {func(d *fixture, a, b sentPropose) {
 			d.refuse(a, paxos.SteppedDown, true, "")
 			d.refuse(b, paxos.SteppedDown, true, "")
 		}, paxos.FateUnknown},
-		"one was placed": {func(d *desk, a, b asked) {
+		"one was placed": {func(d *fixture, a, b sentPropose) {
 			d.refuse(a, paxos.NoQuorum, false, "")
-			d.from(b.to, paxos.Proposed{Placed: []paxos.Placed{{Session: mine, Sequence: 1}}})
+			d.deliver(b.to, paxos.Proposed{Placed: []paxos.Placed{{Session: sessionID, Sequence: 1}}})
 		}, paxos.FateUnknown},
-		"another session's refusal": {func(d *desk, a, b asked) {
+		"another session's refusal": {func(d *fixture, a, b sentPropose) {
 			d.refuse(a, paxos.NoQuorum, false, "")
 			b.Commands[0].Session++
 			d.refuse(b, paxos.NoQuorum, false, "")
 		}, paxos.FateUnknown},
 	} {
-		d := newDesk(t)
+		d := newFixture(t)
 		d.submit("u1", "x", resendTicks+1)
 		d.flush()
-		first := d.propose()
+		first := d.takeOnlyPropose()
 		d.tick(resendTicks)
-		second := d.propose()
+		second := d.takeOnlyPropose()
 		c.play(d, first, second)
 		d.tick(1)
-		got := d.told("u1")
-		if got.Fate != c.want || got.Name != (paxos.CommandName{Session: mine, Sequence: 1}) {
+		got := d.takeOnlyAnswer("u1")
+		if got.Fate != c.want || got.Name != (paxos.CommandName{Session: sessionID, Sequence: 1}) {
 			t.Errorf("%s: %+v", name, got)
 		}
 		if c.want == paxos.FateNotApplied && (got.Reason != paxos.NoQuorum || got.Answering != 1 || got.Needed != 2) {
@@ -175,27 +179,28 @@ func TestNotAppliedRequiresThatEveryAttemptWasRefused(t *testing.T) {
 }
 
 func TestUnsentCommandIsNotApplied(t *testing.T) {
-	d := newStranger(t)
+	d := newBareFixture(t)
 	d.submit("u1", "x", 5)
-	d.from("a1", paxos.Surveyed{Standing: paxos.Member, Store: 11, Stores: stores})
+	d.deliver("a1", paxos.Surveyed{Standing: paxos.Member, Store: 11, Stores: stores})
 	d.tick(5)
-	want := paxos.Settled{Fate: paxos.FateNotApplied, Name: paxos.CommandName{Session: mine, Sequence: 1}, Reason: paxos.NoCluster, Answering: 1, Needed: 2}
-	if diff := cmp.Diff(want, d.told("u1")); diff != "" {
+	want := paxos.Settled{Fate: paxos.FateNotApplied, Name: paxos.CommandName{Session: sessionID, Sequence: 1},
+		Reason: paxos.NoCluster, Answering: 1, Needed: 2}
+	if diff := cmp.Diff(want, d.takeOnlyAnswer("u1")); diff != "" {
 		t.Error(diff)
 	}
 }
 
 func TestCommandsOverThePendingLimitAreRefused(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	for n := range maxPending + 1 {
 		d.submit("u1", fmt.Sprint(n), 100)
 	}
-	if got := d.told("u1"); got.Fate != paxos.FateNotApplied || got.Reason != paxos.Overloaded {
+	if got := d.takeOnlyAnswer("u1"); got.Fate != paxos.FateNotApplied || got.Reason != paxos.Overloaded {
 		t.Errorf("%+v", got)
 	}
 	d.flush()
 	n := 0
-	for _, a := range d.proposes() {
+	for _, a := range d.takeProposes() {
 		n += len(a.Commands)
 	}
 	if n != maxPending {
@@ -204,33 +209,33 @@ func TestCommandsOverThePendingLimitAreRefused(t *testing.T) {
 }
 
 func TestSubmitWithoutWaitingReturnsTheNameAndKeepsTrying(t *testing.T) {
-	d := newDesk(t)
-	d.from("u1", paxos.Submit{Body: []byte("x"), Ticks: 100, NoWait: true})
-	name := paxos.CommandName{Session: mine, Sequence: 1}
-	if diff := cmp.Diff(paxos.Settled{Fate: paxos.FatePending, Name: name}, d.told("u1")); diff != "" {
+	d := newFixture(t)
+	d.deliver("u1", paxos.Submit{Body: []byte("x"), Ticks: 100, NoWait: true})
+	name := paxos.CommandName{Session: sessionID, Sequence: 1}
+	if diff := cmp.Diff(paxos.Settled{Fate: paxos.FatePending, Name: name}, d.takeOnlyAnswer("u1")); diff != "" {
 		t.Error(diff)
 	}
 	d.flush()
-	d.refuse(d.propose(), paxos.NotLeading, false, "")
+	d.refuse(d.takeOnlyPropose(), paxos.NotLeading, false, "")
 	d.tick(2 * retryTicks)
-	if a := d.propose(); a.Commands[0].Name() != name {
+	if a := d.takeOnlyPropose(); a.Commands[0].Name() != name {
 		t.Errorf("%+v", a)
 	}
-	d.from("l1", paxos.Notify{Applied: 10, Outcomes: []paxos.Outcome{outcome(1)}})
+	d.deliver("l1", paxos.Notify{Applied: 10, Outcomes: []paxos.Outcome{outcome(1)}})
 	d.tick(200)
-	if got := d.settled("u1"); len(got) > 0 {
+	if got := d.takeAnswers("u1"); len(got) > 0 {
 		t.Errorf("a user who does not wait got %+v", got)
 	}
 }
 
 func TestRedirectIsFollowedAtOnceWithoutLooping(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	d.submit("u1", "x", 1000)
 	d.tick(1)
-	a := d.propose()
+	a := d.takeOnlyPropose()
 	d.refuse(a, paxos.NotLeading, false, "p2")
 	d.flush()
-	b := d.propose()
+	b := d.takeOnlyPropose()
 	if b.to != "p2" {
 		t.Fatalf("sent to %s, want the leader p2", b.to)
 	}
@@ -244,15 +249,15 @@ func TestRedirectIsFollowedAtOnceWithoutLooping(t *testing.T) {
 			}
 			d.refuse(b, paxos.NotLeading, false, other)
 			d.flush()
-			list := d.proposes()
+			list := d.takeProposes()
 			if len(list) == 0 {
 				break
 			}
 			sent, b = sent+1, list[0]
 		}
-		d.take(d.s.Tick())
+		d.collect(d.s.Tick())
 		d.flush()
-		if list := d.proposes(); len(list) > 0 {
+		if list := d.takeProposes(); len(list) > 0 {
 			sent, b = sent+1, list[0]
 		}
 	}
@@ -262,7 +267,7 @@ func TestRedirectIsFollowedAtOnceWithoutLooping(t *testing.T) {
 }
 
 func TestManyCommandsTravelInMessagesOfBoundedSize(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	for n := range 6 {
 		d.submit("u1", strings.Repeat("b", 40+n), 100) // each counts as 104 to 109 bytes
 	}
@@ -271,7 +276,7 @@ func TestManyCommandsTravelInMessagesOfBoundedSize(t *testing.T) {
 	var sizes []int
 	attempts := map[paxos.Number]bool{}
 	var order []paxos.Sequence
-	for _, a := range d.proposes() {
+	for _, a := range d.takeProposes() {
 		sizes = append(sizes, len(a.Commands))
 		attempts[a.Attempt] = true
 		for _, c := range a.Commands {
@@ -287,23 +292,23 @@ func TestManyCommandsTravelInMessagesOfBoundedSize(t *testing.T) {
 }
 
 func TestUnknownCommandHoldsTheFloorWhileItsOutcomeCanBeQueried(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	d.submit("u1", "x", 1)
 	d.flush()
 	d.tick(1)
-	if got := d.told("u1"); got.Fate != paxos.FateUnknown {
+	if got := d.takeOnlyAnswer("u1"); got.Fate != paxos.FateUnknown {
 		t.Fatalf("%+v", got)
 	}
 	floor := func() paxos.Sequence {
 		d.sent = nil
 		d.submit("u2", "y", 1000)
 		d.flush()
-		return d.propose().Commands[0].Confirmed
+		return d.takeOnlyPropose().Commands[0].Confirmed
 	}
 	if f := floor(); f != 1 {
 		t.Errorf("the floor %d passed the unknown command 1", f)
 	}
-	d.from("l1", paxos.Notify{Applied: 10, Outcomes: []paxos.Outcome{outcome(2)}})
+	d.deliver("l1", paxos.Notify{Applied: 10, Outcomes: []paxos.Outcome{outcome(2)}})
 	d.tick(abandonTicks - 1)
 	if f := floor(); f != 1 {
 		t.Errorf("the floor %d passed the unknown command 1", f)
@@ -315,36 +320,36 @@ func TestUnknownCommandHoldsTheFloorWhileItsOutcomeCanBeQueried(t *testing.T) {
 }
 
 func TestDuplicateRefusalCausesNoResend(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	d.submit("u1", "x", 1000)
 	d.tick(1)
-	a := d.propose()
+	a := d.takeOnlyPropose()
 	for n := range 4 {
 		d.refuse(a, paxos.NotLeading, false, "p2")
 		d.flush()
-		if got := len(d.proposes()); (got == 1) != (n == 0) || got > 1 {
+		if got := len(d.takeProposes()); (got == 1) != (n == 0) || got > 1 {
 			t.Errorf("the refusal, heard %d times, sent %d Proposes", n+1, got)
 		}
-		d.take(d.s.Tick())
+		d.collect(d.s.Tick())
 	}
 }
 
 // The later copy is in flight, and only its answer says something about the proposer that received it.
 func TestRefusalOfAnEarlierCopyCausesNoResend(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	d.submit("u1", "x", 1000)
 	d.tick(1)
-	earlier := d.propose()
+	earlier := d.takeOnlyPropose()
 	d.tick(resendTicks)
-	later := d.propose()
+	later := d.takeOnlyPropose()
 	d.refuse(earlier, paxos.SteppedDown, true, "")
 	d.tick(resendTicks - 1)
-	if again := d.proposes(); len(again) > 0 {
+	if again := d.takeProposes(); len(again) > 0 {
 		t.Fatalf("the refusal of a copy that is not the last sent %+v", again)
 	}
 	d.refuse(later, paxos.SteppedDown, true, "")
 	d.tick(resendTicks - 1)
-	if d.propose().Attempt == later.Attempt {
+	if d.takeOnlyPropose().Attempt == later.Attempt {
 		t.Error("the refusal of the last copy sent none")
 	}
 }

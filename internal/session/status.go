@@ -33,7 +33,8 @@ type Status struct {
 }
 
 func (s *Session) Status() Status {
-	return Status{s.adopt.Cluster, s.session, s.open || s.cfg.Open == nil, s.last, len(s.pending), len(s.abandoned),
+	return Status{s.adoption.Cluster, s.session, s.open ||
+		s.cfg.Open == nil, s.lastSequence, len(s.pending), len(s.abandoned),
 		s.applied, s.leader, s.contact()}
 }
 
@@ -78,11 +79,11 @@ type LearnerHeard struct {
 
 // Learners returns the learners that have reported, in the order of the configuration.
 func (s *Session) Learners() []LearnerHeard {
-	if !s.adopt.Done() {
+	if !s.adoption.Done() {
 		return nil
 	}
 	var list []LearnerHeard
-	for _, id := range s.adopt.Configuration.ListedLearners() {
+	for _, id := range s.adoption.Configuration.ListedLearners() {
 		if t, heard := s.learners[id]; heard {
 			list = append(list, LearnerHeard{id, t.applied, s.tick - t.tick})
 		}
@@ -91,4 +92,4 @@ func (s *Session) Learners() []LearnerHeard {
 }
 
 // Known returns what the session knows of its cluster.
-func (s *Session) Known() *paxos.Adoption { return &s.adopt }
+func (s *Session) Known() *paxos.Adoption { return &s.adoption }

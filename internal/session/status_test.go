@@ -10,29 +10,30 @@ import (
 
 // Each command is counted once, by its outcome.
 func TestFatesAreCounted(t *testing.T) {
-	d := newDesk(t)
-	told := func(sequence paxos.Sequence, verdict paxos.Verdict) {
+	d := newFixture(t)
+	report := func(sequence paxos.Sequence, verdict paxos.Verdict) {
 		o := outcome(sequence)
 		o.Verdict = verdict
-		d.from("l1", paxos.Notify{Applied: 9, Outcomes: []paxos.Outcome{o}})
-		d.from("l2", paxos.Notify{Applied: 9, Outcomes: []paxos.Outcome{o}}) // both learners report it
+		d.deliver("l1", paxos.Notify{Applied: 9, Outcomes: []paxos.Outcome{o}})
+		d.deliver("l2", paxos.Notify{Applied: 9, Outcomes: []paxos.Outcome{o}}) // both learners report it
 	}
 	send := func() paxos.Sequence {
 		d.submit("u", "x", 5)
 		d.flush()
-		return d.propose().Commands[0].Sequence
+		return d.takeOnlyPropose().Commands[0].Sequence
 	}
-	told(send(), paxos.Applied)
-	told(send(), paxos.KeyReused)
+	report(send(), paxos.Applied)
+	report(send(), paxos.KeyReused)
 	late := send()
 	d.tick(5)
-	told(late, paxos.Applied) // the user was told that it is unknown
+	report(late, paxos.Applied) // the user was told that it is unknown
 	d.submit("u", "x", 5)
 	d.flush()
-	refused := d.propose()
-	d.from("p1", paxos.Refused{Attempt: refused.Attempt, Commands: []paxos.CommandName{refused.Commands[0].Name()}, Reason: paxos.Overloaded})
+	refused := d.takeOnlyPropose()
+	d.deliver("p1", paxos.Refused{Attempt: refused.Attempt, Commands: []paxos.CommandName{refused.Commands[0].Name()},
+		Reason: paxos.Overloaded})
 	for range 5 {
-		d.take(d.s.Tick())
+		d.collect(d.s.Tick())
 	}
 	for range maxPending + 2 { // two more than fit
 		d.submit("u", "x", 100)
@@ -43,16 +44,16 @@ func TestFatesAreCounted(t *testing.T) {
 }
 
 func TestLearnersReturnsEachLearnersLatestReport(t *testing.T) {
-	d := newDesk(t)
-	d.from("l2", paxos.Notify{Applied: 9})
-	d.from("p1", paxos.Notify{Applied: 99})
+	d := newFixture(t)
+	d.deliver("l2", paxos.Notify{Applied: 9})
+	d.deliver("p1", paxos.Notify{Applied: 99})
 	d.tick(3)
-	d.from("l2", paxos.Notify{Applied: 8}) // it restarted
+	d.deliver("l2", paxos.Notify{Applied: 8}) // it restarted
 	want := []session.LearnerHeard{{Learner: "l1", Applied: 5, Silent: 3}, {Learner: "l2", Applied: 8}}
 	if got := d.s.Learners(); !slices.Equal(got, want) {
 		t.Errorf("%+v, not %+v", got, want)
 	}
-	if got := newStranger(t).s.Learners(); len(got) != 0 {
+	if got := newBareFixture(t).s.Learners(); len(got) != 0 {
 		t.Errorf("a new session lists learners: %+v", got)
 	}
 }

@@ -6,8 +6,8 @@ import (
 	"paxos/paxos"
 )
 
-// nextHop returns the proposer to which commands go, and whether it is to forward them. It is, if the leader is in
-// reach only through that proposer.
+// nextHop returns the proposer to send commands to. forward is true if the leader is reachable only through that
+// proposer.
 func (s *Session) nextHop() (to paxos.NodeID, forward bool) {
 	if best := s.routes.Best(); best.Hops > 0 {
 		return best.From, true
@@ -21,9 +21,9 @@ func (s *Session) target() paxos.NodeID {
 	if s.leader != "" {
 		return s.leader
 	}
-	proposers := slices.DeleteFunc(slices.Clone(s.directory.Proposers), s.avoids)
+	proposers := slices.DeleteFunc(slices.Clone(s.directory.Proposers), s.isAvoided)
 	if n := len(proposers); n > 0 {
-		return proposers[s.dice.Below(n)]
+		return proposers[s.rng.Below(n)]
 	}
 	return s.avoided
 }
@@ -31,7 +31,7 @@ func (s *Session) target() paxos.NodeID {
 // takeHint adopts a leader hint if no leader is known. It ignores a hint that names the avoided
 // proposer, because the hint is probably older than that proposer's failure.
 func (s *Session) takeHint(hint paxos.NodeID) {
-	if s.leader == "" && !s.avoids(hint) {
+	if s.leader == "" && !s.isAvoided(hint) {
 		s.leader = hint
 	}
 }
@@ -44,4 +44,4 @@ func (s *Session) avoid(id paxos.NodeID) {
 	}
 }
 
-func (s *Session) avoids(id paxos.NodeID) bool { return id == s.avoided && s.tick < s.avoidUntil }
+func (s *Session) isAvoided(id paxos.NodeID) bool { return id == s.avoided && s.tick < s.avoidUntil }

@@ -9,17 +9,17 @@ import (
 
 func TestOldClusterGetsOnlyCommandsThatAddNoData(t *testing.T) {
 	version := paxos.OldestVersion - 1
-	n := newNetwork(t, func(c *session.Config) {
+	n := newProbedFixture(t, func(c *session.Config) {
 		c.Version = func() paxos.Number { return version }
 		c.AddsNoData = func(body []byte) bool { return string(body) == "delete" }
 	})
 	n.answers["p1"] = direct
 	n.run(2)
-	n.mustHave(session.Contact{Problem: session.OldVersion, Leader: "p1"})
+	n.wantContact(session.Contact{Problem: session.OldVersion, Leader: "p1"})
 	mustPropose := func(want string) {
 		t.Helper()
 		n.flush()
-		if m := n.propose(); len(m.Commands) != 1 || string(m.Commands[0].Body) != want {
+		if m := n.takeOnlyPropose(); len(m.Commands) != 1 || string(m.Commands[0].Body) != want {
 			t.Fatalf("the session proposes %+v, want only %q", m.Commands, want)
 		}
 	}
@@ -29,11 +29,11 @@ func TestOldClusterGetsOnlyCommandsThatAddNoData(t *testing.T) {
 	n.submit("u3", "delete", 1000)
 	mustPropose("delete")
 	n.tick(2)
-	if got := n.told("u1"); got.Fate != paxos.FateNotApplied || got.Reason != paxos.OldVersion {
+	if got := n.takeOnlyAnswer("u1"); got.Fate != paxos.FateNotApplied || got.Reason != paxos.OldVersion {
 		t.Errorf("at its deadline, the put is %+v", got)
 	}
 
 	version++
 	mustPropose("patient put")
-	n.mustHave(session.Contact{Leader: "p1"})
+	n.wantContact(session.Contact{Leader: "p1"})
 }
