@@ -1,5 +1,5 @@
-// Command bench measures our cluster and its peers side by side; see -h. The bench is a module of its own, to keep the
-// peers' dependencies out of this one. This command builds it into bin/bench and executes it.
+// Command bench measures our cluster side by side with other systems, such as etcd; see -h. The benchmark is a separate
+// module, to keep their dependencies out of this one. This command builds it into bin/bench and executes it.
 package main
 
 import (
@@ -11,35 +11,35 @@ import (
 )
 
 func main() {
-	root, err := top()
+	root, err := findRepoRoot()
 	if err == nil {
-		err = become(root, os.Args[1:])
+		err = buildAndExec(root, os.Args[1:])
 	}
 	fmt.Fprintln(os.Stderr, "bench:", err)
 	os.Exit(1)
 }
 
-// top returns the root of the repository that contains the current directory.
-func top() (string, error) {
-	begin, err := os.Getwd()
+// findRepoRoot returns the root of the repository that contains the current directory.
+func findRepoRoot() (string, error) {
+	cwd, err := os.Getwd()
 	if err != nil {
 		return "", err
 	}
-	for dir := begin; ; dir = filepath.Dir(dir) {
+	for dir := cwd; ; dir = filepath.Dir(dir) {
 		if _, err := os.Stat(filepath.Join(dir, "test", "bench", "go.mod")); err == nil {
 			return dir, nil
 		}
 		if dir == filepath.Dir(dir) {
-			return "", fmt.Errorf("%s is not in the repository: there is no test/bench/go.mod in it or above", begin)
+			return "", fmt.Errorf("%s is not in the repository: there is no test/bench/go.mod in it or above", cwd)
 		}
 	}
 }
 
-// become builds the bench and replaces this process with it, so that it gets the signals and the terminal, and sets the
-// exit code. It returns only on error.
-func become(root string, args []string) error {
+// buildAndExec builds the bench and replaces this process with it, so that it gets the signals and the terminal, and
+// sets the exit code. It returns only on error.
+func buildAndExec(root string, args []string) error {
 	bin := filepath.Join(root, "bin", "bench")
-	// The slash at the end makes go build make the directory.
+	// The trailing slash makes go build create the directory.
 	build := exec.Command("go", "build", "-C", filepath.Join(root, "test", "bench"),
 		"-o", bin+string(filepath.Separator), ".")
 	build.Stdout, build.Stderr = os.Stderr, os.Stderr
