@@ -1,6 +1,6 @@
 //go:build linux
 
-// Command chaos breaks ten real processes on purpose and judges them; see -h.
+// Command chaos injects faults into a cluster of real processes, and checks that it stays correct; see -h.
 package main
 
 import (
