@@ -67,7 +67,7 @@ type options struct {
 func main() { os.Exit(run(os.Args[1:], os.Stdout, os.Stderr)) }
 
 func run(args []string, stdout, stderr io.Writer) int {
-	// Worlds are small and make much garbage: memory is cheaper here than time.
+	// Simulations are small and make much garbage, so trade memory for time.
 	debug.SetGCPercent(800)
 	var o options
 	flags := flag.NewFlagSet("sim", flag.ContinueOnError)
@@ -103,15 +103,15 @@ func run(args []string, stdout, stderr io.Writer) int {
 		return 2
 	}
 	if o.scenario != "" || o.seeds == 0 && o.length == 0 {
-		return o.one(stdout, stderr)
+		return o.runOne(stdout, stderr)
 	}
-	return o.many(stdout, stderr)
+	return o.runMany(stdout, stderr)
 }
 
-func (o *options) check(rest int) error {
+func (o *options) check(extraArgs int) error {
 	many := o.seeds != 0 || o.length != 0
 	switch {
-	case rest > 0:
+	case extraArgs > 0:
 		return errors.New("there are only flags")
 	case o.output != "text" && o.output != "json":
 		return fmt.Errorf("-o %q: text or json is needed", o.output)
@@ -152,8 +152,8 @@ func (o *options) draw(seed uint64) sim.Scenario {
 	return sim.Draw(seed)
 }
 
-// one runs a single world.
-func (o *options) one(stdout, stderr io.Writer) int {
+// runOne runs a single scenario.
+func (o *options) runOne(stdout, stderr io.Writer) int {
 	scenario := o.draw(o.seed)
 	if o.scenario != "" {
 		text, err := os.ReadFile(o.scenario)
@@ -166,7 +166,7 @@ func (o *options) one(stdout, stderr io.Writer) int {
 		}
 	}
 	if o.shrink {
-		return o.smallest(scenario, stdout, stderr)
+		return o.printShrunk(scenario, stdout, stderr)
 	}
 	var trace io.Writer
 	if o.verbose {
@@ -180,23 +180,23 @@ func (o *options) one(stdout, stderr io.Writer) int {
 	return o.report(sums, stdout, stderr)
 }
 
-func (o *options) smallest(scenario sim.Scenario, stdout, stderr io.Writer) int {
-	least, r := sim.Shrink(scenario, 2000)
+func (o *options) printShrunk(scenario sim.Scenario, stdout, stderr io.Writer) int {
+	shrunk, r := sim.Shrink(scenario, 2000)
 	if len(r.Objections) == 0 {
 		fmt.Fprintln(stderr, "sim: nothing is wrong in this scenario")
 		return 1
 	}
-	text, err := json.MarshalIndent(least, "", "  ")
+	text, err := json.MarshalIndent(shrunk, "", "  ")
 	if err != nil {
 		fmt.Fprintln(stderr, "sim:", err)
 		return 1
 	}
 	fmt.Fprintf(stdout, "%s\n", text)
-	fmt.Fprintf(stderr, "%d faults are left, and after %d events: %v\n", len(least.Faults), r.At, r.Objections[0])
+	fmt.Fprintf(stderr, "%d faults are left, and after %d events: %v\n", len(shrunk.Faults), r.At, r.Objections[0])
 	return 1
 }
 
-func (o *options) many(stdout, stderr io.Writer) int {
+func (o *options) runMany(stdout, stderr io.Writer) int {
 	if o.sums != "" && o.seed == 0 {
 		file, err := figures.Read(o.sums)
 		if err != nil {
@@ -206,23 +206,23 @@ func (o *options) many(stdout, stderr io.Writer) int {
 		o.seed = 1 + uint64(file.Sums()["seeds"])
 	}
 	if o.sums != "" || o.last != "" {
-		figures.Commit() // what is tested is what is there now
+		figures.Commit() // record the commit now, before HEAD can move
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	return o.swarm(ctx, stdout, stderr)
+	return o.runSwarm(ctx, stdout, stderr)
 }
 
-func (o *options) swarm(ctx context.Context, stdout, stderr io.Writer) int {
-	told := 0
+func (o *options) runSwarm(ctx context.Context, stdout, stderr io.Writer) int {
+	reported := 0
 	swarm := sim.Swarm{First: max(1, o.seed), Seeds: o.seeds, Workers: o.workers, Draw: o.draw, FailFast: o.failFast}
 	swarm.Progress = func(s sim.Sums) {
 		fmt.Fprintf(stderr, "%6.0f s: %d seeds, %.1f million events, %d faults, %d slots, %d failures\n",
 			s.Elapsed.Seconds(), s.Seeds, float64(s.Events)/1e6, s.AllFaults(), s.Slots, len(s.Failures))
-		for _, f := range s.Failures[told:] {
+		for _, f := range s.Failures[reported:] {
 			fmt.Fprintf(stderr, "seed %d, after %d events: %v\n", f.Seed, f.At, f.Objection)
 		}
-		told = len(s.Failures)
+		reported = len(s.Failures)
 	}
 	begun := time.Now()
 	if o.length > 0 {
@@ -239,16 +239,16 @@ func (o *options) swarm(ctx context.Context, stdout, stderr io.Writer) int {
 		fmt.Fprintf(stderr, "interrupted after %d seeds, from %d on\n", sums.Seeds, swarm.First)
 		code = 1
 	}
-	if err := o.keep(sums, swarm.First, begun, interrupted, stdout); err != nil {
+	if err := o.saveSums(sums, swarm.First, begun, interrupted, stdout); err != nil {
 		fmt.Fprintln(stderr, "sim:", err)
 		return 1
 	}
 	return code
 }
 
-// keep adds this run (a leg) to its file, unless too little happened to prove anything. An interrupted leg is
-// permanently marked as such.
-func (o *options) keep(sums sim.Sums, first uint64, begun time.Time, interrupted bool, stdout io.Writer) error {
+// saveSums records this run, called a leg, in the file of -sums or -last, unless too little happened to prove anything.
+// An interrupted leg is permanently marked as such.
+func (o *options) saveSums(sums sim.Sums, first uint64, begun time.Time, interrupted bool, stdout io.Writer) error {
 	if o.sums == "" && o.last == "" || sums.Seeds == 0 || sums.Enough() != nil {
 		return nil
 	}
@@ -257,16 +257,16 @@ func (o *options) keep(sums sim.Sums, first uint64, begun time.Time, interrupted
 	if interrupted {
 		leg.Notes = map[string]string{fmt.Sprintf("the leg from seed %d on", first): fmt.Sprintf("was interrupted after %d seeds", sums.Seeds)}
 	}
-	keep, path, test := figures.Add, o.sums, "simulation"
+	save, path, test := figures.Add, o.sums, "simulation"
 	if o.machines {
 		test += " of machines"
 	} else if o.packs {
 		test += " with packs"
 	}
 	if o.last != "" {
-		keep, path, test = figures.Replace, o.last, test+", short"
+		save, path, test = figures.Replace, o.last, test+", short"
 	}
-	file, err := keep(path, test, leg)
+	file, err := save(path, test, leg)
 	if err == nil {
 		file.Print(stdout)
 	}
@@ -282,23 +282,23 @@ func (o *options) report(s sim.Sums, stdout, stderr io.Writer) int {
 		}
 		_ = out.Encode(map[string]any{"sums": s.Named(), "seconds": s.Elapsed.Seconds()})
 	} else {
-		text(s, stdout)
+		printSums(s, stdout)
 	}
 	code := 0
 	for i, f := range s.Failures {
-		again := fmt.Sprintf("-seed %d", f.Seed)
+		replayFlags := fmt.Sprintf("-seed %d", f.Seed)
 		if o.scenario != "" {
-			again = "-scenario " + o.scenario
+			replayFlags = "-scenario " + o.scenario
 		} else if o.members {
-			again = "-members " + again
+			replayFlags = "-members " + replayFlags
 		} else if o.machines {
-			again = "-machines " + again
+			replayFlags = "-machines " + replayFlags
 		} else if o.packs {
-			again = "-packs " + again
+			replayFlags = "-packs " + replayFlags
 		}
 		if i < 10 {
 			fmt.Fprintf(stderr, "seed %d, after %d events: %v\n  go run ./test/cmd/sim %s -v\n",
-				f.Seed, f.At, f.Objection, again)
+				f.Seed, f.At, f.Objection, replayFlags)
 		}
 		code = 1
 	}
@@ -307,16 +307,16 @@ func (o *options) report(s sim.Sums, stdout, stderr io.Writer) int {
 		code = 1
 	}
 	if code == 0 && o.output == "text" {
-		few := ""
+		caveat := ""
 		if s.Seeds > 1 && s.Seeds < sim.FewSeeds {
-			few = fmt.Sprintf(", in too few seeds to say that enough happened (%d are needed)", sim.FewSeeds)
+			caveat = fmt.Sprintf(", in too few seeds to say that enough happened (%d are needed)", sim.FewSeeds)
 		}
-		fmt.Fprintf(stdout, "nothing was wrong%s\n", few)
+		fmt.Fprintf(stdout, "nothing was wrong%s\n", caveat)
 	}
 	return code
 }
 
-func text(s sim.Sums, stdout io.Writer) {
+func printSums(s sim.Sums, stdout io.Writer) {
 	named := s.Named()
 	for _, name := range slices.Sorted(maps.Keys(named)) {
 		fmt.Fprintf(stdout, "%14d  %s\n", named[name], name)

@@ -14,7 +14,7 @@ import (
 	"paxos/internal/sim"
 )
 
-func try(args ...string) (code int, said string) {
+func runCommand(args ...string) (code int, output string) {
 	var out, errs bytes.Buffer
 	code = run(args, &out, &errs)
 	return code, out.String() + errs.String()
@@ -32,12 +32,12 @@ func TestWrongUsageIsExitCode2(t *testing.T) {
 		"-sums chooses the seeds":     {"-seeds", "3", "-seed", "2", "-sums", "y"},
 		"at most; long runs are many": {"-for", "2h"},
 	} {
-		if code, said := try(args...); code != 2 || !strings.Contains(said, why) {
-			t.Errorf("%v: exit code %d, %q, which should say %q", args, code, said, why)
+		if code, output := runCommand(args...); code != 2 || !strings.Contains(output, why) {
+			t.Errorf("%v: exit code %d, %q, which should say %q", args, code, output, why)
 		}
 	}
-	if code, said := try("-h"); code != 0 || !strings.Contains(said, "-within") {
-		t.Errorf("-h: exit code %d, %q", code, said)
+	if code, output := runCommand("-h"); code != 0 || !strings.Contains(output, "-within") {
+		t.Errorf("-h: exit code %d, %q", code, output)
 	}
 }
 
@@ -58,18 +58,19 @@ func TestHintReplaysTheSameSimulation(t *testing.T) {
 
 func TestRunThatTimesOutDoesNotPass(t *testing.T) {
 	for within, want := range map[string]int{"1ns": 1, "10m": 0} {
-		if code, said := try("-seeds", "2", "-within", within); code != want || strings.Contains(said, "-within demands") != (want == 1) {
-			t.Errorf("-within %s: exit code %d\n%s", within, code, said)
+		if code, output := runCommand("-seeds", "2", "-within", within); code != want ||
+			strings.Contains(output, "-within demands") != (want == 1) {
+			t.Errorf("-within %s: exit code %d\n%s", within, code, output)
 		}
 	}
 }
 
-func TestTheLastShortRunIsKeptAndLongOnesAddUp(t *testing.T) {
+func TestLastReplacesAndSumsAccumulates(t *testing.T) {
 	last, sums := filepath.Join(t.TempDir(), "last.json"), filepath.Join(t.TempDir(), "sums.json")
 	for i, flag := range []string{"-last", "-last", "-sums", "-sums"} {
 		path := map[string]string{"-last": last, "-sums": sums}[flag]
-		if code, said := try("-seeds", "2", flag, path); code != 0 {
-			t.Fatalf("run %d: exit code %d\n%s", i, code, said)
+		if code, output := runCommand("-seeds", "2", flag, path); code != 0 {
+			t.Fatalf("run %d: exit code %d\n%s", i, code, output)
 		}
 	}
 	short, err := figures.Read(last)
@@ -77,8 +78,9 @@ func TestTheLastShortRunIsKeptAndLongOnesAddUp(t *testing.T) {
 	if err != nil || err2 != nil || len(short.Legs) != 1 || short.Sums()["seeds"] != 2 || len(long.Legs) != 2 || long.Sums()["seeds"] != 4 || len(long.Notes()) != 0 {
 		t.Fatalf("%v, %v\n%+v\n%+v", err, err2, short, long)
 	}
-	if code, said := try("-seeds", "2", "-last", sums); code != 1 || !strings.Contains(said, "name another file") {
-		t.Errorf("the file of another test: exit code %d\n%s", code, said)
+	if code, output := runCommand("-seeds", "2", "-last", sums); code != 1 ||
+		!strings.Contains(output, "name another file") {
+		t.Errorf("the file of another test: exit code %d\n%s", code, output)
 	}
 }
 
@@ -88,19 +90,19 @@ func TestInterruptedRunIsMarked(t *testing.T) {
 	var out, errs bytes.Buffer
 	o := options{workers: 1, seed: 7, length: time.Hour, sums: sums, output: "text"}
 	// The test interrupts the run at its first line of progress.
-	code := o.swarm(ctx, &out, canceller{&errs, cancel})
+	code := o.runSwarm(ctx, &out, cancelOnWrite{&errs, cancel})
 	file, err := figures.Read(sums)
 	if code != 1 || err != nil || len(file.Legs) != 1 || !strings.Contains(file.Notes()["the leg from seed 7 on"], "was interrupted after") || !strings.Contains(errs.String(), "interrupted after") {
 		t.Errorf("exit code %d, %v\n%+v\n%s", code, err, file, &errs)
 	}
 }
 
-type canceller struct {
+type cancelOnWrite struct {
 	*bytes.Buffer
 	cancel func()
 }
 
-func (c canceller) Write(b []byte) (int, error) {
+func (c cancelOnWrite) Write(b []byte) (int, error) {
 	c.cancel()
 	return c.Buffer.Write(b)
 }
