@@ -10,104 +10,105 @@ import (
 	"paxos/paxos"
 )
 
-// acceptorOwner is an acceptor. Its writes are a list of atoms. Each atom is on the disk wholly or not at all, and only
-// if all earlier ones are.
+// acceptorOwner drives an acceptor's disk, and knows what the disk must hold. Each of its writes is on the disk
+// completely or not at all, and only if all earlier writes are.
 type acceptorOwner struct {
-	cluster  paxos.ClusterID
-	store    paxos.StoreID
-	segment  int64
-	atoms    []atom
-	sure     int // so many of them were acknowledged
-	gone     int // the records of so many are known to be gone with their segments
-	oldest   string
-	starting starting
-	under    string
+	cluster       paxos.ClusterID
+	store         paxos.StoreID
+	segmentBytes  int64
+	writes        []atomicWrite
+	acked         int // number of writes that were acknowledged
+	truncated     int // number of leading writes known to be deleted with their segments
+	oldestSegment string
+	starts        startCounter
+	currentOp     string
 
 	fs   wal.FS
 	mem  *memfs.Disk
 	disk *node.Disk
 }
 
-// atom is an identity, or the records of one Keep.
-type atom struct {
+// atomicWrite is an identity, or the records of one call of Disk.Keep.
+type atomicWrite struct {
 	identity *paxos.Identity
 	records  []paxos.Record
 }
 
-func (a *acceptorOwner) fork() owner {
+func (a *acceptorOwner) fork() diskOwner {
 	out := *a
-	out.atoms = a.atoms[:len(a.atoms):len(a.atoms)]
+	out.writes = a.writes[:len(a.writes):len(a.writes)]
 	out.fs, out.mem, out.disk = nil, nil, nil
 	return &out
 }
 
-func (a *acceptorOwner) doing() string { return a.under }
+func (a *acceptorOwner) activity() string { return a.currentOp }
 
 func (a *acceptorOwner) close() error {
 	if err := a.disk.Close(); err != nil {
-		return objection("close: %v", err)
+		return violationf("close: %v", err)
 	}
 	return nil
 }
 
 // options makes segments small, and the disk operations deterministic.
 func (a *acceptorOwner) options() wal.Options {
-	return wal.Options{SegmentBytes: a.segment, Inline: true}
+	return wal.Options{SegmentBytes: a.segmentBytes, Inline: true}
 }
 
 func (a *acceptorOwner) open(fs wal.FS, mem *memfs.Disk) error {
-	a.fs, a.mem, a.under = fs, mem, "start"
-	a.starting.tries++
-	disk, found, err := node.OpenDisk(fs, dir, "a1", a.options())
+	a.fs, a.mem, a.currentOp = fs, mem, "start"
+	a.starts.attempts++
+	disk, found, err := node.OpenDisk(fs, dataDir, "a1", a.options())
 	if err != nil {
-		return objection("open: %v", err)
+		return violationf("open: %v", err)
 	}
 	a.disk = disk
-	return a.judge(disk, found)
+	return a.checkRecovery(disk, found)
 }
 
 func (a *acceptorOwner) do(s step) error {
-	if s.what == "restart" {
+	if s.kind == "restart" {
 		if err := a.close(); err != nil {
 			return err
 		}
 		return a.open(a.fs, a.mem)
 	}
 	// If a power cut interrupted the initialisation, finish it first.
-	if standing := a.identityAfter(len(a.atoms)).Standing; standing != paxos.Member && s.what != "form" && s.what != "join" {
+	if standing := a.identityAfter(len(a.writes)).Standing; standing != paxos.Member && s.kind != "form" &&
+		s.kind != "join" {
 		first := "join"
 		if standing == paxos.Blank {
 			first = "form"
 		}
-		if err := a.do(step{what: first}); err != nil {
+		if err := a.do(step{kind: first}); err != nil {
 			return err
 		}
 		return a.do(s)
 	}
 	records := a.records(s)
-	a.under = underway(records)
+	a.currentOp = operationKind(records)
 	for _, rec := range records {
 		if id, ok := rec.(paxos.IdentityRecord); ok {
-			a.atoms = append(a.atoms, atom{identity: &id.Identity})
+			a.writes = append(a.writes, atomicWrite{identity: &id.Identity})
 		}
 	}
-	if a.starting.told == 0 {
-		a.starting.tries++ // With its first identity the disk begins to count.
+	if a.starts.reported == 0 {
+		a.starts.attempts++ // The disk counts starts from its first identity on.
 	}
 	if journal := withoutIdentities(records); len(journal) > 0 {
-		a.atoms = append(a.atoms, atom{records: journal})
+		a.writes = append(a.writes, atomicWrite{records: journal})
 	}
 	if err := a.disk.Keep(records); err != nil {
-		return objection("keep: %v", err)
+		return violationf("keep: %v", err)
 	}
-	a.sure = len(a.atoms)
-	if a.starting.told == 0 {
-		if err := a.starting.is(a.disk.Starts()); err != nil {
+	a.acked = len(a.writes)
+	if a.starts.reported == 0 {
+		if err := a.starts.check(a.disk.Starts()); err != nil {
 			return err
 		}
 	}
-	if segments := named(a.mem, ".wal"); len(segments) > 0 {
-		a.oldest = segments[0]
+	if segments := filesWithSuffix(a.mem, ".wal"); len(segments) > 0 {
+		a.oldestSegment = segments[0]
 	}
 	return nil
 }
@@ -121,7 +122,7 @@ func withoutIdentities(records []paxos.Record) (out []paxos.Record) {
 	return out
 }
 
-func underway(records []paxos.Record) string {
+func operationKind(records []paxos.Record) string {
 	what := "journal"
 	for _, rec := range records {
 		switch rec.(type) {
@@ -137,9 +138,9 @@ func underway(records []paxos.Record) string {
 // records returns the records that a step writes. They are legal for an acceptor at this point: promises rise, and
 // nothing is accepted below the promise or the floor.
 func (a *acceptorOwner) records(s step) []paxos.Record {
-	now := a.after(len(a.atoms))
+	now := a.stateAfter(len(a.writes))
 	ballot := now.promise
-	if ballot.IsZero() || s.what == "promise" || s.what == "batch" || s.what == "again" {
+	if ballot.IsZero() || s.kind == "promise" || s.kind == "batch" || s.kind == "again" {
 		ballot = paxos.Ballot{Number: ballot.Number + 1, Proposer: paxos.NodeID(fmt.Sprint("p", 1+ballot.Number%3)), Start: 9}
 	}
 	slot := max(now.highest+1, now.floor)
@@ -151,7 +152,7 @@ func (a *acceptorOwner) records(s step) []paxos.Record {
 		}
 		return rec
 	}
-	switch id := (paxos.Identity{Cluster: a.cluster, Node: "a1", Store: a.store, Config: configuration}); s.what {
+	switch id := (paxos.Identity{Cluster: a.cluster, Node: "a1", Store: a.store, Config: seeds}); s.kind {
 	case "form":
 		id.Standing = paxos.Forming
 		return []paxos.Record{paxos.IdentityRecord{Identity: id}}
@@ -181,49 +182,57 @@ func (a *acceptorOwner) records(s step) []paxos.Record {
 			return append(list, accept(30))
 		}
 		return append(list, paxos.FloorRecord{Floor: floor, Time: paxos.LogTime(floor), Promise: ballot,
-			Position: paxos.Number(now.given + len(list) + 1), History: now.history.For(1)})
+			Position: paxos.Number(now.recordCount + len(list) + 1), History: now.history.For(1)})
 	}
 	return []paxos.Record{paxos.PromisedRecord{Ballot: ballot}}
 }
 
-// valueOf returns a value in the form that a leader of the newest version gives it.
+// valueOf returns a value as a leader of the newest version would propose it.
 func valueOf(ballot paxos.Ballot, slot paxos.Slot, size int) paxos.Value {
 	v := paxos.Value{Time: paxos.LogTime(slot), Author: ballot.Author(), Commands: []paxos.Command{
-		{Session: 5, Sequence: paxos.Sequence(slot), Admitted: slot, Client: "c1", Body: filler(uint64(slot), size)}}}
+		{Session: 5, Sequence: paxos.Sequence(slot), Admitted: slot, Client: "c1",
+			Body: fillerBytes(uint64(slot), size)}}}
 	v.Checksums = v.HasLargeBody()
 	return v
 }
 
-// acceptorLife generates a life. That of seed 0 has: an initialisation with a restart in the middle; batches of one and
-// of several records and sectors; values larger than a sector and than a segment; rolls with and without a link;
-// truncations that drop no, one and several segments, also together with votes; and restarts.
-func acceptorLife(seed uint64, dice *rand.Rand) life {
-	a := &acceptorOwner{cluster: clusterOf(seed), store: paxos.StoreID(seed<<8 | 1), segment: 4096}
-	after := []step{{what: "batch", sizes: []int{40, 700}}, {what: "accept", sizes: []int{900}}}
+// acceptorLifecycle generates an acceptor's steps. Seed 0 is handwritten, and has: an initialisation with a restart in
+// the middle; batches of one and of several records and sectors; values larger than a sector and than a segment;
+// segment rolls with and without a link; truncations that drop no, one and several segments, also together with votes;
+// and restarts.
+//
+// The step "again" votes again in the highest slot under a new ballot, and "floor" truncates all but the last n slots.
+func acceptorLifecycle(seed uint64, rng *rand.Rand) lifecycle {
+	a := &acceptorOwner{cluster: clusterOf(seed), store: paxos.StoreID(seed<<8 | 1), segmentBytes: 4096}
+	after := []step{{kind: "batch", sizes: []int{40, 700}}, {kind: "accept", sizes: []int{900}}}
 	if seed == 0 {
-		return life{a, []step{
-			{what: "form"}, {what: "restart"}, {what: "join"}, {what: "promise"}, {what: "accept", sizes: []int{50}},
-			{what: "accept", sizes: []int{30, 30, 30}}, {what: "batch", sizes: []int{700, 20}}, {what: "restart"},
-			{what: "accept", sizes: []int{1300}}, {what: "floor", n: 1}, {what: "accept", sizes: []int{900, 900}}, {what: "again", sizes: []int{450}},
-			{what: "floor", n: 1}, {what: "restart"}, {what: "promise"}, {what: "accept", sizes: []int{2600}},
-			{what: "accept", sizes: []int{1400}}, {what: "accept", sizes: []int{6000}}, {what: "batch", sizes: []int{1000, 1000}},
-			{what: "floor", sizes: []int{800}, n: 2}, {what: "restart"}, {what: "accept", sizes: []int{60}}, {what: "promise"},
+		return lifecycle{a, []step{
+			{kind: "form"}, {kind: "restart"}, {kind: "join"}, {kind: "promise"}, {kind: "accept", sizes: []int{50}},
+			{kind: "accept", sizes: []int{30, 30, 30}}, {kind: "batch", sizes: []int{700, 20}}, {kind: "restart"},
+			{kind: "accept", sizes: []int{1300}}, {kind: "floor", n: 1}, {kind: "accept", sizes: []int{900, 900}},
+			{kind: "again", sizes: []int{450}},
+			{kind: "floor", n: 1}, {kind: "restart"}, {kind: "promise"}, {kind: "accept", sizes: []int{2600}},
+			{kind: "accept", sizes: []int{1400}}, {kind: "accept", sizes: []int{6000}},
+			{kind: "batch", sizes: []int{1000, 1000}},
+			{kind: "floor", sizes: []int{800}, n: 2}, {kind: "restart"}, {kind: "accept", sizes: []int{60}},
+			{kind: "promise"},
 		}, after}
 	}
-	a.segment = []int64{2048, 2560, 4096}[dice.IntN(3)]
-	steps := []step{{what: "form"}, {what: "join"}}
-	if dice.IntN(2) == 0 {
-		steps = []step{{what: "form"}, {what: "restart"}, {what: "join"}}
+	a.segmentBytes = []int64{2048, 2560, 4096}[rng.IntN(3)]
+	steps := []step{{kind: "form"}, {kind: "join"}}
+	if rng.IntN(2) == 0 {
+		steps = []step{{kind: "form"}, {kind: "restart"}, {kind: "join"}}
 	}
-	for range 8 + dice.IntN(10) {
-		s := step{what: []string{"promise", "accept", "accept", "accept", "batch", "batch", "again", "floor", "floor", "restart"}[dice.IntN(10)]}
-		for range 1 + dice.IntN(3) {
-			s.sizes = append(s.sizes, dice.IntN(1+dice.IntN(3600)))
+	for range 8 + rng.IntN(10) {
+		s := step{kind: []string{"promise", "accept", "accept", "accept", "batch", "batch", "again", "floor", "floor",
+			"restart"}[rng.IntN(10)]}
+		for range 1 + rng.IntN(3) {
+			s.sizes = append(s.sizes, rng.IntN(1+rng.IntN(3600)))
 		}
-		if s.n = dice.IntN(5); s.what == "floor" && dice.IntN(2) == 0 || s.what == "promise" {
+		if s.n = rng.IntN(5); s.kind == "floor" && rng.IntN(2) == 0 || s.kind == "promise" {
 			s.sizes = nil
 		}
 		steps = append(steps, s)
 	}
-	return life{a, append(steps, step{what: "accept", sizes: []int{dice.IntN(1500)}}), after}
+	return lifecycle{a, append(steps, step{kind: "accept", sizes: []int{rng.IntN(1500)}}), after}
 }

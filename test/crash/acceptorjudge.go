@@ -15,15 +15,15 @@ import (
 	"paxos/paxos"
 )
 
-// memory is the reference model of what an acceptor must remember.
-type memory struct {
-	identity paxos.Identity
-	promise  paxos.Ballot
-	floor    paxos.Slot
-	highest  paxos.Slot // that was ever accepted
-	votes    map[paxos.Slot]vote
-	history  paxos.History
-	given    int // records that the journal was ever given
+// acceptorState is the reference model of what an acceptor must remember.
+type acceptorState struct {
+	identity    paxos.Identity
+	promise     paxos.Ballot
+	floor       paxos.Slot
+	highest     paxos.Slot // the highest slot ever voted in
+	votes       map[paxos.Slot]vote
+	history     paxos.History
+	recordCount int // number of records ever appended to the journal
 }
 
 type vote struct {
@@ -31,15 +31,15 @@ type vote struct {
 	value  paxos.Value
 }
 
-// after returns the expected state after the first n atoms.
-func (a *acceptorOwner) after(n int) memory {
-	m := memory{floor: 1, votes: map[paxos.Slot]vote{}}
-	for _, at := range a.atoms[:n] {
-		if at.identity != nil {
-			m.identity = *at.identity
+// stateAfter returns the expected state after the first n writes.
+func (a *acceptorOwner) stateAfter(n int) acceptorState {
+	m := acceptorState{floor: 1, votes: map[paxos.Slot]vote{}}
+	for _, w := range a.writes[:n] {
+		if w.identity != nil {
+			m.identity = *w.identity
 		}
-		for _, rec := range at.records {
-			m.take(rec)
+		for _, rec := range w.records {
+			m.apply(rec)
 		}
 	}
 	for slot := range m.votes {
@@ -50,8 +50,8 @@ func (a *acceptorOwner) after(n int) memory {
 	return m
 }
 
-func (m *memory) take(rec paxos.Record) {
-	m.given++
+func (m *acceptorState) apply(rec paxos.Record) {
+	m.recordCount++
 	switch rec := rec.(type) {
 	case paxos.PromisedRecord:
 		m.promise = rec.Ballot
@@ -68,100 +68,107 @@ func (m *memory) take(rec paxos.Record) {
 	}
 }
 
-// judge compares the recovered state with the expected one, and expects the recovered state from then on.
-func (a *acceptorOwner) judge(disk *node.Disk, found node.Found) error {
+// checkRecovery compares the recovered state with the expected one, and expects the recovered state from then on.
+func (a *acceptorOwner) checkRecovery(disk *node.Disk, found node.Found) error {
 	if found.Mute != "" {
-		return objection("a disk that only lost its power may not vote: %s", found.Mute)
+		return violationf("a disk that only lost its power may not vote: %s", found.Mute)
 	}
-	n, gone, err := a.match(found, a.sure)
+	n, truncated, err := a.match(found, a.acked)
 	if err != nil {
 		return err
 	}
-	a.atoms, a.sure, a.gone = a.atoms[:n:n], n, gone
+	a.writes, a.acked, a.truncated = a.writes[:n:n], n, truncated
 	if found.Identity.Standing == paxos.Blank {
-		if disk.Starts() != 0 || a.starting.told != 0 {
-			return objection("a blank disk counts %d starts, and %d were told before", disk.Starts(), a.starting.told)
+		if disk.Starts() != 0 || a.starts.reported != 0 {
+			return violationf("a blank disk counts %d starts, and %d were told before", disk.Starts(),
+				a.starts.reported)
 		}
-		a.starting.tries = 0
-	} else if err := a.starting.is(disk.Starts()); err != nil {
+		a.starts.attempts = 0
+	} else if err := a.starts.check(disk.Starts()); err != nil {
 		return err
 	}
-	if err := a.recovered(found); err != nil {
+	if err := a.checkAcceptorState(found); err != nil {
 		return err
 	}
-	return a.tidy()
+	return a.checkNoStrayFiles()
 }
 
-// match finds how many atoms are on the disk (at least sure), and how many of them were dropped with their segments.
-func (a *acceptorOwner) match(found node.Found, sure int) (n, gone int, err error) {
+// match finds how many writes reached the disk (at least acked), and how many of them were deleted with their segments.
+func (a *acceptorOwner) match(found node.Found, acked int) (n, truncated int, err error) {
 	why := error(nil)
-	for n := len(a.atoms); n >= sure; n-- {
+	for n := len(a.writes); n >= acked; n-- {
 		if !reflect.DeepEqual(found.Identity, a.identityAfter(n)) {
 			continue
 		}
-		gone, err := a.missing(found.Records, n)
+		truncated, err := a.countTruncated(found.Records, n)
 		if err == nil {
-			return n, gone, nil
+			return n, truncated, nil
 		}
 		why = err
 	}
 	if why == nil {
-		why = objection("the identity is %+v", found.Identity)
+		why = violationf("the identity is %+v", found.Identity)
 	}
-	return 0, 0, objection("%d of %d things asked for were acknowledged, and the disk holds neither these nor the next: %v", sure, len(a.atoms), why)
+	return 0, 0,
+		violationf("%d of %d things asked for were acknowledged, and the disk holds neither these nor the next: %v",
+			acked, len(a.writes), why)
 }
 
 func (a *acceptorOwner) identityAfter(n int) paxos.Identity {
 	for i := n - 1; i >= 0; i-- {
-		if id := a.atoms[i].identity; id != nil {
+		if id := a.writes[i].identity; id != nil {
 			return *id
 		}
 	}
 	return paxos.Identity{}
 }
 
-// missing returns how many of the first n atoms have no records in a list. Records may be missing only at the list's
+// countTruncated returns how many of the first n writes have no records in have. Records may be missing only at the
 // beginning, as after a truncation.
-func (a *acceptorOwner) missing(have []paxos.Record, n int) (gone int, err error) {
+func (a *acceptorOwner) countTruncated(have []paxos.Record, n int) (truncated int, err error) {
 	left := len(have)
-	gone = n
-	for gone > 0 && left > 0 {
-		at := a.atoms[gone-1].records
-		if len(at) > left {
-			return 0, objection("of the records of one batch, the %d last are there and %d are not", left, len(at)-left)
+	truncated = n
+	for truncated > 0 && left > 0 {
+		records := a.writes[truncated-1].records
+		if len(records) > left {
+			return 0, violationf("of the records of one batch, the %d last are there and %d are not", left,
+				len(records)-left)
 		}
-		for i, rec := range at {
-			if other := have[left-len(at)+i]; !sameRecord(rec, other) {
-				return 0, lazy(func() string { return fmt.Sprintf("where %+v was kept, there is %+v", rec, other) })
+		for i, rec := range records {
+			if other := have[left-len(records)+i]; !sameRecord(rec, other) {
+				return 0, lazyError(func() string {
+					return fmt.Sprintf("where %+v was kept, there is %+v", rec,
+						other)
+				})
 			}
 		}
-		left -= len(at)
-		gone--
+		left -= len(records)
+		truncated--
 	}
 	if left > 0 {
-		return 0, objection("%d records that nobody kept", left)
+		return 0, violationf("%d records that nobody kept", left)
 	}
-	if gone < min(a.gone, n) {
-		return 0, objection("records are there again that were found truncated")
+	if truncated < min(a.truncated, n) {
+		return 0, violationf("records are there again that were found truncated")
 	}
-	return gone, a.mayMiss(gone, n)
+	return truncated, a.checkTruncation(truncated, n)
 }
 
-// lazy is an error that is formatted only on demand. Most are never read: they only say that a disk lacks a further
-// atom.
-type lazy func() string
+// lazyError is an error that is formatted only on demand. Most are never printed, because match tries several
+// candidates and discards their errors.
+type lazyError func() string
 
-func (l lazy) Error() string { return l() }
+func (l lazyError) Error() string { return l() }
 
-// mayMiss returns an error unless a truncation may drop the atoms before gone, of n. They must precede the last floor,
-// and hold no slot's last vote at or above that floor.
-func (a *acceptorOwner) mayMiss(gone, n int) error {
-	floor, at, lastVote := paxos.Slot(0), 0, map[paxos.Slot]int{}
-	for i, atom := range a.atoms[:n] {
-		for _, rec := range atom.records {
+// checkTruncation returns an error unless a truncation may delete the first truncated of n writes. They must precede
+// the last floor, and hold no slot's last vote at or above that floor.
+func (a *acceptorOwner) checkTruncation(truncated, n int) error {
+	floor, floorIndex, lastVote := paxos.Slot(0), 0, map[paxos.Slot]int{}
+	for i, w := range a.writes[:n] {
+		for _, rec := range w.records {
 			switch rec := rec.(type) {
 			case paxos.FloorRecord:
-				floor, at = rec.Floor, i
+				floor, floorIndex = rec.Floor, i
 			case paxos.AcceptedRecord:
 				for _, p := range rec.Proposals {
 					lastVote[p.Slot] = i
@@ -169,17 +176,17 @@ func (a *acceptorOwner) mayMiss(gone, n int) error {
 			}
 		}
 	}
-	isNeeded := func(p paxos.Proposal) bool { return p.Slot >= floor && lastVote[p.Slot] < gone }
-	for i, atom := range a.atoms[:gone] {
-		if i < a.gone || atom.identity != nil {
+	isNeeded := func(p paxos.Proposal) bool { return p.Slot >= floor && lastVote[p.Slot] < truncated }
+	for i, w := range a.writes[:truncated] {
+		if i < a.truncated || w.identity != nil {
 			continue
 		}
-		if i >= at {
-			return objection("the records of thing %d are missing, and the last floor is thing %d", i, at)
+		if i >= floorIndex {
+			return violationf("the records of thing %d are missing, and the last floor is thing %d", i, floorIndex)
 		}
-		for _, rec := range atom.records {
+		for _, rec := range w.records {
 			if acc, ok := rec.(paxos.AcceptedRecord); ok && slices.ContainsFunc(acc.Proposals, isNeeded) {
-				return objection("votes at or above floor %d are missing: %+v", floor, acc)
+				return violationf("votes at or above floor %d are missing: %+v", floor, acc)
 			}
 		}
 	}
@@ -207,56 +214,63 @@ func sameValue(a, b paxos.Value) bool {
 	})
 }
 
-// recovered asks the acceptor itself what it remembers.
-func (a *acceptorOwner) recovered(found node.Found) error {
-	config := acceptor.Config{Node: "a1", Seeds: configuration, Starts: paxos.Number(a.starting.told), Run: 3,
+// checkAcceptorState builds a real acceptor from the recovered records, and compares its state with the model.
+func (a *acceptorOwner) checkAcceptorState(found node.Found) error {
+	config := acceptor.Config{Node: "a1", Seeds: seeds, Starts: paxos.Number(a.starts.reported), Run: 3,
 		PageBytes: 1 << 20}
 	role := acceptor.Recover(config, found.Identity, found.Records)
-	want, have := a.after(len(a.atoms)), role.Status()
+	want, have := a.stateAfter(len(a.writes)), role.Status()
 	if role.Barred() {
-		return objection("the acceptor does not vote: %s", role.WhyNotVoting())
+		return violationf("the acceptor does not vote: %s", role.WhyNotVoting())
 	}
 	if have.Promise != want.promise || have.Floor != want.floor || have.Accepted != len(want.votes) || have.Standing != want.identity.Standing {
-		return objection("the acceptor remembers promise %v, floor %d, %d votes as %v; it should %v, %d, %d as %v", have.Promise, have.Floor, have.Accepted,
+		return violationf("the acceptor remembers promise %v, floor %d, %d votes as %v; it should %v, %d, %d as %v",
+			have.Promise, have.Floor, have.Accepted,
 			have.Standing, want.promise, want.floor, len(want.votes), want.identity.Standing)
 	}
-	if have.Life.Position != paxos.Number(want.given) {
-		return objection("the acceptor stands at record %d, and its journal was given %d", have.Life.Position, want.given)
+	if have.Life.Position != paxos.Number(want.recordCount) {
+		return violationf("the acceptor stands at record %d, and its journal was given %d", have.Life.Position,
+			want.recordCount)
 	}
 	if want.identity.Standing != paxos.Member {
 		return nil
 	}
-	told := role.Step(paxos.Header{Node: "l1", Cluster: a.cluster, Config: configuration.Stamp()}.Envelope("a1", paxos.CatchUp{First: 1}))
-	voted, ok := told.Send[0].Message.(paxos.Voted)
+	output := role.Step(paxos.Header{Node: "l1", Cluster: a.cluster, Config: seeds.Stamp()}.Envelope("a1",
+		paxos.CatchUp{First: 1}))
+	voted, ok := output.Send[0].Message.(paxos.Voted)
 	if !ok || voted.More || len(voted.Votes) != len(want.votes) {
-		return objection("asked for its votes, the acceptor says %+v", told.Send[0].Message)
+		return violationf("asked for its votes, the acceptor says %+v", output.Send[0].Message)
 	}
 	for _, v := range voted.Votes {
 		if w, ok := want.votes[v.Slot]; !ok || w.ballot != v.Ballot || !sameValue(w.value, *v.Value) {
-			return objection("the acceptor remembers a vote that is not the one it gave: slot %d, ballot %v", v.Slot, v.Ballot)
+			return violationf("the acceptor remembers a vote that is not the one it gave: slot %d, ballot %v", v.Slot,
+				v.Ballot)
 		}
 	}
 	return nil
 }
 
-// tidy checks that dropped data stays dropped, and that a crash leaves no stray files.
-func (a *acceptorOwner) tidy() error {
-	segments := named(a.mem, ".wal")
-	if len(segments) > 0 && segments[0] < a.oldest {
-		return objection("segment %s is there again, and the journal had dropped all before %s", segments[0], a.oldest)
+// checkNoStrayFiles checks that dropped data stays dropped, and that a crash leaves no stray files.
+func (a *acceptorOwner) checkNoStrayFiles() error {
+	segments := filesWithSuffix(a.mem, ".wal")
+	if len(segments) > 0 && segments[0] < a.oldestSegment {
+		return violationf("segment %s is there again, and the journal had dropped all before %s", segments[0],
+			a.oldestSegment)
 	}
-	if slices.ContainsFunc(a.atoms[:a.gone], func(at atom) bool { return len(at.records) > 0 }) && segments[0] == "0000000000000001.wal" {
-		return objection("records are gone, and the segment they were in is still there")
+	if slices.ContainsFunc(a.writes[:a.truncated], func(w atomicWrite) bool { return len(w.records) > 0 }) &&
+		segments[0] == "0000000000000001.wal" {
+		return violationf("records are gone, and the segment they were in is still there")
 	}
-	if temps := named(a.mem, ".tmp"); len(temps) > 0 && a.sure > 0 {
-		return objection("%v is left of a crash", temps)
+	if temps := filesWithSuffix(a.mem, ".tmp"); len(temps) > 0 && a.acked > 0 {
+		return violationf("%v is left of a crash", temps)
 	}
 	return nil
 }
 
-// following returns the name of the next segment. If a segment loses its last batch, of one sector, the only sign is
-// that the next segment begins with an unexpected batch.
-func following(name string) string {
+// nextSegmentName returns the name of the segment after name. An error may name that file instead of the damaged one:
+// if a segment loses its last batch, of one sector, the only sign is that the next segment begins with an unexpected
+// batch.
+func nextSegmentName(name string) string {
 	n, err := strconv.ParseUint(strings.TrimSuffix(path.Base(name), ".wal"), 16, 64)
 	if err != nil {
 		return path.Base(name)
@@ -264,10 +278,10 @@ func following(name string) string {
 	return fmt.Sprintf("%016x.wal", n+1)
 }
 
-// harmed checks a damaged disk: the acceptor must recover the same state, or refuse to vote and name a file. If a
+// checkDamaged checks a damaged disk: the acceptor must recover the same state, or refuse to vote and name a file. If a
 // sector of the last batch looks unwritten, the disk looks exactly as after a power cut, so that batch may be missing.
-func (a *acceptorOwner) harmed(mem *memfs.Disk, h harm) (verdict, error) {
-	disk, found, err := node.OpenDisk(mem, dir, "a1", a.options())
+func (a *acceptorOwner) checkDamaged(mem *memfs.Disk, h damage) (verdict, error) {
+	disk, found, err := node.OpenDisk(mem, dataDir, "a1", a.options())
 	why := found.Mute
 	if err != nil {
 		why = err.Error()
@@ -275,29 +289,31 @@ func (a *acceptorOwner) harmed(mem *memfs.Disk, h harm) (verdict, error) {
 		defer func() { _ = disk.Close() }()
 	}
 	if why != "" {
-		if !h.missing && !slices.ContainsFunc(h.files, func(f string) bool { return strings.Contains(why, path.Base(f)) || strings.Contains(why, following(f)) }) {
-			return "", objection("%v was harmed, and the reason given is: %s", h.files, why)
+		if !h.missing && !slices.ContainsFunc(h.files, func(f string) bool {
+			return strings.Contains(why, path.Base(f)) || strings.Contains(why, nextSegmentName(f))
+		}) {
+			return "", violationf("%v was harmed, and the reason given is: %s", h.files, why)
 		}
 		if len(found.Records) > 0 {
-			return "", objection("a disk that may not vote gives %d records", len(found.Records))
+			return "", violationf("a disk that may not vote gives %d records", len(found.Records))
 		}
 		return refusedDisk, nil
 	}
-	sure := len(a.atoms)
+	acked := len(a.writes)
 	if h.unwritten {
-		sure--
+		acked--
 	}
-	n, _, err := a.match(found, sure)
+	n, _, err := a.match(found, acked)
 	if err != nil {
 		return "", err
 	}
-	if disk.Starts() != a.starting.told+1 {
-		return "", objection("the start counts as %d, after %d", disk.Starts(), a.starting.told)
+	if disk.Starts() != a.starts.reported+1 {
+		return "", violationf("the start counts as %d, after %d", disk.Starts(), a.starts.reported)
 	}
-	verdict := asBefore
-	if n < len(a.atoms) {
-		verdict = asTorn
+	verdict := sameState
+	if n < len(a.writes) {
+		verdict = lastBatchLost
 	}
-	a.atoms, a.sure = a.atoms[:n:n], n
-	return verdict, a.recovered(found)
+	a.writes, a.acked = a.writes[:n:n], n
+	return verdict, a.checkAcceptorState(found)
 }

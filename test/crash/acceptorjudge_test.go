@@ -9,10 +9,10 @@ import (
 )
 
 func TestOnlyAReplacedVoteAboveTheFloorMayBeTruncated(t *testing.T) {
-	voteIn := func(slot paxos.Slot) atom {
-		return atom{records: []paxos.Record{paxos.AcceptedRecord{Proposals: []paxos.Proposal{{Slot: slot}}}}}
+	voteIn := func(slot paxos.Slot) atomicWrite {
+		return atomicWrite{records: []paxos.Record{paxos.AcceptedRecord{Proposals: []paxos.Proposal{{Slot: slot}}}}}
 	}
-	floor := atom{records: []paxos.Record{paxos.FloorRecord{Floor: 5}}}
+	floor := atomicWrite{records: []paxos.Record{paxos.FloorRecord{Floor: 5}}}
 	for name, c := range map[string]struct {
 		second paxos.Slot
 		gone   int
@@ -22,8 +22,8 @@ func TestOnlyAReplacedVoteAboveTheFloorMayBeTruncated(t *testing.T) {
 		"and its replacement": {5, 2, false},
 		"a slot's only vote":  {6, 1, false},
 	} {
-		a := acceptorOwner{atoms: []atom{voteIn(5), voteIn(c.second), floor}}
-		if err := a.mayMiss(c.gone, len(a.atoms)); (err == nil) != c.may {
+		a := acceptorOwner{writes: []atomicWrite{voteIn(5), voteIn(c.second), floor}}
+		if err := a.checkTruncation(c.gone, len(a.writes)); (err == nil) != c.may {
 			t.Errorf("%s: the judge says %v", name, err)
 		}
 	}

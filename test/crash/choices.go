@@ -6,21 +6,23 @@ import (
 	"paxos/internal/disk/wal/memfs"
 )
 
-// crashed cuts the power of a copy of a disk. For the i-th unsynced change, which has n possible versions, pick(i, n)
-// chooses the survivor; 0 is the oldest. It returns the choices, and the number of versions for each.
-func crashed(d *memfs.Disk, pick func(i, n int) int) (after *memfs.Disk, took, of []int) {
+// crashCopy cuts the power of a copy of a disk. For the i-th unsynced change, which has n possible versions, pick(i, n)
+// chooses the version that survives; 0 is the oldest. It returns the choices, and the number of versions of each
+// change.
+func crashCopy(d *memfs.Disk, pick func(i, n int) int) (after *memfs.Disk, choices, versions []int) {
 	after = d.Clone()
 	after.Crash(func(n int) int {
-		c := min(max(pick(len(took), n), 0), n-1)
-		took, of = append(took, c), append(of, n)
+		c := min(max(pick(len(choices), n), 0), n-1)
+		choices, versions = append(choices, c), append(versions, n)
 		return c
 	})
-	return after, took, of
+	return after, choices, versions
 }
 
-func lost(int, int) int { return 0 }
-func kept(_, n int) int { return n - 1 }
-func given(list []int) func(i, n int) int {
+// loseAll, keepAll and the result of fixedChoices are pick functions for crashCopy.
+func loseAll(int, int) int { return 0 }
+func keepAll(_, n int) int { return n - 1 }
+func fixedChoices(list []int) func(i, n int) int {
 	return func(i, _ int) int {
 		if i < len(list) {
 			return list[i]
@@ -29,58 +31,60 @@ func given(list []int) func(i, n int) int {
 	}
 }
 
-// survivals enumerates the states that a crash of a disk may leave. It tries all if there are at most whole. Otherwise
-// it tries some in total: no change survives, all do, each single change differs from these two, each prefix and suffix
-// survives, pairs, and then random choices. No state is tried twice. It stops when try returns false.
-func survivals(d *memfs.Disk, whole, some int, dice *rand.Rand, try func(after *memfs.Disk, took []int) bool) {
+// forEachCrashState calls try for the states that a crash of a disk may leave, until try returns false. It tries all
+// states if there are at most maxExhaustive. Otherwise it tries a number of samples: no change survives, all do, each
+// single change differs from these two cases, each prefix and suffix survives, pairs, and then random choices. No state
+// is tried twice.
+func forEachCrashState(d *memfs.Disk, maxExhaustive, samples int, rng *rand.Rand,
+	try func(after *memfs.Disk, choices []int) bool) {
 	all := 1
 	length := 0
-	for _, base := range []func(i, n int) int{lost, kept} {
-		_, _, of := crashed(d, base)
-		ways := 1
-		for _, n := range of {
-			ways = min(ways*n, whole+1)
+	for _, base := range []func(i, n int) int{loseAll, keepAll} {
+		_, _, versions := crashCopy(d, base)
+		combinations := 1
+		for _, n := range versions {
+			combinations = min(combinations*n, maxExhaustive+1)
 		}
-		all, length = max(all, ways), max(length, len(of))
+		all, length = max(all, combinations), max(length, len(versions))
 	}
-	if all <= whole {
-		everything(d, try)
+	if all <= maxExhaustive {
+		forAllChoices(d, try)
 		return
 	}
-	s := &sampler{disk: d, left: some, seen: map[string]bool{}, try: try}
-	s.systematic(length)
-	for tries := 0; tries < 4*some && s.left > 0; tries++ {
+	s := &sampler{disk: d, left: samples, seen: map[string]bool{}, try: try}
+	s.trySystematic(length)
+	for tries := 0; tries < 4*samples && s.left > 0; tries++ {
 		if tries%2 == 0 {
-			s.pair(dice.IntN(length), dice.IntN(length), dice.IntN(2) == 0)
+			s.tryPair(rng.IntN(length), rng.IntN(length), rng.IntN(2) == 0)
 			continue
 		}
-		odds := []float64{.1, .5, .9}[dice.IntN(3)]
-		s.one(func(_, n int) int {
-			if dice.Float64() < odds {
+		odds := []float64{.1, .5, .9}[rng.IntN(3)]
+		s.tryOnce(func(_, n int) int {
+			if rng.Float64() < odds {
 				return n - 1
 			}
-			return dice.IntN(n)
+			return rng.IntN(n)
 		})
 	}
 }
 
-// everything visits every leaf of the tree of choices. A choice may depend on earlier ones: a file whose name is lost
-// has no sectors to choose for.
-func everything(d *memfs.Disk, try func(*memfs.Disk, []int) bool) {
+// forAllChoices visits every leaf of the tree of choices. A choice may depend on earlier ones: a file whose name is
+// lost has no sectors to choose for.
+func forAllChoices(d *memfs.Disk, try func(*memfs.Disk, []int) bool) {
 	var next []int
 	for {
-		after, took, of := crashed(d, given(next))
-		if !try(after, took) {
+		after, choices, versions := crashCopy(d, fixedChoices(next))
+		if !try(after, choices) {
 			return
 		}
-		i := len(took) - 1
-		for i >= 0 && took[i] == of[i]-1 {
+		i := len(choices) - 1
+		for i >= 0 && choices[i] == versions[i]-1 {
 			i--
 		}
 		if i < 0 {
 			return
 		}
-		next = append(append([]int(nil), took[:i]...), took[i]+1)
+		next = append(append([]int(nil), choices[:i]...), choices[i]+1)
 	}
 }
 
@@ -92,13 +96,13 @@ type sampler struct {
 	try  func(*memfs.Disk, []int) bool
 }
 
-func (s *sampler) one(pick func(i, n int) int) {
+func (s *sampler) tryOnce(pick func(i, n int) int) {
 	if s.left <= 0 {
 		return
 	}
-	after, took, _ := crashed(s.disk, pick)
-	key := make([]byte, len(took))
-	for i, c := range took {
+	after, choices, _ := crashCopy(s.disk, pick)
+	key := make([]byte, len(choices))
+	for i, c := range choices {
 		key[i] = byte(c)
 	}
 	if s.seen[string(key)] {
@@ -106,30 +110,31 @@ func (s *sampler) one(pick func(i, n int) int) {
 	}
 	s.seen[string(key)] = true
 	s.left--
-	if !s.try(after, took) {
+	if !s.try(after, choices) {
 		s.left = 0
 	}
 }
 
-func (s *sampler) systematic(length int) {
-	s.one(lost)
-	s.one(kept)
+func (s *sampler) trySystematic(length int) {
+	s.tryOnce(loseAll)
+	s.tryOnce(keepAll)
 	for i := range length {
-		s.pair(i, i, true)
-		s.pair(i, i, false)
-		s.one(func(j, n int) int { return boundary(j < i, n) })
-		s.one(func(j, n int) int { return boundary(j >= i, n) })
+		s.tryPair(i, i, true)
+		s.tryPair(i, i, false)
+		s.tryOnce(func(j, n int) int { return newestOrOldest(j < i, n) })
+		s.tryOnce(func(j, n int) int { return newestOrOldest(j >= i, n) })
 	}
 }
 
-func boundary(survives bool, n int) int {
+func newestOrOldest(survives bool, n int) int {
 	if survives {
 		return n - 1
 	}
 	return 0
 }
 
-// pair gives two changes, which may be the same, the opposite outcome of all others.
-func (s *sampler) pair(a, b int, keep bool) {
-	s.one(func(i, n int) int { return boundary((i == a || i == b) != keep, n) })
+// tryPair gives changes a and b, which may be the same, the opposite outcome of all others. keep is the outcome of the
+// others.
+func (s *sampler) tryPair(a, b int, keep bool) {
+	s.tryOnce(func(i, n int) int { return newestOrOldest((i == a || i == b) != keep, n) })
 }

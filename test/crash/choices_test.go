@@ -13,15 +13,15 @@ import (
 	"paxos/internal/disk/wal/memfs"
 )
 
-func newDice(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 1)) }
+func newRNG(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 1)) }
 
-// pending returns a disk with a file that has this many unsynced sectors.
-func pending(t *testing.T, sectors int) *memfs.Disk {
+// diskWithUnsyncedSectors returns a disk with a file that has this many unsynced sectors.
+func diskWithUnsyncedSectors(t *testing.T, sectors int) *memfs.Disk {
 	t.Helper()
-	d := memfs.NewWith(dir)
-	f, err := d.Create(dir + "/f")
+	d := memfs.NewWith(dataDir)
+	f, err := d.Create(dataDir + "/f")
 	if err == nil {
-		err = d.SyncDir(dir)
+		err = d.SyncDir(dataDir)
 	}
 	if err == nil {
 		_, err = f.WriteAt(make([]byte, sectors*wal.SectorBytes), 0)
@@ -41,9 +41,9 @@ func pending(t *testing.T, sectors int) *memfs.Disk {
 func TestEverySurvivingStateIsTriedOnce(t *testing.T) {
 	images := map[uint64]bool{}
 	var list []string
-	survivals(pending(t, 6), 64, 10, newDice(1), func(after *memfs.Disk, took []int) bool {
+	forEachCrashState(diskWithUnsyncedSectors(t, 6), 64, 10, newRNG(1), func(after *memfs.Disk, choices []int) bool {
 		images[after.Fingerprint()] = true
-		list = append(list, fmt.Sprint(took))
+		list = append(list, fmt.Sprint(choices))
 		return true
 	})
 	if len(images) != 64 || len(list) != 64 {
@@ -56,8 +56,8 @@ func TestEverySurvivingStateIsTriedOnce(t *testing.T) {
 
 func TestSamplingTriesSystematicChoicesFirst(t *testing.T) {
 	var list []string
-	survivals(pending(t, 10), 64, 200, newDice(1), func(after *memfs.Disk, took []int) bool {
-		list = append(list, strings.Trim(strings.ReplaceAll(fmt.Sprint(took), " ", ""), "[]"))
+	forEachCrashState(diskWithUnsyncedSectors(t, 10), 64, 200, newRNG(1), func(after *memfs.Disk, choices []int) bool {
+		list = append(list, strings.Trim(strings.ReplaceAll(fmt.Sprint(choices), " ", ""), "[]"))
 		return true
 	})
 	if len(list) != 200 {
@@ -77,26 +77,27 @@ func TestSamplingTriesSystematicChoicesFirst(t *testing.T) {
 func TestEnumerationStopsOnRequest(t *testing.T) {
 	for _, whole := range []int{1, 1 << 20} {
 		n := 0
-		survivals(pending(t, 8), whole, 100, newDice(1), func(*memfs.Disk, []int) bool { n++; return n < 7 })
+		forEachCrashState(diskWithUnsyncedSectors(t, 8), whole, 100, newRNG(1),
+			func(*memfs.Disk, []int) bool { n++; return n < 7 })
 		if n != 7 {
 			t.Errorf("%d tries, want 7", n)
 		}
 	}
 }
 
-func TestTapeAnnouncesEveryCrashPoint(t *testing.T) {
-	d := memfs.NewWith(dir)
-	var told []string
-	tp := &tape{disk: d, hear: func(p point, d *memfs.Disk) {
+func TestRecordingFSAnnouncesEveryCrashPoint(t *testing.T) {
+	d := memfs.NewWith(dataDir)
+	var points []string
+	tp := &recordingFS{disk: d, onPoint: func(p crashPoint, d *memfs.Disk) {
 		size := int64(-1)
-		if f, err := d.Open(dir + "/b"); err == nil {
+		if f, err := d.Open(dataDir + "/b"); err == nil {
 			size, _ = f.Size()
 		}
-		told = append(told, fmt.Sprint(p.change, p.sectors, p.failed, size))
+		points = append(points, fmt.Sprint(p.change, p.sectors, p.failed, size))
 	}}
-	f, err := tp.Create(dir + "/a")
+	f, err := tp.Create(dataDir + "/a")
 	if err == nil {
-		err = tp.Rename(dir+"/a", dir+"/b")
+		err = tp.Rename(dataDir+"/a", dataDir+"/b")
 	}
 	if err == nil {
 		_, err = f.WriteAt(make([]byte, 1200), 500)
@@ -105,29 +106,29 @@ func TestTapeAnnouncesEveryCrashPoint(t *testing.T) {
 		err = f.SyncData()
 	}
 	if err == nil {
-		_, err = tp.Open(dir + "/b")
+		_, err = tp.Open(dataDir + "/b")
 	}
 	if err == nil {
-		err = tp.Remove(dir + "/b")
+		err = tp.Remove(dataDir + "/b")
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
 	want := []string{"0 0 false -1", "1 0 false -1", "2 0 false 0", "2 1 false 512", "2 2 false 1024", "2 3 false 1536", "3 0 false 1700", "3 0 true 1700", "4 0 false 1700"}
-	if !slices.Equal(told, want) {
-		t.Errorf("told %q, want %q", told, want)
+	if !slices.Equal(points, want) {
+		t.Errorf("told %q, want %q", points, want)
 	}
 }
 
 func TestPlaceParsesWhatItPrints(t *testing.T) {
 	for _, text := range []string{"acceptor:7", "acceptor:0/105+4!0.1.0.1/4fk/9!0", "learner:0/3k/0!0.0.2", "learner:12/7!0"} {
-		p, err := parsePlace(text)
+		p, err := parseCrashPath(text)
 		if err != nil || p.String() != text {
 			t.Errorf("%s is read as %v, %v", text, p, err)
 		}
 	}
 	for _, text := range []string{"", "acceptor", "proposer:1", "acceptor:x", "acceptor:1/2", "acceptor:1/!0", "acceptor:1/2!x", "acceptor:1/2+!0", "acceptor:1//"} {
-		if p, err := parsePlace(text); err == nil {
+		if p, err := parseCrashPath(text); err == nil {
 			t.Errorf("%s is read as %v", text, p)
 		}
 	}

@@ -68,7 +68,7 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	set.Int64Var(&f.states, "states", 100_000, "end with the life in which so many crash states were judged")
 	set.DurationVar(&f.length, "for", 0, "begin no more lives after this time, at most 1h; 0: no bound")
 	set.Int64Var(&f.seed, "seed", -1, "the seed of the first lives (default 0, or with -sums the first that is not in there)")
-	set.Lookup("seed").DefValue = "0" // -1 only tells that none was given
+	set.Lookup("seed").DefValue = "0" // -1 only marks that no seed was given
 	set.IntVar(&f.workers, "workers", runtime.NumCPU(), "lives at once")
 	set.BoolVar(&f.packs, "packs", false, "only lives of learners whose values move to tiny packs")
 	set.StringVar(&f.sums, "sums", "", "add the counts to this file of sums")
@@ -81,9 +81,9 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		return 2
 	}
 	if f.at != "" {
-		return f.one(stdout, stderr)
+		return f.runOne(stdout, stderr)
 	}
-	return f.many(ctx, stdout, stderr)
+	return f.runMany(ctx, stdout, stderr)
 }
 
 func (f *flags) check(rest int) error {
@@ -104,14 +104,14 @@ func (f *flags) check(rest int) error {
 	return nil
 }
 
-func (f *flags) one(stdout, stderr io.Writer) int {
-	p, err := parsePlace(f.at)
+func (f *flags) runOne(stdout, stderr io.Writer) int {
+	p, err := parseCrashPath(f.at)
 	var failed *Failure
 	if err == nil {
-		e := &explorer{bounds: usual(p.kind, p.seed)}
+		e := &explorer{bounds: defaultBounds(p.kind, p.seed)}
 		// Also try every further fault on this disk.
 		if len(p.ends) > 0 {
-			e.bounds.harms, e.bounds.again = 1, 1<<62
+			e.bounds.damageEvery, e.bounds.recrashEvery = 1, 1<<62
 		}
 		failed, err = e.replay(p)
 	}
@@ -120,17 +120,17 @@ func (f *flags) one(stdout, stderr io.Writer) int {
 		return 2
 	}
 	if failed == nil {
-		return f.told(p, fmt.Sprintf("nothing is wrong at %s", f.at), 0, stdout, stderr)
+		return f.printVerdict(p, fmt.Sprintf("nothing is wrong at %s", f.at), 0, stdout, stderr)
 	}
-	// The failure may be in a step after the place.
-	if p, err = parsePlace(failed.Where); err != nil {
+	// The failure may be in a step after the requested state.
+	if p, err = parseCrashPath(failed.Where); err != nil {
 		fmt.Fprintf(stderr, "crash: %v\n", err)
 	}
-	return f.told(p, fmt.Sprintf("something is wrong at %v", failed), 1, stdout, stderr)
+	return f.printVerdict(p, fmt.Sprintf("something is wrong at %v", failed), 1, stdout, stderr)
 }
 
-// told prints the steps that lead to a place, and the verdict.
-func (f *flags) told(p place, verdict string, code int, stdout, stderr io.Writer) int {
+// printVerdict prints the steps that lead to a crash state, and the verdict.
+func (f *flags) printVerdict(p crashPath, verdict string, code int, stdout, stderr io.Writer) int {
 	_, _, lines, err := new(explorer).walk(p)
 	if err != nil {
 		fmt.Fprintf(stderr, "crash: %v\n", err)
@@ -141,7 +141,7 @@ func (f *flags) told(p place, verdict string, code int, stdout, stderr io.Writer
 	return code
 }
 
-func (f *flags) many(ctx context.Context, stdout, stderr io.Writer) int {
+func (f *flags) runMany(ctx context.Context, stdout, stderr io.Writer) int {
 	first := max(f.seed, 0)
 	if !f.packs {
 		first *= int64(len(jobOrder))
@@ -152,13 +152,14 @@ func (f *flags) many(ctx context.Context, stdout, stderr io.Writer) int {
 			fmt.Fprintln(stderr, "crash:", err)
 			return 2
 		}
-		first = file.Sums()[lives]
+		first = file.Sums()[livesKey]
 	}
-	// Nearly all memory is garbage at once.
+	// Nearly all allocations are short-lived, so collect less often.
 	defer debug.SetGCPercent(debug.SetGCPercent(400))
 	begun := time.Now()
 	s := &Swarm{First: first, Packs: f.packs, States: f.states, Workers: f.workers, Progress: func(sums Sums) {
-		fmt.Fprintf(stderr, "%6.0f s: %d lives, %d states, %d damage states\n", time.Since(begun).Seconds(), sums[lives], sums[states], sums[damaged])
+		fmt.Fprintf(stderr, "%6.0f s: %d lives, %d states, %d damage states\n", time.Since(begun).Seconds(),
+			sums[livesKey], sums[statesKey], sums[damagedKey])
 	}}
 	if f.length > 0 {
 		s.Until = begun.Add(f.length)
@@ -181,7 +182,8 @@ func (f *flags) finish(begun time.Time, first int64, interrupted bool, sums Sums
 		leg := figures.NewLeg(begun)
 		leg.Sums = sums
 		if interrupted {
-			leg.Notes = map[string]string{fmt.Sprintf("the leg from life %d on", first): fmt.Sprintf("was interrupted after %d lives", sums[lives])}
+			leg.Notes = map[string]string{fmt.Sprintf("the leg from life %d on",
+				first): fmt.Sprintf("was interrupted after %d lives", sums[livesKey])}
 		}
 		file, err := figures.Add(f.sums, "crash states", leg)
 		if err != nil {
@@ -190,10 +192,12 @@ func (f *flags) finish(begun time.Time, first int64, interrupted bool, sums Sums
 		}
 		file.Print(stdout)
 	}
-	if sums[states] < f.states {
-		fmt.Fprintf(stdout, "too little happened: %d states were judged, and %d were to be; nothing was wrong in them\n", sums[states], f.states)
+	if sums[statesKey] < f.states {
+		fmt.Fprintf(stdout,
+			"too little happened: %d states were judged, and %d were to be; nothing was wrong in them\n",
+			sums[statesKey], f.states)
 		return 1
 	}
-	fmt.Fprintf(stdout, "nothing was wrong in %d states of %d lives\n", sums[states], sums[lives])
+	fmt.Fprintf(stdout, "nothing was wrong in %d states of %d lives\n", sums[statesKey], sums[livesKey])
 	return 0
 }

@@ -29,16 +29,18 @@ func lastLine(out string) string {
 
 func TestCommandCountsAndResumesFromSavedTotals(t *testing.T) {
 	sums := filepath.Join(t.TempDir(), "crash.json")
-	if _, err := figures.Add(sums, "crash states", figures.Leg{Command: "x", Commit: "x", Date: "2026-01-02", Seconds: 1, Sums: Sums{lives: 7, states: 1}}); err != nil {
+	if _, err := figures.Add(sums, "crash states", figures.Leg{Command: "x", Commit: "x", Date: "2026-01-02",
+		Seconds: 1, Sums: Sums{livesKey: 7, statesKey: 1}}); err != nil {
 		t.Fatal(err)
 	}
 	code, out, errs := run("-states", "500", "-workers", "1", "-sums", sums)
 	f, err := figures.Read(sums)
-	if code != 0 || err != nil || !strings.HasPrefix(lastLine(out), "nothing was wrong in ") || len(f.Legs) != 2 || f.Sums()[states] < 501 || f.Sums()[lives] != 8 {
+	if code != 0 || err != nil || !strings.HasPrefix(lastLine(out), "nothing was wrong in ") || len(f.Legs) != 2 ||
+		f.Sums()[statesKey] < 501 || f.Sums()[livesKey] != 8 {
 		t.Fatalf("exit %d: %s%s%+v, %v", code, out, errs, f, err)
 	}
-	// Life 7 is a learner's.
-	if leg := f.Legs[1].Sums; leg[states+": snapshot"] == 0 || leg[states+": journal"] != 0 {
+	// Lifecycle 7 is a learner's.
+	if leg := f.Legs[1].Sums; leg[statesKey+": snapshot"] == 0 || leg[statesKey+": journal"] != 0 {
 		t.Errorf("%+v", leg)
 	}
 }
@@ -123,33 +125,34 @@ func TestTooFewStatesExitWith1(t *testing.T) {
 	}
 }
 
-// forgetful is an owner that rejects its disk from its third start on.
-type forgetful struct {
+// failingOwner is an owner that rejects its disk from its third start on.
+type failingOwner struct {
 	*acceptorOwner
 	starts int
 }
 
-func (f *forgetful) fork() owner {
-	return &forgetful{f.acceptorOwner.fork().(*acceptorOwner), f.starts}
+func (f *failingOwner) fork() diskOwner {
+	return &failingOwner{f.acceptorOwner.fork().(*acceptorOwner), f.starts}
 }
 
-func (f *forgetful) open(fs wal.FS, d *memfs.Disk) error {
+func (f *failingOwner) open(fs wal.FS, d *memfs.Disk) error {
 	if f.starts++; f.starts > 2 {
-		return objection("this is start %d", f.starts)
+		return violationf("this is start %d", f.starts)
 	}
 	return f.acceptorOwner.open(fs, d)
 }
 
 func TestFailureExitsWith1AndNamesItsPlace(t *testing.T) {
-	right := kinds["acceptor"]
-	defer func() { kinds["acceptor"] = right }()
-	kinds["acceptor"] = func(seed uint64, dice *rand.Rand) life {
-		l := right(seed, dice)
-		l.owner = &forgetful{l.owner.(*acceptorOwner), 0}
+	right := lifecycleKinds["acceptor"]
+	defer func() { lifecycleKinds["acceptor"] = right }()
+	lifecycleKinds["acceptor"] = func(seed uint64, rng *rand.Rand) lifecycle {
+		l := right(seed, rng)
+		l.owner = &failingOwner{l.owner.(*acceptorOwner), 0}
 		return l
 	}
 	sums := filepath.Join(t.TempDir(), "crash.json")
-	if _, err := figures.Add(sums, "crash states", figures.Leg{Command: "x", Commit: "x", Date: "2026-01-02", Seconds: 1, Sums: Sums{lives: 2, states: 1}}); err != nil {
+	if _, err := figures.Add(sums, "crash states", figures.Leg{Command: "x", Commit: "x", Date: "2026-01-02",
+		Seconds: 1, Sums: Sums{livesKey: 2, statesKey: 1}}); err != nil {
 		t.Fatal(err)
 	}
 	code, out, err := run("-states", "10", "-workers", "1", "-sums", sums)
@@ -163,7 +166,7 @@ func TestFailureExitsWith1AndNamesItsPlace(t *testing.T) {
 	if code != 1 || !strings.HasPrefix(lastLine(again), want) || !strings.HasSuffix(again, "this is start 3\n") || !strings.Contains(again, "start 1: ") || !strings.Contains(again, "the next is to ") || !strings.Contains(again, "start 2: ") {
 		t.Errorf("%s: exit %d: %s%s", at, code, again, err)
 	}
-	// A failure after the requested place is reported too.
+	// A failure after the requested state is reported too.
 	if code, out, _ := run("-at", "acceptor:1/2!0"); code != 1 || !strings.Contains(out, "\nstart 2: ") || !strings.Contains(out, "something is wrong at acceptor:1/2!0/") {
 		t.Errorf("exit %d: %s", code, out)
 	}

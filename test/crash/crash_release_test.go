@@ -11,24 +11,25 @@ func TestFixedLivesCoverEveryKindOfOperation(t *testing.T) {
 		"acceptor": {"start": 50, "identity": 50, "journal": 500, "truncation": 100},
 		"learner":  {"start": 50, "identity": 10, "snapshot": 300, "transfer": 100},
 	}
-	verdicts := map[string][]verdict{"acceptor": {refusedDisk, asTorn}, "learner": {asBefore, refusedDisk, refusedFile}}
+	verdicts := map[string][]verdict{"acceptor": {refusedDisk, lastBatchLost},
+		"learner": {sameState, refusedDisk, refusedFile}}
 	for kind, labels := range want {
-		sums, failed := explore(&explorer{kind: kind, bounds: few})
+		sums, failed := explore(&explorer{kind: kind, bounds: smallBounds})
 		if failed != nil {
 			t.Fatal(failed)
 		}
 		for label, n := range labels {
-			if have := sums[states+": "+label]; have < n {
+			if have := sums[statesKey+": "+label]; have < n {
 				t.Errorf("%s: %d states while %s, want %d", kind, have, label, n)
 			}
 		}
 		for _, v := range verdicts[kind] {
-			if sums[damaged+": "+string(v)] == 0 {
+			if sums[damagedKey+": "+string(v)] == 0 {
 				t.Errorf("%s: no disk was found %s", kind, v)
 			}
 		}
-		if sums[distinct] < 500 || sums[states] < sums[distinct] {
-			t.Errorf("%s: %d distinct of %d states", kind, sums[distinct], sums[states])
+		if sums[distinctKey] < 500 || sums[statesKey] < sums[distinctKey] {
+			t.Errorf("%s: %d distinct of %d states", kind, sums[distinctKey], sums[statesKey])
 		}
 		t.Log(kind, sums)
 	}
@@ -36,11 +37,11 @@ func TestFixedLivesCoverEveryKindOfOperation(t *testing.T) {
 
 func TestLivesOfOneSeedAreTheSame(t *testing.T) {
 	for _, kind := range jobOrder {
-		one, _ := explore(&explorer{kind: kind, seed: 5, bounds: bounds{4, 4, 16, 16, 64}})
-		two, _ := explore(&explorer{kind: kind, seed: 5, bounds: bounds{4, 4, 16, 16, 64}})
-		for name, n := range one {
-			if two[name] != n {
-				t.Errorf("%s: %d %s, and then %d", kind, n, name, two[name])
+		first, _ := explore(&explorer{kind: kind, seed: 5, bounds: bounds{4, 4, 16, 16, 64}})
+		second, _ := explore(&explorer{kind: kind, seed: 5, bounds: bounds{4, 4, 16, 16, 64}})
+		for name, n := range first {
+			if second[name] != n {
+				t.Errorf("%s: %d %s, and then %d", kind, n, name, second[name])
 			}
 		}
 	}

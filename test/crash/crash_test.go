@@ -12,13 +12,13 @@ import (
 	"paxos/internal/disk/wal/memfs"
 )
 
-// few returns small bounds, for tests that check one thing.
-var few = bounds{whole: 32, some: 32, again: 64, kills: 16, harms: 64}
+// smallBounds is for tests that check one thing.
+var smallBounds = bounds{maxExhaustive: 32, samples: 32, recrashEvery: 64, killEvery: 16, damageEvery: 64}
 
-// explore crashes a life at its points, and returns the counts.
-func explore(e *explorer) (Sums, *Failure) { return exploreLife(e, birth(e.kind, e.seed)) }
+// explore crashes a lifecycle at its points, and returns the counts.
+func explore(e *explorer) (Sums, *Failure) { return exploreLifecycle(e, newLifecycle(e.kind, e.seed)) }
 
-func exploreLife(e *explorer, l life) (Sums, *Failure) {
+func exploreLifecycle(e *explorer, l lifecycle) (Sums, *Failure) {
 	sums := Sums{}
 	e.add = func(more Sums) {
 		for name, n := range more {
@@ -29,59 +29,62 @@ func exploreLife(e *explorer, l life) (Sums, *Failure) {
 	return sums, failed
 }
 
-func TestEveryCrashStateIsRecoveredAsItShouldBe(t *testing.T) {
+func TestSwarmRecoversEveryCrashState(t *testing.T) {
 	s := &Swarm{First: 2, States: 2000, Workers: runtime.NumCPU()}
 	sums, failed := s.Run(context.Background())
 	if failed != nil {
 		t.Fatal(failed)
 	}
-	if sums[states] < 2000 || sums[lives] < 2 {
+	if sums[statesKey] < 2000 || sums[livesKey] < 2 {
 		t.Errorf("too little happened: %v", sums)
 	}
 	t.Log(sums)
 }
 
-// The test also checks that the truncations of the fixed lives remove something.
+// The test also checks that the truncations of the fixed lifecycles remove something.
 func TestTheFixedLivesLeaveEveryKindOfFile(t *testing.T) {
 	for kind, suffixes := range map[string][]string{"acceptor": {"identity", ".wal"}, "learner": {"identity", ".snapshot", ".incoming", ".damaged"}} {
-		disk, _ := lived(t, birth(kind, 0))
+		disk, _ := runLifecycle(t, newLifecycle(kind, 0))
 		for _, suffix := range suffixes {
-			if len(named(disk, suffix)) == 0 {
+			if len(filesWithSuffix(disk, suffix)) == 0 {
 				t.Errorf("%s: no file that ends in %s: %v", kind, suffix, disk.Files())
 			}
 		}
-		if segments := named(disk, ".wal"); kind == "acceptor" && (segments[0] < "0000000000000004.wal" || len(segments) < 3) {
+		if segments := filesWithSuffix(disk, ".wal"); kind == "acceptor" &&
+			(segments[0] < "0000000000000004.wal" || len(segments) < 3) {
 			t.Errorf("the segments are %v", segments)
 		}
 	}
 }
 
-// The judge of damaged disks must reject a disk that has silently lost data.
+// checkDamaged must reject a disk that has silently lost data.
 func TestJudgeDetectsARolledBackJournal(t *testing.T) {
 	seen := 0
 	for seed := uint64(1); seed < 40; seed++ {
-		l := birth("acceptor", seed)
-		disk, batch := lived(t, l)
+		l := newLifecycle("acceptor", seed)
+		disk, batch := runLifecycle(t, l)
 		content, err := disk.Content(batch.name)
 		if err != nil {
 			t.Fatal(err)
 		}
 		clear(content[batch.from:batch.to])
-		h := harm{what: "the last batch is gone", files: []string{batch.name}, content: [][]byte{content}, unwritten: true}
-		back, err := h.do(disk)
+		h := damage{kind: "the last batch is gone", files: []string{batch.name}, content: [][]byte{content},
+			unwritten: true}
+		back, err := h.apply(disk)
 		if err != nil {
 			t.Fatal(err)
 		}
-		v, err := l.owner.fork().harmed(back.Clone(), h)
+		v, err := l.owner.fork().checkDamaged(back.Clone(), h)
 		if err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
-		if v != asTorn {
-			continue // It was the first of its segment, and the next one knows.
+		if v != lastBatchLost {
+			continue // The batch was the first of its segment, so the next segment reveals the loss.
 		}
 		seen++
 		h.unwritten = false
-		if v, err := l.owner.fork().harmed(back, h); err == nil || !strings.Contains(err.Error(), "were acknowledged") {
+		if v, err := l.owner.fork().checkDamaged(back, h); err == nil ||
+			!strings.Contains(err.Error(), "were acknowledged") {
 			t.Errorf("a batch that was acknowledged is gone, and the judge says %q, %v", v, err)
 		}
 	}
@@ -90,21 +93,21 @@ func TestJudgeDetectsARolledBackJournal(t *testing.T) {
 	}
 }
 
-// lived returns the disk of a finished life, and its last batch.
-func lived(t *testing.T, l life) (*memfs.Disk, extent) {
+// runLifecycle returns the disk of a finished lifecycle, and its last batch.
+func runLifecycle(t *testing.T, l lifecycle) (*memfs.Disk, extent) {
 	t.Helper()
-	disk := memfs.NewWith(dir)
-	tape, err := (&explorer{life: l}).start(disk, l.owner, l.steps, nil)
+	disk := memfs.NewWith(dataDir)
+	fs, err := (&explorer{lifecycle: l}).runNode(disk, l.owner, l.steps, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return disk, tape.batch
+	return disk, fs.lastBatch
 }
 
 func TestEveryKindOfDamageIsApplied(t *testing.T) {
-	disk, batch := lived(t, birth("acceptor", 3))
+	disk, batch := runLifecycle(t, newLifecycle("acceptor", 3))
 	tried := map[string]int{}
-	if err := harms(disk, batch, newDice(1), func(h harm) bool { tried[h.what]++; return true }); err != nil {
+	if err := forEachDamage(disk, batch, newRNG(1), func(h damage) bool { tried[h.kind]++; return true }); err != nil {
 		t.Fatal(err)
 	}
 	size := 0
@@ -129,7 +132,7 @@ func TestEveryKindOfDamageIsApplied(t *testing.T) {
 	if err := now.Put(batch.name, b); err != nil {
 		t.Fatal(err)
 	}
-	list, err := stale(before, now, batch)
+	list, err := staleSectors(before, now, batch)
 	if err != nil || len(list) != 1 || list[0].unwritten || !slices.Equal(list[0].files, []string{batch.name}) {
 		t.Errorf("the stale sectors are %v, %v", list, err)
 	}

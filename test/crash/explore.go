@@ -10,47 +10,47 @@ import (
 
 // bounds limit how many of the possible crash states are tried.
 type bounds struct {
-	whole int // up to so many outcomes of a point, all of them are tried
-	some  int // otherwise, so many
-	again int // one in so many new states has its recovery taken down at every point
-	kills int // at one in so many points the process dies and the power stays
-	harms int // one in so many harms to a finished disk; 0 for none
+	maxExhaustive int // a crash point with at most this many states has all of them tried
+	samples       int // otherwise, this many are tried
+	recrashEvery  int // for one in this many new states, the recovery is crashed at every point too
+	killEvery     int // at one in this many points, the process is killed without a power cut
+	damageEvery   int // one in this many bit flips and stale-sector checks is tried; 0 for no damage at all
 }
 
-// Sums count what was enumerated, recovered and judged.
+// Sums holds counts by name, such as the number of checked states.
 type Sums map[string]int64
 
 const (
-	states   = "states"          // power lost once more, recovered, judged
-	distinct = "distinct states" // those with different bytes on the disk
-	damaged  = "damage states"
-	lives    = "lives"
+	statesKey   = "states"          // crash states that were recovered and checked
+	distinctKey = "distinct states" // crash states with distinct disk contents
+	damagedKey  = "damage states"
+	livesKey    = "lives"
 )
 
-// explorer crashes one life at every point.
+// explorer crashes one lifecycle at every point.
 type explorer struct {
 	kind   string
 	seed   uint64
 	bounds bounds
-	plant  func(wal.FS) wal.FS // what is wrong with the file system, nil for nothing
-	add    func(Sums)          // is told what was counted, now and then
+	wrapFS func(wal.FS) wal.FS // plants a bug in the file system; may be nil
+	add    func(Sums)          // receives the new counts from time to time; may be nil
 
-	life   life
-	dice   *rand.Rand
-	seen   map[uint64]struct{}
-	counts Sums
-	failed *Failure
+	lifecycle lifecycle
+	rng       *rand.Rand
+	seen      map[uint64]struct{}
+	counts    Sums
+	failed    *Failure
 }
 
 // Failure describes a crash state that failed a check.
 type Failure struct {
-	Where string // as -at takes it
-	While string // what was under way
-	Harm  string // what was done to the disk besides, "" for nothing
+	Where string // the crash state, in the syntax of the flag -at
+	While string // the operation that was in progress
+	Harm  string // additional damage to the disk, or ""
 	Why   error
 }
 
-// Error returns the place, and what is wrong there.
+// Error returns the crash state and the failed check.
 func (f *Failure) Error() string {
 	text := fmt.Sprintf("%s (%s): ", f.Where, f.While)
 	if f.Harm != "" {
@@ -59,43 +59,44 @@ func (f *Failure) Error() string {
 	return text + f.Why.Error()
 }
 
-// run explores a life and returns the first failure, if any.
-func (e *explorer) run(l life) *Failure {
-	e.life = l
-	e.dice = rand.New(rand.NewPCG(e.seed, 11))
+// run explores a lifecycle and returns the first failure, if any.
+func (e *explorer) run(l lifecycle) *Failure {
+	e.lifecycle = l
+	e.rng = rand.New(rand.NewPCG(e.seed, 11))
 	e.seen, e.counts = map[uint64]struct{}{}, Sums{}
-	disk := memfs.NewWith(dir)
-	root := place{kind: e.kind, seed: e.seed}
-	o := e.life.owner
-	t, err := e.start(disk, o, e.life.steps, e.mainPoint(root))
+	disk := memfs.NewWith(dataDir)
+	root := crashPath{kind: e.kind, seed: e.seed}
+	o := e.lifecycle.owner
+	t, err := e.runNode(disk, o, e.lifecycle.steps, e.crashExhaustively(root))
 	if err != nil {
 		e.fail(root, o, "", err)
-	} else if e.bounds.harms > 0 {
-		e.harm(root, disk, o, t.batch)
+	} else if e.bounds.damageEvery > 0 {
+		e.tryAllDamage(root, disk, o, t.lastBatch)
 	}
-	e.counts[lives]++
-	e.tell()
+	e.counts[livesKey]++
+	e.flushCounts()
 	return e.failed
 }
 
-func (e *explorer) tell() {
+func (e *explorer) flushCounts() {
 	if e.add != nil {
 		e.add(e.counts)
 	}
 	e.counts = Sums{}
 }
 
-func (e *explorer) fail(at place, o owner, harm string, err error) {
+func (e *explorer) fail(at crashPath, o diskOwner, damageText string, err error) {
 	if e.failed == nil {
-		e.failed = &Failure{Where: at.String(), While: o.doing(), Harm: harm, Why: err}
+		e.failed = &Failure{Where: at.String(), While: o.activity(), Harm: damageText, Why: err}
 	}
 }
 
-// start starts the node and runs some steps. It reports every point, including the end, to a callback.
-func (e *explorer) start(disk *memfs.Disk, o owner, steps []step, where func(point, *memfs.Disk, owner)) (*tape, error) {
-	t := &tape{disk: disk}
-	if where != nil {
-		t.hear = func(p point, d *memfs.Disk) { where(p, d, o) }
+// runNode starts the node and runs some steps. It calls onPoint, if not nil, at every crash point and at the end.
+func (e *explorer) runNode(disk *memfs.Disk, o diskOwner, steps []step,
+	onPoint func(crashPoint, *memfs.Disk, diskOwner)) (*recordingFS, error) {
+	t := &recordingFS{disk: disk}
+	if onPoint != nil {
+		t.onPoint = func(p crashPoint, d *memfs.Disk) { onPoint(p, d, o) }
 	}
 	err := o.open(e.fs(t), disk)
 	for i := 0; i < len(steps) && err == nil; i++ {
@@ -104,73 +105,75 @@ func (e *explorer) start(disk *memfs.Disk, o owner, steps []step, where func(poi
 	if err == nil {
 		err = o.close()
 	}
-	if err == nil && where != nil {
-		where(point{change: t.changes}, disk, o)
+	if err == nil && onPoint != nil {
+		onPoint(crashPoint{change: t.changes}, disk, o)
 	}
 	return t, err
 }
 
-func (e *explorer) fs(t *tape) wal.FS {
-	if e.plant == nil {
+func (e *explorer) fs(t *recordingFS) wal.FS {
+	if e.wrapFS == nil {
 		return t
 	}
-	return e.plant(t)
+	return e.wrapFS(t)
 }
 
-// mainPoint runs at every point of a life. It cuts the power with each possible outcome. It also kills the process,
-// restarts it, and then cuts the power.
-func (e *explorer) mainPoint(root place) func(point, *memfs.Disk, owner) {
-	return func(p point, d *memfs.Disk, o owner) {
+// crashExhaustively returns the callback for the crash points of a lifecycle's first run. It cuts the power with each
+// possible outcome. It also kills the process, restarts it, and then cuts the power.
+func (e *explorer) crashExhaustively(root crashPath) func(crashPoint, *memfs.Disk, diskOwner) {
+	return func(p crashPoint, d *memfs.Disk, o diskOwner) {
 		if e.failed != nil {
 			return
 		}
 		if !p.failed {
-			survivals(d, e.bounds.whole, e.bounds.some, e.dice, func(after *memfs.Disk, took []int) bool {
-				e.state(root.then(end{at: p, took: took}), after, o.fork(), true)
-				return e.failed == nil
-			})
+			forEachCrashState(d, e.bounds.maxExhaustive, e.bounds.samples, e.rng,
+				func(after *memfs.Disk, choices []int) bool {
+					e.checkCrashState(root.then(runEnd{at: p, choices: choices}), after, o.fork(), true)
+					return e.failed == nil
+				})
 		}
-		if p.failed || p.sectors == 0 && e.dice.IntN(e.bounds.kills) == 0 {
-			e.killed(root.then(end{at: p, killed: true}), d.Clone(), o.fork())
+		if p.failed || p.sectors == 0 && e.rng.IntN(e.bounds.killEvery) == 0 {
+			e.restartAfterKill(root.then(runEnd{at: p, killed: true}), d.Clone(), o.fork())
 		}
-		if e.counts[states] > 5000 {
-			e.tell()
+		if e.counts[statesKey] > 5000 {
+			e.flushCounts()
 		}
 	}
 }
 
-// killed restarts the node on the files that the dead process left, synced or not.
-func (e *explorer) killed(at place, d *memfs.Disk, o owner) {
+// restartAfterKill restarts the node on the files that the dead process left, synced or not.
+func (e *explorer) restartAfterKill(at crashPath, d *memfs.Disk, o diskOwner) {
 	d.Kill()
-	if _, err := e.start(d, o, e.life.after, e.sparse(at)); err != nil {
+	if _, err := e.runNode(d, o, e.lifecycle.afterRecovery, e.crashRandomly(at)); err != nil {
 		e.fail(at, o, "", err)
 	}
 }
 
-// sparse cuts the power at a point, with one random outcome.
-func (e *explorer) sparse(at place) func(point, *memfs.Disk, owner) {
-	return func(p point, d *memfs.Disk, o owner) {
+// crashRandomly returns a callback that cuts the power at each crash point, with one random outcome.
+func (e *explorer) crashRandomly(at crashPath) func(crashPoint, *memfs.Disk, diskOwner) {
+	return func(p crashPoint, d *memfs.Disk, o diskOwner) {
 		if e.failed != nil || p.failed {
 			return
 		}
-		pick := []func(i, n int) int{lost, kept, func(_, n int) int { return e.dice.IntN(n) }}[e.dice.IntN(3)]
-		after, took, _ := crashed(d, pick)
-		e.state(at.then(end{at: p, took: took}), after, o.fork(), false)
+		pick := []func(i, n int) int{loseAll, keepAll, func(_, n int) int { return e.rng.IntN(n) }}[e.rng.IntN(3)]
+		after, choices, _ := crashCopy(d, pick)
+		e.checkCrashState(at.then(runEnd{at: p, choices: choices}), after, o.fork(), false)
 	}
 }
 
-// state recovers a disk after a power cut, and checks it. If the state is new, the life continues and the power is cut
-// twice more. Sometimes the recovery itself is crashed.
-func (e *explorer) state(at place, d *memfs.Disk, o owner, first bool) {
+// checkCrashState recovers a disk after a power cut, and checks it. first says that this is the lifecycle's first
+// crash. If such a state is new, the node continues and the power is cut twice more. Sometimes the recovery itself is
+// crashed.
+func (e *explorer) checkCrashState(at crashPath, d *memfs.Disk, o diskOwner, first bool) {
 	fresh := e.count(o, d, first)
-	if fresh && first && e.dice.IntN(e.bounds.again) == 0 {
-		if _, err := e.start(d.Clone(), o.fork(), e.life.after, e.sparse(at)); err != nil {
+	if fresh && first && e.rng.IntN(e.bounds.recrashEvery) == 0 {
+		if _, err := e.runNode(d.Clone(), o.fork(), e.lifecycle.afterRecovery, e.crashRandomly(at)); err != nil {
 			e.fail(at, o, "", err)
 			return
 		}
 	}
 	before := d.Clone()
-	t := &tape{disk: d}
+	t := &recordingFS{disk: d}
 	if err := o.open(e.fs(t), d); err != nil {
 		e.fail(at, o, "", err)
 		return
@@ -178,52 +181,52 @@ func (e *explorer) state(at place, d *memfs.Disk, o owner, first bool) {
 	if !fresh || !first {
 		return
 	}
-	e.lose(at, t.changes, d.Clone(), o)
-	for _, s := range e.life.after {
+	e.crashAgain(at, t.changes, d.Clone(), o)
+	for _, s := range e.lifecycle.afterRecovery {
 		if err := o.do(s); err != nil {
 			e.fail(at, o, "", err)
 			return
 		}
 	}
-	e.lose(at, t.changes, d.Clone(), o)
-	if e.bounds.harms > 0 && e.dice.IntN(e.bounds.harms) == 0 {
-		e.stale(at, before, d, o, t.batch)
+	e.crashAgain(at, t.changes, d.Clone(), o)
+	if e.bounds.damageEvery > 0 && e.rng.IntN(e.bounds.damageEvery) == 0 {
+		e.tryStaleSectors(at, before, d, o, t.lastBatch)
 	}
 }
 
-// lose cuts the power once more, and loses all unsynced changes.
-func (e *explorer) lose(at place, changes int, d *memfs.Disk, o owner) {
+// crashAgain cuts the power once more, loses all unsynced changes, and checks the recovery.
+func (e *explorer) crashAgain(at crashPath, changes int, d *memfs.Disk, o diskOwner) {
 	d.Crash(memfs.Lose)
 	next := o.fork()
 	e.count(next, d, false)
-	if err := next.open(e.fs(&tape{disk: d}), d); err != nil {
-		e.fail(at.then(end{at: point{change: changes}, took: []int{0}}), next, "", err)
+	if err := next.open(e.fs(&recordingFS{disk: d}), d); err != nil {
+		e.fail(at.then(runEnd{at: crashPoint{change: changes}, choices: []int{0}}), next, "", err)
 	}
 }
 
 // count counts a state and reports whether its bytes were not seen before.
-func (e *explorer) count(o owner, d *memfs.Disk, first bool) bool {
-	e.counts[states]++
+func (e *explorer) count(o diskOwner, d *memfs.Disk, first bool) bool {
+	e.counts[statesKey]++
 	if first {
-		e.counts[states+": "+o.doing()]++
+		e.counts[statesKey+": "+o.activity()]++
 	} else {
-		e.counts[states+": a start after another crash"]++
+		e.counts[statesKey+": a start after another crash"]++
 	}
 	sum := d.Fingerprint()
 	if _, seen := e.seen[sum]; seen {
 		return false
 	}
 	e.seen[sum] = struct{}{}
-	e.counts[distinct]++
+	e.counts[distinctKey]++
 	return true
 }
 
-// harm tries every kind of damage on the disk of a finished life.
-func (e *explorer) harm(at place, d *memfs.Disk, o owner, batch extent) {
+// tryAllDamage tries every kind of damage on the disk of a finished lifecycle.
+func (e *explorer) tryAllDamage(at crashPath, d *memfs.Disk, o diskOwner, batch extent) {
 	n := 0
-	err := harms(d, batch, e.dice, func(h harm) bool {
-		if n++; h.what != "flip" || n%e.bounds.harms == 0 {
-			e.harmed(at, h, d, o)
+	err := forEachDamage(d, batch, e.rng, func(h damage) bool {
+		if n++; h.kind != "flip" || n%e.bounds.damageEvery == 0 {
+			e.checkDamaged(at, h, d, o)
 		}
 		return e.failed == nil
 	})
@@ -232,25 +235,25 @@ func (e *explorer) harm(at place, d *memfs.Disk, o owner, batch extent) {
 	}
 }
 
-func (e *explorer) stale(at place, before, d *memfs.Disk, o owner, batch extent) {
-	list, err := stale(before, d, batch)
+func (e *explorer) tryStaleSectors(at crashPath, before, d *memfs.Disk, o diskOwner, batch extent) {
+	list, err := staleSectors(before, d, batch)
 	if err != nil {
 		e.fail(at, o, "", err)
 	}
 	for _, h := range list {
-		e.harmed(at, h, d, o)
+		e.checkDamaged(at, h, d, o)
 	}
 }
 
-func (e *explorer) harmed(at place, h harm, d *memfs.Disk, o owner) {
-	disk, err := h.do(d)
+func (e *explorer) checkDamaged(at crashPath, h damage, d *memfs.Disk, o diskOwner) {
+	disk, err := h.apply(d)
 	v := verdict("")
 	if err == nil {
-		v, err = o.fork().harmed(disk, h)
+		v, err = o.fork().checkDamaged(disk, h)
 	}
-	e.counts[damaged]++
-	e.counts[damaged+": "+string(v)]++
+	e.counts[damagedKey]++
+	e.counts[damagedKey+": "+string(v)]++
 	if err != nil {
-		e.fail(at, o, fmt.Sprintf("%s: %v", h.what, h.files), err)
+		e.fail(at, o, fmt.Sprintf("%s: %v", h.kind, h.files), err)
 	}
 }

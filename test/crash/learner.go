@@ -14,63 +14,63 @@ import (
 	"paxos/paxos"
 )
 
-// learnerOwner is a learner with its snapshots. A state must be on the disk once the keeper has confirmed its save. The
-// learner receives one transfer at a time.
+// learnerOwner drives a learner's disk, and knows which snapshots it must hold. A state must be on the disk once the
+// snapshot.Keeper has confirmed its save. The learner receives one transfer at a time.
 type learnerOwner struct {
-	cluster  paxos.ClusterID
-	stores   []paxos.StoreID // one of which is the disk's
-	fresh    paxos.StoreID   // the last that was drawn
-	starting starting
-	bound    bool // the disk is known to belong to the cluster
-	binding  bool // it may
-	sizes    snapshot.Sizes
+	cluster    paxos.ClusterID
+	stores     []paxos.StoreID // the ids that the disk may have
+	lastStore  paxos.StoreID   // the last id that was offered to a blank disk
+	starts     startCounter
+	bound      bool // the disk is known to belong to the cluster
+	maybeBound bool // the disk may belong to the cluster
+	sizes      snapshot.Sizes
 
-	saved  []image // acknowledged, the newest first, two at most
-	saving *image  // under way
-	coming *transfer
-	spoilt []string // the names of snapshots that were harmed in this life
-	under  string
+	saved     []savedSnapshot // acknowledged, the newest first, two at most
+	saving    *savedSnapshot  // the save in progress, or nil
+	incoming  *transfer
+	corrupted []string // the names of the snapshots that corruptNewest has damaged
+	currentOp string
 
 	fs   wal.FS
 	mem  *memfs.Disk
 	disk *node.LearnerDisk
 }
 
-// image is a snapshot. Its digest is zero until the keeper has reported it.
-type image struct {
-	state  toy
+// savedSnapshot is a snapshot's expected content. Its digest is zero until the keeper has reported it.
+type savedSnapshot struct {
+	state  toyState
 	digest paxos.Digest
 }
 
-func (i image) slot() paxos.Slot { return i.state.slot }
+func (i savedSnapshot) slot() paxos.Slot { return i.state.slot }
 
 // transfer is a snapshot on its way from another learner.
 type transfer struct {
-	image image
-	whole paxos.SnapshotPart // all of its bytes
-	sent  int                // at most so many are there
-	next  int                // is asked for next; -1 after a start: not known
+	snapshot savedSnapshot
+	full     paxos.SnapshotPart // a single part with all bytes
+	sent     int                // at most this many bytes are stored
+	next     int                // the offset that the keeper needs next; -1 if unknown, after a start
 }
 
-// toy is a minimal state: a slot and some bytes.
-type toy struct {
+// toyState is a minimal state: a slot and some bytes.
+type toyState struct {
 	slot paxos.Slot
 	body []byte
 }
 
-func (s toy) Applied() paxos.Slot { return s.slot + 1 }
+func (s toyState) Applied() paxos.Slot { return s.slot + 1 }
 
 // Version makes the keeper record the newest version in the identity before its first snapshot.
-func (toy) Version() paxos.Number { return paxos.Reads }
+func (toyState) Version() paxos.Number { return paxos.Reads }
 
-func (s toy) WriteTo(w io.Writer) (int64, error) {
+func (s toyState) WriteTo(w io.Writer) (int64, error) {
 	b := binary.LittleEndian.AppendUint64(nil, uint64(s.slot))
 	b = binary.LittleEndian.AppendUint32(b, uint32(len(s.body)))
 	n, err := w.Write(append(b, s.body...))
 	return int64(n), err
 }
 
-func readToy(r io.Reader) (paxos.State, error) {
+func readToyState(r io.Reader) (paxos.State, error) {
 	var head [12]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
 		return nil, err
@@ -79,57 +79,57 @@ func readToy(r io.Reader) (paxos.State, error) {
 	if n > 1<<20 {
 		return nil, fmt.Errorf("a state of %d bytes", n)
 	}
-	s := toy{paxos.Slot(binary.LittleEndian.Uint64(head[:])), make([]byte, n)}
+	s := toyState{paxos.Slot(binary.LittleEndian.Uint64(head[:])), make([]byte, n)}
 	_, err := io.ReadFull(r, s.body)
 	return s, err
 }
 
-func (l *learnerOwner) fork() owner {
+func (l *learnerOwner) fork() diskOwner {
 	out := *l
 	out.stores = l.stores[:len(l.stores):len(l.stores)]
 	out.saved = l.saved[:len(l.saved):len(l.saved)]
-	out.spoilt = l.spoilt[:len(l.spoilt):len(l.spoilt)]
+	out.corrupted = l.corrupted[:len(l.corrupted):len(l.corrupted)]
 	if l.saving != nil {
 		saving := *l.saving
 		out.saving = &saving
 	}
-	if l.coming != nil {
-		coming := *l.coming
-		out.coming = &coming
+	if l.incoming != nil {
+		incoming := *l.incoming
+		out.incoming = &incoming
 	}
 	out.fs, out.mem, out.disk = nil, nil, nil
 	return &out
 }
 
-func (l *learnerOwner) doing() string { return l.under }
+func (l *learnerOwner) activity() string { return l.currentOp }
 
 func (l *learnerOwner) close() error {
 	if err := l.disk.Close(); err != nil {
-		return objection("close: %v", err)
+		return violationf("close: %v", err)
 	}
 	return nil
 }
 
 func (l *learnerOwner) options(store paxos.StoreID) node.LearnerOptions {
-	return node.LearnerOptions{Node: "l1", Seeds: configuration, FreshStore: store, Decode: readToy, Sizes: l.sizes}
+	return node.LearnerOptions{Node: "l1", Seeds: seeds, FreshStore: store, Decode: readToyState, Sizes: l.sizes}
 }
 
 func (l *learnerOwner) open(fs wal.FS, mem *memfs.Disk) error {
-	l.fs, l.mem, l.under = fs, mem, "start"
-	l.starting.tries++
-	if l.starting.told == 0 {
-		l.fresh++
-		l.stores = append(l.stores, l.fresh)
+	l.fs, l.mem, l.currentOp = fs, mem, "start"
+	l.starts.attempts++
+	if l.starts.reported == 0 {
+		l.lastStore++
+		l.stores = append(l.stores, l.lastStore)
 	}
-	if l.coming != nil {
-		l.coming.next = -1
+	if l.incoming != nil {
+		l.incoming.next = -1
 	}
-	disk, found, err := node.OpenLearnerDisk(fs, dir, l.options(l.fresh))
+	disk, found, err := node.OpenLearnerDisk(fs, dataDir, l.options(l.lastStore))
 	if err != nil {
-		return objection("open: %v", err)
+		return violationf("open: %v", err)
 	}
 	l.disk = disk
-	return l.judge(disk, found)
+	return l.checkRecovery(disk, found)
 }
 
 func (l *learnerOwner) newest() (slot paxos.Slot) {
@@ -140,120 +140,123 @@ func (l *learnerOwner) newest() (slot paxos.Slot) {
 }
 
 func (l *learnerOwner) do(s step) error {
-	switch s.what {
+	switch s.kind {
 	case "restart":
 		if err := l.close(); err != nil {
 			return err
 		}
 		return l.open(l.fs, l.mem)
 	case "adopt":
-		l.under, l.binding = "identity", true
+		l.currentOp, l.maybeBound = "identity", true
 		if err := l.disk.Adopt(l.cluster); err != nil {
-			return objection("adopt: %v", err)
+			return violationf("adopt: %v", err)
 		}
 		l.bound = true
 		return nil
 	case "save":
 		return l.save(s.sizes[0], paxos.Slot(1+s.n))
 	case "part":
-		return l.part(s)
+		return l.sendPart(s)
 	case "rest":
-		for first := true; first || l.coming != nil; first = false {
-			if err := l.part(s); err != nil {
+		for first := true; first || l.incoming != nil; first = false {
+			if err := l.sendPart(s); err != nil {
 				return err
 			}
 		}
 		return nil
 	}
-	return l.spoil()
+	return l.corruptNewest()
 }
 
 func (l *learnerOwner) save(size int, ahead paxos.Slot) error {
 	slot := l.newest() + ahead
-	l.under, l.binding = "snapshot", true
-	l.saving = &image{state: toy{slot, filler(uint64(slot), size)}}
-	answers, err := l.disk.Keeper.Do(paxos.SaveSnapshot{Cluster: l.cluster, Config: configuration.Stamp(), State: l.saving.state})
+	l.currentOp, l.maybeBound = "snapshot", true
+	l.saving = &savedSnapshot{state: toyState{slot, fillerBytes(uint64(slot), size)}}
+	answers, err := l.disk.Keeper.Do(paxos.SaveSnapshot{Cluster: l.cluster, Config: seeds.Stamp(),
+		State: l.saving.state})
 	if err != nil || len(answers) != 1 {
-		return objection("save: %v, %v", answers, err)
+		return violationf("save: %v, %v", answers, err)
 	}
-	return l.isSaved(answers[0])
+	return l.confirmSave(answers[0])
 }
 
-// isSaved handles the keeper's confirmation that the save in progress is durable.
-func (l *learnerOwner) isSaved(answer paxos.Message) error {
-	told, ok := answer.(paxos.SnapshotSaved)
-	if !ok || told.Slot != l.saving.slot() || told.Previous != l.newest() {
-		return objection("the snapshot of slot %d follows that of slot %d, and the keeper answers %+v", l.saving.slot(), l.newest(), answer)
+// confirmSave handles the keeper's confirmation that the save in progress is durable.
+func (l *learnerOwner) confirmSave(answer paxos.Message) error {
+	saved, ok := answer.(paxos.SnapshotSaved)
+	if !ok || saved.Slot != l.saving.slot() || saved.Previous != l.newest() {
+		return violationf("the snapshot of slot %d follows that of slot %d, and the keeper answers %+v",
+			l.saving.slot(), l.newest(), answer)
 	}
-	l.saving.digest = told.Digest
-	l.keep(*l.saving)
+	l.saving.digest = saved.Digest
+	l.addSaved(*l.saving)
 	l.bound = true
 	return nil
 }
 
-// keep makes an image the newest, and ends any work that could only yield an older one.
-func (l *learnerOwner) keep(i image) {
-	list := []image{i}
+// addSaved records the newest snapshot, and abandons any save or transfer that could only yield an older one.
+func (l *learnerOwner) addSaved(i savedSnapshot) {
+	list := []savedSnapshot{i}
 	l.saved = append(list, l.saved[:min(1, len(l.saved))]...)
 	l.saving = nil
-	if l.coming != nil && l.coming.image.slot() <= i.slot() {
-		l.coming = nil
+	if l.incoming != nil && l.incoming.snapshot.slot() <= i.slot() {
+		l.incoming = nil
 	}
 }
 
-// part passes some bytes of the incoming snapshot to the keeper. After a restart the stored length is unknown, so the
-// first part is offered again, and the keeper replies with the offset that it needs.
-func (l *learnerOwner) part(s step) error {
-	if l.coming == nil {
-		if err := l.fetch(s); err != nil {
+// sendPart passes some bytes of the incoming snapshot to the keeper. After a restart the stored length is unknown, so
+// the first part is offered again, and the keeper replies with the offset that it needs.
+func (l *learnerOwner) sendPart(s step) error {
+	if l.incoming == nil {
+		if err := l.beginTransfer(s); err != nil {
 			return err
 		}
 	}
-	c := l.coming
-	l.under, l.binding = "transfer", true
-	part, size := c.whole, len(c.whole.Bytes)
+	c := l.incoming
+	l.currentOp, l.maybeBound = "transfer", true
+	part, size := c.full, len(c.full.Bytes)
 	from := max(c.next, 0)
 	to := min(size, from+max(s.n, 1))
 	part.Offset, part.Bytes = paxos.Number(from), part.Bytes[from:to]
 	if c.sent = max(c.sent, to); c.sent == size {
-		l.saving = &image{state: c.image.state, digest: c.image.digest}
+		l.saving = &savedSnapshot{state: c.snapshot.state, digest: c.snapshot.digest}
 	}
 	answers, err := l.disk.Keeper.Do(paxos.WritePart{From: "l2", Part: part})
 	if err != nil || len(answers) == 0 {
-		return objection("a part: %v, %v", answers, err)
+		return violationf("a part: %v, %v", answers, err)
 	}
 	written, ok := answers[len(answers)-1].(paxos.PartWritten)
 	switch {
-	case !ok || written.From != "l2" || written.Slot != c.image.slot() || written.Damaged != "":
-		return objection("a part is answered by %+v", answers)
+	case !ok || written.From != "l2" || written.Slot != c.snapshot.slot() || written.Damaged != "":
+		return violationf("a part is answered by %+v", answers)
 	case written.State == nil && (int(written.Next) > c.sent || int(written.Next) >= size || len(answers) != 1):
-		return objection("%d bytes of %d were sent, and the keeper answers %+v", c.sent, size, answers)
+		return violationf("%d bytes of %d were sent, and the keeper answers %+v", c.sent, size, answers)
 	case written.State == nil:
 		// Bytes that the keeper did not accept are not stored, and nothing is saved without the last byte. So a restart
 		// must not find this snapshot.
 		c.next, c.sent, l.saving = int(written.Next), int(written.Next), nil
 		return nil
-	case len(answers) != 2 || l.saving == nil || !same(written.State, c.image.state):
-		return objection("%d bytes of %d were sent, and the keeper has another state than that: %+v", c.sent, size, answers)
+	case len(answers) != 2 || l.saving == nil || !sameToyState(written.State, c.snapshot.state):
+		return violationf("%d bytes of %d were sent, and the keeper has another state than that: %+v", c.sent, size,
+			answers)
 	}
-	return l.isSaved(answers[0])
+	return l.confirmSave(answers[0])
 }
 
-// fetch creates another learner with a newer snapshot.
-func (l *learnerOwner) fetch(s step) error {
+// beginTransfer saves a newer snapshot at another learner, and makes it the incoming transfer.
+func (l *learnerOwner) beginTransfer(s step) error {
 	size := 900
 	if len(s.sizes) > 0 {
 		size = s.sizes[0]
 	}
 	slot := l.newest() + 3
-	state := toy{slot, filler(uint64(slot), size)}
-	disk := memfs.NewWith(dir)
-	k, _, err := snapshot.Open(snapshot.Options{FS: disk, Dir: dir, Cluster: l.cluster, Decode: readToy,
+	state := toyState{slot, fillerBytes(uint64(slot), size)}
+	disk := memfs.NewWith(dataDir)
+	k, _, err := snapshot.Open(snapshot.Options{FS: disk, Dir: dataDir, Cluster: l.cluster, Decode: readToyState,
 		Sizes: l.sizes})
 	if err != nil {
 		return err
 	}
-	if _, err := k.Do(paxos.SaveSnapshot{Cluster: l.cluster, Config: configuration.Stamp(), State: state}); err != nil {
+	if _, err := k.Do(paxos.SaveSnapshot{Cluster: l.cluster, Config: seeds.Stamp(), State: state}); err != nil {
 		return err
 	}
 	answers, err := k.Do(paxos.ReadPart{To: "l1"})
@@ -261,57 +264,65 @@ func (l *learnerOwner) fetch(s step) error {
 		return err
 	}
 	whole := answers[0].(paxos.PartRead).Part
-	l.coming = &transfer{image: image{state, whole.Digest}, whole: whole}
+	l.incoming = &transfer{snapshot: savedSnapshot{state, whole.Digest}, full: whole}
 	return nil
 }
 
-func same(have paxos.State, want toy) bool {
-	s, ok := have.(toy)
+func sameToyState(have paxos.State, want toyState) bool {
+	s, ok := have.(toyState)
 	return ok && s.slot == want.slot && bytes.Equal(s.body, want.body)
 }
 
-// spoil harms the newest snapshot while the learner is down, and starts it again.
-func (l *learnerOwner) spoil() error {
+// corruptNewest damages the newest snapshot while the learner is down, and starts the learner again.
+func (l *learnerOwner) corruptNewest() error {
 	if err := l.close(); err != nil {
 		return err
 	}
 	if len(l.saved) > 0 {
 		name := snapshotName(l.newest())
-		b, err := l.mem.Content(dir + "/" + name)
+		b, err := l.mem.Content(dataDir + "/" + name)
 		if err != nil {
-			return objection("the newest snapshot is not there: %v", err)
+			return violationf("the newest snapshot is not there: %v", err)
 		}
 		b[len(b)/2] ^= 4
-		if err := l.mem.Put(dir+"/"+name, b); err != nil {
+		if err := l.mem.Put(dataDir+"/"+name, b); err != nil {
 			return err
 		}
-		l.saved, l.spoilt = l.saved[1:], append(l.spoilt, name)
+		l.saved, l.corrupted = l.saved[1:], append(l.corrupted, name)
 	}
 	return l.open(l.fs, l.mem)
 }
 
-// learnerLife generates a life. That of seed 0 adopts its cluster, and saves snapshots of no, one and many chunks until
-// some are pruned. It receives two in parts with restarts in between, abandons a third, and twice finds its newest one
-// damaged.
-func learnerLife(seed uint64, dice *rand.Rand) life {
-	l := &learnerOwner{cluster: clusterOf(seed), fresh: paxos.StoreID(seed<<20 | 1<<10), sizes: snapshot.Sizes{Chunk: 600, Sync: 1500}}
-	after := []step{{what: "rest", n: 700}, {what: "save", sizes: []int{700}}}
+// learnerLifecycle generates a learner's steps. Seed 0 is handwritten: the learner adopts its cluster, and saves
+// snapshots of no, one and many chunks until some are pruned. It receives two in parts with restarts in between,
+// abandons a third, and twice finds its newest snapshot damaged.
+//
+// The step "part" sends n bytes of a transfer, "rest" sends all remaining parts, and "spoil" is corruptNewest.
+func learnerLifecycle(seed uint64, rng *rand.Rand) lifecycle {
+	l := &learnerOwner{cluster: clusterOf(seed), lastStore: paxos.StoreID(seed<<20 | 1<<10),
+		sizes: snapshot.Sizes{Chunk: 600, Sync: 1500}}
+	after := []step{{kind: "rest", n: 700}, {kind: "save", sizes: []int{700}}}
 	if seed == 0 {
-		return life{l, []step{
-			{what: "restart"}, {what: "adopt"}, {what: "save", sizes: []int{0}}, {what: "save", sizes: []int{500}, n: 4}, {what: "restart"},
-			{what: "save", sizes: []int{3100}}, {what: "part", sizes: []int{2500}, n: 700}, {what: "part", n: 100}, {what: "restart"}, {what: "part", n: 900},
-			{what: "rest", n: 511}, {what: "spoil"}, {what: "save", sizes: []int{40}}, {what: "part", sizes: []int{900}, n: 300}, {what: "restart"},
-			{what: "save", sizes: []int{1300}, n: 9}, {what: "rest", sizes: []int{1800}, n: 1 << 20}, {what: "spoil"}, {what: "save", sizes: []int{800}}, {what: "part", sizes: []int{1100}, n: 650},
+		return lifecycle{l, []step{
+			{kind: "restart"}, {kind: "adopt"}, {kind: "save", sizes: []int{0}},
+			{kind: "save", sizes: []int{500}, n: 4}, {kind: "restart"},
+			{kind: "save", sizes: []int{3100}}, {kind: "part", sizes: []int{2500}, n: 700}, {kind: "part", n: 100},
+			{kind: "restart"}, {kind: "part", n: 900},
+			{kind: "rest", n: 511}, {kind: "spoil"}, {kind: "save", sizes: []int{40}},
+			{kind: "part", sizes: []int{900}, n: 300}, {kind: "restart"},
+			{kind: "save", sizes: []int{1300}, n: 9}, {kind: "rest", sizes: []int{1800}, n: 1 << 20}, {kind: "spoil"},
+			{kind: "save", sizes: []int{800}}, {kind: "part", sizes: []int{1100}, n: 650},
 		}, after}
 	}
-	l.sizes = snapshot.Sizes{Chunk: 100 + dice.IntN(1000), Sync: 300 + dice.IntN(3000)}
+	l.sizes = snapshot.Sizes{Chunk: 100 + rng.IntN(1000), Sync: 300 + rng.IntN(3000)}
 	var steps []step
-	for range 7 + dice.IntN(8) {
-		what := []string{"adopt", "save", "save", "save", "part", "part", "part", "rest", "restart", "spoil"}[dice.IntN(10)]
-		steps = append(steps, step{what, []int{dice.IntN(1 + dice.IntN(4000))}, 1 + dice.IntN(1200)})
+	for range 7 + rng.IntN(8) {
+		what := []string{"adopt", "save", "save", "save", "part", "part", "part", "rest", "restart",
+			"spoil"}[rng.IntN(10)]
+		steps = append(steps, step{what, []int{rng.IntN(1 + rng.IntN(4000))}, 1 + rng.IntN(1200)})
 		if what == "save" {
-			steps[len(steps)-1].n = dice.IntN(6)
+			steps[len(steps)-1].n = rng.IntN(6)
 		}
 	}
-	return life{l, append(steps, step{"save", []int{dice.IntN(1500)}, 0}), after}
+	return lifecycle{l, append(steps, step{"save", []int{rng.IntN(1500)}, 0}), after}
 }

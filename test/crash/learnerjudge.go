@@ -13,44 +13,46 @@ import (
 	"paxos/paxos"
 )
 
-// judge compares the recovered state with the expected one, and expects the recovered state from then on.
-func (l *learnerOwner) judge(disk *node.LearnerDisk, found snapshot.Found) error {
-	if err := l.starting.is(disk.Starts()); err != nil {
+// checkRecovery compares the recovered state with the expected one, and expects the recovered state from then on.
+func (l *learnerOwner) checkRecovery(disk *node.LearnerDisk, found snapshot.Found) error {
+	if err := l.starts.check(disk.Starts()); err != nil {
 		return err
 	}
 	if !slices.Contains(l.stores, disk.Store()) {
-		return objection("the store is %v, and was %v", disk.Store(), l.stores)
+		return violationf("the store is %v, and was %v", disk.Store(), l.stores)
 	}
 	l.stores = []paxos.StoreID{disk.Store()}
 	switch disk.Cluster() {
 	case l.cluster:
-		if !l.binding {
-			return objection("the disk belongs to cluster %v, which nobody adopted", disk.Cluster())
+		if !l.maybeBound {
+			return violationf("the disk belongs to cluster %v, which nobody adopted", disk.Cluster())
 		}
 		l.bound = true
 	case paxos.ClusterID{}:
 		if l.bound {
-			return objection("the disk has forgotten its cluster")
+			return violationf("the disk has forgotten its cluster")
 		}
-		l.binding = false
+		l.maybeBound = false
 	default:
-		return objection("the disk belongs to cluster %v, and should to %v", disk.Cluster(), l.cluster)
+		return violationf("the disk belongs to cluster %v, and should to %v", disk.Cluster(), l.cluster)
 	}
-	if len(found.Damaged) > 1 || len(found.Damaged) == 1 && (len(l.spoilt) == 0 || !strings.Contains(found.Damaged[0], l.spoilt[len(l.spoilt)-1])) {
-		return objection("snapshots are said to be damaged that only lost their power: %q (harmed: %q)", found.Damaged, l.spoilt)
+	if len(found.Damaged) > 1 || len(found.Damaged) == 1 &&
+		(len(l.corrupted) == 0 || !strings.Contains(found.Damaged[0], l.corrupted[len(l.corrupted)-1])) {
+		return violationf("snapshots are said to be damaged that only lost their power: %q (harmed: %q)", found.Damaged,
+			l.corrupted)
 	}
 	if l.saving != nil && found.Kept.Slot == l.saving.slot() {
-		l.keep(*l.saving)
+		l.addSaved(*l.saving)
 	}
 	l.saving = nil
-	if err := l.holds(found); err != nil {
+	if err := l.checkSnapshots(found); err != nil {
 		return err
 	}
-	return l.tidy()
+	return l.checkNoStrayFiles()
 }
 
-// holds checks that the newest snapshots are the expected ones, and are complete.
-func (l *learnerOwner) holds(found snapshot.Found) error {
+// checkSnapshots checks that the newest snapshots are the expected ones, and are complete.
+func (l *learnerOwner) checkSnapshots(found snapshot.Found) error {
 	var want paxos.SnapshotSaved
 	if len(l.saved) > 0 {
 		want.Slot, want.Digest = l.saved[0].slot(), l.saved[0].digest
@@ -59,106 +61,108 @@ func (l *learnerOwner) holds(found snapshot.Found) error {
 		want.Previous = l.saved[1].slot()
 	}
 	if want.Slot != 0 && want.Digest == (paxos.Digest{}) {
-		content, err := l.mem.Content(path.Join(dir, snapshotName(want.Slot)))
+		content, err := l.mem.Content(path.Join(dataDir, snapshotName(want.Slot)))
 		if err != nil || len(content) < 48 {
-			return objection("the snapshot of slot %d: %v", want.Slot, err)
+			return violationf("the snapshot of slot %d: %v", want.Slot, err)
 		}
 		want.Digest = sha256.Sum256(content[:len(content)-48])
 		l.saved[0].digest = want.Digest
 	}
 	if found.Kept != want {
-		return objection("the snapshots found are %+v, and should be %+v", found.Kept, want)
+		return violationf("the snapshots found are %+v, and should be %+v", found.Kept, want)
 	}
 	if want.Slot == 0 {
 		if found.State != nil {
-			return objection("there is a state, and nobody saved one")
+			return violationf("there is a state, and nobody saved one")
 		}
 		return nil
 	}
-	if !same(found.State, l.saved[0].state) {
-		return objection("the state of slot %d is not what was saved", want.Slot)
+	if !sameToyState(found.State, l.saved[0].state) {
+		return violationf("the state of slot %d is not what was saved", want.Slot)
 	}
 	return nil
 }
 
 func snapshotName(slot paxos.Slot) string { return fmt.Sprintf("%016x.snapshot", uint64(slot)) }
 
-// tidy checks that the disk has only the two newest snapshots and the one in progress.
-func (l *learnerOwner) tidy() error {
+// checkNoStrayFiles checks that the disk has only the two newest snapshots and the one in progress.
+func (l *learnerOwner) checkNoStrayFiles() error {
 	var want []string
 	for _, i := range l.saved {
 		want = append(want, snapshotName(i.slot()))
 	}
 	slices.Sort(want)
-	if have := named(l.mem, ".snapshot"); !slices.Equal(have, want) {
-		return objection("the snapshots there are %v, and should be %v", have, want)
+	if have := filesWithSuffix(l.mem, ".snapshot"); !slices.Equal(have, want) {
+		return violationf("the snapshots there are %v, and should be %v", have, want)
 	}
-	if temps := named(l.mem, ".tmp"); len(temps) > 0 {
-		return objection("%v is left of a crash", temps)
+	if temps := filesWithSuffix(l.mem, ".tmp"); len(temps) > 0 {
+		return violationf("%v is left of a crash", temps)
 	}
-	if incoming := named(l.mem, ".incoming"); len(incoming) > 1 || len(incoming) == 1 && l.coming == nil {
-		return objection("%v is there, and what is on its way is %v", incoming, l.coming)
+	if incoming := filesWithSuffix(l.mem, ".incoming"); len(incoming) > 1 || len(incoming) == 1 && l.incoming == nil {
+		return violationf("%v is there, and what is on its way is %v", incoming, l.incoming)
 	}
 	return nil
 }
 
-// harmed checks a damaged disk. The learner must recover the same state, refuse the disk and name a file, or report a
-// damaged snapshot and use the previous one. A removed snapshot may go unnoticed, because the log reaches back to the
-// previous one. A damaged transfer must still end with the whole state.
-func (l *learnerOwner) harmed(mem *memfs.Disk, h harm) (verdict, error) {
-	disk, found, err := node.OpenLearnerDisk(mem, dir, l.options(1))
+// checkDamaged checks a damaged disk. The learner must recover the same state, refuse the disk and name a file, or
+// report a damaged snapshot and use the previous one. A removed snapshot may go unnoticed, because the log reaches back
+// to the previous one. A damaged transfer must still end with the whole state.
+func (l *learnerOwner) checkDamaged(mem *memfs.Disk, h damage) (verdict, error) {
+	disk, found, err := node.OpenLearnerDisk(mem, dataDir, l.options(1))
 	if err != nil {
 		if !slices.ContainsFunc(h.files, func(f string) bool { return strings.Contains(err.Error(), path.Base(f)) }) {
-			return "", objection("%v was harmed, and the reason given is: %v", h.files, err)
+			return "", violationf("%v was harmed, and the reason given is: %v", h.files, err)
 		}
 		return refusedDisk, nil
 	}
-	if disk.Starts() != l.starting.told+1 || disk.Store() != l.stores[0] || l.bound != (disk.Cluster() == l.cluster) {
-		return "", objection("start %d of store %v of cluster %v", disk.Starts(), disk.Store(), disk.Cluster())
+	if disk.Starts() != l.starts.reported+1 || disk.Store() != l.stores[0] || l.bound != (disk.Cluster() == l.cluster) {
+		return "", violationf("start %d of store %v of cluster %v", disk.Starts(), disk.Store(), disk.Cluster())
 	}
-	l.starting.told++
+	l.starts.reported++
 	l.mem, l.disk = mem, disk
-	verdict := asBefore
+	verdict := sameState
 	for _, file := range h.files {
-		said := slices.ContainsFunc(found.Damaged, func(s string) bool { return strings.Contains(s, path.Base(file)) })
-		if said || h.missing && strings.HasSuffix(file, ".snapshot") {
+		reported := slices.ContainsFunc(found.Damaged,
+			func(s string) bool { return strings.Contains(s, path.Base(file)) })
+		if reported || h.missing && strings.HasSuffix(file, ".snapshot") {
 			verdict = refusedFile
-			l.saved = slices.DeleteFunc(slices.Clone(l.saved), func(i image) bool { return snapshotName(i.slot()) == path.Base(file) })
+			l.saved = slices.DeleteFunc(slices.Clone(l.saved),
+				func(i savedSnapshot) bool { return snapshotName(i.slot()) == path.Base(file) })
 		}
 	}
-	if err := l.holds(found); err != nil {
+	if err := l.checkSnapshots(found); err != nil {
 		return "", err
 	}
-	if l.coming == nil {
+	if l.incoming == nil {
 		return verdict, nil
 	}
-	l.coming.next = -1
-	return verdict, l.finish()
+	l.incoming.next = -1
+	return verdict, l.finishTransfer()
 }
 
-// finish completes a transfer whose stored part may be damaged. The keeper must report and discard a damaged transfer,
-// which is then requested again.
-func (l *learnerOwner) finish() error {
-	whole := l.coming.whole
+// finishTransfer completes a transfer whose stored part may be damaged. The keeper must report and discard a damaged
+// transfer, which is then requested again.
+func (l *learnerOwner) finishTransfer() error {
+	whole := l.incoming.full
 	next, size := 0, len(whole.Bytes)
 	for tries := 0; tries < 10; tries++ {
 		part := whole
 		part.Offset, part.Bytes = paxos.Number(next), whole.Bytes[next:]
 		answers, err := l.disk.Keeper.Do(paxos.WritePart{From: "l2", Part: part})
 		if err != nil || len(answers) == 0 {
-			return objection("a part: %v, %v", answers, err)
+			return violationf("a part: %v, %v", answers, err)
 		}
 		written := answers[len(answers)-1].(paxos.PartWritten)
 		switch {
 		case written.State != nil:
-			if !same(written.State, l.coming.image.state) {
-				return objection("the transfer ended with another state")
+			if !sameToyState(written.State, l.incoming.snapshot.state) {
+				return violationf("the transfer ended with another state")
 			}
 			return nil
 		case int(written.Next) >= size:
-			return objection("the keeper asks for byte %d of %d", written.Next, size)
+			return violationf("the keeper asks for byte %d of %d", written.Next, size)
 		}
 		next = int(written.Next)
 	}
-	return objection("the transfer does not end")
+	return violationf("the transfer does not end")
 }

@@ -11,56 +11,56 @@ import (
 	"paxos/paxos"
 )
 
-const dir = "/data"
+const dataDir = "/data"
 
-// An owner is a node with a disk, and the expected content of that disk: the acknowledged writes and those in progress.
-// The expectation comes from the owner's requests and their answers, never from the disk.
-type owner interface {
+// A diskOwner is a node with a disk, and the expected content of that disk: the acknowledged writes and the writes in
+// progress. The expectation comes from the node's requests and their results, never from the disk.
+type diskOwner interface {
 	// fork returns an owner with the same expectation and no open files.
-	fork() owner
+	fork() diskOwner
 	// open starts the node on a disk, checks the recovered state, and expects that state from then on. The node uses
 	// fs; the disk itself serves only to inspect names and bytes. An error is a failed check.
 	open(fs wal.FS, disk *memfs.Disk) error
-	// do takes a step of a life. An error is a failed check.
+	// do performs one step. An error is a failed check.
 	do(step) error
 	close() error
-	// doing names the kind of operation in progress, for the totals.
-	doing() string
-	// harmed starts the node on its disk, which was damaged after it was closed, and returns the result. An error is a
-	// failed check.
-	harmed(disk *memfs.Disk, h harm) (verdict, error)
+	// activity names the kind of operation in progress, for the totals.
+	activity() string
+	// checkDamaged starts the node on its disk, which was damaged after it was closed, and returns the result. An error
+	// is a failed check.
+	checkDamaged(disk *memfs.Disk, h damage) (verdict, error)
 }
 
 // step is one action of an owner. The meaning of its numbers depends on its kind.
 type step struct {
-	what  string
+	kind  string
 	sizes []int // of values or states, in bytes
 	n     int
 }
 
-// String shows the step to a person.
-func (s step) String() string { return fmt.Sprintf("%s%v%d", s.what, s.sizes, s.n) }
+// String formats the step for messages.
+func (s step) String() string { return fmt.Sprintf("%s%v%d", s.kind, s.sizes, s.n) }
 
-// life is an owner in its initial state, and the steps that it will take.
-type life struct {
-	owner owner
-	steps []step
-	after []step // what is done after a recovery
+// lifecycle is an owner in its initial state, and the steps that it will take.
+type lifecycle struct {
+	owner         diskOwner
+	steps         []step
+	afterRecovery []step // the steps after each recovery
 }
 
-// kinds are the kinds of life, each generated from a seed. Seed 0 has every step in a fixed order; others are random.
-var kinds = map[string]func(seed uint64, dice *rand.Rand) life{
-	"acceptor": acceptorLife,
-	"learner":  learnerLife,
-	"packs":    packsLife,
+// lifecycleKinds has a generator for each kind of node. Seed 0 has every step in a fixed order; other seeds are random.
+var lifecycleKinds = map[string]func(seed uint64, rng *rand.Rand) lifecycle{
+	"acceptor": acceptorLifecycle,
+	"learner":  learnerLifecycle,
+	"packs":    packsLifecycle,
 }
 
-func birth(kind string, seed uint64) life {
-	return kinds[kind](seed, rand.New(rand.NewPCG(seed, uint64(len(kind)))))
+func newLifecycle(kind string, seed uint64) lifecycle {
+	return lifecycleKinds[kind](seed, rand.New(rand.NewPCG(seed, uint64(len(kind)))))
 }
 
-// named returns the sorted names in the data directory that have a suffix.
-func named(d *memfs.Disk, suffix string) (list []string) {
+// filesWithSuffix returns the sorted names in the data directory that have a suffix.
+func filesWithSuffix(d *memfs.Disk, suffix string) (list []string) {
 	for _, name := range d.Files() {
 		if strings.HasSuffix(name, suffix) {
 			list = append(list, path.Base(name))
@@ -69,11 +69,11 @@ func named(d *memfs.Disk, suffix string) (list []string) {
 	return list
 }
 
-func objection(format string, args ...any) error { return fmt.Errorf(format, args...) }
+func violationf(format string, args ...any) error { return fmt.Errorf(format, args...) }
 
-var configuration = paxos.Seeds{Acceptors: []paxos.NodeID{"a1", "a2", "a3"}, Learners: []paxos.NodeID{"l1", "l2"}}
+var seeds = paxos.Seeds{Acceptors: []paxos.NodeID{"a1", "a2", "a3"}, Learners: []paxos.NodeID{"l1", "l2"}}
 
-// clusterOf makes the disks of two lives differ in every file.
+// clusterOf derives a cluster id from a seed, so that the disks of two seeds differ in every file.
 func clusterOf(seed uint64) (c paxos.ClusterID) {
 	for i := range 8 {
 		c[i] = byte(seed >> (8 * i))
@@ -82,8 +82,8 @@ func clusterOf(seed uint64) (c paxos.ClusterID) {
 	return c
 }
 
-// filler returns n bytes that depend on a number. For every third number they are zero, like an unwritten disk.
-func filler(number uint64, n int) []byte {
+// fillerBytes returns n bytes that depend on a number. For every third number they are zero, like an unwritten disk.
+func fillerBytes(number uint64, n int) []byte {
 	b := make([]byte, n)
 	if number%3 == 0 {
 		return b
@@ -96,17 +96,18 @@ func filler(number uint64, n int) []byte {
 	return b
 }
 
-// starting tracks the count of starts that a disk should have.
-type starting struct {
-	told  uint64 // the highest count that a start gave
-	tries uint64 // starts since then that may be counted
+// startCounter tracks the count of starts that a disk should have.
+type startCounter struct {
+	reported uint64 // the highest count that a start has returned
+	attempts uint64 // starts attempted since then, which the disk may have counted
 }
 
-// is checks and records the count that a start returned.
-func (s *starting) is(count uint64) error {
-	if count <= s.told || count > s.told+s.tries {
-		return objection("start %d was told before, %d more were tried, and this one calls itself start %d", s.told, s.tries, count)
+// check checks and records the count that a start returned.
+func (s *startCounter) check(count uint64) error {
+	if count <= s.reported || count > s.reported+s.attempts {
+		return violationf("start %d was told before, %d more were tried, and this one calls itself start %d",
+			s.reported, s.attempts, count)
 	}
-	s.told, s.tries = count, 0
+	s.reported, s.attempts = count, 0
 	return nil
 }

@@ -18,7 +18,7 @@ import (
 
 // packsOwner is a learner of the real store, whose values move to tiny packs. It saves, fetches and imports states.
 type packsOwner struct {
-	packsKnowledge
+	packsExpectation
 	fs      wal.FS
 	mem     *memfs.Disk
 	keeper  *snapshot.Keeper
@@ -26,52 +26,52 @@ type packsOwner struct {
 	machine *kv.Machine
 }
 
-// packsKnowledge is the part of a packsOwner that outlives a crash.
-type packsKnowledge struct {
-	script           *script
+// packsExpectation is the part of a packsOwner that outlives a crash.
+type packsExpectation struct {
+	script           *logScript
 	starts           uint64
 	newest, previous paxos.Slot // acknowledged
-	saving           paxos.Slot // under way, or 0
-	under            string
+	saving           paxos.Slot // the slot of the save in progress, or 0
+	currentOp        string
 }
 
-func (o *packsOwner) fork() owner   { return &packsOwner{packsKnowledge: o.packsKnowledge} }
-func (o *packsOwner) doing() string { return o.under }
-func (o *packsOwner) close() error  { return o.keeper.Close() }
+func (o *packsOwner) fork() diskOwner  { return &packsOwner{packsExpectation: o.packsExpectation} }
+func (o *packsOwner) activity() string { return o.currentOp }
+func (o *packsOwner) close() error     { return o.keeper.Close() }
 
 func (o *packsOwner) open(fs wal.FS, mem *memfs.Disk) (err error) {
-	o.fs, o.mem, o.under, o.machine = fs, mem, "start", kv.New()
+	o.fs, o.mem, o.currentOp, o.machine = fs, mem, "start", kv.New()
 	o.starts++
 	var found snapshot.Found
 	if o.keeper, o.shelf, found, err = o.script.open(fs, o.starts); err != nil {
-		return objection("open: %v", err)
+		return violationf("open: %v", err)
 	}
 	if o.saving != 0 && found.Kept.Slot == o.saving {
 		o.newest, o.previous = o.saving, o.newest
 	}
 	if o.saving = 0; found.Kept.Slot != o.newest || found.Kept.Previous != o.previous || len(found.Damaged) > 0 {
-		return objection("slots %d and %d were saved, and it finds %+v %q",
+		return violationf("slots %d and %d were saved, and it finds %+v %q",
 			o.newest, o.previous, found.Kept, found.Damaged)
 	}
 	if err := o.script.check(found.State, o.newest); err != nil || found.State == nil {
 		return err
 	}
 	if o.shelf.Stats().Flaws > 0 {
-		return objection("a copy of a pack is damaged, and has only lost its power")
+		return violationf("a copy of a pack is damaged, and has only lost its power")
 	}
 	return errors.Join(o.checkFallbacks(), o.machine.Restore(found.State))
 }
 
-// checkFallbacks demands that the previous root is whole, and that the twins alone hold all values.
+// checkFallbacks checks that the previous root is intact, and that the twins alone hold all values.
 func (o *packsOwner) checkFallbacks() error {
 	without := func(suffix string, want paxos.Slot) (err error) {
 		disk := o.mem.Clone()
-		for _, name := range named(disk, suffix) {
-			err = errors.Join(err, disk.Remove(path.Join(dir, name)))
+		for _, name := range filesWithSuffix(disk, suffix) {
+			err = errors.Join(err, disk.Remove(path.Join(dataDir, name)))
 		}
-		_, _, found, later := o.script.open(disk, 0)
-		if err = errors.Join(err, later, o.script.check(found.State, want)); err != nil {
-			return objection("without *%s: %v %q", suffix, err, found.Damaged)
+		_, _, found, laterErr := o.script.open(disk, 0)
+		if err = errors.Join(err, laterErr, o.script.check(found.State, want)); err != nil {
+			return violationf("without *%s: %v %q", suffix, err, found.Damaged)
 		}
 		return nil
 	}
@@ -85,9 +85,9 @@ func (o *packsOwner) checkFallbacks() error {
 }
 
 func (o *packsOwner) do(s step) error {
-	switch s.what {
+	switch s.kind {
 	case "save":
-		o.under, o.saving = "save", o.newest+paxos.Slot(s.n)
+		o.currentOp, o.saving = "save", o.newest+paxos.Slot(s.n)
 		return o.noteSaved(o.script.save(o.keeper, o.machine, o.saving))
 	case "import":
 		return o.importState(o.newest + paxos.Slot(s.n))
@@ -100,10 +100,10 @@ func (o *packsOwner) do(s step) error {
 // noteSaved handles the keeper's answers once the save in progress is durable.
 func (o *packsOwner) noteSaved(answers []paxos.Message, err error) error {
 	if err != nil {
-		return objection("slot %d: %v", o.saving, err)
+		return violationf("slot %d: %v", o.saving, err)
 	}
-	if told, _ := answers[0].(paxos.SnapshotSaved); told.Slot != o.saving || told.Previous != o.newest {
-		return objection("slot %d follows slot %d, and the keeper answers %+v", o.saving, o.newest, answers)
+	if saved, _ := answers[0].(paxos.SnapshotSaved); saved.Slot != o.saving || saved.Previous != o.newest {
+		return violationf("slot %d follows slot %d, and the keeper answers %+v", o.saving, o.newest, answers)
 	}
 	o.newest, o.previous, o.saving = o.saving, o.newest, 0
 	return nil
@@ -111,29 +111,29 @@ func (o *packsOwner) noteSaved(answers []paxos.Message, err error) error {
 
 // importState streams a backup into packs, and saves it.
 func (o *packsOwner) importState(slot paxos.Slot) error {
-	o.under, o.saving = "import", slot
+	o.currentOp, o.saving = "import", slot
 	if err := o.script.extend(slot); err != nil {
 		return err
 	}
 	view, release, err := o.shelf.Import(bytes.NewReader(o.script.states[slot-1]), func(int64) error { return nil })
 	if err != nil {
-		return objection("import: %v", err)
+		return violationf("import: %v", err)
 	}
 	err = o.noteSaved(o.keeper.Do(paxos.SaveSnapshot{Cluster: o.script.cluster, State: view}))
 	return errors.Join(err, release(), o.machine.Restore(view))
 }
 
-// fetch takes the other learner's next state. The step "parts" stops after s.n parts.
+// fetch transfers the other learner's next state. The step "parts" stops after s.n parts.
 func (o *packsOwner) fetch(s step) error {
-	const partBytes, mostParts = 700, 500
-	o.under, o.saving = "transfer", (o.newest/sourceEvery+1)*sourceEvery
+	const partBytes, maxParts = 700, 500
+	o.currentOp, o.saving = "transfer", (o.newest/sourceEvery+1)*sourceEvery
 	source, err := o.script.source(o.saving)
 	if err != nil {
 		return err
 	}
 	var written paxos.PartWritten
-	for parts := range mostParts {
-		if s.what == "parts" && parts == s.n {
+	for parts := range maxParts {
+		if s.kind == "parts" && parts == s.n {
 			o.saving = 0
 			return nil
 		}
@@ -144,22 +144,22 @@ func (o *packsOwner) fetch(s step) error {
 		part := answers[0].(paxos.PartRead).Part
 		part.Bytes = part.Bytes[:min(len(part.Bytes), partBytes)]
 		if answers, err = o.keeper.Do(paxos.WritePart{From: "l2", Part: part}); err != nil {
-			return objection("a part: %v", err)
+			return violationf("a part: %v", err)
 		}
 		if written = answers[len(answers)-1].(paxos.PartWritten); written.State == nil {
 			continue
 		}
-		if s.what != "fetch and ignore" {
+		if s.kind != "fetch and ignore" {
 			err = o.machine.Restore(written.State)
 		}
 		return o.noteSaved(answers, errors.Join(err, o.script.check(written.State, o.saving)))
 	}
-	return objection("the transfer does not end: %+v", written)
+	return violationf("the transfer does not end: %+v", written)
 }
 
-// harmed allows no wrong value. The learner may report a value as missing, or fall back to an older state or to none.
-// With twins, harm to one copy of a pack must have no effect.
-func (o *packsOwner) harmed(mem *memfs.Disk, h harm) (verdict, error) {
+// checkDamaged checks that a damaged disk yields no wrong value. The learner may report a value as missing, or fall
+// back to an older state or to none. With twins, damage to one copy of a pack must have no effect.
+func (o *packsOwner) checkDamaged(mem *memfs.Disk, h damage) (verdict, error) {
 	suffix := path.Ext(h.files[0])
 	harmless := o.script.twins && (suffix == snapshot.FileSuffix || suffix == snapshot.TwinSuffix)
 	_, _, found, err := o.script.open(mem, 0)
@@ -170,36 +170,36 @@ func (o *packsOwner) harmed(mem *memfs.Disk, h harm) (verdict, error) {
 	case errors.Is(err, paxos.ErrMissingValue) && !harmless:
 		return refusedFile, nil
 	case err != nil || found.Kept.Slot == o.newest:
-		return asBefore, err
+		return sameState, err
 	case harmless || len(found.Damaged) == 0 && !h.missing:
-		return "", objection("it goes back from slot %d to %d: %q", o.newest, found.Kept.Slot, found.Damaged)
+		return "", violationf("it goes back from slot %d to %d: %q", o.newest, found.Kept.Slot, found.Damaged)
 	}
 	return refusedFile, nil
 }
 
-// packsLife draws a life. Those of even seeds keep twins. That of seed 0 has every kind of step.
-func packsLife(seed uint64, dice *rand.Rand) life {
-	s := &script{
+// packsLifecycle generates the steps of a learner with packs. Even seeds keep twins. Seed 0 has every kind of step.
+func packsLifecycle(seed uint64, rng *rand.Rand) lifecycle {
+	s := &logScript{
 		cluster:   clusterOf(seed),
-		packBytes: 300 << dice.IntN(6),
+		packBytes: 300 << rng.IntN(6),
 		twins:     seed%2 == 0,
-		movesAt:   paxos.Slot(2 + dice.IntN(10)),
-		dice:      rand.New(rand.NewPCG(seed, 0x9ac5)),
+		movesAt:   paxos.Slot(2 + rng.IntN(10)),
+		rng:       rand.New(rand.NewPCG(seed, 0x9ac5)),
 		model:     kv.New(),
 		sources:   map[paxos.Slot]*snapshot.Keeper{},
 	}
-	l := life{owner: &packsOwner{packsKnowledge: packsKnowledge{script: s}},
-		after: []step{{what: "fetch"}, {what: "save", n: 2}}}
+	l := lifecycle{owner: &packsOwner{packsExpectation: packsExpectation{script: s}},
+		afterRecovery: []step{{kind: "fetch"}, {kind: "save", n: 2}}}
 	all := []string{"save", "save", "parts", "restart", "fetch", "save", "fetch and ignore", "save", "import", "save"}
 	if seed == 0 {
 		s.packBytes, s.movesAt = 1200, 5
-	} else if dice.IntN(2) == 0 {
-		l.after = l.after[1:]
+	} else if rng.IntN(2) == 0 {
+		l.afterRecovery = l.afterRecovery[1:]
 	}
 	for _, what := range all {
-		next := step{what: what, n: 3}
+		next := step{kind: what, n: 3}
 		if seed != 0 {
-			next = step{what: all[dice.IntN(len(all))], n: 1 + dice.IntN(5)}
+			next = step{kind: all[rng.IntN(len(all))], n: 1 + rng.IntN(5)}
 		}
 		l.steps = append(l.steps, next)
 	}

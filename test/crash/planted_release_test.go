@@ -8,28 +8,28 @@ import (
 	"paxos/internal/disk/wal"
 )
 
-// TestPlantedBugsAreFound shows that the judge can fail. Each planted bug must be found, and found again at the place
-// that the failure names.
+// TestPlantedBugsAreFound shows that the checks can fail. Each planted bug must be found, and found again by replaying
+// the crash state that the failure names.
 func TestPlantedBugsAreFound(t *testing.T) {
-	for what, plant := range plants {
+	for what, bug := range plantedBugs {
 		t.Run(what, func(t *testing.T) {
-			in := func(fs wal.FS) wal.FS {
-				p := plant.make(fs)
+			wrap := func(fs wal.FS) wal.FS {
+				p := bug.make(fs)
 				p.FS = fs
 				return p
 			}
-			bounds := few
-			bounds.harms, bounds.kills = 0, 1
-			_, failed := explore(&explorer{kind: plant.kind, bounds: bounds, plant: in})
+			bounds := smallBounds
+			bounds.damageEvery, bounds.killEvery = 0, 1
+			_, failed := explore(&explorer{kind: bug.kind, bounds: bounds, wrapFS: wrap})
 			if failed == nil {
 				t.Fatal("nobody objects")
 			}
 			t.Logf("%.200s", failed.Error())
-			at, err := parsePlace(failed.Where)
+			at, err := parseCrashPath(failed.Where)
 			if err != nil {
 				t.Fatal(err)
 			}
-			again, err := (&explorer{bounds: bounds, plant: in}).replay(at)
+			again, err := (&explorer{bounds: bounds, wrapFS: wrap}).replay(at)
 			if err != nil || again == nil || again.Why.Error() != failed.Why.Error() {
 				t.Errorf("replaying that place returns %v, %v", again, err)
 			}

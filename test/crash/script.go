@@ -15,22 +15,22 @@ import (
 	"paxos/paxos"
 )
 
-// script is an endless log of the store, with the state after each slot. All forks of a packsOwner share it.
-type script struct {
+// logScript is an endless random log of the store, with the state after each slot. All forks of a packsOwner share it.
+type logScript struct {
 	cluster   paxos.ClusterID
 	packBytes int64
 	twins     bool       // the cluster has fewer than three learners
 	movesAt   paxos.Slot // the slot of kv.MoveValues
-	dice      *rand.Rand
+	rng       *rand.Rand
 
-	model   *kv.Machine // never saves
+	model   *kv.Machine // the reference store, in memory only
 	entries []paxos.Entry
 	states  [][]byte
 	sources map[paxos.Slot]*snapshot.Keeper // by their newest slot
 }
 
 // commands draws the commands of the next slot.
-func (s *script) commands() (list []any) {
+func (s *logScript) commands() (list []any) {
 	switch s.model.Applied() {
 	case 1:
 		for version := paxos.FirstVersion + 1; version <= paxos.Reads; version++ {
@@ -44,9 +44,9 @@ func (s *script) commands() (list []any) {
 	case s.movesAt:
 		return []any{kv.MoveValues{}}
 	}
-	key := fmt.Sprint("k", s.dice.IntN(6))
-	op := kv.Op{Put: &kv.Put{Key: key, Value: string(filler(s.dice.Uint64(), s.dice.IntN(400)))}}
-	switch s.dice.IntN(8) {
+	key := fmt.Sprint("k", s.rng.IntN(6))
+	op := kv.Op{Put: &kv.Put{Key: key, Value: string(fillerBytes(s.rng.Uint64(), s.rng.IntN(400)))}}
+	switch s.rng.IntN(8) {
 	case 0:
 		op = kv.Op{Delete: &kv.Delete{Span: kv.Span{Key: key}}}
 	case 1:
@@ -57,11 +57,11 @@ func (s *script) commands() (list []any) {
 	return append(list, kv.Txn{Then: []kv.Op{op}})
 }
 
-// leaderSlots is the number of slots after which another leader writes the log, so that states have several eras.
+// leaderSlots is the number of slots after which the author of the log changes, so that states span several leaders.
 const leaderSlots = 7
 
 // extend draws the log up to a slot.
-func (s *script) extend(to paxos.Slot) error {
+func (s *logScript) extend(to paxos.Slot) error {
 	for slot := s.model.Applied(); slot <= to; slot++ {
 		entry, first := paxos.Entry{Slot: slot}, 10*paxos.Sequence(slot)
 		if slot > 1 {
@@ -76,8 +76,8 @@ func (s *script) extend(to paxos.Slot) error {
 			entry.Value.Commands = append(entry.Value.Commands, c)
 		}
 		_, err := s.model.Apply(entry)
-		state, later := encode(s.model.View())
-		if err := errors.Join(err, later); err != nil {
+		state, laterErr := encode(s.model.View())
+		if err := errors.Join(err, laterErr); err != nil {
 			return err
 		}
 		s.entries, s.states = append(s.entries, entry), append(s.states, state)
@@ -86,7 +86,7 @@ func (s *script) extend(to paxos.Slot) error {
 }
 
 // save applies the log up to a slot, and returns the keeper's answers to a save.
-func (s *script) save(k *snapshot.Keeper, m *kv.Machine, slot paxos.Slot) (_ []paxos.Message, err error) {
+func (s *logScript) save(k *snapshot.Keeper, m *kv.Machine, slot paxos.Slot) (_ []paxos.Message, err error) {
 	for err = s.extend(slot); err == nil && m.Applied() <= slot; {
 		_, err = m.Apply(s.entries[m.Applied()-1])
 	}
@@ -100,11 +100,11 @@ func (s *script) save(k *snapshot.Keeper, m *kv.Machine, slot paxos.Slot) (_ []p
 const sourceEvery = 5
 
 // source returns the other learner as it was after its save of a slot. Its successive roots share packs.
-func (s *script) source(slot paxos.Slot) (*snapshot.Keeper, error) {
+func (s *logScript) source(slot paxos.Slot) (*snapshot.Keeper, error) {
 	if k := s.sources[slot]; k != nil {
 		return k, nil
 	}
-	k, _, _, err := s.open(memfs.NewWith(dir), 1<<60)
+	k, _, _, err := s.open(memfs.NewWith(dataDir), 1<<60)
 	for m, at := kv.New(), paxos.Slot(sourceEvery); at <= slot && err == nil; at += sourceEvery {
 		_, err = s.save(k, m, at)
 	}
@@ -112,24 +112,24 @@ func (s *script) source(slot paxos.Slot) (*snapshot.Keeper, error) {
 	return k, err
 }
 
-func (s *script) open(fs wal.FS, id uint64) (*snapshot.Keeper, *packs.Shelf, snapshot.Found, error) {
-	shelf := packs.New(packs.Options{FS: fs, Dir: dir, ID: id, PackBytes: s.packBytes})
-	k, found, err := snapshot.Open(snapshot.Options{FS: fs, Dir: dir, Cluster: s.cluster, Decode: kv.ReadState,
+func (s *logScript) open(fs wal.FS, id uint64) (*snapshot.Keeper, *packs.Shelf, snapshot.Found, error) {
+	shelf := packs.New(packs.Options{FS: fs, Dir: dataDir, ID: id, PackBytes: s.packBytes})
+	k, found, err := snapshot.Open(snapshot.Options{FS: fs, Dir: dataDir, Cluster: s.cluster, Decode: kv.ReadState,
 		Shelf: shelf, Sizes: snapshot.Sizes{Chunk: 600, Sync: 1500}})
 	return k, shelf, found, err
 }
 
 // check reads all values of a state, and compares it with the model at a slot. The state of slot 0 is nil.
-func (s *script) check(state paxos.State, slot paxos.Slot) error {
+func (s *logScript) check(state paxos.State, slot paxos.Slot) error {
 	if state == nil && slot == 0 {
 		return nil
 	}
 	if state == nil || slot == 0 {
-		return objection("the disk does not have the state of slot %d", slot)
+		return violationf("the disk does not have the state of slot %d", slot)
 	}
 	got, err := encode(state)
 	if err == nil && !bytes.Equal(got, s.states[slot-1]) {
-		return objection("the state of slot %d is not what was saved", slot)
+		return violationf("the state of slot %d is not what was saved", slot)
 	}
 	return err
 }

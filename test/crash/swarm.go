@@ -7,14 +7,14 @@ import (
 	"time"
 )
 
-// jobOrder is how lives are numbered: two of each seed.
+// jobOrder numbers the lifecycles: each seed has an acceptor's, and then a learner's.
 var jobOrder = []string{"acceptor", "learner"}
 
-// Swarm explores many lives, several at once.
+// Swarm explores many lifecycles, several at once.
 type Swarm struct {
-	First   int64 // the first life: seed First/2, an acceptor's if even
-	Packs   bool  // all lives are of learners with packs, and First is a seed
-	States  int64 // ends with the life in which so many states were reached
+	First   int64 // number of the first lifecycle; see jobOrder
+	Packs   bool  // run only learners with packs; First is then a seed
+	States  int64 // begin no further lifecycle after this many states
 	Until   time.Time
 	Workers int
 	// Progress is called with the totals so far, every few seconds.
@@ -26,8 +26,8 @@ type Swarm struct {
 	failed *Failure
 }
 
-// Run explores lives until there are enough states, the time is over, or one has failed. It finishes the lives that it
-// has begun, so that the next swarm can continue after the last one.
+// Run explores lifecycles until there are enough states, the time is over, or one has failed. It finishes the
+// lifecycles that it has begun, so that the next swarm can continue after the last one.
 func (s *Swarm) Run(ctx context.Context) (Sums, *Failure) {
 	s.next, s.sums = s.First, Sums{}
 	done := make(chan struct{})
@@ -35,8 +35,8 @@ func (s *Swarm) Run(ctx context.Context) (Sums, *Failure) {
 	for range s.Workers {
 		workers.Go(func() {
 			for kind, seed, ok := s.job(ctx); ok; kind, seed, ok = s.job(ctx) {
-				e := &explorer{kind: kind, seed: seed, bounds: usual(kind, seed), add: s.add}
-				if f := e.run(birth(kind, seed)); f != nil {
+				e := &explorer{kind: kind, seed: seed, bounds: defaultBounds(kind, seed), add: s.add}
+				if f := e.run(newLifecycle(kind, seed)); f != nil {
 					s.fail(f)
 				}
 			}
@@ -63,21 +63,22 @@ func (s *Swarm) Run(ctx context.Context) (Sums, *Failure) {
 	}
 }
 
-// usual returns the bounds for a life. That of seed 0 is explored completely.
-func usual(kind string, seed uint64) bounds {
-	if kind == "packs" { // these lives have many more points, and differ more from each other
-		return bounds{whole: 16, some: 12, again: 128, kills: 32, harms: 32}
+// defaultBounds returns the bounds for a lifecycle. Seed 0 is explored most thoroughly.
+func defaultBounds(kind string, seed uint64) bounds {
+	if kind == "packs" { // these have many more crash points, and differ more between seeds
+		return bounds{maxExhaustive: 16, samples: 12, recrashEvery: 128, killEvery: 32, damageEvery: 32}
 	}
 	if seed == 0 {
-		return bounds{whole: 1024, some: 256, again: 32, kills: 1, harms: 1}
+		return bounds{maxExhaustive: 1024, samples: 256, recrashEvery: 32, killEvery: 1, damageEvery: 1}
 	}
-	return bounds{whole: 512, some: 384, again: 64, kills: 8, harms: 32}
+	return bounds{maxExhaustive: 512, samples: 384, recrashEvery: 64, killEvery: 8, damageEvery: 32}
 }
 
 func (s *Swarm) job(ctx context.Context) (kind string, seed uint64, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if ctx.Err() != nil || s.failed != nil || s.sums[states] >= s.States || !s.Until.IsZero() && time.Now().After(s.Until) {
+	if ctx.Err() != nil || s.failed != nil || s.sums[statesKey] >= s.States ||
+		!s.Until.IsZero() && time.Now().After(s.Until) {
 		return "", 0, false
 	}
 	job := s.next
