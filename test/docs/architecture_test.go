@@ -12,8 +12,8 @@ import (
 
 const architecturePage = "ARCHITECTURE.md"
 
-// mostFiles is the most files that one table may name.
-const mostFiles = 12
+// maxFiles is the most files that one table may name.
+const maxFiles = 12
 
 // table is a table of a page: its head, and its rows.
 type table struct {
@@ -62,14 +62,14 @@ func (t table) column(name string) (words [][]string, found bool) {
 	return words, true
 }
 
-// wrongSteps reports the files and functions of a table that do not exist, and whether it names too many files.
-func wrongSteps(t *testing.T, files, functions [][]string) (wrong []string) {
+// checkFunctionTable reports the files and functions of a table that do not exist, and whether it names too many files.
+func checkFunctionTable(t *testing.T, files, functions [][]string) (problems []string) {
 	t.Helper()
 	declared := map[string]map[string]bool{}
 	for i := range files {
 		for _, file := range files[i] {
 			if _, err := os.Stat(filepath.Join(root, filepath.FromSlash(file))); err != nil {
-				wrong = append(wrong, "there is no "+file)
+				problems = append(problems, "there is no "+file)
 				continue
 			}
 			if declared[file] == nil {
@@ -77,51 +77,52 @@ func wrongSteps(t *testing.T, files, functions [][]string) (wrong []string) {
 			}
 			for _, function := range functions[i] {
 				if !declared[file][function] {
-					wrong = append(wrong, fmt.Sprintf("%s does not declare %s", file, function))
+					problems = append(problems, fmt.Sprintf("%s does not declare %s", file, function))
 				}
 			}
 		}
 	}
-	if len(declared) > mostFiles {
-		wrong = append(wrong, fmt.Sprintf("a table leads through %d files, at most %d are allowed", len(declared),
-			mostFiles))
+	if len(declared) > maxFiles {
+		problems = append(problems, fmt.Sprintf("a table leads through %d files, at most %d are allowed", len(declared),
+			maxFiles))
 	}
-	return wrong
+	return problems
 }
 
-// wrongFolders reports listed folders that do not exist, and folders of internal that are not listed.
-func wrongFolders(folders []string) (wrong []string) {
+// checkFolderTable reports listed folders that do not exist, and folders of internal that are not listed.
+func checkFolderTable(folders []string) (problems []string) {
 	for _, folder := range folders {
 		if _, err := os.Stat(filepath.Join(root, folder)); err != nil {
-			wrong = append(wrong, "there is no "+folder)
+			problems = append(problems, "there is no "+folder)
 		}
 	}
 	all, _ := fs.Glob(os.DirFS(root), "internal/*")
 	for _, folder := range all {
 		if !slices.Contains(folders, folder) {
-			wrong = append(wrong, "the table lacks "+folder)
+			problems = append(problems, "the table lacks "+folder)
 		}
 	}
-	return wrong
+	return problems
 }
 
 // The page's tables must name existing files, functions and folders, and only a few files each.
 func TestArchitecturePageMatchesTheCode(t *testing.T) {
-	walks, lists := 0, 0
-	for _, table := range tables(pages(t, architecturePage)[0]) {
-		var wrong []string
+	functionTables, folderTables := 0, 0
+	for _, table := range tables(readPages(t, architecturePage)[0]) {
+		var problems []string
 		files, found := table.column("file")
 		if functions, both := table.column("function"); found && both {
-			wrong, walks = wrongSteps(t, files, functions), walks+1
+			problems, functionTables = checkFunctionTable(t, files, functions), functionTables+1
 		}
 		if folders, found := table.column("folder"); found {
-			wrong, lists = append(wrong, wrongFolders(slices.Concat(folders...))...), lists+1
+			problems, folderTables = append(problems, checkFolderTable(slices.Concat(folders...))...), folderTables+1
 		}
-		for _, w := range wrong {
+		for _, w := range problems {
 			t.Errorf("%s: %s", architecturePage, w)
 		}
 	}
-	if walks != 4 || lists != 1 {
-		t.Errorf("%s has %d tables of functions and %d of folders, not 4 and 1", architecturePage, walks, lists)
+	if functionTables != 4 || folderTables != 1 {
+		t.Errorf("%s has %d tables of functions and %d of folders, not 4 and 1", architecturePage,
+			functionTables, folderTables)
 	}
 }

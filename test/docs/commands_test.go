@@ -34,16 +34,16 @@ func TestReadmeCommandsDoWhatTheySay(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
 	c.start()
-	p := pages(t, readme)[0]
+	p := readPages(t, readme)[0]
 	for _, b := range p.blocks() {
-		c.playBlock(p, b)
+		c.runBlock(p, b)
 	}
 	c.stop()
 }
 
-// provide creates what the manual's examples assume: programs, files, and a lease with their id. The manual's cluster
-// writes the traces.
-func (c *cluster) provide() {
+// createExampleInputs creates what the examples of cli.md assume: programs, files, and a lease with their id. The
+// traces that they read are written by the cluster.
+func (c *cluster) createExampleInputs() {
 	c.t.Helper()
 	for name, text := range map[string]string{
 		"backup.sh": "#!/bin/sh\n", "scheduler": "#!/bin/sh\n", "server": "#!/bin/sh\n",
@@ -55,21 +55,21 @@ func (c *cluster) provide() {
 			c.t.Fatal(err)
 		}
 	}
-	c.must(`curl -s -f -X POST 127.0.0.1:6001/lease -d '{"lease":"00000000000000ab","ttl":"1h"}'`)
+	c.mustRun(`curl -s -f -X POST 127.0.0.1:6001/lease -d '{"lease":"00000000000000ab","ttl":"1h"}'`)
 }
 
-var stopping = regexp.MustCompile(`^paxosctl local (down|stop|kill)`)
+var stopCommand = regexp.MustCompile(`^paxosctl local (down|stop|kill)`)
 
-// cluster is where the commands are run.
+// cluster is a real local cluster on which the documentation's commands run.
 type cluster struct {
-	t      *testing.T
-	dir    string // the working directory
-	module string // the module's root
-	offset int    // of the ports
-	other  int    // of a second cluster's ports
-	unsafe string // a flag that allows file systems that are not durable
-	env    []string
-	up     *process
+	t           *testing.T
+	dir         string // the working directory
+	module      string // the module's root
+	offset      int    // added to all ports
+	otherOffset int    // the port offset of a second cluster
+	diskFlags   string // a flag that allows file systems that are not durable
+	env         []string
+	upProcess   *process
 }
 
 func newCluster(t *testing.T) *cluster {
@@ -81,9 +81,9 @@ func newCluster(t *testing.T) *cluster {
 	}
 	testutil.DependOnProduct(t)
 	testutil.DependOn(t, "../../scripts", "../../internal/sim", "../../examples/banks")
-	c := &cluster{t: t, dir: t.TempDir(), offset: ports.Offset(t), other: ports.Offset(t)}
+	c := &cluster{t: t, dir: t.TempDir(), offset: ports.Offset(t), otherOffset: ports.Offset(t)}
 	for _, flag := range harness.DiskFlags(c.dir) {
-		c.unsafe += " " + flag
+		c.diskFlags += " " + flag
 	}
 	bin := filepath.Join(c.dir, "bin")
 	for _, dir := range []string{bin, filepath.Join(c.dir, "other")} {
@@ -124,9 +124,10 @@ func (c *cluster) environment(bin string) []string {
 func (c *cluster) start() {
 	c.t.Helper()
 	data := filepath.Join(c.dir, "paxos-data")
-	c.up = c.launch(root, fmt.Sprintf("%s --data %s --port-offset %d%s", firstCommand, data, c.offset, c.unsafe))
-	c.sweepLater()
-	c.up.await(c.t, "Ctrl-C stops all nodes", bootLimit)
+	c.upProcess = c.launch(root, fmt.Sprintf("%s --data %s --port-offset %d%s", firstCommand, data, c.offset,
+		c.diskFlags))
+	c.stopNodesOnCleanup()
+	c.upProcess.await(c.t, "Ctrl-C stops all nodes", bootLimit)
 	// The nodes run a copy of the program that go run has built. The test uses that copy too.
 	built, _ := filepath.Glob(filepath.Join(data, "bin", "paxosctl-*"))
 	if len(built) != 1 {
@@ -140,68 +141,68 @@ func (c *cluster) start() {
 // stop ends the first command with Ctrl-C, as a user would. The exit code is that of go run, not of paxosctl.
 func (c *cluster) stop() {
 	c.t.Helper()
-	c.up.end(syscall.SIGINT)
-	if !strings.Contains(c.up.stderr.String(), "stopping 10 nodes") {
-		c.t.Errorf("%s was not stopped by Ctrl-C\n%s", firstCommand, c.up.output())
+	c.upProcess.end(syscall.SIGINT)
+	if !strings.Contains(c.upProcess.stderr.String(), "stopping 10 nodes") {
+		c.t.Errorf("%s was not stopped by Ctrl-C\n%s", firstCommand, c.upProcess.output())
 	}
 	if p := c.run("paxosctl local status"); p.exit != 0 || strings.Contains(p.stdout.String(), "running") {
 		c.t.Errorf("after Ctrl-C there are nodes left\n%s", p.output())
 	}
 }
 
-// playBlock plays the lines of a block, and returns the indexes of their expectations in plan.
-func (c *cluster) playBlock(p page, b markdown.Block) (used []int) {
+// runBlock runs the lines of a code block, and returns the indexes of the expectations that they used.
+func (c *cluster) runBlock(p page, b markdown.Block) (used []int) {
 	for i, line := range b.Commands {
 		var shown markdown.Block
 		if i == len(b.Commands)-1 {
 			shown = b
 		}
-		used = append(used, c.play(p, b.Line+i, line, shown))
+		used = append(used, c.runPageLine(p, b.Line+i, line, shown))
 	}
 	return used
 }
 
-// play runs a line of a page and checks the result. It returns the index of the expectation that it used.
-func (c *cluster) play(p page, number int, line string, shown markdown.Block) int {
-	e, index := expected(p.path, line)
+// runPageLine runs a line of a page and checks the result. It returns the index of the expectation that it used.
+func (c *cluster) runPageLine(p page, number int, line string, shown markdown.Block) int {
+	e, index := expectationFor(p.path, line)
 	if _, err := exec.LookPath("jq"); err != nil && strings.Contains(line, "jq ") {
-		e.elsewhere = "jq is not there"
+		e.skipReason = "jq is not there"
 	}
-	if e.elsewhere != "" {
-		c.t.Logf("%s:%d: %s: not run here: %s", p.path, number, line, e.elsewhere)
+	if e.skipReason != "" {
+		c.t.Logf("%s:%d: %s: not run here: %s", p.path, number, line, e.skipReason)
 		return index
 	}
 	if e.before != "" {
-		c.must(e.before)
+		c.mustRun(e.before)
 	}
 	began := time.Now()
-	err := c.try(e, shown)
-	// What a learner has applied may be a moment behind.
-	for ; err != nil && reads(line) && time.Since(began) < staleLimit; time.Sleep(50 * time.Millisecond) {
-		err = c.try(e, shown)
+	err := c.runAndCompare(e, shown)
+	// Retry stale reads, because a learner may be a moment behind.
+	for ; err != nil && isStaleRead(line) && time.Since(began) < staleLimit; time.Sleep(50 * time.Millisecond) {
+		err = c.runAndCompare(e, shown)
 	}
 	if err != nil {
 		c.t.Errorf("%s:%d: %s\n%v", p.path, number, line, err)
 	}
 	c.t.Logf("%5.2fs  %s", time.Since(began).Seconds(), line)
 	if e.after != "" {
-		c.must(e.after)
+		c.mustRun(e.after)
 	}
 	return index
 }
 
-func reads(line string) bool {
+func isStaleRead(line string) bool {
 	if strings.Contains(line, " -d ") {
 		return strings.Contains(line, "/learn ")
 	}
 	return strings.HasPrefix(line, "curl -s 127") || strings.HasPrefix(line, "curl -s '127") || strings.HasSuffix(line, "paxosctl read")
 }
 
-// try runs a line once, and returns how the result differs from the expectation.
-func (c *cluster) try(e expectation, shown markdown.Block) error {
+// runAndCompare runs a line once, and returns how the result differs from the expectation.
+func (c *cluster) runAndCompare(e expectation, shown markdown.Block) error {
 	var p *process
 	if e.endless {
-		p = c.launch(c.dir, c.change(e.line))
+		p = c.launch(c.dir, c.rewriteLine(e.line))
 		p.await(c.t, "", outputLimit)
 		p.end(syscall.SIGTERM)
 	} else {
@@ -220,7 +221,7 @@ func (c *cluster) try(e expectation, shown markdown.Block) error {
 		if p.exit != 0 {
 			out += p.stderr.String()
 		}
-		other := strings.NewReplacer(e.or...).Replace(shown.Output)
+		other := strings.NewReplacer(e.altOutput...).Replace(shown.Output)
 		if !markdown.Matches(shown.Output, out) && !markdown.Matches(other, out) {
 			return fmt.Errorf("the page shows\n%s\n%s", shown.Output, p.output())
 		}
@@ -258,8 +259,8 @@ func checkAnswer(e expectation, examples []markdown.Example, status, out string)
 	return fmt.Errorf("status %q, of which there is no example\n%s", status, out)
 }
 
-// must runs a line that is not from a page.
-func (c *cluster) must(line string) {
+// mustRun runs a line that is not from a page.
+func (c *cluster) mustRun(line string) {
 	c.t.Helper()
 	began := time.Now()
 	if p := c.run(line); p.exit != 0 {
@@ -268,8 +269,8 @@ func (c *cluster) must(line string) {
 	c.t.Logf("%5.2fs  (%s)", time.Since(began).Seconds(), line)
 }
 
-// paths asks a node of each role which paths it has.
-func (c *cluster) paths() string {
+// servedPaths asks a node of each role which paths it has.
+func (c *cluster) servedPaths() string {
 	var list strings.Builder
 	for _, port := range []int{3001, 4001, 5001, 6001} {
 		p := c.run(fmt.Sprintf("curl -s 127.0.0.1:%d/nothing", port))
@@ -287,7 +288,7 @@ func (c *cluster) paths() string {
 
 // run runs a line to its end.
 func (c *cluster) run(line string) *process {
-	p := c.launch(c.dir, c.change(line))
+	p := c.launch(c.dir, c.rewriteLine(line))
 	p.wait(commandLimit)
 	return p
 }

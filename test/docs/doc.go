@@ -1,8 +1,6 @@
-// Package docs tests the documentation. Links in it and references to it must
-// lead somewhere, the functions and tests that it names must exist, and its
-// command lines must do what it says on a real cluster of ten processes.
+// Package docs tests the documentation. Its links, and references to it, must have targets. The functions and tests
+// that it names must exist, and its command lines must behave as described on a real cluster of ten processes.
 //
-// It has no code of its own and is imported by nobody. What the commands are
-// expected to do is in plan_test.go, next to how they are changed so that they
-// disturb no cluster that runs on the usual ports.
+// The package has only tests. plan_test.go lists the expected results of the commands, and rewrites the commands so
+// that they do not disturb a cluster on the usual ports.
 package docs

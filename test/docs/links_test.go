@@ -55,7 +55,7 @@ func (l link) file() string {
 func (l link) relative() bool { return !strings.Contains(l.target, "://") }
 
 func TestLinkTargetsExist(t *testing.T) {
-	for _, p := range pages(t, "*.md", "docs/*.md", "docs/*/*.md", "test/transcripts/README.md") {
+	for _, p := range readPages(t, "*.md", "docs/*.md", "docs/*/*.md", "test/transcripts/README.md") {
 		for _, l := range links(p) {
 			if !l.relative() {
 				continue
@@ -75,7 +75,7 @@ func TestLinkTargetsExist(t *testing.T) {
 func anchors(t *testing.T, name string) map[string]bool {
 	t.Helper()
 	found := map[string]bool{}
-	for _, line := range pages(t, name)[0].prose() {
+	for _, line := range readPages(t, name)[0].prose() {
 		title, ok := strings.CutPrefix(strings.TrimLeft(line, "#"), " ")
 		if !ok || !strings.HasPrefix(line, "#") {
 			continue
@@ -102,7 +102,7 @@ func anchorOf(title string) string {
 func TestNamedFunctionsExist(t *testing.T) {
 	declared := map[string]map[string]bool{}
 	n := 0
-	for _, p := range pages(t, "*.md", "docs/*.md", "docs/*/*.md") {
+	for _, p := range readPages(t, "*.md", "docs/*.md", "docs/*/*.md") {
 		for _, l := range links(p) {
 			name, quoted := strings.CutPrefix(l.text, "`")
 			if !quoted || !strings.HasSuffix(l.target, ".go") || !l.relative() {
@@ -169,10 +169,10 @@ func receiver(d *ast.FuncDecl) string {
 	return "?."
 }
 
-// Transcript 17 is the file whose name begins with 17. Every transcript must belong to a rule.
+// A link "transcript 17" must point to the file whose name begins with 17, and every transcript must have a link.
 func TestTheProtocolShowsEveryTranscript(t *testing.T) {
 	shown := map[string]bool{}
-	both := pages(t, protocolPage, "docs/design/membership.md")
+	both := readPages(t, protocolPage, "docs/design/membership.md")
 	for _, l := range append(links(both[0]), links(both[1])...) {
 		m := transcriptPattern.FindStringSubmatch(l.text)
 		if m == nil {
@@ -183,7 +183,7 @@ func TestTheProtocolShowsEveryTranscript(t *testing.T) {
 			t.Errorf("%s:%d: %s leads to %s", l.page.path, l.line, l.text, l.target)
 		}
 	}
-	for _, transcript := range pages(t, "test/transcripts/testdata/*.txt") {
+	for _, transcript := range readPages(t, "test/transcripts/testdata/*.txt") {
 		if !shown[transcript.path] {
 			t.Errorf("docs/design/protocol.md does not mention %s", transcript.path)
 		}
@@ -193,8 +193,8 @@ func TestTheProtocolShowsEveryTranscript(t *testing.T) {
 // The API reference must list exactly the problem types that REST returns: those of HTTP, of the service layer and of
 // the state machine.
 func TestEveryProblemIsDocumented(t *testing.T) {
-	listed, given := map[string]bool{}, map[string]bool{}
-	for _, line := range pages(t, apiPage)[0].lines {
+	listed, returned := map[string]bool{}, map[string]bool{}
+	for _, line := range readPages(t, apiPage)[0].lines {
 		if strings.HasPrefix(line, "| `urn:") {
 			for _, m := range typePattern.FindAllStringSubmatch(line, -1) {
 				listed[m[1]] = true
@@ -204,21 +204,21 @@ func TestEveryProblemIsDocumented(t *testing.T) {
 	sources := []string{"internal/http/*/*.go", "internal/node/*/*.go", "internal/frontend/rest/*.go",
 		"internal/frontend/rest/*/*.go", "internal/store/*.go", "internal/store/storehttp/*.go", "internal/page/*.go",
 		"internal/kv/*.go"}
-	for _, p := range pages(t, sources...) {
+	for _, p := range readPages(t, sources...) {
 		for _, m := range raisePattern.FindAllStringSubmatch(strings.Join(p.lines, "\n"), -1) {
 			if !strings.HasSuffix(p.path, "_test.go") {
-				given[m[1]] = true
+				returned[m[1]] = true
 			}
 		}
 	}
-	delete(given, string(serve.Behind)) // httpbase.Problem returns not-applied-yet for it
-	for kind := range given {
+	delete(returned, string(serve.Behind)) // httpbase.Problem returns not-applied-yet for it
+	for kind := range returned {
 		if !listed[kind] {
 			t.Errorf("docs/reference/api.md does not list urn:paxos:%s", kind)
 		}
 	}
 	for kind := range listed {
-		if !given[kind] {
+		if !returned[kind] {
 			t.Errorf("docs/reference/api.md lists urn:paxos:%s, which nothing gives", kind)
 		}
 	}

@@ -18,8 +18,8 @@ type page struct {
 	lines []string
 }
 
-// pages reads every page of these patterns, in their order, each once.
-func pages(t *testing.T, patterns ...string) []page {
+// readPages reads every page of these patterns, in their order, each once.
+func readPages(t *testing.T, patterns ...string) []page {
 	t.Helper()
 	var list []page
 	seen := map[string]bool{}

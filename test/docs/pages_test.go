@@ -8,38 +8,38 @@ import (
 	"testing"
 )
 
-// TestEveryCommandDoesWhatItSays plays the pages on one cluster.
+// TestEveryCommandDoesWhatItSays runs the commands of all pages on one cluster.
 func TestEveryCommandDoesWhatItSays(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
 	c.start()
 	used := map[int]bool{}
 	var offered string
-	for _, p := range pages(t, order...) {
-		if slices.Contains(onKubernetes, p.path) || p.path == ladderPage || p.path == translations[coursePage] {
+	for _, p := range readPages(t, pageOrder...) {
+		if slices.Contains(kubernetesPages, p.path) || p.path == testingPage || p.path == translations[coursePage] {
 			continue
 		}
-		if p.path == manual {
-			offered = c.paths()
+		if p.path == cliPage {
+			offered = c.servedPaths()
 			c.stop()
-			c.must("PAXOS_TRACE_DIR=$PWD/traces paxosctl local up --detach")
-			c.provide()
+			c.mustRun("PAXOS_TRACE_DIR=$PWD/traces paxosctl local up --detach")
+			c.createExampleInputs()
 		}
 		for _, b := range p.blocks() {
-			for _, index := range c.playBlock(p, b) {
+			for _, index := range c.runBlock(p, b) {
 				used[index] = true
 			}
-			if p.path == manual && slices.ContainsFunc(b.Commands, stopsNodes) {
-				c.must("paxosctl local up --detach")
+			if p.path == cliPage && slices.ContainsFunc(b.Commands, stopsNodes) {
+				c.mustRun("paxosctl local up --detach")
 			}
 		}
 	}
-	for i, e := range plan {
+	for i, e := range expectations {
 		if !used[i] {
 			t.Errorf("the plan expects something of %q, which %s does not show", e.line, e.page)
 		}
 	}
-	api := strings.Join(pages(t, apiPage)[0].lines, "\n")
+	api := strings.Join(readPages(t, apiPage)[0].lines, "\n")
 	for _, path := range strings.Fields(offered) {
 		path, _, _ = strings.Cut(path, "/:")
 		if !strings.Contains(api, "`"+path+"`") && !strings.Contains(api, " "+path+"`") && !strings.Contains(api, path+"/") {
@@ -48,4 +48,4 @@ func TestEveryCommandDoesWhatItSays(t *testing.T) {
 	}
 }
 
-func stopsNodes(line string) bool { return stopping.MatchString(line) }
+func stopsNodes(line string) bool { return stopCommand.MatchString(line) }

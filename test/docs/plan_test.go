@@ -9,12 +9,11 @@ import (
 	"strings"
 )
 
-// bash runs each command line of the documentation, rewritten only by the method change. It runs in an empty directory
-// that has the real scripts/. By default a line must exit with code 0, and a curl line must get a status of its
-// examples, or 2xx if it has none. In the README and the course, it must print the output shown. This file lists the
-// exceptions.
+// bash runs each command line of the documentation, changed only by rewriteLine. It runs in an empty directory that has
+// the real scripts/. By default a line must exit with code 0, and a curl line must get a status of its examples, or 2xx
+// if it has none. In the README and the course, it must print the output shown. This file lists the exceptions.
 
-// change turns a command line into the one that is run:
+// rewriteLine turns a command line into the one that is run:
 //
 //   - "go run ./cmd/paxosctl" becomes the program that it builds, since go run
 //     hides exit codes (the README's first command is run as it stands);
@@ -24,9 +23,9 @@ import (
 //   - a password that is asked for comes from a file;
 //   - a send waits longer, since machines that run tests are slow;
 //   - the examples are run where they are.
-func (c *cluster) change(line string) string {
+func (c *cluster) rewriteLine(line string) string {
 	if strings.HasPrefix(line, "go run ./examples/banks") {
-		return fmt.Sprintf("cd %q && %s -port %d", c.module, line, 6001+c.other)
+		return fmt.Sprintf("cd %q && %s -port %d", c.module, line, 6001+c.otherOffset)
 	}
 	line = strings.Replace(line, `-w '\n'`, `-w '\n%{stderr}status %{http_code}\n'`, 1) // it overrides .curlrc
 	line = strings.ReplaceAll(line, "go run ./cmd/paxosctl", "paxosctl")
@@ -39,9 +38,9 @@ func (c *cluster) change(line string) string {
 	})
 	line = strings.ReplaceAll(line, "/var/tmp/paxos", c.dir+"/other")
 	line = strings.ReplaceAll(line, "/etc/paxos", c.dir+"/etc")
-	line = strings.ReplaceAll(line, "--port-offset 200", fmt.Sprintf("--port-offset %d%s", c.other, c.unsafe))
+	line = strings.ReplaceAll(line, "--port-offset 200", fmt.Sprintf("--port-offset %d%s", c.otherOffset, c.diskFlags))
 	if !strings.Contains(line, "--port-offset") {
-		line = strings.ReplaceAll(line, "local up", fmt.Sprintf("local up --port-offset %d%s", c.offset, c.unsafe))
+		line = strings.ReplaceAll(line, "local up", fmt.Sprintf("local up --port-offset %d%s", c.offset, c.diskFlags))
 	}
 	return strings.ReplaceAll(line, "paxosctl send ", "paxosctl send --timeout 7500ms ")
 }
@@ -54,19 +53,19 @@ var (
 )
 
 // firstCommand is the README's first command. Only its directory and ports are changed. It runs in the background while
-// the pages are played.
+// the other commands are tested.
 const firstCommand = "go run ./cmd/paxosctl local up"
 
-// order lists the pages in the order in which they are played. The manual has
-// independent examples, so nodes that one of its blocks stops are started again.
-var order = []string{
-	readme, coursePage, protocolPage, storePage, backupPage, apiPage, manual, "docs/*.md", "docs/*/*.md",
+// pageOrder lists the pages in the order in which their commands run. The examples of cli.md are independent, so nodes
+// that one of its blocks stops are started again.
+var pageOrder = []string{
+	readme, coursePage, protocolPage, storePage, backupPage, apiPage, cliPage, "docs/*.md", "docs/*/*.md",
 }
 
 const (
 	storePage  = "docs/guides/store.md"
 	backupPage = "docs/operate/backup.md"
-	manual     = "docs/reference/cli.md"
+	cliPage    = "docs/reference/cli.md"
 )
 
 // securityPage begins in an empty directory, and starts a cluster of its own.
@@ -91,34 +90,34 @@ type expectation struct {
 	exit       int
 	status     string   // a pattern for curl's status, if there is no example
 	contains   []string // texts that the output must have, once each
-	or         []string // pairs of old and new text, which turn the output shown into the other possible one
-	endless    bool     // it never ends: it gets SIGTERM after its first output
-	elsewhere  string   // why it is not run here
-	before     string   // run first
-	after      string   // run when it is done
+	altOutput  []string // pairs of old and new text, which turn the shown output into the other valid one
+	endless    bool     // the command never exits, and gets SIGTERM after its first output
+	skipReason string   // if not empty, why the line is not run here
+	before     string   // a command to run first
+	after      string   // a command to run afterwards
 }
 
-var plan = []expectation{
-	{page: "README.md", line: firstCommand, elsewhere: "it runs in the background all the time"},
-	{page: "README.md", line: "go test ./...", elsewhere: ".ci/run runs it"},
+var expectations = []expectation{
+	{page: "README.md", line: firstCommand, skipReason: "it runs in the background all the time"},
+	{page: "README.md", line: "go test ./...", skipReason: ".ci/run runs it"},
 
-	{page: "README.md", line: "scripts/deploy-paxos-k8s.sh", elsewhere: needsKubernetes},
-	{page: "README.md", line: "scripts/run.sh", elsewhere: needsKubernetes},
-	{page: "README.md", line: "scripts/paxos-client.sh", elsewhere: needsKubernetes},
-	{page: "README.md", line: "scripts/monitor.sh", elsewhere: needsKubernetes},
-	{page: "README.md", line: "kubectl scale deployment acceptor1 -n paxos --replicas=0", elsewhere: needsKubernetes},
-	{page: "README.md", line: "kubectl scale deployment acceptor1 -n paxos --replicas=1", elsewhere: needsKubernetes},
-	{page: "README.md", line: "scripts/fault-test.sh", elsewhere: needsKubernetes},
-	{page: "README.md", line: "scripts/cleanup-paxos-k8s.sh", elsewhere: needsKubernetes},
+	{page: "README.md", line: "scripts/deploy-paxos-k8s.sh", skipReason: needsKubernetes},
+	{page: "README.md", line: "scripts/run.sh", skipReason: needsKubernetes},
+	{page: "README.md", line: "scripts/paxos-client.sh", skipReason: needsKubernetes},
+	{page: "README.md", line: "scripts/monitor.sh", skipReason: needsKubernetes},
+	{page: "README.md", line: "kubectl scale deployment acceptor1 -n paxos --replicas=0", skipReason: needsKubernetes},
+	{page: "README.md", line: "kubectl scale deployment acceptor1 -n paxos --replicas=1", skipReason: needsKubernetes},
+	{page: "README.md", line: "scripts/fault-test.sh", skipReason: needsKubernetes},
+	{page: "README.md", line: "scripts/cleanup-paxos-k8s.sh", skipReason: needsKubernetes},
 
 	{page: coursePage, line: `curl -s -w '\n' 127.0.0.1:5001/kv/seat 127.0.0.1:5002/kv/seat`,
-		or: []string{"Ana", "Bob"}},
+		altOutput: []string{"Ana", "Bob"}},
 	{page: coursePage, line: "(curl -s -X PUT 127.0.0.1:6001/kv/seat -H 'If-None-Match: *' -d Ana & " +
 		" curl -s -X PUT 127.0.0.1:6002/kv/seat -H 'If-None-Match: *' -d Bob; wait)",
 		contains: []string{`"succeeded":true`, `"status":412`}},
 	{page: coursePage, line: "paxosctl member quorum --read 1 --write 2", exit: 2},
 	{page: coursePage, line: `curl -s 127.0.0.1:6001/send -d '{"value":"with one acceptor"}'`,
-		or: []string{"not-applied", "unknown", "503", "504"}},
+		altOutput: []string{"not-applied", "unknown", "503", "504"}},
 	{page: coursePage, line: "curl -s 127.0.0.1:6002/read", contains: []string{`"with two acceptors"`, `"healed"`}},
 	{page: coursePage, line: `curl -s -w '\n' 127.0.0.1:5001/kv/door`, contains: []string{"closed\n"}},
 	{page: coursePage, line: "scripts/monitor.sh", exit: 143, endless: true},
@@ -152,104 +151,107 @@ var plan = []expectation{
 	{page: securityPage, line: "paxosctl put salary 100", exit: 7},
 	{page: securityPage, line: "curl -s --cacert paxos-data/certs/ca.crt https://127.0.0.1:6001/kv/config/color",
 		status: "401"},
-	{page: securityPage, elsewhere: needsKubernetes,
+	{page: securityPage, skipReason: needsKubernetes,
 		line: "scripts/kubectl.sh get secret paxos-tls-client1 -o jsonpath='{.data.ca\\.crt}' | " +
 			"base64 -d |   curl -sS --cacert /dev/stdin https://127.0.0.1:30601/health"},
 	{page: backupPage, line: "go run ./cmd/paxosctl backup paxos.backup --kube",
-		elsewhere: needsKubernetes},
+		skipReason: needsKubernetes},
 
 	// The manual's examples are in the order of their commands' names, and each stands alone.
-	{page: manual, line: "paxosctl user add root", before: "paxosctl user delete root"},
-	{page: manual, line: "paxosctl auth enable", after: "paxosctl auth disable --user root --password-file secret"},
-	{page: manual, line: "paxosctl certs cluster m1=10.0.0.1,m2=10.0.0.2,m3=10.0.0.3", before: "rm -rf certs",
+	{page: cliPage, line: "paxosctl user add root", before: "paxosctl user delete root"},
+	{page: cliPage, line: "paxosctl auth enable", after: "paxosctl auth disable --user root --password-file secret"},
+	{page: cliPage, line: "paxosctl certs cluster m1=10.0.0.1,m2=10.0.0.2,m3=10.0.0.3", before: "rm -rf certs",
 		after: "rm certs/m?.*"},
-	{page: manual, line: "paxosctl certs init", before: "rm -rf certs"},
-	{page: manual, line: "paxosctl certs renew --forget", before: "paxosctl certs renew"},
-	{page: manual, line: "paxosctl role add reports", before: "paxosctl role delete reports || true"},
-	{page: manual, line: "paxosctl role delete reports", after: "paxosctl role add reports"},
-	{page: manual, line: "paxosctl user add alice", before: "paxosctl user delete alice || true"},
-	{page: manual, line: "paxosctl user add alice --new-password-file secret",
+	{page: cliPage, line: "paxosctl certs init", before: "rm -rf certs"},
+	{page: cliPage, line: "paxosctl certs renew --forget", before: "paxosctl certs renew"},
+	{page: cliPage, line: "paxosctl role add reports", before: "paxosctl role delete reports || true"},
+	{page: cliPage, line: "paxosctl role delete reports", after: "paxosctl role add reports"},
+	{page: cliPage, line: "paxosctl user add alice", before: "paxosctl user delete alice || true"},
+	{page: cliPage, line: "paxosctl user add alice --new-password-file secret",
 		before: "paxosctl user delete alice || true"},
-	{page: manual, line: "paxosctl user add alice --no-password", before: "paxosctl user delete alice"},
-	{page: manual, line: "paxosctl user delete alice", after: "paxosctl user add alice"},
-	{page: manual, line: "paxosctl backup --to s3://company-backups/paxos --every 1h --keep 24",
-		elsewhere: needsABucket},
-	{page: manual, line: "paxosctl backup list s3://company-backups/paxos -o json | jq -r '.[-1].file'",
-		elsewhere: needsABucket},
-	{page: manual, line: "paxosctl restore s3://company-backups/paxos/NAME", elsewhere: needsABucket},
-	{page: manual, line: "paxosctl backup --to s3://company-backups/paxos --follow --keep-for 7d",
-		elsewhere: needsAnArchive},
-	{page: manual, line: "paxosctl backup changes archive config/ --prefix", elsewhere: needsAnArchive},
-	{page: manual, line: "paxosctl backup changes s3://company-backups/paxos config/port --since '3 days ago'",
-		elsewhere: needsAnArchive},
-	{page: manual, line: "paxosctl restore s3://company-backups/paxos --until '10 minutes ago' --prefix config/",
-		elsewhere: needsAnArchive},
-	{page: manual, line: "paxosctl restore etcd-snapshot.db", elsewhere: "it needs an etcd: test/foreign runs it"},
-	{page: manual, line: "paxosctl bench", elsewhere: fillsTheHistory},
-	{page: manual, line: "paxosctl bench get --clients 256 --consistency stale", elsewhere: fillsTheHistory},
-	{page: manual, line: "paxosctl bench mixed --for 1m --size 4096 --keys 100", elsewhere: fillsTheHistory},
-	{page: manual, line: "paxosctl bench put --for 5s -o json | jq '.operations[] | {per_second, p99_ms}'", elsewhere: fillsTheHistory},
-	{page: manual, line: `curl -s -X POST $(paxosctl leader -o json | jq -r .address)/propose -d '{"value":"x"}'`, contains: []string{`"placed":`}},
-	{page: manual, line: "paxosctl local up --detach --data /var/tmp/paxos --port-offset 200",
+	{page: cliPage, line: "paxosctl user add alice --no-password", before: "paxosctl user delete alice"},
+	{page: cliPage, line: "paxosctl user delete alice", after: "paxosctl user add alice"},
+	{page: cliPage, line: "paxosctl backup --to s3://company-backups/paxos --every 1h --keep 24",
+		skipReason: needsABucket},
+	{page: cliPage, line: "paxosctl backup list s3://company-backups/paxos -o json | jq -r '.[-1].file'",
+		skipReason: needsABucket},
+	{page: cliPage, line: "paxosctl restore s3://company-backups/paxos/NAME", skipReason: needsABucket},
+	{page: cliPage, line: "paxosctl backup --to s3://company-backups/paxos --follow --keep-for 7d",
+		skipReason: needsAnArchive},
+	{page: cliPage, line: "paxosctl backup changes archive config/ --prefix", skipReason: needsAnArchive},
+	{page: cliPage, line: "paxosctl backup changes s3://company-backups/paxos config/port --since '3 days ago'",
+		skipReason: needsAnArchive},
+	{page: cliPage, line: "paxosctl restore s3://company-backups/paxos --until '10 minutes ago' --prefix config/",
+		skipReason: needsAnArchive},
+	{page: cliPage, line: "paxosctl restore etcd-snapshot.db", skipReason: "it needs an etcd: test/foreign runs it"},
+	{page: cliPage, line: "paxosctl bench", skipReason: fillsTheHistory},
+	{page: cliPage, line: "paxosctl bench get --clients 256 --consistency stale", skipReason: fillsTheHistory},
+	{page: cliPage, line: "paxosctl bench mixed --for 1m --size 4096 --keys 100", skipReason: fillsTheHistory},
+	{page: cliPage, line: "paxosctl bench put --for 5s -o json | jq '.operations[] | {per_second, p99_ms}'",
+		skipReason: fillsTheHistory},
+	{page: cliPage, line: `curl -s -X POST $(paxosctl leader -o json | jq -r .address)/propose -d '{"value":"x"}'`,
+		contains: []string{`"placed":`}},
+	{page: cliPage, line: "paxosctl local up --detach --data /var/tmp/paxos --port-offset 200",
 		contains: []string{" leads"},
 		// the examples with -- need nodes that do not run
 		after: "paxosctl local down --data /var/tmp/paxos && paxosctl local down"},
-	{page: manual, line: "paxosctl member add acceptor4 acceptor5", elsewhere: changesMembers},
-	{page: manual, line: "paxosctl member add learner3", elsewhere: changesMembers},
-	{page: manual, line: "paxosctl member remove acceptor1", elsewhere: changesMembers},
-	{page: manual, line: "paxosctl member remove acceptor4 acceptor5", elsewhere: changesMembers},
-	{page: manual, line: "paxosctl member replace acceptor1=acceptor6", elsewhere: changesMembers},
-	{page: manual, line: "paxosctl member replace acceptor1=acceptor4 learner1=learner3", elsewhere: changesMembers},
-	{page: manual, line: "paxosctl member replace acceptor2", elsewhere: changesMembers},
-	{page: manual, line: "paxosctl member add m4 m5", elsewhere: changesMembers},
-	{page: manual, line: "paxosctl member replace m1=m4", elsewhere: changesMembers},
-	{page: manual, line: "paxosctl local up --machines 3", elsewhere: "test/integration starts machines"},
-	{page: manual, line: "paxosctl member quorum --read 4 --write 2", exit: 2}, // there are only three acceptors
-	{page: manual, line: "paxosctl local add acceptor4 acceptor5", after: "paxosctl local remove acceptor4 acceptor5"},
-	{page: manual, line: "paxosctl local remove acceptor1", exit: 4}, // it is still a member
-	{page: manual, line: "paxosctl recover", exit: 4},                // nothing is lost
-	{page: manual, line: "paxosctl recover --accept-loss", exit: 4},
-	{page: manual, line: "paxosctl recover --accept-loss paxos.backup old/acceptor2", elsewhere: needsOldDirectories},
-	{page: manual, line: "paxosctl restore paxos.backup old/m1 old/m2 old/m3", elsewhere: needsOldDirectories},
-	{page: manual, line: "paxosctl lower-tls", exit: 4}, // this cluster has no TLS
-	{page: manual, line: "paxosctl recover --accept-loss --without learner2 --onto acceptor1,acceptor4,acceptor5",
+	{page: cliPage, line: "paxosctl member add acceptor4 acceptor5", skipReason: changesMembers},
+	{page: cliPage, line: "paxosctl member add learner3", skipReason: changesMembers},
+	{page: cliPage, line: "paxosctl member remove acceptor1", skipReason: changesMembers},
+	{page: cliPage, line: "paxosctl member remove acceptor4 acceptor5", skipReason: changesMembers},
+	{page: cliPage, line: "paxosctl member replace acceptor1=acceptor6", skipReason: changesMembers},
+	{page: cliPage, line: "paxosctl member replace acceptor1=acceptor4 learner1=learner3", skipReason: changesMembers},
+	{page: cliPage, line: "paxosctl member replace acceptor2", skipReason: changesMembers},
+	{page: cliPage, line: "paxosctl member add m4 m5", skipReason: changesMembers},
+	{page: cliPage, line: "paxosctl member replace m1=m4", skipReason: changesMembers},
+	{page: cliPage, line: "paxosctl local up --machines 3", skipReason: "test/integration starts machines"},
+	{page: cliPage, line: "paxosctl member quorum --read 4 --write 2", exit: 2}, // there are only three acceptors
+	{page: cliPage, line: "paxosctl local add acceptor4 acceptor5", after: "paxosctl local remove acceptor4 acceptor5"},
+	{page: cliPage, line: "paxosctl local remove acceptor1", exit: 4}, // it is still a member
+	{page: cliPage, line: "paxosctl recover", exit: 4},                // nothing is lost
+	{page: cliPage, line: "paxosctl recover --accept-loss", exit: 4},
+	{page: cliPage, line: "paxosctl recover --accept-loss paxos.backup old/acceptor2", skipReason: needsOldDirectories},
+	{page: cliPage, line: "paxosctl restore paxos.backup old/m1 old/m2 old/m3", skipReason: needsOldDirectories},
+	{page: cliPage, line: "paxosctl lower-tls", exit: 4}, // this cluster has no TLS
+	{page: cliPage, line: "paxosctl recover --accept-loss --without learner2 --onto acceptor1,acceptor4,acceptor5",
 		exit: 4},
-	{page: manual, line: "paxosctl local cut leader acceptor1", after: "paxosctl local heal"},
-	{page: manual, line: "paxosctl scene election", contains: []string{"The cluster is whole"}},
-	{page: manual, line: "paxosctl scene quorum --kube --lang pt", elsewhere: needsKubernetes},
-	{page: manual, line: "paxosctl ui", elsewhere: "it would open a browser"},
-	{page: manual, line: "paxosctl ui --kube", elsewhere: needsKubernetes},
-	{page: manual, line: "paxosctl ui --no-browser", contains: []string{"/ui/\n"}},
-	{page: manual, line: "paxosctl explain --context kind-paxos", elsewhere: needsKubernetes},
-	{page: manual, line: "paxosctl logs --follow --kind prepare,promise,elected", endless: true},
-	{page: manual, line: "paxosctl outcome order-4711", exit: 3},                // no such key was used
-	{page: manual, line: "paxosctl outcome 0123456789abcdef/7", exit: 3},        // no such command was sent
-	{page: manual, line: "paxosctl cas config/color green blue", exit: 4},       // it is blue by then
-	{page: manual, line: "paxosctl compact 120", exit: 2},                       // there are not so many revisions yet
-	{page: manual, line: "paxosctl elect scheduler --leader -o value", exit: 3}, // nobody leads any more
-	{page: manual, line: "paxosctl get config/color", exit: 3},                  // it was deleted
-	{page: manual, line: "paxosctl get config/color -o json --consistency bounded --max-age 500ms", exit: 3},
+	{page: cliPage, line: "paxosctl local cut leader acceptor1", after: "paxosctl local heal"},
+	{page: cliPage, line: "paxosctl scene election", contains: []string{"The cluster is whole"}},
+	{page: cliPage, line: "paxosctl scene quorum --kube --lang pt", skipReason: needsKubernetes},
+	{page: cliPage, line: "paxosctl ui", skipReason: "it would open a browser"},
+	{page: cliPage, line: "paxosctl ui --kube", skipReason: needsKubernetes},
+	{page: cliPage, line: "paxosctl ui --no-browser", contains: []string{"/ui/\n"}},
+	{page: cliPage, line: "paxosctl explain --context kind-paxos", skipReason: needsKubernetes},
+	{page: cliPage, line: "paxosctl logs --follow --kind prepare,promise,elected", endless: true},
+	{page: cliPage, line: "paxosctl outcome order-4711", exit: 3},                // no such key was used
+	{page: cliPage, line: "paxosctl outcome 0123456789abcdef/7", exit: 3},        // no such command was sent
+	{page: cliPage, line: "paxosctl cas config/color green blue", exit: 4},       // it is blue by then
+	{page: cliPage, line: "paxosctl compact 120", exit: 2},                       // there are not so many revisions yet
+	{page: cliPage, line: "paxosctl elect scheduler --leader -o value", exit: 3}, // nobody leads any more
+	{page: cliPage, line: "paxosctl get config/color", exit: 3},                  // it was deleted
+	{page: cliPage, line: "paxosctl get config/color -o json --consistency bounded --max-age 500ms", exit: 3},
 	// all these keys were deleted
-	{page: manual, line: "paxosctl import --prefix config/ --to-prefix test/config/ backup.jsonl", exit: 3},
-	{page: manual, line: "paxosctl lease keep-alive 00000000000000ab", endless: true},
-	{page: manual, line: "paxosctl put --lease 00000000000000ab workers/7 ready", exit: 3}, // it was revoked
-	{page: manual, line: "paxosctl put --if-match 12 config/color blue", exit: 4},          // it is at another revision
-	{page: manual, line: "paxosctl watch config/", endless: true},
-	{page: manual, line: "paxosctl watch --key config/color -o value", endless: true},
-	{page: manual, line: "paxosctl watch config/ --from 120 -o json", endless: true},
-	{page: manual, line: "paxosctl watch config/ --initial", endless: true},
-	{page: manual, line: `paxosctl watch config/ -- sh -c 'echo "$PAXOS_WATCH_KEY is now $(cat)"'`, endless: true},
-	{page: manual, line: "paxosctl elect scheduler --observe", endless: true},
-	{page: manual, line: "paxosctl service watch web", endless: true,
+	{page: cliPage, line: "paxosctl import --prefix config/ --to-prefix test/config/ backup.jsonl", exit: 3},
+	{page: cliPage, line: "paxosctl lease keep-alive 00000000000000ab", endless: true},
+	{page: cliPage, line: "paxosctl put --lease 00000000000000ab workers/7 ready", exit: 3}, // it was revoked
+	{page: cliPage, line: "paxosctl put --if-match 12 config/color blue", exit: 4},
+	// it is at another revision
+	{page: cliPage, line: "paxosctl watch config/", endless: true},
+	{page: cliPage, line: "paxosctl watch --key config/color -o value", endless: true},
+	{page: cliPage, line: "paxosctl watch config/ --from 120 -o json", endless: true},
+	{page: cliPage, line: "paxosctl watch config/ --initial", endless: true},
+	{page: cliPage, line: `paxosctl watch config/ -- sh -c 'echo "$PAXOS_WATCH_KEY is now $(cat)"'`, endless: true},
+	{page: cliPage, line: "paxosctl elect scheduler --observe", endless: true},
+	{page: cliPage, line: "paxosctl service watch web", endless: true,
 		before: "paxosctl service run web --port 8080 --ttl 1h -- sh -c 'kill -9 $PPID' || true"},
-	{page: manual, line: "paxosctl read --slot 42", exit: 5},       // there is no such slot yet
-	{page: manual, line: "paxosctl restore paxos.backup", exit: 4}, // the cluster already exists
-	{page: manual, line: "gunzip <paxos.backup.gz | paxosctl restore -", exit: 4},
+	{page: cliPage, line: "paxosctl read --slot 42", exit: 5},       // there is no such slot yet
+	{page: cliPage, line: "paxosctl restore paxos.backup", exit: 4}, // the cluster already exists
+	{page: cliPage, line: "gunzip <paxos.backup.gz | paxosctl restore -", exit: 4},
 }
 
-// expected returns the expectation for a line and its index in plan, or the default and -1.
-func expected(page, line string) (expectation, int) {
-	for i, e := range plan {
+// expectationFor returns the expectation for a line and its index in expectations, or the default and -1.
+func expectationFor(page, line string) (expectation, int) {
+	for i, e := range expectations {
 		if e.page == page && e.line == line {
 			return e, i
 		}

@@ -84,11 +84,11 @@ func (p *process) await(t *testing.T, text string, limit time.Duration) {
 	}
 }
 
-var statusOf = regexp.MustCompile(`(?m)^status ([0-9]{3})$`)
+var statusPattern = regexp.MustCompile(`(?m)^status ([0-9]{3})$`)
 
 // status returns the HTTP status of the line's last curl.
 func (p *process) status() string {
-	all := statusOf.FindAllStringSubmatch(p.stderr.String(), -1)
+	all := statusPattern.FindAllStringSubmatch(p.stderr.String(), -1)
 	if len(all) == 0 {
 		return ""
 	}
@@ -123,42 +123,42 @@ func (b *buffer) Len() int {
 	return b.b.Len()
 }
 
-// sweepLater stops the first command when the test ends, and also the nodes that other commands have left running. A
-// separate process does that when its stdin closes, which also happens if this process is killed.
-func (c *cluster) sweepLater() {
+// stopNodesOnCleanup stops the README's first command when the test ends, and also the nodes that other commands have
+// left running. A separate process does that when its stdin closes, which also happens if this process is killed.
+func (c *cluster) stopNodesOnCleanup() {
 	c.t.Helper()
 	const sweep = `read -r _ || kill -INT -- "-$1"
 for data in other paxos-data; do
   [ ! -e "$data/local.json" ] || bin/paxosctl local down --data "$data"
 done`
-	hold, end, err := os.Pipe()
+	pipeReader, pipeWriter, err := os.Pipe()
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	sweeper := exec.Command("bash", "-c", sweep, "sweep", strconv.Itoa(c.up.cmd.Process.Pid))
-	sweeper.Dir, sweeper.Env, sweeper.Stdin = c.dir, c.env, hold
+	sweeper := exec.Command("bash", "-c", sweep, "sweep", strconv.Itoa(c.upProcess.cmd.Process.Pid))
+	sweeper.Dir, sweeper.Env, sweeper.Stdin = c.dir, c.env, pipeReader
 	sweeper.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	// Use a file, not a pipe to this process: a write to a broken pipe would end the sweeper.
-	said, err := os.Create(filepath.Join(c.dir, "sweep.log"))
+	logFile, err := os.Create(filepath.Join(c.dir, "sweep.log"))
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	sweeper.Stdout, sweeper.Stderr = said, said
-	err = errors.Join(sweeper.Start(), said.Close())
-	_ = hold.Close()
+	sweeper.Stdout, sweeper.Stderr = logFile, logFile
+	err = errors.Join(sweeper.Start(), logFile.Close())
+	_ = pipeReader.Close()
 	if err != nil {
 		c.t.Fatal(err)
 	}
 	c.t.Cleanup(func() {
 		select {
-		case <-c.up.done:
+		case <-c.upProcess.done:
 		default:
-			c.up.end(syscall.SIGINT)
+			c.upProcess.end(syscall.SIGINT)
 		}
-		_, _ = end.WriteString("the first command has ended\n")
-		_ = end.Close()
+		_, _ = pipeWriter.WriteString("the first command has ended\n")
+		_ = pipeWriter.Close()
 		if err := sweeper.Wait(); err != nil {
-			text, _ := os.ReadFile(said.Name())
+			text, _ := os.ReadFile(logFile.Name())
 			c.t.Errorf("nodes may be left: %v\n%s", err, text)
 		}
 	})

@@ -16,15 +16,15 @@ import (
 	"paxos/test/support/markdown"
 )
 
-// These are the paths of the page of promises, and of the page about their tests.
+// These are the paths of the page of guarantees, and of the page about their tests.
 const (
 	promisePage = "docs/design/guarantees.md"
-	ladderPage  = "docs/design/testing.md"
+	testingPage = "docs/design/testing.md"
 )
 
-// promiseFree lists the sections whose sentences need no test. "" is the text before the first heading. All other
-// sections, including new ones, make promises.
-var promiseFree = []string{"", "Limits", "Not held by a test"}
+// sectionsWithoutPromises lists the sections whose sentences need no test. "" is the text before the first heading. All
+// other sections, including new ones, make promises.
+var sectionsWithoutPromises = []string{"", "Limits", "Not held by a test"}
 
 var (
 	// citationPattern is a parenthesis that names tests: "(`internal/kv` TestThis, TestThat;
@@ -36,16 +36,16 @@ var (
 	quotePattern    = regexp.MustCompile("`[^`]*`")
 )
 
-// proof has the tests, checkers and mutants that a page may cite.
-type proof struct {
+// citables holds the names of the tests, checkers and mutants that a page may cite.
+type citables struct {
 	tests    map[string]map[string]bool // by package directory
-	checkers map[string][]string        // of audit, and of sim, which has audit's too
+	checkers map[string][]string        // by package; those of sim include those of audit
 	mutants  []string
 }
 
-func proofOf(t *testing.T) *proof {
+func loadCitables(t *testing.T) *citables {
 	t.Helper()
-	p := &proof{tests: map[string]map[string]bool{}, checkers: map[string][]string{
+	p := &citables{tests: map[string]map[string]bool{}, checkers: map[string][]string{
 		"internal/audit": audit.Checkers,
 		"internal/sim":   slices.Concat(audit.Checkers, simCheckers(t)),
 	}}
@@ -83,7 +83,7 @@ func simCheckers(t *testing.T) []string {
 }
 
 // testsIn returns the tests and fuzz targets that a directory declares.
-func (p *proof) testsIn(t *testing.T, dir string) map[string]bool {
+func (p *citables) testsIn(t *testing.T, dir string) map[string]bool {
 	t.Helper()
 	if p.tests[dir] != nil {
 		return p.tests[dir]
@@ -103,8 +103,8 @@ func (p *proof) testsIn(t *testing.T, dir string) map[string]bool {
 	return p.tests[dir]
 }
 
-// wrong lists the names in a citation that do not exist.
-func (p *proof) wrong(t *testing.T, inside string) (list []string) {
+// missingNames lists the names in a citation that do not exist.
+func (p *citables) missingNames(t *testing.T, inside string) (list []string) {
 	t.Helper()
 	for part := range strings.SplitSeq(inside, ";") {
 		m := partPattern.FindStringSubmatch(strings.TrimSpace(part))
@@ -126,7 +126,7 @@ func (p *proof) wrong(t *testing.T, inside string) (list []string) {
 	return list
 }
 
-func (p *proof) has(t *testing.T, dir, kind, name string) bool {
+func (p *citables) has(t *testing.T, dir, kind, name string) bool {
 	t.Helper()
 	switch {
 	case kind == "checker":
@@ -142,7 +142,7 @@ func (p *proof) has(t *testing.T, dir, kind, name string) bool {
 	return kind == "" && p.testsIn(t, dir)[name]
 }
 
-// claim is a bullet, a paragraph, or a row of a table, in one line.
+// claim is a bullet, a paragraph, or a row of a table, joined into one line.
 type claim struct {
 	section string
 	line    int
@@ -180,7 +180,7 @@ func (c claim) sentences() (list []string) {
 	}
 	text := c.text
 	// A full stop in quotes or parentheses does not end a sentence.
-	hidden := quotePattern.ReplaceAllStringFunc(citationPattern.ReplaceAllStringFunc(text, veil), veil)
+	hidden := quotePattern.ReplaceAllStringFunc(citationPattern.ReplaceAllStringFunc(text, mask), mask)
 	from := 0
 	for _, at := range sentenceEnd.FindAllStringIndex(hidden, -1) {
 		list, from = append(list, strings.TrimSpace(text[from:at[1]])), at[1]
@@ -191,43 +191,44 @@ func (c claim) sentences() (list []string) {
 	return list
 }
 
-func veil(s string) string { return strings.Repeat("x", len(s)) }
+func mask(s string) string { return strings.Repeat("x", len(s)) }
 
-// judge lists a page's faults: citations of things that do not exist, and sentences without a citation, except in
+// checkPage lists a page's faults: citations of things that do not exist, and sentences without a citation, except in
 // sections without promises.
-func (p *proof) judge(t *testing.T, page page, free func(section string) bool) (wrong []string, citations int) {
+func (p *citables) checkPage(t *testing.T, page page, free func(section string) bool) (problems []string,
+	citations int) {
 	t.Helper()
 	for _, c := range claims(page) {
 		for _, s := range c.sentences() {
 			named := citationPattern.FindAllStringSubmatch(s, -1)
 			if len(named) == 0 && !free(c.section) {
-				wrong = append(wrong, "no test is named: "+s)
+				problems = append(problems, "no test is named: "+s)
 			}
 			for _, m := range named {
 				citations++
-				for _, w := range p.wrong(t, m[1]) {
-					wrong = append(wrong, "there is no "+w)
+				for _, w := range p.missingNames(t, m[1]) {
+					problems = append(problems, "there is no "+w)
 				}
 			}
 		}
 	}
-	return wrong, citations
+	return problems, citations
 }
 
 // The cited tests, checkers, faults, transcripts and mutants must also exist.
 func TestEveryPromiseNamesTheTestThatHoldsIt(t *testing.T) {
-	p := proofOf(t)
-	wrong, citations := p.judge(t, pages(t, promisePage)[0],
-		func(section string) bool { return slices.Contains(promiseFree, section) })
-	for _, w := range wrong {
+	p := loadCitables(t)
+	problems, citations := p.checkPage(t, readPages(t, promisePage)[0],
+		func(section string) bool { return slices.Contains(sectionsWithoutPromises, section) })
+	for _, w := range problems {
 		t.Errorf("%s: %s", promisePage, w)
 	}
 	if citations < 50 {
 		t.Errorf("%s names tests in %d places only: the test looks for the wrong thing", promisePage, citations)
 	}
-	wrong, _ = p.judge(t, pages(t, ladderPage)[0], func(string) bool { return true })
-	for _, w := range wrong {
-		t.Errorf("%s: %s", ladderPage, w)
+	problems, _ = p.checkPage(t, readPages(t, testingPage)[0], func(string) bool { return true })
+	for _, w := range problems {
+		t.Errorf("%s: %s", testingPage, w)
 	}
 }
 
@@ -238,7 +239,7 @@ func TestEveryCheckerIsExplained(t *testing.T) {
 		"internal/sim/doc.go":          regexp.MustCompile(`(?m)^//   - ([a-z-]+): .`),
 		"internal/audit/objections.go": regexp.MustCompile(`(?m)^\t// \w+ objects to .*\n(?:\t//.*\n)*\t\w+ += "([a-z-]+)"`),
 	} {
-		for _, m := range pattern.FindAllStringSubmatch(strings.Join(pages(t, file)[0].lines, "\n"), -1) {
+		for _, m := range pattern.FindAllStringSubmatch(strings.Join(readPages(t, file)[0].lines, "\n"), -1) {
 			explained[file] = append(explained[file], m[1])
 		}
 	}

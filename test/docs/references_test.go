@@ -66,10 +66,10 @@ func TestReferencedPagesExist(t *testing.T) {
 
 func TestIndexListsEveryPage(t *testing.T) {
 	listed := map[string]bool{"docs/figures/README.md": true}
-	for _, l := range links(pages(t, "docs/README.md")[0]) {
+	for _, l := range links(readPages(t, "docs/README.md")[0]) {
 		listed[l.file()] = true
 	}
-	for _, p := range pages(t, "docs/*/*.md") {
+	for _, p := range readPages(t, "docs/*/*.md") {
 		if !listed[p.path] {
 			t.Errorf("docs/README.md does not list %s", p.path)
 		}

@@ -19,10 +19,10 @@ func sameShape(example, got string) error {
 	if err := json.Unmarshal([]byte(got), &have); err != nil {
 		return fmt.Errorf("the answer is not JSON: %w", err)
 	}
-	return differ("the answer", want, have)
+	return compareShape("the answer", want, have)
 }
 
-func differ(at string, want, have any) error {
+func compareShape(at string, want, have any) error {
 	switch want := want.(type) {
 	case map[string]any:
 		have, ok := have.(map[string]any)
@@ -33,7 +33,7 @@ func differ(at string, want, have any) error {
 			return fmt.Errorf("%s has the fields %s, in the example they are %s", at, b, a)
 		}
 		for name := range want {
-			if err := differ(at+"."+name, want[name], have[name]); err != nil {
+			if err := compareShape(at+"."+name, want[name], have[name]); err != nil {
 				return err
 			}
 		}
@@ -44,8 +44,8 @@ func differ(at string, want, have any) error {
 			return fmt.Errorf("%s is no list", at)
 		}
 		for i, e := range list {
-			if len(want) > 0 && !slices.ContainsFunc(want, func(w any) bool { return differ("", w, e) == nil }) {
-				return differ(fmt.Sprintf("%s[%d]", at, i), want[0], e)
+			if len(want) > 0 && !slices.ContainsFunc(want, func(w any) bool { return compareShape("", w, e) == nil }) {
+				return compareShape(fmt.Sprintf("%s[%d]", at, i), want[0], e)
 			}
 		}
 		return nil
@@ -70,7 +70,7 @@ func fields(object map[string]any) string {
 	return strings.Join(names, " ")
 }
 
-func TestShapesDiffer(t *testing.T) {
+func TestSameShapeComparesFieldsAndTypes(t *testing.T) {
 	example := `{"slot":"1","position":0,"list":[{"a":1},{"a":1,"b":2}],"none":null}`
 	for got, same := range map[string]bool{
 		`{"slot":"9","position":7,"list":[{"a":3}],"none":null}`:         true,

@@ -26,8 +26,8 @@ const readmeLines = 110
 
 var headingPattern = regexp.MustCompile(`^(#+) +\S`)
 
-// levels returns the levels of a page's headings, in order.
-func (p page) levels() string {
+// headingLevels returns the levels of a page's headings, in order.
+func (p page) headingLevels() string {
 	var list []string
 	for _, line := range p.prose() {
 		if m := headingPattern.FindStringSubmatch(line); m != nil {
@@ -37,8 +37,8 @@ func (p page) levels() string {
 	return strings.Join(list, " ")
 }
 
-// shown returns the fences of a page, each with the number of its heading.
-func (p page) shown() []string {
+// codeBlocks returns the fenced code blocks of a page, each with the number of its heading.
+func (p page) codeBlocks() []string {
 	var list []string
 	headings := 0
 	for i := 0; i < len(p.lines); i++ {
@@ -68,19 +68,19 @@ func (p page) targets() []string {
 // other at the top.
 func TestTranslationMatchesTheOriginal(t *testing.T) {
 	for original, translation := range translations {
-		compareTranslation(t, pages(t, original)[0], pages(t, translation)[0])
+		compareTranslation(t, readPages(t, original)[0], readPages(t, translation)[0])
 	}
 }
 
 func compareTranslation(t *testing.T, english, portuguese page) {
 	original, translation := filepath.Base(english.path), filepath.Base(portuguese.path)
-	if diff := cmp.Diff(english.levels(), portuguese.levels()); diff != "" {
+	if diff := cmp.Diff(english.headingLevels(), portuguese.headingLevels()); diff != "" {
 		t.Errorf("the headings of %s are not those of %s: %s", translation, original, diff)
 	}
-	if n := len(english.shown()); n < 5 {
+	if n := len(english.codeBlocks()); n < 5 {
 		t.Errorf("only %d blocks of commands found: the test looks for the wrong thing", n)
 	}
-	if diff := cmp.Diff(english.shown(), portuguese.shown()); diff != "" {
+	if diff := cmp.Diff(english.codeBlocks(), portuguese.codeBlocks()); diff != "" {
 		t.Errorf("the commands of %s are not those of %s: %s", translation, original, diff)
 	}
 	for p, other := range map[*page]string{&english: translation, &portuguese: original} {
@@ -101,7 +101,7 @@ func compareTranslation(t *testing.T, english, portuguese page) {
 }
 
 func TestEveryLessonShowsAnOutput(t *testing.T) {
-	lessons := regexp.MustCompile(`\n## \d\. `).Split(strings.Join(pages(t, coursePage)[0].lines, "\n"), -1)[1:]
+	lessons := regexp.MustCompile(`\n## \d\. `).Split(strings.Join(readPages(t, coursePage)[0].lines, "\n"), -1)[1:]
 	if len(lessons) != 8 {
 		t.Errorf("the course promises eight lessons, and has %d", len(lessons))
 	}
@@ -115,14 +115,14 @@ func TestEveryLessonShowsAnOutput(t *testing.T) {
 
 func TestWebPageHasTheCurrentCourse(t *testing.T) {
 	for language, source := range map[string]string{"en": coursePage, "pt": translations[coursePage]} {
-		both := pages(t, source, "internal/page/ui/static/vendor/course."+language+".txt")
+		both := readPages(t, source, "internal/page/ui/static/vendor/course."+language+".txt")
 		if !slices.Equal(both[0].lines, both[1].lines) {
 			t.Errorf("the web page has an old course: cp %s %s", source, both[1].path)
 		}
 	}
 }
 
-func TestOutputsDiffer(t *testing.T) {
+func TestMatchesComparesShownOutput(t *testing.T) {
 	const shown = "slot 9: … under 100.you"
 	for printed, want := range map[string]bool{
 		"slot 12:  blue\nunder 1:100.you\n":  true,
@@ -137,8 +137,8 @@ func TestOutputsDiffer(t *testing.T) {
 	}
 }
 
-// test/e2e must play the pages that this package skips, or nothing would test them.
-func TestPagesOfKubernetesArePlayedThere(t *testing.T) {
+// test/e2e must run the commands of the pages that this package skips, or nothing would test them.
+func TestKubernetesPagesAreCoveredByE2E(t *testing.T) {
 	found, err := filepath.Glob(filepath.Join(root, "test", "e2e", "*_test.go"))
 	if err != nil || len(found) == 0 {
 		t.Fatalf("test/e2e has no tests (%v)", err)
@@ -151,14 +151,14 @@ func TestPagesOfKubernetesArePlayedThere(t *testing.T) {
 		}
 		all.Write(text)
 	}
-	for _, p := range append([]string{readme}, onKubernetes...) {
+	for _, p := range append([]string{readme}, kubernetesPages...) {
 		if !strings.Contains(all.String(), `"`+p+`"`) {
 			t.Errorf("test/e2e does not play %s", p)
 		}
 	}
-	for _, p := range pages(t, onKubernetes...) {
+	for _, p := range readPages(t, kubernetesPages...) {
 		if p.path == installPage {
-			continue // it is for the reader's own cluster, and breaks nothing
+			continue // its commands are meant for the reader's current context, and are harmless
 		}
 		for _, b := range p.blocks() {
 			for _, line := range b.Commands {
@@ -171,8 +171,8 @@ func TestPagesOfKubernetesArePlayedThere(t *testing.T) {
 	}
 }
 
-// onKubernetes lists the pages whose command lines all need a cluster on Kubernetes. test/e2e plays them.
-var onKubernetes = []string{"docs/operate/kubernetes.md", "docs/operate/troubleshooting.md", installPage,
+// kubernetesPages lists the pages whose command lines all need a cluster on Kubernetes. test/e2e runs them.
+var kubernetesPages = []string{"docs/operate/kubernetes.md", "docs/operate/troubleshooting.md", installPage,
 	"docs/guides/from-etcd.md"}
 
 const installPage = "docs/operate/install.md"
