@@ -13,26 +13,26 @@ import (
 	"paxos/test/support/history"
 )
 
-// oneAcceptor: with one acceptor of three at zero no write fails, and when it
-// is back it takes part again.
-func oneAcceptor(w *world) {
-	before := w.starts()
-	l := w.write(4)
-	l.goesOn(50)
+// drillOneAcceptorDown scales one of three acceptors to zero. No write may fail, and the acceptor must vote again when
+// it is back.
+func drillOneAcceptorDown(w *testEnv) {
+	before := w.restartCounts()
+	l := w.startWriters(4)
+	l.awaitMoreWrites(50)
 	w.scale(0, "acceptor1")
-	w.gone("acceptor1")
-	l.goesOn(200)
+	w.awaitPodsGone("acceptor1")
+	l.awaitMoreWrites(200)
 	w.scale(1, "acceptor1")
-	w.takesPart("acceptor1")
-	l.goesOn(50)
-	l.end()
-	l.allAcknowledged()
-	w.noRestarts(before)
-	w.judge()
+	w.awaitVoting("acceptor1")
+	l.awaitMoreWrites(50)
+	l.stop()
+	l.wantAllAcknowledged()
+	w.wantNoRestarts(before)
+	w.checkLog()
 }
 
-// takesPart waits until an acceptor accepts new proposals, and the leader counts it. That needs a running load.
-func (w *world) takesPart(id paxos.NodeID) {
+// awaitVoting waits until an acceptor accepts new proposals, and the leader counts it. That needs a running load.
+func (w *testEnv) awaitVoting(id paxos.NodeID) {
 	w.t.Helper()
 	began := time.Now()
 	w.within(podLimit, string(id)+" is ready", func() bool {
@@ -43,9 +43,9 @@ func (w *world) takesPart(id paxos.NodeID) {
 		return ok
 	})
 	var now acceptorState
-	w.since(began, 10*time.Second, string(id)+" takes part again, from ready on", func() bool {
-		l, leads := w.leading()
-		if !leads || l.Answering != len(of(paxos.AcceptorRole)) || get(id, "/health", &now) != http.StatusOK {
+	w.withinSince(began, 10*time.Second, string(id)+" takes part again, from ready on", func() bool {
+		l, leads := w.currentLeader()
+		if !leads || l.Answering != len(nodesOf(paxos.AcceptorRole)) || getJSON(id, "/health", &now) != http.StatusOK {
 			return false
 		}
 		return now.State.Highest >= l.Chosen
@@ -54,30 +54,29 @@ func (w *world) takesPart(id paxos.NodeID) {
 
 // sendOnce sends a value to a client service as curl would: without a key or a retry. It returns the status and the
 // refusal.
-func (w *world) sendOnce(id paxos.NodeID) (int, client.Problem) {
+func (w *testEnv) sendOnce(id paxos.NodeID) (int, client.Problem) {
 	w.t.Helper()
-	value := w.told.Value()
-	status, text := post(id, "/send", fmt.Sprintf(`{"value":%q}`, value))
+	value := w.history.Value()
+	status, text := postJSON(id, "/send", fmt.Sprintf(`{"value":%q}`, value))
 	var sent client.Sent
 	var problem client.Problem
-	fate := history.Unknown
+	outcome := history.Unknown
 	switch status {
 	case http.StatusOK:
-		fate = history.Acknowledged
+		outcome = history.Acknowledged
 		w.must(json.Unmarshal([]byte(text), &sent))
 	case http.StatusServiceUnavailable:
-		fate = history.Refused
+		outcome = history.Refused
 		w.must(json.Unmarshal([]byte(text), &problem))
 	case http.StatusGatewayTimeout:
 		w.must(json.Unmarshal([]byte(text), &problem))
 	}
-	w.told.Note(value, fate, sent)
+	w.history.Note(value, outcome, sent)
 	return status, problem
 }
 
-// refused sends values until one is refused for certain: every answer comes in
-// time, and says why.
-func (w *world) refused() {
+// awaitRefusal sends values until one is refused with 503. Every response must come in time, and give a reason.
+func (w *testEnv) awaitRefusal() {
 	w.t.Helper()
 	const bound = 2 * time.Second
 	w.within(5*time.Second, "503, once it is noticed", func() bool {
@@ -95,53 +94,52 @@ func (w *world) refused() {
 	})
 }
 
-// recovers waits until a write is acknowledged, counted from when the nodes
-// were scaled up.
-func (w *world) recovers(began time.Time) {
+// awaitWriteSuccess waits until a write is acknowledged. began is when the nodes were scaled up.
+func (w *testEnv) awaitWriteSuccess(began time.Time) {
 	w.t.Helper()
-	w.since(began, 40*time.Second, "recovered: a write is acknowledged, from kubectl scale on", func() bool {
+	w.withinSince(began, 40*time.Second, "recovered: a write is acknowledged, from kubectl scale on", func() bool {
 		status, _ := w.sendOnce("client2")
 		return status == http.StatusOK
 	})
 }
 
-// noQuorum scales two acceptors to zero, then all three, and then back.
-func noQuorum(w *world) {
-	before := w.starts()
-	l := w.write(2)
-	l.goesOn(50)
+// drillNoQuorum scales two acceptors to zero, then all three, and then back.
+func drillNoQuorum(w *testEnv) {
+	before := w.restartCounts()
+	l := w.startWriters(2)
+	l.awaitMoreWrites(50)
 	w.scale(0, "acceptor1", "acceptor2")
-	w.gone("acceptor1", "acceptor2")
-	w.refused()
+	w.awaitPodsGone("acceptor1", "acceptor2")
+	w.awaitRefusal()
 	w.scale(0, "acceptor3")
-	w.gone("acceptor3")
-	w.refused()
-	l.end()
-	w.noRestarts(before)
+	w.awaitPodsGone("acceptor3")
+	w.awaitRefusal()
+	l.stop()
+	w.wantNoRestarts(before)
 
 	began := time.Now()
-	w.scale(1, of(paxos.AcceptorRole)...)
-	w.recovers(began)
-	w.back(ids...)
-	w.noRestarts(before)
-	w.judge()
+	w.scale(1, nodesOf(paxos.AcceptorRole)...)
+	w.awaitWriteSuccess(began)
+	w.awaitPodsReady(nodeIDs...)
+	w.wantNoRestarts(before)
+	w.checkLog()
 }
 
-// everythingToZero scales all ten pods to zero at once under load, and back.
-func everythingToZero(w *world) {
-	l := w.write(2)
-	l.goesOn(100)
+// drillScaleAllToZero scales all ten pods to zero at once under load, and back.
+func drillScaleAllToZero(w *testEnv) {
+	l := w.startWriters(2)
+	l.awaitMoreWrites(100)
 	w.kubectl("scale", "--replicas=0", "deployment", "--all")
-	w.gone(ids...)
-	l.end()
+	w.awaitPodsGone(nodeIDs...)
+	l.stop()
 	began := time.Now()
 	w.kubectl("scale", "--replicas=1", "deployment", "--all")
-	w.recovers(began)
-	w.back(ids...)
-	for pod, n := range w.starts() {
+	w.awaitWriteSuccess(began)
+	w.awaitPodsReady(nodeIDs...)
+	for pod, n := range w.restartCounts() {
 		if n > 0 {
 			w.t.Errorf("%s: its container was restarted %d times", pod, n)
 		}
 	}
-	w.judge()
+	w.checkLog()
 }

@@ -17,15 +17,15 @@ import (
 )
 
 const (
-	archivePage  = "docs/operate/archive.md"
-	archivePlace = "s3://backups/paxos"
-	// mostLost is the time of writes that may be missing after the loss of everything but the bucket.
-	mostLost = 15 * time.Second
+	archivePage = "docs/operate/archive.md"
+	archiveURL  = "s3://backups/paxos"
+	// maxLostTime is how many seconds of writes may be missing after the loss of everything but the bucket.
+	maxLostTime = 15 * time.Second
 )
 
-// archive plays archivePage with the deploy script: it undoes the delete of a prefix, and then restores a deleted
-// namespace.
-func archive(w *world) {
+// drillArchive follows archivePage with the deploy script: it undoes the delete of a prefix, and then restores a
+// deleted namespace.
+func drillArchive(w *testEnv) {
 	defer w.kubectl("delete", "deployment,networkpolicy", "-l", "app.kubernetes.io/name=paxos-backup")
 	bucket := w.startBucket(nil)
 	overlay := w.archiveOverlay(bucket)
@@ -41,30 +41,31 @@ func archive(w *world) {
 	acknowledged := w.deleteNamespaceUnderWrites()
 	w.kubectl("apply", "-f", "k8s/base/namespace.yaml")
 	deploy()
-	w.succeeds(w.paxosctl("restore", archivePlace), "now")
-	w.start()
-	w.forget()
-	w.back(ids...)
+	w.wantSuccess(w.paxosctl("restore", archiveURL), "now")
+	w.runStartScript()
+	w.resetHistory()
+	w.awaitPodsReady(nodeIDs...)
 	w.checkRestored(acknowledged)
 	w.awaitArchive() // of the new cluster
 }
 
-// chartArchive does the same by the page's commands for the chart. The cluster is closed, and the bucket's certificate
-// is from a private authority.
-func chartArchive(w *world) {
-	w.nothing()
-	r := w.newChartReader()
-	r.follow("With Helm")
+// drillChartArchive does the same by the page's commands for the chart. The cluster is closed, and the bucket's
+// certificate is from a private authority.
+func drillChartArchive(w *testEnv) {
+	w.ensureEmptyCluster()
+	r := w.newChartRunner()
+	r.runSection("With Helm")
 	defer w.kubectl("delete", "namespace", namespace, "--wait=false")
-	r.page, r.fence, r.changes = archivePage, "text", append(r.changes, "s3://company-backups/paxos", archivePlace)
+	r.page, r.fence, r.replacements = archivePage, "text",
+		append(r.replacements, "s3://company-backups/paxos", archiveURL)
 	endpoint := "https://" + w.startBucket(w.bucketCertificate(r.dir)).String()
 	w.bucketVariables(r.dir, endpoint)
-	r.enter(fmt.Sprintf("export AWS_ENDPOINT_URL=%s AWS_CA_BUNDLE=bucket-ca.crt", endpoint))
+	r.mustShell(fmt.Sprintf("export AWS_ENDPOINT_URL=%s AWS_CA_BUNDLE=bucket-ca.crt", endpoint))
 	w.t.Setenv("AWS_ENDPOINT_URL", endpoint)
-	w.wantText(w.readArchive("show", archivePlace), "AWS_CA_BUNDLE")
+	w.wantText(w.readArchive("show", archiveURL), "AWS_CA_BUNDLE")
 	w.t.Setenv("AWS_CA_BUNDLE", filepath.Join(r.dir, "bucket-ca.crt"))
 
-	r.follow("With the chart")
+	r.runSection("With the chart")
 	w.wantText(w.paxosctl("explain"), "access: closed")
 	w.awaitArchive()
 	w.exposeClients()
@@ -73,31 +74,31 @@ func chartArchive(w *world) {
 	acknowledged := w.deleteNamespaceUnderWrites()
 	undo()
 
-	r.follow("Into the chart")
+	r.runSection("Into the chart")
 	w.exposeClients()
-	w.refusesOutsiders()
+	w.wantOutsidersRefused()
 	defer w.asProgram("https")()
 	w.checkRestored(acknowledged)
-	r.follow("With the chart")
+	r.runSection("With the chart")
 	w.awaitArchive() // of the new cluster
 }
 
-func (w *world) deleteNamespaceUnderWrites() (acknowledged []timedWrite) {
+func (w *testEnv) deleteNamespaceUnderWrites() (acknowledged []timedWrite) {
 	return w.writeWhile(func() {
-		sleep.For(w.t.Context(), mostLost)
-		w.do(scriptLimit, "kubectl", "--context", kubectx, "delete", "namespace", namespace)
+		sleep.For(w.t.Context(), maxLostTime)
+		w.mustRun(scriptLimit, "kubectl", "--context", kubectx, "delete", "namespace", namespace)
 	})
 }
 
-// checkRestored fails if a write is missing that is older than mostLost.
-func (w *world) checkRestored(acknowledged []timedWrite) {
-	restored, last := texts(w.keys("e2e/written/")), acknowledged[len(acknowledged)-1].time
+// checkRestored fails if a write is missing that is older than maxLostTime.
+func (w *testEnv) checkRestored(acknowledged []timedWrite) {
+	restored, last := valuesByKey(w.keys("e2e/written/")), acknowledged[len(acknowledged)-1].time
 	missing := 0
 	for _, write := range acknowledged {
 		if _, found := restored[write.key]; found {
 			continue
 		}
-		if missing++; last.Sub(write.time) > mostLost {
+		if missing++; last.Sub(write.time) > maxLostTime {
 			w.t.Fatalf("%s is missing, from %v before the last write", write.key, last.Sub(write.time))
 		}
 	}
@@ -105,7 +106,7 @@ func (w *world) checkRestored(acknowledged []timedWrite) {
 }
 
 // archiveOverlay writes the overlay of the docs.
-func (w *world) archiveOverlay(bucket *net.TCPAddr) string {
+func (w *testEnv) archiveOverlay(bucket *net.TCPAddr) string {
 	dir := w.overlay("archive")
 	file := filepath.Join(dir, "kustomization.yaml")
 	text, err := os.ReadFile(file)
@@ -120,38 +121,38 @@ func (w *world) archiveOverlay(bucket *net.TCPAddr) string {
 	return dir
 }
 
-func (w *world) awaitArchive() {
+func (w *testEnv) awaitArchive() {
 	w.within(podLimit, "explain shows a working archive", func() bool {
-		return strings.Contains(w.paxosctl("explain").stdout, "backup: the archive in "+archivePlace+" lacks at most")
+		return strings.Contains(w.paxosctl("explain").stdout, "backup: the archive in "+archiveURL+" lacks at most")
 	})
 }
 
 // readArchive runs a command of paxosctl that needs no cluster.
-func (w *world) readArchive(args ...string) process {
-	return w.run(time.Minute, "", append([]string{tool(w.t), "backup"}, args...)...)
+func (w *testEnv) readArchive(args ...string) commandResult {
+	return w.run(time.Minute, "", append([]string{paxosctlPath(w.t), "backup"}, args...)...)
 }
 
-func (w *world) undoDelete() {
+func (w *testEnv) undoDelete() {
 	const prefix = "e2e/config/"
 	for i := range 10 {
 		w.put(fmt.Sprint(prefix, i), fmt.Sprint("value ", i))
 	}
-	before := texts(w.keys(prefix))
+	before := valuesByKey(w.keys(prefix))
 	sleep.For(w.t.Context(), 2*time.Second) // times are printed to the second
-	w.succeeds(w.paxosctl("del", "--prefix", prefix), "")
+	w.wantSuccess(w.paxosctl("del", "--prefix", prefix), "")
 	var deletion []string
 	w.within(podLimit, "the archive has the delete", func() bool {
-		for line := range strings.Lines(w.readArchive("changes", archivePlace, prefix, "--prefix").stdout) {
+		for line := range strings.Lines(w.readArchive("changes", archiveURL, prefix, "--prefix").stdout) {
 			if strings.Contains(line, "delete") {
 				deletion = strings.Fields(line)
 			}
 		}
 		return deletion != nil
 	})
-	w.succeeds(w.readArchive("show", archivePlace), "yes")
-	w.succeeds(w.paxosctl("restore", archivePlace, "--until", strings.Join(deletion[:3], " "), "--prefix", prefix),
+	w.wantSuccess(w.readArchive("show", archiveURL), "yes")
+	w.wantSuccess(w.paxosctl("restore", archiveURL, "--until", strings.Join(deletion[:3], " "), "--prefix", prefix),
 		"10")
-	if diff := cmp.Diff(before, texts(w.keys(prefix))); diff != "" {
+	if diff := cmp.Diff(before, valuesByKey(w.keys(prefix))); diff != "" {
 		w.t.Errorf("the undo gives other keys (-before +after):\n%s", diff)
 	}
 }
@@ -162,14 +163,14 @@ type timedWrite struct {
 }
 
 // writeWhile writes new keys while during runs, and returns the writes that were acknowledged.
-func (w *world) writeWhile(during func()) (acknowledged []timedWrite) {
+func (w *testEnv) writeWhile(during func()) (acknowledged []timedWrite) {
 	ctx, stop := context.WithCancel(w.t.Context())
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
 		for i := 0; sleep.For(ctx, 20*time.Millisecond); i++ {
 			key := fmt.Sprint("e2e/written/", i)
-			if _, err := w.api.Put(ctx, key, "v"); err == nil {
+			if _, err := w.client.Put(ctx, key, "v"); err == nil {
 				acknowledged = append(acknowledged, timedWrite{key, time.Now()})
 			}
 		}

@@ -17,27 +17,27 @@ import (
 	"paxos/client"
 )
 
-// backup plays docs/operate/backup.md. The CronJob makes a backup. Another backup, taken from outside, restores deleted
-// keys, and then the whole cluster after all disks are lost.
-func backup(w *world) {
+// drillBackup follows docs/operate/backup.md. The CronJob makes a backup. Another backup, taken from outside, restores
+// deleted keys, and then the whole cluster after all disks are lost.
+func drillBackup(w *testEnv) {
 	defer w.kubectl("delete", "cronjob,job,pvc,networkpolicy", "-l", "app.kubernetes.io/name=paxos-backup")
 	w.deploy("--overlay", w.overlay("backup"))
 	w.backupNow()
 
 	const prefix = "e2e/backup/"
-	l := w.write(2)
+	l := w.startWriters(2)
 	for i := range 20 {
 		w.put(fmt.Sprintf("%s%02d", prefix, i/2), fmt.Sprintf("value %d", i)) // each key has two versions
 	}
-	l.goesOn(50)
-	l.end()
+	l.awaitMoreWrites(50)
+	l.stop()
 	before := w.keys(prefix)
 	file := filepath.Join(w.t.TempDir(), "paxos.backup")
-	w.succeeds(w.paxosctl("backup", file), "paxos.backup")
+	w.wantSuccess(w.paxosctl("backup", file), "paxos.backup")
 
-	w.succeeds(w.paxosctl("del", "--prefix", prefix), "")
-	w.succeeds(w.paxosctl("restore", "--prefix", prefix, file), "10")
-	if diff := cmp.Diff(texts(before), texts(w.keys(prefix))); diff != "" {
+	w.wantSuccess(w.paxosctl("del", "--prefix", prefix), "")
+	w.wantSuccess(w.paxosctl("restore", "--prefix", prefix, file), "10")
+	if diff := cmp.Diff(valuesByKey(before), valuesByKey(w.keys(prefix))); diff != "" {
 		w.t.Errorf("restore --prefix gives back other keys (-before +after):\n%s", diff)
 	}
 
@@ -45,18 +45,18 @@ func backup(w *world) {
 	w.kubectl("scale", "deployment", "--all", "--replicas=0")
 	w.kubectl("delete", "pvc", "-l", "role in (acceptor,learner)")
 	w.deploy()
-	w.succeeds(w.paxosctl("restore", file), "now")
-	w.start()
+	w.wantSuccess(w.paxosctl("restore", file), "now")
+	w.runStartScript()
 	w.t.Logf("another network of the backup in %v", time.Since(began).Round(100*time.Millisecond))
-	w.back(ids...)
+	w.awaitPodsReady(nodeIDs...)
 	if diff := cmp.Diff(before, w.keys(prefix)); diff != "" {
 		w.t.Errorf("the new network has other keys or revisions (-before +after):\n%s", diff)
 	}
-	w.judge()
+	w.checkLog()
 }
 
-// backupNow runs the job of components/backup, and does not wait for the hour.
-func (w *world) backupNow() {
+// backupNow runs the job of components/backup at once, instead of at its scheduled time.
+func (w *testEnv) backupNow() {
 	w.t.Helper()
 	w.kubectl("create", "job", "backup-now", "--from=cronjob/backup")
 	w.within(podLimit, "the job of the CronJob is complete", func() bool {
@@ -71,12 +71,12 @@ func (w *world) backupNow() {
 		}
 		return job.Status.Succeeded == 1
 	})
-	w.succeeds(w.kubectl("logs", "job/backup-now"), "/backups/paxos/")
-	w.succeeds(w.kubectl("get", "cronjob", "backup", "-o", "jsonpath={.status.lastSuccessfulTime}"), "T")
+	w.wantSuccess(w.kubectl("logs", "job/backup-now"), "/backups/paxos/")
+	w.wantSuccess(w.kubectl("get", "cronjob", "backup", "-o", "jsonpath={.status.lastSuccessfulTime}"), "T")
 }
 
-// overlay writes the overlay kind with more components.
-func (w *world) overlay(components ...string) (dir string) {
+// overlay writes an overlay that adds components to the overlay "kind", and returns its directory.
+func (w *testEnv) overlay(components ...string) (dir string) {
 	w.t.Helper()
 	dir, err := filepath.EvalSymlinks(w.t.TempDir())
 	w.must(err)
@@ -84,7 +84,7 @@ func (w *world) overlay(components ...string) (dir string) {
 	w.must(err)
 	k8s, err = filepath.EvalSymlinks(k8s)
 	w.must(err)
-	k8s, err = filepath.Rel(dir, k8s) // kustomize takes no absolute ones
+	k8s, err = filepath.Rel(dir, k8s) // kustomize rejects absolute paths
 	w.must(err)
 	text := fmt.Sprintf("resources: [%s/overlays/kind]\ncomponents:\n", k8s)
 	for _, component := range components {
@@ -94,35 +94,35 @@ func (w *world) overlay(components ...string) (dir string) {
 	return dir
 }
 
-func (w *world) succeeds(p process, says string) {
+func (w *testEnv) wantSuccess(p commandResult, text string) {
 	w.t.Helper()
-	w.t.Logf("%s: %v\n%s", p.line, p.took.Round(time.Millisecond), p.all())
-	if p.exit != 0 || !strings.Contains(p.stdout, says) {
-		w.t.Fatalf("it must succeed and say %q: %v", says, p)
+	w.t.Logf("%s: %v\n%s", p.line, p.took.Round(time.Millisecond), p.output())
+	if p.exit != 0 || !strings.Contains(p.stdout, text) {
+		w.t.Fatalf("it must succeed and say %q: %v", text, p)
 	}
 }
 
-func (w *world) put(key, value string) {
+func (w *testEnv) put(key, value string) {
 	w.t.Helper()
 	ctx, cancel := w.ctx()
 	defer cancel()
-	_, err := w.api.Put(ctx, key, value)
+	_, err := w.client.Put(ctx, key, value)
 	w.must(err)
 }
 
-func (w *world) keys(prefix string) (list []client.KV) {
+func (w *testEnv) keys(prefix string) (list []client.KV) {
 	w.t.Helper()
 	ctx, cancel := w.ctx()
 	defer cancel()
-	for k, err := range w.api.GetPrefix(ctx, prefix) {
+	for k, err := range w.client.GetPrefix(ctx, prefix) {
 		w.must(err)
 		list = append(list, k)
 	}
 	return list
 }
 
-// texts returns the values by key.
-func texts(list []client.KV) map[string]string {
+// valuesByKey returns the values by key.
+func valuesByKey(list []client.KV) map[string]string {
 	found := map[string]string{}
 	for _, k := range list {
 		found[k.Key] = k.Text()

@@ -21,14 +21,14 @@ import (
 )
 
 // hostAddress returns the address at which pods reach this host.
-func (w *world) hostAddress() string {
-	return strings.TrimSpace(w.do(time.Minute, "docker", "inspect", name+"-control-plane", "--format",
+func (w *testEnv) hostAddress() string {
+	return strings.TrimSpace(w.mustRun(time.Minute, "docker", "inspect", clusterName+"-control-plane", "--format",
 		"{{range .NetworkSettings.Networks}}{{.Gateway}}{{end}}").stdout)
 }
 
 // startBucket returns the address at which pods reach a new SeaweedFS on this host. Without a certificate it speaks
 // plain HTTP.
-func (w *world) startBucket(certificate *tls.Certificate) *net.TCPAddr {
+func (w *testEnv) startBucket(certificate *tls.Certificate) *net.TCPAddr {
 	store := seaweed.Start(w.t)
 	store.Environment(w.t)
 	store.Bucket(w.t, "backups")
@@ -47,7 +47,7 @@ func (w *world) startBucket(certificate *tls.Certificate) *net.TCPAddr {
 }
 
 // bucketCertificate returns a certificate for hostAddress, and writes its new authority to bucket-ca.crt in dir.
-func (w *world) bucketCertificate(dir string) *tls.Certificate {
+func (w *testEnv) bucketCertificate(dir string) *tls.Certificate {
 	authorityKey, err := certs.NewKey()
 	w.must(err)
 	authority, err := certs.NewAuthority("bucket", authorityKey, time.Hour)
@@ -63,9 +63,9 @@ func (w *world) bucketCertificate(dir string) *tls.Certificate {
 }
 
 // bucketVariables writes the file backup.env of the docs into dir, and returns its path.
-func (w *world) bucketVariables(dir, endpoint string) string {
+func (w *testEnv) bucketVariables(dir, endpoint string) string {
 	const form = "BACKUP_TO=%s\nAWS_ACCESS_KEY_ID=%s\nAWS_SECRET_ACCESS_KEY=%s\nAWS_ENDPOINT_URL=%s\n"
 	path := filepath.Join(dir, "backup.env")
-	w.must(os.WriteFile(path, fmt.Appendf(nil, form, archivePlace, seaweed.Key, seaweed.Secret, endpoint), 0o600))
+	w.must(os.WriteFile(path, fmt.Appendf(nil, form, archiveURL, seaweed.Key, seaweed.Secret, endpoint), 0o600))
 	return path
 }

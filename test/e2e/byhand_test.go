@@ -10,15 +10,15 @@ import (
 	"paxos/test/support/harness"
 )
 
-// byHand plays the course's round by hand at the NodePorts.
-func byHand(w *world) {
+// drillManualRound runs the course's manual Paxos round through the NodePorts.
+func drillManualRound(w *testEnv) {
 	nodes := map[paxos.RoleName][]paxos.NodeID{
 		paxos.ProposerRole: {"proposer1", "proposer2", "proposer3"},
 		paxos.AcceptorRole: {"acceptor1", "acceptor2", "acceptor3"},
 		paxos.LearnerRole:  {"learner1", "learner2"},
 		paxos.ClientRole:   {"client1", "client2"},
 	}
-	address := func(id paxos.NodeID) string { return strings.TrimPrefix(url(id), "http://") }
+	address := func(id paxos.NodeID) string { return strings.TrimPrefix(nodeURL(id), "http://") }
 	kubectl := fmt.Sprintf("kubectl --kubeconfig %q --context %s", kubeconfig, kubectx)
 	harness.ByHand{Root: root, Nodes: nodes, Address: address, Kubectl: kubectl}.Play(w.t)
 }

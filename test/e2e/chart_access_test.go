@@ -20,17 +20,17 @@ const programPod = `{"spec":{"volumes":[{"name":"paxos","secret":{"secretName":"
 "command":["paxosctl","put","by-pod","written","--endpoints=https://client.paxos:6001","--tls-ca=/paxos/ca.crt",
 "--user=program","--password-file=/paxos/password"]}]}}`
 
-// writesFromAPod runs programPod with the image of the machines.
-func (r *reader) writesFromAPod() {
+// checkWriteFromPod runs programPod with the image of the machines.
+func (r *docRunner) checkWriteFromPod() {
 	image := r.kubectl("get", "pod", "m-1", "-o", "jsonpath={.spec.containers[0].image}").stdout
 	r.kubectl("run", "program", "--image", image, "--restart=Never", "--overrides", fmt.Sprintf(programPod, image))
 	r.kubectl("wait", "--for=jsonpath={.status.phase}=Succeeded", "--timeout=55s", "pod/program")
 	r.kubectl("delete", "pod", "program")
-	r.wantText(r.enter("paxosctl get by-pod --kube"), "written")
+	r.wantText(r.mustShell("paxosctl get by-pod --kube"), "written")
 }
 
 // programSecret returns the files of the Secret for programs, and a configuration that trusts its authority.
-func (w *world) programSecret() (map[string][]byte, *tls.Config) {
+func (w *testEnv) programSecret() (map[string][]byte, *tls.Config) {
 	w.t.Helper()
 	ctx, cancel := w.ctx()
 	defer cancel()
@@ -41,40 +41,40 @@ func (w *world) programSecret() (map[string][]byte, *tls.Config) {
 	return secret.Data, &tls.Config{RootCAs: authorities}
 }
 
-// asProgram makes the world's writers use the Secret for programs, until undo is called.
-func (w *world) asProgram(scheme string) (undo func()) {
+// asProgram makes the test's writers use the Secret for programs, until undo is called.
+func (w *testEnv) asProgram(scheme string) (undo func()) {
 	w.t.Helper()
 	files, trust := w.programSecret()
 	at := strings.NewReplacer("http://", scheme+"://")
-	program, err := client.New([]string{at.Replace(url("client1")), at.Replace(url("client2"))}, client.WithTLS(trust),
-		client.WithUser(string(files["username"]), string(files["password"])))
+	program, err := client.New([]string{at.Replace(nodeURL("client1")), at.Replace(nodeURL("client2"))},
+		client.WithTLS(trust), client.WithUser(string(files["username"]), string(files["password"])))
 	w.must(err)
-	anonymous := w.api
-	w.api = program
-	return func() { program.Close(); w.api = anonymous }
+	anonymous := w.client
+	w.client = program
+	return func() { program.Close(); w.client = anonymous }
 }
 
-// judgeRead judges the values that the world's client reads.
-func (w *world) judgeRead() {
+// checkValuesReadByClient reads all values with the test's client, and checks them against the history.
+func (w *testEnv) checkValuesReadByClient() {
 	w.t.Helper()
 	ctx, cancel := w.ctx()
 	defer cancel()
 	var values []client.Value
-	for value, err := range w.api.ReadAll(ctx, client.Cursor{Slot: 1}) {
+	for value, err := range w.client.ReadAll(ctx, client.Cursor{Slot: 1}) {
 		w.must(err)
 		values = append(values, value)
 	}
-	if wrong := w.told.Judge(values); len(wrong) > 0 {
+	if wrong := w.history.Judge(values); len(wrong) > 0 {
 		w.t.Errorf("%d values are wrong; the first: %s", len(wrong), wrong[0])
 	}
 }
 
-func (w *world) refusesOutsiders() {
+func (w *testEnv) wantOutsidersRefused() {
 	w.t.Helper()
 	_, trust := w.programSecret()
 	outsider := http.Client{Transport: &http.Transport{TLSClientConfig: trust, DisableKeepAlives: true}}
 	for scheme, want := range map[string]int{"http": http.StatusBadRequest, "https": http.StatusUnauthorized} {
-		address := strings.Replace(url("client1"), "http", scheme, 1)
+		address := strings.Replace(nodeURL("client1"), "http", scheme, 1)
 		response, err := outsider.Get(address + "/kv/color?consistency=stale")
 		w.must(err)
 		if _ = response.Body.Close(); response.StatusCode != want {
@@ -83,17 +83,17 @@ func (w *world) refusesOutsiders() {
 	}
 }
 
-// closesTheCluster takes an open release through the three upgrades of security.md. No write may fail.
-func (r *reader) closesTheCluster() {
-	r.wantText(r.try(helmUpgrade+" --set tls.enabled=true"), "in three upgrades")
+// checkClosingUpgrades takes an open release through the three upgrades of security.md. No write may fail.
+func (r *docRunner) checkClosingUpgrades() {
+	r.wantText(r.shell(helmUpgrade+" --set tls.enabled=true"), "in three upgrades")
 	r.exposeClients()
 	upgrade := func(values string) {
-		l := r.write(2)
-		l.goesOn(20)
-		r.enter(helmUpgrade + " --reset-then-reuse-values --wait --set " + values)
-		l.goesOn(20)
-		l.end()
-		l.allAcknowledged()
+		l := r.startWriters(2)
+		l.awaitMoreWrites(20)
+		r.mustShell(helmUpgrade + " --reset-then-reuse-values --wait --set " + values)
+		l.awaitMoreWrites(20)
+		l.stop()
+		l.wantAllAcknowledged()
 	}
 	upgrade("tls.enabled=true,tls.require=none")
 	undo := r.asProgram("http")
@@ -101,7 +101,7 @@ func (r *reader) closesTheCluster() {
 	undo()
 	defer r.asProgram("https")()
 	upgrade("tls.require=all,users.enabled=true")
-	r.judgeRead()
-	r.refusesOutsiders()
-	r.wantText(r.enter("paxosctl explain --kube"), "access: closed")
+	r.checkValuesReadByClient()
+	r.wantOutsidersRefused()
+	r.wantText(r.mustShell("paxosctl explain --kube"), "access: closed")
 }

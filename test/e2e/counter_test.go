@@ -14,10 +14,10 @@ import (
 	"paxos/test/support/history"
 )
 
-// counter is a key that a few users increment during a drill. Each answer has the new sum, so no search is needed to
-// judge them: no two sums are equal, and a call that begins after another's answer gets a higher one.
+// counter is a key that a few users increment during a drill. Each response has the new sum, so the check needs no
+// search: no two sums may be equal, and a call that begins after another has returned must get a higher sum.
 type counter struct {
-	w      *world
+	w      *testEnv
 	key    string
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
@@ -27,17 +27,17 @@ type counter struct {
 	unknown int
 }
 
-func (w *world) count(users int) *counter {
+func (w *testEnv) startCounter(users int) *counter {
 	w.t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	c := &counter{w: w, key: fmt.Sprintf("e2e/counter-%08x", rand.Uint32()), cancel: cancel}
 	for range users {
 		c.wg.Go(func() {
 			for ctx.Err() == nil {
-				c.one()
+				c.incrementOnce()
 				select {
 				case <-ctx.Done():
-				case <-time.After(5 * pause):
+				case <-time.After(5 * writerPause):
 				}
 			}
 		})
@@ -46,11 +46,11 @@ func (w *world) count(users int) *counter {
 	return c
 }
 
-func (c *counter) one() {
+func (c *counter) incrementOnce() {
 	ctx, cancel := context.WithTimeout(context.Background(), writeLimit)
 	defer cancel()
 	begun := time.Now()
-	written, err := c.w.api.Increment(ctx, c.key, 1)
+	written, err := c.w.client.Increment(ctx, c.key, 1)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
@@ -67,14 +67,14 @@ func (c *counter) one() {
 	}
 }
 
-// end stops the users, and judges.
-func (c *counter) end() {
+// stopAndCheck stops the users, and checks the sums that they received.
+func (c *counter) stopAndCheck() {
 	c.w.t.Helper()
 	c.cancel()
 	c.wg.Wait()
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
-	got, err := c.w.api.Get(ctx, c.key)
+	got, err := c.w.client.Get(ctx, c.key)
 	c.w.must(err)
 	last, err := got.Int()
 	c.w.must(err)

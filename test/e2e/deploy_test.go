@@ -16,34 +16,34 @@ import (
 	"paxos/paxos"
 )
 
-// fromNothing starts without a cluster. Two commands must yield ten ready pods and a leader, and repeating them must
-// change nothing.
-func fromNothing(w *world) {
-	w.must(kind().Delete(name, kubeconfig))
-	w.forget()
+// drillFreshDeploy starts without a cluster. Two commands must yield ten ready pods and a leader, and repeating them
+// must change nothing.
+func drillFreshDeploy(w *testEnv) {
+	w.must(kindProvider().Delete(clusterName, kubeconfig))
+	w.resetHistory()
 	began := time.Now()
 	deployed := w.deploy()
 	w.t.Logf("deploy-paxos-k8s.sh: %v", deployed.took.Round(100*time.Millisecond))
-	run := w.start()
+	run := w.runStartScript()
 	w.t.Logf("run.sh: %v; from nothing in %v", run.took.Round(100*time.Millisecond), time.Since(began).Round(100*time.Millisecond))
-	w.up()
+	w.ensureCluster()
 	if !w.healthy() {
 		w.t.Fatalf("ten nodes are expected to be ready, and one to lead; %v are: %v", w.readyNodes(), run)
 	}
-	if leader := w.leader(); !strings.Contains(run.stdout, string(leader.Node)) {
+	if leader := w.awaitLeader(); !strings.Contains(run.stdout, string(leader.Node)) {
 		w.t.Errorf("%s leads, and run.sh does not say so: %v", leader.Node, run)
 	}
-	if guarded := w.guarded(); len(guarded) != len(ids) {
-		w.t.Errorf("a new cluster has TLS between nodes, and only %v ask for a certificate", guarded)
+	if requiringCerts := w.nodesRequiringCerts(); len(requiringCerts) != len(nodeIDs) {
+		w.t.Errorf("a new cluster has TLS between nodes, and only %v ask for a certificate", requiringCerts)
 	}
 
 	before := w.objects()
-	again, rerun := w.deploy(), w.start()
+	again, rerun := w.deploy(), w.runStartScript()
 	w.t.Logf("again: %v and %v", again.took.Round(100*time.Millisecond), rerun.took.Round(100*time.Millisecond))
 	after := w.objects()
-	for object, is := range after {
-		if was, known := before[object]; !known || was != is {
-			w.t.Errorf("the second run changed %s: it was %q, it is %q", object, was, is)
+	for object, fingerprint := range after {
+		if was, known := before[object]; !known || was != fingerprint {
+			w.t.Errorf("the second run changed %s: it was %q, it is %q", object, was, fingerprint)
 		}
 	}
 	if len(after) != len(before) || len(after) < 40 {
@@ -53,7 +53,7 @@ func fromNothing(w *world) {
 
 // objects returns a fingerprint of each deployed object, which changes with an edit but not with its status. For pods
 // it includes the restarts.
-func (w *world) objects() map[string]string {
+func (w *testEnv) objects() map[string]string {
 	w.t.Helper()
 	var list struct {
 		Items []struct {
@@ -71,42 +71,42 @@ func (w *world) objects() map[string]string {
 	w.must(json.Unmarshal([]byte(p.stdout), &list))
 	found := map[string]string{}
 	for _, o := range list.Items {
-		is := fmt.Sprintf("%s generation %d", o.Metadata.UID, o.Metadata.Generation)
+		fingerprint := fmt.Sprintf("%s generation %d", o.Metadata.UID, o.Metadata.Generation)
 		if o.Metadata.Generation == 0 {
-			is = o.Metadata.UID + " version " + o.Metadata.ResourceVersion
+			fingerprint = o.Metadata.UID + " version " + o.Metadata.ResourceVersion
 		}
-		found[o.Kind+" "+o.Metadata.Name] = is
+		found[o.Kind+" "+o.Metadata.Name] = fingerprint
 	}
-	for pod, restarts := range w.starts() {
+	for pod, restarts := range w.restartCounts() {
 		found["Pod "+pod] = fmt.Sprint(restarts)
 	}
 	return found
 }
 
-// relabel makes another image of the same programs for a drill, and loads it. It starts from the image that the deploy
-// script built, because the pods' image may no longer exist on this host.
-func (w *world) relabel(drill string) (image string) {
+// buildRelabeledImage makes another image of the same programs for a drill, and loads it. It starts from the image that
+// the deploy script built, because the pods' image may no longer exist on this host.
+func (w *testEnv) buildRelabeledImage(drill string) (image string) {
 	w.t.Helper()
 	image = "paxos:e2e-" + drill
 	p := w.run(scriptLimit, fmt.Sprintf("FROM paxos:local\nLABEL drill=%d\n", time.Now().UnixNano()), "docker", "build", "--quiet", "--tag", image, "-")
 	if p.exit != 0 {
 		w.t.Fatal(p)
 	}
-	w.load(image)
+	w.loadImage(image)
 	return image
 }
 
-// load puts an image of the engine on the cluster's nodes.
-func (w *world) load(image string) {
+// loadImage copies an image from Docker to the cluster's nodes.
+func (w *testEnv) loadImage(image string) {
 	w.t.Helper()
 	archive := filepath.Join(w.t.TempDir(), "image.tar")
-	w.do(scriptLimit, "docker", "save", "--output", archive, image)
+	w.mustRun(scriptLimit, "docker", "save", "--output", archive, image)
 	w.loadArchive(archive)
 }
 
-func (w *world) loadArchive(archive string) {
+func (w *testEnv) loadArchive(archive string) {
 	w.t.Helper()
-	nodes, err := kind().ListInternalNodes(name)
+	nodes, err := kindProvider().ListInternalNodes(clusterName)
 	w.must(err)
 	for _, n := range nodes {
 		f, err := os.Open(archive)
@@ -116,38 +116,41 @@ func (w *world) loadArchive(archive string) {
 	}
 }
 
-func (w *world) image(id paxos.NodeID) string {
+func (w *testEnv) image(id paxos.NodeID) string {
 	w.t.Helper()
 	return w.kubectl("get", "deployment", string(id), "-o", "jsonpath={.spec.template.spec.containers[0].image}").stdout
 }
 
-// cleanup checks that the cleanup script keeps the data on request, and otherwise deletes everything.
-func cleanup(w *world) {
-	l := w.write(4)
-	l.goesOn(200)
-	l.end()
-	p := w.do(scriptLimit, "scripts/cleanup-paxos-k8s.sh", "--context", kubectx, "--keep-data", "--yes", "--lang", "en")
+// drillCleanup checks that the cleanup script keeps the data on request, and otherwise deletes everything.
+func drillCleanup(w *testEnv) {
+	l := w.startWriters(4)
+	l.awaitMoreWrites(200)
+	l.stop()
+	p := w.mustRun(scriptLimit, "scripts/cleanup-paxos-k8s.sh", "--context", kubectx, "--keep-data", "--yes", "--lang",
+		"en")
 	w.t.Logf("cleaned up, data kept, in %v", p.took.Round(100*time.Millisecond))
 	if n := len(w.pods()); n > 0 {
 		w.t.Errorf("%d nodes have pods after the cleanup", n)
 	}
 	w.deploy()
-	w.start()
-	w.judge()
+	w.runStartScript()
+	w.checkLog()
 	w.wipe()
 	if p := w.tryKubectl("get", "namespace", namespace, "--ignore-not-found", "-o", "name"); p.exit != 0 || p.stdout != "" {
 		w.t.Errorf("the namespace is still there: %v", p)
 	}
-	if p := w.tryKubectl("get", "validatingadmissionpolicies,validatingadmissionpolicybindings", "-o", "name"); strings.Contains(p.stdout, policy) {
+	if p := w.tryKubectl("get", "validatingadmissionpolicies,validatingadmissionpolicybindings", "-o",
+		"name"); strings.Contains(p.stdout, policyName) {
 		w.t.Errorf("the policy is still there: %v", p)
 	}
 }
 
-// overlays checks that the API server accepts base and every overlay without a warning, in an empty namespace. It must
-// refuse a pod that exceeds the profile "restricted".
-func overlays(w *world) {
-	w.nothing()
-	w.do(kubectlLimit, "kubectl", "--context", kubectx, "apply", "-f", filepath.Join("k8s", "base", "namespace.yaml"))
+// drillOverlays checks that the API server accepts base and every overlay without a warning, in an empty namespace. It
+// must refuse a pod that exceeds the profile "restricted".
+func drillOverlays(w *testEnv) {
+	w.ensureEmptyCluster()
+	w.mustRun(kubectlLimit, "kubectl", "--context", kubectx, "apply", "-f",
+		filepath.Join("k8s", "base", "namespace.yaml"))
 	defer w.wipe()
 	list := []string{filepath.Join("k8s", "base")}
 	dirs, err := os.ReadDir(filepath.Join(root, "k8s", "overlays"))
@@ -174,17 +177,18 @@ func overlays(w *world) {
 	}
 }
 
-// deleted checks that the cleanup script also deletes the cluster on request.
-func deleted(w *world) {
+// drillDeleteCluster checks that the cleanup script also deletes the cluster on request.
+func drillDeleteCluster(w *testEnv) {
 	if os.Getenv("PAXOS_E2E_KEEP") == "1" {
 		w.t.Log("PAXOS_E2E_KEEP=1: the cluster is left")
 		return
 	}
-	w.up()
-	w.do(scriptLimit, "scripts/cleanup-paxos-k8s.sh", "--cluster", name, "--delete-cluster", "--yes", "--lang", "en")
-	names, err := kind().List()
+	w.ensureCluster()
+	w.mustRun(scriptLimit, "scripts/cleanup-paxos-k8s.sh", "--cluster", clusterName, "--delete-cluster", "--yes",
+		"--lang", "en")
+	names, err := kindProvider().List()
 	w.must(err)
-	if slices.Contains(names, name) {
-		w.t.Errorf("the cluster %s is still there", name)
+	if slices.Contains(names, clusterName) {
+		w.t.Errorf("the cluster %s is still there", clusterName)
 	}
 }

@@ -1,7 +1,6 @@
-// Package e2e deploys Paxos to a real Kubernetes cluster with the scripts that
-// users have, breaks it with kubectl as they would, and judges what it
-// acknowledged. Every drill prints its time beside its bound; it fails at five
-// times the bound, so that a slow day is no failure and a hang is.
+// Package e2e deploys Paxos to a real Kubernetes cluster with the users' scripts, injects faults with kubectl as a user
+// would, and checks that no acknowledged write is lost. Each scenario is called a drill. Every drill prints its times
+// beside their bounds, and fails only at five times a bound, so that a slow host passes and a hang does not.
 //
 //	.ci/run release kind
 //
@@ -27,7 +26,6 @@
 //	PAXOS_E2E_KEEP=1   leaves the cluster there at the end
 //	PAXOS_E2E_LOGS=…   where logs are collected after a failure; else in the temporary directory
 //
-// It has no code of its own. What needs no cluster is tested elsewhere: the
-// manifests in test/manifests, the rules in test/transcripts, ten processes without
-// Kubernetes in test/integration.
+// The package has only tests. Tests that need no cluster are elsewhere: the manifests in test/manifests, the protocol's
+// rules in test/transcripts, and ten processes without Kubernetes in test/integration.
 package e2e

@@ -15,12 +15,12 @@ import (
 
 const kubernetesPage = "docs/operate/kubernetes.md"
 
-// manuals lists the pages to play, each with its least number of command lines.
-// test/docs plays the lines for which about returns false.
+// manuals lists the pages to run, each with its minimum number of command lines. test/docs runs the lines for which
+// selects returns false.
 var manuals = []struct {
-	page  string
-	least int
-	about func(line string) bool
+	page    string
+	least   int
+	selects func(line string) bool
 }{
 	{kubernetesPage, 40, always},
 	{"docs/operate/backup.md", 1, aboutKubernetes},
@@ -37,10 +37,10 @@ var kubernetesPattern = regexp.MustCompile(`^kubectl |k8s|--kube|kind-paxos|^scr
 
 func aboutKubernetes(line string) bool { return kubernetesPattern.MatchString(line) }
 
-// handbook plays the pages about Kubernetes, starting with nothing deployed. It runs every line of their sh blocks in
-// order, rewritten only by change. A line must exit with code 0, unless plan lists an exception.
-func handbook(w *world) {
-	w.nothing()
+// drillHandbook runs the pages about Kubernetes, starting with nothing deployed. It runs every line of their sh blocks
+// in order, changed only by rewriteLine. A line must exit with code 0, unless expectations lists an exception.
+func drillHandbook(w *testEnv) {
+	w.ensureEmptyCluster()
 	w.scratch = w.t.TempDir()
 	used, seen := map[int]bool{}, map[string]int{}
 	for _, m := range manuals {
@@ -50,12 +50,12 @@ func handbook(w *world) {
 		n := 0
 		for _, b := range markdown.Blocks(strings.Split(string(text), "\n")) {
 			for i, line := range b.Commands {
-				if !m.about(line) {
+				if !m.selects(line) {
 					continue
 				}
 				seen[page+line]++
-				e, index := expected(page, line, seen[page+line])
-				w.line(fmt.Sprintf("%s:%d", page, b.Line+i), line, e)
+				e, index := expectationFor(page, line, seen[page+line])
+				w.runPageLine(fmt.Sprintf("%s:%d", page, b.Line+i), line, e)
 				used[index] = true
 				n++
 			}
@@ -66,16 +66,17 @@ func handbook(w *world) {
 		// A page must repair whatever it breaks.
 		w.within(podLimit, "all is whole after "+page, w.healthy)
 	}
-	for i, e := range plan {
+	for i, e := range expectations {
 		if !used[i] {
 			w.t.Errorf("the plan expects something of %q, which %s does not show", e.line, e.page)
 		}
 	}
 }
 
-// expected returns the expectation for the nth occurrence of a line and its index in plan, or the default and -1.
-func expected(page, line string, nth int) (expectation, int) {
-	for i, e := range plan {
+// expectationFor returns the expectation for the nth occurrence of a line and its index in expectations, or the default
+// and -1.
+func expectationFor(page, line string, nth int) (expectation, int) {
+	for i, e := range expectations {
 		if e.page == page && e.line == line && (e.nth == 0 || e.nth == nth) {
 			return e, i
 		}
@@ -83,17 +84,17 @@ func expected(page, line string, nth int) (expectation, int) {
 	return expectation{}, -1
 }
 
-// line runs one line.
-func (w *world) line(where, line string, e expectation) {
+// runPageLine runs one line of a page, and checks its result.
+func (w *testEnv) runPageLine(where, line string, e expectation) {
 	w.t.Helper()
-	if e.elsewhere != "" {
-		w.t.Logf("%s: not run here: the drill %q does: %s", where, e.elsewhere, line)
+	if e.coveredBy != "" {
+		w.t.Logf("%s: not run here: the drill %q does: %s", where, e.coveredBy, line)
 		return
 	}
 	began := time.Now()
-	p, wrong := w.play(line, e)
-	for ; wrong != "" && e.soon && time.Since(began) < 15*time.Second; time.Sleep(200 * time.Millisecond) {
-		p, wrong = w.play(line, e)
+	p, wrong := w.runAndCompare(line, e)
+	for ; wrong != "" && e.eventually && time.Since(began) < 15*time.Second; time.Sleep(200 * time.Millisecond) {
+		p, wrong = w.runAndCompare(line, e)
 	}
 	w.t.Logf("%s: %v: %s", where, time.Since(began).Round(10*time.Millisecond), line)
 	if wrong != "" {
@@ -101,34 +102,34 @@ func (w *world) line(where, line string, e expectation) {
 	}
 }
 
-// play runs a line once, and returns how the result differs from the expectation.
-func (w *world) play(line string, e expectation) (p process, wrong string) {
+// runAndCompare runs a line once, and returns how the result differs from the expectation.
+func (w *testEnv) runAndCompare(line string, e expectation) (p commandResult, wrong string) {
 	w.t.Helper()
-	p = w.run(5*time.Minute, "", "bash", "-c", change(w, line))
+	p = w.run(5*time.Minute, "", "bash", "-c", rewriteLine(w, line))
 	if p.exit != e.exit {
 		return p, fmt.Sprintf("exit code %d is expected", e.exit)
 	}
 	for _, text := range e.contains {
-		if !strings.Contains(p.all(), text) {
+		if !strings.Contains(p.output(), text) {
 			return p, fmt.Sprintf("it must say %q", text)
 		}
 	}
 	return p, ""
 }
 
-// change turns a line into the one that is run: on this test's cluster instead
-// of the users', with the program that "go run" would build each time, and with
-// its backup outside of the checkout.
-func change(w *world, line string) string {
+// rewriteLine adapts a line to this test. It uses the test's cluster instead of the user's, a prebuilt program instead
+// of "go run", and a backup file outside the checkout.
+func rewriteLine(w *testEnv, line string) string {
 	line = strings.ReplaceAll(line, "kind-paxos", kubectx)
 	line = strings.ReplaceAll(line, "scripts/kubectl.sh", "scripts/kubectl.sh --context "+kubectx)
 	line = strings.ReplaceAll(line, "; break; }", "; exit 1; }") // a loop that gives up fails the test
 	line = strings.ReplaceAll(line, " paxos.backup", " '"+filepath.Join(w.scratch, "paxos.backup")+"'")
-	line = strings.ReplaceAll(line, "go run ./cmd/paxosctl", tool(w.t))
+	line = strings.ReplaceAll(line, "go run ./cmd/paxosctl", paxosctlPath(w.t))
 	if rest, ok := strings.CutPrefix(line, "paxosctl "); ok {
-		line = tool(w.t) + " " + rest
+		line = paxosctlPath(w.t) + " " + rest
 	}
-	for script, option := range map[string]string{"scripts/deploy-paxos-k8s.sh": " --cluster " + name, "scripts/run.sh": " --context " + kubectx,
+	for script, option := range map[string]string{"scripts/deploy-paxos-k8s.sh": " --cluster " + clusterName,
+		"scripts/run.sh":          " --context " + kubectx,
 		"scripts/paxos-client.sh": " --context " + kubectx, "scripts/monitor.sh": " --context " + kubectx,
 		"scripts/fault-test.sh": " --context " + kubectx, "scripts/cleanup-paxos-k8s.sh": " --yes --context " + kubectx} {
 		if line == script || strings.HasPrefix(line, script+" ") {
@@ -143,33 +144,33 @@ type expectation struct {
 	page, line string
 	nth        int // which occurrence of the line is meant, from 1; 0 for all
 	exit       int
-	contains   []string // of what it prints, on either stream
-	soon       bool     // the expected result may take some seconds
-	elsewhere  string   // the drill that runs it, so that this one need not
+	contains   []string // texts that it must print, on either stream
+	eventually bool     // the expected result may take some seconds
+	coveredBy  string   // another drill that runs the line, so it is skipped here
 }
 
-var plan = []expectation{
+var expectations = []expectation{
 	{page: kubernetesPage, line: "scripts/run.sh", contains: []string{" leads."}},
 	{page: kubernetesPage, line: "scripts/paxos-client.sh read", contains: []string{"  teste123\n"}},
 	{page: kubernetesPage, line: "curl -s 127.0.0.1:30601/kv/greeting", contains: []string{"olá"}},
-	{page: kubernetesPage, line: "scripts/fault-test.sh", elsewhere: "verdict"},
-	{page: kubernetesPage, line: `scripts/paxos-client.sh --kube send "with one acceptor"`, exit: 5, soon: true,
+	{page: kubernetesPage, line: "scripts/fault-test.sh", coveredBy: "verdict"},
+	{page: kubernetesPage, line: `scripts/paxos-client.sh --kube send "with one acceptor"`, exit: 5, eventually: true,
 		contains: []string{"Not applied"}},
 	{page: kubernetesPage, line: "go run ./cmd/paxosctl explain --kube", nth: 3, exit: 5,
 		contains: []string{"writes: NO"}},
 	{page: kubernetesPage, line: "scripts/kubectl.sh get deployment acceptor3", contains: []string{"0/1"}},
 	{page: kubernetesPage, line: "scripts/kubectl.sh scale deployment acceptor1 --replicas=2",
-		exit: 1, contains: []string{policy}},
-	{page: kubernetesPage, line: "go run ./cmd/paxosctl leader --kube", soon: true,
+		exit: 1, contains: []string{policyName}},
+	{page: kubernetesPage, line: "go run ./cmd/paxosctl leader --kube", eventually: true,
 		contains: []string{"proposer"}},
 	{page: kubernetesPage, line: "scripts/kubectl.sh drain -l kubernetes.io/os=linux " +
 		"--pod-selector=app.kubernetes.io/part-of=paxos --timeout=20s", exit: 1,
 		contains: []string{"disruption budget"}}, // the last host cannot be drained
-	{page: "README.md", line: "scripts/monitor.sh", elsewhere: "TestFirstHourOnKind"},
-	{page: "README.md", line: "scripts/fault-test.sh", elsewhere: "verdict"},
-	{page: "README.md", line: "scripts/cleanup-paxos-k8s.sh", elsewhere: "cleanup"},
-	{page: "docs/reference/cli.md", line: "paxosctl scene quorum --kube --lang pt", elsewhere: "the page"},
-	{page: "docs/reference/cli.md", line: "paxosctl ui --kube", elsewhere: "the page"},
+	{page: "README.md", line: "scripts/monitor.sh", coveredBy: "TestFirstHourOnKind"},
+	{page: "README.md", line: "scripts/fault-test.sh", coveredBy: "verdict"},
+	{page: "README.md", line: "scripts/cleanup-paxos-k8s.sh", coveredBy: "cleanup"},
+	{page: "docs/reference/cli.md", line: "paxosctl scene quorum --kube --lang pt", coveredBy: "the page"},
+	{page: "docs/reference/cli.md", line: "paxosctl ui --kube", coveredBy: "the page"},
 	{page: kubernetesPage, line: "go run ./cmd/paxosctl read --kube",
 		contains: []string{"teste123\n", "healed\n", "everything is back\n"}},
 }

@@ -19,15 +19,16 @@ import (
 	"paxos/paxos"
 )
 
-const policy = "paxos-one-pod-per-node"
+// policyName names the admission policy that refuses a second replica of a node.
+const policyName = "paxos-one-pod-per-node"
 
-func (w *world) ctx() (context.Context, context.CancelFunc) {
+func (w *testEnv) ctx() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.Background(), kubectlLimit)
 }
 
-// onePodPerNode: more than one replica is refused; without the policy, a second
-// pod of an acceptor finds its data directory locked, does not vote, and breaks nothing.
-func onePodPerNode(w *world) {
+// drillOnePodPerNode checks that more than one replica is refused. Without the policy, a second pod of an acceptor must
+// find its data directory locked, not vote, and break nothing.
+func drillOnePodPerNode(w *testEnv) {
 	const two = `{"spec":{"replicas":2}}`
 	for _, args := range [][]string{
 		{"scale", "deployment", "acceptor1", "--replicas=2"},
@@ -35,37 +36,40 @@ func onePodPerNode(w *world) {
 		{"patch", "deployment", "acceptor1", "--subresource=scale", "--type=merge", "-p", two},
 	} {
 		p := w.tryKubectl(args...)
-		if p.exit == 0 || !strings.Contains(p.stderr, policy) || !strings.Contains(p.stderr, "acceptor1 is one node of the cluster") {
+		if p.exit == 0 || !strings.Contains(p.stderr, policyName) ||
+			!strings.Contains(p.stderr, "acceptor1 is one node of the cluster") {
 			w.t.Errorf("it must be refused, with the reason: %v", p)
 		}
 	}
-	for _, id := range ids {
-		if p := w.tryKubectl("scale", "deployment", string(id), "--replicas=2", "--dry-run=server"); p.exit == 0 || !strings.Contains(p.stderr, policy) {
+	for _, id := range nodeIDs {
+		if p := w.tryKubectl("scale", "deployment", string(id), "--replicas=2", "--dry-run=server"); p.exit == 0 ||
+			!strings.Contains(p.stderr, policyName) {
 			w.t.Errorf("it must be refused: %v", p)
 		}
 	}
 
-	before := w.starts()
-	l := w.write(4)
-	l.goesOn(50)
+	before := w.restartCounts()
+	l := w.startWriters(4)
+	l.awaitMoreWrites(50)
 	restore := w.withoutPolicy()
 	defer restore()
 	w.within(10*time.Second, "two replicas are possible without the policy", func() bool {
 		return w.tryKubectl("scale", "deployment", "acceptor1", "--replicas=2").exit == 0
 	})
-	w.secondPodIsLockedOut(before)
-	l.goesOn(200)
+	w.awaitSecondPodLockedOut(before)
+	l.awaitMoreWrites(200)
 	w.scale(1, "acceptor1")
 	w.within(podLimit, "one pod of acceptor1 is left", func() bool { return len(w.pods()["acceptor1"]) == 1 })
-	w.takesPart("acceptor1")
-	l.end()
-	l.allAcknowledged()
-	w.noRestartsOf(before)
-	w.judge()
+	w.awaitVoting("acceptor1")
+	l.stop()
+	l.wantAllAcknowledged()
+	w.wantSamePods(before)
+	w.checkLog()
 }
 
-// secondPodIsLockedOut waits until the second process reports that the directory is locked. Its pod must not be ready.
-func (w *world) secondPodIsLockedOut(before map[string]int32) {
+// awaitSecondPodLockedOut waits until the second process reports that the directory is locked. Its pod must not be
+// ready.
+func (w *testEnv) awaitSecondPodLockedOut(before map[string]int32) {
 	w.t.Helper()
 	var second core.Pod
 	w.within(podLimit, "the second pod of acceptor1 finds its data directory locked", func() bool {
@@ -74,7 +78,7 @@ func (w *world) secondPodIsLockedOut(before map[string]int32) {
 				continue
 			}
 			second = p
-			log := w.tryKubectl("logs", p.Name).all() + w.tryKubectl("logs", "--previous", p.Name).all()
+			log := w.tryKubectl("logs", p.Name).output() + w.tryKubectl("logs", "--previous", p.Name).output()
 			if strings.Contains(log, "is held by") {
 				w.t.Logf("%s: %s", p.Name, lastLine(log, "is held by"))
 				return true
@@ -82,12 +86,12 @@ func (w *world) secondPodIsLockedOut(before map[string]int32) {
 		}
 		return false
 	})
-	if _, ok := ready(second); ok {
+	if _, ok := podReadySince(second); ok {
 		w.t.Errorf("%s is ready: two processes of one acceptor", second.Name)
 	}
 }
 
-// lastLine is the last line of a text with a word in it.
+// lastLine returns the last line of text that contains word.
 func lastLine(text, word string) string {
 	last := ""
 	for line := range strings.Lines(text) {
@@ -98,26 +102,26 @@ func lastLine(text, word string) string {
 	return last
 }
 
-// noRestartsOf is noRestarts for the pods that were there before only.
-func (w *world) noRestartsOf(before map[string]int32) {
+// wantSamePods fails if a pod that existed before is gone or was restarted. It ignores new pods.
+func (w *testEnv) wantSamePods(before map[string]int32) {
 	w.t.Helper()
-	now := w.starts()
+	now := w.restartCounts()
 	for pod, was := range before {
-		if n, there := now[pod]; !there || n > was {
+		if n, exists := now[pod]; !exists || n > was {
 			w.t.Errorf("%s: it is gone, or was restarted (%d times before, %d now)", pod, was, n)
 		}
 	}
 }
 
 // withoutPolicy removes the policy's binding, and returns a function that restores it.
-func (w *world) withoutPolicy() (restore func()) {
+func (w *testEnv) withoutPolicy() (restore func()) {
 	w.t.Helper()
 	ctx, cancel := w.ctx()
 	defer cancel()
 	bindings := w.kube.AdmissionregistrationV1().ValidatingAdmissionPolicyBindings()
-	old, err := bindings.Get(ctx, policy, meta.GetOptions{})
+	old, err := bindings.Get(ctx, policyName, meta.GetOptions{})
 	w.must(err)
-	w.must(bindings.Delete(ctx, policy, meta.DeleteOptions{}))
+	w.must(bindings.Delete(ctx, policyName, meta.DeleteOptions{}))
 	return func() {
 		w.t.Helper()
 		ctx, cancel := w.ctx()
@@ -132,17 +136,17 @@ func (w *world) withoutPolicy() (restore func()) {
 	}
 }
 
-// lostDisk: an acceptor's claim is deleted and made anew, empty: it does not
-// vote, explain says why, and the others go on. Its disk is put back before it heals.
-func lostDisk(w *world) {
+// drillLostDisk replaces an acceptor's claim with an empty one. The acceptor must not vote, explain must say why, and
+// the others must continue. The old disk is put back before the new one heals.
+func drillLostDisk(w *testEnv) {
 	const id = paxos.NodeID("acceptor3")
-	l := w.write(4)
-	l.goesOn(50)
+	l := w.startWriters(4)
+	l.awaitMoreWrites(50)
 	old, volume := w.loseDisk(id)
-	l.goesOn(100)
-	l.end()
-	l.allAcknowledged()
-	w.neverVoted(id)
+	l.awaitMoreWrites(100)
+	l.stop()
+	l.wantAllAcknowledged()
+	w.wantNeverVoted(id)
 	p := w.paxosctl("explain")
 	if !strings.Contains(p.stdout, "acceptor3 has lost its disk") ||
 		!strings.Contains(p.stdout, "member replace acceptor3") {
@@ -151,63 +155,64 @@ func lostDisk(w *world) {
 		w.t.Logf("explain, after %v:\n%s", p.took.Round(time.Millisecond), p.stdout)
 	}
 
-	w.findDisk(id, old, volume)
-	w.judge()
+	w.restoreDisk(id, old, volume)
+	w.checkLog()
 }
 
 // loseDisk gives an acceptor an empty claim; its volume is kept.
-func (w *world) loseDisk(id paxos.NodeID) (old *core.PersistentVolumeClaim, volume string) {
+func (w *testEnv) loseDisk(id paxos.NodeID) (old *core.PersistentVolumeClaim, volume string) {
 	w.t.Helper()
 	w.scale(0, id)
-	w.gone(id)
-	old, volume = w.takeDisk(string(id))
-	w.putDisk(old, "")
+	w.awaitPodsGone(id)
+	old, volume = w.deleteClaimKeepVolume(string(id))
+	w.recreateClaim(old, "")
 	w.scale(1, id)
-	w.says(id, "waiting", "waiting")
+	w.awaitAcceptorStatus(id, "waiting", "waiting")
 	return old, volume
 }
 
-// says waits until an acceptor has a status, and its disk a standing.
-func (w *world) says(id paxos.NodeID, status, standing string) {
+// awaitAcceptorStatus waits until an acceptor's /health shows this status and standing.
+func (w *testEnv) awaitAcceptorStatus(id paxos.NodeID, status, standing string) {
 	w.t.Helper()
 	var now acceptorState
 	w.within(podLimit, string(id)+" answers, "+status, func() bool {
-		return get(id, "/health", &now) == http.StatusOK && now.Status == status && now.State.Standing == standing
+		return getJSON(id, "/health", &now) == http.StatusOK && now.Status == status && now.State.Standing == standing
 	})
 	w.t.Logf("%s says: %s", id, now.Why)
 }
 
-// findDisk puts the volume that was kept in the place of the empty one.
-func (w *world) findDisk(id paxos.NodeID, old *core.PersistentVolumeClaim, volume string) {
+// restoreDisk replaces the empty volume with the retained one.
+func (w *testEnv) restoreDisk(id paxos.NodeID, old *core.PersistentVolumeClaim, volume string) {
 	w.t.Helper()
 	w.scale(0, id)
-	w.gone(id)
-	empty, _ := w.takeDisk(string(id))
-	w.putDisk(old, volume)
+	w.awaitPodsGone(id)
+	empty, _ := w.deleteClaimKeepVolume(string(id))
+	w.recreateClaim(old, volume)
 	w.dropVolume(empty.Spec.VolumeName)
-	l := w.write(2)
+	l := w.startWriters(2)
 	w.scale(1, id)
-	w.takesPart(id)
-	l.end()
-	w.reclaim(volume, core.PersistentVolumeReclaimDelete)
+	w.awaitVoting(id)
+	l.stop()
+	w.setReclaimPolicy(volume, core.PersistentVolumeReclaimDelete)
 }
 
-// neverVoted checks that an acceptor has not voted since it started.
-func (w *world) neverVoted(id paxos.NodeID) {
+// wantNeverVoted checks that an acceptor has not voted since it started.
+func (w *testEnv) wantNeverVoted(id paxos.NodeID) {
 	w.t.Helper()
 	var log struct {
 		Events []struct {
 			Kind string `json:"kind"`
 		} `json:"events"`
 	}
-	if status := get(id, "/view-logs?limit=10000&kind=accepted,promise", &log); status != http.StatusOK || len(log.Events) > 0 {
+	if status := getJSON(id, "/view-logs?limit=10000&kind=accepted,promise", &log); status != http.StatusOK ||
+		len(log.Events) > 0 {
 		w.t.Errorf("%s promised or accepted something on an empty disk: status %d, %v", id, status, log.Events)
 	}
 	var state acceptorState
-	if get(id, "/health", &state) != http.StatusOK || state.Status != "waiting" || state.State.Highest != 0 {
+	if getJSON(id, "/health", &state) != http.StatusOK || state.Status != "waiting" || state.State.Highest != 0 {
 		w.t.Errorf("%s does not wait: %+v", id, state)
 	}
-	if status := get(id, "/highest", &json.RawMessage{}); status == http.StatusOK {
+	if status := getJSON(id, "/highest", &json.RawMessage{}); status == http.StatusOK {
 		w.t.Errorf("%s answers a quorum read", id)
 	}
 	if _, _, ok := w.pod(id); ok {
@@ -215,8 +220,8 @@ func (w *world) neverVoted(id paxos.NodeID) {
 	}
 }
 
-// takeDisk deletes a claim and keeps its volume.
-func (w *world) takeDisk(claim string) (old *core.PersistentVolumeClaim, volume string) {
+// deleteClaimKeepVolume deletes a claim and keeps its volume.
+func (w *testEnv) deleteClaimKeepVolume(claim string) (old *core.PersistentVolumeClaim, volume string) {
 	w.t.Helper()
 	ctx, cancel := w.ctx()
 	defer cancel()
@@ -224,7 +229,7 @@ func (w *world) takeDisk(claim string) (old *core.PersistentVolumeClaim, volume 
 	old, err := claims.Get(ctx, claim, meta.GetOptions{})
 	w.must(err)
 	volume = old.Spec.VolumeName
-	w.reclaim(volume, core.PersistentVolumeReclaimRetain)
+	w.setReclaimPolicy(volume, core.PersistentVolumeReclaimRetain)
 	w.must(claims.Delete(ctx, claim, meta.DeleteOptions{}))
 	w.within(podLimit, "the claim "+claim+" is deleted", func() bool {
 		ctx, cancel := w.ctx()
@@ -235,8 +240,8 @@ func (w *world) takeDisk(claim string) (old *core.PersistentVolumeClaim, volume 
 	return old, volume
 }
 
-// putDisk makes a claim anew: for a fresh volume, or for one that was kept.
-func (w *world) putDisk(like *core.PersistentVolumeClaim, volume string) {
+// recreateClaim creates a claim like an old one: for a retained volume, or for a new one if volume is "".
+func (w *testEnv) recreateClaim(like *core.PersistentVolumeClaim, volume string) {
 	w.t.Helper()
 	ctx, cancel := w.ctx()
 	defer cancel()
@@ -246,7 +251,7 @@ func (w *world) putDisk(like *core.PersistentVolumeClaim, volume string) {
 		fresh.Annotations = map[string]string{last: like.Annotations[last]}
 	}
 	if volume != "" {
-		// A volume that was bound waits for its old claim until it is told not to.
+		// A released volume stays reserved for its old claim until claimRef is cleared.
 		_, err := w.kube.CoreV1().PersistentVolumes().Patch(ctx, volume, types.MergePatchType,
 			[]byte(`{"spec":{"claimRef":null}}`), meta.PatchOptions{})
 		w.must(err)
@@ -255,8 +260,8 @@ func (w *world) putDisk(like *core.PersistentVolumeClaim, volume string) {
 	w.must(err)
 }
 
-// reclaim sets a volume's reclaim policy. A released volume loses its data as soon as that is Delete.
-func (w *world) reclaim(volume string, policy core.PersistentVolumeReclaimPolicy) {
+// setReclaimPolicy sets a volume's reclaim policy. A released volume loses its data as soon as that is Delete.
+func (w *testEnv) setReclaimPolicy(volume string, policy core.PersistentVolumeReclaimPolicy) {
 	w.t.Helper()
 	ctx, cancel := w.ctx()
 	defer cancel()
@@ -265,7 +270,7 @@ func (w *world) reclaim(volume string, policy core.PersistentVolumeReclaimPolicy
 	w.must(err)
 }
 
-func (w *world) dropVolume(volume string) {
+func (w *testEnv) dropVolume(volume string) {
 	w.t.Helper()
 	ctx, cancel := w.ctx()
 	defer cancel()

@@ -13,11 +13,11 @@ import (
 	"paxos/paxos"
 )
 
-// leaderDeleted: the leader's pod is deleted without grace, under load.
-func leaderDeleted(w *world) {
-	l, c := w.write(4), w.count(2)
-	l.goesOn(50)
-	old := w.leader()
+// drillLeaderDeleted deletes the leader's pod without a grace period, under load.
+func drillLeaderDeleted(w *testEnv) {
+	l, c := w.startWriters(4), w.startCounter(2)
+	l.awaitMoreWrites(50)
+	old := w.awaitLeader()
 	pod, _, ok := w.pod(old.Node)
 	if !ok {
 		w.t.Fatalf("%s leads and has no pod that is ready", old.Node)
@@ -25,22 +25,22 @@ func leaderDeleted(w *world) {
 	began := time.Now()
 	w.kubectl("delete", "pod", pod.Name, "--grace-period=0", "--force")
 	var now client.Leader
-	w.since(began, 3*time.Second, "another leads", func() bool {
+	w.withinSince(began, 3*time.Second, "another leads", func() bool {
 		var leads bool
-		now, leads = w.leading()
+		now, leads = w.currentLeader()
 		return leads && old.Ballot.Less(now.Ballot)
 	})
 	w.t.Logf("%s led with ballot %v, %s leads with ballot %v", old.Node, old.Ballot, now.Node, now.Ballot)
-	l.goesOn(50)
-	w.returns(pod)
-	l.end()
-	c.end()
-	w.judge()
+	l.awaitMoreWrites(50)
+	w.awaitReplacementPod(pod)
+	l.stop()
+	c.stopAndCheck()
+	w.checkLog()
 }
 
-// returns waits until a node whose pod was deleted is back at another address: the others know that address, and the
-// acceptors answer it.
-func (w *world) returns(old core.Pod) {
+// awaitReplacementPod waits until a node whose pod was deleted is back at another address: the others know that
+// address, and the acceptors answer it.
+func (w *testEnv) awaitReplacementPod(old core.Pod) {
 	w.t.Helper()
 	id := paxos.NodeID(old.Labels["app"])
 	var pod core.Pod
@@ -53,13 +53,14 @@ func (w *world) returns(old core.Pod) {
 	if pod.Status.PodIP == old.Status.PodIP {
 		w.t.Errorf("%s has the address %s again: nothing is shown", id, pod.Status.PodIP)
 	}
-	w.since(ready, 5*time.Second, fmt.Sprintf("%s is used at %s instead of %s, from ready on", id, pod.Status.PodIP, old.Status.PodIP), func() bool {
+	w.withinSince(ready, 5*time.Second, fmt.Sprintf("%s is used at %s instead of %s, from ready on", id,
+		pod.Status.PodIP, old.Status.PodIP), func() bool {
 		var l client.Leader
-		if get(id, "/leader", &l) != 200 || l.Leader == "" || l.Answering != len(of(paxos.AcceptorRole)) {
+		if getJSON(id, "/leader", &l) != 200 || l.Leader == "" || l.Answering != len(nodesOf(paxos.AcceptorRole)) {
 			return false
 		}
-		for _, other := range ids {
-			if other != id && !w.knows(other, id, pod.Status.PodIP) {
+		for _, other := range nodeIDs {
+			if other != id && !w.gossipHasAddress(other, id, pod.Status.PodIP) {
 				return false
 			}
 		}
@@ -67,10 +68,10 @@ func (w *world) returns(old core.Pod) {
 	})
 }
 
-// knows reports whether a node's gossip has another one at an address, alive.
-func (w *world) knows(node, other paxos.NodeID, ip string) bool {
+// gossipHasAddress reports whether node's gossip lists other as alive at ip.
+func (w *testEnv) gossipHasAddress(node, other paxos.NodeID, ip string) bool {
 	var m client.Members
-	if get(node, "/gossip/nodes", &m) != 200 {
+	if getJSON(node, "/gossip/nodes", &m) != 200 {
 		return false
 	}
 	for _, member := range m.Members {
@@ -81,29 +82,28 @@ func (w *world) knows(node, other paxos.NodeID, ip string) bool {
 	return false
 }
 
-// rollout restarts every Deployment in turn, under load.
-func rollout(w *world) {
-	l, c := w.write(4), w.count(2)
-	l.goesOn(50)
+// drillRollout restarts every Deployment in turn, under load.
+func drillRollout(w *testEnv) {
+	l, c := w.startWriters(4), w.startCounter(2)
+	l.awaitMoreWrites(50)
 	began := time.Now()
-	for _, id := range ids {
+	for _, id := range nodeIDs {
 		w.kubectl("rollout", "restart", "deployment", string(id))
 		w.kubectl("rollout", "status", "deployment", string(id), "--timeout=50s")
 	}
-	w.t.Logf("%d Deployments restarted in %v", len(ids), time.Since(began).Round(100*time.Millisecond))
-	l.goesOn(50)
-	l.end()
-	c.end()
-	w.back(ids...)
-	w.judge()
+	w.t.Logf("%d Deployments restarted in %v", len(nodeIDs), time.Since(began).Round(100*time.Millisecond))
+	l.awaitMoreWrites(50)
+	l.stop()
+	c.stopAndCheck()
+	w.awaitPodsReady(nodeIDs...)
+	w.checkLog()
 }
 
-// podDeleted: the pods of an acceptor and of a learner are deleted, as when a
-// machine is drained. The successor starts while the old one still ends, and
-// waits for its directory: nothing is restarted, and no write fails.
-func podDeleted(w *world) {
-	l := w.write(4)
-	l.goesOn(50)
+// drillPodDeleted deletes the pods of an acceptor and of a learner, as when a host is drained. The new pod starts while
+// the old one is still terminating, and waits for its directory. No container may restart, and no write may fail.
+func drillPodDeleted(w *testEnv) {
+	l := w.startWriters(4)
+	l.awaitMoreWrites(50)
 	for _, id := range []paxos.NodeID{"acceptor2", "learner1"} {
 		old, _, ok := w.pod(id)
 		if !ok {
@@ -114,15 +114,15 @@ func podDeleted(w *world) {
 			pod, _, ok := w.pod(id)
 			return ok && pod.UID != old.UID
 		})
-		for pod, restarts := range w.starts() {
+		for pod, restarts := range w.restartCounts() {
 			if restarts > 0 && strings.HasPrefix(pod, string(id)+" ") {
 				w.t.Errorf("%s: its container was started %d times more", pod, restarts)
 			}
 		}
-		l.goesOn(50)
+		l.awaitMoreWrites(50)
 	}
-	w.takesPart("acceptor2")
-	l.end()
-	l.allAcknowledged()
-	w.judge()
+	w.awaitVoting("acceptor2")
+	l.stop()
+	l.wantAllAcknowledged()
+	w.checkLog()
 }

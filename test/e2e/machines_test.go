@@ -10,63 +10,64 @@ import (
 	"paxos/paxos"
 )
 
-// machines: the compact overlay is deployed by the scripts, and loses no write while it is upgraded and while its
-// machines are deleted, scaled away, and robbed of their volumes.
-func machines(w *world) {
-	w.nothing()
+// drillMachines deploys the compact overlay with the scripts. It must lose no write while it is upgraded, and while its
+// machines are deleted, are scaled down, and lose their volumes.
+func drillMachines(w *testEnv) {
+	w.ensureEmptyCluster()
 	defer w.wipe()
 	w.deploy("--overlay", "compact")
-	w.wantText(w.start(), "m-3-learner")
+	w.wantText(w.runStartScript(), "m-3-learner")
 	w.wantText(w.deploy("--overlay", "compact"), "Nothing had to be changed; all 12 nodes are ready")
-	if p := w.run(scriptLimit, "", "scripts/deploy-paxos-k8s.sh", "--cluster", name, "--lang", "en"); p.exit != 2 {
+	if p := w.run(scriptLimit, "", "scripts/deploy-paxos-k8s.sh", "--cluster", clusterName, "--lang",
+		"en"); p.exit != 2 {
 		w.t.Errorf("single nodes must be refused beside machines: %v", p)
 	}
 	w.exposeClients()
-	menu := w.do(kubectlLimit, "scripts/paxos-client.sh", "--context", kubectx, "--lang", "en", "leader")
+	menu := w.mustRun(kubectlLimit, "scripts/paxos-client.sh", "--context", kubectx, "--lang", "en", "leader")
 	w.wantText(menu, "-proposer leads at ")
 	learners := []paxos.NodeID{"m-1-learner", "m-3-learner"}
 
-	l := w.write(4)
-	l.goesOn(20)
-	w.deploy("--overlay", "compact", "--image", w.relabel("machines"))
+	l := w.startWriters(4)
+	l.awaitMoreWrites(20)
+	w.deploy("--overlay", "compact", "--image", w.buildRelabeledImage("machines"))
 	for _, pod := range []string{"m-1", "m-2", "m-3"} {
 		w.kubectl("delete", "pod", pod)
-		l.goesOn(20)
-		w.machinesReady(20 * time.Second)
+		l.awaitMoreWrites(20)
+		w.awaitMachinesReady(20 * time.Second)
 	}
 	w.kubectl("scale", "statefulset", "m", "--replicas=2")
 	w.kubectl("wait", "--for=delete", "pod/m-3")
-	l.goesOn(20)
+	l.awaitMoreWrites(20)
 	w.wantText(w.paxosctl("explain"), "scale statefulset m --replicas=3")
 	w.kubectl("delete", "persistentvolumeclaim", "data-m-3")
 	w.kubectl("scale", "statefulset", "m", "--replicas=3")
-	w.machinesReady(90 * time.Second) // it heals after a minute
-	l.end()
-	l.allAcknowledged()
-	w.judgeAt(learners...)
+	w.awaitMachinesReady(90 * time.Second) // it heals after a minute
+	l.stop()
+	l.wantAllAcknowledged()
+	w.checkLogAt(learners...)
 
 	w.kubectl("scale", "statefulset", "m", "--replicas=1")
 	w.kubectl("wait", "--for=delete", "pod/m-2", "pod/m-3")
 	w.within(5*time.Second, "explain misses the quorum", func() bool {
-		return strings.Contains(w.paxosctl("explain").all(), "1 of 3 acceptors")
+		return strings.Contains(w.paxosctl("explain").output(), "1 of 3 acceptors")
 	})
 	w.kubectl("scale", "statefulset", "m", "--replicas=0")
 	w.kubectl("wait", "--for=delete", "pod/m-1")
 	w.kubectl("scale", "statefulset", "m", "--replicas=3")
-	w.machinesReady(30 * time.Second)
-	w.judgeAt(learners...)
+	w.awaitMachinesReady(30 * time.Second)
+	w.checkLogAt(learners...)
 	w.faultTest()
 }
 
-func (w *world) wantText(p process, text string) {
+func (w *testEnv) wantText(p commandResult, text string) {
 	w.t.Helper()
-	if !strings.Contains(p.all(), text) {
+	if !strings.Contains(p.output(), text) {
 		w.t.Errorf("%q is missing: %v", text, p)
 	}
 }
 
 // exposeClients gives two client services the ports at which the writers look for client1 and client2.
-func (w *world) exposeClients() {
+func (w *testEnv) exposeClients() {
 	w.t.Helper()
 	for i := 1; i <= 2; i++ {
 		w.kubectl("patch", "service", fmt.Sprintf("m-%d-client", i), "--type=json", "--patch",
@@ -75,11 +76,11 @@ func (w *world) exposeClients() {
 	}
 	w.within(5*time.Second, "both ports answer", func() bool {
 		var health struct{}
-		return get("client1", "/health", &health) != 0 && get("client2", "/health", &health) != 0
+		return getJSON("client1", "/health", &health) != 0 && getJSON("client2", "/health", &health) != 0
 	})
 }
 
-func (w *world) machinesReady(bound time.Duration) {
+func (w *testEnv) awaitMachinesReady(bound time.Duration) {
 	w.t.Helper()
 	took := w.within(bound, "three machines are ready", func() bool {
 		ready := w.kubectl("get", "pods", "-o", "jsonpath={.items[*].status.containerStatuses[*].ready}").stdout

@@ -23,10 +23,10 @@ import (
 )
 
 const (
-	root      = "../.."
-	name      = "paxos-e2e" // of the kind cluster
-	kubectx   = "kind-" + name
-	namespace = "paxos"
+	root        = "../.."
+	clusterName = "paxos-e2e" // of the kind cluster
+	kubectx     = "kind-" + clusterName
+	namespace   = "paxos"
 )
 
 // kubeconfig is this test's own: the user's is neither read nor changed, by
@@ -46,7 +46,7 @@ func TestMain(m *testing.M) {
 	}())
 }
 
-// prepare settles the environment of all that follows, and says what is missing.
+// prepare checks that the required tools exist, and sets the environment of all tests.
 func prepare() error {
 	for _, tool := range []string{"docker", "kubectl", "bash", "curl", "go"} {
 		if _, err := exec.LookPath(tool); err != nil {
@@ -68,7 +68,7 @@ func prepare() error {
 	if err != nil {
 		return err
 	}
-	dir := filepath.Join(cache, name)
+	dir := filepath.Join(cache, clusterName)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
@@ -87,24 +87,24 @@ func prepare() error {
 	return errors.Join(os.Setenv("KUBECONFIG", kubeconfig), os.Setenv("LC_ALL", "C.UTF-8"), os.Setenv("PAXOS_BUILD_NETWORK", "host"))
 }
 
-func kind() *cluster.Provider {
+func kindProvider() *cluster.Provider {
 	return cluster.NewProvider(cluster.ProviderWithDocker(), cluster.ProviderWithLogger(cmd.NewLogger()))
 }
 
-// up makes sure that a cluster answers. It reuses an existing one.
-func (w *world) up() {
+// ensureCluster makes sure that a cluster answers. It reuses an existing one.
+func (w *testEnv) ensureCluster() {
 	w.t.Helper()
-	provider := kind()
+	provider := kindProvider()
 	names, err := provider.List()
 	w.must(err)
-	if slices.Contains(names, name) {
-		w.must(provider.ExportKubeConfig(name, kubeconfig, false))
-		if w.answers() {
-			w.enclose()
+	if slices.Contains(names, clusterName) {
+		w.must(provider.ExportKubeConfig(clusterName, kubeconfig, false))
+		if w.connectAPIServer() {
+			w.blockStrayPodTraffic()
 			return
 		}
-		w.t.Logf("the cluster %s does not answer and is made anew", name)
-		w.must(provider.Delete(name, kubeconfig))
+		w.t.Logf("the cluster %s does not answer and is made anew", clusterName)
+		w.must(provider.Delete(clusterName, kubeconfig))
 	}
 	began := time.Now()
 	options := []cluster.CreateOption{cluster.CreateWithConfigFile(filepath.Join(root, "k8s", "kind.yaml")), cluster.CreateWithKubeconfigPath(kubeconfig),
@@ -112,19 +112,19 @@ func (w *world) up() {
 	if image := os.Getenv("KIND_NODE_IMAGE"); image != "" {
 		options = append(options, cluster.CreateWithNodeImage(image))
 	}
-	w.must(provider.Create(name, options...))
-	w.t.Logf("cluster %s made in %v", name, time.Since(began).Round(time.Second))
-	if !w.answers() {
-		w.t.Fatalf("the cluster %s does not answer", name)
+	w.must(provider.Create(clusterName, options...))
+	w.t.Logf("cluster %s made in %v", clusterName, time.Since(began).Round(time.Second))
+	if !w.connectAPIServer() {
+		w.t.Fatalf("the cluster %s does not answer", clusterName)
 	}
-	w.enclose()
+	w.blockStrayPodTraffic()
 }
 
-// enclose keeps packets for deleted pods inside the node. In some networks a middlebox answers for every address, with
-// refusals that no node has sent. Elsewhere this changes nothing.
-func (w *world) enclose() {
+// blockStrayPodTraffic keeps packets for deleted pods inside the kind node. In some networks a middlebox answers for
+// every address, with refusals that no node has sent. Elsewhere this changes nothing.
+func (w *testEnv) blockStrayPodTraffic() {
 	w.t.Helper()
-	nodes, err := kind().ListInternalNodes(name)
+	nodes, err := kindProvider().ListInternalNodes(clusterName)
 	w.must(err)
 	for _, n := range nodes {
 		ctx, cancel := w.ctx()
@@ -135,8 +135,8 @@ func (w *world) enclose() {
 	}
 }
 
-// answers connects to the cluster's API server.
-func (w *world) answers() bool {
+// connectAPIServer connects to the cluster's API server, and reports whether it is ready.
+func (w *testEnv) connectAPIServer() bool {
 	config, err := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(
 		&clientcmd.ClientConfigLoadingRules{ExplicitPath: kubeconfig}, &clientcmd.ConfigOverrides{CurrentContext: kubectx}).ClientConfig()
 	if err != nil {

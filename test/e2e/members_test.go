@@ -12,69 +12,70 @@ import (
 	"paxos/paxos"
 )
 
-// members plays docs/operate/members.md#on-kubernetes under load: three acceptors become five and three
-// again, and then every acceptor and learner is replaced. No write fails. It leaves nothing deployed.
-func members(w *world) {
+// drillMemberChanges follows docs/operate/members.md#on-kubernetes under load: three acceptors become five and three
+// again, and then every acceptor and learner is replaced. No write may fail. It leaves nothing deployed.
+func drillMemberChanges(w *testEnv) {
 	defer w.wipe()
-	before := w.starts()
-	l := w.write(2)
-	l.goesOn(50)
+	before := w.restartCounts()
+	l := w.startWriters(2)
+	l.awaitMoreWrites(50)
 
-	w.succeeds(w.deploy("--add", "acceptor4,acceptor5"), "paxosctl member add acceptor4 acceptor5")
-	w.member("5 acceptors", "add", "acceptor4", "acceptor5")
+	w.wantSuccess(w.deploy("--add", "acceptor4,acceptor5"), "paxosctl member add acceptor4 acceptor5")
+	w.changeMembers("5 acceptors", "add", "acceptor4", "acceptor5")
 	w.deploy()
-	w.budgetIs("3")
-	l.goesOn(50)
-	w.member("3 acceptors", "remove", "acceptor4", "acceptor5")
-	w.succeeds(w.start(), "left")
-	w.discard("acceptor4", "acceptor5")
+	w.wantDisruptionBudget("3")
+	l.awaitMoreWrites(50)
+	w.changeMembers("3 acceptors", "remove", "acceptor4", "acceptor5")
+	w.wantSuccess(w.runStartScript(), "left")
+	w.deleteNodes("acceptor4", "acceptor5")
 
 	w.deploy("--add", "acceptor4,acceptor5,acceptor6,learner3,learner4")
 	for _, pair := range []string{"acceptor1=acceptor4", "acceptor2=acceptor5", "acceptor3=acceptor6",
 		"learner1=learner3", "learner2=learner4"} {
-		w.member("may be stopped", "replace", pair)
+		w.changeMembers("may be stopped", "replace", pair)
 		old, _, _ := strings.Cut(pair, "=")
-		w.discard(paxos.NodeID(old))
-		l.goesOn(50)
+		w.deleteNodes(paxos.NodeID(old))
+		l.awaitMoreWrites(50)
 	}
-	w.noRestarts(before)
-	w.upgradesMembers()
-	l.end()
-	l.allAcknowledged()
-	w.judgeAt("learner3", "learner4")
-	menu := w.do(kubectlLimit, "scripts/paxos-client.sh", "--context", kubectx, "--lang", "en", "members")
-	w.succeeds(menu, "learner4   learner   learns")
+	w.wantNoRestarts(before)
+	w.checkUpgradeOfNewMembers()
+	l.stop()
+	l.wantAllAcknowledged()
+	w.checkLogAt("learner3", "learner4")
+	menu := w.mustRun(kubectlLimit, "scripts/paxos-client.sh", "--context", kubectx, "--lang", "en", "members")
+	w.wantSuccess(menu, "learner4   learner   learns")
 }
 
-// upgradesMembers deploys another image with the overlay, of whose acceptors and learners none is left.
-func (w *world) upgradesMembers() {
+// checkUpgradeOfNewMembers deploys another image after all of the overlay's original acceptors and learners were
+// replaced. The new members must be upgraded, and the old ones must not return.
+func (w *testEnv) checkUpgradeOfNewMembers() {
 	w.t.Helper()
-	image := w.relabel("members")
-	defer w.do(kubectlLimit, "docker", "image", "rm", image)
-	w.succeeds(w.deploy("--image", image), "all 10 nodes are ready")
+	image := w.buildRelabeledImage("members")
+	defer w.mustRun(kubectlLimit, "docker", "image", "rm", image)
+	w.wantSuccess(w.deploy("--image", image), "all 10 nodes are ready")
 	for _, id := range []paxos.NodeID{"acceptor4", "acceptor5", "acceptor6", "learner3", "learner4"} {
 		if now := w.image(id); now != image {
 			w.t.Errorf("%s runs %s still", id, now)
 		}
 	}
-	there := w.kubectl("get", "deployments,services,persistentvolumeclaims", "-o", "name").stdout
-	for _, id := range slices.Concat(of(paxos.AcceptorRole), of(paxos.LearnerRole)) {
-		if strings.Contains(there, string(id)) {
-			w.t.Errorf("%s was removed, and is there again:\n%s", id, there)
+	existing := w.kubectl("get", "deployments,services,persistentvolumeclaims", "-o", "name").stdout
+	for _, id := range slices.Concat(nodesOf(paxos.AcceptorRole), nodesOf(paxos.LearnerRole)) {
+		if strings.Contains(existing, string(id)) {
+			w.t.Errorf("%s was removed, and is there again:\n%s", id, existing)
 		}
 	}
-	w.budgetIs("2")
-	w.start()
+	w.wantDisruptionBudget("2")
+	w.runStartScript()
 }
 
-// member changes the members, and waits until that is complete.
-func (w *world) member(says string, args ...string) {
+// changeMembers changes the members, and waits until that is complete.
+func (w *testEnv) changeMembers(text string, args ...string) {
 	w.t.Helper()
-	w.succeeds(w.paxosctl(append([]string{"member"}, args...)...), says)
+	w.wantSuccess(w.paxosctl(append([]string{"member"}, args...)...), text)
 }
 
-// discard deletes what nodes have in the cluster, their disks included.
-func (w *world) discard(nodes ...paxos.NodeID) {
+// deleteNodes deletes the Kubernetes objects of nodes, including their disks.
+func (w *testEnv) deleteNodes(nodes ...paxos.NodeID) {
 	w.t.Helper()
 	for _, id := range nodes {
 		w.kubectl("delete", "deployment,service,pvc", "-l", "app="+string(id))
@@ -82,85 +83,86 @@ func (w *world) discard(nodes ...paxos.NodeID) {
 	}
 }
 
-func (w *world) budgetIs(want string) {
+func (w *testEnv) wantDisruptionBudget(want string) {
 	w.t.Helper()
 	if got := w.kubectl("get", "pdb", "acceptors", "-o", "jsonpath={.spec.minAvailable}").stdout; got != want {
 		w.t.Errorf("%s acceptors must stay by the disruption budget, not %s", got, want)
 	}
 }
 
-// healing: the claim of one acceptor after the other is deleted. Each heals before the next, and is not ready until
-// it votes. No write fails, and none is missing.
-func healing(w *world) {
+// drillHealing deletes the claim of one acceptor after another. Each must heal before the next, and must not be ready
+// until it votes. No write may fail or be lost.
+func drillHealing(w *testEnv) {
 	w.setAtLearners("PAXOS_HEAL_AFTER=5s")
 	defer w.setAtLearners("PAXOS_HEAL_AFTER-")
-	l := w.write(2)
-	for _, id := range of(paxos.AcceptorRole) {
-		l.goesOn(100)
+	l := w.startWriters(2)
+	for _, id := range nodesOf(paxos.AcceptorRole) {
+		l.awaitMoreWrites(100)
 		w.emptyDisks(id)
 		w.within(2*podLimit, string(id)+" is ready", func() bool { _, _, ok := w.pod(id); return ok })
 		var now acceptorState
-		if get(id, "/health", &now); now.Status != "ok" {
+		if getJSON(id, "/health", &now); now.Status != "ok" {
 			w.t.Fatalf("%s is ready, and does not vote: %+v", id, now)
 		}
-		w.takesPart(id)
+		w.awaitVoting(id)
 	}
-	l.goesOn(100)
-	l.end()
-	l.allAcknowledged()
-	w.judge()
+	l.awaitMoreWrites(100)
+	l.stop()
+	l.wantAllAcknowledged()
+	w.checkLog()
 }
 
-// setAtLearners changes the environment of one learner after the other. They decide when an empty disk is taken in.
-func (w *world) setAtLearners(variable string) {
+// setAtLearners changes the environment of one learner after another. The learners decide when an empty disk is
+// admitted.
+func (w *testEnv) setAtLearners(variable string) {
 	w.t.Helper()
-	for _, id := range of(paxos.LearnerRole) {
+	for _, id := range nodesOf(paxos.LearnerRole) {
 		w.kubectl("set", "env", "deployment/"+string(id), variable)
-		w.do(5*podLimit, "kubectl", "--context", kubectx, "-n", namespace,
+		w.mustRun(5*podLimit, "kubectl", "--context", kubectx, "-n", namespace,
 			"rollout", "status", "deployment/"+string(id))
 	}
 }
 
 // emptyDisks deletes the claims of nodes with their data, and starts the nodes on new ones.
-func (w *world) emptyDisks(nodes ...paxos.NodeID) {
+func (w *testEnv) emptyDisks(nodes ...paxos.NodeID) {
 	w.t.Helper()
 	w.scale(0, nodes...)
-	w.gone(nodes...)
+	w.awaitPodsGone(nodes...)
 	for _, id := range nodes {
-		old, volume := w.takeDisk(string(id))
-		w.reclaim(volume, "Delete")
-		w.putDisk(old, "")
+		old, volume := w.deleteClaimKeepVolume(string(id))
+		w.setReclaimPolicy(volume, "Delete")
+		w.recreateClaim(old, "")
 	}
 	w.scale(1, nodes...)
 }
 
-// recovery: the claims of all acceptors are lost under load, and paxosctl recover makes a new cluster of what the
-// learners have. It says that nothing acknowledged is missing, and the judge checks that.
-func recovery(w *world) {
+// drillRecovery loses the claims of all acceptors under load. paxosctl recover then makes a new cluster from the
+// learners' state. It must report that no acknowledged write is missing, and checkLog verifies that.
+func drillRecovery(w *testEnv) {
 	const prefix = "e2e/recovery/"
-	acceptors := of(paxos.AcceptorRole)
-	w.deploy() // with another image the script would restart the learners later, and their memory would be gone
-	l := w.write(2)
+	acceptors := nodesOf(paxos.AcceptorRole)
+	w.deploy() // deploy now: a later change of image would restart the learners, and erase their memory
+	l := w.startWriters(2)
 	for i := range 10 {
 		w.put(fmt.Sprintf("%s%d", prefix, i), "before")
 	}
-	l.goesOn(100)
+	l.awaitMoreWrites(100)
 	w.scale(0, acceptors...)
-	w.gone(acceptors...)
-	l.end()
+	w.awaitPodsGone(acceptors...)
+	l.stop()
 	w.kubectl("delete", "pvc", "-l", "role=acceptor")
-	before := w.starts()
+	before := w.restartCounts()
 	if p := w.deploy(); !strings.Contains(p.stderr, "does not heal by itself") {
 		w.t.Errorf("the script does not say that the acceptors need help: %v", p)
 	}
 	for _, id := range acceptors {
-		w.says(id, "mute", "blank")
+		w.awaitAcceptorStatus(id, "mute", "blank")
 	}
-	w.succeeds(w.paxosctl("recover"), "Nothing was changed")
+	w.wantSuccess(w.paxosctl("recover"), "Nothing was changed")
 
 	began := time.Now()
 	p := w.paxosctl("recover", "--accept-loss", "-o", "json")
-	w.succeeds(p, "may_be_missing")
+	w.wantSuccess(p, "may_be_missing")
 	var out struct {
 		Missing string `json:"may_be_missing"`
 	}
@@ -168,12 +170,12 @@ func recovery(w *world) {
 	if !strings.HasPrefix(out.Missing, "no write that a client service acknowledged") {
 		w.t.Errorf("both learners ran all the time, and it says that this may be missing: %s", out.Missing)
 	}
-	w.recovers(began)
-	w.back(ids...)
-	w.noRestarts(before)
+	w.awaitWriteSuccess(began)
+	w.awaitPodsReady(nodeIDs...)
+	w.wantNoRestarts(before)
 	if n := len(w.keys(prefix)); n != 10 {
 		w.t.Errorf("%d keys of 10 are left", n)
 	}
-	w.judge()
-	w.start()
+	w.checkLog()
+	w.runStartScript()
 }

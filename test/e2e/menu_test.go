@@ -7,23 +7,23 @@ import (
 	"strings"
 )
 
-// verdicts are what the menu prints, by language, in answer to the input of everyMenuItem.
-var verdicts = map[string]struct{ selected, applied, leads, chosen, nodes string }{
+// menuTexts holds the texts that the menu must print in checkMenuItems, by language.
+var menuTexts = map[string]struct{ selected, applied, leads, chosen, nodes string }{
 	"en": {"Selected client: client2", "Applied at slot", " leads at ", "Chosen at slot", "10 of 10 nodes answer"},
 	"pt": {"Cliente escolhido: client2", "Aplicado no slot", " lidera em ", "Escolhido no slot", "10 de 10 nós"},
 }
 
-// allScripts uses each item of the menu and the monitor's documented flags, in both languages.
-func (w *world) allScripts() {
-	for language := range verdicts {
-		w.everyMenuItem(language)
-		w.monitorFlags(language)
+// checkMenuAndMonitor uses each item of the menu and the monitor's documented flags, in both languages.
+func (w *testEnv) checkMenuAndMonitor() {
+	for language := range menuTexts {
+		w.checkMenuItems(language)
+		w.checkMonitorFlags(language)
 	}
 }
 
-func (w *world) everyMenuItem(language string) {
+func (w *testEnv) checkMenuItems(language string) {
 	w.t.Helper()
-	v, key := verdicts[language], "menu-"+language
+	v, key := menuTexts[language], "menu-"+language
 	for _, item := range []struct{ input, want string }{
 		{"1\nclient2", v.selected},
 		{"2\nolá " + key, v.applied},
@@ -46,7 +46,7 @@ func (w *world) everyMenuItem(language string) {
 	}
 }
 
-func (w *world) monitorFlags(language string) {
+func (w *testEnv) checkMonitorFlags(language string) {
 	w.t.Helper()
 	monitor := func(flags ...string) string {
 		return w.script("", "monitor.sh", append(flags, "--lang", language, "--no-follow")...).stdout

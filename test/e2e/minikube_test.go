@@ -19,23 +19,23 @@ import (
 )
 
 const (
-	standIn     = "paxos-minikube" // the kind cluster behind testdata/minikube
-	standInNode = standIn + "-control-plane"
-	hostPaths   = "/tmp/hostpath-provisioner"
-	identityKey = "hostPathProvisionerIdentity"
-	standard    = `{"apiVersion":"storage.k8s.io/v1","kind":"StorageClass","provisioner":"k8s.io/minikube-hostpath",
+	standIn      = "paxos-minikube" // the kind cluster behind testdata/minikube
+	standInNode  = standIn + "-control-plane"
+	hostPaths    = "/tmp/hostpath-provisioner"
+	identityKey  = "hostPathProvisionerIdentity"
+	defaultClass = `{"apiVersion":"storage.k8s.io/v1","kind":"StorageClass","provisioner":"k8s.io/minikube-hostpath",
 		"metadata":{"name":"standard","annotations":{"storageclass.kubernetes.io/is-default-class":"true"}}}`
 )
 
 // startMinikube creates and starts the stand-in for minikube. Like minikube, it publishes no NodePort at 127.0.0.1.
-func (u user) startMinikube() {
+func (u shellUser) startMinikube() {
 	config := os.Getenv("KUBECONFIG")
-	u.t.Cleanup(func() { u.must(kind().Delete(standIn, config)) })
-	u.must(kind().Create(standIn, cluster.CreateWithKubeconfigPath(config),
+	u.t.Cleanup(func() { u.must(kindProvider().Delete(standIn, config)) })
+	u.must(kindProvider().Create(standIn, cluster.CreateWithKubeconfigPath(config),
 		cluster.CreateWithNodeImage(os.Getenv("KIND_NODE_IMAGE"))))
-	u.enter("minikube start && kubectl config delete-context kind-" + standIn)
-	u.enter("kubectl delete --wait=false storageclass/standard namespace/local-path-storage")
-	u.enter("kubectl create -f - <<<'" + standard + "'")
+	u.mustShell("minikube start && kubectl config delete-context kind-" + standIn)
+	u.mustShell("kubectl delete --wait=false storageclass/standard namespace/local-path-storage")
+	u.mustShell("kubectl create -f - <<<'" + defaultClass + "'")
 
 	rest, err := clientcmd.BuildConfigFromFlags("", config)
 	u.must(err)
@@ -46,7 +46,7 @@ func (u user) startMinikube() {
 	u.t.Cleanup(running.Wait)
 	running.Go(func() {
 		for ctx := u.t.Context(); ctx.Err() == nil; time.Sleep(time.Second) {
-			// The next round repeats what fails, as it does while the cluster is stopped.
+			// The next round retries any failure, such as while the cluster is stopped.
 			started, err := exec.Command("docker", "inspect", "--format", "{{.State.StartedAt}}", standInNode).Output()
 			if err == nil {
 				deleteVolumes(ctx, kube, string(started))
@@ -68,7 +68,7 @@ func useStandIn() error {
 	return os.Setenv("PATH", dir+":"+os.Getenv("PATH"))
 }
 
-// createVolumes gives each pending claim the directory NAMESPACE/CLAIM, with whatever is in it, as minikube does.
+// createVolumes gives each pending claim the directory NAMESPACE/CLAIM, with any old content, as minikube does.
 func createVolumes(ctx context.Context, kube *kubernetes.Clientset, identity string) {
 	claims, err := kube.CoreV1().PersistentVolumeClaims(namespace).List(ctx, meta.ListOptions{})
 	if err != nil {

@@ -22,13 +22,14 @@ import (
 	"paxos/paxos"
 )
 
-// ids are the nodes, which are also the names of their Deployments and Services.
-var ids = []paxos.NodeID{"proposer1", "proposer2", "proposer3", "acceptor1", "acceptor2", "acceptor3", "learner1", "learner2", "client1", "client2"}
+// nodeIDs are the nodes, which are also the names of their Deployments and Services.
+var nodeIDs = []paxos.NodeID{"proposer1", "proposer2", "proposer3", "acceptor1", "acceptor2", "acceptor3", "learner1",
+	"learner2", "client1", "client2"}
 
-// of returns the nodes of a role.
-func of(role paxos.RoleName) []paxos.NodeID {
+// nodesOf returns the nodes of a role.
+func nodesOf(role paxos.RoleName) []paxos.NodeID {
 	var list []paxos.NodeID
-	for _, id := range ids {
+	for _, id := range nodeIDs {
 		if strings.HasPrefix(string(id), string(role)) {
 			list = append(list, id)
 		}
@@ -36,25 +37,23 @@ func of(role paxos.RoleName) []paxos.NodeID {
 	return list
 }
 
-// nodePorts are the first NodePort of each role, less one.
+// nodePorts holds each role's base port. Node n of the role has the NodePort base + n.
 var nodePorts = map[paxos.RoleName]int{paxos.ProposerRole: 30300, paxos.AcceptorRole: 30400, paxos.LearnerRole: 30500, paxos.ClientRole: 30600}
 
-// url is where a node's Service is reached from outside: k8s/kind.yaml maps the
-// NodePorts to this machine.
-func url(id paxos.NodeID) string {
+// nodeURL returns the URL of a node's Service on this host, to which k8s/kind.yaml maps the NodePorts.
+func nodeURL(id paxos.NodeID) string {
 	role := strings.TrimRight(string(id), "0123456789")
 	var number int
 	_, _ = fmt.Sscanf(string(id)[len(role):], "%d", &number)
 	return fmt.Sprintf("http://127.0.0.1:%d", nodePorts[paxos.RoleName(role)]+number)
 }
 
-// web never keeps a connection: the next request must find the pod that is
-// there then.
-var web = &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
+// httpClient never reuses a connection, so that each request reaches the current pod.
+var httpClient = &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
 
-// get reads a node's JSON answer. It returns the status, or 0 for no answer.
-func get(id paxos.NodeID, path string, to any) int {
-	response, err := web.Get(url(id) + path)
+// getJSON reads a node's JSON answer. It returns the status, or 0 for no answer.
+func getJSON(id paxos.NodeID, path string, to any) int {
+	response, err := httpClient.Get(nodeURL(id) + path)
 	if err != nil {
 		return 0
 	}
@@ -66,9 +65,9 @@ func get(id paxos.NodeID, path string, to any) int {
 	return response.StatusCode
 }
 
-// post sends a JSON body, and returns the status and the answer.
-func post(id paxos.NodeID, path, body string) (int, string) {
-	response, err := web.Post(url(id)+path, "application/json", strings.NewReader(body))
+// postJSON sends a JSON body, and returns the status and the answer.
+func postJSON(id paxos.NodeID, path, body string) (int, string) {
+	response, err := httpClient.Post(nodeURL(id)+path, "application/json", strings.NewReader(body))
 	if err != nil {
 		return 0, err.Error()
 	}
@@ -80,30 +79,30 @@ func post(id paxos.NodeID, path, body string) (int, string) {
 	return response.StatusCode, string(b)
 }
 
-// leading returns the leading proposer and its view. Of two leaders, it returns the one with the higher ballot.
-func (w *world) leading() (client.Leader, bool) {
+// currentLeader returns the leading proposer and its view. Of two leaders, it returns the one with the higher ballot.
+func (w *testEnv) currentLeader() (client.Leader, bool) {
 	var addresses []string
-	for _, id := range of(paxos.ProposerRole) {
-		addresses = append(addresses, url(id))
+	for _, id := range nodesOf(paxos.ProposerRole) {
+		addresses = append(addresses, nodeURL(id))
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
 	defer cancel()
-	l, err := w.api.LeaderAmong(ctx, addresses)
+	l, err := w.client.LeaderAmong(ctx, addresses)
 	return l, err == nil
 }
 
-func (w *world) leader() client.Leader {
+func (w *testEnv) awaitLeader() client.Leader {
 	w.t.Helper()
 	var l client.Leader
 	w.within(10*time.Second, "somebody leads", func() bool {
 		var ok bool
-		l, ok = w.leading()
+		l, ok = w.currentLeader()
 		return ok
 	})
 	return l
 }
 
-// acceptorState is what an acceptor says of itself in /health.
+// acceptorState is an acceptor's response to /health.
 type acceptorState struct {
 	Status string `json:"status"`
 	Why    string `json:"why"`
@@ -114,7 +113,7 @@ type acceptorState struct {
 }
 
 // pods returns the pods by node, including ended ones.
-func (w *world) pods() map[paxos.NodeID][]core.Pod {
+func (w *testEnv) pods() map[paxos.NodeID][]core.Pod {
 	w.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), kubectlLimit)
 	defer cancel()
@@ -129,17 +128,17 @@ func (w *world) pods() map[paxos.NodeID][]core.Pod {
 }
 
 // pod returns the node's ready pod, and when it became ready.
-func (w *world) pod(id paxos.NodeID) (core.Pod, time.Time, bool) {
+func (w *testEnv) pod(id paxos.NodeID) (core.Pod, time.Time, bool) {
 	w.t.Helper()
 	for _, p := range w.pods()[id] {
-		if since, ok := ready(p); ok {
+		if since, ok := podReadySince(p); ok {
 			return p, since, true
 		}
 	}
 	return core.Pod{}, time.Time{}, false
 }
 
-func ready(p core.Pod) (since time.Time, ok bool) {
+func podReadySince(p core.Pod) (since time.Time, ok bool) {
 	if p.DeletionTimestamp != nil {
 		return since, false
 	}
@@ -152,15 +151,15 @@ func ready(p core.Pod) (since time.Time, ok bool) {
 }
 
 // readyNodes lists the nodes with exactly one pod, which is ready.
-func (w *world) readyNodes() []paxos.NodeID {
+func (w *testEnv) readyNodes() []paxos.NodeID {
 	w.t.Helper()
 	var list []paxos.NodeID
 	pods := w.pods()
-	for _, id := range ids {
+	for _, id := range nodeIDs {
 		if len(pods[id]) != 1 {
 			continue
 		}
-		if _, ok := ready(pods[id][0]); ok {
+		if _, ok := podReadySince(pods[id][0]); ok {
 			list = append(list, id)
 		}
 	}
@@ -168,7 +167,7 @@ func (w *world) readyNodes() []paxos.NodeID {
 }
 
 // scale sets the replicas of nodes, as a user does.
-func (w *world) scale(replicas int, nodes ...paxos.NodeID) {
+func (w *testEnv) scale(replicas int, nodes ...paxos.NodeID) {
 	w.t.Helper()
 	args := []string{"scale", fmt.Sprintf("--replicas=%d", replicas), "deployment"}
 	for _, id := range nodes {
@@ -177,11 +176,10 @@ func (w *world) scale(replicas int, nodes ...paxos.NodeID) {
 	w.kubectl(args...)
 }
 
-// podLimit is the bound of Kubernetes' own work: a pod that ends gracefully, or
-// starts until it is ready.
+// podLimit bounds Kubernetes' own work: the graceful end of a pod, or its start until it is ready.
 const podLimit = 30 * time.Second
 
-func (w *world) gone(nodes ...paxos.NodeID) {
+func (w *testEnv) awaitPodsGone(nodes ...paxos.NodeID) {
 	w.t.Helper()
 	w.within(podLimit, fmt.Sprintf("the pods of %v are gone", nodes), func() bool {
 		pods := w.pods()
@@ -194,7 +192,7 @@ func (w *world) gone(nodes ...paxos.NodeID) {
 	})
 }
 
-func (w *world) back(nodes ...paxos.NodeID) {
+func (w *testEnv) awaitPodsReady(nodes ...paxos.NodeID) {
 	w.t.Helper()
 	w.within(podLimit, fmt.Sprintf("the pods of %v are ready", nodes), func() bool {
 		pods := w.pods()
@@ -202,7 +200,7 @@ func (w *world) back(nodes ...paxos.NodeID) {
 			if len(pods[id]) != 1 {
 				return false
 			}
-			if _, ok := ready(pods[id][0]); !ok {
+			if _, ok := podReadySince(pods[id][0]); !ok {
 				return false
 			}
 		}
@@ -210,8 +208,8 @@ func (w *world) back(nodes ...paxos.NodeID) {
 	})
 }
 
-// starts returns how often each pod's container was started.
-func (w *world) starts() map[string]int32 {
+// restartCounts returns how often each pod's container was restarted.
+func (w *testEnv) restartCounts() map[string]int32 {
 	w.t.Helper()
 	list := map[string]int32{}
 	for id, pods := range w.pods() {
@@ -224,37 +222,37 @@ func (w *world) starts() map[string]int32 {
 	return list
 }
 
-// noRestarts fails if any pod's container has restarted since. It ignores pods that are gone.
-func (w *world) noRestarts(before map[string]int32) {
+// wantNoRestarts fails if any pod's container has restarted since. It ignores pods that are gone.
+func (w *testEnv) wantNoRestarts(before map[string]int32) {
 	w.t.Helper()
-	for pod, n := range w.starts() {
+	for pod, n := range w.restartCounts() {
 		if was, known := before[pod]; n > was {
 			w.t.Errorf("%s: its container was restarted %d times (known before: %t)", pod, n-was, known)
 		}
 	}
 }
 
-var built struct {
+var paxosctlBuild struct {
 	once sync.Once
 	path string
 	err  string
 }
 
-// tool builds paxosctl, once.
-func tool(t *testing.T) string {
+// paxosctlPath builds paxosctl, once.
+func paxosctlPath(t *testing.T) string {
 	t.Helper()
-	built.once.Do(func() {
-		built.path = filepath.Join(filepath.Dir(kubeconfig), "paxosctl")
-		w := &world{t: t}
-		if p := w.run(5*time.Minute, "", "go", "build", "-o", built.path, "./cmd/paxosctl"); p.exit != 0 {
-			built.err = p.String()
+	paxosctlBuild.once.Do(func() {
+		paxosctlBuild.path = filepath.Join(filepath.Dir(kubeconfig), "paxosctl")
+		w := &testEnv{t: t}
+		if p := w.run(5*time.Minute, "", "go", "build", "-o", paxosctlBuild.path, "./cmd/paxosctl"); p.exit != 0 {
+			paxosctlBuild.err = p.String()
 		}
 	})
-	if built.err != "" {
-		t.Fatal(built.err)
+	if paxosctlBuild.err != "" {
+		t.Fatal(paxosctlBuild.err)
 	}
-	if _, err := os.Stat(built.path); err != nil {
+	if _, err := os.Stat(paxosctlBuild.path); err != nil {
 		t.Fatal(err)
 	}
-	return built.path
+	return paxosctlBuild.path
 }

@@ -13,16 +13,17 @@ import (
 )
 
 // containerAddress returns the address of a container in kind's network.
-func (w *world) containerAddress(container string) netip.Addr {
+func (w *testEnv) containerAddress(container string) netip.Addr {
 	w.t.Helper()
-	p := w.do(kubectlLimit, "docker", "inspect", "--format", "{{.NetworkSettings.Networks.kind.IPAddress}}", container)
+	p := w.mustRun(kubectlLimit, "docker", "inspect", "--format", "{{.NetworkSettings.Networks.kind.IPAddress}}",
+		container)
 	address, err := netip.ParseAddr(strings.TrimSpace(p.stdout))
 	w.must(err)
 	return address
 }
 
-// outsiderAtHosts starts an outsider at the machines of these hosts.
-func (w *world) outsiderAtHosts(addresses []netip.Addr) *outsider.Outsider {
+// startOutsiderAtHosts starts a caller without credentials, which keeps trying the machines at these addresses.
+func (w *testEnv) startOutsiderAtHosts(addresses []netip.Addr) *outsider.Outsider {
 	var ports []outsider.Port
 	for _, address := range addresses {
 		for i, role := range paxos.Roles() {
@@ -36,13 +37,15 @@ func (w *world) outsiderAtHosts(addresses []netip.Addr) *outsider.Outsider {
 const outsiderService = `{"apiVersion":"v1","kind":"Service","metadata":{"name":"outsider"},"spec":{"type":"NodePort",
 "publishNotReadyAddresses":true,"selector":{"role":"machine"},"ports":[{"port":6000,"nodePort":31900}]}}`
 
-// outsiderAtPods creates the namespace, and starts an outsider at the machines that are installed into it afterwards.
-func (w *world) outsiderAtPods() *outsider.Outsider {
+// startOutsiderAtPods creates the namespace, and starts an outsider at the machines that are installed into it
+// afterwards.
+func (w *testEnv) startOutsiderAtPods() *outsider.Outsider {
 	w.kubectl("create", "namespace", namespace)
 	p := w.run(kubectlLimit, outsiderService, "kubectl", "--context", kubectx, "-n", namespace, "create", "-f-")
 	if p.exit != 0 {
 		w.t.Fatal(p)
 	}
-	port := outsider.Port{API: paxos.ClientRole, Address: w.containerAddress(name+"-control-plane").String() + ":31900"}
+	port := outsider.Port{API: paxos.ClientRole,
+		Address: w.containerAddress(clusterName+"-control-plane").String() + ":31900"}
 	return outsider.Start(w.t, outsider.Options{Ports: []outsider.Port{port}, Pause: 200 * time.Millisecond})
 }

@@ -13,9 +13,9 @@ import (
 	"paxos/internal/page/scene"
 )
 
-// thePage opens the web page through paxosctl ui in Chromium, which must see an acceptor that is scaled to zero. Then
-// it plays a scene, and types the kubectl lines that the scene asks for.
-func thePage(w *world) {
+// drillWebPage opens the web page through paxosctl ui in Chromium. The page must show an acceptor that is scaled to
+// zero. The drill then runs paxosctl scene, and executes the kubectl lines that the scene asks for.
+func drillWebPage(w *testEnv) {
 	// lines starts a program, and returns a function that reads its next line.
 	lines := func(t *testing.T, cmd *exec.Cmd) func() string {
 		cmd.Stderr = os.Stderr
@@ -31,7 +31,7 @@ func thePage(w *world) {
 		}
 	}
 	ctx := w.t.Context()
-	address := lines(w.t, exec.CommandContext(ctx, tool(w.t), "ui", "--context", kubectx, "--no-browser"))()
+	address := lines(w.t, exec.CommandContext(ctx, paxosctlPath(w.t), "ui", "--context", kubectx, "--no-browser"))()
 	seen := lines(w.t, exec.CommandContext(ctx, "node", "../../internal/page/ui/test/kubernetes.js", address,
 		"acceptor1"))
 	w.t.Log(seen())
@@ -39,10 +39,11 @@ func thePage(w *world) {
 	w.t.Log(seen())
 	w.scale(1, "acceptor1")
 	w.t.Log(seen())
-	w.whole()
+	w.ensureHealthy()
 
 	defer w.scale(1, "acceptor1", "acceptor2", "acceptor3")
-	next := lines(w.t, exec.CommandContext(ctx, tool(w.t), "scene", "quorum", "--context", kubectx, "-o", "json"))
+	next := lines(w.t, exec.CommandContext(ctx, paxosctlPath(w.t), "scene", "quorum", "--context", kubectx, "-o",
+		"json"))
 	for step := (scene.Step{}); step.Kind != scene.Done; {
 		step = scene.Step{}
 		w.must(json.Unmarshal([]byte(next()), &step))

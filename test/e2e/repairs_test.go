@@ -11,67 +11,67 @@ import (
 
 // These drills cause faults that the deploy script repairs or tolerates.
 
-// oldSeeds: the ConfigMap names acceptors that are not there, and nodes start with that. They ask the cluster who
-// votes, so no write fails. The script puts the overlay's list back.
-func oldSeeds(w *world) {
-	l := w.write(2)
-	l.goesOn(50)
+// drillOldSeeds restarts nodes with a ConfigMap that names acceptors that do not exist. The nodes ask the cluster for
+// the real members, so no write may fail. The deploy script then restores the overlay's list.
+func drillOldSeeds(w *testEnv) {
+	l := w.startWriters(2)
+	l.awaitMoreWrites(50)
 	w.kubectl("patch", "configmap", "paxos-config", "--type=merge", "-p",
 		`{"data":{"PAXOS_ACCEPTORS":"acceptor7,acceptor8,acceptor9","PAXOS_LEARNERS":"learner7"}}`)
-	for _, id := range []paxos.NodeID{"acceptor1", "learner1", "client1", w.leader().Node} {
+	for _, id := range []paxos.NodeID{"acceptor1", "learner1", "client1", w.awaitLeader().Node} {
 		w.kubectl("delete", "pod", "-l", "app="+string(id))
-		w.back(id)
-		l.goesOn(50)
+		w.awaitPodsReady(id)
+		l.awaitMoreWrites(50)
 	}
-	w.takesPart("acceptor1")
+	w.awaitVoting("acceptor1")
 	if p := w.deploy(); strings.Contains(p.stderr, "wrong acceptors") {
 		w.t.Errorf("seeds cannot be wrong: %v", p)
 	}
-	l.end()
-	l.allAcknowledged()
-	w.judge()
+	l.stop()
+	l.wantAllAcknowledged()
+	w.checkLog()
 }
 
-// lostLearner: a learner's claim is deleted. The script makes it anew, and the
-// learner fetches everything from the other one; no write fails meanwhile.
-func lostLearner(w *world) {
+// drillLostLearner deletes a learner's claim. The script creates it again, and the learner fetches the state from the
+// other learner. No write may fail meanwhile.
+func drillLostLearner(w *testEnv) {
 	const id = paxos.NodeID("learner2")
-	l := w.write(4)
-	l.goesOn(200)
+	l := w.startWriters(4)
+	l.awaitMoreWrites(200)
 	w.scale(0, id)
-	w.gone(id)
+	w.awaitPodsGone(id)
 	w.kubectl("delete", "persistentvolumeclaim", string(id))
 	w.scale(1, id)
-	l.goesOn(50)
+	l.awaitMoreWrites(50)
 	w.deploy()
-	w.back(ids...)
-	l.goesOn(50)
-	l.end()
-	l.allAcknowledged()
-	w.judge()
+	w.awaitPodsReady(nodeIDs...)
+	l.awaitMoreWrites(50)
+	l.stop()
+	l.wantAllAcknowledged()
+	w.checkLog()
 }
 
-// upgradeWithLostDisk: one acceptor of three has lost its claim, and another version is deployed. The script makes
-// the claim anew, and stops no other acceptor until that one has healed: no write fails.
-func upgradeWithLostDisk(w *world) {
+// drillUpgradeWithLostDisk deploys another version while one of three acceptors has lost its claim. The script must
+// create the claim again, and stop no other acceptor until that one has healed. No write may fail.
+func drillUpgradeWithLostDisk(w *testEnv) {
 	const id = paxos.NodeID("acceptor3")
-	image := w.relabel("healing")
-	defer w.do(kubectlLimit, "docker", "image", "rm", image)
-	l := w.write(2)
-	l.goesOn(50)
+	image := w.buildRelabeledImage("healing")
+	defer w.mustRun(kubectlLimit, "docker", "image", "rm", image)
+	l := w.startWriters(2)
+	l.awaitMoreWrites(50)
 	w.scale(0, id)
-	w.gone(id)
+	w.awaitPodsGone(id)
 	w.kubectl("delete", "persistentvolumeclaim", string(id))
 	w.scale(1, id)
 	w.within(podLimit, "explain names the claim", func() bool {
-		return strings.Contains(w.paxosctl("explain").all(), "create the claim again")
+		return strings.Contains(w.paxosctl("explain").output(), "create the claim again")
 	})
 	p := w.deploy("--image", image)
 	w.t.Logf("deployed another image in %v:\n%s", p.took.Round(100*time.Millisecond), p.stderr)
-	l.goesOn(50)
-	l.end()
-	l.allAcknowledged()
-	for _, id := range ids {
+	l.awaitMoreWrites(50)
+	l.stop()
+	l.wantAllAcknowledged()
+	for _, id := range nodeIDs {
 		if now := w.image(id); now != image {
 			w.t.Errorf("%s runs %s still", id, now)
 		}
@@ -79,5 +79,5 @@ func upgradeWithLostDisk(w *world) {
 	if !strings.Contains(p.stderr, "acceptor1 cannot be stopped safely yet") {
 		w.t.Errorf("the script does not say why it waits: %v", p)
 	}
-	w.judge()
+	w.checkLog()
 }

@@ -11,8 +11,8 @@ import (
 	"paxos/paxos"
 )
 
-// script is one of the users' scripts, on this cluster, in English.
-func (w *world) script(input, script string, args ...string) process {
+// script runs one of the users' scripts against this cluster, in English. It must succeed.
+func (w *testEnv) script(input, script string, args ...string) commandResult {
 	w.t.Helper()
 	p := w.run(kubectlLimit, input, append([]string{"scripts/" + script, "--context", kubectx, "--lang", "en"}, args...)...)
 	if p.exit != 0 {
@@ -23,10 +23,10 @@ func (w *world) script(input, script string, args ...string) process {
 
 var appliedAt = regexp.MustCompile(`Applied at slot ([0-9]+), position ([0-9]+)`)
 
-// scriptAndMonitor sends teste123 with the interactive script and reads it back. The monitor must show the protocol's
-// steps.
-func scriptAndMonitor(w *world) {
-	w.young()
+// drillScriptAndMonitor sends teste123 with the interactive script and reads it back. The monitor must show the
+// protocol's steps.
+func drillScriptAndMonitor(w *testEnv) {
+	w.ensureShortLog()
 	began := time.Now()
 	menu := w.script("2\nteste123\n3\nq\n", "paxos-client.sh")
 	w.t.Logf("the menu: %v", time.Since(began).Round(10*time.Millisecond))
@@ -36,20 +36,21 @@ func scriptAndMonitor(w *world) {
 	slot := w.readBack(sent.stdout, w.script("", "paxos-client.sh", "read").stdout)
 
 	seen := w.script("", "monitor.sh", "--no-follow", "--last", "1000")
-	leader := w.leader()
+	leader := w.awaitLeader()
 	ballot := fmt.Sprintf("ballot=%d.%s ", leader.Ballot.Number, leader.Node)
 	// One Prepare covers all slots of a ballot. It is sent before the first of them, and repeated only if it was lost.
 	var prepared, first string
-	count := func(who paxos.RoleName, kind, what string) int {
+	count := func(role paxos.RoleName, kind, what string) int {
 		n := 0
 		for line := range strings.Lines(seen.stdout) {
 			fields := strings.Fields(line)
-			if len(fields) > 3 && strings.HasPrefix(fields[1], string(who)) && fields[2] == kind && strings.Contains(line+" ", ballot) && strings.Contains(line, what) {
+			if len(fields) > 3 && strings.HasPrefix(fields[1], string(role)) && fields[2] == kind &&
+				strings.Contains(line+" ", ballot) && strings.Contains(line, what) {
 				n++
 				switch {
-				case who == paxos.ProposerRole && kind == "prepare":
+				case role == paxos.ProposerRole && kind == "prepare":
 					prepared = max(prepared, fields[0])
-				case who == paxos.ProposerRole && kind == "accept":
+				case role == paxos.ProposerRole && kind == "accept":
 					first = fields[0]
 				}
 			}
@@ -77,34 +78,34 @@ func scriptAndMonitor(w *world) {
 	if w.t.Failed() {
 		w.t.Log(lastLines(seen.stdout, 60))
 	}
-	w.allScripts()
+	w.checkMenuAndMonitor()
 }
 
-// young makes sure that the log is short: the menu shows it from its beginning, and the election must still be in the
-// ring of events.
-func (w *world) young() {
+// ensureShortLog redeploys the cluster if its log is long. The menu shows the log from its beginning, and the election
+// must still be in the nodes' ring buffer of events.
+func (w *testEnv) ensureShortLog() {
 	w.t.Helper()
-	if w.leader().Chosen < 10 {
+	if w.awaitLeader().Chosen < 10 {
 		return
 	}
 	w.t.Log("the log is long by now: deployed anew, without the data")
 	w.wipe()
 	w.deploy()
-	w.start()
+	w.runStartScript()
 }
 
 // readBack finds the position that a send reported, checks that the read has teste123 there, and returns the slot.
-func (w *world) readBack(sent, read string) string {
+func (w *testEnv) readBack(sent, read string) string {
 	w.t.Helper()
-	place := appliedAt.FindStringSubmatch(sent)
-	if place == nil {
+	match := appliedAt.FindStringSubmatch(sent)
+	if match == nil {
 		w.t.Fatalf("it was not applied:\n%s", sent)
 	}
-	want := regexp.MustCompile(fmt.Sprintf(`(?m)^%s +%s +teste123$`, place[1], place[2]))
+	want := regexp.MustCompile(fmt.Sprintf(`(?m)^%s +%s +teste123$`, match[1], match[2]))
 	if len(want.FindAllString(read, -1)) != 1 {
 		w.t.Errorf("%q is not there once:\n%s", want, lastLines(read, 60))
 	}
-	return place[1]
+	return match[1]
 }
 
 func lastLines(text string, n int) string {

@@ -17,63 +17,63 @@ import (
 	"paxos/paxos"
 )
 
-// toTLS: a cluster without TLS moves over, and then gets new certificates, while no write fails. It takes the cluster
-// that the drill before it has upgraded from the last release.
-func toTLS(w *world) {
-	w.up()
-	if !w.healthy() || len(w.guarded()) > 0 {
-		w.nothing()
+// drillEnableTLS turns on TLS in a running cluster, and then renews its certificates. No write may fail. It reuses the
+// cluster that the previous drill has upgraded from the last release.
+func drillEnableTLS(w *testEnv) {
+	w.ensureCluster()
+	if !w.healthy() || len(w.nodesRequiringCerts()) > 0 {
+		w.ensureEmptyCluster()
 		w.deploy("--tls", "off")
-		w.start()
+		w.runStartScript()
 	}
-	l := w.write(2)
-	l.goesOn(20)
-	w.succeeds(w.deploy("--tls", "nodes"), "requires TLS from other nodes")
-	if guarded := w.guarded(); len(guarded) != len(ids) {
-		w.t.Errorf("only %v ask for a certificate", guarded)
+	l := w.startWriters(2)
+	l.awaitMoreWrites(20)
+	w.wantSuccess(w.deploy("--tls", "nodes"), "requires TLS from other nodes")
+	if requiringCerts := w.nodesRequiringCerts(); len(requiringCerts) != len(nodeIDs) {
+		w.t.Errorf("only %v ask for a certificate", requiringCerts)
 	}
-	w.renew()
-	l.goesOn(20)
-	l.end()
-	l.allAcknowledged()
-	w.judge()
+	w.renewCertificates()
+	l.awaitMoreWrites(20)
+	l.stop()
+	l.wantAllAcknowledged()
+	w.checkLog()
 
-	// Users may still come without TLS, so the scripts must find out by themselves that they need a certificate.
-	w.succeeds(w.paxosctl("version", "--raise"), "")
+	// Users may still connect without TLS, so the scripts must detect by themselves that they need a certificate.
+	w.wantSuccess(w.paxosctl("version", "--raise"), "")
 	w.within(5*time.Second, "root is added", func() bool {
 		return w.paxosctl("user", "add", "root", "--no-password").exit == 0
 	})
-	w.succeeds(w.paxosctl("user", "grant-role", "root", "root"), "")
-	w.succeeds(w.paxosctl("auth", "enable"), "")
-	if status, text := post("client1", "/send", `{"value":"of nobody"}`); status != http.StatusUnauthorized {
+	w.wantSuccess(w.paxosctl("user", "grant-role", "root", "root"), "")
+	w.wantSuccess(w.paxosctl("auth", "enable"), "")
+	if status, text := postJSON("client1", "/send", `{"value":"of nobody"}`); status != http.StatusUnauthorized {
 		w.t.Errorf("a write of nobody: %d %s", status, text)
 	}
-	w.succeeds(w.script("", "paxos-client.sh", "send", "of root"), "Applied")
-	w.succeeds(w.paxosctl("auth", "disable"), "")
+	w.wantSuccess(w.script("", "paxos-client.sh", "send", "of root"), "Applied")
+	w.wantSuccess(w.paxosctl("auth", "disable"), "")
 }
 
-// guarded lists the nodes that refuse a message between nodes from a caller without a certificate.
-func (w *world) guarded() (list []paxos.NodeID) {
-	for _, id := range ids {
-		if _, text := post(id, "/gossip", "{}"); strings.Contains(text, "needs-certificate") {
+// nodesRequiringCerts lists the nodes that refuse a message between nodes from a caller without a certificate.
+func (w *testEnv) nodesRequiringCerts() (list []paxos.NodeID) {
+	for _, id := range nodeIDs {
+		if _, text := postJSON(id, "/gossip", "{}"); strings.Contains(text, "needs-certificate") {
 			list = append(list, id)
 		}
 	}
 	return list
 }
 
-// renew makes all certificates anew, and waits until the same processes show them.
-func (w *world) renew() {
+// renewCertificates issues new certificates, and waits until the nodes present them without a restart.
+func (w *testEnv) renewCertificates() {
 	w.t.Helper()
-	trust := w.trust()
+	trust := w.clientTLSConfig()
 	serial := func(id paxos.NodeID) string {
-		conn, err := tls.Dial("tcp", strings.TrimPrefix(url(id), "http://"), trust)
+		conn, err := tls.Dial("tcp", strings.TrimPrefix(nodeURL(id), "http://"), trust)
 		w.must(err)
 		defer func() { _ = conn.Close() }()
 		return conn.ConnectionState().PeerCertificates[0].SerialNumber.String()
 	}
-	old, before := map[paxos.NodeID]string{}, w.starts()
-	for _, id := range ids {
+	old, before := map[paxos.NodeID]string{}, w.restartCounts()
+	for _, id := range nodeIDs {
 		old[id] = serial(id)
 	}
 	w.deploy("--renew")
@@ -83,13 +83,13 @@ func (w *world) renew() {
 		maps.DeleteFunc(old, func(id paxos.NodeID, was string) bool { return serial(id) != was })
 		return len(old) == 0
 	})
-	if after := w.starts(); !maps.Equal(before, after) {
+	if after := w.restartCounts(); !maps.Equal(before, after) {
 		w.t.Errorf("pods were restarted: %v became %v", before, after)
 	}
 }
 
-// trust is the configuration of a caller who knows the cluster's authority, and has no certificate.
-func (w *world) trust() *tls.Config {
+// clientTLSConfig returns the configuration of a caller that trusts the cluster's authority, and has no certificate.
+func (w *testEnv) clientTLSConfig() *tls.Config {
 	w.t.Helper()
 	ctx, cancel := w.ctx()
 	defer cancel()
@@ -100,21 +100,22 @@ func (w *world) trust() *tls.Config {
 	return &tls.Config{RootCAs: authorities}
 }
 
-// users deploys production's components with the two scripts. The store must refuse callers without TLS or a user.
+// drillUsers deploys production's components with the two scripts. The store must refuse callers without TLS or a user.
 // Backups, the tool, the scripts and all drills of fault-test.sh must work there.
-func users(w *world) {
-	w.nothing()
+func drillUsers(w *testEnv) {
+	w.ensureEmptyCluster()
 	w.deploy("--overlay", w.overlay("tls-only", "users", "backup"))
-	w.succeeds(w.start(), "Users are enabled")
+	w.wantSuccess(w.runStartScript(), "Users are enabled")
 
 	const body = `{"value":"of nobody"}`
-	if status, text := post("client1", "/send", body); !strings.Contains(text, "needs-tls") {
+	if status, text := postJSON("client1", "/send", body); !strings.Contains(text, "needs-tls") {
 		w.t.Errorf("a write without TLS: %d %s", status, text)
 	}
-	nobody := &http.Client{Timeout: web.Timeout, Transport: &http.Transport{TLSClientConfig: w.trust()}}
-	defer nobody.CloseIdleConnections()
-	address := strings.Replace(url("client1"), "http:", "https:", 1)
-	response, err := nobody.Post(address+"/send", "application/json", strings.NewReader(body))
+	anonymous := &http.Client{Timeout: httpClient.Timeout,
+		Transport: &http.Transport{TLSClientConfig: w.clientTLSConfig()}}
+	defer anonymous.CloseIdleConnections()
+	address := strings.Replace(nodeURL("client1"), "http:", "https:", 1)
+	response, err := anonymous.Post(address+"/send", "application/json", strings.NewReader(body))
 	w.must(err)
 	w.must(response.Body.Close())
 	if response.StatusCode != http.StatusUnauthorized {
@@ -123,14 +124,14 @@ func users(w *world) {
 
 	password := filepath.Join(w.t.TempDir(), "password")
 	w.must(os.WriteFile(password, []byte("her password"), 0o600))
-	w.succeeds(w.paxosctl("user", "add", "ann", "--new-password-file", password), "")
+	w.wantSuccess(w.paxosctl("user", "add", "ann", "--new-password-file", password), "")
 	if p := w.paxosctl("put", "key", "value", "--user", "ann", "--password-file", password); p.exit != 7 {
 		w.t.Errorf("a user without the right must be refused: %v", p)
 	}
-	w.succeeds(w.paxosctl("explain"), "writes: yes")
-	w.succeeds(w.script("", "paxos-client.sh", "--client", "client2", "send", "of root"), "Applied")
-	w.succeeds(w.script("", "monitor.sh", "--no-follow", "--last", "20"), "applied")
-	w.allScripts()
+	w.wantSuccess(w.paxosctl("explain"), "writes: yes")
+	w.wantSuccess(w.script("", "paxos-client.sh", "--client", "client2", "send", "of root"), "Applied")
+	w.wantSuccess(w.script("", "monitor.sh", "--no-follow", "--last", "20"), "applied")
+	w.checkMenuAndMonitor()
 	w.backupNow()
 	w.faultTest("--lang", "pt")
 }

@@ -12,10 +12,10 @@ import (
 	"time"
 )
 
-// theTool: the verbs of paxosctl --kube, from outside of the cluster, and the
-// same program as a plugin of kubectl.
-func theTool(w *world) {
-	must := func(want string, args ...string) process {
+// drillPaxosctl runs the commands of paxosctl --kube from outside the cluster, and the same program as a plugin of
+// kubectl.
+func drillPaxosctl(w *testEnv) {
+	must := func(want string, args ...string) commandResult {
 		w.t.Helper()
 		p := w.paxosctl(args...)
 		w.t.Logf("%v: %v", args, p.took.Round(time.Millisecond))
@@ -32,7 +32,7 @@ func theTool(w *world) {
 	must("e2e/colour", "get", "e2e/", "--prefix", "-o", "table")
 	must("", "incr", "e2e/count")
 	must("held\n", "lock", "e2e", "--", "echo", "held")
-	must(string(w.leader().Node), "leader")
+	must(string(w.awaitLeader().Node), "leader")
 	must("acceptor3", "members")
 	must("applied", "logs", "--kind", "applied")
 	for _, verb := range []string{"status", "explain"} {
@@ -40,38 +40,39 @@ func theTool(w *world) {
 			w.t.Errorf("not all nodes are there: %v", p)
 		}
 	}
-	var any json.RawMessage
+	var parsed json.RawMessage
 	for _, verb := range []string{"status", "explain", "leader", "members"} {
-		if p := must("{", verb, "-o", "json"); json.Unmarshal([]byte(p.stdout), &any) != nil {
+		if p := must("{", verb, "-o", "json"); json.Unmarshal([]byte(p.stdout), &parsed) != nil {
 			w.t.Errorf("it is no JSON: %v", p)
 		}
 	}
-	w.watches()
-	w.plugin()
+	w.checkWatch()
+	w.checkKubectlPlugin()
 }
 
-// watches: a watch from the beginning shows what was put, until it is ended.
-func (w *world) watches() {
+// checkWatch checks that a watch from the beginning shows an earlier put.
+func (w *testEnv) checkWatch() {
 	w.t.Helper()
 	ctx, cancel := w.ctx()
 	defer cancel()
-	watch := exec.CommandContext(ctx, tool(w.t), "watch", "--kube", "--context", kubectx, "--key", "e2e/colour", "--from", "2", "-o", "value")
+	watch := exec.CommandContext(ctx, paxosctlPath(w.t), "watch", "--kube", "--context", kubectx, "--key", "e2e/colour",
+		"--from", "2", "-o", "value")
 	out, err := watch.StdoutPipe()
 	w.must(err)
 	w.must(watch.Start())
 	line, err := bufio.NewReader(out).ReadString('\n')
 	cancel()
-	_ = watch.Wait() // it was ended
+	_ = watch.Wait() // cancel has killed it
 	if err != nil || strings.TrimSpace(line) != "green" {
 		w.t.Errorf("the watch must show the change, not %q (%v)", line, err)
 	}
 }
 
-// plugin checks that kubectl finds the plugin by its name.
-func (w *world) plugin() {
+// checkKubectlPlugin checks that kubectl finds the plugin by its name.
+func (w *testEnv) checkKubectlPlugin() {
 	w.t.Helper()
 	dir := w.t.TempDir()
-	w.must(os.Symlink(tool(w.t), filepath.Join(dir, "kubectl-paxos")))
+	w.must(os.Symlink(paxosctlPath(w.t), filepath.Join(dir, "kubectl-paxos")))
 	w.t.Setenv("PATH", dir+string(os.PathListSeparator)+os.Getenv("PATH"))
 	if p := w.run(kubectlLimit, "", "kubectl", "paxos", "--context", kubectx, "get", "e2e/colour", "-o", "value"); p.exit != 0 || strings.TrimSpace(p.stdout) != "green" {
 		w.t.Errorf("kubectl paxos get: %v", p)

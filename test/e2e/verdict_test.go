@@ -9,15 +9,18 @@ import (
 	"time"
 )
 
-// verdict checks that the drills of fault-test.sh pass, and that its check fails if an acknowledged write is missing.
-func verdict(w *world) {
+// drillFaultTestVerdict checks that the drills of fault-test.sh pass, and that its check fails if an acknowledged write
+// is missing.
+func drillFaultTestVerdict(w *testEnv) {
 	dir := filepath.Join(w.t.TempDir(), "kept")
-	w.faultTest("--keep", dir, "acceptor", "leader") // the drill "users" plays all
-	check := func() process { return w.run(time.Minute, "", "scripts/fault-test.sh", "--lang", "en", "--check", dir) }
+	w.faultTest("--keep", dir, "acceptor", "leader") // the drill "users" runs all of them
+	check := func() commandResult {
+		return w.run(time.Minute, "", "scripts/fault-test.sh", "--lang", "en", "--check", dir)
+	}
 	if p := check(); p.exit != 0 || !strings.Contains(p.stdout, "VERDICT: PASS") {
 		w.t.Errorf("the same history, asked again: %v", p)
 	}
-	value := w.removeOne(dir)
+	value := w.removeAckedWrite(dir)
 	if p := check(); p.exit != 1 || !strings.Contains(p.stdout, "VERDICT: FAIL") || !strings.Contains(p.stdout, value) {
 		w.t.Errorf("%s was acknowledged and is missing: %v", value, p)
 	} else {
@@ -25,8 +28,8 @@ func verdict(w *world) {
 	}
 }
 
-// faultTest plays drills of fault-test.sh, which must pass.
-func (w *world) faultTest(args ...string) {
+// faultTest runs drills of fault-test.sh, which must pass.
+func (w *testEnv) faultTest(args ...string) {
 	w.t.Helper()
 	line := []string{"scripts/fault-test.sh", "--context", kubectx, "--lang", "en", "--seconds", "2"}
 	p := w.run(8*time.Minute, "", append(line, args...)...)
@@ -36,8 +39,8 @@ func (w *world) faultTest(args ...string) {
 	}
 }
 
-// removeOne removes an acknowledged write from all learners' logs, and returns its value.
-func (w *world) removeOne(dir string) string {
+// removeAckedWrite removes an acknowledged write from all learners' logs, and returns its value.
+func (w *testEnv) removeAckedWrite(dir string) string {
 	w.t.Helper()
 	history, err := os.ReadFile(filepath.Join(dir, "history"))
 	w.must(err)

@@ -20,42 +20,42 @@ import (
 )
 
 const (
-	frontPrefix = "e2e/fronts/"
-	etcdKey     = frontPrefix + "etcd"
-	consulPath  = "/v1/kv/" + frontPrefix + "consul"
-	// frontLimit is the bound of a call that is repeated until it succeeds.
-	frontLimit = 5 * time.Second
+	frontEndPrefix = "e2e/fronts/"
+	etcdKey        = frontEndPrefix + "etcd"
+	consulPath     = "/v1/kv/" + frontEndPrefix + "consul"
+	// frontEndLimit is the bound of a call that is repeated until it succeeds.
+	frontEndLimit = 5 * time.Second
 )
 
-// etcdAndConsul: with their components both APIs answer behind their Services, and go on while each client service's
-// pod is deleted in turn. The Services have no NodePorts, so calls go through the API server's proxy.
-func etcdAndConsul(w *world) {
+// drillEtcdAndConsul deploys the components of both APIs. They must answer behind their Services, also while each
+// client service's pod is deleted in turn. The Services have no NodePorts, so calls go through the API server's proxy.
+func drillEtcdAndConsul(w *testEnv) {
 	defer func() {
 		w.kubectl("delete", "service", "etcd", "consul", "--ignore-not-found")
 		w.deploy()
-		w.succeeds(w.paxosctl("del", "--prefix", frontPrefix), "")
+		w.wantSuccess(w.paxosctl("del", "--prefix", frontEndPrefix), "")
 	}()
 	w.deploy("--overlay", w.overlay("etcd", "consul"))
-	w.bothAreMembers()
+	w.awaitBothEtcdMembers()
 	for _, service := range []string{"etcd", "consul"} {
-		trust := w.trust()
+		trust := w.clientTLSConfig()
 		trust.ServerName = service + ".paxos.svc"
-		conn, err := tls.Dial("tcp", strings.TrimPrefix(url("client1"), "http://"), trust)
+		conn, err := tls.Dial("tcp", strings.TrimPrefix(nodeURL("client1"), "http://"), trust)
 		w.must(err)
 		w.must(conn.Close())
 	}
 
-	f := &fronts{world: w}
+	f := &frontEndClient{testEnv: w}
 	defer f.closeWatch()
 	f.round()
 	f.round()
-	if keys := texts(w.keys(frontPrefix)); len(keys) != 2 || keys[etcdKey] != f.value() {
+	if keys := valuesByKey(w.keys(frontEndPrefix)); len(keys) != 2 || keys[etcdKey] != f.value() {
 		w.t.Errorf("REST shows %v after both wrote %q", keys, f.value())
 	}
-	w.savesSnapshot()
+	w.checkEtcdSnapshot()
 
-	// One of the two has the watch.
-	for _, id := range of(paxos.ClientRole) {
+	// One of the two pods serves the watch.
+	for _, id := range nodesOf(paxos.ClientRole) {
 		old, _, ok := w.pod(id)
 		if !ok {
 			w.t.Fatalf("%s has no pod that is ready", id)
@@ -68,30 +68,30 @@ func etcdAndConsul(w *world) {
 		})
 	}
 	f.round()
-	w.bothAreMembers()
+	w.awaitBothEtcdMembers()
 	w.t.Logf("%d rounds, %d calls repeated, the watch opened %d times", f.rounds, f.repeats, f.watches)
 	if f.watches < 2 {
 		w.t.Error("both pods were deleted, and the watch did not notice")
 	}
 }
 
-// toService is a request to the Service of a front end, whose port has the same name.
-func (w *world) toService(service, method, path string) *rest.Request {
+// toService returns a request to the Service of a front end, whose port has the same name.
+func (w *testEnv) toService(service, method, path string) *rest.Request {
 	proxy := fmt.Sprintf("/api/v1/namespaces/%s/services/%s:%[2]s/proxy", namespace, service)
 	return w.kube.CoreV1().RESTClient().Verb(method).AbsPath(proxy + path)
 }
 
-// toEtcd is a call of etcd's JSON gateway.
-func (w *world) toEtcd(path string, message map[string]any) *rest.Request {
+// toEtcd returns a request to etcd's JSON gateway.
+func (w *testEnv) toEtcd(path string, message map[string]any) *rest.Request {
 	w.t.Helper()
 	body, err := json.Marshal(message)
 	w.must(err)
 	return w.toService("etcd", http.MethodPost, path).Body(body)
 }
 
-// answerOf makes a request and reads its JSON answer.
-func answerOf(r *rest.Request, to any) error {
-	ctx, cancel := context.WithTimeout(context.Background(), 2*frontLimit)
+// doJSON makes a request and reads its JSON answer.
+func doJSON(r *rest.Request, to any) error {
+	ctx, cancel := context.WithTimeout(context.Background(), 2*frontEndLimit)
 	defer cancel()
 	text, err := r.DoRaw(ctx)
 	if err == nil {
@@ -103,18 +103,18 @@ func answerOf(r *rest.Request, to any) error {
 	return nil
 }
 
-func (w *world) bothAreMembers() {
+func (w *testEnv) awaitBothEtcdMembers() {
 	w.t.Helper()
 	const want = "[{client1 [http://etcd.paxos.svc:2379]} {client2 [http://etcd.paxos.svc:2379]}]"
 	last := ""
-	w.within(2*frontLimit, "both client services are members", func() bool {
+	w.within(2*frontEndLimit, "both client services are members", func() bool {
 		var list struct {
 			Members []struct {
 				Name       string   `json:"name"`
 				ClientURLs []string `json:"clientURLs"`
 			} `json:"members"`
 		}
-		err := answerOf(w.toEtcd("/v3/cluster/member/list", map[string]any{}), &list)
+		err := doJSON(w.toEtcd("/v3/cluster/member/list", map[string]any{}), &list)
 		if now := fmt.Sprint(list.Members, err); now != last {
 			last = now
 			w.t.Log("members:", now)
@@ -123,8 +123,8 @@ func (w *world) bothAreMembers() {
 	})
 }
 
-// savesSnapshot fails where a pod has no temporary directory.
-func (w *world) savesSnapshot() {
+// checkEtcdSnapshot fails if a pod has no temporary directory.
+func (w *testEnv) checkEtcdSnapshot() {
 	w.t.Helper()
 	ctx, cancel := w.ctx()
 	defer cancel()
@@ -134,15 +134,15 @@ func (w *world) savesSnapshot() {
 	}
 }
 
-// fronts is a user of both APIs, who repeats what fails and resumes a watch that breaks, as their clients do.
-type fronts struct {
-	*world
+// frontEndClient uses both APIs. Like their real clients, it retries failed calls and resumes a broken watch.
+type frontEndClient struct {
+	*testEnv
 	rounds, repeats, watches int
 
 	stream io.Closer
 	events *json.Decoder // of stream; nil if no watch is open
 	next   int64         // the revision from which a watch resumes
-	index  uint64        // Consul's, of the last value that was read
+	index  uint64        // Consul's index of the last value read
 }
 
 type etcdKV struct {
@@ -150,10 +150,10 @@ type etcdKV struct {
 	Revision int64  `json:"mod_revision,string"`
 }
 
-func (f *fronts) value() string { return fmt.Sprint("round ", f.rounds) }
+func (f *frontEndClient) value() string { return fmt.Sprint("round ", f.rounds) }
 
-// repeat calls until that succeeds. It fails at five times the bound, as within does, and prints only what fails.
-func (f *fronts) repeat(call func() error) {
+// retry repeats call until it succeeds. It fails at five times the bound, like within, but logs only failures.
+func (f *frontEndClient) retry(call func() error) {
 	f.t.Helper()
 	for began := time.Now(); ; time.Sleep(100 * time.Millisecond) {
 		err := call()
@@ -161,21 +161,21 @@ func (f *fronts) repeat(call func() error) {
 			return
 		}
 		f.repeats++
-		if f.t.Log(f.value(), err); time.Since(began) > 5*frontLimit {
-			f.t.Fatalf("%s: no success within %v", f.value(), 5*frontLimit)
+		if f.t.Log(f.value(), err); time.Since(began) > 5*frontEndLimit {
+			f.t.Fatalf("%s: no success within %v", f.value(), 5*frontEndLimit)
 		}
 	}
 }
 
-// round writes a new value by each API, reads it, and waits for it.
-func (f *fronts) round() {
+// round writes a new value through each API, reads it, and waits for it in a watch or blocking read.
+func (f *frontEndClient) round() {
 	f.t.Helper()
 	f.rounds++
 	f.etcdRound()
 	f.consulRound()
 }
 
-func (f *fronts) etcdRound() {
+func (f *frontEndClient) etcdRound() {
 	f.t.Helper()
 	var answer struct {
 		Header struct {
@@ -184,11 +184,11 @@ func (f *fronts) etcdRound() {
 		KVs []etcdKV `json:"kvs"`
 	}
 	key := []byte(etcdKey)
-	f.repeat(func() error {
-		return answerOf(f.toEtcd("/v3/kv/put", map[string]any{"key": key, "value": []byte(f.value())}), &answer)
+	f.retry(func() error {
+		return doJSON(f.toEtcd("/v3/kv/put", map[string]any{"key": key, "value": []byte(f.value())}), &answer)
 	})
 	revision := answer.Header.Revision
-	f.repeat(func() error { return answerOf(f.toEtcd("/v3/kv/range", map[string]any{"key": key}), &answer) })
+	f.retry(func() error { return doJSON(f.toEtcd("/v3/kv/range", map[string]any{"key": key}), &answer) })
 	if len(answer.KVs) != 1 || string(answer.KVs[0].Value) != f.value() {
 		f.t.Fatalf("%q was put, and etcd's API gives %+v", f.value(), answer.KVs)
 	}
@@ -196,7 +196,7 @@ func (f *fronts) etcdRound() {
 		f.next = revision
 	}
 	seen := false
-	f.repeat(func() error {
+	f.retry(func() error {
 		for f.next <= revision {
 			changes, err := f.watch()
 			if err != nil {
@@ -218,7 +218,7 @@ func (f *fronts) etcdRound() {
 }
 
 // watch returns the changes in the watch's next message. It opens the watch if necessary.
-func (f *fronts) watch() (changes []etcdKV, err error) {
+func (f *frontEndClient) watch() (changes []etcdKV, err error) {
 	if f.events == nil {
 		create := map[string]any{"key": []byte(etcdKey), "start_revision": f.next}
 		stream, err := f.toEtcd("/v3/watch", map[string]any{"create_request": create}).Stream(f.t.Context())
@@ -237,7 +237,7 @@ func (f *fronts) watch() (changes []etcdKV, err error) {
 		Error json.RawMessage `json:"error"`
 	}
 	stream := f.stream
-	defer time.AfterFunc(2*frontLimit, func() { _ = stream.Close() }).Stop()
+	defer time.AfterFunc(2*frontEndLimit, func() { _ = stream.Close() }).Stop()
 	if err := f.events.Decode(&message); err != nil || message.Result == nil {
 		return nil, errors.Join(fmt.Errorf("the watch has ended: %s", message.Error), err)
 	}
@@ -247,15 +247,15 @@ func (f *fronts) watch() (changes []etcdKV, err error) {
 	return changes, nil
 }
 
-func (f *fronts) closeWatch() {
+func (f *frontEndClient) closeWatch() {
 	if f.events != nil {
 		_ = f.stream.Close()
 		f.events = nil
 	}
 }
 
-// consulRound begins a blocking read, and then writes what it waits for.
-func (f *fronts) consulRound() {
+// consulRound begins a blocking read, and then writes the value that must wake it.
+func (f *frontEndClient) consulRound() {
 	f.t.Helper()
 	var entries []struct {
 		Value       []byte `json:"Value"`
@@ -267,17 +267,17 @@ func (f *fronts) consulRound() {
 		woken <- nil
 	} else {
 		blocking := get().Param("index", fmt.Sprint(f.index)).Param("wait", "1m")
-		go func() { woken <- answerOf(blocking, new(json.RawMessage)) }()
+		go func() { woken <- doJSON(blocking, new(json.RawMessage)) }()
 	}
-	f.repeat(func() error {
-		return answerOf(f.toService("consul", http.MethodPut, consulPath).Body([]byte(f.value())), new(bool))
+	f.retry(func() error {
+		return doJSON(f.toService("consul", http.MethodPut, consulPath).Body([]byte(f.value())), new(bool))
 	})
 	if err := <-woken; errors.Is(err, context.DeadlineExceeded) {
 		f.t.Errorf("%s wakes no blocking read: %v", f.value(), err)
 	} else if err != nil {
 		f.t.Log(f.value(), err) // its pod has ended
 	}
-	f.repeat(func() error { return answerOf(get(), &entries) })
+	f.retry(func() error { return doJSON(get(), &entries) })
 	if len(entries) != 1 || string(entries[0].Value) != f.value() || entries[0].ModifyIndex <= f.index {
 		f.t.Fatalf("%q was put after index %d, and Consul's API gives %+v", f.value(), f.index, entries)
 	}
