@@ -7,10 +7,10 @@ import (
 	"paxos/internal/kv"
 )
 
-// count counts what has happened on etcd's side, by name.
-type count map[string]int
+// eventCounts counts the kinds of operations and results on etcd's side, by name.
+type eventCounts map[string]int
 
-func (c count) step(s step, a answer) {
+func (c eventCounts) addStep(s step, a result) {
 	c["steps"]++
 	if a.Failure != "" {
 		c[fmt.Sprintf("%s: %s", s.kind, a.Failure)]++
@@ -19,9 +19,9 @@ func (c count) step(s step, a answer) {
 	c[string(s.kind)]++
 	switch s.kind {
 	case doTxn, doPut, doDelete:
-		c.transaction(s.txn, a.Succeeded, a.Responses, "")
+		c.addTxn(s.txn, a.Succeeded, a.Responses, "")
 	case doRange:
-		c.read(s.read, a.Responses[0])
+		c.addRange(s.read, a.Responses[0])
 	case doLease:
 		if len(a.Lease.Keys) > 0 {
 			c["lease with keys"]++
@@ -29,7 +29,7 @@ func (c count) step(s step, a answer) {
 	}
 }
 
-func (c count) transaction(t kv.Txn, succeeded bool, responses []kv.Response, nested string) {
+func (c eventCounts) addTxn(t kv.Txn, succeeded bool, responses []kv.Response, nested string) {
 	ops := t.Then
 	if !succeeded {
 		ops = t.Else
@@ -44,22 +44,22 @@ func (c count) transaction(t kv.Txn, succeeded bool, responses []kv.Response, ne
 		switch {
 		case op.Put != nil:
 			wrote = true
-			c.put(*op.Put, r)
+			c.addPut(*op.Put, r)
 		case op.Delete != nil:
 			wrote = wrote || r.Count > 0
 			c[fmt.Sprintf("deleted some=%v prev=%v", r.Count > 0, op.Delete.Prev)]++
 		case op.Range != nil:
-			c.read(*op.Range, r)
+			c.addRange(*op.Range, r)
 			if wrote {
 				c["range after a write of its txn"]++
 			}
 		case op.Txn != nil:
-			c.transaction(*op.Txn, r.Txn.Succeeded, r.Txn.Responses, "nested ")
+			c.addTxn(*op.Txn, r.Txn.Succeeded, r.Txn.Responses, "nested ")
 		}
 	}
 }
 
-func (c count) put(p kv.Put, r kv.Response) {
+func (c eventCounts) addPut(p kv.Put, r kv.Response) {
 	c[fmt.Sprintf("put lease=%v", p.Lease != 0)]++
 	if p.KeepValue {
 		c["put keeps value"]++
@@ -72,17 +72,18 @@ func (c count) put(p kv.Put, r kv.Response) {
 	}
 }
 
-func (c count) read(q kv.Range, r kv.Response) {
+func (c eventCounts) addRange(q kv.Range, r kv.Response) {
 	c[fmt.Sprintf("range past=%v", q.Revision != 0)]++
-	for name, is := range map[string]bool{"range cut by limit": r.More, "range keys only": q.KeysOnly && len(r.KVs) > 0,
+	for name, happened := range map[string]bool{"range cut by limit": r.More, "range keys only": q.KeysOnly &&
+		len(r.KVs) > 0,
 		"range count only": q.CountOnly && r.Count > 0, "range of several": len(r.KVs) > 1} {
-		if is {
+		if happened {
 			c[name]++
 		}
 	}
 }
 
-func (c count) events(events []kv.Event) {
+func (c eventCounts) addEvents(events []kv.Event) {
 	for i, e := range events {
 		c[fmt.Sprintf("event %d prev=%v", e.Type, e.Prev != nil)]++
 		if i > 0 && events[i-1].KV.Mod == e.KV.Mod {
@@ -91,15 +92,15 @@ func (c count) events(events []kv.Event) {
 	}
 }
 
-func (c count) story(s story) {
+func (c eventCounts) addWatch(s watchResult) {
 	c[fmt.Sprintf("watch %s", s.Failure)]++
 	if len(s.Events) > 0 {
 		c["watch with events"]++
 	}
 }
 
-// least has the minimum counts per thousand sequences, about half of the usual ones.
-var least = map[string]int{
+// minCounts holds the minimum counts per thousand sequences, about half of the usual counts.
+var minCounts = map[string]int{
 	"steps": 12_000, "txn": 2_000, "put": 2_000, "delete": 500, "range": 1_000, "grant": 300, "revoke": 300, "keep-alive": 50, "lease": 100,
 	"leases": 100, "compact": 50,
 
@@ -118,8 +119,8 @@ var least = map[string]int{
 	"watch ": 100, "watch compacted": 20, "watch with events": 50,
 }
 
-// enough fails a test that passed only because little happened.
-func (c count) enough(t *testing.T, sequences int) {
+// checkCoverage fails a test that passed only because little happened.
+func (c eventCounts) checkCoverage(t *testing.T, sequences int) {
 	t.Helper()
 	for target := range 5 {
 		for relation := range 4 {
@@ -131,7 +132,7 @@ func (c count) enough(t *testing.T, sequences int) {
 			}
 		}
 	}
-	for name, n := range least {
+	for name, n := range minCounts {
 		if c[name]*1000 < n*sequences {
 			t.Errorf("%q happened only %d times in %d sequences; %d in a thousand are the least", name, c[name], sequences, n)
 		}

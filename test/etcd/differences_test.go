@@ -6,51 +6,53 @@ import (
 	"paxos/internal/kv"
 )
 
-// differences lists every intended difference between our machine and etcd, with the reason. In each row, the answers
-// to the last step differ. Random runs avoid these cases (see forgive and evades).
+// differences lists every intended difference between our machine and etcd, with the reason. In each row, the results
+// of the last step differ. Random runs avoid these cases (see dropFieldsEtcdOmits and evadesDuplicateCheck).
 var differences = []struct {
 	what, why    string
 	steps        []step
-	theirs, ours answer
+	theirs, ours result
 }{
 	{
 		what: "a read of keys only leaves out the lease too",
 		why:  "etcd 3.7 answers it from an index that knows no leases; earlier releases, and we, leave out no more than the value",
 		steps: []step{
-			{kind: doGrant, lease: 1, ttl: granted},
-			{kind: doPut, txn: then(kv.Op{Put: &kv.Put{Key: "a", Value: "v", Lease: 1}})},
+			{kind: doGrant, lease: 1, ttl: longTTL},
+			{kind: doPut, txn: txnOf(kv.Op{Put: &kv.Put{Key: "a", Value: "v", Lease: 1}})},
 			{kind: doRange, read: kv.Range{Span: kv.Span{Key: "a"}, KeysOnly: true}},
 		},
-		theirs: answer{Revision: 2, Responses: []kv.Response{{KVs: []kv.KeyValue{{Key: "a", Create: 2, Mod: 2, Version: 1}}, Count: 1}}},
-		ours:   answer{Revision: 2, Responses: []kv.Response{{KVs: []kv.KeyValue{{Key: "a", Create: 2, Mod: 2, Version: 1, Lease: 1}}, Count: 1}}},
+		theirs: result{Revision: 2, Responses: []kv.Response{{KVs: []kv.KeyValue{{Key: "a", Create: 2, Mod: 2,
+			Version: 1}}, Count: 1}}},
+		ours: result{Revision: 2, Responses: []kv.Response{{KVs: []kv.KeyValue{{Key: "a", Create: 2, Mod: 2,
+			Version: 1, Lease: 1}}, Count: 1}}},
 	},
 	{
 		what: "a transaction may put a key and delete all keys from one below it on",
 		why:  "etcd refuses a put and a delete of one key but overlooks an open end, so that a key can change twice in one revision; ours cannot",
-		steps: []step{{kind: doTxn, txn: then(kv.Op{Put: &kv.Put{Key: "b"}},
+		steps: []step{{kind: doTxn, txn: txnOf(kv.Op{Put: &kv.Put{Key: "b"}},
 			kv.Op{Delete: &kv.Delete{Span: kv.Span{Key: "a", End: "\x00"}}})}},
-		theirs: answer{Revision: 2, Succeeded: true, Responses: []kv.Response{{}, {Count: 1}}},
-		ours:   failed(kv.FailDuplicateKey),
+		theirs: result{Revision: 2, Succeeded: true, Responses: []kv.Response{{}, {Count: 1}}},
+		ours:   failureResult(kv.FailDuplicateKey),
 	},
 	{
 		what: "a nested transaction may delete what one before it puts",
 		why:  "the same: etcd looks at the deletes before the put, and not at those after it",
-		steps: []step{{kind: doTxn, txn: then(nested(kv.Op{Put: &kv.Put{Key: "a"}}),
+		steps: []step{{kind: doTxn, txn: txnOf(nested(kv.Op{Put: &kv.Put{Key: "a"}}),
 			nested(kv.Op{Delete: &kv.Delete{Span: kv.Span{Key: "a"}}}))}},
-		theirs: answer{Revision: 2, Succeeded: true, Responses: []kv.Response{
+		theirs: result{Revision: 2, Succeeded: true, Responses: []kv.Response{
 			{Txn: &kv.TxnResponse{Succeeded: true, Responses: []kv.Response{{}}}}, {Txn: &kv.TxnResponse{Succeeded: true, Responses: []kv.Response{{Count: 1}}}}}},
-		ours: failed(kv.FailDuplicateKey),
+		ours: failureResult(kv.FailDuplicateKey),
 	},
 	{
 		what:   "a store that was never compacted can be compacted at revision 0, once",
 		why:    "etcd begins at -1; it forgets nothing, and revision 0 does not exist",
 		steps:  []step{{kind: doCompact}},
-		theirs: answer{Revision: 1},
-		ours:   failed(kv.FailCompacted),
+		theirs: result{Revision: 1},
+		ours:   failureResult(kv.FailCompacted),
 	},
 }
 
-func then(ops ...kv.Op) kv.Txn  { return kv.Txn{Then: ops} }
+func txnOf(ops ...kv.Op) kv.Txn { return kv.Txn{Then: ops} }
 func nested(ops ...kv.Op) kv.Op { return kv.Op{Txn: &kv.Txn{Then: ops}} }
 
 func withoutLeases(kvs []kv.KeyValue) {
@@ -59,15 +61,15 @@ func withoutLeases(kvs []kv.KeyValue) {
 	}
 }
 
-// forgive removes from our answer the fields that etcd omits.
-func forgive(s step, a answer) {
+// dropFieldsEtcdOmits removes from our answer the fields that etcd omits.
+func dropFieldsEtcdOmits(s step, a result) {
 	if s.kind == doRange && s.read.KeysOnly && len(a.Responses) == 1 {
 		withoutLeases(a.Responses[0].KVs)
 	}
-	forgiveOps(branch(s.txn, a.Succeeded), a.Responses)
+	dropFieldsInOps(branch(s.txn, a.Succeeded), a.Responses)
 }
 
-func forgiveOps(ops []kv.Op, responses []kv.Response) {
+func dropFieldsInOps(ops []kv.Op, responses []kv.Response) {
 	for i, op := range ops {
 		if i >= len(responses) {
 			return
@@ -76,7 +78,7 @@ func forgiveOps(ops []kv.Op, responses []kv.Response) {
 			withoutLeases(responses[i].KVs)
 		}
 		if nested := responses[i].Txn; op.Txn != nil && nested != nil {
-			forgiveOps(branch(*op.Txn, nested.Succeeded), nested.Responses)
+			dropFieldsInOps(branch(*op.Txn, nested.Succeeded), nested.Responses)
 		}
 	}
 }
@@ -88,14 +90,14 @@ func branch(t kv.Txn, succeeded bool) []kv.Op {
 	return t.Else
 }
 
-// reach lists the keys that some branch of a transaction may change.
-type reach struct {
+// writeSet lists the keys that some branch of a transaction may change.
+type writeSet struct {
 	puts []string
 	dels []kv.Span
 }
 
-func reachOf(ops []kv.Op) reach {
-	var all reach
+func writeSetOf(ops []kv.Op) writeSet {
+	var all writeSet
 	for _, op := range ops {
 		switch {
 		case op.Put != nil:
@@ -104,7 +106,7 @@ func reachOf(ops []kv.Op) reach {
 			all.dels = append(all.dels, op.Delete.Span)
 		case op.Txn != nil:
 			for _, ops := range [][]kv.Op{op.Txn.Then, op.Txn.Else} {
-				r := reachOf(ops)
+				r := writeSetOf(ops)
 				all.puts, all.dels = append(all.puts, r.puts...), append(all.dels, r.dels...)
 			}
 		}
@@ -112,20 +114,20 @@ func reachOf(ops []kv.Op) reach {
 	return all
 }
 
-// evades reports whether the operations put and delete a key in one of the two
+// evadesDuplicateCheck reports whether the operations put and delete a key in one of the two
 // ways that etcd overlooks.
-func evades(ops []kv.Op) bool {
+func evadesDuplicateCheck(ops []kv.Op) bool {
 	for i, op := range ops {
-		own := reachOf(ops[i : i+1])
+		own := writeSetOf(ops[i : i+1])
 		for j, other := range ops {
 			sibling := op.Txn != nil && other.Txn != nil && i < j
-			for _, d := range reachOf(ops[j : j+1]).dels {
+			for _, d := range writeSetOf(ops[j : j+1]).dels {
 				if i != j && (sibling || d.End == "\x00") && deletesAny(d, own.puts) {
 					return true
 				}
 			}
 		}
-		if op.Txn != nil && (evades(op.Txn.Then) || evades(op.Txn.Else)) {
+		if op.Txn != nil && (evadesDuplicateCheck(op.Txn.Then) || evadesDuplicateCheck(op.Txn.Else)) {
 			return true
 		}
 	}
@@ -144,8 +146,8 @@ func deletesAny(s kv.Span, keys []string) bool {
 func TestTheMachineDiffersFromEtcdOnlyAsListed(t *testing.T) {
 	for _, d := range differences {
 		t.Run(d.what, func(t *testing.T) {
-			theirs, ours := bothReal(t)
-			var a, b answer
+			theirs, ours := newStores(t)
+			var a, b result
 			for _, s := range d.steps {
 				var err error
 				if a, err = theirs.do(s); err != nil {

@@ -7,17 +7,18 @@ import (
 	"time"
 )
 
-// These say after how many sequences watches of the history are compared, and our machine restarts from a snapshot.
+// Every watchEvery sequences, watches of the history are compared. Every reopenEvery sequences, our machine restarts
+// from a snapshot.
 const (
 	watchEvery  = 50
 	reopenEvery = 35
 )
 
-func setting(t *testing.T, name string, usual uint64) uint64 {
+func envUint(t *testing.T, name string, fallback uint64) uint64 {
 	t.Helper()
 	text := os.Getenv(name)
 	if text == "" {
-		return usual
+		return fallback
 	}
 	n, err := strconv.ParseUint(text, 10, 64)
 	if err != nil {
@@ -26,7 +27,8 @@ func setting(t *testing.T, name string, usual uint64) uint64 {
 	return n
 }
 
-func bothReal(t *testing.T) (theirs, ours side) {
+// newStores starts an embedded etcd, and creates our state machine.
+func newStores(t *testing.T) (theirs, ours store) {
 	t.Helper()
 	m, err := newMachine()
 	if err != nil {
@@ -36,17 +38,17 @@ func bothReal(t *testing.T) (theirs, ours side) {
 }
 
 func TestTheMachineAnswersAsEtcdDoes(t *testing.T) {
-	seed := setting(t, "PAXOS_ETCD_SEED", uint64(time.Now().UnixNano()))
-	sequences := setting(t, "PAXOS_ETCD_SEQUENCES", 4_000)
+	seed := envUint(t, "PAXOS_ETCD_SEED", uint64(time.Now().UnixNano()))
+	sequences := envUint(t, "PAXOS_ETCD_SEQUENCES", 4_000)
 	t.Logf("PAXOS_ETCD_SEED=%d PAXOS_ETCD_SEQUENCES=%d", seed, sequences)
-	l := newLife(bothReal(t))
-	if steps, err := l.live(seed, sequences); err != nil {
-		t.Fatal(l.explain(t, bothReal, steps, err))
+	l := newComparison(newStores(t))
+	if steps, err := l.runSequences(seed, sequences); err != nil {
+		t.Fatal(l.explain(t, newStores, steps, err))
 	}
 	if sequences < 2_000 {
 		t.Logf("%d sequences are too few to assert what they saw", sequences)
 	} else {
-		l.seen.enough(t, int(sequences))
+		l.counts.checkCoverage(t, int(sequences))
 	}
-	t.Logf("%d sequences of %d steps up to revision %d: %v", sequences, l.seen["steps"], l.now, l.seen)
+	t.Logf("%d sequences of %d steps up to revision %d: %v", sequences, l.counts["steps"], l.revision, l.counts)
 }

@@ -14,42 +14,42 @@ var (
 	endPool   = []string{"a", "a\x00", "b", "b/", "b0", "c", "d", "\xff", "b/\xc3", "\x00\x00"}
 )
 
-// Ids up to leaseIDs may be granted. The next one never is.
+// Lease ids from 1 to leaseIDs may be granted. The id leaseIDs+1 never is.
 const leaseIDs = 6
 
-// granted is a TTL longer than any run of the test.
-const granted paxos.LogTime = 100_000_000
+// longTTL is a TTL longer than any run of the test.
+const longTTL paxos.LogTime = 100_000_000
 
-// era is the number of sequences in a phase of a run. Every second phase compacts nothing, so that there is much
-// history to read and then to compact.
-const era = 250
+// phaseLength is the number of sequences in a phase of a run. Every second phase compacts nothing, so that there is
+// much history to read and then to compact.
+const phaseLength = 250
 
-// maker generates random sequences. A sequence depends only on the seed and its number.
-type maker struct {
-	r    *rand.Rand
-	long bool // nothing is compacted
+// generator generates random sequences. A sequence depends only on the seed and its number.
+type generator struct {
+	r            *rand.Rand
+	keepsHistory bool // nothing is compacted
 }
 
-func newMaker(seed, sequence uint64) maker {
-	return maker{rand.New(rand.NewPCG(seed, sequence)), sequence/era%2 == 1}
+func newGenerator(seed, sequence uint64) generator {
+	return generator{rand.New(rand.NewPCG(seed, sequence)), sequence/phaseLength%2 == 1}
 }
 
-// past returns how many revisions back a historical read goes.
-func (m maker) past() int {
-	if m.long {
+// revisionsBack returns how many revisions back a historical read goes.
+func (m generator) revisionsBack() int {
+	if m.keepsHistory {
 		return m.r.IntN(500)
 	}
 	return m.r.IntN(40)
 }
 
-func (m maker) chance(percent int) bool { return m.r.IntN(100) < percent }
-func pick[T any](m maker, pool []T) T   { return pool[m.r.IntN(len(pool))] }
+func (m generator) chance(percent int) bool { return m.r.IntN(100) < percent }
+func pick[T any](m generator, pool []T) T   { return pool[m.r.IntN(len(pool))] }
 
 // sequence returns the next few steps. A quarter of the sequences begin with an empty store.
-func (m maker) sequence() []step {
+func (m generator) sequence() []step {
 	var steps []step
 	if m.chance(25) {
-		steps = append(steps, wipe()...)
+		steps = append(steps, wipeSteps()...)
 		for id := range kv.LeaseID(leaseIDs) {
 			if m.chance(60) {
 				steps = append(steps, m.grant(id+1))
@@ -62,15 +62,15 @@ func (m maker) sequence() []step {
 	return steps
 }
 
-func wipe() []step {
-	steps := []step{{kind: doDelete, txn: kv.Txn{Then: []kv.Op{{Delete: &kv.Delete{Span: everything}}}}}}
+func wipeSteps() []step {
+	steps := []step{{kind: doDelete, txn: kv.Txn{Then: []kv.Op{{Delete: &kv.Delete{Span: allKeys}}}}}}
 	for id := range kv.LeaseID(leaseIDs) {
 		steps = append(steps, step{kind: doRevoke, lease: id + 1})
 	}
 	return steps
 }
 
-func (m maker) step() step {
+func (m generator) step() step {
 	switch n := m.r.IntN(100); {
 	case n < 28:
 		return step{kind: doPut, txn: kv.Txn{Then: []kv.Op{{Put: m.put()}}}}
@@ -91,25 +91,25 @@ func (m maker) step() step {
 	case n < 97:
 		return step{kind: doLeases}
 	}
-	if m.long {
+	if m.keepsHistory {
 		return step{kind: doLeases}
 	}
-	return step{kind: doCompact, revision: at(3 - m.r.IntN(50))}
+	return step{kind: doCompact, revision: relativeRevision(3 - m.r.IntN(50))}
 }
 
-func (m maker) grant(id kv.LeaseID) step {
-	return step{kind: doGrant, lease: id, ttl: granted + paxos.LogTime(m.r.IntN(5))*1000}
+func (m generator) grant(id kv.LeaseID) step {
+	return step{kind: doGrant, lease: id, ttl: longTTL + paxos.LogTime(m.r.IntN(5))*1000}
 }
 
-// lease returns a lease id. In never percent of the calls, it is one that is never granted.
-func (m maker) lease(never int) kv.LeaseID {
-	if m.chance(never) {
+// lease returns a lease id. In invalidPercent percent of the calls, it is the id that is never granted.
+func (m generator) lease(invalidPercent int) kv.LeaseID {
+	if m.chance(invalidPercent) {
 		return leaseIDs + 1
 	}
 	return 1 + kv.LeaseID(m.r.IntN(leaseIDs))
 }
 
-func (m maker) put() *kv.Put {
+func (m generator) put() *kv.Put {
 	p := &kv.Put{Key: pick(m, keyPool), Prev: m.chance(40)}
 	if m.chance(8) {
 		p.KeepValue = true
@@ -126,7 +126,7 @@ func (m maker) put() *kv.Put {
 }
 
 // delete usually deletes one key, so that the store is not always empty.
-func (m maker) delete() *kv.Delete {
+func (m generator) delete() *kv.Delete {
 	d := &kv.Delete{Span: kv.Span{Key: pick(m, keyPool)}, Prev: m.chance(50)}
 	if m.chance(35) {
 		d.Span = m.span()
@@ -136,7 +136,7 @@ func (m maker) delete() *kv.Delete {
 
 // span returns a span of any form: one key, a prefix, all keys from one on, all keys, or from one key to another, which
 // may be lower.
-func (m maker) span() kv.Span {
+func (m generator) span() kv.Span {
 	key := pick(m, keyPool)
 	switch n := m.r.IntN(100); {
 	case n < 45:
@@ -146,27 +146,27 @@ func (m maker) span() kv.Span {
 	case n < 73:
 		return kv.Span{Key: key, End: "\x00"}
 	case n < 78:
-		return everything
+		return allKeys
 	}
 	return kv.Span{Key: key, End: pick(m, endPool)}
 }
 
-// read returns a range, which reads the current revision in present percent of the calls.
-func (m maker) read(present int) *kv.Range {
+// read returns a range, which reads the current revision in currentPercent percent of the calls.
+func (m generator) read(currentPercent int) *kv.Range {
 	r := &kv.Range{Span: m.span(), KeysOnly: m.chance(15), CountOnly: m.chance(10)}
 	if m.chance(35) {
 		r.Limit = 1 + m.r.IntN(4)
 	}
-	if !m.chance(present) {
-		r.Revision = at(-m.past())
+	if !m.chance(currentPercent) {
+		r.Revision = relativeRevision(-m.revisionsBack())
 		if m.chance(10) {
-			r.Revision = at(1 + m.r.IntN(3))
+			r.Revision = relativeRevision(1 + m.r.IntN(3))
 		}
 	}
 	return r
 }
 
-func (m maker) transaction(depth int) kv.Txn {
+func (m generator) transaction(depth int) kv.Txn {
 	var t kv.Txn
 	for range m.r.IntN(3) {
 		t.If = append(t.If, m.compare())
@@ -175,7 +175,7 @@ func (m maker) transaction(depth int) kv.Txn {
 	return t
 }
 
-func (m maker) operations(depth int) []kv.Op {
+func (m generator) operations(depth int) []kv.Op {
 	var ops []kv.Op
 	for range m.r.IntN(4) {
 		switch n := m.r.IntN(100); {
@@ -193,8 +193,8 @@ func (m maker) operations(depth int) []kv.Op {
 	return ops
 }
 
-// compare asks for numbers that are near the real ones, so that it often holds.
-func (m maker) compare() kv.Compare {
+// compare returns a condition with numbers near the real ones, so that it often holds.
+func (m generator) compare() kv.Compare {
 	c := kv.Compare{Span: kv.Span{Key: pick(m, keyPool)}, Target: kv.Target(m.r.IntN(5)), Relation: kv.Relation(m.r.IntN(4))}
 	if m.chance(30) {
 		c.Span = m.span()
@@ -204,7 +204,7 @@ func (m maker) compare() kv.Compare {
 		c.Number = uint64(m.r.IntN(4))
 	case kv.TargetCreate, kv.TargetMod:
 		if m.chance(70) {
-			c.Number = uint64(at(-m.r.IntN(12)))
+			c.Number = uint64(relativeRevision(-m.r.IntN(12)))
 		}
 	case kv.TargetValue:
 		c.Value = pick(m, valuePool)
@@ -216,8 +216,8 @@ func (m maker) compare() kv.Compare {
 	return c
 }
 
-func (m maker) queries() []query {
-	var list []query
+func (m generator) queries() []watchQuery {
+	var list []watchQuery
 	for range 20 {
 		list = append(list, m.query())
 	}
@@ -225,8 +225,8 @@ func (m maker) queries() []query {
 }
 
 // query returns a watch from a past revision, sometimes a compacted one.
-func (m maker) query() query {
-	q := query{at(-m.past()), m.span()}
+func (m generator) query() watchQuery {
+	q := watchQuery{relativeRevision(-m.revisionsBack()), m.span()}
 	if q.span.End != "\x00" && q.span.End <= q.span.Key {
 		q.span.End = "" // etcd refuses to watch an empty span
 	}

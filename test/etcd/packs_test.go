@@ -16,8 +16,8 @@ import (
 
 // packedMachine moves its values to tiny packs at a random slot. It saves at random, and reopens after a power cut.
 type packedMachine struct {
-	*machine
-	dice    *rand.Rand
+	*ourMachine
+	rng     *rand.Rand
 	movesAt paxos.Slot
 	disk    *memfs.Disk
 	keeper  *snapshot.Keeper
@@ -27,7 +27,7 @@ type packedMachine struct {
 var cluster = paxos.ClusterID{1}
 
 func (m *packedMachine) open() (found snapshot.Found, err error) {
-	m.shelf = packs.New(packs.Options{FS: m.disk, Dir: "/data", ID: m.dice.Uint64(), PackBytes: 2000})
+	m.shelf = packs.New(packs.Options{FS: m.disk, Dir: "/data", ID: m.rng.Uint64(), PackBytes: 2000})
 	m.keeper, found, err = snapshot.Open(snapshot.Options{FS: m.disk, Dir: "/data", Cluster: cluster,
 		Decode: kv.ReadState, Shelf: m.shelf, Sizes: snapshot.Sizes{Chunk: 4096}})
 	return found, err
@@ -50,21 +50,21 @@ func (m *packedMachine) moveValues() error {
 	return err
 }
 
-func (m *packedMachine) do(s step) (_ answer, err error) {
+func (m *packedMachine) do(s step) (_ result, err error) {
 	if m.slot >= m.movesAt && !m.m.OnDisk() {
 		err = m.moveValues()
-	} else if m.dice.IntN(8) == 0 {
+	} else if m.rng.IntN(8) == 0 {
 		err = m.save()
 	}
-	a, later := m.machine.do(s)
-	return a, errors.Join(err, later)
+	a, stepErr := m.ourMachine.do(s)
+	return a, errors.Join(err, stepErr)
 }
 
 func (m *packedMachine) reopen() error {
 	if err := m.save(); err != nil {
 		return err
 	}
-	m.disk.Crash(m.dice.IntN)
+	m.disk.Crash(m.rng.IntN)
 	found, err := m.open()
 	if err != nil || found.Kept.Slot != m.slot || len(found.Damaged) > 0 {
 		return errors.Join(err, fmt.Errorf("slot %d was saved, and it finds %+v %q", m.slot, found.Kept, found.Damaged))
@@ -74,23 +74,23 @@ func (m *packedMachine) reopen() error {
 }
 
 func TestPacksAnswerAsEtcdDoes(t *testing.T) {
-	seed := setting(t, "PAXOS_ETCD_SEED", uint64(time.Now().UnixNano()))
-	sequences := setting(t, "PAXOS_ETCD_SEQUENCES", 150)
+	seed := envUint(t, "PAXOS_ETCD_SEED", uint64(time.Now().UnixNano()))
+	sequences := envUint(t, "PAXOS_ETCD_SEQUENCES", 150)
 	t.Logf("PAXOS_ETCD_SEED=%d PAXOS_ETCD_SEQUENCES=%d", seed, sequences)
-	theirs, plain := bothReal(t)
-	dice := rand.New(rand.NewPCG(seed, 0x9ac5))
-	ours := &packedMachine{machine: plain.(*machine), dice: dice, movesAt: paxos.Slot(dice.Uint64N(sequences)),
+	theirs, plain := newStores(t)
+	rng := rand.New(rand.NewPCG(seed, 0x9ac5))
+	ours := &packedMachine{ourMachine: plain.(*ourMachine), rng: rng, movesAt: paxos.Slot(rng.Uint64N(sequences)),
 		disk: memfs.NewWith("/data")}
 	if _, err := ours.open(); err != nil {
 		t.Fatal(err)
 	}
-	l := newLife(theirs, ours)
-	if _, err := l.live(seed, sequences); err != nil {
-		t.Fatalf("%v\nafter %v", err, l.told)
+	l := newComparison(theirs, ours)
+	if _, err := l.runSequences(seed, sequences); err != nil {
+		t.Fatalf("%v\nafter %v", err, l.recent)
 	}
 	if !ours.m.OnDisk() {
 		t.Error("the values are still in memory")
 	}
 	t.Logf("%d steps; the values moved at slot %d of %d: %+v",
-		l.seen["steps"], ours.movesAt, ours.slot, ours.shelf.Stats())
+		l.counts["steps"], ours.movesAt, ours.slot, ours.shelf.Stats())
 }

@@ -8,58 +8,58 @@ import (
 	"paxos/internal/kv"
 )
 
-// planted is our machine with one injected fault, to test the comparison itself.
-type planted struct {
-	side
-	spoil  func(step, *answer) bool // each reports whether it found what to spoil
-	lose   func([]kv.Event) ([]kv.Event, bool)
-	forget func(step) bool // a command that is not executed
-	always bool
-	done   bool
+// faultyStore is our machine with one injected fault, to test the comparison itself.
+type faultyStore struct {
+	store
+	corrupt       func(step, *result) bool // each hook reports whether it has injected its fault
+	corruptEvents func([]kv.Event) ([]kv.Event, bool)
+	skip          func(step) bool // selects a command that is not executed
+	always        bool
+	injected      bool
 }
 
-func (p *planted) armed() bool { return p.always || !p.done }
+func (p *faultyStore) armed() bool { return p.always || !p.injected }
 
-func (p *planted) do(s step) (answer, error) {
-	if p.forget != nil && p.armed() && p.forget(s) {
-		p.done = true
+func (p *faultyStore) do(s step) (result, error) {
+	if p.skip != nil && p.armed() && p.skip(s) {
+		p.injected = true
 		s = step{kind: doTxn} // so that the answer is well formed
 	}
-	a, err := p.side.do(s)
-	if err == nil && a.Failure == "" && p.spoil != nil && p.armed() {
-		p.done = p.spoil(s, &a) || p.done
+	a, err := p.store.do(s)
+	if err == nil && a.Failure == "" && p.corrupt != nil && p.armed() {
+		p.injected = p.corrupt(s, &a) || p.injected
 	}
 	return a, err
 }
 
-func (p *planted) follow(revision kv.Revision) ([]kv.Event, error) {
-	events, err := p.side.follow(revision)
-	if err == nil && p.lose != nil && p.armed() {
-		events, p.done = p.lose(events)
+func (p *faultyStore) newEvents(revision kv.Revision) ([]kv.Event, error) {
+	events, err := p.store.newEvents(revision)
+	if err == nil && p.corruptEvents != nil && p.armed() {
+		events, p.injected = p.corruptEvents(events)
 	}
 	return events, err
 }
 
-func (p *planted) watch(queries []query, revision kv.Revision) ([]story, error) {
-	stories, err := p.side.watch(queries, revision)
-	for i := range stories {
-		if p.lose == nil || !p.armed() {
+func (p *faultyStore) watch(queries []watchQuery, revision kv.Revision) ([]watchResult, error) {
+	results, err := p.store.watch(queries, revision)
+	for i := range results {
+		if p.corruptEvents == nil || !p.armed() {
 			break
 		}
-		stories[i].Events, p.done = p.lose(stories[i].Events)
+		results[i].Events, p.injected = p.corruptEvents(results[i].Events)
 	}
-	return stories, err
+	return results, err
 }
 
-// onlyWatched corrupts only watches from past revisions, not the events that follow returns.
-type onlyWatched struct{ planted }
+// faultyWatchStore corrupts only watches from past revisions, not the result of newEvents.
+type faultyWatchStore struct{ faultyStore }
 
-func (o *onlyWatched) follow(revision kv.Revision) ([]kv.Event, error) {
-	return o.side.follow(revision)
+func (o *faultyWatchStore) newEvents(revision kv.Revision) ([]kv.Event, error) {
+	return o.store.newEvents(revision)
 }
 
-func spoilKeys(change func(*kv.KeyValue)) func(step, *answer) bool {
-	return func(s step, a *answer) bool {
+func corruptKey(change func(*kv.KeyValue)) func(step, *result) bool {
+	return func(s step, a *result) bool {
 		if s.kind != doRange || s.read.KeysOnly || len(a.Responses[0].KVs) == 0 {
 			return false
 		}
@@ -68,8 +68,8 @@ func spoilKeys(change func(*kv.KeyValue)) func(step, *answer) bool {
 	}
 }
 
-func spoilResponse(change func(*kv.Response) bool) func(step, *answer) bool {
-	return func(_ step, a *answer) bool {
+func corruptResponse(change func(*kv.Response) bool) func(step, *result) bool {
+	return func(_ step, a *result) bool {
 		for i := range a.Responses {
 			if change(&a.Responses[i]) {
 				return true
@@ -106,91 +106,102 @@ func losePrev(events []kv.Event) ([]kv.Event, bool) {
 	return events, false
 }
 
-var plants = map[string]planted{
-	"a revision that is one off": {spoil: func(_ step, a *answer) bool { a.Revision++; return true }},
-	"another version":            {spoil: spoilKeys(func(k *kv.KeyValue) { k.Version++ })},
-	"another create revision":    {spoil: spoilKeys(func(k *kv.KeyValue) { k.Create-- })},
-	"another mod revision":       {spoil: spoilKeys(func(k *kv.KeyValue) { k.Mod-- })},
-	"another value":              {spoil: spoilKeys(func(k *kv.KeyValue) { k.Value += "!" })},
-	"another lease":              {spoil: spoilKeys(func(k *kv.KeyValue) { k.Lease ^= 1 })},
-	"another branch":             {spoil: func(s step, a *answer) bool { a.Succeeded = !a.Succeeded; return s.kind == doTxn }},
-	"another branch, nested": {spoil: spoilResponse(func(r *kv.Response) bool {
+var plantedFaults = map[string]faultyStore{
+	"a revision that is one off": {corrupt: func(_ step, a *result) bool { a.Revision++; return true }},
+	"another version":            {corrupt: corruptKey(func(k *kv.KeyValue) { k.Version++ })},
+	"another create revision":    {corrupt: corruptKey(func(k *kv.KeyValue) { k.Create-- })},
+	"another mod revision":       {corrupt: corruptKey(func(k *kv.KeyValue) { k.Mod-- })},
+	"another value":              {corrupt: corruptKey(func(k *kv.KeyValue) { k.Value += "!" })},
+	"another lease":              {corrupt: corruptKey(func(k *kv.KeyValue) { k.Lease ^= 1 })},
+	"another branch": {corrupt: func(s step,
+		a *result) bool {
+		a.Succeeded = !a.Succeeded
+		return s.kind == doTxn
+	}},
+	"another branch, nested": {corrupt: corruptResponse(func(r *kv.Response) bool {
 		if r.Txn != nil {
 			r.Txn.Succeeded = !r.Txn.Succeeded
 		}
 		return r.Txn != nil
 	})},
-	"one key too many": {spoil: spoilResponse(func(r *kv.Response) bool { r.Count++; return true })},
-	"more":             {spoil: spoilResponse(func(r *kv.Response) bool { r.More = !r.More; return true })},
-	"a lost key": {spoil: spoilResponse(func(r *kv.Response) bool {
+	"one key too many": {corrupt: corruptResponse(func(r *kv.Response) bool { r.Count++; return true })},
+	"more":             {corrupt: corruptResponse(func(r *kv.Response) bool { r.More = !r.More; return true })},
+	"a lost key": {corrupt: corruptResponse(func(r *kv.Response) bool {
 		found := len(r.KVs) > 0
 		r.KVs = nil
 		return found
 	})},
-	"a failure": {spoil: func(_ step, a *answer) bool { *a = failed(kv.FailNoKey); return true }},
-	"a lost attachment": {spoil: func(_ step, a *answer) bool {
+	"a failure": {corrupt: func(_ step, a *result) bool { *a = failureResult(kv.FailNoKey); return true }},
+	"a lost attachment": {corrupt: func(_ step, a *result) bool {
 		found := a.Lease != nil && len(a.Lease.Keys) > 0
 		if found {
 			a.Lease.Keys = a.Lease.Keys[1:]
 		}
 		return found
 	}},
-	"a lost lease": {spoil: func(_ step, a *answer) bool {
+	"a lost lease": {corrupt: func(_ step, a *result) bool {
 		found := len(a.Leases) > 0
 		a.Leases = a.Leases[:max(0, len(a.Leases)-1)]
 		return found
 	}},
-	"a lost event":                    {lose: loseEvent},
-	"an order of events":              {lose: swapEvents},
-	"an event that lost what it had":  {lose: losePrev},
-	"a forgotten put":                 {forget: func(s step) bool { return s.kind == doPut }},
-	"a forgotten transaction":         {forget: func(s step) bool { return s.kind == doTxn && len(s.txn.If) == 0 && len(s.txn.Then) > 0 }},
-	"a forgotten revocation":          {forget: func(s step) bool { return s.kind == doRevoke }},
-	"a forgotten compaction":          {forget: func(s step) bool { return s.kind == doCompact }},
-	"a forgotten grant":               {forget: func(s step) bool { return s.kind == doGrant }},
-	"a forgotten deletion of a range": {forget: func(s step) bool { return s.kind == doDelete && s.txn.Then[0].Delete.End != "" }},
+	"a lost event":                   {corruptEvents: loseEvent},
+	"an order of events":             {corruptEvents: swapEvents},
+	"an event that lost what it had": {corruptEvents: losePrev},
+	"a forgotten put":                {skip: func(s step) bool { return s.kind == doPut }},
+	"a forgotten transaction": {skip: func(s step) bool {
+		return s.kind == doTxn && len(s.txn.If) == 0 &&
+			len(s.txn.Then) > 0
+	}},
+	"a forgotten revocation": {skip: func(s step) bool { return s.kind == doRevoke }},
+	"a forgotten compaction": {skip: func(s step) bool { return s.kind == doCompact }},
+	"a forgotten grant":      {skip: func(s step) bool { return s.kind == doGrant }},
+	"a forgotten deletion of a range": {skip: func(s step) bool {
+		return s.kind == doDelete &&
+			s.txn.Then[0].Delete.End != ""
+	}},
 }
 
-func mustPart(t *testing.T, l *life, done *bool) {
+func wantDifference(t *testing.T, l *comparison, injected *bool) {
 	t.Helper()
-	_, err := l.live(1, 3*watchEvery)
-	if !*done {
-		t.Fatalf("nothing was spoilt in %d steps (%v)", l.seen["steps"], err)
+	_, err := l.runSequences(1, 3*watchEvery)
+	if !*injected {
+		t.Fatalf("nothing was spoilt in %d steps (%v)", l.counts["steps"], err)
 	}
 	if !errors.As(err, new(difference)) {
 		t.Fatalf("it was not seen: %v", err)
 	}
 }
 
-func TestEveryPlantedDifferenceIsSeen(t *testing.T) {
-	for what, plant := range plants {
+func TestComparisonDetectsEveryPlantedFault(t *testing.T) {
+	for what, faulty := range plantedFaults {
 		t.Run(what, func(t *testing.T) {
-			theirs, ours := bothReal(t)
-			plant.side = ours
-			mustPart(t, newLife(theirs, &plant), &plant.done)
+			theirs, ours := newStores(t)
+			faulty.store = ours
+			wantDifference(t, newComparison(theirs, &faulty), &faulty.injected)
 		})
 	}
 	for what, lose := range map[string]func([]kv.Event) ([]kv.Event, bool){"lost": loseEvent, "swapped": swapEvents, "without prev": losePrev} {
 		t.Run("an event of the past, "+what, func(t *testing.T) {
-			theirs, ours := bothReal(t)
-			plant := &onlyWatched{planted{side: ours, lose: lose}}
-			mustPart(t, newLife(theirs, plant), &plant.done)
+			theirs, ours := newStores(t)
+			faulty := &faultyWatchStore{faultyStore{store: ours, corruptEvents: lose}}
+			wantDifference(t, newComparison(theirs, faulty), &faulty.injected)
 		})
 	}
 }
 
 func TestAPlantedDifferenceIsShrunk(t *testing.T) {
-	fresh := func(t *testing.T) (theirs, ours side) {
-		theirs, ours = bothReal(t)
-		return theirs, &planted{side: ours, always: true, forget: func(s step) bool { return s.kind == doRevoke && s.lease == 3 }}
+	fresh := func(t *testing.T) (theirs, ours store) {
+		theirs, ours = newStores(t)
+		return theirs, &faultyStore{store: ours, always: true,
+			skip: func(s step) bool { return s.kind == doRevoke && s.lease == 3 }}
 	}
-	l := newLife(fresh(t))
-	steps, err := l.live(7, 100)
+	l := newComparison(fresh(t))
+	steps, err := l.runSequences(7, 100)
 	if err == nil {
 		t.Fatal("it was not seen")
 	}
-	if few, _ := shrink(t, fresh, steps, err); len(few) == 0 || len(few) > 3 {
-		t.Errorf("shrunk to %d steps: %v", len(few), few)
+	if shrunk, _ := shrink(t, fresh, steps, err); len(shrunk) == 0 || len(shrunk) > 3 {
+		t.Errorf("shrunk to %d steps: %v", len(shrunk), shrunk)
 	}
 	if text := l.explain(t, fresh, steps, err); !strings.Contains(text, "revoke 3") || !strings.Contains(text, "in a fresh life") {
 		t.Errorf("it is not explained: %s", text)

@@ -8,26 +8,26 @@ import (
 	"paxos/paxos"
 )
 
-// kind is what a step does.
-type kind string
+// stepKind is the operation of a step.
+type stepKind string
 
 const (
-	doTxn       kind = "txn"
-	doPut       kind = "put"    // alone, the one operation of txn.Then
-	doDelete    kind = "delete" // alone, likewise
-	doRange     kind = "range"
-	doGrant     kind = "grant"
-	doRevoke    kind = "revoke"
-	doKeepAlive kind = "keep-alive"
-	doLease     kind = "lease"
-	doLeases    kind = "leases"
-	doCompact   kind = "compact"
+	doTxn       stepKind = "txn"
+	doPut       stepKind = "put"    // a plain put, stored as the only operation of txn.Then
+	doDelete    stepKind = "delete" // a plain delete, stored likewise
+	doRange     stepKind = "range"
+	doGrant     stepKind = "grant"
+	doRevoke    stepKind = "revoke"
+	doKeepAlive stepKind = "keep-alive"
+	doLease     stepKind = "lease"
+	doLeases    stepKind = "leases"
+	doCompact   stepKind = "compact"
 )
 
-// step is one operation, in the types of package kv. Its revisions are generated as relative ones (see at), so that a
-// sequence means the same at any starting revision, and after steps were removed.
+// step is one operation, in the types of package kv. Its revisions are generated as relative ones (see
+// relativeRevision), so that a sequence means the same at any starting revision, and after steps were removed.
 type step struct {
-	kind     kind
+	kind     stepKind
 	txn      kv.Txn
 	read     kv.Range
 	lease    kv.LeaseID
@@ -35,17 +35,17 @@ type step struct {
 	revision kv.Revision
 }
 
-// anchor stands for the store's revision at the time of a step.
-const anchor = 1 << 40
+// relativeBase stands for the store's revision at the time of a step. It is far above any real revision.
+const relativeBase = 1 << 40
 
-// at writes a revision relative to that of the store.
-func at(distance int) kv.Revision { return kv.Revision(anchor + distance) }
+// relativeRevision encodes a revision as a distance from that of the store.
+func relativeRevision(distance int) kv.Revision { return kv.Revision(relativeBase + distance) }
 
 func absolute(r, now kv.Revision) kv.Revision {
-	if r < anchor/2 {
+	if r < relativeBase/2 {
 		return r
 	}
-	return kv.Revision(max(1, int64(now)+int64(r)-anchor))
+	return kv.Revision(max(1, int64(now)+int64(r)-relativeBase))
 }
 
 // resolve returns the step with absolute revisions.
@@ -139,8 +139,8 @@ func describeSpan(s kv.Span) string {
 }
 
 func describeRevision(r kv.Revision) string {
-	if r < anchor/2 {
+	if r < relativeBase/2 {
 		return fmt.Sprint(uint64(r))
 	}
-	return fmt.Sprintf("now%+d", int64(r)-anchor)
+	return fmt.Sprintf("now%+d", int64(r)-relativeBase)
 }

@@ -13,11 +13,11 @@ import (
 	"paxos/internal/kv"
 )
 
-// follow waits for the event at the given revision: every revision but the
+// newEvents waits for the event at the given revision: every revision but the
 // first has events, and etcd sends those of one revision together.
-func (s *server) follow(revision kv.Revision) ([]kv.Event, error) {
+func (s *etcdServer) newEvents(revision kv.Revision) ([]kv.Event, error) {
 	var events []kv.Event
-	deadline := time.After(patience)
+	deadline := time.After(etcdTimeout)
 	for {
 		select {
 		case r, open := <-s.all:
@@ -31,19 +31,19 @@ func (s *server) follow(revision kv.Revision) ([]kv.Event, error) {
 				return events, nil
 			}
 		case <-deadline:
-			return nil, fmt.Errorf("no event at revision %d in %v", revision, patience)
+			return nil, fmt.Errorf("no event at revision %d in %v", revision, etcdTimeout)
 		}
 	}
 }
 
 // watch opens a watch for each query, and reads each up to the revision. It opens them all at once, because etcd serves
 // lagging watches only ten times a second.
-func (s *server) watch(queries []query, revision kv.Revision) ([]story, error) {
+func (s *etcdServer) watch(queries []watchQuery, revision kv.Revision) ([]watchResult, error) {
 	// A client in etcd's process has a stream without buffers, which can deadlock when many watches are cancelled. So
 	// these watches do not share a stream with s.all, or with later ones.
 	client := v3client.New(s.etcd.Server)
-	defer func() { _ = client.Close() }() // it reports its own cancellation
-	ctx, cancel := context.WithTimeout(s.ctx, patience)
+	defer func() { _ = client.Close() }() // it returns only its own cancellation
+	ctx, cancel := context.WithTimeout(s.ctx, etcdTimeout)
 	defer cancel()
 	var channels []clientv3.WatchChan
 	for _, q := range queries {
@@ -53,43 +53,44 @@ func (s *server) watch(queries []query, revision kv.Revision) ([]story, error) {
 		}
 		channels = append(channels, client.Watch(ctx, q.span.Key, options...))
 	}
-	stories := make([]story, len(queries))
+	results := make([]watchResult, len(queries))
 	for i, channel := range channels {
 		var err error
-		if stories[i], err = readStory(ctx, client, channel, revision); err != nil {
+		if results[i], err = readWatch(ctx, client, channel, revision); err != nil {
 			return nil, fmt.Errorf("%+v: %w", queries[i], err)
 		}
 	}
-	return stories, nil
+	return results, nil
 }
 
-// readStory reads until etcd reports that the watch has reached the revision. etcd reports that only on request, and
+// readWatch reads until etcd reports that the watch has reached the revision. etcd reports that only on request, and
 // only when all watches have reached it.
-func readStory(ctx context.Context, c clientv3.Watcher, channel clientv3.WatchChan, to kv.Revision) (story, error) {
-	var told story
-	again := time.NewTicker(5 * time.Millisecond)
-	defer again.Stop()
+func readWatch(ctx context.Context, c clientv3.Watcher, channel clientv3.WatchChan, to kv.Revision) (watchResult,
+	error) {
+	var got watchResult
+	ticker := time.NewTicker(5 * time.Millisecond)
+	defer ticker.Stop()
 	for {
 		select {
 		case r, open := <-channel:
 			if errors.Is(r.Err(), rpctypes.ErrCompacted) {
-				return story{Failure: kv.FailCompacted}, nil
+				return watchResult{Failure: kv.FailCompacted}, nil
 			}
 			if !open || r.Err() != nil {
-				return story{}, fmt.Errorf("the watch ended: %w", r.Err())
+				return watchResult{}, fmt.Errorf("the watch ended: %w", r.Err())
 			}
 			for _, e := range r.Events {
-				told.Events = append(told.Events, fromEvent(e))
+				got.Events = append(got.Events, fromEvent(e))
 			}
-			if r.IsProgressNotify() && headed(r.Header) >= to {
-				return told, nil
+			if r.IsProgressNotify() && revisionOf(r.Header) >= to {
+				return got, nil
 			}
-		case <-again.C:
+		case <-ticker.C:
 			if err := c.RequestProgress(ctx); err != nil {
-				return story{}, err
+				return watchResult{}, err
 			}
 		case <-ctx.Done():
-			return story{}, ctx.Err()
+			return watchResult{}, ctx.Err()
 		}
 	}
 }

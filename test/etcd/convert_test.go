@@ -10,7 +10,7 @@ import (
 	"paxos/paxos"
 )
 
-func headed(h *pb.ResponseHeader) kv.Revision { return kv.Revision(h.Revision) }
+func revisionOf(h *pb.ResponseHeader) kv.Revision { return kv.Revision(h.Revision) }
 
 func bytesOf(s string) []byte {
 	if s == "" {
@@ -20,7 +20,8 @@ func bytesOf(s string) []byte {
 }
 
 func toPut(p *kv.Put) *pb.PutRequest {
-	return &pb.PutRequest{Key: bytesOf(p.Key), Value: bytesOf(p.Value), Lease: int64(p.Lease), PrevKv: p.Prev, IgnoreValue: p.KeepValue, IgnoreLease: p.KeepLease}
+	return &pb.PutRequest{Key: bytesOf(p.Key), Value: bytesOf(p.Value), Lease: int64(p.Lease), PrevKv: p.Prev,
+		IgnoreValue: p.KeepValue, IgnoreLease: p.KeepLease}
 }
 
 func toDelete(d *kv.Delete) *pb.DeleteRangeRequest {
@@ -28,7 +29,8 @@ func toDelete(d *kv.Delete) *pb.DeleteRangeRequest {
 }
 
 func toRange(r *kv.Range) *pb.RangeRequest {
-	return &pb.RangeRequest{Key: bytesOf(r.Key), RangeEnd: bytesOf(r.End), Limit: int64(r.Limit), Revision: int64(r.Revision), KeysOnly: r.KeysOnly,
+	return &pb.RangeRequest{Key: bytesOf(r.Key), RangeEnd: bytesOf(r.End), Limit: int64(r.Limit),
+		Revision: int64(r.Revision), KeysOnly: r.KeysOnly,
 		CountOnly: r.CountOnly, Serializable: true}
 }
 
@@ -60,7 +62,8 @@ func toOps(ops []kv.Op) []*pb.RequestOp {
 }
 
 var relations = map[kv.Relation]pb.Compare_CompareResult{
-	kv.Equal: pb.Compare_EQUAL, kv.NotEqual: pb.Compare_NOT_EQUAL, kv.Greater: pb.Compare_GREATER, kv.Less: pb.Compare_LESS,
+	kv.Equal: pb.Compare_EQUAL, kv.NotEqual: pb.Compare_NOT_EQUAL, kv.Greater: pb.Compare_GREATER,
+	kv.Less: pb.Compare_LESS,
 }
 
 func toCompare(c kv.Compare) *pb.Compare {
@@ -82,7 +85,8 @@ func toCompare(c kv.Compare) *pb.Compare {
 }
 
 func fromKV(k *mvccpb.KeyValue) kv.KeyValue {
-	return kv.KeyValue{Key: string(k.Key), Value: string(k.Value), Create: kv.Revision(k.CreateRevision), Mod: kv.Revision(k.ModRevision),
+	return kv.KeyValue{Key: string(k.Key), Value: string(k.Value), Create: kv.Revision(k.CreateRevision),
+		Mod:     kv.Revision(k.ModRevision),
 		Version: uint64(k.Version), Lease: kv.LeaseID(k.Lease)}
 }
 
@@ -120,7 +124,8 @@ func fromOps(ops []*pb.ResponseOp) []kv.Response {
 		case *pb.ResponseOp_ResponseRange:
 			list = append(list, fromRange(r.ResponseRange))
 		case *pb.ResponseOp_ResponseTxn:
-			list = append(list, kv.Response{Txn: &kv.TxnResponse{Succeeded: r.ResponseTxn.Succeeded, Responses: fromOps(r.ResponseTxn.Responses)}})
+			list = append(list, kv.Response{Txn: &kv.TxnResponse{Succeeded: r.ResponseTxn.Succeeded,
+				Responses: fromOps(r.ResponseTxn.Responses)}})
 		}
 	}
 	return list
