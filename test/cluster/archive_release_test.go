@@ -99,8 +99,7 @@ func TestArchiveReportsTheGapAfterAnHourWithoutItsBucket(t *testing.T) {
 				t.Fatalf("%+v", periods)
 			}
 			wantText(t, c.mustCtl("explain")+c.mustCtl("backup show "+location)+stop().Err, "has a gap that ended",
-				"no: GAP",
-				"the archive has a gap")
+				"no: GAP", "the archive has a gap")
 			inGap := location + " --until " + begun.Add(50*time.Minute).Format(time.RFC3339)
 			c.awaitCtl("backup show "+inGap, exit.NotFound, "--allow-older")
 			c.mustCtl("backup show --allow-older " + inGap)

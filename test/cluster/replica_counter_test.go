@@ -86,8 +86,7 @@ func (h *visitHistory) check(t *testing.T, total int) {
 		tookEffect++
 	}
 	t.Logf("count %d = %d acknowledged + %d of %d unknown; %d not applied; %d operations", total, len(returned),
-		tookEffect,
-		len(h.unknown), h.refused, len(all))
+		tookEffect, len(h.unknown), h.refused, len(all))
 	model := porcupine.Model{Init: func() any { return 0 }, Step: func(state, increment, output any) (bool, any) {
 		if increment == true {
 			state = state.(int) + 1
