@@ -25,7 +25,7 @@ func buildCounter(t *testing.T) string {
 	if lines := strings.Count(files["main.go"], "\n"); lines > 80 {
 		t.Errorf("the counter has %d lines, and the docs promise 80", lines)
 	}
-	return buildOutside(t, files)
+	return buildInExternalModule(t, files)
 }
 
 // readExample returns the files of an example, by name.
@@ -41,9 +41,9 @@ func readExample(t *testing.T, name string) map[string]string {
 	return files
 }
 
-// buildOutside builds a program in a module of its own, as docs/guides/replica.md says. The module begins with our own
-// requirements, because go mod tidy would need the network.
-func buildOutside(t *testing.T, files map[string]string) string {
+// buildInExternalModule builds a program in a module of its own, as docs/guides/replica.md says. The module begins with
+// our own requirements, because go mod tidy would need the network.
+func buildInExternalModule(t *testing.T, files map[string]string) string {
 	testutil.DependOnProduct(t)
 	root, err := filepath.Abs("../..")
 	sums, sumsErr := os.ReadFile(root + "/go.sum")
@@ -63,22 +63,22 @@ func buildOutside(t *testing.T, files map[string]string) string {
 
 var members = []string{"m1", "m2", "m3"}
 
-// cluster is three counters, a spare host m4, and the host of an operator.
-type cluster struct {
+// counterCluster is three replicas of examples/counter, a spare host m4, and a host for paxosctl.
+type counterCluster struct {
 	*netns.World
 	t                 *testing.T
 	counter, paxosctl string
 	dir               string
-	flags             func(name string) []string // further ones, or nil
+	flags             func(name string) []string // returns further flags for a host; may be nil
 	ctlFlags          []string
 	http              *http.Client
 	running           map[string]*exec.Cmd
 }
 
-func newCluster(t *testing.T, counter, paxosctl string) *cluster {
+func newCluster(t *testing.T, counter, paxosctl string) *counterCluster {
 	w, err := netns.NewFree("pxrep", "m1", "m2", "m3", "m4", "operator")
 	testutil.Must(t, err)
-	c := &cluster{World: w, t: t, counter: counter, paxosctl: paxosctl, dir: harness.Dir(t),
+	c := &counterCluster{World: w, t: t, counter: counter, paxosctl: paxosctl, dir: harness.Dir(t),
 		http: &http.Client{Transport: &http.Transport{DialContext: w.Dial}}, running: map[string]*exec.Cmd{}}
 	t.Cleanup(func() {
 		for name := range c.running {
@@ -97,9 +97,10 @@ func memberList(w *netns.World, names ...string) string {
 	return strings.Join(list, ",")
 }
 
-// start starts a counter, with further flags of its own.
-func (c *cluster) start(name string, own ...string) {
-	args := append(own, "-name", name, "-members", memberList(c.World, members...), "-dir", filepath.Join(c.dir, name),
+// start starts the counter on a host, with further flags for the program itself.
+func (c *counterCluster) start(name string, programFlags ...string) {
+	args := append(programFlags, "-name", name, "-members", memberList(c.World, members...), "-dir",
+		filepath.Join(c.dir, name),
 		"-listen", ":8080", "--", "--snapshot-slots=200", "--heal-after=1s", "--segment-bytes=1048576",
 		"--insecure")
 	if !slices.Contains(members, name) {
@@ -115,18 +116,18 @@ func (c *cluster) start(name string, own ...string) {
 	testutil.Must(c.t, cmd.Start(), log.Close())
 }
 
-func (c *cluster) kill(name string) {
+func (c *counterCluster) kill(name string) {
 	_ = c.running[name].Process.Kill()
 	_ = c.running[name].Wait()
 	delete(c.running, name)
 }
 
-func (c *cluster) loseDisk(name string) {
+func (c *counterCluster) loseDisk(name string) {
 	c.kill(name)
 	testutil.Must(c.t, os.RemoveAll(filepath.Join(c.dir, name)))
 }
 
-func (c *cluster) call(method, url string) (string, error) {
+func (c *counterCluster) call(method, url string) (string, error) {
 	return send(c.t.Context(), c.http, request{method: method, url: url})
 }
 
@@ -158,7 +159,7 @@ func send(ctx context.Context, client *http.Client, r request) (string, error) {
 func countURL(name string) string { return "http://" + name + ":8080/count/home" }
 
 // awaitCount waits until a replica reads the given count.
-func (c *cluster) awaitCount(name, want string) {
+func (c *counterCluster) awaitCount(name, want string) {
 	c.t.Helper()
 	testutil.Until(c.t, name+" counts "+want, func() bool {
 		got, err := c.call(http.MethodGet, countURL(name))
@@ -166,8 +167,8 @@ func (c *cluster) awaitCount(name, want string) {
 	})
 }
 
-// ctl runs paxosctl against m1, and demands that it succeed and print want.
-func (c *cluster) ctl(want string, args ...string) {
+// ctl runs paxosctl against m1. The command must succeed and print want.
+func (c *counterCluster) ctl(want string, args ...string) {
 	c.t.Helper()
 	cmd := c.Command(c.t.Context(), "operator", c.paxosctl, append(args, c.ctlFlags...)...)
 	cmd.Dir, cmd.Env = c.dir, append(os.Environ(), fmt.Sprintf("PAXOS_ENDPOINTS=%v:6001", c.Address("m1")))

@@ -24,14 +24,14 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestJobsUnderFaults adds jobs during each kind of fault, and then judges the commands that each replica has applied.
-// The long form repeats the faults in random order.
+// TestJobsUnderFaults adds jobs during each kind of fault, and then checks the commands that each replica has applied.
+// With PAXOS_LONG it repeats the faults in random order. The replica that leads runs a worker, which finishes the jobs.
 func TestJobsUnderFaults(t *testing.T) {
-	needNamespaces(t)
+	skipWithoutNamespaces(t)
 	program := buildProbedJobs(t)
 	t.Parallel()
 	q := &faultyQueue{disks: map[string]*lossfs.Disk{}, random: rand.New(rand.NewPCG(testutil.Seed(t), 0)),
-		queue: newQueue(t, program, "true", "--snapshot-slots=50", "--segment-bytes=1048576",
+		jobQueue: newQueue(t, program, "true", "--snapshot-slots=50", "--segment-bytes=1048576",
 			"--allow-unsafe-filesystem")}
 	for _, name := range members {
 		q.mountDisk(name)
@@ -53,16 +53,18 @@ func TestJobsUnderFaults(t *testing.T) {
 		q.awaitJobs()
 	}
 	load.Stop()
-	q.judge()
+	q.checkHistories()
 
-	// Without the fence, the same late command is applied, and the check finds it.
-	q.ask(http.MethodPost, "m1", "/mark/"+q.replaced+"?unfenced")
+	// As a control, send a replaced worker's command without the leader's fence. It is then applied, and checkLeaders
+	// must detect it.
+	q.mustRequest(http.MethodPost, "m1", "/mark/"+q.replacedWorker+"?unfenced")
 	if err := checkLeaders(q.history("m1")); err == nil {
 		t.Error("the check misses a command of a replaced leader")
 	}
 }
 
-// buildProbedJobs builds examples/jobs with testdata/probe.go around its machine and its worker.
+// buildProbedJobs builds examples/jobs with testdata/probe.go, which wraps its state machine and its worker. The probe
+// records the applied commands, and adds the routes /history, /worker and /mark.
 func buildProbedJobs(t *testing.T) string {
 	files := readExample(t, "jobs")
 	probe, err := os.ReadFile("testdata/probe.go")
@@ -75,15 +77,15 @@ func buildProbedJobs(t *testing.T) string {
 		}
 		files["main.go"] = strings.Replace(files["main.go"], plain, probed, 1)
 	}
-	return buildOutside(t, files)
+	return buildInExternalModule(t, files)
 }
 
 // faultyQueue is a queue on disks that can lose power.
 type faultyQueue struct {
-	*queue
-	random   *rand.Rand
-	disks    map[string]*lossfs.Disk
-	replaced string // a worker that has had a successor
+	*jobQueue
+	random         *rand.Rand
+	disks          map[string]*lossfs.Disk
+	replacedWorker string // a worker whose replica has lost the leadership
 
 	acknowledged sync.Map // payload → id
 	count        atomic.Int64
@@ -96,7 +98,7 @@ func (q *faultyQueue) mountDisk(name string) {
 	q.t.Cleanup(func() { testutil.Must(q.t, q.processes[name].Signal(syscall.SIGKILL, true), disk.Close()) })
 }
 
-// newCaller returns the step of a caller that prefers one replica. It stays only a few jobs ahead of the worker.
+// newCaller returns the load step of a caller that prefers replica i. It stays only a few jobs ahead of the worker.
 func (q *faultyQueue) newCaller(i int) func(int) error {
 	const ahead = 20
 	replicas := slices.Concat(members[i:], members[:i])
@@ -127,7 +129,7 @@ func (q *faultyQueue) anyMember() string { return members[q.random.IntN(len(memb
 func (q *faultyQueue) awaitLeader(among []string) (name, worker string) {
 	q.await(fmt.Sprint("one of ", among, " leads"), func() bool {
 		return slices.ContainsFunc(among, func(m string) bool {
-			name, worker = m, q.ask(http.MethodGet, m, "/worker")
+			name, worker = m, q.mustRequest(http.MethodGet, m, "/worker")
 			return worker != ""
 		})
 	})
@@ -147,7 +149,7 @@ func (q *faultyQueue) terminateLeader() {
 	q.t.Log("terminate", name)
 	p := q.processes[name]
 	testutil.Must(q.t, p.Signal(syscall.SIGTERM, true))
-	if !p.Exits(q.patience) || p.ExitCode() != 0 {
+	if !p.Exits(q.timeout) || p.ExitCode() != 0 {
 		q.t.Fatalf("no clean exit after SIGTERM: %s", p.LastLines())
 	}
 	q.start(name)
@@ -155,7 +157,7 @@ func (q *faultyQueue) terminateLeader() {
 
 func (q *faultyQueue) cutPowerOfAll() { q.cutPower(members...) }
 
-// cutPower first slows the syncs, so that the cut is likely to meet one.
+// cutPower simulates a power cut. It first slows the syncs, so that the cut is likely to interrupt one.
 func (q *faultyQueue) cutPower(names ...string) {
 	for _, name := range names {
 		q.disks[name].Slow(20 * time.Millisecond)
@@ -173,7 +175,8 @@ func (q *faultyQueue) cutPower(names ...string) {
 	q.start(names...)
 }
 
-// loseDisk must follow a restart of all replicas. Until then the learners have the whole log in memory.
+// loseDisk replaces one replica's disk, and waits until it has fetched a snapshot. It must follow a restart of all
+// replicas, because until then the learners can serve the whole log from memory.
 func (q *faultyQueue) loseDisk() {
 	name := q.anyMember()
 	q.t.Log("lose the disk of", name)
@@ -195,27 +198,28 @@ func (q *faultyQueue) pauseLeader() {
 func (q *faultyQueue) cutOffLeader() {
 	name, worker := q.awaitLeader(members)
 	q.t.Log("cut off", worker)
-	for _, other := range others(name) {
-		testutil.Must(q.t, q.world.Cut(netns.Link{From: name, To: other}, netns.Link{From: other, To: name}))
+	for _, other := range otherMembers(name) {
+		testutil.Must(q.t, q.network.Cut(netns.Link{From: name, To: other}, netns.Link{From: other, To: name}))
 	}
 	q.awaitSuccessor(name, worker)
-	testutil.Must(q.t, q.world.Heal())
+	testutil.Must(q.t, q.network.Heal())
 	q.proposeLate(name, worker)
 }
 
-// awaitSuccessor asks the history too, because a starved predecessor may not know yet that its term has ended.
+// awaitSuccessor waits until another worker has replaced this one. It checks the history too, because an earlier leader
+// that gets no CPU may not know yet that its term has ended.
 func (q *faultyQueue) awaitSuccessor(name, worker string) {
 	q.await(worker+" has a successor", func() bool {
-		next, _ := q.awaitLeader(others(name))
+		next, _ := q.awaitLeader(otherMembers(name))
 		all := workers(q.history(next))
 		return all[len(all)-1] != worker
 	})
-	q.replaced = worker
+	q.replacedWorker = worker
 }
 
-// proposeLate acts as a worker that has not noticed the end of its context.
+// proposeLate sends a command as a replaced worker that has not noticed it yet. The command must be refused.
 func (q *faultyQueue) proposeLate(name, worker string) {
-	if got := q.ask(http.MethodPost, name, "/mark/"+worker); got != "refused" {
+	if got := q.mustRequest(http.MethodPost, name, "/mark/"+worker); got != "refused" {
 		q.t.Errorf("a late command of %s was %s", worker, got)
 	}
 }
@@ -232,7 +236,7 @@ type entry struct {
 }
 
 func (q *faultyQueue) history(name string) (history []entry) {
-	for line := range strings.Lines(q.ask(http.MethodGet, name, "/history")) {
+	for line := range strings.Lines(q.mustRequest(http.MethodGet, name, "/history")) {
 		var e entry
 		testutil.Must(q.t, json.Unmarshal([]byte(line), &e))
 		history = append(history, e)
@@ -240,7 +244,7 @@ func (q *faultyQueue) history(name string) (history []entry) {
 	return history
 }
 
-func (q *faultyQueue) judge() {
+func (q *faultyQueue) checkHistories() {
 	acknowledged := map[string]uint64{}
 	for payload, id := range q.acknowledged.Range {
 		acknowledged[payload.(string)] = id.(uint64)
@@ -269,7 +273,7 @@ func checkJobs(history []entry, acknowledged map[string]uint64) error {
 			return fmt.Errorf("command %d has another index: %+v", i+1, e)
 		case e.Command.Op == "add" && acknowledged[e.Payload] != e.Job.ID:
 			return fmt.Errorf("job %d was also added as %+v", acknowledged[e.Payload], e)
-		case e.Command.Op == "finish" && !e.Job.Done: // the queue's own check must not hide a repetition
+		case e.Command.Op == "finish" && !e.Job.Done: // an ignored finish may still be a duplicate
 			if slices.ContainsFunc(history[:i], func(f entry) bool { return f.Command == e.Command }) {
 				return fmt.Errorf("a worker's command was applied twice: %+v", e)
 			}
@@ -285,7 +289,7 @@ func checkJobs(history []entry, acknowledged map[string]uint64) error {
 	return nil
 }
 
-// workers returns the author of each run of workers' commands.
+// workers returns the workers in the order of their commands, with consecutive repeats removed.
 func workers(history []entry) (names []string) {
 	for _, e := range history {
 		if e.Command.Worker != "" {
@@ -295,7 +299,7 @@ func workers(history []entry) (names []string) {
 	return slices.Compact(names)
 }
 
-// checkLeaders returns an error if a worker's command follows one of its successor.
+// checkLeaders returns an error if a worker's command was applied after a command of its successor.
 func checkLeaders(history []entry) error {
 	names := workers(history)
 	for i, name := range names {

@@ -32,22 +32,22 @@ const (
 var largeMiB = flag.Int("large-mib", 4<<10, "MiB of payloads in the long form of TestJobsWithALargeState")
 
 // TestJobsWithALargeState fills three replicas, each in a cgroup of 512 MiB. It restarts them at a tenth of the size
-// and at the whole size, and rebuilds one under writes. Only the long form judges the times. Its snapshots have the
-// default settings, and it needs seven times its size on the disk.
+// and at the whole size, and rebuilds one under writes. It checks the times only with PAXOS_LONG. That run uses the
+// default settings for snapshots, and needs seven times the state's size on the disk.
 func TestJobsWithALargeState(t *testing.T) {
-	needNamespaces(t)
-	program := buildOutside(t, readExample(t, "jobs"))
+	skipWithoutNamespaces(t)
+	program := buildInExternalModule(t, readExample(t, "jobs"))
 	size, flags := *largeMiB<<20, []string(nil)
 	if !testutil.Long() {
 		t.Parallel()
 		size, flags = 8<<20, []string{"--snapshot-slots=20", "--segment-bytes=1048576"}
 	}
-	q := &largeQueue{queue: newQueue(t, program, harness.MemoryCgroups(t, largeMemory), flags...)}
+	q := &largeQueue{jobQueue: newQueue(t, program, harness.MemoryCgroups(t, largeMemory), flags...)}
 	q.checkFreeDisk(7 * size) // three databases, up to three snapshots in transit, and the journals
 	q.create()
 	var small time.Duration
 	if testutil.Long() {
-		q.patience = 15 * time.Minute
+		q.timeout = 15 * time.Minute
 		q.step("fill a tenth", func() { q.fill(size / 10) })
 		q.step("restart", func() { small = q.medianRestart() })
 	}
@@ -64,7 +64,7 @@ func TestJobsWithALargeState(t *testing.T) {
 }
 
 type largeQueue struct {
-	*queue
+	*jobQueue
 	ids []uint64 // of the jobs that fill has added
 }
 
@@ -80,7 +80,7 @@ func (q *largeQueue) checkFreeDisk(need int) {
 	}
 }
 
-// step logs the time of a step, and the most memory of a replica that the kernel could not have reclaimed.
+// step logs the time of a step, and the peak of a replica's anonymous memory, which the kernel cannot reclaim.
 func (q *largeQueue) step(what string, run func()) {
 	ctx, stop := context.WithCancel(q.ctx)
 	defer stop()
@@ -100,7 +100,7 @@ func (q *largeQueue) step(what string, run func()) {
 	q.t.Logf("%s: %.1f s, at most %.0f MiB of anonymous memory", what, time.Since(begun).Seconds(), <-peak/1024)
 }
 
-// fill adds jobs until all replicas have so many bytes of payloads.
+// fill adds jobs until all replicas have size bytes of payloads.
 func (q *largeQueue) fill(size int) {
 	callers, ctx := errgroup.WithContext(q.ctx)
 	callers.SetLimit(32)
@@ -108,7 +108,7 @@ func (q *largeQueue) fill(size int) {
 	q.ids = append(q.ids, make([]uint64, size/payloadBytes-first)...)
 	for n := first; n < len(q.ids) && ctx.Err() == nil; n++ {
 		callers.Go(func() error {
-			j, err := q.add("", largePayload(n), members[n%len(members)]) // with a key, each replica would hash it
+			j, err := q.add("", largePayload(n), members[n%len(members)]) // no key: it costs a hash
 			q.ids[n] = j.ID
 			return err
 		})
@@ -121,7 +121,7 @@ func (q *largeQueue) fill(size int) {
 
 // awaitRead waits for a linearizable read, which a replica answers only when it has caught up.
 func (q *largeQueue) awaitRead(name string) {
-	q.ask(http.MethodGet, name, fmt.Sprint("/jobs/", q.ids[len(q.ids)-1]))
+	q.mustRequest(http.MethodGet, name, fmt.Sprint("/jobs/", q.ids[len(q.ids)-1]))
 }
 
 // medianRestart kills each replica in turn, and measures the time from its start to its first read.
@@ -129,7 +129,7 @@ func (q *largeQueue) medianRestart() time.Duration {
 	var times []time.Duration
 	for _, name := range members {
 		q.kill(name)
-		_, err := q.add("", "", others(name)...) // an election is not part of the restart
+		_, err := q.add("", "", otherMembers(name)...) // an election is not part of the restart
 		testutil.Must(q.t, err)
 		begun := time.Now()
 		q.start(name)
@@ -167,7 +167,7 @@ func (q *largeQueue) rebuild() {
 	if testutil.Long() && slices.Max(writes) > 10*time.Second {
 		q.t.Error("the writes did not go on")
 	}
-	q.ask(http.MethodGet, "m3", fmt.Sprint("/jobs/", last.ID))
+	q.mustRequest(http.MethodGet, "m3", fmt.Sprint("/jobs/", last.ID))
 }
 
 // checkPayloads reads the database of a stopped replica.

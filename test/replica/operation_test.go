@@ -65,8 +65,8 @@ func TestCounter(t *testing.T) {
 	c.awaitCount("m2", "0")
 }
 
-// startBlank wipes all counters that run, and starts the first members. m1 gets the flags.
-func (c *cluster) startBlank(flags ...string) {
+// startBlank wipes all running counters, and starts m1 to m3 again. m1 gets the flags.
+func (c *counterCluster) startBlank(flags ...string) {
 	for name := range c.running {
 		c.loseDisk(name)
 	}
@@ -76,8 +76,8 @@ func (c *cluster) startBlank(flags ...string) {
 	c.awaitStart()
 }
 
-// useTLS makes certificates. The tests' own client trusts their authority, and has none of its own.
-func (c *cluster) useTLS() {
+// useTLS makes certificates. The test's HTTP client trusts their authority, and has no certificate of its own.
+func (c *counterCluster) useTLS() {
 	c.ctl("", "certs", "init")
 	c.ctl("", "certs", "machine", memberList(c.World, "m1", "m2", "m3", "m4"))
 	c.ctl("", "certs", "operator", "alice")
@@ -97,7 +97,7 @@ func (c *cluster) useTLS() {
 }
 
 // awaitStart waits until m1 has found all counters that run, and their nodes listen. Gossip starts before they do.
-func (c *cluster) awaitStart() {
+func (c *counterCluster) awaitStart() {
 	for name := range c.running {
 		testutil.Until(c.t, "m1 knows "+name, func() bool {
 			body, _ := c.call(http.MethodGet, "https://"+c.Address("m1").String()+":6001/gossip/nodes")

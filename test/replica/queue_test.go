@@ -24,14 +24,14 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// queue is three processes of examples/jobs. The test fails if one ends by itself.
-type queue struct {
+// jobQueue is three processes of examples/jobs. The test fails if one exits by itself.
+type jobQueue struct {
 	t         *testing.T
 	ctx       context.Context // ends with the test, or when a process has ended by itself
 	abort     context.CancelCauseFunc
-	world     *netns.World
+	network   *netns.World
 	http      *http.Client
-	patience  time.Duration
+	timeout   time.Duration
 	dirs      map[string]string
 	processes map[string]*harness.Process
 	isCreated bool
@@ -47,18 +47,18 @@ type job struct {
 
 func resultOf(payload string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(payload))) }
 
-func needNamespaces(t *testing.T) {
+func skipWithoutNamespaces(t *testing.T) {
 	if err := netns.Possible(); err != nil {
 		t.Skip(err)
 	}
 }
 
-// newQueue starts nothing yet. Each process will first run the shell command prepare.
-func newQueue(t *testing.T, program, prepare string, flags ...string) *queue {
+// newQueue returns a queue without starting it. Each process will first run the shell command prepare.
+func newQueue(t *testing.T, program, prepare string, flags ...string) *jobQueue {
 	dir := harness.Dir(t)
 	w, err := netns.NewFree("pxjob", members...)
 	testutil.Must(t, err)
-	q := &queue{t: t, world: w, patience: 3 * time.Minute, dirs: map[string]string{},
+	q := &jobQueue{t: t, network: w, timeout: 3 * time.Minute, dirs: map[string]string{},
 		processes: map[string]*harness.Process{},
 		http:      &http.Client{Transport: &http.Transport{DialContext: w.Dial, MaxIdleConnsPerHost: 16}}}
 	q.ctx, q.abort = context.WithCancelCause(t.Context())
@@ -81,9 +81,10 @@ func newQueue(t *testing.T, program, prepare string, flags ...string) *queue {
 	return q
 }
 
-func (q *queue) create() {
+// create starts m2 and m3, waits until they answer, and then starts m1, which initialises the cluster.
+func (q *jobQueue) create() {
 	q.start("m2", "m3")
-	for _, name := range others("m1") {
+	for _, name := range otherMembers("m1") {
 		q.awaitMetric(name, "paxos_voting", 0)
 	}
 	q.start("m1")
@@ -93,38 +94,38 @@ func (q *queue) create() {
 	}
 }
 
-func others(name string) []string {
+func otherMembers(name string) []string {
 	return slices.DeleteFunc(slices.Clone(members), func(m string) bool { return m == name })
 }
 
-func (q *queue) start(names ...string) {
+func (q *jobQueue) start(names ...string) {
 	for _, name := range names {
 		testutil.Must(q.t, q.processes[name].Start(func(err error) { q.t.Error(err); q.abort(err) }))
 	}
 }
 
-func (q *queue) kill(names ...string) {
+func (q *jobQueue) kill(names ...string) {
 	for _, name := range names {
 		testutil.Must(q.t, q.processes[name].End(syscall.SIGKILL))
 	}
 }
 
 // retry calls try until it succeeds.
-func (q *queue) retry(what string, try func() error) error {
+func (q *jobQueue) retry(what string, try func() error) error {
 	var last error
-	if err := harness.Until(q.ctx, q.patience, what, func() bool { last = try(); return last == nil }); err != nil {
+	if err := harness.Until(q.ctx, q.timeout, what, func() bool { last = try(); return last == nil }); err != nil {
 		return fmt.Errorf("%w: %w", err, last)
 	}
 	return nil
 }
 
-func (q *queue) await(what string, holds func() bool) {
+func (q *jobQueue) await(what string, condition func() bool) {
 	q.t.Helper()
-	testutil.Must(q.t, harness.Until(q.ctx, q.patience, what, holds))
+	testutil.Must(q.t, harness.Until(q.ctx, q.timeout, what, condition))
 }
 
-// ask repeats a request without a body until a replica answers it.
-func (q *queue) ask(method, name, path string) (body string) {
+// mustRequest repeats a request without a body until the replica answers it, and returns the response body.
+func (q *jobQueue) mustRequest(method, name, path string) (body string) {
 	q.t.Helper()
 	testutil.Must(q.t, q.retry(name+path, func() (err error) {
 		body, err = send(q.ctx, q.http, request{method: method, url: "http://" + name + ":8080" + path})
@@ -134,7 +135,7 @@ func (q *queue) ask(method, name, path string) (body string) {
 }
 
 // add adds a job under an idempotency key. After a failure it tries the next of the replicas.
-func (q *queue) add(key, payload string, replicas ...string) (j job, err error) {
+func (q *jobQueue) add(key, payload string, replicas ...string) (j job, err error) {
 	attempt := 0
 	err = q.retry("add job "+key, func() error {
 		url := "http://" + replicas[attempt%len(replicas)] + ":8080/jobs"
@@ -146,7 +147,7 @@ func (q *queue) add(key, payload string, replicas ...string) (j job, err error) 
 }
 
 // awaitDone waits until a replica has a job's result.
-func (q *queue) awaitDone(name string, id uint64, payload string) error {
+func (q *jobQueue) awaitDone(name string, id uint64, payload string) error {
 	url := fmt.Sprint("http://", name, ":8080/jobs/", id)
 	return q.retry(url, func() error {
 		body, err := send(q.ctx, q.http, request{url: url})
@@ -157,13 +158,14 @@ func (q *queue) awaitDone(name string, id uint64, payload string) error {
 	})
 }
 
-// metric returns -1 if the replica does not answer.
-func (q *queue) metric(name, metric string) float64 {
-	page, _ := send(q.ctx, q.http, request{url: fmt.Sprint("http://", q.world.Address(name), ":6001/machine/metrics")})
+// metric returns the value of a replica's metric, or -1 if the replica does not answer.
+func (q *jobQueue) metric(name, metric string) float64 {
+	page, _ := send(q.ctx, q.http,
+		request{url: fmt.Sprint("http://", q.network.Address(name), ":6001/machine/metrics")})
 	return numberAfter(metric+`(?:\{.*\})?`, page)
 }
 
-func (q *queue) awaitMetric(name, metric string, least float64) {
+func (q *jobQueue) awaitMetric(name, metric string, least float64) {
 	q.t.Helper()
 	q.await(fmt.Sprint(metric, " of ", name, " reaches ", least), func() bool {
 		return q.metric(name, metric) >= least
@@ -181,7 +183,7 @@ func numberAfter(pattern, text string) float64 {
 }
 
 // awaitTruncation waits until no acceptor has the first slot, and each learner would start from a snapshot.
-func (q *queue) awaitTruncation() {
+func (q *jobQueue) awaitTruncation() {
 	for _, name := range members {
 		q.awaitMetric(name, "paxos_floor_slot", 2)
 		q.awaitMetric(name, "paxos_snapshot_slot", 1)
@@ -189,7 +191,7 @@ func (q *queue) awaitTruncation() {
 }
 
 // awaitRebuild waits until a replica has fetched the state of another, and votes.
-func (q *queue) awaitRebuild(name string) {
+func (q *jobQueue) awaitRebuild(name string) {
 	q.awaitMetric(name, "paxos_snapshots_taken_total", 1)
 	q.awaitMetric(name, "paxos_voting", 1)
 }
