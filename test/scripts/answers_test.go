@@ -14,11 +14,11 @@ import (
 	"paxos/test/support/ports"
 )
 
-// pretend starts a fake client service that serves the answers in order, and then repeats the last one. It returns a
-// script that uses this service.
-func pretend(t *testing.T, answers ...http.HandlerFunc) script {
+// scriptWithFakeService starts a fake client service that serves the answers in order, and then repeats the last one.
+// It returns a script that uses this service.
+func scriptWithFakeService(t *testing.T, answers ...http.HandlerFunc) script {
 	t.Helper()
-	needBash(t)
+	skipWithoutBash(t)
 	var n int
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		answers[min(n, len(answers)-1)](w, r)
@@ -28,8 +28,8 @@ func pretend(t *testing.T, answers ...http.HandlerFunc) script {
 	return script{name: "paxos-client.sh", env: []string{"PAXOS_CLIENT_ADDRESSES=client1=" + server.URL}}
 }
 
-// says returns a handler that answers with a status and a body.
-func says(status int, body string) http.HandlerFunc {
+// respondWith returns a handler that answers with a status and a body.
+func respondWith(status int, body string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		if strings.Contains(body, "urn:paxos:") {
 			w.Header().Set("Content-Type", "application/problem+json")
@@ -39,17 +39,20 @@ func says(status int, body string) http.HandlerFunc {
 	}
 }
 
-func problem(kind string, status int) http.HandlerFunc {
-	return says(status, fmt.Sprintf(`{"type":"urn:paxos:%s","title":"T","status":%d,"detail":"the \"detail\" of %s","hint":"a hint"}`, kind, status, kind))
+func respondWithProblem(kind string, status int) http.HandlerFunc {
+	return respondWith(status,
+		fmt.Sprintf(`{"type":"urn:paxos:%s","title":"T","status":%d,"detail":"the \"detail\" of %s","hint":"a hint"}`,
+			kind, status, kind))
 }
 
-func breaks(w http.ResponseWriter, _ *http.Request) {
+func dropConnection(w http.ResponseWriter, _ *http.Request) {
 	if conn, _, err := http.NewResponseController(w).Hijack(); err == nil {
 		_ = conn.Close()
 	}
 }
 
-const applied = `{"slot":"7","position":3,"session":"00000000000000aa","sequence":"1","status":"applied","outcome":"/outcome/x","client":"client1"}`
+const appliedBody = `{"slot":"7","position":3,"session":"00000000000000aa","sequence":"1","status":"applied",` +
+	`"outcome":"/outcome/x","client":"client1"}`
 
 // The script must report a send as unknown unless the answer proves that it was applied or refused.
 func TestSendReportsAppliedRefusedOrUnknown(t *testing.T) {
@@ -59,22 +62,24 @@ func TestSendReportsAppliedRefusedOrUnknown(t *testing.T) {
 		code   int
 		want   string
 	}{
-		"applied":            {says(200, applied), 0, "Applied at slot 7, position 3."},
-		"not applied":        {problem("not-applied", 503), 5, `Not applied: the "detail" of not-applied (a hint)`},
-		"unknown":            {problem("unknown", 504), 6, "paxos-client.sh burn "},
-		"a gateway's 503":    {says(503, "<html>no backend</html>"), 6, "UNKNOWN"},
-		"connection broken":  {breaks, 6, "UNKNOWN"},
-		"200 without a slot": {says(200, `{"ok":true}`), 6, "UNKNOWN"},
-		"too large":          {problem("too-large", 413), 2, "Refused: "},
-		"key reused":         {problem("key-reused", 422), 4, "key-reused"},
-		"control characters": {says(400, `{"type":"urn:paxos:x","detail":"a\u001b[2J\u009b"}`), 2, `a\u001b[2J\u009b`},
+		"applied": {respondWith(200, appliedBody), 0, "Applied at slot 7, position 3."},
+		"not applied": {respondWithProblem("not-applied", 503), 5,
+			`Not applied: the "detail" of not-applied (a hint)`},
+		"unknown":            {respondWithProblem("unknown", 504), 6, "paxos-client.sh burn "},
+		"a gateway's 503":    {respondWith(503, "<html>no backend</html>"), 6, "UNKNOWN"},
+		"connection broken":  {dropConnection, 6, "UNKNOWN"},
+		"200 without a slot": {respondWith(200, `{"ok":true}`), 6, "UNKNOWN"},
+		"too large":          {respondWithProblem("too-large", 413), 2, "Refused: "},
+		"key reused":         {respondWithProblem("key-reused", 422), 4, "key-reused"},
+		"control characters": {respondWith(400, `{"type":"urn:paxos:x","detail":"a\u001b[2J\u009b"}`), 2,
+			`a\u001b[2J\u009b`},
 	} {
 		t.Run(name, func(t *testing.T) {
-			pretend(t, c.answer).run(t, "send", "v").want(t, c.code, c.want)
+			scriptWithFakeService(t, c.answer).run(t, "send", "v").want(t, c.code, c.want)
 		})
 	}
 	t.Run("a timeout", func(t *testing.T) {
-		s := pretend(t, func(_ http.ResponseWriter, r *http.Request) {
+		s := scriptWithFakeService(t, func(_ http.ResponseWriter, r *http.Request) {
 			_, _ = io.Copy(io.Discard, r.Body)
 			<-r.Context().Done()
 		})
@@ -96,8 +101,8 @@ func TestSendReportsAppliedRefusedOrUnknown(t *testing.T) {
 func TestUnknownOutcomeSurvivesALaterRefusal(t *testing.T) {
 	t.Parallel()
 	var keys []string
-	unknown := problem("unknown", 504)
-	keep := func(answer http.HandlerFunc) http.HandlerFunc {
+	unknown := respondWithProblem("unknown", 504)
+	recordKey := func(answer http.HandlerFunc) http.HandlerFunc {
 		return func(w http.ResponseWriter, r *http.Request) {
 			var body struct{ Key string }
 			if err := json.NewDecoder(r.Body).Decode(&body); err != nil {
@@ -107,13 +112,14 @@ func TestUnknownOutcomeSurvivesALaterRefusal(t *testing.T) {
 			answer(w, r)
 		}
 	}
-	s := pretend(t, keep(unknown), keep(problem("not-applied", 503)), says(200, `{"status":"not-seen","position":0}`), keep(says(200, applied)))
+	s := scriptWithFakeService(t, recordKey(unknown), recordKey(respondWithProblem("not-applied", 503)),
+		respondWith(200, `{"status":"not-seen","position":0}`), recordKey(respondWith(200, appliedBody)))
 	s.stdin = "2\nv\nr\no\nr\nq\n"
 	s.run(t).want(t, 0, "UNKNOWN", "the outcome of an earlier one is still unknown", "not seen so far", "Applied at slot 7, position 3.")
 	if len(keys) != 3 || len(keys[0]) < 32 || keys[0] != keys[1] || keys[1] != keys[2] {
 		t.Errorf("the keys were %q", keys)
 	}
-	s = pretend(t, unknown, says(200, `{"status":"burnt","position":0}`))
+	s = scriptWithFakeService(t, unknown, respondWith(200, `{"status":"burnt","position":0}`))
 	s.stdin = "2\nv\nb\n\nq\n"
 	s.run(t).want(t, 0, "ruled out")
 }

@@ -22,8 +22,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// hostile lists values that must arrive byte for byte, and must be printed so that a terminal does not interpret them.
-var hostile = []string{
+// hostileValues lists values that must arrive byte for byte, and must be printed so that a terminal does not interpret
+// them.
+var hostileValues = []string{
 	"", " ", "teste123", "it's", `"quoted"`, `back\slash`, `\`, `\\"`, `\n`, "two\nlines\n", "\ttab\r\n", "\x01\x1b[31mred\x1b[0m\x7f",
 	"é ü 漢字 😀 e\u0301", "\u009b31m", "right \u202e left", "\u2028\ufeff\ufffd", "$(touch pwned)", "`touch pwned`", "$HOME ${PATH} $$", "a;touch pwned;b|c&d>e",
 	"*", "~", "[a-z]*?", "%s %d %n", "& &amp; \\&", "-n", "--help", "--", "-", "@/etc/passwd", `{"value":"x"}`, `","key":"k","x":"`, "null", "0", "!!", "#",
@@ -32,9 +33,9 @@ var hostile = []string{
 
 func TestHostileValues(t *testing.T) {
 	t.Parallel()
-	c := cluster(t)
-	for i, value := range hostile {
-		s := script{name: "paxos-client.sh", env: addresses(c)}
+	c := sharedCluster(t)
+	for i, value := range hostileValues {
+		s := script{name: "paxos-client.sh", env: clusterEnv(c)}
 		args := []string{"--client", fmt.Sprintf("client%d", i%2+1), "send", "--", value}
 		if i%3 == 0 {
 			s.stdin, args = value, []string{"--stdin", "2"}
@@ -44,21 +45,21 @@ func TestHostileValues(t *testing.T) {
 		words := strings.Fields(got.out) // Applied at slot 8, position 0. (key …)
 		slot, position := strings.TrimSuffix(words[3], ","), strings.TrimSuffix(words[5], ".")
 		// Other tests send too, and a slot holds many commands.
-		there := slices.ContainsFunc(read(t, c, slot).Values, func(v client.Value) bool {
+		found := slices.ContainsFunc(readSlot(t, c, slot).Values, func(v client.Value) bool {
 			return fmt.Sprint(v.Position) == position && v.Value == value
 		})
-		if !there {
+		if !found {
 			t.Errorf("%.60q is not at slot %s, position %s", value, slot, position)
 		}
 		if _, err := os.Stat("pwned"); err == nil {
 			t.Fatalf("%q was executed", value)
 		}
 	}
-	script{name: "paxos-client.sh", env: addresses(c)}.run(t, "read").want(t, 0, `\x1b[31mred`, "$(touch pwned)")
+	script{name: "paxos-client.sh", env: clusterEnv(c)}.run(t, "read").want(t, 0, `\x1b[31mred`, "$(touch pwned)")
 }
 
-// read asks client1 for one slot.
-func read(t *testing.T, c *local.Cluster, slot string) (page client.Page) {
+// readSlot returns the values of one slot, read at client1.
+func readSlot(t *testing.T, c *local.Cluster, slot string) (page client.Page) {
 	t.Helper()
 	response, err := http.Get("http://" + c.Of(paxos.ClientRole)[0].Address + "/read?limit=10000&slot=" + slot)
 	if err != nil {
@@ -77,7 +78,7 @@ func read(t *testing.T, c *local.Cluster, slot string) (page client.Page) {
 
 func TestBadValues(t *testing.T) {
 	t.Parallel()
-	s := script{name: "paxos-client.sh", env: addresses(cluster(t))}
+	s := script{name: "paxos-client.sh", env: clusterEnv(sharedCluster(t))}
 	s.run(t, "send", "a\xc3").want(t, 2, "must be UTF-8")
 	s.run(t, "propose", "a\xc3").want(t, 2, "must be UTF-8")
 	s.stdin = strings.Repeat("x", 1<<20+1)
@@ -86,7 +87,7 @@ func TestBadValues(t *testing.T) {
 
 func TestUsage(t *testing.T) {
 	t.Parallel()
-	s := script{name: "paxos-client.sh", env: addresses(cluster(t))}
+	s := script{name: "paxos-client.sh", env: clusterEnv(sharedCluster(t))}
 	for _, c := range []struct {
 		args []string
 		want string
@@ -110,11 +111,12 @@ func TestUsage(t *testing.T) {
 	s.run(t, "read").want(t, 2, "may name another cluster")
 }
 
-func TestChoices(t *testing.T) {
+// TestClientCommands runs each command of paxos-client.sh, by name or by its number in the menu.
+func TestClientCommands(t *testing.T) {
 	t.Parallel()
-	c := cluster(t)
-	leader := leads(t, c)
-	s := script{name: "paxos-client.sh", env: addresses(c)}
+	c := sharedCluster(t)
+	leader := awaitLeader(t, c)
+	s := script{name: "paxos-client.sh", env: clusterEnv(c)}
 	s.run(t, "1").want(t, 0, "client1", "client2")
 	s.run(t, "send", "reported").want(t, 0)
 	s.run(t, "4").want(t, 0, "LEARNER", "applied")
@@ -148,9 +150,9 @@ func TestChoices(t *testing.T) {
 // TestPages reads more values than paxosctl or the menu shows on a page.
 func TestPages(t *testing.T) {
 	t.Parallel()
-	c := cluster(t)
-	s := script{name: "paxos-client.sh", env: addresses(c)}
-	fill(t, c, s, "page", 230)
+	c := sharedCluster(t)
+	s := script{name: "paxos-client.sh", env: clusterEnv(c)}
+	sendValues(t, c, s, "page", 230)
 	all := s.run(t, "read")
 	for i := range 230 {
 		if n := strings.Count(all.out, " page "+strconv.Itoa(i)+"\n"); n != 1 {
@@ -166,8 +168,8 @@ func TestPages(t *testing.T) {
 	}
 }
 
-// fill sends n values for later reads.
-func fill(t *testing.T, c *local.Cluster, s script, name string, n int) {
+// sendValues sends n values, and waits until they can be read.
+func sendValues(t *testing.T, c *local.Cluster, s script, name string, n int) {
 	t.Helper()
 	url := "http://" + c.Of(paxos.ClientRole)[0].Address + "/send"
 	for i := range n {
@@ -178,14 +180,14 @@ func fill(t *testing.T, c *local.Cluster, s script, name string, n int) {
 		_ = response.Body.Close()
 	}
 	last := strings.Fields(s.run(t, "send", "end of "+name).out)[3]
-	read(t, c, strings.TrimSuffix(last, ","))
+	readSlot(t, c, strings.TrimSuffix(last, ","))
 }
 
 func TestMenu(t *testing.T) {
 	t.Parallel()
-	c := cluster(t)
-	s := script{name: "paxos-client.sh", env: addresses(c)}
-	fill(t, c, s, "before the menu", 120) // so that "3" shows one page and prompts
+	c := sharedCluster(t)
+	s := script{name: "paxos-client.sh", env: clusterEnv(c)}
+	sendValues(t, c, s, "before the menu", 120) // so that "3" shows one page and prompts
 	s.stdin = strings.Join([]string{
 		"", "x", "$(touch pwned)", "é", "-1", "99999999999999999999", strings.Repeat("z", 100000), "\x1b[2J", "2 3",
 		"1", "client2", "1", "nobody", "1", "2", "1", "", "1", "a[$(touch pwned)]", "1", "08",
@@ -207,7 +209,7 @@ func TestMenu(t *testing.T) {
 }
 
 func TestMonitorAndResponsesShowValues(t *testing.T) {
-	env := addresses(cluster(t))
+	env := clusterEnv(sharedCluster(t))
 	menu := script{name: "paxos-client.sh", env: env}
 	menu.run(t, "send", "olá \x1b[31m $(id)").want(t, 0)
 	menu.run(t, "put", "shown", strings.Repeat("v", 65)).want(t, 0)
@@ -216,11 +218,11 @@ func TestMonitorAndResponsesShowValues(t *testing.T) {
 	script{name: "monitor.sh", env: env}.run(t, "--no-follow", "--learners").want(t, 0, values...)
 }
 
-// TestAlone runs the scripts with only paxosctl and POSIX tools, and without the features that bash 3.2 is known to
-// lack.
-func TestAlone(t *testing.T) {
+// TestScriptsNeedOnlyPOSIXToolsAndOldBash runs the scripts with only paxosctl and POSIX tools, and without the features
+// that bash 3.2 is known to lack.
+func TestScriptsNeedOnlyPOSIXToolsAndOldBash(t *testing.T) {
 	t.Parallel()
-	s := script{name: "paxos-client.sh", env: addresses(cluster(t))}
+	s := script{name: "paxos-client.sh", env: clusterEnv(sharedCluster(t))}
 	bin := t.TempDir()
 	for tool := range strings.FieldsSeq("paxosctl awk cat grep mktemp od rm sed tail tr") {
 		path, err := exec.LookPath(tool)

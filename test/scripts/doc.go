@@ -1,9 +1,7 @@
-// Package scripts tests the shell scripts of the folder scripts against a real
-// cluster of processes, and against servers that answer what no node would.
-// The scripts' own bats tests (scripts/test) run here too if they need nodes, with
-// the same cluster, where bats is installed; so does shellcheck.
+// Package scripts tests the shell scripts in the folder scripts, against a real cluster of processes and against fake
+// servers that answer as no node would. If bats is installed, it also runs the scripts' own tests (scripts/test), with
+// the same cluster if they need nodes. Likewise it runs shellcheck.
 //
-// The nodes and paxosctl are this test's own program, started again in another role, so
-// that nothing has to be built. What the nodes do is tested in
-// test/integration, not here.
+// The test binary itself acts as the nodes and as paxosctl, so that nothing has to be built. The nodes' behaviour is
+// tested in test/integration, not here.
 package scripts

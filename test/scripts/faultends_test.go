@@ -19,9 +19,9 @@ func TestFaultTestRepairsTheClusterWithoutATerminal(t *testing.T) {
 	t.Parallel()
 	// A child inherits ignored signals, so under nohup the script would never get SIGHUP. Handling the signal here
 	// prevents that.
-	heard := make(chan os.Signal, 1)
-	signal.Notify(heard, syscall.SIGHUP)
-	defer signal.Stop(heard)
+	hangups := make(chan os.Signal, 1)
+	signal.Notify(hangups, syscall.SIGHUP)
+	defer signal.Stop(hangups)
 	for _, end := range []struct {
 		name    string
 		codes   []int
@@ -33,7 +33,7 @@ func TestFaultTestRepairsTheClusterWithoutATerminal(t *testing.T) {
 		{"another Ctrl-C while it is put back", []int{130}, []os.Signal{syscall.SIGINT, syscall.SIGINT}},
 	} {
 		t.Run(end.name, func(t *testing.T) {
-			k := onKubernetes(t, ownCluster(t))
+			k := newFakeKubernetes(t, newPrivateCluster(t))
 			cmd := script{name: "fault-test.sh", env: k.env()}.command(t, "--seconds", "25", "--writers", "2", "quorum")
 			r, w, err := os.Pipe()
 			if err != nil {
@@ -48,10 +48,10 @@ func TestFaultTestRepairsTheClusterWithoutATerminal(t *testing.T) {
 				_ = cmd.Process.Kill()
 				_ = cmd.Wait()
 			}()
-			k.await(t, " scale --replicas=0")
+			k.awaitCall(t, " scale --replicas=0")
 			for i, s := range end.signals {
 				if i > 0 {
-					k.await(t, " scale --replicas=1")
+					k.awaitCall(t, " scale --replicas=1")
 				}
 				if err := cmd.Process.Signal(s); err != nil {
 					t.Error(err)
@@ -68,75 +68,78 @@ func TestFaultTestRepairsTheClusterWithoutATerminal(t *testing.T) {
 			if !slices.Contains(end.codes, cmd.ProcessState.ExitCode()) {
 				t.Errorf("%v, want an exit code of %d", cmd.ProcessState, end.codes)
 			}
-			for name, zero := range k.zero {
+			for name, zero := range k.scaledToZero {
 				if zero {
 					t.Errorf("%s was left at zero", name)
 				}
 			}
-			k.ended(t)
+			k.checkKubectlExited(t)
 		})
 	}
 }
 
-// await waits for a call of kubectl.
-func (k *kubernetes) await(t *testing.T, pattern string) {
+// awaitCall waits until kubectl was called with arguments that match the pattern.
+func (k *fakeKubernetes) awaitCall(t *testing.T, pattern string) {
 	t.Helper()
-	for deadline := time.Now().Add(scriptLimit); !k.called(t, pattern); time.Sleep(5 * time.Millisecond) {
+	for deadline := time.Now().Add(scriptTimeout); !k.wasCalled(t, pattern); time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(deadline) {
-			t.Fatalf("kubectl %s was not called within %v", pattern, scriptLimit)
+			t.Fatalf("kubectl %s was not called within %v", pattern, scriptTimeout)
 		}
 	}
 }
 
-// The script retries scaling a node up until it ends. With --keep it saves the drills' findings, and --check judges
-// them again.
+// The script retries scaling a node up until it exits. With --keep it saves the findings of its drills, and --check
+// evaluates them again.
 func TestFaultTestRetriesScalingAndKeepsItsResults(t *testing.T) {
 	t.Parallel()
-	c := ownCluster(t)
-	k := onKubernetes(t, c)
-	k.refuse["acceptor1"] = 3
+	c := newPrivateCluster(t)
+	k := newFakeKubernetes(t, c)
+	k.scaleUpFailures["acceptor1"] = 3
 	dir := filepath.Join(t.TempDir(), "kept")
 	s := script{name: "fault-test.sh", env: k.env()}
 	s.run(t, "--seconds", "1", "--writers", "2", "--keep", dir, "acceptor").want(t, 1, "acceptor1 could not be scaled back", "acceptor: FAILED in ", "VERDICT: FAIL: 0 things are wrong with the history, 2 with the drills")
-	if k.zero["acceptor1"] || k.refuse["acceptor1"] != 0 {
+	if k.scaledToZero["acceptor1"] || k.scaleUpFailures["acceptor1"] != 0 {
 		t.Error("acceptor1 was left at zero")
 	}
-	leads(t, c)
+	awaitLeader(t, c)
 	check := s.run(t, "--check", dir)
 	check.want(t, 1, "  acceptor: FAILED: kubectl refused", "  -: FAILED: not everything could be scaled back", "VERDICT: FAIL: 0 things are wrong with the history, 2 with the drills")
-	k.ended(t)
+	k.checkKubectlExited(t)
 }
 
 // The script must ask for confirmation before it breaks a cluster that may be somebody else's.
 func TestFaultTestAsksBeforeItBreaksAForeignCluster(t *testing.T) {
 	t.Parallel()
-	c := ownCluster(t)
-	k := onKubernetes(t, c)
-	k.name = "prod"
+	c := newPrivateCluster(t)
+	k := newFakeKubernetes(t, c)
+	k.contextName = "prod"
 	s := script{name: "fault-test.sh", env: k.env("PAXOS_CONTEXT=prod")}
 	s.run(t, "leader").want(t, 2, "prod is not a local kind or minikube cluster", "--yes")
 	if _, err := exec.LookPath("script"); err == nil {
-		path, err := filepath.Abs(filepath.Join(folder, s.name))
+		path, err := filepath.Abs(filepath.Join(scriptsDir, s.name))
 		if err != nil {
 			t.Fatal(err)
 		}
 		for answer, code := range map[string]int{"n\n": 5, "\n": 5, "sim\n": 5, "\x04": 5, "y\n": 0} {
 			cmd := s.command(t)
-			asked := exec.CommandContext(t.Context(), "script", "-qec", path+" --seconds 1 --writers 2 leader", "/dev/null")
-			asked.Env, asked.Dir, asked.Stdin = cmd.Env, cmd.Dir, strings.NewReader(answer)
-			out, _ := asked.CombinedOutput()
-			if got := asked.ProcessState.ExitCode(); got != code || !strings.Contains(string(out), "namespace paxos of the context prod") || strings.Contains(string(out), "Nothing was broken.") == (code == 0) {
+			interactive := exec.CommandContext(t.Context(), "script", "-qec",
+				path+" --seconds 1 --writers 2 leader", "/dev/null")
+			interactive.Env, interactive.Dir, interactive.Stdin = cmd.Env, cmd.Dir, strings.NewReader(answer)
+			out, _ := interactive.CombinedOutput()
+			if got := interactive.ProcessState.ExitCode(); got != code ||
+				!strings.Contains(string(out), "namespace paxos of the context prod") ||
+				strings.Contains(string(out), "Nothing was broken.") == (code == 0) {
 				t.Errorf("%q: exit code %d, want %d: %s", answer, got, code, out)
 			}
-			if code != 0 && k.called(t, "delete pod") {
+			if code != 0 && k.wasCalled(t, "delete pod") {
 				t.Fatalf("%q: something was broken", answer)
 			}
 			k.calls = nil
 		}
 	}
-	if k.called(t, " scale ") {
+	if k.wasCalled(t, " scale ") {
 		t.Error("something was scaled")
 	}
 	s.run(t, "--yes", "--seconds", "1", "--writers", "2", "leader").want(t, 0, "VERDICT: PASS")
-	k.ended(t)
+	k.checkKubectlExited(t)
 }

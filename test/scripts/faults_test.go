@@ -20,11 +20,11 @@ import (
 // menu offers to settle the outcome.
 func TestNoQuorum(t *testing.T) {
 	t.Parallel()
-	c := ownCluster(t)
+	c := newPrivateCluster(t)
 	if err := c.Kill("acceptor1", "acceptor2"); err != nil {
 		t.Fatal(err)
 	}
-	s := script{name: "paxos-client.sh", env: addresses(c)}
+	s := script{name: "paxos-client.sh", env: clusterEnv(c)}
 	got := s.run(t, "--key", "torn", "--timeout", "1", "send", "torn")
 	if got.code != 5 && got.code != 6 {
 		t.Errorf("%+v", got)
@@ -37,7 +37,7 @@ func TestNoQuorum(t *testing.T) {
 	if err := c.Start("acceptor1", "acceptor2"); err != nil {
 		t.Fatal(err)
 	}
-	leads(t, c)
+	awaitLeader(t, c)
 	s.run(t, "--key", "torn", "--timeout", "10", "send", "torn").want(t, 0, "Applied at slot")
 	all := s.run(t, "read")
 	if n := strings.Count(all.out, " torn\n"); n != 1 {
@@ -50,8 +50,8 @@ func TestNoQuorum(t *testing.T) {
 
 func TestMonitorRoles(t *testing.T) {
 	t.Parallel()
-	c := ownCluster(t)
-	// Each value takes a slot of its own, so that the nodes remember thousands of events.
+	c := newPrivateCluster(t)
+	// Each value takes a slot of its own, so that the nodes record thousands of events.
 	users, err := client.New([]string{c.Of(paxos.ClientRole)[0].Address})
 	testutil.Must(t, err)
 	defer users.Close()
@@ -59,7 +59,7 @@ func TestMonitorRoles(t *testing.T) {
 		_, err := users.Send(t.Context(), "watched")
 		testutil.Must(t, err)
 	}
-	s := script{name: "monitor.sh", env: addresses(c)}
+	s := script{name: "monitor.sh", env: clusterEnv(c)}
 	all := s.run(t, "--no-follow", "--last", "9999")
 	all.want(t, 0, " accept ", " accepted ", " learn ", " chosen ", " applied ", "elected")
 	if n := strings.Count(all.out, "\n"); n < 2000 {
@@ -88,19 +88,19 @@ func TestMonitorRoles(t *testing.T) {
 	s.run(t, "--help").want(t, 0, "prepare,promise")
 }
 
-// watch is a running monitor and the lines that it has printed.
-type watch struct {
-	t     *testing.T
-	cmd   *exec.Cmd
-	mu    sync.Mutex
-	lines []string
-	news  chan struct{} // signals new lines
-	ended chan struct{}
+// monitorProcess is a running monitor and the lines that it has printed.
+type monitorProcess struct {
+	t       *testing.T
+	cmd     *exec.Cmd
+	mu      sync.Mutex
+	lines   []string
+	changed chan struct{} // signals new lines
+	ended   chan struct{}
 }
 
-func follow(t *testing.T, env []string, args ...string) *watch {
+func startMonitor(t *testing.T, env []string, args ...string) *monitorProcess {
 	t.Helper()
-	w := &watch{t: t, news: make(chan struct{}, 1), ended: make(chan struct{})}
+	w := &monitorProcess{t: t, changed: make(chan struct{}, 1), ended: make(chan struct{})}
 	w.cmd = script{name: "monitor.sh", env: env}.command(t, args...)
 	out, err := w.cmd.StdoutPipe()
 	if err != nil {
@@ -117,7 +117,7 @@ func follow(t *testing.T, env []string, args ...string) *watch {
 			w.lines = append(w.lines, s.Text())
 			w.mu.Unlock()
 			select {
-			case w.news <- struct{}{}:
+			case w.changed <- struct{}{}:
 			default:
 			}
 		}
@@ -126,7 +126,7 @@ func follow(t *testing.T, env []string, args ...string) *watch {
 }
 
 // count returns the number of lines that contain all these words.
-func (w *watch) count(words ...string) (n int) {
+func (w *monitorProcess) count(words ...string) (n int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 next:
@@ -141,12 +141,12 @@ next:
 	return n
 }
 
-func (w *watch) await(words ...string) {
+func (w *monitorProcess) await(words ...string) {
 	w.t.Helper()
 	deadline := time.After(testutil.Patience)
 	for w.count(words...) == 0 {
 		select {
-		case <-w.news:
+		case <-w.changed:
 		case <-w.ended:
 			w.t.Fatalf("the monitor ended before a line had %q:\n%s", words, w.text())
 		case <-deadline:
@@ -155,7 +155,7 @@ func (w *watch) await(words ...string) {
 	}
 }
 
-func (w *watch) text() string {
+func (w *monitorProcess) text() string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return strings.Join(w.lines, "\n")
@@ -165,15 +165,15 @@ func (w *watch) text() string {
 // with a slow disk may really vote twice for a slot.
 func TestMonitorFollows(t *testing.T) {
 	t.Parallel()
-	c := ownCluster(t)
-	client := script{name: "paxos-client.sh", env: addresses(c)}
+	c := newPrivateCluster(t)
+	client := script{name: "paxos-client.sh", env: clusterEnv(c)}
 	send := func(value string) string {
 		t.Helper()
 		got := client.run(t, "--timeout", "10", "send", value)
 		got.want(t, 0)
 		return "slot=" + strings.TrimSuffix(strings.Fields(got.out)[3], ",") + " "
 	}
-	w := follow(t, addresses(c), "--interval", "0.2", "--acceptors", "--learners", "--last", "1")
+	w := startMonitor(t, clusterEnv(c), "--interval", "0.2", "--acceptors", "--learners", "--last", "1")
 	w.await(" acceptor1 ")
 	slots := []string{send("a"), send("b"), send("c")}
 	w.await("acceptor1", " accepted ", slots[2])
@@ -186,7 +186,7 @@ func TestMonitorFollows(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.await("acceptor1 has restarted")
-	leads(t, c)
+	awaitLeader(t, c)
 	slots = append(slots, send("e"), send("f"))
 	w.await("acceptor1", " accepted ", slots[5])
 	w.await("learner1", " applied ", slots[5])
@@ -206,11 +206,11 @@ func TestMonitorFollows(t *testing.T) {
 	if n := w.count("does not answer"); n != 1 {
 		t.Errorf("does not answer: said %d times", n)
 	}
-	interrupt(t, w)
+	interruptMonitor(t, w)
 }
 
-// interrupt ends a monitor as Ctrl-C does.
-func interrupt(t *testing.T, w *watch) {
+// interruptMonitor ends a monitor as Ctrl-C does.
+func interruptMonitor(t *testing.T, w *monitorProcess) {
 	t.Helper()
 	began := time.Now()
 	if err := w.cmd.Process.Signal(syscall.SIGINT); err != nil {

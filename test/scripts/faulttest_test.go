@@ -14,12 +14,12 @@ import (
 	"paxos/paxos"
 )
 
-// TestFaultTest runs the drills against the fake Kubernetes. It then removes an acknowledged write from the saved
-// results, and checks them again.
+// TestFaultTest runs the drills of scripts/fault-test.sh against the fake Kubernetes. It then removes an acknowledged
+// write from the saved results, and --check must detect that.
 func TestFaultTest(t *testing.T) {
 	t.Parallel()
-	c := ownCluster(t)
-	k := onKubernetes(t, c)
+	c := newPrivateCluster(t)
+	k := newFakeKubernetes(t, c)
 	dir := filepath.Join(t.TempDir(), "kept")
 	s := script{name: "fault-test.sh", env: k.env()}
 	got := s.run(t, "--seconds", "1", "--keep", dir)
@@ -32,11 +32,11 @@ func TestFaultTest(t *testing.T) {
 			t.Errorf("no bound like %s", bound)
 		}
 	}
-	k.ended(t)
-	if len(k.zero) == 0 {
+	k.checkKubectlExited(t)
+	if len(k.scaledToZero) == 0 {
 		t.Error("nothing was scaled")
 	}
-	for name, zero := range k.zero {
+	for name, zero := range k.scaledToZero {
 		if zero {
 			t.Errorf("%s was left at zero", name)
 		}
@@ -46,7 +46,7 @@ func TestFaultTest(t *testing.T) {
 	s.run(t, "--check", dir, "--lang", "pt").want(t, 0, "VERDICT: PASS: ", "escritas confirmadas")
 	s.run(t, "--keep", dir).want(t, 2, "holds an earlier run")
 	// Edit the results as a user would: remove one line from one learner's log.
-	history := lines(t, filepath.Join(dir, "history"))
+	history := readLines(t, filepath.Join(dir, "history"))
 	acknowledged := regexp.MustCompile(`^1\t(fault-[0-9a-f]+-1-[0-9]+)\t.*\tapplied\t`)
 	var value string
 	for _, line := range history {
@@ -56,7 +56,7 @@ func TestFaultTest(t *testing.T) {
 	}
 	log := filepath.Join(dir, "log.learner2")
 	var kept []string
-	for _, line := range lines(t, log) {
+	for _, line := range readLines(t, log) {
 		if !strings.HasSuffix(line, "\t"+value) {
 			kept = append(kept, line)
 		}
@@ -67,7 +67,7 @@ func TestFaultTest(t *testing.T) {
 	s.run(t, "--check", dir).want(t, 1, "LOST: "+value, "LEARNERS DIFFER", "VERDICT: FAIL: ")
 }
 
-func lines(t *testing.T, name string) []string {
+func readLines(t *testing.T, name string) []string {
 	t.Helper()
 	b, err := os.ReadFile(name)
 	if err != nil {
@@ -79,26 +79,26 @@ func lines(t *testing.T, name string) []string {
 // The script must detect each violation that the fake Kubernetes causes during a drill.
 func TestFaultTestSeesFaults(t *testing.T) {
 	t.Parallel()
-	c := ownCluster(t)
-	k := onKubernetes(t, c)
+	c := newPrivateCluster(t)
+	k := newFakeKubernetes(t, c)
 	s := script{name: "fault-test.sh", env: k.env()}
-	k.also = map[paxos.NodeID]paxos.NodeID{"acceptor1": "acceptor2"}
+	k.linkedNodes = map[paxos.NodeID]paxos.NodeID{"acceptor1": "acceptor2"}
 	got := s.run(t, "--seconds", "2", "--writers", "2", "acceptor")
 	got.want(t, 1, " writes did not succeed", "acceptor: FAILED in ",
 		"VERDICT: FAIL: 0 things are wrong with the history, 1 with the drills")
-	// Now the majority keeps running, and so acknowledges writes. Pods also restart.
-	k.also, k.restless = nil, true
-	k.stay = true
+	// Now nodes keep running when scaled to zero, so writes succeed during the quorum drill. Pods also restart.
+	k.linkedNodes, k.restartsPods = nil, true
+	k.ignoresScaling = true
 	s.run(t, "--seconds", "1", "--writers", "2", "quorum").want(t, 1, "acknowledged without a quorum", "was restarted", "quorum: FAILED in ", "VERDICT: FAIL: 0 things")
-	k.ended(t)
+	k.checkKubectlExited(t)
 }
 
 // The script refuses to break a cluster that is already degraded. It repairs a cluster that a drill has broken, however
 // the script ends.
 func TestFaultTestRefuses(t *testing.T) {
 	t.Parallel()
-	c := ownCluster(t)
-	k := onKubernetes(t, c)
+	c := newPrivateCluster(t)
+	k := newFakeKubernetes(t, c)
 	s := script{name: "fault-test.sh", env: k.env()}
 	s.run(t, "--help").want(t, 0, "VERDICT: FAIL")
 	for _, bad := range [][]string{{"nonsense"}, {"--seconds", "x"}, {"--writers", "0"}, {"--keep", ""}, {"--check", "/nonexistent"}, {"--what"}} {
@@ -106,20 +106,20 @@ func TestFaultTestRefuses(t *testing.T) {
 	}
 	s.run(t, "--context", "nowhere").want(t, 5, "nowhere")
 	s.run(t, "--check", t.TempDir()).want(t, 1, "cannot check", "VERDICT: FAIL")
-	k.zero["learner1"] = true
+	k.scaledToZero["learner1"] = true
 	s.run(t).want(t, 5, "Nothing was broken", "learner1: its Deployment has 0 replicas")
-	k.zero["learner1"] = false
-	if k.called(t, "scale") {
+	k.scaledToZero["learner1"] = false
+	if k.wasCalled(t, "scale") {
 		t.Error("something was scaled")
 	}
-	leads(t, c)
+	awaitLeader(t, c)
 	cmd := s.command(t, "--seconds", "25", "--writers", "2", "acceptor")
 	var out strings.Builder
 	cmd.Stdout, cmd.Stderr = &out, &out
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	k.await(t, "scale --replicas=0")
+	k.awaitCall(t, "scale --replicas=0")
 	if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
@@ -127,8 +127,8 @@ func TestFaultTestRefuses(t *testing.T) {
 	if exit, ok := err.(*exec.ExitError); !ok || exit.ExitCode() != 143 {
 		t.Errorf("%v: %s", err, out.String())
 	}
-	if !k.called(t, "scale --replicas=1 deployment/acceptor1") || k.zero["acceptor1"] {
+	if !k.wasCalled(t, "scale --replicas=1 deployment/acceptor1") || k.scaledToZero["acceptor1"] {
 		t.Errorf("acceptor1 was not put back: %s", out.String())
 	}
-	k.ended(t)
+	k.checkKubectlExited(t)
 }

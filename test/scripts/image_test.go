@@ -26,13 +26,13 @@ func TestTheImageBuildsFromItsContext(t *testing.T) {
 	run := exec.Command("sh", "-c", "mkdir -p "+out+"/usr/local/bin && "+build)
 	run.Dir = context
 	run.Env = append(os.Environ(), "VERSION=v1-from-context", "COMMIT=0123abcd")
-	if said, err := run.CombinedOutput(); err != nil {
-		t.Fatalf("%s: %v\n%s", build, err, said)
+	if output, err := run.CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v\n%s", build, err, output)
 	}
 	for _, program := range []string{"proposer", "acceptor", "learner", "client", "paxosctl", "kubectl-paxos"} {
-		said, err := exec.Command(filepath.Join(out, "usr/local/bin", program), "--version").CombinedOutput()
-		if err != nil || !strings.Contains(string(said), "v1-from-context") {
-			t.Errorf("%s --version: %v\n%s", program, err, said)
+		output, err := exec.Command(filepath.Join(out, "usr/local/bin", program), "--version").CombinedOutput()
+		if err != nil || !strings.Contains(string(output), "v1-from-context") {
+			t.Errorf("%s --version: %v\n%s", program, err, output)
 		}
 	}
 }
@@ -43,12 +43,12 @@ func TestDockerContextMatchesTheImportGraph(t *testing.T) {
 	t.Parallel()
 	list := exec.Command("go", "list", "-deps", "-f", "{{if .Module}}{{if .Module.Main}}{{.ImportPath}}{{end}}{{end}}", "./cmd/node", "./cmd/paxosctl")
 	list.Dir, list.Stderr = repository, os.Stderr
-	said, err := list.Output()
+	output, err := list.Output()
 	if err != nil {
 		t.Fatal(err)
 	}
 	want := []string{"go.mod", "go.sum"}
-	for imported := range strings.FieldsSeq(string(said)) {
+	for imported := range strings.FieldsSeq(string(output)) {
 		_, inside, _ := strings.Cut(imported, "/")
 		directory, _, _ := strings.Cut(inside, "/")
 		want = append(want, directory)
@@ -99,15 +99,15 @@ func readIgnored(t *testing.T) []string {
 	return patterns
 }
 
-// inContext reports whether a Docker engine gets the file: the last pattern that
-// matches it, or a directory above it, decides.
+// inContext reports whether a Docker engine gets the file. The last pattern that matches the file, or a directory above
+// it, decides.
 func inContext(patterns []string, name string) bool {
 	in := true
 	for _, pattern := range patterns {
-		pattern, back := strings.CutPrefix(pattern, "!")
+		pattern, negated := strings.CutPrefix(pattern, "!")
 		expression := strings.NewReplacer(`\*\*/`, `(.*/)?`, `\*`, `[^/]*`).Replace(regexp.QuoteMeta(pattern))
 		if regexp.MustCompile("^" + expression + "(/.*)?$").MatchString(name) {
-			in = back
+			in = negated
 		}
 	}
 	return in

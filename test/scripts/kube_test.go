@@ -20,32 +20,32 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// kubernetes fakes Kubernetes around a local cluster. Its kubectl lists, scales and deletes the cluster's nodes, and
-// its paxosctl maps the context to that cluster. internal/ctl tests how paxosctl uses an API server, and test/e2e uses
-// real Kubernetes.
-type kubernetes struct {
+// fakeKubernetes fakes Kubernetes around a local cluster. Its kubectl lists, scales and deletes the cluster's nodes,
+// and its paxosctl maps the context to that cluster. internal/ctl tests how paxosctl uses an API server, and test/e2e
+// uses real Kubernetes.
+type fakeKubernetes struct {
 	*httptest.Server
-	t     *testing.T
-	nodes *local.Cluster
-	bin   string // a directory with a kubectl and a paxosctl
-	name  string // the name of its context
+	t           *testing.T
+	nodes       *local.Cluster
+	bin         string // a directory with a kubectl and a paxosctl
+	contextName string // the name of its context
 
-	mu       sync.Mutex
-	zero     map[string]bool
-	unready  map[string]bool
-	run      map[string]int                // how many pods a node had, for their names
-	refuse   map[string]int                // how many more times scaling a node up fails
-	also     map[paxos.NodeID]paxos.NodeID // a second node that stops and starts with each key
-	restless bool                          // whether pods are restarted with every scaling
-	restarts int
-	stay     bool // whether nodes keep running when they are scaled to zero
-	calls    []string
+	mu              sync.Mutex
+	scaledToZero    map[string]bool
+	unready         map[string]bool
+	podGeneration   map[string]int                // counts each node's pods, for their names
+	scaleUpFailures map[string]int                // how many more times scaling a node up fails
+	linkedNodes     map[paxos.NodeID]paxos.NodeID // a second node that is scaled along with each node
+	restartsPods    bool                          // whether pods are restarted with every scaling
+	restarts        int
+	ignoresScaling  bool // whether nodes keep running when they are scaled to zero
+	calls           []string
 }
 
-func onKubernetes(t *testing.T, c *local.Cluster) *kubernetes {
+func newFakeKubernetes(t *testing.T, c *local.Cluster) *fakeKubernetes {
 	t.Helper()
-	k := &kubernetes{t: t, nodes: c, bin: t.TempDir(), name: "kind-paxos", zero: map[string]bool{},
-		unready: map[string]bool{}, run: map[string]int{}, refuse: map[string]int{}}
+	k := &fakeKubernetes{t: t, nodes: c, bin: t.TempDir(), contextName: "kind-paxos", scaledToZero: map[string]bool{},
+		unready: map[string]bool{}, podGeneration: map[string]int{}, scaleUpFailures: map[string]int{}}
 	mux := http.NewServeMux()
 	mux.HandleFunc("/kubectl", k.kubectl)
 	k.Server = httptest.NewServer(mux)
@@ -66,11 +66,11 @@ func onKubernetes(t *testing.T, c *local.Cluster) *kubernetes {
 }
 
 // env returns the environment that makes the scripts use k: PATH, and the variables in more.
-func (k *kubernetes) env(more ...string) []string {
+func (k *fakeKubernetes) env(more ...string) []string {
 	return append([]string{"PATH=" + k.bin + ":" + os.Getenv("PATH")}, more...)
 }
 
-func (k *kubernetes) kubectl(w http.ResponseWriter, r *http.Request) {
+func (k *fakeKubernetes) kubectl(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
 		k.t.Error(err)
@@ -80,7 +80,7 @@ func (k *kubernetes) kubectl(w http.ResponseWriter, r *http.Request) {
 	defer k.mu.Unlock()
 	k.calls = append(k.calls, strings.ReplaceAll(line, "\n", " "))
 	if strings.HasPrefix(line, "config\nget-contexts") {
-		_, _ = io.WriteString(w, "kind-other\n"+k.name)
+		_, _ = io.WriteString(w, "kind-other\n"+k.contextName)
 		return
 	}
 	if strings.HasPrefix(line, "config\nview") {
@@ -88,7 +88,7 @@ func (k *kubernetes) kubectl(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	args := strings.Split(line, "\n")
-	if len(args) < 2 || args[0] != "--context" || args[1] != k.name {
+	if len(args) < 2 || args[0] != "--context" || args[1] != k.contextName {
 		k.t.Errorf("kubectl without our context: %q", args)
 	}
 	if !strings.Contains(line, "\n--namespace\npaxos\n") && !slices.Contains(args, "/readyz") {
@@ -117,26 +117,28 @@ func (k *kubernetes) kubectl(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusInternalServerError)
 }
 
-func (k *kubernetes) replicas(name string) int {
-	if k.zero[name] {
+func (k *fakeKubernetes) replicas(name string) int {
+	if k.scaledToZero[name] {
 		return 0
 	}
 	return 1
 }
 
-func (k *kubernetes) pod(name string) string { return fmt.Sprintf("%s-abc-%d", name, k.run[name]) }
+func (k *fakeKubernetes) pod(name string) string {
+	return fmt.Sprintf("%s-abc-%d", name, k.podGeneration[name])
+}
 
-func (k *kubernetes) deployments(w http.ResponseWriter, _ []string) {
+func (k *fakeKubernetes) deployments(w http.ResponseWriter, _ []string) {
 	for _, n := range k.nodes.Nodes() {
 		_, _ = fmt.Fprintf(w, "%s %d\n", n.ID, k.replicas(string(n.ID)))
 	}
 }
 
-func (k *kubernetes) pods(w http.ResponseWriter, args []string) {
+func (k *fakeKubernetes) pods(w http.ResponseWriter, args []string) {
 	logs := !strings.Contains(args[len(args)-1], "Ready")
 	for _, n := range k.nodes.Nodes() {
 		switch name := string(n.ID); {
-		case k.zero[name]:
+		case k.scaledToZero[name]:
 		case logs:
 			if strings.Contains(strings.Join(args, " "), string(n.Role)) {
 				_, _ = fmt.Fprintf(w, "%s 0\n", k.pod(name))
@@ -148,11 +150,11 @@ func (k *kubernetes) pods(w http.ResponseWriter, args []string) {
 	}
 }
 
-func (k *kubernetes) scale(w http.ResponseWriter, args []string) {
+func (k *fakeKubernetes) scale(w http.ResponseWriter, args []string) {
 	var names []paxos.NodeID
-	for name, times := range k.refuse {
+	for name, times := range k.scaleUpFailures {
 		if times > 0 && slices.Contains(args, "deployment/"+name) && slices.Contains(args, "--replicas=1") {
-			k.refuse[name]--
+			k.scaleUpFailures[name]--
 			w.WriteHeader(http.StatusInternalServerError)
 			return
 		}
@@ -160,21 +162,21 @@ func (k *kubernetes) scale(w http.ResponseWriter, args []string) {
 	for _, a := range args {
 		if name, ok := strings.CutPrefix(a, "deployment/"); ok {
 			names = append(names, paxos.NodeID(name))
-			k.run[name]++
-			k.zero[name] = slices.Contains(args, "--replicas=0")
-			if other, ok := k.also[paxos.NodeID(name)]; ok {
+			k.podGeneration[name]++
+			k.scaledToZero[name] = slices.Contains(args, "--replicas=0")
+			if other, ok := k.linkedNodes[paxos.NodeID(name)]; ok {
 				names = append(names, other)
 			}
 		}
 	}
-	if k.restless {
+	if k.restartsPods {
 		k.restarts++
 	}
 	act := k.nodes.Start
 	if slices.Contains(args, "--replicas=0") {
 		act = k.nodes.Kill
 	}
-	if k.stay {
+	if k.ignoresScaling {
 		return
 	}
 	if err := act(names...); err != nil {
@@ -182,14 +184,14 @@ func (k *kubernetes) scale(w http.ResponseWriter, args []string) {
 	}
 }
 
-func (k *kubernetes) delete(_ http.ResponseWriter, args []string) {
+func (k *fakeKubernetes) delete(_ http.ResponseWriter, args []string) {
 	pod := args[slices.Index(args, "pod")+1]
 	name, _, _ := strings.Cut(pod, "-")
 	if pod != k.pod(name) {
 		k.t.Errorf("no pod %s", pod)
 		return
 	}
-	k.run[name]++
+	k.podGeneration[name]++
 	if err := k.nodes.Kill(paxos.NodeID(name)); err != nil {
 		k.t.Error(err)
 	}
@@ -198,13 +200,13 @@ func (k *kubernetes) delete(_ http.ResponseWriter, args []string) {
 	}
 }
 
-func (k *kubernetes) logs(w http.ResponseWriter, args []string) {
+func (k *fakeKubernetes) logs(w http.ResponseWriter, args []string) {
 	pod := args[len(args)-1]
 	_, _ = fmt.Fprintf(w, "[pod/%s/acceptor] 2026-01-02T03:04:05.6Z level=info msg=\"\x1b[31mlog of %s\"", pod, pod)
 }
 
-// ended checks that every kubectl that was started has exited.
-func (k *kubernetes) ended(t *testing.T) {
+// checkKubectlExited checks that every kubectl that was started has exited.
+func (k *fakeKubernetes) checkKubectlExited(t *testing.T) {
 	t.Helper()
 	b, err := os.ReadFile(filepath.Join(k.bin, "pids"))
 	if err != nil {
@@ -218,7 +220,7 @@ func (k *kubernetes) ended(t *testing.T) {
 	}
 }
 
-func (k *kubernetes) called(t *testing.T, pattern string) bool {
+func (k *fakeKubernetes) wasCalled(t *testing.T, pattern string) bool {
 	t.Helper()
 	k.mu.Lock()
 	defer k.mu.Unlock()

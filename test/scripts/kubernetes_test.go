@@ -15,8 +15,8 @@ import (
 
 func TestKubernetesOrAddresses(t *testing.T) {
 	t.Parallel()
-	c := cluster(t)
-	k := onKubernetes(t, c)
+	c := sharedCluster(t)
+	k := newFakeKubernetes(t, c)
 	kube, other := "Kubernetes: context kind-paxos", "client2"
 	data, endpoints := "PAXOS_DATA="+c.Dir(), "PAXOS_ENDPOINTS="+c.Of(paxos.ClientRole)[0].Address
 	for _, c := range []struct {
@@ -29,9 +29,9 @@ func TestKubernetesOrAddresses(t *testing.T) {
 		{[]string{data}, nil, 0, other},
 		{[]string{data, "PAXOS_CONTEXT=kind-paxos"}, nil, 2, "cannot be combined"},
 		{[]string{endpoints, "PAXOS_CONTEXT=kind-paxos"}, nil, 0, other},
-		{append(addresses(c), "PAXOS_CONTEXT=kind-paxos"), nil, 0, other},
-		{addresses(c), []string{"--kube"}, 0, kube},
-		{addresses(c), []string{"--via", "forward"}, 0, kube},
+		{append(clusterEnv(c), "PAXOS_CONTEXT=kind-paxos"), nil, 0, other},
+		{clusterEnv(c), []string{"--kube"}, 0, kube},
+		{clusterEnv(c), []string{"--via", "forward"}, 0, kube},
 		{[]string{data + "x"}, nil, 3, "there is no local cluster in"},
 		{[]string{"PAXOS_ENDPOINTS="}, nil, 2, "PAXOS_ENDPOINTS is empty"},
 		{[]string{"PAXOS_ENDPOINT=x"}, nil, 2, "may name another cluster"},
@@ -56,7 +56,7 @@ func TestKubernetesOrAddresses(t *testing.T) {
 // The monitor prints the events, and then the pods' own logs.
 func TestMonitorOnKubernetes(t *testing.T) {
 	t.Parallel()
-	k := onKubernetes(t, cluster(t))
+	k := newFakeKubernetes(t, sharedCluster(t))
 	got := script{name: "monitor.sh", env: k.env()}.run(t, "--kubectl-logs", "--no-follow", "--acceptors")
 	got.want(t, 0, " accepted ")
 	for i := 1; i <= 3; i++ {
@@ -70,7 +70,7 @@ func TestMonitorOnKubernetes(t *testing.T) {
 // The monitor also follows a pod that replaces another.
 func TestMonitorFollowsAReplacementPod(t *testing.T) {
 	t.Parallel()
-	k := onKubernetes(t, cluster(t))
+	k := newFakeKubernetes(t, sharedCluster(t))
 	cmd := script{name: "monitor.sh", env: k.env()}.
 		command(t, "--kubectl-logs", "--acceptors", "--interval", "0.2", "--last", "0")
 	pipe, err := cmd.StdoutPipe()
@@ -86,7 +86,7 @@ func TestMonitorFollowsAReplacementPod(t *testing.T) {
 			seen[fields[1]]++
 		}
 		k.mu.Lock()
-		k.run["acceptor1"] = 1 // from the first line on
+		k.podGeneration["acceptor1"] = 1 // replace the pod once output has begun
 		k.mu.Unlock()
 		if seen["acceptor1-abc-1"] > 0 {
 			break
@@ -102,5 +102,5 @@ func TestMonitorFollowsAReplacementPod(t *testing.T) {
 	if err := cmd.Wait(); cmd.ProcessState.ExitCode() != 143 {
 		t.Errorf("%v", err)
 	}
-	k.ended(t)
+	k.checkKubectlExited(t)
 }

@@ -27,7 +27,7 @@ import (
 
 const (
 	repository = "../.."
-	folder     = repository + "/scripts"
+	scriptsDir = repository + "/scripts"
 )
 
 // TestMain is also the main of the nodes, and of the paxosctl that the scripts find in the PATH.
@@ -45,12 +45,12 @@ func TestMain(m *testing.M) {
 	if signal.Ignored(os.Interrupt) {
 		signal.Notify(make(chan os.Signal, 1), os.Interrupt)
 	}
-	// No test may find a kind cluster or a minikube that happens to be there.
-	absent, err := filepath.Abs(filepath.Join(folder, "test", "absent"))
-	self, noSelf := os.Executable()
-	bin, noBin := os.MkdirTemp("", "paxos-scripts-")
+	// The stubs in scripts/test/absent hide any kind cluster or minikube on this host from the tests.
+	absent, err := filepath.Abs(filepath.Join(scriptsDir, "test", "absent"))
+	self, selfErr := os.Executable()
+	bin, binErr := os.MkdirTemp("", "paxos-scripts-")
 	paxosctl = filepath.Join(bin, "paxosctl")
-	if err := errors.Join(err, noSelf, noBin, os.Symlink(self, paxosctl),
+	if err := errors.Join(err, selfErr, binErr, os.Symlink(self, paxosctl),
 		os.Setenv("PATH", absent+":"+bin+":"+os.Getenv("PATH"))); err != nil {
 		panic(err)
 	}
@@ -73,8 +73,8 @@ var shared struct {
 	release func() error // releases its ports
 }
 
-// cluster returns the shared cluster. The first caller starts it.
-func cluster(t *testing.T) *local.Cluster {
+// sharedCluster returns the shared cluster. The first caller starts it.
+func sharedCluster(t *testing.T) *local.Cluster {
 	t.Helper()
 	shared.Lock()
 	defer shared.Unlock()
@@ -97,8 +97,8 @@ func stopSharedCluster() (err error) {
 	return errors.Join(err, os.RemoveAll(shared.dir))
 }
 
-// ownCluster starts a cluster for a test that stops nodes.
-func ownCluster(t *testing.T) *local.Cluster {
+// newPrivateCluster starts a cluster for a test that stops nodes.
+func newPrivateCluster(t *testing.T) *local.Cluster {
 	t.Helper()
 	c := startCluster(t, t.TempDir(), ports.Offset(t))
 	t.Cleanup(func() { testutil.Must(t, c.Kill()) })
@@ -108,7 +108,7 @@ func ownCluster(t *testing.T) *local.Cluster {
 // startCluster starts ten nodes and waits for a leader. The nodes end with this process at the latest.
 func startCluster(t *testing.T, dir string, offset int) *local.Cluster {
 	t.Helper()
-	needBash(t)
+	skipWithoutBash(t)
 	program, err := os.Executable()
 	testutil.Must(t, err)
 	c, err := local.New(local.Options{Dir: dir, Program: []string{program, "node"}, Attached: true, PortOffset: offset,
@@ -119,13 +119,13 @@ func startCluster(t *testing.T, dir string, offset int) *local.Cluster {
 	defer cancel()
 	_, err = c.Initialise(ctx, nil)
 	testutil.Must(t, err)
-	leads(t, c)
+	awaitLeader(t, c)
 	c.WaitVersion(t.Context())
 	return c
 }
 
-// leads waits for a leader, and returns its id.
-func leads(t *testing.T, c *local.Cluster) paxos.NodeID {
+// awaitLeader waits for a leader, and returns its id.
+func awaitLeader(t *testing.T, c *local.Cluster) paxos.NodeID {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), testutil.Patience)
 	defer cancel()
@@ -136,15 +136,15 @@ func leads(t *testing.T, c *local.Cluster) paxos.NodeID {
 	return leader
 }
 
-func needBash(t *testing.T) {
+func skipWithoutBash(t *testing.T) {
 	t.Helper()
 	if err := exec.Command("bash", "-c", "((BASH_VERSINFO[0] * 100 + BASH_VERSINFO[1] >= 404)) && command -v curl").Run(); err != nil {
 		t.Skip("the scripts need bash 4.4 and curl")
 	}
 }
 
-// addresses returns the environment that points the scripts to a cluster.
-func addresses(c *local.Cluster) []string {
+// clusterEnv returns the environment that points the scripts to a cluster.
+func clusterEnv(c *local.Cluster) []string {
 	var list []string
 	for _, n := range c.Of(paxos.ClientRole) {
 		list = append(list, string(n.ID)+"="+n.Address)
@@ -152,14 +152,14 @@ func addresses(c *local.Cluster) []string {
 	return []string{"PAXOS_CLIENT_ADDRESSES=" + strings.Join(list, " ")}
 }
 
-// ran is the exit code and the output of a script.
-type ran struct {
+// scriptResult is the exit code and the output of a script.
+type scriptResult struct {
 	code     int
 	out, err string
 }
 
-// scriptLimit ends a script that hangs. It is long because bash is slow while other tests use the processors.
-const scriptLimit = 3 * time.Minute
+// scriptTimeout ends a script that hangs. It is long because bash is slow while other tests use the processors.
+const scriptTimeout = 3 * time.Minute
 
 // script is a call of one of the scripts.
 type script struct {
@@ -171,10 +171,10 @@ type script struct {
 // command returns the script's command. Its process is killed when the test ends, at the latest.
 func (s script) command(t *testing.T, args ...string) *exec.Cmd {
 	t.Helper()
-	testutil.DependOn(t, folder)
-	ctx, cancel := context.WithTimeout(context.Background(), scriptLimit)
+	testutil.DependOn(t, scriptsDir)
+	ctx, cancel := context.WithTimeout(context.Background(), scriptTimeout)
 	t.Cleanup(cancel)
-	path, err := filepath.Abs(filepath.Join(folder, s.name))
+	path, err := filepath.Abs(filepath.Join(scriptsDir, s.name))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -187,26 +187,26 @@ func (s script) command(t *testing.T, args ...string) *exec.Cmd {
 			cmd.Env = append(cmd.Env, v)
 		}
 	}
-	// No test reaches a cluster on Kubernetes that happens to be there.
+	// Hide the user's kubeconfig, so that no test reaches a real Kubernetes cluster.
 	cmd.Env = append(append(cmd.Env, "KUBECONFIG=/nonexistent"), s.env...)
 	return cmd
 }
 
-func (s script) run(t *testing.T, args ...string) ran {
+func (s script) run(t *testing.T, args ...string) scriptResult {
 	t.Helper()
 	cmd := s.command(t, args...)
 	var out, err bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &err
-	failed := cmd.Run()
+	runErr := cmd.Run()
 	var exit *exec.ExitError
-	if failed != nil && !errors.As(failed, &exit) {
-		t.Fatalf("%s %q: %v", s.name, args, failed)
+	if runErr != nil && !errors.As(runErr, &exit) {
+		t.Fatalf("%s %q: %v", s.name, args, runErr)
 	}
-	return ran{cmd.ProcessState.ExitCode(), out.String(), err.String()}
+	return scriptResult{cmd.ProcessState.ExitCode(), out.String(), err.String()}
 }
 
 // want checks the exit code and parts of what was printed, to either stream.
-func (r ran) want(t *testing.T, code int, parts ...string) {
+func (r scriptResult) want(t *testing.T, code int, parts ...string) {
 	t.Helper()
 	if r.code != code {
 		t.Errorf("exit code %d, want %d\nstdout: %s\nstderr: %s", r.code, code, r.out, r.err)
@@ -227,7 +227,7 @@ func TestBats(t *testing.T) {
 	if err != nil {
 		t.Skip("bats is not installed")
 	}
-	files, err := filepath.Glob(filepath.Join(folder, "test", "*.bats"))
+	files, err := filepath.Glob(filepath.Join(scriptsDir, "test", "*.bats"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -239,7 +239,7 @@ func TestBats(t *testing.T) {
 		t.Fatal("no test needs nodes")
 	}
 	cmd := exec.Command(tool, files...)
-	cmd.Env = slices.Concat(os.Environ(), addresses(cluster(t)), []string{"BATS_TEST_TIMEOUT=240"}) // seconds
+	cmd.Env = slices.Concat(os.Environ(), clusterEnv(sharedCluster(t)), []string{"BATS_TEST_TIMEOUT=240"}) // seconds
 	// With a cluster there is no reason to skip anything.
 	if out, err := cmd.CombinedOutput(); err != nil || bytes.Contains(out, []byte("# skip")) {
 		t.Errorf("%v\n%s", err, out)

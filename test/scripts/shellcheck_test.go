@@ -15,13 +15,13 @@ import (
 )
 
 // TestShellcheck analyses each file once. Shellcheck would analyse a library again for every script that sources it, so
-// the scripts get outlines in place of the libraries.
+// the scripts get an outline of each library instead, which has only its global variables.
 func TestShellcheck(t *testing.T) {
 	t.Parallel()
 	if _, err := exec.LookPath("shellcheck"); err != nil {
 		t.Skip("shellcheck is not installed")
 	}
-	testutil.DependOn(t, folder, "../../.ci", "../e2e/testdata")
+	testutil.DependOn(t, scriptsDir, "../../.ci", "../e2e/testdata")
 	outlines, libraries := t.TempDir(), shellFiles(t, "lib/*.sh")
 	testutil.Must(t, os.Mkdir(filepath.Join(outlines, "lib"), 0o700))
 	for _, library := range libraries {
@@ -53,12 +53,12 @@ func TestShellcheck(t *testing.T) {
 // shellFiles returns the absolute names of the files that match the patterns in the scripts' folder.
 func shellFiles(t *testing.T, patterns ...string) (files []string) {
 	t.Helper()
-	dir, err := filepath.Abs(folder)
+	dir, err := filepath.Abs(scriptsDir)
 	testutil.Must(t, err)
 	for _, pattern := range patterns {
 		found, err := filepath.Glob(filepath.Join(dir, pattern))
 		if err != nil || len(found) == 0 {
-			t.Fatalf("no %s in %s (%v)", pattern, folder, err)
+			t.Fatalf("no %s in %s (%v)", pattern, scriptsDir, err)
 		}
 		files = append(files, found...)
 	}

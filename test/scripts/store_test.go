@@ -13,18 +13,19 @@ import (
 // Like values, keys must arrive byte for byte, even if they have a special meaning in a shell or in a URL's path.
 func TestHostileKeys(t *testing.T) {
 	t.Parallel()
-	c := cluster(t)
+	c := sharedCluster(t)
 	store, err := client.New([]string{c.Of(paxos.ClientRole)[0].Address})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer store.Close()
-	s := script{name: "paxos-client.sh", env: addresses(c)}
-	for i, name := range append(slices.Clone(hostile), ".", "..", "a/../b", "a//b/", "a%2Fb", "?prefix", "a+b", "k#x") {
+	s := script{name: "paxos-client.sh", env: clusterEnv(c)}
+	for i, name := range append(slices.Clone(hostileValues), ".", "..", "a/../b", "a//b/", "a%2Fb", "?prefix",
+		"a+b", "k#x") {
 		if name == "" || len(name) > 1000 {
 			continue
 		}
-		value := hostile[i%len(hostile)]
+		value := hostileValues[i%len(hostileValues)]
 		s.run(t, "put", "--", name, value).want(t, 0, "Applied at slot ")
 		if got, err := store.Get(t.Context(), name); err != nil || got.Text() != value {
 			t.Errorf("%q: %.60q, %v", name, got.Text(), err)

@@ -13,6 +13,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// TestBatsWithStubs runs the scripts' bats tests that need no cluster.
 func TestBatsWithStubs(t *testing.T) {
 	t.Parallel()
 	tool, err := exec.LookPath("bats")
@@ -30,7 +31,7 @@ func TestBatsWithStubs(t *testing.T) {
 			t.Fatal(err)
 		}
 		if bytes.Contains(text, []byte("need_nodes")) {
-			continue // it runs with a cluster
+			continue // TestBats runs it with a cluster
 		}
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".bats"), func(t *testing.T) {
 			t.Parallel()

@@ -12,10 +12,12 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// The script prefers a local cluster in ./paxos-data to Kubernetes, but only while that cluster runs. The stopped
+// cluster has a stale pid file, whose pid another process has reused.
 func TestLocalClusterComesBeforeKubernetesOnlyWhileItRuns(t *testing.T) {
 	t.Parallel()
-	c, stopped := cluster(t), t.TempDir()
-	k := onKubernetes(t, c)
+	c, stopped := sharedCluster(t), t.TempDir()
+	k := newFakeKubernetes(t, c)
 	testutil.Must(t, os.Mkdir(filepath.Join(stopped, "run"), 0o700))
 	reused := fmt.Appendf(nil, "%d earlier\n", os.Getpid())
 	testutil.Must(t, os.WriteFile(filepath.Join(stopped, "run", "client1.pid"), reused, 0o600))
