@@ -8,21 +8,22 @@ import (
 	"paxos/paxos"
 )
 
-// verdicts are the objections of the stage's audit.Judge, and those that a judge cannot make.
-type verdicts struct {
+// invariantChecker collects violations: the objections of an audit.Judge, and the results of its own checks, which a
+// Judge cannot make.
+type invariantChecker struct {
 	judge    *audit.Judge
-	reported int // of the judge's objections
+	reported int // how many of the judge's objections were returned
 	own      []string
-	proposed map[paxos.CommandName]bool // an Accept has left for the command
+	proposed map[paxos.CommandName]bool // an Accept was sent for the command
 	denied   map[paxos.CommandName]bool // its user was told "not applied"
 }
 
-func (v *verdicts) object(format string, args ...any) {
+func (v *invariantChecker) addViolation(format string, args ...any) {
 	v.own = append(v.own, fmt.Sprintf(format, args...))
 }
 
-// takeObjections returns the objections since its last call.
-func (v *verdicts) takeObjections() (list []string) {
+// takeViolations returns the violations since its last call.
+func (v *invariantChecker) takeViolations() (list []string) {
 	if list, v.own = v.own, nil; v.judge != nil {
 		for _, o := range v.judge.Objections()[v.reported:] {
 			list, v.reported = append(list, o.String()), v.reported+1
@@ -31,12 +32,13 @@ func (v *verdicts) takeObjections() (list []string) {
 	return list
 }
 
-// judgeSent judges what a node sends in one turn. It also checks that "not applied" is the truth.
-func (v *verdicts) judgeSent(a *actor, sent []paxos.Envelope) {
+// checkSent checks the messages that a node sends in one turn. A command that is reported as "not applied" must never
+// be proposed.
+func (v *invariantChecker) checkSent(a *node, sent []paxos.Envelope) {
 	v.judge.Said(a.id, a.process, sent)
 	mark := func(set map[paxos.CommandName]bool, name paxos.CommandName) {
 		if set[name] = true; v.proposed[name] && v.denied[name] {
-			v.object("command %d is proposed, and its user is told that it was not applied", name.Sequence)
+			v.addViolation("command %d is proposed, and its user is told that it was not applied", name.Sequence)
 		}
 	}
 	for _, e := range sent {
@@ -59,7 +61,7 @@ func (v *verdicts) judgeSent(a *actor, sent []paxos.Envelope) {
 type judgedMachine struct {
 	*kv.Machine
 	judge *audit.Judge
-	owner *actor
+	owner *node
 }
 
 func (m judgedMachine) Apply(e paxos.Entry) ([]paxos.Outcome, error) {

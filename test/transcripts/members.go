@@ -19,56 +19,57 @@ const (
 	healTicks   = 30
 )
 
-// membersMayChange: "members may change"; it comes before the cast.
-func membersMayChange(s *Stage, _ string) error {
-	if len(s.actors) > 0 {
+// cmdMembersMayChange handles "members may change". It must come before "cast".
+func cmdMembersMayChange(s *Stage, _ string) error {
+	if len(s.nodes) > 0 {
 		return errors.New("the cast is on the stage already")
 	}
-	s.changing = true
+	s.membersMayChange = true
 	return nil
 }
 
-// keepMembers gives a learner that is about to start a disk, and lets it write the members into the log.
-func (s *Stage) keepMembers(a *actor, cfg *learner.Config) {
+// enableMembership configures a learner that is about to start: it gets a disk, and may write the members into the log.
+func (s *Stage) enableMembership(a *node, cfg *learner.Config) {
 	a.snapshot = 0
-	cfg.Store, cfg.ReportTicks, cfg.HealTicks = paxos.StoreID(s.draw()), reportTicks, healTicks
+	cfg.Store, cfg.ReportTicks, cfg.HealTicks = paxos.StoreID(s.nextID()), reportTicks, healTicks
 	cfg.Members, cfg.WantsMembers, cfg.Encode = a.machine.Members, a.machine.WantsMembers, kv.Encode
 	cfg.Chores = func(paxos.LogTime) [][]byte { return nil }
 }
 
-// saveSnapshot plays the keeper of a learner's snapshots. It only notes their slots.
+// saveSnapshot acts as the goroutine that saves a learner's snapshots. It records only their slots.
 func (s *Stage) saveSnapshot(e paxos.Envelope) {
 	m, ok := e.Message.(paxos.SaveSnapshot)
 	if !ok {
-		s.object("%s wants a %T, and the stage keeps no snapshots", e.From, e.Message)
+		s.addViolation("%s wants a %T, and the stage keeps no snapshots", e.From, e.Message)
 		return
 	}
-	a := s.actor(e.From)
+	a := s.findNode(e.From)
 	saved := paxos.SnapshotSaved{Slot: m.State.Applied() - 1, Previous: a.snapshot}
 	a.snapshot = saved.Slot
-	s.say(string(a.id)+" saves", fmt.Sprintf("a snapshot of slot %d", saved.Slot))
-	s.mail = append(s.mail, &letter{Envelope: paxos.Envelope{From: paxos.Keeper, To: a.id, Message: saved}})
+	s.printLine(string(a.id)+" saves", fmt.Sprintf("a snapshot of slot %d", saved.Slot))
+	s.inTransit = append(s.inTransit,
+		&pendingMessage{Envelope: paxos.Envelope{From: paxos.Keeper, To: a.id, Message: saved}})
 }
 
-// bring: "bring acceptor4" starts an acceptor that the seeds do not name.
-func bring(s *Stage, rest string) error {
-	a := &actor{id: paxos.NodeID(rest), kind: paxos.AcceptorRole}
-	if !s.changing || s.actor(a.id) != nil || !strings.HasPrefix(rest, string(a.kind)) {
-		return fmt.Errorf("%q: a new acceptor is needed, and members that may change", rest)
+// cmdBring handles "bring acceptor4", which starts an acceptor that is not one of the initial members.
+func cmdBring(s *Stage, args string) error {
+	a := &node{id: paxos.NodeID(args), kind: paxos.AcceptorRole}
+	if !s.membersMayChange || s.findNode(a.id) != nil || !strings.HasPrefix(args, string(a.kind)) {
+		return fmt.Errorf("%q: a new acceptor is needed, and members that may change", args)
 	}
-	s.actors = append(s.actors, a)
+	s.nodes = append(s.nodes, a)
 	s.start(a)
 	return nil
 }
 
-// change: "change learner1 to acceptor1, acceptor2, acceptor4".
-func change(s *Stage, rest string) error {
-	who, set, _ := strings.Cut(rest, " to ")
+// cmdChange makes a learner propose new acceptors: "change learner1 to acceptor1, acceptor2, acceptor4".
+func cmdChange(s *Stage, args string) error {
+	who, set, _ := strings.Cut(args, " to ")
 	acceptors, err := s.parseSet(set, nil)
 	if err != nil {
 		return err
 	}
-	return s.each(who, func(a *actor) error {
+	return s.forEachNode(who, func(a *node) error {
 		l, ok := a.role.(*learner.Learner)
 		if !ok {
 			return fmt.Errorf("%s is no learner that is up", a.id)
@@ -82,13 +83,13 @@ func change(s *Stage, rest string) error {
 	})
 }
 
-// configuration is the newest that a node knows, nil for none.
-func (a *actor) configuration() *paxos.Configuration {
+// configuration returns the newest configuration that a node knows, or nil.
+func (a *node) configuration() *paxos.Configuration {
 	return a.role.(interface{ Known() *paxos.Adoption }).Known().Configuration
 }
 
-// stageText describes how far a configuration has come.
-func stageText(c *paxos.Configuration) string {
+// configurationText describes how far a configuration has come.
+func configurationText(c *paxos.Configuration) string {
 	switch {
 	case c == nil || c.At == 0:
 		return "no configuration"
@@ -104,7 +105,7 @@ func stageText(c *paxos.Configuration) string {
 func (s *Stage) membersText(m paxos.Message) string {
 	if m, ok := m.(paxos.Configured); ok {
 		c := m.Configuration
-		return fmt.Sprintf("configured: by slot %d %s: %s", c.At, stageText(c), s.storesText(c.Disks))
+		return fmt.Sprintf("configured: by slot %d %s: %s", c.At, configurationText(c), s.storesText(c.Disks))
 	}
 	return ""
 }
@@ -123,7 +124,7 @@ func membersBodyText(body []byte) string {
 	return ""
 }
 
-// commandText names a command. That of a learner has no session, and its number is a hash.
+// commandText names a command. A learner's command has no session, and a hash as its number, so it is just "it".
 func commandText(session paxos.SessionID, sequence paxos.Sequence) string {
 	if session == 0 {
 		return "it"

@@ -25,14 +25,14 @@ func Play(transcript string) (string, []Failure) {
 			continue
 		}
 		err := stage.Direct(command)
-		for _, said := range stage.lines {
-			out.WriteString(said + "\n")
+		for _, line := range stage.lines {
+			out.WriteString(line + "\n")
 		}
 		stage.lines = nil
 		if err != nil {
 			failures = append(failures, Failure{i + 1, err.Error()})
 		}
-		for _, o := range stage.takeObjections() {
+		for _, o := range stage.takeViolations() {
 			failures = append(failures, Failure{i + 1, "broken invariant: " + o})
 		}
 	}

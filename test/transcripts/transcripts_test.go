@@ -10,8 +10,7 @@ import (
 
 var rewrite = flag.Bool("rewrite", false, "write the transcripts anew, with the conversation that comes out now")
 
-// TestTranscripts plays every transcript of testdata and compares the conversation with
-// the one that is written down.
+// TestTranscripts runs every transcript of testdata, and compares the resulting conversation with the one in the file.
 func TestTranscripts(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(files) == 0 {

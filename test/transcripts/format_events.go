@@ -25,7 +25,7 @@ func (s *Stage) recordText(rec paxos.Record) string {
 		id := r.Identity
 		text := fmt.Sprintf("%v of %s, with %s", id.Standing, s.names.cluster(id.Cluster), s.names.store(id.Store))
 		if id.Configuration != nil {
-			return text + "; " + stageText(id.Configuration)
+			return text + "; " + configurationText(id.Configuration)
 		}
 		if id.Standing == paxos.Forming && len(id.Stores) > 0 {
 			return text + "; its log begins above a state"
@@ -45,24 +45,25 @@ func historyText(h *paxos.History) string {
 	return fmt.Sprintf("the history whose last era begins at slot %d", h.Last().First)
 }
 
-// sayEvent prints what a role did without sending a message. Its other events already show in its messages and records.
-func (s *Stage) sayEvent(a *actor, e paxos.Event) {
+// printEvent prints what a role did without sending a message. Its other events already show in its messages and
+// records.
+func (s *Stage) printEvent(a *node, e paxos.Event) {
 	id := string(a.id)
 	switch e.Kind {
 	case paxos.EventCampaign:
-		s.say(id+" stands", fmt.Sprintf("for election, with ballot %v", e.Ballot))
+		s.printLine(id+" stands", fmt.Sprintf("for election, with ballot %v", e.Ballot))
 	case paxos.EventElected:
 		a.elected = true
 		text := fmt.Sprintf("under ballot %v, for every slot from %d on", e.Ballot, e.Slot)
 		if e.Count > 0 {
 			text += fmt.Sprintf("; %d of them to propose again", e.Count)
 		}
-		s.say(id+" is elected", text)
+		s.printLine(id+" is elected", text)
 	case paxos.EventSteppedDown:
 		if a.elected {
-			s.say(id+" steps down", fmt.Sprintf("from ballot %v: %v", e.Ballot, e.Reason))
+			s.printLine(id+" steps down", fmt.Sprintf("from ballot %v: %v", e.Ballot, e.Reason))
 		} else {
-			s.say(id+" gives up", fmt.Sprintf("ballot %v: %v", e.Ballot, e.Reason))
+			s.printLine(id+" gives up", fmt.Sprintf("ballot %v: %v", e.Ballot, e.Reason))
 		}
 		a.elected = false
 	case paxos.EventChosen:
@@ -70,19 +71,19 @@ func (s *Stage) sayEvent(a *actor, e paxos.Event) {
 		if a.kind == paxos.LearnerRole {
 			verb = " learns"
 		}
-		s.say(id+verb, fmt.Sprintf("that slot %d is chosen, under ballot %v", e.Slot, e.Ballot))
+		s.printLine(id+verb, fmt.Sprintf("that slot %d is chosen, under ballot %v", e.Slot, e.Ballot))
 	case paxos.EventApplied:
 		what := "no-op"
 		if log := a.log(); int(e.Slot) <= len(log) {
 			what = ValueText(log[e.Slot-1].Value)
 		}
-		s.say(id+" applies", fmt.Sprintf("slot %d: %s", e.Slot, what))
+		s.printLine(id+" applies", fmt.Sprintf("slot %d: %s", e.Slot, what))
 	case paxos.EventStanding:
 		if e.Reason == paxos.NotMember {
-			s.say(id+" is no voter", strings.TrimPrefix(s.why(a.why()), "; "))
+			s.printLine(id+" is no voter", strings.TrimPrefix(s.reasonText(a.whyNotVoting()), "; "))
 		}
 	case paxos.EventRejected:
-		s.say(id+" counts nothing", fmt.Sprintf("of %s: %v", e.Peer, e.Reason))
+		s.printLine(id+" counts nothing", fmt.Sprintf("of %s: %v", e.Peer, e.Reason))
 	}
 }
 

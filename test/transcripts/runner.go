@@ -18,57 +18,58 @@ import (
 // user is the caller outside the cluster, who sends values and gets answers.
 const user paxos.NodeID = "user"
 
-// Stage is a set of nodes and the messages between them. Nothing on it is random or concurrent.
+// Stage runs a script. It holds the nodes and the messages between them. Nothing in it is random or concurrent.
 type Stage struct {
-	config paxos.Seeds
-	actors []*actor
-	mail   []*letter
-	past   []paxos.Envelope // everything that was delivered
-	cuts   map[link]bool
-	holds  []filter
-	tick   int
-	said   int // the tick of which the last printed line was
-	fresh  uint64
-	runs   uint64
-	sizes  sizes
-	quiet  map[string]bool
-	mute   bool
-	names  names
-	verdicts
+	config      paxos.Seeds
+	nodes       []*node
+	inTransit   []*pendingMessage
+	delivered   []paxos.Envelope // everything that was delivered
+	cuts        map[link]bool
+	holds       []filter
+	tick        int
+	printedTick int // the tick of the last printed line
+	lastID      uint64
+	runs        uint64
+	sizes       sizes
+	hiddenKinds map[string]bool
+	silent      bool
+	names       shortNames
+	invariantChecker
 	lines []string
-	// answers are what the user was told last, by value.
+	// answers holds the user's last answer for each client service and command.
 	answers map[string]string
-	// changing says that the cluster has a version in which the members can change.
-	changing bool
+	// cmdMembersMayChange says that the cluster has a version in which the members can change.
+	membersMayChange bool
 }
 
 // sizes are the bounds that a transcript may set.
 type sizes struct{ page, window, batch int }
 
-// actor is one node: its role, and the state that survives a crash.
-type actor struct {
-	id       paxos.NodeID
-	kind     paxos.RoleName
-	role     paxos.Role // nil: it is down
-	process  uint64     // the judge's number for this start
-	identity paxos.Identity
-	disk     []paxos.Record
-	machine  *kv.Machine // a learner's
-	elected  bool        // a proposer's last attempt succeeded
-	starts   uint64      // of an acceptor with this disk
-	saved    *actor      // a copy of its disk
-	putBack  bool        // that copy has replaced its disk
-	snapshot paxos.Slot  // a learner's last one
-	trip     string      // "before" or "after": it crashes at its next writing
+// node is one node of the script: its role, and the state that survives a crash.
+type node struct {
+	id           paxos.NodeID
+	kind         paxos.RoleName
+	role         paxos.Role // nil while the node is down
+	process      uint64     // the judge's number for this start
+	identity     paxos.Identity
+	disk         []paxos.Record
+	machine      *kv.Machine // a learner's
+	elected      bool        // a proposer's last attempt succeeded
+	starts       uint64      // how often an acceptor has started with this disk
+	saved        *node       // a copy of its disk
+	rolledBack   bool        // that copy has replaced its disk
+	snapshot     paxos.Slot  // the slot of a learner's last snapshot
+	crashAtWrite string      // crash "before" or "after" the next write; "" for never
 }
 
-// NewStage makes an empty stage.
+// NewStage returns a runner without nodes.
 func NewStage() *Stage {
 	return &Stage{
 		cuts: map[link]bool{}, answers: map[string]string{},
-		quiet:    map[string]bool{paxos.KindHighest.String(): true, paxos.KindHighestIs.String(): true},
-		sizes:    sizes{page: 1 << 20, window: 64, batch: 64},
-		verdicts: verdicts{proposed: map[paxos.CommandName]bool{}, denied: map[paxos.CommandName]bool{}},
+		hiddenKinds: map[string]bool{paxos.KindHighest.String(): true, paxos.KindHighestIs.String(): true},
+		sizes:       sizes{page: 1 << 20, window: 64, batch: 64},
+		invariantChecker: invariantChecker{proposed: map[paxos.CommandName]bool{},
+			denied: map[paxos.CommandName]bool{}},
 	}
 }
 
@@ -76,7 +77,7 @@ func NewStage() *Stage {
 func (s *Stage) Cast(acceptors, proposers, learners, clients int) {
 	add := func(kind paxos.RoleName, n int) {
 		for i := range n {
-			s.actors = append(s.actors, &actor{id: paxos.NodeID(fmt.Sprintf("%s%d", kind, i+1)), kind: kind})
+			s.nodes = append(s.nodes, &node{id: paxos.NodeID(fmt.Sprintf("%s%d", kind, i+1)), kind: kind})
 		}
 	}
 	add(paxos.AcceptorRole, acceptors)
@@ -85,14 +86,14 @@ func (s *Stage) Cast(acceptors, proposers, learners, clients int) {
 	add(paxos.ClientRole, clients)
 	s.config = paxos.Seeds{Acceptors: s.ids(paxos.AcceptorRole), Learners: s.ids(paxos.LearnerRole)}
 	s.judge = audit.NewWith(s.config, audit.Options{Live: true})
-	for _, a := range s.actors {
+	for _, a := range s.nodes {
 		s.start(a)
 	}
 }
 
 func (s *Stage) ids(kind paxos.RoleName) []paxos.NodeID {
 	var list []paxos.NodeID
-	for _, a := range s.actors {
+	for _, a := range s.nodes {
 		if a.kind == kind {
 			list = append(list, a.id)
 		}
@@ -100,75 +101,76 @@ func (s *Stage) ids(kind paxos.RoleName) []paxos.NodeID {
 	return list
 }
 
-func (s *Stage) actor(id paxos.NodeID) *actor {
-	i := slices.IndexFunc(s.actors, func(a *actor) bool { return a.id == id })
+func (s *Stage) findNode(id paxos.NodeID) *node {
+	i := slices.IndexFunc(s.nodes, func(a *node) bool { return a.id == id })
 	if i < 0 {
 		return nil
 	}
-	return s.actors[i]
+	return s.nodes[i]
 }
 
-// draw stands for the random numbers that a real node draws at its start.
-func (s *Stage) draw() uint64 {
-	s.fresh++
-	return s.fresh
+// nextID replaces the random numbers that a real node draws at its start.
+func (s *Stage) nextID() uint64 {
+	s.lastID++
+	return s.lastID
 }
 
 // start creates a node's role. An acceptor recovers from its disk; other roles start empty.
-func (s *Stage) start(a *actor) {
+func (s *Stage) start(a *node) {
 	a.process++
 	s.judge.Began(a.id, a.process)
 	switch a.kind {
 	case paxos.AcceptorRole:
 		cfg := acceptor.Config{Node: a.id, Seeds: s.config, PageBytes: s.sizes.page,
-			FreshStore: paxos.StoreID(s.draw())}
-		if s.changing {
+			FreshStore: paxos.StoreID(s.nextID())}
+		if s.membersMayChange {
 			cfg.TellTicks = reportTicks
 		}
-		cfg.FreshCluster[15] = byte(s.draw())
+		cfg.FreshCluster[15] = byte(s.nextID())
 		a.starts++
 		s.runs++
 		cfg.Starts, cfg.Run = paxos.Number(a.starts), paxos.StartID(s.runs)
-		if !a.putBack { // the judge would object to the fault itself, and not to what the nodes make of it
+		if !a.rolledBack { // the judge would report the injected rollback itself
 			s.judge.Found(a.id, a.process, a.identity, a.disk, "")
 		}
 		role := acceptor.New(cfg, a.identity)
 		for _, rec := range a.disk {
 			if err := role.Restore(rec); err != nil {
-				s.object("%s cannot read its disk: %v", a.id, err)
+				s.addViolation("%s cannot read its disk: %v", a.id, err)
 			}
 		}
 		a.role = role
 	case paxos.ProposerRole:
-		n := s.draw()
+		n := s.nextID()
 		a.role = proposer.New(proposer.Config{Node: a.id, Seeds: s.config, Start: paxos.StartID(n), Seed: n + 5,
 			TickMillis: 100, Version: func() paxos.Number { return paxos.Reads },
 			ElectionTicks: 10, HeartbeatTicks: 3, SurveyTicks: 3, ResendTicks: 6, Window: s.sizes.window,
 			MaxBatch: s.sizes.batch, MaxBatchBytes: 1 << 20, MaxWaiting: 1000, MaxWaitingBytes: 1 << 20})
 	case paxos.LearnerRole:
-		a.machine = opened()
+		a.machine = newMachineWithOpenSessions()
 		cfg := learner.Config{Node: a.id, Seeds: s.config, PullTicks: 5, FinishTicks: 20, BeatTicks: 5,
 			PageBytes: s.sizes.page, Eras: a.machine.Eras}
-		if s.changing {
-			s.keepMembers(a, &cfg)
+		if s.membersMayChange {
+			s.enableMembership(a, &cfg)
 		}
 		s.judge.Installed(a.id, a.process, a.machine.Applied())
 		a.role = learner.New(cfg, judgedMachine{a.machine, s.judge, a})
 	case paxos.ClientRole:
-		n := s.draw()
+		n := s.nextID()
 		a.role = session.New(session.Config{Node: a.id, Seeds: s.config, Session: paxos.SessionID(n), Seed: n,
 			SurveyTicks: 3, ResendTicks: 12, RetryTicks: 4, AbandonTicks: 200, MaxPending: 100, MaxBytes: 1 << 20})
 	}
 	s.Gossip("")
 }
 
-// opened returns an empty store of the newest version, in which every session is open that a transcript may draw.
-// Transcripts are about what comes then. The commands lie in slot 0, which no log has.
-func opened() *kv.Machine {
+// newMachineWithOpenSessions returns an empty store of the newest version, in which every session that a transcript may
+// use is already open. So transcripts need not show the opening. The commands are in slot 0, which no log has.
+func newMachineWithOpenSessions() *kv.Machine {
 	m := kv.New()
 	e := paxos.Entry{}
 	for n := range 200 {
-		e.Value.Commands = append(e.Value.Commands, paxos.Command{Session: paxos.SessionID(n + 1), Sequence: 1 << 62, Body: kv.Encode(kv.Open{})})
+		e.Value.Commands = append(e.Value.Commands,
+			paxos.Command{Session: paxos.SessionID(n + 1), Sequence: 1 << 62, Body: kv.Encode(kv.Open{})})
 	}
 	for v := paxos.FirstVersion + 1; v <= paxos.Reads; v++ {
 		e.Value.Commands = append(e.Value.Commands, paxos.Command{Body: kv.Encode(kv.Raise{Version: v})})
@@ -181,10 +183,10 @@ func opened() *kv.Machine {
 
 // Gossip tells the nodes which peers exist, as discovery would, and which is said to lead.
 func (s *Stage) Gossip(leader paxos.NodeID) {
-	for _, a := range s.actors {
+	for _, a := range s.nodes {
 		if a.role != nil && (a.kind == paxos.LearnerRole || a.kind == paxos.ClientRole) {
 			d := paxos.Directory{Proposers: s.ids(paxos.ProposerRole), Clients: s.ids(paxos.ClientRole), Leader: leader}
-			if s.changing {
+			if s.membersMayChange {
 				d.Acceptors, d.Learners = s.ids(paxos.AcceptorRole), s.ids(paxos.LearnerRole)
 			}
 			a.role.Step(a.role.Header().Envelope(a.id, d))
@@ -194,23 +196,23 @@ func (s *Stage) Gossip(leader paxos.NodeID) {
 
 // turn runs one turn of a node's loop. The node handles its pending messages or a tick, writes its records to disk, and
 // only then sends.
-func (s *Stage) turn(a *actor, inbox []*letter, tick bool) {
+func (s *Stage) turn(a *node, inbox []*pendingMessage, tick bool) {
 	var persist []paxos.Record
 	var send []paxos.Envelope
 	take := func(e paxos.Effects) {
 		persist, send = append(persist, e.Persist...), append(send, e.Send...)
 		for _, event := range e.Events {
-			s.sayEvent(a, event)
+			s.printEvent(a, event)
 		}
 		if e.Broken != nil {
-			s.object("%s stops: %v", a.id, e.Broken)
+			s.addViolation("%s stops: %v", a.id, e.Broken)
 		}
 	}
 	for _, l := range inbox {
-		s.sayLetter("→", l.Envelope, "")
-		s.past = append(s.past, l.Envelope)
+		s.printMessage("→", l.Envelope, "")
+		s.delivered = append(s.delivered, l.Envelope)
 		if err := a.role.Header().Check(l.Envelope); err != nil {
-			s.say(string(a.id)+" turns it away", s.headerText(err))
+			s.printLine(string(a.id)+" turns it away", s.headerText(err))
 			continue
 		}
 		take(a.role.Step(l.Envelope))
@@ -219,78 +221,77 @@ func (s *Stage) turn(a *actor, inbox []*letter, tick bool) {
 		take(a.role.Tick())
 	}
 	take(a.role.Flush())
-	if a.trip == "before" && len(persist) > 0 {
+	if a.crashAtWrite == "before" && len(persist) > 0 {
 		s.Crash(a, "before it writes")
 		return
 	}
 	for _, rec := range persist {
 		s.write(a, rec)
 	}
-	if a.trip == "after" && len(persist) > 0 {
+	if a.crashAtWrite == "after" && len(persist) > 0 {
 		s.Crash(a, "after writing, before it speaks")
 		return
 	}
-	s.judgeSent(a, send)
+	s.checkSent(a, send)
 	for _, e := range send {
-		s.mail = append(s.mail, &letter{Envelope: s.wire(e)})
+		s.inTransit = append(s.inTransit, &pendingMessage{Envelope: s.roundTrip(e)})
 	}
 }
 
-func (s *Stage) write(a *actor, rec paxos.Record) {
+func (s *Stage) write(a *node, rec paxos.Record) {
 	s.judge.Wrote(a.id, a.process, []paxos.Record{rec})
 	if id, ok := rec.(paxos.IdentityRecord); ok {
 		a.identity = id.Identity
 	} else {
 		a.disk = append(a.disk, rec)
 	}
-	if rec.RecordKind() != paxos.HistoryKind || !s.quiet[paxos.KindHighest.String()] {
-		s.say(string(a.id)+" writes", s.recordText(rec))
+	if rec.RecordKind() != paxos.HistoryKind || !s.hiddenKinds[paxos.KindHighest.String()] {
+		s.printLine(string(a.id)+" writes", s.recordText(rec))
 	}
 }
 
-// Crash ends a node at once: what it did not write is forgotten.
-func (s *Stage) Crash(a *actor, when string) {
-	a.role, a.machine, a.trip, a.elected = nil, nil, "", false
-	s.say(string(a.id)+" crashes", when)
+// Crash ends a node at once. Everything that it did not write is lost.
+func (s *Stage) Crash(a *node, when string) {
+	a.role, a.machine, a.crashAtWrite, a.elected = nil, nil, "", false
+	s.printLine(string(a.id)+" crashes", when)
 }
 
 // Restart starts a node that is down, from its disk.
-func (s *Stage) Restart(a *actor) {
+func (s *Stage) Restart(a *node) {
 	s.start(a)
 	kept := "with nothing"
 	if a.kind == paxos.AcceptorRole {
 		kept = fmt.Sprintf("from its disk: %s, %d records", a.identity.Standing, len(a.disk))
 	}
-	s.say(string(a.id)+" restarts", kept)
+	s.printLine(string(a.id)+" restarts", kept)
 }
 
-// Tick lets one tick pass for the given nodes, and delivers all mail.
-func (s *Stage) Tick(who []paxos.NodeID) {
+// Tick lets one tick pass for the given nodes, and delivers all messages.
+func (s *Stage) Tick(ids []paxos.NodeID) {
 	s.tick++
-	for _, a := range s.actors {
-		if a.role != nil && slices.Contains(who, a.id) {
+	for _, a := range s.nodes {
+		if a.role != nil && slices.Contains(ids, a.id) {
 			s.turn(a, nil, true)
 		}
 	}
 	s.Deliver(filter{})
 }
 
-// column is how wide the left side of a line is.
-const column = 26
+// leftColumnWidth is the width of a line's first column, which names the nodes.
+const leftColumnWidth = 26
 
-// say prints one line: who, and what. The first line of a later tick is
-// preceded by the time.
-func (s *Stage) say(who, what string) {
-	if s.mute {
+// printLine prints a line of two columns. The first line of a new tick is preceded by the tick's number.
+func (s *Stage) printLine(who, what string) {
+	if s.silent {
 		return
 	}
-	if s.said != s.tick {
-		s.said = s.tick
+	if s.printedTick != s.tick {
+		s.printedTick = s.tick
 		s.print(fmt.Sprintf("(tick %d)", s.tick))
 	}
-	pad := max(1, column-utf8.RuneCountInString(who))
+	pad := max(1, leftColumnWidth-utf8.RuneCountInString(who))
 	s.print(strings.TrimRight(who+strings.Repeat(" ", pad)+what, " "))
 }
 
-// print puts a line into the conversation: indented, as all output is.
+// print adds a line to the conversation, indented as all output is.
 func (s *Stage) print(line string) { s.lines = append(s.lines, "  "+line) }

@@ -12,27 +12,27 @@ import (
 	"paxos/paxos"
 )
 
-// names assigns short names to random ids, in order of first appearance: cluster-A, disk-1.
-type names struct {
+// shortNames assigns short names to random ids, in order of first appearance: cluster-A, disk-1.
+type shortNames struct {
 	clusters []paxos.ClusterID
 	stores   []paxos.StoreID
 }
 
-func (n *names) cluster(c paxos.ClusterID) string {
+func (n *shortNames) cluster(c paxos.ClusterID) string {
 	if c.IsZero() {
 		return "no cluster"
 	}
-	return "cluster-" + string(rune('A'+place(&n.clusters, c)))
+	return "cluster-" + string(rune('A'+indexOrAppend(&n.clusters, c)))
 }
 
-func (n *names) store(s paxos.StoreID) string {
+func (n *shortNames) store(s paxos.StoreID) string {
 	if s == 0 {
 		return "no disk"
 	}
-	return "disk-" + strconv.Itoa(place(&n.stores, s)+1)
+	return "disk-" + strconv.Itoa(indexOrAppend(&n.stores, s)+1)
 }
 
-func place[T comparable](list *[]T, item T) int {
+func indexOrAppend[T comparable](list *[]T, item T) int {
 	for i, known := range *list {
 		if known == item {
 			return i
@@ -42,19 +42,19 @@ func place[T comparable](list *[]T, item T) int {
 	return len(*list) - 1
 }
 
-func (s *Stage) sayLetter(arrow string, e paxos.Envelope, remark string) {
-	if s.isQuiet(e.Message) {
+func (s *Stage) printMessage(arrow string, e paxos.Envelope, remark string) {
+	if s.isHidden(e.Message) {
 		return
 	}
 	text := s.messageText(e.Message)
 	if remark != "" {
 		text += "  " + remark
 	}
-	s.say(fmt.Sprintf("%s %s %s", e.From, arrow, e.To), text)
+	s.printLine(fmt.Sprintf("%s %s %s", e.From, arrow, e.To), text)
 }
 
-// chores are the routine messages that a transcript may leave out, because they would bury the interesting ones.
-var chores = map[string][]string{
+// messageGroups are the routine messages that a transcript may leave out, because they would bury the interesting ones.
+var messageGroups = map[string][]string{
 	"heartbeats": {"heartbeat", "heard"},
 	"surveys":    {"survey", "surveyed"},
 	"reports":    {paxos.KindKept.String(), paxos.KindStateIs.String()},
@@ -62,31 +62,31 @@ var chores = map[string][]string{
 	"init":       {"init", "initialised", "form", "formed", "enroll", "begin"},
 }
 
-// Chores which depend on what a message holds.
+// These groups depend on a message's content, and not only on its kind.
 const (
-	idleCatchUps = "idle-catch-ups" // questions, and answers that hold nothing
+	idleCatchUps = "idle-catch-ups" // catch-up requests, and empty replies
 	watermarks   = "watermarks"     // notify without an outcome
 )
 
-func (s *Stage) isQuiet(m paxos.Message) bool {
+func (s *Stage) isHidden(m paxos.Message) bool {
 	switch m := m.(type) {
 	case paxos.SnapshotSaved:
-		return true // it was said when it was saved
+		return true // saveSnapshot has printed it
 	case paxos.CatchUp:
-		return s.quiet[idleCatchUps]
+		return s.hiddenKinds[idleCatchUps]
 	case paxos.Chosen:
-		return s.quiet[idleCatchUps] && len(m.Entries) == 0
+		return s.hiddenKinds[idleCatchUps] && len(m.Entries) == 0
 	case paxos.Voted:
-		return s.quiet[idleCatchUps] && len(m.Votes) == 0
+		return s.hiddenKinds[idleCatchUps] && len(m.Votes) == 0
 	case paxos.Notify:
-		return s.quiet[watermarks] && len(m.Outcomes) == 0
+		return s.hiddenKinds[watermarks] && len(m.Outcomes) == 0
 	}
-	return s.quiet[m.Kind().String()]
+	return s.hiddenKinds[m.Kind().String()]
 }
 
 func (s *Stage) messageText(m paxos.Message) string {
 	for _, text := range []func(paxos.Message) string{
-		s.phaseText, s.leaderText, s.learningText, s.askingText, s.initText, s.membersText,
+		s.phaseText, s.leaderText, s.learningText, s.submissionText, s.initText, s.membersText,
 	} {
 		if t := text(m); t != "" {
 			return t
@@ -106,9 +106,10 @@ func (s *Stage) phaseText(m paxos.Message) string {
 			parts = append(parts, fmt.Sprintf("slot %d accepted under %v: %s", e.Slot, e.Ballot, ValueText(e.Value)))
 		}
 		parts = append(parts, pageEnd(m.More, m.Next, len(m.Entries), "nothing accepted"))
-		return fmt.Sprintf("promise ballot %v: %s%s", m.Ballot, strings.Join(parts, "; "), marks(m.Chosen, m.Floor))
+		return fmt.Sprintf("promise ballot %v: %s%s", m.Ballot, strings.Join(parts, "; "),
+			watermarksText(m.Chosen, m.Floor))
 	case paxos.Accept:
-		return fmt.Sprintf("accept ballot %v: %s%s", m.Ballot, proposalsText(m.Proposals), marks(m.Chosen, 0))
+		return fmt.Sprintf("accept ballot %v: %s%s", m.Ballot, proposalsText(m.Proposals), watermarksText(m.Chosen, 0))
 	case paxos.Accepted:
 		return fmt.Sprintf("accepted ballot %v: %s", m.Ballot, slotsText(m.Slots))
 	case paxos.Nack:
@@ -116,7 +117,8 @@ func (s *Stage) phaseText(m paxos.Message) string {
 		if m.Slot > 0 {
 			about = fmt.Sprintf(", slot %d", m.Slot)
 		}
-		return fmt.Sprintf("nack ballot %v%s: %v; promised %v%s", m.Ballot, about, m.Reason, m.Promise, marks(0, m.Floor))
+		return fmt.Sprintf("nack ballot %v%s: %v; promised %v%s", m.Ballot, about, m.Reason, m.Promise,
+			watermarksText(0, m.Floor))
 	}
 	return ""
 }
@@ -131,8 +133,8 @@ func pageEnd(more bool, next paxos.Slot, entries int, empty string) string {
 	return "end"
 }
 
-// marks describes the watermarks that carry information.
-func marks(chosen, floor paxos.Slot) string {
+// watermarksText describes the watermarks that carry information.
+func watermarksText(chosen, floor paxos.Slot) string {
 	text := ""
 	if chosen > 1 {
 		text += fmt.Sprintf("; chosen below %d", chosen)
@@ -160,9 +162,10 @@ func (s *Stage) leaderText(m paxos.Message) string {
 		if m.Silent == paxos.NobodyListens {
 			since = "once, and nobody listens there"
 		}
-		return fmt.Sprintf("surveyed: heard %s %s; promised %v%s", led, since, m.Promise, marks(m.Chosen, m.Floor))
+		return fmt.Sprintf("surveyed: heard %s %s; promised %v%s", led, since, m.Promise,
+			watermarksText(m.Chosen, m.Floor))
 	case paxos.Heartbeat:
-		return fmt.Sprintf("heartbeat %d of ballot %v%s", m.Count, m.Ballot, marks(m.Chosen, 0))
+		return fmt.Sprintf("heartbeat %d of ballot %v%s", m.Count, m.Ballot, watermarksText(m.Chosen, 0))
 	case paxos.Heard:
 		return fmt.Sprintf("heard %d of ballot %v", m.Count, m.Ballot)
 	case paxos.Gone:
@@ -195,7 +198,8 @@ func (s *Stage) learningText(m paxos.Message) string {
 		parts = append(parts, fmt.Sprintf("all below slot %d is applied", m.Watermark))
 		return "chosen: " + strings.Join(parts, "; ")
 	case paxos.Voted:
-		return fmt.Sprintf("voted: %s%s", joinTexts(votesText(m.Votes), pageEnd(m.More, m.Next, len(m.Votes), "nothing")), marks(0, m.Floor))
+		return fmt.Sprintf("voted: %s%s",
+			joinTexts(votesText(m.Votes), pageEnd(m.More, m.Next, len(m.Votes), "nothing")), watermarksText(0, m.Floor))
 	case paxos.Finish:
 		if m.First == m.Next {
 			return fmt.Sprintf("finish: please fill the unused slots below %d", m.Next)
@@ -212,8 +216,8 @@ func (s *Stage) learningText(m paxos.Message) string {
 	return ""
 }
 
-// askingText describes the messages that bring a value to the leader.
-func (s *Stage) askingText(m paxos.Message) string {
+// submissionText describes the messages that bring a value to the leader, and their replies.
+func (s *Stage) submissionText(m paxos.Message) string {
 	switch m := m.(type) {
 	case paxos.Submit:
 		return "send " + bodyText(m.Body) + keyText(m.Key)
@@ -276,7 +280,7 @@ func (s *Stage) initText(m paxos.Message) string {
 		if len(m.Waiting) > 0 {
 			text += fmt.Sprintf("; waiting for %s", human.List(m.Waiting))
 		}
-		return text + s.why(m.Why)
+		return text + s.reasonText(m.Why)
 	case paxos.Begin:
 		return fmt.Sprintf("begin: make %s, whose log begins at slot %d", s.names.cluster(m.NewCluster), m.First)
 	case paxos.Form:
@@ -288,9 +292,11 @@ func (s *Stage) initText(m paxos.Message) string {
 		if m.Standing == paxos.Blank {
 			return "formed: I am blank"
 		}
-		return fmt.Sprintf("formed: I am %v in %s, with %s", m.Standing, s.names.cluster(m.Current), s.names.store(m.Store))
+		return fmt.Sprintf("formed: I am %v in %s, with %s", m.Standing, s.names.cluster(m.Current),
+			s.names.store(m.Store))
 	case paxos.Enroll:
-		return fmt.Sprintf("enroll: be a member of %s; its disks are %s", s.names.cluster(m.NewCluster), s.storesText(m.Stores))
+		return fmt.Sprintf("enroll: be a member of %s; its disks are %s", s.names.cluster(m.NewCluster),
+			s.storesText(m.Stores))
 	}
 	return ""
 }
@@ -303,8 +309,8 @@ func (s *Stage) storesText(stores []paxos.StoreOf) string {
 	return strings.Join(list, ", ")
 }
 
-// why describes a reason in full sentences, with short names for the clusters.
-func (s *Stage) why(text string) string {
+// reasonText formats a reason as the end of a line, with short names for the clusters.
+func (s *Stage) reasonText(text string) string {
 	for _, c := range s.names.clusters {
 		text = strings.ReplaceAll(text, "cluster "+c.String(), s.names.cluster(c))
 	}
@@ -315,7 +321,7 @@ func (s *Stage) why(text string) string {
 }
 
 func (s *Stage) headerText(err error) string {
-	if wrong, ok := errors.AsType[*paxos.HeaderError](err); ok && wrong.Field == "cluster" {
+	if headerErr, ok := errors.AsType[*paxos.HeaderError](err); ok && headerErr.Field == "cluster" {
 		return "it is of another cluster, or of none"
 	}
 	return err.Error()
@@ -324,12 +330,12 @@ func (s *Stage) headerText(err error) string {
 // bodyText describes the body of a command. It quotes an appended value.
 func bodyText(body []byte) string {
 	if len(body) >= 2 {
-		rest := string(body[2:])
+		args := string(body[2:])
 		switch {
-		case bytes.Equal(body, kv.Append(rest)):
-			return strconv.Quote(rest)
-		case bytes.Equal(body, kv.BurnKey(rest)):
-			return "burn key " + strconv.Quote(rest)
+		case bytes.Equal(body, kv.Append(args)):
+			return strconv.Quote(args)
+		case bytes.Equal(body, kv.BurnKey(args)):
+			return "burn key " + strconv.Quote(args)
 		}
 	}
 	if text := membersBodyText(body); text != "" {

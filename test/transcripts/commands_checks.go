@@ -16,22 +16,23 @@ import (
 	"paxos/proposer"
 )
 
-// show prints the state of nodes.
-func show(s *Stage, rest string) error {
-	return s.each(rest, func(a *actor) error {
-		s.print(fmt.Sprintf("%-*s%s", column, a.id, s.stateText(a)))
+// cmdShow prints the state of nodes.
+func cmdShow(s *Stage, args string) error {
+	return s.forEachNode(args, func(a *node) error {
+		s.print(fmt.Sprintf("%-*s%s", leftColumnWidth, a.id, s.stateText(a)))
 		if a.kind == paxos.AcceptorRole {
 			held, _ := a.accepted()
 			for _, slot := range slices.Sorted(maps.Keys(held)) {
 				e := held[slot]
-				s.print(fmt.Sprintf("%-*sslot %d accepted under %v: %s", column, "", slot, e.Ballot, ValueText(e.Value)))
+				s.print(fmt.Sprintf("%-*sslot %d accepted under %v: %s", leftColumnWidth, "", slot, e.Ballot,
+					ValueText(e.Value)))
 			}
 		}
 		return nil
 	})
 }
 
-func (s *Stage) stateText(a *actor) string {
+func (s *Stage) stateText(a *node) string {
 	switch role := a.role.(type) {
 	case *proposer.Proposer:
 		st := role.Status()
@@ -42,51 +43,52 @@ func (s *Stage) stateText(a *actor) string {
 		if st.InFlight+st.Waiting > 0 {
 			text += fmt.Sprintf("; %d slots in flight, %d commands waiting", st.InFlight, st.Waiting)
 		}
-		return text + marks(st.Chosen, 0)
+		return text + watermarksText(st.Chosen, 0)
 	case *acceptor.Acceptor:
 		st := role.Status()
-		return fmt.Sprintf("%v of %s, with %s; promised %v%s%s", st.Standing, s.names.cluster(st.Cluster), s.names.store(st.Store),
-			st.Promise, marks(0, st.Floor), s.why(st.Why))
+		return fmt.Sprintf("%v of %s, with %s; promised %v%s%s", st.Standing, s.names.cluster(st.Cluster),
+			s.names.store(st.Store),
+			st.Promise, watermarksText(0, st.Floor), s.reasonText(st.Why))
 	case *learner.Learner:
-		return fmt.Sprintf("applied below slot %d; slots with votes above: %d", role.Status().Applied, role.Status().Open)
+		return fmt.Sprintf("applied below slot %d; slots with votes above: %d", role.Status().Applied,
+			role.Status().Open)
 	case *session.Session:
 		return fmt.Sprintf("%d commands sent, %d not answered", role.Status().Sequence, role.Status().Pending)
 	}
 	return "down"
 }
 
-// why is what an acceptor says of its disk.
-func (a *actor) why() string {
+// whyNotVoting returns why an acceptor does not vote, or "".
+func (a *node) whyNotVoting() string {
 	if role, ok := a.role.(*acceptor.Acceptor); ok {
 		return role.WhyNotVoting()
 	}
 	return ""
 }
 
-func (a *actor) pending() int {
+func (a *node) pending() int {
 	if role, ok := a.role.(*session.Session); ok {
 		return role.Status().Pending
 	}
 	return 0
 }
 
-// showLog prints what learners applied, slot by slot, and the values that
-// came of it.
-func showLog(s *Stage, rest string) error {
-	return s.each(rest, func(a *actor) error {
+// cmdLog prints what learners have applied, slot by slot, and the resulting values.
+func cmdLog(s *Stage, args string) error {
+	return s.forEachNode(args, func(a *node) error {
 		for _, e := range a.log() {
-			s.print(fmt.Sprintf("%-*sslot %d: %s", column, a.id, e.Slot, ValueText(e.Value)))
+			s.print(fmt.Sprintf("%-*sslot %d: %s", leftColumnWidth, a.id, e.Slot, ValueText(e.Value)))
 		}
 		values := strings.Join(a.valueTexts(), ", ")
 		if values == "" {
 			values = "none"
 		}
-		s.print(fmt.Sprintf("%-*svalues: %s", column, a.id, values))
+		s.print(fmt.Sprintf("%-*svalues: %s", leftColumnWidth, a.id, values))
 		return nil
 	})
 }
 
-func (a *actor) valueTexts() []string {
+func (a *node) valueTexts() []string {
 	var list []string
 	for _, v := range a.values() {
 		list = append(list, strconv.Quote(v.Value))
@@ -94,7 +96,7 @@ func (a *actor) valueTexts() []string {
 	return list
 }
 
-func (a *actor) logTexts() []string {
+func (a *node) logTexts() []string {
 	var list []string
 	for _, e := range a.log() {
 		list = append(list, ValueText(e.Value))
@@ -102,18 +104,17 @@ func (a *actor) logTexts() []string {
 	return list
 }
 
-// expect fails the transcript if something is not so; unlike the conversation, it
-// is not rewritten. "leader: proposer1", "log learners: "a", no-op",
-// "values learner1: "a"", "answer client1 command 1: applied in slot 1",
-// "slot 4: "a"" (chosen, by all the disks together), "slot 4: open",
-// "standing acceptor1: member".
-func expect(s *Stage, rest string) error {
-	about, want, ok := strings.Cut(rest, ":")
+// cmdExpect fails the transcript unless a fact holds. Unlike the printed conversation, -rewrite never changes an
+// expectation. The forms are `leader: proposer1`, `log learners: "a", no-op`, `values learner1: "a"`, `answer client1
+// command 1: applied in slot 1`, `standing acceptor1: member`, and `slot 4: "a"` or `slot 4: open` for what all disks
+// together have chosen.
+func cmdExpect(s *Stage, args string) error {
+	about, want, ok := strings.Cut(args, ":")
 	if !ok {
-		return fmt.Errorf("%q: a colon is needed", rest)
+		return fmt.Errorf("%q: a colon is needed", args)
 	}
 	want = strings.TrimSpace(want)
-	what, of, _ := strings.Cut(about, " ")
+	what, subject, _ := strings.Cut(about, " ")
 	check := func(got string) error {
 		if got == "" {
 			got = "nothing"
@@ -130,15 +131,15 @@ func expect(s *Stage, rest string) error {
 		}
 		return check(human.List(s.leaders()))
 	case "log":
-		return s.each(of, func(a *actor) error { return check(strings.Join(a.logTexts(), ", ")) })
+		return s.forEachNode(subject, func(a *node) error { return check(strings.Join(a.logTexts(), ", ")) })
 	case "values":
-		return s.each(of, func(a *actor) error { return check(strings.Join(a.valueTexts(), ", ")) })
+		return s.forEachNode(subject, func(a *node) error { return check(strings.Join(a.valueTexts(), ", ")) })
 	case "answer":
-		return check(s.answers[of])
+		return check(s.answers[subject])
 	case "standing":
-		return s.each(of, func(a *actor) error { return check(a.identity.Standing.String()) })
+		return s.forEachNode(subject, func(a *node) error { return check(a.identity.Standing.String()) })
 	case "slot":
-		n, err := number(of)
+		n, err := parseNumber(subject)
 		if err != nil {
 			return err
 		}
@@ -150,9 +151,9 @@ func expect(s *Stage, rest string) error {
 	return fmt.Errorf("%q cannot be expected", what)
 }
 
-// accepted is what an acceptor's disk holds: by slot, the last accepted entry;
-// and the slot below which all was truncated.
-func (a *actor) accepted() (held map[paxos.Slot]paxos.Entry, floor paxos.Slot) {
+// accepted returns the last accepted entry of each slot on an acceptor's disk, and the slot below which the disk is
+// truncated.
+func (a *node) accepted() (held map[paxos.Slot]paxos.Entry, floor paxos.Slot) {
 	held = map[paxos.Slot]paxos.Entry{}
 	for _, rec := range a.disk {
 		switch r := rec.(type) {
@@ -167,8 +168,8 @@ func (a *actor) accepted() (held map[paxos.Slot]paxos.Entry, floor paxos.Slot) {
 	return held, floor
 }
 
-// log is what a learner applied, in slot order.
-func (a *actor) log() []paxos.Entry {
+// log returns what a learner has applied, in slot order.
+func (a *node) log() []paxos.Entry {
 	l, ok := a.role.(*learner.Learner)
 	if !ok {
 		return nil
@@ -176,8 +177,8 @@ func (a *actor) log() []paxos.Entry {
 	return l.Chosen(1, 1<<40)
 }
 
-// values is a learner's state: what was appended.
-func (a *actor) values() []kv.Value {
+// values returns the values that were appended to a learner's state.
+func (a *node) values() []kv.Value {
 	if a.machine == nil {
 		return nil
 	}
