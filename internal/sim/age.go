@@ -6,15 +6,15 @@ import (
 	"time"
 )
 
-// drawMaxAge gives every second world bounded reads. Like drawDiskLimit, it has its own random source.
+// drawMaxAge enables bounded reads in every second world. Like drawDiskLimit, it has its own random source.
 func (s *Scenario) drawMaxAge() {
 	if d := rand.New(rand.NewPCG(s.Seed, 0xa9e)); d.IntN(2) == 0 {
 		s.MaxAge = int64(oneOf(d, 100, 1000, 10_000)) * 1000
 	}
 }
 
-// maxAge returns the highest age that a user's read allows, in nanoseconds of a process's clock, or 0 if the read is
-// linearizable.
+// maxAge returns the maximum age that a user's read allows, given the call's number. The age is in nanoseconds on the
+// clock of a process. It is 0 for a linearizable read.
 func (s *Scenario) maxAge(call int) int64 {
 	if call%2 == 0 {
 		return 0
@@ -22,13 +22,14 @@ func (s *Scenario) maxAge(call int) int64 {
 	return s.MaxAge * int64(time.Microsecond)
 }
 
-// checkAge checks the state that answers a bounded read. It must have every write that was acknowledged longer ago than
-// the read allows, or before since, from which the learner computes the age. Both times are on the learner's clock.
+// checkAge checks the state that answers a bounded read. The state must contain every write that was acknowledged
+// longer ago than the read allows. It must also contain every write that was acknowledged before since, the time from
+// which the learner computes the age. Both times are on the learner's clock.
 func (w *World) checkAge(c *call, p *process, since int64) {
-	since = max(since, c.asks-c.maxAge)
-	n := sort.Search(len(w.acked), func(i int) bool { return p.reading(w.acked[i].at) >= since })
+	since = max(since, c.askedAt-c.maxAge)
+	n := sort.Search(len(w.acked), func(i int) bool { return p.clockAt(w.acked[i].at) >= since })
 	if n > 0 && p.machine.Applied() <= w.acked[n-1].slot {
 		w.object("age", p.host.id, w.acked[n-1].slot, "a bounded read sees the state below slot %d, and slot %d was acknowledged %v before the age that it promises",
-			p.machine.Applied(), w.acked[n-1].slot, time.Duration(since-p.reading(w.acked[n-1].at)))
+			p.machine.Applied(), w.acked[n-1].slot, time.Duration(since-p.clockAt(w.acked[n-1].at)))
 	}
 }

@@ -13,18 +13,18 @@ import (
 	"paxos/paxos"
 )
 
-// observed wraps a learner's state machine, and passes what it applies to the checkers.
-type observed struct {
+// observedMachine wraps a learner's state machine, and passes every applied entry to the checkers.
+type observedMachine struct {
 	node.Machine
 	w *World
 	p *process
 }
 
-// store returns the machine of a world without a Program.
-func (o *observed) store() *kv.Machine { return o.Machine.(storeMachine).Machine }
+// kvMachine returns the wrapped key-value store. It panics in a world with a Program.
+func (o *observedMachine) kvMachine() *kv.Machine { return o.Machine.(storeMachine).Machine }
 
 // Apply implements learner.Machine.
-func (o *observed) Apply(e paxos.Entry) ([]paxos.Outcome, error) {
+func (o *observedMachine) Apply(e paxos.Entry) ([]paxos.Outcome, error) {
 	outcomes, err := o.Machine.Apply(e)
 	if missing, ok := errors.AsType[*kv.MissingError](err); ok {
 		missing.Repair() // the learner tries the slot again
@@ -35,52 +35,54 @@ func (o *observed) Apply(e paxos.Entry) ([]paxos.Outcome, error) {
 	w := o.w
 	w.counts.Applied++
 	w.judge.Applied(o.p.host.id, o.p.number, e, outcomes)
-	w.leases.confirms(w, o, &e, outcomes)
-	w.leases.applied(w, o, &e, outcomes)
+	w.leases.checkConfirmations(w, o, &e, outcomes)
+	w.leases.checkEntry(w, o, &e, outcomes)
 	for i := range e.Value.Commands {
 		c := &e.Value.Commands[i]
 		if calls := w.bundles[string(c.Body)]; calls == nil {
-			w.took(o, e.Slot, w.calls[c.Key], outcomes[i])
+			w.recordOutcome(o, e.Slot, w.calls[c.Key], outcomes[i])
 		} else if outcomes[i].Verdict == paxos.Applied {
-			for n, of := range w.unbundled(outcomes[i], len(calls)) {
-				w.took(o, e.Slot, calls[n], of)
+			for n, outcome := range w.unbundle(outcomes[i], len(calls)) {
+				w.recordOutcome(o, e.Slot, calls[n], outcome)
 			}
 		}
 	}
 	return outcomes, nil
 }
 
-// took records the outcome that a learner has computed for a call. c is nil if the command belongs to no call.
-func (w *World) took(o *observed, slot paxos.Slot, c *call, outcome paxos.Outcome) {
+// recordOutcome records the outcome that a learner has computed for a call, and checks that the call takes effect at
+// only one position. c is nil if the command belongs to no call.
+func (w *World) recordOutcome(o *observedMachine, slot paxos.Slot, c *call, outcome paxos.Outcome) {
 	if c == nil || outcome.Verdict != paxos.Applied {
 		return
 	}
 	c.applied = true
-	if at := (place{outcome.Slot, outcome.Position}); c.place == (place{}) {
-		c.place = at
-	} else if c.place != at {
-		w.object("once", o.p.host.id, slot, "%s took effect at %v, and is told to have done so at %v", c.idempotencyKey(), c.place, at)
+	if at := (logPosition{outcome.Slot, outcome.Position}); c.position == (logPosition{}) {
+		c.position = at
+	} else if c.position != at {
+		w.object("once", o.p.host.id, slot, "%s took effect at %v, and is told to have done so at %v",
+			c.idempotencyKey(), c.position, at)
 	}
 	w.checkRefused(c)
 }
 
-// unbundled returns the outcome of each call in a bundle.
-func (w *World) unbundled(whole paxos.Outcome, calls int) (list []paxos.Outcome) {
-	if err := kv.Unbundle(whole, func(o paxos.Outcome) { list = append(list, o) }); err != nil || len(list) != calls {
-		w.object("result", "", whole.Slot, "the outcomes of a bundle of %d calls are %d: %v", calls, len(list), err)
+// unbundle returns the outcome of each call in a bundle.
+func (w *World) unbundle(bundle paxos.Outcome, calls int) (list []paxos.Outcome) {
+	if err := kv.Unbundle(bundle, func(o paxos.Outcome) { list = append(list, o) }); err != nil || len(list) != calls {
+		w.object("result", "", bundle.Slot, "the outcomes of a bundle of %d calls are %d: %v", calls, len(list), err)
 		return nil
 	}
 	return list
 }
 
-// place is where in the log a command took effect.
-type place struct {
+// logPosition is where in the log a command took effect.
+type logPosition struct {
 	slot     paxos.Slot
 	position uint32
 }
 
 // Restore implements learner.Machine.
-func (o *observed) Restore(s paxos.State) error {
+func (o *observedMachine) Restore(s paxos.State) error {
 	if err := o.Machine.Restore(s); err != nil {
 		return err
 	}
@@ -89,12 +91,13 @@ func (o *observed) Restore(s paxos.State) error {
 	return nil
 }
 
-// acknowledged is a write that was reported to its user as applied.
-type acknowledged struct {
+// ackedWrite is a write that was reported to its user as applied.
+type ackedWrite struct {
 	at   int64
-	slot paxos.Slot // the highest so far
+	slot paxos.Slot // the highest slot of all writes acknowledged so far
 }
 
+// checkAcknowledged checks that a learner has applied a call that was reported as applied, and records the write.
 func (w *World) checkAcknowledged(c *call, o paxos.Outcome) {
 	if !c.applied {
 		w.object("acknowledged", "", o.Slot, "%s is told to be applied, and no learner applied it", c.idempotencyKey())
@@ -106,7 +109,7 @@ func (w *World) checkAcknowledged(c *call, o paxos.Outcome) {
 	if n := len(w.acked); n > 0 {
 		slot = max(slot, w.acked[n-1].slot)
 	}
-	w.acked = append(w.acked, acknowledged{w.now, slot})
+	w.acked = append(w.acked, ackedWrite{w.now, slot})
 }
 
 // checkRefused checks that a call that was reported as not applied has no effect.
@@ -125,69 +128,73 @@ func (w *World) checkFresh(c *call, p *process) {
 	}
 }
 
-// leases models the leases, from the commands alone. No lease may end before its log time is due, unless it is revoked.
-type leases struct {
-	due   map[kv.LeaseID][]renewal
-	lives map[kv.LeaseID]bool // as of last
-	time  map[*process]paxos.LogTime
-	last  paxos.Slot
-	// latest is the log's time. confirmed has each session's sequence below which it needs no answers. Both are as of
-	// the slot last.
-	latest    paxos.LogTime
-	confirmed map[paxos.SessionID]paxos.Sequence
+// leaseModel tracks leases, log time and session confirmations from the commands alone. No lease may end before its due
+// time, unless it is revoked.
+type leaseModel struct {
+	due           map[kv.LeaseID][]renewal
+	alive         map[kv.LeaseID]bool // as of lastSlot
+	timeByLearner map[*process]paxos.LogTime
+	lastSlot      paxos.Slot
+	// latestTime is the log time. confirmed has, for each session, the sequence number below which the session needs no
+	// more answers. Both are as of lastSlot.
+	latestTime paxos.LogTime
+	confirmed  map[paxos.SessionID]paxos.Sequence
 }
 
-// renewal is a lease's due time, from a slot on.
+// renewal records a lease's due time, which is valid from a slot on.
 type renewal struct {
 	from paxos.Slot
 	ttl  paxos.LogTime
 	due  paxos.LogTime
 }
 
-func newLeases() leases {
-	return leases{due: map[kv.LeaseID][]renewal{}, lives: map[kv.LeaseID]bool{}, time: map[*process]paxos.LogTime{}, confirmed: map[paxos.SessionID]paxos.Sequence{}}
+func newLeaseModel() leaseModel {
+	return leaseModel{due: map[kv.LeaseID][]renewal{}, alive: map[kv.LeaseID]bool{},
+		timeByLearner: map[*process]paxos.LogTime{}, confirmed: map[paxos.SessionID]paxos.Sequence{}}
 }
 
-var expireHead = kv.Encode(kv.Expire{ID: 1})[:2]
+// expirePrefix is the first two bytes of an encoded kv.Expire. The lease's id follows them.
+var expirePrefix = kv.Encode(kv.Expire{ID: 1})[:2]
 
-// applied follows the log at whichever learner is first. Whenever a learner applies a lease's expiry, it checks that
-// the lease was due.
-func (l *leases) applied(w *World, o *observed, e *paxos.Entry, outcomes []paxos.Outcome) {
+// checkEntry updates the model when the first learner applies an entry. For every learner, it checks that log time does
+// not go back, and that an expired lease was due.
+func (l *leaseModel) checkEntry(w *World, o *observedMachine, e *paxos.Entry, outcomes []paxos.Outcome) {
 	now := o.Machine.Time()
-	if before := l.time[o.p]; now < before {
+	if before := l.timeByLearner[o.p]; now < before {
 		w.object("log-time", o.p.host.id, e.Slot, "the log's time goes from %d back to %d", before, now)
 	}
-	l.time[o.p] = now
+	l.timeByLearner[o.p] = now
 	for i := range e.Value.Commands {
 		body := e.Value.Commands[i].Body
-		if len(body) >= 10 && string(body[:2]) == string(expireHead) {
-			l.ended(w, o, kv.LeaseID(binary.BigEndian.Uint64(body[2:10])), e.Slot, now)
+		if len(body) >= 10 && string(body[:2]) == string(expirePrefix) {
+			l.checkExpiry(w, o, kv.LeaseID(binary.BigEndian.Uint64(body[2:10])), e.Slot, now)
 			continue
 		}
 		c := w.calls[e.Value.Commands[i].Key]
-		if c == nil || e.Slot <= l.last || outcomes[i].Verdict != paxos.Applied || outcomes[i].Slot != e.Slot || (c.kind != grant && c.kind != keepAlive) {
+		if c == nil || e.Slot <= l.lastSlot || outcomes[i].Verdict != paxos.Applied || outcomes[i].Slot != e.Slot ||
+			(c.kind != grant && c.kind != keepAlive) {
 			continue
 		}
 		result, err := kv.DecodeResult(outcomes[i].Result)
-		if err == nil && c.kind == keepAlive && result.Failure != nil && l.lives[c.lease] {
+		if err == nil && c.kind == keepAlive && result.Failure != nil && l.alive[c.lease] {
 			w.object("renewal", o.p.host.id, e.Slot, "lease %d is not renewed, and nothing has ended it: %s", c.lease, result.Failure.Detail)
 		}
 		if err != nil || result.Failure != nil || result.Lease == nil {
 			continue
 		}
 		id, ttl := result.Lease.ID, result.Lease.TTL
-		l.lives[id] = true
+		l.alive[id] = true
 		l.due[id] = append(l.due[id], renewal{e.Slot, ttl, now + ttl})
 	}
-	if e.Slot > l.last {
-		l.last, l.latest = e.Slot, max(l.latest, now)
+	if e.Slot > l.lastSlot {
+		l.lastSlot, l.latestTime = e.Slot, max(l.latestTime, now)
 	}
 }
 
-// confirms follows the sessions' confirmations. A command must not count as confirmed while its session still waits for
-// the answer.
-func (l *leases) confirms(w *World, o *observed, e *paxos.Entry, outcomes []paxos.Outcome) {
-	if e.Slot <= l.last {
+// checkConfirmations tracks the sessions' confirmations. A command must not count as confirmed while its session still
+// waits for the answer.
+func (l *leaseModel) checkConfirmations(w *World, o *observedMachine, e *paxos.Entry, outcomes []paxos.Outcome) {
+	if e.Slot <= l.lastSlot {
 		return
 	}
 	for i := range e.Value.Commands {
@@ -199,13 +206,13 @@ func (l *leases) confirms(w *World, o *observed, e *paxos.Entry, outcomes []paxo
 	}
 }
 
-// ended checks a lease after a command that would end it.
-func (l *leases) ended(w *World, o *observed, id kv.LeaseID, slot paxos.Slot, now paxos.LogTime) {
-	if _, lives := o.store().Lease(id); lives {
+// checkExpiry checks that a lease was due, if an Expire command has removed it.
+func (l *leaseModel) checkExpiry(w *World, o *observedMachine, id kv.LeaseID, slot paxos.Slot, now paxos.LogTime) {
+	if _, exists := o.kvMachine().Lease(id); exists {
 		return
 	}
-	if slot > l.last {
-		delete(l.lives, id)
+	if slot > l.lastSlot {
+		delete(l.alive, id)
 	}
 	var due paxos.LogTime
 	for _, r := range l.due[id] {
@@ -218,8 +225,8 @@ func (l *leases) ended(w *World, o *observed, id kv.LeaseID, slot paxos.Slot, no
 	}
 }
 
-// keepHistory keeps a call for porcupine, if it is about a register.
-func (w *World) keepHistory(c *call) {
+// addToHistory records a call for porcupine, if the call writes a key or is a linearizable read of a key.
+func (w *World) addToHistory(c *call) {
 	if c.kind > read || w.scenario.Program != nil || c.maxAge > 0 || c.fate == refused || c.kind == read &&
 		c.fate != done {
 		return
@@ -230,16 +237,16 @@ func (w *World) keepHistory(c *call) {
 	w.history = append(w.history, c)
 }
 
-// decidedWithin limits porcupine's search for each key. It counts steps, not time, so that a replay has the same result
-// on any machine.
-const decidedWithin = 1 << 20
+// maxSearchSteps limits porcupine's search for each key. It counts steps, not time, so that a replay has the same
+// result on any machine.
+const maxSearchSteps = 1 << 20
 
-// register models a key as a value, with "" for none. After too many steps it rejects every operation.
-func register(taken *int) porcupine.Model {
+// registerModel models a key as a value, with "" for none. After maxSearchSteps it rejects every operation.
+func registerModel(steps *int) porcupine.Model {
 	return porcupine.Model{
 		Init: func() any { return "" },
 		Step: func(state, in, _ any) (bool, any) {
-			if *taken++; *taken > decidedWithin {
+			if *steps++; *steps > maxSearchSteps {
 				return false, state
 			}
 			value, c := state.(string), in.(*call)
@@ -247,7 +254,7 @@ func register(taken *int) porcupine.Model {
 			case read:
 				return value == c.value, state
 			case swap:
-				if c.fate == done && c.swaps != (value == c.old) {
+				if c.fate == done && c.swapped != (value == c.old) {
 					return false, state
 				}
 				if value == c.old {
@@ -260,31 +267,34 @@ func register(taken *int) porcupine.Model {
 	}
 }
 
-// checkHistory lets porcupine judge what the users saw, key by key. An undecided history counts as a failure.
+// checkHistory uses porcupine to check, key by key, that the users' calls are linearizable. An undecided history counts
+// as a failure.
 func (w *World) checkHistory() {
 	for _, u := range w.users {
 		if u.call != nil {
-			w.keepHistory(u.call)
+			w.addToHistory(u.call)
 		}
 	}
-	var of [keys][]porcupine.Operation
+	var byKey [keyCount][]porcupine.Operation
 	for _, c := range w.history {
 		ended := c.ended
 		if c.fate == pending {
 			ended = 1 << 60
 		}
 		key := c.key[1] - '0'
-		of[key] = append(of[key], porcupine.Operation{ClientId: c.user, Input: c, Call: c.begun, Return: ended})
+		byKey[key] = append(byKey[key], porcupine.Operation{ClientId: c.user, Input: c, Call: c.begun, Return: ended})
 	}
 	w.counts.Judged += int64(len(w.history))
-	for key, operations := range of {
-		taken := 0
-		if porcupine.CheckOperations(register(new(0)), withoutUnseenWrites(operations)) ||
-			porcupine.CheckOperations(register(&taken), operations) {
+	for key, operations := range byKey {
+		steps := 0
+		if porcupine.CheckOperations(registerModel(new(0)), withoutUnseenWrites(operations)) ||
+			porcupine.CheckOperations(registerModel(&steps), operations) {
 			continue
 		}
-		if taken > decidedWithin {
-			w.object("linearizable", "", 0, "it could not be decided in %d steps whether %d calls of k%d are linearizable", decidedWithin, len(operations), key)
+		if steps > maxSearchSteps {
+			w.object("linearizable", "", 0,
+				"it could not be decided in %d steps whether %d calls of k%d are linearizable", maxSearchSteps,
+				len(operations), key)
 		} else {
 			w.object("linearizable", "", 0, "no order of %d calls of k%d explains what the users saw", len(operations), key)
 		}

@@ -6,15 +6,16 @@ import (
 	"testing"
 )
 
-func TestEveryCutOfThreeMachinesIsServed(t *testing.T) {
-	links := []pair{{0, 1}, {1, 0}, {0, 2}, {2, 0}, {1, 2}, {2, 1}}
+// The test tries all 64 subsets of the six one-way links.
+func TestThreeMachinesServeUnderEveryLinkCut(t *testing.T) {
+	links := []machineLink{{0, 1}, {1, 0}, {0, 2}, {2, 0}, {1, 2}, {2, 1}}
 	for set := range 1 << len(links) {
-		var cut []pair
+		var cut []machineLink
 		for i, l := range links {
 			if set>>i&1 == 1 {
 				cut = append(cut, l)
 			}
 		}
-		playCut(t, 3, cut)
+		checkServiceDuringCut(t, 3, cut)
 	}
 }

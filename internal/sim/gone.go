@@ -2,61 +2,63 @@ package sim
 
 import "paxos/paxos"
 
-// rumour is a report, on its way to a host, that a proposer's port is closed.
-type rumour struct {
+// closedPortHint is a report to the host "to" that the port of the proposer "about" is closed. It is delivered as a
+// paxos.Gone message.
+type closedPortHint struct {
 	to, about *host
 }
 
-// closed reports a proposer's closed port to most acceptors and client services, usually soon. A late report may be
-// wrong by then, because a new process has started.
-func (w *World) closed(h *host) {
+// reportClosedPort reports a proposer's closed port to most acceptors and client services, usually soon. A late report
+// may be wrong on arrival, because a new process has started.
+func (w *World) reportClosedPort(h *host) {
 	n := &w.scenario.Network
 	if n.Gone == 0 || h.role != paxos.ProposerRole {
 		return
 	}
 	for _, to := range w.hosts {
-		if !hearsOfTheGone(to) || w.dice.IntN(million) >= n.Gone {
+		if !getsClosedPortHints(to) || w.rng.IntN(million) >= n.Gone {
 			continue
 		}
-		after := 1 + w.dice.Int64N(tick/4)
-		if w.dice.IntN(8) == 0 {
-			after += w.dice.Int64N(2 * w.scenario.electionTimeout())
+		after := 1 + w.rng.Int64N(tick/4)
+		if w.rng.IntN(8) == 0 {
+			after += w.rng.Int64N(2 * w.scenario.electionTimeout())
 		}
-		w.whisper(rumour{to, h}, after)
+		w.scheduleHint(closedPortHint{to, h}, after)
 	}
 }
 
-func hearsOfTheGone(h *host) bool {
+func getsClosedPortHints(h *host) bool {
 	return h.role == paxos.AcceptorRole || h.role == paxos.ClientRole
 }
 
-// slander tells one host, or all, that a proposer is gone, although it may be running and leading.
-func (w *World) slander() {
-	if w.scenario.Network.Gone == 0 || w.calm || w.dice.IntN(8) > 0 {
+// sendFalseHints sometimes tells one host, or all, that a proposer's port is closed, although the proposer may be
+// running and leading.
+func (w *World) sendFalseHints() {
+	if w.scenario.Network.Gone == 0 || w.coreHealed || w.rng.IntN(8) > 0 {
 		return
 	}
-	about := w.hosts[w.scenario.Acceptors+w.dice.IntN(w.scenario.Proposers)]
-	only := w.dice.IntN(2 * len(w.hosts))
+	about := w.hosts[w.scenario.Acceptors+w.rng.IntN(w.scenario.Proposers)]
+	only := w.rng.IntN(2 * len(w.hosts))
 	for _, to := range w.hosts {
-		if hearsOfTheGone(to) && (only >= len(w.hosts) || only == to.number) {
-			w.whisper(rumour{to, about}, 1+w.dice.Int64N(tick/4))
+		if getsClosedPortHints(to) && (only >= len(w.hosts) || only == to.number) {
+			w.scheduleHint(closedPortHint{to, about}, 1+w.rng.Int64N(tick/4))
 		}
 	}
 }
 
-func (w *World) whisper(r rumour, after int64) {
-	w.rumours = append(w.rumours, r)
-	w.agenda.plan(w.now+after, rumourArrives, int32(len(w.rumours)-1))
+func (w *World) scheduleHint(hint closedPortHint, after int64) {
+	w.hints = append(w.hints, hint)
+	w.events.schedule(w.now+after, hintArrives, int32(len(w.hints)-1))
 }
 
-// hearRumour delivers a rumour, unless the link is cut: a host that is cut off sees no refused connection.
-func (w *World) hearRumour(r rumour) {
-	if w.links[r.to.number][r.about.number].cuts > 0 || w.links[r.about.number][r.to.number].cuts > 0 {
+// deliverHint delivers a hint, unless the link is cut: a host that is cut off sees no refused connection.
+func (w *World) deliverHint(hint closedPortHint) {
+	if w.links[hint.to.number][hint.about.number].cuts > 0 || w.links[hint.about.number][hint.to.number].cuts > 0 {
 		return
 	}
-	for _, p := range r.to.processes {
+	for _, p := range hint.to.processes {
 		w.counts.Gone++
-		w.tellf(r.to.id, "finds that nobody listens at %s", r.about.id)
-		w.give(p, paxos.Envelope{To: r.to.id, Message: paxos.Gone{Node: r.about.id}})
+		w.tracef(hint.to.id, "finds that nobody listens at %s", hint.about.id)
+		w.enqueue(p, paxos.Envelope{To: hint.to.id, Message: paxos.Gone{Node: hint.about.id}})
 	}
 }

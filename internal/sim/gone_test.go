@@ -2,31 +2,32 @@ package sim
 
 import "testing"
 
-// ledWorld returns a world without faults, which has a leader and answers writes.
-func ledWorld(t *testing.T, seed uint64) (*World, *host) {
+// newWorldWithLeader returns a world without faults that has acknowledged some writes, and its leader's host.
+func newWorldWithLeader(t *testing.T, seed uint64) (*World, *host) {
 	t.Helper()
-	s := calmScenario(seed)
+	s := faultFreeScenario(seed)
 	w := newWorld(&s, nil)
-	if !w.pass(60*second, func() bool { return w.counts.Writes >= 5 }) || len(w.leaders()) != 1 {
-		t.Fatalf("seed %d: nobody leads: %v %v", seed, w.leaders(), w.objects)
+	if !w.runUntil(60*second, func() bool { return w.counts.Writes >= 5 }) || len(w.leaders()) != 1 {
+		t.Fatalf("seed %d: nobody leads: %v %v", seed, w.leaders(), w.objections)
 	}
 	return w, w.byID[w.leaders()[0]][0]
 }
 
-// outage kills the leader, and returns the time until another proposer leads.
-func outage(t *testing.T, seed uint64, gone int) int64 {
+// measureOutage kills the leader, and returns the time until another proposer leads. hintChance is the probability, in
+// millionths, that a node notices the closed port.
+func measureOutage(t *testing.T, seed uint64, hintChance int) int64 {
 	t.Helper()
-	w, leader := ledWorld(t, seed)
-	leader.off++
-	w.scenario.Network.Gone = gone
+	w, leader := newWorldWithLeader(t, seed)
+	leader.downFaults++
+	w.scenario.Network.Gone = hintChance
 	w.kill(leader)
 	w.scenario.Network.Gone = 0 // no false reports of a closed port
 	from, until := w.now, w.now+60*second
-	for len(w.leaders()) == 0 && w.now < until && len(w.objects) == 0 {
-		w.pass(w.now+tick/10, nil)
+	for len(w.leaders()) == 0 && w.now < until && len(w.objections) == 0 {
+		w.runUntil(w.now+tick/10, nil)
 	}
-	if len(w.leaders()) == 0 || len(w.objects) > 0 {
-		t.Fatalf("seed %d: %d µs after the leader's end nobody leads: %v", seed, w.now-from, w.objects)
+	if len(w.leaders()) == 0 || len(w.objections) > 0 {
+		t.Fatalf("seed %d: %d µs after the leader's end nobody leads: %v", seed, w.now-from, w.objections)
 	}
 	return w.now - from
 }
@@ -35,13 +36,13 @@ func TestAClosedPortShortensAnOutage(t *testing.T) {
 	const timeout = 10 * tick
 	long := 0
 	for seed := uint64(1); seed <= 20; seed++ {
-		if took := outage(t, seed, million); took > timeout/2 {
-			// Two simultaneous candidates take each other's votes, and try again later.
+		if took := measureOutage(t, seed, million); took > timeout/2 {
+			// Two simultaneous candidates preempt each other and retry later, so allow two slow seeds.
 			if long++; long > 2 || took > 2*timeout {
 				t.Errorf("seed %d: all find the port closed, and nobody leads for %d µs; the election timeout is %d", seed, took, timeout)
 			}
 		}
-		if took := outage(t, seed, 0); took < timeout*3/4 {
+		if took := measureOutage(t, seed, 0); took < timeout*3/4 {
 			t.Errorf("seed %d: nobody finds the port closed, and another leads after %d µs already", seed, took)
 		}
 	}

@@ -18,28 +18,29 @@ import (
 	"paxos/proposer"
 )
 
-// host has a disk, and runs one node. A fault may start a second process of that node.
+// host is a simulated computer that runs one node. Acceptors and learners have a disk. A fault may start a second
+// process of the node.
 type host struct {
-	id        paxos.NodeID
-	number    int
-	role      paxos.RoleName
-	machine   *machine // nil for a single node
-	disk      *memfs.Disk
-	processes []*process
-	seeds     paxos.Seeds
-	identity  paxos.Identity // as last written
-	dormant   bool           // it does not run yet, or never again
-	served    bool           // a learner that has been listed since its disk was new
-	doomed    bool           // its disk may be lost for good
-	lost      bool           // its disk was lost
-	core      bool           // it heals first
-	member    bool           // its disk has had the standing Member
-	off       int            // active faults that keep it from running
-	unaware   int            // faults of the kind Unaware
-	waits     bool           // a restart is planned
+	id            paxos.NodeID
+	number        int
+	role          paxos.RoleName
+	machine       *machine // nil for a single node
+	disk          *memfs.Disk
+	processes     []*process
+	seeds         paxos.Seeds
+	identity      paxos.Identity // as last written
+	dormant       bool           // does not run yet, or never runs again
+	wasListed     bool           // a learner that a configuration has listed since its disk was new
+	doomed        bool           // a fault may destroy its disk
+	diskLost      bool           // a fault has destroyed or damaged its disk
+	core          bool           // belongs to the core, which heals first (see World.heal)
+	wasMember     bool           // its disk has had the standing Member
+	downFaults    int            // number of active faults that keep it from running
+	unawareFaults int            // number of active faults of the kind Unaware
+	startPlanned  bool           // a start event is scheduled
 }
 
-// process is one life of a node.
+// process is one run of a node, from its start to its end.
 type process struct {
 	world  *World
 	host   *host
@@ -49,52 +50,52 @@ type process struct {
 	role   paxos.Role
 	inbox  []node.Item
 
-	disk     *node.Disk
-	full     bool // as last reported to it
-	learning *node.LearnerDisk
-	bound    bool
-	machine  *observed
-	proposer *proposer.Proposer
-	acceptor *acceptor.Acceptor
-	learner  *learner.Learner
-	tasks    []paxos.Message // for the keeper of snapshots
+	disk        *node.Disk
+	full        bool // whether the disk was last reported as full
+	learnerDisk *node.LearnerDisk
+	hasCluster  bool
+	machine     *observedMachine
+	proposer    *proposer.Proposer
+	acceptor    *acceptor.Acceptor
+	learner     *learner.Learner
+	tasks       []paxos.Message // queued for the snapshot keeper
 
-	busy    int64 // until its disk has synced, or it is resumed
-	wakes   bool  // a wake-up is planned for the end of busy
-	paused  bool
-	wrote   bool // in this turn
-	spoke   bool
-	lead    lead // of a proposer
-	wishes  []wished
-	ticked  int                   // the number of its ticks
-	members map[paxos.StoreOf]int // of a learner: the tick at which each disk last answered as a member
-	latency int64
-	rate    int64  // by how many percent its clock is fast
-	jumps   []jump // by which its clock was set ahead
-	born    int64
-	ended   bool
-	endedAt int64
-	trip    trip
-	stall   int64 // extra time for its next sync
+	busyUntil        int64 // the end of its disk sync, or of its pause
+	wakePlanned      bool  // a wake-up is scheduled for busyUntil
+	paused           bool
+	wrote            bool // wrote and sent describe the current turn
+	sent             bool
+	evidence         leaderEvidence // proposers only
+	finishRequests   []finishRequest
+	tickCount        int                   // ticks so far
+	memberAnsweredAt map[paxos.StoreOf]int // learners only: the tick of each disk's last answer as a member
+	latency          int64
+	driftPercent     int64  // how much too fast its clock runs
+	jumps            []jump // the times that its clock was set ahead
+	startedAt        int64
+	ended            bool
+	endedAt          int64
+	killPoint        killPoint
+	stall            int64 // extra time for its next sync
 
-	spare    []node.Item
-	keeping  bool
-	owes     bool  // a tick that came while it was busy
-	told     int64 // when it is next told the time
-	stopping bool  // a leader that hands over
+	spareInbox    []node.Item
+	keeperPlanned bool
+	tickPending   bool  // a tick came while it was busy
+	nextClockAt   int64 // when a learner next gets a paxos.Clock message
+	stopping      bool  // a leader that is handing over
 
-	// On a machine:
-	lives   *paxos.Lives      // shared with its neighbours
-	streams map[*process]bool // the acceptors that it has heard
-	quiet   int               // ticks since its last event
-	missed  int               // ticks that it has put off
+	// These fields are used only on a machine.
+	lives       *paxos.Lives      // shared with the other nodes of the machine
+	streams     map[*process]bool // the acceptors from which it has received messages
+	idleTicks   int               // ticks since its last event
+	missedTicks int               // ticks that it has postponed
 }
 
-// trip marks where a process is killed inside a turn: after its disk has synced, and when only some of its messages
+// killPoint, if armed, kills a process inside a turn: after its disk has synced, and when only some of its messages
 // have been sent.
-type trip struct {
-	armed bool
-	left  int
+type killPoint struct {
+	armed        bool
+	messagesSent int
 }
 
 // dir is where a node's data is on its disk.
@@ -112,28 +113,29 @@ func newDisk() *memfs.Disk {
 	return d
 }
 
-// start starts a process on the host. If the disk prevents that, the process ends at once.
+// start starts a process on the host, unless one runs already or the host is kept down.
 func (w *World) start(h *host) {
-	h.waits = false
-	if h.off > 0 || h.dormant || len(h.processes) > 0 {
+	h.startPlanned = false
+	if h.downFaults > 0 || h.dormant || len(h.processes) > 0 {
 		return
 	}
-	w.begin(h)
+	w.startProcess(h)
 }
 
-func (w *World) begin(h *host) {
-	w.born++
-	p := &process{world: w, host: h, number: w.born, index: int32(len(w.processes)), born: w.now}
+// startProcess starts a new process on the host. If the disk prevents that, the process ends at once.
+func (w *World) startProcess(h *host) {
+	w.processCount++
+	p := &process{world: w, host: h, number: w.processCount, index: int32(len(w.processes)), startedAt: w.now}
 	if drift := w.scenario.Drift; drift > 0 {
-		p.rate = int64(w.dice.IntN(2*drift+1) - drift)
+		p.driftPercent = int64(w.rng.IntN(2*drift+1) - drift)
 	}
 	w.judge.Began(h.id, p.number)
 	var err error
 	switch h.role {
 	case paxos.AcceptorRole:
-		err = w.beginAcceptor(p)
+		err = w.startAcceptor(p)
 	case paxos.LearnerRole:
-		err = w.beginLearner(p)
+		err = w.startLearner(p)
 	case paxos.ProposerRole:
 		p.proposer = proposer.New(w.proposerConfig(h))
 		p.role = p.proposer
@@ -141,7 +143,7 @@ func (w *World) begin(h *host) {
 		p.role = session.New(w.sessionConfig(h))
 	}
 	if err != nil {
-		w.cannotStart(h, err)
+		w.handleStartError(h, err)
 		return
 	}
 	options := node.Options{Role: p.role, Store: p, Network: p.network(w), Keeper: p, Meter: p, Now: w.clock, Room: 1}
@@ -152,17 +154,17 @@ func (w *World) begin(h *host) {
 	w.processes = append(w.processes, p)
 	h.processes = append(h.processes, p)
 	w.counts.Starts++
-	w.tellf(h.id, "starts, as process %d", p.number)
-	w.agenda.plan(w.now+1+w.dice.Int64N(tick), processTicks, p.index)
-	w.gossip(p)
+	w.tracef(h.id, "starts, as process %d", p.number)
+	w.events.schedule(w.now+1+w.rng.Int64N(tick), processTicks, p.index)
+	w.sendDirectory(p)
 }
 
-// cannotStart handles a failed start, which is an objection unless a fault has affected the disk.
-func (w *World) cannotStart(h *host, err error) {
-	w.tell(h.id, "cannot start: "+err.Error(), "", nil)
+// handleStartError handles a failed start, which is an objection unless a fault has affected the disk.
+func (w *World) handleStartError(h *host, err error) {
+	w.traceEvent(h.id, "cannot start: "+err.Error(), "", nil)
 	switch {
-	case h.lost:
-	case w.excused(h, err):
+	case h.diskLost:
+	case w.isInjectedError(h, err):
 		w.crash(h)
 		w.startLater(h, second)
 	default:
@@ -170,22 +172,22 @@ func (w *World) cannotStart(h *host, err error) {
 	}
 }
 
-// startLater plans the start of a host's group. The nodes of a machine start in any order.
-func (w *World) startLater(of *host, after int64) {
-	for _, h := range of.group() {
-		if h.waits {
+// startLater schedules the start of a host's group. The nodes of a machine start in any order.
+func (w *World) startLater(target *host, after int64) {
+	for _, h := range target.group() {
+		if h.startPlanned {
 			continue
 		}
 		at := w.now + after
 		if h.machine != nil {
-			at += w.dice.Int64N(tick / 2)
+			at += w.rng.Int64N(tick / 2)
 		}
-		h.waits = true
-		w.agenda.plan(at, hostStarts, int32(h.number))
+		h.startPlanned = true
+		w.events.schedule(at, hostStarts, int32(h.number))
 	}
 }
 
-func (w *World) beginAcceptor(p *process) error {
+func (w *World) startAcceptor(p *process) error {
 	h := p.host
 	disk, found, err := node.OpenDisk(h.disk, dir, h.id, wal.Options{SegmentBytes: w.scenario.SegmentBytes, Inline: true, Now: w.clock})
 	if err != nil {
@@ -193,37 +195,37 @@ func (w *World) beginAcceptor(p *process) error {
 	}
 	p.disk = disk
 	w.judge.Found(h.id, p.number, found.Identity, found.Records, found.Mute)
-	role := w.recover(h, disk, found)
+	role := w.recoverAcceptor(h, disk, found)
 	if p.acceptor = role; found.Mute == "" {
-		h.wrote(found.Identity)
+		h.recordIdentity(found.Identity)
 	}
-	if why := role.WhyNotVoting(); why != "" && !h.lost &&
+	if why := role.WhyNotVoting(); why != "" && !h.diskLost &&
 		(found.Mute != "" || found.Identity.Standing == paxos.Member) {
 		w.object("mute", h.id, 0, "nothing was done to its disk, and it does not vote: %s", why)
 	}
-	if s := found.Identity.Standing; s != paxos.Member && s != paxos.Left && h.member && !h.lost {
+	if s := found.Identity.Standing; s != paxos.Member && s != paxos.Left && h.wasMember && !h.diskLost {
 		w.object("mute", h.id, 0, "nothing was done to its disk, which was a member's, and now it is %v", found.Identity.Standing)
 	}
 	p.role = role
 	return nil
 }
 
-func (w *World) beginLearner(p *process) error {
+func (w *World) startLearner(p *process) error {
 	h := p.host
 	disk, found, err := node.OpenLearnerDisk(h.disk, dir, node.LearnerOptions{Node: h.id, Seeds: h.seeds,
-		FreshStore: paxos.StoreID(w.draw()), Decode: w.rules.ReadState,
+		FreshStore: paxos.StoreID(w.randomID()), Decode: w.rules.ReadState,
 		NewShelf: func(snapshot.Options) snapshot.Shelf { return w.newShelf(h) },
 		Sizes:    snapshot.Sizes{Chunk: w.scenario.ChunkBytes, Sync: 4 * w.scenario.ChunkBytes}})
 	if err != nil {
 		return err
 	}
 	for _, what := range found.Damaged {
-		if !h.lost {
+		if !h.diskLost {
 			w.object("snapshot", h.id, 0, "nothing was done to its disk, and a snapshot is damaged: %s", what)
 		}
 	}
-	p.learning, p.bound = disk, !disk.Cluster().IsZero()
-	p.machine = &observed{Machine: w.newMachine(), w: w, p: p}
+	p.learnerDisk, p.hasCluster = disk, !disk.Cluster().IsZero()
+	p.machine = &observedMachine{Machine: w.newMachine(), w: w, p: p}
 	if found.State != nil {
 		if err := p.machine.Restore(found.State); err != nil {
 			return err
@@ -239,16 +241,16 @@ func (w *World) learnerConfig(p *process, found snapshot.Found) learner.Config {
 		PullTicks: 2, FollowTicks: w.scenario.probeTicks(), FinishTicks: 5, BeatTicks: 3, ReportTicks: 10,
 		ChoreTicks: 3, Links: w.linksOf(p.host),
 		TickMillis: tickMillis, PageBytes: w.scenario.PageBytes, LogBytes: w.scenario.LogBytes,
-		Store: p.learning.Store(), Kept: found.Kept, Question: paxos.Number(w.draw() >> 1),
+		Store: p.learnerDisk.Store(), Kept: found.Kept, Question: paxos.Number(w.randomID() >> 1),
 		Lost: found.Lost, SpareBytes: w.scenario.spareBytes(),
 		InterimTicks: func() int { return cmp.Or(w.scenario.InterimTicks, math.MaxInt) },
-	}, p.machine.Machine, w.rules, func() *rsm.Raise { return w.raise(p) })
+	}, p.machine.Machine, w.rules, func() *rsm.Raise { return w.nextRaise(p) })
 }
 
 func (w *World) proposerConfig(h *host) proposer.Config {
 	s := w.scenario
 	return proposer.Config{Node: h.id, Counting: w.rules.Count, Seeds: w.config, TellTicks: tellTicks,
-		Start: paxos.StartID(w.draw()), Seed: w.draw(), TickMillis: tickMillis,
+		Start: paxos.StartID(w.randomID()), Seed: w.randomID(), TickMillis: tickMillis,
 		ElectionTicks: s.ElectionTicks, HeartbeatTicks: s.HeartbeatTicks, SurveyTicks: max(1, s.ElectionTicks/4), ResendTicks: 2,
 		ProbeTicks: s.probeTicks(), Version: w.version, Links: w.linksOf(h),
 		Window: s.Window, MaxBatch: s.Batch, MaxBatchBytes: 1 << 16, MaxWaiting: 64, MaxWaitingBytes: 1 << 16,
@@ -259,15 +261,16 @@ func (w *World) proposerConfig(h *host) proposer.Config {
 func (s *Scenario) probeTicks() int { return max(1, s.ElectionTicks/2) }
 
 func (w *World) sessionConfig(h *host) session.Config {
-	return session.Config{Node: h.id, Counting: w.rules.Count, Seeds: w.config, Session: paxos.SessionID(w.draw()),
-		Seed: w.draw(), SurveyTicks: 2, ResendTicks: 3, ProbeTicks: w.scenario.probeTicks(), Version: w.sessionVersion,
+	return session.Config{Node: h.id, Counting: w.rules.Count, Seeds: w.config, Session: paxos.SessionID(w.randomID()),
+		Seed: w.randomID(), SurveyTicks: 2, ResendTicks: 3, ProbeTicks: w.scenario.probeTicks(),
+		Version:    w.sessionVersion,
 		RetryTicks: 2, AbandonTicks: 300, KeptOutcomes: 8, MaxPending: 64, MaxBytes: 1 << 12, Links: w.linksOf(h),
 		Open: rsm.Encode(rsm.Open{}), Touch: rsm.Encode(rsm.Touch{}), TouchTicks: 200, PendingBytes: 1 << 16,
 		AddsNoData: w.rules.AddsNoData}
 }
 
-// end ends a process. Its unsent messages are lost.
-func (w *World) end(p *process) {
+// endProcess ends a process. Its unsent messages are lost.
+func (w *World) endProcess(p *process) {
 	if p.ended {
 		return
 	}
@@ -280,39 +283,39 @@ func (w *World) end(p *process) {
 		}
 	}
 	w.counts.Ends++
-	w.tellf(h.id, "ends, process %d", p.number)
+	w.tracef(h.id, "ends, process %d", p.number)
 	if len(h.processes) == 0 {
-		w.closed(h)
+		w.reportClosedPort(h)
 	}
 }
 
 // kill ends all processes of a host's group.
-func (w *World) kill(of *host) {
-	for _, h := range of.group() {
+func (w *World) kill(target *host) {
+	for _, h := range target.group() {
 		w.killNode(h)
 	}
-	if of.machine != nil {
-		of.machine.lives = &paxos.Lives{}
+	if target.machine != nil {
+		target.machine.lives = &paxos.Lives{}
 	}
 }
 
-// killNode ends all processes of a host; its disk is as they left it.
+// killNode ends all processes of a host. The disk keeps its unsynced data.
 func (w *World) killNode(h *host) {
 	for len(h.processes) > 0 {
-		w.end(h.processes[0])
+		w.endProcess(h.processes[0])
 	}
 	if h.disk != nil {
 		h.disk.Kill()
 	}
-	w.tripped[h.number], w.fired[h.number], w.cuts[h.number] = false, false, false
+	w.diskArmed[h.number], w.diskFailed[h.number], w.powerCut[h.number] = false, false, false
 }
 
 // crash cuts the power of a host's group. A random part of the unsynced data survives.
-func (w *World) crash(of *host) {
-	w.kill(of)
-	for _, h := range of.group() {
+func (w *World) crash(target *host) {
+	w.kill(target)
+	for _, h := range target.group() {
 		if h.disk != nil {
-			h.disk.Crash(w.dice.IntN)
+			h.disk.Crash(w.rng.IntN)
 		}
 	}
 }
@@ -320,18 +323,18 @@ func (w *World) crash(of *host) {
 // clock returns the world's true time, for code that only measures.
 func (w *World) clock() time.Time { return time.UnixMicro(w.now) }
 
-// jump sets a clock ahead at a time.
+// jump records that a clock was set ahead: when, and by how much.
 type jump struct{ at, by int64 }
 
-// reading returns a process's monotonic clock at a time of the world, in nanoseconds.
-func (p *process) reading(at int64) int64 {
-	shows := (at - p.born) * (100 + p.rate) / 100
+// clockAt returns what a process's monotonic clock shows at a given world time, in nanoseconds.
+func (p *process) clockAt(at int64) int64 {
+	elapsed := (at - p.startedAt) * (100 + p.driftPercent) / 100
 	for _, j := range p.jumps {
 		if j.at <= at {
-			shows += j.by
+			elapsed += j.by
 		}
 	}
-	return 1 + shows*int64(time.Microsecond)
+	return 1 + elapsed*int64(time.Microsecond)
 }
 
 // Keep implements node.Store.
@@ -346,8 +349,8 @@ func (p *process) Keep(records []paxos.Record) error {
 	p.world.judge.Wrote(p.host.id, p.number, records)
 	for _, r := range records {
 		if id, ok := r.(paxos.IdentityRecord); ok {
-			p.host.wrote(id.Identity)
-			p.world.tidySoon()
+			p.host.recordIdentity(id.Identity)
+			p.world.scheduleWipe()
 		}
 	}
 	return nil
@@ -356,10 +359,11 @@ func (p *process) Keep(records []paxos.Record) error {
 // Take implements node.Keeper.
 func (p *process) Take(task paxos.Message) { p.tasks = append(p.tasks, task) }
 
-// wrote records the identity on a host's disk. A waiting disk is a new one, so the old disk's faults no longer count.
-func (h *host) wrote(id paxos.Identity) {
+// recordIdentity records the identity on a host's disk. A waiting disk with another id is new, so the old disk's faults
+// no longer count.
+func (h *host) recordIdentity(id paxos.Identity) {
 	if id.Standing == paxos.Waiting && id.Store != h.identity.Store {
-		h.lost, h.member = false, false
+		h.diskLost, h.wasMember = false, false
 	}
-	h.identity, h.member = id, h.member || id.Standing == paxos.Member
+	h.identity, h.wasMember = id, h.wasMember || id.Standing == paxos.Member
 }

@@ -7,15 +7,16 @@ import (
 	"paxos/paxos"
 )
 
-// faultForGood applies the faults from which an acceptor's disk never recovers. They hit only doomed disks, and only
-// after the cluster is formed.
-func (w *World) faultForGood(f *Fault, h *host) bool {
-	if !slices.Contains([]FaultKind{BitFlip, EmptyDisk, OtherDisk}, f.Kind) || !w.isDoomed(h) || h.lost || !w.formed {
+// faultDiskLoss applies the faults from which a disk never recovers, and reports whether f had a target. These faults
+// hit only disks that the cluster can spare (see isDoomed), and only after the cluster is formed.
+func (w *World) faultDiskLoss(f *Fault, h *host) bool {
+	if !slices.Contains([]FaultKind{BitFlip, EmptyDisk, OtherDisk}, f.Kind) || !w.isDoomed(h) || h.diskLost ||
+		!w.formed {
 		return false
 	}
 	switch f.Kind {
 	case BitFlip:
-		if !w.flip(h, f.Dice) {
+		if !w.flipBit(h, f.Dice) {
 			return false
 		}
 	case EmptyDisk:
@@ -25,23 +26,23 @@ func (w *World) faultForGood(f *Fault, h *host) bool {
 			h.machine.learner.disk = newDisk()
 		}
 	case OtherDisk:
-		likes := slices.DeleteFunc(slices.Clone(w.hosts), func(o *host) bool { return o.role != h.role })
-		other := likes[f.Other%len(likes)]
-		if other.id == h.id || other.lost {
-			return false // a copy of a copy may be an older image of its own disk
+		sameRole := slices.DeleteFunc(slices.Clone(w.hosts), func(o *host) bool { return o.role != h.role })
+		other := sameRole[f.Other%len(sameRole)]
+		if other.id == h.id || other.diskLost {
+			return false // a copy of a copy may be an older image of h's own disk
 		}
 		w.kill(h)
 		h.disk = other.disk.Clone()
 		h.disk.Kill()
 	}
-	h.lost = true
-	w.changes.learnerLost = w.changes.learnerLost || h.role == paxos.LearnerRole
+	h.diskLost = true
+	w.membership.learnerLost = w.membership.learnerLost || h.role == paxos.LearnerRole
 	w.startLater(h, f.For)
 	return true
 }
 
-// flip changes one bit of a file.
-func (w *World) flip(h *host, dice uint64) bool {
+// flipBit changes one bit of a file, which the random bits in dice select, and kills the host.
+func (w *World) flipBit(h *host, dice uint64) bool {
 	files := h.disk.Files()
 	if len(files) == 0 {
 		return false

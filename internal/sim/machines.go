@@ -14,7 +14,7 @@ import (
 type machine struct {
 	hosts             []*host
 	acceptor, learner *host
-	lives             *paxos.Lives // what its nodes have heard since the machine started
+	lives             *paxos.Lives // the acceptor lives that its nodes have heard of since the machine started
 	full              bool         // its learner reports a state that is over the limit
 }
 
@@ -25,7 +25,7 @@ func (s *Scenario) drawMachines() {
 	s.setMachines(oneOf(d, 3, 3, 5))
 	s.Members = &Members{HealTicks: oneOf(d, 0, 10, 10, 40), Recovered: s.Restored && d.IntN(2) == 0}
 	s.OldVolume = d.IntN(2) == 0
-	// Each fault hits four nodes. With all of them a quorum would seldom work.
+	// Each fault hits four nodes. Drop a third of the faults, or a quorum would seldom work.
 	s.Faults = slices.DeleteFunc(s.Faults, func(f Fault) bool { return !f.Kind.hitsMachines() || d.IntN(3) == 0 })
 	for range oneOf(d, 0, 2, 6, 12) {
 		s.Faults = append(s.Faults, Fault{At: d.Int64N(s.Safety), Kind: EmptyDisk, For: 1 + d.Int64N(3*second)})
@@ -96,14 +96,14 @@ func (h *host) group() []*host {
 	return []*host{h}
 }
 
-// isWith reports whether other is in the group of h.
-func (h *host) isWith(other *host) bool {
+// inGroupWith reports whether other is in the group of h.
+func (h *host) inGroupWith(other *host) bool {
 	return h == other || h.machine != nil && h.machine == other.machine
 }
 
 // linksBetween returns the links from one group to another. No fault affects the links within a group.
 func (w *World) linksBetween(from, to *host) (list []*link) {
-	if from.isWith(to) {
+	if from.inGroupWith(to) {
 		return nil
 	}
 	for _, x := range from.group() {
@@ -117,8 +117,8 @@ func (w *World) linksBetween(from, to *host) (list []*link) {
 // localNetwork is how messages travel within a machine.
 var localNetwork = Network{Least: 5, Most: 20}
 
-// targets returns the hosts to which a fault that names h is done. One host is enough for a fault that ends a process,
-// cuts a link or empties a disk, because these act on its group.
+// targets returns the hosts to which a fault that names h is applied. One host is enough for a fault that ends a
+// process, cuts a link or empties a disk, because such faults act on the host's whole group.
 func (h *host) targets(kind FaultKind) []*host {
 	if h.machine != nil {
 		switch kind {
@@ -131,7 +131,7 @@ func (h *host) targets(kind FaultKind) []*host {
 	return []*host{h}
 }
 
-// machineFaults names the faults of whole machines that a run counts and demands.
+// machineFaults names the faults of whole machines. A run counts them, and Sums.Enough requires each to happen.
 var machineFaults = [...]struct {
 	name  string
 	kinds []FaultKind
@@ -152,8 +152,8 @@ func (c *Counts) countMachineFaults() {
 	}
 }
 
-// ofMachines returns, by name, the counts of the things that happen only in worlds of machines.
-func (c *Counts) ofMachines() map[string]int64 {
+// machineCounts returns, by name, the counts of the things that happen only in worlds of machines.
+func (c *Counts) machineCounts() map[string]int64 {
 	named := map[string]int64{
 		"machines with an old volume": c.OldVolumes,
 		"conditional puts in bundles": c.Conditional,
@@ -165,7 +165,8 @@ func (c *Counts) ofMachines() map[string]int64 {
 	return named
 }
 
-// noteLife is the Admit of a machine's loops. It does what transport.Memory.Hear does.
+// noteLife is the node.Options.Admit of a machine's loops. Like transport.Memory.Hear, it records the life that a
+// listed acceptor's message carries.
 func (p *process) noteLife(e paxos.Envelope) error {
 	store, life := paxos.LifeIn(e.Message)
 	if c := p.loop.Configuration(); c != nil && c.Lists(paxos.StoreOf{Acceptor: e.From, Store: store}) {
@@ -174,38 +175,38 @@ func (p *process) noteLife(e paxos.Envelope) error {
 	return nil
 }
 
-// openStream tells a proposer or a learner what an acceptor's machine remembers, as transport.HeaderLife does. That
-// happens before the acceptor's first message, and sometimes again, because a stream may open anew.
+// openStream tells a proposer or a learner which lives an acceptor's machine remembers, as transport.HeaderLife does.
+// It does so before the acceptor's first message, and sometimes again, because a stream may be reopened.
 func (w *World) openStream(from, to *process) {
 	if from.lives == nil || from.acceptor == nil || to.proposer == nil && to.learner == nil ||
-		to.streams[from] && w.dice.IntN(256) > 0 {
+		to.streams[from] && w.rng.IntN(256) > 0 {
 		return
 	}
 	to.streams[from] = true
 	for _, m := range from.lives.All() {
-		w.tell(to.host.id, "←", from.host.id, m)
-		w.give(to, paxos.Envelope{To: to.host.id, Message: m})
+		w.traceEvent(to.host.id, "←", from.host.id, m)
+		w.enqueue(to, paxos.Envelope{To: to.host.id, Message: m})
 	}
 }
 
-// restAfter is how many ticks without an event make the loop of a machine rest. A node waits longer, but no world is
-// quiet for that long.
+// restAfter is how many ticks without an event make the loop of a machine rest, that is, postpone its ticks. A real
+// node waits longer, but no world is quiet for that long.
 const restAfter = 3
 
-// rests reports whether p puts a tick off, as a loop with node.Options.RestTicks does.
-func (w *World) rests(p *process) bool {
-	if p.quiet++; p.host.machine == nil || p.quiet <= restAfter || len(p.inbox) > 0 ||
-		p.missed+1 >= w.scenario.HeartbeatTicks {
+// postponesTick reports whether p postpones a tick, as a loop with node.Options.RestTicks does.
+func (w *World) postponesTick(p *process) bool {
+	if p.idleTicks++; p.host.machine == nil || p.idleTicks <= restAfter || len(p.inbox) > 0 ||
+		p.missedTicks+1 >= w.scenario.HeartbeatTicks {
 		return false
 	}
-	p.missed++
+	p.missedTicks++
 	w.counts.Rested++
 	return true
 }
 
-// takeMissedTicks gives p the ticks that it has put off. Call it before p gets a message.
+// takeMissedTicks gives p the ticks that it has postponed. Call it before p gets a message.
 func (w *World) takeMissedTicks(p *process) {
-	if p.missed > 0 && w.now >= p.busy {
+	if p.missedTicks > 0 && w.now >= p.busyUntil {
 		w.turn(p, 0)
 	}
 }

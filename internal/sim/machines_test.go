@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-func calmMachines(n int) Scenario {
-	s := calmScenario(1)
+func faultFreeMachines(n int) Scenario {
+	s := faultFreeScenario(1)
 	s.Machines, s.Members, s.SnapshotSlots = true, &Members{HealTicks: 10}, 15
 	s.setMachines(n)
 	return s
@@ -24,14 +24,14 @@ func TestMachineFaultsHitAllItsNodesAndNoOthers(t *testing.T) {
 		Pause:     func(_ *World, h *host) bool { return h.processes[0].paused },
 		Isolate: func(w *World, h *host) bool {
 			return !slices.ContainsFunc(w.hosts, func(to *host) bool {
-				return h.isWith(to) != (w.links[h.number][to.number].cuts == 0)
+				return h.inGroupWith(to) != (w.links[h.number][to.number].cuts == 0)
 			})
 		},
 	} {
-		s := calmMachines(3)
+		s := faultFreeMachines(3)
 		s.Faults = []Fault{{At: 4 * second, Kind: kind, Host: 6, For: second}}
 		w := newWorld(&s, nil)
-		w.pass(4*second+tick, nil)
+		w.runUntil(4*second+tick, nil)
 		for _, h := range w.hosts {
 			if hit := isHit(w, h); hit != (h.id.Machine() == "m1") {
 				t.Errorf("%s of m1 hits %s: %t", kind, h.id, hit)
@@ -41,7 +41,7 @@ func TestMachineFaultsHitAllItsNodesAndNoOthers(t *testing.T) {
 }
 
 func TestMachinesHealAfterTwoOfFiveAreLost(t *testing.T) {
-	s := calmMachines(5)
+	s := faultFreeMachines(5)
 	s.Safety, s.OldVolume = 15*second, true
 	for i := range 3 { // the third loss would leave no quorum, and is not done
 		s.Faults = append(s.Faults, Fault{At: 5 * second, Kind: EmptyDisk, Host: i, For: second})
@@ -56,22 +56,22 @@ func TestMachineFaultsThatNeverHappenFailARun(t *testing.T) {
 	sums := Sums{Seeds: FewSeeds, Counts: Counts{Machines: FewSeeds}}
 	for _, name := range []string{"crashed", "paused", "cut off", "with a full disk", "that lost", "with an old"} {
 		if err := sums.Enough(); err == nil || !strings.Contains(err.Error(), "no machines "+name) {
-			t.Errorf("machines %s are not missed: %v", name, err)
+			t.Errorf("Enough does not report that no machines %s were counted: %v", name, err)
 		}
 	}
 }
 
 func TestMachinesOfAScenarioAreChecked(t *testing.T) {
-	for says, change := range map[string]func(*Scenario){
+	for want, change := range map[string]func(*Scenario){
 		"same number":    func(s *Scenario) { s.Clients = 1 },
 		"need members":   func(s *Scenario) { s.Members = nil },
 		"without spares": func(s *Scenario) { s.Members.Twins = 1 },
 		"need machines":  func(s *Scenario) { s.Machines, s.OldVolume = false, true },
 	} {
-		s := calmMachines(3)
+		s := faultFreeMachines(3)
 		change(&s)
-		if err := s.checkShape(); err == nil || !strings.Contains(err.Error(), says) {
-			t.Errorf("the error is %v, and should say %q", err, says)
+		if err := s.checkShape(); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("the error is %v, and should say %q", err, want)
 		}
 	}
 }

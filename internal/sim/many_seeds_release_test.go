@@ -7,7 +7,7 @@ import (
 )
 
 // A fault is counted only if it had a target.
-func TestEveryFaultOfMembersHappensAndHasItsEffect(t *testing.T) {
+func TestEveryMembershipFaultHappensAndHasItsEffect(t *testing.T) {
 	var all Counts
 	missing := func() (list []string) {
 		for _, m := range memberMixture {

@@ -13,7 +13,7 @@ import (
 // These tests of the simulator itself need many seeds.
 
 func TestSameSeedGivesTheSameRunByteForByte(t *testing.T) {
-	conversation := func(seed uint64) []byte {
+	traceOf := func(seed uint64) []byte {
 		s := Draw(seed)
 		var b bytes.Buffer
 		if r := Run(&s, &b); len(r.Objections) > 0 {
@@ -22,7 +22,7 @@ func TestSameSeedGivesTheSameRunByteForByte(t *testing.T) {
 		return b.Bytes()
 	}
 	for seed := uint64(1); seed <= testutil.Size[uint64](4, 15); seed++ {
-		first, second := conversation(seed), conversation(seed)
+		first, second := traceOf(seed), traceOf(seed)
 		if !bytes.Equal(first, second) {
 			a, b := strings.Split(string(first), "\n"), strings.Split(string(second), "\n")
 			for i := range a {
@@ -32,7 +32,7 @@ func TestSameSeedGivesTheSameRunByteForByte(t *testing.T) {
 			}
 		}
 		if len(first) < 10_000 {
-			t.Errorf("seed %d: a conversation of %d bytes", seed, len(first))
+			t.Errorf("seed %d: the trace has only %d bytes", seed, len(first))
 		}
 	}
 }

@@ -15,21 +15,21 @@ import (
 	"paxos/paxos"
 )
 
-// Members is what a scenario says of changing members.
+// Members is the part of a scenario that configures membership changes.
 type Members struct {
-	// Acceptors and Learners are spare hosts with ids of their own. Twins are further hosts with the ids of the first
-	// acceptors, each with a disk of its own.
+	// Acceptors and Learners count the spare hosts, which have their own ids. Twins counts further hosts that have the
+	// ids of the first acceptors, but their own disks.
 	Acceptors int `json:"acceptors"`
 	Learners  int `json:"learners"`
 	Twins     int `json:"twins"`
-	// OwnSeeds gives the spares other seeds than the cluster was made with.
+	// OwnSeeds gives the spares different seeds from those that the cluster was created with.
 	OwnSeeds  bool `json:"own_seeds"`
 	HealTicks int  `json:"heal_ticks"`
 	// Tidy deletes the disks of former members as soon as that is allowed.
 	Tidy bool `json:"tidy"`
-	// LearnerLoss lets one learner lose its disk, or die. There are always two learners then.
+	// LearnerLoss lets one learner lose its disk, or die. It requires at least two learners.
 	LearnerLoss bool `json:"learner_loss"`
-	// Recovered makes a cluster that is Restored as paxosctl recover does: its first configuration is in the state.
+	// Recovered makes a Restored cluster start as after paxosctl recover: its first configuration is in the state.
 	Recovered bool `json:"recovered,omitempty"`
 }
 
@@ -50,10 +50,10 @@ func (m *Members) check(s *Scenario) error {
 	return nil
 }
 
-// tellTicks is the time between two Configured to a node that knows an older configuration.
+// tellTicks is the interval between two Configured messages to a node that knows an older configuration.
 const tellTicks = 10
 
-// drawMembers makes the members change. It has its own random source.
+// drawMembers adds spare hosts and membership changes to the scenario. It has its own random source.
 func (s *Scenario) drawMembers() {
 	d := rand.New(rand.NewPCG(s.Seed, 0xc0f1))
 	s.Members = &Members{
@@ -82,17 +82,18 @@ func (s *Scenario) drawMembers() {
 	s.Members.Recovered = s.Restored && d.IntN(2) == 0
 }
 
-// changes is the world's complete view of its members, which no node has.
-type changes struct {
-	truth node.Machine // has applied all chosen slots
-	// proposed are all changes that anybody proposed. Those with the present At as their base may still take effect.
-	proposed    []paxos.Configure
-	healing     []paxos.Configure // those of them that no operator asked for
-	operator    bool              // an operator is asking now
-	learnerLost bool
-	rival       bool // a fault of the kind Rival has not struck yet
-	// hopeless says that a configuration has lost too many disks. Safety must still hold, but progress is not required.
-	hopeless bool
+// membership is the world's complete view of the cluster's members, which no node has.
+type membership struct {
+	reference node.Machine // has applied all chosen slots
+	// proposed lists all proposed changes. A change whose Base is the current configuration's At may still take effect.
+	proposed     []paxos.Configure
+	healing      []paxos.Configure // the proposed changes that no operator asked for
+	byOperator   bool              // true while an operator asks for a change
+	learnerLost  bool
+	rivalPending bool // a fault of the kind Rival has not taken effect yet
+	// quorumLost is set when a configuration has lost too many disks. Safety must still hold, but progress is not
+	// required.
+	quorumLost bool
 }
 
 func (w *World) healTicks() int {
@@ -102,8 +103,8 @@ func (w *World) healTicks() int {
 	return 0
 }
 
-// addSpares adds the hosts that the cluster does not begin with. Twins, and nodes with other seeds, would keep it from
-// being made: they come later.
+// addSpares adds the hosts that the cluster does not begin with. Twins, and nodes with other seeds, would keep the
+// cluster from forming, so they stay dormant at first.
 func (w *World) addSpares() {
 	s, m := w.scenario, w.scenario.Members
 	if m == nil {
@@ -131,39 +132,41 @@ func (w *World) addSpares() {
 	}
 }
 
-// newTruth returns the machine to which the world applies the chosen log.
-func (w *World) newTruth() node.Machine {
+// newReference returns the machine to which the world applies the chosen log.
+func (w *World) newReference() node.Machine {
 	if w.scenario.Program != nil {
 		return newCustom(&w.applied, rsm.Options{})
 	}
-	truth := w.newMachine()
-	if w.past != nil {
-		_ = truth.Restore(w.past.state) // which is a kv.View
+	reference := w.newMachine()
+	if w.backup != nil {
+		_ = reference.Restore(w.backup.state) // which is a kv.View
 	}
-	return truth
+	return reference
 }
 
-func (w *World) wakeSpares() {
+// startSpares starts the dormant hosts, once the log has a configuration.
+func (w *World) startSpares() {
 	if w.members().Configuration == nil {
 		return
 	}
 	for _, h := range w.hosts {
-		if h.dormant && !h.lost {
+		if h.dormant && !h.diskLost {
 			h.dormant = false
 			w.startLater(h, 1)
 		}
 	}
 }
 
-// withMembers lets a learner take part in changes, and lets the world see them.
+// withMembers extends a learner's configuration, so that the learner takes part in membership changes and the world
+// records the changes that it proposes.
 func (w *World) withMembers(p *process, cfg learner.Config) learner.Config {
-	p.members, cfg.HealTicks, cfg.Cluster = map[paxos.StoreOf]int{}, w.healTicks(), p.learning.Cluster()
-	if own := p.host.machine; own != nil {
-		cfg.Full = func() bool { return own.full }
+	p.memberAnsweredAt, cfg.HealTicks, cfg.Cluster = map[paxos.StoreOf]int{}, w.healTicks(), p.learnerDisk.Cluster()
+	if m := p.host.machine; m != nil {
+		cfg.Full = func() bool { return m.full }
 	}
 	cfg.Encode = func(command any) []byte {
 		if change, ok := command.(paxos.Configure); ok {
-			w.proposed(p, change)
+			w.recordProposal(p, change)
 		}
 		return rsm.Encode(command)
 	}
@@ -172,36 +175,37 @@ func (w *World) withMembers(p *process, cfg learner.Config) learner.Config {
 
 // members returns the members according to the chosen log.
 func (w *World) members() paxos.Members {
-	truth := w.changes.truth
-	for value, chosen := w.judge.Chosen(truth.Applied()); chosen; value, chosen = w.judge.Chosen(truth.Applied()) {
-		old := truth.Members().Configuration
-		if _, err := truth.Apply(paxos.Entry{Slot: truth.Applied(), Value: value}); err != nil {
-			break // learners object to that
+	state := w.membership.reference
+	for value, chosen := w.judge.Chosen(state.Applied()); chosen; value, chosen = w.judge.Chosen(state.Applied()) {
+		old := state.Members().Configuration
+		if _, err := state.Apply(paxos.Entry{Slot: state.Applied(), Value: value}); err != nil {
+			break // the learners report this error
 		}
-		if c := truth.Members().Configuration; c != old && old != nil {
-			w.changed(old, c)
+		if c := state.Members().Configuration; c != old && old != nil {
+			w.recordChange(old, c)
 		}
 	}
-	return truth.Members()
+	return state.Members()
 }
 
-func (w *World) changed(old, c *paxos.Configuration) {
+// recordChange updates the counts and the hosts when configuration c replaces old.
+func (w *World) recordChange(old, c *paxos.Configuration) {
 	if c.Complete() {
 		w.counts.Completed++
 	}
-	if slices.ContainsFunc(w.changes.healing,
+	if slices.ContainsFunc(w.membership.healing,
 		func(h paxos.Configure) bool { return h.Base == old.At && h.Equal(&c.Set) }) {
 		w.counts.Healed++
 	}
 	for _, h := range w.hosts {
-		h.served = h.served || old.ListsLearner(h.id)
+		h.wasListed = h.wasListed || old.ListsLearner(h.id)
 	}
 }
 
-// proposed notes a change that a learner proposes.
-func (w *World) proposed(p *process, change paxos.Configure) {
-	c := &w.changes
-	if !c.operator && change.Base != 0 {
+// recordProposal records a change that a learner proposes.
+func (w *World) recordProposal(p *process, change paxos.Configure) {
+	c := &w.membership
+	if !c.byOperator && change.Base != 0 {
 		c.healing = append(c.healing, change)
 		w.checkHealing(p, &change)
 	}
@@ -209,14 +213,14 @@ func (w *World) proposed(p *process, change paxos.Configure) {
 		return
 	}
 	c.proposed = append(c.proposed, change)
-	c.hopeless = c.hopeless || !w.canLead(&change.Set, nil)
-	if w.calm && !w.over {
+	c.quorumLost = c.quorumLost || !w.canLead(&change.Set, nil)
+	if w.coreHealed && !w.allHealed {
 		w.addToCore(&change.Set)
 	}
 }
 
-// sets returns the sets on which the cluster depends, now or after a proposed change.
-func (w *World) sets() (list []*paxos.Set) {
+// neededSets returns the member sets on which the cluster depends, now or after a proposed change.
+func (w *World) neededSets() (list []*paxos.Set) {
 	at := paxos.Slot(0)
 	if c := w.members().Configuration; c != nil {
 		if list, at = append(list, &c.Set), c.At; c.Before != nil {
@@ -225,8 +229,8 @@ func (w *World) sets() (list []*paxos.Set) {
 	} else if first := w.judge.Voters(0); first != nil {
 		list = append(list, first)
 	}
-	for i := range w.changes.proposed {
-		if change := &w.changes.proposed[i]; change.Base == at {
+	for i := range w.membership.proposed {
+		if change := &w.membership.proposed[i]; change.Base == at {
 			list = append(list, &change.Set)
 		}
 	}
@@ -236,33 +240,33 @@ func (w *World) sets() (list []*paxos.Set) {
 // hostOf returns the host on which a disk is intact, or nil.
 func (w *World) hostOf(disk paxos.StoreOf) *host {
 	for _, h := range w.byID[disk.Acceptor] {
-		if !h.lost && h.identity.Store == disk.Store {
+		if !h.diskLost && h.identity.Store == disk.Store {
 			return h
 		}
 	}
 	return nil
 }
 
-// canLead reports whether enough disks of a set are intact, not counting the host without.
+// canLead reports whether enough disks of a set are intact for a leader. The disk of the host "without" does not count.
 func (w *World) canLead(set *paxos.Set, without *host) bool {
 	return set.Count(func(d paxos.StoreOf) bool { h := w.hostOf(d); return h != nil && h != without }) >= set.Lead()
 }
 
-// isDoomed reports whether a host's disk may be lost for good now.
+// isDoomed reports whether a fault may destroy a host's disk now, because the cluster can spare it.
 func (w *World) isDoomed(h *host) bool {
 	m := w.scenario.Members
 	switch {
 	case m == nil:
 		return h.doomed
 	case h.role == paxos.LearnerRole:
-		return m.LearnerLoss && !w.changes.learnerLost && !h.dormant
+		return m.LearnerLoss && !w.membership.learnerLost && !h.dormant
 	}
 	return h.role == paxos.AcceptorRole && !h.dormant &&
-		!slices.ContainsFunc(w.sets(), func(set *paxos.Set) bool { return !w.canLead(set, h) })
+		!slices.ContainsFunc(w.neededSets(), func(set *paxos.Set) bool { return !w.canLead(set, h) })
 }
 
-// serves reports false only for a learner that is not a member.
-func (w *World) serves(h *host) bool {
+// isServing reports false only for a learner that is not a member.
+func (w *World) isServing(h *host) bool {
 	if h.role != paxos.LearnerRole {
 		return true
 	}
@@ -272,46 +276,48 @@ func (w *World) serves(h *host) bool {
 	return slices.Contains(w.config.Learners, h.id)
 }
 
-// chooseChangingCore draws a proposer, a client service, and enough disks of every set. All learners are in the core.
-// A core of machines has only the machines of those disks.
+// chooseChangingCore chooses the core (see heal) of a world whose members change: a proposer, a client service, all
+// learners, and enough disks of every needed set. In a world of machines, the core is only the machines of those disks.
 func (w *World) chooseChangingCore() {
 	need := map[paxos.RoleName]int{paxos.ProposerRole: 1, paxos.ClientRole: 1, paxos.LearnerRole: len(w.hosts)}
-	for _, i := range w.dice.Perm(len(w.hosts)) {
+	for _, i := range w.rng.Perm(len(w.hosts)) {
 		if h := w.hosts[i]; need[h.role] > 0 && h.machine == nil {
 			h.core = true
 			need[h.role]--
 		}
 	}
-	for _, set := range w.sets() {
+	for _, set := range w.neededSets() {
 		w.addToCore(set)
 	}
 }
 
+// addToCore adds hosts to the core and repairs them, until the core has enough disks of set for a leader.
 func (w *World) addToCore(set *paxos.Set) {
 	inCore := func(d paxos.StoreOf) bool { h := w.hostOf(d); return h != nil && h.core }
-	for _, i := range w.dice.Perm(len(set.Disks)) {
+	for _, i := range w.rng.Perm(len(set.Disks)) {
 		if h := w.hostOf(set.Disks[i]); h != nil && !h.core && set.Count(inCore) < set.Lead() {
 			for _, h := range h.group() {
 				h.core = true
-				w.space(h, false)
+				w.setDiskFull(h, false)
 				w.repair(h)
 			}
 		}
 	}
 }
 
-// beginBlank does what a node does whose acceptor gives up its disk.
-func (w *World) beginBlank(h *host) {
-	if !h.lost {
+// restartBlank sets a damaged disk's files aside and restarts the host, as a node does when its acceptor gives up the
+// disk.
+func (w *World) restartBlank(h *host) {
+	if !h.diskLost {
 		w.object("healing", h.id, 0, "it gives up a disk to which nothing was done")
 	}
-	if stored, whole, _ := wal.ReadIdentity(h.disk, dir); whole && stored.Node != h.id {
+	if stored, intact, _ := wal.ReadIdentity(h.disk, dir); intact && stored.Node != h.id {
 		w.object("healing", h.id, 0, "it gives up the disk of %s", stored.Node)
 	}
 	w.killNode(h)
 	if node.BeginAnew(h.disk, dir, nil) == nil {
 		w.counts.PutAside++
-		w.tell(h.id, "puts its files aside", "", nil)
+		w.traceEvent(h.id, "puts its files aside", "", nil)
 	}
 	w.startLater(h, 1)
 }
@@ -319,22 +325,22 @@ func (w *World) beginBlank(h *host) {
 // checkHealing checks that a learner replaces no disk that has answered it as a member within HealTicks.
 func (w *World) checkHealing(p *process, change *paxos.Configure) {
 	for _, disk := range p.learner.Known().Configuration.Disks {
-		if at, heard := p.members[disk]; heard && !change.Has(disk) && p.ticked-at < w.healTicks()-1 {
+		if at, heard := p.memberAnsweredAt[disk]; heard && !change.Has(disk) && p.tickCount-at < w.healTicks()-1 {
 			w.object("healing", p.host.id, 0, "it replaces %v, which answered as a member %d ticks ago",
-				disk, p.ticked-at)
+				disk, p.tickCount-at)
 		}
 	}
 }
 
-// hearsMembers notes which disks in a learner's inbox answer its surveys as members.
-func (p *process) hearsMembers() {
+// recordMemberAnswers scans a learner's inbox, and records which disks answer its surveys as members.
+func (p *process) recordMemberAnswers() {
 	for i := range p.inbox {
 		e := &p.inbox[i].Envelope
 		if m, ok := e.Message.(paxos.Surveyed); ok && m.Standing == paxos.Member && p.learner.Known().At() > 0 {
 			// A late message of an ended process does not count.
 			if h := p.world.hostOf(paxos.StoreOf{Acceptor: e.From, Store: m.Store}); h != nil && len(h.processes) > 0 &&
 				h.processes[0].acceptor.Status().Life.Run == m.Life.Run {
-				p.members[h.identity.Disk()] = p.ticked
+				p.memberAnsweredAt[h.identity.Disk()] = p.tickCount
 			}
 		}
 	}

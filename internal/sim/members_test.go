@@ -24,7 +24,7 @@ func TestTheMembersOfAScenarioAreChecked(t *testing.T) {
 	}
 	for _, c := range []struct {
 		members Members
-		says    string
+		want    string
 	}{
 		{Members{Acceptors: -1}, "negative"},
 		{Members{Learners: -1}, "negative"},
@@ -35,17 +35,17 @@ func TestTheMembersOfAScenarioAreChecked(t *testing.T) {
 		{Members{LearnerLoss: true}, "two learners"},
 		{Members{Recovered: true}, "needs restored"},
 	} {
-		s := calmScenario(1)
+		s := faultFreeScenario(1)
 		s.Learners, s.Members = 1, &c.members
-		if err := parse(s); err == nil || !strings.Contains(err.Error(), c.says) {
-			t.Errorf("%+v: the error is %v, and should say %q", c.members, err, c.says)
+		if err := parse(s); err == nil || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%+v: the error is %v, and should say %q", c.members, err, c.want)
 		}
 	}
 }
 
 // If a sync takes longer than an election timeout, no set of members can serve within that timeout.
 func TestShrinkLeavesOutMembersThatAFailureDoesNotNeed(t *testing.T) {
-	s := calmScenario(1)
+	s := faultFreeScenario(1)
 	s.Healing, s.SyncLeast, s.SyncMost = 1, 2*second, 2*second
 	members := Members{Acceptors: 2, Learners: 1, Twins: 1, HealTicks: 10, Tidy: true, LearnerLoss: true}
 	given := members
@@ -59,7 +59,7 @@ func TestShrinkLeavesOutMembersThatAFailureDoesNotNeed(t *testing.T) {
 }
 
 func TestARecoveredClusterServesAndChangesItsMembers(t *testing.T) {
-	s := calmScenario(1)
+	s := faultFreeScenario(1)
 	s.Restored, s.Members, s.Safety = true, &Members{Acceptors: 1, Recovered: true}, 15*second
 	s.Faults = []Fault{{At: 10 * second, Kind: ReplaceMember}}
 	w := newWorld(&s, nil)

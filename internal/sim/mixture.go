@@ -14,8 +14,8 @@ type Fault struct {
 	Kind  FaultKind `json:"kind"`
 	Host  int       `json:"host"`
 	Other int       `json:"other,omitempty"`
-	For   int64     `json:"for,omitempty"` // how long it lasts, or the node is away
-	Dice  uint64    `json:"dice,omitempty"`
+	For   int64     `json:"for,omitempty"`  // how long the fault lasts, or the node is down
+	Dice  uint64    `json:"dice,omitempty"` // random bits that decide the fault's details
 }
 
 // FaultKind is the kind of a Fault.
@@ -23,10 +23,10 @@ type FaultKind string
 
 // The kinds of fault.
 const (
-	Kill       FaultKind = "kill"        // a process ends at once; its disk is as it left it
+	Kill       FaultKind = "kill"        // a process ends at once; its disk keeps the unsynced data
 	Power      FaultKind = "power"       // a host loses power; a random part of its unsynced data survives
 	Blackout   FaultKind = "blackout"    // all acceptors and learners lose their power at once
-	MidWrite   FaultKind = "mid-write"   // the power fails in the middle of a coming disk operation
+	MidWrite   FaultKind = "mid-write"   // the power fails in the middle of a future disk operation
 	AfterSync  FaultKind = "after-sync"  // killed after a sync, when only some of its messages are sent
 	Pause      FaultKind = "pause"       // a process freezes, and later continues
 	CutOneWay  FaultKind = "cut-one-way" // nothing passes from a host to another
@@ -34,18 +34,18 @@ const (
 	Isolate    FaultKind = "isolate"     // nothing passes between a host and all others
 	Split      FaultKind = "split"       // nothing passes between two groups
 	Bridge     FaultKind = "bridge"      // like Split, but one host hears both groups
-	SlowLink   FaultKind = "slow-link"   // what passes between two hosts takes long
-	SlowHost   FaultKind = "slow-host"   // what passes between a host and all others takes up to six election timeouts
-	ClockJump  FaultKind = "clock-jump"  // a process' clock is set ahead
-	DiskError  FaultKind = "disk-error"  // a coming disk operation fails
-	SyncError  FaultKind = "sync-error"  // a coming sync fails
-	NoSpace    FaultKind = "no-space"    // a coming write finds the disk full, and writes a part
+	SlowLink   FaultKind = "slow-link"   // messages between two hosts are delayed
+	SlowHost   FaultKind = "slow-host"   // all messages of a host are delayed, by up to six election timeouts
+	ClockJump  FaultKind = "clock-jump"  // a process's clock is set ahead
+	DiskError  FaultKind = "disk-error"  // a future disk operation fails
+	SyncError  FaultKind = "sync-error"  // a future sync fails
+	NoSpace    FaultKind = "no-space"    // a future write finds the disk full, and is cut short
 	AlmostFull FaultKind = "almost-full" // an acceptor is told that its disk has little room left
 	Stall      FaultKind = "stall"       // a sync takes very long
 	Twin       FaultKind = "twin"        // a second process of a proposer or client service runs beside the first
 	HandOver   FaultKind = "hand-over"   // a proposer is stopped in an orderly way
 	Lies       FaultKind = "lies"        // discovery names wrong leaders and leaves nodes out
-	BitFlip    FaultKind = "bit-flip"    // a bit on a doomed disk flips
+	BitFlip    FaultKind = "bit-flip"    // a bit flips on a doomed disk (one that the cluster can spare)
 	EmptyDisk  FaultKind = "empty-disk"  // a doomed disk is replaced by an empty one
 	OtherDisk  FaultKind = "other-disk"  // a doomed disk is replaced by a copy of another node's
 )
@@ -55,41 +55,41 @@ const (
 	AddMember     FaultKind = "add"            // one or two waiting disks become members
 	RemoveMember  FaultKind = "remove"         // one or two members leave
 	ReplaceMember FaultKind = "replace"        // a waiting disk takes the place of a member
-	AnyMembers    FaultKind = "any-members"    // any disks and learners follow the present ones, in one step
-	Resize        FaultKind = "resize"         // quorums get other sizes
-	OtherLearners FaultKind = "other-learners" // a learner comes, or leaves, or both
+	AnyMembers    FaultKind = "any-members"    // random disks and learners replace the current ones, in one step
+	Resize        FaultKind = "resize"         // the quorum sizes change
+	OtherLearners FaultKind = "other-learners" // learners join, or leave, or both
 	NewcomerDies  FaultKind = "newcomer-dies"  // a disk that is new in the newest configuration is lost
 	LearnerDies   FaultKind = "learner-dies"   // a learner never runs again
 	Wipe          FaultKind = "wipe"           // the disks of former members are deleted
-	// an acceptor, a proposer and a learner hear only each other, for many changes
+	// LongAgo lets an acceptor, a proposer and a learner hear only each other, for many membership changes.
 	LongAgo FaultKind = "long-ago"
-	// all disks are replaced, and a learner that knows of this, but not that it has begun, hears only the
-	// answers to its reads
+	// Unaware replaces all disks. A learner that knows the new configuration, but not that it has begun, hears only the
+	// answers to its reads.
 	Unaware FaultKind = "unaware"
-	// when a proposer next stands in a configuration that has not begun, another one is asked to stand as well
+	// Rival makes a second proposer campaign when a proposer next campaigns in a configuration that has not begun.
 	Rival FaultKind = "rival"
 )
 
 // mixture has the relative frequency of each kind, for the seeds that have that kind.
-var mixture = []share{
+var mixture = []faultWeight{
 	{Kill, 12}, {Power, 12}, {Blackout, 3}, {MidWrite, 8}, {AfterSync, 8}, {Pause, 8}, {CutOneWay, 8}, {CutBoth, 8}, {Isolate, 6}, {Split, 4}, {Bridge, 3},
 	{SlowLink, 4}, {SlowHost, 6}, {ClockJump, 4}, {DiskError, 3}, {SyncError, 3}, {NoSpace, 2}, {AlmostFull, 2}, {Stall, 4}, {Twin, 3}, {HandOver, 4}, {Lies, 3},
 	{BitFlip, 1}, {EmptyDisk, 1}, {OtherDisk, 1},
 }
 
-type share struct {
+type faultWeight struct {
 	kind   FaultKind
 	weight int
 }
 
-// memberMixture is the same for the faults that are added where the members change.
-var memberMixture = []share{
+// memberMixture has the relative frequencies of the faults that are added in worlds whose members change.
+var memberMixture = []faultWeight{
 	{AddMember, 6}, {RemoveMember, 5}, {ReplaceMember, 8}, {AnyMembers, 8}, {Resize, 4}, {OtherLearners, 6},
 	{NewcomerDies, 1}, {LearnerDies, 1}, {Wipe, 3}, {LongAgo, 1}, {Unaware, 3}, {Rival, 3},
 	{EmptyDisk, 4}, {BitFlip, 2},
 }
 
-// FaultKinds are all kinds, in the order of the list above.
+// FaultKinds returns all kinds of fault.
 func FaultKinds() (list []FaultKind) {
 	for _, m := range slices.Concat(mixture, memberMixture) {
 		list = append(list, m.kind)
@@ -99,11 +99,11 @@ func FaultKinds() (list []FaultKind) {
 
 // hitsMachines reports whether drawMachines draws faults of this kind. A machine has no twin: its directory is locked.
 func (k FaultKind) hitsMachines() bool {
-	return k != Twin && slices.ContainsFunc(mixture, func(s share) bool { return s.kind == k })
+	return k != Twin && slices.ContainsFunc(mixture, func(s faultWeight) bool { return s.kind == k })
 }
 
-// drawFaults plans faults over the first phase: of some kinds only, with random
-// pauses between them.
+// drawFaults schedules faults over the first phase, with random pauses between them. It uses a random subset of the
+// kinds.
 func (s *Scenario) drawFaults(d *rand.Rand) {
 	var list []FaultKind
 	kept := 20 + d.IntN(60) // percent of the kinds

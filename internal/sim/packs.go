@@ -16,8 +16,8 @@ import (
 
 // Packs makes the learners of a scenario move their values to disk.
 //
-// A shelf alters the views that it saves, so two learners must never share one. They do share the state from which a
-// restored cluster begins, but its values are in memory, and kv.MoveValues copies them.
+// A snapshot.Shelf alters the views that it saves, so two learners must never share a view. They do share the state
+// from which a restored cluster begins, but its values are in memory, and kv.MoveValues copies them.
 type Packs struct {
 	// After is how many slots a learner applies before it proposes the move.
 	After paxos.Slot `json:"after"`
@@ -29,7 +29,7 @@ type Packs struct {
 	Spare paxos.Number `json:"spare"`
 }
 
-// drawPacks moves the values to tiny packs at a random slot.
+// drawPacks makes the scenario move its values to tiny packs at a random slot.
 func (s *Scenario) drawPacks() {
 	d := rand.New(rand.NewPCG(s.Seed, 0x9ac5))
 	s.SnapshotSlots = min(s.SnapshotSlots, uint64(oneOf(d, 4, 15, 40)))
@@ -51,9 +51,9 @@ func (w *World) newShelf(h *host) snapshot.Shelf {
 	if w.scenario.Packs == nil {
 		return nil
 	}
-	return packs.New(packs.Options{FS: h.disk, Dir: dir, ID: w.draw(), PackBytes: w.scenario.Packs.Bytes,
+	return packs.New(packs.Options{FS: h.disk, Dir: dir, ID: w.randomID(), PackBytes: w.scenario.Packs.Bytes,
 		Warn: func(err error) {
-			if w.counts.Flaws++; !h.lost {
+			if w.counts.Flaws++; !h.diskLost {
 				w.object("snapshot", h.id, 0, "nothing was done to its disk, and a pack is damaged: %v", err)
 			}
 		},
@@ -68,14 +68,14 @@ func (s *Scenario) spareBytes() paxos.Number {
 	return s.Packs.Spare
 }
 
-// copiesFor yields the values that the other running learners have for a head.
+// copiesFor yields the other running learners' copies of the value that head describes.
 func (w *World) copiesFor(asker *host, head kv.Head) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		w.counts.Unreadable++
 		for _, h := range w.hosts {
 			for _, p := range h.processes {
 				if h != asker && p.machine != nil &&
-					!yield(p.machine.store().View().CopyOf(head.Key, head.Mod, head.Hash)) {
+					!yield(p.machine.kvMachine().View().CopyOf(head.Key, head.Mod, head.Hash)) {
 					return
 				}
 			}
@@ -83,31 +83,32 @@ func (w *World) copiesFor(asker *host, head kv.Head) iter.Seq[string] {
 	}
 }
 
-// survives runs work of a process. If the work fails, it ends the process and returns false.
-func (w *World) survives(p *process, work func() error) bool {
+// runOrFail runs work on behalf of a process. If the work fails, it ends the process and returns false.
+func (w *World) runOrFail(p *process, work func() error) bool {
 	err := work()
 	if err != nil {
-		w.failed(p, err)
+		w.handleFatalError(p, err)
 	}
 	return err == nil
 }
 
 // isDamagedPack reports whether err is about damage that a fault has done to a learner with packs.
 func (w *World) isDamagedPack(h *host, err error) bool {
-	return w.scenario.Packs != nil && h.role == paxos.LearnerRole && h.lost &&
+	return w.scenario.Packs != nil && h.role == paxos.LearnerRole && h.diskLost &&
 		(errors.As(err, new(*snapshot.DamageError)) || errors.Is(err, paxos.ErrMissingValue))
 }
 
 // readsAllValues reports whether a learner can read or repair all of its values.
 func (w *World) readsAllValues(p *process) bool {
-	if w.scenario.Packs == nil || !p.host.lost {
+	if w.scenario.Packs == nil || !p.host.diskLost {
 		return true
 	}
 	_, err := p.machine.Machine.Freeze().WriteTo(io.Discard)
 	return err == nil
 }
 
-// countRoots counts a task of a keeper, if it has saved or fetched a root.
+// countRoots counts a snapshot keeper's task, if the task has saved or fetched a root (a snapshot whose values are in
+// packs).
 func (w *World) countRoots(task paxos.Message, answers []paxos.Message) {
 	isOnDisk := func(s paxos.State) bool { v, ok := s.(*kv.View); return ok && v.OnDisk() }
 	if save, ok := task.(paxos.SaveSnapshot); ok && isOnDisk(save.State) {
@@ -120,8 +121,8 @@ func (w *World) countRoots(task paxos.Message, answers []paxos.Message) {
 	}
 }
 
-// ofPacks returns, by name, the counts of the things that happen only in worlds with packs.
-func (c *Counts) ofPacks() map[string]int64 {
+// packCounts returns, by name, the counts of the things that happen only in worlds with packs.
+func (c *Counts) packCounts() map[string]int64 {
 	return map[string]int64{
 		"roots saved":            c.RootsSaved,
 		"roots fetched":          c.RootsFetched,

@@ -11,7 +11,7 @@ import (
 func TestPacksAreSavedAndFetchedThroughFaults(t *testing.T) {
 	sums := Swarm{First: 1, Seeds: 13, Draw: DrawPacks}.Run(t.Context())
 	if len(sums.Failures) > 0 || sums.RootsSaved == 0 || sums.RootsFetched == 0 {
-		t.Errorf("%v, %v", sums.Failures, sums.ofPacks())
+		t.Errorf("%v, %v", sums.Failures, sums.packCounts())
 	}
 }
 

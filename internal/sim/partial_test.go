@@ -12,13 +12,12 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// The bounds of the claim, in election timeouts: how long after the cut a
-// quorum-connected proposer leads and a write is acknowledged, and for how long
-// the leader then stays the same.
+// maxTimeoutsToLead is how soon after the cut a quorum-connected proposer must lead and a write must be acknowledged.
+// stableTimeouts is how long the leader must then stay the same. Both are in election timeouts.
 const (
-	leadsWithin = 4
-	staysFor    = 10
-	seeds       = 8
+	maxTimeoutsToLead = 4
+	stableTimeouts    = 10
+	seeds             = 8
 )
 
 func TestAQuorumConnectedProposerLeadsWithinFourElectionTimeouts(t *testing.T) {
@@ -26,7 +25,7 @@ func TestAQuorumConnectedProposerLeadsWithinFourElectionTimeouts(t *testing.T) {
 		t.Run(top.Name, func(t *testing.T) {
 			longest := int64(0)
 			for seed := uint64(1); seed <= seeds; seed++ {
-				led, err := playTopology(top, seed)
+				led, err := runTopology(top, seed)
 				if err != nil {
 					t.Fatalf("seed %d: %v", seed, err)
 				}
@@ -37,10 +36,10 @@ func TestAQuorumConnectedProposerLeadsWithinFourElectionTimeouts(t *testing.T) {
 	}
 }
 
-// playTopology cuts the links of a topology. It returns the time from the cut until a leader that a quorum hears first
-// acknowledges a write.
-func playTopology(top topology.Topology, seed uint64) (led int64, err error) {
-	s := calmScenario(seed)
+// runTopology cuts the links of a topology. It returns the time from the cut until a quorum-connected proposer leads
+// and a write is acknowledged.
+func runTopology(top topology.Topology, seed uint64) (recovery int64, err error) {
+	s := faultFreeScenario(seed)
 	s.Acceptors, s.Proposers = top.Acceptors, top.Proposers
 	w := newWorld(&s, nil)
 	leader := func() paxos.NodeID {
@@ -50,18 +49,18 @@ func playTopology(top topology.Topology, seed uint64) (led int64, err error) {
 		}
 		return ids[len(ids)-1]
 	}
-	more := func(n int64) bool {
+	awaitWrites := func(n int64) bool {
 		want := w.counts.Writes + n
-		return w.pass(w.now+60*second, func() bool { return w.counts.Writes >= want })
+		return w.runUntil(w.now+60*second, func() bool { return w.counts.Writes >= want })
 	}
-	if !more(20) {
-		return 0, fmt.Errorf("the cluster does not begin: %v", w.objects)
+	if !awaitWrites(20) {
+		return 0, fmt.Errorf("the cluster does not begin: %v", w.objections)
 	}
 	old := leader()
 	top = top.LedBy(old)
 	for _, step := range top.Steps {
-		if !more(20) {
-			return 0, fmt.Errorf("no progress before a step: %v", w.objects)
+		if !awaitWrites(20) {
+			return 0, fmt.Errorf("no progress before a step: %v", w.objections)
 		}
 		for _, l := range step {
 			w.links[w.byID[l.From][0].number][w.byID[l.To][0].number].cuts++
@@ -69,26 +68,28 @@ func playTopology(top topology.Topology, seed uint64) (led int64, err error) {
 	}
 	cut, connected, writes := w.now, top.QuorumConnected(), w.counts.Writes
 	timeout := s.electionTimeout()
-	under := func() bool {
+	hasRecovered := func() bool {
 		ids := w.leaders()
 		return slices.ContainsFunc(ids, func(id paxos.NodeID) bool { return slices.Contains(connected, id) }) && w.counts.Writes > writes
 	}
 	if !top.LeaderStays() {
 		// Writes that the old leader had begun may still be acknowledged.
-		w.pass(cut+timeout/2, nil)
+		w.runUntil(cut+timeout/2, nil)
 		writes = w.counts.Writes
 	}
-	if !w.pass(cut+leadsWithin*timeout, under) {
-		return 0, fmt.Errorf("%d election timeouts after the cut %v lead, of %v connected; %d writes since. %v", leadsWithin, w.leaders(), connected, w.counts.Writes-writes, w.objects)
+	if !w.runUntil(cut+maxTimeoutsToLead*timeout, hasRecovered) {
+		return 0, fmt.Errorf("%d election timeouts after the cut %v lead, of %v connected; %d writes since. %v",
+			maxTimeoutsToLead, w.leaders(), connected, w.counts.Writes-writes, w.objections)
 	}
-	led = w.now - cut
-	now := w.leaders()
+	recovery = w.now - cut
+	leaders := w.leaders()
 	elections := w.judge.Counts().Ballots
 	writes = w.counts.Writes
-	w.pass(w.now+staysFor*timeout, nil)
-	if ballots := w.judge.Counts().Ballots; ballots != elections || len(w.objects) > 0 || w.counts.Writes < writes+staysFor {
+	w.runUntil(w.now+stableTimeouts*timeout, nil)
+	if ballots := w.judge.Counts().Ballots; ballots != elections || len(w.objections) > 0 ||
+		w.counts.Writes < writes+stableTimeouts {
 		return 0, fmt.Errorf("within %d election timeouts afterwards %d ballots were begun, %v leads after %v; %d writes. %v",
-			staysFor, ballots-elections, w.leaders(), now, w.counts.Writes-writes, w.objects)
+			stableTimeouts, ballots-elections, w.leaders(), leaders, w.counts.Writes-writes, w.objections)
 	}
-	return led, nil
+	return recovery, nil
 }

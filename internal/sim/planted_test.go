@@ -17,63 +17,65 @@ import (
 	"paxos/paxos"
 )
 
-// alien is a message that no node can decode.
-type alien struct{ paxos.Survey }
+// undecodableMessage is a message of an unknown kind.
+type undecodableMessage struct{ paxos.Survey }
 
-func (alien) Kind() paxos.Kind { return 250 }
+func (undecodableMessage) Kind() paxos.Kind { return 250 }
 
-// one returns the process of a node.
-func (w *World) one(id paxos.NodeID) *process { return w.byID[id][0].processes[0] }
+// processOf returns the process of a node.
+func (w *World) processOf(id paxos.NodeID) *process { return w.byID[id][0].processes[0] }
 
 // leader returns a process that leads.
-func (w *World) leader() *process { return w.one(w.leaders()[0]) }
+func (w *World) leader() *process { return w.processOf(w.leaders()[0]) }
 
-// isTold delivers an answer to a user's call.
-func (w *World) isTold(c *call, m paxos.Settled) {
+// answerCall makes c the first user's call, and delivers the answer m to it.
+func (w *World) answerCall(c *call, m paxos.Settled) {
 	u := w.users[0]
 	c.kind, c.tries = put, 1
-	u.call, u.by = c, w.one("client1")
-	u.settled(m)
+	u.call, u.answerer = c, w.processOf("client1")
+	u.handleSettled(m)
 }
 
-func known(o paxos.Outcome) paxos.Settled {
+// knownOutcome returns a client service's answer with the outcome o.
+func knownOutcome(o paxos.Outcome) paxos.Settled {
 	o.Slot = 3
 	return paxos.Settled{Fate: paxos.FateKnown, Outcome: o}
 }
 
-// spoilt stops a node, changes its disk, and starts it again.
-func (w *World) spoilt(id paxos.NodeID, how func(h *host)) {
+// restartWithDamage stops a node, changes its disk, and starts it again.
+func (w *World) restartWithDamage(id paxos.NodeID, damage func(h *host)) {
 	h := w.byID[id][0]
 	w.kill(h)
-	how(h)
-	w.begin(h)
+	damage(h)
+	w.startProcess(h)
 }
 
-// anApplied returns the last user call that took effect and whose outcome sessions still remember, and the entry that
-// applied it.
-func (w *World) anApplied() (last *call, e paxos.Entry) {
+// lastAppliedCall returns the last user call that took effect and whose outcome sessions still remember, and the entry
+// that applied it.
+func (w *World) lastAppliedCall() (last *call, e paxos.Entry) {
 	for _, key := range slices.Sorted(maps.Keys(w.calls)) {
-		if c := w.calls[key]; c.applied && (last == nil || c.place.slot > last.place.slot) {
+		if c := w.calls[key]; c.applied && (last == nil || c.position.slot > last.position.slot) {
 			last = c
 		}
 	}
-	value, _ := w.judge.Chosen(last.place.slot)
-	return last, paxos.Entry{Slot: last.place.slot, Value: value}
+	value, _ := w.judge.Chosen(last.position.slot)
+	return last, paxos.Entry{Slot: last.position.slot, Value: value}
 }
 
-// plants holds, for each checker, a violation to inject into a healthy world. The checker must report it. If the run
-// has not ended yet, it then continues to its end.
-var plants = map[string]func(w *World){
+// violations holds, for each checker, a violation to inject into a healthy world. The checker must report it. If there
+// is no objection at once, the test runs the world to its end.
+var violations = map[string]func(w *World){
 	"acknowledged": func(w *World) {
-		w.isTold(&call{}, known(paxos.Outcome{Verdict: paxos.Applied, Result: kv.EncodeResult(kv.Result{})}))
+		w.answerCall(&call{}, knownOutcome(paxos.Outcome{Verdict: paxos.Applied, Result: kv.EncodeResult(kv.Result{})}))
 	},
-	"idempotency": func(w *World) { w.isTold(&call{}, known(paxos.Outcome{Verdict: paxos.KeyReused})) },
+	"idempotency": func(w *World) { w.answerCall(&call{}, knownOutcome(paxos.Outcome{Verdict: paxos.KeyReused})) },
 	"result": func(w *World) {
-		w.isTold(&call{applied: true}, known(paxos.Outcome{Verdict: paxos.Applied, Result: []byte("no result")}))
+		w.answerCall(&call{applied: true},
+			knownOutcome(paxos.Outcome{Verdict: paxos.Applied, Result: []byte("no result")}))
 	},
 	"not-applied": func(w *World) {
-		c, _ := w.anApplied()
-		w.isTold(c, paxos.Settled{Fate: paxos.FateNotApplied})
+		c, _ := w.lastAppliedCall()
+		w.answerCall(c, paxos.Settled{Fate: paxos.FateNotApplied})
 	},
 	"linearizable": func(w *World) {
 		for _, c := range w.history {
@@ -84,45 +86,49 @@ var plants = map[string]func(w *World){
 		w.checkHistory()
 	},
 	"stale-read": func(w *World) {
-		w.acked = append(w.acked, acknowledged{w.now, 1 << 40})
-		w.checkFresh(&call{begun: w.now + 1}, w.one("learner1"))
+		w.acked = append(w.acked, ackedWrite{w.now, 1 << 40})
+		w.checkFresh(&call{begun: w.now + 1}, w.processOf("learner1"))
 	},
 	// The state is within the read's maximum age, but the learner reports an age that is too low.
 	"age": func(w *World) {
-		p := w.one("learner1")
-		w.acked = append(w.acked, acknowledged{w.now, 1 << 40})
-		asks := p.reading(w.now + second)
-		if w.checkAge(&call{asks: asks, maxAge: 2 * int64(time.Second)}, p, asks-2*int64(time.Second)); len(w.objects) > 0 {
+		p := w.processOf("learner1")
+		w.acked = append(w.acked, ackedWrite{w.now, 1 << 40})
+		asks := p.clockAt(w.now + second)
+		if w.checkAge(&call{askedAt: asks, maxAge: 2 * int64(time.Second)}, p,
+			asks-2*int64(time.Second)); len(w.objections) > 0 {
 			panic("a state that is as old as it may be, and says so, is objected to")
 		}
-		w.checkAge(&call{asks: asks, maxAge: 2 * int64(time.Second)}, p, asks)
+		w.checkAge(&call{askedAt: asks, maxAge: 2 * int64(time.Second)}, p, asks)
 	},
 	"renewal": func(w *World) {
 		c := &call{kind: keepAlive, lease: 5}
-		w.calls["planted"], w.leases.lives[5] = c, true
-		slot := w.leases.last + 1
-		w.leases.applied(w, w.one("learner1").machine, &paxos.Entry{Slot: slot, Value: paxos.Value{Commands: []paxos.Command{{Key: "planted"}}}},
+		w.calls["planted"], w.leases.alive[5] = c, true
+		slot := w.leases.lastSlot + 1
+		w.leases.checkEntry(w, w.processOf("learner1").machine,
+			&paxos.Entry{Slot: slot, Value: paxos.Value{Commands: []paxos.Command{{Key: "planted"}}}},
 			[]paxos.Outcome{{Verdict: paxos.Applied, Slot: slot, Result: kv.EncodeResult(kv.Result{Failure: &kv.Failure{Code: kv.FailNoLease, Detail: "planted"}})}})
 	},
 	"once": func(w *World) {
-		c, e := w.anApplied()
-		c.place.position += 7
-		e.Slot = w.one("learner1").machine.Applied()
-		if _, err := w.one("learner1").machine.Apply(e); err != nil {
+		c, e := w.lastAppliedCall()
+		c.position.position += 7
+		e.Slot = w.processOf("learner1").machine.Applied()
+		if _, err := w.processOf("learner1").machine.Apply(e); err != nil {
 			panic(err)
 		}
 	},
 	"lease": func(w *World) {
 		w.leases.due[5] = []renewal{{from: 1, ttl: 1, due: 1 << 60}}
-		w.leases.ended(w, w.one("learner1").machine, 5, 100, 7)
+		w.leases.checkExpiry(w, w.processOf("learner1").machine, 5, 100, 7)
 	},
 	"log-time": func(w *World) {
 		p := w.leader()
-		w.leases.latest = 1 << 60
-		w.checkProposals(p, paxos.Accept{Ballot: p.lead.under, Chosen: w.highest, Proposals: []paxos.Proposal{{Slot: w.highest + 1}}})
+		w.leases.latestTime = 1 << 60
+		w.checkProposals(p, paxos.Accept{Ballot: p.evidence.ballot, Chosen: w.highestSlot,
+			Proposals: []paxos.Proposal{{Slot: w.highestSlot + 1}}})
 	},
 	"session": func(w *World) {
-		w.leases.confirms(w, w.one("learner1").machine, &paxos.Entry{Slot: w.leases.last + 1, Value: paxos.Value{Commands: []paxos.Command{{Session: 5, Sequence: 9}}}},
+		w.leases.checkConfirmations(w, w.processOf("learner1").machine, &paxos.Entry{Slot: w.leases.lastSlot + 1,
+			Value: paxos.Value{Commands: []paxos.Command{{Session: 5, Sequence: 9}}}},
 			[]paxos.Outcome{{Verdict: paxos.Confirmed}})
 	},
 	"counted": func(w *World) {
@@ -131,35 +137,36 @@ var plants = map[string]func(w *World){
 	},
 	"preempted": func(w *World) {
 		p := w.leader()
-		p.lead.lost = p.lead.under
-		w.checkBallot(p, p.lead.under, 1)
+		p.evidence.preempted = p.evidence.ballot
+		w.checkBallot(p, p.evidence.ballot, 1)
 	},
 	"window": func(w *World) {
 		p := w.leader()
-		w.checkLead(p, paxos.Accept{Ballot: p.lead.under, Chosen: 1, Proposals: []paxos.Proposal{{Slot: w.highest + 1000, Value: paxos.Value{Time: 1 << 60}}}})
+		w.checkLeaderMessage(p, paxos.Accept{Ballot: p.evidence.ballot, Chosen: 1,
+			Proposals: []paxos.Proposal{{Slot: w.highestSlot + 1000, Value: paxos.Value{Time: 1 << 60}}}})
 	},
 	"turn": func(w *World) {
 		p := w.leader()
 		under := p.proposer.Status().Ballot
-		p.wishes = []wished{{by: "learner1", under: under, first: 2}}
+		p.finishRequests = []finishRequest{{learner: "learner1", ballot: under, first: 2}}
 		for range 5 {
 			p.Turned(w.clock(), 1, []paxos.Event{{Kind: paxos.EventFinish, Ballot: under, Slot: 9}})
 		}
 	},
 	"codec": func(w *World) {
-		w.overTheWire(w.leader(), w.leader().role.Header().Envelope("acceptor1", alien{}))
+		w.encodeAndDecode(w.leader(), w.leader().role.Header().Envelope("acceptor1", undecodableMessage{}))
 	},
-	"broken": func(w *World) { w.failed(w.one("learner1"), errors.New("a broken invariant")) },
+	"broken": func(w *World) { w.handleFatalError(w.processOf("learner1"), errors.New("a broken invariant")) },
 	"start": func(w *World) {
-		w.spoilt("learner1", func(h *host) { put1(h, dir+"/identity", []byte("no identity")) })
+		w.restartWithDamage("learner1", func(h *host) { mustWriteFile(h, dir+"/identity", []byte("no identity")) })
 	},
-	"mute": func(w *World) { w.spoilt("acceptor1", func(h *host) { h.disk = newDisk() }) },
+	"mute": func(w *World) { w.restartWithDamage("acceptor1", func(h *host) { h.disk = newDisk() }) },
 	"snapshot": func(w *World) {
-		w.spoilt("learner1", func(h *host) {
+		w.restartWithDamage("learner1", func(h *host) {
 			for _, name := range h.disk.Files() {
 				if content, err := h.disk.Content(name); strings.HasSuffix(name, ".snapshot") && err == nil {
 					content[len(content)/2] ^= 4
-					put1(h, name, content)
+					mustWriteFile(h, name, content)
 				}
 			}
 		})
@@ -171,31 +178,34 @@ var plants = map[string]func(w *World){
 	// A learner proposes on its own to remove a disk that still answers its surveys.
 	"healing": func(w *World) {
 		c := w.members().Configuration
-		w.one("learner1").learner.Change(paxos.Configure{Base: c.At, Set: paxos.NewSet(c.Disks[1:], c.Learners)})
+		w.processOf("learner1").learner.Change(paxos.Configure{Base: c.At, Set: paxos.NewSet(c.Disks[1:], c.Learners)})
 	},
 	// The leader runs for election in a configuration whose only disk no node has heard from.
 	"ready": func(w *World) {
 		p, c := w.leader(), w.members().Configuration
 		set := paxos.NewSet([]paxos.StoreOf{{Acceptor: "acceptor4", Store: 4}}, c.Learners)
-		next, _ := w.members().Configure(&paxos.Configure{Base: c.At, Set: set}, paxos.Position{Slot: w.highest})
+		next, _ := w.members().Configure(&paxos.Configure{Base: c.At, Set: set}, paxos.Position{Slot: w.highestSlot})
 		p.proposer.Known().Take(p.role.Header().Cluster, next.Configuration)
-		w.checkLead(p, paxos.Prepare{Ballot: paxos.Ballot{Config: 1, Number: 9, Proposer: p.host.id}})
+		w.checkLeaderMessage(p, paxos.Prepare{Ballot: paxos.Ballot{Config: 1, Number: 9, Proposer: p.host.id}})
 	},
-	"panic": func(w *World) { w.plant = func(paxos.Envelope) bool { panic("planted") } },
+	"panic": func(w *World) { w.drop = func(paxos.Envelope) bool { panic("planted") } },
 	// No read is answered any more.
 	"liveness": func(w *World) {
-		w.plant = func(e paxos.Envelope) bool { _, is := e.Message.(paxos.ReadIs); return is && w.calm && !w.over }
+		w.drop = func(e paxos.Envelope) bool {
+			_, is := e.Message.(paxos.ReadIs)
+			return is && w.coreHealed && !w.allHealed
+		}
 	},
 	// A learner outside the core gets no messages, and so misses the core's writes.
 	"convergence": func(w *World) {
-		w.plant = func(e paxos.Envelope) bool {
+		w.drop = func(e paxos.Envelope) bool {
 			to := w.byID[e.To]
-			return w.calm && to != nil && to[0].role == paxos.LearnerRole && !to[0].core
+			return w.coreHealed && to != nil && to[0].role == paxos.LearnerRole && !to[0].core
 		}
 	},
 	// A learner's state comes from a value other than the chosen one in one slot.
 	"state": func(w *World) {
-		p := w.one("learner1")
+		p := w.processOf("learner1")
 		other := kv.New(kv.Options{SnapshotSlots: w.scenario.SnapshotSlots})
 		for slot := paxos.Slot(1); slot < p.machine.Applied(); slot++ {
 			value, _ := w.judge.Chosen(slot)
@@ -212,36 +222,37 @@ var plants = map[string]func(w *World){
 	// No node hears the old disk, so none can refuse it.
 	"clone": func(w *World) {
 		h := w.byID["acceptor1"][0]
-		w.image = &image{h, h.disk.Clone()}
-		w.pass(w.now+10*second, nil)
-		w.plant = func(e paxos.Envelope) bool { return h.lost && e.From == h.id }
-		w.putBack()
+		w.image = &diskImage{h, h.disk.Clone()}
+		w.runUntil(w.now+10*second, nil)
+		w.drop = func(e paxos.Envelope) bool { return h.diskLost && e.From == h.id }
+		w.rollBackDisk()
 	},
 }
 
-func put1(h *host, name string, content []byte) {
+func mustWriteFile(h *host, name string, content []byte) {
 	if err := h.disk.Put(name, content); err != nil {
 		panic(err)
 	}
 }
 
 func TestEveryCheckerReportsItsPlantedViolation(t *testing.T) {
-	for checker, plant := range plants {
+	for checker, plant := range violations {
 		t.Run(checker, func(t *testing.T) {
-			s := calmScenario(3)
+			s := faultFreeScenario(3)
 			s.SnapshotSlots, s.Safety = 15, 12*second
 			if checker == "healing" || checker == "ready" {
 				s.Members = &Members{HealTicks: 40}
 			}
 			w := newWorld(&s, nil)
-			if w.pass(8*second, nil); len(w.objects) > 0 || w.counts.Writes < 50 || w.counts.Reads < 20 {
-				t.Fatalf("before anything is planted: %v, %d writes, %d reads", w.objects, w.counts.Writes, w.counts.Reads)
+			if w.runUntil(8*second, nil); len(w.objections) > 0 || w.counts.Writes < 50 || w.counts.Reads < 20 {
+				t.Fatalf("before anything is planted: %v, %d writes, %d reads", w.objections, w.counts.Writes,
+					w.counts.Reads)
 			}
-			if plant(w); len(w.objects) == 0 {
+			if plant(w); len(w.objections) == 0 {
 				w.run()
 			}
-			if len(w.objects) == 0 || w.objects[0].Checker != checker {
-				t.Errorf("the objections are %v", w.objects)
+			if len(w.objections) == 0 || w.objections[0].Checker != checker {
+				t.Errorf("the objections are %v", w.objections)
 			}
 		})
 	}
@@ -268,7 +279,7 @@ func TestEveryCheckerHasAPlantedViolation(t *testing.T) {
 		}
 	}
 	want := slices.Sorted(maps.Keys(checkers))
-	if got := slices.Sorted(maps.Keys(plants)); !slices.Equal(got, want) || len(want) < 20 {
+	if got := slices.Sorted(maps.Keys(violations)); !slices.Equal(got, want) || len(want) < 20 {
 		t.Errorf("violations are planted for %v, but the checkers are %v", got, want)
 	}
 }

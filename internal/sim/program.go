@@ -13,9 +13,9 @@ import (
 	"paxos/paxos"
 )
 
-// Program is a user's own state machine, which a world replicates instead of the store. Its users send its commands,
-// and read. The checkers of the protocol, of exactly-once and of fresh reads apply, and learners must agree on all
-// results. The checkers of keys and leases do not apply.
+// Program is a custom state machine, which a world replicates instead of the store. The simulated users send its
+// commands, and read. The checkers of the protocol, of exactly-once and of fresh reads apply, and learners must agree
+// on all results. The checkers of keys and leases do not apply.
 type Program struct {
 	New     func() custom.StateMachine
 	Command func(*rand.Rand) []byte
@@ -26,7 +26,7 @@ func DrawProgram(seed uint64, p *Program) Scenario {
 	s := variant{layout: wholeMachines, hasUpgrade: variantOf(seed).hasUpgrade}.draw(seed)
 	s.Program, s.Restored, s.Members.Recovered, s.OldVolume = p, false, false, false
 	s.SnapshotSlots, s.Think, s.DiskLimit = min(s.SnapshotSlots, 15), min(s.Think, 250_000), 0
-	s.ChunkBytes = 8000 // a user's state may be large
+	s.ChunkBytes = 8000 // a custom state may be large
 	return s
 }
 
@@ -68,10 +68,11 @@ func (s *Scenario) rules() rsm.Rules {
 	return store.Rules(kv.Limits{})
 }
 
-// callProgram makes c a read, or a command of the world's Program.
-func (u *user) callProgram(c *call, roll int) {
+// makeProgramCall makes c a read, or a command of the world's Program. roll is a random number below 100.
+func (u *user) makeProgramCall(c *call, roll int) {
 	if c.kind = read; roll >= 20 && !u.reader {
-		c.kind, c.body = own, custom.Bundle(u.w.scenario.Program.Command(rand.New(rand.NewPCG(u.w.draw(), 0))))
+		c.kind, c.body = programCommand,
+			custom.Bundle(u.w.scenario.Program.Command(rand.New(rand.NewPCG(u.w.randomID(), 0))))
 	}
 }
 

@@ -18,19 +18,19 @@ func (s *Scenario) drawRestored() {
 	s.OldBackup = s.Restored && d.IntN(3) == 0
 }
 
-// firstSlot is where the log of a restored cluster begins. It is further from slot 1 than any node looks ahead. It is
-// so near that a mutant which fills all slots below it is caught before it has used up the memory.
+// firstSlot is where the log of a restored cluster begins. It is further from slot 1 than any node looks ahead. Yet it
+// is small enough that a mutant which fills all lower slots is caught before it runs out of memory.
 const firstSlot = 1 << 21
 
-// past is the state from which a cluster begins, and the cluster's id.
-type past struct {
+// backup is the state from which a restored cluster begins, and that cluster's id.
+type backup struct {
 	state   *kv.View
 	cluster paxos.ClusterID
-	machine *kv.Machine // of the cluster that is gone
+	machine *kv.Machine // of the lost cluster
 }
 
-// newPast makes a state with keys that the world's users never use.
-func newPast(s *Scenario) *past {
+// newBackup makes a state with keys that the world's users never use.
+func newBackup(s *Scenario) *backup {
 	m, version := kv.New(), s.birthVersion()
 	if s.OldBackup && (s.Members == nil || !s.Members.Recovered) {
 		version = paxos.FirstVersion
@@ -47,7 +47,7 @@ func newPast(s *Scenario) *past {
 		mustApply(m, paxos.Command{Session: 1, Sequence: paxos.Sequence(i + 1), Admitted: m.Applied(),
 			Key: fmt.Sprint("past-", i), Body: kv.Encode(c)})
 	}
-	p := &past{state: m.View().Successor(firstSlot), machine: m}
+	p := &backup{state: m.View().Successor(firstSlot), machine: m}
 	for i := range p.cluster {
 		p.cluster[i] = byte(s.Seed>>(i%8*8)) | 1
 	}
@@ -63,55 +63,55 @@ func mustApply(m *kv.Machine, c paxos.Command) {
 	}
 }
 
-// joinRecovered gives the first acceptors and learners the identities with which paxosctl recover lets them start anew,
-// and makes the state name those disks.
+// joinRecovered writes the identities that paxosctl recover would give the initial acceptors and learners, and makes
+// the backup's configuration list those disks.
 func (w *World) joinRecovered() {
 	var disks, lost []paxos.StoreOf
 	for _, h := range w.hosts[:w.scenario.Acceptors+w.scenario.Proposers+w.scenario.Learners] {
 		if h.disk == nil {
 			continue
 		}
-		id := paxos.Identity{Standing: paxos.Member, Cluster: w.past.cluster, Node: h.id,
-			Store: paxos.StoreID(w.draw()), Config: h.seeds}
+		id := paxos.Identity{Standing: paxos.Member, Cluster: w.backup.cluster, Node: h.id,
+			Store: paxos.StoreID(w.randomID()), Config: h.seeds}
 		if h.role == paxos.AcceptorRole {
 			id.Standing = paxos.Waiting
-			h.wrote(id)
+			h.recordIdentity(id)
 			disks, lost = append(disks, id.Disk()), append(lost, paxos.StoreOf{Acceptor: h.id, Store: 1})
 		}
 		if err := node.BeginAnew(h.disk, dir, &id); err != nil {
 			panic(err) // no fault has begun
 		}
 	}
-	m := w.past.machine
+	m := w.backup.machine
 	mustApply(m, paxos.Command{Body: kv.Encode(paxos.Configure{Set: paxos.NewSet(lost, w.config.Learners)})})
-	w.past.state = m.View().Recovered(firstSlot, paxos.NewSet(disks, w.config.Learners), []paxos.ClusterID{{2}})
+	w.backup.state = m.View().Recovered(firstSlot, paxos.NewSet(disks, w.config.Learners), []paxos.ClusterID{{2}})
 }
 
-// recovering reports whether the cluster is to be a recovered one, and too few learners have its state yet.
+// recovering reports whether the scenario recovers a cluster, and too few learners have its state yet.
 func (w *World) recovering() bool {
 	m := w.scenario.Members
-	return m != nil && m.Recovered && !w.formed && w.holders() < w.snapshots()
+	return m != nil && m.Recovered && !w.formed && w.countBackupHolders() < w.requiredHolders()
 }
 
-// holders counts the first learners that have saved the state from which the cluster begins, or a later one.
-func (w *World) holders() (n int) {
+// countBackupHolders counts the initial learners that have saved the backup's state, or a later state.
+func (w *World) countBackupHolders() (n int) {
 	for _, id := range w.config.Learners {
-		if h := w.byID[id][0]; len(h.processes) > 0 && w.holds(h.processes[0]) {
+		if h := w.byID[id][0]; len(h.processes) > 0 && w.holdsBackup(h.processes[0]) {
 			n++
 		}
 	}
 	return n
 }
 
-func (w *World) holds(p *process) bool {
-	return p.learner.Status().Snapshot >= w.past.state.Applied()-1
+func (w *World) holdsBackup(p *process) bool {
+	return p.learner.Status().Snapshot >= w.backup.state.Applied()-1
 }
 
 // restore repeats the steps of paxosctl restore: first the learners, and when enough of them hold the state, the
 // acceptors. In a recovered cluster, the learners tell the acceptors.
 func (w *World) restore() {
-	install := paxos.InstallState{Cluster: w.past.cluster, State: w.past.state}
-	recovered := w.past.state.Members().Configuration
+	install := paxos.InstallState{Cluster: w.backup.cluster, State: w.backup.state}
+	recovered := w.backup.state.Members().Configuration
 	if recovered != nil {
 		install.Config = recovered.Stamp()
 	}
@@ -121,19 +121,21 @@ func (w *World) restore() {
 			switch {
 			case h.role == paxos.AcceptorRole && w.config.IsAcceptor(h.id):
 				acceptors = append(acceptors, p)
-			case !slices.Contains(w.config.Learners, h.id) || w.holds(p):
-			case w.dice.IntN(2) == 0: // not all at once; a learner that never gets it fetches it
-				w.ask(p, install)
+			case !slices.Contains(w.config.Learners, h.id) || w.holdsBackup(p):
+			case w.rng.IntN(2) == 0: // not all at once; a learner that is never asked fetches the state
+				w.sendOperatorRequest(p, install)
 			}
 		}
 	}
-	if recovered == nil && w.holders() >= w.snapshots() && len(acceptors) > 0 {
-		w.ask(acceptors[w.dice.IntN(len(acceptors))], paxos.Begin{NewCluster: w.past.cluster, NewConfig: w.config,
-			First: w.past.state.Applied(), Time: w.past.state.Time()})
+	if recovered == nil && w.countBackupHolders() >= w.requiredHolders() && len(acceptors) > 0 {
+		w.sendOperatorRequest(acceptors[w.rng.IntN(len(acceptors))],
+			paxos.Begin{NewCluster: w.backup.cluster, NewConfig: w.config,
+				First: w.backup.state.Applied(), Time: w.backup.state.Time()})
 	}
 }
 
-// ask gives a process an operator's request, without waiting for the answer.
-func (w *World) ask(p *process, m paxos.Message) {
-	w.give(p, paxos.Envelope{From: paxos.LocalPrefix + "person", To: p.host.id, Config: w.config.Stamp(), Message: m})
+// sendOperatorRequest gives a process an operator's request, without waiting for the answer.
+func (w *World) sendOperatorRequest(p *process, m paxos.Message) {
+	w.enqueue(p, paxos.Envelope{From: paxos.LocalPrefix + "person", To: p.host.id, Config: w.config.Stamp(),
+		Message: m})
 }

@@ -13,44 +13,44 @@ import (
 // Counts are the totals of one run, or of many.
 type Counts struct {
 	// Events counts the scheduled events that came due: arrivals of messages (even if no process runs there), ticks,
-	// wake-ups, keepers' tasks, users' acts and their answers, starts, beginnings and ends of faults, and news of
-	// discovery.
+	// wake-ups, snapshot keepers' tasks, users' calls and their answers, starts, beginnings and ends of faults, and
+	// rounds of discovery.
 	Events   int64
 	Messages int64 // that arrived
 	Lost     int64
 	Twice    int64
 	Late     int64
-	Gone     int64 // findings that a proposer's port is closed
+	Gone     int64 // hints that a proposer's port is closed
 	Ticks    int64
 	DiskOps  int64 // operations on disks
 	Starts   int64
 	Ends     int64
-	Tripped  int64 // killed between a sync and its sends
-	Kept     int64 // tasks done by keepers of snapshots
+	Tripped  int64 // processes killed between a sync and its sends
+	Kept     int64 // tasks done by snapshot keepers
 	Applied  int64 // slots that a learner applied
 	// Installed counts the snapshots that learners restored.
 	Installed int64
 	Calls     int64
 	Writes    int64 // acknowledged
 	Reads     int64
-	Bounded   int64 // of Reads
+	Bounded   int64 // the Reads that were bounded
 	Judged    int64 // calls that porcupine judged
-	PutBack   int64 // disks that were put back as they once were, at a world's end
+	PutBack   int64 // disks that were rolled back at the end of a world
 	Slots     int64 // chosen
 	Leaders   int64 // ballots under which something was proposed
-	Micros    int64 // of the world's time
+	Micros    int64 // simulated time
 	Full      int64 // times that a small disk became full
 	Room      int64 // times that it had room again
 	Restored  int64 // clusters that were formed from a state
-	Recovered int64 // of Restored, as after the loss of a quorum
+	Recovered int64 // the Restored clusters that began as after the loss of a quorum
 	Fixed     int64 // worlds whose members never change
 	Changes   int64 // configurations after the first
-	Completed int64 // of Changes
+	Completed int64 // the Changes that were completed
 	Healed    int64 // disks that were replaced without an operator
-	PutAside  int64 // damaged disks that began blank
+	PutAside  int64 // damaged disks that restarted blank
 	Faults    map[FaultKind]int64
 
-	Upgrades          int64 // worlds that play the upgrade
+	Upgrades          int64 // worlds with an upgrade
 	OldWrites         int64 // writes that were acknowledged before an upgrade
 	MachinesWithPacks int64 // worlds that have both
 
@@ -63,7 +63,7 @@ type Counts struct {
 	Machines    int64 // worlds of machines
 	OldVolumes  int64 // machines that got an old volume back
 	Conditional int64 // conditional puts in bundles that were acknowledged
-	Rested      int64 // ticks that a resting loop put off
+	Rested      int64 // ticks that a resting loop postponed
 	// MachineFaults counts the Faults that hit whole machines, in the order of machineFaults.
 	MachineFaults [len(machineFaults)]int64
 }
@@ -71,38 +71,38 @@ type Counts struct {
 // Result is the outcome of a run.
 type Result struct {
 	Counts
-	Objections []audit.Objection // nil: nothing was wrong
-	// At is the event after which the first of them was found.
+	Objections []audit.Objection // the violations found; nil if there are none
+	// At is the number of the event after which the first objection was found.
 	At int64
 	// Steps are the chosen commands of a Program.
 	Steps []Step
 }
 
-// Run runs a scenario to its end, or until a checker objects. If trace is not nil, Run writes the conversation to it.
+// Run runs a scenario to its end, or until a checker objects. If trace is not nil, Run writes all events to it.
 func Run(s *Scenario, trace io.Writer) Result { return newWorld(s, trace).run() }
 
-// run plays all phases. A panic becomes an objection.
+// run runs all phases. A panic becomes an objection.
 func (w *World) run() (r Result) {
 	defer func() {
 		if what := recover(); what != nil {
 			w.object("panic", "", 0, "%v\n%s", what, debug.Stack())
-			r = Result{Counts: w.counts, Objections: w.objects, At: w.counts.Events}
+			r = Result{Counts: w.counts, Objections: w.objections, At: w.counts.Events}
 		}
 	}()
 	s := w.scenario
-	w.pass(s.Safety, nil)
-	if s.Healing > 0 && len(w.objects) == 0 && !w.changes.hopeless {
+	w.runUntil(s.Safety, nil)
+	if s.Healing > 0 && len(w.objections) == 0 && !w.membership.quorumLost {
 		w.heal()
 	}
-	if s.Healing > 0 && len(w.objects) == 0 && !w.changes.hopeless {
+	if s.Healing > 0 && len(w.objections) == 0 && !w.membership.quorumLost {
 		w.converge()
 	}
 	w.putVolumeBack()
-	if len(w.objects) == 0 {
+	if len(w.objections) == 0 {
 		w.checkHistory()
 	}
-	if len(w.objects) == 0 {
-		w.putBack()
+	if len(w.objections) == 0 {
+		w.rollBackDisk()
 	}
 	return w.result()
 }
@@ -121,77 +121,80 @@ func (w *World) result() Result {
 	if w.scenario.Program != nil {
 		w.members() // applies the chosen log
 	}
-	return Result{Counts: *c, Objections: w.objects, At: c.Events, Steps: w.applied.steps}
+	return Result{Counts: *c, Objections: w.objections, At: c.Events, Steps: w.applied.steps}
 }
 
-// heal is the second phase: a core works again, and must make progress. Everything else stays broken, except for full
-// disks, lies, and proposers that could lead from outside the core (see disarm).
+// heal is the second phase: a core (see chooseCore) is repaired, and must make progress. Everything else stays broken,
+// except for full disks, false discovery results, and proposers that could lead from outside the core (see
+// blockFromLeading).
 func (w *World) heal() {
-	w.calm, w.healed = true, w.now
+	w.coreHealed, w.healedAt = true, w.now
 	w.chooseCore()
-	w.keepImage()
-	w.tell("", "THE CORE HEALS", "", nil)
-	for i := range w.begun {
-		w.begun[i] = nil // nothing of the first phase is mended any more
+	w.saveDiskImage()
+	w.traceEvent("", "THE CORE HEALS", "", nil)
+	for i := range w.activeFaults {
+		w.activeFaults[i] = nil // the faults of the first phase no longer end by themselves
 	}
 	for _, h := range w.hosts {
 		// One full disk among those that answer stops writes, by design.
-		w.space(h, false)
+		w.setDiskFull(h, false)
 		if h.core {
 			w.repair(h)
 		} else if h.role == paxos.ProposerRole {
-			w.disarm(h)
+			w.blockFromLeading(h)
 		}
 	}
-	bound := w.now + int64(w.scenario.Healing)*w.scenario.electionTimeout() + w.paging()
-	if !w.pass(bound, func() bool { return w.served == [2]bool{true, true} }) && len(w.objects) == 0 &&
-		!w.changes.hopeless {
+	bound := w.now + int64(w.scenario.Healing)*w.scenario.electionTimeout() + w.catchUpTime()
+	if !w.runUntil(bound, func() bool { return w.served == [2]bool{true, true} }) && len(w.objections) == 0 &&
+		!w.membership.quorumLost {
 		w.object("liveness", "", 0, "%d election timeouts after a core healed, was a write acknowledged? %v. Was a read answered? %v.",
 			w.scenario.Healing, w.served[0], w.served[1])
 	}
 }
 
-// paging returns how long an empty learner may take to fetch all chosen slots, beyond any timeout. In some worlds a
-// page holds only a slot or two, and each page takes a sync and a round trip.
-func (w *World) paging() int64 {
-	const slotBytes = 100 // of the smallest; a page has one slot at least
+// catchUpTime returns how long an empty learner may take to fetch all chosen slots, in addition to any timeout. In some
+// worlds a page holds only a slot or two, and each page takes a sync and a round trip.
+func (w *World) catchUpTime() int64 {
+	const slotBytes = 100 // the size of the smallest slot; a page has at least one slot
 	s := w.scenario
 	pages := int64(w.judge.Counts().Chosen) / max(1, int64(s.PageBytes)/slotBytes)
 	return pages * (s.SyncMost + 2*s.Network.Most)
 }
 
-// chooseCore draws a quorum of acceptors whose disks are whole, a proposer, a
-// client service, and as many learners as it takes for one of them to hold what
-// is truncated. To form a cluster takes all acceptors.
+// chooseCore draws the hosts that heal first: a quorum of acceptors with intact disks, a proposer, a client service,
+// and enough learners that one of them has a snapshot of the truncated slots. If the cluster is not formed yet, all
+// hosts heal, because forming needs all acceptors.
 func (w *World) chooseCore() {
 	if w.formed && w.scenario.Members != nil {
 		w.chooseChangingCore()
 		return
 	}
-	need := map[paxos.RoleName]int{paxos.AcceptorRole: w.config.Quorum(), paxos.ProposerRole: 1, paxos.LearnerRole: w.scenario.Learners - w.snapshots() + 1, paxos.ClientRole: 1}
-	for _, i := range w.dice.Perm(len(w.hosts)) {
+	need := map[paxos.RoleName]int{paxos.AcceptorRole: w.config.Quorum(), paxos.ProposerRole: 1,
+		paxos.LearnerRole: w.scenario.Learners - w.requiredHolders() + 1, paxos.ClientRole: 1}
+	for _, i := range w.rng.Perm(len(w.hosts)) {
 		h := w.hosts[i]
-		isWhole := !h.lost && (h.role != paxos.AcceptorRole || h.member) // a disk that was emptied waits
-		if !w.formed || isWhole && need[h.role] > 0 {
+		isIntact := !h.diskLost && (h.role != paxos.AcceptorRole || h.wasMember) // an emptied disk is not a member
+		if !w.formed || isIntact && need[h.role] > 0 {
 			h.core = true
 			need[h.role]--
 		}
 	}
 }
 
-// disarm keeps a proposer outside the core from leading: its link to each acceptor of the core is cut in one or both
-// directions. A proposer that reaches a quorum may lead, and progress would then depend on whether the core's clients
-// reach it too.
-func (w *World) disarm(h *host) {
+// blockFromLeading keeps a proposer outside the core from leading: its link to each acceptor of the core is cut in one
+// or both directions. A proposer that reaches a quorum may lead, and progress would then depend on whether the core's
+// clients reach it too.
+func (w *World) blockFromLeading(h *host) {
 	if w.scenario.Members != nil {
-		// With a small Write quorum it could lead on outside the core, and keep the core's proposer patient.
+		// With a small Write quorum, h could keep leading outside the core, and the core's proposer would never
+		// campaign.
 		for _, a := range w.hosts {
 			w.links[h.number][a.number].cuts++
 		}
 		return
 	}
 	for _, a := range w.hosts[:w.scenario.Acceptors] {
-		if way := w.dice.IntN(3); a.core {
+		if way := w.rng.IntN(3); a.core {
 			if way != 0 {
 				w.links[h.number][a.number].cuts++
 			}
@@ -202,10 +205,10 @@ func (w *World) disarm(h *host) {
 	}
 }
 
-// repair makes one host work again, and hear all others that do.
+// repair ends the faults of one host, and restores its links to all healed hosts.
 func (w *World) repair(h *host) {
 	for _, other := range w.hosts {
-		if other.core || w.over {
+		if other.core || w.allHealed {
 			w.links[h.number][other.number] = link{}
 			w.links[other.number][h.number] = link{}
 		}
@@ -213,30 +216,30 @@ func (w *World) repair(h *host) {
 	if h.disk != nil {
 		h.disk.Inject(nil)
 	}
-	// A failure may come to light later: of a segment prepared ahead, say.
-	w.tripped[h.number] = w.fired[h.number]
-	w.lies = 0
+	// A disk failure may be reported later, for example that of a segment that was prepared ahead.
+	w.diskArmed[h.number] = w.diskFailed[h.number]
+	w.lyingFaults = 0
 	for len(h.processes) > 1 {
-		w.end(h.processes[1])
+		w.endProcess(h.processes[1])
 	}
 	for _, p := range h.processes {
-		p.trip, p.stall = trip{}, 0
+		p.killPoint, p.stall = killPoint{}, 0
 		if p.paused {
-			p.busy = w.now
+			p.busyUntil = w.now
 		}
-		w.agenda.plan(w.now, processWakes, p.index)
+		w.events.schedule(w.now, processWakes, p.index)
 	}
-	h.off = 0
+	h.downFaults = 0
 	w.startLater(h, 1)
 }
 
 // converge heals everything, stops all calls, and waits until all learners have applied all chosen slots and the
 // version is raised. Their states must then equal the result of applying the chosen log to an empty state.
 func (w *World) converge() {
-	w.over = true
-	w.tell("", "ALL HEALS", "", nil)
+	w.allHealed = true
+	w.traceEvent("", "ALL HEALS", "", nil)
 	for _, h := range w.hosts {
-		if !h.lost || h.role == paxos.LearnerRole || h.machine != nil {
+		if !h.diskLost || h.role == paxos.LearnerRole || h.machine != nil {
 			w.repair(h)
 		}
 	}
@@ -244,21 +247,23 @@ func (w *World) converge() {
 		u.idle = true
 	}
 	bound := w.now + (2*int64(w.scenario.Healing))*w.scenario.electionTimeout()
-	if !w.pass(bound, w.converged) && len(w.objects) == 0 && !w.changes.hopeless {
+	if !w.runUntil(bound, w.converged) && len(w.objections) == 0 && !w.membership.quorumLost {
 		w.object("convergence", "", w.judge.ChosenBelow(),
 			"all healed, and learners did not get what is chosen below slot %d, or version %d is not version %d",
 			w.judge.ChosenBelow(), w.version(), w.targetVersion())
 	}
-	if len(w.objects) == 0 && !w.changes.hopeless {
+	if len(w.objections) == 0 && !w.membership.quorumLost {
 		w.checkStates()
 		w.checkTime()
 	}
 }
 
+// converged reports whether all member learners have applied the chosen log, no call is open, and the version is
+// raised.
 func (w *World) converged() bool {
 	learners := 0
 	for _, h := range w.hosts {
-		if h.role != paxos.LearnerRole || !w.serves(h) {
+		if h.role != paxos.LearnerRole || !w.isServing(h) {
 			continue
 		}
 		for _, p := range h.processes {
@@ -267,7 +272,7 @@ func (w *World) converged() bool {
 			}
 			learners++
 		}
-		if len(h.processes) == 0 && (!h.lost || h.waits && w.scenario.Packs != nil) {
+		if len(h.processes) == 0 && (!h.diskLost || h.startPlanned && w.scenario.Packs != nil) {
 			return false
 		}
 	}
@@ -286,8 +291,8 @@ func (w *World) checkStates() {
 		return // equal states of a Program need not write equal bytes
 	}
 	reference := w.newMachine()
-	if w.past != nil {
-		if err := reference.Restore(w.past.state); err != nil {
+	if w.backup != nil {
+		if err := reference.Restore(w.backup.state); err != nil {
 			w.object("state", "", 0, "the state before the log cannot be taken: %v", err)
 			return
 		}
@@ -302,13 +307,14 @@ func (w *World) checkStates() {
 	want := w.stateOf(reference)
 	for _, h := range w.hosts {
 		for _, p := range h.processes {
-			if p.machine != nil && w.serves(h) && w.stateOf(p.machine.Machine) != want {
+			if p.machine != nil && w.isServing(h) && w.stateOf(p.machine.Machine) != want {
 				w.object("state", h.id, p.machine.Applied()-1, "its state is not what the log makes of an empty one")
 			}
 		}
 	}
 }
 
+// stateOf returns a digest of a machine's state.
 func (w *World) stateOf(m node.Machine) (digest [sha256.Size]byte) {
 	hash := sha256.New()
 	if _, err := m.Freeze().WriteTo(hash); err != nil {
@@ -317,17 +323,18 @@ func (w *World) stateOf(m node.Machine) (digest [sha256.Size]byte) {
 	return [sha256.Size]byte(hash.Sum(nil))
 }
 
-// checkTime demands that the log's time went no faster than the fastest clock
-// of any leader: an outage must not make it jump.
+// checkTime checks that log time advanced no faster than the fastest clock of any leader: an outage must not make it
+// jump.
 func (w *World) checkTime() {
-	most := w.now/1000*int64(100+w.scenario.Drift)/100 + (w.jumps+int64(w.judge.Counts().Elections)+2)*tickMillis
-	if w.past != nil {
-		most += int64(w.past.state.Time())
+	limit := w.now/1000*int64(100+w.scenario.Drift)/100 + (w.jumps+int64(w.judge.Counts().Elections)+2)*tickMillis
+	if w.backup != nil {
+		limit += int64(w.backup.state.Time())
 	}
 	for _, h := range w.hosts {
 		for _, p := range h.processes {
-			if p.machine != nil && int64(p.machine.Time()) > most {
-				w.object("log-time", h.id, 0, "the log's time is %d ms, and no clock can have counted more than %d", p.machine.Time(), most)
+			if p.machine != nil && int64(p.machine.Time()) > limit {
+				w.object("log-time", h.id, 0, "the log's time is %d ms, and no clock can have counted more than %d",
+					p.machine.Time(), limit)
 			}
 		}
 	}

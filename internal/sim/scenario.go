@@ -11,8 +11,7 @@ import (
 	"paxos/paxos"
 )
 
-// Scenario is all that a run depends on. Times are in microseconds of the
-// world, unless they say ticks.
+// Scenario holds everything that a run depends on. Times are in simulated microseconds, unless their names say ticks.
 type Scenario struct {
 	Seed uint64 `json:"seed"`
 
@@ -21,7 +20,7 @@ type Scenario struct {
 	Learners  int `json:"learners"`
 	Clients   int `json:"clients"`
 	Users     int `json:"users"`
-	// Doomed is how many acceptors may lose their disks for good. A quorum always remains.
+	// Doomed is how many acceptors may lose their disks permanently. A quorum always remains.
 	Doomed int `json:"doomed"`
 
 	ElectionTicks  int    `json:"election_ticks"`
@@ -32,43 +31,43 @@ type Scenario struct {
 	SnapshotSlots  uint64 `json:"snapshot_slots"`
 	SegmentBytes   int64  `json:"segment_bytes"`
 	ChunkBytes     int    `json:"chunk_bytes"` // of snapshots
-	LogBytes       int    `json:"log_bytes"`   // that learners keep for others
+	LogBytes       int    `json:"log_bytes"`   // of the log that learners keep for others
 	// InterimTicks is how long a learner leaves an applied slot unsaved; 0 is longer than a world lasts.
 	InterimTicks int `json:"interim_ticks,omitempty"`
-	// DiskLimit is the size of an acceptor's journal, in the first phase, from which only commands that free room are
-	// accepted. 0 means no limit.
+	// DiskLimit is the journal size above which an acceptor accepts only commands that free space. It applies in the
+	// first phase. 0 means no limit.
 	DiskLimit int64 `json:"disk_limit,omitempty"`
 	// Bulk is how much padding a value has, besides its unique text.
 	Bulk int `json:"bulk"`
 
 	Network Network `json:"network"`
-	// SyncLeast and SyncMost are how long a disk takes to sync.
+	// SyncLeast and SyncMost are the minimum and maximum time that a disk takes to sync.
 	SyncLeast int64 `json:"sync_least"`
 	SyncMost  int64 `json:"sync_most"`
-	// Drift is by how many percent clocks run fast or slow, at most.
+	// Drift is the maximum percentage by which clocks run fast or slow.
 	Drift int `json:"drift"`
-	// Think is how long a user waits between two calls, at most.
+	// Think is the maximum time that a user waits between two calls.
 	Think int64 `json:"think"`
-	// MaxAge is the largest age of the state that answers every second read, by the learner's clock. With 0, all reads
+	// MaxAge makes every second read a bounded read with this maximum age, by the learner's clock. With 0, all reads
 	// are linearizable.
 	MaxAge int64 `json:"max_age,omitempty"`
-	// Restored makes the cluster begin from the state of another one.
+	// Restored makes the cluster begin from the state of another cluster.
 	Restored bool `json:"restored,omitempty"`
 	// OldBackup gives that state paxos.FirstVersion, unless the cluster is recovered.
 	OldBackup bool `json:"old_backup,omitempty"`
 	// Members, unless nil, makes the members change.
 	Members *Members `json:"members,omitempty"`
-	// Machines makes one machine of the i-th nodes of all roles. OldVolume ends the world with putVolumeBack.
+	// Machines groups the i-th nodes of all roles into one machine. OldVolume ends the world with putVolumeBack.
 	Machines  bool `json:"machines,omitempty"`
 	OldVolume bool `json:"old_volume,omitempty"`
 	// Readers are further users who only read, all at the first machine, so that its queries overlap.
 	Readers int `json:"readers,omitempty"`
-	// UpgradeAt, unless 0, is the time until which nodes may run that read only the previous version.
+	// UpgradeAt, unless 0, is the time of the upgrade. Until then, some nodes may understand only the previous version.
 	UpgradeAt int64 `json:"upgrade_at,omitempty"`
 	// Packs, unless nil, moves the values to disk.
 	Packs *Packs `json:"packs,omitempty"`
-	// Safety is how long the first phase is; Healing is the bound of the
-	// second, in election timeouts; 0 leaves both later phases out.
+	// Safety is the length of the first phase, in which faults occur. Healing is the time limit of the second phase, in
+	// election timeouts. If Healing is 0, the run ends after the first phase.
 	Safety  int64 `json:"safety"`
 	Healing int   `json:"healing"`
 
@@ -77,7 +76,8 @@ type Scenario struct {
 	Program *Program `json:"-"`
 }
 
-// Network is how messages travel. Probabilities are in millionths.
+// Network describes how messages travel. Least and Most bound the normal delay. Lost, Twice and Late are the
+// probabilities of loss, duplication, and an extra delay of up to LateMost. Probabilities are in millionths.
 type Network struct {
 	Least    int64 `json:"least"`
 	Most     int64 `json:"most"`
@@ -90,7 +90,7 @@ type Network struct {
 	// Gone is the probability that an acceptor or a client service notices the closed port of an ended proposer. Unless
 	// it is 0, some also get false reports about running proposers.
 	Gone int `json:"gone"`
-	// Bandwidth is the bytes of values that each link carries in a second.
+	// Bandwidth is how many bytes of values each link carries per second.
 	Bandwidth int64 `json:"bandwidth"`
 }
 
@@ -112,7 +112,7 @@ func drawNodes(seed uint64) Scenario {
 		PageBytes: oneOf(d, 100, 600, 1<<20), SnapshotSlots: uint64(oneOf(d, 7, 15, 40, 1000)), SegmentBytes: int64(oneOf(d, 2048, 4096, 16384)), ChunkBytes: oneOf(d, 200, 1000, 8000),
 		LogBytes: oneOf(d, 1<<12, 1<<18, 1<<18), Bulk: oneOf(d, 0, 0, 0, 0, 0, 0, 0, 1500),
 		SyncLeast: 100, SyncMost: int64(oneOf(d, 500, 10_000, 150_000)), Drift: oneOf(d, 0, 5, 30), Think: int64(oneOf(d, 60_000, 250_000, 800_000)),
-		Safety: (20 + d.Int64N(30)) * second, Healing: healing,
+		Safety: (20 + d.Int64N(30)) * second, Healing: healingTimeouts,
 	}
 	if d.IntN(2) == 0 {
 		s.Doomed = (s.Acceptors - 1) / 2
@@ -167,9 +167,9 @@ func (s *Scenario) drawDiskLimit() {
 	}
 }
 
-// healing is the bound of the second phase, in election timeouts: the longest
-// random wait after many failed elections is 16 of them (proposer/election.go).
-const healing = 60
+// healingTimeouts is the time limit of the second phase, in election timeouts. The longest random wait after many
+// failed elections is 16 timeouts (proposer/election.go).
+const healingTimeouts = 60
 
 func oneOf(d *rand.Rand, list ...int) int { return list[d.IntN(len(list))] }
 
@@ -184,7 +184,7 @@ func (s *Scenario) Seeds() paxos.Seeds {
 // electionTimeout returns the election timeout on a true clock.
 func (s *Scenario) electionTimeout() int64 { return int64(s.ElectionTicks) * tick }
 
-// Parse reads a scenario in its JSON form, strictly.
+// Parse reads a scenario in its JSON form. It rejects unknown fields and invalid values.
 func Parse(text []byte) (s Scenario, err error) {
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestARunInWhichLittleHappensIsNoSuccess(t *testing.T) {
+func TestEnoughRejectsRunsWithLittleActivity(t *testing.T) {
 	sums := Swarm{First: 1, Seeds: 100, Workers: 2}.Run(t.Context())
 	if len(sums.Failures) > 0 {
 		t.Fatal(sums.Failures[0])
@@ -26,9 +26,9 @@ func TestARunInWhichLittleHappensIsNoSuccess(t *testing.T) {
 	}
 }
 
-// The checkers are independent of the code that they check. The test changes a world so that a checker objects, and the
-// scenario must shrink to what the failure needs.
-func TestAFailureIsShrunk(t *testing.T) {
+// The test tightens the time limit of a scenario until a checker objects. Shrink must then reduce the scenario to what
+// the failure needs.
+func TestShrinkReducesAFailingScenario(t *testing.T) {
 	var s Scenario
 	for seed := uint64(1); ; seed++ {
 		if s = Draw(seed); len(s.Faults) > 20 && s.Acceptors == 3 {
@@ -45,6 +45,6 @@ func TestAFailureIsShrunk(t *testing.T) {
 		t.Errorf("%d of %d faults are left, %d users: %v", len(small.Faults), faults, small.Users, r.Objections)
 	}
 	if again := Run(&small, nil); len(again.Objections) == 0 || again.Objections[0] != r.Objections[0] || again.At != r.At {
-		t.Errorf("it does not fail again as it did: %v, %v", again.Objections, r.Objections)
+		t.Errorf("the replay has the objections %v, want %v", again.Objections, r.Objections)
 	}
 }

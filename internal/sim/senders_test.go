@@ -10,7 +10,8 @@ import (
 	"paxos/paxos"
 )
 
-// If a node's certificate names its role, streams accept only the messages which that role sends.
+// If a node's certificate names its role, streams accept only the messages that transport.Sends lists for that role.
+// The test checks that list against the messages that simulated nodes really send, in both directions.
 func TestSendersMatchTheRolesThatStreamsExpect(t *testing.T) {
 	roles := []paxos.RoleName{paxos.ProposerRole, paxos.AcceptorRole, paxos.LearnerRole, paxos.ClientRole}
 	missing := map[string]bool{}
@@ -24,7 +25,7 @@ func TestSendersMatchTheRolesThatStreamsExpect(t *testing.T) {
 	for seed := uint64(1); seed <= 20 || len(missing) > 0 && seed <= 1000; seed++ {
 		s := Draw(seed)
 		w := newWorld(&s, nil)
-		w.plant = func(e paxos.Envelope) bool {
+		w.drop = func(e paxos.Envelope) bool {
 			if from := w.byID[e.From]; from != nil && w.byID[e.To] != nil {
 				if kind := e.Message.Kind(); transport.Sends(from[0].role, kind) {
 					delete(missing, fmt.Sprintf("%s sends %s", from[0].role, kind))
@@ -37,6 +38,6 @@ func TestSendersMatchTheRolesThatStreamsExpect(t *testing.T) {
 		w.run()
 	}
 	if len(missing) > 0 {
-		t.Errorf("it did not happen that %v", missing)
+		t.Errorf("allowed messages that were never sent: %v", missing)
 	}
 }

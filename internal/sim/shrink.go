@@ -8,11 +8,11 @@ import (
 // Shrink returns a smaller scenario in which the same checker still objects: fewer faults, fewer nodes, a better
 // network, a shorter time. It makes at most tries runs, and also returns the result of that scenario.
 func Shrink(s Scenario, tries int) (Scenario, Result) {
-	least := Run(&s, nil)
-	if len(least.Objections) == 0 {
-		return s, least
+	result := Run(&s, nil)
+	if len(result.Objections) == 0 {
+		return s, result
 	}
-	checker := least.Objections[0].Checker
+	checker := result.Objections[0].Checker
 	try := func(smaller Scenario) bool {
 		if tries <= 0 {
 			return false
@@ -22,7 +22,7 @@ func Shrink(s Scenario, tries int) (Scenario, Result) {
 		if len(r.Objections) == 0 || r.Objections[0].Checker != checker {
 			return false
 		}
-		s, least = smaller, r
+		s, result = smaller, r
 		return true
 	}
 	for again := true; again && tries > 0; {
@@ -39,24 +39,24 @@ func Shrink(s Scenario, tries int) (Scenario, Result) {
 			}
 		}
 	}
-	return s, least
+	return s, result
 }
 
-// shrinkFaults leaves out faults, many at once first (Zeller, Hildebrandt:
-// Simplifying and Isolating Failure-Inducing Input, TSE 2002, section 3).
-func shrinkFaults(s *Scenario, try func(Scenario) bool) (any bool) {
+// shrinkFaults removes faults, first in large groups and then in smaller ones (Zeller, Hildebrandt: Simplifying and
+// Isolating Failure-Inducing Input, TSE 2002, section 3). It reports whether it removed any.
+func shrinkFaults(s *Scenario, try func(Scenario) bool) (shrunk bool) {
 	for size := len(s.Faults); size > 0; size /= 2 {
 		for at := 0; at < len(s.Faults); {
 			smaller := *s
 			smaller.Faults = slices.Delete(slices.Clone(s.Faults), at, min(at+size, len(s.Faults)))
 			if try(smaller) {
-				any = true
+				shrunk = true
 			} else {
 				at += size
 			}
 		}
 	}
-	return any
+	return shrunk
 }
 
 // simplifications each make a scenario simpler in one way.
@@ -89,18 +89,18 @@ var simplifications = []func(*Scenario){
 			s.setMachines(3)
 		}
 	},
-	ofMembers(func(m *Members) { m.Acceptors = max(0, m.Acceptors-1) }),
-	ofMembers(func(m *Members) { m.Learners = max(0, m.Learners-1) }),
-	ofMembers(func(m *Members) { m.Twins = 0 }),
-	ofMembers(func(m *Members) { m.OwnSeeds = false }),
-	ofMembers(func(m *Members) { m.HealTicks = 0 }),
-	ofMembers(func(m *Members) { m.Tidy = false }),
-	ofMembers(func(m *Members) { m.LearnerLoss = false }),
-	ofMembers(func(m *Members) { m.Recovered = false }),
+	simplifyMembers(func(m *Members) { m.Acceptors = max(0, m.Acceptors-1) }),
+	simplifyMembers(func(m *Members) { m.Learners = max(0, m.Learners-1) }),
+	simplifyMembers(func(m *Members) { m.Twins = 0 }),
+	simplifyMembers(func(m *Members) { m.OwnSeeds = false }),
+	simplifyMembers(func(m *Members) { m.HealTicks = 0 }),
+	simplifyMembers(func(m *Members) { m.Tidy = false }),
+	simplifyMembers(func(m *Members) { m.LearnerLoss = false }),
+	simplifyMembers(func(m *Members) { m.Recovered = false }),
 }
 
-// ofMembers makes a simplification that leaves a world with fixed members as it is.
-func ofMembers(simpler func(*Members)) func(*Scenario) {
+// simplifyMembers returns a simplification that applies simpler to the scenario's Members, if there are any.
+func simplifyMembers(simpler func(*Members)) func(*Scenario) {
 	return func(s *Scenario) {
 		if s.Members != nil {
 			simpler(s.Members)

@@ -62,42 +62,44 @@ func TestTheSecondPhaseDemandsReadsAndWrites(t *testing.T) {
 		"writes": func(m paxos.Message) bool { _, is := m.(paxos.Settled); return is },
 	} {
 		for seed := uint64(1); seed <= 5; seed++ {
-			s := calmScenario(seed)
+			s := faultFreeScenario(seed)
 			s.Safety = 8 * second
 			w := newWorld(&s, nil)
-			w.plant = func(e paxos.Envelope) bool { return w.calm && !w.over && lost(e.Message) }
+			w.drop = func(e paxos.Envelope) bool { return w.coreHealed && !w.allHealed && lost(e.Message) }
 			if r := w.run(); len(r.Objections) == 0 || r.Objections[0].Checker != "liveness" {
-				t.Errorf("seed %d: no answers to %s after the core healed, and all is well: %v", seed, name, r.Objections)
+				t.Errorf("seed %d: answers to %s were dropped, but the objections are %v", seed, name, r.Objections)
 			}
 		}
 	}
 }
 
-// A process may end only because of an injected disk failure.
-func TestABrokenInvariantIsNotExcusedByAnArmedDisk(t *testing.T) {
-	s := calmScenario(1)
+// Only an injected disk error may end a process. Here the disk is set to fail much later, and the process ends with
+// another error.
+func TestBrokenInvariantIsReportedDespiteInjectedDiskFault(t *testing.T) {
+	s := faultFreeScenario(1)
 	w := newWorld(&s, nil)
-	w.pass(5*second, nil)
+	w.runUntil(5*second, nil)
 	h := w.byID["learner1"][0]
-	w.fails(h, DiskError, 1000, func(memfs.Op) *memfs.Fault { return &memfs.Fault{Err: errDisk} })
-	w.failed(h.processes[0], errors.New("broken invariant"))
-	if len(w.objects) != 1 || w.objects[0].Checker != "broken" {
-		t.Errorf("%v", w.objects)
+	w.injectDiskFault(h, DiskError, 1000, func(memfs.Op) *memfs.Fault { return &memfs.Fault{Err: errDisk} })
+	w.handleFatalError(h.processes[0], errors.New("broken invariant"))
+	if len(w.objections) != 1 || w.objections[0].Checker != "broken" {
+		t.Errorf("%v", w.objections)
 	}
 }
 
 // The history has forty writes with unknown outcomes, and a read of a value that none of them wrote. Trying all their
 // orders would take too long.
 func TestUndecidableHistoryFailsTheCheck(t *testing.T) {
-	s := calmScenario(1)
+	s := faultFreeScenario(1)
 	w := newWorld(&s, nil)
 	for i := range 40 {
 		w.history = append(w.history, &call{user: i, kind: put, key: "k1", value: strings.Repeat("x", i+1), begun: 1})
 	}
 	w.history = append(w.history, &call{user: 40, kind: read, key: "k1", value: "y", begun: 2, ended: 3, fate: done})
 	w.checkHistory()
-	if len(w.objects) != 1 || w.objects[0].Checker != "linearizable" || !strings.Contains(w.objects[0].Text, "could not be decided") {
-		t.Errorf("%v", w.objects)
+	if len(w.objections) != 1 || w.objections[0].Checker != "linearizable" ||
+		!strings.Contains(w.objections[0].Text, "could not be decided") {
+		t.Errorf("%v", w.objections)
 	}
 }
 
@@ -110,14 +112,14 @@ func BenchmarkWorld(b *testing.B) {
 	b.ReportMetric(float64(events)/b.Elapsed().Seconds(), "events/s")
 }
 
-// calmScenario returns a scenario whose only faults are those that the test injects.
-func calmScenario(seed uint64) Scenario {
+// faultFreeScenario returns a scenario whose only faults are those that the test injects.
+func faultFreeScenario(seed uint64) Scenario {
 	return Scenario{
 		Seed: seed, Acceptors: 3, Proposers: 3, Learners: 2, Clients: 1, Users: 4,
 		ElectionTicks: 10, HeartbeatTicks: 2, Window: 8, Batch: 4,
 		PageBytes: 1 << 16, SnapshotSlots: 1000, SegmentBytes: 16384, ChunkBytes: 8000, LogBytes: 1 << 14,
 		Network:   Network{Least: 300, Most: 8000, Bandwidth: gigabit},
-		SyncLeast: 100, SyncMost: 5000, Drift: 2, Think: 30_000, Safety: 1, Healing: healing,
+		SyncLeast: 100, SyncMost: 5000, Drift: 2, Think: 30_000, Safety: 1, Healing: healingTimeouts,
 	}
 }
 

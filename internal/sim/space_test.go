@@ -10,17 +10,17 @@ import (
 
 // A journal may reach its limit long before a snapshot is due. Writes must continue: learners take early snapshots, and
 // acceptors truncate.
-func TestAFullDiskHasRoomAgainBeforeASnapshotIsDue(t *testing.T) {
+func TestFullDiskIsFreedBeforeASnapshotIsDue(t *testing.T) {
 	for seed := uint64(1); seed <= testutil.Size[uint64](1, 5); seed++ {
-		s := calmScenario(seed)
+		s := faultFreeScenario(seed)
 		s.SegmentBytes, s.DiskLimit, s.SnapshotSlots = 4096, 10*4096, 1<<40
 		s.Safety, s.Healing = 60*second, 0
 		w := newWorld(&s, nil)
 		for i := range int64(6) {
 			before := w.counts.Writes
-			w.pass((i+1)*10*second, nil)
-			if len(w.objects) > 0 {
-				t.Fatalf("seed %d: %v", seed, w.objects[0])
+			w.runUntil((i+1)*10*second, nil)
+			if len(w.objections) > 0 {
+				t.Fatalf("seed %d: %v", seed, w.objections[0])
 			}
 			if w.counts.Writes == before {
 				t.Fatalf("seed %d: no write was acknowledged from second %d to %d; disks were full %d times, and had room again %d times",

@@ -15,34 +15,35 @@ import (
 // Swarm runs consecutive seeds on several goroutines, each seed in its own world. A seed's result does not depend on
 // the number of goroutines.
 type Swarm struct {
-	First   uint64 // seed
-	Seeds   int64  // how many; 0: until Until
+	First   uint64 // the first seed
+	Seeds   int64  // how many seeds to run; 0 means no limit other than Until
 	Until   time.Time
 	Workers int
 	// Draw returns the scenario of a seed; nil means the function Draw.
 	Draw func(seed uint64) Scenario
 	// FailFast ends the run at the first seed that fails.
 	FailFast bool
-	// Progress, unless nil, is told the sums so far: after the first seed, every few seconds, and at every failure.
+	// Progress, unless nil, is called with the sums so far: after the first seed, every few seconds, and at every
+	// failure.
 	Progress func(Sums)
 }
 
-// Sums are what happened in all seeds of a run.
+// Sums are the totals over all seeds of a run.
 type Sums struct {
 	Counts
 	Seeds    int64
-	Failures []Failure // by seed
+	Failures []Failure // sorted by seed
 	Elapsed  time.Duration
 }
 
-// Failure is a seed in whose world something was wrong.
+// Failure is a seed for which a checker found a violation.
 type Failure struct {
 	Seed      uint64          `json:"seed"`
 	At        int64           `json:"events"`
 	Objection audit.Objection `json:"objection"`
 }
 
-// Add adds what happened in another run.
+// Add adds the counts of another run.
 func (c *Counts) Add(o Counts) {
 	for _, f := range []struct {
 		to   *int64
@@ -72,16 +73,15 @@ func (c *Counts) Add(o Counts) {
 	}
 }
 
-// AllFaults is how many faults there were, of all kinds. Messages that were
-// lost, late or doubled are not among them.
+// AllFaults returns the number of faults of all kinds. Lost, late and duplicated messages do not count as faults.
 func (c *Counts) AllFaults() (n int64) {
-	for _, of := range c.Faults {
-		n += of
+	for _, count := range c.Faults {
+		n += count
 	}
 	return n
 }
 
-// Run runs the seeds until they, the time or ctx end.
+// Run runs seeds until all are done, the time is up, or ctx is cancelled.
 func (s Swarm) Run(ctx context.Context) Sums {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -92,7 +92,7 @@ func (s Swarm) Run(ctx context.Context) Sums {
 	sums := Sums{Counts: Counts{Faults: map[FaultKind]int64{}}}
 	var mu sync.Mutex
 	var next int64
-	told := begun
+	lastReport := begun
 	take := func() (seed uint64, ok bool) {
 		mu.Lock()
 		defer mu.Unlock()
@@ -102,7 +102,7 @@ func (s Swarm) Run(ctx context.Context) Sums {
 		next++
 		return s.First + uint64(next-1), true
 	}
-	done := func(seed uint64, r Result) {
+	record := func(seed uint64, r Result) {
 		mu.Lock()
 		defer mu.Unlock()
 		sums.Counts.Add(r.Counts)
@@ -115,8 +115,8 @@ func (s Swarm) Run(ctx context.Context) Sums {
 				cancel()
 			}
 		}
-		if s.Progress != nil && (failed || sums.Seeds == 1 || time.Since(told) >= 5*time.Second) {
-			told = time.Now()
+		if s.Progress != nil && (failed || sums.Seeds == 1 || time.Since(lastReport) >= 5*time.Second) {
+			lastReport = time.Now()
 			s.Progress(sums)
 		}
 	}
@@ -125,7 +125,7 @@ func (s Swarm) Run(ctx context.Context) Sums {
 		workers.Go(func() {
 			for seed, ok := take(); ok; seed, ok = take() {
 				scenario := s.Draw(seed)
-				done(seed, Run(&scenario, nil))
+				record(seed, Run(&scenario, nil))
 			}
 		})
 	}
@@ -135,8 +135,8 @@ func (s Swarm) Run(ctx context.Context) Sums {
 	return sums
 }
 
-// enough lists the minimum averages per seed, without which a run proves nothing.
-var enough = []struct {
+// minimumAverages lists how often things must happen per seed, on average. A run below these numbers proves nothing.
+var minimumAverages = []struct {
 	what  string
 	least float64
 	of    func(*Sums) int64
@@ -173,35 +173,39 @@ func (s *Sums) Enough() error {
 	if s.Seeds < FewSeeds {
 		return nil
 	}
-	var lacks []error
-	for _, e := range enough {
+	var errs []error
+	for _, e := range minimumAverages {
 		if n := e.of(s); float64(n) < e.least*float64(s.Seeds) {
-			lacks = append(lacks, fmt.Errorf("too little happened: %d %s in %d seeds, at least %g each are demanded", n, e.what, s.Seeds, e.least))
+			errs = append(errs, fmt.Errorf("too little happened: %d %s in %d seeds, at least %g each are demanded", n,
+				e.what, s.Seeds, e.least))
 		}
 	}
 	if s.Fixed >= 500 && s.PutBack < s.Fixed/100 {
-		lacks = append(lacks, fmt.Errorf("too little happened: %d disks put back in %d seeds", s.PutBack, s.Fixed))
+		errs = append(errs, fmt.Errorf("too little happened: %d disks put back in %d seeds", s.PutBack, s.Fixed))
 	}
 	if s.RootsFetched < s.Packs/10 || s.Flaws < s.Packs/1000 {
-		lacks = append(lacks, fmt.Errorf("too little happened: %v", s.ofPacks()))
+		errs = append(errs, fmt.Errorf("too little happened: %v", s.packCounts()))
 	}
-	ofMachines := s.ofMachines()
-	for _, name := range slices.Sorted(maps.Keys(ofMachines)) {
-		if s.Machines >= FewSeeds && ofMachines[name] == 0 {
-			lacks = append(lacks, fmt.Errorf("too little happened: no %s in %d seeds", name, s.Machines))
+	machineCounts := s.machineCounts()
+	for _, name := range slices.Sorted(maps.Keys(machineCounts)) {
+		if s.Machines >= FewSeeds && machineCounts[name] == 0 {
+			errs = append(errs, fmt.Errorf("too little happened: no %s in %d seeds", name, s.Machines))
 		}
 	}
 	if s.Seeds >= 1000 {
 		for _, kind := range FaultKinds() {
 			if s.Faults[kind] == 0 && (s.Machines < s.Seeds || kind.hitsMachines()) {
-				lacks = append(lacks, fmt.Errorf("too little happened: no fault of the kind %q in %d seeds", kind, s.Seeds))
+				errs = append(errs, fmt.Errorf("too little happened: no fault of the kind %q in %d seeds", kind,
+					s.Seeds))
 			}
 		}
 	}
 	if s.Micros > 20*second*s.AllFaults() {
-		lacks = append(lacks, fmt.Errorf("too little happened: %d faults in %d simulated seconds; one every 20 is demanded", s.AllFaults(), s.Micros/second))
+		errs = append(errs, fmt.Errorf(
+			"too little happened: %d faults in %d simulated seconds; one every 20 is demanded",
+			s.AllFaults(), s.Micros/second))
 	}
-	return errors.Join(lacks...)
+	return errors.Join(errs...)
 }
 
 // Named returns the counts by name, as they are printed and added up.
@@ -219,12 +223,12 @@ func (s *Sums) Named() map[string]int64 {
 	for _, kind := range slices.Sorted(maps.Keys(s.Faults)) {
 		named["fault: "+string(kind)] = s.Faults[kind]
 	}
-	maps.Copy(named, s.mix())
+	maps.Copy(named, s.variantCounts())
 	if s.Machines > 0 {
-		maps.Copy(named, s.ofMachines())
+		maps.Copy(named, s.machineCounts())
 	}
 	if s.Packs > 0 {
-		maps.Copy(named, s.ofPacks())
+		maps.Copy(named, s.packCounts())
 	}
 	return named
 }

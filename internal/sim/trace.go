@@ -8,49 +8,49 @@ import (
 	"paxos/paxos"
 )
 
-// tell writes a line of the conversation, if there is a trace: the time, the node, its action, the other node, and the
+// traceEvent writes a line to the trace, if there is one: the time, the node, its action, the other node, and the
 // message as JSON.
-func (w *World) tell(id paxos.NodeID, what string, other paxos.NodeID, m paxos.Message) {
+func (w *World) traceEvent(id paxos.NodeID, action string, other paxos.NodeID, m paxos.Message) {
 	if w.trace == nil {
 		return
 	}
-	_, _ = fmt.Fprintf(w.trace, "%11.6f  %-10s %s", float64(w.now)/million, id, what)
+	_, _ = fmt.Fprintf(w.trace, "%11.6f  %-10s %s", float64(w.now)/million, id, action)
 	if other != "" {
 		_, _ = fmt.Fprintf(w.trace, " %s", other)
 	}
 	if m != nil {
-		_, _ = fmt.Fprintf(w.trace, " %s", said(m))
+		_, _ = fmt.Fprintf(w.trace, " %s", describeMessage(m))
 	}
 	_, _ = fmt.Fprintln(w.trace)
 }
 
-// tellf is like tell, for events without a message.
-func (w *World) tellf(id paxos.NodeID, format string, args ...any) {
+// tracef is like traceEvent, for events without a message.
+func (w *World) tracef(id paxos.NodeID, format string, args ...any) {
 	if w.trace != nil {
-		w.tell(id, fmt.Sprintf(format, args...), "", nil)
+		w.traceEvent(id, fmt.Sprintf(format, args...), "", nil)
 	}
 }
 
-// tellFault writes a fault's kind, target and duration, and the links that it cuts or slows.
-func (w *World) tellFault(f *Fault, h *host, done *deed) {
+// traceFault writes a fault's kind, target and duration, and the links that it cuts or slows.
+func (w *World) traceFault(f *Fault, h *host, effects *faultEffects) {
 	if w.trace == nil {
 		return
 	}
 	links := ""
 	for _, from := range w.hosts {
 		for _, to := range w.hosts {
-			if slices.Contains(done.links, &w.links[from.number][to.number]) {
+			if slices.Contains(effects.links, &w.links[from.number][to.number]) {
 				links += fmt.Sprintf(" %s→%s", from.id, to.id)
 			}
 		}
 	}
-	if done.slow > 0 {
-		links += fmt.Sprintf(", each message by up to %.3f s", float64(done.slow)/million)
+	if effects.delay > 0 {
+		links += fmt.Sprintf(", each message by up to %.3f s", float64(effects.delay)/million)
 	}
-	w.tellf(h.id, "FAULT %s for %.3f s%s", f.Kind, float64(f.For)/million, links)
+	w.tracef(h.id, "FAULT %s for %.3f s%s", f.Kind, float64(f.For)/million, links)
 }
 
-func said(m paxos.Message) string {
+func describeMessage(m paxos.Message) string {
 	switch m := m.(type) {
 	case paxos.Submit:
 		return fmt.Sprintf("Submit key %q, %d bytes", m.Key, len(m.Body))

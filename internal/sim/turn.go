@@ -19,20 +19,20 @@ func (p *process) network(w *World) *network { return &network{w, p} }
 // Send implements node.Network.
 func (n *network) Send(envelopes []paxos.Envelope) {
 	w, p := n.w, n.p
-	leaves := w.now
+	departure := w.now
 	if p.wrote {
-		leaves += p.latency
+		departure += p.latency
 	}
-	if p.trip.armed {
-		envelopes = envelopes[:min(p.trip.left, len(envelopes))]
+	if p.killPoint.armed {
+		envelopes = envelopes[:min(p.killPoint.messagesSent, len(envelopes))]
 	}
-	p.spoke = true
+	p.sent = true
 	w.judge.Said(p.host.id, p.number, envelopes)
 	for i := range envelopes {
-		w.tell(p.host.id, "→", envelopes[i].To, envelopes[i].Message)
-		w.checkLead(p, envelopes[i].Message)
+		w.traceEvent(p.host.id, "→", envelopes[i].To, envelopes[i].Message)
+		w.checkLeaderMessage(p, envelopes[i].Message)
 		w.checkForm(p, envelopes[i].Message)
-		w.post(p, leaves, envelopes[i])
+		w.send(p, departure, envelopes[i])
 	}
 }
 
@@ -41,33 +41,33 @@ func (w *World) turn(p *process, ticks int) {
 	if p.ended {
 		return
 	}
-	ticks, p.missed = ticks+p.missed, 0
-	p.wrote, p.spoke = false, false
-	p.latency = w.scenario.SyncLeast + w.dice.Int64N(w.scenario.SyncMost-w.scenario.SyncLeast+1) + p.stall
-	p.hearsWishes()
+	ticks, p.missedTicks = ticks+p.missedTicks, 0
+	p.wrote, p.sent = false, false
+	p.latency = w.scenario.SyncLeast + w.rng.Int64N(w.scenario.SyncMost-w.scenario.SyncLeast+1) + p.stall
+	p.recordFinishRequests()
 	if p.learner != nil {
-		p.hearsMembers()
+		p.recordMemberAnswers()
 	}
-	p.lead.ticked = p.ticked
-	p.ticked += ticks
+	p.evidence.turnTick = p.tickCount
+	p.tickCount += ticks
 	inbox := p.inbox
-	p.inbox = p.spare[:0]
-	alive := w.survives(p, func() error { return p.loop.Turn(inbox, ticks) })
+	p.inbox = p.spareInbox[:0]
+	alive := w.runOrFail(p, func() error { return p.loop.Turn(inbox, ticks) })
 	clear(inbox)
-	p.spare = inbox
+	p.spareInbox = inbox
 	if !alive {
 		return
 	}
-	p.lead.lost = p.lead.losing
-	if !p.spoke {
+	p.evidence.preempted = p.evidence.newlyPreempted
+	if !p.sent {
 		w.judge.Said(p.host.id, p.number, nil)
 	}
-	if p.trip.armed && p.wrote {
+	if p.killPoint.armed && p.wrote {
 		w.counts.Tripped++
 		w.counts.Faults[AfterSync]++
-		w.tell(p.host.id, "is killed after its sync", "", nil)
+		w.traceEvent(p.host.id, "is killed after its sync", "", nil)
 		w.kill(p.host)
-		w.startLater(p.host, w.dice.Int64N(2*second))
+		w.startLater(p.host, w.rng.Int64N(2*second))
 		return
 	}
 	if p.wrote {
@@ -75,97 +75,99 @@ func (w *World) turn(p *process, ticks int) {
 			w.counts.Faults[Stall]++
 			p.stall = 0
 		}
-		p.busy = max(p.busy, w.now+p.latency)
+		p.busyUntil = max(p.busyUntil, w.now+p.latency)
 	}
-	if len(p.tasks) > 0 && !p.keeping {
-		p.keeping = true
-		w.agenda.plan(w.now+w.dice.Int64N(2*w.scenario.SyncMost), keeperWorks, p.index)
+	if len(p.tasks) > 0 && !p.keeperPlanned {
+		p.keeperPlanned = true
+		w.events.schedule(w.now+w.rng.Int64N(2*w.scenario.SyncMost), keeperWorks, p.index)
 	}
-	if p.learning != nil && !p.bound && !p.role.Header().Cluster.IsZero() {
-		p.bound = true
-		if err := p.learning.Adopt(p.role.Header().Cluster); err != nil {
-			w.failed(p, err)
+	if p.learnerDisk != nil && !p.hasCluster && !p.role.Header().Cluster.IsZero() {
+		p.hasCluster = true
+		if err := p.learnerDisk.Adopt(p.role.Header().Cluster); err != nil {
+			w.handleFatalError(p, err)
 		}
 	}
 }
 
-// failed ends a process after a fatal error. That is an objection unless its disk was made to fail.
-func (w *World) failed(p *process, err error) {
+// handleFatalError ends a process after a fatal error. The error is an objection unless an injected fault caused it.
+func (w *World) handleFatalError(p *process, err error) {
 	h := p.host
-	w.tell(h.id, "fails: "+err.Error(), "", nil)
-	if !w.excused(h, err) && !w.isDamagedPack(h, err) {
+	w.traceEvent(h.id, "fails: "+err.Error(), "", nil)
+	if !w.isInjectedError(h, err) && !w.isDamagedPack(h, err) {
 		w.object("broken", h.id, 0, "it ends by itself: %v", err)
 	}
-	if w.cuts[h.number] {
+	if w.powerCut[h.number] {
 		w.crash(h) // the power failed in the middle of a write
-		if w.dice.IntN(2) == 0 {
-			w.fails(h, MidWrite, w.dice.IntN(20), w.powerFails(w.dice.Uint64())) // and again during recovery
-			w.cuts[h.number] = true
+		if w.rng.IntN(2) == 0 {
+			w.injectDiskFault(h, MidWrite, w.rng.IntN(20), w.powerFailure(w.rng.Uint64())) // and again during recovery
+			w.powerCut[h.number] = true
 		}
 	} else {
 		w.kill(h)
 	}
-	w.startLater(h, 1+w.dice.Int64N(3*second))
+	w.startLater(h, 1+w.rng.Int64N(3*second))
 }
 
-// excused reports whether an error is the failure of a disk that was made to fail.
-func (w *World) excused(h *host, err error) bool {
-	return w.fired[h.number] && (errors.Is(err, errDisk) || errors.Is(err, errPower) || errors.Is(err, errSpace))
+// isInjectedError reports whether err comes from a fault that was injected into the host's disk.
+func (w *World) isInjectedError(h *host, err error) bool {
+	return w.diskFailed[h.number] && (errors.Is(err, errDisk) || errors.Is(err, errPower) || errors.Is(err, errSpace))
 }
 
-// ticks lets a process tick, by its own clock.
-func (w *World) ticks(p *process) {
+// handleTick gives a process a tick, and schedules the next one by the process's own clock.
+func (w *World) handleTick(p *process) {
 	if p.ended {
 		return
 	}
-	w.agenda.plan(w.now+tick*100/(100+p.rate), processTicks, p.index)
-	if w.now < p.busy {
+	w.events.schedule(w.now+tick*100/(100+p.driftPercent), processTicks, p.index)
+	if w.now < p.busyUntil {
 		if !p.paused {
-			p.owes = true // a ticker buffers one tick
+			p.tickPending = true // a ticker buffers one tick
 		}
 		return
 	}
 	w.counts.Ticks++
-	if w.rests(p) {
+	if w.postponesTick(p) {
 		return
 	}
-	w.judgeSpace(p)
-	if p.machine != nil && w.now >= p.told {
-		p.told = w.now + 2*tick
-		p.inbox = append(p.inbox, node.Item{Envelope: paxos.Envelope{To: p.host.id, Message: paxos.Clock{At: p.reading(w.now)}}})
+	w.watchDiskLimit(p)
+	if p.machine != nil && w.now >= p.nextClockAt {
+		p.nextClockAt = w.now + 2*tick
+		p.inbox = append(p.inbox, node.Item{Envelope: paxos.Envelope{To: p.host.id,
+			Message: paxos.Clock{At: p.clockAt(w.now)}}})
 	}
 	w.turn(p, 1)
 	w.wakeLater(p)
 	if p.acceptor != nil && !p.ended && p.acceptor.MayBeginBlank() {
-		w.beginBlank(p.host)
+		w.restartBlank(p.host)
 	}
 	if p.proposer != nil && p.stopping && p.proposer.Stopped() {
 		w.kill(p.host)
-		w.startLater(p.host, w.dice.Int64N(2*second))
+		w.startLater(p.host, w.rng.Int64N(2*second))
 	}
 }
 
 // wakeLater schedules a busy process to continue.
 func (w *World) wakeLater(p *process) {
-	if !p.ended && !p.wakes && w.now < p.busy {
-		p.wakes = true
-		w.agenda.plan(p.busy, processWakes, p.index)
+	if !p.ended && !p.wakePlanned && w.now < p.busyUntil {
+		p.wakePlanned = true
+		w.events.schedule(p.busyUntil, processWakes, p.index)
 	}
 }
 
-func (w *World) wakes(p *process) {
-	p.wakes = false
+// handleWakeUp continues a process that was busy or paused, with the tick and the messages that came meanwhile.
+func (w *World) handleWakeUp(p *process) {
+	p.wakePlanned = false
 	if p.ended {
 		return
 	}
-	if w.now < p.busy {
+	if w.now < p.busyUntil {
 		w.wakeLater(p)
 		return
 	}
 	p.paused = false
 	ticks := 0
-	if p.owes {
-		ticks, p.owes = 1, false
+	if p.tickPending {
+		ticks, p.tickPending = 1, false
 		w.counts.Ticks++
 	}
 	if ticks > 0 || len(p.inbox) > 0 {
@@ -174,21 +176,21 @@ func (w *World) wakes(p *process) {
 	}
 }
 
-// keep lets the keeper of snapshots do one task.
-func (w *World) keep(p *process) {
-	p.keeping = false
+// runKeeperTask lets a learner's snapshot keeper do one task.
+func (w *World) runKeeperTask(p *process) {
+	p.keeperPlanned = false
 	if p.ended || len(p.tasks) == 0 {
 		return
 	}
-	if p.paused && w.now < p.busy {
-		p.keeping = true
-		w.agenda.plan(p.busy, keeperWorks, p.index)
+	if p.paused && w.now < p.busyUntil {
+		p.keeperPlanned = true
+		w.events.schedule(p.busyUntil, keeperWorks, p.index)
 		return
 	}
 	task := p.tasks[0]
 	p.tasks = p.tasks[1:]
 	var answers []paxos.Message
-	if !w.survives(p, func() (err error) { answers, err = p.learning.Keeper.Do(task); return err }) {
+	if !w.runOrFail(p, func() (err error) { answers, err = p.learnerDisk.Keeper.Do(task); return err }) {
 		return
 	}
 	w.countRoots(task, answers)
@@ -197,30 +199,31 @@ func (w *World) keep(p *process) {
 		p.inbox = append(p.inbox, node.Item{Envelope: node.FromKeeper(p.host.id, a)})
 	}
 	if len(p.tasks) > 0 {
-		p.keeping = true
-		w.agenda.plan(w.now+1+w.dice.Int64N(2*w.scenario.SyncMost), keeperWorks, p.index)
+		p.keeperPlanned = true
+		w.events.schedule(w.now+1+w.rng.Int64N(2*w.scenario.SyncMost), keeperWorks, p.index)
 	}
-	if len(p.inbox) > 0 && w.now >= p.busy {
+	if len(p.inbox) > 0 && w.now >= p.busyUntil {
 		w.turn(p, 0)
 		w.wakeLater(p)
 	}
 }
 
-// largeBytes makes most values of two commands count as large, so that only one acceptor sends them.
+// largeBytes is so small that most values of two commands count as large, and only one acceptor sends them.
 const largeBytes = 128
 
-// keepBytes is so little that acceptors read most older values from their journals.
+// keepBytes is so small that acceptors read most older values from their journals.
 const keepBytes = 500
 
-// recover rebuilds an acceptor from its disk, as a pod would.
-func (w *World) recover(h *host, disk *node.Disk, found node.Found) *acceptor.Acceptor {
+// recoverAcceptor rebuilds an acceptor from its disk, as a pod would.
+func (w *World) recoverAcceptor(h *host, disk *node.Disk, found node.Found) *acceptor.Acceptor {
 	config := acceptor.Config{Node: h.id, Seeds: h.seeds, Damaged: found.Damaged, TellTicks: tellTicks,
 		HealTicks:  w.healTicks(),
-		FreshStore: paxos.StoreID(w.draw()), PageBytes: w.scenario.PageBytes, LargeBytes: largeBytes,
-		Starts: paxos.Number(disk.Starts()), Run: paxos.StartID(w.draw()), Snapshots: heldBy, TruncateSlots: 1,
-		Shelf: disk, KeepBytes: keepBytes, Mute: found.Mute}
+		FreshStore: paxos.StoreID(w.randomID()), PageBytes: w.scenario.PageBytes, LargeBytes: largeBytes,
+		Starts: paxos.Number(disk.Starts()), Run: paxos.StartID(w.randomID()), Snapshots: snapshotHolders,
+		TruncateSlots: 1,
+		Shelf:         disk, KeepBytes: keepBytes, Mute: found.Mute}
 	for i := range config.FreshCluster {
-		config.FreshCluster[i] = byte(w.draw() >> 8)
+		config.FreshCluster[i] = byte(w.randomID() >> 8)
 	}
 	return acceptor.Recover(config, found.Identity, found.Records)
 }

@@ -8,47 +8,47 @@ import (
 	"paxos/paxos"
 )
 
-// user calls, waits for the answer, and calls again. It resends an unanswered write under the same idempotency key.
+// user is a simulated caller, with one call at a time. It resends an unanswered write under the same idempotency key.
 type user struct {
-	w      *World
-	number int
-	call   *call
-	last   int
-	seen   map[string]string // by key, the value it read last
-	lease  kv.LeaseID
-	past   *call         // the last put that it knows to be applied
-	told   paxos.Message // the answer on its way
-	by     *process
-	leaves int64
-	idle   bool     // it calls no more
-	only   *machine // if set, it calls no other machine
-	reader bool     // it only reads
+	w           *World
+	number      int
+	call        *call
+	callCount   int
+	seen        map[string]string // by key, the value it read last
+	lease       kv.LeaseID
+	lastPut     *call         // the last put that is known to be applied
+	answer      paxos.Message // the answer in flight
+	answerer    *process
+	departure   int64
+	idle        bool     // makes no more calls
+	onlyMachine *machine // if set, it calls no other machine
+	reader      bool     // it only reads
 }
 
-// call is one thing that a user asks for, as the history keeps it.
+// call is one operation of a user, as the history records it.
 type call struct {
-	user   int
-	number int
-	kind   callKind
-	key    string // of the store
-	value  string // that it writes
-	old    string // that a swap expects
-	body   []byte
-	begun  int64
-	ended  int64 // 0 while the outcome is unknown
-	fate   fate
-	swaps  bool // a swap took effect
-	tries  int
-	maxAge int64      // of a bounded read, 0: it is linearizable
-	asks   int64      // when a read was asked for, as the learner's clock showed it
-	lease  kv.LeaseID // that is kept alive
-	asked  *process
-	given  int64 // when the user gives up the try
-	// applied says that some learner applied it.
-	applied bool
-	burnt   bool // its idempotency key was burnt first
-	bundled bool // the last try was the second command of a bundle
-	place   place
+	user     int
+	number   int
+	kind     callKind
+	key      string // of the store
+	value    string // the value written or read
+	old      string // the value that a swap expects
+	body     []byte
+	begun    int64
+	ended    int64 // 0 while the outcome is unknown
+	fate     fate
+	swapped  bool // a swap took effect
+	tries    int
+	maxAge   int64      // of a bounded read, 0: it is linearizable
+	askedAt  int64      // when a read was requested, on the learner's clock
+	lease    kv.LeaseID // that is kept alive
+	server   *process
+	deadline int64 // when the user gives up the current try
+	// applied is set once any learner has applied the call.
+	applied  bool
+	burnt    bool // its idempotency key was burnt (cancelled) first
+	bundled  bool // the last try was the second command of a bundle
+	position logPosition
 	// conditional marks a swap that is sent in a bundle. It has no idempotency key there, so it is tried only once.
 	conditional bool
 }
@@ -63,23 +63,23 @@ const (
 	appendTo
 	grant
 	keepAlive
-	burnt
-	own // a command of a Program
+	burnThenAppend
+	programCommand // a command of a Program
 	callKinds
 )
 
 type fate uint8
 
 const (
-	pending fate = iota // or unknown, at the end
+	pending fate = iota // at the end of a run: unknown
 	done
 	refused
 )
 
-// id returns the user's name in a conversation.
+// id returns the user's name in the trace.
 func (u *user) id() paxos.NodeID { return paxos.NodeID(fmt.Sprint("user", u.number)) }
 
-// String describes a call for a conversation.
+// String describes a call for the trace.
 func (c *call) String() string {
 	what := [callKinds]string{"puts", "swaps", "removes", "reads", "appends", "grants",
 		"keeps alive", "burns, then appends", "proposes"}[c.kind]
@@ -94,22 +94,22 @@ func (c *call) String() string {
 	return fmt.Sprintf("call %d %s", c.number, what)
 }
 
-// keys is the number of keys that users use.
-const keys = 3
+// keyCount is the number of keys that users use.
+const keyCount = 3
 
-// patience is how long a user waits for one try.
-const patience = 4 * second
+// tryTimeout is how long a user waits for one try.
+const tryTimeout = 4 * second
 
-// act is called when a user may call, or may have waited for too long.
+// act begins a call if the user has none, or handles the timeout of the current try.
 func (u *user) act() {
 	w := u.w
 	c := u.call
 	switch {
 	case c == nil && u.idle:
 	case c == nil:
-		u.begin()
-	case w.now < c.given:
-		w.agenda.plan(c.given, userActs, int32(u.number))
+		u.beginCall()
+	case w.now < c.deadline:
+		w.events.schedule(c.deadline, userActs, int32(u.number))
 	case c.kind == read || c.tries >= 4:
 		u.finish() // the outcome stays unknown
 	default:
@@ -117,44 +117,46 @@ func (u *user) act() {
 	}
 }
 
-// begin draws the next call.
-func (u *user) begin() {
+// beginCall draws the next call.
+func (u *user) beginCall() {
 	w := u.w
-	u.last++
-	c := &call{user: u.number, number: u.last, begun: w.now, key: fmt.Sprint("k", w.dice.IntN(keys)), value: fmt.Sprintf("%d.%d", u.number, u.last) + strings.Repeat("-", w.scenario.Bulk)}
+	u.callCount++
+	c := &call{user: u.number, number: u.callCount, begun: w.now, key: fmt.Sprint("k", w.rng.IntN(keyCount)),
+		value: fmt.Sprintf("%d.%d", u.number, u.callCount) + strings.Repeat("-", w.scenario.Bulk)}
 	u.call = c
-	switch roll := w.dice.IntN(100); {
+	switch roll := w.rng.IntN(100); {
 	case w.scenario.Program != nil:
-		u.callProgram(c, roll)
+		u.makeProgramCall(c, roll)
 	case roll < 30 || u.reader:
 		c.kind, c.maxAge = read, w.scenario.maxAge(c.number)
 	case roll < 60:
 		c.kind = put
 		c.body = kv.Encode(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: c.key, Value: c.value}}}})
 	case roll < 78:
-		u.swapping(c)
+		u.makeSwap(c)
 	case roll < 83:
 		c.kind, c.value = remove, ""
-		c.body = kv.Encode(kv.Txn{Then: []kv.Op{{Delete: &kv.Delete{Span: kv.Span{Key: c.key}}}, {Put: &kv.Put{Key: "removed/" + fmt.Sprint(u.number), Value: fmt.Sprint(u.last)}}}})
+		c.body = kv.Encode(kv.Txn{Then: []kv.Op{{Delete: &kv.Delete{Span: kv.Span{Key: c.key}}},
+			{Put: &kv.Put{Key: "removed/" + fmt.Sprint(u.number), Value: fmt.Sprint(u.callCount)}}}})
 	case roll < 90:
 		c.kind = appendTo
 		c.body = kv.Append(c.value)
 	case roll < 92:
-		c.kind = burnt // the user burns its own key first, as another caller might
+		c.kind = burnThenAppend // the user first burns (cancels) its key, as another caller might
 		c.body = kv.Append(c.value)
 	default:
-		u.leasing(c)
+		u.makeLeaseCall(c)
 	}
 	w.calls[c.idempotencyKey()] = c
 	u.try()
 }
 
-// swapping makes c a swap. On machines every second swap is a conditional put, as Kubernetes writes it.
-func (u *user) swapping(c *call) {
+// makeSwap makes c a swap. On machines every second swap is a conditional put, as Kubernetes writes it.
+func (u *user) makeSwap(c *call) {
 	c.kind, c.old = swap, u.seen[c.key]
-	txn := kv.Txn{If: []kv.Compare{is(c.key, c.old)}, Then: []kv.Op{{Put: &kv.Put{Key: c.key, Value: c.value}}}}
+	txn := kv.Txn{If: []kv.Compare{hasValue(c.key, c.old)}, Then: []kv.Op{{Put: &kv.Put{Key: c.key, Value: c.value}}}}
 	c.body = kv.Encode(txn)
-	if u.w.scenario.Machines && u.past != nil && c.number%2 == 0 {
+	if u.w.scenario.Machines && u.lastPut != nil && c.number%2 == 0 {
 		txn.Else = []kv.Op{{Range: &kv.Range{Span: kv.Span{Key: c.key}}}}
 		c.conditional, c.body = true, kv.Encode(kv.Flat{Txn: txn})
 	}
@@ -168,28 +170,27 @@ func (c *call) part() kv.Part {
 	return kv.Part{Key: c.idempotencyKey(), Body: c.body}
 }
 
-// is compares a key with a value, "" for none.
-func is(key, value string) kv.Compare {
+// hasValue returns the condition that key has value. With "", the key must not exist.
+func hasValue(key, value string) kv.Compare {
 	if value == "" {
 		return kv.Compare{Span: kv.Span{Key: key}, Target: kv.TargetVersion}
 	}
 	return kv.Compare{Span: kv.Span{Key: key}, Target: kv.TargetValue, Value: value}
 }
 
-// leasing grants a lease, or keeps the last one alive.
-func (u *user) leasing(c *call) {
-	if u.lease != 0 && u.w.dice.IntN(3) > 0 {
+// makeLeaseCall makes c grant a lease, or keep the user's last lease alive.
+func (u *user) makeLeaseCall(c *call) {
+	if u.lease != 0 && u.w.rng.IntN(3) > 0 {
 		c.kind, c.lease = keepAlive, u.lease
 		c.body = kv.Encode(kv.KeepAlive{ID: u.lease})
 		return
 	}
 	c.kind = grant
 	u.lease = kv.LeaseID(1<<32 | u.number<<20 | c.number)
-	c.body = kv.Encode(kv.Grant{ID: u.lease, TTL: paxos.LogTime(1000 + u.w.dice.IntN(4000))})
+	c.body = kv.Encode(kv.Grant{ID: u.lease, TTL: paxos.LogTime(1000 + u.w.rng.IntN(4000))})
 }
 
-// idempotencyKey is unique to a call; half of them are of the class that a
-// client library draws.
+// idempotencyKey returns a key that is unique to the call. Half of the keys look like those of a client library.
 func (c *call) idempotencyKey() string {
 	name := fmt.Sprintf("%d-%d", c.user, c.number)
 	if c.number%2 == 0 {
@@ -198,57 +199,58 @@ func (c *call) idempotencyKey() string {
 	return name
 }
 
-// try sends the call to some node that is there.
+// try sends the call to a random running node.
 func (u *user) try() {
 	w, c := u.w, u.call
-	if c.conditional && c.asked != nil {
+	if c.conditional && c.server != nil {
 		u.finish()
 		return
 	}
 	c.tries++
-	c.given = w.now + patience
-	w.agenda.plan(c.given, userActs, int32(u.number))
+	c.deadline = w.now + tryTimeout
+	w.events.schedule(c.deadline, userActs, int32(u.number))
 	role := paxos.ClientRole
 	if c.kind == read {
 		role = paxos.LearnerRole
 	}
-	var there []*process
+	var servers []*process
 	for _, h := range w.hosts {
-		if h.role == role && (!w.calm || w.over || h.core && w.serves(h)) &&
-			(u.only == nil || u.only == h.machine) {
-			there = append(there, h.processes...)
+		if h.role == role && (!w.coreHealed || w.allHealed || h.core && w.isServing(h)) &&
+			(u.onlyMachine == nil || u.onlyMachine == h.machine) {
+			servers = append(servers, h.processes...)
 		}
 	}
-	if len(there) == 0 {
+	if len(servers) == 0 {
 		return
 	}
-	p := there[w.dice.IntN(len(there))]
-	c.asked = p
+	p := servers[w.rng.IntN(len(servers))]
+	c.server = p
 	from := paxos.NodeID(fmt.Sprintf("%s%d-%d-%d", paxos.LocalPrefix, u.number, c.number, c.tries))
-	// With a short timeout, the user soon hears that nothing was applied. Copies that are still in flight must not make
-	// that false.
-	ticks := 2 + w.dice.IntN(int(patience/tick)-5)
+	// With a short timeout, the user soon hears that nothing was applied. Copies that are still in flight must not be
+	// applied after that.
+	ticks := 2 + w.rng.IntN(int(tryTimeout/tick)-5)
 	var m paxos.Message = paxos.Submit{Key: c.idempotencyKey(), Body: c.body, Ticks: ticks}
 	switch {
 	case c.kind == read:
-		c.asks = p.reading(w.now)
-		m = paxos.AskRead{At: c.asks, MaxAge: c.maxAge, Ticks: ticks, Reads: 8} // a crowd: a learner may ask a quorum alone
-	case c.kind == burnt && c.tries == 1:
+		c.askedAt = p.clockAt(w.now)
+		// The request stands for 8 reads: so many that a learner may ask a quorum by itself.
+		m = paxos.AskRead{At: c.askedAt, MaxAge: c.maxAge, Ticks: ticks, Reads: 8}
+	case c.kind == burnThenAppend && c.tries == 1:
 		m = paxos.Submit{Body: kv.BurnKey(c.idempotencyKey()), Ticks: ticks}
 	}
-	// Bundle it with a command that is already applied, which must change nothing.
-	if c.bundled = c.conditional || c.kind == put && u.past != nil && (c.number+c.tries)%2 == 0; c.bundled {
-		body := kv.Encode(kv.Bundle{u.past.part(), c.part()})
-		w.bundles[string(body)] = []*call{u.past, c}
+	// Sometimes bundle the call with an already applied put, which must change nothing.
+	if c.bundled = c.conditional || c.kind == put && u.lastPut != nil && (c.number+c.tries)%2 == 0; c.bundled {
+		body := kv.Encode(kv.Bundle{u.lastPut.part(), c.part()})
+		w.bundles[string(body)] = []*call{u.lastPut, c}
 		m = paxos.Submit{Body: body, Ticks: ticks}
 	}
 	w.counts.Calls++
-	w.tellf(u.id(), "%s, try %d → %s: %s", c, c.tries, p.host.id, said(m))
-	w.give(p, paxos.Envelope{From: from, To: p.host.id, Message: m})
+	w.tracef(u.id(), "%s, try %d → %s: %s", c, c.tries, p.host.id, describeMessage(m))
+	w.enqueue(p, paxos.Envelope{From: from, To: p.host.id, Message: m})
 }
 
-// answer takes a process's answer to the user, which arrives a moment later.
-func (u *user) answer(p *process, leaves int64, e paxos.Envelope) {
+// receiveAnswer schedules the arrival of a process's answer to the user.
+func (u *user) receiveAnswer(p *process, departure int64, e paxos.Envelope) {
 	if u.number < 0 {
 		return
 	}
@@ -256,49 +258,49 @@ func (u *user) answer(p *process, leaves int64, e paxos.Envelope) {
 	if c := u.call; c != nil {
 		want = paxos.NodeID(fmt.Sprintf("%s%d-%d-%d", paxos.LocalPrefix, u.number, c.number, c.tries))
 	}
-	if e.To != want || u.told != nil || u.call.asked != p {
-		return // to a try that was given up
+	if e.To != want || u.answer != nil || u.call.server != p {
+		return // the answer is for an abandoned try
 	}
-	u.told, u.by, u.leaves = e.Message, p, leaves
-	u.w.agenda.plan(leaves+100, userIsTold, int32(u.number))
+	u.answer, u.answerer, u.departure = e.Message, p, departure
+	u.w.events.schedule(departure+100, answerArrives, int32(u.number))
 }
 
-// hear takes the answer, unless the node that gave it ended before it left.
-func (u *user) hear() {
-	w, m, c := u.w, u.told, u.call
-	u.told = nil
-	if m == nil || c == nil || u.by.ended {
+// handleAnswer handles the answer that arrives, unless the answering process has ended.
+func (u *user) handleAnswer() {
+	w, m, c := u.w, u.answer, u.call
+	u.answer = nil
+	if m == nil || c == nil || u.answerer.ended {
 		return
 	}
-	w.tellf(u.id(), "%s, try %d ← %s: %s", c, c.tries, u.by.host.id, said(m))
+	w.tracef(u.id(), "%s, try %d ← %s: %s", c, c.tries, u.answerer.host.id, describeMessage(m))
 	switch m := m.(type) {
 	case paxos.ReadIs:
 		if !m.Ready {
 			u.finish()
 			return
 		}
-		u.reads(m)
+		u.handleRead(m)
 	case paxos.Settled:
-		u.settled(m)
+		u.handleSettled(m)
 	}
 }
 
-// reads takes the state of the learner that may be read.
-func (u *user) reads(m paxos.ReadIs) {
+// handleRead checks that the answering learner's state is fresh enough, and reads the key from it.
+func (u *user) handleRead(m paxos.ReadIs) {
 	w, c := u.w, u.call
 	if c.maxAge == 0 {
-		w.checkFresh(c, u.by)
+		w.checkFresh(c, u.answerer)
 	} else {
-		w.checkAge(c, u.by, m.Since)
+		w.checkAge(c, u.answerer, m.Since)
 		w.counts.Bounded++
 	}
 	get := func() error {
 		return kv.Repairing(func() {
-			found, _ := u.by.machine.store().Get(c.key)
+			found, _ := u.answerer.machine.kvMachine().Get(c.key)
 			c.value = found.Value
 		})
 	}
-	if w.scenario.Program == nil && !w.survives(u.by, get) {
+	if w.scenario.Program == nil && !w.runOrFail(u.answerer, get) {
 		return
 	}
 	if u.seen == nil {
@@ -310,33 +312,33 @@ func (u *user) reads(m paxos.ReadIs) {
 	u.finish()
 }
 
-// finish ends the call; the next one comes after a while.
+// finish ends the call, and schedules the next one.
 func (u *user) finish() {
 	w, c := u.w, u.call
-	u.call, u.told = nil, nil
+	u.call, u.answer = nil, nil
 	if c.fate != pending {
 		c.ended = w.now
 	}
-	if c.fate == done && w.calm && c.begun >= w.healed {
+	if c.fate == done && w.coreHealed && c.begun >= w.healedAt {
 		if c.kind == read {
 			w.served[1] = w.served[1] || c.maxAge == 0
 		} else {
 			w.served[0] = true
 		}
 	}
-	w.keepHistory(c)
-	w.agenda.plan(w.now+1+w.dice.Int64N(w.scenario.Think), userActs, int32(u.number))
+	w.addToHistory(c)
+	w.events.schedule(w.now+1+w.rng.Int64N(w.scenario.Think), userActs, int32(u.number))
 }
 
-// settled handles a client service's answer.
-func (u *user) settled(m paxos.Settled) {
+// handleSettled handles a client service's answer.
+func (u *user) handleSettled(m paxos.Settled) {
 	w, c := u.w, u.call
-	if c.kind == burnt && c.tries == 1 {
-		u.burns(m)
+	if c.kind == burnThenAppend && c.tries == 1 {
+		u.handleBurn(m)
 		return
 	}
 	if c.bundled && m.Fate == paxos.FateKnown && m.Outcome.Verdict == paxos.Applied {
-		list := w.unbundled(m.Outcome, 2)
+		list := w.unbundle(m.Outcome, 2)
 		if list == nil {
 			u.finish()
 			return
@@ -346,8 +348,8 @@ func (u *user) settled(m paxos.Settled) {
 	switch {
 	case m.Fate == paxos.FateNotApplied && c.tries > 1:
 		// This try was not applied; an earlier one may have been.
-		c.given = w.now + second/2
-		w.agenda.plan(c.given, userActs, int32(u.number))
+		c.deadline = w.now + second/2
+		w.events.schedule(c.deadline, userActs, int32(u.number))
 		return
 	case m.Fate == paxos.FateNotApplied:
 		c.fate = refused
@@ -362,18 +364,20 @@ func (u *user) settled(m paxos.Settled) {
 			w.counts.Conditional++
 		}
 		result, err := kv.DecodeResult(m.Outcome.Result)
-		if err != nil && c.kind != own {
-			w.object("result", u.by.host.id, m.Outcome.Slot, "the result of %s cannot be read: %v", c.idempotencyKey(), err)
+		if err != nil && c.kind != programCommand {
+			w.object("result", u.answerer.host.id, m.Outcome.Slot, "the result of %s cannot be read: %v",
+				c.idempotencyKey(), err)
 		}
-		if c.swaps = result.Succeeded; c.kind == put {
-			u.past = c
+		if c.swapped = result.Succeeded; c.kind == put {
+			u.lastPut = c
 		}
 		w.checkAcknowledged(c, m.Outcome)
-	case m.Outcome.Verdict == paxos.Burnt && c.kind == burnt:
+	case m.Outcome.Verdict == paxos.Burnt && c.kind == burnThenAppend:
 		c.fate = refused
 		w.checkRefused(c)
 	case m.Outcome.Verdict == paxos.KeyReused, m.Outcome.Verdict == paxos.Burnt:
-		w.object("idempotency", u.by.host.id, m.Outcome.Slot, "the key of %s is its own, and it is told: %v", c.idempotencyKey(), m.Outcome.Verdict)
+		w.object("idempotency", u.answerer.host.id, m.Outcome.Slot, "the key of %s is its own, and it is told: %v",
+			c.idempotencyKey(), m.Outcome.Verdict)
 	default:
 		// The session ended, or the command came late. Ask for its outcome again, under the idempotency key.
 		u.try()
@@ -382,9 +386,8 @@ func (u *user) settled(m paxos.Settled) {
 	u.finish()
 }
 
-// burns continues after the key was burnt. The command with that key must not take effect any more, whatever the answer
-// is.
-func (u *user) burns(m paxos.Settled) {
+// handleBurn continues after the key was burnt: the command is then sent with that key, and must not take effect.
+func (u *user) handleBurn(m paxos.Settled) {
 	w, c := u.w, u.call
 	if m.Fate != paxos.FateKnown || m.Outcome.Verdict != paxos.Burnt {
 		c.body = nil

@@ -5,13 +5,14 @@ import (
 	"paxos/paxos"
 )
 
-// A cluster is born as in the product: its log begins at paxos.FirstVersion, and its learners propose all raises in the
-// first slots. A cluster with an upgrade is born at previousVersion, and is raised once more at Scenario.UpgradeAt.
+// A cluster is created as in the product: its log begins at paxos.FirstVersion, and its learners raise the version step
+// by step in the first slots, up to the birth version. A cluster with an upgrade has the birth version previousVersion,
+// and is raised once more at Scenario.UpgradeAt.
 
-// previousVersion is the version from which a world plays the upgrade.
+// previousVersion is the version from which a world upgrades.
 const previousVersion = paxos.Reads - 1
 
-// birthVersion returns the version at which the cluster is born.
+// birthVersion returns the version to which a new cluster is raised at once.
 func (s *Scenario) birthVersion() paxos.Number {
 	if s.UpgradeAt > 0 {
 		return previousVersion
@@ -19,7 +20,7 @@ func (s *Scenario) birthVersion() paxos.Number {
 	return paxos.Reads
 }
 
-// targetVersion returns the newest version that all nodes read now.
+// targetVersion returns the newest version that all nodes understand now.
 func (w *World) targetVersion() paxos.Number {
 	if w.now < w.scenario.UpgradeAt {
 		return previousVersion
@@ -27,14 +28,15 @@ func (w *World) targetVersion() paxos.Number {
 	return paxos.Reads
 }
 
-// version returns the version of the chosen log. Nodes hear of it at once.
+// version returns the version of the chosen log. Simulated nodes learn it without delay.
 func (w *World) version() paxos.Number {
-	w.members() // applies what is chosen
-	return w.changes.truth.Version()
+	w.members() // applies the chosen log
+	return w.membership.reference.Version()
 }
 
-// sessionVersion returns the version that sessions are told. A session holds data back below paxos.OldestVersion, but
-// the release that made a cluster served it at the version of its birth.
+// sessionVersion returns the version that sessions see. Today's session sends no data below paxos.OldestVersion, but
+// the release that created a cluster did serve it at its birth version. So from the birth version on, the result is at
+// least paxos.OldestVersion.
 func (w *World) sessionVersion() paxos.Number {
 	v := w.version()
 	if v >= w.scenario.birthVersion() {
@@ -43,15 +45,15 @@ func (w *World) sessionVersion() paxos.Number {
 	return v
 }
 
-// raise returns the command by which a learner raises the version now, or nil.
-func (w *World) raise(p *process) *rsm.Raise {
+// nextRaise returns the command by which a learner raises the version now, or nil.
+func (w *World) nextRaise(p *process) *rsm.Raise {
 	if target := w.targetVersion(); p.machine.Version() < target {
 		return &rsm.Raise{Version: target}
 	}
 	return nil
 }
 
-// checkForm demands that no value is proposed in a form that is newer than the cluster's version.
+// checkForm checks that no value is proposed in an encoding that is newer than the cluster's version.
 func (w *World) checkForm(p *process, m paxos.Message) {
 	accept, _ := m.(paxos.Accept)
 	for i := range accept.Proposals {

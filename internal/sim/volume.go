@@ -10,83 +10,86 @@ import (
 // is cut off and misses some writes. Then the machine forgets these writes, and hears only that minority. Together they
 // would be a quorum. The users keep calling, and must see nothing wrong.
 //
-// The minority has heard the newer disk before the cut, and keeps running. Nothing is promised otherwise.
+// The minority has heard from the newer disk before the cut, and keeps running. Without that, the protocol guarantees
+// nothing.
 func (w *World) putVolumeBack() {
-	if !w.scenario.OldVolume || !w.over || !w.allMachinesVote() {
+	if !w.scenario.OldVolume || !w.allHealed || !w.allMachinesVote() {
 		return
 	}
-	order := shuffled(w.dice, w.machines)
+	order := shuffled(w.rng, w.machines)
 	m, minority, others := order[0], order[1:1+len(order)/2], order[1+len(order)/2:]
-	journal, snapshots, old := m.acceptor.disk.Clone(), m.learner.disk.Clone(), life(m.acceptor)
-	w.addUser(&user{only: others[0]})
-	restarts := oneOf(w.dice, 0, 0, 1, 2)
+	journal, snapshots, old := m.acceptor.disk.Clone(), m.learner.disk.Clone(), acceptorLife(m.acceptor)
+	w.addUser(&user{onlyMachine: others[0]})
+	restarts := oneOf(w.rng, 0, 0, 1, 2)
 	for range restarts {
 		w.kill(m.acceptor)
 		w.startLater(m.acceptor, 1)
-		w.pass(w.now+second/2, nil)
+		w.runUntil(w.now+second/2, nil)
 	}
-	if w.pass(w.now+second, nil); !w.allMachinesVote() || life(m.acceptor).Position == old.Position {
+	if w.runUntil(w.now+second, nil); !w.allMachinesVote() || acceptorLife(m.acceptor).Position == old.Position {
 		return
 	}
-	w.pass(w.now+2*second, nil) // all hear the newer disk
+	w.runUntil(w.now+2*second, nil) // let all nodes hear from the newer disk
 	w.partition(minority)
-	w.addUser(&user{only: m})
-	if w.pass(w.now+3*second, nil); !w.allMachinesVote() {
+	w.addUser(&user{onlyMachine: m})
+	if w.runUntil(w.now+3*second, nil); !w.allMachinesVote() {
 		return
 	}
-	w.tell(m.acceptor.id, "THE OLD VOLUME IS PUT BACK", "", nil)
+	w.traceEvent(m.acceptor.id, "THE OLD VOLUME IS PUT BACK", "", nil)
 	w.counts.OldVolumes++
 	w.kill(m.acceptor)
-	m.acceptor.disk, m.learner.disk, m.acceptor.lost, w.forgives = journal, snapshots, true, ofTheDisk(m.acceptor.id)
+	m.acceptor.disk, m.learner.disk, m.acceptor.diskLost, w.ignoreObjection = journal, snapshots, true,
+		causedByOldDisk(m.acceptor.id)
 	w.kill(m.acceptor) // closes the files of the copies
 	w.startLater(m.acceptor, 1)
-	forgotten := w.dice.IntN(2) == 0
+	forgotten := w.rng.IntN(2) == 0
 	if forgotten {
 		w.meetRestarted(m, others)
 	}
 	w.partition(minority, others)
-	w.pass(w.now+tick+w.dice.Int64N(second), nil) // its nodes hear only each other
-	w.addUser(&user{only: m, reader: true})
-	w.addUser(&user{only: m})
-	w.pass(w.now+tick, nil)
+	w.runUntil(w.now+tick+w.rng.Int64N(second), nil) // the nodes of m hear only each other
+	w.addUser(&user{onlyMachine: m, reader: true})
+	w.addUser(&user{onlyMachine: m})
+	w.runUntil(w.now+tick, nil)
 	w.partition(others)
-	w.pass(w.now+4*second, nil)
+	w.runUntil(w.now+4*second, nil)
 	if forgotten {
 		return // the restarted machines cannot detect the old volume
 	}
 	w.partition()
-	w.pass(w.now+3*second, nil)
-	if restarts < 2 { // otherwise its messages look like late ones, and are ignored without a verdict
+	w.runUntil(w.now+3*second, nil)
+	if restarts < 2 { // otherwise its messages look like late ones, and are just ignored
 		w.checkRefusedByAll(m.acceptor.id)
 	}
 }
 
 // meetRestarted restarts the other machines, so that they remember nothing, and waits until the learner of m has found
-// its cluster through them. It then counts the old disk until it hears the minority.
+// its cluster through them. That learner then trusts the old disk until it hears from the minority.
 func (w *World) meetRestarted(m *machine, others []*machine) {
 	for _, other := range others {
 		w.kill(other.acceptor)
 		w.startLater(other.acceptor, 1)
 	}
-	w.pass(w.now+second, func() bool {
+	w.runUntil(w.now+second, func() bool {
 		return len(m.learner.processes) > 0 && m.learner.processes[0].learner.Known().Done()
 	})
 }
 
-// addUser lets u begin to call now.
+// addUser adds the user u, whose calls begin now.
 func (w *World) addUser(u *user) {
 	u.w, u.number = w, len(w.users)
 	w.users = append(w.users, u)
-	w.agenda.plan(w.now, userActs, int32(u.number))
+	w.events.schedule(w.now, userActs, int32(u.number))
 }
 
-// allMachinesVote reports whether nothing is wrong, no disk is about to fail, and every machine's disk is a voter.
+// allMachinesVote reports whether no checker has objected, no disk is about to fail, and every machine's disk is a
+// voter.
 func (w *World) allMachinesVote() bool {
 	c := w.members().Configuration
-	return len(w.objects) == 0 && c != nil && c.Complete() && !slices.Contains(w.tripped, true) &&
+	return len(w.objections) == 0 && c != nil && c.Complete() && !slices.Contains(w.diskArmed, true) &&
 		!slices.ContainsFunc(w.hosts, func(h *host) bool {
-			return len(h.processes) == 0 || h.processes[0].stopping || h.lost ||
-				h.role == paxos.AcceptorRole && !(h.member && c.Has(h.identity.Disk()))
+			return len(h.processes) == 0 || h.processes[0].stopping || h.diskLost ||
+				h.role == paxos.AcceptorRole && !(h.wasMember && c.Has(h.identity.Disk()))
 		})
 }
 
@@ -96,7 +99,7 @@ func (w *World) partition(sides ...[]*machine) {
 		return slices.IndexFunc(sides, func(s []*machine) bool { return slices.Contains(s, h.machine) })
 	}
 	for _, from := range w.hosts {
-		w.tellf(from.id, "is on side %d of a partition", side(from)+1)
+		w.tracef(from.id, "is on side %d of a partition", side(from)+1)
 		for _, to := range w.hosts {
 			l := &w.links[from.number][to.number]
 			if *l = (link{}); side(from) != side(to) {
@@ -106,10 +109,10 @@ func (w *World) partition(sides ...[]*machine) {
 	}
 }
 
-// checkRefusedByAll demands that every proposer and learner takes an acceptor's disk for a clone.
+// checkRefusedByAll checks that every proposer and learner treats an acceptor's disk as a clone.
 func (w *World) checkRefusedByAll(id paxos.NodeID) {
 	for _, p := range w.processes {
-		if !p.ended && len(w.objects) == 0 && !p.refuses(id) {
+		if !p.ended && len(w.objections) == 0 && !p.distrusts(id) {
 			w.object("clone", p.host.id, 0, "the old volume of %s was put back, and its votes still count here", id)
 		}
 	}

@@ -15,84 +15,85 @@ import (
 
 // World is one run of a Scenario.
 type World struct {
-	scenario *Scenario
-	config   paxos.Seeds
-	dice     *rand.Rand
-	agenda   agenda
-	now      int64
-	until    int64
-	calm     bool // the first phase is over
-	healed   int64
-	served   [2]bool // whether a write, and a read, have succeeded since healed
-	over     bool    // the second phase is over too
+	scenario   *Scenario
+	config     paxos.Seeds
+	rng        *rand.Rand
+	events     eventQueue
+	now        int64
+	until      int64
+	coreHealed bool // the first phase is over
+	healedAt   int64
+	served     [2]bool // whether a write, and a read, have succeeded since healedAt
+	allHealed  bool    // the second phase is over too
 
-	letters []letter
-	rumours []rumour
-	free    []int32 // places in letters
+	packets     []packet
+	hints       []closedPortHint
+	freePackets []int32 // unused indexes of packets
 
-	hosts     []*host
-	machines  []*machine
-	bits      map[paxos.StoreOf]uint64
-	changes   changes
-	byID      map[paxos.NodeID][]*host
-	processes []*process
-	links     [][]link // by numbers of hosts
-	born      uint64
-	// By host: tripped means that its disk is set to fail, fired that it has failed, and cuts that the power fails with
-	// it. begun has the effects of the active faults.
-	tripped, fired, cuts []bool
-	begun                []*deed
-	lies                 int // faults by which gossip tells lies
+	hosts        []*host
+	machines     []*machine
+	diskBits     map[paxos.StoreOf]uint64
+	membership   membership
+	byID         map[paxos.NodeID][]*host
+	processes    []*process
+	links        [][]link // indexed by the numbers of the sending and receiving hosts
+	processCount uint64
+	// For each host, diskArmed means that its disk is set to fail, diskFailed that the disk has failed, and powerCut
+	// that the power fails together with the disk. activeFaults has the effects of each active fault.
+	diskArmed, diskFailed, powerCut []bool
+	activeFaults                    []*faultEffects
+	lyingFaults                     int // number of active faults that falsify discovery
 
-	users   []*user
-	calls   map[string]*call   // by their idempotency keys
-	bundles map[string][]*call // by their bodies
-	history []*call
-	applied recorder // the chosen commands of a Program
-	rules   rsm.Rules
-	leases  leases
-	acked   []acknowledged
-	highest paxos.Slot   // the highest slot with a proposal
-	leading paxos.Ballot // the highest ballot with a proposal
-	formed  bool
-	past    *past // nil: the log begins at slot 1
-	judge   *audit.Judge
-	counts  Counts
-	objects []audit.Objection
-	// plant, unless nil, selects messages that are never sent: a bug that a test plants.
-	plant func(paxos.Envelope) bool
-	noted int // of the judge's objections
-	// forgives, unless nil, selects the objections that a test provokes.
-	forgives func(audit.Objection) bool
-	trace    io.Writer
-	image    *image
-	jumps    int64 // ticks by which clocks were set ahead, in all
+	users         []*user
+	calls         map[string]*call   // by their idempotency keys
+	bundles       map[string][]*call // by their bodies
+	history       []*call
+	applied       recorder // the chosen commands of a Program
+	rules         rsm.Rules
+	leases        leaseModel
+	acked         []ackedWrite
+	highestSlot   paxos.Slot   // the highest slot with a proposal
+	highestBallot paxos.Ballot // the highest ballot with a proposal
+	formed        bool
+	backup        *backup // nil: the log begins at slot 1
+	judge         *audit.Judge
+	counts        Counts
+	objections    []audit.Objection
+	// drop, unless nil, selects messages that are never sent. Tests use it to plant bugs.
+	drop      func(paxos.Envelope) bool
+	judgeSeen int // how many of the judge's objections have been read
+	// ignoreObjection, unless nil, selects the objections that a test provokes.
+	ignoreObjection func(audit.Objection) bool
+	trace           io.Writer
+	image           *diskImage
+	jumps           int64 // total ticks by which clocks were set ahead
 }
 
 // link is the state of the path from one host to another, in addition to the scenario's Network.
 type link struct {
-	cuts int   // active faults that block it
-	slow int64 // the most that is added to each message
+	cuts int   // number of active faults that block the link
+	slow int64 // maximum extra delay of each message
 
 	losses                 int64
 	silentSince            int64 // when a cut lost its first message; 0 once a message has passed
-	freeAt, congestedUntil int64 // when all values have left, and the last one that had to queue
+	freeAt, congestedUntil int64 // when all values, and the last queued value, have left
 }
 
-// newWorld makes the hosts, all with empty disks, and plans the faults.
+// newWorld makes the hosts, all with empty disks, and schedules the faults.
 func newWorld(s *Scenario, trace io.Writer) *World {
 	w := &World{
-		scenario: s, rules: s.rules(), config: s.Seeds(), dice: rand.New(rand.NewPCG(s.Seed, 0xd1ce)),
-		byID: map[paxos.NodeID][]*host{}, bits: map[paxos.StoreOf]uint64{},
-		calls: map[string]*call{}, bundles: map[string][]*call{}, leases: newLeases(), trace: trace,
+		scenario: s, rules: s.rules(), config: s.Seeds(), rng: rand.New(rand.NewPCG(s.Seed, 0xd1ce)),
+		byID: map[paxos.NodeID][]*host{}, diskBits: map[paxos.StoreOf]uint64{},
+		calls: map[string]*call{}, bundles: map[string][]*call{}, leases: newLeaseModel(), trace: trace,
 	}
 	w.counts.Faults = map[FaultKind]int64{}
 	w.counts.countVariant(s)
 	if s.Restored {
-		w.past = newPast(s)
-		w.acked = []acknowledged{{0, w.past.state.Applied() - 1}} // no read may miss what the cluster begins with
+		w.backup = newBackup(s)
+		w.acked = []ackedWrite{{0, w.backup.state.Applied() - 1}} // reads must see the whole backup
 	}
-	w.judge = audit.NewWith(w.config, audit.Options{Live: true, Snapshots: heldBy, UnequalSnapshots: s.Program != nil})
+	w.judge = audit.NewWith(w.config,
+		audit.Options{Live: true, Snapshots: snapshotHolders, UnequalSnapshots: s.Program != nil})
 	for _, role := range []struct {
 		name paxos.RoleName
 		n    int
@@ -103,33 +104,34 @@ func newWorld(s *Scenario, trace io.Writer) *World {
 			case paxos.AcceptorRole:
 				h.doomed = i < s.Doomed
 			case paxos.LearnerRole:
-				// Of what was truncated, learners have the only copies.
+				// Learners have the only copies of truncated slots, so at most one may lose its disk.
 				h.doomed = i == 0 && s.Learners > 1
 			}
 		}
 	}
 	w.formMachines()
 	w.addSpares()
-	w.changes.truth = w.newTruth()
+	w.membership.reference = w.newReference()
 	w.links = make([][]link, len(w.hosts))
 	for i := range w.links {
 		w.links[i] = make([]link, len(w.hosts))
 	}
-	w.tripped, w.fired, w.cuts, w.begun = make([]bool, len(w.hosts)), make([]bool, len(w.hosts)), make([]bool, len(w.hosts)), make([]*deed, len(s.Faults))
+	w.diskArmed, w.diskFailed, w.powerCut, w.activeFaults = make([]bool, len(w.hosts)), make([]bool, len(w.hosts)),
+		make([]bool, len(w.hosts)), make([]*faultEffects, len(s.Faults))
 	for _, h := range w.hosts {
-		w.agenda.plan(w.dice.Int64N(tick), hostStarts, int32(h.number))
+		w.events.schedule(w.rng.Int64N(tick), hostStarts, int32(h.number))
 	}
 	for i := range s.Users {
 		w.users = append(w.users, &user{w: w, number: i})
-		w.agenda.plan(second+w.dice.Int64N(second), userActs, int32(i))
+		w.events.schedule(second+w.rng.Int64N(second), userActs, int32(i))
 	}
 	for range s.Readers {
-		w.addUser(&user{only: w.machines[0], reader: true})
+		w.addUser(&user{onlyMachine: w.machines[0], reader: true})
 	}
 	for i, f := range s.Faults {
-		w.agenda.plan(f.At, faultBegins, int32(i))
+		w.events.schedule(f.At, faultBegins, int32(i))
 	}
-	w.agenda.plan(tick, gossipSpreads, 0)
+	w.events.schedule(tick, discoveryRuns, 0)
 	return w
 }
 
@@ -142,15 +144,17 @@ func (w *World) addHost(id paxos.NodeID, role paxos.RoleName) *host {
 	return h
 }
 
-// heldBy is how many learners must hold what acceptors truncate, or all if they are fewer.
-const heldBy = 2
+// snapshotHolders is how many learners must have a snapshot before acceptors truncate. If there are fewer learners, all
+// must have it.
+const snapshotHolders = 2
 
-// snapshots returns that number for the first learners. Machines need one more than may fail.
-func (w *World) snapshots() int {
+// requiredHolders returns how many of the initial learners must have a snapshot. With machines, that is one more than
+// may fail.
+func (w *World) requiredHolders() int {
 	if w.scenario.Machines {
 		return (w.scenario.Learners + 1) / 2
 	}
-	return min(heldBy, w.scenario.Learners)
+	return min(snapshotHolders, w.scenario.Learners)
 }
 
 func ids(role paxos.RoleName, n int) (list []paxos.NodeID) {
@@ -160,22 +164,23 @@ func ids(role paxos.RoleName, n int) (list []paxos.NodeID) {
 	return list
 }
 
-// draw stands for the random bits that a node draws at its start; never 0.
-func (w *World) draw() uint64 { return w.dice.Uint64() | 1<<40 }
+// randomID returns a random number such as a node draws at its start. It is never 0.
+func (w *World) randomID() uint64 { return w.rng.Uint64() | 1<<40 }
 
-// pass runs the world until a time, or until a checker objects.
-func (w *World) pass(until int64, done func() bool) bool {
+// runUntil runs the world until a time, until a checker objects, or until done returns true. It reports whether done
+// returned true. done may be nil.
+func (w *World) runUntil(until int64, done func() bool) bool {
 	w.until = until
-	for len(w.agenda.heap) > 0 && w.agenda.heap[0].at <= until && len(w.objects) == 0 {
-		h := w.agenda.next()
-		if h.at < w.now {
-			panic(fmt.Sprintf("sim: the world's time would go from %d back to %d", w.now, h.at))
+	for len(w.events.heap) > 0 && w.events.heap[0].at <= until && len(w.objections) == 0 {
+		e := w.events.pop()
+		if e.at < w.now {
+			panic(fmt.Sprintf("sim: the world's time would go from %d back to %d", w.now, e.at))
 		}
-		w.now = h.at
+		w.now = e.at
 		w.counts.Events++
-		w.happen(h)
-		for all := w.judge.Objections(); w.noted < len(all); w.noted++ {
-			if o := all[w.noted]; w.forgives == nil || !w.forgives(o) {
+		w.dispatch(e)
+		for all := w.judge.Objections(); w.judgeSeen < len(all); w.judgeSeen++ {
+			if o := all[w.judgeSeen]; w.ignoreObjection == nil || !w.ignoreObjection(o) {
 				w.object(o.Checker, o.Node, o.Slot, "%s", o.Text)
 			}
 		}
@@ -183,61 +188,61 @@ func (w *World) pass(until int64, done func() bool) bool {
 			return true
 		}
 	}
-	if len(w.objects) == 0 {
+	if len(w.objections) == 0 {
 		w.now = until
 	}
 	return done != nil && done()
 }
 
-func (w *World) happen(h happening) {
-	switch h.kind {
-	case letterArrives:
-		w.arrive(h.what)
+func (w *World) dispatch(e event) {
+	switch e.kind {
+	case packetArrives:
+		w.deliverPacket(e.index)
 	case processTicks:
-		w.ticks(w.processes[h.what])
+		w.handleTick(w.processes[e.index])
 	case processWakes:
-		w.wakes(w.processes[h.what])
+		w.handleWakeUp(w.processes[e.index])
 	case keeperWorks:
-		w.keep(w.processes[h.what])
+		w.runKeeperTask(w.processes[e.index])
 	case userActs:
-		w.users[h.what].act()
-	case userIsTold:
-		w.users[h.what].hear()
+		w.users[e.index].act()
+	case answerArrives:
+		w.users[e.index].handleAnswer()
 	case hostStarts:
-		w.start(w.hosts[h.what])
+		w.start(w.hosts[e.index])
 	case faultBegins:
-		w.fault(int(h.what))
+		w.beginFault(int(e.index))
 	case faultEnds:
-		w.mend(int(h.what))
-	case gossipSpreads:
-		w.agenda.plan(w.now+second, gossipSpreads, 0)
-		w.spread()
-		w.slander()
-	case rumourArrives:
-		w.hearRumour(w.rumours[h.what])
-	case leaversGo:
+		w.endFault(int(e.index))
+	case discoveryRuns:
+		w.events.schedule(w.now+second, discoveryRuns, 0)
+		w.runDiscovery()
+		w.sendFalseHints()
+	case hintArrives:
+		w.deliverHint(w.hints[e.index])
+	case wipeLeaversDue:
 		w.wipeLeavers()
 	}
 }
 
-// object records an objection.
+// object records an objection: a violation that the named checker has found. It ends the run.
 func (w *World) object(checker string, id paxos.NodeID, slot paxos.Slot, format string, args ...any) {
 	o := audit.Objection{Checker: checker, Node: id, Slot: slot, Text: fmt.Sprintf(format, args...)}
-	w.objects = append(w.objects, o)
-	w.tell(id, "OBJECTION "+checker+": "+o.Text, "", nil)
+	w.objections = append(w.objections, o)
+	w.traceEvent(id, "OBJECTION "+checker+": "+o.Text, "", nil)
 }
 
-// spread delivers discovery's news, and initialises the cluster if necessary.
-func (w *World) spread() {
-	w.wakeSpares()
+// runDiscovery sends discovery's results to all processes, and initialises the cluster if necessary.
+func (w *World) runDiscovery() {
+	w.startSpares()
 	for _, h := range w.hosts {
 		for _, p := range h.processes {
-			w.gossip(p)
+			w.sendDirectory(p)
 		}
 	}
 	if !w.formed && w.allMembers() && !w.recovering() {
 		w.formed = true
-		if w.past != nil {
+		if w.backup != nil {
 			w.counts.Restored++
 		}
 		if m := w.scenario.Members; m != nil && m.Recovered {
@@ -246,10 +251,10 @@ func (w *World) spread() {
 	}
 	switch first := w.hosts[0]; {
 	case w.formed:
-	case w.past != nil:
+	case w.backup != nil:
 		w.restore()
 	case len(first.processes) > 0:
-		w.ask(first.processes[0], paxos.Init{})
+		w.sendOperatorRequest(first.processes[0], paxos.Init{})
 	}
 }
 
@@ -265,11 +270,11 @@ func (w *World) allMembers() bool {
 	return true
 }
 
-// gossip tells a process which nodes discovery has found, and which one is said to lead.
-func (w *World) gossip(p *process) {
+// sendDirectory tells a process which nodes discovery has found, and which one is said to lead.
+func (w *World) sendDirectory(p *process) {
 	var m paxos.Directory
 	for _, h := range w.hosts {
-		if w.lies > 0 && w.dice.IntN(2) == 0 {
+		if w.lyingFaults > 0 && w.rng.IntN(2) == 0 {
 			continue
 		}
 		switch h.role {
@@ -292,10 +297,10 @@ func (w *World) gossip(p *process) {
 			m.Clients = append(m.Clients, h.id)
 		}
 	}
-	if w.lies > 0 && len(m.Proposers) > 0 {
-		m.Leader = m.Proposers[w.dice.IntN(len(m.Proposers))]
+	if w.lyingFaults > 0 && len(m.Proposers) > 0 {
+		m.Leader = m.Proposers[w.rng.IntN(len(m.Proposers))]
 	}
-	w.give(p, paxos.Envelope{To: p.host.id, Message: m})
+	w.enqueue(p, paxos.Envelope{To: p.host.id, Message: m})
 }
 
 // userOf returns the user to whom an answer is addressed. Other local senders need no answer.

@@ -19,7 +19,7 @@ type variant struct {
 }
 
 // variantOf returns the variant of a seed. Half of the worlds have machines, a third changing nodes, and a sixth fixed
-// nodes. Independently, half have packs, and a tenth play the upgrade. Each choice has its own digit of the seed, so
+// nodes. Independently, half have packs, and a tenth have an upgrade. Each choice uses its own digit of the seed, so
 // that any 120 consecutive seeds have exactly this mix.
 func variantOf(seed uint64) variant {
 	v := variant{layout: changingNodes, hasPacks: seed/2%2 == 1, hasUpgrade: seed/4%10 == 1}
@@ -32,8 +32,8 @@ func variantOf(seed uint64) variant {
 }
 
 // Draw returns the scenario of a seed. Each seed draws its own cluster, network and mixture of faults, and leaves most
-// kinds of fault out: few kinds show what many kinds together hide (Groce et al., Swarm Testing, ISSTA 2012,
-// section 2).
+// kinds of fault out. A few kinds alone expose bugs that many kinds together hide (Groce et al., Swarm Testing, ISSTA
+// 2012, section 2).
 func Draw(seed uint64) Scenario { return variantOf(seed).draw(seed) }
 
 // DrawChanging is Draw for a world of single nodes whose members change.
@@ -73,7 +73,7 @@ func (v variant) draw(seed uint64) Scenario {
 	return s
 }
 
-// countVariant counts the world of a scenario in the mix.
+// countVariant adds the scenario to the counts of its variant.
 func (c *Counts) countVariant(s *Scenario) {
 	count := func(n *int64, applies bool) {
 		if applies {
@@ -87,8 +87,8 @@ func (c *Counts) countVariant(s *Scenario) {
 	count(&c.Upgrades, s.UpgradeAt > 0)
 }
 
-// mix returns, by name, how many worlds of each kind were played.
-func (s *Sums) mix() map[string]int64 {
+// variantCounts returns, by name, how many worlds of each variant were run.
+func (s *Sums) variantCounts() map[string]int64 {
 	return map[string]int64{
 		"seeds born at the newest version": s.Seeds - s.Upgrades,
 		"seeds with an upgrade":            s.Upgrades,

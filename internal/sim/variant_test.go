@@ -48,16 +48,16 @@ func TestWorldServesAtItsInitialVersionUntilItsUpgrade(t *testing.T) {
 		"upgrade":           {func(s *Scenario) { s.UpgradeAt = 8 * second }, paxos.Reads - 1},
 		"restored, upgrade": {func(s *Scenario) { s.Restored, s.UpgradeAt = true, 8*second }, paxos.Reads - 1},
 	} {
-		s := calmScenario(1)
+		s := faultFreeScenario(1)
 		s.Think = 300_000
 		c.change(&s)
 		w := newWorld(&s, nil)
-		hasPut := func() bool { return w.users[0].past != nil }
-		if !w.pass(8*second-1, hasPut) || w.version() != c.birth {
+		hasPut := func() bool { return w.users[0].lastPut != nil }
+		if !w.runUntil(8*second-1, hasPut) || w.version() != c.birth {
 			t.Errorf("%s: put %t, at version %d, want version %d", name, hasPut(), w.version(), c.birth)
 		}
-		if w.pass(9*second, nil); w.version() != paxos.Reads || len(w.objects) > 0 {
-			t.Errorf("%s: the version ends as %d: %v", name, w.version(), w.objects)
+		if w.runUntil(9*second, nil); w.version() != paxos.Reads || len(w.objections) > 0 {
+			t.Errorf("%s: the version ends as %d: %v", name, w.version(), w.objections)
 		}
 	}
 }

@@ -7,17 +7,17 @@ import (
 	"paxos/paxos"
 )
 
-// Links behave as paced streams do: values queue for them, other messages pass the values, and the roles know of losses
-// and congestion.
+// This file models the bandwidth of links. Links behave like the transport's paced streams: messages with values queue
+// up, other messages overtake them, and the roles learn of losses and congestion.
 
 // linkPatience is paxos.Link.Patience.
 const linkPatience = 3
 
-// gigabit is the bandwidth of a link that no world fills, in bytes per second.
+// gigabit is a bandwidth that no world can saturate, in bytes per second.
 const gigabit = 125_000_000
 
-// drawBandwidth makes the links thin in a third of the scenarios. It uses a separate random source, so that it does not
-// change what else a seed draws.
+// drawBandwidth gives the links a low bandwidth in a third of the scenarios. It uses a separate random source, so that
+// it does not change what else a seed draws.
 func (s *Scenario) drawBandwidth() {
 	s.Network.Bandwidth = gigabit
 	if d := rand.New(rand.NewPCG(s.Seed, 0xba4d)); d.IntN(3) == 0 {
@@ -26,21 +26,21 @@ func (s *Scenario) drawBandwidth() {
 }
 
 // transmit puts a message on its link, and returns when it arrives.
-func (w *World) transmit(from, to *host, m paxos.Message, leaves, delay int64) int64 {
+func (w *World) transmit(from, to *host, m paxos.Message, departure, delay int64) int64 {
 	bandwidth := w.scenario.Network.Bandwidth
-	if !m.Kind().CarriesValues() || to.machine != nil && to.isWith(from) {
-		return leaves + delay
+	if !m.Kind().CarriesValues() || to.machine != nil && to.inGroupWith(from) {
+		return departure + delay
 	}
 	l := &w.links[from.number][to.number]
-	l.freeAt = max(l.freeAt, leaves) + int64(paxos.MessageSize(m))*second/bandwidth
-	if l.freeAt-leaves > tick {
+	l.freeAt = max(l.freeAt, departure) + int64(paxos.MessageSize(m))*second/bandwidth
+	if l.freeAt-departure > tick {
 		l.congestedUntil = l.freeAt
 	}
 	return l.freeAt + delay
 }
 
-// lose counts a lost message.
-func (w *World) lose(from, to *host) {
+// countLoss counts a lost message.
+func (w *World) countLoss(from, to *host) {
 	w.counts.Lost++
 	l := &w.links[from.number][to.number]
 	if l.losses++; l.cuts > 0 && l.silentSince == 0 {
@@ -51,7 +51,7 @@ func (w *World) lose(from, to *host) {
 // streamTimeout is the silence after which the transport ends a stream.
 const streamTimeout = 2 * second
 
-// hasStream reports whether the link is whole, or has been cut so briefly that its stream is still open.
+// hasStream reports whether the link is not cut, or has been cut so briefly that its stream is still open.
 func (l *link) hasStream(now int64) bool {
 	return l.cuts == 0 || l.silentSince == 0 || now-l.silentSince < streamTimeout
 }
