@@ -55,7 +55,7 @@ func answerAtOnce(conn net.Conn) {
 			w, _ := wire.ReadWrite(content)
 			out = wire.AppendApplied(out, wire.Applied{ID: w.ID, Slot: 7, Result: result})
 		}
-		if frames.Waits() {
+		if frames.NeedsRead() {
 			_, _ = conn.Write(out)
 			out = out[:0]
 		}

@@ -71,7 +71,7 @@ func TestInvalidAnswerEndsTheStreamAndTheWriteIsUnknown(t *testing.T) {
 		"an unknown frame kind":        {0, 0, 0, 1, 99},
 		"an oversized frame":           {0xff, 0xff, 0xff, 0xff},
 		"a truncated answer":           {0, 0, 0, 2, 2, 1},
-		"a fault":                      wire.AppendWords(nil, wire.KindFault, "because"),
+		"a fault":                      wire.AppendText(nil, wire.KindFault, "because"),
 		"no result":                    wire.AppendApplied(nil, wire.Applied{ID: 1}),
 		"no problem":                   wire.AppendRefused(nil, 1, []byte("no")),
 	} {
@@ -197,7 +197,7 @@ func TestServiceShutdownLosesNoCommand(t *testing.T) {
 	var atFirst, elsewhere atomic.Int32
 	streams := streamHandler(t, nil, func(s *serverStream, w wire.Write) {
 		if atFirst.Add(1) == 100 {
-			s.send(wire.AppendWords(nil, wire.KindLeaving, "is stopping"))
+			s.send(wire.AppendText(nil, wire.KindLeaving, "is stopping"))
 		}
 		s.sendApplied(w)
 	})

@@ -109,7 +109,7 @@ func TestScheduledBackupsSurviveFailures(t *testing.T) {
 	store.Stop()
 	sb.mustRun(ExitOK, "local", "start")
 	s.waitForStderr(t, "waiting for the bucket")
-	store.Again(t)
+	store.Restart(t)
 	s.waitForBackups(t, 1)
 	if now := good(); now[0].Name != kept[0].Name {
 		t.Errorf("the last good backup %s was removed while there was one newer one: %+v", kept[0].Name, now)

@@ -78,7 +78,7 @@ func (s *Server) GetSlot(c *gin.Context) error {
 	if err != nil || slot == 0 {
 		return httpio.BadRequest(fmt.Errorf("%.40q is not a slot", c.Param("slot")), "slots count from 1")
 	}
-	events := s.source.Story(c.Request.Context(), paxos.Slot(slot))
+	events := s.source.SlotEvents(c.Request.Context(), paxos.Slot(slot))
 	return storeio.Reply(c, http.StatusOK, map[string]any{"events": events})
 }
 

@@ -41,7 +41,7 @@ func GetLabels(e *httpio.Endpoint, a *acceptor.Acceptor) httpio.Handler {
 			return err
 		}
 		var votes []paxos.Entry
-		if err := e.Look(c, func() {
+		if err := e.InspectLoop(c, func() {
 			for i := range paxos.Slot(limit) {
 				if vote, ok := a.Peek(from + i); ok {
 					votes = append(votes, vote)

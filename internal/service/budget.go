@@ -23,7 +23,7 @@ func (n *storeNode) accounts() map[string]*budget.Account {
 
 // logConnectionLimit logs if the budget cannot honour --max-connections.
 func (n *storeNode) logConnectionLimit() {
-	limit := n.Budget.MostConnections()
+	limit := n.Budget.MaxConnections()
 	if limit >= int64(n.Settings.MaxConnections) || n.Host != nil && n.Store == nil { // a machine logs it once
 		return
 	}

@@ -91,7 +91,7 @@ func (m *storeMachine) isCrowded() bool {
 
 // Apply lets a test end the process before or after a chore is applied. Package kv is pure, and has no failpoints.
 func (m *storeMachine) Apply(entry paxos.Entry) ([]paxos.Outcome, error) {
-	if !failpoint.Asked() {
+	if !failpoint.IsEnabled() {
 		return m.apply(entry)
 	}
 	var bodies [][]byte
@@ -108,7 +108,7 @@ func (m *storeMachine) Apply(entry paxos.Entry) ([]paxos.Outcome, error) {
 func hitChoreFailpoints(bodies [][]byte, onExpire, onCompact string) {
 	hit := func(name string, chore any) {
 		isChore := func(b []byte) bool { return bytes.HasPrefix(b, kv.Encode(chore)[:2]) }
-		if failpoint.Asked() && slices.ContainsFunc(bodies, isChore) {
+		if failpoint.IsEnabled() && slices.ContainsFunc(bodies, isChore) {
 			failpoint.Hit(name)
 		}
 	}

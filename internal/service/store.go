@@ -101,7 +101,7 @@ func (n *storeNode) start() (err error) {
 	switch n.Settings.Role {
 	case paxos.LearnerRole:
 		n.Reader = store.NewReader(n.Shared, n.machine.Machine)
-		n.Reader.Asked, n.Logins = n.Measures.Asked, logins.New(n.Shared, n.Reader)
+		n.Reader.Asked, n.Logins = n.Measures.RecordQuorumRead, logins.New(n.Shared, n.Reader)
 		n.Reader.Losses = func() api.Losses { return n.machine.losses(n.machine.shelf.Lost()) }
 		n.Reader.Supply, n.Shared.ValueAdvice = n.machine.shelf.Supply, n.valueAdvice
 		n.guardRights()

@@ -26,7 +26,7 @@ func TestAMirrorEqualsTheStoreAtEveryRevision(t *testing.T) {
 	seed := testutil.Seed(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	life, err := storetest.NewLife(ctx, s, seed)
+	life, err := storetest.NewWorkload(ctx, s, seed)
 	testutil.Must(t, err)
 	var running sync.WaitGroup
 	begun := make([]int, 12)
@@ -127,7 +127,7 @@ func TestLargeInitialKeysComeOneByOne(t *testing.T) {
 
 func TestWatchFailsIfInitialKeysAreAlwaysCompacted(t *testing.T) {
 	s, r := storetest.New(t)
-	if _, err := storetest.NewLife(t.Context(), s, 0); err != nil {
+	if _, err := storetest.NewWorkload(t.Context(), s, 0); err != nil {
 		t.Fatal(err)
 	}
 	begun := 0

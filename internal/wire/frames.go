@@ -64,8 +64,8 @@ func (f *Frames) NextSize() (int, error) {
 	return int(binary.BigEndian.Uint32(f.buf[f.start:])), nil
 }
 
-// Waits reports whether Next would have to read from the connection, because no whole frame is buffered.
-func (f *Frames) Waits() bool {
+// NeedsRead reports whether Next would have to read from the connection, because no whole frame is buffered.
+func (f *Frames) NeedsRead() bool {
 	n := f.end - f.start
 	return n < lengthBytes || n < lengthBytes+int(binary.BigEndian.Uint32(f.buf[f.start:]))
 }

@@ -23,7 +23,7 @@ func TestFramesMatchTheGoldenBytes(t *testing.T) {
 		{"0000000e01ac02c0843d036b6579626f6479", wire.AppendWrite(nil, 300, time.Second, "key", []byte("body"))},
 		{"0000001102ac0209020100000000000000c8010102", wire.AppendApplied(nil, applied)},
 		{"0000000403037b7d", wire.AppendRefused(nil, 3, []byte("{}"))},
-		{"000000080562656361757365", wire.AppendWords(nil, wire.KindFault, "because")},
+		{"000000080562656361757365", wire.AppendText(nil, wire.KindFault, "because")},
 		{"0000000e0605c0843d8180808080206b6579", wire.AppendRead(nil, read, "key")},
 		{"000000180705c8010e566172793a204163636570740d0a76616c7565", wire.AppendAnswer(nil, answer)},
 	} {

@@ -133,8 +133,8 @@ func ReadRefused(b []byte) (id uint64, problem []byte, err error) {
 	return id, problem, r.Err(ErrFrame)
 }
 
-// AppendWords appends a frame whose content is a sentence: KindLeaving or KindFault.
-func AppendWords(b []byte, kind Kind, text string) []byte {
+// AppendText appends a frame whose content is a sentence: KindLeaving or KindFault.
+func AppendText(b []byte, kind Kind, text string) []byte {
 	start := len(b)
 	return endFrame(append(beginFrame(b, kind), text...), start)
 }

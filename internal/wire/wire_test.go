@@ -39,7 +39,7 @@ func randomFrames(t *rapid.T) (all []byte, frames [][]byte) {
 		case 3:
 			all = wire.AppendRefused(all, id, randomBytes("problem"))
 		case 4:
-			all = wire.AppendWords(all, wire.KindLeaving, rapid.String().Draw(t, "words"))
+			all = wire.AppendText(all, wire.KindLeaving, rapid.String().Draw(t, "words"))
 		}
 		frames = append(frames, all[start:])
 	}
@@ -125,7 +125,7 @@ func reencode(t *rapid.T, kind wire.Kind, content []byte) []byte {
 		}
 		return wire.AppendRefused(nil, id, problem)
 	}
-	return wire.AppendWords(nil, kind, string(content))
+	return wire.AppendText(nil, kind, string(content))
 }
 
 func TestTruncatedFrameIsNotACleanEOF(t *testing.T) {
@@ -179,7 +179,7 @@ func FuzzWire(f *testing.F) {
 	f.Add(wire.AppendWrite(wire.AppendBeat(nil), 7, time.Second, "key", []byte("body")))
 	f.Add(wire.AppendApplied(nil, wire.Applied{ID: 1 << 40, Slot: 9, Position: 2, Result: []byte{1, 2}}))
 	f.Add(wire.AppendRefused(nil, 3, []byte("{}")))
-	f.Add(wire.AppendWords(nil, wire.KindFault, "because"))
+	f.Add(wire.AppendText(nil, wire.KindFault, "because"))
 	f.Add(wire.AppendRead(nil, wire.Read{ID: 5, Timeout: time.Second, Freshness: wire.AfterSession, JSON: true, Seen: 1 << 33}, "key"))
 	f.Add(wire.AppendAnswer(nil, wire.Answer{ID: 5, Status: 200, Head: []byte("Vary: Accept\r\n"), Body: []byte("value")}))
 	f.Add([]byte{0xff, 0xff, 0xff, 0xff, 1})

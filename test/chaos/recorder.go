@@ -22,7 +22,7 @@ import (
 )
 
 // outcome is the result of an operation, as its user saw it.
-type outcome = history.Fate
+type outcome = history.Outcome
 
 const (
 	acknowledged = history.Acknowledged

@@ -108,7 +108,7 @@ func (d *archiveScenario) newKey() (flag string) {
 // makes a moment within --keep-for unrestorable.
 func (d *archiveScenario) bucketHook(w http.ResponseWriter, r *http.Request, serve func(http.ResponseWriter)) {
 	if left := d.requestsLeft.Load(); left == 0 {
-		mockbucket.Away(w, r, serve)
+		mockbucket.Disconnect(w, r, serve)
 	} else if left > 0 {
 		d.requestsLeft.CompareAndSwap(left, left-1)
 	}

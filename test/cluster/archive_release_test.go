@@ -77,7 +77,7 @@ func TestArchiveReportsTheGapAfterAnHourWithoutItsBucket(t *testing.T) {
 			stop := c.startBackupFollower(location)
 			c.putNumbered(0, 1)
 			c.awaitArchive(segmentTime)
-			store.SetFault(mockbucket.Away)
+			store.SetFault(mockbucket.Disconnect)
 			begun := time.Now()
 			for i := 1; i <= 60; i++ {
 				c.putRandomData(6, 1) // each write must succeed at its first try

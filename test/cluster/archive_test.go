@@ -104,7 +104,7 @@ func TestArchiveKeepsHistoriesAndClustersApart(t *testing.T) {
 func TestArchiveHidesNoSingleBackup(t *testing.T) {
 	runWithDriver(t, testcluster.Options{Machines: 1}, func(t *testing.T, c *driver) {
 		store, location := c.newBucket()
-		store.SetFault(mockbucket.Away)
+		store.SetFault(mockbucket.Disconnect)
 		stop := c.startBackupFollower(location)
 		c.awaitCtl("explain", exit.OK, "has no base that its follower knows of: the backup location does not answer")
 		store.SetFault(nil)

@@ -233,7 +233,7 @@ func TestFollowerExitsWithZeroOnlyIfAllIsStored(t *testing.T) {
 
 		stop = c.startBackupFollower(location)
 		c.cluster.Sleep(time.Second)
-		store.SetFault(mockbucket.Away)
+		store.SetFault(mockbucket.Disconnect)
 		c.putNumbered(1, 2)
 		c.cluster.Sleep(25 * time.Second)
 		c.wantOutput("explain", exit.OK, "waiting for the bucket")

@@ -49,7 +49,7 @@ func TestMaximumSizeValuesAreLearned(t *testing.T) {
 				for ; f == history.Refused && ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
 					f, sent, p = c.Send("client1", v, "20s")
 				}
-				if h.Note(v, f, sent); f != history.Acknowledged {
+				if h.Record(v, f, sent); f != history.Acknowledged {
 					t.Errorf("value %d: %+v", i, p)
 				}
 			})

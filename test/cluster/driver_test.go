@@ -43,7 +43,7 @@ func threeMachines(flags ...string) testcluster.Options {
 
 // runWithDriver is testcluster.Run with a driver. With TLS, the test works as a user who is not root.
 func runWithDriver(t *testing.T, o testcluster.Options, test func(*testing.T, *driver)) {
-	if o = o.Drawn(t); !o.TLS { // synctest bubbles cannot share the process's password-hashing semaphore
+	if o = o.ResolveTLS(t); !o.TLS { // synctest bubbles cannot share the process's password-hashing semaphore
 		t.Parallel()
 	}
 	testcluster.Run(t, o, func(t *testing.T, cluster *testcluster.Cluster) {

@@ -52,8 +52,8 @@ func appendValue(session paxos.SessionID, admitted paxos.Slot, text string) paxo
 func (s *manualProposer) runRound(quorum []paxos.NodeID, slot paxos.Slot, preferred paxos.Value) (chosen paxos.Value) {
 	var refusal []byte
 	err := harness.Until(s.t.Context(), harness.Patience, "a round by hand succeeds", func() bool {
-		promise, _ := s.Look()
-		b, best := harness.Above(promise), paxos.Entry{Value: preferred}
+		promise, _ := s.Survey()
+		b, best := harness.BallotAbove(promise), paxos.Entry{Value: preferred}
 		for _, id := range quorum {
 			m, ok := harness.Ask[paxos.Promise](s.Student, id, paxos.Prepare{Ballot: b, First: slot})
 			if !ok {
@@ -66,7 +66,7 @@ func (s *manualProposer) runRound(quorum []paxos.NodeID, slot paxos.Slot, prefer
 		chosen = best.Value
 		return !slices.ContainsFunc(quorum, func(id paxos.NodeID) bool {
 			var status int
-			status, refusal = s.Tell(id, harness.Proposal(b, slot, chosen), false)
+			status, refusal = s.Post(id, harness.Proposal(b, slot, chosen), false)
 			return status != http.StatusOK
 		})
 	})
@@ -81,7 +81,7 @@ func (s *manualProposer) runRound(quorum []paxos.NodeID, slot paxos.Slot, prefer
 func (s *manualProposer) wantRefusal(rule string, to paxos.NodeID, message func() paxos.Message) {
 	s.t.Helper()
 	s.Await(harness.Patience, "a refusal with the rule "+rule, func() bool {
-		status, body := s.Tell(to, message(), false)
+		status, body := s.Post(to, message(), false)
 		if status/100 == 2 {
 			s.t.Fatalf("%s does not refuse what breaks the rule %s: %d %s", to, rule, status, body)
 		}
@@ -108,15 +108,15 @@ func TestHandMessagesThatBreakARuleAreRefused(t *testing.T) {
 			})
 		}
 		s.wantRefusal("value-rule", late, func() paxos.Message {
-			promise, _ := s.Look()
+			promise, _ := s.Survey()
 			for _, id := range s.Acceptors {
-				s.Tell(id, paxos.Prepare{Ballot: harness.Above(promise), First: chosen}, false)
+				s.Post(id, paxos.Prepare{Ballot: harness.BallotAbove(promise), First: chosen}, false)
 			}
-			return harness.Proposal(harness.Above(promise), chosen, noOp)
+			return harness.Proposal(harness.BallotAbove(promise), chosen, noOp)
 		})
 		s.Write()
 		s.wantRefusal("own-ballot", late, func() paxos.Message {
-			promise, unused := s.Look()
+			promise, unused := s.Survey()
 			return harness.Proposal(promise, unused, noOp)
 		})
 		s.wantRefusal("true-vote", s.IDs(paxos.LearnerRole)[0], func() paxos.Message {
@@ -129,7 +129,7 @@ func TestHandMessagesThatBreakARuleAreRefused(t *testing.T) {
 		var slot paxos.Slot
 		var blue paxos.Value
 		s.Await(harness.Patience, "blue is chosen", func() bool {
-			_, slot = s.Look()
+			_, slot = s.Survey()
 			blue = appendValue(7, slot, "blue")
 			return s.runRound(s.Acceptors[:2], slot, blue).Digest() == blue.Digest()
 		})
@@ -144,7 +144,7 @@ func TestHandMessagesThatBreakARuleAreRefused(t *testing.T) {
 // able to adopt them.
 func TestHandMessagesAdoptEverySlotOfALog(t *testing.T) {
 	runManualProposer(t, 1, func(t *testing.T, s *manualProposer) {
-		_, unused := s.Look()
+		_, unused := s.Survey()
 		ofLearner := func(c paxos.Command) bool { return c.Session == 0 }
 		var adopted []paxos.Command
 		for slot := paxos.Slot(1); slot < unused; slot++ {
@@ -181,7 +181,7 @@ func TestHandMessagesAtRandomLoseNoWrite(t *testing.T) {
 			}
 			s.sendRandomMessages()
 		}
-		_, unused := s.Look()
+		_, unused := s.Survey()
 		s.runRound(s.Acceptors[:2], unused, paxos.Value{})
 		t.Logf("%d writes; answers: %v", len(s.Written), s.Answers)
 	})
@@ -193,11 +193,11 @@ func pick[T any](rng *rand.Rand, from ...T) T { return from[rng.IntN(len(from))]
 // it.
 func (s *manualProposer) sendRandomMessages() {
 	d := s.rng
-	promise, unused := s.Look()
-	next, huge := promise, harness.Above(promise)
+	promise, unused := s.Survey()
+	next, huge := promise, harness.BallotAbove(promise)
 	next.Number, huge.Number = promise.Number+1, promise.Number+pick[paxos.Number](d, 1000, 1<<32, 1<<63)
-	higher := harness.Above(promise)
-	b := pick(d, higher, higher, higher, higher, promise, next, huge, harness.Above(paxos.Ballot{}))
+	higher := harness.BallotAbove(promise)
+	b := pick(d, higher, higher, higher, higher, promise, next, huge, harness.BallotAbove(paxos.Ballot{}))
 	slot := pick(d, unused, unused, unused+3, unused-1, unused-1, 1+paxos.Slot(d.Uint64N(uint64(max(unused, 1)))),
 		unused+1<<19)
 	values := []paxos.Value{{}, {}, appendValue(paxos.SessionID(1+d.Uint32N(1000)), unused, "red"),
@@ -223,7 +223,7 @@ func (s *manualProposer) sendRandomMessages() {
 			to, m = pick(d, s.IDs(paxos.LearnerRole)...), paxos.Learn{Store: voter.Store, Life: voter.Life,
 				Votes: []paxos.Vote{{Slot: slot, Ballot: b, Digest: value.Digest(), Value: &value}}}
 		}
-		sending.Go(func() { s.Tell(to, m, binary) })
+		sending.Go(func() { s.Post(to, m, binary) })
 	}
 }
 

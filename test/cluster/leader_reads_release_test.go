@@ -20,7 +20,7 @@ func TestReadsWithTheLeaderKilled(t *testing.T) {
 // never stale.
 func TestReadsWithoutAnyProposer(t *testing.T) {
 	runWithDriver(t, tenNodes(), func(t *testing.T, c *driver) {
-		r := c.StartLadders(4, 2)
+		r := c.StartReadChecker(4, 2)
 		r.During(time.Second, "before")
 		c.cluster.Isolate(c.cluster.With(paxos.ProposerRole)...)
 		got := r.During(3*time.Second, "all proposers cut off")

@@ -12,7 +12,7 @@ import (
 // With a quorum of acceptors gone, a learner cannot know what was acknowledged.
 func TestReadsWithoutAQuorum(t *testing.T) {
 	runWithDriver(t, tenNodes(), func(t *testing.T, c *driver) {
-		r := c.StartLadders(4, 2)
+		r := c.StartReadChecker(4, 2)
 		r.During(time.Second, "before")
 		c.cluster.Isolate(c.hosts("acceptor1", "acceptor2")...)
 		// The answer to an earlier query may still be in flight.

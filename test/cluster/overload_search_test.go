@@ -139,7 +139,7 @@ func (r *overloadRun) drawCallers(healthy []*testcluster.Host) []greedy.Group {
 	bulk.Callers = burstBytes >> r.rng.IntN(2) / bulk.ValueBytes
 	groups := []greedy.Group{bulk}
 	for _, api := range greedy.APIs {
-		g := greedy.Draw(r.rng, r.Hosts[r.rng.IntN(r.Machines)].Target(), api, 4)
+		g := greedy.RandomGroup(r.rng, r.Hosts[r.rng.IntN(r.Machines)].Target(), api, 4)
 		g.Calls, g.Pause = 2, time.Duration(r.rng.IntN(5))*time.Second
 		g.Stalls = g.Stalls || g.Call == greedy.Watch // a watcher that did not stall would read every write
 		groups = append(groups, g)

@@ -84,7 +84,7 @@ func (p crashPoint) describe() string {
 func crashAndDescribe(disk *memfs.Disk, choices []int) (after *memfs.Disk, description []string, err error) {
 	after = disk.Clone()
 	asked, short := 0, map[string]bool{}
-	after.CrashAt(func(x memfs.Doubt) int {
+	after.CrashAt(func(x memfs.UnsyncedChange) int {
 		c := fixedChoices(choices)(asked, x.N)
 		if asked++; c < 0 || c >= x.N {
 			err = fmt.Errorf("thing %d that was not durable (%s) has the versions 0 to %d, and not %d", asked,
@@ -93,9 +93,9 @@ func crashAndDescribe(disk *memfs.Disk, choices []int) (after *memfs.Disk, descr
 		}
 		line := fmt.Sprintf("    %s: %s", describeChange(x), describeOutcome(x, c))
 		switch {
-		case x.Kind == memfs.GrowthDoubt:
+		case x.Kind == memfs.GrowthChange:
 			short[x.Name] = c == 0
-		case c > 0 && x.Kind == memfs.SectorDoubt && short[x.Name]:
+		case c > 0 && x.Kind == memfs.SectorChange && short[x.Name]:
 			line += ", as far as the file reaches"
 		}
 		description = append(description, line)
@@ -113,12 +113,12 @@ func crashAndDescribe(disk *memfs.Disk, choices []int) (after *memfs.Disk, descr
 }
 
 // describeChange describes an unsynced change in words.
-func describeChange(x memfs.Doubt) string {
+func describeChange(x memfs.UnsyncedChange) string {
 	name, from := path.Join(x.Dir, x.Name), path.Join(x.Dir, x.From)
 	switch {
-	case x.Kind == memfs.SectorDoubt:
+	case x.Kind == memfs.SectorChange:
 		return fmt.Sprintf("%s, sector %d", name, x.At)
-	case x.Kind == memfs.GrowthDoubt:
+	case x.Kind == memfs.GrowthChange:
 		return fmt.Sprintf("%s, growth to %d bytes", name, x.At)
 	case x.From == "":
 		return name + " created"
@@ -128,9 +128,9 @@ func describeChange(x memfs.Doubt) string {
 	return fmt.Sprintf("%s renamed to %s", from, name)
 }
 
-func describeOutcome(x memfs.Doubt, c int) string {
+func describeOutcome(x memfs.UnsyncedChange, c int) string {
 	switch {
-	case c == 0 && x.Kind == memfs.SectorDoubt:
+	case c == 0 && x.Kind == memfs.SectorChange:
 		return "as it was before"
 	case c == 0:
 		return "lost"

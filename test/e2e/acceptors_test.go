@@ -56,7 +56,7 @@ func (w *testEnv) awaitVoting(id paxos.NodeID) {
 // refusal.
 func (w *testEnv) sendOnce(id paxos.NodeID) (int, client.Problem) {
 	w.t.Helper()
-	value := w.history.Value()
+	value := w.history.NextValue()
 	status, text := postJSON(id, "/send", fmt.Sprintf(`{"value":%q}`, value))
 	var sent client.Sent
 	var problem client.Problem
@@ -71,7 +71,7 @@ func (w *testEnv) sendOnce(id paxos.NodeID) (int, client.Problem) {
 	case http.StatusGatewayTimeout:
 		w.must(json.Unmarshal([]byte(text), &problem))
 	}
-	w.history.Note(value, outcome, sent)
+	w.history.Record(value, outcome, sent)
 	return status, problem
 }
 

@@ -35,7 +35,7 @@ type load struct {
 type write struct {
 	value      string
 	begun, end time.Time
-	outcome    history.Fate
+	outcome    history.Outcome
 	err        error
 }
 
@@ -69,7 +69,7 @@ func (w *testEnv) startWriters(writers int) *load {
 func (l *load) sendOne() {
 	ctx, cancel := context.WithTimeout(context.Background(), writeLimit)
 	defer cancel()
-	value, begun := l.w.history.Value(), time.Now()
+	value, begun := l.w.history.NextValue(), time.Now()
 	sent, err := l.w.client.Send(ctx, value, client.Key(value))
 	outcome := history.Unknown
 	switch {
@@ -80,7 +80,7 @@ func (l *load) sendOne() {
 	case !errors.Is(err, client.ErrUnknown):
 		l.reportOnce.Do(func() { l.w.t.Errorf("send %q: neither done, nor refused, nor unknown: %v", value, err) })
 	}
-	l.w.history.Note(value, outcome, sent)
+	l.w.history.Record(value, outcome, sent)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.writes = append(l.writes, write{value, begun, time.Now(), outcome, err})

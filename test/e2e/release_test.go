@@ -28,7 +28,7 @@ func drillLastRelease(w *testEnv) {
 	for _, id := range nodesOf(paxos.ClientRole) {
 		services = append(services, strings.TrimPrefix(nodeURL(id), "http://"))
 	}
-	l := release.Use(w.t, old, now, 100*time.Millisecond, services)
+	l := release.StartLoad(w.t, old, now, 100*time.Millisecond, services)
 	for _, step := range []struct {
 		what string
 		args []string

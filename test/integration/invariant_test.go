@@ -67,10 +67,10 @@ func TestLearnerKeepsItsStateAfterABrokenInvariant(t *testing.T) {
 		student, learners := c.NewStudent(), c.IDs(paxos.LearnerRole)
 		student.CheckAll(c.audit)
 		c.Await(harness.Patience, "the learners see a second value in slot 1", func() bool {
-			if promise, _ := student.Look(); promise.Proposer != "me" { // at first, or if a leader overtook us
+			if promise, _ := student.Survey(); promise.Proposer != "me" { // at first, or if a leader overtook us
 				for _, id := range student.Acceptors {
 					c.sendOnStream(student.Envelope(id,
-						harness.Proposal(harness.Above(promise), 1, paxos.Value{Time: 1})))
+						harness.Proposal(harness.BallotAbove(promise), 1, paxos.Value{Time: 1})))
 				}
 			}
 			return c.learnersStoppedWith(learners, "two different values are chosen in slot 1")

@@ -49,12 +49,12 @@ func (c *cluster) proposeDirectly(h *history.History, id paxos.NodeID, n int) *s
 	var wg sync.WaitGroup
 	var begun sync.WaitGroup
 	for range n {
-		v := h.Value()
+		v := h.NextValue()
 		begun.Add(1)
 		wg.Go(func() {
 			begun.Done()
 			f, sent := c.propose(id, v)
-			h.Note(v, f, sent)
+			h.Record(v, f, sent)
 		})
 	}
 	begun.Wait()
@@ -62,7 +62,7 @@ func (c *cluster) proposeDirectly(h *history.History, id paxos.NodeID, n int) *s
 }
 
 // propose posts a value directly to a proposer.
-func (c *cluster) propose(id paxos.NodeID, value string) (history.Fate, client.Sent) {
+func (c *cluster) propose(id paxos.NodeID, value string) (history.Outcome, client.Sent) {
 	status, body, err := c.Post(id, "/propose", map[string]string{"value": value})
 	var answer struct{ Placed []paxos.Placed }
 	switch {

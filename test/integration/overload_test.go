@@ -213,7 +213,7 @@ func testRandomLoads(t *testing.T, memory, rounds int, roundTime time.Duration) 
 			if rng.IntN(4) == 0 {
 				target = c.hosts[rng.IntN(len(c.hosts))]
 			}
-			g := greedy.Draw(rng, target.Target, api, 200)
+			g := greedy.RandomGroup(rng, target.Target, api, 200)
 			g.Shared, g.Pause = rng.IntN(2) == 0, time.Duration(rng.IntN(500))*time.Millisecond
 			groups = append(groups, g)
 		}

@@ -45,7 +45,7 @@ func TestArchiveFollowsAnUpgrade(t *testing.T) {
 	defer func() { kill() }()
 	m.Await(stepTimeout, "the archive has a base", func() bool { return len(spansIn(t, dir)) > 0 })
 	checkKeepCountsOldBackups(t, old, now, services[0])
-	load := Use(t, old, now, 100*time.Millisecond, services)
+	load := StartLoad(t, old, now, 100*time.Millisecond, services)
 	for i, id := range m.processes() {
 		if m.replace(id, now); i%3 == 2 {
 			kill()

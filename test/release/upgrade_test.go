@@ -46,7 +46,7 @@ func (m *mixedCluster) rollUnderLoad(programs ...Programs) {
 	m.t.Helper()
 	m.enableUsers()
 	pause := testutil.Size(50*time.Millisecond, 10*time.Millisecond)
-	load := Use(m.t, lastRelease(m.t), todaysPrograms(m.t), pause, m.services(), "ROOT_PASSWORD="+rootPassword)
+	load := StartLoad(m.t, lastRelease(m.t), todaysPrograms(m.t), pause, m.services(), "ROOT_PASSWORD="+rootPassword)
 	for _, p := range programs {
 		for _, process := range m.processes() {
 			for _, id := range local.NodesOf(process) {

@@ -27,10 +27,10 @@ type userProcess struct {
 	output bytes.Buffer
 }
 
-// Use starts the program testdata/users, as built by the last release and by today's tree, and lets it run until End.
+// StartLoad starts the program testdata/users, as built by the last release and by today's tree, and lets it run until End.
 // Each client service is the first endpoint of one copy of each build. pause is the time between two rounds of
 // requests. env has further environment variables.
-func Use(t testing.TB, old, now Programs, pause time.Duration, services []string, env ...string) *Load {
+func StartLoad(t testing.TB, old, now Programs, pause time.Duration, services []string, env ...string) *Load {
 	t.Helper()
 	l := &Load{t: t}
 	for _, user := range []struct{ of, program string }{{"release", old.Users}, {"tree", now.Users}} {

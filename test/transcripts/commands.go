@@ -15,10 +15,10 @@ import (
 
 // commands maps the first word of a script's line to the function that executes the rest. README.md describes the
 // commands.
-var commands map[string]func(*Stage, string) error
+var commands map[string]func(*Runner, string) error
 
 func init() {
-	commands = map[string]func(*Stage, string) error{
+	commands = map[string]func(*Runner, string) error{
 		"cast": cmdCast, "pages": cmdPages, "window": cmdWindow, "leave": cmdLeaveOut, "tell": cmdTell,
 		"initialise": cmdInitialise, "init": cmdInit, "begin": cmdBegin, "gossip": cmdGossip, "send": cmdSend,
 		"deliver": cmdDeliver, "wait": cmdWait, "cut": cmdCut, "heal": cmdHeal, "hold": cmdHold, "release": cmdRelease,
@@ -29,8 +29,8 @@ func init() {
 	}
 }
 
-// Direct executes one line of a script.
-func (s *Stage) Direct(command string) error {
+// Execute executes one line of a script.
+func (s *Runner) Execute(command string) error {
 	word, args, _ := strings.Cut(command, " ")
 	if word == "quietly" {
 		s.silent = true
@@ -45,7 +45,7 @@ func (s *Stage) Direct(command string) error {
 }
 
 // cmdCast creates the nodes: "cast 3 acceptors, 1 proposer, 2 learners, 1 client".
-func cmdCast(s *Stage, args string) error {
+func cmdCast(s *Runner, args string) error {
 	if len(s.nodes) > 0 {
 		return errors.New("the cast is on the stage already")
 	}
@@ -58,18 +58,18 @@ func cmdCast(s *Stage, args string) error {
 		}
 		count[strings.TrimSuffix(role, "s")] = n
 	}
-	s.Cast(count["acceptor"], count["proposer"], count["learner"], count["client"])
+	s.AddNodes(count["acceptor"], count["proposer"], count["learner"], count["client"])
 	return nil
 }
 
 // cmdPages sets the size of a page: "pages of 100 bytes". It must come before "cast".
-func cmdPages(s *Stage, args string) (err error) {
+func cmdPages(s *Runner, args string) (err error) {
 	s.sizes.page, err = parseNumber(strings.TrimSuffix(strings.TrimPrefix(args, "of "), " bytes"))
 	return err
 }
 
 // cmdWindow sets the leader's window: "window of 2 slots". It must come before "cast".
-func cmdWindow(s *Stage, args string) (err error) {
+func cmdWindow(s *Runner, args string) (err error) {
 	s.sizes.window, err = parseNumber(strings.TrimSuffix(strings.TrimPrefix(args, "of "), " slots"))
 	return err
 }
@@ -83,13 +83,13 @@ func parseNumber(text string) (int, error) {
 }
 
 // cmdLeaveOut hides kinds of messages from the output: "leave out heartbeats, surveys". "tell" shows them again.
-func cmdLeaveOut(s *Stage, args string) error {
+func cmdLeaveOut(s *Runner, args string) error {
 	return s.setHidden(strings.TrimPrefix(args, "out "), true)
 }
 
-func cmdTell(s *Stage, args string) error { return s.setHidden(args, false) }
+func cmdTell(s *Runner, args string) error { return s.setHidden(args, false) }
 
-func (s *Stage) setHidden(list string, hidden bool) error {
+func (s *Runner) setHidden(list string, hidden bool) error {
 	for group := range strings.SplitSeq(list, ",") {
 		group = strings.TrimSpace(group)
 		for _, kind := range append(messageGroups[group], group) {
@@ -100,7 +100,7 @@ func (s *Stage) setHidden(list string, hidden bool) error {
 }
 
 // cmdInitialise forms the cluster with real messages, which are not printed, and waits until every node knows it.
-func cmdInitialise(s *Stage, args string) error {
+func cmdInitialise(s *Runner, args string) error {
 	s.silent = true
 	defer func() { s.silent, s.printedTick = false, s.tick }()
 	if err := cmdInit(s, string(s.config.Acceptors[0])); err != nil {
@@ -122,7 +122,7 @@ func (a *node) isNew() bool {
 	return a.role.Header().Cluster.IsZero() || ok && c.Status().Applied == 0
 }
 
-func (s *Stage) allIDs() []paxos.NodeID {
+func (s *Runner) allIDs() []paxos.NodeID {
 	var list []paxos.NodeID
 	for _, a := range s.nodes {
 		list = append(list, a.id)
@@ -131,7 +131,7 @@ func (s *Stage) allIDs() []paxos.NodeID {
 }
 
 // fromUser queues a message from the user.
-func (s *Stage) fromUser(to string, m paxos.Message) error {
+func (s *Runner) fromUser(to string, m paxos.Message) error {
 	a := s.findNode(paxos.NodeID(to))
 	if a == nil {
 		return fmt.Errorf("there is no %q on the stage", to)
@@ -142,10 +142,10 @@ func (s *Stage) fromUser(to string, m paxos.Message) error {
 }
 
 // cmdInit makes the user ask the named acceptor to initialise a cluster.
-func cmdInit(s *Stage, args string) error { return s.fromUser(args, paxos.Init{}) }
+func cmdInit(s *Runner, args string) error { return s.fromUser(args, paxos.Init{}) }
 
 // cmdBegin forms a cluster that continues from a restored state: "begin acceptor1 at slot 500".
-func cmdBegin(s *Stage, args string) error {
+func cmdBegin(s *Runner, args string) error {
 	var to string
 	m := paxos.Begin{NewCluster: paxos.ClusterID{15: byte(s.nextID())}, NewConfig: s.config, Time: 60_000}
 	if _, err := fmt.Sscanf(args, "%s at slot %d", &to, &m.First); err != nil {
@@ -155,13 +155,13 @@ func cmdBegin(s *Stage, args string) error {
 }
 
 // cmdGossip tells learners and client services who leads: "gossip proposer1".
-func cmdGossip(s *Stage, args string) error {
+func cmdGossip(s *Runner, args string) error {
 	s.Gossip(paxos.NodeID(args))
 	return nil
 }
 
 // cmdSend submits a value: `send client1 "a"`, optionally followed by `key "k"` and `patience 30`, a timeout in ticks.
-func cmdSend(s *Stage, args string) error {
+func cmdSend(s *Runner, args string) error {
 	to, args, _ := strings.Cut(args, " ")
 	quoted, err := strconv.QuotedPrefix(args)
 	if err != nil {
@@ -186,7 +186,7 @@ func cmdSend(s *Stage, args string) error {
 }
 
 // recordAnswer records a user's answer, for "expect answer".
-func (s *Stage) recordAnswer(e paxos.Envelope) {
+func (s *Runner) recordAnswer(e paxos.Envelope) {
 	m, ok := e.Message.(paxos.Settled)
 	if !ok {
 		return
@@ -197,7 +197,7 @@ func (s *Stage) recordAnswer(e paxos.Envelope) {
 }
 
 // cmdDeliver delivers all messages, or those between the given nodes.
-func cmdDeliver(s *Stage, args string) error {
+func cmdDeliver(s *Runner, args string) error {
 	f, err := s.parseFilter(args)
 	if err == nil {
 		s.Deliver(f)
@@ -210,7 +210,7 @@ const maxWaitTicks = 3000
 
 // cmdWait lets ticks pass: "wait 10" or "wait until proposer1 leads". With "only NODES" at the end, only these nodes
 // tick.
-func cmdWait(s *Stage, args string) error {
+func cmdWait(s *Runner, args string) error {
 	args, set, hasOnly := strings.Cut(args, " only ")
 	ids := s.allIDs()
 	if hasOnly {
@@ -247,7 +247,7 @@ func cmdWait(s *Stage, args string) error {
 
 // evalCondition evaluates a condition of "wait until": "proposer1 leads", "somebody leads", "nobody leads", "proposer1
 // prepares", "learner1 applied slot 3", "client1 is answered", or "learner1 knows configuration 1, complete".
-func (s *Stage) evalCondition(condition string) (bool, error) {
+func (s *Runner) evalCondition(condition string) (bool, error) {
 	who, what, _ := strings.Cut(condition, " ")
 	switch {
 	case condition == "somebody leads":
@@ -280,7 +280,7 @@ func (s *Stage) evalCondition(condition string) (bool, error) {
 	return false, fmt.Errorf("%q cannot be waited for", condition)
 }
 
-func (s *Stage) leaders() []paxos.NodeID {
+func (s *Runner) leaders() []paxos.NodeID {
 	var list []paxos.NodeID
 	for _, a := range s.nodes {
 		if p, ok := a.role.(*proposer.Proposer); ok && p.Status().Leading {

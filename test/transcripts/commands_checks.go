@@ -17,7 +17,7 @@ import (
 )
 
 // cmdShow prints the state of nodes.
-func cmdShow(s *Stage, args string) error {
+func cmdShow(s *Runner, args string) error {
 	return s.forEachNode(args, func(a *node) error {
 		s.print(fmt.Sprintf("%-*s%s", leftColumnWidth, a.id, s.stateText(a)))
 		if a.kind == paxos.AcceptorRole {
@@ -32,7 +32,7 @@ func cmdShow(s *Stage, args string) error {
 	})
 }
 
-func (s *Stage) stateText(a *node) string {
+func (s *Runner) stateText(a *node) string {
 	switch role := a.role.(type) {
 	case *proposer.Proposer:
 		st := role.Status()
@@ -74,7 +74,7 @@ func (a *node) pending() int {
 }
 
 // cmdLog prints what learners have applied, slot by slot, and the resulting values.
-func cmdLog(s *Stage, args string) error {
+func cmdLog(s *Runner, args string) error {
 	return s.forEachNode(args, func(a *node) error {
 		for _, e := range a.log() {
 			s.print(fmt.Sprintf("%-*sslot %d: %s", leftColumnWidth, a.id, e.Slot, ValueText(e.Value)))
@@ -108,7 +108,7 @@ func (a *node) logTexts() []string {
 // expectation. The forms are `leader: proposer1`, `log learners: "a", no-op`, `values learner1: "a"`, `answer client1
 // command 1: applied in slot 1`, `standing acceptor1: member`, and `slot 4: "a"` or `slot 4: open` for what all disks
 // together have chosen.
-func cmdExpect(s *Stage, args string) error {
+func cmdExpect(s *Runner, args string) error {
 	about, want, ok := strings.Cut(args, ":")
 	if !ok {
 		return fmt.Errorf("%q: a colon is needed", args)

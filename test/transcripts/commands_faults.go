@@ -12,7 +12,7 @@ import (
 
 // parseSet parses a list of nodes, such as "proposer1, acceptors". The word "rest" means every node that is not in
 // except.
-func (s *Stage) parseSet(text string, except []paxos.NodeID) ([]paxos.NodeID, error) {
+func (s *Runner) parseSet(text string, except []paxos.NodeID) ([]paxos.NodeID, error) {
 	var list []paxos.NodeID
 	for _, word := range strings.FieldsFunc(text, func(r rune) bool { return r == ',' || r == ' ' }) {
 		id := paxos.NodeID(word)
@@ -36,7 +36,7 @@ func (s *Stage) parseSet(text string, except []paxos.NodeID) ([]paxos.NodeID, er
 
 // parseFilter parses "a, b → c" or "a | b" (both directions), optionally followed by a colon and kinds of message. ""
 // matches every message.
-func (s *Stage) parseFilter(text string) (f filter, err error) {
+func (s *Runner) parseFilter(text string) (f filter, err error) {
 	text, kinds, _ := strings.Cut(text, ":")
 	f.kinds = strings.FieldsFunc(kinds, func(r rune) bool { return r == ',' || r == ' ' })
 	if strings.TrimSpace(text) == "" {
@@ -60,7 +60,7 @@ func (s *Stage) parseFilter(text string) (f filter, err error) {
 	return f, nil
 }
 
-func cmdCut(s *Stage, args string) error {
+func cmdCut(s *Runner, args string) error {
 	f, err := s.parseFilter(args)
 	for _, l := range f.links() {
 		s.cuts[l] = true
@@ -69,7 +69,7 @@ func cmdCut(s *Stage, args string) error {
 }
 
 // cmdHeal repairs the given links, or all.
-func cmdHeal(s *Stage, args string) error {
+func cmdHeal(s *Runner, args string) error {
 	f, err := s.parseFilter(args)
 	if args == "" {
 		clear(s.cuts)
@@ -81,7 +81,7 @@ func cmdHeal(s *Stage, args string) error {
 }
 
 // cmdHold delays the messages that match a filter, until "release".
-func cmdHold(s *Stage, args string) error {
+func cmdHold(s *Runner, args string) error {
 	f, err := s.parseFilter(args)
 	f.text = args
 	s.holds = append(s.holds, f)
@@ -89,7 +89,7 @@ func cmdHold(s *Stage, args string) error {
 }
 
 // cmdRelease ends the hold that has the same filter text, or all holds. Their messages can be delivered again.
-func cmdRelease(s *Stage, args string) error {
+func cmdRelease(s *Runner, args string) error {
 	before := len(s.holds)
 	s.holds = slices.DeleteFunc(s.holds, func(f filter) bool { return args == "" || f.text == args })
 	if len(s.holds) == before {
@@ -101,7 +101,7 @@ func cmdRelease(s *Stage, args string) error {
 	return nil
 }
 
-func cmdDrop(s *Stage, args string) error {
+func cmdDrop(s *Runner, args string) error {
 	f, err := s.parseFilter(args)
 	if err == nil {
 		s.Drop(f)
@@ -109,7 +109,7 @@ func cmdDrop(s *Stage, args string) error {
 	return err
 }
 
-func cmdRepeat(s *Stage, args string) error {
+func cmdRepeat(s *Runner, args string) error {
 	f, err := s.parseFilter(args)
 	if err == nil && !s.Repeat(f) {
 		err = errors.New("no such message was delivered before")
@@ -119,7 +119,7 @@ func cmdRepeat(s *Stage, args string) error {
 
 // cmdCrash handles "crash a", which crashes a now, and "crash a before it writes" or "crash a after it writes", which
 // crash it at its next disk write, before it sends anything.
-func cmdCrash(s *Stage, args string) error {
+func cmdCrash(s *Runner, args string) error {
 	set, when := args, ""
 	for _, w := range []string{"before", "after"} {
 		if left, ok := strings.CutSuffix(args, " "+w+" it writes"); ok {
@@ -139,7 +139,7 @@ func cmdCrash(s *Stage, args string) error {
 	})
 }
 
-func cmdRestart(s *Stage, args string) error {
+func cmdRestart(s *Runner, args string) error {
 	return s.forEachNode(args, func(a *node) error {
 		if a.role != nil {
 			return fmt.Errorf("%s is up already", a.id)
@@ -151,7 +151,7 @@ func cmdRestart(s *Stage, args string) error {
 
 // cmdKnock handles "knock at proposer1: acceptor1, client1". The listed nodes learn that proposer1 is down, as from a
 // refused connection.
-func cmdKnock(s *Stage, args string) error {
+func cmdKnock(s *Runner, args string) error {
 	name, set, ok := strings.Cut(strings.TrimPrefix(args, "at "), ": ")
 	target := s.findNode(paxos.NodeID(name))
 	if !ok || target == nil {
@@ -171,7 +171,7 @@ func cmdKnock(s *Stage, args string) error {
 }
 
 // cmdWipe empties the disk of a node that is down.
-func cmdWipe(s *Stage, args string) error {
+func cmdWipe(s *Runner, args string) error {
 	return s.forEachNode(args, func(a *node) error {
 		if a.role != nil || a.kind != paxos.AcceptorRole {
 			return fmt.Errorf("%s: an acceptor that is down is needed", a.id)
@@ -182,7 +182,7 @@ func cmdWipe(s *Stage, args string) error {
 }
 
 // cmdSave keeps a copy of an acceptor's disk.
-func cmdSave(s *Stage, args string) error {
+func cmdSave(s *Runner, args string) error {
 	return s.forEachNode(args, func(a *node) error {
 		if a.kind != paxos.AcceptorRole {
 			return fmt.Errorf("%s: an acceptor is needed", a.id)
@@ -193,7 +193,7 @@ func cmdSave(s *Stage, args string) error {
 }
 
 // cmdPutBack handles "put back acceptor1": it replaces the disk with its saved copy.
-func cmdPutBack(s *Stage, args string) error {
+func cmdPutBack(s *Runner, args string) error {
 	return s.forEachNode(strings.TrimPrefix(args, "back "), func(a *node) error {
 		if a.role != nil || a.saved == nil {
 			return fmt.Errorf("%s: an acceptor that is down, and whose disk was saved, is needed", a.id)
@@ -223,7 +223,7 @@ func promiseOn(disk []paxos.Record) (b paxos.Ballot) {
 
 // cmdTruncate handles "truncate acceptor1 below 4". It writes the record of a truncation to the disk of an acceptor
 // that is down.
-func cmdTruncate(s *Stage, args string) error {
+func cmdTruncate(s *Runner, args string) error {
 	set, below, _ := strings.Cut(args, " below ")
 	floor, err := parseNumber(below)
 	if err != nil {
@@ -245,7 +245,7 @@ func cmdTruncate(s *Stage, args string) error {
 }
 
 // cmdStop makes a leader hand over: "stop proposer1, then proposer2".
-func cmdStop(s *Stage, args string) error {
+func cmdStop(s *Runner, args string) error {
 	who, successor, _ := strings.Cut(args, ", then ")
 	return s.forEachNode(who, func(a *node) error {
 		p, ok := a.role.(*proposer.Proposer)
@@ -257,7 +257,7 @@ func cmdStop(s *Stage, args string) error {
 	})
 }
 
-func (s *Stage) forEachNode(set string, do func(*node) error) error {
+func (s *Runner) forEachNode(set string, do func(*node) error) error {
 	ids, err := s.parseSet(set, nil)
 	if err != nil {
 		return err

@@ -55,7 +55,7 @@ const maxDeliveryRounds = 1000
 
 // Deliver delivers the messages that f selects until none is left. All messages for a node reach it in one turn, as in
 // the real loop.
-func (s *Stage) Deliver(f filter) {
+func (s *Runner) Deliver(f filter) {
 	for range maxDeliveryRounds {
 		inboxes, order := map[paxos.NodeID][]*pendingMessage{}, []paxos.NodeID{}
 		var remaining []*pendingMessage
@@ -84,7 +84,7 @@ func (s *Stage) Deliver(f filter) {
 	s.addViolation("the nodes do not stop talking")
 }
 
-func (s *Stage) arrive(id paxos.NodeID, inbox []*pendingMessage) {
+func (s *Runner) arrive(id paxos.NodeID, inbox []*pendingMessage) {
 	a := s.findNode(id)
 	switch {
 	case id == user:
@@ -105,11 +105,11 @@ func (s *Stage) arrive(id paxos.NodeID, inbox []*pendingMessage) {
 	}
 }
 
-func (s *Stage) matchesHold(l *pendingMessage) bool {
+func (s *Runner) matchesHold(l *pendingMessage) bool {
 	return slices.ContainsFunc(s.holds, func(f filter) bool { return f.matches(l.Envelope) })
 }
 
-func (s *Stage) isHeld(l *pendingMessage) bool {
+func (s *Runner) isHeld(l *pendingMessage) bool {
 	if !s.matchesHold(l) {
 		return false
 	}
@@ -122,7 +122,7 @@ func (s *Stage) isHeld(l *pendingMessage) bool {
 
 // roundTrip encodes and decodes an envelope, as a real connection does, so that two nodes never share memory. Local
 // messages have no encoding, and are returned unchanged.
-func (s *Stage) roundTrip(e paxos.Envelope) paxos.Envelope {
+func (s *Runner) roundTrip(e paxos.Envelope) paxos.Envelope {
 	if e.Message.Kind() == paxos.KindLocal {
 		return e
 	}
@@ -134,7 +134,7 @@ func (s *Stage) roundTrip(e paxos.Envelope) paxos.Envelope {
 }
 
 // Drop discards the messages in transit that f selects.
-func (s *Stage) Drop(f filter) {
+func (s *Runner) Drop(f filter) {
 	s.inTransit = slices.DeleteFunc(s.inTransit, func(l *pendingMessage) bool {
 		if !f.matches(l.Envelope) {
 			return false
@@ -145,7 +145,7 @@ func (s *Stage) Drop(f filter) {
 }
 
 // Repeat duplicates the last delivered message that f selects, and reports whether there was one.
-func (s *Stage) Repeat(f filter) bool {
+func (s *Runner) Repeat(f filter) bool {
 	for _, e := range slices.Backward(s.delivered) {
 		if f.matches(e) {
 			s.inTransit = append(s.inTransit, &pendingMessage{Envelope: e})

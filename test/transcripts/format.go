@@ -42,7 +42,7 @@ func indexOrAppend[T comparable](list *[]T, item T) int {
 	return len(*list) - 1
 }
 
-func (s *Stage) printMessage(arrow string, e paxos.Envelope, remark string) {
+func (s *Runner) printMessage(arrow string, e paxos.Envelope, remark string) {
 	if s.isHidden(e.Message) {
 		return
 	}
@@ -68,7 +68,7 @@ const (
 	watermarks   = "watermarks"     // notify without an outcome
 )
 
-func (s *Stage) isHidden(m paxos.Message) bool {
+func (s *Runner) isHidden(m paxos.Message) bool {
 	switch m := m.(type) {
 	case paxos.SnapshotSaved:
 		return true // saveSnapshot has printed it
@@ -84,7 +84,7 @@ func (s *Stage) isHidden(m paxos.Message) bool {
 	return s.hiddenKinds[m.Kind().String()]
 }
 
-func (s *Stage) messageText(m paxos.Message) string {
+func (s *Runner) messageText(m paxos.Message) string {
 	for _, text := range []func(paxos.Message) string{
 		s.phaseText, s.leaderText, s.learningText, s.submissionText, s.initText, s.membersText,
 	} {
@@ -96,7 +96,7 @@ func (s *Stage) messageText(m paxos.Message) string {
 }
 
 // phaseText describes the messages of the two phases of Paxos.
-func (s *Stage) phaseText(m paxos.Message) string {
+func (s *Runner) phaseText(m paxos.Message) string {
 	switch m := m.(type) {
 	case paxos.Prepare:
 		return fmt.Sprintf("prepare ballot %v from slot %d", m.Ballot, m.First)
@@ -146,7 +146,7 @@ func watermarksText(chosen, floor paxos.Slot) string {
 }
 
 // leaderText describes the messages by which nodes find the leader.
-func (s *Stage) leaderText(m paxos.Message) string {
+func (s *Runner) leaderText(m paxos.Message) string {
 	switch m := m.(type) {
 	case paxos.Survey:
 		return "survey: what did you last hear of a leader?"
@@ -177,7 +177,7 @@ func (s *Stage) leaderText(m paxos.Message) string {
 }
 
 // learningText describes the messages to and from learners.
-func (s *Stage) learningText(m paxos.Message) string {
+func (s *Runner) learningText(m paxos.Message) string {
 	switch m := m.(type) {
 	case paxos.Learn:
 		return "learn: I accepted " + votesText(m.Votes)
@@ -217,7 +217,7 @@ func (s *Stage) learningText(m paxos.Message) string {
 }
 
 // submissionText describes the messages that bring a value to the leader, and their replies.
-func (s *Stage) submissionText(m paxos.Message) string {
+func (s *Runner) submissionText(m paxos.Message) string {
 	switch m := m.(type) {
 	case paxos.Submit:
 		return "send " + bodyText(m.Body) + keyText(m.Key)
@@ -258,7 +258,7 @@ func (s *Stage) submissionText(m paxos.Message) string {
 	return ""
 }
 
-func (s *Stage) settledText(m paxos.Settled) string {
+func (s *Runner) settledText(m paxos.Settled) string {
 	switch m.Fate {
 	case paxos.FateKnown:
 		return fmt.Sprintf("command %d: %s", m.Outcome.Sequence, outcomeText(m.Outcome))
@@ -271,7 +271,7 @@ func (s *Stage) settledText(m paxos.Settled) string {
 }
 
 // initText describes the messages that form a cluster from blank disks.
-func (s *Stage) initText(m paxos.Message) string {
+func (s *Runner) initText(m paxos.Message) string {
 	switch m := m.(type) {
 	case paxos.Init:
 		return "init: make a cluster of the configured acceptors"
@@ -301,7 +301,7 @@ func (s *Stage) initText(m paxos.Message) string {
 	return ""
 }
 
-func (s *Stage) storesText(stores []paxos.StoreOf) string {
+func (s *Runner) storesText(stores []paxos.StoreOf) string {
 	var list []string
 	for _, o := range stores {
 		list = append(list, s.names.store(o.Store))
@@ -310,7 +310,7 @@ func (s *Stage) storesText(stores []paxos.StoreOf) string {
 }
 
 // reasonText formats a reason as the end of a line, with short names for the clusters.
-func (s *Stage) reasonText(text string) string {
+func (s *Runner) reasonText(text string) string {
 	for _, c := range s.names.clusters {
 		text = strings.ReplaceAll(text, "cluster "+c.String(), s.names.cluster(c))
 	}
@@ -320,7 +320,7 @@ func (s *Stage) reasonText(text string) string {
 	return "; " + text
 }
 
-func (s *Stage) headerText(err error) string {
+func (s *Runner) headerText(err error) string {
 	if headerErr, ok := errors.AsType[*paxos.HeaderError](err); ok && headerErr.Field == "cluster" {
 		return "it is of another cluster, or of none"
 	}

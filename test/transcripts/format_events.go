@@ -8,7 +8,7 @@ import (
 	"paxos/paxos"
 )
 
-func (s *Stage) recordText(rec paxos.Record) string {
+func (s *Runner) recordText(rec paxos.Record) string {
 	switch r := rec.(type) {
 	case paxos.PromisedRecord:
 		return fmt.Sprintf("promised %v", r.Ballot)
@@ -47,7 +47,7 @@ func historyText(h *paxos.History) string {
 
 // printEvent prints what a role did without sending a message. Its other events already show in its messages and
 // records.
-func (s *Stage) printEvent(a *node, e paxos.Event) {
+func (s *Runner) printEvent(a *node, e paxos.Event) {
 	id := string(a.id)
 	switch e.Kind {
 	case paxos.EventCampaign:

@@ -20,7 +20,7 @@ const (
 )
 
 // cmdMembersMayChange handles "members may change". It must come before "cast".
-func cmdMembersMayChange(s *Stage, _ string) error {
+func cmdMembersMayChange(s *Runner, _ string) error {
 	if len(s.nodes) > 0 {
 		return errors.New("the cast is on the stage already")
 	}
@@ -29,7 +29,7 @@ func cmdMembersMayChange(s *Stage, _ string) error {
 }
 
 // enableMembership configures a learner that is about to start: it gets a disk, and may write the members into the log.
-func (s *Stage) enableMembership(a *node, cfg *learner.Config) {
+func (s *Runner) enableMembership(a *node, cfg *learner.Config) {
 	a.snapshot = 0
 	cfg.Store, cfg.ReportTicks, cfg.HealTicks = paxos.StoreID(s.nextID()), reportTicks, healTicks
 	cfg.Members, cfg.WantsMembers, cfg.Encode = a.machine.Members, a.machine.WantsMembers, kv.Encode
@@ -37,7 +37,7 @@ func (s *Stage) enableMembership(a *node, cfg *learner.Config) {
 }
 
 // saveSnapshot acts as the goroutine that saves a learner's snapshots. It records only their slots.
-func (s *Stage) saveSnapshot(e paxos.Envelope) {
+func (s *Runner) saveSnapshot(e paxos.Envelope) {
 	m, ok := e.Message.(paxos.SaveSnapshot)
 	if !ok {
 		s.addViolation("%s wants a %T, and the stage keeps no snapshots", e.From, e.Message)
@@ -52,7 +52,7 @@ func (s *Stage) saveSnapshot(e paxos.Envelope) {
 }
 
 // cmdBring handles "bring acceptor4", which starts an acceptor that is not one of the initial members.
-func cmdBring(s *Stage, args string) error {
+func cmdBring(s *Runner, args string) error {
 	a := &node{id: paxos.NodeID(args), kind: paxos.AcceptorRole}
 	if !s.membersMayChange || s.findNode(a.id) != nil || !strings.HasPrefix(args, string(a.kind)) {
 		return fmt.Errorf("%q: a new acceptor is needed, and members that may change", args)
@@ -63,7 +63,7 @@ func cmdBring(s *Stage, args string) error {
 }
 
 // cmdChange makes a learner propose new acceptors: "change learner1 to acceptor1, acceptor2, acceptor4".
-func cmdChange(s *Stage, args string) error {
+func cmdChange(s *Runner, args string) error {
 	who, set, _ := strings.Cut(args, " to ")
 	acceptors, err := s.parseSet(set, nil)
 	if err != nil {
@@ -102,7 +102,7 @@ func configurationText(c *paxos.Configuration) string {
 }
 
 // membersText describes the messages about membership.
-func (s *Stage) membersText(m paxos.Message) string {
+func (s *Runner) membersText(m paxos.Message) string {
 	if m, ok := m.(paxos.Configured); ok {
 		c := m.Configuration
 		return fmt.Sprintf("configured: by slot %d %s: %s", c.At, configurationText(c), s.storesText(c.Disks))

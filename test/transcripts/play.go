@@ -11,7 +11,7 @@ type Failure struct {
 // Play runs a transcript's script, and returns the transcript with the resulting conversation. Lines that begin with
 // two spaces are conversation: Play ignores and regenerates them.
 func Play(transcript string) (string, []Failure) {
-	stage := NewStage()
+	stage := NewRunner()
 	var out strings.Builder
 	var failures []Failure
 	lines := strings.Split(strings.TrimRight(transcript, "\n"), "\n")
@@ -24,7 +24,7 @@ func Play(transcript string) (string, []Failure) {
 		if command == "" || strings.HasPrefix(command, "#") {
 			continue
 		}
-		err := stage.Direct(command)
+		err := stage.Execute(command)
 		for _, line := range stage.lines {
 			out.WriteString(line + "\n")
 		}

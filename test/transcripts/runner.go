@@ -18,8 +18,8 @@ import (
 // user is the caller outside the cluster, who sends values and gets answers.
 const user paxos.NodeID = "user"
 
-// Stage runs a script. It holds the nodes and the messages between them. Nothing in it is random or concurrent.
-type Stage struct {
+// Runner runs a script. It holds the nodes and the messages between them. Nothing in it is random or concurrent.
+type Runner struct {
 	config      paxos.Seeds
 	nodes       []*node
 	inTransit   []*pendingMessage
@@ -62,9 +62,9 @@ type node struct {
 	crashAtWrite string      // crash "before" or "after" the next write; "" for never
 }
 
-// NewStage returns a runner without nodes.
-func NewStage() *Stage {
-	return &Stage{
+// NewRunner returns a runner without nodes.
+func NewRunner() *Runner {
+	return &Runner{
 		cuts: map[link]bool{}, answers: map[string]string{},
 		hiddenKinds: map[string]bool{paxos.KindHighest.String(): true, paxos.KindHighestIs.String(): true},
 		sizes:       sizes{page: 1 << 20, window: 64, batch: 64},
@@ -73,8 +73,8 @@ func NewStage() *Stage {
 	}
 }
 
-// Cast adds nodes with blank disks: acceptor1, acceptor2…
-func (s *Stage) Cast(acceptors, proposers, learners, clients int) {
+// AddNodes adds nodes with blank disks: acceptor1, acceptor2…
+func (s *Runner) AddNodes(acceptors, proposers, learners, clients int) {
 	add := func(kind paxos.RoleName, n int) {
 		for i := range n {
 			s.nodes = append(s.nodes, &node{id: paxos.NodeID(fmt.Sprintf("%s%d", kind, i+1)), kind: kind})
@@ -91,7 +91,7 @@ func (s *Stage) Cast(acceptors, proposers, learners, clients int) {
 	}
 }
 
-func (s *Stage) ids(kind paxos.RoleName) []paxos.NodeID {
+func (s *Runner) ids(kind paxos.RoleName) []paxos.NodeID {
 	var list []paxos.NodeID
 	for _, a := range s.nodes {
 		if a.kind == kind {
@@ -101,7 +101,7 @@ func (s *Stage) ids(kind paxos.RoleName) []paxos.NodeID {
 	return list
 }
 
-func (s *Stage) findNode(id paxos.NodeID) *node {
+func (s *Runner) findNode(id paxos.NodeID) *node {
 	i := slices.IndexFunc(s.nodes, func(a *node) bool { return a.id == id })
 	if i < 0 {
 		return nil
@@ -110,13 +110,13 @@ func (s *Stage) findNode(id paxos.NodeID) *node {
 }
 
 // nextID replaces the random numbers that a real node draws at its start.
-func (s *Stage) nextID() uint64 {
+func (s *Runner) nextID() uint64 {
 	s.lastID++
 	return s.lastID
 }
 
 // start creates a node's role. An acceptor recovers from its disk; other roles start empty.
-func (s *Stage) start(a *node) {
+func (s *Runner) start(a *node) {
 	a.process++
 	s.judge.Began(a.id, a.process)
 	switch a.kind {
@@ -182,7 +182,7 @@ func newMachineWithOpenSessions() *kv.Machine {
 }
 
 // Gossip tells the nodes which peers exist, as discovery would, and which is said to lead.
-func (s *Stage) Gossip(leader paxos.NodeID) {
+func (s *Runner) Gossip(leader paxos.NodeID) {
 	for _, a := range s.nodes {
 		if a.role != nil && (a.kind == paxos.LearnerRole || a.kind == paxos.ClientRole) {
 			d := paxos.Directory{Proposers: s.ids(paxos.ProposerRole), Clients: s.ids(paxos.ClientRole), Leader: leader}
@@ -196,7 +196,7 @@ func (s *Stage) Gossip(leader paxos.NodeID) {
 
 // turn runs one turn of a node's loop. The node handles its pending messages or a tick, writes its records to disk, and
 // only then sends.
-func (s *Stage) turn(a *node, inbox []*pendingMessage, tick bool) {
+func (s *Runner) turn(a *node, inbox []*pendingMessage, tick bool) {
 	var persist []paxos.Record
 	var send []paxos.Envelope
 	take := func(e paxos.Effects) {
@@ -238,7 +238,7 @@ func (s *Stage) turn(a *node, inbox []*pendingMessage, tick bool) {
 	}
 }
 
-func (s *Stage) write(a *node, rec paxos.Record) {
+func (s *Runner) write(a *node, rec paxos.Record) {
 	s.judge.Wrote(a.id, a.process, []paxos.Record{rec})
 	if id, ok := rec.(paxos.IdentityRecord); ok {
 		a.identity = id.Identity
@@ -251,13 +251,13 @@ func (s *Stage) write(a *node, rec paxos.Record) {
 }
 
 // Crash ends a node at once. Everything that it did not write is lost.
-func (s *Stage) Crash(a *node, when string) {
+func (s *Runner) Crash(a *node, when string) {
 	a.role, a.machine, a.crashAtWrite, a.elected = nil, nil, "", false
 	s.printLine(string(a.id)+" crashes", when)
 }
 
 // Restart starts a node that is down, from its disk.
-func (s *Stage) Restart(a *node) {
+func (s *Runner) Restart(a *node) {
 	s.start(a)
 	kept := "with nothing"
 	if a.kind == paxos.AcceptorRole {
@@ -267,7 +267,7 @@ func (s *Stage) Restart(a *node) {
 }
 
 // Tick lets one tick pass for the given nodes, and delivers all messages.
-func (s *Stage) Tick(ids []paxos.NodeID) {
+func (s *Runner) Tick(ids []paxos.NodeID) {
 	s.tick++
 	for _, a := range s.nodes {
 		if a.role != nil && slices.Contains(ids, a.id) {
@@ -281,7 +281,7 @@ func (s *Stage) Tick(ids []paxos.NodeID) {
 const leftColumnWidth = 26
 
 // printLine prints a line of two columns. The first line of a new tick is preceded by the tick's number.
-func (s *Stage) printLine(who, what string) {
+func (s *Runner) printLine(who, what string) {
 	if s.silent {
 		return
 	}
@@ -294,4 +294,4 @@ func (s *Stage) printLine(who, what string) {
 }
 
 // print adds a line to the conversation, indented as all output is.
-func (s *Stage) print(line string) { s.lines = append(s.lines, "  "+line) }
+func (s *Runner) print(line string) { s.lines = append(s.lines, "  "+line) }

@@ -94,8 +94,8 @@ func (a *Account) HasWaiters() bool {
 	return len(a.queue) > 0
 }
 
-// HoldsBackAnother reports whether a caller other than the given one holds half of the account, and so must wait.
-func (a *Account) HoldsBackAnother(caller string) bool {
+// IsThrottlingOther reports whether a caller other than the given one holds half of the account, and so must wait.
+func (a *Account) IsThrottlingOther(caller string) bool {
 	if a == nil {
 		return false
 	}
@@ -229,7 +229,7 @@ type Status struct {
 	Wanted     int64 // the total that waiters ask for
 	Waiters    int
 	Refused    uint64   // waits that have failed so far
-	Heaviest   []Weight // at most MostNamed, the heaviest first
+	Heaviest   []Weight // at most MaxHeaviest, the heaviest first
 }
 
 // Weight is what one caller holds and waits for. Several connections of one host count as that host.
@@ -238,8 +238,8 @@ type Weight struct {
 	Amount int64
 }
 
-// MostNamed is the maximum length of Status.Heaviest.
-const MostNamed = 3
+// MaxHeaviest is the maximum length of Status.Heaviest.
+const MaxHeaviest = 3
 
 // Status returns the account's status.
 func (a *Account) Status() Status {
@@ -258,7 +258,7 @@ func (a *Account) Status() Status {
 		slices.SortFunc(s.Heaviest, func(x, y Weight) int {
 			return cmp.Or(cmp.Compare(y.Amount, x.Amount), cmp.Compare(x.Caller, y.Caller))
 		})
-		s.Heaviest = s.Heaviest[:min(len(s.Heaviest), MostNamed)]
+		s.Heaviest = s.Heaviest[:min(len(s.Heaviest), MaxHeaviest)]
 	}
 	return s
 }

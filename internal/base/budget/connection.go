@@ -115,8 +115,8 @@ func (c *Connection) Release() {
 	}
 }
 
-// MostConnections returns how many connections fit, at all ports together, while the state is empty.
-func (b *Budget) MostConnections() int64 {
+// MaxConnections returns how many connections fit, at all ports together, while the state is empty.
+func (b *Budget) MaxConnections() int64 {
 	files, _ := b.Files.Room()
 	open, _ := b.Open.Room()
 	return min(files, (open/8*connectionEighths+b.derived.loan.Load())/ConnectionBytes)

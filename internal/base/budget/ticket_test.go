@@ -110,8 +110,8 @@ func TestFitSharesOneTimeoutBetweenMemoryAndProcessors(t *testing.T) {
 func TestBudgetFollowsNewLimits(t *testing.T) {
 	b, want := New(Limits{Memory: 256 << 20, Files: 1000}, false), New(Limits{Memory: 1 << 30, Files: 90_000}, false)
 	b.Fit(Limits{Memory: 1 << 30, Files: 90_000})
-	if b.Memory.terms != want.Memory.terms || b.MostConnections() != want.MostConnections() {
-		t.Errorf("%+v for %d connections, not %+v for %d", b.Memory.terms, b.MostConnections(), want.Memory.terms,
-			want.MostConnections())
+	if b.Memory.terms != want.Memory.terms || b.MaxConnections() != want.MaxConnections() {
+		t.Errorf("%+v for %d connections, not %+v for %d", b.Memory.terms, b.MaxConnections(), want.Memory.terms,
+			want.MaxConnections())
 	}
 }

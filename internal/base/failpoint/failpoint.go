@@ -86,8 +86,8 @@ func parse(text string) (map[string]*point, error) {
 	return list, nil
 }
 
-// Asked reports whether any failpoint is set. If none is, callers can skip the work of detecting their steps.
-func Asked() bool { return points != nil }
+// IsEnabled reports whether any failpoint is set. If none is, callers can skip the work of detecting their steps.
+func IsEnabled() bool { return points != nil }
 
 // Hit marks that the process has reached the named step. It may sleep, or kill the process.
 func Hit(name string) {

@@ -36,7 +36,7 @@ func (l *loader) recordDamage(ctx context.Context, a *openPlace, f *archive.File
 	if lacksKey && len(a.Identities) == 0 {
 		return result
 	}
-	damage, err := a.Judge(ctx, f, result)
+	damage, err := a.RecordReadResult(ctx, f, result)
 	if damage == nil {
 		return err
 	}

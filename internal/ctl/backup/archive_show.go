@@ -126,7 +126,7 @@ func (a *openPlace) periodsOf(cluster paxos.ClusterID, survey archive.Survey) (p
 
 // verifyArchive reads all files of an archive, lists the periods, and replays the newest log of each cluster.
 func (l *loader) verifyArchive(ctx context.Context, a *openPlace) error {
-	a.catalog.DropDoubts()
+	a.catalog.IgnoreSuspicions()
 	a.damaged = maxDamageReported // showArchive lists all damage anyway
 	segments := a.catalog.Where(func(f *archive.File) bool { return !f.IsBase && !f.IsMark() })
 	if err := l.checkSegments(ctx, a, segments, false, l.NewMeter("of the log checked").Add); err != nil {
@@ -139,7 +139,7 @@ func (l *loader) verifyArchive(ctx context.Context, a *openPlace) error {
 			}
 		}
 		if _, isRead := a.checked[f]; isRead {
-			a.Acquit(ctx, f)
+			a.ClearDamageNotes(ctx, f)
 		}
 	}
 	if err := l.showArchive(ctx, a); err != nil {
@@ -190,7 +190,7 @@ func (l *loader) verifyCluster(ctx context.Context, a *openPlace, cluster paxos.
 	if !survey.HasEnd() {
 		return exit.Errorf(exit.Failure, repairHint, "the last writes of the cluster %s cannot be restored", cluster)
 	}
-	ifIntact := a.catalog.AsIfIntact().Survey(a.now())
+	ifIntact := a.catalog.WithoutDamage().Survey(a.now())
 	lost := ifIntact.Slots() > survey.Slots() || len(survey.Gaps()) > len(ifIntact.Gaps())
 	clear(a.checked) // the earlier checks did not test decryption
 	if err := l.replay(ctx, a, l.chooseGoal, nil); err != nil {

@@ -131,7 +131,7 @@ func (c *changesCmd) run(ctx context.Context, address string) error {
 	if err := c.selectCluster(ctx, a); err != nil {
 		return err
 	}
-	a.catalog.DropDoubts()
+	a.catalog.IgnoreSuspicions()
 	for from, begun := c.since.Time, a.now(); err == nil; {
 		var span archive.Span
 		err = c.replay(ctx, a, func(ctx context.Context, a *openPlace) (s selection, err error) {

@@ -91,7 +91,7 @@ func (l *loader) findPlace(ctx context.Context, name string) error {
 	}
 	entries, err := backups.Files(ctx, place, "paxos-")
 	a := &openPlace{Reader: archive.Reader{Place: place, Identities: l.identities.all}, address: name,
-		catalog: archive.CatalogOf(entries), singles: backups.Named(entries), checked: map[*archive.File]paxos.Number{}}
+		catalog: archive.CatalogOf(entries), singles: backups.ParseBackups(entries), checked: map[*archive.File]paxos.Number{}}
 	if err == nil && len(a.catalog)+len(a.singles) > 0 {
 		l.places[name] = a
 		return nil
@@ -189,7 +189,7 @@ func (l *loader) takeSingle(ctx context.Context, a *openPlace, isStale func(back
 	take func(address string) error) (isTaken bool, _ error) {
 	for _, b := range slices.Backward(a.singles) {
 		address := a.Place.Address(b.Name)
-		if err := b.Look(ctx, a.Place); errors.Is(err, fs.ErrNotExist) {
+		if err := b.Inspect(ctx, a.Place); errors.Is(err, fs.ErrNotExist) {
 			continue
 		} else if err != nil {
 			return false, placeError(err)
@@ -201,7 +201,7 @@ func (l *loader) takeSingle(ctx context.Context, a *openPlace, isStale func(back
 		}
 		progress(l.Printer, "taking %s, of the cluster %s", human.Cell(address), b.Cluster)
 		err := take(address)
-		if !isSourceFault(err) || !backups.IsOfFile(ctx, a.Place, err) {
+		if !isSourceFault(err) || !backups.IsFileSpecific(ctx, a.Place, err) {
 			return true, err
 		}
 		l.Note("%s", cli.Sentence(err))
@@ -228,7 +228,7 @@ func (l *loader) openPlaceSources(ctx context.Context, a *openPlace, isAlone boo
 	if err := l.selectCluster(ctx, a); err != nil {
 		return nil, err
 	}
-	a.catalog.DropDoubts()
+	a.catalog.IgnoreSuspicions()
 	if l.hasGoal() {
 		return l.archiveSources(ctx, a, l.chooseGoal)
 	}

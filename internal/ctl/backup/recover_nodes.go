@@ -71,7 +71,7 @@ func (r *recoverCmd) learnerSources(s *plans.Survivor) []*salvage.Source {
 		source.Saved, source.PackBytes = h.Disk.Saved, int64(h.Limits.DiskUsedBytes)
 	}
 	source.Offer = func(ctx context.Context, holes *salvage.Holes) error {
-		_, err := r.fetchState(ctx, s, holes.Sieve)
+		_, err := r.fetchState(ctx, s, holes.SpillIntoHoles)
 		return err
 	}
 	source.Load = func(ctx context.Context) (*salvage.Base, error) {

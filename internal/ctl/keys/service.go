@@ -162,7 +162,7 @@ func (r *registrar) run(ctx context.Context, p *cli.Cluster, program []string) e
 func (r *registrar) probe(ctx context.Context, changes chan<- client.HealthCheck) {
 	var last client.HealthCheck
 	for pause := time.Duration(0); sleep.For(ctx, pause); pause = r.check.Interval {
-		result := r.check.ProbeBeside(ctx, r.Network)
+		result := r.check.ProbeLocally(ctx, r.Network)
 		health := client.HealthCheck{Status: string(result.Status()), Output: result.Output}
 		if health == last || ctx.Err() != nil {
 			continue

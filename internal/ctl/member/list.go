@@ -18,10 +18,10 @@ import (
 type memberRow struct {
 	Node paxos.NodeID   `json:"node"`
 	Role paxos.RoleName `json:"role"`
-	// Is is the node's status: "votes", "learns", "joins", "leaves", "waits", "left", "mute" or "silent".
-	Is   string        `json:"is"`
-	Disk paxos.StoreID `json:"disk,omitzero"`
-	Why  string        `json:"why,omitempty"`
+	// Status is the node's status: "votes", "learns", "joins", "leaves", "waits", "left", "mute" or "silent".
+	Status string        `json:"is"`
+	Disk   paxos.StoreID `json:"disk,omitzero"`
+	Why    string        `json:"why,omitempty"`
 }
 
 func memberList(env *cli.Env) *cobra.Command {
@@ -52,7 +52,7 @@ view.`,
 					if r.Disk != 0 {
 						disk = r.Disk.String()
 					}
-					row(r.Node, r.Role, r.Is, disk, human.Dash(r.Why))
+					row(r.Node, r.Role, r.Status, disk, human.Dash(r.Why))
 				}
 			})
 	})
@@ -72,23 +72,23 @@ func diskRows(m *client.Membership) (rows []memberRow) {
 		r := memberRow{Node: disk.Acceptor, Role: paxos.AcceptorRole, Disk: disk.Store, Why: d.Why}
 		switch {
 		case !answers && c.At == 0:
-			r.Is = "votes" // no disk is queried before the first configuration is in the log
+			r.Status = "votes" // no disk is queried before the first configuration is in the log
 		case !answers:
-			r.Is, r.Why = "silent", "it is listed, and this disk does not answer"
+			r.Status, r.Why = "silent", "it is listed, and this disk does not answer"
 		case d.Standing == paxos.Mute || d.Standing == paxos.Blank:
-			r.Is = "mute"
+			r.Status = "mute"
 		case c.Has(disk) && (d.Standing != paxos.Member || c.Since == 0 && !c.Before.Has(disk)):
-			r.Is, r.Why = "joins", "it votes when the configuration has begun"
+			r.Status, r.Why = "joins", "it votes when the configuration has begun"
 		case c.Has(disk):
-			r.Is = "votes"
+			r.Status = "votes"
 		case c.Lists(disk):
-			r.Is, r.Why = "leaves", "it is needed until the change is complete"
+			r.Status, r.Why = "leaves", "it is needed until the change is complete"
 		case d.Standing == paxos.Waiting:
-			r.Is = "waits"
+			r.Status = "waits"
 		case d.Standing == paxos.Left && c.Complete():
-			r.Is, r.Why = "left", "it may be stopped, and this disk deleted"
+			r.Status, r.Why = "left", "it may be stopped, and this disk deleted"
 		default:
-			r.Is, r.Why = "left", "it is not listed; keep its disk, which may be another cluster's or still be needed"
+			r.Status, r.Why = "left", "it is not listed; keep its disk, which may be another cluster's or still be needed"
 		}
 		rows = append(rows, r)
 	}
@@ -104,18 +104,18 @@ func learnerRows(m *client.Membership, nodes []diagnose.NodeStatus) (rows []memb
 		}
 	}
 	for _, id := range diagnose.Sorted(ids) {
-		r := memberRow{Node: id, Role: paxos.LearnerRole, Is: "learns"}
+		r := memberRow{Node: id, Role: paxos.LearnerRole, Status: "learns"}
 		switch n, answers := states[id]; {
 		case !answers:
-			r.Is, r.Why = "silent", "it is listed, and does not answer"
+			r.Status, r.Why = "silent", "it is listed, and does not answer"
 		case !c.ListsLearner(id) && n.Watermark() != "1" && n.ClusterID() != m.Cluster:
-			r.Is, r.Why = "left", "its disk belongs to another cluster: keep it"
+			r.Status, r.Why = "left", "its disk belongs to another cluster: keep it"
 		case !c.ListsLearner(id) && n.Watermark() != "1":
-			r.Is, r.Why = "left", "it may be stopped, and its disk deleted"
+			r.Status, r.Why = "left", "it may be stopped, and its disk deleted"
 		case !c.ListsLearner(id):
-			r.Is, r.Why = "waits", "new: paxosctl member add "+string(id)
+			r.Status, r.Why = "waits", "new: paxosctl member add "+string(id)
 		case !slices.Contains(c.Learners, id):
-			r.Is, r.Why = "leaves", "it is needed until the change is complete"
+			r.Status, r.Why = "leaves", "it is needed until the change is complete"
 		case n.Field("fetched_percent") != "":
 			r.Why = fmt.Sprintf("fetches a snapshot: %s %%", n.Field("fetched_percent"))
 		case !c.Complete() && c.Since != 0 && !slices.Contains(m.Holders, id):

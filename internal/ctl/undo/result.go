@@ -54,8 +54,8 @@ type listedKey struct {
 	Key       string       `json:"key"`
 	KeyBase64 client.Bytes `json:"key_base64,omitempty"`
 	// These are the revisions of the key's last change, in the source and in the store. 0 means that it is missing.
-	Then paxos.Number `json:"source_revision"`
-	Now  paxos.Number `json:"revision"`
+	SourceMod paxos.Number `json:"source_revision"`
+	LiveMod   paxos.Number `json:"revision"`
 }
 
 func (u *undoRun) newResult(p *plan, repaired int) *result {
@@ -140,7 +140,7 @@ func (r *result) listRows(row func(...any), now string) {
 	}
 	row("STATE", "REVISION THEN", now, "KEY")
 	for _, k := range r.List {
-		row(k.State, cell(k.Then), cell(k.Now), human.Cell(k.Key))
+		row(k.State, cell(k.SourceMod), cell(k.LiveMod), human.Cell(k.Key))
 	}
 	row()
 }

@@ -134,9 +134,9 @@ func CatalogOf(entries []backups.Entry) (c Catalog) {
 	return c
 }
 
-// DropDoubts clears the damage that is known only from the listing. It is for a caller that reads each file completely
+// IgnoreSuspicions clears the damage that is known only from the listing. It is for a caller that reads each file completely
 // before it relies on the file.
-func (c Catalog) DropDoubts() {
+func (c Catalog) IgnoreSuspicions() {
 	for _, f := range c {
 		if f.isSuspect {
 			f.Damage = ""
@@ -144,8 +144,8 @@ func (c Catalog) DropDoubts() {
 	}
 }
 
-// AsIfIntact returns copies of the files with Damage cleared.
-func (c Catalog) AsIfIntact() (copies Catalog) {
+// WithoutDamage returns copies of the files with Damage cleared.
+func (c Catalog) WithoutDamage() (copies Catalog) {
 	for _, f := range c {
 		copies = append(copies, new(*f))
 		copies.lastFile().Damage = ""

@@ -40,16 +40,16 @@ func (e *DamageError) isWorthNoting() bool {
 // asDamage wraps a failure to read a file in a *DamageError, unless reading other files would fail too.
 func (r Reader) asDamage(ctx context.Context, f *File, err error) error {
 	isNewer := errors.Is(err, errNewer) || errors.As(err, new(*snapshot.UnknownError))
-	if isNewer || errors.As(err, new(*DamageError)) || !backups.IsOfFile(ctx, r.Place, err) {
+	if isNewer || errors.As(err, new(*DamageError)) || !backups.IsFileSpecific(ctx, r.Place, err) {
 		return err
 	}
 	return &DamageError{f, err}
 }
 
-// Judge records the result of reading a file. A failure that concerns only this file is damage: Judge returns it, sets
+// RecordReadResult records the result of reading a file. A failure that concerns only this file is damage: Judge returns it, sets
 // File.Damage, and stores a note beside the file. Other failures are returned as err. Calls for different files may be
 // concurrent.
-func (r Reader) Judge(ctx context.Context, f *File, result error) (damage *DamageError, err error) {
+func (r Reader) RecordReadResult(ctx context.Context, f *File, result error) (damage *DamageError, err error) {
 	err = r.asDamage(ctx, f, result)
 	damage, isDamaged := errors.AsType[*DamageError](err)
 	if !isDamaged {
@@ -62,8 +62,8 @@ func (r Reader) Judge(ctx context.Context, f *File, result error) (damage *Damag
 	return damage, nil
 }
 
-// Acquit removes the notes of damage from a file that was just read completely, if the place allows that.
-func (r Reader) Acquit(ctx context.Context, f *File) {
+// ClearDamageNotes removes the notes of damage from a file that was just read completely, if the place allows that.
+func (r Reader) ClearDamageNotes(ctx context.Context, f *File) {
 	if f.isSuspect && f.Damage == "" {
 		f.isSuspect = backups.NoteIntact(ctx, r.Place, f.Name()) != nil
 	}

@@ -55,7 +55,7 @@ func (s *followRun) inspectLoop(ctx context.Context) {
 
 // recordReadResult calls Reader.Judge, and remembers and reports any damage. It returns whether the file is damaged.
 func (in *inspector) recordReadResult(ctx context.Context, f *File, result error) (bool, error) {
-	damage, err := in.reader.Judge(ctx, f, result)
+	damage, err := in.reader.RecordReadResult(ctx, f, result)
 	if damage != nil {
 		in.damage[f.Name()] = f.Damage
 		in.Failed(fmt.Errorf("a new base is needed: %w", damage))

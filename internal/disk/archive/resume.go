@@ -100,7 +100,7 @@ func (s *followRun) lastSegment(ctx context.Context, timeline Catalog) (*Segment
 			continue
 		}
 		segment, err := s.reader.Check(ctx, f)
-		damage, err := s.reader.Judge(ctx, f, err)
+		damage, err := s.reader.RecordReadResult(ctx, f, err)
 		if damage == nil {
 			return segment, err
 		}

@@ -94,8 +94,8 @@ func CheckWhole(ctx context.Context, p Place, name string) error {
 	return snapshot.Check(in, name)
 }
 
-// IsOfFile reports whether a failure to read concerns only that file, so that other files are worth trying.
-func IsOfFile(ctx context.Context, p Place, err error) bool {
+// IsFileSpecific reports whether a failure to read concerns only that file, so that other files are worth trying.
+func IsFileSpecific(ctx context.Context, p Place, err error) bool {
 	if err == nil || ctx.Err() != nil || errors.Is(err, ErrExpired) || errors.Is(err, ErrCredentials) ||
 		errors.Is(err, errNoBucket) {
 		return false

@@ -141,7 +141,7 @@ func TestFailedRequestReturnsItsCause(t *testing.T) {
 		}
 	}
 	for want, fault := range map[error]mockbucket.Fault{
-		backups.ErrAway:    mockbucket.Away,
+		backups.ErrAway:    mockbucket.Disconnect,
 		backups.ErrExpired: refusing(http.StatusBadRequest, "ExpiredToken"),
 		backups.ErrRefused: refusing(http.StatusForbidden, "AccessDenied"),
 	} {

@@ -40,7 +40,7 @@ func Backups(ctx context.Context, p Place, cluster paxos.ClusterID) ([]Backup, e
 	}
 	existing := list[:0]
 	for _, b := range list {
-		err := b.Look(ctx, p)
+		err := b.Inspect(ctx, p)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue // it was removed since the listing
 		}
@@ -59,7 +59,7 @@ func Newest(ctx context.Context, p Place, cluster paxos.ClusterID) (Backup, erro
 		return Backup{}, err
 	}
 	for _, b := range slices.Backward(list) {
-		err := b.Look(ctx, p)
+		err := b.Inspect(ctx, p)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return Backup{}, err
 		}
@@ -77,11 +77,11 @@ func listBackups(ctx context.Context, p Place, cluster paxos.ClusterID) ([]Backu
 		prefix = clusterPrefix(cluster)
 	}
 	entries, err := Files(ctx, p, prefix)
-	return Named(entries), err
+	return ParseBackups(entries), err
 }
 
-// Named returns the entries that have the name of a backup, the oldest first. It reads no file.
-func Named(entries []Entry) (list []Backup) {
+// ParseBackups returns the entries that have the name of a backup, the oldest first. It reads no file.
+func ParseBackups(entries []Entry) (list []Backup) {
 	for _, e := range entries {
 		var err error
 		b := Backup{Entry: e}
@@ -98,11 +98,11 @@ func Named(entries []Entry) (list []Backup) {
 	return list
 }
 
-// Look reads the header and the trailer. It fails only if the file is gone or the place does not answer: one bad file
+// Inspect reads the header and the trailer. It fails only if the file is gone or the place does not answer: one bad file
 // must not keep the others from being listed, restored and removed.
-func (b *Backup) Look(ctx context.Context, p Place) error {
+func (b *Backup) Inspect(ctx context.Context, p Place) error {
 	err := b.readEnds(ctx, p)
-	if !errors.Is(err, fs.ErrNotExist) && IsOfFile(ctx, p, err) {
+	if !errors.Is(err, fs.ErrNotExist) && IsFileSpecific(ctx, p, err) {
 		b.Unread, err = err, nil
 	}
 	if b.Unverified && b.Damage == nil {
@@ -164,7 +164,7 @@ func Prune(ctx context.Context, p Place, cluster paxos.ClusterID, keep int,
 			kept, newer = kept+1, false
 			continue
 		}
-		err := b.Look(ctx, p)
+		err := b.Inspect(ctx, p)
 		switch {
 		case errors.Is(err, fs.ErrNotExist): // another process has removed it
 		case err != nil:

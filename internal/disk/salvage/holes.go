@@ -73,8 +73,8 @@ func (h *Holes) offerChange(c *kv.Change) error {
 	return nil
 }
 
-// Sieve is a kv.Spill for reading another state. It keeps only the values that fill holes, and drops the others.
-func (h *Holes) Sieve(c *kv.Change) (*kv.Location, error) {
+// SpillIntoHoles is a kv.Spill for reading another state. It keeps only the values that fill holes, and drops the others.
+func (h *Holes) SpillIntoHoles(c *kv.Change) (*kv.Location, error) {
 	return kv.Hole(c.Head().Hash), h.offerChange(c)
 }
 

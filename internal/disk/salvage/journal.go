@@ -24,7 +24,7 @@ type journal struct {
 
 // batch locates one write of the journal, and has the range of slots of its votes.
 type batch struct {
-	segment     *wal.Wreck
+	segment     *wal.DamagedSegment
 	offset      int64
 	first, last paxos.Slot
 	records     []paxos.AcceptedRecord // nil until they are needed
@@ -64,9 +64,9 @@ func readJournals(ctx context.Context, segments []*file, bindings []wal.Binding)
 	return sources, nil
 }
 
-func readSegment(f *os.File, size int64, bindings []wal.Binding) (*journal, *wal.Wreck) {
+func readSegment(f *os.File, size int64, bindings []wal.Binding) (*journal, *wal.DamagedSegment) {
 	j := &journal{}
-	wreck := wal.ReadWreck(f, size, bindings, func(offset int64, kind byte, payload []byte) {
+	wreck := wal.ReadDamagedSegment(f, size, bindings, func(offset int64, kind byte, payload []byte) {
 		switch record, _ := paxos.DecodeRecord(paxos.RecordKind(kind), payload); record := record.(type) {
 		case paxos.AcceptedRecord:
 			j.noteVotes(offset, record)

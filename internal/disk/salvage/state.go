@@ -103,7 +103,7 @@ func (s *savedState) offerWhole(ctx context.Context, holes *Holes) error {
 	from := &snapshot.Stoppable{Reader: s.file.reader()}
 	_, _, _, _ = snapshot.Load(from, s.Name, func(r io.Reader) (paxos.State, error) {
 		return kv.ReadSpilling(r, func(c *kv.Change) (*kv.Location, error) {
-			at, err := holes.Sieve(c)
+			at, err := holes.SpillIntoHoles(c)
 			from.Stop(errors.Join(err, ctx.Err()))
 			return at, from.Err()
 		})

@@ -193,7 +193,7 @@ func TestOpenSyncsSegmentThatReadsAsEmpty(t *testing.T) {
 // the disk.
 func TestTornBatchIsErasedAgainAfterFailedSync(t *testing.T) {
 	disk := memfs.NewWith(dataDir)
-	disk.TakeAdvice()
+	disk.EnableEviction()
 	opts := wal.Options{SegmentBytes: 64 * wal.SectorBytes, Create: true, Inline: true}
 	noSync := func(op memfs.Op) *memfs.Fault {
 		if op.Kind == memfs.SyncDataOp {
@@ -209,8 +209,8 @@ func TestTornBatchIsErasedAgainAfterFailedSync(t *testing.T) {
 		t.Fatal(err)
 	}
 	first := true
-	disk.CrashAt(func(d memfs.Doubt) int { // lose only the first sector
-		if d.Kind == memfs.SectorDoubt && first {
+	disk.CrashAt(func(d memfs.UnsyncedChange) int { // lose only the first sector
+		if d.Kind == memfs.SectorChange && first {
 			first = false
 			return 0
 		}

@@ -6,9 +6,9 @@ import (
 	"slices"
 )
 
-// Wreck reads the intact batches of a segment that may be damaged anywhere. It is for recovery tools only: it cannot
+// DamagedSegment reads the intact batches of a segment that may be damaged anywhere. It is for recovery tools only: it cannot
 // tell what is missing, so no acceptor may vote based on its results.
-type Wreck struct {
+type DamagedSegment struct {
 	// Binding is the journal's binding, or zero if no batch is intact. Damaged counts the sectors and batches that
 	// cannot be read.
 	Binding Binding
@@ -31,10 +31,10 @@ func BindingIn(file io.ReaderAt) (b Binding) {
 	return b
 }
 
-// ReadWreck passes each intact record of a segment to visit, with the offset of its batch. The payload is valid only
+// ReadDamagedSegment passes each intact record of a segment to visit, with the offset of its batch. The payload is valid only
 // during the call. The batches' checksums decide which of the candidates is the journal's binding.
-func ReadWreck(file io.ReaderAt, size int64, candidates []Binding, visit func(int64, byte, []byte)) *Wreck {
-	w := &Wreck{file: file, size: size}
+func ReadDamagedSegment(file io.ReaderAt, size int64, candidates []Binding, visit func(int64, byte, []byte)) *DamagedSegment {
+	w := &DamagedSegment{file: file, size: size}
 	var window []byte
 	for offset := int64(SectorBytes); offset+SectorBytes <= size; {
 		if len(window) < SectorBytes {
@@ -53,7 +53,7 @@ func ReadWreck(file io.ReaderAt, size int64, candidates []Binding, visit func(in
 	return w
 }
 
-func (w *Wreck) header(sector []byte, candidates []Binding) (batchHeader, bool) {
+func (w *DamagedSegment) header(sector []byte, candidates []Binding) (batchHeader, bool) {
 	if w.Binding != (Binding{}) {
 		candidates = []Binding{w.Binding}
 	}
@@ -68,7 +68,7 @@ func (w *Wreck) header(sector []byte, candidates []Binding) (batchHeader, bool) 
 
 // Batch passes the records of the batch at offset to visit, up to the first damaged record. It reports whether all
 // records were intact.
-func (w *Wreck) Batch(offset int64, visit func(kind byte, payload []byte)) bool {
+func (w *DamagedSegment) Batch(offset int64, visit func(kind byte, payload []byte)) bool {
 	w.body = w.read(w.body[:0], offset, SectorBytes)
 	h, ok := w.header(w.body, nil)
 	if !ok || h.extent() > w.size-offset {
@@ -86,7 +86,7 @@ func (w *Wreck) Batch(offset int64, visit func(kind byte, payload []byte)) bool 
 	return flaw == nil
 }
 
-func (w *Wreck) read(b []byte, offset, size int64) []byte {
+func (w *DamagedSegment) read(b []byte, offset, size int64) []byte {
 	b = slices.Grow(b, int(size))[:size]
 	if n, _ := w.file.ReadAt(b, offset); n < len(b) {
 		ReadSectors(w.file, b, offset)

@@ -21,7 +21,7 @@ func TestWreckLosesOnlyTheDamagedBatch(t *testing.T) {
 		content := bytes.Clone(intact)
 		copy(content[sector*wal.SectorBytes:], bytes.Repeat([]byte{0xaa}, wal.SectorBytes))
 		var got, want []string
-		wreck := wal.ReadWreck(bytes.NewReader(content), int64(len(content)), []wal.Binding{{Store: 1}, testBinding},
+		wreck := wal.ReadDamagedSegment(bytes.NewReader(content), int64(len(content)), []wal.Binding{{Store: 1}, testBinding},
 			func(_ int64, kind byte, payload []byte) { got = append(got, formatRecord(kind, payload)) })
 		for i, batch := range batches {
 			if i != lost {

@@ -85,7 +85,7 @@ func (r *reply) answer(registry *catalog.Registry, q dns.Question) {
 	labels = withoutScope(labels)
 	var exists bool
 	r.followed = map[dns.Question]bool{{Name: dns.CanonicalName(q.Name), Qtype: q.Qtype}: true}
-	if !registry.Look(func(t *catalog.Table) { exists = r.resolve(t, labels) }) {
+	if !registry.WithTable(func(t *catalog.Table) { exists = r.resolve(t, labels) }) {
 		r.Answer, r.Rcode = nil, dns.RcodeServerFailure
 		return
 	}

@@ -46,7 +46,7 @@ func (z *testServer) register(d catalog.Definition) {
 // load starts the registry, and waits until it has a copy of the catalog.
 func (z *testServer) load() {
 	z.running.Go(func() { z.Catalog.Run(z.ctx) })
-	testutil.Until(z.t, "the copy is loaded", func() bool { return z.Catalog.Look(func(*catalog.Table) {}) })
+	testutil.Until(z.t, "the copy is loaded", func() bool { return z.Catalog.WithTable(func(*catalog.Table) {}) })
 }
 
 // ask sends a question of the form "TYPE NAME", with EDNS unless size is 0.

@@ -151,7 +151,7 @@ func TestWatchOfPresentKeysSurvivesALearnerFailure(t *testing.T) {
 	w := newTestCluster(t, flags...)
 	first, second := w.learner, w.startLearner(t, "learner2", flags...)
 	s := w.client.server.writes.Store()
-	workload, err := storetest.NewLife(t.Context(), s, 0)
+	workload, err := storetest.NewWorkload(t.Context(), s, 0)
 	testutil.Must(t, err)
 	if r, _ := w.client.call(t, http.MethodGet, "/kv?prefix", nil); r.Header.Get(client.HeaderLearner) == "learner2" {
 		first, second = second, first

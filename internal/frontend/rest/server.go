@@ -164,7 +164,7 @@ func (s *Server) getResponses(c *gin.Context) error {
 		return err
 	}
 	answer := api.Responses{Responses: []api.Response{}}
-	if err := s.Look(c, func() {
+	if err := s.InspectLoop(c, func() {
 		for _, r := range s.role.Session.Reports(limit) {
 			answer.Responses = append(answer.Responses,
 				api.Response{Learner: r.Learner, Session: r.Outcome.Session, Sequence: r.Outcome.Sequence,

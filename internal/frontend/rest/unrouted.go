@@ -30,7 +30,7 @@ const addressesInHint = 3
 
 // storeRouter returns the routes that client services have for users. It is only for look-ups, and must not serve.
 var storeRouter = sync.OnceValue(func() (r *routes.Router) {
-	httpio.Quietly(func() {
+	httpio.WithReleaseMode(func() {
 		r = routes.NewRouter(nil)
 		g := routes.Groups{Login: r.Group(routes.Login), User: r.Group(routes.User)}
 		storeRoutes(g, &writes.Server{}, &relay.Relay{}, nil)

@@ -29,8 +29,8 @@ func Handle(h Handler) gin.HandlerFunc {
 	}
 }
 
-// Look calls fn in the node's loop, and waits for it.
-func (e *Endpoint) Look(c *gin.Context, fn func()) error {
+// InspectLoop calls fn in the node's loop, and waits for it.
+func (e *Endpoint) InspectLoop(c *gin.Context, fn func()) error {
 	if err := e.Inspect(c.Request.Context(), fn); err != nil {
 		return e.Stuck(err)
 	}

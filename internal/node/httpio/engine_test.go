@@ -82,7 +82,7 @@ func TestQuietlyLeavesTheModeOfGinAsItWas(t *testing.T) {
 	defer gin.SetMode(gin.Mode())
 	gin.SetMode(gin.DebugMode)
 	var within string
-	if Quietly(func() { within = gin.Mode() }); within != gin.ReleaseMode || !gin.IsDebugging() {
+	if WithReleaseMode(func() { within = gin.Mode() }); within != gin.ReleaseMode || !gin.IsDebugging() {
 		t.Errorf("the mode is %s within, and %s afterwards", within, gin.Mode())
 	}
 }

@@ -35,8 +35,8 @@ func Timed(metricOf func(*gin.Context) *metrics.Route) gin.HandlerFunc {
 	}
 }
 
-// Asked records the result of a read that asked the acceptors.
-func (m *Measures) Asked(took time.Duration, ready bool) {
+// RecordQuorumRead records the result of a read that asked the acceptors.
+func (m *Measures) RecordQuorumRead(took time.Duration, ready bool) {
 	if !ready {
 		m.ReadRefused.Add(1)
 		return

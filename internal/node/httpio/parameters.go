@@ -13,9 +13,9 @@ import (
 	"paxos/paxos"
 )
 
-// Known returns middleware that refuses all query parameters except names. Otherwise a misspelt parameter would be
+// AllowParameters returns middleware that refuses all query parameters except names. Otherwise a misspelt parameter would be
 // ignored, and the caller would get the answer to a different question.
-func Known(names ...string) gin.HandlerFunc {
+func AllowParameters(names ...string) gin.HandlerFunc {
 	return Handle(func(c *gin.Context) error {
 		if c.Request.URL.RawQuery == "" {
 			return nil
@@ -73,9 +73,9 @@ func Limit(c *gin.Context, fallback, maximum uint64) (int, error) {
 	return int(limit), err
 }
 
-// Misplaced returns an error if any of the parameters in names is present. Call it when required, the parameter that
+// RefuseOrphanParameters returns an error if any of the parameters in names is present. Call it when required, the parameter that
 // they depend on, is missing.
-func Misplaced(c *gin.Context, names []string, required string) error {
+func RefuseOrphanParameters(c *gin.Context, names []string, required string) error {
 	for _, name := range names {
 		if _, given := c.GetQuery(name); given {
 			return BadRequest(fmt.Errorf("parameter %s requires %s", name, required), "")
@@ -99,9 +99,9 @@ func (e *Endpoint) ParseTimeout(c *gin.Context) (time.Duration, error) {
 	return d, nil
 }
 
-// Unconditional returns an error if any of the named headers is present. Ignoring a condition would be unsafe, because
+// RefuseHeaders returns an error if any of the named headers is present. Ignoring a condition would be unsafe, because
 // the writer relies on it.
-func Unconditional(c *gin.Context, names ...string) error {
+func RefuseHeaders(c *gin.Context, names ...string) error {
 	for _, name := range names {
 		if len(c.Request.Header.Values(name)) > 0 {
 			return fmt.Errorf("header %s has no meaning here", name)

@@ -41,7 +41,7 @@ func (s *Server) getHealth(c *gin.Context) error {
 		Acceptors: s.Settings.Seeds().Acceptors, Learners: s.Settings.Seeds().Learners,
 		CutFrom: s.links.Hub.CutFrom(), Stopped: s.stoppedNeighbours(), Strangers: s.strangers(),
 		Access: string(s.Settings.Access()), PlainGossip: s.links.Gossip.AcceptsPlain()}
-	err := s.Look(c, func() {
+	err := s.InspectLoop(c, func() {
 		h.State, h.Cluster = s.roleStatus(), s.role.Core().Header().Cluster
 		if h.Configuration = s.Loop.Configuration(); h.Configuration != nil && h.Configuration.At > 0 {
 			h.Acceptors, h.Learners = h.Configuration.Acceptors(), h.Configuration.Learners

@@ -36,7 +36,7 @@ func (s *Server) postHold(c *gin.Context) error {
 		p.Hold(s.Settings.Ticks(length), s.Settings.Ticks(retireLimit))
 		p.SetSuccessor(successor)
 	}
-	if err := s.Look(c, hold); err != nil {
+	if err := s.InspectLoop(c, hold); err != nil {
 		return err
 	}
 	hasYielded := func() bool { return p.Stopped() || p.Status().HeldMillis == 0 }
@@ -47,7 +47,7 @@ func (s *Server) postHold(c *gin.Context) error {
 }
 
 func (s *Server) deleteHold(c *gin.Context) error {
-	if err := s.Look(c, s.role.Proposer.Release); err != nil {
+	if err := s.InspectLoop(c, s.role.Proposer.Release); err != nil {
 		return err
 	}
 	return s.replyHeld(c, 0)

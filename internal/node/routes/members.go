@@ -251,7 +251,7 @@ func (s *Server) postRetire(c *gin.Context) error {
 			unchangedHint+"start one first")
 	}
 	p := s.role.Proposer
-	if err := s.Look(c, func() { p.Stop(successor, s.Settings.Ticks(retireLimit)) }); err != nil {
+	if err := s.InspectLoop(c, func() { p.Stop(successor, s.Settings.Ticks(retireLimit)) }); err != nil {
 		return err
 	}
 	if err := s.Loop.Await(c.Request.Context(), p.Stopped); err != nil {
@@ -288,7 +288,7 @@ const recoverHint = "paxosctl recover runs these steps in order"
 // requireLeft returns an error unless the node has left its cluster, or its disk may be set aside for another reason.
 func (s *Server) requireLeft(c *gin.Context) error {
 	left := false
-	err := s.Look(c, func() {
+	err := s.InspectLoop(c, func() {
 		left = s.Learner != nil && s.Learner.Left() || s.Learner == nil && s.role.Acceptor.Discardable()
 	})
 	if err != nil || left {

@@ -19,7 +19,7 @@ import (
 
 func (s *Server) getLeader(c *gin.Context) error {
 	var l api.Leader
-	if err := s.Look(c, func() {
+	if err := s.InspectLoop(c, func() {
 		st := s.role.Proposer.Status()
 		l = api.Leader{Node: s.Settings.ID, Leading: st.Leading, Leader: st.Leader, Ballot: st.Ballot,
 			Phase:  st.Phase.String(),

@@ -113,7 +113,7 @@ func (g Group) Mount(path string, handlers ...gin.HandlerFunc) {
 }
 
 func (g Group) handle(method, path string, h httpio.Handler, parameters []string) {
-	g.add(Key{method, path}, parameters, httpio.Known(parameters...), httpio.Handle(h))
+	g.add(Key{method, path}, parameters, httpio.AllowParameters(parameters...), httpio.Handle(h))
 }
 
 func (g Group) add(key Key, parameters []string, handlers ...gin.HandlerFunc) {

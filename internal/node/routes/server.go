@@ -74,7 +74,7 @@ func New(e *httpio.Endpoint, role Role, links Links, port Port) *Server {
 		installing: semaphore.NewWeighted(1)}
 	s.replica, _ = role.Machine.(replicaMachine)
 	s.voteStatus.Store(&voteStatus{confirmed: role.Acceptor == nil || role.Acceptor.Status().Standing != paxos.Member})
-	httpio.Quietly(func() { s.Router = s.routes() })
+	httpio.WithReleaseMode(func() { s.Router = s.routes() })
 	s.HTTP = &http.Server{
 		Handler:           s.Router.Engine,
 		ReadHeaderTimeout: headerTimeout,

@@ -22,7 +22,7 @@ func (s *Server) getSlots(c *gin.Context) error {
 		return err
 	}
 	row := api.Row{Node: s.Settings.ID, Role: s.Settings.Role, Slots: []api.Cell{}}
-	if err := s.Look(c, func() {
+	if err := s.InspectLoop(c, func() {
 		cellOf := s.acceptorCell
 		if l := s.Learner; l != nil {
 			cellOf, row.Floor, row.Applied = s.learnerCell, l.Floor(), l.Applied()

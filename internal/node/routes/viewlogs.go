@@ -118,7 +118,7 @@ func (s *Server) viewLogs(c *gin.Context) error {
 		s.followLogs(c, v, events)
 	case v.format == "json":
 		var state any
-		if err := s.Look(c, func() { state = s.roleStatus() }); err != nil {
+		if err := s.InspectLoop(c, func() { state = s.roleStatus() }); err != nil {
 			return err
 		}
 		list := make([]api.Event, len(events))

@@ -116,8 +116,8 @@ func (s *Source) Labels(ctx context.Context, from paxos.Slot, limit int) []Label
 	return all
 }
 
-// Story returns the events about one slot that the nodes still keep, in the order of their clocks.
-func (s *Source) Story(ctx context.Context, slot paxos.Slot) []api.Event {
+// SlotEvents returns the events about one slot that the nodes still keep, in the order of their clocks.
+func (s *Source) SlotEvents(ctx context.Context, slot paxos.Slot) []api.Event {
 	events := []api.Event{}
 	for _, log := range askAll[client.Log](ctx, s, fmt.Sprintf("/view-logs?slot=%d&limit=40", slot),
 		paxos.ProposerRole, paxos.AcceptorRole, paxos.LearnerRole, paxos.ClientRole) {

@@ -168,8 +168,8 @@ func leafTemplate(name string, usage ...x509.ExtKeyUsage) *x509.Certificate {
 	}
 }
 
-// Again returns a template for a new certificate with the same names and usages as old.
-func Again(old *x509.Certificate) *x509.Certificate {
+// RenewalTemplate returns a template for a new certificate with the same names and usages as old.
+func RenewalTemplate(old *x509.Certificate) *x509.Certificate {
 	return &x509.Certificate{
 		RawSubject:            old.RawSubject,
 		EmailAddresses:        old.EmailAddresses,

@@ -206,7 +206,7 @@ func (d Directory) Renew(path string, valid time.Duration, newKey bool) (*x509.C
 	if err != nil {
 		return nil, err
 	}
-	created, err := authority.Sign(Again(old), public, valid)
+	created, err := authority.Sign(RenewalTemplate(old), public, valid)
 	if err != nil {
 		return nil, err
 	}

@@ -141,7 +141,7 @@ func TestRenewingKeepsNamesAndKey(t *testing.T) {
 	path := d.Certificate("client1")
 	for _, newKey := range []bool{false, true} {
 		renewed := must(d.Renew(path, 2*day, newKey))
-		if diff := cmp.Diff(Again(old), Again(renewed)); diff != "" {
+		if diff := cmp.Diff(RenewalTemplate(old), RenewalTemplate(renewed)); diff != "" {
 			t.Error(diff)
 		}
 		key := must(readKey(d.Key("client1")))

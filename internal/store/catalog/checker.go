@@ -41,7 +41,7 @@ func (r *Registry) runChecker(ctx context.Context) {
 	for pause := r.timing.tick; sleep.For(ctx, pause); {
 		var holder kv.KeyValue
 		var needed, needsAssistants bool
-		r.Look(func(t *Table) { holder, needed, needsAssistants = t.checker, len(t.checked) > 0, t.needsAssistants() })
+		r.WithTable(func(t *Table) { holder, needed, needsAssistants = t.checker, len(t.checked) > 0, t.needsAssistants() })
 		var err error
 		switch pause = emptyPause; {
 		case !needed:
@@ -169,7 +169,7 @@ var errTermOver = errors.New("the term is over")
 func (t *term) run(ctx context.Context) error {
 	for {
 		var work map[checkVersion]*Instance
-		t.Look(func(table *Table) { work = t.findWork(table) })
+		t.WithTable(func(table *Table) { work = t.findWork(table) })
 		if len(work) == 0 {
 			return errTermOver
 		}

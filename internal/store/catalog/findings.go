@@ -89,7 +89,7 @@ func (r *Registry) countPeers() int {
 // fails, the next probe repeats it.
 func (j *job) publish(ctx context.Context, own outcome) (added bool) {
 	var was finding
-	j.Look(func(t *Table) { was = t.findings[j.version][string(j.Settings.ID)] })
+	j.WithTable(func(t *Table) { was = t.findings[j.version][string(j.Settings.ID)] })
 	switch wanted := j.assists || own.Reach != answered; {
 	case wanted && was != finding{own, j.lease}:
 		key := j.version.findingKey(string(j.Settings.ID))
@@ -109,7 +109,7 @@ func (t *term) retract(ctx context.Context, v checkVersion) {
 // startSweep retracts this term's findings about checks that it no longer probes.
 func (t *term) startSweep(ctx context.Context) {
 	var stale []checkVersion
-	t.Look(func(table *Table) {
+	t.WithTable(func(table *Table) {
 		for version, byClient := range table.findings {
 			if t.checks[version] == nil && byClient[string(t.Settings.ID)].term == t.lease {
 				stale = append(stale, version)
@@ -138,7 +138,7 @@ func (j *job) bestOutcome(ctx context.Context, own outcome, justPublished bool) 
 	peers, deadline := j.countPeers(), time.Now().Add(assistantsWait)
 	for {
 		var others map[string]finding
-		j.Look(func(t *Table) { others = maps.Clone(t.findings[j.version]) })
+		j.WithTable(func(t *Table) { others = maps.Clone(t.findings[j.version]) })
 		delete(others, string(j.Settings.ID))
 		best = own
 		probers := 0

@@ -69,9 +69,9 @@ func (m *mirror) set(t *Table) (old *Table) {
 	return old
 }
 
-// Look calls read with the copy of the catalog, which needs no quorum and may be old. It reports false if there is no
+// WithTable calls read with the copy of the catalog, which needs no quorum and may be old. It reports false if there is no
 // copy. Read must not keep the table, and the copy does not advance until it returns.
-func (r *Registry) Look(read func(*Table)) bool {
+func (r *Registry) WithTable(read func(*Table)) bool {
 	r.mirror.mu.RLock()
 	defer r.mirror.mu.RUnlock()
 	if r.mirror.table != nil {

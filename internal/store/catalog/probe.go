@@ -71,8 +71,8 @@ func ParseProbe(url string) (c Check, ok bool) {
 	return c, err == nil
 }
 
-// ProbeBeside runs a probe once on the instance's own host, where no rule limits the addresses.
-func (c Check) ProbeBeside(ctx context.Context, n *network.Network) Result {
+// ProbeLocally runs a probe once on the instance's own host, where no rule limits the addresses.
+func (c Check) ProbeLocally(ctx context.Context, n *network.Network) Result {
 	return c.run(ctx, func(ctx context.Context) (net.Conn, error) {
 		host, port, err := c.target()
 		if err != nil {

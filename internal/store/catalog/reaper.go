@@ -29,7 +29,7 @@ func (r *Registry) runReaper(ctx context.Context) {
 			return
 		}
 		var suspects []Dependent
-		r.Look(func(t *Table) { suspects = t.suspects() })
+		r.WithTable(func(t *Table) { suspects = t.suspects() })
 		for _, d := range suspects {
 			if _, running := busy.LoadOrStore(d.Lease, true); running {
 				continue

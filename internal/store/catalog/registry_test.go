@@ -206,7 +206,7 @@ func TestRegistrationEndsWithItsLease(t *testing.T) {
 func (s *testRegistry) awaitCopy(instances int) {
 	s.t.Helper()
 	testutil.Until(s.t, "the copy has the instances", func() (has bool) {
-		s.Look(func(t *Table) { has = len(t.Sorted()) == instances && len(t.nodes) == min(instances, 1) })
+		s.WithTable(func(t *Table) { has = len(t.Sorted()) == instances && len(t.nodes) == min(instances, 1) })
 		return has
 	})
 }
@@ -287,7 +287,7 @@ func TestCopyAndCheckerActAsTheCatalogsUser(t *testing.T) {
 	s.do(kv.GrantPermission{Role: "catalog",
 		Permission: kv.Permission{Span: kv.Prefix(Prefix), Access: kv.MayReadWrite}})
 	s.do(kv.EnableUsers{TokenKey: strings.Repeat("k", kv.TokenKeyBytes)})
-	testutil.Until(t, "a registry without a user drops its copy", func() bool { return !s.Look(func(*Table) {}) })
+	testutil.Until(t, "a registry without a user drops its copy", func() bool { return !s.WithTable(func(*Table) {}) })
 	testutil.Until(t, "the registry reports the missing user", func() bool { return errors.Is(s.Trouble(), errNoUser) })
 
 	options := s.Options

@@ -53,7 +53,7 @@ func (s *Store) ask(ctx context.Context, by store.Caller, fresh Freshness, q *qu
 	// Three kinds of read are not shared. Reads of one key are already batched on their stream. A caller that holds
 	// memory for a request body must wait with its own ticket, or it could deadlock. And a shared read queues for
 	// memory as its first caller, so that must not be a caller whom the budget is holding back.
-	if _, oneKey := q.OnlyKey(); oneKey || t.HasBody() || s.node.Budget.Memory.HoldsBackAnother(t.Caller()) {
+	if _, oneKey := q.OnlyKey(); oneKey || t.HasBody() || s.node.Budget.Memory.IsThrottlingOther(t.Caller()) {
 		return s.askUnshared(ctx, options, q)
 	}
 	t.DropAnswer()

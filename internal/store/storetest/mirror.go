@@ -21,8 +21,8 @@ const Mirrored = "mirrored/"
 // lastKey is written last.
 const lastKey = Mirrored + "~last"
 
-// Life writes to a store at random, and records the store's keys at every revision. It must be the only writer.
-type Life struct {
+// Workload writes to a store at random, and records the store's keys at every revision. It must be the only writer.
+type Workload struct {
 	store    *store.Store
 	random   *rand.Rand
 	mu       sync.Mutex
@@ -32,9 +32,9 @@ type Life struct {
 	states   map[kv.Revision]map[string]string
 }
 
-// NewLife fills a store with more keys than fit into one page of a watch's initial state.
-func NewLife(ctx context.Context, s *store.Store, seed uint64) (*Life, error) {
-	l := &Life{store: s, random: rand.New(rand.NewPCG(seed, 0)), states: map[kv.Revision]map[string]string{}}
+// NewWorkload fills a store with more keys than fit into one page of a watch's initial state.
+func NewWorkload(ctx context.Context, s *store.Store, seed uint64) (*Workload, error) {
+	l := &Workload{store: s, random: rand.New(rand.NewPCG(seed, 0)), states: map[kv.Revision]map[string]string{}}
 	l.advanced = sync.NewCond(&l.mu)
 	puts := make([]kv.Op, keyCount)
 	for i := range puts {
@@ -46,7 +46,7 @@ func NewLife(ctx context.Context, s *store.Store, seed uint64) (*Life, error) {
 const keyCount = 600
 
 // Run makes random writes, and then writes the last key, which ends a Mirror.
-func (l *Life) Run(ctx context.Context, steps int) error {
+func (l *Workload) Run(ctx context.Context, steps int) error {
 	defer func() {
 		l.mu.Lock()
 		defer l.mu.Unlock()
@@ -61,7 +61,7 @@ func (l *Life) Run(ctx context.Context, steps int) error {
 	return l.write(ctx, kv.Op{Put: &kv.Put{Key: lastKey}})
 }
 
-func (l *Life) step(ctx context.Context, value string) error {
+func (l *Workload) step(ctx context.Context, value string) error {
 	put := func(key string) kv.Op { return kv.Op{Put: &kv.Put{Key: key, Value: value}} }
 	first := l.random.IntN(keyCount - 1)
 	key, next := fmt.Sprintf("%s%03d", Mirrored, first), fmt.Sprintf("%s%03d", Mirrored, first+1)
@@ -85,7 +85,7 @@ func (l *Life) step(ctx context.Context, value string) error {
 }
 
 // write writes one revision, if it changes anything.
-func (l *Life) write(ctx context.Context, ops ...kv.Op) error {
+func (l *Workload) write(ctx context.Context, ops ...kv.Op) error {
 	done, err := l.store.Do(ctx, store.Call{}, kv.Txn{Then: ops})
 	if err != nil {
 		return err
@@ -112,7 +112,7 @@ func (l *Life) write(ctx context.Context, ops ...kv.Op) error {
 }
 
 // keysAt returns the keys at a revision. It waits if the writer has not seen that revision yet.
-func (l *Life) keysAt(revision kv.Revision) (map[string]string, error) {
+func (l *Workload) keysAt(revision kv.Revision) (map[string]string, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for l.last < revision && !l.finished {
@@ -126,7 +126,7 @@ func (l *Life) keysAt(revision kv.Revision) (map[string]string, error) {
 }
 
 // awaitRevisions waits until count more revisions were written, or Run has ended.
-func (l *Life) awaitRevisions(count int) {
+func (l *Workload) awaitRevisions(count int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for to := l.last + kv.Revision(count); l.last < to && !l.finished; {
@@ -137,7 +137,7 @@ func (l *Life) awaitRevisions(count int) {
 // Mirror rebuilds the keys of a Life from a watch with Initial. It fails at the first revision at which its keys differ
 // from the store's.
 type Mirror struct {
-	Life  *Life
+	Life  *Workload
 	Slow  *rand.Rand // if not nil, the mirror pauses at random
 	Begun int        // how often the initial state was begun
 

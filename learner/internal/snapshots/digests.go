@@ -44,8 +44,8 @@ func (d *Digests) Add(id paxos.NodeID, m paxos.StateIs) {
 	s.byLearner[id] = m
 }
 
-// Jury says whose digests are compared.
-type Jury struct {
+// Participants says whose digests are compared.
+type Participants struct {
 	Learners int                                    // the number of listed learners
 	Counts   func(paxos.NodeID, paxos.StateIs) bool // reports whether another learner's digest counts
 }
@@ -63,7 +63,7 @@ type Dispute struct {
 }
 
 // Compare returns the dispute about a slot, or nil if there is none.
-func (d *Digests) Compare(slot paxos.Slot, participants Jury, now int) *Dispute {
+func (d *Digests) Compare(slot paxos.Slot, participants Participants, now int) *Dispute {
 	s := d.slots[slot]
 	if s == nil || s.byLearner[d.node].Slot == 0 {
 		return nil

@@ -138,4 +138,4 @@ func (c *Cluster) Call(ctx context.Context, callers int, atLeader bool, d time.D
 }
 
 // Way implements system.System. It always fails, because the callers run inside the members.
-func (*Cluster) Way(string) (system.Way, error) { return nil, system.ErrNot }
+func (*Cluster) Way(string) (system.Connector, error) { return nil, system.ErrUnsupported }

@@ -40,7 +40,7 @@ func (w *worker) runWitness(ctx context.Context, stop *atomic.Bool) {
 		n := rand.IntN(len(w.keys))
 		putErr := w.put(ctx, n) // the read below verifies this put only if it was acknowledged
 		switch err := w.getAndVerify(ctx, w.reader, n); {
-		case errors.Is(err, ErrOld):
+		case errors.Is(err, ErrWrongValue):
 			w.violation = err
 			return
 		case err == nil && putErr == nil:

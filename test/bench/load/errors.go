@@ -18,14 +18,14 @@ func errorKind(err error) string {
 	var status *wire.StatusError
 	var timeout net.Error
 	switch {
-	case errors.Is(err, ErrOld):
+	case errors.Is(err, ErrWrongValue):
 		return "wrong value"
 	case errors.As(err, &status):
 		if status.RetryAfter {
 			return fmt.Sprintf("status %d, retry later", status.Status)
 		}
 		return fmt.Sprintf("status %d", status.Status)
-	case errors.Is(err, system.ErrNot):
+	case errors.Is(err, system.ErrUnsupported):
 		return "not possible"
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded), errors.As(err, &timeout) && timeout.Timeout():
 		return "timeout"

@@ -65,7 +65,7 @@ func (u *fakeUser) Get(ctx context.Context, key string) ([]byte, error) {
 
 func (u *fakeUser) PutAll(ctx context.Context, keys []string, values [][]byte) error {
 	if !u.s.batches {
-		return system.ErrNot
+		return system.ErrUnsupported
 	}
 	for i, k := range keys {
 		if err := u.Put(ctx, k, values[i]); err != nil {

@@ -38,7 +38,7 @@ func (u *conditionalUser) PutIfUnchanged(context.Context, string, []byte) error 
 func TestConditionalPutIsNeverAPlainPut(t *testing.T) {
 	s := &fakeStore{}
 	w := newTestCrowd(t, s, ConditionalPut).workers[0]
-	if _, err := w.operate(t.Context()); !errors.Is(err, system.ErrNot) {
+	if _, err := w.operate(t.Context()); !errors.Is(err, system.ErrUnsupported) {
 		t.Errorf("a user without conditional puts: %v", err)
 	}
 	user := &conditionalUser{User: w.user}

@@ -63,8 +63,8 @@ type Spec struct {
 	Sample int
 }
 
-// Moments holds optional functions that are called at the start and the end of the counted time.
-type Moments struct {
+// Hooks holds optional functions that are called at the start and the end of the counted time.
+type Hooks struct {
 	Begin, End func() error
 }
 
@@ -120,7 +120,7 @@ type Crowd struct {
 }
 
 // NewCrowd makes the users.
-func NewCrowd(spec Spec, connector system.Way) (*Crowd, error) {
+func NewCrowd(spec Spec, connector system.Connector) (*Crowd, error) {
 	if spec.Users < 1 || spec.Keys < 1 || spec.Interval <= 0 || spec.Intervals < 1 {
 		return nil, fmt.Errorf("a load needs users, keys and intervals: %+v", spec)
 	}
@@ -200,7 +200,7 @@ func (c *Crowd) Fill(ctx context.Context) error {
 }
 
 // Run drives the load. The users stop when the counted time is over, or ctx ends.
-func (c *Crowd) Run(ctx context.Context, hooks Moments) (Outcome, error) {
+func (c *Crowd) Run(ctx context.Context, hooks Hooks) (Outcome, error) {
 	counted := c.spec.Interval * time.Duration(c.spec.Intervals)
 	var stop atomic.Bool
 	begin := time.Now().Add(c.spec.Warmup)

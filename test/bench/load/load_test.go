@@ -19,7 +19,7 @@ func TestCheckFindsAllAcknowledgedWrites(t *testing.T) {
 			if err := c.Fill(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			o, err := c.Run(t.Context(), Moments{})
+			o, err := c.Run(t.Context(), Hooks{})
 			if err != nil || o.Ops == 0 || len(o.Errors) > 0 || o.Latency.Max() == 0 {
 				t.Errorf("%s: %d operations, errors %v, %v", op, o.Ops, o.Errors, err)
 			}
@@ -35,10 +35,10 @@ func TestCheckDetectsALostWrite(t *testing.T) {
 		for _, op := range []Op{Put, Batch} {
 			s := &fakeStore{loseEvery: 50, latency: opLatency}
 			c := newTestCrowd(t, s, op)
-			if _, err := c.Run(t.Context(), Moments{}); err != nil {
+			if _, err := c.Run(t.Context(), Hooks{}); err != nil {
 				t.Fatal(err)
 			}
-			if _, err := c.Check(t.Context()); !errors.Is(err, ErrOld) {
+			if _, err := c.Check(t.Context()); !errors.Is(err, ErrWrongValue) {
 				t.Errorf("%s: every 50th write is lost, but the check returns %v", op, err)
 			}
 		}
@@ -56,7 +56,7 @@ func TestStaleReadIsDetected(t *testing.T) {
 		if err := c.Fill(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if o, err := c.Run(t.Context(), Moments{}); !errors.Is(err, ErrOld) || o.Errors["wrong value"] == 0 {
+		if o, err := c.Run(t.Context(), Hooks{}); !errors.Is(err, ErrWrongValue) || o.Errors["wrong value"] == 0 {
 			t.Errorf("all reads are behind: %v, %v", o.Errors, err)
 		}
 	})
@@ -69,7 +69,7 @@ func TestAlteredValueIsDetected(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.keys[key(0, 7)] = strings.ToLower(s.keys[key(0, 7)])
-	if _, err := c.Check(t.Context()); !errors.Is(err, ErrOld) {
+	if _, err := c.Check(t.Context()); !errors.Is(err, ErrWrongValue) {
 		t.Errorf("a value is altered, but the check returns %v", err)
 	}
 }
@@ -99,7 +99,7 @@ func TestWriteWithUnknownOutcomeMayBeMissing(t *testing.T) {
 func TestErrorsAreCountedByKind(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &fakeStore{refuseEvery: 10, latency: opLatency}
-		o, err := newTestCrowd(t, s, Put).Run(t.Context(), Moments{})
+		o, err := newTestCrowd(t, s, Put).Run(t.Context(), Hooks{})
 		if err != nil || o.Errors["refused"] == 0 || o.Failed() < 0.05 || o.Failed() > 0.2 {
 			t.Errorf("every tenth is refused: %v, %.3f, %v", o.Errors, o.Failed(), err)
 		}
@@ -115,7 +115,7 @@ func TestLoadCountsOnlyOperationsThatEndInTheCountedTime(t *testing.T) {
 		}
 		var began, ended time.Duration
 		start := time.Now()
-		o, err := c.Run(t.Context(), Moments{Begin: func() error { began = time.Since(start); return nil }, End: func() error { ended = time.Since(start); return nil }})
+		o, err := c.Run(t.Context(), Hooks{Begin: func() error { began = time.Since(start); return nil }, End: func() error { ended = time.Since(start); return nil }})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -142,7 +142,7 @@ func TestHangingOperationIsCounted(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			o, err := c.Run(t.Context(), Moments{})
+			o, err := c.Run(t.Context(), Hooks{})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -171,12 +171,12 @@ func TestWrongValueIsDetectedDuringWarmUp(t *testing.T) {
 		if err := c.Fill(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := c.Run(t.Context(), Moments{}); err != nil {
+		if _, err := c.Run(t.Context(), Hooks{}); err != nil {
 			t.Fatal(err)
 		}
 		time.AfterFunc(time.Second, s.freezeReads)
 		time.AfterFunc(2*time.Second, s.unfreezeReads)
-		if _, err := c.Run(t.Context(), Moments{}); !errors.Is(err, ErrOld) {
+		if _, err := c.Run(t.Context(), Hooks{}); !errors.Is(err, ErrWrongValue) {
 			t.Errorf("a second of stale reads was not detected: %v", err)
 		}
 	})
@@ -191,7 +191,7 @@ func TestPacedLoadIncludesQueueingInLatency(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			o, err := c.Run(t.Context(), Moments{})
+			o, err := c.Run(t.Context(), Hooks{})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -211,7 +211,7 @@ func TestLoadEndsWithItsContext(t *testing.T) {
 	c := newTestCrowd(t, &fakeStore{}, Put)
 	c.spec.Interval = time.Hour
 	time.AfterFunc(20*time.Millisecond, cancel)
-	if _, err := c.Run(ctx, Moments{}); !errors.Is(err, context.Canceled) {
+	if _, err := c.Run(ctx, Hooks{}); !errors.Is(err, context.Canceled) {
 		t.Errorf("it ends with %v", err)
 	}
 }
@@ -227,7 +227,7 @@ func TestLoadRunsUntilItHasDoneEnough(t *testing.T) {
 			}
 			begun := time.Now()
 			var took time.Duration
-			o, err := c.Run(t.Context(), Moments{End: func() error { took = time.Since(begun); return nil }})
+			o, err := c.Run(t.Context(), Hooks{End: func() error { took = time.Since(begun); return nil }})
 			if err != nil || len(o.Rates) != want || o.Seconds != float64(want) || took != time.Duration(want)*time.Second || o.Ops != int64(30*want) {
 				t.Errorf("until there are %d: rates %v, %v s, ended after %v with %d: %v", ops, o.Rates, o.Seconds, took, o.Ops, err)
 			}

@@ -44,9 +44,9 @@ func (o *Outage) Longest(from, to time.Time) time.Duration {
 	return max(longest, to.Sub(last))
 }
 
-// Survivors makes the users that can still reach a server do all reading back, since users of a dead server cannot. The
+// UseSurvivingUser makes the users that can still reach a server do all reading back, since users of a dead server cannot. The
 // users must have stopped.
-func (c *Crowd) Survivors(ctx context.Context) error {
+func (c *Crowd) UseSurvivingUser(ctx context.Context) error {
 	for _, w := range c.workers {
 		tryCtx, cancel := context.WithTimeout(ctx, time.Second)
 		_, err := w.user.Get(tryCtx, key(w.id, 0))

@@ -18,7 +18,7 @@ import (
 // Steady puts new keys at a fixed rate, without waiting for responses. A put's latency counts from the moment at which
 // it was due, so a pause of the servers shows in every put that it delays.
 type Steady struct {
-	Way  system.Way
+	Way  system.Connector
 	Rate int // puts a second
 	Size int // bytes of a value
 	// Excuses, if not nil, reports whether an error is tolerated. A put that fails with such an error counts as
@@ -70,8 +70,8 @@ func (s *Steady) put(ctx context.Context, n int, value []byte, due time.Time) er
 	return err
 }
 
-// Excused returns the number of puts that failed with a tolerated error. Call it after Run.
-func (s *Steady) Excused() int { return len(s.excused) }
+// ToleratedErrors returns the number of puts that failed with a tolerated error. Call it after Run.
+func (s *Steady) ToleratedErrors() int { return len(s.excused) }
 
 // Latencies returns the sorted latencies of the puts that were due after the warm-up. Call it after Run.
 func (s *Steady) Latencies(warmup time.Duration) []time.Duration {
@@ -108,7 +108,7 @@ func (s *Steady) Check(ctx context.Context, sample int) (int, error) {
 			return 0, fmt.Errorf("read %s: %w", steadyKey(n), err)
 		}
 		if !slices.Equal(value, values.Append(nil, n, 1)) {
-			return 0, fmt.Errorf("%w: %s", ErrOld, steadyKey(n))
+			return 0, fmt.Errorf("%w: %s", ErrWrongValue, steadyKey(n))
 		}
 	}
 	return len(drawn), nil

@@ -40,8 +40,8 @@ func TestSteadyNeitherRepeatsNorChecksAnExcusedPut(t *testing.T) {
 		puts := &Steady{Way: s, Rate: 100, Size: 100}
 		puts.Excuses = func(err error) bool { return errors.Is(err, errRefused) }
 		err := puts.Run(t.Context(), func(ctx context.Context) error { return Wait(ctx, 1995*time.Millisecond) })
-		if err != nil || len(s.keys) != 199 || puts.Excused() != 1 || len(puts.Latencies(0)) != 200 {
-			t.Errorf("%d keys, %d excused, %d latencies, %v", len(s.keys), puts.Excused(), len(puts.Latencies(0)), err)
+		if err != nil || len(s.keys) != 199 || puts.ToleratedErrors() != 1 || len(puts.Latencies(0)) != 200 {
+			t.Errorf("%d keys, %d excused, %d latencies, %v", len(s.keys), puts.ToleratedErrors(), len(puts.Latencies(0)), err)
 		}
 		if n, err := puts.Check(t.Context(), 1000); n != 199 || err != nil {
 			t.Errorf("%d keys were read back: %v", n, err)

@@ -29,7 +29,7 @@ func TestUnansweredReadIsRetried(t *testing.T) {
 	for times, ok := range map[int]bool{1: true, 1000: false} {
 		synctest.Test(t, func(t *testing.T) {
 			c := newTestCrowd(t, &fakeStore{latency: time.Millisecond}, Put)
-			if _, err := c.Run(t.Context(), Moments{}); err != nil {
+			if _, err := c.Run(t.Context(), Hooks{}); err != nil {
 				t.Fatal(err)
 			}
 			for _, w := range c.workers {

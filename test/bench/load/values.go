@@ -16,18 +16,18 @@ type Values struct {
 const (
 	alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
 	poolSize = 1 << 20
-	// Smallest is the minimum size of a value, which leaves room for its header.
-	Smallest = 32
+	// MinValueSize is the minimum size of a value, which leaves room for its header.
+	MinValueSize = 32
 )
 
 // NewValues returns a generator of values of size bytes, but at least Smallest.
 func NewValues(size int) Values {
 	rng := rand.New(rand.NewPCG(1, 2))
-	pool := make([]byte, poolSize+max(size, Smallest))
+	pool := make([]byte, poolSize+max(size, MinValueSize))
 	for i := range pool {
 		pool[i] = alphabet[rng.Uint32()>>26]
 	}
-	return Values{pool, max(size, Smallest)}
+	return Values{pool, max(size, MinValueSize)}
 }
 
 // Append appends the worker's value with sequence number seq.

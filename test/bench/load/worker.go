@@ -99,7 +99,7 @@ func (w *worker) operateWithRetries(ctx context.Context) (int, error) {
 
 // record adds an operation to the tally. A wrong value is recorded even outside the counted time.
 func (w *worker) record(begun, ended time.Time, n int64, err error) {
-	if errors.Is(err, ErrOld) && w.violation == nil {
+	if errors.Is(err, ErrWrongValue) && w.violation == nil {
 		w.violation = err
 	}
 	w.crowd.tally.add(w.id, begun, ended, n, err)
@@ -124,7 +124,7 @@ func (w *worker) put(ctx context.Context, n int) error {
 	if w.crowd.spec.Op == ConditionalPut {
 		conditional, can := w.user.(system.ConditionalPutter)
 		if !can {
-			return system.ErrNot
+			return system.ErrUnsupported
 		}
 		put = conditional.PutIfUnchanged
 	}
@@ -159,7 +159,7 @@ func (w *worker) batch(ctx context.Context, from, count int) error {
 		w.batchValues = append(w.batchValues, w.value[at:len(w.value):len(w.value)])
 	}
 	err := w.user.PutAll(ctx, w.batchKeys, w.batchValues)
-	if errors.Is(err, system.ErrNot) {
+	if errors.Is(err, system.ErrUnsupported) {
 		return err // nothing was sent, so no outcome is unknown
 	}
 	for i := range count {
@@ -168,8 +168,8 @@ func (w *worker) batch(ctx context.Context, from, count int) error {
 	return err
 }
 
-// ErrOld means that a read returned a stale or wrong value.
-var ErrOld = errors.New("a read gave the wrong value")
+// ErrWrongValue means that a read returned a stale or wrong value.
+var ErrWrongValue = errors.New("a read gave the wrong value")
 
 // getAndVerify reads key n through user, and checks the value. Only this worker writes the key, so it knows which
 // values are possible.
@@ -183,16 +183,16 @@ func (w *worker) getAndVerify(ctx context.Context, user system.User, n int) erro
 	case errors.Is(err, system.ErrMissing) && minSeq == 0:
 		return nil
 	case errors.Is(err, system.ErrMissing):
-		return fmt.Errorf("%w: %s is missing, but its value %d was acknowledged", ErrOld, w.keys[n].name, minSeq)
+		return fmt.Errorf("%w: %s is missing, but its value %d was acknowledged", ErrWrongValue, w.keys[n].name, minSeq)
 	case err != nil:
 		return err
 	}
 	seq, ok := w.crowd.values.Read(value, w.id, w.scratchBuffer())
 	switch {
 	case !ok:
-		return fmt.Errorf("%w: %s has a value that was never sent: %.60q", ErrOld, w.keys[n].name, value)
+		return fmt.Errorf("%w: %s has a value that was never sent: %.60q", ErrWrongValue, w.keys[n].name, value)
 	case seq > w.keys[n].sent, seq < minSeq:
-		return fmt.Errorf("%w: %s has the value %d; %d was acknowledged last, %d sent last", ErrOld, w.keys[n].name,
+		return fmt.Errorf("%w: %s has the value %d; %d was acknowledged last, %d sent last", ErrWrongValue, w.keys[n].name,
 			seq, minSeq, w.keys[n].sent)
 	}
 	return nil
@@ -210,7 +210,7 @@ func (w *worker) fill(ctx context.Context) error {
 	for from := 0; from < len(w.keys); {
 		count := min(BatchSize, max(1, fillBytes/w.crowd.values.size), len(w.keys)-from)
 		err := w.retry(ctx, func(ctx context.Context) error { return w.batch(ctx, from, count) })
-		if errors.Is(err, system.ErrNot) {
+		if errors.Is(err, system.ErrUnsupported) {
 			count = 1
 			err = w.retry(ctx, func(ctx context.Context) error { return w.put(ctx, from) })
 		}
@@ -235,7 +235,7 @@ func (w *worker) retry(ctx context.Context, do func(context.Context) error) erro
 		tryCtx, cancel := context.WithTimeout(ctx, attemptTimeout)
 		err := do(tryCtx)
 		cancel()
-		if err == nil || errors.Is(err, system.ErrNot) || errors.Is(err, ErrOld) || time.Now().After(until) {
+		if err == nil || errors.Is(err, system.ErrUnsupported) || errors.Is(err, ErrWrongValue) || time.Now().After(until) {
 			return err
 		}
 		if Wait(ctx, 50*time.Millisecond) != nil {

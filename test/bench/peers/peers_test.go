@@ -94,7 +94,7 @@ func TestEveryPeerServesSyncsAndSurvivesItsLeader(t *testing.T) {
 					t.Errorf("process %d is still there: %v", p, err)
 				}
 			}
-			if _, err := c.Way("pigeons"); !errors.Is(err, system.ErrNot) {
+			if _, err := c.Way("pigeons"); !errors.Is(err, system.ErrUnsupported) {
 				t.Errorf("an unsupported protocol: %v", err)
 			}
 		})

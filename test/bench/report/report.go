@@ -118,8 +118,8 @@ func (f Figure) unit() string {
 // IsTail reports whether f describes the slowest requests. A page has a table of its own for these.
 func (f Figure) IsTail() bool { return f == P99 || f == P999 || f == Slowest || f == SmallP99 }
 
-// Lower reports whether a lower value is better.
-func (f Figure) Lower() bool { return f != Rate }
+// LowerIsBetter reports whether a lower value is better.
+func (f Figure) LowerIsBetter() bool { return f != Rate }
 
 // Of returns this figure of a result.
 func (f Figure) Of(r Result) float64 {
@@ -176,7 +176,7 @@ func (p Pair) Best(f Figure) (Result, bool) {
 		return Result{}, false
 	}
 	by := func(a, b Result) int { return cmp.Compare(f.Of(a), f.Of(b)) }
-	if f.Lower() {
+	if f.LowerIsBetter() {
 		return slices.MinFunc(valid, by), true
 	}
 	return slices.MaxFunc(valid, by), true
@@ -217,7 +217,7 @@ func (c Comparison) Verdict() string {
 		return "nothing measured"
 	}
 	reaches := func(goal float64) bool {
-		if c.Figure.Lower() {
+		if c.Figure.LowerIsBetter() {
 			return Median(ratios) <= goal
 		}
 		return Median(ratios) >= goal

@@ -67,7 +67,7 @@ func rowTable(list []Comparison, tails bool) string {
 }
 
 // peerIsBetter reports whether the peer is better.
-func (c Comparison) peerIsBetter() bool { return Median(c.Ratios()) > 1 == c.Figure.Lower() }
+func (c Comparison) peerIsBetter() bool { return Median(c.Ratios()) > 1 == c.Figure.LowerIsBetter() }
 
 // hostList returns a page's list of the hosts on which the rows with a bound were measured. The results file has each
 // row's command, commit and date.
@@ -216,7 +216,7 @@ func formatBound(c Comparison, f float64) string {
 	switch {
 	case f == 0:
 		return "–"
-	case c.Figure.Lower():
+	case c.Figure.LowerIsBetter():
 		return "≤ " + strconv.FormatFloat(f, 'g', 3, 64) + " ×"
 	}
 	return "≥ " + strconv.FormatFloat(f, 'g', 3, 64) + " ×"

@@ -68,7 +68,7 @@ func (b *bench) measureArchivedBase(ctx context.Context, sys system.System, r *r
 		return err
 	}
 	return b.withFollower(ctx, sys, func(f *system.Follower) error {
-		usage, err := f.Weigh()
+		usage, err := f.MeasureUsage()
 		r.More = map[report.Figure]float64{report.FollowerPeak: float64(usage.Peak) / mebibyte}
 		if usage.Written > 0 {
 			return fmt.Errorf("the follower has written %d bytes to a disk", usage.Written)

@@ -150,7 +150,7 @@ func (b *bench) runLoad(ctx context.Context, sys system.System, r *report.Result
 	meter := &usageMeter{pids: sys.Processes()}
 	b.setStatus("%s: measuring", r.Cell)
 	awaitProfiles := b.startProfiles(ctx, sys, r.Cell, b.warmup)
-	o, err := crowd.Run(ctx, load.Moments{Begin: meter.begin, End: meter.end})
+	o, err := crowd.Run(ctx, load.Hooks{Begin: meter.begin, End: meter.end})
 	if err = cmp.Or(err, awaitProfiles()); err != nil {
 		return err
 	}
@@ -198,25 +198,25 @@ func fillResult(r *report.Result, o load.Outcome, s *usageMeter) {
 type usageMeter struct {
 	pids []int
 
-	before, after             system.Weight
-	loaderBefore, loaderAfter system.Weight
+	before, after             system.Usage
+	loaderBefore, loaderAfter system.Usage
 }
 
 func (s *usageMeter) begin() error {
 	err := system.ResetPeak(s.pids)
 	if err == nil {
-		s.loaderBefore, err = system.Weigh([]int{os.Getpid()})
+		s.loaderBefore, err = system.MeasureUsage([]int{os.Getpid()})
 	}
 	if err == nil {
-		s.before, err = system.Weigh(s.pids)
+		s.before, err = system.MeasureUsage(s.pids)
 	}
 	return err
 }
 
 func (s *usageMeter) end() (err error) {
-	if s.after, err = system.Weigh(s.pids); err != nil {
+	if s.after, err = system.MeasureUsage(s.pids); err != nil {
 		return fmt.Errorf("a server is gone: %w", err)
 	}
-	s.loaderAfter, err = system.Weigh([]int{os.Getpid()})
+	s.loaderAfter, err = system.MeasureUsage([]int{os.Getpid()})
 	return err
 }

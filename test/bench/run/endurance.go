@@ -26,9 +26,9 @@ const (
 // measureEndurance keeps a system under full load. It checks that the rate does not fall as the log grows, and that no
 // election is started because a slow node was mistaken for dead.
 func (b *bench) measureEndurance(ctx context.Context, sys system.System, r *report.Result) error {
-	electing, ok := sys.(system.Electing)
+	electing, ok := sys.(system.ElectionCounter)
 	if !ok {
-		return fmt.Errorf("counting elections: %w", system.ErrNot)
+		return fmt.Errorf("counting elections: %w", system.ErrUnsupported)
 	}
 	connector, err := sys.Way(r.Protocol)
 	if err != nil {
@@ -48,7 +48,7 @@ func (b *bench) measureEndurance(ctx context.Context, sys system.System, r *repo
 	}
 	b.setStatus("%s: for %v, and until there are %d", r.Cell, enduranceTime, enduranceWrites)
 	meter := &usageMeter{pids: sys.Processes()}
-	o, err := crowd.Run(ctx, load.Moments{Begin: meter.begin, End: meter.end})
+	o, err := crowd.Run(ctx, load.Hooks{Begin: meter.begin, End: meter.end})
 	if err != nil {
 		return err
 	}

@@ -85,7 +85,7 @@ func (l *largeRun) runStep(ctx context.Context, s step) error {
 	if s.cpu == "" {
 		return s.run(ctx)
 	}
-	before, err := system.Weigh(l.sys.Processes())
+	before, err := system.MeasureUsage(l.sys.Processes())
 	if err != nil {
 		return err
 	}
@@ -95,7 +95,7 @@ func (l *largeRun) runStep(ctx context.Context, s step) error {
 	if err := s.run(ctx); err != nil {
 		return err
 	}
-	after, err := system.Weigh(l.sys.Processes())
+	after, err := system.MeasureUsage(l.sys.Processes())
 	if err != nil {
 		return err
 	}
@@ -120,7 +120,7 @@ func (l *largeRun) fill(ctx context.Context) error {
 }
 
 // awaitQuiet waits until the servers are quiet, and returns their resource use.
-func awaitQuiet(ctx context.Context, pids []int) (last system.Weight, _ error) {
+func awaitQuiet(ctx context.Context, pids []int) (last system.Usage, _ error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, quietTimeout,
 		fmt.Errorf("the servers are busy after %v", quietTimeout))
 	defer cancel()
@@ -128,7 +128,7 @@ func awaitQuiet(ctx context.Context, pids []int) (last system.Weight, _ error) {
 		if err := load.Wait(ctx, time.Second); err != nil {
 			return last, err
 		}
-		now, err := system.Weigh(pids)
+		now, err := system.MeasureUsage(pids)
 		if err != nil {
 			return last, err
 		}

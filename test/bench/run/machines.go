@@ -28,7 +28,7 @@ const (
 func (b *bench) runLoadOnMachines(ctx context.Context, sys system.System, r *report.Result) error {
 	network, ok := sys.(system.Networked)
 	if !ok {
-		return fmt.Errorf("machines: %w", system.ErrNot)
+		return fmt.Errorf("machines: %w", system.ErrUnsupported)
 	}
 	before, err := network.LeaderMachine(ctx)
 	if err != nil {
@@ -68,8 +68,8 @@ func samplePSS(ctx context.Context, pids []int) (highest func() (int64, error)) 
 	go func() {
 		defer close(done)
 		for err == nil && load.Wait(ctx, pssEvery) == nil {
-			var w system.Weight
-			w, err = system.Weigh(pids)
+			var w system.Usage
+			w, err = system.MeasureUsage(pids)
 			peak = max(peak, w.Owned)
 		}
 	}()
@@ -106,7 +106,7 @@ func (b *bench) measureIdle(ctx context.Context, sys system.System, r *report.Re
 		return err
 	}
 	pids, begun := sys.Processes(), time.Now()
-	before, err := system.Weigh(pids)
+	before, err := system.MeasureUsage(pids)
 	if err != nil {
 		return err
 	}
@@ -114,7 +114,7 @@ func (b *bench) measureIdle(ctx context.Context, sys system.System, r *report.Re
 		return err
 	}
 	seconds := time.Since(begun).Seconds()
-	after, err := system.Weigh(pids)
+	after, err := system.MeasureUsage(pids)
 	if err != nil {
 		return err
 	}

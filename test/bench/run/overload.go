@@ -36,7 +36,7 @@ const (
 type overloadRun struct {
 	*bench
 	sys       system.System
-	connector system.Way
+	connector system.Connector
 	follower  int // the number of a machine that did not lead at the start
 	result    *report.Result
 }

@@ -18,7 +18,7 @@ import (
 // them. They begin after the given delay, and last as long as the counted time.
 func (b *bench) startProfiles(ctx context.Context, sys system.System, c report.Cell,
 	after time.Duration) (wait func() error) {
-	p, ok := sys.(system.Profiled)
+	p, ok := sys.(system.Profiler)
 	if b.profile == "" || !ok {
 		return func() error { return nil }
 	}

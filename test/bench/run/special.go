@@ -61,7 +61,7 @@ func (b *bench) measureFailover(ctx context.Context, sys system.System, r *repor
 	var killed time.Time
 	var pid int
 	silently := load.Op(r.Op) == silence
-	o, err := crowd.Run(ctx, load.Moments{Begin: func() (err error) {
+	o, err := crowd.Run(ctx, load.Hooks{Begin: func() (err error) {
 		killed = time.Now()
 		pid, err = sys.LoseLeader(ctx, silently)
 		return err
@@ -80,7 +80,7 @@ func (b *bench) measureFailover(ctx context.Context, sys system.System, r *repor
 	if outage > afterKill*9/10 {
 		return fmt.Errorf("no write succeeded for %v after the leader was lost", outage.Round(time.Millisecond))
 	}
-	if err := crowd.Survivors(ctx); err != nil {
+	if err := crowd.UseSurvivingUser(ctx); err != nil {
 		return err
 	}
 	r.Checked, err = crowd.Check(ctx)

@@ -72,7 +72,7 @@ func (b *bench) measureSteady(ctx context.Context, sys system.System, r *report.
 	}
 	at := func(quantile float64) time.Duration { return took[int(quantile*float64(len(took)-1))] }
 	r.Ops, r.Rate = int64(len(took)), float64(r.Pace)
-	if n := puts.Excused(); n > 0 {
+	if n := puts.ToleratedErrors(); n > 0 {
 		r.Errors = map[string]int64{"puts given up or refused": int64(n)}
 	}
 	r.P50, r.P99, r.P999, r.Longest = ms(at(0.5)), ms(at(0.99)), ms(at(0.999)), ms(at(1))
@@ -91,7 +91,7 @@ func toleratedErrors(c report.Cell) func(error) bool {
 }
 
 // prepareMaintenance fills a store, and returns the function that maintains it.
-func (b *bench) prepareMaintenance(ctx context.Context, sys system.System, connector system.Way,
+func (b *bench) prepareMaintenance(ctx context.Context, sys system.System, connector system.Connector,
 	c report.Cell) (func(context.Context) error, error) {
 	user, err := connector.User(0)
 	if err != nil {

@@ -74,7 +74,7 @@ func (o *Ours) Start(ctx context.Context, dir string) error {
 }
 
 // firstWrite writes until a write succeeds.
-func firstWrite(ctx context.Context, connector Way) error {
+func firstWrite(ctx context.Context, connector Connector) error {
 	ticker := time.NewTicker(50 * time.Millisecond)
 	defer ticker.Stop()
 	user, err := connector.User(0)
@@ -132,11 +132,11 @@ func (o *Ours) LoseLeader(ctx context.Context, silently bool) (int, error) {
 }
 
 // Way implements System. Its only protocol is "http": the client services, over REST.
-func (o *Ours) Way(protocol string) (Way, error) {
+func (o *Ours) Way(protocol string) (Connector, error) {
 	if protocol != "http" {
-		return nil, fmt.Errorf("paxos over %q: %w", protocol, ErrNot)
+		return nil, fmt.Errorf("paxos over %q: %w", protocol, ErrUnsupported)
 	}
-	connector := &HTTPWay{NewUser: NewRESTUser}
+	connector := &HTTPConnector{NewUser: NewRESTUser}
 	for _, n := range o.cluster.Of(paxos.ClientRole) {
 		connector.Addresses = append(connector.Addresses, n.Address)
 	}

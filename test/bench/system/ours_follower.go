@@ -42,8 +42,8 @@ func Paxosctl(ctx context.Context, program string, args ...string) *exec.Cmd {
 	return process
 }
 
-// Weigh returns the follower's resource use so far.
-func (f *Follower) Weigh() (Weight, error) { return Weigh([]int{f.process.Process.Pid}) }
+// MeasureUsage returns the follower's resource use so far.
+func (f *Follower) MeasureUsage() (Usage, error) { return MeasureUsage([]int{f.process.Process.Pid}) }
 
 // Stop lets the follower store the writes that it has received, and waits for its exit.
 func (f *Follower) Stop() error {

@@ -8,7 +8,7 @@ import (
 )
 
 func TestProcessResourcesAreMeasured(t *testing.T) {
-	before, err := Weigh([]int{os.Getpid()})
+	before, err := MeasureUsage([]int{os.Getpid()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -17,7 +17,7 @@ func TestProcessResourcesAreMeasured(t *testing.T) {
 		sum += i * sum
 	}
 	block := bytes.Repeat([]byte{byte(sum) | 1}, 64<<20)
-	after, err := Weigh([]int{os.Getpid()})
+	after, err := MeasureUsage([]int{os.Getpid()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -37,7 +37,7 @@ func TestMeasuringAnExitedProcessFails(t *testing.T) {
 	if err := cmd.Run(); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Weigh([]int{os.Getpid(), cmd.Process.Pid}); err == nil {
+	if _, err := MeasureUsage([]int{os.Getpid(), cmd.Process.Pid}); err == nil {
 		t.Error("measuring an exited process did not fail")
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"paxos/test/bench/wire"
 )
 
-// HTTPWay gives each user a connection of its own, to the addresses in turn.
-type HTTPWay struct {
+// HTTPConnector gives each user a connection of its own, to the addresses in turn.
+type HTTPConnector struct {
 	Addresses []string
 	Dial      func(ctx context.Context, address string) (net.Conn, error) // nil for this host's network
 	NewUser   func(*wire.Conn) User
@@ -20,7 +20,7 @@ type HTTPWay struct {
 }
 
 // User implements Way.
-func (w *HTTPWay) User(n int) (User, error) {
+func (w *HTTPConnector) User(n int) (User, error) {
 	conn := wire.New(w.Addresses[n%len(w.Addresses)])
 	if w.Dial != nil {
 		conn.Dial = w.Dial
@@ -32,7 +32,7 @@ func (w *HTTPWay) User(n int) (User, error) {
 }
 
 // Close implements Way. No request may be in progress.
-func (w *HTTPWay) Close() error {
+func (w *HTTPConnector) Close() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, conn := range w.conns {
@@ -75,4 +75,4 @@ func (u *restUser) Get(ctx context.Context, key string) ([]byte, error) {
 }
 
 // PutAll implements User. It is unsupported, because no benchmark needs it.
-func (u *restUser) PutAll(context.Context, []string, [][]byte) error { return ErrNot }
+func (u *restUser) PutAll(context.Context, []string, [][]byte) error { return ErrUnsupported }

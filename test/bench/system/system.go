@@ -24,13 +24,13 @@ type System interface {
 	// LoseLeader removes the leader without warning. It kills the leader, or silently pauses it with all connections
 	// open.
 	LoseLeader(ctx context.Context, silently bool) (pid int, err error)
-	// Way returns a source of users that connect over protocol, "http" or "grpc". It returns ErrNot for an unsupported
+	// Way returns a source of users that connect over protocol, "http" or "grpc". It returns ErrUnsupported for an unsupported
 	// protocol.
-	Way(protocol string) (Way, error)
+	Way(protocol string) (Connector, error)
 }
 
-// Way creates users and owns their connections. It is safe for concurrent use.
-type Way interface {
+// Connector creates users and owns their connections. It is safe for concurrent use.
+type Connector interface {
 	// User returns the nth user. It connects either now or at its first request.
 	User(n int) (User, error)
 	// Close ends the connections of all its users.
@@ -75,21 +75,21 @@ type Networked interface {
 	KillMachine(machine int) error
 }
 
-// Electing is a system that counts its elections.
-type Electing interface {
+// ElectionCounter is a system that counts its elections.
+type ElectionCounter interface {
 	// Elections returns how many elections were started since the servers' start.
 	Elections(ctx context.Context) (int64, error)
 }
 
-// Profiled is a system whose processes can write CPU profiles.
-type Profiled interface {
+// Profiler is a system whose processes can write CPU profiles.
+type Profiler interface {
 	// Profile profiles the next seconds, and writes one file per process into dir.
 	Profile(ctx context.Context, dir string, seconds int) error
 }
 
 var (
-	// ErrNot means that a system does not support an operation or protocol.
-	ErrNot = errors.New("this system cannot do that")
+	// ErrUnsupported means that a system does not support an operation or protocol.
+	ErrUnsupported = errors.New("this system cannot do that")
 	// ErrMissing means that a key does not exist.
 	ErrMissing = errors.New("there is no such key")
 )

@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Weight is the resource use of processes. Times and bytes are totals since their start; memory is the current value.
-type Weight struct {
+// Usage is the resource use of processes. Times and bytes are totals since their start; memory is the current value.
+type Usage struct {
 	CPU       float64 // seconds, user and system, all threads
 	Written   int64   // bytes that went to disks
 	Memory    int64   // bytes that are resident
@@ -20,9 +20,9 @@ type Weight struct {
 	Peak      int64   // the sum of each process's peak resident bytes since ResetPeak
 }
 
-// Weigh returns the total resource use of processes.
-func Weigh(pids []int) (Weight, error) {
-	var sum Weight
+// MeasureUsage returns the total resource use of processes.
+func MeasureUsage(pids []int) (Usage, error) {
+	var sum Usage
 	for _, pid := range pids {
 		w, err := readUsage(pid)
 		if err != nil {
@@ -38,7 +38,7 @@ func Weigh(pids []int) (Weight, error) {
 	return sum, nil
 }
 
-func readUsage(pid int) (w Weight, err error) {
+func readUsage(pid int) (w Usage, err error) {
 	// This is the clock that clock_getcpuclockid(3) returns. /proc/PID/stat counts in steps of 10 ms, which is
 	// too coarse for an idle server.
 	var spent unix.Timespec

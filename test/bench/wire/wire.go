@@ -34,8 +34,8 @@ type Conn struct {
 	closeAfter bool      // the server closes the connection after this response
 }
 
-// Answer is the server's response. Its body is valid until the next request.
-type Answer struct {
+// Response is the server's response. Its body is valid until the next request.
+type Response struct {
 	Status int
 	Body   []byte
 	// RetryAfter reports whether the response had a Retry-After header.
@@ -53,15 +53,15 @@ type StatusError struct {
 func (e *StatusError) Error() string { return fmt.Sprintf("it answers %d: %s", e.Status, e.Body) }
 
 // Err is nil for a status of 2xx.
-func (a Answer) Err() error {
+func (a Response) Err() error {
 	if a.Status >= 200 && a.Status < 300 {
 		return nil
 	}
 	return &StatusError{a.Status, string(a.Body[:min(len(a.Body), 300)]), a.RetryAfter}
 }
 
-// ErrForeign means that this client does not understand the server's answer.
-var ErrForeign = errors.New("the answer cannot be understood")
+// ErrMalformed means that this client does not understand the server's answer.
+var ErrMalformed = errors.New("the answer cannot be understood")
 
 const (
 	defaultLimit = 10 * time.Second
@@ -76,7 +76,7 @@ func dialTCP(ctx context.Context, address string) (net.Conn, error) {
 }
 
 // Get sends one GET request over a new connection.
-func Get(ctx context.Context, address, target string) (Answer, error) {
+func Get(ctx context.Context, address, target string) (Response, error) {
 	c := New(address)
 	defer func() { _ = c.Close() }()
 	a, err := c.Do(ctx, "GET", target, "", nil)
@@ -98,7 +98,7 @@ func (c *Conn) Close() error {
 
 // Do sends a request and reads its whole answer. The target is escaped already;
 // header is "" or lines that end with CRLF.
-func (c *Conn) Do(ctx context.Context, method, target, header string, body []byte) (Answer, error) {
+func (c *Conn) Do(ctx context.Context, method, target, header string, body []byte) (Response, error) {
 	answer, err := c.do(ctx, method, target, header, body)
 	if err != nil || c.closeAfter {
 		_ = c.Close()
@@ -106,9 +106,9 @@ func (c *Conn) Do(ctx context.Context, method, target, header string, body []byt
 	return answer, err
 }
 
-func (c *Conn) do(ctx context.Context, method, target, header string, body []byte) (Answer, error) {
+func (c *Conn) do(ctx context.Context, method, target, header string, body []byte) (Response, error) {
 	if err := c.prepare(ctx); err != nil {
-		return Answer{}, err
+		return Response{}, err
 	}
 	out := append(c.out[:0], method...)
 	out = append(append(append(out, ' '), target...), " HTTP/1.1\r\nHost: "...)
@@ -169,18 +169,18 @@ type framing struct {
 	chunked bool
 }
 
-func (c *Conn) readResponse() (Answer, error) {
-	var a Answer
+func (c *Conn) readResponse() (Response, error) {
+	var a Response
 	line, err := c.readLine()
 	if err != nil {
 		return a, err
 	}
 	if len(line) < 12 || !bytes.HasPrefix(line, []byte("HTTP/1.")) || line[8] != ' ' {
-		return a, fmt.Errorf("%w: it begins %q", ErrForeign, line)
+		return a, fmt.Errorf("%w: it begins %q", ErrMalformed, line)
 	}
 	c.closeAfter = line[7] == '0'
 	if a.Status, err = strconv.Atoi(string(line[9:12])); err != nil {
-		return a, fmt.Errorf("%w: it begins %q", ErrForeign, line)
+		return a, fmt.Errorf("%w: it begins %q", ErrMalformed, line)
 	}
 	f := framing{length: -1}
 	for {
@@ -201,7 +201,7 @@ func (c *Conn) readResponse() (Answer, error) {
 	case f.chunked:
 		err = c.readChunks()
 	case f.length < 0:
-		err = fmt.Errorf("%w: it does not say how long it is", ErrForeign)
+		err = fmt.Errorf("%w: it does not say how long it is", ErrMalformed)
 	default:
 		c.body = c.body[:0]
 		err = c.readBody(f.length)
@@ -211,10 +211,10 @@ func (c *Conn) readResponse() (Answer, error) {
 }
 
 // parseHeaderLine parses one header line.
-func (c *Conn) parseHeaderLine(a *Answer, f *framing, line []byte) error {
+func (c *Conn) parseHeaderLine(a *Response, f *framing, line []byte) error {
 	name, value, ok := bytes.Cut(line, []byte(":"))
 	if !ok {
-		return fmt.Errorf("%w: its head has the line %q", ErrForeign, line)
+		return fmt.Errorf("%w: its head has the line %q", ErrMalformed, line)
 	}
 	value = bytes.TrimSpace(value)
 	// Comparing lengths first rules out most header names cheaply.
@@ -223,14 +223,14 @@ func (c *Conn) parseHeaderLine(a *Answer, f *framing, line []byte) error {
 		if bytes.EqualFold(name, []byte("Content-Length")) {
 			n, err := strconv.Atoi(string(value))
 			if err != nil || n < 0 || n > maxBodyBytes || f.length >= 0 && f.length != n {
-				return fmt.Errorf("%w: its length is said to be %q", ErrForeign, value)
+				return fmt.Errorf("%w: its length is said to be %q", ErrMalformed, value)
 			}
 			f.length = n
 		}
 	case len("Transfer-Encoding"):
 		if bytes.EqualFold(name, []byte("Transfer-Encoding")) {
 			if f.chunked = bytes.EqualFold(value, []byte("chunked")); !f.chunked {
-				return fmt.Errorf("%w: its transfer encoding is %q", ErrForeign, value)
+				return fmt.Errorf("%w: its transfer encoding is %q", ErrMalformed, value)
 			}
 		}
 	case len("Connection"):
@@ -255,7 +255,7 @@ func (c *Conn) readChunks() error {
 		size, _, _ := bytes.Cut(line, []byte(";"))
 		n, err := strconv.ParseUint(string(bytes.TrimSpace(size)), 16, 31)
 		if err != nil || len(c.body)+int(n) > maxBodyBytes {
-			return fmt.Errorf("%w: a chunk begins %q", ErrForeign, line)
+			return fmt.Errorf("%w: a chunk begins %q", ErrMalformed, line)
 		}
 		if n > 0 {
 			if err := c.readBody(int(n)); err != nil {
@@ -272,7 +272,7 @@ func (c *Conn) readChunks() error {
 				break
 			}
 			if n > 0 {
-				return fmt.Errorf("%w: a chunk is longer than it says", ErrForeign)
+				return fmt.Errorf("%w: a chunk is longer than it says", ErrMalformed)
 			}
 		}
 		if n == 0 {
@@ -297,7 +297,7 @@ func (c *Conn) readLine() ([]byte, error) {
 	line, err := c.in.ReadSlice('\n')
 	switch {
 	case errors.Is(err, bufio.ErrBufferFull):
-		return nil, fmt.Errorf("%w: a line is too long", ErrForeign)
+		return nil, fmt.Errorf("%w: a line is too long", ErrMalformed)
 	case errors.Is(err, io.EOF):
 		return nil, io.ErrUnexpectedEOF
 	case err != nil:

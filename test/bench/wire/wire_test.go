@@ -113,7 +113,7 @@ func TestMalformedResponseIsAnError(t *testing.T) {
 	} {
 		c := New(serveScript(t, text))
 		a, err := c.Do(t.Context(), "GET", "/", "", nil)
-		if err == nil || errors.Is(err, ErrForeign) != malformed {
+		if err == nil || errors.Is(err, ErrMalformed) != malformed {
 			t.Errorf("%.60q: %+v, %v", text, a, err)
 		}
 	}

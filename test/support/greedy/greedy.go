@@ -70,8 +70,8 @@ type Group struct {
 	Pause      time.Duration // between two calls of a caller
 }
 
-// Draw returns a random group for an API, with at most the given number of callers, or ten times that for Connect.
-func Draw(rng *rand.Rand, target Target, api API, callers int) Group {
+// RandomGroup returns a random group for an API, with at most the given number of callers, or ten times that for Connect.
+func RandomGroup(rng *rand.Rand, target Target, api API, callers int) Group {
 	g := Group{At: target, API: api, Callers: 1 + rng.IntN(callers)}
 	switch g.Call = []Call{List, List, Watch, Watch, Put, Put, Connect}[rng.IntN(7)]; g.Call {
 	case Connect:

@@ -100,7 +100,7 @@ func (a *API) Get(id paxos.NodeID, path string, to any) bool {
 }
 
 // Send sends a value through a client service. Any answer other than 200, 503 or 504 fails the test.
-func (a *API) Send(id paxos.NodeID, value, timeout string) (history.Fate, client.Sent, *client.Problem) {
+func (a *API) Send(id paxos.NodeID, value, timeout string) (history.Outcome, client.Sent, *client.Problem) {
 	var sent client.Sent
 	status, body, err := a.Post(id, "/send?timeout="+timeout, map[string]string{"value": value})
 	switch {
@@ -123,10 +123,10 @@ func (a *API) Send(id paxos.NodeID, value, timeout string) (history.Fate, client
 }
 
 // SendNext sends the next value of h, and records the outcome in h.
-func (a *API) SendNext(h *history.History, id paxos.NodeID, timeout string) (history.Fate, *client.Problem) {
-	value := h.Value()
+func (a *API) SendNext(h *history.History, id paxos.NodeID, timeout string) (history.Outcome, *client.Problem) {
+	value := h.NextValue()
 	fate, sent, problem := a.Send(id, value, timeout)
-	h.Note(value, fate, sent)
+	h.Record(value, fate, sent)
 	return fate, problem
 }
 

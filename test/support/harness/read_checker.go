@@ -14,9 +14,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// Ladders is a load that detects stale reads. Each key has one writer, which writes 1, 2, 3 and so on, so the valid
+// ReadChecker is a load that detects stale reads. Each key has one writer, which writes 1, 2, 3 and so on, so the valid
 // range of every read is known.
-type Ladders struct {
+type ReadChecker struct {
 	*Load
 	api  *API
 	keys []counterKey
@@ -42,15 +42,15 @@ func (r *counterKey) observe(value int64) {
 	}
 }
 
-// StartLadders starts one writer for each key, and the given number of readers at every learner and client service.
+// StartReadChecker starts one writer for each key, and the given number of readers at every learner and client service.
 // They run until Stop is called.
-func (a *API) StartLadders(keys, readers int) *Ladders {
+func (a *API) StartReadChecker(keys, readers int) *ReadChecker {
 	return a.startReadCheckerAt(keys, readers, append(a.IDs(paxos.LearnerRole), a.IDs(paxos.ClientRole)...))
 }
 
 // startReadCheckerAt starts the load with readers at the given nodes only.
-func (a *API) startReadCheckerAt(keys, readers int, nodes []paxos.NodeID) *Ladders {
-	r := &Ladders{Load: a.newLoad(), api: a, keys: make([]counterKey, keys)}
+func (a *API) startReadCheckerAt(keys, readers int, nodes []paxos.NodeID) *ReadChecker {
+	r := &ReadChecker{Load: a.newLoad(), api: a, keys: make([]counterKey, keys)}
 	for i := range r.keys {
 		r.keys[i].key = "ladder/" + strconv.Itoa(i)
 		ctx, store := Context(a.t), a.Store()
@@ -64,7 +64,7 @@ func (a *API) startReadCheckerAt(keys, readers int, nodes []paxos.NodeID) *Ladde
 	return r
 }
 
-func (r *Ladders) write(ctx context.Context, store *client.Client, counter *counterKey, value int64) error {
+func (r *ReadChecker) write(ctx context.Context, store *client.Client, counter *counterKey, value int64) error {
 	counter.lastSent.Store(value)
 	if _, err := store.Put(ctx, counter.key, strconv.FormatInt(value, 10)); err != nil {
 		return fmt.Errorf("put %s=%d: %w", counter.key, value, err)
@@ -74,7 +74,7 @@ func (r *Ladders) write(ctx context.Context, store *client.Client, counter *coun
 	return nil
 }
 
-func (r *Ladders) read(id paxos.NodeID, counter *counterKey) error {
+func (r *ReadChecker) read(id paxos.NodeID, counter *counterKey) error {
 	floor := counter.highestSeen.Load()
 	status, text, err := r.api.Fetch(id, "/kv/"+counter.key+"?timeout=500ms")
 	ceiling := counter.lastSent.Load()
@@ -102,7 +102,7 @@ func (r *Ladders) read(id paxos.NodeID, counter *counterKey) error {
 // Tally counts what happened during a fault.
 type Tally struct{ Writes, Reads, Refusals int64 }
 
-func (r *Ladders) tally() Tally {
+func (r *ReadChecker) tally() Tally {
 	return Tally{r.writes.Load(), r.reads.Load(), r.refusals.Load()}
 }
 
@@ -111,7 +111,7 @@ func (t Tally) since(old Tally) Tally {
 }
 
 // During waits for at least the given time, and returns what happened meanwhile.
-func (r *Ladders) During(length time.Duration, what string) Tally {
+func (r *ReadChecker) During(length time.Duration, what string) Tally {
 	r.api.t.Helper()
 	before := r.tally()
 	sleep.For(r.api.t.Context(), length)
@@ -133,7 +133,7 @@ func faultLength() time.Duration {
 // must be answered during the fault. No read may miss a write that was acknowledged before the read began.
 func (a *API) CheckReadsThrough(what string, findLeader func() paxos.NodeID, fault, heal func(leader paxos.NodeID)) {
 	a.t.Helper()
-	r := a.StartLadders(4, 2)
+	r := a.StartReadChecker(4, 2)
 	r.During(time.Second, "before")
 	leader := findLeader()
 	fault(leader)

@@ -57,8 +57,8 @@ func (s *Student) Envelope(to paxos.NodeID, m paxos.Message) paxos.Envelope {
 	return paxos.Envelope{From: "me", To: to, Cluster: s.header.Cluster, Config: s.header.Config, Message: m}
 }
 
-// Tell posts a message, and returns the status and the body of the answer. The status is 0 if the node is down.
-func (s *Student) Tell(to paxos.NodeID, m paxos.Message, binary bool) (int, []byte) {
+// Post posts a message, and returns the status and the body of the answer. The status is 0 if the node is down.
+func (s *Student) Post(to paxos.NodeID, m paxos.Message, binary bool) (int, []byte) {
 	contentType, body := "application/x-paxos", paxos.AppendEnvelope(nil, s.Envelope(to, m))
 	if !binary {
 		contentType = "application/json"
@@ -90,14 +90,14 @@ func (s *Student) Tell(to paxos.NodeID, m paxos.Message, binary bool) (int, []by
 
 // Ask sends m to an acceptor, and returns the reply if it has type T.
 func Ask[T paxos.Message](s *Student, to paxos.NodeID, m paxos.Message) (answer T, ok bool) {
-	_, body := s.Tell(to, m, true)
+	_, body := s.Post(to, m, true)
 	e, _ := paxos.DecodeEnvelope(body)
 	answer, ok = e.Message.(T)
 	return answer, ok
 }
 
-// Look returns the highest promise, and the first slot that no acceptor has used.
-func (s *Student) Look() (promise paxos.Ballot, unused paxos.Slot) {
+// Survey returns the highest promise, and the first slot that no acceptor has used.
+func (s *Student) Survey() (promise paxos.Ballot, unused paxos.Slot) {
 	for _, id := range s.Acceptors {
 		if m, _ := Ask[paxos.Surveyed](s, id, paxos.Survey{}); promise.Less(m.Promise) {
 			promise = m.Promise
@@ -108,8 +108,8 @@ func (s *Student) Look() (promise paxos.Ballot, unused paxos.Slot) {
 	return promise, unused
 }
 
-// Above returns a ballot of the student that is higher than b.
-func Above(b paxos.Ballot) paxos.Ballot {
+// BallotAbove returns a ballot of the student that is higher than b.
+func BallotAbove(b paxos.Ballot) paxos.Ballot {
 	return paxos.Ballot{Config: b.Config, Number: b.Number + 1, Proposer: "me", Start: 1}
 }
 

@@ -110,7 +110,7 @@ func (l *Counters) End(what string) {
 // client services, so they outlive learners.
 type CheckedLoad struct {
 	*Counters
-	reads *Ladders
+	reads *ReadChecker
 }
 
 // StartCheckedLoad starts the writers and the readers.

@@ -17,19 +17,19 @@ import (
 	"paxos/client"
 )
 
-// Fate is the outcome of a send, as its sender saw it.
-type Fate int
+// Outcome is the outcome of a send, as its sender saw it.
+type Outcome int
 
 // These are the outcomes of a send. Declined means that a conditional write was applied, and its condition failed.
 const (
-	Acknowledged Fate = iota // 200
-	Refused                  // 503, or never sent: certainly not applied
-	Unknown                  // 504, or no answer
-	Declined                 // 412
+	Acknowledged Outcome = iota // 200
+	Refused                     // 503, or never sent: certainly not applied
+	Unknown                     // 504, or no answer
+	Declined                    // 412
 )
 
 // String returns the outcome's name.
-func (f Fate) String() string {
+func (f Outcome) String() string {
 	return [...]string{"acknowledged", "refused", "unknown", "declined"}[f]
 }
 
@@ -38,7 +38,7 @@ type History struct {
 	prefix string
 
 	mu           sync.Mutex
-	outcomes     map[string]Fate
+	outcomes     map[string]Outcome
 	acknowledged map[string]acknowledgedSend
 	started      map[string]time.Time
 	next         int
@@ -52,12 +52,12 @@ type acknowledgedSend struct {
 
 // New returns an empty History whose values begin with a prefix. It ignores other values.
 func New(prefix string) *History {
-	return &History{prefix: prefix, outcomes: map[string]Fate{}, acknowledged: map[string]acknowledgedSend{},
+	return &History{prefix: prefix, outcomes: map[string]Outcome{}, acknowledged: map[string]acknowledgedSend{},
 		started: map[string]time.Time{}}
 }
 
-// Value returns a new value for a send that is about to begin, and records the time.
-func (h *History) Value() string {
+// NextValue returns a new value for a send that is about to begin, and records the time.
+func (h *History) NextValue() string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.next++
@@ -66,8 +66,8 @@ func (h *History) Value() string {
 	return value
 }
 
-// Note records the outcome of a send. Call it as soon as the outcome is known.
-func (h *History) Note(value string, f Fate, sent client.Sent) {
+// Record records the outcome of a send. Call it as soon as the outcome is known.
+func (h *History) Record(value string, f Outcome, sent client.Sent) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.outcomes[value] = f
@@ -79,7 +79,7 @@ func (h *History) Note(value string, f Fate, sent client.Sent) {
 }
 
 // Count returns the number of sends with an outcome.
-func (h *History) Count(f Fate) int {
+func (h *History) Count(f Outcome) int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	n := 0

@@ -11,10 +11,10 @@ import (
 // TestJudgeDetectsForgedLogs checks that Judge accepts valid logs, and names the violation in each invalid log.
 func TestJudgeDetectsForgedLogs(t *testing.T) {
 	h := New("my-")
-	h.Note("my-a", Acknowledged, client.Sent{Slot: 1})
-	h.Note("my-b", Acknowledged, client.Sent{Slot: 2})
-	h.Note("my-c", Refused, client.Sent{})
-	h.Note("my-d", Unknown, client.Sent{})
+	h.Record("my-a", Acknowledged, client.Sent{Slot: 1})
+	h.Record("my-b", Acknowledged, client.Sent{Slot: 2})
+	h.Record("my-c", Refused, client.Sent{})
+	h.Record("my-d", Unknown, client.Sent{})
 	a, b, d := client.Value{Slot: 1, Value: "my-a"}, client.Value{Slot: 2, Value: "my-b"}, client.Value{Slot: 3, Value: "my-d"}
 	for name, forged := range map[string]struct {
 		log  []client.Value

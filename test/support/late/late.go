@@ -14,8 +14,8 @@ import (
 	"testing"
 )
 
-// Way is the test server, with the transport that holds the connection to it.
-type Way struct {
+// Server is the test server, with the transport that holds the connection to it.
+type Server struct {
 	URL       string
 	Transport *http.Transport
 	// Arrived gets a token for each request that the server has received completely. The server never answers.
@@ -38,9 +38,9 @@ func (c *conn) Write(p []byte) (int, error) {
 }
 
 // New returns a Way with an established connection. Further writes return late until the test ends.
-func New(t testing.TB) *Way {
+func New(t testing.TB) *Server {
 	t.Helper()
-	w := &Way{Arrived: make(chan struct{}, 1)}
+	w := &Server{Arrived: make(chan struct{}, 1)}
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/first" {
 			return

@@ -13,8 +13,10 @@ import (
 // SlowCompletion is how long Unreliable takes to complete an upload. Amazon documents several minutes as normal.
 const SlowCompletion = 130 * time.Second
 
-// Away is a Fault that cuts every connection.
-func Away(http.ResponseWriter, *http.Request, func(http.ResponseWriter)) { panic(http.ErrAbortHandler) }
+// Disconnect is a Fault that cuts every connection.
+func Disconnect(http.ResponseWriter, *http.Request, func(http.ResponseWriter)) {
+	panic(http.ErrAbortHandler)
+}
 
 // Throttling is a Fault that refuses every request with S3's temporary error SlowDown.
 func Throttling(w http.ResponseWriter, _ *http.Request, _ func(http.ResponseWriter)) {
@@ -46,7 +48,7 @@ func Unreliable(seed uint64) Fault {
 		if mu.Unlock(); IsCompletion(r) {
 			sleep.For(r.Context(), SlowCompletion)
 		}
-		if faults := []Fault{Away, Throttling, CutAnswer}; choice < len(faults) {
+		if faults := []Fault{Disconnect, Throttling, CutAnswer}; choice < len(faults) {
 			faults[choice](w, r, serve)
 			return
 		}

@@ -63,7 +63,7 @@ func Start(t testing.TB) *Server {
 		s.Endpoint = "http://" + address
 	}
 	t.Cleanup(s.Stop)
-	s.Again(t)
+	s.Restart(t)
 	return s
 }
 
@@ -83,9 +83,9 @@ func (s *Server) Stop() {
 	}
 }
 
-// Again restarts the process, and waits until it answers. The first write then takes 15 s, because the master waits
+// Restart restarts the process, and waits until it answers. The first write then takes 15 s, because the master waits
 // that long for volumes that it may not know yet.
-func (s *Server) Again(t testing.TB) {
+func (s *Server) Restart(t testing.TB) {
 	t.Helper()
 	// The shell ends the server when its standard input closes, so the server never outlives this process.
 	s.process = exec.Command("sh",

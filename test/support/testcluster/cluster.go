@@ -60,8 +60,8 @@ type Options struct {
 	Stopped bool
 }
 
-// Drawn returns the options with DrawTLS resolved into TLS.
-func (o Options) Drawn(t testing.TB) Options {
+// ResolveTLS returns the options with DrawTLS resolved into TLS.
+func (o Options) ResolveTLS(t testing.TB) Options {
 	t.Helper()
 	o.TLS, o.DrawTLS = o.TLS || o.DrawTLS && testutil.Secure(t), false
 	return o
@@ -86,13 +86,13 @@ type Cluster struct {
 // if a socket or a goroutine outlives its process. A bubble allows neither t.Run nor t.Parallel: call them outside.
 func Run(t *testing.T, o Options, test func(*testing.T, *Cluster)) {
 	t.Helper()
-	o = o.Drawn(t)
+	o = o.ResolveTLS(t)
 	inBubble(t, o.TLS, func(b *bubble) { test(b.t, b.NewCluster(o)) })
 }
 
 // NewCluster adds another cluster to the network. Its hosts have other addresses, and may have the same names.
 func (b *bubble) NewCluster(o Options) *Cluster {
-	c := &Cluster{bubble: b, options: o.Drawn(b.t)}
+	c := &Cluster{bubble: b, options: o.ResolveTLS(b.t)}
 	if o.GossipKey {
 		c.GossipKeyFile = filepath.Join(b.t.TempDir(), "gossip.key")
 		testutil.Must(b.t, os.WriteFile(c.GossipKeyFile, []byte(gossip.NewKey()), 0o600))

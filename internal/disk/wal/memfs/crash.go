@@ -8,33 +8,35 @@ import (
 	"slices"
 )
 
-// Doubt describes one change that was not durable when the power failed.
-type Doubt struct {
-	Kind DoubtKind
+// UnsyncedChange describes one change that was not durable when the power failed.
+type UnsyncedChange struct {
+	Kind ChangeKind
 	N    int    // the number of possible outcomes; outcome 0 is the oldest state
 	Dir  string // the directory of the file
-	Name string // the file's name; for a NameDoubt the new name, or "" for a removal
-	From string // for a NameDoubt the old name, or "" for a creation
+	Name string // the file's name; for a NameChange the new name, or "" for a removal
+	From string // for a NameChange the old name, or "" for a creation
 	At   int    // the number of the sector, or the size to which the file has grown
 }
 
-// DoubtKind is the kind of change that a Doubt describes.
-type DoubtKind string
+// ChangeKind is the kind of change that a Doubt describes.
+type ChangeKind string
 
 // The kinds of change: a change of a name, the growth of a file, and the content of a sector.
 const (
-	NameDoubt   DoubtKind = "name"
-	GrowthDoubt DoubtKind = "growth"
-	SectorDoubt DoubtKind = "sector"
+	NameChange   ChangeKind = "name"
+	GrowthChange ChangeKind = "growth"
+	SectorChange ChangeKind = "sector"
 )
 
 // Crash simulates a power failure. For each change that was not durable, it calls pick with the number n of possible
 // outcomes. pick returns the one that survives, from 0, the last durable state, to n-1, the newest state. The order of
 // the calls depends only on the disk's state. Crash invalidates all open files, and ends the injection of faults.
-func (d *Disk) Crash(pick func(n int) int) { d.CrashAt(func(x Doubt) int { return pick(x.N) }) }
+func (d *Disk) Crash(pick func(n int) int) {
+	d.CrashAt(func(x UnsyncedChange) int { return pick(x.N) })
+}
 
 // CrashAt is like Crash, but passes a description of each change to pick.
-func (d *Disk) CrashAt(pick func(Doubt) int) {
+func (d *Disk) CrashAt(pick func(UnsyncedChange) int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.root.crash("/", "", pick, map[*node]bool{})
@@ -58,7 +60,7 @@ func (d *Disk) Kill() {
 }
 
 // crash applies a power failure to the node, which has the given name in dir.
-func (n *node) crash(dir, name string, pick func(Doubt) int, done map[*node]bool) {
+func (n *node) crash(dir, name string, pick func(UnsyncedChange) int, done map[*node]bool) {
 	if done[n] {
 		return
 	}
@@ -69,7 +71,7 @@ func (n *node) crash(dir, name string, pick func(Doubt) int, done map[*node]bool
 	}
 	dir = path.Join(dir, name)
 	for _, c := range n.changes {
-		if pick(Doubt{Kind: NameDoubt, N: 2, Dir: dir, Name: c.to, From: c.from}) == 1 {
+		if pick(UnsyncedChange{Kind: NameChange, N: 2, Dir: dir, Name: c.to, From: c.from}) == 1 {
 			c.applyTo(n.durable)
 		}
 	}

@@ -18,7 +18,7 @@ type Disk struct {
 	boot  int // counts Crash and Kill, which invalidate older handles
 	ops   int
 	fault func(Op) *Fault
-	// evicts makes wal.Forget take effect. See TakeAdvice.
+	// evicts makes wal.Forget take effect. See EnableEviction.
 	evicts bool
 }
 
@@ -34,8 +34,8 @@ func NewWith(dir string) *Disk {
 	return d
 }
 
-// TakeAdvice makes wal.Forget evict clean pages from now on. By default the disk ignores that advice.
-func (d *Disk) TakeAdvice() {
+// EnableEviction makes wal.Forget evict clean pages from now on. By default the disk ignores that advice.
+func (d *Disk) EnableEviction() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.evicts = true

@@ -102,7 +102,7 @@ func TestCrashAtDescribesEachUnsyncedChange(t *testing.T) {
 	fillAt(t, f, 0, 'a', 600)
 	fillAt(t, f, 512, 'b', 10)
 	var got []string
-	d.CrashAt(func(x memfs.Doubt) int { got = append(got, fmt.Sprint(x)); return x.N - 1 })
+	d.CrashAt(func(x memfs.UnsyncedChange) int { got = append(got, fmt.Sprint(x)); return x.N - 1 })
 	want := []string{
 		"{name 2 /dir a  0}", "{name 2 /dir c  0}", "{name 2 /dir b a 0}", "{name 2 /dir  c 0}",
 		"{growth 2 /dir b  600}", "{sector 2 /dir b  0}", "{sector 3 /dir b  1}",
@@ -140,7 +140,7 @@ func TestFailedSyncLeavesPagesCleanAndUnwritten(t *testing.T) {
 		if seen := summarizeSectors(t, d, "/f"); seen != want {
 			t.Errorf("forgotten, and read again: %s, want %s", seen, want)
 		}
-		d.TakeAdvice()
+		d.EnableEviction()
 	}
 }
 

@@ -13,6 +13,6 @@
 //   - A name is durable after a sync of its directory. Until then each creation, rename and removal may or may not
 //     survive a crash, independently of the others. A sync of a file does not make its name durable.
 //   - After a failed sync the pages count as clean: reads return the written bytes, but no later sync writes them.
-//   - After TakeAdvice, wal.Forget evicts clean pages. Pages of a failed sync then revert to their old content.
+//   - After EnableEviction, wal.Forget evicts clean pages. Pages of a failed sync then revert to their old content.
 //   - The exit of a process loses no data. Only a crash does.
 package memfs

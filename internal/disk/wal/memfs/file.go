@@ -101,15 +101,15 @@ func (c *content) forget() {
 }
 
 // crash keeps the version of each pending sector that pick chooses.
-func (c *content) crash(dir, name string, pick func(Doubt) int) {
+func (c *content) crash(dir, name string, pick func(UnsyncedChange) int) {
 	grown := len(c.view) - len(c.durable)
-	if grown > 0 && pick(Doubt{Kind: GrowthDoubt, N: 2, Dir: dir, Name: name, At: len(c.view)}) == 1 {
+	if grown > 0 && pick(UnsyncedChange{Kind: GrowthChange, N: 2, Dir: dir, Name: name, At: len(c.view)}) == 1 {
 		unshare(&c.durable, &c.durableShared)
 		c.durable = append(c.durable, make([]byte, grown)...)
 	}
 	for _, n := range slices.Sorted(maps.Keys(c.pending)) {
 		versions := c.pending[n]
-		if i := pick(Doubt{Kind: SectorDoubt, N: len(versions) + 1, Dir: dir, Name: name, At: n}); i > 0 {
+		if i := pick(UnsyncedChange{Kind: SectorChange, N: len(versions) + 1, Dir: dir, Name: name, At: n}); i > 0 {
 			unshare(&c.durable, &c.durableShared)
 			copy(sectorOf(c.durable, n), versions[i-1])
 		}
@@ -202,7 +202,7 @@ func (f *file) sync(kind Kind) error {
 }
 
 // Forget implements wal.Forget. It drops the file's pages from the cache, except the dirty ones. That affects reads
-// only after TakeAdvice.
+// only after EnableEviction.
 func (f *file) Forget() error {
 	f.disk.mu.Lock()
 	defer f.disk.mu.Unlock()

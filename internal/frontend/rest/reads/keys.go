@@ -44,7 +44,7 @@ func (k *Keys) GetKV(c *gin.Context) error {
 func (k *Keys) GetRead(c *gin.Context) error {
 	key, given := c.GetQuery("key")
 	if !given {
-		if err := httpio.Misplaced(c, storeio.KeyParameters, "key"); err != nil {
+		if err := httpio.RefuseOrphanParameters(c, storeio.KeyParameters, "key"); err != nil {
 			return err
 		}
 		return k.replyValues(c, true)

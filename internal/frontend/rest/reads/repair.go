@@ -31,7 +31,7 @@ func (s *Server) PostRepair(c *gin.Context) error {
 		return httpio.BadRequest(err, "this endpoint is for learners; programs read with GET /kv")
 	}
 	var view *kv.View
-	if err := s.Look(c, func() { view = s.reader.Machine.View() }); err != nil {
+	if err := s.InspectLoop(c, func() { view = s.reader.Machine.View() }); err != nil {
 		return err
 	}
 	value := view.CopyOf(key, revision, hash)
@@ -46,7 +46,7 @@ func (s *Server) PostRepair(c *gin.Context) error {
 // GetRepair answers GET /repair with the values that this learner has lost.
 func (s *Server) GetRepair(c *gin.Context) error {
 	var losses api.Losses
-	if err := s.Look(c, func() { losses = s.reader.Losses() }); err != nil {
+	if err := s.InspectLoop(c, func() { losses = s.reader.Losses() }); err != nil {
 		return err
 	}
 	if losses.Values == nil {

@@ -39,7 +39,7 @@ func (s *Server) Post(c *gin.Context) error {
 	if err := httpio.ReadJSON(c, catalog.MostBytes, &request, registerHint); err != nil {
 		return err
 	}
-	if err := httpio.Unconditional(c, storeio.ConditionHeaders...); err != nil {
+	if err := httpio.RefuseHeaders(c, storeio.ConditionHeaders...); err != nil {
 		return httpio.BadRequest(err, registerHint)
 	}
 	if request.Lease == 0 {

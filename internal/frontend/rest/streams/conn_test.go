@@ -20,7 +20,7 @@ func TestConnKeepsASlowPeerAndDropsASilentOne(t *testing.T) {
 		near, far := net.Pipe()
 		defer func() { _, _ = near.Close(), far.Close() }()
 		c := NewConn(near, nil)
-		frame := wire.AppendWords(nil, wire.KindFault, string(make([]byte, 100)))
+		frame := wire.AppendText(nil, wire.KindFault, string(make([]byte, 100)))
 		go func() {
 			for _, b := range frame {
 				<-time.After(wire.SilenceLimit - wire.BeatEvery)

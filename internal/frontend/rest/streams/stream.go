@@ -154,7 +154,7 @@ func (s *Stream) close(fault string) {
 	raw := s.conn.Conn // Conn would extend the deadline
 	_ = raw.SetDeadline(time.Now().Add(lastFrameTimeout))
 	if fault != "" {
-		if _, err := raw.Write(wire.AppendWords(nil, wire.KindFault, fault)); err != nil {
+		if _, err := raw.Write(wire.AppendText(nil, wire.KindFault, fault)); err != nil {
 			return
 		}
 	}
@@ -169,7 +169,7 @@ func (s *Stream) read() error {
 	defer s.ticket.Release()
 	defer s.handler.Flush() // pass on the questions that were already read
 	for {
-		mustRead := s.in.Waits()
+		mustRead := s.in.NeedsRead()
 		kind, content, err := s.next(mustRead)
 		if mustRead {
 			s.Now = time.Now()
@@ -246,7 +246,7 @@ func (s *Stream) write() error {
 			return s.Context.Err()
 		case <-stopping:
 			stopping = nil
-			out.B = wire.AppendWords(out.B, wire.KindLeaving, Stopping(s.server.endpoint).Error())
+			out.B = wire.AppendText(out.B, wire.KindLeaving, Stopping(s.server.endpoint).Error())
 		case now := <-beat.C:
 			s.handler.Overdue(now)
 			out.B = wire.AppendBeat(out.B)

@@ -119,7 +119,7 @@ func (s *Server) DeleteKV(c *gin.Context) error {
 		prev, err = httpio.Flag(c, "prev")
 	}
 	if err == nil && span.End != "" {
-		err = httpio.Unconditional(c, "If-Match", "If-None-Match")
+		err = httpio.RefuseHeaders(c, "If-Match", "If-None-Match")
 	}
 	if err == nil {
 		err = checkAll(c)

@@ -178,7 +178,7 @@ func (s *Server) readList(b []byte) ([]*pendingCommand, error) {
 // refuseSingleCommandHeaders refuses the headers that apply only to a single command: the idempotency key and the
 // conditions.
 func refuseSingleCommandHeaders(c *gin.Context) error {
-	return httpio.Unconditional(c, append([]string{"Idempotency-Key"}, storeio.ConditionHeaders...)...)
+	return httpio.RefuseHeaders(c, append([]string{"Idempotency-Key"}, storeio.ConditionHeaders...)...)
 }
 
 // submitAll submits commands and waits for all of them. It returns false if the loop is stuck or ctx ends; the outcomes

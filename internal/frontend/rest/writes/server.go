@@ -72,7 +72,7 @@ func (s *Server) deleteJSON(result store.WriteResult) deleteAnswer {
 
 // parseUnconditional parses the options of a write that takes no conditions, and refuses condition headers.
 func (s *Server) parseUnconditional(c *gin.Context, hint string) (store.Call, error) {
-	if err := httpio.Unconditional(c, storeio.ConditionHeaders...); err != nil {
+	if err := httpio.RefuseHeaders(c, storeio.ConditionHeaders...); err != nil {
 		return store.Call{}, httpio.BadRequest(err, hint)
 	}
 	return s.ParseCall(c)

@@ -25,7 +25,7 @@ func (s *Server) PostTxn(c *gin.Context) error {
 	}
 	txn, err := s.readTxn(b)
 	if err == nil {
-		err = httpio.Unconditional(c, "If-Match", "If-None-Match")
+		err = httpio.RefuseHeaders(c, "If-Match", "If-None-Match")
 	}
 	if err == nil {
 		var more []kv.Fence

@@ -135,9 +135,9 @@ func dial(network *members.Network, endpoints ...string) (*clientv3.Client, erro
 }
 
 // Way implements system.System.
-func (c *cluster) Way(protocol string) (system.Way, error) {
+func (c *cluster) Way(protocol string) (system.Connector, error) {
 	if protocol != "grpc" {
-		return nil, fmt.Errorf("etcd has no way %q: %w", protocol, system.ErrNot)
+		return nil, fmt.Errorf("etcd has no way %q: %w", protocol, system.ErrUnsupported)
 	}
 	// All users call the leader, so that no member forwards writes.
 	return newGRPCConnector(nil, connections, slices.Concat(c.grpc[c.Leader:], c.grpc[:c.Leader]))

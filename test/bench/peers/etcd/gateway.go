@@ -18,7 +18,7 @@ type gatewayUser struct {
 func newGatewayUser(conn *wire.Conn) system.User { return &gatewayUser{conn: conn} }
 
 // post sends a key, and a value unless that is nil.
-func (u *gatewayUser) post(ctx context.Context, path, key string, value []byte) (wire.Answer, error) {
+func (u *gatewayUser) post(ctx context.Context, path, key string, value []byte) (wire.Response, error) {
 	u.body = base64.StdEncoding.AppendEncode(append(u.body[:0], `{"key":"`...), []byte(key))
 	if value != nil {
 		u.body = base64.StdEncoding.AppendEncode(append(u.body, `","value":"`...), value)
@@ -53,4 +53,4 @@ func (u *gatewayUser) Get(ctx context.Context, key string) ([]byte, error) {
 }
 
 // PutAll implements system.User. It is unsupported, because no benchmark needs it.
-func (u *gatewayUser) PutAll(context.Context, []string, [][]byte) error { return system.ErrNot }
+func (u *gatewayUser) PutAll(context.Context, []string, [][]byte) error { return system.ErrUnsupported }

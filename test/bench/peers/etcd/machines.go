@@ -45,7 +45,7 @@ type etcdMachines struct {
 func OnMachines(peer system.System, delay time.Duration) (system.System, error) {
 	c, ok := peer.(*cluster)
 	if !ok {
-		return nil, fmt.Errorf("%s on machines: %w", peer.Name(), system.ErrNot)
+		return nil, fmt.Errorf("%s on machines: %w", peer.Name(), system.ErrUnsupported)
 	}
 	return &etcdMachines{Cluster: &c.Cluster, etcd: c, delay: delay}, nil
 }
@@ -60,9 +60,9 @@ func (n *etcdMachines) Start(ctx context.Context, dir string) (err error) {
 }
 
 // Way implements system.System.
-func (n *etcdMachines) Way(protocol string) (system.Way, error) {
+func (n *etcdMachines) Way(protocol string) (system.Connector, error) {
 	if protocol == "http" {
-		return &system.HTTPWay{Addresses: n.etcd.http, Dial: n.Network.Dial, NewUser: newGatewayUser}, nil
+		return &system.HTTPConnector{Addresses: n.etcd.http, Dial: n.Network.Dial, NewUser: newGatewayUser}, nil
 	}
 	return newMachineConnector(n.Network, protocol)
 }
@@ -142,9 +142,9 @@ func (m *paxosMachines) findLeader(ctx context.Context) (int, error) {
 }
 
 // Way implements system.System.
-func (m *paxosMachines) Way(protocol string) (system.Way, error) {
+func (m *paxosMachines) Way(protocol string) (system.Connector, error) {
 	if protocol == "http" {
-		return &system.HTTPWay{Addresses: m.Network.Addresses(clientPort), Dial: m.Network.Dial,
+		return &system.HTTPConnector{Addresses: m.Network.Addresses(clientPort), Dial: m.Network.Dial,
 			NewUser: system.NewRESTUser}, nil
 	}
 	return newMachineConnector(m.Network, protocol)
@@ -222,9 +222,9 @@ type machineConnector struct{ *grpcConnector }
 
 // newMachineConnector supports only the protocol "grpc". It opens about as many connections in all as a single member
 // gets on loopback.
-func newMachineConnector(network *members.Network, protocol string) (system.Way, error) {
+func newMachineConnector(network *members.Network, protocol string) (system.Connector, error) {
 	if protocol != "grpc" {
-		return nil, fmt.Errorf("machines have no way %q: %w", protocol, system.ErrNot)
+		return nil, fmt.Errorf("machines have no way %q: %w", protocol, system.ErrUnsupported)
 	}
 	w, err := newGRPCConnector(network, connections/members.Size, network.Addresses(grpcPort))
 	return machineConnector{w}, err

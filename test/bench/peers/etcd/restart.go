@@ -39,7 +39,7 @@ func killAndRestart(ctx context.Context, c *members.Cluster) error {
 		return err
 	}
 	c.Ready = startTimeout
-	return c.Until(ctx, "the first write", func(ctx context.Context) error {
+	return c.WaitFor(ctx, "the first write", func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, putTimeout)
 		defer cancel()
 		var errs [members.Size]error
@@ -88,7 +88,7 @@ func startMachine(ctx context.Context, c *members.Cluster, machine int, read fun
 		return err
 	}
 	c.Ready = catchUpTimeout
-	return c.Until(ctx, "a machine to catch up", read)
+	return c.WaitFor(ctx, "a machine to catch up", read)
 }
 
 func putAt(ctx context.Context, network *members.Network, address string) error {

@@ -80,7 +80,7 @@ func (c *Cluster) Run(ctx context.Context, dir string, args [Size][]string,
 	}
 	err := c.Start(dir, programs...)
 	if err == nil {
-		err = c.Until(ctx, "a write to "+c.System, firstWrite)
+		err = c.WaitFor(ctx, "a write to "+c.System, firstWrite)
 	}
 	if err != nil {
 		return errors.Join(err, c.Stop())

@@ -194,9 +194,9 @@ func (g *Group) Stop() error {
 	return errors.Join(problems...)
 }
 
-// Until calls try until it succeeds, a member has exited, or Ready has passed. The error quotes the ends of the
+// WaitFor calls try until it succeeds, a member has exited, or Ready has passed. The error quotes the ends of the
 // members' logs.
-func (g *Group) Until(ctx context.Context, what string, try func(context.Context) error) error {
+func (g *Group) WaitFor(ctx context.Context, what string, try func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(g.Ready, Ready))
 	defer cancel()
 	ticker := time.NewTicker(20 * time.Millisecond)

@@ -31,7 +31,7 @@ func startScripts(t *testing.T, g *Group, scripts ...string) (dir string) {
 	t.Cleanup(func() { testutil.Must(t, g.Stop()) })
 	testutil.Must(t, g.Start(dir, programs...))
 	for _, p := range programs {
-		testutil.Must(t, g.Until(t.Context(), "a greeting", func(context.Context) error {
+		testutil.Must(t, g.WaitFor(t.Context(), "a greeting", func(context.Context) error {
 			text, err := os.ReadFile(filepath.Join(dir, p.Name+".log"))
 			if err == nil && !strings.Contains(string(text), "ready") {
 				err = errors.New("it says nothing")
@@ -123,7 +123,7 @@ func TestUntilTimesOutAndQuotesTheLogs(t *testing.T) {
 	never := func(context.Context) error { return errors.New("it is not there") }
 	g := Group{Ready: 200 * time.Millisecond}
 	startScripts(t, &g, `echo ready; yes no | head -n 10000; echo my last words; exec sleep 100`, sleepScript)
-	err := g.Until(t.Context(), "a wonder", never)
+	err := g.WaitFor(t.Context(), "a wonder", never)
 	for _, part := range []string{"a wonder", "it is not there", "my last words", "a.log", "b.log"} {
 		if err == nil || !strings.Contains(err.Error(), part) {
 			t.Errorf("%q is not in the error: %v", part, err)
@@ -140,7 +140,7 @@ func TestUntilFailsWhenAMemberExits(t *testing.T) {
 	testutil.Must(t, g.Start(t.TempDir(), Program{Name: "a", Path: "/bin/sh", Args: []string{"-c", sleepScript}},
 		Program{Name: "b", Path: "/bin/sh", Args: []string{"-c", "echo I had no port; exit 1"}}))
 	begin := time.Now()
-	err := g.Until(t.Context(), "a wonder", func(context.Context) error { return errors.New("not yet") })
+	err := g.WaitFor(t.Context(), "a wonder", func(context.Context) error { return errors.New("not yet") })
 	if err == nil || !strings.Contains(err.Error(), "I had no port") || !strings.Contains(err.Error(), "b has ended") {
 		t.Errorf("the error is %v", err)
 	}
