@@ -75,8 +75,8 @@ part_race() {
   prepare_race
   tests -race -cpu 1 -tags $full -skip "$large" $(packages -v -e "$single" -e "$apart" -e '\./test/cluster' \
     -e "$real" -e "$readers")
-  tests -race -tags $release -run 'LittleHappens|AMemoGives|ATableGives|EveryCrashStateIsRecovered|ViewIsReadable|'\
-'RestoreFromOneView|IdempotencyKeysAreIsolated|EveryTime' ./internal/sim ./test/model ./test/crash ./internal/kv
+  tests -race -tags $release -run 'LittleActivity|MemoReturns|TableGivesEqual|RecoversEveryCrashState|ViewIsReadable|'\
+'RestoreFromOneView|IdempotencyKeysAreIsolated|EveryTime|AreCompleteAndDeterministic|IsCompleteAndReproducible' ./internal/sim ./test/model ./test/crash ./internal/kv
   tests -C test/bench -race -cpu 1 ./load
   [[ $noting ]] || drawn=$(grep -h -o -P '^func \KTest\w+' $(test_files -tags $full ./test/cluster) |
     awk -v first=$((PAXOS_SEED % 10)) 'NR % 10 == first { printf "|^%s$", $0 }')
@@ -146,7 +146,7 @@ part_govulncheck() {
 # The second lane starts real processes, and mostly waits for them.
 
 # These tests are in further parts, because they take long and need the host to themselves.
-measuring='^TestOverload$|ADeletedNamespace|WithALargeState|NoShapeOfData|DiskAndMemoryStayBounded'
+measuring='^TestOverload$|ADeletedNamespace|WithALargeState|ForEveryDataShape|DiskAndMemoryStayBounded'
 
 beside releases
 part_releases() {
@@ -267,7 +267,7 @@ part_overload() {
 further memory
 part_memory() {
   need_hosts
-  long_tests -run 'NoShapeOfData|DiskAndMemoryStayBounded' ./test/integration
+  long_tests -run 'ForEveryDataShape|DiskAndMemoryStayBounded' ./test/integration
 }
 
 further volume
