@@ -191,12 +191,14 @@ func TestADiskLostDuringTheInitialisationIsSafe(t *testing.T) {
 			default:
 				i := rapid.IntRange(0, min(len(w.queue)-1, 9)).Draw(t, "which")
 				e := w.queue[i]
-				if fate := rapid.IntRange(0, 9).Draw(t, "fate"); fate > 0 { // 0 delivers a duplicate
+				const duplicated, lost = 0, 1 // with any other fate, the message is delivered once
+				fate := rapid.IntRange(0, 9).Draw(t, "fate")
+				if fate != duplicated {
 					w.queue = slices.Delete(w.queue, i, i+1)
-				} else if fate == 1 {
-					continue // lost
 				}
-				w.deliver(e)
+				if fate != lost {
+					w.deliver(e)
+				}
 			}
 			if err := errors.Join(w.failures...); err != nil {
 				t.Fatal(err)
