@@ -2,10 +2,11 @@ package node
 
 import "paxos/paxos"
 
-// pendingQuestion is a message from a caller in this process, who waits for the role's answer.
+// pendingQuestion is a message from a caller in this process, who waits for the role's answer (see Loop.Do and
+// Loop.Ask).
 type pendingQuestion struct {
 	id       paxos.NodeID
-	callback func(paxos.Envelope, error) // of Ask; nil for Do
+	callback func(paxos.Envelope, error) // set by Ask; nil for Do
 	answer   chan answer                 // Do waits on this channel; capacity 1
 	// The role answers a Propose in parts, as the slots of its commands are chosen.
 	commands map[paxos.CommandName]bool // the commands that have no answer yet

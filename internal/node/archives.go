@@ -20,13 +20,13 @@ const (
 	archiveRetention = 24 * time.Hour
 	// A place is the location of an archive. It is on trial until its follower has reported for trialTime. A place on
 	// trial may be mistyped, so it raises no alert once its follower has been silent for trialSilence. If the follower
-	// never managed to use the place, the place is then forgotten.
+	// never managed to use the place, the learner then forgets the place.
 	trialTime    = 5 * time.Minute
 	trialSilence = 30 * time.Second
-	// The log that a learner keeps for archives takes at most 1/archiveShare of its memory, and at most
+	// The log that a learner keeps for archives takes at most 1/archiveMemoryDivisor of its memory, and at most
 	// maxArchiveBytes.
-	archiveShare    = 32
-	maxArchiveBytes = 256 << 20
+	archiveMemoryDivisor = 32
+	maxArchiveBytes      = 256 << 20
 )
 
 // Archives holds the last report of each archive's follower. It is in memory only, and only the loop may use it. No
@@ -36,8 +36,8 @@ type Archives struct {
 	reports map[string]archiveReport
 }
 
-// archiveReport is a follower's latest report, with the times of its first and latest reports. Next is 0 if the
-// follower has never managed to use the place.
+// archiveReport is a follower's latest report, with the times of its first and latest reports. Next is the first slot
+// that the archive lacks, or 0 if the follower has never managed to use the place.
 type archiveReport struct {
 	api.Archive
 	first, at time.Time
@@ -95,7 +95,7 @@ func (a *Archives) keepLog() {
 	}
 	bytes := int64(maxArchiveBytes)
 	if memory := tuning.Memory(); memory > 0 {
-		bytes = min(bytes, memory/archiveShare)
+		bytes = min(bytes, memory/archiveMemoryDivisor)
 	}
 	a.Learner.KeepLog(first, int(bytes))
 }

@@ -34,10 +34,12 @@ func (d *LearnerDisk) Stage(body io.Reader, store paxos.StoreID) (snapshot.Impor
 	return in, err
 }
 
+// stage does the work of Stage. The keeper, which manages snapshot files, here writes to wal.Next: the set of files
+// that the next start switches to.
 func (d *LearnerDisk) stage(body io.Reader, store paxos.StoreID) (in snapshot.Imported, _ error) {
 	next := wal.Stored{Version: paxos.MembersVersion,
 		Identity: paxos.Identity{Standing: paxos.Member, Node: d.opts.Node, Store: store, Config: d.opts.Seeds}}
-	options := d.opts.keeper(wal.Next(d.fs), d.dir)
+	options := d.opts.keeperOptions(wal.Next(d.fs), d.dir)
 	options.Raise = func(version paxos.Number) error {
 		next.Version = max(next.Version, version)
 		return nil

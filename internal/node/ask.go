@@ -24,16 +24,16 @@ func (l *Loop) TrySubmit(e paxos.Envelope) error {
 // until all commands are chosen or any is refused. If the message is of a kind that has no answer, Do returns an
 // envelope without a Message once the role has stepped it.
 func (l *Loop) Do(ctx context.Context, e paxos.Envelope) (paxos.Envelope, error) {
-	a := l.waiters.Get().(*pendingQuestion)
+	a := l.questionPool.Get().(*pendingQuestion)
 	if err := l.inbox.put(ctx, l.newQuestionItem(a, e)); err != nil {
 		a.commands, a.placed = nil, nil
-		l.waiters.Put(a)
+		l.questionPool.Put(a)
 		return paxos.Envelope{}, err
 	}
 	select {
 	case got := <-a.answer:
 		a.commands, a.placed = nil, nil
-		l.waiters.Put(a)
+		l.questionPool.Put(a)
 		return got.envelope, got.err
 	case <-ctx.Done():
 		// The loop may still answer a, so a must not return to the pool.
@@ -81,8 +81,8 @@ func (l *Loop) TryAsk(e paxos.Envelope, callback func(paxos.Envelope, error)) er
 	return err
 }
 
-// newQuestionItem returns the item for e. It assigns a new sender id, so a late answer to another question cannot reach
-// a.
+// newQuestionItem returns the item for e, whose answer goes to a. It assigns a new sender id, so that a late answer to
+// another question cannot be mistaken for this one.
 func (l *Loop) newQuestionItem(a *pendingQuestion, e paxos.Envelope) Item {
 	var id [len(paxos.LocalPrefix) + 20]byte
 	a.id = paxos.NodeID(strconv.AppendUint(append(id[:0], paxos.LocalPrefix...), l.lastLocalID.Add(1), 10))
@@ -93,7 +93,7 @@ func (l *Loop) newQuestionItem(a *pendingQuestion, e paxos.Envelope) Item {
 
 // forget cancels a question whose caller has stopped waiting. It does not block, because the loop may not be running.
 func (l *Loop) forget(id paxos.NodeID) {
-	l.inbox.force(Item{inspect: func() { delete(l.asking, id) }})
+	l.inbox.force(Item{inspect: func() { delete(l.pendingQuestions, id) }})
 }
 
 // Inspect calls fn in the loop's goroutine at the end of a turn, and waits for it. fn sees only durable state. If

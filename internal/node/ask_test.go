@@ -15,7 +15,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestEveryAskerGetsItsOwnAnswer(t *testing.T) {
+func TestDoReturnsEachCallerItsOwnAnswer(t *testing.T) {
 	w := &fakeIO{}
 	l := newLoop(&fakeRole{step: echo}, w)
 	_, _ = startLoop(t, l)
@@ -27,7 +27,7 @@ func TestEveryAskerGetsItsOwnAnswer(t *testing.T) {
 				return err
 			}
 			if m := got.Message.(paxos.Heard); m.Count != paxos.Number(i) {
-				return fmt.Errorf("asker %d got the answer of %d", i, m.Count)
+				return fmt.Errorf("caller %d got the answer for caller %d", i, m.Count)
 			}
 			return nil
 		})
@@ -64,7 +64,7 @@ func TestDoReturnsForAMessageWithoutAnAnswer(t *testing.T) {
 	got, err := l.Do(testContext(t), envelope(paxos.Learn{}))
 	testutil.Must(t, err)
 	if got.Message != nil {
-		t.Fatalf("the answer is %+v", got)
+		t.Fatalf("answer = %+v, want no message", got)
 	}
 }
 
@@ -93,11 +93,11 @@ func TestMisaddressedMessagesAreRefusedAndCounted(t *testing.T) {
 		c.change(&e)
 		_, err := l.Do(testContext(t), e)
 		if err == nil || !strings.Contains(err.Error(), c.want) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: error = %v, want %q", name, err, c.want)
 		}
 	}
 	if n := l.Counts().Rejected.Load(); n != 5 || stepped != 0 {
-		t.Fatalf("%d rejected, %d stepped", n, stepped)
+		t.Fatalf("%d messages rejected and %d stepped, want 5 and 0", n, stepped)
 	}
 	testutil.Until(t, "five events", func() bool { // Do may return before the event is published
 		events, _, _ := l.Events(0, 10, false, func(e *paxos.Event) bool { return e.Kind == paxos.EventRejected })
@@ -111,7 +111,7 @@ type delayedRole struct {
 	asker paxos.NodeID
 }
 
-func TestLateAnswerReachesNoAsker(t *testing.T) {
+func TestLateAnswerReachesNoCaller(t *testing.T) {
 	w := &fakeIO{}
 	r := &delayedRole{}
 	r.step = func(e paxos.Envelope) paxos.Effects {
@@ -151,7 +151,7 @@ func TestCancelledQuestionDoesNotWaitForAFullInbox(t *testing.T) {
 		cancelSubmit()
 	}
 	cancel()
-	wantError(t, receive(t, asked, "the asker"), context.Canceled)
+	wantError(t, receive(t, asked, "the result of Do"), context.Canceled)
 	stop()
 	close(w.hold)
 	testutil.Must(t, receive(t, ended, "the loop's end"))
@@ -172,7 +172,7 @@ func TestAwaitEndsWhenItsConditionHolds(t *testing.T) {
 	testutil.Must(t, l.Inspect(testContext(t), func() {}))
 	select {
 	case <-reached:
-		t.Fatal("it ended before its condition held")
+		t.Fatal("Await returned before its condition held")
 	default:
 	}
 	testutil.Must(t, l.Submit(testContext(t), heartbeat(1)))

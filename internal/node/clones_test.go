@@ -16,23 +16,24 @@ import (
 // crashingAcceptor runs an acceptor on one disk through many starts. A turn's messages are sent only if its records
 // were synced.
 type crashingAcceptor struct {
-	t    *testing.T
-	rng  *rand.Rand
-	disk *memfs.Disk
-	a    *acceptor.Acceptor
-	d    *node.Disk
-	slot paxos.Slot
-	sent []lifeReport // the messages sent since this start
+	t        *testing.T
+	rng      *rand.Rand
+	disk     *memfs.Disk
+	acceptor *acceptor.Acceptor
+	store    *node.Disk
+	slot     paxos.Slot
+	sent     []lifeReport // the messages sent since this start
 }
 
-// lifeReport is the part of an acceptor's message that paxos.Lives checks.
+// lifeReport is the part of an acceptor's message by which an observer (a paxos.Lives) detects a clone: the disk's id
+// and its counts of starts and records.
 type lifeReport struct {
 	store paxos.StoreID
 	life  paxos.Life
 }
 
 // observe passes a report to the observer l, and reports whether l still trusts the disk.
-func observe(l *paxos.Lives, w lifeReport) bool { return l.Hear("a1", w.store, w.life) }
+func observe(l *paxos.Lives, report lifeReport) bool { return l.Hear("a1", report.store, report.life) }
 
 // start starts a process. It returns false if the power fails first.
 func (v *crashingAcceptor) start() bool {
@@ -47,8 +48,8 @@ func (v *crashingAcceptor) start() bool {
 	cfg.Starts, cfg.Run = paxos.Number(d.Starts()), paxos.StartID(v.rng.Uint64())
 	cfg.FreshStore = paxos.StoreID(v.rng.Uint64())
 	cfg.Snapshots, cfg.TruncateSlots = 1, 1
-	v.a, v.d, v.sent = acceptor.Recover(cfg, found.Identity, found.Records), d, nil
-	if why := v.a.WhyNotVoting(); found.Identity.Standing == paxos.Member && why != "" {
+	v.acceptor, v.store, v.sent = acceptor.Recover(cfg, found.Identity, found.Records), d, nil
+	if why := v.acceptor.WhyNotVoting(); found.Identity.Standing == paxos.Member && why != "" {
 		v.t.Fatalf("an ordinary acceptor does not vote: %s", why)
 	}
 	return true
@@ -85,15 +86,16 @@ func (v *crashingAcceptor) turn() bool {
 	take := func(out paxos.Effects) {
 		persist, send = append(persist, out.Persist...), append(send, out.Send...)
 	}
-	if v.a.Status().Standing != paxos.Member {
-		take(v.a.Step(paxos.Envelope{From: "user", To: "a1", Config: config.Stamp(), Message: paxos.Init{}}))
+	if v.acceptor.Status().Standing != paxos.Member {
+		take(v.acceptor.Step(paxos.Envelope{From: "user", To: "a1", Config: config.Stamp(), Message: paxos.Init{}}))
 	}
 	for range 1 + v.rng.IntN(3) {
 		from, m := v.randomMessage()
-		take(v.a.Step(paxos.Envelope{From: from, To: "a1", Cluster: v.a.Header().Cluster, Config: config.Stamp(), Message: m}))
+		take(v.acceptor.Step(paxos.Envelope{From: from, To: "a1",
+			Cluster: v.acceptor.Header().Cluster, Config: config.Stamp(), Message: m}))
 	}
-	take(v.a.Flush())
-	if v.d.Keep(persist) != nil {
+	take(v.acceptor.Flush())
+	if v.store.Keep(persist) != nil {
 		return false
 	}
 	for _, e := range send {
@@ -106,11 +108,11 @@ func (v *crashingAcceptor) turn() bool {
 	return true
 }
 
-// end ends the process by a clean close, a kill or a power failure.
-func (v *crashingAcceptor) end() {
+// stopRandomly ends the process by a clean close, a kill or a power failure.
+func (v *crashingAcceptor) stopRandomly() {
 	switch v.rng.IntN(3) {
 	case 0:
-		testutil.Must(v.t, v.d.Close())
+		testutil.Must(v.t, v.store.Close())
 	case 1:
 		v.disk.Kill()
 	default:
@@ -135,15 +137,16 @@ func TestCrashingDiskIsNeverTakenForAClone(t *testing.T) {
 			for n := rng.IntN(12); alive && n > 0; n-- {
 				before := len(v.sent)
 				alive = v.turn()
-				for _, w := range v.sent[before:] {
-					if w.store != 0 && !observe(&inOrder, w) {
-						t.Fatalf("seed %d: %+v does not count at once: %s", seed, w, inOrder.Why("a1", w.store))
+				for _, report := range v.sent[before:] {
+					if report.store != 0 && !observe(&inOrder, report) {
+						t.Fatalf("seed %d: the observer refuses %+v, although reports arrive in order: %s",
+							seed, report, inOrder.Why("a1", report.store))
 					}
 				}
 				all = append(all, v.sent[before:]...)
 			}
 			if starts++; alive {
-				v.end()
+				v.stopRandomly()
 			} else {
 				cuts++
 				v.disk.Crash(rng.IntN)
@@ -169,9 +172,9 @@ func checkShuffledReports(t *testing.T, rng *rand.Rand, all []lifeReport, seed u
 	t.Helper()
 	var l paxos.Lives
 	for range len(all) {
-		w := all[rng.IntN(len(all))]
-		if observe(&l, w); l.Why("a1", w.store) != "" {
-			t.Fatalf("seed %d: an ordinary disk is refused: %s", seed, l.Why("a1", w.store))
+		report := all[rng.IntN(len(all))]
+		if observe(&l, report); l.Why("a1", report.store) != "" {
+			t.Fatalf("seed %d: an ordinary disk is refused: %s", seed, l.Why("a1", report.store))
 		}
 	}
 }
@@ -183,7 +186,7 @@ func (v *crashingAcceptor) runPast(above paxos.Number) {
 			v.t.Fatalf("the journal position did not advance in %d turns", n)
 		}
 		if !v.turn() {
-			v.t.Fatal("a turn failed, and nothing is broken")
+			v.t.Fatal("a turn failed without an injected fault")
 		}
 		if k := len(v.sent); k > 0 && v.sent[k-1].life.Position > above {
 			return
@@ -193,21 +196,21 @@ func (v *crashingAcceptor) runPast(above paxos.Number) {
 
 // The test takes an image of a disk, and lets the acceptor continue. It then starts the image, in place of the disk or
 // beside it. An observer that has heard one of the two must not count the other.
-func TestImageOfADiskNeverCountsBesideTheDisk(t *testing.T) {
+func TestObserverTrustsADiskOrItsImageButNotBoth(t *testing.T) {
 	for seed := range uint64(300) {
 		rng := rand.New(rand.NewPCG(seed, 22))
 		v := &crashingAcceptor{t: t, rng: rng, disk: memfs.NewWith(dir)}
 		v.start()
 		for v.runPast(0); rng.IntN(2) == 0; v.runPast(0) {
-			v.end()
+			v.stopRandomly()
 			v.start()
 		}
-		other := &crashingAcceptor{t: t, rng: rng, disk: v.disk.Clone(), slot: v.slot}
-		common := v.a.Status().Life.Position
+		image := &crashingAcceptor{t: t, rng: rng, disk: v.disk.Clone(), slot: v.slot}
+		common := v.acceptor.Status().Life.Position
 		restarts := rng.IntN(3)
 		for range restarts {
 			v.runPast(common)
-			v.end()
+			v.stopRandomly()
 			v.start()
 		}
 		v.runPast(common)
@@ -215,8 +218,8 @@ func TestImageOfADiskNeverCountsBesideTheDisk(t *testing.T) {
 			v.runPast(v.sent[0].life.Began)
 		}
 		countAccepted := func(l *paxos.Lives, reports []lifeReport, from paxos.Number) (counted int) {
-			for _, w := range reports {
-				if observe(l, w) && w.life.Position > from {
+			for _, report := range reports {
+				if observe(l, report) && report.life.Position > from {
 					counted++
 				}
 			}
@@ -224,23 +227,23 @@ func TestImageOfADiskNeverCountsBesideTheDisk(t *testing.T) {
 		}
 		var first, second paxos.Lives
 		if countAccepted(&first, v.sent, common) == 0 {
-			t.Fatalf("seed %d: nothing of the disk itself counts", seed)
+			t.Fatalf("seed %d: the observer accepts no report of the original disk", seed)
 		}
 		// Restart the image until its start count matches the disk's.
 		for range restarts + 1 {
-			other.start()
-			other.runPast(common)
-			if countAccepted(&first, other.sent, 0) > 0 {
-				t.Fatalf("seed %d: the image counts where the disk was heard: %+v and %+v", seed, v.sent, other.sent)
+			image.start()
+			image.runPast(common)
+			if countAccepted(&first, image.sent, 0) > 0 {
+				t.Fatalf("seed %d: image accepted after the original: %+v and %+v", seed, v.sent, image.sent)
 			}
-			if restarts == 0 && (countAccepted(&second, other.sent, common) == 0 ||
+			if restarts == 0 && (countAccepted(&second, image.sent, common) == 0 ||
 				countAccepted(&second, v.sent, common) > 0) {
-				t.Fatalf("seed %d: the disk counts where its image was heard: %+v and %+v", seed, v.sent, other.sent)
+				t.Fatalf("seed %d: original accepted after the image: %+v and %+v", seed, v.sent, image.sent)
 			}
-			other.end()
+			image.stopRandomly()
 		}
 		if why := first.Why("a1", v.sent[0].store); why == "" {
-			t.Fatalf("seed %d: the disk is not refused, after %+v and %+v", seed, v.sent, other.sent)
+			t.Fatalf("seed %d: the disk is not refused, after %+v and %+v", seed, v.sent, image.sent)
 		}
 	}
 }

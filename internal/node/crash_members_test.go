@@ -13,26 +13,26 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// forEveryCrash cuts the power before each operation of do, and after the last one. It calls check with every disk that
-// such a crash can leave, and with whether do had finished.
-func forEveryCrash(t *testing.T, from *memfs.Disk, do func(*memfs.Disk) error, check func(*memfs.Disk, bool)) {
+// forEveryCrash runs action on copies of initial. It cuts the power before each disk operation of action, and after the
+// last one. It calls check with every disk that such a crash can leave, and with whether action had finished.
+func forEveryCrash(t *testing.T, initial *memfs.Disk, action func(*memfs.Disk) error, check func(*memfs.Disk, bool)) {
 	for n, done := 1, false; !done; n++ {
-		disk := from.Clone()
+		disk := initial.Clone()
 		cutPowerAt(disk, n)
-		done = do(disk) == nil
+		done = action(disk) == nil
 		// Crash makes a series of choices about which unsynced data survives. Enumerate all series, like the digits of
 		// a counter.
 		for choices, more := []int(nil), true; more; {
 			var sizes []int
-			left := disk.Clone()
-			left.Crash(func(size int) int {
+			crashed := disk.Clone()
+			crashed.Crash(func(size int) int {
 				if sizes = append(sizes, size); len(choices) < len(sizes) {
 					choices = append(choices, 0)
 				}
 				return choices[len(sizes)-1]
 			})
-			if check(left, done); t.Failed() {
-				t.Fatalf("that was a crash before operation %d, with the choices %v", n, choices)
+			if check(crashed, done); t.Failed() {
+				t.Fatalf("the failure followed a crash before operation %d, with the choices %v", n, choices)
 			}
 			for len(choices) > 0 && choices[len(choices)-1]+1 == sizes[len(choices)-1] {
 				choices = choices[:len(choices)-1]
@@ -61,6 +61,8 @@ func wantSeen(t *testing.T, seen map[string]int, want ...string) {
 
 var firstConfiguration = &paxos.Configuration{At: 2, Set: paxos.NewSet(stores, config.Learners), Since: 1}
 
+// One turn writes two votes, an identity with a new configuration, and a promise in that configuration. A crash may
+// lose the end of this sequence, but nothing in its middle.
 func TestCrashInATurnWithANewConfigurationKeepsAPrefix(t *testing.T) {
 	next := memberIdentity
 	next.Stores, next.Configuration = nil,
@@ -84,13 +86,15 @@ func TestCrashInATurnWithANewConfigurationKeepsAPrefix(t *testing.T) {
 		found := readDisk(t, disk)
 		i := slices.IndexFunc(states, func(f node.Found) bool { return reflect.DeepEqual(f, found) })
 		if seen[fmt.Sprint(i)]++; i < 0 || done && i != len(states)-1 {
-			t.Errorf("the turn had ended: %v; the disk holds %+v", done, found)
+			t.Errorf("unexpected disk content (turn finished: %v): %+v", done, found)
 		}
 	})
 	wantSeen(t, seen, "0", "1", "2", "3")
 }
 
-func TestCrashWhileADiskIsSetAsideLeavesItWholeDamagedOrNew(t *testing.T) {
+// BeginAnew renames the data files to *.aside. After a crash in the middle the disk must be unchanged ("whole"),
+// reported as damaged, blank, or have the new identity. A second BeginAnew must finish the job.
+func TestCrashInBeginAnewLeavesTheDiskIntactDamagedOrNew(t *testing.T) {
 	old := memfs.NewWith(dir)
 	_, err := runSteps(old, 0) // several segments
 	testutil.Must(t, err)
@@ -98,7 +102,7 @@ func TestCrashWhileADiskIsSetAsideLeavesItWholeDamagedOrNew(t *testing.T) {
 	testutil.Must(t, old.Put(saved, nil))
 	waiting := paxos.Identity{Standing: paxos.Waiting, Cluster: paxos.ClusterID{2}, Node: "a1", Store: 12,
 		Config: config, Configuration: firstConfiguration}
-	for last, id := range map[string]*paxos.Identity{"blank": nil, "new": &waiting} {
+	for finalState, id := range map[string]*paxos.Identity{"blank": nil, "new": &waiting} {
 		states := map[string]node.Found{"whole": stateAfter(len(steps)), "blank": {}, "new": {Identity: waiting}}
 		stateOf := func(disk *memfs.Disk) string {
 			found := readDisk(t, disk)
@@ -113,20 +117,20 @@ func TestCrashWhileADiskIsSetAsideLeavesItWholeDamagedOrNew(t *testing.T) {
 			return "damaged"
 		}
 		seen := map[string]int{}
-		anew := func(disk *memfs.Disk) error { return node.BeginAnew(disk, dir, id) }
-		forEveryCrash(t, old, anew, func(disk *memfs.Disk, done bool) {
+		beginAnew := func(disk *memfs.Disk) error { return node.BeginAnew(disk, dir, id) }
+		forEveryCrash(t, old, beginAnew, func(disk *memfs.Disk, done bool) {
 			state := stateOf(disk)
-			if seen[state]++; done && state != last {
-				t.Errorf("it had ended, and the disk is %s", state)
+			if seen[state]++; done && state != finalState {
+				t.Errorf("BeginAnew finished, but the disk is %s, want %s", state, finalState)
 			}
 			if state != "whole" && slices.Contains(disk.Files(), saved) {
 				t.Error("a snapshot has outlived its identity")
 			}
-			if testutil.Must(t, anew(disk)); stateOf(disk) != last {
-				t.Errorf("a second try does not make a disk %s that was %s", last, state)
+			if testutil.Must(t, beginAnew(disk)); stateOf(disk) != finalState {
+				t.Errorf("after a second BeginAnew the disk is not %s; it was %s before", finalState, state)
 			}
 		})
-		wantSeen(t, seen, slices.Compact([]string{"blank", "damaged", max(last, "damaged"), "whole"})...)
+		wantSeen(t, seen, slices.Compact([]string{"blank", "damaged", max(finalState, "damaged"), "whole"})...)
 	}
 }
 
@@ -138,6 +142,6 @@ func TestBeginAnewKeepsFilesSetAsideEarlier(t *testing.T) {
 	}
 	want := []string{dir + "/1.snapshot.2.aside", dir + "/1.snapshot.3.aside", dir + "/1.snapshot.aside"}
 	if got := slices.Sorted(slices.Values(disk.Files())); !slices.Equal(got, want) {
-		t.Errorf("the files are %v", got)
+		t.Errorf("files = %v, want %v", got, want)
 	}
 }

@@ -71,7 +71,7 @@ func cutPowerAt(disk *memfs.Disk, n int) {
 func crashPolicies() map[string]func(int) int {
 	list := map[string]func(int) int{"nothing": memfs.Lose, "everything": memfs.Keep}
 	for seed := range uint64(4) {
-		list[fmt.Sprint("dice ", seed)] = rand.New(rand.NewPCG(seed, 7)).IntN
+		list[fmt.Sprint("random subset ", seed)] = rand.New(rand.NewPCG(seed, 7)).IntN
 	}
 	return list
 }

@@ -60,10 +60,10 @@ func OpenDiskInto(fsys wal.FS, dir string, node paxos.NodeID, opts wal.Options, 
 	d := &Disk{fs: fsys, dir: dir, opts: opts}
 	stored, found, err := wal.ReadIdentity(fsys, dir)
 	if err != nil {
-		return d.mute(Found{}, err)
+		return d.muteOnDamage(Found{}, err)
 	}
 	if !found {
-		return d.blank()
+		return d.openBlank()
 	}
 	state := Found{Identity: stored.Identity}
 	if stored.Node != node {
@@ -77,17 +77,17 @@ func OpenDiskInto(fsys wal.FS, dir string, node paxos.NodeID, opts wal.Options, 
 	}
 	d.starts = stored.Starts
 	if err := d.openJournal(stored.Identity, begin(d, stored.Identity)); err != nil {
-		return d.mute(state, err)
+		return d.muteOnDamage(state, err)
 	}
 	d.identity = stored
 	return d, state, nil
 }
 
-// blank handles a directory without an identity. If the directory holds a journal, the identity file was lost.
-func (d *Disk) blank() (*Disk, Found, error) {
+// openBlank handles a directory without an identity. If the directory holds a journal, the identity file was lost.
+func (d *Disk) openBlank() (*Disk, Found, error) {
 	exists, err := wal.Exists(d.fs, d.dir)
 	if err != nil {
-		return d.mute(Found{}, err)
+		return d.muteOnDamage(Found{}, err)
 	}
 	if exists {
 		return d, Found{Mute: fmt.Sprintf("%s holds a journal but no identity: the disk is damaged", d.dir),
@@ -96,8 +96,8 @@ func (d *Disk) blank() (*Disk, Found, error) {
 	return d, Found{}, nil
 }
 
-// mute turns damage or a foreign journal into a reason not to vote. It returns other errors unchanged.
-func (d *Disk) mute(state Found, err error) (*Disk, Found, error) {
+// muteOnDamage turns damage or a foreign journal into a reason not to vote. It returns other errors unchanged.
+func (d *Disk) muteOnDamage(state Found, err error) (*Disk, Found, error) {
 	if errors.As(err, new(*paxos.NewerError)) {
 		return nil, Found{}, err
 	}

@@ -109,7 +109,7 @@ func TestKeptRecordsAreFoundAfterReopening(t *testing.T) {
 	}))
 	testutil.Must(t, d.Keep([]paxos.Record{promiseRecord(3)}))
 	if s := d.Stats(); s.Records != 3 || s.Syncs != 2 {
-		t.Fatalf("two calls of Keep made %+v", s)
+		t.Fatalf("stats = %+v, want 3 records and 2 syncs", s)
 	}
 	testutil.Must(t, d.Close())
 	_, found = open(t, disk)
@@ -149,8 +149,8 @@ func TestForeignDiskIsMuteAndUntouched(t *testing.T) {
 
 func TestDiskWithMissingFilesIsMute(t *testing.T) {
 	for name, c := range map[string]struct {
-		harm func(*memfs.Disk) error
-		want string
+		damage func(*memfs.Disk) error
+		want   string
 	}{
 		"the identity": {func(d *memfs.Disk) error { return d.Remove(dir + "/identity") }, "a journal but no identity"},
 		"the journal": {func(d *memfs.Disk) error {
@@ -174,7 +174,7 @@ func TestDiskWithMissingFilesIsMute(t *testing.T) {
 		}, "invalid segment name"},
 	} {
 		disk := newMemberDisk(t)
-		testutil.Must(t, c.harm(disk))
+		testutil.Must(t, c.damage(disk))
 		d, found := open(t, disk)
 		if !strings.Contains(found.Mute, c.want) || len(found.Records) != 0 {
 			t.Errorf("without %s: %+v", name, found)
@@ -189,9 +189,9 @@ func TestMalformedRecordMakesTheDiskMute(t *testing.T) {
 		payload []byte
 		want    string
 	}{
-		"a cut record": {byte(paxos.PromisedKind), []byte{1}, "record of kind 1"},
-		"a longer one": {byte(paxos.FloorKind), make([]byte, 14), "record of kind 5"},
-		"kind 0":       {0, []byte{1}, "invalid record kind 0"},
+		"a short record": {byte(paxos.PromisedKind), []byte{1}, "record of kind 1"},
+		"a long record":  {byte(paxos.FloorKind), make([]byte, 14), "record of kind 5"},
+		"kind 0":         {0, []byte{1}, "invalid record kind 0"},
 	} {
 		disk := newMemberDisk(t)
 		j, err := wal.Open(disk, dir, wal.Binding{Cluster: memberIdentity.Cluster, Store: memberIdentity.Store},
@@ -245,7 +245,7 @@ func TestTheVersionIsDurableAndOnlyRises(t *testing.T) {
 		stored, _, err := wal.ReadIdentity(disk, dir)
 		testutil.Must(t, err)
 		if stored.Version != c.want {
-			t.Errorf("raised to %d: %d is on disk, not %d", c.to, stored.Version, c.want)
+			t.Errorf("after Raise(%d) the stored version = %d, want %d", c.to, stored.Version, c.want)
 		}
 	}
 	testutil.Must(t, d.Close())

@@ -147,7 +147,7 @@ func receive[T any](t *testing.T, c <-chan T, what string) (v T) {
 func wantError(t *testing.T, got, want error) {
 	t.Helper()
 	if !errors.Is(got, want) {
-		t.Fatalf("the error is %v, not %v", got, want)
+		t.Fatalf("error = %v, want %v", got, want)
 	}
 }
 

@@ -16,17 +16,17 @@ type inbox struct {
 	items  []Item
 	bytes  int // total size of the large messages in items
 	closed bool
-	freed  chan struct{} // closed by take and close; nil if no sender waits for room
+	freed  chan struct{} // closed by take and close; nil if no sender is waiting for space
 }
 
 // While the loop waits for its disk, thousands of large messages must not pile up. Their senders block instead.
 const (
-	inboxBytes = 8 << 20                  // equals a leader's limit on bytes in flight
-	largeBytes = inboxBytes / defaultRoom // smaller messages are bounded by their number
+	inboxBytes = 8 << 20                      // equals a leader's limit on bytes in flight
+	largeBytes = inboxBytes / defaultCapacity // smaller messages are bounded by their number
 )
 
-// weight returns the number of bytes that item counts towards inboxBytes.
-func weight(item *Item) int {
+// countedBytes returns the number of bytes that item counts towards inboxBytes.
+func countedBytes(item *Item) int {
 	if n := paxos.MessageSize(item.Envelope.Message); n > largeBytes {
 		return n
 	}
@@ -54,7 +54,7 @@ func (in *inbox) put(ctx context.Context, item Item) error {
 func (in *inbox) putAll(ctx context.Context, items []Item) (taken int, err error) {
 	bytes := 0
 	for i := range items {
-		bytes += weight(&items[i])
+		bytes += countedBytes(&items[i])
 	}
 	in.mu.Lock()
 	if !in.closed && len(in.items)+len(items) <= in.capacity && (bytes == 0 || in.bytes < inboxBytes) {
@@ -74,7 +74,7 @@ func (in *inbox) putAll(ctx context.Context, items []Item) (taken int, err error
 // tryPut queues item, or returns ErrFull if the inbox is full. If wait is set, ErrFull comes with a channel that is
 // closed when there may be room again.
 func (in *inbox) tryPut(item Item, wait bool) (freed chan struct{}, err error) {
-	bytes := weight(&item)
+	bytes := countedBytes(&item)
 	in.mu.Lock()
 	switch {
 	case in.closed:
@@ -126,12 +126,12 @@ func (in *inbox) take(previous []Item) []Item {
 	defer in.mu.Unlock()
 	taken := in.items
 	in.items, in.bytes = previous[:0], 0
-	in.free()
+	in.wakeSenders()
 	return taken
 }
 
-// free wakes the senders that wait for room.
-func (in *inbox) free() {
+// wakeSenders wakes the senders that wait for room.
+func (in *inbox) wakeSenders() {
 	if in.freed != nil {
 		close(in.freed)
 		in.freed = nil
@@ -144,7 +144,7 @@ func (in *inbox) close() []Item {
 	defer in.mu.Unlock()
 	left := in.items
 	in.items, in.closed = nil, true
-	in.free()
+	in.wakeSenders()
 	return left
 }
 

@@ -8,7 +8,7 @@ import (
 )
 
 func TestInboxBoundsTheBytesOfLargeMessages(t *testing.T) {
-	in := newInbox(defaultRoom)
+	in := newInbox(defaultCapacity)
 	offer := func(bytes int) error {
 		m := paxos.Propose{Commands: []paxos.Command{{Body: make([]byte, bytes)}}}
 		_, err := in.tryPut(Item{Envelope: paxos.Envelope{Message: m}}, false)

@@ -13,7 +13,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// callbackResult records one call of an asker's callback.
+// callbackResult records one call of the callback that a test passed to Ask.
 type callbackResult struct {
 	envelope paxos.Envelope
 	err      error
@@ -43,7 +43,7 @@ func TestAskCallsItsCallbackOnce(t *testing.T) {
 	}
 	// A message without an answer: the callback reports only that it was handled.
 	testutil.Must(t, l.Ask(testContext(t), envelope(paxos.Notify{}), callback))
-	if got := receive(t, calls, "that it was taken"); got.err != nil || got.envelope.Message != nil {
+	if got := receive(t, calls, "the callback"); got.err != nil || got.envelope.Message != nil {
 		t.Fatalf("the callback got %+v", got)
 	}
 	foreign := heartbeat(9)
@@ -108,7 +108,7 @@ func TestTryAskFailsAtOnceIfTheInboxIsFull(t *testing.T) {
 	}
 	wantError(t, l.TryAsk(heartbeat(4), callback), node.ErrFull)
 	if n := l.Waiting(); n != 3 {
-		t.Fatalf("%d wait, there is room for 3", n)
+		t.Fatalf("Waiting() = %d, want 3", n)
 	}
 	// Callers that wait for room are all admitted once the turn ends.
 	var waiting sync.WaitGroup
@@ -143,18 +143,18 @@ func TestAskAllHandlesABatchInOneTurn(t *testing.T) {
 	}
 	taken, err := l.AskAll(testContext(t), ask(5))
 	if testutil.Must(t, err); taken != 5 || l.Waiting() != 5 {
-		t.Fatalf("%d taken, %d wait", taken, l.Waiting())
+		t.Fatalf("AskAll queued %d and Waiting() = %d, want 5 and 5", taken, l.Waiting())
 	}
 	_, _ = startLoop(t, l)
 	for range 5 {
 		testutil.Must(t, receive(t, calls, "an answer").err)
 	}
 	if n := l.Counts().Turns.Load(); n != 1 {
-		t.Errorf("%d turns", n)
+		t.Errorf("turns = %d, want 1", n)
 	}
 	taken, err = l.AskAll(testContext(t), ask(16))
 	if testutil.Must(t, err); taken != 16 {
-		t.Errorf("%d of 16 taken", taken)
+		t.Errorf("AskAll queued %d questions, want 16", taken)
 	}
 	for range 16 {
 		testutil.Must(t, receive(t, calls, "an answer").err)
@@ -178,7 +178,7 @@ func TestAskLaterGathersItsQuestionsInItsTurn(t *testing.T) {
 		testutil.Must(t, receive(t, calls, "an answer").err)
 	}
 	if n := l.Counts().Turns.Load(); n != 1 {
-		t.Errorf("%d turns", n)
+		t.Errorf("turns = %d, want 1", n)
 	}
 	testutil.Must(t, l.AskLater(func() []node.Question { stop(); return nil }))
 	testutil.Must(t, receive(t, ended, "the loop's end"))
@@ -201,7 +201,7 @@ func TestAskLaterFailsItsQuestionsIfTheLoopStops(t *testing.T) {
 	wantError(t, receive(t, calls, "the callback").err, node.ErrStopped)
 }
 
-// Waiters are reused, but their ids are not.
+// Do reuses its structs from a pool, but never their ids. So a duplicate or late answer cannot reach a later caller.
 func TestAskerNeverGetsTheAnswerToAnEarlierQuestion(t *testing.T) {
 	twice := func(e paxos.Envelope) paxos.Effects {
 		out := echo(e)

@@ -15,7 +15,7 @@ import (
 // LearnerDisk is the data directory of a learner: the identity file, and the snapshots that Keeper manages.
 type LearnerDisk struct {
 	Keeper *snapshot.Keeper
-	Shelf  snapshot.Shelf // where Keeper stores values on disk, or nil
+	Shelf  snapshot.Shelf // manages the files of values that are kept on disk; may be nil
 
 	fs      wal.FS
 	dir     string
@@ -28,9 +28,9 @@ type LearnerDisk struct {
 type LearnerOptions struct {
 	Node  paxos.NodeID
 	Seeds paxos.Seeds
-	// FreshStore is a random id, new at each start. It becomes the store id if the directory has none yet.
+	// FreshStore is a random id, new at each start. It becomes the disk's id if the directory has none yet.
 	FreshStore paxos.StoreID
-	// NewShelf, if not nil, returns the shelf of a keeper that has these options.
+	// NewShelf, if not nil, creates LearnerDisk.Shelf for a keeper that has these options.
 	NewShelf func(snapshot.Options) snapshot.Shelf
 	// Decode, Skims, Room and Sizes are passed on to snapshot.Options.
 	Decode func(io.Reader) (paxos.State, error)
@@ -39,7 +39,7 @@ type LearnerOptions struct {
 	Sizes  snapshot.Sizes
 }
 
-func (o LearnerOptions) keeper(fsys wal.FS, dir string) snapshot.Options {
+func (o LearnerOptions) keeperOptions(fsys wal.FS, dir string) snapshot.Options {
 	options := snapshot.Options{FS: fsys, Dir: dir, Decode: o.Decode, Skims: o.Skims, Room: o.Room, Sizes: o.Sizes}
 	if o.NewShelf != nil {
 		options.Shelf = o.NewShelf(options)
@@ -47,8 +47,8 @@ func (o LearnerOptions) keeper(fsys wal.FS, dir string) snapshot.Options {
 	return options
 }
 
-// keepDamaged is the advice to the operator of a learner whose identity is damaged.
-const keepDamaged = "start the learner with a new data directory, and keep the old one until the learner has " +
+// damagedDiskAdvice is the advice to the operator of a learner whose identity is damaged.
+const damagedDiskAdvice = "start the learner with a new data directory, and keep the old one until the learner has " +
 	"caught up: the old snapshots may be the only copy, and paxosctl restore takes their directory"
 
 // OpenLearnerDisk reads the data directory of a learner. It refuses a disk that is damaged, belongs to another node, or
@@ -61,7 +61,7 @@ func OpenLearnerDisk(fsys wal.FS, dir string, opts LearnerOptions) (*LearnerDisk
 	if err := d.identify(opts); err != nil {
 		return nil, snapshot.Found{}, err
 	}
-	options := opts.keeper(fsys, dir)
+	options := opts.keeperOptions(fsys, dir)
 	options.Cluster, options.Bind, options.Raise = d.Cluster(), d.Adopt, d.Raise
 	keeper, found, err := snapshot.Open(options)
 	if err != nil {
@@ -77,13 +77,14 @@ func (d *LearnerDisk) identify(opts LearnerOptions) error {
 	var damage *wal.DamageError
 	switch {
 	case errors.As(err, &damage):
-		return fmt.Errorf("%s is damaged at byte %d: %s; %s", damage.File, damage.Offset, damage.Reason, keepDamaged)
+		return fmt.Errorf("%s is damaged at byte %d: %s; %s",
+			damage.File, damage.Offset, damage.Reason, damagedDiskAdvice)
 	case err != nil:
 		return err
 	case found && stored.Node != opts.Node:
 		return fmt.Errorf("the disk in %s belongs to %s, this is %s", d.dir, stored.Node, opts.Node)
 	case found && stored.Cluster.IsZero():
-		stored.Config = opts.Seeds // the learner has learned nothing, so its seeds may still be corrected
+		stored.Config = opts.Seeds // the learner has learned nothing, so its lists of members may still be corrected
 	case found && stored.Version < paxos.MembersVersion && stored.Config.Stamp() != opts.Seeds.Stamp():
 		return fmt.Errorf("the disk in %s was made for the acceptors %v, the configuration says %v",
 			d.dir, stored.Config.Acceptors, opts.Seeds.Acceptors)
@@ -110,7 +111,7 @@ func (d *LearnerDisk) checkBlank() error {
 	}
 	snapshots, err := snapshot.Exists(d.fs, d.dir)
 	if err == nil && snapshots {
-		err = fmt.Errorf("%s holds snapshots but no identity: the disk is damaged; %s", d.dir, keepDamaged)
+		err = fmt.Errorf("%s holds snapshots but no identity: the disk is damaged; %s", d.dir, damagedDiskAdvice)
 	}
 	return err
 }
@@ -123,15 +124,15 @@ func (d *LearnerDisk) write(writeIdentity func(wal.FS, string, wal.Stored) error
 	return nil
 }
 
-// edit returns a copy of the identity. Nobody else changes the identity until the caller calls done.
-func (d *LearnerDisk) edit() (stored wal.Stored, done func()) {
+// lockIdentity returns a copy of the identity. Nobody else changes the identity until the caller calls done.
+func (d *LearnerDisk) lockIdentity() (stored wal.Stored, done func()) {
 	d.writing <- struct{}{}
 	return *d.stored.Load(), func() { <-d.writing }
 }
 
 // Adopt durably binds an unbound disk to cluster. A bound disk refuses every other cluster. Any goroutine may call it.
 func (d *LearnerDisk) Adopt(cluster paxos.ClusterID) error {
-	stored, done := d.edit()
+	stored, done := d.lockIdentity()
 	defer done()
 	switch stored.Cluster {
 	case cluster:
@@ -149,7 +150,7 @@ func (d *LearnerDisk) Adopt(cluster paxos.ClusterID) error {
 // Raise records the cluster's version durably, so that a release that cannot read this version leaves the disk alone.
 // Call it before writing any data of that version. Any goroutine may call it.
 func (d *LearnerDisk) Raise(version paxos.Number) error {
-	stored, done := d.edit()
+	stored, done := d.lockIdentity()
 	defer done()
 	if version <= max(stored.Version, paxos.FirstVersion) {
 		return nil
@@ -160,7 +161,7 @@ func (d *LearnerDisk) Raise(version paxos.Number) error {
 
 // Leave records durably that the learner has left its cluster for a recovery. Any goroutine may call it.
 func (d *LearnerDisk) Leave() error {
-	stored, done := d.edit()
+	stored, done := d.lockIdentity()
 	defer done()
 	if stored.Standing == paxos.Left || stored.Cluster.IsZero() {
 		return nil

@@ -9,7 +9,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// An operator who corrects a list before init must not need a new directory.
+// Seeds are the lists of members that a node is started with. An operator who corrects them before init must not need a
+// new directory.
 func TestLearnerDiskTakesOtherSeedsUntilItHasACluster(t *testing.T) {
 	disk := memfs.NewWith(dir)
 	open := func(acceptors ...paxos.NodeID) (*node.LearnerDisk, error) {
@@ -24,7 +25,7 @@ func TestLearnerDiskTakesOtherSeedsUntilItHasACluster(t *testing.T) {
 	testutil.Must(t, err)
 	testutil.Must(t, d.Adopt(paxos.ClusterID{1}), d.Close())
 	if _, err := open("a1"); err == nil {
-		t.Error("the disk of a cluster takes other seeds")
+		t.Error("a disk that belongs to a cluster opened with other seeds, want an error")
 	}
 	d, err = open("a1", "a2")
 	testutil.Must(t, err)

@@ -90,22 +90,22 @@ func TestAdoptedClusterIsDurable(t *testing.T) {
 
 func TestForeignLearnerDiskIsRefused(t *testing.T) {
 	for want, c := range map[string]struct {
-		harm func(*memfs.Disk) error
-		opts func(*node.LearnerOptions)
+		damage func(*memfs.Disk) error
+		opts   func(*node.LearnerOptions)
 	}{
 		"belongs to l1, this is l2": {opts: func(o *node.LearnerOptions) { o.Node = "l2" }},
 		"made for the acceptors [a1], the configuration": {opts: func(o *node.LearnerOptions) {
 			o.Seeds.Acceptors = []paxos.NodeID{"a1", "a2"}
 		}},
-		"identity is damaged at byte 0": {harm: func(d *memfs.Disk) error {
+		"identity is damaged at byte 0": {damage: func(d *memfs.Disk) error {
 			return d.Put(dir+"/identity",
 				[]byte("{}"))
 		}},
-		"holds snapshots but no identity": {harm: func(d *memfs.Disk) error { return d.Remove(dir + "/identity") }},
-		"holds an acceptor's journal, but this node is a learner": {harm: func(d *memfs.Disk) error {
+		"holds snapshots but no identity": {damage: func(d *memfs.Disk) error { return d.Remove(dir + "/identity") }},
+		"holds an acceptor's journal, but this node is a learner": {damage: func(d *memfs.Disk) error {
 			return d.Put(dir+"/0000000000000001.wal", nil)
 		}},
-		"holds an acceptor's journal, but": {harm: func(d *memfs.Disk) error { return d.Put(dir+"/x.wal", nil) }},
+		"holds an acceptor's journal, but": {damage: func(d *memfs.Disk) error { return d.Put(dir+"/x.wal", nil) }},
 	} {
 		disk := memfs.NewWith(dir)
 		d := openLearner(t, disk, 21)
@@ -114,20 +114,20 @@ func TestForeignLearnerDiskIsRefused(t *testing.T) {
 		if c.opts != nil {
 			c.opts(&opts)
 		}
-		if c.harm != nil {
-			testutil.Must(t, c.harm(disk))
+		if c.damage != nil {
+			testutil.Must(t, c.damage(disk))
 			if strings.Contains(want, "journal") {
 				testutil.Must(t, disk.Remove(dir+"/identity"))
 			}
 		}
 		if _, _, err := node.OpenLearnerDisk(disk, dir, opts); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "vote") {
-			t.Errorf("%s: %v", want, err)
+			t.Errorf("error = %v, want %q", err, want)
 		}
 	}
 	// A learner must also refuse an acceptor's directory.
 	disk := newMemberDisk(t)
 	if _, _, err := node.OpenLearnerDisk(disk, dir, learnerOptions); err == nil || !strings.Contains(err.Error(), "belongs to a1, this is l1") {
-		t.Errorf("an acceptor's: %v", err)
+		t.Errorf("opening an acceptor's directory: error = %v, want a refusal", err)
 	}
 }
 
@@ -161,7 +161,7 @@ func TestCrashWhileBindingLeavesALearnerDiskBlankOrBound(t *testing.T) {
 	}
 }
 
-// fakeKeeper is a keeper that records the messages that it receives.
+// fakeKeeper records the tasks that it receives. The keeper is the part of a node that stores snapshots.
 type fakeKeeper []paxos.Message
 
 func (k *fakeKeeper) Take(m paxos.Message) { *k = append(*k, m) }
@@ -184,11 +184,11 @@ func TestTasksGoToTheKeeperAndItsAnswersToTheRole(t *testing.T) {
 	}
 	ioCalls := w.takeCalls()
 	if len(ioCalls) != 2 || len(ioCalls[1].sent) != 1 || ioCalls[1].sent[0].To != "p1" {
-		t.Fatalf("the loop did %+v", ioCalls)
+		t.Fatalf("I/O calls = %+v, want one write and one message to p1", ioCalls)
 	}
 	testutil.Must(t, l.Turn([]node.Item{{Envelope: node.FromKeeper("a1", paxos.SnapshotSaved{Slot: 7})}}, 0))
 	if len(answers) != 1 || answers[0].Message != (paxos.SnapshotSaved{Slot: 7}) {
-		t.Fatalf("the role heard %+v", answers)
+		t.Fatalf("the role received %+v, want SnapshotSaved of slot 7", answers)
 	}
 	// The keeper gets no task from a turn whose records are not durable.
 	*k, w.fail = nil, errDisk
@@ -205,6 +205,6 @@ func TestNodeWithoutAKeeperDropsItsTasks(t *testing.T) {
 	}}
 	testutil.Must(t, newLoop(r, w).Turn(nil, 1))
 	if ioCalls := w.takeCalls(); len(ioCalls) != 0 {
-		t.Fatalf("it went to the network: %+v", ioCalls)
+		t.Fatalf("the keeper's task went to the network: %+v", ioCalls)
 	}
 }

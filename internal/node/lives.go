@@ -14,10 +14,10 @@ import (
 	"paxos/paxos"
 )
 
-// positionsEvery is how often a LivesFile is saved if only record counts have changed, which every write does.
-const positionsEvery = 10 * time.Second
+// countSaveInterval is how often a LivesFile is saved if only record counts have changed. Every write changes them.
+const countSaveInterval = 10 * time.Second
 
-// LivesFile stores the lives (counts of starts and records) that an acceptor has heard from all disks. The acceptor
+// LivesFile stores the lives (counts of starts and records) that an acceptor has received for all disks. The acceptor
 // passes them on to each proposer and learner. So a quorum that includes this acceptor refuses an old copy of another
 // disk, even after all nodes have restarted.
 //
@@ -47,17 +47,17 @@ func (f *LivesFile) Read() (list []paxos.Remembered, err error) {
 }
 
 // Save writes the lives of the disks that c lists, if they have changed. If only record counts have changed, it writes
-// at most once per positionsEvery, unless isLast is set.
-func (f *LivesFile) Save(heard []paxos.Remembered, c *paxos.Configuration, isLast bool) error {
-	heard = slices.DeleteFunc(heard, func(m paxos.Remembered) bool { return !c.Lists(m.Disk) })
-	mayWait := !isLast && time.Since(f.savedAt) < positionsEvery && slices.EqualFunc(heard, f.stored, isSameStart)
-	if mayWait || slices.Equal(heard, f.stored) {
+// at most once per countSaveInterval, unless isLast is set.
+func (f *LivesFile) Save(lives []paxos.Remembered, c *paxos.Configuration, isLast bool) error {
+	lives = slices.DeleteFunc(lives, func(m paxos.Remembered) bool { return !c.Lists(m.Disk) })
+	mayWait := !isLast && time.Since(f.savedAt) < countSaveInterval && slices.EqualFunc(lives, f.stored, isSameStart)
+	if mayWait || slices.Equal(lives, f.stored) {
 		return nil
 	}
-	if err := f.file.Write(func(to io.Writer) error { return json.NewEncoder(to).Encode(heard) }); err != nil {
+	if err := f.file.Write(func(to io.Writer) error { return json.NewEncoder(to).Encode(lives) }); err != nil {
 		return err
 	}
-	f.stored, f.savedAt = heard, time.Now()
+	f.stored, f.savedAt = lives, time.Now()
 	return nil
 }
 

@@ -42,7 +42,7 @@ type Options struct {
 	Network Network
 	Keeper  Keeper        // nil for roles that keep no snapshots
 	Tick    time.Duration // the interval at which Run ticks the role
-	// RestTicks lets an idle loop rest: while the role emits no events, the timer fires only every RestTicks ticks.
+	// RestTicks saves CPU in an idle loop: while the role emits no events, the timer fires only every RestTicks ticks.
 	RestTicks int
 	// NeedsTicks, if not nil, reports whether the role needs every tick although it emits no events.
 	NeedsTicks func() bool
@@ -65,8 +65,9 @@ type Meter interface {
 	Turned(at time.Time, items int, events []paxos.Event)
 }
 
-// defaultRoom is the default Options.Room. It also bounds a turn, except that an AskLater item may hold many questions.
-const defaultRoom = 4096
+// defaultCapacity is the default Options.Room. It also bounds a turn, except that an AskLater item may hold many
+// questions.
+const defaultCapacity = 4096
 
 // Calls on a Loop return ErrStopped once the loop has ended, and ErrFull if the inbox is full and the call cannot wait.
 var (
@@ -87,21 +88,21 @@ type Item struct {
 
 // Loop owns a role. Only the loop's goroutine calls the role.
 type Loop struct {
-	opts          Options
-	inbox         inbox
-	done          chan struct{}
-	asking        map[paxos.NodeID]*pendingQuestion
-	waiters       sync.Pool       // of *pendingQuestion, for Do
-	answers       []pendingAnswer // the current turn's answers to local callers
-	sum           paxos.Effects
-	conditions    []*condition
-	afterTurn     []func() // see AfterTurns
-	events        ring
-	lastLocalID   atomic.Uint64
-	lastTurnEnd   atomic.Int64 // when the last turn ended, in Unix nanoseconds
-	counts        Counts
-	known         *paxos.Adoption // the role's view of the configuration; may be nil
-	configuration atomic.Pointer[paxos.Configuration]
+	opts             Options
+	inbox            inbox
+	done             chan struct{}
+	pendingQuestions map[paxos.NodeID]*pendingQuestion
+	questionPool     sync.Pool       // of *pendingQuestion, for Do
+	answers          []pendingAnswer // the current turn's answers to local callers
+	effects          paxos.Effects
+	conditions       []*condition
+	afterTurn        []func() // see AfterTurns
+	events           ring
+	lastLocalID      atomic.Uint64
+	lastTurnEnd      atomic.Int64 // when the last turn ended, in Unix nanoseconds
+	counts           Counts
+	known            *paxos.Adoption // the role's view of the configuration; may be nil
+	configuration    atomic.Pointer[paxos.Configuration]
 }
 
 // Counts holds a loop's totals since it was created. Looks counts inspections.
@@ -113,15 +114,15 @@ type Counts struct {
 
 // New returns a loop. The caller drives it with Run or Turn.
 func New(opts Options) *Loop {
-	room := cmp.Or(opts.Room, defaultRoom)
+	room := cmp.Or(opts.Room, defaultCapacity)
 	l := &Loop{
-		opts:   opts,
-		events: newRing(room),
-		inbox:  newInbox(room),
-		done:   make(chan struct{}),
-		asking: map[paxos.NodeID]*pendingQuestion{},
+		opts:             opts,
+		events:           newRing(room),
+		inbox:            newInbox(room),
+		done:             make(chan struct{}),
+		pendingQuestions: map[paxos.NodeID]*pendingQuestion{},
 	}
-	l.waiters.New = func() any { return &pendingQuestion{answer: make(chan answer, 1)} }
+	l.questionPool.New = func() any { return &pendingQuestion{answer: make(chan answer, 1)} }
 	l.lastTurnEnd.Store(opts.Now().UnixNano())
 	if role, ok := opts.Role.(interface{ Known() *paxos.Adoption }); ok {
 		l.known = role.Known()
@@ -147,7 +148,7 @@ func (l *Loop) Waiting() int { return l.inbox.waiting() }
 func (l *Loop) stop() {
 	left := l.inbox.close()
 	close(l.done)
-	for _, a := range l.asking {
+	for _, a := range l.pendingQuestions {
 		a.complete(paxos.Envelope{}, ErrStopped)
 	}
 	for _, item := range left {
@@ -165,52 +166,52 @@ func (l *Loop) stop() {
 // Turn steps the batch and then the given number of ticks, persists the role's records, and sends the role's messages,
 // always in this order. An error is fatal: the turn has sent nothing that is not durable, and the node must stop.
 func (l *Loop) Turn(batch []Item, ticks int) error {
-	sum := l.resetEffects()
+	effects := l.resetEffects()
 	for i := range batch {
 		if batch[i].gather == nil {
-			l.step(sum, &batch[i])
+			l.step(effects, &batch[i])
 			continue
 		}
 		questions := batch[i].gather()
 		for _, q := range questions {
 			item := l.newQuestionItem(&pendingQuestion{callback: q.Told}, q.Envelope)
-			l.step(sum, &item)
+			l.step(effects, &item)
 		}
 		clear(questions) // gather may reuse the slice, which would keep the messages in memory
 	}
 	for range ticks {
-		addEffects(sum, l.opts.Role.Tick())
+		addEffects(effects, l.opts.Role.Tick())
 	}
-	addEffects(sum, l.opts.Role.Flush())
+	addEffects(effects, l.opts.Role.Flush())
 	now := l.opts.Now()
-	l.events.publish(now, slices.Clone(sum.Events))
+	l.events.publish(now, slices.Clone(effects.Events))
 	if l.opts.Meter != nil {
-		l.opts.Meter.Turned(now, len(batch), sum.Events)
+		l.opts.Meter.Turned(now, len(batch), effects.Events)
 	}
-	if sum.Broken != nil {
-		return sum.Broken
+	if effects.Broken != nil {
+		return effects.Broken
 	}
-	if len(sum.Persist) > 0 {
-		l.counts.Records.Add(uint64(len(sum.Persist)))
+	if len(effects.Persist) > 0 {
+		l.counts.Records.Add(uint64(len(effects.Persist)))
 		l.counts.Syncs.Add(1)
-		if err := l.opts.Store.Keep(sum.Persist); err != nil {
+		if err := l.opts.Store.Keep(effects.Persist); err != nil {
 			return fmt.Errorf("a write to the disk failed: %w", err)
 		}
 	}
-	if err := l.tap(sum); err != nil {
+	if err := l.tap(effects); err != nil {
 		return fmt.Errorf("the trace cannot be written: %w", err)
 	}
 	if l.known != nil && l.known.Configuration != l.configuration.Load() {
 		l.configuration.Store(l.known.Configuration)
 	}
-	l.deliver(sum.Send)
+	l.deliver(effects.Send)
 	if l.opts.Commit != nil {
 		if err := l.opts.Commit(); err != nil {
 			return err
 		}
 	}
 	for i := range batch {
-		l.settle(&batch[i])
+		l.completeItem(&batch[i])
 	}
 	l.checkConditions()
 	for _, fn := range l.afterTurn {
@@ -226,7 +227,7 @@ const maxReusedCap = 4096
 
 // resetEffects resets l.sum for a new turn and returns it. Reusing the slices is safe because no callee retains them.
 func (l *Loop) resetEffects() *paxos.Effects {
-	s := &l.sum
+	s := &l.effects
 	*s = paxos.Effects{Persist: reuse(s.Persist), Send: reuse(s.Send), Events: reuse(s.Events)}
 	return s
 }
@@ -249,13 +250,13 @@ func addEffects(sum *paxos.Effects, e paxos.Effects) {
 	}
 }
 
-func (l *Loop) step(sum *paxos.Effects, item *Item) {
+func (l *Loop) step(effects *paxos.Effects, item *Item) {
 	if item.inspect != nil {
-		return // settle calls it at the end of the turn, when the state that it sees is durable
+		return // completeItem calls it at the end of the turn, when the state that it sees is durable
 	}
 	if err := l.check(item.Envelope); err != nil {
 		l.counts.Rejected.Add(1)
-		sum.Events = append(sum.Events, paxos.Event{Kind: paxos.EventRejected, Peer: item.Envelope.From})
+		effects.Events = append(effects.Events, paxos.Event{Kind: paxos.EventRejected, Peer: item.Envelope.From})
 		if item.pending != nil {
 			item.pending.complete(paxos.Envelope{}, err)
 			item.pending = nil
@@ -263,11 +264,11 @@ func (l *Loop) step(sum *paxos.Effects, item *Item) {
 		return
 	}
 	if item.pending != nil {
-		l.asking[item.pending.id] = item.pending
+		l.pendingQuestions[item.pending.id] = item.pending
 	}
 	l.counts.Steps.Add(1)
 	l.counts.StepsOf[item.Envelope.Message.Kind()].Add(1)
-	addEffects(sum, l.opts.Role.Step(item.Envelope))
+	addEffects(effects, l.opts.Role.Step(item.Envelope))
 }
 
 func (l *Loop) check(e paxos.Envelope) error {
@@ -293,7 +294,7 @@ func (l *Loop) deliver(send []paxos.Envelope) {
 		}
 		if a := l.findQuestion(e.To); a != nil {
 			if merged, ok := a.merge(e); ok {
-				delete(l.asking, e.To)
+				delete(l.pendingQuestions, e.To)
 				l.answers = append(l.answers, pendingAnswer{a, merged})
 			}
 			continue
@@ -314,23 +315,23 @@ func (l *Loop) deliver(send []paxos.Envelope) {
 
 // findQuestion returns the pending local question with this id, or nil.
 func (l *Loop) findQuestion(id paxos.NodeID) *pendingQuestion {
-	if len(l.asking) == 0 || !strings.HasPrefix(string(id), paxos.LocalPrefix) {
+	if len(l.pendingQuestions) == 0 || !strings.HasPrefix(string(id), paxos.LocalPrefix) {
 		return nil
 	}
-	return l.asking[id]
+	return l.pendingQuestions[id]
 }
 
-// settle completes an item once the turn's records are durable. It runs an inspection, or tells the local sender of a
-// message that has no answer that the role has stepped the message.
-func (l *Loop) settle(item *Item) {
+// completeItem completes an item once the turn's records are durable. It runs an inspection, or tells the local sender
+// of a message that has no answer that the role has stepped the message.
+func (l *Loop) completeItem(item *Item) {
 	switch {
 	case item.inspect != nil:
 		l.counts.Looks.Add(1)
 		item.inspect()
 	case item.pending != nil && !hasReply(item.Envelope.Message):
 		// Look the question up by id: if item.pending was already answered, Do may have reused it for another question.
-		if a := l.asking[item.Envelope.From]; a != nil {
-			delete(l.asking, a.id)
+		if a := l.pendingQuestions[item.Envelope.From]; a != nil {
+			delete(l.pendingQuestions, a.id)
 			a.complete(paxos.Envelope{}, nil)
 		}
 	}

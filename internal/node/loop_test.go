@@ -54,9 +54,10 @@ func (d *effectsGenerator) want() (ioCalls []ioCall) {
 func TestTurnWritesAllRecordsAtOnceAndThenSends(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var d effectsGenerator
-		some := func() paxos.Effects { return d.effects(t) }
+		randomEffects := func() paxos.Effects { return d.effects(t) }
 		w := &fakeIO{}
-		l := newLoop(&fakeRole{step: func(paxos.Envelope) paxos.Effects { return some() }, flush: some, tick: some}, w)
+		l := newLoop(&fakeRole{step: func(paxos.Envelope) paxos.Effects { return randomEffects() },
+			flush: randomEffects, tick: randomEffects}, w)
 		turns := rapid.IntRange(1, 6).Draw(t, "turns")
 		broken := rapid.IntRange(0, turns).Draw(t, "the disk breaks")
 		for turn := 1; turn <= turns; turn++ {
@@ -73,7 +74,7 @@ func TestTurnWritesAllRecordsAtOnceAndThenSends(t *testing.T) {
 			if keeps && w.fail != nil {
 				want = want[:1] // nothing of the turn is sent
 				if !errors.Is(err, errDisk) {
-					t.Fatalf("the disk broke, and the turn says %v", err)
+					t.Fatalf("Turn with a broken disk returned %v, want errDisk", err)
 				}
 			} else if err != nil {
 				t.Fatal(err)
@@ -165,7 +166,7 @@ func TestTurnWithABrokenInvariantWritesAndSendsNothing(t *testing.T) {
 	err := l.Turn([]node.Item{{Envelope: heartbeat(1)}, {Envelope: heartbeat(2)}, {Envelope: heartbeat(3)}}, 0)
 	wantError(t, err, broken)
 	if ioCalls := w.takeCalls(); len(ioCalls) != 0 {
-		t.Fatalf("the loop did %+v", ioCalls)
+		t.Fatalf("unexpected I/O calls: %+v", ioCalls)
 	}
 	if events, _, _ := l.Events(0, 10, false, anyEvent); len(events) != 3 {
 		t.Fatalf("the events of the failed turn are missing: %+v", events)
@@ -177,11 +178,11 @@ func TestTurnWithoutRecordsDoesNotTouchTheDisk(t *testing.T) {
 	l := newLoop(&fakeRole{step: echo}, w)
 	testutil.Must(t, l.Turn([]node.Item{{Envelope: heartbeat(1)}}, 1))
 	if ioCalls := w.takeCalls(); len(ioCalls) != 1 || len(ioCalls[0].sent) != 1 {
-		t.Fatalf("the loop did %+v", ioCalls)
+		t.Fatalf("unexpected I/O calls: %+v", ioCalls)
 	}
 	c := l.Counts()
 	if c.Turns.Load() != 1 || c.Steps.Load() != 1 || c.Sent.Load() != 1 || c.Syncs.Load() != 0 || c.Records.Load() != 0 {
-		t.Fatalf("the counters do not add up")
+		t.Fatalf("wrong counters, want 1 turn, 1 step, 1 message sent, no sync and no record")
 	}
 }
 
@@ -223,11 +224,11 @@ func TestMeterSeesEveryTurnAndMessagesAreCountedByKind(t *testing.T) {
 			sent -= 2
 		}
 		if steps != 0 || sent != 0 {
-			t.Errorf("%v: %d steps and %d sent do not add up", paxos.Kind(kind), int64(steps), int64(sent))
+			t.Errorf("%v: the counters are off by %d steps and %d sent", paxos.Kind(kind), int64(steps), int64(sent))
 		}
 	}
 	if c.Steps.Load() != 2 || c.Sent.Load() != 3 {
-		t.Errorf("%d steps, %d sent", c.Steps.Load(), c.Sent.Load())
+		t.Errorf("%d steps and %d sent, want 2 and 3", c.Steps.Load(), c.Sent.Load())
 	}
 }
 
@@ -245,7 +246,7 @@ func TestManyWaitingMessagesShareOneSync(t *testing.T) {
 		return l.Counts().Steps.Load() == 501 && l.Counts().Turns.Load() >= 2
 	})
 	if n := l.Counts().Syncs.Load(); n != 2 {
-		t.Fatalf("%d syncs for one message and then 500 that waited", n)
+		t.Fatalf("%d syncs for one message and then 500 queued messages, want 2", n)
 	}
 }
 

@@ -16,7 +16,8 @@ type Machine interface {
 	Version() paxos.Number
 	// Empty reports whether no user has ever changed the state.
 	Empty() bool
-	// These methods are the fields of learner.Config with the same names.
+	// These methods fill the fields of learner.Config with the same names. Chores returns the housekeeping commands
+	// that are due. Sweeping reports whether a compaction is running, and Full whether the state is over its limit.
 	Chores(now paxos.LogTime) [][]byte
 	Sweeping() bool
 	Full() bool
@@ -38,12 +39,12 @@ func WithOwnDisk(m Machine) DiskMachine {
 	return nil
 }
 
-// ownDiskSpares multiplies the log that acceptors keep for a slow learner with its own disk. If that log ends during a
-// transfer, the learner must fetch the whole state again.
-const ownDiskSpares = 4
+// ownDiskLogFactor multiplies the amount of log that acceptors keep for a slow learner with its own disk. If the
+// acceptors truncate that log while the learner fetches a snapshot, the learner must fetch the whole state again.
+const ownDiskLogFactor = 4
 
-// Connect completes a learner's settings with what the learner needs from its machine. raise returns the version to
-// which the learner should raise the cluster, or nil. The learner proposes all steps to it together.
+// Connect completes a learner's settings with what the learner needs from its state machine. raise returns the cluster
+// version that the learner should propose, or nil. The learner proposes all intermediate versions together.
 func Connect(c learner.Config, m Machine, rules rsm.Rules, raise func() *rsm.Raise) learner.Config {
 	c.Counting, c.NoOp, c.Encode = rules.Count, rules.NoOp, rsm.Encode
 	c.Members, c.Sweeping, c.Full, c.Eras = m.Members, m.Sweeping, m.Full, m.Eras
@@ -62,7 +63,7 @@ func Connect(c learner.Config, m Machine, rules rsm.Rules, raise func() *rsm.Rai
 		c.Checkpoint = own.Checkpoint
 	}
 	if own := WithOwnDisk(m); own != nil {
-		c.FreezePartial, c.Replaying, c.SpareBytes = own.FreezePartial, own.Replaying, ownDiskSpares*c.SpareBytes
+		c.FreezePartial, c.Replaying, c.SpareBytes = own.FreezePartial, own.Replaying, ownDiskLogFactor*c.SpareBytes
 	}
 	if own, ok := m.(interface{ OnDisk() bool }); ok {
 		c.OnDisk = own.OnDisk

@@ -11,10 +11,11 @@ import (
 	"paxos/paxos"
 )
 
-// recentWindow is how long a proposer or client service that has disappeared still delays a raise.
+// recentWindow is how long a proposer or client service that has disappeared still delays raising the cluster version.
 const recentWindow = time.Minute
 
-// Raiser decides which cluster version a learner proposes. Any goroutine may call its methods.
+// Raiser decides when a learner proposes to raise the cluster version, and to which version. A version is due once the
+// learner should propose it. Any goroutine may call the methods.
 type Raiser struct {
 	newest paxos.Number  // the version that this release reads
 	after  time.Duration // --raise-after
@@ -46,7 +47,7 @@ func (r *Raiser) Recent(found []paxos.NodeID, now time.Time) []paxos.NodeID {
 // Observe records the learner's version, and the newest version that each node can read. The next version becomes due
 // when all nodes have been able to read it for r.after. That applies only to upgrades: a version below
 // paxos.OldestVersion is raised only on request.
-func (r *Raiser) Observe(version paxos.Number, reads map[paxos.NodeID]paxos.Number, now time.Time) {
+func (r *Raiser) Observe(version paxos.Number, maxReadable map[paxos.NodeID]paxos.Number, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if version < r.last.Version {
@@ -59,8 +60,8 @@ func (r *Raiser) Observe(version paxos.Number, reads map[paxos.NodeID]paxos.Numb
 	if version < paxos.OldestVersion || version == r.newest {
 		return
 	}
-	for _, id := range slices.Sorted(maps.Keys(reads)) {
-		if reads[id] < r.last.Next {
+	for _, id := range slices.Sorted(maps.Keys(maxReadable)) {
+		if maxReadable[id] < r.last.Next {
 			r.last.Missing = append(r.last.Missing, id)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"paxos/paxos"
 )
 
+// nextRelease is the cluster version to which these tests upgrade.
 const nextRelease = paxos.OldestVersion + 1
 
 func wantProposal(t *testing.T, r *node.Raiser, want paxos.Number) {
@@ -22,17 +23,17 @@ func wantProposal(t *testing.T, r *node.Raiser, want paxos.Number) {
 	}
 }
 
-func TestRaiserWaitsUntilAllNodesHaveLongReadTheNextVersion(t *testing.T) {
+func TestRaiserWaitsForAllNodesAndThenForTheDelay(t *testing.T) {
 	r, now := node.NewRaiser(nextRelease, time.Minute), time.Now()
-	observe := func(later time.Duration, reads paxos.Number) {
-		now = now.Add(later)
-		r.Observe(paxos.OldestVersion, map[paxos.NodeID]paxos.Number{"l1": nextRelease, "a1": reads}, now)
+	observe := func(elapsed time.Duration, maxReadable paxos.Number) {
+		now = now.Add(elapsed)
+		r.Observe(paxos.OldestVersion, map[paxos.NodeID]paxos.Number{"l1": nextRelease, "a1": maxReadable}, now)
 	}
 	observe(0, nextRelease)
-	for _, reads := range []paxos.Number{paxos.OldestVersion, 0} { // a1 goes back, or is silent
-		observe(time.Hour, reads)
+	for _, maxReadable := range []paxos.Number{paxos.OldestVersion, 0} { // a1 is downgraded, or does not answer
+		observe(time.Hour, maxReadable)
 		if wantProposal(t, r, 0); !slices.Equal(r.Status().Missing, []paxos.NodeID{"a1"}) {
-			t.Errorf("a1 reads %d, and the status is %+v", reads, r.Status())
+			t.Errorf("a1 supports version %d: status = %+v, want a1 in Missing", maxReadable, r.Status())
 		}
 	}
 	observe(0, nextRelease)

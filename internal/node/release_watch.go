@@ -23,7 +23,7 @@ type LearnerReport struct {
 // purpose, so that its operator can go back. A node of this release then neither raises the cluster nor runs in it.
 // The zero value is ready to use.
 type ReleaseWatch struct {
-	lastSign time.Time // when an earlier release was last seen; at first, the time of the first reports
+	lastSeenOld time.Time // when an earlier release was last seen; at first, the time of the first reports
 
 	oldLearner paxos.NodeID // a learner of an earlier release that has caught up, or ""
 	version    paxos.Number // the cluster version that oldLearner reports
@@ -33,13 +33,13 @@ type ReleaseWatch struct {
 // Judge takes the latest reports on all other learners. It returns true if no earlier release holds the cluster back,
 // false if it needs further reports, and an error if the node must exit.
 func (w *ReleaseWatch) Judge(reports []LearnerReport, now time.Time) (isClear bool, _ error) {
-	if w.lastSign.IsZero() {
-		w.lastSign = now
+	if w.lastSeenOld.IsZero() {
+		w.lastSeenOld = now
 	}
 	isClear = true
 	for _, r := range reports {
 		if r.Health == nil {
-			isAwaited := (r.HasStream || r.ID == w.oldLearner) && now.Sub(w.lastSign) < ReleaseGrace
+			isAwaited := (r.HasStream || r.ID == w.oldLearner) && now.Sub(w.lastSeenOld) < ReleaseGrace
 			isClear = isClear && !isAwaited
 			continue
 		}
@@ -53,7 +53,7 @@ func (w *ReleaseWatch) Judge(reports []LearnerReport, now time.Time) (isClear bo
 		if !state.CaughtUp && !r.HasStream {
 			continue
 		}
-		if isClear, w.lastSign = false, now; !state.CaughtUp {
+		if isClear, w.lastSeenOld = false, now; !state.CaughtUp {
 			continue
 		}
 		if w.oldLearner == "" || v.Version > w.version {

@@ -10,34 +10,36 @@ import (
 	"paxos/paxos"
 )
 
+// A ReleaseWatch decides from the other learners' reports whether a node of an earlier release keeps the cluster below
+// paxos.OldestVersion. If so, this node must exit.
 func TestReleaseWatchJudgesTheOtherLearners(t *testing.T) {
 	report := func(v api.ClusterVersion, caughtUp, hasStream bool) node.LearnerReport {
 		health := &api.Health{ClusterVersion: &v, State: map[string]bool{"caught_up": caughtUp}}
 		return node.LearnerReport{ID: "l2", Health: health, HasStream: hasStream}
 	}
-	// A letter stands for the report of one second.
+	// Each letter stands for the report that learner l2 gives in one second.
 	reports := map[rune]node.LearnerReport{
-		'a': {ID: "l2"},                                                                      // absent
-		's': {ID: "l2", HasStream: true},                                                     // silent
-		't': report(api.ClusterVersion{Version: 5, Oldest: paxos.OldestVersion}, true, true), // this release
-		'r': report(api.ClusterVersion{Version: 1}, false, true),                             // replaying
-		'o': report(api.ClusterVersion{Version: 5}, false, false),                            // release 5, alone
-		'4': report(api.ClusterVersion{Version: 4}, true, true),                              // at version 4
-		'5': report(api.ClusterVersion{Version: 5}, true, false),                             // at version 5
-		'6': report(api.ClusterVersion{Version: paxos.OldestVersion}, true, true),            // raised
+		'a': {ID: "l2"},                                                                      // not running
+		's': {ID: "l2", HasStream: true},                                                     // connected, no answer
+		't': report(api.ClusterVersion{Version: 5, Oldest: paxos.OldestVersion}, true, true), // runs this release
+		'r': report(api.ClusterVersion{Version: 1}, false, true),                             // replays its log
+		'o': report(api.ClusterVersion{Version: 5}, false, false),                            // old, not connected
+		'4': report(api.ClusterVersion{Version: 4}, true, true),                              // old release, version 4
+		'5': report(api.ClusterVersion{Version: 5}, true, false),                             // old release, version 5
+		'6': report(api.ClusterVersion{Version: paxos.OldestVersion}, true, true),            // old release, version 6
 	}
 	// Each verdict is a character: + means clear, ? means that more reports are needed, and ! that the node must exit.
 	for name, c := range map[string]struct{ reports, verdicts string }{
-		"an absent learner counts as new":         {"a", "+"},
-		"this release is not in the way":          {"t", "+"},
-		"release 5 without a quorum is absent":    {"o", "+"},
+		"an absent learner does not block":        {"a", "+"},
+		"this release does not block":             {"t", "+"},
+		"an unconnected old release is ignored":   {"o", "+"},
 		"a silent learner is awaited for a while": {"ssssss", "?????+"},
-		"a replaying learner ends no node":        {"rrrrrrrr6", "????????+"},
-		"a late report ends no node":              {"56", "?+"},
-		"a climbing cluster ends no node":         {"444455556", "????????+"},
-		"an old version that stays":               {"555555", "?????!"},
-		"a missed answer raises nothing":          {"55a5a5", "?????!"},
-		"a keeper that has stopped":               {"5aaaaa", "?????+"},
+		"no exit while a learner replays":         {"rrrrrrrr6", "????????+"},
+		"no exit if a raise is reported late":     {"56", "?+"},
+		"no exit while the version rises":         {"444455556", "????????+"},
+		"exit if the old version stays":           {"555555", "?????!"},
+		"exit despite missed answers":             {"55a5a5", "?????!"},
+		"clear once the old learner has stopped":  {"5aaaaa", "?????+"},
 	} {
 		var watch node.ReleaseWatch
 		verdicts, now := "", time.Now()

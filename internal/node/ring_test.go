@@ -80,7 +80,7 @@ func TestEventsAreNumberedWithoutGaps(t *testing.T) {
 func TestEventsThatAreNoLongerKeptAreCountedAsLost(t *testing.T) {
 	for name, c := range map[string]struct{ turns, each int }{
 		"many small turns":  {10_000, 1},
-		"turns of some":     {5_000, 30},
+		"medium turns":      {5_000, 30},
 		"a few large turns": {7, 30_000},
 		"one huge turn":     {1, 100_000},
 	} {
@@ -88,16 +88,16 @@ func TestEventsThatAreNoLongerKeptAreCountedAsLost(t *testing.T) {
 		for range c.turns {
 			publishEvents(t, l, c.each)
 		}
-		made := uint64(c.turns * c.each)
+		published := uint64(c.turns * c.each)
 		events, _, lost := l.Events(0, math.MaxInt, false, anyEvent)
-		if lost+uint64(len(events)) != made || len(events) == 0 {
-			t.Fatalf("%s: %d events made, %d kept, %d lost", name, made, len(events), lost)
+		if lost+uint64(len(events)) != published || len(events) == 0 {
+			t.Fatalf("%s: %d events made, %d kept, %d lost", name, published, len(events), lost)
 		}
 		testutil.Must(t, checkConsecutive(events, lost+1))
-		if most := 10_000 + c.each; len(events) > most && c.turns > 1 {
-			t.Errorf("%s: %d events are kept, at most %d should be", name, len(events), most)
+		if limit := 10_000 + c.each; len(events) > limit && c.turns > 1 {
+			t.Errorf("%s: %d events are kept, at most %d should be", name, len(events), limit)
 		}
-		if _, _, lost := l.Events(made-1, 1, false, anyEvent); lost != 0 {
+		if _, _, lost := l.Events(published-1, 1, false, anyEvent); lost != 0 {
 			t.Errorf("%s: a reader that lacks only the last event has lost %d", name, lost)
 		}
 	}
@@ -105,12 +105,12 @@ func TestEventsThatAreNoLongerKeptAreCountedAsLost(t *testing.T) {
 
 func TestReadersMayFollowWhileEventsArePublished(t *testing.T) {
 	l := newLoop(newEventRole(), &fakeIO{})
-	const made = 60_000
+	const published = 60_000
 	var group errgroup.Group
 	ctx := testContext(t)
 	for range 3 {
 		group.Go(func() error {
-			for last := uint64(0); last < made; {
+			for last := uint64(0); last < published; {
 				if ctx.Err() != nil {
 					return ctx.Err()
 				}
@@ -126,7 +126,7 @@ func TestReadersMayFollowWhileEventsArePublished(t *testing.T) {
 			return nil
 		})
 	}
-	for i := 0; i < made; i += 3 {
+	for i := 0; i < published; i += 3 {
 		publishEvents(t, l, 3)
 	}
 	testutil.Must(t, group.Wait())

@@ -43,7 +43,7 @@ func (l *Loop) turnIfDue(clock *restingClock, batch []Item, ticks int) error {
 		return nil
 	}
 	err := l.Turn(batch, ticks)
-	if len(l.sum.Events) > 0 || clock.isResting() && l.opts.NeedsTicks != nil && l.opts.NeedsTicks() {
+	if len(l.effects.Events) > 0 || clock.isResting() && l.opts.NeedsTicks != nil && l.opts.NeedsTicks() {
 		clock.wake()
 	}
 	return err

@@ -15,7 +15,7 @@ type cachedBatch struct {
 	values map[paxos.Slot]paxos.Entry
 }
 
-// Value implements acceptor.Shelf: it rereads an accepted value.
+// Value implements acceptor.Shelf: it reads an accepted value back from the journal.
 func (d *Disk) Value(slot paxos.Slot, ballot paxos.Ballot) (paxos.Value, error) {
 	at, has := d.positions[slot]
 	if !has {

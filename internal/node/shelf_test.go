@@ -82,7 +82,7 @@ func TestAdjacentSlotsAreReadTogether(t *testing.T) {
 		t.Errorf("1000 values of one batch took %d operations on the disk", n)
 	}
 	if _, err := d.Value(3, paxos.Ballot{Number: 999}); err == nil {
-		t.Error("a value is given under a ballot that is not its own")
+		t.Error("Value with the wrong ballot succeeded, want an error")
 	}
 	testutil.Must(t, d.Close())
 }

@@ -12,8 +12,8 @@ import (
 // for the proposals and the disk has no room for another segment, because a failed write would end the process. The
 // rest of the last segment is reserved for promises, and for the FloorRecord that truncates the log and frees space.
 
-// 1/reservedPart of the last segment is reserved for the records that free space.
-const reservedPart = 8
+// 1/reserveDivisor of the last segment is reserved for the records that free space.
+const reserveDivisor = 8
 
 // Admit refuses an Accept whose proposals do not fit in the journal. It runs in the loop's goroutine before the role
 // sees the message. turn is the number of the loop's current turn. Records are written only when a turn ends, so Admit
@@ -35,7 +35,7 @@ func (d *Disk) Admit(turn uint64, e paxos.Envelope) error {
 		size += int64(m.Proposals[i].Value.Size())
 	}
 	// Small proposals may use half of the reserve, because deletes are small.
-	reserve := cmp.Or(d.opts.SegmentBytes, wal.DefaultSegmentBytes) / reservedPart
+	reserve := cmp.Or(d.opts.SegmentBytes, wal.DefaultSegmentBytes) / reserveDivisor
 	if size < reserve/64 {
 		reserve /= 2
 	}

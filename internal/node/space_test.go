@@ -30,7 +30,7 @@ func TestAdmitRefusesAcceptsThatExceedTheLastSegment(t *testing.T) {
 	}
 	testutil.Must(t, disk.Keep([]paxos.Record{promiseRecord(1)}))
 	if err := admit(1 << 20); err != nil {
-		t.Errorf("there is room for more segments: %v", err)
+		t.Errorf("Admit failed although the disk has room for more segments: %v", err)
 	}
 	files.free = 0
 	for n := 2; !disk.Stats().LastSegment; n++ {
@@ -43,10 +43,10 @@ func TestAdmitRefusesAcceptsThatExceedTheLastSegment(t *testing.T) {
 	for ; admitted < 100 && admit(100) == nil; admitted++ {
 	}
 	if admitted == 0 || admitted == 100 {
-		t.Errorf("%d proposals of one turn are admitted", admitted)
+		t.Errorf("%d proposals of one turn are admitted, want 1 to 99", admitted)
 	}
 	if err := disk.Admit(turn, envelope(paxos.Kept{})); err != nil {
-		t.Errorf("a report that may make room: %v", err)
+		t.Errorf("Admit refused a snapshot report, which may free space: %v", err)
 	}
 	if turn++; admit(100) != nil {
 		t.Error("proposals of the last turn still count, although none was written")
@@ -58,7 +58,7 @@ func TestAdmitRefusesAcceptsThatExceedTheLastSegment(t *testing.T) {
 	}))
 	files.free = 1 << 30
 	if err := admit(1 << 20); err != nil {
-		t.Errorf("there is room again: %v", err)
+		t.Errorf("Admit failed after space was freed: %v", err)
 	}
 	testutil.Must(t, disk.Close())
 }

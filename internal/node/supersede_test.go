@@ -8,6 +8,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// CatchUp and Prepare ask for a page of the log. If a later request of the same sender replaces one that is still
+// queued, the loop drops the earlier request.
 func TestRepeatedPageRequestsAreHandledOnlyOnce(t *testing.T) {
 	from := func(sender paxos.NodeID, m paxos.Message) paxos.Envelope {
 		e := envelope(m)

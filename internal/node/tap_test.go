@@ -11,13 +11,14 @@ import (
 	"paxos/paxos"
 )
 
-// tap appends its arguments to the calls of a fakeIO, after a marker record, so that tests can see when it was called.
+// tap implements node.Tap, which observes each turn. It appends its arguments to the calls of a fakeIO, after a marker
+// record, so that tests can see when it was called.
 type tap struct {
 	*fakeIO
 	err error
 }
 
-var errTap = errors.New("nobody listens any more")
+var errTap = errors.New("the tap failed")
 
 func (t *tap) Turned(records []paxos.Record, sent []paxos.Envelope) error {
 	t.mu.Lock()
@@ -46,7 +47,7 @@ func TestTapIsCalledBetweenWritingAndSending(t *testing.T) {
 				sent: []paxos.Envelope{message}}, {sent: []paxos.Envelope{message}}}},
 		"messages alone": {paxos.Effects{Send: []paxos.Envelope{message}}, nil,
 			[]ioCall{{kept: []paxos.Record{mark}, sent: []paxos.Envelope{message}}, {sent: []paxos.Envelope{message}}}},
-		"what stays here": {paxos.Effects{Send: []paxos.Envelope{task, answer}}, nil,
+		"messages for the keeper and a local caller": {paxos.Effects{Send: []paxos.Envelope{task, answer}}, nil,
 			[]ioCall{{kept: []paxos.Record{mark}, sent: []paxos.Envelope{task, answer}},
 				{sent: []paxos.Envelope{answer}}}},
 		"nothing": {paxos.Effects{Events: []paxos.Event{{}}}, nil, nil},
@@ -72,6 +73,6 @@ func TestTapIsNotCalledAfterAFailedWrite(t *testing.T) {
 		t.Errorf("Turn returned %v", err)
 	}
 	if did := w.takeCalls(); len(did) != 1 {
-		t.Errorf("after a failed write there came %v", did[1:])
+		t.Errorf("calls after a failed write = %v, want none", did[1:])
 	}
 }

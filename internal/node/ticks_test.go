@@ -10,7 +10,7 @@ import (
 	"paxos/paxos"
 )
 
-// countingRole counts its ticks, and has an event for every message.
+// countingRole counts its ticks, and emits an event for every message.
 type countingRole struct{ ticks, ticksAtStep atomic.Int64 }
 
 func (r *countingRole) Step(paxos.Envelope) paxos.Effects {
@@ -21,6 +21,7 @@ func (r *countingRole) Tick() paxos.Effects { r.ticks.Add(1); return paxos.Effec
 func (*countingRole) Flush() paxos.Effects  { return paxos.Effects{} }
 func (*countingRole) Header() paxos.Header  { return paxos.Header{Node: "m1-client"} }
 
+// After restAfter ticks without an event a loop rests: it wakes only every RestTicks ticks, and runs the missed ticks.
 func TestIdleLoopWakesLessAndLosesNoTick(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const tick, rest = 20 * time.Millisecond, 4
@@ -45,14 +46,14 @@ func TestIdleLoopWakesLessAndLosesNoTick(t *testing.T) {
 		}
 		synctest.Wait()
 		if got := role.ticksAtStep.Load(); got != 2*restAfter+100 {
-			t.Errorf("a message came after %d ticks, want %d", got, 2*restAfter+100)
+			t.Errorf("the role got the message after %d ticks, want %d", got, 2*restAfter+100)
 		}
 		if turns := turnsIn(20); turns != 20 {
-			t.Errorf("after an event the loop turned %d times in 20 ticks", turns)
+			t.Errorf("after an event the loop turned %d times in 20 ticks, want 20", turns)
 		}
 		needsTicks.Store(true)
 		if turns := turnsIn(200); turns != 200 {
-			t.Errorf("for a role that needs its ticks the loop turned %d times in 200 ticks", turns)
+			t.Errorf("for a role that needs its ticks the loop turned %d times in 200 ticks, want 200", turns)
 		}
 	})
 }
@@ -61,7 +62,7 @@ func TestLateWakeUpLosesNoTick(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const tick, rest = 10 * time.Millisecond, 5
 		clock := newRestingClock(tick, rest)
-		clock.quiet = restAfter
+		clock.quietTicks = restAfter
 		<-clock.timer.C
 		clock.take()
 		<-time.After(rest*tick - time.Microsecond)

@@ -106,7 +106,7 @@ func reopen(t *testing.T, disk *memfs.Disk, what string) (*node.Disk, acceptorSt
 	a := acceptor.New(memberConfig, found.Identity)
 	for _, r := range found.Records {
 		if err := a.Restore(r); err != nil {
-			t.Fatalf("%s: the acceptor does not take its disk: %v", what, err)
+			t.Fatalf("%s: Restore failed: %v", what, err)
 		}
 	}
 	got := emptyState().after(found.Records)
@@ -118,7 +118,7 @@ func reopen(t *testing.T, disk *memfs.Disk, what string) (*node.Disk, acceptorSt
 		// The position also counts truncated records, which are no longer on the disk.
 		got.position = s.Life.Position
 		if s.Life.Began != s.Life.Position {
-			t.Fatalf("%s: it began with %d records and wrote none, and has %d", what, s.Life.Began, s.Life.Position)
+			t.Fatalf("%s: Began = %d and Position = %d, want them equal", what, s.Life.Began, s.Life.Position)
 		}
 	}
 	return d, got
@@ -219,7 +219,7 @@ func TestACrashAtAnyOperationOfATruncationForgetsNothing(t *testing.T) {
 func TestJournalStaysBoundedOverManyWrites(t *testing.T) {
 	disk := newEmptyMemberDisk(t)
 	d, _ := reopen(t, disk, "new")
-	most := 0
+	maxSegments := 0
 	for n := range 3000 {
 		batch := []paxos.Record{voteRecord(n+1, string(make([]byte, 300)))}
 		if n%50 == 49 {
@@ -228,16 +228,16 @@ func TestJournalStaysBoundedOverManyWrites(t *testing.T) {
 			batch = append(batch, paxos.FloorRecord{Floor: paxos.Slot(n - 20), Time: 1, Promise: b, Position: paxos.Number(n + 1 + n/50 + 1)})
 		}
 		testutil.Must(t, d.Keep(batch))
-		most = max(most, countSegments(disk))
+		maxSegments = max(maxSegments, countSegments(disk))
 		if n%400 == 399 {
 			testutil.Must(t, d.Close())
 			d, _ = reopen(t, disk, fmt.Sprint("restart after ", n))
 		}
 	}
 	// Expect seventy slots of one or two sectors each, and one segment in preparation.
-	if s := d.Stats(); most > 20 || s.DiskBytes > 20*smallSegments.SegmentBytes ||
+	if s := d.Stats(); maxSegments > 20 || s.DiskBytes > 20*smallSegments.SegmentBytes ||
 		int(s.Segments) != countSegments(disk) {
-		t.Fatalf("up to %d segments; at the end %+v", most, s)
+		t.Fatalf("up to %d segments; at the end %+v", maxSegments, s)
 	}
 	testutil.Must(t, d.Close())
 }
@@ -269,6 +269,6 @@ func TestSegmentWithASlotAboveTheFloorStays(t *testing.T) {
 	}
 	testutil.Must(t, d.Close())
 	if _, got := reopen(t, disk, "at the end"); got.promise.Number != 30 || got.floor != 31 || len(got.accepted) != 0 {
-		t.Fatalf("%+v", got)
+		t.Fatalf("state = %+v, want promise 30, floor 31 and no votes", got)
 	}
 }

@@ -8,9 +8,11 @@ import (
 	"testing"
 )
 
+// The test flips bits in each byte of an acceptor's files, and restarts the acceptor. The acceptor must answer as
+// before, or be mute.
 func TestWalkAnyFlippedByte(t *testing.T) {
 	t.Parallel()
-	w := newWalkFixture(t)
+	w := newDamageFixture(t)
 	disk, mute, same := w.disk(t), 0, 0
 	for name, content := range w.files {
 		for at := 0; at < len(content); at += stride {

@@ -18,8 +18,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// The walk tests damage the data directory of one small acceptor in every possible way, and check its answers after a
-// restart. It must report the same promise and votes as before, or refuse to vote. It may report less only if the
+// The TestWalk tests damage the data directory of one small acceptor in every possible way, and check its answers after
+// a restart. It must report the same promise and votes as before, or refuse to vote. It may report less only if the
 // damage is in the last batch, which then was never acknowledged.
 
 // acceptorView holds an acceptor's answers to Survey, Highest and Prepare.
@@ -72,23 +72,23 @@ func queryAcceptor(t testing.TB, a *acceptor.Acceptor) (s acceptorView) {
 	case paxos.Nack:
 		s = acceptorView{mute: m.Reason == paxos.NotMember, standing: survey.Standing}
 		if survey.Why == "" || s.highest != 0 {
-			t.Fatalf("an acceptor that does not vote says %+v", survey)
+			t.Fatalf("a mute acceptor gives no reason, or reports a slot: %+v", survey)
 		}
 	}
 	return s
 }
 
-// walkFixture is the directory of an acceptor that has written several batches.
-type walkFixture struct {
-	files     map[string][]byte
-	full      acceptorView // the acceptor's answers after all batches
-	before    acceptorView // its answers before the last batch
-	name      string
-	from, end int // the sectors of the last batch, in the file called name
+// damageFixture is the directory of an acceptor that has written several batches.
+type damageFixture struct {
+	files                  map[string][]byte
+	full                   acceptorView // the acceptor's answers after all batches
+	before                 acceptorView // its answers before the last batch
+	lastFile               string
+	firstSector, endSector int // the sectors of the last batch in lastFile
 }
 
-// newWalkFixture creates the directory with a real acceptor, loop and disk.
-func newWalkFixture(t *testing.T) (w walkFixture) {
+// newDamageFixture creates the directory with a real acceptor, loop and disk.
+func newDamageFixture(t *testing.T) (w damageFixture) {
 	t.Helper()
 	disk := memfs.NewWith(dir)
 	a, d := restart(t, disk)
@@ -116,9 +116,9 @@ func newWalkFixture(t *testing.T) (w walkFixture) {
 	turn(value(6, 300), value(7, 900), paxos.Prepare{Ballot: paxos.Ballot{Number: 8, Proposer: "p1", Start: 1}, First: 1})
 	testutil.Must(t, d.Close())
 	w.full, w.files = capture(t, disk)
-	w.locate(t, old)
+	w.locateLastBatch(t, old)
 	if w.full.promise.Number != 8 || len(w.full.entries) != 7 || w.before.promise.Number != 5 || len(w.before.entries) != 5 {
-		t.Fatalf("the acceptor is not the one that the walk is about: %+v, before %+v", w.full, w.before)
+		t.Fatalf("unexpected state of the fixture: %+v, before %+v", w.full, w.before)
 	}
 	return w
 }
@@ -130,32 +130,33 @@ func capture(t testing.TB, disk *memfs.Disk) (acceptorView, map[string][]byte) {
 	return queryAcceptor(t, a), readFiles(t, disk)
 }
 
-// locate finds the last batch, which is in the sectors that differ from old.
-func (w *walkFixture) locate(t *testing.T, old map[string][]byte) {
+// locateLastBatch finds the last batch, which is in the sectors that differ from old.
+func (w *damageFixture) locateLastBatch(t *testing.T, old map[string][]byte) {
 	t.Helper()
 	for name, content := range w.files {
 		if bytes.Equal(old[name], content) || old[name] == nil {
 			continue
 		}
-		w.name, w.from = name, -1
+		w.lastFile, w.firstSector = name, -1
 		for n := range len(content) / wal.SectorBytes {
 			if !bytes.Equal(sector(content, n), sector(old[name], n)) {
-				if w.from < 0 {
-					w.from = n
+				if w.firstSector < 0 {
+					w.firstSector = n
 				}
-				w.end = n + 1
+				w.endSector = n + 1
 			}
 		}
 	}
-	if len(w.files) != 4 || w.end-w.from != 3 {
-		t.Fatalf("%d files, and the last batch is in sectors %d to %d of %s", len(w.files), w.from, w.end, w.name)
+	if len(w.files) != 4 || w.endSector-w.firstSector != 3 {
+		t.Fatalf("%d files, and the last batch is in sectors %d to %d of %s",
+			len(w.files), w.firstSector, w.endSector, w.lastFile)
 	}
 }
 
 func sector(content []byte, n int) []byte { return content[n*wal.SectorBytes:][:wal.SectorBytes] }
 
 // disk returns a disk that holds the directory.
-func (w *walkFixture) disk(t *testing.T) *memfs.Disk {
+func (w *damageFixture) disk(t *testing.T) *memfs.Disk {
 	t.Helper()
 	disk := memfs.NewWith(dir)
 	for name, content := range w.files {
@@ -166,7 +167,7 @@ func (w *walkFixture) disk(t *testing.T) *memfs.Disk {
 
 // restartWith returns the answers of an acceptor that starts from the directory with one file changed. It restores the
 // directory afterwards.
-func (w *walkFixture) restartWith(t *testing.T, disk *memfs.Disk, name string, content []byte) acceptorView {
+func (w *damageFixture) restartWith(t *testing.T, disk *memfs.Disk, name string, content []byte) acceptorView {
 	t.Helper()
 	testutil.Must(t, disk.Put(name, content))
 	a, d := restart(t, disk)
@@ -182,23 +183,23 @@ func (w *walkFixture) restartWith(t *testing.T, disk *memfs.Disk, name string, c
 }
 
 // checkSameOrMute fails the test unless the acceptor answers as before or is mute. It reports whether it is mute.
-func (w *walkFixture) checkSameOrMute(t *testing.T, got acceptorView, what string, args ...any) (mute bool) {
+func (w *damageFixture) checkSameOrMute(t *testing.T, got acceptorView, what string, args ...any) (mute bool) {
 	t.Helper()
 	if !got.mute && !reflect.DeepEqual(got, w.full) {
-		t.Fatalf("%s: it votes, and says %+v", fmt.Sprintf(what, args...), got)
+		t.Fatalf("%s: the acceptor votes with a changed state: %+v", fmt.Sprintf(what, args...), got)
 	}
 	return got.mute
 }
 
 func TestWalkTheUntouchedDirectoryGivesTheSameAcceptor(t *testing.T) {
-	w := newWalkFixture(t)
-	if got := w.restartWith(t, w.disk(t), w.name, w.files[w.name]); w.checkSameOrMute(t, got, "untouched") {
-		t.Fatal("it does not vote")
+	w := newDamageFixture(t)
+	if got := w.restartWith(t, w.disk(t), w.lastFile, w.files[w.lastFile]); w.checkSameOrMute(t, got, "untouched") {
+		t.Fatal("the acceptor is mute")
 	}
 }
 
 func TestWalkLostSectorBeforeTheLastBatchMakesTheAcceptorMute(t *testing.T) {
-	w := newWalkFixture(t)
+	w := newDamageFixture(t)
 	disk := w.disk(t)
 	for name, content := range w.files {
 		if !strings.HasSuffix(name, ".wal") {
@@ -207,32 +208,32 @@ func TestWalkLostSectorBeforeTheLastBatchMakesTheAcceptorMute(t *testing.T) {
 		for n := range len(content) / wal.SectorBytes {
 			damaged := bytes.Clone(content)
 			clear(sector(damaged, n))
-			if bytes.Equal(damaged, content) || name == w.name && n >= w.from && n < w.end {
+			if bytes.Equal(damaged, content) || name == w.lastFile && n >= w.firstSector && n < w.endSector {
 				continue
 			}
 			if !w.checkSameOrMute(t, w.restartWith(t, disk, name, damaged), "sector %d of %s unwritten", n,
 				path.Base(name)) {
-				t.Fatalf("sector %d of %s is gone, and nobody noticed", n, path.Base(name))
+				t.Fatalf("sector %d of %s is zeroed, but the acceptor still votes", n, path.Base(name))
 			}
 		}
 	}
 }
 
 func TestWalkAcceptorContinuesAfterATornBatch(t *testing.T) {
-	w := newWalkFixture(t)
-	torn := bytes.Clone(w.files[w.name])
-	clear(sector(torn, w.end-1))
+	w := newDamageFixture(t)
+	torn := bytes.Clone(w.files[w.lastFile])
+	clear(sector(torn, w.endSector-1))
 	disk := memfs.NewWith(dir)
 	for n, c := range w.files {
 		testutil.Must(t, disk.Put(n, c))
 	}
-	testutil.Must(t, disk.Put(w.name, torn))
+	testutil.Must(t, disk.Put(w.lastFile, torn))
 	a, d := restart(t, disk)
 	out := a.Step(proposerHeader.Envelope("a1", paxos.Accept(voteRecord(9, "again").(paxos.AcceptedRecord))))
 	testutil.Must(t, d.Keep(out.Persist))
 	testutil.Must(t, d.Close())
 	got, _ := capture(t, disk)
 	if got.promise.Number != 9 || !slices.ContainsFunc(got.entries, func(e paxos.Entry) bool { return e.Slot == 9 }) || len(got.entries) != 6 {
-		t.Fatalf("after a torn batch and a new one it says %+v", got)
+		t.Fatalf("after a torn batch and a new one: state = %+v, want promise 9 and 6 votes", got)
 	}
 }
