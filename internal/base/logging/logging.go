@@ -1,7 +1,6 @@
-// Package logging makes the operator's log: logrus, as text on a terminal and
-// as JSON otherwise. It is for rare events (start, stop, a peer that cannot be
-// reached, a reason not to vote) and is never called on the hot path; protocol
-// events are in /view-logs, which internal/node keeps.
+// Package logging creates the operator's log with logrus, as text on a terminal and as JSON otherwise. The log is for
+// rare events (start, stop, an unreachable peer, a reason not to vote), and is never written on the hot path. Protocol
+// events go to a separate log, which internal/node keeps and serves at /view-logs.
 package logging
 
 import (
