@@ -12,22 +12,22 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// own is the address of the host that dials. first and second are the servers' addresses.
-var own, first, second = netip.MustParseAddr("127.0.0.1"), netip.MustParseAddr("127.0.0.2"),
+// clientIP is the address of the host that dials. server1 and server2 are the servers' addresses.
+var clientIP, server1, server2 = netip.MustParseAddr("127.0.0.1"), netip.MustParseAddr("127.0.0.2"),
 	netip.MustParseAddr("127.0.0.3")
 
-// withServers runs a test in which first and second listen. The test calls dials to dial db:80 and check which server
-// it reaches. The zero address means that the dial must fail.
-func withServers(t *testing.T, test func(t *testing.T, world *memnet.Net, dials func(want netip.Addr))) {
+// withServers runs a test on an in-memory network in which server1 and server2 listen. checkDial dials db:80 and checks
+// which server it reaches. The zero address means that the dial must fail.
+func withServers(t *testing.T, test func(t *testing.T, memNet *memnet.Net, checkDial func(want netip.Addr))) {
 	synctest.Test(t, func(t *testing.T) {
-		world := memnet.New()
-		for _, ip := range []netip.Addr{first, second} {
-			_, err := world.Start(ip).Listen(netip.AddrPortFrom(ip, 80))
+		memNet := memnet.New()
+		for _, ip := range []netip.Addr{server1, server2} {
+			_, err := memNet.Start(ip).Listen(netip.AddrPortFrom(ip, 80))
 			testutil.Must(t, err)
 		}
-		n := network.New(world.Start(own))
+		n := network.New(memNet.Start(clientIP))
 		defer n.EndLookups()
-		test(t, world, func(want netip.Addr) {
+		test(t, memNet, func(want netip.Addr) {
 			t.Helper()
 			var got netip.Addr
 			conn, err := n.Dial(t.Context(), "db:80", time.Second)
@@ -42,38 +42,40 @@ func withServers(t *testing.T, test func(t *testing.T, world *memnet.Net, dials 
 }
 
 func TestDialFollowsAQuickResolverAtOnce(t *testing.T) {
-	withServers(t, func(_ *testing.T, world *memnet.Net, dials func(netip.Addr)) {
-		world.SetName("db", first)
-		dials(first)
-		world.SetName("db", second)
-		dials(second)
-		world.SetName("db")
-		dials(netip.Addr{})
+	withServers(t, func(_ *testing.T, memNet *memnet.Net, checkDial func(netip.Addr)) {
+		memNet.SetName("db", server1)
+		checkDial(server1)
+		memNet.SetName("db", server2)
+		checkDial(server2)
+		memNet.SetName("db")
+		checkDial(netip.Addr{})
 	})
 }
 
+// A lookup takes 5 s here, and a dial waits only 1 s. So each dial uses the result of the previous lookup, if that is
+// less than a minute old.
 func TestSlowAnswerServesLaterDialsForAMinute(t *testing.T) {
-	withServers(t, func(t *testing.T, world *memnet.Net, dials func(netip.Addr)) {
-		world.SetLookupDelay(5 * time.Second)
-		world.SetName("db", first)
-		dials(netip.Addr{})
+	withServers(t, func(t *testing.T, memNet *memnet.Net, checkDial func(netip.Addr)) {
+		memNet.SetLookupDelay(5 * time.Second)
+		memNet.SetName("db", server1)
+		checkDial(netip.Addr{})
 		sleep.For(t.Context(), 5*time.Second)
-		world.SetName("db", second)
-		dials(first)
+		memNet.SetName("db", server2)
+		checkDial(server1)
 		sleep.For(t.Context(), 5*time.Second)
-		dials(second)
+		checkDial(server2)
 		sleep.For(t.Context(), 2*time.Minute)
-		dials(netip.Addr{})
+		checkDial(netip.Addr{})
 	})
 }
 
 func TestDialSkipsASilentAddress(t *testing.T) {
-	withServers(t, func(_ *testing.T, world *memnet.Net, dials func(netip.Addr)) {
-		world.SetName("db", first, second)
-		dials(first)
-		world.SetLink(own, first, memnet.Link{Cut: true})
-		dials(second)
-		world.SetLink(own, second, memnet.Link{Cut: true})
-		dials(netip.Addr{})
+	withServers(t, func(_ *testing.T, memNet *memnet.Net, checkDial func(netip.Addr)) {
+		memNet.SetName("db", server1, server2)
+		checkDial(server1)
+		memNet.SetLink(clientIP, server1, memnet.Link{Cut: true})
+		checkDial(server2)
+		memNet.SetLink(clientIP, server2, memnet.Link{Cut: true})
+		checkDial(netip.Addr{})
 	})
 }
