@@ -26,12 +26,13 @@ const (
 
 // Pace spaces the steps of one task. Only one goroutine may use it.
 type Pace struct {
-	restPerWork time.Duration
-	began       time.Time     // the end of the last rest
-	owed        time.Duration // the part of the last rest that is put off until the next
+	restPerWork  time.Duration
+	began        time.Time     // the end of the last rest
+	deferredRest time.Duration // the part of the last rest that is added to the next rest
 }
 
-// Begin returns the pace of a task that begins now, and works during 1/parts of the time.
+// Begin returns the pace of a task that begins now and works 1/parts of the time. With parts = 4, the task rests three
+// times as long as it works.
 func Begin(parts int) *Pace { return &Pace{restPerWork: time.Duration(parts - 1), began: time.Now()} }
 
 // SetParts makes the task work during 1/parts of the time from now on.
@@ -41,9 +42,9 @@ func (p *Pace) SetParts(parts int) { p.restPerWork = time.Duration(parts - 1) }
 // at the same slot, and this makes them take turns, so that a quorum is seldom busy.
 func (p *Pace) Rest(ctx context.Context) bool {
 	if mean := min(time.Since(p.began)*p.restPerWork, maxRest); mean >= minRest {
-		owed := rand.N(mean / 2) // #nosec G404 -- jitter needs no secret
-		sleep.For(ctx, p.owed+mean-owed)
-		p.owed = owed
+		deferred := rand.N(mean / 2) // #nosec G404 -- jitter needs no secret
+		sleep.For(ctx, p.deferredRest+mean-deferred)
+		p.deferredRest = deferred
 		p.began = time.Now()
 	}
 	return ctx.Err() == nil

@@ -22,7 +22,8 @@ func TestPausesDependOnTheWorkAndVary(t *testing.T) {
 				lengths[time.Since(worked)] = true
 			}
 			if mean := time.Since(begun)/steps - work; mean < want*98/100 || mean > want || len(lengths) < 100 {
-				t.Errorf("steps of %v: rests of %d lengths with the mean %v, want %v", work, len(lengths), mean, want)
+				t.Errorf("steps of %v: %d distinct rest lengths with mean %v, want at least 100 with mean %v",
+					work, len(lengths), mean, want)
 			}
 		})
 	}
