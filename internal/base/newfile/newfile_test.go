@@ -17,10 +17,10 @@ func TestFileGetsItsNameOnlyWhenComplete(t *testing.T) {
 		t.Helper()
 		text, err := os.ReadFile(path)
 		if err != nil || string(text) != content {
-			t.Errorf("%s: %q, %v", when, text, err)
+			t.Errorf("%s: content = %q, %v; want %q", when, text, err, content)
 		}
 		if info, err := os.Stat(path); err != nil || info.Mode().Perm() != mode {
-			t.Errorf("%s: %v, %v", when, info.Mode(), err)
+			t.Errorf("%s: mode = %v, %v; want %v", when, info.Mode(), err, mode)
 		}
 	}
 	if err := os.WriteFile(path, []byte("old"), 0o644); err != nil {
