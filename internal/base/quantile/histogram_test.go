@@ -27,14 +27,14 @@ func TestQuantileMatchesTheSortedTimes(t *testing.T) {
 		h.Merge(&Histogram{})
 		slices.Sort(all)
 		if h.counts.TotalCount() != int64(len(all)) || h.Max() != all[len(all)-1] {
-			t.Fatalf("seed %d: %d times up to %v, not %d up to %v",
+			t.Fatalf("seed %d: count = %d, max = %v; want %d, %v",
 				seed, h.counts.TotalCount(), h.Max(), len(all), all[len(all)-1])
 		}
 		for _, q := range []float64{0.001, 0.5, 0.9, 0.99, 0.999, 1} {
 			want := all[max(int(math.Ceil(q*float64(len(all)))), 1)-1]
 			got := h.Quantile(q)
 			if got < want || float64(got-want) > float64(want)/128 {
-				t.Errorf("seed %d: of %d times, quantile %v is %v, not %v", seed, len(all), q, got, want)
+				t.Errorf("seed %d, %d durations: Quantile(%v) = %v, want %v", seed, len(all), q, got, want)
 			}
 		}
 	}
@@ -45,7 +45,8 @@ func TestTimesOutOfRangeAreCountedAtTheEnds(t *testing.T) {
 	h.Add(-time.Second)
 	h.Add(1000 * time.Hour)
 	if h.counts.TotalCount() != 2 || h.Quantile(0.5) != 0 || h.Quantile(1) < largest {
-		t.Errorf("%d times, %v to %v", h.counts.TotalCount(), h.Quantile(0.5), h.Quantile(1))
+		t.Errorf("count = %d, median = %v, top quantile = %v; want 2, 0 and at least largest",
+			h.counts.TotalCount(), h.Quantile(0.5), h.Quantile(1))
 	}
 	if (&Histogram{}).Quantile(0.5) != 0 {
 		t.Error("an empty histogram has a quantile that is not 0")
