@@ -33,8 +33,8 @@ func CertRejected(err error) bool {
 		func(a tls.AlertError) bool { return a.Error() == alert.Err.Error() })
 }
 
-// alertInPlain begins net/http's error when a plain request is answered with a TLS alert.
-const alertInPlain = `malformed HTTP response "\x15\x03`
+// tlsAlertErrorPrefix is the start of net/http's error when a server answers a plain HTTP request with a TLS alert.
+const tlsAlertErrorPrefix = `malformed HTTP response "\x15\x03`
 
 // TLSFailure describes err if it is a TLS failure, and returns "" otherwise.
 func TLSFailure(err error) string {
@@ -45,7 +45,7 @@ func TLSFailure(err error) string {
 		return "does not use TLS: use http://"
 	case errors.Is(err, ErrNoTLS):
 		return "closed the connection during the TLS handshake: if it does not use TLS, use http://"
-	case strings.Contains(err.Error(), alertInPlain):
+	case strings.Contains(err.Error(), tlsAlertErrorPrefix):
 		return "speaks TLS only: " + UseTLSHint
 	case errors.As(err, &untrusted):
 		return "is not trusted: " + strings.TrimPrefix(untrusted.Error(), "x509: ")
@@ -59,5 +59,6 @@ func TLSFailure(err error) string {
 	return ""
 }
 
-// UseTLSHint must stay in step with paxosctl, which replaces it with a hint about its flags.
+// UseTLSHint is the advice for a client that called a TLS server without TLS. paxosctl finds this text in errors, and
+// replaces it with a hint about its own flags.
 const UseTLSHint = "use https:// and the cluster's authority"
