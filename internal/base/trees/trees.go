@@ -1,10 +1,10 @@
-// Package trees holds the copy-on-write trees of the state machines in fields whose types do not mention btree. It
-// implements no tree itself: Of and MapOf return btree's.
+// Package trees wraps the copy-on-write B-trees of the state machines, so that the types of their fields do not mention
+// package btree. It implements no tree itself: Of and MapOf return the wrapped trees.
 //
 // The compiler instantiates all methods of a generic type in every package that can reach the type, even through an
 // unexported field. A field of type btree.BTreeG[T] in kv would make each importer of kv compile btree again. For the
 // same reason Tree and Map have no methods, and no exported type or signature of a caller may mention btree.
-// TestNoPackageCompilesGenericsOfItsImports in test/style holds this rule.
+// TestNoPackageCompilesGenericsOfItsImports in test/style enforces this rule.
 //
 // The trees have no locks: a tree belongs to one goroutine, or nobody writes to it any more.
 package trees
@@ -35,13 +35,15 @@ func Of[T any](t Tree[T]) *btree.BTreeG[T] { return t.tree.(*btree.BTreeG[T]) }
 // MapOf returns the map to read or change.
 func MapOf[K cmp.Ordered, V any](m Map[K, V]) *btree.Map[K, V] { return m.tree.(*btree.Map[K, V]) }
 
-// Copy returns an independent tree, in constant time. It marks the original, so only the tree's writer may call it.
+// Copy returns an independent tree, in constant time. It modifies the original's top-level struct to mark the nodes as
+// shared, so only the tree's writer may call it.
 func Copy[T any](t Tree[T]) Tree[T] { return Tree[T]{Of(t).Copy()} }
 
 // CopyMap is Copy for a map.
 func CopyMap[K cmp.Ordered, V any](m Map[K, V]) Map[K, V] { return Map[K, V]{MapOf(m).Copy()} }
 
-// Head returns a shallow copy of a frozen tree, which Copy may mark while other goroutines read the original.
+// Head returns a copy of the top-level struct of a tree that is no longer written. The result can be passed to Copy
+// while other goroutines read the original.
 func Head[T any](t Tree[T]) Tree[T] { return Tree[T]{shallow(Of(t))} }
 
 // MapHead is Head for a map.
