@@ -7,7 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Calls counts calls of gRPC under the names and labels that gRPC's Prometheus middleware uses.
+// Calls counts gRPC calls under the names and labels that gRPC's Prometheus middleware uses.
 type Calls struct {
 	started, handled *prometheus.CounterVec
 	duration         *prometheus.HistogramVec

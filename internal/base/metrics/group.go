@@ -71,8 +71,8 @@ func (g *Group) addLabelled(kind prometheus.ValueType, name, help, label string,
 
 // Describe implements prometheus.Collector.
 func (g *Group) Describe(descs chan<- *prometheus.Desc) {
-	for _, s := range g.members {
-		descs <- s.desc
+	for _, m := range g.members {
+		descs <- m.desc
 	}
 	if g.answeredDesc != nil {
 		descs <- g.answeredDesc

@@ -96,19 +96,20 @@ var commonLabels = []string{"node", "role", "le", "job", "namespace", "pod", "cl
 
 // The test covers the dashboard and the alert rules.
 func TestEveryQueriedMetricExists(t *testing.T) {
-	list, _ := collectMetrics(t)
+	families, _ := collectMetrics(t)
 	used := map[string]bool{}
-	for _, a := range readQueries(t) {
+	for _, q := range readQueries(t) {
 		labels := map[string]bool{}
-		for _, name := range metric.FindAllString(a.expression, -1) {
-			f := findFamily(list, name)
+		for _, name := range metric.FindAllString(q.expression, -1) {
+			f := findFamily(families, name)
 			if f == nil {
-				t.Errorf("%s: no node shows %s", a.where, name)
+				t.Errorf("%s: no node exports %s", q.where, name)
 				continue
 			}
 			used[f.name] = true
-			if strings.Contains(a.expression, "rate("+name) && f.kind == "gauge" || f.kind == "counter" && !strings.Contains(a.expression, "("+name) {
-				t.Errorf("%s: %s is a %s and not used like one", a.where, name, f.kind)
+			if strings.Contains(q.expression, "rate("+name) && f.kind == "gauge" ||
+				f.kind == "counter" && !strings.Contains(q.expression, "("+name) {
+				t.Errorf("%s: %s is a %s and not used like one", q.where, name, f.kind)
 			}
 			for l := range f.labels {
 				labels[l] = true
@@ -117,9 +118,9 @@ func TestEveryQueriedMetricExists(t *testing.T) {
 		for _, l := range commonLabels {
 			labels[l] = true
 		}
-		for _, l := range labelsIn(t, a) {
+		for _, l := range labelsIn(t, q) {
 			if !labels[l] {
-				t.Errorf("%s: nothing in %s has a label %q", a.where, a.expression, l)
+				t.Errorf("%s: nothing in %s has a label %q", q.where, q.expression, l)
 			}
 		}
 	}
@@ -136,39 +137,39 @@ func TestRuntimeMemoryMetricsAreExported(t *testing.T) {
 	var text string
 	withFourNodes(t, func(_ *testing.T, w *fourNodes) { text = w.client.Do(paxos.ClientRole, "GET /metrics", "").Body })
 	for _, name := range []string{"process_resident_memory_bytes", "go_gc_gomemlimit_bytes"} {
-		asks := slices.ContainsFunc(readAlerts(t), func(a alert) bool { return strings.Contains(a.Expr, name) })
-		if !asks || !strings.Contains(text, "\n"+name+" ") {
-			t.Errorf("%s: no rule asks for it, or no node shows it", name)
+		queried := slices.ContainsFunc(readAlerts(t), func(a alert) bool { return strings.Contains(a.Expr, name) })
+		if !queried || !strings.Contains(text, "\n"+name+" ") {
+			t.Errorf("%s: no alert rule uses it, or no node exports it", name)
 		}
 	}
 }
 
 // findFamily returns the family of a metric. The name may be that of a histogram's sample.
-func findFamily(list map[string]*family, name string) *family {
-	for _, suffix := range suffixes {
-		if f := list[strings.TrimSuffix(name, suffix)]; f != nil && f.kind == "histogram" && f.name != name {
+func findFamily(families map[string]*family, name string) *family {
+	for _, suffix := range histogramSuffixes {
+		if f := families[strings.TrimSuffix(name, suffix)]; f != nil && f.kind == "histogram" && f.name != name {
 			return f
 		}
 	}
-	if f := list[name]; f != nil && f.kind != "histogram" {
+	if f := families[name]; f != nil && f.kind != "histogram" {
 		return f
 	}
 	return nil
 }
 
-func labelsIn(t *testing.T, a query) (names []string) {
+func labelsIn(t *testing.T, q query) (names []string) {
 	t.Helper()
-	for _, m := range selector.FindAllStringSubmatch(a.expression, -1) {
+	for _, m := range selector.FindAllStringSubmatch(q.expression, -1) {
 		for part := range strings.SplitSeq(m[2], ",") {
 			l := matcher.FindStringSubmatch(part)
 			if l == nil {
-				t.Errorf("%s: %q is not a label matcher", a.where, part)
+				t.Errorf("%s: %q is not a label matcher", q.where, part)
 				continue
 			}
 			names = append(names, l[1])
 		}
 	}
-	for _, m := range grouping.FindAllStringSubmatch(a.expression, -1) {
+	for _, m := range grouping.FindAllStringSubmatch(q.expression, -1) {
 		for part := range strings.SplitSeq(m[1], ",") {
 			if part = strings.TrimSpace(part); part != "" {
 				names = append(names, part)
@@ -181,10 +182,10 @@ func labelsIn(t *testing.T, a query) (names []string) {
 // Brackets and quotes must be balanced, and queries of histograms must use their buckets. Only a PromQL parser could
 // check the full syntax.
 func TestExpressionsAreWellFormed(t *testing.T) {
-	for _, a := range readQueries(t) {
+	for _, q := range readQueries(t) {
 		var open []rune
 		quoted := false
-		for _, r := range a.expression {
+		for _, r := range q.expression {
 			switch {
 			case r == '"':
 				quoted = !quoted
@@ -193,16 +194,17 @@ func TestExpressionsAreWellFormed(t *testing.T) {
 				open = append(open, r)
 			case strings.ContainsRune(")]}", r):
 				if len(open) == 0 || strings.IndexRune("([{", open[len(open)-1]) != strings.IndexRune(")]}", r) {
-					t.Fatalf("%s: brackets of %s", a.where, a.expression)
+					t.Fatalf("%s: unbalanced brackets in %s", q.where, q.expression)
 				}
 				open = open[:len(open)-1]
 			}
 		}
 		if quoted || len(open) > 0 {
-			t.Errorf("%s: unclosed bracket or quote in %s", a.where, a.expression)
+			t.Errorf("%s: unclosed bracket or quote in %s", q.where, q.expression)
 		}
-		if strings.Contains(a.expression, "histogram_quantile") && (!strings.Contains(a.expression, "_bucket") || !strings.Contains(a.expression, "le)")) {
-			t.Errorf("%s: histogram_quantile is not applied to buckets: %s", a.where, a.expression)
+		if strings.Contains(q.expression, "histogram_quantile") &&
+			(!strings.Contains(q.expression, "_bucket") || !strings.Contains(q.expression, "le)")) {
+			t.Errorf("%s: histogram_quantile is not applied to buckets: %s", q.where, q.expression)
 		}
 	}
 }
@@ -293,7 +295,7 @@ func TestDashboardPanelsAreLaidOutAndDescribed(t *testing.T) {
 		}
 	}
 	if rows < 7 {
-		t.Errorf("only %d rows", rows)
+		t.Errorf("the dashboard has %d rows, want at least 7", rows)
 	}
 }
 

@@ -6,17 +6,18 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// OpenCounts are counters by a label whose values are not all known at the start. A nil OpenCounts does nothing.
+// OpenCounts is a set of counters, one for each value of a label. Unlike Set.Counts, it accepts new label values at any
+// time. A nil OpenCounts does nothing.
 type OpenCounts struct {
 	vec    *prometheus.CounterVec
 	mu     sync.RWMutex
 	counts map[string]*Count
 }
 
-// maxOpenCounts bounds the values of the label. Further ones are not counted.
-const maxOpenCounts = 1024
+// maxLabelValues limits the number of label values. Further values are not counted.
+const maxLabelValues = 1024
 
-// OpenCounts registers such counters. The counters of the given values are exported from the start.
+// OpenCounts registers a new OpenCounts. The counters of the given values are exported from the start.
 func (s *Set) OpenCounts(name, help, label string, values ...string) *OpenCounts {
 	opts := prometheus.CounterOpts{Name: name, Help: help, ConstLabels: s.labels}
 	o := &OpenCounts{vec: prometheus.NewCounterVec(opts, []string{label}), counts: map[string]*Count{}}
@@ -27,7 +28,8 @@ func (s *Set) OpenCounts(name, help, label string, values ...string) *OpenCounts
 	return o
 }
 
-// Of returns the counter of a value. It allocates only the first time.
+// Of returns the counter for a label value, or nil if the value is not counted. It allocates only on the value's first
+// use.
 func (o *OpenCounts) Of(value string) *Count {
 	if o == nil || value == "" {
 		return nil
@@ -40,7 +42,7 @@ func (o *OpenCounts) Of(value string) *Count {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if len(o.counts) >= maxOpenCounts {
+	if len(o.counts) >= maxLabelValues {
 		return nil
 	}
 	if counter, err := o.vec.GetMetricWithLabelValues(value); err == nil {

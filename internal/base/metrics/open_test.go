@@ -25,6 +25,6 @@ func TestOpenCountsTakeNewValuesUpToABound(t *testing.T) {
 		}
 	}
 	if n := strings.Count(page, "paxos_words_total{"); n != 1024 {
-		t.Errorf("%d values are shown", n)
+		t.Errorf("the page has %d label values, want 1024", n)
 	}
 }

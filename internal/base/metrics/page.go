@@ -8,7 +8,7 @@ import (
 	dto "github.com/prometheus/client_model/go"
 )
 
-// Page answers scrapes.
+// Page is the HTTP handler of /metrics.
 type Page struct{ gatherer prometheus.Gatherer }
 
 // ServeHTTP implements http.Handler.
@@ -16,7 +16,8 @@ func (p *Page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	promhttp.HandlerFor(p.gatherer, promhttp.HandlerOpts{}).ServeHTTP(w, r)
 }
 
-// Machine returns a page with the Go runtime, the process, and the sets of the nodes that run at each scrape.
+// Machine returns the page of a process that runs several nodes. It has the metrics of the Go runtime, of the process,
+// and of the sets that sets returns at each scrape.
 func Machine(sets func() []*Set) *Page {
 	process := prometheus.NewRegistry()
 	registerProcess(process)

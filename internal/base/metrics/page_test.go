@@ -22,38 +22,38 @@ const (
 
 var rewrite = flag.Bool("rewrite", false, "write the table of docs/reference/metrics.md anew")
 
-// collectMetrics returns every metric, and the roles that export it.
-func collectMetrics(t *testing.T) (list map[string]*family, rolesByMetric map[string][]paxos.RoleName) {
+// collectMetrics starts one node of each role. It returns every metric, and the roles that export it.
+func collectMetrics(t *testing.T) (families map[string]*family, rolesByMetric map[string][]paxos.RoleName) {
 	t.Helper()
 	withFourNodes(t, func(t *testing.T, w *fourNodes) {
 		w.Init()
-		// A metric that is labelled by route, learner or archive place appears only with its first sample.
+		// A metric that is labelled by route, learner or archive location appears only with its first sample.
 		testutil.Must(t, w.client.Put("first", "1").Err(), w.client.Get("first").Err())
 		testutil.Must(t, w.With(paxos.LearnerRole)[0].Do(paxos.LearnerRole, "PUT /archive",
 			`{"place":"p","next":"1"}`).Err())
-		list, rolesByMetric = map[string]*family{}, map[string][]paxos.RoleName{}
+		families, rolesByMetric = map[string]*family{}, map[string][]paxos.RoleName{}
 		for _, n := range w.Hosts {
 			for name, f := range scrape(t, n) {
-				if other := list[name]; other != nil && (other.kind != f.kind || other.help != f.help) {
+				if other := families[name]; other != nil && (other.kind != f.kind || other.help != f.help) {
 					t.Errorf("%s is not the same at the %s as elsewhere", name, n.Role)
 				}
 				rolesByMetric[name] = append(rolesByMetric[name], n.Role)
-				if list[name] == nil {
-					list[name] = f
+				if families[name] == nil {
+					families[name] = f
 				}
 				for l := range f.labels {
-					list[name].labels[l] = true
+					families[name].labels[l] = true
 				}
 			}
 		}
 	})
-	return list, rolesByMetric
+	return families, rolesByMetric
 }
 
-// renderTable returns the part of the page that is generated from the nodes' metrics.
-func renderTable(list map[string]*family, rolesByMetric map[string][]paxos.RoleName) string {
+// renderTable returns the generated part of docs/reference/metrics.md.
+func renderTable(families map[string]*family, rolesByMetric map[string][]paxos.RoleName) string {
 	var names []string
-	for name := range list {
+	for name := range families {
 		names = append(names, name)
 	}
 	// The metrics of all nodes come first, then those of each role.
@@ -69,7 +69,7 @@ func renderTable(list map[string]*family, rolesByMetric map[string][]paxos.RoleN
 		if i == 0 || sectionIndex(roles) != sectionIndex(rolesByMetric[names[i-1]]) {
 			fmt.Fprintf(&b, "\n## %s\n\n| metric | meaning |\n| --- | --- |\n", titles[sectionIndex(roles)])
 		}
-		f := list[name]
+		f := families[name]
 		var extra []string
 		for l := range f.labels {
 			if !slices.Contains([]string{"node", "role", "le"}, l) {
@@ -95,7 +95,7 @@ func renderTable(list map[string]*family, rolesByMetric map[string][]paxos.RoleN
 	return b.String()
 }
 
-// kindByName returns the type that the page tells its reader to assume.
+// kindByName returns the metric type that the name implies. The reference page states a type only if it differs.
 func kindByName(name string) string {
 	if strings.HasSuffix(name, "_total") {
 		return "counter"
@@ -117,7 +117,7 @@ func sectionIndex(roles []paxos.RoleName) int {
 
 // The test compares docs/reference/metrics.md with the metrics of each role, word for word: names, labels, types, roles
 // and help.
-func TestThePageListsEveryMetricAndNoOther(t *testing.T) {
+func TestReferencePageListsExactlyTheExportedMetrics(t *testing.T) {
 	want := renderTable(collectMetrics(t))
 	text, err := os.ReadFile(docPath)
 	testutil.Must(t, err)
@@ -143,7 +143,7 @@ func TestThePageListsEveryMetricAndNoOther(t *testing.T) {
 		delete(have, line)
 	}
 	for line := range have {
-		t.Errorf("no node shows this: %s", line)
+		t.Errorf("no node exports this documented metric: %s", line)
 	}
 	if t.Failed() {
 		t.Log("go test ./internal/base/metrics -run Page -rewrite writes it anew")

@@ -49,12 +49,12 @@ func scrape(t testing.TB, n *testcluster.Host) map[string]*family {
 // parseScrape parses the paxos_ metrics of a page in Prometheus's text format.
 func parseScrape(t testing.TB, text string) map[string]*family {
 	t.Helper()
-	list := map[string]*family{}
+	families := map[string]*family{}
 	familyOf := func(name string) *family {
-		if list[name] == nil {
-			list[name] = &family{name: name, samples: map[string]float64{}, labels: map[string]bool{}}
+		if families[name] == nil {
+			families[name] = &family{name: name, samples: map[string]float64{}, labels: map[string]bool{}}
 		}
-		return list[name]
+		return families[name]
 	}
 	for line := range strings.Lines(text) {
 		line = strings.TrimSuffix(line, "\n")
@@ -72,12 +72,13 @@ func parseScrape(t testing.TB, text string) map[string]*family {
 			value, err := strconv.ParseFloat(m[3], 64)
 			testutil.Must(t, err)
 			f := familyOf(m[1])
-			for _, suffix := range suffixes {
-				if base := strings.TrimSuffix(m[1], suffix); base != m[1] && list[base] != nil && list[base].kind == "histogram" {
+			for _, suffix := range histogramSuffixes {
+				base := strings.TrimSuffix(m[1], suffix)
+				if base != m[1] && families[base] != nil && families[base].kind == "histogram" {
 					if len(f.samples) == 0 {
-						delete(list, m[1])
+						delete(families, m[1])
 					}
-					f = list[base]
+					f = families[base]
 				}
 			}
 			for _, l := range labelPattern.FindAllStringSubmatch(m[2], -1) {
@@ -86,22 +87,22 @@ func parseScrape(t testing.TB, text string) map[string]*family {
 			f.samples[strings.TrimSuffix(line, " "+m[3])] = value
 		}
 	}
-	return list
+	return families
 }
 
-// suffixes are the endings of the names of a histogram's samples.
-var suffixes = []string{"_bucket", "_sum", "_count"}
+// histogramSuffixes are the endings of the names of a histogram's samples.
+var histogramSuffixes = []string{"_bucket", "_sum", "_count"}
 
 // sampleSum returns the sum of the samples whose name and labels contain all of the parts.
-func sampleSum(t testing.TB, list map[string]*family, name string, parts ...string) (sum float64) {
+func sampleSum(t testing.TB, families map[string]*family, name string, parts ...string) (sum float64) {
 	t.Helper()
 	base := name
-	for _, suffix := range suffixes {
-		if cut := strings.TrimSuffix(name, suffix); list[cut] != nil && cut != name {
+	for _, suffix := range histogramSuffixes {
+		if cut := strings.TrimSuffix(name, suffix); families[cut] != nil && cut != name {
 			base = cut
 		}
 	}
-	f, found := list[base], false
+	f, found := families[base], false
 	if f == nil {
 		t.Fatalf("there is no %s", name)
 	}
