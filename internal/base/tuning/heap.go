@@ -8,8 +8,9 @@ import (
 	"time"
 )
 
-// By default Go collects when the heap has doubled, so a learner would hold as much garbage as its state is large. The
-// tuner lets the heap grow by garbageBytes, but by at least minPercent and at most maxPercent, which is Go's default.
+// By default Go collects when the heap has doubled, so a learner would hold as much garbage as state. The tuner lets
+// the heap grow by garbageBytes between collections, but by at least minPercent and at most maxPercent (Go's default)
+// of the live heap.
 const (
 	garbageBytes = 24 << 20
 	minPercent   = 50
@@ -17,8 +18,8 @@ const (
 	percentStep  = 20 // the GC percentage is set only if it changes by more than this many percent
 )
 
-// A heap below smallBytes is an exception, because it is quick to collect. Under a steady load it is collected up to
-// collectionsPerTick times per tick (one second), provided that each collection frees at least minGarbage and
+// A heap below smallBytes is quick to collect, so the tuner lets it grow less. Under a steady load it is collected up
+// to collectionsPerTick times per tick (one second), provided that each collection frees at least minGarbage and
 // 1/garbageDivisor of the live heap. More collections would slow a busy node. An idle heap keeps its usual room to
 // grow, because a burst may begin before the next tick.
 const (
@@ -37,7 +38,7 @@ const (
 	returnBytes     = 16 << 20
 	returnDivisor   = 32 // free memory must exceed returnBytes and 1/returnDivisor of the live heap
 	returnPause     = 10 * time.Second
-	pauseBytes      = 64 << 20 // each pauseBytes of live heap add one returnPause to the pause
+	pauseStepBytes  = 64 << 20 // the pause grows by returnPause for each pauseStepBytes of live heap
 	manyGoroutines  = 1000     // when this many goroutines have ended, a collection is worthwhile
 )
 
@@ -64,7 +65,7 @@ func NoteStored(bytes int64) {
 type heapSizes struct {
 	live      uint64 // at the last collection
 	allocated uint64 // since the process started
-	held      uint64 // live, garbage, and free but not returned to the machine
+	held      uint64 // live, garbage, and free but not returned to the operating system
 }
 
 func readHeap() heapSizes {
@@ -79,7 +80,7 @@ func readHeap() heapSizes {
 type heapTuner struct {
 	percent int // the GC percentage that was set last, or 0
 
-	allocated  uint64 // at the last tick
+	allocated  uint64 // bytes allocated up to the last tick
 	idleTicks  int
 	returned   bool // memory was returned since the last load
 	returnedAt time.Time
@@ -152,5 +153,5 @@ func (t *heapTuner) manyGoroutinesEnded(now time.Time, h heapSizes, goroutines i
 // mayCollect reports whether a node is idle, and has paused since it last returned memory. The pause grows with the
 // live heap, because the cost of a collection does.
 func (t *heapTuner) mayCollect(now time.Time, h heapSizes) bool {
-	return t.idleTicks >= idleTicksNeeded && now.Sub(t.returnedAt) >= returnPause*time.Duration(1+h.live/pauseBytes)
+	return t.idleTicks >= idleTicksNeeded && now.Sub(t.returnedAt) >= returnPause*time.Duration(1+h.live/pauseStepBytes)
 }

@@ -16,6 +16,7 @@ func TestALargeHeapKeepsLessGarbage(t *testing.T) {
 	}
 }
 
+// live and recent are in MiB: the live heap, and the allocations since the last tick. want is the GC percentage.
 func TestOnlyASmallHeapKeepsLessGarbageUnderALightLoad(t *testing.T) {
 	cases := []struct{ live, recent, want uint64 }{
 		{4, 2, 100}, {20, 2, 30}, {40, 0, 60}, {40, 2, 25}, {40, 40, 50}, {64, 2, 50}}
@@ -30,12 +31,13 @@ func TestThePercentageIsNotSetForASmallDifference(t *testing.T) {
 	before := debug.SetGCPercent(100)
 	defer debug.SetGCPercent(before)
 	var h heapTuner
+	// Each case is the requested percentage, and the percentage that is in effect afterwards.
 	for _, c := range [][2]int{{200, 200}, {210, 200}, {240, 200}, {241, 241}, {100, 100}} {
 		h.setPercent(c[0])
 		got := debug.SetGCPercent(100)
 		debug.SetGCPercent(got)
 		if got != c[1] {
-			t.Errorf("%d %% becomes %d %%, not %d %%", c[0], got, c[1])
+			t.Errorf("after setPercent(%d), the GC percentage = %d, want %d", c[0], got, c[1])
 		}
 	}
 }
@@ -54,7 +56,7 @@ func TestANodeReturnsMemoryOnceAfterEachLoad(t *testing.T) {
 			got := h.shouldReturn(time.Now(), heapSizes{held: 100 << 20})
 			h.returned = h.returned || got
 			if want := strings.HasSuffix(step, "!"); got != want {
-				t.Errorf("%q, tick %d: %v", script, i+1, got)
+				t.Errorf("%q, tick %d: shouldReturn = %v, want %v", script, i+1, got, want)
 			}
 		}
 	}
@@ -62,12 +64,12 @@ func TestANodeReturnsMemoryOnceAfterEachLoad(t *testing.T) {
 
 func TestMemoryIsReturnedOnlyIfItIsWorthACollection(t *testing.T) {
 	h := heapTuner{idleTicks: idleTicksNeeded}
-	for live, worth := range map[uint64]uint64{0: returnBytes, 64 << 20: returnBytes, 800 << 20: 25 << 20} {
-		sizes := heapSizes{live: live, held: live + worth}
-		less := h.shouldReturn(time.Now(), sizes)
+	for live, threshold := range map[uint64]uint64{0: returnBytes, 64 << 20: returnBytes, 800 << 20: 25 << 20} {
+		sizes := heapSizes{live: live, held: live + threshold}
+		returnsAtThreshold := h.shouldReturn(time.Now(), sizes)
 		sizes.held++
-		if less || !h.shouldReturn(time.Now(), sizes) {
-			t.Errorf("%d MiB live: the threshold for returning memory is not %d MiB", live>>20, worth>>20)
+		if returnsAtThreshold || !h.shouldReturn(time.Now(), sizes) {
+			t.Errorf("%d MiB live: the threshold for returning memory is not %d MiB", live>>20, threshold>>20)
 		}
 	}
 }
@@ -75,7 +77,7 @@ func TestMemoryIsReturnedOnlyIfItIsWorthACollection(t *testing.T) {
 func TestALargeHeapIsCollectedLessOften(t *testing.T) {
 	now := time.Now()
 	h := heapTuner{idleTicks: idleTicksNeeded, returnedAt: now}
-	for live, pause := range map[uint64]time.Duration{0: returnPause, 2 * pauseBytes: 3 * returnPause} {
+	for live, pause := range map[uint64]time.Duration{0: returnPause, 2 * pauseStepBytes: 3 * returnPause} {
 		sizes := heapSizes{live: live, held: live + 1<<30}
 		if h.shouldReturn(now.Add(pause-1), sizes) || !h.shouldReturn(now.Add(pause), sizes) {
 			t.Errorf("%d MiB live: the pause between collections is not %v", live>>20, pause)
@@ -93,11 +95,12 @@ func TestNodeCollectsOnceAfterManyGoroutinesEnd(t *testing.T) {
 	}{{0, 10 * manyGoroutines, false}, {0, 30, false}, {returnPause, 30, true}, {returnPause, 30, false},
 		{returnPause, manyGoroutines, false}, {returnPause, 30, false}} {
 		if got := h.manyGoroutinesEnded(now.Add(c.after), heapSizes{}, c.goroutines); got != c.want {
-			t.Errorf("tick %d: %v", i+1, got)
+			t.Errorf("tick %d: manyGoroutinesEnded = %v, want %v", i+1, got, c.want)
 		}
 	}
 }
 
+// garbage keeps a test's allocations alive until the test sets it to nil.
 var garbage [][]byte
 
 func TestIdleNodeReturnsUnusedMemory(t *testing.T) {

@@ -11,10 +11,12 @@ func TestMemoryHighIsTheLowestOfAllParents(t *testing.T) {
 		"sys/fs/cgroup/system.slice/paxos.service/memory.high": {Data: []byte("max\n")},
 		"sys/fs/cgroup/memory.high":                            {Data: []byte("500\n")},
 	}
-	for own, want := range map[string]uint64{"0::/system.slice/paxos.service\n": 300, "1:cpu:/\n0::/\n": 500, "": 0} {
-		root["proc/self/cgroup"] = &fstest.MapFile{Data: []byte(own)}
+	for cgroupFile, want := range map[string]uint64{
+		"0::/system.slice/paxos.service\n": 300, "1:cpu:/\n0::/\n": 500, "": 0,
+	} {
+		root["proc/self/cgroup"] = &fstest.MapFile{Data: []byte(cgroupFile)}
 		if got, err := memoryHigh(root); err != nil || got != want {
-			t.Errorf("%q: %d (%v), not %d", own, got, err, want)
+			t.Errorf("cgroup file %q: memoryHigh = %d, %v; want %d", cgroupFile, got, err, want)
 		}
 	}
 }

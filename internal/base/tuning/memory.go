@@ -22,8 +22,8 @@ import (
 // memory is the last result of readMemory.
 var memory atomic.Int64
 
-// Memory returns how many bytes this process may use: the limit of its cgroup, or the machine's memory if that is
-// less. It returns 0 if neither is known. After Start it follows changes, as when Kubernetes resizes a pod in place.
+// Memory returns how many bytes this process may use: the limit of its cgroup, or the host's memory if that is less. It
+// returns 0 if neither is known. After Start it follows changes, as when Kubernetes resizes a pod in place.
 func Memory() int64 {
 	readOnce()
 	return memory.Load()
@@ -35,29 +35,29 @@ var readOnce = sync.OnceFunc(func() {
 })
 
 // readMemory returns the lowest memory limit that it could read, and whether it could read all limits. Without a free
-// file descriptor, it can read only the machine's memory.
-func readMemory() (least int64, complete bool) {
+// file descriptor, it can read only the host's memory.
+func readMemory() (lowest int64, complete bool) {
 	high := func() (uint64, error) { return memoryHigh(os.DirFS("/")) }
 	complete = true
 	for _, read := range []memlimit.Provider{memlimit.FromCgroup, memlimit.FromSystem, high} {
 		n, err := read()
-		if err == nil && n > 0 && n <= math.MaxInt64 && (least == 0 || int64(n) < least) {
-			least = int64(n)
+		if err == nil && n > 0 && n <= math.MaxInt64 && (lowest == 0 || int64(n) < lowest) {
+			lowest = int64(n)
 		}
 		if err != nil && !errors.Is(err, memlimit.ErrNoLimit) && !errors.Is(err, memlimit.ErrNoCgroup) {
 			complete = false
 		}
 	}
-	return least, complete
+	return lowest, complete
 }
 
 // memoryHigh returns the lowest memory.high of this process's cgroup and its parents, or 0. Above that limit the kernel
 // slows a process down until it is useless. systemd sets it with MemoryHigh.
-func memoryHigh(root fs.FS) (least uint64, failure error) {
+func memoryHigh(root fs.FS) (lowest uint64, firstErr error) {
 	read := func(name string) string {
 		text, err := fs.ReadFile(root, name)
 		if !errors.Is(err, fs.ErrNotExist) {
-			failure = cmp.Or(failure, err)
+			firstErr = cmp.Or(firstErr, err)
 		}
 		return string(text)
 	}
@@ -65,24 +65,24 @@ func memoryHigh(root fs.FS) (least uint64, failure error) {
 	group, _, _ = strings.Cut(group, "\n")
 	for group = path.Clean(group); found; group = path.Dir(group) {
 		n, err := strconv.ParseUint(strings.TrimSpace(read(path.Join("sys/fs/cgroup", group, "memory.high"))), 10, 64)
-		if err == nil && (least == 0 || n < least) {
-			least = n
+		if err == nil && (lowest == 0 || n < lowest) {
+			lowest = n
 		}
 		found = group != "."
 	}
-	return least, failure
+	return lowest, firstErr
 }
 
 // memoryTicks is the number of ticks, one a second, between two readings of the memory limit.
 const memoryTicks = 5
 
-// memoryFollower rereads the memory limit periodically, and adjusts the heap's limit if limitsHeap is set.
-type memoryFollower struct {
+// memoryLimitWatcher rereads the memory limit periodically, and adjusts the heap's limit if limitsHeap is set.
+type memoryLimitWatcher struct {
 	limitsHeap bool
 	ticks      int
 }
 
-func (f *memoryFollower) tick() {
+func (f *memoryLimitWatcher) tick() {
 	if f.ticks++; f.ticks%memoryTicks != 0 {
 		return
 	}
@@ -93,13 +93,13 @@ func (f *memoryFollower) tick() {
 	}
 }
 
-// processors is GOMAXPROCS before Start lowers it.
-var processors = runtime.GOMAXPROCS(0)
+// initialProcessors is GOMAXPROCS before Start lowers it.
+var initialProcessors = runtime.GOMAXPROCS(0)
 
 // Limits returns the resources that this process may use. If the operator has set a lower GOMEMLIMIT, the memory is
 // lower too.
 func Limits() budget.Limits {
-	l := budget.Limits{Memory: Memory(), Files: fileLimit(), Processors: processors}
+	l := budget.Limits{Memory: Memory(), Files: fileLimit(), Processors: initialProcessors}
 	if soft := debug.SetMemoryLimit(-1); soft < heapLimit(l.Memory) && soft != ownHeapLimit.Load() { // -1 only reads
 		l.Memory = min(l.Memory, max(soft/limitPercent*100, 256<<20))
 	}

@@ -8,11 +8,11 @@ import (
 
 // The names that --tuning accepts.
 const (
-	// Collector keeps less garbage beside a large state, and returns memory when the node is idle.
+	// Collector names the tuner that keeps less garbage beside a large state, and returns memory when the node is idle.
 	Collector = "collector"
-	// Monitor keeps Go's monitor thread from deep sleep.
+	// Monitor names the tuner that keeps the Go runtime's monitor thread (sysmon) from deep sleep.
 	Monitor = "monitor"
-	// Processors gives a process no more processors than it needs.
+	// Processors names the tuner that lowers GOMAXPROCS to what the process needs.
 	Processors = "processors"
 
 	all  = "all"

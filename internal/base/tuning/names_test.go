@@ -7,9 +7,9 @@ import (
 
 func TestTuningValueNamesTheEnabledFeatures(t *testing.T) {
 	for _, c := range []struct {
-		value string
-		ok    bool
-		has   string // which of collector and monitor are enabled
+		value   string
+		ok      bool
+		enabled string // which of collector and monitor are enabled
 	}{
 		{"all", true, "collector monitor"},
 		{"none", true, ""},
@@ -26,8 +26,8 @@ func TestTuningValueNamesTheEnabledFeatures(t *testing.T) {
 			t.Errorf("%q: %v", c.value, err)
 		}
 		for _, name := range []string{Collector, Monitor} {
-			if c.ok && Has(value, name) != strings.Contains(c.has, name) {
-				t.Errorf("%q has %s: %v", c.value, name, Has(value, name))
+			if c.ok && Has(value, name) != strings.Contains(c.enabled, name) {
+				t.Errorf("Has(%q, %s) = %v, want the opposite", c.value, name, Has(value, name))
 			}
 		}
 	}

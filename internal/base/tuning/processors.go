@@ -6,29 +6,30 @@ import (
 	"time"
 )
 
-// A node is one loop that waits for messages, plus goroutines that read and write them. Two of these rarely have work
-// at the same moment. With two processors the runtime still runs them side by side, wakes a thread for each, and splits
-// one turn of the loop into two. So a node starts with one processor. It adds a processor when it uses nearly all that
-// it has and the machine has idle capacity. It drops a processor that it hardly uses. Setting GOMAXPROCS turns this
-// off.
+// A node is one loop that waits for messages, plus goroutines that read and write them. Two of these goroutines rarely
+// have work at the same moment. With two processors (GOMAXPROCS) the runtime still runs them side by side, wakes a
+// thread for each, and splits one iteration of the loop into two. So a node starts with one processor. It adds a
+// processor when it uses nearly all that it has and the host has idle capacity. It drops a processor that it hardly
+// uses. Setting GOMAXPROCS turns this off.
 const (
 	busyPercent  = 80  // add a processor above this load on the current processors
 	sparePercent = 50  // drop a processor if the load on the rest would be below this
-	minIdle      = 0.3 // idle processors that the machine must have before one is added
+	minIdle      = 0.3 // idle processors that the host must have before one is added
 )
 
-// blocked is the sum of all calls of CountBlocked.
-var blocked atomic.Int64
+// blockedNanos is the sum of all calls of CountBlocked.
+var blockedNanos atomic.Int64
 
 // CountBlocked counts a blocking system call as processor time. A goroutine that syncs the journal keeps its processor
-// until the runtime's monitor takes it away. So a machine with a slow disk needs another processor for its other nodes.
-func CountBlocked(d time.Duration) { blocked.Add(int64(d)) }
+// until the runtime's monitor takes it away. So a process with a slow disk needs another processor for the other nodes
+// that it runs.
+func CountBlocked(d time.Duration) { blockedNanos.Add(int64(d)) }
 
 // usage is the processor time that was used up to a moment.
 type usage struct {
 	at   time.Time
 	used time.Duration // by this process
-	idle time.Duration // of all processors of the machine
+	idle time.Duration // summed over all processors of the host
 }
 
 // processorTuner adapts GOMAXPROCS.

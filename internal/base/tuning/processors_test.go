@@ -9,25 +9,25 @@ import (
 func TestProcessorCountFollowsUsage(t *testing.T) {
 	const ms = time.Millisecond
 	for name, c := range map[string]struct {
-		has, want  int
-		used, idle time.Duration // in a second
+		current, want int
+		used, idle    time.Duration // processor time in one second: used by the process, and idle on the host
 	}{
-		"it rests":                        {1, 1, 0, 4000 * ms},
-		"it works":                        {1, 1, 790 * ms, 3000 * ms},
-		"it uses nearly all":              {1, 2, 810 * ms, 3000 * ms},
-		"the machine has nothing to give": {1, 1, 990 * ms, 290 * ms},
-		"nearly all of two":               {2, 3, 1650 * ms, 2000 * ms},
-		"all there are":                   {4, 4, 4000 * ms, 1000 * ms},
-		"most of two":                     {2, 2, 1500 * ms, 2000 * ms},
-		"half of one would do":            {2, 1, 490 * ms, 3000 * ms},
-		"a little more":                   {2, 2, 510 * ms, 3000 * ms},
-		"a machine with many":             {1, 2, 999 * ms, 111_000 * ms},
+		"idle process":                  {1, 1, 0, 4000 * ms},
+		"below 80 % of one processor":   {1, 1, 790 * ms, 3000 * ms},
+		"above 80 % of one processor":   {1, 2, 810 * ms, 3000 * ms},
+		"host has no idle capacity":     {1, 1, 990 * ms, 290 * ms},
+		"above 80 % of two processors":  {2, 3, 1650 * ms, 2000 * ms},
+		"already at the limit":          {4, 4, 4000 * ms, 1000 * ms},
+		"below 80 % of two processors":  {2, 2, 1500 * ms, 2000 * ms},
+		"load fits in half a processor": {2, 1, 490 * ms, 3000 * ms},
+		"load exceeds half a processor": {2, 2, 510 * ms, 3000 * ms},
+		"host has many idle processors": {1, 2, 999 * ms, 111_000 * ms},
 	} {
 		now := time.Now()
 		before := usage{at: now, used: 77 * ms, idle: 123456 * ms}
 		after := usage{at: now.Add(time.Second), used: before.used + c.used, idle: before.idle + c.idle}
-		if got := processorsFor(c.has, 4, before, after); got != c.want {
-			t.Errorf("%s: %d of 4, want %d", name, got, c.want)
+		if got := processorsFor(c.current, 4, before, after); got != c.want {
+			t.Errorf("%s: processorsFor = %d, want %d", name, got, c.want)
 		}
 	}
 	if now := (usage{at: time.Now()}); processorsFor(3, 4, now, now) != 3 {
@@ -52,7 +52,7 @@ func TestReadUsageReportsIdleTime(t *testing.T) {
 			t.Errorf("%q: %v, want %v", stat, got, want)
 		}
 	}
-	// A busy machine need not be idle at any moment.
+	// The host's idle time may stand still if the host is busy, so only the used time must grow.
 	before, known := readUsage()
 	if !known {
 		t.Fatal("readUsage failed")
@@ -63,22 +63,22 @@ func TestReadUsageReportsIdleTime(t *testing.T) {
 			break
 		}
 		if time.Now().After(end) {
-			t.Fatalf("%+v, and before it was %+v", now, before)
+			t.Fatalf("usage = %+v, want more than the earlier %+v", now, before)
 		}
 	}
 }
 
 func TestANodeBeginsWithOneProcessor(t *testing.T) {
-	had := runtime.GOMAXPROCS(0)
-	defer runtime.GOMAXPROCS(had)
+	original := runtime.GOMAXPROCS(0)
+	defer runtime.GOMAXPROCS(original)
 	p := newProcessorTuner()
 	if got := runtime.GOMAXPROCS(0); got != 1 {
-		t.Errorf("it begins with %d processors", got)
+		t.Errorf("GOMAXPROCS at the start = %d, want 1", got)
 	}
-	runtime.GOMAXPROCS(had)
+	runtime.GOMAXPROCS(original)
 	p.last = usage{at: time.Now().Add(-time.Hour)} // an hour with almost no usage
-	if p.tick(); runtime.GOMAXPROCS(0) != max(1, had-1) {
-		t.Errorf("at rest it has %d processors of %d", runtime.GOMAXPROCS(0), had)
+	if p.tick(); runtime.GOMAXPROCS(0) != max(1, original-1) {
+		t.Errorf("GOMAXPROCS after an idle tick = %d, want one less than %d", runtime.GOMAXPROCS(0), original)
 	}
 }
 

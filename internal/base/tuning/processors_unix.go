@@ -17,7 +17,7 @@ func readUsage() (usage, bool) {
 	if syscall.Getrusage(syscall.RUSAGE_SELF, &r) != nil {
 		return usage{}, false
 	}
-	u := usage{at: time.Now(), used: time.Duration(r.Utime.Nano() + r.Stime.Nano() + blocked.Load())}
+	u := usage{at: time.Now(), used: time.Duration(r.Utime.Nano() + r.Stime.Nano() + blockedNanos.Load())}
 	u.idle = time.Duration(u.at.UnixNano())
 	if b, err := os.ReadFile("/proc/stat"); err == nil {
 		if idle, ok := parseIdle(b); ok {

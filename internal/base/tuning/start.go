@@ -9,8 +9,8 @@ const tickInterval = time.Second
 
 // Start adapts this process to its load until the process exits. names is the value of --tuning.
 func Start(names []string) {
-	follower := memoryFollower{limitsHeap: tunesCollector(names)}
-	ticks := append(tuners(names), follower.tick)
+	watcher := memoryLimitWatcher{limitsHeap: tunesCollector(names)}
+	ticks := append(tuners(names), watcher.tick)
 	go func() {
 		<-time.After(UntilNext(tickInterval))
 		for range time.Tick(tickInterval) {

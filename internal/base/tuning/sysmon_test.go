@@ -39,15 +39,15 @@ func TestTheEnvironmentSetsSchedtraceUnlessToldOtherwise(t *testing.T) {
 func TestFlagOverridesTheVariable(t *testing.T) {
 	for _, c := range []struct {
 		variable, args string
-		awake          bool
+		setsGODEBUG    bool
 	}{
 		{"all", "node --tuning=none", false},
 		{"all", "node --tuning collector --id monitor", false},
 		{"none", "node --tuning collector --tuning=processors,monitor", true},
 	} {
-		_, awake := lookUp(Environment([]string{"PAXOS_TUNING=" + c.variable}, strings.Fields(c.args)), "GODEBUG")
-		if awake != c.awake {
-			t.Errorf("PAXOS_TUNING=%s %s: %v", c.variable, c.args, awake)
+		_, setsGODEBUG := lookUp(Environment([]string{"PAXOS_TUNING=" + c.variable}, strings.Fields(c.args)), "GODEBUG")
+		if setsGODEBUG != c.setsGODEBUG {
+			t.Errorf("PAXOS_TUNING=%s %s: GODEBUG is set = %v, want %v", c.variable, c.args, setsGODEBUG, c.setsGODEBUG)
 		}
 	}
 }
@@ -74,6 +74,6 @@ func TestProgramReexecutesOnceInTheSameProcess(t *testing.T) {
 	}
 	want := fmt.Sprintf("it is %d with schedtrace=2147483647\n", cmd.Process.Pid)
 	if strings.Count(out.String(), want) != 1 {
-		t.Errorf("%q does not say %q", out.String(), want)
+		t.Errorf("output = %q, want exactly one %q", out.String(), want)
 	}
 }

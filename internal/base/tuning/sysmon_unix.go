@@ -19,9 +19,10 @@ const schedtrace = "schedtrace="
 // commandLine is the original command line, even if os.Args is changed later.
 var commandLine = slices.Clone(os.Args)
 
-// Restart executes this program again in the same process with the result of Environment, unless that changes nothing.
-// It must, because the runtime reads GODEBUG only at its start. Call it before catching signals, or a signal could be
-// lost. PR_SET_PDEATHSIG may be lost too, so a parent that uses it must start its child with Environment.
+// Restart executes this program again in the same process, with the environment that Environment returns. It does
+// nothing if that is the current environment. A restart is needed because the runtime reads GODEBUG only at its start.
+// Call Restart before catching signals, or a signal could be lost. PR_SET_PDEATHSIG may be lost too, so a parent that
+// uses it must start its child with Environment.
 func Restart() {
 	env := Environment(os.Environ(), commandLine)
 	if slices.Equal(env, os.Environ()) {

@@ -4,8 +4,8 @@ import "time"
 
 var (
 	started = time.Now()
-	// epoch is the moment from which all aligned timers count: the last full second before the start. It has a
-	// monotonic reading, so setting the wall clock does not move them.
+	// epoch is the moment from which periods are counted: the last full second before the start. It has a monotonic
+	// reading, so setting the wall clock does not move the periods.
 	epoch = started.Add(-time.Duration(started.Nanosecond()))
 )
 
@@ -24,8 +24,8 @@ func UntilNext(period time.Duration) time.Duration {
 }
 
 // OwnPeriods is like Periods and UntilNext, but for periods that are not aligned with other processes. They begin
-// earlier, by up to three quarters of their length. So no period begins just after an aligned timer, which may fire a
-// little late.
+// earlier than the aligned periods, by an offset that depends on the process's start time. The offset is at most three
+// quarters of a period. So no period begins just after a timer set with UntilNext, which may fire a little late.
 func OwnPeriods(period time.Duration) (passed int64, untilNext time.Duration) {
 	return divide(time.Since(epoch)+started.Sub(epoch)%(period-period/4), period)
 }
