@@ -19,6 +19,8 @@ type accessVerdict struct {
 
 const seeSecurity = "; docs/operate/security.md says how to close it"
 
+// findAccess derives the verdict from the TLS and user settings in the nodes' health reports. Health.Custom marks a
+// node that replicates a program's own state machine instead of the key-value store.
 func findAccess(nodes []NodeStatus) accessVerdict {
 	var healths []*api.Health
 	for _, n := range nodes {
@@ -32,22 +34,22 @@ func findAccess(nodes []NodeStatus) accessVerdict {
 	hasTLS := allNodes(func(h *api.Health) bool {
 		return tlsnet.Requirement(h.TLSEnforced).Exceeds(tlsnet.RequireNone)
 	})
-	who := "whoever reaches a port"
+	anyone := "whoever reaches a port"
 	if allNodes(func(h *api.Health) bool { return access.Mode(h.Access) == access.Loopback }) {
-		who = "every program on the nodes' host"
+		anyone = "every program on the nodes' host"
 	}
 	switch {
 	case len(healths) == 0:
 		return accessVerdict{Sentence: "unknown: no node answers"}
 	case !hasTLS && anyUsers(api.UsersEnabled):
-		return accessVerdict{Sentence: "open: without TLS between the nodes, " + who + " can bypass the users" +
+		return accessVerdict{Sentence: "open: without TLS between the nodes, " + anyone + " can bypass the users" +
 			seeSecurity}
 	case hasTLS && allNodes(func(h *api.Health) bool { return h.Custom }):
 		return closedAccess(healths, "only nodes and operators get the state")
 	case allNodes(func(h *api.Health) bool { return h.NeedsCertificate }):
 		return closedAccess(healths, "callers need a certificate")
 	case !hasTLS || anyUsers(api.UsersDisabled):
-		return accessVerdict{Sentence: "open: " + who + " can read and change all data" + seeSecurity}
+		return accessVerdict{Sentence: "open: " + anyone + " can read and change all data" + seeSecurity}
 	case anyUsers(api.UsersEnabled):
 		return closedAccess(healths, "callers need a user")
 	case anyUsers(api.UsersPending):
@@ -56,17 +58,17 @@ func findAccess(nodes []NodeStatus) accessVerdict {
 	return accessVerdict{Sentence: "unknown: no learner says whether users are enabled"}
 }
 
-// closedAccess returns the verdict for a cluster that needs credentials; how says which. Unencrypted gossip leaves the
-// cluster open all the same.
-func closedAccess(healths []*api.Health, how string) accessVerdict {
+// closedAccess returns the verdict for a cluster that needs credentials, which requirement describes. If gossip is not
+// encrypted, the cluster counts as open all the same.
+func closedAccess(healths []*api.Health, requirement string) accessVerdict {
 	if slices.ContainsFunc(healths, func(h *api.Health) bool { return h.PlainGossip }) {
-		return accessVerdict{Sentence: how + ", but gossip has no key, so a backup is enough to forge a login" +
+		return accessVerdict{Sentence: requirement + ", but gossip has no key, so a backup is enough to forge a login" +
 			seeSecurity}
 	}
 	if slices.ContainsFunc(healths, func(h *api.Health) bool { return h.TLSEnforced == string(tlsnet.RequireNodes) }) {
-		how += ", and may connect without TLS"
+		requirement += ", and may connect without TLS"
 	}
-	return accessVerdict{Closed: true, Sentence: "closed: " + how}
+	return accessVerdict{Closed: true, Sentence: "closed: " + requirement}
 }
 
 // CheckNewCluster calls access.CheckNewCluster for the nodes that answer. advice says how to resolve its error.

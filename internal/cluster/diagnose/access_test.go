@@ -9,6 +9,7 @@ import (
 
 func TestAccessIsClosedOnlyIfAllNodesSaySo(t *testing.T) {
 	learner := func(tls, users string) api.Health { return api.Health{TLSEnforced: tls, Users: users} }
+	// Each case maps the expected start of the verdict to the nodes' health reports.
 	for want, healths := range map[string][]api.Health{
 		"unknown: no node":                     {},
 		"unknown: no learner":                  {learner("all", "")},

@@ -20,7 +20,10 @@ const (
 	gapWarningPeriod = 24 * time.Hour
 )
 
-// archiveRows shows the age of each archive, from the newest report that any learner has.
+// archiveRows prints the age and the problems of each archive. The archive's follower reports to the learners, and
+// archiveRows uses the newest report that any learner has. In a report, Place is the archive's directory or bucket,
+// Silent is the age of the report, and Forked is when the follower found writes in the archive that the cluster has
+// lost.
 func (e Explanation) archiveRows(row func(...any), now time.Time) {
 	newest := map[string]api.Archive{}
 	for _, n := range e.Learners {

@@ -11,8 +11,9 @@ import (
 	"paxos/paxos"
 )
 
-// callerRows names the heaviest callers of each resource that is running short (api.Share). A machine's client service
-// reports for its learner too.
+// callerRows prints the callers that use the most of each resource that is running short at a node (Health.Crowded),
+// and warns of reads that are too large for a node's memory. A machine's client service reports for its learner too, so
+// that learner is skipped.
 func (e Explanation) callerRows(row func(...any)) {
 	reported := map[paxos.NodeID]bool{}
 	for _, n := range slices.Concat(e.Clients, e.Learners) {
@@ -44,7 +45,7 @@ func (e Explanation) callerRows(row func(...any)) {
 	}
 }
 
-// lacksConnections reports whether callerRows warns of a client service that is out of room for connections.
+// lacksConnections reports whether a client service has no room for new connections. callerRows warns of that.
 func (e Explanation) lacksConnections() bool {
 	return slices.ContainsFunc(e.Clients, func(n Node) bool {
 		return n.Health != nil && slices.ContainsFunc(n.Health.Crowded, func(s api.Share) bool { return s.Full })

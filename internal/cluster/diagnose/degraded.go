@@ -14,22 +14,22 @@ import (
 	"paxos/paxos"
 )
 
-// A node that runs can still count as failed: if its disk is full, or if only small packets reach it.
+// This file handles nodes that run, but still count as failed: their disk is full, or only small packets reach them.
 
-// LacksRoom reports whether writes are refused, because the quorum needs a full disk.
+// LacksRoom reports whether writes are refused, because too few acceptors have disk space to form a quorum.
 func (st Status) LacksRoom() bool {
 	full, _ := st.FullDisks()
 	if len(full) == 0 {
 		return false
-		// Count the acceptors that answer the leader and have disk space.
 	}
+	// Count the acceptors that answer the leader and have disk space.
 	withRoom, needed := 0, 1
 	for _, n := range st.Nodes {
 		if n.Health == nil {
 			continue
 		}
 		state := n.RoleState()
-		if state.Contact.Full { // the leader has told this client service so
+		if state.Contact.Full { // the leader has told this client service that the disks are full
 			return true
 		}
 		if n.ID != st.Leader {
@@ -48,21 +48,21 @@ func (st Status) LacksRoom() bool {
 // CountsOn reports whether Quorum.Tolerated counts an acceptor as working.
 func (e *Explanation) CountsOn(id paxos.NodeID) bool {
 	return !slices.ContainsFunc(e.Acceptors, func(x Node) bool {
-		return x.ID == id && e.leader() != nil && (x.full || x.Why != "" && !x.SeenBy[e.Leader].Answering)
+		return x.ID == id && e.leader() != nil && (x.diskFull || x.Why != "" && !x.SeenBy[e.Leader].Answering)
 	})
 }
 
-// countFullAsFailed lowers Quorum.Tolerated by one for each acceptor that it counts as working, but whose disk is full.
+// countFullAsFailed lowers Quorum.Tolerated by one for each acceptor that was counted as working, but has a full disk.
 func (e *Explanation) countFullAsFailed() {
 	for _, x := range e.Acceptors {
-		if x.full && (x.SeenBy[e.Leader].Answering || e.leader() == nil && x.votes()) {
+		if x.diskFull && (x.SeenBy[e.Leader].Answering || e.leader() == nil && x.votes()) {
 			e.Quorum.Tolerated = max(0, e.Quorum.Tolerated-1)
 		}
 	}
 }
 
-// BlockingLearners returns the learners whose full disks would keep the log from being truncated, if these machines
-// stopped.
+// BlockingLearners returns the learners whose full disks would keep the log from being truncated, if the given machines
+// stopped. Truncation needs snapshots at Configuration.Copies learners.
 func (e *Explanation) BlockingLearners(machines []string) (full []paxos.NodeID) {
 	if e.Configuration == nil {
 		return nil
@@ -93,21 +93,22 @@ func (st Status) isOpeningDisk(n NodeStatus) bool {
 		errors.Is(n.Err, syscall.ECONNREFUSED) && slices.ContainsFunc(st.Nodes, isNeighbour)
 }
 
-// suggestWaiting adds advice for each silent node that runs, or whose machine runs. It returns the other nodes.
+// suggestWaiting takes the nodes that do not answer, and adds advice for each that seems to run nevertheless, or whose
+// machine runs. It returns the other nodes, which need to be started.
 func (e *Explanation) suggestWaiting(silent []Node) (down []Node) {
 	for _, x := range silent {
 		machine := x.ID.Machine()
 		isNeighbour := func(n Node) bool { return n.Health != nil && n.ID.Machine() == machine }
 		switch {
 		case x.needsTLS():
-			e.add("", fmt.Sprintf("%s runs with TLS, and paxosctl has none: pass --tls-ca; if the other nodes run "+
+			e.addRemedy("", fmt.Sprintf("%s runs with TLS, and paxosctl has none: pass --tls-ca; if the other nodes run "+
 				"without TLS, restart %s without --tls-cert, --tls-key and --tls-ca",
 				x.ID, cmp.Or(machine, string(x.ID))))
 		case strings.Contains(x.Why, openingDiskSuffix):
-			e.add("", fmt.Sprintf("%s returns by itself; if it does not, make room on the disk of %s", x.ID, machine))
+			e.addRemedy("", fmt.Sprintf("%s returns by itself; if it does not, make room on the disk of %s", x.ID, machine))
 		case machine != "" && slices.ContainsFunc(slices.Concat(e.Proposers, e.Acceptors, e.Learners, e.Clients),
 			isNeighbour):
-			e.add("", fmt.Sprintf("%s runs, but %s does not answer here: read the log of %s, and check that %s can be "+
+			e.addRemedy("", fmt.Sprintf("%s runs, but %s does not answer here: read the log of %s, and check that %s can be "+
 				"reached", machine, x.ID, machine, x.Address))
 		default:
 			down = append(down, x)
@@ -141,11 +142,11 @@ func (e *Explanation) suggestMTU() {
 		}
 	}
 	if len(isolated) > 0 {
-		e.add("", fmt.Sprintf("only small packets seem to pass to or from %s: if that lasts, %s", human.List(isolated),
+		e.addRemedy("", fmt.Sprintf("only small packets seem to pass to or from %s: if that lasts, %s", human.List(isolated),
 			mtu))
 	}
 	if len(slow) > 0 {
-		e.add("", fmt.Sprintf("gossip hears %s, but requests get no answer in time: look for a lack of CPU, and in "+
+		e.addRemedy("", fmt.Sprintf("gossip hears %s, but requests get no answer in time: look for a lack of CPU, and in "+
 			"the log for a lack of file descriptors. If there is neither, %s", human.List(slow), mtu))
 	}
 }

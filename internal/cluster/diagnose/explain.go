@@ -29,16 +29,18 @@ type Explanation struct {
 	// Strangers lists the processes of other clusters that nodes have recently seen in gossip.
 	Strangers []stranger `json:"strangers,omitempty"`
 
-	platform     Platform
-	formation    formation
-	accessRemedy string         // what must change before these nodes may form a cluster, or ""
-	voters       []paxos.NodeID // the cluster's acceptors, or nil if no node reports them reliably
+	platform Platform
+	// formation is set if the cluster is not initialised, or has lost its disks.
+	formation        formation
+	accessRemedy     string         // what must change before these nodes may form a cluster, or ""
+	clusterAcceptors []paxos.NodeID // the cluster's acceptors, or nil if no node reports them reliably
 
+	// service sums up what the client services report about their own writes.
 	service           Service
 	partlyUnreachable bool // a client service reaches a leader, but some running node does not answer us
 
-	lacksRoom bool   // the quorum needs an acceptor whose disk is full
-	fullState string // why a learner's state is over its limit, or ""
+	lacksRoom         bool   // the quorum needs an acceptor whose disk is full
+	stateLimitProblem string // why a learner's state exceeds its size limit, or ""
 }
 
 type verdict struct {
@@ -64,15 +66,16 @@ type Node struct {
 	// State is the state of the node's process according to the Platform, or "".
 	State string `json:"state,omitempty"`
 	// Why is the reason that the node is unusable, or "".
-	Why    string                    `json:"why,omitempty"`
+	Why string `json:"why,omitempty"`
+	// SeenBy holds each proposer's view of an acceptor.
 	SeenBy map[paxos.NodeID]api.Seen `json:"seen_by,omitempty"`
 	// Cloned is the evidence that an acceptor's disk was rolled back or copied, or "".
 	Cloned string `json:"cloned,omitempty"`
 
-	role      api.RoleState
+	roleState api.RoleState
 	disk      *api.Disk // nil if the node does not report its disk
-	lost      bool      // an acceptor's disk is not the one that became a member
-	full      bool      // the leader heard that an acceptor's disk is full
+	diskLost  bool      // an acceptor's disk is not the one that became a member
+	diskFull  bool      // an acceptor's disk is full
 	stopped   bool      // a learner that has stopped, while its machine runs
 	wrongList bool      // the node was started with a list of acceptors that is not the cluster's
 	nonMember bool      // an acceptor or a learner that is not a member
@@ -96,7 +99,7 @@ func (e Explanation) FirstCommand() string {
 
 // Explain judges from st whether the cluster can write and read, and lists remedies.
 func Explain(st Status, platform Platform) Explanation {
-	e := Explanation{platform: platform, Leader: st.Leader, Restore: []Remedy{}, fullState: st.FullState(),
+	e := Explanation{platform: platform, Leader: st.Leader, Restore: []Remedy{}, stateLimitProblem: st.FullState(),
 		lacksRoom: st.LacksRoom()}
 	e.service = st.Service(platform.Endpoints)
 	e.partlyUnreachable = e.service.Leader != "" && st.Hidden(platform.State)
@@ -115,7 +118,7 @@ func Explain(st Status, platform Platform) Explanation {
 		if n.Health != nil {
 			// Another kind of server may answer at this address.
 			role, err := api.DecodeRoleState(n.Health.State)
-			if x.role, x.disk, x.Why = role, n.Health.Disk, n.Health.Why; err != nil {
+			if x.roleState, x.disk, x.Why = role, n.Health.Disk, n.Health.Why; err != nil {
 				x.Why = err.Error()
 			}
 		} else if x.Why = n.Problem; x.State != "" && !x.stopped {
@@ -145,9 +148,9 @@ func Explain(st Status, platform Platform) Explanation {
 // collectViews attaches the proposers' views to each acceptor, and adds configured acceptors that were not found.
 func (e *Explanation) collectViews() {
 	for _, proposer := range e.Proposers {
-		for _, seen := range proposer.role.Acceptors {
+		for _, seen := range proposer.roleState.Acceptors {
 			at := slices.IndexFunc(e.Acceptors, func(x Node) bool { return x.ID == seen.Node })
-			if at < 0 && e.voters != nil && !slices.Contains(e.voters, seen.Node) {
+			if at < 0 && e.clusterAcceptors != nil && !slices.Contains(e.clusterAcceptors, seen.Node) {
 				continue // only a proposer with a wrong list of acceptors names it
 			}
 			if !slices.Contains(e.Quorum.Configured, seen.Node) {
@@ -166,8 +169,8 @@ func (e *Explanation) collectViews() {
 			x.SeenBy[proposer.ID] = seen
 		}
 	}
-	if e.voters != nil {
-		e.Quorum.Configured = e.voters
+	if e.clusterAcceptors != nil {
+		e.Quorum.Configured = e.clusterAcceptors
 	}
 	if e.Quorum.Configured != nil {
 		return
@@ -187,7 +190,7 @@ func (e *Explanation) markClones() {
 			x.Cloned = cmp.Or(x.Cloned, x.SeenBy[proposer.ID].Cloned)
 		}
 		for _, learner := range e.Learners {
-			for _, c := range learner.role.Clones {
+			for _, c := range learner.roleState.Clones {
 				if c.Node == x.ID {
 					x.Cloned = cmp.Or(x.Cloned, c.Why)
 				}
@@ -211,26 +214,28 @@ func (e *Explanation) markDisks() {
 	for i := range e.Acceptors {
 		x := &e.Acceptors[i]
 		blank := x.Health != nil && x.Health.Status == "mute" &&
-			(x.role.Standing == "blank" || x.role.Standing == "forming")
-		x.lost = !x.nonMember && (blank || x.role.Standing == "waiting" && slices.Contains(e.Quorum.Configured, x.ID))
+			(x.roleState.Standing == "blank" || x.roleState.Standing == "forming")
+		x.diskLost = !x.nonMember && (blank || x.roleState.Standing == "waiting" && slices.Contains(e.Quorum.Configured, x.ID))
 		if leader != nil {
 			seen := x.SeenBy[leader.ID]
-			x.full = seen.Full && seen.Answering
+			x.diskFull = seen.Full && seen.Answering
 		}
 		if x.disk != nil {
-			x.full = x.disk.Full
+			x.diskFull = x.disk.Full
 		}
-		if x.full && x.disk != nil && x.Why == "" {
+		if x.diskFull && x.disk != nil && x.Why == "" {
 			x.Why = describeDisk(x.disk)
 		}
 	}
 }
 
+// countQuorum sets Quorum.Needed, Voting and Tolerated. A leader needs a write quorum. Without a leader, a proposer
+// needs enough acceptors for both phases.
 func (e *Explanation) countQuorum() {
 	e.Quorum.Needed = len(e.Quorum.Configured)/2 + 1
 	for _, proposer := range e.Proposers {
-		if proposer.role.Needed > 0 && e.voters == nil {
-			e.Quorum.Needed = proposer.role.Needed
+		if proposer.roleState.Needed > 0 && e.clusterAcceptors == nil {
+			e.Quorum.Needed = proposer.roleState.Needed
 		}
 	}
 	if e.Configuration != nil {
@@ -254,11 +259,11 @@ func (e *Explanation) countQuorum() {
 
 // countAnswering returns how many voting acceptors answer a proposer. Only a leader's own count is current.
 func (x Node) countAnswering() int {
-	if x.role.Leading {
-		return x.role.Answering
+	if x.roleState.Leading {
+		return x.roleState.Answering
 	}
 	n := 0
-	for _, seen := range x.role.Acceptors {
+	for _, seen := range x.roleState.Acceptors {
 		if seen.Answering {
 			n++
 		}
@@ -268,7 +273,7 @@ func (x Node) countAnswering() int {
 
 func (e *Explanation) leader() *Node {
 	for i, x := range e.Proposers {
-		if x.ID == e.Leader && x.Health != nil && x.role.Leading {
+		if x.ID == e.Leader && x.Health != nil && x.roleState.Leading {
 			return &e.Proposers[i]
 		}
 	}

@@ -11,9 +11,9 @@ import (
 	"paxos/paxos"
 )
 
-// statusWithout returns the status of a cluster with the leader p, the acceptors a, b and c, the learner l and the
-// client service u. The nodes whose letters are in silent do not answer.
-func statusWithout(silent string) (st Status) {
+// statusWithSilentNodes returns the status of a cluster with the leader p, the acceptors a, b and c, the learner l and
+// the client service u. The nodes whose letters are in silent do not answer.
+func statusWithSilentNodes(silent string) (st Status) {
 	roles := map[rune]paxos.RoleName{'p': paxos.ProposerRole, 'l': paxos.LearnerRole, 'u': paxos.ClientRole}
 	for _, letter := range "pabclu" {
 		n := NodeStatus{Target: Target{ID: paxos.NodeID(letter), Role: cmp.Or(roles[letter], paxos.AcceptorRole)}}
@@ -41,46 +41,49 @@ func TestExplainJudgesWritesAndReads(t *testing.T) {
 		{"l", false, false, "start l"},
 		{"u", false, false, "start u"},
 	} {
-		e := Explain(statusWithout(c.silent), Platform{Start: start})
+		e := Explain(statusWithSilentNodes(c.silent), Platform{Start: start})
 		if e.Writes.Possible != c.writes || e.Reads.Possible != c.reads || e.FirstCommand() != c.command {
-			t.Errorf("without %q: %+v, %+v, %+v", c.silent, e.Writes, e.Reads, e.Restore)
+			t.Errorf("silent nodes %q: writes = %+v, reads = %+v, remedies = %+v; want %v, %v, first command %q",
+				c.silent, e.Writes, e.Reads, e.Restore, c.writes, c.reads, c.command)
 		}
-		bare := Explain(statusWithout(c.silent), Platform{})
+		bare := Explain(statusWithSilentNodes(c.silent), Platform{})
 		if bare.Writes != e.Writes || bare.FirstCommand() != "" || len(bare.Restore) != len(e.Restore) {
-			t.Errorf("without %q and a platform: %+v, %+v", c.silent, bare.Writes, bare.Restore)
+			t.Errorf("silent nodes %q, no platform: writes = %+v, remedies = %+v; want the same without commands",
+				c.silent, bare.Writes, bare.Restore)
 		}
 	}
 }
 
 func TestExplainNamesHeldProposers(t *testing.T) {
-	st := statusWithout("")
+	st := statusWithSilentNodes("")
 	st.Nodes[0].Health.State = map[string]any{"acceptors_answering": 3, "held_ms": "5000"}
 	st.Leader = ""
 	e := Explain(st, Platform{})
 	if text := fmt.Sprint(e.Writes, e.Restore); !strings.Contains(text, "are held") ||
 		!strings.Contains(text, "DELETE /hold") {
-		t.Errorf("it says %s", text)
+		t.Errorf("explanation = %s, want it to name the hold and how to end it", text)
 	}
 }
 
 func TestExplainNamesNodesThatRequireNoCertificate(t *testing.T) {
-	st := statusWithout("")
+	st := statusWithSilentNodes("")
 	st.Nodes[5].Health.NeedsCertificate = true
 	text := fmt.Sprint(Explain(st, Platform{}).Restore)
 	if !strings.Contains(text, "at u, but not at p, a") {
-		t.Errorf("it says %s", text)
+		t.Errorf("remedies = %s, want them to say that only u requires a certificate", text)
 	}
 }
 
-// A learner whose snapshot is older than both histories does not notice the conflict, but cannot catch up either.
+// The learner m reports that its log and acceptor b's have diverged. The learner l reports no problem, because its
+// snapshot is older than both histories. But l cannot catch up either, so reads must count as impossible.
 func TestExplainDeniesReadsWhileHistoriesConflict(t *testing.T) {
-	st := statusWithout("a")
+	st := statusWithSilentNodes("a")
 	st.Leader, st.Nodes[0].Health.State = "", map[string]any{"acceptors_answering": 0}
 	st.Nodes = append(st.Nodes, NodeStatus{Target: Target{ID: "m", Role: paxos.LearnerRole},
 		Health: &client.Health{Role: paxos.LearnerRole, Status: "waiting",
 			State: map[string]any{"history_in_doubt": "b has another history than m"}}})
 	e := Explain(st, Platform{})
 	if e.Reads.Possible || !strings.Contains(fmt.Sprint(e.Reads), "b has another history") {
-		t.Errorf("it says %+v", e.Reads)
+		t.Errorf("reads = %+v, want them impossible because of the diverged history", e.Reads)
 	}
 }

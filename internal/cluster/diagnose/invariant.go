@@ -15,19 +15,20 @@ func (n NodeStatus) BrokenInvariant() string {
 	return what
 }
 
-// suggestInspection warns of learners that have seen a broken invariant. Their directories may hold the only correct
-// state, so it suggests no command that starts or replaces them.
+// suggestInspection warns of learners that have stopped at a broken invariant, or that doubt whether they have the same
+// history as the acceptors. Their directories may hold the only correct state, so it suggests no command that starts or
+// replaces them.
 func (e *Explanation) suggestInspection() {
 	for _, x := range e.Learners {
 		if what := x.BrokenInvariant(); strings.HasPrefix(what, paxos.OtherHistory) {
-			e.add("", fmt.Sprintf("keep the directory of %s, which has stopped: %s", x.ID, what))
-			e.add("", e.historyRemedy(x))
+			e.addRemedy("", fmt.Sprintf("keep the directory of %s, which has stopped: %s", x.ID, what))
+			e.addRemedy("", e.historyRemedy(x))
 		} else if what != "" {
-			e.add("", fmt.Sprintf("do not restart or empty %s, which has seen a broken invariant: %s", x.ID, what))
+			e.addRemedy("", fmt.Sprintf("do not restart or empty %s, which has seen a broken invariant: %s", x.ID, what))
 		}
-		if x.role.Doubt != "" {
-			e.add("", fmt.Sprintf("start and connect all acceptors, and delete nothing: %s. Old copies of disks were "+
-				"put back, and a quorum must agree on one history (%s)", x.role.Doubt, historyPage))
+		if x.roleState.Doubt != "" {
+			e.addRemedy("", fmt.Sprintf("start and connect all acceptors, and delete nothing: %s. Old copies of disks were "+
+				"put back, and a quorum must agree on one history (%s)", x.roleState.Doubt, historyPage))
 		}
 	}
 }
@@ -53,9 +54,9 @@ func (e *Explanation) historyRemedy(x Node) string {
 // historyDispute returns a sentence if diverged histories keep the acceptors from forming a quorum, and "" otherwise.
 func (e *Explanation) historyDispute() string {
 	hasQuorum := func(x Node) bool { return x.Health != nil && x.countAnswering() >= e.Quorum.Needed }
-	i := slices.IndexFunc(e.Learners, func(x Node) bool { return x.role.Doubt != "" })
+	i := slices.IndexFunc(e.Learners, func(x Node) bool { return x.roleState.Doubt != "" })
 	if i < 0 || e.partlyUnreachable || slices.ContainsFunc(e.Proposers, hasQuorum) {
 		return ""
 	}
-	return "no quorum agrees on one history: " + e.Learners[i].role.Doubt
+	return "no quorum agrees on one history: " + e.Learners[i].roleState.Doubt
 }

@@ -10,15 +10,15 @@ import (
 	"paxos/paxos"
 )
 
-// isLeftOver reports whether a node still has a directory of an old cluster, which a recovery has replaced with the
-// cluster of c.
+// isLeftOver reports whether a node still has the data directory of an old cluster that a recovery has replaced. c is
+// the new cluster's configuration.
 func isLeftOver(c *paxos.Configuration, n NodeStatus) bool {
 	return c != nil && n.Health != nil && (n.Role == paxos.AcceptorRole || n.Role == paxos.LearnerRole) &&
 		c.Replaces(n.ClusterID())
 }
 
-// LeftOverRemedy says how the nodes that a recovery has left behind can join the cluster of c. It returns "" if there
-// are none.
+// LeftOverRemedy says how the nodes that still have the directory of a replaced cluster can join the new cluster, whose
+// configuration is c. It returns "" if there are no such nodes.
 func LeftOverRemedy(c *paxos.Configuration, nodes []NodeStatus) string {
 	var all []paxos.NodeID
 	var nonMembers []string
@@ -44,8 +44,8 @@ func LeftOverRemedy(c *paxos.Configuration, nodes []NodeStatus) string {
 	return remedy
 }
 
-// suggestRejoining advises on the nodes that a finished recovery has left behind. It replaces their own reasons, since
-// they cannot know that the recovery has ended.
+// suggestRejoining advises on the nodes that a finished recovery has left behind. It overwrites the problem that such a
+// node reports, because the node cannot know that the recovery has ended.
 func (e *Explanation) suggestRejoining() {
 	var nodes []NodeStatus
 	for _, list := range [][]Node{e.Acceptors, e.Learners} {
@@ -56,6 +56,6 @@ func (e *Explanation) suggestRejoining() {
 		}
 	}
 	if remedy := LeftOverRemedy(e.Configuration, nodes); remedy != "" {
-		e.add("", remedy)
+		e.addRemedy("", remedy)
 	}
 }

@@ -10,12 +10,12 @@ import (
 	"paxos/paxos"
 )
 
-// acceptorList is a list of acceptors, and the nodes started with it. Nodes with different lists reject each other,
-// which prevents two quorums.
+// acceptorList is one value of --acceptors, and the nodes that were started with it. Nodes with different lists reject
+// each other, so that two separate quorums cannot form.
 type acceptorList struct {
 	Acceptors []paxos.NodeID `json:"acceptors"`
 	Nodes     []paxos.NodeID `json:"nodes"`
-	// Voters is set for the list on the acceptors' disks.
+	// Voters is set if this is the cluster's real list, the one on the acceptors' disks.
 	Voters bool `json:"voters"`
 }
 
@@ -51,14 +51,15 @@ func Sorted(ids []paxos.NodeID) []paxos.NodeID {
 	return slices.Sorted(slices.Values(ids))
 }
 
-// compareLists finds the cluster's acceptors, and the nodes started with another list.
+// compareLists takes the list that most acceptors have on disk for the cluster's list, and marks the nodes that were
+// started with another list.
 func (e *Explanation) compareLists() {
 	disks := map[string]int{}
 	for _, x := range e.Acceptors {
 		if _, onDisk := listsOf(x); onDisk != nil {
 			disks[human.List(onDisk)]++
-			if e.voters == nil || disks[human.List(onDisk)] > disks[human.List(e.voters)] {
-				e.voters = onDisk
+			if e.clusterAcceptors == nil || disks[human.List(onDisk)] > disks[human.List(e.clusterAcceptors)] {
+				e.clusterAcceptors = onDisk
 			}
 		}
 	}
@@ -70,23 +71,23 @@ func (e *Explanation) compareLists() {
 			if given == nil {
 				continue
 			}
-			voters := slices.Equal(given, e.voters)
+			voters := slices.Equal(given, e.clusterAcceptors)
 			at := slices.IndexFunc(lists, func(l acceptorList) bool { return slices.Equal(l.Acceptors, given) })
 			if at < 0 {
 				at, lists = len(lists), append(lists, acceptorList{Acceptors: given, Voters: voters})
 			}
 			lists[at].Nodes = append(lists[at].Nodes, x.ID)
-			if e.voters != nil && !voters {
+			if e.clusterAcceptors != nil && !voters {
 				x.wrongList = true
 				x.Why = "it was started with another list of acceptors than the cluster has"
 			}
 		}
 	}
-	if len(lists) > 1 || len(lists) == 1 && e.voters != nil && !lists[0].Voters {
+	if len(lists) > 1 || len(lists) == 1 && e.clusterAcceptors != nil && !lists[0].Voters {
 		e.Lists = lists
 	}
 	for i, x := range e.Acceptors {
-		e.Acceptors[i].nonMember = e.voters != nil && !slices.Contains(e.voters, x.ID)
+		e.Acceptors[i].nonMember = e.clusterAcceptors != nil && !slices.Contains(e.clusterAcceptors, x.ID)
 	}
 }
 
@@ -104,8 +105,8 @@ func (e *Explanation) listConflict() string {
 	}
 	hasProposer := slices.ContainsFunc(e.Proposers, func(x Node) bool { return x.Health != nil && !x.wrongList })
 	hasQuorum := e.Quorum.Voting >= e.Quorum.Needed
-	if e.voters != nil && (hasQuorum && hasProposer || !hasQuorum && e.Quorum.Voting+misconfigured < e.Quorum.Needed) {
-		return "" // the lists are not the only obstacle, and the other one is reported first
+	if e.clusterAcceptors != nil && (hasQuorum && hasProposer || !hasQuorum && e.Quorum.Voting+misconfigured < e.Quorum.Needed) {
+		return "" // another obstacle exists besides the lists, and is reported first
 	}
 	var parts []string
 	for _, l := range e.Lists {
@@ -114,8 +115,8 @@ func (e *Explanation) listConflict() string {
 		}
 	}
 	text := "nodes were started with different lists of acceptors, and refuse each other: " + strings.Join(parts, "; ")
-	if e.voters != nil {
-		text += "; the cluster has " + human.List(e.voters)
+	if e.clusterAcceptors != nil {
+		text += "; the cluster has " + human.List(e.clusterAcceptors)
 	}
 	return text
 }
@@ -128,28 +129,28 @@ func (e *Explanation) suggestLists() {
 			misconfigured = append(misconfigured, l.Nodes...)
 		}
 	}
-	list := strings.ReplaceAll(human.List(e.voters), ", ", ",")
+	list := strings.ReplaceAll(human.List(e.clusterAcceptors), ", ", ",")
 	switch {
 	case len(e.Lists) == 0:
-	case e.voters == nil:
-		e.add("", "start all nodes with the same list of acceptors (--acceptors, PAXOS_ACCEPTORS); "+
+	case e.clusterAcceptors == nil:
+		e.addRemedy("", "start all nodes with the same list of acceptors (--acceptors, PAXOS_ACCEPTORS); "+
 			"no acceptor has reported yet which list is on its disk")
 	case e.platform.Kubectl != nil:
 		patch := `patch configmap paxos-config --type merge -p '{"data":{"PAXOS_ACCEPTORS":"` + list + `"}}'`
-		e.add(e.platform.Kubectl(patch),
+		e.addRemedy(e.platform.Kubectl(patch),
 			"sets the list that is on the acceptors' disks; correct the ConfigMap's source too. No data is lost")
-		e.add(e.platform.Kubectl("rollout restart deployment "+strings.ReplaceAll(human.List(misconfigured), ",", "")),
+		e.addRemedy(e.platform.Kubectl("rollout restart deployment "+strings.ReplaceAll(human.List(misconfigured), ",", "")),
 			"then: they were started with another list")
 	case e.platform.Local && e.platform.State(misconfigured[0]) == "":
-		e.add(e.platform.Restart(misconfigured),
+		e.addRemedy(e.platform.Restart(misconfigured),
 			"they were started with another list of acceptors; no data is lost")
 	default:
-		e.add("", fmt.Sprintf("start %s again with --acceptors %s (PAXOS_ACCEPTORS), as on the acceptors' disks; "+
+		e.addRemedy("", fmt.Sprintf("start %s again with --acceptors %s (PAXOS_ACCEPTORS), as on the acceptors' disks; "+
 			"no data is lost, so delete nothing", human.List(misconfigured), list))
 	}
 	for _, x := range e.Acceptors {
 		if x.nonMember && x.Health != nil && e.Configuration == nil {
-			e.add("", fmt.Sprintf("%s is not an acceptor of this cluster, and is not needed", x.ID))
+			e.addRemedy("", fmt.Sprintf("%s is not an acceptor of this cluster, and is not needed", x.ID))
 		}
 	}
 }

@@ -12,6 +12,10 @@ import (
 	"paxos/paxos"
 )
 
+// A change of members has three stages. The new configuration is written to the log (At is that slot, and 0 before). It
+// begins when its first value is applied (Since is that slot, and 0 before). It is complete when learners have saved a
+// snapshot that includes that value. Until then, Before is the previous configuration.
+//
 // findConfiguration finds the newest configuration in the log, and marks the nodes that it does not list. It reports
 // whether there is such a configuration. If so, the nodes' initial lists of acceptors do not matter.
 func (e *Explanation) findConfiguration() bool {
@@ -25,7 +29,7 @@ func (e *Explanation) findConfiguration() bool {
 	if c == nil {
 		return false
 	}
-	e.voters = e.activeConfiguration().Acceptors()
+	e.clusterAcceptors = e.activeConfiguration().Acceptors()
 	for i, x := range e.Acceptors {
 		e.Acceptors[i].nonMember = !c.ListsAcceptor(x.ID)
 	}
@@ -73,23 +77,23 @@ func (e *Explanation) lostDiskRemedy(x Node) Remedy {
 // suggestRecovery suggests paxosctl recover if the disks that may be intact are too few to elect a leader, or if no
 // learner can apply further slots.
 func (e *Explanation) suggestRecovery() {
-	needed, intact := e.Quorum.Needed, 0
+	needed, intactDisks := e.Quorum.Needed, 0
 	if e.Configuration != nil {
 		needed = e.activeConfiguration().Lead()
 	}
 	for _, x := range e.Acceptors {
 		if slices.Contains(e.Quorum.Configured, x.ID) && (x.Health == nil || x.votes() || x.wrongList) {
-			intact++
+			intactDisks++
 		}
 	}
 	awaitsRecovery := func(x Node) bool {
-		recoveryEnded := isLeftOver(e.Configuration, x.NodeStatus) && intact >= needed
+		recoveryEnded := isLeftOver(e.Configuration, x.NodeStatus) && intactDisks >= needed
 		return x.Health != nil && x.Health.Status == "left" && !recoveryEnded
 	}
 	switch {
 	case slices.ContainsFunc(e.Learners, awaitsRecovery):
-		e.add("paxosctl recover", "a recovery was begun, and has not ended")
-	case intact < needed && !e.Quorum.Guessed && (e.formation.lost || e.formation.sentence == ""):
+		e.addRemedy("paxosctl recover", "a recovery was begun, and has not ended")
+	case intactDisks < needed && !e.Quorum.Guessed && (e.formation.disksLost || e.formation.sentence == ""):
 		e.suggestRecoverySteps("if the disks are gone for good")
 	case len(e.Learners) > 0 && !slices.ContainsFunc(e.Learners, canProgress):
 		e.suggestRecoverySteps("no learner can go on by itself")
@@ -98,19 +102,20 @@ func (e *Explanation) suggestRecovery() {
 	}
 }
 
-// canProgress reports whether a learner can apply more slots, or may do so once it runs or gets a lost value.
+// canProgress reports whether a learner can apply more slots, or may do so once it runs. A learner that is Behind lacks
+// slots that the acceptors have truncated, and progresses only if it is fetching a snapshot.
 func canProgress(x Node) bool {
-	return !x.nonMember && (x.Health == nil || x.role.Fetched > 0 || x.role.Behind == 0)
+	return !x.nonMember && (x.Health == nil || x.roleState.Fetched > 0 || x.roleState.Behind == 0)
 }
 
-// suggestRecoverySteps adds the steps of docs/operate/recovery.md.
-func (e *Explanation) suggestRecoverySteps(when string) {
-	e.add("", when+", follow the steps of docs/operate/recovery.md:")
-	e.add("", "1. save what the running learners have: paxosctl backup --stale FILE")
-	e.add("", "2. delete nothing: keep every data directory and every backup")
-	e.add("", "3. start the nodes that are down, on new directories if theirs are lost; do not run paxosctl init")
-	e.add("", "4. ask paxosctl explain again; if the cluster still does not serve:")
-	e.add("paxosctl recover", "5. add all backups and old directories as arguments; it only prints a plan, and the "+
+// suggestRecoverySteps adds the steps of docs/operate/recovery.md. condition says when to follow them.
+func (e *Explanation) suggestRecoverySteps(condition string) {
+	e.addRemedy("", condition+", follow the steps of docs/operate/recovery.md:")
+	e.addRemedy("", "1. save what the running learners have: paxosctl backup --stale FILE")
+	e.addRemedy("", "2. delete nothing: keep every data directory and every backup")
+	e.addRemedy("", "3. start the nodes that are down, on new directories if theirs are lost; do not run paxosctl init")
+	e.addRemedy("", "4. ask paxosctl explain again; if the cluster still does not serve:")
+	e.addRemedy("paxosctl recover", "5. add all backups and old directories as arguments; it only prints a plan, and the "+
 		"next command")
 }
 
@@ -128,18 +133,18 @@ func (e *Explanation) suggestForLostValues(x Node) {
 		}
 	}
 	restore := "paxosctl restore --exact --prefix " + first + " SOURCE..."
-	if x.role.LacksValue {
-		waitsToo := func(y Node) bool { return y.role.LacksValue && y.role.Applied == x.role.Applied }
+	if x.roleState.LacksValue {
+		waitsToo := func(y Node) bool { return y.roleState.LacksValue && y.roleState.Applied == x.roleState.Applied }
 		if e.Learners[slices.IndexFunc(e.Learners, waitsToo)].ID != x.ID {
 			return // an earlier learner got the same advice
 		}
-		e.add("", fmt.Sprintf("start all learners: %s cannot apply slot %d without a value that is damaged there",
-			x.ID, x.role.Applied))
-		e.add("", "if no learner has the value, name backups, archives or data directories in "+restore)
-		e.add("", "if no source has it either, paxosctl recover --skip-lost-values gives the key up: see "+
+		e.addRemedy("", fmt.Sprintf("start all learners: %s cannot apply slot %d without a value that is damaged there",
+			x.ID, x.roleState.Applied))
+		e.addRemedy("", "if no learner has the value, name backups, archives or data directories in "+restore)
+		e.addRemedy("", "if no source has it either, paxosctl recover --skip-lost-values gives the key up: see "+
 			"docs/operate/recovery.md")
 	} else if d.LostValues > 0 {
-		e.add("", fmt.Sprintf("%s has lost the values of %s: %s. Start all learners. If none has a copy, use %s for "+
+		e.addRemedy("", fmt.Sprintf("%s has lost the values of %s: %s. Start all learners. If none has a copy, use %s for "+
 			"each key. Or write or delete it without asking for its previous value; then run paxosctl compact, or "+
 			"backups fail", x.ID, human.Count(d.LostValues, "key"), keys, restore))
 	}

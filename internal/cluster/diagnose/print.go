@@ -12,7 +12,7 @@ import (
 	"paxos/paxos"
 )
 
-// Rows passes the explanation to row as a table.
+// Rows prints the explanation as text and tables. It calls row once for each line, with the line's cells.
 func (e *Explanation) Rows(row func(...any)) {
 	row("writes: " + e.Writes.Sentence)
 	row("reads:  " + e.Reads.Sentence)
@@ -42,7 +42,7 @@ func (e *Explanation) Rows(row func(...any)) {
 			row(x.ID, "silent", "-", "-", "-", "-", x.Why)
 			continue
 		}
-		row(x.ID, x.Health.Status, human.Dash(x.role.Phase), human.Dash(x.role.Leader), x.role.Ballot,
+		row(x.ID, x.Health.Status, human.Dash(x.roleState.Phase), human.Dash(x.roleState.Leader), x.roleState.Ballot,
 			fmt.Sprintf("%d of %d", x.countAnswering(), len(e.Quorum.Configured)), human.Dash(x.Why))
 	}
 	row()
@@ -57,12 +57,12 @@ func (e *Explanation) Rows(row func(...any)) {
 			row(x.ID, "silent", "-", "-", x.Why)
 			continue
 		}
-		row(x.ID, x.Health.Status, cmp.Or(string(x.role.Leader), "whoever leads"), x.role.Pending, human.Dash(x.Why))
+		row(x.ID, x.Health.Status, cmp.Or(string(x.roleState.Leader), "whoever leads"), x.roleState.Pending, human.Dash(x.Why))
 	}
 	e.restoreRows(row)
 }
 
-// savingRow says how long a write may take to reach every learner's disk.
+// savingRow prints how long a write may take to reach every learner's disk.
 func (e *Explanation) savingRow(row func(...any)) {
 	seconds := 0
 	for _, x := range e.Learners {
@@ -98,7 +98,7 @@ func (e *Explanation) acceptorRows(row func(...any)) {
 	for _, x := range e.Acceptors {
 		cells := []any{x.ID, healthCell(x), "-"}
 		if x.Health != nil {
-			cells = []any{x.ID, x.selfReport(), x.role.Promise}
+			cells = []any{x.ID, x.selfReport(), x.roleState.Promise}
 		}
 		for _, proposer := range e.Proposers {
 			cells = append(cells, x.seenBy(proposer))
@@ -110,22 +110,22 @@ func (e *Explanation) acceptorRows(row func(...any)) {
 // selfReport returns the cell in the column SAYS for an acceptor that answers.
 func (x Node) selfReport() string {
 	switch {
-	case x.votes() && x.full:
+	case x.votes() && x.diskFull:
 		return "votes, disk full"
 	case x.nonMember && x.Health.Configuration != nil && !x.Health.Fit():
-		return x.role.Standing
+		return x.roleState.Standing
 	case x.votes():
 		return "votes"
 	case x.nonMember:
 		return "no acceptor here"
 	case x.wrongList:
 		return "other list"
-	case x.lost:
+	case x.diskLost:
 		return "lost disk"
 	case x.Cloned != "":
 		return "clone"
 	case x.Health.Status == "waiting":
-		return cmp.Or(x.role.Standing, "waiting")
+		return cmp.Or(x.roleState.Standing, "waiting")
 	}
 	return x.Health.Status
 }
@@ -188,7 +188,7 @@ func appliedCell(x Node) string {
 	if x.Health == nil {
 		return "-"
 	}
-	return fmt.Sprint(x.role.Applied)
+	return fmt.Sprint(x.roleState.Applied)
 }
 
 func (e *Explanation) restoreRows(row func(...any)) {

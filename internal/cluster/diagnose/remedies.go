@@ -28,7 +28,8 @@ type Platform struct {
 	Heal    string // the command that repairs simulated network cuts
 
 	// Kubectl returns a kubectl command line. It is set only on Kubernetes, and requires LostClaim.
-	Kubectl   func(args string) string
+	Kubectl func(args string) string
+	// LostClaim reports whether a State says that the node's PersistentVolumeClaim is missing.
 	LostClaim func(state string) bool
 }
 
@@ -42,7 +43,7 @@ func (e *Explanation) suggestRemedies() {
 	e.suggestMTU()
 	e.suggestRelease()
 	lists := [][]Node{e.Acceptors, e.Proposers, e.Learners, e.Clients}
-	if e.formation.sentence != "" { // learners may have all that is left of the cluster
+	if e.formation.sentence != "" { // start the learners first: they may have all that is left of the cluster
 		lists = [][]Node{e.Learners, e.Acceptors, e.Proposers, e.Clients}
 	}
 	for _, list := range lists {
@@ -50,62 +51,63 @@ func (e *Explanation) suggestRemedies() {
 		e.suggestStarts(e.suggestWaiting(slices.DeleteFunc(silentMembers(list), mustNotStart)))
 	}
 	switch {
-	case e.formation.init && len(silentMembers(e.Acceptors)) > 0:
-		e.add("paxosctl init", "then: it initialises the cluster, for which all acceptors must answer")
-	case e.formation.init:
-		e.add("", "if these nodes have lost their directories, do not initialise them: run paxosctl restore with all "+
+	case e.formation.suggestInit && len(silentMembers(e.Acceptors)) > 0:
+		e.addRemedy("paxosctl init", "then: it initialises the cluster, for which all acceptors must answer")
+	case e.formation.suggestInit:
+		e.addRemedy("", "if these nodes have lost their directories, do not initialise them: run paxosctl restore with all "+
 			"backups and old directories (docs/operate/recovery.md)")
-	case e.formation.sentence != "" && !e.formation.init && len(e.silentLearners()) > 0:
-		e.add("", fmt.Sprintf("start %s first, and ask again: a learner may have the only copy of the "+
+	case e.formation.sentence != "" && !e.formation.suggestInit && len(e.silentLearners()) > 0:
+		e.addRemedy("", fmt.Sprintf("start %s first, and ask again: a learner may have the only copy of the "+
 			"cluster's state, from which paxosctl recover makes a new cluster", human.List(e.silentLearners())))
-	case e.formation.sentence != "" && !e.formation.init && !e.formation.lost:
-		e.add("", "then ask again: a proposer and all acceptors must answer to tell whether the cluster is initialised")
+	case e.formation.sentence != "" && !e.formation.suggestInit && !e.formation.disksLost:
+		e.addRemedy("", "then ask again: a proposer and all acceptors must answer to tell whether the cluster is initialised")
 	}
 	for _, x := range e.Acceptors {
 		switch {
 		case x.wrongList, x.nonMember:
 		case e.platform.Kubectl != nil && e.platform.LostClaim(x.State):
-			e.add("", fmt.Sprintf("%s has lost its PersistentVolumeClaim: create the claim again. If a quorum of the "+
+			e.addRemedy("", fmt.Sprintf("%s has lost its PersistentVolumeClaim: create the claim again. If a quorum of the "+
 				"other acceptors answers, an empty volume is admitted automatically; otherwise bind the old volume "+
 				"(docs/operate/members.md, Healing)", x.ID))
-		case x.lost:
+		case x.diskLost:
 			e.Restore = append(e.Restore, e.lostDiskRemedy(x))
 		case x.Cloned != "":
-			e.add("", e.cloneRemedy(x))
+			e.addRemedy("", e.cloneRemedy(x))
 		case x.Health != nil && x.Field("damaged") != "" && e.Configuration != nil:
-			e.add("", fmt.Sprintf("%s will switch to an empty disk once a quorum of the others has answered "+
+			e.addRemedy("", fmt.Sprintf("%s will switch to an empty disk once a quorum of the others has answered "+
 				"for --heal-after: %s", x.ID, x.Why))
 		case x.Health != nil && x.Health.Status == "mute":
-			e.add("", fmt.Sprintf("%s does not vote: %s", x.ID, x.Why))
-		case x.full && (x.disk == nil || x.disk.Why == ""): // the next loop covers a disk that reports its own reason
-			e.add("paxosctl compact --keep 1", fmt.Sprintf("frees room on the disk of %s, after you delete unneeded "+
+			e.addRemedy("", fmt.Sprintf("%s does not vote: %s", x.ID, x.Why))
+		case x.diskFull && (x.disk == nil || x.disk.Why == ""): // the next loop covers a disk that reports its own reason
+			e.addRemedy("paxosctl compact --keep 1", fmt.Sprintf("frees room on the disk of %s, after you delete unneeded "+
 				"keys; deletes and compaction are still accepted", x.ID))
 		}
 	}
 	for _, x := range slices.Concat(e.Acceptors, e.Learners) {
 		if x.disk != nil && x.disk.Full {
-			e.add("", fmt.Sprintf("%s has no room: %s", x.ID, describeDisk(x.disk)))
+			e.addRemedy("", fmt.Sprintf("%s has no room: %s", x.ID, describeDisk(x.disk)))
 		}
 	}
 	e.suggestForLearners()
 	e.suggestRecovery()
 	if e.service.Obstacles != nil && e.leader() != nil && len(e.Restore) == 0 && !e.lacksConnections() {
-		e.add("", "check the network between the nodes, in both directions: "+e.service.Sentence())
+		e.addRemedy("", "check the network between the nodes, in both directions: "+e.service.Sentence())
 	}
 	if len(e.Restore) == 0 {
 		e.suggestLinks()
 	}
 }
 
+// suggestForming adds the steps that lead to paxosctl init, if the cluster is not initialised.
 func (e *Explanation) suggestForming() {
-	if e.formation.init && e.accessRemedy != "" {
-		e.add("", e.accessRemedy)
+	if e.formation.suggestInit && e.accessRemedy != "" {
+		e.addRemedy("", e.accessRemedy)
 	}
-	if e.formation.unfinished {
-		e.add("", "if paxosctl restore was interrupted, repeat that command; otherwise:")
+	if e.formation.restoreUnfinished {
+		e.addRemedy("", "if paxosctl restore was interrupted, repeat that command; otherwise:")
 	}
-	if e.formation.init && len(silentMembers(e.Acceptors)) == 0 {
-		e.add("paxosctl init", "initialises the cluster")
+	if e.formation.suggestInit && len(silentMembers(e.Acceptors)) == 0 {
+		e.addRemedy("paxosctl init", "initialises the cluster")
 	}
 }
 
@@ -118,7 +120,7 @@ func (e *Explanation) suggestLinks() {
 	for _, x := range e.Acceptors {
 		seen := x.SeenBy[leader.ID]
 		if x.votes() && !x.nonMember && !seen.Answering && seen.SilentMillis >= recentMillis {
-			e.add("", fmt.Sprintf("%s runs, but %s does not hear it: if that lasts, check firewalls and the MTU "+
+			e.addRemedy("", fmt.Sprintf("%s runs, but %s does not hear it: if that lasts, check firewalls and the MTU "+
 				"between them", x.ID, leader.ID))
 		}
 	}
@@ -127,42 +129,45 @@ func (e *Explanation) suggestLinks() {
 // snapshotsOnDisk is how many snapshots a learner's volume must hold: two that it keeps, and one that it writes.
 const snapshotsOnDisk = 3
 
+// suggestForLearners advises on learners that have stopped, are fetching a snapshot, have a damaged state (Lost), lack
+// truncated slots (Behind), are slowed by their disk (Braked), or have too small a volume.
 func (e *Explanation) suggestForLearners() {
-	if e.fullState != "" {
-		e.add("", e.fullState)
+	if e.stateLimitProblem != "" {
+		e.addRemedy("", e.stateLimitProblem)
 	}
 	for _, x := range e.Learners {
 		if x.stopped && x.BrokenInvariant() == "" {
-			e.add("", fmt.Sprintf("remove the cause, and restart %s: %s: %s", x.ID.Machine(), x.ID, x.Why))
+			e.addRemedy("", fmt.Sprintf("remove the cause, and restart %s: %s: %s", x.ID.Machine(), x.ID, x.Why))
 		}
 		e.suggestForLostValues(x)
-		if x.role.Fetched > 0 {
-			e.add("", fmt.Sprintf("wait for %s: it has fetched %d %% of a snapshot", x.ID, x.role.Fetched))
-		} else if x.role.Lost > 0 {
-			e.add("", fmt.Sprintf("keep the directory of %s: a file of its state is damaged or missing, and its log "+
+		if x.roleState.Fetched > 0 {
+			e.addRemedy("", fmt.Sprintf("wait for %s: it has fetched %d %% of a snapshot", x.ID, x.roleState.Fetched))
+		} else if x.roleState.Lost > 0 {
+			e.addRemedy("", fmt.Sprintf("keep the directory of %s: a file of its state is damaged or missing, and its log "+
 				"names it. It needs a running learner with an intact state. If there is none, put the file back and "+
 				"restart it, or follow docs/operate/recovery.md", x.ID))
-		} else if x.role.Behind > 0 {
-			e.add("", fmt.Sprintf("%s lacks slots that the acceptors have truncated: it needs a snapshot from a "+
+		} else if x.roleState.Behind > 0 {
+			e.addRemedy("", fmt.Sprintf("%s lacks slots that the acceptors have truncated: it needs a snapshot from a "+
 				"running learner, or its own former directory", x.ID))
 		}
-		if x.role.Braked && e.service.Obstacles != nil {
-			e.add("", fmt.Sprintf("%s waits until its disk has saved the earlier values: if that lasts, write less, "+
+		if x.roleState.Braked && e.service.Obstacles != nil {
+			e.addRemedy("", fmt.Sprintf("%s waits until its disk has saved the earlier values: if that lasts, write less, "+
 				"or give it a faster disk", x.ID))
 		}
 		if d := x.disk; d != nil && !d.Full && d.Size > 0 && d.Size < snapshotsOnDisk*d.State {
-			e.add("", fmt.Sprintf("give %s a larger volume: it has %s, and snapshots need three times the state of %s",
+			e.addRemedy("", fmt.Sprintf("give %s a larger volume: it has %s, and snapshots need three times the state of %s",
 				x.ID, human.Bytes(d.Size), human.Bytes(d.State)))
 		}
 	}
 }
 
+// silentMembers returns the nodes that do not answer, except those that are not members.
 func silentMembers(list []Node) (found []Node) {
 	return slices.DeleteFunc(slices.Clone(list), func(x Node) bool { return x.Health != nil || x.nonMember })
 }
 
-// add appends a remedy. command is "" for mere advice.
-func (e *Explanation) add(command, why string) {
+// addRemedy appends a remedy. command is "" for mere advice.
+func (e *Explanation) addRemedy(command, why string) {
 	e.Restore = append(e.Restore, Remedy{command, why})
 }
 
@@ -176,16 +181,16 @@ func (e *Explanation) suggestStarts(down []Node) {
 			if slices.ContainsFunc(byCommand[command], Node.hasTimedOut) {
 				why += ". A node that runs, but gives no answer in time, is cut off or lacks CPU"
 			}
-			e.add("", "start "+why)
+			e.addRemedy("", "start "+why)
 		case command == "" && e.platform.Kubectl != nil:
-			e.add("", "ready according to Kubernetes, but silent: do the NetworkPolicies let the API server's proxy "+
+			e.addRemedy("", "ready according to Kubernetes, but silent: do the NetworkPolicies let the API server's proxy "+
 				"reach them? "+why)
 		case command == "":
-			e.add("", "running, and no answer: "+why)
+			e.addRemedy("", "running, and no answer: "+why)
 		case at >= 0:
 			e.Restore[at].Why += "; " + why
 		default:
-			e.add(command, why)
+			e.addRemedy(command, why)
 		}
 	}
 }
@@ -232,7 +237,7 @@ func (e *Explanation) cloneRemedy(x Node) string {
 		x.ID, x.Cloned, e.quorumWithout())
 }
 
-// quorumWithout says whether the other acceptors form a quorum.
+// quorumWithout returns a clause for the remedy of a failed acceptor, which says whether the others form a quorum.
 func (e *Explanation) quorumWithout() string {
 	switch {
 	case e.Quorum.Guessed:
@@ -249,7 +254,7 @@ func (e *Explanation) quorumWithout() string {
 func (e *Explanation) suggestHeal() {
 	for _, x := range slices.Concat(e.Acceptors, e.Proposers, e.Learners, e.Clients) {
 		if x.Health != nil && len(x.Health.CutFrom) > 0 {
-			e.add(cmp.Or(e.platform.Heal, "paxosctl local heal"),
+			e.addRemedy(cmp.Or(e.platform.Heal, "paxosctl local heal"),
 				fmt.Sprintf("ends the cut between %s and %s", x.ID, human.List(x.Health.CutFrom)))
 			return
 		}
@@ -259,9 +264,9 @@ func (e *Explanation) suggestHeal() {
 // suggestRelease names the proposers that POST /hold keeps from leading.
 func (e *Explanation) suggestRelease() {
 	for _, x := range e.Proposers {
-		if x.role.Held > 0 {
-			e.add("", fmt.Sprintf("%s is held, and does not campaign for another %d s: DELETE /hold at %s ends that",
-				x.ID, x.role.Held/1000+1, x.Address))
+		if x.roleState.Held > 0 {
+			e.addRemedy("", fmt.Sprintf("%s is held, and does not campaign for another %d s: DELETE /hold at %s ends that",
+				x.ID, x.roleState.Held/1000+1, x.Address))
 		}
 	}
 }

@@ -13,7 +13,7 @@ import (
 type Service struct {
 	// Leader is the leader that a client service reaches, or "" if none does.
 	Leader paxos.NodeID
-	// Obstacles has the reason of each client service at which writes fail.
+	// Obstacles has one entry, "id: reason", for each client service at which writes fail.
 	Obstacles []string
 	// Refused is set if writes fail at all client services that the caller uses.
 	Refused bool
@@ -50,8 +50,8 @@ func (st Status) Service(endpoints []string) (s Service) {
 // Sentence names the client services at which writes fail.
 func (s Service) Sentence() string { return "writes fail at " + strings.Join(s.Obstacles, "; at ") }
 
-// Hidden reports whether a node is silent although the platform does not know it to be stopped. The network may then
-// hide a working cluster from the observer. state is as Platform.State, and may be nil.
+// Hidden reports whether a node does not answer although the platform does not know it to be stopped. The network may
+// then hide a working cluster from the observer. state is Platform.State, and may be nil.
 func (st Status) Hidden(state func(paxos.NodeID) string) bool {
 	return slices.ContainsFunc(st.Silent(""), func(id paxos.NodeID) bool { return state == nil || state(id) == "" })
 }

@@ -8,8 +8,9 @@ import (
 	"paxos/paxos"
 )
 
-// twoServices returns a cluster in which proposer1 leads with a quorum, and only client1 reaches it.
-func twoServices() Status {
+// statusWithTwoClientServices returns a cluster in which proposer1 leads with a quorum. client1 reaches it, but client2
+// is cut off. acceptor1 votes, but reports that its machine cannot serve.
+func statusWithTwoClientServices() Status {
 	node := func(id paxos.NodeID, role paxos.RoleName, h client.Health) NodeStatus {
 		h.Node, h.Role, h.Cluster = id, role, paxos.ClusterID{1}
 		return NodeStatus{Target: Target{ID: id, Role: role, Address: string(id) + ":1"}, Health: &h}
@@ -32,18 +33,18 @@ func TestExplainTrustsTheReportsOfClientServices(t *testing.T) {
 		platform Platform
 		want     string
 	}{
-		"any service":   {want: "yes, through proposer1 (ballot none); but writes fail at client2: cut"},
-		"both services": {platform: Platform{Endpoints: []string{"client1:1", "client2:1"}}, want: "yes"},
-		"a balancer":    {platform: Platform{Endpoints: []string{"other-client2:1"}}, want: "yes"},
+		"any service":               {want: "yes, through proposer1 (ballot none); but writes fail at client2: cut"},
+		"both services":             {platform: Platform{Endpoints: []string{"client1:1", "client2:1"}}, want: "yes"},
+		"a load balancer's address": {platform: Platform{Endpoints: []string{"other-client2:1"}}, want: "yes"},
 		"the service that is cut off": {platform: Platform{Endpoints: []string{"https://client2:1"}},
 			want: "NO: proposer1 leads, but writes fail at client2: cut"},
 		"the other service is silent": {change: func(st *Status) { st.Nodes[3].Health = nil }, want: "NO"},
-		"the leader is hidden": {change: hideLeader,
+		"only the client service reaches the leader": {change: hideLeader,
 			want: "yes, through proposer1, which does not answer from here"},
 		"the leader was just killed": {change: hideLeader,
 			platform: Platform{State: func(paxos.NodeID) string { return "stopped" }}, want: "NO: no proposer answers"},
 	} {
-		st := twoServices()
+		st := statusWithTwoClientServices()
 		if c.change != nil {
 			c.change(&st)
 		}

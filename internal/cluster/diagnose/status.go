@@ -156,7 +156,7 @@ func (st *Status) FindLeader() {
 	}
 }
 
-// Field returns a field of the role's state, or "".
+// Field returns a field of the role's state by its JSON name, or "".
 func (n NodeStatus) Field(name string) string {
 	state, _ := n.Health.State.(map[string]any)
 	if v, ok := state[name]; ok && v != nil {
@@ -244,7 +244,7 @@ func Leads(h api.Health) bool {
 	return h.Role == paxos.ProposerRole && leading
 }
 
-// Newer returns the newer of two configurations. Either may be nil.
+// Newer returns the configuration that was changed in the later slot (At). Either may be nil.
 func Newer(a, b *paxos.Configuration) *paxos.Configuration {
 	if a == nil || b != nil && b.At > a.At {
 		return b

@@ -14,7 +14,7 @@ type stranger struct {
 	Name    paxos.NodeID    `json:"name"`
 	Cluster paxos.ClusterID `json:"cluster"`
 	Gossip  string          `json:"gossip"`
-	// CalledBy lists the nodes or machines that try to join at the stranger's address.
+	// CalledBy lists the nodes or machines that have the stranger's address as a gossip seed, and so try to join there.
 	CalledBy []paxos.NodeID `json:"called_by,omitempty"`
 }
 

@@ -18,12 +18,12 @@ func (e *Explanation) suggestTLS() {
 		nodes = append(nodes, n.NodeStatus)
 	}
 	if remedy := OpenNodes(nodes); remedy != "" {
-		e.add("", remedy)
+		e.addRemedy("", remedy)
 	}
 	if difference := TLSDifference(nodes); difference != "" {
-		e.add("", difference+": start all nodes with the same value")
+		e.addRemedy("", difference+": start all nodes with the same value")
 	} else if i := slices.IndexFunc(nodes, NodeStatus.EnforcesMoreTLS); i >= 0 {
-		e.add("", fmt.Sprintf("the nodes have --tls-require %s, but the cluster still requires %s: start them with "+
+		e.addRemedy("", fmt.Sprintf("the nodes have --tls-require %s, but the cluster still requires %s: start them with "+
 			"that value, or run paxosctl lower-tls", nodes[i].Health.TLSRequire, nodes[i].Health.TLSEnforced))
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"paxos/paxos"
 )
 
-// denial returns a negative verdict with the formatted reason.
-func denial(format string, args ...any) verdict {
+// negativeVerdict returns a negative verdict with the formatted reason.
+func negativeVerdict(format string, args ...any) verdict {
 	return verdict{false, "NO: " + fmt.Sprintf(format, args...)}
 }
 
@@ -19,28 +19,28 @@ func (e *Explanation) judgeWrites() verdict {
 	leader := e.leader()
 	switch {
 	case e.formation.sentence != "":
-		return denial("%s", e.formation.sentence)
+		return negativeVerdict("%s", e.formation.sentence)
 	case e.listConflict() != "":
-		return denial("%s", e.listConflict())
+		return negativeVerdict("%s", e.listConflict())
 	case leader == nil && !e.partlyUnreachable:
-		return denial("%s", e.whyNoLeader())
+		return negativeVerdict("%s", e.whyNoLeader())
 	case leader != nil && leader.countAnswering() < e.Quorum.Needed:
-		return denial("%s leads, but %s", leader.ID, e.describeShortfall(leader.countAnswering()))
+		return negativeVerdict("%s leads, but %s", leader.ID, e.describeShortfall(leader.countAnswering()))
 	case e.lacksRoom:
-		return denial("the disk of %s has little room left; only deletes and compaction are accepted",
+		return negativeVerdict("the disk of %s has little room left; only deletes and compaction are accepted",
 			e.fullAcceptors())
-	case e.fullState != "":
-		return denial("%s", FullStateSentence)
+	case e.stateLimitProblem != "":
+		return negativeVerdict("%s", FullStateSentence)
 	case len(readyIDs(e.Learners)) == 0 && !e.partlyUnreachable:
-		return denial("no learner is ready, so writes cannot be confirmed%s", reasonsNotReady(e.Learners))
+		return negativeVerdict("no learner is ready, so writes cannot be confirmed%s", reasonsNotReady(e.Learners))
 	case len(readyIDs(e.Clients)) == 0:
-		return denial("no client service is ready%s", reasonsNotReady(e.Clients))
+		return negativeVerdict("no client service is ready%s", reasonsNotReady(e.Clients))
 	case e.service.Refused:
-		return denial("%s leads, but %s", e.Leader, e.service.Sentence())
+		return negativeVerdict("%s leads, but %s", e.Leader, e.service.Sentence())
 	}
 	yes := fmt.Sprintf("yes, through %s, which does not answer from here", e.Leader)
 	if leader != nil {
-		yes = fmt.Sprintf("yes, through %s (ballot %v)", leader.ID, leader.role.Ballot)
+		yes = fmt.Sprintf("yes, through %s (ballot %v)", leader.ID, leader.roleState.Ballot)
 	}
 	if full := e.fullAcceptors(); full != "" {
 		yes += fmt.Sprintf("; the disk of %s is full, which counts as a failure", full)
@@ -62,22 +62,22 @@ func (e *Explanation) judgeReads() verdict {
 		stale = "; reads with --consistency stale work, from " + strings.Join(readyIDs(e.Learners), ", ")
 	}
 	switch {
-	case e.formation.lost:
-		return denial("%s%s", e.formation.sentence, stale)
+	case e.formation.disksLost:
+		return negativeVerdict("%s%s", e.formation.sentence, stale)
 	case e.formation.sentence != "":
-		return denial("%s", e.formation.sentence)
+		return negativeVerdict("%s", e.formation.sentence)
 	case e.partlyUnreachable && len(silentMembers(e.Learners)) == len(e.Learners):
 		return verdict{false, "not known: no learner answers from here" + reasonsNotReady(e.Learners)}
 	case len(readyIDs(e.Learners)) == 0:
-		return denial("no learner is ready%s", reasonsNotReady(e.Learners))
+		return negativeVerdict("no learner is ready%s", reasonsNotReady(e.Learners))
 	case len(readyIDs(e.Clients)) == 0:
-		return denial("no client service is ready%s", reasonsNotReady(e.Clients))
+		return negativeVerdict("no client service is ready%s", reasonsNotReady(e.Clients))
 	case e.Quorum.Voting < e.readQuorum() && e.readQuorum() != e.Quorum.Needed:
-		return denial("%d acceptors vote, and a read needs %d%s", e.Quorum.Voting, e.readQuorum(), stale)
+		return negativeVerdict("%d acceptors vote, and a read needs %d%s", e.Quorum.Voting, e.readQuorum(), stale)
 	case e.Quorum.Voting < e.readQuorum():
-		return denial("%s%s", e.describeShortfall(e.Quorum.Voting), stale)
+		return negativeVerdict("%s%s", e.describeShortfall(e.Quorum.Voting), stale)
 	case e.historyDispute() != "":
-		return denial("%s", e.historyDispute())
+		return negativeVerdict("%s", e.historyDispute())
 	case e.Quorum.Guessed:
 		return verdict{false, fmt.Sprintf("not known: %d %s, and no proposer reports the total number of acceptors%s",
 			e.Quorum.Voting,
@@ -85,7 +85,7 @@ func (e *Explanation) judgeReads() verdict {
 	}
 	yes := "yes, linearizable, from " + strings.Join(readyIDs(e.Learners), ", ")
 	if l := e.leader(); l == nil || l.countAnswering() < e.Quorum.Needed {
-		// The last accepted slot must be chosen before a read.
+		// A read waits until the highest accepted slot is chosen, which may need a leader.
 		yes += ", unless the last slot is still open: only a leader can finish it"
 	}
 	return verdict{true, yes}
@@ -141,10 +141,10 @@ func (e *Explanation) whyNoLeader() string {
 		if x.Health != nil {
 			answering++
 			mostReached = max(mostReached, x.countAnswering())
-			if x.role.Fresh {
+			if x.roleState.Fresh {
 				fresh = append(fresh, x.ID)
 			}
-			if x.role.Held > 0 {
+			if x.roleState.Held > 0 {
 				held++
 			}
 		}
@@ -173,7 +173,7 @@ func (e *Explanation) whyNoLeader() string {
 func (e *Explanation) fullAcceptors() string {
 	var full []paxos.NodeID
 	for _, x := range e.Acceptors {
-		if x.full {
+		if x.diskFull {
 			full = append(full, x.ID)
 		}
 	}
