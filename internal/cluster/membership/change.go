@@ -1,5 +1,10 @@
 // Package membership changes the members of a cluster in safe steps, for paxosctl member and for package replica. It
 // does not reach the nodes itself, and does not decide alone: a learner checks each step again (learner.Learner.Plan).
+//
+// Each step makes a new configuration, in three stages. The step is submitted when the configuration is in the log
+// (Configuration.At is that slot). It has begun when a leader has had a value applied under the new configuration
+// (Configuration.Since is that slot, and 0 before). It is complete when learners have saved a snapshot that includes
+// that value. A newcomer is a node or disk that a change adds.
 package membership
 
 import (
@@ -27,14 +32,14 @@ const (
 type Cluster interface {
 	// Membership returns a learner's answer to GET /members.
 	Membership(context.Context) (api.Membership, error)
-	// Submit returns a learner's answer to POST /members. retry reports that the error is not a refusal.
+	// Submit returns a learner's answer to POST /members. retry is false if the error is a final refusal.
 	Submit(context.Context, api.MemberChange) (now api.Membership, retry bool, err error)
 	// FullDisks asks the given acceptors, and returns those with a full disk.
 	FullDisks(context.Context, []paxos.NodeID) []paxos.NodeID
 }
 
-// Observer is notified of each step of a Change. For a step that an earlier change has submitted, Submitted is not
-// called.
+// Observer is notified of the three stages of each step. For a step that an earlier change has submitted, Submitted is
+// not called.
 type Observer interface {
 	Submitted()
 	Begun(ctx context.Context, made api.Membership)
@@ -47,8 +52,8 @@ type Change struct {
 	Cluster  Cluster
 	Observer Observer // may be nil
 
-	// expected is the set that this change found at its start, or submitted last. Any other set means a concurrent
-	// change.
+	// expected is the set of members that this change found at its start, or submitted last. Any other set means that
+	// somebody else is changing the members.
 	expected      paxos.Set
 	lastSubmitted bool // the last step of this change is in the log
 }
@@ -81,31 +86,32 @@ func (c *Change) checkRoom(ctx context.Context, want *api.MemberChange) error {
 	hasFailed := func(id paxos.NodeID) bool { return slices.Contains(failed, id) }
 	countUsable := func(ids []paxos.NodeID) int { return len(slices.DeleteFunc(slices.Clone(ids), hasFailed)) }
 	full = slices.DeleteFunc(full, func(id paxos.NodeID) bool { return !slices.Contains(want.Acceptors, id) })
-	left, needed := countUsable(want.Acceptors), cmp.Or(int(want.Write), len(want.Acceptors)/2+1)
-	if len(full) == 0 || left >= needed || countUsable(now.Acceptors()) < int(now.Write) {
+	usable, needed := countUsable(want.Acceptors), cmp.Or(int(want.Write), len(want.Acceptors)/2+1)
+	if len(full) == 0 || usable >= needed || countUsable(now.Acceptors()) < int(now.Write) {
 		return nil
 	}
 	return exit.Errorf(exit.Conflict, "nothing was changed; make room on the disk of "+human.List(full)+" first",
-		"writes would stop: they need %d acceptors with room, and only %d would be left", needed, left)
+		"writes would stop: they need %d acceptors with room, and only %d would be left", needed, usable)
 }
 
-// Run returns nil when the cluster has the wanted members, and the change is complete.
+// Run submits steps until the cluster has the wanted members, and waits until the last step is complete.
 func (c *Change) Run(ctx context.Context, want api.MemberChange) error {
-	first := c.Now.Configuration
-	for c.expected = first.Set; !c.lastSubmitted && !c.hasReached(&want, first); {
+	initial := c.Now.Configuration
+	for c.expected = initial.Set; !c.lastSubmitted && !c.hasReached(&want, initial); {
 		if now := c.Now.Configuration; !sameNodes(&now.Set, &c.expected) {
 			return exit.Errorf(exit.Conflict, "look at paxosctl member list; if it is still wanted, repeat the command",
 				"somebody else has changed the members: configuration %d has %s", now.Number,
 				Describe(&now.Set))
 		}
-		if now := c.Now.Configuration; !now.Complete() && !(now.Since != 0 && c.sameVoters(&want, first)) {
+		// An incomplete earlier step blocks the next one, unless it has begun and only learners are left to change.
+		if now := c.Now.Configuration; !now.Complete() && !(now.Since != 0 && c.sameVoters(&want, initial)) {
 			c.Warn("an earlier change, to configuration %d, must be complete first", now.Number)
 			if err := c.awaitCompletion(ctx, time.Now()); err != nil {
 				return err
 			}
 			continue
 		}
-		if err := c.submitStep(ctx, &want, first); err != nil {
+		if err := c.submitStep(ctx, &want, initial); err != nil {
 			return err
 		}
 	}
@@ -116,16 +122,16 @@ func (c *Change) Run(ctx context.Context, want api.MemberChange) error {
 }
 
 // submitStep submits the next step and waits until it is complete.
-func (c *Change) submitStep(ctx context.Context, want *api.MemberChange, first *paxos.Configuration) error {
-	begun, before := time.Now(), c.Now.Configuration
-	step, rest := c.nextStep(want, first), c.remaining(want, first)
+func (c *Change) submitStep(ctx context.Context, want *api.MemberChange, initial *paxos.Configuration) error {
+	startTime, before := time.Now(), c.Now.Configuration
+	step, rest := c.nextStep(want, initial), c.remaining(want, initial)
 	var refusal error
 	if err := c.await(ctx, "the change to be in the log", func() bool {
 		if c.Now.Configuration.At == before.At { // otherwise the last attempt may have succeeded: keep its step
-			if c.awaitsNewcomer(want, first) && time.Since(begun) < NewcomerTimeout {
+			if c.awaitsNewcomer(want, initial) && time.Since(startTime) < NewcomerTimeout {
 				return false
 			}
-			step = c.nextStep(want, first)
+			step = c.nextStep(want, initial)
 		}
 		step.Base = before.At
 		now, retry, err := c.Cluster.Submit(ctx, step)
@@ -146,12 +152,12 @@ func (c *Change) submitStep(ctx context.Context, want *api.MemberChange, first *
 	if c.Observer != nil {
 		c.Observer.Submitted()
 	}
-	return c.awaitCompletion(ctx, begun)
+	return c.awaitCompletion(ctx, startTime)
 }
 
 // awaitCompletion waits until the present change has begun, and until a Write quorum of disks knows that it is
 // complete.
-func (c *Change) awaitCompletion(ctx context.Context, begun time.Time) error {
+func (c *Change) awaitCompletion(ctx context.Context, startTime time.Time) error {
 	submitted := c.Now
 	superseded := func() bool { return c.Now.Configuration.Number > submitted.Configuration.Number }
 	if err := c.await(ctx, "a leader, and a quorum of the old and of the new acceptors", func() bool {
@@ -167,7 +173,7 @@ func (c *Change) awaitCompletion(ctx context.Context, begun time.Time) error {
 		return err
 	}
 	if c.Observer != nil {
-		c.Observer.Completed(submitted, time.Since(begun))
+		c.Observer.Completed(submitted, time.Since(startTime))
 	}
 	return nil
 }
@@ -203,7 +209,7 @@ func IsComplete(m api.Membership) bool {
 	}) >= int(now.Write)
 }
 
-// Describe formats the sizes of a set and of its quorums as text.
+// Describe formats the numbers of acceptors and learners in a set, and its quorum sizes, as text.
 func Describe(set *paxos.Set) string {
 	n, learners := len(set.Disks), len(set.Learners)
 	quorum := fmt.Sprintf("%d %s a quorum", set.Read, human.Plural(int(set.Read), "is", "are"))

@@ -10,9 +10,12 @@ import (
 )
 
 // Plan decides the steps of a change of members. It does no I/O.
+//
+// In its methods, want is the wanted members, and initial is the configuration at the start of the change. A newcomer
+// is a node or disk that the change adds. To renew an acceptor is to replace its disk with a new, empty one.
 type Plan struct {
-	Now    api.Membership                  // as a learner last reported it
-	Roles  map[paxos.NodeID]paxos.RoleName // of all nodes
+	Now    api.Membership                  // the current members, as a learner last reported them
+	Roles  map[paxos.NodeID]paxos.RoleName // the role of every known node
 	Retire []paxos.NodeID                  // proposers to retire; Remove adds to it
 	Last   []paxos.NodeID                  // learners that must not leave before the last step
 
@@ -42,20 +45,20 @@ func (c *Plan) diskAnswers(disk paxos.StoreOf) bool {
 // isWaiting reports whether an acceptor knows the current configuration, and has a disk that waits to become a member.
 func (c *Plan) isWaiting(id paxos.NodeID) bool {
 	return slices.ContainsFunc(c.Now.Disks, func(d api.SeenDisk) bool {
-		now := c.Now.Configuration // after a recovery, its Since is At + 1
+		now := c.Now.Configuration // At and Since are the slots in which it was written and took effect
+		// After a recovery, Since is At + 1, so compare with the lower one.
 		return d.Acceptor == id && d.Standing == paxos.Waiting && d.At >= min(now.Since, now.At)
 	})
 }
 
-// toRenew returns the acceptors in want.Renew whose disks have not been replaced yet. Here and below, first is the
-// configuration at the start of the change.
-func (c *Plan) toRenew(want *api.MemberChange, first *paxos.Configuration) []paxos.NodeID {
+// disksToRenew returns the acceptors in want.Renew whose disks have not been replaced yet.
+func (c *Plan) disksToRenew(want *api.MemberChange, initial *paxos.Configuration) []paxos.NodeID {
 	return slices.DeleteFunc(slices.Clone(want.Renew), func(id paxos.NodeID) bool {
-		return paxos.StoreIn(c.Now.Configuration.Disks, id) != paxos.StoreIn(first.Disks, id)
+		return paxos.StoreIn(c.Now.Configuration.Disks, id) != paxos.StoreIn(initial.Disks, id)
 	})
 }
 
-// setOf returns the set that a change would make. A new disk has store id 0.
+// setOf returns the set of members that a change would lead to. A new disk has store id 0.
 func (c *Plan) setOf(change *api.MemberChange) paxos.Set {
 	var disks []paxos.StoreOf
 	for _, id := range change.Acceptors {
@@ -71,22 +74,22 @@ func (c *Plan) setOf(change *api.MemberChange) paxos.Set {
 }
 
 // remaining returns want without the disk replacements that are already done.
-func (c *Plan) remaining(want *api.MemberChange, first *paxos.Configuration) api.MemberChange {
+func (c *Plan) remaining(want *api.MemberChange, initial *paxos.Configuration) api.MemberChange {
 	rest := *want
-	rest.Renew = c.toRenew(want, first)
+	rest.Renew = c.disksToRenew(want, initial)
 	return rest
 }
 
 // sameVoters reports whether the current configuration already has the wanted acceptors, disks and quorum sizes.
-func (c *Plan) sameVoters(want *api.MemberChange, first *paxos.Configuration) bool {
-	rest := c.remaining(want, first)
+func (c *Plan) sameVoters(want *api.MemberChange, initial *paxos.Configuration) bool {
+	rest := c.remaining(want, initial)
 	set := c.setOf(&rest)
 	return set.SameVoters(&c.Now.Configuration.Set)
 }
 
 // hasReached reports whether the current configuration has the wanted voters and learners.
-func (c *Plan) hasReached(want *api.MemberChange, first *paxos.Configuration) bool {
-	return c.sameVoters(want, first) &&
+func (c *Plan) hasReached(want *api.MemberChange, initial *paxos.Configuration) bool {
+	return c.sameVoters(want, initial) &&
 		slices.Equal(slices.Sorted(slices.Values(want.Learners)), c.Now.Configuration.Learners)
 }
 
@@ -103,25 +106,26 @@ func (c *Plan) newcomers(change *api.MemberChange) []paxos.NodeID {
 
 // awaitsNewcomer reports whether want needs a new acceptor, disk or learner that the reporting learner has not seen
 // yet.
-func (c *Plan) awaitsNewcomer(want *api.MemberChange, first *paxos.Configuration) bool {
+func (c *Plan) awaitsNewcomer(want *api.MemberChange, initial *paxos.Configuration) bool {
 	absent := func(id paxos.NodeID) bool { return !c.isWaiting(id) }
-	return slices.ContainsFunc(slices.Concat(c.newcomers(want), c.toRenew(want, first)), absent) ||
+	return slices.ContainsFunc(slices.Concat(c.newcomers(want), c.disksToRenew(want, initial)), absent) ||
 		slices.ContainsFunc(want.Learners, func(id paxos.NodeID) bool {
 			return !c.Now.Configuration.ListsLearner(id) && !slices.Contains(c.Now.Running, id)
 		})
 }
 
-// nextStep returns the largest step towards want that survives the loss of its newcomers. Intermediate steps have
-// majority quorums, and at least as many acceptors as the smaller of the current and the wanted set. If there is no
-// such step, nextStep returns the whole remaining change, and the learner explains why it refuses that.
-func (c *Plan) nextStep(want *api.MemberChange, first *paxos.Configuration) api.MemberChange {
-	now, rest := c.Now.Configuration, c.remaining(want, first)
+// nextStep returns the largest step towards want that is safe: the cluster keeps a quorum even if all the step's
+// newcomers fail. Intermediate steps have majority quorums, and at least as many acceptors as the smaller of the
+// current and the wanted set. If there is no such step, nextStep returns the whole remaining change, and the learner
+// explains why it refuses that. With want.AtOnce, the operator accepts an unsafe step.
+func (c *Plan) nextStep(want *api.MemberChange, initial *paxos.Configuration) api.MemberChange {
+	now, rest := c.Now.Configuration, c.remaining(want, initial)
 	isSafe := func(change *api.MemberChange) bool {
 		set := c.setOf(change)
 		return now.Outlasts(&set, c.diskAnswers)
 	}
 	joining := c.newcomers(&rest)
-	if rest.AtOnce || isSafe(&rest) || c.awaitsNewcomer(want, first) || isInvalid(c.setOf(&rest)) {
+	if rest.AtOnce || isSafe(&rest) || c.awaitsNewcomer(want, initial) || isInvalid(c.setOf(&rest)) {
 		return rest
 	}
 	var leaving []paxos.NodeID // silent acceptors first
@@ -132,17 +136,18 @@ func (c *Plan) nextStep(want *api.MemberChange, first *paxos.Configuration) api.
 			}
 		}
 	}
+	// Try each combination of how many disks are renewed, how many acceptors leave, and how many join.
 	best, bestSize := rest, 0
 	for renewed := range len(rest.Renew) + 1 {
-		for left := range len(leaving) + 1 {
+		for removed := range len(leaving) + 1 {
 			for joined := range len(joining) + 1 {
 				staying := slices.DeleteFunc(now.Acceptors(), func(id paxos.NodeID) bool {
-					return slices.Contains(leaving[:left], id)
+					return slices.Contains(leaving[:removed], id)
 				})
 				step := api.MemberChange{Acceptors: append(staying, joining[:joined]...),
 					Learners: paxos.Union(rest.Learners, c.Last), Renew: rest.Renew[:renewed]}
 				enough := len(step.Acceptors) >= min(len(now.Disks), len(rest.Acceptors))
-				if size := renewed + left + joined; size > bestSize && enough && isSafe(&step) {
+				if size := renewed + removed + joined; size > bestSize && enough && isSafe(&step) {
 					best, bestSize = step, size
 				}
 			}

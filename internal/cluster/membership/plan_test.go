@@ -12,8 +12,8 @@ import (
 	"paxos/paxos"
 )
 
-// newPlan returns a plan for a cluster whose acceptors are named by one letter each. An upper-case letter is an
-// acceptor that does not answer.
+// newPlan returns a plan for a cluster whose acceptors are named by one letter each. waiting names acceptors that run,
+// but are not members yet. An upper-case letter is an acceptor that does not answer.
 func newPlan(members, waiting string) *Plan {
 	c := &Plan{}
 	var disks []paxos.StoreOf
@@ -31,6 +31,8 @@ func newPlan(members, waiting string) *Plan {
 	return c
 }
 
+// The first step of a change must leave a quorum even if all acceptors that it adds (the newcomers) fail. In a case,
+// want is the final set of acceptors, and step the set after the first step. atOnce turns the safety check off.
 func TestNextStepSurvivesTheLossOfItsNewcomers(t *testing.T) {
 	for _, c := range []struct {
 		name, members, waiting, want, step string
@@ -43,10 +45,10 @@ func TestNextStepSurvivesTheLossOfItsNewcomers(t *testing.T) {
 		{"all are replaced at once", "abc", "def", "def", "def", true},
 		{"the silent one leaves first", "abC", "de", "ade", "abd", false},
 	} {
-		change := newPlan(c.members, c.waiting)
+		plan := newPlan(c.members, c.waiting)
 		want := api.MemberChange{Acceptors: nodeIDs(strings.Split(c.want, "")), AtOnce: c.atOnce,
 			Learners: []paxos.NodeID{"learner1"}}
-		step := change.nextStep(&want, change.Now.Configuration)
+		step := plan.nextStep(&want, plan.Now.Configuration)
 		if got := slices.Sorted(slices.Values(step.Acceptors)); !slices.Equal(got, nodeIDs(strings.Split(c.step, ""))) {
 			t.Errorf("%s: the first step leads to %v, want %s", c.name, got, c.step)
 		}
@@ -60,7 +62,7 @@ func nodeIDs(names []string) (list []paxos.NodeID) {
 	return list
 }
 
-func codeOf(err error) int {
+func exitCode(err error) int {
 	if e, ok := errors.AsType[*exit.Error](err); ok {
 		return e.Code
 	}
@@ -70,6 +72,7 @@ func codeOf(err error) int {
 	return exit.OK
 }
 
+// In a case, acceptors is the expected set of acceptors, and renew the expected number of disks to replace.
 func TestReplaceEditsTheWantedMembers(t *testing.T) {
 	for _, c := range []struct {
 		old, next paxos.NodeID
@@ -87,18 +90,20 @@ func TestReplaceEditsTheWantedMembers(t *testing.T) {
 		{"learner1", "d", exit.Usage, "abc", 0},
 		{"learner1", "learner1", exit.Usage, "abc", 0},
 	} {
-		m := newPlan("abC", "d")
-		m.Roles, m.Warn = map[paxos.NodeID]paxos.RoleName{"d": paxos.AcceptorRole}, t.Logf
-		want := api.MemberChange{Acceptors: m.Now.Configuration.Acceptors(), Learners: []paxos.NodeID{"learner1"}}
-		err := m.Replace(&want, c.old, c.next, true)
+		plan := newPlan("abC", "d")
+		plan.Roles, plan.Warn = map[paxos.NodeID]paxos.RoleName{"d": paxos.AcceptorRole}, t.Logf
+		want := api.MemberChange{Acceptors: plan.Now.Configuration.Acceptors(), Learners: []paxos.NodeID{"learner1"}}
+		err := plan.Replace(&want, c.old, c.next, true)
 		same := slices.Equal(slices.Sorted(slices.Values(want.Acceptors)), nodeIDs(strings.Split(c.acceptors, "")))
-		if codeOf(err) != c.code || !same || len(want.Renew) != c.renew {
-			t.Errorf("%s=%s: %+v, %v", c.old, c.next, want, err)
+		if exitCode(err) != c.code || !same || len(want.Renew) != c.renew {
+			t.Errorf("Replace(%s, %s) = %+v, %v; want acceptors %s, %d disks to replace, exit code %d",
+				c.old, c.next, want, err, c.acceptors, c.renew, c.code)
 		}
 	}
 }
 
 func TestSetQuorumsDerivesTheMissingSize(t *testing.T) {
+	// Each case maps the given read and write quorums of five acceptors to the expected ones. 0 means not given.
 	for given, sizes := range map[[2]uint32][2]uint32{
 		{0, 0}: {0, 0}, {4, 0}: {4, 2}, {0, 5}: {1, 5}, {4, 4}: {4, 4}, {6, 0}: {6, 0},
 	} {
@@ -109,32 +114,34 @@ func TestSetQuorumsDerivesTheMissingSize(t *testing.T) {
 	}
 }
 
+// The cluster consists of the machine m1. The machine m2 runs too, and w has only an acceptor. Each case's key is the
+// expected result (acceptors, learners, and acceptors whose disks are replaced), or a part of the expected error.
 func TestMachineNameStandsForItsAcceptorAndLearner(t *testing.T) {
 	type change = api.MemberChange
 	for want, edit := range map[string]func(*Plan, *change) error{
-		"[m1-acceptor m2-acceptor] [m1-learner m2-learner] []": func(c *Plan, to *change) error {
-			return c.Add(to, "m2")
+		"[m1-acceptor m2-acceptor] [m1-learner m2-learner] []": func(c *Plan, wanted *change) error {
+			return c.Add(wanted, "m2")
 		},
-		"[m1-acceptor w-acceptor] [m1-learner] []": func(c *Plan, to *change) error { return c.Add(to, "w") },
-		"[] [] []": func(c *Plan, to *change) error { return c.Remove(to, "m1") },
-		"[m2-acceptor] [m2-learner] []": func(c *Plan, to *change) error {
-			return c.Replace(to, "m1", "m2", true)
+		"[m1-acceptor w-acceptor] [m1-learner] []": func(c *Plan, wanted *change) error { return c.Add(wanted, "w") },
+		"[] [] []": func(c *Plan, wanted *change) error { return c.Remove(wanted, "m1") },
+		"[m2-acceptor] [m2-learner] []": func(c *Plan, wanted *change) error {
+			return c.Replace(wanted, "m1", "m2", true)
 		},
-		"[m1-acceptor] [m1-learner] [m1-acceptor]": func(c *Plan, to *change) error {
-			return c.Replace(to, "m1", "", false)
+		"[m1-acceptor] [m1-learner] [m1-acceptor]": func(c *Plan, wanted *change) error {
+			return c.Replace(wanted, "m1", "", false)
 		},
-		"w-learner is not a member": func(c *Plan, to *change) error { return c.Replace(to, "m1", "w", true) },
-		"such as m2-learner": func(c *Plan, to *change) error {
-			return c.Replace(to, "m1-learner", "m2", true)
+		"w-learner is not a member": func(c *Plan, wanted *change) error { return c.Replace(wanted, "m1", "w", true) },
+		"such as m2-learner": func(c *Plan, wanted *change) error {
+			return c.Replace(wanted, "m1-learner", "m2", true)
 		},
-		"m3 is not a member": func(c *Plan, to *change) error { return c.Add(to, "m3") },
+		"m3 is not a member": func(c *Plan, wanted *change) error { return c.Add(wanted, "m3") },
 	} {
 		now := paxos.First([]paxos.StoreOf{{Acceptor: "m1-acceptor", Store: 1}}, []paxos.NodeID{"m1-learner"})
 		c := &Plan{Now: api.Membership{Configuration: now}, Roles: map[paxos.NodeID]paxos.RoleName{
 			"m2-acceptor": paxos.AcceptorRole, "m2-learner": paxos.LearnerRole, "w-acceptor": paxos.AcceptorRole}}
-		to := change{Acceptors: now.Acceptors(), Learners: []paxos.NodeID{"m1-learner"}}
-		err := edit(c, &to)
-		got := fmt.Sprint(to.Acceptors, to.Learners, to.Renew)
+		wanted := change{Acceptors: now.Acceptors(), Learners: []paxos.NodeID{"m1-learner"}}
+		err := edit(c, &wanted)
+		got := fmt.Sprint(wanted.Acceptors, wanted.Learners, wanted.Renew)
 		if err != nil {
 			got = err.Error()
 		}
