@@ -13,7 +13,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// Over HTTP/2, a whole request can arrive before the transport calls WroteHeaders. Here the context ends in between.
+// Over HTTP/2, a whole request can arrive before the transport calls httptrace's WroteHeaders. The server of package
+// late delays that call, and the context ends in between. The write's outcome must then be unknown.
 func TestWriteCancelledBeforeWroteHeadersIsUnknown(t *testing.T) {
 	server := late.New(t)
 	base, _ := url.Parse(server.URL)
@@ -21,9 +22,9 @@ func TestWriteCancelledBeforeWroteHeadersIsUnknown(t *testing.T) {
 	defer cancel()
 	go func() { <-server.Arrived; cancel() }()
 	c := &Cluster{Namespace: "paxos", base: base, transport: server.Transport}
-	_, err := clientOf(t, c, "client1:6000").Send(ctx, "v")
+	_, err := newClientVia(t, c, "client1:6000").Send(ctx, "v")
 	if e := (*Error)(nil); !errors.Is(err, client.ErrUnknown) || !errors.As(err, &e) || e.Kind != Lost {
-		t.Errorf("a write that arrived: %v", err)
+		t.Errorf("Send = %v, want ErrUnknown of kind Lost", err)
 	}
 }
 
@@ -32,19 +33,19 @@ func TestListingPodsDoesNotCountAsSendingAWrite(t *testing.T) {
 	s := newAPIServer(t)
 	c := s.open()
 	c.listedAt = time.Now().Add(-time.Hour)
-	_, err := clientOf(t, c, "10.244.0.99:6000").Send(t.Context(), "v")
-	if !errors.Is(err, client.ErrUnavailable) || s.podLists != 2 {
-		t.Errorf("a write that was never sent, after %d listings: %v", s.podLists, err)
+	_, err := newClientVia(t, c, "10.244.0.99:6000").Send(t.Context(), "v")
+	if !errors.Is(err, client.ErrUnavailable) || s.podListings != 2 {
+		t.Errorf("Send = %v after %d listings, want ErrUnavailable after 2", err, s.podListings)
 	}
 }
 
 // A pod that refuses connections may be starting. Only a 404 of the API server means that it is gone.
 func TestPodStaysCachedUntilItIsNotFound(t *testing.T) {
 	s := newAPIServer(t)
-	n := s.node("acceptor1-x:4000", func(http.ResponseWriter, *http.Request) {})
+	n := s.startNode("acceptor1-x:4000", func(http.ResponseWriter, *http.Request) {})
 	c := s.open()
 	n.Close()
-	ask := func() string {
+	probe := func() string {
 		r, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://10.244.0.7:4000/livez", nil)
 		_, err := c.RoundTrip(r)
 		if e := (*Error)(nil); !errors.As(err, &e) || e.Kind != NodeDown {
@@ -52,8 +53,8 @@ func TestPodStaysCachedUntilItIsNotFound(t *testing.T) {
 		}
 		return err.Error()
 	}
-	if one, two := ask(), ask(); one != two || s.podLists != 2 {
-		t.Errorf("after %d listings: %q, then %q", s.podLists, one, two)
+	if one, two := probe(), probe(); one != two || s.podListings != 2 {
+		t.Errorf("errors = %q and %q after %d listings, want the same error twice after 2", one, two, s.podListings)
 	}
 	// The pod is deleted, and a new pod gets its address. The failed request makes podAt find the new pod at once.
 	s.mu.Lock()
@@ -61,9 +62,9 @@ func TestPodStaysCachedUntilItIsNotFound(t *testing.T) {
 	s.pods = []map[string]any{podOf("acceptor1-y", "acceptor1", "acceptor", "10.244.0.7")}
 	s.mu.Unlock()
 	c.listedAt = time.Now()
-	ask()
+	probe()
 	if name, err := c.podAt(t.Context(), "10.244.0.7"); name != "acceptor1-y" || err != nil {
-		t.Errorf("%q, %v", name, err)
+		t.Errorf("podAt = %q, %v; want acceptor1-y", name, err)
 	}
 }
 

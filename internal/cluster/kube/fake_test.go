@@ -19,21 +19,21 @@ import (
 // apiServer is a fake API server. Like a real one, its proxy finds the target, unescapes and cleans the path, and
 // forwards the request.
 type apiServer struct {
-	t        *testing.T
-	mu       sync.Mutex
-	podLists int
-	pods     []map[string]any
-	deployed []map[string]any
+	t           *testing.T
+	mu          sync.Mutex
+	podListings int
+	pods        []map[string]any
+	deployed    []map[string]any
 	// nodes maps a target, such as "client1:http" or "pod:4000", to its address. "" means no endpoints.
-	nodes   map[string]string
-	forbids string // paths that contain this text get a 403
+	nodes         map[string]string
+	forbiddenPath string // paths that contain this text get a 403
 	// intercept sees each proxy request first, and returns true if it has answered.
 	intercept func(w http.ResponseWriter, r *http.Request) bool
 	handlers  map[string]http.HandlerFunc // further handlers, by their path below the namespace
 	server    *httptest.Server
 }
 
-func (s *apiServer) status(w http.ResponseWriter, code int, message string) {
+func (s *apiServer) writeStatus(w http.ResponseWriter, code int, message string) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(code)
 	_ = json.NewEncoder(w).Encode(map[string]any{"kind": "Status", "apiVersion": "v1", "status": "Failure", "message": message, "code": code})
@@ -43,11 +43,11 @@ func (s *apiServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	defer func() { s.mu.Unlock() }()
 	if r.Header.Get("Authorization") != "Bearer secret" {
-		s.status(w, http.StatusUnauthorized, "Unauthorized")
+		s.writeStatus(w, http.StatusUnauthorized, "Unauthorized")
 		return
 	}
-	if s.forbids != "" && strings.Contains(r.URL.Path, s.forbids) {
-		s.status(w, http.StatusForbidden, `User "ana" cannot do that`)
+	if s.forbiddenPath != "" && strings.Contains(r.URL.Path, s.forbiddenPath) {
+		s.writeStatus(w, http.StatusForbidden, `User "ana" cannot do that`)
 		return
 	}
 	if s.intercept != nil && strings.Contains(r.URL.Path, "/proxy") && s.intercept(w, r) {
@@ -59,7 +59,7 @@ func (s *apiServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	switch r.URL.Path {
 	case "/api/v1/namespaces/paxos/pods":
-		s.podLists++
+		s.podListings++
 		_ = json.NewEncoder(w).Encode(map[string]any{"items": s.pods})
 		return
 	case "/apis/apps/v1/namespaces/paxos/deployments":
@@ -68,16 +68,16 @@ func (s *apiServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	parts := strings.Split(strings.Trim(r.URL.Path, "/"), "/")
 	if len(parts) < 7 || parts[6] != "proxy" {
-		s.status(w, http.StatusNotFound, fmt.Sprintf("%s not found", r.URL.Path))
+		s.writeStatus(w, http.StatusNotFound, fmt.Sprintf("%s not found", r.URL.Path))
 		return
 	}
 	at, known := s.nodes[parts[5]]
 	switch {
 	case !known:
-		s.status(w, http.StatusNotFound, fmt.Sprintf("%s %q not found", parts[4], parts[5]))
+		s.writeStatus(w, http.StatusNotFound, fmt.Sprintf("%s %q not found", parts[4], parts[5]))
 		return
 	case at == "":
-		s.status(w, http.StatusServiceUnavailable, fmt.Sprintf("no endpoints available for service %q", parts[5]))
+		s.writeStatus(w, http.StatusServiceUnavailable, fmt.Sprintf("no endpoints available for service %q", parts[5]))
 		return
 	}
 	s.proxyTo(w, r, at, parts[7:])
@@ -93,7 +93,7 @@ func (s *apiServer) proxyTo(w http.ResponseWriter, r *http.Request, at string, p
 	outgoing.URL = location
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: at})
 	proxy.ErrorHandler = func(w http.ResponseWriter, _ *http.Request, err error) {
-		s.status(w, http.StatusServiceUnavailable, "error trying to reach service: "+err.Error())
+		s.writeStatus(w, http.StatusServiceUnavailable, "error trying to reach service: "+err.Error())
 	}
 	s.mu.Unlock()
 	defer s.mu.Lock()
@@ -155,8 +155,8 @@ func (s *apiServer) open() *Cluster {
 	return c
 }
 
-// node starts a fake node, and registers it with the proxy under the target name at.
-func (s *apiServer) node(at string, handler http.HandlerFunc) *httptest.Server {
+// startNode starts a fake node, and registers it with the proxy under the target name at.
+func (s *apiServer) startNode(at string, handler http.HandlerFunc) *httptest.Server {
 	n := httptest.NewServer(handler)
 	s.t.Cleanup(n.Close)
 	s.mu.Lock()

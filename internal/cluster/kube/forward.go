@@ -54,12 +54,12 @@ func (c *Cluster) forward(ctx context.Context, _, address string) (net.Conn, err
 	default:
 		return nil, c.nodeDown(to, err.Error())
 	}
-	// The kubelet connects when it has both streams.
+	// A port-forward has an error stream and a data stream. The kubelet connects to the pod once both exist.
 	header := func(kind string) http.Header {
 		return http.Header{"Streamtype": {kind}, "Port": {port}, "Requestid": {"0"}}
 	}
 	var data io.ReadWriter
-	failure, err := session.CreateStream(header("error"))
+	errorStream, err := session.CreateStream(header("error"))
 	if err == nil {
 		data, err = session.CreateStream(header("data"))
 	}
@@ -67,25 +67,25 @@ func (c *Cluster) forward(ctx context.Context, _, address string) (net.Conn, err
 		_ = session.Close()
 		return nil, c.nodeDown(to, err.Error())
 	}
-	return bridge(session, data, failure), nil
+	return bridge(session, data, errorStream), nil
 }
 
 // bridge wraps the streams of a port-forward in a net.Conn, because they have no deadlines of their own. When either
 // side ends, the session is closed, and reads and writes fail as on a closed connection.
-func bridge(session io.Closer, data io.ReadWriter, failure io.Reader) net.Conn {
-	near, far := net.Pipe()
-	go func() { _, _ = io.Copy(io.Discard, failure) }() // an unread stream would stop the other one
+func bridge(session io.Closer, data io.ReadWriter, errorStream io.Reader) net.Conn {
+	callerEnd, streamEnd := net.Pipe()
+	go func() { _, _ = io.Copy(io.Discard, errorStream) }() // an unread stream would stop the other one
 	go func() {
-		_, _ = io.Copy(far, data)
-		_ = far.Close()
+		_, _ = io.Copy(streamEnd, data)
+		_ = streamEnd.Close()
 		_, _ = io.Copy(io.Discard, data)
 	}()
 	go func() {
-		_, _ = io.Copy(data, far)
+		_, _ = io.Copy(data, streamEnd)
 		_ = session.Close()
-		_, _ = io.Copy(io.Discard, far)
+		_, _ = io.Copy(io.Discard, streamEnd)
 	}()
-	return near
+	return callerEnd
 }
 
 // runningPod returns the newest running pod for host, which is a pod's IP address or the name of a node's Service.

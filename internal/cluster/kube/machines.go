@@ -8,7 +8,7 @@ import (
 	"strconv"
 )
 
-// machinesAnnotation says how many machines a StatefulSet has, also while some are scaled away.
+// machinesAnnotation is the annotation that says how many machines a StatefulSet has, even while it is scaled down.
 const machinesAnnotation = "paxos/machines"
 
 // maxMachines bounds that annotation.
@@ -24,13 +24,13 @@ func (c *Cluster) listMachines(ctx context.Context, pods []pod) []Node {
 	return nodesOfMachines(sets.Items, pods)
 }
 
-// nodesOfMachines returns four nodes for each pod that a StatefulSet should have. Its ordinals begin at 1.
+// nodesOfMachines returns four nodes for each pod that a StatefulSet should have. The pods are numbered from 1.
 func nodesOfMachines(sets []deployment, pods []pod) (list []Node) {
 	for _, set := range sets {
 		count, _ := strconv.Atoi(set.Metadata.Annotations[machinesAnnotation]) // 0 if it has no machines
 		for i := 1; i <= min(count, maxMachines); i++ {
 			name := fmt.Sprintf("%s-%d", set.Metadata.Name, i)
-			n := Node{Deployed: true, scale: fmt.Sprintf("statefulset %s --replicas=%d", set.Metadata.Name, count)}
+			n := Node{Deployed: true, scaleArgs: fmt.Sprintf("statefulset %s --replicas=%d", set.Metadata.Name, count)}
 			if set.Spec.Replicas == nil || i <= *set.Spec.Replicas {
 				n.Replicas = 1
 			}
@@ -48,4 +48,4 @@ func nodesOfMachines(sets []deployment, pods []pod) (list []Node) {
 }
 
 // OnMachine reports whether the node shares its pod with other roles.
-func (n Node) OnMachine() bool { return n.scale != "" }
+func (n Node) OnMachine() bool { return n.scaleArgs != "" }

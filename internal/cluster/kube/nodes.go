@@ -9,13 +9,13 @@ import (
 
 // Node is a node as Kubernetes sees it.
 type Node struct {
-	ID       string // the name of the node, of its Deployment and of its Service
-	Role     string
-	Deployed bool   // it has a Deployment
-	Replicas int    // how many pods are requested
-	Why      string // why the Deployment cannot create a pod, or ""
-	Pods     []Pod  // the existing pods, the newest last
-	scale    string // for the node of a machine, the arguments of kubectl scale that start all machines
+	ID        string // the name of the node, of its Deployment and of its Service
+	Role      string
+	Deployed  bool   // it has a Deployment
+	Replicas  int    // how many pods are requested
+	Why       string // why the Deployment cannot create a pod, or ""
+	Pods      []Pod  // the existing pods, the newest last
+	scaleArgs string // for the node of a machine, the arguments of kubectl scale that start all machines
 }
 
 // Pod is a pod of a node.

@@ -36,8 +36,8 @@ type Cluster struct {
 	transport http.RoundTripper
 
 	// Secure sets these.
-	proxyScheme string          // "https:" if the proxy must use TLS towards the nodes
-	tunnels     *http.Transport // nil without an operator's certificate
+	proxyScheme  string          // "https:" if the proxy must use TLS towards the nodes
+	portForwards *http.Transport // nil without an operator's certificate
 
 	listing  chan struct{} // a lock whose wait can be cancelled: see lockListing
 	mu       sync.Mutex
@@ -135,8 +135,8 @@ func (c *Cluster) describeServer() string {
 
 // CloseIdleConnections closes idle port-forwards and connections. http.Client.CloseIdleConnections calls it.
 func (c *Cluster) CloseIdleConnections() {
-	if c.tunnels != nil {
-		c.tunnels.CloseIdleConnections()
+	if c.portForwards != nil {
+		c.portForwards.CloseIdleConnections()
 	}
 	if t, ok := c.transport.(interface{ CloseIdleConnections() }); ok {
 		t.CloseIdleConnections()

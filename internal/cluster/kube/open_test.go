@@ -27,7 +27,7 @@ func TestOpenAndLookClassifyTheirErrors(t *testing.T) {
 		"no API server": {func(t *testing.T, _ *apiServer) { writeKubeconfig(t, "http://127.0.0.1:1", "here") },
 			Options{}, Unreachable, []string{"context here at http://127.0.0.1:1 cannot be reached: ",
 				"connection refused"}},
-		"no permission": {func(_ *testing.T, s *apiServer) { s.forbids = "/pods" }, Options{}, Forbidden, []string{`User "ana" cannot do that`, "services/proxy"}},
+		"no permission": {func(_ *testing.T, s *apiServer) { s.forbiddenPath = "/pods" }, Options{}, Forbidden, []string{`User "ana" cannot do that`, "services/proxy"}},
 		"no namespace": {nil, Options{Namespace: "other"}, NotDeployed, []string{"not found",
 			"deploy first: scripts/deploy-paxos-k8s.sh --context here"}},
 		"no nodes": {func(_ *testing.T, s *apiServer) { s.pods, s.deployed = nil, s.deployed[3:] }, Options{},

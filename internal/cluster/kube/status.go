@@ -110,7 +110,7 @@ func (c *Cluster) Remedy(n Node) string {
 	case len(n.Pods) == 0 && !n.Deployed:
 		return c.Deploy()
 	case n.OnMachine() && n.Replicas == 0:
-		return c.Kubectl("scale " + n.scale)
+		return c.Kubectl("scale " + n.scaleArgs)
 	case n.OnMachine() && len(n.Pods) == 0:
 		return c.Kubectl("describe statefulsets")
 	case n.Deployed && n.Replicas == 0:

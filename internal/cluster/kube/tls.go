@@ -25,8 +25,8 @@ const forwardedHost = "localhost"
 
 // Limits of the port-forwards that are kept for later requests.
 const (
-	idleTunnels = 64 // per node
-	idleTimeout = time.Minute
+	maxIdlePortForwards = 64 // per node
+	idleTimeout         = time.Minute
 )
 
 // Secure finds out whether the nodes require TLS. If they do, and the user may read OperatorSecret or AuthoritySecret,
@@ -48,12 +48,12 @@ func (c *Cluster) Secure(ctx context.Context) error {
 	if config == nil {
 		return err
 	}
-	c.tunnels = &http.Transport{
+	c.portForwards = &http.Transport{
 		DialContext:         c.forward,
 		TLSClientConfig:     config,
 		TLSHandshakeTimeout: forwardTimeout,
 		DisableCompression:  true,
-		MaxIdleConnsPerHost: idleTunnels,
+		MaxIdleConnsPerHost: maxIdlePortForwards,
 		IdleConnTimeout:     idleTimeout,
 	}
 	return nil
@@ -132,7 +132,7 @@ func operatorConfig(cert tls.Certificate, authoritiesPEM []byte) (*tls.Config, e
 func (c *Cluster) sendAsOperator(request *http.Request) (*http.Response, error) {
 	outgoing := request.Clone(request.Context())
 	outgoing.URL.Scheme, outgoing.Host = "https", forwardedHost
-	response, err := c.tunnels.RoundTrip(outgoing)
+	response, err := c.portForwards.RoundTrip(outgoing)
 	if err != nil {
 		return c.notForwarded(request, err)
 	}

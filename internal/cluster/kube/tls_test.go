@@ -46,7 +46,9 @@ func newSecrets(t *testing.T) (node, operator map[string][]byte) {
 	return files("node"), files("ana")
 }
 
-// newTLSAPIServer returns an API server whose client1 answers with the operator's name in the caller's certificate.
+// newTLSAPIServer returns a fake API server that can reach client1 in two ways. Through a port-forward, client1 answers
+// with the operator's name in the caller's certificate. Through the proxy, it answers "proxy to" and the proxy's
+// target. require is the cluster's PAXOS_TLS_REQUIRE.
 func newTLSAPIServer(t *testing.T, require string, node, operator map[string][]byte) *apiServer {
 	n := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.WriteString(w, certs.NamesIn(r.TLS.PeerCertificates[0], "paxos").Operator)
@@ -67,7 +69,7 @@ func newTLSAPIServer(t *testing.T, require string, node, operator map[string][]b
 		"pods/client1-x/portforward": forwardTo(n.Listener.Addr().String()),
 	}
 	for _, at := range []string{"client1:http", "https:client1:http"} {
-		s.node(at, func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "proxy to "+at) })
+		s.startNode(at, func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "proxy to "+at) })
 	}
 	return s
 }
@@ -96,24 +98,26 @@ func forwardTo(address string) http.HandlerFunc {
 func TestSecureChoosesPortForwardOrProxy(t *testing.T) {
 	node, operator := newSecrets(t)
 	foreign, _ := newSecrets(t)
+	// In a case, node is client1's certificate files, and the API server denies the paths that contain forbids. want is
+	// a part of the response or of the error.
 	for name, x := range map[string]struct {
 		node                         map[string][]byte
 		require, forbids, host, want string
-		arrives                      bool
+		wantArrived                  bool
 	}{
-		"a Service":              {node, "nodes", "", "client1:6000", "ana", true},
-		"a pod":                  {node, "all", "", "10.244.0.8:6000", "ana", true},
-		"moving to TLS":          {node, "none", "", "client1:6000", "proxy to client1:http", true},
-		"no right to the Secret": {node, "all", "secrets", "client1:6000", "proxy to https:client1:http", true},
-		"no right to settings":   {node, "nodes", "configmaps", "client1:6000", "proxy to client1:http", true},
-		"no right to forward":    {node, "all", "portforward", "client1:6000", "pods/portforward", false},
-		"no pod":                 {node, "all", "", "acceptor2:4000", "scaled to zero", false},
-		"a deleted pod":          {node, "all", "", "acceptor1:4000", "not found", false},
-		"another authority":      {foreign, "all", "", "client1:6000", "unknown authority", false},
+		"a Service":                 {node, "nodes", "", "client1:6000", "ana", true},
+		"a pod":                     {node, "all", "", "10.244.0.8:6000", "ana", true},
+		"moving to TLS":             {node, "none", "", "client1:6000", "proxy to client1:http", true},
+		"Secret is forbidden":       {node, "all", "secrets", "client1:6000", "proxy to https:client1:http", true},
+		"ConfigMap is forbidden":    {node, "nodes", "configmaps", "client1:6000", "proxy to client1:http", true},
+		"port-forward is forbidden": {node, "all", "portforward", "client1:6000", "pods/portforward", false},
+		"no pod":                    {node, "all", "", "acceptor2:4000", "scaled to zero", false},
+		"a deleted pod":             {node, "all", "", "acceptor1:4000", "not found", false},
+		"another authority":         {foreign, "all", "", "client1:6000", "unknown authority", false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newTLSAPIServer(t, x.require, x.node, operator)
-			s.forbids = x.forbids
+			s.forbiddenPath = x.forbids
 			c := s.open()
 			defer c.CloseIdleConnections()
 			if err := c.Secure(t.Context()); err != nil {
@@ -130,8 +134,8 @@ func TestSecureChoosesPortForwardOrProxy(t *testing.T) {
 				got = string(must(io.ReadAll(response.Body)))
 				_ = response.Body.Close()
 			}
-			if !strings.Contains(got, x.want) || arrived.Load() != x.arrives {
-				t.Errorf("got %q, arrived: %t; want %q, %t", got, arrived.Load(), x.want, x.arrives)
+			if !strings.Contains(got, x.want) || arrived.Load() != x.wantArrived {
+				t.Errorf("got %q, arrived: %t; want %q, %t", got, arrived.Load(), x.want, x.wantArrived)
 			}
 		})
 	}

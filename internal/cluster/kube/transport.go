@@ -26,7 +26,7 @@ import (
 // only in that case, and not when the request reached only the API server. To the caller, a node that is down therefore
 // looks like a refused connection.
 func (c *Cluster) RoundTrip(request *http.Request) (*http.Response, error) {
-	if c.tunnels != nil {
+	if c.portForwards != nil {
 		return c.sendAsOperator(request)
 	}
 	to, err := c.target(request)

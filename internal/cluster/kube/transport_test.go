@@ -17,8 +17,8 @@ import (
 	"paxos/client"
 )
 
-// clientOf returns a client that reaches these addresses through c.
-func clientOf(t *testing.T, c *Cluster, addresses ...string) *client.Client {
+// newClientVia returns a client that reaches these addresses through c.
+func newClientVia(t *testing.T, c *Cluster, addresses ...string) *client.Client {
 	t.Helper()
 	sdk, err := client.New(addresses, client.WithHTTPClient(&http.Client{Transport: c}))
 	if err != nil {
@@ -32,7 +32,7 @@ func TestRequestsGoToServicesAndPods(t *testing.T) {
 	var got *http.Request
 	var body string
 	for _, at := range []string{"client1:http", "client1:9999", "acceptor1-x:4000"} {
-		s.node(at, func(_ http.ResponseWriter, r *http.Request) {
+		s.startNode(at, func(_ http.ResponseWriter, r *http.Request) {
 			text, _ := io.ReadAll(r.Body)
 			got, body = r, string(text)
 		})
@@ -61,15 +61,15 @@ func TestRequestsGoToServicesAndPods(t *testing.T) {
 			t.Errorf("%s: the response names the host %s (%s)", address, response.Request.URL.Host, at)
 		}
 	}
-	if s.podLists != 1 {
-		t.Errorf("%d listings, although all pods were cached", s.podLists)
+	if s.podListings != 1 {
+		t.Errorf("%d listings, although all pods were cached", s.podListings)
 	}
 }
 
 func TestPathsThatTheProxyWouldChangeAreRefused(t *testing.T) {
 	s := newAPIServer(t)
-	asked := ""
-	s.node("client1:http", func(_ http.ResponseWriter, r *http.Request) { asked = r.URL.Path })
+	receivedPath := ""
+	s.startNode("client1:http", func(_ http.ResponseWriter, r *http.Request) { receivedPath = r.URL.Path })
 	c := s.open()
 	// Each path maps to the path that the node must receive, or to "no" if the request must be refused.
 	for escaped, want := range map[string]string{
@@ -82,13 +82,13 @@ func TestPathsThatTheProxyWouldChangeAreRefused(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		asked = "no"
+		receivedPath = "no"
 		response, err := c.RoundTrip((&http.Request{Method: http.MethodGet, URL: u, Header: http.Header{}}).WithContext(t.Context()))
-		if err != nil || asked != want || (response.StatusCode == http.StatusBadRequest) != (want == "no") {
-			t.Errorf("%s: asked for %q, want %q: %v %v", escaped, asked, want, response, err)
+		if err != nil || receivedPath != want || (response.StatusCode == http.StatusBadRequest) != (want == "no") {
+			t.Errorf("%s: the node received %q, want %q; RoundTrip = %v, %v", escaped, receivedPath, want, response, err)
 		}
 	}
-	_, err := clientOf(t, c, "client1:6000").Put(t.Context(), "/a", "v")
+	_, err := newClientVia(t, c, "client1:6000").Put(t.Context(), "/a", "v")
 	if !errors.Is(err, client.ErrBadRequest) || !strings.Contains(err.Error(), "port-forward service/client1 6001:6000") {
 		t.Errorf("a key that the proxy would change: %v", err)
 	}
@@ -106,25 +106,25 @@ func TestPathsAreRewrittenBelowThePathOfTheServer(t *testing.T) {
 // The client knows that nothing was applied, and tries the next client service.
 func TestNodeThatIsDownLooksLikeARefusedConnection(t *testing.T) {
 	s := newAPIServer(t)
-	dead := s.node("client1:http", nil)
-	s.node("client2:http", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte(`{"status":"applied"}`)) })
+	dead := s.startNode("client1:http", nil)
+	s.startNode("client2:http", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte(`{"status":"applied"}`)) })
 	c := s.open()
 	dead.Close()
 	for _, address := range []string{"client1:6000", "acceptor2:4000", "nobody:6000", "10.244.0.99:6000", "10.244.0.7:4000"} {
-		_, err := clientOf(t, c, address).Send(t.Context(), "v")
+		_, err := newClientVia(t, c, address).Send(t.Context(), "v")
 		if !errors.Is(err, client.ErrUnavailable) {
 			t.Errorf("%s: %v", address, err)
 		}
 		if e := (*Error)(nil); !errors.As(err, &e) || e.Kind != NodeDown || e.General() {
 			t.Errorf("%s: %v is not a NodeDown error", address, err)
 		}
-		if sent, err := clientOf(t, c, address, "client2:6000").Send(t.Context(), "v"); err != nil || sent.Status != "applied" {
+		if sent, err := newClientVia(t, c, address, "client2:6000").Send(t.Context(), "v"); err != nil || sent.Status != "applied" {
 			t.Errorf("after %s: %v", address, err)
 		}
 	}
-	_, err := clientOf(t, c, "acceptor2:4000").Send(t.Context(), "v")
+	_, err := newClientVia(t, c, "acceptor2:4000").Send(t.Context(), "v")
 	if e := (*Error)(nil); !errors.As(err, &e) || !strings.Contains(e.Detail, "acceptor2: scaled to zero") || e.Hint != "kubectl --context here -n paxos scale deployment acceptor2 --replicas=1" {
-		t.Errorf("%v", err)
+		t.Errorf("Send = %v, want an error that says how to scale acceptor2 up", err)
 	}
 }
 
@@ -132,10 +132,10 @@ func TestNodeThatIsDownLooksLikeARefusedConnection(t *testing.T) {
 func TestWriteThatMayHaveArrivedIsUnknown(t *testing.T) {
 	s := newAPIServer(t)
 	c := s.open()
-	services := clientOf(t, c, "client1:6000")
+	apiClient := newClientVia(t, c, "client1:6000")
 	abort := func(_ http.ResponseWriter, _ *http.Request) bool { panic(http.ErrAbortHandler) }
 	intercept := func(code int, message string) func(http.ResponseWriter, *http.Request) bool {
-		return func(w http.ResponseWriter, _ *http.Request) bool { s.status(w, code, message); return true }
+		return func(w http.ResponseWriter, _ *http.Request) bool { s.writeStatus(w, code, message); return true }
 	}
 	const refused = "error trying to reach service: dial tcp 10.0.0.1:6000: connect: connection refused"
 	for name, x := range map[string]struct {
@@ -146,7 +146,7 @@ func TestWriteThatMayHaveArrivedIsUnknown(t *testing.T) {
 		"a node that hung up": {intercept(503, "error trying to reach service: EOF"), client.ErrUnknown},
 		"a broken API server": {intercept(500, "etcd is away"), client.ErrUnknown},
 		"a timeout":           {intercept(504, "it took too long"), client.ErrUnknown},
-		"a proxy in front": {func(w http.ResponseWriter, _ *http.Request) bool {
+		"502 from a gateway": {func(w http.ResponseWriter, _ *http.Request) bool {
 			w.WriteHeader(502)
 			return true
 		}, client.ErrUnknown},
@@ -162,20 +162,20 @@ func TestWriteThatMayHaveArrivedIsUnknown(t *testing.T) {
 			http.Error(w, "later", http.StatusTooManyRequests)
 			return true
 		}, client.ErrUnavailable},
-		"a user without a right": {intercept(403, "no"), client.ErrBadRequest},
+		"a user without permission": {intercept(403, "no"), client.ErrBadRequest},
 	} {
 		s.mu.Lock()
 		s.intercept = x.intercept
 		s.mu.Unlock()
-		if _, err := services.Send(t.Context(), "v"); !errors.Is(err, x.want) {
+		if _, err := apiClient.Send(t.Context(), "v"); !errors.Is(err, x.want) {
 			t.Errorf("%s: want %v: %v", name, x.want, err)
 		}
-		if _, err := services.Members(t.Context()); err == nil || errors.Is(err, client.ErrUnknown) {
+		if _, err := apiClient.Members(t.Context()); err == nil || errors.Is(err, client.ErrUnknown) {
 			t.Errorf("%s, for a read: %v", name, err)
 		}
 	}
-	// A burn has its idempotency key in the path, and neither a body nor the header. A delete has the header, so
-	// net/http may resend it, and a refused connection proves nothing.
+	// net/http may resend a request that has no body but an idempotency header, such as a delete. A refused connection
+	// then does not prove that no copy arrived. Without the header, it does.
 	r, _ := http.NewRequestWithContext(t.Context(), http.MethodDelete, "http://client1:6000/kv/a", nil)
 	for header, lost := range map[string]bool{"": false, "Idempotency-Key: k": true, "Idempotency-Key:": true, "X-Idempotency-Key:": true} {
 		r.Header = http.Header{}
@@ -187,7 +187,7 @@ func TestWriteThatMayHaveArrivedIsUnknown(t *testing.T) {
 		s.mu.Unlock()
 		_, err := c.RoundTrip(r)
 		if e := (*Error)(nil); !errors.As(err, &e) || (e.Kind == Lost) != lost {
-			t.Errorf("with header %q: %v", header, err)
+			t.Errorf("with header %q: RoundTrip = %v, want kind Lost: %v", header, err, lost)
 		}
 	}
 }
@@ -203,8 +203,8 @@ func TestResentWriteIsUnknownEvenIfTheLastCopyFailed(t *testing.T) {
 			return &http.Response{StatusCode: http.StatusServiceUnavailable, Header: http.Header{"Content-Type": {"application/json"}}, Body: io.NopCloser(strings.NewReader(text))}, nil
 		})
 		c := &Cluster{Namespace: "paxos", base: &url.URL{Scheme: "https", Host: "h"}, transport: transport}
-		if _, err := clientOf(t, c, "client1:6000").Send(t.Context(), "v"); !errors.Is(err, want) {
-			t.Errorf("after %d copies: %v", copies, err)
+		if _, err := newClientVia(t, c, "client1:6000").Send(t.Context(), "v"); !errors.Is(err, want) {
+			t.Errorf("after %d copies: Send = %v, want %v", copies, err, want)
 		}
 	}
 }
@@ -212,7 +212,7 @@ func TestResentWriteIsUnknownEvenIfTheLastCopyFailed(t *testing.T) {
 func TestStreamedResponsesAreNotBuffered(t *testing.T) {
 	s := newAPIServer(t)
 	next, ended := make(chan int), make(chan struct{})
-	s.node("client1:http", func(w http.ResponseWriter, r *http.Request) {
+	s.startNode("client1:http", func(w http.ResponseWriter, r *http.Request) {
 		defer close(ended)
 		w.Header().Set("Content-Type", "text/event-stream")
 		for n := range next {
@@ -248,34 +248,34 @@ func TestStreamedResponsesAreNotBuffered(t *testing.T) {
 
 func TestUnknownAddressIsListedAtMostOncePerInterval(t *testing.T) {
 	s := newAPIServer(t)
-	s.node("acceptor2-y:4000", func(http.ResponseWriter, *http.Request) {})
+	s.startNode("acceptor2-y:4000", func(http.ResponseWriter, *http.Request) {})
 	c := s.open()
 	c.listedAt = time.Now().Add(-listInterval)
 	s.mu.Lock()
 	s.pods = append(s.pods, podOf("acceptor2-y", "acceptor2", "acceptor", "10.244.0.9"))
 	s.mu.Unlock()
-	to := clientOf(t, c, "10.244.0.9:4000")
-	ask := func() error {
+	podClient := newClientVia(t, c, "10.244.0.9:4000")
+	probe := func() error {
 		r, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://10.244.0.9:4000/livez", nil)
 		_, err := c.RoundTrip(r)
 		return err
 	}
-	if err := ask(); err != nil || s.podLists != 2 {
-		t.Fatalf("%v, after %d listings", err, s.podLists)
+	if err := probe(); err != nil || s.podListings != 2 {
+		t.Fatalf("request to a new pod = %v after %d listings, want success after 2", err, s.podListings)
 	}
 	for range 5 {
 		if name, err := c.podAt(t.Context(), "10.244.0.77"); name != "" || err != nil {
-			t.Errorf("%q, %v", name, err)
+			t.Errorf("podAt of an unknown address = %q, %v; want no pod and no error", name, err)
 		}
 	}
-	if s.podLists != 2 {
-		t.Errorf("%d listings for an unknown address", s.podLists)
+	if s.podListings != 2 {
+		t.Errorf("listings after requests for an unknown address = %d, want still 2", s.podListings)
 	}
 	// A pod that is gone is forgotten.
 	s.mu.Lock()
 	delete(s.nodes, "acceptor2-y:4000")
 	s.mu.Unlock()
-	_, err := to.Members(t.Context())
+	_, err := podClient.Members(t.Context())
 	if e := (*Error)(nil); !errors.As(err, &e) || e.Kind != NodeDown {
 		t.Error(err)
 	}
@@ -293,7 +293,7 @@ func TestHangingAPIServerTimesOutAsUnreachable(t *testing.T) {
 			})}
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 		defer cancel()
-		_, err := clientOf(t, c, "client1:6000").Send(ctx, "v")
+		_, err := newClientVia(t, c, "client1:6000").Send(ctx, "v")
 		if e := (*Error)(nil); !errors.Is(err, client.ErrUnavailable) || !errors.As(err,
 			&e) || !strings.Contains(e.Detail, "context here at https://h cannot be reached: no answer in time") {
 			t.Error(err)
