@@ -1,5 +1,6 @@
-// Package counter runs one page counter on three libraries: package replica, hashicorp/raft and dragonboat. The callers
-// are goroutines inside the three processes (test/bench/counter/replicas), so no client and no HTTP is measured.
+// Package counter benchmarks one state machine, a counter of page visits, on three replication libraries: package
+// replica, hashicorp/raft and dragonboat. The callers are goroutines inside the three member processes
+// (test/bench/counter/replicas), so no client and no HTTP is measured.
 //
 // The variant Jobs runs the queue of examples/jobs instead, where one increment adds, takes and finishes a job. The
 // variants SQL and SingleSQL run the database of examples/sqlite, where one increment inserts a row.
@@ -137,5 +138,5 @@ func (c *Cluster) Call(ctx context.Context, callers int, atLeader bool, d time.D
 	return sum, errors.Join(errs[:]...)
 }
 
-// Way implements system.System. It always fails, because the callers run inside the members.
-func (*Cluster) Way(string) (system.Connector, error) { return nil, system.ErrUnsupported }
+// Connect implements system.System. It always fails, because the callers run inside the members.
+func (*Cluster) Connect(string) (system.Connector, error) { return nil, system.ErrUnsupported }

@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// readBack reads up to limit acknowledged keys, evenly spaced, through another user. It returns how many it has read.
+// readBack reads up to limit acknowledged keys, evenly spaced, through w.reader, which is another connection than the
+// one that wrote them. It returns how many keys it has read.
 func (w *worker) readBack(ctx context.Context, limit int) (int, error) {
 	var ackedKeys []int
 	for n, k := range w.keys {
@@ -21,8 +22,7 @@ func (w *worker) readBack(ctx context.Context, limit int) (int, error) {
 	for i := range limit {
 		n := ackedKeys[i*len(ackedKeys)/limit]
 		if err := w.retry(ctx, func(ctx context.Context) error {
-			return w.getAndVerify(ctx, w.reader,
-				n)
+			return w.getAndVerify(ctx, w.reader, n)
 		}); err != nil {
 			return i, fmt.Errorf("reading back: %w", err)
 		}
@@ -33,8 +33,8 @@ func (w *worker) readBack(ctx context.Context, limit int) (int, error) {
 // witnessInterval is the time between two checks in runWitness.
 const witnessInterval = 100 * time.Millisecond
 
-// runWitness periodically writes a key and reads it through another user. Without such a witness, a read-only load
-// could never see a stale value. Its operations are not counted.
+// runWitness makes w the witness of a read-only load: it periodically writes a key, and reads it through another
+// connection. Without any writes, the load could never see a stale value. The witness's operations are not counted.
 func (w *worker) runWitness(ctx context.Context, stop *atomic.Bool) {
 	for !stop.Load() && Wait(ctx, witnessInterval) == nil {
 		n := rand.IntN(len(w.keys))

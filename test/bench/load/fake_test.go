@@ -87,7 +87,7 @@ func (s *fakeStore) unfreezeReads() {
 	s.staleKeys = nil
 }
 
-func newTestCrowd(t *testing.T, s *fakeStore, op Op) *Crowd {
+func newTestPool(t *testing.T, s *fakeStore, op Op) *Crowd {
 	t.Helper()
 	s.keys = map[string]string{}
 	s.batches = true

@@ -9,6 +9,8 @@ import (
 	"paxos/test/bench/system"
 )
 
+// User n is in group n mod 3, and its operation takes 1, 2 or 3 ms, by group. Failed operations and those of the
+// warm-up must not count.
 func TestGroupsAreCountedApart(t *testing.T) {
 	begin := time.Unix(1, 0)
 	counts := newTally(Spec{Groups: 3, Interval: time.Second, Intervals: 1}, begin)
@@ -37,13 +39,13 @@ func (u *conditionalUser) PutIfUnchanged(context.Context, string, []byte) error 
 
 func TestConditionalPutIsNeverAPlainPut(t *testing.T) {
 	s := &fakeStore{}
-	w := newTestCrowd(t, s, ConditionalPut).workers[0]
+	w := newTestPool(t, s, ConditionalPut).workers[0]
 	if _, err := w.operate(t.Context()); !errors.Is(err, system.ErrUnsupported) {
-		t.Errorf("a user without conditional puts: %v", err)
+		t.Errorf("a user without conditional puts returns %v, want ErrUnsupported", err)
 	}
 	user := &conditionalUser{User: w.user}
 	w.user = user
 	if _, err := w.operate(t.Context()); err != nil || user.puts != 1 || s.writes != 0 {
-		t.Errorf("%d conditional and %d plain puts: %v", user.puts, s.writes, err)
+		t.Errorf("%d conditional and %d plain puts, error %v; want 1 and 0", user.puts, s.writes, err)
 	}
 }

@@ -29,11 +29,12 @@ const (
 // BatchSize is how many puts a batch has.
 const BatchSize = 64
 
-// fillBytes bounds the values in a batch of Fill. etcd cuts its log after a number of requests, so with a few very
-// large ones it would keep all of them in memory, and replay them at a start.
+// fillBytes bounds the bytes of values in one batch of Fill. etcd truncates its log after a number of requests, so with
+// a few very large requests it would keep all of them in memory, and replay them at a start.
 const fillBytes = 100_000
 
-// Spec describes a load.
+// Spec describes a load. A user is one client, which sends one request at a time. The counted time is the time after
+// the warm-up, in which operations are measured.
 type Spec struct {
 	Op    Op
 	Users int
@@ -108,18 +109,18 @@ func (o Outcome) Failed() float64 {
 	return float64(n) / float64(n+o.Ops)
 }
 
-// Crowd is the set of users that load one cluster, each with a record of its writes.
+// Crowd is the set of users that load one cluster. A worker drives each user, and records its writes.
 type Crowd struct {
 	spec          Spec
 	values        Values
 	workers       []*worker
-	tally         *tally // of the current Run
+	tally         *tally // counts the operations of the current Run
 	pacer         *pacer
 	sharesOneUser bool    // set after a failover; the workers must then take turns
 	witness       *worker // writes during a read-only load, to expose stale reads; otherwise nil
 }
 
-// NewCrowd makes the users.
+// NewCrowd connects the users of a load.
 func NewCrowd(spec Spec, connector system.Connector) (*Crowd, error) {
 	if spec.Users < 1 || spec.Keys < 1 || spec.Interval <= 0 || spec.Intervals < 1 {
 		return nil, fmt.Errorf("a load needs users, keys and intervals: %+v", spec)

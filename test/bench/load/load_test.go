@@ -15,7 +15,7 @@ const opLatency = 50 * time.Microsecond
 func TestCheckFindsAllAcknowledgedWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, op := range []Op{Put, Get, Batch} {
-			c := newTestCrowd(t, &fakeStore{latency: opLatency}, op)
+			c := newTestPool(t, &fakeStore{latency: opLatency}, op)
 			if err := c.Fill(t.Context()); err != nil {
 				t.Fatal(err)
 			}
@@ -34,7 +34,7 @@ func TestCheckDetectsALostWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, op := range []Op{Put, Batch} {
 			s := &fakeStore{loseEvery: 50, latency: opLatency}
-			c := newTestCrowd(t, s, op)
+			c := newTestPool(t, s, op)
 			if _, err := c.Run(t.Context(), Hooks{}); err != nil {
 				t.Fatal(err)
 			}
@@ -48,7 +48,7 @@ func TestCheckDetectsALostWrite(t *testing.T) {
 func TestStaleReadIsDetected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &fakeStore{latency: opLatency}
-		c := newTestCrowd(t, s, Get)
+		c := newTestPool(t, s, Get)
 		if err := c.Fill(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -57,14 +57,14 @@ func TestStaleReadIsDetected(t *testing.T) {
 			t.Fatal(err)
 		}
 		if o, err := c.Run(t.Context(), Hooks{}); !errors.Is(err, ErrWrongValue) || o.Errors["wrong value"] == 0 {
-			t.Errorf("all reads are behind: %v, %v", o.Errors, err)
+			t.Errorf("all reads are stale, but Run returns errors %v, %v; want ErrWrongValue", o.Errors, err)
 		}
 	})
 }
 
 func TestAlteredValueIsDetected(t *testing.T) {
 	s := &fakeStore{}
-	c := newTestCrowd(t, s, Get)
+	c := newTestPool(t, s, Get)
 	if err := c.Fill(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -74,10 +74,11 @@ func TestAlteredValueIsDetected(t *testing.T) {
 	}
 }
 
-// A refused write may take effect at any time, but the value that was acknowledged before it must not be lost.
+// A write that returned an error may take effect at any time, but the value that was acknowledged before it must not be
+// lost.
 func TestWriteWithUnknownOutcomeMayBeMissing(t *testing.T) {
 	s := &fakeStore{}
-	c := newTestCrowd(t, s, Put)
+	c := newTestPool(t, s, Put)
 	w := c.workers[0]
 	put := func() { _ = w.put(t.Context(), 3) }
 	put()
@@ -91,7 +92,7 @@ func TestWriteWithUnknownOutcomeMayBeMissing(t *testing.T) {
 	for value, ok := range map[string]bool{second: true, third: true, first: false} {
 		s.keys[key(0, 3)] = value
 		if _, err := c.Check(t.Context()); (err == nil) != ok {
-			t.Errorf("%.10q: %v", value, err)
+			t.Errorf("with the value %.10q stored, Check = %v; want success: %v", value, err, ok)
 		}
 	}
 }
@@ -99,13 +100,14 @@ func TestWriteWithUnknownOutcomeMayBeMissing(t *testing.T) {
 func TestErrorsAreCountedByKind(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &fakeStore{refuseEvery: 10, latency: opLatency}
-		o, err := newTestCrowd(t, s, Put).Run(t.Context(), Hooks{})
+		o, err := newTestPool(t, s, Put).Run(t.Context(), Hooks{})
 		if err != nil || o.Errors["refused"] == 0 || o.Failed() < 0.05 || o.Failed() > 0.2 {
-			t.Errorf("every tenth is refused: %v, %.3f, %v", o.Errors, o.Failed(), err)
+			t.Errorf("errors %v, failed fraction %.3f, %v; want about 0.1 refused", o.Errors, o.Failed(), err)
 		}
 	})
 }
 
+// The counted time is the measured part of a load: here, the two intervals after the warm-up.
 func TestLoadCountsOnlyOperationsThatEndInTheCountedTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, err := NewCrowd(Spec{Op: Put, Users: 3, Size: 100, Keys: 10, Warmup: time.Second, Interval: 2 * time.Second, Intervals: 2, Sample: 10},
@@ -120,11 +122,11 @@ func TestLoadCountsOnlyOperationsThatEndInTheCountedTime(t *testing.T) {
 			t.Fatal(err)
 		}
 		if began != time.Second || ended != 5*time.Second {
-			t.Errorf("counted from %v to %v", began, ended)
+			t.Errorf("counted from %v to %v, want 1s to 5s", began, ended)
 		}
 		// One operation ends every 150 ms. Count those from 1.05 s to 2.85 s, and those up to 4.95 s.
 		if want := []float64{3 * 13 / 2.0, 3 * 14 / 2.0}; o.Rates[0] != want[0] || o.Rates[1] != want[1] {
-			t.Errorf("rates %v, not %v", o.Rates, want)
+			t.Errorf("rates = %v, want %v", o.Rates, want)
 		}
 		if o.Ops != 3*27 || o.Latency.Quantile(1) != 150*time.Millisecond || o.Rate() != 20.25 {
 			t.Errorf("%d operations, %v, %v ops/s", o.Ops, o.Latency.Quantile(1), o.Rate())
@@ -159,7 +161,8 @@ func TestHangingOperationIsCounted(t *testing.T) {
 	})
 }
 
-// A wrong value must be detected during the warm-up too, and by a witness if all other users only read.
+// A wrong value must be detected during the warm-up too. All users only read here, so it is the witness, an extra
+// worker that writes and reads back, that detects it.
 func TestWrongValueIsDetectedDuringWarmUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &fakeStore{keys: map[string]string{}, latency: 10 * time.Millisecond}
@@ -198,25 +201,26 @@ func TestPacedLoadIncludesQueueingInLatency(t *testing.T) {
 			return o
 		}
 		if o := run(4); o.Rate() < 9.5 || o.Rate() > 10 || o.Latency.Max() != 200*time.Millisecond {
-			t.Errorf("with users to spare: %v a second, %v at most", o.Rate(), o.Latency.Max())
+			t.Errorf("4 users: rate %v, max latency %v; want 10, 200ms", o.Rate(), o.Latency.Max())
 		}
 		if o := run(1); o.Rate() < 4.5 || o.Rate() > 5 || o.Latency.Max() < 4*time.Second {
-			t.Errorf("one user who needs 200 ms for each: %v a second, %v at most", o.Rate(), o.Latency.Max())
+			t.Errorf("1 user: rate %v, max latency %v; want 5, at least 4s", o.Rate(), o.Latency.Max())
 		}
 	})
 }
 
 func TestLoadEndsWithItsContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
-	c := newTestCrowd(t, &fakeStore{}, Put)
+	c := newTestPool(t, &fakeStore{}, Put)
 	c.spec.Interval = time.Hour
 	time.AfterFunc(20*time.Millisecond, cancel)
 	if _, err := c.Run(ctx, Hooks{}); !errors.Is(err, context.Canceled) {
-		t.Errorf("it ends with %v", err)
+		t.Errorf("Run = %v, want context.Canceled", err)
 	}
 }
 
-// A slow machine may take longer to reach the required amount of work, but the load must end.
+// The load adds intervals until Spec.Ops operations are acknowledged, but at most doubles their number. The map gives
+// the expected number of intervals for each Ops.
 func TestLoadRunsUntilItHasDoneEnough(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for ops, want := range map[int64]int{0: 2, 50: 2, 80: 3, 1000: 4} {
@@ -229,7 +233,8 @@ func TestLoadRunsUntilItHasDoneEnough(t *testing.T) {
 			var took time.Duration
 			o, err := c.Run(t.Context(), Hooks{End: func() error { took = time.Since(begun); return nil }})
 			if err != nil || len(o.Rates) != want || o.Seconds != float64(want) || took != time.Duration(want)*time.Second || o.Ops != int64(30*want) {
-				t.Errorf("until there are %d: rates %v, %v s, ended after %v with %d: %v", ops, o.Rates, o.Seconds, took, o.Ops, err)
+				t.Errorf("Ops %d: rates %v, %v s, ended after %v with %d operations, %v; want %d intervals",
+					ops, o.Rates, o.Seconds, took, o.Ops, err, want)
 			}
 		}
 	})

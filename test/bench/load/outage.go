@@ -44,8 +44,8 @@ func (o *Outage) Longest(from, to time.Time) time.Duration {
 	return max(longest, to.Sub(last))
 }
 
-// UseSurvivingUser makes the users that can still reach a server do all reading back, since users of a dead server cannot. The
-// users must have stopped.
+// UseSurvivingUser finds a user that can still reach a server, and makes all workers read their keys back through it,
+// because the users of a dead server cannot read. The load must have stopped.
 func (c *Crowd) UseSurvivingUser(ctx context.Context) error {
 	for _, w := range c.workers {
 		tryCtx, cancel := context.WithTimeout(ctx, time.Second)

@@ -24,7 +24,7 @@ func TestOutageIsTheLongestTimeWithoutASuccess(t *testing.T) {
 			o.Acked(at(ms))
 		}
 		if got := o.Longest(at(0), at(1000)); got != time.Duration(v.want)*time.Millisecond {
-			t.Errorf("successes at %v: %v, not %d ms", v.acked, got, v.want)
+			t.Errorf("successes at %v: Longest = %v, want %d ms", v.acked, got, v.want)
 		}
 	}
 }

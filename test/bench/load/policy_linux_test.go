@@ -49,28 +49,28 @@ func TestSchedulingPolicyAppliesToAllThreads(t *testing.T) {
 		t.Skip(err) // some containers forbid it
 	}
 	if hasDefaultPolicy(os.Getpid()) {
-		t.Error("it has the default policy")
+		t.Error("the process still has the default policy")
 	}
 	for range 4 {
 		defer startThread()() // threads started after the change
 	}
 	if got := countThreadPolicies(t); got[defaultPolicy] != 0 || got[batchPolicy] < 5 {
-		t.Errorf("with SCHED_BATCH: %v", got)
+		t.Errorf("threads by policy = %v, want all under SCHED_BATCH", got)
 	}
 	if err := setBatchPolicy(os.Getpid(), false); err != nil {
 		t.Fatal(err)
 	}
 	if !hasDefaultPolicy(os.Getpid()) {
-		t.Error("it lacks the default policy")
+		t.Error("the process did not return to the default policy")
 	}
 	if got := countThreadPolicies(t); got[batchPolicy] != 0 || got[defaultPolicy] < 5 {
-		t.Errorf("with the default: %v", got)
+		t.Errorf("threads by policy = %v, want all under the default policy", got)
 	}
 }
 
 // A scheduling policy that was set on purpose must not be replaced.
 func TestSchedulingPolicySetByOthersIsKept(t *testing.T) {
-	if os.Getenv("WAITING") != "" {
+	if os.Getenv("WAITING") != "" { // this is the child process, which waits until it is killed
 		_, _ = io.Copy(io.Discard, os.Stdin)
 		return
 	}
@@ -85,7 +85,7 @@ func TestSchedulingPolicySetByOthersIsKept(t *testing.T) {
 	pid := sleeper.Process.Pid
 	defer func() { _, _ = sleeper.Process.Kill(), sleeper.Wait() }()
 	if !hasDefaultPolicy(pid) {
-		t.Error("it begins with another one")
+		t.Error("the child process does not start with the default policy")
 	}
 	if err := unix.SchedSetAttr(pid, &unix.SchedAttr{Size: unix.SizeofSchedAttr, Policy: unix.SCHED_IDLE}, 0); err != nil {
 		t.Fatal(err)
@@ -95,13 +95,13 @@ func TestSchedulingPolicySetByOthersIsKept(t *testing.T) {
 			t.Error(err)
 		}
 		if attr, err := unix.SchedGetAttr(pid, 0); err != nil || attr.Policy != unix.SCHED_IDLE {
-			t.Errorf("SCHED_BATCH %v: %+v, %v", on, attr, err)
+			t.Errorf("after setBatchPolicy(%v): %+v, %v; want SCHED_IDLE", on, attr, err)
 		}
 	}
 }
 
 func TestSchedulingPolicyFailsForAnExitedProcess(t *testing.T) {
 	if setBatchPolicy(1<<30, true) == nil {
-		t.Error("there is no such process")
+		t.Error("setBatchPolicy succeeded for a process that does not exist")
 	}
 }

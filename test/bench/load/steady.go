@@ -15,19 +15,19 @@ import (
 	"paxos/test/bench/system"
 )
 
-// Steady puts new keys at a fixed rate, without waiting for responses. A put's latency counts from the moment at which
-// it was due, so a pause of the servers shows in every put that it delays.
+// Steady is a load that puts new keys at a fixed rate, without waiting for responses. A put's latency counts from the
+// moment at which it was due, so a pause of the servers shows in every put that it delays.
 type Steady struct {
-	Way  system.Connector
-	Rate int // puts a second
-	Size int // bytes of a value
+	Connector system.Connector
+	Rate      int // puts a second
+	Size      int // bytes of a value
 	// Excuses, if not nil, reports whether an error is tolerated. A put that fails with such an error counts as
 	// answered. It is not retried, because that would prolong the servers' stall.
 	Excuses func(error) bool
 
 	mu        sync.Mutex
 	latencies []time.Duration // indexed by the number of the put
-	excused   map[int]bool
+	tolerated map[int]bool
 }
 
 // steadyTimeout is how long one put of a Steady may take.
@@ -43,7 +43,7 @@ func (s *Steady) Run(ctx context.Context, during func(context.Context) error) er
 		defer stop()
 		return during(ctx)
 	})
-	s.excused = map[int]bool{}
+	s.tolerated = map[int]bool{}
 	schedule, values := newPacer(float64(s.Rate), time.Now()), NewValues(s.Size)
 	for n, due := 0, schedule.next(); Wait(sending, time.Until(due)) == nil; n, due = n+1, schedule.next() {
 		s.mu.Lock()
@@ -57,7 +57,7 @@ func (s *Steady) Run(ctx context.Context, during func(context.Context) error) er
 func (s *Steady) put(ctx context.Context, n int, value []byte, due time.Time) error {
 	ctx, cancel := context.WithTimeout(ctx, steadyTimeout)
 	defer cancel()
-	user, err := s.Way.User(n)
+	user, err := s.Connector.User(n)
 	if err == nil {
 		err = user.Put(ctx, steadyKey(n), value)
 	}
@@ -65,13 +65,13 @@ func (s *Steady) put(ctx context.Context, n int, value []byte, due time.Time) er
 	defer s.mu.Unlock()
 	s.latencies[n] = time.Since(due)
 	if err != nil && s.Excuses != nil && s.Excuses(err) {
-		s.excused[n], err = true, nil
+		s.tolerated[n], err = true, nil
 	}
 	return err
 }
 
 // ToleratedErrors returns the number of puts that failed with a tolerated error. Call it after Run.
-func (s *Steady) ToleratedErrors() int { return len(s.excused) }
+func (s *Steady) ToleratedErrors() int { return len(s.tolerated) }
 
 // Latencies returns the sorted latencies of the puts that were due after the warm-up. Call it after Run.
 func (s *Steady) Latencies(warmup time.Duration) []time.Duration {
@@ -96,10 +96,10 @@ func (s *Steady) Pauses(limit time.Duration) string {
 // Check reads a sample of the keys back, each through another user than its writer, and returns their number.
 func (s *Steady) Check(ctx context.Context, sample int) (int, error) {
 	values := NewValues(s.Size)
-	drawn := slices.DeleteFunc(rand.Perm(len(s.latencies)), func(n int) bool { return s.excused[n] })
-	drawn = drawn[:min(sample, len(drawn))]
-	for _, n := range drawn {
-		user, err := s.Way.User(n + 1)
+	sampled := slices.DeleteFunc(rand.Perm(len(s.latencies)), func(n int) bool { return s.tolerated[n] })
+	sampled = sampled[:min(sample, len(sampled))]
+	for _, n := range sampled {
+		user, err := s.Connector.User(n + 1)
 		if err != nil {
 			return 0, err
 		}
@@ -111,5 +111,5 @@ func (s *Steady) Check(ctx context.Context, sample int) (int, error) {
 			return 0, fmt.Errorf("%w: %s", ErrWrongValue, steadyKey(n))
 		}
 	}
-	return len(drawn), nil
+	return len(sampled), nil
 }

@@ -13,7 +13,7 @@ import (
 // runSteady sends 100 puts a second to a store, for two seconds.
 func runSteady(t *testing.T, s *fakeStore) (*Steady, error) {
 	s.keys = map[string]string{}
-	puts := &Steady{Way: s, Rate: 100, Size: 100}
+	puts := &Steady{Connector: s, Rate: 100, Size: 100}
 	return puts, puts.Run(t.Context(), func(ctx context.Context) error { return Wait(ctx, 1995*time.Millisecond) })
 }
 
@@ -34,14 +34,15 @@ func TestSteadyKeepsItsRateAtASlowStore(t *testing.T) {
 	})
 }
 
-func TestSteadyNeitherRepeatsNorChecksAnExcusedPut(t *testing.T) {
+func TestSteadyNeitherRepeatsNorChecksAToleratedFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &fakeStore{keys: map[string]string{}, latency: time.Millisecond, refuseEvery: 150}
-		puts := &Steady{Way: s, Rate: 100, Size: 100}
+		puts := &Steady{Connector: s, Rate: 100, Size: 100}
 		puts.Excuses = func(err error) bool { return errors.Is(err, errRefused) }
 		err := puts.Run(t.Context(), func(ctx context.Context) error { return Wait(ctx, 1995*time.Millisecond) })
 		if err != nil || len(s.keys) != 199 || puts.ToleratedErrors() != 1 || len(puts.Latencies(0)) != 200 {
-			t.Errorf("%d keys, %d excused, %d latencies, %v", len(s.keys), puts.ToleratedErrors(), len(puts.Latencies(0)), err)
+			t.Errorf("%d keys, %d tolerated, %d latencies, %v", len(s.keys), puts.ToleratedErrors(),
+				len(puts.Latencies(0)), err)
 		}
 		if n, err := puts.Check(t.Context(), 1000); n != 199 || err != nil {
 			t.Errorf("%d keys were read back: %v", n, err)
@@ -52,11 +53,11 @@ func TestSteadyNeitherRepeatsNorChecksAnExcusedPut(t *testing.T) {
 func TestSteadyFailsIfAPutIsRefusedOrLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		if _, err := runSteady(t, &fakeStore{refuseEvery: 150}); !errors.Is(err, errRefused) {
-			t.Errorf("a refused put: %v", err)
+			t.Errorf("Run with a refused put = %v, want errRefused", err)
 		}
 		puts, _ := runSteady(t, &fakeStore{loseEvery: 150})
 		if _, err := puts.Check(t.Context(), 1000); !errors.Is(err, system.ErrMissing) {
-			t.Errorf("a lost put: %v", err)
+			t.Errorf("Check with a lost put = %v, want ErrMissing", err)
 		}
 	})
 }

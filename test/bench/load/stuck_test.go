@@ -24,11 +24,12 @@ func (s *hangingUser) Get(ctx context.Context, key string) ([]byte, error) {
 	return s.User.Get(ctx, key)
 }
 
-// A stopped server never answers, so the read must time out and be retried.
+// A stopped server never answers, so the read must time out and be retried. Check must succeed if one read hangs, and
+// give up in time if all do.
 func TestUnansweredReadIsRetried(t *testing.T) {
 	for times, ok := range map[int]bool{1: true, 1000: false} {
 		synctest.Test(t, func(t *testing.T) {
-			c := newTestCrowd(t, &fakeStore{latency: time.Millisecond}, Put)
+			c := newTestPool(t, &fakeStore{latency: time.Millisecond}, Put)
 			if _, err := c.Run(t.Context(), Hooks{}); err != nil {
 				t.Fatal(err)
 			}
@@ -39,7 +40,7 @@ func TestUnansweredReadIsRetried(t *testing.T) {
 			begun := time.Now()
 			_, err := c.Check(t.Context())
 			if (err == nil) != ok || time.Since(begun) > retryTimeout+2*attemptTimeout {
-				t.Errorf("%d times: %v, after %v", times, err, time.Since(begun))
+				t.Errorf("%d reads hang: Check = %v after %v; want success: %v", times, err, time.Since(begun), ok)
 			}
 		})
 	}

@@ -7,8 +7,8 @@ import (
 	"paxos/internal/base/quantile"
 )
 
-// tally counts the operations of all workers. It is shared, because a tally per worker would drop out of the CPU cache
-// between two uses.
+// tally counts the operations of all workers during the counted time: the intervals that follow the warm-up, from begin
+// on. It is shared, because a tally per worker would drop out of the CPU cache between two uses.
 type tally struct {
 	begin    time.Time
 	interval time.Duration
@@ -32,7 +32,8 @@ func maxIntervals(s Spec) int {
 	return s.Intervals
 }
 
-// finishIfEnough reports whether the first n intervals suffice, and if so ends the counted time after them.
+// finishIfEnough ends the counted time after n intervals, and reports true, if they have the s.Ops operations that the
+// load requires or if n is the maximum.
 func (t *tally) finishIfEnough(n int, s Spec) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -20,7 +20,7 @@ const (
 	MinValueSize = 32
 )
 
-// NewValues returns a generator of values of size bytes, but at least Smallest.
+// NewValues returns a generator of values of size bytes, but at least MinValueSize.
 func NewValues(size int) Values {
 	rng := rand.New(rand.NewPCG(1, 2))
 	pool := make([]byte, poolSize+max(size, MinValueSize))

@@ -19,14 +19,14 @@ type keyState struct {
 	acked, sent uint64
 }
 
-// worker drives one user and tracks its writes. No other worker writes its keys.
+// worker drives one user (a client of the cluster) and tracks its writes. No other worker writes its keys.
 type worker struct {
 	id   int
 	user system.User
 	// reader is another user, which may be connected to another server. A write that one server has acknowledged must
 	// be visible at every other.
 	reader system.User
-	crowd  *Crowd
+	pool   *Crowd
 	keys   []keyState
 	// firstUnknown holds, by key, the lowest sequence number of a write with an unknown outcome. That write may take
 	// effect at any time, even after later writes.
@@ -41,7 +41,7 @@ type worker struct {
 }
 
 func newWorker(id int, user system.User, c *Crowd) *worker {
-	w := &worker{id: id, user: user, crowd: c, firstUnknown: map[int]uint64{}}
+	w := &worker{id: id, user: user, pool: c, firstUnknown: map[int]uint64{}}
 	for n := range c.spec.Keys {
 		w.keys = append(w.keys, keyState{name: key(id, n)})
 	}
@@ -57,7 +57,7 @@ const errorBackoff = 5 * time.Millisecond
 func (w *worker) run(ctx context.Context, stop *atomic.Bool) {
 	for !stop.Load() && ctx.Err() == nil {
 		begun := time.Now()
-		if p := w.crowd.pacer; p != nil {
+		if p := w.pool.pacer; p != nil {
 			due := p.next()
 			if Wait(ctx, time.Until(due)) != nil || stop.Load() {
 				return
@@ -72,8 +72,8 @@ func (w *worker) run(ctx context.Context, stop *atomic.Bool) {
 			return // canceled by the bench itself
 		}
 		ended := time.Now()
-		if err == nil && w.crowd.spec.Acked != nil {
-			w.crowd.spec.Acked(ended)
+		if err == nil && w.pool.spec.Acked != nil {
+			w.pool.spec.Acked(ended)
 		}
 		w.record(begun, ended, int64(n), err)
 		if err != nil {
@@ -84,10 +84,10 @@ func (w *worker) run(ctx context.Context, stop *atomic.Bool) {
 
 // operateWithRetries retries an operation for up to Spec.Patience. A user whose server has died tries the next server.
 func (w *worker) operateWithRetries(ctx context.Context) (int, error) {
-	if w.crowd.spec.Patience == 0 {
+	if w.pool.spec.Patience == 0 {
 		return w.operate(ctx)
 	}
-	ctx, cancel := context.WithTimeout(ctx, w.crowd.spec.Patience)
+	ctx, cancel := context.WithTimeout(ctx, w.pool.spec.Patience)
 	defer cancel()
 	for {
 		n, err := w.operate(ctx)
@@ -97,18 +97,18 @@ func (w *worker) operateWithRetries(ctx context.Context) (int, error) {
 	}
 }
 
-// record adds an operation to the tally. A wrong value is recorded even outside the counted time.
+// record adds an operation to the load's statistics. A wrong value fails the load even during the warm-up.
 func (w *worker) record(begun, ended time.Time, n int64, err error) {
 	if errors.Is(err, ErrWrongValue) && w.violation == nil {
 		w.violation = err
 	}
-	w.crowd.tally.add(w.id, begun, ended, n, err)
+	w.pool.tally.add(w.id, begun, ended, n, err)
 }
 
 // operate performs one request, and returns the number of operations that it counts as.
 func (w *worker) operate(ctx context.Context) (int, error) {
 	n := rand.IntN(len(w.keys))
-	switch w.crowd.spec.Op {
+	switch w.pool.spec.Op {
 	case Put, ConditionalPut:
 		return 1, w.put(ctx, n)
 	case Get:
@@ -116,12 +116,12 @@ func (w *worker) operate(ctx context.Context) (int, error) {
 	case Batch:
 		return BatchSize, w.batch(ctx, rand.IntN(len(w.keys)-BatchSize+1), BatchSize)
 	}
-	return 0, fmt.Errorf("there is no operation %q", w.crowd.spec.Op)
+	return 0, fmt.Errorf("there is no operation %q", w.pool.spec.Op)
 }
 
 func (w *worker) put(ctx context.Context, n int) error {
 	put := w.user.Put
-	if w.crowd.spec.Op == ConditionalPut {
+	if w.pool.spec.Op == ConditionalPut {
 		conditional, can := w.user.(system.ConditionalPutter)
 		if !can {
 			return system.ErrUnsupported
@@ -129,7 +129,7 @@ func (w *worker) put(ctx context.Context, n int) error {
 		put = conditional.PutIfUnchanged
 	}
 	w.seq++
-	w.value = w.crowd.values.Append(w.value[:0], w.id, w.seq)
+	w.value = w.pool.values.Append(w.value[:0], w.id, w.seq)
 	w.keys[n].sent = w.seq
 	err := put(ctx, w.keys[n].name, w.value)
 	w.recordWrite(n, w.seq, err)
@@ -153,7 +153,7 @@ func (w *worker) batch(ctx context.Context, from, count int) error {
 	for i := range count {
 		w.seq++
 		at := len(w.value)
-		w.value = w.crowd.values.Append(w.value, w.id, w.seq)
+		w.value = w.pool.values.Append(w.value, w.id, w.seq)
 		w.keys[from+i].sent = w.seq
 		w.batchKeys = append(w.batchKeys, w.keys[from+i].name)
 		w.batchValues = append(w.batchValues, w.value[at:len(w.value):len(w.value)])
@@ -187,7 +187,7 @@ func (w *worker) getAndVerify(ctx context.Context, user system.User, n int) erro
 	case err != nil:
 		return err
 	}
-	seq, ok := w.crowd.values.Read(value, w.id, w.scratchBuffer())
+	seq, ok := w.pool.values.Read(value, w.id, w.scratchBuffer())
 	switch {
 	case !ok:
 		return fmt.Errorf("%w: %s has a value that was never sent: %.60q", ErrWrongValue, w.keys[n].name, value)
@@ -200,7 +200,7 @@ func (w *worker) getAndVerify(ctx context.Context, user system.User, n int) erro
 
 func (w *worker) scratchBuffer() []byte {
 	if w.scratch == nil {
-		w.scratch = make([]byte, 0, w.crowd.values.size)
+		w.scratch = make([]byte, 0, w.pool.values.size)
 	}
 	return w.scratch
 }
@@ -208,7 +208,7 @@ func (w *worker) scratchBuffer() []byte {
 // fill writes every key, in batches if the system supports them.
 func (w *worker) fill(ctx context.Context) error {
 	for from := 0; from < len(w.keys); {
-		count := min(BatchSize, max(1, fillBytes/w.crowd.values.size), len(w.keys)-from)
+		count := min(BatchSize, max(1, fillBytes/w.pool.values.size), len(w.keys)-from)
 		err := w.retry(ctx, func(ctx context.Context) error { return w.batch(ctx, from, count) })
 		if errors.Is(err, system.ErrUnsupported) {
 			count = 1
@@ -222,8 +222,8 @@ func (w *worker) fill(ctx context.Context) error {
 	return nil
 }
 
-// retryTimeout is how long an operation outside the counted time is retried. attemptTimeout limits each attempt,
-// because a stopped server never answers.
+// retryTimeout is how long an unmeasured operation (a fill or a read-back) is retried. attemptTimeout limits each
+// attempt, because a stopped server never answers.
 const (
 	retryTimeout   = 15 * time.Second
 	attemptTimeout = 5 * time.Second

@@ -24,7 +24,7 @@ const (
 	timeout   = 30 * time.Second
 )
 
-// startPeer builds a peer and starts it on a real disk.
+// startPeer builds a peer (a system that the benchmark compares ours with, such as etcd), and starts it on a real disk.
 func startPeer(t *testing.T, name string) system.System {
 	t.Helper()
 	testutil.Must(t, Build(t.Context(), "..", programDir, name))
@@ -61,7 +61,7 @@ func TestMain(m *testing.M) {
 
 func newUser(t *testing.T, c system.System, n int) system.User {
 	t.Helper()
-	w, err := c.Way(protocol)
+	w, err := c.Connect(protocol)
 	testutil.Must(t, err)
 	t.Cleanup(func() { testutil.Must(t, w.Close()) })
 	u, err := w.User(n)
@@ -75,17 +75,17 @@ func timeoutContext(t *testing.T) context.Context {
 	return ctx
 }
 
-func TestEveryPeerServesSyncsAndSurvivesItsLeader(t *testing.T) {
+func TestEveryPeerServesSyncsAndSurvivesLeaderLoss(t *testing.T) {
 	for _, name := range Names() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel() // the subtests mostly wait
 			c := startPeer(t, name)
 			if got := c.Name(); got != name {
-				t.Errorf("%s is called %s", name, got)
+				t.Errorf("Name() = %s, want %s", got, name)
 			}
 			checkOperations(t, c)
 			checkWritesAreSynced(t, c)
-			checkSurvivesLeader(t, c)
+			checkSurvivesLeaderLoss(t, c)
 			processes := c.Processes()
 			testutil.Must(t, c.Stop())
 			testutil.Must(t, c.Stop())
@@ -94,7 +94,7 @@ func TestEveryPeerServesSyncsAndSurvivesItsLeader(t *testing.T) {
 					t.Errorf("process %d is still there: %v", p, err)
 				}
 			}
-			if _, err := c.Way("pigeons"); !errors.Is(err, system.ErrUnsupported) {
+			if _, err := c.Connect("pigeons"); !errors.Is(err, system.ErrUnsupported) {
 				t.Errorf("an unsupported protocol: %v", err)
 			}
 		})
@@ -132,11 +132,11 @@ func checkOperations(t *testing.T, c system.System) {
 	for i, key := range keys {
 		wantValue(t, reader, key, string(values[i]))
 	}
-	checkLargeJobs(t, writer, reader)
+	checkLargeWorkloads(t, writer, reader)
 }
 
-// checkLargeJobs runs each job of etcd.Large on a tiny store.
-func checkLargeJobs(t *testing.T, writer, reader system.User) {
+// checkLargeWorkloads runs each workload of etcd.Large on a tiny store.
+func checkLargeWorkloads(t *testing.T, writer, reader system.User) {
 	t.Helper()
 	const keys = 2*etcd.PageKeys + 1
 	l := etcd.NewLarge(writer, keys, 32)
@@ -165,7 +165,8 @@ func checkWritesAreSynced(t *testing.T, c system.System) {
 		testutil.Must(t, u.Put(timeoutContext(t), "synced/"+strconv.Itoa(i), []byte("value")))
 	}
 	if got := bytesWritten(t, c) - before; got < writes*quorum*pageBytes {
-		t.Errorf("%d writes, one after the other, wrote %d bytes; %d pages are the least if a quorum syncs each", writes, got, writes*quorum)
+		t.Errorf("%d sequential writes wrote %d bytes, want at least %d pages if a quorum syncs each",
+			writes, got, writes*quorum)
 	}
 }
 
@@ -180,15 +181,16 @@ func bytesWritten(t *testing.T, c system.System) int {
 		number, _, _ := strings.Cut(rest, "\n")
 		n, err := strconv.Atoi(number)
 		if err != nil || !found {
-			t.Fatalf("the kernel says of process %d: %q", p, text)
+			t.Fatalf("/proc/%d/io has no write_bytes: %q", p, text)
 		}
 		sum += n
 	}
 	return sum
 }
 
-// checkSurvivesLeader kills the leader. A new leader must accept writes, and all acknowledged writes must still exist.
-func checkSurvivesLeader(t *testing.T, c system.System) {
+// checkSurvivesLeaderLoss kills the leader. A new leader must accept writes, and all acknowledged writes must still
+// exist.
+func checkSurvivesLeaderLoss(t *testing.T, c system.System) {
 	t.Helper()
 	u := newUser(t, c, 0)
 	testutil.Must(t, u.Put(timeoutContext(t), "before", []byte("acknowledged")))
@@ -196,7 +198,7 @@ func checkSurvivesLeader(t *testing.T, c system.System) {
 	testutil.Must(t, err)
 	begin := time.Now()
 	if err := syscall.Kill(killed, 0); !errors.Is(err, syscall.ESRCH) {
-		t.Errorf("the leader %d lives: %v", killed, err)
+		t.Errorf("the leader's process %d still runs: %v", killed, err)
 	}
 	ctx := timeoutContext(t)
 	for ; ; time.Sleep(10 * time.Millisecond) {
@@ -207,7 +209,7 @@ func checkSurvivesLeader(t *testing.T, c system.System) {
 			break
 		}
 		if ctx.Err() != nil {
-			t.Fatalf("no write succeeds after the leader's end: %v", err)
+			t.Fatalf("no write succeeds after the leader was killed: %v", err)
 		}
 	}
 	t.Logf("%s: %v without a successful write", c.Name(), time.Since(begin).Round(time.Millisecond))
@@ -223,7 +225,7 @@ func TestUnknownPeerIsReportedAsMissing(t *testing.T) {
 		t.Errorf("the error does not name the peers: %v", err)
 	}
 	if err := Build(t.Context(), "..", programDir, "chubby"); err == nil {
-		t.Error("it was built")
+		t.Error("Build succeeded for an unknown peer")
 	}
 }
 

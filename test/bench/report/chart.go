@@ -26,7 +26,8 @@ const (
 	barWidth      = 170
 )
 
-// Chart returns an SVG image of the rows that were measured on machines, with our bar above etcd's.
+// Chart returns an SVG image with one panel for each comparison (row) that has a required ratio and was measured on
+// simulated machines. Each panel has our bar above etcd's.
 func Chart(list []Comparison) (string, error) {
 	list = slices.DeleteFunc(rowsWithBound(list), func(c Comparison) bool {
 		return !c.Ours.HasMachines() || len(c.Ratios()) == 0

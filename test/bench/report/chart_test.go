@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// machinesComparison returns a row in which ours takes 12 ms at its slowest machine, and etcd 15 ms at its leader and
-// 24 ms at its slowest.
+// machinesComparison returns a benchmark result from three simulated machines, in which our p50 is 12 ms at the slowest
+// machine, and etcd's is 15 ms at its leader and 24 ms at its slowest machine.
 func machinesComparison(f Figure) Comparison {
 	ours := Result{Cell: Cell{System: "paxos" + OnMachines}, P50: 12,
 		Machines: []MachineResult{{P50: 10, Leader: true}, {P50: 12}, {P50: 11}}}
@@ -21,7 +21,7 @@ func machinesComparison(f Figure) Comparison {
 
 func TestLeaderP50ComparesOurSlowestWithThePeersLeader(t *testing.T) {
 	if ours, peer, _ := machinesComparison(LeaderP50).Sides(); ours != 12 || peer != 15 {
-		t.Errorf("%v against %v", ours, peer)
+		t.Errorf("ours = %v, peer = %v; want 12, 15", ours, peer)
 	}
 }
 
@@ -53,7 +53,7 @@ func TestChartDrawsMeasuredRowsOfMachinesToScale(t *testing.T) {
 		t.Fatal(err)
 	}
 	if len(image.Bars) != 2 || image.Bars[0].Width != barWidth/2 || image.Bars[1].Width != barWidth {
-		t.Errorf("bars: %v", image.Bars)
+		t.Errorf("bars = %v, want one of half and one of full width", image.Bars)
 	}
 	if got := strings.Join(image.Texts, "|"); got != "a < b|ours|12.0 ms (0.50 ×)|etcd|24.0 ms" {
 		t.Errorf("texts: %s", got)

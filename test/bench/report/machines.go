@@ -12,7 +12,7 @@ import (
 // with one server and its callers.
 const OnMachines = "/machines"
 
-// HasMachines reports whether the cell's system runs on machines.
+// HasMachines reports whether the cell, one system under one load, runs on simulated machines.
 func (c Cell) HasMachines() bool { return strings.HasSuffix(c.System, OnMachines) }
 
 // MachineResult is what the callers on one machine measured.

@@ -1,7 +1,11 @@
-// Package report stores and presents the benchmark's results: cells, rows that compare two cells pair by pair, medians
-// and ratios. It writes JSON, text, the tables of docs/design/performance.md, and a chart.
+// Package report stores and presents the benchmark's results. It writes JSON, text, the tables of
+// docs/design/performance.md, and a chart.
 //
-// It measures nothing, and judges only whether a row meets its bound.
+// A cell is one system under one load, and a figure is one measured quantity, such as the p99. A peer is a system that
+// ours is compared with. A row compares one figure of our cell with the peers' cells. It is measured several times,
+// each time as a pair of runs: ours and the peers'. The row's bound is the ratio that ours must reach.
+//
+// The package measures nothing, and judges only whether a row meets its bound.
 package report
 
 import (
@@ -98,11 +102,11 @@ const (
 	LeaseCPU    Figure = "leases, s of CPU"
 	Start       Figure = "start, s"
 
-	// The figures of overload are in Result.More.
+	// The figures of the overload benchmarks are in Result.More.
 	SmallP99 Figure = "small p99, ms"
 	CatchUp  Figure = "catch-up, s"
 
-	// The figures of an archive are in Result.More.
+	// The figures of the archive benchmarks are in Result.More.
 	Replay       Figure = "replay, % of the writes' time"
 	FollowerPeak Figure = "follower, MiB at most"
 )
@@ -115,7 +119,7 @@ func (f Figure) unit() string {
 	return string(f)
 }
 
-// IsTail reports whether f describes the slowest requests. A page has a table of its own for these.
+// IsTail reports whether f describes the slowest requests. The docs show these figures in a separate table.
 func (f Figure) IsTail() bool { return f == P99 || f == P999 || f == Slowest || f == SmallP99 }
 
 // LowerIsBetter reports whether a lower value is better.
@@ -209,8 +213,9 @@ func (c Comparison) Ratios() []float64 {
 	return list
 }
 
-// Verdict judges the median of the ratios: "stretch", "holds", "missed", or
-// "nothing measured".
+// Verdict compares the median ratio with the row's bounds. It returns "stretch" if the ambitious bound is met, "holds"
+// if only the required bound is, and otherwise "missed". A row without a bound is "for information", and one without
+// valid results is "nothing measured".
 func (c Comparison) Verdict() string {
 	ratios := c.Ratios()
 	if len(ratios) == 0 && (len(c.Peers) > 0 || len(c.Pairs) == 0) {

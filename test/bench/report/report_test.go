@@ -10,6 +10,9 @@ import (
 	"testing"
 )
 
+// A row compares our system with its peers (other systems) on one figure, such as the rate. A pair holds one run of
+// each system. AtLeast is the ratio of ours to the best peer that the row requires, and Stretch a more ambitious ratio.
+
 func newResult(system string, rate, p50 float64) Result {
 	return Result{Cell: Cell{System: system, Protocol: "http", Op: "put", Users: 1, Size: 256}, Rate: rate, P50: p50}
 }
@@ -17,11 +20,11 @@ func newResult(system string, rate, p50 float64) Result {
 func TestMedianIsTheMiddleValue(t *testing.T) {
 	for want, list := range map[float64][]float64{3: {9, 3, 1}, 2.5: {1, 4, 2, 3}, 7: {7}} {
 		if got := Median(list); got != want {
-			t.Errorf("of %v: %v, not %v", list, got, want)
+			t.Errorf("Median(%v) = %v, want %v", list, got, want)
 		}
 	}
 	if !math.IsNaN(Median(nil)) {
-		t.Error("nothing has a median")
+		t.Error("Median(nil) is not NaN")
 	}
 }
 
@@ -39,17 +42,17 @@ func TestRatiosAreComputedPerPair(t *testing.T) {
 	}
 	c := Comparison{Row: Row{Figure: Rate, AtLeast: 2, Stretch: 4}, Pairs: []Pair{pair(10, 1, 5), pair(100, 20, 10), pair(30, 30, 2)}}
 	if got := c.Ratios(); len(got) != 3 || got[0] != 2 || got[1] != 5 || got[2] != 1 {
-		t.Errorf("rates: %v", got)
+		t.Errorf("ratios of the rates = %v, want [2 5 1]", got)
 	}
 	if ours, peer, name := c.Sides(); ours != 30 || peer != 20 || name != "a http, b http" {
-		t.Errorf("sides: %v, %v, %v", ours, peer, name)
+		t.Errorf("medians = %v, %v of the peers %q; want 30, 20 of a and b", ours, peer, name)
 	}
 	if c.Verdict() != "holds" {
-		t.Errorf("2 of 2 is %q", c.Verdict())
+		t.Errorf("verdict for a ratio of 2 with a bound of 2 = %q, want holds", c.Verdict())
 	}
 	c.Figure = P50
 	if got := c.Ratios(); got[0] != 10 || got[1] != 10 || got[2] != 15 {
-		t.Errorf("if lower is better, the lowest must count: %v", got)
+		t.Errorf("ratios of the p50 = %v, want [10 10 15], against the fastest peer", got)
 	}
 	c.Peers = []Cell{{System: "a"}}
 	c.Pairs = []Pair{{Ours: failed, Peers: []Result{newResult("a", 1, 1)}},
@@ -72,7 +75,7 @@ func TestVerdictKnowsWhetherHigherOrLowerIsBetter(t *testing.T) {
 		c := Comparison{Row: Row{Figure: v.figure, AtLeast: v.atLeast, Stretch: v.stretch},
 			Pairs: []Pair{{Ours: newResult("paxos", v.ratio, v.ratio), Peers: []Result{newResult("a", 1, 1)}}}}
 		if got := c.Verdict(); got != v.want {
-			t.Errorf("%v: %v is %q", v, v.ratio, got)
+			t.Errorf("%+v: Verdict = %q, want %q", v, got, v.want)
 		}
 	}
 }
@@ -92,13 +95,13 @@ func TestRowsOfAFileAreReplacedByName(t *testing.T) {
 	}
 	f, err := Read(path)
 	if err != nil || len(f.Rows) != 2 || f.Rows[1].Pairs[0].Ours.Rate != 2 {
-		t.Errorf("%+v, %v", f, err)
+		t.Errorf("Read = %+v, %v; want 2 rows, with the later rate", f, err)
 	}
 	if err := os.WriteFile(path, []byte(`{"legs":[]}`), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := Read(path); err == nil {
-		t.Error("another kind of file is read")
+		t.Error("Read accepts a file with unknown fields")
 	}
 }
 
@@ -135,7 +138,7 @@ func TestPageBlocksAreRegenerated(t *testing.T) {
 	var terminal strings.Builder
 	if err := Text(&terminal, list); err != nil || !strings.Contains(terminal.String(), "≥ 3 ×") ||
 		!strings.Contains(terminal.String(), "holds") {
-		t.Errorf("the bench's own table lacks the bound or the verdict: %v\n%s", err, &terminal)
+		t.Errorf("the table for the terminal lacks the bound or the verdict: %v\n%s", err, &terminal)
 	}
 	again, err := Page(text, list)
 	if err != nil || again != text {
@@ -149,22 +152,22 @@ func TestPageBlocksAreRegenerated(t *testing.T) {
 		t.Errorf("want the host once, and each row in its own table: %v\n%s", err, text)
 	}
 	if text, err := Page(page, list[1:]); err != nil || strings.Count(text, "Not measured yet.") != 2 {
-		t.Errorf("without a demanded row: %v\n%s", err, text)
+		t.Errorf("with no row that has a bound, want two empty blocks: %v\n%s", err, text)
 	}
 	for _, broken := range []string{"no block", "<!-- bench: rows -->\n", "<!-- bench: nothing -->\n<!-- end -->",
 		"<!-- bench: rows -->\n<!-- bench: sources -->\n<!-- end -->"} {
 		if _, err := Page(broken, list); err == nil {
-			t.Errorf("%q is taken", broken)
+			t.Errorf("Page accepts the malformed page %q", broken)
 		}
 	}
 }
 
-// Several rows may use the same run of a cell.
+// Several rows may use the same run of a system.
 func TestSharedResultCountsOnce(t *testing.T) {
 	p := []Pair{{Ours: newResult("paxos", 5, 1)}, {Ours: newResult("paxos", 7, 1)}}
 	list := Summaries([]Comparison{{Row: Row{Name: "a"}, Pairs: p}, {Row: Row{Name: "b"}, Pairs: p}})
 	if len(list) != 1 || len(list[0].results) != 2 {
-		t.Errorf("%+v", list)
+		t.Errorf("Summaries = %+v, want one with 2 results", list)
 	}
 }
 
@@ -177,10 +180,10 @@ func TestFileSystemRefusesTmpfs(t *testing.T) {
 	}
 }
 
-func TestFiguresHaveThreeDigits(t *testing.T) {
+func TestFormatNumberKeepsThreeDigits(t *testing.T) {
 	for want, f := range map[string]float64{"1,234,567": 1234567, "999": 999.4, "12.3": 12.34, "1.23": 1.234, "0.012": 0.0123, "0": 0, "–": math.NaN()} {
 		if got := formatNumber(f); got != want {
-			t.Errorf("%v is %q, not %q", f, got, want)
+			t.Errorf("formatNumber(%v) = %q, want %q", f, got, want)
 		}
 	}
 }

@@ -18,7 +18,7 @@ import (
 	"paxos/internal/base/figures"
 )
 
-// Source records where figures come from, so that others can repeat them.
+// Source records how and where results were measured, so that others can repeat them.
 type Source struct {
 	Command string  `json:"command"`
 	Commit  string  `json:"commit"`
@@ -129,7 +129,7 @@ func Read(path string) (f File, err error) {
 	return f, nil
 }
 
-// Put replaces the row of that name, or adds it.
+// Put replaces the comparison (row) that has c's name, or adds c.
 func (f *File) Put(c Comparison) {
 	if i := slices.IndexFunc(f.Rows, func(o Comparison) bool { return o.Name == c.Name }); i >= 0 {
 		f.Rows[i] = c

@@ -13,6 +13,11 @@ import (
 	"paxos/internal/base/figures"
 )
 
+// This file formats results as tables. A Comparison, or row, compares our system with its peers (such as etcd) on one
+// figure (such as the p99). It is measured in several pairs of runs, and each pair yields one ratio of ours to the best
+// peer. The row's bound is the ratio that ours must reach, and its stretch a more ambitious ratio. A Cell is not a cell
+// of a table, but one system under one load.
+
 // Text writes comparisons for a terminal.
 func Text(w io.Writer, list []Comparison) error {
 	t := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
@@ -31,7 +36,7 @@ func Text(w io.Writer, list []Comparison) error {
 	t = tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
 	fmt.Fprintln(t, strings.ToUpper(strings.Join(columns, "\t")))
 	for _, s := range Summaries(list) {
-		fmt.Fprintln(t, strings.Join(s.tableCells(), "\t"))
+		fmt.Fprintln(t, strings.Join(s.columnValues(), "\t"))
 	}
 	if err := t.Flush(); err != nil {
 		return err
@@ -39,7 +44,7 @@ func Text(w io.Writer, list []Comparison) error {
 	return writeMachines(w, Summaries(list))
 }
 
-// rowsWithBound returns the rows that have a bound. A page shows only these.
+// rowsWithBound returns the rows that have a bound. The docs show only these.
 func rowsWithBound(list []Comparison) []Comparison {
 	return slices.DeleteFunc(slices.Clone(list), func(c Comparison) bool { return c.AtLeast == 0 })
 }
@@ -66,15 +71,15 @@ func rowTable(list []Comparison, tails bool) string {
 	return b.String()
 }
 
-// peerIsBetter reports whether the peer is better.
+// peerIsBetter reports whether the median ratio favours the peer.
 func (c Comparison) peerIsBetter() bool { return Median(c.Ratios()) > 1 == c.Figure.LowerIsBetter() }
 
-// hostList returns a page's list of the hosts on which the rows with a bound were measured. The results file has each
-// row's command, commit and date.
+// hostList returns, for the docs, one line for each host on which rows with a bound were measured. The results file has
+// each row's command, commit and date.
 func hostList(list []Comparison) string {
 	hosts := map[string]bool{}
 	for _, c := range rowsWithBound(list) {
-		c.Machine.Call = "" // it differs from run to run
+		c.Machine.Call = "" // the cost of a system call differs from run to run
 		hosts["Measured on "+c.Machine.String()+".\n"] = true
 	}
 	return strings.Join(slices.Sorted(maps.Keys(hosts)), "")
@@ -82,18 +87,18 @@ func hostList(list []Comparison) string {
 
 // Sides returns the medians of a row's figure for ours and for each pair's best peer, and that peer's name.
 func (c Comparison) Sides() (ours, peer float64, name string) {
-	var a, b []float64
+	var ourValues, peerValues []float64
 	names := map[string]bool{}
 	for _, p := range c.Pairs {
 		if p.Ours.Failed == "" {
-			a = append(a, c.Figure.Of(p.Ours))
+			ourValues = append(ourValues, c.Figure.Of(p.Ours))
 		}
 		if r, ok := p.Best(c.Figure); ok {
-			b = append(b, c.Figure.Of(r))
+			peerValues = append(peerValues, c.Figure.Of(r))
 			names[r.System+" "+r.Protocol] = true
 		}
 	}
-	return Median(a), Median(b), strings.Join(slices.Sorted(maps.Keys(names)), ", ")
+	return Median(ourValues), Median(peerValues), strings.Join(slices.Sorted(maps.Keys(names)), ", ")
 }
 
 // Summary collects a cell's results from all pairs of runs.
@@ -134,6 +139,8 @@ func Summaries(list []Comparison) []Summary {
 	return all
 }
 
+// columns are the headings of the table of summaries. "loader" is the benchmark's own process, and "turns" is the
+// number of valid runs.
 var columns = []string{"system", "protocol", "operation", "users", "bytes", "ops/s", "p50 ms", "p99 ms", "p99.9 ms",
 	"CPU s/1,000", "loader CPU s/1,000", "written/op", "MiB", "peak MiB", "errors", "turns"}
 
@@ -145,16 +152,17 @@ func (s Summary) median(value func(Result) float64) float64 {
 	return Median(list)
 }
 
-func (s Summary) tableCells() []string {
+// columnValues returns the summary's line of the table, with one value for each of columns.
+func (s Summary) columnValues() []string {
 	errors := int64(0)
 	for _, r := range s.results {
 		for _, n := range r.Errors {
 			errors += n
 		}
 	}
-	turns := strconv.Itoa(len(s.results))
+	runs := strconv.Itoa(len(s.results))
 	if s.failed > 0 {
-		turns += fmt.Sprintf(", %d failed", s.failed)
+		runs += fmt.Sprintf(", %d failed", s.failed)
 	}
 	const mib = 1 << 20
 	formatMedian := func(f func(Result) float64) string {
@@ -170,7 +178,7 @@ func (s Summary) tableCells() []string {
 		formatMedian(func(r Result) float64 { return r.CPU }), formatMedian(func(r Result) float64 { return r.Loader }),
 		formatMedian(func(r Result) float64 { return r.Written }),
 		formatMedian(func(r Result) float64 { return float64(r.Memory) / mib }),
-		formatMedian(func(r Result) float64 { return float64(r.Peak) / mib }), figures.Grouped(errors), turns}
+		formatMedian(func(r Result) float64 { return float64(r.Peak) / mib }), figures.Grouped(errors), runs}
 }
 
 // formatNumber formats a number with three significant digits, but keeps all digits before the point.

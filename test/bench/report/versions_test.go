@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// The versions on the page must be those of go.mod.
+// docs/design/performance.md must name the versions of the compared systems that go.mod has.
 func TestThePageNamesTheVersionsThatAreMeasured(t *testing.T) {
 	mod, err := os.ReadFile("../go.mod")
 	if err != nil {

@@ -18,9 +18,11 @@ import (
 )
 
 const (
-	// archivedPut is load.Put while a follower (paxosctl backup --follow) writes an archive, which is then replayed.
+	// archivedPut is load.Put while a follower (paxosctl backup --follow) writes an archive. The benchmark then replays
+	// the archive.
 	archivedPut load.Op = "archived-put"
-	// archivedBase fills a store, and measures the memory of a follower that writes the archive's base.
+	// archivedBase fills a store, and measures the memory of a follower that writes the archive's base, its first full
+	// snapshot.
 	archivedBase load.Op = "archived-base"
 
 	archiveURL = "s3://bucket/bench"
@@ -29,8 +31,8 @@ const (
 	fillTries = 60
 )
 
-// withFollower runs a follower into a mock bucket, and calls during. It then calls after with the path of paxosctl
-// and the flag that names the bucket.
+// withFollower starts a follower that writes to a mock S3 bucket, calls during, and stops the follower. It then calls
+// after with the path of paxosctl and the flag that names the bucket.
 func (b *bench) withFollower(ctx context.Context, sys system.System, during func(*system.Follower) error,
 	after func(program, endpoint string) error) error {
 	program, err := b.factory.build(ctx, "paxosctl")
@@ -55,7 +57,8 @@ func (b *bench) measureArchivedPut(ctx context.Context, sys system.System, r *re
 	return b.withFollower(ctx, sys, func(*system.Follower) error { return b.runLoad(ctx, sys, r) },
 		func(program, endpoint string) error {
 			begun := time.Now()
-			// This replays the whole log from the first base. It would print any gap, which would shorten the replay.
+			// This replays the whole log from the first base. The command would print any gap in the log, which would
+			// shorten the replay.
 			replay := system.Paxosctl(ctx, program, "backup", "changes", archiveURL, "bench/none", endpoint)
 			err := replay.Run()
 			r.More = map[report.Figure]float64{report.Replay: 100 * time.Since(begun).Seconds() / writeTime.Seconds()}
@@ -80,7 +83,7 @@ func (b *bench) measureArchivedBase(ctx context.Context, sys system.System, r *r
 }
 
 func fillWithRandomValues(ctx context.Context, sys system.System, r *report.Result) error {
-	connector, err := sys.Way(r.Protocol)
+	connector, err := sys.Connect(r.Protocol)
 	if err != nil {
 		return err
 	}
@@ -104,16 +107,17 @@ func fillWithRandomValues(ctx context.Context, sys system.System, r *report.Resu
 	return group.Wait()
 }
 
-// archivePlans returns the rows about archives. Their only peer is our own system without a follower.
-func archivePlans() []plan {
+// archiveRows returns the rows of the result table that concern archives. The first compares our system with itself
+// without a follower; the others are not compared with anything.
+func archiveRows() []rowSpec {
 	const callers = 512
-	return []plan{
-		{name: "archive-cpu", what: "ten processes: servers' CPU for a put with a follower, against without one",
+	return []rowSpec{
+		{name: "archive-cpu", description: "ten processes: servers' CPU for a put with a follower, against without one",
 			op: archivedPut, peerOp: load.Put, users: callers, ours: "paxos http", peers: "paxos http",
 			figure: report.CPUPerOp},
-		{name: "archive-replay", what: "replaying these puts from the archive", op: archivedPut, users: callers,
+		{name: "archive-replay", description: "replaying these puts from the archive", op: archivedPut, users: callers,
 			ours: "paxos http", figure: report.Replay},
-		{name: "archive-base", what: "200,000 × 10 KB: a follower that streams the base, without a disk",
+		{name: "archive-base", description: "200,000 × 10 KB: a follower that streams the base, without a disk",
 			op: archivedBase, users: 32, keys: 200_000, size: 10_000, ours: "paxos http", figure: report.FollowerPeak},
 	}
 }

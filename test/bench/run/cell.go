@@ -15,18 +15,20 @@ import (
 	"paxos/test/bench/system"
 )
 
-// settings apply to all cells of a run.
+// settings apply to all cells of a run. A cell is one system under one load, such as etcd with 510 users that put.
 type settings struct {
-	dir       string
-	warmup    time.Duration
+	dir    string
+	warmup time.Duration
+	// The measured time follows the warm-up, and consists of this many intervals of this length.
 	interval  time.Duration
 	intervals int
-	keys      int
-	sample    int
-	shrink    int // divides the keys, watchers and leases of a large store
-	// interrupting lets users preempt servers.
-	interrupting bool
-	profile      string
+	// keys is the number of keys per user, and sample the number of keys that are read back after a load.
+	keys        int
+	sample      int
+	sizeDivisor int // divides the keys, watchers and leases of a large store
+	// preemptServers lets a user that has received a response preempt the servers, whose processors it shares.
+	preemptServers bool
+	profile        string
 }
 
 const (
@@ -42,15 +44,15 @@ const (
 // itself cannot go on.
 func (b *bench) measure(ctx context.Context, c report.Cell) (report.Result, error) {
 	r := report.Result{Cell: c}
-	r.Keys /= b.shrink
+	r.Keys /= b.sizeDivisor
 	dir, err := os.MkdirTemp(b.dir, strings.ReplaceAll(c.System, "/", "-")+"-")
 	if err != nil {
 		return r, err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
 	sys, err := b.factory.systemForCell(ctx, c)
-	if err == nil && (c.Pace > 0 || load.Op(c.Op) == large) {
-		err = b.awaitCalmDisk(ctx)
+	if err == nil && (c.Pace > 0 || load.Op(c.Op) == largeStoreOp) {
+		err = b.awaitIdleDisk(ctx)
 	}
 	if err != nil {
 		return r, err
@@ -80,7 +82,7 @@ func (b *bench) measure(ctx context.Context, c report.Cell) (report.Result, erro
 	if len(r.More) > 0 {
 		b.logf("%s: %v", c, r.More)
 	}
-	if op := load.Op(c.Op); op == large || op == catchUp || op == archivedBase {
+	if op := load.Op(c.Op); op == largeStoreOp || op == catchUp || op == archivedBase {
 		return r, nil
 	}
 	if r.Idle > 0 {
@@ -109,7 +111,8 @@ func countErrors(r report.Result) (n int64) {
 
 // spec returns the load of a cell.
 func (s settings) spec(c report.Cell) load.Spec {
-	spec := load.Spec{Op: load.Op(c.Op), Users: c.Users, Size: c.Size, Keys: s.keys, Warmup: s.warmup, Interval: s.interval, Intervals: s.intervals, Sample: s.sample, Interrupting: s.interrupting}
+	spec := load.Spec{Op: load.Op(c.Op), Users: c.Users, Size: c.Size, Keys: s.keys, Warmup: s.warmup,
+		Interval: s.interval, Intervals: s.intervals, Sample: s.sample, Interrupting: s.preemptServers}
 	if c.HasMachines() {
 		spec.Groups = members.Size
 		if c.Delay > 0 {
@@ -131,32 +134,32 @@ func (s settings) spec(c report.Cell) load.Spec {
 
 // runLoad runs the load against a running system.
 func (b *bench) runLoad(ctx context.Context, sys system.System, r *report.Result) error {
-	connector, err := sys.Way(r.Protocol)
+	connector, err := sys.Connect(r.Protocol)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = connector.Close() }()
 	spec := b.spec(r.Cell)
-	crowd, err := load.NewCrowd(spec, connector)
+	users, err := load.NewCrowd(spec, connector)
 	if err != nil {
 		return err
 	}
 	if spec.Op == load.Get {
 		b.setStatus("%s: writing what will be read", r.Cell)
-		if err := crowd.Fill(ctx); err != nil {
+		if err := users.Fill(ctx); err != nil {
 			return fmt.Errorf("writing what is to be read: %w", err)
 		}
 	}
 	meter := &usageMeter{pids: sys.Processes()}
 	b.setStatus("%s: measuring", r.Cell)
 	awaitProfiles := b.startProfiles(ctx, sys, r.Cell, b.warmup)
-	o, err := crowd.Run(ctx, load.Hooks{Begin: meter.begin, End: meter.end})
+	o, err := users.Run(ctx, load.Hooks{Begin: meter.begin, End: meter.end})
 	if err = cmp.Or(err, awaitProfiles()); err != nil {
 		return err
 	}
 	fillResult(r, o, meter)
 	b.setStatus("%s: reading back", r.Cell)
-	if r.Checked, err = crowd.Check(ctx); err != nil {
+	if r.Checked, err = users.Check(ctx); err != nil {
 		return err
 	}
 	if o.Failed() > maxErrorRatio {
@@ -190,22 +193,23 @@ func fillResult(r *report.Result, o load.Outcome, s *usageMeter) {
 	}
 	ops := float64(o.Ops)
 	r.CPU = (s.after.CPU - s.before.CPU) / ops * 1000
-	r.Loader = (s.loaderAfter.CPU - s.loaderBefore.CPU) / ops * 1000
+	r.Loader = (s.benchAfter.CPU - s.benchBefore.CPU) / ops * 1000
 	r.Written = float64(s.after.Written-s.before.Written) / ops
 }
 
-// usageMeter measures the resources of the servers and of the bench, at the start and the end of the counted time.
+// usageMeter measures the resources of the servers and of the benchmark's own process, at the start and the end of the
+// measured time.
 type usageMeter struct {
 	pids []int
 
-	before, after             system.Usage
-	loaderBefore, loaderAfter system.Usage
+	before, after           system.Usage
+	benchBefore, benchAfter system.Usage
 }
 
 func (s *usageMeter) begin() error {
 	err := system.ResetPeak(s.pids)
 	if err == nil {
-		s.loaderBefore, err = system.MeasureUsage([]int{os.Getpid()})
+		s.benchBefore, err = system.MeasureUsage([]int{os.Getpid()})
 	}
 	if err == nil {
 		s.before, err = system.MeasureUsage(s.pids)
@@ -217,6 +221,6 @@ func (s *usageMeter) end() (err error) {
 	if s.after, err = system.MeasureUsage(s.pids); err != nil {
 		return fmt.Errorf("a server is gone: %w", err)
 	}
-	s.loaderAfter, err = system.MeasureUsage([]int{os.Getpid()})
+	s.benchAfter, err = system.MeasureUsage([]int{os.Getpid()})
 	return err
 }

@@ -38,6 +38,8 @@ is a result, and no failure.
 
 `
 
+// options holds the flags. A row is one line of the result table: it compares our system with its peers (other systems,
+// such as etcd) under one load. A cell is one of these systems under that load.
 type options struct {
 	bench
 	rowNames, only  string
@@ -120,8 +122,11 @@ func parse(args []string, stdout, stderr io.Writer) (o *options, code int, ok bo
 	flags.DurationVar(&o.interval, "interval", 3*time.Second, "how long a counted interval is")
 	flags.IntVar(&o.intervals, "intervals", 3, "how many intervals are counted")
 	flags.IntVar(&o.keys, "keys", 1000, "keys of each user")
-	flags.IntVar(&o.shrink, "shrink", 1, "divide the keys, watchers and leases of large stores by this, for a trial")
-	flags.BoolVar(&o.interrupting, "interrupting", false, "let the users of the bench interrupt the servers, whose processors they share, for each answer; else they work in batches (SCHED_BATCH)")
+	flags.IntVar(&o.sizeDivisor, "shrink", 1,
+		"divide the keys, watchers and leases of large stores by this, for a trial")
+	flags.BoolVar(&o.preemptServers, "interrupting", false,
+		"let the users of the bench interrupt the servers, whose processors they share, for each answer; "+
+			"else they work in batches (SCHED_BATCH)")
 	flags.IntVar(&o.sample, "sample", 4096, "how many keys are read back after each cell, all if there are not more; 1000 at least")
 	flags.StringVar(&o.json, "json", "", "a file for all results, e.g. docs/figures/bench/bench.json; rows that it has already are replaced")
 	flags.StringVar(&o.page, "table", "",
@@ -150,9 +155,9 @@ func (o *options) check(rest []string) error {
 		return errors.New("-pairs, -intervals and -keys are 1 at least")
 	case o.interval < 10*time.Millisecond, o.warmup < 0:
 		return errors.New("-interval is 10ms at least, -warmup 0 at least")
-	case o.shrink < 1, o.shrink > 200:
+	case o.sizeDivisor < 1, o.sizeDivisor > 200:
 		return errors.New("-shrink must be between 1 and 200")
-	case o.shrink > 1 && o.json != "":
+	case o.sizeDivisor > 1 && o.json != "":
 		return errors.New("-json keeps only results of the full size: leave out -shrink")
 	case o.sample < 1000:
 		return errors.New("-sample is 1000 at least: fewer keys say little about what was lost")

@@ -11,8 +11,8 @@ import (
 	"paxos/test/bench/system"
 )
 
-// countOp increments a counter from callers inside the servers. A cell's Protocol then says where the callers run:
-// "leader" or "anywhere".
+// countOp increments a replicated counter from callers inside the servers. The Protocol of the measurement then says
+// where the callers run: "leader" or "anywhere".
 const countOp load.Op = "count"
 
 // measureCounter measures a counter.Cluster, and checks that it has counted every acknowledged increment once.

@@ -26,11 +26,11 @@ const (
 // measureEndurance keeps a system under full load. It checks that the rate does not fall as the log grows, and that no
 // election is started because a slow node was mistaken for dead.
 func (b *bench) measureEndurance(ctx context.Context, sys system.System, r *report.Result) error {
-	electing, ok := sys.(system.ElectionCounter)
+	electionCounter, ok := sys.(system.ElectionCounter)
 	if !ok {
 		return fmt.Errorf("counting elections: %w", system.ErrUnsupported)
 	}
-	connector, err := sys.Way(r.Protocol)
+	connector, err := sys.Connect(r.Protocol)
 	if err != nil {
 		return err
 	}
@@ -38,29 +38,29 @@ func (b *bench) measureEndurance(ctx context.Context, sys system.System, r *repo
 	spec := b.spec(r.Cell)
 	spec.Op, spec.Interval, spec.Intervals, spec.Ops = load.Put, enduranceInterval,
 		int(enduranceTime/enduranceInterval), enduranceWrites
-	crowd, err := load.NewCrowd(spec, connector)
+	users, err := load.NewCrowd(spec, connector)
 	if err != nil {
 		return err
 	}
-	before, err := electing.Elections(ctx)
+	before, err := electionCounter.Elections(ctx)
 	if err != nil {
 		return err
 	}
 	b.setStatus("%s: for %v, and until there are %d", r.Cell, enduranceTime, enduranceWrites)
 	meter := &usageMeter{pids: sys.Processes()}
-	o, err := crowd.Run(ctx, load.Hooks{Begin: meter.begin, End: meter.end})
+	o, err := users.Run(ctx, load.Hooks{Begin: meter.begin, End: meter.end})
 	if err != nil {
 		return err
 	}
 	fillResult(r, o, meter)
-	after, err := electing.Elections(ctx)
+	after, err := electionCounter.Elections(ctx)
 	if err != nil {
 		return err
 	}
 	r.More = ratesByLogLength(o.Rates)
 	r.More["ops/s at the end"] = medianAround(o.Rates, len(o.Rates)-1)
 	r.More["elections"] = float64(after - before)
-	if r.Checked, err = crowd.Check(ctx); err != nil {
+	if r.Checked, err = users.Check(ctx); err != nil {
 		return err
 	}
 	return checkEndurance(r, medianAround(o.Rates, len(o.Rates)-1), after-before, o.Failed())

@@ -80,7 +80,7 @@ func (k *systemFactory) newSystem(ctx context.Context, name string) (system.Syst
 	return peers.New(name, k.bin)
 }
 
-// systemForCell makes the system of a cell.
+// systemForCell creates the system that a measurement (cell) names, on simulated machines if its name asks for them.
 func (k *systemFactory) systemForCell(ctx context.Context, c report.Cell) (system.System, error) {
 	name, onMachines := strings.CutSuffix(c.System, report.OnMachines)
 	sys, err := k.newSystem(ctx, name)

@@ -12,8 +12,9 @@ import (
 	"paxos/test/bench/system"
 )
 
-// large runs the jobs of etcd.Large at the first machine, and kills all servers right after the last write.
-const large load.Op = "large"
+// largeStoreOp runs the workloads of etcd.Large at the first of three simulated machines, and kills all servers right
+// after the last write.
+const largeStoreOp load.Op = "large"
 
 const (
 	// etcd visits all keys to count them for each page, so the list step stops before it has counted more than
@@ -33,16 +34,16 @@ const (
 	mebibyte = 1 << 20
 )
 
-// largeRun is one measurement of the operation large.
+// largeRun is one measurement of largeStoreOp.
 type largeRun struct {
 	*bench
-	sys    system.System
-	jobs   *etcd.Large
-	result *report.Result
+	sys      system.System
+	workload *etcd.Large
+	result   *report.Result
 }
 
 func (b *bench) measureLarge(ctx context.Context, sys system.System, r *report.Result) error {
-	connector, err := sys.Way(r.Protocol)
+	connector, err := sys.Connect(r.Protocol)
 	if err != nil {
 		return err
 	}
@@ -51,8 +52,8 @@ func (b *bench) measureLarge(ctx context.Context, sys system.System, r *report.R
 	if err != nil {
 		return err
 	}
-	l := &largeRun{bench: b, sys: sys, jobs: etcd.NewLarge(user, r.Keys, r.Size), result: r}
-	l.jobs.Repeats, r.More = toleratedErrors(r.Cell), map[report.Figure]float64{}
+	l := &largeRun{bench: b, sys: sys, workload: etcd.NewLarge(user, r.Keys, r.Size), result: r}
+	l.workload.Repeats, r.More = toleratedErrors(r.Cell), map[report.Figure]float64{}
 	for _, s := range []step{
 		{"fill", report.FillCPU, l.fill},
 		{"list", report.ListCPU, l.list},
@@ -67,7 +68,7 @@ func (b *bench) measureLarge(ctx context.Context, sys system.System, r *report.R
 			return fmt.Errorf("%s: %w", s.name, err)
 		}
 	}
-	r.Errors = map[string]int64{"repeated transactions": l.jobs.Retries.Load()}
+	r.Errors = map[string]int64{"repeated transactions": l.workload.Retries.Load()}
 	return nil
 }
 
@@ -106,16 +107,16 @@ func (l *largeRun) runStep(ctx context.Context, s step) error {
 // fill writes all keys, and then waits for the work that the servers have deferred, such as snapshots.
 func (l *largeRun) fill(ctx context.Context) error {
 	begun := time.Now()
-	if err := l.jobs.Fill(ctx); err != nil {
+	if err := l.workload.Fill(ctx); err != nil {
 		return err
 	}
 	r := l.result
 	r.Ops, r.Rate = int64(r.Keys), float64(r.Keys)/time.Since(begun).Seconds()
-	r.Longest = ms(l.jobs.Slowest)
-	w, err := awaitQuiet(ctx, l.sys.Processes())
-	r.Memory, r.Peak, r.PSS = w.Memory, w.Peak, w.Owned
-	r.More[report.FillWritten] = float64(w.Written) / members.Size / mebibyte
-	r.More[report.Anonymous] = float64(w.Anonymous) / members.Size / mebibyte
+	r.Longest = ms(l.workload.Slowest)
+	usage, err := awaitQuiet(ctx, l.sys.Processes())
+	r.Memory, r.Peak, r.PSS = usage.Memory, usage.Peak, usage.Owned
+	r.More[report.FillWritten] = float64(usage.Written) / members.Size / mebibyte
+	r.More[report.Anonymous] = float64(usage.Anonymous) / members.Size / mebibyte
 	return err
 }
 
@@ -142,7 +143,7 @@ func awaitQuiet(ctx context.Context, pids []int) (last system.Usage, _ error) {
 
 func (l *largeRun) list(ctx context.Context) error {
 	keys := l.result.Keys
-	took, err := l.jobs.List(ctx, min(maxPages, keys/etcd.PageKeys, maxCounted/keys))
+	took, err := l.workload.List(ctx, min(maxPages, keys/etcd.PageKeys, maxCounted/keys))
 	if err == nil {
 		l.result.More[report.PageP50] = report.Median(took)
 	}
@@ -150,20 +151,20 @@ func (l *largeRun) list(ctx context.Context) error {
 }
 
 func (l *largeRun) watch(ctx context.Context) error {
-	return l.jobs.Watch(ctx, watchers/l.shrink, watchedPuts)
+	return l.workload.Watch(ctx, watchers/l.sizeDivisor, watchedPuts)
 }
 
 func (l *largeRun) renewLeases(ctx context.Context) error {
-	return l.jobs.RenewLeases(ctx, leases/l.shrink, renewals)
+	return l.workload.RenewLeases(ctx, leases/l.sizeDivisor, renewals)
 }
 
 func (l *largeRun) replace(ctx context.Context) error {
-	return l.jobs.Replace(ctx, min(l.result.Keys/2, maxReplaced/l.shrink))
+	return l.workload.Replace(ctx, min(l.result.Keys/2, maxReplaced/l.sizeDivisor))
 }
 
 // check uses a new connection, because the old one backs off after the kill.
 func (l *largeRun) check(ctx context.Context) error {
-	connector, err := l.sys.Way(l.result.Protocol)
+	connector, err := l.sys.Connect(l.result.Protocol)
 	if err != nil {
 		return err
 	}
@@ -173,7 +174,7 @@ func (l *largeRun) check(ctx context.Context) error {
 		return err
 	}
 	l.result.Checked = l.sample
-	return l.jobs.Check(ctx, user, l.sample)
+	return l.workload.Check(ctx, user, l.sample)
 }
 
 // restart measures the time until the first write. That needs only two machines, so it then waits for the third.

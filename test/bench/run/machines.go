@@ -17,14 +17,14 @@ const (
 	pacedPut load.Op = "paced-put" // pacedRate puts a second
 
 	pacedRate = 5000
-	// fullLoadKeys is the number of keys per caller without a link delay: 13 MB of values at fullLoad. With a delay a
-	// caller has only delayedKeys, because reading a key back takes a round trip or two.
+	// fullLoadKeys is the number of keys per caller without a link delay: 13 MB of values with all 510 callers. With a
+	// delay a caller has only delayedKeys, because reading a key back takes a round trip or two.
 	fullLoadKeys = 100
 	delayedKeys  = 16
 )
 
-// runLoadOnMachines is runLoad for simulated machines. It also records the leader, the links' delays, and the peak
-// memory under load.
+// runLoadOnMachines is runLoad for simulated machines, which are network namespaces with one server and its callers
+// each. It also records the leader, the links' delays, and the peak memory under load.
 func (b *bench) runLoadOnMachines(ctx context.Context, sys system.System, r *report.Result) error {
 	network, ok := sys.(system.Networked)
 	if !ok {
@@ -56,7 +56,8 @@ func (b *bench) runLoadOnMachines(ctx context.Context, sys system.System, r *rep
 	return nil
 }
 
-// pssEvery is the time between two samples of memory. Reading a process's PSS holds up its page faults.
+// pssEvery is the time between two samples of memory. Reading a process's PSS (proportional set size) holds up its page
+// faults.
 const pssEvery = 500 * time.Millisecond
 
 // samplePSS samples the processes' memory until highest is called, which returns the largest sum.
@@ -68,9 +69,9 @@ func samplePSS(ctx context.Context, pids []int) (highest func() (int64, error)) 
 	go func() {
 		defer close(done)
 		for err == nil && load.Wait(ctx, pssEvery) == nil {
-			var w system.Usage
-			w, err = system.MeasureUsage(pids)
-			peak = max(peak, w.Owned)
+			var usage system.Usage
+			usage, err = system.MeasureUsage(pids)
+			peak = max(peak, usage.Owned)
 		}
 	}()
 	return func() (int64, error) {

@@ -20,15 +20,16 @@ func TestFillMachinesReportsTheSlowestMachine(t *testing.T) {
 	fillMachines(&r, groups, 2)
 	want := []report.MachineResult{{Rate: 50, P50: 1, P99: 1}, {Rate: 1, P50: 30, P99: 30}, {Rate: 2, P50: 20, P99: 20}}
 	if r.P50 != 30 || !slices.Equal(r.Machines, want) {
-		t.Errorf("p50 %v of %+v", r.P50, r.Machines)
+		t.Errorf("p50 = %v, machines = %+v; want 30, %+v", r.P50, r.Machines, want)
 	}
 }
 
+// In repeated comparisons, our system and the other one must take turns to run first.
 func TestCellOrderAlternates(t *testing.T) {
-	row := plan{ours: "paxos http", peers: "etcd grpc"}.row()
+	row := rowSpec{ours: "paxos http", peers: "etcd grpc"}.row()
 	for pair, first := range []string{"paxos", "etcd", "paxos"} {
 		if cells := cellOrder(row, pair); len(cells) != 2 || cells[0].System != first {
-			t.Errorf("pair %d: %v", pair, cells)
+			t.Errorf("cellOrder in repetition %d = %v, want %s first", pair, cells, first)
 		}
 	}
 }

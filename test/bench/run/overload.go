@@ -16,20 +16,21 @@ import (
 	"paxos/test/bench/system"
 )
 
-// These operations overload a cluster with greedy users or slow links. They need simulated machines.
+// These operations overload a cluster with slow links, or with greedy users: clients that repeat an expensive call as
+// fast as they can. They need simulated machines.
 const (
-	listers load.Op = "listers"  // users read pages of a large store
-	bulk    load.Op = "bulk"     // users put large values over links of bulkBits
-	catchUp load.Op = "catch-up" // a restarted machine catches up over a link of catchUpBits
+	listersOp load.Op = "listers"  // users read pages of a large store
+	bulkOp    load.Op = "bulk"     // users put large values over links of bulkBits
+	catchUp   load.Op = "catch-up" // a restarted machine catches up over a link of catchUpBits
 )
 
 const (
 	bulkBits, catchUpBits = 100e6, 10e6 // bits per second
 
-	// Greedy users run for greedyTimeFactor times the counted time, because a single call may take seconds.
+	// Greedy users run greedyTimeFactor times as long as other loads, because a single call may take seconds.
 	greedyTimeFactor = 2
-	smallPause       = 50 * time.Millisecond // between two small puts, and after an error
-	smallLimit       = time.Minute
+	smallPutPause    = 50 * time.Millisecond // between two small puts, and after an error
+	smallPutTimeout  = time.Minute
 )
 
 // overloadRun is one measurement of these operations.
@@ -47,15 +48,15 @@ func (b *bench) measureOverload(ctx context.Context, sys system.System, r *repor
 		return err
 	}
 	o := &overloadRun{bench: b, sys: sys, follower: (leader + 1) % members.Size, result: r}
-	if o.connector, err = sys.Way(r.Protocol); err != nil {
+	if o.connector, err = sys.Connect(r.Protocol); err != nil {
 		return err
 	}
 	defer func() { _ = o.connector.Close() }()
 	b.setStatus("%s: measuring", r.Cell)
 	switch load.Op(r.Op) {
-	case listers:
+	case listersOp:
 		return o.list(ctx)
-	case bulk:
+	case bulkOp:
 		return o.putBulk(ctx)
 	}
 	return o.catchUp(ctx, leader)
@@ -66,15 +67,15 @@ func (o *overloadRun) list(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	jobs := etcd.NewLarge(user, o.result.Keys, o.result.Size)
-	if err := jobs.Fill(ctx); err != nil {
+	workload := etcd.NewLarge(user, o.result.Keys, o.result.Size)
+	if err := workload.Fill(ctx); err != nil {
 		return err
 	}
 	if _, err := awaitQuiet(ctx, o.sys.Processes()); err != nil {
 		return err
 	}
 	return o.measureBesideGreedyUsers(ctx,
-		func(ctx context.Context, _ system.User, _ int) error { return jobs.ReadPage(ctx) })
+		func(ctx context.Context, _ system.User, _ int) error { return workload.ReadPage(ctx) })
 }
 
 func (o *overloadRun) putBulk(ctx context.Context) error {
@@ -87,7 +88,7 @@ func (o *overloadRun) putBulk(ctx context.Context) error {
 	})
 }
 
-// measureBesideGreedyUsers times small puts at the follower, while the cell's users repeat call there over another,
+// measureBesideGreedyUsers times small puts at the follower, while the greedy users repeat call there over another,
 // shared connection. The result has the rate of those calls, and the latencies of the small puts.
 func (o *overloadRun) measureBesideGreedyUsers(ctx context.Context,
 	call func(context.Context, system.User, int) error) error {
@@ -106,7 +107,7 @@ func (o *overloadRun) measureBesideGreedyUsers(ctx context.Context,
 			for ctx.Err() == nil {
 				if call(ctx, user, n) == nil {
 					done.Add(1)
-				} else if load.Wait(ctx, smallPause) == nil {
+				} else if load.Wait(ctx, smallPutPause) == nil {
 					failed.Add(1)
 				}
 			}
@@ -133,21 +134,21 @@ func (o *overloadRun) measureBesideGreedyUsers(ctx context.Context,
 	return awaitProfiles()
 }
 
-// timeSmallPuts sends small puts for the counted time, and returns their latencies. A put that fails is retried, and
-// its latency includes the retries.
+// timeSmallPuts sends small puts for the duration counted, and returns their latencies. A put that fails is retried,
+// and its latency includes the retries.
 func (o *overloadRun) timeSmallPuts(ctx context.Context, counted time.Duration) (*quantile.Histogram, error) {
 	user, err := o.connector.User(o.follower + members.Size)
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, counted+smallLimit)
+	ctx, cancel := context.WithTimeout(ctx, counted+smallPutTimeout)
 	defer cancel()
 	took, begun := new(quantile.Histogram), time.Now()
 	for end := begun.Add(counted); begun.Before(end); {
 		if err = user.Put(ctx, "small", []byte("x")); err == nil {
 			took.Add(time.Since(begun))
 		}
-		if ended := load.Wait(ctx, smallPause); ended != nil {
+		if ended := load.Wait(ctx, smallPutPause); ended != nil {
 			return nil, fmt.Errorf("a small put: %w", errors.Join(err, ended))
 		}
 		if err == nil {

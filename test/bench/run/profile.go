@@ -14,8 +14,8 @@ import (
 	"paxos/test/bench/system"
 )
 
-// startProfiles takes CPU profiles of the servers and of the bench itself, if -profile is set and the system supports
-// them. They begin after the given delay, and last as long as the counted time.
+// startProfiles takes CPU profiles of the servers and of the benchmark itself, if -profile is set and the system
+// supports them. They begin after the given delay, and last as long as the measured intervals.
 func (b *bench) startProfiles(ctx context.Context, sys system.System, c report.Cell,
 	after time.Duration) (wait func() error) {
 	p, ok := sys.(system.Profiler)

@@ -15,6 +15,9 @@ import (
 )
 
 // bench is the state of one run of the benchmark.
+//
+// A cell is one system under one load. A row compares a cell of our system with the cells of its peers, such as etcd. A
+// pair is one run of each of these cells.
 type bench struct {
 	settings
 	factory *systemFactory
@@ -56,8 +59,8 @@ func (b *bench) logProgress(ctx context.Context) {
 	}
 }
 
-// wants reports whether a system takes part.
-func (b *bench) wants(c report.Cell) bool {
+// isSelected reports whether -only includes the cell's system.
+func (b *bench) isSelected(c report.Cell) bool {
 	kind, _, _ := strings.Cut(c.System, "/")
 	return len(b.only) == 0 || b.only[c.System] || b.only[kind]
 }
@@ -74,9 +77,10 @@ func (b *bench) measureRows(ctx context.Context, rows []report.Row) ([]report.Co
 	if err != nil {
 		return nil, err
 	}
-	leg := figures.NewLeg(time.Now())
+	runInfo := figures.NewLeg(time.Now())
 	for i, r := range rows {
-		list[i] = report.Comparison{Row: r, Source: report.Source{Command: leg.Command, Commit: leg.Commit, Date: time.Now().UTC().Format(time.DateTime), Machine: machine}}
+		list[i] = report.Comparison{Row: r, Source: report.Source{Command: runInfo.Command, Commit: runInfo.Commit,
+			Date: time.Now().UTC().Format(time.DateTime), Machine: machine}}
 	}
 	for pair := range b.pairs {
 		measured := results{}
@@ -112,7 +116,7 @@ func (b *bench) measurePair(ctx context.Context, row report.Row, n int, measured
 			continue
 		}
 		r := report.Result{Cell: c, Failed: leftOut}
-		if b.wants(c) {
+		if b.isSelected(c) {
 			if r, err = b.measure(ctx, c); err != nil {
 				return p, err
 			}

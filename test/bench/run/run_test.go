@@ -13,7 +13,8 @@ import (
 	"paxos/test/bench/report"
 )
 
-// TestRunMeasuresOurSystemAndAPeer does the shortest possible complete run, with real processes.
+// TestRunMeasuresOurSystemAndAPeer does the shortest possible complete run, with real processes. A row of the results
+// compares our system with a peer, here etcd, and a pair is one run of each.
 func TestRunMeasuresOurSystemAndAPeer(t *testing.T) {
 	here, err := filepath.Abs("../../..")
 	if err != nil {
@@ -33,27 +34,27 @@ func TestRunMeasuresOurSystemAndAPeer(t *testing.T) {
 	}
 	f, err := report.Read(file)
 	if err != nil || len(f.Rows) != 1 || len(f.Rows[0].Pairs) != 1 || len(f.Rows[0].Pairs[0].Peers) != 1 {
-		t.Fatalf("%+v, %v", f, err)
+		t.Fatalf("results = %+v, %v; want one row with one pair", f, err)
 	}
 	p := f.Rows[0].Pairs[0]
 	for _, r := range append(p.Peers, p.Ours) {
 		if r.Failed != "" || r.Rate <= 0 || r.P50 <= 0 || r.P99 < r.P50 || r.CPU <= 0 || r.Written <= 0 ||
 			r.Memory < 10<<20 || r.Peak < r.Memory || r.Checked < 16 {
 			text, _ := json.Marshal(r)
-			t.Errorf("%s", text)
+			t.Errorf("implausible result: %s", text)
 		}
 	}
 	alone := []string{"-root", here, "-rows", "rest-puts", "-only", "paxos", "-dir", dir, "-json", file}
 	if code := Command(t.Context(), alone, &out, &progress); code != 2 ||
 		!strings.Contains(progress.String(), "another file") {
-		t.Errorf("a row without its peers takes the place of one with them: exit %d", code)
+		t.Errorf("exit code %d, want 2: -only must not overwrite a saved row that has peers", code)
 	}
 	left, err := filepath.Glob(filepath.Join(dir, "bench-data-*"))
 	if err != nil || len(left) > 0 {
 		t.Errorf("left behind: %v, %v", left, err)
 	}
 	if !strings.Contains(out.String(), "rest-puts") {
-		t.Errorf("the table says nothing of the row:\n%s", &out)
+		t.Errorf("the table lacks the row:\n%s", &out)
 	}
 }
 
@@ -73,7 +74,7 @@ func TestCommandReportsUsageErrors(t *testing.T) {
 	}
 }
 
-// Row names must be distinct, and each cell must name an existing system and operation.
+// Row names must be distinct, and each cell (a system under a load) must name an existing system and operation.
 func TestEveryRowCanBeMeasured(t *testing.T) {
 	rows, err := selectRows("all")
 	if err != nil {
@@ -98,14 +99,15 @@ func TestEveryRowCanBeMeasured(t *testing.T) {
 	for name, want := range map[string]bool{"paxos": true, "paxos/counter": true, "etcd-tuned": true,
 		"etcd/x": false, "x": false} {
 		if isKnownSystem(name) != want {
-			t.Errorf("%s can be measured: %v", name, !want)
+			t.Errorf("isKnownSystem(%s) = %v, want %v", name, !want, want)
 		}
 	}
 	if some, err := selectRows("put-*, leader-killed"); err != nil || len(some) < 5 || len(some) >= len(rows) {
-		t.Errorf("a pattern means %d of %d rows, %v", len(some), len(rows), err)
+		t.Errorf("the patterns select %d of %d rows, %v", len(some), len(rows), err)
 	}
 }
 
+// The main table has the rows with a required ratio ("demanded"), except those of tail latencies.
 func TestMainTableHasAtMost30Rows(t *testing.T) {
 	rows, err := selectRows("demanded")
 	rows = slices.DeleteFunc(rows, func(r report.Row) bool { return r.Figure.IsTail() })

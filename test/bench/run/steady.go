@@ -16,10 +16,11 @@ import (
 	"paxos/test/bench/system"
 )
 
-// These operations put new keys at the cell's pace, to find the slowest requests.
+// These operations put new keys at a fixed rate (Cell.Pace), to find the slowest requests. A cell is one system under
+// one load.
 const (
-	steady      load.Op = "steady"      // until the cell's keys are written
-	maintenance load.Op = "maintenance" // while a store of the cell's keys is backed up, mostly deleted and compacted
+	steady      load.Op = "steady"      // until Cell.Keys keys are written
+	maintenance load.Op = "maintenance" // while a store of Cell.Keys keys is backed up, mostly deleted and compacted
 )
 
 const (
@@ -28,19 +29,21 @@ const (
 	maintenanceTime = time.Minute
 )
 
-func steadyPlans() []plan {
-	return []plan{
-		{name: "steady-large", what: "p99 of 600 puts of 10 KB a second", op: steady, users: members.Size,
-			pace: 600, size: 10_000, keys: 600 * 30, figure: report.P99, atLeast: 0.7, stretch: 0.35},
-		{name: "steady-small", what: "p99.9 of 150 puts of 1 KB a second", op: steady, users: members.Size,
-			pace: 150, size: 1024, keys: 150 * 300, figure: report.P999, atLeast: 1.25, stretch: 1},
-		{name: "steady-maintenance", what: "p99.9 of puts beside a backup and a compaction of 1 GB", op: maintenance,
-			users: members.Size, pace: 600, size: 1024, keys: 100_000, figure: report.P999, atLeast: 1},
+// steadyRows returns the rows of the result table for these operations.
+func steadyRows() []rowSpec {
+	return []rowSpec{
+		{name: "steady-large", description: "p99 of 600 puts of 10 KB a second", op: steady, users: members.Size,
+			pace: 600, size: 10_000, keys: 600 * 30, figure: report.P99, bound: 0.7, stretch: 0.35},
+		{name: "steady-small", description: "p99.9 of 150 puts of 1 KB a second", op: steady, users: members.Size,
+			pace: 150, size: 1024, keys: 150 * 300, figure: report.P999, bound: 1.25, stretch: 1},
+		{name: "steady-maintenance", description: "p99.9 of puts beside a backup and a compaction of 1 GB",
+			op:    maintenance,
+			users: members.Size, pace: 600, size: 1024, keys: 100_000, figure: report.P999, bound: 1},
 	}
 }
 
 func (b *bench) measureSteady(ctx context.Context, sys system.System, r *report.Result) error {
-	connector, err := sys.Way(r.Protocol)
+	connector, err := sys.Connect(r.Protocol)
 	if err != nil {
 		return err
 	}
@@ -50,7 +53,7 @@ func (b *bench) measureSteady(ctx context.Context, sys system.System, r *report.
 	}
 	if load.Op(r.Op) == maintenance {
 		b.setStatus("%s: fill", r.Cell)
-		maintenanceConnector, err := sys.Way(r.Protocol) // so that no put waits behind the backup on one connection
+		maintenanceConnector, err := sys.Connect(r.Protocol) // so that no put waits behind the backup on one connection
 		if err != nil {
 			return err
 		}
@@ -60,7 +63,7 @@ func (b *bench) measureSteady(ctx context.Context, sys system.System, r *report.
 		}
 	}
 	b.setStatus("%s: measuring", r.Cell)
-	puts := &load.Steady{Way: connector, Rate: r.Pace, Size: r.Size, Excuses: toleratedErrors(r.Cell)}
+	puts := &load.Steady{Connector: connector, Rate: r.Pace, Size: r.Size, Excuses: toleratedErrors(r.Cell)}
 	awaitProfiles := b.startProfiles(ctx, sys, r.Cell, b.warmup)
 	err = puts.Run(ctx, func(ctx context.Context) error { return errors.Join(load.Wait(ctx, b.warmup), during(ctx)) })
 	if err = errors.Join(err, awaitProfiles()); err != nil {
@@ -81,8 +84,8 @@ func (b *bench) measureSteady(ctx context.Context, sys system.System, r *report.
 	return err
 }
 
-// toleratedErrors returns a predicate for the errors that do not fail a cell, or nil if there are none. Only a peer may
-// stall; a stall of our system fails the row.
+// toleratedErrors returns a predicate for the errors that do not fail a cell, or nil if there are none. Only a system
+// that ours is compared with may stall; a stall of our system is a failure.
 func toleratedErrors(c report.Cell) func(error) bool {
 	if strings.HasPrefix(c.System, "paxos") {
 		return nil
@@ -97,20 +100,20 @@ func (b *bench) prepareMaintenance(ctx context.Context, sys system.System, conne
 	if err != nil {
 		return nil, err
 	}
-	jobs := etcd.NewLarge(user, c.Keys, maintainedBytes)
-	jobs.Repeats = toleratedErrors(c)
-	if err := jobs.Fill(ctx); err != nil {
+	workload := etcd.NewLarge(user, c.Keys, maintainedBytes)
+	workload.Repeats = toleratedErrors(c)
+	if err := workload.Fill(ctx); err != nil {
 		return nil, err
 	}
-	w, err := awaitQuiet(ctx, sys.Processes())
-	b.logf("the fill took %.1f s of CPU, and its slowest write %.0f ms", w.CPU, ms(jobs.Slowest))
+	usage, err := awaitQuiet(ctx, sys.Processes())
+	b.logf("the fill took %.1f s of CPU, and its slowest write %.0f ms", usage.CPU, ms(workload.Slowest))
 	return func(ctx context.Context) error {
 		begun, before := time.Now(), b.packBytes()
-		if err := jobs.BackUp(ctx); err != nil {
+		if err := workload.BackUp(ctx); err != nil {
 			return err
 		}
 		b.logf("the backup took %.1f s", time.Since(begun).Seconds())
-		if err := jobs.ThinOut(ctx); err != nil {
+		if err := workload.ThinOut(ctx); err != nil {
 			return err
 		}
 		err := load.Wait(ctx, max(maintenanceTime-time.Since(begun), maintenanceTime/4))
@@ -121,7 +124,7 @@ func (b *bench) prepareMaintenance(ctx context.Context, sys system.System, conne
 	}, err
 }
 
-// packBytes returns the total size of the running system's packs. A peer has none.
+// packBytes returns the total size of the running system's packs. etcd has none.
 func (b *bench) packBytes() (sum int64) {
 	_ = filepath.Walk(b.dir, func(path string, info fs.FileInfo, err error) error {
 		if err == nil && filepath.Ext(path) == ".pack" { // a file may have been removed meanwhile

@@ -14,8 +14,8 @@ import (
 	"paxos/test/support/ports"
 )
 
-// Ours is a cluster of this project: ten processes, as "paxosctl local up" starts
-// them, with the default configuration.
+// Ours is the System of this project: a cluster of ten processes, as "paxosctl local up" starts them, with the default
+// configuration.
 type Ours struct {
 	// Program is the path of the program "node".
 	Program string
@@ -65,7 +65,7 @@ func (o *Ours) Start(ctx context.Context, dir string) error {
 		return err
 	}
 	o.cluster.WaitVersion(ctx) // as paxosctl does
-	connector, err := o.Way("http")
+	connector, err := o.Connect("http")
 	if err != nil {
 		return err
 	}
@@ -131,8 +131,8 @@ func (o *Ours) LoseLeader(ctx context.Context, silently bool) (int, error) {
 	return pid, o.cluster.Kill(id)
 }
 
-// Way implements System. Its only protocol is "http": the client services, over REST.
-func (o *Ours) Way(protocol string) (Connector, error) {
+// Connect implements System. Its only protocol is "http": the client services, over REST.
+func (o *Ours) Connect(protocol string) (Connector, error) {
 	if protocol != "http" {
 		return nil, fmt.Errorf("paxos over %q: %w", protocol, ErrUnsupported)
 	}

@@ -13,10 +13,11 @@ import (
 	"paxos/paxos"
 )
 
-// Follower is a running paxosctl backup --follow.
+// Follower is a running paxosctl backup --follow, which writes a continuous backup.
 type Follower struct{ process *exec.Cmd }
 
-// Follow starts a follower, and returns when its first base is stored. The program is that of paxosctl.
+// Follow starts a follower, and returns when it has stored its first base (a full snapshot). program is the path of
+// paxosctl.
 func (o *Ours) Follow(ctx context.Context, program string, args ...string) (*Follower, error) {
 	endpoint := o.cluster.Of(paxos.ClientRole)[0].Address
 	process := Paxosctl(ctx, program, append([]string{"backup", "--follow", "--endpoints", endpoint}, args...)...)
@@ -35,7 +36,7 @@ func (o *Ours) Follow(ctx context.Context, program string, args ...string) (*Fol
 	return f, nil
 }
 
-// Paxosctl returns a command that has the credentials of a mock bucket, and no other variables.
+// Paxosctl returns a command whose environment has only the credentials of a mock S3 bucket.
 func Paxosctl(ctx context.Context, program string, args ...string) *exec.Cmd {
 	process := exec.CommandContext(ctx, program, args...)
 	process.Env, process.Stderr = []string{"AWS_ACCESS_KEY_ID=id", "AWS_SECRET_ACCESS_KEY=secret"}, os.Stderr

@@ -9,7 +9,7 @@ import (
 	"sync"
 )
 
-// Profile implements Profiled. The nodes need the flag --pprof.
+// Profile implements Profiler. The nodes need the flag --pprof.
 func (o *Ours) Profile(ctx context.Context, dir string, seconds int) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err

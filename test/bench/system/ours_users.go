@@ -19,7 +19,7 @@ type HTTPConnector struct {
 	conns []*wire.Conn
 }
 
-// User implements Way.
+// User implements Connector.
 func (w *HTTPConnector) User(n int) (User, error) {
 	conn := wire.New(w.Addresses[n%len(w.Addresses)])
 	if w.Dial != nil {
@@ -31,7 +31,7 @@ func (w *HTTPConnector) User(n int) (User, error) {
 	return w.NewUser(conn), nil
 }
 
-// Close implements Way. No request may be in progress.
+// Close implements Connector. No request may be in progress.
 func (w *HTTPConnector) Close() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()

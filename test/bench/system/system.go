@@ -1,5 +1,5 @@
-// Package system defines what the bench needs from a cluster: to start on an empty directory, to serve users, and to
-// stop. It implements that for our cluster; the peers are in test/bench/peers.
+// Package system defines what the benchmark needs from a cluster: to start on an empty directory, to serve users, and
+// to stop. It implements that for our cluster; the systems that ours is compared with are in test/bench/peers.
 //
 // It runs no benchmark: test/bench/load runs the users, and test/bench/run orders the runs and measures the processes.
 package system
@@ -21,12 +21,12 @@ type System interface {
 	Processes() []int
 	// Stop ends all servers and waits for them. It may be called twice, and without Start.
 	Stop() error
-	// LoseLeader removes the leader without warning. It kills the leader, or silently pauses it with all connections
-	// open.
+	// LoseLeader removes the leader without warning. It kills the leader's process, or, if silently is set, pauses it
+	// with all connections open.
 	LoseLeader(ctx context.Context, silently bool) (pid int, err error)
-	// Way returns a source of users that connect over protocol, "http" or "grpc". It returns ErrUnsupported for an unsupported
-	// protocol.
-	Way(protocol string) (Connector, error)
+	// Connect returns a Connector whose users connect over protocol, "http" or "grpc". It returns ErrUnsupported for an
+	// unsupported protocol.
+	Connect(protocol string) (Connector, error)
 }
 
 // Connector creates users and owns their connections. It is safe for concurrent use.
@@ -47,7 +47,7 @@ type User interface {
 	PutAll(ctx context.Context, keys []string, values [][]byte) error
 }
 
-// Restarter is a system that can lose all its servers.
+// Restarter is a system whose servers can be killed and started again.
 type Restarter interface {
 	// KillAndRestart kills all servers, starts them again, and returns when a write has succeeded.
 	KillAndRestart(ctx context.Context) error
@@ -55,7 +55,7 @@ type Restarter interface {
 	StartMachine(ctx context.Context, machine int, key string) error
 }
 
-// ConditionalPutter is a user that can write as Kubernetes does.
+// ConditionalPutter is a user that can compare and swap, as Kubernetes does for its writes.
 type ConditionalPutter interface {
 	// PutIfUnchanged puts a value if the key is as this user last saw it. Otherwise it reads the key, and fails.
 	PutIfUnchanged(ctx context.Context, key string, value []byte) error

@@ -24,43 +24,43 @@ type Usage struct {
 func MeasureUsage(pids []int) (Usage, error) {
 	var sum Usage
 	for _, pid := range pids {
-		w, err := readUsage(pid)
+		usage, err := readUsage(pid)
 		if err != nil {
 			return sum, fmt.Errorf("process %d: %w", pid, err)
 		}
-		sum.CPU += w.CPU
-		sum.Written += w.Written
-		sum.Memory += w.Memory
-		sum.Owned += w.Owned
-		sum.Anonymous += w.Anonymous
-		sum.Peak += w.Peak
+		sum.CPU += usage.CPU
+		sum.Written += usage.Written
+		sum.Memory += usage.Memory
+		sum.Owned += usage.Owned
+		sum.Anonymous += usage.Anonymous
+		sum.Peak += usage.Peak
 	}
 	return sum, nil
 }
 
-func readUsage(pid int) (w Usage, err error) {
+func readUsage(pid int) (usage Usage, err error) {
 	// This is the clock that clock_getcpuclockid(3) returns. /proc/PID/stat counts in steps of 10 ms, which is
 	// too coarse for an idle server.
 	var spent unix.Timespec
 	if err := unix.ClockGettime(int32(^pid<<3|2), &spent); err != nil {
-		return w, fmt.Errorf("read its CPU clock: %w", err)
+		return usage, fmt.Errorf("read its CPU clock: %w", err)
 	}
-	w.CPU = time.Duration(spent.Nano()).Seconds()
-	if w.Written, err = readProcNumber(pid, "io", "write_bytes:", 1); err != nil {
-		return w, err
+	usage.CPU = time.Duration(spent.Nano()).Seconds()
+	if usage.Written, err = readProcNumber(pid, "io", "write_bytes:", 1); err != nil {
+		return usage, err
 	}
-	if w.Memory, err = readProcNumber(pid, "status", "VmRSS:", 1024); err != nil {
-		return w, err
+	if usage.Memory, err = readProcNumber(pid, "status", "VmRSS:", 1024); err != nil {
+		return usage, err
 	}
-	if w.Owned, err = readProcNumber(pid, "smaps_rollup", "Pss:", 1024); err != nil {
-		return w, err
+	if usage.Owned, err = readProcNumber(pid, "smaps_rollup", "Pss:", 1024); err != nil {
+		return usage, err
 	}
-	if w.Anonymous, err = readProcNumber(pid, "status", "RssAnon:", 1024); err != nil {
-		return w, err
+	if usage.Anonymous, err = readProcNumber(pid, "status", "RssAnon:", 1024); err != nil {
+		return usage, err
 	}
-	w.Peak, err = readProcNumber(pid, "status", "VmHWM:", 1024)
-	w.Peak = max(w.Peak, w.Memory) // Linux does not record the peak before it reclaims pages
-	return w, err
+	usage.Peak, err = readProcNumber(pid, "status", "VmHWM:", 1024)
+	usage.Peak = max(usage.Peak, usage.Memory) // Linux does not record the peak before it reclaims pages
+	return usage, err
 }
 
 // readProcNumber returns the number that follows a name in a process's file in /proc.

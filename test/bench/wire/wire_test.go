@@ -24,7 +24,7 @@ func TestClientWorksWithANetHTTPServer(t *testing.T) {
 		connections[r.RemoteAddr] = true
 		body, err := io.ReadAll(r.Body)
 		if err != nil || r.ContentLength != int64(len(body)) {
-			t.Errorf("a body of %d bytes, said to be %d: %v", len(body), r.ContentLength, err)
+			t.Errorf("the body has %d bytes, but Content-Length is %d: %v", len(body), r.ContentLength, err)
 		}
 		pieces, _ := strconv.Atoi(r.URL.Query().Get("pieces"))
 		for i := range pieces {
@@ -42,10 +42,10 @@ func TestClientWorksWithANetHTTPServer(t *testing.T) {
 		body := strings.Repeat("v", i*i*20)
 		a, err := c.Do(t.Context(), "PUT", "/kv/a%2Fb", "X-Test: yes\r\n", []byte(body))
 		if want := "PUT /kv/a%2Fb yes " + body; err != nil || a.Err() != nil || string(a.Body) != want {
-			t.Fatalf("%d: %.50q (%d bytes), %v", i, a.Body, len(a.Body), err)
+			t.Fatalf("PUT %d = %.50q (%d bytes), %v; want the request echoed", i, a.Body, len(a.Body), err)
 		}
 		if a, err = c.Do(t.Context(), "GET", "/", "", nil); err != nil || string(a.Body) != "GET /  " {
-			t.Fatalf("%d: %q, %v", i, a.Body, err)
+			t.Fatalf("GET %d = %q, %v; want the request echoed", i, a.Body, err)
 		}
 		a, err = c.Do(t.Context(), "POST", "/?pieces="+strconv.Itoa(i+1), "", []byte(body))
 		if err != nil || bytes.Count(a.Body, []byte("\n")) != i+1 || len(a.Body) < 3*len(body)*(i+1) {
@@ -53,7 +53,7 @@ func TestClientWorksWithANetHTTPServer(t *testing.T) {
 		}
 	}
 	if len(connections) != 1 {
-		t.Errorf("%d connections were made", len(connections))
+		t.Errorf("%d connections were made, want 1", len(connections))
 	}
 }
 
@@ -68,7 +68,7 @@ func TestErrorStatusIsReturnedAsAResponse(t *testing.T) {
 	a, err := c.Do(t.Context(), "PUT", "/", "", nil)
 	var status *StatusError
 	if err != nil || !errors.As(a.Err(), &status) || status.Status != 503 || !a.RetryAfter || !strings.Contains(status.Error(), "too much") {
-		t.Errorf("%+v, %v, %v", a, a.Err(), err)
+		t.Errorf("Do = %+v (%v), %v; want 503 with Retry-After", a, a.Err(), err)
 	}
 }
 
@@ -94,6 +94,7 @@ func serveScript(t *testing.T, answers ...string) string {
 	return l.Addr().String()
 }
 
+// Every response here must cause an error. The map says whether that is ErrMalformed; the other responses are cut off.
 func TestMalformedResponseIsAnError(t *testing.T) {
 	for text, malformed := range map[string]bool{
 		"":                      false,
@@ -114,7 +115,7 @@ func TestMalformedResponseIsAnError(t *testing.T) {
 		c := New(serveScript(t, text))
 		a, err := c.Do(t.Context(), "GET", "/", "", nil)
 		if err == nil || errors.Is(err, ErrMalformed) != malformed {
-			t.Errorf("%.60q: %+v, %v", text, a, err)
+			t.Errorf("response %.60q: Do = %+v, %v; want an error, ErrMalformed: %v", text, a, err, malformed)
 		}
 	}
 }
@@ -124,10 +125,10 @@ func TestClientReconnectsAfterTheServerCloses(t *testing.T) {
 	c := New(serveScript(t, "HTTP/1.1 100 Continue\r\n\r\n"+ok+"a", ok+"b", "HTTP/1.0 204 No Content\r\n\r\n", "",
 		ok+"c"))
 	defer c.Close()
-	for _, want := range []string{"a", "b", "", "cut", "c"} {
+	for _, want := range []string{"a", "b", "", "cut", "c"} { // "cut": the server closes without a response
 		a, err := c.Do(t.Context(), "GET", "/", "", nil)
 		if (err != nil) != (want == "cut") || err == nil && string(a.Body) != want {
-			t.Errorf("%q, %v; not %q", a.Body, err, want)
+			t.Errorf("Do = %q, %v; want %q", a.Body, err, want)
 		}
 	}
 }
@@ -143,7 +144,7 @@ func TestRequestTimesOut(t *testing.T) {
 	_, err := c.Do(t.Context(), "GET", "/", "", nil)
 	var timeout net.Error
 	if !errors.As(err, &timeout) || !timeout.Timeout() || time.Since(begun) > 5*time.Second {
-		t.Errorf("after %v: %v", time.Since(begun), err)
+		t.Errorf("after %v, Do = %v; want a timeout", time.Since(begun), err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()

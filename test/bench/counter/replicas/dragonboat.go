@@ -75,6 +75,7 @@ func (m *dragonboatMember) isLeader(context.Context) bool {
 	return err == nil && known && leader == m.id
 }
 
+// dragonboatMachine adapts counts, the counter's state machine, to statemachine.IStateMachine.
 type dragonboatMachine struct{ counts counts }
 
 func (m dragonboatMachine) Update(e statemachine.Entry) (statemachine.Result, error) {

@@ -89,7 +89,8 @@ func openDragonboatJobs(p memberConfig) (member, error) {
 
 func (m dragonboatJobs) increment(ctx context.Context) error { return finishJob(ctx, m.propose) }
 
-// dragonboatStore implements statemachine.IOnDiskStateMachine. Its only receipt holds the index of the last entry.
+// dragonboatStore implements statemachine.IOnDiskStateMachine on the example's store. It keeps a single receipt, which
+// holds the index of the last applied entry.
 type dragonboatStore struct {
 	*store
 	dir       string

@@ -134,8 +134,8 @@ func dial(network *members.Network, endpoints ...string) (*clientv3.Client, erro
 	return clientv3.New(config)
 }
 
-// Way implements system.System.
-func (c *cluster) Way(protocol string) (system.Connector, error) {
+// Connect implements system.System.
+func (c *cluster) Connect(protocol string) (system.Connector, error) {
 	if protocol != "grpc" {
 		return nil, fmt.Errorf("etcd has no way %q: %w", protocol, system.ErrUnsupported)
 	}

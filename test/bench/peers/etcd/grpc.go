@@ -10,8 +10,8 @@ import (
 	"paxos/test/bench/system"
 )
 
-// grpcConnector implements system.Way over gRPC. All users share a few connections of etcd's own client to the leader.
-// After an error a user moves to the next member.
+// grpcConnector implements system.Connector over gRPC. All users share a few connections of etcd's own client to the
+// leader. After an error a user moves to the next member.
 type grpcConnector struct {
 	clients [][]*clientv3.Client // by member, beginning with the leader
 }
@@ -33,7 +33,7 @@ func newGRPCConnector(network *members.Network, count int, addresses []string) (
 	return w, nil
 }
 
-// Close implements system.Way.
+// Close implements system.Connector.
 func (w *grpcConnector) Close() error {
 	var errs []error
 	for _, shared := range w.clients {
@@ -44,7 +44,7 @@ func (w *grpcConnector) Close() error {
 	return errors.Join(errs...)
 }
 
-// User implements system.Way.
+// User implements system.Connector.
 func (w *grpcConnector) User(n int) (system.User, error) {
 	return &grpcUser{connector: w, number: n}, nil
 }

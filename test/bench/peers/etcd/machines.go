@@ -22,7 +22,7 @@ import (
 	"paxos/test/bench/system"
 )
 
-// The ports of a machine.
+// Here a machine is a simulated host: a network namespace that runs one server. These are the ports on each machine.
 const (
 	grpcPort     = 2379
 	peerPort     = 2380
@@ -40,8 +40,8 @@ type etcdMachines struct {
 	delay            time.Duration
 }
 
-// OnMachines puts each member of peer on its own machine, with the given one-way delay between machines. The peer must
-// be etcd.
+// OnMachines puts each member of peer on its own machine, with the given one-way delay between machines. peer must be
+// an etcd cluster of this package.
 func OnMachines(peer system.System, delay time.Duration) (system.System, error) {
 	c, ok := peer.(*cluster)
 	if !ok {
@@ -59,8 +59,8 @@ func (n *etcdMachines) Start(ctx context.Context, dir string) (err error) {
 	return n.etcd.start(ctx, dir, n.Network.Addresses(peerPort))
 }
 
-// Way implements system.System.
-func (n *etcdMachines) Way(protocol string) (system.Connector, error) {
+// Connect implements system.System.
+func (n *etcdMachines) Connect(protocol string) (system.Connector, error) {
 	if protocol == "http" {
 		return &system.HTTPConnector{Addresses: n.etcd.http, Dial: n.Network.Dial, NewUser: newGatewayUser}, nil
 	}
@@ -141,8 +141,8 @@ func (m *paxosMachines) findLeader(ctx context.Context) (int, error) {
 	return 0, errors.Join(errors.New("no proposer says that it leads"), errors.Join(errs...))
 }
 
-// Way implements system.System.
-func (m *paxosMachines) Way(protocol string) (system.Connector, error) {
+// Connect implements system.System.
+func (m *paxosMachines) Connect(protocol string) (system.Connector, error) {
 	if protocol == "http" {
 		return &system.HTTPConnector{Addresses: m.Network.Addresses(clientPort), Dial: m.Network.Dial,
 			NewUser: system.NewRESTUser}, nil
@@ -150,7 +150,7 @@ func (m *paxosMachines) Way(protocol string) (system.Connector, error) {
 	return newMachineConnector(m.Network, protocol)
 }
 
-// Elections implements system.Electing.
+// Elections implements system.ElectionCounter.
 func (m *paxosMachines) Elections(ctx context.Context) (sum int64, _ error) {
 	for _, address := range m.Network.Addresses(proposerPort) {
 		page, err := m.request(ctx, http.MethodGet, address, "/metrics")
@@ -166,7 +166,7 @@ func (m *paxosMachines) Elections(ctx context.Context) (sum int64, _ error) {
 	return sum, nil
 }
 
-// Profile implements system.Profiled, and saves the heap too. The machines need the flag --pprof.
+// Profile implements system.Profiler, and saves the heap too. The machines need the flag --pprof.
 func (m *paxosMachines) Profile(ctx context.Context, dir string, seconds int) error {
 	var errs [members.Size]error
 	var running sync.WaitGroup
@@ -220,8 +220,8 @@ func (m *paxosMachines) request(ctx context.Context, method, address, path strin
 // machineConnector connects users on machines. User n is on machine n mod members.Size, and calls only that machine.
 type machineConnector struct{ *grpcConnector }
 
-// newMachineConnector supports only the protocol "grpc". It opens about as many connections in all as a single member
-// gets on loopback.
+// newMachineConnector supports only the protocol "grpc". It divides among the machines the connections that the leader
+// alone gets when etcd runs on loopback.
 func newMachineConnector(network *members.Network, protocol string) (system.Connector, error) {
 	if protocol != "grpc" {
 		return nil, fmt.Errorf("machines have no way %q: %w", protocol, system.ErrUnsupported)
@@ -230,7 +230,7 @@ func newMachineConnector(network *members.Network, protocol string) (system.Conn
 	return machineConnector{w}, err
 }
 
-// User implements system.Way.
+// User implements system.Connector.
 func (w machineConnector) User(n int) (system.User, error) {
 	local := &grpcConnector{clients: [][]*clientv3.Client{w.clients[n%members.Size]}}
 	return local.User(n / members.Size)

@@ -91,6 +91,7 @@ func startMachine(ctx context.Context, c *members.Cluster, machine int, read fun
 	return c.WaitFor(ctx, "a machine to catch up", read)
 }
 
+// putAt writes one key at address, over a new connection.
 func putAt(ctx context.Context, network *members.Network, address string) error {
 	c, err := dial(network, address)
 	if err != nil {

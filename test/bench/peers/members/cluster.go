@@ -7,20 +7,20 @@ import (
 	"time"
 )
 
-// Size is how many members a peer's cluster has.
+// Size is the number of members (server processes) in a cluster.
 const Size = 3
 
-// Cluster is the part of a system.System that all peers share. Each peer adds how its members start and how users
-// connect.
+// Cluster is the part of a system.System that all peers share. A peer is a system that the benchmark compares ours
+// with, such as etcd. Each peer adds how its members start and how users connect.
 type Cluster struct {
 	Group
 	System  string // its name
 	Program string // the path of the server
 	// Leads asks the members which of them is the leader.
 	Leads  func(context.Context) (int, error)
-	Leader int      // the number of the leader at the end of the start
+	Leader int      // the number of the member that led when Start returned
 	Env    []string // the members' environment; nil inherits this process's
-	// Network has a machine for each member, or is nil on loopback. Stop closes it.
+	// Network has a simulated machine for each member, or is nil on loopback. Stop closes it.
 	Network *Network
 }
 

@@ -36,7 +36,7 @@ type Program struct {
 	Env  []string // nil inherits this process's environment
 }
 
-// Group runs the processes of one cluster.
+// Group runs the members of one cluster, each as a process.
 type Group struct {
 	// Ready and Grace are used instead of the constants if they are not 0.
 	Ready, Grace time.Duration

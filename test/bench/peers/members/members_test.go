@@ -31,10 +31,10 @@ func startScripts(t *testing.T, g *Group, scripts ...string) (dir string) {
 	t.Cleanup(func() { testutil.Must(t, g.Stop()) })
 	testutil.Must(t, g.Start(dir, programs...))
 	for _, p := range programs {
-		testutil.Must(t, g.WaitFor(t.Context(), "a greeting", func(context.Context) error {
+		testutil.Must(t, g.WaitFor(t.Context(), "the log line", func(context.Context) error {
 			text, err := os.ReadFile(filepath.Join(dir, p.Name+".log"))
 			if err == nil && !strings.Contains(string(text), "ready") {
-				err = errors.New("it says nothing")
+				err = errors.New("the member is not ready")
 			}
 			return err
 		}))
@@ -58,7 +58,7 @@ func TestOneMemberIsKilledAndTheOthersAreStopped(t *testing.T) {
 	startScripts(t, &g, sleepScript, sleepScript, sleepScript)
 	all := g.Processes()
 	if len(all) != 3 {
-		t.Fatalf("%d processes", len(all))
+		t.Fatalf("%d processes, want 3", len(all))
 	}
 	killed, err := g.Lose("b", false)
 	testutil.Must(t, err)
@@ -67,11 +67,11 @@ func TestOneMemberIsKilledAndTheOthersAreStopped(t *testing.T) {
 	}
 	wantExited(t, killed)
 	if left := g.Processes(); len(left) != 2 || left[0] != all[0] || left[1] != all[2] {
-		t.Errorf("of %v there are %v left", all, left)
+		t.Errorf("of the processes %v, %v are left; want the first and the last", all, left)
 	}
 	for _, name := range []string{"b", "z"} {
 		if _, err := g.Lose(name, false); err == nil {
-			t.Errorf("%s was killed, which does not run", name)
+			t.Errorf("killing %s succeeded, although it does not run", name)
 		}
 	}
 	testutil.Must(t, g.Stop())
@@ -90,7 +90,7 @@ func TestLoseSilentlyPausesTheMember(t *testing.T) {
 		<-time.After(10 * time.Millisecond)
 	}
 	if len(g.Processes()) != 2 {
-		t.Errorf("%v are left of two", g.Processes())
+		t.Errorf("processes = %v, want both", g.Processes())
 	}
 	begin := time.Now()
 	testutil.Must(t, g.Stop())
@@ -114,17 +114,17 @@ func TestMemberThatDoesNotExitIsKilled(t *testing.T) {
 	begin := time.Now()
 	testutil.Must(t, g.Stop())
 	if took := time.Since(begin); took < g.Grace || took > 5*time.Second {
-		t.Errorf("it took %v", took)
+		t.Errorf("Stop took %v, want a little more than the grace period", took)
 	}
 	wantExited(t, all...)
 }
 
-func TestUntilTimesOutAndQuotesTheLogs(t *testing.T) {
+func TestWaitForTimesOutAndQuotesTheLogs(t *testing.T) {
 	never := func(context.Context) error { return errors.New("it is not there") }
 	g := Group{Ready: 200 * time.Millisecond}
 	startScripts(t, &g, `echo ready; yes no | head -n 10000; echo my last words; exec sleep 100`, sleepScript)
-	err := g.WaitFor(t.Context(), "a wonder", never)
-	for _, part := range []string{"a wonder", "it is not there", "my last words", "a.log", "b.log"} {
+	err := g.WaitFor(t.Context(), "the condition", never)
+	for _, part := range []string{"the condition", "it is not there", "my last words", "a.log", "b.log"} {
 		if err == nil || !strings.Contains(err.Error(), part) {
 			t.Errorf("%q is not in the error: %v", part, err)
 		}
@@ -134,18 +134,18 @@ func TestUntilTimesOutAndQuotesTheLogs(t *testing.T) {
 	}
 }
 
-func TestUntilFailsWhenAMemberExits(t *testing.T) {
+func TestWaitForFailsWhenAMemberExits(t *testing.T) {
 	var g Group
 	t.Cleanup(func() { testutil.Must(t, g.Stop()) })
 	testutil.Must(t, g.Start(t.TempDir(), Program{Name: "a", Path: "/bin/sh", Args: []string{"-c", sleepScript}},
 		Program{Name: "b", Path: "/bin/sh", Args: []string{"-c", "echo I had no port; exit 1"}}))
 	begin := time.Now()
-	err := g.WaitFor(t.Context(), "a wonder", func(context.Context) error { return errors.New("not yet") })
+	err := g.WaitFor(t.Context(), "the condition", func(context.Context) error { return errors.New("not yet") })
 	if err == nil || !strings.Contains(err.Error(), "I had no port") || !strings.Contains(err.Error(), "b has ended") {
 		t.Errorf("the error is %v", err)
 	}
 	if took := time.Since(begin); took > Ready/2 {
-		t.Errorf("it took %v", took)
+		t.Errorf("WaitFor took %v to notice the exit", took)
 	}
 }
 
@@ -156,7 +156,7 @@ func TestMissingProgramIsNamed(t *testing.T) {
 		t.Errorf("the error is %v", err)
 	}
 	if n := len(g.Processes()); n != 0 {
-		t.Errorf("%d processes", n)
+		t.Errorf("%d processes, want 0", n)
 	}
 	testutil.Must(t, g.Stop())
 }

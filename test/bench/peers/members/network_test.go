@@ -23,7 +23,7 @@ func TestDelayLineHoldsPacketsInOrder(t *testing.T) {
 	line.add([]byte{0: 0x60, 16: 10, 77, 0, 1}, start) // IPv6
 	line.add([]byte{0: 0x45, 16: 10, 77, 0, 9}, start) // not addressed to a machine
 	if _, due := line.take(start.Add(5*ms - 1)); due || line.wait(start.Add(2*ms)) != 3*ms {
-		t.Errorf("before its time: due %v, wait %v", due, line.wait(start.Add(2*ms)))
+		t.Errorf("before the delay has passed: due %v, wait %v; want false, 3ms", due, line.wait(start.Add(2*ms)))
 	}
 	for i, to := range []int{1, 0} {
 		p, due := line.take(start.Add(time.Duration(5+i) * ms))
@@ -47,14 +47,13 @@ func TestNetworkDelaysOnlyBetweenMachines(t *testing.T) {
 			t.Error(err)
 		}
 		if _, err := os.Stat(n.namespaces[0].Name()); err == nil {
-			t.Errorf("%s is left", n.namespaces[0].Name())
+			t.Errorf("the namespace %s still exists after Close", n.namespaces[0].Name())
 		}
 	}()
 	address := n.Addresses(7)[1]
 	var listener net.Listener
 	if err := n.inNamespace(1, func() (err error) {
-		listener,
-			err = net.Listen("tcp", address)
+		listener, err = net.Listen("tcp", address)
 		return err
 	}); err != nil {
 		t.Fatal(err)

@@ -9,24 +9,25 @@ import (
 	"paxos/test/bench/load"
 )
 
-// The disk is calm once no sync has taken slowSync or longer for calmDuration. The wait ends after calmTimeout, because
-// some disks are always slower.
+// The disk counts as idle once no sync has taken slowSync or longer for idleDiskDuration. The wait ends after
+// idleDiskTimeout, because some disks are always slower.
 const (
-	slowSync     = 15 * time.Millisecond
-	calmDuration = 3 * time.Second
-	calmTimeout  = time.Minute
+	slowSync         = 15 * time.Millisecond
+	idleDiskDuration = 3 * time.Second
+	idleDiskTimeout  = time.Minute
 )
 
-// awaitCalmDisk waits until the host has freed the memory and disk blocks of the previous system. On a virtual host,
+// awaitIdleDisk waits until the host has freed the memory and disk blocks of the previous system. On a virtual host,
 // freeing them stalls the disk for several seconds, which would distort the next system's tail latencies.
-func (b *bench) awaitCalmDisk(ctx context.Context) (err error) {
+func (b *bench) awaitIdleDisk(ctx context.Context) (err error) {
 	probe, err := os.CreateTemp(b.dir, "probe-")
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, probe.Close(), os.Remove(probe.Name())) }()
 	begun := time.Now()
-	for lastSlow := begun; err == nil && time.Since(lastSlow) < calmDuration && time.Since(begun) < calmTimeout; {
+	for lastSlow := begun; err == nil && time.Since(lastSlow) < idleDiskDuration &&
+		time.Since(begun) < idleDiskTimeout; {
 		before := time.Now()
 		_, err = probe.WriteAt([]byte{1}, 0)
 		if err = errors.Join(err, probe.Sync()); time.Since(before) >= slowSync {

@@ -14,25 +14,25 @@ import (
 
 // These operations measure the outage after the loss of the leader.
 const (
-	failover load.Op = "failover" // the leader is killed
-	silence  load.Op = "silence"  // the leader is paused, so its connections stay open
+	failoverOp     load.Op = "failover" // the leader is killed
+	silentLeaderOp load.Op = "silence"  // the leader is paused, so its connections stay open
 )
 
 // specialOps maps each operation that is not a plain load to the method that measures it.
 var specialOps = map[load.Op]func(b *bench, ctx context.Context, sys system.System, r *report.Result) error{
-	failover:     (*bench).measureFailover,
-	silence:      (*bench).measureFailover,
-	endurance:    (*bench).measureEndurance,
-	idle:         (*bench).measureIdle,
-	countOp:      (*bench).measureCounter,
-	large:        (*bench).measureLarge,
-	steady:       (*bench).measureSteady,
-	maintenance:  (*bench).measureSteady,
-	archivedPut:  (*bench).measureArchivedPut,
-	archivedBase: (*bench).measureArchivedBase,
-	listers:      (*bench).measureOverload,
-	bulk:         (*bench).measureOverload,
-	catchUp:      (*bench).measureOverload,
+	failoverOp:     (*bench).measureFailover,
+	silentLeaderOp: (*bench).measureFailover,
+	endurance:      (*bench).measureEndurance,
+	idle:           (*bench).measureIdle,
+	countOp:        (*bench).measureCounter,
+	largeStoreOp:   (*bench).measureLarge,
+	steady:         (*bench).measureSteady,
+	maintenance:    (*bench).measureSteady,
+	archivedPut:    (*bench).measureArchivedPut,
+	archivedBase:   (*bench).measureArchivedBase,
+	listersOp:      (*bench).measureOverload,
+	bulkOp:         (*bench).measureOverload,
+	catchUp:        (*bench).measureOverload,
 }
 
 // Failover is measured with a write every 5 ms, whether or not earlier ones were answered. If all users waited for the
@@ -45,23 +45,24 @@ const (
 )
 
 func (b *bench) measureFailover(ctx context.Context, sys system.System, r *report.Result) error {
-	connector, err := sys.Way(r.Protocol)
+	connector, err := sys.Connect(r.Protocol)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = connector.Close() }()
 	var outages load.Outage
-	crowd, err := load.NewCrowd(load.Spec{Op: load.Put, Users: r.Users, Size: r.Size, Keys: 8,
+	users, err := load.NewCrowd(load.Spec{Op: load.Put, Users: r.Users, Size: r.Size, Keys: 8,
 		Warmup: b.warmup, Interval: afterKill, Intervals: 1,
-		Rate: probeRate, Patience: probeTimeout, Acked: outages.Acked, Sample: b.sample, Interrupting: b.interrupting},
+		Rate: probeRate, Patience: probeTimeout, Acked: outages.Acked, Sample: b.sample,
+		Interrupting: b.preemptServers},
 		connector)
 	if err != nil {
 		return err
 	}
 	var killed time.Time
 	var pid int
-	silently := load.Op(r.Op) == silence
-	o, err := crowd.Run(ctx, load.Hooks{Begin: func() (err error) {
+	silently := load.Op(r.Op) == silentLeaderOp
+	o, err := users.Run(ctx, load.Hooks{Begin: func() (err error) {
 		killed = time.Now()
 		pid, err = sys.LoseLeader(ctx, silently)
 		return err
@@ -80,9 +81,9 @@ func (b *bench) measureFailover(ctx context.Context, sys system.System, r *repor
 	if outage > afterKill*9/10 {
 		return fmt.Errorf("no write succeeded for %v after the leader was lost", outage.Round(time.Millisecond))
 	}
-	if err := crowd.UseSurvivingUser(ctx); err != nil {
+	if err := users.UseSurvivingUser(ctx); err != nil {
 		return err
 	}
-	r.Checked, err = crowd.Check(ctx)
+	r.Checked, err = users.Check(ctx)
 	return err
 }
