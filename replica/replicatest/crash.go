@@ -10,6 +10,9 @@ import (
 
 // diskCheck runs experiments on a DiskMachine. Each experiment relies on the earlier ones having passed, so the first
 // that fails identifies the Cause.
+//
+// A step is one command of the log, and its index is its position, from 1. Each Commit stores a receipt with the index
+// that it has reached. An image is a copy of the machine's files, as a crash would leave them.
 type diskCheck struct {
 	root     string // parent of the machines' directories
 	open     func(dir string) (replica.DiskMachine, error)

@@ -15,6 +15,7 @@ import (
 	"paxos/replica"
 )
 
+// A step is one command of the log, with its slot and log time.
 type step = sim.Step
 
 // diagnosis runs experiments on the machines of a Simulation.

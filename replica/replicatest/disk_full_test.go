@@ -8,6 +8,7 @@ import (
 	"paxos/replica/replicatest"
 )
 
+// Each key of the map selects a deliberate bug of boltGuests, the DiskMachine in disk_test.go.
 func TestFindDiskNamesAndShrinksEachFault(t *testing.T) {
 	t.Parallel()
 	for bug, cause := range map[string]replicatest.Cause{

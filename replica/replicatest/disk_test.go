@@ -95,7 +95,7 @@ func (g *boltGuests) Restore(r io.Reader) error {
 	})
 }
 
-// transaction is a batch or a view.
+// transaction implements both replica.Batch (a write transaction) and replica.View (a read transaction).
 type transaction struct {
 	*bbolt.Tx
 	g        *boltGuests
@@ -198,7 +198,7 @@ func TestFindDiskComparesResultsWithoutState(t *testing.T) {
 	s := diskSimulation("writes beside the batch")
 	s.State = nil
 	if f := replicatest.FindDisk(t, s); f == nil || f.Cause != replicatest.OutsideBatch {
-		t.Errorf("got %v", f)
+		t.Errorf("FindDisk = %v, want the cause OutsideBatch", f)
 	}
 }
 

@@ -10,7 +10,9 @@ import (
 	"paxos/replica"
 )
 
-// instance is an open DiskMachine whose calls a watchdog monitors. An error of the machine ends the experiment.
+// instance is an open DiskMachine whose calls a watchdog monitors. An error of the machine ends the experiment. The
+// embedded diskCheck supplies the commands (steps), and the results and states of the reference run, which never
+// crashes.
 type instance struct {
 	*diskCheck
 	machine replica.DiskMachine

@@ -72,10 +72,10 @@ func Simulate[M replica.StateMachine](t *testing.T, s Simulation[M]) {
 
 // Find returns the first fault that it finds, shrunk, or nil.
 //
-// For each seed it simulates three or five replicas under crashes, power failures, cuts, lost messages and lost disks,
-// with a snapshot every few slots. All replicas must return the same results. It then replays the chosen commands on
-// new and restored machines, and compares their states too. The clock is that of package testing/synctest, so a seed
-// repeats exactly unless the machine depends on map order or on random numbers.
+// For each seed it simulates three or five replicas under crashes, power failures, network partitions, lost messages
+// and lost disks, with a snapshot every few slots. All replicas must return the same results. It then replays the
+// chosen commands on new and restored machines, and compares their states too. The clock is that of package
+// testing/synctest, so a seed repeats exactly unless the machine depends on map order or on random numbers.
 //
 // A call that has not returned after 30 s of real time fails with [Hangs]. Its goroutine is left behind.
 func Find[M replica.StateMachine](t *testing.T, s Simulation[M]) (f *Failure) {
@@ -112,7 +112,8 @@ func eachSeed(t *testing.T, first uint64, seeds int, runSeed func(w *watchdog, s
 	return nil
 }
 
-// shrinkScenario describes a failure that only the simulator shows.
+// shrinkScenario describes a failure that only the simulator shows. Objections are the violations that the simulator
+// has found.
 func shrinkScenario(s sim.Scenario) *Failure {
 	const tries = 100
 	small, result := sim.Shrink(s, tries)

@@ -11,6 +11,7 @@ import (
 
 func TestSimulatePassesACorrectMachine(t *testing.T) { replicatest.Simulate(t, simulation("")) }
 
+// Each key of the map selects a deliberate bug of guests, the state machine in simulate_test.go.
 func TestFindNamesAndShrinksEachFault(t *testing.T) {
 	for bug, want := range map[string]struct {
 		cause    replicatest.Cause
@@ -36,7 +37,7 @@ func TestFindNamesAndShrinksEachFault(t *testing.T) {
 			t.Log(f)
 			s.Seed, s.Seeds = f.Seed, 1
 			if again := replicatest.Find(t, s); bug != "map order" && (again == nil || again.Cause != f.Cause) {
-				t.Errorf("the seed gives %v", again)
+				t.Errorf("replay of the seed = %v, want the same cause", again)
 			}
 		})
 	}

@@ -23,6 +23,8 @@ var hangTicks = 3000 // ticks after which a call counts as hanging; tests lower 
 
 // watchdog detects calls of a state machine that do not return. It runs outside the synctest bubble, whose clock stands
 // still while a goroutine spins or waits for a mutex.
+//
+// A view is the frozen state that a machine's Freeze returns. It is open until it has been written as a snapshot.
 type watchdog struct {
 	stalls        chan struct{} // ready at each tick from stallTicks on
 	waitsForViews bool          // a call has stalled while a view was open

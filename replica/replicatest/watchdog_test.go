@@ -11,8 +11,8 @@ import (
 	"paxos/replica/replicatest"
 )
 
-// lockedGuests is a guest list that cannot apply commands while a view is open, like a bbolt file that must grow. It is
-// a TimedApplier. Its methods call the hook enter, in which a test can make them hang.
+// lockedGuests is a guest list that cannot apply commands while a view (the result of Freeze) is open, like a bbolt
+// file that must grow. It is a TimedApplier. Its methods call the hook enter, in which a test can make them hang.
 type lockedGuests struct {
 	*guests
 	views sync.RWMutex
