@@ -50,7 +50,8 @@ func TestFailedReadShowsNoStaleValues(t *testing.T) {
 	set.Gauge("paxos_c", "C.", func() float64 { return 3 })
 	handler := set.Handler()
 	text := scrapeHandler(t, handler)
-	for _, want := range []string{`paxos_a{node="n1",role="test"} 1`, `paxos_b_total{kind="y",node="n1",role="test"} 2`, `paxos_loop_answered{node="n1",role="test"} 1`} {
+	for _, want := range []string{`paxos_a{node="n1",role="test"} 1`, `paxos_b_total{kind="y",node="n1",role="test"} 2`,
+		`paxos_loop_answered{node="n1",role="test"} 1`} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the scrape lacks %s", want)
 		}
@@ -60,7 +61,8 @@ func TestFailedReadShowsNoStaleValues(t *testing.T) {
 	}
 	stuck = true
 	text = scrapeHandler(t, handler)
-	if strings.Contains(text, "paxos_a") || strings.Contains(text, "paxos_b") || !strings.Contains(text, `paxos_loop_answered{node="n1",role="test"} 0`) {
+	if strings.Contains(text, "paxos_a") || strings.Contains(text, "paxos_b") ||
+		!strings.Contains(text, `paxos_loop_answered{node="n1",role="test"} 0`) {
 		t.Errorf("a loop that is stuck is shown as\n%s", text)
 	}
 	if !strings.Contains(text, `paxos_c{node="n1",role="test"} 3`) {
@@ -100,7 +102,8 @@ func TestInvalidStatusIsCountedAsOther(t *testing.T) {
 	}
 	route.Answered(204, time.Second, false)
 	text := scrapeHandler(t, handler)
-	for _, want := range []string{`paxos_requests_total{class="other",method="GET",node="n1",role="test",route="/x"} 4`, `class="2xx",method="GET",node="n1",role="test",route="/x"} 1`,
+	for _, want := range []string{`paxos_requests_total{class="other",method="GET",node="n1",role="test",route="/x"} 4`,
+		`class="2xx",method="GET",node="n1",role="test",route="/x"} 1`,
 		`paxos_request_seconds_count{method="GET",node="n1",role="test",route="/x"} 1`} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the scrape lacks %s:\n%s", want, text)
