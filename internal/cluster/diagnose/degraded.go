@@ -101,15 +101,18 @@ func (e *Explanation) suggestWaiting(silent []Node) (down []Node) {
 		isNeighbour := func(n Node) bool { return n.Health != nil && n.ID.Machine() == machine }
 		switch {
 		case x.needsTLS():
-			e.addRemedy("", fmt.Sprintf("%s runs with TLS, and paxosctl has none: pass --tls-ca; if the other nodes run "+
-				"without TLS, restart %s without --tls-cert, --tls-key and --tls-ca",
-				x.ID, cmp.Or(machine, string(x.ID))))
+			e.addRemedy("",
+				fmt.Sprintf("%s runs with TLS, and paxosctl has none: pass --tls-ca; if the other nodes run "+
+					"without TLS, restart %s without --tls-cert, --tls-key and --tls-ca",
+					x.ID, cmp.Or(machine, string(x.ID))))
 		case strings.Contains(x.Why, openingDiskSuffix):
-			e.addRemedy("", fmt.Sprintf("%s returns by itself; if it does not, make room on the disk of %s", x.ID, machine))
+			e.addRemedy("",
+				fmt.Sprintf("%s returns by itself; if it does not, make room on the disk of %s", x.ID, machine))
 		case machine != "" && slices.ContainsFunc(slices.Concat(e.Proposers, e.Acceptors, e.Learners, e.Clients),
 			isNeighbour):
-			e.addRemedy("", fmt.Sprintf("%s runs, but %s does not answer here: read the log of %s, and check that %s can be "+
-				"reached", machine, x.ID, machine, x.Address))
+			e.addRemedy("",
+				fmt.Sprintf("%s runs, but %s does not answer here: read the log of %s, and check that %s can be "+
+					"reached", machine, x.ID, machine, x.Address))
 		default:
 			down = append(down, x)
 		}
@@ -142,12 +145,14 @@ func (e *Explanation) suggestMTU() {
 		}
 	}
 	if len(isolated) > 0 {
-		e.addRemedy("", fmt.Sprintf("only small packets seem to pass to or from %s: if that lasts, %s", human.List(isolated),
-			mtu))
+		e.addRemedy("",
+			fmt.Sprintf("only small packets seem to pass to or from %s: if that lasts, %s", human.List(isolated),
+				mtu))
 	}
 	if len(slow) > 0 {
-		e.addRemedy("", fmt.Sprintf("gossip hears %s, but requests get no answer in time: look for a lack of CPU, and in "+
-			"the log for a lack of file descriptors. If there is neither, %s", human.List(slow), mtu))
+		e.addRemedy("",
+			fmt.Sprintf("gossip hears %s, but requests get no answer in time: look for a lack of CPU, and in "+
+				"the log for a lack of file descriptors. If there is neither, %s", human.List(slow), mtu))
 	}
 }
 

@@ -215,7 +215,8 @@ func (e *Explanation) markDisks() {
 		x := &e.Acceptors[i]
 		blank := x.Health != nil && x.Health.Status == "mute" &&
 			(x.roleState.Standing == "blank" || x.roleState.Standing == "forming")
-		x.diskLost = !x.nonMember && (blank || x.roleState.Standing == "waiting" && slices.Contains(e.Quorum.Configured, x.ID))
+		x.diskLost = !x.nonMember &&
+			(blank || x.roleState.Standing == "waiting" && slices.Contains(e.Quorum.Configured, x.ID))
 		if leader != nil {
 			seen := x.SeenBy[leader.ID]
 			x.diskFull = seen.Full && seen.Answering

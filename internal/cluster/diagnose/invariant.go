@@ -24,11 +24,13 @@ func (e *Explanation) suggestInspection() {
 			e.addRemedy("", fmt.Sprintf("keep the directory of %s, which has stopped: %s", x.ID, what))
 			e.addRemedy("", e.historyRemedy(x))
 		} else if what != "" {
-			e.addRemedy("", fmt.Sprintf("do not restart or empty %s, which has seen a broken invariant: %s", x.ID, what))
+			e.addRemedy("",
+				fmt.Sprintf("do not restart or empty %s, which has seen a broken invariant: %s", x.ID, what))
 		}
 		if x.roleState.Doubt != "" {
-			e.addRemedy("", fmt.Sprintf("start and connect all acceptors, and delete nothing: %s. Old copies of disks were "+
-				"put back, and a quorum must agree on one history (%s)", x.roleState.Doubt, historyPage))
+			e.addRemedy("",
+				fmt.Sprintf("start and connect all acceptors, and delete nothing: %s. Old copies of disks were "+
+					"put back, and a quorum must agree on one history (%s)", x.roleState.Doubt, historyPage))
 		}
 	}
 }

@@ -105,7 +105,8 @@ func (e *Explanation) listConflict() string {
 	}
 	hasProposer := slices.ContainsFunc(e.Proposers, func(x Node) bool { return x.Health != nil && !x.wrongList })
 	hasQuorum := e.Quorum.Voting >= e.Quorum.Needed
-	if e.clusterAcceptors != nil && (hasQuorum && hasProposer || !hasQuorum && e.Quorum.Voting+misconfigured < e.Quorum.Needed) {
+	if e.clusterAcceptors != nil &&
+		(hasQuorum && hasProposer || !hasQuorum && e.Quorum.Voting+misconfigured < e.Quorum.Needed) {
 		return "" // another obstacle exists besides the lists, and is reported first
 	}
 	var parts []string
@@ -139,14 +140,16 @@ func (e *Explanation) suggestLists() {
 		patch := `patch configmap paxos-config --type merge -p '{"data":{"PAXOS_ACCEPTORS":"` + list + `"}}'`
 		e.addRemedy(e.platform.Kubectl(patch),
 			"sets the list that is on the acceptors' disks; correct the ConfigMap's source too. No data is lost")
-		e.addRemedy(e.platform.Kubectl("rollout restart deployment "+strings.ReplaceAll(human.List(misconfigured), ",", "")),
+		e.addRemedy(e.platform.Kubectl("rollout restart deployment "+strings.ReplaceAll(human.List(misconfigured), ",",
+			"")),
 			"then: they were started with another list")
 	case e.platform.Local && e.platform.State(misconfigured[0]) == "":
 		e.addRemedy(e.platform.Restart(misconfigured),
 			"they were started with another list of acceptors; no data is lost")
 	default:
-		e.addRemedy("", fmt.Sprintf("start %s again with --acceptors %s (PAXOS_ACCEPTORS), as on the acceptors' disks; "+
-			"no data is lost, so delete nothing", human.List(misconfigured), list))
+		e.addRemedy("",
+			fmt.Sprintf("start %s again with --acceptors %s (PAXOS_ACCEPTORS), as on the acceptors' disks; "+
+				"no data is lost, so delete nothing", human.List(misconfigured), list))
 	}
 	for _, x := range e.Acceptors {
 		if x.nonMember && x.Health != nil && e.Configuration == nil {

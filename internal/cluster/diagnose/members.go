@@ -15,7 +15,7 @@ import (
 // A change of members has three stages. The new configuration is written to the log (At is that slot, and 0 before). It
 // begins when its first value is applied (Since is that slot, and 0 before). It is complete when learners have saved a
 // snapshot that includes that value. Until then, Before is the previous configuration.
-//
+
 // findConfiguration finds the newest configuration in the log, and marks the nodes that it does not list. It reports
 // whether there is such a configuration. If so, the nodes' initial lists of acceptors do not matter.
 func (e *Explanation) findConfiguration() bool {
@@ -115,8 +115,9 @@ func (e *Explanation) suggestRecoverySteps(condition string) {
 	e.addRemedy("", "2. delete nothing: keep every data directory and every backup")
 	e.addRemedy("", "3. start the nodes that are down, on new directories if theirs are lost; do not run paxosctl init")
 	e.addRemedy("", "4. ask paxosctl explain again; if the cluster still does not serve:")
-	e.addRemedy("paxosctl recover", "5. add all backups and old directories as arguments; it only prints a plan, and the "+
-		"next command")
+	e.addRemedy("paxosctl recover",
+		"5. add all backups and old directories as arguments; it only prints a plan, and the "+
+			"next command")
 }
 
 // suggestForLostValues advises on values that a learner has lost, and that no other learner has sent to it.
@@ -144,9 +145,10 @@ func (e *Explanation) suggestForLostValues(x Node) {
 		e.addRemedy("", "if no source has it either, paxosctl recover --skip-lost-values gives the key up: see "+
 			"docs/operate/recovery.md")
 	} else if d.LostValues > 0 {
-		e.addRemedy("", fmt.Sprintf("%s has lost the values of %s: %s. Start all learners. If none has a copy, use %s for "+
-			"each key. Or write or delete it without asking for its previous value; then run paxosctl compact, or "+
-			"backups fail", x.ID, human.Count(d.LostValues, "key"), keys, restore))
+		e.addRemedy("",
+			fmt.Sprintf("%s has lost the values of %s: %s. Start all learners. If none has a copy, use %s for "+
+				"each key. Or write or delete it without asking for its previous value; then run paxosctl compact, or "+
+				"backups fail", x.ID, human.Count(d.LostValues, "key"), keys, restore))
 	}
 }
 

@@ -57,7 +57,8 @@ func (e *Explanation) Rows(row func(...any)) {
 			row(x.ID, "silent", "-", "-", x.Why)
 			continue
 		}
-		row(x.ID, x.Health.Status, cmp.Or(string(x.roleState.Leader), "whoever leads"), x.roleState.Pending, human.Dash(x.Why))
+		row(x.ID, x.Health.Status, cmp.Or(string(x.roleState.Leader), "whoever leads"), x.roleState.Pending,
+			human.Dash(x.Why))
 	}
 	e.restoreRows(row)
 }

@@ -54,21 +54,24 @@ func (e *Explanation) suggestRemedies() {
 	case e.formation.suggestInit && len(silentMembers(e.Acceptors)) > 0:
 		e.addRemedy("paxosctl init", "then: it initialises the cluster, for which all acceptors must answer")
 	case e.formation.suggestInit:
-		e.addRemedy("", "if these nodes have lost their directories, do not initialise them: run paxosctl restore with all "+
-			"backups and old directories (docs/operate/recovery.md)")
+		e.addRemedy("",
+			"if these nodes have lost their directories, do not initialise them: run paxosctl restore with all "+
+				"backups and old directories (docs/operate/recovery.md)")
 	case e.formation.sentence != "" && !e.formation.suggestInit && len(e.silentLearners()) > 0:
 		e.addRemedy("", fmt.Sprintf("start %s first, and ask again: a learner may have the only copy of the "+
 			"cluster's state, from which paxosctl recover makes a new cluster", human.List(e.silentLearners())))
 	case e.formation.sentence != "" && !e.formation.suggestInit && !e.formation.disksLost:
-		e.addRemedy("", "then ask again: a proposer and all acceptors must answer to tell whether the cluster is initialised")
+		e.addRemedy("",
+			"then ask again: a proposer and all acceptors must answer to tell whether the cluster is initialised")
 	}
 	for _, x := range e.Acceptors {
 		switch {
 		case x.wrongList, x.nonMember:
 		case e.platform.Kubectl != nil && e.platform.LostClaim(x.State):
-			e.addRemedy("", fmt.Sprintf("%s has lost its PersistentVolumeClaim: create the claim again. If a quorum of the "+
-				"other acceptors answers, an empty volume is admitted automatically; otherwise bind the old volume "+
-				"(docs/operate/members.md, Healing)", x.ID))
+			e.addRemedy("",
+				fmt.Sprintf("%s has lost its PersistentVolumeClaim: create the claim again. If a quorum of the "+
+					"other acceptors answers, an empty volume is admitted automatically; otherwise bind the old volume "+
+					"(docs/operate/members.md, Healing)", x.ID))
 		case x.diskLost:
 			e.Restore = append(e.Restore, e.lostDiskRemedy(x))
 		case x.Cloned != "":
@@ -78,9 +81,10 @@ func (e *Explanation) suggestRemedies() {
 				"for --heal-after: %s", x.ID, x.Why))
 		case x.Health != nil && x.Health.Status == "mute":
 			e.addRemedy("", fmt.Sprintf("%s does not vote: %s", x.ID, x.Why))
-		case x.diskFull && (x.disk == nil || x.disk.Why == ""): // the next loop covers a disk that reports its own reason
-			e.addRemedy("paxosctl compact --keep 1", fmt.Sprintf("frees room on the disk of %s, after you delete unneeded "+
-				"keys; deletes and compaction are still accepted", x.ID))
+		case x.diskFull && (x.disk == nil || x.disk.Why == ""): // otherwise the next loop gives the disk's reason
+			e.addRemedy("paxosctl compact --keep 1",
+				fmt.Sprintf("frees room on the disk of %s, after you delete unneeded "+
+					"keys; deletes and compaction are still accepted", x.ID))
 		}
 	}
 	for _, x := range slices.Concat(e.Acceptors, e.Learners) {
@@ -143,20 +147,23 @@ func (e *Explanation) suggestForLearners() {
 		if x.roleState.Fetched > 0 {
 			e.addRemedy("", fmt.Sprintf("wait for %s: it has fetched %d %% of a snapshot", x.ID, x.roleState.Fetched))
 		} else if x.roleState.Lost > 0 {
-			e.addRemedy("", fmt.Sprintf("keep the directory of %s: a file of its state is damaged or missing, and its log "+
-				"names it. It needs a running learner with an intact state. If there is none, put the file back and "+
-				"restart it, or follow docs/operate/recovery.md", x.ID))
+			e.addRemedy("",
+				fmt.Sprintf("keep the directory of %s: a file of its state is damaged or missing, and its log "+
+					"names it. It needs a running learner with an intact state. If there is none, put the file back and "+
+					"restart it, or follow docs/operate/recovery.md", x.ID))
 		} else if x.roleState.Behind > 0 {
 			e.addRemedy("", fmt.Sprintf("%s lacks slots that the acceptors have truncated: it needs a snapshot from a "+
 				"running learner, or its own former directory", x.ID))
 		}
 		if x.roleState.Braked && e.service.Obstacles != nil {
-			e.addRemedy("", fmt.Sprintf("%s waits until its disk has saved the earlier values: if that lasts, write less, "+
-				"or give it a faster disk", x.ID))
+			e.addRemedy("",
+				fmt.Sprintf("%s waits until its disk has saved the earlier values: if that lasts, write less, "+
+					"or give it a faster disk", x.ID))
 		}
 		if d := x.disk; d != nil && !d.Full && d.Size > 0 && d.Size < snapshotsOnDisk*d.State {
-			e.addRemedy("", fmt.Sprintf("give %s a larger volume: it has %s, and snapshots need three times the state of %s",
-				x.ID, human.Bytes(d.Size), human.Bytes(d.State)))
+			e.addRemedy("",
+				fmt.Sprintf("give %s a larger volume: it has %s, and snapshots need three times the state of %s",
+					x.ID, human.Bytes(d.Size), human.Bytes(d.State)))
 		}
 	}
 }
@@ -183,8 +190,9 @@ func (e *Explanation) suggestStarts(down []Node) {
 			}
 			e.addRemedy("", "start "+why)
 		case command == "" && e.platform.Kubectl != nil:
-			e.addRemedy("", "ready according to Kubernetes, but silent: do the NetworkPolicies let the API server's proxy "+
-				"reach them? "+why)
+			e.addRemedy("",
+				"ready according to Kubernetes, but silent: do the NetworkPolicies let the API server's proxy "+
+					"reach them? "+why)
 		case command == "":
 			e.addRemedy("", "running, and no answer: "+why)
 		case at >= 0:
@@ -265,8 +273,9 @@ func (e *Explanation) suggestHeal() {
 func (e *Explanation) suggestRelease() {
 	for _, x := range e.Proposers {
 		if x.roleState.Held > 0 {
-			e.addRemedy("", fmt.Sprintf("%s is held, and does not campaign for another %d s: DELETE /hold at %s ends that",
-				x.ID, x.roleState.Held/1000+1, x.Address))
+			e.addRemedy("",
+				fmt.Sprintf("%s is held, and does not campaign for another %d s: DELETE /hold at %s ends that",
+					x.ID, x.roleState.Held/1000+1, x.Address))
 		}
 	}
 }

@@ -23,8 +23,9 @@ func (e *Explanation) suggestTLS() {
 	if difference := TLSDifference(nodes); difference != "" {
 		e.addRemedy("", difference+": start all nodes with the same value")
 	} else if i := slices.IndexFunc(nodes, NodeStatus.EnforcesMoreTLS); i >= 0 {
-		e.addRemedy("", fmt.Sprintf("the nodes have --tls-require %s, but the cluster still requires %s: start them with "+
-			"that value, or run paxosctl lower-tls", nodes[i].Health.TLSRequire, nodes[i].Health.TLSEnforced))
+		e.addRemedy("",
+			fmt.Sprintf("the nodes have --tls-require %s, but the cluster still requires %s: start them with "+
+				"that value, or run paxosctl lower-tls", nodes[i].Health.TLSRequire, nodes[i].Health.TLSEnforced))
 	}
 }
 
