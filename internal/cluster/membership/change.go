@@ -127,7 +127,8 @@ func (c *Change) submitStep(ctx context.Context, want *api.MemberChange, initial
 	step, rest := c.nextStep(want, initial), c.remaining(want, initial)
 	var refusal error
 	if err := c.await(ctx, "the change to be in the log", func() bool {
-		if c.Now.Configuration.At == before.At { // otherwise the last attempt may have succeeded: keep its step
+		// Plan the step again only if the configuration is unchanged. Otherwise the last attempt may have succeeded.
+		if c.Now.Configuration.At == before.At {
 			if c.awaitsNewcomer(want, initial) && time.Since(startTime) < NewcomerTimeout {
 				return false
 			}
