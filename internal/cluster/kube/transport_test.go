@@ -85,7 +85,8 @@ func TestPathsThatTheProxyWouldChangeAreRefused(t *testing.T) {
 		receivedPath = "no"
 		response, err := c.RoundTrip((&http.Request{Method: http.MethodGet, URL: u, Header: http.Header{}}).WithContext(t.Context()))
 		if err != nil || receivedPath != want || (response.StatusCode == http.StatusBadRequest) != (want == "no") {
-			t.Errorf("%s: the node received %q, want %q; RoundTrip = %v, %v", escaped, receivedPath, want, response, err)
+			t.Errorf("%s: the node received %q, want %q; RoundTrip = %v, %v", escaped, receivedPath, want, response,
+				err)
 		}
 	}
 	_, err := newClientVia(t, c, "client1:6000").Put(t.Context(), "/a", "v")
@@ -107,7 +108,9 @@ func TestPathsAreRewrittenBelowThePathOfTheServer(t *testing.T) {
 func TestNodeThatIsDownLooksLikeARefusedConnection(t *testing.T) {
 	s := newAPIServer(t)
 	dead := s.startNode("client1:http", nil)
-	s.startNode("client2:http", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte(`{"status":"applied"}`)) })
+	s.startNode("client2:http", func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = w.Write([]byte(`{"status":"applied"}`))
+	})
 	c := s.open()
 	dead.Close()
 	for _, address := range []string{"client1:6000", "acceptor2:4000", "nobody:6000", "10.244.0.99:6000", "10.244.0.7:4000"} {
@@ -118,7 +121,8 @@ func TestNodeThatIsDownLooksLikeARefusedConnection(t *testing.T) {
 		if e := (*Error)(nil); !errors.As(err, &e) || e.Kind != NodeDown || e.General() {
 			t.Errorf("%s: %v is not a NodeDown error", address, err)
 		}
-		if sent, err := newClientVia(t, c, address, "client2:6000").Send(t.Context(), "v"); err != nil || sent.Status != "applied" {
+		if sent, err := newClientVia(t, c, address, "client2:6000").Send(t.Context(), "v"); err != nil ||
+			sent.Status != "applied" {
 			t.Errorf("after %s: %v", address, err)
 		}
 	}
