@@ -44,22 +44,23 @@ func (c *Cluster) Check() error {
 	return nil
 }
 
+// checkProcess parses and validates the arguments that a node's process would be started with.
 func (c *Cluster) checkProcess(n Node) error {
-	own := newRoleFlags(n.Role)
-	check := own.settings.Check
+	flags := newRoleFlags(n.Role)
+	check := flags.settings.Check
 	if n.ID.Machine() != "" {
-		own.set = newFlagSet()
-		m := storeconfig.MachineFlags(own.set)
-		own.settings, check = m.Common, m.Check
+		flags.set = newFlagSet()
+		m := storeconfig.MachineFlags(flags.set)
+		flags.settings, check = m.Common, m.Check
 	}
-	if err := parseFlags(own.set, c.arguments(n)[1:]); err != nil {
+	if err := parseFlags(flags.set, c.arguments(n)[1:]); err != nil {
 		return err
 	}
 	if c.opts.TLS { // the certificates may not exist yet
-		own.settings.TLS, own.settings.EtcdTLS = config.TLS{}, tlsnet.Files{}
+		flags.settings.TLS, flags.settings.EtcdTLS = config.TLS{}, tlsnet.Files{}
 	}
-	if n.Role == paxos.ClientRole || n.ID.Machine() != "" { // environment sets this address
-		own.settings.EtcdListen = cmp.Or(own.settings.EtcdListen, n.Etcd)
+	if n.Role == paxos.ClientRole || n.ID.Machine() != "" { // a node gets this address from an environment variable
+		flags.settings.EtcdListen = cmp.Or(flags.settings.EtcdListen, n.Etcd)
 	}
 	return check()
 }
@@ -101,13 +102,13 @@ func allFlags() *pflag.FlagSet {
 // argsOfRole returns the arguments that are flags of the role. If args cannot be parsed, it returns them all, so that
 // the node reports the error.
 func argsOfRole(role paxos.RoleName, args []string) []string {
-	all, own := allFlags(), newRoleFlags(role).set
+	all, flags := allFlags(), newRoleFlags(role).set
 	if parseFlags(all, args) != nil {
 		return args
 	}
 	var list []string
 	all.Visit(func(f *pflag.Flag) {
-		if own.Lookup(f.Name) != nil {
+		if flags.Lookup(f.Name) != nil {
 			list = append(list, "--"+f.Name+"="+f.Value.String())
 		}
 	})

@@ -41,7 +41,7 @@ func TestRequiringCertificatesClosesDNS(t *testing.T) {
 	testutil.Must(t, err)
 	testutil.Must(t, c.Check())
 	if n, _ := c.Node("client1"); n.DNS != "" || n.Etcd == "" {
-		t.Errorf("its ports are %+v", n)
+		t.Errorf("client1 = %+v, want an etcd address and no DNS address", n)
 	}
 }
 
@@ -59,7 +59,7 @@ func TestArgumentsHaveOnlyTheFlagsOfTheRole(t *testing.T) {
 		n, _ := c.Node(id)
 		_, got, _ := strings.Cut(strings.Join(c.arguments(n), " "), " --learners learner1,learner2 ")
 		if got != want {
-			t.Errorf("%s: %s", id, got)
+			t.Errorf("%s: arguments = %s, want %s", id, got, want)
 		}
 	}
 }
@@ -72,6 +72,6 @@ func TestOptionsAreNotSavedIfStartFails(t *testing.T) {
 		t.Error("Start succeeds with a missing program")
 	}
 	if o, found, err := Saved(dir); found || err != nil {
-		t.Errorf("saved: %+v, %v", o, err)
+		t.Errorf("saved options = %+v, %v; want none", o, err)
 	}
 }

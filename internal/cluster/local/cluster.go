@@ -83,9 +83,9 @@ const (
 	addressesFile = "addresses"
 )
 
-// checkShape refuses a number of machines or acceptors that differs from the last start. These numbers determine the
+// checkNodeCounts refuses a number of machines or acceptors that differs from the last start. These numbers determine the
 // cluster's first members, which the acceptors' disks record.
-func (c *Cluster) checkShape() error {
+func (c *Cluster) checkNodeCounts() error {
 	old, found, err := Saved(c.opts.Dir)
 	if err == nil && found && old.Machines != c.opts.Machines {
 		err = &ShapeError{c.opts.Dir, old.Machines}
@@ -210,7 +210,8 @@ func (c *Cluster) Fresh() (bool, error) {
 			return false, err
 		}
 		for _, e := range entries {
-			// A node that never began to form a cluster leaves its lock and TLS rule. A new ext4 has lost+found.
+			// These files do not count: the lock and the file with the TLS requirement, which a node writes before it
+			// forms a cluster, and the lost+found of a new ext4 file system.
 			if e.Name() != "LOCK" && e.Name() != "lost+found" && !strings.HasPrefix(e.Name(), tlsnet.RuleFile) {
 				return false, nil
 			}

@@ -37,7 +37,7 @@ const (
 	Pause    FaultKind = "pause"
 	Cut      FaultKind = "cut"       // no protocol message passes between Nodes and From
 	LostDisk FaultKind = "lost-disk" // an acceptor starts again with an empty directory
-	Guests   FaultKind = "guests"    // temporary acceptors are started, and become members
+	Guests   FaultKind = "guests"    // temporary acceptors (guests) are started, and become members
 )
 
 // Fault is a change to a cluster that is undone after a time.
@@ -46,7 +46,7 @@ type Fault struct {
 	Kind  FaultKind      `json:"kind"`
 	Nodes []paxos.NodeID `json:"nodes"`
 	From  []paxos.NodeID `json:"from,omitempty"` // the other side of a cut; by default all other nodes
-	// Scene names the demo scene that injected the fault, if any.
+	// Scene names the web page's demonstration (scene) that injected the fault, if any.
 	Scene string    `json:"scene,omitempty"`
 	Until time.Time `json:"until"`
 }
@@ -69,7 +69,7 @@ var ErrBadFault = errors.New("invalid fault")
 // process can undo it. Client services undo the faults that have expired.
 type Faults struct {
 	Dir string
-	// Authorization is the value of that header in requests that change members. A store with users needs it.
+	// Authorization is sent as that HTTP header in requests that change members. A store with users needs it.
 	Authorization string
 }
 
@@ -140,8 +140,8 @@ func (f *Faults) editFile(change func([]Fault) []Fault) error {
 	return err
 }
 
-// Inject applies a fault, and returns it with its ID. If the returned fault has an ID, the caller must heal it even
-// after an error.
+// Inject applies a fault, and returns it with its ID. If the returned fault has an ID, the caller must undo it with
+// Heal, even after an error.
 func (f *Faults) Inject(ctx context.Context, fault Fault) (Fault, error) {
 	c, err := f.Cluster()
 	if err != nil {
@@ -151,8 +151,8 @@ func (f *Faults) Inject(ctx context.Context, fault Fault) (Fault, error) {
 		return Fault{}, err
 	}
 	if fault.Kind == Cut {
-		// A demo scene writes to a cut-off leader before it steps down, which leaves no time for handshakes. So connect
-		// first.
+		// A demonstration writes to a cut-off leader before the leader steps down, which leaves no time for handshakes.
+		// So connect first.
 		if err := c.connect(ctx); err != nil {
 			return Fault{}, err
 		}
@@ -173,7 +173,8 @@ func (f *Faults) Inject(ctx context.Context, fault Fault) (Fault, error) {
 	case LostDisk:
 		err = c.loseDisk(ctx, fault.Nodes[0])
 	case Guests:
-		// A change that was abandoned in flight could be applied after Heal has deleted the guests' disks.
+		// Ignore the caller's cancellation: a change of members that was abandoned in flight could be applied after
+		// Heal has deleted the guests' disks.
 		addCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), healTimeout)
 		defer cancel()
 		err = f.addGuests(addCtx, c, fault.Nodes)
@@ -278,8 +279,8 @@ func (f *Faults) update(match func(Fault) bool, change func(*Fault)) (found []Fa
 	return found, err
 }
 
-// forgetTransient drops the faults that end when the whole cluster stops.
-func (f *Faults) forgetTransient() error {
+// dropTransient drops the faults that end when the whole cluster stops.
+func (f *Faults) dropTransient() error {
 	if list, err := f.List(); len(list) == 0 {
 		return err
 	}

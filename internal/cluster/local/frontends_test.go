@@ -12,6 +12,7 @@ import (
 )
 
 func TestPortsOfFrontEnds(t *testing.T) {
+	// Each port offset maps to the etcd/Consul ports of the three client services. A port above 65535 is left out.
 	for offset, want := range map[int]string{
 		0:     "2379/8500 22379/18500 22380/18501",
 		100:   "2479/8600 22479/18600 22480/18601",
@@ -26,29 +27,32 @@ func TestPortsOfFrontEnds(t *testing.T) {
 			}
 		}
 		if strings.Join(got, " ") != want {
-			t.Errorf("at offset %d: %s, not %s", offset, got, want)
+			t.Errorf("offset %d: ports = %s, want %s", offset, got, want)
 		}
 	}
 }
 
 func TestClustersShareNoPort(t *testing.T) {
+	// Each case lays out several clusters whose port offsets are spacing apart.
 	for _, x := range []struct{ spacing, clusters, clients int }{{20, 45, 2}, {100, 4, maxNodes}} {
-		have := map[string]bool{}
+		used := map[string]bool{}
 		for i := range x.clusters {
 			o := Options{PortOffset: i * x.spacing, Proposers: 8, Acceptors: 8, Clients: x.clients}
 			for _, n := range o.nodes() {
 				for _, address := range []string{n.Address, n.Gossip, n.Etcd, n.Consul, n.DNS} {
-					if have[address] && address != "127.0.0.1:"+standardDNSPort { // also Consul's port at offset 100
-						t.Errorf("%+v: %s at offset %d has %s, which another has", x, n.ID, i*x.spacing, address)
+					if used[address] && address != "127.0.0.1:"+standardDNSPort { // also Consul's port at offset 100
+						t.Errorf("%+v: %s at offset %d has %s, which another node has too", x, n.ID, i*x.spacing,
+							address)
 					}
-					have[address] = address != ""
+					used[address] = address != ""
 				}
 			}
 		}
 	}
 }
 
-// The web page lists the nodes for every request to them, and that time counts against its timeout for their answers.
+// The web page lists the nodes before each request to a node, and that time counts against the request's timeout. So
+// listing must be cheap.
 func TestListingNodesParsesTheFlagsOnce(t *testing.T) {
 	o := Options{Machines: 3}
 	parsing := testing.AllocsPerRun(1, func() { requiresCertificates(o.Args) })
@@ -65,13 +69,13 @@ func TestFrontEndsAreOpenedByVariables(t *testing.T) {
 	n, _ := c.Node("client2")
 	args := strings.Join(c.arguments(n), " ")
 	if strings.Contains(args, "--etcd") || strings.Contains(args, "--consul") {
-		t.Errorf("flags: %s", args)
+		t.Errorf("arguments = %s, want no --etcd or --consul flags", args)
 	}
 	env := (&exec.Cmd{Env: environment(n, nil)}).Environ()
 	for v, want := range map[string]bool{"PAXOS_ETCD_LISTEN=127.0.0.1:22379": true,
 		"PAXOS_CONSUL_LISTEN=127.0.0.1:18500": true, "PAXOS_ETCD_LISTEN=127.0.0.1:1": false} {
 		if slices.Contains(env, v) != want {
-			t.Errorf("%s: want %t", v, want)
+			t.Errorf("environment contains %s: want %t", v, want)
 		}
 	}
 }
@@ -82,7 +86,7 @@ func TestEmptyFlagClosesAFrontEnd(t *testing.T) {
 	testutil.Must(t, c.Check())
 	for _, n := range c.Nodes() {
 		if slices.Contains(c.arguments(n), "--etcd-listen=") != (n.Role == paxos.ClientRole) {
-			t.Errorf("%s: %q", n.ID, c.arguments(n))
+			t.Errorf("%s: arguments = %q, want --etcd-listen= only for client services", n.ID, c.arguments(n))
 		}
 	}
 }

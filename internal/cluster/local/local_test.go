@@ -66,10 +66,10 @@ func runFakeNode(args []string) {
 		<-terminated
 		return
 	}
-	var asked atomic.Int32
+	var healthChecks atomic.Int32
 	http.HandleFunc("/health", func(w http.ResponseWriter, _ *http.Request) {
 		status := "ok"
-		if id == flag("--late") && asked.Add(1) <= 3 {
+		if id == flag("--late") && healthChecks.Add(1) <= 3 {
 			status = "waiting"
 		}
 		fmt.Fprintf(w, `{"node":%q,"status":%q,"cluster":%q}`, id, status, flag("--cluster"))
@@ -140,25 +140,27 @@ func TestClusterStartsInitialisesAndStops(t *testing.T) {
 	c := newFakeCluster(t, t.TempDir())
 	fresh, err := c.Fresh()
 	if err != nil || !fresh {
-		t.Fatalf("an empty directory: fresh %v, %v", fresh, err)
+		t.Fatalf("Fresh of an empty directory = %v, %v; want true", fresh, err)
 	}
 	testutil.Must(t, c.Start())
 	var reported []string
 	testutil.Must(t, c.WaitAnswering(testContext(t), func(s string) { reported = append(reported, s) }))
-	made, err := c.Initialise(testContext(t), func(s string) { reported = append(reported, s) })
-	if err != nil || made.IsZero() || !strings.Contains(strings.Join(reported, "\n"), "[acceptor2] have not answered") {
-		t.Errorf("initialised %v, %v, reported %q", made, err, reported)
+	clusterID, err := c.Initialise(testContext(t), func(s string) { reported = append(reported, s) })
+	if err != nil || clusterID.IsZero() ||
+		!strings.Contains(strings.Join(reported, "\n"), "[acceptor2] have not answered") {
+		t.Errorf("Initialise = %v, %v with progress %q; want an id, after waiting for acceptor2", clusterID, err,
+			reported)
 	}
 	if leader, err := c.WaitReady(testContext(t), nil); err != nil || leader != "proposer2" {
-		t.Errorf("%s leads, %v", leader, err)
+		t.Errorf("WaitReady = %s, %v; want proposer2", leader, err)
 	}
 	if fresh, err := c.Fresh(); err != nil || fresh {
-		t.Errorf("a directory in use: fresh %v, %v", fresh, err)
+		t.Errorf("Fresh of a directory in use = %v, %v; want false", fresh, err)
 	}
 	before := c.State("client1")
 	testutil.Must(t, c.Start())
 	if now := c.State("client1"); now != before || now.Status != Running {
-		t.Errorf("starting a running node: %+v, then %+v", before, now)
+		t.Errorf("starting a running node changed its state from %+v to %+v", before, now)
 	}
 	testutil.Must(t, c.Stop(testContext(t)))
 	for _, n := range c.Nodes() {
@@ -168,11 +170,11 @@ func TestClusterStartsInitialisesAndStops(t *testing.T) {
 	}
 	addresses, err := os.ReadFile(filepath.Join(c.Dir(), "addresses"))
 	if lines := strings.Split(string(addresses), "\n"); err != nil || len(lines) != 6 || lines[4] != "client1="+c.Of(paxos.ClientRole)[0].Address {
-		t.Errorf("%q, %v", addresses, err)
+		t.Errorf("addresses file = %q, %v; want five lines, with client1 last", addresses, err)
 	}
 	saved, found, err := Saved(c.Dir())
 	if err != nil || !found || saved.PortOffset != c.opts.PortOffset || saved.Clients != 1 {
-		t.Errorf("saved %+v, %v, %v", saved, found, err)
+		t.Errorf("saved options = %+v, %v, %v; want those of the start", saved, found, err)
 	}
 }
 
@@ -182,15 +184,15 @@ func TestNodesArePausedResumedKilled(t *testing.T) {
 	testutil.Must(t, c.WaitAnswering(testContext(t), nil, "learner1", "client1"))
 	testutil.Must(t, c.Pause("learner1"))
 	if st := c.State("learner1"); st.Status != Paused || st.PID == 0 {
-		t.Errorf("paused: %+v", st)
+		t.Errorf("state after Pause = %+v", st)
 	}
 	testutil.Must(t, c.Resume("learner1"))
 	if st := c.State("learner1"); st.Status != Running {
-		t.Errorf("resumed: %+v", st)
+		t.Errorf("state after Resume = %+v", st)
 	}
 	testutil.Must(t, c.Kill("learner1"))
 	if st := c.State("learner1"); st.Status != Stopped || st.Hint != "" {
-		t.Errorf("killed: %+v", st)
+		t.Errorf("state after Kill = %+v", st)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
@@ -208,7 +210,7 @@ func TestEndedErrorQuotesTheLog(t *testing.T) {
 	err := c.WaitAnswering(testContext(t), nil, "client1")
 	var ended *EndedError
 	if !errors.As(err, &ended) || ended.Hint != "client1 has crashed" || ended.Log != c.LogFile("client1") {
-		t.Errorf("%v", err)
+		t.Errorf("WaitAnswering = %v, want an EndedError with the reason from the log", err)
 	}
 }
 
@@ -226,7 +228,7 @@ func TestExitReasonComesFromTheLastLogLine(t *testing.T) {
 	} {
 		testutil.Must(t, os.WriteFile(c.LogFile("client1"), []byte(log+"\n"), 0o644))
 		if got := c.exitReason("client1"); got != want {
-			t.Errorf("after %s: %q, not %q", log, got, want)
+			t.Errorf("log %s: exitReason = %q, want %q", log, got, want)
 		}
 	}
 }
@@ -240,11 +242,11 @@ func TestStartStartsNoNodeIfAPortIsTaken(t *testing.T) {
 	err = c.Start()
 	var taken *PortError
 	if !errors.As(err, &taken) || taken.ID != last.ID || !strings.Contains(err.Error(), last.Gossip) || !errors.Is(err, syscall.EADDRINUSE) {
-		t.Errorf("%v", err)
+		t.Errorf("Start = %v, want a PortError for %s", err, last.Gossip)
 	}
 	for _, n := range c.Nodes() {
 		if st := c.State(n.ID); st.Status != Stopped {
-			t.Errorf("%s: %+v", n.ID, st)
+			t.Errorf("state of %s = %+v, want stopped", n.ID, st)
 		}
 	}
 }
@@ -259,12 +261,12 @@ func TestReusedProcessIDIsNeverSignalled(t *testing.T) {
 	// The pid file has client1's process id with another start time, as if the id had been reused.
 	testutil.Must(t, os.WriteFile(c.pidFile("learner1"), []byte(strconv.Itoa(p.pid)+" 1@another-boot\n"), 0o644))
 	if st := c.State("learner1"); st.Status != Stopped {
-		t.Errorf("%+v", st)
+		t.Errorf("state of learner1 = %+v, want stopped", st)
 	}
 	testutil.Must(t, c.Kill("learner1"))
 	testutil.Must(t, c.Stop(testContext(t), "learner1"))
 	if st := c.State("client1"); st.Status != Running || st.PID != p.pid {
-		t.Errorf("the other process: %+v", st)
+		t.Errorf("state of client1 = %+v, want it still running", st)
 	}
 	testutil.Must(t, os.WriteFile(c.pidFile("learner1"), []byte("-1 x\n"), 0o644))
 	if err := c.Kill("learner1"); err == nil {
@@ -278,7 +280,7 @@ func TestUnknownNodesAndInvalidOptionsAreRefused(t *testing.T) {
 	var unknown *NotFoundError
 	for _, err := range []error{c.Start("acceptor9"), c.Kill("acceptor9"), c.Pause("x"), c.Stop(t.Context(), "y"), c.WaitAnswering(t.Context(), nil, "z")} {
 		if !errors.As(err, &unknown) || !strings.Contains(err.Error(), "acceptor1") {
-			t.Errorf("%v", err)
+			t.Errorf("error = %v, want a NotFoundError that lists the nodes", err)
 		}
 	}
 	for _, o := range []Options{{}, {Dir: "x", PortOffset: 60000}, {Dir: "x", Acceptors: -1}, {Dir: "x", Clients: 100}} {
@@ -290,8 +292,8 @@ func TestUnknownNodesAndInvalidOptionsAreRefused(t *testing.T) {
 	testutil.Must(t, os.MkdirAll(c.Dir(), 0o755))
 	testutil.Must(t, c.save())
 	c.opts.Acceptors = 5
-	if err := c.checkShape(); err == nil || !strings.Contains(err.Error(), "3 acceptors, not 5") {
-		t.Errorf("other acceptors: %v", err)
+	if err := c.checkNodeCounts(); err == nil || !strings.Contains(err.Error(), "3 acceptors, not 5") {
+		t.Errorf("error for another number of acceptors = %v, want a refusal", err)
 	}
 }
 
@@ -305,7 +307,7 @@ func TestDefaultPorts(t *testing.T) {
 	want := "proposer1=3001/13001 proposer2=3002/13002 proposer3=3003/13003 acceptor1=4001/14001 acceptor2=4002/14002 " +
 		"acceptor3=4003/14003 learner1=5001/15001 learner2=5002/15002 client1=6001/16001 client2=6002/16002"
 	if strings.Join(got, " ") != want {
-		t.Errorf("%s", got)
+		t.Errorf("ports = %s, want %s", got, want)
 	}
 }
 
@@ -321,7 +323,7 @@ func TestFreshMeansThatNoLearnerBelongsToACluster(t *testing.T) {
 		testutil.Must(t, wal.WriteIdentity(wal.OS(), dir, wal.Stored{Starts: 1,
 			Identity: paxos.Identity{Node: "learner2", Cluster: s.cluster, Store: 1}}))
 		if fresh, err := c.Fresh(); err != nil || fresh != s.want {
-			t.Errorf("a learner of cluster %q: %v, %v", s.cluster, fresh, err)
+			t.Errorf("with a learner of cluster %q: Fresh = %v, %v; want %v", s.cluster, fresh, err, s.want)
 		}
 	}
 }
@@ -334,11 +336,11 @@ func TestFreshMeansThatNoAcceptorHasEverWritten(t *testing.T) {
 	testutil.Must(t, os.WriteFile(filepath.Join(dir, "LOCK"), nil, 0o644))
 	testutil.Must(t, os.WriteFile(filepath.Join(dir, "tls-required"), []byte("all 0\n"), 0o644))
 	if fresh, err := c.Fresh(); err != nil || !fresh {
-		t.Errorf("a lock and a TLS rule alone: %v, %v", fresh, err)
+		t.Errorf("with only the lock and TLS files: Fresh = %v, %v; want true", fresh, err)
 	}
 	testutil.Must(t, os.WriteFile(filepath.Join(dir, "identity.tmp"), nil, 0o644))
 	if fresh, err := c.Fresh(); err != nil || fresh {
-		t.Errorf("anything else: %v, %v", fresh, err)
+		t.Errorf("with another file: Fresh = %v, %v; want false", fresh, err)
 	}
 }
 
@@ -350,18 +352,18 @@ func TestKeepCopiesAProgramOnceAndRemovesOthers(t *testing.T) {
 		testutil.Must(t, err)
 		text, err := os.ReadFile(path)
 		if err != nil || string(text) != content {
-			t.Errorf("kept %q, %v", text, err)
+			t.Errorf("copy = %q, %v; want %q", text, err, content)
 		}
 		return path
 	}
 	one := keep("one")
 	if again := keep("one"); again != one {
-		t.Errorf("kept at %s, then at %s", one, again)
+		t.Errorf("the same program was copied to %s, then to %s", one, again)
 	}
 	keep("two")
 	left, err := filepath.Glob(filepath.Join(dir, "bin", "*"))
 	if err != nil || len(left) != 1 {
-		t.Errorf("%v, %v", left, err)
+		t.Errorf("files in bin = %v, %v; want one", left, err)
 	}
 }
 
@@ -371,7 +373,7 @@ func TestWaitLeaderTimeoutNamesStoppedProposers(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()
 	if _, err := c.WaitLeader(ctx); !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "proposer1 (stopped)") {
-		t.Errorf("%v", err)
+		t.Errorf("WaitLeader = %v, want a timeout that names proposer1", err)
 	}
 	if _, err := c.Health(t.Context(), paxos.NodeID("nobody")); err == nil {
 		t.Error("Health accepts an unknown node")

@@ -12,13 +12,14 @@ import (
 
 const (
 	maxMachines = 9
-	// machinePortShift applies in a cluster that began with single nodes: m1 gets the ports of each role's sixth node.
+	// machinePortShift applies to machines that are added to a cluster of separate nodes: m1 gets the ports of each
+	// role's sixth node.
 	machinePortShift = 5
 )
 
 var machineName = regexp.MustCompile(`^m[1-9]$`)
 
-// machineNode returns a node of the machine with this number.
+// machineNode returns a node of the machine with this number. role is an index into roles.
 func (o Options) machineNode(role, number int) Node {
 	position := number
 	if o.Machines == 0 {
@@ -77,10 +78,10 @@ func machineArguments(client Node, all []Node) []string {
 		"--machines", cmp.Or(strings.Join(machines, ","), name+"="+client.Address)}
 }
 
-// ShapeError says that a cluster began with another number of machines.
+// ShapeError says that a cluster was first started with a different number of machines than is now requested.
 type ShapeError struct {
 	Dir      string
-	Machines int // 0 for single nodes
+	Machines int // the number at the first start; 0 for one process per node
 }
 
 // Error implements error.

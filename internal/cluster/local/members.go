@@ -50,9 +50,9 @@ func (c *Cluster) loseDisk(ctx context.Context, id paxos.NodeID) error {
 	if err != nil {
 		return err
 	}
-	now := m.Configuration
-	voting := now.Count(func(disk paxos.StoreOf) bool { return votes(m, disk.Acceptor) })
-	if !now.ListsAcceptor(id) || !now.Complete() || voting < len(now.Disks) || voting <= now.Lead() {
+	current := m.Configuration
+	voting := current.Count(func(disk paxos.StoreOf) bool { return isVoting(m, disk.Acceptor) })
+	if !current.ListsAcceptor(id) || !current.Complete() || voting < len(current.Disks) || voting <= current.Lead() {
 		return fmt.Errorf("%s keeps its disk, because the other acceptors might not be a quorum", id)
 	}
 	if err := c.Kill(id); err != nil {
@@ -64,8 +64,8 @@ func (c *Cluster) loseDisk(ctx context.Context, id paxos.NodeID) error {
 	return c.startAndWait(ctx, []paxos.NodeID{id})
 }
 
-// votes reports whether an acceptor has just answered, with the disk that the configuration lists.
-func votes(m client.Membership, id paxos.NodeID) bool {
+// isVoting reports whether an acceptor has just answered, with the disk that the configuration lists.
+func isVoting(m client.Membership, id paxos.NodeID) bool {
 	return slices.ContainsFunc(m.Disks, func(d client.SeenDisk) bool {
 		return d.Acceptor == id && d.Standing == paxos.Member && m.Configuration.Has(d.StoreOf)
 	})
@@ -78,11 +78,11 @@ func (f *Faults) admitDisk(ctx context.Context, c *Cluster, id paxos.NodeID) err
 	}
 	return f.changeMembers(ctx, c, func(m client.Membership, change *client.MemberChange) bool {
 		change.Renew, change.Read, change.Write = []paxos.NodeID{id}, m.Configuration.Read, m.Configuration.Write
-		return votes(m, id)
+		return isVoting(m, id)
 	})
 }
 
-// addGuests starts temporary acceptors (the fault Guests), and makes them members.
+// addGuests starts temporary acceptors, called guests, and makes them members.
 func (f *Faults) addGuests(ctx context.Context, c *Cluster, ids []paxos.NodeID) error {
 	o, err := c.opts.With(ids...)
 	if err == nil {
@@ -96,7 +96,7 @@ func (f *Faults) addGuests(ctx context.Context, c *Cluster, ids []paxos.NodeID) 
 	}
 	return f.changeMembers(ctx, c, func(m client.Membership, change *client.MemberChange) bool {
 		change.Acceptors = paxos.Union(change.Acceptors, ids)
-		return !slices.ContainsFunc(ids, func(id paxos.NodeID) bool { return !votes(m, id) })
+		return !slices.ContainsFunc(ids, func(id paxos.NodeID) bool { return !isVoting(m, id) })
 	})
 }
 
@@ -126,9 +126,9 @@ func (f *Faults) changeMembers(ctx context.Context, c *Cluster,
 		if err != nil {
 			return false, err.Error(), nil
 		}
-		now := m.Configuration
-		change := client.MemberChange{Base: now.At, Acceptors: now.Acceptors(), Learners: now.Learners}
-		if reached := edit(m, &change); reached || !now.Complete() {
+		current := m.Configuration
+		change := client.MemberChange{Base: current.At, Acceptors: current.Acceptors(), Learners: current.Learners}
+		if reached := edit(m, &change); reached || !current.Complete() {
 			return reached && membership.IsComplete(m), "the change of members to be complete", nil
 		}
 		err = f.Post(ctx, learner, "/members", change, &m)

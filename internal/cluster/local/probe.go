@@ -93,6 +93,7 @@ func (c *Cluster) Unable(ctx context.Context) string {
 		}
 	}
 	var mu sync.Mutex
+	// Until an acceptor reports a configuration from the log, assume a majority of the initial acceptors.
 	newest := paxos.Seeds{Acceptors: make([]paxos.NodeID, c.opts.Acceptors)}.Unformed()
 	acceptors := c.Of(paxos.AcceptorRole)
 	notVoting := c.probeNodes(ctx, acceptors, func(ctx context.Context, n Node) string {

@@ -24,12 +24,12 @@ func TestWaitReadyWaitsForAWriteAndARead(t *testing.T) {
 	testutil.Must(t, err)
 	log, err := os.ReadFile(c.LogFile("client1"))
 	testutil.Must(t, err)
-	// Three writes and one read were refused before.
+	// The fake node refuses the first three writes and the first read, and logs each request with its number.
 	if got := strings.Fields(string(log)); strings.Join(got, " ") != "DELETE 1 DELETE 2 DELETE 3 DELETE 4 GET 5 GET 6" {
-		t.Errorf("asked: %s", got)
+		t.Errorf("requests = %s, want four deletes and then two reads", got)
 	}
 	if !strings.Contains(strings.Join(reported, "|"), "a write and a read to be answered") {
-		t.Errorf("told %q", reported)
+		t.Errorf("progress = %q, want it to mention the write and the read", reported)
 	}
 }
 
@@ -42,7 +42,7 @@ func TestWaitReadyFailsIfReadsFail(t *testing.T) {
 	defer cancel()
 	_, err := c.WaitReady(ctx, nil)
 	if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "client1 to answer a read (learner1 reads its snapshot)") {
-		t.Errorf("%v", err)
+		t.Errorf("WaitReady = %v, want a timeout that names the refused read", err)
 	}
 }
 
@@ -53,7 +53,7 @@ func TestUnableNamesWhatIsMissing(t *testing.T) {
 		want  string // Unable's answer before that node is started
 	}{{"client1", "no"}, {"learner1", "no"}, {"proposer2", "no proposer runs"}, {"acceptor1", "0 of 1 acceptors can vote and 1 are needed"}} {
 		if got := c.Unable(testContext(t)); !strings.HasPrefix(got, x.want) {
-			t.Errorf("before %s runs: %q", x.start, got)
+			t.Errorf("before %s runs: reason = %q, want %q", x.start, got, x.want)
 		}
 		testutil.Must(t, c.Start(x.start))
 		testutil.Must(t, c.WaitAnswering(testContext(t), nil, x.start))
@@ -98,7 +98,7 @@ func TestSavedRefusesAFileAsDirectory(t *testing.T) {
 	testutil.Must(t, os.WriteFile(file, nil, 0o644))
 	if _, _, err := Saved(file); !errors.Is(err, ErrNoDirectory) || !strings.HasPrefix(err.Error(),
 		file+" is not a directory") {
-		t.Errorf("%v", err)
+		t.Errorf("error = %v, want ErrNoDirectory", err)
 	}
 }
 

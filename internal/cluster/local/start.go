@@ -84,7 +84,7 @@ func (c *Cluster) Start(ids ...paxos.NodeID) error {
 			return err
 		}
 	}
-	if err := c.checkShape(); err != nil {
+	if err := c.checkNodeCounts(); err != nil {
 		return err
 	}
 	if c.opts.TLS {
@@ -99,10 +99,10 @@ func (c *Cluster) Start(ids ...paxos.NodeID) error {
 		return err
 	}
 	if len(missing) == len(c.nodes) {
-		if err := (&Faults{Dir: c.opts.Dir}).forgetTransient(); err != nil {
+		if err := (&Faults{Dir: c.opts.Dir}).dropTransient(); err != nil {
 			return err
 		}
-		if err := c.forgetTLSRule(); err != nil {
+		if err := c.removeTLSRequirement(); err != nil {
 			return err
 		}
 	}
@@ -206,11 +206,11 @@ func Arguments(n Node, all []Node) []string {
 			learners = append(learners, string(other.ID))
 		}
 	}
-	own := []string{string(n.Role), "--id", string(n.ID), "--listen", n.Address, "--advertise", n.Address}
+	identityArgs := []string{string(n.Role), "--id", string(n.ID), "--listen", n.Address, "--advertise", n.Address}
 	if n.ID.Machine() != "" {
-		own = machineArguments(n, all)
+		identityArgs = machineArguments(n, all)
 	}
-	return append(own, "--gossip-listen", n.Gossip, "--gossip-advertise", n.Gossip, "--local",
+	return append(identityArgs, "--gossip-listen", n.Gossip, "--gossip-advertise", n.Gossip, "--local",
 		"--join", strings.Join(paxos.Union(seeds), ","),
 		"--acceptors", strings.Join(acceptors, ","), "--learners", strings.Join(learners, ","))
 }

@@ -126,9 +126,9 @@ func (d Secrets) Make(nodes []Node) error {
 	return issueIfMissing(operatorFile(), template, err)
 }
 
-// forgetTLSRule removes the files that make the nodes require TLS, if the cluster is started with --tls=false. That
-// flag is as deliberate as paxosctl lower-tls. No node may be running.
-func (c *Cluster) forgetTLSRule() error {
+// removeTLSRequirement removes the files that make the nodes require TLS, if the cluster is started with --tls=false.
+// That flag shows the user's intent as clearly as paxosctl lower-tls. No node may be running.
+func (c *Cluster) removeTLSRequirement() error {
 	if c.opts.TLS {
 		return nil
 	}

@@ -44,8 +44,8 @@ func (e *LateError) Error() string {
 func (e *LateError) Unwrap() error { return e.Cause }
 
 // poll calls done until it returns true or an error. The string that done returns says what is still pending. If ctx
-// ends first, poll returns a *LateError with the last such string from before the end, because a call that ctx cut
-// short would blame every node.
+// ends first, poll returns a *LateError with the last string from before ctx ended. A later string is useless, because
+// a call that ctx cut short reports every node as pending.
 func poll(ctx context.Context, interval time.Duration, done func() (bool, string, error)) error {
 	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
@@ -82,9 +82,9 @@ func (c *Cluster) probeNodesWithin(ctx context.Context, limit time.Duration, nod
 			continue
 		}
 		group.Go(func() {
-			askCtx, cancel := context.WithTimeout(ctx, limit)
+			checkCtx, cancel := context.WithTimeout(ctx, limit)
 			defer cancel()
-			results[i] = check(askCtx, n)
+			results[i] = check(checkCtx, n)
 		})
 	}
 	group.Wait()
@@ -212,10 +212,10 @@ func (c *Cluster) Initialise(ctx context.Context, progress Tell) (paxos.ClusterI
 	report := progress.onChange()
 	acceptors := c.Of(paxos.AcceptorRole)
 	var cluster paxos.ClusterID
-	turn := -1
+	attempt := -1
 	err := poll(ctx, roundInterval, func() (bool, string, error) {
-		turn++
-		acceptor := acceptors[turn%len(acceptors)]
+		attempt++
+		acceptor := acceptors[attempt%len(acceptors)]
 		if st := c.State(acceptor.ID); st.Status == Stopped {
 			return false, "", c.endedError(acceptor.ID, st) // all acceptors are needed
 		}
@@ -253,7 +253,7 @@ func (c *Cluster) WaitLeader(ctx context.Context) (paxos.NodeID, error) {
 	var best client.Leader
 	err := poll(ctx, roundInterval, func() (bool, string, error) {
 		var mu sync.Mutex
-		seen := c.probeNodes(ctx, c.Of(paxos.ProposerRole), func(ctx context.Context, n Node) string {
+		reports := c.probeNodes(ctx, c.Of(paxos.ProposerRole), func(ctx context.Context, n Node) string {
 			var l client.Leader
 			if err := c.get(ctx, n, "/leader", &l); err != nil {
 				return string(n.ID) + " does not answer"
@@ -265,7 +265,7 @@ func (c *Cluster) WaitLeader(ctx context.Context) (paxos.NodeID, error) {
 			}
 			return fmt.Sprintf("%s hears %d of the %d acceptors needed", n.ID, l.Answering, l.Needed)
 		})
-		return best.Leading, "a leader: " + strings.Join(seen, "; "), nil
+		return best.Leading, "a leader: " + strings.Join(reports, "; "), nil
 	})
 	return best.Node, err
 }

@@ -21,7 +21,7 @@ func TestWaitLeaderSkipsSilentProposers(t *testing.T) {
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 4*nodeTimeout)
 		if id, err := c.WaitLeader(ctx); err != nil || id != "proposer2" {
-			t.Errorf("%s: %q leads, %v", name, id, err)
+			t.Errorf("%s: WaitLeader = %q, %v; want proposer2", name, id, err)
 		}
 		cancel()
 		testutil.Must(t, c.Kill())
@@ -38,7 +38,7 @@ func TestWaitReadyFailsWhenANodeEnds(t *testing.T) {
 	})
 	var ended *EndedError
 	if !errors.As(err, &ended) || ended.ID != "proposer2" || errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("%v", err)
+		t.Errorf("WaitReady = %v, want an EndedError for proposer2", err)
 	}
 }
 
@@ -56,7 +56,7 @@ func TestWaitAnsweringNamesOnlySilentNodes(t *testing.T) {
 	var late *LateError
 	if !errors.As(err, &late) || late.Pending != want || strings.Join(reported, "|") != want ||
 		!errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("%v, reported %q", err, reported)
+		t.Errorf("WaitAnswering = %v with progress %q, want a timeout waiting for %q", err, reported, want)
 	}
 	if strings.Contains(err.Error(), "context") {
 		t.Errorf("the message has Go's own error text: %v", err)
@@ -65,9 +65,9 @@ func TestWaitAnsweringNamesOnlySilentNodes(t *testing.T) {
 
 func TestPollReportsWhatWasPendingBeforeTheDeadline(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
-	turn := 0
+	calls := 0
 	err := poll(ctx, time.Millisecond, func() (bool, string, error) {
-		if turn++; turn == 1 {
+		if calls++; calls == 1 {
 			return false, "one", nil
 		}
 		cancel()
@@ -79,6 +79,8 @@ func TestPollReportsWhatWasPendingBeforeTheDeadline(t *testing.T) {
 	}
 }
 
+// With --late, the fake learner1 answers its first three health checks with "waiting". WaitJoined must wait for "ok" if
+// the acceptors report a cluster id, and return at once if they report the zero id.
 func TestWaitJoinedWaitsForALateNode(t *testing.T) {
 	const cluster = "0123456789abcdef0123456789abcdef"
 	for _, id := range []string{cluster, "00000000000000000000000000000000"} {
