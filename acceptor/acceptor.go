@@ -20,7 +20,7 @@ import (
 // Config holds an acceptor's settings.
 type Config struct {
 	Node  paxos.NodeID
-	Seeds paxos.Seeds
+	Seeds paxos.Seeds // the initial members, as the node's settings name them
 	// FreshCluster and FreshStore are random ids, used only if this process creates or joins a cluster.
 	FreshCluster paxos.ClusterID
 	FreshStore   paxos.StoreID
@@ -32,50 +32,50 @@ type Config struct {
 	// LargeBytes is the size above which only one acceptor sends a value to the learners; 0 means no limit.
 	// Smaller values are sent by at least one acceptor of every quorum.
 	LargeBytes int
-	// BesideBytes, if not 0, is like LargeBytes but lower. It applies to learners that have an acceptor on their own
-	// machine.
+	// BesideBytes, if not 0, is a lower LargeBytes for learners that run beside an acceptor, on the same machine.
 	BesideBytes int
 	// Snapshots is how many learners must have a slot in a snapshot before the slot is truncated;
 	// 0 turns truncation off. A number above 1 is raised to paxos.Set.Copies.
 	Snapshots int
 	// TruncateSlots is the minimum number of slots to truncate at once.
 	TruncateSlots int
-	// If Shelf is set, only the newest KeepBytes of values stay in memory, and older ones are read from Shelf.
+	// If Shelf is set, only the newest KeepBytes of values stay in memory, and older ones are read back from the
+	// journal through Shelf.
 	Shelf     Shelf
 	KeepBytes int
 	// Mute, if not empty, is the reason why the disk must not vote. Damaged is true if that reason is damage.
 	Mute    string
 	Damaged bool
-	// TellTicks is the interval at which Configured is resent to a node that has an older configuration.
+	// TellTicks is the interval at which the current configuration is sent again to a node that has an older one.
 	TellTicks int
 	// HealTicks is how long an acceptor with a damaged disk waits before it may restart with a blank disk; 0 means
 	// never. The cluster must work without the damaged disk for that whole time.
 	HealTicks int
-	Links     paxos.Links
+	Links     paxos.Links // the transport's hints about slow connections
 }
 
 // Acceptor holds the promise and the accepted values. It persists every change that matters for safety.
 type Acceptor struct {
 	cfg   Config
-	stamp paxos.Stamp // identifies cfg.Seeds
+	stamp paxos.Stamp // a hash of cfg.Seeds
 	tick  int
 
 	identity   paxos.Identity
 	known      paxos.Adoption // the cluster and configuration in identity; zero if muteReason is set
 	muteReason string         // why the disk was found unfit to vote at the start, or ""; see standing.go
 	// position counts the records ever added to the journal, including truncated ones and this turn's.
-	// began is the position at which this process started.
-	position, began paxos.Number
+	// startPosition is the position at which this process started.
+	position, startPosition paxos.Number
 
 	voter Voter
 	log   voteLog // the voter's Votes
 
-	formation  formation
-	search     search
-	leader     leaderWatch
-	truncation truncation
-	history    historyKeeper
-	unsent     unsentVotes
+	formation  formation     // creates a new cluster
+	search     search        // finds the existing cluster, if the disk is blank or damaged
+	leader     leaderWatch   // tracks whether a leader is alive
+	truncation truncation    // decides which old slots to drop
+	history    historyKeeper // detects logs that have diverged
+	unsent     unsentVotes   // this turn's votes for the learners
 	out        paxos.Effects
 }
 
@@ -159,7 +159,7 @@ func (a *Acceptor) Step(e paxos.Envelope) paxos.Effects {
 	return a.drain()
 }
 
-// Flush ends a turn. It tells the learners the turn's votes.
+// Flush ends a turn. It sends the turn's votes to the learners.
 func (a *Acceptor) Flush() paxos.Effects {
 	a.sendVotes()
 	a.log.evict()

@@ -6,25 +6,27 @@ import (
 	"paxos/paxos"
 )
 
-// These handlers answer proposers. Each refuses what it must, applies a rule of vote.go, persists, and sends.
+// These handlers answer proposers. Each checks whether it must refuse the message, applies a rule of vote.go, persists
+// the record, and sends the reply. A reply carries the disk's id (Store) and its life, by which the receiver notices a
+// disk that was replaced or rolled back.
 
 // A correct leader never reaches these limits. They keep a mistaken message from using up the ballot numbers or
 // stretching the log. They do not protect against deliberate forgery.
 const (
-	maxLeap  = 1 << 32 // how far a ballot's number may exceed the promised one
-	maxAhead = 1 << 20 // how far a slot may exceed the highest known slot
+	maxBallotJump = 1 << 32 // how far a ballot's number may exceed the promised one
+	maxSlotsAhead = 1 << 20 // how far a slot may exceed the highest known slot
 )
 
 func (a *Acceptor) handlePrepare(from paxos.NodeID, m paxos.Prepare) {
 	a.emit(paxos.Event{Kind: paxos.EventPrepare, Peer: from, Ballot: m.Ballot, Slot: m.First})
-	if why := a.refusePrepare(m.Ballot); why != paxos.NoReason {
+	if why := a.prepareRefusal(m.Ballot); why != paxos.NoReason {
 		a.nack(from, m.Ballot, 0, why)
 		return
 	}
-	reply, record, _ := a.voter.Prepare(m) // refusePrepare has asked whether the voter refuses
+	reply, record, _ := a.voter.Prepare(m) // prepareRefusal has already checked the ballot
 	a.persist(record)
 	// Treat the candidate as a live leader, so that other proposers give it time to finish.
-	a.leader.hear(m.Ballot)
+	a.leader.recordContact(m.Ballot)
 	reply.Store, reply.Life, reply.History = a.identity.Store, a.life(), a.history.recentFor(from)
 	reply.Floor, reply.Chosen, reply.Time = a.log.floor, a.log.chosen, a.log.time
 	a.send(from, reply)
@@ -38,14 +40,14 @@ func (a *Acceptor) handleAccept(from paxos.NodeID, m paxos.Accept) {
 		first = m.Proposals[0].Slot
 	}
 	a.emit(paxos.Event{Kind: paxos.EventAccept, Peer: from, Ballot: m.Ballot, Slot: first, Count: len(m.Proposals)})
-	if why := a.refuseAccept(m.Ballot); why != paxos.NoReason {
+	if why := a.acceptRefusal(m.Ballot); why != paxos.NoReason {
 		a.nack(from, m.Ballot, 0, why)
 		return
 	}
 	m.Proposals = a.nackOutsideLog(from, m)
 	votes, conflicts, record := a.voter.Accept(m)
 	a.persist(record)
-	a.hearLeader(m.Ballot, m.Chosen)
+	a.recordLeader(m.Ballot, m.Chosen)
 	for _, slot := range conflicts {
 		a.nack(from, m.Ballot, slot, paxos.TwoValues)
 	}
@@ -62,24 +64,24 @@ func (a *Acceptor) handleAccept(from paxos.NodeID, m paxos.Accept) {
 }
 
 func (a *Acceptor) handleHeartbeat(from paxos.NodeID, m paxos.Heartbeat) {
-	if why := a.refuseBallot(m.Ballot); why != paxos.NoReason {
+	if why := a.ballotRefusal(m.Ballot); why != paxos.NoReason {
 		a.nack(from, m.Ballot, 0, why)
 		return
 	}
-	a.hearLeader(m.Ballot, m.Chosen)
+	a.recordLeader(m.Ballot, m.Chosen)
 	a.send(from, paxos.Heard{Ballot: m.Ballot, Store: a.identity.Store, Life: a.life(), Count: m.Count,
 		Full: a.truncation.isFull(a.tick)})
 }
 
-// hearLeader notes that a leader is alive, and that all slots below chosen are chosen.
-func (a *Acceptor) hearLeader(ballot paxos.Ballot, chosen paxos.Slot) {
-	a.leader.hear(ballot)
+// recordLeader notes that a leader is alive, and that all slots below chosen are chosen.
+func (a *Acceptor) recordLeader(ballot paxos.Ballot, chosen paxos.Slot) {
+	a.leader.recordContact(ballot)
 	a.log.raiseChosen(chosen)
 	a.history.noteProgress(ballot, chosen)
 }
 
-// refuseBallot returns why the acceptor must not take part in a ballot, or paxos.NoReason.
-func (a *Acceptor) refuseBallot(b paxos.Ballot) paxos.Reason {
+// ballotRefusal returns why the acceptor must not take part in a ballot, or paxos.NoReason.
+func (a *Acceptor) ballotRefusal(b paxos.Ballot) paxos.Reason {
 	switch promise := a.voter.Promise; {
 	case !a.canVote():
 		return paxos.NotMember
@@ -87,16 +89,16 @@ func (a *Acceptor) refuseBallot(b paxos.Ballot) paxos.Reason {
 		return paxos.UnknownConfiguration
 	case a.voter.Refuses(b):
 		return paxos.Preempted
-	case b.Number > promise.Number && b.Number-promise.Number > maxLeap:
+	case b.Number > promise.Number && b.Number-promise.Number > maxBallotJump:
 		return paxos.TooFar
 	}
 	return paxos.NoReason
 }
 
-// refuseAccept is like refuseBallot, and also refuses if this disk is not in the ballot's configuration. For example, a
-// newly added disk has no vote in the previous configuration.
-func (a *Acceptor) refuseAccept(b paxos.Ballot) paxos.Reason {
-	if why := a.refuseBallot(b); why != paxos.NoReason {
+// acceptRefusal is like ballotRefusal, and also refuses if this disk is not in the ballot's configuration. For example,
+// a newly added disk has no vote in the previous configuration.
+func (a *Acceptor) acceptRefusal(b paxos.Ballot) paxos.Reason {
+	if why := a.ballotRefusal(b); why != paxos.NoReason {
 		return why
 	}
 	if c := a.known.Configuration.Of(b.Config); c == nil || !c.Has(a.identity.Disk()) {
@@ -105,13 +107,13 @@ func (a *Acceptor) refuseAccept(b paxos.Ballot) paxos.Reason {
 	return paxos.NoReason
 }
 
-// refusePrepare is like refuseAccept. But any listed disk may promise a ballot of the newest configuration, because its
-// phase 1 also needs the disks of the previous one.
-func (a *Acceptor) refusePrepare(b paxos.Ballot) paxos.Reason {
-	if why := a.refuseBallot(b); why != paxos.NoReason || b.Config == a.known.Configuration.Number {
+// prepareRefusal is like acceptRefusal. But during a change of members, a disk of the previous configuration may also
+// promise a ballot of the newest one, because that ballot's phase 1 needs a quorum of both.
+func (a *Acceptor) prepareRefusal(b paxos.Ballot) paxos.Reason {
+	if why := a.ballotRefusal(b); why != paxos.NoReason || b.Config == a.known.Configuration.Number {
 		return why
 	}
-	return a.refuseAccept(b)
+	return a.acceptRefusal(b)
 }
 
 // canVote reports whether the disk is a member, is intact, and belongs to this node (docs/design/protocol.md, Disks).
@@ -121,24 +123,24 @@ func (a *Acceptor) canVote() bool {
 
 // nackOutsideLog refuses the proposals for slots that are truncated, or far beyond the log. It returns the others.
 func (a *Acceptor) nackOutsideLog(from paxos.NodeID, m paxos.Accept) []paxos.Proposal {
-	inside, end := m.Proposals, max(a.log.highest, a.log.floor, m.Chosen)
+	allowed, end := m.Proposals, max(a.log.highest, a.log.floor, m.Chosen)
 	for i, p := range m.Proposals {
 		switch {
 		case p.Slot < a.log.floor:
 			a.nack(from, m.Ballot, p.Slot, paxos.BelowFloor)
-		case p.Slot > end+maxAhead:
+		case p.Slot > end+maxSlotsAhead:
 			a.nack(from, m.Ballot, p.Slot, paxos.TooFar)
 		default:
-			if end = max(end, p.Slot); len(inside) < len(m.Proposals) {
-				inside = append(inside, p)
+			if end = max(end, p.Slot); len(allowed) < len(m.Proposals) {
+				allowed = append(allowed, p)
 			}
 			continue
 		}
-		if len(inside) == len(m.Proposals) {
-			inside = slices.Clone(inside[:i]) // other acceptors in this process share the message
+		if len(allowed) == len(m.Proposals) {
+			allowed = slices.Clone(allowed[:i]) // other acceptors in this process share the message
 		}
 	}
-	return inside
+	return allowed
 }
 
 func (a *Acceptor) newNack(ballot paxos.Ballot, slot paxos.Slot, why paxos.Reason) paxos.Nack {

@@ -39,7 +39,7 @@ func TestPromiseRejectsEveryLowerBallot(t *testing.T) {
 			wantNack(t, step(a, "p1", m), paxos.Nack{Ballot: lower, Reason: paxos.Preempted, Promise: promised, Floor: 1})
 		}
 		if a.Status().Promise != promised || a.Status().Accepted != 0 || a.Status().Led != promised {
-			t.Errorf("after %+v: %+v", lower, a.Status())
+			t.Errorf("the lower ballot %+v changed the status to %+v", lower, a.Status())
 		}
 	}
 }
@@ -84,7 +84,7 @@ func TestAcceptWithoutUsableProposalsStillRaisesThePromise(t *testing.T) {
 		out := step(a, "p2", m)
 		wantRecords(t, out, paxos.AcceptedRecord{Ballot: ballot(6, "p2")})
 		if a.Status().Promise != ballot(6, "p2") {
-			t.Errorf("the promise is %v", a.Status().Promise)
+			t.Errorf("Promise = %v, want the Accept's ballot", a.Status().Promise)
 		}
 	}
 }
@@ -121,10 +121,11 @@ func TestSecondValueInTheSameMessageIsRefused(t *testing.T) {
 	out := step(a, "p1", accept(ballot(5, "p1"), proposal(1, "x"), proposal(1, "y")))
 	wantRecords(t, out, paxos.AcceptedRecord{Ballot: ballot(5, "p1"), Proposals: []paxos.Proposal{proposal(1, "x")}})
 	if nack, ok := out.Send[0].Message.(paxos.Nack); !ok || nack.Reason != paxos.TwoValues {
-		t.Errorf("got %+v", out.Send)
+		t.Errorf("sent %+v, want a Nack for two values", out.Send)
 	}
 }
 
+// Start identifies one run of a proposer's process. Two ballots that differ only in Start are different ballots.
 func TestBallotWithAHigherStartMayCarryAnotherValue(t *testing.T) {
 	a := newMember("a1")
 	low, high := paxos.Ballot{Number: 5, Proposer: "p1", Start: 1}, paxos.Ballot{Number: 5, Proposer: "p1", Start: 2}
@@ -135,9 +136,11 @@ func TestBallotWithAHigherStartMayCarryAnotherValue(t *testing.T) {
 		paxos.Nack{Ballot: low, Reason: paxos.Preempted, Promise: high, Floor: 1})
 }
 
-func TestBallotNumberRisesByAtMost2To32(t *testing.T) {
-	const leap = 1 << 32
-	for _, make := range []func(paxos.Ballot) paxos.Message{
+// A ballot's number may exceed the promised one by at most 2^32, so that one mistaken message cannot use up all
+// numbers.
+func TestBallotNumberJumpIsLimited(t *testing.T) {
+	const maxJump = 1 << 32
+	for _, newMessage := range []func(paxos.Ballot) paxos.Message{
 		func(b paxos.Ballot) paxos.Message { return paxos.Prepare{Ballot: b} },
 		func(b paxos.Ballot) paxos.Message { return accept(b, proposal(1, "x")) },
 	} {
@@ -147,11 +150,13 @@ func TestBallotNumberRisesByAtMost2To32(t *testing.T) {
 				step(a, "p1", paxos.Prepare{Ballot: ballot(start, "p1")})
 			}
 			before := a.Status().Promise
-			for _, n := range []paxos.Number{start + leap + 1, 1<<64 - 1} {
-				wantNack(t, step(a, "p2", make(ballot(n, "p2"))), paxos.Nack{Ballot: ballot(n, "p2"), Reason: paxos.TooFar, Promise: before, Floor: 1})
+			for _, n := range []paxos.Number{start + maxJump + 1, 1<<64 - 1} {
+				wantNack(t, step(a, "p2", newMessage(ballot(n, "p2"))),
+					paxos.Nack{Ballot: ballot(n, "p2"), Reason: paxos.TooFar, Promise: before, Floor: 1})
 			}
-			if out := step(a, "p2", make(ballot(start+leap, "p2"))); len(out.Persist) != 1 || a.Status().Promise.Number != start+leap {
-				t.Errorf("a leap of exactly 2^32 from %d: %+v", start, out)
+			out := step(a, "p2", newMessage(ballot(start+maxJump, "p2")))
+			if len(out.Persist) != 1 || a.Status().Promise.Number != start+maxJump {
+				t.Errorf("a jump of exactly 2^32 from %d was not promised: %+v", start, out)
 			}
 		}
 	}
@@ -161,20 +166,20 @@ func TestSlotFarBeyondTheKnownLogIsRefused(t *testing.T) {
 	const ahead = 1 << 20
 	for _, c := range []struct {
 		name   string
-		before paxos.Message
-		chosen paxos.Slot
-		last   paxos.Slot
+		before paxos.Message // sent first; a Survey changes nothing
+		chosen paxos.Slot    // the Accept's watermark
+		last   paxos.Slot    // the highest slot that may be accepted
 	}{
 		{"from the floor", paxos.Survey{}, 0, 1 + ahead},
-		{"from what was accepted", accept(ballot(1, "p1"), proposal(500, "x")), 0, 500 + ahead},
-		{"from what is chosen", paxos.Survey{}, 9000, 9000 + ahead},
+		{"from the highest accepted slot", accept(ballot(1, "p1"), proposal(500, "x")), 0, 500 + ahead},
+		{"from the chosen watermark", paxos.Survey{}, 9000, 9000 + ahead},
 	} {
 		a := newMember("a1")
 		step(a, "p1", c.before)
 		m := accept(ballot(1, "p1"), proposal(c.last+1, "x"))
 		m.Chosen = c.chosen
 		if nack, ok := step(a, "p1", m).Send[0].Message.(paxos.Nack); !ok || nack.Reason != paxos.TooFar || nack.Slot != c.last+1 {
-			t.Errorf("%s: slot %d was taken", c.name, c.last+1)
+			t.Errorf("%s: slot %d was not refused as too far", c.name, c.last+1)
 		}
 		m.Proposals = []paxos.Proposal{proposal(c.last, "x")}
 		if m, ok := step(a, "p1", m).Send[0].Message.(paxos.Accepted); !ok || m.Slots[0] != c.last {
@@ -195,7 +200,7 @@ func TestAHeartbeatPromisesNothingAndRaisesNothing(t *testing.T) {
 	}
 	s := a.Status()
 	if s.Promise != ballot(5, "p1") || s.Led != ballot(9, "p2") || s.Silent != 0 {
-		t.Errorf("%+v", s)
+		t.Errorf("status = %+v, want the promise 5.p1, and the leader 9.p2 heard just now", s)
 	}
 }
 
@@ -203,11 +208,11 @@ func TestAHeartbeatPromisesNothingAndRaisesNothing(t *testing.T) {
 // stored with an Accept, must not make later leaders skip slots.
 func TestWatermarkIsAdoptedOnlyUpToTheEndOfTheLog(t *testing.T) {
 	a := newMember("a1")
-	beat := func(chosen paxos.Slot) paxos.Slot {
+	watermarkAfterHeartbeat := func(chosen paxos.Slot) paxos.Slot {
 		step(a, "p1", paxos.Heartbeat{Ballot: ballot(5, "p1"), Chosen: chosen})
 		return a.Status().Chosen
 	}
-	if got := beat(math.MaxUint64); got > 1 {
+	if got := watermarkAfterHeartbeat(math.MaxUint64); got > 1 {
 		t.Errorf("an acceptor with an empty log adopted watermark %d", got)
 	}
 	wrong := accept(ballot(5, "p1"), proposal(3, "x"))
@@ -216,16 +221,16 @@ func TestWatermarkIsAdoptedOnlyUpToTheEndOfTheLog(t *testing.T) {
 	if got := a.Status().Chosen; got != 4 {
 		t.Errorf("watermark %d after slot 3, want 4", got)
 	}
-	again := newMember("a1")
+	restarted := newMember("a1")
 	for _, rec := range out.Persist {
-		if err := again.Restore(rec); err != nil {
+		if err := restarted.Restore(rec); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if got := again.Status().Chosen; got != 4 {
+	if got := restarted.Status().Chosen; got != 4 {
 		t.Errorf("watermark %d after a restart, want 4", got)
 	}
-	if got := beat(2); got != 4 {
+	if got := watermarkAfterHeartbeat(2); got != 4 {
 		t.Errorf("the watermark fell to %d", got)
 	}
 }
@@ -252,16 +257,19 @@ func TestNonVoterDoesNotReportItsLog(t *testing.T) {
 	foreign := identity("a2")
 	forming := identity("a1")
 	forming.Standing, forming.Stores = paxos.Forming, nil
-	shrunk := identity("a1")
-	shrunk.Config.Acceptors = []paxos.NodeID{"a1", "a2", "a3", "a4", "a5"}
-	cloned := identity("a1")
-	cloned.Store = 12
+	otherSeeds := identity("a1")
+	otherSeeds.Config.Acceptors = []paxos.NodeID{"a1", "a2", "a3", "a4", "a5"}
+	unlistedDisk := identity("a1")
+	unlistedDisk.Store = 12
 	muted := configOf("a1")
 	muted.Mute = "the disk is damaged"
 	for name, a := range map[string]*acceptor.Acceptor{
-		"blank": acceptor.New(configOf("a1"), paxos.Identity{}), "forming": acceptor.New(configOf("a1"), forming),
-		"another node's": acceptor.New(configOf("a1"), foreign), "another configuration's": acceptor.New(configOf("a1"), shrunk),
-		"a store that is no member's": acceptor.New(configOf("a1"), cloned), "damaged": acceptor.New(muted, identity("a1")),
+		"blank":                     acceptor.New(configOf("a1"), paxos.Identity{}),
+		"forming":                   acceptor.New(configOf("a1"), forming),
+		"another node's":            acceptor.New(configOf("a1"), foreign),
+		"another configuration's":   acceptor.New(configOf("a1"), otherSeeds),
+		"a disk that is not listed": acceptor.New(configOf("a1"), unlistedDisk),
+		"damaged":                   acceptor.New(muted, identity("a1")),
 	} {
 		for _, m := range []paxos.Message{paxos.Prepare{Ballot: ballot(1, "p1")},
 			accept(ballot(1, "p1"), proposal(1, "x")),
@@ -269,7 +277,7 @@ func TestNonVoterDoesNotReportItsLog(t *testing.T) {
 			out := step(a, "p1", m)
 			if nack, ok := onlyMessage(t, out).(paxos.Nack); !ok || nack.Reason != paxos.NotMember ||
 				len(out.Persist) > 0 {
-				t.Errorf("%s, %T: %+v", name, m, out)
+				t.Errorf("%s, %T: got %+v, want only a NotMember refusal", name, m, out)
 			}
 		}
 		if len(a.Flush().Send) > 0 {

@@ -7,10 +7,11 @@ import "paxos/paxos"
 // slot of its log, which follows the last slot of the restored state. Only then does the acceptor reply with Formed.
 //
 // An acceptor writes its identity record before its floor, and may crash in between. So in a restored cluster the
-// acceptor marks the record, by listing its own disk in Stores. An acceptor that finds a marked record but no floor
-// waits for another Begin.
+// acceptor marks the record, by listing its own disk in Stores, which is otherwise empty while a disk is forming. An
+// acceptor that finds a marked record but no floor waits for another Begin.
 
-// handleBegin handles a Begin from an operator, or from the first acceptor after it has formed.
+// handleBegin handles a Begin from an operator, or from the first acceptor. The first acceptor has the lowest id and
+// coordinates the others: it sends them Begin once it has written its own floor.
 func (a *Acceptor) handleBegin(from paxos.NodeID, m paxos.Begin) {
 	why := a.formation.whyInvalid(m, &a.identity)
 	switch {
@@ -33,7 +34,7 @@ func (a *Acceptor) handleBegin(from paxos.NodeID, m paxos.Begin) {
 //
 // The first acceptor stays blank until all the others have answered. It forgets a Begin that waits too long, because
 // the learners may no longer hold the state, so paxosctl keeps repeating the request. The cluster's id consists of the
-// time of the restore and a mark of the backup, so a repeated restore recognises the cluster that it began.
+// time of the restore and a fingerprint of the backup, so a repeated restore recognises the cluster that it began.
 func (a *Acceptor) formFrom(m paxos.Begin) {
 	if a.identity.Standing == paxos.Blank {
 		id := a.newIdentity(paxos.Forming, m.NewCluster)

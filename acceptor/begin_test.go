@@ -9,9 +9,13 @@ import (
 	"paxos/paxos"
 )
 
+// Begin is the operator's request to create a cluster whose learners hold a state restored from a backup. Init creates
+// an empty cluster. The first acceptor, a1, coordinates both. After a Begin, each acceptor must write a floor, so that
+// its log starts after the restored slots.
+
 // beginMessage returns the Begin of a cluster whose learners hold all slots below 500.
 func (w *network) beginMessage() paxos.Begin {
-	return paxos.Begin{NewCluster: paxos.ClusterID{77}, NewConfig: w.config, First: 500, Time: 12345}
+	return paxos.Begin{NewCluster: paxos.ClusterID{77}, NewConfig: w.seeds, First: 500, Time: 12345}
 }
 
 // checkRestored returns an error unless the cluster started as beginMessage describes.
@@ -21,14 +25,14 @@ func (w *network) checkRestored() error {
 	}
 	want := w.beginMessage()
 	if w.clusterID != want.NewCluster {
-		return fmt.Errorf("the cluster is %v", w.clusterID)
+		return fmt.Errorf("cluster id = %v, want %v", w.clusterID, want.NewCluster)
 	}
 	for id, d := range w.disks {
 		if s := w.nodes[id].Status(); s.Floor != want.First {
-			return fmt.Errorf("%s has %+v", id, s)
+			return fmt.Errorf("%s has the floor %d, want %d", id, s.Floor, want.First)
 		}
 		if len(d.journal) != 1 {
-			return fmt.Errorf("%s has a journal of %+v", id, d.journal)
+			return fmt.Errorf("%s has the journal %+v, want only the floor", id, d.journal)
 		}
 	}
 	return nil
@@ -41,14 +45,14 @@ func TestBeginCreatesAClusterAboveARestoredState(t *testing.T) {
 			w.sendAsOperator(target, w.beginMessage())
 			w.deliverAll()
 			if err := w.checkRestored(); err != nil {
-				t.Errorf("asked at %s of %v: %v", target, ids, err)
+				t.Errorf("Begin at %s of %v: %v", target, ids, err)
 			} else if m := lastInitReply(t, w); m.Progress != paxos.InitDone || m.Cluster != w.clusterID {
-				t.Errorf("asked at %s of %v: %+v", target, ids, m)
+				t.Errorf("Begin at %s of %v: reply = %+v, want InitDone", target, ids, m)
 			}
 			w.sendAsOperator(target, w.beginMessage())
 			w.deliverAll()
 			if m := lastInitReply(t, w); m.Progress != paxos.InitAlready || m.Cluster != w.clusterID {
-				t.Errorf("asked again at %s of %v: %+v", target, ids, m)
+				t.Errorf("second Begin at %s of %v: reply = %+v, want InitAlready", target, ids, m)
 			}
 			// The first leader learns the log time, and that all slots below the floor are chosen.
 			w.start(target)
@@ -56,7 +60,7 @@ func TestBeginCreatesAClusterAboveARestoredState(t *testing.T) {
 			m := onlyMessage(t, out).(paxos.Promise)
 			if want := w.beginMessage(); m.Floor != want.First || m.Next != want.First || m.Time != want.Time ||
 				len(m.Entries) > 0 {
-				t.Errorf("%s promises with %+v", target, m)
+				t.Errorf("%s promises %+v, want the floor and time of the Begin", target, m)
 			}
 		}
 	}
@@ -69,7 +73,7 @@ func TestBeginResumesAfterACrashAtAnyPoint(t *testing.T) {
 		baseline := newNetwork(ids...)
 		baseline.sendAsOperator("a1", baseline.beginMessage())
 		baseline.deliverAll()
-		for mode := range 3 {
+		for mode := range 3 { // crash before the turn's write, after it, or in the middle of it
 			for at := 1; at <= baseline.writes; at++ {
 				w := newNetwork(ids...)
 				w.crashAt, w.crashAfterWrite, w.crashMidTurn = at, mode == 1, mode == 2
@@ -86,17 +90,17 @@ func TestBeginResumesAfterACrashAtAnyPoint(t *testing.T) {
 }
 
 // A late reply, sent before the floor was on disk, must not convince the first acceptor that all have a floor.
-func TestAnAcceptorWithoutItsFloorHasNotFormed(t *testing.T) {
-	withoutFloor := paxos.Identity{Standing: paxos.Forming, Cluster: cluster, Node: "a2", Store: 12, Config: config,
+func TestFormingAcceptorRepliesOnlyOnceItHasAFloor(t *testing.T) {
+	withoutFloor := paxos.Identity{Standing: paxos.Forming, Cluster: cluster, Node: "a2", Store: 12, Config: seeds,
 		Stores: []paxos.StoreOf{{Acceptor: "a2", Store: 12}}}
 	a := acceptor.New(configOf("a2"), withoutFloor)
-	if out := step(a, "a1", paxos.Form{NewConfig: config}); len(out.Send) > 0 {
+	if out := step(a, "a1", paxos.Form{NewConfig: seeds}); len(out.Send) > 0 {
 		t.Errorf("unexpected reply %+v", out.Send)
 	}
 	if why := a.WhyNotVoting(); !strings.Contains(why, "paxosctl restore") {
 		t.Errorf("WhyNotVoting() = %s", why)
 	}
-	out := step(a, "a1", paxos.Begin{NewCluster: cluster, NewConfig: config, First: 9, Time: 8})
+	out := step(a, "a1", paxos.Begin{NewCluster: cluster, NewConfig: seeds, First: 9, Time: 8})
 	wantRecords(t, out, paxos.FloorRecord{Floor: 9, Time: 8, Position: 1})
 	if m := onlyMessage(t, out).(paxos.Formed); m.Standing != paxos.Forming || m.Store != 12 {
 		t.Errorf("unexpected reply %+v", m)
@@ -142,7 +146,7 @@ func TestBeginIsForgottenUnlessRepeated(t *testing.T) {
 	w.runTicks(100)
 	for id, a := range w.nodes {
 		if s := a.Status(); s.Standing != paxos.Blank {
-			t.Errorf("%s is %v", id, s.Standing)
+			t.Errorf("%s is %v, want blank", id, s.Standing)
 		}
 	}
 	w.sendAsOperator("a2", w.beginMessage())
@@ -153,9 +157,9 @@ func TestBeginIsForgottenUnlessRepeated(t *testing.T) {
 }
 
 func TestInvalidBeginIsRefused(t *testing.T) {
-	other := config
+	other := seeds
 	other.Acceptors = []paxos.NodeID{"a1", "a2"}
-	good := paxos.Begin{NewCluster: cluster, NewConfig: config, First: 9, Time: 8}
+	good := paxos.Begin{NewCluster: cluster, NewConfig: seeds, First: 9, Time: 8}
 	for want, change := range map[string]func(*paxos.Begin){
 		"needs an id":                func(m *paxos.Begin) { m.NewCluster = paxos.ClusterID{} },
 		"the configuration says":     func(m *paxos.Begin) { m.NewConfig = other },
@@ -170,7 +174,7 @@ func TestInvalidBeginIsRefused(t *testing.T) {
 			out := step(a, "person", m)
 			if got := onlyMessage(t, out).(paxos.Initialised); got.Progress != paxos.InitRefused ||
 				!strings.Contains(got.Why, want) {
-				t.Errorf("%s: %+v", want, got)
+				t.Errorf("reply = %+v, want a refusal that says %q", got, want)
 			}
 		}
 		a := acceptor.New(configOf("a2"), paxos.Identity{})
@@ -179,7 +183,7 @@ func TestInvalidBeginIsRefused(t *testing.T) {
 		}
 	}
 	a := acceptor.New(configOf("a1"),
-		paxos.Identity{Standing: paxos.Forming, Cluster: paxos.ClusterID{5}, Node: "a1", Store: 11, Config: config})
+		paxos.Identity{Standing: paxos.Forming, Cluster: paxos.ClusterID{5}, Node: "a1", Store: 11, Config: seeds})
 	out := step(a, "person", good)
 	if got := onlyMessage(t, out).(paxos.Initialised); got.Progress != paxos.InitRefused ||
 		!strings.Contains(got.Why, "is already being formed") {

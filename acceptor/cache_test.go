@@ -13,6 +13,9 @@ import (
 	"paxos/paxos"
 )
 
+// An acceptor keeps only the newest Config.KeepBytes of values in memory. It evicts older values, and reads them back
+// from its journal through the interface acceptor.Shelf.
+
 // fakeShelf implements acceptor.Shelf over the journal of a test disk. It counts its reads. If corrupt is set, corrupt
 // may change each value or fail the read.
 type fakeShelf struct {
@@ -69,7 +72,7 @@ func randomMessage(rng *rand.Rand, number *int, next *int) (paxos.NodeID, paxos.
 
 // TestEvictionChangesNoReply compares an acceptor that evicts values with one that keeps them all in memory.
 func TestEvictionChangesNoReply(t *testing.T) {
-	read := 0
+	journalReads := 0
 	for seed := range uint64(40) {
 		rng := rand.New(rand.NewPCG(seed, 4))
 		shelf := &fakeShelf{disk: disk{identity: identity("a1")}}
@@ -106,10 +109,10 @@ func TestEvictionChangesNoReply(t *testing.T) {
 			wantSame(inMemory.Flush(), evicting.Flush())
 			shelf.write(persist)
 		}
-		read += shelf.reads
+		journalReads += shelf.reads
 	}
-	if read < 1000 {
-		t.Fatalf("only %d values were read from the shelf", read)
+	if journalReads < 1000 {
+		t.Fatalf("only %d values were read from the shelf", journalReads)
 	}
 }
 
@@ -121,7 +124,7 @@ func TestCacheHoldsFewSmallValues(t *testing.T) {
 		r.Take(paxos.AcceptedRecord{Ballot: ballot(1, "p1"), Proposals: []paxos.Proposal{proposal(slot+1, "v")}})
 	}
 	if n := r.Acceptor("", false).InMemory() / proposal(1, "v").Value.Size(); n != 1024 {
-		t.Errorf("%d values are in memory", n)
+		t.Errorf("%d values are in memory, want the limit of 1024", n)
 	}
 }
 
@@ -166,7 +169,7 @@ func TestLostValueStopsTheAcceptor(t *testing.T) {
 			a.Flush()
 			shelf.corrupt, shelf.reads = corrupt, 0
 			if out := step(a, "l1", m); out.Broken == nil || !strings.Contains(out.Broken.Error(), "slot 1") {
-				t.Errorf("%s: %T is answered: %+v", name, m, out)
+				t.Errorf("%s: %T caused %+v, want a fatal error about slot 1", name, m, out)
 			}
 			if shelf.reads != 1 {
 				t.Errorf("%s: the failing disk was read %d times, want 1", name, shelf.reads)

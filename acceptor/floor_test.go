@@ -11,6 +11,9 @@ import (
 	"paxos/paxos"
 )
 
+// A reply with many votes is split into pages. Next is the slot at which the following page begins. In the expected
+// replies, 11 is the id of a1's disk, and life(2, 3) means that the journal had 2 records at the start and has 3 now.
+
 // newTruncatedMember returns a member that accepted slots 1 to 5 and then truncated those below floor.
 func newTruncatedMember(t testing.TB, cfg acceptor.Config, floor paxos.Slot) *acceptor.Acceptor {
 	t.Helper()
@@ -88,12 +91,12 @@ func TestTheFloorIsNeverLowered(t *testing.T) {
 	for _, bad := range []paxos.FloorRecord{
 		{Floor: 2, Promise: ballot(1, "p1"), Position: 3}, {Floor: 4, Promise: ballot(1, "p1"), Position: 3}, {Floor: 5, Position: 3}} {
 		if err := a.Restore(bad); err == nil {
-			t.Errorf("%+v was taken after floor 4", bad)
+			t.Errorf("Restore(%+v) succeeded after floor 4, want an error", bad)
 		}
 	}
 	reportSnapshots(a, "l1", 3, 2)
 	if out := reportSnapshots(a, "l2", 3, 2); len(out.Persist) > 0 || a.Status().Floor != 4 {
-		t.Errorf("the floor is %d", a.Status().Floor)
+		t.Errorf("the floor is %d, want 4 and no write", a.Status().Floor)
 	}
 }
 
@@ -122,12 +125,13 @@ func TestQuorumReadGetsTheHighestSlotEvenAfterARestart(t *testing.T) {
 	}
 }
 
-// fetchAllPages requests all pages from slot first on and returns their combined contents.
+// fetchAllPages requests all pages from slot first on and returns the ballot and digest in each slot: once as Prepare
+// reports them to a proposer, and once as CatchUp reports them to a learner.
 func fetchAllPages(t *rapid.T, a *acceptor.Acceptor, first paxos.Slot) (promised, voted map[paxos.Slot]string) {
 	promised, voted = map[paxos.Slot]string{}, map[paxos.Slot]string{}
 	put := func(to map[paxos.Slot]string, from, next paxos.Slot, e paxos.Entry, d paxos.Digest) {
 		if _, twice := to[e.Slot]; twice || e.Slot < from || e.Slot >= next {
-			t.Fatalf("slot %d in the page from %d to %d, twice=%v", e.Slot, from, next, twice)
+			t.Fatalf("slot %d is outside its page (%d to %d), or is repeated (%v)", e.Slot, from, next, twice)
 		}
 		to[e.Slot] = fmt.Sprint(e.Ballot, d)
 	}
@@ -201,7 +205,7 @@ func TestVotesOfATurnAreSentTogetherToEveryLearner(t *testing.T) {
 	step(a, "p1", accept(ballot(1, "p1"), proposal(2, "y")))
 	out := a.Flush()
 	if len(out.Send) != 2 || out.Send[0].To != "l1" || out.Send[1].To != "l2" {
-		t.Fatalf("%+v", out.Send)
+		t.Fatalf("sent %+v, want one message each to l1 and l2", out.Send)
 	}
 	x, y := value("x"), value("y")
 	// Only some acceptors attach each value: a1 does in slot 1, but not in slot 2.

@@ -12,18 +12,20 @@ func formedMessage(standing paxos.Standing, c paxos.ClusterID) paxos.Formed {
 	return paxos.Formed{Standing: standing, Current: c, Store: 5}
 }
 
+// A member regularly asks the other acceptors for their standing (paxos.Form). If a quorum of them are members of one
+// other cluster, the disk is misplaced, and is barred from voting.
 func TestDiskOfAnotherClusterNeverVotesAndSaysWhy(t *testing.T) {
 	a, other := newMember("a1"), paxos.ClusterID{2}
-	target := map[paxos.NodeID]bool{}
+	wasAsked := map[paxos.NodeID]bool{}
 	for range 1000 {
 		for _, e := range a.Tick().Send {
 			if _, ok := e.Message.(paxos.Form); ok {
-				target[e.To] = true
+				wasAsked[e.To] = true
 			}
 		}
 	}
-	if !target["a2"] || !target["a3"] {
-		t.Fatalf("the member did not ask all others for their standing: %v", target)
+	if !wasAsked["a2"] || !wasAsked["a3"] {
+		t.Fatalf("the member did not ask all others for their standing: %v", wasAsked)
 	}
 	step(a, "a2", formedMessage(paxos.Member, other))
 	step(a, "a2", formedMessage(paxos.Member, other))
@@ -36,7 +38,7 @@ func TestDiskOfAnotherClusterNeverVotesAndSaysWhy(t *testing.T) {
 	}
 	out := step(a, "a3", formedMessage(paxos.Member, other))
 	if !a.Barred() || !strings.Contains(a.WhyNotVoting(), other.String()) || len(out.Persist) > 0 {
-		t.Fatalf("a quorum of another cluster: %q, %+v", a.WhyNotVoting(), out)
+		t.Fatalf("a quorum is in another cluster: reason %q, effects %+v; want barred, no write", a.WhyNotVoting(), out)
 	}
 	wantNack(t, step(a, "p1", paxos.Prepare{Ballot: ballot(9, "p1"), First: 1}),
 		paxos.Nack{Ballot: ballot(9, "p1"), Reason: paxos.NotMember, Floor: 1})
@@ -64,7 +66,7 @@ func TestVotesOfALargeTurnAreSplitIntoPages(t *testing.T) {
 		votes[e.To] += len(m.Votes)
 	}
 	if votes["l1"] != 9 || votes["l2"] != 9 {
-		t.Errorf("learners were told of %v votes, not 9 each", votes)
+		t.Errorf("votes per learner = %v, want 9 each", votes)
 	}
 	if again := a.Flush(); len(again.Send) > 0 {
 		t.Errorf("votes sent again: %+v", again.Send)

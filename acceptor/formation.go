@@ -7,7 +7,9 @@ import (
 	"paxos/paxos"
 )
 
-// The first acceptor (the seed with the lowest id) coordinates initialisation (docs/design/protocol.md):
+// The seeds are the acceptors that the nodes' settings name. The first acceptor, which is the seed with the lowest id,
+// coordinates initialisation (docs/design/protocol.md). An operator starts it with Init, for an empty cluster, or with
+// Begin, for a cluster that is restored from a backup. The first acceptor then takes three steps:
 //
 //  1. It asks the others for their standing, the membership state of their disks. If all are Blank (empty), it picks
 //     the cluster id and changes its own standing to Forming.
@@ -35,7 +37,7 @@ type formation struct {
 	seeds paxos.Seeds
 
 	requested  bool         // an Init or Begin has arrived
-	begin      *paxos.Begin // the latest request to start from an existing state; nil if the cluster starts empty
+	begin      *paxos.Begin // the latest Begin; nil if the cluster starts empty
 	beginTick  int          // when it arrived
 	waiters    []waiter
 	standings  map[paxos.NodeID]paxos.Formed // each acceptor's latest reply
@@ -103,7 +105,7 @@ func (f *formation) nextRequest(to paxos.NodeID, own *paxos.Identity, log *voteL
 		return nil
 	case !f.isFirst() || own.Standing != paxos.Forming:
 		return f.standingRequest()
-	case len(own.Stores) > 0:
+	case len(own.Stores) > 0: // the cluster is being restored; see begin.go
 		return paxos.Begin{NewCluster: own.Cluster, NewConfig: own.Config, First: log.floor, Time: log.time}
 	}
 	return paxos.Form{NewCluster: own.Cluster, NewConfig: own.Config}

@@ -8,6 +8,10 @@ import (
 	"paxos/paxos"
 )
 
+// paxos.Gone is a hint from the acceptor's own node that another node's port is closed. The reply to a survey names the
+// last leader (Led) and the ticks since its last message (Silent). Silent is paxos.NobodyListens if that leader is
+// gone. Question is a number that matches a reply to its survey.
+
 // survey sends a Survey from p2, and returns the reply.
 func survey(t testing.TB, a *acceptor.Acceptor, question paxos.Number) paxos.Surveyed {
 	t.Helper()
@@ -59,7 +63,7 @@ func TestSurveysAreAnsweredAgainWhenTheLeaderIsGone(t *testing.T) {
 	step(a, "p1", paxos.Heartbeat{Ballot: ballot(1, "p1")})
 	step(a, "p2", paxos.Survey{Question: 3})
 	step(a, "p3", paxos.Survey{Question: 7})
-	step(a, paxos.LocalPrefix+"1", paxos.Survey{Question: 9})
+	step(a, paxos.LocalPrefix+"1", paxos.Survey{Question: 9}) // an HTTP caller, which gets no second reply
 	step(a, "p2", paxos.Survey{Question: 4})
 	answered := map[paxos.NodeID]paxos.Number{}
 	for _, e := range step(a, "a1", paxos.Gone{Node: "p1"}).Send {

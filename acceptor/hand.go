@@ -11,11 +11,11 @@ import (
 // proposer's rules. For that it needs a report (Testimony) from a quorum of acceptors: see witness.go. This file
 // exports trial's names, and has the checks that one acceptor can make alone.
 
-// The number of a ballot sent by hand may be at most maxManualNumber, or at most maxManualLeap above the promise. This
-// keeps the acceptors' promises within maxLeap of each other, and of the zero promise of a blank disk.
+// The number of a ballot sent by hand may be at most maxManualNumber, or at most maxManualJump above the promise. This
+// keeps the acceptors' promises within maxBallotJump of each other, and of the zero promise of a blank disk.
 const (
-	maxManualNumber = maxLeap / 2
-	maxManualLeap   = 1 << 10
+	maxManualNumber = maxBallotJump / 2
+	maxManualJump   = 1 << 10
 )
 
 type (
@@ -71,8 +71,8 @@ func (a *Acceptor) CheckPrepare(b paxos.Ballot) error {
 	if !a.canVote() || b.Less(promise) {
 		return nil
 	}
-	limit := max(maxManualNumber, promise.Number+maxManualLeap)
-	if b.Number > limit && b.Number-promise.Number <= maxLeap {
+	limit := max(maxManualNumber, promise.Number+maxManualJump)
+	if b.Number > limit && b.Number-promise.Number <= maxBallotJump {
 		return trial.Violationf(RuleBallotSize, "ballot number %d is above %d", b.Number, limit)
 	}
 	if c := a.known.Configuration.Of(b.Config); c != nil && c.Since == 0 {
@@ -84,7 +84,7 @@ func (a *Acceptor) CheckPrepare(b paxos.Ballot) error {
 // Refusal returns the Nack with which the acceptor would refuse m's ballot or a truncated slot, and whether it would.
 // It changes nothing. Call it between turns.
 func (a *Acceptor) Refusal(m paxos.Accept) (paxos.Nack, bool) {
-	if why := a.refuseAccept(m.Ballot); why != paxos.NoReason {
+	if why := a.acceptRefusal(m.Ballot); why != paxos.NoReason {
 		return a.newNack(m.Ballot, 0, why), true
 	}
 	if i := slices.IndexFunc(m.Proposals, func(p paxos.Proposal) bool { return p.Slot < a.log.floor }); i >= 0 {

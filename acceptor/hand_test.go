@@ -9,6 +9,10 @@ import (
 	"paxos/paxos"
 )
 
+// A person may send Paxos messages by hand. A Trial checks that such an Accept keeps the rules of a proposer. It needs
+// a report (Testimony) of each acceptor's promise and votes, which the acceptor's Witness provides. The witnesses also
+// reserve the slot for the value, in memory, so that one ballot cannot propose two values.
+
 // trialGroup is three acceptors with their witnesses. It checks a hand-written Accept as a node does.
 type trialGroup struct {
 	acceptors [3]*acceptor.Acceptor
@@ -18,7 +22,7 @@ type trialGroup struct {
 
 func newTrialGroup() *trialGroup {
 	c := &trialGroup{}
-	for i, id := range config.Acceptors {
+	for i, id := range seeds.Acceptors {
 		c.acceptors[i] = newMember(id)
 		c.restart(i)
 	}
@@ -47,7 +51,7 @@ func (c *trialGroup) collectTestimony(q acceptor.Question) (testimony []acceptor
 
 // brokenRule returns the rule that m breaks, or "".
 func (c *trialGroup) brokenRule(m paxos.Accept) string {
-	trial := acceptor.NewTrial(m, paxos.First(stores, config.Learners))
+	trial := acceptor.NewTrial(m, paxos.First(stores, seeds.Learners))
 	q := trial.Question
 	if err := trial.Judge(c.collectTestimony(q)); err != nil {
 		return ruleOf(err)
@@ -66,10 +70,12 @@ func ruleOf(err error) string {
 	return ""
 }
 
+// Start and session ids below 2^32 are reserved for people, so 1<<40 belongs to a node. A value's log time is the
+// length of its body, so "yellow" is later than "red". Only a leader may send a value with checksums.
 func TestTrialKeepsTheRulesOfAProposer(t *testing.T) {
 	leader := paxos.Ballot{Number: 1, Proposer: "p1", Start: 1 << 40}
-	mine, rival := ballot(5, "me"), ballot(6, "rival")
-	prepare := paxos.Prepare{Ballot: mine}
+	manual, rival := ballot(5, "me"), ballot(6, "rival")
+	prepare := paxos.Prepare{Ballot: manual}
 	prepared := func(c *trialGroup) { c.send(prepare, 0, 1, 2) }
 	nodeProposal, learnerProposal, withChecksums := proposal(2, "red"), proposal(2, "red"), proposal(2, "red")
 	withChecksums.Value.Checksums = true
@@ -79,52 +85,52 @@ func TestTrialKeepsTheRulesOfAProposer(t *testing.T) {
 		accept paxos.Accept
 		rule   string
 	}{
-		"a new slot":       {prepared, accept(mine, proposal(2, "tan")), ""},
-		"a small gap":      {prepared, accept(mine, proposal(1000, "tan")), ""},
-		"the chosen value": {prepared, accept(mine, proposal(1, "red")), ""},
-		"another value":    {prepared, accept(mine, proposal(2, "tan"), proposal(1, "tan")), acceptor.RuleValue},
-		"no promise":       {func(*trialGroup) {}, accept(mine, proposal(2, "tan")), acceptor.RulePrepare},
+		"a new slot":       {prepared, accept(manual, proposal(2, "tan")), ""},
+		"a small gap":      {prepared, accept(manual, proposal(1000, "tan")), ""},
+		"the chosen value": {prepared, accept(manual, proposal(1, "red")), ""},
+		"another value":    {prepared, accept(manual, proposal(2, "tan"), proposal(1, "tan")), acceptor.RuleValue},
+		"no promise":       {func(*trialGroup) {}, accept(manual, proposal(2, "tan")), acceptor.RulePrepare},
 		"one promise": {func(c *trialGroup) { c.send(prepare, 2) },
-			accept(mine, proposal(1, "tan")), acceptor.RulePrepare},
+			accept(manual, proposal(1, "tan")), acceptor.RulePrepare},
 		"no witness answers": {func(c *trialGroup) { prepared(c); c.down = [3]bool{true, true} },
-			accept(mine, proposal(1, "tan")), acceptor.RulePrepare},
+			accept(manual, proposal(1, "tan")), acceptor.RulePrepare},
 		"one acceptor is down": {func(c *trialGroup) { c.send(prepare, 1, 2); c.down[0] = true },
-			accept(mine, proposal(2, "tan")), ""},
+			accept(manual, proposal(2, "tan")), ""},
 		"a quorum that missed a vote": {
 			func(c *trialGroup) { c.send(accept(leader, proposal(2, "red")), 0); prepared(c) },
-			accept(mine, proposal(2, "tan")), ""},
-		"overtaken at some": {
+			accept(manual, proposal(2, "tan")), ""},
+		"preempted at some acceptors": {
 			func(c *trialGroup) { c.send(prepare, 0, 1); c.send(paxos.Prepare{Ballot: rival}, 1, 2) },
-			accept(mine, proposal(2, "tan")), ""},
-		"overtaken in the slot": {
+			accept(manual, proposal(2, "tan")), ""},
+		"preempted by votes in the slot": {
 			func(c *trialGroup) { prepared(c); c.send(accept(rival, proposal(1, "red")), 0, 1) },
-			accept(mine, proposal(1, "tan")), acceptor.RulePrepare},
+			accept(manual, proposal(1, "tan")), acceptor.RulePrepare},
 		"the leader's ballot": {func(*trialGroup) {}, accept(leader, proposal(2, "tan")), acceptor.RuleOwnBallot},
 		"the leader's Accept": {func(*trialGroup) {}, accept(leader, proposal(1, "red")), ""},
-		"a second value": {func(c *trialGroup) { prepared(c); c.send(accept(mine, proposal(2, "red")), 0) },
-			accept(mine, proposal(2, "tan")), acceptor.RuleOneValue},
+		"a second value": {func(c *trialGroup) { prepared(c); c.send(accept(manual, proposal(2, "red")), 0) },
+			accept(manual, proposal(2, "tan")), acceptor.RuleOneValue},
 		"a second value in flight": {
-			func(c *trialGroup) { prepared(c); c.brokenRule(accept(mine, proposal(2, "red"))) },
-			accept(mine, proposal(2, "tan")), acceptor.RuleOneValue},
+			func(c *trialGroup) { prepared(c); c.brokenRule(accept(manual, proposal(2, "red"))) },
+			accept(manual, proposal(2, "tan")), acceptor.RuleOneValue},
 		"forgotten reservations": {func(c *trialGroup) { prepared(c); c.restart(0); c.restart(1) },
-			accept(mine, proposal(2, "tan")), acceptor.RuleOneValue},
-		"two values at once": {prepared, accept(mine, proposal(2, "red"), proposal(2, "tan")), acceptor.RuleOneValue},
-		"after a refusal": {func(c *trialGroup) { prepared(c); c.brokenRule(accept(mine, proposal(1, "tan"))) },
-			accept(mine, proposal(1, "red")), ""},
-		"a far slot":       {prepared, accept(mine, proposal(1<<20, "tan")), acceptor.RuleSlot},
-		"a later time":     {prepared, accept(mine, proposal(2, "yellow")), acceptor.RuleTime},
-		"a node's session": {prepared, accept(mine, nodeProposal), acceptor.RuleOwnSession},
-		"no session":       {prepared, accept(mine, learnerProposal), acceptor.RuleOwnSession},
-		"new checksums":    {prepared, accept(mine, withChecksums), acceptor.RuleChecksums},
+			accept(manual, proposal(2, "tan")), acceptor.RuleOneValue},
+		"two values at once": {prepared, accept(manual, proposal(2, "red"), proposal(2, "tan")), acceptor.RuleOneValue},
+		"after a refusal": {func(c *trialGroup) { prepared(c); c.brokenRule(accept(manual, proposal(1, "tan"))) },
+			accept(manual, proposal(1, "red")), ""},
+		"a far slot":       {prepared, accept(manual, proposal(1<<20, "tan")), acceptor.RuleSlot},
+		"a later time":     {prepared, accept(manual, proposal(2, "yellow")), acceptor.RuleTime},
+		"a node's session": {prepared, accept(manual, nodeProposal), acceptor.RuleOwnSession},
+		"no session":       {prepared, accept(manual, learnerProposal), acceptor.RuleOwnSession},
+		"new checksums":    {prepared, accept(manual, withChecksums), acceptor.RuleChecksums},
 		"adopted checksums": {func(c *trialGroup) { c.send(accept(leader, withChecksums), 0, 1); prepared(c) },
-			accept(mine, withChecksums), acceptor.RuleChecksums},
+			accept(manual, withChecksums), acceptor.RuleChecksums},
 		"repeated checksums": {func(c *trialGroup) { c.send(accept(leader, withChecksums), 0, 1) },
 			accept(leader, withChecksums), acceptor.RuleChecksums},
 		"an adopted command without a session": {
 			func(c *trialGroup) { c.send(accept(leader, learnerProposal), 0, 1); prepared(c) },
-			accept(mine, learnerProposal), ""},
+			accept(manual, learnerProposal), ""},
 		"a false watermark": {prepared,
-			paxos.Accept{Ballot: mine, Chosen: 3, Proposals: []paxos.Proposal{proposal(2, "tan")}},
+			paxos.Accept{Ballot: manual, Chosen: 3, Proposals: []paxos.Proposal{proposal(2, "tan")}},
 			acceptor.RuleWatermark},
 	} {
 		c := newTrialGroup()
@@ -184,7 +190,7 @@ func TestCheckPrepareLimitsHowFarABallotRises(t *testing.T) {
 	c := newTrialGroup()
 	a := c.acceptors[0]
 	if got := ruleOf(a.CheckPrepare(ballot(1<<32, "me"))); got != acceptor.RuleBallotSize {
-		t.Errorf("the largest leap breaks rule %q", got)
+		t.Errorf("a jump of 2^32 breaks rule %q, want %q", got, acceptor.RuleBallotSize)
 	}
 	for _, number := range []paxos.Number{1000, 1 << 31, 1<<31 + 1000} {
 		if err := a.CheckPrepare(ballot(number, "me")); err != nil {

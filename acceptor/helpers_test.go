@@ -14,21 +14,23 @@ import (
 // The default test cluster has the acceptors a1 to a3, whose disks have the ids 11 to 13, and two learners.
 var (
 	cluster = paxos.ClusterID{1}
-	config  = paxos.Seeds{Acceptors: []paxos.NodeID{"a1", "a2", "a3"}, Learners: []paxos.NodeID{"l1", "l2"}}
+	seeds   = paxos.Seeds{Acceptors: []paxos.NodeID{"a1", "a2", "a3"}, Learners: []paxos.NodeID{"l1", "l2"}}
 	stores  = []paxos.StoreOf{{Acceptor: "a1", Store: 11}, {Acceptor: "a2", Store: 12}, {Acceptor: "a3", Store: 13}}
 )
 
 // identity returns the identity of a member's disk in the default cluster.
 func identity(id paxos.NodeID) paxos.Identity {
-	return paxos.Identity{Standing: paxos.Member, Cluster: cluster, Node: id, Store: paxos.StoreIn(stores, id), Config: config, Stores: stores}
+	return paxos.Identity{Standing: paxos.Member, Cluster: cluster, Node: id, Store: paxos.StoreIn(stores, id),
+		Config: seeds, Stores: stores}
 }
 
 func configOf(id paxos.NodeID) acceptor.Config {
-	return acceptor.Config{Node: id, Seeds: config, FreshCluster: paxos.ClusterID{9}, FreshStore: 99, Starts: 4, Run: 7,
+	return acceptor.Config{Node: id, Seeds: seeds, FreshCluster: paxos.ClusterID{9}, FreshStore: 99, Starts: 4, Run: 7,
 		PageBytes: 1 << 20}
 }
 
-// life returns the Life of an acceptor made with configOf.
+// life returns the Life of an acceptor made with configOf, whose journal had began records at the start and has
+// position records now.
 func life(began, position paxos.Number) paxos.Life {
 	return paxos.Life{Starts: 4, Run: 7, Began: began, Position: position}
 }
@@ -144,7 +146,7 @@ func (d *disk) checkDurable(e paxos.Envelope) error {
 		}
 	case paxos.Nack:
 		if promised.Less(m.Promise) {
-			return fmt.Errorf("said to have promised %v, on disk is %v", m.Promise, promised)
+			return fmt.Errorf("a Nack reports the promise %v, on disk is %v", m.Promise, promised)
 		}
 	case paxos.Accepted:
 		for _, s := range m.Slots {

@@ -7,7 +7,10 @@ import (
 	"paxos/paxos"
 )
 
-// These handlers form a cluster, in the steps that formation.go describes.
+// These handlers form a cluster, in the steps that formation.go describes. The first acceptor, which has the lowest id,
+// coordinates them. An operator sends Init for an empty cluster, or Begin for one that is restored from a backup. The
+// first acceptor sends Form, which asks for a disk's standing and may name the new cluster; the reply is Formed. When
+// all disks are forming, it sends Enroll, which makes them members. The seeds are the acceptors that the settings name.
 
 // initialise handles an operator's Init or Begin. Other acceptors forward it to the first one.
 func (a *Acceptor) initialise(from paxos.NodeID, m paxos.Message) {
@@ -31,6 +34,7 @@ func (a *Acceptor) initialise(from paxos.NodeID, m paxos.Message) {
 	}
 }
 
+// answerInit sends m to all senders of an Init or Begin that are still waiting.
 func (a *Acceptor) answerInit(m paxos.Initialised) {
 	for _, w := range a.formation.waiters {
 		a.send(w.sender, m)
@@ -53,6 +57,8 @@ func (a *Acceptor) sendInitRequests() {
 	}
 }
 
+// tickInit repeats the current step's requests, lets a member check that it is in the right cluster, and reports
+// progress.
 func (a *Acceptor) tickInit() {
 	a.formation.expireBegin(a.tick)
 	if a.tick%initRetry == 1 && a.muteReason == "" {
@@ -104,6 +110,8 @@ func (a *Acceptor) sendStanding(to paxos.NodeID) {
 	a.send(to, paxos.Formed{Standing: a.standing(), Current: a.identity.Cluster, Store: a.identity.Store})
 }
 
+// handleFormed records another acceptor's standing. The argument at is the slot of the sender's configuration. If it is
+// above 0, the sender's cluster already has a log.
 func (a *Acceptor) handleFormed(from paxos.NodeID, at paxos.Slot, m paxos.Formed) {
 	if a.identity.Standing == paxos.Blank && (at > 0 || m.Standing == paxos.Member && !a.cfg.Seeds.IsAcceptor(from)) {
 		a.noteCluster(m.Current)
@@ -163,7 +171,8 @@ func (a *Acceptor) checkConflicts() {
 	}
 }
 
-// noteSurveySender makes a member trust its cluster for a while, if a survey comes from a node of that cluster.
+// noteSurveySender handles the evidence in a survey from another node of this disk's cluster: the disk is not
+// misplaced. For a while the member then ignores acceptors that report another cluster.
 func (a *Acceptor) noteSurveySender(e *paxos.Envelope) {
 	if a.identity.Standing == paxos.Member && e.Cluster == a.identity.Cluster && !e.From.IsLocal() {
 		if a.formation.trustUntil = a.tick + 2*memberPoll; a.formation.conflict != "" {
@@ -172,6 +181,7 @@ func (a *Acceptor) noteSurveySender(e *paxos.Envelope) {
 	}
 }
 
+// setConflict bars the disk from voting, and refuses any waiting Init. Only the first reason is kept.
 func (a *Acceptor) setConflict(why string) {
 	if a.formation.conflict != "" {
 		return

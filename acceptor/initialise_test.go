@@ -12,20 +12,23 @@ import (
 	"paxos/paxos"
 )
 
+// An operator's Init creates a cluster from blank disks. The first acceptor, a1, coordinates: it sends Form to make the
+// others forming, and then Enroll to make them members.
+
 // lastInitReply returns the latest reply to an operator's Init or Begin.
 func lastInitReply(t testing.TB, w *network) paxos.Initialised {
 	t.Helper()
-	if len(w.answers) == 0 {
+	if len(w.initReplies) == 0 {
 		t.Fatal("nobody answered")
 	}
-	return w.answers[len(w.answers)-1]
+	return w.initReplies[len(w.initReplies)-1]
 }
 
 func TestNoClusterIsCreatedWithoutInit(t *testing.T) {
 	w := newNetwork("a1", "a2", "a3")
 	w.runTicks(300)
 	if slices.ContainsFunc(w.standings(), func(s paxos.Standing) bool { return s != paxos.Blank }) || w.writes > 0 {
-		t.Errorf("%v after %d writes", w.standings(), w.writes)
+		t.Errorf("standings = %v after %d writes, want all blank and no write", w.standings(), w.writes)
 	}
 }
 
@@ -36,17 +39,18 @@ func TestInitMakesEveryConfiguredAcceptorAMemberOfOneCluster(t *testing.T) {
 			w.sendInit(target)
 			w.deliverAll()
 			if err := w.checkFormed(); err != nil {
-				t.Errorf("asked at %s of %v: %v", target, ids, err)
+				t.Errorf("Init at %s of %v: %v", target, ids, err)
 				continue
 			}
 			if m := lastInitReply(t, w); m.Progress != paxos.InitDone || m.Cluster != w.clusterID ||
-				len(w.answers) != 1 {
-				t.Errorf("asked at %s of %v: %+v", target, ids, w.answers)
+				len(w.initReplies) != 1 {
+				t.Errorf("Init at %s of %v: replies = %+v, want one InitDone", target, ids, w.initReplies)
 			}
-			// a1 has the lowest id, so it picked the cluster id, whenever it started.
-			drawn := slices.Index(ids, "a1") + 1
-			if w.clusterID != (paxos.ClusterID{byte(drawn), 7}) {
-				t.Errorf("the cluster id %v was not drawn by a1", w.clusterID)
+			// a1 has the lowest id, so it picks the cluster id. The test network offers the id {n, 7} to the nth
+			// acceptor that starts.
+			startNumber := slices.Index(ids, "a1") + 1
+			if w.clusterID != (paxos.ClusterID{byte(startNumber), 7}) {
+				t.Errorf("the cluster id %v was not picked by a1", w.clusterID)
 			}
 		}
 	}
@@ -57,11 +61,11 @@ func TestASecondInitChangesNothing(t *testing.T) {
 	w.sendInit("a1")
 	w.deliverAll()
 	created, writes := w.clusterID, w.writes
-	for _, id := range w.config.Acceptors {
+	for _, id := range w.seeds.Acceptors {
 		w.sendInit(id)
 		w.deliverAll()
 		if m := lastInitReply(t, w); m.Progress != paxos.InitAlready || m.Cluster != created || w.writes != writes {
-			t.Errorf("asked again at %s: %+v, %d writes", id, m, w.writes-writes)
+			t.Errorf("second Init at %s: %+v and %d writes, want InitAlready and none", id, m, w.writes-writes)
 		}
 	}
 }
@@ -76,13 +80,13 @@ func TestConcurrentInitsCreateOneCluster(t *testing.T) {
 	if err := w.checkFormed(); err != nil {
 		t.Fatal(err)
 	}
-	for _, m := range w.answers {
+	for _, m := range w.initReplies {
 		if m.Cluster != w.clusterID {
-			t.Errorf("%+v", m)
+			t.Errorf("reply = %+v, want the cluster %v", m, w.clusterID)
 		}
 	}
-	if len(w.answers) != 4 {
-		t.Errorf("%d of 4 were answered", len(w.answers))
+	if len(w.initReplies) != 4 {
+		t.Errorf("%d of 4 Inits were answered", len(w.initReplies))
 	}
 }
 
@@ -123,7 +127,7 @@ func TestInitWaitsForAnAbsentAcceptorAndNamesIt(t *testing.T) {
 		w.deliverAll()
 	}
 	if m := lastInitReply(t, w); m.Progress != paxos.InitForming || len(m.Waiting) != 1 {
-		t.Errorf("%+v", m)
+		t.Errorf("reply = %+v, want InitForming, waiting for one node", m)
 	}
 	w.sendInit("a1")
 	for range 120 {
@@ -131,7 +135,7 @@ func TestInitWaitsForAnAbsentAcceptorAndNamesIt(t *testing.T) {
 		w.deliverAll()
 	}
 	if m := lastInitReply(t, w); m.Progress != paxos.InitForming || !slices.Equal(m.Waiting, []paxos.NodeID{"a3"}) {
-		t.Errorf("%+v", m)
+		t.Errorf("reply = %+v, want InitForming, waiting for a3", m)
 	}
 	w.nodes["a3"] = absent
 	w.runTicks(60)
@@ -170,22 +174,22 @@ func TestALostDiskIsNeverMadeAMemberAgain(t *testing.T) {
 func TestADiskLostDuringTheInitialisationIsSafe(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newNetwork("a1", "a2", "a3")
-		id := func() paxos.NodeID { return rapid.SampledFrom(w.config.Acceptors).Draw(t, "acceptor") }
-		lose, crash := rapid.Bool().Draw(t, "disks are lost"), rapid.Bool().Draw(t, "acceptors crash")
-		spared := id()
+		drawAcceptor := func() paxos.NodeID { return rapid.SampledFrom(w.seeds.Acceptors).Draw(t, "acceptor") }
+		losesDisks, crashes := rapid.Bool().Draw(t, "disks are lost"), rapid.Bool().Draw(t, "acceptors crash")
+		spared := drawAcceptor()
 		for range rapid.IntRange(5, 60).Draw(t, "steps") {
 			switch n := rapid.IntRange(0, 19).Draw(t, "what"); {
-			case n == 0 && lose:
-				if node := id(); node != spared {
+			case n == 0 && losesDisks:
+				if node := drawAcceptor(); node != spared {
 					w.loseDisk(node)
 				}
-			case n == 1 && crash:
-				w.start(id())
+			case n == 1 && crashes:
+				w.start(drawAcceptor())
 			case n == 2 || len(w.queue) == 0:
-				w.sendInit(id())
+				w.sendInit(drawAcceptor())
 			case n == 3:
-				for range 21 {
-					node := id()
+				for range 21 { // an acceptor repeats its requests every 20 ticks
+					node := drawAcceptor()
 					w.applyEffects(node, w.nodes[node].Tick())
 				}
 			default:
@@ -204,7 +208,7 @@ func TestADiskLostDuringTheInitialisationIsSafe(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if !lose {
+		if !losesDisks {
 			w.deliverAll()
 			w.sendInit("a1")
 			w.runTicks(130)
@@ -229,34 +233,34 @@ func TestBlankFirstAcceptorInfersDiskLossFromAFormingPeer(t *testing.T) {
 	w.runTicks(60)
 	if s := w.nodes["a1"].Status(); s.Standing != paxos.Blank || !strings.Contains(s.Why,
 		"only this acceptor can have created") {
-		t.Errorf("%+v", s)
+		t.Errorf("status = %+v, want a blank disk that explains the loss", s)
 	}
 	if m := lastInitReply(t, w); m.Progress != paxos.InitRefused || m.Why == "" {
-		t.Errorf("%+v", m)
+		t.Errorf("reply = %+v, want a refusal with a reason", m)
 	}
 }
 
 func TestNoClusterIsMadeWithADiskThatMayNotVote(t *testing.T) {
 	w := newNetwork("a1", "a2", "a3")
-	w.mute["a2"] = "the disk is damaged"
+	w.muteReasons["a2"] = "the disk is damaged"
 	w.start("a2")
 	w.sendInit("a1")
 	w.runTicks(60)
 	if m := lastInitReply(t, w); m.Progress != paxos.InitRefused || !strings.Contains(m.Why, "a2") {
-		t.Errorf("%+v", m)
+		t.Errorf("reply = %+v, want a refusal that names a2", m)
 	}
 	if w.writes > 0 {
-		t.Errorf("%d writes", w.writes)
+		t.Errorf("%d records were written, want none", w.writes)
 	}
 	w.sendInit("a2")
 	w.runTicks(60)
 	if m := lastInitReply(t, w); m.Progress != paxos.InitRefused || m.Why != "the disk is damaged" {
-		t.Errorf("%+v", m)
+		t.Errorf("reply = %+v, want a refusal because of the damage", m)
 	}
 }
 
 func TestBlankAcceptorFormsOnlyAtTheFirstAcceptorsRequest(t *testing.T) {
-	other := config
+	other := seeds
 	other.Acceptors = []paxos.NodeID{"a1", "a2", "a3", "a4", "a5"}
 	x := paxos.ClusterID{5}
 	for _, c := range []struct {
@@ -265,11 +269,11 @@ func TestBlankAcceptorFormsOnlyAtTheFirstAcceptorsRequest(t *testing.T) {
 		m    paxos.Form
 		want paxos.Standing
 	}{
-		{"the first", "a1", paxos.Form{NewCluster: x, NewConfig: config}, paxos.Forming},
-		{"another", "a3", paxos.Form{NewCluster: x, NewConfig: config}, paxos.Blank},
-		{"a stranger", "p1", paxos.Form{NewCluster: x, NewConfig: config}, paxos.Blank},
+		{"from the first acceptor", "a1", paxos.Form{NewCluster: x, NewConfig: seeds}, paxos.Forming},
+		{"from another acceptor", "a3", paxos.Form{NewCluster: x, NewConfig: seeds}, paxos.Blank},
+		{"from a proposer", "p1", paxos.Form{NewCluster: x, NewConfig: seeds}, paxos.Blank},
 		{"another configuration", "a1", paxos.Form{NewCluster: x, NewConfig: other}, paxos.Blank},
-		{"only a question", "a1", paxos.Form{NewConfig: config}, paxos.Blank},
+		{"without a cluster id", "a1", paxos.Form{NewConfig: seeds}, paxos.Blank},
 	} {
 		a := acceptor.New(configOf("a2"), paxos.Identity{})
 		out := step(a, c.from, c.m)
@@ -281,7 +285,7 @@ func TestBlankAcceptorFormsOnlyAtTheFirstAcceptorsRequest(t *testing.T) {
 }
 
 func TestAFormingAcceptorIsEnrolledOnlyWithItsOwnDiskAndCluster(t *testing.T) {
-	forming := paxos.Identity{Standing: paxos.Forming, Cluster: cluster, Node: "a2", Store: 12, Config: config}
+	forming := paxos.Identity{Standing: paxos.Forming, Cluster: cluster, Node: "a2", Store: 12, Config: seeds}
 	replaced := slices.Clone(stores)
 	replaced[1].Store = 77
 	for _, c := range []struct {
@@ -290,8 +294,8 @@ func TestAFormingAcceptorIsEnrolledOnlyWithItsOwnDiskAndCluster(t *testing.T) {
 		m    paxos.Enroll
 		want paxos.Standing
 	}{
-		{"as it should be", "a1", paxos.Enroll{NewCluster: cluster, Stores: stores}, paxos.Member},
-		{"by another", "a3", paxos.Enroll{NewCluster: cluster, Stores: stores}, paxos.Forming},
+		{"valid", "a1", paxos.Enroll{NewCluster: cluster, Stores: stores}, paxos.Member},
+		{"from another acceptor", "a3", paxos.Enroll{NewCluster: cluster, Stores: stores}, paxos.Forming},
 		{"another cluster", "a1", paxos.Enroll{NewCluster: paxos.ClusterID{8}, Stores: stores}, paxos.Forming},
 		{"another disk", "a1", paxos.Enroll{NewCluster: cluster, Stores: replaced}, paxos.Forming},
 		{"no disk", "a1", paxos.Enroll{NewCluster: cluster}, paxos.Forming},
@@ -299,7 +303,7 @@ func TestAFormingAcceptorIsEnrolledOnlyWithItsOwnDiskAndCluster(t *testing.T) {
 		a := acceptor.New(configOf("a2"), forming)
 		out := step(a, c.from, c.m)
 		if got := a.Status().Standing; got != c.want {
-			t.Errorf("%s: %v", c.name, got)
+			t.Errorf("%s: standing = %v, want %v", c.name, got, c.want)
 		}
 		if c.want == paxos.Member {
 			want := forming
@@ -315,8 +319,8 @@ func TestBlankAcceptorRefusesToFormAfterHearingOfAMember(t *testing.T) {
 	if why := a.WhyNotVoting(); !strings.Contains(why, "once a quorum of the others runs") {
 		t.Errorf("WhyNotVoting() = %s", why)
 	}
-	out := step(a, "a1", paxos.Form{NewCluster: cluster, NewConfig: config})
+	out := step(a, "a1", paxos.Form{NewCluster: cluster, NewConfig: seeds})
 	if m := onlyMessage(t, out).(paxos.Formed); m.Standing != paxos.Blank || len(out.Persist) > 0 {
-		t.Errorf("an old Form made it %v", m.Standing)
+		t.Errorf("a late Form made the disk %v, want blank and no write", m.Standing)
 	}
 }

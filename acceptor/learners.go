@@ -10,25 +10,25 @@ import (
 // value. The learner on this machine always gets the value: that costs no copy, and saves it the wait for a third
 // machine.
 type unsentVotes struct {
-	node, neighbour                    paxos.NodeID // neighbour is the learner on the same machine, or ""
+	node, localLearner                 paxos.NodeID // localLearner is on the same machine, or ""
 	pageBytes, largeBytes, besideBytes int          // as in Config
 
 	votes      []paxos.Vote
-	withValues []paxos.Vote // the same votes, each with its value, for neighbour
+	withValues []paxos.Vote // the same votes, each with its value, for localLearner
 }
 
 func newUnsentVotes(cfg Config) unsentVotes {
-	return unsentVotes{node: cfg.Node, neighbour: cfg.Node.Neighbour(paxos.LearnerRole),
+	return unsentVotes{node: cfg.Node, localLearner: cfg.Node.Neighbour(paxos.LearnerRole),
 		pageBytes: cfg.PageBytes, largeBytes: cfg.LargeBytes, besideBytes: cfg.BesideBytes}
 }
 
 // add queues votes whose ballot belongs to the configuration voters.
 func (u *unsentVotes) add(votes []paxos.Vote, voters *paxos.Configuration) {
-	if u.neighbour != "" {
+	if u.localLearner != "" {
 		u.withValues = append(u.withValues, votes...)
 	}
 	for _, vote := range votes {
-		if !voters.Tells(u.node, vote.Slot, u.isLarge(vote)) {
+		if !voters.Tells(u.node, vote.Slot, u.isLarge(vote)) { // other acceptors send this slot's value
 			vote.Value = nil
 		}
 		u.votes = append(u.votes, vote)
@@ -39,19 +39,19 @@ func (u *unsentVotes) isLarge(v paxos.Vote) bool {
 	return u.largeBytes > 0 && valueSize(&v) > u.largeBytes
 }
 
-// isLargeBeside is isLarge for a learner that has an acceptor on its own machine.
-func (u *unsentVotes) isLargeBeside(v paxos.Vote) bool {
+// isLargeForMachine is isLarge for a learner that has an acceptor on its own machine.
+func (u *unsentVotes) isLargeForMachine(v paxos.Vote) bool {
 	return u.isLarge(v) || u.besideBytes > 0 && valueSize(&v) > u.besideBytes
 }
 
 // withoutLarge returns the votes for a learner that gets large values from the acceptor on its own machine.
 func (u *unsentVotes) withoutLarge(votes []paxos.Vote) []paxos.Vote {
-	if !slices.ContainsFunc(votes, u.isLargeBeside) {
+	if !slices.ContainsFunc(votes, u.isLargeForMachine) {
 		return votes
 	}
 	votes = slices.Clone(votes)
 	for i := range votes {
-		if u.isLargeBeside(votes[i]) {
+		if u.isLargeForMachine(votes[i]) {
 			votes[i].Value = nil
 		}
 	}
@@ -90,8 +90,8 @@ func (a *Acceptor) sendVotes() {
 		page := u.takePage(&u.votes)
 		for _, learner := range learners {
 			switch {
-			case learner == u.neighbour:
-			case c.HasVoterBeside(learner):
+			case learner == u.localLearner: // gets withValues, below
+			case c.HasVoterBeside(learner): // an acceptor runs on that learner's machine
 				send(learner, u.withoutLarge(page))
 			default:
 				send(learner, page)
@@ -99,8 +99,8 @@ func (a *Acceptor) sendVotes() {
 		}
 		a.emit(paxos.Event{Kind: paxos.EventLearn, Slot: page[0].Slot, Count: len(page), Ballot: page[0].Ballot})
 	}
-	for len(u.withValues) > 0 && slices.Contains(learners, u.neighbour) {
-		send(u.neighbour, u.takePage(&u.withValues))
+	for len(u.withValues) > 0 && slices.Contains(learners, u.localLearner) {
+		send(u.localLearner, u.takePage(&u.withValues))
 	}
 	u.votes, u.withValues = nil, nil
 }
@@ -115,10 +115,11 @@ func (a *Acceptor) handleHighest(from paxos.NodeID, m paxos.Highest) {
 	reply := paxos.HighestIs{Question: m.Question, Store: a.identity.Store, Life: a.life(),
 		Slot: max(a.log.highest, a.log.floor-1), Bound: a.voter.Promise.Config}
 	if !from.IsLocal() {
+		// A learner sends its history of the log along, and may ask the acceptor to store it; see history.go.
 		if m.Keep && a.known.Configuration.ListsLearner(from) {
-			a.persist(a.history.keep(m.History, &a.log))
+			a.persist(a.history.store(m.History, &a.log))
 		}
-		reply.History = a.history.kept.For(m.History.End())
+		reply.History = a.history.stored.For(m.History.End())
 		reply.Contradicts = a.history.contradicts(m.History, &a.log)
 	}
 	a.send(from, reply)

@@ -35,7 +35,7 @@ type voteLog struct {
 
 	cachedBytes int        // of the values in memory
 	cached      []cacheKey // in the order of eviction; empty without a journal
-	failure     error      // the first value that the journal did not return
+	failure     error      // the first failure to read a value from the journal
 }
 
 type logConfig struct {
@@ -47,7 +47,7 @@ type logConfig struct {
 type storedVote struct {
 	ballot paxos.Ballot
 	digest paxos.Digest
-	author paxos.Number
+	author paxos.Number // identifies the leader that first proposed the value; see history.go
 	size   int          // of the value, in bytes
 	value  *paxos.Value // nil once evicted
 }

@@ -40,17 +40,19 @@ func valuesSent(a *acceptor.Acceptor) map[paxos.NodeID]int {
 	return values
 }
 
+// The learner on the acceptor's own machine gets every value. For the other learners the acceptors take turns: three of
+// the five send each value.
 func TestOwnLearnerGetsEveryValue(t *testing.T) {
 	values := valuesSent(newMachineAcceptor())
 	if len(values) != 5 || values["m1-learner"] != 5 || values["m2-learner"] != 3 {
-		t.Errorf("of five values the learners got %v", values)
+		t.Errorf("values per learner = %v, want 5 for m1 and 3 for m2", values)
 	}
 }
 
 func TestLargeValuesStayOnTheirMachine(t *testing.T) {
 	values := valuesSent(newMachineAcceptor(func(c *acceptor.Config) { c.LargeBytes = 1 }))
 	if len(values) != 1 || values["m1-learner"] != 5 {
-		t.Errorf("of five values the learners got %v", values)
+		t.Errorf("values per learner = %v, want 5 for m1 and none for the others", values)
 	}
 }
 
@@ -64,23 +66,25 @@ func TestTruncationAmongFiveMachinesNeedsThreeSnapshots(t *testing.T) {
 	}
 }
 
+// A learner says in its snapshot report (paxos.Kept) that its state is over the size limit. The acceptor passes that on
+// to the leader in its reply to a heartbeat, until the learner withdraws the report or 30 ticks pass.
 func TestFullStateIsReportedAsAFullDiskWhileTheLearnerReportsIt(t *testing.T) {
 	a := newMachineAcceptor()
-	want := func(full bool, when string) {
+	wantFull := func(full bool, when string) {
 		t.Helper()
-		heard := onlyMessage(t, step(a, "p1", paxos.Heartbeat{Ballot: ballot(1, "p1")})).(paxos.Heard)
-		if heard.Full != full {
-			t.Errorf("%s: full is %t", when, heard.Full)
+		reply := onlyMessage(t, step(a, "p1", paxos.Heartbeat{Ballot: ballot(1, "p1")})).(paxos.Heard)
+		if reply.Full != full {
+			t.Errorf("%s: Full = %t, want %t", when, reply.Full, full)
 		}
 	}
 	step(a, "m2-learner", paxos.Kept{Store: 22, Full: true})
 	step(a, "m3-learner", paxos.Kept{Store: 23})
-	want(true, "while one learner is full")
+	wantFull(true, "while one learner is full")
 	step(a, "m2-learner", paxos.Kept{Store: 22})
-	want(false, "when it has room again")
+	wantFull(false, "when it has room again")
 	step(a, "m2-learner", paxos.Kept{Store: 22, Full: true})
 	for range 30 {
 		a.Tick()
 	}
-	want(false, "when it has died")
+	wantFull(false, "when it has died")
 }

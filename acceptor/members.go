@@ -7,14 +7,17 @@ import (
 	"paxos/paxos"
 )
 
-// A blank disk that finds a running cluster takes a store id and waits. It becomes a member when a configuration
-// lists it, and leaves when a later configuration omits it (docs/design/membership.md, Acceptors).
+// A blank disk that finds a running cluster takes a random id and waits. It becomes a member when a configuration lists
+// it, and leaves when a later configuration omits it (docs/design/membership.md, Acceptors).
+//
+// Init is the operator's request to create a cluster. The seeds are the acceptors that the settings name, and other
+// nodes are discovered by gossip. A disk finds its cluster by sending a Survey to both kinds of acceptors.
 
-// Times in multiples of TellTicks.
+// These times are in multiples of Config.TellTicks, the interval between two surveys.
 const (
-	// clusterMemory is how long a blank disk refuses Init after it hears of a cluster. The refusal expires so that
+	// initRefusalPeriod is how long a blank disk refuses Init after it hears of a cluster. The refusal expires so that
 	// an operator can empty all disks of a cluster while its nodes run.
-	clusterMemory = 5
+	initRefusalPeriod = 5
 	// learnerTimeout is how long Init waits to hear from a learner. Within that time a learner sends Configured
 	// if it has a cluster, and Survey if it has none.
 	learnerTimeout = 3
@@ -24,18 +27,18 @@ const (
 type search struct {
 	tellTicks int // as in Config
 
-	found         []paxos.NodeID       // discovered acceptors
-	learners      map[paxos.NodeID]int // discovered learners, with the tick until which Init waits for each
-	cluster       paxos.ClusterID      // the cluster last heard of
-	until         int                  // the tick at which the disk stops refusing Init because of that cluster
-	poll          paxos.Adoption       // the replies to the last survey
-	answeredSince int                  // the tick since which enough disks have answered every survey, or 0
+	discovered      []paxos.NodeID       // the acceptors that gossip has found
+	learners        map[paxos.NodeID]int // discovered learners, with the tick until which Init waits for each
+	cluster         paxos.ClusterID      // the cluster last heard of
+	refuseInitUntil int                  // the tick until which that cluster blocks Init
+	replies         paxos.Adoption       // the replies to the last survey
+	answeredSince   int                  // the tick since which enough disks have answered every survey, or 0
 }
 
 // recordDirectory stores the nodes that gossip has discovered. Init waits up to learnerTimeout for each new learner.
 func (s *search) recordDirectory(d paxos.Directory, now int) {
 	before := s.learners
-	s.found, s.learners = d.Acceptors, map[paxos.NodeID]int{}
+	s.discovered, s.learners = d.Acceptors, map[paxos.NodeID]int{}
 	for _, id := range d.Learners {
 		until, known := before[id]
 		if !known {
@@ -61,15 +64,15 @@ func (s *search) unheardLearners(now int) []paxos.NodeID {
 	})
 }
 
-// recordCluster notes that a cluster exists, so that the blank disk refuses Init for clusterMemory.
+// recordCluster notes that a cluster exists, so that the blank disk refuses Init for initRefusalPeriod.
 func (s *search) recordCluster(cluster paxos.ClusterID, now int) {
-	s.cluster, s.until = cluster, now+clusterMemory*max(1, s.tellTicks)
+	s.cluster, s.refuseInitUntil = cluster, now+initRefusalPeriod*max(1, s.tellTicks)
 }
 
-// evaluatePoll notes whether the last survey showed that the cluster works without this disk. The argument own is the
-// disk's cluster, or zero if that is unknown.
-func (s *search) evaluatePoll(own paxos.ClusterID, now int) {
-	if !s.poll.Done() || !s.poll.Configuration.Complete() || !own.IsZero() && own != s.poll.Cluster {
+// evaluateReplies notes whether the last survey showed that the cluster works without this disk. The argument own is
+// the disk's cluster, or zero if that is unknown.
+func (s *search) evaluateReplies(own paxos.ClusterID, now int) {
+	if !s.replies.Done() || !s.replies.Configuration.Complete() || !own.IsZero() && own != s.replies.Cluster {
 		s.answeredSince = 0
 	} else if s.answeredSince == 0 {
 		s.answeredSince = now
@@ -90,7 +93,7 @@ func (a *Acceptor) nonSeeds() []paxos.NodeID {
 	if a.identity.Standing != paxos.Blank {
 		return nil
 	}
-	return slices.DeleteFunc(without(a.search.found, a.cfg.Node), a.cfg.Seeds.IsAcceptor)
+	return slices.DeleteFunc(without(a.search.discovered, a.cfg.Node), a.cfg.Seeds.IsAcceptor)
 }
 
 // handleConfigured persists c if it is a newer configuration of this disk's cluster, and updates the disk's standing.
@@ -105,6 +108,7 @@ func (a *Acceptor) handleConfigured(cluster paxos.ClusterID, c *paxos.Configurat
 			a.leave()
 		}
 		return
+	// A mute disk ignores c, unless its only fault is that its seeds differ from the settings.
 	case a.muteReason != "" && (a.cfg.Mute != "" || a.muteReason != whyOtherSeeds(a.cfg, id)):
 		return
 	case c.At <= a.known.At() || a.formation.conflict != "" && id.Standing == paxos.Member:
@@ -147,7 +151,7 @@ func (a *Acceptor) noteCluster(cluster paxos.ClusterID) {
 // The refusal matters after the seed acceptors have been replaced. If they later restart with blank disks, they must
 // not form a second, empty cluster.
 func (a *Acceptor) foundCluster() bool {
-	return a.identity.Standing == paxos.Blank && a.tick < a.search.until
+	return a.identity.Standing == paxos.Blank && a.tick < a.search.refuseInitUntil
 }
 
 // mayHeal reports whether healing is on, and the disk is damaged, has not left, and is not another node's.
@@ -164,13 +168,13 @@ func (a *Acceptor) tickSearch() {
 	}
 	a.surveyOthers()
 	if a.mayHeal() {
-		a.search.evaluatePoll(a.identity.Cluster, a.tick)
-		a.search.poll = paxos.Adoption{}
+		a.search.evaluateReplies(a.identity.Cluster, a.tick)
+		a.search.replies = paxos.Adoption{}
 	}
 }
 
 func (a *Acceptor) surveyOthers() {
-	for _, id := range without(a.search.poll.Candidates(a.cfg.Seeds, a.search.found), a.cfg.Node) {
+	for _, id := range without(a.search.replies.Candidates(a.cfg.Seeds, a.search.discovered), a.cfg.Node) {
 		a.send(id, paxos.Survey{})
 	}
 }
@@ -178,14 +182,14 @@ func (a *Acceptor) surveyOthers() {
 // handleSurveyed records a reply to a survey. Once enough members report the same cluster, a blank disk takes the
 // standing Waiting.
 func (a *Acceptor) handleSurveyed(from paxos.NodeID, cluster paxos.ClusterID, m paxos.Surveyed) {
-	poll := &a.search.poll
+	replies := &a.search.replies
 	if m.Configuration == nil || from == a.cfg.Node {
 		return // a cluster cannot add disks before its configuration is in the log
 	}
-	poll.Hear(a.cfg.Seeds, from, cluster, m)
-	if poll.Done() && a.muteReason == "" && a.identity.Standing == paxos.Blank {
-		id := a.newIdentity(paxos.Waiting, poll.Cluster)
-		id.Configuration = poll.Configuration
+	replies.Hear(a.cfg.Seeds, from, cluster, m)
+	if replies.Done() && a.muteReason == "" && a.identity.Standing == paxos.Blank {
+		id := a.newIdentity(paxos.Waiting, replies.Cluster)
+		id.Configuration = replies.Configuration
 		a.setIdentity(id)
 	}
 }

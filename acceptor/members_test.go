@@ -8,19 +8,22 @@ import (
 	"paxos/paxos"
 )
 
-// The stages of one change, in which a4 replaces a3, and l3 replaces l2.
+// These are the stages of one change of members, in which a4 replaces a3, and l3 replaces l2. In the stage decided, the
+// new configuration is in the log, but the previous one (Before) is still needed. In the stage complete, it no longer
+// is. At is the slot that recorded the stage, and Since is the slot from which the configuration has been in use.
 var (
 	newSet = paxos.NewSet([]paxos.StoreOf{stores[0], stores[1], {Acceptor: "a4", Store: 99}},
 		[]paxos.NodeID{"l1", "l3"})
 
-	initial  = &paxos.Configuration{At: 2, Set: paxos.NewSet(stores, config.Learners), Since: 1}
+	initial  = &paxos.Configuration{At: 2, Set: paxos.NewSet(stores, seeds.Learners), Since: 1}
 	decided  = &paxos.Configuration{Number: 1, At: 5, Set: newSet, Before: initial}
 	complete = &paxos.Configuration{Number: 1, At: 9, Set: newSet, Since: 7}
 
-	oldBallot = ballot(8, "p1")
+	oldBallot = ballot(8, "p1") // of configuration 0
 	newBallot = paxos.Ballot{Config: 1, Number: 2, Proposer: "p1", Start: 1}
 )
 
+// tellTicks is the interval between surveys. healTicks is how long a damaged disk waits before it may restart blank.
 const tellTicks, healTicks = 2, 10
 
 // newConfiguredAcceptor returns an acceptor that has received these configurations. a4 starts as a waiting disk.
@@ -47,7 +50,7 @@ func stepAt(a *acceptor.Acceptor, at paxos.Slot, from paxos.NodeID, m paxos.Mess
 }
 
 func TestDiskGoesFromWaitingToMemberAndLeavesForGood(t *testing.T) {
-	again := &paxos.Configuration{Number: 2, At: 12, Set: initial.Set, Before: complete}
+	changedBack := &paxos.Configuration{Number: 2, At: 12, Set: initial.Set, Before: complete}
 	for _, c := range []struct {
 		id             paxos.NodeID
 		configurations []*paxos.Configuration
@@ -58,7 +61,7 @@ func TestDiskGoesFromWaitingToMemberAndLeavesForGood(t *testing.T) {
 		{"a1", []*paxos.Configuration{complete}, paxos.Member},
 		{"a3", []*paxos.Configuration{decided}, paxos.Member},
 		{"a3", []*paxos.Configuration{decided, complete}, paxos.Left},
-		{"a3", []*paxos.Configuration{complete, again}, paxos.Left},
+		{"a3", []*paxos.Configuration{complete, changedBack}, paxos.Left},
 	} {
 		a, d := newConfiguredAcceptor(c.id), disk{}
 		for _, configuration := range c.configurations {
@@ -66,14 +69,14 @@ func TestDiskGoesFromWaitingToMemberAndLeavesForGood(t *testing.T) {
 		}
 		last := c.configurations[len(c.configurations)-1]
 		if d.identity.Standing != c.want || d.identity.Configuration != last || a.Header().At != last.At {
-			t.Errorf("%s after slot %d: %+v", c.id, last.At, d.identity)
+			t.Errorf("%s after the configuration of slot %d: %+v, want %v", c.id, last.At, d.identity, c.want)
 		}
 		cfg := configOf(c.id)
 		cfg.Seeds.Acceptors = []paxos.NodeID{"a8"} // out of date
 		a = acceptor.New(cfg, d.identity)
 		if out := sendConfiguration(a, initial); len(out.Persist) > 0 || a.Status().Standing != c.want ||
 			onlyMessage(t, out) != (paxos.Configured{Configuration: last}) {
-			t.Errorf("%s, restarted and told an older one: %v, %+v", c.id, a.Status().Standing, out)
+			t.Errorf("%s, after a restart and an older configuration: %v, %+v", c.id, a.Status().Standing, out)
 		}
 	}
 }
@@ -84,7 +87,7 @@ func TestADiskTakesPartOnlyInBallotsWhoseConfigurationNeedsIt(t *testing.T) {
 		id              paxos.NodeID
 		knows           *paxos.Configuration
 		ballot          paxos.Ballot
-		prepare, accept paxos.Reason
+		prepare, accept paxos.Reason // why each message is refused
 	}{
 		{"a1", initial, newBallot, unknown, unknown},
 		{"a1", decided, oldBallot, fine, fine},
@@ -102,7 +105,8 @@ func TestADiskTakesPartOnlyInBallotsWhoseConfigurationNeedsIt(t *testing.T) {
 			out := stepAt(newConfiguredAcceptor(c.id, c.knows), 9, "p1", m)
 			nack, refused := onlyMessage(t, out).(paxos.Nack)
 			if nack.Reason != []paxos.Reason{c.prepare, c.accept}[i] || refused == (len(out.Persist) > 0) {
-				t.Errorf("%s knows slot %d; %v of %v: %+v", c.id, c.knows.At, m.Kind(), c.ballot, out)
+				t.Errorf("%s with the configuration of slot %d: %v under %v got %+v",
+					c.id, c.knows.At, m.Kind(), c.ballot, out)
 			}
 		}
 	}
@@ -110,33 +114,33 @@ func TestADiskTakesPartOnlyInBallotsWhoseConfigurationNeedsIt(t *testing.T) {
 
 func TestAPromiseInTheNextConfigurationBindsTheDisk(t *testing.T) {
 	a := newConfiguredAcceptor("a3", decided)
-	bound := func() paxos.Number {
+	promisedConfig := func() paxos.Number {
 		return onlyMessage(t, stepAt(a, 5, "l1", paxos.Highest{})).(paxos.HighestIs).Bound
 	}
-	if stepAt(a, 5, "p1", paxos.Prepare{Ballot: oldBallot}); bound() != 0 {
-		t.Error("Bound rose without a promise in the new configuration")
+	if stepAt(a, 5, "p1", paxos.Prepare{Ballot: oldBallot}); promisedConfig() != 0 {
+		t.Error("a read query reports the new configuration before any promise in it")
 	}
-	// The new ballot has a lower number, which does not count as a leap.
-	if stepAt(a, 5, "p1", paxos.Prepare{Ballot: newBallot}); bound() != 1 {
-		t.Errorf("reads are not told of the promise %v", a.Status().Promise)
+	// The new ballot has a lower number, but its configuration is newer, so it is the higher ballot.
+	if stepAt(a, 5, "p1", paxos.Prepare{Ballot: newBallot}); promisedConfig() != 1 {
+		t.Errorf("a read query does not report the configuration of the promise %v", a.Status().Promise)
 	}
 	wantNack(t, stepAt(a, 5, "p1", accept(oldBallot, proposal(6, "x"))),
 		paxos.Nack{Ballot: oldBallot, Reason: paxos.Preempted, Promise: newBallot, Floor: 1})
 }
 
 func TestVotesGoToAllLearnersWithValuesByTheBallotsConfiguration(t *testing.T) {
-	alone := &paxos.Configuration{Number: 1, At: 5, Set: paxos.NewSet(stores[:1], newSet.Learners), Before: initial}
-	for b, want := range map[paxos.Ballot]bool{oldBallot: false, newBallot: true} {
-		a := newConfiguredAcceptor("a1", alone)
+	onlyA1 := &paxos.Configuration{Number: 1, At: 5, Set: paxos.NewSet(stores[:1], newSet.Learners), Before: initial}
+	for b, wantValue := range map[paxos.Ballot]bool{oldBallot: false, newBallot: true} {
+		a := newConfiguredAcceptor("a1", onlyA1)
 		stepAt(a, 5, "p1", accept(b, proposal(8, "x"))) // of three disks, the other two send slot 8's value
 		var to []paxos.NodeID
 		for _, e := range a.Flush().Send {
-			if to = append(to, e.To); (e.Message.(paxos.Learn).Votes[0].Value != nil) != want {
-				t.Errorf("ballot %v: %+v", b, e.Message)
+			if to = append(to, e.To); (e.Message.(paxos.Learn).Votes[0].Value != nil) != wantValue {
+				t.Errorf("ballot %v: sent %+v, want the value attached: %v", b, e.Message, wantValue)
 			}
 		}
 		if fmt.Sprint(to) != "[l1 l3 l2]" {
-			t.Errorf("votes go to %v", to)
+			t.Errorf("votes go to %v, want the new learners and the leaving one", to)
 		}
 	}
 }
@@ -144,10 +148,12 @@ func TestVotesGoToAllLearnersWithValuesByTheBallotsConfiguration(t *testing.T) {
 func TestSnapshotsCountOnlyUnderTheDisksOwnConfiguration(t *testing.T) {
 	a := newConfiguredAcceptor("a1", initial)
 	stepAt(a, 2, "p1", accept(oldBallot, proposal(10, "x")))
+	// report delivers the snapshot report of a learner that has the configuration of slot at and the disk store. It
+	// then checks the floor, which rises only once both current learners have a valid report.
 	report := func(at paxos.Slot, id paxos.NodeID, store paxos.StoreID, floor paxos.Slot, what string) {
 		t.Helper()
 		if stepAt(a, at, id, paxos.Kept{Store: store, Last: 9, Previous: 7}); a.Status().Floor != floor {
-			t.Fatalf("%s: the floor is %d", what, a.Status().Floor)
+			t.Fatalf("%s: the floor is %d, want %d", what, a.Status().Floor, floor)
 		}
 	}
 	report(2, "l1", 30, 1, "one learner")
@@ -183,7 +189,7 @@ func TestBlankDiskInAnExistingClusterPicksAStoreIDAndWaits(t *testing.T) {
 	id := deliverSurveyReplies(a, cluster, initial, "a2").identity
 	if id.Standing != paxos.Waiting || id.Store != 99 || id.Cluster != cluster || a.Outside() ||
 		!a.NeededButNotVoting() {
-		t.Fatalf("%+v", id)
+		t.Fatalf("identity = %+v, want a waiting disk 99 that the cluster needs", id)
 	}
 	if sendConfiguration(a, decided); a.Status().Standing != paxos.Waiting {
 		t.Error("the new disk votes in place of the node's old disk")
@@ -205,10 +211,10 @@ func TestInitCreatesNoSecondCluster(t *testing.T) {
 		stepAt(second, c.at, c.from, c.m)
 		out := step(first, "user", paxos.Init{})
 		if m, _ := out.Send[0].Message.(paxos.Initialised); m.Progress != paxos.InitRefused {
-			t.Errorf("%s: init: %+v", name, out)
+			t.Errorf("%s: Init was not refused: %+v", name, out)
 		}
-		if out = step(second, "a1", paxos.Form{NewCluster: paxos.ClusterID{9}, NewConfig: config}); out.Persist != nil {
-			t.Errorf("%s: form: %+v", name, out)
+		if out = step(second, "a1", paxos.Form{NewCluster: paxos.ClusterID{9}, NewConfig: seeds}); out.Persist != nil {
+			t.Errorf("%s: Form changed the disk: %+v", name, out)
 		}
 	}
 }
@@ -219,7 +225,7 @@ func TestInitWaitsForEveryAcceptorThatDiscoveryShows(t *testing.T) {
 	step(a, "user", paxos.Init{})
 	for _, id := range []paxos.NodeID{"a2", "a3", "a7"} {
 		if step(a, id, blank); (a.Status().Standing == paxos.Forming) != (id == "a7") {
-			t.Errorf("after %s: %v", id, a.Status().Standing)
+			t.Errorf("after the reply of %s: standing = %v, want forming only after a7", id, a.Status().Standing)
 		}
 	}
 }
@@ -253,8 +259,8 @@ func TestDamagedDiskRestartsBlankOnlyIfTheClusterWorksWithoutIt(t *testing.T) {
 		c.change(&s)
 		a, got := acceptor.New(s.cfg, s.identity), 0
 		for tick := 1; tick < 5*healTicks && got == 0; tick++ {
-			asks := len(a.Tick().Send) > 0
-			if asks && tick != s.pause &&
+			sentSurvey := len(a.Tick().Send) > 0
+			if sentSurvey && tick != s.pause &&
 				deliverSurveyReplies(a, s.cluster, s.c, s.others...).identity.Standing != paxos.Blank {
 				t.Errorf("%s: the disk is written", name)
 			}
@@ -269,6 +275,7 @@ func TestDamagedDiskRestartsBlankOnlyIfTheClusterWorksWithoutIt(t *testing.T) {
 }
 
 func TestDiskThatLeftReportsItsVotesOnlyToTheRecovery(t *testing.T) {
+	// A recovery makes a new cluster. Its configuration lists the replaced clusters in Instead.
 	recovered := &paxos.Configuration{At: 99, Set: newSet, Since: 100, Instead: []paxos.ClusterID{cluster}}
 	for _, m := range []paxos.Message{paxos.Leave{}, paxos.Configured{Configuration: recovered}} {
 		a, d := newConfiguredAcceptor("a1", initial), disk{}
@@ -277,15 +284,15 @@ func TestDiskThatLeftReportsItsVotesOnlyToTheRecovery(t *testing.T) {
 		if d.identity.Standing != paxos.Left || d.identity.Cluster != cluster {
 			t.Fatalf("%T: %+v", m, d.identity)
 		}
-		for _, ask := range []paxos.Message{accept(oldBallot, proposal(4, "y")), paxos.Highest{},
+		for _, request := range []paxos.Message{accept(oldBallot, proposal(4, "y")), paxos.Highest{},
 			paxos.CatchUp{First: 1}} {
-			if nack, _ := onlyMessage(t, stepAt(a, 2, "l1", ask)).(paxos.Nack); nack.Reason != paxos.NotMember {
-				t.Errorf("%T, and %v is answered", m, ask.Kind())
+			if nack, _ := onlyMessage(t, stepAt(a, 2, "l1", request)).(paxos.Nack); nack.Reason != paxos.NotMember {
+				t.Errorf("after %T, %v was not refused", m, request.Kind())
 			}
 		}
 		if got, _ := onlyMessage(t,
 			step(a, paxos.LocalPrefix+"1", paxos.CatchUp{})).(paxos.Voted); len(got.Votes) != 1 {
-			t.Errorf("%T: the recovery gets %+v", m, got)
+			t.Errorf("after %T, the recovery (a local caller) got %+v, want one vote", m, got)
 		}
 	}
 }

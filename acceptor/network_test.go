@@ -11,14 +11,14 @@ import (
 // network is a set of acceptors, their disks and the messages between them.
 // A message is sent only after its sender's records are on disk.
 type network struct {
-	config paxos.Seeds
-	nodes  map[paxos.NodeID]*acceptor.Acceptor
-	disks  map[paxos.NodeID]*disk
-	mute   map[paxos.NodeID]string
-	queue  []paxos.Envelope
-	starts int // source of fresh ids
+	seeds       paxos.Seeds
+	nodes       map[paxos.NodeID]*acceptor.Acceptor
+	disks       map[paxos.NodeID]*disk
+	muteReasons map[paxos.NodeID]string
+	queue       []paxos.Envelope
+	starts      int // counts the starts, and is the source of new cluster and disk ids
 
-	answers []paxos.Initialised // the replies to Init
+	initReplies []paxos.Initialised // the replies to Init
 	// voters holds every disk that has become a member.
 	voters    map[paxos.NodeID]paxos.StoreID
 	clusterID paxos.ClusterID
@@ -32,9 +32,9 @@ type network struct {
 
 func newNetwork(ids ...paxos.NodeID) *network {
 	w := &network{
-		config: paxos.Seeds{Acceptors: ids}, nodes: map[paxos.NodeID]*acceptor.Acceptor{},
-		disks: map[paxos.NodeID]*disk{},
-		mute:  map[paxos.NodeID]string{}, voters: map[paxos.NodeID]paxos.StoreID{}, crashAt: -1,
+		seeds: paxos.Seeds{Acceptors: ids}, nodes: map[paxos.NodeID]*acceptor.Acceptor{},
+		disks:       map[paxos.NodeID]*disk{},
+		muteReasons: map[paxos.NodeID]string{}, voters: map[paxos.NodeID]paxos.StoreID{}, crashAt: -1,
 	}
 	for _, id := range ids {
 		w.disks[id] = &disk{}
@@ -46,8 +46,8 @@ func newNetwork(ids ...paxos.NodeID) *network {
 // start starts or restarts an acceptor from its disk.
 func (w *network) start(id paxos.NodeID) {
 	w.starts++
-	cfg := acceptor.Config{Node: id, Seeds: w.config, FreshCluster: paxos.ClusterID{byte(w.starts), 7},
-		FreshStore: paxos.StoreID(w.starts), PageBytes: 1000, Mute: w.mute[id]}
+	cfg := acceptor.Config{Node: id, Seeds: w.seeds, FreshCluster: paxos.ClusterID{byte(w.starts), 7},
+		FreshStore: paxos.StoreID(w.starts), PageBytes: 1000, Mute: w.muteReasons[id]}
 	a, err := w.disks[id].start(cfg)
 	if err != nil {
 		w.failures = append(w.failures, err)
@@ -86,7 +86,7 @@ func (w *network) applyEffects(id paxos.NodeID, out paxos.Effects) {
 			w.failures = append(w.failures, err)
 		}
 		if m, ok := e.Message.(paxos.Initialised); ok && w.disks[e.To] == nil {
-			w.answers = append(w.answers, m)
+			w.initReplies = append(w.initReplies, m)
 			continue
 		}
 		w.queue = append(w.queue, e)
@@ -137,7 +137,7 @@ func (w *network) deliverAll() {
 // runTicks advances time without losing messages.
 func (w *network) runTicks(ticks int) {
 	for range ticks {
-		for _, id := range w.config.Acceptors {
+		for _, id := range w.seeds.Acceptors {
 			w.applyEffects(id, w.nodes[id].Tick())
 		}
 		w.deliverAll()
@@ -148,11 +148,11 @@ func (w *network) runTicks(ticks int) {
 func (w *network) sendInit(id paxos.NodeID) { w.sendAsOperator(id, paxos.Init{}) }
 
 func (w *network) sendAsOperator(id paxos.NodeID, m paxos.Message) {
-	w.deliver(paxos.Envelope{From: "person", To: id, Config: w.config.Stamp(), Message: m})
+	w.deliver(paxos.Envelope{From: "person", To: id, Config: w.seeds.Stamp(), Message: m})
 }
 
 func (w *network) standings() (list []paxos.Standing) {
-	for _, id := range w.config.Acceptors {
+	for _, id := range w.seeds.Acceptors {
 		list = append(list, w.nodes[id].Status().Standing)
 	}
 	return list
@@ -160,12 +160,12 @@ func (w *network) standings() (list []paxos.Standing) {
 
 // checkFormed returns an error unless all acceptors are members of one cluster with the same disks.
 func (w *network) checkFormed() error {
-	for _, id := range w.config.Acceptors {
+	for _, id := range w.seeds.Acceptors {
 		got := w.disks[id].identity
 		if got.Standing != paxos.Member || w.nodes[id].WhyNotVoting() != "" {
 			return fmt.Errorf("%s is %v: %s", id, got.Standing, w.nodes[id].WhyNotVoting())
 		}
-		for _, other := range w.config.Acceptors {
+		for _, other := range w.seeds.Acceptors {
 			if paxos.StoreIn(got.Stores, other) != w.disks[other].identity.Store {
 				return fmt.Errorf("%s does not know the disk of %s", id, other)
 			}

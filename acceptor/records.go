@@ -27,7 +27,7 @@ func (a *Acceptor) Restore(rec paxos.Record) error {
 		a.log.raiseChosen(rec.Chosen)
 		a.history.noteProgress(rec.Ballot, rec.Chosen)
 	case paxos.HistoryRecord:
-		a.history.kept = rec.History
+		a.history.stored = rec.History
 	case paxos.FloorRecord:
 		if rec.Position == 0 {
 			rec.Position = a.position + 1
@@ -43,13 +43,13 @@ func (a *Acceptor) Restore(rec paxos.Record) error {
 		a.log.truncate(rec.Floor, rec.Time)
 		a.position = rec.Position - 1
 		if rec.History != nil {
-			a.history.kept = *rec.History
+			a.history.stored = *rec.History
 		}
 	default:
 		return fmt.Errorf("a record of kind %d does not belong in an acceptor's journal", rec.RecordKind())
 	}
 	a.position++
-	a.began = a.position
+	a.startPosition = a.position
 	a.log.evict()
 	return nil
 }
@@ -68,5 +68,5 @@ func (a *Acceptor) persist(r paxos.Record) {
 // life returns the start count and journal position that every message from a voting acceptor carries.
 // Messages are sent only after the sync, so the position survives any crash.
 func (a *Acceptor) life() paxos.Life {
-	return paxos.Life{Starts: a.cfg.Starts, Run: a.cfg.Run, Began: a.began, Position: a.position}
+	return paxos.Life{Starts: a.cfg.Starts, Run: a.cfg.Run, Began: a.startPosition, Position: a.position}
 }

@@ -164,7 +164,7 @@ func TestAcceptorAnswersTheSameAfterARestart(t *testing.T) {
 	})
 }
 
-// withoutLifeBegan clears the fields that are meant to differ between two starts.
+// withoutLifeBegan clears Life.Began, the journal's length when the process started, which a restart must change.
 func withoutLifeBegan(m paxos.Message) paxos.Message {
 	v := reflect.New(reflect.TypeOf(m)).Elem()
 	v.Set(reflect.ValueOf(m))
@@ -174,6 +174,7 @@ func withoutLifeBegan(m paxos.Message) paxos.Message {
 	return v.Interface().(paxos.Message)
 }
 
+// withoutHints clears the fields that a restart may lose: the watermark, the last leader, and that leader's silence.
 func withoutHints(sent []paxos.Envelope) (rest []paxos.Envelope) {
 	for _, e := range sent {
 		e.Message = withoutLifeBegan(e.Message)
@@ -209,7 +210,7 @@ func TestImpossibleJournalIsRefused(t *testing.T) {
 			last = a.Restore(r)
 		}
 		if last == nil || !strings.Contains(last.Error(), c.want) {
-			t.Errorf("%s: %v", name, last)
+			t.Errorf("%s: Restore() = %v, want an error with %q", name, last, c.want)
 		}
 	}
 }

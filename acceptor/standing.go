@@ -9,7 +9,8 @@ import (
 // A disk's standing is its state of membership (paxos.Standing), and only a Member votes. A disk can also be barred
 // from voting, whatever standing it has stored. There are three causes, and Barred reports whether any of them holds:
 //
-//   - a.muteReason: at the start, the disk was found to be damaged, or to belong to another node or to other seeds.
+//   - a.muteReason: at the start, the disk was found to be damaged, or to belong to another node, or to have been
+//     created for other initial members (seeds).
 //   - a.formation.conflict: the replies of other acceptors contradict the disk's identity.
 //   - a.foundCluster: the disk is blank, but a cluster exists already.
 //
@@ -108,8 +109,8 @@ func (a *Acceptor) WhyNotVoting() string {
 	return ""
 }
 
-// Barred reports whether the disk is barred from voting because it is damaged, foreign, or blank in an existing
-// cluster. A disk with standing Waiting is not barred.
+// Barred reports whether the disk must not vote, for one of the three causes at the top of this file. A disk with
+// standing Waiting is not barred.
 func (a *Acceptor) Barred() bool {
 	return a.muteReason != "" || a.formation.conflict != "" || a.foundCluster()
 }
@@ -143,7 +144,7 @@ func (a *Acceptor) Status() Status {
 		Life:    a.life(),
 		Promise: a.voter.Promise, Accepted: len(a.log.votes), Highest: a.log.highest, Chosen: a.log.chosen,
 		Floor: a.log.floor, Led: a.leader.ballot, Silent: a.leader.silentTicks, Configuration: a.known.Configuration,
-		Damaged: a.cfg.Damaged, History: a.history.kept.Recent(),
+		Damaged: a.cfg.Damaged, History: a.history.stored.Recent(),
 	}
 }
 

@@ -9,9 +9,9 @@ import (
 // maxSurveys limits how many nodes' surveys are remembered.
 const maxSurveys = 8
 
-// longestLag is how long a leader's message may take to arrive, in multiples of paxos.Link.Patience (the normal time
-// for an answer). By then the leader has stepped down.
-const longestLag = 5
+// maxLeaderDelay is how long a leader's message may take to arrive, in multiples of paxos.Link.Patience (the normal
+// time for an answer). By then the leader has stepped down.
+const maxLeaderDelay = 5
 
 // leaderWatch tracks when a leader was last heard from. Proposers ask the acceptors for that time with a survey, and
 // campaign if a quorum has heard no leader for a while (docs/design/protocol.md, Elections). It holds only hints, which
@@ -29,18 +29,21 @@ type lastSurvey struct {
 	survey paxos.Survey
 }
 
-func (w *leaderWatch) hear(ballot paxos.Ballot) { w.ballot, w.silentTicks, w.isGone = ballot, 0, false }
+func (w *leaderWatch) recordContact(ballot paxos.Ballot) {
+	w.ballot, w.silentTicks, w.isGone = ballot, 0, false
+}
 
 func (w *leaderWatch) tick() { w.silentTicks = min(w.silentTicks+1, 1<<31) }
 
-// silence returns the ticks since the leader was last heard from. If the link shows that a message from the leader is
-// still in transit, silence returns the ticks since that sign instead.
+// silence returns the ticks since the leader was last heard from. On a slow link, the transport may have seen signs
+// that a message from the leader is still in transit. Then silence returns the ticks since the last such sign
+// (link.Lag).
 func (w *leaderWatch) silence(links paxos.Links) uint32 {
 	if w.isGone {
 		return paxos.NobodyListens
 	}
 	link, silent := links.To(w.ballot.Proposer), int(w.silentTicks)
-	if link.LagsWithin(silent) && silent < longestLag*link.Patience {
+	if link.LagsWithin(silent) && silent < maxLeaderDelay*link.Patience {
 		return uint32(link.Lag)
 	}
 	return w.silentTicks
@@ -85,7 +88,7 @@ func (a *Acceptor) handleGone(id paxos.NodeID) {
 func (a *Acceptor) answerSurvey(from paxos.NodeID, m paxos.Survey) {
 	stores := a.identity.Stores
 	if c := a.identity.Configuration; c != nil && from.IsLocal() {
-		stores = c.Disks // a person who asks sees the present disks
+		stores = c.Disks // a person who asks sees the current disks, not the initial ones
 	}
 	a.send(from, paxos.Surveyed{
 		Question: m.Question, Standing: a.standing(), Why: a.WhyNotVoting(), Store: a.identity.Store, Life: a.life(),

@@ -7,10 +7,14 @@ import (
 	"paxos/paxos"
 )
 
+// Each learner reports the slots of its last two snapshots in a paxos.Kept. The report also says whether the learner's
+// state is full, and how many bytes of log (Spare) the acceptor should keep for a slow learner. The acceptor's own node
+// reports in a paxos.DiskSpace whether the disk is Short of space or Full, and whether it pays to Truncate early.
+
 const (
-	// fullReports is how long a learner's report that its state is full stays valid, in multiples of TellTicks. A
-	// learner that dies while its state is full must not block writes for ever.
-	fullReports = 3
+	// fullReportLifetime is how long a learner's report that its state is full stays valid, in multiples of TellTicks.
+	// A learner that dies while its state is full must not block writes for ever.
+	fullReportLifetime = 3
 	// slotBytes is the overhead that each slot adds to the log's size, when that size is compared with
 	// paxos.Kept.Spare. Without it, many small slots could use unbounded memory.
 	slotBytes = 4 << 10
@@ -19,9 +23,9 @@ const (
 // truncation decides which slots an acceptor may forget, from the learners' reports of their snapshots
 // (docs/design/protocol.md, Snapshots and truncation).
 type truncation struct {
-	copies    int        // Config.Snapshots
-	minStep   paxos.Slot // Config.TruncateSlots
-	fullTicks int        // see fullReports
+	copies    int        // how many learners must have a slot in a snapshot
+	minStep   paxos.Slot // the fewest slots to truncate at once
+	fullTicks int        // see fullReportLifetime
 
 	space        paxos.DiskSpace
 	snapshots    map[paxos.NodeID]paxos.Kept    // each learner's latest report
@@ -34,7 +38,7 @@ func newTruncation(cfg Config) truncation {
 	return truncation{
 		copies:       cfg.Snapshots,
 		minStep:      paxos.Slot(max(1, cfg.TruncateSlots)),
-		fullTicks:    fullReports * max(1, cfg.TellTicks),
+		fullTicks:    fullReportLifetime * max(1, cfg.TellTicks),
 		snapshots:    map[paxos.NodeID]paxos.Kept{},
 		learnerDisks: map[paxos.NodeID]paxos.StoreID{},
 		replaced:     map[paxos.StoreID]bool{},
@@ -110,16 +114,16 @@ func previousSnapshot(k paxos.Kept) paxos.Slot { return min(k.Previous, k.Last) 
 // log for the slowest learner, unless disk space is short. After a short outage, that learner then needs no snapshot
 // transfer. After a long outage, it needs the newest slots to continue from the snapshot that it fetches.
 func (t *truncation) limitForSlowest(limit paxos.Slot, c *paxos.Configuration, log *voteLog) paxos.Slot {
-	last, spare := limit, paxos.Number(0)
+	last, spareBytes := limit, paxos.Number(0)
 	for _, id := range c.Learners {
-		last, spare = min(last, previousSnapshot(t.snapshots[id])), max(spare, t.snapshots[id].Spare)
+		last, spareBytes = min(last, previousSnapshot(t.snapshots[id])), max(spareBytes, t.snapshots[id].Spare)
 	}
-	if spare == 0 || t.space.Short || t.space.Truncate || t.space.Full {
+	if spareBytes == 0 || t.space.Short || t.space.Truncate || t.space.Full {
 		return limit
 	}
 	size := log.bytes + slotBytes*len(log.slots)
 	for _, slot := range log.slots {
-		if slot > limit || paxos.Number(size) <= spare {
+		if slot > limit || paxos.Number(size) <= spareBytes {
 			break
 		}
 		last, size = max(last, slot), size-log.votes[slot].size-slotBytes
@@ -151,6 +155,6 @@ func (a *Acceptor) raiseFloor(floor paxos.Slot, time paxos.LogTime) {
 	a.log.truncate(floor, time)
 	a.log.raiseChosen(floor)
 	a.persist(paxos.FloorRecord{Floor: a.log.floor, Time: a.log.time, Promise: a.voter.Promise,
-		Position: a.position + 1, History: a.history.kept.For(0)})
+		Position: a.position + 1, History: a.history.stored.For(0)})
 	a.emit(paxos.Event{Kind: paxos.EventTruncated, Slot: a.log.floor})
 }

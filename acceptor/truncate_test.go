@@ -7,6 +7,9 @@ import (
 	"paxos/paxos"
 )
 
+// Each learner reports the slots of its last and its previous snapshot (paxos.Kept). An acceptor truncates the slots
+// that Config.Snapshots learners have in their previous snapshot.
+
 // newMemberWithVotes returns a member that accepted slots 1 to n.
 func newMemberWithVotes(t *testing.T, cfg acceptor.Config, n paxos.Slot) *acceptor.Acceptor {
 	t.Helper()
@@ -47,7 +50,7 @@ func TestOnlySlotsInEnoughSnapshotsAreTruncated(t *testing.T) {
 		for _, r := range c.reports {
 			for _, rec := range reportSnapshots(a, r.id, r.last, r.previous).Persist {
 				if floor, ok := rec.(paxos.FloorRecord); !ok || floor.Floor != a.Status().Floor || floor.Promise != ballot(1, "p1") || floor.Time == 0 {
-					t.Errorf("%s: %+v is written", name, rec)
+					t.Errorf("%s: wrote %+v, want the floor with promise and time", name, rec)
 				}
 			}
 		}
@@ -82,7 +85,7 @@ func TestTruncationWaitsForTruncateSlots(t *testing.T) {
 	cfg.Snapshots, cfg.TruncateSlots = 1, 5
 	a := newMemberWithVotes(t, cfg, 20)
 	if reportSnapshots(a, "l1", 20, 4); a.Status().Floor != 1 {
-		t.Errorf("floor %d for four slots", a.Status().Floor)
+		t.Errorf("floor %d, want 1: four slots are too few to truncate", a.Status().Floor)
 	}
 	if reportSnapshots(a, "l1", 20, 5); a.Status().Floor != 6 {
 		t.Errorf("floor %d, want 6", a.Status().Floor)
@@ -94,7 +97,7 @@ func TestNonVoterTruncatesNothing(t *testing.T) {
 	cfg.Snapshots, cfg.Mute = 1, "damaged"
 	a := acceptor.New(cfg, identity("a1"))
 	if out := reportSnapshots(a, "l1", 9, 7); len(out.Persist) > 0 || a.Status().Floor != 1 {
-		t.Errorf("%+v", out)
+		t.Errorf("got %+v, want no truncation", out)
 	}
 }
 
@@ -104,18 +107,20 @@ func TestFullDiskIsReportedToTheLeader(t *testing.T) {
 		step(a, "a1", paxos.DiskSpace{Full: full})
 		got := onlyMessage(t, step(a, "p1", paxos.Heartbeat{Ballot: ballot(1, "p1")})).(paxos.Heard)
 		if got.Full != full {
-			t.Errorf("%+v", got)
+			t.Errorf("Full = %v, want %v", got.Full, full)
 		}
 	}
 }
 
+// l1 has slot 8 in its previous snapshot, which allows the floor 9. But the acceptor keeps up to spare bytes of log for
+// the slower l2, unless disk space is short. Each slot counts as a little over 4 KiB.
 func TestTruncationWaitsForTheSlowestLearnerWithinBounds(t *testing.T) {
 	for name, c := range map[string]struct {
 		spare          paxos.Number
 		space          paxos.DiskSpace
-		slowest, floor paxos.Slot
+		slowest, floor paxos.Slot // l2's previous snapshot (0 if it never reports), and the expected floor
 	}{
-		"a state in memory":      {slowest: 2, floor: 9},
+		"no spare bytes":         {slowest: 2, floor: 9},
 		"a slow learner":         {spare: 1 << 20, slowest: 2, floor: 3},
 		"a silent learner":       {spare: 1 << 20, floor: 1},
 		"room for four slots":    {spare: 18 << 10, slowest: 2, floor: 7},

@@ -17,9 +17,9 @@ const maxReservations = 1 << 16
 // Reservations are not on disk. That is safe because a witness reserves only under ballots up to the acceptor's
 // promise, which is on disk, and after a restart only under ballots above the promise that it found there.
 type Witness struct {
-	acceptor  *Acceptor
-	forgotten paxos.Ballot // reservations up to this ballot may be lost
-	reserved  map[reservation]paxos.Digest
+	acceptor      *Acceptor
+	forgottenUpTo paxos.Ballot // reservations up to this ballot may be lost
+	reserved      map[reservation]paxos.Digest
 }
 
 type reservation struct {
@@ -29,7 +29,7 @@ type reservation struct {
 
 // NewWitness returns the witness of an acceptor that has restored its records. An acceptor must have only one.
 func NewWitness(a *Acceptor) *Witness {
-	return &Witness{acceptor: a, forgotten: a.voter.Promise, reserved: map[reservation]paxos.Digest{}}
+	return &Witness{acceptor: a, forgottenUpTo: a.voter.Promise, reserved: map[reservation]paxos.Digest{}}
 }
 
 // Testify answers q. Call it between turns, when the acceptor's state is durable.
@@ -53,7 +53,7 @@ func (w *Witness) reserve(q Question) bool {
 	if len(w.reserved) >= maxReservations {
 		*w = *NewWitness(w.acceptor)
 	}
-	if !w.forgotten.Less(q.Ballot) || w.acceptor.voter.Promise.Less(q.Ballot) {
+	if !w.forgottenUpTo.Less(q.Ballot) || w.acceptor.voter.Promise.Less(q.Ballot) {
 		return false
 	}
 	for _, s := range q.Slots {
@@ -67,8 +67,8 @@ func (w *Witness) reserve(q Question) bool {
 	return true
 }
 
-// freeSlot returns Testimony.Free: the first slot above all slots that real proposers have used. Ballots with a start
-// below trial.HandIDs belong to people, and do not count.
+// freeSlot returns Testimony.Free: the first slot above all slots that real proposers have used. A ballot whose start
+// id is below trial.HandIDs was sent by hand, and does not count.
 func freeSlot(log *voteLog) paxos.Slot {
 	free := max(log.chosen, log.floor, 1)
 	for _, slot := range slices.Backward(log.slots) {

@@ -2,11 +2,15 @@ package trial
 
 import "paxos/paxos"
 
+// A person may send Paxos messages by hand. To check such a message, a node sends a Question to the acceptors, and each
+// replies with a Testimony: a report of its promise and votes.
+
 // Question asks an acceptor what it has promised, and what it has accepted in some slots.
 type Question struct {
 	Ballot paxos.Ballot `json:"ballot"`
 	Slots  []SlotDigest `json:"slots"`
-	// Reserve also asks the acceptor to reserve the slots for these values under Ballot.
+	// Reserve also asks the acceptor to reserve the slots for these values under Ballot, so that no other value is
+	// allowed there under that ballot.
 	Reserve bool `json:"reserve"`
 }
 

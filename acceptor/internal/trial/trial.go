@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// HandIDs is the limit below which ballot starts and session ids are reserved for people. Nodes draw theirs from 64
-	// random bits.
+	// HandIDs is the limit below which ids are reserved for messages sent by hand. It applies to Ballot.Start, which
+	// identifies one run of a proposer, and to session ids. Nodes draw their ids from 64 random bits.
 	HandIDs = 1 << 32
 	// maxSlotGap is how far a slot may exceed the end of the log. Reads wait until a leader has filled the gap.
 	maxSlotGap = 1 << 10
@@ -148,6 +148,7 @@ func (t *Trial) judgeProposal(i int, reports []Testimony) error {
 			adopted = vote.Ballot
 		}
 	}
+	// Count the promising acceptors with no vote above adopted. objector is the other one with the highest vote.
 	agreeing, objector := 0, Testimony{}
 	for _, w := range reports {
 		switch {
@@ -171,7 +172,8 @@ func (t *Trial) judgeProposal(i int, reports []Testimony) error {
 	return nil
 }
 
-// judgeNewValue checks a proposal whose value is the person's own choice.
+// judgeNewValue checks a proposal whose value is the person's own choice. The value must not set what only a node may
+// set: a later log time, an author (the mark of the leader that appended it), or a node's session.
 func (t *Trial) judgeNewValue(p paxos.Proposal, reports []Testimony) error {
 	if end := logEnd(reports); p.Slot > end+maxSlotGap {
 		return Violationf(RuleSlot, "slot %d is more than %d above the first unused slot, %d", p.Slot, maxSlotGap, end)
