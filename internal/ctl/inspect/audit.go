@@ -27,6 +27,7 @@ const (
 	noteInterval = 10 * time.Second
 )
 
+// Audit returns the command "paxosctl audit". Its output calls a violation of the protocol an objection.
 func Audit(env *cli.Env) *cobra.Command {
 	d := &auditCmd{Env: env}
 	cmd := &cobra.Command{
@@ -72,6 +73,7 @@ type AuditResult struct {
 	Objections []audit.Objection `json:"objections"`
 }
 
+// AuditNode is one node's row in an AuditResult.
 type AuditNode struct {
 	diagnose.Target
 	Answered bool         `json:"answered"`
@@ -85,8 +87,8 @@ type AuditNode struct {
 }
 
 func (d *auditCmd) auditCluster(ctx context.Context, p *cli.Cluster) error {
-	l := &scanner{Env: d.Env, cluster: p, onlooker: audit.NewOnlooker(), nodes: map[paxos.NodeID]*scannedNode{}}
-	if err := l.scan(ctx); err != nil {
+	s := &scanner{Env: d.Env, cluster: p, onlooker: audit.NewOnlooker(), nodes: map[paxos.NodeID]*scannedNode{}}
+	if err := s.scan(ctx); err != nil {
 		return err
 	}
 	start, lastNote := time.Now(), time.Now()
@@ -96,16 +98,16 @@ func (d *auditCmd) auditCluster(ctx context.Context, p *cli.Cluster) error {
 		case <-ctx.Done():
 			continue // still judge the earlier scans
 		}
-		if err := l.scan(ctx); err != nil && ctx.Err() == nil {
+		if err := s.scan(ctx); err != nil && ctx.Err() == nil {
 			return err
 		}
 		if time.Since(lastNote) >= noteInterval {
 			lastNote = time.Now()
-			d.Note("looked %d times: %d events, %d slots, %d objections", l.scans, l.onlooker.Counts().Events,
-				l.onlooker.Counts().Slots, len(l.onlooker.Objections()))
+			d.Note("looked %d times: %d events, %d slots, %d objections", s.scans, s.onlooker.Counts().Events,
+				s.onlooker.Counts().Slots, len(s.onlooker.Objections()))
 		}
 	}
-	result := l.result()
+	result := s.result()
 	if err := d.printAudit(result); err != nil {
 		return err
 	}

@@ -29,7 +29,7 @@ type scanner struct {
 type scannedNode struct {
 	diagnose.Target
 	answered        bool
-	silentReason    string // why the node did not answer the last scan, or ""
+	silentReason    string // why the node did not answer the last scan, or "" if it did
 	startID         string // identifies the start of the node's process
 	lastEvent       uint64 // the number of the last event that was read
 	events          int
@@ -73,7 +73,7 @@ func (l *scanner) scan(ctx context.Context) error {
 	return nil
 }
 
-// findBrokenLearners finds out whether silent learners have stopped because of a broken invariant.
+// findBrokenLearners finds out whether the learners that do not answer have stopped because of a broken invariant.
 func (l *scanner) findBrokenLearners(ctx context.Context, list []diagnose.Target) {
 	isSilent := func(t diagnose.Target) bool { return t.Role == paxos.LearnerRole && l.nodes[t.ID].silentReason != "" }
 	if !slices.ContainsFunc(list, isSilent) {
@@ -169,6 +169,7 @@ func (l *scanner) scanLog(ctx context.Context, n *scannedNode) error {
 	return nil
 }
 
+// result builds the report from all scans so far.
 func (l *scanner) result() AuditResult {
 	r := AuditResult{Looks: l.scans, Counts: l.onlooker.Counts(), Nodes: []AuditNode{}, Unseen: []string{},
 		Objections: l.onlooker.Objections()}
@@ -201,7 +202,7 @@ func (l *scanner) result() AuditResult {
 	return r
 }
 
-// objections returns the faults that a learner reports about itself.
+// objections returns the violations of the protocol that a learner reports about itself.
 func (n *scannedNode) objections() (list []audit.Objection) {
 	addObjection := func(text string) {
 		list = append(list, audit.Objection{Checker: audit.BrokenInvariant, Node: n.ID, Text: text})

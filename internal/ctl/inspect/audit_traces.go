@@ -8,7 +8,9 @@ import (
 	"paxos/paxos"
 )
 
-// TraceResult is the report of audit --traces. Torn counts the files that end in the middle of a record.
+// TraceResult is the report of audit --traces. A trace is a file in which a node process logs what it wrote and sent.
+// Torn counts the files that end in the middle of a record, Unseen describes the missing traces, NotJudged counts what
+// could not be checked without them, and Objections lists the violations of the protocol.
 type TraceResult struct {
 	Files      int               `json:"files"`
 	Torn       int               `json:"torn"`
@@ -20,22 +22,22 @@ type TraceResult struct {
 }
 
 func (d *auditCmd) auditTraces() error {
-	got, err := audit.ReadDir(d.traces)
+	traces, err := audit.ReadDir(d.traces)
 	if err != nil {
 		return exit.Usagef("--traces: %w", err)
 	}
-	r := TraceResult{Files: len(got.Files), Counts: got.Counts(), Objections: got.Objections(),
-		NotJudged: got.NotJudged(), Unseen: []string{}}
+	r := TraceResult{Files: len(traces.Files), Counts: traces.Counts(), Objections: traces.Objections(),
+		NotJudged: traces.NotJudged(), Unseen: []string{}}
 	if r.Objections == nil {
 		r.Objections = []audit.Objection{}
 	}
-	for _, f := range got.Files {
+	for _, f := range traces.Files {
 		r.Bytes += f.Bytes
 		if f.Torn {
 			r.Torn++
 		}
 	}
-	for _, u := range got.Unseen() {
+	for _, u := range traces.Unseen() {
 		r.Unseen = append(r.Unseen, describeMissingTrace(u))
 	}
 	if d.Format == "json" {
@@ -50,7 +52,7 @@ func (d *auditCmd) auditTraces() error {
 		return exit.Errorf(exit.Failure, "if these are the traces of all processes, a promise of the protocol is "+
 			"broken: keep the data directories as they are, and do not trust this cluster", "%d objections",
 			len(r.Objections))
-	case !got.QuorumSeen():
+	case !traces.QuorumSeen():
 		return exit.Errorf(exit.Unavailable, "copy the traces of every acceptor's processes into that directory",
 			"the acceptors that have traces are not a quorum: chosen values cannot be checked")
 	}

@@ -236,8 +236,10 @@ func (l *logsCmd) write(e client.Event, value string) error {
 }
 
 const (
+	// discoverInterval is how often --follow looks for new nodes and changed addresses.
 	discoverInterval = 2 * time.Second
-	RetryInterval    = 300 * time.Millisecond
+	// RetryInterval is how often --follow reconnects to a node.
+	RetryInterval = 300 * time.Millisecond
 )
 
 // followAll starts a followNode goroutine for each node that it discovers, and prints their merged events.

@@ -25,7 +25,7 @@ func TestFollowedEventsAreWrittenInTheOrderOfTime(t *testing.T) {
 		})
 	}()
 	begun := time.Now()
-	for _, e := range []string{"3b", "1b", "2a", "1a"} {
+	for _, e := range []string{"3b", "1b", "2a", "1a"} { // timestamp and node
 		events <- client.Event{Time: e[:1], Node: paxos.NodeID(e[1:])}
 		ticks <- begun // no event's window has ended yet
 	}
@@ -40,7 +40,7 @@ func TestFollowedEventsAreWrittenInTheOrderOfTime(t *testing.T) {
 	<-done
 	got = append(got, <-written, <-written)
 	if strings.Join(got, " ") != "1a 1b 2a 3b 4 5" {
-		t.Error(got)
+		t.Errorf("order of events = %v, want 1a 1b 2a 3b 4 5", got)
 	}
 }
 
@@ -56,17 +56,17 @@ func TestEventsAreHeldUntilTheirWindowIsOver(t *testing.T) {
 }
 
 func TestMergeDrainsEventsAfterWriteError(t *testing.T) {
-	events, ticks, done, tries := make(chan client.Event), make(chan time.Time), make(chan struct{}), 0
+	events, ticks, done, writes := make(chan client.Event), make(chan time.Time), make(chan struct{}), 0
 	go func() {
 		defer close(done)
-		merge(events, ticks, func([]client.Event) error { tries++; return errors.New("a closed pipe") })
+		merge(events, ticks, func([]client.Event) error { writes++; return errors.New("a closed pipe") })
 	}()
 	for range 100 {
 		events <- client.Event{}
 	}
 	ticks <- time.Now().Add(mergeWindow)
 	close(events)
-	if <-done; tries != 1 {
-		t.Errorf("written %d times", tries)
+	if <-done; writes != 1 {
+		t.Errorf("write was called %d times, want 1", writes)
 	}
 }

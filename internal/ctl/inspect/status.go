@@ -45,7 +45,7 @@ func Status(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// settleLimit is how long client services may take to notice that nodes are back.
+// settleLimit is how long client services may take to notice that nodes are reachable again.
 const settleLimit = 2 * time.Second
 
 // examineSettled asks all nodes for their health. If all nodes answer and a proposer leads, but no client service
@@ -62,36 +62,39 @@ func examineSettled(ctx context.Context, p *cli.Cluster, list []diagnose.Target)
 
 // checkUsable returns an error with a remedy if the cluster cannot serve requests.
 func checkUsable(env *cli.Env, st diagnose.Status) error {
-	ready := slices.ContainsFunc(st.Nodes, func(n diagnose.NodeStatus) bool {
+	learnerReady := slices.ContainsFunc(st.Nodes, func(n diagnose.NodeStatus) bool {
 		return n.Role == paxos.LearnerRole && n.Health != nil && n.Health.Fit()
 	})
-	served := !slices.ContainsFunc(st.Nodes, func(n diagnose.NodeStatus) bool { return n.Role == paxos.ClientRole }) ||
+	hasClientService := !slices.ContainsFunc(st.Nodes,
+		func(n diagnose.NodeStatus) bool { return n.Role == paxos.ClientRole }) ||
 		slices.ContainsFunc(st.Nodes,
 			func(n diagnose.NodeStatus) bool { return n.Role == paxos.ClientRole && n.Health != nil })
-	const unread = "no learner is ready: nothing can be read, and writes cannot be confirmed"
-	const unsent = "no proposer leads: nothing can be sent"
+	const noLearner = "no learner is ready: nothing can be read, and writes cannot be confirmed"
+	const noLeader = "no proposer leads: nothing can be sent"
 	const quorum = "a quorum of acceptors and one proposer are needed; "
 	var platform diagnose.Platform
 	if env.Cluster != nil {
 		platform = platformOf(env, env.Cluster)
 	}
 	service := st.Service(platform.Endpoints)
-	switch all := startHint(env, st.Silent("")); {
-	case service.Leader != "" && st.Hidden(platform.State): // a client service reaches more nodes than we do
-	case st.Leader == "" && !ready:
-		return exit.Errorf(exit.Unavailable, quorum+cmp.Or(all, startLearner), "%s; %s", unsent, unread)
+	switch startAll := startHint(env, st.Silent("")); {
+	case service.Leader != "" && st.Hidden(platform.State): // fine: a client service reaches nodes that we cannot
+	case st.Leader == "" && !learnerReady:
+		return exit.Errorf(exit.Unavailable, quorum+cmp.Or(startAll, startLearner), "%s; %s", noLeader, noLearner)
 	case st.Leader == "":
-		return exit.Errorf(exit.Unavailable, quorum+cmp.Or(all, "paxosctl explain shows what is missing"), "%s", unsent)
-	case !ready && len(st.Silent(paxos.LearnerRole)) == 0:
+		return exit.Errorf(exit.Unavailable, quorum+cmp.Or(startAll, "paxosctl explain shows what is missing"),
+			"%s", noLeader)
+	case !learnerReady && len(st.Silent(paxos.LearnerRole)) == 0:
 		// The learners may be waiting for acceptors whose failure the leader has not noticed yet.
-		return exit.Errorf(exit.Unavailable, cmp.Or(all, "the table shows what the learners wait for"), "%s", unread)
-	case !ready:
-		return exit.Errorf(exit.Unavailable, cmp.Or(all, startLearner), "%s", unread)
-	case !served:
+		return exit.Errorf(exit.Unavailable, cmp.Or(startAll, "the table shows what the learners wait for"),
+			"%s", noLearner)
+	case !learnerReady:
+		return exit.Errorf(exit.Unavailable, cmp.Or(startAll, startLearner), "%s", noLearner)
+	case !hasClientService:
 		return exit.Errorf(exit.Unavailable, cmp.Or(startHint(env, st.Silent(paxos.ClientRole)),
 			"start a client service"), "no client service answers: nothing can be written or read")
 	case service.Refused:
-		return exit.Errorf(exit.Unavailable, cmp.Or(all, "paxosctl explain"), "%s", service.Sentence())
+		return exit.Errorf(exit.Unavailable, cmp.Or(startAll, "paxosctl explain"), "%s", service.Sentence())
 	}
 	if why := st.FullState(); why != "" {
 		return exit.Errorf(exit.Unavailable, why, "%s", diagnose.FullStateSentence)

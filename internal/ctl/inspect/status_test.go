@@ -13,7 +13,7 @@ import (
 	"paxos/paxos"
 )
 
-// The cases are the nodes that remain of a cluster of five acceptors and three learners.
+// Each case gives how many of five acceptors and three learners answer, and the expected exit code.
 func TestAuditNeedsEnoughNodes(t *testing.T) {
 	for _, c := range []struct{ acceptors, learners, code int }{
 		{5, 3, exit.OK}, {3, 2, exit.OK}, {2, 3, exit.Unavailable}, {5, 1, exit.Unavailable}, {0, 0, exit.Unavailable},
@@ -27,7 +27,8 @@ func TestAuditNeedsEnoughNodes(t *testing.T) {
 			r.Nodes = append(r.Nodes, n)
 		}
 		if err := new(auditCmd).verdict(r); cli.ExitCode(err) != c.code {
-			t.Errorf("%d acceptors and %d learners: %v", c.acceptors, c.learners, err)
+			t.Errorf("verdict with %d acceptors and %d learners = %v, want exit code %d",
+				c.acceptors, c.learners, err, c.code)
 		}
 	}
 }
@@ -59,11 +60,11 @@ func TestStatusExplainsTheEffectOfMissingNodes(t *testing.T) {
 			continue
 		}
 		if err == nil || cli.ExitCode(err) != exit.Unavailable {
-			t.Errorf("%+v: %v", x.st, err)
+			t.Errorf("checkUsable(%+v) = %v, want %q", x.st, err, x.want)
 			continue
 		}
 		if sentence, hint := cli.Describe(err); !strings.Contains(sentence, x.want) || !strings.Contains(hint, x.hint) {
-			t.Errorf("%+v: %s\n%s", x.st, sentence, hint)
+			t.Errorf("checkUsable(%+v) = %q with hint %q, want %q with hint %q", x.st, sentence, hint, x.want, x.hint)
 		}
 	}
 }

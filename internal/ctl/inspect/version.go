@@ -21,7 +21,8 @@ import (
 
 const (
 	versionTimeout = time.Second // applies if the user named no cluster
-	raisePoll      = 100 * time.Millisecond
+	// raisePoll is the pause between two requests to raise the version.
+	raisePoll = 100 * time.Millisecond
 )
 
 var errNoCluster = errors.New("no cluster is known")
@@ -45,19 +46,19 @@ data, and leaves it untouched. paxosctl status shows each node's release.`,
 	cmd.Flags().BoolVar(&raise, "raise", false,
 		"raise the cluster's version now; this rules out a downgrade")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		shown := versionResult{Version: service.Version()}
+		result := versionResult{Version: service.Version()}
 		onKube := env.Kube.Enabled && (env.Kube.Plugin || cmd.Flags().Changed("kube") || cmd.Flags().Changed("context"))
 		clusterNamed := raise || onKube || env.DataGiven || cmd.Flags().Changed("endpoints")
 		v, err := clusterVersion(env, cmd, clusterNamed, raise)
 		if err == nil {
-			shown.Cluster = &v
+			result.Cluster = &v
 			if raise {
 				env.Changed("the cluster has version %d", v.Version)
 			}
 		}
-		printErr := env.Print(shown, func(row func(...any)) {
-			row("paxosctl version " + shown.Version)
-			if shown.Cluster != nil {
+		printErr := env.Print(result, func(row func(...any)) {
+			row("paxosctl version " + result.Version)
+			if result.Cluster != nil {
 				row("cluster version " + describeVersion(v))
 			}
 		})

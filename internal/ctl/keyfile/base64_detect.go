@@ -11,16 +11,17 @@ import (
 // Consul, and so holds base64. Such an excerpt lacks the fields that identify the dump's format; jq '.kvs[] | {key,
 // value}' writes one.
 type base64Detector struct {
-	plainKey, plainValue bool // some key, or some value, is not base64
-	// Some key, or some value, is unlikely to be base64 by chance. "name", "true" and "1234" are base64 by chance.
+	plainKey, plainValue bool // plainKey is set if some key is not valid base64, and plainValue if some value is not.
+	// encodedKey is set if some key is unlikely to be valid base64 by chance, as "name", "true" and "1234" are.
+	// encodedValue is the same for values.
 	encodedKey, encodedValue bool
 	// These count the entries, and the keys and values that decode to text.
 	entries, textKeys, textValues int
 }
 
-// textMark tells a Reader that an export is plain text although it looks like base64. A Writer appends it to the first
-// line at which the export would be taken for an excerpt of a dump. It is a space, which JSON readers ignore and jq
-// never writes.
+// textMark is a trailing space on a line of an export. It tells a Reader that the file is plain text although it looks
+// like base64. A Writer appends it to the first line at which the export would be taken for an excerpt of a dump. JSON
+// readers ignore the space, and jq never writes one.
 const textMark = " "
 
 func (s *base64Detector) add(e *Entry) {

@@ -23,7 +23,7 @@ const (
 	asJSON     = "json"
 	asBase64   = "base64"
 	bothBase64 = "base64-both"
-	// leasedMark stands alone, or follows an encoding and a plus sign.
+	// leasedMark in the encoding column says that the key had a lease: "leased" alone, or as in "json+leased".
 	leasedMark = "leased"
 )
 
@@ -62,8 +62,8 @@ func (b *limitedReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// newCSVReader finds the header and the separator. guessed means that the caller did not name the format.
-func newCSVReader(body *bufio.Reader, guessed bool) (*csvReader, error) {
+// newCSVReader finds the header and the separator. autodetect means that the caller did not name the format.
+func newCSVReader(body *bufio.Reader, autodetect bool) (*csvReader, error) {
 	head, _ := body.Peek(peekSize)
 	r := &csvReader{}
 	for _, comma := range ",;\t|" {
@@ -88,7 +88,7 @@ func newCSVReader(body *bufio.Reader, guessed bool) (*csvReader, error) {
 	if len(bytes.TrimSpace(head)) == 0 {
 		return nil, newError(0, headerHint, "the file is empty")
 	}
-	if guessed {
+	if autodetect {
 		line, _, _ := bytes.Cut(bytes.TrimSpace(head), []byte("\n"))
 		return nil, newError(1, headerHint+"; a line of JSON Lines begins with {",
 			"%.40q is neither JSON nor a row that names the columns key and value", bytes.TrimSpace(line))
@@ -116,10 +116,10 @@ func findHeader(head []byte, comma rune) (names []string, end int) {
 				filled++
 			}
 		}
-		is := func(name string) func(string) bool {
+		equals := func(name string) func(string) bool {
 			return func(cell string) bool { return strings.EqualFold(cell, name) }
 		}
-		if slices.ContainsFunc(row, is(keyColumn)) && slices.ContainsFunc(row, is(valueColumn)) {
+		if slices.ContainsFunc(row, equals(keyColumn)) && slices.ContainsFunc(row, equals(valueColumn)) {
 			return row, int(rows.InputOffset())
 		}
 		if filled > 1 {

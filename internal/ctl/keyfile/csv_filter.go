@@ -12,19 +12,19 @@ const maxCells = 1 << 14
 // of a row, without a limit, so the filter enforces maxCells. It also turns CR LF within a quoted cell into LF, so the
 // filter doubles that CR.
 type rowFilter struct {
-	in      *bufio.Reader
-	comma   byte
-	line    int // the line number of the next byte
-	cells   int // separators seen in the current row
-	quoted  bool
-	doubled bool // the CR that was just passed on must be passed on once more
+	in       *bufio.Reader
+	comma    byte
+	line     int // the line number of the next byte
+	cells    int // separators seen in the current row
+	quoted   bool
+	repeatCR bool // the CR that was just passed on must be passed on once more
 }
 
 // Read implements io.Reader.
 func (f *rowFilter) Read(b []byte) (n int, _ error) {
 	for ; n < len(b) && (n == 0 || f.in.Buffered() > 0); n++ {
-		if f.doubled {
-			b[n], f.doubled = '\r', false
+		if f.repeatCR {
+			b[n], f.repeatCR = '\r', false
 			continue
 		}
 		c, err := f.in.ReadByte()
@@ -36,7 +36,7 @@ func (f *rowFilter) Read(b []byte) (n int, _ error) {
 			f.quoted = !f.quoted
 		case c == '\r' && f.quoted:
 			next, _ := f.in.Peek(1)
-			f.doubled = len(next) == 1 && next[0] == '\n'
+			f.repeatCR = len(next) == 1 && next[0] == '\n'
 		case c == '\n':
 			if f.line++; !f.quoted {
 				f.cells = 0

@@ -18,7 +18,7 @@ func TestDecodersRefuseExtremeInputWithLittleMemory(t *testing.T) {
 	for name, text := range files {
 		testutil.WantLittleMemory(t, name, len(text), func() {
 			if got := readAndDescribe(text, ""); !strings.HasPrefix(got, "refused") {
-				t.Errorf("%s: %.100s", name, got)
+				t.Errorf("%s: got %.100s, want a refusal", name, got)
 			}
 		})
 	}

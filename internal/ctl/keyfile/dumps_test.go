@@ -35,6 +35,8 @@ func readAndDescribe(text string, format keyfile.Format) string {
 	return strings.Join(got, " ")
 }
 
+// Each case gives a file, the format that the user names, and a regular expression for the result of readAndDescribe.
+// In base64, Zm9v is "foo", YmFy "bar", b25l "one" and dHdv "two".
 func TestReaderDecodesDumpsOrSuggestsAFlag(t *testing.T) {
 	const foo, mixed = `"key":"Zm9v","value":"YmFy"`, `{"key":"a","flags":0,"value":"b25l"},{"key":"b","value":"dHdv"}`
 	for _, c := range []struct {

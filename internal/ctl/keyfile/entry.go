@@ -22,7 +22,8 @@ const (
 // Entry is a key with its value.
 type Entry struct {
 	Key, Value string
-	// IsName says that Key is a name of etcd's or Consul's API, which is stored under kv.FlatKey.
+	// IsName says that Key is a key as etcd's or Consul's API names it, which may have any bytes. The store keeps such
+	// a key under kv.FlatKey(Key).
 	IsName   bool
 	Flags    uint64 // Consul's flags of the key
 	HasFlags bool   // the file has the field flags, even if it is 0

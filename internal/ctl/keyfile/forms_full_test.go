@@ -14,6 +14,7 @@ func TestUnterminatedRowIsNotReadIntoMemory(t *testing.T) {
 	endless := bytes.NewReader([]byte("key,value\nb,\"" + strings.Repeat(row, 64)))
 	_, err := readEntries(endless, "")
 	if err == nil || !strings.Contains(err.Error(), "32 MiB") || endless.Len() < 16<<20 {
-		t.Errorf("%v, and %d bytes are left", err, endless.Len())
+		t.Errorf("err = %v with %d bytes unread, want the 32 MiB limit and at least 16 MiB unread",
+			err, endless.Len())
 	}
 }

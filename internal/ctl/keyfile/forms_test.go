@@ -70,8 +70,8 @@ func utf16(order unicode.Endianness, mark unicode.BOMPolicy, text string) string
 
 func TestReaderAcceptsFilesFromEditorsAndSpreadsheets(t *testing.T) {
 	plain := formatCSV(',', sampleRows)
-	checkAllYieldSample(t, map[string]string{
-		"as it is":              plain,
+	checkAllReadAsSample(t, map[string]string{
+		"unchanged":             plain,
 		"semicolons":            formatCSV(';', sampleRows),
 		"tabs":                  formatCSV('\t', sampleRows),
 		"all cells quoted":      formatQuotedCSV(sampleRows),
@@ -83,25 +83,25 @@ func TestReaderAcceptsFilesFromEditorsAndSpreadsheets(t *testing.T) {
 		"UTF-16, big endian":    utf16(unicode.BigEndian, unicode.UseBOM, plain),
 		"Excel's Unicode text": utf16(unicode.LittleEndian, unicode.UseBOM,
 			withCRLF(formatCSV('\t', sampleRows))),
-		"empty rows":    strings.Replace(plain, "green,\n", "green,\n\n   \n,,\n", 1) + "\n,,\n\n",
-		"a title":       "Keys of the cluster,,\n,,\n" + plain,
-		"details above": "# Exported: 2019-04-02\n# Source: a\n" + plain,
-		"sep=":          "sep=,\n" + plain,
-		"capitals": formatCSV(',', mapSampleRows(func(i int, row []string) []string {
+		"empty rows":     strings.Replace(plain, "green,\n", "green,\n\n   \n,,\n", 1) + "\n,,\n\n",
+		"a title":        "Keys of the cluster,,\n,,\n" + plain,
+		"comments above": "# Exported: 2019-04-02\n# Source: a\n" + plain,
+		"sep=":           "sep=,\n" + plain,
+		"upper case": formatCSV(',', mapSampleRows(func(i int, row []string) []string {
 			if i == 0 {
 				return []string{"KEY ", "Value ", " ENCODING"}
 			}
 			row[2] = strings.ToUpper(row[2])
 			return row
 		})),
-		"another order": formatCSV(',', mapSampleRows(func(_ int, row []string) []string {
+		"reversed columns": formatCSV(',', mapSampleRows(func(_ int, row []string) []string {
 			slices.Reverse(row)
 			return row
 		})),
 		"trailing separators": formatCSV(',', mapSampleRows(func(_ int, row []string) []string {
 			return append(row, "", "")
 		})),
-		"remarks": formatCSV(',', mapSampleRows(func(i int, row []string) []string {
+		"an extra column": formatCSV(',', mapSampleRows(func(i int, row []string) []string {
 			return append(row, []string{"Remarks", "checked"}[min(i, 1)])
 		})),
 		"encoding left out where it is empty": formatCSV(',', mapSampleRows(func(i int, row []string) []string {
@@ -110,19 +110,19 @@ func TestReaderAcceptsFilesFromEditorsAndSpreadsheets(t *testing.T) {
 			}
 			return row
 		})),
-		"blanks behind separators": strings.ReplaceAll(strings.ReplaceAll(plain, ",", ", "), "hello,  ", "hello, "),
+		"spaces after separators": strings.ReplaceAll(strings.ReplaceAll(plain, ",", ", "), "hello,  ", "hello, "),
 	})
 }
 
 func TestReaderAcceptsJSONFromEditorsAndOtherPrograms(t *testing.T) {
 	lines := string(encodeEntries(t, JSONLines, sampleEntries))
 	list := strings.TrimSuffix(strings.ReplaceAll(lines, "}\n", "},\n"), ",\n")
-	checkAllYieldSample(t, map[string]string{
+	checkAllReadAsSample(t, map[string]string{
 		"JSON Lines":               lines,
 		"JSON Lines, CR LF":        strings.ReplaceAll(lines, "\n", "\r\n"),
 		"JSON Lines in UTF-16":     utf16(unicode.LittleEndian, unicode.UseBOM, lines),
 		"JSON Lines, empty lines":  "\n" + strings.ReplaceAll(lines, "\n", "\n  \n"),
-		"commas behind the lines":  strings.ReplaceAll(lines, "\n", ",\n"),
+		"commas after the lines":   strings.ReplaceAll(lines, "\n", ",\n"),
 		"an array":                 "[" + list + "]\n",
 		"as jq writes it":          strings.NewReplacer(`{"`, "{\n  \"", `","`, "\",\n  \"", "}\n", "\n}\n").Replace(lines),
 		"paxosctl get -o ndjson":   strings.ReplaceAll(lines, "}\n", `,"create_revision":"5","mod_revision":"7","version":"2","lease":"00000000000000ab"}`+"\n"),
@@ -132,14 +132,14 @@ func TestReaderAcceptsJSONFromEditorsAndOtherPrograms(t *testing.T) {
 	})
 }
 
-// checkAllYieldSample checks that each form of the file is read as sampleEntries.
-func checkAllYieldSample(t *testing.T, forms map[string]string) {
+// checkAllReadAsSample checks that each form of the file is read as sampleEntries.
+func checkAllReadAsSample(t *testing.T, forms map[string]string) {
 	t.Helper()
 	for name, text := range forms {
-		for _, in := range []string{"", "bytes"} {
+		for _, byteByByte := range []bool{false, true} {
 			source := bytes.NewReader([]byte(text))
 			got, err := readEntries(source, "")
-			if in != "" { // one byte at a time, as a pipe may deliver it
+			if byteByByte { // as a pipe may deliver it
 				source.Reset([]byte(text))
 				got, err = readEntries(iotest.OneByteReader(source), "")
 			}

@@ -18,18 +18,19 @@ import (
 	"paxos/paxos"
 )
 
-// jsonReader reads JSON: lines, an array, or the answer of a program that lists keys.
+// jsonReader reads keys from JSON: JSON Lines, an array, or a dump. A dump is the output of etcdctl get or consul kv
+// export, and has base64 values. An export is a file that this package's Writer wrote.
 type jsonReader struct {
 	objects    jsonlines.Reader
 	lineOffset int // lines of the file before the first line that objects reads
 	// format is Etcd, Consul or JSONLines. The caller, the JSON around the list of keys, or else the first key decides
 	// it.
-	format       Format
-	formatStated bool // the caller or the JSON around the list decided the format
-	hasValue     bool // some entry of etcd's dump had a value
-	lastLine     int  // the line of the last object
-	asText       bool // the caller asked for JSONLines
-	hasTextMark  bool // a line ends with textMark
+	format           Format
+	formatIsExplicit bool // the caller or the JSON around the list decided the format
+	hasValue         bool // some entry of etcd's dump had a value
+	lastLine         int  // the line of the last object
+	asText           bool // the caller asked for JSONLines
+	hasTextMark      bool // a line ends with textMark, which says that the values are not base64
 	// looksLikeExport is set if the file begins like the output of a Writer.
 	looksLikeExport bool
 	// openExports is the number of lines with the field "first", minus the number with "last". It is a count because
@@ -47,7 +48,7 @@ func newJSONReader(body *bufio.Reader, given Format) *jsonReader {
 	head, _ := body.Peek(peekSize)
 	r.asText, r.looksLikeExport = given == JSONLines, bytes.HasPrefix(head, plainForms[0][0])
 	if at := listPrefix.FindSubmatchIndex(head); at != nil {
-		if r.format, r.formatStated = JSONLines, true; string(head[at[4]:at[5]]) == "kvs" {
+		if r.format, r.formatIsExplicit = JSONLines, true; string(head[at[4]:at[5]]) == "kvs" {
 			r.format = Etcd
 		}
 		var header struct{ Revision json.RawMessage }
@@ -58,8 +59,8 @@ func newJSONReader(body *bufio.Reader, given Format) *jsonReader {
 		_, _ = body.Discard(at[1])
 		r.objects.Inside = true
 	}
-	if !r.formatStated && (given == Etcd || given == Consul) {
-		r.format, r.formatStated = given, true
+	if !r.formatIsExplicit && (given == Etcd || given == Consul) {
+		r.format, r.formatIsExplicit = given, true
 	}
 	return r
 }
@@ -223,7 +224,7 @@ func (r *jsonReader) entry(b []byte) (e Entry, err error) {
 	if err := r.checkFormat(&o); err != nil {
 		return e, err
 	}
-	foreign := r.format != JSONLines
+	isDump := r.format != JSONLines
 	if r.format == Consul && o.Value == nil && nullValue.Match(b) {
 		o.Value = new("")
 	}
@@ -238,7 +239,7 @@ func (r *jsonReader) entry(b []byte) (e Entry, err error) {
 		return e, newError(0, "for keys from etcd, which omits empty values, add --format etcd", "there is no value")
 	}
 	r.hasValue = r.hasValue || o.Value != nil
-	e = Entry{Key: string(o.KeyBase64), Value: string(o.ValueBase64), IsName: foreign, HasFlags: o.Flags != nil}
+	e = Entry{Key: string(o.KeyBase64), Value: string(o.ValueBase64), IsName: isDump, HasFlags: o.Flags != nil}
 	if r.noteMarks(&o, &e); o.Key != nil {
 		e.Key = *o.Key
 	}
@@ -251,7 +252,7 @@ func (r *jsonReader) entry(b []byte) (e Entry, err error) {
 		}
 	}
 	if o.Value != nil {
-		if e.Value = *o.Value; foreign {
+		if e.Value = *o.Value; isDump {
 			e.Value, err = fromBase64(e.Value)
 		}
 	}
@@ -269,7 +270,7 @@ func (r *jsonReader) checkFormat(o *jsonEntry) error {
 		format = Etcd
 	}
 	r.format = cmp.Or(r.format, format)
-	if format == r.format || r.formatStated && (format == JSONLines || r.format == JSONLines && format == Etcd) {
+	if format == r.format || r.formatIsExplicit && (format == JSONLines || r.format == JSONLines && format == Etcd) {
 		return nil
 	}
 	other := format

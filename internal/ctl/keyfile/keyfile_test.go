@@ -99,11 +99,11 @@ func TestSpreadsheetDoesNotChangeCells(t *testing.T) {
 	}
 	// These bytes are 0123 in base64, a number to a spreadsheet.
 	if got := csvRow(Entry{Key: "k", Value: "\xd3\x5d\xb7"}); !slices.Equal(got, []string{"k", `"0123"`, "base64"}) {
-		t.Errorf("%q", got)
+		t.Errorf("csvRow = %q, want the base64 value in quotation marks", got)
 	}
 }
 
-func TestFilesAreReadableByOthers(t *testing.T) {
+func TestWriterOutputIsPlainJSONLinesAndCSV(t *testing.T) {
 	list := []Entry{{Key: "config/color", Value: "green"}, {Key: "config/code", Value: "007"},
 		{Key: "config/logo", Value: "\x89PNG"}, {Key: "<a>", Value: ""}}
 	for format, want := range map[Format]string{
@@ -151,30 +151,30 @@ func FuzzFile(f *testing.F) {
 	})
 }
 
-// invalidFiles lists invalid files, with substrings of their errors.
+// invalidFiles lists invalid files. want is a substring of the expected error.
 var invalidFiles = []struct {
 	name   string
 	format Format
 	text   string
-	says   string
+	want   string
 }{
 	{"no header", "", "a,1\nb,2\n", `line 1: "a,1" is neither JSON nor a row that names the columns`},
 	{"no column key", CSV, "value,encoding\n1,\n", "line 1: no row names the columns key and value"},
 	{"another column", "", "key,value,Remarks\na,1,ok\n", `line 1: the column "Remarks" is not key, value`},
-	{"two columns of a name", "", "\nkey,value,KEY\na,1,ok\n", `line 2: there are two columns "KEY"`},
+	{"a duplicate column", "", "\nkey,value,KEY\na,1,ok\n", `line 2: there are two columns "KEY"`},
 	{"half a value", "", "key,value,encoding\na,1,\nlogo,iVBORw0K", "line 3: the row ends before its encoding"},
 	{"no bytes", "", "", "the file is empty"},
 	{"a backup", "", "paxossnp\x01\x00\x00\x00", "it is a backup"},
-	{"an open separator", "", "key,value\na,1\nb,1,5\n", `line 3: cell 3, "5", is not in a named column`},
+	{"an unquoted separator", "", "key,value\na,1\nb,1,5\n", `line 3: cell 3, "5", is not in a named column`},
 	{"half a row", "", "key,value\na,1\nconf", "line 3: the row ends before its value"},
-	{"an open quotation mark", "", "key,value\na,\"1\nb,2\n",
+	{"an unclosed quotation mark", "", "key,value\na,\"1\nb,2\n",
 		"line 2: a cell that begins with a quotation mark does not end"},
 	{"a lone quotation mark", "", "key,value\na,1\nb,6\" nail\n", "line 3: an unquoted cell contains a quotation mark"},
-	{"a blank around a key", "", "key,value\na ,1\n", `line 2: the key "a " begins or ends with a space`},
+	{"a space after a key", "", "key,value\na ,1\n", `line 2: the key "a " begins or ends with a space`},
 	{"no key", "", "key,value\n,1\n", "line 2: the key is empty"},
 	{"an unknown encoding", "", "key,value,encoding\na,1,hex\n",
 		`line 2: the encoding "hex" is not json, base64`},
-	{"no base64", "", "key,value,encoding\na,1,base64\n", "line 2: the encoding is base64: invalid base64"},
+	{"invalid base64", "", "key,value,encoding\na,1,base64\n", "line 2: the encoding is base64: invalid base64"},
 	{"Latin-1", "", "key,value\na,ma\xe7\xe3\n", "line 2: cell 2 is not valid UTF-8"},
 	{"Latin-1 after a byte order mark", "", "\ufeffkey,value\na,ma\xe7\xe3\n", "line 2: cell 2 is not valid UTF-8"},
 	{"UTF-16 without a mark, little endian", "", "k\x00e\x00y\x00", "UTF-16 without a byte order mark"},
@@ -208,19 +208,19 @@ var invalidFiles = []struct {
 func TestAmbiguousInputIsRefusedWithItsLine(t *testing.T) {
 	for _, x := range invalidFiles {
 		list, err := readEntries(strings.NewReader(x.text), x.format)
-		if fileErr := (*Error)(nil); !errors.As(err, &fileErr) || !strings.Contains(err.Error(), x.says) ||
+		if fileErr := (*Error)(nil); !errors.As(err, &fileErr) || !strings.Contains(err.Error(), x.want) ||
 			fileErr.Hint == "" {
-			t.Errorf("%s: %v and %v, want %q", x.name, err, list, x.says)
+			t.Errorf("%s: got error %v and entries %v, want error %q", x.name, err, list, x.want)
 		}
 	}
 }
 
-func TestFileWithoutKeysIsNotEmpty(t *testing.T) {
+func TestExportOfNoKeysIsNotZeroBytes(t *testing.T) {
 	for _, format := range formats {
 		file := encodeEntries(t, format, nil)
 		list, err := readEntries(bytes.NewReader(file), "")
 		if len(file) == 0 || len(list) > 0 || err != nil || !BeginsAsWritten(bytes.NewReader(file)) {
-			t.Errorf("%q: %v, %v", file, list, err)
+			t.Errorf("export %q is read as %v, %v; want a valid export without keys", file, list, err)
 		}
 	}
 }

@@ -16,7 +16,7 @@ type Reader struct {
 	isUTF16        bool
 	unknownColumns []string
 	entries        interface{ next() (Entry, error) }
-	guessed        bool // the caller has not named the format
+	autodetect     bool // the caller has not named the format
 	detector       base64Detector
 	warning        *Error
 }
@@ -24,7 +24,7 @@ type Reader struct {
 // NewReader begins to read a file in the given format; "" detects the format from the content. An *Error says what is
 // wrong with the file.
 func NewReader(in io.Reader, format Format) (*Reader, error) {
-	r := &Reader{format: format, guessed: format == ""}
+	r := &Reader{format: format, autodetect: format == ""}
 	body, isUTF16, err := decodeText(in)
 	if err != nil {
 		return nil, err
@@ -65,22 +65,22 @@ func (r *Reader) Next() (Entry, error) {
 		// The decoder replaces invalid UTF-16 with this character.
 		return Entry{}, newError(e.Line, "save the file as UTF-8", "the UTF-16 text has an invalid character")
 	}
-	if r.guessed && !e.IsName {
+	if r.autodetect && !e.IsName {
 		r.detector.add(&e)
 	}
 	return e, nil
 }
 
-// end returns io.EOF, or an error if the values were read as plain text but look like base64. Exports of earlier
-// releases have no textMark, so a file that looks like an export gets only a warning if it seems to hold tokens or
-// hashes.
+// end returns io.EOF, or an error if the values were read as plain text but look like base64. A Writer marks such plain
+// text with textMark, but earlier releases did not. So a file that looks like a Writer's output gets only a warning,
+// unless much of it decodes to text: its values are probably tokens or hashes.
 func (r *Reader) end() error {
 	ambiguity, likelyFormat := r.detector.ambiguity()
 	lines, isJSON := r.entries.(*jsonReader)
 	rows, _ := r.entries.(*csvReader)
 	const asText = " decodes them; --format csv stores them unchanged"
 	switch {
-	case ambiguity == nil, isJSON && (lines.formatStated || lines.hasTextMark), !isJSON && rows.hasEncoding():
+	case ambiguity == nil, isJSON && (lines.formatIsExplicit || lines.hasTextMark), !isJSON && rows.hasEncoding():
 		return io.EOF
 	case isJSON && lines.looksLikeExport && !r.detector.mostlyText():
 		r.warning = ambiguity

@@ -21,7 +21,7 @@ type Writer struct {
 	hasLine     bool        // only for JSON Lines
 	pending     *Entry      // only for JSON Lines: the latest key, which is not written yet
 	detector    base64Detector
-	hasTextMark bool // a line has textMark
+	hasTextMark bool // a line ends with textMark, which tells a Reader that the values are not base64
 }
 
 // NewWriter begins a file. The caller must call Flush after the last key.

@@ -30,13 +30,14 @@ var underNohup = signal.Ignored(syscall.SIGHUP)
 // groupPollInterval is the time between two checks of a process group whose leader has ended.
 const groupPollInterval = 100 * time.Millisecond
 
-// server is a child that paxosctl never kills. Unlike a program that holds a lock, it does no harm if it keeps running.
+// server is the program that paxosctl service run starts. paxosctl never kills it: unlike a program that holds a lock,
+// it does no harm if it keeps running.
 type server struct {
 	*child
 	env        *cli.Env
 	signals    chan os.Signal
 	beforeStop func()
-	stoppedBy  os.Signal // the last of the stopSignals, or nil
+	stoppedBy  os.Signal // the last stop signal that was received, or nil
 }
 
 // runServer runs a program, forwards signals to it, and waits for it without a time limit. It calls beforeStop before

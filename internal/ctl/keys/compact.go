@@ -40,16 +40,16 @@ already compacted to that revision.`,
 			if keep == 0 {
 				return exit.Usagef("--keep 0: the minimum is --keep 1, because the last revision is always kept")
 			}
-			now, err := p.Count(ctx, client.Prefix(""))
+			current, err := p.Count(ctx, client.Prefix(""))
 			if err != nil {
 				return err
 			}
 			env.Answered()
-			if uint64(now.Revision) <= keep {
-				env.Note("the store is at revision %d: there is nothing to compact", now.Revision)
-				return printCompacted(env, client.Compacted{Revision: now.Revision})
+			if uint64(current.Revision) <= keep {
+				env.Note("the store is at revision %d: there is nothing to compact", current.Revision)
+				return printCompacted(env, client.Compacted{Revision: current.Revision})
 			}
-			revision = uint64(now.Revision) - keep + 1
+			revision = uint64(current.Revision) - keep + 1
 		}
 		c, err := p.Compact(ctx, revision)
 		if errors.Is(err, client.ErrCompacted) {

@@ -13,10 +13,10 @@ import (
 	"paxos/internal/kv"
 )
 
-// completeKeys completes the first arguments with existing keys, up to the next slash.
-func completeKeys(env *cli.Env, arguments int) cobra.CompletionFunc {
+// completeKeys completes the first keyArgCount arguments of a command with existing keys, up to the next slash.
+func completeKeys(env *cli.Env, keyArgCount int) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
-		if len(args) >= arguments {
+		if len(args) >= keyArgCount {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
 		ctx, p, disconnect := env.ConnectForCompletion(cmd)

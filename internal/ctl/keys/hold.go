@@ -17,8 +17,8 @@ import (
 	"paxos/internal/ctl/guard"
 )
 
-// heldLock is an acquired lock, or the leadership of an election. Its context ends when it is lost. Its Place has its
-// key, lease and fencing token.
+// heldLock is an acquired lock, or the leadership of an election. Its context ends when the lock is lost. Place returns
+// the holder's entry in the lock's queue: its key, lease and fencing token.
 type heldLock interface {
 	Context() context.Context
 	Place() client.Place
@@ -127,7 +127,8 @@ func (h *holder) watchKey(ctx context.Context, p client.Place, markLost context.
 	}
 }
 
-// run runs the program under a guard process. The program is terminated when runCtx ends, and killed when lockCtx ends.
+// run runs the program under a guard, a helper process that kills the program by its deadline even if paxosctl dies.
+// The program is terminated when runCtx ends, and killed when lockCtx ends.
 func (h *holder) run(runCtx, lockCtx context.Context, variables []string) error {
 	if err := cmp.Or(runCtx.Err(), lockCtx.Err()); err != nil {
 		return err

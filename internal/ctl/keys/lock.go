@@ -69,7 +69,7 @@ does, unless standard input is a terminal.`,
 	return cmd
 }
 
-// printPlace prints a place in the queue of a lock or an election.
+// printPlace prints one entry in the queue of a lock or an election. Its token is the fencing token.
 func printPlace(env *cli.Env, p client.Place) error {
 	return env.Print(p, func(row func(...any)) {
 		row("NAME", "TOKEN", "LEASE", "VALUE")

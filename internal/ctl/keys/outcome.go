@@ -13,7 +13,7 @@ import (
 	"paxos/internal/ctl/cli"
 )
 
-func keyFlag(cmd *cobra.Command, isKey *bool) {
+func addKeyFlag(cmd *cobra.Command, isKey *bool) {
 	cmd.Flags().BoolVar(isKey, "key", false, "treat the argument as a key")
 }
 
@@ -34,11 +34,11 @@ func Outcome(env *cli.Env) *cobra.Command {
   not-seen    this learner has not applied it yet (exit code 3); it may still arrive`,
 		Example: "  paxosctl outcome order-4711\n  paxosctl outcome 0123456789abcdef/7",
 	}
-	keyFlag(cmd, &isKey)
+	addKeyFlag(cmd, &isKey)
 	env.NodeFlag(cmd)
 	env.RemoteFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		o, err := askOutcome(env, cmd, args[0], isKey, cli.CommandName.Outcome)
+		o, err := requestOutcome(env, cmd, args[0], isKey, cli.CommandName.Outcome)
 		if err != nil {
 			return err
 		}
@@ -48,7 +48,7 @@ func Outcome(env *cli.Env) *cobra.Command {
 		switch o.Status {
 		case "expired":
 			return exit.Errorf(exit.NotFound, "look at the keys that it would have changed; paxosctl burn "+
-				hintArgs(args[0], isKey)+" ensures that the command is not applied later",
+				outcomeArgs(args[0], isKey)+" ensures that the command is not applied later",
 				"the session of %s has expired or is not known to %s: the outcome is forgotten", args[0], o.Learner)
 		case "failed":
 			return exit.Errorf(exit.Conflict, "", "%s changed nothing: %s", args[0], failureDetail(o))
@@ -58,7 +58,7 @@ func Outcome(env *cli.Env) *cobra.Command {
 			}
 		case "not-seen":
 			return exit.Errorf(exit.NotFound,
-				"paxosctl burn "+hintArgs(args[0], isKey)+" cancels the command if it is not yet applied",
+				"paxosctl burn "+outcomeArgs(args[0], isKey)+" cancels the command if it is not yet applied",
 				"%s was not seen at %s yet", args[0], o.Learner)
 		}
 		return nil
@@ -82,7 +82,8 @@ func conditionFailed(o client.Outcome) bool {
 	return json.Unmarshal(o.Result, &result) == nil && result.Succeeded != nil && !*result.Succeeded
 }
 
-func hintArgs(name string, isKey bool) string {
+// outcomeArgs returns the arguments that name the command in a suggested call of paxosctl outcome or burn.
+func outcomeArgs(name string, isKey bool) string {
 	if isKey {
 		return cli.KeyArgs(name)
 	}
@@ -98,13 +99,13 @@ func Burn(env *cli.Env) *cobra.Command {
 outcome --help explains names and statuses.`,
 		Example: "  paxosctl burn order-4711",
 	}
-	keyFlag(cmd, &isKey)
+	addKeyFlag(cmd, &isKey)
 	env.NodeFlag(cmd)
 	env.RemoteFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		o, err := askOutcome(env, cmd, args[0], isKey, cli.CommandName.Burn)
+		o, err := requestOutcome(env, cmd, args[0], isKey, cli.CommandName.Burn)
 		if err != nil {
-			return env.WithOutcomeHint(err, hintArgs(args[0], isKey))
+			return env.WithOutcomeHint(err, outcomeArgs(args[0], isKey))
 		}
 		if o.Status == "burnt" {
 			env.Changed("%s is burnt, and never applies from now on", args[0])
@@ -114,14 +115,14 @@ outcome --help explains names and statuses.`,
 		}
 		if o.Status != "burnt" {
 			return exit.Errorf(exit.Conflict, "nothing was changed", "%s is not burnt: it is %s", args[0],
-				meaningOf(o.Status))
+				describeStatus(o.Status))
 		}
 		return nil
 	}
 	return cmd
 }
 
-func meaningOf(status string) string {
+func describeStatus(status string) string {
 	switch status {
 	case "confirmed":
 		return "confirmed: it was settled long ago, and its outcome is forgotten"
@@ -131,7 +132,8 @@ func meaningOf(status string) string {
 	return status
 }
 
-func askOutcome(env *cli.Env, cmd *cobra.Command, name string, isKey bool,
+// requestOutcome calls do, which looks up or burns the named command, and returns the command's outcome.
+func requestOutcome(env *cli.Env, cmd *cobra.Command, name string, isKey bool,
 	do func(cli.CommandName, context.Context, *cli.Cluster) (client.Outcome, error)) (client.Outcome, error) {
 	if name == "" {
 		return client.Outcome{}, exit.Usagef("%s: the key is empty", cmd.CommandPath())

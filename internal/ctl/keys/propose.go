@@ -85,7 +85,8 @@ type proposal struct {
 	Key   string `json:"key,omitempty"`
 }
 
-// propose sends one request. Its outcome is unknown unless a node refuses it, or it was never sent.
+// propose sends one request, without retries. After an error the outcome is unknown, unless a node refused the request
+// or it was never sent.
 func propose(ctx context.Context, p *cli.Cluster, address string, v proposal) (paxos.Placed, error) {
 	body, err := json.Marshal(v)
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 )
 
 func Put(env *cli.Env) *cobra.Command {
-	var d writeFlags
+	var flags writeFlags
 	var lease leaseFlag
 	var ttl ttlFlag
 	var keep, prev bool
@@ -30,7 +30,7 @@ On success it is on the disks of a quorum of acceptors. Exit code 4: a condition
 			"  paxosctl put --lease 00000000000000ab workers/7 ready\n  paxosctl put --if-match 12 config/color blue",
 		ValidArgsFunction: completeKeys(env, 1),
 	}
-	d.addFlags(cmd, true)
+	flags.addFlags(cmd, true)
 	cmd.Flags().Var(&lease, "lease", "attach the key to this lease: it is deleted when the lease ends")
 	cmd.Flags().Var(&ttl, "ttl", "delete the key after this time, at least 1s")
 	cmd.Flags().BoolVar(&keep, "keep-lease", false, "leave the key attached to its lease (default: detach it)")
@@ -44,7 +44,7 @@ On success it is on the disks of a quorum of acceptors. Exit code 4: a condition
 		if err != nil {
 			return err
 		}
-		opts, err := d.options(cmd)
+		opts, err := flags.options(cmd)
 		if err != nil {
 			return err
 		}
@@ -66,14 +66,14 @@ On success it is on the disks of a quorum of acceptors. Exit code 4: a condition
 				return env.WriteError(err)
 			}
 			recordWrite(env, "is set", w)
-			return printWritten(env, w)
+			return printWriteResult(env, w)
 		})
 	}
 	return cmd
 }
 
 func Del(env *cli.Env) *cobra.Command {
-	var d writeFlags
+	var flags writeFlags
 	var s cli.SpanFlags
 	var prev, all bool
 	cmd := &cobra.Command{
@@ -83,14 +83,14 @@ func Del(env *cli.Env) *cobra.Command {
 		Example:           "  paxosctl del config/color\n  paxosctl del --prefix config/\n  paxosctl del --prev config/color -o json",
 		ValidArgsFunction: completeKeys(env, 1),
 	}
-	d.addFlags(cmd, true)
+	flags.addFlags(cmd, true)
 	s.AddFlags(cmd)
 	cmd.Flags().BoolVar(&prev, "prev", false, "show the keys as they were before")
 	cmd.Flags().BoolVar(&all, "all", false, "confirm a range that starts at the empty KEY")
 	env.NodeFlag(cmd)
 	env.StoreFlags(cmd, cli.RetryUsage)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		opts, err := d.options(cmd)
+		opts, err := flags.options(cmd)
 		if err != nil {
 			return err
 		}
@@ -124,7 +124,7 @@ type deletion struct {
 }
 
 func CAS(env *cli.Env) *cobra.Command {
-	var d writeFlags
+	var flags writeFlags
 	var missing bool
 	cmd := &cobra.Command{
 		Use: "cas KEY OLD NEW", Short: "Sets a key to NEW if its value is OLD.",
@@ -139,10 +139,10 @@ func CAS(env *cli.Env) *cobra.Command {
 		return cli.ExactArgs("KEY", "OLD", "NEW")(cmd, args)
 	}
 	cmd.Flags().BoolVar(&missing, "missing", false, "if the key is not there, instead of OLD")
-	d.addFlags(cmd, false)
+	flags.addFlags(cmd, false)
 	env.StoreFlags(cmd, cli.RetryUsage)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		opts, err := d.options(cmd)
+		opts, err := flags.options(cmd)
 		if err != nil {
 			return err
 		}
@@ -157,14 +157,14 @@ func CAS(env *cli.Env) *cobra.Command {
 				return env.WriteError(err)
 			}
 			recordWrite(env, "is set", w)
-			return printWritten(env, w)
+			return printWriteResult(env, w)
 		})
 	}
 	return cmd
 }
 
 func Incr(env *cli.Env) *cobra.Command {
-	var d writeFlags
+	var flags writeFlags
 	cmd := &cobra.Command{
 		Use: "incr KEY [BY]", Short: "Adds BY (default 1) to a key, and prints the sum.",
 		Long: `The value is a decimal 64-bit integer; a missing key counts as 0. Exit code 4: the value is not a
@@ -178,7 +178,7 @@ number, or the sum overflows.`,
 		}
 		return cli.ExactArgs("KEY")(cmd, args)
 	}
-	d.addFlags(cmd, false)
+	flags.addFlags(cmd, false)
 	env.StoreFlags(cmd, cli.RetryUsage, "value", "table", "json")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		by := int64(1)
@@ -188,7 +188,7 @@ number, or the sum overflows.`,
 				return exit.Usagef("BY %q is not a whole number of 64 bits", args[1])
 			}
 		}
-		return update(env, cmd, d, func(p *cli.Cluster, opts []client.WriteOption) (client.Written, error) {
+		return update(env, cmd, flags, func(p *cli.Cluster, opts []client.WriteOption) (client.Written, error) {
 			ctx, cancel := env.CommandContext(cmd)
 			defer cancel()
 			return p.Increment(ctx, args[0], by, opts...)
@@ -198,7 +198,7 @@ number, or the sum overflows.`,
 }
 
 func Append(env *cli.Env) *cobra.Command {
-	var d writeFlags
+	var flags writeFlags
 	cmd := &cobra.Command{
 		Use: "append KEY JSON|TEXT|-", Short: "Appends an item to a JSON array, and prints its length.",
 		Args: cli.ExactArgs("KEY", "JSON|TEXT"),
@@ -207,7 +207,7 @@ standard input.`,
 		Example:           "  paxosctl append events '{\"what\":\"started\"}'\n  paxosctl append names Anna\n  paxosctl append names '\"7\"'",
 		ValidArgsFunction: completeKeys(env, 1),
 	}
-	d.addFlags(cmd, false)
+	flags.addFlags(cmd, false)
 	env.StoreFlags(cmd, cli.RetryUsage, "value", "table", "json")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		text, err := readValue(cmd.Context(), env, args[1])
@@ -218,7 +218,7 @@ standard input.`,
 		if json.Valid([]byte(text)) {
 			item = json.RawMessage(text)
 		}
-		return update(env, cmd, d, func(p *cli.Cluster, opts []client.WriteOption) (client.Written, error) {
+		return update(env, cmd, flags, func(p *cli.Cluster, opts []client.WriteOption) (client.Written, error) {
 			ctx, cancel := env.CommandContext(cmd)
 			defer cancel()
 			return p.Append(ctx, args[0], item, opts...)
@@ -228,9 +228,9 @@ standard input.`,
 }
 
 // update runs the write of incr or append, and prints the new value or the array's length.
-func update(env *cli.Env, cmd *cobra.Command, d writeFlags,
+func update(env *cli.Env, cmd *cobra.Command, flags writeFlags,
 	do func(*cli.Cluster, []client.WriteOption) (client.Written, error)) error {
-	opts, err := d.options(cmd)
+	opts, err := flags.options(cmd)
 	if err != nil {
 		return err
 	}
@@ -260,5 +260,5 @@ func update(env *cli.Env, cmd *cobra.Command, d writeFlags,
 		_, err = fmt.Fprintln(env.Out, env.Escape(w.Key.Text()))
 		return err
 	}
-	return printWritten(env, w)
+	return printWriteResult(env, w)
 }

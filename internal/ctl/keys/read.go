@@ -127,7 +127,7 @@ func printPage(env *cli.Env, page client.Page, err error) error {
 	})
 }
 
-// printAll streams the values, which may not fit in memory.
+// printAll prints the values page by page, because all of them may not fit in memory.
 func printAll(env *cli.Env, read func(client.Cursor, int) (client.Page, error), from client.Cursor) error {
 	asJSON := env.Format == "json"
 	line := func(v client.Value) error {

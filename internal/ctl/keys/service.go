@@ -36,7 +36,7 @@ func Service(env *cli.Env) *cobra.Command {
 // minCheckInterval bounds how often a flapping check can write.
 const minCheckInterval = 100 * time.Millisecond
 
-// registrar keeps one instance registered.
+// registrar keeps one instance of a service registered.
 type registrar struct {
 	*cli.Env
 	client.Registration
@@ -89,7 +89,8 @@ outlives an outage of the store. Signals are passed on; SIGTERM, SIGINT and SIGQ
 	return cmd
 }
 
-// pairList matches a list such as env=prod,zone=b. A key with dots is Traefik's, and takes the rest as its value.
+// pairList matches a list such as env=prod,zone=b. It does not match if the first key has dots: that is a tag for the
+// proxy Traefik, whose value may contain commas.
 var pairList = regexp.MustCompile(`^[\w/-]+=[^,=]*(,[\w./-]+=[^,=]*)+$`)
 
 // splitTags returns the tags in the values of --tag. A value is a list in CSV, unless it is one KEY=VALUE:
@@ -138,14 +139,14 @@ func (r *registrar) renew(ctx context.Context, p *cli.Cluster) (i client.Instanc
 // run runs the program and keeps the instance registered meanwhile. After an interrupt it deregisters first, so that
 // the service's callers go elsewhere before the program stops.
 func (r *registrar) run(ctx context.Context, p *cli.Cluster, program []string) error {
-	registered, cancel := context.WithCancel(ctx)
+	registeredCtx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	changes := make(chan client.HealthCheck)
 	if r.Health != nil {
-		wg.Go(func() { r.probe(registered, changes) })
+		wg.Go(func() { r.probe(registeredCtx, changes) })
 	}
 	wg.Go(func() {
-		r.keepRegistered(registered, p, changes)
+		r.keepRegistered(registeredCtx, p, changes)
 		r.deregister(ctx, p)
 	})
 	deregister := func() { cancel(); wg.Wait() }
@@ -214,7 +215,8 @@ func (r *registrar) deregister(ctx context.Context, p *cli.Cluster) {
 
 func endpointOf(i client.Instance) string { return net.JoinHostPort(i.Address, strconv.Itoa(i.Port)) }
 
-// unhealthyReason returns the reason of a maintenance, or names the first check with the instance's status.
+// unhealthyReason returns why the instance is in maintenance, or else describes the first check that causes its status.
+// It returns "" for a healthy instance.
 func unhealthyReason(i client.Instance) string {
 	if i.Maintenance != "" {
 		return "maintenance: " + i.Maintenance

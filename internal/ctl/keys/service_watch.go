@@ -17,7 +17,7 @@ import (
 	"paxos/internal/ctl/cli"
 )
 
-// serviceWait is the time for one read that waits for a change.
+// serviceWait is the timeout of one long poll for changes.
 const serviceWait = 30 * time.Second
 
 func serviceWatch(env *cli.Env) *cobra.Command {
@@ -48,7 +48,7 @@ type serviceWatcher struct {
 	shown    map[string]client.Instance // by name, node and ID
 }
 
-// follow shows changes until ctx ends. It outlasts an outage, and says when one begins and ends.
+// follow shows changes until ctx ends. It keeps retrying during an outage, and prints when the outage begins and ends.
 func (w *serviceWatcher) follow(ctx context.Context) error {
 	for note := newOutageReporter(ctx, w.Env); ; {
 		attempt, cancel := context.WithTimeout(ctx, serviceWait)

@@ -19,7 +19,7 @@ import (
 )
 
 func Txn(env *cli.Env) *cobra.Command {
-	var d writeFlags
+	var flags writeFlags
 	cmd := &cobra.Command{
 		Use: "txn [FILE|-]", Short: "Executes a transaction from a file or standard input, at one revision.",
 		Long: `It runs THEN if all conditions hold, and otherwise ELSE. A failed condition is not an error: see
@@ -31,7 +31,7 @@ The relations are =, !=, < and >. Put text with spaces in double quotes.`,
 		Example: "  printf '%s\\n' 'value(\"color\") = \"green\"' '' 'put color blue' 'incr changes' '' 'get color' | paxosctl txn\n" +
 			"  paxosctl txn transfer.json -o json\n  echo '{\"then\":[{\"put\":{\"key\":\"a\",\"value\":\"1\"}}]}' | paxosctl txn -",
 	}
-	d.addFlags(cmd, false)
+	flags.addFlags(cmd, false)
 	env.StoreFlags(cmd, cli.RetryUsage)
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 {
@@ -40,7 +40,7 @@ The relations are =, !=, < and >. Put text with spaces in double quotes.`,
 		return cli.ExactArgs("FILE")(cmd, args)
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		opts, err := d.options(cmd)
+		opts, err := flags.options(cmd)
 		if err != nil {
 			return err
 		}

@@ -18,6 +18,8 @@ import (
 	"paxos/internal/ctl/cli"
 )
 
+// watcher runs paxosctl watch. With --initial, the watch first delivers the keys that already exist. Changes.Present is
+// non-empty in those batches.
 type watcher struct {
 	*cli.Env
 	from       uint64
@@ -169,8 +171,8 @@ func (w *watcher) noteWaiting(p *cli.Cluster) {
 	}
 }
 
-// errNoStream returns an error if no stream was ever opened.
-func (w *watcher) errNoStream(p *cli.Cluster) error {
+// checkStreamOpened returns an error if no stream was ever opened.
+func (w *watcher) checkStreamOpened(p *cli.Cluster) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.opened {
@@ -190,7 +192,7 @@ func (w *watcher) follow(ctx context.Context, p *cli.Cluster, span client.KeySpa
 	for changes, err := range p.Watch(ctx, span, w.options(ctx)...) {
 		switch {
 		case ctx.Err() != nil:
-			return w.errNoStream(p) // Ctrl-C and --timeout are the normal ways to stop
+			return w.checkStreamOpened(p) // Ctrl-C and --timeout are the normal ways to stop
 		case errors.Is(err, client.ErrCompacted):
 			return w.errCompacted(err)
 		case err != nil:

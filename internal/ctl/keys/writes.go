@@ -17,6 +17,8 @@ import (
 	"paxos/paxos"
 )
 
+// writeFlags holds the flags that all writing commands share: the idempotency key, conditions and fences. A fence names
+// a lock and a token, and lets the write succeed only while the lock is held with that token.
 type writeFlags struct {
 	key     string
 	mod     uint64
@@ -26,32 +28,32 @@ type writeFlags struct {
 }
 
 // addFlags adds the flags of all writes. If conditions is set, it also adds --if-match, --if-missing and --if-exists.
-func (d *writeFlags) addFlags(cmd *cobra.Command, conditions bool) {
-	cmd.Flags().StringVar(&d.key, "key", "", "idempotency key (default: random)")
-	cmd.Flags().StringArrayVar(&d.fences, "fence", nil, "NAME:TOKEN of a lock that must be held; repeatable")
+func (f *writeFlags) addFlags(cmd *cobra.Command, conditions bool) {
+	cmd.Flags().StringVar(&f.key, "key", "", "idempotency key (default: random)")
+	cmd.Flags().StringArrayVar(&f.fences, "fence", nil, "NAME:TOKEN of a lock that must be held; repeatable")
 	if conditions {
-		cmd.Flags().Uint64Var(&d.mod, "if-match", 0, "only if the key was last changed at this revision")
-		cmd.Flags().BoolVar(&d.missing, "if-missing", false, "only if the key is not there")
-		cmd.Flags().BoolVar(&d.exists, "if-exists", false, "only if the key is there")
+		cmd.Flags().Uint64Var(&f.mod, "if-match", 0, "only if the key was last changed at this revision")
+		cmd.Flags().BoolVar(&f.missing, "if-missing", false, "only if the key is not there")
+		cmd.Flags().BoolVar(&f.exists, "if-exists", false, "only if the key is there")
 		cli.Exclusive(cmd, "if-match", "if-missing", "if-exists")
 	}
 }
 
-func (d *writeFlags) options(cmd *cobra.Command) ([]client.WriteOption, error) {
+func (f *writeFlags) options(cmd *cobra.Command) ([]client.WriteOption, error) {
 	var opts []client.WriteOption
-	if d.key != "" {
-		opts = append(opts, client.Key(d.key))
+	if f.key != "" {
+		opts = append(opts, client.Key(f.key))
 	}
 	if flag := cmd.Flags().Lookup("if-match"); flag != nil && flag.Changed {
-		opts = append(opts, client.IfRevision(d.mod))
+		opts = append(opts, client.IfRevision(f.mod))
 	}
-	if d.missing {
+	if f.missing {
 		opts = append(opts, client.IfMissing())
 	}
-	if d.exists {
+	if f.exists {
 		opts = append(opts, client.IfExists())
 	}
-	for _, text := range d.fences {
+	for _, text := range f.fences {
 		at := strings.LastIndexByte(text, ':')
 		if at < 1 {
 			return nil, exit.Usagef("--fence %q is not NAME:TOKEN", text)
@@ -94,8 +96,8 @@ func (t *ttlFlag) String() string {
 }
 
 func (t *ttlFlag) Set(text string) error {
-	d, err := parseTTL(text)
-	*t = ttlFlag(d)
+	f, err := parseTTL(text)
+	*t = ttlFlag(f)
 	return err
 }
 
@@ -106,14 +108,14 @@ func parseTTL(text string) (time.Duration, error) {
 	if n, err := strconv.ParseUint(text, 10, 31); err == nil {
 		return time.Duration(n) * time.Second, nil
 	}
-	d, err := time.ParseDuration(text)
+	f, err := time.ParseDuration(text)
 	if err != nil {
 		return 0, fmt.Errorf("%q is not a TTL, such as 30s or 10m, or a number of seconds", text)
 	}
-	return d, nil
+	return f, nil
 }
 
-func printWritten(env *cli.Env, w client.Written) error {
+func printWriteResult(env *cli.Env, w client.Written) error {
 	return env.Print(w, func(row func(...any)) {
 		row("KEY", "REVISION", "VERSION", "SLOT")
 		if w.Key != nil {

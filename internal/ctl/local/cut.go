@@ -12,6 +12,7 @@ import (
 	"paxos/internal/ctl/cli"
 )
 
+// localCut returns the command that simulates a network partition, called a cut.
 func localCut(dir *cli.LocalDir) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "cut NODE...", Short: "Cuts nodes off from the others, for a time.",

@@ -17,8 +17,8 @@ const (
 	// queryTimeout and maxQueries bound the DNS queries that wait for an answer at one port.
 	queryTimeout = 5 * time.Second
 	maxQueries   = 256
-	// retryAfter is the pause after an error such as a lack of file descriptors.
-	retryAfter = 100 * time.Millisecond
+	// backOffPause is the pause after an error such as a lack of file descriptors.
+	backOffPause = 100 * time.Millisecond
 )
 
 // publish relays the nodes' ports from another address of this host, until ctx ends.
@@ -79,7 +79,8 @@ func relayConnections(ctx context.Context, listener *net.TCPListener, target str
 	}
 }
 
-// relayConnection copies in both directions until the node closes. A caller may close its half first.
+// relayConnection copies in both directions until the node closes the connection. The caller may close its sending side
+// first.
 func relayConnection(caller net.Conn, target string) {
 	defer func() { _ = caller.Close() }()
 	node, err := net.Dial("tcp", target)
@@ -133,6 +134,6 @@ func exchange(target string, query []byte) ([]byte, error) {
 func backOff(ctx context.Context) {
 	select {
 	case <-ctx.Done():
-	case <-time.After(retryAfter):
+	case <-time.After(backOffPause):
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// The test plays a node that echoes at 127.0.0.1, and reaches that node through the relay at 127.0.0.2.
 func TestPublishRelaysTCPAndUDP(t *testing.T) {
 	port := fmt.Sprint(":", 6001+ports.Offset(t))
 	nodes := []local.Node{{DNS: "127.0.0.1" + port}}
@@ -33,7 +34,7 @@ func TestPublishRelaysTCPAndUDP(t *testing.T) {
 	_, writeErr := node.Write(request)
 	testutil.Must(t, err, writeErr, node.Close())
 	if answer, err := io.ReadAll(caller); string(answer) != "ping" || caller.Close() != nil {
-		t.Errorf("TCP, after the caller closed its half: %q, %v", answer, err)
+		t.Errorf("TCP answer after a half-close = %q, %v; want ping", answer, err)
 	}
 
 	go func() {
@@ -42,7 +43,7 @@ func TestPublishRelaysTCPAndUDP(t *testing.T) {
 		_, _ = socket.WriteTo(query[:n], from)
 	}()
 	if answer, err := exchange("127.0.0.2"+port, []byte("query")); string(answer) != "query" {
-		t.Errorf("UDP: %q, %v", answer, err)
+		t.Errorf("UDP answer = %q, %v; want query", answer, err)
 	}
 
 	for host, want := range map[string]string{

@@ -24,18 +24,18 @@ func (u *upCmd) supervise(ctx context.Context) {
 			return
 		case <-ticker.C:
 		}
-		left := len(u.cluster.Nodes())
+		running := len(u.cluster.Nodes())
 		for _, n := range u.cluster.Nodes() {
-			now := u.cluster.State(n.ID)
-			if now.Status == local.Stopped {
-				left--
+			state := u.cluster.State(n.ID)
+			if state.Status == local.Stopped {
+				running--
 			}
-			if name := local.ProcessOf(n.ID); now.Status != last[name].Status || now.PID != last[name].PID {
-				u.noteChange(name, now)
-				last[name] = now
+			if name := local.ProcessOf(n.ID); state.Status != last[name].Status || state.PID != last[name].PID {
+				u.noteChange(name, state)
+				last[name] = state
 			}
 		}
-		if left == 0 {
+		if running == 0 {
 			u.Note("no node is left")
 			return
 		}
@@ -44,13 +44,13 @@ func (u *upCmd) supervise(ctx context.Context) {
 
 const superviseInterval = 250 * time.Millisecond
 
-func (u *upCmd) noteChange(id paxos.NodeID, now local.State) {
+func (u *upCmd) noteChange(id paxos.NodeID, state local.State) {
 	switch {
-	case now.Status == local.Stopped && now.Hint != "":
-		u.Note("%s has ended: %s (%s starts it again)", id, now.Hint, u.LocalCommand("start", []paxos.NodeID{id}))
-	case now.Status == local.Running:
-		u.Note("%s is running (process %d)", id, now.PID)
+	case state.Status == local.Stopped && state.Hint != "":
+		u.Note("%s has ended: %s (%s starts it again)", id, state.Hint, u.LocalCommand("start", []paxos.NodeID{id}))
+	case state.Status == local.Running:
+		u.Note("%s is running (process %d)", id, state.PID)
 	default:
-		u.Note("%s is %s", id, now.Status)
+		u.Note("%s is %s", id, state.Status)
 	}
 }

@@ -283,8 +283,8 @@ func (u *upCmd) start() error {
 
 // stopStarted stops the nodes that this run started.
 func (u *upCmd) stopStarted() {
-	if now, _ := u.SavedCluster(); now != nil {
-		u.cluster = now // it includes the nodes that were added meanwhile
+	if current, _ := u.SavedCluster(); current != nil {
+		u.cluster = current // it includes the nodes that were added meanwhile
 	}
 	var started []paxos.NodeID
 	for _, n := range u.cluster.Nodes() {

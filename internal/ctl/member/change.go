@@ -26,8 +26,11 @@ const (
 	pollInterval  = 20 * time.Millisecond
 )
 
-// memberChange runs one change of members. It gives the embedded membership.Change, which chooses the steps, access to
-// the cluster, and prints its progress.
+// memberChange runs one change of members. A change takes one or more steps, each to a new configuration. A step has
+// begun once the leader uses the new members, and is complete once the old members are no longer needed.
+//
+// The embedded membership.Change chooses the steps. memberChange gives it access to the cluster, and prints its
+// progress.
 type memberChange struct {
 	*cli.Env
 	membership.Change
@@ -37,7 +40,8 @@ type memberChange struct {
 
 	nodes        []diagnose.Target // all nodes
 	discoveredAt time.Time
-	hasReplicas  bool
+	// hasCustomMachine is set if the learners run a user's own state machine (package replica).
+	hasCustomMachine bool
 }
 
 // memberStep is one configuration of a change, as -o json prints it.
@@ -64,10 +68,10 @@ func changeCommand(env *cli.Env, cmd *cobra.Command,
 			if c.Warn = env.Note; p.Local != nil {
 				c.AddCommand = func(id paxos.NodeID) string { return env.LocalCommand("add", []paxos.NodeID{id}) }
 			}
-			if err := c.discoverFirst(ctx); err != nil {
+			if err := c.discoverWithRetry(ctx); err != nil {
 				return err
 			}
-			if env.Timeout == 0 && !c.hasReplicas { // a custom state machine may take any time to restore
+			if env.Timeout == 0 && !c.hasCustomMachine { // a custom state machine may take any time to restore
 				var cancel context.CancelFunc
 				ctx, cancel = context.WithTimeout(ctx, changeTimeout)
 				defer cancel()
@@ -84,9 +88,9 @@ func changeCommand(env *cli.Env, cmd *cobra.Command,
 	return cmd
 }
 
-// discoverFirst is like discover, but retries while learners with a custom state machine (package replica) are alive,
-// because they may be busy in a slow call of that state machine.
-func (c *memberChange) discoverFirst(ctx context.Context) error {
+// discoverWithRetry is like discover, but retries while learners with a custom state machine (package replica) are
+// alive, because they may be busy in a slow call of that state machine.
+func (c *memberChange) discoverWithRetry(ctx context.Context) error {
 	isReplica := func(n diagnose.NodeStatus) bool {
 		return n.Health != nil && n.Health.Custom && !n.Health.Cluster.IsZero() && len(n.Health.Stopped) == 0
 	}
@@ -123,7 +127,7 @@ func (c *memberChange) discover(ctx context.Context) (err error) {
 		exit.Errorf(exit.Unavailable, "paxosctl explain says why", "no learner that knows the members answers")
 	for _, n := range cli.Examine(ctx, c.cluster, learners).Nodes {
 		if h := n.Health; h != nil && h.Fit() && diagnose.Newer(newest, h.Configuration) != newest {
-			newest, c.learnerAddress, c.hasReplicas = h.Configuration, n.Address, h.Custom
+			newest, c.learnerAddress, c.hasCustomMachine = h.Configuration, n.Address, h.Custom
 		}
 	}
 	if c.learnerAddress == "" {
@@ -145,9 +149,9 @@ func (c *memberChange) targets(ids []paxos.NodeID) []diagnose.Target {
 func (c *memberChange) refresh(ctx context.Context) error {
 	callCtx, cancel := context.WithTimeout(ctx, c.cluster.AnswerTimeout())
 	defer cancel()
-	now, err := c.cluster.Membership(callCtx, c.learnerAddress)
+	current, err := c.cluster.Membership(callCtx, c.learnerAddress)
 	if err == nil {
-		c.Now = now
+		c.Now = current
 	}
 	return err
 }
@@ -163,8 +167,8 @@ func (c *memberChange) Membership(ctx context.Context) (client.Membership, error
 
 // Submit implements membership.Cluster.
 func (c *memberChange) Submit(ctx context.Context, step client.MemberChange) (client.Membership, bool, error) {
-	now, err := c.cluster.ChangeMembers(ctx, c.learnerAddress, step)
-	return now, errors.Is(err, client.ErrUnknown) || errors.Is(err, client.ErrUnavailable), err
+	current, err := c.cluster.ChangeMembers(ctx, c.learnerAddress, step)
+	return current, errors.Is(err, client.ErrUnknown) || errors.Is(err, client.ErrUnavailable), err
 }
 
 func (c *memberChange) run(ctx context.Context, want client.MemberChange) error {
@@ -186,7 +190,7 @@ func (c *memberChange) run(ctx context.Context, want client.MemberChange) error 
 	return nil
 }
 
-// retireAll retires the named proposers, unless no candidate would remain.
+// retireAll takes the proposers in c.Retire out of elections, unless no candidate would remain.
 func (c *memberChange) retireAll(ctx context.Context) error {
 	if len(c.Retire) == 0 {
 		return nil
@@ -258,13 +262,13 @@ func (c *memberChange) Completed(m client.Membership, took time.Duration) {
 	step.CompleteMillis = paxos.Number(took.Milliseconds())
 }
 
-func removedMembers(before, now *paxos.Configuration) []paxos.NodeID {
+func removedMembers(before, after *paxos.Configuration) []paxos.NodeID {
 	return slices.DeleteFunc(slices.Concat(before.Acceptors(), before.Learners), func(id paxos.NodeID) bool {
-		return now.ListsAcceptor(id) || now.ListsLearner(id)
+		return after.ListsAcceptor(id) || after.ListsLearner(id)
 	})
 }
 
-// pausedMillis returns how long the leader paused to move to a configuration, or 0 if no leader reports that.
+// pausedMillis returns how long the leader paused to switch to a configuration, or 0 if no leader reports that.
 func (c *memberChange) pausedMillis(ctx context.Context, number paxos.Number) paxos.Number {
 	proposers := slices.DeleteFunc(slices.Clone(c.nodes),
 		func(t diagnose.Target) bool { return t.Role != paxos.ProposerRole })

@@ -39,7 +39,7 @@ recover). An initialised cluster is not changed. "local up" does this itself.`,
 		if force {
 			initialise = p.ForceInitialise
 		}
-		result, err := form(ctx, env, p, initialise)
+		result, err := formCluster(ctx, env, p, initialise)
 		if err != nil {
 			return err
 		}
@@ -55,8 +55,8 @@ recover). An initialised cluster is not changed. "local up" does this itself.`,
 	return cmd
 }
 
-// form asks the acceptors to form the cluster, unless they were started with different lists of acceptors.
-func form(ctx context.Context, env *cli.Env, p *cli.Cluster,
+// formCluster asks the acceptors to form the cluster, unless they were started with different lists of acceptors.
+func formCluster(ctx context.Context, env *cli.Env, p *cli.Cluster,
 	initialise func(context.Context, string) (client.Initialised, error)) (result client.Initialised, err error) {
 	var acceptors []string
 	err = env.AwaitNodes(ctx, func() (err error) {
@@ -83,7 +83,7 @@ func form(ctx context.Context, env *cli.Env, p *cli.Cluster,
 			lists = fetchAcceptorLists(ctx, p, paxos.Union(acceptors, found))
 			return result, cmp.Or(lists.check(), err)
 		})
-	if lists.differ() && lists.members > 0 {
+	if lists.differ() && lists.memberCount > 0 {
 		env.Note("warning: %s; a cluster exists, so other acceptors can only join it: see paxosctl member add", lists)
 	}
 	return result, err

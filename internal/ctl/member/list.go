@@ -37,14 +37,14 @@ view.`,
 		if err := c.discover(ctx); err != nil {
 			return err
 		}
-		now := c.Now.Configuration
+		config := c.Now.Configuration
 		rows := append(diskRows(&c.Now), learnerRows(&c.Now, cli.Examine(ctx, p, c.nodes).Nodes)...)
 		if c.Now.Warning != "" {
 			env.Note("warning: %s", c.Now.Warning)
 		}
-		return env.Print(map[string]any{"cluster": c.Now.Cluster, "configuration": now, "members": rows},
+		return env.Print(map[string]any{"cluster": c.Now.Cluster, "configuration": config, "members": rows},
 			func(row func(...any)) {
-				row(diagnose.DescribeConfiguration(now))
+				row(diagnose.DescribeConfiguration(config))
 				row()
 				row("NODE", "ROLE", "IS", "DISK", "WHY")
 				for _, r := range rows {
@@ -59,6 +59,9 @@ view.`,
 	return cmd
 }
 
+// diskRows returns a row for each acceptor's disk that the configuration lists, or that answers the learner. During a
+// change of members, c.Before is the previous configuration, and c.Since is 0 until the new one has begun. c.Has covers
+// the new members, and c.Lists the old and the new.
 func diskRows(m *client.Membership) (rows []memberRow) {
 	c := m.Configuration
 	seen := map[paxos.StoreOf]client.SeenDisk{}
@@ -95,6 +98,8 @@ func diskRows(m *client.Membership) (rows []memberRow) {
 	return rows
 }
 
+// learnerRows returns a row for each learner that is listed or answers. A watermark of "1" means that a learner has
+// applied nothing. m.Holders are the learners that have saved a snapshot with the new configuration.
 func learnerRows(m *client.Membership, nodes []diagnose.NodeStatus) (rows []memberRow) {
 	c := m.Configuration
 	states, ids := map[paxos.NodeID]diagnose.NodeStatus{}, c.ListedLearners()

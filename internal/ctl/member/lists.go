@@ -20,9 +20,9 @@ import (
 // acceptorLists collects the lists of initial acceptors that the acceptors were started with. Acceptors with different
 // lists refuse each other, so each of them can only report that the others are silent.
 type acceptorLists struct {
-	byList  map[string][]paxos.NodeID // for each list, the acceptors that have it
-	blank   int                       // acceptors that are not members of a cluster yet
-	members int
+	byList      map[string][]paxos.NodeID // for each list, the acceptors that have it
+	blankCount  int                       // acceptors that are not members of a cluster yet
+	memberCount int
 }
 
 // fetchAcceptorLists asks the acceptors at these addresses for their lists. It skips an acceptor that is silent, or
@@ -44,16 +44,16 @@ func fetchAcceptorLists(ctx context.Context, p *cli.Cluster, addresses []string)
 		list := human.List(diagnose.Sorted(h.Acceptors))
 		l.byList[list] = paxos.Union(l.byList[list], []paxos.NodeID{h.Node})
 		if h.Status == "waiting" {
-			l.blank++
+			l.blankCount++
 		} else {
-			l.members++
+			l.memberCount++
 		}
 	}
 	return l
 }
 
-// differ reports whether different lists keep a blank acceptor out.
-func (l acceptorLists) differ() bool { return len(l.byList) > 1 && l.blank > 0 }
+// differ reports whether the lists differ while some acceptor is still blank.
+func (l acceptorLists) differ() bool { return len(l.byList) > 1 && l.blankCount > 0 }
 
 func (l acceptorLists) String() string {
 	var parts []string
@@ -66,7 +66,7 @@ func (l acceptorLists) String() string {
 
 // check returns an error if the lists differ and there is no cluster yet.
 func (l acceptorLists) check() error {
-	if !l.differ() || l.members > 0 {
+	if !l.differ() || l.memberCount > 0 {
 		return nil
 	}
 	refusal := &exit.Error{Code: exit.Conflict, Err: errors.New(l.String()), Hint: "start all machines with the same " +

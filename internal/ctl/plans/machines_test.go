@@ -15,6 +15,6 @@ func TestRestoreOntoFiveMachinesNeedsThreeLearners(t *testing.T) {
 	}
 	five, three := requiredCopies(acceptors, learners), requiredCopies(acceptors[:3], learners[:3])
 	if five != 3 || three != 2 {
-		t.Errorf("five machines need %d learners, and three need %d", five, three)
+		t.Errorf("requiredCopies = %d for five machines and %d for three, want 3 and 2", five, three)
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"paxos/paxos"
 )
 
-// Recovery is the plan of paxosctl recover.
+// Recovery is the plan of paxosctl recover, which makes a new cluster from the nodes that survive the loss of a quorum.
 type Recovery struct {
 	// Cluster is the lost cluster. Configuration is its last configuration, or nil if that is unknown.
 	Cluster       paxos.ClusterID      `json:"cluster"`
@@ -34,7 +34,7 @@ type Recovery struct {
 	// Doubt says why acknowledged writes may be missing. It is empty if no such write can be missing.
 	Doubt string `json:"doubt"`
 	// Unseen lists the acceptors whose old disks do not answer, if there are enough of them for a quorum. They may only
-	// be cut off from the other nodes, and still be running.
+	// be cut off from the other nodes, and still be running the old cluster.
 	Unseen []paxos.NodeID `json:"unseen_quorum,omitempty"`
 	// Resumes means that an interrupted recovery created Cluster. The plan completes that cluster instead of replacing
 	// it.
@@ -43,7 +43,7 @@ type Recovery struct {
 	Nodes map[paxos.NodeID]*Survivor `json:"-"` // the nodes that answer
 }
 
-// Survivor is a node that answers.
+// Survivor is a node that answers, with its decoded state.
 type Survivor struct {
 	diagnose.NodeStatus
 	State api.RoleState
@@ -96,8 +96,9 @@ func NewRecovery(nodes []diagnose.NodeStatus, seenDisks []client.SeenDisk,
 	return p, nil
 }
 
-// unseenQuorum returns the value of Recovery.Unseen. An acceptor that answers with a new disk counts as unseen, because
-// it may run on a new host while the old host still runs.
+// unseenQuorum returns the acceptors whose old disks do not answer, if they are enough to elect a leader and choose
+// values (c.Lead). An acceptor that answers with a new disk counts too, because it may run on a new host while the old
+// host still runs.
 func (p *Recovery) unseenQuorum() []paxos.NodeID {
 	c := p.Configuration
 	isUnseen := func(disk paxos.StoreOf) bool {
@@ -175,14 +176,14 @@ func (p *Recovery) findCluster() error {
 		}
 	}
 	for _, s := range slices.Concat(p.WithRole(paxos.AcceptorRole), learners) {
-		own, hasData := s.ClusterID(), s.State.Applied > 1 || s.State.HasStanding(paxos.Member)
+		nodeCluster, hasData := s.ClusterID(), s.State.Applied > 1 || s.State.HasStanding(paxos.Member)
 		switch {
-		case own == p.Cluster && s.State.HasStanding(paxos.Member, paxos.Left):
+		case nodeCluster == p.Cluster && s.State.HasStanding(paxos.Member, paxos.Left):
 			p.Remaining = append(p.Remaining, s.ID)
-		case own != p.Cluster && hasData && (p.Configuration == nil || !p.Configuration.Replaces(own)):
+		case nodeCluster != p.Cluster && hasData && (p.Configuration == nil || !p.Configuration.Replaces(nodeCluster)):
 			return exit.Errorf(exit.Conflict,
 				unchangedPrefix+"stop the nodes of the wrong cluster, or name them in --without",
-				"%s belongs to cluster %s, and %s to cluster %s", s.ID, own, p.Source, p.Cluster)
+				"%s belongs to cluster %s, and %s to cluster %s", s.ID, nodeCluster, p.Source, p.Cluster)
 		}
 	}
 	return nil
@@ -195,7 +196,7 @@ func (p *Recovery) checkRecoveryNeeded(nodes []diagnose.NodeStatus, seenDisks []
 	if c == nil || p.learnersAreStuck() {
 		return nil
 	}
-	votes := func(disk paxos.StoreOf) bool {
+	canVote := func(disk paxos.StoreOf) bool {
 		answers := slices.ContainsFunc(seenDisks, func(d client.SeenDisk) bool {
 			return d.StoreOf == disk && d.Standing == paxos.Member
 		})
@@ -214,7 +215,7 @@ func (p *Recovery) checkRecoveryNeeded(nodes []diagnose.NodeStatus, seenDisks []
 		}
 		return answers
 	}
-	if n := c.Count(votes); n >= c.Lead() && (c.Since != 0 || c.Before.Count(votes) >= c.Before.Lead()) {
+	if n := c.Count(canVote); n >= c.Lead() && (c.Since != 0 || c.Before.Count(canVote) >= c.Before.Lead()) {
 		hint := cmp.Or(diagnose.LeftOverRemedy(c, nodes),
 			"lost disks are replaced automatically; paxosctl explain says what is missing")
 		return exit.Errorf(exit.Conflict, unchangedPrefix+hint,
@@ -275,22 +276,22 @@ func (p *Recovery) chooseAcceptors(nodes []diagnose.NodeStatus, named []paxos.No
 	default:
 		p.Acceptors = idsOfRole(nodes, paxos.AcceptorRole)
 	}
-	const others = ", or name the new acceptors: --onto ID,ID,ID"
+	const ontoHint = ", or name the new acceptors: --onto ID,ID,ID"
 	if len(p.Acceptors) == 0 || len(p.Acceptors) > paxos.MaxMembers {
-		return exit.Errorf(exit.Unavailable, unchangedPrefix+"start some acceptors"+others,
+		return exit.Errorf(exit.Unavailable, unchangedPrefix+"start some acceptors"+ontoHint,
 			"a cluster needs 1 to %d acceptors, not %d", paxos.MaxMembers, len(p.Acceptors))
 	}
 	for _, id := range p.Acceptors {
 		switch s := p.Nodes[id]; {
 		case s == nil:
 			return exit.Errorf(exit.Unavailable,
-				unchangedPrefix+"start it; if its data directory is lost, give it a new one"+others,
+				unchangedPrefix+"start it; if its data directory is lost, give it a new one"+ontoHint,
 				"%s does not answer", id)
 		case s.Role != paxos.AcceptorRole:
 			return exit.Usagef("--onto: %s is a %s", id, s.Role)
 		case s.State.HasStanding(paxos.Mute) && !s.State.Damaged:
 			return exit.Errorf(exit.Conflict,
-				unchangedPrefix+"start it with a new data directory, and keep the old one"+others,
+				unchangedPrefix+"start it with a new data directory, and keep the old one"+ontoHint,
 				"the disk of %s is intact but belongs elsewhere, so it is left untouched: %s", id, s.Health.Why)
 		}
 	}

@@ -35,6 +35,8 @@ func survivingNodes(blank, silent string) (nodes []diagnose.NodeStatus) {
 	return nodes
 }
 
+// blank, silent and without each hold one letter per node; without is the flag --without. source is the learner whose
+// state must be recovered, and doubt says whether the plan must warn that acknowledged writes may be missing.
 func TestRecoveryIsPlannedOnlyAfterAQuorumIsLost(t *testing.T) {
 	for _, c := range []struct {
 		name, blank, silent, without string
@@ -53,7 +55,8 @@ func TestRecoveryIsPlannedOnlyAfterAQuorumIsLost(t *testing.T) {
 	} {
 		plan, err := NewRecovery(survivingNodes(c.blank, c.silent), nil, nil, nodeIDs(strings.Split(c.without, "")))
 		if exitCodeOf(err) != c.code || err == nil && (plan.Source != c.source || (plan.Doubt != "") != c.doubt) {
-			t.Errorf("%s: %+v, %v", c.name, plan, err)
+			t.Errorf("%s: NewRecovery = %+v, %v; want exit code %d, source %q, doubt %v",
+				c.name, plan, err, c.code, c.source, c.doubt)
 		}
 	}
 }

@@ -17,7 +17,7 @@ type Restore struct {
 	Config    paxos.Seeds
 	Acceptors []diagnose.NodeStatus // all acceptors of the configuration
 	Learners  []diagnose.NodeStatus // the learners that must be sent the state
-	Held      int                   // how many other learners already have the state
+	Held      int                   // how many other learners already hold the state
 	Needed    int                   // how many learners must hold the state before the cluster is formed
 	// AcceptorJoined is true if an earlier run of this restore made an acceptor join the new cluster. Enough learners
 	// held the state at that time.
@@ -34,24 +34,27 @@ func requiredCopies(acceptors, learners []paxos.NodeID) int {
 	return set.Copies()
 }
 
-// ExistingClusterHint never advises emptying a directory, because the backup may be older.
+// ExistingClusterHint is the advice if the nodes already belong to a cluster. It never advises emptying a directory,
+// because the backup may be older than the data there.
 const ExistingClusterHint = "nothing was changed; their data may be newer than the backup. If acceptors' disks are " +
 	"lost, " +
 	"paxosctl recover makes a cluster from the learners' state. To restore the backup, start all nodes with " +
 	"new data directories, and keep the present ones; restore --prefix writes keys into the existing cluster"
 
-// Revisions says where the revisions of a restored cluster begin. Never change the strings: they are hashed into
-// cluster ids.
+// Revisions says from which clock a restored cluster takes its first revision, which must exceed all revisions of the
+// lost cluster. Never change the strings: they are hashed into cluster ids.
 type Revisions string
 
 // The kinds of revisions.
 const (
-	ShortRevisions Revisions = "short" // see kv.View.Successor
-	LongRevisions  Revisions = "long"  // see kv.View.LongSuccessor
+	ShortRevisions Revisions = "short" // at most 14 digits; see kv.View.Successor
+	LongRevisions  Revisions = "long"  // the Unix time in microseconds; see kv.View.LongSuccessor
 	// EarlierRevisions are long revisions, in a restore that was begun by a release before 5.
 	EarlierRevisions Revisions = ""
 )
 
+// restoredID returns the id of a restored cluster. It is derived from the backup's digest and the time of the restore,
+// so a later run can recognise an unfinished restore of the same backup.
 func restoredID(at uint64, backup paxos.Digest, revisions Revisions) paxos.ClusterID {
 	return paxos.RestoredID(at, backup, string(revisions))
 }
@@ -59,7 +62,7 @@ func restoredID(at uint64, backup paxos.Digest, revisions Revisions) paxos.Clust
 // revisionsOf reports whether a cluster was restored from a backup, and with which revisions.
 func revisionsOf(id paxos.ClusterID, backup paxos.Digest) (Revisions, bool) {
 	for _, revisions := range []Revisions{ShortRevisions, LongRevisions, EarlierRevisions} {
-		if made := restoredID(id.RestoredAt(), backup, revisions); id == made || id == made.Closed() {
+		if expected := restoredID(id.RestoredAt(), backup, revisions); id == expected || id == expected.Closed() {
 			return revisions, true
 		}
 	}
@@ -132,8 +135,9 @@ func NewRestore(nodes []diagnose.NodeStatus, backup paxos.Digest, wanted Revisio
 	return plan, err
 }
 
-// applyAccessMode marks the id of a new cluster as closed, if the nodes' settings ask for a closed cluster. It returns
-// an error if the cluster would be open to anybody without the operator's consent.
+// applyAccessMode marks the id of a new cluster as closed, if the nodes' settings ask for that. A closed cluster serves
+// only callers with credentials. It returns an error if the cluster would be open to anybody without the operator's
+// consent.
 func applyAccessMode(id paxos.ClusterID, nodes []diagnose.NodeStatus) (paxos.ClusterID, error) {
 	isClosed, advice, err := diagnose.CheckNewCluster(nodes)
 	if err != nil {

@@ -31,6 +31,7 @@ func makeSilent(n *diagnose.NodeStatus) { n.Health = nil }
 
 func makeMute(n *diagnose.NodeStatus) { n.Health.Status, n.Health.Why = "mute", "flipped" }
 
+// nodeEdit changes what one of blankNodes reports.
 type nodeEdit = func(*diagnose.NodeStatus)
 
 var (
@@ -112,14 +113,14 @@ func TestRestoreChecksThatNodesCanFormTheCluster(t *testing.T) {
 		}
 		plan, err := NewRestore(nodes, backupDigest, ShortRevisions)
 		if exitCodeOf(err) != c.code || err != nil && !strings.Contains(err.Error(), c.wantError) {
-			t.Errorf("%s: exit code %d, %v", name, exitCodeOf(err), err)
+			t.Errorf("%s: got exit code %d with %v, want %d with %q", name, exitCodeOf(err), err, c.code, c.wantError)
 		}
 		if err != nil {
 			continue
 		}
 		if len(plan.Learners) != c.wantLearners || len(plan.Acceptors) != 3 || plan.AcceptorJoined != c.wantJoined ||
 			!isRestoredFrom(plan.Cluster, backupDigest) || resumes != (plan.Cluster == thisRestore) {
-			t.Errorf("%s: %+v", name, plan)
+			t.Errorf("%s: plan = %+v, want %d learners, AcceptorJoined %v", name, plan, c.wantLearners, c.wantJoined)
 		}
 	}
 }
@@ -128,7 +129,7 @@ func TestRestoredClusterIDIdentifiesItsBackup(t *testing.T) {
 	one, another := restoredID(1, backupDigest, ShortRevisions), restoredID(2, backupDigest, ShortRevisions)
 	if one == another || !isRestoredFrom(one, backupDigest) || isRestoredFrom(one, paxos.Digest{2}) ||
 		isRestoredFrom(paxos.ClusterID{}, backupDigest) {
-		t.Errorf("%v and %v", one, another)
+		t.Errorf("ids %v and %v must differ, and match only their own backup", one, another)
 	}
 }
 

@@ -8,8 +8,9 @@ import (
 	"paxos/paxos"
 )
 
-// A recovery first sends its state to all learners. Then the acceptors join, in the order of their store ids. So the
-// nodes that still have their old disks show how far an interrupted recovery got.
+// This file lets paxosctl recover resume an interrupted run. A recovery first sends its state to all learners. Then the
+// acceptors join the new cluster, in the order of their store ids, which identify their disks. So the nodes that still
+// have their old disks show how far an interrupted recovery got.
 
 // NewDisks assigns a random store id to each acceptor of the new cluster. Acceptors that still have their old disks get
 // the lowest ids, so they join first.
@@ -44,7 +45,7 @@ func (p *Recovery) isInterrupted() bool {
 		return false // a learner of the last release serves its state only after it has left its cluster
 	}
 	for id, s := range p.Nodes {
-		if p.hasFirstDisk(id) && (s.State.Left || s.State.CaughtUp || s.State.Promise != paxos.Ballot{} ||
+		if p.hasRecoveredDisk(id) && (s.State.Left || s.State.CaughtUp || s.State.Promise != paxos.Ballot{} ||
 			s.Role == paxos.AcceptorRole && !s.State.HasStanding(paxos.Member, paxos.Waiting)) {
 			return false
 		}
@@ -54,25 +55,26 @@ func (p *Recovery) isInterrupted() bool {
 
 // hadNoLeader reports whether the nodes prove that no quorum of the recovered cluster has ever promised a ballot.
 // Without that proof, acceptors must not join again under the same store ids, because they would have forgotten their
-// votes. A blank disk proves nothing.
+// votes. There are two proofs. Either a learner or the first acceptor to join still has its old disk, so no acceptor
+// has joined. Or fewer acceptors than a leader needs (c.Lead) may have promised. A blank disk proves nothing.
 func (p *Recovery) hadNoLeader() bool {
 	c := p.Configuration
 	hasOldDisk := func(id paxos.NodeID) bool {
-		s := p.Nodes[id] // the id is not enough: a blank disk may have adopted it from a node of the old cluster
+		s := p.Nodes[id] // the cluster id is not enough: a blank disk may have adopted it from an old node
 		return c.Replaces(s.ClusterID()) && (s.State.Applied > 1 || s.State.Highest > 0)
 	}
-	mayHavePromised := func(d paxos.StoreOf) bool { return !hasOldDisk(d.Acceptor) && !p.hasFirstDisk(d.Acceptor) }
+	mayHavePromised := func(d paxos.StoreOf) bool { return !hasOldDisk(d.Acceptor) && !p.hasRecoveredDisk(d.Acceptor) }
 	return slices.ContainsFunc(c.Learners, hasOldDisk) || hasOldDisk(JoinOrder(c)[0].Acceptor) ||
 		c.Count(mayHavePromised) < c.Lead()
 }
 
-// hasFirstDisk reports whether a node has the disk that the recovery gave it in p.Cluster. A learner must still be at
-// the cluster's first slot, and an acceptor must have the store id that the configuration lists.
-func (p *Recovery) hasFirstDisk(id paxos.NodeID) bool {
+// hasRecoveredDisk reports whether a node has the disk that the recovery gave it in p.Cluster. A learner must still be
+// at the cluster's first slot, and an acceptor must have the store id that the configuration lists.
+func (p *Recovery) hasRecoveredDisk(id paxos.NodeID) bool {
 	s, c := p.Nodes[id], p.Configuration
 	return s.ClusterID() == p.Cluster && (s.Role == paxos.LearnerRole && s.State.Applied == c.Since ||
 		s.Role == paxos.AcceptorRole && c.Lists(paxos.StoreOf{Acceptor: id, Store: s.State.Store}))
 }
 
 // HasJoined reports whether the plan resumes an interrupted recovery that has already finished with this node.
-func (p *Recovery) HasJoined(id paxos.NodeID) bool { return p.Resumes && p.hasFirstDisk(id) }
+func (p *Recovery) HasJoined(id paxos.NodeID) bool { return p.Resumes && p.hasRecoveredDisk(id) }

@@ -20,7 +20,7 @@ import (
 	"paxos/internal/page/scene"
 )
 
-// terminal presents a scene as text.
+// terminal presents a scene as text. A scene is a scripted demonstration, such as an election, that runs on real nodes.
 type terminal struct {
 	*cli.Env
 	lang   string
@@ -94,7 +94,7 @@ func (t *terminal) play(cmd *cobra.Command, name string) error {
 		if _, err := t.Gossip(ctx, p); err != nil {
 			return err
 		}
-		stage := t.stage(ctx, p)
+		stage := t.newStage(ctx, p)
 		if why := t.translate(s.Obstacle(stage)); why != "" {
 			return exit.Usagef("%s", strings.TrimSuffix(why, "."))
 		}
@@ -113,7 +113,8 @@ func (t *terminal) play(cmd *cobra.Command, name string) error {
 	})
 }
 
-func (t *terminal) stage(ctx context.Context, p *cli.Cluster) *scene.Stage {
+// newStage returns the scene's access to the cluster: its nodes, clients, and the means to inject faults.
+func (t *terminal) newStage(ctx context.Context, p *cli.Cluster) *scene.Stage {
 	stage := &scene.Stage{Life: context.WithoutCancel(ctx), Show: t.show,
 		Client: func(address string) (*client.Client, error) { return p.ClientFor([]string{address}) }}
 	stage.Targets = func() []diagnose.Target {

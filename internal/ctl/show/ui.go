@@ -36,7 +36,7 @@ when its own stops answering. The page then has the rights of your certificate, 
 		Example: "  paxosctl ui\n  paxosctl ui --kube\n  paxosctl ui --no-browser",
 	}
 	noBrowser := cmd.Flags().Bool("no-browser", false, "only print the address")
-	always := cmd.Flags().Bool("forward", false, "forward the page even if a browser can reach the cluster")
+	alwaysForward := cmd.Flags().Bool("forward", false, "forward the page even if a browser can reach the cluster")
 	env.RemoteFlags(cmd)
 	cmd.RunE = env.Connected(func(ctx context.Context, p *cli.Cluster, _ []string) error {
 		service, err := findService(ctx, p, p.Endpoints)
@@ -49,7 +49,7 @@ when its own stops answering. The page then has the rights of your certificate, 
 			}
 			return env.Print(map[string]string{"url": address}, func(row func(...any)) { row(address) })
 		}
-		if p.Kube == nil && !p.Secure && !*always {
+		if p.Kube == nil && !p.Secure && !*alwaysForward {
 			address := service.JoinPath("ui/").String()
 			return open(address, address)
 		}
@@ -81,7 +81,7 @@ when its own stops answering. The page then has the rights of your certificate, 
 }
 
 // followServices replaces the current client service when it stops answering, until ctx ends. It keeps a service that
-// answers, because a running scene's state is in that service.
+// answers, because that service holds the state of any running demonstration (scene).
 func followServices(ctx context.Context, env *cli.Env, p *cli.Cluster, current *atomic.Pointer[url.URL]) {
 	for sleep.For(ctx, time.Second) {
 		old := current.Load()

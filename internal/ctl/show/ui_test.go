@@ -42,7 +42,7 @@ func TestForwardRequiresSecretPathAndSameOrigin(t *testing.T) {
 		body, err := io.ReadAll(response.Body)
 		testutil.Must(t, err, response.Body.Close())
 		if response.StatusCode != c.status || (string(body) == "/kv/a%2Fb") != (c.status == http.StatusOK) {
-			t.Errorf("%+v: %s %s", c, response.Status, body)
+			t.Errorf("PUT %s from origin %q = %s %s, want %d", c.url, c.origin, response.Status, body, c.status)
 		}
 	}
 	cancel()

@@ -33,9 +33,9 @@ func isAnnotation(key string) bool {
 	return ok
 }
 
-// isCopiedDirectly reports whether a key is copied as an ordinary key. A lasting annotation is not: it is copied with
-// its subject. A leased annotation is never copied, because its session would not exist. The catalog of services is
-// never copied either, because its keys depend on each other.
+// isCopiedDirectly reports whether export copies a key as an ordinary key. A lasting annotation is not: it is copied
+// with its subject. A leased annotation is never copied, because its Consul session would not exist. The catalog of
+// services is never copied either, because its keys depend on each other.
 func isCopiedDirectly(key string, leased bool, prefix string) bool {
 	return !isAnnotation(key) || isAnnotation(prefix) ||
 		prefix == "" && !leased && !strings.HasPrefix(key, lastingPrefix) && !catalog.HasKey(key)

@@ -84,7 +84,7 @@ encoding, and import leaves it out. Keys below values/, locks/ and elections/ ar
 	cmd.Flags().BoolVar(&f.noLeased, "no-leased", false, "leave out keys that are attached to a lease")
 	cmd.Flags().BoolVar(&f.overwrite, "overwrite", false, "replace any existing FILE")
 	f.Freshness.AddFlags(env, cmd)
-	formatFlag(env, cmd, &f.format, "jsonl or csv (default: csv if FILE ends with .csv, else jsonl)")
+	addFormatFlag(env, cmd, &f.format, "jsonl or csv (default: csv if FILE ends with .csv, else jsonl)")
 	env.StoreFlags(cmd, "time limit of each page (default 10s)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		path := "-"
@@ -95,7 +95,7 @@ encoding, and import leaves it out. Keys below values/, locks/ and elections/ ar
 		if err != nil {
 			return err
 		}
-		fresh, err := f.Option()
+		consistency, err := f.Option()
 		if err != nil {
 			return err
 		}
@@ -104,22 +104,22 @@ encoding, and import leaves it out. Keys below values/, locks/ and elections/ ar
 			return err
 		}
 		defer p.Close()
-		return f.run(cmd.Context(), p, path, format, fresh)
+		return f.run(cmd.Context(), p, path, format, consistency)
 	}
 	return cmd
 }
 
-func formatFlag(env *cli.Env, cmd *cobra.Command, format *string, usage string, more ...keyfile.Format) {
+func addFormatFlag(env *cli.Env, cmd *cobra.Command, format *string, usage string, extraFormats ...keyfile.Format) {
 	cmd.Flags().StringVar(format, "format", "", usage)
 	var names []string
-	for _, name := range append([]keyfile.Format{keyfile.JSONLines, keyfile.CSV}, more...) {
+	for _, name := range append([]keyfile.Format{keyfile.JSONLines, keyfile.CSV}, extraFormats...) {
 		names = append(names, string(name))
 	}
 	env.CompleteFlag(cmd, "format", cli.OneOf(names...))
 }
 
-func parseFormat(text string, more ...keyfile.Format) (keyfile.Format, error) {
-	if format := keyfile.Format(strings.ToLower(text)); slices.Contains(more, format) {
+func parseFormat(text string, extraFormats ...keyfile.Format) (keyfile.Format, error) {
+	if format := keyfile.Format(strings.ToLower(text)); slices.Contains(extraFormats, format) {
 		return format, nil
 	}
 	switch strings.ToLower(text) {
@@ -130,8 +130,8 @@ func parseFormat(text string, more ...keyfile.Format) (keyfile.Format, error) {
 	case "csv":
 		return keyfile.CSV, nil
 	}
-	if len(more) > 0 {
-		return "", exit.Usagef("--format %q is neither jsonl nor csv, nor one of %v", text, more)
+	if len(extraFormats) > 0 {
+		return "", exit.Usagef("--format %q is neither jsonl nor csv, nor one of %v", text, extraFormats)
 	}
 	return "", exit.Usagef("--format %q is neither jsonl nor csv", text)
 }
@@ -148,11 +148,11 @@ func (f *exportCmd) chooseFormat(path string) (keyfile.Format, error) {
 }
 
 func (f *exportCmd) run(ctx context.Context, p *cli.Cluster, path string, format keyfile.Format,
-	fresh client.ReadOption) error {
+	consistency client.ReadOption) error {
 	begun := time.Now()
 	result := &exportResult{File: path, Format: format}
 	if path == "-" {
-		if err := f.write(ctx, p, result, f.Out, fresh); err != nil {
+		if err := f.write(ctx, p, result, f.Out, consistency); err != nil {
 			return err
 		}
 		if f.Format == "json" {
@@ -168,7 +168,7 @@ func (f *exportCmd) run(ctx context.Context, p *cli.Cluster, path string, format
 	if err != nil {
 		return err
 	}
-	if err = f.write(ctx, p, result, file, fresh); err == nil && result.Keys == 0 {
+	if err = f.write(ctx, p, result, file, consistency); err == nil && result.Keys == 0 {
 		err = f.checkEmpty(path)
 	}
 	if err := file.Finish(err); err != nil {
@@ -222,14 +222,14 @@ const exportPage = 10_000
 
 // write reads all pages at the first page's revision, and writes their keys.
 func (f *exportCmd) write(ctx context.Context, p *cli.Cluster, r *exportResult, out io.Writer,
-	fresh client.ReadOption) error {
+	consistency client.ReadOption) error {
 	defer f.noteCatalog()
 	defer f.WarnIfSlow()()
 	w, err := keyfile.NewWriter(out, r.Format)
 	if err != nil {
 		return err
 	}
-	opts, err := f.readAnnotations(ctx, p, r, fresh)
+	opts, err := f.readAnnotations(ctx, p, r, consistency)
 	if err != nil {
 		return err
 	}
@@ -248,7 +248,7 @@ func (f *exportCmd) write(ctx context.Context, p *cli.Cluster, r *exportResult, 
 		if progress == nil {
 			f.Answered()
 			printer := f.Printer
-			if cli.IsTerminal(out) { // the keys show the progress; the format json hides the meter
+			if cli.IsTerminal(out) { // the keys themselves show progress; the format json turns the progress bar off
 				printer.Format = "json"
 			}
 			progress = printer.StartProgress("read", int(k.Count))
@@ -289,7 +289,7 @@ func (f *exportCmd) incompleteError(r *exportResult, err error) error {
 			r.Revision)}).Because(err)
 }
 
-// skips reports whether a key is reserved and --prefix does not name it.
+// skips reports whether a key is reserved for the store's own use, such as a lock's, and --prefix does not name it.
 func (f *exportCmd) skips(key string) bool {
 	return slices.ContainsFunc(cli.ReservedPrefixes, func(reserved string) bool {
 		return strings.HasPrefix(key, reserved) && !strings.HasPrefix(f.prefix, reserved)
@@ -323,10 +323,11 @@ func (f *exportCmd) add(w *keyfile.Writer, r *exportResult, keys []client.KV) er
 	return nil
 }
 
-// readAnnotations reads the lasting annotations, and returns options that read the keys at the same revision.
+// readAnnotations reads the annotations that are exported with their keys (kv.Lasting), such as Consul's flags. It
+// returns options that read the keys at the same revision.
 func (f *exportCmd) readAnnotations(ctx context.Context, p *cli.Cluster, r *exportResult,
-	fresh client.ReadOption) ([]client.ReadOption, error) {
-	opts := []client.ReadOption{fresh, client.AtRevision(f.revision), client.PageSize(exportPage)}
+	consistency client.ReadOption) ([]client.ReadOption, error) {
+	opts := []client.ReadOption{consistency, client.AtRevision(f.revision), client.PageSize(exportPage)}
 	f.annotations = annotations{}
 	for page := ""; ; {
 		k, err := cli.WithinTimeout(ctx, f.Env, func(ctx context.Context) (client.Keys, error) {

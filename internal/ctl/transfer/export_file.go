@@ -15,7 +15,7 @@ import (
 	"paxos/internal/ctl/keyfile"
 )
 
-// exportMode is private, because values may be secrets.
+// exportMode lets only the owner read an export, because values may be secrets.
 const exportMode = 0o600
 
 // createExport creates an export's file. Without overwrite, it replaces only an export or an empty file.
@@ -36,7 +36,7 @@ func createExport(path string, overwrite bool) (*newfile.File, error) {
 	if err != nil {
 		return nil, exit.Errorf(exit.Usage, "nothing was written", "%w", err)
 	}
-	if replaces { // the new file has the mode of the old one
+	if replaces { // Create has copied the mode of the old file
 		if err := file.Chmod(exportMode); err != nil {
 			return nil, file.Finish(err)
 		}

@@ -49,7 +49,8 @@ type dryRunResult struct {
 	Equal   int            `json:"equal"`
 }
 
-// importTimeout is the default timeout of a block. It outlasts a restart of the cluster.
+// importTimeout is the default timeout for one block, a batch of keys that is written as one transaction. It is longer
+// than a restart of the cluster.
 const importTimeout = time.Minute
 
 var importHelp = `It reads JSON Lines and CSV, also as spreadsheets save them, etcd's snapshot, and the output of
@@ -81,7 +82,7 @@ func Import(env *cli.Env, loadEtcd EtcdLoader) *cobra.Command {
   gunzip -c backup.jsonl.gz | paxosctl import -
   paxosctl import --prefix config/ --to-prefix test/config/ backup.jsonl`,
 	}
-	formatFlag(env, cmd, &f.format, "jsonl, csv, etcd or consul (default: detected)", keyfile.Etcd, keyfile.Consul)
+	addFormatFlag(env, cmd, &f.format, "jsonl, csv, etcd or consul (default: detected)", keyfile.Etcd, keyfile.Consul)
 	cmd.Flags().StringVar(&f.prefix, "prefix", "", "only keys that begin with this")
 	cmd.Flags().StringVar(&f.toPrefix, "to-prefix", "", "replace --prefix with this")
 	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "only count new, changed and equal keys")
@@ -151,7 +152,8 @@ func (f *importCmd) run(ctx context.Context, p *cli.Cluster, plan *importPlan) e
 	if plan.keys == 0 {
 		f.Tell("there are no keys to import")
 	}
-	w := &importWriter{importCmd: f, cluster: p, plan: plan, begun: time.Now(), granted: map[kv.LeaseID]kv.LeaseID{}}
+	w := &importWriter{importCmd: f, cluster: p, plan: plan, startTime: time.Now(),
+		leaseIDs: map[kv.LeaseID]kv.LeaseID{}}
 	err := w.probeLimits(ctx)
 	f.Answered()
 	if err == nil && f.dryRun {
@@ -166,8 +168,8 @@ func (f *importCmd) run(ctx context.Context, p *cli.Cluster, plan *importPlan) e
 	f.Changed("%s imported", human.Count(plan.keys, "key"))
 	r := w.result()
 	f.noteResumedKeys(r)
-	if w.leaseEnded > 0 {
-		f.Tell("%s left out: their leases have ended", human.Count(w.leaseEnded, "key"))
+	if w.expiredKeys > 0 {
+		f.Tell("%s left out: their leases have ended", human.Count(w.expiredKeys, "key"))
 	}
 	return f.Print(r, func(row func(...any)) {
 		row("KEYS", "WRITTEN", "BEFORE", "REVISION", "SECONDS", "KEYS/S")

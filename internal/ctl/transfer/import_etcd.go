@@ -29,7 +29,8 @@ func isEtcdSnapshot(file *os.File) bool {
 	return etcddb.IsDatabase(head[:n])
 }
 
-// snapshotEntries is a keySource. It loads one value at a time.
+// snapshotEntries yields the keys of etcd's snapshot, under the names that etcd's API uses. It loads one value at a
+// time.
 func (f *importCmd) snapshotEntries(p *importPlan) iter.Seq2[keyfile.Entry, error] {
 	p.format, p.origin.revision = keyfile.Etcd, uint64(f.snapshot.Revision())
 	return func(yield func(keyfile.Entry, error) bool) {
@@ -98,35 +99,35 @@ func (w *importWriter) raiseRevision(ctx context.Context) error {
 		request.Prefixes = append(request.Prefixes, []byte(prefix))
 	}
 	// A resumed run raises the revision again, which does no harm.
-	done, err := cli.WithinTimeout(ctx, w.Env, func(ctx context.Context) (client.Written, error) {
+	result, err := cli.WithinTimeout(ctx, w.Env, func(ctx context.Context) (client.Written, error) {
 		return w.cluster.RaiseRevision(ctx, request)
 	})
-	const otherwise = "; if no program remembers etcd's revisions, add --no-raise"
+	const noRaiseHint = "; if no program remembers etcd's revisions, add --no-raise"
 	switch kind := cli.KindOf(err); {
 	case kind == kv.FailDenied:
-		return exit.Errorf(exit.Denied, "nothing was written; import the file as root"+otherwise,
+		return exit.Errorf(exit.Denied, "nothing was written; import the file as root"+noRaiseHint,
 			"only root may raise the revision above etcd's, which is %d", o.revision)
 	case kind == kv.FailVersion, kind == "not-found":
 		return exit.Errorf(exit.Conflict, "nothing was written; upgrade all nodes, and run paxosctl version --raise"+
-			otherwise, "the cluster's version is too low to raise the revision above etcd's, which is %d", o.revision)
+			noRaiseHint, "the cluster's version is too low to raise the revision above etcd's, which is %d", o.revision)
 	case err == nil && w.Format != "json":
-		w.Tell("the store's revision is now %d, above etcd's %d; watches of %q must read again", done.Revision,
+		w.Tell("the store's revision is now %d, above etcd's %d; watches of %q must read again", result.Revision,
 			o.revision, o.prefixes)
 	}
 	return err
 }
 
-// grantLeases grants the leases of a block just before it is written, and puts their ids into the entries. A resumed
-// run does not bring back a lease that has ended.
+// grantLeases grants the leases of a batch of entries just before the batch is written, and puts the leases' ids into
+// the entries. A resumed run does not bring back a lease that has ended.
 func (w *importWriter) grantLeases(ctx context.Context, entries []keyfile.Entry) (err error) {
 	for i := range entries {
 		old := entries[i].Lease
-		if old != 0 && w.granted[old] == 0 {
-			w.granted[old], err = cli.WithinTimeout(ctx, w.Env, func(ctx context.Context) (kv.LeaseID, error) {
+		if old != 0 && w.leaseIDs[old] == 0 {
+			w.leaseIDs[old], err = cli.WithinTimeout(ctx, w.Env, func(ctx context.Context) (kv.LeaseID, error) {
 				return w.grant(ctx, old)
 			})
 		}
-		if entries[i].Lease = w.granted[old]; err != nil {
+		if entries[i].Lease = w.leaseIDs[old]; err != nil {
 			return err
 		}
 	}
@@ -137,7 +138,7 @@ func (w *importWriter) grantLeases(ctx context.Context, entries []keyfile.Entry)
 // belong to another lease here.
 func (w *importWriter) grant(ctx context.Context, id kv.LeaseID) (kv.LeaseID, error) {
 	lease, _ := w.snapshot.Lease(id)
-	ttl, name := time.Duration(lease.TTL)*time.Millisecond, w.name+"-"+id.String()
+	ttl, name := time.Duration(lease.TTL)*time.Millisecond, w.runID+"-"+id.String()
 	switch err := w.cluster.GrantAs(ctx, id, ttl, client.Key(name)); {
 	case cli.KindOf(err) != kv.FailLeaseExists:
 		return id, err
@@ -154,9 +155,9 @@ func (w *importWriter) grant(ctx context.Context, id kv.LeaseID) (kv.LeaseID, er
 // probeLargeValue tests whether the cluster accepts a value that is too large for REST, but that etcd's API can store.
 // The write's condition never holds, so nothing changes. If the cluster cannot be asked, it returns tooLarge.
 func (w *importWriter) probeLargeValue(ctx context.Context, key, value string, tooLarge error) error {
-	never := paxos.Number(math.MaxUint64)
-	_, err := w.putBack(ctx, client.RestoreCommand{Restore: client.RestoreOp{Key: []byte(key),
-		RestoredValue: client.RestoredValue{Value: []byte(value), Mod: &never}}})
+	impossibleRevision := paxos.Number(math.MaxUint64)
+	_, err := w.sendRestoreCommand(ctx, client.RestoreCommand{Restore: client.RestoreOp{Key: []byte(key),
+		RestoredValue: client.RestoredValue{Value: []byte(value), Mod: &impossibleRevision}}})
 	switch {
 	case errors.Is(err, client.ErrConflict):
 		return nil
@@ -169,11 +170,13 @@ func (w *importWriter) probeLargeValue(ctx context.Context, key, value string, t
 // putLarge writes a value that is too large for a transaction of REST.
 func (w *importWriter) putLarge(ctx context.Context, name string, e *keyfile.Entry) (revision uint64, _ error) {
 	value := client.RestoredValue{Value: []byte(e.Value), Lease: e.Lease}
-	return w.putBack(ctx, client.RestoreCommand{IdempotencyKey: name + "-large",
+	return w.sendRestoreCommand(ctx, client.RestoreCommand{IdempotencyKey: name + "-large",
 		Restore: client.RestoreOp{Key: []byte(e.Key), RestoredValue: value}})
 }
 
-func (w *importWriter) putBack(ctx context.Context, command client.RestoreCommand) (revision uint64, _ error) {
+// sendRestoreCommand submits one put by the route of paxosctl restore, which allows larger values than a transaction.
+func (w *importWriter) sendRestoreCommand(ctx context.Context,
+	command client.RestoreCommand) (revision uint64, _ error) {
 	return cli.WithinTimeout(ctx, w.Env, func(ctx context.Context) (uint64, error) {
 		results, err := w.cluster.PutBack(ctx, []client.RestoreCommand{command})
 		if err != nil {

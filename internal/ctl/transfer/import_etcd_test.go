@@ -9,6 +9,8 @@ import (
 	"paxos/internal/kv"
 )
 
+// An import from etcd records the prefixes of its keys, to end the watches of those keys. Their number is limited,
+// so they are shortened. They must still cover every imported key, and no unrelated one.
 func TestOriginPrefixesCoverOnlyImportedNames(t *testing.T) {
 	var o etcdOrigin
 	var names []string
@@ -23,6 +25,7 @@ func TestOriginPrefixesCoverOnlyImportedNames(t *testing.T) {
 	}
 	if len(o.prefixes) > kv.MaxSkipSpans || !covers("/registry/deleted") || covers("/team-b/") ||
 		slices.ContainsFunc(names, func(name string) bool { return !covers(name) }) {
-		t.Errorf("%q", o.prefixes)
+		t.Errorf("prefixes = %q, want at most %d that cover all imported names but not /team-b/",
+			o.prefixes, kv.MaxSkipSpans)
 	}
 }

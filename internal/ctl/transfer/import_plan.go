@@ -23,7 +23,8 @@ import (
 	"paxos/paxos"
 )
 
-// The limits of a block. A single key may exceed blockBytes.
+// An import writes keys in blocks, one transaction each. These are the limits of a block. A single key may exceed
+// blockBytes.
 const (
 	BlockKeys  = 256
 	blockBytes = 128 << 10
@@ -48,7 +49,8 @@ func newBlock(entries []keyfile.Entry) block {
 	return out
 }
 
-// importPlan is the result of the first pass, which checks all keys. sums has a checksum for each block.
+// importPlan is the result of the first pass over the file, which checks all keys and writes nothing. sums has a
+// checksum for each block, so that the second pass notices a changed file.
 type importPlan struct {
 	format                   keyfile.Format
 	keys, outsidePrefix      int        // keys to import, and keys that --prefix leaves out
@@ -61,8 +63,8 @@ type importPlan struct {
 	binaryKey                keyfile.Entry // the first key that is not UTF-8, without its value
 }
 
-// name returns an id that is the same for the same keys and values in the same order.
-func (p *importPlan) name() string {
+// contentID returns an id that is the same for the same keys and values in the same order.
+func (p *importPlan) contentID() string {
 	hash := sha256.New()
 	for _, sum := range p.sums {
 		hash.Write(sum[:])
@@ -150,7 +152,8 @@ func (f *importCmd) readFile(file *os.File, p *importPlan, yield func(keyfile.En
 	}
 }
 
-// entries yields the selected keys under their new names, each followed by its flags.
+// entries yields the keys that --prefix selects, renamed by --to-prefix. A key with Consul flags is followed by the
+// annotation that holds the flags.
 func (f *importCmd) entries(p *importPlan) iter.Seq2[keyfile.Entry, error] {
 	return func(yield func(keyfile.Entry, error) bool) {
 		for e, err := range f.source(p) {
@@ -181,7 +184,8 @@ func (f *importCmd) entries(p *importPlan) iter.Seq2[keyfile.Entry, error] {
 	}
 }
 
-// storedKey applies --prefix and --to-prefix, and maps a name of etcd or Consul to its key as the front ends do.
+// storedKey applies --prefix and --to-prefix. If the entry comes from etcd or Consul (IsName), it also escapes the key
+// as the front ends do (kv.FlatKey).
 func (f *importCmd) storedKey(e *keyfile.Entry) (key string, wanted bool) {
 	head, rest, wanted := cutPrefix(e.Key, f.prefix)
 	if e.IsName {
@@ -206,14 +210,14 @@ func (f *importCmd) blocks(p *importPlan) iter.Seq2[block, error] {
 				yield(block{}, err)
 				return
 			}
-			more := len(e.Key) + len(e.Value)
-			if len(entries) == BlockKeys || len(entries) > 0 && size+more > blockBytes {
+			entrySize := len(e.Key) + len(e.Value)
+			if len(entries) == BlockKeys || len(entries) > 0 && size+entrySize > blockBytes {
 				if !yield(newBlock(entries), nil) {
 					return
 				}
 				entries, size = nil, 0
 			}
-			entries, size = append(entries, e), size+more
+			entries, size = append(entries, e), size+entrySize
 		}
 		if len(entries) > 0 {
 			yield(newBlock(entries), nil)
@@ -239,6 +243,8 @@ func (f *importCmd) plan(format keyfile.Format) (*importPlan, error) {
 
 var errUnsorted = errors.New("the keys are in no order")
 
+// planWith makes one pass over the file. If seen is nil, it returns errUnsorted unless the keys ascend. Otherwise it
+// records the line of each key in seen, by the key's hash.
 func (f *importCmd) planWith(format keyfile.Format, seen map[uint64]int) (*importPlan, error) {
 	p := &importPlan{format: format}
 	seed, last := maphash.MakeSeed(), ""

@@ -17,9 +17,9 @@ import (
 )
 
 func (w *importWriter) result() importResult {
-	took := time.Since(w.begun)
+	took := time.Since(w.startTime)
 	return importResult{Format: w.plan.format, Keys: w.plan.keys, Written: w.written, Before: w.writtenBefore,
-		Leased:   w.plan.leased + w.leaseEnded,
+		Leased:   w.plan.leased + w.expiredKeys,
 		Revision: paxos.Number(w.revision),
 		Seconds:  took.Seconds(), Rate: perSecond(w.written, took)}
 }
@@ -41,8 +41,8 @@ func (w *importWriter) stopError(ctx context.Context, err error) error {
 		return exit.ErrInterrupted
 	}
 	code := cli.ExitCode(err)
-	switch { // Unavailable, Usage and Denied promise that nothing was applied
-	case w.inDoubt, code == exit.Unavailable && done > 0:
+	switch { // the exit codes Unavailable, Usage and Denied promise that nothing was applied
+	case w.hasUnknownOutcome, code == exit.Unavailable && done > 0:
 		code = exit.Unknown
 	case (code == exit.Usage || code == exit.Denied) && done > 0:
 		code = exit.Failure
@@ -61,10 +61,12 @@ func (w *importWriter) stopError(ctx context.Context, err error) error {
 // comparison holds the counts of --dry-run.
 type comparison struct{ missing, changed, equal atomic.Int64 }
 
+// compare implements --dry-run. It reads the file's keys from the store, in batches called blocks, and prints the
+// counts.
 func (w *importWriter) compare(ctx context.Context) error {
 	progress := w.StartProgress("compared", w.plan.keys)
 	defer progress.Finish()
-	var all comparison
+	var counts comparison
 	g, groupCtx := errgroup.WithContext(ctx)
 	g.SetLimit(maxInflight)
 	for b, err := range w.blocks(&importPlan{format: w.plan.format}) {
@@ -73,15 +75,15 @@ func (w *importWriter) compare(ctx context.Context) error {
 		}
 		g.Go(func() error {
 			defer progress.Add(len(b.entries))
-			return w.compareBlock(groupCtx, b.entries, &all)
+			return w.compareBlock(groupCtx, b.entries, &counts)
 		})
 	}
 	if err := g.Wait(); err != nil {
 		return err
 	}
 	progress.Finish()
-	r := dryRunResult{w.plan.format, w.plan.keys, int(all.missing.Load()), int(all.changed.Load()),
-		int(all.equal.Load())}
+	r := dryRunResult{w.plan.format, w.plan.keys, int(counts.missing.Load()), int(counts.changed.Load()),
+		int(counts.equal.Load())}
 	return w.Print(r, func(row func(...any)) {
 		row("KEYS", "NEW", "CHANGED", "EQUAL")
 		row(r.Keys, r.New, r.Changed, r.Equal)
@@ -89,7 +91,7 @@ func (w *importWriter) compare(ctx context.Context) error {
 }
 
 // compareBlock reads keys in one transaction, or in halves if the values are too large.
-func (w *importWriter) compareBlock(ctx context.Context, entries []keyfile.Entry, all *comparison) error {
+func (w *importWriter) compareBlock(ctx context.Context, entries []keyfile.Entry, counts *comparison) error {
 	if len(entries) == 1 {
 		got, err := cli.WithinTimeout(ctx, w.Env, func(ctx context.Context) (client.Got, error) {
 			return w.cluster.Get(ctx, entries[0].Key)
@@ -97,7 +99,7 @@ func (w *importWriter) compareBlock(ctx context.Context, entries []keyfile.Entry
 		if err != nil && !errors.Is(err, client.ErrNotFound) {
 			return err
 		}
-		all.add(entries[0], got.KV, err == nil)
+		counts.add(entries[0], got.KV, err == nil)
 		return nil
 	}
 	var txn client.Txn
@@ -108,16 +110,16 @@ func (w *importWriter) compareBlock(ctx context.Context, entries []keyfile.Entry
 		func(ctx context.Context) (client.Written, error) { return w.cluster.Txn(ctx, txn) })
 	if errors.Is(err, client.ErrBadRequest) {
 		half := len(entries) / 2
-		return errors.Join(w.compareBlock(ctx, entries[:half], all), w.compareBlock(ctx, entries[half:], all))
+		return errors.Join(w.compareBlock(ctx, entries[:half], counts), w.compareBlock(ctx, entries[half:], counts))
 	}
 	if err != nil {
 		return err
 	}
 	for i, e := range entries {
 		if i < len(answer.Responses) && len(answer.Responses[i].Keys) > 0 {
-			all.add(e, answer.Responses[i].Keys[0], true)
+			counts.add(e, answer.Responses[i].Keys[0], true)
 		} else {
-			all.add(e, client.KV{}, false)
+			counts.add(e, client.KV{}, false)
 		}
 	}
 	return nil

@@ -21,25 +21,28 @@ import (
 // maxInflight limits the blocks in flight. Each is a large command, so more would only queue.
 const maxInflight = 8
 
-// importWriter writes each block exactly once. A block is a transaction whose idempotency key names the plan, the run
-// and the block's position, so a retry from any process changes nothing. Two markers, which are empty transactions with
-// idempotency keys, record the begin and the end of a run. A run without an end marker is resumed.
+// importWriter writes the keys of a file in blocks, each exactly once. A block is a batch of keys in one transaction. A
+// run is one import of a file, which may span several processes if it is interrupted and resumed.
+//
+// A block's idempotency key names the file's content, the run and the block's position, so a retry from any process
+// changes nothing. Two markers, which are empty transactions with idempotency keys, record the beginning and the end of
+// a run. A run without an end marker is resumed.
 type importWriter struct {
 	*importCmd
 	cluster *cli.Cluster
 	plan    *importPlan
-	name    string // the run's name, which begins its idempotency keys
+	runID   string // identifies the run, and begins its idempotency keys
 
-	begun         time.Time
+	startTime     time.Time
 	startRevision uint64 // the store's revision before the first block of this process
 
 	mu                     sync.Mutex
 	written, writtenBefore int
 	revision               uint64 // of the last block
-	inDoubt                bool   // the outcome of a block is unknown
-	leaseEnded             int    // keys whose lease has ended before they could be written
-	// granted maps etcd's lease ids to this store's. Only the loop of run uses it.
-	granted map[kv.LeaseID]kv.LeaseID
+	hasUnknownOutcome      bool   // the outcome of a block is unknown
+	expiredKeys            int    // keys whose lease has ended before they could be written
+	// leaseIDs maps etcd's lease ids to this store's. Only the loop of run uses it.
+	leaseIDs map[kv.LeaseID]kv.LeaseID
 }
 
 func (w *importWriter) run(ctx context.Context) error {
@@ -72,7 +75,7 @@ func (w *importWriter) run(ctx context.Context) error {
 		if err := w.grantLeases(ctx, b.entries); err != nil {
 			return errors.Join(g.Wait(), err)
 		}
-		name := fmt.Sprintf("%s-%d", w.name, index)
+		name := fmt.Sprintf("%s-%d", w.runID, index)
 		g.Go(func() error {
 			if groupCtx.Err() != nil {
 				return groupCtx.Err()
@@ -153,10 +156,10 @@ const resumableHours = 23
 // findRun resumes the last run of these keys if it is unfinished and --anew is not set. Otherwise it begins a run.
 func (w *importWriter) findRun(ctx context.Context) error {
 	hour := time.Now().Unix() / 3600
-	for back := -1; back <= resumableHours; back++ { // another machine's clock may be ahead
+	for hoursAgo := -1; hoursAgo <= resumableHours; hoursAgo++ { // another machine's clock may be ahead
 		number := 0
 		for ; ; number++ {
-			has, err := w.hasMarker(ctx, hour-int64(back), number, "begin")
+			has, err := w.hasMarker(ctx, hour-int64(hoursAgo), number, "begin")
 			if err != nil {
 				return err
 			}
@@ -167,26 +170,26 @@ func (w *importWriter) findRun(ctx context.Context) error {
 		if number == 0 {
 			continue
 		}
-		ended, err := w.hasMarker(ctx, hour-int64(back), number-1, "end")
+		ended, err := w.hasMarker(ctx, hour-int64(hoursAgo), number-1, "end")
 		if err != nil {
 			return err
 		}
 		if !ended && !w.anew {
-			w.name = w.runName(hour-int64(back), number-1)
+			w.runID = w.runName(hour-int64(hoursAgo), number-1)
 			return nil
 		}
-		if back <= 0 {
-			w.name = w.runName(hour-int64(back), number)
+		if hoursAgo <= 0 {
+			w.runID = w.runName(hour-int64(hoursAgo), number)
 			return w.writeMarker(ctx, "begin")
 		}
 		break
 	}
-	w.name = w.runName(hour, 0)
+	w.runID = w.runName(hour, 0)
 	return w.writeMarker(ctx, "begin")
 }
 
 func (w *importWriter) runName(hour int64, number int) string {
-	return fmt.Sprintf("%s-%d-%d", w.plan.name(), hour, number)
+	return fmt.Sprintf("%s-%d-%d", w.plan.contentID(), hour, number)
 }
 
 func (w *importWriter) hasMarker(ctx context.Context, hour int64, number int, marker string) (bool, error) {
@@ -201,7 +204,7 @@ func (w *importWriter) hasMarker(ctx context.Context, hour int64, number int, ma
 
 func (w *importWriter) writeMarker(ctx context.Context, marker string) error {
 	_, err := cli.WithinTimeout(ctx, w.Env, func(ctx context.Context) (client.Written, error) {
-		return w.cluster.Txn(ctx, client.Txn{}, client.Key(w.name+"-"+marker))
+		return w.cluster.Txn(ctx, client.Txn{}, client.Key(w.runID+"-"+marker))
 	})
 	return err
 }
@@ -233,9 +236,9 @@ func (w *importWriter) put(ctx context.Context, name string, entries []keyfile.E
 	defer w.mu.Unlock()
 	switch w.revision = max(w.revision, revision); {
 	case hasNoLease(err):
-		w.leaseEnded++
+		w.expiredKeys++
 	case err != nil:
-		w.inDoubt = w.inDoubt || errors.Is(err, client.ErrUnknown)
+		w.hasUnknownOutcome = w.hasUnknownOutcome || errors.Is(err, client.ErrUnknown)
 		return err
 	case revision > w.startRevision:
 		w.written += len(entries)

@@ -14,7 +14,8 @@ import (
 	"paxos/paxos"
 )
 
-// Command holds the flags of an undo.
+// Command holds the flags of an undo: paxosctl restore --prefix, which writes old values of keys back into a running
+// cluster. The old values come from a Source, such as a backup.
 type Command struct {
 	*cli.Env
 	Selection
@@ -53,13 +54,13 @@ type undoRun struct {
 	cluster   *cli.Cluster
 	clusterID paxos.ClusterID // zero if no client service has reported it
 	source    *Source
-	begun     time.Time
-	// resumed is supplier.resumed: the keys that the undo must not write, because commands that were blocked on their
-	// lost values may still change them.
-	resumed map[string]bool
+	startTime time.Time
+	// unblockedKeys holds the keys that the undo must not write. Learners were blocked on their lost values, and the
+	// commands that the learners apply now may still change these keys.
+	unblockedKeys map[string]bool
 }
 
-// Run restores the selected keys from a source. The caller must defer kv.Catch.
+// Run restores the selected keys from a source. The caller must defer kv.Catch, because reading a value may panic.
 func (c *Command) Run(ctx context.Context, source *Source) error {
 	u, err := c.connect(ctx)
 	if err != nil {
@@ -88,7 +89,7 @@ func (c *Command) connect(ctx context.Context) (*undoRun, error) {
 	if err != nil {
 		return nil, err
 	}
-	u := &undoRun{Command: c, cluster: cluster, begun: time.Now()}
+	u := &undoRun{Command: c, cluster: cluster, startTime: time.Now()}
 	for i := 0; i < len(cluster.Endpoints) && u.clusterID.IsZero(); i++ {
 		callCtx, cancel := context.WithTimeout(ctx, cluster.AnswerTimeout())
 		health, _ := cluster.Health(callCtx, cluster.Endpoints[i]) // if the cluster is down, the first read fails
@@ -101,17 +102,17 @@ func (c *Command) connect(ctx context.Context) (*undoRun, error) {
 func (u *undoRun) undo(ctx context.Context) error {
 	defer u.WarnIfSlow()()
 	supplier := newSupplier(u)
-	u.resumed = supplier.resumed
+	u.unblockedKeys = supplier.unblockedKeys
 	p, err := u.supplyAndCompare(ctx, supplier)
 	if err != nil {
 		return err
 	}
 	r := u.newResult(p, len(supplier.repaired))
 	switch {
-	case u.source.IsEtcd && u.source.State.Revision() > p.seenAt:
+	case u.source.IsEtcd && u.source.State.Revision() > p.comparedAt:
 		return exit.Errorf(exit.Usage, "nothing was changed; paxosctl import takes the same file, raises the "+
 			"revision and keeps the leases", "%s is from an etcd at revision %d, and not from the past of this "+
-			"cluster, which is at %d", human.Cell(u.source.Name), u.source.State.Revision(), p.seenAt)
+			"cluster, which is at %d", human.Cell(u.source.Name), u.source.State.Revision(), p.comparedAt)
 	case u.dryRun:
 		return u.printPlan(r, p, func(keyState) bool { return true })
 	case r.Different > 0 && !u.onlyMissing && !u.overwrite:
@@ -120,7 +121,7 @@ func (u *undoRun) undo(ctx context.Context) error {
 			"%s %s from the source", human.Count(r.Different, "key"), human.Plural(r.Different, "differs", "differ")))
 	}
 	u.note("%s", r.heading())
-	w := &writer{undoRun: u, seenAt: p.seenAt}
+	w := &writer{undoRun: u, comparedAt: p.comparedAt}
 	if err := w.writeAll(ctx, p); err != nil {
 		return err
 	}
@@ -131,8 +132,8 @@ func (u *undoRun) undo(ctx context.Context) error {
 	return u.report(r, p, w.refusal)
 }
 
-// supplyAndCompare sends the learners their lost values, and then compares the store with the source. It repeats both
-// steps if the comparison reveals more lost values.
+// supplyAndCompare sends the learners the values that they have lost to disk damage, and then compares the store with
+// the source. It repeats both steps if the comparison reveals more lost values.
 func (u *undoRun) supplyAndCompare(ctx context.Context, s *supplier) (p *plan, err error) {
 	keys := u.count(u.source.State)
 	for {

@@ -13,13 +13,13 @@ import (
 	"paxos/internal/store/catalog"
 )
 
-// Why keys are left out.
+// These are the reasons for which paxosctl restore --prefix leaves out keys of its source, as shown to the user.
 const (
 	whyReserved   = "only the store writes below values/, locks/ and elections/"
 	whyLeased     = "Consul's sessions, reports of TTL checks and services with a lease end with their leases"
 	whyRegistered = "their services or nodes are registered now"
-	whyResumed    = "the learners go on with the commands that have waited for their values"
-	whyEnded      = "their leases have ended"
+	whyUnblocked  = "the learners go on with the commands that have waited for their values"
+	whyLeaseEnded = "their leases have ended"
 )
 
 // countReserved counts the keys that have a selected prefix, but that only the store itself may write.
@@ -41,7 +41,8 @@ func (s *Selection) countReserved(state *kv.View) (n int) {
 	return n
 }
 
-// catalogKeys returns the selected keys of the catalog of services, and counts the hidden keys that have a lease.
+// catalogKeys returns the selected keys of the catalog of services, which are annotations. It leaves out the
+// annotations that have a lease, and counts them.
 func (s *Selection) catalogKeys(state *kv.View) (keys []kv.KeyValue, leased int) {
 	if !s.hasCatalog() {
 		return nil, 0

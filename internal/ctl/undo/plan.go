@@ -14,7 +14,8 @@ import (
 	"paxos/paxos"
 )
 
-// keyState says how a key of the store compares with the source, or how the write of that key ended.
+// keyState says how a key of the running store compares with the source, the old state that is being restored. After
+// the key's write, it says how that write ended.
 type keyState string
 
 const (
@@ -37,16 +38,16 @@ type item struct {
 	liveMod           kv.Revision // its mod revision in the store; 0 if the key is missing
 	lease             kv.LeaseID
 	annotation        *client.RestoredValue // holds Consul's flags, and is written with the key; may be nil
-	isInDoubt         bool                  // an earlier attempt to write the key may have been applied
+	mayBeApplied      bool                  // an earlier attempt to write the key may have been applied
 }
 
 // plan is the result of a comparison.
 type plan struct {
-	items       []item // sorted by key; equal keys are only counted
-	equal       int
-	lost        int         // number of keys that exist, but whose value is lost
-	resumedKeys int         // number of keys that are skipped because they are in run.resumed
-	seenAt      kv.Revision // every key was read at this revision or later
+	items          []item // sorted by key; equal keys are only counted
+	equal          int
+	lost           int         // number of keys that exist, but whose value is lost to disk damage
+	unblockedCount int         // number of keys that are skipped because they are in undoRun.unblockedKeys
+	comparedAt     kv.Revision // every key was read at this revision or later
 }
 
 func (p *plan) count(s keyState) (n int) {
@@ -74,6 +75,7 @@ type planner struct {
 	progress    *cli.Progress
 }
 
+// compare compares the selected keys of the source with the store. keys is their number, for the progress bar.
 func (u *undoRun) compare(ctx context.Context, keys int) (*plan, error) {
 	leases, err := cli.WithinTimeout(ctx, u.Env, func(ctx context.Context) (client.Leases, error) {
 		return u.cluster.Leases(ctx)
@@ -84,7 +86,7 @@ func (u *undoRun) compare(ctx context.Context, keys int) (*plan, error) {
 	p := &planner{undoRun: u, leases: map[kv.LeaseID]bool{}, annotations: map[string]client.KV{},
 		progress: u.StartProgress("compared", keys)}
 	defer p.progress.Finish()
-	p.seenAt = kv.Revision(leases.Revision)
+	p.comparedAt = kv.Revision(leases.Revision)
 	for _, id := range leases.Leases {
 		p.leases[id] = true
 	}
@@ -103,6 +105,7 @@ func (u *undoRun) compare(ctx context.Context, keys int) (*plan, error) {
 	return &p.plan, nil
 }
 
+// compareSpan compares a range of keys, page by page. rest is the part that is not yet compared.
 func (p *planner) compareSpan(ctx context.Context, rest kv.Span) error {
 	for lastCompared := ""; ; {
 		live, more, err := p.readPage(ctx, rest, lastCompared)
@@ -142,7 +145,7 @@ func (p *planner) readPage(ctx context.Context, span kv.Span, skipped string) (l
 	}
 	for _, k := range page.Keys {
 		entry := liveKey{KV: k}
-		if lacksValues && p.has(k.Key) && err == nil {
+		if lacksValues && p.selects(k.Key) && err == nil {
 			entry, err = p.readKey(ctx, k)
 		}
 		if k.Key != skipped {
@@ -172,7 +175,7 @@ func isLost(err error) bool { return cli.KindOf(err) == "value-lost" }
 // range.
 func (p *planner) comparePage(old []kv.KeyValue, live []liveKey) {
 	defer p.progress.Add(len(old))
-	live = slices.DeleteFunc(live, func(k liveKey) bool { return k.Mod == 0 || !p.has(k.Key) })
+	live = slices.DeleteFunc(live, func(k liveKey) bool { return k.Mod == 0 || !p.selects(k.Key) })
 	for len(old)+len(live) > 0 {
 		switch {
 		case len(old) == 0 || len(live) > 0 && live[0].Key < old[0].Key:
@@ -191,8 +194,8 @@ func (p *planner) comparePage(old []kv.KeyValue, live []liveKey) {
 // add compares a key of the source with the same key in the store, and adds the result to the plan. live is nil if the
 // store lacks the key.
 func (p *planner) add(old *kv.KeyValue, live *liveKey) {
-	if p.resumed[old.Key] {
-		p.resumedKeys++
+	if p.unblockedKeys[old.Key] {
+		p.unblockedCount++
 		return
 	}
 	it := item{key: old.Key, state: missing, create: old.Create, sourceMod: old.Mod, lease: old.Lease}
@@ -247,7 +250,7 @@ func (p *planner) restoredFlags(old *kv.KeyValue, live *liveKey) *client.Restore
 }
 
 // leaseExists reports whether a lease of the source still exists in the store. If the source is from another cluster,
-// an equal id proves that only from kv.FirstUniqueLease on.
+// an equal id proves that only if the id is globally unique: kv.FirstUniqueLease or higher.
 func (p *planner) leaseExists(id kv.LeaseID) bool {
 	isSameCluster := p.source.Cluster == p.clusterID && p.clusterID != paxos.ClusterID{}
 	return p.leases[id] && (isSameCluster || id >= kv.FirstUniqueLease)

@@ -14,19 +14,19 @@ import (
 	"paxos/paxos"
 )
 
-// result is the report of an undo.
+// result is the report of an undo, which writes keys of an old state (the source) back into the running store.
 type result struct {
 	Source         string          `json:"source"`
 	SourceCluster  paxos.ClusterID `json:"source_cluster,omitzero"`
 	SourceTime     time.Time       `json:"source_time,omitzero"`
 	SourceRevision paxos.Number    `json:"source_revision"`
 	Cluster        paxos.ClusterID `json:"cluster,omitzero"`
-	// SeenAt is the revision of the comparison. The undo does not overwrite a key that changed later. Revision is the
-	// revision of the last write, or SeenAt if nothing was written.
+	// SeenAt is the revision of the comparison. The undo does not overwrite a key that changed later. Revision is
+	// the revision of the last write, or SeenAt if nothing was written.
 	SeenAt   paxos.Number `json:"compared_at"`
 	Revision paxos.Number `json:"revision"`
 
-	// These count the keys as the plan saw them.
+	// These count the keys by how the store compared with the source.
 	Missing      int `json:"missing"`
 	Different    int `json:"different"`
 	Equal        int `json:"equal"`
@@ -35,18 +35,19 @@ type result struct {
 	Written   int `json:"keys"`
 	Conflicts int `json:"changed_meanwhile"`
 	Refused   int `json:"refused,omitempty"`
-	Left      int `json:"left_out"` // the notes say why
-	// LeaseEnded counts the missing and different keys whose lease has ended. Left includes them.
+	Left      int `json:"left_out"` // the printed notes say why
+	// LeaseEnded counts the missing and different keys whose lease has ended. LeftOut includes them.
 	LeaseEnded int `json:"lease_ended"`
 	// Registrations counts the catalog's instances and nodes that were written. Written does not include them.
 	Registrations int `json:"registrations,omitempty"`
-	// Repaired counts the keys whose lost values were handed to the learners.
+	// Repaired counts the keys whose values the learners had lost to disk damage, and received from the source.
 	Repaired int          `json:"repaired,omitempty"`
 	Millis   paxos.Number `json:"took_ms"`
-	// List holds the keys of a plan that is only printed. After writing, it holds the keys whose writes failed.
+	// List holds the keys that are shown one by one: those of a plan that is only printed, or those whose writes
+	// failed.
 	List []listedKey `json:"list,omitempty"`
 
-	reasons map[string]int // splits Left by reason
+	reasons map[string]int // splits LeftOut by reason
 }
 
 type listedKey struct {
@@ -65,8 +66,8 @@ func (u *undoRun) newResult(p *plan, repaired int) *result {
 		SourceTime:     u.source.Time.UTC(),
 		SourceRevision: paxos.Number(u.source.State.Revision()),
 		Cluster:        u.clusterID,
-		SeenAt:         paxos.Number(p.seenAt),
-		Revision:       paxos.Number(p.seenAt),
+		SeenAt:         paxos.Number(p.comparedAt),
+		Revision:       paxos.Number(p.comparedAt),
 		Missing:        p.count(missing),
 		Different:      p.count(different),
 		Equal:          p.equal,
@@ -78,8 +79,8 @@ func (u *undoRun) newResult(p *plan, repaired int) *result {
 	_, leased := u.catalogKeys(u.source.State)
 	r.leaveOut(leased, whyLeased)
 	r.leaveOut(u.countReserved(u.source.State), whyReserved)
-	r.leaveOut(r.LeaseEnded, whyEnded)
-	r.leaveOut(p.resumedKeys, whyResumed)
+	r.leaveOut(r.LeaseEnded, whyLeaseEnded)
+	r.leaveOut(p.unblockedCount, whyUnblocked)
 	if repaired > 0 {
 		u.note("handed the lost values of %s to the learners", human.Count(repaired, "key"))
 	}
@@ -96,7 +97,7 @@ func (r *result) addOutcomes(p *plan, revision uint64) {
 	r.Written, r.Conflicts, r.Refused = p.count(written), p.count(changedSince), p.count(refused)
 	r.Revision = max(r.Revision, paxos.Number(revision))
 	ended := p.count(leaseEnded)
-	r.leaveOut(ended-r.LeaseEnded, whyEnded)
+	r.leaveOut(ended-r.LeaseEnded, whyLeaseEnded)
 	r.LeaseEnded = ended
 }
 
@@ -118,7 +119,7 @@ func (r *result) heading() string {
 		time.Now().UTC().Format(time.DateTime))
 }
 
-func (r *result) list(p *plan, isListed func(keyState) bool) {
+func (r *result) fillList(p *plan, isListed func(keyState) bool) {
 	for _, it := range p.items {
 		if name := kv.FlatName(it.key); isListed(it.state) {
 			r.List = append(r.List,
@@ -127,8 +128,8 @@ func (r *result) list(p *plan, isListed func(keyState) bool) {
 	}
 }
 
-// listRows prints the listed keys. now is the title of the column with their revisions in the store.
-func (r *result) listRows(row func(...any), now string) {
+// listRows prints the listed keys. liveTitle is the title of the column with their revisions in the store.
+func (r *result) listRows(row func(...any), liveTitle string) {
 	if len(r.List) == 0 {
 		return
 	}
@@ -138,7 +139,7 @@ func (r *result) listRows(row func(...any), now string) {
 		}
 		return revision
 	}
-	row("STATE", "REVISION THEN", now, "KEY")
+	row("STATE", "REVISION THEN", liveTitle, "KEY")
 	for _, k := range r.List {
 		row(k.State, cell(k.SourceMod), cell(k.LiveMod), human.Cell(k.Key))
 	}
@@ -147,7 +148,7 @@ func (r *result) listRows(row func(...any), now string) {
 
 // printPlan prints the keys whose state passes isListed, and the number of keys in each state.
 func (u *undoRun) printPlan(r *result, p *plan, isListed func(keyState) bool) error {
-	r.list(p, isListed)
+	r.fillList(p, isListed)
 	u.noteOmissions(r)
 	return u.Print(r, func(row func(...any)) {
 		row(r.heading() + "\n")
@@ -164,8 +165,8 @@ func (u *undoRun) report(r *result, p *plan, refusal error) error {
 		u.note("restored %s in the catalog of services", human.Count(r.Registrations, "registration"))
 	}
 	u.noteOmissions(r)
-	r.list(p, func(s keyState) bool { return s == changedSince || s == refused })
-	r.Millis = paxos.Number(max(time.Since(u.begun).Milliseconds(), 1))
+	r.fillList(p, func(s keyState) bool { return s == changedSince || s == refused })
+	r.Millis = paxos.Number(max(time.Since(u.startTime).Milliseconds(), 1))
 	err := u.Print(r, func(row func(...any)) {
 		r.listRows(row, "WHEN COMPARED")
 		row("WRITTEN", "MISSING", "DIFFERENT", "EQUAL", "CREATED SINCE", "LEFT OUT", "REVISION", "TIME")

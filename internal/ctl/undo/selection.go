@@ -10,7 +10,8 @@ import (
 	"paxos/internal/kv"
 )
 
-// Selection names the keys of an undo. A key matches as it is stored, or by its name in etcd's and Consul's APIs.
+// Selection names the keys that paxosctl restore --prefix writes back. The APIs of etcd and Consul store some keys in
+// an escaped form (kv.FlatKey). Such a key matches both as it is stored, and by its unescaped name.
 type Selection struct {
 	prefixes, patterns []string
 	from               string
@@ -68,8 +69,8 @@ func mergeSpans(spans []kv.Span) (merged []kv.Span) {
 	return merged
 }
 
-// has reports whether a key is selected. Annotations and reserved keys are never selected.
-func (s *Selection) has(key string) bool {
+// selects reports whether a key is selected. Annotations and the store's own keys, such as locks, are never selected.
+func (s *Selection) selects(key string) bool {
 	if _, _, isAnnotation := kv.AnnotationOf(key); isAnnotation || kv.Reserved(key) {
 		return false
 	}
@@ -89,17 +90,17 @@ func (s *Selection) hasCatalog() bool {
 	return slices.Contains(s.prefixes, "") && !s.exact && s.from == ""
 }
 
-// Needs reports whether an undo may read the value of a key.
+// Needs reports whether the restore may read the value of a key. That includes the annotations of selected keys.
 func (s *Selection) Needs(key string) bool {
 	key = strings.TrimPrefix(key, kv.Lasting.Key(""))
-	// Unlike has, matches includes reserved keys, because the learners may have lost the value of a lock.
-	return s.hasCatalog() || s.matches(key) || s.has(key)
+	// Unlike selects, matches includes the store's own keys, because the learners may have lost the value of a lock.
+	return s.hasCatalog() || s.matches(key) || s.selects(key)
 }
 
 // keysIn returns the selected keys of a state within a span, without their values.
 func (s *Selection) keysIn(state *kv.View, span kv.Span) []kv.KeyValue {
 	found, _ := state.Range(kv.Range{Span: span, KeysOnly: true, NoCount: true}) // only old revisions can fail
-	return slices.DeleteFunc(found.KVs, func(k kv.KeyValue) bool { return !s.has(k.Key) })
+	return slices.DeleteFunc(found.KVs, func(k kv.KeyValue) bool { return !s.selects(k.Key) })
 }
 
 func (s *Selection) count(state *kv.View) (n int) {
@@ -111,15 +112,15 @@ func (s *Selection) count(state *kv.View) (n int) {
 
 // unmatchedFlags returns the flags that select no key of a state.
 func (s *Selection) unmatchedFlags(state *kv.View) (flags []string) {
-	var each []Selection
+	var singles []Selection
 	for _, prefix := range s.prefixes {
-		each = append(each, Selection{prefixes: []string{prefix}, exact: s.exact, all: true})
+		singles = append(singles, Selection{prefixes: []string{prefix}, exact: s.exact, all: true})
 	}
 	for _, pattern := range s.patterns {
-		each = append(each, Selection{patterns: []string{pattern}, all: true})
+		singles = append(singles, Selection{patterns: []string{pattern}, all: true})
 	}
-	for _, single := range each {
-		if len(each) > 1 && single.compile() == nil && single.count(state) == 0 {
+	for _, single := range singles {
+		if len(singles) > 1 && single.compile() == nil && single.count(state) == 0 {
 			flags = append(flags, single.String())
 		}
 	}

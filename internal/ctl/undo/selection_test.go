@@ -7,12 +7,15 @@ import (
 	"paxos/internal/kv"
 )
 
+// A key is selected if it is to be written back. It is needed if its value may be read: that also holds for the
+// annotation of a selected key (kv.Lasting), and for a lock's own key. kv.FlatKey escapes a user's key that looks like
+// a lock.
 func TestSelectionHasAndNeedsItsKeys(t *testing.T) {
 	s := Selection{prefixes: []string{"a/", "a/b", "locks/"}, patterns: []string{"/r/*/shop/*", "x.y"}}
 	if err := s.compile(); err != nil {
 		t.Fatal(err)
 	}
-	for key, want := range map[string]struct{ has, needs bool }{
+	for key, want := range map[string]struct{ selected, needed bool }{
 		"a/1":                    {true, true},
 		kv.Lasting.Key("a/1"):    {false, true},
 		kv.FlatKey("locks/mine"): {true, true},
@@ -23,8 +26,9 @@ func TestSelectionHasAndNeedsItsKeys(t *testing.T) {
 		"x-y":                    {},
 	} {
 		inSpans := len(slices.DeleteFunc(slices.Clone(s.spans), func(span kv.Span) bool { return !span.Has(key) }))
-		if s.has(key) != want.has || s.Needs(key) != want.needs || want.has && inSpans != 1 {
-			t.Errorf("%q: has %v, needs %v, in %d spans", key, s.has(key), s.Needs(key), inSpans)
+		if s.selects(key) != want.selected || s.Needs(key) != want.needed || want.selected && inSpans != 1 {
+			t.Errorf("%q: selected %v, needed %v, in %d spans; want %+v, and one span if selected",
+				key, s.selects(key), s.Needs(key), inSpans, want)
 		}
 	}
 }

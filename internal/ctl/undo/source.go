@@ -19,19 +19,19 @@ type Source struct {
 	Cluster paxos.ClusterID // zero if it is not known
 	Time    time.Time       // when the state was current; zero if it is not known
 	State   *kv.View
-	// Base is the state from which State was replayed, or nil. It may have values that the learners have lost.
+	// Base is the backup from which State was replayed, or nil. It may have values that the learners have lost.
 	Base   *kv.View
 	IsEtcd bool // the state comes from etcd, and not from this store
 }
 
-// value loads the value of a key that exists. The caller must defer kv.Catch.
+// value loads the value of a key that exists. The caller must defer kv.Catch, because a failed load panics.
 func (s *Source) value(key string) string {
 	k, _ := s.State.Get(key)
 	return k.Value
 }
 
-// annotation returns the value of a key's lasting annotation, or "". An annotation that is older than the key belongs
-// to a deleted key of that name.
+// annotation returns the value of the annotation that holds a key's Consul flags (kv.Lasting), or "". An annotation
+// that is older than the key belongs to a deleted key of that name.
 func (s *Source) annotation(k *kv.KeyValue) string {
 	if a, has := s.State.Get(kv.Lasting.Key(k.Key)); has && a.Mod >= k.Create {
 		return a.Value
@@ -42,8 +42,8 @@ func (s *Source) annotation(k *kv.KeyValue) string {
 // pageKeys is the number of keys that one read asks for.
 const pageKeys = 5000
 
-// readHistory copies the selected keys of an old revision. It must copy them first, because the undo's own writes may
-// cause that revision to be compacted.
+// readHistory copies the selected keys of an old revision. It must copy them first, because writing them back may cause
+// that revision to be compacted. spill stores the copied values outside memory.
 func (u *undoRun) readHistory(ctx context.Context, revision kv.Revision, spill kv.Spill) (*Source, error) {
 	copied := kv.NewImporter()
 	copied.Spill = spill
@@ -78,14 +78,14 @@ func (u *undoRun) readHistory(ctx context.Context, revision kv.Revision, spill k
 
 // readAll calls visit for each key of a span at a revision. Revision 0 means the current revision.
 func (u *undoRun) readAll(ctx context.Context, span kv.Span, revision kv.Revision, visit func(client.KV) error) error {
-	read := u.NewMeter("of old values read")
+	meter := u.NewMeter("of old values read")
 	for next := ""; ; {
 		page, err := cli.WithinTimeout(ctx, u.Env, func(ctx context.Context) (client.Keys, error) {
 			return u.cluster.Page(ctx, client.From(span.Key, span.End), next, client.AtRevision(uint64(revision)),
 				client.PageSize(pageKeys))
 		})
 		for i := 0; i < len(page.Keys) && err == nil; i++ {
-			read.Add(len(page.Keys[i].Text()))
+			meter.Add(len(page.Keys[i].Text()))
 			err = visit(page.Keys[i])
 		}
 		if next = page.Page; next == "" || err != nil {

@@ -22,8 +22,9 @@ import (
 // supplyPause is the time between two polls of learners that wait for a value.
 const supplyPause = 100 * time.Millisecond
 
-// supplier sends lost values directly to the learners. An ordinary write would not work, because a learner applies no
-// write while it waits for a value.
+// supplier repairs learners that have lost values to disk damage. It sends them the values from the source, the old
+// state that is being restored. An ordinary write would not work, because a learner applies no write while it waits for
+// a value.
 type supplier struct {
 	env     *cli.Env
 	cluster *cli.Cluster
@@ -31,14 +32,14 @@ type supplier struct {
 
 	sent     map[delivery]bool
 	repaired map[string]bool // keys for which a value was sent
-	// resumed holds the keys whose current values were sent to a waiting learner. The learner then applies the commands
-	// that were blocked. These may change the keys, so writing the source's values could undo those commands.
-	resumed map[string]bool
+	// unblockedKeys holds the keys whose current values were sent to a waiting learner. The learner then applies the
+	// commands that were blocked. These may change the keys, so writing the source's values could undo those commands.
+	unblockedKeys map[string]bool
 }
 
 func newSupplier(u *undoRun) *supplier {
 	s := &supplier{env: u.Env, cluster: u.cluster, states: []*kv.View{u.source.State}, sent: map[delivery]bool{},
-		repaired: map[string]bool{}, resumed: map[string]bool{}}
+		repaired: map[string]bool{}, unblockedKeys: map[string]bool{}}
 	if u.source.Base != nil {
 		s.states = append(s.states, u.source.Base)
 	}
@@ -130,7 +131,7 @@ func (s *supplier) lacksValue(ctx context.Context, address string) bool {
 func (s *supplier) supply(ctx context.Context, l learnerLosses) error {
 	for _, lost := range l.Values {
 		d := delivery{l.address, string(lost.Key), lost.Revision}
-		value := s.copyOf(lost)
+		value := s.findValue(lost)
 		if value == "" || s.sent[d] {
 			continue
 		}
@@ -141,13 +142,14 @@ func (s *supplier) supply(ctx context.Context, l learnerLosses) error {
 		}
 		s.sent[d], s.repaired[d.key] = true, true
 		if l.Waits && lost.Current {
-			s.resumed[d.key] = true
+			s.unblockedKeys[d.key] = true
 		}
 	}
 	return nil
 }
 
-func (s *supplier) copyOf(lost api.LostValue) (value string) {
+// findValue returns the source's copy of a lost value, or "" if it has none.
+func (s *supplier) findValue(lost api.LostValue) (value string) {
 	for _, state := range s.states {
 		if value == "" {
 			value = state.CopyOf(string(lost.Key), kv.Revision(lost.Revision), uint64(lost.Hash))
@@ -159,15 +161,15 @@ func (s *supplier) copyOf(lost api.LostValue) (value string) {
 // mayProgress reports whether a waiting learner may still make progress. It is false if the learner waits for a value
 // that the source lacks.
 func (s *supplier) mayProgress(l learnerLosses) bool {
-	return len(l.Values) == 0 || !l.Values[0].Awaited || s.copyOf(l.Values[0]) != ""
+	return len(l.Values) == 0 || !l.Values[0].Awaited || s.findValue(l.Values[0]) != ""
 }
 
 func (s *supplier) errValueNotInSource(lost api.LostValue) error {
-	key, done := string(lost.Key), "nothing was changed"
+	key, progress := string(lost.Key), "nothing was changed"
 	if len(s.repaired) > 0 {
-		done = "the lost values of " + human.Count(len(s.repaired), "key") + " were handed over"
+		progress = "the lost values of " + human.Count(len(s.repaired), "key") + " were handed over"
 	}
-	return exit.Errorf(exit.Unavailable, done+"; name a source that has this value in paxosctl restore --exact "+
+	return exit.Errorf(exit.Unavailable, progress+"; name a source that has this value in paxosctl restore --exact "+
 		"--prefix "+human.Quote(key)+" SOURCE..., or give the key up with paxosctl recover --skip-lost-values",
 		"the learners wait for the value that %s got at revision %d, which is not among the selected values",
 		human.Cell(key), lost.Revision)

@@ -17,28 +17,29 @@ import (
 	"paxos/paxos"
 )
 
-// The limits of one request. A single key may exceed listBytes.
+// The limits of one batch, which is one request. A single key may exceed batchBytes.
 const (
-	listKeys  = 1000
-	listBytes = 1 << 20
+	batchKeys  = 1000
+	batchBytes = 1 << 20
 )
 
 const (
-	// writeTimeout is the default time limit for one list of writes. It is longer than a restart of the cluster.
+	// writeTimeout is the default time limit for one batch of writes. It is longer than a restart of the cluster.
 	writeTimeout = time.Minute
 	retryPause   = 100 * time.Millisecond
 )
 
-// writer executes a plan. It sends one list of writes at a time, so the keys are restored in the order in which they
-// were created.
+// writer executes a plan: it writes old values back into the store, each on condition that the key has not changed
+// since the plan compared it. It sends one batch at a time, so the keys are restored in the order in which they were
+// created.
 type writer struct {
 	*undoRun
-	seenAt   kv.Revision
-	revision uint64 // of the last write
-	refusal  error  // the error for the first key that exceeds the cluster's limits
+	comparedAt kv.Revision
+	revision   uint64 // of the last write
+	refusal    error  // the error for the first key that exceeds the cluster's limits
 }
 
-// keyWrite is an item with its command.
+// keyWrite is a key of the plan, with the command that writes it.
 type keyWrite struct {
 	*item
 	command client.RestoreCommand
@@ -50,7 +51,7 @@ func (w *writer) writeAll(ctx context.Context, p *plan) error {
 	for i := range p.items {
 		switch it := &p.items[i]; {
 		case it.state != missing && (it.state != different || !w.overwrite):
-		case it.liveMod > p.seenAt: // it was changed during the comparison
+		case it.liveMod > p.comparedAt: // it was changed during the comparison
 			it.state = changedSince
 		default:
 			items = append(items, it)
@@ -60,58 +61,58 @@ func (w *writer) writeAll(ctx context.Context, p *plan) error {
 	progress := w.StartProgress("written", len(items))
 	defer progress.Finish()
 	for rest := items; len(rest) > 0; {
-		list := w.nextList(rest)
-		if err := w.writeList(ctx, list); err != nil {
+		batch := w.nextBatch(rest)
+		if err := w.writeBatch(ctx, batch); err != nil {
 			progress.Finish()
 			return w.stopError(ctx, items, err)
 		}
-		progress.Add(len(list))
-		rest = rest[len(list):]
+		progress.Add(len(batch))
+		rest = rest[len(batch):]
 	}
 	return nil
 }
 
-// nextList returns the writes for as many of the first items as fit in one request. It loads their values.
-func (w *writer) nextList(items []*item) (list []keyWrite) {
-	for size := 0; len(list) < min(listKeys, len(items)) && size < listBytes; {
-		it := items[len(list)]
-		restore := client.RestoreOp{Key: []byte(it.key), SeenAt: paxos.Number(w.seenAt), Annotation: it.annotation}
+// nextBatch returns the writes for as many of the first items as fit in one request. It loads their values.
+func (w *writer) nextBatch(items []*item) (batch []keyWrite) {
+	for size := 0; len(batch) < min(batchKeys, len(items)) && size < batchBytes; {
+		it := items[len(batch)]
+		restore := client.RestoreOp{Key: []byte(it.key), SeenAt: paxos.Number(w.comparedAt), Annotation: it.annotation}
 		restore.Value, restore.Lease = []byte(w.source.value(it.key)), it.lease
 		restore.Mod = new(paxos.Number(it.liveMod))
-		list = append(list, keyWrite{it, client.RestoreCommand{Restore: restore}})
+		batch = append(batch, keyWrite{it, client.RestoreCommand{Restore: restore}})
 		size += len(it.key) + len(restore.Value)
 	}
-	return list
+	return batch
 }
 
-// writeList sends a list of writes. Until the time limit, it retries each write whose outcome is unknown or that found
-// the cluster unavailable.
-func (w *writer) writeList(ctx context.Context, list []keyWrite) error {
+// writeBatch sends a batch of writes. Until the time limit, it retries each write whose outcome is unknown or that
+// found the cluster unavailable.
+func (w *writer) writeBatch(ctx context.Context, batch []keyWrite) error {
 	callCtx, cancel := context.WithTimeout(ctx, cmp.Or(w.Timeout, writeTimeout))
 	defer cancel()
 	for {
-		commands := make([]client.RestoreCommand, len(list))
-		for i := range list {
-			commands[i] = list[i].command
+		commands := make([]client.RestoreCommand, len(batch))
+		for i := range batch {
+			commands[i] = batch[i].command
 		}
 		results, err := w.cluster.PutBack(callCtx, commands)
 		if cli.KindOf(err) == "too-large" {
-			return w.writeHalves(ctx, list, err)
+			return w.writeHalves(ctx, batch, err)
 		} else if err != nil {
 			return err
 		}
 		var pending []keyWrite
 		var last, fatal error
 		for i, result := range results {
-			switch err := w.settle(ctx, list[i], result); {
+			switch err := w.recordOutcome(ctx, batch[i], result); {
 			case err == nil:
 			case isTransient(err):
-				pending, last = append(pending, list[i]), err
+				pending, last = append(pending, batch[i]), err
 			default:
-				fatal = cmp.Or(fatal, fmt.Errorf("key %s: %w", displayKey(list[i].key), err))
+				fatal = cmp.Or(fatal, fmt.Errorf("key %s: %w", displayKey(batch[i].key), err))
 			}
 		}
-		if list = pending; fatal != nil || len(list) == 0 || !sleep.For(callCtx, retryPause) {
+		if batch = pending; fatal != nil || len(batch) == 0 || !sleep.For(callCtx, retryPause) {
 			return cmp.Or(fatal, last)
 		}
 	}
@@ -121,23 +122,23 @@ func isTransient(err error) bool {
 	return errors.Is(err, client.ErrUnknown) || errors.Is(err, client.ErrUnavailable) && cli.KindOf(err) != kv.FailFull
 }
 
-// writeHalves writes each half of a list that exceeds the cluster's limits. A single write that is still too large is
+// writeHalves writes each half of a batch that exceeds the cluster's limits. A single write that is still too large is
 // marked as refused.
-func (w *writer) writeHalves(ctx context.Context, list []keyWrite, tooLarge error) error {
-	if half := len(list) / 2; half > 0 {
-		if err := w.writeList(ctx, list[:half]); err != nil {
+func (w *writer) writeHalves(ctx context.Context, batch []keyWrite, tooLarge error) error {
+	if half := len(batch) / 2; half > 0 {
+		if err := w.writeBatch(ctx, batch[:half]); err != nil {
 			return err
 		}
-		return w.writeList(ctx, list[half:])
+		return w.writeBatch(ctx, batch[half:])
 	}
-	list[0].state = refused
-	w.refusal = cmp.Or(w.refusal, fmt.Errorf("key %s: %s", displayKey(list[0].key), cli.Sentence(tooLarge)))
+	batch[0].state = refused
+	w.refusal = cmp.Or(w.refusal, fmt.Errorf("key %s: %s", displayKey(batch[0].key), cli.Sentence(tooLarge)))
 	return nil
 }
 
-// settle records the outcome of a write in its item. It returns an error if the write has no final outcome.
-func (w *writer) settle(ctx context.Context, op keyWrite, result client.RestoreResult) error {
-	op.isInDoubt = op.isInDoubt || result.WasRepeated || errors.Is(result.Err, client.ErrUnknown)
+// recordOutcome records the outcome of a write in its item. It returns an error if the write has no final outcome.
+func (w *writer) recordOutcome(ctx context.Context, op keyWrite, result client.RestoreResult) error {
+	op.mayBeApplied = op.mayBeApplied || result.WasRepeated || errors.Is(result.Err, client.ErrUnknown)
 	switch kind := cli.KindOf(result.Err); {
 	case result.Err == nil:
 		op.state, w.revision = written, max(w.revision, result.Revision)
@@ -145,7 +146,7 @@ func (w *writer) settle(ctx context.Context, op keyWrite, result client.RestoreR
 		op.state = leaseEnded
 	case kind != "condition-failed":
 		return result.Err
-	case !op.isInDoubt:
+	case !op.mayBeApplied:
 		op.state = changedSince
 	default: // the key may have been changed by an earlier attempt of this write
 		live, err := w.readKey(ctx, client.KV{Key: op.key})
@@ -159,30 +160,30 @@ func (w *writer) settle(ctx context.Context, op keyWrite, result client.RestoreR
 	return nil
 }
 
-// stopError returns the error for an undo that ended early. It uses the exit codes Unavailable, Usage and Denied only
-// if nothing was written.
+// stopError returns the error for a run that ended early. It uses the exit codes Unavailable, Usage and Denied only if
+// nothing was written.
 func (w *writer) stopError(ctx context.Context, items []*item, err error) error {
-	const again = "repeat the command: it compares again, and writes the rest"
-	done, isInDoubt := 0, errors.Is(err, client.ErrUnknown)
+	const repeatHint = "repeat the command: it compares again, and writes the rest"
+	done, isOutcomeUnknown := 0, errors.Is(err, client.ErrUnknown)
 	for _, it := range items {
 		if it.state == written {
 			done++
 		}
-		isInDoubt = isInDoubt || it.isInDoubt && (it.state == missing || it.state == different)
+		isOutcomeUnknown = isOutcomeUnknown || it.mayBeApplied && (it.state == missing || it.state == different)
 	}
 	if ctx.Err() != nil {
-		w.Tell("%d of %d keys are written, perhaps some more; %s", done, len(items), again)
+		w.Tell("%d of %d keys are written, perhaps some more; %s", done, len(items), repeatHint)
 		return exit.ErrInterrupted
 	}
-	code, hint := cli.ExitCode(err), again+"; paxosctl explain shows what is wrong"
+	code, hint := cli.ExitCode(err), repeatHint+"; paxosctl explain shows what is wrong"
 	switch {
 	case errors.Is(err, client.ErrDenied):
-		hint = "once you may write all the keys, " + again
+		hint = "once you may write all the keys, " + repeatHint
 	case errors.Is(err, client.ErrBadRequest):
 		hint = "if the cluster runs an earlier release, use the paxosctl of that release"
 	}
 	switch {
-	case isInDoubt, code == exit.Unavailable && done > 0:
+	case isOutcomeUnknown, code == exit.Unavailable && done > 0:
 		code = exit.Unknown
 	case done > 0:
 		code = exit.Failure

@@ -31,47 +31,48 @@ func ignoreContext(do func(*local.Cluster, ...paxos.NodeID) error) actionFunc {
 	return func(c *local.Cluster, _ context.Context, ids ...paxos.NodeID) error { return do(c, ids...) }
 }
 
-func newActionCommand(dir *cli.LocalDir, v nodeAction) *cobra.Command {
-	cmd := &cobra.Command{Use: v.name + " NODE...", Short: v.short,
-		Example: "  paxosctl local " + v.name + " acceptor1\n  paxosctl local " + v.name + " proposer1 learner2"}
-	if v.defaultStatus != "" {
-		cmd.Use = v.name + " [NODE...]"
-		cmd.Example = "  paxosctl local " + v.name + "\n  paxosctl local " + v.name + " acceptor1 learner2"
+func newActionCommand(dir *cli.LocalDir, action nodeAction) *cobra.Command {
+	cmd := &cobra.Command{Use: action.name + " NODE...", Short: action.short,
+		Example: "  paxosctl local " + action.name + " acceptor1\n  paxosctl local " + action.name +
+			" proposer1 learner2"}
+	if action.defaultStatus != "" {
+		cmd.Use = action.name + " [NODE...]"
+		cmd.Example = "  paxosctl local " + action.name + "\n  paxosctl local " + action.name + " acceptor1 learner2"
 	}
-	if v.name == "kill" {
+	if action.name == "kill" {
 		cmd.Example = "  paxosctl local kill acceptor1\n  paxosctl local kill leader"
 	}
-	if v.acceptsLeader {
+	if action.acceptsLeader {
 		cmd.Long = `NODE may be "leader", or a machine such as m1. The nodes of a machine share one process.`
 	}
-	cmd.ValidArgsFunction = dir.CompleteNodes(v.acceptsLeader)
+	cmd.ValidArgsFunction = dir.CompleteNodes(action.acceptsLeader)
 	dir.DataFlag(cmd)
 	dir.OutputFlag(cmd)
 	return cmd
 }
 
-func localAction(dir *cli.LocalDir, v nodeAction) *cobra.Command {
-	cmd := newActionCommand(dir, v)
+func localAction(dir *cli.LocalDir, action nodeAction) *cobra.Command {
+	cmd := newActionCommand(dir, action)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if len(args) == 0 && v.defaultStatus == "" {
+		if len(args) == 0 && action.defaultStatus == "" {
 			return exit.Usagef("%s: which nodes?", cmd.CommandPath())
 		}
-		c, ids, err := resolveNodes(dir, cmd, v, args)
+		c, ids, err := resolveNodes(dir, cmd, action, args)
 		if err != nil {
 			return err
 		}
-		if stopped := cli.InState(c, ids, local.Stopped); v.needsRunning && len(stopped) > 0 {
+		if stopped := cli.InState(c, ids, local.Stopped); action.needsRunning && len(stopped) > 0 {
 			return exit.Errorf(exit.Conflict, dir.LocalCommand("start", stopped), "%s %s not run", human.List(stopped),
 				human.Plural(len(stopped), "does", "do"))
 		}
 		if len(ids) == 0 {
-			dir.Note("no node is %s", v.defaultStatus)
+			dir.Note("no node is %s", action.defaultStatus)
 			return printProcesses(dir, c, ids)
 		}
 		// A node that does not stop in time is killed, and Ctrl-C must not cause that.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(cmd.Context()), stopTimeout)
 		defer cancel()
-		if err := v.do(c, ctx, ids...); err != nil {
+		if err := action.do(c, ctx, ids...); err != nil {
 			return err
 		}
 		return printProcesses(dir, c, ids)
@@ -80,11 +81,11 @@ func localAction(dir *cli.LocalDir, v nodeAction) *cobra.Command {
 }
 
 func localStart(dir *cli.LocalDir) *cobra.Command {
-	v := nodeAction{name: "start", short: "Starts stopped nodes, by default all, and waits until they work.",
+	action := nodeAction{name: "start", short: "Starts stopped nodes, by default all, and waits until they work.",
 		defaultStatus: local.Stopped}
-	cmd := newActionCommand(dir, v)
+	cmd := newActionCommand(dir, action)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		c, ids, err := resolveNodes(dir, cmd, v, args)
+		c, ids, err := resolveNodes(dir, cmd, action, args)
 		if err != nil {
 			return err
 		}
@@ -106,7 +107,7 @@ func localStart(dir *cli.LocalDir) *cobra.Command {
 		}
 		joinCtx, cancel := context.WithTimeout(ctx, joinTimeout)
 		defer cancel()
-		// Being late is not an error here: the node's row shows what it waits for.
+		// A timeout is not an error here: the node's row shows what the node waits for.
 		if err := c.WaitJoined(joinCtx, nil, ids...); err != nil && !errors.As(err, new(*local.LateError)) {
 			return err
 		}
@@ -158,12 +159,13 @@ func refusePaused(dir *cli.LocalDir, c *local.Cluster, ids []paxos.NodeID) error
 		human.Plural(len(paused), "is", "are"))
 }
 
+// leaderTimeout is how long to wait for a leader if the user names a node as "leader".
 const leaderTimeout = 3 * time.Second
 
 // resolveNodes returns the local cluster and the nodes that args name, or the action's default nodes.
-func resolveNodes(dir *cli.LocalDir, cmd *cobra.Command, v nodeAction, args []string) (*local.Cluster, []paxos.NodeID,
-	error) {
-	if !v.acceptsLeader && slices.Contains(args, cli.LeaderArg) {
+func resolveNodes(dir *cli.LocalDir, cmd *cobra.Command, action nodeAction,
+	args []string) (*local.Cluster, []paxos.NodeID, error) {
+	if !action.acceptsLeader && slices.Contains(args, cli.LeaderArg) {
 		return nil, nil, exit.Usagef("%s: the leader is already running; name a node by its id", cmd.CommandPath())
 	}
 	c, err := dir.RequireCluster()
@@ -172,7 +174,7 @@ func resolveNodes(dir *cli.LocalDir, cmd *cobra.Command, v nodeAction, args []st
 	}
 	var ids []paxos.NodeID
 	if len(args) == 0 {
-		return c, cli.InState(c, cli.AllNodes(c), v.defaultStatus), nil
+		return c, cli.InState(c, cli.AllNodes(c), action.defaultStatus), nil
 	}
 	for _, arg := range args {
 		id := paxos.NodeID(arg)
@@ -182,7 +184,7 @@ func resolveNodes(dir *cli.LocalDir, cmd *cobra.Command, v nodeAction, args []st
 			}
 		}
 		named := local.NodesOf(id)
-		if _, ok := c.Node(id); ok && v.allowsSingleNode {
+		if _, ok := c.Node(id); ok && action.allowsSingleNode {
 			named = []paxos.NodeID{id}
 		} else if _, ok := c.Node(named[0]); !ok {
 			return nil, nil, &local.NotFoundError{ID: id, Have: c.Nodes()}
