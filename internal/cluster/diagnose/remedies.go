@@ -70,8 +70,8 @@ func (e *Explanation) suggestRemedies() {
 		case e.platform.Kubectl != nil && e.platform.LostClaim(x.State):
 			e.addRemedy("",
 				fmt.Sprintf("%s has lost its PersistentVolumeClaim: create the claim again. If a quorum of the "+
-					"other acceptors answers, an empty volume is admitted automatically; otherwise bind the old volume "+
-					"(docs/operate/members.md, Healing)", x.ID))
+					"other acceptors answers, an empty volume is admitted automatically; otherwise bind the old "+
+					"volume (docs/operate/members.md, Healing)", x.ID))
 		case x.diskLost:
 			e.Restore = append(e.Restore, e.lostDiskRemedy(x))
 		case x.Cloned != "":
@@ -149,8 +149,8 @@ func (e *Explanation) suggestForLearners() {
 		} else if x.roleState.Lost > 0 {
 			e.addRemedy("",
 				fmt.Sprintf("keep the directory of %s: a file of its state is damaged or missing, and its log "+
-					"names it. It needs a running learner with an intact state. If there is none, put the file back and "+
-					"restart it, or follow docs/operate/recovery.md", x.ID))
+					"names it. It needs a running learner with an intact state. If there is none, put the file back "+
+					"and restart it, or follow docs/operate/recovery.md", x.ID))
 		} else if x.roleState.Behind > 0 {
 			e.addRemedy("", fmt.Sprintf("%s lacks slots that the acceptors have truncated: it needs a snapshot from a "+
 				"running learner, or its own former directory", x.ID))
