@@ -83,8 +83,8 @@ const (
 	addressesFile = "addresses"
 )
 
-// checkNodeCounts refuses a number of machines or acceptors that differs from the last start. These numbers determine the
-// cluster's first members, which the acceptors' disks record.
+// checkNodeCounts refuses a number of machines or acceptors that differs from the last start. These numbers determine
+// the cluster's first members, which the acceptors' disks record.
 func (c *Cluster) checkNodeCounts() error {
 	old, found, err := Saved(c.opts.Dir)
 	if err == nil && found && old.Machines != c.opts.Machines {

@@ -223,7 +223,8 @@ func environment(n Node, argv []string) []string {
 		// These are environment variables, so that the user's flags override them.
 		env = append(env, config.EnvName("etcd-listen")+"="+n.Etcd, config.EnvName("consul-listen")+"="+n.Consul,
 			config.EnvName("dns-listen")+"="+n.DNS)
-		env = slices.Insert(env, 0, config.EnvName("check-networks")+"=127.0.0.0/8,::1") // first, so the user's wins
+		// This variable comes first, so that a value that the user has set overrides it.
+		env = slices.Insert(env, 0, config.EnvName("check-networks")+"=127.0.0.0/8,::1")
 	}
 	return tuning.Environment(env, argv)
 }
