@@ -6,15 +6,16 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// etcdFlags maps etcdctl's flag names to ours. If there are several, the first that the command has applies.
+// etcdFlags maps etcdctl's flag names to paxosctl's. Of several names, the first that the command has is used.
 var etcdFlags = map[string][]string{
 	"rev": {"revision", "from"}, "count-only": {"count"}, "prev-kv": {"prev"}, "ignore-lease": {"keep-lease"},
 	"command-timeout": {"timeout"}, "write-out": {"output"},
 }
 
-// etcdLevels maps etcdctl's values of --consistency to ours.
+// etcdLevels maps etcdctl's values of --consistency to paxosctl's.
 var etcdLevels = map[string]string{"l": "linearizable", "s": "stale"}
 
+// normalizeFlag translates an etcdctl flag name, so that users may type either name.
 func normalizeFlag(flags *pflag.FlagSet, name string) pflag.NormalizedName {
 	for _, ours := range etcdFlags[name] {
 		if flags.Lookup(ours) != nil {
@@ -24,8 +25,9 @@ func normalizeFlag(flags *pflag.FlagSet, name string) pflag.NormalizedName {
 	return pflag.NormalizedName(name)
 }
 
-// foreignVerbs maps commands of etcdctl and consul to ours, longer ones first.
-var foreignVerbs = []struct{ theirs, ours string }{
+// foreignCommands maps commands of etcdctl and consul to a hint, usually the paxosctl command. Longer commands come
+// first, because the first match wins.
+var foreignCommands = []struct{ theirs, ours string }{
 	{"member", "it has list, add, remove, replace and quorum"},
 	{"endpoint health", "paxosctl explain, or paxosctl status"},
 	{"endpoint", "paxosctl status"},
@@ -65,7 +67,7 @@ func EquivalentCommand(args []string) string {
 		}
 	}
 	line := strings.Join(words, " ") + " "
-	for _, v := range foreignVerbs {
+	for _, v := range foreignCommands {
 		if strings.HasPrefix(line, v.theirs+" ") {
 			return v.ours
 		}

@@ -59,6 +59,7 @@ func NodeArgs(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
+// NodeIDs converts arguments to node ids.
 func NodeIDs(words []string) (ids []paxos.NodeID) {
 	for _, word := range words {
 		ids = append(ids, paxos.NodeID(word))
@@ -66,7 +67,7 @@ func NodeIDs(words []string) (ids []paxos.NodeID) {
 	return ids
 }
 
-// Exclusive allows at most one of the named flags.
+// Exclusive allows at most one of the named flags. Env.Begin enforces that.
 func Exclusive(cmd *cobra.Command, names ...string) {
 	annotate(cmd, "exclusive", cmd.Annotations["exclusive"]+";"+strings.Join(names, ","))
 }

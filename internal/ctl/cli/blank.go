@@ -14,13 +14,13 @@ import (
 const (
 	BlankSentence = "the cluster is blank"
 	BlankHint     = "run paxosctl init to create an empty cluster, or paxosctl restore FILE to restore a backup"
-	// blankTimeout is how long a command that has failed already may ask whether the cluster is blank.
+	// blankTimeout limits the check whether the cluster is blank, which runs after a command has failed.
 	blankTimeout = time.Second
 )
 
-// failedAsBlank reports whether a command found no quorum or no learner because the cluster is blank. A busy learner
-// may answer too late, so that it only seems silent. On Kubernetes it reports false, because the port-forwards are
-// closed by now.
+// failedAsBlank reports whether err, a lack of a quorum or of a learner, is caused by a blank cluster. The error can
+// name a learner even then, because a busy learner may answer too late. On Kubernetes failedAsBlank reports false,
+// because the port-forwards are closed by now.
 func (env *Env) failedAsBlank(ctx context.Context, err error) bool {
 	p := env.Cluster
 	if p == nil || p.Kube != nil || ExitCode(err) != exit.Unavailable || !LacksQuorum(err) && !lacksLearner(err) {

@@ -22,9 +22,9 @@ import (
 	"paxos/paxos"
 )
 
-// Cluster is a cluster that was found, with a client of its client services.
+// Cluster is the cluster that a command talks to, with a client for its client services.
 type Cluster struct {
-	*client.Client                // of the client services
+	*client.Client                // calls the client services
 	Local          *local.Cluster // nil unless it is a local cluster
 	Kube           *kube.Cluster  // nil if it is not on Kubernetes
 	Endpoints      []string
@@ -32,17 +32,18 @@ type Cluster struct {
 	Secure         bool                  // the nodes speak TLS
 	tlsFiles       client.TLSFiles       // if Secure
 	options        []client.Option       // for clients of nodes that are not on Kubernetes
-	authorization  string                // the header's value, or ""
-	awaitMembers   func([]client.Member) // resolves their host names; nil on Kubernetes
+	authorization  string                // the Authorization header, or ""
+	awaitMembers   func([]client.Member) // resolves host names; nil on Kubernetes
 
 	// These fields keep requests from reaching another cluster.
 	dial  client.DialFunc // for a local cluster, refuses other processes at its ports
-	id    paxos.ClusterID // unless it is zero, every request names it
+	id    paxos.ClusterID // sent with every request, unless zero
 	blank bool            // the nodes must have no cluster yet
 }
 
-// FromCluster finds the cluster, and returns the result of ask. The context of ask ends at --timeout.
-func FromCluster[T any](env *Env, cmd *cobra.Command, ask func(context.Context, *Cluster) (T, error)) (T, error) {
+// FromCluster finds the cluster, and returns the result of run. The context of run ends at --timeout. For a command
+// that retries until then (the annotation "tries"), it prints a note if the answer is slow.
+func FromCluster[T any](env *Env, cmd *cobra.Command, run func(context.Context, *Cluster) (T, error)) (T, error) {
 	ctx, cancel := env.CommandContext(cmd)
 	defer cancel()
 	p, err := env.FindCluster(ctx)
@@ -53,7 +54,7 @@ func FromCluster[T any](env *Env, cmd *cobra.Command, ask func(context.Context, 
 	if cmd.Annotations["tries"] != "" {
 		defer env.WarnIfSlow()()
 	}
-	return ask(ctx, p)
+	return run(ctx, p)
 }
 
 // WithCluster is FromCluster without a result.
@@ -62,7 +63,7 @@ func (env *Env) WithCluster(cmd *cobra.Command, run func(context.Context, *Clust
 	return err
 }
 
-// FindCluster returns the cluster that the flags and variables select. The type target has the rules.
+// FindCluster returns the cluster that the flags and environment variables select. The type target states the rules.
 func (env *Env) FindCluster(ctx context.Context) (*Cluster, error) {
 	p, err := env.findCluster(ctx)
 	if err != nil || env.node == "" {
@@ -147,13 +148,15 @@ func (env *Env) startHint(err error, fallback string) string {
 	return fallback
 }
 
-// Nodes lists the nodes that gossip knows, and those that are deployed but do not run.
+// Nodes lists the nodes that gossip knows, and those that are deployed but do not run. The platform is the local
+// cluster or Kubernetes, if the cluster runs on one of them.
 func (env *Env) Nodes(ctx context.Context, p *Cluster) ([]diagnose.Target, error) {
 	found, err := env.Gossip(ctx, p)
 	if err != nil && p.Local == nil && p.Kube == nil {
 		return nil, err
 	}
-	// Where the platform lists the nodes, a node with another cluster's directory is ours, and must be examined.
+	// Without a platform, make nodes of other clusters refuse our requests. With one, every node that it lists must be
+	// examined, even if the node has another cluster's directory.
 	if p.Local == nil && p.Kube == nil {
 		p.BindNodes(found.Lineage)
 	}
@@ -286,10 +289,10 @@ func Examine(ctx context.Context, p *Cluster, list []diagnose.Target) diagnose.S
 	shortCtx, cancel := context.WithTimeout(ctx, p.AnswerTimeout())
 	defer cancel()
 	return diagnose.Examine(list, func(t diagnose.Target) diagnose.NodeStatus {
-		status := askHealth(shortCtx, p, t)
+		status := fetchStatus(shortCtx, p, t)
 		isEndpoint := slices.ContainsFunc(p.Endpoints, func(e string) bool { return strings.HasSuffix(e, t.Address) })
 		if status.Health == nil && t.Role == paxos.ClientRole && p.Kube == nil && !isEndpoint {
-			return askAtEndpoints(ctx, p, status)
+			return retryAtEndpoints(ctx, p, status)
 		}
 		return status
 	})
@@ -303,10 +306,11 @@ func (p *Cluster) AnswerTimeout() time.Duration {
 	return diagnose.AnswerTimeout
 }
 
-// lostKeysAt returns the quoted keys whose values a learner has lost. /health hides them, and only an operator may ask.
+// lostKeysAt returns the quoted keys whose values a learner has lost. /health hides them, and only an operator may list
+// them. It includes keys whose current value is lost, or whose value the learner needs to apply the next slot.
 func lostKeysAt(ctx context.Context, p *Cluster, address string) (quoted []string) {
 	const limit = 20
-	losses, _ := p.Losses(ctx, address) // without them, explain points to the learner's log
+	losses, _ := p.Losses(ctx, address) // on error, explain points to the learner's log
 	for _, v := range losses.Values {
 		if (v.Current || v.Awaited) && len(quoted) < limit {
 			quoted = append(quoted, strconv.Quote(string(v.Key)))
@@ -315,8 +319,8 @@ func lostKeysAt(ctx context.Context, p *Cluster, address string) (quoted []strin
 	return quoted
 }
 
-// askHealth returns a node's status. If the node is silent, the platform supplies the reason where it can.
-func askHealth(ctx context.Context, p *Cluster, t diagnose.Target) diagnose.NodeStatus {
+// fetchStatus returns a node's status. If the node is silent, the platform supplies the reason where it can.
+func fetchStatus(ctx context.Context, p *Cluster, t diagnose.Target) diagnose.NodeStatus {
 	h, err := p.Health(ctx, t.Address)
 	if d := h.Disk; d != nil && d.LostValues > 0 && len(d.LostKeys) == 0 {
 		d.LostKeys = lostKeysAt(ctx, p, t.Address)
@@ -336,7 +340,8 @@ func askHealth(ctx context.Context, p *Cluster, t diagnose.Target) diagnose.Node
 	return status
 }
 
-// Connected returns the RunE of a command that has nothing to check before it connects.
+// Connected returns a RunE function that finds the cluster and calls run. It is for commands that have nothing to check
+// before they connect.
 func (env *Env) Connected(run func(context.Context, *Cluster, []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		return env.WithCluster(cmd, func(ctx context.Context, p *Cluster) error { return run(ctx, p, args) })

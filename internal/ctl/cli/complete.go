@@ -2,8 +2,8 @@ package cli
 
 import "github.com/spf13/cobra"
 
-// CompleteFlag tells a shell how to complete the value of a flag. It does nothing unless a shell asks, because cobra
-// keeps each registered flag, and with it the command's Env, until the process ends.
+// CompleteFlag registers how a shell completes the value of a flag. It does nothing unless the program was called for
+// shell completion, because cobra keeps each registered flag, and with it the command's Env, until the process ends.
 func (pr *Printer) CompleteFlag(cmd *cobra.Command, name string, complete cobra.CompletionFunc) {
 	if pr.Completes {
 		_ = cmd.RegisterFlagCompletionFunc(name, complete)

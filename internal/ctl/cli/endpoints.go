@@ -15,7 +15,7 @@ import (
 // endpoints are the addresses of client services, as the user gave them.
 type endpoints struct {
 	list   []string
-	source string // "--endpoints", or the variable
+	source string // the flag or variable that they came from
 	secure bool   // addresses without a scheme use https
 }
 
@@ -51,8 +51,8 @@ func (e endpoints) checkForm() error {
 	return nil
 }
 
-// checkPrefixes rejects a path under which no node answers. With http://127.0.0.1:6001/kv, the key color would become
-// kv/color.
+// checkPrefixes rejects an address with a path under which no node answers. With http://127.0.0.1:6001/kv, for example,
+// the key "color" would become "kv/color".
 func (e endpoints) checkPrefixes(ctx context.Context, c *client.Client) error {
 	var silent error
 	answered := false
@@ -63,7 +63,7 @@ func (e endpoints) checkPrefixes(ctx context.Context, c *client.Client) error {
 		}
 		prefix := strings.Trim(u.Path, "/")
 		if prefix == "" {
-			answered = true // not checked
+			answered = true // an address without a path is not checked
 			continue
 		}
 		health, err := c.Health(ctx, address)

@@ -16,7 +16,7 @@ import (
 	"paxos/internal/store/storeconfig"
 )
 
-// Streams are a command's standard streams. Out gets only results.
+// Streams are a command's standard streams. Out gets only results; notes and errors go to Err.
 type Streams struct {
 	In       io.Reader
 	Out, Err io.Writer
@@ -59,7 +59,7 @@ func NewEnv(s Streams, newRoot func() *cobra.Command) *Env {
 // Begin checks the common flags. It runs after parsing, before the command.
 func (env *Env) Begin(cmd *cobra.Command) error {
 	env.Started = true
-	if err := env.checkFormat(cmd); err != nil {
+	if err := env.resolveFormat(cmd); err != nil {
 		return err
 	}
 	if err := cmp.Or(refuseMisreadFlags(cmd, env.Line), checkTimeout(cmd)); err != nil {
@@ -126,10 +126,10 @@ func (env *Env) WithTimeout(ctx context.Context) (context.Context, context.Cance
 }
 
 // WithinTimeout calls ask with a context that ends after --timeout. A long command uses it for each request.
-func WithinTimeout[T any](ctx context.Context, env *Env, ask func(context.Context) (T, error)) (T, error) {
+func WithinTimeout[T any](ctx context.Context, env *Env, request func(context.Context) (T, error)) (T, error) {
 	ctx, cancel := env.WithTimeout(ctx)
 	defer cancel()
-	return ask(ctx)
+	return request(ctx)
 }
 
 const completionTimeout = 500 * time.Millisecond

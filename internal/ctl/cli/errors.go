@@ -14,7 +14,7 @@ import (
 
 // ExitCode returns the exit code for an error.
 func ExitCode(err error) int {
-	var own *exit.Error
+	var exitErr *exit.Error
 	var node *local.NotFoundError
 	var child exit.Status
 	switch {
@@ -24,8 +24,8 @@ func ExitCode(err error) int {
 		return int(child)
 	case errors.Is(err, exit.ErrInterrupted):
 		return exit.Interrupted
-	case errors.As(err, &own):
-		return own.Code
+	case errors.As(err, &exitErr):
+		return exitErr.Code
 	case errors.Is(err, service.ErrUsage), errors.Is(err, client.ErrBadRequest), errors.Is(err, local.ErrNoDirectory):
 		return exit.Usage
 	case errors.Is(err, client.ErrNotFound), errors.Is(err, client.ErrCompacted), errors.As(err, &node):
@@ -45,7 +45,7 @@ func ExitCode(err error) int {
 // NoAnswerHint is the hint when no service answered.
 const NoAnswerHint = "nothing was changed; is the cluster there? See --endpoints, and paxosctl local status"
 
-// Sentence is Describe without the hint.
+// Sentence returns the sentence of Describe, without the hint.
 func Sentence(err error) string {
 	sentence, _ := Describe(err)
 	return sentence
@@ -53,14 +53,14 @@ func Sentence(err error) string {
 
 // Describe returns an error as a sentence, and a hint or "".
 func Describe(err error) (sentence, hint string) {
-	var own *exit.Error
+	var exitErr *exit.Error
 	var problem *client.Problem
 	var kubeErr *kube.Error
 	switch {
 	case errors.Is(err, exit.ErrInterrupted):
 		return err.Error(), ""
-	case errors.As(err, &own):
-		return own.Error(), own.Hint
+	case errors.As(err, &exitErr):
+		return exitErr.Error(), exitErr.Hint
 	case errors.As(err, &problem):
 		return problem.Detail, translateHint(problem.Hint)
 	case errors.Is(err, service.ErrUsage):
@@ -70,9 +70,10 @@ func Describe(err error) (sentence, hint string) {
 	case errors.Is(err, client.ErrUnavailable):
 		return strings.TrimPrefix(err.Error(), client.ErrUnavailable.Error()+": "), NoAnswerHint
 	}
-	for _, meaning := range []error{client.ErrConflict, client.ErrNotFound, client.ErrCompacted, client.ErrBadRequest} {
-		if sentence, ok := strings.CutPrefix(err.Error(), meaning.Error()+": "); ok {
-			if meaning == client.ErrBadRequest {
+	for _, sentinel := range []error{client.ErrConflict, client.ErrNotFound, client.ErrCompacted,
+		client.ErrBadRequest} {
+		if sentence, ok := strings.CutPrefix(err.Error(), sentinel.Error()+": "); ok {
+			if sentinel == client.ErrBadRequest {
 				return sentence, "no request was sent; see --help"
 			}
 			return sentence, "" // the exit code already conveys the prefix

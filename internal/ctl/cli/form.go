@@ -20,9 +20,10 @@ const FormTimeout = 30 * time.Second
 // ErrNoAcceptor is the error of a command that needs an acceptor's address.
 var ErrNoAcceptor = exit.Errorf(exit.Unavailable, "name some with --acceptors", "no acceptor is known")
 
-// Form calls ask on the acceptors in turn until the cluster is formed. timeoutHint is shown if ctx ends first.
+// Form forms a new cluster: it sends request to the acceptors in turn, until one reports that forming is done.
+// timeoutHint is shown if ctx ends first.
 func (env *Env) Form(ctx context.Context, acceptors []string, timeoutHint string,
-	ask func(context.Context, string) (client.Initialised, error)) (client.Initialised, error) {
+	request func(context.Context, string) (client.Initialised, error)) (client.Initialised, error) {
 	if len(acceptors) == 0 {
 		return client.Initialised{}, ErrNoAcceptor
 	}
@@ -30,10 +31,10 @@ func (env *Env) Form(ctx context.Context, acceptors []string, timeoutHint string
 	defer ticker.Stop()
 	printed, answered := map[string]bool{}, false
 	var noLearner error // the last refusal caused by a silent learner
-	for turn := 0; ; turn++ {
+	for attempt := 0; ; attempt++ {
 		pending := "the acceptors to form the cluster"
 		attemptCtx, cancel := context.WithTimeout(ctx, 2*time.Second)
-		result, err := ask(attemptCtx, acceptors[turn%len(acceptors)])
+		result, err := request(attemptCtx, acceptors[attempt%len(acceptors)])
 		cancel()
 		if lacksLearner(err) {
 			sentence, hint := Describe(err)
@@ -73,7 +74,7 @@ func (env *Env) Form(ctx context.Context, acceptors []string, timeoutHint string
 	}
 }
 
-// withRecoverHint suggests recover if a blank acceptor has heard of a cluster.
+// withRecoverHint suggests paxosctl recover if a blank acceptor refuses because it has heard of an existing cluster.
 func withRecoverHint(err error) error {
 	if sentence, hint := Describe(err); hint == "" && strings.Contains(sentence, "and there is a cluster") {
 		return (&exit.Error{Code: exit.Conflict, Err: errors.New(sentence),

@@ -111,7 +111,8 @@ func (p *Cluster) ClientFor(addresses []string) (*client.Client, error) {
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}))
 }
 
-// withScheme writes http:// before the addresses if an endpoint has it, because that allows credentials without TLS.
+// withScheme puts http:// before the addresses if one of the endpoints has it. An explicit http:// is what allows the
+// client to send credentials without TLS.
 func (p *Cluster) withScheme(addresses []string) []string {
 	if p.Secure || !slices.ContainsFunc(p.Endpoints, func(e string) bool { return strings.HasPrefix(e, "http://") }) {
 		return addresses
@@ -138,7 +139,8 @@ func (p *Cluster) Accepts(ctx context.Context, name, password string) bool {
 	return err == nil && login.Enabled
 }
 
-// kubeTransport sends requests through the API server, which consumes the header Authorization.
+// kubeTransport sends requests through the API server. The API server consumes the Authorization header, so the store's
+// credentials travel in client.HeaderAuthorization.
 type kubeTransport struct {
 	*kube.Cluster
 	authorization string
@@ -284,7 +286,7 @@ var cmdPattern = regexp.MustCompile(`\bpaxosctl (?:(?:user|role|auth|lease|membe
 // Rewrite adds the flags that select the current cluster to the commands in text.
 func (env *Env) Rewrite(text string) string {
 	if env.Cluster == nil || env.Cluster.Kube == nil {
-		return env.withData(text)
+		return env.addDataFlag(text)
 	}
 	return cmdPattern.ReplaceAllStringFunc(text, func(line string) string {
 		verb := strings.TrimPrefix(line, "paxosctl ")

@@ -45,6 +45,7 @@ func CountInState(c *local.Cluster, status local.Status) int {
 	return len(InState(c, AllNodes(c), status))
 }
 
+// AllNodes returns the ids of all nodes of c.
 func AllNodes(c *local.Cluster) []paxos.NodeID {
 	var ids []paxos.NodeID
 	for _, n := range c.Nodes() {
@@ -61,8 +62,8 @@ func InState(c *local.Cluster, ids []paxos.NodeID, status local.Status) []paxos.
 // localCommandPattern matches a paxosctl command of one or two words, and a following --data.
 var localCommandPattern = regexp.MustCompile(`\bpaxosctl [a-z]+( [a-z]+(-[a-z]+)*\b)?( --data\b)?`)
 
-// withData adds --data to the commands in text, which would otherwise reach another cluster.
-func (dir *LocalDir) withData(text string) string {
+// addDataFlag adds --data to the paxosctl commands in a hint, which would otherwise reach another cluster.
+func (dir *LocalDir) addDataFlag(text string) string {
 	if !dir.DataGiven || !strings.Contains(text, "paxosctl ") {
 		return text
 	}
@@ -114,6 +115,7 @@ func (dir *LocalDir) CompleteNodes(leader bool) cobra.CompletionFunc {
 
 const defaultData = "paxos-data"
 
+// DataFlag adds the flag --data to cmd.
 func (dir *LocalDir) DataFlag(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&dir.Data, "data", defaultData, "directory of the local cluster ($PAXOS_DATA)")
 	_ = cmd.MarkFlagDirname("data")

@@ -22,9 +22,9 @@ func (env *Env) dial(ctx context.Context, _, address string) (net.Conn, error) {
 }
 
 // awaitNames looks up the hosts of addresses concurrently. env.Network caches the answers, so a slow resolver does not
-// use up the short timeouts of later requests. It takes at most half of the time that ctx has left. If anyWillDo is
-// set, it returns at the first answer. A failed lookup is left for the dial to report.
-func (env *Env) awaitNames(ctx context.Context, addresses []string, anyWillDo bool) {
+// use up the short timeouts of later requests. awaitNames takes at most half of the time that ctx has left. If
+// firstOnly is set, it returns at the first answer. A failed lookup is left for the dial to report.
+func (env *Env) awaitNames(ctx context.Context, addresses []string, firstOnly bool) {
 	limit := lookupTimeout
 	if deadline, ok := ctx.Deadline(); ok {
 		limit = min(limit, time.Until(deadline)/2)
@@ -35,7 +35,7 @@ func (env *Env) awaitNames(ctx context.Context, addresses []string, anyWillDo bo
 	for _, address := range addresses {
 		if u, _, err := (endpoints{}).parse(address); err == nil {
 			lookups.Go(func() {
-				if _, err := env.Network.Resolve(ctx, u.Hostname()); err == nil && anyWillDo {
+				if _, err := env.Network.Resolve(ctx, u.Hostname()); err == nil && firstOnly {
 					cancel()
 				}
 			})
@@ -62,9 +62,9 @@ func (env *Env) awaitEndpoints(ctx context.Context, p *Cluster) {
 	}
 }
 
-// askAtEndpoints looks for a silent client service at the endpoints, because the address that it advertises may be
+// retryAtEndpoints looks for a silent client service at the endpoints, because the address that it advertises may be
 // unreachable from this host. It returns silent unchanged if the service is at none of them.
-func askAtEndpoints(ctx context.Context, p *Cluster, silent diagnose.NodeStatus) diagnose.NodeStatus {
+func retryAtEndpoints(ctx context.Context, p *Cluster, silent diagnose.NodeStatus) diagnose.NodeStatus {
 	ctx, cancel := context.WithTimeout(ctx, p.AnswerTimeout())
 	defer cancel()
 	status := silent

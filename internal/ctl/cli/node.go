@@ -32,7 +32,8 @@ func (env *Env) useNode(ctx context.Context, p *Cluster) error {
 	return nil
 }
 
-// AddressOf returns a node's address. It asks the platform before gossip, because the platform needs no running node.
+// AddressOf returns a node's address. It asks Kubernetes or the local cluster before gossip, because they need no
+// running node.
 func (env *Env) AddressOf(ctx context.Context, p *Cluster, id paxos.NodeID) (string, error) {
 	if p.Kube != nil && p.Kube.Node(string(id)).Role != "" {
 		return p.Kube.Node(string(id)).Address(), nil

@@ -18,9 +18,10 @@ import (
 	"paxos/internal/store/storeconfig"
 )
 
+// credentials holds the values of --user and --password-file.
 type credentials struct {
 	User, passwordFile string
-	basic              string // the header Authorization, once the password was read
+	basic              string // the Authorization header, once the password was read
 }
 
 func (env *Env) userFlags(cmd *cobra.Command) {
@@ -63,7 +64,7 @@ func (env *Env) readCredentials(ctx context.Context) error {
 
 // authorization returns the header Authorization for --user or a saved login, or "".
 func (env *Env) authorization(p *Cluster) (authorization string, err error) {
-	// Completion runs no command. It may read a file, and must not prompt.
+	// Shell completion gets here without having read the password. It may read a file, but must not prompt.
 	if file := fileOf("password-file", env.Login.passwordFile); env.Login.basic == "" && file != "" && file != "-" {
 		err = env.readCredentials(context.Background())
 	}
@@ -73,12 +74,13 @@ func (env *Env) authorization(p *Cluster) (authorization string, err error) {
 	return tokenFor(p)
 }
 
-// Password reads the first line of file, or prompts if file is "".
-func (env *Env) Password(ctx context.Context, flag, file, what string) (string, error) {
+// Password reads the first line of file, or prompts if file is "". flag and description name the flag and the password
+// in messages.
+func (env *Env) Password(ctx context.Context, flag, file, description string) (string, error) {
 	var in io.Reader
 	switch file {
 	case "":
-		return env.Prompt(ctx, flag, what)
+		return env.Prompt(ctx, flag, description)
 	case "-":
 		in = Interruptible(ctx, env.In)
 	default:
@@ -94,24 +96,24 @@ func (env *Env) Password(ctx context.Context, flag, file, what string) (string, 
 		return "", exit.Usagef("%s: %w", flag, err)
 	}
 	if line == "" {
-		return "", exit.Usagef("%s: the first line of %s is empty, and must be the %s", flag, file, what)
+		return "", exit.Usagef("%s: the first line of %s is empty, and must be the %s", flag, file, description)
 	}
 	return line, nil
 }
 
 // Prompt reads a line from the terminal without showing it.
-func (env *Env) Prompt(ctx context.Context, flag, what string) (string, error) {
+func (env *Env) Prompt(ctx context.Context, flag, description string) (string, error) {
 	in, ok := env.In.(*os.File)
 	if !ok || !term.IsTerminal(int(in.Fd())) {
 		return "", exit.Errorf(exit.Usage, flag+" FILE reads it from a file, or from standard input with -",
-			"there is no terminal to ask for the %s", what)
+			"there is no terminal to ask for the %s", description)
 	}
 	terminal := int(in.Fd())
 	before, err := term.GetState(terminal)
 	if err != nil {
 		return "", err
 	}
-	fmt.Fprintf(env.Err, "%s: ", what)
+	fmt.Fprintf(env.Err, "%s: ", description)
 	defer fmt.Fprintln(env.Err)
 	var text []byte
 	typed := make(chan error, 1)

@@ -30,7 +30,7 @@ type Printer struct {
 
 	rewrite     func(string) string // adapts the command lines in a note; may be nil
 	stopWarning func()              // cancels the warning of WarnIfSlow; may be nil
-	effect      *effect             // nil until the command has changed something
+	change      *changeRecord       // nil until the command has changed something
 }
 
 // Print writes a result as JSON, or as the rows of table.
@@ -82,7 +82,7 @@ func (pr *Printer) Tell(format string, args ...any) {
 	fmt.Fprintln(pr.Err, text)
 }
 
-// Escape removes escape codes from a value if standard output is a terminal.
+// Escape makes control characters in a value visible, if standard output is a terminal.
 func (pr *Printer) Escape(value string) string {
 	if IsTerminal(pr.Out) {
 		return plaintext.Terminal(value)
@@ -90,47 +90,47 @@ func (pr *Printer) Escape(value string) string {
 	return value
 }
 
-// effect records what a command has changed.
-type effect struct {
+// changeRecord describes a change that the command has made to the cluster.
+type changeRecord struct {
 	sentence string
 	err      error // the first error of standard output since the change
 }
 
-// effectWriter records the first error of standard output after a change.
-type effectWriter struct {
+// changeOutputWriter records the first error of standard output after a change.
+type changeOutputWriter struct {
 	io.Writer
-	effect *effect
+	change *changeRecord
 }
 
-func (r effectWriter) Write(b []byte) (int, error) {
+func (r changeOutputWriter) Write(b []byte) (int, error) {
 	n, err := r.Writer.Write(b)
-	if err != nil && r.effect.err == nil {
-		r.effect.err = err
+	if err != nil && r.change.err == nil {
+		r.change.err = err
 	}
 	return n, err
 }
 
-// Changed records a change. If the result cannot be written, the error says that the change was made, so that the user
-// does not repeat it.
+// Changed records that the command has changed the cluster. If the result then cannot be written, the error says that
+// the change was made, so that the user does not repeat the command.
 func (pr *Printer) Changed(format string, args ...any) {
-	if pr.effect == nil {
-		pr.effect = &effect{}
-		pr.Out = effectWriter{pr.Out, pr.effect}
+	if pr.change == nil {
+		pr.change = &changeRecord{}
+		pr.Out = changeOutputWriter{pr.Out, pr.change}
 		if _, isFile := pr.Streams.Err.(*os.File); isFile {
 			// Otherwise a closed pipe ends the process before it can report the change.
 			signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 		}
 	}
-	pr.effect.sentence = fmt.Sprintf(format, args...)
+	pr.change.sentence = fmt.Sprintf(format, args...)
 }
 
 // CheckOutput returns err, unless a change was made and its result could not be written.
 func (pr *Printer) CheckOutput(err error) error {
-	if pr.effect == nil || pr.effect.err == nil {
+	if pr.change == nil || pr.change.err == nil {
 		return err
 	}
-	outputErr := fmt.Errorf("it was done: %s; only the answer could not be written: %w", pr.effect.sentence,
-		pr.effect.err)
+	outputErr := fmt.Errorf("it was done: %s; only the answer could not be written: %w", pr.change.sentence,
+		pr.change.err)
 	return (&exit.Error{Code: exit.Failure, Hint: "do not repeat the command", Err: outputErr}).Because(err)
 }
 
@@ -139,7 +139,7 @@ func IsTerminal(stream any) bool {
 	switch s := stream.(type) {
 	case notifyingWriter:
 		return IsTerminal(s.Writer)
-	case effectWriter:
+	case changeOutputWriter:
 		return IsTerminal(s.Writer)
 	}
 	file, ok := stream.(*os.File)
@@ -154,13 +154,13 @@ func (pr *Printer) OutputFlag(cmd *cobra.Command, formats ...string) {
 	last := len(formats) - 1
 	usage := strings.Join(formats[:last], ", ") + " or " + formats[last]
 	cmd.Flags().StringVarP(&pr.Format, "output", "o", "", usage)
-	// All commands share pr.Format, so checkFormat applies each command's own default.
+	// All commands share pr.Format, so resolveFormat applies each command's own default.
 	cmd.Flags().Lookup("output").DefValue = formats[0]
 	pr.CompleteFlag(cmd, "output", OneOf(formats...))
 	annotate(cmd, "formats", strings.Join(formats, ","))
 }
 
-func (pr *Printer) checkFormat(cmd *cobra.Command) error {
+func (pr *Printer) resolveFormat(cmd *cobra.Command) error {
 	flag := cmd.Flags().Lookup("output")
 	if flag == nil {
 		return nil

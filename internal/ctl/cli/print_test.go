@@ -24,7 +24,7 @@ func TestWarnIfSlowWarnsOnceUnlessTheOutputIsJSON(t *testing.T) {
 			stop()
 			if warned := strings.Contains(stderr.String(), "paxosctl explain"); warned != c.wantWarning ||
 				strings.Count(stderr.String(), "\n") > 1 {
-				t.Errorf("-o %s, %v: %q", c.output, c.took, &stderr)
+				t.Errorf("-o %s after %v: stderr = %q, want one warning: %v", c.output, c.took, &stderr, c.wantWarning)
 			}
 		})
 	}
@@ -44,7 +44,7 @@ func TestWarnIfSlowIsSilentOnceOutputHasBegun(t *testing.T) {
 			t.Error("the wrapper hides the real stdout from IsTerminal")
 		}
 		if stderr.Len() > 0 || stdout.String() != "the first\n" {
-			t.Errorf("it says %q, and %q", &stdout, &stderr)
+			t.Errorf("stdout = %q, stderr = %q; want only the row on stdout", &stdout, &stderr)
 		}
 	})
 }

@@ -14,16 +14,16 @@ import (
 
 const raiseInterval = 100 * time.Millisecond
 
-// RaiseNewCluster raises a new cluster to the newest version that its nodes support. It waits briefly until the
-// learners have that version and, in a cluster that needs logins, its users. It never fails, because the cluster
-// already exists. Without it, the learners reach paxos.OldestVersion by themselves, and a newer version in the same way
-// as after an upgrade.
+// RaiseNewCluster raises a new cluster's version to the newest that its nodes support. It waits briefly until the
+// learners have that version and, if the cluster needs logins, its users. It never fails, because the cluster already
+// exists. If the version is not raised here, the learners reach paxos.OldestVersion by themselves, and a newer version
+// in the same way as after an upgrade.
 func (env *Env) RaiseNewCluster(ctx context.Context, p *Cluster) {
 	ctx, cancel := context.WithTimeout(ctx, 2*diagnose.AnswerTimeout)
 	defer cancel()
 	learners, _ := env.AddressesOf(ctx, p, paxos.LearnerRole) // init may know only the acceptors
 	for _, address := range learners {
-		// A learner that knows no cluster yet, or has not heard from all nodes, refuses.
+		// Retry while the learner refuses: it may not know its cluster yet, or not have heard from all nodes.
 		for isRefused := true; isRefused; {
 			_, err := p.RaiseVersion(ctx, address)
 			_, hasAnswered := errors.AsType[*client.Problem](err)

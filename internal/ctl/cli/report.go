@@ -48,8 +48,8 @@ func (env *Env) Report(cmd *cobra.Command, args []string, err error) {
 		return
 	}
 	p := Problem{Exit: ExitCode(err)}
-	if answered := (*client.Problem)(nil); errors.As(err, &answered) {
-		p.Problem, p.Title, p.Status = *answered, answered.Title, answered.Status
+	if problem := (*client.Problem)(nil); errors.As(err, &problem) {
+		p.Problem, p.Title, p.Status = *problem, problem.Title, problem.Status
 	}
 	if p.Type == "" {
 		p.Type = "urn:paxosctl:error"

@@ -11,7 +11,7 @@ import (
 	"paxos/client"
 )
 
-// Routes calls the routes for which the Go client has no method. It does not retry.
+// Routes calls the nodes' HTTP routes for which the Go client has no method. It does not retry.
 type Routes struct {
 	cluster *Cluster
 	http    http.Client
@@ -29,8 +29,8 @@ func (p *Cluster) NewRoutes() (*Routes, error) {
 // Close closes the idle connections.
 func (r *Routes) Close() { r.http.CloseIdleConnections() }
 
-// Call gets a path, or posts body if that is not nil, and decodes the JSON answer. The path follows a node's address,
-// as in 127.0.0.1:3001/propose. A refusal is a *client.Problem.
+// Call sends a GET request, or a POST if body is not nil, and decodes the JSON answer. target is a node's address with
+// a path, as in 127.0.0.1:3001/propose. A refusal is a *client.Problem.
 func (r *Routes) Call(ctx context.Context, target string, body []byte, answer any) error {
 	switch {
 	case strings.Contains(target, "://"):

@@ -21,25 +21,25 @@ const (
 	minSpooled = 64
 )
 
-// Spool keeps the values of a large state in a temporary file. A function that reads the values must defer
-// kv.Catch.
+// Spool keeps the values of a large state in a temporary file, while paxosctl holds the keys in memory. A failed read
+// of such a value panics, so a function that reads the values must defer kv.Catch.
 type Spool struct {
 	Printer *Printer
 
-	held   int  // bytes in memory
-	noFile bool // no file could be created
-	file   *os.File
-	values *packs.Loose
-	size   int64
-	err    error
+	bytesInMemory int  // bytes in memory
+	noFile        bool // no file could be created
+	file          *os.File
+	values        *packs.Loose
+	size          int64
+	err           error
 }
 
-// Spill is a kv.Spill. It writes a value to the file and returns its location, or returns nil to keep the value in
-// memory.
+// Spill is a kv.Spill, which is called for each value as a state is loaded. It writes the value to the file and returns
+// its location, or returns nil to keep the value in memory.
 func (s *Spool) Spill(c *kv.Change) (*kv.Location, error) {
 	value := c.Value()
-	if s.held < SpoolAfter || len(value) < minSpooled || !s.open() {
-		s.held += len(value)
+	if s.bytesInMemory < SpoolAfter || len(value) < minSpooled || !s.open() {
+		s.bytesInMemory += len(value)
 		return nil, nil
 	}
 	at := s.values.At(s.size, c.Head().Hash)
@@ -89,7 +89,7 @@ func (s *Spool) Close() {
 	}
 }
 
-// WriteState writes a state as a backup. Its values may be in a Spool, or in other loose files.
+// WriteState writes a state as a backup. Its values may be in a Spool or in other files.
 func WriteState(w io.Writer, h snapshot.Header, state io.WriterTo) error {
 	_, err := snapshot.Write(w, h, state)
 	return err
@@ -100,20 +100,20 @@ type Meter struct {
 	Bytes int64
 
 	printer     *Printer
-	what        string
+	label       string
 	lastPrinted time.Time
 }
 
-// NewMeter returns a meter whose lines have the form "12 MiB what".
-func (pr *Printer) NewMeter(what string) *Meter {
-	return &Meter{printer: pr, what: what, lastPrinted: time.Now()}
+// NewMeter returns a meter whose lines consist of the size and label, such as "12 MB written".
+func (pr *Printer) NewMeter(label string) *Meter {
+	return &Meter{printer: pr, label: label, lastPrinted: time.Now()}
 }
 
 // Add counts n bytes.
 func (m *Meter) Add(n int) {
 	if m.Bytes += int64(n); time.Since(m.lastPrinted) >= SlowAfter && m.printer.Format != "json" {
 		m.lastPrinted = time.Now()
-		m.printer.Note("%s %s", human.Bytes(paxos.Number(m.Bytes)), m.what)
+		m.printer.Note("%s %s", human.Bytes(paxos.Number(m.Bytes)), m.label)
 	}
 }
 

@@ -47,24 +47,24 @@ func (f *Freshness) AddFlags(env *Env, cmd *cobra.Command) {
 }
 
 // Option returns the consistency that the flags name.
-func (f *Freshness) Option() (none client.Consistency, _ error) {
+func (f *Freshness) Option() (zero client.Consistency, _ error) {
 	if f.token != "" {
 		if f.name != "session" {
-			return none, exit.Usagef("--session-token requires --consistency session")
+			return zero, exit.Usagef("--session-token requires --consistency session")
 		}
 		return client.SessionAfter(f.token), nil
 	}
 	if f.name == "session" {
-		return none, exit.Usagef("--consistency session needs --session-token")
+		return zero, exit.Usagef("--consistency session needs --session-token")
 	}
 	l, err := client.ParseConsistency(cmp.Or(etcdLevels[f.name], f.name), f.maxAge)
 	if err != nil {
-		return none, exit.Usagef("--consistency, --max-age: %w", err)
+		return zero, exit.Usagef("--consistency, --max-age: %w", err)
 	}
 	return l, nil
 }
 
-// WarnIfNotCaughtUp says if an answer is from a learner that has not caught up.
+// WarnIfNotCaughtUp prints a note if an answer comes from a learner that has not caught up since its start.
 func (pr *Printer) WarnIfNotCaughtUp(f client.Freshness) {
 	if f.NotCaughtUp {
 		pr.Note("%s has not caught up since its start, so any number of writes may be missing", f.Learner)
@@ -80,18 +80,18 @@ func (env *Env) WriteError(err error) error {
 	return withCurrentValue(env.WithOutcomeHint(err, name))
 }
 
-const maxShown = 100
+const maxShownRunes = 100
 
 // ShortValue returns a value, shortened for a table.
 func ShortValue(k client.KV) string {
 	text := k.Text()
-	if runes := []rune(text); len(runes) > maxShown {
-		return human.Cell(string(runes[:maxShown])) + "…"
+	if runes := []rune(text); len(runes) > maxShownRunes {
+		return human.Cell(string(runes[:maxShownRunes])) + "…"
 	}
 	return human.Cell(text)
 }
 
-// CommandName is an idempotency key, or a session and a sequence number.
+// CommandName identifies a write: by its idempotency key, or by a session and a sequence number.
 type CommandName struct {
 	key      string
 	session  paxos.SessionID
@@ -111,6 +111,7 @@ func ParseCommand(text string, isKey bool) CommandName {
 	return CommandName{key: text}
 }
 
+// Outcome asks the cluster whether the write was applied.
 func (c CommandName) Outcome(ctx context.Context, p *Cluster) (client.Outcome, error) {
 	if c.key != "" {
 		return p.Outcome(ctx, c.key)
@@ -118,6 +119,7 @@ func (c CommandName) Outcome(ctx context.Context, p *Cluster) (client.Outcome, e
 	return p.OutcomeOf(ctx, c.session, c.sequence)
 }
 
+// Burn cancels the write, unless it has been applied.
 func (c CommandName) Burn(ctx context.Context, p *Cluster) (client.Outcome, error) {
 	if c.key != "" {
 		return p.Burn(ctx, c.key)
@@ -125,7 +127,7 @@ func (c CommandName) Burn(ctx context.Context, p *Cluster) (client.Outcome, erro
 	return p.BurnOf(ctx, c.session, c.sequence)
 }
 
-// KeyArgs returns a key as shell arguments for outcome and burn.
+// KeyArgs returns an idempotency key as shell arguments for paxosctl outcome and paxosctl burn.
 func KeyArgs(key string) string {
 	words := human.Quote(key)
 	if strings.HasPrefix(key, "-") {
@@ -162,8 +164,8 @@ type SpanFlags struct {
 	fromKey bool
 }
 
-// lastKey, as the end of a range, means that the range is unbounded.
-const lastKey = "\x00"
+// unboundedEnd, as the end of a range, means that the range is unbounded.
+const unboundedEnd = "\x00"
 
 func (s *SpanFlags) AddFlags(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&s.prefix, "prefix", false, "all keys that begin with KEY")
@@ -187,7 +189,7 @@ func (s *SpanFlags) Many() bool { return s.prefix || s.End != "" || s.fromKey }
 // Span returns the keys that the flags select for the argument key.
 func (s *SpanFlags) Span(key string) client.KeySpan {
 	if s.fromKey {
-		return client.KeySpan{Key: key, End: lastKey}
+		return client.KeySpan{Key: key, End: unboundedEnd}
 	}
 	return client.KeySpan{Key: key, Prefix: s.prefix, End: s.End}
 }

@@ -23,8 +23,8 @@ import (
 // the default. Flags override variables. If several flags, or several variables, name a cluster, they must all agree.
 type target struct {
 	endpoints endpoints
-	data      bool  // Env.Data names the cluster
-	err       error // from the variables; it fails only commands that need a cluster
+	data      bool  // the directory Env.Data names the cluster
+	err       error // from the variables; only for commands that need a cluster
 }
 
 // NamesCluster reports whether a flag or a variable names a cluster, even an invalid one.
@@ -45,11 +45,11 @@ func (env *Env) resolveTarget(flags *pflag.FlagSet) error {
 	if err := env.resolveData(flags); err != nil {
 		return err
 	}
-	if flags.Lookup("kube") == nil { // a command of "local"
+	if flags.Lookup("kube") == nil { // a subcommand of paxosctl local
 		if env.DataGiven || config.Variable("PAXOS_DATA") != "" {
 			return nil
 		}
-		return checkUnused("_DATA")
+		return checkIgnoredVariables("_DATA")
 	}
 	if err := env.resolveKube(flags); err != nil {
 		return err
@@ -62,10 +62,10 @@ func (env *Env) resolveTarget(flags *pflag.FlagSet) error {
 		return cmp.Or(env.target.err, exit.Usagef("--namespace requires --kube"))
 	}
 	if env.Kube.Enabled && env.Kube.context == "" {
-		env.target.err = checkUnused("CONTEXT")
+		env.target.err = checkIgnoredVariables("CONTEXT")
 	}
 	if env.Kube.Enabled && !flags.Changed("namespace") {
-		env.target.err = cmp.Or(env.target.err, checkUnused("NAMESPACE"))
+		env.target.err = cmp.Or(env.target.err, checkIgnoredVariables("NAMESPACE"))
 	}
 	return nil
 }
@@ -87,15 +87,16 @@ func (env *Env) targetFromVariables(flags *pflag.FlagSet) error {
 	case wantsKube:
 		env.Kube.Enabled = true
 	case t.data && len(t.endpoints.list) > 0:
-		// In a node's container, $PAXOS_DATA is that node's setting, and its disk may be the one to repair.
+		// Count $PAXOS_DATA only if it holds a local cluster. In a node's container the variable is that node's own
+		// setting, and its disk may be the one that needs repair.
 		_, t.data, _ = local.Saved(env.Data)
 	case named:
 	case len(env.proposers)+len(env.acceptors) > 0: // any node can list the others
 		t.endpoints = endpoints{list: slices.Concat(env.proposers, env.acceptors), source: "--proposers, --acceptors"}
 	case kubeAllowed:
-		return checkUnused(addressVariablePattern + "|CONTEXT|NAMESPACE|KUBE")
+		return checkIgnoredVariables(addressVariablePattern + "|CONTEXT|NAMESPACE|KUBE")
 	default:
-		return checkUnused(addressVariablePattern)
+		return checkIgnoredVariables(addressVariablePattern)
 	}
 	return nil
 }
@@ -103,9 +104,10 @@ func (env *Env) targetFromVariables(flags *pflag.FlagSet) error {
 // addressVariablePattern matches the names of variables that look as if they selected a cluster.
 const addressVariablePattern = "ENDPOINT|_DATA|_(URL|ADDR|HOST|SERVER)S?$"
 
-// checkUnused is called before a default is used. It returns an error for a variable that was meant to replace the
-// default, but is empty, misspelt or insufficient. pattern is a regular expression for the names of such variables.
-func checkUnused(pattern string) error {
+// checkIgnoredVariables is called before a default is used. It returns an error for an environment variable that was
+// probably meant to replace the default, but is empty, misspelt or insufficient. pattern is a regular expression for
+// the names of such variables.
+func checkIgnoredVariables(pattern string) error {
 	matches := regexp.MustCompile("(?i)" + pattern).MatchString
 	for _, name := range []string{"PAXOS_ENDPOINTS", "PAXOS_DATA", "PAXOS_CONTEXT"} {
 		if _, set := os.LookupEnv(name); set && matches(name) {
@@ -179,7 +181,7 @@ func (env *Env) locate() (p *Cluster, saved bool, err error) {
 		p.Local = c
 	}
 	if !saved && !t.data {
-		err = checkUnused("_ADDRESSES") // the scripts' variables
+		err = checkIgnoredVariables("_ADDRESSES") // variables that scripts set
 	}
 	return p, saved, err
 }

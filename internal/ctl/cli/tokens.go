@@ -14,7 +14,7 @@ import (
 	"paxos/internal/base/newfile"
 )
 
-// Tokens maps a cluster's addresses to its login, so that no other cluster gets the token.
+// Tokens holds the saved logins, by the cluster's addresses (TokenKey), so that no other cluster gets a token.
 type Tokens map[string]client.Login
 
 // TokenFile returns the path of the file in which paxosctl login saves tokens.
@@ -55,6 +55,7 @@ func ReadTokens() (Tokens, error) {
 	return list, nil
 }
 
+// Save writes the tokens to TokenFile, which only the user can read.
 func (t Tokens) Save() error {
 	path, err := TokenFile()
 	if err != nil {
@@ -85,8 +86,8 @@ func (t Tokens) find(p *Cluster) (login client.Login, found bool) {
 	return login, found
 }
 
-// tokenFor returns the Authorization header for the cluster's saved token, even an expired one. The store rejects that,
-// whereas a request with only a certificate might act as root.
+// tokenFor returns the Authorization header for the cluster's saved token, even if the token has expired. The store
+// rejects an expired token, whereas a request with only a certificate might act as root.
 func tokenFor(p *Cluster) (authorization string, err error) {
 	list, err := ReadTokens()
 	if l, found := list.find(p); found {

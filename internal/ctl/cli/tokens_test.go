@@ -9,6 +9,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// Two logins are saved: the token "all" for three addresses, and "own" for c:1 alone. Each case maps the expected
+// header to lists of endpoints.
 func TestTokenIsUsedOnlyIfItsLoginCoversAllEndpoints(t *testing.T) {
 	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
 	t.Setenv("HOME", t.TempDir())

@@ -13,8 +13,8 @@ import (
 // FromEnvironment returns the entries of a variable that holds a list.
 func FromEnvironment(name string) []string { return config.SplitList(os.Getenv(name)) }
 
-// fileOf returns the file that a flag names. If the flag's value text is empty, it uses the flag's environment
-// variable.
+// fileOf returns the file that a flag names. text is the flag's value. If it is empty, fileOf uses the flag's
+// environment variable.
 func fileOf(flag, text string) string { return config.InputOf(flag, text, text != "").File() }
 
 // resolveData finds the directory of the local cluster.
