@@ -24,10 +24,10 @@ import (
 const (
 	// Grace is the longest time between SIGTERM and SIGKILL.
 	Grace = 5 * time.Second
-	// linger is how long descendants may keep running after the program has exited. A filter of its output needs a
-	// moment.
+	// linger is how long descendants may keep running after the program has exited. A process that filters the
+	// program's output needs a moment to finish.
 	linger = time.Second
-	// socketFlag begins the guard's only argument, which ends with the descriptor of its socket.
+	// socketFlag is the start of the guard's only argument. The file descriptor of its socket follows.
 	socketFlag = "--guard-socket="
 	// minSocketFD keeps that descriptor away from those that the program inherits and os/exec uses.
 	minSocketFD = 100
@@ -48,7 +48,7 @@ type Report struct {
 	Status     int    // the program's exit code, or 128 plus the number of its signal
 	StartError string // why the program could not be started
 	Expired    bool   // the deadline has passed
-	Abandoned  bool   // the program has exited by itself and left processes, which the guard has ended
+	Abandoned  bool   // the program exited by itself, and left processes that the guard ended
 }
 
 // monotonicNow reads a clock that all processes share. A deadline on it stays correct however long a request is in
@@ -67,7 +67,8 @@ type Options struct {
 	Cmd *exec.Cmd
 	// OwnGroup gives the program its own process group. It then cannot read the terminal or receive Ctrl-C.
 	OwnGroup bool
-	// Adopt makes this process end the descendants if the guard is killed. It must start no other process meanwhile.
+	// Adopt makes this process kill the descendants if the guard itself is killed. This process must then start no
+	// other process while Run runs.
 	Adopt bool
 	// Deadlines delivers the times at which all descendants get SIGKILL. Run waits for the first.
 	Deadlines <-chan time.Time
@@ -101,12 +102,12 @@ func Run(o Options) (Report, error) {
 }
 
 // sendRequests sends requests to the guard until done is closed, or the guard has ended.
-func (o Options) sendRequests(to *json.Encoder, done <-chan struct{}) {
+func (o Options) sendRequests(encoder *json.Encoder, done <-chan struct{}) {
 	next := request{OwnGroup: o.OwnGroup, Deadline: toMonotonic(<-o.Deadlines)}
 	for _, word := range o.Cmd.Args {
 		next.Program = append(next.Program, []byte(word))
 	}
-	for to.Encode(next) == nil {
+	for encoder.Encode(next) == nil {
 		select {
 		case deadline := <-o.Deadlines:
 			next = request{Deadline: toMonotonic(deadline)}

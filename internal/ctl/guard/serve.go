@@ -20,15 +20,17 @@ import (
 // during it.
 const killPause = 5 * time.Millisecond
 
-// IsGuard reports whether a command line is that of a guard. The process must then call Main.
-func IsGuard(line []string) bool { return len(line) == 2 && strings.HasPrefix(line[1], socketFlag) }
+// IsGuard reports whether a command line is that of a guard: the helper process that runs a program for paxosctl, and
+// kills the program's processes when the lease's deadline passes. The process must then call Main.
+func IsGuard(args []string) bool { return len(args) == 2 && strings.HasPrefix(args[1], socketFlag) }
 
 // Main runs the guard's process, and returns its exit code.
-func Main(line []string) int {
-	// Only paxosctl decides when the program ends. Unlike an ignored signal, a handled one is not inherited.
+func Main(args []string) int {
+	// Catch these signals, because only paxosctl decides when the program ends. Ignoring them would not do: the program
+	// would inherit that.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT)
 	runtime.LockOSThread() // the kernel kills the program when the thread that started it ends
-	fd, err := strconv.Atoi(strings.TrimPrefix(line[1], socketFlag))
+	fd, err := strconv.Atoi(strings.TrimPrefix(args[1], socketFlag))
 	if err != nil {
 		return exit.Usage
 	}
@@ -37,9 +39,9 @@ func Main(line []string) int {
 	requests := make(chan request)
 	go func() {
 		defer close(requests)
-		for from := json.NewDecoder(socket); ; {
+		for decoder := json.NewDecoder(socket); ; {
 			var next request
-			if from.Decode(&next) != nil {
+			if decoder.Decode(&next) != nil {
 				return // paxosctl is gone
 			}
 			requests <- next
@@ -68,7 +70,7 @@ func serve(first request, requests <-chan request) (r Report) {
 	if first.Deadline <= monotonicNow() {
 		return Report{Expired: true}
 	}
-	f, err := startProcessTree(first)
+	tree, err := startProcessTree(first)
 	if execErr, ok := errors.AsType[*exec.Error](err); ok {
 		err = execErr.Err
 	}
@@ -78,19 +80,19 @@ func serve(first request, requests <-chan request) (r Report) {
 	if err != nil {
 		return Report{StartError: err.Error()}
 	}
-	r = f.supervise(first.Deadline, requests)
-	f.kill()
-	r.Status = <-f.status
+	r = tree.supervise(first.Deadline, requests)
+	tree.kill()
+	r.Status = <-tree.status
 	return r
 }
 
-func startProcessTree(o request) (*processTree, error) {
+func startProcessTree(first request) (*processTree, error) {
 	var words []string
-	for _, word := range o.Program {
+	for _, word := range first.Program {
 		words = append(words, string(word))
 	}
 	cmd := exec.Command(words[0], words[1:]...) // #nosec G204 -- the user names the program, and no shell reads it
-	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = os.Stdin, os.Stdout, os.Stderr, Attributes(o.OwnGroup)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = os.Stdin, os.Stdout, os.Stderr, Attributes(first.OwnGroup)
 	becomeReaper()
 	if err := cmd.Start(); err != nil {
 		return nil, err
@@ -98,57 +100,58 @@ func startProcessTree(o request) (*processTree, error) {
 	// The program has inherited the terminal's process group. The guard leaves it, so that neither Ctrl-Z nor a signal
 	// to the whole job reaches the guard.
 	_ = syscall.Setpgid(0, 0) // it fails only for the leader of a session
-	f := &processTree{cmd.Process.Pid, o.OwnGroup, make(chan int, 1), make(chan struct{})}
-	go f.reap()
-	return f, nil
+	tree := &processTree{cmd.Process.Pid, first.OwnGroup, make(chan int, 1), make(chan struct{})}
+	go tree.reap()
+	return tree, nil
 }
 
 // reap waits for all children, including the orphans that the guard adopts.
-func (f *processTree) reap() {
-	defer close(f.empty)
+func (tree *processTree) reap() {
+	defer close(tree.empty)
 	for isRunning := true; ; {
 		var status syscall.WaitStatus
 		switch pid, err := syscall.Wait4(-1, &status, 0, nil); {
 		case errors.Is(err, syscall.ECHILD):
-			f.awaitProcessGroup()
+			tree.awaitProcessGroup()
 			return
-		case pid != f.pid || !isRunning:
+		case pid != tree.pid || !isRunning:
 		case status.Signaled():
-			f.status <- 128 + int(status.Signal())
+			tree.status <- 128 + int(status.Signal())
 			isRunning = false
 		default:
-			f.status <- status.ExitStatus()
+			tree.status <- status.ExitStatus()
 			isRunning = false
 		}
 	}
 }
 
-// supervise returns when the process tree has ended, or must be killed.
-func (f *processTree) supervise(deadline time.Duration, requests <-chan request) (r Report) {
+// supervise returns when the process tree has ended, or must be killed. Processes that outlive the program by linger
+// get SIGTERM, and then have Grace to end.
+func (tree *processTree) supervise(deadline time.Duration, requests <-chan request) (r Report) {
 	expiry := time.NewTimer(deadline - monotonicNow())
-	var lingered, graceOver <-chan time.Time
+	var lingerOver, graceOver <-chan time.Time
 	terminate := func() {
-		if lingered = nil; graceOver == nil {
+		if lingerOver = nil; graceOver == nil {
 			graceOver = time.After(Grace)
-			f.signal(syscall.SIGTERM)
+			tree.signal(syscall.SIGTERM)
 		}
 	}
-	for exited := f.status; ; {
+	for exited := tree.status; ; {
 		select {
-		case o, isAlive := <-requests:
-			if !isAlive || o.Kill {
+		case req, isAlive := <-requests:
+			if !isAlive || req.Kill {
 				return r
-			} else if o.Terminate {
+			} else if req.Terminate {
 				terminate()
 			}
-			deadline = max(deadline, o.Deadline)
+			deadline = max(deadline, req.Deadline)
 			expiry.Reset(deadline - monotonicNow())
 		case status := <-exited:
-			f.status <- status // for the report
+			tree.status <- status // for the report
 			if exited = nil; graceOver == nil {
-				lingered = time.After(linger)
+				lingerOver = time.After(linger)
 			}
-		case <-lingered:
+		case <-lingerOver:
 			r.Abandoned = true
 			terminate()
 		case <-expiry.C:
@@ -156,21 +159,21 @@ func (f *processTree) supervise(deadline time.Duration, requests <-chan request)
 			return r
 		case <-graceOver:
 			return r
-		case <-f.empty:
+		case <-tree.empty:
 			return r
 		}
 	}
 }
 
-// kill sends SIGKILL until the tree is empty. If it may not kill a process, it waits, so that paxosctl keeps the lock
-// meanwhile.
-func (f *processTree) kill() {
+// kill sends SIGKILL until the tree is empty. If it lacks permission to kill a process, it keeps waiting, so that
+// paxosctl keeps the lock meanwhile.
+func (tree *processTree) kill() {
 	for pause := time.Duration(0); ; pause = min(max(2*pause, killPause), time.Second) {
 		select {
-		case <-f.empty:
+		case <-tree.empty:
 			return
 		case <-time.After(pause):
-			f.signal(syscall.SIGKILL)
+			tree.signal(syscall.SIGKILL)
 		}
 	}
 }

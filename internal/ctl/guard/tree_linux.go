@@ -62,28 +62,28 @@ func descendants(except []process) []process {
 
 // signal sends a signal once to each process of the tree. It ignores errors: a process may have ended, or belong to
 // another user.
-func (f *processTree) signal(s syscall.Signal) {
-	if f.ownGroup {
-		_ = syscall.Kill(-f.pid, s)
+func (tree *processTree) signal(s syscall.Signal) {
+	if tree.ownGroup {
+		_ = syscall.Kill(-tree.pid, s)
 	}
 	all := descendants(nil)
-	if all == nil && !f.ownGroup {
-		_ = syscall.Kill(f.pid, s)
+	if all == nil && !tree.ownGroup {
+		_ = syscall.Kill(tree.pid, s)
 	}
 	for _, p := range all {
-		if !f.ownGroup || p.group != f.pid {
+		if !tree.ownGroup || p.group != tree.pid {
 			_ = syscall.Kill(p.id, s)
 		}
 	}
 }
 
 // awaitProcessGroup does nothing on Linux: the guard adopts all orphans, so reap has already waited for them.
-func (f *processTree) awaitProcessGroup() {}
+func (tree *processTree) awaitProcessGroup() {}
 
 // adoptOrphans makes this process a reaper. It returns a function that kills all descendants that have appeared since.
 func adoptOrphans() (kill func()) {
 	becomeReaper()
-	earlier := descendants(nil) // children inherited from a shell's exec, which must be spared
+	earlier := descendants(nil) // children inherited across a shell's exec; they must be spared
 	return func() {
 		for pause := killPause; ; pause = min(2*pause, time.Second) {
 			all := descendants(earlier)
