@@ -15,7 +15,7 @@ import (
 	"paxos/internal/kv"
 )
 
-// The operations, and the limits of the flags.
+// The operations, and the limits of the flags. The fill limits bound the keys that are written before reads begin.
 const (
 	opPut   = "put"
 	opGet   = "get"
@@ -36,21 +36,21 @@ var operations = []string{opPut, opGet, opMixed}
 
 type options struct {
 	*cli.Env
-	operation   string
-	clients     int
-	duration    time.Duration
-	size, keys  int
-	prefix      string
-	keep        bool
-	verbose     bool
-	freshness   string
-	maxAge      time.Duration
-	consistency client.Consistency
+	operation       string
+	clients         int
+	duration        time.Duration
+	size, keys      int
+	prefix          string
+	keep            bool
+	verbose         bool
+	consistencyName string
+	maxAge          time.Duration
+	consistency     client.Consistency
 }
 
 // Command returns the command bench.
 func Command(env *cli.Env) *cobra.Command {
-	f := &options{Env: env}
+	opts := &options{Env: env}
 	cmd := &cobra.Command{
 		Use: "bench [put|get|mixed]", Short: "Measures how fast this cluster is, and checks that nothing is lost.",
 		Long: `Each client writes (put, the default), reads (get) or does both (mixed: one put to 19 gets), one
@@ -78,13 +78,13 @@ counts as REFUSED. A MB is 10^6 bytes.`,
 		}
 		return nil
 	}
-	f.addFlags(cmd)
+	opts.addFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		f.operation = opPut
+		opts.operation = opPut
 		if len(args) > 0 {
-			f.operation = args[0]
+			opts.operation = args[0]
 		}
-		if err := f.check(cmd); err != nil {
+		if err := opts.check(cmd); err != nil {
 			return err
 		}
 		p, err := env.FindCluster(cmd.Context())
@@ -92,86 +92,88 @@ counts as REFUSED. A MB is 10^6 bytes.`,
 			return err
 		}
 		defer p.Close()
-		return f.run(cmd.Context(), p)
+		return opts.run(cmd.Context(), p)
 	}
 	return cmd
 }
 
-func (f *options) addFlags(cmd *cobra.Command) {
+func (opts *options) addFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.IntVar(&f.clients, "clients", 64, fmt.Sprintf("concurrent clients, 1 to %d", maxClients))
-	flags.DurationVar(&f.duration, "for", 10*time.Second,
+	flags.IntVar(&opts.clients, "clients", 64, fmt.Sprintf("concurrent clients, 1 to %d", maxClients))
+	flags.DurationVar(&opts.duration, "for", 10*time.Second,
 		fmt.Sprintf("duration of the measurement, %v to %v", minDuration, maxDuration))
-	flags.IntVar(&f.size, "size", 256,
+	flags.IntVar(&opts.size, "size", 256,
 		fmt.Sprintf("bytes of a value, 1 to %d or the cluster's limit (1048576 by default)", kv.MaxValue))
-	flags.IntVar(&f.keys, "keys", 1000, fmt.Sprintf("keys of each client, 1 to %d", maxKeys))
-	flags.StringVar(&f.prefix, "prefix", "bench/", "prefix of the keys; a random name is appended")
-	flags.BoolVar(&f.keep, "keep", false, "do not delete what was written")
-	flags.BoolVarP(&f.verbose, "verbose", "v", false, "show progress even without a terminal")
-	flags.StringVar(&f.freshness, "consistency", "linearizable", "for reads: linearizable, session, bounded or stale")
-	flags.DurationVar(&f.maxAge, "max-age", 0, "with bounded: maximum age, such as 500ms")
-	f.CompleteFlag(cmd, "consistency", cli.OneOf("linearizable", "session", "bounded", "stale"))
-	f.StoreFlags(cmd, "time limit of each operation (default 10s)")
+	flags.IntVar(&opts.keys, "keys", 1000, fmt.Sprintf("keys of each client, 1 to %d", maxKeys))
+	flags.StringVar(&opts.prefix, "prefix", "bench/", "prefix of the keys; a random name is appended")
+	flags.BoolVar(&opts.keep, "keep", false, "do not delete what was written")
+	flags.BoolVarP(&opts.verbose, "verbose", "v", false, "show progress even without a terminal")
+	flags.StringVar(&opts.consistencyName, "consistency", "linearizable",
+		"for reads: linearizable, session, bounded or stale")
+	flags.DurationVar(&opts.maxAge, "max-age", 0, "with bounded: maximum age, such as 500ms")
+	opts.CompleteFlag(cmd, "consistency", cli.OneOf("linearizable", "session", "bounded", "stale"))
+	opts.StoreFlags(cmd, "time limit of each operation (default 10s)")
 }
 
-func (f *options) check(cmd *cobra.Command) error {
+func (opts *options) check(cmd *cobra.Command) error {
 	changed := cmd.Flags().Changed
-	totalKeys := f.clients * f.keys
+	totalKeys := opts.clients * opts.keys
 	switch {
-	case !slices.Contains(operations, f.operation):
-		return exit.Usagef("%q is not one of %s", f.operation, strings.Join(operations, ", "))
-	case f.clients < 1 || f.clients > maxClients:
-		return exit.Usagef("--clients %d is not between 1 and %d", f.clients, maxClients)
-	case f.duration < minDuration || f.duration > maxDuration:
-		return exit.Usagef("--for %v is not between %v and %v", f.duration, minDuration, maxDuration)
-	case f.size < 1 || f.size > kv.MaxValue:
-		return exit.Usagef("--size %d is not between 1 and %d bytes", f.size, kv.MaxValue)
-	case f.keys < 1 || f.keys > maxKeys:
-		return exit.Usagef("--keys %d is not between 1 and %d", f.keys, maxKeys)
-	case f.operation == opPut && (changed("consistency") || changed("max-age")):
+	case !slices.Contains(operations, opts.operation):
+		return exit.Usagef("%q is not one of %s", opts.operation, strings.Join(operations, ", "))
+	case opts.clients < 1 || opts.clients > maxClients:
+		return exit.Usagef("--clients %d is not between 1 and %d", opts.clients, maxClients)
+	case opts.duration < minDuration || opts.duration > maxDuration:
+		return exit.Usagef("--for %v is not between %v and %v", opts.duration, minDuration, maxDuration)
+	case opts.size < 1 || opts.size > kv.MaxValue:
+		return exit.Usagef("--size %d is not between 1 and %d bytes", opts.size, kv.MaxValue)
+	case opts.keys < 1 || opts.keys > maxKeys:
+		return exit.Usagef("--keys %d is not between 1 and %d", opts.keys, maxKeys)
+	case opts.operation == opPut && (changed("consistency") || changed("max-age")):
 		return exit.Usagef("--consistency and --max-age apply only to bench get and bench mixed")
-	case f.operation != opPut && (totalKeys > maxFillKeys || totalKeys*f.size > maxFillBytes):
+	case opts.operation != opPut && (totalKeys > maxFillKeys || totalKeys*opts.size > maxFillBytes):
 		return exit.Usagef("%d keys of %d bytes would be written first, but the limit is %d keys or %d bytes: lower "+
 			"--keys, --clients or --size",
-			totalKeys, f.size, maxFillKeys, maxFillBytes)
+			totalKeys, opts.size, maxFillKeys, maxFillBytes)
 	}
-	l, err := client.ParseConsistency(f.freshness, f.maxAge)
+	l, err := client.ParseConsistency(opts.consistencyName, opts.maxAge)
 	if err != nil {
 		return exit.Usagef("--consistency, --max-age: %w", err)
 	}
-	f.consistency = l
-	return f.checkPrefix()
+	opts.consistency = l
+	return opts.checkPrefix()
 }
 
-func (f *options) checkPrefix() error {
-	if f.prefix == "" {
+func (opts *options) checkPrefix() error {
+	if opts.prefix == "" {
 		return exit.Usagef("--prefix must not be empty: name one, such as bench/")
 	}
-	if !strings.HasSuffix(f.prefix, "/") {
-		f.prefix += "/"
+	if !strings.HasSuffix(opts.prefix, "/") {
+		opts.prefix += "/"
 	}
 	for _, reserved := range cli.ReservedPrefixes {
-		if strings.HasPrefix(f.prefix, reserved) {
+		if strings.HasPrefix(opts.prefix, reserved) {
 			return exit.Usagef("--prefix %s is reserved: keys below %s are written only by the store",
-				human.Quote(f.prefix), reserved)
+				human.Quote(opts.prefix), reserved)
 		}
 	}
 	return nil
 }
 
 // announce tells the user what the benchmark is about to do.
-func (f *options) announce(p *cli.Cluster, root string) {
-	what := map[string]string{
+func (opts *options) announce(p *cli.Cluster, keyPrefix string) {
+	action := map[string]string{
 		opPut:   "put values",
-		opGet:   fmt.Sprintf("write %d keys, then get (%v) values", f.clients*f.keys, f.consistency),
-		opMixed: fmt.Sprintf("write %d keys, then put and get (%v) values", f.clients*f.keys, f.consistency),
-	}[f.operation]
+		opGet:   fmt.Sprintf("write %d keys, then get (%v) values", opts.clients*opts.keys, opts.consistency),
+		opMixed: fmt.Sprintf("write %d keys, then put and get (%v) values", opts.clients*opts.keys, opts.consistency),
+	}[opts.operation]
 	end := "deleted at the end"
-	if f.keep {
+	if opts.keep {
 		end = "kept at the end"
 	}
-	f.Note("%s for %v, as fast as they are answered: %s of %d bytes, of %d keys below %s of %s, %s",
-		human.Count(f.clients, "client"), f.duration+WarmUp, what, f.size, f.clients*f.keys, human.Quote(root),
+	opts.Note("%s for %v, as fast as they are answered: %s of %d bytes, of %d keys below %s of %s, %s",
+		human.Count(opts.clients,
+			"client"), opts.duration+WarmUp, action, opts.size, opts.clients*opts.keys, human.Quote(keyPrefix),
 		p.Location(), end)
 }
 

@@ -1,2 +1,3 @@
-// Package bench has paxosctl bench, which measures one cluster. The comparison with other systems is the module bench.
+// Package bench implements paxosctl bench, which measures one cluster. The comparison with other systems is in the
+// module test/bench.
 package bench

@@ -40,11 +40,11 @@ func (t *tally) setWindow(from, until time.Time) {
 func (t *tally) add(begun, ended time.Time, size int, err error) {
 	t.Lock()
 	defer t.Unlock()
-	early := ended.Before(t.from)
+	inWarmUp := ended.Before(t.from)
 	switch {
 	case err != nil:
 		t.errs++
-		if early {
+		if inWarmUp {
 			return
 		}
 		t.lastErr = err
@@ -54,7 +54,7 @@ func (t *tally) add(begun, ended time.Time, size int, err error) {
 			t.unknown++
 		}
 		return
-	case !early:
+	case !inWarmUp:
 		t.latencies.Add(ended.Sub(begun))
 		if !ended.After(t.until) {
 			t.count++
@@ -86,8 +86,8 @@ type Result struct {
 	// Consistency is that of the reads, absent if there are none.
 	Consistency string      `json:"consistency,omitempty"`
 	Operations  []Stats     `json:"operations"` // put or get; for mixed, both and their total
-	ReadBack    int         `json:"read_back"`  // keys
-	Lost        int         `json:"lost"`       // values
+	ReadBack    int         `json:"read_back"`  // number of keys that were read back
+	Lost        int         `json:"lost"`       // number of acknowledged values that were lost
 	LostValues  []lostValue `json:"lost_values,omitempty"`
 	Kept        bool        `json:"kept"`
 	Interrupted bool        `json:"interrupted"`
@@ -135,22 +135,22 @@ func shortValue(text string) *string {
 }
 
 func (t *tally) stats(operation string, length time.Duration) Stats {
-	k := Stats{Operation: operation, Count: t.count, Bytes: t.bytes, Refused: t.refused, Unknown: t.unknown}
+	s := Stats{Operation: operation, Count: t.count, Bytes: t.bytes, Refused: t.refused, Unknown: t.unknown}
 	if length > 0 {
-		k.PerSecond = math.Round(float64(t.count)/length.Seconds()*10) / 10
-		k.Megabytes = math.Round(float64(t.bytes)/1e3/length.Seconds()) / 1e3
+		s.PerSecond = math.Round(float64(t.count)/length.Seconds()*10) / 10
+		s.Megabytes = math.Round(float64(t.bytes)/1e3/length.Seconds()) / 1e3
 	}
 	ms := func(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
-	k.P50, k.P99, k.P999 = ms(t.latencies.Quantile(0.5)), ms(t.latencies.Quantile(0.99)),
+	s.P50, s.P99, s.P999 = ms(t.latencies.Quantile(0.5)), ms(t.latencies.Quantile(0.99)),
 		ms(t.latencies.Quantile(0.999))
-	k.Longest = ms(t.latencies.Max())
-	return k
+	s.Longest = ms(t.latencies.Max())
+	return s
 }
 
 func (b *benchmark) result(interrupted bool) Result {
 	r := Result{Prefix: b.keyPrefix, Clients: b.options.clients, Keys: b.keys, Size: b.size,
 		Seconds:  b.measured.Seconds(),
-		ReadBack: b.checked,
+		ReadBack: b.readBackCount,
 		Lost:     b.lostCount, LostValues: b.lost, Kept: b.keep || b.lostCount > 0, Interrupted: interrupted}
 	if b.operation != opGet {
 		r.Operations = append(r.Operations, b.puts.stats(opPut, b.measured))
@@ -172,10 +172,10 @@ func (b *benchmark) printResult(interrupted bool) error {
 	r := b.result(interrupted)
 	return b.Print(r, func(row func(...any)) {
 		row("OPERATION", "COUNT", "OP/S", "MB/S", "P50", "P99", "P99.9", "LONGEST", "REFUSED", "UNKNOWN")
-		for _, k := range r.Operations {
-			row(k.Operation, k.Count, fmt.Sprintf("%.0f", k.PerSecond), fmt.Sprintf("%.1f", k.Megabytes),
-				formatMillis(k.P50), formatMillis(k.P99), formatMillis(k.P999), formatMillis(k.Longest), k.Refused,
-				k.Unknown)
+		for _, s := range r.Operations {
+			row(s.Operation, s.Count, fmt.Sprintf("%.0f", s.PerSecond), fmt.Sprintf("%.1f", s.Megabytes),
+				formatMillis(s.P50), formatMillis(s.P99), formatMillis(s.P999), formatMillis(s.Longest), s.Refused,
+				s.Unknown)
 		}
 		row()
 		for _, l := range r.LostValues {

@@ -21,14 +21,14 @@ import (
 // benchmark is the state of one run of paxosctl bench.
 type benchmark struct {
 	*options
-	keyPrefix    string // the prefix of all its keys
-	values       valueSource
-	conns        []*client.Client // each is shared by several workers
-	workers      []*worker
-	puts, gets   tally
-	measureStart time.Time     // the end of the warm-up
-	measured     time.Duration // the length of the measurement
-	checked      int           // keys that were read back
+	keyPrefix     string // the prefix of all its keys
+	values        valueSource
+	conns         []*client.Client // each is shared by several workers
+	workers       []*worker
+	puts, gets    tally
+	measureStart  time.Time     // the end of the warm-up
+	measured      time.Duration // the length of the measurement
+	readBackCount int           // keys that were read back
 
 	mu        sync.Mutex
 	lost      []lostValue // at most maxLostShown
@@ -41,34 +41,34 @@ const (
 	cleanTimeout     = 30 * time.Second
 	cleanStepTimeout = 10 * time.Second
 	maxParallel      = 64
-	maxFillers       = 8
+	maxParallelFills = 8
 )
 
 // run runs the benchmark. It always deletes its keys, unless a value was lost: then they are evidence.
-func (f *options) run(ctx context.Context, p *cli.Cluster) error {
-	b := &benchmark{options: f, keyPrefix: f.prefix + strings.ToLower(rand.Text()[:8]) + "/",
-		values: newValueSource(f.size)}
+func (opts *options) run(ctx context.Context, p *cli.Cluster) error {
+	b := &benchmark{options: opts, keyPrefix: opts.prefix + strings.ToLower(rand.Text()[:8]) + "/",
+		values: newValueSource(opts.size)}
 	var err error
-	if b.conns, err = connect(p, f.clients); err != nil {
+	if b.conns, err = connect(p, opts.clients); err != nil {
 		return err
 	}
 	for _, c := range b.conns {
 		defer c.Close()
 	}
-	for i := range f.clients {
+	for i := range opts.clients {
 		b.workers = append(b.workers, newWorker(b, i))
 	}
-	f.announce(p, b.keyPrefix)
+	opts.announce(p, b.keyPrefix)
 	err = b.measure(ctx)
 	if b.lostCount > 0 {
 		return b.lostError()
 	}
-	if cleanErr := b.clean(context.WithoutCancel(ctx)); cleanErr != nil {
+	if cleanErr := b.deleteKeys(context.WithoutCancel(ctx)); cleanErr != nil {
 		if err == nil && ctx.Err() == nil {
 			return cleanErr
 		}
 		sentence, hint := cli.Describe(cleanErr)
-		f.Note("%s; %s", sentence, hint)
+		opts.Note("%s; %s", sentence, hint)
 	}
 	if ctx.Err() != nil {
 		return exit.ErrInterrupted
@@ -81,7 +81,7 @@ func (b *benchmark) measure(ctx context.Context) error {
 	if err := b.prepare(ctx); err != nil {
 		return err
 	}
-	b.load(ctx)
+	b.runLoad(ctx)
 	if b.fatalErr != nil {
 		return b.fatalErr
 	}
@@ -108,9 +108,9 @@ func (b *benchmark) measure(ctx context.Context) error {
 }
 
 func benchFailed(cause error, format string, args ...any) error {
-	f := &exit.Error{Code: cli.ExitCode(cause), Hint: "paxosctl explain says why",
+	failure := &exit.Error{Code: cli.ExitCode(cause), Hint: "paxosctl explain says why",
 		Err: fmt.Errorf("%s: %s", fmt.Sprintf(format, args...), cli.Sentence(cause))}
-	return f.Because(cause)
+	return failure.Because(cause)
 }
 
 // prepare writes all keys if reads follow. Otherwise it writes one, to check that the cluster accepts it.
@@ -120,14 +120,14 @@ func (b *benchmark) prepare(ctx context.Context) error {
 		return err
 	}
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(maxFillers) // large transactions: more at once would only wait for one another
+	g.SetLimit(maxParallelFills) // large transactions: more at once would only wait for one another
 	for _, w := range b.workers {
 		g.Go(func() error { return w.fill(ctx) })
 	}
 	return g.Wait()
 }
 
-func (b *benchmark) load(ctx context.Context) {
+func (b *benchmark) runLoad(ctx context.Context) {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	b.measureStart = time.Now().Add(WarmUp)
@@ -191,7 +191,7 @@ func (b *benchmark) lostError() error {
 		"%s lost: %v", human.Count(b.lostCount, "acknowledged value"), b.lost[0])
 }
 
-// readBack reads an even sample of the acknowledged keys.
+// readBack reads an evenly spaced sample of the acknowledged keys, to check that no value is lost.
 func (b *benchmark) readBack(ctx context.Context) error {
 	known := 0
 	for _, w := range b.workers {
@@ -201,12 +201,12 @@ func (b *benchmark) readBack(ctx context.Context) error {
 	g.SetLimit(maxParallel)
 	want, seen := min(known, maxReadBack), 0
 	for _, w := range b.workers {
-		// Select want of the known keys, evenly spaced.
+		// Select want of the known keys: take a key whenever seen*want/known reaches the next integer.
 		for n := range w.acked {
 			if seen++; seen*want/known == (seen-1)*want/known {
 				continue
 			}
-			b.checked++
+			b.readBackCount++
 			g.Go(func() error {
 				_, err := w.get(ctx, n, client.Linearizable)
 				return err
@@ -215,13 +215,13 @@ func (b *benchmark) readBack(ctx context.Context) error {
 	}
 	err := g.Wait()
 	if err != nil {
-		b.checked = 0
+		b.readBackCount = 0
 	}
 	return err
 }
 
-// clean deletes the keys. It first burns writes with an unknown outcome, which could arrive later.
-func (b *benchmark) clean(ctx context.Context) error {
+// deleteKeys deletes the keys. It first burns writes with an unknown outcome, which could arrive later.
+func (b *benchmark) deleteKeys(ctx context.Context) error {
 	if b.keep {
 		return nil
 	}
@@ -231,7 +231,7 @@ func (b *benchmark) clean(ctx context.Context) error {
 	g.SetLimit(maxParallel)
 	for _, w := range b.workers {
 		if len(w.acked)+len(w.uncertain) > 0 {
-			g.Go(func() error { return w.clean(ctx) })
+			g.Go(func() error { return w.deleteKeys(ctx) })
 		}
 	}
 	if err := g.Wait(); err != nil {

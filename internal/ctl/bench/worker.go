@@ -18,9 +18,9 @@ type worker struct {
 	id        int
 	conn      *client.Client
 	random    *rand.Rand
-	lastWrite uint64         // the number of its last write
-	acked     map[int]uint64 // the last write of each key that was acknowledged
-	// uncertain has the writes with an unknown outcome, which may be applied after later ones.
+	lastWrite uint64         // writes are numbered; this is the last number
+	acked     map[int]uint64 // by key number: its last acknowledged write
+	// uncertain has, by key number, the writes with an unknown outcome. They may be applied after later writes.
 	uncertain       map[int][]uint64
 	idempotencyKeys []string // of the writes in uncertain
 }
@@ -114,7 +114,7 @@ func (w *worker) get(ctx context.Context, n int, consistency client.Consistency)
 		return 0, err
 	}
 	text := got.Text()
-	if consistency != client.Linearizable || w.mayRead(n, text, missing) {
+	if consistency != client.Linearizable || w.isValidRead(n, text, missing) {
 		return len(text), nil
 	}
 	l := lostValue{Key: w.key(n)}
@@ -128,8 +128,8 @@ func (w *worker) get(ctx context.Context, n int, consistency client.Consistency)
 	return len(text), nil
 }
 
-// mayRead reports whether text is the last acknowledged write, or one with an unknown outcome.
-func (w *worker) mayRead(n int, text string, missing bool) bool {
+// isValidRead reports whether a read of key n returned the last acknowledged write, or one with an unknown outcome.
+func (w *worker) isValidRead(n int, text string, missing bool) bool {
 	number, has := w.acked[n]
 	if missing {
 		return !has
@@ -173,7 +173,8 @@ func (w *worker) putMany(ctx context.Context, from, count int) error {
 	return err
 }
 
-func (w *worker) clean(ctx context.Context) error {
+// deleteKeys burns the worker's writes with an unknown outcome, and then deletes its keys.
+func (w *worker) deleteKeys(ctx context.Context) error {
 	for _, name := range w.idempotencyKeys {
 		if err := w.withTimeout(ctx,
 			func(ctx context.Context) error { _, err := w.conn.Burn(ctx, name); return err }); err != nil {
