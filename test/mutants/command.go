@@ -18,16 +18,17 @@ import (
 
 const usage = `usage: mutants [flags]
 
-Plants one bug after another in copies of the program (test/mutants/*.mutant),
-builds the simulator with it, and lets the swarm judge it. First the program
-without a bug is judged: of what it passes, mutants get no seed more. Caught is
-what the swarm finds within -for, with a seed that replays it. The few that no swarm
-can see, since they are in what the simulator builds for itself, name a Go test.
-Each mutant first meets the seed that docs/figures/mutants.json names for it.
+A mutant is a deliberate bug (test/mutants/*.mutant). This command builds the
+simulator with each mutant in turn, and runs the swarm: one simulation for each
+seed of a range. The program without a bug runs first, and mutants get only the
+seeds that it passed. A mutant is caught if a simulation fails within -for; the
+seed replays the failure. A few mutants are in code that the simulator replaces
+with its own, and name a Go test instead. Each mutant first runs the seed that
+caught it last time, from docs/figures/mutants.json.
 
   go run ./test/cmd/mutants                                    all of them
   go run ./test/cmd/mutants -only ballot-reused,gap-never-filled
-  go run ./test/cmd/mutants -list                              what each is
+  go run ./test/cmd/mutants -list                              describe each one
   go run ./test/cmd/mutants -only gap-never-filled -shrink     the smallest scenario that shows one, as JSON
   go run ./test/cmd/mutants -only gap-never-filled -plant DIR  write DIR/overlay.json, for the go flag -overlay
 
@@ -36,15 +37,16 @@ a scenario was printed; 1: one survived, or could not be judged, or it was inter
 
 `
 
+// options holds the command's flags. See usage for the terms.
 type options struct {
-	only        string
-	list        bool
-	shrinkOnly  bool
-	plant       string
-	sums        string
-	program     string
-	swarm       Swarm
-	likelySeeds map[string]uint64 // see recordedSeeds
+	only          string
+	list          bool
+	shrinkOnly    bool
+	plantDir      string
+	sumsFile      string
+	program       string
+	swarm         Swarm
+	recordedSeeds map[string]uint64 // by mutant: the seed that caught it in the last full run
 }
 
 // Run runs the command mutants, and returns the exit code.
@@ -56,38 +58,40 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	flags.BoolVar(&o.list, "list", false, "print what each mutant is, and end")
 	flags.BoolVar(&o.shrinkOnly, "shrink", false,
 		"look for a seed that shows the one mutant of -only, and print the smallest scenario that still does")
-	flags.StringVar(&o.plant, "plant", "", "write the overlay of the one mutant of -only into this directory, and end")
+	flags.StringVar(&o.plantDir, "plant", "",
+		"write the overlay of the one mutant of -only into this directory, and end")
 	// On two cores, three minutes are about 7,000 seeds. The hardest mutant needs about 1,200.
 	flags.DurationVar(&o.swarm.For, "for", 3*time.Minute,
 		"how long a program is judged, by this host's clock; at most 1h")
 	flags.Uint64Var(&o.swarm.First, "seed", 1, "the first seed of the swarm")
 	flags.Int64Var(&o.swarm.Seeds, "seeds", 0, "how many seeds; 0: as many as the program without a bug passes in -for")
-	flags.IntVar(&o.swarm.Workers, "workers", runtime.NumCPU(), "worlds at once")
-	flags.StringVar(&o.sums, "sums", "", "keep the counts and each mutant's verdict in this file, in place of those it has, e.g. docs/figures/mutants.json")
+	flags.IntVar(&o.swarm.Workers, "workers", runtime.NumCPU(), "how many simulations run at once")
+	flags.StringVar(&o.sumsFile, "sums", "",
+		"overwrite this file with the counts and each mutant's verdict, e.g. docs/figures/mutants.json")
 	flags.StringVar(&o.program, "program", "./test/cmd/sim",
-		"the program that judges: it takes the flags of test/cmd/sim")
+		"the simulator to build; it must take the flags of test/cmd/sim")
 	if code, ok := figures.ParseFlags(flags, usage, args, stdout); !ok {
 		return code
 	}
-	chosen, err := o.check(flags.NArg())
+	selected, err := o.check(flags.NArg())
 	if err != nil {
 		fmt.Fprintf(stderr, "mutants: %v; see -h\n", err)
 		return 2
 	}
 	if o.list {
-		for _, m := range chosen {
+		for _, m := range selected {
 			fmt.Fprintf(stdout, "%s\n  %s\n  Shipped: %s\n  Notice: %s\n", m.Name, m.Bug, m.Shipped, m.Notice)
 		}
 		return 0
 	}
 	survived := 0
 	switch {
-	case o.plant != "":
-		err = writeOverlay(chosen[0], o.plant, stdout)
+	case o.plantDir != "":
+		err = writeOverlay(selected[0], o.plantDir, stdout)
 	case o.shrinkOnly:
-		err = o.shrink(ctx, chosen[0], stdout, stderr)
+		err = o.shrink(ctx, selected[0], stdout, stderr)
 	default:
-		survived, err = o.judgeAll(ctx, chosen, stdout, stderr)
+		survived, err = o.judgeAll(ctx, selected, stdout, stderr)
 	}
 	if err != nil {
 		fmt.Fprintln(stderr, "mutants:", err)
@@ -98,12 +102,13 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	return 0
 }
 
+// check validates the flags, and returns the mutants that they select.
 func (o *options) check(numArgs int) ([]Mutant, error) {
 	switch {
 	case numArgs > 0:
-		return nil, errors.New("there are only flags")
+		return nil, errors.New("the command takes only flags")
 	case o.swarm.For <= 0 || o.swarm.For > time.Hour:
-		return nil, errors.New("-for takes more than nothing, and at most an hour")
+		return nil, errors.New("-for must be positive, and at most an hour")
 	case o.swarm.Workers < 1 || o.swarm.First < 1 || o.swarm.Seeds < 0:
 		return nil, errors.New("-workers and -seed are at least 1, and -seeds at least 0")
 	}
@@ -111,10 +116,10 @@ func (o *options) check(numArgs int) ([]Mutant, error) {
 	if o.only != "" {
 		names = strings.Split(o.only, ",")
 	}
-	if o.shrinkOnly && (len(names) != 1 || o.sums != "" || o.list) {
+	if o.shrinkOnly && (len(names) != 1 || o.sumsFile != "" || o.list) {
 		return nil, errors.New("-shrink is for one mutant: give its name to -only, and leave out -sums and -list")
 	}
-	if o.plant != "" && (len(names) != 1 || o.sums != "" || o.list || o.shrinkOnly) {
+	if o.plantDir != "" && (len(names) != 1 || o.sumsFile != "" || o.list || o.shrinkOnly) {
 		return nil, errors.New("-plant is for one mutant: give its name to -only, and leave out the other flags")
 	}
 	return Select(names)
@@ -140,14 +145,14 @@ func writeOverlay(m Mutant, dir string, stdout io.Writer) error {
 }
 
 // judgeAll runs the swarm on the program without a bug, and then on each mutant. It prints a table of the verdicts.
-func (o *options) judgeAll(ctx context.Context, chosen []Mutant, stdout, stderr io.Writer) (survived int, err error) {
+func (o *options) judgeAll(ctx context.Context, selected []Mutant, stdout, stderr io.Writer) (survived int, err error) {
 	begun := time.Now()
-	figures.Commit() // cache the commit now, because HEAD may move
+	figures.Commit() // Commit caches its first result: call it now, because HEAD may move
 	root, err := Root(".")
 	if err != nil {
 		return 0, err
 	}
-	if o.likelySeeds, err = recordedSeeds(root); err != nil {
+	if o.recordedSeeds, err = recordedSeeds(root); err != nil {
 		return 0, err
 	}
 	dir, err := os.MkdirTemp("", "mutants")
@@ -157,41 +162,44 @@ func (o *options) judgeAll(ctx context.Context, chosen []Mutant, stdout, stderr 
 	defer os.RemoveAll(dir)
 	prog := &progress{to: stderr}
 	defer prog.start()()
-	clean, err := o.judgeClean(ctx, root, dir, prog)
+	original, err := o.judgeOriginal(ctx, root, dir, prog)
 	switch {
 	case ctx.Err() != nil:
-		return 0, errors.New("interrupted before the program without a bug was judged: nothing is said of any mutant")
+		return 0, errors.New("interrupted before the program without a bug was judged: no mutant has a verdict")
 	case err != nil:
 		return 0, err
 	}
-	fmt.Fprintf(stdout, "without a bug: %d seeds, %d events, nothing wrong in %.1f s\n\n", clean.Seeds, clean.Events, clean.Took.Seconds())
-	o.swarm.Seeds = clean.Seeds
+	fmt.Fprintf(stdout, "without a bug: %d seeds, %d events, nothing wrong in %.1f s\n\n",
+		original.Seeds, original.Events, original.Took.Seconds())
+	o.swarm.Seeds = original.Seeds
 	fmt.Fprintf(stdout, "%-30s %-20s %6s %8s\n", "mutant", "caught by", "seed", "seconds")
-	leg := figures.Leg{Sums: map[string]int64{"events": clean.Events, "seeds": clean.Seeds}, Notes: map[string]string{}}
-	for i, m := range chosen {
-		prog.setStatus("mutant %d of %d: %s", i+1, len(chosen), m.Name)
+	totals := figures.Leg{Sums: map[string]int64{"events": original.Events, "seeds": original.Seeds},
+		Notes: map[string]string{}}
+	for i, m := range selected {
+		prog.setStatus("mutant %d of %d: %s", i+1, len(selected), m.Name)
 		v, err := o.judgeMutant(ctx, root, filepath.Join(dir, m.Name), m)
 		if err != nil && ctx.Err() != nil {
-			return survived, fmt.Errorf("interrupted after %d of %d mutants: nothing is said of the others", i, len(chosen))
+			return survived, fmt.Errorf("interrupted after %d of %d mutants: the others have no verdict",
+				i, len(selected))
 		}
-		leg.Sums["mutants judged"]++
-		leg.Sums["events"] += v.Events
-		leg.Sums["seeds"] += v.Seeds
-		leg.Notes[m.Name] = describeVerdict(v, err)
+		totals.Sums["mutants judged"]++
+		totals.Sums["events"] += v.Events
+		totals.Sums["seeds"] += v.Seeds
+		totals.Notes[m.Name] = describeVerdict(v, err)
 		if err == nil && v.Caught() {
-			leg.Sums["mutants caught"]++
+			totals.Sums["mutants caught"]++
 		} else {
 			survived++
 		}
 		printRow(stdout, stderr, m.Name, v, err)
 	}
-	fmt.Fprintf(stdout, "\n%d of %d caught\n", len(chosen)-survived, len(chosen))
-	if survived < len(chosen) {
+	fmt.Fprintf(stdout, "\n%d of %d caught\n", len(selected)-survived, len(selected))
+	if survived < len(selected) {
 		fmt.Fprintf(stdout, "to replay one: go run -overlay "+
 			"\"$(go run ./test/cmd/mutants -only MUTANT -plant DIR)\" %s "+
 			"-seed SEED -v\n", o.program)
 	}
-	return survived, o.saveTotals(leg, begun, stdout)
+	return survived, o.saveTotals(totals, begun, stdout)
 }
 
 // printRow prints a mutant's row of the table.
@@ -206,12 +214,13 @@ func printRow(stdout, stderr io.Writer, name string, v Verdict, err error) {
 		fmt.Fprintf(stdout, "%-30s %-20s %6s %8.1f  %s\n", name, "SURVIVED", "", v.Took.Seconds(),
 			describeVerdict(v, nil))
 	default:
-		fmt.Fprintf(stdout, "%-30s %-20s %6s %8.1f  it passed %d seeds\n", name, "SURVIVED", "", v.Took.Seconds(), v.Seeds)
+		fmt.Fprintf(stdout, "%-30s %-20s %6s %8.1f  it passed %d seeds\n",
+			name, "SURVIVED", "", v.Took.Seconds(), v.Seeds)
 	}
 }
 
-// judgeClean runs the swarm on the program without a bug. If that fails, a mutant's failure would prove nothing.
-func (o *options) judgeClean(ctx context.Context, root, dir string, prog *progress) (Verdict, error) {
+// judgeOriginal runs the swarm on the program without a bug. If that fails, a mutant's failure would prove nothing.
+func (o *options) judgeOriginal(ctx context.Context, root, dir string, prog *progress) (Verdict, error) {
 	prog.setStatus("the program without a bug")
 	program := filepath.Join(dir, "clean")
 	if err := Build(ctx, root, "", o.program, program); err != nil {
@@ -219,7 +228,8 @@ func (o *options) judgeClean(ctx context.Context, root, dir string, prog *progre
 	}
 	v, err := o.swarm.Judge(ctx, program)
 	if err == nil && v.Checker != "" {
-		err = fmt.Errorf("the program without a bug fails at seed %d (%s: %s): what mutants do proves nothing", v.Seed, v.Checker, v.Text)
+		err = fmt.Errorf("the program without a bug fails at seed %d (%s: %s): a mutant's failure proves nothing",
+			v.Seed, v.Checker, v.Text)
 	}
 	return v, err
 }
@@ -238,9 +248,10 @@ func (o *options) judgeMutant(ctx context.Context, root, dir string, m Mutant) (
 	if err := Build(ctx, root, overlay, o.program, program); err != nil {
 		return Verdict{}, err
 	}
-	return o.swarm.judgeFrom(ctx, program, o.likelySeeds[m.Name])
+	return o.swarm.judgeRecordedSeedFirst(ctx, program, o.recordedSeeds[m.Name])
 }
 
+// describeVerdict returns the note that the file of -sums keeps for a mutant.
 func describeVerdict(v Verdict, err error) string {
 	switch {
 	case err != nil:
@@ -262,13 +273,15 @@ func firstLine(text string) string {
 	return text
 }
 
-func (o *options) saveTotals(leg figures.Leg, begun time.Time, stdout io.Writer) error {
-	if o.sums == "" {
+// saveTotals writes this run's counts and notes to the file of -sums, if that flag is set. A figures.Leg is the record
+// of one run.
+func (o *options) saveTotals(totals figures.Leg, begun time.Time, stdout io.Writer) error {
+	if o.sumsFile == "" {
 		return nil
 	}
-	full := figures.NewLeg(begun)
-	full.Sums, full.Notes = leg.Sums, leg.Notes
-	f, err := figures.Replace(o.sums, "mutants", full)
+	record := figures.NewLeg(begun)
+	record.Sums, record.Notes = totals.Sums, totals.Notes
+	f, err := figures.Replace(o.sumsFile, "mutants", record)
 	if err == nil {
 		f.Print(stdout)
 	}
@@ -286,7 +299,8 @@ func (p *progress) setStatus(format string, args ...any) {
 	p.status.Store(&text)
 }
 
-func (p *progress) start() (end func()) {
+// start prints in the background until stop is called.
+func (p *progress) start() (stop func()) {
 	done, ended := make(chan struct{}), make(chan struct{})
 	begun := time.Now()
 	go func() {

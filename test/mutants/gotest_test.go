@@ -9,6 +9,8 @@ import (
 	"testing"
 )
 
+// A mutant (a planted bug) that no simulation can detect names a Go test instead. The mutant is caught if that test
+// passes without the bug and fails with it.
 func TestNamedTestJudgesAMutantThatNoSimulationSees(t *testing.T) {
 	root := fakeRepository(t)
 	write := func(name, text string) string {
@@ -24,18 +26,19 @@ func TestNamedTestJudgesAMutantThatNoSimulationSees(t *testing.T) {
 		return write("overlay.json", `{"Replace":{"`+product+`":"`+write("bug.txt", text)+`"}}`)
 	}
 	for name, c := range map[string]struct {
-		text, test, wrong string
-		caught            bool
+		source, test, wantErr string
+		caught                bool
 	}{
-		"a bug is caught":                  {"package small\n\nfunc It() int { return 2 }\n", ". TestIt", "", true},
-		"no bug survives":                  {"package small\n\nfunc It() int { return 2 - 1 }\n", ". TestIt", "", false},
-		"what does not build is no bug":    {"package small\n", ". TestIt", "did not run", false},
-		"a test that is not there":         {"package small\n", ". TestOther", "did not run", false},
-		"a test that never passes is none": {"package small\n", ". TestNever", "without a bug", false},
+		"a bug is caught":            {"package small\n\nfunc It() int { return 2 }\n", ". TestIt", "", true},
+		"a harmless change survives": {"package small\n\nfunc It() int { return 2 - 1 }\n", ". TestIt", "", false},
+		"a build error":              {"package small\n", ". TestIt", "did not run", false},
+		"a missing test":             {"package small\n", ". TestOther", "did not run", false},
+		"a test that always fails":   {"package small\n", ". TestNever", "without a bug", false},
 	} {
-		v, err := judgeByTest(t.Context(), root, overlay(c.text), c.test)
-		if v.Caught() != c.caught || (err == nil) != (c.wrong == "") || err != nil && !strings.Contains(err.Error(), c.wrong) {
-			t.Errorf("%s: %+v, %v", name, v, err)
+		v, err := judgeByTest(t.Context(), root, overlay(c.source), c.test)
+		if v.Caught() != c.caught || (err == nil) != (c.wantErr == "") ||
+			err != nil && !strings.Contains(err.Error(), c.wantErr) {
+			t.Errorf("%s: verdict %+v, error %v; want caught = %v, error %q", name, v, err, c.caught, c.wantErr)
 		}
 	}
 }

@@ -13,23 +13,24 @@ import (
 	"time"
 )
 
-// Swarm is the series of simulations that every program runs: the same seeds, in the same order.
+// Swarm is a series of simulations, one for each seed. The simulator without a bug and all its mutants run the same
+// seeds, in the same order.
 type Swarm struct {
 	First   uint64
-	Seeds   int64 // 0: as many as fit into For
+	Seeds   int64 // 0: as many as can run within For
 	For     time.Duration
 	Workers int
 }
 
 // Verdict is what a swarm found in a program.
 type Verdict struct {
-	Checker string // "" if nothing was wrong
+	Checker string // the simulator's check that failed; "" if none did
 	Text    string
 	Seed    uint64
 	Seeds   int64 // how many ran
 	Events  int64
 	Took    time.Duration
-	Late    bool // the failure was found after the swarm's time was over
+	Late    bool // the failure was found only after Swarm.For had passed
 }
 
 // Caught reports whether the swarm found a failure within its limits.
@@ -43,12 +44,14 @@ type outputLine struct {
 	Sums    map[string]int64 `json:"sums"`
 }
 
-// gracePeriod is how long a simulation may continue after its swarm's time is over, so that it can finish its checks.
+// gracePeriod is how long a simulation may continue after Swarm.For has passed, so that it can finish its checks.
 const gracePeriod = time.Minute
 
-// Judge runs a simulator's swarm until the first failure. An error means that there is no verdict.
+// Judge runs the simulator program with the swarm's seeds, until the first failure. An error means that there is no
+// verdict.
 func (s Swarm) Judge(ctx context.Context, program string) (Verdict, error) {
-	args := []string{"-seed", strconv.FormatUint(s.First, 10), "-for", s.For.String(), "-workers", strconv.Itoa(s.Workers), "-fail-fast", "-o", "json"}
+	args := []string{"-seed", strconv.FormatUint(s.First, 10), "-for", s.For.String(), "-workers",
+		strconv.Itoa(s.Workers), "-fail-fast", "-o", "json"}
 	if s.Seeds > 0 {
 		args = append(args, "-seeds", strconv.FormatInt(s.Seeds, 10))
 	}
@@ -66,7 +69,8 @@ func (s Swarm) Judge(ctx context.Context, program string) (Verdict, error) {
 	case ctx.Err() != nil:
 		return Verdict{}, ctx.Err()
 	case runCtx.Err() != nil:
-		return Verdict{}, fmt.Errorf("it ran for %v and was asked for %v: a world does not end", took.Round(time.Second), s.For)
+		return Verdict{}, fmt.Errorf("the simulator ran for %v with a limit of %v: a simulation hangs",
+			took.Round(time.Second), s.For)
 	}
 	v, parseErr := parseVerdict(out.Bytes(), errs.String(), err)
 	v.Took, v.Late = took, v.Checker != "" && took > s.For
@@ -75,19 +79,19 @@ func (s Swarm) Judge(ctx context.Context, program string) (Verdict, error) {
 
 // parseVerdict parses the simulator's exit code, 0 or 1, and its output. A crash is not a verdict, because it names no
 // seed to replay.
-func parseVerdict(out []byte, errs string, err error) (Verdict, error) {
+func parseVerdict(out []byte, stderr string, err error) (Verdict, error) {
 	var v Verdict
 	var exit *exec.ExitError
 	if err != nil && !errors.As(err, &exit) {
 		return v, err
 	}
 	if exit != nil && exit.ExitCode() != 1 {
-		return v, fmt.Errorf("the simulator ended with %w, and named no seed; it said %q", err, crashMessage(errs))
+		return v, fmt.Errorf("the simulator ended with %w, and named no seed; it said %q", err, crashMessage(stderr))
 	}
 	for _, text := range bytes.Split(bytes.TrimSpace(out), []byte("\n")) {
 		var l outputLine
 		if err := json.Unmarshal(text, &l); err != nil {
-			return v, fmt.Errorf("the simulator said %q, which is not JSON; and %q", text, strings.TrimSpace(errs))
+			return v, fmt.Errorf("the simulator said %q, which is not JSON; and %q", text, strings.TrimSpace(stderr))
 		}
 		if l.Sums != nil {
 			v.Seeds, v.Events = l.Sums["seeds"], l.Sums["events"]
@@ -99,7 +103,8 @@ func parseVerdict(out []byte, errs string, err error) (Verdict, error) {
 	case v.Seeds == 0:
 		return v, errors.New("the simulator did not say how many seeds it ran")
 	case (exit == nil) == (v.Checker != ""):
-		return v, fmt.Errorf("the simulator ended with %v, and found %q; it said %q", err, v.Checker, strings.TrimSpace(errs))
+		return v, fmt.Errorf("the simulator ended with %v, and found %q; it said %q",
+			err, v.Checker, strings.TrimSpace(stderr))
 	case v.Checker != "" && v.Seed == 0:
 		return v, fmt.Errorf("the simulator found %q, and named no seed", v.Checker)
 	}
@@ -107,11 +112,11 @@ func parseVerdict(out []byte, errs string, err error) (Verdict, error) {
 }
 
 // crashMessage returns a program's crash message, without the goroutine stacks.
-func crashMessage(errs string) string {
+func crashMessage(stderr string) string {
 	for _, prefix := range []string{"panic: ", "fatal error: "} {
-		if at := strings.Index(errs, prefix); at >= 0 {
-			errs, _, _ = strings.Cut(errs[at:], "\n")
+		if at := strings.Index(stderr, prefix); at >= 0 {
+			stderr, _, _ = strings.Cut(stderr[at:], "\n")
 		}
 	}
-	return strings.TrimSpace(errs)
+	return strings.TrimSpace(stderr)
 }

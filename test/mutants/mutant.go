@@ -62,7 +62,8 @@ func Select(names []string) ([]Mutant, error) {
 	return list, nil
 }
 
-// parse reads a mutant's file. In the head, a line with a key begins a part, and a line without one continues it.
+// parse reads a mutant's file, whose format is in the package comment. In the head, a line with a key such as "Bug:"
+// begins a part, and a line without a key continues the previous part.
 func parse(name, text string) (Mutant, error) {
 	m := Mutant{Name: name}
 	keys := []string{"Bug", "Shipped", "Notice"}

@@ -29,15 +29,19 @@ func allMutants(t *testing.T) []Mutant {
 }
 
 func TestThereAreMutantsOfEachKind(t *testing.T) {
-	// These are exactly the mutants that the test plan names.
-	kinds := []string{"promise-not-durable", "reply-before-sync", "ballot-reused", "promise-lowered", "stale-promises-counted", "stale-accepteds-counted",
-		"acceptor-counted-twice", "lower-ballot-value", "upper-slots-forgotten", "gap-never-filled", "quorum-of-those-heard", "empty-disk-votes",
-		"learner-counts-across-ballots", "slot-skipped", "session-table-not-in-snapshot", "truncated-above-snapshot", "snapshot-regresses",
-		"read-without-quorum", "read-index-reused", "torn-tail-kept", "segment-name-not-synced", "sync-error-ignored", "leader-keeps-leading",
+	// These mutants must exist, whatever others are added.
+	kinds := []string{"promise-not-durable", "reply-before-sync", "ballot-reused", "promise-lowered",
+		"stale-promises-counted", "stale-accepteds-counted",
+		"acceptor-counted-twice", "lower-ballot-value", "upper-slots-forgotten", "gap-never-filled",
+		"quorum-of-those-heard", "empty-disk-votes",
+		"learner-counts-across-ballots", "slot-skipped", "session-table-not-in-snapshot", "truncated-above-snapshot",
+		"snapshot-regresses",
+		"read-without-quorum", "read-index-reused", "torn-tail-kept", "segment-name-not-synced", "sync-error-ignored",
+		"leader-keeps-leading",
 		"lease-expired-unchecked", "window-ignored", "accept-keeps-promise"}
 	all := allMutants(t)
 	if len(all) < 30 {
-		t.Errorf("there are %d mutants, 30 are wanted", len(all))
+		t.Errorf("there are %d mutants, want at least 30", len(all))
 	}
 	for _, name := range kinds {
 		if !slices.ContainsFunc(all, func(m Mutant) bool { return m.Name == name }) {
@@ -86,8 +90,9 @@ func TestEditNeedsItsOldLinesExactlyOnce(t *testing.T) {
 func TestMutantHeaderMustBeComplete(t *testing.T) {
 	head, tail := "# Bug: b\n# Shipped: s\n# Notice: n\n", "@ go.mod\n-module paxos\n"
 	m, err := parse("x", "# Bug: first\n#   and on\n# Shipped: somebody: twice\n# Notice: n\n"+tail)
-	if err != nil || m.Bug != "first and on" || m.Shipped != "somebody: twice" || m.Notice != "n" || !slices.Equal(m.Files, []string{"go.mod"}) {
-		t.Errorf("%+v, %v", m, err)
+	if err != nil || m.Bug != "first and on" || m.Shipped != "somebody: twice" || m.Notice != "n" ||
+		!slices.Equal(m.Files, []string{"go.mod"}) {
+		t.Errorf("the complete header is parsed as %+v, %v", m, err)
 	}
 	for text, why := range map[string]string{
 		"# Bug: b\n# Notice: n\n" + tail: `does not say "# Shipped:"`,
@@ -107,7 +112,7 @@ func TestMutantHeaderMustBeComplete(t *testing.T) {
 	}
 }
 
-func repository(t *testing.T) string {
+func repositoryRoot(t *testing.T) string {
 	t.Helper()
 	root, err := Root(".")
 	if err != nil {
@@ -126,22 +131,28 @@ func fakeSimulator(t *testing.T, script string) string {
 	return path
 }
 
+// A Swarm runs the simulator on a range of seeds. Each case is a shell script in place of the simulator, with the
+// checker that the verdict must name, or a part of the error if there is no verdict.
 func TestSimulatorOutputDecidesTheVerdict(t *testing.T) {
 	sums := `echo '{"sums":{"seeds":7,"events":70},"seconds":1}'` + "\n"
-	for name, c := range map[string]struct{ script, checker, wrong string }{
-		"nothing was wrong":                 {sums, "", ""},
-		"the lowest seed counts":            {`echo '{"seed":5,"checker":"late"}'; echo '{"seed":3,"checker":"agreement","text":"two"}'` + "\n" + sums + "exit 1", "agreement", ""},
-		"a crash names no seed":             {"echo 'panic: index out of range' >&2; echo 'goroutine 1' >&2; exit 2", "", `named no seed; it said "panic: index out of range"`},
-		"a failure without a seed is none":  {`echo '{"checker":"late"}'` + "\n" + sums + "exit 1", "", "named no seed"},
-		"wrong usage is no verdict":         {sums + "echo 'see -h' >&2; exit 2", "", "see -h"},
-		"too little happened is no verdict": {sums + "echo 'too little happened' >&2; exit 1", "", "too little happened"},
-		"failing in success is none":        {`echo '{"seed":5,"checker":"late"}'` + "\n" + sums, "", `found "late"`},
-		"no sums, no verdict":               {"echo '{}'", "", "how many seeds"},
-		"words are no verdict":              {"echo fine", "", "not JSON"},
+	for name, c := range map[string]struct{ script, checker, wantErr string }{
+		"no failure":             {sums, "", ""},
+		"the lowest seed counts": {`echo '{"seed":5,"checker":"election"}'; echo '{"seed":3,"checker":"agreement","text":"two"}'` + "\n" + sums + "exit 1", "agreement", ""},
+		"a crash names no seed": {"echo 'panic: index out of range' >&2; echo 'goroutine 1' >&2; exit 2", "",
+			`named no seed; it said "panic: index out of range"`},
+		"a failure without a seed": {`echo '{"checker":"election"}'` + "\n" + sums + "exit 1", "",
+			"named no seed"},
+		"a usage error":                 {sums + "echo 'see -h' >&2; exit 2", "", "see -h"},
+		"exit code 1 without a failure": {sums + "echo 'too little happened' >&2; exit 1", "", "too little happened"},
+		"a failure with exit code 0": {`echo '{"seed":5,"checker":"election"}'` + "\n" + sums, "",
+			`found "election"`},
+		"no summary line":         {"echo '{}'", "", "how many seeds"},
+		"output that is not JSON": {"echo fine", "", "not JSON"},
 	} {
 		v, err := Swarm{First: 1, For: 60e9, Workers: 1}.Judge(context.Background(), fakeSimulator(t, c.script))
-		if c.wrong == "" && (err != nil || v.Checker != c.checker) || c.wrong != "" && (err == nil || !strings.Contains(err.Error(), c.wrong)) {
-			t.Errorf("%s: %+v, %v", name, v, err)
+		if c.wantErr == "" && (err != nil || v.Checker != c.checker) ||
+			c.wantErr != "" && (err == nil || !strings.Contains(err.Error(), c.wantErr)) {
+			t.Errorf("%s: verdict %+v, error %v; want checker %q, error %q", name, v, err, c.checker, c.wantErr)
 		}
 		if c.checker == "agreement" && (v.Seed != 3 || v.Text != "two" || v.Seeds != 7 || v.Events != 70) {
 			t.Errorf("%s: %+v", name, v)
@@ -154,12 +165,12 @@ func TestSimulatorOutputDecidesTheVerdict(t *testing.T) {
 
 func TestMutantFoundTooLateIsNotCaught(t *testing.T) {
 	program := fakeSimulator(t,
-		`echo '{"seed":5,"checker":"late"}'`+"\n"+`echo '{"sums":{"seeds":7},"seconds":1}'`+"\nexit 1")
-	for length, caught := range map[time.Duration]bool{time.Minute: true, time.Nanosecond: false} {
-		v, err := Swarm{First: 1, For: length, Workers: 1}.Judge(context.Background(), program)
+		`echo '{"seed":5,"checker":"agreement"}'`+"\n"+`echo '{"sums":{"seeds":7},"seconds":1}'`+"\nexit 1")
+	for timeLimit, caught := range map[time.Duration]bool{time.Minute: true, time.Nanosecond: false} {
+		v, err := Swarm{First: 1, For: timeLimit, Workers: 1}.Judge(context.Background(), program)
 		if err != nil || v.Caught() != caught ||
-			!caught && !strings.Contains(describeVerdict(v, err), "too late: found by late at seed 5") {
-			t.Errorf("within %v: %+v, %v: %s", length, v, err, describeVerdict(v, err))
+			!caught && !strings.Contains(describeVerdict(v, err), "too late: found by agreement at seed 5") {
+			t.Errorf("within %v: %+v, %v: %s", timeLimit, v, err, describeVerdict(v, err))
 		}
 	}
 }
@@ -196,11 +207,13 @@ func TestCommandRefusesInvalidFlags(t *testing.T) {
 		}
 	}
 	var help, nothing bytes.Buffer
-	if code := Run(context.Background(), []string{"-h"}, &help, &nothing); code != 0 || nothing.Len() > 0 || !strings.Contains(help.String(), "-only") {
+	if code := Run(context.Background(), []string{"-h"}, &help, &nothing); code != 0 || nothing.Len() > 0 ||
+		!strings.Contains(help.String(), "-only") {
 		t.Errorf("-h: exit code %d, %q, %q", code, help.String(), nothing.String())
 	}
 	var out, errs bytes.Buffer
-	if code := Run(context.Background(), []string{"-list", "-only", "ballot-reused"}, &out, &errs); code != 0 || !strings.Contains(out.String(), "start id is a constant") {
+	if code := Run(context.Background(), []string{"-list", "-only", "ballot-reused"}, &out, &errs); code != 0 ||
+		!strings.Contains(out.String(), "start id is a constant") {
 		t.Errorf("-list: exit code %d, %q, %q", code, out.String(), errs.String())
 	}
 }
@@ -216,22 +229,27 @@ func TestJudgeAllSeparatesCaughtAndSurvivingMutants(t *testing.T) {
 		fakeMutant(t, "broken", "return")
 	t.Chdir(root)
 	sums := filepath.Join(root, "sums.json")
-	o := options{program: "./test/cmd/sim", sums: sums, swarm: Swarm{First: 1, For: 20e9, Workers: 1}}
+	o := options{program: "./test/cmd/sim", sumsFile: sums, swarm: Swarm{First: 1, For: 20e9, Workers: 1}}
 	var out, errs bytes.Buffer
 	survived, err := o.judgeAll(context.Background(), []Mutant{caught, survivor, broken}, &out, &errs)
 	if err != nil || survived != 2 {
 		t.Fatalf("%d survived, %v:\n%s%s", survived, err, out.String(), errs.String())
 	}
-	for _, want := range []string{"without a bug: 9 seeds, 90 events", "caught                         agreement                 4", "survivor                       SURVIVED", "it passed 9 seeds",
-		"broken                         could not be judged", "1 of 3 caught", `-plant DIR)" ./test/cmd/sim -seed SEED -v`,
+	for _, want := range []string{"without a bug: 9 seeds, 90 events",
+		"caught                         agreement                 4", "survivor                       SURVIVED",
+		"it passed 9 seeds",
+		"broken                         could not be judged", "1 of 3 caught",
+		`-plant DIR)" ./test/cmd/sim -seed SEED -v`,
 		"3 mutants judged", "1 mutants caught"} {
 		if !strings.Contains(out.String(), want) {
-			t.Errorf("it does not say %q:\n%s", want, out.String())
+			t.Errorf("the output lacks %q:\n%s", want, out.String())
 		}
 	}
-	// The program without a bug ran 9 seeds; no other gets more.
+	// The program without a bug ran 9 seeds, so each mutant must be limited to 9.
 	args, err := os.ReadFile(filepath.Join(root, "args"))
-	if lines := strings.Split(strings.TrimSpace(string(args)), "\n"); err != nil || len(lines) != 3 || strings.Contains(lines[0], "-seeds") || !strings.Contains(lines[1], "-seeds 9") || !strings.Contains(lines[2], "-seeds 9") {
+	if lines := strings.Split(strings.TrimSpace(string(args)), "\n"); err != nil || len(lines) != 3 ||
+		strings.Contains(lines[0], "-seeds") || !strings.Contains(lines[1], "-seeds 9") ||
+		!strings.Contains(lines[2], "-seeds 9") {
 		t.Errorf("the programs were called with\n%s%v", args, err)
 	}
 	if !strings.Contains(errs.String(), "not enough return values") {
@@ -240,12 +258,12 @@ func TestJudgeAllSeparatesCaughtAndSurvivingMutants(t *testing.T) {
 	ctx, interrupt := context.WithCancel(context.Background())
 	if _, err := o.judgeAll(ctx, []Mutant{caught, survivor}, interrupter{&out, "caught  ", interrupt},
 		&errs); err == nil ||
-		!strings.Contains(err.Error(), "interrupted after 1 of 2 mutants: nothing is said of the others") {
-		t.Errorf("an interrupted hunt: %v", err)
+		!strings.Contains(err.Error(), "interrupted after 1 of 2 mutants: the others have no verdict") {
+		t.Errorf("a run that is interrupted after one mutant: %v", err)
 	}
 	if _, err := o.judgeAll(ctx, []Mutant{caught}, &out, &errs); err == nil ||
-		!strings.Contains(err.Error(), "nothing is said of any mutant") {
-		t.Errorf("a hunt that is interrupted at once: %v", err)
+		!strings.Contains(err.Error(), "no mutant has a verdict") {
+		t.Errorf("a run that is interrupted at once: %v", err)
 	}
 	o.swarm = Swarm{First: 8, For: 20e9, Workers: 1}
 	if _, err := o.judgeAll(context.Background(), []Mutant{caught}, &out, &errs); err == nil ||

@@ -51,8 +51,8 @@ func (m Mutant) Plant(root, dir string) (overlay string, err error) {
 }
 
 // Build builds a program of the repository at root into the file to. overlay is the file for -overlay, or "".
-func Build(ctx context.Context, root, overlay, program, to string) error {
-	args := []string{"build", "-o", to}
+func Build(ctx context.Context, root, overlay, program, output string) error {
+	args := []string{"build", "-o", output}
 	if overlay != "" {
 		args = append(args, "-overlay", overlay)
 	}
@@ -78,7 +78,7 @@ func Root(dir string) (string, error) {
 		}
 		parent := filepath.Dir(dir)
 		if parent == dir {
-			return "", fmt.Errorf("no repository of this program here or above: run it within")
+			return "", fmt.Errorf("the directory is not inside this program's repository")
 		}
 		dir = parent
 	}

@@ -28,11 +28,12 @@ func recordedSeeds(root string) (map[string]uint64, error) {
 	return seeds, err
 }
 
-// judgeFrom is like Judge, but first runs one seed that is likely to fail. That seed must be in the swarm's range,
-// because only those seeds are known to pass without a bug.
-func (s Swarm) judgeFrom(ctx context.Context, program string, likely uint64) (Verdict, error) {
-	if likely >= s.First && likely < s.First+uint64(s.Seeds) {
-		single := Swarm{First: likely, Seeds: 1, For: s.For, Workers: 1}
+// judgeRecordedSeedFirst is like Judge, but first runs only the seed that caught the mutant last time, which usually
+// saves the search. It skips a seed outside the swarm's range, because only the seeds in that range are known to pass
+// without a bug.
+func (s Swarm) judgeRecordedSeedFirst(ctx context.Context, program string, recordedSeed uint64) (Verdict, error) {
+	if recordedSeed >= s.First && recordedSeed < s.First+uint64(s.Seeds) {
+		single := Swarm{First: recordedSeed, Seeds: 1, For: s.For, Workers: 1}
 		if v, err := single.Judge(ctx, program); err != nil || v.Caught() {
 			return v, err
 		}

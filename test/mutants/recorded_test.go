@@ -13,35 +13,41 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// A full run records a note for each mutant (a planted bug). Only the note of a mutant that a simulation caught within
+// the time limit yields a seed for the next run.
 func TestRecordedSeedsAreThoseOfCaughtMutants(t *testing.T) {
 	root := t.TempDir()
 	path := filepath.Join(root, recordedFile)
 	testutil.Must(t, os.MkdirAll(filepath.Dir(path), 0o755))
-	leg := figures.NewLeg(time.Now())
-	leg.Sums = map[string]int64{"mutants judged": 4}
-	leg.Notes = map[string]string{
-		"caught":   describeVerdict(Verdict{Checker: "stale-read", Seed: 17}, nil),
-		"late":     describeVerdict(Verdict{Checker: "stale-read", Seed: 18, Late: true}, nil),
-		"tested":   describeVerdict(Verdict{Checker: "go test"}, nil),
-		"survivor": describeVerdict(Verdict{Seeds: 19}, nil),
+	lastRun := figures.NewLeg(time.Now())
+	lastRun.Sums = map[string]int64{"mutants judged": 4}
+	lastRun.Notes = map[string]string{
+		"caught":       describeVerdict(Verdict{Checker: "stale-read", Seed: 17}, nil),
+		"too slow":     describeVerdict(Verdict{Checker: "stale-read", Seed: 18, Late: true}, nil),
+		"by a Go test": describeVerdict(Verdict{Checker: "go test"}, nil),
+		"survivor":     describeVerdict(Verdict{Seeds: 19}, nil),
 	}
-	_, err := figures.Replace(path, "mutants", leg)
+	_, err := figures.Replace(path, "mutants", lastRun)
 	testutil.Must(t, err)
 	if seeds, err := recordedSeeds(root); err != nil || !maps.Equal(seeds, map[string]uint64{"caught": 17}) {
-		t.Errorf("the seeds are %v: %v", seeds, err)
+		t.Errorf("recordedSeeds = %v, %v; want only seed 17, for the mutant that was caught", seeds, err)
 	}
 }
 
-func TestRecordedSeedIsPlayedFirstIfTheSwarmHasIt(t *testing.T) {
-	// Seeds 5 and 9 fail. The script logs the first seed that it is given.
-	for likely, want := range map[uint64]string{5: "5\n", 4: "4\n1\n", 9: "1\n", 0: "1\n"} {
+// A mutant's recorded seed is the one that caught it in the last full run. If it is among the Swarm's seeds, here 1 to
+// 8, it first runs alone. The whole range then runs, from seed 1, unless that seed caught the mutant again.
+func TestRecordedSeedRunsFirstIfInRange(t *testing.T) {
+	// The fake simulator logs the first seed of each run, and fails if that seed is 5 or 9.
+	for recordedSeed, want := range map[uint64]string{5: "5\n", 4: "4\n1\n", 9: "1\n", 0: "1\n"} {
 		log := filepath.Join(t.TempDir(), "seeds")
 		program := fakeSimulator(t, `echo $2 >>`+log+`; echo '{"sums":{"seeds":1}}'
-case $2 in 5|9) echo '{"seed":'$2',"checker":"late"}'; exit 1; esac`)
-		v, err := Swarm{First: 1, Seeds: 8, For: time.Minute, Workers: 1}.judgeFrom(t.Context(), program, likely)
-		played, _ := os.ReadFile(log)
-		if err != nil || string(played) != want || v.Caught() != (likely == 5) {
-			t.Errorf("seed %d is likely: the runs began at %q, want %q: %+v, %v", likely, played, want, v, err)
+case $2 in 5|9) echo '{"seed":'$2',"checker":"agreement"}'; exit 1; esac`)
+		v, err := Swarm{First: 1, Seeds: 8, For: time.Minute, Workers: 1}.judgeRecordedSeedFirst(t.Context(), program,
+			recordedSeed)
+		firstSeeds, _ := os.ReadFile(log)
+		if err != nil || string(firstSeeds) != want || v.Caught() != (recordedSeed == 5) {
+			t.Errorf("recorded seed %d: the runs began at seeds %q, want %q; verdict %+v, error %v",
+				recordedSeed, firstSeeds, want, v, err)
 		}
 	}
 }

@@ -18,7 +18,7 @@ import (
 // numbers, a scenario describes another run and no longer shows its bug. Then find it again: go run ./test/cmd/mutants
 // -only MUTANT -shrink.
 func TestSavedScenarioShowsOnlyItsBug(t *testing.T) {
-	root := repository(t)
+	root := repositoryRoot(t)
 	testutil.DependOnProduct(t)
 	testutil.DependOn(t, filepath.Join(root, "internal/sim"))
 	files, err := filepath.Glob(filepath.Join(root, "internal/sim", "testdata", "*.json"))
@@ -29,13 +29,13 @@ func TestSavedScenarioShowsOnlyItsBug(t *testing.T) {
 	if err := Build(t.Context(), root, "", "./test/cmd/sim", clean); err != nil {
 		t.Fatal(err)
 	}
-	for name, bug := range savedScenarios {
+	for name, mutantName := range savedScenarios {
 		t.Run(name, func(t *testing.T) {
 			scenario := filepath.Join(root, "internal/sim", "testdata", name+".json")
 			if found := failingCheckers(t, clean, scenario); len(found) > 0 {
-				t.Errorf("without a bug it shows %v", found)
+				t.Errorf("without a bug, these checkers fail: %v", found)
 			}
-			all, err := Select([]string{bug})
+			all, err := Select([]string{mutantName})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -46,8 +46,9 @@ func TestSavedScenarioShowsOnlyItsBug(t *testing.T) {
 			}
 			defer cleanup()
 			if len(failingCheckers(t, program, scenario)) == 0 {
-				t.Errorf("it does not show %s any more, because the worlds have changed. Find it anew:\n"+
-					"  go run ./test/cmd/mutants -only %s -shrink > internal/sim/testdata/%s.json", bug, bug, name)
+				t.Errorf("the scenario no longer reveals %s, because the simulator has changed. Find a new one:\n"+
+					"  go run ./test/cmd/mutants -only %s -shrink > internal/sim/testdata/%s.json", mutantName,
+					mutantName, name)
 			}
 		})
 	}
@@ -61,19 +62,19 @@ func failingCheckers(t *testing.T, program, scenario string) (list []string) {
 	}
 	// The exit code adds nothing to the output.
 	out, _ := exec.CommandContext(t.Context(), program, "-scenario", scenario, "-o", "json").Output()
-	sums := false
+	sawSummary := false
 	for _, text := range bytes.Split(bytes.TrimSpace(out), []byte("\n")) {
 		var l outputLine
 		if err := json.Unmarshal(text, &l); err != nil {
-			t.Fatalf("it said %q: %v", text, err)
+			t.Fatalf("the simulator printed %q: %v", text, err)
 		}
 		if l.Checker != "" {
 			list = append(list, l.Checker)
 		}
-		sums = sums || l.Sums != nil
+		sawSummary = sawSummary || l.Sums != nil
 	}
-	if !sums {
-		t.Fatalf("it did not say that it ended: %s", out)
+	if !sawSummary {
+		t.Fatalf("the simulator printed no summary: %s", out)
 	}
 	return slices.Compact(list)
 }

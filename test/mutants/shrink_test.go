@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// savedScenarios maps each saved scenario to the mutant whose bug it showed.
+// savedScenarios maps each scenario in internal/sim/testdata to the mutant (the planted bug) that it reveals.
 var savedScenarios = map[string]string{
 	"chosen-where-no-learner-hears": "own-slots-not-finished",
 	"late-page-of-an-election":      "finish-believes-late-pages",
@@ -15,6 +15,8 @@ var savedScenarios = map[string]string{
 	"old-volume-answers-first":      "old-volume-still-counted",
 }
 
+// To shrink is to find a seed with which the simulator fails, and then the smallest scenario that still fails. The fake
+// simulator fails at seed 4 if the mutant's body returns true, and prints "smaller" as its scenario.
 func TestAScenarioIsShrunkFromAMutant(t *testing.T) {
 	root := fakeRepository(t)
 	t.Chdir(root)
@@ -23,7 +25,7 @@ func TestAScenarioIsShrunkFromAMutant(t *testing.T) {
 	var out, errs bytes.Buffer
 	if err := o.shrink(t.Context(), caught, &out, &errs); err != nil || out.String() != "smaller\n" ||
 		!bytes.Contains(errs.Bytes(), []byte("seed 4: agreement")) {
-		t.Errorf("%v: %q, %q", err, &out, &errs)
+		t.Errorf("shrinking a mutant that is caught: error %v, stdout %q, stderr %q", err, &out, &errs)
 	}
 	if err := o.shrink(t.Context(), survivor, &out, &errs); err == nil ||
 		!bytes.Contains([]byte(err.Error()), []byte("9 seeds, and none shows survivor")) {

@@ -22,7 +22,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// listedPackage is what go list says of a package.
+// listedPackage is the output of go list for one package.
 type listedPackage struct {
 	ImportPath, Export string
 	GoFiles            []string
@@ -54,7 +54,7 @@ func TestEveryMutantNamesATestThatExists(t *testing.T) {
 		if !named {
 			continue
 		}
-		files, err := filepath.Glob(filepath.Join(repository(t), dir, "*_test.go"))
+		files, err := filepath.Glob(filepath.Join(repositoryRoot(t), dir, "*_test.go"))
 		testutil.Must(t, err)
 		if !slices.ContainsFunc(files, func(file string) bool {
 			text, err := os.ReadFile(file)
@@ -65,10 +65,10 @@ func TestEveryMutantNamesATestThatExists(t *testing.T) {
 	}
 }
 
-// A mutant may no longer apply, or use a name that is gone. Checking types finds both without building a program for
-// each mutant.
+// After a change to the product, a mutant's edit may no longer apply, or may use a name that is gone. Type checking
+// finds both without building a program for each mutant.
 func TestEveryMutantHasValidTypes(t *testing.T) {
-	root, fileSet := repository(t), token.NewFileSet()
+	root, fileSet := repositoryRoot(t), token.NewFileSet()
 	packages := listPackages(t, root)
 	config := types.Config{Importer: importer.ForCompiler(fileSet, "gc", func(name string) (io.ReadCloser, error) {
 		return os.Open(packages[name].Export)
