@@ -7,10 +7,11 @@ import (
 	"testing"
 )
 
-// coreFiles have the rules of Paxos Made Simple. Each declares one type with methods.
+// coreFiles maps each file with the rules of Paxos Made Simple to the one type with methods that it declares.
 var coreFiles = map[string]string{"acceptor/vote.go": "Voter", "proposer/phase1.go": "Promises",
 	"proposer/phase2.go": "Proposals", "learner/tally.go": "Tally"}
 
+// coreLines is the limit on the length of a core file.
 const coreLines = 110
 
 // coreNames are all the names of package paxos that those files may use: no settings, ticks, links or events.
@@ -105,8 +106,11 @@ func TestNoPartSeesItsRole(t *testing.T) {
 			continue
 		}
 		for _, d := range s.file.Decls {
-			owners := append(declaredNames(&ast.File{Decls: []ast.Decl{d}}), receiverOf(d))
-			if slices.ContainsFunc(owners, func(o string) bool { return o == role || slices.Contains(roleUsers, o) }) {
+			declared := append(declaredNames(&ast.File{Decls: []ast.Decl{d}}), receiverOf(d))
+			if slices.ContainsFunc(declared, func(o string) bool {
+				return o == role ||
+					slices.Contains(roleUsers, o)
+			}) {
 				continue
 			}
 			ast.Inspect(d, func(n ast.Node) bool {

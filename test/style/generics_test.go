@@ -17,7 +17,8 @@ import (
 // One instance of btree has about 60 KiB.
 const maxInstantiatedBytes = 32 << 10
 
-// genericUsers lists the packages that may exceed the bound, because they call the methods themselves.
+// genericUsers maps a package with generic types to the packages that may exceed the bound for it, because they call
+// the methods themselves.
 var genericUsers = map[string][]string{"github.com/tidwall/btree": {"paxos/internal/kv", "paxos/internal/rsm"}}
 
 // genericMethod matches a line of go tool nm -size with the code of a generic type's method: its size and package.

@@ -106,7 +106,8 @@ var purePackages = []string{"internal/base/codec", "paxos", "internal/rsm", "pro
 // pureImports are the only standard packages that they may import. hash/maphash has a random seed, so that nobody can
 // choose colliding keys: use it only to speed up lookups, never for output. hash/crc32 detects accidental changes,
 // where nobody gains from a collision.
-var pureImports = []string{"bytes", "cmp", "crypto/sha256", "encoding", "encoding/binary", "encoding/hex", "encoding/json", "errors", "fmt",
+var pureImports = []string{"bytes", "cmp", "crypto/sha256", "encoding", "encoding/binary", "encoding/hex",
+	"encoding/json", "errors", "fmt",
 	"hash/crc32", "hash/maphash", "io", "iter", "maps", "math", "math/bits", "reflect", "slices", "sort", "strconv",
 	"strings", "unicode/utf8"}
 
@@ -123,8 +124,8 @@ var pureLibraries = map[string][]string{"github.com/tidwall/btree": {"internal/k
 	"paxos/acceptor/internal/trial": {"acceptor"}, "paxos/learner/internal/snapshots": {"learner"},
 	"github.com/cespare/xxhash/v2": {"internal/kv", "paxos"}, "sync/atomic": {"internal/kv"}, "unsafe": {"internal/kv"}}
 
-// owners lists the libraries that only certain packages may import.
-var owners = map[string][]string{
+// libraryImporters maps the import path prefix of a restricted library to the only packages that may import it.
+var libraryImporters = map[string][]string{
 	"github.com/hashicorp/memberlist": {"gossip"},
 	"github.com/hashicorp/consul/":    {"internal/frontend/consul", "test/foreign"},
 	"github.com/HdrHistogram/":        {"internal/base/quantile"},
@@ -214,7 +215,8 @@ func TestPurePackagesHaveNoGoroutinesAndPrintNothing(t *testing.T) {
 			case *ast.GoStmt, *ast.SelectStmt, *ast.ChanType, *ast.SendStmt:
 				t.Errorf("%s:%d: goroutines and channels are not allowed in a pure package", s.path, s.line(n))
 			case *ast.SelectorExpr:
-				if x, ok := n.X.(*ast.Ident); ok && x.Name == "fmt" && strings.Contains(n.Sel.Name, "rint") && !strings.HasPrefix(n.Sel.Name, "Sprint") {
+				if x, ok := n.X.(*ast.Ident); ok && x.Name == "fmt" && strings.Contains(n.Sel.Name, "rint") &&
+					!strings.HasPrefix(n.Sel.Name, "Sprint") {
 					t.Errorf("%s:%d: fmt.%s prints", s.path, s.line(n), n.Sel.Name)
 				}
 			}
@@ -223,10 +225,10 @@ func TestPurePackagesHaveNoGoroutinesAndPrintNothing(t *testing.T) {
 	}
 }
 
-func TestLibrariesAreImportedOnlyByTheirOwners(t *testing.T) {
+func TestLibrariesAreImportedOnlyWhereAllowed(t *testing.T) {
 	for _, s := range sources(t) {
 		for _, path := range imports(s) {
-			for library, allowed := range owners {
+			for library, allowed := range libraryImporters {
 				if strings.HasPrefix(path, library) && !slices.Contains(allowed, s.pkg) {
 					t.Errorf("%s imports %s, which only %q may import", s.path, path, allowed)
 				}

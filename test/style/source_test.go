@@ -27,7 +27,7 @@ type source struct {
 // checked.
 var nestedModules = []string{"test/bench", "examples/sqlite", "test/etcd", "test/foreign", "test/manifests"}
 
-// sources returns every Go file of the module, and of those in nested. All tests share the result.
+// sources returns every Go file of the module and of nestedModules. The files are parsed once, for all tests.
 func sources(t *testing.T) []source {
 	t.Helper()
 	list, err := parseSources()
@@ -47,7 +47,8 @@ var parseSources = sync.OnceValues(func() (list []source, err error) {
 		}
 		name := d.Name()
 		if d.IsDir() {
-			if path != root && (strings.HasPrefix(name, ".") || name == "testdata" || name == "paxos-data" || name == "node_modules" || otherModule(path)) {
+			if path != root && (strings.HasPrefix(name, ".") || name == "testdata" || name == "paxos-data" ||
+				name == "node_modules" || otherModule(path)) {
 				return filepath.SkipDir
 			}
 			return nil
@@ -72,6 +73,7 @@ var parseSources = sync.OnceValues(func() (list []source, err error) {
 	return list, err
 })
 
+// otherModule reports whether dir is the root of a module that is not in nestedModules.
 func otherModule(dir string) bool {
 	found, _ := filepath.Glob(filepath.Join(dir, "go.mod"))
 	rel, err := filepath.Rel(root, dir)
