@@ -14,16 +14,20 @@ import (
 	"paxos/proposer"
 )
 
-// This file sets up the second search, in which the set of acceptors changes (docs/design/membership.md). It runs two
-// real proposers and up to six real acceptors. As in the main search, a sent message may arrive at any time, but an
+// This file sets up the model checker's second search, in which the set of acceptors changes. It runs two real
+// proposers and up to six real acceptors (disks). As in the main search, a sent message may arrive at any time, but an
 // Accept is split into one message per slot, as when it is sent again.
 //
-// Configured is not modelled as a message: any node may learn any configuration of the chosen prefix at any time.
-// Acceptors are not told that a configuration has begun, because they have no rule for that. Likewise a leader may
-// receive any Configure or Hold that learners could have proposed. The search answers surveys and heartbeats itself: it
-// says that nobody leads, and that the new acceptors are or are not ready. Nacks are lost: a proposer gives up its
-// ballot when it campaigns again. No node crashes, and nothing is truncated. In each state, real learners receive all
-// votes and are asked for a read.
+// A change has three commands (docs/design/membership.md). Configure puts the next configuration into the log. Began
+// marks the slot from which the old acceptors choose nothing. Hold reports a learner's snapshot, which completes the
+// change.
+//
+// The announcement of a configuration (paxos.Configured) needs no sender here: any node may learn any configuration of
+// the chosen prefix at any time. Acceptors are not told that a configuration has begun, because they have no rule for
+// that. Likewise a leader may receive any Configure or Hold that learners could have proposed. The search answers
+// surveys and heartbeats itself: it reports that nobody leads, and that the new acceptors are or are not ready. Nacks
+// are lost: a proposer gives up its ballot when it campaigns again. No node crashes, and nothing is truncated. In each
+// state, real learners receive all votes and are asked for a read.
 
 const maxDisks = 6
 
@@ -38,14 +42,15 @@ func diskAt(index int) paxos.StoreOf {
 	return paxos.StoreOf{Acceptor: paxos.NodeID(fmt.Sprint("a", n)), Store: paxos.StoreID(10 + n)}
 }
 
-// parseChange returns, for each configuration number, the sets of acceptors that it may have.
+// parseChange parses Options.Change. It returns, for each configuration number, the sets of acceptors that the
+// configuration may have.
 func parseChange(text string) (sets [][]paxos.Set, err error) {
 	for part := range strings.SplitSeq(text, ",") {
 		var choices []paxos.Set
 		for choice := range strings.SplitSeq(part, "+") {
 			m := setSyntax.FindStringSubmatch(choice)
 			if m == nil {
-				return nil, fmt.Errorf("%q is no set: digits from 1 to %d are needed, e.g. 123 or 123r1w3",
+				return nil, fmt.Errorf("%q is not a set: digits from 1 to %d are needed, e.g. 123 or 123r1w3",
 					choice, maxDisks)
 			}
 			var disks []paxos.StoreOf
@@ -69,13 +74,14 @@ func parseChange(text string) (sets [][]paxos.Set, err error) {
 	return sets, nil
 }
 
+// checkChange validates the options that concern a change of acceptors.
 func (o Options) checkChange() error {
 	switch {
 	case o.Change == "" && o.Decided:
-		return errors.New("decided, and no change: name one, e.g. -change 123,124")
+		return errors.New("-decided needs a change, e.g. -change 123,124")
 	case o.Change == "":
 		return nil
-	case o.Crashes+o.Restarts > 0 || o.Beats || o.Pages || o.Learner || o.Lives:
+	case o.Crashes+o.Restarts > 0 || o.Heartbeats || o.Pages || o.Learner || o.Lives:
 		return errors.New("a change has no crashes, restarts, beats, pages, learner or lives; leave them out")
 	}
 	_, err := parseChange(o.Change)
@@ -84,7 +90,7 @@ func (o Options) checkChange() error {
 
 // newRole creates the proposer or acceptor with this index, with the search's initial configuration.
 func (s *changeSearch) newRole(index int) paxos.Role {
-	c := s.start.Configuration
+	c := s.initialMembers.Configuration
 	if index < firstAcceptor {
 		p := s.opts.newProposer(nodeNames[index], 1)
 		adopt(p, c)
@@ -96,7 +102,7 @@ func (s *changeSearch) newRole(index int) paxos.Role {
 	if c.Lists(disk) {
 		id.Standing = paxos.Member
 	}
-	a := acceptor.New(acceptor.Config{Node: disk.Acceptor, Seeds: configuration, PageBytes: 1 << 20}, id)
+	a := acceptor.New(acceptor.Config{Node: disk.Acceptor, Seeds: seeds, PageBytes: 1 << 20}, id)
 	if s.opts.bug.acceptor != nil {
 		return s.opts.bug.acceptor(a)
 	}
@@ -117,13 +123,13 @@ func adopt(role paxos.Role, c *paxos.Configuration) {
 	}
 }
 
-// runStep runs one step on a real role.
+// runStep runs one step, encoded as in space.go, on a real role.
 func (s *changeSearch) runStep(role paxos.Role, step uint32) paxos.Effects {
 	switch step & stepKindMask {
 	case stepCampaign:
 		return campaignInChange(role.(proposerRole), step&stepArgMask == newcomersReady)
 	case stepFinish:
-		first := s.start.Configuration.At + 1 // no disk holds the slots before the search's start
+		first := s.initialMembers.Configuration.At + 1 // no disk holds the slots before the search's start
 		return receive(role, learnerID, 0, paxos.Finish{First: first, Next: role.(proposerRole).Status().Chosen})
 	}
 	e := s.messages.get(step & stepArgMask).envelope
@@ -133,11 +139,11 @@ func (s *changeSearch) runStep(role paxos.Role, step uint32) paxos.Effects {
 	return receive(role, e.From, 0, e.Message)
 }
 
-// newcomersReady is the argument of a stepCampaign in which all disks say that they know the newest configuration.
+// newcomersReady is the argument of a stepCampaign in which all disks report that they know the newest configuration.
 const newcomersReady = 1
 
 // campaignInChange advances a proposer's time until it prepares another ballot. If ready is set, the disks report that
-// they know the newest configuration, so a leader moves to it.
+// they know the newest configuration, so a leader takes a ballot of that configuration.
 func campaignInChange(p proposerRole, ready bool) (sum paxos.Effects) {
 	before := p.Status()
 	c, at := before.Configuration, paxos.Slot(0)
@@ -146,8 +152,8 @@ func campaignInChange(p proposerRole, ready bool) (sum paxos.Effects) {
 	}
 	if ready && before.Leading && before.Ballot.Config < c.Number {
 		for _, d := range c.ListedDisks() {
-			heard := paxos.Heard{Ballot: before.Ballot, Store: d.Store, Life: firstLife}
-			sum = mergeEffects(sum, receive(p, d.Acceptor, at, heard))
+			reply := paxos.Heard{Ballot: before.Ballot, Store: d.Store, Life: firstLife}
+			sum = mergeEffects(sum, receive(p, d.Acceptor, at, reply))
 		}
 	}
 	for range 10000 {
@@ -166,7 +172,7 @@ func campaignInChange(p proposerRole, ready bool) (sum paxos.Effects) {
 				Standing: paxos.Member, Store: d.Store, Life: firstLife, Silent: electionTicks}))
 		}
 	}
-	sum.Broken = errors.New("nobody leads, all disks answer, and it does not stand for election")
+	sum.Broken = errors.New("the proposer does not campaign, although nobody leads and all acceptors answer")
 	return sum
 }
 
@@ -178,7 +184,7 @@ type changeMessage struct {
 	key      key
 }
 
-// internMessage returns the ID of a message.
+// internMessage returns the ID of a message. Equal messages share one ID.
 func (s *changeSearch) internMessage(from, to paxos.NodeID, m paxos.Message) uint32 {
 	e := paxos.Envelope{From: from, To: to, Message: m}
 	k := keyOf(paxos.AppendEnvelope(nil, e))
@@ -216,8 +222,8 @@ func (s *changeSearch) proposal(command any) uint32 {
 		name = fmt.Sprintf("hold(slot %d)", c.Base)
 	}
 	s.commands[name] = command
-	chore := paxos.Command{Sequence: paxos.Sequence(keyOf([]byte(name)).lo), Body: []byte(name)}
-	return stepSubmit | s.internMessage(learnerID, "", paxos.Propose{Commands: []paxos.Command{chore}})
+	cmd := paxos.Command{Sequence: paxos.Sequence(keyOf([]byte(name)).lo), Body: []byte(name)}
+	return stepSubmit | s.internMessage(learnerID, "", paxos.Propose{Commands: []paxos.Command{cmd}})
 }
 
 // proposals returns the steps for the commands that a learner with these members may propose.
@@ -237,13 +243,13 @@ func (s *changeSearch) proposals(m paxos.Members) (steps []uint32) {
 // membersMachine is a state machine that holds only the cluster's members, and records what was applied.
 type membersMachine struct {
 	recordingMachine
-	below    paxos.Slot // the slots that were applied before the search's start
-	members  paxos.Members
-	commands map[string]any
+	initialSlots paxos.Slot // how many slots were applied before the search's start
+	members      paxos.Members
+	commands     map[string]any
 }
 
 // Applied implements learner.Machine.
-func (m *membersMachine) Applied() paxos.Slot { return m.below + m.recordingMachine.Applied() }
+func (m *membersMachine) Applied() paxos.Slot { return m.initialSlots + m.recordingMachine.Applied() }
 
 // Apply implements learner.Machine.
 func (m *membersMachine) Apply(e paxos.Entry) ([]paxos.Outcome, error) {
@@ -259,7 +265,8 @@ func (m *membersMachine) Apply(e paxos.Entry) ([]paxos.Outcome, error) {
 
 // newMachine returns a machine in the search's initial state.
 func (s *changeSearch) newMachine() *membersMachine {
-	return &membersMachine{below: s.start.Configuration.At, members: s.start, commands: s.commands}
+	return &membersMachine{initialSlots: s.initialMembers.Configuration.At, members: s.initialMembers,
+		commands: s.commands}
 }
 
 func compareVotes(a, b *vote) int {

@@ -8,22 +8,22 @@ import (
 	"paxos/paxos"
 )
 
-// logFacts holds what follows from the acceptors of a state, in the search with changing members: from all votes that
-// were ever durable, and from the acceptors' messages to learners.
+// logFacts is what the checks need to know about the log, in one state of the search with changing members (change.go).
+// It follows from the acceptors alone: from all votes that were ever durable, and from their messages to learners.
 type logFacts struct {
 	votes  []*vote // by slot and ballot
 	voters map[*vote][]paxos.StoreOf
 	chosen map[paxos.Slot]*vote
 	// configurations are the configurations of the chosen prefix, the oldest first.
 	configurations []*paxos.Configuration
-	// announcements are the steps that announce one of these configurations. proposals are the steps that deliver a
-	// learner's command.
+	// announcements are the search's steps that tell a node one of these configurations. proposals are the steps that
+	// deliver a learner's command (Configure or Hold) to a leader.
 	announcements, proposals []uint32
-	failure                  []*failure
+	failures                 []*failure
 }
 
 func (l *logFacts) addFailure(checker, format string, args ...any) {
-	l.failure = append(l.failure, &failure{checker, fmt.Sprintf(format, args...)})
+	l.failures = append(l.failures, &failure{checker, fmt.Sprintf(format, args...)})
 }
 
 // configuration returns the newest record of a configuration, or nil if the chosen prefix has none.
@@ -70,7 +70,7 @@ func (s *changeSearch) factsOf(st *changeState) *logFacts {
 				learnMessages = append(learnMessages, id)
 			}
 		}
-		if answer := s.roleStates.get(n.roleID).highest; answer != 0 {
+		if answer := s.roleStates.get(n.roleID).readReply; answer != 0 {
 			highest = append(highest, answer)
 		}
 	}
@@ -109,7 +109,7 @@ func (l *logFacts) checkVotes() {
 				v.slot, formatValue(v.value), formatValue(l.votes[i-1].value), v.ballot)
 		}
 		if c := l.configuration(v.ballot.Config); c == nil || !c.Has(l.voters[v][0]) {
-			l.addFailure("configuration", "%s votes under ballot %v, and no configuration in the log lets it",
+			l.addFailure("configuration", "%s votes under ballot %v, but no configuration in the log allows that",
 				l.voters[v][0].Acceptor, v.ballot)
 		}
 		if !l.isChosen(v) {
@@ -130,7 +130,7 @@ func (l *logFacts) checkVotes() {
 
 // newLearner makes a real learner that knows a configuration.
 func newLearner(m *membersMachine, c *paxos.Configuration) *learner.Learner {
-	l := learner.New(learner.Config{Node: learnerID, Seeds: configuration, PageBytes: 1 << 20,
+	l := learner.New(learner.Config{Node: learnerID, Seeds: seeds, PageBytes: 1 << 20,
 		PullTicks: never, FinishTicks: never, BeatTicks: never, Members: func() paxos.Members { return m.members }}, m)
 	adopt(l, c)
 	return l
@@ -167,8 +167,8 @@ func (s *changeSearch) checkLearner(l *logFacts, learnMessages []uint32) {
 	}
 }
 
-// checkReads lets every subset of the disks answer a read now, at a learner that knows one of the configurations and
-// has not applied the highest chosen slot. The learner must not allow the read.
+// checkReads looks for a stale read. It takes a learner that knows one of the configurations and has not applied the
+// highest chosen slot, and lets every subset of the acceptors answer its query. The learner must not allow the read.
 func (s *changeSearch) checkReads(l *logFacts, answers []uint32) {
 	var last paxos.Slot
 	for slot := range l.chosen {
@@ -176,15 +176,15 @@ func (s *changeSearch) checkReads(l *logFacts, answers []uint32) {
 	}
 	for _, c := range l.configurations {
 		k := fmt.Sprint(c.At, c.Since, c.Set, c.ListedDisks(), last, answers)
-		early, known := s.reads[k]
-		for subset := 1; !known && last > 0 && !early && subset < 1<<len(answers); subset++ {
-			role := newLearner(&membersMachine{below: last - 1}, c)
+		stale, cached := s.staleReadCache[k]
+		for subset := 1; !cached && last > 0 && !stale && subset < 1<<len(answers); subset++ {
+			role := newLearner(&membersMachine{initialSlots: last - 1}, c)
 			receive(role, paxos.LocalPrefix, 0, paxos.AskRead{At: 1, Ticks: never})
 			for i, id := range answers {
-				early = early || subset>>i&1 == 1 && s.answersRead(role, s.messages.get(id).envelope)
+				stale = stale || subset>>i&1 == 1 && s.answersRead(role, s.messages.get(id).envelope)
 			}
 		}
-		if s.reads[k] = early; early {
+		if s.staleReadCache[k] = stale; stale {
 			l.addFailure("read", "a learner that knows the configuration of slot %d reads without slot %d", c.At, last)
 		}
 	}
@@ -203,28 +203,28 @@ func (s *changeSearch) answersRead(l *learner.Learner, e paxos.Envelope) bool {
 
 // check returns the violation, if any, in a state with these facts after one node's step.
 func (s *changeSearch) check(l *logFacts, old, now *changeNode) *failure {
-	found := logFacts{failure: slices.Clip(l.failure)}
+	found := logFacts{failures: slices.Clip(l.failures)}
 	if now.broken != "" {
 		found.addFailure("broken", "%s", now.broken)
 	}
 	for _, e := range s.sentSince(old, now) {
 		switch m := e.Message.(type) {
 		case paxos.Accept:
-			for slot := s.start.Configuration.At + 1; slot < m.Chosen; slot++ {
+			for slot := s.initialMembers.Configuration.At + 1; slot < m.Chosen; slot++ {
 				if l.chosen[slot] == nil {
-					found.addFailure("watermark", "every slot below %d is said to be chosen, and slot %d is not",
+					found.addFailure("watermark", "every slot below %d is reported as chosen, but slot %d is not",
 						m.Chosen, slot)
 				}
 			}
 		case paxos.Proposed:
 			for _, p := range m.Placed {
 				if v := l.chosen[p.Slot]; v == nil || !placedIn(v.value, p) {
-					found.addFailure("acknowledged", "a command is said to be chosen in slot %d, and it is not", p.Slot)
+					found.addFailure("acknowledged", "a command is wrongly reported as chosen in slot %d", p.Slot)
 				}
 			}
 		}
 	}
-	for _, failed := range found.failure {
+	for _, failed := range found.failures {
 		if only := s.opts.bug.onlyChecker; only == "" || only == failed.checker {
 			return failed
 		}

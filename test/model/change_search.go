@@ -10,6 +10,9 @@ import (
 	"paxos/paxos"
 )
 
+// This file runs the search in which the acceptors change (change.go). A role is a real proposer or acceptor. A step is
+// one input to a role, such as a message or an election timeout, encoded as in space.go. To intern a value is to store
+// it once in a table, and refer to it by a uint32 ID. A key is a hash that stands for a value.
 // changeState is a state of the whole cluster: the ID of a changeNode for each proposer and acceptor, or 0 for none.
 type changeState [firstAcceptor + maxDisks]uint32
 
@@ -18,7 +21,7 @@ type changeNode struct {
 	roleID    uint32
 	sent      []uint32 // IDs of messages, sorted
 	votes     []uint32 // IDs of the votes that were ever durable, sorted
-	submitted []uint32 // steps of commands and Finish, each allowed once; sorted
+	submitted []uint32 // the steps that delivered a command or a Finish, each allowed once; sorted
 	campaigns int
 	broken    string
 
@@ -29,13 +32,13 @@ type changeNode struct {
 
 // changeRoleState is one state of a real proposer or acceptor. path has the steps that bring a new one to that state.
 type changeRoleState struct {
-	index   int
-	path    []uint32
-	key     key
-	leads   bool
-	next    paxos.Slot // a leader's next free slot
-	highest uint32     // the ID of an acceptor's reply to a read; 0 if it sends none
-	steps   map[uint32]*changeStep
+	index     int
+	path      []uint32
+	key       key
+	leads     bool
+	next      paxos.Slot // a leader's next free slot
+	readReply uint32     // the ID of an acceptor's reply to a read; 0 if it sends none
+	steps     map[uint32]*changeStep
 }
 
 // changeStep is the result of a step: the role's next state, and its output.
@@ -53,49 +56,50 @@ type parentLink struct {
 
 // changeSearch is one run of the search in which the acceptors change (Options.Change). It uses one thread.
 type changeSearch struct {
-	opts     Options
-	sets     [][]paxos.Set
-	start    paxos.Members
-	names    []paxos.NodeID // by index in a state
-	commands map[string]any // by body
-	submits  [firstAcceptor][]uint32
+	opts           Options
+	sets           [][]paxos.Set
+	initialMembers paxos.Members
+	names          []paxos.NodeID // node IDs, by index in a changeState
+	commands       map[string]any // Configure and Hold commands, by the name that stands for them in the log
+	submits        [firstAcceptor][]uint32
 
-	dumper     dumper
-	messages   table[changeMessage]
-	votes      table[vote]
-	roleStates table[changeRoleState]
-	nodes      table[changeNode]
-	factsCache map[key]*logFacts
-	reads      map[string]bool
+	dumper         dumper
+	messages       table[changeMessage]
+	votes          table[vote]
+	roleStates     table[changeRoleState]
+	nodes          table[changeNode]
+	factsCache     map[key]*logFacts
+	staleReadCache map[string]bool
 
-	first   changeState
+	initial changeState
 	parents []parentLink
 	result  Result
 }
 
 func newChangeSearch(opts Options) *changeSearch {
 	s := &changeSearch{opts: opts, names: slices.Clone(nodeNames[:firstAcceptor]), commands: map[string]any{},
-		factsCache: map[key]*logFacts{}, reads: map[string]bool{}}
+		factsCache: map[key]*logFacts{}, staleReadCache: map[string]bool{}}
 	s.dumper.change = true
 	s.sets, _ = parseChange(opts.Change)
-	s.start, _ = s.start.Configure(&paxos.Configure{Set: s.sets[0][0]}, paxos.Position{Slot: 1})
+	s.initialMembers, _ = s.initialMembers.Configure(&paxos.Configure{Set: s.sets[0][0]}, paxos.Position{Slot: 1})
 	if opts.Decided {
-		s.start, _ = s.start.Configure(&paxos.Configure{Base: 1, Set: s.sets[1][0]}, paxos.Position{Slot: 2})
+		s.initialMembers, _ = s.initialMembers.Configure(&paxos.Configure{Base: 1, Set: s.sets[1][0]},
+			paxos.Position{Slot: 2})
 	}
 	all := slices.Concat(s.sets...)
-	for index := firstAcceptor; index < len(s.first); index++ {
+	for index := firstAcceptor; index < len(s.initial); index++ {
 		s.names = append(s.names, diskAt(index).Acceptor)
 	}
-	for index := range s.first {
+	for index := range s.initial {
 		lists := func(set paxos.Set) bool { return set.Has(diskAt(index)) }
 		if index < firstAcceptor || slices.ContainsFunc(all, lists) {
-			s.first[index] = s.internNode(&changeNode{roleID: s.internRole(s.newRole(index), index, nil)})
+			s.initial[index] = s.internNode(&changeNode{roleID: s.internRole(s.newRole(index), index, nil)})
 		}
 	}
 	for k := range opts.Commands {
 		step := stepSubmit | s.internMessage(client, "", paxos.Propose{Commands: []paxos.Command{command(uint32(k))}})
 		for index := range firstAcceptor {
-			if !opts.Own || k%firstAcceptor == index {
+			if !opts.OneProposerEach || k%firstAcceptor == index {
 				s.submits[index] = append(s.submits[index], step)
 			}
 		}
@@ -103,6 +107,7 @@ func newChangeSearch(opts Options) *changeSearch {
 	return s
 }
 
+// internRole returns the ID of a role's current state, which the steps in path have led to.
 func (s *changeSearch) internRole(role paxos.Role, index int, path []uint32) uint32 {
 	k := keyOf(s.dumper.dump([]byte{byte(index)}, reflect.ValueOf(role)))
 	return s.roleStates.intern(k, func(r *changeRoleState) {
@@ -111,7 +116,7 @@ func (s *changeSearch) internRole(role paxos.Role, index int, path []uint32) uin
 			r.leads, r.next = p.Status().Leading, p.Status().Next
 		} else if m, ok := receive(role, learnerID, 0, paxos.Highest{}).Send[0].Message.(paxos.HighestIs); ok {
 			m.Life = firstLife
-			r.highest = s.internMessage(s.names[index], learnerID, m)
+			r.readReply = s.internMessage(s.names[index], learnerID, m)
 		}
 	})
 }
@@ -126,7 +131,7 @@ func (s *changeSearch) step(r *changeRoleState, step uint32) *changeStep {
 		s.runStep(role, before)
 	}
 	out := s.runStep(role, step)
-	s.result.Played++
+	s.result.RoleSteps++
 	result := &changeStep{sent: s.internMessages(out.Send),
 		roleID: s.internRole(role, r.index, append(slices.Clip(r.path), step))}
 	if out.Broken != nil {
@@ -143,9 +148,10 @@ func (s *changeSearch) step(r *changeRoleState, step uint32) *changeStep {
 	return result
 }
 
+// internNode returns the ID of the node that equals d, and stores d if it is new.
 func (s *changeSearch) internNode(d *changeNode) uint32 {
 	role := s.roleStates.get(d.roleID)
-	b := appendUvarint(nil, uint64(role.highest))
+	b := appendUvarint(nil, uint64(role.readReply))
 	for _, id := range d.sent {
 		if s.messages.get(id).envelope.To == learnerID {
 			b = appendUvarint(b, uint64(id))
@@ -202,7 +208,7 @@ func (s *changeSearch) steps(st *changeState, l *logFacts, try func(index int, s
 			}
 		}
 		for i, step := range l.announcements {
-			if c := l.configurations[i+1]; index < firstAcceptor || c.Since != c.At { // no acceptor reads Since
+			if c := l.configurations[i+1]; index < firstAcceptor || c.Since != c.At { // skip "has begun" for acceptors
 				try(index, step)
 			}
 		}
@@ -239,24 +245,24 @@ type numberedState struct {
 // run visits all states, breadth first.
 func (s *changeSearch) run(ctx context.Context) Result {
 	r, began, seen := &s.result, time.Now(), newVisited()
-	seen.add(s.keyOf(&s.first), 0)
+	seen.add(s.keyOf(&s.initial), 0)
 	s.parents = []parentLink{{}}
-	level := []numberedState{{state: s.first}}
-	for r.Why == "" && len(level) > 0 && (s.opts.Depth == 0 || r.Depth < s.opts.Depth) {
+	level := []numberedState{{state: s.initial}}
+	for r.StopReason == "" && len(level) > 0 && (s.opts.Depth == 0 || r.Depth < s.opts.Depth) {
 		var next []numberedState
-		for len(level) > 0 && r.Why == "" {
+		for len(level) > 0 && r.StopReason == "" {
 			next = s.expand(&level[0], seen, next)
-			if level = level[1:]; r.Why == "" && len(level)%batchSize == 0 && len(level)+len(next) > 0 {
-				r.Why = s.stopReason(ctx, began)
+			if level = level[1:]; r.StopReason == "" && len(level)%batchSize == 0 && len(level)+len(next) > 0 {
+				r.StopReason = s.stopReason(ctx, began)
 			}
 		}
-		if level = append(level, next...); r.Why == "" && len(level) > 0 {
+		if level = append(level, next...); r.StopReason == "" && len(level) > 0 {
 			r.Depth++
 		}
 	}
 	r.States, r.Families, r.Frontier, r.Complete = uint64(len(s.parents)), uint64(len(s.parents)),
-		len(level), r.Why == ""
-	r.Rooms, r.Messages = uint64(s.roleStates.count.Load()), uint64(s.messages.count.Load())
+		len(level), r.StopReason == ""
+	r.RoleStates, r.Messages = uint64(s.roleStates.count.Load()), uint64(s.messages.count.Load())
 	r.Seconds, r.Megabytes = time.Since(began).Seconds(), peakMiB()
 	return *r
 }
@@ -267,11 +273,11 @@ func (s *changeSearch) stopReason(ctx context.Context, began time.Time) string {
 	case ctx.Err() != nil:
 		return "it was interrupted"
 	case o.States > 0 && uint64(len(s.parents)) >= o.States:
-		return "the bound of states is reached"
+		return "the limit on states is reached"
 	case o.For > 0 && time.Since(began) >= o.For:
-		return "its time is over"
+		return "the time limit is reached"
 	case o.Megabytes > 0 && peakMiB() >= o.Megabytes:
-		return "the bound of memory is reached"
+		return "the limit on memory is reached"
 	}
 	return ""
 }
@@ -296,7 +302,7 @@ func (s *changeSearch) expand(from *numberedState, seen *visitedSet, next []numb
 		next = append(next, numberedState{st, uint32(len(s.parents))})
 		s.parents = append(s.parents, parentLink{from.number, step, uint8(index)})
 		if failed := s.check(after, s.nodes.get(from.state[index]), s.nodes.get(st[index])); failed != nil {
-			r.Why, r.Violation = "a violation", &Violation{failed.checker, failed.text, s.lastTrace()}
+			r.StopReason, r.Violation = "a violation", &Violation{failed.checker, failed.text, s.lastTrace()}
 		}
 	})
 	return next
@@ -309,23 +315,23 @@ func (s *changeSearch) lastTrace() (lines []string) {
 		path = append(path, s.parents[i])
 	}
 	slices.Reverse(path)
-	st := s.first
+	st := s.initial
 	for i, t := range path {
-		action := "stands for election"
+		action := "campaigns"
 		switch kind := t.step & stepKindMask; {
 		case t.step == stepCampaign|newcomersReady:
-			action += ", or moves: all disks know its configuration"
+			action += ", or switches to the new configuration, which all acceptors know"
 		case kind == stepFinish:
 			action = "is asked to finish all slots"
 		case kind != stepCampaign:
 			e := s.messages.get(t.step & stepArgMask).envelope
-			action = fmt.Sprintf("hears of %s: %s", e.From, formatMessage(e.Message))
+			action = fmt.Sprintf("receives from %s: %s", e.From, formatMessage(e.Message))
 		}
 		lines = append(lines, fmt.Sprintf("%d. %s %s", i+1, s.names[t.index], action))
 		old := s.nodes.get(st[t.index])
 		st[t.index] = s.next(st[t.index], t.step)
 		for _, e := range s.sentSince(old, s.nodes.get(st[t.index])) {
-			lines = append(lines, fmt.Sprintf("    %s says to %s: %s", e.From, e.To, formatMessage(e.Message)))
+			lines = append(lines, fmt.Sprintf("    %s sends to %s: %s", e.From, e.To, formatMessage(e.Message)))
 		}
 	}
 	return lines

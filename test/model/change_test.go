@@ -13,8 +13,12 @@ import (
 	"paxos/proposer"
 )
 
-// oldDisksNotAsked plants a bug: each promise for a ballot above configuration 0 also counts as empty promises from a1
-// to a3.
+// These tests cover the search in which the acceptors change (docs/design/membership.md). Options.Change lists the sets
+// of acceptors, one digit each: "123,124" replaces acceptor 3 by 4. The leader of a new configuration must run phase 1
+// at the old acceptors too. It then proposes the marker Began, above all slots that they reported.
+//
+// oldDisksNotAsked plants a bug that skips the old acceptors: each promise for a ballot of a later configuration also
+// counts as an empty promise from each of a1 to a3 that is no longer a member.
 type oldDisksNotAsked struct{ *proposer.Proposer }
 
 func (p oldDisksNotAsked) Step(e paxos.Envelope) (out paxos.Effects) {
@@ -30,7 +34,7 @@ func (p oldDisksNotAsked) Step(e paxos.Envelope) (out paxos.Effects) {
 	return mergeEffects(out, p.Proposer.Step(e))
 }
 
-// beganTooLow plants a bug: the leader reports Began in the first gap that it fills.
+// beganTooLow plants a bug: the leader proposes the marker Began in the first gap that it fills, below reported slots.
 type beganTooLow struct{ *proposer.Proposer }
 
 func (p beganTooLow) Flush() paxos.Effects {
@@ -63,7 +67,9 @@ func TestEveryPlantedBugOfAChangeIsFound(t *testing.T) {
 	notAsked := plantedBug{onlyChecker: "one-value-per-slot",
 		proposer: func(p *proposer.Proposer) proposerRole { return oldDisksNotAsked{p} }}
 	tooLow := plantedBug{proposer: func(p *proposer.Proposer) proposerRole { return beganTooLow{p} }}
-	unbound := rewriteBug(func(m *paxos.HighestIs) { m.Bound = 0 })
+	// Reads do not notice that an acceptor has promised a ballot of a newer configuration.
+	boundIgnored := rewriteBug(func(m *paxos.HighestIs) { m.Bound = 0 })
+	// Nodes believe that a configuration has begun (Since) as soon as it is in the log (At).
 	begunAtOnce := rewriteBug(func(m *paxos.Configured) {
 		if c := *m.Configuration; c.Since == 0 {
 			c.Since, m.Configuration = c.At, &c
@@ -77,12 +83,14 @@ func TestEveryPlantedBugOfAChangeIsFound(t *testing.T) {
 		"old-disks-not-asked": {Options{Change: "1,2", Campaigns: [2]int{1, 1}, Commands: 1, Slots: 3, bug: notAsked},
 			"one-value-per-slot"},
 		"old-disks-not-asked, one of three replaced": {Options{Change: "123,124", Decided: true,
-			Campaigns: [2]int{1, 1}, Commands: 1, Own: true, Slots: 3, bug: notAsked}, "one-value-per-slot"},
+			Campaigns: [2]int{1, 1}, Commands: 1, OneProposerEach: true, Slots: 3, bug: notAsked},
+			"one-value-per-slot"},
 		"began-too-low": {Options{Change: "1,2", Decided: true, Campaigns: [2]int{1, 1}, Commands: 2, Slots: 4,
 			bug: tooLow}, "configuration"},
 		"begun-when-decided": {Options{Change: "1,2", Campaigns: [2]int{1, 1}, Commands: 1, Slots: 3,
 			bug: begunAtOnce}, "one-value-per-slot"},
-		"bound-ignored-by-reads": {Options{Change: "1,2", Campaigns: [2]int{2, 0}, Slots: 2, bug: unbound}, "read"},
+		"bound-ignored-by-reads": {Options{Change: "1,2", Campaigns: [2]int{2, 0}, Slots: 2, bug: boundIgnored},
+			"read"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.opts.Window, c.opts.Workers, c.opts.States = 2, 1, 2_000_000
@@ -90,7 +98,7 @@ func TestEveryPlantedBugOfAChangeIsFound(t *testing.T) {
 			if err != nil || r.Violation == nil || r.Violation.Checker != c.checker {
 				t.Fatalf("want a report from %s: %+v, %+v, %v", c.checker, r, r.Violation, err)
 			}
-			t.Logf("%d states; %s\n%s", r.States, r.Violation.Text, strings.Join(r.Violation.Way, "\n"))
+			t.Logf("%d states; %s\n%s", r.States, r.Violation.Text, strings.Join(r.Violation.Trace, "\n"))
 		})
 	}
 }
@@ -105,30 +113,30 @@ func TestTheSearchReachesTheEndOfAChange(t *testing.T) {
 		complete = complete || c != nil && c.Complete()
 	}
 	if !r.Complete || r.Frontier > 0 || r.Violation != nil || !complete {
-		t.Errorf("%+v; the change is complete in some state: %v", r, complete)
+		t.Errorf("result %+v, change complete in some state = %v; want a finished search, and true", r, complete)
 	}
 }
 
 func TestToolSearchesAChangeAndAddsItToTheTotals(t *testing.T) {
 	sums := t.TempDir() + "/model.json"
 	for _, c := range []struct {
-		args string
-		code int
-		says string
+		args       string
+		code       int
+		wantOutput string
 	}{
 		{"-change 1,2 -complete -sums " + sums, 0, "there are no more states"},
 		{"-change 1,2 -sums " + sums, 2, "counted twice"},
-		{"-change 1,2+3 -decided -depth 3 -complete -sums " + sums, 0, "2 legs"},
-		{"-change 1,2 -states 5 -complete", 1, "the bound of states is reached"},
+		{"-change 1,2+3 -decided -depth 3 -complete -sums " + sums, 0, "2 legs"}, // the file now has two runs
+		{"-change 1,2 -states 5 -complete", 1, "the limit on states is reached"},
 		{"-change 1", 2, "one first set and a next one"},
-		{"-change 1,7", 2, `"7" is no set`},
+		{"-change 1,7", 2, `"7" is not a set`},
 		{"-change 1,123r1w2", 2, "do not always overlap"},
 		{"-change 1,2 -pages", 2, "leave them out"},
-		{"-decided", 2, "no change"},
+		{"-decided", 2, "needs a change"},
 	} {
 		var out bytes.Buffer
 		args := strings.Fields("-campaigns 2,0 -commands 0 -crashes 0 -restarts 0 -beats=false " + c.args)
-		if code := Main(args, &out, &out); code != c.code || !strings.Contains(out.String(), c.says) {
+		if code := Main(args, &out, &out); code != c.code || !strings.Contains(out.String(), c.wantOutput) {
 			t.Errorf("%s: exit %d, want %d\n%s", c.args, code, c.code, out.String())
 		}
 	}

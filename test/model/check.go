@@ -9,30 +9,33 @@ import (
 // This file checks the invariants from outside: on the votes that were ever durable and the messages that were sent,
 // never on a role's internal state. Only the changes of each step are checked. What held for older messages still
 // holds, because promises and votes are only ever added.
+//
+// A state lists the proposers, the acceptors and the learner, in that order. Nodes, votes and messages are uint32 IDs
+// in the tables of stateSpace. The second result of withElement reports whether an ID is missing from a set.
 
 // check returns the violation, if any, in state s after a step of the node at index. oldID is that node before the
 // step.
-func (w *stateSpace) check(h *roleCache, s *state, index int, oldID uint32) *failure {
+func (w *stateSpace) check(cache *roleCache, s *state, index int, oldID uint32) *failure {
 	n, old := w.nodes.get(s[index]), w.nodes.get(oldID)
 	found := n.failure
-	note := func(failed *failure) {
+	keepFirst := func(failed *failure) {
 		if found == nil || w.opts.bug.onlyChecker != "" && found.checker != w.opts.bug.onlyChecker {
 			found = failed
 		}
 	}
 	switch {
 	case index < firstAcceptor:
-		note(w.checkProposals(s, n, old))
-		note(w.checkNewMessages(s, n, old))
+		keepFirst(w.checkProposals(s, n, old))
+		keepFirst(w.checkNewMessages(s, n, old))
 	case index < learnerIndex:
 		if n.votesKey != old.votesKey {
-			note(w.checkVotes(s, n))
+			keepFirst(w.checkVotes(s, n))
 		}
 		if len(n.sentTo[learnerIndex]) != len(old.sentTo[learnerIndex]) && s[learnerIndex] == 0 {
-			note(w.checkLearner(h, s))
+			keepFirst(w.checkLearner(cache, s))
 		}
 	default:
-		note(w.checkApplied(s, w.roleStates.get(n.roleID).applied))
+		keepFirst(w.checkApplied(s, w.roleStates.get(n.roleID).applied))
 	}
 	if found != nil && w.opts.bug.onlyChecker != "" && found.checker != w.opts.bug.onlyChecker {
 		return nil
@@ -144,7 +147,7 @@ func (w *stateSpace) checkProposals(s *state, n, old *node) *failure {
 // isSafe reports whether some quorum has promised this ballot or a higher one, and its highest vote in the slot below
 // this ballot, if it has one, is for this value.
 func (w *stateSpace) isSafe(s *state, v *vote) bool {
-	for _, pair := range pairs {
+	for _, pair := range quorumPairs {
 		var highest *vote
 		promised := true
 		for _, i := range pair {
@@ -183,6 +186,7 @@ func (w *stateSpace) checkNewMessages(s *state, n, old *node) *failure {
 	return nil
 }
 
+// checkMessage checks one message of a proposer, as described at checkNewMessages.
 func (w *stateSpace) checkMessage(s *state, m paxos.Message) *failure {
 	var watermark paxos.Slot
 	switch m := m.(type) {
@@ -203,12 +207,13 @@ func (w *stateSpace) checkMessage(s *state, m paxos.Message) *failure {
 	for slot := paxos.Slot(1); slot < watermark; slot++ {
 		if len(w.chosen(s, slot)) == 0 {
 			return &failure{"watermark",
-				fmt.Sprintf("every slot below %d is said to be chosen, and slot %d is not", watermark, slot)}
+				fmt.Sprintf("every slot below %d is reported as chosen, but slot %d is not", watermark, slot)}
 		}
 	}
 	return nil
 }
 
+// placedIn reports whether v holds the command at the position that a client was told.
 func placedIn(v paxos.Value, p paxos.Placed) bool {
 	return int(p.Position) < len(v.Commands) &&
 		v.Commands[p.Position].Name() == paxos.CommandName{Session: p.Session, Sequence: p.Sequence}
@@ -228,7 +233,7 @@ func (w *stateSpace) checkApplied(s *state, applied []uint32) *failure {
 
 // checkLearner delivers all votes that were ever sent to a new learner, in a few orders, and checks what it applies.
 // The result for each set of votes is cached.
-func (w *stateSpace) checkLearner(h *roleCache, s *state) *failure {
+func (w *stateSpace) checkLearner(cache *roleCache, s *state) *failure {
 	var deliveries []uint32
 	var set key
 	for i := range numAcceptors {
@@ -243,14 +248,14 @@ func (w *stateSpace) checkLearner(h *roleCache, s *state) *failure {
 	}
 	var found *failure
 	for order := range 2 * len(deliveries) {
-		roleID := w.initialRole(h, learnerIndex, 1)
+		roleID := w.initialRole(cache, learnerIndex, 1)
 		for i := range deliveries {
 			next := (i + order/2) % len(deliveries)
 			if order%2 == 1 {
 				next = len(deliveries) - 1 - next
 			}
 			var out *output
-			if roleID, out = w.step(h, roleID, deliveries[next]); out.broken != "" && found == nil {
+			if roleID, out = w.step(cache, roleID, deliveries[next]); out.broken != "" && found == nil {
 				found = &failure{"broken", out.broken}
 			}
 		}

@@ -1,7 +1,6 @@
 // Package model is a model checker. It visits every state that a small cluster can reach: two proposers, three
-// acceptors and a learner, on a network that may do anything with messages. The nodes run the product's real roles,
-// which the command's output calls rooms. The search is breadth first, so the first violation that it finds has a
-// shortest trace.
+// acceptors and a learner, on a network that may do anything with messages. The nodes run the product's real roles. The
+// search is breadth first, so the first violation that it finds has a shortest trace.
 //
 // A state consists of each node's state, all messages sent so far, and the acceptors' records. A sent message is never
 // removed: it may arrive at any later time, any number of times, in any order, or never. So loss, duplication, delay

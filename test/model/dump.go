@@ -10,89 +10,89 @@ import (
 	"paxos/proposer"
 )
 
-// ignoredFields lists the fields that are ignored when two states of a role are compared. Each has the reason why no
-// step of the model checker depends on it. Every other field, including any new one, is compared. In the reasons,
-// "room" means a role's state, and "the same" repeats the reason above.
+// ignoredFields lists the fields that are ignored when the model checker compares two states of a role (a real
+// proposer, acceptor or learner). Each has the reason why no step of the search depends on it. Every other field,
+// including any new one, is compared. Time is not part of a state, so most fields that count ticks are ignored.
 var ignoredFields = map[string]string{
-	"acceptor.Acceptor.cfg":         "told at the start; what differs by start is compared beside the room",
-	"acceptor.voteLog.cfg":          "told at the start",
-	"acceptor.Voter.Votes":          "it is Acceptor.log",
-	"acceptor.Acceptor.leader":      "hints, said only in surveys; a campaign lets an election timeout pass first",
-	"acceptor.Acceptor.formation":   "ticks of a cluster's making, which is over",
+	"acceptor.Acceptor.cfg":         "set at the start; the number of starts is compared separately",
+	"acceptor.voteLog.cfg":          "set at the start",
+	"acceptor.Voter.Votes":          "the same object as Acceptor.log",
+	"acceptor.Acceptor.leader":      "only for survey replies, which always follow an election timeout here",
+	"acceptor.Acceptor.formation":   "ticks for forming the cluster, which is already formed",
 	"acceptor.Acceptor.tick":        "a clock",
 	"acceptor.historyKeeper.ballot": "no learner reports a history here, so all histories are empty",
-	"acceptor.historyKeeper.author": "the same",
-	"acceptor.historyKeeper.chosen": "the same",
-	"proposer.trust.histories":      "the same",
-	"learner.Learner.vouching":      "the same",
+	"acceptor.historyKeeper.author": "all histories are empty",
+	"acceptor.historyKeeper.chosen": "all histories are empty",
+	"proposer.trust.histories":      "all histories are empty",
+	"learner.Learner.vouching":      "all histories are empty",
 
-	"proposer.Proposer.cfg":             "told at the start; the start itself is compared beside the room",
-	"proposer.Proposer.tick":            "the clock that all waiting is counted by",
-	"proposer.Proposer.display":         "for people, no rule depends on it",
+	"proposer.Proposer.cfg":             "set at the start; the number of starts is compared separately",
+	"proposer.Proposer.tick":            "a clock",
+	"proposer.Proposer.display":         "only for status output",
 	"proposer.Proposer.flow":            "ticks: nothing is resent here, and there is no Config.Links",
 	"proposer.Proposer.forwarder":       "nothing is forwarded here (ProbeTicks is 0)",
-	"proposer.election.random":          "throws only how long a campaign waits",
-	"proposer.election.question":        "numbers surveys, which are asked and answered within one step",
-	"proposer.election.surveys":         "a campaign uses a new survey; older ones are in maxNumber and Chosen",
+	"proposer.election.random":          "only decides how long a campaign waits",
+	"proposer.election.question":        "a survey's number; surveys are sent and answered within one step",
+	"proposer.election.surveys":         "each campaign sends a new survey; maxNumber and Chosen keep the old results",
 	"proposer.election.followingSince":  "a tick",
-	"proposer.election.failures":        "how long a campaign waits",
+	"proposer.election.failures":        "only decides how long a campaign waits",
 	"proposer.election.stableTicks":     "ticks",
 	"proposer.election.backoff":         "ticks",
 	"proposer.election.recheck":         "a survey's number",
 	"proposer.election.lastAnswering":   "a hint to clients",
-	"proposer.leadership.lastHeard":     "ticks: a leader that hears nobody steps down within its next campaign",
+	"proposer.leadership.lastHeard":     "ticks: a leader without replies steps down during its next campaign",
 	"proposer.leadership.full":          "no disk is full here",
 	"proposer.leadership.timeTick":      "log time stands still here (TickMillis is 0)",
 	"proposer.finisher.nextTick":        "a tick; see dumpFinishTimers",
-	"proposer.move.since":               "a tick: a move is one step up to its Prepare",
-	"proposer.knownConfig.tick":         "a tick: disks say what they know within the step that depends on it",
-	"paxos.Adoption.lastSentTick":       "when Configured was sent, which is no message here",
+	"proposer.move.since":               "a tick: a switch of configuration reaches its Prepare in one step",
+	"proposer.knownConfig.tick":         "a tick: acceptors report their configuration in the step that needs it",
+	"paxos.Adoption.lastSentTick":       "a tick for sending Configured, which the search delivers by itself",
 	"proposer.preparation.lastProgress": "a tick; see dumpFinishTimers",
 	"proposer.preparation.lastSent":     "a tick",
 	"proposer.report.request":           "a tick: it matters only with Config.Links",
 	"proposer.inflightSlot.firstSent":   "a tick",
-	"proposer.inflightSlot.sends":       "how long to wait before the next one",
+	"proposer.inflightSlot.sends":       "only decides how long to wait before a resend",
 	"proposer.inflightSlot.requests":    "ticks: they matter only with Config.Links",
 	"proposer.inflightSlot.lastSent":    "a tick: nothing is resent here, but any message may arrive again",
 
-	"learner.Learner.cfg":       "told at the start",
-	"learner.sources.links":     "told at the start",
+	"learner.Learner.cfg":       "set at the start",
+	"learner.sources.links":     "set at the start",
 	"learner.Learner.tick":      "a clock",
 	"learner.Learner.following": "no learner is followed here (FollowTicks is 0)",
-	"learner.catchUp.links":     "catch-up is asked for by ticks, of which the learner gets none here",
-	"learner.catchUp.stalled":   "the same",
-	"learner.catchUp.attempts":  "the same",
-	"learner.catchUp.answered":  "the same",
-	"learner.catchUp.pulls":     "the same",
-	"learner.catchUp.peer":      "the same",
-	"learner.Learner.peers":     "nobody is told",
-	"learner.Learner.members":   "they are fixed here",
-	"learner.Learner.healer":    "the same",
-	"learner.Learner.reads":     "nobody reads",
-	"learner.Learner.chores":    "nobody has leases",
-	"learner.Learner.saver":     "it keeps no snapshots",
-	"learner.Learner.digests":   "the same",
-	"learner.Learner.download":  "the same",
-	"learner.Learner.room":      "the same",
+	"learner.catchUp.links":     "only ticks start a catch-up, and the learner gets none here",
+	"learner.catchUp.stalled":   "there is no catch-up",
+	"learner.catchUp.attempts":  "there is no catch-up",
+	"learner.catchUp.answered":  "there is no catch-up",
+	"learner.catchUp.pulls":     "there is no catch-up",
+	"learner.catchUp.peer":      "there is no catch-up",
+	"learner.Learner.peers":     "there is no other learner",
+	"learner.Learner.members":   "the members are fixed",
+	"learner.Learner.healer":    "the members are fixed",
+	"learner.Learner.reads":     "there are no reads",
+	"learner.Learner.chores":    "there are no leases",
+	"learner.Learner.saver":     "there are no snapshots",
+	"learner.Learner.digests":   "there are no snapshots",
+	"learner.Learner.download":  "there are no snapshots",
+	"learner.Learner.room":      "there are no snapshots",
 }
 
 // ignoredWithFixedMembers are ignored unless the members change (Options.Change).
 var ignoredWithFixedMembers = map[string]string{
-	"acceptor.Acceptor.identity": "never changes once the disk is a member's",
+	"acceptor.Acceptor.identity": "never changes once the acceptor is a member",
 	"acceptor.Acceptor.known":    "never changes",
-	"proposer.Proposer.voters":   "the same",
-	"proposer.preparation.own":   "the same",
-	"proposer.preparation.disks": "the same",
+	"proposer.Proposer.voters":   "never changes",
+	"proposer.preparation.own":   "never changes",
+	"proposer.preparation.disks": "never changes",
 }
 
 // leaderOnlyFields are fields of proposer.Proposals that matter only while it has a ballot.
-var leaderOnlyFields = map[string]string{"proposer.Proposals.Next": "drawn anew by Begin, and read by leaders only"}
+var leaderOnlyFields = map[string]string{"proposer.Proposals.Next": "Begin resets it, and only leaders read it"}
 
-// ignoredWithoutLives are ignored unless messages carry their disk's history (Options.Lives), because nothing else
+// ignoredWithoutLives are ignored unless messages carry their acceptor's life (Options.Lives), because nothing else
 // reads them.
 var ignoredWithoutLives = map[string]string{
-	"acceptor.Acceptor.position": "said only in the lives of messages",
-	"acceptor.Acceptor.began":    "the same",
+	"acceptor.Acceptor.position": "only sent as a part of the life",
+	"acceptor.Acceptor.began":    "only sent as a part of the life",
 }
 
 // dumper serialises the states of roles, so that equal states yield equal bytes.
@@ -104,8 +104,8 @@ type dumper struct {
 
 // fieldPlan names a struct field to serialise.
 type fieldPlan struct {
-	index   int
-	leading bool // only if the proposer leads
+	index      int
+	leaderOnly bool // serialise the field only if the proposer leads
 }
 
 // plan returns the fields of a struct type that are not ignored. The result is cached.
@@ -173,7 +173,7 @@ func (d *dumper) dump(b []byte, v reflect.Value) []byte {
 	case reflect.Struct:
 		return d.dumpStruct(b, v)
 	default:
-		panic(fmt.Sprintf("model: a room has a field of type %v: two of them cannot be compared", v.Type()))
+		panic(fmt.Sprintf("model: a role has a field of type %v, which cannot be compared", v.Type()))
 	}
 }
 
@@ -190,8 +190,9 @@ func (d *dumper) dumpMap(b []byte, v reflect.Value) []byte {
 	return b
 }
 
-// dumpFinishTimers appends when a leader may serve the next Finish, and for how long its phase 1 has made no progress.
-// Heartbeats and Finish let ticks pass, so two leaders that differ in these timers are not equal.
+// dumpFinishTimers appends two timers of a leader: when it may serve the next Finish (a learner's request to propose
+// slots again), and for how long its phase 1 has made no progress. The steps for heartbeats and Finish let ticks pass,
+// so two leaders that differ in these timers are not equal.
 func dumpFinishTimers(b []byte, p reflect.Value) []byte {
 	var wait, age int64
 	if p.FieldByName("phase").Uint() == uint64(proposer.Leading) {
@@ -209,7 +210,7 @@ func (d *dumper) dumpStruct(b []byte, v reflect.Value) []byte {
 		b = dumpFinishTimers(b, v)
 	}
 	for _, f := range d.plan(v.Type()) {
-		if !f.leading || !v.FieldByName("ballot").IsZero() {
+		if !f.leaderOnly || !v.FieldByName("ballot").IsZero() {
 			b = d.dump(b, v.Field(f.index))
 		}
 	}

@@ -7,31 +7,33 @@ import (
 	"testing"
 )
 
-// TestSymmetryReductionCoversAllStates compares two searches. One shares a state machine among the three acceptors,
-// and groups states that differ only in their names. The other has three separate acceptors.
+// TestSymmetryReductionCoversAllStates compares two searches. The reduced search visits only one of the states that
+// differ in the acceptors' names, and counts in Families how many states those stand for. The other visits them all.
 func TestSymmetryReductionCoversAllStates(t *testing.T) {
 	for name, o := range smallSpaces {
 		t.Run(name, func(t *testing.T) {
-			families := mustSearch(t, o)
-			o.AsIs = true
+			reduced := mustSearch(t, o)
+			o.NoSymmetry = true
 			all := mustSearch(t, o)
-			if families.Families != all.States || families.States >= all.States || families.Depth != all.Depth {
-				t.Errorf("families: %+v\nall: %+v", families, all)
+			if reduced.Families != all.States || reduced.States >= all.States || reduced.Depth != all.Depth {
+				t.Errorf("the searches disagree\nreduced: %+v\nall states: %+v", reduced, all)
 			}
 		})
 	}
 }
 
-// TestRunReportsUnexpandedStates stops a run at every possible number of states.
+// TestRunReportsUnexpandedStates stops a run at every possible number of states. The run must be reported as complete
+// exactly if no state is left to expand (Frontier).
 func TestRunReportsUnexpandedStates(t *testing.T) {
 	o := Options{Campaigns: [2]int{1, 0}, Commands: 1, Slots: 1, Window: 1, Workers: 1}
-	whole, err := Run(context.Background(), o)
-	if err != nil || !whole.Complete {
-		t.Fatalf("%+v, %v", whole, err)
+	unbounded, err := Run(context.Background(), o)
+	if err != nil || !unbounded.Complete {
+		t.Fatalf("the unbounded search is not complete: %+v, %v", unbounded, err)
 	}
-	for o.States = 1; o.States <= whole.States; o.States++ {
+	for o.States = 1; o.States <= unbounded.States; o.States++ {
 		r, err := Run(context.Background(), o)
-		if err != nil || r.Complete != (r.Frontier == 0) || r.Complete != (r.Why == "") || r.Complete && r.States != whole.States {
+		if err != nil || r.Complete != (r.Frontier == 0) || r.Complete != (r.StopReason == "") ||
+			r.Complete && r.States != unbounded.States {
 			t.Errorf("-states %d: %+v, %v", o.States, r, err)
 		}
 	}
@@ -40,29 +42,34 @@ func TestRunReportsUnexpandedStates(t *testing.T) {
 func TestSmallSpacesAreCompleteAndDeterministic(t *testing.T) {
 	for name, o := range smallSpaces {
 		t.Run(name, func(t *testing.T) {
-			one := mustSearch(t, o)
-			if !one.Complete || one.States < 100 {
-				t.Fatalf("%+v", one)
+			serial := mustSearch(t, o)
+			if !serial.Complete || serial.States < 100 {
+				t.Fatalf("want a complete search of at least 100 states: %+v", serial)
 			}
 			o.Workers = 2
-			two := mustSearch(t, o)
-			if one.States != two.States || one.Families != two.Families || one.Transitions != two.Transitions || one.Depth != two.Depth || one.Chosen != two.Chosen {
-				t.Errorf("one worker: %+v\ntwo workers: %+v", one, two)
+			parallel := mustSearch(t, o)
+			if serial.States != parallel.States || serial.Families != parallel.Families ||
+				serial.Transitions != parallel.Transitions || serial.Depth != parallel.Depth ||
+				serial.Chosen != parallel.Chosen {
+				t.Errorf("one worker: %+v\ntwo workers: %+v", serial, parallel)
 			}
-			t.Logf("%d states for %d, %d transitions, depth %d, %d times chosen", one.States, one.Families, one.Transitions, one.Depth, one.Chosen)
-			if o.Commands > 0 && one.Chosen == 0 {
+			t.Logf("%d states (%d without the symmetry reduction), %d transitions, depth %d, %d times chosen",
+				serial.States, serial.Families, serial.Transitions, serial.Depth, serial.Chosen)
+			if o.Commands > 0 && serial.Chosen == 0 {
 				t.Error("nothing was ever chosen")
 			}
 		})
 	}
 }
 
-// A node's state may be reached by two paths and recorded as one. Both copies must then behave alike. If the comparison
-// omitted a field that matters, some step would tell them apart.
+// A role's state may be reached by two paths and recorded as one. Both copies must then behave alike. If the comparison
+// of states (dump.go) omitted a field that matters, some step would tell them apart.
 func TestEqualNodeStatesBehaveAlike(t *testing.T) {
 	for name, o := range map[string]Options{
-		"crashes and restarts": {Campaigns: [2]int{2, 1}, Commands: 2, Slots: 2, Crashes: 1, Restarts: 1, Beats: true, Finish: true},
-		"pages and lives":      {Campaigns: [2]int{2, 1}, Commands: 2, Slots: 2, Crashes: 1, Restarts: 1, Pages: true, Lives: true},
+		"crashes and restarts": {Campaigns: [2]int{2, 1}, Commands: 2, Slots: 2, Crashes: 1, Restarts: 1,
+			Heartbeats: true, Finish: true},
+		"pages and lives": {Campaigns: [2]int{2, 1}, Commands: 2, Slots: 2, Crashes: 1, Restarts: 1, Pages: true,
+			Lives: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			o.Window, o.Workers, o.States = 2, 1, 300_000
@@ -70,7 +77,7 @@ func TestEqualNodeStatesBehaveAlike(t *testing.T) {
 			if r := s.run(context.Background()); r.Violation != nil {
 				t.Fatal(r.Violation)
 			}
-			duplicates, compared := s.w.compareEqualRoles(t)
+			duplicates, compared := s.space.compareEqualRoles(t)
 			if duplicates < 100 || compared < 1000 {
 				t.Errorf("%d role states were reached in two ways, %d steps were compared: too few",
 					duplicates, compared)

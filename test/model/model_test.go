@@ -17,6 +17,7 @@ import (
 	"paxos/proposer"
 )
 
+// mustSearch runs the model checker within the bounds o, and fails the test on a violation.
 func mustSearch(t *testing.T, o Options) Result {
 	t.Helper()
 	o.Window, o.Workers = max(1, o.Window), max(1, o.Workers)
@@ -25,60 +26,62 @@ func mustSearch(t *testing.T, o Options) Result {
 		t.Fatal(err)
 	}
 	if r.Violation != nil {
-		t.Fatalf("%s: %s\n%s", r.Violation.Checker, r.Violation.Text, strings.Join(r.Violation.Way, "\n"))
+		t.Fatalf("%s: %s\n%s", r.Violation.Checker, r.Violation.Text, strings.Join(r.Violation.Trace, "\n"))
 	}
 	return r
 }
 
-// smallSpaces lists state spaces that can be searched completely. Each has a feature that the others lack.
+// smallSpaces lists state spaces (sets of bounds) that can be searched completely. Each has a feature that the others
+// lack.
 var smallSpaces = map[string]Options{
 	"a crash":             {Campaigns: [2]int{1, 0}, Commands: 1, Slots: 1, Crashes: 1},
 	"a crash, with lives": {Campaigns: [2]int{1, 0}, Commands: 1, Slots: 1, Crashes: 1, Lives: true},
-	"heartbeats":          {Campaigns: [2]int{1, 0}, Commands: 1, Slots: 1, Crashes: 1, Beats: true},
+	"heartbeats":          {Campaigns: [2]int{1, 0}, Commands: 1, Slots: 1, Crashes: 1, Heartbeats: true},
 	"a learner":           {Campaigns: [2]int{1, 0}, Commands: 1, Slots: 1, Learner: true},
 	"a restart":           {Campaigns: [2]int{2, 0}, Slots: 1, Restarts: 1},
 	"a slot finished":     {Campaigns: [2]int{1, 0}, Commands: 1, Slots: 1, Finish: true},
 	"two proposers":       {Campaigns: [2]int{1, 1}, Slots: 1},
 }
 
-// compareEqualRoles finds the role states that were reached by two paths. It repeats each recorded step of such a state
-// on a role that came by the other path, and checks that the result is the same.
+// compareEqualRoles finds the states of a role (a real proposer, acceptor or learner) that were reached by two paths.
+// It repeats each recorded step of such a state on a role that came by the other path, and checks that the result is
+// the same.
 func (w *stateSpace) compareEqualRoles(t *testing.T) (duplicates, compared int) {
 	type edge struct{ roleID, step uint32 }
-	into, onward := map[uint32][]edge{}, map[uint32][]edge{}
+	incoming, outgoing := map[uint32][]edge{}, map[uint32][]edge{}
 	for i := range w.steps {
 		for at, to := range w.steps[i].known {
 			e := edge{uint32(at >> 32), uint32(at)}
-			into[to.roleID] = append(into[to.roleID], e)
-			onward[e.roleID] = append(onward[e.roleID], e)
+			incoming[to.roleID] = append(incoming[to.roleID], e)
+			outgoing[e.roleID] = append(outgoing[e.roleID], e)
 		}
 	}
-	fresh := func(e edge) func() (*roleCache, uint8) {
+	replayer := func(e edge) func() (*roleCache, uint8) {
 		return func() (*roleCache, uint8) {
-			h := newRoleCache()
-			role, r := w.liveRole(h, e.roleID), w.roleStates.get(e.roleID)
+			cache := newRoleCache()
+			role, r := w.liveRole(cache, e.roleID), w.roleStates.get(e.roleID)
 			w.runStep(role, r.index, e.step)
-			h.live[0] = role
-			return h, r.index
+			cache.live[0] = role
+			return cache, r.index
 		}
 	}
-	for id, ways := range into {
-		kept := w.roleStates.get(id)
-		if kept.parent == 0 {
+	for id, paths := range incoming {
+		stored := w.roleStates.get(id)
+		if stored.parent == 0 {
 			continue
 		}
-		i := slices.IndexFunc(ways, func(e edge) bool { return e != edge{kept.parent, kept.step} })
+		i := slices.IndexFunc(paths, func(e edge) bool { return e != edge{stored.parent, stored.step} })
 		if i < 0 {
 			continue
 		}
 		duplicates++
-		for _, e := range onward[id] {
-			h, index := fresh(ways[i])()
-			role := h.live[0]
+		for _, e := range outgoing[id] {
+			cache, index := replayer(paths[i])()
+			role := cache.live[0]
 			effects := w.runStep(role, index, e.step)
 			want := w.steps[mix64(uint64(id)<<32|uint64(e.step))&63].known[uint64(id)<<32|uint64(e.step)]
 			got := stepResult{output: w.internOutput(index, &effects),
-				roleID: w.internRole(h, role, &roleState{index: index, starts: kept.starts})}
+				roleID: w.internRole(cache, role, &roleState{index: index, starts: stored.starts})}
 			if got != want {
 				t.Errorf("state %d of %s yields %v on step %x, but %v when reached by another path", id,
 					nodeNames[index], want, e.step, got)
@@ -113,7 +116,7 @@ func TestEveryIgnoredFieldExists(t *testing.T) {
 		ignoredWithFixedMembers} {
 		for name, why := range list {
 			if !exists[name] || why == "" {
-				t.Errorf("%q is left out (%q), but no role has such a field", name, why)
+				t.Errorf("%q is ignored (%q), but no role has such a field", name, why)
 			}
 		}
 	}
@@ -121,31 +124,36 @@ func TestEveryIgnoredFieldExists(t *testing.T) {
 
 func TestToolOutputAndExitCodes(t *testing.T) {
 	sums := t.TempDir() + "/model.json"
-	tiny := []string{"-campaigns", "1,0", "-commands", "1", "-slots", "1", "-crashes", "0", "-restarts", "0", "-beats=false"}
+	tiny := []string{"-campaigns", "1,0", "-commands", "1", "-slots", "1", "-crashes", "0", "-restarts", "0",
+		"-beats=false"}
 	for name, c := range map[string]struct {
-		args []string
-		code int
-		says string
+		args       []string
+		code       int
+		wantOutput string
 	}{
-		"a whole space":        {append(tiny, "-complete", "-sums", sums), 0, "complete: there are no more states"},
-		"a bound":              {append(tiny, "-states", "50"), 0, "bounded: the bound of states is reached"},
-		"a bound that is met":  {append(tiny, "-states", "1000000", "-complete"), 0, "complete: there are no more states"},
-		"a depth":              {append(tiny, "-depth", "5", "-complete"), 0, "complete: every state that 5 steps reach was visited"},
-		"a depth that is met":  {append(tiny, "-depth", "500", "-complete"), 0, "complete: there are no more states"},
-		"a depth not reached":  {append(tiny, "-depth", "500", "-states", "50", "-complete"), 1, "was to be visited to its end"},
-		"no depth":             {append(tiny, "-depth", "-1"), 2, "cannot be negative"},
-		"more was demanded":    {append(tiny, "-least", "1000000"), 1, "at least 1000000 were demanded"},
-		"all was demanded":     {append(tiny, "-states", "50", "-complete"), 1, "was to be visited to its end"},
-		"one number":           {[]string{"-campaigns", "2"}, 2, "two numbers with a comma"},
-		"too many":             {[]string{"-campaigns", "2,9"}, 2, "9 campaigns of a proposer: 0 to 3"},
+		"no bound":              {append(tiny, "-complete", "-sums", sums), 0, "complete: there are no more states"},
+		"-states stops the run": {append(tiny, "-states", "50"), 0, "bounded: the limit on states is reached"},
+		"-states is not reached": {append(tiny, "-states", "1000000", "-complete"), 0,
+			"complete: there are no more states"},
+		"-depth stops the run": {append(tiny, "-depth", "5", "-complete"), 0,
+			"complete: every state that 5 steps reach was visited"},
+		"-depth is not reached": {append(tiny, "-depth", "500", "-complete"), 0, "complete: there are no more states"},
+		"-states before -depth": {append(tiny, "-depth", "500", "-states", "50", "-complete"), 1,
+			"had to be complete"},
+		"a negative depth":     {append(tiny, "-depth", "-1"), 2, "cannot be negative"},
+		"fewer than -least":    {append(tiny, "-least", "1000000"), 1, "at least 1000000 were demanded"},
+		"-complete is not met": {append(tiny, "-states", "50", "-complete"), 1, "had to be complete"},
+		"one campaign count":   {[]string{"-campaigns", "2"}, 2, "two numbers with a comma"},
+		"too many campaigns":   {[]string{"-campaigns", "2,9"}, 2, "9 campaigns of a proposer: 0 to 3"},
 		"lives and heartbeats": {[]string{"-lives"}, 2, "leave one of them out"},
-		"no flag":              {[]string{"all"}, 2, `"all" is no flag`},
+		"an argument":          {[]string{"all"}, 2, `"all" is not a flag`},
 		"help":                 {[]string{"-h"}, 0, "Exit code 0: no violation"},
 		"an unknown flag":      {[]string{"-loss"}, 2, "not defined"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var out, errs bytes.Buffer
-			if code := Main(c.args, &out, &errs); code != c.code || !strings.Contains(out.String()+errs.String(), c.says) {
+			if code := Main(c.args, &out, &errs); code != c.code ||
+				!strings.Contains(out.String()+errs.String(), c.wantOutput) {
 				t.Errorf("exit %d, want %d\n%s%s", code, c.code, out.String(), errs.String())
 			}
 		})
@@ -154,28 +162,32 @@ func TestToolOutputAndExitCodes(t *testing.T) {
 
 func TestHelpGoesToStdout(t *testing.T) {
 	var out, errs bytes.Buffer
-	if code := Main([]string{"-h"}, &out, &errs); code != 0 || errs.Len() > 0 || !strings.Contains(out.String(), "-campaigns") {
+	if code := Main([]string{"-h"}, &out, &errs); code != 0 || errs.Len() > 0 ||
+		!strings.Contains(out.String(), "-campaigns") {
 		t.Errorf("exit %d\n%s%s", code, out.String(), errs.String())
 	}
 }
 
+// The file of -sums has an entry, called a leg, for each run. A state space that it already holds is refused.
 func TestSpaceIsAddedToTheTotalsOnce(t *testing.T) {
 	sums := t.TempDir() + "/model.json"
-	space := func(more ...string) []string {
-		return append([]string{"-campaigns", "1,0", "-slots", "1", "-crashes", "0", "-restarts", "0", "-beats=false", "-sums", sums}, more...)
+	withBounds := func(more ...string) []string {
+		return append([]string{"-campaigns", "1,0", "-slots", "1", "-crashes", "0", "-restarts", "0", "-beats=false",
+			"-sums", sums}, more...)
 	}
 	for i, c := range []struct {
-		args []string
-		code int
-		says string
+		args       []string
+		code       int
+		wantOutput string
 	}{
-		{space("-commands", "1"), 0, "1 legs"},
-		{space("-commands", "1", "-workers", "1", "-states", "50"), 2, "whose states would be counted twice"},
-		{space("-commands", "2", "-states", "100"), 0, "2 legs"},
-		{space("-commands", "2"), 2, "to depth"},
+		{withBounds("-commands", "1"), 0, "1 legs"},
+		{withBounds("-commands", "1", "-workers", "1", "-states", "50"), 2, "whose states would be counted twice"},
+		{withBounds("-commands", "2", "-states", "100"), 0, "2 legs"},
+		{withBounds("-commands", "2"), 2, "to depth"},
 	} {
 		var out, errs bytes.Buffer
-		if code := Main(c.args, &out, &errs); code != c.code || !strings.Contains(out.String()+errs.String(), c.says) {
+		if code := Main(c.args, &out, &errs); code != c.code ||
+			!strings.Contains(out.String()+errs.String(), c.wantOutput) {
 			t.Errorf("run %d: exit %d, want %d\n%s%s", i+1, code, c.code, out.String(), errs.String())
 		}
 	}
@@ -183,12 +195,14 @@ func TestSpaceIsAddedToTheTotalsOnce(t *testing.T) {
 
 func TestDepthBoundsOnlyTheTraceLength(t *testing.T) {
 	o := Options{Campaigns: [2]int{1, 0}, Commands: 1, Slots: 1, Window: 1, Workers: 1}
-	whole := mustSearch(t, o)
+	unbounded := mustSearch(t, o)
 	last := uint64(1)
-	for o.Depth = 1; o.Depth <= whole.Depth+1; o.Depth++ {
+	for o.Depth = 1; o.Depth <= unbounded.Depth+1; o.Depth++ {
 		r := mustSearch(t, o)
-		if want := min(o.Depth, whole.Depth); !r.Complete || r.Depth != want || (r.Frontier == 0) != (o.Depth > whole.Depth) || r.States < last || (r.States == whole.States) != (o.Depth >= whole.Depth) {
-			t.Errorf("-depth %d: %+v", o.Depth, r)
+		if want := min(o.Depth, unbounded.Depth); !r.Complete || r.Depth != want ||
+			(r.Frontier == 0) != (o.Depth > unbounded.Depth) || r.States < last ||
+			(r.States == unbounded.States) != (o.Depth >= unbounded.Depth) {
+			t.Errorf("-depth %d: %+v; without a bound: %+v", o.Depth, r, unbounded)
 		}
 		last = r.States
 	}
@@ -200,16 +214,18 @@ func TestOwnCommandIsSubmittedToOneProposerOnly(t *testing.T) {
 	one := mustSearch(t, o)
 	o.Commands = 2
 	both := mustSearch(t, o)
-	o.Own = true
+	o.OneProposerEach = true
 	if own := mustSearch(t, o); own.States != one.States || own.Transitions != one.Transitions ||
 		both.States <= one.States {
-		t.Errorf("%d states with one command, %d with two, %d with two of which one is another proposer's", one.States, both.States, own.States)
+		t.Errorf("%d states with one command, %d with two, %d with two of which one is another proposer's",
+			one.States, both.States, own.States)
 	}
-	o = Options{Campaigns: [2]int{1, 1}, Commands: 2, Own: true, Slots: 2, Depth: 9}
+	o = Options{Campaigns: [2]int{1, 1}, Commands: 2, OneProposerEach: true, Slots: 2, Depth: 9}
 	own := mustSearch(t, o)
 	o.Commands = 1
 	if first := mustSearch(t, o); own.States <= first.States {
-		t.Errorf("%d states with a command for each of two proposers, %d with one for the first", own.States, first.States)
+		t.Errorf("%d states with a command for each of two proposers, %d with one for the first",
+			own.States, first.States)
 	}
 }
 
@@ -218,8 +234,9 @@ func TestInterruptedToolExitsWith1(t *testing.T) {
 	cancel()
 	sums := t.TempDir() + "/model.json"
 	var out, errs bytes.Buffer
-	tool := &tool{out: &out, err: &errs, sums: sums}
-	if code := tool.run(ctx, []Options{Default(), Default()}); code != 1 || !strings.Contains(errs.String(), "interrupted in space 1 of 2") || !strings.Contains(out.String(), "bounded: it was interrupted") {
+	tool := &tool{out: &out, err: &errs, sumsFile: sums}
+	if code := tool.run(ctx, []Options{Default(), Default()}); code != 1 || !strings.Contains(errs.String(),
+		"interrupted in space 1 of 2") || !strings.Contains(out.String(), "bounded: it was interrupted") {
 		t.Errorf("exit %d\n%s%s", code, out.String(), errs.String())
 	}
 	if _, err := os.Stat(sums); err == nil {
@@ -231,7 +248,7 @@ func TestInterruptedRunReportsWhy(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), 1500*time.Millisecond)
 	defer cancel()
 	r, err := Run(ctx, Default())
-	if err != nil || r.Complete || r.Why != "it was interrupted" || r.States < 100 {
-		t.Errorf("%+v, %v", r, err)
+	if err != nil || r.Complete || r.StopReason != "it was interrupted" || r.States < 100 {
+		t.Errorf("Run = %+v, %v; want an interrupted run of at least 100 states", r, err)
 	}
 }

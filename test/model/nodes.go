@@ -8,17 +8,18 @@ import (
 	"paxos/paxos"
 )
 
-// node is one immutable state of one node: its role's state, its disk, and everything that it has ever sent and
-// written. The uint32 fields and lists, except starts, are IDs in the tables of stateSpace.
+// node is one immutable state of one node in the search: the state of its role (the real proposer, acceptor or
+// learner), its disk, and everything that it has ever sent and written. The uint32 fields and lists, except starts, are
+// IDs in the tables of stateSpace. A step is one input to a node, encoded as in space.go.
 type node struct {
 	index  uint8
 	roleID uint32
 	starts uint32
 	// An acceptor also has the role state that a restart from its disk would yield, the promise of its last record, and
 	// every vote that was ever durable.
-	disk    uint32
-	promise paxos.Ballot
-	votes   []uint32
+	diskRoleID uint32
+	promise    paxos.Ballot
+	votes      []uint32
 	// sentTo holds all messages ever sent, by receiver. sentKey is a hash of those messages, and votesKey of the votes.
 	sentTo            [numNodes + 1][]uint32
 	sentKey, votesKey key
@@ -36,7 +37,8 @@ type failure struct{ checker, text string }
 
 // clone returns a copy to build the next state from. It shares n's lists, which must not be changed in place.
 func (n *node) clone() *node {
-	return &node{index: n.index, roleID: n.roleID, starts: n.starts, disk: n.disk, promise: n.promise, votes: n.votes,
+	return &node{index: n.index, roleID: n.roleID, starts: n.starts, diskRoleID: n.diskRoleID, promise: n.promise,
+		votes:  n.votes,
 		sentTo: n.sentTo, sentKey: n.sentKey,
 		votesKey: n.votesKey, proposed: n.proposed, campaigns: n.campaigns, submitted: n.submitted, failure: n.failure}
 }
@@ -61,8 +63,8 @@ func (w *stateSpace) internNode(d *node) uint32 {
 	b := append(make([]byte, 0, 160), d.index, d.campaigns, d.submitted)
 	b = appendUvarint(b, uint64(d.starts))
 	b = w.roleStates.get(d.roleID).key.append(b)
-	if d.disk != 0 {
-		b = w.roleStates.get(d.disk).key.append(b)
+	if d.diskRoleID != 0 {
+		b = w.roleStates.get(d.diskRoleID).key.append(b)
 	}
 	b = d.votesKey.append(d.sentKey.append(b))
 	b = append(b, fmt.Sprint(d.promise, d.promise.Start)...)
@@ -71,29 +73,29 @@ func (w *stateSpace) internNode(d *node) uint32 {
 	}
 	k := keyOf(b)
 	return w.nodes.intern(k, func(to *node) {
-		to.index, to.roleID, to.starts, to.disk, to.promise = d.index, d.roleID, d.starts, d.disk, d.promise
+		to.index, to.roleID, to.starts, to.diskRoleID, to.promise = d.index, d.roleID, d.starts, d.diskRoleID, d.promise
 		to.votes, to.sentTo, to.sentKey, to.votesKey = d.votes, d.sentTo, d.sentKey, d.votesKey
 		to.proposed, to.campaigns, to.submitted, to.failure, to.key = d.proposed, d.campaigns, d.submitted, d.failure, k
 	})
 }
 
 // initialNode returns a node in its initial state.
-func (w *stateSpace) initialNode(h *roleCache, index uint8) uint32 {
-	d := &node{index: index, starts: 1, roleID: w.initialRole(h, index, 1)}
+func (w *stateSpace) initialNode(cache *roleCache, index uint8) uint32 {
+	d := &node{index: index, starts: 1, roleID: w.initialRole(cache, index, 1)}
 	if index >= firstAcceptor && index < learnerIndex {
-		d.disk = d.roleID
+		d.diskRoleID = d.roleID
 	}
 	return w.internNode(d)
 }
 
 // next returns the node after a step, or the same node if the step changes nothing.
-func (w *stateSpace) next(h *roleCache, id, step uint32) uint32 {
+func (w *stateSpace) next(cache *roleCache, id, step uint32) uint32 {
 	n := w.nodes.get(id)
 	if next, ok := n.memo.get(step); ok {
 		return next
 	}
 	next := id
-	if d := w.applyStep(h, n, step); d != nil {
+	if d := w.applyStep(cache, n, step); d != nil {
 		next = w.internNode(d)
 	}
 	n.memo.put(step, next)
@@ -101,13 +103,13 @@ func (w *stateSpace) next(h *roleCache, id, step uint32) uint32 {
 }
 
 // applyStep returns the node after a step, or nil if the step is not possible.
-func (w *stateSpace) applyStep(h *roleCache, n *node, step uint32) *node {
+func (w *stateSpace) applyStep(cache *roleCache, n *node, step uint32) *node {
 	d := n.clone()
 	switch step & stepKindMask {
 	case stepCrash:
-		return w.crash(h, n, d)
+		return w.crash(cache, n, d)
 	case stepCrashBeforeSend:
-		return w.crashBeforeSend(h, n, d, step&stepArgMask)
+		return w.crashBeforeSend(cache, n, d, step&stepArgMask)
 	case stepCampaign:
 		d.campaigns++
 	case stepSubmit:
@@ -122,24 +124,24 @@ func (w *stateSpace) applyStep(h *roleCache, n *node, step uint32) *node {
 			return nil
 		}
 	}
-	roleID, out := w.step(h, n.roleID, step)
+	roleID, out := w.step(cache, n.roleID, step)
 	d.roleID = roleID
-	w.persist(h, d, out)
+	w.persist(cache, d, out)
 	w.recordSent(d, out)
-	if why := w.roleStates.get(roleID).clone; why != "" {
-		d.fail("clone", "it refuses an acceptor for good, and nobody touched a disk: %s", why)
+	if why := w.roleStates.get(roleID).cloneReason; why != "" {
+		d.fail("clone", "an acceptor is taken for a clone, although no disk was copied: %s", why)
 	}
 	return d
 }
 
-// crash resets a node to what its disk holds. A crash that would lose nothing is skipped.
-func (w *stateSpace) crash(h *roleCache, n, d *node) *node {
+// crash returns d, a copy of n, reset to what its disk holds. It returns nil if the crash would lose nothing.
+func (w *stateSpace) crash(cache *roleCache, n, d *node) *node {
 	d.starts++
 	if n.index < firstAcceptor {
-		d.roleID = w.initialRole(h, n.index, d.starts)
+		d.roleID = w.initialRole(cache, n.index, d.starts)
 		return d
 	}
-	d.roleID = w.restartedRole(h, n.index, d.starts, n.disk)
+	d.roleID = w.restartedRole(cache, n.index, d.starts, n.diskRoleID)
 	if d.roleID == n.roleID {
 		return nil
 	}
@@ -147,19 +149,19 @@ func (w *stateSpace) crash(h *roleCache, n, d *node) *node {
 }
 
 // crashBeforeSend runs a turn that crashes after its records are durable, but before any of its messages is sent.
-func (w *stateSpace) crashBeforeSend(h *roleCache, n, d *node, content uint32) *node {
-	_, out := w.step(h, n.roleID, stepMessage|content)
+func (w *stateSpace) crashBeforeSend(cache *roleCache, n, d *node, content uint32) *node {
+	_, out := w.step(cache, n.roleID, stepMessage|content)
 	if len(out.records) == 0 {
 		return nil
 	}
-	w.persist(h, d, out)
+	w.persist(cache, d, out)
 	d.starts++
-	d.roleID = w.restartedRole(h, n.index, d.starts, d.disk)
+	d.roleID = w.restartedRole(cache, n.index, d.starts, d.diskRoleID)
 	return d
 }
 
 // restartedRole returns the role's state after a restart from a disk.
-func (w *stateSpace) restartedRole(h *roleCache, index uint8, starts, disk uint32) uint32 {
+func (w *stateSpace) restartedRole(cache *roleCache, index uint8, starts, disk uint32) uint32 {
 	if !w.opts.Lives {
 		return disk
 	}
@@ -167,23 +169,23 @@ func (w *stateSpace) restartedRole(h *roleCache, index uint8, starts, disk uint3
 	for r := w.roleStates.get(disk); r.parent != 0; r = w.roleStates.get(r.parent) {
 		path = append(path, r.step)
 	}
-	roleID := w.initialRole(h, index, starts)
+	roleID := w.initialRole(cache, index, starts)
 	for i := len(path) - 1; i >= 0; i-- {
-		roleID, _ = w.step(h, roleID, path[i])
+		roleID, _ = w.step(cache, roleID, path[i])
 	}
 	return roleID
 }
 
 // persist makes a turn's records durable. It updates both the disk and the checker's view of the records.
-func (w *stateSpace) persist(h *roleCache, d *node, out *output) {
+func (w *stateSpace) persist(cache *roleCache, d *node, out *output) {
 	if out.broken != "" {
 		d.fail("broken", "%s", out.broken)
 	}
 	for _, id := range out.records {
 		rec := w.records.get(id).record
 		if w.opts.bug.losesRecord == nil || !w.opts.bug.losesRecord(rec) {
-			disk, restored := w.step(h, d.disk, stepRestore|id)
-			if d.disk = disk; restored.broken != "" {
+			disk, restored := w.step(cache, d.diskRoleID, stepRestore|id)
+			if d.diskRoleID = disk; restored.broken != "" {
 				d.fail("broken", "%s", restored.broken)
 			}
 		}
@@ -196,14 +198,15 @@ func (w *stateSpace) persist(h *roleCache, d *node, out *output) {
 				w.addDurableVote(d, w.vote(p.Slot, rec.Ballot, p.Value))
 			}
 		default:
-			d.fail("broken", "a record of kind %d, which nothing here asks for", rec.RecordKind())
+			d.fail("broken", "unexpected record of kind %d", rec.RecordKind())
 		}
 	}
 }
 
+// raisePromise records a durable promise, and fails the node if the promise is lower than its last one.
 func (d *node) raisePromise(b paxos.Ballot) {
 	if b.Less(d.promise) {
-		d.fail("promise-regress", "it writes ballot %v after its promise of %v", b, d.promise)
+		d.fail("promise-regress", "the acceptor writes ballot %v after its promise of %v", b, d.promise)
 		return
 	}
 	d.promise = b
@@ -231,12 +234,13 @@ func (w *stateSpace) recordSent(d *node, out *output) {
 		switch m := c.envelope.Message.(type) {
 		case paxos.Promise:
 			if d.promise.Less(m.Ballot) {
-				d.fail("promise-regress", "it promises ballot %v, and its records hold %v", m.Ballot, d.promise)
+				d.fail("promise-regress", "the acceptor promises %v, but has written %v", m.Ballot, d.promise)
 			}
 		case paxos.Accepted:
 			for _, slot := range m.Slots {
 				if !w.hasVote(d, slot, m.Ballot) {
-					d.fail("promise-regress", "it says that it accepted slot %d under %v, and no record says so", slot, m.Ballot)
+					d.fail("promise-regress", "the acceptor reports a vote in slot %d under %v, but has written none",
+						slot, m.Ballot)
 				}
 			}
 		}

@@ -52,12 +52,12 @@ func newDoubleCounter(p *proposer.Proposer) proposerRole { return doubleCounting
 
 // plantedBugs lists the planted bugs, each with the checker that must report it.
 var plantedBugs = map[string]struct {
-	opts    Options
-	checker string
-	way     int // the most steps that the trace may have
-	long    bool
+	opts     Options
+	checker  string
+	maxSteps int // the most steps that the trace may have
+	slow     bool
 }{
-	"an acceptor comes back without its promises, and writes below them": {
+	"an acceptor restarts without its promises, and writes a lower ballot": {
 		Options{Campaigns: [2]int{1, 1}, Commands: 1, Slots: 1, Crashes: 1, bug: plantedBug{
 			acceptor: func(a *acceptor.Acceptor) acceptorRole {
 				return forgetfulAcceptor{a}
@@ -68,7 +68,7 @@ var plantedBugs = map[string]struct {
 				return r.RecordKind() == paxos.PromisedKind
 			}}}, "promise-regress", 6, false},
 	"a proposer counts one promise as two, and two values are chosen": {
-		Options{Campaigns: [2]int{1, 1}, Commands: 2, Slots: 1, AsIs: true,
+		Options{Campaigns: [2]int{1, 1}, Commands: 2, Slots: 1, NoSymmetry: true,
 			bug: plantedBug{onlyChecker: "one-value-per-slot", proposer: newDoubleCounter}},
 		"one-value-per-slot", 12, true},
 	"a crash loses a vote that was written": {
@@ -77,7 +77,7 @@ var plantedBugs = map[string]struct {
 				losesRecord: func(r paxos.Record) bool {
 					return r.RecordKind() == paxos.AcceptedKind
 				}}}, "safe-proposal", 20, true},
-	"a crash loses a promise that was told": {
+	"a crash loses a promise that was already sent": {
 		Options{Campaigns: [2]int{1, 1}, Slots: 1, Crashes: 1, Lives: true, bug: plantedBug{onlyChecker: "clone",
 			losesRecord: func(r paxos.Record) bool {
 				return r.RecordKind() == paxos.PromisedKind
@@ -87,12 +87,12 @@ var plantedBugs = map[string]struct {
 			acceptor: func(a *acceptor.Acceptor) acceptorRole {
 				return unpersistedAcceptor{a}
 			}}}, "promise-regress", 2, false},
-	"an acceptor writes what it refuses to read": {
+	"an acceptor writes records that it cannot restore": {
 		Options{Campaigns: [2]int{1, 0}, Slots: 1, bug: plantedBug{
 			acceptor: func(a *acceptor.Acceptor) acceptorRole {
 				return doubleWritingAcceptor{a}
 			}}}, "broken", 2, false},
-	"a proposer overlooks what was accepted": {
+	"a proposer ignores the votes in promises": {
 		Options{Campaigns: [2]int{1, 1}, Commands: 2, Slots: 1,
 			bug: plantedBug{rewrite: func(_ uint8, e paxos.Envelope) paxos.Envelope {
 				if m, ok := e.Message.(paxos.Promise); ok {
@@ -102,12 +102,12 @@ var plantedBugs = map[string]struct {
 				return e
 			}}}, "safe-proposal", 20, true},
 	"a proposer counts one promise as two": {
-		Options{Campaigns: [2]int{1, 1}, Commands: 2, Slots: 1, AsIs: true,
+		Options{Campaigns: [2]int{1, 1}, Commands: 2, Slots: 1, NoSymmetry: true,
 			bug: plantedBug{onlyChecker: "safe-proposal", proposer: newDoubleCounter}}, "safe-proposal", 20, false},
 	"a proposer counts one vote as two": {
-		Options{Campaigns: [2]int{1, 0}, Commands: 1, Slots: 1, AsIs: true,
+		Options{Campaigns: [2]int{1, 0}, Commands: 1, Slots: 1, NoSymmetry: true,
 			bug: plantedBug{onlyChecker: "acknowledged", proposer: newDoubleCounter}}, "acknowledged", 20, false},
-	"an acceptor takes a lower ballot for its own": {
+	"an acceptor votes under another ballot than the proposal's": {
 		Options{Campaigns: [2]int{1, 1}, Commands: 2, Slots: 1,
 			bug: plantedBug{rewrite: func(index uint8, e paxos.Envelope) paxos.Envelope {
 				if m, ok := e.Message.(paxos.Accept); ok {
@@ -116,7 +116,7 @@ var plantedBugs = map[string]struct {
 				}
 				return e
 			}}}, "one-value-per-ballot", 20, true},
-	"an acceptor believes more of the watermark than it is told": {
+	"an acceptor stores a watermark that is one too high": {
 		Options{Campaigns: [2]int{1, 1}, Commands: 2, Slots: 2,
 			bug: plantedBug{rewrite: func(_ uint8, e paxos.Envelope) paxos.Envelope {
 				if m, ok := e.Message.(paxos.Accept); ok {
@@ -125,16 +125,18 @@ var plantedBugs = map[string]struct {
 				}
 				return e
 			}}}, "watermark", 20, true},
-	"a learner counts votes for nothing": {
-		Options{Campaigns: [2]int{1, 0}, Commands: 1, Slots: 1, Learner: true, bug: plantedBug{rewrite: anyBallot}},
+	"a learner counts votes across ballots": {
+		Options{Campaigns: [2]int{1, 0}, Commands: 1, Slots: 1, Learner: true,
+			bug: plantedBug{rewrite: rewriteLearnBallots}},
 		"applied-chosen", 20, false},
-	"a learner that is shown all votes counts votes for nothing": {
-		Options{Campaigns: [2]int{1, 0}, Commands: 1, Slots: 1, bug: plantedBug{rewrite: anyBallot}},
+	"a new learner that receives all votes counts them across ballots": {
+		Options{Campaigns: [2]int{1, 0}, Commands: 1, Slots: 1, bug: plantedBug{rewrite: rewriteLearnBallots}},
 		"applied-chosen", 20, false},
 }
 
-// anyBallot makes a learner count votes whatever their ballot is.
-func anyBallot(_ uint8, e paxos.Envelope) paxos.Envelope {
+// rewriteLearnBallots gives all votes that a learner receives one made-up ballot, so that it counts votes across
+// ballots.
+func rewriteLearnBallots(_ uint8, e paxos.Envelope) paxos.Envelope {
 	if m, ok := e.Message.(paxos.Learn); ok {
 		votes := append([]paxos.Vote(nil), m.Votes...)
 		for i := range votes {
@@ -148,7 +150,7 @@ func anyBallot(_ uint8, e paxos.Envelope) paxos.Envelope {
 
 func TestEveryPlantedBugIsFoundWithAShortTrace(t *testing.T) {
 	for name, c := range plantedBugs {
-		if c.long && raced.On {
+		if c.slow && raced.On {
 			continue // takes minutes with the race detector
 		}
 		t.Run(name, func(t *testing.T) {
@@ -163,15 +165,17 @@ func TestEveryPlantedBugIsFoundWithAShortTrace(t *testing.T) {
 				t.Errorf("%s reports %q; want a report from %s", r.Violation.Checker, r.Violation.Text, c.checker)
 			}
 			steps := 0
-			for _, line := range r.Violation.Way {
+			for _, line := range r.Violation.Trace {
 				if !strings.HasPrefix(line, " ") {
 					steps++
 				}
 			}
-			if steps != r.Depth+1 || steps > c.way || strings.Contains(strings.Join(r.Violation.Way, ""), "is lost") {
-				t.Errorf("a trace of %d steps to depth %d; want at most %d", steps, r.Depth+1, c.way)
+			if steps != r.Depth+1 || steps > c.maxSteps ||
+				strings.Contains(strings.Join(r.Violation.Trace, ""), "is lost") {
+				t.Errorf("a trace of %d steps to depth %d; want at most %d", steps, r.Depth+1, c.maxSteps)
 			}
-			t.Logf("%d states; %s: %s\n%s", r.States, r.Violation.Checker, r.Violation.Text, strings.Join(r.Violation.Way, "\n"))
+			t.Logf("%d states; %s: %s\n%s", r.States, r.Violation.Checker, r.Violation.Text,
+				strings.Join(r.Violation.Trace, "\n"))
 		})
 	}
 }

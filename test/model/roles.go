@@ -9,7 +9,8 @@ import (
 	"paxos/proposer"
 )
 
-// A state lists two proposers, three acceptors and a learner. These are indexes in that list, and its sizes.
+// A state of the search lists two proposers, three acceptors and a learner. These constants are indexes in that list,
+// and counts.
 const (
 	firstAcceptor = 2
 	learnerIndex  = 5
@@ -24,11 +25,13 @@ const client paxos.NodeID = "c1"
 // nodeNames are the node IDs, by index.
 var nodeNames = [...]paxos.NodeID{"p1", "p2", "a1", "a2", "a3", "l1", client}
 
+// The identity of the modelled cluster: its id, its first members, the hash of those members that every message
+// carries, and the id of each acceptor's disk.
 var (
-	cluster       = paxos.ClusterID{1}
-	configuration = paxos.Seeds{Acceptors: nodeNames[firstAcceptor:learnerIndex],
+	cluster = paxos.ClusterID{1}
+	seeds   = paxos.Seeds{Acceptors: nodeNames[firstAcceptor:learnerIndex],
 		Learners: nodeNames[learnerIndex:clientIndex]}
-	stamp  = configuration.Stamp()
+	stamp  = seeds.Stamp()
 	stores = []paxos.StoreOf{{Acceptor: "a1", Store: 11}, {Acceptor: "a2", Store: 12},
 		{Acceptor: "a3", Store: 13}}
 )
@@ -40,11 +43,13 @@ const (
 	never         = 1 << 30
 )
 
+// acceptorRole is a real acceptor, or a test's wrapper that plants a bug in one.
 type acceptorRole interface {
 	paxos.Role
 	Restore(paxos.Record) error
 }
 
+// proposerRole is a real proposer, or a test's wrapper that plants a bug in one.
 type proposerRole interface {
 	paxos.Role
 	Status() proposer.Status
@@ -95,19 +100,19 @@ func (w *stateSpace) newRole(index uint8, starts uint32) paxos.Role {
 			page = 1
 		}
 		id := nodeNames[index]
-		a := acceptor.New(acceptor.Config{Node: id, Seeds: configuration, Starts: paxos.Number(starts),
+		a := acceptor.New(acceptor.Config{Node: id, Seeds: seeds, Starts: paxos.Number(starts),
 			Run: paxos.StartID(starts), PageBytes: page},
 			paxos.Identity{Standing: paxos.Member, Cluster: cluster, Node: id, Store: paxos.StoreIn(stores, id),
-				Config: configuration, Stores: stores})
+				Config: seeds, Stores: stores})
 		if w.opts.bug.acceptor != nil {
 			return w.opts.bug.acceptor(a)
 		}
 		return a
 	default:
 		machine := &recordingMachine{}
-		l := &learnerRole{learner.New(learner.Config{Node: nodeNames[index], Seeds: configuration,
+		l := &learnerRole{learner.New(learner.Config{Node: nodeNames[index], Seeds: seeds,
 			PullTicks: never, FinishTicks: never, BeatTicks: never, PageBytes: 1 << 20}, machine), machine}
-		for _, id := range configuration.Acceptors {
+		for _, id := range seeds.Acceptors {
 			l.Step(paxos.Envelope{From: id, To: nodeNames[index], Cluster: cluster, Config: stamp,
 				Message: paxos.Surveyed{Standing: paxos.Member, Store: paxos.StoreIn(stores, id), Stores: stores,
 					Life: firstLife}})
@@ -118,7 +123,7 @@ func (w *stateSpace) newRole(index uint8, starts uint32) paxos.Role {
 
 func (o *Options) newProposer(id paxos.NodeID, starts uint32) proposerRole {
 	p := proposer.New(proposer.Config{
-		Node: id, Seeds: configuration, Start: paxos.StartID(starts), Seed: 1,
+		Node: id, Seeds: seeds, Start: paxos.StartID(starts), Seed: 1,
 		ElectionTicks: electionTicks, HeartbeatTicks: 1, SurveyTicks: surveyTicks, ResendTicks: never,
 		Window: o.Window, MaxBatch: 1, MaxBatchBytes: 1 << 10, MaxWaiting: 8, MaxWaitingBytes: 1 << 20,
 		Version: func() paxos.Number { return paxos.Reads },
@@ -144,7 +149,7 @@ func (o *Options) normalise(m paxos.Message) (normal paxos.Message, ok bool) {
 		return m, true
 	case paxos.Heartbeat:
 		m.Count = 0
-		return m, o.Beats
+		return m, o.Heartbeats
 	case paxos.Surveyed:
 		m.Question, m.Led, m.Silent = 0, paxos.Ballot{}, electionTicks
 		o.normaliseLife(&m.Life)
@@ -168,7 +173,7 @@ func (o *Options) normaliseLife(l *paxos.Life) {
 	}
 }
 
-// replaceStore returns an acceptor's message with its store ID changed from one store to another.
+// replaceStore returns an acceptor's message with its disk's id changed from one value to another.
 func replaceStore(m paxos.Message, from, to paxos.StoreID) paxos.Message {
 	switch m := m.(type) {
 	case paxos.Surveyed:

@@ -10,36 +10,36 @@ import (
 
 // Result is what a run has found.
 type Result struct {
-	States      uint64 // distinct states, up to renaming of acceptors
-	Families    uint64 // distinct states, counting all renamings
+	States      uint64 // distinct states, if states that differ only in the acceptors' names count as one
+	Families    uint64 // distinct states without that reduction (symmetry.go)
 	Transitions uint64 // steps that led from a state to another one
 	Depth       int    // the greatest distance of a state from the first
 	Frontier    int    // states that are not expanded yet
-	Rooms       uint64 // distinct states of single roles
-	Played      uint64 // steps that real roles have run
+	RoleStates  uint64 // distinct states of single proposers, acceptors and learners
+	RoleSteps   uint64 // steps that these real roles have run; the others came from a cache
 	Messages    uint64 // distinct messages
 	Chosen      uint64 // transitions that made a value chosen
 	Seconds     float64
 	Megabytes   uint64 // peak memory obtained from the system
-	// Complete means that all states within the bounds, including Options.Depth, were visited. Otherwise Why says what
-	// ended the run.
-	Complete  bool
-	Why       string
-	Violation *Violation
+	// Complete means that all states within the bounds, including Options.Depth, were visited. Otherwise StopReason
+	// says what ended the run.
+	Complete   bool
+	StopReason string
+	Violation  *Violation
 }
 
-// Violation is a state that breaks an invariant. Way is a shortest trace to it.
+// Violation is a state that breaks an invariant. Trace is a shortest trace to it.
 type Violation struct {
 	Checker string
 	Text    string
-	Way     []string
+	Trace   []string
 }
 
 const batchSize = 4096 // states that a worker takes at once
 
-// search is one run.
+// search is one breadth-first search of a state space.
 type search struct {
-	w             *stateSpace
+	space         *stateSpace
 	opts          Options
 	began         time.Time
 	visited       *visitedSet
@@ -52,7 +52,8 @@ type search struct {
 	nextLevelSize int // states at the next depth when the run stopped
 }
 
-// worker expands states. It keeps its counts and findings to itself until the level ends.
+// worker expands states: it computes and checks their successors. It keeps its own counts and findings until the level
+// ends.
 type worker struct {
 	*search
 	cache       *roleCache
@@ -81,28 +82,29 @@ func Run(ctx context.Context, opts Options) (Result, error) {
 }
 
 func newSearch(opts Options) *search {
-	s := &search{w: &stateSpace{opts: opts, dumper: dumper{lives: opts.Lives}}, opts: opts, began: time.Now(),
+	s := &search{space: &stateSpace{opts: opts, dumper: dumper{lives: opts.Lives}}, opts: opts, began: time.Now(),
 		visited: newVisited()}
 	for range opts.Workers {
 		s.workers = append(s.workers, &worker{search: s, cache: newRoleCache()})
 	}
-	first, family, _ := s.w.canonical(s.workers[0].cache, s.w.initialState(s.workers[0].cache))
+	first, family, _ := s.space.canonical(s.workers[0].cache, s.space.initialState(s.workers[0].cache))
 	s.workers[0].families += uint64(family)
-	s.visited.add(s.w.keyOf(first), 0)
+	s.visited.add(s.space.keyOf(first), 0)
 	s.states.Store(1)
 	s.level = [][]state{{first}}
 	return s
 }
 
-func (w *stateSpace) initialState(h *roleCache) state {
+// initialState returns the state before any step. With the symmetry reduction, all acceptors start as the same node.
+func (w *stateSpace) initialState(cache *roleCache) state {
 	var s state
 	for index := range uint8(numNodes) {
 		switch {
 		case index == learnerIndex && !w.opts.Learner:
-		case index >= firstAcceptor && index < learnerIndex && !w.opts.AsIs:
-			s[index] = w.initialNode(h, firstAcceptor)
+		case index >= firstAcceptor && index < learnerIndex && !w.opts.NoSymmetry:
+			s[index] = w.initialNode(cache, firstAcceptor)
 		default:
-			s[index] = w.initialNode(h, index)
+			s[index] = w.initialNode(cache, index)
 		}
 	}
 	return s
@@ -162,7 +164,7 @@ func (s *search) run(ctx context.Context) Result {
 	result.Violation = violation
 	result.Complete = violation == nil && (result.Frontier == 0 || s.opts.Depth > 0 && s.currentDepth() == s.opts.Depth)
 	if why := s.stop.Load(); why != nil && !result.Complete {
-		result.Why = *why
+		result.StopReason = *why
 	}
 	return result
 }
@@ -186,7 +188,7 @@ func (s *search) expand() {
 				}
 				s.level[i] = nil
 				if s.opts.States > 0 && s.states.Load() >= s.opts.States {
-					s.end("the bound of states is reached")
+					s.end("the limit on states is reached")
 				}
 			}
 		})
@@ -198,18 +200,18 @@ func (s *search) end(why string) { s.stop.CompareAndSwap(nil, &why) }
 
 // expandState checks all unvisited states that are one step away from st, and queues them for the next level.
 func (wk *worker) expandState(st state) {
-	from := wk.w.keyOf(st)
-	wk.w.successors(wk.cache, &st, func(next state, index int, _ uint32) {
+	from := wk.space.keyOf(st)
+	wk.space.successors(wk.cache, &st, func(next state, index int, _ uint32) {
 		wk.transitions++
-		wk.chosen += wk.w.newlyChosen(&next, index, st[index])
-		c, family, _ := wk.w.canonical(wk.cache, next)
-		k := wk.w.keyOf(c)
+		wk.chosen += wk.space.newlyChosen(&next, index, st[index])
+		c, family, _ := wk.space.canonical(wk.cache, next)
+		k := wk.space.keyOf(c)
 		if !wk.visited.add(k, from.lo) {
 			return
 		}
 		wk.search.states.Add(1)
 		wk.families += uint64(family)
-		if failed := wk.w.check(wk.cache, &next, index, st[index]); failed != nil {
+		if failed := wk.space.check(wk.cache, &next, index, st[index]); failed != nil {
 			wk.found = append(wk.found, finding{from, k, failed})
 			return
 		}
@@ -236,15 +238,15 @@ func (s *search) enforceLimits(ctx context.Context, done chan struct{}) {
 		case <-tick.C:
 		}
 		if s.opts.For > 0 && time.Since(s.began) >= s.opts.For {
-			s.end("its time is over")
+			s.end("the time limit is reached")
 		}
 		if s.opts.Megabytes > 0 && peakMiB() > s.opts.Megabytes {
-			s.end("the bound of memory is reached")
+			s.end("the limit on memory is reached")
 		}
-		if s.opts.Say != nil && seconds%5 == 0 {
-			s.opts.Say(Result{States: s.states.Load(), Depth: s.currentDepth(), Played: s.w.stepsRun.Load(),
-				Rooms:   uint64(s.w.roleStates.count.Load()),
-				Seconds: time.Since(s.began).Seconds(), Megabytes: peakMiB()})
+		if s.opts.Progress != nil && seconds%5 == 0 {
+			s.opts.Progress(Result{States: s.states.Load(), Depth: s.currentDepth(), RoleSteps: s.space.stepsRun.Load(),
+				RoleStates: uint64(s.space.roleStates.count.Load()),
+				Seconds:    time.Since(s.began).Seconds(), Megabytes: peakMiB()})
 		}
 	}
 }
@@ -257,9 +259,9 @@ func peakMiB() uint64 {
 }
 
 func (s *search) result() Result {
-	r := Result{States: s.states.Load(), Depth: s.currentDepth(), Rooms: uint64(s.w.roleStates.count.Load()),
-		Played:   s.w.stepsRun.Load(),
-		Messages: uint64(s.w.messages.count.Load()), Seconds: time.Since(s.began).Seconds(), Megabytes: peakMiB()}
+	r := Result{States: s.states.Load(), Depth: s.currentDepth(), RoleStates: uint64(s.space.roleStates.count.Load()),
+		RoleSteps: s.space.stepsRun.Load(),
+		Messages:  uint64(s.space.messages.count.Load()), Seconds: time.Since(s.began).Seconds(), Megabytes: peakMiB()}
 	for _, wk := range s.workers {
 		r.Families += wk.families
 		r.Transitions += wk.transitions

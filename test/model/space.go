@@ -10,12 +10,13 @@ import (
 	"paxos/paxos"
 )
 
-// A step is encoded as a uint32. Its four highest bits are the kind, and the rest is the argument.
+// A step is one input to a node. It is encoded as a uint32: the four highest bits are the kind, and the rest is the
+// argument.
 const (
 	stepMessage         = iota << 28 // a message arrives: message ID<<2 | number of the sender
 	stepCrashBeforeSend              // likewise, but the acceptor crashes before it sends
 	stepCrash                        // a node crashes and restarts
-	stepCampaign                     // a proposer campaigns: pair<<26 | survey ID<<13 | survey ID
+	stepCampaign                     // a proposer campaigns; campaignStep has the argument's layout
 	stepSubmit                       // a client submits a command
 	stepHeartbeat                    // a leader sends heartbeats
 	stepFinish                       // a learner asks a leader to finish all slots
@@ -24,7 +25,8 @@ const (
 	stepArgMask         = 1<<28 - 1
 )
 
-// stateSpace interns everything that the search has found so far. Elsewhere, a uint32 is an ID in one of its tables.
+// stateSpace interns everything that the search has found so far: it stores each distinct value once, in a table, under
+// a hash of the value (its key). Elsewhere, a uint32 is an ID in one of these tables.
 type stateSpace struct {
 	opts            Options
 	dumper          dumper
@@ -48,14 +50,15 @@ type stepCache struct {
 
 type stepResult struct{ roleID, output uint32 }
 
-// messageBody is a message without its receiver. An acceptor's message always names "a1" as its sender (unless
-// Options.AsIs).
+// messageBody is a message without its receiver. With the symmetry reduction (symmetry.go), an acceptor's message
+// always names "a1" as its sender.
 type messageBody struct {
 	envelope paxos.Envelope
 	key      key
 	proposed []uint32 // an Accept's proposals, as vote IDs
 }
 
+// record is what an acceptor writes to its disk.
 type record struct {
 	record paxos.Record
 	key    key
@@ -88,7 +91,7 @@ type roleState struct {
 	leads        bool       // whether a proposer leads
 	next         paxos.Slot // a leader's next free slot
 	applied      []uint32   // what a learner has applied, as vote IDs
-	clone        string     // why the role takes an acceptor for a clone, or ""
+	cloneReason  string     // why the role takes an acceptor for a clone, or ""
 }
 
 // output is what a role asked to persist and to send in one step.
@@ -113,9 +116,9 @@ type roleCache struct {
 func newRoleCache() *roleCache { return &roleCache{live: map[uint32]paxos.Role{}} }
 
 // liveRole returns a real role in the state with this ID, from the cache or by replay. The caller may change it.
-func (w *stateSpace) liveRole(h *roleCache, id uint32) paxos.Role {
-	if role, ok := h.live[id]; ok {
-		delete(h.live, id)
+func (w *stateSpace) liveRole(cache *roleCache, id uint32) paxos.Role {
+	if role, ok := cache.live[id]; ok {
+		delete(cache.live, id)
 		return role
 	}
 	var path []uint32
@@ -131,26 +134,26 @@ func (w *stateSpace) liveRole(h *roleCache, id uint32) paxos.Role {
 }
 
 // put returns a role to the cache.
-func (h *roleCache) put(id uint32, role paxos.Role) {
-	if len(h.live) >= 4096 {
-		clear(h.live)
+func (cache *roleCache) put(id uint32, role paxos.Role) {
+	if len(cache.live) >= 4096 {
+		clear(cache.live)
 	}
-	h.live[id] = role
+	cache.live[id] = role
 }
 
 // initialRole returns the ID of a new role's state, after the given number of starts.
-func (w *stateSpace) initialRole(h *roleCache, index uint8, starts uint32) uint32 {
-	return w.internRole(h, w.newRole(index, starts), &roleState{index: index, starts: starts})
+func (w *stateSpace) initialRole(cache *roleCache, index uint8, starts uint32) uint32 {
+	return w.internRole(cache, w.newRole(index, starts), &roleState{index: index, starts: starts})
 }
 
 // internRole returns the ID of a role's state.
-func (w *stateSpace) internRole(h *roleCache, role paxos.Role, r *roleState) uint32 {
-	h.buf = append(h.buf[:0], r.index)
+func (w *stateSpace) internRole(cache *roleCache, role paxos.Role, r *roleState) uint32 {
+	cache.buf = append(cache.buf[:0], r.index)
 	if r.index < firstAcceptor || w.opts.Lives {
-		h.buf = appendUvarint(h.buf, uint64(r.starts))
+		cache.buf = appendUvarint(cache.buf, uint64(r.starts))
 	}
-	h.buf = w.dumper.dump(h.buf, reflect.ValueOf(role))
-	k := keyOf(h.buf)
+	cache.buf = w.dumper.dump(cache.buf, reflect.ValueOf(role))
+	k := keyOf(cache.buf)
 	id := w.roleStates.intern(k, func(to *roleState) {
 		to.index, to.starts, to.parent, to.step, to.depth, to.key = r.index, r.starts, r.parent, r.step, r.depth, k
 		switch role := role.(type) {
@@ -158,35 +161,35 @@ func (w *stateSpace) internRole(h *roleCache, role paxos.Role, r *roleState) uin
 			s := role.Status()
 			to.leads, to.next = s.Leading, s.Next
 			for _, seen := range s.Acceptors {
-				to.clone += seen.Cloned
+				to.cloneReason += seen.Cloned
 			}
 		case *learnerRole:
 			for _, c := range role.Status().Clones {
-				to.clone += c.Why
+				to.cloneReason += c.Why
 			}
 			for _, e := range role.machine.entries {
 				to.applied = append(to.applied, w.vote(e.Slot, e.Ballot, e.Value))
 			}
 		}
 	})
-	h.put(id, role)
+	cache.put(id, role)
 	return id
 }
 
 // step returns a role's next state and its output for a step. It runs a real role the first time, and caches the
 // result.
-func (w *stateSpace) step(h *roleCache, id, step uint32) (uint32, *output) {
+func (w *stateSpace) step(cache *roleCache, id, step uint32) (uint32, *output) {
 	cacheKey := uint64(id)<<32 | uint64(step)
 	shard := &w.steps[mix64(cacheKey)&63]
 	shard.mu.RLock()
 	known, ok := shard.known[cacheKey]
 	shard.mu.RUnlock()
 	if !ok {
-		role, from := w.liveRole(h, id), w.roleStates.get(id)
+		role, from := w.liveRole(cache, id), w.roleStates.get(id)
 		effects := w.runStep(role, from.index, step)
 		w.stepsRun.Add(1)
 		known.output = w.internOutput(from.index, &effects)
-		known.roleID = w.internRole(h, role,
+		known.roleID = w.internRole(cache, role,
 			&roleState{index: from.index, starts: from.starts, parent: id, step: step, depth: from.depth + 1})
 		shard.mu.Lock()
 		if shard.known == nil {

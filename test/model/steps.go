@@ -9,7 +9,8 @@ import (
 	"paxos/proposer"
 )
 
-// runStep runs one step on a real role. index is the role's position in a state.
+// runStep runs one step of the search on a role: a real proposer, acceptor or learner. index is the role's position in
+// a state. space.go describes how a step and its argument are encoded.
 func (w *stateSpace) runStep(role paxos.Role, index uint8, step uint32) paxos.Effects {
 	arg := step & stepArgMask
 	switch step & stepKindMask {
@@ -18,7 +19,7 @@ func (w *stateSpace) runStep(role paxos.Role, index uint8, step uint32) paxos.Ef
 	case stepRestore:
 		err := role.(acceptorRole).Restore(w.records.get(arg).record)
 		if err != nil {
-			err = fmt.Errorf("its own disk is refused: %w", err)
+			err = fmt.Errorf("the acceptor refuses its own records: %w", err)
 		}
 		return paxos.Effects{Broken: err}
 	case stepCampaign:
@@ -30,7 +31,7 @@ func (w *stateSpace) runStep(role paxos.Role, index uint8, step uint32) paxos.Ef
 	case stepFinish:
 		return w.finish(role.(proposerRole), index)
 	}
-	panic(fmt.Sprintf("model: step %x is none of a room", step))
+	panic(fmt.Sprintf("model: a role cannot run step %x", step))
 }
 
 // runTurn runs one turn of the node's loop, without the loop's own work. Messages that the role does not accept are
@@ -42,6 +43,7 @@ func runTurn(role paxos.Role, e paxos.Envelope) paxos.Effects {
 	return withFlush(role, role.Step(e))
 }
 
+// withFlush returns effects together with those of the Flush that ends a turn.
 func withFlush(role paxos.Role, effects paxos.Effects) paxos.Effects {
 	return mergeEffects(effects, role.Flush())
 }
@@ -55,7 +57,7 @@ func mergeEffects(a, b paxos.Effects) paxos.Effects {
 }
 
 // deliver returns the message with this ID, addressed to the node at index. from is the number of the sending acceptor,
-// if an acceptor sent it.
+// if an acceptor sent it: all acceptors share one name in the stored messages (symmetry.go).
 func (w *stateSpace) deliver(id uint32, index uint8, from uint32) paxos.Envelope {
 	e := w.messages.get(id).envelope
 	e.To = nodeNames[index]
@@ -76,15 +78,15 @@ func withSender(e paxos.Envelope, acceptor uint32) paxos.Envelope {
 	return e
 }
 
-// pairs are the quorums of acceptors that a campaign asks. Asking three would reveal no more than some pair does,
+// quorumPairs are the quorums of acceptors that a campaign asks. Asking three would reveal no more than some pair does,
 // because only the highest promise and the highest watermark matter.
-var pairs = [3][2]uint32{{0, 1}, {0, 2}, {1, 2}}
+var quorumPairs = [3][2]uint32{{0, 1}, {0, 2}, {1, 2}}
 
 // campaign advances a proposer's time until it prepares a ballot. It answers the proposer's surveys as two acceptors
 // would now, after an election timeout without a leader. Late answers need no step of their own: they are equivalent to
 // an earlier campaign whose prepares arrive late.
 func (w *stateSpace) campaign(p proposerRole, index uint8, arg uint32) paxos.Effects {
-	pair := pairs[arg>>26]
+	pair := quorumPairs[arg>>26]
 	answers := [2]paxos.Envelope{
 		withSender(w.surveys.get(arg>>13&(1<<13-1)).envelope, pair[0]),
 		withSender(w.surveys.get(arg&(1<<13-1)).envelope, pair[1]),
@@ -110,7 +112,7 @@ func (w *stateSpace) campaign(p proposerRole, index uint8, arg uint32) paxos.Eff
 			return sum
 		}
 	}
-	sum.Broken = errors.New("nobody leads, a quorum answers, and it does not stand for election")
+	sum.Broken = errors.New("the proposer does not campaign, although nobody leads and a quorum answers")
 	return sum
 }
 
@@ -131,8 +133,9 @@ func (w *stateSpace) heartbeat(p proposerRole, index uint8) paxos.Effects {
 	return mergeEffects(sum, withFlush(p, p.Tick()))
 }
 
-// finish delivers a learner's Finish to a leader. Time passes first, with all acceptors answering, because a leader
-// does not serve one Finish right after another. Its heartbeats meanwhile are dropped unless the search uses them.
+// finish delivers a learner's Finish, the request to propose slots again, to a leader. Time passes first, with all
+// acceptors answering, because a leader does not serve one Finish right after another. Its heartbeats meanwhile are
+// dropped unless the search uses them.
 func (w *stateSpace) finish(p proposerRole, index uint8) paxos.Effects {
 	var sum paxos.Effects
 	if p.Status().Phase == proposer.Leading {
@@ -140,7 +143,7 @@ func (w *stateSpace) finish(p proposerRole, index uint8) paxos.Effects {
 			sum = mergeEffects(sum, w.heartbeat(p, index))
 		}
 	}
-	if !w.opts.Beats {
+	if !w.opts.Heartbeats {
 		sum.Send = slices.DeleteFunc(sum.Send, func(e paxos.Envelope) bool {
 			_, beat := e.Message.(paxos.Heartbeat)
 			return beat
@@ -151,13 +154,14 @@ func (w *stateSpace) finish(p proposerRole, index uint8) paxos.Effects {
 			Message: paxos.Finish{First: 1, Next: paxos.Slot(w.opts.Slots + 1)}}))
 }
 
-// surveyOf returns an acceptor's answer to a survey, after an election timeout in which it heard nothing.
-func (w *stateSpace) surveyOf(h *roleCache, id uint32) uint32 {
+// surveyOf returns the ID of the answer that an acceptor in the state id gives to a survey, after an election timeout
+// in which it received nothing.
+func (w *stateSpace) surveyOf(cache *roleCache, id uint32) uint32 {
 	r := w.roleStates.get(id)
 	if s := r.survey.Load(); s != 0 {
 		return s
 	}
-	role := w.liveRole(h, id)
+	role := w.liveRole(cache, id)
 	for range electionTicks {
 		role.Tick()
 	}
@@ -172,6 +176,6 @@ func (w *stateSpace) surveyOf(h *roleCache, id uint32) uint32 {
 		panic("model: too many different surveys: the bounds are too wide for this program")
 	}
 	r.survey.Store(s)
-	h.put(id, role)
+	cache.put(id, role)
 	return s
 }

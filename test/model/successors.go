@@ -1,8 +1,10 @@
 package model
 
 // successors calls yield with every state that is one step away from s, and with the index of the node that took the
-// step. In a step that delivers a message, id<<2|n packs the message's ID and the number of its sender.
-func (w *stateSpace) successors(h *roleCache, s *state, yield func(next state, index int, step uint32)) {
+// step. A step is a delivery, a crash, a campaign or another input, encoded as in space.go. In a step that delivers a
+// message, id<<2|n packs the message's ID and the number of its sender. s lists the proposers, the acceptors and the
+// learner, in that order; an ID of 0 means that the node is absent.
+func (w *stateSpace) successors(cache *roleCache, s *state, yield func(next state, index int, step uint32)) {
 	crashes, restarts := 0, 0
 	var nodes [numNodes]*node
 	for index, id := range s {
@@ -18,14 +20,14 @@ func (w *stateSpace) successors(h *roleCache, s *state, yield func(next state, i
 		}
 	}
 	try := func(index int, step uint32) {
-		if next := w.next(h, s[index], step); next != s[index] {
+		if next := w.next(cache, s[index], step); next != s[index] {
 			t := *s
 			t[index] = next
 			yield(t, index, step)
 		}
 	}
 	for index := range firstAcceptor {
-		w.proposerSteps(h, s, nodes, index, try)
+		w.proposerSteps(cache, s, nodes, index, try)
 		if restarts < w.opts.Restarts && nodes[index].campaigns > 0 {
 			try(index, stepCrash)
 		}
@@ -52,24 +54,25 @@ func (w *stateSpace) successors(h *roleCache, s *state, yield func(next state, i
 }
 
 // proposerSteps calls try with every step of one proposer, except its crash.
-func (w *stateSpace) proposerSteps(h *roleCache, s *state, nodes [numNodes]*node, index int, try func(int, uint32)) {
+func (w *stateSpace) proposerSteps(cache *roleCache, s *state, nodes [numNodes]*node, index int,
+	try func(int, uint32)) {
 	for i := range numAcceptors {
 		for _, id := range nodes[firstAcceptor+i].sentTo[index] {
 			try(index, stepMessage|id<<2|uint32(i))
 		}
 	}
 	if int(nodes[index].campaigns) < w.opts.Campaigns[index] {
-		for _, pair := range pairs {
+		for _, pair := range quorumPairs {
 			a, b := nodes[firstAcceptor+pair[0]], nodes[firstAcceptor+pair[1]]
-			try(index, campaignStep(pair[0], w.surveyOf(h, a.roleID), pair[1], w.surveyOf(h, b.roleID)))
+			try(index, campaignStep(pair[0], w.surveyOf(cache, a.roleID), pair[1], w.surveyOf(cache, b.roleID)))
 		}
 	}
 	for k := range w.opts.Commands {
-		if !w.opts.Own || k%firstAcceptor == index {
+		if !w.opts.OneProposerEach || k%firstAcceptor == index {
 			try(index, stepSubmit|uint32(k))
 		}
 	}
-	if w.opts.Beats {
+	if w.opts.Heartbeats {
 		try(index, stepHeartbeat)
 	}
 	if w.opts.Finish {

@@ -18,9 +18,10 @@ type state [numNodes]uint32
 // The first changes nothing.
 var permutations = [6][3]uint8{{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}}
 
-// canonical returns the state that represents a family, the family's size, and the renaming that leads to it.
-func (w *stateSpace) canonical(h *roleCache, s state) (state, int, int) {
-	if w.opts.AsIs {
+// canonical returns the state that represents the family of s, the family's size, and the index of the permutation that
+// turns s into that state.
+func (w *stateSpace) canonical(cache *roleCache, s state) (state, int, int) {
+	if w.opts.NoSymmetry {
 		return s, 1, 0
 	}
 	var best state
@@ -35,7 +36,7 @@ func (w *stateSpace) canonical(h *roleCache, s state) (state, int, int) {
 		}
 		for _, index := range [...]uint8{0, 1, learnerIndex} {
 			if s[index] != 0 {
-				t[index] = w.permuted(h, s[index], k)
+				t[index] = w.permutedNode(cache, s[index], k)
 			}
 		}
 		switch c := w.compare(t, best); {
@@ -53,6 +54,7 @@ func (w *stateSpace) less(a, b uint32) bool {
 	return a != b && w.nodes.get(a).key.lo < w.nodes.get(b).key.lo
 }
 
+// compare orders two states whose acceptors are equal, by their proposers and learner.
 func (w *stateSpace) compare(a, b state) int {
 	for _, index := range [...]uint8{0, 1, learnerIndex} {
 		switch {
@@ -66,8 +68,8 @@ func (w *stateSpace) compare(a, b state) int {
 	return 0
 }
 
-// permuted returns the ID of a node after the acceptors are renamed by permutations[k].
-func (w *stateSpace) permuted(h *roleCache, id uint32, k int) uint32 {
+// permutedNode returns the ID of a node after the acceptors are renamed by permutations[k].
+func (w *stateSpace) permutedNode(cache *roleCache, id uint32, k int) uint32 {
 	if k == 0 {
 		return id
 	}
@@ -76,7 +78,7 @@ func (w *stateSpace) permuted(h *roleCache, id uint32, k int) uint32 {
 		return p
 	}
 	d := n.clone()
-	d.roleID = w.permutedRole(h, n.roleID, k)
+	d.roleID = w.permutedRole(cache, n.roleID, k)
 	for i, to := range permutations[k] {
 		d.sentTo[firstAcceptor+to] = n.sentTo[firstAcceptor+i]
 	}
@@ -92,15 +94,15 @@ func (w *stateSpace) permuted(h *roleCache, id uint32, k int) uint32 {
 }
 
 // permutedRole replays the steps that led to a role's state, with the acceptors renamed by permutations[k].
-func (w *stateSpace) permutedRole(h *roleCache, id uint32, k int) uint32 {
+func (w *stateSpace) permutedRole(cache *roleCache, id uint32, k int) uint32 {
 	var path []uint32
 	r := w.roleStates.get(id)
 	for ; r.parent != 0; r = w.roleStates.get(r.parent) {
 		path = append(path, r.step)
 	}
-	roleID := w.initialRole(h, r.index, r.starts)
+	roleID := w.initialRole(cache, r.index, r.starts)
 	for _, step := range slices.Backward(path) {
-		roleID, _ = w.step(h, roleID, permutedStep(step, k))
+		roleID, _ = w.step(cache, roleID, permutedStep(step, k))
 	}
 	return roleID
 }
@@ -112,7 +114,7 @@ func permutedStep(step uint32, k int) uint32 {
 	case stepMessage:
 		return step&^3 | uint32(p[step&3])
 	case stepCampaign:
-		pair := pairs[step&stepArgMask>>26]
+		pair := quorumPairs[step&stepArgMask>>26]
 		first, second := step>>13&(1<<13-1), step&(1<<13-1)
 		return campaignStep(uint32(p[pair[0]]), first, uint32(p[pair[1]]), second)
 	}

@@ -15,7 +15,7 @@ func TestVisitedSetAddsAStateOnceAndKeepsItsParent(t *testing.T) {
 		k.hi = mix64(k.lo)
 		_, known := parents[k]
 		if v.add(k, uint64(i)) == known {
-			t.Fatalf("state %d: known %v", i, known)
+			t.Fatalf("add of state %d reports the opposite of known = %v", i, known)
 		}
 		if !known {
 			parents[k] = uint64(i)
@@ -23,12 +23,12 @@ func TestVisitedSetAddsAStateOnceAndKeepsItsParent(t *testing.T) {
 	}
 	for k, parent := range parents {
 		if got := v.parent(k.lo); got != parent {
-			t.Fatalf("%v came from %d, not %d", k, parent, got)
+			t.Fatalf("parent of %v = %d, want %d", k, got, parent)
 		}
 	}
 }
 
-// The test reads while other goroutines write.
+// A memo maps a step to its result. Four goroutines put and get the same entries at once.
 func TestMemoReturnsWhatWasPut(t *testing.T) {
 	var m memo
 	var all sync.WaitGroup
@@ -37,7 +37,7 @@ func TestMemoReturnsWhatWasPut(t *testing.T) {
 			for step := range uint32(5000) {
 				m.put(step, step+7)
 				if got, ok := m.get(step); !ok || got != step+7 {
-					t.Errorf("step %d: %d, %v", step, got, ok)
+					t.Errorf("get(%d) = %d, %v; want %d", step, got, ok, step+7)
 					return
 				}
 			}
@@ -45,7 +45,7 @@ func TestMemoReturnsWhatWasPut(t *testing.T) {
 	}
 	all.Wait()
 	if _, ok := m.get(5001); ok || m.used != 5000 {
-		t.Errorf("%d are known", m.used)
+		t.Errorf("the memo has %d entries, want 5000 and none for step 5001", m.used)
 	}
 }
 

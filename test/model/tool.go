@@ -19,37 +19,37 @@ import (
 const usage = `usage: model [flags]
 
 Visits, breadth first, every state that two proposers, three acceptors and a
-learner can reach within the bounds, with the real rooms, and judges each.
-Messages may be lost, doubled, late and reordered in any way: there is no flag
-for that, since what was said may always arrive once more, or never. Without
+learner can reach within the bounds, running the real roles, and checks each.
+Messages may be lost, repeated, late and reordered in any way: there is no flag
+for that, since a sent message may always arrive once more, or never. Without
 -states, -for and -memory it ends when there are no more states.
 
-With -short it visits a few small spaces, each to its end: that is what the gate runs.
+With -short it searches a few small state spaces completely, as before a release.
 
-With -change the acceptors change, still with the real rooms. A digit is an
+With -change the acceptors change, still with the real roles. A digit is an
 acceptor: 1,2,3 are two changes, in 1,2+3 the next set is one of two, and
-123r1w3 has these sizes of quorums. Slot 1 holds the first set. It uses one
-thread, and needs -crashes 0 -restarts 0 -beats=false.
+123r1w3 has a read quorum of 1 and a write quorum of 3. Slot 1 holds the first
+set. This search uses one thread, and needs -crashes 0 -restarts 0 -beats=false.
 
 With -members it checks abstract models of the rules by which acceptors and
 learners change; of the other flags only -short counts.
 
-Exit code 0: no violation; 1: a violation (its shortest way is printed), or a
-run of which more was demanded (-complete, -least), or which was interrupted;
+Exit code 0: no violation; 1: a violation (a shortest trace is printed), or a
+run that falls short of -complete or -least, or that was interrupted;
 2: wrong usage.
 
 `
 
 // tool holds the command's flags.
 type tool struct {
-	opts      Options
-	campaigns string
-	short     bool
-	members   bool
-	complete  bool
-	minStates uint64
-	sums      string
-	out, err  io.Writer
+	opts            Options
+	campaigns       string
+	short           bool
+	checkMembers    bool
+	requireComplete bool
+	minStates       uint64
+	sumsFile        string
+	out, err        io.Writer
 }
 
 func (t *tool) flags() *flag.FlagSet {
@@ -58,31 +58,39 @@ func (t *tool) flags() *flag.FlagSet {
 	o := Default()
 	t.opts = o
 	f.StringVar(&t.campaigns, "campaigns", "2,2", "how often proposer 1 and proposer 2 stand for election")
-	f.IntVar(&t.opts.Commands, "commands", o.Commands, "commands that clients have; each may be brought once to each proposer")
-	f.BoolVar(&t.opts.Own, "own", false, "each command is brought to one proposer only: the first to proposer 1, the next to proposer 2, and so on in turn")
+	f.IntVar(&t.opts.Commands, "commands", o.Commands,
+		"commands that clients have; each may be submitted once to each proposer")
+	f.BoolVar(&t.opts.OneProposerEach, "own", false,
+		"submit each command to one proposer only, alternating between proposers 1 and 2")
 	f.IntVar(&t.opts.Slots, "slots", o.Slots, "the last slot that a command is put into")
-	f.IntVar(&t.opts.Window, "window", o.Window, "slots that a leader may run ahead")
-	f.IntVar(&t.opts.Crashes, "crashes", o.Crashes, "crashes of acceptors, of all together: before a write, or after it and before speaking")
-	f.IntVar(&t.opts.Restarts, "restarts", o.Restarts, "crashes of proposers, of both together")
+	f.IntVar(&t.opts.Window, "window", o.Window, "slots that a leader may have in flight")
+	f.IntVar(&t.opts.Crashes, "crashes", o.Crashes,
+		"total crashes of acceptors: before a write, or between the write and the reply")
+	f.IntVar(&t.opts.Restarts, "restarts", o.Restarts, "total restarts of proposers")
 	f.BoolVar(&t.opts.Pages, "pages", false, "promises come in pages of one slot")
-	f.BoolVar(&t.opts.Beats, "beats", o.Beats, "leaders send heartbeats, which tell the chosen watermark")
+	f.BoolVar(&t.opts.Heartbeats, "beats", o.Heartbeats, "leaders send heartbeats, which tell the chosen watermark")
 	f.BoolVar(&t.opts.Finish, "finish", false, "a learner may ask a leader to finish all slots")
-	f.BoolVar(&t.opts.Learner, "learner", false, "the learner's state is a part of the state; else all votes of a state are shown to one in a few orders")
-	f.BoolVar(&t.opts.Lives, "lives", false, "messages carry what an acceptor says of its disk's past; needs -beats=false, and no -finish")
-	f.BoolVar(&t.opts.AsIs, "asis", false, "visit states, too, that differ only in which acceptor is which: about six times as many")
+	f.BoolVar(&t.opts.Learner, "learner", false,
+		"include the learner's state; otherwise a new learner receives each state's votes in a few orders")
+	f.BoolVar(&t.opts.Lives, "lives", false,
+		"messages carry their acceptor's count of starts and records; needs -beats=false, and no -finish")
+	f.BoolVar(&t.opts.NoSymmetry, "asis", false,
+		"also visit states that differ only in the acceptors' names: about six times as many")
 	f.StringVar(&t.opts.Change, "change", "", "the sets of acceptors in their order, e.g. 123,124; see above")
-	f.BoolVar(&t.opts.Decided, "decided", false, "with -change: begin where the first change is in the log, in slot 2")
+	f.BoolVar(&t.opts.Decided, "decided", false, "with -change: start with the first change already chosen in slot 2")
 	f.IntVar(&t.opts.Workers, "workers", o.Workers, "threads")
-	f.IntVar(&t.opts.Depth, "depth", 0, "visit what can be reached in so many steps, and nothing beyond; 0: no bound")
-	f.Uint64Var(&t.opts.States, "states", 0, "end after about so many distinct states; 0: no bound")
+	f.IntVar(&t.opts.Depth, "depth", 0, "visit only the states that this many steps reach; 0: no bound")
+	f.Uint64Var(&t.opts.States, "states", 0, "end after about this many distinct states; 0: no bound")
 	f.DurationVar(&t.opts.For, "for", 0, "end after this time, e.g. 50m; 0: no bound")
-	f.Uint64Var(&t.opts.Megabytes, "memory", 8192, "end when so many MiB are had from the system; 0: no bound")
+	f.Uint64Var(&t.opts.Megabytes, "memory", 8192, "end when the process uses this many MiB; 0: no bound")
 	f.BoolVar(&t.short, "short", false,
 		"visit the small spaces; of the other flags only -workers, -memory, -least and -sums count")
-	f.BoolVar(&t.members, "members", false, "check the rules by which acceptors and learners change")
-	f.BoolVar(&t.complete, "complete", false, "exit 1 if the run ended before there were no more states within the bounds, -depth among them")
-	f.Uint64Var(&t.minStates, "least", 0, "exit 1 if there were fewer distinct states, all runs together")
-	f.StringVar(&t.sums, "sums", "", "a file of sums to which the run is added, each space once, e.g. docs/figures/model.json")
+	f.BoolVar(&t.checkMembers, "members", false, "check the rules by which acceptors and learners change")
+	f.BoolVar(&t.requireComplete, "complete", false,
+		"exit 1 unless all states within the bounds, including -depth, were visited")
+	f.Uint64Var(&t.minStates, "least", 0, "exit 1 if all runs together found fewer distinct states")
+	f.StringVar(&t.sumsFile, "sums", "",
+		"add the run's counts to this file, each state space once, e.g. docs/figures/model.json")
 	return f
 }
 
@@ -94,13 +102,13 @@ func Main(args []string, out, errs io.Writer) int {
 		return code
 	}
 	runs, err := t.runs(f)
-	if err == nil && t.members {
+	if err == nil && t.checkMembers {
 		if !members.Run(out, t.short) {
 			return 1
 		}
 		return 0
 	}
-	if err == nil && t.sums != "" {
+	if err == nil && t.sumsFile != "" {
 		err = t.checkNotCounted(runs)
 	}
 	if err != nil {
@@ -112,10 +120,10 @@ func Main(args []string, out, errs io.Writer) int {
 	return t.run(ctx, runs)
 }
 
-// runs returns the state spaces that the flags select.
+// runs returns the state spaces that the flags select. A state space is one set of bounds, and is searched in one run.
 func (t *tool) runs(f *flag.FlagSet) ([]Options, error) {
 	if f.NArg() > 0 {
-		return nil, fmt.Errorf("%q is no flag", f.Arg(0))
+		return nil, fmt.Errorf("%q is not a flag", f.Arg(0))
 	}
 	a, b, hasComma := strings.Cut(t.campaigns, ",")
 	first, err1 := strconv.Atoi(a)
@@ -132,7 +140,7 @@ func (t *tool) runs(f *flag.FlagSet) ([]Options, error) {
 		}
 	}
 	for i := range list {
-		list[i].Say = t.printProgress
+		list[i].Progress = t.printProgress
 		if err := list[i].Check(); err != nil {
 			return nil, err
 		}
@@ -141,9 +149,11 @@ func (t *tool) runs(f *flag.FlagSet) ([]Options, error) {
 }
 
 func (t *tool) printProgress(r Result) {
-	fmt.Fprintf(t.err, "model: %.0f s: %d states, depth %d, %d rooms, %d MiB\n", r.Seconds, r.States, r.Depth, r.Rooms, r.Megabytes)
+	fmt.Fprintf(t.err, "model: %.0f s: %d states, depth %d, %d role states, %d MiB\n",
+		r.Seconds, r.States, r.Depth, r.RoleStates, r.Megabytes)
 }
 
+// run searches each state space, prints the results, and returns the exit code.
 func (t *tool) run(ctx context.Context, runs []Options) int {
 	figures.Commit() // cache the commit now, because HEAD may move during the run
 	began, code := time.Now(), 0
@@ -160,22 +170,23 @@ func (t *tool) run(ctx context.Context, runs []Options) int {
 		peak = max(peak, r.Megabytes)
 		notes[opts.String()] = fmt.Sprintf("%d states, %s", r.States, r.outcome())
 		sums["states"] += int64(r.States)
-		sums["states they stand for"] += int64(r.Families)
+		sums["states they stand for"] += int64(r.Families) // without the symmetry reduction
 		sums["transitions"] += int64(r.Transitions)
-		sums["steps of real rooms"] += int64(r.Played)
+		sums["steps of real rooms"] += int64(r.RoleSteps) // the file of totals calls roles rooms
 		sums["runs"]++
 		switch {
 		case r.Violation != nil:
 			return 1
 		case ctx.Err() != nil && !(r.Complete && i == len(runs)-1):
-			fmt.Fprintf(t.err, "model: interrupted in space %d of %d, after %d distinct states in all: nothing is added to any sums\n", i+1, len(runs), sums["states"])
+			fmt.Fprintf(t.err, "model: interrupted in space %d of %d, after %d distinct states: no totals are saved\n",
+				i+1, len(runs), sums["states"])
 			return 1
 		case r.Complete && r.Frontier > 0:
 			sums["spaces visited to their depth"]++
 		case r.Complete:
 			sums["spaces visited to their end"]++
-		case t.complete || t.short:
-			fmt.Fprintf(t.err, "model: the space was to be visited to its end: %s\n", r.Why)
+		case t.requireComplete || t.short:
+			fmt.Fprintf(t.err, "model: the search had to be complete, but stopped: %s\n", r.StopReason)
 			code = 1
 		}
 	}
@@ -184,7 +195,7 @@ func (t *tool) run(ctx context.Context, runs []Options) int {
 			sums["states"], t.minStates)
 		code = 1
 	}
-	if t.sums != "" && code == 0 {
+	if t.sumsFile != "" && code == 0 {
 		notes["peak memory"] = fmt.Sprintf("%d MiB", peak)
 		return t.addToTotals(began, sums, notes)
 	}
@@ -194,23 +205,25 @@ func (t *tool) run(ctx context.Context, runs []Options) int {
 // checkNotCounted refuses a state space that is already in the file of totals, because its states would be counted
 // twice.
 func (t *tool) checkNotCounted(runs []Options) error {
-	f, err := figures.Read(t.sums)
+	f, err := figures.Read(t.sumsFile)
 	if err != nil {
 		return err
 	}
 	notes := f.Notes()
 	for _, o := range runs {
 		if had, kept := notes[o.String()]; kept {
-			return fmt.Errorf("-sums: %s has the space %s (%s), whose states would be counted twice: widen the bounds, or take its leg out of the file first", t.sums, o, had)
+			return fmt.Errorf("-sums: %s has the space %s (%s), whose states would be counted twice: "+
+				"widen the bounds, or remove that run from the file first", t.sumsFile, o, had)
 		}
 	}
 	return nil
 }
 
+// addToTotals appends this run, which package figures calls a leg, to the file of -sums.
 func (t *tool) addToTotals(began time.Time, sums map[string]int64, notes map[string]string) int {
 	leg := figures.NewLeg(began)
 	leg.Sums, leg.Notes = sums, notes
-	file, err := figures.Add(t.sums, "model", leg)
+	file, err := figures.Add(t.sumsFile, "model", leg)
 	if err != nil {
 		fmt.Fprintln(t.err, "model:", err)
 		return 1
@@ -222,12 +235,12 @@ func (t *tool) addToTotals(began time.Time, sums map[string]int64, notes map[str
 // String describes the state space as the command's flags.
 func (o Options) String() string {
 	s := fmt.Sprintf("-campaigns %d,%d -commands %d -slots %d -window %d -crashes %d -restarts %d -beats=%v",
-		o.Campaigns[0], o.Campaigns[1], o.Commands, o.Slots, o.Window, o.Crashes, o.Restarts, o.Beats)
+		o.Campaigns[0], o.Campaigns[1], o.Commands, o.Slots, o.Window, o.Crashes, o.Restarts, o.Heartbeats)
 	for _, f := range []struct {
 		on   bool
 		name string
-	}{{o.Own, "own"}, {o.Pages, "pages"}, {o.Finish, "finish"}, {o.Learner, "learner"}, {o.Lives, "lives"},
-		{o.AsIs, "asis"}, {o.Change != "", "change " + o.Change}, {o.Decided, "decided"}} {
+	}{{o.OneProposerEach, "own"}, {o.Pages, "pages"}, {o.Finish, "finish"}, {o.Learner, "learner"}, {o.Lives, "lives"},
+		{o.NoSymmetry, "asis"}, {o.Change != "", "change " + o.Change}, {o.Decided, "decided"}} {
 		if f.on {
 			s += " -" + f.name
 		}
@@ -248,21 +261,27 @@ func (r Result) outcome() string {
 
 func (t *tool) print(opts Options, r Result) {
 	fmt.Fprintln(t.out, "space:", opts)
-	fmt.Fprintf(t.out, "%d distinct states, which stand for %d (names of acceptors exchanged), %d transitions, depth %d\n", r.States, r.Families, r.Transitions, r.Depth)
-	fmt.Fprintf(t.out, "%d distinct rooms, %d steps of real rooms, %d different messages, %d times a value became chosen\n", r.Rooms, r.Played, r.Messages, r.Chosen)
-	fmt.Fprintf(t.out, "%.1f s, %.0f states/s, %.0f transitions/s, at most %d MiB\n", r.Seconds, float64(r.States)/r.Seconds, float64(r.Transitions)/r.Seconds, r.Megabytes)
+	fmt.Fprintf(t.out, "%d distinct states (%d without the symmetry reduction), %d transitions, depth %d\n",
+		r.States, r.Families, r.Transitions, r.Depth)
+	fmt.Fprintf(t.out, "%d role states, %d steps of real roles, %d distinct messages, %d times a value became chosen\n",
+		r.RoleStates, r.RoleSteps, r.Messages, r.Chosen)
+	fmt.Fprintf(t.out, "%.1f s, %.0f states/s, %.0f transitions/s, at most %d MiB\n",
+		r.Seconds, float64(r.States)/r.Seconds, float64(r.Transitions)/r.Seconds, r.Megabytes)
 	switch {
 	case r.Violation != nil:
-		fmt.Fprintf(t.out, "VIOLATION (%s): %s\nA shortest way there, %d steps:\n", r.Violation.Checker, r.Violation.Text, r.Depth+1)
-		for _, line := range r.Violation.Way {
+		fmt.Fprintf(t.out, "VIOLATION (%s): %s\nA shortest trace, %d steps:\n",
+			r.Violation.Checker, r.Violation.Text, r.Depth+1)
+		for _, line := range r.Violation.Trace {
 			fmt.Fprintln(t.out, line)
 		}
 	case r.Complete && r.Frontier > 0:
-		fmt.Fprintf(t.out, "complete: every state that %d steps reach was visited; %d of them are that far, and may lead on; no violation\n", r.Depth, r.Frontier)
+		fmt.Fprintf(t.out, "complete: every state that %d steps reach was visited; "+
+			"%d states at that depth may have successors; no violation\n", r.Depth, r.Frontier)
 	case r.Complete:
 		fmt.Fprintln(t.out, "complete: there are no more states within these bounds; no violation")
 	default:
-		fmt.Fprintf(t.out, "bounded: %s; every state up to depth %d was visited, and from %d states no step was taken yet; no violation\n", r.Why, r.Depth, r.Frontier)
+		fmt.Fprintf(t.out, "bounded: %s; every state up to depth %d was visited, "+
+			"and %d states are not expanded yet; no violation\n", r.StopReason, r.Depth, r.Frontier)
 	}
 	fmt.Fprintln(t.out)
 }

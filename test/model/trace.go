@@ -9,8 +9,8 @@ import (
 	"paxos/paxos"
 )
 
-// explain finds a shortest trace to a violation. It takes the one with the lowest key, so that the result does not
-// depend on the number of workers.
+// explain rebuilds a shortest trace to a violation. Of several violations it takes the one whose state has the lowest
+// key (hash), so that the result does not depend on the number of workers.
 func (s *search) explain(found []finding) *Violation {
 	slices.SortFunc(found, func(a, b finding) int {
 		return cmp.Or(cmp.Compare(a.to.lo, b.to.lo), cmp.Compare(a.from.lo, b.from.lo))
@@ -22,26 +22,26 @@ func (s *search) explain(found []finding) *Violation {
 	}
 	slices.Reverse(chain)
 	v := &Violation{Checker: first.failure.checker, Text: first.failure.text}
-	h := s.workers[0].cache
+	cache := s.workers[0].cache
 	// The trace keeps the acceptors' initial names, although each state on it was stored under canonical names
 	// (symmetry.go).
-	current := s.w.initialState(h)
+	current := s.space.initialState(cache)
 	for _, to := range chain[1:] {
 		var successor *state
-		s.w.successors(h, &current, func(next state, index int, step uint32) {
-			c, _, _ := s.w.canonical(h, next)
-			if successor != nil || s.w.keyOf(c).lo != to {
+		s.space.successors(cache, &current, func(next state, index int, step uint32) {
+			c, _, _ := s.space.canonical(cache, next)
+			if successor != nil || s.space.keyOf(c).lo != to {
 				return
 			}
-			v.Way = append(v.Way, s.w.describeStep(h, &current, &next, index, step)...)
+			v.Trace = append(v.Trace, s.space.describeStep(cache, &current, &next, index, step)...)
 			successor = &next
-			if failed := s.w.check(h, &next, index, current[index]); failed != nil {
+			if failed := s.space.check(cache, &next, index, current[index]); failed != nil {
 				v.Checker, v.Text = failed.checker, failed.text
 			}
 		})
 		if successor == nil {
-			v.Way = append(v.Way,
-				"(here the way is lost: rooms that were taken for equal are not; that is a bug of package model)")
+			v.Trace = append(v.Trace,
+				"(the trace is lost here: role states that compared equal differ, which is a bug in package model)")
 			return v
 		}
 		current = *successor
@@ -50,7 +50,7 @@ func (s *search) explain(found []finding) *Violation {
 }
 
 // describeStep describes one step: what happened, what was written, and what was sent.
-func (w *stateSpace) describeStep(h *roleCache, before, after *state, index int, step uint32) []string {
+func (w *stateSpace) describeStep(cache *roleCache, before, after *state, index int, step uint32) []string {
 	name, arg := nodeNames[index], step&stepArgMask
 	old, now := w.nodes.get(before[index]), w.nodes.get(after[index])
 	var line string
@@ -59,18 +59,18 @@ func (w *stateSpace) describeStep(h *roleCache, before, after *state, index int,
 		e := w.deliver(arg>>2, uint8(index), arg&3)
 		line = fmt.Sprintf("%s ──▶ %s: %s", e.From, name, formatMessage(e.Message))
 		if step&stepKindMask == stepCrashBeforeSend {
-			line += "; crashes after writing, before speaking, and comes back"
+			line += "; crashes after writing, before sending, and restarts"
 		}
 	case stepCrash:
-		line = fmt.Sprintf("%s crashes and comes back", name)
+		line = fmt.Sprintf("%s crashes and restarts", name)
 	case stepCampaign:
-		pair := pairs[arg>>26]
-		line = fmt.Sprintf("%s hears from %s and %s that nobody leads, and campaigns", name,
+		pair := quorumPairs[arg>>26]
+		line = fmt.Sprintf("%s learns from %s and %s that nobody leads, and campaigns", name,
 			nodeNames[firstAcceptor+pair[0]], nodeNames[firstAcceptor+pair[1]])
 	case stepSubmit:
 		line = fmt.Sprintf("%s ──▶ %s: propose %s", client, name, command(arg).Body)
 	case stepHeartbeat:
-		line = fmt.Sprintf("%s lets its heartbeat's time come", name)
+		line = fmt.Sprintf("%s sends heartbeats", name)
 	case stepFinish:
 		line = fmt.Sprintf("%s ──▶ %s: finish every slot", nodeNames[learnerIndex], name)
 	}
@@ -104,7 +104,7 @@ func (w *stateSpace) describeMessages(name paxos.NodeID, old, now *node) (lines 
 		}
 	}
 	for _, id := range order {
-		lines = append(lines, fmt.Sprintf("    %s says to %s: %s", name, strings.Join(receivers[id], ", "),
+		lines = append(lines, fmt.Sprintf("    %s sends to %s: %s", name, strings.Join(receivers[id], ", "),
 			formatMessage(w.messages.get(id).envelope.Message)))
 	}
 	return lines
@@ -113,7 +113,7 @@ func (w *stateSpace) describeMessages(name paxos.NodeID, old, now *node) (lines 
 // formatValue formats a value: the bodies of its commands, or "no-op".
 func formatValue(v paxos.Value) string {
 	if v.Began > 0 {
-		return fmt.Sprint("began ", v.Began)
+		return fmt.Sprint("start of configuration ", v.Began)
 	}
 	if v.IsNoop() {
 		return "no-op"
