@@ -11,9 +11,9 @@ const (
 	maxSlots   = 6
 )
 
-// ballotModel is Multi-Paxos whose ballots belong to configurations. docs/design/membership.md has its rules and terms:
-// the command Configure adds a configuration, Began marks the slot Since from which the old disks are not needed, and
-// Read and Write are the quorum sizes of phases 1 and 2. A disk is an acceptor.
+// ballotModel is Multi-Paxos whose ballots belong to configurations (docs/design/membership.md). The command Configure
+// adds a configuration. The command Began marks the slot from which the old disks are not needed; the configuration has
+// then begun. Read and Write are the quorum sizes of phases 1 and 2. A disk is an acceptor.
 //
 // The model has no messages, like Lamport's specification Voting. A proposal may be accepted at any later time or
 // never. A disk that promised a ballot or a higher one can answer its Prepare, since its votes in lower ballots are
@@ -24,18 +24,21 @@ type ballotModel struct {
 	slots            int
 	startsConfigured bool // at the start, ballot 0 has chosen Configure(1) in slot 1
 	sameID           set  // disks that share one acceptor id
-	finishes         bool // leaders may finish slots below the first they prepared
+	finishes         bool // leaders may propose again in (finish) slots below the first that they prepared
 	// slowRead adds one read whose replies are checked in later states. All other reads take no time.
 	slowRead bool
-	bug      bug
+	// bug is the wrong rule to follow, if any (bugs.go).
+	bug bug
 }
 
+// config is a configuration: its disks, its quorum sizes, and its place in the order of configurations.
 type config struct {
 	quorums
 	number      int
 	predecessor int // index of the configuration that it may follow
 }
 
+// ballotState is one state of ballotModel. proposals and votes are indexed by ballot and slot.
 type ballotState struct {
 	promised      [maxDisks]int8   // each disk's promised ballot, or -1
 	nextFree      [maxBallots]int8 // each ballot's next free slot; 0 if it does not lead
@@ -45,7 +48,8 @@ type ballotState struct {
 	slowRead      readReplies
 }
 
-// A value is a kind plus the index of a ballot (command) or of a configuration (configure, began).
+// A value is what a slot holds. The high four bits are its kind. The low four are the index of the proposing ballot
+// (for command) or of a configuration (for configure and began).
 type value uint8
 
 const (
@@ -104,7 +108,8 @@ func (m *ballotModel) isLower(a, b int) bool {
 	return cmp.Or(m.configOf(a).number-m.configOf(b).number, a-b) < 0
 }
 
-// creditedDisks returns the disks that are credited with the messages of these disks. Without a bug they are the same.
+// creditedDisks returns the disks that are counted as the senders of these disks' messages. Only the bug
+// disksCountedByID makes them differ: it also counts the other disk of the same acceptor id.
 func (m *ballotModel) creditedDisks(disks set) set {
 	if m.bug == disksCountedByID && disks&m.sameID != 0 {
 		return disks | m.sameID

@@ -13,5 +13,5 @@
 // the planted bugs that the search must find.
 //
 // The models are not the product's code, and import none of it: they show that the rules are right, not that the
-// code follows them. Package model does that for one configuration, and runs this package for its flag -members.
+// code follows them. Package model checks the code, and runs this package for its flag -members.
 package members

@@ -1,32 +1,33 @@
 package members
 
-// electionModel is a proposer during a change of acceptors, between the commands Configure and Began
-// (docs/design/membership.md). It has no slots. A disk is either bound or not: a bound disk has promised in the new
-// configuration, and refuses all ballots of the old one.
+// electionModel is a proposer during a change of acceptors (disks), from the command Configure, which adds the new
+// configuration, to the command Began, after which the old disks are not needed (docs/design/membership.md). It has no
+// slots. A disk is either bound or not: a bound disk has promised in the new configuration, and refuses all ballots of
+// the old one. canRead, canWrite and canLead test for a quorum of phase 1, of phase 2, and of both.
 //
-// The proposer's rule is a function of the disks that it hears. In an optional step it hears any subset of the living
-// disks; a disk that does not know the new configuration yet counts as not heard. Eventually it hears all living disks,
-// and then its next step is determined. So a goal that can be reached will be reached.
+// The proposer's rule is a function of the disks that answer it. In an optional step, any subset of the living disks
+// answers; a disk that does not know the new configuration yet counts as silent. Eventually all living disks answer,
+// and then the proposer's next step is determined. So a goal that can be reached will be reached.
 type electionModel struct {
-	old, new quorums
-	mayDie   set // disks that may die permanently, at any moment
-	claim    claim
+	old, new    quorums
+	mortalDisks set // disks that may die permanently, at any moment
+	claim       progressClaim
 	// lastResort makes the proposer also campaign in the new configuration when the disks that are not known to be
 	// bound are too few for an old quorum.
 	lastResort bool
 	bug        bug
 }
 
-// A claim says in which states progress is required.
-type claim int
+// A progressClaim says in which states progress is required.
+type progressClaim int
 
 const (
 	// whenPossible: values are chosen if any rule could have them chosen by the living disks.
-	whenPossible claim = iota
-	// unlessEverReady: values are chosen if the new configuration was never ready.
+	whenPossible progressClaim = iota
+	// unlessEverReady: values are chosen, as long as a quorum of the new configuration has never answered.
 	unlessEverReady
-	// always: values are chosen.
-	always
+	// alwaysChooses: values are chosen.
+	alwaysChooses
 	// alwaysBegins: the new configuration begins, and values are chosen in it.
 	alwaysBegins
 )
@@ -54,14 +55,14 @@ func (m *electionModel) aliveDisks(s electionState) set { return (m.old.disks | 
 
 func (m *electionModel) steps(s electionState, next stepFunc[electionState]) {
 	alive := m.aliveDisks(s)
-	for heard := range alive.subsets() {
-		if t, action := m.act(s, heard); action != "" {
-			t.wasReady = t.wasReady || m.new.canLead(heard)
-			next(heard == alive, t, "the proposer hears %v and %s", heard, action)
+	for answering := range alive.subsets() {
+		if t, action := m.act(s, answering); action != "" {
+			t.wasReady = t.wasReady || m.new.canLead(answering)
+			next(answering == alive, t, "%v answer, and the proposer %s", answering, action)
 		}
 	}
 	for d := range alive.members() {
-		if t := s; m.mayDie.has(d) {
+		if t := s; m.mortalDisks.has(d) {
 			t.dead |= singleton(d)
 			next(optional, t, "disk %v dies", singleton(d))
 		}
@@ -79,39 +80,40 @@ func (m *electionModel) steps(s electionState, next stepFunc[electionState]) {
 }
 
 // act is the proposer's rule. It returns the next state and a description, which is "" if the proposer does nothing.
-func (m *electionModel) act(s electionState, heard set) (electionState, string) {
+func (m *electionModel) act(s electionState, answering set) (electionState, string) {
 	become := func(r role, action string) (electionState, string) {
 		s.role, s.prepared = r, s.prepared || r == preparesNew
 		return s, action
 	}
 	switch s.role {
 	case candidate:
-		if s.begun || m.isReady(heard) || m.isLastResort(s, heard) {
-			return become(preparesNew, "stands in the new configuration")
+		if s.begun || m.isReady(answering) || m.isLastResort(s, answering) {
+			return become(preparesNew, "campaigns in the new configuration")
 		}
-		if m.old.canLead(heard &^ s.bound) {
+		if m.old.canLead(answering &^ s.bound) {
 			return become(leadsOld, "leads in the old configuration")
 		}
 	case leadsOld:
-		if m.isReady(heard) {
+		if m.isReady(answering) {
 			return become(preparesNew, "moves to the new configuration")
 		}
-		if s.begun || !m.old.canWrite(heard) || m.bug == oneRefusalUnseats && heard&s.bound&m.old.disks != 0 {
+		if s.begun || !m.old.canWrite(answering) ||
+			m.bug == oneRefusalEndsLeadership && answering&s.bound&m.old.disks != 0 {
 			return become(candidate, "steps down")
 		}
 	case preparesNew:
-		s.bound |= heard
-		if m.new.canRead(heard) && (s.begun || m.old.canLead(heard)) {
-			return become(leadsNew, "binds them, and leads in the new configuration")
+		s.bound |= answering
+		if m.new.canRead(answering) && (s.begun || m.old.canLead(answering)) {
+			return become(leadsNew, "gets their promises, and leads in the new configuration")
 		}
-		return become(candidate, "binds them, and is not elected")
+		return become(candidate, "gets their promises, but is not elected")
 	case leadsNew:
-		if !m.new.canWrite(heard) {
+		if !m.new.canWrite(answering) {
 			return become(candidate, "steps down")
 		}
 		if !s.begun {
 			s.begun = true
-			return s, "has Began chosen"
+			return s, "gets Began chosen"
 		}
 	}
 	return s, ""
@@ -119,15 +121,17 @@ func (m *electionModel) act(s electionState, heard set) (electionState, string) 
 
 // isReady reports whether max(Read, Write) disks of both configurations answer. Without the old disks, phase 1 would
 // fail after binding disks that a leader of the old configuration could have kept using.
-func (m *electionModel) isReady(heard set) bool {
-	return m.bug == standsUnready || m.new.canLead(heard) && (m.old.canLead(heard) || m.bug == movesWithoutOldDisks)
+func (m *electionModel) isReady(answering set) bool {
+	return m.bug == campaignsUnready || m.new.canLead(answering) &&
+		(m.old.canLead(answering) || m.bug == movesWithoutOldDisks)
 }
 
-func (m *electionModel) isLastResort(s electionState, heard set) bool {
+// isLastResort reports whether the proposer gives up the old configuration. See electionModel.lastResort.
+func (m *electionModel) isLastResort(s electionState, answering set) bool {
 	if m.bug == silenceCountsAsBound {
-		return !m.old.canLead(heard &^ s.bound)
+		return !m.old.canLead(answering &^ s.bound)
 	}
-	return m.lastResort && !m.old.canLead(^(heard & s.bound))
+	return m.lastResort && !m.old.canLead(^(answering & s.bound))
 }
 
 // chooses reports whether the proposer can get values chosen: it leads, and Write disks accept.

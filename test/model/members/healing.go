@@ -1,11 +1,12 @@
 package members
 
 // healingModel checks the replacement of lost disks. It has three acceptor ids, each with two processes that have a
-// disk each. A replacement is one step; ballotModel shows that it is safe, and why votes must be counted by disk.
+// disk each. One disk is the member, and the other waits to replace it or has left the cluster. A replacement is one
+// step, the command Configure; ballotModel shows that it is safe, and why votes must be counted by disk.
 type healingModel struct {
-	// emptiesLeft empties every disk that has left the cluster, as happens to a pod's temporary volume.
-	emptiesLeft bool
-	bug         bug
+	// emptiesRemovedDisks empties every disk that has left the cluster, as happens to a pod's temporary volume.
+	emptiesRemovedDisks bool
+	bug                 bug
 }
 
 type standing uint8
@@ -13,7 +14,7 @@ type standing uint8
 const (
 	waiting standing = iota
 	member
-	left
+	hasLeft
 )
 
 type process struct {
@@ -23,7 +24,7 @@ type process struct {
 
 type acceptorID struct {
 	processes [2]process
-	stream    uint8 // the process that gets all messages, if an id has one stream
+	stream    uint8 // for the bug oneStreamForAnID: the one process that receives the id's messages
 }
 
 type healingState [3]acceptorID
@@ -74,12 +75,13 @@ func (m *healingModel) steps(s healingState, next stepFunc[healingState]) {
 				next(optional, t, "the stream of %v goes to process %d", singleton(i), p)
 			}
 			if t := s; proc.standing == waiting && replaceable.has(i) {
-				t[i].processes[p].standing, t[i].processes[1-p].standing = member, left
+				t[i].processes[p].standing, t[i].processes[1-p].standing = member, hasLeft
 				next(guaranteed, t, "Configure lists the disk of process %d of %v", p, singleton(i))
 			}
-			if t := s; proc.standing == left {
+			if t := s; proc.standing == hasLeft {
 				t[i].processes[p].standing = waiting
-				next(stepKind(m.emptiesLeft), t, "the disk of process %d of %v is emptied, and waits", p, singleton(i))
+				next(stepKind(m.emptiesRemovedDisks), t, "the disk of process %d of %v is emptied, and waits", p,
+					singleton(i))
 			}
 		}
 	}
@@ -90,7 +92,7 @@ func (m *healingModel) requiresProgress(s healingState) bool {
 	return (&healingModel{}).answering(s, member).size() >= 2
 }
 
-// isGoal reports whether a quorum answers, and no guaranteed step is left.
+// isGoal reports whether a quorum answers, and no further step is guaranteed to happen: replacements have ended.
 func (m *healingModel) isGoal(s healingState) bool {
 	settled := true
 	m.steps(s, func(kind stepKind, _ healingState, _ string, _ ...any) { settled = settled && kind != guaranteed })

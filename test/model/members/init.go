@@ -1,14 +1,15 @@
 package members
 
-// initModel checks that init cannot create a second cluster. A cluster's first acceptors a, b and c, the seeds, are
-// replaced by d, e and f; g is its learner. The seeds are then emptied and restarted with their old settings, and
-// somebody runs init.
+// initModel checks that paxosctl init cannot create a second cluster. A cluster's first acceptors a, b and c, the
+// seeds, are replaced by d, e and f; g is its learner. The seeds are then emptied and restarted with their old
+// settings, and an operator runs init.
 type initModel struct {
 	// isolated lets gossip show no node of the cluster. No rule helps then, because the seeds look like a new cluster.
 	isolated bool
 	bug      bug
 }
 
+// A set has one bit for each node, with a as the lowest.
 const (
 	seeds       set = 0b0000111
 	initLearner set = 0b1000000
@@ -16,33 +17,34 @@ const (
 )
 
 type initState struct {
-	belongs       set // nodes whose disks name the cluster: as members, waiting, or having left
+	inCluster set // nodes whose disks name the cluster: as members, waiting, or having left
+	// listed are the cluster's current members.
 	listed        set
 	secondCluster bool // init made a second cluster
 }
 
 func (m *initModel) start() initState {
-	return initState{belongs: seeds | initLearner, listed: seeds | initLearner}
+	return initState{inCluster: seeds | initLearner, listed: seeds | initLearner}
 }
 
 func (m *initModel) steps(s initState, next stepFunc[initState]) {
 	for n := range initNodes.members() {
 		t := s
-		t.belongs ^= singleton(n)
+		t.inCluster ^= singleton(n)
 		switch {
-		case !s.belongs.has(n):
+		case !s.inCluster.has(n):
 			next(optional, t, "%v finds the cluster, and waits", singleton(n))
 		case !s.listed.has(n):
 			next(optional, t, "%v starts anew with a blank disk", singleton(n))
 		}
-		if t, successor := s, n+seeds.size(); (seeds & s.listed).has(n) && s.belongs.has(successor) {
+		if t, successor := s, n+seeds.size(); (seeds & s.listed).has(n) && s.inCluster.has(successor) {
 			t.listed ^= singleton(n) | singleton(successor)
 			next(optional, t, "%v replaces %v", singleton(successor), singleton(n))
 		}
 	}
 	for shown := range (initNodes &^ seeds).subsets() {
 		for silent := range shown.subsets() {
-			if t := s; (m.isolated || shown&s.belongs != 0) && m.allowsInit(s, shown, silent) {
+			if t := s; (m.isolated || shown&s.inCluster != 0) && m.allowsInit(s, shown, silent) {
 				t.secondCluster = true
 				next(optional, t, "init is done: gossip shows the seeds and %v; %v are silent", shown, silent)
 			}
@@ -61,7 +63,7 @@ func (m *initModel) allowsInit(s initState, shown, silent set) bool {
 	case initIgnoresSilence:
 		asked &^= silent
 	}
-	return asked&(s.belongs|silent) == 0
+	return asked&(s.inCluster|silent) == 0
 }
 
 func (m *initModel) violation(s initState) string {

@@ -2,8 +2,12 @@ package members
 
 import "cmp"
 
-// A leader is a ballot of ballotModel, with its proposer's view of the configuration. docs/design/membership.md has the
-// rules that this file models. A disk is an acceptor.
+// This file models a leader while the acceptors (disks) change, by the rules of docs/design/membership.md. The command
+// Configure adds a configuration. The command Began marks the slot (since) from which the old disks are not needed; the
+// configuration has then begun. Read and Write are the quorum sizes of phases 1 and 2. Each test of m.bug switches to a
+// wrong rule that the search must detect.
+//
+// A leader is a ballot of ballotModel, with its proposer's view of the configuration.
 type leader struct {
 	ballot int
 	view
@@ -48,8 +52,8 @@ func (m *ballotModel) highestReported(s *ballotState, b, slot int, disks set) va
 	return x
 }
 
-// lead completes phase 1, for every possible first slot and quorum. The first slot is above the slot of the leader's
-// view, and no later than gap, the first slot that is not chosen.
+// lead completes phase 1, for every possible first slot and quorum. The first slot is above l.at, the slot of the last
+// change of members that the leader knows. It is no later than gap, the first slot that is not chosen.
 func (m *ballotModel) lead(s ballotState, l leader, gap int, next stepFunc[ballotState]) {
 	lowest := l.at + 1
 	if m.bug == leadsBelowSince {
@@ -92,7 +96,8 @@ func (m *ballotModel) proposeAgain(s ballotState, l leader, first int, disks set
 	return s
 }
 
-// finish repeats phase 1 for a slot below the leader's first, and proposes in it.
+// finish repeats phase 1 for a slot below the leader's first, and proposes in it, as a leader does for a learner that
+// cannot tell what was chosen there.
 func (m *ballotModel) finish(s ballotState, l leader, next stepFunc[ballotState]) {
 	b := l.ballot
 	for slot := max(1, l.previousSince); slot < int(s.firstPrepared[b]); slot++ {

@@ -4,8 +4,9 @@ package members
 
 import "testing"
 
+// A space is an abstract model of a change of members, with bounds. These spaces follow the correct rules.
 func TestTheRulesHaveNoViolation(t *testing.T) {
-	for _, s := range soundSpaces(200) {
+	for _, s := range correctSpaces(200) {
 		if s.long {
 			continue
 		}
@@ -19,7 +20,8 @@ func TestTheRulesHaveNoViolation(t *testing.T) {
 	}
 }
 
-// With -v this test prints a shortest trace of each bug.
+// Each planted bug, and each known limit of the rules, must lead to a violation. With -v this test prints a shortest
+// trace of each.
 func TestEveryPlantedBugAndLimitIsFound(t *testing.T) {
 	for _, s := range append(plantedSpaces(), knownLimits()...) {
 		t.Run(s.name, func(t *testing.T) {
@@ -32,8 +34,10 @@ func TestEveryPlantedBugAndLimitIsFound(t *testing.T) {
 	}
 }
 
+// The model has 6 slots, five ballots and three configurations, whose acceptors are named by letters. The bug allows a
+// second change before the first has taken effect.
 func TestRandomWalksFindABugAfterTwoChanges(t *testing.T) {
-	m := chain(6, []int{0, 1, 0, 1, 2}, majorities("abc"), majorities("def"), majorities("gh"))
+	m := configChain(6, []int{0, 1, 0, 1, 2}, majorities("abc"), majorities("def"), majorities("gh"))
 	m.bug = nextBeforeBegun
 	if r := walk(m, shortWalks); r.violation == "" {
 		t.Fatalf("no violation in %d steps", r.states)
@@ -48,11 +52,13 @@ func TestReplacementsEndUnlessDisksAreEmptied(t *testing.T) {
 	}
 }
 
-// A leader must hear from the old disks before it moves only if Read is greater than Write.
+// Before a leader moves to a new configuration, it checks that enough old acceptors (disks) answer. That check is
+// needed only if the read quorum is larger than the write quorum, so with majorities it may be skipped.
 func TestMajoritiesMayMoveWithoutOldDisks(t *testing.T) {
 	for _, next := range []string{"abd", "ade", "def", "abcde", "a"} {
-		for _, c := range []claim{whenPossible, unlessEverReady} {
-			if r := search(election(majorities("abc"), majorities(next), c, movesWithoutOldDisks)); r.violation != "" {
+		for _, c := range []progressClaim{whenPossible, unlessEverReady} {
+			if r := search(newElectionModel(majorities("abc"), majorities(next), c,
+				movesWithoutOldDisks)); r.violation != "" {
 				t.Errorf("to %s: %v", next, r)
 			}
 		}

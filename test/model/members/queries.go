@@ -4,8 +4,9 @@ import "fmt"
 
 const maxQueries = 4
 
-// queryModel is a learner with several read queries in flight, in one configuration. A reply counts for its own query
-// and for all earlier ones. Queries and replies may be lost, late, repeated or out of order.
+// queryModel is a learner with several read queries in flight, in one configuration. A query asks each acceptor (disk)
+// for the highest slot that it has accepted. A reply counts for its own query and for all earlier ones. Queries and
+// replies may be lost, late, repeated or out of order.
 //
 // It shows that a read uses only replies that were made after the read arrived. reads.go relies on that for a change of
 // members.
@@ -22,9 +23,10 @@ type queryState struct {
 }
 
 type query struct {
-	needed  int8           // the highest slot that was chosen when its last read arrived
+	mustSee int8           // the highest slot that was chosen when its last read arrived
 	replied set            // the disks that have sent a reply
 	replies [maxDisks]int8 // the slots in these replies
+	// counted are the disks whose reply the learner has received and counted for this query.
 	counted set
 	highest int8 // the query's reads wait for this slot
 }
@@ -48,12 +50,12 @@ func (m *queryModel) chosen(s *queryState) int8 {
 
 func (m *queryModel) steps(s queryState, next stepFunc[queryState]) {
 	if after := s; s.sent < m.queries {
-		after.queries[s.sent].needed = m.chosen(&s)
+		after.queries[s.sent].mustSee = m.chosen(&s)
 		after.sent++
 		next(optional, after, "a read arrives, and query %d is sent", s.sent)
 	}
 	if after := s; m.bug == readJoinsQuery && s.sent > 0 && !m.canRead(s.queries[s.sent-1].counted) {
-		after.queries[s.sent-1].needed = m.chosen(&s)
+		after.queries[s.sent-1].mustSee = m.chosen(&s)
 		next(optional, after, "a read arrives, and joins query %d", s.sent-1)
 	}
 	for d := range m.disks.members() {
@@ -90,8 +92,8 @@ func (m *queryModel) count(s queryState, number int8, d int) queryState {
 
 func (m *queryModel) violation(s queryState) string {
 	for i, q := range s.queries {
-		if m.canRead(q.counted) && q.highest < q.needed {
-			return fmt.Sprintf("a read of query %d at %v misses slot %d", i, q.counted, q.needed)
+		if m.canRead(q.counted) && q.highest < q.mustSee {
+			return fmt.Sprintf("a read of query %d at %v misses slot %d", i, q.counted, q.mustSee)
 		}
 	}
 	return ""

@@ -2,12 +2,12 @@ package members
 
 import "fmt"
 
-// readReplies are the replies that all disks would send to a read at one moment. In later replies, highest and bound
-// can only be greater.
+// readReplies are the replies that all acceptors (disks) would send to a read at one moment. In later replies, highest
+// and promisedConfig can only be greater.
 type readReplies struct {
-	chosen  int8           // the highest chosen slot: the read must wait for it
-	highest [maxDisks]int8 // the highest slot that the disk accepted
-	bound   [maxDisks]int8 // the number of the configuration of its promise
+	chosen         int8           // the highest chosen slot: the read must wait for it
+	highest        [maxDisks]int8 // the highest slot that the disk accepted
+	promisedConfig [maxDisks]int8 // the number of the configuration of its promise
 }
 
 func (m *ballotModel) readRepliesAt(s *ballotState) readReplies {
@@ -27,34 +27,35 @@ func (m *ballotModel) readRepliesAt(s *ballotState) readReplies {
 	}
 	for d, b := range s.promised {
 		if b >= 0 {
-			a.bound[d] = int8(m.configOf(int(b)).number)
+			a.promisedConfig[d] = int8(m.configOf(int(b)).number)
 		}
 	}
 	return a
 }
 
-// staleRead describes a read that misses a chosen slot, at a learner with any of the views, or returns "".
+// staleRead describes a read that misses a chosen slot, or returns "". It tries a learner with each of the views; a
+// view is the configuration that a node knows, as of the slot view.at.
 //
-// A read needs replies from Read disks of the learner's configuration that have promised nothing in a later one. If the
-// configuration has not begun, it also needs Read disks of the previous one. The read waits for the highest slot in the
-// replies. It also waits for the view's own slot, because the replies may be older than the news that the configuration
-// has begun.
+// A read needs replies from a read quorum of the learner's configuration, of disks that have promised nothing in a
+// later one. Until the configuration has begun (taken over from the previous one), it also needs a read quorum of the
+// previous one. The read waits for the highest slot in the replies. It also waits for the view's own slot, because the
+// replies may be older than the news that the configuration has begun.
 func (m *ballotModel) staleRead(a readReplies, views []view) string {
 	for _, v := range views {
 		if v.at >= int(a.chosen) && m.bug != readsBelowAt {
 			continue
 		}
 		c := m.configs[v.config]
-		var behind, unbound set
+		var behind, notInLaterConfig set
 		for d := range m.listed(c).members() {
 			if a.highest[d] < a.chosen {
 				behind |= singleton(d)
 			}
-			if int(a.bound[d]) <= c.number || m.bug == boundIgnoredByReads {
-				unbound |= singleton(d)
+			if int(a.promisedConfig[d]) <= c.number || m.bug == boundIgnoredByReads {
+				notInLaterConfig |= singleton(d)
 			}
 		}
-		if c.canRead(behind&unbound) && (v.begun || m.configs[c.predecessor].canRead(behind)) {
+		if c.canRead(behind&notInLaterConfig) && (v.begun || m.configs[c.predecessor].canRead(behind)) {
 			return fmt.Sprintf("a read in configuration %d at %v misses slot %d", v.config, behind, a.chosen)
 		}
 	}

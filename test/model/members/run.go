@@ -13,8 +13,9 @@ const (
 	longWalks  = 20_000
 )
 
-// Run visits all spaces, or only the small ones, and prints what it finds. It reports whether the right rules had
-// no violation, and every planted bug and known limit had one.
+// Run visits all state spaces (models with bounds), or only the small ones, and prints what it finds. It reports
+// whether all went as expected: no violation with the correct rules, and a violation for every planted bug and every
+// known limit of the rules.
 func Run(out io.Writer, short bool) bool {
 	walks := longWalks
 	if short {
@@ -22,13 +23,13 @@ func Run(out io.Writer, short bool) bool {
 	}
 	ok := true
 	var states, steps, found int64
-	for _, s := range soundSpaces(walks) {
+	for _, s := range correctSpaces(walks) {
 		if s.long && short {
 			continue
 		}
 		r := s.run()
 		sum, unit := &states, "states"
-		if s.walk {
+		if s.randomWalk {
 			sum, unit = &steps, "random steps"
 		}
 		*sum += int64(r.states)

@@ -46,7 +46,7 @@ func (s set) String() string {
 	return "{" + names + "}"
 }
 
-// quorums are the disks of a configuration, with its quorum sizes.
+// quorums are the disks (acceptors) of a configuration, with the quorum sizes of phase 1 (read) and phase 2 (write).
 type quorums struct {
 	disks       set
 	read, write int
@@ -60,5 +60,5 @@ func withSizes(names string, read, write int) quorums { return quorums{setOf(nam
 func (q quorums) canRead(s set) bool  { return (s & q.disks).size() >= q.read }
 func (q quorums) canWrite(s set) bool { return (s & q.disks).size() >= q.write }
 
-// canLead reports whether s has max(Read, Write) of the disks.
+// canLead reports whether s is a quorum for both phases.
 func (q quorums) canLead(s set) bool { return q.canRead(s) && q.canWrite(s) }

@@ -4,9 +4,10 @@ import "fmt"
 
 const maxLearners = 4
 
-// snapshotModel checks that no slot is lost when members change. A change takes three commands
-// (docs/design/membership.md): Configure, then Began, then a Hold from each of two learners that have a snapshot of the
-// change. The change is then complete.
+// snapshotModel checks that no slot is lost when members change. A change takes three steps in the log
+// (docs/design/membership.md). Configure names the new members. Began marks the slot from which the old acceptors
+// (disks) choose nothing. Then two learners each report with Hold that they have a snapshot of the change; they are its
+// holders. The change is then complete. A Hold's Base is the slot of the change that it refers to.
 //
 // Slots are chosen and applied at once. The model assumes the worst: every change replaces all disks, all disks
 // truncate together, and the nodes that left are deleted as soon as the change is complete. One learner loses its disk
@@ -22,23 +23,25 @@ type snapshotModel struct {
 type snapshotState struct {
 	lastChosen, floor int8 // floor is the last slot that the disks no longer have
 	at, since         int8 // the slots of the last change and of Began (0 until then)
-	listed, previous  set  // learners; previous is empty once the change is complete
+	listed, previous  set  // current and previous learners; previous is empty once the change is complete
 	holders, dead     set
 
 	snapshot    [maxLearners]int8 // the slot of each learner's snapshot
 	reported    [maxLearners]int8 // the snapshot slot that the acceptors were told
 	pendingHold [maxLearners]int8 // Base of a Hold that may be applied at any time, or 0
 
+	// These count the steps that the model bounds. faultUsed is set once a learner has lost its disk or died.
 	changes, swaps, commands int8
-	failed                   bool
+	faultUsed                bool
 }
 
 func (m *snapshotModel) start() snapshotState {
 	return snapshotState{lastChosen: 1, at: 1, since: 1, listed: setOf("ab")}
 }
 
-// advance chooses a slot that changes the configuration. Acceptors forget the learners' reports, and get new ones.
-func (s *snapshotState) advance() {
+// changeConfiguration chooses a slot that changes the configuration. Acceptors forget the learners' reports, and get
+// new ones.
+func (s *snapshotState) changeConfiguration() {
 	s.lastChosen++
 	s.at, s.reported = s.lastChosen, s.snapshot
 }
@@ -56,7 +59,7 @@ func (m *snapshotModel) steps(s snapshotState, visit stepFunc[snapshotState]) {
 		next(optional, t, "slot %d: a command", t.lastChosen)
 	}
 	if t := s; s.since == 0 {
-		t.advance()
+		t.changeConfiguration()
 		t.since = t.lastChosen
 		next(guaranteed, t, "slot %d: Began", t.lastChosen)
 	}
@@ -96,9 +99,11 @@ func (m *snapshotModel) holdCounts(s snapshotState, base int8) bool {
 	return base == s.at || base != 0 && m.bug == lateHoldCounts
 }
 
+// configure calls next with each Configure that names these learners: one that starts a change, or one that swaps only
+// learners while a change awaits its holders.
 func (m *snapshotModel) configure(s snapshotState, learners set, next stepFunc[snapshotState]) {
 	t := s
-	t.advance()
+	t.changeConfiguration()
 	t.listed = learners
 	if s.previous == 0 && int(s.changes) < m.changes {
 		t.changes++
@@ -129,14 +134,15 @@ func (m *snapshotModel) learnerSteps(s snapshotState, l int, next stepFunc[snaps
 		t.pendingHold[l] = s.at
 		next(guaranteed, t, "learner %v proposes Hold with Base %d", singleton(l), s.at)
 	}
-	if t := s; !s.failed {
-		t.failed, t.snapshot[l] = true, 0
+	if t := s; !s.faultUsed {
+		t.faultUsed, t.snapshot[l] = true, 0
 		next(optional, t, "learner %v loses its disk", singleton(l))
 		t.dead = singleton(l)
 		next(optional, t, "learner %v dies", singleton(l))
 	}
 }
 
+// applyHold applies learner l's pending Hold, if it counts. The second holder completes the change.
 func (m *snapshotModel) applyHold(s snapshotState, l int, next stepFunc[snapshotState]) {
 	base := s.pendingHold[l]
 	if !m.holdCounts(s, base) || !s.awaitsHolders() || !s.listed.has(l) {
@@ -150,9 +156,10 @@ func (m *snapshotModel) applyHold(s snapshotState, l int, next stepFunc[snapshot
 	for leaver := range (s.previous &^ s.listed).members() {
 		s.snapshot[leaver] = 0
 	}
-	s.advance()
+	s.changeConfiguration()
 	s.previous, s.holders, s.floor = 0, 0, max(s.floor, s.since-1)
-	next(guaranteed, s, "slot %d: Hold of %v with Base %d completes; who left is deleted", s.lastChosen,
+	next(guaranteed, s, "slot %d: Hold of %v with Base %d completes the change; removed nodes are deleted",
+		s.lastChosen,
 		singleton(l), base)
 }
 
@@ -174,8 +181,8 @@ func (m *snapshotModel) truncate(s snapshotState, next stepFunc[snapshotState]) 
 	}
 }
 
-// violation requires that some learner that others would ask has a snapshot of all slots that the disks no longer
-// serve.
+// violation checks that the truncated slots are not lost: a learner that others would ask must have a snapshot that
+// covers them.
 func (m *snapshotModel) violation(s snapshotState) string {
 	asked := s.listed | s.previous
 	if m.bug == leavingLearnersNotAsked {
@@ -186,7 +193,7 @@ func (m *snapshotModel) violation(s snapshotState) string {
 			return ""
 		}
 	}
-	return fmt.Sprintf("slot %d can be had from nobody", s.floor)
+	return fmt.Sprintf("no node can supply slot %d", s.floor)
 }
 
 func (m *snapshotModel) requiresProgress(snapshotState) bool { return true }
