@@ -11,7 +11,8 @@ import (
 
 var paxosctl = flag.String("paxosctl", "", "the program that runs the store")
 
-// storeServer takes the place of Consul's test server. It is one machine, on the usual ports of a network namespace.
+// storeServer replaces Consul's test server in the tests of Consul's Go client. It runs our store as one machine, on
+// the default ports, which are free because each test has its own network namespace.
 type storeServer struct {
 	Config                                *testutil.TestServerConfig
 	HTTPAddr, HTTPSAddr, LANAddr, WANAddr string
@@ -20,7 +21,8 @@ type storeServer struct {
 	data    string
 }
 
-// startStore ignores the settings that a test asks for, so a test that needs them fails.
+// startStore starts the store and waits until it is ready. It ignores the settings that a test asks for, so a test
+// that needs them fails.
 func startStore(t testutil.TestingTB, _ testutil.ServerConfigCallback) (_ *storeServer, err error) {
 	s := &storeServer{HTTPAddr: "127.0.0.1:8500"}
 	if s.data, err = os.MkdirTemp("", "store"); err != nil {
@@ -34,7 +36,7 @@ func startStore(t testutil.TestingTB, _ testutil.ServerConfigCallback) (_ *store
 	}
 	client, err := NewClient(&Config{Address: s.HTTPAddr})
 	for deadline := time.Now().Add(time.Minute); err == nil; time.Sleep(20 * time.Millisecond) {
-		// A node's maintenance needs the newest cluster version.
+		// This call serves as a readiness check: maintenance mode works only at the newest cluster version.
 		if failure := client.Agent().EnableNodeMaintenance(""); failure == nil {
 			err = client.Agent().DisableNodeMaintenance()
 			break
@@ -60,7 +62,7 @@ func (s *storeServer) Stop() error {
 	return os.RemoveAll(s.data)
 }
 
-// The store is ready when startStore returns, and has no serf, no Connect and no WAN.
+// The store is ready when startStore returns, and lacks Consul's gossip (serf), service mesh (Connect) and WAN.
 
 func (*storeServer) WaitForLeader(testutil.TestingTB)       {}
 func (*storeServer) WaitForSerfCheck(testutil.TestingTB)    {}

@@ -1,6 +1,7 @@
 package common
 
-// This file takes the place of etcd's: the clusters are ours, and the client is the real etcdctl.
+// This file replaces the one of the same name in etcd's common tests. They then run the real etcdctl against our
+// front ends, over a store in memory.
 
 import (
 	"context"
@@ -30,9 +31,10 @@ var (
 	WithUnixClient = e2e.WithUnixClient
 )
 
+// ourRunner is etcd's end-to-end runner, except that it starts our clusters.
 type ourRunner struct{ interfaces.TestRunner }
 
-// NewCluster heeds only the size: there is no TLS, no quota, and no choice of tokens.
+// NewCluster ignores all options but the size: there is no TLS, no quota, and no choice of token type.
 func (ourRunner) NewCluster(_ context.Context, t testing.TB, options ...config.ClusterOption) interfaces.Cluster {
 	return ourCluster{memory.New(t, config.NewClusterConfig(options...).ClusterSize, 0)}
 }

@@ -1,6 +1,7 @@
 package integration
 
-// This file takes the place of etcd's, with the names that the tests of clientv3 use.
+// This file replaces the one of the same name in etcd's test framework. It provides the names that etcd's tests of
+// clientv3 use, but starts our front ends, over a store in memory, instead of etcd servers.
 
 import (
 	"cmp"
@@ -30,12 +31,13 @@ import (
 
 const RequestWaitTimeout = 5 * time.Second
 
+// ClusterConfig has the fields of etcd's type that the tests set.
 type ClusterConfig struct {
 	Size                                               int
 	WatchProgressNotifyInterval                        time.Duration
 	ClientMaxCallSendMsgSize, ClientMaxCallRecvMsgSize int
 
-	// These change nothing. Every member is behind a bridge.
+	// These fields are ignored. Every member is behind a bridge, etcd's proxy with which tests drop connections.
 	UseBridge, DisableStrictReconfigCheck bool
 	MaxRequestBytes                       uint
 	QuotaBackendBytes                     int64
@@ -58,7 +60,7 @@ type Cluster struct {
 }
 
 type Member struct {
-	config.ServerConfig // tests reckon their waits from it
+	config.ServerConfig // tests compute their timeouts from it
 	GRPCURL             string
 	Client              *clientv3.Client
 
@@ -66,22 +68,22 @@ type Member struct {
 	bridge *bridge
 }
 
-// wholeTB makes a testing.TB of etcd's smaller one, which the examples have.
-type wholeTB struct {
+// tbAdapter turns etcd's smaller interface testutil.TB, which its examples use, into a testing.TB.
+type tbAdapter struct {
 	testing.TB
 	t testutil.TB
 }
 
-func (w wholeTB) Helper()                        {}
-func (w wholeTB) Cleanup(f func())               { w.t.Cleanup(f) }
-func (w wholeTB) Error(args ...any)              { w.t.Error(args...) }
-func (w wholeTB) Errorf(text string, all ...any) { w.t.Errorf(text, all...) }
-func (w wholeTB) Fatal(args ...any)              { w.t.Fatal(args...) }
-func (w wholeTB) Fatalf(text string, all ...any) { w.t.Fatalf(text, all...) }
+func (w tbAdapter) Helper()                        {}
+func (w tbAdapter) Cleanup(f func())               { w.t.Cleanup(f) }
+func (w tbAdapter) Error(args ...any)              { w.t.Error(args...) }
+func (w tbAdapter) Errorf(text string, all ...any) { w.t.Errorf(text, all...) }
+func (w tbAdapter) Fatal(args ...any)              { w.t.Fatal(args...) }
+func (w tbAdapter) Fatalf(text string, all ...any) { w.t.Fatalf(text, all...) }
 
 func NewCluster(t testutil.TB, cfg *ClusterConfig) *Cluster {
 	progress := cmp.Or(cfg.WatchProgressNotifyInterval, v3rpc.GetProgressReportInterval())
-	c := &Cluster{ours: memory.New(wholeTB{t: t}, cfg.Size, progress)}
+	c := &Cluster{ours: memory.New(tbAdapter{t: t}, cfg.Size, progress)}
 	for _, ours := range c.ours.Members {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		require.NoError(t, err)
@@ -116,13 +118,14 @@ func (c *Cluster) RandClient() *clientv3.Client  { return c.Client(rand.N(len(c.
 func (c *Cluster) TakeClient(i int)              { c.Members[i].Client = nil }
 func (c *Cluster) WaitLeader(testing.TB) int     { return c.ours.Leader() }
 
-// Only tests that are left out call these.
+// Only the tests that left-out.txt excludes call these methods.
 func (c *Cluster) AddAndLaunchLearnerMember(testutil.TB)    { panic("no member is a learner") }
 func (c *Cluster) GetLearnerMembers() ([]*pb.Member, error) { panic("no member is a learner") }
 func (m *Member) ReadyNotify() <-chan struct{}              { panic("no member is a learner") }
 func (m *Member) StopNotify() <-chan struct{}               { panic("Stop returns when the member has stopped") }
 
-// Dial gives the bridge a closed connection while the member is stopped: an error would end the bridge for good.
+// Dial connects the bridge to the member. While the member is stopped it returns a closed connection, because an error
+// would stop the bridge permanently.
 func (m *Member) Dial() (net.Conn, error) {
 	if c, err := net.Dial("tcp", m.ours.Address); err == nil {
 		return c, nil
@@ -142,7 +145,7 @@ func (m *Member) WaitOK(t testutil.TB) {
 	WaitClientV3(t, c)
 }
 
-// Metric answers for one of etcd's metrics with what the front end counts of the same thing.
+// Metric returns the front end's equivalent of one of etcd's metrics.
 func (m *Member) Metric(name string, labels ...string) (string, error) {
 	const keepAlive = "/LeaseKeepAlive"
 	switch {
@@ -158,7 +161,7 @@ func (m *Member) Metric(name string, labels ...string) (string, error) {
 	case name == "grpc_server_handled_total" && slices.Contains(labels, `grpc_code="Canceled"`):
 		return strconv.Itoa(m.ours.Calls(keepAlive, `"4xx"`)), nil
 	}
-	return "", fmt.Errorf("nothing stands for the metric %s%q", name, labels)
+	return "", fmt.Errorf("there is no equivalent of the metric %s%q", name, labels)
 }
 
 func WaitClientV3(t testutil.TB, kv clientv3.KV) {
@@ -174,23 +177,23 @@ func connect(t testutil.TB, m *Member) *clientv3.Client {
 	return c
 }
 
-func MakeSingleNodeClients(t testutil.TB, c *Cluster, made *[]*clientv3.Client) func() *clientv3.Client {
-	return MakeMultiNodeClients(t, &Cluster{Members: c.Members[:1]}, made)
+func MakeSingleNodeClients(t testutil.TB, c *Cluster, created *[]*clientv3.Client) func() *clientv3.Client {
+	return MakeMultiNodeClients(t, &Cluster{Members: c.Members[:1]}, created)
 }
 
-func MakeMultiNodeClients(t testutil.TB, c *Cluster, made *[]*clientv3.Client) func() *clientv3.Client {
+func MakeMultiNodeClients(t testutil.TB, c *Cluster, created *[]*clientv3.Client) func() *clientv3.Client {
 	var mu sync.Mutex
 	return func() *clientv3.Client {
-		one := connect(t, c.Members[rand.N(len(c.Members))])
+		client := connect(t, c.Members[rand.N(len(c.Members))])
 		mu.Lock()
 		defer mu.Unlock()
-		*made = append(*made, one)
-		return one
+		*created = append(*created, client)
+		return client
 	}
 }
 
 func CloseClients(t testutil.TB, all []*clientv3.Client) {
-	for _, one := range all {
-		require.NoError(t, one.Close())
+	for _, client := range all {
+		require.NoError(t, client.Close())
 	}
 }

@@ -1,4 +1,4 @@
-// Package testserver takes the place of Kubernetes' own: its server is our front end.
+// Package testserver replaces Kubernetes' package of that name. It starts our etcd front end instead of an etcd.
 package testserver
 
 import (
@@ -17,7 +17,7 @@ import (
 // NewTestConfig returns a configuration. Only its progress interval has an effect.
 func NewTestConfig(testing.TB) *embed.Config { return &embed.Config{} }
 
-// RunEtcd returns a client of an empty store. The tests count its reads by the recorders.
+// RunEtcd returns a client of an empty store. The client is wrapped in recorders, with which the tests count reads.
 func RunEtcd(t testing.TB, cfg *embed.Config) *kubernetes.Client {
 	var progressEvery time.Duration
 	if cfg != nil {
