@@ -28,7 +28,8 @@ var etcdAlerts = [][2]string{
 }
 
 // startAlertMonitor starts a real Prometheus that scrapes the cluster. The returned function describes the current
-// state, such as "up 1, leader 1": how many members are up, and how many series fire for each of etcdAlerts.
+// state: how many members are up, and how many series fire for each of etcdAlerts. "up 1, leader 1" means that one
+// member is up, and one fires the alert "leader".
 func startAlertMonitor(t *testing.T, cluster *local.Cluster) func() string {
 	dir, address := t.TempDir(), ports.Free(t)
 	var targets []string

@@ -82,8 +82,8 @@ func (m module) prepare(t *testing.T) (dir, modFile string) {
 	t.Helper()
 	var source struct{ Dir, Version string }
 	testutil.Must(t, json.Unmarshal([]byte(mustOutput(t, "go", "mod", "download", "-json", m.path)), &source))
-	home := cacheDir(t, m.name+"-"+source.Version)
-	dir, modFile = filepath.Join(home, "module"), filepath.Join(home, "go.mod")
+	moduleCache := cacheDir(t, m.name+"-"+source.Version)
+	dir, modFile = filepath.Join(moduleCache, "module"), filepath.Join(moduleCache, "go.mod")
 	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
 		partial := dir + ".partial"
 		testutil.Must(t, os.RemoveAll(partial), os.CopyFS(partial, os.DirFS(source.Dir)), os.Rename(partial, dir))
@@ -113,7 +113,7 @@ func (m module) prepare(t *testing.T) (dir, modFile string) {
 	}
 	sums := append(readFile(t, "go.sum"), readFile(t, filepath.Join(dir, "go.sum"))...)
 	testutil.Must(t, os.WriteFile(modFile, readFile(t, "go.mod"), 0o644),
-		os.WriteFile(filepath.Join(home, "go.sum"), sums, 0o644))
+		os.WriteFile(filepath.Join(moduleCache, "go.sum"), sums, 0o644))
 	mustOutput(t, "go", "mod", "edit", "-replace", m.path+"="+dir, modFile)
 	return dir, modFile
 }

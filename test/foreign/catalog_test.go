@@ -112,7 +112,8 @@ func startBackend(t *testing.T, a consulAgent) *backend {
 	return b
 }
 
-// waitForChecker waits until a client service runs the health checks, and returns its ID.
+// waitForChecker waits until some client service has become the checker, which runs the health checks, and returns its
+// ID.
 func waitForChecker(t *testing.T, cluster *local.Cluster) (id paxos.NodeID) {
 	t.Helper()
 	var addresses []string

@@ -40,6 +40,8 @@ func startCluster(t testing.TB, o local.Options) *local.Cluster {
 	return c.Cluster
 }
 
+// requireListeners fails the test unless node id reports that it listens on these addresses for etcd's and Consul's
+// API.
 func requireListeners(t testing.TB, c *local.Cluster, id paxos.NodeID, etcd, consul string) {
 	t.Helper()
 	health, err := c.Health(timeoutContext(t), id)

@@ -57,8 +57,9 @@ func startConsul(t testing.TB, count int) (servers []catalogServer) {
 }
 
 // TestSameCatalogAsConsul applies the same seeded changes to our catalog and to a real Consul. After each change it
-// compares all reads, and which blocking readers wake. normalise removes the intended differences, which
-// docs/guides/services.md lists too.
+// compares all reads, and which blocking readers wake. (A blocking read passes the index of its last response, and
+// waits until the server has a higher one.) normalise removes the intended differences, which docs/guides/services.md
+// lists too.
 func TestSameCatalogAsConsul(t *testing.T) {
 	node := startCluster(t, local.Options{PortOffset: ports.Offset(t)}).Of(paxos.ClientRole)[0]
 	ours, theirs := catalogServer{consulAgent: consulAgent(node.Consul), dns: node.DNS}, startConsul(t, 1)[0]
@@ -86,7 +87,7 @@ func TestSameCatalogAsConsul(t *testing.T) {
 		// Consul 1.7 answers 200 or 500 for an unknown ID.
 		unknown := errOurs != nil && strings.Contains(errOurs.Error(), "404 Not Found")
 		if (errOurs == nil) != (errTheirs == nil) && !(unknown && strings.Contains(line, "deregister")) {
-			t.Fatalf("we return %v, and Consul %v", errOurs, errTheirs)
+			t.Fatalf("our catalog returns %v, but Consul returns %v", errOurs, errTheirs)
 		}
 		after := awaitSameReads(t, ours, theirs)
 		compareWakes(t, ours, theirs, before, after)
@@ -136,7 +137,7 @@ func randomChange(rng *rand.Rand) (line, body string) {
 	return "PUT agent/check/" + pick(rng, "pass", "pass", "warn", "fail") + "/" + check + pick(rng, "", "?note=x"), ""
 }
 
-// randomExternalChange returns a request that changes the node rds, which has no agent.
+// randomExternalChange returns a request that changes an external node, named "rds", which has no Consul agent.
 func randomExternalChange(rng *rand.Rand) (line, body string) {
 	if rng.IntN(4) == 0 {
 		return "PUT catalog/deregister", `{"Node":"rds"` +
@@ -258,7 +259,7 @@ func compareReads(t *testing.T, ours, theirs catalogServer, results map[string]r
 		ourResult, errOurs := srvPorts(ours.dns, name)
 		theirResult, errTheirs := srvPorts(theirs.dns, name)
 		if testutil.Must(t, errOurs, errTheirs); !slices.Equal(slices.Compact(ourResult), slices.Compact(theirResult)) {
-			return fmt.Sprintf("DNS has for %s the ports %v here, and %v at Consul", name, ourResult, theirResult)
+			return fmt.Sprintf("the SRV ports of %s are %v here, and %v at Consul", name, ourResult, theirResult)
 		}
 	}
 	return ""

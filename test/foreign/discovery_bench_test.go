@@ -22,10 +22,10 @@ import (
 )
 
 const (
-	benchServices = 1000
-	perService    = 10
-	benchReaders  = 1000
-	benchRounds   = 5
+	benchServices       = 1000
+	instancesPerService = 10
+	benchReaders        = 1000
+	benchRounds         = 5
 )
 
 // serverGroup is one side of the comparison: three machines, or three Consul servers.
@@ -43,9 +43,10 @@ func BenchmarkDiscovery(b *testing.B) {
 	ours.fill(b, 0, benchServices)
 	theirs.fill(b, 0, benchServices)
 
-	rows := []string{"ms from a registration to its reader", "ms of CPU for it", "ms to all readers of one service",
-		"ms of CPU for that", "DNS answers a second"}
-	figures := make([][3][]float64, len(rows)) // ours, theirs, and the ratio
+	rows := []string{"ms from a registration to its reader", "ms of CPU per registration",
+		"ms to all readers of one service",
+		"ms of CPU to wake them all", "DNS answers a second"}
+	figures := make([][3][]float64, len(rows)) // for each row: our results, Consul's, and their ratios
 	for range benchRounds {
 		ourResult, theirResult := ours.measure(b), theirs.measure(b)
 		for i := range rows {
@@ -68,27 +69,27 @@ func BenchmarkDiscovery(b *testing.B) {
 func median(list []float64) float64 { return slices.Sorted(slices.Values(list))[len(list)/2] }
 
 // register registers an instance with a passing TTL check.
-func (f serverGroup) register(ctx context.Context, service, instance int) error {
-	_, err := f[instance%len(f)].do(ctx, "PUT agent/service/register", fmt.Sprintf(`{"Name":"s%d","ID":"s%[1]d-%d",
+func (g serverGroup) register(ctx context.Context, service, instance int) error {
+	_, err := g[instance%len(g)].do(ctx, "PUT agent/service/register", fmt.Sprintf(`{"Name":"s%d","ID":"s%[1]d-%d",
 		"Address":"10.0.0.%d","Port":80,"Tags":["a"],"Check":{"TTL":"24h","Status":"passing"}}`,
 		service, instance, instance%250+1))
 	return err
 }
 
 // fill registers all instances of the services whose numbers are in [from, to).
-func (f serverGroup) fill(b *testing.B, from, to int) {
+func (g serverGroup) fill(b *testing.B, from, to int) {
 	var group errgroup.Group
 	group.SetLimit(48)
-	for i := from * perService; i < to*perService; i++ {
-		group.Go(func() error { return f.register(b.Context(), i/perService, i%perService) })
+	for i := from * instancesPerService; i < to*instancesPerService; i++ {
+		group.Go(func() error { return g.register(b.Context(), i/instancesPerService, i%instancesPerService) })
 	}
 	testutil.Must(b, group.Wait())
 }
 
 // cpuMillis returns the CPU time that the servers have used.
-func (f serverGroup) cpuMillis(b *testing.B) (sum float64) {
+func (g serverGroup) cpuMillis(b *testing.B) (sum float64) {
 	const millisPerTick = 10
-	for _, s := range f {
+	for _, s := range g {
 		_, stat, _ := strings.Cut(string(readFile(b, fmt.Sprintf("/proc/%d/stat", s.pid))), ") ")
 		for _, field := range strings.Fields(stat)[11:13] {
 			ticks, err := strconv.ParseFloat(field, 64)
@@ -100,40 +101,40 @@ func (f serverGroup) cpuMillis(b *testing.B) (sum float64) {
 }
 
 // measure runs one round, and returns a figure for each row of BenchmarkDiscovery.
-func (f serverGroup) measure(b *testing.B) []float64 {
-	return slices.Concat(f.changeCost(b, benchServices, 200), f.changeCost(b, 1, 10), []float64{f.dnsRate(b)})
+func (g serverGroup) measure(b *testing.B) []float64 {
+	return slices.Concat(g.changeCost(b, benchServices, 200), g.changeCost(b, 1, 10), []float64{g.dnsRate(b)})
 }
 
 // changeCost spreads the blocking readers over some services, and registers new instances of these services one by one.
 // It returns the median time until all readers of a service see the new instance, and the servers' CPU time per change.
-func (f serverGroup) changeCost(b *testing.B, services, changes int) []float64 {
+func (g serverGroup) changeCost(b *testing.B, services, changes int) []float64 {
 	ctx, stop := context.WithCancel(b.Context())
 	var readers, pending sync.WaitGroup
 	var awaited atomic.Pointer[string]
 	awaited.Store(new(`"ID"`))
 	pending.Add(benchReaders)
 	for reader := range benchReaders {
-		readers.Go(func() { f[reader%len(f)].follow(ctx, b, reader%services, &awaited, pending.Done) })
+		readers.Go(func() { g[reader%len(g)].follow(ctx, b, reader%services, &awaited, pending.Done) })
 	}
 	pending.Wait()
 	<-time.After(time.Second) // until all readers block
 	var times []float64
-	before := f.cpuMillis(b)
+	before := g.cpuMillis(b)
 	for i := range changes {
-		awaited.Store(new(fmt.Sprintf(`"s%d-%d"`, i%services, perService+i)))
+		awaited.Store(new(fmt.Sprintf(`"s%d-%d"`, i%services, instancesPerService+i)))
 		pending.Add(benchReaders / services)
 		start := time.Now()
-		testutil.Must(b, f.register(ctx, i%services, perService+i))
+		testutil.Must(b, g.register(ctx, i%services, instancesPerService+i))
 		pending.Wait()
 		times = append(times, time.Since(start).Seconds()*1000)
 		<-time.After(time.Since(start)) // until they block again
 	}
-	cpu := f.cpuMillis(b) - before
+	cpu := g.cpuMillis(b) - before
 	stop()
 	readers.Wait()
 	for i := range changes {
-		instance := perService + i
-		f[instance%len(f)].mustDo(b, fmt.Sprintf("PUT agent/service/deregister/s%d-%d", i%services, instance), "")
+		instance := instancesPerService + i
+		g[instance%len(g)].mustDo(b, fmt.Sprintf("PUT agent/service/deregister/s%d-%d", i%services, instance), "")
 	}
 	return []float64{median(times), cpu / float64(changes)}
 }
@@ -160,13 +161,13 @@ func (s catalogServer) follow(ctx context.Context, b *testing.B, service int, aw
 }
 
 // dnsRate returns how many DNS queries the servers answer per second.
-func (f serverGroup) dnsRate(b *testing.B) float64 {
+func (g serverGroup) dnsRate(b *testing.B) float64 {
 	const callers, seconds = 12, 3
 	var answers atomic.Int64
 	var group errgroup.Group
 	end := time.Now().Add(seconds * time.Second)
 	for caller := range callers {
-		conn, err := dns.Dial("udp", f[caller%len(f)].dns)
+		conn, err := dns.Dial("udp", g[caller%len(g)].dns)
 		testutil.Must(b, err)
 		defer conn.Close()
 		group.Go(func() error {
@@ -174,7 +175,7 @@ func (f serverGroup) dnsRate(b *testing.B) float64 {
 				name := fmt.Sprintf("s%d.service.consul.", rand.IntN(benchServices))
 				query := new(dns.Msg).SetQuestion(name, dns.TypeA).SetEdns0(1232, false)
 				reply, _, err := c.ExchangeWithConn(query, conn)
-				if err != nil || len(reply.Answer) < perService {
+				if err != nil || len(reply.Answer) < instancesPerService {
 					return fmt.Errorf("%s: %v, %v", name, reply, err)
 				}
 			}
@@ -186,15 +187,15 @@ func (f serverGroup) dnsRate(b *testing.B) float64 {
 }
 
 // readCost returns the median of the servers' CPU time for a read of one service.
-func (f serverGroup) readCost(b *testing.B) float64 {
+func (g serverGroup) readCost(b *testing.B) float64 {
 	const reads = 3000
 	var costs []float64
 	for range benchRounds {
-		before := f.cpuMillis(b)
+		before := g.cpuMillis(b)
 		for i := range reads {
-			f[i%len(f)].mustDo(b, fmt.Sprint("GET health/service/s", i%benchServices), "")
+			g[i%len(g)].mustDo(b, fmt.Sprint("GET health/service/s", i%benchServices), "")
 		}
-		costs = append(costs, (f.cpuMillis(b)-before)/reads)
+		costs = append(costs, (g.cpuMillis(b)-before)/reads)
 	}
 	return median(costs)
 }

@@ -20,12 +20,12 @@ import (
 // A discoveryClient returns the ports of the instances of the service "web" that a program currently uses.
 type discoveryClient func() []string
 
-// TestDiscovery runs programs that find and register services. They all use client2, while the leader and then the
-// checker, client1, are killed.
+// TestDiscovery runs third-party programs that find and register services. They all use client2, while first the leader
+// and then client1, which runs the health checks, are killed.
 func TestDiscovery(t *testing.T) {
 	cluster := startCluster(t, local.Options{PortOffset: ports.Offset(t)})
 	clients := cluster.Of(paxos.ClientRole)
-	node, a := clients[1], consulAgent(clients[1].Consul)
+	node, agent := clients[1], consulAgent(clients[1].Consul)
 	testutil.Must(t, cluster.Stop(timeoutContext(t), node.ID))
 	first := startBackend(t, consulAgent(clients[0].Consul))
 	waitForChecker(t, cluster)
@@ -39,6 +39,8 @@ func TestDiscovery(t *testing.T) {
 		discoverers["HAProxy"] = startHAProxy(t, node)
 		registrants = append(registrants, vaultRegistrant(t, node), patroniRegistrant(t, node))
 	}
+	// checkStep waits until every discoverer uses exactly these backends. It then applies change to each registrant,
+	// and waits until its service has that many passing and registered instances.
 	checkStep := func(backends []*backend, change func(registrant), passing, registered int) {
 		var want []string
 		for _, b := range backends {
@@ -53,16 +55,17 @@ func TestDiscovery(t *testing.T) {
 		for _, r := range registrants {
 			change(r)
 			eventually(t, fmt.Sprintf("%d of %d %s are passing", passing, registered, r.service), func() bool {
-				all := a.mustDo(t, "GET catalog/service/"+r.service, "")
-				return len(a.passingPorts(t, r.service)) == passing && strings.Count(all, `"ServiceID"`) == registered
+				all := agent.mustDo(t, "GET catalog/service/"+r.service, "")
+				return len(agent.passingPorts(t, r.service)) == passing &&
+					strings.Count(all, `"ServiceID"`) == registered
 			})
 		}
 	}
-	second := startBackend(t, a)
+	second := startBackend(t, agent)
 	checkStep([]*backend{first, second}, func(r registrant) { r.register() }, 1, 1)
 
 	failOver(t, cluster)
-	third := startBackend(t, a)
+	third := startBackend(t, agent)
 	second.failing.Store(true)
 	checkStep([]*backend{first, third}, func(r registrant) { r.fail() }, 0, 1)
 
@@ -72,7 +75,7 @@ func TestDiscovery(t *testing.T) {
 	testutil.Must(t, cluster.Kill("client1"))
 	second.failing.Store(false)
 	third.failing.Store(true)
-	a.mustDo(t, "PUT agent/service/deregister/"+first.port, "")
+	agent.mustDo(t, "PUT agent/service/deregister/"+first.port, "")
 	checkStep([]*backend{second}, func(r registrant) { r.deregister() }, 0, 0)
 }
 
@@ -207,6 +210,6 @@ func patroniRegistrant(t *testing.T, node local.Node) registrant {
 		testutil.Must(t, p.Signal(syscall.SIGCONT, false))
 		p.stop()
 	}
-	return registrant{"demo", func() { p.await(t, "select 1", "1") },
+	return registrant{"demo", func() { p.awaitQuery(t, "select 1", "1") },
 		func() { testutil.Must(t, p.Signal(syscall.SIGSTOP, false)) }, deregister}
 }

@@ -1,4 +1,4 @@
-// Package foreign checks the front ends with third-party programs and tests written for etcd and Consul:
+// Package foreign checks the front ends with third-party programs and tests written for etcd and Consul. The tests are:
 //   - Textbook: clientv3, python-etcd3 and python-consul work with their defaults; ten processes count to 10,000 by
 //     compare and swap while the leader is killed.
 //   - Etcdctl: the 122 commands of etcdctl.txt print what they print on a real etcd; make-mirror and check perf work; a

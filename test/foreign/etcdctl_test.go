@@ -86,11 +86,11 @@ func firstLines(from io.Reader, n int) (text string, missing int) {
 	return text, n
 }
 
-// masks hide the output on which even two real etcds may differ: addresses, ids, times, and the state of logs and
-// files. For a command that matches verbs, each match of pattern is replaced.
-var masks = []struct {
-	verbs, pattern *regexp.Regexp
-	replacement    string
+// outputMasks hide the output on which even two real etcds may differ: addresses, ids, times, and the state of logs and
+// files. In the output of a command line that matches command, each match of pattern is replaced.
+var outputMasks = []struct {
+	command, pattern *regexp.Regexp
+	replacement      string
 }{
 	{re(``), re(`(?m)^\{"level".*\n`), ""}, // the client's log
 	{re(``), re(`127\.0\.0\.1:\d+`), "ADDRESS"},
@@ -109,8 +109,8 @@ var masks = []struct {
 func re(expression string) *regexp.Regexp { return regexp.MustCompile(expression) }
 
 func mask(line, output string) string {
-	for _, m := range masks {
-		if m.verbs.MatchString(line) {
+	for _, m := range outputMasks {
+		if m.command.MatchString(line) {
 			output = m.pattern.ReplaceAllString(output, m.replacement)
 		}
 	}
@@ -123,7 +123,7 @@ func TestEtcdctl(t *testing.T) {
 	ours := &etcdctlTarget{etcdctl: etcdctl, address: cluster.Of(paxos.ClientRole)[0].Etcd}
 	theirs := &etcdctlTarget{etcdctl: etcdctl, address: startEtcd(t, filepath.Join(harness.Dir(t), "etcd"))}
 	t.Run("outputs", func(t *testing.T) { compareOutputs(t, theirs, ours) })
-	t.Run("refused", func(t *testing.T) { checkRefusedVerbs(t, ours) })
+	t.Run("refused", func(t *testing.T) { checkRefusedCommands(t, ours) })
 	t.Run("make-mirror", func(t *testing.T) { makeMirror(t, theirs, ours) })
 	t.Run("snapshot", func(t *testing.T) { restoreSnapshot(t, theirs, ours) })
 	if !testing.Short() {
@@ -131,6 +131,8 @@ func TestEtcdctl(t *testing.T) {
 	}
 }
 
+// compareOutputs runs each line of testdata/etcdctl.txt against etcd and our cluster, and compares the outputs and exit
+// codes. A line that begins with "! " must fail.
 func compareOutputs(t *testing.T, theirs, ours *etcdctlTarget) {
 	equal := 0
 	for line := range strings.Lines(string(readFile(t, "testdata/etcdctl.txt"))) {
@@ -142,9 +144,9 @@ func compareOutputs(t *testing.T, theirs, ours *etcdctlTarget) {
 		got, gotCode := ours.runLine(t, line)
 		switch diff := cmp.Diff(mask(line, want), mask(line, got)); {
 		case fails != (wantCode != 0):
-			t.Errorf("%s: the script is wrong, since etcd ends with %d:\n%s", line, wantCode, want)
+			t.Errorf("%s: etcdctl.txt is wrong, since against etcd it exits with %d:\n%s", line, wantCode, want)
 		case diff != "" || gotCode != wantCode:
-			t.Errorf("%s: etcd (-) ends with %d, ours (+) with %d:\n%s", line, wantCode, gotCode, diff)
+			t.Errorf("%s: etcd (-) exits with %d, ours (+) with %d:\n%s", line, wantCode, gotCode, diff)
 		case line != "end":
 			equal++
 		}
@@ -152,8 +154,8 @@ func compareOutputs(t *testing.T, theirs, ours *etcdctlTarget) {
 	t.Logf("%d commands have equal outputs", equal)
 }
 
-// checkRefusedVerbs checks that changes of members and downgrades through etcd's API are refused as unimplemented.
-func checkRefusedVerbs(t *testing.T, ours *etcdctlTarget) {
+// checkRefusedCommands checks that changes of members and downgrades through etcd's API are refused as unimplemented.
+func checkRefusedCommands(t *testing.T, ours *etcdctlTarget) {
 	members, _ := ours.runLine(t, "member list")
 	id, _, _ := strings.Cut(members, ",")
 	peer := " --peer-urls http://" + ports.Closed(t)
@@ -167,7 +169,7 @@ func checkRefusedVerbs(t *testing.T, ours *etcdctlTarget) {
 		out, code := ours.runLine(t, line)
 		out = mask(line, out)
 		if code == 0 || !strings.Contains(out, "Unimplemented") || !strings.Contains(out, method) {
-			t.Errorf("%s ends with %d, and must be refused as %s:\n%s", line, code, method, out)
+			t.Errorf("%s exits with %d, want an Unimplemented error for %s:\n%s", line, code, method, out)
 		}
 	}
 }
@@ -182,6 +184,7 @@ func listKeyValues(t *testing.T, c *clientv3.Client, prefix string) (list []stri
 	return list
 }
 
+// makeMirror checks that "etcdctl make-mirror" copies keys, and later changes, from etcd to our cluster.
 func makeMirror(t *testing.T, theirs, ours *etcdctlTarget) {
 	const prefix = "moved/"
 	from, to := connectEtcd(t, theirs.address), connectEtcd(t, ours.address)
@@ -226,7 +229,7 @@ func restoreSnapshot(t *testing.T, theirs, ours *etcdctlTarget) {
 		want, code := ours.runLine(t, line)
 		got, _ := restored.runLine(t, line)
 		if diff := cmp.Diff(mask(line, want), mask(line, got)); diff != "" || code != 0 {
-			t.Errorf("%s ends with %d at ours (-), and differs at the restored etcd (+):\n%s", line, code, diff)
+			t.Errorf("%s: exit code %d; our cluster (-) and the restored etcd (+) print:\n%s", line, code, diff)
 		}
 	}
 }
@@ -236,6 +239,6 @@ func checkPerf(t *testing.T, ours *etcdctlTarget) {
 	out, code := ours.runLine(t, "check perf")
 	verdicts := re(`(PASS|FAIL).*`).FindAllString(out, -1)
 	if t.Logf("%q", verdicts); code != 0 || !slices.Contains(verdicts, "PASS") {
-		t.Errorf("it ends with %d:\n%s", code, out[max(0, len(out)-1000):])
+		t.Errorf("check perf exits with %d:\n%s", code, out[max(0, len(out)-1000):])
 	}
 }

@@ -15,7 +15,8 @@ import (
 
 // The second byte of a command's body is its opcode. Opcodes are stored in logs on disk, so they never change.
 var (
-	opTxn     = kv.Encode(kv.Txn{})[1]
+	opTxn = kv.Encode(kv.Txn{})[1]
+	// kv.Flat is a transaction from the front ends for etcd and Consul.
 	opFlat    = kv.Encode(kv.Flat{})[1]
 	opGrant   = kv.Encode(kv.Grant{})[1]
 	opRevoke  = kv.Encode(kv.Revoke{})[1]
@@ -23,8 +24,8 @@ var (
 	opBundle  = kv.Encode(kv.Bundle{})[1]
 )
 
-// persistedRequests converts a log to requests for etcd's validators. It uses a state machine only to find duplicate
-// commands and the ids of leases. etcd's model decides the effect of each request.
+// persistedRequests converts the cluster's log to requests for the validators of etcd's robustness tests. It uses a
+// state machine only to find duplicate commands and the ids of leases. etcd's model decides the effect of each request.
 func persistedRequests(log []paxos.Entry) (requests []model.EtcdRequest, _ error) {
 	machine := kv.New()
 	for _, entry := range log {
@@ -81,7 +82,8 @@ func requestsOf(body, result []byte) (requests []model.EtcdRequest, err error) {
 	return []model.EtcdRequest{request}, err
 }
 
-// txnOf converts a transaction of etcd's traffic, which compares only versions and mod revisions, for equality.
+// txnOf converts a transaction. The traffic of etcd's tests compares only versions and mod revisions, and only for
+// equality.
 func txnOf(t kv.Txn) *model.TxnRequest {
 	txn := &model.TxnRequest{OperationsOnSuccess: operationsOf(t.Then), OperationsOnFailure: operationsOf(t.Else)}
 	for _, c := range t.If {

@@ -26,20 +26,21 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestMoveIn restores the data of real etcds into a cluster, and checks that both answer the same reads alike.
+// TestMoveIn restores the data of a real etcd into our cluster, from a snapshot or from a member's data directory. It
+// checks that both return the same results for the same reads.
 func TestMoveIn(t *testing.T) {
-	old, err := exec.LookPath("etcd")
-	if err != nil || !strings.Contains(mustOutput(t, old, "--version"), "etcd Version: 3.4.") {
+	etcd34, err := exec.LookPath("etcd")
+	if err != nil || !strings.Contains(mustOutput(t, etcd34, "--version"), "etcd Version: 3.4.") {
 		t.Fatalf("this test needs etcd 3.4 in PATH (docs/design/testing.md): %v", err)
 	}
 	for _, c := range []struct {
 		name, program string
 		machines      int
-		ofMember      bool
+		fromDataDir   bool
 	}{
-		{"a snapshot of 3.4 onto machines", old, 3, false},
+		{"a snapshot of 3.4 onto machines", etcd34, 3, false},
 		{"a snapshot of 3.7 onto ten nodes", buildProgram(t, "etcd"), 0, false},
-		{"a member of 3.4 onto ten nodes", old, 0, true},
+		{"a member of 3.4 onto ten nodes", etcd34, 0, true},
 		{"a member of 3.7 onto machines", buildProgram(t, "etcd"), 3, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -48,8 +49,8 @@ func TestMoveIn(t *testing.T) {
 			m := &migration{t: t, ctx: timeoutContext(t), rng: rand.New(rand.NewPCG(testutil.Seed(t), 0))}
 			revision := m.fill(connectEtcd(t, address), 3000)
 			want, file := m.readAll(address), filepath.Join(data, "member", "snap", "db")
-			if !c.ofMember {
-				file = saveSnapshot(t, configOf(address, "root"))
+			if !c.fromDataDir {
+				file = saveSnapshot(t, clientConfig(address, "root"))
 			}
 			stop()
 			cluster := startBlankCluster(t, local.Options{Machines: c.machines})
@@ -75,7 +76,7 @@ func startBlankCluster(t *testing.T, o local.Options) *local.Cluster {
 	return c.Cluster
 }
 
-func configOf(address, user string) clientv3.Config {
+func clientConfig(address, user string) clientv3.Config {
 	return clientv3.Config{Endpoints: []string{address}, Username: user, Password: passwordOf(user),
 		Logger: zap.NewNop()}
 }
@@ -95,10 +96,11 @@ type migration struct {
 	ctx    context.Context
 	rng    *rand.Rand
 	leases []clientv3.LeaseID // including revoked leases
-	jumps  []revisionJump
+	// jumps records how far this store's revisions are ahead of a reference store's, after each move.
+	jumps []revisionJump
 }
 
-// Some of the prefixes are also those of the store's own keys.
+// Some of the prefixes are also used by the store's own keys, for its locks and elections.
 var (
 	prefixes       = []string{"/registry/pods/", "a", "locks/", "values/", "elections.\xff", "\x00\xff\x02", "\xff"}
 	permanentUsers = []string{"ann", "bob", "çé", "root"}
@@ -191,14 +193,14 @@ func (m *migration) login(config clientv3.Config) (*clientv3.Client, error) {
 // readAll returns, as text, the result of each user's logins and range reads, and root's view of users, roles and
 // leases.
 func (m *migration) readAll(address string) (list []string) {
-	add := func(question string, answer any, err error) { list = append(list, fmt.Sprint(question, answer, err)) }
+	add := func(request string, result any, err error) { list = append(list, fmt.Sprint(request, result, err)) }
 	var root *clientv3.Client
 	for _, name := range permanentUsers {
-		wrong := configOf(address, name)
+		wrong := clientConfig(address, name)
 		wrong.Password += "!"
 		_, err := m.login(wrong)
 		add("a wrong password of "+name, nil, err)
-		c, err := m.login(configOf(address, name))
+		c, err := m.login(clientConfig(address, name))
 		testutil.Must(m.t, err)
 		for _, prefix := range append(slices.Clone(prefixes), "") {
 			got, err := c.Get(m.ctx, prefix, clientv3.WithPrefix())
@@ -211,8 +213,8 @@ func (m *migration) readAll(address string) (list []string) {
 		}
 		root = c
 	}
-	_, err := m.login(configOf(address, temporaryUser))
-	add("the visitor logs in", nil, err)
+	_, err := m.login(clientConfig(address, temporaryUser))
+	add("the temporary user logs in", nil, err)
 	users, err := root.UserList(m.ctx)
 	testutil.Must(m.t, err)
 	for _, name := range users.Users {
@@ -235,7 +237,7 @@ func (m *migration) readAll(address string) (list []string) {
 		add(fmt.Sprint("lease ", id), fmt.Sprintf("%d %v %q", l.GrantedTTL, l.TTL > 0, l.Keys), nil)
 	}
 	_, err = connectEtcd(m.t, address).Get(m.ctx, "a")
-	add("nobody reads", nil, err)
+	add("a read without a login", nil, err)
 	return list
 }
 
@@ -244,11 +246,11 @@ func (m *migration) readAll(address string) (list []string) {
 func (m *migration) checkAfterRestore(address string, revision int64) {
 	c := m.loginAsRoot(address)
 	if put, err := c.Put(m.ctx, "next", ""); err != nil || put.Header.Revision <= revision {
-		m.t.Errorf("after revision %d: %v, %v", revision, put, err)
+		m.t.Errorf("Put = %v, %v; want a revision above %d", put, err, revision)
 	}
 	response := <-c.Watch(m.ctx, "", clientv3.WithPrefix(), clientv3.WithRev(revision+1))
 	if response.CompactRevision == 0 {
-		m.t.Errorf("a watcher from before the move is told %+v", response)
+		m.t.Errorf("a watcher from before the move gets %+v, want a compaction", response)
 	}
 	leases, err := c.Leases(m.ctx)
 	testutil.Must(m.t, err)
@@ -264,6 +266,8 @@ func (m *migration) checkAfterRestore(address string, revision int64) {
 	}
 }
 
+// A restore of etcd data that exceeds the cluster's limits must list every violation, and leave the cluster blank. So
+// must a restore of a truncated file, or of a file that etcd has open.
 func TestMoveInListsWhatDoesNotFit(t *testing.T) {
 	data := filepath.Join(harness.Dir(t), "etcd")
 	address := startEtcd(t, data)
@@ -271,7 +275,7 @@ func TestMoveInListsWhatDoesNotFit(t *testing.T) {
 	m.must(c.Put(m.ctx, strings.Repeat("k", 5000), ""))
 	m.must(c.Put(m.ctx, "large", strings.Repeat("v", 1<<20+1<<18)))
 	m.must(c.UserAdd(m.ctx, "system:ann", "secret"))
-	file := saveSnapshot(t, configOf(address, ""))
+	file := saveSnapshot(t, clientConfig(address, ""))
 	truncated := filepath.Join(t.TempDir(), "cut.db")
 	testutil.Must(t, os.WriteFile(truncated, readFile(t, file)[:1<<20], 0o600))
 	cluster := startBlankCluster(t, local.Options{Args: []string{"--max-value-bytes=100000",
@@ -285,7 +289,7 @@ func TestMoveInListsWhatDoesNotFit(t *testing.T) {
 		out, err := exec.Command(buildProgram(t, "paxosctl"), "restore", file, "--data", cluster.Dir()).CombinedOutput()
 		for _, text := range want {
 			if !strings.Contains(fmt.Sprint(string(out), err), text) {
-				t.Errorf("restore %s does not say %q: %s, %v", file, text, out, err)
+				t.Errorf("the output of restore %s lacks %q: %s, %v", file, text, out, err)
 			}
 		}
 	}

@@ -14,8 +14,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestOutage removes the quorum for five minutes, while instances report to their checks at periods of up to almost
-// their TTL. With -short the outage is brief, and the periods leave more slack for a busy host.
+// TestOutage removes the quorum for five minutes. Meanwhile service instances keep reporting to their TTL health
+// checks, some at intervals of almost the whole TTL. No instance may become unhealthy. With -short the outage is brief,
+// and the intervals leave more slack for a busy host.
 func TestOutage(t *testing.T) {
 	start := func(t *testing.T, machines int) *local.Cluster {
 		return startCluster(t, local.Options{PortOffset: ports.Offset(t), Machines: machines})
@@ -62,7 +63,7 @@ func runOutage(t *testing.T, cluster *local.Cluster, outage, ttl, longestPeriod 
 	requireDNSFor := func(what string, d time.Duration) {
 		for tick, end := time.Tick(100*time.Millisecond), time.Now().Add(d); time.Now().Before(end); <-tick {
 			if !dnsHasAll() {
-				t.Fatalf("%s, %v before its end, DNS lacks instances: %s", what, time.Until(end),
+				t.Fatalf("DNS lacks instances %s (%v of that phase left): %s", what, time.Until(end),
 					a.mustDo(t, "GET health/state/critical?stale", ""))
 			}
 		}

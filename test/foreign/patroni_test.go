@@ -32,9 +32,9 @@ func testPatroni(t *testing.T, cluster *local.Cluster) {
 	store := fmt.Sprintf("etcd3: {hosts: %q, use_proxies: true, username: patroni, password: patroni-password}",
 		clients[0].Etcd+","+clients[1].Etcd)
 	primary := startPatroni(t, "first", store)
-	primary.await(t, "create table marks (name text); insert into marks values ('before')", "")
+	primary.awaitQuery(t, "create table marks (name text); insert into marks values ('before')", "")
 	replica := startPatroni(t, "second", store)
-	replica.await(t, "select count(*), pg_is_in_recovery() from marks", "1|t")
+	replica.awaitQuery(t, "select count(*), pg_is_in_recovery() from marks", "1|t")
 
 	failOver(t, cluster, "client1")
 	const renewal = "no action. I am (first), the leader with the lock"
@@ -44,9 +44,9 @@ func testPatroni(t *testing.T, cluster *local.Cluster) {
 	if log := string(readFile(t, primary.Log)); strings.Contains(log, "demot") {
 		t.Error("the primary was demoted")
 	}
-	primary.await(t, "insert into marks values ('after')", "")
+	primary.awaitQuery(t, "insert into marks values ('after')", "")
 	primary.stop()
-	replica.await(t, "select count(*), pg_is_in_recovery() from marks", "2|f")
+	replica.awaitQuery(t, "select count(*), pg_is_in_recovery() from marks", "2|f")
 }
 
 // postgres is a PostgreSQL server that Patroni runs.
@@ -97,8 +97,8 @@ func dropRoot(t *testing.T, cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}}
 }
 
-// await repeats a query until it succeeds with this result.
-func (p *postgres) await(t *testing.T, query, want string) {
+// awaitQuery repeats a query until it succeeds with this result.
+func (p *postgres) awaitQuery(t *testing.T, query, want string) {
 	t.Helper()
 	eventually(t, query+" returns "+want, func() bool {
 		out, err := installedCommand(timeoutContext(t), t, p.dir, "psql", "-qAt", "-h", "127.0.0.1", "-p", p.port,

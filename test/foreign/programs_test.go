@@ -107,7 +107,7 @@ func eventually(t testing.TB, what string, condition func() bool) {
 	}
 }
 
-// failOver kills the leader and the other nodes named, and waits for the next leader.
+// failOver kills the leader and the given other nodes, and waits for the next leader.
 func failOver(t *testing.T, cluster *local.Cluster, others ...paxos.NodeID) {
 	t.Helper()
 	leader, err := cluster.WaitLeader(timeoutContext(t))
@@ -184,6 +184,6 @@ output "result" { value = terraform_data.slow.output }
 	writeFile(t, dir, "done", "")
 	apply.wantSuccess(t)
 	if got := mustRun(t, dir, "tofu", "output", "-raw", "result"); got != "stored" {
-		t.Errorf("the state has %q", got)
+		t.Errorf("the stored output = %q, want \"stored\"", got)
 	}
 }

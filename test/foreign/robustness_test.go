@@ -31,8 +31,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestRobustness runs etcd's test traffic under faults, and checks the history with etcd's validators. With PAXOS_PACKS
-// set, the values are stored in tiny packs, and the faults include damage to packs.
+// TestRobustness runs the traffic of etcd's robustness tests while package chaos injects faults, and checks the
+// recorded calls with etcd's validators. With PAXOS_PACKS set, the values are stored in tiny packs, and the faults
+// include damage to packs.
 func TestRobustness(t *testing.T) {
 	// etcd's timeout of 200 ms suits runs with a single fault. Here it would leave so many writes with unknown outcomes
 	// that the linearizability checker would not finish.
@@ -85,14 +86,14 @@ func TestRobustness(t *testing.T) {
 				Tell: t.Logf,
 			})
 			if err != nil || len(result.Wrong) > 0 {
-				t.Fatalf("%v %q", err, result.Wrong)
+				t.Fatalf("chaos.Run: error %v, violations %q", err, result.Wrong)
 			}
 			t.Logf("%d faults", result.Sums["faults"])
 		})
 	}
 }
 
-// etcdWorkload implements chaos.Guest with etcd's traffic and validators.
+// etcdWorkload implements chaos.Guest, a workload that runs during the faults, with etcd's traffic and validators.
 type etcdWorkload struct {
 	t       *testing.T
 	traffic traffic.Traffic
@@ -121,7 +122,7 @@ func (g *etcdWorkload) Begin(ctx context.Context, endpoints []string, succeeded 
 			Lg: g.log, Endpoints: endpoints, MaxRevisionChan: g.lastRevision, ClientSet: g.watchers})
 	}()
 	probe := connectEtcd(g.t, endpoints...)
-	for range probes {
+	for range probeCount {
 		g.workers.Go(func() { g.runProbe(ctx, probe, succeeded) })
 	}
 	load := traffic.KeyValueMedium
@@ -150,8 +151,8 @@ func (g *etcdWorkload) Begin(ctx context.Context, endpoints []string, succeeded 
 			compactions))
 }
 
-// probes is the number of callers that only check whether the store answers. A fault blocks some of them.
-const probes = 8
+// probeCount is the number of probes: callers that only check whether the store answers. A fault blocks some of them.
+const probeCount = 8
 
 // runProbe reports its own reads, and the writes that their revisions reveal, because etcd's traffic reports nothing
 // until it ends.
@@ -215,20 +216,21 @@ func (g *etcdWorkload) End(ctx context.Context) error {
 	}
 }
 
-// Judge implements chaos.Guest.
+// Judge implements chaos.Guest. It runs etcd's validators on the recorded calls and the cluster's log. It then checks
+// the validators themselves: they must notice a dropped watch response.
 func (g *etcdWorkload) Judge(log []paxos.Entry) error {
 	persisted, err := persistedRequests(log)
 	if err != nil {
 		return err
 	}
 	reports := slices.Concat(g.callers.Reports(), g.watchers.Reports())
-	judge := func(log *zap.Logger) validate.RobustnessResult {
+	runValidators := func(log *zap.Logger) validate.RobustnessResult {
 		config := validate.Config{ExpectRevisionUnique: g.traffic.ExpectUniqueRevision()}
 		return validate.ValidateAndReturnVisualize(log, config, reports, persisted, 3*time.Minute)
 	}
 	calls := traffic.CalculateStats(reports, 0, time.Hour)
 	watches := traffic.CalculateWatchStats(reports, 0, time.Hour)
-	result := judge(g.log)
+	result := runValidators(g.log)
 	g.t.Logf("judged: %d calls that succeeded and %d that failed, %d requests in the log, %d watches with %d events "+
 		"and %d notices of progress; linearizable: %v, watches: %v, reads of old revisions: %v", calls.Successes,
 		calls.Failures, len(persisted), watches.Requests, watches.Events, watches.ProgressNotifies,
@@ -238,9 +240,9 @@ func (g *etcdWorkload) Judge(log []paxos.Entry) error {
 			return errors.Join(errors.New("not all validators have agreed"), result.Error())
 		}
 	}
-	g.t.Log("now events are taken out of a watch on purpose, and the validators must print what is missing")
-	if !dropWatchResponse(reports) || judge(zap.NewNop()).Watch.Status != validate.Failure {
-		return errors.New("the validators do not notice events that are taken out of a watch")
+	g.t.Log("now events are dropped from a watch on purpose, and the validators must print what is missing")
+	if !dropWatchResponse(reports) || runValidators(zap.NewNop()).Watch.Status != validate.Failure {
+		return errors.New("the validators do not notice events that are dropped from a watch")
 	}
 	return nil
 }

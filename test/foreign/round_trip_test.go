@@ -30,7 +30,7 @@ func TestMoveInAndBack(t *testing.T) {
 	cluster, seed := startBlankCluster(t, local.Options{Machines: 3}), testutil.Seed(t)
 	reference := &migration{t: t, rng: rand.New(rand.NewPCG(seed, 0))}
 	moved := &migration{t: t, rng: rand.New(rand.NewPCG(seed, 0))}
-	refAddress, address := startQuickEtcd(t, harness.Dir(t)), startQuickEtcd(t, harness.Dir(t))
+	refAddress, address := startEtcdWithoutWait(t, harness.Dir(t)), startEtcdWithoutWait(t, harness.Dir(t))
 	reference.ctx, moved.ctx = timeoutContext(t), timeoutContext(t)
 	reference.fill(connectEtcd(t, refAddress), changes)
 	moved.fill(connectEtcd(t, address), changes)
@@ -44,29 +44,29 @@ func TestMoveInAndBack(t *testing.T) {
 	}
 	compare("before the move")
 
-	mustOutput(t, buildProgram(t, "paxosctl"), "restore", saveSnapshot(t, configOf(address, "root")),
+	mustOutput(t, buildProgram(t, "paxosctl"), "restore", saveSnapshot(t, clientConfig(address, "root")),
 		"--data", cluster.Dir())
 	address = cluster.Of(paxos.ClientRole)[0].Etcd
-	compare("here")
+	compare("on our cluster")
 
 	address = moved.restoreToEtcd(address, 1000*int64(seed%2))
 	compare("back on etcd")
 	printed := mustOutput(t, buildProgram(t, "paxosctl"), "backup", "verify",
-		saveSnapshot(t, configOf(address, "root")))
+		saveSnapshot(t, clientConfig(address, "root")))
 	if !strings.Contains(printed, fmt.Sprint(moved.revision(address))) {
-		t.Errorf("that etcd's snapshot is not of its revision: %s", printed)
+		t.Errorf("backup verify does not print the revision of the new etcd's snapshot: %s", printed)
 	}
 }
 
 // This test moves a store back to etcd right after its restore, when no key and no deletion has the store's revision.
 // The data comes from etcd's v2 API, through "etcdctl migrate".
 func TestMoveInAfterMigrateAndStraightBack(t *testing.T) {
-	old, err := exec.LookPath("etcd")
+	etcd34, err := exec.LookPath("etcd")
 	testutil.Must(t, err)
 	buildProgram(t, "etcdutl") // build before any timeout starts
 	buildProgram(t, "etcd")
 	cluster, data := startBlankCluster(t, local.Options{Machines: 1}), harness.Dir(t)
-	address, stop := startEtcdBinary(t, old, data, "--enable-v2")
+	address, stop := startEtcdBinary(t, etcd34, data, "--enable-v2")
 	m := &migration{t: t, ctx: timeoutContext(t), rng: rand.New(rand.NewPCG(testutil.Seed(t), 0))}
 	m.must(connectEtcd(t, address).Get(m.ctx, "ready"))
 	for _, key := range []string{"a", "b", "b", "b", "c"} {
@@ -78,22 +78,22 @@ func TestMoveInAfterMigrateAndStraightBack(t *testing.T) {
 		testutil.Must(t, response.Body.Close())
 	}
 	stop()
-	mustOutput(t, filepath.Join(filepath.Dir(old), "etcdctl"), "migrate", "--data-dir", data)
-	address, _ = startEtcdBinary(t, old, data, "--bcrypt-cost=4")
+	mustOutput(t, filepath.Join(filepath.Dir(etcd34), "etcdctl"), "migrate", "--data-dir", data)
+	address, _ = startEtcdBinary(t, etcd34, data, "--bcrypt-cost=4")
 	m.fill(connectEtcd(t, address), 0)
 	want := m.readAll(address)
 	if !strings.Contains(fmt.Sprint(want), `"/b"`) {
 		t.Fatalf("the keys were not migrated: %q", want)
 	}
-	mustOutput(t, buildProgram(t, "paxosctl"), "restore", saveSnapshot(t, configOf(address, "root")),
+	mustOutput(t, buildProgram(t, "paxosctl"), "restore", saveSnapshot(t, clientConfig(address, "root")),
 		"--data", cluster.Dir())
 	if diff := cmp.Diff(want, m.readAll(m.restoreToEtcd(cluster.Of(paxos.ClientRole)[0].Etcd, 1000))); diff != "" {
 		t.Error(diff)
 	}
 }
 
-// startQuickEtcd starts etcd without waiting for it, because startEtcd's status request would need a login.
-func startQuickEtcd(t *testing.T, data string) string {
+// startEtcdWithoutWait starts etcd without waiting for it, because startEtcd's status request would need a login.
+func startEtcdWithoutWait(t *testing.T, data string) string {
 	address, _ := startEtcdBinary(t, buildProgram(t, "etcd"), data, "--unsafe-no-fsync", "--bcrypt-cost=4")
 	return address
 }
@@ -102,7 +102,7 @@ func startQuickEtcd(t *testing.T, data string) string {
 // the new etcd.
 func (m *migration) restoreToEtcd(ours string, bump int64) string {
 	t, revision := m.t, m.revision(ours)
-	file, data := saveSnapshot(t, configOf(ours, "root")), filepath.Join(harness.Dir(t), "etcd")
+	file, data := saveSnapshot(t, clientConfig(ours, "root")), filepath.Join(harness.Dir(t), "etcd")
 	var status struct{ Revision int64 }
 	printed := mustOutput(t, buildProgram(t, "etcdutl"), "snapshot", "status", file, "-w", "json")
 	if testutil.Must(t, json.Unmarshal([]byte(printed), &status)); status.Revision != revision || revision >= 1e14 {
@@ -110,14 +110,15 @@ func (m *migration) restoreToEtcd(ours string, bump int64) string {
 	}
 	mustOutput(t, buildProgram(t, "etcdutl"), "snapshot", "restore", file, "--data-dir", data,
 		fmt.Sprint("--bump-revision=", bump), fmt.Sprint("--mark-compacted=", bump > 0))
-	address := startQuickEtcd(t, data)
+	address := startEtcdWithoutWait(t, data)
 	if got := m.revision(address); got != revision+bump {
-		t.Errorf("revision %d, bumped by %d, is %d", revision, bump, got)
+		t.Errorf("the restored revision = %d, want %d + %d", got, revision, bump)
 	}
 	return address
 }
 
-// revisionJump records that a moved store is at revision to when the reference store is at revision from.
+// revisionJump records the gap in revisions that a move causes: the moved store is at revision to when the reference
+// store is at revision from.
 type revisionJump struct{ from, to int64 }
 
 // referenceRevision converts a revision of this store to the matching revision of the reference store.
@@ -132,7 +133,7 @@ func (m *migration) referenceRevision(revision int64) int64 {
 }
 
 func (m *migration) loginAsRoot(address string) *clientv3.Client {
-	c, err := m.login(configOf(address, "root"))
+	c, err := m.login(clientConfig(address, "root"))
 	testutil.Must(m.t, err)
 	return c
 }

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-var only = flag.String("only", "", "of the foreign suites, run only the tests that this expression matches")
+var onlyTests = flag.String("only", "", "of the foreign suites, run only the tests that this expression matches")
 
 var (
 	etcdTests = module{path: "go.etcd.io/etcd/tests/v3", name: "etcd", removed: []string{
@@ -98,6 +98,7 @@ type job struct {
 	err    error
 }
 
+// TestSuites runs the test suites of etcd, Kubernetes' API server and Consul's client against our front ends.
 func TestSuites(t *testing.T) {
 	for _, s := range suites {
 		if !testing.Short() {
@@ -110,8 +111,8 @@ func TestSuites(t *testing.T) {
 }
 
 func (s suite) run(t *testing.T) {
-	leftOut := s.leftOut(t)
-	jobs := s.jobs(t, leftOut)
+	excluded := s.excludedTests(t)
+	jobs := s.jobs(t, excluded)
 	var running errgroup.Group
 	running.SetLimit(s.parallelism)
 	for _, j := range jobs {
@@ -132,18 +133,18 @@ func (s suite) run(t *testing.T) {
 		}
 	}
 	passed, failed, skipped := len(verdicts["PASS"]), len(verdicts["FAIL"]), len(verdicts["SKIP"])
-	if testing.Short() || *only != "" {
-		leftOut = nil
+	if testing.Short() || *onlyTests != "" {
+		excluded = nil
 	}
 	t.Logf("%s: %d of %d passed, %d failed, %d left out, %d skip themselves %v", s.name, passed,
-		passed+failed+skipped+len(leftOut), failed, len(leftOut), skipped, verdicts["SKIP"])
-	if passed == 0 || 100*passed < s.minPassPercent*(passed+failed+len(leftOut)) {
+		passed+failed+skipped+len(excluded), failed, len(excluded), skipped, verdicts["SKIP"])
+	if passed == 0 || 100*passed < s.minPassPercent*(passed+failed+len(excluded)) {
 		t.Errorf("too few tests passed: want %d %%, and at least one", s.minPassPercent)
 	}
 }
 
-// leftOut reads the names of the suite's tests in left-out.txt.
-func (s suite) leftOut(t *testing.T) (tests []string) {
+// excludedTests returns the suite's tests that left-out.txt lists. They are not run, and count as not passed.
+func (s suite) excludedTests(t *testing.T) (tests []string) {
 	for line := range strings.Lines(string(readFile(t, "left-out.txt"))) {
 		if words := strings.Fields(line); len(words) > 0 && words[0] == s.name {
 			if len(words) < 3 {
@@ -155,8 +156,8 @@ func (s suite) leftOut(t *testing.T) (tests []string) {
 	return tests
 }
 
-// jobs builds the test programs, and divides their tests.
-func (s suite) jobs(t *testing.T, leftOut []string) (jobs []*job) {
+// jobs builds the suite's test binaries, and divides their tests into jobs.
+func (s suite) jobs(t *testing.T, excluded []string) (jobs []*job) {
 	dir, modFile := s.module.prepare(t)
 	bin := cacheDir(t, "bin")
 	build := []string{"test", "-c", "-vet=off", noDebugInfo, "-mod=mod", "-modfile", modFile, "-o", bin + "/"}
@@ -174,12 +175,12 @@ func (s suite) jobs(t *testing.T, leftOut []string) (jobs []*job) {
 	if s.name == "consul" {
 		flags = []string{"-paxosctl", buildProgram(t, "paxosctl")}
 	}
-	wanted := regexp.MustCompile(cmp.Or(*only, s.short, s.wanted))
+	wanted := regexp.MustCompile(cmp.Or(*onlyTests, s.short, s.wanted))
 	for _, p := range s.packages {
 		packageJob := job{program: filepath.Join(bin, path.Base(path.Join(s.module.path, p))+".test"),
 			dir: filepath.Join(dir, p), flags: flags, isolated: s.name == "consul"}
 		for _, test := range packageJob.list(t) {
-			if wanted.MatchString(test) && !slices.Contains(leftOut, test) {
+			if wanted.MatchString(test) && !slices.Contains(excluded, test) {
 				packageJob.tests = append(packageJob.tests, test)
 			}
 		}
@@ -252,14 +253,14 @@ func (j *job) verdictWithRetry(t *testing.T, test string) string {
 }
 
 var (
-	noise  = regexp.MustCompile(`^\s*(=== |--- (PASS|SKIP))`)
-	stacks = regexp.MustCompile(`(?m)^\s*goroutine \d+ .*\n(.*\S.*\n.*\t.*\.(go|s):\d+.*\n)*`)
+	progressLine   = regexp.MustCompile(`^\s*(=== |--- (PASS|SKIP))`)
+	goroutineStack = regexp.MustCompile(`(?m)^\s*goroutine \d+ .*\n(.*\S.*\n.*\t.*\.(go|s):\d+.*\n)*`)
 )
 
 // lastLines shortens the output of a foreign test.
 func lastLines(output string) string {
-	output = stacks.ReplaceAllString(output, "")
-	lines := slices.DeleteFunc(strings.Split(output, "\n"), noise.MatchString)
+	output = goroutineStack.ReplaceAllString(output, "")
+	lines := slices.DeleteFunc(strings.Split(output, "\n"), progressLine.MatchString)
 	lines = lines[max(0, len(lines)-40):]
 	for i, line := range lines {
 		lines[i] = line[:min(len(line), 400)]

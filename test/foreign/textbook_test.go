@@ -42,14 +42,15 @@ func TestTextbook(t *testing.T) {
 		_, err := c.Put(timeoutContext(t), "sample_key", "sample_value")
 		testutil.Must(t, err)
 		if got := getValue(t, c, "sample_key"); got != "sample_value" {
-			t.Errorf("got %q", got)
+			t.Errorf("sample_key = %q, want sample_value", got)
 		}
 	})
 	t.Run("python-consul", func(t *testing.T) {
 		got, err := runPython(t, "consul_kv.py")
 		testutil.Must(t, err)
 		if !slices.Equal(got, []string{"True", "localhost"}) || getValue(t, c, "config/db/host") != "localhost" {
-			t.Errorf("it printed %q, and the key has %q", got, getValue(t, c, "config/db/host"))
+			t.Errorf("the script printed %q, and the key holds %q; want True and localhost",
+				got, getValue(t, c, "config/db/host"))
 		}
 	})
 	t.Run("DistributedCounter", func(t *testing.T) { testDistributedCounter(t, cluster, c) })
@@ -76,12 +77,12 @@ func getValue(t *testing.T, c *clientv3.Client, key string) string {
 
 // testDistributedCounter increments one counter from ten processes, and kills the leader after a quarter of the work.
 func testDistributedCounter(t *testing.T, cluster *local.Cluster, c *clientv3.Client) {
-	const key, before, processes = "/counter", 42, 10
+	const key, initial, processes = "/counter", 42, 10
 	perProcess := 1000
 	if testing.Short() {
 		perProcess = 50
 	}
-	first, err := c.Put(timeoutContext(t), key, strconv.Itoa(before))
+	first, err := c.Put(timeoutContext(t), key, strconv.Itoa(initial))
 	testutil.Must(t, err)
 	group, counting := errgroup.WithContext(t.Context())
 	printed := make([][]string, processes)
@@ -102,11 +103,11 @@ func testDistributedCounter(t *testing.T, cluster *local.Cluster, c *clientv3.Cl
 	testutil.Must(t, cluster.Kill(leader))
 	atKill := getValue(t, c, key)
 	testutil.Must(t, group.Wait())
-	want := strconv.Itoa(before + processes*perProcess)
+	want := strconv.Itoa(initial + processes*perProcess)
 	distinctValues := slices.Compact(slices.Sorted(slices.Values(slices.Concat(printed...))))
 	if got := getValue(t, c, key); got != want || len(distinctValues) != processes*perProcess || atKill == want {
-		t.Fatalf("the counter is %s, must be %s, and was %s at the kill; %d values were made",
+		t.Fatalf("the counter is %s, must be %s, and was %s at the kill; the processes saw %d distinct values",
 			got, want, atKill, len(distinctValues))
 	}
-	t.Logf("counted from %d to %s; the leader %s was killed at %s", before, want, leader, atKill)
+	t.Logf("counted from %d to %s; the leader %s was killed at %s", initial, want, leader, atKill)
 }
