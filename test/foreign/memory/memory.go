@@ -1,4 +1,5 @@
-// Package memory stands in for an etcd cluster in foreign tests. It runs several front ends over one store in memory.
+// Package memory stands in for an etcd cluster in third-party tests. It runs several of our etcd front ends over one
+// store in memory.
 //
 // It is not a cluster: nothing is replicated, and a member that stops loses only its connections and watchers. While no
 // majority of the members runs, they report no leader and refuse linearizable reads, but accept writes.
@@ -41,7 +42,7 @@ type Cluster struct {
 	progressEvery time.Duration
 }
 
-// Member is a front end, which keeps its address when it starts again.
+// Member is one front end. It keeps its address when it restarts.
 type Member struct {
 	Address string
 
@@ -81,6 +82,7 @@ func (c *Cluster) Leader() int {
 	return slices.IndexFunc(c.Members, func(m *Member) bool { return m.running.Load() })
 }
 
+// status returns what the front ends report: the running members, and no leader unless they are a majority.
 func (c *Cluster) status() *edge.Status {
 	status := *c.node.Status()
 	status.Members = nil
