@@ -91,7 +91,8 @@ type LeaseID = leaseid.ID
 // Silence is the error of an address that did not answer. Why completes a sentence that begins with Address.
 type Silence = silence.Error
 
-// The headers of the REST API, and the parts of a watch's present keys. Package api documents them.
+// These are the headers of the REST API, and the markers of a watch that first lists the keys already present. Package
+// api documents them.
 const (
 	HeaderAge           = api.HeaderAge
 	HeaderApplied       = api.HeaderApplied
@@ -117,5 +118,5 @@ const (
 // ErrNoKey means that a key is missing or empty.
 var ErrNoKey = api.ErrNoKey
 
-// ShownJSON prepares the output of encoding/json for sending: see [api.ShownJSON].
+// ShownJSON rewrites the output of encoding/json into the form that the REST API sends: see [api.ShownJSON].
 func ShownJSON(answer []byte) []byte { return api.ShownJSON(answer) }

@@ -29,7 +29,7 @@ func (c *Client) ReadLog(ctx context.Context, address string, from paxos.Slot) (
 		return LogPage{}, &callError{ErrUnavailable, silence.Describe(n.addresses[0], time.Since(begun), err)}
 	}
 	defer func() { _ = response.Body.Close() }()
-	body, err := io.ReadAll(io.LimitReader(response.Body, answerLimit))
+	body, err := io.ReadAll(io.LimitReader(response.Body, maxAnswerBytes))
 	if err == nil && response.StatusCode != http.StatusOK {
 		_, err := req.refusalError(problemOf(response, body))
 		return LogPage{}, err
@@ -61,7 +61,7 @@ func decodeLogPage(h http.Header, body []byte) (LogPage, error) {
 		IsLatest: h.Get(api.HeaderLatest) == "true", Date: date}, nil
 }
 
-// ReportArchive tells the learner at address the state of an archive.
+// ReportArchive tells the learner at address how far a continuous backup has stored the log.
 func (c *Client) ReportArchive(ctx context.Context, address string, a api.Archive) error {
 	req := request{method: http.MethodPut, path: "/archive", write: true, idempotent: true}
 	return c.callNode(ctx, address, req, a, &struct{}{})

@@ -24,6 +24,6 @@ func TestDeadlineWhileSendingMakesTheOutcomeUnknown(t *testing.T) {
 	defer cancel()
 	go func() { <-server.Arrived; cancel() }()
 	if _, err := c.Send(ctx, "v"); !errors.Is(err, client.ErrUnknown) {
-		t.Error(err)
+		t.Errorf("Send() = %v, want ErrUnknown", err)
 	}
 }

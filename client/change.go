@@ -19,6 +19,11 @@ import (
 	"paxos/paxos"
 )
 
+// A write reaches a client service in one of two forms. As an HTTP request, it is translated into a transaction by the
+// service. Over a stream, a long-lived connection that carries many binary commands, the Client must build that
+// transaction itself. This file builds both forms, and makes their answers look the same. The functions named Shown
+// convert the state machine's types to the JSON types of the REST API.
+
 // command is a write that can be sent over a stream as well as by HTTP.
 type command interface {
 	idempotencyKey() string
@@ -26,7 +31,7 @@ type command interface {
 	// be built from the command's session and sequence number.
 	outcomePath() string
 	appendBody(b []byte) []byte
-	// setResult decodes the result. A *Problem means that the command changed nothing.
+	// setResult decodes the state machine's result. If the error is a *Problem, the command changed nothing.
 	setResult(result []byte, c Command) error
 	// mapProblem converts a stream's problem to the one that HTTP would have returned.
 	mapProblem(p *Problem) *Problem
@@ -57,21 +62,21 @@ type change struct {
 	writeOptions
 	kind            changeKind
 	key, old, value string
-	by              int64
+	delta           int64
 	span            KeySpan
-	input           Txn // for kindTxn
+	input           Txn // the caller's transaction, for kindTxn
 	answer          Written
 	req             request
 
-	txn      kv.Txn
-	then     [2]kv.Op
-	orElse   [1]kv.Op
-	compares [3]kv.Compare
-	put      kv.Put
-	del      kv.Delete
-	sum      kv.Increment
-	read     kv.Range // reads the key after a put
-	find     kv.Range // reads the current key if a condition fails
+	txn           kv.Txn
+	then          [2]kv.Op
+	orElse        [1]kv.Op
+	compares      [3]kv.Compare
+	put           kv.Put
+	del           kv.Delete
+	increment     kv.Increment
+	readAfterPut  kv.Range // reads the key after a put
+	readOnFailure kv.Range // reads the current key if a condition fails
 }
 
 var changePool = sync.Pool{New: func() any { return new(change) }}
@@ -82,11 +87,11 @@ func newChange(kind changeKind) *change {
 	return ch
 }
 
-// change sends ch until its outcome is known or ctx ends. The caller must not use ch afterwards.
-func (c *Client) change(ctx context.Context, ch *change, opts []WriteOption) (Written, error) {
+// submitChange sends ch until its outcome is known or ctx ends. The caller must not use ch afterwards.
+func (c *Client) submitChange(ctx context.Context, ch *change, opts []WriteOption) (Written, error) {
 	ch.writeOptions.apply(opts)
 	req := &ch.req
-	*req = request{write: true, idempotent: ch.writeOptions.key != "", timed: true}
+	*req = request{write: true, idempotent: ch.writeOptions.key != "", acceptsTimeout: true}
 	if ch.streamable() && ch.build() {
 		req.command = ch
 		c.countCommand()
@@ -108,9 +113,10 @@ func (w *writeOptions) streamable() bool {
 			return false
 		}
 	}
-	return w.ttl == nil && (!w.leased || !w.keep) && isHeaderSafe(w.key)
+	return w.ttl == nil && (!w.hasLease || !w.keepLease) && isHeaderSafe(w.key)
 }
 
+// isHeaderSafe reports whether text passes through an HTTP header unchanged.
 func isHeaderSafe(text string) bool {
 	for i := range len(text) {
 		if text[i] < ' ' || text[i] == 0x7f {
@@ -125,48 +131,50 @@ var txnConverter = kvjson.TxnReader{KeyBytes: math.MaxInt, ValueBytes: math.MaxI
 
 // build builds ch.txn and reports whether it is equivalent to the HTTP request.
 func (ch *change) build() bool {
-	noPutOptions := !ch.leased && !ch.keep && !ch.prev // only a put may have all of these options
+	noPutOptions := !ch.hasLease && !ch.keepLease && !ch.wantPrev // only a put may have all of these options
 	ch.txn = kv.Txn{Fences: ch.fences, If: ch.compares[:0], Then: ch.then[:0]}
 	key := kv.Span{Key: ch.key}
 	switch ch.kind {
 	case kindPut:
-		ch.put = kv.Put{Key: ch.key, Value: ch.value, Lease: ch.lease, KeepLease: ch.keep, Prev: ch.prev}
+		ch.put = kv.Put{Key: ch.key, Value: ch.value, Lease: ch.lease, KeepLease: ch.keepLease, Prev: ch.wantPrev}
 	case kindSwap:
 		ch.put = kv.Put{Key: ch.key, Value: ch.value, KeepLease: true}
 	case kindIncrement:
-		ch.sum = kv.Increment{Key: ch.key, By: ch.by}
-		ch.txn.Then = append(ch.txn.Then, kv.Op{Increment: &ch.sum})
+		ch.increment = kv.Increment{Key: ch.key, By: ch.delta}
+		ch.txn.Then = append(ch.txn.Then, kv.Op{Increment: &ch.increment})
 	case kindDelete:
-		noPutOptions = !ch.leased && !ch.keep
+		noPutOptions = !ch.hasLease && !ch.keepLease
 		span, err := txnConverter.Span(ch.span)
-		if err != nil || span.End != "" && (ch.match != matchAny || ch.absent) {
+		if err != nil || span.End != "" && (ch.match != matchAny || ch.mustBeAbsent) {
 			return false
 		}
-		key, ch.del = kv.Span{Key: span.Key}, kv.Delete{Span: span, Prev: ch.prev}
+		key, ch.del = kv.Span{Key: span.Key}, kv.Delete{Span: span, Prev: ch.wantPrev}
 		ch.txn.Then = append(ch.txn.Then, kv.Op{Delete: &ch.del})
 	case kindTxn:
 		t, err := txnConverter.Txn(&ch.input)
 		t.Fences = append(t.Fences, ch.fences...)
 		ch.txn = t
-		return err == nil && noPutOptions && ch.match == matchAny && !ch.absent
+		return err == nil && noPutOptions && ch.match == matchAny && !ch.mustBeAbsent
 	}
 	if ch.kind == kindPut || ch.kind == kindSwap {
-		ch.read = kv.Range{Span: key, KeysOnly: true}
-		ch.txn.Then = append(ch.txn.Then, kv.Op{Put: &ch.put}, kv.Op{Range: &ch.read})
+		ch.readAfterPut = kv.Range{Span: key, KeysOnly: true}
+		ch.txn.Then = append(ch.txn.Then, kv.Op{Put: &ch.put}, kv.Op{Range: &ch.readAfterPut})
 	}
 	ch.addConditions(key)
 	return noPutOptions || ch.kind == kindPut
 }
 
+// addConditions adds the write's conditions on key to ch.txn. A missing key has the modification revision 0.
 func (ch *change) addConditions(key kv.Span) {
 	compares := ch.txn.If
 	switch ch.match {
 	case matchExists:
 		compares = append(compares, kv.Compare{Span: key, Target: kv.TargetMod, Relation: kv.NotEqual})
 	case matchRevision:
-		compares = append(compares, kv.Compare{Span: key, Target: kv.TargetMod, Relation: kv.Equal, Number: ch.mod})
+		compares = append(compares,
+			kv.Compare{Span: key, Target: kv.TargetMod, Relation: kv.Equal, Number: ch.modRevision})
 	}
-	if ch.absent {
+	if ch.mustBeAbsent {
 		compares = append(compares, kv.Compare{Span: key, Target: kv.TargetMod, Relation: kv.Equal})
 	}
 	if ch.kind == kindSwap {
@@ -174,8 +182,8 @@ func (ch *change) addConditions(key kv.Span) {
 	}
 	ch.txn.If = compares
 	if len(compares) > 0 {
-		ch.find = kv.Range{Span: key}
-		ch.orElse[0] = kv.Op{Range: &ch.find}
+		ch.readOnFailure = kv.Range{Span: key}
+		ch.orElse[0] = kv.Op{Range: &ch.readOnFailure}
 		ch.txn.Else = ch.orElse[:]
 	}
 }
@@ -213,7 +221,7 @@ func (ch *change) setResult(result []byte, c Command) error {
 		key := kvjson.ShownKey(r.Responses[n-1].KVs[0], n > 1)
 		out.Key = &key
 	}
-	if ch.prev && n > 0 {
+	if ch.wantPrev && n > 0 {
 		for _, k := range r.Responses[0].KVs {
 			out.Prev = append(out.Prev, kvjson.ShownKey(k, false))
 		}
@@ -238,7 +246,7 @@ func conditionFailed(c Command, read []kv.Response) *Problem {
 
 func (ch *change) mapProblem(p *Problem) *Problem {
 	// Only the read in the Else branch can make the result that large, so a condition failed.
-	if p.Kind() == "result-too-large" && ch.kind != kindTxn && len(ch.txn.If) > 0 && !ch.prev &&
+	if p.Kind() == "result-too-large" && ch.kind != kindTxn && len(ch.txn.If) > 0 && !ch.wantPrev &&
 		p.Session != nil && p.Sequence != nil {
 		return conditionFailed(Command{Session: *p.Session, Sequence: *p.Sequence, IdempotencyKey: p.Key, Outcome: p.Outcome}, nil)
 	}
@@ -252,6 +260,7 @@ func (ch *change) fillHTTP(req *request) {
 	}
 }
 
+// toHTTP fills in the method, path, headers and body of the equivalent HTTP request.
 func (ch *change) toHTTP(req *request) (err error) {
 	ch.addTo(req)
 	var text any
@@ -271,7 +280,7 @@ func (ch *change) toHTTP(req *request) (err error) {
 		textOrBytes(in, "new", ch.value)
 		req.path, text = "/kv/"+escapeKey(ch.key), map[string]any{"swap": in}
 	case kindIncrement:
-		req.path, text = "/kv/"+escapeKey(ch.key), map[string]any{"increment": strconv.FormatInt(ch.by, 10)}
+		req.path, text = "/kv/"+escapeKey(ch.key), map[string]any{"increment": strconv.FormatInt(ch.delta, 10)}
 	case kindTxn:
 		req.path, text = "/txn", ch.input.Shown()
 	}
@@ -282,6 +291,7 @@ func (ch *change) toHTTP(req *request) (err error) {
 	return nil
 }
 
+// textOrBytes stores value in a JSON object: under name if it is UTF-8, and otherwise under name_base64.
 func textOrBytes(in map[string]any, name, value string) {
 	if utf8.ValidString(value) {
 		in[name] = value
@@ -293,7 +303,7 @@ func textOrBytes(in map[string]any, name, value string) {
 func outcomePath(key string) string { return "/outcome/" + url.PathEscape(key) }
 
 // outcomeAndToken returns the path of a command's outcome, and a session token for reads that must
-// see the command. If path is empty, it builds one from the command's name.
+// see the command. If path is empty, it builds one from the command's session and sequence number.
 func outcomeAndToken(path string, applied wire.Applied) (outcome, token string) {
 	var buf [80]byte
 	b := buf[:0]

@@ -43,11 +43,11 @@ type Client struct {
 	tlsConfig     func() *tls.Config // returns the config for a new connection; nil without TLS
 	optionErr     error              // set by an invalid option
 	authorization string
-	last          atomic.Uint32 // index of the address that answered last
-	answered      atomic.Bool   // some address has answered
-	latestToken   tokenCache
-	streams       []*calls.Address // one per address; nil if streams are disabled
-	commands      atomic.Int64     // how many were started, counted up to streamFrom
+	lastAddress   atomic.Uint32    // index of the address that answered last
+	hasAnswered   atomic.Bool      // some address has answered
+	latestToken   tokenCache       // for reads with the consistency Session
+	streams       []*calls.Address // long-lived connections for writes, one per address; or nil
+	commandCount  atomic.Int64     // writes so far, counted up to firstStreamedCommand
 
 	nodesCluster atomic.Pointer[paxos.Lineage] // set by BindNodes
 }
@@ -68,12 +68,12 @@ type DialFunc func(ctx context.Context, network, address string) (net.Conn, erro
 func WithDialer(dial DialFunc) Option { return func(c *Client) { c.dial = dial } }
 
 const (
-	dialLimit   = time.Second      // to connect to one address
-	leaderLimit = time.Second      // for a proposer to say whether it leads
-	callLimit   = 10 * time.Second // for a call without a deadline
-	serviceWait = 2 * time.Second  // a service answers within this time by default
-	longestWait = 60 * time.Second // the longest timeout that a service accepts
-	answerLimit = 64 << 20         // bytes of an answer
+	dialTimeout           = time.Second      // to connect to one address
+	leaderTimeout         = time.Second      // for a proposer to say whether it leads
+	defaultCallTimeout    = 10 * time.Second // for a call without a deadline
+	defaultServiceTimeout = 2 * time.Second  // a service answers within this time by default
+	maxServiceTimeout     = 60 * time.Second // the longest timeout that a service accepts
+	maxAnswerBytes        = 64 << 20         // bytes of an answer
 )
 
 // New returns a Client for the client services at the given addresses, each a host:port or a URL.
@@ -86,25 +86,25 @@ func New(addresses []string, opts ...Option) (*Client, error) {
 		Proxy: nil, DisableCompression: true, MaxIdleConnsPerHost: 64, IdleConnTimeout: 30 * time.Second,
 	}
 	// Services never redirect, and a write must not be sent elsewhere.
-	own := &http.Client{Transport: transport, CheckRedirect: func(*http.Request,
+	defaultHTTP := &http.Client{Transport: transport, CheckRedirect: func(*http.Request,
 		[]*http.Request) error {
 		return http.ErrUseLastResponse
 	}}
-	c := &Client{http: own}
+	c := &Client{http: defaultHTTP}
 	for _, o := range opts {
 		o(c)
 	}
 	if c.dial == nil {
 		c.network = network.New(network.OS())
 		c.dial = func(ctx context.Context, _, address string) (net.Conn, error) {
-			return c.network.Dial(ctx, address, dialLimit)
+			return c.network.Dial(ctx, address, dialTimeout)
 		}
 	}
 	transport.DialContext = c.dial
 	switch {
 	case c.optionErr != nil:
 		return nil, c.optionErr
-	case c.tlsConfig != nil && c.http != own:
+	case c.tlsConfig != nil && c.http != defaultHTTP:
 		return nil, errors.New("WithTLS cannot be combined with WithHTTPClient: configure TLS in the HTTP client")
 	case c.tlsConfig != nil:
 		transport.DialTLSContext = c.dialTLS

@@ -19,6 +19,10 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// The Client sends writes by HTTP, or over a stream (a long-lived binary connection) if the service accepts one.
+// overHTTPAndStream runs a test both ways, and passes it the function service, which starts a fake service of that
+// kind. A "key" in this file is an idempotency key.
+
 // startService starts a fake client service that refuses streams, and returns its address.
 func startService(t *testing.T, handler http.HandlerFunc) string {
 	t.Helper()
@@ -77,16 +81,16 @@ func TestSendPassesItsOptionsAndReturnsThePosition(t *testing.T) {
 	}))
 	got, err := c.Send(t.Context(), "<ação>", client.Key("k"))
 	if err != nil || got.Slot != 7 || got.Position != 2 || got.Sequence != 3 || got.Client != "client1" {
-		t.Fatalf("%+v, %v", got, err)
+		t.Fatalf("Send() = %+v, %v; want the fields of sentJSON", got, err)
 	}
 	if body != `{"value":"<ação>","key":"k"}` || query != "POST /send" {
-		t.Errorf("%s with %s", query, body)
+		t.Errorf("unexpected request %s with the body %s", query, body)
 	}
 	if _, err := c.Send(t.Context(), "", client.NoWait()); err != nil {
 		t.Fatal(err)
 	}
 	if body != `{"value":""}` || query != "POST /send?wait=none" {
-		t.Errorf("%s with %s", query, body)
+		t.Errorf("unexpected request %s with the body %s", query, body)
 	}
 }
 
@@ -138,16 +142,16 @@ func TestUnreachableAddressIsSkipped(t *testing.T) {
 }
 
 func testUnreachableAddress(t *testing.T, service func(*testing.T, http.HandlerFunc) string) {
-	asked := 0
+	requests := 0
 	c := connect(t, ports.Closed(t),
-		service(t, func(w http.ResponseWriter, _ *http.Request) { asked++; fmt.Fprint(w, sentJSON) }))
+		service(t, func(w http.ResponseWriter, _ *http.Request) { requests++; fmt.Fprint(w, sentJSON) }))
 	for range 2 {
 		if _, err := c.Send(t.Context(), "v"); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if asked != 2 {
-		t.Errorf("asked %d times", asked)
+	if requests != 2 {
+		t.Errorf("the reachable service got %d requests, want 2", requests)
 	}
 	_, err := connect(t, ports.Closed(t), ports.Closed(t)).Send(t.Context(), "v")
 	if !errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrUnknown) {
@@ -160,20 +164,20 @@ func TestALostAnswerIsUnknownWithoutAKeyAndRepeatedWithOne(t *testing.T) {
 }
 
 func testLostAnswer(t *testing.T, service func(*testing.T, http.HandlerFunc) string) {
-	var asked atomic.Int32
+	var requests atomic.Int32
 	good := service(t, func(w http.ResponseWriter, r *http.Request) {
-		asked.Add(1)
+		requests.Add(1)
 		if b, _ := io.ReadAll(r.Body); !strings.Contains(string(b), `"key":"k"`) {
-			t.Errorf("without the key: %s", b)
+			t.Errorf("the request lacks the idempotency key: %s", b)
 		}
 		fmt.Fprint(w, sentJSON)
 	})
 	c := connect(t, service(t, hangUp), good)
-	if _, err := c.Send(t.Context(), "v"); !errors.Is(err, client.ErrUnknown) || asked.Load() != 0 {
-		t.Errorf("without a key: %v, and the next was asked %d times", err, asked.Load())
+	if _, err := c.Send(t.Context(), "v"); !errors.Is(err, client.ErrUnknown) || requests.Load() != 0 {
+		t.Errorf("without a key: %v, and the second service got %d requests", err, requests.Load())
 	}
-	if got, err := c.Send(t.Context(), "v", client.Key("k")); err != nil || got.Slot != 7 || asked.Load() != 1 {
-		t.Errorf("with a key: %+v, %v, and the next was asked %d times", got, err, asked.Load())
+	if got, err := c.Send(t.Context(), "v", client.Key("k")); err != nil || got.Slot != 7 || requests.Load() != 1 {
+		t.Errorf("with a key: %+v, %v, and the second service got %d requests", got, err, requests.Load())
 	}
 }
 
@@ -184,14 +188,17 @@ func TestRefusalAfterAnUnknownAttemptStaysUnknown(t *testing.T) {
 func testRefusalAfterUnknown(t *testing.T, service func(*testing.T, http.HandlerFunc) string) {
 	refusing := service(t, func(w http.ResponseWriter, _ *http.Request) { writeProblem(w, 503, "not-applied") })
 	burnt := service(t, func(w http.ResponseWriter, _ *http.Request) { writeProblem(w, 409, "burnt") })
-	if _, err := connect(t, service(t, hangUp), refusing).Send(t.Context(), "v", client.Key("k")); !errors.Is(err, client.ErrUnknown) {
-		t.Errorf("lost, then refused: %v", err)
+	_, err := connect(t, service(t, hangUp), refusing).Send(t.Context(), "v", client.Key("k"))
+	if !errors.Is(err, client.ErrUnknown) {
+		t.Errorf("answer lost, then refused: %v, want ErrUnknown", err)
 	}
-	if _, err := connect(t, service(t, hangUp), ports.Closed(t)).Send(t.Context(), "v", client.Key("k")); !errors.Is(err, client.ErrUnknown) {
-		t.Errorf("lost, then unreachable: %v", err)
+	_, err = connect(t, service(t, hangUp), ports.Closed(t)).Send(t.Context(), "v", client.Key("k"))
+	if !errors.Is(err, client.ErrUnknown) {
+		t.Errorf("answer lost, then unreachable: %v, want ErrUnknown", err)
 	}
-	if _, err := connect(t, service(t, hangUp), burnt).Send(t.Context(), "v", client.Key("k")); !errors.Is(err, client.ErrConflict) {
-		t.Errorf("lost, then burnt: %v", err)
+	_, err = connect(t, service(t, hangUp), burnt).Send(t.Context(), "v", client.Key("k"))
+	if !errors.Is(err, client.ErrConflict) {
+		t.Errorf("answer lost, then the key was burnt: %v, want ErrConflict", err)
 	}
 }
 
@@ -200,13 +207,13 @@ func TestServiceErrorIsRetriedElsewhereButClusterErrorIsNot(t *testing.T) {
 }
 
 func testServiceErrorFailover(t *testing.T, service func(*testing.T, http.HandlerFunc) string) {
-	for kind, elsewhere := range map[string]bool{"stopping": true, "stuck": true, "not-applied": false} {
-		asked := 0
+	for kind, wantFailover := range map[string]bool{"stopping": true, "stuck": true, "not-applied": false} {
+		requests := 0
 		c := connect(t, service(t, func(w http.ResponseWriter, _ *http.Request) { writeProblem(w, 503, kind) }),
-			service(t, func(w http.ResponseWriter, _ *http.Request) { asked++; fmt.Fprint(w, sentJSON) }))
+			service(t, func(w http.ResponseWriter, _ *http.Request) { requests++; fmt.Fprint(w, sentJSON) }))
 		_, err := c.Send(t.Context(), "v")
-		if (err == nil) != elsewhere || (asked == 1) != elsewhere {
-			t.Errorf("%s: %v, and the next was asked %d times", kind, err, asked)
+		if (err == nil) != wantFailover || (requests == 1) != wantFailover {
+			t.Errorf("%s: %v, and the second service got %d requests", kind, err, requests)
 		}
 	}
 }
@@ -264,10 +271,10 @@ func TestInvalidTextOrAddressIsRefusedLocally(t *testing.T) {
 	}
 }
 
-func TestOutcomeIsLookedUpByKeyAndByName(t *testing.T) {
-	var asked []string
+func TestOutcomeIsLookedUpByKeyAndBySequence(t *testing.T) {
+	var requests []string
 	c := connect(t, startService(t, func(w http.ResponseWriter, r *http.Request) {
-		asked = append(asked, r.Method+" "+r.URL.EscapedPath())
+		requests = append(requests, r.Method+" "+r.URL.EscapedPath())
 		fmt.Fprint(w, `{"status":"burnt","slot":"9","position":0}`)
 	}))
 	calls := []func() (client.Outcome, error){
@@ -278,12 +285,12 @@ func TestOutcomeIsLookedUpByKeyAndByName(t *testing.T) {
 	}
 	for i, call := range calls {
 		if o, err := call(); err != nil || o.Status != "burnt" || o.Slot != paxos.Slot(9) {
-			t.Errorf("%d: %+v, %v", i, o, err)
+			t.Errorf("call %d = %+v, %v; want burnt in slot 9", i, o, err)
 		}
 	}
 	want := "GET /outcome/a%2Fb%20%C3%BC%3F, DELETE /outcome/k, GET /outcome/00000000000000ab/3, DELETE /outcome/00000000000000ab/3"
-	if got := strings.Join(asked, ", "); got != want {
-		t.Errorf("asked\n%s, want\n%s", got, want)
+	if got := strings.Join(requests, ", "); got != want {
+		t.Errorf("requests =\n%s, want\n%s", got, want)
 	}
 }
 

@@ -95,7 +95,7 @@ type ReadOption interface{ read(*readSettings) }
 type readSettings struct {
 	consistency Consistency
 	query       url.Values
-	limit, page int // keys in all, and per page; 0 means unset
+	limit, page int // the most keys in total, and per page; 0 means unset
 }
 
 type readOption func(*readSettings)
@@ -143,5 +143,6 @@ func (c *Client) readRequest(path string, opts []ReadOption) request {
 	}
 	header := http.Header{"Accept": {"application/json"}}
 	r.consistency.addTo(c, r.query, header)
-	return request{method: http.MethodGet, path: path, query: r.query, idempotent: true, timed: true, header: header}
+	return request{method: http.MethodGet, path: path, query: r.query, idempotent: true, acceptsTimeout: true,
+		header: header}
 }

@@ -33,7 +33,7 @@ func (e Election) Campaign(ctx context.Context, value string, opts ...LockOption
 
 // Proclaim changes the leader's value. It returns [ErrConflict] if the leadership was lost.
 func (l *Leadership) Proclaim(ctx context.Context, value string, opts ...WriteOption) (p Placed, err error) {
-	path, err := queuePath(l.root, l.place.Name)
+	path, err := queuePath(l.pathPrefix, l.place.Name)
 	if err != nil {
 		return p, err
 	}
@@ -94,12 +94,12 @@ func (e Election) ObserveWithStatus(ctx context.Context, status func(error)) ite
 				yield(Place{}, err)
 				return
 			}
-			now := Place{Name: e.name}
+			current := Place{Name: e.name}
 			if q.Holder != nil {
-				now = *q.Holder
+				current = *q.Holder
 			}
-			if last == nil || last.Token != now.Token || last.Value != now.Value {
-				if last = &now; !yield(now, nil) {
+			if last == nil || last.Token != current.Token || last.Value != current.Value {
+				if last = &current; !yield(current, nil) {
 					return
 				}
 			}

@@ -71,7 +71,8 @@ var problemClasses = map[string]error{
 	"unauthenticated": ErrDenied, "permission-denied": ErrDenied, "needs-certificate": ErrDenied,
 	"too-many-logins": ErrUnavailable,
 	"disk-full":       ErrUnavailable, // refused before anything is accepted
-	// The state machine refused it, but an earlier attempt may still find room.
+	// The store has no room for another idempotency key. This attempt was refused, but an earlier one may still find
+	// room.
 	"too-many-keys": ErrUnavailable,
 	"bad-ttl":       ErrBadRequest,
 	// The node has no such endpoint (it may be an acceptor). This does not mean that a key is missing.
@@ -85,9 +86,9 @@ func (req *request) classify(p *Problem) error {
 		return known
 	}
 	// Only a service, not a proxy, can say that a key is missing.
-	foreign := req.store && p.Kind() == ""
+	fromProxy := req.isStoreCall && p.Kind() == ""
 	switch {
-	case p.Status == http.StatusNotFound && !foreign:
+	case p.Status == http.StatusNotFound && !fromProxy:
 		return ErrNotFound
 	case p.Status == http.StatusConflict, p.Status == http.StatusPreconditionFailed, p.Status == http.StatusUnprocessableEntity:
 		return ErrConflict

@@ -7,20 +7,21 @@ import (
 )
 
 // StreamAtOnce makes the first command open a stream.
-func (c *Client) StreamAtOnce() { c.commands.Store(streamFrom) }
+func (c *Client) StreamAtOnce() { c.commandCount.Store(firstStreamedCommand) }
 
-// Exported for tests.
+// These constants are exported for tests: the number of the command that opens a stream, the pause before an address
+// that refused a stream is asked again, and the time after which an idle stream is closed.
 const (
-	StreamFrom  = streamFrom
+	StreamFrom  = firstStreamedCommand
 	NoStreamFor = calls.NoStreamPause
 	IdleLimit   = calls.IdleTimeout
 )
 
 // GuardEvery sets how often holders check their locks, until the test ends.
 func GuardEvery(t interface{ Cleanup(func()) }, every time.Duration) {
-	usual := guardEvery
-	t.Cleanup(func() { guardEvery = usual })
-	guardEvery = every
+	usual := monitorInterval
+	t.Cleanup(func() { monitorInterval = usual })
+	monitorInterval = every
 }
 
 // RenewAfter is exported for tests.

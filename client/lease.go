@@ -75,8 +75,9 @@ var errLost = errors.New("the lease could not be renewed in time")
 // #nosec G404 -- jitter needs no secret
 func renewAfter(ttl time.Duration) time.Duration { return ttl/3 - rand.N(ttl/6+1) }
 
-// renewLoop keeps renewing a lease that was last renewed at since or later. It returns nil when ctx
-// ends, and an error as soon as the lease may have ended. It reports each renewal to renewed, unless that is nil.
+// renewLoop keeps renewing a lease. The argument since is when the request for the last renewal was sent. renewLoop
+// returns nil when ctx ends, and an error as soon as the lease may have ended. It calls renewed after each renewal,
+// unless renewed is nil.
 func (c *Client) renewLoop(ctx context.Context, first Leased, since time.Time,
 	renewed func(time.Time, time.Duration)) error {
 	for lease, ttl := first.ID, ttlOf(first); ; {

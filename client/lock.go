@@ -57,11 +57,11 @@ type Lock struct{ queueEntry }
 // wait: the lock is held until [Lock.Unlock]. If ctx ends while another process holds the lock,
 // Lock leaves the queue and returns [ErrConflict].
 func (c *Client) Lock(ctx context.Context, name string, opts ...LockOption) (*Lock, error) {
-	h, err := c.acquire(ctx, "/lock/", name, opts)
+	e, err := c.acquire(ctx, "/lock/", name, opts)
 	if err != nil {
 		return nil, err
 	}
-	return &Lock{*h}, nil
+	return &Lock{*e}, nil
 }
 
 // TryLock is like [Client.Lock], but returns [ErrConflict] if the lock is held. If another process
@@ -78,13 +78,13 @@ func (c *Client) TryLock(ctx context.Context, name string, opts ...LockOption) (
 		}
 		return nil, &callError{ErrConflict, fmt.Errorf("the lock %q is held by %s", name, holder)}
 	}
-	ctx, cancel := context.WithTimeout(ctx, tryLimit)
+	ctx, cancel := context.WithTimeout(ctx, shortTimeout)
 	defer cancel()
 	return c.Lock(ctx, name, opts...)
 }
 
-// tryLimit bounds TryLock's wait, one read of a queue, and leaving a queue.
-const tryLimit = 2 * time.Second
+// shortTimeout bounds TryLock's wait, one read of a queue, and leaving a queue.
+const shortTimeout = 2 * time.Second
 
 // Fence returns an option that makes a write take effect only while l is held. See [Fenced].
 func (l *Lock) Fence() WriteOption { return Fenced(l.place.Name, l.place.Token) }
@@ -97,8 +97,8 @@ func (c *Client) LockQueue(ctx context.Context, name string, opts ...ReadOption)
 	return c.readQueue(ctx, "/lock/", name, opts)
 }
 
-func (c *Client) readQueue(ctx context.Context, root, name string, opts []ReadOption) (q Queue, err error) {
-	path, err := queuePath(root, name)
+func (c *Client) readQueue(ctx context.Context, pathPrefix, name string, opts []ReadOption) (q Queue, err error) {
+	path, err := queuePath(pathPrefix, name)
 	if err != nil {
 		return q, err
 	}
@@ -112,8 +112,9 @@ func (c *Client) ReleaseLock(ctx context.Context, name string, token uint64, opt
 	return c.release(ctx, "/lock/", name, token, opts)
 }
 
-func (c *Client) release(ctx context.Context, root, name string, token uint64, opts []WriteOption) (p Placed, err error) {
-	path, err := queuePath(root, name)
+func (c *Client) release(ctx context.Context, pathPrefix, name string, token uint64,
+	opts []WriteOption) (p Placed, err error) {
+	path, err := queuePath(pathPrefix, name)
 	if err != nil {
 		return p, err
 	}
@@ -123,18 +124,18 @@ func (c *Client) release(ctx context.Context, root, name string, token uint64, o
 	return p, err
 }
 
-func queuePath(root, name string) (string, error) {
+func queuePath(pathPrefix, name string) (string, error) {
 	if _, err := keyPath(name); err != nil {
 		return "", &callError{ErrBadRequest, fmt.Errorf("the name of a lock must be non-empty UTF-8 text: %q", name)}
 	}
-	return root + url.PathEscape(name), nil
+	return pathPrefix + url.PathEscape(name), nil
 }
 
 // queueEntry is this Client's place in the queue of a lock or an election, with the lease that keeps it. Lock and
 // Leadership embed it. The first place in the queue holds the lock.
 type queueEntry struct {
 	c            *Client
-	root         string
+	pathPrefix   string // "/lock/" or "/election/"
 	key          string // the idempotency key of the request for the place
 	place        Place
 	sessionToken string          // a session token for reads that must see the place
@@ -144,117 +145,117 @@ type queueEntry struct {
 }
 
 // Token returns the fencing token, which grows with every new holder.
-func (h *queueEntry) Token() uint64 { return uint64(h.place.Token) }
+func (e *queueEntry) Token() uint64 { return uint64(e.place.Token) }
 
 // Place returns the holder's place as it was when the lock was acquired.
-func (h *queueEntry) Place() Place { return h.place }
+func (e *queueEntry) Place() Place { return e.place }
 
 // Context returns a context that ends when the lock is released or may be lost. [context.Cause]
 // says why. The lock counts as lost when its lease could not be renewed for 90% of the TTL, or when
 // its key was deleted. A deletion is noticed within about 10 s, or a third of the TTL if that is
 // less.
-func (h *queueEntry) Context() context.Context { return h.ctx }
+func (e *queueEntry) Context() context.Context { return e.ctx }
 
 // Held returns a transaction condition that is true while the lock is held.
-func (h *queueEntry) Held() Condition {
-	created := h.place.Token
-	return Condition{KeySpan: One(h.place.Key), Create: &created}
+func (e *queueEntry) Held() Condition {
+	created := e.place.Token
+	return Condition{KeySpan: One(e.place.Key), Create: &created}
 }
 
-// pollLimit bounds one long poll for a lock. poll adds jitter, so that waiters do not all poll together.
-const pollLimit = 10 * time.Second
+// pollTimeout bounds one long poll for a lock. poll adds jitter, so that waiters do not all poll together.
+const pollTimeout = 10 * time.Second
 
 // acquire joins the queue of a lock or an election and waits for the first place.
-func (c *Client) acquire(ctx context.Context, root, name string, opts []LockOption) (*queueEntry, error) {
-	q := lockOptions{ttl: defaultTTL}
+func (c *Client) acquire(ctx context.Context, pathPrefix, name string, opts []LockOption) (*queueEntry, error) {
+	options := lockOptions{ttl: defaultTTL}
 	for _, o := range opts {
-		o(&q)
+		o(&options)
 	}
-	path, err := queuePath(root, name)
+	path, err := queuePath(pathPrefix, name)
 	if err != nil {
 		return nil, err
 	}
 	start := time.Now()
-	lease, err := c.leaseFor(ctx, q)
+	lease, err := c.leaseFor(ctx, options)
 	switch {
 	case errors.Is(err, ErrUnknown):
 		return nil, notAcquired(ctx, name) // if a lease was granted, it holds nothing and expires
 	case err != nil:
 		return nil, err
 	}
-	h := &queueEntry{c: c, root: root, key: paxos.CallKeyPrefix + rand.Text(), ownLease: q.lease == 0,
+	e := &queueEntry{c: c, pathPrefix: pathPrefix, key: paxos.CallKeyPrefix + rand.Text(), ownLease: options.lease == 0,
 		place: Place{Name: name, Lease: lease.ID}}
 	// The lock outlives ctx.
-	h.ctx, h.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
-	if q.renewed != nil {
-		q.renewed(start, ttlOf(lease))
+	e.ctx, e.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
+	if options.renewed != nil {
+		options.renewed(start, ttlOf(lease))
 	}
 	go func() {
-		if err := c.renewLoop(h.ctx, lease, start, q.renewed); err != nil {
-			h.cancel(err)
+		if err := c.renewLoop(e.ctx, lease, start, options.renewed); err != nil {
+			e.cancel(err)
 		}
 	}()
-	if err := h.wait(ctx, path, q.value); err != nil {
-		return nil, h.abandon(ctx, err)
+	if err := e.wait(ctx, path, options.value); err != nil {
+		return nil, e.abandon(ctx, err)
 	}
-	go h.monitor(path, min(ttlOf(lease)/3, guardEvery))
-	return h, nil
+	go e.monitor(path, min(ttlOf(lease)/3, monitorInterval))
+	return e, nil
 }
 
 // errKeyGone means that the lock's key is gone although its lease is alive.
 var errKeyGone = errors.New("its key was deleted, or another process released it")
 
-// guardEvery is the longest interval between checks by monitor. Tests change it.
-var guardEvery = 10 * time.Second
+// monitorInterval is the longest interval between checks by monitor. Tests change it.
+var monitorInterval = 10 * time.Second
 
-// monitor periodically checks that h still holds the lock. It ignores failed reads, because renewLoop
+// monitor periodically checks that e still holds the lock. It ignores failed reads, because renewLoop
 // detects an outage. If the lease ended too, it reports that as the cause.
-func (h *queueEntry) monitor(path string, every time.Duration) {
-	for sleep.For(h.ctx, every) {
-		attemptCtx, done := context.WithTimeout(h.ctx, tryLimit)
+func (e *queueEntry) monitor(path string, every time.Duration) {
+	for sleep.For(e.ctx, every) {
+		attemptCtx, done := context.WithTimeout(e.ctx, shortTimeout)
 		var q Queue
-		err := h.c.retry(attemptCtx, h.c.readRequest(path, nil), &q)
+		err := e.c.retry(attemptCtx, e.c.readRequest(path, nil), &q)
 		done()
-		if err == nil && (q.Holder == nil || q.Holder.Token != h.place.Token) {
-			gone := error(&callError{ErrConflict, fmt.Errorf("%q is no longer held: %w", h.place.Name, errKeyGone)})
-			if _, err := h.c.KeepAlive(h.ctx, h.place.Lease); errors.Is(err, ErrNotFound) {
+		if err == nil && (q.Holder == nil || q.Holder.Token != e.place.Token) {
+			gone := error(&callError{ErrConflict, fmt.Errorf("%q is no longer held: %w", e.place.Name, errKeyGone)})
+			if _, err := e.c.KeepAlive(e.ctx, e.place.Lease); errors.Is(err, ErrNotFound) {
 				gone = err
 			}
-			h.cancel(gone)
+			e.cancel(gone)
 		}
 	}
 }
 
-func (c *Client) leaseFor(ctx context.Context, q lockOptions) (Leased, error) {
-	if q.lease != 0 {
-		return c.KeepAlive(ctx, q.lease)
+func (c *Client) leaseFor(ctx context.Context, options lockOptions) (Leased, error) {
+	if options.lease != 0 {
+		return c.KeepAlive(ctx, options.lease)
 	}
-	return c.Grant(ctx, q.ttl)
+	return c.Grant(ctx, options.ttl)
 }
 
 // wait joins the queue once, then polls until the place is first.
-func (h *queueEntry) wait(ctx context.Context, path, value string) error {
+func (e *queueEntry) wait(ctx context.Context, path, value string) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	defer context.AfterFunc(h.ctx, func() { cancel(context.Cause(h.ctx)) })()
+	defer context.AfterFunc(e.ctx, func() { cancel(context.Cause(e.ctx)) })()
 	for {
-		start, placed := time.Now(), h.place.Token != 0
+		start, placed := time.Now(), e.place.Token != 0
 		var err error
 		if placed {
-			err = h.poll(ctx, path)
+			err = e.poll(ctx, path)
 		} else {
-			attemptCtx, done := context.WithTimeout(ctx, pollLimit)
-			err = h.join(attemptCtx, path, value)
+			attemptCtx, done := context.WithTimeout(ctx, pollTimeout)
+			err = e.join(attemptCtx, path, value)
 			done()
 		}
 		switch {
-		case err == nil && h.place.Held:
+		case err == nil && e.place.Held:
 			return nil
-		case h.ctx.Err() != nil:
-			return context.Cause(h.ctx)
-		case ctx.Err() != nil && h.place.Token != 0:
-			return &callError{ErrConflict, &waitError{h.place, ctx.Err()}}
-		case err != nil && (ctx.Err() != nil || storeIsFull(err) || h.c.tlsMismatch(err) ||
+		case e.ctx.Err() != nil:
+			return context.Cause(e.ctx)
+		case ctx.Err() != nil && e.place.Token != 0:
+			return &callError{ErrConflict, &waitError{e.place, ctx.Err()}}
+		case err != nil && (ctx.Err() != nil || storeIsFull(err) || e.c.tlsMismatch(err) ||
 			!errors.Is(err, ErrUnavailable) && !errors.Is(err, ErrUnknown)):
 			return err
 		}
@@ -284,53 +285,54 @@ func (e *waitError) Unwrap() error { return e.err }
 
 // join takes a place in the queue. All attempts share one idempotency key, so that a delayed copy
 // cannot take the lock again after it was released.
-func (h *queueEntry) join(ctx context.Context, path, value string) error {
+func (e *queueEntry) join(ctx context.Context, path, value string) error {
 	body, err := marshal(struct {
 		Lease LeaseID `json:"lease"`
 		Value string  `json:"value,omitempty"`
-	}{h.place.Lease, value})
+	}{e.place.Lease, value})
 	if err != nil {
 		return &callError{ErrBadRequest, err}
 	}
-	req := writeRequest(http.MethodPost, path, body, []WriteOption{Key(h.key)})
+	req := writeRequest(http.MethodPost, path, body, []WriteOption{Key(e.key)})
 	req.query.Set("queue", "")
 	// Get the token at once, so that abandon can release the place.
 	req.header.Set("Prefer", "respond-async")
 	var placed Placed
-	if err := h.c.write(ctx, req, &placed); err != nil {
+	if err := e.c.write(ctx, req, &placed); err != nil {
 		return err
 	}
-	h.place, h.sessionToken = placed.Place, placed.SessionToken
+	e.place, e.sessionToken = placed.Place, placed.SessionToken
 	return nil
 }
 
 // poll makes one long poll for the place. The service answers when the place is first or gone, or at the timeout.
-func (h *queueEntry) poll(ctx context.Context, path string) error {
-	req := h.c.readRequest(path, []ReadOption{h.consistency()})
-	req.query.Set("token", number(h.Token()))
+func (e *queueEntry) poll(ctx context.Context, path string) error {
+	req := e.c.readRequest(path, []ReadOption{e.consistency()})
+	req.query.Set("token", number(e.Token()))
 	req.header.Set("Prefer", "return=minimal")
-	req.attempt = pollLimit/2 + mathrand.N(pollLimit/2) // #nosec G404 -- jitter needs no secret
+	req.attemptTimeout = pollTimeout/2 + mathrand.N(pollTimeout/2) // #nosec G404 -- jitter needs no secret
 	// Allow a whole poll for each address: a healthy service may use all of it.
-	pollCtx, done := context.WithTimeout(ctx, time.Duration(len(h.c.addresses))*req.attempt)
+	pollCtx, done := context.WithTimeout(ctx, time.Duration(len(e.c.addresses))*req.attemptTimeout)
 	defer done()
 	var q Queue
-	if err := h.c.retry(pollCtx, req, &q); err != nil {
+	if err := e.c.retry(pollCtx, req, &q); err != nil {
 		return err
 	}
-	place, ok := findPlace(q, func(p Place) bool { return p.Token == h.place.Token })
+	place, ok := findPlace(q, func(p Place) bool { return p.Token == e.place.Token })
 	if !ok {
-		return &callError{ErrConflict, fmt.Errorf("the place in the queue of %q is gone: its lease has ended, or it was released", h.place.Name)}
+		return &callError{ErrConflict, fmt.Errorf(
+			"the place in the queue of %q is gone: its lease has ended, or it was released", e.place.Name)}
 	}
-	h.place = place
+	e.place = place
 	return nil
 }
 
 // consistency returns a read option that sees the place if it still exists.
-func (h *queueEntry) consistency() ReadOption {
-	if h.sessionToken == "" {
+func (e *queueEntry) consistency() ReadOption {
+	if e.sessionToken == "" {
 		return Linearizable
 	}
-	return SessionAfter(h.sessionToken)
+	return SessionAfter(e.sessionToken)
 }
 
 func findPlace(q Queue, match func(Place) bool) (Place, bool) {

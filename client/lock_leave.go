@@ -7,6 +7,10 @@ import (
 	"fmt"
 )
 
+// A caller that holds a lock, or waits for it, has a place in the lock's queue. A token identifies the place, and a
+// lease keeps it alive. This file gives up that place: by revoking the lease if it was granted only for the lock, and
+// otherwise by releasing the token.
+
 // notAcquired returns the error for a caller that timed out and definitely has no place in the queue.
 func notAcquired(ctx context.Context, name string) error {
 	err := ctx.Err()
@@ -16,21 +20,22 @@ func notAcquired(ctx context.Context, name string) error {
 	return &callError{ErrUnavailable, fmt.Errorf("gave up on %q: no service confirmed the lock in time: %w", name, err)}
 }
 
-// abandon leaves the queue after the wait for a lock has failed with why. It returns the error for the caller.
-func (h *queueEntry) abandon(ctx context.Context, why error) error {
-	h.cancel(why)
-	cleanupCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), tryLimit)
+// abandon leaves the queue after the wait for a lock has failed with the error why. It returns the error for the
+// caller.
+func (e *queueEntry) abandon(ctx context.Context, why error) error {
+	e.cancel(why)
+	cleanupCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), shortTimeout)
 	defer cancel()
 	var err error
-	if h.ownLease {
-		_, err = h.c.Revoke(cleanupCtx, h.place.Lease)
+	if e.ownLease {
+		_, err = e.c.Revoke(cleanupCtx, e.place.Lease)
 	} else {
-		err = h.releasePlace(cleanupCtx)
+		err = e.releasePlace(cleanupCtx)
 	}
 	switch left := err == nil || errors.Is(err, ErrNotFound) || errors.Is(err, ErrConflict); {
 	case left && errors.Is(why, ErrUnknown):
 		// Whether or not the request for a place was applied, there is no place now.
-		return notAcquired(ctx, h.place.Name)
+		return notAcquired(ctx, e.place.Name)
 	case left:
 		return why
 	}
@@ -39,46 +44,47 @@ func (h *queueEntry) abandon(ctx context.Context, why error) error {
 }
 
 // releasePlace releases the place without revoking its lease, even if it is unknown whether the place was taken.
-func (h *queueEntry) releasePlace(ctx context.Context) error {
-	if h.place.Token == 0 {
-		outcome, err := h.c.burn(ctx, h.key)
+func (e *queueEntry) releasePlace(ctx context.Context) error {
+	if e.place.Token == 0 {
+		// The answer with the token never came. Cancel the request, or learn the token if it was already applied.
+		outcome, err := e.c.burn(ctx, e.key)
 		if err != nil || outcome.Status == "burnt" {
 			return err
 		}
 		var taken Place
 		if json.Unmarshal(outcome.Result, &taken) == nil {
-			h.place.Token = taken.Token
+			e.place.Token = taken.Token
 		}
 	}
-	if h.place.Token == 0 {
-		q, err := h.c.readQueue(ctx, h.root, h.place.Name, nil)
+	if e.place.Token == 0 {
+		q, err := e.c.readQueue(ctx, e.pathPrefix, e.place.Name, nil)
 		if err != nil {
 			return err
 		}
-		place, ok := findPlace(q, func(p Place) bool { return p.Lease == h.place.Lease })
+		place, ok := findPlace(q, func(p Place) bool { return p.Lease == e.place.Lease })
 		if !ok {
 			return nil
 		}
-		h.place.Token = place.Token
+		e.place.Token = place.Token
 	}
-	_, err := h.c.release(ctx, h.root, h.place.Name, h.Token(), nil)
+	_, err := e.c.release(ctx, e.pathPrefix, e.place.Name, e.Token(), nil)
 	return err
 }
 
 var errReleased = errors.New("the lock was released")
 
 // leave releases a held lock. It returns ErrConflict if the lock was already lost.
-func (h *queueEntry) leave(ctx context.Context) error {
-	before := context.Cause(h.ctx)
-	h.cancel(errReleased)
+func (e *queueEntry) leave(ctx context.Context) error {
+	before := context.Cause(e.ctx)
+	e.cancel(errReleased)
 	var err error
-	if h.ownLease {
-		_, err = h.c.Revoke(ctx, h.place.Lease)
+	if e.ownLease {
+		_, err = e.c.Revoke(ctx, e.place.Lease)
 	} else {
-		_, err = h.c.release(ctx, h.root, h.place.Name, h.Token(), nil)
+		_, err = e.c.release(ctx, e.pathPrefix, e.place.Name, e.Token(), nil)
 	}
 	if errors.Is(err, ErrNotFound) {
-		return &callError{ErrConflict, fmt.Errorf("%q was already lost: %w", h.place.Name, err)}
+		return &callError{ErrConflict, fmt.Errorf("%q was already lost: %w", e.place.Name, err)}
 	}
 	if err == nil && errors.Is(before, errKeyGone) {
 		return before

@@ -17,6 +17,10 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// A lock is a queue of places, each with a token and a lease. The first place holds the lock. The Client joins the
+// queue with a POST, and then polls its place with GETs. In these tests the Client has lease 7, and a rival has lease
+// 99.
+
 // joinRequests returns the requests to join a queue that f has received.
 func (f *fakeService) joinRequests() (list []string) {
 	for _, a := range f.requestLog() {
@@ -61,7 +65,7 @@ func TestLateCopyOfARequestDoesNotRetakeTheLock(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := lock.Unlock(t.Context()); err != nil || f.queueLength() != 0 {
-		t.Fatalf("%v, %d in the queue", err, f.queueLength())
+		t.Fatalf("Unlock() = %v with %d places left, want nil and 0", err, f.queueLength())
 	}
 	f.ServeHTTP(httptest.NewRecorder(), lost.Load())
 	if f.queueLength() != 0 {
@@ -81,7 +85,7 @@ func TestLockJoinsTheQueueOnceAndWaits(t *testing.T) {
 	go func() {
 		lock, err := c.Lock(t.Context(), "l", client.OnLease(7))
 		if err == nil && (!lock.Place().Held || lock.Place().Ahead != 0 || lock.Token() != 2) {
-			err = errors.New("it is not held")
+			err = errors.New("the lock is not held with token 2")
 		}
 		locked <- err
 	}()
@@ -94,7 +98,7 @@ func TestLockJoinsTheQueueOnceAndWaits(t *testing.T) {
 		t.Fatal(err)
 	}
 	if n := len(f.joinRequests()); n != 1 || !strings.Contains(strings.Join(f.requestLog(), "\n"), "token=2") {
-		t.Errorf("asked %q", f.requestLog())
+		t.Errorf("requests = %q, want one join, and polls for token 2", f.requestLog())
 	}
 }
 
@@ -140,15 +144,15 @@ func TestAbandonedLockCallLeavesTheQueue(t *testing.T) {
 		_, err := c.Lock(ctx, "l", client.OnLease(7))
 		cancel()
 		if !errors.Is(err, client.ErrUnknown) && !errors.Is(err, client.ErrUnavailable) {
-			t.Errorf("applied %v: %v", applied, err)
+			t.Errorf("applied %v: Lock() = %v, want ErrUnknown or ErrUnavailable", applied, err)
 		}
 		if n := f.queueLength(); n != 1 {
-			t.Errorf("applied %v: %d are in the queue", applied, n)
+			t.Errorf("applied %v: the queue has %d places, want only the rival's", applied, n)
 		}
 		passThrough.Store(true)
 		f.ServeHTTP(httptest.NewRecorder(), lost.Load())
 		if n := f.queueLength(); n != 1 {
-			t.Errorf("applied %v: after the last copy came, %d are in the queue", applied, n)
+			t.Errorf("applied %v: after the late request the queue has %d places, want 1", applied, n)
 		}
 	}
 }

@@ -14,22 +14,24 @@ import (
 	"paxos/paxos"
 )
 
+// isJoinRequest reports whether r asks for a place in the queue of a lock or an election.
 func isJoinRequest(r *http.Request) bool {
 	return r.Method == http.MethodPost && (strings.HasPrefix(r.URL.Path, "/lock/") || strings.HasPrefix(r.URL.Path, "/election/"))
 }
 
-// A lock's idempotency key has the call prefix. Other keys are remembered for a day, and their number is limited.
+// A lock's idempotency keys begin with paxos.CallKeyPrefix, so the cluster forgets them after minutes. Keys that users
+// choose are remembered for a day, and their number is limited.
 func TestLockKeyDoesNotCountAgainstUsersIdempotencyKeys(t *testing.T) {
 	f := newFakeService()
-	var keyed, asked atomic.Int32
+	var keyed, joins atomic.Int32
 	f.intercept = func(_ http.ResponseWriter, r *http.Request) bool {
 		if key := r.Header.Get("Idempotency-Key"); key != "" {
 			if keyed.Add(1); !strings.HasPrefix(key, paxos.CallKeyPrefix) {
-				t.Errorf("%s %s has the key %q", r.Method, r.URL, key)
+				t.Errorf("%s %s has the idempotency key %q, want the prefix", r.Method, r.URL, key)
 			}
 		}
 		if isJoinRequest(r) {
-			asked.Add(1)
+			joins.Add(1)
 		}
 		return false
 	}
@@ -38,12 +40,11 @@ func TestLockKeyDoesNotCountAgainstUsersIdempotencyKeys(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := lock.Unlock(t.Context()); err != nil || asked.Load() != 1 || keyed.Load() < 3 {
-		t.Errorf("%v; %d requests for a place, %d with a key", err, asked.Load(), keyed.Load())
+	if err := lock.Unlock(t.Context()); err != nil || joins.Load() != 1 || keyed.Load() < 3 {
+		t.Errorf("Unlock() = %v; %d joins, %d keyed requests; want 1 and at least 3", err, joins.Load(), keyed.Load())
 	}
 }
 
-// A full store is reported at once.
 func TestLockFailsAtOnceOnAFullStore(t *testing.T) {
 	for _, kind := range []string{"too-many-keys", "disk-full"} {
 		f := newFakeService()
@@ -63,7 +64,7 @@ func TestLockFailsAtOnceOnAFullStore(t *testing.T) {
 	}
 }
 
-// The answer is lost, but revoking the lease has removed the place.
+// The answer to the join request is lost. But the Client then revokes its lease, which removes any place in the queue.
 func TestAbandonedLockCallReportsThatNoLockIsHeld(t *testing.T) {
 	f := newFakeService()
 	ctx, interrupt := context.WithCancel(t.Context())
@@ -80,29 +81,29 @@ func TestAbandonedLockCallReportsThatNoLockIsHeld(t *testing.T) {
 	if errors.Is(err, client.ErrUnknown) || !errors.Is(err, client.ErrUnavailable) || !errors.Is(err, context.Canceled) {
 		t.Error(err)
 	}
-	if asked := f.requestLog(); !strings.HasPrefix(asked[len(asked)-1], "DELETE /lease/") {
-		t.Errorf("asked %q", asked)
+	if requests := f.requestLog(); !strings.HasPrefix(requests[len(requests)-1], "DELETE /lease/") {
+		t.Errorf("requests = %q, want a revocation of the lease last", requests)
 	}
 }
 
-// A service without room sends Retry-After.
+// An overloaded service sends Retry-After.
 func TestWatchReconnectsAfterRetryAfter(t *testing.T) {
 	t.Parallel()
 	f := newFakeService()
-	var refused atomic.Int64
+	var refusedAt atomic.Int64
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
 	f.intercept = func(w http.ResponseWriter, r *http.Request) bool {
 		if r.URL.Path != "/watch" {
 			return false
 		}
-		if first := refused.Load(); first != 0 {
+		if first := refusedAt.Load(); first != 0 {
 			if early := time.Second - time.Since(time.Unix(0, first)); early > 0 {
 				t.Errorf("the watch reconnected %v too early", early)
 			}
 			cancel()
 		}
-		refused.Store(time.Now().UnixNano())
+		refusedAt.Store(time.Now().UnixNano())
 		w.Header().Set("Retry-After", "1")
 		writeProblem(w, http.StatusServiceUnavailable, "overloaded")
 		return true

@@ -57,7 +57,7 @@ func (c *Client) authorize(given []string) error {
 	return nil
 }
 
-// hasLoginEnded reports whether a service has refused a request because of a login that it had cached.
+// hasLoginEnded reports whether a service refused a request because its cached login for the caller is no longer valid.
 func hasLoginEnded(err error) bool {
 	p, ok := errors.AsType[*Problem](err)
 	return ok && p.Detail == api.DetailLoginEnded

@@ -9,7 +9,9 @@ import (
 	"paxos/client"
 )
 
-func TestCredentialsNeedTLSOrConsent(t *testing.T) {
+// For each address given to New, the table says whether New refuses it, whether the password is sent to that address
+// (toItself), and whether it is also sent without TLS to other nodes (toOthers).
+func TestCredentialsNeedTLSOrAnExplicitHTTPAddress(t *testing.T) {
 	for address, want := range map[string]struct{ refused, toItself, toOthers bool }{
 		"db.example.org:6001":         {refused: true},
 		"10.0.0.1:6001":               {refused: true},
@@ -32,7 +34,7 @@ func TestCredentialsNeedTLSOrConsent(t *testing.T) {
 		_, _ = c.Health(t.Context(), "10.0.0.2:5001")
 		if sent[address[strings.LastIndex(address, "/")+1:]] != want.toItself ||
 			sent["10.0.0.2:5001"] != want.toOthers {
-			t.Errorf("%s: the password goes to %v", address, sent)
+			t.Errorf("%s: password sent per host = %v, want %+v", address, sent, want)
 		}
 	}
 }

@@ -18,7 +18,7 @@ func (c *Client) Membership(ctx context.Context, address string) (m Membership, 
 // ChangeMembers asks the learner at address to change the members. It returns once the change is in
 // the log, before it is complete. After [ErrUnknown] it is safe to repeat the same change.
 func (c *Client) ChangeMembers(ctx context.Context, address string, change MemberChange) (m Membership, err error) {
-	req := request{method: http.MethodPost, path: "/members", write: true, timed: true}
+	req := request{method: http.MethodPost, path: "/members", write: true, acceptsTimeout: true}
 	return m, c.callNode(ctx, address, req, change, &m)
 }
 
@@ -29,8 +29,8 @@ func (c *Client) Retire(ctx context.Context, address string) error {
 	return c.callNode(ctx, address, req, nil, &struct{}{})
 }
 
-// Hold keeps the proposer at address from leading for a time, of at most 30 minutes. It returns when the proposer no
-// longer leads. A length of 0 ends the hold.
+// Hold keeps the proposer at address from leading for the given length of time, at most 30 minutes. It returns when the
+// proposer no longer leads. A length of 0 ends the hold.
 func (c *Client) Hold(ctx context.Context, address string, length time.Duration) error {
 	req := request{method: http.MethodDelete, path: "/hold", write: true, idempotent: true}
 	if length > 0 {

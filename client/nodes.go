@@ -99,35 +99,35 @@ func (c *Client) LeaderAmong(ctx context.Context, addresses []string) (Leader, e
 	replies := make(chan reply, len(addresses))
 	for _, a := range addresses {
 		go func() {
-			attemptCtx, cancel := context.WithTimeout(ctx, leaderLimit)
+			attemptCtx, cancel := context.WithTimeout(ctx, leaderTimeout)
 			defer cancel()
 			l, err := c.LeaderOf(attemptCtx, a)
 			replies <- reply{l, err}
 		}()
 	}
 	var best Leader
-	var seen []string
+	var reasons []string
 	for range addresses {
 		switch r := <-replies; {
 		case r.err != nil:
-			seen = append(seen, cause(r.err))
+			reasons = append(reasons, cause(r.err))
 		case r.leader.Leading && (!best.Leading || best.Ballot.Less(r.leader.Ballot)):
 			best = r.leader
 		default:
 			if best.Node == "" {
 				best = r.leader
 			}
-			seen = append(seen, fmt.Sprintf("%s hears %s of %d needed",
+			reasons = append(reasons, fmt.Sprintf("%s hears %s of %d needed",
 				r.leader.Node, human.Count(r.leader.Answering, "acceptor"), r.leader.Needed))
 		}
 	}
 	if best.Leading {
 		return best, nil
 	}
-	if len(seen) == 0 {
-		seen = []string{"no proposer is known"}
+	if len(reasons) == 0 {
+		reasons = []string{"no proposer is known"}
 	}
-	return best, &callError{ErrUnavailable, fmt.Errorf("no proposer leads: %s", strings.Join(seen, "; "))}
+	return best, &callError{ErrUnavailable, fmt.Errorf("no proposer leads: %s", strings.Join(reasons, "; "))}
 }
 
 // Initialised is the result of [Client.Initialise].
@@ -159,7 +159,7 @@ func (c *Client) initialise(ctx context.Context, address string, req request) (i
 		return i, err
 	}
 	req.method, req.okStatus = http.MethodPost, http.StatusConflict
-	req.write, req.idempotent, req.timed = true, true, true
+	req.write, req.idempotent, req.acceptsTimeout = true, true, true
 	if err = n.call(ctx, req, &i); err == nil && i.Progress == "refused" {
 		err = &callError{ErrConflict, &Problem{Title: http.StatusText(req.okStatus), Status: req.okStatus,
 			Detail: i.Why}}
@@ -220,8 +220,8 @@ func (c *Client) Chosen(ctx context.Context, address string, from paxos.Slot, li
 	return page, c.callNode(ctx, address, req, nil, &page)
 }
 
-// Follow yields the earlier events that which selects at the node at address, then new ones as they
-// happen. When ctx ends or the node goes away, it yields an error and stops.
+// Follow yields the past events of the node at address that match the selection, then new ones as they happen. When ctx
+// ends or the node goes away, it yields an error and stops.
 func (c *Client) Follow(ctx context.Context, address string, which Events) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
 		ctx, cancel := context.WithCancel(ctx)
@@ -279,6 +279,6 @@ func (c *Client) ClusterVersion(ctx context.Context, address string) (v ClusterV
 // RaiseVersion asks the learner at address to raise the cluster's version now. It returns
 // [ErrConflict], and names the nodes, if some do not support the next version.
 func (c *Client) RaiseVersion(ctx context.Context, address string) (v ClusterVersion, err error) {
-	req := request{method: http.MethodPost, path: "/version", write: true, idempotent: true, timed: true}
+	req := request{method: http.MethodPost, path: "/version", write: true, idempotent: true, acceptsTimeout: true}
 	return v, c.callNode(ctx, address, req, nil, &v)
 }

@@ -48,13 +48,13 @@ func readAllValues(t *testing.T, c *client.Client, from client.Cursor) (values [
 func TestReadAllGoesFromPageToPage(t *testing.T) {
 	c := connect(t, startLogService(t, 5, 0))
 	if got, err := readAllValues(t, c, client.Cursor{}); err != nil || strings.Join(got, " ") != "v1 v2 v3 v4 v5" {
-		t.Errorf("%v, %v", got, err)
+		t.Errorf("from the start: %v, %v; want v1 to v5", got, err)
 	}
 	if got, err := readAllValues(t, c, client.Cursor{Slot: 4}); err != nil || strings.Join(got, " ") != "v4 v5" {
-		t.Errorf("%v, %v", got, err)
+		t.Errorf("from slot 4: %v, %v; want v4 and v5", got, err)
 	}
 	if got, err := readAllValues(t, c, client.Cursor{Slot: 6}); err != nil || got != nil {
-		t.Errorf("%v, %v", got, err)
+		t.Errorf("from beyond the end: %v, %v; want nothing", got, err)
 	}
 	if got, err := readAllValues(t, connect(t, startLogService(t, 5, 3)), client.Cursor{}); !errors.Is(err,
 		client.ErrUnavailable) || len(got) != 2 {
@@ -72,7 +72,7 @@ func TestSlotIsReturnedWithAllItsValues(t *testing.T) {
 		fmt.Fprint(w, `{"values":[]}`)
 	}))
 	if _, err := c.ReadSlot(t.Context(), 4); err != nil || request != "/read?limit=10000&slot=4" {
-		t.Errorf("%s, %v", request, err)
+		t.Errorf("ReadSlot requested %s, %v; want the largest page of slot 4", request, err)
 	}
 }
 
@@ -86,28 +86,28 @@ func TestLeaderWithTheHigherBallotIsChosen(t *testing.T) {
 	t.Parallel()
 	old := startProposer(t, client.Leader{Node: "proposer1", Leader: "proposer1", Leading: true,
 		Ballot: paxos.Ballot{Number: 3, Proposer: "proposer1"}})
-	now := startProposer(t, client.Leader{Node: "proposer2", Leader: "proposer2", Leading: true,
+	current := startProposer(t, client.Leader{Node: "proposer2", Leader: "proposer2", Leading: true,
 		Ballot: paxos.Ballot{Number: 4, Proposer: "proposer2"}})
-	other := startProposer(t, client.Leader{Node: "proposer3", Answering: 1, Needed: 2})
+	follower := startProposer(t, client.Leader{Node: "proposer3", Answering: 1, Needed: 2})
 	var members client.Members
-	for i, address := range []string{old, now, other} {
+	for i, address := range []string{old, current, follower} {
 		members.Members = append(members.Members, client.Member{ID: paxos.NodeID(fmt.Sprint("proposer", i+1)), Role: paxos.ProposerRole, REST: address, State: "alive"})
 	}
 	c := connect(t, startService(t,
 		func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(members) }))
 	if l, err := c.Leader(t.Context()); err != nil || l.Node != "proposer2" {
-		t.Errorf("%+v, %v", l, err)
+		t.Errorf("Leader() = %+v, %v; want proposer2", l, err)
 	}
-	_, err := c.LeaderAmong(t.Context(), []string{other, ports.Closed(t)})
+	_, err := c.LeaderAmong(t.Context(), []string{follower, ports.Closed(t)})
 	if !errors.Is(err, client.ErrUnavailable) || !strings.Contains(err.Error(), "proposer3 hears 1 acceptor of 2 needed") || !strings.Contains(err.Error(), "refused") {
 		t.Errorf("nobody leads: %v", err)
 	}
-	hangs := strings.TrimPrefix(startService(t, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }),
-		"http://")
-	if l, err := c.LeaderAmong(t.Context(), []string{hangs, now}); err != nil || l.Node != "proposer2" {
+	hanging := strings.TrimPrefix(startService(t,
+		func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }), "http://")
+	if l, err := c.LeaderAmong(t.Context(), []string{hanging, current}); err != nil || l.Node != "proposer2" {
 		t.Errorf("while another proposer hangs: %+v, %v", l, err)
 	}
-	l, err := c.LeaderAmong(t.Context(), []string{hangs, other})
+	l, err := c.LeaderAmong(t.Context(), []string{hanging, follower})
 	if !strings.Contains(err.Error(), "gave no answer within 1") || strings.Contains(err.Error(), "context") || l.Node != "proposer3" || l.Leading {
 		t.Errorf("nobody leads, while another proposer hangs: %+v, %v", l, err)
 	}
@@ -131,7 +131,7 @@ func TestRefusedInitIsAConflictWithAReason(t *testing.T) {
 	}
 	i, err := c.Initialise(t.Context(), answer(202, `{"progress":"forming","waiting":["acceptor2"]}`))
 	if err != nil || i.Progress != "forming" || !slices.Equal(i.Waiting, []paxos.NodeID{"acceptor2"}) {
-		t.Errorf("%+v, %v", i, err)
+		t.Errorf("Initialise() = %+v, %v; want forming, waiting for acceptor2", i, err)
 	}
 	if _, err := c.Initialise(t.Context(), "nonsense"); !errors.Is(err, client.ErrBadRequest) {
 		t.Error(err)
@@ -159,7 +159,7 @@ func TestEventsAreFollowedUntilTheNodeGoesAway(t *testing.T) {
 		}
 	}
 	if len(got) != 3 || !errors.Is(last, client.ErrUnavailable) || request != "follow=1&kind=chosen%2Celected&since=0" {
-		t.Errorf("%v, %v, asked %s", got, last, request)
+		t.Errorf("got the events %v and %v for the query %s; want 3 events and ErrUnavailable", got, last, request)
 	}
 	for _, err := range c.Follow(t.Context(), address, client.Events{Kinds: []string{"no"}}) {
 		if p := (*client.Problem)(nil); !errors.As(err, &p) {
@@ -180,7 +180,7 @@ func TestMemberDecodesGossipsJSON(t *testing.T) {
 	}
 	if m.ID != own.ID || m.Role != own.Role || m.REST != own.REST || m.Gossip != own.Gossip || m.State != string(own.State) ||
 		m.Started != own.Started || !m.Leads || !slices.Equal(m.Others, own.Others) {
-		t.Errorf("%+v from %s", m, text)
+		t.Errorf("decoded %+v from %s, want all fields", m, text)
 	}
 }
 

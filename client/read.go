@@ -43,7 +43,7 @@ func (c *Client) readValues(ctx context.Context, from Cursor, limit int, req req
 // commands has none.
 func (c *Client) ReadSlot(ctx context.Context, slot paxos.Slot) (p Page, err error) {
 	query := url.Values{"slot": {number(slot)}, "limit": {"10000"}}
-	req := request{method: http.MethodGet, path: "/read", query: query, idempotent: true, timed: true}
+	req := request{method: http.MethodGet, path: "/read", query: query, idempotent: true, acceptsTimeout: true}
 	return p, c.call(ctx, req, &p)
 }
 

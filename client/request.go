@@ -20,130 +20,131 @@ import (
 
 // request describes a call, independently of the address that it is sent to.
 type request struct {
-	method, path string
-	query        url.Values
-	body         []byte
-	write        bool // it may change the state
-	idempotent   bool // sending it twice is safe
-	timed        bool // the endpoint accepts ?timeout=
-	okStatus     int  // an error status whose body is a normal answer, or 0
-	store        bool // it goes to the key-value store
-	header       http.Header
-	attempt      time.Duration // time limit per address if the request is idempotent, or 0
-	// command is the request's form for streams, or nil. If it is set, ensureHTTP fills in the HTTP
-	// fields when they are needed.
+	method, path   string
+	query          url.Values
+	body           []byte
+	write          bool // it may change the state
+	idempotent     bool // sending it twice is safe
+	acceptsTimeout bool // the endpoint accepts ?timeout=
+	okStatus       int  // an error status whose body is a normal answer, or 0
+	isStoreCall    bool // it goes to the key-value store
+	header         http.Header
+	attemptTimeout time.Duration // time limit per address if the request is idempotent, or 0
+	// command is the request's form for a stream (a long-lived connection for writes), or nil. If it is set, ensureHTTP
+	// fills in the HTTP fields when they are needed.
 	command  command
 	attempts int // so far
 }
 
-// budget is the time that a call or an attempt may take.
-type budget struct {
+// timeBudget is the time that a call or an attempt may take.
+type timeBudget struct {
 	ctx      context.Context
-	until    time.Time // never after ctx's deadline
-	implicit bool      // ctx has no deadline, so until comes from callLimit
+	deadline time.Time // never after ctx's deadline
+	implicit bool      // ctx has no deadline, so until comes from defaultCallTimeout
 	now      time.Time // cached, because reading the clock costs as much as a lock
 }
 
-func (b *budget) readClock() { b.now = time.Now() }
+func (b *timeBudget) readClock() { b.now = time.Now() }
 
-func newBudget(ctx context.Context) budget {
+func newTimeBudget(ctx context.Context) timeBudget {
 	now := time.Now()
 	if deadline, has := ctx.Deadline(); has {
-		return budget{ctx, deadline, false, now}
+		return timeBudget{ctx, deadline, false, now}
 	}
-	return budget{ctx, now.Add(callLimit), true, now}
+	return timeBudget{ctx, now.Add(defaultCallTimeout), true, now}
 }
 
-func (b budget) expired() bool { return b.ctx.Err() != nil || !time.Now().Before(b.until) }
+func (b timeBudget) expired() bool { return b.ctx.Err() != nil || !time.Now().Before(b.deadline) }
 
-func (b budget) context() (context.Context, context.CancelFunc) {
-	if deadline, has := b.ctx.Deadline(); has && !b.until.Before(deadline) {
+func (b timeBudget) context() (context.Context, context.CancelFunc) {
+	if deadline, has := b.ctx.Deadline(); has && !b.deadline.Before(deadline) {
 		return b.ctx, func() {}
 	}
-	return context.WithDeadline(b.ctx, b.until)
+	return context.WithDeadline(b.ctx, b.deadline)
 }
 
-// share divides the remaining time among the untried addresses, so that a service that hangs
+// forAttempt divides the remaining time among the untried addresses, so that a service that hangs
 // cannot use up the time of the others.
-func (b budget) share(req *request, untried int) budget {
-	if !req.idempotent || untried < 2 && req.attempt == 0 {
+func (b timeBudget) forAttempt(req *request, untried int) timeBudget {
+	if !req.idempotent || untried < 2 && req.attemptTimeout == 0 {
 		return b
 	}
-	part := b.until.Sub(b.now) / time.Duration(untried)
-	if req.attempt > 0 {
-		part = min(part, req.attempt)
+	part := b.deadline.Sub(b.now) / time.Duration(untried)
+	if req.attemptTimeout > 0 {
+		part = min(part, req.attemptTimeout)
 	}
-	if until := b.now.Add(part); until.Before(b.until) {
-		b.until = until
+	if until := b.now.Add(part); until.Before(b.deadline) {
+		b.deadline = until
 	}
 	return b
 }
 
 // serviceTimeout returns the timeout to send to the service, short enough for its answer to arrive
 // in time. 0 leaves the service its default.
-func (b budget) serviceTimeout() time.Duration {
-	left := b.until.Sub(b.now)
-	if b.implicit && left > serviceWait {
+func (b timeBudget) serviceTimeout() time.Duration {
+	left := b.deadline.Sub(b.now)
+	if b.implicit && left > defaultServiceTimeout {
 		return 0
 	}
 	left -= min(100*time.Millisecond, left/4)
-	return min(max(left, time.Millisecond), longestWait).Round(time.Microsecond)
+	return min(max(left, time.Millisecond), maxServiceTimeout).Round(time.Microsecond)
 }
 
 // call tries each address at most once.
 func (c *Client) call(ctx context.Context, req request, answer any) error {
-	return c.tryAll(newBudget(ctx), &req, answer)
+	return c.tryAll(newTimeBudget(ctx), &req, answer)
 }
 
-func (c *Client) tryAll(b budget, req *request, answer any) error {
-	var unknown, last error
-	var silent silences
-	first := int(c.last.Load())
+// tryAll makes one pass through the addresses, beginning with the one that answered last.
+func (c *Client) tryAll(b timeBudget, req *request, answer any) error {
+	var unknownErr, lastErr error
+	var unanswered noAnswerErrors
+	first := int(c.lastAddress.Load())
 	for i := range c.addresses {
 		if i > 0 {
 			b.readClock()
 		}
 		at := (first + i) % len(c.addresses)
-		next, err := c.tryOne(b.share(req, len(c.addresses)-i), at, req, answer)
+		next, err := c.tryOne(b.forAttempt(req, len(c.addresses)-i), at, req, answer)
 		if err != nil && hasLoginEnded(err) { // the service has dropped that login, and will log in again
-			next, err = c.tryOne(b.share(req, len(c.addresses)-i), at, req, answer)
+			next, err = c.tryOne(b.forAttempt(req, len(c.addresses)-i), at, req, answer)
 		}
 		if err == nil {
-			if !c.answered.Load() {
-				c.answered.Store(true)
+			if !c.hasAnswered.Load() {
+				c.hasAnswered.Store(true)
 			}
-			if c.last.Load() != uint32(at) {
-				c.last.Store(uint32(at))
+			if c.lastAddress.Load() != uint32(at) {
+				c.lastAddress.Store(uint32(at))
 			}
 			return nil
 		}
-		last = err
+		lastErr = err
 		if errors.Is(err, ErrUnknown) {
-			unknown = err
+			unknownErr = err
 		}
 		if noAnswer := (*Silence)(nil); errors.As(err, &noAnswer) {
-			silent = append(silent, noAnswer)
+			unanswered = append(unanswered, noAnswer)
 		}
 		if !next || b.expired() {
 			break
 		}
 	}
 	// A later refusal does not rule out that an earlier attempt was applied.
-	if unknown != nil && (errors.Is(last, ErrUnavailable) || errors.Is(last, ErrDenied)) {
-		return unknown
+	if unknownErr != nil && (errors.Is(lastErr, ErrUnavailable) || errors.Is(lastErr, ErrDenied)) {
+		return unknownErr
 	}
-	if len(silent) > 1 && errors.Is(last, ErrUnavailable) && errors.Is(last, silent[len(silent)-1]) {
-		return &callError{ErrUnavailable, silent}
+	if len(unanswered) > 1 && errors.Is(lastErr, ErrUnavailable) && errors.Is(lastErr, unanswered[len(unanswered)-1]) {
+		return &callError{ErrUnavailable, unanswered}
 	}
-	return last
+	return lastErr
 }
 
 // tryOne sends the request to one address, over a stream if possible. next reports whether the
 // caller may try another address.
-func (c *Client) tryOne(b budget, at int, req *request, answer any) (next bool, err error) {
+func (c *Client) tryOne(b timeBudget, at int, req *request, answer any) (next bool, err error) {
 	if req.attempts++; req.command != nil {
 		if s := c.streamTo(&b, at); s != nil {
-			if next, err, taken := tryStream(b, s, req); taken {
+			if next, err, usedStream := tryStream(b, s, req); usedStream {
 				return next, err
 			}
 			b.readClock()
@@ -174,7 +175,7 @@ func (c *Client) tryHTTP(ctx context.Context, base string, req *request, timeout
 		return true, &callError{ErrUnavailable, err}
 	}
 	defer func() { _ = response.Body.Close() }()
-	text, err := io.ReadAll(io.LimitReader(response.Body, answerLimit))
+	text, err := io.ReadAll(io.LimitReader(response.Body, maxAnswerBytes))
 	if err == nil && response.StatusCode >= 300 && (response.StatusCode != req.okStatus || isProblem(response)) {
 		return req.refusalError(problemOf(response, text))
 	}
@@ -207,7 +208,7 @@ func (req *request) unreadableAnswerError(base string, err error) (next bool, _ 
 func (c *Client) send(ctx context.Context, base string, req *request, timeout time.Duration) (*http.Response, error) {
 	query := url.Values{}
 	maps.Copy(query, req.query)
-	if req.timed && timeout != 0 {
+	if req.acceptsTimeout && timeout != 0 {
 		query.Set("timeout", timeout.String())
 	}
 	target := base + req.path

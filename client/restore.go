@@ -47,7 +47,7 @@ func (c *Client) putState(ctx context.Context, address, path string, write func(
 		return i, &callError{ErrUnavailable, silence.Describe(base, time.Since(start), err)}
 	}
 	defer func() { _ = response.Body.Close() }()
-	text, err := io.ReadAll(io.LimitReader(response.Body, answerLimit))
+	text, err := io.ReadAll(io.LimitReader(response.Body, maxAnswerBytes))
 	if err == nil && response.StatusCode != http.StatusOK {
 		_, err = (&request{method: http.MethodPut, idempotent: true}).refusalError(problemOf(response, text))
 		return i, err

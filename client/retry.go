@@ -13,10 +13,11 @@ import (
 
 // The pauses between passes through the addresses, and the time limits of one attempt.
 const (
-	firstPause   = 20 * time.Millisecond
-	longestPause = 500 * time.Millisecond
-	attemptLimit = 3 * time.Second
-	// shortestAttempt leaves a service, which counts in ticks, enough time to refuse.
+	firstPause     = 20 * time.Millisecond
+	longestPause   = 500 * time.Millisecond
+	attemptTimeout = 3 * time.Second
+	// shortestAttempt gives a service enough time to refuse. A service checks its timeouts only at each tick of its
+	// loop.
 	shortestAttempt = 200 * time.Millisecond
 )
 
@@ -26,13 +27,13 @@ func (c *Client) retry(ctx context.Context, req request, answer any) error {
 }
 
 func (c *Client) retryLoop(ctx context.Context, req *request, answer any) error {
-	req.store = true
-	if req.attempt == 0 {
-		req.attempt = attemptLimit
+	req.isStoreCall = true
+	if req.attemptTimeout == 0 {
+		req.attemptTimeout = attemptTimeout
 	}
-	b := newBudget(ctx)
-	// Start no pass after latest: a cut-off attempt would turn definite refusals into ErrUnknown.
-	latest := b.until.Add(-min(time.Duration(len(c.addresses))*shortestAttempt, b.until.Sub(b.now)/2))
+	b := newTimeBudget(ctx)
+	// Start no pass after lastStart: a cut-off attempt would turn definite refusals into ErrUnknown.
+	lastStart := b.deadline.Add(-min(time.Duration(len(c.addresses))*shortestAttempt, b.deadline.Sub(b.now)/2))
 	var unknown error
 	for pause := firstPause; ; pause = min(2*pause, longestPause) {
 		err := c.tryAll(b, req, answer)
@@ -43,12 +44,12 @@ func (c *Client) retryLoop(ctx context.Context, req *request, answer any) error 
 		if errors.Is(err, ErrUnknown) {
 			unknown = err
 		}
-		if !req.retryable(err) || c.tlsMismatch(err) || time.Now().Add(pause).After(latest) ||
+		if !req.retryable(err) || c.tlsMismatch(err) || time.Now().Add(pause).After(lastStart) ||
 			!sleepJitter(ctx, pause) {
 			return finalError(unknown, err)
 		}
 		// Start at the next service, which may reach more of the cluster.
-		c.last.Add(1)
+		c.lastAddress.Add(1)
 		b.readClock()
 	}
 }
@@ -61,10 +62,9 @@ func (req *request) retryable(err error) bool {
 	return errors.Is(err, ErrUnavailable) || errors.Is(err, ErrUnknown) && req.idempotent
 }
 
-// finalError returns the error of a call whose last attempt failed with last. unknown is the
-// ErrUnknown of an earlier attempt, or nil. Only a verdict from the log overrides it, because that
-// is the same for every copy. A denial does not: the permission may have been revoked between two
-// attempts.
+// finalError returns the error of a call whose last attempt failed with last. The argument unknown is the ErrUnknown of
+// an earlier attempt, or nil. Only a result that the state machine decided overrides it, because every attempt gets
+// that same result. A denial does not: the permission may have been revoked between two attempts.
 func finalError(unknown, last error) error {
 	if unknown == nil || errors.Is(last, ErrUnknown) {
 		return last
@@ -72,6 +72,7 @@ func finalError(unknown, last error) error {
 	if p, ok := errors.AsType[*Problem](last); ok && !errors.Is(last, ErrUnavailable) && !errors.Is(last, ErrDenied) {
 		switch p.Kind() {
 		case "", "bad-request", "too-large", "not-found", "wrong-method", "session_expired", "late", "too-many-keys":
+			// These refusals say nothing about an earlier attempt.
 		default:
 			return last
 		}
@@ -92,8 +93,8 @@ type tokenCache struct {
 	token string
 }
 
-// tokenCarrier is an answer with a session token. Coverage returns the token, and the slot below which it covers all
-// slots.
+// tokenCarrier is an answer with a session token. Coverage returns the token and a slot. A read with that token sees
+// all slots below that slot.
 type tokenCarrier interface {
 	Coverage() (token string, below paxos.Slot)
 }

@@ -13,10 +13,10 @@ import (
 // The first attempt may have been applied before the permission was revoked.
 func TestDenialAfterAnUnknownAttemptStaysUnknown(t *testing.T) {
 	for _, denial := range []string{"permission-denied", "unauthenticated", "needs-certificate"} {
-		var asked atomic.Bool
+		var sawRequest atomic.Bool
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			kind, status := "unknown", http.StatusGatewayTimeout
-			if asked.Swap(true) {
+			if sawRequest.Swap(true) {
 				kind, status = denial, http.StatusForbidden
 			}
 			w.Header().Set("Content-Type", "application/problem+json")
@@ -25,7 +25,7 @@ func TestDenialAfterAnUnknownAttemptStaysUnknown(t *testing.T) {
 		}))
 		defer server.Close()
 		for _, addresses := range [][]string{{server.URL}, {server.URL, server.URL}} {
-			asked.Store(false)
+			sawRequest.Store(false)
 			c, err := New(addresses, WithHTTPClient(&http.Client{Timeout: time.Minute}))
 			if err != nil {
 				t.Fatal(err)

@@ -30,7 +30,7 @@ type sendOptions struct {
 type KeyOption string
 
 func (k KeyOption) send(s *sendOptions)   { s.key = string(k) }
-func (k KeyOption) write(w *writeOptions) { w.key, w.keyed = string(k), true }
+func (k KeyOption) write(w *writeOptions) { w.key, w.isKeySet = string(k), true }
 
 // Key sets the idempotency key of a send or a write. However often it is sent under that key,
 // through any service, it takes effect once and returns the first result. Use a new key for each
@@ -60,7 +60,7 @@ func (c *Client) Send(ctx context.Context, value string, opts ...SendOption) (Se
 		return Sent{}, &callError{ErrBadRequest, errors.New("values and keys must be UTF-8 text")}
 	}
 	w := &sendCommand{value: value, key: s.key}
-	req := request{write: true, idempotent: s.key != "", timed: !s.noWait}
+	req := request{write: true, idempotent: s.key != "", acceptsTimeout: !s.noWait}
 	if !s.noWait && isHeaderSafe(s.key) {
 		req.command = w
 		c.countCommand()
@@ -74,6 +74,7 @@ func (c *Client) Send(ctx context.Context, value string, opts ...SendOption) (Se
 	return w.sent, err
 }
 
+// sendCommand implements the interface command for Send, so that the value can go over a stream or by HTTP.
 type sendCommand struct {
 	value, key string
 	sent       Sent
@@ -145,7 +146,7 @@ func (c *Client) burn(ctx context.Context, key string) (o Outcome, err error) {
 }
 
 func burnRequest(path string) request {
-	return request{method: http.MethodDelete, path: path, write: true, idempotent: true, timed: true}
+	return request{method: http.MethodDelete, path: path, write: true, idempotent: true, acceptsTimeout: true}
 }
 
 // BurnOf is like [Client.Burn], but identifies the command by session and sequence.

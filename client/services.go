@@ -5,8 +5,8 @@ import (
 	"net/http"
 )
 
-// Register registers an instance until its lease ends, in place of any instance with its ID on this host. Keep the
-// lease with [Client.KeepAliveUntil], and deregister with [Client.Revoke].
+// Register adds an instance of a service to the catalog until its lease ends. It replaces any instance with the same ID
+// on this host. Keep the lease with [Client.KeepAliveUntil], and deregister with [Client.Revoke].
 func (c *Client) Register(ctx context.Context, r Registration) (i Instance, err error) {
 	body, err := marshal(r)
 	if err != nil {

@@ -2,10 +2,10 @@ package client
 
 import "strings"
 
-// silences is the error of a call that several addresses did not answer.
-type silences []*Silence
+// noAnswerErrors is the error of a call that several addresses did not answer.
+type noAnswerErrors []*Silence
 
-func (s silences) Error() string {
+func (s noAnswerErrors) Error() string {
 	texts := make([]string, len(s))
 	for i, err := range s {
 		texts[i] = err.Error()
@@ -13,7 +13,7 @@ func (s silences) Error() string {
 	return strings.Join(texts, "; ")
 }
 
-func (s silences) Unwrap() []error {
+func (s noAnswerErrors) Unwrap() []error {
 	list := make([]error, len(s))
 	for i, err := range s {
 		list[i] = err

@@ -32,7 +32,7 @@ type Snapshot struct {
 	base     string
 	response *http.Response
 	cancel   context.CancelFunc
-	isAlive  func() bool // reports whether a silent learner may keep working: see limitSilence
+	isAlive  func() bool // reports whether to keep waiting for a silent learner; see limitSilence
 }
 
 // Snapshot requests the state of the learner at address. It includes every write acknowledged
@@ -42,26 +42,27 @@ func (c *Client) Snapshot(ctx context.Context, address string, opts ...ReadOptio
 	return c.snapshot(ctx, address, nil, opts)
 }
 
-// PatientSnapshot is [Client.Snapshot] for a reader that may stall for up to 15 minutes, as an upload may. The learner
-// keeps that state, and serves no other snapshot, for so long.
+// PatientSnapshot is [Client.Snapshot] for a reader that may stall for up to 15 minutes, as an upload may. During that
+// time the learner keeps that state, and serves no other snapshot.
 func (c *Client) PatientSnapshot(ctx context.Context, address string, opts ...ReadOption) (*Snapshot, error) {
 	return c.snapshot(ctx, address, http.Header{"Prefer": {api.PreferPatience}}, opts)
 }
 
-func (c *Client) snapshot(ctx context.Context, address string, h http.Header, opts []ReadOption) (*Snapshot, error) {
+func (c *Client) snapshot(ctx context.Context, address string, extraHeader http.Header,
+	opts []ReadOption) (*Snapshot, error) {
 	n, err := c.node(address)
 	if err != nil {
 		return nil, err
 	}
-	callCtx, cancel := context.WithTimeout(ctx, callLimit)
+	callCtx, cancel := context.WithTimeout(ctx, defaultCallTimeout)
 	defer cancel()
-	// A linearizable read makes the learner catch up.
+	// A linearizable read of any key makes the learner catch up.
 	latest, err := n.Count(callCtx, One("a"), opts...)
 	query, isAlive := url.Values{}, never
 	switch p, _ := errors.AsType[*Problem](err); {
 	case p != nil && p.Status == http.StatusForbidden:
 		p.Detail = "a backup needs the role root"
-	case p != nil && p.Kind() == "not-found": // a program's own state machine has no keys
+	case p != nil && p.Kind() == "not-found": // the node runs a custom state machine, which has no keys
 		if err, isAlive = nil, func() bool { return n.isLive(ctx) }; readOptions(opts).consistency != Stale {
 			query.Set("latest", "true")
 		}
@@ -81,7 +82,7 @@ func (c *Client) snapshot(ctx context.Context, address string, h http.Header, op
 	if err != nil {
 		return nil, err
 	}
-	s, err := n.openSnapshot(ctx, request{path: "/snapshot", query: query, header: h}, isAlive)
+	s, err := n.openSnapshot(ctx, request{path: "/snapshot", query: query, header: extraHeader}, isAlive)
 	if err != nil {
 		return nil, err
 	}
@@ -97,14 +98,14 @@ func never() bool { return false }
 
 // isLive reports whether the client's one node passes its liveness probe.
 func (c *Client) isLive(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, callLimit)
+	ctx, cancel := context.WithTimeout(ctx, defaultCallTimeout)
 	defer cancel()
 	response, err := c.send(ctx, c.addresses[0], &request{method: http.MethodGet, path: "/livez"}, 0)
 	return err == nil && response.Body.Close() == nil && response.StatusCode == http.StatusOK
 }
 
 // limitSilence cancels the transfer unless stop is called within silenceLimit. The limit is extended while s.isAlive
-// returns true, because a program's own state machine may take any time to write its state.
+// returns true, because a custom state machine may take any time to write its state.
 func (s *Snapshot) limitSilence() (stop func()) {
 	limit, end := sleep.Limit(context.Background(), silenceLimit, s.isAlive)
 	stopCancel := context.AfterFunc(limit, s.cancel)
@@ -141,7 +142,7 @@ func (c *Client) openSnapshot(ctx context.Context, req request, isAlive func() b
 
 // WriteTo writes the state to w and verifies its digest. Any error other than w's is
 // [ErrUnavailable], and means that the output is incomplete or corrupt. w must not block for long:
-// the learner drops a reader that stalls for 10 s, unless the snapshot is a patient one.
+// the learner drops a reader that stalls for 10 s, unless the snapshot is from PatientSnapshot.
 func (s *Snapshot) WriteTo(w io.Writer) (written int64, err error) {
 	sum := sha256.New()
 	for part := make([]byte, 64<<10); ; {

@@ -22,8 +22,8 @@ type fakeService struct {
 	revision   uint64
 	keys       map[string]client.KV
 	history    []client.Changes
-	changed    chan struct{} // closed at the next change
-	answers    map[string][]byte
+	changed    chan struct{}     // closed at the next change
+	answers    map[string][]byte // by idempotency key
 	requests   []string
 	queue      []client.Place // of the only lock or election
 	renewals   int
@@ -45,9 +45,9 @@ func (f *fakeService) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	f.Lock()
 	f.requests = append(f.requests, r.Method+" "+r.URL.RequestURI())
-	before := f.intercept
+	intercept := f.intercept
 	f.Unlock()
-	if before != nil && before(w, r) {
+	if intercept != nil && intercept(w, r) {
 		return
 	}
 	root, rest, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
@@ -84,6 +84,7 @@ func (f *fakeService) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_, _ = w.Write(answer)
 }
 
+// write serves a write to the URL path /root/rest. If refused is true, it has already sent a problem.
 func (f *fakeService) write(w http.ResponseWriter, r *http.Request, root, rest string) (answer []byte, refused bool) {
 	body, _ := io.ReadAll(r.Body)
 	old, exists := f.keys[rest]
@@ -92,7 +93,8 @@ func (f *fakeService) write(w http.ResponseWriter, r *http.Request, root, rest s
 	case root == "kv" && r.Header.Get("If-None-Match") == "*" && exists:
 		writeProblem(w, 412, "condition-failed")
 		return nil, true
-	case root == "kv" && r.Header.Get("If-Fence") != "" && (len(f.queue) == 0 || r.Header.Get("If-Fence") != fmt.Sprintf("%s:%d", url.PathEscape(f.queue[0].Name), f.queue[0].Token)):
+	case root == "kv" && r.Header.Get("If-Fence") != "" && (len(f.queue) == 0 ||
+		r.Header.Get("If-Fence") != fmt.Sprintf("%s:%d", url.PathEscape(f.queue[0].Name), f.queue[0].Token)):
 		writeProblem(w, 412, "fenced")
 		return nil, true
 	case root == "kv" && r.Method == http.MethodDelete:
@@ -178,6 +180,7 @@ func (f *fakeService) burn(w http.ResponseWriter, key string) {
 	_ = json.NewEncoder(w).Encode(client.Outcome{Status: "applied", Result: answer})
 }
 
+// command returns the part of a write's answer that says where in the log it was applied.
 func (f *fakeService) command() client.Command {
 	return client.Command{Slot: paxos.Slot(f.revision), SessionToken: fmt.Sprint("t", f.revision)}
 }
@@ -235,6 +238,7 @@ func (f *fakeService) recordEvent(e client.KeyEvent) {
 	f.changed = make(chan struct{})
 }
 
+// freshness returns the part of a read's answer that says how up to date it is.
 func (f *fakeService) freshness() client.Freshness {
 	return client.Freshness{Revision: paxos.Number(f.revision), Applied: paxos.Slot(f.revision), SessionToken: fmt.Sprint("t", f.revision), Consistency: "linearizable"}
 }

@@ -19,6 +19,10 @@ import (
 	"paxos/paxos"
 )
 
+// The Client sends writes by HTTP, or over a stream (a long-lived binary connection) if the service accepts one.
+// overHTTPAndStream runs a test both ways, and passes it the function service, which starts a fake service of that
+// kind.
+
 func TestWritesAreRepeatedUnderOneKeyUntilTheyAreAnswered(t *testing.T) {
 	overHTTPAndStream(t, testWriteRetries)
 }
@@ -55,18 +59,18 @@ func testWriteRetries(t *testing.T, service func(*testing.T, http.HandlerFunc) s
 	w, err := c.Put(t.Context(), "k", "v")
 	got := takeKeys()
 	if err != nil || w.Key.Key != "k" || len(got) != 5 {
-		t.Fatalf("%+v, %v, after %d", w, err, len(got))
+		t.Fatalf("Put() = %+v, %v after %d attempts; want success after 5", w, err, len(got))
 	}
 	if got[0] == "" || len(slices.Compact(got)) != 1 {
-		t.Errorf("keys %q", got)
+		t.Errorf("idempotency keys = %q, want the same one in every attempt", got)
 	}
 	if w.Revision != 2 {
-		t.Errorf("it was applied %d times", w.Revision-1)
+		t.Errorf("the put was applied %d times, want once", w.Revision-1)
 	}
 	_, err = c.Put(t.Context(), "k", "w", client.WithoutKey())
 	if got := takeKeys(); !errors.Is(err, client.ErrUnknown) || len(got) != 1 || got[0] != "" ||
 		client.KeyOf(err) != "" {
-		t.Errorf("without a key: %v after %q", err, got)
+		t.Errorf("without an idempotency key: %v, keys sent %q; want ErrUnknown after one attempt", err, got)
 	}
 }
 
@@ -78,8 +82,8 @@ func TestAWriteThatIsNotAnsweredIsUnknownUnlessEveryAttemptWasRefused(t *testing
 func testUnansweredWrite(t *testing.T, service func(*testing.T, http.HandlerFunc) string) {
 	for _, x := range []struct {
 		about string
-		first http.HandlerFunc
-		then  http.HandlerFunc
+		first http.HandlerFunc // answers the first attempt, unless it is nil
+		then  http.HandlerFunc // answers all other attempts
 		want  error
 	}{
 		{"always refused", nil, problemHandler(503, "not-applied"), client.ErrUnavailable},
@@ -98,9 +102,9 @@ func testUnansweredWrite(t *testing.T, service func(*testing.T, http.HandlerFunc
 		{"too much work", nil, problemHandler(413, "too-much-work"), client.ErrBadRequest},
 		{"once lost, then a full disk", hangUp, problemHandler(507, "disk-full"), client.ErrUnknown},
 	} {
-		var asked atomic.Int32
+		var requests atomic.Int32
 		c := connect(t, service(t, func(w http.ResponseWriter, r *http.Request) {
-			if asked.Add(1) == 1 && x.first != nil {
+			if requests.Add(1) == 1 && x.first != nil {
 				x.first(w, r)
 				return
 			}
@@ -110,11 +114,11 @@ func testUnansweredWrite(t *testing.T, service func(*testing.T, http.HandlerFunc
 		_, err := c.Increment(ctx, "k", 1)
 		cancel()
 		if !errors.Is(err, x.want) || !strings.HasPrefix(client.KeyOf(err), paxos.CallKeyPrefix) {
-			t.Errorf("%s: %v, of key %q", x.about, err, client.KeyOf(err))
+			t.Errorf("%s: error %v with the idempotency key %q, want %v", x.about, err, client.KeyOf(err), x.want)
 		}
 		for _, other := range []error{client.ErrUnavailable, client.ErrUnknown, client.ErrConflict, client.ErrExpired, client.ErrBadRequest} {
 			if other != x.want && errors.Is(err, other) {
-				t.Errorf("%s: it is also %q: %v", x.about, other, err)
+				t.Errorf("%s: the error also matches %q: %v", x.about, other, err)
 			}
 		}
 	}
@@ -149,9 +153,9 @@ func testStoreRefusals(t *testing.T, service func(*testing.T, http.HandlerFunc) 
 func TestReadsAreRetriedAndAProxyErrorIsNotAMissingKey(t *testing.T) {
 	f := newFakeService()
 	f.put("k", "v")
-	var asked atomic.Int32
+	var requests atomic.Int32
 	f.intercept = func(w http.ResponseWriter, r *http.Request) bool {
-		switch asked.Add(1) {
+		switch requests.Add(1) {
 		case 1:
 			writeProblem(w, 503, "no-quorum")
 		case 2:
@@ -165,7 +169,7 @@ func TestReadsAreRetriedAndAProxyErrorIsNotAMissingKey(t *testing.T) {
 	}
 	c := connect(t, startService(t, f.ServeHTTP))
 	if got, err := c.Get(t.Context(), "k"); err != nil || got.Text() != "v" {
-		t.Errorf("%+v, %v", got, err)
+		t.Errorf("Get() = %+v, %v; want the value after three failures", got, err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
@@ -176,30 +180,35 @@ func TestReadsAreRetriedAndAProxyErrorIsNotAMissingKey(t *testing.T) {
 }
 
 func TestConsistencyIsSentAndTheHighestTokenIsKept(t *testing.T) {
-	var asked []string
+	var requests []string
 	slot := "0"
 	c := connect(t, startService(t, func(w http.ResponseWriter, r *http.Request) {
-		asked = append(asked, r.URL.Query().Get("consistency")+" "+r.URL.Query().Get("max_age")+" "+r.Header.Get(client.HeaderToken))
+		requests = append(requests,
+			r.URL.Query().Get("consistency")+" "+r.URL.Query().Get("max_age")+" "+r.Header.Get(client.HeaderToken))
 		fmt.Fprintf(w, `{"key":"k","applied_watermark":%q,"session_token":"at-%s"}`, slot, slot)
 	}))
 	for _, x := range []struct {
-		slot        string
+		slot        string // of the session token in the answer
 		consistency client.Consistency
-		want        string
+		want        string // the request's consistency, max_age and session token
 	}{
-		{"7", client.Linearizable, "  "}, {"5", client.Session, "session  at-7"}, {"9", client.Stale, "stale  "}, {"1", client.Bounded(500 * time.Millisecond), "bounded 500ms "},
-		{"1", client.Session, "session  at-9"}, {"1", client.SessionAfter("x"), "session  x"},
+		{"7", client.Linearizable, "  "},
+		{"5", client.Session, "session  at-7"},
+		{"9", client.Stale, "stale  "},
+		{"1", client.Bounded(500 * time.Millisecond), "bounded 500ms "},
+		{"1", client.Session, "session  at-9"},
+		{"1", client.SessionAfter("x"), "session  x"},
 	} {
 		slot = x.slot
 		if _, err := c.Get(t.Context(), "k", x.consistency); err != nil {
 			t.Fatal(err)
 		}
-		if got := asked[len(asked)-1]; got != x.want {
-			t.Errorf("%v: asked %q, want %q", x.consistency, got, x.want)
+		if got := requests[len(requests)-1]; got != x.want {
+			t.Errorf("%v: sent %q, want %q", x.consistency, got, x.want)
 		}
 	}
 	if c.SessionToken() != "at-9" {
-		t.Error(c.SessionToken())
+		t.Errorf("SessionToken() = %q, want at-9", c.SessionToken())
 	}
 	if _, err := client.ParseConsistency("bounded", 0); err == nil {
 		t.Error("bounded was accepted without a maximum age")
@@ -209,6 +218,7 @@ func TestConsistencyIsSentAndTheHighestTokenIsKept(t *testing.T) {
 	}
 }
 
+// Each key of the table is the expected request: method, path, query, body and conditional headers.
 func TestStoreCallsSendTheRightRequests(t *testing.T) {
 	var got string
 	c := connect(t, startService(t, func(w http.ResponseWriter, r *http.Request) {
@@ -256,7 +266,7 @@ func TestStoreCallsSendTheRightRequests(t *testing.T) {
 		},
 	} {
 		if err := call(); err != nil || got != strings.TrimSpace(want) {
-			t.Errorf("asked %s, %v\nwant  %s", got, err, want)
+			t.Errorf("sent %s, %v\nwant %s", got, err, want)
 		}
 	}
 	if _, err := c.Put(ctx, "", "v"); !errors.Is(err, client.ErrBadRequest) {
@@ -278,11 +288,12 @@ func TestARangeIsReadOverAllPagesAtOneRevision(t *testing.T) {
 		keys = append(keys, kv.Key)
 	}
 	if len(keys) != 25 || !slices.IsSorted(keys) {
-		t.Errorf("%q", keys)
+		t.Errorf("keys = %q, want all 25 in order", keys)
 	}
-	asked := f.requestLog()
-	if len(asked) != 3 || strings.Contains(asked[0], "session") || !strings.Contains(asked[1], "consistency=session") || !strings.Contains(asked[2], "page=a%2F19") {
-		t.Errorf("%q", asked)
+	requests := f.requestLog()
+	if len(requests) != 3 || strings.Contains(requests[0], "session") ||
+		!strings.Contains(requests[1], "consistency=session") || !strings.Contains(requests[2], "page=a%2F19") {
+		t.Errorf("requests = %q, want three pages, the later ones with the session consistency", requests)
 	}
 	var last error
 	for _, last = range connect(t, startService(t, problemHandler(410, "compacted"))).GetPrefix(t.Context(), "a/") {
@@ -295,7 +306,7 @@ func TestARangeIsReadOverAllPagesAtOneRevision(t *testing.T) {
 func TestNumbersInResponsesAreParsed(t *testing.T) {
 	var w client.Written
 	if err := json.Unmarshal([]byte(`{"key":{"key":"k","value_base64":"/w=="},"deleted":"3"}`), &w); err != nil || w.Key.Text() != "\xff" || w.Deleted != 3 {
-		t.Errorf("%+v, %v", w, err)
+		t.Errorf("decoded %+v, %v; want the byte 0xff and 3 deleted keys", w, err)
 	}
 	if _, err := w.Key.Int(); err == nil {
 		t.Error("Int accepted a value that is not a number")

@@ -52,7 +52,7 @@ func TestWatchResumesWithoutGapOrDuplicate(t *testing.T) {
 		}
 		r := uint64(ch.Revision)
 		if seen[r]++; seen[r] > 1 || r <= last || len(ch.Events) != 1 {
-			t.Fatalf("revision %d after %d: %+v", r, last, ch)
+			t.Fatalf("revision %d after %d is repeated, out of order or incomplete: %+v", r, last, ch)
 		}
 		if last = r; r >= 30 {
 			break
@@ -60,12 +60,12 @@ func TestWatchResumesWithoutGapOrDuplicate(t *testing.T) {
 	}
 	// The service sends nothing for every third revision.
 	if len(seen) < 14 || progress < 6 {
-		t.Errorf("%d revisions, %d times progress", len(seen), progress)
+		t.Errorf("got %d revisions and %d progress reports, want at least 14 and 6", len(seen), progress)
 	}
 }
 
 func TestWatchEndsWithTheRightError(t *testing.T) {
-	last := func(c *client.Client, ctx context.Context, span client.KeySpan) (err error) {
+	watchError := func(c *client.Client, ctx context.Context, span client.KeySpan) (err error) {
 		for _, err = range c.Watch(ctx, span) {
 		}
 		return err
@@ -74,12 +74,13 @@ func TestWatchEndsWithTheRightError(t *testing.T) {
 		fmt.Fprint(w, "event: resync\ndata: {\"revision\":\"40\",\"compacted\":\"40\",\"hint\":\"read\"}\n\n")
 	}))
 	var behind *client.Behind
-	if err := last(resync, t.Context(), client.One("k")); !errors.Is(err, client.ErrCompacted) || !errors.As(err, &behind) || behind.Revision != 40 || !strings.Contains(err.Error(), "revision + 1") {
-		t.Errorf("too slow: %v", err)
+	if err := watchError(resync, t.Context(), client.One("k")); !errors.Is(err, client.ErrCompacted) ||
+		!errors.As(err, &behind) || behind.Revision != 40 || !strings.Contains(err.Error(), "revision + 1") {
+		t.Errorf("a watch that fell behind a compaction: %v", err)
 	}
 	for kind, want := range map[string]error{"compacted": client.ErrCompacted, "bad-request": client.ErrBadRequest} {
 		status := map[string]int{"compacted": 410, "bad-request": 400}[kind]
-		if err := last(connect(t, startService(t, func(w http.ResponseWriter, _ *http.Request) {
+		if err := watchError(connect(t, startService(t, func(w http.ResponseWriter, _ *http.Request) {
 			writeProblem(w, status, kind)
 		})), t.Context(), client.One("k")); !errors.Is(err, want) {
 			t.Errorf("%s: %v", kind, err)
@@ -87,16 +88,17 @@ func TestWatchEndsWithTheRightError(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	if err := last(connect(t, ports.Closed(t)), ctx, client.One("k")); !errors.Is(err, context.DeadlineExceeded) {
+	if err := watchError(connect(t, ports.Closed(t)), ctx, client.One("k")); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("unreachable service: %v", err)
 	}
 	ctx, cancel = context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	if err := last(connect(t, startService(t, newFakeService().ServeHTTP)), ctx, client.One("k")); !errors.Is(err,
+	if err := watchError(connect(t, startService(t, newFakeService().ServeHTTP)), ctx, client.One("k")); !errors.Is(err,
 		context.DeadlineExceeded) {
 		t.Errorf("nothing changes: %v", err)
 	}
-	if err := last(connect(t, ports.Closed(t)), t.Context(), client.One("")); !errors.Is(err, client.ErrBadRequest) {
+	err := watchError(connect(t, ports.Closed(t)), t.Context(), client.One(""))
+	if !errors.Is(err, client.ErrBadRequest) {
 		t.Errorf("no key: %v", err)
 	}
 }
@@ -110,7 +112,7 @@ func TestALockIsKeptAndItsLossIsNoticed(t *testing.T) {
 		t.Fatal(err)
 	}
 	if lock.Token() != 2 || lock.Place().Lease != 7 || lock.Context().Err() != nil {
-		t.Errorf("%+v", lock.Place())
+		t.Errorf("place = %+v, want a held lock with token 2 and lease 7", lock.Place())
 	}
 	testutil.Until(t, "three renewals", func() bool { f.Lock(); defer f.Unlock(); return f.renewals >= 3 })
 	f.Lock()
@@ -163,7 +165,7 @@ func testALockThatCannotBeRenewedIsLostBeforeItsLeaseEnds(t *testing.T) {
 	f.Unlock()
 	<-lock.Context().Done()
 	if took := time.Since(begun); took > time.Second || took < 300*time.Millisecond {
-		t.Errorf("it was noticed after %v", took)
+		t.Errorf("the loss was noticed after %v, want within the TTL of 1 s", took)
 	}
 }
 
@@ -177,9 +179,10 @@ func TestLockHeldByAnotherClient(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer cancel()
 	_, err := c.Lock(ctx, "l")
-	asked := f.requestLog()
-	if !errors.Is(err, client.ErrConflict) || !errors.Is(err, context.DeadlineExceeded) || !strings.HasPrefix(asked[len(asked)-1], "DELETE /lease/0000000000000007") {
-		t.Errorf("%v; asked %q", err, asked)
+	requests := f.requestLog()
+	if !errors.Is(err, client.ErrConflict) || !errors.Is(err, context.DeadlineExceeded) ||
+		!strings.HasPrefix(requests[len(requests)-1], "DELETE /lease/0000000000000007") {
+		t.Errorf("Lock() = %v with the requests %q; want a conflict, and the lease revoked", err, requests)
 	}
 	locked := make(chan error, 1)
 	go func() {
@@ -217,7 +220,7 @@ func TestLeadersAreObserved(t *testing.T) {
 		f.Unlock()
 	}
 	if strings.Join(got, ",") != ",v1,v2" {
-		t.Errorf("%q", got)
+		t.Errorf("observed the leaders %q, want none, v1 and v2", got)
 	}
 	reads := 0
 	for _, a := range f.requestLog() {

@@ -21,19 +21,19 @@ type WriteOption interface{ write(*writeOptions) }
 
 // writeOptions holds the options of a write.
 type writeOptions struct {
-	key    string
-	path   string // of the outcome, if the key was generated
-	buf    [len("/outcome/"+paxos.CallKeyPrefix) + 26]byte
-	keyed  bool // Key or WithoutKey was given
-	lease  LeaseID
-	leased bool // WithLease was given
-	keep   bool
-	ttl    *time.Duration
-	prev   bool
-	match  matchKind
-	mod    uint64 // for matchRevision
-	absent bool
-	fences []kv.Fence
+	key          string                                          // the idempotency key
+	path         string                                          // the outcome's URL path, if the key was generated
+	buf          [len("/outcome/"+paxos.CallKeyPrefix) + 26]byte // room for path; see generateKey
+	isKeySet     bool                                            // Key or WithoutKey was given
+	lease        LeaseID
+	hasLease     bool // WithLease was given
+	keepLease    bool
+	ttl          *time.Duration
+	wantPrev     bool
+	match        matchKind
+	modRevision  uint64 // for matchRevision
+	mustBeAbsent bool
+	fences       []kv.Fence
 }
 
 // matchKind is the condition in the If-Match header.
@@ -52,17 +52,17 @@ func (o writeOption) write(w *writeOptions) { o(w) }
 // WithoutKey sends a write without an idempotency key. If its answer is lost, the write is not
 // retried and returns [ErrUnknown].
 func WithoutKey() WriteOption {
-	return writeOption(func(w *writeOptions) { w.key, w.keyed = "", true })
+	return writeOption(func(w *writeOptions) { w.key, w.isKeySet = "", true })
 }
 
 // WithLease makes a put attach the key to a lease, so that the key is deleted when the lease ends.
 // A put without WithLease or [KeepLease] detaches the key.
 func WithLease(lease LeaseID) WriteOption {
-	return writeOption(func(w *writeOptions) { w.lease, w.leased = lease, true })
+	return writeOption(func(w *writeOptions) { w.lease, w.hasLease = lease, true })
 }
 
 // KeepLease makes a put keep the key's current lease.
-func KeepLease() WriteOption { return writeOption(func(w *writeOptions) { w.keep = true }) }
+func KeepLease() WriteOption { return writeOption(func(w *writeOptions) { w.keepLease = true }) }
 
 // WithTTL makes a put's key expire after ttl, from 1 s to a year. A later put replaces that time, or removes it unless
 // it has WithTTL or [KeepLease].
@@ -71,11 +71,11 @@ func WithTTL(ttl time.Duration) WriteOption {
 }
 
 // WithPrev makes a put or a delete return the previous keys and values in [Written.Prev].
-func WithPrev() WriteOption { return writeOption(func(w *writeOptions) { w.prev = true }) }
+func WithPrev() WriteOption { return writeOption(func(w *writeOptions) { w.wantPrev = true }) }
 
 // IfRevision writes only if the key was last changed at revision mod. Otherwise the write returns [ErrConflict].
 func IfRevision[N ~uint64](mod N) WriteOption {
-	return writeOption(func(w *writeOptions) { w.match, w.mod = matchRevision, uint64(mod) })
+	return writeOption(func(w *writeOptions) { w.match, w.modRevision = matchRevision, uint64(mod) })
 }
 
 // IfExists writes only if the key exists. Otherwise the write returns [ErrConflict].
@@ -83,11 +83,11 @@ func IfExists() WriteOption { return writeOption(func(w *writeOptions) { w.match
 
 // IfMissing writes only if the key does not exist. Otherwise the write returns [ErrConflict].
 func IfMissing() WriteOption {
-	return writeOption(func(w *writeOptions) { w.absent = true })
+	return writeOption(func(w *writeOptions) { w.mustBeAbsent = true })
 }
 
-// Fenced writes only while the lock is held with the token. Otherwise the write returns
-// [ErrConflict], with a [Problem] of the kind "fenced". A write may have several fences.
+// Fenced writes only while the named lock is held with this fencing token. Otherwise the write returns [ErrConflict],
+// with a [Problem] of the kind "fenced". A write may have several fences.
 func Fenced[N ~uint64](lock string, token N) WriteOption {
 	return writeOption(func(w *writeOptions) {
 		w.fences = append(w.fences, kv.Fence{Lock: lock, Token: kv.Revision(token)})
@@ -99,7 +99,7 @@ func (w *writeOptions) apply(opts []WriteOption) {
 	for _, o := range opts {
 		o.write(w)
 	}
-	if !w.keyed {
+	if !w.isKeySet {
 		w.generateKey()
 	}
 }
@@ -135,7 +135,7 @@ func (w *writeOptions) outcomePath() string {
 func writeRequest(method, path string, body []byte, opts []WriteOption) request {
 	var w writeOptions
 	w.apply(opts)
-	req := request{method: method, path: path, body: body, write: true, idempotent: w.key != "", timed: true}
+	req := request{method: method, path: path, body: body, write: true, idempotent: w.key != "", acceptsTimeout: true}
 	w.addTo(&req)
 	return req
 }
@@ -145,25 +145,25 @@ func (w *writeOptions) addTo(req *request) {
 	if w.key != "" {
 		req.header.Set("Idempotency-Key", w.key)
 	}
-	if w.leased {
+	if w.hasLease {
 		req.query.Set("lease", w.lease.String())
 	}
-	if w.keep {
+	if w.keepLease {
 		req.query.Set("keep_lease", "")
 	}
 	if w.ttl != nil {
 		req.query.Set("ttl", w.ttl.String())
 	}
-	if w.prev {
+	if w.wantPrev {
 		req.query.Set("prev", "")
 	}
 	switch w.match {
 	case matchExists:
 		req.header.Set("If-Match", "*")
 	case matchRevision:
-		req.header.Set("If-Match", `"`+number(w.mod)+`"`)
+		req.header.Set("If-Match", `"`+number(w.modRevision)+`"`)
 	}
-	if w.absent {
+	if w.mustBeAbsent {
 		req.header.Set("If-None-Match", "*")
 	}
 	for _, f := range w.fences {
@@ -199,7 +199,7 @@ func (c *Client) Put(ctx context.Context, key, value string, opts ...WriteOption
 	}
 	ch := newChange(kindPut)
 	ch.key, ch.value = key, value
-	return c.change(ctx, ch, opts)
+	return c.submitChange(ctx, ch, opts)
 }
 
 // Create is like [Client.Put], but returns [ErrConflict] if the key exists.
@@ -224,7 +224,7 @@ func (c *Client) DeleteRange(ctx context.Context, span KeySpan, opts ...WriteOpt
 	}
 	ch := newChange(kindDelete)
 	ch.key, ch.span = span.Key, span
-	return c.change(ctx, ch, opts)
+	return c.submitChange(ctx, ch, opts)
 }
 
 // Swap sets a key to value if its current value is old. If the key differs or is missing, Swap
@@ -235,7 +235,7 @@ func (c *Client) Swap(ctx context.Context, key, old, value string, opts ...Write
 	}
 	ch := newChange(kindSwap)
 	ch.key, ch.old, ch.value = key, old, value
-	return c.change(ctx, ch, opts)
+	return c.submitChange(ctx, ch, opts)
 }
 
 // Increment adds by to a key whose value is a decimal int64, and returns the sum in [Written.Key].
@@ -246,8 +246,8 @@ func (c *Client) Increment(ctx context.Context, key string, by int64, opts ...Wr
 		return w, err
 	}
 	ch := newChange(kindIncrement)
-	ch.key, ch.by = key, by
-	return c.change(ctx, ch, opts)
+	ch.key, ch.delta = key, by
+	return c.submitChange(ctx, ch, opts)
 }
 
 // Append adds item, encoded as JSON, to a key whose value is a JSON array, and returns the new
@@ -280,7 +280,7 @@ func (c *Client) sendJSON(ctx context.Context, method, path string, in any, opts
 func (c *Client) Txn(ctx context.Context, txn Txn, opts ...WriteOption) (w Written, err error) {
 	ch := newChange(kindTxn)
 	ch.input = txn
-	return c.change(ctx, ch, opts)
+	return c.submitChange(ctx, ch, opts)
 }
 
 // TxnJSON is like [Client.Txn], but takes the JSON body of POST /txn.

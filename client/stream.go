@@ -11,9 +11,13 @@ import (
 	"paxos/internal/wire"
 )
 
+// A stream is a long-lived connection to a client service. It carries many commands at once, as binary frames (package
+// wire). The Client sends writes over a stream when it can, and falls back to HTTP.
+
 const (
-	// streamFrom says which command opens a stream: the second. A program that writes only once is faster with HTTP.
-	streamFrom = 2
+	// firstStreamedCommand is the number of the command that opens a stream. A program that writes only once is faster
+	// with HTTP.
+	firstStreamedCommand = 2
 	// frameMargin bounds the bytes of a frame besides the command's body and key.
 	frameMargin = 64
 	// maxSpareBytes is the largest buffer size with which a streamedCommand is kept for reuse.
@@ -21,26 +25,26 @@ const (
 )
 
 func (c *Client) countCommand() {
-	if c.commands.Load() < streamFrom {
-		c.commands.Add(1)
+	if c.commandCount.Load() < firstStreamedCommand {
+		c.commandCount.Add(1)
 	}
 }
 
 // streamTo returns the stream to an address, and opens it if necessary. It returns nil if the
 // caller must use HTTP.
-func (c *Client) streamTo(b *budget, at int) *calls.Stream {
+func (c *Client) streamTo(b *timeBudget, at int) *calls.Stream {
 	if at >= len(c.streams) {
 		return nil
 	}
 	address := c.streams[at]
-	if s := address.Stream(); s != nil || c.commands.Load() < streamFrom {
+	if s := address.Stream(); s != nil || c.commandCount.Load() < firstStreamedCommand {
 		return s
 	}
 	opening := address.Open()
 	if opening == nil {
 		return address.Stream()
 	}
-	limit := time.NewTimer(time.Until(b.until))
+	limit := time.NewTimer(time.Until(b.deadline))
 	defer limit.Stop()
 	select {
 	case <-opening:
@@ -54,46 +58,48 @@ func (c *Client) streamTo(b *budget, at int) *calls.Stream {
 // streamedCommand is one attempt to send a command over a stream.
 type streamedCommand struct {
 	calls.Call
-	budget budget
+	budget timeBudget
 	key    string
 	body   []byte
 }
 
+// Append appends the command's frame to b. The stream calls it just before sending, so the timeout is up to date.
 func (s *streamedCommand) Append(b []byte, id uint64) []byte {
 	s.budget.now = s.Now
 	return wire.AppendWrite(b, id, s.budget.serviceTimeout(), s.key, s.body)
 }
 
+// free returns s to the address's pool, unless its buffers are large.
 func (s *streamedCommand) free(a *calls.Address) {
 	if cap(s.body)+cap(s.Answer) <= maxSpareBytes {
-		s.budget, s.key = budget{}, ""
+		s.budget, s.key = timeBudget{}, ""
 		a.Spares.Put(s)
 	}
 }
 
-// tryStream is like tryHTTP, but uses a stream. If taken is false, nothing was sent and the caller must use HTTP.
-func tryStream(b budget, s *calls.Stream, req *request) (next bool, err error, taken bool) {
-	x, _ := s.Address.Spares.Get().(*streamedCommand)
-	if x == nil {
-		x = &streamedCommand{}
+// tryStream is like tryHTTP, but uses a stream. If usedStream is false, nothing was sent and the caller must use HTTP.
+func tryStream(b timeBudget, s *calls.Stream, req *request) (next bool, err error, usedStream bool) {
+	cmd, _ := s.Address.Spares.Get().(*streamedCommand)
+	if cmd == nil {
+		cmd = &streamedCommand{}
 	}
-	defer x.free(s.Address)
-	x.budget, x.key, x.body = b, req.command.idempotencyKey(), req.command.appendBody(x.body[:0])
-	x.Now, x.Until, x.Bytes = b.now, b.until, len(x.body)
-	if len(x.body)+len(x.key)+frameMargin > wire.MostBytes {
+	defer cmd.free(s.Address)
+	cmd.budget, cmd.key, cmd.body = b, req.command.idempotencyKey(), req.command.appendBody(cmd.body[:0])
+	cmd.Now, cmd.Until, cmd.Bytes = b.now, b.deadline, len(cmd.body)
+	if len(cmd.body)+len(cmd.key)+frameMargin > wire.MostBytes {
 		return false, nil, false // by HTTP, the service explains the limit
 	}
 	base := s.Address.Base
-	err = s.Do(b.ctx, &x.Call, x)
+	err = s.Do(b.ctx, &cmd.Call, cmd)
 	switch {
 	case errors.Is(err, calls.ErrNotTaken):
 		return false, nil, false
-	case err != nil && x.Left:
+	case err != nil && cmd.Left: // the command may have been sent
 		return req.idempotent, &callError{ErrUnknown, silence.Describe(base, time.Since(b.now), err)}, true
 	case err != nil: // the command was never sent
 		return true, &callError{ErrUnavailable, silence.Describe(base, time.Since(b.now), err)}, true
 	}
-	problem, err := req.readAnswer(x, s)
+	problem, err := req.readAnswer(cmd, s)
 	if problem != nil {
 		next, err = req.refusalError(problem)
 	} else if err != nil {
@@ -103,10 +109,10 @@ func tryStream(b budget, s *calls.Stream, req *request) (next bool, err error, t
 }
 
 // readAnswer decodes an answer from a stream. A problem means that the command changed nothing.
-func (req *request) readAnswer(x *streamedCommand, s *calls.Stream) (problem *Problem, err error) {
-	switch x.Kind {
+func (req *request) readAnswer(cmd *streamedCommand, s *calls.Stream) (problem *Problem, err error) {
+	switch cmd.Kind {
 	case wire.KindRefused:
-		_, text, err := wire.ReadRefused(x.Answer)
+		_, text, err := wire.ReadRefused(cmd.Answer)
 		if err == nil {
 			problem = new(Problem)
 			err = json.Unmarshal(text, problem)
@@ -116,12 +122,12 @@ func (req *request) readAnswer(x *streamedCommand, s *calls.Stream) (problem *Pr
 		}
 		return req.command.mapProblem(problem), nil
 	case wire.KindApplied:
-		applied, err := wire.ReadApplied(x.Answer)
+		applied, err := wire.ReadApplied(cmd.Answer)
 		if err != nil {
 			return nil, err
 		}
 		command := Command{Slot: applied.Slot, Position: applied.Position, Session: applied.Name.Session,
-			Sequence: applied.Name.Sequence, IdempotencyKey: x.key, Client: s.From}
+			Sequence: applied.Name.Sequence, IdempotencyKey: cmd.key, Client: s.From}
 		command.Outcome, command.SessionToken = outcomeAndToken(req.command.outcomePath(), applied)
 		if err = req.command.setResult(applied.Result, command); err != nil {
 			p := (*Problem)(nil)
@@ -130,5 +136,5 @@ func (req *request) readAnswer(x *streamedCommand, s *calls.Stream) (problem *Pr
 		}
 		return nil, nil
 	}
-	return nil, fmt.Errorf("%w: kind %d is not an answer to a command", wire.ErrFrame, x.Kind)
+	return nil, fmt.Errorf("%w: kind %d is not an answer to a command", wire.ErrFrame, cmd.Kind)
 }

@@ -35,6 +35,7 @@ func newInstantClient(tb testing.TB) *client.Client {
 	return c
 }
 
+// answerAtOnce upgrades an HTTP connection to a stream of binary frames, and reports every put as applied.
 func answerAtOnce(conn net.Conn) {
 	defer func() { _ = conn.Close() }()
 	in := bufio.NewReader(conn)
@@ -76,7 +77,7 @@ func TestAPutOverAStreamAllocatesLittle(t *testing.T) {
 		limit = 8
 	}
 	if got > limit {
-		t.Errorf("%v allocations", got)
+		t.Errorf("a put makes %v allocations, want at most %v", got, limit)
 	}
 }
 

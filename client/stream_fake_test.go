@@ -20,6 +20,9 @@ import (
 	"paxos/paxos"
 )
 
+// A stream is an HTTP connection that was upgraded to carry many commands as binary frames (package wire). The service
+// announces a window, the most commands that may be unanswered at once, and sends a heartbeat frame at intervals.
+
 // overHTTPAndStream runs a test twice: with services that refuse streams, and with services that accept them.
 func overHTTPAndStream(t *testing.T, test func(t *testing.T, service func(*testing.T, http.HandlerFunc) string)) {
 	t.Run("requests", func(t *testing.T) { test(t, startService) })
@@ -49,11 +52,12 @@ func startStreamServer(t testing.TB, handler http.HandlerFunc, onWrite func(*ser
 	return server.URL
 }
 
+// streamHandler returns the handler of startStreamServer's service.
 func streamHandler(t testing.TB, handler http.HandlerFunc, onWrite func(*serverStream, wire.Write)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Upgrade") != wire.Protocol {
 			if handler == nil {
-				t.Errorf("%s %s came as a request", r.Method, r.URL)
+				t.Errorf("%s %s came by HTTP, want a stream", r.Method, r.URL)
 				return
 			}
 			handler(w, r)
@@ -81,6 +85,7 @@ type bufferedConn struct {
 
 func (b bufferedConn) Read(p []byte) (int, error) { return b.in.Read(p) }
 
+// serveStream sends heartbeats on conn, and passes each command that arrives to onWrite.
 func serveStream(ctx context.Context, conn net.Conn, onWrite func(*serverStream, wire.Write)) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -123,6 +128,7 @@ func (s *serverStream) sendApplied(w wire.Write) {
 		Name: paxos.CommandName{Session: 0x123456789abcdef, Sequence: 3}, Result: putResult(2, "k")}))
 }
 
+// putResult returns the state machine's encoded result for a put that created key.
 func putResult(revision uint64, key string) []byte {
 	r := kv.Revision(revision)
 	return kv.EncodeResult(kv.Result{Revision: r, Succeeded: true, Responses: []kv.Response{{}, {KVs: []kv.KeyValue{{Key: key, Create: r, Mod: r, Version: 1}}, Count: 1}}})

@@ -19,6 +19,10 @@ import (
 	"paxos/test/support/ports"
 )
 
+// A stream is an HTTP connection that was upgraded to carry many commands as binary frames. Its window is the most
+// commands that may be unanswered at once: 64 in the fake service. An answer's field Client shows the way that it took:
+// "client1" over a stream, and "by request" over HTTP. A "key" is an idempotency key.
+
 // answerPut answers a put that came by HTTP.
 func answerPut(w http.ResponseWriter, _ *http.Request) {
 	_, _ = io.WriteString(w, `{"revision":"2","succeeded":true,"slot":"7","client":"by request"}`)
@@ -54,7 +58,7 @@ func TestTruncatedStreamAnswerCountsAsLost(t *testing.T) {
 		unused := startService(t, func(http.ResponseWriter, *http.Request) { elsewhere.Add(1) })
 		_, err = connect(t, startStreamServer(t, nil, onWrite), unused).Put(t.Context(), "k", "v", client.WithoutKey())
 		if !errors.Is(err, client.ErrUnknown) || elsewhere.Load() != 0 {
-			t.Errorf("cut at %d, without a key: %v, and the next was asked %d times", cut, err, elsewhere.Load())
+			t.Errorf("cut at %d, without a key: %v, and the second service got %d requests", cut, err, elsewhere.Load())
 		}
 	}
 	onWrite := func(s *serverStream, _ wire.Write) { s.send(answer); s.cancel() }
@@ -71,9 +75,9 @@ func TestInvalidAnswerEndsTheStreamAndTheWriteIsUnknown(t *testing.T) {
 		"an unknown frame kind":        {0, 0, 0, 1, 99},
 		"an oversized frame":           {0xff, 0xff, 0xff, 0xff},
 		"a truncated answer":           {0, 0, 0, 2, 2, 1},
-		"a fault":                      wire.AppendText(nil, wire.KindFault, "because"),
-		"no result":                    wire.AppendApplied(nil, wire.Applied{ID: 1}),
-		"no problem":                   wire.AppendRefused(nil, 1, []byte("no")),
+		"a protocol error":             wire.AppendText(nil, wire.KindFault, "because"),
+		"an answer without a result":   wire.AppendApplied(nil, wire.Applied{ID: 1}),
+		"a refusal that is not JSON":   wire.AppendRefused(nil, 1, []byte("no")),
 	} {
 		c := connect(t, startStreamServer(t, nil, func(s *serverStream, _ wire.Write) { s.send(frames) }))
 		if _, err := c.Put(t.Context(), "k", "v", client.WithoutKey()); !errors.Is(err, client.ErrUnknown) {
@@ -114,7 +118,8 @@ func TestWritesFallBackToHTTPWithoutAStream(t *testing.T) {
 			}
 		}
 		if upgrades.Load() < 1 || upgrades.Load() > 3 || received.Load() != 10 {
-			t.Errorf("%s: asked for a stream %d times, %d requests", about, upgrades.Load(), received.Load())
+			t.Errorf("%s: %d upgrade attempts and %d HTTP puts, want 1 to 3 and 10",
+				about, upgrades.Load(), received.Load())
 		}
 	}
 }
@@ -142,7 +147,7 @@ func TestStreamRespectsTheWindowAndAcceptsAnswersInAnyOrder(t *testing.T) {
 	for range 1000 {
 		running.Go(func() {
 			if w, err := c.Put(t.Context(), "k", "v"); err != nil || w.Slot != 7 {
-				t.Errorf("%+v, %v", w, err)
+				t.Errorf("Put() = %+v, %v; want slot 7", w, err)
 			}
 		})
 	}
@@ -228,9 +233,9 @@ func TestServiceShutdownLosesNoCommand(t *testing.T) {
 
 // 200 callers without idempotency keys share a window of 64.
 func TestBrokenStreamMakesOnlySentCommandsUnknown(t *testing.T) {
-	var received, byRequest, unknown atomic.Int32
+	var received, byHTTP, unknown atomic.Int32
 	c := connect(t, startStreamServer(t, func(w http.ResponseWriter, r *http.Request) {
-		byRequest.Add(1)
+		byHTTP.Add(1)
 		answerPut(w, r)
 	}, func(s *serverStream, w wire.Write) {
 		switch n := received.Add(1); {
@@ -253,7 +258,8 @@ func TestBrokenStreamMakesOnlySentCommandsUnknown(t *testing.T) {
 		})
 	}
 	running.Wait()
-	if unknown.Load() != 64 || byRequest.Load()+received.Load() != 200 {
-		t.Errorf("%d are unknown, %d went by stream, %d by request", unknown.Load(), received.Load(), byRequest.Load())
+	if unknown.Load() != 64 || byHTTP.Load()+received.Load() != 200 {
+		t.Errorf("%d outcomes are unknown, want 64; %d puts went by stream and %d by HTTP, want 200 in all",
+			unknown.Load(), received.Load(), byHTTP.Load())
 	}
 }

@@ -15,11 +15,15 @@ import (
 	"paxos/internal/wire"
 )
 
+// A stream is an HTTP connection that was upgraded to carry many commands as binary frames. The service sends a
+// heartbeat frame every wire.BeatEvery. An answer's field Client shows the way that it took: "client1" over a stream,
+// and "by request" over HTTP.
+
 // pipeTransport is a transport to one fake service. It passes each Upgrade to serve as a pipe, and answers
 // other requests itself.
 type pipeTransport struct {
 	serve            func(net.Conn)
-	opened, requests int
+	opened, requests int // the streams opened, and the plain HTTP requests
 }
 
 // RoundTrip implements http.RoundTripper.
@@ -70,7 +74,7 @@ func (p *noQuorumTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	select {
 	case <-r.Context().Done():
 		return nil, r.Context().Err()
-	case <-time.After(wait + 40*time.Millisecond): // it counts in ticks of 20 ms
+	case <-time.After(wait + 40*time.Millisecond): // a service counts in ticks of 20 ms, so it may be late
 	}
 	return &http.Response{StatusCode: http.StatusServiceUnavailable, Request: r, ProtoMajor: 1, ProtoMinor: 1,
 		Header: http.Header{"Content-Type": {"application/problem+json"}},
@@ -93,10 +97,10 @@ func TestLastAttemptIsAnsweredBeforeTheDeadline(t *testing.T) {
 				_, err = c.Get(t.Context(), "k")
 				var problem *client.Problem
 				if !errors.As(err, &problem) || problem.Kind() != "no-quorum" {
-					t.Fatalf("%d addresses, asked %d times: %v", len(addresses), p.requests, err)
+					t.Fatalf("%d addresses, %d requests: Get() = %v, want no-quorum", len(addresses), p.requests, err)
 				}
 				if p.requests < 4 {
-					t.Fatalf("asked %d times only", p.requests)
+					t.Fatalf("got %d requests, want at least 4", p.requests)
 				}
 			}
 		})
@@ -114,7 +118,7 @@ func TestStreamClosesWhenTheServiceFallsSilent(t *testing.T) {
 		begun := time.Now()
 		_, err := c.Put(t.Context(), "k", "v", client.WithoutKey())
 		if took := time.Since(begun); !errors.Is(err, client.ErrUnknown) || took < wire.SilenceLimit || took > wire.SilenceLimit+time.Second {
-			t.Errorf("%v after %v", err, took)
+			t.Errorf("Put() = %v after %v, want ErrUnknown after the silence limit", err, took)
 		}
 	})
 }
@@ -134,7 +138,7 @@ func TestStreamClosesWhenTheServiceStopsReading(t *testing.T) {
 		defer cancel()
 		_, err := c.Put(ctx, "k", "v", client.WithoutKey())
 		if took := time.Since(begun); !errors.Is(err, client.ErrUnknown) || took < wire.WriteLimit || took > wire.WriteLimit+time.Second {
-			t.Errorf("%v after %v", err, took)
+			t.Errorf("Put() = %v after %v, want ErrUnknown after the write limit", err, took)
 		}
 	})
 }
@@ -165,7 +169,7 @@ func TestSlowAnswerKeepsTheStreamOpen(t *testing.T) {
 		begun := time.Now()
 		_, err := c.Put(t.Context(), "k", "v", client.WithoutKey())
 		if took := time.Since(begun); err != nil || took < 2*wire.SilenceLimit-time.Second {
-			t.Errorf("%v after %v", err, took)
+			t.Errorf("Put() = %v after %v, want success after twice the silence limit", err, took)
 		}
 	})
 }
@@ -187,7 +191,7 @@ func TestACallWithoutADeadlineEndsAfterItsOwnLimit(t *testing.T) {
 		begun := time.Now()
 		_, err := c.Put(t.Context(), "k", "v", client.WithoutKey())
 		if took := time.Since(begun); !errors.Is(err, client.ErrUnknown) || took < 10*time.Second || took > 11*time.Second {
-			t.Errorf("%v after %v", err, took)
+			t.Errorf("Put() = %v after %v, want ErrUnknown after 10 s", err, took)
 		}
 	})
 }
@@ -197,22 +201,22 @@ func TestIdleStreamIsClosedAndReopened(t *testing.T) {
 		for range 3 {
 			for range 2 {
 				if w, err := c.Put(t.Context(), "k", "v"); err != nil || w.Client != "client1" {
-					t.Errorf("%+v, %v", w, err)
+					t.Errorf("Put() = %+v, %v; want an answer over a stream", w, err)
 				}
 			}
 			advanceTime(client.IdleLimit + time.Second)
 		}
 		if p.opened != 3 || p.requests != 0 {
-			t.Errorf("%d streams, %d requests", p.opened, p.requests)
+			t.Errorf("%d streams and %d HTTP requests, want 3 and 0", p.opened, p.requests)
 		}
 	})
 }
 
 func TestStreamReopensAtOnceUnlessItKeepsFailing(t *testing.T) {
-	once := func(conn net.Conn) {
+	closeAfterOneAnswer := func(conn net.Conn) {
 		serveStream(context.Background(), conn, func(s *serverStream, w wire.Write) { s.sendApplied(w); s.cancel() })
 	}
-	runInFakeTime(t, once, func(t *testing.T, c *client.Client, p *pipeTransport) {
+	runInFakeTime(t, closeAfterOneAnswer, func(t *testing.T, c *client.Client, p *pipeTransport) {
 		for range 50 {
 			if _, err := c.Put(t.Context(), "k", "v"); err != nil {
 				t.Error(err)
@@ -221,14 +225,14 @@ func TestStreamReopensAtOnceUnlessItKeepsFailing(t *testing.T) {
 		}
 		// The stream is reopened after pauses of 100 ms, 200 ms and 400 ms.
 		if p.opened < 2 || p.opened > 4 || p.requests < 40 {
-			t.Errorf("%d streams, %d requests", p.opened, p.requests)
+			t.Errorf("%d streams and %d HTTP requests, want 2 to 4 and at least 40", p.opened, p.requests)
 		}
 	})
-	long := func(conn net.Conn) {
+	closeAfterTwoSeconds := func(conn net.Conn) {
 		time.AfterFunc(2*time.Second, func() { _ = conn.Close() })
 		answerAfter(time.Millisecond)(conn)
 	}
-	runInFakeTime(t, long, func(t *testing.T, c *client.Client, p *pipeTransport) {
+	runInFakeTime(t, closeAfterTwoSeconds, func(t *testing.T, c *client.Client, p *pipeTransport) {
 		for range 100 {
 			if _, err := c.Put(t.Context(), "k", "v"); err != nil {
 				t.Error(err)
@@ -236,7 +240,7 @@ func TestStreamReopensAtOnceUnlessItKeepsFailing(t *testing.T) {
 			advanceTime(100 * time.Millisecond)
 		}
 		if p.opened < 5 || p.requests != 0 {
-			t.Errorf("%d streams, %d requests", p.opened, p.requests)
+			t.Errorf("%d streams and %d HTTP requests, want at least 5 and 0", p.opened, p.requests)
 		}
 	})
 }
@@ -251,12 +255,12 @@ func TestAnAddressWithoutStreamsIsAskedAgainAfterAWhile(t *testing.T) {
 		c.StreamAtOnce()
 		for range 30 {
 			if w, err := c.Put(t.Context(), "k", "v"); err != nil || w.Client != "by request" {
-				t.Errorf("%+v, %v", w, err)
+				t.Errorf("Put() = %+v, %v; want an answer over HTTP", w, err)
 			}
 			advanceTime(client.NoStreamFor / 10)
 		}
 		if transport.upgrades != 3 {
-			t.Errorf("asked %d times", transport.upgrades)
+			t.Errorf("%d upgrade attempts, want 3", transport.upgrades)
 		}
 	})
 }

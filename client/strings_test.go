@@ -81,8 +81,9 @@ func TestLimitAppliesAcrossAllPages(t *testing.T) {
 			}
 			keys = append(keys, kv.Key)
 		}
-		if asked := f.requestLog()[before:]; len(keys) != x.keys || len(asked) != x.pages || !slices.IsSorted(keys) {
-			t.Errorf("%d keys of %d in %q", len(keys), x.keys, asked)
+		requests := f.requestLog()[before:]
+		if len(keys) != x.keys || len(requests) != x.pages || !slices.IsSorted(keys) {
+			t.Errorf("got %d keys with the requests %q, want %d in %d pages", len(keys), requests, x.keys, x.pages)
 		}
 	}
 }

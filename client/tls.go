@@ -66,8 +66,8 @@ func WithTLSFiles(files TLSFiles) Option {
 func (f TLSFiles) forcedCertConfig() (*tls.Config, error) {
 	config, err := f.Config()
 	if err == nil && len(config.Certificates) > 0 {
-		own := &config.Certificates[0]
-		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return own, nil }
+		cert := &config.Certificates[0]
+		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return cert, nil }
 	}
 	return config, err
 }
@@ -85,10 +85,10 @@ func (f TLSFiles) Config() (*tls.Config, error) {
 		return nil, errors.New("a certificate and its key go together, but only one was given")
 	}
 	if f.Certificate != "" {
-		var own tls.Certificate
+		var cert tls.Certificate
 		chain, err := certs.Read(f.Certificate)
 		if err == nil {
-			own, err = certs.WithKey(chain, f.Key)
+			cert, err = certs.WithKey(chain, f.Key)
 		}
 		if errors.As(err, new(*fs.PathError)) {
 			return nil, err
@@ -96,7 +96,7 @@ func (f TLSFiles) Config() (*tls.Config, error) {
 		if err != nil {
 			return nil, fmt.Errorf("load key pair %q, %q: %w", f.Certificate, f.Key, err)
 		}
-		config.Certificates = []tls.Certificate{own}
+		config.Certificates = []tls.Certificate{cert}
 	}
 	return config, nil
 }
@@ -114,7 +114,7 @@ func (c *Client) dialTLS(ctx context.Context, network, address string) (net.Conn
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, dialLimit)
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	conn := tls.Client(plain, forHost(c.tlsConfig(), host))
 	if err := conn.HandshakeContext(ctx); err != nil {
@@ -129,17 +129,17 @@ func (c *Client) dialTLS(ctx context.Context, network, address string) (net.Conn
 
 // forHost returns a copy of config that verifies the server as WithTLS describes.
 func forHost(config *tls.Config, host string) *tls.Config {
-	own := config.Clone()
-	own.ServerName = cmp.Or(config.ServerName, host)
-	own.NextProtos = []string{"http/1.1", newlineProtocol}
-	own.DynamicRecordSizingDisabled = true // send each write in as few records as possible
+	hostConfig := config.Clone()
+	hostConfig.ServerName = cmp.Or(config.ServerName, host)
+	hostConfig.NextProtos = []string{"http/1.1", newlineProtocol}
+	hostConfig.DynamicRecordSizingDisabled = true // send each write in as few records as possible
 	if config.InsecureSkipVerify {
-		return own
+		return hostConfig
 	}
-	own.InsecureSkipVerify = true // #nosec G402 -- VerifyConnection checks the chain and the name
-	own.VerifyPeerCertificate = nil
-	own.VerifyConnection = func(s tls.ConnectionState) error {
-		chains, err := verify(s.PeerCertificates, config, own.ServerName)
+	hostConfig.InsecureSkipVerify = true // #nosec G402 -- VerifyConnection checks the chain and the name
+	hostConfig.VerifyPeerCertificate = nil
+	hostConfig.VerifyConnection = func(s tls.ConnectionState) error {
+		chains, err := verify(s.PeerCertificates, config, hostConfig.ServerName)
 		if err != nil {
 			return &silence.UntrustedError{Err: err}
 		}
@@ -158,27 +158,27 @@ func forHost(config *tls.Config, host string) *tls.Config {
 		}
 		return nil
 	}
-	return own
+	return hostConfig
 }
 
-func verify(sent []*x509.Certificate, config *tls.Config, host string) ([][]*x509.Certificate, error) {
+func verify(peerCerts []*x509.Certificate, config *tls.Config, host string) ([][]*x509.Certificate, error) {
 	options := x509.VerifyOptions{Roots: config.RootCAs, Intermediates: x509.NewCertPool()}
 	if config.Time != nil {
 		options.CurrentTime = config.Time()
 	}
-	for _, cert := range sent[1:] {
+	for _, cert := range peerCerts[1:] {
 		options.Intermediates.AddCert(cert)
 	}
-	chains, err := sent[0].Verify(options)
+	chains, err := peerCerts[0].Verify(options)
 	if err != nil {
 		return nil, err
 	}
-	if err = sent[0].VerifyHostname(host); err == nil {
+	if err = peerCerts[0].VerifyHostname(host); err == nil {
 		return chains, nil
 	}
 	isNode := func(chain []*x509.Certificate) bool {
 		cluster := cmp.Or(certs.Cluster(chain[len(chain)-1]), certs.DefaultCluster)
-		return len(certs.NamesIn(sent[0], cluster).Nodes) > 0
+		return len(certs.NamesIn(peerCerts[0], cluster).Nodes) > 0
 	}
 	if config.RootCAs != nil && slices.ContainsFunc(chains, isNode) {
 		return chains, nil
@@ -197,16 +197,16 @@ func isTLSRequired(status int, text []byte) bool {
 // tlsMismatch reports whether TLS failed with every address, so that retrying cannot help. It is
 // always false once an address has answered.
 func (c *Client) tlsMismatch(err error) bool {
-	return !c.answered.Load() && countTLSFailures(err) == len(c.addresses)
+	return !c.hasAnswered.Load() && countTLSFailures(err) == len(c.addresses)
 }
 
 // countTLSFailures returns how many addresses in err failed because of TLS, or 0 if any failed for
 // another reason.
 func countTLSFailures(err error) int {
-	var all silences
+	var all noAnswerErrors
 	var single *Silence
 	if !errors.As(err, &all) && errors.As(err, &single) {
-		all = silences{single}
+		all = noAnswerErrors{single}
 	}
 	if slices.ContainsFunc(all, func(s *Silence) bool { return silence.TLSFailure(s.Err) == "" }) {
 		return 0

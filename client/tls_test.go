@@ -38,6 +38,7 @@ func newAuthority(t *testing.T, cluster string) authority {
 	return a
 }
 
+// issueNode issues a client service's certificate for a cluster and these hosts, under name. It returns name.
 func (a authority) issueNode(name, cluster string, hosts ...string) string {
 	a.t.Helper()
 	template, err := certs.ForNodes(cluster, []certs.Node{{Role: paxos.ClientRole, ID: "client1"}}, hosts)
@@ -47,6 +48,7 @@ func (a authority) issueNode(name, cluster string, hosts ...string) string {
 	return name
 }
 
+// issueUser issues a user's certificate under name. It returns name.
 func (a authority) issueUser(name string) string {
 	a.t.Helper()
 	template, err := certs.ForUser(name)
@@ -179,7 +181,7 @@ func TestAStreamOfCommandsGoesOverTLS(t *testing.T) {
 		testutil.Must(t, err)
 	}
 	if requests.Load() != 1 || streamed.Load() != 2 {
-		t.Errorf("%d requests, and %d commands over a stream", requests.Load(), streamed.Load())
+		t.Errorf("%d puts by HTTP and %d over a stream, want 1 and 2", requests.Load(), streamed.Load())
 	}
 }
 
@@ -272,7 +274,7 @@ func TestRenewedFilesAreReadAgain(t *testing.T) {
 	testutil.Must(t, err)
 	call("with another authority")
 	testutil.Must(t, os.WriteFile(a.AuthorityFile(), []byte("half"), 0o644))
-	call("with half a file")
+	call("with a partly written authority file")
 }
 
 func TestUnusableTLSFilesAreRefused(t *testing.T) {

@@ -12,7 +12,8 @@ import (
 
 // paxosctl restore and import use the calls in this file. Programs do not need them.
 
-// RestoreCommand is one command of [Client.PutBack].
+// RestoreCommand is one command of [Client.PutBack]. It writes keys from a backup or from another store into this
+// store.
 type RestoreCommand struct {
 	Restore        RestoreOp `json:"restore"`
 	IdempotencyKey string    `json:"key,omitempty"`
@@ -26,11 +27,11 @@ type RestoreResult struct {
 	WasRepeated bool
 }
 
-// putBackAttempt is the time limit of one attempt, which may have megabytes of commands.
-const putBackAttempt = 10 * time.Second
+// putBackTimeout is the time limit of one attempt, which may have megabytes of commands.
+const putBackTimeout = 10 * time.Second
 
-// PutBack submits commands in their order, and returns an outcome for each. Each command needs a condition or an
-// idempotency key, because the list is repeated if its answer is lost.
+// PutBack submits restore commands in their order, and returns an outcome for each. Each command needs a condition or
+// an idempotency key, because the list is repeated if its answer is lost.
 func (c *Client) PutBack(ctx context.Context, commands []RestoreCommand) ([]RestoreResult, error) {
 	body, err := marshal(map[string]any{"commands": commands})
 	if err != nil {
@@ -42,8 +43,8 @@ func (c *Client) PutBack(ctx context.Context, commands []RestoreCommand) ([]Rest
 			Problem *Problem
 		}
 	}
-	req := request{method: http.MethodPost, path: "/kv", body: body, write: true, idempotent: true, timed: true,
-		attempt: putBackAttempt}
+	req := request{method: http.MethodPost, path: "/kv", body: body, write: true, idempotent: true,
+		acceptsTimeout: true, attemptTimeout: putBackTimeout}
 	if err := c.retryLoop(ctx, &req, &list); err != nil {
 		return nil, err
 	}
@@ -60,7 +61,7 @@ func (c *Client) PutBack(ctx context.Context, commands []RestoreCommand) ([]Rest
 	return results, nil
 }
 
-// RaiseRevision prepares an import from another store. Only root may call it.
+// RaiseRevision raises the store's revision, to prepare an import from another store. Only root may call it.
 func (c *Client) RaiseRevision(ctx context.Context, r RevisionRaise, opts ...WriteOption) (w Written, err error) {
 	return w, c.postJSON(ctx, "/revision", r, opts, &w)
 }
@@ -70,7 +71,7 @@ func (c *Client) GrantAs(ctx context.Context, id LeaseID, ttl time.Duration, opt
 	return c.postJSON(ctx, "/lease", map[string]any{"lease": id, "ttl_ms": ttl.Milliseconds()}, opts, &Leased{})
 }
 
-// LastChanges returns the newest changes of a span that the store's history has, and who made them.
+// LastChanges returns up to limit of the newest changes to a span in the store's history, and who made them.
 func (c *Client) LastChanges(ctx context.Context, span KeySpan, limit int) (list KeyChanges, err error) {
 	req, err := c.spanRequest(span, nil)
 	if err != nil {

@@ -14,7 +14,7 @@ func (c *Client) Login(ctx context.Context, ttl time.Duration) (l Login, err err
 	if ttl != 0 {
 		query.Set("ttl", ttl.String())
 	}
-	req := request{method: http.MethodPost, path: "/auth/login", query: query, idempotent: true, timed: true}
+	req := request{method: http.MethodPost, path: "/auth/login", query: query, idempotent: true, acceptsTimeout: true}
 	return l, c.retry(ctx, req, &l)
 }
 

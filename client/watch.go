@@ -24,16 +24,16 @@ type WatchOption func(*watchState)
 
 // watchState holds the options and the progress of a watch.
 type watchState struct {
-	span       KeySpan
-	query      url.Values
-	next       uint64 // the first revision not yet seen; 0 means now
-	progress   func(Progress)
-	trouble    func(error)
-	refused    int           // consecutive services that refused the watch
-	silent     int           // consecutive streams that fell silent soon after they began
-	tlsFailed  int           // consecutive TLS failures
-	retryAfter time.Duration // from the last refusal
-	initial    *initialRead  // with WatchInitial
+	span          KeySpan
+	query         url.Values
+	next          uint64 // the first revision not yet seen; 0 means now
+	onProgress    func(Progress)
+	onTrouble     func(error)
+	refusals      int           // consecutive services that refused the watch
+	silentStreams int           // consecutive streams that fell silent soon after they began
+	tlsFailures   int           // consecutive TLS failures
+	retryAfter    time.Duration // the Retry-After of the last refusal
+	initial       *initialRead  // with WatchInitial
 }
 
 // WatchFrom starts the watch at a revision, inclusive. By default, or with 0, a watch yields only future changes.
@@ -49,11 +49,11 @@ func WatchOnly(kind string) WatchOption { return func(w *watchState) { w.query.S
 
 // OnProgress calls f whenever a service reports the watch's progress: at the start, and every few
 // seconds while nothing changes. f runs in the goroutine that ranges over the watch.
-func OnProgress(f func(Progress)) WatchOption { return func(w *watchState) { w.progress = f } }
+func OnProgress(f func(Progress)) WatchOption { return func(w *watchState) { w.onProgress = f } }
 
 // OnTrouble calls f with the error whenever a service does not answer or ends the stream. The watch
 // continues. f runs in the goroutine that ranges over the watch.
-func OnTrouble(f func(error)) WatchOption { return func(w *watchState) { w.trouble = f } }
+func OnTrouble(f func(error)) WatchOption { return func(w *watchState) { w.onTrouble = f } }
 
 // Behind is the cause of a watch's [ErrCompacted]: changes that the watch has not seen are no
 // longer kept. Read the keys, then watch from the read's revision + 1.
@@ -82,25 +82,25 @@ func (c *Client) Watch(ctx context.Context, span KeySpan, opts ...WatchOption) i
 		}
 		pause := firstPause
 		for {
-			before, service := w.position(), c.last.Load()
+			before, service := w.position(), c.lastAddress.Load()
 			more, err := c.watchOnce(ctx, &w, yield)
 			if !more {
 				return
 			}
 			transient := errors.Is(err, ErrUnavailable)
-			if transient && w.trouble != nil {
-				w.trouble(err)
+			if transient && w.onTrouble != nil {
+				w.onTrouble(err)
 			}
 			if ended := ctx.Err(); ended != nil {
 				yield(Changes{}, &callError{ErrUnavailable, ended})
 				return
 			}
 			if countTLSFailures(err) > 0 {
-				w.tlsFailed++
+				w.tlsFailures++
 			} else {
-				w.tlsFailed = 0
+				w.tlsFailures = 0
 			}
-			mismatch := w.tlsFailed >= len(c.addresses) && !c.answered.Load()
+			mismatch := w.tlsFailures >= len(c.addresses) && !c.hasAnswered.Load()
 			if err != nil && (mismatch || !transient && !w.restartInitial(err)) {
 				yield(Changes{}, err)
 				return
@@ -108,9 +108,9 @@ func (c *Client) Watch(ctx context.Context, span KeySpan, opts ...WatchOption) i
 			if pause = min(2*pause, longestPause); w.position() != before {
 				pause = firstPause
 			}
-			c.last.CompareAndSwap(service, service+1) // watches that fail together move on by one service
+			c.lastAddress.CompareAndSwap(service, service+1) // watches that fail together move on by one service
 			delay := pause
-			if w.refused >= len(c.addresses) { // every service refused
+			if w.refusals >= len(c.addresses) { // every service refused
 				delay = max(2*w.retryAfter, pause) // sleepJitter may halve it
 			}
 			if !sleepJitter(ctx, delay) {
@@ -152,16 +152,17 @@ const (
 
 var errSilent = errors.New("the stream fell silent")
 
-// silenceGuard reads a stream, and sets off an alarm if a read waits too long. The time between reads does not count.
-type silenceGuard struct {
+// timeoutReader reads a stream, and lets its timer fire if one read waits longer than limit. The time between reads
+// does not count.
+type timeoutReader struct {
 	io.Reader
 	limit time.Duration
-	alarm *time.Timer
+	timer *time.Timer
 }
 
-func (g *silenceGuard) Read(b []byte) (int, error) {
-	g.alarm.Reset(g.limit)
-	defer g.alarm.Stop()
+func (g *timeoutReader) Read(b []byte) (int, error) {
+	g.timer.Reset(g.limit)
+	defer g.timer.Stop()
 	return g.Reader.Read(b)
 }
 
@@ -174,19 +175,19 @@ func (c *Client) watchOnce(ctx context.Context, w *watchState, yield func(Change
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	guard, start := &silenceGuard{limit: heartbeatLimit}, time.Now()
-	if w.silent >= len(c.addresses) { // the services may be slow, not gone
+	guard, start := &timeoutReader{limit: heartbeatLimit}, time.Now()
+	if w.silentStreams >= len(c.addresses) { // the services may be slow, not gone
 		guard.limit = silenceLimit
 	}
-	guard.alarm = time.AfterFunc(guard.limit, func() { cancel(errSilent) })
+	guard.timer = time.AfterFunc(guard.limit, func() { cancel(errSilent) })
 	defer func() {
-		guard.alarm.Stop()
-		if w.silent++; !errors.Is(context.Cause(ctx), errSilent) || time.Since(start) > 2*guard.limit {
-			w.silent = 0
+		guard.timer.Stop()
+		if w.silentStreams++; !errors.Is(context.Cause(ctx), errSilent) || time.Since(start) > 2*guard.limit {
+			w.silentStreams = 0
 		}
 	}()
-	base := c.addresses[int(c.last.Load())%len(c.addresses)]
-	req := request{method: http.MethodGet, path: "/watch", query: w.query, store: true,
+	base := c.addresses[int(c.lastAddress.Load())%len(c.addresses)]
+	req := request{method: http.MethodGet, path: "/watch", query: w.query, isStoreCall: true,
 		header: http.Header{"Accept": {"text/event-stream, application/problem+json"}, "Prefer": {"heartbeat"}}}
 	if w.next != 0 {
 		req.query.Set("from", number(w.next))
@@ -202,12 +203,12 @@ func (c *Client) watchOnce(ctx context.Context, w *watchState, yield func(Change
 			return true, &callError{ErrUnavailable, err}
 		}
 		p := problemOf(response, text)
-		w.refused++
+		w.refusals++
 		w.retryAfter = retryAfter(response)
 		return true, &callError{req.classify(p), p}
 	}
-	w.refused = 0
-	c.answered.Store(true)
+	w.refusals = 0
+	c.hasAnswered.Store(true)
 	if guard.Reader = response.Body; response.Header.Get("Preference-Applied") != "heartbeat" {
 		guard.limit = silenceLimit
 	}
@@ -256,8 +257,8 @@ func (w *watchState) handle(e event, yield func(Changes, error) bool) (more bool
 		if id, err := strconv.ParseUint(e.id, 10, 64); err == nil {
 			w.next = max(w.next, id+1)
 		}
-		if w.progress != nil {
-			w.progress(p)
+		if w.onProgress != nil {
+			w.onProgress(p)
 		}
 	case "unavailable":
 		p := new(Problem)
@@ -305,8 +306,8 @@ func readEvent(lines *bufio.Reader) (event, error) {
 				e.data = append(e.data, '\n')
 			}
 			e.data = append(e.data, value...)
-			if len(e.data) > answerLimit {
-				return e, fmt.Errorf("an event has more than %d bytes", answerLimit)
+			if len(e.data) > maxAnswerBytes {
+				return e, fmt.Errorf("an event has more than %d bytes", maxAnswerBytes)
 			}
 		}
 	}

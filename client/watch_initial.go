@@ -18,6 +18,7 @@ import (
 // WatchInitial cannot be combined with [WatchFrom] or WatchOnly("delete").
 func WatchInitial() WatchOption { return func(w *watchState) { w.initial = &initialRead{} } }
 
+// initialRead is the progress of reading the current keys, before the watch turns to changes.
 type initialRead struct {
 	done     bool   // all keys were yielded
 	revision uint64 // of the keys; 0 before the first page
@@ -63,7 +64,7 @@ func (c *Client) yieldInitial(ctx context.Context, w *watchState,
 		if err != nil {
 			return true, err
 		}
-		req.store, req.attempt = true, attemptLimit
+		req.isStoreCall, req.attemptTimeout = true, attemptTimeout
 		if p.page != "" {
 			req.query.Set("page", p.page)
 		}

@@ -26,11 +26,13 @@ func startPagedService(t *testing.T, intercept func(w http.ResponseWriter, r *ht
 			fmt.Fprint(w, "event: change\nid: 10\ndata: "+
 				"{\"revision\":\"10\",\"events\":[{\"type\":\"delete\",\"key\":\"k0\"}]}\n\n")
 		default:
+			// The token of page n is n times the letter p.
 			n, next := len(q.Get("page")), ""
 			if n < 4 {
 				next = strings.Repeat("p", n+1)
 			}
-			// The revision is the store's; only in the first page is it also that of the keys.
+			// Each page reports the store's current revision, which keeps rising. Only the first page's revision is
+			// that of the keys.
 			fmt.Fprintf(w, `{"keys":[{"key":"k%d","value":"v"}],"revision":"%d","page":%q,"session_token":"t"}`, n, 9+n,
 				next)
 		}
@@ -54,13 +56,14 @@ func watchInitialParts(t *testing.T, c *client.Client, opts ...client.WatchOptio
 	return got, nil
 }
 
+// allParts is the summary of an undisturbed watch: the marker, revision and events of each yield.
 var allParts = []string{"begin 9", "keys 9 put k0", "keys 9 put k1", "keys 9 put k2", "keys 9 put k3", "keys 9 put k4",
 	"end 9", " 10 delete k0"}
 
 func TestWatchInitialYieldsEachKeyOnceDespiteFailures(t *testing.T) {
-	var asked atomic.Int32
+	var requests atomic.Int32
 	failing := func(w http.ResponseWriter, r *http.Request) bool {
-		switch asked.Add(1) % 3 {
+		switch requests.Add(1) % 3 {
 		case 1:
 			writeProblem(w, 503, "no-quorum")
 		case 2:
@@ -74,13 +77,13 @@ func TestWatchInitialYieldsEachKeyOnceDespiteFailures(t *testing.T) {
 	got, err := watchInitialParts(t, connect(t, startPagedService(t, failing), startPagedService(t, failing)),
 		client.OnTrouble(func(error) { troubles++ }))
 	if err != nil || !slices.Equal(got, allParts) || troubles == 0 {
-		t.Errorf("%q, %v, after %d troubles", got, err, troubles)
+		t.Errorf("yielded %q, %v, with %d OnTrouble calls; want allParts and some calls", got, err, troubles)
 	}
 }
 
 func TestWatchInitialStartsOverAfterACompaction(t *testing.T) {
 	var watches atomic.Int32
-	once := startPagedService(t, func(w http.ResponseWriter, r *http.Request) bool {
+	compactsOnce := startPagedService(t, func(w http.ResponseWriter, r *http.Request) bool {
 		first := r.URL.Path == "/watch" && watches.Add(1) == 1
 		if first {
 			writeProblem(w, 410, "compacted")
@@ -88,10 +91,10 @@ func TestWatchInitialStartsOverAfterACompaction(t *testing.T) {
 		return first
 	})
 	want := slices.Concat(allParts[:7], allParts)
-	if got, err := watchInitialParts(t, connect(t, once)); err != nil || !slices.Equal(got, want) {
-		t.Errorf("%q, %v", got, err)
+	if got, err := watchInitialParts(t, connect(t, compactsOnce)); err != nil || !slices.Equal(got, want) {
+		t.Errorf("yielded %q, %v; want %q", got, err, want)
 	}
-	always := startPagedService(t, func(w http.ResponseWriter, r *http.Request) bool {
+	alwaysCompacts := startPagedService(t, func(w http.ResponseWriter, r *http.Request) bool {
 		last := r.URL.Query().Get("page") == "pppp"
 		if last {
 			writeProblem(w, 410, "compacted")
@@ -99,9 +102,9 @@ func TestWatchInitialStartsOverAfterACompaction(t *testing.T) {
 		return last
 	})
 	want = slices.Concat(allParts[:5], allParts[:5], allParts[:5])
-	if got, err := watchInitialParts(t, connect(t, always)); !errors.Is(err, client.ErrCompacted) ||
+	if got, err := watchInitialParts(t, connect(t, alwaysCompacts)); !errors.Is(err, client.ErrCompacted) ||
 		!slices.Equal(got, want) {
-		t.Errorf("%q, %v", got, err)
+		t.Errorf("yielded %q, %v; want %q", got, err, want)
 	}
 }
 
@@ -109,7 +112,7 @@ func TestWatchInitialRefusesARevisionOrDeletesOnly(t *testing.T) {
 	c := connect(t, startPagedService(t, func(http.ResponseWriter, *http.Request) bool { return false }))
 	for _, o := range []client.WatchOption{client.WatchFrom(uint64(7)), client.WatchOnly("delete")} {
 		if got, err := watchInitialParts(t, c, o); !errors.Is(err, client.ErrBadRequest) {
-			t.Errorf("%q, %v", got, err)
+			t.Errorf("yielded %q, %v; want ErrBadRequest", got, err)
 		}
 	}
 }
