@@ -2,23 +2,26 @@ package kv
 
 import "strings"
 
-// Annotation is a kind of hidden key. A front end uses one for data that the store has no field for, such as Consul's
-// flags. An annotation describes another key, its subject, and needs the same rights as that key. The numbers are
-// stored on disk: never reuse one.
+// Annotation is a kind of hidden key: a key that the clients of etcd and Consul do not see. A front end uses an
+// annotation for data that the store has no field for, such as Consul's flags. An annotation describes another key, its
+// subject, and needs the same rights as that key. The numbers are stored on disk: never reuse one.
 type Annotation byte
 
 // The kinds of annotations.
 const (
-	// Lasting outlives its lease. When the lease ends, it is put again without a lease, if its subject still exists.
+	// A Lasting annotation outlives its lease. When the lease ends, the annotation is put again without a lease, if its
+	// subject still exists.
 	Lasting Annotation = 'a'
 	// Catalog holds the registry of services. Its subjects need not exist as keys; they only decide who has access.
 	Catalog Annotation = 'c'
-	// Leased is deleted when its lease ends, like any key.
+	// A Leased annotation is deleted when its lease ends, like any key.
 	Leased Annotation = 'l'
-	// Public has any text for its subject. Every user may read it, and write it in a Flat transaction.
+	// A Public annotation has any text for its subject. Every user may read it, and write it in a Flat transaction (one
+	// from the etcd or Consul front end).
 	Public Annotation = 'p'
-	// Owner names the owner of the lease that the annotation is attached to: only that user and Root may use the lease.
-	// OwnerKey returns the annotation's key. The kind has this meaning from paxos.OwnersVersion on.
+	// An Owner annotation names the owner of the lease that it is attached to: only that user and Root may use the
+	// lease. OwnerKey returns the annotation's key. The kind has this meaning from cluster version paxos.OwnersVersion
+	// on.
 	Owner Annotation = 'o'
 )
 

@@ -56,8 +56,8 @@ func SplitOwner(result []byte) (user string, rest []byte) {
 	return user, rest
 }
 
-// ownerOf returns the user who owns an outcome. All parts of a bundle come from one user, but a part may repeat another
-// user's idempotency key and get that user's result. A bundle with several owners has the owner "".
+// ownerOf returns the user who owns an outcome. All commands of a bundle come from one user, but a command may repeat
+// another user's idempotency key and get that user's result. A bundle with several owners has the owner "".
 func ownerOf(o paxos.Outcome) string {
 	owner, _ := SplitOwner(o.Result)
 	first := true
@@ -117,9 +117,9 @@ func (m *Machine) withOwner(result []byte) []byte {
 	return m.ownedResult
 }
 
-// identifyCommand sets m.caller and m.refusal for the next command.
+// identifyCommand sets m.caller and m.authFailure for the next command.
 func (m *Machine) identifyCommand(o *operation) {
-	m.caller, m.refusal = caller{name: o.identity.User}, nil
+	m.caller, m.authFailure = caller{name: o.identity.User}, nil
 	if !m.users.enabled {
 		return
 	}
@@ -129,25 +129,25 @@ func (m *Machine) identifyCommand(o *operation) {
 	}
 	if m.cached.users != m.users || m.cached.identity != o.identity {
 		m.cached.users, m.cached.identity = m.users, o.identity
-		m.cached.caller, m.cached.refusal = m.users.identify(o.identity)
+		m.cached.caller, m.cached.authFailure = m.users.identify(o.identity)
 	}
-	m.caller, m.refusal = m.cached.caller, m.cached.refusal
+	m.caller, m.authFailure = m.cached.caller, m.cached.authFailure
 	m.caller.ownersEnforced = m.Version() >= paxos.OwnersVersion
 }
 
 // cachedCaller caches the last result of Users.identify, because one user's commands tend to come in a row.
 type cachedCaller struct {
-	users    *Users
-	identity Identity
-	caller   caller
-	refusal  *Failure
+	users       *Users
+	identity    Identity
+	caller      caller
+	authFailure *Failure
 }
 
 // authorize returns nil if the current command's user may execute o, and otherwise the failure.
 func (m *Machine) authorize(o *operation) *Failure {
 	switch {
-	case m.refusal != nil:
-		return m.refusal
+	case m.authFailure != nil:
+		return m.authFailure
 	case m.caller.roles == nil:
 		return nil
 	case o.other != nil:
@@ -159,7 +159,7 @@ func (m *Machine) authorize(o *operation) *Failure {
 			return fail
 		}
 		// A user who may not read the key does not get it back in the result.
-		o.plain.hideKey = o.plain.read && m.caller.checkAccess(MayRead, key) != nil
+		o.plain.hideKey = o.plain.readsBack && m.caller.checkAccess(MayRead, key) != nil
 	}
 	return nil
 }
@@ -186,7 +186,7 @@ func (c caller) authorize(v *View, command any) *Failure {
 		return c.checkAccess(MayReadWrite, o.Queue.Span(o.Name))
 	case Proclaim:
 		return c.checkAccess(MayReadWrite, o.Queue.Span(o.Name))
-	case burn, Skip, userCommand: // a burn by name does not show which user owns the burnt command
+	case burn, Skip, userCommand: // a burn by session and sequence does not show who owns the burnt command
 		return NotRoot(c.name)
 	}
 	return nil

@@ -74,7 +74,8 @@ func (v *View) LastChanges(s Span, above Revision, limit int) (groups []ChangeGr
 	return groups, more
 }
 
-// changesBackward yields the changes of a span down to the revision first. It leaves annotations out.
+// changesBackward yields the puts and deletions within a span, newest first, down to the revision first. It leaves
+// annotations out.
 func (s *store) changesBackward(span Span, first Revision) iter.Seq[*change] {
 	return func(yield func(*change) bool) {
 		if (span.End == "" || span.End == span.Key+"\x00") && !isAnnotation(span.Key) {

@@ -10,11 +10,12 @@ import (
 	"paxos/paxos"
 )
 
-// Bundle is one command made of many plain commands that reached a client service together. The parts take effect in
-// order. Each succeeds or fails as it would alone, gets its own revision, and keeps its idempotency key, if it has one.
-// They share the overhead of a command: its name, its entry in the session, and its place in every message.
+// Bundle is one command made of many simple puts that reached a client service together. These are its parts, and they
+// take effect in order. Each part succeeds or fails as it would alone, gets its own revision, and keeps its idempotency
+// key, if it has one. The parts share the overhead of a command: its name (session and sequence number), its entry in
+// the session, and its header in every message.
 //
-// From paxos.MachinesVersion on, a part may also be a conditional put (see Flat.MayBundle).
+// From cluster version paxos.MachinesVersion on, a part may also be a conditional put (see Flat.MayBundle).
 type Bundle []Part
 
 // Part is one command of a bundle. It must satisfy MayBundle.
@@ -75,8 +76,8 @@ func isBundle(body []byte) bool {
 	return len(body) > 2 && body[0] == bodyVersion && body[1] == opBundle
 }
 
-// part is a parsed part of a bundle: a plain command (plain.go), an update (update.go), or another conditional put. Its
-// slices refer to the bundle's body.
+// part is a parsed part of a bundle: a plain command (only puts, see plain.go), an update (a put on the condition of a
+// mod revision, see update.go), or another conditional put. Its slices refer to the bundle's body.
 type part struct {
 	key, body []byte
 	plainTxn
@@ -93,9 +94,9 @@ func (p *part) readConditional() any {
 	return nil
 }
 
-// eachPart parses a bundle's operands, and calls f for each part. It appends the part's puts to buffer and passes the
-// result to f, which returns the buffer to use for the next part.
-func eachPart(r *codec.Reader, buffer []plainPut, f func(p part, puts []plainPut) (again []plainPut)) {
+// eachPart parses a bundle's operands, and calls visit for each part. It appends the part's puts to buffer and passes
+// the result to visit, which returns the buffer to use for the next part.
+func eachPart(r *codec.Reader, buffer []plainPut, visit func(p part, puts []plainPut) (again []plainPut)) {
 	n := r.Length(2, "parts")
 	if n == 0 || n > MaxParts {
 		r.Fail("parts")
@@ -117,7 +118,7 @@ func eachPart(r *codec.Reader, buffer []plainPut, f func(p part, puts []plainPut
 		if r.Failed() {
 			return
 		}
-		buffer = f(p, buffer)
+		buffer = visit(p, buffer)
 	}
 }
 
@@ -187,9 +188,10 @@ func (m *Machine) applyBundle(at paxos.Outcome, parts []part) []byte {
 	return append(make([]byte, 0, len(b)), b...)
 }
 
-// conditionalPut applies a part of a bundle. The result is valid until the next command or part.
-func (m *Machine) conditionalPut(t Flat, buffer int) []byte {
-	result := m.txn(&t.Txn, newBudget(max(buffer, 0), MaxWork, true))
+// conditionalPut applies a part of a bundle, which may read at most readLimit bytes. The result is valid until the next
+// command or part.
+func (m *Machine) conditionalPut(t Flat, readLimit int) []byte {
+	result := m.txn(&t.Txn, newBudget(max(readLimit, 0), MaxWork, true))
 	m.endRevision()
 	result.Revision = m.revision
 	return m.encodeResult(result)

@@ -10,8 +10,8 @@ import (
 )
 
 // change is one put or deletion of one key. Once its command has taken effect, only the location of its value may be
-// modified, so the machine and all Views share it. It has 64 bytes, which is one cache line; a string in place of text
-// would take more.
+// modified, so the machine and all Views share it. It has 64 bytes, which is one cache line; text is a pointer because
+// a string would take more.
 type change struct {
 	text      *byte // the key; while location is nil, the value follows it
 	location  atomic.Pointer[Location]
@@ -22,7 +22,7 @@ type change struct {
 	keySize   uint32
 	valueSize uint32
 	sub       uint32 // the index among the changes of its revision
-	place     uint32 // the position in the trail (trail.go), until the change is dropped from there
+	place     uint32 // the position in the queue of history (trail.go), while the change is in it
 }
 
 // keyOnly returns a change without a value. It shares the memory of key.
@@ -61,7 +61,7 @@ func concat[T string | []byte](a, b T) string {
 	return text.String()
 }
 
-// memoryValue is a value in memory, apart from its key. It implements Pack.
+// memoryValue is a value in memory, apart from its key. It implements Pack, the interface of whatever stores values.
 type memoryValue struct {
 	Location
 	hash  atomic.Uint64 // replaces Location.Hash; 0 until it is needed
@@ -89,7 +89,7 @@ func (c *change) withValue(value string, items int) *change {
 	return c
 }
 
-// knownItems returns the length of the list in the value, or 0 if the value must be parsed to tell.
+// knownItems returns the cached length of the JSON array in the value, or 0 if the value must be parsed to tell.
 func (c *change) knownItems() int {
 	if at := c.Location(); at != nil {
 		if v, ok := at.Pack.(*memoryValue); ok {
@@ -147,7 +147,7 @@ func (c *change) Compare(other *change) int {
 	return cmp.Or(strings.Compare(c.key(), other.key()), cmp.Compare(c.mod, other.mod))
 }
 
-// Head returns all of the change but its value.
+// Head returns all fields of the change except its value.
 func (c *change) Head() Head {
 	h := Head{Key: c.key(), Create: c.create, Mod: c.mod, Version: c.version, Lease: c.lease, Sub: c.sub,
 		Size: c.valueSize}

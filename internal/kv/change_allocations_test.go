@@ -2,6 +2,7 @@ package kv
 
 import "testing"
 
+// newChange allocates the record of a put, and one string (its text) for the key and the value together.
 func TestNewChangeCopiesItsTextOnce(t *testing.T) {
 	var c *change
 	key, value := make([]byte, 40), make([]byte, 256)

@@ -39,7 +39,7 @@ func (l Limits) Examine(c paxos.Command) (mayBundle bool, err error) {
 	return false, l.checkOther(c)
 }
 
-// checkOther checks a command that is not a plain put.
+// checkOther checks a command that is anything but a simple list of puts (see plainTxn).
 func (l Limits) checkOther(c paxos.Command) error {
 	if isBundle(c.Body) && c.Session != 0 {
 		if c.Key != "" {
@@ -232,8 +232,8 @@ func (l Limits) checkKey(key string) error {
 	return nil
 }
 
-// reserved lists the prefixes of the keys that only the store itself writes: the log of values, and the queues of locks
-// and elections. Users may still read, watch and delete these keys.
+// reserved lists the prefixes of the keys that only the store itself writes: the append-only log of values (values.go),
+// and the queues of locks and elections. Users may still read, watch and delete these keys.
 var reserved = []string{valuePrefix, lockPrefix, electionPrefix}
 
 // Reserved reports whether only the store itself writes a key.
@@ -267,8 +267,8 @@ func (l Limits) checkSpan(s Span) error {
 	return l.checkKey(s.Key)
 }
 
-// checkTxn checks a transaction. It subtracts its operations, conditions and fences from *remaining, which nested
-// transactions share.
+// checkTxn checks a transaction. It subtracts its operations, conditions and fences (conditions on locks) from
+// *remaining, which nested transactions share.
 func (l Limits) checkTxn(t *Txn, remaining *int) error {
 	if *remaining -= len(t.Fences) + len(t.If) + len(t.Then) + len(t.Else); *remaining < 0 {
 		return tooManyOperations(l.Operations)

@@ -34,24 +34,24 @@ func TestCheckRefusesInvalidCommands(t *testing.T) {
 		"a long value":       {txnOf(kv.Op{Put: &kv.Put{Key: "k", Value: strings.Repeat("k", 1<<20+1)}}), "1048577"},
 		"a condition's key":  {kv.Txn{If: []kv.Compare{{}}}, "at least one byte"},
 		"a deletion's key":   {txnOf(kv.Op{Delete: &kv.Delete{}}), "at least one byte"},
-		"an item":            {txnOf(kv.Op{Append: &kv.ListAppend{Key: "k", Item: "1 2"}}), "JSON"},
+		"an invalid item":    {txnOf(kv.Op{Append: &kv.ListAppend{Key: "k", Item: "1 2"}}), "JSON"},
 		"keep and change":    {txnOf(kv.Op{Put: &kv.Put{Key: "k", Value: "v", KeepValue: true}}), "both keep"},
 		"keep another lease": {txnOf(kv.Op{Put: &kv.Put{Key: "k", Lease: 1, KeepLease: true}}), "both keep"},
-		"nothing to do":      {txnOf(kv.Op{}), "operations"},
+		"an empty op":        {txnOf(kv.Op{}), "operations"},
 		"too deep":           {deep, "too deep"},
-		"too much":           {wide, "more than 1024"},
+		"too many ops":       {wide, "more than 1024"},
 		"a limit below 0":    {txnOf(kv.Op{Range: &kv.Range{Span: kv.Span{Key: "k"}, Limit: -1}}), "limit"},
 		"a fence's name":     {kv.Txn{Fences: []kv.Fence{{Lock: "a/b"}}}, "name"},
 		"a lock's name":      {kv.Acquire{Name: "", TTL: hour}, "name"},
 		"an election's name": {kv.Release{Name: strings.Repeat("n", 513)}, "name"},
-		"a proclamation":     {kv.Proclaim{Name: "a", Value: strings.Repeat("k", 1<<20+1)}, "1048577"},
-		"a short life":       {kv.Grant{TTL: 999}, "time to live"},
-		"a long life":        {kv.Grant{TTL: kv.MaxTTL + 1}, "time to live"},
-		"no life":            {kv.Acquire{Name: "a"}, "time to live"},
+		"a long Proclaim":    {kv.Proclaim{Name: "a", Value: strings.Repeat("k", 1<<20+1)}, "1048577"},
+		"a short TTL":        {kv.Grant{TTL: 999}, "time to live"},
+		"a long TTL":         {kv.Grant{TTL: kv.MaxTTL + 1}, "time to live"},
+		"no TTL":             {kv.Acquire{Name: "a"}, "time to live"},
 	} {
 		err := kv.Check(paxos.Command{Session: 1, Sequence: 1, Body: kv.Encode(c.command)})
 		if err == nil || !strings.Contains(err.Error(), c.want) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: Check = %v, want an error with %q", name, err, c.want)
 		}
 	}
 	strict := kv.Limits{KeyBytes: 3, ValueBytes: 4, Operations: 2}
@@ -61,24 +61,25 @@ func TestCheckRefusesInvalidCommands(t *testing.T) {
 		ptr(txnOf(kv.Op{Txn: ptr(txnOf(kv.Op{Txn: ptr(txnOf(kv.Op{Txn: ptr(txnOf())}))}))})): false,
 	} {
 		if err := strict.Check(paxos.Command{Session: 1, Sequence: 1, Body: kv.Encode(*command)}); (err == nil) != ok {
-			t.Errorf("%+v: %v", command, err)
+			t.Errorf("Check(%+v) = %v, want accepted: %v", command, err, ok)
 		}
 	}
 }
 
 func ptr[T any](v T) *T { return &v }
 
+// Only the maintenance commands that learners propose may lack a session.
 // The second byte of a body is its operation (commands.go): 5 is ExpireSession, 6 Txn, 10 Expire and 11 Compact.
 func TestCheckRequiresSessionExceptForMaintenance(t *testing.T) {
 	for _, body := range sampleBodies() {
-		name := paxos.Command{Sequence: 1, Body: body}
+		command := paxos.Command{Sequence: 1, Body: body}
 		op := body[1]
-		maintains := op == 5 || op == 10 || op == 11
-		if err := kv.Check(name); (err == nil) != maintains {
+		isMaintenance := op == 5 || op == 10 || op == 11
+		if err := kv.Check(command); (err == nil) != isMaintenance {
 			t.Errorf("operation %d without a session: %v", op, err)
 		}
-		name.Session = 1
-		if err := kv.Check(name); err != nil && op != 6 { // transactions are random
+		command.Session = 1
+		if err := kv.Check(command); err != nil && op != 6 { // transactions are random
 			t.Errorf("operation %d: %v", op, err)
 		}
 	}
@@ -93,7 +94,7 @@ func TestAddsNoDataClassifiesCommands(t *testing.T) {
 	for _, body := range sampleBodies() {
 		if op := body[1]; op != 6 {
 			if want := op != 1 && op != 7 && op != 12 && op != 14 && op != 16; kv.AddsNoData(body) != want {
-				t.Errorf("operation %d frees: %v", op, !want)
+				t.Errorf("AddsNoData of operation %d = %v, want %v", op, !want, want)
 			}
 		}
 	}
@@ -106,7 +107,7 @@ func TestAddsNoDataClassifiesCommands(t *testing.T) {
 		ptr(txnOf(kv.Op{Append: &kv.ListAppend{Key: "k", Item: "1"}})): false,
 	} {
 		if kv.AddsNoData(kv.Encode(*command)) != want {
-			t.Errorf("%+v frees: %v", command, !want)
+			t.Errorf("AddsNoData(%+v) = %v, want %v", command, !want, want)
 		}
 	}
 	if kv.AddsNoData([]byte{1, 99}) || kv.AddsNoData(nil) {
@@ -120,12 +121,12 @@ func TestCheckRefusesWritesToReservedKeys(t *testing.T) {
 			for _, body := range [][]byte{kv.Encode(kv.Txn{Then: []kv.Op{op}}), kv.Encode(kv.Txn{Else: []kv.Op{{Txn: &kv.Txn{Else: []kv.Op{op}}}}})} {
 				if err := kv.Check(paxos.Command{Session: 1, Sequence: 1,
 					Body: body}); err == nil || !strings.Contains(err.Error(), "reserved for the store") {
-					t.Errorf("%s: %v", key, err)
+					t.Errorf("write to %s: Check = %v, want it refused as reserved", key, err)
 				}
 			}
 		}
-		gone := kv.Encode(kv.Txn{Then: []kv.Op{{Delete: &kv.Delete{Span: kv.Span{Key: key}}}}})
-		if err := kv.Check(paxos.Command{Session: 1, Sequence: 1, Body: gone}); err != nil {
+		deletion := kv.Encode(kv.Txn{Then: []kv.Op{{Delete: &kv.Delete{Span: kv.Span{Key: key}}}}})
+		if err := kv.Check(paxos.Command{Session: 1, Sequence: 1, Body: deletion}); err != nil {
 			t.Errorf("%s cannot be deleted: %v", key, err)
 		}
 	}

@@ -21,8 +21,8 @@ func (m *Machine) Chores(now paxos.LogTime, keep History) [][]byte {
 	var bodies [][]byte
 	if revision := m.compactable(keep); revision > m.compacted {
 		bodies = append(bodies, Encode(Compact{Revision: revision, Kept: true}))
-	} else if m.Version() >= paxos.LimitVersion && m.sweeping() {
-		bodies = append(bodies, Encode(Compact{Kept: true})) // an idle cluster has no other slots that free history
+	} else if m.Version() >= paxos.LimitVersion && m.needsSweep() {
+		bodies = append(bodies, Encode(Compact{Kept: true})) // an idle cluster needs this slot to free its history
 	}
 	trees.Of(m.leaseTable.due).Scan(func(l *lease) bool {
 		if l.due > now || len(bodies) == rsm.MostChores {
@@ -41,7 +41,7 @@ func (m *Machine) compactable(keep History) (revision Revision) {
 	if keep.Revisions > 0 && kept > keep.Revisions+keep.Revisions/8 {
 		revision = m.gaps.goBack(m.revision, keep.Revisions)
 	}
-	if size := m.HistoryBytes(); keep.Bytes > 0 && size > keep.Bytes && !m.sweeping() {
+	if size := m.HistoryBytes(); keep.Bytes > 0 && size > keep.Bytes && !m.needsSweep() {
 		// The sizes of single revisions are unknown. If all are equal, the revisions that are kept take at most
 		// keep.Bytes; if not, the next compaction continues. While writes are refused, speed matters more than a long
 		// history.

@@ -7,7 +7,7 @@ import (
 	"paxos/paxos"
 )
 
-// The kinds of an Op in a body. Never reuse one.
+// The kinds of an Op, as encoded in a command's body. Never reuse a number.
 const (
 	kindPut       = 1
 	kindDelete    = 2
@@ -53,11 +53,12 @@ func (t *Txn) encodedSize() int {
 	return n
 }
 
-// maxOperations is the number of operations that a Flat may have with the highest value of --max-operations.
+// maxOperations is the number of operations that a transaction of the etcd or Consul front end (a Flat) may have with
+// the highest value of --max-operations.
 const maxOperations = FlatOperations << 14
 
-// txnReader reads a transaction, and stops after a number of operations, conditions and fences. Each of these takes up
-// to 50 times as much memory as its binary form.
+// txnReader reads a transaction, and stops after a number of operations, conditions and fences (conditions on locks).
+// Each of these takes up to 50 times as much memory as its binary form.
 type txnReader struct {
 	*codec.Reader
 	left int // negative if the transaction has too many

@@ -50,7 +50,7 @@ const (
 
 	opLimit = 35
 
-	// Since paxos.CompactionVersion.
+	// Since the cluster version paxos.CompactionVersion.
 	opCompactingLimit = 36
 
 	// Since paxos.PacksVersion.
@@ -73,7 +73,8 @@ type (
 	Touch = rsm.Touch
 	// ExpireSession closes Session if its last use was at Used, and a day of log time has passed. Learners propose it.
 	ExpireSession = rsm.ExpireSession
-	// Raise makes Version the cluster's version, if it is the next one; with IfEmpty, only if nothing was ever stored.
+	// Raise makes Version the cluster's version, if it is the next version; with IfEmpty, only if nothing was ever
+	// stored.
 	Raise = rsm.Raise
 )
 
@@ -85,7 +86,7 @@ type (
 	burn        paxos.CommandName
 )
 
-// Append returns the body of a command that appends a value to the log of values.
+// Append returns the body of a command that appends a value to the log of values, an append-only list (values.go).
 func Append(value string) []byte {
 	return append([]byte{bodyVersion, opAppend}, value...)
 }
@@ -96,7 +97,8 @@ func BurnKey(key string) []byte {
 	return append([]byte{bodyVersion, opBurnKey}, key...)
 }
 
-// Burn returns the body of a command that cancels the named command, unless that has already taken effect.
+// Burn returns the body of a command that cancels the command with the given name (session and sequence number), unless
+// that has already taken effect.
 func Burn(name paxos.CommandName) []byte {
 	b := binary.BigEndian.AppendUint64([]byte{bodyVersion, opBurn}, uint64(name.Session))
 	return binary.BigEndian.AppendUint64(b, uint64(name.Sequence))
@@ -171,7 +173,7 @@ func Encode(command any) []byte {
 // byte.
 func decode(body []byte) (any, error) { return decodeWithin(body, math.MaxInt) }
 
-// decodeWithin is like decode, but refuses a transaction of more than most operations and conditions.
+// decodeWithin is like decode, but refuses a transaction of more than limit operations and conditions.
 func decodeWithin(body []byte, limit int) (any, error) {
 	if len(body) < 2 || body[0] != bodyVersion {
 		return rsm.Decode(body) // returns the error

@@ -11,7 +11,8 @@ import (
 	"paxos/paxos"
 )
 
-// conditionalPut returns the kind of transaction that Kubernetes writes.
+// conditionalPut returns the kind of transaction that Kubernetes writes: it puts the key if that has the given version,
+// and otherwise reads it. Such transactions may be the parts of a bundle.
 func conditionalPut(key, value string, version uint64) []byte {
 	span := kv.Span{Key: key}
 	return kv.Encode(kv.Flat{Txn: kv.Txn{If: []kv.Compare{{Span: span, Target: kv.TargetVersion, Number: version}},
@@ -39,12 +40,13 @@ func TestBundleOfConditionalPutsMatchesSeparateCommands(t *testing.T) {
 		got := partOutcomes(t, bundled.applyOne(0, bundle))
 		for i, want := range separate.apply(0, alone...) {
 			if got[i].Verdict != want.Verdict || !bytes.Equal(got[i].Result, want.Result) {
-				t.Fatalf("part %d: %+v, and alone %+v", i, got[i], want)
+				t.Fatalf("outcome of part %d = %+v, want %+v as without a bundle", i, got[i], want)
 			}
 		}
 	})
 }
 
+// The two stale parts fail their condition and read the large value. The second read exceeds the bundle's budget.
 func TestBundleBoundsWhatItsConditionalPutsRead(t *testing.T) {
 	b := newTestbed(t)
 	large := strings.Repeat("v", kv.MaxResult*2/3)

@@ -15,7 +15,7 @@ type Contents struct {
 	Revision        Revision
 	Compacted       Revision // the history below it is gone; 0 if nothing is compacted
 	Keys            int      // including those of locks, elections and the log of values
-	Values          int      // of the log of values
+	Values          int      // entries of the append-only log of values (values.go)
 	Locks           int      // that are held
 	Elections       int      // that have a leader
 	Leases          int
@@ -25,6 +25,9 @@ type Contents struct {
 
 // Counter is an io.Writer that computes the Contents of an encoded state. Its memory does not grow with the state. It
 // validates little; Read does that.
+//
+// An encoded state (snapshot.go) is a header, a record for each lease, and a record for each change (a put or
+// deletion), ordered by key and revision. So a key exists if its last change is not a deletion.
 type Counter struct {
 	contents  Contents
 	hasHeader bool
@@ -33,7 +36,7 @@ type Counter struct {
 	leases    int    // lease records that remain
 	changes   int    // change records that remain
 	key       []byte // of the last change
-	present   bool   // the last change was not a deletion
+	keyExists bool   // the last change was not a deletion
 	queue     string // the last lock or election
 }
 
@@ -49,9 +52,9 @@ func (c *Counter) Write(p []byte) (int, error) {
 		if len(p) == 0 || c.hasHeader && c.changes == 0 { // the header has the counts of all later records
 			return size, nil
 		}
-		b, had := p, len(c.pending)
-		if had > 0 {
-			c.pending = append(c.pending, p[:min(len(p), max(had, 64))]...)
+		b, buffered := p, len(c.pending)
+		if buffered > 0 {
+			c.pending = append(c.pending, p[:min(len(p), max(buffered, 64))]...)
 			b = c.pending
 		}
 		used, err := c.record(b)
@@ -59,9 +62,9 @@ func (c *Counter) Write(p []byte) (int, error) {
 		case err != nil:
 			return size - len(p), err
 		case used > 0:
-			p, c.pending = p[used-had:], c.pending[:0]
-		case had > 0:
-			p = p[len(c.pending)-had:]
+			p, c.pending = p[used-buffered:], c.pending[:0]
+		case buffered > 0:
+			p = p[len(c.pending)-buffered:]
 		default:
 			c.pending, p = append(c.pending, p...), nil
 		}
@@ -123,7 +126,7 @@ func (c *Counter) change(r *codec.Reader) {
 		c.endOfKey()
 		c.key = append(c.key[:0], r.Bytes("key")...)
 	}
-	c.present = flags&changeDeleted == 0
+	c.keyExists = flags&changeDeleted == 0
 	if c.changes--; c.changes == 0 {
 		c.endOfKey()
 	}
@@ -131,7 +134,7 @@ func (c *Counter) change(r *codec.Reader) {
 
 // endOfKey counts the last key, unless its last change was a deletion.
 func (c *Counter) endOfKey() {
-	if !c.present {
+	if !c.keyExists {
 		return
 	}
 	c.contents.Keys++
@@ -147,7 +150,8 @@ func (c *Counter) endOfKey() {
 	}
 }
 
-// countQueue counts a queue at its first key. The keys of a queue are adjacent.
+// countQueue counts a lock or election once, at the first of its keys. It has a key for each contender, and these keys
+// are adjacent.
 func (c *Counter) countQueue(n *int) {
 	queue := c.key[:bytes.LastIndexByte(c.key, '/')]
 	if string(queue) != c.queue {

@@ -14,6 +14,8 @@ import (
 	"paxos/paxos"
 )
 
+// A kv.Counter counts the keys, leases and other objects of an encoded state while the state is written to it.
+
 // countContents writes a state to a Counter, in pieces of the given size.
 func countContents(state []byte, piece int) (kv.Contents, error) {
 	var c kv.Counter
@@ -78,7 +80,7 @@ func TestCounterHandlesLongKeysAndValues(t *testing.T) {
 	}
 	for _, piece := range []int{1, 1000, 1 << 16, 1 << 30} {
 		if got, err := countContents(b.encodedState(), piece); err != nil || got.Keys != 12 {
-			t.Errorf("in pieces of %d bytes: %+v, %v", piece, got, err)
+			t.Errorf("in pieces of %d bytes: Contents = %+v, %v; want 12 keys", piece, got, err)
 		}
 	}
 }
@@ -89,12 +91,12 @@ func TestCounterRefusesIncompleteState(t *testing.T) {
 		var c kv.Counter
 		_, _ = c.Write(encoded[:n])
 		if _, err := c.Contents(); !errors.Is(err, kv.ErrFormat) {
-			t.Errorf("the first %d bytes: %v", n, err)
+			t.Errorf("Contents of the first %d bytes = %v, want ErrFormat", n, err)
 		}
 	}
 	var c kv.Counter
 	if _, err := c.Write(append([]byte("kv\x02"), encoded[3:]...)); !errors.Is(err, kv.ErrFormat) {
-		t.Errorf("another version: %v", err)
+		t.Errorf("Write of an unknown format = %v, want ErrFormat", err)
 	}
 	for i := 0; i < len(encoded); i += 1 + i/500 { // no damage may cause a panic or an endless loop
 		bad := bytes.Clone(encoded)

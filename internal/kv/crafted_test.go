@@ -13,14 +13,14 @@ import (
 
 // alterRecords returns an encoded state in which each record is replaced by the result of alter.
 func alterRecords(state []byte, alter func(record []byte) []byte) []byte {
-	made, rest := bytes.Clone(state[:3]), state[3:]
+	altered, rest := bytes.Clone(state[:3]), state[3:]
 	for len(rest) > 0 {
 		size, n := binary.Uvarint(rest)
 		record := alter(bytes.Clone(rest[n : n+int(size)]))
-		made = append(binary.AppendUvarint(made, uint64(len(record))), record...)
+		altered = append(binary.AppendUvarint(altered, uint64(len(record))), record...)
 		rest = rest[n+int(size):]
 	}
-	return made
+	return altered
 }
 
 // mustRefuse checks that Read accepts state, and refuses altered.
@@ -37,11 +37,12 @@ func mustRefuse(t *testing.T, what string, state, altered []byte) {
 	}
 }
 
-// No machine writes such states. A machine that was restored from one would have wrong counts.
+// The test patches single bytes of encoded states, so that their records contradict each other. No machine writes such
+// states, and a machine that was restored from one would have wrong counts.
 func TestReadRefusesInconsistentState(t *testing.T) {
 	d := newDriver(t)
 	d.mustApply(singlePut("key", "value"))
-	tail := append([]byte{1}, make([]byte, 8)...) // the version, and no lease
+	tail := append([]byte{1}, make([]byte, 8)...) // the end of a put's record: version 1, and no lease
 	mustRefuse(t, "a version above the number of revisions", d.encodedState(),
 		alterRecords(d.encodedState(), func(r []byte) []byte {
 			if !bytes.Contains(r, []byte("key\x02")) {
@@ -56,16 +57,17 @@ func TestReadRefusesInconsistentState(t *testing.T) {
 		alterRecords(b.encodedState(), func(r []byte) []byte {
 			if at := bytes.Index(r, []byte("its-key")); at >= 0 {
 				// The key is followed by a digest, a time, and an outcome with its session, sequence and verdict.
+				// The next byte is the outcome's slot.
 				r[at+len("its-key")+32+1+8+1+1] = 100
 			}
 			return r
 		}))
 
 	d.mustApply(singlePut("key", "again"))
-	mustRefuse(t, "a key that is made while it is there", d.encodedState(),
+	mustRefuse(t, "a key that is created while it exists", d.encodedState(),
 		alterRecords(d.encodedState(), func(r []byte) []byte {
 			if bytes.Contains(r, []byte("again")) {
-				r[len(r)-len(tail)] = 1
+				r[len(r)-len(tail)] = 1 // the second put gets version 1
 			}
 			return r
 		}))
@@ -77,7 +79,8 @@ func TestReadRefusesInconsistentState(t *testing.T) {
 	d.mustApply(kv.Compact{Revision: d.m.Revision()})
 	d.mustApply(kv.Txn{}) // frees a part of the compacted history: up to revision 257
 	last, beyond := binary.AppendUvarint([]byte("key255"), 257), binary.AppendUvarint([]byte("key255"), 258)
-	mustRefuse(t, "a change that is swept and not the first of its revision", d.encodedState(),
+	// The put of key255 is the last one that was freed. The patch moves it into the first revision that was not.
+	mustRefuse(t, "a freed put in a revision that is not freed", d.encodedState(),
 		alterRecords(d.encodedState(), func(r []byte) []byte {
 			return bytes.Replace(r, last, beyond, 1)
 		}))

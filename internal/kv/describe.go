@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Description says what a command asks for. It has no value, hash or token key, so it may be logged.
+// Description says what a command asks for. It has no values or secrets, so it may be logged.
 type Description struct {
 	Verb    string
 	Subject string // the lease, user, role or revision that the command names
@@ -19,10 +19,11 @@ type KeyUse struct {
 	Verb string // "" if it equals the Description's Verb
 }
 
-// Span returns the span of a queue's keys. Rights to the queue are rights to these keys.
+// Span returns the span of the keys of the named lock or election. Rights to the lock or election are rights to these
+// keys.
 func (q Queue) Span(name string) Span { return Prefix(q.prefix(name)) }
 
-// ValueSpan returns the span of the keys of the log of values.
+// ValueSpan returns the span of the keys of the append-only log of values (values.go).
 func ValueSpan() Span { return Prefix(valuePrefix) }
 
 // Describe describes the body of a command that a user may send. For any other body the verb is "other".

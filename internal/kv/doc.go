@@ -1,6 +1,7 @@
 // Package kv is the state machine of the key-value store. It follows etcd's model: keys with revisions and versions,
 // transactions, leases, and a history that can be read and watched until it is compacted. Locks, elections and the log
-// of values are stored as keys too. It is an application of package rsm, which makes each command take effect once.
+// of values (an append-only list for users) are stored as keys too. It is an application of package rsm, which makes
+// each command take effect once.
 //
 // The package does not take part in consensus: package learner applies chosen entries to it, in slot order. It reads no
 // clock, and uses the time in the log. It opens no files: package internal/disk/snapshot stores the output of

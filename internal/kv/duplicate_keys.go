@@ -5,7 +5,7 @@ type writeSet struct {
 	puts []string
 	put  map[string]bool // the keys of puts, as a set
 	dels []Span
-	flat bool // the transaction is a Flat
+	flat bool // the transaction comes from the etcd or Consul front end, and so skips the store's own keys
 }
 
 // deletes reports whether deleting s would delete key.

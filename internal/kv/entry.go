@@ -5,10 +5,12 @@ import (
 )
 
 // inlineKey holds the first 15 bytes of a key and its length up to 16, and sorts as the key does. Trees keep it beside
-// the change, so that comparing short keys fetches neither the change nor the key from memory.
+// the pointer to the change (the record of a put or deletion), so that comparing short keys fetches neither the change
+// nor the key from memory.
 //
 // Keys with a longer common prefix, such as those of Kubernetes, need both fetches. A string in place of inlineKey
-// would make their search a third faster, but that of short keys 60 % slower. Both together exceed keyEntryHeap.
+// would make their search a third faster, but that of short keys 60 % slower. An entry with both would be larger than
+// keyEntryHeap, the size with which memory is accounted.
 type inlineKey [2]uint64
 
 const inlineKeyBytes = 15

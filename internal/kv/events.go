@@ -1,5 +1,8 @@
 package kv
 
+// Events are what watchers receive. They are read from the history, whose entries are steps: a step is one put or
+// deletion of a key, with the key's previous state (trail.go).
+
 // Events returns the changes of a span from a revision on, in order. It never splits a revision. It stops at the end of
 // the revision in which it reaches limit events or the given bytes (0 is no bound), or has examined 16 times limit
 // changes. next is the first revision that it has not examined, which is Revision()+1 if it has seen all.
@@ -43,8 +46,9 @@ func (u UserView) FlatEvents(from Revision, s Span, page EventPage) ([]Event, Re
 	return u.events(from, s, &page, s.Shows)
 }
 
-// ReadableEvents is Events for all keys that the user may read. If it has to leave out revisions, because they are
-// compacted, lie before a Skip, or have events of more than maxBytes, it returns no events, and complete is false.
+// ReadableEvents is Events for all keys that the user may read. If it has to leave out revisions, it returns no events,
+// and complete is false. That happens if the revisions are compacted, lie before a jump of the revision for an import
+// (see Skip), or have events of more than maxBytes.
 func (u UserView) ReadableEvents(from Revision, page EventPage, maxBytes int) (events []Event, next Revision,
 	complete bool) {
 	if end := u.view.gaps.end(); from < end {
@@ -76,8 +80,7 @@ func (u UserView) events(from Revision, s Span, page *EventPage,
 	return u.eventsOf(steps, page), next, fail
 }
 
-// selectSteps returns the steps (entries of the history, see trail.go) of a page, and the revision at which the next
-// page begins. It reads no value.
+// selectSteps returns the steps of a page, and the revision at which the next page begins. It reads no value.
 func (v *View) selectSteps(from Revision, page *EventPage, wanted func(*step) bool) ([]*step, Revision, *Failure) {
 	if from < v.compacted {
 		return nil, 0, failure(FailCompacted, "what was before revision %d is compacted; %d is asked for", v.compacted,

@@ -10,6 +10,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// A put with a TTL creates a lease for its key. The lease must end as soon as the key is replaced or deleted.
+
 func putWithTTL(key string, ttl paxos.LogTime) kv.Txn {
 	return kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: key, Value: "1", TTL: ttl}}}}
 }
@@ -19,7 +21,7 @@ func (f *limitTestbed) wantLeases(ttls ...paxos.LogTime) {
 	f.t.Helper()
 	ids := f.m.Leases()
 	if len(ids) != len(ttls) {
-		f.t.Fatalf("there are the leases %v, want %d", ids, len(ttls))
+		f.t.Fatalf("leases = %v, want %d of them", ids, len(ttls))
 	}
 	for i, id := range ids {
 		if l, _ := f.m.Lease(id); l.TTL != ttls[i] || len(l.Keys) == 0 {
@@ -63,11 +65,11 @@ func TestPutWithTTLKeepsDueTimeThroughRetriesAndFailures(t *testing.T) {
 	failing := putWithTTL("k", 9000)
 	failing.Then = append(failing.Then, kv.Op{Put: &kv.Put{Key: "missing", KeepValue: true}})
 	if code := f.execute(failing); code != kv.FailNoKey {
-		t.Fatalf("the transaction ends with %q", code)
+		t.Fatalf("the transaction fails with %q, want FailNoKey", code)
 	}
 	f.wantLeases(5000)
 	if now, _ := f.m.Lease(1); now.Due != first.Due {
-		t.Errorf("the key is due at %d, and was at %d", now.Due, first.Due)
+		t.Errorf("the key expires at %d, want %d as before", now.Due, first.Due)
 	}
 }
 

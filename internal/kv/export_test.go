@@ -33,8 +33,8 @@ func Rewrite(body []byte) ([]byte, error) {
 
 // LimitKeys sets how many idempotency keys the machine remembers, and the bytes for each class: keys that users chose,
 // and keys that a client library generated (paxos.CallKeyPrefix).
-func (m *Machine) LimitKeys(chosenKeys, drawnKeys, bytes int) {
-	m.layer.Bounds.Keys = [...]rsm.Holding{{Keys: chosenKeys, Bytes: bytes}, {Keys: drawnKeys, Bytes: bytes}}
+func (m *Machine) LimitKeys(userKeys, generatedKeys, bytes int) {
+	m.layer.Bounds.Keys = [...]rsm.Holding{{Keys: userKeys, Bytes: bytes}, {Keys: generatedKeys, Bytes: bytes}}
 }
 
 // LimitSessions sets the bytes of results that the machine keeps for a session, and the number of sessions.
@@ -42,19 +42,19 @@ func (m *Machine) LimitSessions(results, sessions int) {
 	m.layer.Bounds.Results, m.layer.Bounds.Sessions = results, sessions
 }
 
-// Swept returns the number of changes that are compacted, but that reads still need.
+// Swept returns the number of changes (puts and deletions) that are compacted, but that reads still need.
 func (v *View) Swept() int { return v.History() - v.changes.length() }
 
 // History returns the number of changes in the state.
 func (v *View) History() int { return trees.Of(v.keys).Len() + v.oldChanges }
 
-// Plain reports whether a body is a plain command, and returns its puts.
+// Plain reports whether a body is a plain command (only puts, see plainTxn), and returns its puts.
 func Plain(body []byte) (puts []Put, read, ok bool) {
 	p, _, ok := readPlain(body, nil)
 	for _, put := range p.puts {
 		puts = append(puts, Put{Key: string(put.key), Value: string(put.value)})
 	}
-	return puts, p.read, ok
+	return puts, p.readsBack, ok
 }
 
 // ResetFreshBytes clears the count of log bytes since the last snapshot, so that states which differ only in that count

@@ -8,8 +8,9 @@ import (
 )
 
 // Programs written for etcd and Consul expect a flat namespace: any bytes are a valid name, and no name is reserved.
-// Most names are stored as they are. Names that begin like the store's own keys are escaped, and stored just before
-// those keys:
+// In this file, a name is a key as such a program sees it, and a key is what the store holds. Most names are stored
+// as they are. Names that begin like the store's own keys, such as those of locks, are escaped, and stored just before
+// those keys. The store's own keys and the annotations (annotations.go) have no name, and are called hidden.
 //
 //	name             key
 //	locks.\xff REST  locks.\xff\x00 REST
@@ -18,7 +19,7 @@ import (
 //	\x00\xff REST    \x00\xff\x00 REST
 //	none             \x00\xff\x02 …       annotations, where only a right to all keys reaches
 //
-// So names and keys have the same order. None of these keys is UTF-8, so version 1 has stored none of them.
+// So names and keys have the same order. None of these keys is UTF-8, so no cluster of version 1 has them.
 
 // reservedArea is the range of keys around one reserved prefix, or around the annotations.
 type reservedArea struct {
@@ -101,7 +102,8 @@ func isHidden(key string) bool {
 	return false
 }
 
-// Shows reports whether a Flat transaction sees key in s. Only a span that begins at a hidden key shows hidden keys.
+// Shows reports whether a Flat transaction on the span s sees key. Only a span that begins at a hidden key shows hidden
+// keys.
 func (s Span) Shows(key string) bool { return s.has(key) && (!isHidden(key) || isHidden(s.Key)) }
 
 // Has reports whether a span contains a key, hidden or not.

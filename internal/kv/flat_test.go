@@ -13,8 +13,12 @@ import (
 	"paxos/paxos"
 )
 
-// nameGenerator generates names that mostly resemble the store's reserved keys. A name is a key as etcd's and Consul's
-// clients see it (see flat.go).
+// A Flat is a transaction from the etcd or Consul front end. The clients of these front ends may use any bytes as a
+// key. In this file, such a key is a name, and kv.FlatKey(name) is the key under which it is stored. Hidden keys have
+// no name: they are the store's own keys, such as those of locks, and annotations. An annotation holds extra data about
+// another key, its subject.
+
+// nameGenerator generates names that mostly resemble the store's reserved keys.
 var nameGenerator = rapid.Custom(func(t *rapid.T) string {
 	stem := rapid.SampledFrom([]string{"a", "locks", "values", "elections", "z", "\x00"}).Draw(t, "stem")
 	rest := rapid.SliceOfN(rapid.SampledFrom([]string{"/", ".", "0", "\xff", "\x00", "\x01", "\x02", "n"}), 0, 4)
@@ -27,7 +31,7 @@ var nameSpanGenerator = rapid.Custom(func(t *rapid.T) kv.Span {
 		{Key: key, End: nameGenerator.Draw(t, "end")}}).Draw(t, "span")
 })
 
-func hasName(s kv.Span, name string) bool {
+func spanHasName(s kv.Span, name string) bool {
 	return s.End == "" && name == s.Key || s.End != "" && name >= s.Key && (s.End == "\x00" || name < s.End)
 }
 
@@ -41,7 +45,7 @@ func TestFlatKeyKeepsOrderAndAvoidsReservedKeys(t *testing.T) {
 		if cmp.Compare(a, b) != cmp.Compare(key, kv.FlatKey(b)) {
 			t.Fatalf("%q and %q change their order", a, b)
 		}
-		if kv.FlatSpan(span).Shows(key) != hasName(span, a) || kv.FlatNames(kv.FlatSpan(span)) != span {
+		if kv.FlatSpan(span).Shows(key) != spanHasName(span, a) || kv.FlatNames(kv.FlatSpan(span)) != span {
 			t.Fatalf("%q is stored as %q", span, kv.FlatSpan(span))
 		}
 	})
@@ -56,7 +60,7 @@ func applyFlatOp(b *testbed, s *sequencer, op kv.Op) kv.Result {
 func naiveRange(all map[string]kv.KeyValue, span kv.Span, r kv.Range) (want kv.Response) {
 	within := func(n, least, most kv.Revision) bool { return n >= least && (most == 0 || n <= most) }
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		if k, f := all[name], r.Filter; hasName(span, name) {
+		if k, f := all[name], r.Filter; spanHasName(span, name) {
 			if want.Count++; within(k.Mod, f.MinMod, f.MaxMod) && within(k.Create, f.MinCreate, f.MaxCreate) {
 				want.KVs = append(want.KVs, k)
 			}
@@ -97,9 +101,9 @@ func TestFlatTransactionsSkipHiddenKeys(t *testing.T) {
 			"delete": func(t *rapid.T) {
 				span, before := nameSpanGenerator.Draw(t, "span"), len(all)
 				got := applyFlatOp(b, s, kv.Op{Delete: &kv.Delete{Span: kv.FlatSpan(span)}})
-				maps.DeleteFunc(all, func(name string, _ kv.KeyValue) bool { return hasName(span, name) })
+				maps.DeleteFunc(all, func(name string, _ kv.KeyValue) bool { return spanHasName(span, name) })
 				if got.Responses[0].Count != before-len(all) || b.m.Sizes().Keys != len(all)+4 {
-					t.Fatalf("%+v, and %d keys are left, of which 4 have no name", got, b.m.Sizes().Keys)
+					t.Fatalf("delete = %+v leaves %d keys, want the model's and 4 hidden ones", got, b.m.Sizes().Keys)
 				}
 			},
 			"compare": func(t *rapid.T) {
@@ -107,7 +111,7 @@ func TestFlatTransactionsSkipHiddenKeys(t *testing.T) {
 				none := kv.Txn{If: []kv.Compare{{Span: kv.FlatSpan(span), Target: kv.TargetCreate}}}
 				got := b.resultAs("", s.command(kv.Encode(kv.Flat{Txn: none})))
 				if got.Succeeded != (naiveRange(all, span, kv.Range{}).Count == 0) {
-					t.Fatalf("%+v", got)
+					t.Fatalf("compare = %+v, want success exactly if the span has no names", got)
 				}
 			},
 			"range": func(t *rapid.T) {
@@ -137,7 +141,7 @@ func TestFilterBoundsAreInclusive(t *testing.T) {
 	for _, f := range []kv.Filter{{MinMod: at[1], MaxMod: at[1]}, {MinCreate: at[1], MaxCreate: at[1]}} {
 		got := applyFlatOp(b, s, kv.Op{Range: &kv.Range{Span: kv.Prefix(""), Filter: f}}).Responses[0]
 		if len(got.KVs) != 1 || got.KVs[0].Key != "b" || got.Count != 3 {
-			t.Errorf("%+v gives %+v", f, got)
+			t.Errorf("range with the filter %+v = %+v, want only b, and Count 3", f, got)
 		}
 	}
 }
@@ -173,7 +177,8 @@ func TestLastingAnnotationOutlivesLeaseIfSubjectExists(t *testing.T) {
 	ended := b.resultAs("", s.command(kv.Encode(kv.Revoke{ID: 7}))).Revision
 	got, _ := b.m.Get(kv.Lasting.Key("stays"))
 	if got.Value != "v" || got.Lease != 0 || got.Mod != ended || b.m.Sizes().Keys != 3 {
-		t.Errorf("at revision %d there are %d keys, and %+v", ended, b.m.Sizes().Keys, got)
+		t.Errorf("after the revoke at revision %d: %d keys and the annotation %+v; want 3 keys and no lease",
+			ended, b.m.Sizes().Keys, got)
 	}
 	checkRoundTrip(t, b.m)
 }
@@ -190,15 +195,16 @@ func TestAnnotationsHaveTheRightsOfTheirSubjects(t *testing.T) {
 	} {
 		remove := kv.Flat{Txn: kv.Txn{Then: []kv.Op{{Delete: &kv.Delete{Span: span}}}}}
 		if got := codeOf(b.resultAs("ann", s.command(kv.Encode(remove))).Failure); got != want {
-			t.Errorf("%q: %q, want %q", span, got, want)
+			t.Errorf("deleting %q fails with %q, want %q", span, got, want)
 		}
 	}
 	plain := kv.Txn{Then: []kv.Op{{Delete: &kv.Delete{Span: kv.Public.Span(kv.Prefix(""))}}}}
 	if got := codeOf(b.resultAs("ann", s.command(kv.Encode(plain))).Failure); got != kv.FailDenied {
-		t.Errorf("public annotations are deleted without a front end: %q", got)
+		t.Errorf("deleting public annotations in an ordinary Txn fails with %q, want FailDenied", got)
 	}
 }
 
+// In the response for a lease, Count is the TTL in seconds, or 0 if it was not renewed. More means that it was denied.
 func TestRenewReportsEachLease(t *testing.T) {
 	b, s := newTestbedWithUsers(t, kv.Permission{Span: kv.Span{Key: "a", End: "m"}, Access: kv.MayReadWrite})
 	for id, keys := range [][]string{1: {"b", kv.Lasting.Key("b")}, 2: {"b2", kv.Lasting.Key("z")}} {

@@ -34,6 +34,7 @@ func sampleFlatBodies() [][]byte {
 		kv.Encode(kv.Flat{Txn: kv.Txn{Then: []kv.Op{{Range: sorted}, {Delete: &kv.Delete{Span: kv.Prefix("l")}}}}})}
 }
 
+// FuzzCommand checks that a body that decodes is encoded to the same bytes again, and can be applied.
 func FuzzCommand(f *testing.F) {
 	for _, b := range append(sampleBodies(), sampleFlatBodies()...) {
 		f.Add(b)

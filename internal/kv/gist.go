@@ -11,7 +11,7 @@ import (
 type Gist struct {
 	Verb  string // as in a Description
 	Span  Span   // zero if the command names no key
-	Value string // the value that is put or sent, or the step of an increment
+	Value string // the value that is put or appended, or the amount of an increment
 }
 
 // GistOf returns the gist of a command's body. For a bundle, it is that of the first part.

@@ -23,6 +23,7 @@ type keyTestbed struct {
 // maxGeneratedKeys is how many generated idempotency keys (paxos.CallKeyPrefix) the machine remembers.
 const maxGeneratedKeys = 300
 
+// add applies count commands in one slot.
 func (b *keyTestbed) add(count int) {
 	var commands []paxos.Command
 	for range count {
@@ -57,7 +58,8 @@ func checkOutcomes(state interface {
 		o, known := state.Outcome(numberedKey(i))
 		if want := i < n && (i%2 == 1 || i >= n-2*maxGeneratedKeys); known != want ||
 			known && (o.Slot != slots[i] || o.Verdict != paxos.Applied) {
-			return fmt.Errorf("of %d keys, %.20s: %+v, %v", n, numberedKey(i), o, known)
+			return fmt.Errorf("after %d keys, Outcome(%.20s) = %+v, %v; want known: %v",
+				n, numberedKey(i), o, known, want)
 		}
 	}
 	return nil

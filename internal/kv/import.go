@@ -11,13 +11,14 @@ import (
 )
 
 // Importer builds a state from the keys, leases and users of another store with the same model, such as etcd. The state
-// has no history. A new cluster begins with the state's Successor.
+// has no history. A new cluster begins with the result of View.Successor of that state.
 type Importer struct {
 	view  *View
 	Spill Spill // if not nil, Put passes each value to Spill, which may store it elsewhere
 }
 
-// NewImporter returns an importer of an empty state with the version paxos.Reads.
+// NewImporter returns an importer of an empty state. The state has the newest cluster version that this program can
+// read.
 func NewImporter() *Importer {
 	i := &Importer{view: new(newView())}
 	i.view.log.SetHeader(&rsm.Header{Version: paxos.Reads, Applied: 1}, &codec.Reader{})

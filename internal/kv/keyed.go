@@ -7,11 +7,13 @@ import (
 	"paxos/paxos"
 )
 
-// Outcome returns the outcome of the command with this idempotency key. If none is known, one may still come.
+// Outcome returns the outcome of the command with this idempotency key. If none is known, such a command may still be
+// applied later.
 func (v *View) Outcome(key string) (o paxos.Outcome, known bool) { return v.log.Outcome(key) }
 
-// OutcomeOf returns the outcome of the named command. The verdict Confirmed means that its client no longer needed the
-// outcome. Expired means that its session is not open; if it once was, the command may have taken effect.
+// OutcomeOf returns the outcome of the command with this name (session and sequence number). The verdict Confirmed
+// means that its client no longer needed the outcome. Expired means that its session is not open; if it once was, the
+// command may have taken effect.
 func (v *View) OutcomeOf(name paxos.CommandName) (o paxos.Outcome, known bool) {
 	return v.log.OutcomeOf(name)
 }
@@ -45,8 +47,8 @@ func (m *Machine) recordKeys(own, burnt *rsm.KeyNote) {
 
 // checkKeyCapacity returns a failure if the table of idempotency keys is too full for key, and otherwise nil.
 //
-// Keys that users chose are never forgotten early: one heavy writer could otherwise make another user's retry apply
-// twice.
+// Keys that users chose, unlike those that a client library generates, are never forgotten early: one heavy writer
+// could otherwise make another user's retry apply twice.
 func (m *Machine) checkKeyCapacity(key string) *Failure {
 	c := m.layer.Crowding(key)
 	switch {

@@ -12,7 +12,8 @@ import (
 // a lower id may name different leases in two clusters.
 const FirstUniqueLease LeaseID = 1 << 40
 
-// lease is immutable, so that Views can share it.
+// lease is a time to live that keys share. It expires at the log time due, and renewal counts how often it was renewed.
+// It is immutable, so that Views can share it.
 type lease struct {
 	id      LeaseID
 	ttl     paxos.LogTime
@@ -36,12 +37,13 @@ type attachment struct {
 	key   string
 }
 
+// leaseTable holds all leases, and the keys that are attached to them.
 type leaseTable struct {
 	leases     trees.Tree[*lease]     // by id
 	due        trees.Tree[*lease]     // by due time and id
 	attached   trees.Tree[attachment] // by lease and key
 	lastLease  LeaseID                // the last id that the store chose
-	maybeEmpty []LeaseID              // leases byPut that lost a key in the running command; nil between commands
+	maybeEmpty []LeaseID              // leases of origin byPut that lost a key in this command; nil between commands
 }
 
 func newLeaseTable() leaseTable {
@@ -122,7 +124,7 @@ func (t *leaseTable) firstAttached(id LeaseID, from string) (key string, found b
 	return key, found
 }
 
-// info leaves the keys out, because their number is unbounded.
+// info describes a lease. It leaves the keys out, because their number is unbounded.
 func (l *lease) info() *LeaseInfo {
 	return &LeaseInfo{ID: l.id, TTL: l.ttl, Due: l.due, Renewal: l.renewal}
 }
@@ -180,7 +182,8 @@ func (v *View) keepAlive(id LeaseID) (*lease, *Failure) {
 	return &renewed, nil
 }
 
-// renew renews the leases that exist and that the command's user may use.
+// renew renews the leases that exist and that the command's user may use. In each response, Count is the TTL in
+// seconds, and More says that the user may not renew the lease.
 func (m *Machine) renew(r Renew) Result {
 	res := Result{Responses: make([]Response, len(r.IDs))}
 	for i, id := range r.IDs {
@@ -197,7 +200,7 @@ func noLease(id LeaseID) *Failure {
 	return failure(FailNoLease, "there is no lease %016x", uint64(id))
 }
 
-// endLease removes a lease and deletes its keys, except Lasting annotations.
+// endLease removes a lease and deletes its keys, except the annotations of the kind Lasting, which outlive it.
 func (v *View) endLease(l *lease) {
 	keys := v.attachedTo(l.id)
 	entries := make([]keyEntry, 0, len(keys))

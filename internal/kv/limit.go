@@ -12,18 +12,20 @@ import (
 // cannot prevent that: many commands are in flight, and a command of a few bytes can copy a large list. So each learner
 // states its limit in the log, and the state machine itself refuses what would exceed the lowest limit.
 
-// Limit says how large a state a learner can hold. Only learners propose it. It needs paxos.LimitVersion.
+// Limit says how large a state a learner can hold. Only learners propose it. It needs the cluster version
+// paxos.LimitVersion.
 type Limit struct {
 	Learner paxos.NodeID
 	Bytes   int // of Sizes.ChargedBytes; 0 withdraws the learner's limit
 	// Compacts lets the state machine compact history to stay within the lowest limit. It needs
 	// paxos.CompactionVersion.
 	Compacts bool
-	// DiskBytes bounds View.DiskRoom; 0 is no bound. It needs a state whose values are on disk.
+	// DiskBytes bounds the state's size on disk; 0 is no bound. It needs a state whose values are on disk.
 	DiskBytes int
 }
 
-// Exceeded reports whether a state of the given charged bytes is full, given whether it was full before.
+// Exceeded reports whether a state is full, given the bytes that count towards the limit, and whether it was full
+// before.
 func (l Limit) Exceeded(charged int, wasFull bool) bool {
 	threshold := l.Bytes
 	if wasFull {
@@ -46,8 +48,8 @@ const (
 	// overshoot is how far one transaction may take the state beyond its limit, in bytes.
 	overshoot = 2 * MaxValue
 	// recentHistory is how many bytes of history are never compacted to make room for a write. They may exceed the
-	// limit until the learners' chores compact them. A burst is applied before anyone can read its events, so without
-	// this margin it would cancel all watches, whatever keys they watch.
+	// limit until the learners' regular maintenance compacts them. A burst of writes is applied before anyone can read
+	// its events, so without this margin it would cancel all watches, whatever keys they watch.
 	recentHistory = 8 << 20
 	// announceBytes is the size of the state from which learners announce their limits. Until then the log has only the
 	// users' commands, which keeps it easy to follow.
@@ -130,7 +132,7 @@ func (m *Machine) setLimit(at paxos.Outcome, l Limit) {
 	}
 }
 
-// isFullFailure reports whether an encoded result is a failure of refuseGrowth.
+// isFullFailure reports whether an encoded result says that the state is full.
 func isFullFailure(encoded []byte) bool {
 	if !HasFailure(encoded) {
 		return false

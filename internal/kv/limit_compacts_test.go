@@ -8,17 +8,19 @@ import (
 	"paxos/paxos"
 )
 
-// recent is kv's recentHistory: the bytes of history that are never compacted to make room for a write.
+// A learner limits the state's size with a kv.Limit, which Machine.Announce encodes unless it is in force already or
+// not allowed yet. With Compacts, the machine compacts history instead of refusing a write. It always keeps the most
+// recent 8 MiB.
 func TestLimitCompactsHistoryToMakeRoom(t *testing.T) {
 	const limit, recent = 1 << 20, 8 << 20
 	f, value := newLimitTestbed(t, limit), strings.Repeat("v", 8000)
-	own := kv.Limit{Learner: "l1", Bytes: limit, Compacts: true}
-	if f.applyOne(2, maintenanceCommand(own)); f.m.Limit().Compacts || f.m.Announce(own) != nil {
+	compacting := kv.Limit{Learner: "l1", Bytes: limit, Compacts: true}
+	if f.applyOne(2, maintenanceCommand(compacting)); f.m.Limit().Compacts || f.m.Announce(compacting) != nil {
 		t.Fatal("the state machine compacts at a version in which older releases do not")
 	}
 	f.applyOne(2, maintenanceCommand(kv.Raise{Version: paxos.CompactionVersion}))
-	f.applyOne(2, paxos.Command{Sequence: 1, Body: f.m.Announce(own)})
-	f.mustApply(putMany(0, 121, "k/%d", value)) // above ResumePercent
+	f.applyOne(2, paxos.Command{Sequence: 1, Body: f.m.Announce(compacting)})
+	f.mustApply(putMany(0, 121, "k/%d", value)) // over 95 % of the limit
 	f.m = restoreMachine(t, f.m.View())
 	for i := range uint64(1200) {
 		f.mustApply(singlePut("k/0", value))
@@ -28,7 +30,7 @@ func TestLimitCompactsHistoryToMakeRoom(t *testing.T) {
 		}
 	}
 	if f.fill(); f.execute(singlePut("k/0", value)) != kv.FailFull {
-		t.Error("the keys do not fit, but a put passes")
+		t.Error("a put succeeds although the keys alone exceed the limit")
 	}
 	f.mustApply(deleteAll())
 	f.mustApply(putMany(0, 121, "k/%d", value))

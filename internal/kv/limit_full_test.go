@@ -12,7 +12,8 @@ import (
 	"paxos/paxos"
 )
 
-// stateShapes fill a state with at least some megabytes each.
+// stateShapes has a function for each kind of data that a state can hold. Each fills a state with some megabytes.
+// putMany(first, n, format, value) puts n numbered keys.
 var stateShapes = map[string]func(f *limitTestbed){
 	"tiny keys": putTinyKeys,
 	"keys in no order": func(f *limitTestbed) {
@@ -84,6 +85,7 @@ func putTinyKeys(f *limitTestbed) {
 	}
 }
 
+// The machine's estimate of its memory, Sizes.StateBytes, must be close to the real heap, also after a restore.
 func TestSizesMatchTheHeap(t *testing.T) {
 	for name, shape := range stateShapes {
 		t.Run(name, func(t *testing.T) {

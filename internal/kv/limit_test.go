@@ -11,6 +11,13 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// Each learner states in the log how large a state it can hold (kv.Limit). The state is full when its charged bytes, an
+// estimate of its memory, exceed the lowest limit. It then refuses commands that add data. Machine.Announce returns the
+// command with which a learner states its limit, or nil if none is needed or allowed.
+//
+// A maintenance command is one that learners propose without a session; kv.Raise increases the cluster version. The
+// first argument of apply and applyOne is the slot's log time in ms.
+
 // limitTestbed is a testbed whose machine has paxos.LimitVersion and the learners l1 and l2.
 type limitTestbed struct {
 	*testbed
@@ -53,8 +60,8 @@ func (f *limitTestbed) fill() {
 	}
 }
 
-// doChores applies chores until there are none.
-func (f *limitTestbed) doChores(keep kv.History) {
+// applyMaintenance applies the maintenance commands that are due, such as compactions, until there are none.
+func (f *limitTestbed) applyMaintenance(keep kv.History) {
 	for chores := f.m.Chores(0, keep); len(chores) > 0; chores = f.m.Chores(0, keep) {
 		f.applyOne(2, paxos.Command{Sequence: 1, Body: chores[0]})
 	}
@@ -86,7 +93,7 @@ func TestFullStateRefusesCommandsThatAddData(t *testing.T) {
 	} {
 		fail := f.resultAs("", f.command(body)).Failure
 		if fail == nil || fail.Code != kv.FailFull || !strings.Contains(fail.Detail, "allows 1048576 at l1") {
-			t.Errorf("%s: %+v", kv.Describe(body).Verb, fail)
+			t.Errorf("%s fails with %+v, want FailFull with l1's limit", kv.Describe(body).Verb, fail)
 		}
 	}
 	if after := f.m.Sizes().ChargedBytes; after != before {
@@ -105,7 +112,7 @@ func TestFullStateAcceptsRetryAfterDelete(t *testing.T) {
 	if bytes := f.m.Sizes().StateBytes; bytes > limit+limit/100 {
 		t.Errorf("deleting takes the state to %d bytes, but the limit is %d", bytes, limit)
 	}
-	f.doChores(kv.History{Bytes: limit / 2})
+	f.applyMaintenance(kv.History{Bytes: limit / 2})
 	f.applyOne(2, paxos.Command{Sequence: 1, Body: f.m.ForgetLast()})
 	if code := f.applyWithKey("key", kv.EncodePut("k", nil)); code != "" || f.m.Sizes().Keys != 1 {
 		t.Errorf("after a delete the put gets %q, and the state has %+v", code, f.m.Sizes())
@@ -146,6 +153,8 @@ func TestLimitIsTheLowestOfTheMembers(t *testing.T) {
 	if limit := f.m.View().Successor(0).Limit(); limit.Bytes != 0 {
 		t.Errorf("a new cluster inherits %+v", limit)
 	}
+	// Replace l2 with l3. The change of members is proposed, begins in the next slot, and is complete once both
+	// learners report a snapshot with Hold.
 	set := paxos.NewSet([]paxos.StoreOf{{Acceptor: "a1", Store: 7}}, []paxos.NodeID{"l1", "l3"})
 	f.applyOne(2, maintenanceCommand(paxos.Configure{Base: 2, Set: set}))
 	_, err := f.m.Apply(paxos.Entry{Slot: f.m.Applied(), Value: paxos.Value{Began: 1}})
@@ -158,7 +167,7 @@ func TestLimitIsTheLowestOfTheMembers(t *testing.T) {
 	}
 }
 
-func TestLimitWaitsForItsVersion(t *testing.T) {
+func TestLimitNeedsItsClusterVersion(t *testing.T) {
 	f := &limitTestbed{testbed: newConfiguredTestbed(t)}
 	f.applyOne(2, maintenanceCommand(kv.Raise{Version: paxos.LimitVersion - 1}))
 	f.mustApply(putMany(0, 1000, "k/%d", ""))

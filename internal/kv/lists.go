@@ -9,6 +9,7 @@ import (
 // jsonWhitespace holds JSON's white space characters.
 const jsonWhitespace = " \t\r\n"
 
+// doIncrement adds to the decimal number in a key's value. A missing key counts as 0.
 func (w *execution) doIncrement(i *Increment) (Response, *Failure) {
 	old := w.get(i.Key)
 	n, lease := int64(0), LeaseID(0)
@@ -35,8 +36,8 @@ func (w *execution) doIncrement(i *Increment) (Response, *Failure) {
 	return Response{KVs: []KeyValue{c.keyValue()}}, nil
 }
 
-// doAppend returns the updated key and the number of items, but never the value. The result is stored for retries, so
-// it must not grow with the list.
+// doAppend appends an item to the JSON array in a key's value. It returns the updated key and the number of items, but
+// never the value. The result is stored for retries, so it must not grow with the list.
 func (w *execution) doAppend(a *ListAppend) (Response, *Failure) {
 	limit := MaxValue
 	if a.Limit > 0 {

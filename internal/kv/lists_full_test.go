@@ -14,13 +14,14 @@ import (
 	"paxos/paxos"
 )
 
-// A machine caches the length of a list, but a restored machine must parse the list again.
+// A list is a value that is a JSON array. A machine caches the length of a list, but a restored machine must parse
+// the list again.
 func TestListAppendIsTheSameAfterRestore(t *testing.T) {
 	items := []string{"1", ` "a,b]" `, "{}", "[ ]", `{"a":[1,2]}`, nestedJSON(3), nestedJSON(kv.MaxItemDepth),
 		nestedJSON(kv.MaxItemDepth + 1), nestedJSON(10_000), "1,2", "", "]"}
 	putValues := []string{"[]", " [ ] ", "[1 , [2,3]]", nestedJSON(9_999), nestedJSON(10_000), nestedJSON(10_001), "{}",
 		"[,]", "", `["\"],["]`}
-	checkBriefly(t, func(t *rapid.T) {
+	checkWithFewerInputs(t, func(t *rapid.T) {
 		random := paxos.Dice(rapid.Uint64().Draw(t, "seed"))
 		live, restored := newTestbed(t), newTestbed(t)
 		for i := range 30 {
@@ -58,6 +59,6 @@ func mustHaveItems(t *rapid.T, m *kv.Machine, r kv.Response) {
 		t.Fatalf("the answer says %d items, there are %d (%v)", r.Count, len(list), err)
 	}
 	if r.KVs[0].Value != "" || !r.More || r.KVs[0].Mod != l.Mod {
-		t.Fatalf("%+v of %d", r, l.Mod)
+		t.Fatalf("response = %+v, want no value, More, and the mod revision %d", r, l.Mod)
 	}
 }

@@ -22,7 +22,7 @@ func TestListItemDepthIsBounded(t *testing.T) {
 	for depth, good := range map[int]bool{1: true, kv.MaxItemDepth: true, kv.MaxItemDepth + 1: false, 10_000: false} {
 		c := listAppendCommand(1, "l", nestedJSON(depth))
 		if err := kv.Check(c); (err == nil) != good {
-			t.Errorf("%d deep: %v", depth, err)
+			t.Errorf("Check of an item of depth %d = %v, want accepted: %v", depth, err, good)
 		}
 		txn := kv.Txn{Then: []kv.Op{{Append: &kv.ListAppend{Key: "l", Item: nestedJSON(depth)}}}}
 		if good {

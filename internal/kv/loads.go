@@ -14,9 +14,9 @@ type Loads struct {
 	// that the read will then hold. If it returns false, the read fails with FailResult.
 	Reserve func(bytes int) bool
 
-	pending []pendingLoad
-	sorted  int  // bytes that were loaded for sorting
-	refused bool // Reserve has returned false
+	pending       []pendingLoad
+	sorted        int  // bytes that were loaded for sorting
+	reserveFailed bool // Reserve has returned false
 }
 
 type pendingLoad struct {
@@ -49,8 +49,8 @@ func (l *Loads) mayHold(bytes int) bool {
 	if l == nil || l.Reserve == nil {
 		return true
 	}
-	l.refused = l.refused || !l.Reserve(l.sorted+bytes)
-	return !l.refused
+	l.reserveFailed = l.reserveFailed || !l.Reserve(l.sorted+bytes)
+	return !l.reserveFailed
 }
 
 // Bytes returns how many bytes Load will allocate, at most.
@@ -84,7 +84,7 @@ func (l *Loads) Load() (err error) {
 	return nil
 }
 
-// Stored is a value that may be on disk. Any goroutine may use it, even after its key has changed.
+// Stored is a key and its value, which may be on disk. Any goroutine may use it, even after the key has changed.
 type Stored struct{ c *change }
 
 // Exists reports whether there is such a key.
@@ -98,7 +98,7 @@ func (s Stored) Len() int {
 	return int(s.c.valueSize)
 }
 
-// Load returns the key with its value, or zero if it does not exist.
+// Load returns the key with its value, or the zero KeyValue if the key does not exist.
 func (s Stored) Load() KeyValue {
 	if s.c == nil {
 		return KeyValue{}

@@ -11,6 +11,9 @@ import (
 	"paxos/paxos"
 )
 
+// After a kv.MoveValues command, a state keeps its values on disk. A load is one read of a value from there. These
+// tests count the loads of commands and reads.
+
 // countedValue is a kv.Pack of one value.
 type countedValue struct {
 	text  string
@@ -28,7 +31,7 @@ type diskDriver struct {
 	loads int
 }
 
-// newDiskDriver returns a driver with the given number of keys below k/, in memory.
+// newDiskDriver returns a driver with the given number of keys with the prefix k/, in memory.
 func newDiskDriver(t *testing.T, keys, valueBytes int) *diskDriver {
 	d := &diskDriver{driver: newDriver(t)}
 	d.next = openSequence
@@ -60,34 +63,35 @@ func (d *diskDriver) wantLoads(what string, n int) {
 	d.loads = 0
 }
 
-func (d *diskDriver) user() kv.UserView {
+func (d *diskDriver) userView() kv.UserView {
 	view, _ := d.m.View().As(kv.Identity{})
 	return view
 }
 
+// The conditions of each command load as many values as fit into 64 MiB. One more load, of any kind, must fail.
 func TestCommandLoadsAtMost64MiB(t *testing.T) {
 	const keys = 16
-	for size, fitting := range map[int]int{1 << 20: 64, 100 << 10: 640} {
+	for size, valuesWithinBound := range map[int]int{1 << 20: 64, 100 << 10: 640} {
 		d, first := newDiskDriver(t, keys, size), kv.Span{Key: "k/00000"}
-		all := kv.Compare{Span: kv.Prefix("k/"), Target: kv.TargetValue, Relation: kv.NotEqual}
-		one := kv.Compare{Span: first, Target: kv.TargetValue, Relation: kv.NotEqual}
-		full := slices.Concat(slices.Repeat([]kv.Compare{all}, fitting/keys),
-			slices.Repeat([]kv.Compare{one}, 64<<20/size-fitting))
-		excess := map[string]kv.Op{
-			"compare":   {Txn: &kv.Txn{If: []kv.Compare{one}}},
+		compareAll := kv.Compare{Span: kv.Prefix("k/"), Target: kv.TargetValue, Relation: kv.NotEqual}
+		compareOne := kv.Compare{Span: first, Target: kv.TargetValue, Relation: kv.NotEqual}
+		conditionsAtBound := slices.Concat(slices.Repeat([]kv.Compare{compareAll}, valuesWithinBound/keys),
+			slices.Repeat([]kv.Compare{compareOne}, 64<<20/size-valuesWithinBound))
+		extraLoads := map[string]kv.Op{
+			"compare":   {Txn: &kv.Txn{If: []kv.Compare{compareOne}}},
 			"sort":      {Range: &kv.Range{Span: first, KeysOnly: true, Sort: kv.Sort{By: kv.SortByValue}}},
 			"keep":      {Put: &kv.Put{Key: first.Key, KeepValue: true}},
 			"increment": {Increment: &kv.Increment{Key: first.Key}},
 			"append":    {Append: &kv.ListAppend{Key: first.Key, Item: "1"}},
 		}
-		command := func(ops ...kv.Op) kv.Flat { return kv.Flat{Txn: kv.Txn{If: full, Then: ops}} }
-		d.mustApply(command(excess["compare"])) // a state in memory has no such bound
+		command := func(ops ...kv.Op) kv.Flat { return kv.Flat{Txn: kv.Txn{If: conditionsAtBound, Then: ops}} }
+		d.mustApply(command(extraLoads["compare"])) // a state in memory has no such bound
 		d.applyOne(0, maintenanceCommand(kv.MoveValues{}))
-		d.wantFailure(kv.FailWork, command(excess["compare"])) // also before the save, or learners could disagree
+		d.wantFailure(kv.FailWork, command(extraLoads["compare"])) // also before the save, or learners could disagree
 		d.save()
 		d.mustApply(command())
 		d.wantLoads("at the bound", 64<<20/size)
-		for name, op := range excess {
+		for name, op := range extraLoads {
 			d.wantFailure(kv.FailWork, command(kv.Op{Put: &kv.Put{Key: "undone"}}, op))
 			d.wantLoads(name, 64<<20/size)
 		}
@@ -99,22 +103,23 @@ func TestSortByValueCountsEachValueAs4KiB(t *testing.T) {
 	d := newDiskDriver(t, fitting+1, 1)
 	d.save()
 	sorted := kv.Range{Span: kv.Prefix("k/"), Limit: 5, Sort: kv.Sort{By: kv.SortByValue}}
-	if _, fail := d.user().Range(sorted); fail == nil || fail.Code != kv.FailWork {
+	if _, fail := d.userView().Range(sorted); fail == nil || fail.Code != kv.FailWork {
 		t.Error(fail)
 	}
 	d.wantLoads("beyond the bound", 0)
 	sorted.Key = "k/00001"
 	refusing := &kv.Loads{Reserve: func(bytes int) bool { return bytes != fitting }}
-	if _, fail := d.user().Deferring(refusing).Range(sorted); fail == nil || fail.Code != kv.FailResult {
+	if _, fail := d.userView().Deferring(refusing).Range(sorted); fail == nil || fail.Code != kv.FailResult {
 		t.Error(fail)
 	}
 	d.wantLoads("without room", 0)
-	if got, fail := d.user().Range(sorted); fail != nil || got.KVs[4].Value != "v" {
+	if got, fail := d.userView().Range(sorted); fail != nil || got.KVs[4].Value != "v" {
 		t.Error(got, fail)
 	}
 	d.wantLoads("at the bound", fitting)
 }
 
+// A view from Deferring collects its loads in a kv.Loads, and performs them only in Load.
 func TestDeferringLoadsNothingUntilLoad(t *testing.T) {
 	d, span := newDiskDriver(t, 3, 2), kv.Prefix("k/")
 	d.mustApply(singlePut("k/00000", "vv"))
@@ -123,28 +128,28 @@ func TestDeferringLoadsNothingUntilLoad(t *testing.T) {
 		token = d.mustApply(kv.Acquire{Name: "l", TTL: 60000, Value: "vv"}).Place.Token
 	}
 	d.applyOne(0, appendCommand(1, d.next+1, "vv"))
-	inMemory := d.user()
+	inMemory := d.userView()
 	d.save()
 	all := func(results ...any) any { return results }
-	numbers := kv.Txn{If: []kv.Compare{{Span: span, Target: kv.TargetMod, Relation: kv.Greater}},
+	sortedByMod := kv.Txn{If: []kv.Compare{{Span: span, Target: kv.TargetMod, Relation: kv.Greater}},
 		Then: []kv.Op{{Range: &kv.Range{Span: span, Limit: 1, Sort: kv.Sort{By: kv.SortByMod}}}}}
 	for name, c := range map[string]struct {
-		values int
+		values int // how many values the read loads
 		read   func(kv.UserView) any
 	}{
-		"range":     {3, func(v kv.UserView) any { return all(v.Range(kv.Range{Span: span})) }},
-		"keys only": {0, func(v kv.UserView) any { return all(v.Range(kv.Range{Span: span, KeysOnly: true})) }},
-		"numbers":   {1, func(v kv.UserView) any { return v.Read(kv.Flat{Txn: numbers}, 1000) }},
-		"too large": {0, func(v kv.UserView) any { return v.Read(kv.Flat{Txn: numbers}, 1) }},
-		"events":    {5, func(v kv.UserView) any { return all(v.Events(1, span, 0, 0, true)) }},
-		"gap":       {0, func(v kv.UserView) any { return all(v.ReadableEvents(1, kv.EventPage{}, 100)) }},
-		"queue":     {3, func(v kv.UserView) any { return all(v.Queue(kv.Locks, "l")) }},
-		"place":     {2, func(v kv.UserView) any { return all(v.Place(kv.Locks, "l", token)) }},
+		"range":       {3, func(v kv.UserView) any { return all(v.Range(kv.Range{Span: span})) }},
+		"keys only":   {0, func(v kv.UserView) any { return all(v.Range(kv.Range{Span: span, KeysOnly: true})) }},
+		"sort by mod": {1, func(v kv.UserView) any { return v.Read(kv.Flat{Txn: sortedByMod}, 1000) }},
+		"too large":   {0, func(v kv.UserView) any { return v.Read(kv.Flat{Txn: sortedByMod}, 1) }},
+		"events":      {5, func(v kv.UserView) any { return all(v.Events(1, span, 0, 0, true)) }},
+		"no events":   {0, func(v kv.UserView) any { return all(v.ReadableEvents(1, kv.EventPage{}, 100)) }},
+		"queue":       {3, func(v kv.UserView) any { return all(v.Queue(kv.Locks, "l")) }},
+		"place":       {2, func(v kv.UserView) any { return all(v.Place(kv.Locks, "l", token)) }},
 	} {
 		var loads kv.Loads
-		got := c.read(d.user().Deferring(&loads))
+		got := c.read(d.userView().Deferring(&loads))
 		if d.wantLoads(name, 0); loads.Bytes() != int64(2*c.values) {
-			t.Errorf("%s: %d bytes", name, loads.Bytes())
+			t.Errorf("%s: Loads.Bytes = %d, want %d", name, loads.Bytes(), 2*c.values)
 		}
 		loads.Load()
 		if d.wantLoads(name, c.values); !reflect.DeepEqual(got, c.read(inMemory)) {
@@ -157,16 +162,17 @@ func TestPagedEventsReturnEachEventOnce(t *testing.T) {
 	d, span := newDiskDriver(t, 20, 300<<10), kv.Span{Key: "k/00002", End: "l"}
 	d.mustApply(deleteAll())
 	d.mustApply(singlePut("k/later", "v"))
-	want, end, _ := d.user().Events(1, span, 0, 0, true)
+	want, end, _ := d.userView().Events(1, span, 0, 0, true)
 	for _, bytes := range []int{1, 1 << 20, 3 << 20} {
 		var got []kv.Event
 		for from, position := kv.Revision(1), 0; from < end; {
 			skipped := position
-			page, next, fail := d.user().SpanEvents(from, span,
+			page, next, fail := d.userView().SpanEvents(from, span,
 				kv.EventPage{Bytes: bytes, Prev: true, Position: &position})
 			if fail != nil || len(page)*300<<10 > bytes+2<<20 ||
 				skipped+position > 0 && page[0].KV.Mod != page[len(page)-1].KV.Mod {
-				t.Fatalf("from %d.%d: %d events, %v", from, skipped, len(page), fail)
+				t.Fatalf("the page from revision %d, position %d has %d events; failure %v",
+					from, skipped, len(page), fail)
 			}
 			got, from = append(got, page...), next
 		}
@@ -175,7 +181,7 @@ func TestPagedEventsReturnEachEventOnce(t *testing.T) {
 		}
 	}
 	for _, position := range []int{1, 1 << 30} {
-		if _, _, fail := d.user().SpanEvents(2, span, kv.EventPage{Position: new(position)}); fail == nil {
+		if _, _, fail := d.userView().SpanEvents(2, span, kv.EventPage{Position: new(position)}); fail == nil {
 			t.Errorf("position %d is beyond the revision, and was accepted", position)
 		}
 	}

@@ -9,6 +9,12 @@ import (
 	"paxos/paxos"
 )
 
+// This file applies the commands of a slot. Package rsm runs the slot and drops duplicates, and calls the methods of
+// application in this order: Decode, BeginSlot, Execute for each command, and EndSlot.
+//
+// A change is one put or deletion of one key. Compacted changes are swept (freed) gradually, some in each slot. A Flat
+// is a transaction from the etcd or Consul front end.
+
 // Options tunes a machine. All learners must use the same options, or they take their snapshots at different slots. A
 // zero field selects the default.
 type Options struct {
@@ -22,33 +28,33 @@ type state = View
 // Machine applies the log. It has all methods of View, which read its current state. Only one goroutine may use it.
 type Machine struct {
 	state
-	layer *rsm.Machine // applies the log to state.log, and calls application
+	layer *rsm.Machine // the replication layer: applies the log to state.log, and calls application
 	view  *View        // caches the result of View; nil after a change
 	// before is the state before the slot that is being applied, if a command of that slot may read the disk.
 	before *View
 
 	// Buffers that each Apply reuses.
 	operations []operation
-	puts       []plainPut // of all plain commands
+	puts       []plainPut // of all commands that only put keys (plain.go)
 	parts      []part     // of all bundles
 	buffer     []byte
 	results    []byte // of a bundle
 	responses  plainResponses
-	compacting bool         // the slot has a Compact
-	burnt      *rsm.KeyNote // the key that the current command burns
+	hasCompact bool         // the slot has a Compact
+	burnt      *rsm.KeyNote // the idempotency key that the current command burns
 	trailEnd   uint32       // the end of the history (changes.end) when the slot began
 
-	moving       bool // the slot has a MoveValues
-	storedBefore int  // storedBytes when the slot began
+	hasMoveValues bool // the slot has a MoveValues
+	storedBefore  int  // storedBytes when the slot began
 
 	// The user of the current command, and the failure if that user is not authenticated.
 	caller      caller
-	refusal     *Failure
+	authFailure *Failure
 	cached      cachedCaller
 	ownedResult []byte
 }
 
-// sweepBatch is how many compacted changes each slot sweeps (frees), besides a share for each command.
+// sweepBatch is how many compacted changes each slot sweeps (frees), in addition to a few for each of its commands.
 const sweepBatch = 256
 
 // New returns the state before the first slot.
@@ -83,7 +89,7 @@ func (m *Machine) endApply(err *error) {
 	switch cause := recover().(type) {
 	case nil:
 	case *MissingError:
-		m.burnt, m.moving, m.compacting = nil, false, false
+		m.burnt, m.hasMoveValues, m.hasCompact = nil, false, false
 		_ = m.Restore(before) // it is a *View
 		*err = cause
 	default:
@@ -109,12 +115,14 @@ func (m application) Decode(commands []paxos.Command, traits []rsm.Traits) error
 	return nil
 }
 
-// mayLoad reports whether an operation may read a value. Plain puts do not, so their slots need no frozen state.
+// mayLoad reports whether an operation may read a value from disk. Unconditional puts do not, so their slots need no
+// copy of the state to roll back to.
 func (o *operation) mayLoad() bool {
 	isConditional := func(p part) bool { return p.isUpdate || p.conditional != nil }
 	return o.other != nil || slices.ContainsFunc(o.parts, isConditional)
 }
 
+// traits tells package rsm whether a command may be applied twice, and so needs no session, and which parts it has.
 func (o *operation) traits() rsm.Traits {
 	switch c := o.other.(type) {
 	case Expire, Limit, MoveValues:
@@ -133,6 +141,7 @@ func (o *operation) traits() rsm.Traits {
 func (m application) BeginSlot(entry *paxos.Entry) {
 	m.view, m.slotBytes, m.storedBefore = nil, 0, m.storedBytes()
 	m.sweep(sweepBatch + 2*len(m.parts))
+	// Began is set in the slot from which a new configuration of members applies.
 	if entry.Value.Began != 0 {
 		m.dropLimitsOfFormerMembers()
 	}
@@ -183,7 +192,8 @@ func (m *Machine) executeOnce(at paxos.Outcome, key string, body []byte, o *oper
 	}
 	if key != "" {
 		if first, known := m.log.Repeat(key, body, at); known {
-			recorded, _ := m.state.Outcome(key) // first has no owner if the bodies differ, which is secret too
+			// Another user must not even learn whether the bodies differ.
+			recorded, _ := m.state.Outcome(key) // first lacks the owner if the bodies differ
 			if fail := m.caller.mayReadOutcome(recorded); fail != nil {
 				first = at
 				first.Result = m.failedResult(fail)
@@ -287,9 +297,9 @@ func (m *Machine) perform(at paxos.Outcome, o any) Result {
 		m.expire(o)
 	case Compact:
 		if o.Kept && o.Revision == m.revision+1 && m.Version() >= paxos.OwnersVersion {
-			m.revision++ // a revision without changes: see Machine.ForgetLast
+			m.revision++ // a revision without changes, so that the one before it can be compacted
 		}
-		m.compacting = true
+		m.hasCompact = true
 		return Result{Failure: m.compact(o)}
 	case userCommand:
 		return Result{Failure: m.changeUsers(o)}
@@ -301,7 +311,7 @@ func (m *Machine) perform(at paxos.Outcome, o any) Result {
 	case Skip:
 		return Result{Failure: m.skip(o)}
 	case MoveValues:
-		m.moving = m.moving || at.Session == 0
+		m.hasMoveValues = m.hasMoveValues || at.Session == 0
 	case Acquire:
 		return m.acquire(o)
 	case Release:

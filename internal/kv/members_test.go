@@ -11,6 +11,12 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// A change of members takes three steps in the log. paxos.Configure proposes a new configuration; its Base is the slot
+// of the current one. A slot with Began puts the new configuration into force. Then the learners report with paxos.Hold
+// that they have a snapshot of that slot, which completes the change.
+//
+// A maintenance command is one that learners propose without a session. raiseCommand increases the cluster version.
+
 func singleAcceptorSet(id paxos.NodeID) paxos.Set {
 	return paxos.NewSet([]paxos.StoreOf{{Acceptor: id, Store: 7}}, []paxos.NodeID{"l1", "l2"})
 }
@@ -41,9 +47,9 @@ func TestMembersFollowLogAndSurviveSnapshots(t *testing.T) {
 	}
 	for _, c := range []struct {
 		value    paxos.Value
-		at       paxos.Slot
-		holders  int
-		due      bool
+		at       paxos.Slot // the slot that last changed the configuration
+		holders  int        // learners that have reported a snapshot
+		due      bool       // a snapshot is due
 		complete bool
 	}{
 		{only(paxos.Configure{Base: 2, Set: singleAcceptorSet("a2")}), 3, 0, false, false},
@@ -58,7 +64,8 @@ func TestMembersFollowLogAndSurviveSnapshots(t *testing.T) {
 		m := b.m.Members()
 		if m.Configuration.At != c.at || len(m.Holders) != c.holders || m.Configuration.Complete() != c.complete ||
 			b.m.SnapshotDue() != c.due {
-			t.Fatalf("slot %d: %+v, held by %v; snapshot due: %v", slot, m.Configuration, m.Holders, b.m.SnapshotDue())
+			t.Fatalf("after slot %d: configuration %+v, holders %v, snapshot due: %v",
+				slot, m.Configuration, m.Holders, b.m.SnapshotDue())
 		}
 		b.m = restoreMachine(t, b.m.View()) // the next slot is applied to what a snapshot kept
 		if diff := cmp.Diff(m, b.m.Members()); diff != "" {
@@ -84,7 +91,8 @@ func TestMembersChangeOnlyFromVersion2AndNeverByASession(t *testing.T) {
 		t.Error("a session changed the members")
 	}
 	if kv.Check(byClient) == nil || kv.Check(maintenanceCommand(first)) != nil {
-		t.Errorf("with a session: %v; without: %v", kv.Check(byClient), kv.Check(maintenanceCommand(first)))
+		t.Errorf("Check with a session = %v, want an error; without = %v, want nil",
+			kv.Check(byClient), kv.Check(maintenanceCommand(first)))
 	}
 	if !kv.AddsNoData(kv.Encode(first)) || !kv.AddsNoData(kv.Encode(paxos.Hold{Learner: "l1"})) {
 		t.Error("full disks keep the members from changing")
@@ -94,6 +102,8 @@ func TestMembersChangeOnlyFromVersion2AndNeverByASession(t *testing.T) {
 	}
 }
 
+// Recovered returns the first state of a cluster that replaces a lost one. Configuration.Instead lists the ids of all
+// clusters that it replaces, the latest first.
 func TestRecoveredHasCompleteConfigurationAndNamesOldClusters(t *testing.T) {
 	b := newConfiguredTestbed(t)
 	b.applyOne(3, maintenanceCommand(paxos.Configure{Base: 2, Set: singleAcceptorSet("a2")}))
@@ -105,7 +115,7 @@ func TestRecoveredHasCompleteConfigurationAndNamesOldClusters(t *testing.T) {
 	want := &paxos.Configuration{Number: 3, At: 1999, Time: 3, Set: singleAcceptorSet("a4"), Since: 2000,
 		Instead: []paxos.ClusterID{{2}, {1}}}
 	if diff := cmp.Diff(want, roundTrip(t, twice).Members().Configuration); diff != "" || twice.Applied() != 2000 {
-		t.Errorf("goes on at slot %d: %s", twice.Applied(), diff)
+		t.Errorf("Applied = %d, want 2000; configuration (-want +got): %s", twice.Applied(), diff)
 	}
 	old := roundTrip(t, newFilledTestbed(t).m.View().Recovered(1000, singleAcceptorSet("a3"), []paxos.ClusterID{{1}}))
 	if old.Version() != paxos.OldestVersion || old.Members().Configuration == nil {

@@ -8,11 +8,11 @@ import "paxos/internal/base/trees"
 // From paxos.LimitVersion on, these numbers decide which commands are refused. They must be the same at all learners,
 // so they are not taken from the runtime, and changing one needs a new cluster version.
 const (
-	changeHeap     = 80 // a change and its entry in the history (trail.go), without key and value
+	changeHeap     = 80 // a put or deletion and its entry in the history, without key and value
 	keyEntryHeap   = 52 // an entry in the tree of keys
-	markHeap       = 68 // an entry in the tree of marks (past.go)
+	markHeap       = 68 // an entry in the index of old changes (past.go)
 	attachmentHeap = 52 // an entry in the tree of leased keys
-	locationHeap   = 40 // a Location, and the entry by which its pack finds the change
+	locationHeap   = 40 // a value's Location on disk, and the entry by which its pack finds the change
 	leaseHeap      = 88 // a lease and its entries in two trees
 
 	// deletionHeap is how much a key grows when it is deleted, until the deletion is compacted.
@@ -115,7 +115,8 @@ func (v *View) Sizes() Sizes {
 	}
 }
 
-// keptRevisions counts the used revisions that can be read, besides the present one.
+// keptRevisions counts the revisions that can be read, besides the present one. Revisions that an import skipped do not
+// count.
 func (s *store) keptRevisions() uint64 { return s.gaps.countUsed(max(s.compacted, 1), s.revision) }
 
 // leaseStoredBytes is what a lease counts in storedBytes.

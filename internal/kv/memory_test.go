@@ -32,11 +32,12 @@ func TestKeepValueDoesNotCopyValue(t *testing.T) {
 	before := liveHeap()
 	b.applyOne(1, paxos.Command{Session: 1, Sequence: keys + 1, Body: kv.Encode(keep)})
 	if grown := liveHeap() - before; grown > size {
-		t.Errorf("%d bytes more live after values of %d bytes were kept", grown, keys*size)
+		t.Errorf("the heap grew by %d bytes when values of %d bytes were kept", grown, keys*size)
 	}
 	runtime.KeepAlive(b)
 }
 
+// Proclaim replaces the value of an election's leader.
 func TestProclaimOfEmptyValueFreesOldValue(t *testing.T) {
 	const elections, size = 64, 1 << 20
 	b := newTestbed(t)
@@ -57,14 +58,15 @@ func TestProclaimOfEmptyValueFreesOldValue(t *testing.T) {
 		do(kv.Proclaim{Queue: kv.Elections, Name: name, Token: place.Token})
 	}
 	do(kv.Compact{Revision: b.m.View().Revision()})
-	b.apply(1) // the next slot sweeps the compacted history
+	b.apply(1) // the next slot frees the compacted history
 	if grown := liveHeap() - before; grown > 2*size {
-		t.Errorf("%d bytes more live when nothing but empty values is left: %+v", grown, b.m.Sizes())
+		t.Errorf("the heap grew by %d bytes, although only empty values are left: %+v", grown, b.m.Sizes())
 	}
 	runtime.KeepAlive(b)
 }
 
-// Results share pages of memory. One remembered result must not keep a large page alive.
+// Results share pages of memory. One remembered result must not keep a large page alive. Idempotency keys with the
+// prefix "call-" expire after ten minutes of log time.
 func TestExpiredIdempotencyKeyFreesItsResult(t *testing.T) {
 	const keys, size = 100, 512 << 10
 	b := newTestbed(t)
@@ -78,7 +80,7 @@ func TestExpiredIdempotencyKeyFreesItsResult(t *testing.T) {
 			Key: fmt.Sprint("call-", i), Body: read})
 	}
 	if grown := liveHeap() - before; grown < keys*size {
-		t.Fatalf("%d answers of %d bytes take %d: the test tests nothing", keys, size, grown)
+		t.Fatalf("%d results of %d bytes take only %d bytes, so they were not remembered", keys, size, grown)
 	}
 	const many = 128 * keys
 	for i := range many { // small results; the large ones expire with the last of these
@@ -87,7 +89,7 @@ func TestExpiredIdempotencyKeyFreesItsResult(t *testing.T) {
 			Admitted: b.m.Applied(), Key: fmt.Sprint("call-", keys+i), Body: kv.Encode(kv.Txn{})})
 	}
 	if grown := liveHeap() - before; grown > 4*size {
-		t.Errorf("%d bytes more live when the large answers are forgotten: %+v", grown, b.m.Sizes())
+		t.Errorf("the heap grew by %d bytes, although the large results are forgotten: %+v", grown, b.m.Sizes())
 	}
 	last := paxos.Sequence(1 + keys + many)
 	b.applyOne(13*minute, paxos.Command{Session: 1, Sequence: last, Confirmed: last, Admitted: b.m.Applied(),
@@ -98,12 +100,12 @@ func TestExpiredIdempotencyKeyFreesItsResult(t *testing.T) {
 		b.apply(day)
 	}
 	if grown := liveHeap() - before; grown > size/8 || b.m.Sizes().IdempotencyKeys > 0 {
-		t.Errorf("%d bytes more live when all keys are forgotten: %+v", grown, b.m.Sizes())
+		t.Errorf("the heap grew by %d bytes, although all keys are forgotten: %+v", grown, b.m.Sizes())
 	}
 	runtime.KeepAlive(b)
 }
 
-// A command that begins like a plain one, but is not, must not leave references to its body.
+// The fast parser for lists of puts gives up on this command at its Delete. It must not leave references to the body.
 func TestApplyDoesNotRetainCommandBody(t *testing.T) {
 	const size = 1 << 20
 	b := newTestbed(t)
@@ -111,7 +113,7 @@ func TestApplyDoesNotRetainCommandBody(t *testing.T) {
 	b.applyOne(1, paxos.Command{Session: 1, Sequence: 1, Body: kv.Encode(kv.Txn{Then: []kv.Op{
 		{Put: &kv.Put{Key: "a", Value: strings.Repeat("v", size)}}, {Delete: &kv.Delete{Span: kv.Span{Key: "b", End: "c"}}}}})})
 	if grown := liveHeap() - before; grown > size+size/2 {
-		t.Errorf("%d bytes more live after a value of %d", grown, size)
+		t.Errorf("the heap grew by %d bytes for a value of %d bytes", grown, size)
 	}
 	runtime.KeepAlive(b)
 }

@@ -81,7 +81,7 @@ func (c *change) readFromPack() (value string, err error) {
 	return value, err
 }
 
-// Hole returns the location of a value of which only the hash is known.
+// Hole returns the location of a lost value, of which only the hash is known.
 func Hole(hash uint64) *Location { return &Location{Pack: hole{}, Hash: hash} }
 
 type hole struct{}
@@ -125,7 +125,8 @@ func (v *View) Without(keys []string) *View {
 	return next.freeze()
 }
 
-// EachPut visits the values that the commands of a slot would put or send, in any branch.
+// EachPut visits the values that the commands of a slot would put, in any branch, or append to the log of values
+// (values.go).
 func EachPut(slot paxos.Slot, value *paxos.Value, visit func(key, value string)) {
 	for i, c := range value.Commands {
 		_, body := withoutUser(c.Body)

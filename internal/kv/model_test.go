@@ -125,13 +125,13 @@ func (p *modelRun) step() {
 	case 0:
 		id := kv.LeaseID(1 + p.random.Below(2))
 		if res := p.apply(kv.Grant{ID: id, TTL: kv.MinTTL}); (res.Failure != nil) != p.model.leases[id] {
-			p.Fatalf("grant: %+v", res)
+			p.Fatalf("Grant = %+v, want a failure exactly if the lease exists", res)
 		}
 		p.model.leases[id] = true
 	case 1:
 		id := kv.LeaseID(1 + p.random.Below(2))
 		if res := p.apply(kv.Revoke{ID: id}); (res.Failure == nil) != p.model.leases[id] {
-			p.Fatalf("revoke: %+v", res)
+			p.Fatalf("Revoke = %+v, want success exactly if the lease exists", res)
 		}
 		d := p.model.newDraft()
 		for _, k := range keysInSpan(p.model.current(), kv.Prefix("")) {
@@ -205,7 +205,7 @@ func (p *modelRun) checkReads() {
 	}
 	if s := v.Sizes(); s.Keys != len(p.model.current()) || s.HistoryBytes < 0 ||
 		s.Revisions != uint64(p.model.revision()-max(1, p.model.compacted)) {
-		p.Fatalf("%+v", s)
+		p.Fatalf("Sizes = %+v, which disagrees with the model", s)
 	}
 }
 
@@ -235,7 +235,7 @@ func (p *modelRun) checkEvents(v *kv.View) {
 		}
 		for _, e := range list {
 			if e.KV.Mod < next || e.KV.Mod >= after {
-				p.Fatalf("events from %d up to %d have one of %d", next, after, e.KV.Mod)
+				p.Fatalf("the events from revision %d up to %d include one of revision %d", next, after, e.KV.Mod)
 			}
 		}
 		got, next = append(got, list...), after
@@ -258,7 +258,7 @@ func TestStoreMatchesNaiveModel(t *testing.T) {
 	for _, code := range []string{kv.FailCompacted, kv.FailFuture, kv.FailNoLease, kv.FailNoKey, kv.FailDuplicateKey, kv.FailNotANumber,
 		kv.FailOverflow, kv.FailNotAList, kv.FailTooLarge, kv.FailLeaseExists} {
 		if seen[code] < 20 {
-			t.Errorf("failure %q came %d times: the test tests nothing", code, seen[code])
+			t.Errorf("failure %q occurred only %d times, too few to be covered", code, seen[code])
 		}
 	}
 }

@@ -242,7 +242,7 @@ func (d *draft) executeOp(o kv.Op, initial map[string]kv.KeyValue) (res kv.Respo
 	return res
 }
 
-// modelKeys lists all keys of the model.
+// modelKeys lists all keys that the random commands use.
 var modelKeys = []string{"a", "b", "ba", "c", "d\xff", "e"}
 
 // keyWrites records, for each of modelKeys, whether a list of operations may put or delete it.

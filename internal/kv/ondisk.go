@@ -9,18 +9,18 @@ import (
 	"paxos/paxos"
 )
 
-// The values of a large state live in files, which package internal/disk/packs manages. This file and root.go are
-// that package's access to the state. No result may depend on where a value is, because learners save at their own
-// pace.
+// The values of a large state live in files, the packs, which package internal/disk/packs manages. This file and
+// root.go are that package's access to the state. No result may depend on where a value is, because each learner saves
+// (writes new values to packs) at its own pace.
 
 // MoveValues makes the state keep its values on disk, permanently, from the next slot on. Only learners propose it. It
 // needs paxos.PacksVersion.
 type MoveValues struct{}
 
-// Change is one change of one key. Its methods are Head, Value, Read, Len, Compare, Location, Move and IsHole.
+// Change is one put or deletion of one key. Its methods are Head, Value, Read, Len, Compare, Location, Move and IsHole.
 type Change = change
 
-// Head describes a Change. The Version of a deletion is 0.
+// Head holds all fields of a Change except its value. The Version of a deletion is 0.
 type Head struct {
 	Key         string
 	Create, Mod Revision
@@ -58,7 +58,8 @@ func (v *View) OnDisk() bool { return v.onDisk }
 // Changes returns all changes that the state keeps, in the order of their method Compare.
 func (v *View) Changes() iter.Seq[*Change] { return v.eachChange }
 
-// Trail is the changes of a View that watchers can still read, in the order in which they were made.
+// Trail is the uncompacted history of a View: the changes that watchers can still read, in the order in which they were
+// made.
 type Trail struct{ steps trail }
 
 // Trail returns the trail of a frozen state. It does not keep the rest of the state alive.
@@ -70,10 +71,10 @@ func (t *Trail) Has(c *Change) bool { return t.steps.has(c) }
 // Continues reports whether t contains the last change of an earlier trail. Only then do Added and Dropped describe the
 // difference between the two states.
 func (t *Trail) Continues(earlier *Trail) bool {
-	source, now := &earlier.steps, &t.steps
-	last := source.end - 1
-	return now.first-source.first < uint32(source.length()) && last-now.first < uint32(now.length()) &&
-		now.at(last).change == source.at(last).change
+	before, now := &earlier.steps, &t.steps
+	last := before.end - 1
+	return now.first-before.first < uint32(before.length()) && last-now.first < uint32(now.length()) &&
+		now.at(last).change == before.at(last).change
 }
 
 // Added returns the changes that were made since an earlier trail, each with the change that it replaced, or nil.
@@ -97,20 +98,20 @@ func (t *trail) between(from, to uint32) iter.Seq2[*change, *change] {
 // minChangeBytes is the least that a new change counts towards the next save, in bytes.
 const minChangeBytes = 256
 
-// endSlotOnDisk applies a MoveValues of this slot, and counts the slot towards the next save. Freed bytes count too,
-// because only a save returns them to the disk.
+// endSlotOnDisk applies a MoveValues of this slot, and adds the slot's bytes to the count that makes the next save due.
+// Freed bytes count too, because only a save returns them to the disk.
 func (m *Machine) endSlotOnDisk() {
 	changed := max(m.slotBytes, m.storedBefore-m.storedBytes())
-	if m.moving && !m.onDisk && m.Version() >= paxos.PacksVersion {
+	if m.hasMoveValues && !m.onDisk && m.Version() >= paxos.PacksVersion {
 		m.separateValues()
 		changed = m.storedBytes()
 	}
-	if m.moving = false; m.onDisk {
+	if m.hasMoveValues = false; m.onDisk {
 		m.layer.CountIncrement(changed, leaseStoredBytes*trees.Of(m.leases).Len())
 	}
 }
 
-// separateValues builds the trees anew, from changes whose keys do not hold on to the memory of their values. It takes
+// separateValues rebuilds the trees from new changes, whose keys do not share an allocation with their values. It takes
 // about a second for a million changes.
 func (v *View) separateValues() {
 	old := v.store

@@ -89,7 +89,8 @@ type Range struct {
 	KeysOnly  bool     // leave the values out
 	CountOnly bool     // only count
 	NoCount   bool     // leave Count 0, so that the read can stop at Limit
-	// Sort and Filter are for a View and a Flat transaction. They apply before Limit.
+	// Sort and Filter apply before Limit. Only reads of a View and transactions of the etcd and Consul front ends
+	// (Flat) may use them.
 	Sort   Sort
 	Filter Filter
 }
@@ -155,7 +156,7 @@ type Compare struct {
 	Value    string // of TargetValue
 }
 
-// Fence is a condition that holds while Lock is held with Token.
+// Fence is a condition that holds while Lock is held with Token, the fencing token that Acquire returned.
 type Fence struct {
 	Lock  string
 	Token Revision
@@ -196,13 +197,14 @@ type Expire struct {
 }
 
 // Compact discards the history below a revision. Reads and watches of older revisions then fail. Learners set Kept when
-// they compact to bound their memory. With Kept, a revision that is already compacted is ignored, and is not a failure.
+// they compact on their own, to bound their memory. A revision that is already compacted is then ignored, and is not a
+// failure.
 type Compact struct {
 	Revision Revision
 	Kept     bool
 }
 
-// Queue selects locks or elections. They work alike, and differ only in the prefix of their keys.
+// Queue selects locks or elections. Both are queues of contenders, and differ only in the prefix of their keys.
 type Queue uint8
 
 // The kinds of queues. Each place in a queue is a key <prefix><name>/<lease>. The key with the lowest create revision
@@ -264,7 +266,7 @@ const (
 	FailResult        = "result-too-large" // reads in a command give more than MaxResult
 	FailWork          = "too-much-work"    // a transaction looks at more than MaxWork keys
 	FailKeys          = "too-many-keys"    // the table of idempotency keys is full
-	FailFull          = "disk-full"        // the state is over its Limit; programs know all lack of room by this code
+	FailFull          = "disk-full"        // the state is over its Limit; any lack of space has this code
 	FailFenced        = "fenced"           // the lock is not held with that token
 	FailNotHeld       = "not-held"         // no key with that token, or it is not the first
 	FailNotADirectory = "not-a-queue"      // an invalid name, or a foreign key in the queue

@@ -9,10 +9,10 @@ import (
 
 // marksEvery is the distance, in versions, between the marks of a key.
 //
-// Each entry of the history (a step, see trail.go) links to the previous version of its key, back to the key's
-// creation. To shorten the walk along these links, every deletion and every marksEvery-th version is also a mark: an
-// entry in a tree that is ordered by key and revision. A read of an old revision starts at the first mark above that
-// revision, or else at the current key. So it follows few links, even if the key has a million changes.
+// The history has an entry for each change (a put or deletion), which links to the previous version of its key, back to
+// the key's creation. To shorten the walk along these links, every deletion and every marksEvery-th version is also a
+// mark: an entry in a tree that is ordered by key and revision. A read of an old revision starts at the first mark
+// above that revision, or else at the current key. So it follows few links, even if the key has a million changes.
 const marksEvery = 32
 
 func (c *change) isMark() bool { return c.version%marksEvery == 0 }
@@ -75,15 +75,16 @@ func (s *store) at(key string, revision Revision) *change {
 	return c
 }
 
-// eachChange visits all changes, ordered by key and revision.
+// eachChange visits all changes, ordered by key and revision. It merges two sources: the existing keys, and the
+// deletions among the marks. Each of these is the last of a chain of versions.
 func (s *store) eachChange(f func(*change) bool) {
-	var life []*change
-	each := func(last *change) bool {
-		life = life[:0]
+	var versions []*change
+	visitVersions := func(last *change) bool {
+		versions = versions[:0]
 		for c := last; c != nil; c = s.previousVersion(c) {
-			life = append(life, c)
+			versions = append(versions, c)
 		}
-		for _, c := range slices.Backward(life) {
+		for _, c := range slices.Backward(versions) {
 			if !f(c) {
 				return false
 			}
@@ -92,20 +93,20 @@ func (s *store) eachChange(f func(*change) bool) {
 	}
 	marks := trees.Of(s.marks).Iter()
 	defer marks.Release()
-	marked, proceed := marks.First(), true
-	upTo := func(last string, all bool) {
-		for ; marked && proceed && (all || marks.Item().key() <= last); marked = marks.Next() {
+	hasMark, proceed := marks.First(), true
+	visitDeletedUpTo := func(last string, all bool) {
+		for ; hasMark && proceed && (all || marks.Item().key() <= last); hasMark = marks.Next() {
 			if marks.Item().deleted() {
-				proceed = each(marks.Item().change)
+				proceed = visitVersions(marks.Item().change)
 			}
 		}
 	}
 	trees.Of(s.keys).Scan(func(p keyEntry) bool {
-		upTo(p.key(), false)
-		proceed = proceed && each(p.change)
+		visitDeletedUpTo(p.key(), false)
+		proceed = proceed && visitVersions(p.change)
 		return proceed
 	})
-	upTo("", true)
+	visitDeletedUpTo("", true)
 }
 
 // eachAt visits the keys of a span as they were at a revision. It subtracts the changes that it examines from *visits,
@@ -118,24 +119,24 @@ func (s *store) eachAt(span Span, revision Revision, visits *int, f func(*change
 		}
 		return
 	}
-	now, marks := trees.Of(s.keys).Iter(), trees.Of(s.marks).Iter()
-	defer now.Release()
+	keys, marks := trees.Of(s.keys).Iter(), trees.Of(s.marks).Iter()
+	defer keys.Release()
 	defer marks.Release()
-	present, marked := now.Seek(keyPivot(span.Key)), marks.Seek(markPivot(span.Key, 0))
-	for present || marked {
+	hasKey, hasMark := keys.Seek(keyPivot(span.Key)), marks.Seek(markPivot(span.Key, 0))
+	for hasKey || hasMark {
 		var last *change
-		if present && (!marked || now.Item().key() <= marks.Item().key()) {
-			last = now.Item().change
-			present = now.Next()
+		if hasKey && (!hasMark || keys.Item().key() <= marks.Item().key()) {
+			last = keys.Item().change
+			hasKey = keys.Next()
 		} else {
 			last = s.lastMark(marks.Item().key(), math.MaxUint64)
 		}
 		key := last.key()
-		if span.ends(key) {
+		if span.endsBefore(key) {
 			return
 		}
-		if marked && marks.Item().key() == key {
-			marked = marks.Seek(markPivot(key, math.MaxUint64))
+		if hasMark && marks.Item().key() == key {
+			hasMark = marks.Seek(markPivot(key, math.MaxUint64))
 		}
 		var found *change
 		steps := 0

@@ -12,17 +12,17 @@ import (
 // A failed transaction leaves nothing behind in a state from which another machine is restored, at whichever position
 // of the history the transaction began.
 func TestRestoreAfterFailedTransaction(t *testing.T) {
-	const places = 520 // more than two of the pieces in which the history is stored (pieceSize)
+	const rounds = 520 // the history is stored in arrays of 256 entries; this crosses two of their boundaries
 	d := newDriver(t)
 	d.mustApply(singlePut("b", "no number"))
-	var fails kv.Txn
+	var failingTxn kv.Txn
 	for i := range 300 {
-		fails.Then = append(fails.Then, kv.Op{Put: &kv.Put{Key: fmt.Sprint("k", i)}})
+		failingTxn.Then = append(failingTxn.Then, kv.Op{Put: &kv.Put{Key: fmt.Sprint("k", i)}})
 	}
-	fails.Then = append(fails.Then, kv.Op{Increment: &kv.Increment{Key: "b", By: 1}})
-	for i := range places {
+	failingTxn.Then = append(failingTxn.Then, kv.Op{Increment: &kv.Increment{Key: "b", By: 1}})
+	for i := range rounds {
 		d.mustApply(singlePut("a", fmt.Sprint(i)))
-		d.wantFailure(kv.FailNotANumber, fails)
+		d.wantFailure(kv.FailNotANumber, failingTxn)
 		other := newDriver(t)
 		if err := other.m.Restore(d.m.Freeze()); err != nil {
 			t.Fatal(err)
@@ -37,7 +37,7 @@ func TestRestoreAfterFailedTransaction(t *testing.T) {
 // A key with many changes and deletions has the right value at each revision: in a point read, in a range, in an old
 // View and in a restored state.
 func TestRangeReadsEveryRevisionOfHotKey(t *testing.T) {
-	const rounds, other = 700, 7
+	const rounds, otherKeyOneIn = 700, 7
 	random := paxos.Dice(1)
 	d := newDriver(t)
 	valueAt := map[kv.Revision]string{} // the hot key's value, or "" if it did not exist
@@ -54,7 +54,7 @@ func TestRangeReadsEveryRevisionOfHotKey(t *testing.T) {
 					got = res.KVs[0].Value
 				}
 				if got != valueAt[revision] || len(res.KVs) > 1 {
-					t.Fatalf("%+v at revision %d is %q, and it was %q", span, revision, got, valueAt[revision])
+					t.Fatalf("%+v at revision %d = %q, want %q", span, revision, got, valueAt[revision])
 				}
 			}
 		}
@@ -67,7 +67,7 @@ func TestRangeReadsEveryRevisionOfHotKey(t *testing.T) {
 				kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "hot"}}, {Increment: &kv.Increment{Key: "b", By: 1}}}})
 		}
 		switch {
-		case random.Below(other) == 0:
+		case random.Below(otherKeyOneIn) == 0:
 			d.mustApply(singlePut("a", "x"))
 			valueAt[d.m.Revision()] = valueAt[d.m.Revision()-1]
 		case exists && random.Below(150) == 0:

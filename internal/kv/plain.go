@@ -10,14 +10,14 @@ import (
 // same results as the general path, such as the failure for a key that is set twice; see
 // TestPlainPathMatchesGeneralPath.
 type plainTxn struct {
-	puts    []plainPut
-	read    bool
-	hideKey bool // the user may not read the key
+	puts      []plainPut
+	readsBack bool
+	hideKey   bool // the user may not read the key
 }
 
 // operations returns the number of operations in the transaction.
 func (p *plainTxn) operations() int {
-	if p.read {
+	if p.readsBack {
 		return 2
 	}
 	return len(p.puts)
@@ -28,6 +28,7 @@ func (p *plainTxn) operations() int {
 func EncodePut(key string, value []byte) []byte {
 	b := make([]byte, 0, 64+2*len(key)+len(value))
 	b = append(b, bodyVersion, opTxn, 0, 0, 2, kindPut) // no fences, no conditions, two operations
+	// The zeros are an 8-byte lease id, and the flags KeepValue, KeepLease and Prev.
 	b = append(codec.PutBytes(codec.PutBytes(b, key), value), make([]byte, 8+3)...)
 	b = codec.PutBytes(append(b, kindRange), key)
 	return append(b, 0, 0, 0, 1, 0, 0) // keys only, and nothing else
@@ -60,7 +61,7 @@ func readPlain(body []byte, puts []plainPut) (p plainTxn, all []plainPut, ok boo
 	}
 	for i := range ops {
 		if i == 1 && ops == 2 && r.Skip(kindRange) {
-			if p.read = readPlainRead(&r, puts[begin].key); p.read {
+			if p.readsBack = readPlainRead(&r, puts[begin].key); p.readsBack {
 				break
 			}
 			return plainTxn{}, puts, false
@@ -116,13 +117,13 @@ func (m *Machine) applyPlain(p *plainTxn) []byte {
 			m.undo()
 			return m.encodeResult(Result{Revision: m.revision, Failure: putTwice(c.key())})
 		}
-		if p.read {
+		if p.readsBack {
 			a.keys[0] = c.withoutValue()
 		}
 	}
 	m.endRevision()
 	res := Result{Revision: m.revision, Succeeded: true}
-	if p.read {
+	if p.readsBack {
 		a.read[1] = Response{KVs: a.keys[:], Count: 1}
 		if p.hideKey {
 			a.read[1].KVs = nil

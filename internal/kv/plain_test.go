@@ -11,7 +11,10 @@ import (
 	"paxos/paxos"
 )
 
-// nearlyPlain returns a random plain command (see plainTxn), or a transaction that differs from one in a single detail.
+// A plain command is a transaction that only puts keys, and may read a single one back. The machine applies it on a
+// fast path. kv.Plain parses such a command. All other transactions take the general path.
+
+// nearlyPlain returns a random plain command, or a transaction that differs from one in a single detail.
 func (g *generator) nearlyPlain() (t kv.Txn, plain bool) {
 	put := &kv.Put{Key: g.pick("a", "b", "values/00000000000000000001-000001", strings.Repeat("k", 200)),
 		Value: g.pick("", "v", strings.Repeat("v", 20_000))}
@@ -81,11 +84,11 @@ func TestPlainPathMatchesGeneralPath(t *testing.T) {
 			puts, read, ok := kv.Plain(body)
 			reads := txn.Then[len(txn.Then)-1].Range != nil
 			if ok != plain || ok && read != reads {
-				t.Fatalf("%s: plain is %v; it puts %+v", formatTxn(txn), ok, puts)
+				t.Fatalf("%s: parsed as plain: %v, with the puts %+v", formatTxn(txn), ok, puts)
 			}
 			for i, put := range puts {
 				if *txn.Then[i].Put != put {
-					t.Fatalf("%s: it puts %+v", formatTxn(txn), puts)
+					t.Fatalf("%s: parsed the wrong puts %+v", formatTxn(txn), puts)
 				}
 			}
 			if _, _, ok := kv.Plain(generalBody(txn)); ok {
@@ -98,9 +101,11 @@ func TestPlainPathMatchesGeneralPath(t *testing.T) {
 			a := fast.applyOne(1, c)
 			c.Body = generalBody(txn)
 			if b := general.applyOne(1, c); !bytes.Equal(a.Result, b.Result) || a.Verdict != b.Verdict {
-				t.Fatalf("%s: %q one way and %q the other", formatTxn(txn), a.Result, b.Result)
+				t.Fatalf("%s: result %q on the fast path, and %q on the general path",
+					formatTxn(txn), a.Result, b.Result)
 			}
 		}
+		// The bodies differ in length, so clear the count of log bytes since the last snapshot.
 		fast.m.ResetFreshBytes()
 		general.m.ResetFreshBytes()
 		// An idempotency key is stored with the digest of its body, which differs between the two machines.
@@ -118,7 +123,7 @@ func TestPlainRefusesTruncatedOrOversizedBody(t *testing.T) {
 	body := put("key", "value")
 	for n := range body {
 		if _, _, ok := kv.Plain(body[:n]); ok {
-			t.Errorf("the first %d bytes of it are plain", n)
+			t.Errorf("Plain accepts the first %d bytes of a body", n)
 		}
 	}
 	if _, _, ok := kv.Plain(append(body, 0)); ok {
@@ -167,6 +172,7 @@ func TestViewIsImmutable(t *testing.T) {
 	})
 }
 
+// The keys below "values/" form an append-only list whose entries the machine counts, so an undo must restore Count.
 func TestFailedTransactionLeavesSizesUnchanged(t *testing.T) {
 	b := newTestbed(t)
 	b.apply(1, appendCommand(1, 1, "a"), appendCommand(1, 2, "b"))
@@ -182,10 +188,10 @@ func TestFailedTransactionLeavesSizesUnchanged(t *testing.T) {
 		o := b.applyOne(1, paxos.Command{Session: 1, Sequence: paxos.Sequence(4 + i), Confirmed: paxos.Sequence(4 + i),
 			Body: kv.Encode(kv.Txn{Then: ops})})
 		if res, err := kv.DecodeResult(o.Result); err != nil || res.Failure == nil || res.Failure.Code != kv.FailNotANumber {
-			t.Fatalf("%+v, %v", res, err)
+			t.Fatalf("result = %+v, %v; want FailNotANumber", res, err)
 		}
 		if s := b.m.Sizes(); b.m.Count() != 2 || s.Keys != before.Keys || s.HistoryBytes != before.HistoryBytes {
-			t.Errorf("%d values, %+v, before %+v", b.m.Count(), s, before)
+			t.Errorf("Count = %d, Sizes = %+v; want 2, %+v", b.m.Count(), s, before)
 		}
 		b.wantValues("1.0:a", "1.1:b")
 		checkRoundTrip(t, b.m)

@@ -9,8 +9,9 @@ import (
 	"slices"
 )
 
-// Each place in the queue of a lock or an election is a key, locks/NAME/LEASE. So leases, watches and snapshots need no
-// code for queues. A place's token is its key's create revision, and the place with the lowest token holds the lock.
+// A lock or an election is a queue of contenders. Each contender's place in the queue is a key, locks/NAME/LEASE. So
+// leases, watches and snapshots need no code for queues. A place's token is its key's create revision, and the place
+// with the lowest token holds the lock.
 const (
 	lockPrefix     = "locks/"
 	electionPrefix = "elections/"
@@ -27,7 +28,7 @@ func (q Queue) prefix(name string) string {
 // Queue returns all places of a queue, the holder first.
 func (v *View) Queue(q Queue, name string) []Place { return placesOf(name, v.queueKeys(q, name), nil) }
 
-// placesOf returns the places of the first keys of a queue.
+// placesOf converts the first keys of a queue to places. If deferred is not nil, it loads their values later.
 func placesOf(name string, keys []*change, deferred *Loads) []Place {
 	if len(keys) == 0 {
 		return nil
@@ -207,6 +208,7 @@ func (v *View) release(r Release) Result {
 	return Result{Place: &place}
 }
 
+// proclaim changes the value of the queue's holder.
 func (v *View) proclaim(p Proclaim) Result {
 	c, ahead := v.findPlace(p.Queue, p.Name, p.Token)
 	if c == nil || ahead > 0 {

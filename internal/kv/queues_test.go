@@ -10,6 +10,10 @@ import (
 	"paxos/paxos"
 )
 
+// A lock or an election is a queue of contenders. Acquire gives a lease a place in the queue, with a token (the
+// revision of its arrival) and the number of places ahead. The first place holds the lock. Proclaim changes the
+// holder's value, and Release gives a place up.
+
 // driver applies commands to a testbed in session 1, each in its own slot.
 type driver struct {
 	*testbed
@@ -58,12 +62,12 @@ func (d *driver) wantQueue(q kv.Queue, name string, want ...kv.LeaseID) {
 	var got []kv.LeaseID
 	for i, p := range d.m.View().Queue(q, name) {
 		if p.Ahead != i {
-			d.t.Errorf("%+v is at %d", p, i)
+			d.t.Errorf("place %+v is at index %d, want that to equal Ahead", p, i)
 		}
 		got = append(got, p.Lease)
 	}
 	if !slices.Equal(got, want) {
-		d.t.Errorf("in the queue are %v, want %v", got, want)
+		d.t.Errorf("leases in the queue = %v, want %v", got, want)
 	}
 }
 
@@ -75,12 +79,12 @@ func TestLockIsHeldByFirstInQueue(t *testing.T) {
 	d := newDriver(t)
 	first := d.mustApply(kv.Acquire{Name: "l", TTL: hour, Value: "a"})
 	if first.Place.Ahead != 0 || first.Place.Token != first.Revision || first.Place.Key != fmt.Sprintf("locks/l/%016x", uint64(first.Lease.ID)) {
-		t.Errorf("%+v", first.Place)
+		t.Errorf("first place = %+v, want the holder", first.Place)
 	}
 	d.mustApply(kv.Grant{ID: 0x50, TTL: hour})
 	second := d.mustApply(kv.Acquire{Name: "l", Lease: 0x50, Value: "b"})
 	if second.Place.Ahead != 1 {
-		t.Errorf("%+v", second.Place)
+		t.Errorf("second place = %+v, want one place ahead", second.Place)
 	}
 	again := d.mustApply(kv.Acquire{Name: "l", Lease: 0x50, Value: "other"})
 	if *again.Place != *second.Place || again.Revision != second.Revision {
@@ -99,7 +103,7 @@ func TestLockIsHeldByFirstInQueue(t *testing.T) {
 	}
 	if res := d.mustApply(kv.Proclaim{Name: "l", Token: second.Place.Token, Value: "c"}); res.Place.Value != "c" ||
 		res.Place.Token != second.Place.Token {
-		t.Errorf("%+v", res.Place)
+		t.Errorf("place after Proclaim = %+v, want the value c and the same token", res.Place)
 	}
 	d.mustApply(kv.Release{Name: "l", Token: second.Place.Token})
 	if _, ok := d.m.Lease(0x50); !ok {
@@ -113,28 +117,28 @@ func TestReleaseKeepsLeaseWithOtherKeys(t *testing.T) {
 	d.mustApply(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "k", Lease: held.Lease.ID}}}})
 	d.mustApply(kv.Release{Name: "l", Token: held.Place.Token})
 	if info, ok := d.m.Lease(held.Lease.ID); !ok || !slices.Equal(info.Keys, []string{"k"}) {
-		t.Errorf("%+v", info)
+		t.Errorf("lease = %+v, want it to keep the key k", info)
 	}
 }
 
 func TestFencedWriteAppliesOnlyWhileLockIsHeld(t *testing.T) {
 	d := newDriver(t)
-	held := d.mustApply(kv.Acquire{Name: "l", TTL: hour}).Place.Token
-	waits := d.mustApply(kv.Acquire{Name: "l", TTL: hour}).Place.Token
+	holderToken := d.mustApply(kv.Acquire{Name: "l", TTL: hour}).Place.Token
+	waiterToken := d.mustApply(kv.Acquire{Name: "l", TTL: hour}).Place.Token
 	fenced := func(token kv.Revision) kv.Txn {
 		inner := singlePut("k", "v")
 		inner.Fences = []kv.Fence{{Lock: "l", Token: token}}
 		return inner
 	}
-	d.mustApply(fenced(held))
-	d.wantFailure(kv.FailFenced, fenced(waits))
+	d.mustApply(fenced(holderToken))
+	d.wantFailure(kv.FailFenced, fenced(waiterToken))
 	d.wantFailure(kv.FailFenced, fenced(0))
-	nested := fenced(waits)
+	nested := fenced(waiterToken)
 	d.wantFailure(kv.FailFenced, kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "a"}}, {Txn: &nested}}})
 	d.mustApply(kv.Txn{Else: []kv.Op{{Txn: &nested}}}) // the branch is not taken
-	d.mustApply(kv.Release{Name: "l", Token: held})
-	d.wantFailure(kv.FailFenced, fenced(held))
-	d.mustApply(fenced(waits))
+	d.mustApply(kv.Release{Name: "l", Token: holderToken})
+	d.wantFailure(kv.FailFenced, fenced(holderToken))
+	d.mustApply(fenced(waiterToken))
 	d.mustApply(kv.Acquire{Queue: kv.Elections, Name: "e", TTL: hour})
 	d.wantFailure(kv.FailFenced, kv.Txn{Fences: []kv.Fence{{Lock: "e", Token: d.m.Revision()}}})
 }
@@ -148,13 +152,13 @@ func TestAcquireFailsOnStrayKeyInQueue(t *testing.T) {
 	d.mustApply(kv.Acquire{Name: "l", TTL: hour})
 }
 
-func TestLeasesAreChosenRenewedAndExpire(t *testing.T) {
+func TestLeaseGrantRenewalAndExpiry(t *testing.T) {
 	d := newDriver(t)
 	d.time = 1000
 	d.mustApply(kv.Grant{ID: 1, TTL: 5000})
 	chosen := d.mustApply(kv.Grant{TTL: 5000})
 	if chosen.Lease.ID != 2 || chosen.Lease.Due != 6000 || chosen.Revision != 1 {
-		t.Errorf("%+v", chosen.Lease)
+		t.Errorf("lease = %+v, want id 2, due at 6000", chosen.Lease)
 	}
 	d.wantFailure(kv.FailLeaseExists, kv.Grant{ID: 1, TTL: 5000})
 	d.wantFailure(kv.FailTTL, kv.Grant{TTL: kv.MinTTL - 1})
@@ -167,34 +171,34 @@ func TestLeasesAreChosenRenewedAndExpire(t *testing.T) {
 	d.mustApply(singlePut("c", "detached"))
 	d.time = 4000
 	if l := d.mustApply(kv.KeepAlive{ID: 2}).Lease; l.Due != 9000 || l.Renewal != 1 {
-		t.Errorf("%+v", l)
+		t.Errorf("renewed lease = %+v, want it due at 9000, with one renewal", l)
 	}
 	if n := len(d.m.Chores(5999, kv.History{})); n != 0 {
-		t.Errorf("%d chores before anything is due", n)
+		t.Errorf("got %d maintenance commands before any lease is due", n)
 	}
 	due := d.m.Chores(6000, kv.History{})
 	if len(due) != 1 || string(due[0]) != string(kv.Encode(kv.Expire{ID: 1, Due: 6000})) {
-		t.Errorf("%q", due)
+		t.Errorf("maintenance commands = %q, want the Expire of lease 1", due)
 	}
-	d.mustApply(kv.Expire{ID: 1, Due: 6000}) // the log is at 4000
+	d.mustApply(kv.Expire{ID: 1, Due: 6000}) // too early: the log time is 4000
 	d.time = 9000
-	d.mustApply(kv.Expire{ID: 2, Due: 6000}) // was renewed
+	d.mustApply(kv.Expire{ID: 2, Due: 6000}) // outdated: the lease was renewed
 	d.mustApply(kv.Expire{ID: 2, Renewal: 1, Due: 6000})
 	d.mustApply(kv.Expire{ID: 7, Due: 6000})
 	if !slices.Equal(d.m.View().Leases(), []kv.LeaseID{1, 2}) {
-		t.Errorf("%v", d.m.Leases())
+		t.Errorf("leases = %v, want 1 and 2", d.m.Leases())
 	}
 	before := d.m.Revision()
 	d.applyOne(9000, maintenanceCommand(kv.Expire{ID: 2, Renewal: 1, Due: 9000}))
 	events, next, _ := d.m.Events(before+1, kv.Prefix(""), 0, 0, false)
 	if len(events) != 2 || events[0].KV.Key != "a" || events[1].KV.Key != "b" || events[1].Type != kv.DeleteEvent || next != before+2 {
-		t.Errorf("%+v", events)
+		t.Errorf("events = %+v, want the deletions of a and b in one revision", events)
 	}
 	if res := d.mustApply(kv.Revoke{ID: 1}); res.Revision != before+1 {
 		t.Error("a lease without keys raised the revision")
 	}
 	if got, ok := d.m.Get("c"); !ok || got.Value != "detached" {
-		t.Errorf("%+v", got)
+		t.Errorf("key c = %+v, want it to outlive the lease", got)
 	}
 }
 
@@ -229,14 +233,14 @@ func TestPlaceMatchesQueue(t *testing.T) {
 	d.wantQueue(kv.Locks, "l", 7, 2, 9, 5, 4)
 	for i, p := range all {
 		if again := d.mustApply(kv.Acquire{Name: "l", Lease: p.Lease}); *again.Place != p {
-			t.Errorf("place %d asked for again: %+v, want %+v", i, *again.Place, p)
+			t.Errorf("repeated Acquire of place %d = %+v, want %+v", i, *again.Place, p)
 		}
 		want := []kv.Place{all[0]}
 		if first := slices.IndexFunc(all, func(o kv.Place) bool { return o.Token == p.Token }); first > 0 {
 			want = append(want, all[first])
 		}
 		if got := view.Place(kv.Locks, "l", p.Token); !slices.Equal(got, want) {
-			t.Errorf("place %d alone: %+v, want %+v", i, got, want)
+			t.Errorf("Place for place %d = %+v, want %+v", i, got, want)
 		}
 	}
 	if got := view.Place(kv.Locks, "l", 1<<40); !slices.Equal(got, all[:1]) {
@@ -246,7 +250,7 @@ func TestPlaceMatchesQueue(t *testing.T) {
 	d.mustApply(singlePut("locks/l/a", ""))
 	if res := d.execute(kv.Acquire{Name: "l", Lease: 8}); res.Failure == nil ||
 		!strings.Contains(res.Failure.Detail, `"locks/l/zz"`) {
-		t.Errorf("with two keys of no lease in it: %+v, want the older one named", res.Failure)
+		t.Errorf("Acquire with two stray keys in the queue = %+v, want the older key named", res.Failure)
 	}
 }
 

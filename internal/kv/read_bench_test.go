@@ -7,7 +7,7 @@ import (
 	"paxos/paxos"
 )
 
-// BenchmarkRead measures the parsers on the path of a put: for its body, a bundle, a transaction that is not plain, and
+// BenchmarkRead measures the parsers on the path of a put: for its body, a bundle, a transaction with a condition, and
 // a result.
 func BenchmarkRead(b *testing.B) {
 	put := kv.EncodePut("key/0000001", make([]byte, 256))
@@ -38,7 +38,7 @@ func BenchmarkRead(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
 				if !c.read() {
-					b.Fatal("it is refused")
+					b.Fatal("the parser refused its input")
 				}
 			}
 		})

@@ -33,12 +33,13 @@ func (v *View) readRange(r Range, deferred *Loads) (RangeResult, *Failure) {
 	return v.read(r, &remaining)
 }
 
-// read executes a Range. It charges the budget for the keys that it visits and the bytes that it returns.
+// read executes a Range. It charges the budget for the keys that it visits and the bytes that it returns. If
+// remaining.flat is set, the read comes from the etcd or Consul front end, and skips the store's own keys.
 func (s *store) read(r Range, remaining *budget) (RangeResult, *Failure) {
 	if fail := s.checkRevision(r.Revision); fail != nil {
 		return RangeResult{}, fail
 	}
-	if s.gaps.isImportedRevision(&r) {
+	if s.gaps.isSkippedRevision(&r) {
 		return RangeResult{}, failure(FailCompacted, "revision %d is from before these keys were imported", r.Revision)
 	}
 	if remaining.flat && r.Revision == s.revision && s.sub == 0 {

@@ -9,7 +9,11 @@ import (
 )
 
 // One command may delete a million keys, and all other commands wait for it. Cache misses cause most of the cost. So
-// this file reads only a key's tree entry and its change, and avoids the key's text and its value.
+// this file reads only a key's tree entry and its change (the record of its last put), and avoids the key's text and
+// its value.
+//
+// Each deletion is recorded in the history, and as a mark: an entry in the tree that indexes old changes by key and
+// revision (past.go).
 
 // eachEntry visits the existing keys of a span, in order.
 func (s *store) eachEntry(span Span, f func(keyEntry) bool) {
@@ -73,9 +77,9 @@ func (s *store) removeAll(entries []keyEntry) {
 	}
 }
 
-// takeMarks prepares the tree of marks (the index of old changes, see past.go) for the deletion of n keys from first
-// on. If the tree has few marks from first on, takeMarks removes and returns them, and atEnd is true. The caller can
-// then append the new marks without a search, and must put the removed ones back.
+// takeMarks prepares the tree of marks for the deletion of n keys from first on. If the tree has few marks from first
+// on, takeMarks removes and returns them, and atEnd is true. The caller can then append the new marks without a search,
+// and must put the removed ones back.
 func (s *store) takeMarks(first keyEntry, n int) (removed []markEntry, atEnd bool) {
 	if n < bulkThreshold {
 		return nil, false
@@ -115,7 +119,7 @@ func (s *store) moveAllToHistory(entries []keyEntry) {
 	}
 }
 
-// countValues counts the keys of the log of values in a sorted list.
+// countValues counts the keys in a sorted list that belong to the append-only log of values (values.go).
 func countValues(list []keyEntry) (n int) {
 	if list[len(list)-1].key() < valuePrefix || list[0].key() > valuePrefix+"\xff" {
 		return 0

@@ -12,7 +12,7 @@ import (
 )
 
 // A large range is deleted as whole subtrees, and single keys one by one. Both must give the same state, and leave
-// earlier Views unchanged.
+// earlier Views unchanged. In a deletionPair, the machine bulk deletes the range, and the machine single each key.
 func TestRangeDeleteMatchesSingleDeletes(t *testing.T) {
 	for seed := range testutil.Size[uint64](1, 4) {
 		r := &deletionPair{t: t, bulk: newTestbed(t).m, single: newTestbed(t).m, random: rand.New(rand.NewPCG(seed, 1))}

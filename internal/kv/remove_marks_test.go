@@ -12,11 +12,12 @@ import (
 	"paxos/internal/kv"
 )
 
-// A large deletion adds its marks (the index of old changes, see past.go) in bulk if few marks exist (see takeMarks).
-// Snapshots, reads of old revisions and compaction must not show a difference.
+// A mark is an entry in the index that finds old versions of keys (past.go). Every deletion adds one. A large deletion
+// adds its marks in bulk if few marks exist. Snapshots, reads of old revisions and compaction must not show a
+// difference between the machine bulk, which deletes a range at once, and the machine single, which deletes each key.
 func TestRangeDeleteLeavesSameHistoryAsSingleDeletes(t *testing.T) {
 	const keys = 1300
-	checkBriefly(t, func(t *rapid.T) {
+	checkWithFewerInputs(t, func(t *rapid.T) {
 		r := &deletionPair{t: t, bulk: newTestbed(t).m, single: newTestbed(t).m}
 		number := func(low, high int, label string) int { return rapid.IntRange(low, high).Draw(t, label) }
 		r.put(0, keys, 1)
@@ -40,7 +41,7 @@ func TestRangeDeleteLeavesSameHistoryAsSingleDeletes(t *testing.T) {
 		}
 		c := kv.Compact{Revision: kv.Revision(number(2, int(r.bulk.Revision()), "compacted"))}
 		r.apply(c, c)
-		for r.bulk.Sweeping() {
+		for r.bulk.Sweeping() { // each slot frees a part of the compacted history
 			r.put(0, 1, 1)
 		}
 		r.compare()

@@ -49,6 +49,7 @@ func (r *deletionPair) apply(bulk, single any) kv.Result {
 	return first
 }
 
+// put puts the keys with the numbers from, from+step, and so on, below to, in both machines.
 func (r *deletionPair) put(from, to, step int) {
 	for at := from; at < to; {
 		var ops []kv.Op
@@ -59,7 +60,8 @@ func (r *deletionPair) put(from, to, step int) {
 	}
 }
 
-// deletionKey returns the key with number n. Every third key has a prefix that is longer than an inlineKey.
+// deletionKey returns the key with number n. Every third key has a prefix that is longer than the 15 bytes that the
+// trees compare inline.
 func deletionKey(n int) string {
 	if n%3 == 0 {
 		return fmt.Sprintf("a longer beginning than the front/%06d", n)

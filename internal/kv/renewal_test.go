@@ -26,7 +26,7 @@ func TestLeaseCanBeRenewedUntilExpireIsApplied(t *testing.T) {
 	late := first.Due + 700
 	renewed := do(late, 3, kv.KeepAlive{ID: 7}).Lease
 	if renewed.Due != late+ttl || renewed.Renewal != first.Renewal+1 {
-		t.Errorf("it was renewed at %d, and is %+v", late, renewed)
+		t.Errorf("lease renewed at %d = %+v, want a full TTL from then on", late, renewed)
 	}
 	end := func(l kv.LeaseInfo) {
 		b.apply(late+2*ttl, paxos.Command{Body: kv.Encode(kv.Expire{ID: 7, Renewal: l.Renewal, Due: l.Due})})

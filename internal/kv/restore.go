@@ -13,6 +13,10 @@ import (
 	"paxos/paxos"
 )
 
+// This file reads the encoded state that snapshot.go writes. Most of its records are changes: puts and deletions of
+// keys, ordered by key and revision. A swept change is older than the compacted revision, and is kept only because
+// reads still need its value. A hole is a change whose value was lost, so that only its size and hash are known.
+
 // readMagic checks the first bytes of an encoded state, and returns the number of its format.
 func readMagic(mark []byte) (byte, error) {
 	format, ok := bytes.CutPrefix(mark, []byte(snapshotMagic))
@@ -80,8 +84,8 @@ func (v *loader) readEnd(in *rsm.RecordReader) error {
 	return in.End()
 }
 
-// ReadHeader reads only the beginning of a state or of a root (see WriteRoot). The result has no keys, leases or users,
-// but it has the slot, the revision, the members and the eras.
+// ReadHeader reads only the beginning of a state or of a snapshot's root file (see WriteRoot). The result has no keys,
+// leases or users, but it has the slot, the revision, the members, and which leader filled which slots (View.Eras).
 func ReadHeader(r io.Reader) (*View, error) {
 	v, _, err := beginLoading(rsm.NewRecordReader(r))
 	if err != nil {
@@ -102,16 +106,18 @@ func ReadState(r io.Reader) (paxos.State, error) {
 // loader builds a View from the records of an encoded state, and validates them.
 type loader struct {
 	*View
-	previous  *change      // the last change that was read
-	steps     []loadedStep // the history (trail.go), in the order of keys until it is sorted
+	previous *change      // the last change that was read
+	steps    []loadedStep // the history, in the order of keys until it is sorted
+	// lastSwept is the highest revision of a swept change.
 	lastSwept Revision
 	header    rsm.Header
-	holeFlag  int // changeHole if changes without their value are accepted, and otherwise 0
+	holeFlag  int // changeHole if holes are accepted, and otherwise 0
 	// How many records of each kind there are.
 	leaseRecords, changeRecords, roleRecords, userRecords int
 }
 
-// loadedStep is a step with a copy of its sort key, so that sorting millions of steps avoids cache misses.
+// loadedStep is an entry of the history with a copy of its sort key, so that sorting millions of entries avoids cache
+// misses.
 type loadedStep struct {
 	mod Revision
 	sub uint32
@@ -135,9 +141,10 @@ func (v *loader) readHeader(r *codec.Reader, format byte) error {
 		if h.Version <= paxos.FirstVersion || v.onDisk && h.Version < paxos.PacksVersion {
 			r.Fail("a version that does not match the format")
 		}
-		v.readUsersHead(r)
+		v.readUsersHeader(r)
 	}
 	h.Applied, h.Time = paxos.Slot(r.Uint("applied")), paxos.LogTime(r.Uint("time"))
+	// The horizons say up to which slot idempotency keys may have been forgotten: those of users, and generated ones.
 	h.Horizons = [...]paxos.Slot{paxos.Slot(r.Uint("horizon")), paxos.Slot(r.Uint("horizon of drawn keys"))}
 	v.revision, v.compacted = Revision(r.Uint("revision")), Revision(r.Uint("compacted"))
 	v.lastLease = LeaseID(r.Uint("last lease"))
@@ -221,8 +228,7 @@ func (v *loader) continuesKey(c *change) bool {
 	return v.previous != nil && v.previous.key() == c.key()
 }
 
-// checkAndAdd checks the next change, and adds it. swept means that the change is compacted, and kept only because
-// reads still need it. same means that the previous change has the same key.
+// checkAndAdd checks the next change, and adds it. same means that the previous change has the same key.
 func (v *loader) checkAndAdd(r *codec.Reader, c *change, swept, same bool) {
 	before := v.previous
 	if same && (before == nil || before.mod >= c.mod) || !same && before != nil && before.key() >= c.key() {
@@ -306,7 +312,7 @@ func (s *store) addKey(c *change) {
 	}
 }
 
-// endOfHistory finishes the last key, sorts the changes by revision, and builds the trail from them.
+// endOfHistory finishes the last key, sorts the changes by revision, and builds the history's queue from them.
 func (v *loader) endOfHistory() error {
 	r := &codec.Reader{}
 	v.endOfKey(r)

@@ -50,7 +50,7 @@ func spanContaining(list []Span, key string) (s Span, found bool) {
 	if !found {
 		at--
 	}
-	if at < 0 || list[at].ends(key) {
+	if at < 0 || list[at].endsBefore(key) {
 		return Span{}, false
 	}
 	return list[at], true
@@ -71,7 +71,9 @@ func (c caller) furthestEnd(access Access, key string) (end string, found bool) 
 }
 
 // hasAccess reports whether the roles together allow an access to all keys of a span. An annotation (annotations.go)
-// needs the rights to the key that it describes, except for the kinds Owner and Public.
+// needs the rights to its subject, the key that it describes. There are two exceptions: an Owner annotation belongs to
+// the user that it names, and a Public one to everybody. Both may be written only through the etcd and Consul front
+// ends, for which c.flat is set.
 func (c caller) hasAccess(access Access, s Span) bool {
 	switch a, subjects, ok := subjectsOf(s); {
 	case !ok:

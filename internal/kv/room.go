@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// Room is what a state uses of the learners' memory, or of their disks, in bytes.
+// Room compares the bytes that a state uses with the limit, either of the learners' memory or of their disks.
 type Room struct {
 	Used    int
 	History int          // the part of Used that compaction can free
@@ -15,7 +15,8 @@ type Room struct {
 	Flag    string       // the flag that sets the limit
 }
 
-// Exceeded is like Limit.Exceeded.
+// Exceeded reports whether the state is full, given whether it was full before. A full state must fall a little below
+// the limit (see Limit.Exceeded).
 func (r Room) Exceeded(wasFull bool) bool { return Limit{Bytes: r.Most}.Exceeded(r.Used, wasFull) }
 
 // MemoryRoom compares the state with Limit.Bytes.
@@ -48,8 +49,8 @@ func (v *View) TightestRoom() Room {
 	return memory
 }
 
-// Values are worth moving to disk from moveBytes on, or from half of the state's limit. If their mean size is below
-// minMeanValue, the move would free little more memory than their locations take.
+// Values are worth moving to disk once they take moveBytes, or half of the state's limit. If their mean size is below
+// minMeanValue, the move would free little more memory than the pointers to the disk take.
 const (
 	moveBytes    = 256 << 20
 	minMeanValue = 128
@@ -78,7 +79,7 @@ func (m *Machine) updateFull() {
 // it then compacts more history.
 func (m *Machine) staysFull(room func() Room) bool {
 	r := room()
-	for ; r.Exceeded(m.full) && m.sweeping(); r = room() {
+	for ; r.Exceeded(m.full) && m.needsSweep(); r = room() {
 		m.sweep(sweepBatch)
 	}
 	if !r.Exceeded(m.full) {
@@ -89,11 +90,11 @@ func (m *Machine) staysFull(room func() Room) bool {
 	}
 	// The learners' maintenance commands (chores.go) compact earlier, but a burst of writes can outrun them.
 	for r = room(); r.Used > r.Most && r.History > recentHistory && m.compacted < m.revision; r = room() {
-		for m.compacted = m.gaps.next(m.compacted); m.sweeping(); {
+		for m.compacted = m.gaps.next(m.compacted); m.needsSweep(); {
 			m.sweep(sweepBatch)
 		}
 	}
-	// The history of the last revision stays until the next write, which may exceed the limit by overshoot bytes.
+	// The last revision's history stays until the next write, which may exceed the limit by the constant overshoot.
 	return m.overshoots(r)
 }
 

@@ -8,7 +8,13 @@ import (
 	"paxos/paxos"
 )
 
-// newDiskLimitTestbed returns a filler whose values are on disk. l1 has the least memory, and l2 the smallest disk.
+// Each learner states in the log how much memory and disk the state may use (kv.Limit), with the command that
+// Machine.Announce returns. Machine.DiskRoom reports the use of the disk and the lowest limit. kv.MoveValues moves the
+// values from memory to disk. A maintenance command is one that learners propose without a session; kv.Raise increases
+// the cluster version.
+
+// newDiskLimitTestbed returns a testbed whose values are on disk. Of its two learners, l1 has the least memory, and l2
+// the smallest disk, of limit bytes.
 func newDiskLimitTestbed(t *testing.T, limit int) *limitTestbed {
 	f := newLimitTestbed(t, 1<<20)
 	f.applyOne(2, maintenanceCommand(kv.Raise{Version: paxos.PacksVersion}))
@@ -32,14 +38,14 @@ func TestDiskLimitRefusesWritesUntilADelete(t *testing.T) {
 	}
 	fail := f.resultAs("", withAdmitted(f.command(kv.Encode(singlePut("a", "1"))), f.m.Applied())).Failure
 	if fail == nil || !strings.HasSuffix(fail.Detail, "--stored-limit-bytes allows 4194304 at l2") {
-		t.Fatalf("a put into a full state: %v", fail)
+		t.Fatalf("a put into a full state fails with %v, want l2's disk limit", fail)
 	}
 	f.mustApply(deleteAll())
 	f.mustApply(singlePut("a", "1"))
 	large := putMany(0, 24, "k/%d", value)
-	large.Else = deleteAll().Then // a list of plain puts would be checked only once
+	large.Else = deleteAll().Then // avoids the fast path for puts, which checks the limit only once
 	if code := f.execute(large); code != kv.FailFull {
-		t.Errorf("a transaction far beyond the limit: %q", code)
+		t.Errorf("a transaction far beyond the limit fails with %q, want FailFull", code)
 	}
 }
 
@@ -49,17 +55,18 @@ func TestDiskLimitCompactsHistory(t *testing.T) {
 		f.mustApply(singlePut("k", strings.Repeat("v", 1<<20)))
 	}
 	if r := f.m.DiskRoom(); r.Used > r.Most || r.History < 8<<20 {
-		t.Errorf("after overwrites: %+v", r)
+		t.Errorf("DiskRoom after overwrites = %+v, want it within the limit, with 8 MiB of history", r)
 	}
 }
 
 func TestLimitBoundsUnsavedValues(t *testing.T) {
 	f := newDiskLimitTestbed(t, 1<<30)
 	if f.mustApply(singlePut("k", strings.Repeat("v", 1<<18))); !f.m.SnapshotDue() {
-		t.Error("no save is due, although new values take a quarter of the limit on memory")
+		t.Error("no snapshot is due, although new values take a quarter of the limit on memory")
 	}
 }
 
+// Values should move to disk once they take half of the memory limit, and their mean size is at least 128 bytes.
 func TestShouldMoveValues(t *testing.T) {
 	for _, c := range []struct {
 		keys, size int

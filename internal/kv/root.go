@@ -8,8 +8,9 @@ import (
 	"paxos/internal/rsm"
 )
 
-// WriteRoot writes the root of a snapshot whose changes are stored separately, in packs. It is like WriteTo, but leaves
-// the changes out. One record takes their place, with the revision and the position at which the history begins.
+// WriteRoot writes the root file of a snapshot whose changes (puts and deletions) are stored separately, in packs. It
+// is like WriteTo, but leaves the changes out. One record takes their place, with the revision and the position at
+// which the uncompacted history begins.
 func (v *View) WriteRoot(w io.Writer) (int64, error) {
 	return v.write(w, func(out *rsm.RecordWriter) error {
 		first := &change{mod: v.revision + 1}

@@ -13,6 +13,17 @@ import (
 	"paxos/paxos"
 )
 
+// These tests check that a command takes effect once, even if copies of it are chosen again.
+//
+// appendCommand(session, sequence, value) appends to the log of values, a list in the store that shows which commands
+// took effect. wantValues checks that list, with entries of the form "slot.position:value". wantOutcome checks a
+// command's verdict, and the slot and position in its outcome. withKey adds an idempotency key. The first argument of
+// apply and applyOne is the slot's log time in ms.
+//
+// A command is admitted at the slot at which its client first submitted it. Its verdict is Late if the machine has
+// forgotten idempotency keys since then, because the command could be an undetected duplicate. The verdict Confirmed
+// means that the client has said that it no longer needs the outcome, and Expired that the session is not open.
+
 func TestDuplicateGetsFirstOutcomeAndHasNoEffect(t *testing.T) {
 	b := newTestbed(t)
 	first := b.apply(1, appendCommand(1, 1, "x"), appendCommand(1, 1, "x"), appendCommand(2, 1, "y"))
@@ -26,7 +37,7 @@ func TestDuplicateGetsFirstOutcomeAndHasNoEffect(t *testing.T) {
 	b.wantValues("1.0:x", "1.2:y")
 }
 
-func TestSequence6MayBeChosenBefore5(t *testing.T) {
+func TestSequencesMayBeAppliedOutOfOrder(t *testing.T) {
 	b := newTestbed(t)
 	wantOutcome(t, "6", b.applyOne(1, appendCommand(1, 6, "six")), paxos.Applied, 1, 0)
 	wantOutcome(t, "5", b.applyOne(1, appendCommand(1, 5, "five")), paxos.Applied, 2, 0)
@@ -42,12 +53,12 @@ func TestSessionForgetsOnlyConfirmedOutcomes(t *testing.T) {
 	wantOutcome(t, "1, confirmed", b.applyOne(1, appendCommand(1, 1, "a")), paxos.Confirmed, 0, 0)
 	wantOutcome(t, "2, confirmed", b.applyOne(1, appendCommand(1, 2, "b")), paxos.Confirmed, 0, 0)
 	wantOutcome(t, "3, not confirmed", b.applyOne(1, appendCommand(1, 3, "c")), paxos.Applied, 1, 2)
-	// A lower floor changes nothing.
+	// Confirming fewer sequences than before changes nothing.
 	wantOutcome(t, "4, new", b.applyOne(1, withConfirmed(appendCommand(1, 4, "d"), 1)), paxos.Applied, 6, 0)
 	wantOutcome(t, "2, confirmed for ever", b.applyOne(1, appendCommand(1, 2, "b")), paxos.Confirmed, 0, 0)
 	wantOutcome(t, "another session's 1", b.applyOne(1, appendCommand(2, 1, "z")), paxos.Applied, 8, 0)
 	if o, known := b.m.OutcomeOf(paxos.CommandName{Session: 1, Sequence: 2}); !known || o.Verdict != paxos.Confirmed {
-		t.Errorf("%+v, %v", o, known)
+		t.Errorf("OutcomeOf = %+v, %v; want the verdict Confirmed", o, known)
 	}
 	b.wantValues("1.0:a", "1.1:b", "1.2:c", "2.0:e", "6.0:d", "8.0:z")
 }
@@ -74,12 +85,12 @@ func TestIdempotencyKeyWithAnotherBodyIsRefused(t *testing.T) {
 	wantOutcome(t, "another body", b.applyOne(1, withKey(appendCommand(1, 2, "y"), "k")), paxos.KeyReused, 1, 0)
 	wantOutcome(t, "a copy of that", b.applyOne(1, withKey(appendCommand(1, 2, "y"), "k")), paxos.KeyReused, 1, 0)
 	if o, known := b.m.Outcome("k"); !known || o.Verdict != paxos.Applied || o.Slot != 1 {
-		t.Errorf("%+v, %v", o, known)
+		t.Errorf("Outcome = %+v, %v; want Applied in slot 1", o, known)
 	}
 	b.applyOne(2*day, withAdmitted(appendCommand(9, 1, "time passes"), 4))
 	wantOutcome(t, "a copy when the key is free again", b.applyOne(2*day, withKey(appendCommand(1, 2, "y"), "k")),
 		paxos.KeyReused, 1, 0)
-	wantOutcome(t, "under a new name", b.applyOne(2*day, withKey(appendCommand(1, 3, "y"), "k")), paxos.Late, 6, 0)
+	wantOutcome(t, "a new sequence", b.applyOne(2*day, withKey(appendCommand(1, 3, "y"), "k")), paxos.Late, 6, 0)
 	b.wantValues("1.0:x", "4.0:time passes")
 }
 
@@ -111,12 +122,12 @@ func TestCommandAdmittedBeforeExpiredKeyIsLate(t *testing.T) {
 		b.applyOne(30*hour, withAdmitted(withKey(appendCommand(2, 1, "x"), "k"), 2)), paxos.Late, 5, 0)
 	wantOutcome(t, "a command without a key is never late",
 		b.applyOne(30*hour, withAdmitted(appendCommand(2, 9, "c"), 2)), paxos.Applied, 6, 0)
-	wantOutcome(t, "admitted after it", b.applyOne(30*hour, withAdmitted(withKey(appendCommand(2, 2, "x"), "k"), 3)),
+	wantOutcome(t, "admitted later", b.applyOne(30*hour, withAdmitted(withKey(appendCommand(2, 2, "x"), "k"), 3)),
 		paxos.Applied, 7, 0)
 	b.wantValues("1.0:a", "2.0:x", "3.0:b", "6.0:c", "7.0:x")
 }
 
-func TestKeysLive24HoursOfLogTime(t *testing.T) {
+func TestIdempotencyKeysLive24HoursOfLogTime(t *testing.T) {
 	b := newTestbed(t)
 	b.applyOne(0, withKey(appendCommand(1, 1, "x"), "k"))
 	wantOutcome(t, "24 h later", b.applyOne(day, withAdmitted(withKey(appendCommand(2, 1, "x"), "k"), 2)),
@@ -124,7 +135,7 @@ func TestKeysLive24HoursOfLogTime(t *testing.T) {
 	wantOutcome(t, "a day and a moment later",
 		b.applyOne(day+1, withAdmitted(withKey(appendCommand(3, 1, "x"), "k"), 3)), paxos.Applied, 3, 0)
 	if o, _ := b.m.Outcome("k"); o.Slot != 3 {
-		t.Errorf("%+v", o)
+		t.Errorf("Outcome = %+v, want slot 3", o)
 	}
 	b.wantValues("1.0:x", "3.0:x")
 }
@@ -154,9 +165,9 @@ func TestUnopenedSessionHasNoEffect(t *testing.T) {
 	wantOutcome(t, "no session", b.applyOne(0, appendCommand(0, 1, "x")), paxos.Expired, 2, 0)
 	b.wantValues()
 	if b.m.Sizes().Sessions != 9 {
-		t.Errorf("%d sessions", b.m.Sizes().Sessions)
+		t.Errorf("Sessions = %d, want 9", b.m.Sizes().Sessions)
 	}
-	wantOutcome(t, "opened, then", b.apply(0, openCommand(77, 1), appendCommand(77, 1, "x"))[1], paxos.Applied, 3, 1)
+	wantOutcome(t, "after opening", b.apply(0, openCommand(77, 1), appendCommand(77, 1, "x"))[1], paxos.Applied, 3, 1)
 	if bytes.Equal(before, b.encodedState()) {
 		t.Error("the state did not change")
 	}
@@ -178,14 +189,14 @@ func TestSessionClosesOnlyAfterIdleDay(t *testing.T) {
 	wantOutcome(t, "a moment before a day is over", b.applyOne(44*hour-1, appendCommand(1, 1, "a")), paxos.Applied, 1,
 		0)
 	b.applyOne(44*hour, maintenanceCommand(kv.ExpireSession{Session: 1, Used: 20 * hour}))
-	wantOutcome(t, "after it", b.applyOne(44*hour, appendCommand(1, 1, "a")), paxos.Expired, 9, 0)
+	wantOutcome(t, "after a day", b.applyOne(44*hour, appendCommand(1, 1, "a")), paxos.Expired, 9, 0)
 }
 
 func TestTouchKeepsASessionOpen(t *testing.T) {
 	b := newTestbed(t)
 	b.applyOne(20*hour, paxos.Command{Session: 1, Sequence: 1, Body: kv.Encode(kv.Touch{})})
 	due := b.m.Chores(43*hour, kv.History{})
-	if len(due) != 8 { // 2 to 9
+	if len(due) != 8 { // an ExpireSession for each of the sessions 2 to 9
 		t.Errorf("%d sessions are due", len(due))
 	}
 	for _, body := range due {
@@ -203,15 +214,16 @@ func TestLogTimeNeverGoesBack(t *testing.T) {
 	b.applyOne(5*hour, appendCommand(1, 1, "a"))
 	b.applyOne(hour, appendCommand(1, 2, "b"))
 	if b.m.Time() != 5*hour {
-		t.Errorf("the time is %d", b.m.Time())
+		t.Errorf("Time = %d, want 5 hours", b.m.Time())
 	}
 }
 
 func TestUnknownCommandChangesNothing(t *testing.T) {
 	for name, body := range map[string][]byte{
-		"empty": nil, "too short": {1}, "another version": {2, 1, 'x'}, "another operation": {1, 16}, "more than an opening": {1, 4, 0}, "operation 0": {1, 0},
-		"a text that is no UTF-8": {1, 1, 0xff}, "a name cut short": append([]byte{1, 2}, make([]byte, 15)...),
-		"a name too long": append([]byte{1, 2}, make([]byte, 17)...), "a key that is no UTF-8": {1, 3, 0xff},
+		"empty": nil, "too short": {1}, "another version": {2, 1, 'x'}, "another operation": {1, 16},
+		"Open with extra bytes": {1, 4, 0}, "operation 0": {1, 0},
+		"a non-UTF-8 value": {1, 1, 0xff}, "a name cut short": append([]byte{1, 2}, make([]byte, 15)...),
+		"a name too long": append([]byte{1, 2}, make([]byte, 17)...), "a non-UTF-8 key": {1, 3, 0xff},
 	} {
 		b := newTestbed(t)
 		before := b.encodedState()
@@ -219,7 +231,7 @@ func TestUnknownCommandChangesNothing(t *testing.T) {
 		_, err := b.m.Apply(paxos.Entry{Slot: 1,
 			Value: paxos.Value{Time: 5, Commands: []paxos.Command{appendCommand(1, 1, "x"), bad}}})
 		if !errors.Is(err, kv.ErrUnknownCommand) || kv.Check(bad) == nil {
-			t.Errorf("%s: %v, checked: %v", name, err, kv.Check(bad))
+			t.Errorf("%s: Apply = %v, Check = %v; want both to fail", name, err, kv.Check(bad))
 		}
 		if !slices.Equal(before, b.encodedState()) {
 			t.Errorf("%s: the slot took effect in part", name)
@@ -232,9 +244,9 @@ func TestCheckRefusesBadSequenceOrIdempotencyKey(t *testing.T) {
 		command paxos.Command
 		want    string
 	}{
-		"sequence 0":      {appendCommand(1, 0, "x"), "begins at 1"},
-		"a long key":      {withKey(appendCommand(1, 1, "x"), strings.Repeat("k", 257)), "256"},
-		"a key, no UTF-8": {withKey(appendCommand(1, 1, "x"), "\xff"), "UTF-8"},
+		"sequence 0":    {appendCommand(1, 0, "x"), "begins at 1"},
+		"a long key":    {withKey(appendCommand(1, 1, "x"), strings.Repeat("k", 257)), "256"},
+		"invalid UTF-8": {withKey(appendCommand(1, 1, "x"), "\xff"), "UTF-8"},
 	} {
 		if err := kv.Check(c.command); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v", name, err)

@@ -7,11 +7,12 @@ import (
 	"paxos/paxos"
 )
 
-// Skip raises the store's revision above that of another store, from which the keys of Spans are about to be imported.
-// Programs that come from there resume their watches with its revisions. So a watch that overlaps Spans, and begins
-// before the new revision, fails with FailCompacted. No history is discarded, and other watches go on.
+// Skip is a command that makes the store's revision jump above Above, the revision of another store from which the keys
+// of Spans are about to be imported. Programs that move over from that store resume their watches with its revisions.
+// So a watch that overlaps Spans, and begins before the new revision, fails with FailCompacted. No history is
+// discarded, and other watches go on.
 //
-// Only Root may skip. It needs paxos.UndoVersion.
+// Only Root may skip. It needs the cluster version paxos.UndoVersion.
 type Skip struct {
 	Above Revision
 	Spans []Span
@@ -26,7 +27,8 @@ const (
 	maxSkipBytes = 16 << 10
 )
 
-// gap records a Skip: the revisions above from, up to and including to, have no changes.
+// gap records a Skip: the revisions above from, up to and including to, have no changes. A revision counts as used
+// unless it lies strictly between from and to.
 type gap struct {
 	from, to Revision
 	spans    []Span
@@ -60,9 +62,9 @@ func (s *store) WatchableFrom(span Span) Revision {
 
 func (s Span) overlaps(other Span) bool { return s.has(other.Key) || other.has(s.Key) }
 
-// isImportedRevision reports whether a read asks for a skipped revision, which only the source of an import can have
+// isSkippedRevision reports whether a read asks for a skipped revision, which only the source of an import can have
 // issued.
-func (list gaps) isImportedRevision(r *Range) bool {
+func (list gaps) isSkippedRevision(r *Range) bool {
 	return slices.ContainsFunc(list, func(g gap) bool {
 		return g.from < r.Revision && r.Revision < g.to && slices.ContainsFunc(g.spans, r.Span.overlaps)
 	})

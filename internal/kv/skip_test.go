@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// TestGapsCountOnlyUsedRevisions compares the arithmetic with a list of the used revisions.
+// A gap is a range of revisions that the store jumped over for an import. All other revisions are used. The test
+// compares the methods of gaps with an explicit list of the used revisions.
 func TestGapsCountOnlyUsedRevisions(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	for range 200 {
@@ -23,10 +24,11 @@ func TestGapsCountOnlyUsedRevisions(t *testing.T) {
 		}
 		last := used[len(used)-1]
 		for n, r := range slices.Backward(used) {
-			deferred := uint64(len(used) - 1 - n)
-			count, back := list.countUsed(r, last), list.goBack(last, deferred)
-			if count != deferred || back != r || deferred > 0 && list.next(r) != used[n+1] {
-				t.Fatalf("%v at %d: count %d, back %d, next %d", used, r, count, back, list.next(r))
+			distance := uint64(len(used) - 1 - n)
+			count, back := list.countUsed(r, last), list.goBack(last, distance)
+			if count != distance || back != r || distance > 0 && list.next(r) != used[n+1] {
+				t.Fatalf("used revisions %v, at %d: countUsed = %d, goBack = %d, next = %d",
+					used, r, count, back, list.next(r))
 			}
 		}
 	}

@@ -11,13 +11,13 @@ import (
 
 // The binary form of a state is magic bytes, followed by records (see rsm.RecordWriter). It omits what can be computed.
 //
-//	| "kv" | form | header | leases… | changes… | the table of package rsm | roles… | users… |
+//	| "kv" | format | header | leases… | changes… | sessions, idempotency keys | roles… | users… |
 //
-// The header counts the other records. The third byte, form, is the number of the format. A cluster of the first
-// version writes form 3, which has no roles and no users. Later versions write form 4, whose header begins with the
-// version and the users' settings, and ends with the members. From paxos.LimitVersion on, the learners' limits may
-// follow the members, and from paxos.UndoVersion on, the gaps of Skip. Form 5 has the records of form 4, and says that
-// MoveValues was applied.
+// The header counts the other records. The third byte is the number of the format. A cluster of the first version
+// writes format 3, which has no roles and no users. Later versions write format 4, whose header begins with the cluster
+// version and the users' settings, and ends with the members. From paxos.LimitVersion on, the learners' size limits may
+// follow the members, and from paxos.UndoVersion on, the revisions that imports skipped (skip.go). Format 5 has the
+// records of format 4, and says that the values are kept on disk.
 const (
 	snapshotMagic = "kv"
 	magicBytes    = len(snapshotMagic) + 1
@@ -37,7 +37,7 @@ func (v *View) format() byte {
 	return usualFormat
 }
 
-// The flags in the first byte of a change's record.
+// The flags in the first byte of the record of a change, which is one put or deletion of one key.
 const (
 	changeDeleted = 1 << iota
 	changeSameKey // the key is that of the previous change
@@ -75,10 +75,12 @@ func (v *View) write(w io.Writer, writeChanges func(*rsm.RecordWriter) error) (i
 	return out.Flush()
 }
 
+// appendHeader appends the header record. From package rsm, it has Horizons, the slots up to which idempotency keys
+// may be forgotten; FreshBytes, the bytes of log since the last snapshot; and Notes, the number of stored outcomes.
 func (v *View) appendHeader(b []byte) []byte {
 	h := v.log.Header()
 	if v.format() > firstFormat {
-		b = v.users.putHead(codec.PutUint(b, h.Version))
+		b = v.users.putHeaderFields(codec.PutUint(b, h.Version))
 	}
 	for _, n := range []uint64{uint64(h.Applied), uint64(h.Time), uint64(h.Horizons[0]), uint64(h.Horizons[1]),
 		uint64(v.revision), uint64(v.compacted), uint64(v.lastLease), h.FreshBytes} {

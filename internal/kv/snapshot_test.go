@@ -65,7 +65,7 @@ func (g *generator) anyCommand(m *kv.Machine) paxos.Command {
 }
 
 func TestRestoredMachineBehavesLikeOriginal(t *testing.T) {
-	checkBriefly(t, func(t *rapid.T) {
+	checkWithFewerInputs(t, func(t *rapid.T) {
 		g := generator{paxos.Dice(rapid.Uint64().Draw(t, "seed"))}
 		options := kv.Options{SnapshotBytes: 3000, SnapshotSlots: 20}
 		original, restored := newTestbed(t, options), newTestbed(t, options)
@@ -90,7 +90,7 @@ func TestRestoredMachineBehavesLikeOriginal(t *testing.T) {
 				t.Fatal(diff)
 			}
 			if original.m.SnapshotDue() != restored.m.SnapshotDue() {
-				t.Fatal("they take snapshots at different slots")
+				t.Fatal("the machines take snapshots at different slots")
 			} else if original.m.SnapshotDue() {
 				due++
 			}
@@ -123,7 +123,7 @@ func TestRestoredMachineBehavesLikeOriginal(t *testing.T) {
 			}
 		}
 		if due < 4 {
-			t.Fatalf("a snapshot was due %d times", due)
+			t.Fatalf("a snapshot was due %d times, want at least 4", due)
 		}
 	})
 }
@@ -166,21 +166,21 @@ func TestSnapshotRoundTripDuringCompaction(t *testing.T) {
 		for _, r := range []kv.Revision{600, 601, 650} { // reads do not depend on how much history is freed
 			for _, m := range []*kv.Machine{b.m, again.m} {
 				if res, fail := m.Range(kv.Range{Span: kv.Prefix("k"), Revision: r}); fail != nil || res.Count != 5 {
-					t.Fatalf("%+v, %v", res, fail)
+					t.Fatalf("Range = %+v, %v; want 5 keys", res, fail)
 				}
 			}
 		}
 		if _, fail := again.m.Range(kv.Range{Span: kv.Prefix("k"), Revision: 599}); fail == nil || fail.Code != kv.FailCompacted {
-			t.Fatalf("%v", fail)
+			t.Fatalf("Range at a compacted revision fails with %v, want FailCompacted", fail)
 		}
 		b.apply(5)
 		again.apply(5)
 		if !bytes.Equal(b.encodedState(), again.encodedState()) {
-			t.Fatal("the original and the restored machine swept differently")
+			t.Fatal("the original and the restored machine freed their history differently")
 		}
 	}
 	if held := b.m.History(); held >= full || held < 100 || held > 120 {
-		t.Errorf("%d changes are held of %d", held, full)
+		t.Errorf("the history has %d of %d changes left, want 100 to 120", held, full)
 	}
 }
 
@@ -202,7 +202,7 @@ func TestViewIsReadableDuringApply(t *testing.T) {
 				_, _ = v.Range(kv.Range{Span: kv.Prefix(""), Revision: 650})
 				_, _ = v.Range(kv.Range{Span: kv.Prefix(""), Limit: 2})
 				if m := kv.New(); m.Restore(v) != nil {
-					t.Error("not restored")
+					t.Error("Restore of the view failed")
 				}
 			}
 		})
@@ -249,7 +249,7 @@ func TestReadRefusesMalformedState(t *testing.T) {
 	encoded := newFilledTestbed(t).encodedState()
 	for n := range encoded[:1000] {
 		if _, err := kv.Read(bytes.NewReader(encoded[:n])); !errors.Is(err, kv.ErrFormat) {
-			t.Fatalf("the first %d bytes: %v", n, err)
+			t.Fatalf("Read of the first %d bytes = %v, want ErrFormat", n, err)
 		}
 	}
 	for name, b := range map[string][]byte{
@@ -257,7 +257,7 @@ func TestReadRefusesMalformedState(t *testing.T) {
 		"cut short": encoded[:len(encoded)-1],
 	} {
 		if _, err := kv.Read(bytes.NewReader(b)); !errors.Is(err, kv.ErrFormat) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: Read = %v, want ErrFormat", name, err)
 		}
 	}
 	for i := 0; i < len(encoded); i += 1 + i/500 {
@@ -329,45 +329,46 @@ func TestSnapshotIsDueAfterSlotsOrBytes(t *testing.T) {
 func TestSnapshotSlotsAlignDespiteDifferentOptions(t *testing.T) {
 	a := newTestbed(t, kv.Options{SnapshotSlots: 50, SnapshotBytes: 9 * 1068})
 	b := newTestbed(t, kv.Options{SnapshotSlots: 50, SnapshotBytes: 4 * 1068})
-	both := func(i int) (bool, bool) {
+	applyToBoth := func(i int) (bool, bool) {
 		for _, bed := range []*testbed{a, b} {
 			bed.applyOne(1, appendCommand(1, paxos.Sequence(i), strings.Repeat("v", 1000)))
 		}
 		return a.m.SnapshotDue(), b.m.SnapshotDue()
 	}
 	for i := range 30 {
-		both(i + 1)
+		applyToBoth(i + 1)
 	}
 	if err := b.m.Restore(a.m.View()); err != nil { // as after a start with the other options
 		t.Fatal(err)
 	}
 	for i := 31; a.m.Applied() <= 100; i++ {
-		if one, other := both(i); (a.m.Applied()-1)%50 == 0 && (!one || !other) {
-			t.Errorf("slot %d: due %v, %v", a.m.Applied()-1, one, other)
+		if one, other := applyToBoth(i); (a.m.Applied()-1)%50 == 0 && (!one || !other) {
+			t.Errorf("slot %d: SnapshotDue = %v and %v, want true at both", a.m.Applied()-1, one, other)
 		}
 	}
 }
 
-// The bytes of snapshots stay in proportion to the log, but the log that acceptors hold between snapshots is bounded.
+// A large state is saved less often, so that snapshots do not write much more than the log does. But the log between
+// two snapshots, which acceptors must hold, never exceeds twice SnapshotBytes.
 func TestSnapshotOfLargeStateIsDueLater(t *testing.T) {
-	const least = 10_000
-	b := newTestbed(t, kv.Options{SnapshotBytes: least})
+	const snapshotBytes = 10_000
+	b := newTestbed(t, kv.Options{SnapshotBytes: snapshotBytes})
 	value := strings.Repeat("v", 1000)
-	fresh, longest, last := 0, 0, 0
+	logBytes, longest, lastSnapshot := 0, 0, 0
 	for i := range 700 {
 		command := appendCommand(1, paxos.Sequence(i+1), value)
 		command.Confirmed = command.Sequence
 		b.applyOne(1, command)
-		fresh += paxos.Value{Commands: []paxos.Command{command}}.Size()
+		logBytes += paxos.Value{Commands: []paxos.Command{command}}.Size()
 		if !b.m.SnapshotDue() {
 			continue
 		}
-		if state := b.m.Sizes().StoredBytes; last > 0 && fresh < min(state/4, 2*least) {
-			t.Fatalf("after %d bytes of log a state of %d bytes is written", fresh, state)
+		if state := b.m.Sizes().StoredBytes; lastSnapshot > 0 && logBytes < min(state/4, 2*snapshotBytes) {
+			t.Fatalf("after %d bytes of log a state of %d bytes is written", logBytes, state)
 		}
-		longest, last, fresh = max(longest, fresh), i, 0
+		longest, lastSnapshot, logBytes = max(longest, logBytes), i, 0
 	}
-	if longest < 2*least || longest > 2*least+1100 {
-		t.Errorf("the longest log between two snapshots has %d bytes, not twice %d", longest, least)
+	if longest < 2*snapshotBytes || longest > 2*snapshotBytes+1100 {
+		t.Errorf("the longest log between two snapshots has %d bytes, not twice %d", longest, snapshotBytes)
 	}
 }

@@ -10,8 +10,9 @@ import (
 	"paxos/paxos"
 )
 
-// Spill lets a tool handle a state that is larger than its memory. It stores the value of a change elsewhere and
-// returns that place, or returns nil to leave the value in memory. It has no effect on View.OnDisk or on any result.
+// Spill lets a tool handle a state that is larger than its memory. It stores the value of a change (one put of a key)
+// elsewhere and returns that place, or returns nil to leave the value in memory. It has no effect on View.OnDisk or on
+// any result.
 type Spill func(*Change) (*Location, error)
 
 // offer passes a new change, which is not in any tree yet, to s, and moves its value to the returned location. s may be
@@ -28,7 +29,8 @@ func (s Spill) offer(c *change) error {
 	return err
 }
 
-// ReadSpilling is like Read, and offers each value to spill. It also reads the output of View.WriteWithHoles.
+// ReadSpilling is like Read, and offers each value to spill. It also reads the output of View.WriteWithHoles, in which
+// a lost value is a hole: only its size and hash.
 func ReadSpilling(r io.Reader, spill Spill) (*View, error) {
 	return read(r, func(v *loader, in *rsm.RecordReader) (err error) {
 		if v.onDisk {
@@ -43,7 +45,8 @@ func ReadSpilling(r io.Reader, spill Spill) (*View, error) {
 	})
 }
 
-// SpillUnsaved calls spill for each value that a state on disk still has in memory. It visits all changes.
+// SpillUnsaved calls spill for each value that a state with its values on disk has not written there yet. It visits all
+// changes.
 func (v *View) SpillUnsaved(spill Spill) error {
 	for c := range v.eachChange {
 		if c.Location() == nil {
@@ -61,8 +64,9 @@ func (v *View) SpillUnsaved(spill Spill) error {
 	return nil
 }
 
-// ForDisk returns the state as if it were raised to paxos.PacksVersion and had applied MoveValues. Only a new cluster
-// may begin with it. It loads no value.
+// ForDisk returns a copy of the state that keeps its values on disk, as after a MoveValues command. It raises the
+// copy's cluster version to paxos.PacksVersion if necessary. Only a new cluster may begin with the copy. ForDisk loads
+// no value.
 func (v *View) ForDisk() *View {
 	next, header := v.thaw(), v.log.Header()
 	header.Version = max(header.Version, paxos.PacksVersion)

@@ -8,14 +8,18 @@ import (
 	"paxos/internal/rsm"
 )
 
-// Split divides a state into what a store such as etcd can hold, and a remainder. The remainder has the state's binary
-// form (snapshot.go), but with the present hidden keys in place of the changes:
+// This file lets a state be exported as an etcd snapshot, and be restored from it again. Split divides the state into
+// what etcd can hold, and a remainder. Hidden keys go to the remainder: these are the store's own keys, such as those
+// of locks, which the clients of etcd do not see (flat.go).
 //
-//	| "kv" | form | header | leases… | hidden keys… | an empty record | the table of package rsm | roles… | users… |
+// The remainder is encoded like a state (snapshot.go). But where a state has the history of all keys, the remainder has
+// only the current value of each hidden key:
+//
+//	| "kv" | format | header | leases… | hidden keys… | empty record | sessions, idempotency keys | roles… | users… |
 //
 // ResumeImport joins the two again. Only the history is lost.
 
-// Exporter receives the leases, and the keys that have a name (see FlatKey).
+// Exporter receives the leases, and the keys that are not hidden.
 type Exporter interface {
 	Grant(LeaseInfo) error
 	Put(KeyValue) error
@@ -23,8 +27,9 @@ type Exporter interface {
 	Delete(key string, at Revision) error
 }
 
-// Split reads a state in its binary form to the end, and returns its revision and its users. It holds two values in
-// memory at most. It checks less than Read.
+// Split reads an encoded state to the end. It passes the leases and the visible keys to an Exporter, and writes all
+// else to remainder. It returns the state's revision and its users. It holds two values in memory at most, and checks
+// less than Read.
 func Split(state io.Reader, to Exporter, remainder io.Writer) (Revision, *Users, error) {
 	in := rsm.NewRecordReader(state)
 	v, header, err := beginLoading(in)
@@ -37,6 +42,7 @@ func Split(state io.Reader, to Exporter, remainder io.Writer) (Revision, *Users,
 	s.each(v.changeRecords, s.readChange)
 	s.exportKey()
 	s.out.Write(s.out.Buffer())
+	// Copy the replication layer's records: sessions, their results, and idempotency keys.
 	s.copy(v.header.Sessions+v.header.Notes+v.header.Keys, func(r *codec.Reader) { r.Rest() })
 	s.copy(v.roleRecords, v.readRole)
 	s.copy(v.userRecords, v.readUser)
@@ -47,7 +53,7 @@ func Split(state io.Reader, to Exporter, remainder io.Writer) (Revision, *Users,
 	return v.revision, v.users, cmp.Or(err, in.End())
 }
 
-// splitter is one Split. After the first error, its methods do nothing.
+// splitter holds the state of one call of Split. After the first error, its methods do nothing.
 type splitter struct {
 	*loader
 	in  *rsm.RecordReader
@@ -74,6 +80,8 @@ func (s *splitter) copy(n int, read func(*codec.Reader)) {
 	})
 }
 
+// readChange reads one put or deletion. The records are ordered by key and revision, so a new key completes the
+// previous one.
 func (s *splitter) readChange(r *codec.Reader) {
 	c, flags := s.decodeChange(r)
 	if flags&changeSameKey == 0 {
@@ -82,7 +90,8 @@ func (s *splitter) readChange(r *codec.Reader) {
 	s.previous = c
 }
 
-// exportKey passes on the change that was read last, which is the newest of its key.
+// exportKey passes on the change that was read last, which is the newest of its key. A hidden key goes to the
+// remainder, and any other to the Exporter.
 func (s *splitter) exportKey() {
 	switch c := s.previous; {
 	case c == nil || s.err != nil:
@@ -97,7 +106,8 @@ func (s *splitter) exportKey() {
 	}
 }
 
-// ResumeImport returns an importer that has the remainder of a Split. It lacks only the keys of Exporter.Put.
+// ResumeImport reads the remainder of a Split into an importer. To rebuild the state, the caller puts the keys that
+// Exporter.Put received.
 func ResumeImport(remainder io.Reader) (*Importer, error) {
 	in := rsm.NewRecordReader(remainder)
 	v, _, err := beginLoading(in)
@@ -122,8 +132,9 @@ func ResumeImport(remainder io.Reader) (*Importer, error) {
 	}
 }
 
-// NamesIn returns the names whose keys are in a span. It reports false if there are none. Unlike FlatNames, it takes
-// spans that begin or end among hidden keys.
+// NamesIn converts a span of stored keys, such as that of a permission, to the span that a client of etcd would use for
+// the same keys. It reports false if the span has only hidden keys. Unlike FlatNames, it takes spans that begin or end
+// among hidden keys.
 func NamesIn(keys Span) (Span, bool) {
 	if keys.End == "" {
 		return FlatNames(keys), !isHidden(keys.Key)

@@ -4,20 +4,21 @@ import "paxos/internal/base/trees"
 
 // store holds the keys and their history. Its trees are copied in O(1).
 //
-// No command changes a key twice (see checkDuplicateKeys), so a key and a revision identify one change.
+// A change is one put or deletion of one key. No command changes a key twice (see checkDuplicateKeys), so a key and a
+// revision identify one change. A step is an entry of the history: a change, and the change that it replaced.
 type store struct {
 	revision  Revision
 	compacted Revision
 	sub       uint32 // counts the changes of the running command; 0 between commands
-	gaps      gaps   // the revisions that were skipped
+	gaps      gaps   // the revisions that were skipped for an import (skip.go)
 
 	keys    trees.Tree[keyEntry]  // the existing keys
 	changes trail                 // the history, in the order in which watchers read it
-	marks   trees.Tree[markEntry] // the starting points for reads of old revisions (past.go)
+	marks   trees.Tree[markEntry] // indexes some old changes; reads of old revisions start there (past.go)
 
 	leaseTable
 
-	values     int   // keys of the log of values
+	values     int   // how many keys belong to the append-only log of values (values.go)
 	keyUsage   usage // of the changes in keys
 	oldChanges int   // the number of replaced changes and deletions
 	oldUsage   usage // of the changes that oldChanges counts
@@ -72,6 +73,7 @@ func (s *store) put(c *change, lease LeaseID) (old *change) {
 	return old
 }
 
+// addStep appends c, which replaces old, to the history.
 func (s *store) addStep(c, old *change) {
 	c.sub = s.sub
 	s.sub++
@@ -148,8 +150,8 @@ func (s *store) endRevision() {
 	}
 }
 
-// sweep drops at most n steps below the compacted revision from the trail, and frees the changes that no read can see
-// any more. Its progress depends only on the trail, so equal logs leave equal states.
+// sweep drops at most n steps below the compacted revision from the history, and frees the changes that no read can see
+// any more. Its progress depends only on the history, so equal logs leave equal states.
 func (s *store) sweep(n int) {
 	swept := 0
 	for ; swept < min(n, s.changes.length()); swept++ {
@@ -168,8 +170,8 @@ func (s *store) sweep(n int) {
 	s.dropCompactedGaps()
 }
 
-// sweeping reports whether compacted steps remain to be swept.
-func (s *store) sweeping() bool {
+// needsSweep reports whether compacted steps remain to be swept.
+func (s *store) needsSweep() bool {
 	return s.changes.length() > 0 && s.changes.at(s.changes.first).mod < s.compacted
 }
 
@@ -178,11 +180,11 @@ func (s Span) has(key string) bool {
 	if s.End == "" {
 		return key == s.Key
 	}
-	return key >= s.Key && !s.ends(key)
+	return key >= s.Key && !s.endsBefore(key)
 }
 
-// ends reports whether a key at or above the span's Key is above the span.
-func (s Span) ends(key string) bool {
+// endsBefore reports whether the span ends before a key, which must be at or above the span's Key.
+func (s Span) endsBefore(key string) bool {
 	switch s.End {
 	case "":
 		return key != s.Key

@@ -25,9 +25,9 @@ const (
 // Initialisation). now is the Unix time in microseconds. All keys stay as they are, with their revisions. The members
 // do not: the new cluster has its own.
 //
-// Slots, revisions and chosen lease ids jump ahead, and the history is compacted. So watches from the lost cluster fail
-// with FailCompacted, tokens of locks keep growing, and no lease id is reused. Short revisions stay short, and long
-// ones stay long.
+// Slots, revisions and the lease ids that the store assigns jump ahead, and the history is compacted. So watches from
+// the lost cluster fail with FailCompacted, fencing tokens of locks keep growing, and no lease id is reused. Short
+// revisions stay short, and long ones stay long.
 func (v *View) Successor(now uint64) *View {
 	if v.revision >= FirstLongRevision {
 		return v.LongSuccessor(now)

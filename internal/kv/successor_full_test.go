@@ -13,8 +13,10 @@ import (
 	"paxos/paxos"
 )
 
+// Successor returns the first state of a cluster that is restored from a backup. Its slot and revision jump ahead, by a
+// fixed distance if the clock is 0, and its history is dropped. All else must stay.
 func TestSuccessorKeepsAllData(t *testing.T) {
-	checkBriefly(t, func(t *rapid.T) {
+	checkWithFewerInputs(t, func(t *rapid.T) {
 		g := generator{paxos.Dice(rapid.Uint64().Draw(t, "seed"))}
 		b := newTestbed(t)
 		time := paxos.LogTime(0)
@@ -29,7 +31,7 @@ func TestSuccessorKeepsAllData(t *testing.T) {
 		if _, err := old.Successor(0).WriteTo(&file); err != nil {
 			t.Fatal(err)
 		}
-		next, err := kv.Read(bytes.NewReader(file.Bytes())) // which is strict
+		next, err := kv.Read(bytes.NewReader(file.Bytes())) // Read validates the state
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -41,7 +43,7 @@ func TestSuccessorKeepsAllData(t *testing.T) {
 			t.Fatalf("applied %d, revision %d, compacted %d", next.Applied(), next.Revision(), next.Compacted())
 		}
 		if next.History() != next.Sizes().Keys {
-			t.Fatalf("%d changes are held of %d keys", next.History(), next.Sizes().Keys)
+			t.Fatalf("the state has %d changes, want one for each of its %d keys", next.History(), next.Sizes().Keys)
 		}
 		if !bytes.Equal(before, b.encodedState()) {
 			t.Fatal("the old state has changed")

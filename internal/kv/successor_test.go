@@ -9,6 +9,10 @@ import (
 	"paxos/paxos"
 )
 
+// View.Successor returns the first state of a cluster that is restored from a backup. The lost cluster may have gone on
+// after that backup. So the successor's slots, revisions and lease ids jump ahead, by the clock, beyond any that the
+// lost cluster can have used.
+
 // visibleState returns all that users can read in a state, except its revision.
 func visibleState(t rapid.TB, v *kv.View) (seen struct {
 	Keys     []kv.KeyValue
@@ -53,14 +57,14 @@ const restoredAt = 1_800_000_000_000_000
 
 // A restored cluster may be lost too. Its successor may come from the same backup, or from an older one.
 func TestSuccessorExceedsEarlierSuccessors(t *testing.T) {
-	const second, written = 1_000_000, 99_000
+	const second, lostWrites = 1_000_000, 99_000
 	older := kv.New().View()
 	first := older.Successor(restoredAt)
 	chained := first.Successor(restoredAt + second)
 	again := older.Successor(restoredAt + 2*second)
 	for _, c := range []struct{ lost, next *kv.View }{{first, chained}, {chained, again}} {
-		_, _, fail := c.next.Events(c.lost.Revision()+written, kv.Prefix(""), 0, 0, false)
-		if codeOf(fail) != kv.FailCompacted || c.next.Applied() <= c.lost.Applied()+written {
+		_, _, fail := c.next.Events(c.lost.Revision()+lostWrites, kv.Prefix(""), 0, 0, false)
+		if codeOf(fail) != kv.FailCompacted || c.next.Applied() <= c.lost.Applied()+lostWrites {
 			t.Errorf("slot %d follows %d, and a watch of the lost cluster gets %v",
 				c.next.Applied(), c.lost.Applied(), fail)
 		}
@@ -107,6 +111,7 @@ func TestSuccessorReusesNoLeaseID(t *testing.T) {
 	}
 }
 
+// A revision is short if it has at most 14 digits, as some clients require. A long one is a Unix time in microseconds.
 func TestSuccessorKeepsRevisionsShortOrLong(t *testing.T) {
 	const year = 365 * 24 * 3600 * 1_000_000
 	for _, revision := range []kv.Revision{1, 1e9, 5e13, restoredAt - year} {

@@ -12,6 +12,7 @@ import (
 	"paxos/paxos"
 )
 
+// Durations in log time, which counts milliseconds.
 const (
 	minute = 60 * 1000
 	hour   = 60 * minute
@@ -46,6 +47,7 @@ func maintenanceCommand(command any) paxos.Command {
 	return paxos.Command{Sequence: 1, Body: kv.Encode(command)}
 }
 
+// apply applies the commands in the next slot, at the given log time.
 func (b *testbed) apply(time paxos.LogTime, commands ...paxos.Command) []paxos.Outcome {
 	b.t.Helper()
 	outcomes, err := b.m.Apply(paxos.Entry{Slot: b.m.Applied(), Value: paxos.Value{Time: time, Commands: commands}})
@@ -89,7 +91,8 @@ func (b *testbed) values() (list []string) {
 	return list
 }
 
-// wantValues checks the log of values. Each entry has the form "slot.position:value".
+// wantValues checks the log of values, the list to which appendCommand appends.
+// Each entry has the form "slot.position:value".
 func (b *testbed) wantValues(want ...string) {
 	b.t.Helper()
 	if got := b.values(); !slices.Equal(got, want) {
@@ -102,16 +105,19 @@ func appendCommand(session paxos.SessionID, sequence paxos.Sequence, value strin
 	return paxos.Command{Session: session, Sequence: sequence, Admitted: 1, Client: "c1", Body: kv.Append(value)}
 }
 
+// withKey sets a command's idempotency key.
 func withKey(c paxos.Command, key string) paxos.Command {
 	c.Key = key
 	return c
 }
 
-func withConfirmed(c paxos.Command, floor paxos.Sequence) paxos.Command {
-	c.Confirmed = floor
+// withConfirmed makes a command say that its client needs no more outcomes of the sequences below the given one.
+func withConfirmed(c paxos.Command, below paxos.Sequence) paxos.Command {
+	c.Confirmed = below
 	return c
 }
 
+// withAdmitted sets the slot at which a command was first submitted.
 func withAdmitted(c paxos.Command, at paxos.Slot) paxos.Command {
 	c.Admitted = at
 	return c

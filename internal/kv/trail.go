@@ -5,7 +5,8 @@ import (
 	"sort"
 )
 
-// step is an entry of the trail: a change, and the change that it replaced, or nil if the key was new.
+// step is an entry of the trail: a change (a put or deletion), and the change that it replaced, or nil if the key was
+// new.
 type step struct {
 	*change
 	old *change
@@ -15,9 +16,9 @@ type step struct {
 // from its front. Each step links to the previous change of its key, so only a few changes of a key need an index entry
 // (see past.go).
 //
-// The steps are stored in pieces of a fixed size. A place is the running number of a step. A copy of a trail shares the
-// pieces, and reads only between its own bounds. The machine appends beyond those bounds, and copies the first piece
-// before it clears dropped steps there.
+// The steps are stored in arrays of a fixed size, the pieces. A place is the running number of a step. A copy of a
+// trail shares the pieces, and reads only between its own bounds. The state machine appends beyond those bounds, and
+// copies the first piece before it clears dropped steps there.
 type trail struct {
 	first, end uint32 // the bounds, as places; they wrap around
 	base       uint32 // the place at which head begins

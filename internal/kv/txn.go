@@ -20,7 +20,7 @@ type budget struct {
 	visits         int // keys that it may still visit
 	loads          int // bytes of values on disk that it may still use
 	maxResultBytes int
-	flat           bool // the command is Flat
+	flat           bool // the command is from the etcd or Consul front end, and skips the store's own keys
 
 	deferred *Loads // collects the disk reads of a View; nil for a command
 }
@@ -42,8 +42,8 @@ const (
 const TooManyLoads = "the request compares, sorts or keeps more than 64 MiB of values on disk, where each counts as " +
 	"at least 4 KiB; use fewer keys"
 
-// mayLoad charges the budget for loading a value, and reports whether it fits. A value that is not saved yet counts
-// too.
+// mayLoad charges the budget for loading a value, and reports whether it fits. A value that is not written to disk yet
+// counts too, so that all learners agree.
 func (s *store) mayLoad(c *change, b *budget) bool {
 	if s.onDisk {
 		b.loads -= max(int(c.valueSize), minLoad)
@@ -64,7 +64,7 @@ func (b *budget) checkWork() *Failure {
 	if b.loads < 0 {
 		return failure(FailWork, TooManyLoads)
 	}
-	if b.deferred != nil && b.deferred.refused {
+	if b.deferred != nil && b.deferred.reserveFailed {
 		return failure(FailResult, "there is no memory for the values that the read compares or sorts")
 	}
 	if b.visits >= 0 {
@@ -101,8 +101,8 @@ func (t *Txn) branch(succeeded bool) []Op {
 	return t.Else
 }
 
-// chooseBranches evaluates the conditions, and appends the results to w.path. It fails if a fence on that path does not
-// hold.
+// chooseBranches evaluates the conditions, and appends the results to w.path. It fails if a fence (the condition that a
+// lock is held with a given token) on that path does not hold.
 func (w *execution) chooseBranches(t *Txn) *Failure {
 	for _, f := range t.Fences {
 		holder := w.holder(Locks, f.Lock, &w.visits)

@@ -3,8 +3,9 @@ package kv
 import "paxos/internal/base/codec"
 
 // update is the conditional put by which Kubernetes creates and changes every object: if a key has a given mod
-// revision, put it, and otherwise optionally read it. When the condition holds, an update is applied as a plain put,
-// without being decoded. TestUpdateMatchesGeneralFlatTransaction checks that both paths have the same effect.
+// revision, put it, and otherwise optionally read it. It arrives as a Flat, a transaction of the etcd front end. When
+// the condition holds, an update is applied as a simple put, without decoding the transaction.
+// TestUpdateMatchesGeneralFlatTransaction checks that both paths have the same effect.
 type update struct {
 	put [1]plainPut
 	mod Revision

@@ -57,11 +57,12 @@ func TestUpdateMatchesGeneralFlatTransaction(t *testing.T) {
 			decoded := paxos.Command{Session: 1, Sequence: i + 1, Body: kv.Encode(kv.Flat{Txn: txn})}
 			valid := kv.Check(decoded) == nil
 			if (kv.Check(alone) == nil) != valid || (kv.Check(bundle) == nil) != valid {
-				t.Fatalf("%s: the checks differ", formatTxn(txn))
+				t.Fatalf("%s: Check disagrees between the fast and the general path", formatTxn(txn))
 			}
 			got, want := partOutcomes(t, fast.applyOne(1, bundle))[0], general.applyOne(1, decoded)
 			if got.Verdict != want.Verdict || !bytes.Equal(got.Result, want.Result) {
-				t.Fatalf("%s: %q as an update, and %q decoded", formatTxn(txn), got.Result, want.Result)
+				t.Fatalf("%s: result %q on the fast path, and %q on the general path",
+					formatTxn(txn), got.Result, want.Result)
 			}
 		}
 		if !bytes.Equal(fast.m.EncodedHistory(), general.m.EncodedHistory()) {

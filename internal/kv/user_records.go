@@ -8,8 +8,8 @@ import (
 	"paxos/internal/rsm"
 )
 
-// putHead appends the users' fields of a snapshot's header.
-func (u *Users) putHead(b []byte) []byte {
+// putHeaderFields appends the users' fields of a snapshot's header.
+func (u *Users) putHeaderFields(b []byte) []byte {
 	b = codec.PutBytes(codec.PutUint(codec.PutBool(b, u.enabled), u.revision), u.tokenKey)
 	return codec.PutUint(codec.PutUint(b, trees.MapOf(u.roles).Len()), trees.MapOf(u.users).Len())
 }
@@ -25,7 +25,7 @@ func (u *Users) write(w *rsm.RecordWriter) {
 	})
 }
 
-func (v *loader) readUsersHead(r *codec.Reader) {
+func (v *loader) readUsersHeader(r *codec.Reader) {
 	u := v.users
 	u.enabled, u.revision, u.tokenKey = r.Bool("users enabled"), r.Uint("revision of users"), r.String("token key")
 	v.roleRecords, v.userRecords = r.Int("count of roles"), r.Int("count of users")

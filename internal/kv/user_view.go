@@ -10,7 +10,7 @@ import (
 type UserView struct {
 	view     *View
 	caller   caller
-	deferred *Loads // see Deferring
+	deferred *Loads // collects disk reads for later; see Deferring
 }
 
 // As returns the view of a user. It fails if users are enabled and identity is not a valid login.

@@ -44,8 +44,9 @@ type Permission struct {
 // Identity names the user who sends a command or reads. The zero value is anonymous.
 type Identity struct {
 	User string
-	// Generation is the user's generation at the time of the login. It changes with the password and the token key, and
-	// when the user is deleted and added again. 0 matches any generation.
+	// Generation is a number that the user's account had at the time of the login. It changes with the password and the
+	// key that signs tokens, and when the user is deleted and added again. That ends older logins. 0 matches any
+	// generation.
 	Generation uint64
 }
 
@@ -156,8 +157,9 @@ func (u *Users) PermissionsOf(name string) (list []Permission, found bool) {
 type caller struct {
 	name  string
 	roles []rights // nil: everything is allowed
-	flat  bool     // the caller may write Public annotations, and its own Owner annotations
-	// ownersEnforced is true from paxos.OwnersVersion on. Before it, Owner is an annotation like any other.
+	flat  bool     // the request came through the etcd or Consul front end; see hasAccess
+	// ownersEnforced says that a lease with an Owner annotation may be used only by that user. It is true from the
+	// cluster version paxos.OwnersVersion on.
 	ownersEnforced bool
 }
 

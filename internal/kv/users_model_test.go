@@ -78,8 +78,8 @@ func (n *naiveUsers) authorizeOp(user string, ops []kv.Op, i int) (kv.Op, bool) 
 		if !o.Put.Prev && !o.Put.KeepLease && !o.Put.KeepValue {
 			access = kv.MayWrite
 		}
-		foreign := func(key string) bool { return !n.may(user, kv.MayWrite, kv.Span{Key: key}) }
-		if o.Put.Lease == 1 && slices.ContainsFunc(n.leased, foreign) {
+		unwritable := func(key string) bool { return !n.may(user, kv.MayWrite, kv.Span{Key: key}) }
+		if o.Put.Lease == 1 && slices.ContainsFunc(n.leased, unwritable) {
 			return o, false
 		}
 		return o, n.may(user, access, kv.Span{Key: o.Put.Key})
@@ -89,9 +89,9 @@ func (n *naiveUsers) authorizeOp(user string, ops []kv.Op, i int) (kv.Op, bool) 
 		}
 		return o, n.may(user, access, o.Delete.Span)
 	case o.Range != nil:
-		back := i > 0 && ops[i-1].Put != nil &&
+		readsBack := i > 0 && ops[i-1].Put != nil &&
 			*o.Range == kv.Range{Span: kv.Span{Key: ops[i-1].Put.Key}, KeysOnly: true}
-		if allowed := n.may(user, kv.MayRead, o.Range.Span); allowed || !back {
+		if allowed := n.may(user, kv.MayRead, o.Range.Span); allowed || !readsBack {
 			return o, allowed
 		}
 		return kv.Op{Range: &kv.Range{Span: o.Range.Span, CountOnly: true}}, true
@@ -145,9 +145,9 @@ func (n *naiveUsers) change(command any) bool {
 		}
 		n.roles[c.Name] = nil
 	case kv.GrantPermission:
-		return n.permit(c.Role, c.Span, &c.Permission)
+		return n.setPermission(c.Role, c.Span, &c.Permission)
 	case kv.RevokePermission:
-		return n.permit(c.Role, c.Span, nil)
+		return n.setPermission(c.Role, c.Span, nil)
 	case kv.EnableUsers:
 		if !slices.Contains(n.users[kv.Root], kv.Root) {
 			return false
@@ -159,8 +159,8 @@ func (n *naiveUsers) change(command any) bool {
 	return true
 }
 
-// permit replaces a role's permission for a span, or removes it if next is nil.
-func (n *naiveUsers) permit(role string, span kv.Span, next *kv.Permission) bool {
+// setPermission replaces a role's permission for a span, or removes it if next is nil.
+func (n *naiveUsers) setPermission(role string, span kv.Span, next *kv.Permission) bool {
 	list, exists := n.roles[role]
 	left := slices.DeleteFunc(slices.Clone(list), func(p kv.Permission) bool { return p.Span == span })
 	if !exists || next == nil && len(left) == len(list) {

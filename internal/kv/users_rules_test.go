@@ -8,6 +8,9 @@ import (
 	"paxos/paxos"
 )
 
+// newTestbedWithUsers enables the users root, ann and bob. ann and bob get the given permissions, each through a role
+// of its own: r1, r2 and so on. resultAs applies a command as a user, or anonymously for "".
+
 func codeOf(f *kv.Failure) string {
 	if f == nil {
 		return ""
@@ -34,7 +37,7 @@ func TestRightsEndAtSpanBounds(t *testing.T) {
 		{"k", "", true}, {"k", "k\x00", true}, {"k", "k\x01", false}, {"k\x00", "", false},
 		{"\xff", "\x00", true}, {"\xffa", "\x00", true}, {"\xfe", "\x00", false}, {"\x00", "\x00", false}} {
 		if got := view.May(kv.MayRead, kv.Span{Key: c.key, End: c.end}) == nil; got != c.may {
-			t.Errorf("from %q to %q: %v", c.key, c.end, got)
+			t.Errorf("may read from %q to %q = %v, want %v", c.key, c.end, got, c.may)
 		}
 	}
 	if view.May(kv.MayReadWrite, kv.Span{Key: "b"}) == nil {
@@ -47,7 +50,7 @@ func TestRootCannotBeRemovedWhileUsersAreEnabled(t *testing.T) {
 	for _, c := range []any{kv.DeleteUser{Name: kv.Root}, kv.RevokeRole{User: kv.Root, Role: kv.Root},
 		kv.DeleteRole{Name: kv.Root}} {
 		if r := b.resultAs(kv.Root, s.command(kv.Encode(c))); codeOf(r.Failure) != kv.FailRootNeeded {
-			t.Errorf("%+v: %+v", c, r)
+			t.Errorf("%+v: result = %+v, want FailRootNeeded", c, r)
 		}
 	}
 	b.resultAs(kv.Root, s.command(kv.Encode(kv.DisableUsers{})))
@@ -60,14 +63,14 @@ func TestRootCannotBeRemovedWhileUsersAreEnabled(t *testing.T) {
 
 func TestLoginEndsWhenPasswordChanges(t *testing.T) {
 	b, s := newTestbedWithUsers(t)
-	was, _, _ := b.m.Users().Login("ann")
+	oldLogin, _, _ := b.m.Users().Login("ann")
 	for _, c := range []any{kv.ChangePassword{Name: "ann", Hash: "h"}, kv.DeleteUser{Name: "ann"},
 		kv.AddUser{Name: "ann"}} {
 		b.resultAs(kv.Root, s.command(kv.Encode(c)))
-		o := b.applyOne(1, s.command(kv.AppendAs(nil, was, kv.Encode(kv.Grant{TTL: kv.MinTTL}))))
+		o := b.applyOne(1, s.command(kv.AppendAs(nil, oldLogin, kv.Encode(kv.Grant{TTL: kv.MinTTL}))))
 		_, result := kv.SplitOwner(o.Result)
 		if r, err := kv.DecodeResult(result); err != nil || codeOf(r.Failure) != kv.FailUnauthenticated {
-			t.Errorf("after %+v: %+v, %v", c, r, err)
+			t.Errorf("after %+v, the old login gets %+v, %v; want FailUnauthenticated", c, r, err)
 		}
 	}
 }
@@ -82,10 +85,10 @@ func TestIdempotencyKeyBelongsToItsUser(t *testing.T) {
 	}
 	first, again := put("ann", "k"), put("ann", "k")
 	if first.Failure != nil || first.Revision != again.Revision {
-		t.Errorf("%+v, again %+v", first, again)
+		t.Errorf("first result = %+v, retry = %+v; want the same success", first, again)
 	}
 	if r := put("bob", "k"); codeOf(r.Failure) != kv.FailDenied || len(r.Responses) != 0 {
-		t.Errorf("bob got %+v", r)
+		t.Errorf("bob repeats ann's command and gets %+v, want FailDenied", r)
 	}
 	guess := s.command(kv.EncodePut("a", []byte("guess")))
 	guess.Key = "k"
@@ -99,12 +102,12 @@ func TestIdempotencyKeyBelongsToItsUser(t *testing.T) {
 		view, _ := b.m.View().As(kv.Identity{User: user})
 		if o, known, fail := view.Outcome("k"); (fail == nil) != allowed || known != allowed ||
 			!allowed && len(o.Result) > 0 {
-			t.Errorf("%s asks about ann's: %+v %v", user, o, fail)
+			t.Errorf("%s looks up ann's outcome and gets %+v, %v", user, o, fail)
 		}
 	}
 }
 
-// A bundle belongs to one user, who may look up its outcome by its name.
+// A bundle belongs to one user, who may look up its outcome by its session and sequence number.
 func TestBundleBelongsToItsUser(t *testing.T) {
 	b, s := newTestbedWithUsers(t, kv.Permission{Span: kv.Span{Key: "a"}, Access: kv.MayWrite})
 	c := s.command(kv.AppendAs(nil, kv.Identity{User: "ann"},
@@ -114,7 +117,7 @@ func TestBundleBelongsToItsUser(t *testing.T) {
 		view, _ := b.m.View().As(kv.Identity{User: user})
 		if _, known, fail := view.OutcomeOf(paxos.CommandName{Session: c.Session,
 			Sequence: c.Sequence}); known != allowed || (fail == nil) != allowed {
-			t.Errorf("%s asks: %v %v", user, known, fail)
+			t.Errorf("%s looks up the outcome: known %v, failure %v; want allowed: %v", user, known, fail, allowed)
 		}
 	}
 }
@@ -126,17 +129,17 @@ func TestRefusedRevokeNamesNoKey(t *testing.T) {
 	b.resultAs(kv.Root, s.command(kv.Encode(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "hidden", Lease: 1}}}})))
 	if r := b.resultAs("ann", s.command(kv.Encode(kv.Revoke{ID: 1}))); codeOf(r.Failure) != kv.FailDenied ||
 		strings.Contains(r.Failure.Detail, "hidden") {
-		t.Errorf("%+v", r.Failure)
+		t.Errorf("failure = %+v, want FailDenied without the key", r.Failure)
 	}
 }
 
 func TestLoginEndsWhenTokenKeyChanges(t *testing.T) {
 	b, s := newTestbedWithUsers(t)
-	was, _, _ := b.m.Users().Login("ann")
+	oldLogin, _, _ := b.m.Users().Login("ann")
 	b.resultAs(kv.Root, s.command(kv.Encode(kv.DisableUsers{})))
 	b.resultAs("", s.command(kv.Encode(kv.EnableUsers{TokenKey: strings.Repeat("n", kv.TokenKeyBytes)})))
-	if fail := b.m.Users().Check(was); codeOf(fail) != kv.FailUnauthenticated {
-		t.Errorf("a login from before: %v", fail)
+	if fail := b.m.Users().Check(oldLogin); codeOf(fail) != kv.FailUnauthenticated {
+		t.Errorf("Check of the old login = %v, want FailUnauthenticated", fail)
 	}
 }
 
@@ -195,7 +198,7 @@ func TestOutcomeShowsOnlyKeysThatAreStillReadable(t *testing.T) {
 		for how, o := range map[string]paxos.Outcome{"asked": asked,
 			"burnt": b.applyAs("ann", s.command(kv.BurnKey(key)))} {
 			if strings.Contains(string(o.Result), value) != want {
-				t.Errorf("%s, %s: %q", key, how, o.Result)
+				t.Errorf("outcome of %s, %s: %q; want %q visible: %v", key, how, o.Result, value, want)
 			}
 		}
 	}

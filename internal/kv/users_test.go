@@ -180,7 +180,7 @@ func TestPermissionsMatchNaiveModel(t *testing.T) {
 	})
 	for _, code := range []string{"allowed", kv.FailDenied, kv.FailUnauthenticated} {
 		if seen[code] < 100 {
-			t.Errorf("%s came %d times: the test tests nothing", code, seen[code])
+			t.Errorf("%s occurred only %d times, too few to be covered", code, seen[code])
 		}
 	}
 }
@@ -204,7 +204,8 @@ func newTestbedWithUsers(t rapid.TB, permissions ...kv.Permission) (*testbed, *s
 	return b, s
 }
 
-// A put has the same result for its user as a plain command, as a general transaction and in a bundle.
+// A put has the same result for its user on all three paths: the fast path for plain commands (transactions that only
+// put), the general path for other transactions, and in a bundle.
 func TestRightsAreTheSameOnEveryPathOfAPut(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g := generator{paxos.Dice(rapid.Uint64().Draw(t, "seed"))}

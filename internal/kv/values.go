@@ -8,7 +8,8 @@ import (
 	"paxos/paxos"
 )
 
-// Value is an entry of the log of values, with the slot and position of its command.
+// Value is an entry of the log of values, with the slot and position of its command. The log of values is an
+// append-only list of strings that the store offers to its users (see Append). It is not the Paxos log.
 type Value struct {
 	Slot     paxos.Slot `json:"slot"`
 	Position uint32     `json:"position"`

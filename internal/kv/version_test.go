@@ -12,6 +12,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// kv.Raise increases the cluster version. paxos.Reads is the newest version that this program can read. An encoded
+// state begins with "kv" and the number of its format. In format 4, the byte at index 4 is the cluster version.
+
 func raiseCommand(version paxos.Number) paxos.Command {
 	return paxos.Command{Body: kv.Encode(kv.Raise{Version: version})}
 }
@@ -41,23 +44,24 @@ func TestRaiseIfEmptyNeedsEmptyStore(t *testing.T) {
 func TestSnapshotFormatChangesOnlyWithVersion(t *testing.T) {
 	b := newFilledTestbed(t)
 	if !bytes.HasPrefix(b.encodedState(), []byte("kv\x03")) {
-		t.Errorf("before: %q", b.encodedState()[:3])
+		t.Errorf("before the raise, the state begins with %q, want format 3", b.encodedState()[:3])
 	}
 	before := b.m.View()
 	b.applyOne(1, raiseCommand(2))
 	state := b.encodedState()
 	if !bytes.HasPrefix(state, []byte("kv\x04")) || state[4] != 2 {
-		t.Errorf("after: %q", state[:5])
+		t.Errorf("after the raise, the state begins with %q, want format 4 and version 2", state[:5])
 	}
 	read, err := kv.Read(bytes.NewReader(state))
 	testutil.Must(t, err)
 	if read.Version() != 2 || before.Version() != 1 {
-		t.Errorf("read: version %d; frozen before: %d", read.Version(), before.Version())
+		t.Errorf("version of the read state = %d, of the earlier view = %d; want 2 and 1",
+			read.Version(), before.Version())
 	}
 	m := kv.New()
 	testutil.Must(t, m.Restore(read))
 	if m.Version() != 2 {
-		t.Errorf("restored: version %d", m.Version())
+		t.Errorf("version after Restore = %d, want 2", m.Version())
 	}
 	var again bytes.Buffer
 	_, err = m.View().WriteTo(&again)
@@ -72,26 +76,26 @@ func TestNewerStateIsNotReportedAsDamage(t *testing.T) {
 	b.applyOne(1, raiseCommand(2))
 	state := bytes.Clone(b.encodedState())
 	state[4] = byte(paxos.Reads + 1)
-	format := append([]byte("kv\x06"), state[3:]...)
+	newerFormat := append([]byte("kv\x06"), state[3:]...)
 	for name, c := range map[string]struct {
 		state []byte
 		says  string
 	}{"version": {state, fmt.Sprintf("use release %d or a later one", paxos.Reads+1)},
-		"form": {format, "use the release that wrote it"}} {
+		"format": {newerFormat, "use the release that wrote it"}} {
 		_, err := kv.Read(bytes.NewReader(c.state))
 		if !errors.As(err, new(*paxos.NewerError)) || !strings.Contains(err.Error(), c.says) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("newer %s: Read = %v, want a NewerError with %q", name, err, c.says)
 		}
 	}
 	state[4] = 1
 	if _, err := kv.Read(bytes.NewReader(state)); !errors.Is(err, kv.ErrFormat) {
-		t.Errorf("a version that has an older form: %v", err)
+		t.Errorf("Read of version 1 in format 4 = %v, want ErrFormat", err)
 	}
 	before := b.encodedState()
 	_, err := b.m.Apply(paxos.Entry{Slot: b.m.Applied(),
 		Value: paxos.Value{Commands: []paxos.Command{appendCommand(1, 1000, "x"), raiseCommand(paxos.Reads + 1)}}})
 	if !errors.As(err, new(*paxos.NewerError)) || !bytes.Equal(b.encodedState(), before) {
-		t.Errorf("a raise to a version that is unknown here: %v", err)
+		t.Errorf("raise to an unknown version = %v, want a NewerError and an unchanged state", err)
 	}
 }
 
@@ -110,10 +114,10 @@ func TestCounterAgreesAcrossFormats(t *testing.T) {
 	b.applyOne(1, raiseCommand(2))
 	after := count()
 	if after.Slot != before.Slot+1 {
-		t.Errorf("slot %d, and %d before", after.Slot, before.Slot)
+		t.Errorf("Slot = %d, want one more than %d", after.Slot, before.Slot)
 	}
 	after.Slot = before.Slot
 	if after != before {
-		t.Errorf("%+v, and %+v before", after, before)
+		t.Errorf("Contents = %+v, want %+v as before the raise", after, before)
 	}
 }

@@ -30,8 +30,9 @@ func (v *View) freeze() *View {
 	return &f
 }
 
-// thaw returns a writable copy of v. It does not write to v, so others may thaw or read v at the same time. Copying a
-// tree writes to the original, so thaw first copies each tree's head.
+// thaw returns a writable copy of v. It does not write to v, so others may thaw or read v at the same time. A
+// copy-on-write copy of a tree writes to the original's top-level struct, so thaw first copies that struct with
+// trees.Head.
 func (v *View) thaw() View {
 	t := *v
 	t.keys, t.marks = trees.Head(v.keys), trees.Head(v.marks)
@@ -48,7 +49,7 @@ func (v *View) Applied() paxos.Slot { return v.log.Applied() }
 // Time returns the time of the log, in milliseconds.
 func (v *View) Time() paxos.LogTime { return v.log.Time() }
 
-// Version returns the cluster's version, which decides the formats that may be used (see paxos.Reads).
+// Version returns the cluster's version, which decides the formats that may be used.
 func (v *View) Version() paxos.Number { return v.log.Version() }
 
 // IsComparable is like rsm.State.IsComparable.

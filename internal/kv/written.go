@@ -11,7 +11,7 @@ func WrittenKey(b []byte, key string) (revision Revision, written KeyValue, ok b
 	}
 	r := codec.NewReader(b[2:])
 	revision = Revision(r.Uint("revision"))
-	if r.Uint("responses") != 2 || !readNoKeys(&r) || r.Uint("keys") != 1 ||
+	if r.Uint("responses") != 2 || !readEmptyResponse(&r) || r.Uint("keys") != 1 ||
 		string(r.Bytes("key")) != key || len(r.Bytes("value")) != 0 {
 		return 0, KeyValue{}, false
 	}
@@ -24,7 +24,7 @@ func WrittenKey(b []byte, key string) (revision Revision, written KeyValue, ok b
 	return revision, written, true
 }
 
-// readNoKeys reads a response, and reports whether it is empty, like that of a put.
-func readNoKeys(r *codec.Reader) bool {
+// readEmptyResponse reads a response, and reports whether it is empty, like that of a put.
+func readEmptyResponse(r *codec.Reader) bool {
 	return r.Uint("keys") == 0 && r.Int("count") == 0 && !r.Bool("more") && !r.Bool("transaction") && !r.Failed()
 }

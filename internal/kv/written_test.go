@@ -9,7 +9,8 @@ import (
 	"paxos/paxos"
 )
 
-// WrittenKey accepts only the results that it is meant for, and agrees with DecodeResult on them.
+// WrittenKey is a fast decoder for the result of a put that reads its key back. It must refuse all other results, and
+// agree with DecodeResult on those that it accepts.
 func TestWrittenKeyMatchesDecodeResult(t *testing.T) {
 	accepted, refused := 0, 0
 	rapid.Check(t, func(t *rapid.T) {
@@ -17,9 +18,10 @@ func TestWrittenKeyMatchesDecodeResult(t *testing.T) {
 		for slot := range 30 {
 			key := rapid.SampledFrom([]string{"a", "b", "ü"}).Draw(t, "key")
 			put := kv.Op{Put: &kv.Put{Key: key, Value: rapid.String().Draw(t, "value"), Prev: rapid.Bool().Draw(t, "prev")}}
-			read := kv.Op{Range: &kv.Range{Span: kv.Span{Key: rapid.SampledFrom([]string{key, "a"}).Draw(t, "read")}, KeysOnly: rapid.Bool().Draw(t, "bare")}}
+			read := kv.Op{Range: &kv.Range{Span: kv.Span{Key: rapid.SampledFrom([]string{key, "a"}).Draw(t, "read")},
+				KeysOnly: rapid.Bool().Draw(t, "keys only")}}
 			txn := kv.Txn{Then: rapid.SampledFrom([][]kv.Op{{put, read}, {put}, {read, put}, {put, read, read}}).Draw(t, "ops")}
-			if rapid.Bool().Draw(t, "demands") {
+			if rapid.Bool().Draw(t, "has condition") {
 				txn.If = []kv.Compare{{Span: kv.Span{Key: key}, Target: kv.TargetMod, Relation: kv.Equal}}
 			}
 			result := applyTxn(t, m, slot, txn)
@@ -34,7 +36,7 @@ func TestWrittenKeyMatchesDecodeResult(t *testing.T) {
 			}
 			accepted++
 			if n := len(want.Responses); n != 2 || revision != want.Revision || !want.Succeeded || len(want.Responses[0].KVs) != 0 || len(want.Responses[1].KVs) != 1 || got != want.Responses[1].KVs[0] {
-				t.Fatalf("%d %+v of %+v", revision, got, want)
+				t.Fatalf("WrittenKey = %d, %+v; DecodeResult = %+v", revision, got, want)
 			}
 			if _, _, ok := kv.WrittenKey(result[:len(result)-1], key); ok {
 				t.Fatal("WrittenKey accepted a truncated result")

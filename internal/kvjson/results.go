@@ -36,8 +36,8 @@ func ShownKeys(list []kv.KeyValue, omitValue bool) []api.KV {
 	return out
 }
 
-// ShownAnswers converts the responses to the operations ops. If ops is nil, as for a stored
-// outcome, all returned keys go into OpAnswer.Keys.
+// ShownAnswers converts the responses to the operations ops to their JSON form. If ops is nil, as for a stored outcome,
+// all returned keys go into OpAnswer.Keys.
 func ShownAnswers(list []kv.Response, ops []kv.Op) []api.OpAnswer {
 	out := make([]api.OpAnswer, len(list))
 	for i, r := range list {
