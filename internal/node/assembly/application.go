@@ -35,8 +35,8 @@ type Options struct {
 	Log         *logrus.Entry
 	Version     string // of the program
 	TraceDir    string // where nodes write their traces, or ""
-	// Custom is true for a program's own state machine. Its nodes and the store's share no stream and no directory:
-	// one command of the wrong kind in the log would stop all learners for good.
+	// Custom is true for a program's own state machine, and false for the key-value store. Nodes of the two kinds share
+	// no stream and no directory: one command of the wrong kind in the log would stop all learners for good.
 	Custom bool
 	// Busy, if not nil, reports whether the learner is waiting for that state machine. No timeout applies while it is.
 	Busy func() bool
@@ -55,9 +55,10 @@ type Application interface {
 	Start(Node) (Service, error)
 }
 
-// Shelver is an Application that stores large states in separate files, called a shelf.
+// Shelver is an Application that stores large states in separate data files. A snapshot.Shelf manages these files.
 type Shelver interface {
-	// NewShelf returns the shelf of a keeper that has these options. It is called before NewMachine.
+	// NewShelf returns the shelf for the keeper (the snapshot writer) with these options. It is called before
+	// NewMachine.
 	NewShelf(keeper snapshot.Options, log *logrus.Entry) snapshot.Shelf
 }
 

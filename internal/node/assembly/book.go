@@ -13,15 +13,15 @@ import (
 // addressBook resolves node addresses, from the fixed addresses of --peers and from gossip. It implements
 // transport.Resolver.
 type addressBook struct {
-	seeds  *paxos.Configuration
-	known  func() *paxos.Configuration
-	fixed  map[paxos.NodeID]string
-	gossip atomic.Pointer[gossip.Gossip]
-	never  chan struct{}
+	seeds       *paxos.Configuration
+	known       func() *paxos.Configuration
+	fixed       map[paxos.NodeID]string
+	gossip      atomic.Pointer[gossip.Gossip]
+	neverClosed chan struct{}
 }
 
 func newAddressBook(s *config.Settings, fixed map[paxos.NodeID]string, known func() *paxos.Configuration) *addressBook {
-	return &addressBook{seeds: s.Seeds().Unformed(), known: known, fixed: fixed, never: make(chan struct{})}
+	return &addressBook{seeds: s.Seeds().Unformed(), known: known, fixed: fixed, neverClosed: make(chan struct{})}
 }
 
 func (b *addressBook) setGossip(g *gossip.Gossip) { b.gossip.Store(g) }
@@ -64,5 +64,5 @@ func (b *addressBook) Changed() <-chan struct{} {
 	if g := b.gossip.Load(); g != nil {
 		return g.Changed()
 	}
-	return b.never
+	return b.neverClosed
 }

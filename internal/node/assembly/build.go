@@ -40,7 +40,8 @@ func (r *instance) build(ctx context.Context) (err error) {
 	return nil
 }
 
-// buildHub makes the address book and the streams. known returns the node's configuration, or nil.
+// buildHub makes the address book and the hub, which holds the streams to other nodes. known returns the node's
+// configuration, or nil.
 func (r *instance) buildHub(known func() *paxos.Configuration) error {
 	s := r.settings
 	fixed, err := s.Addresses()
@@ -64,7 +65,7 @@ func (r *instance) buildHub(known func() *paxos.Configuration) error {
 
 func (r *instance) newLoop() *node.Loop {
 	opts := node.Options{Role: r.role.Core(), Network: r.hub, Tick: r.settings.Tick,
-		Admit: r.unlessIsolated(r.unlessAmongStrangers(serve.Admit(r.settings, r.role.Rules, r.configuration))),
+		Admit: r.withIsolationCheck(r.withStrangerCheck(serve.Admit(r.settings, r.role.Rules, r.configuration))),
 		Now:   time.Now, Meter: r.meter}
 	if r.disk != nil {
 		opts.Store, opts.Admit = r.disk, r.withSpaceCheck(opts.Admit)
@@ -89,13 +90,14 @@ func (r *instance) newLoop() *node.Loop {
 	return node.New(opts)
 }
 
-// connectLives sets up the exchange of disk lives in the hub's handshakes: an acceptor supplies the lives that it has
-// stored, and proposers and learners pass them to their roles. ctx ends when the loop takes no more messages.
+// connectLives sets up the exchange of lives (each disk's counts of starts and records, which reveal clones) in the
+// hub's handshakes. An acceptor supplies the lives that it has stored, and proposers and learners pass them to their
+// roles. ctx ends when the loop takes no more messages.
 func (r *instance) connectLives(ctx context.Context) {
 	switch r.settings.Role {
 	case paxos.ProposerRole, paxos.LearnerRole:
-		r.hub.Remember = func(heard paxos.Remembered) error {
-			return r.loop.Submit(ctx, paxos.Envelope{To: r.settings.ID, Message: heard})
+		r.hub.Remember = func(life paxos.Remembered) error {
+			return r.loop.Submit(ctx, paxos.Envelope{To: r.settings.ID, Message: life})
 		}
 	case paxos.AcceptorRole:
 		if r.hub.Memory = new(transport.Memory); r.machine != nil {
@@ -106,8 +108,8 @@ func (r *instance) connectLives(ctx context.Context) {
 		if err != nil {
 			r.Log.Warnf("ignoring the file lives: %v", err)
 		}
-		for _, heard := range stored {
-			r.hub.Memory.Remember(heard)
+		for _, life := range stored {
+			r.hub.Memory.Remember(life)
 		}
 	}
 }
@@ -125,13 +127,13 @@ func (r *instance) withLifeRecording(admit func(paxos.Envelope) error) func(paxo
 }
 
 // newServer starts the application, and returns the server of the node's HTTP port. Gossip must have started.
-func (r *instance) newServer(life context.Context, endLife func()) (_ *routes.Server, err error) {
+func (r *instance) newServer(lifetime context.Context, endLifetime func()) (_ *routes.Server, err error) {
 	var host routes.Host
 	if r.machine != nil {
 		host = r.machine
 	}
-	served := &serve.Node{Settings: r.settings, Loop: r.loop, Started: time.Now(), Life: life,
-		Learner: r.role.Learner, Misplaced: r.misplaced, Isolated: r.isIsolated, Budget: r.budget}
+	served := &serve.Node{Settings: r.settings, Loop: r.loop, Started: time.Now(), Life: lifetime,
+		Learner: r.role.Learner, Misplaced: r.whyMisplaced, Isolated: r.isIsolated, Budget: r.budget}
 	if r.learner != nil {
 		served.Busy = r.Busy
 		r.loop.AfterTurns(func() { r.learner.disk.Keeper.SetBehind(r.role.Learner.IsKeeperBehind()) })
@@ -155,7 +157,7 @@ func (r *instance) newServer(life context.Context, endLife func()) (_ *routes.Se
 		return nil, err
 	}
 	return routes.New(n.Endpoint, n.Role, n.Links, routes.Port{Frontend: r.service.Frontend(), Host: host,
-		Guard: n.Guard, Faults: n.Faults, Metrics: n.Metrics.Handler(), Version: r.Version, EndLife: endLife}), nil
+		Guard: n.Guard, Faults: n.Faults, Metrics: n.Metrics.Handler(), Version: r.Version, EndLife: endLifetime}), nil
 }
 
 // beginTrace starts this process's trace if a test of real processes has set audit.TraceVariable. Like failpoints, this

@@ -12,7 +12,7 @@ import (
 	"paxos/paxos"
 )
 
-const changesEvery = 500 * time.Millisecond
+const changeCheckInterval = 500 * time.Millisecond
 
 // changeLog logs each change of the leader, and of a peer's reachability, once.
 type changeLog struct {
@@ -21,13 +21,14 @@ type changeLog struct {
 	misses map[string]int // for each process that was ever reached, the checks since it was last reached
 }
 
-// logChanges logs the changes that this process sees, until ctx ends. In a machine, only one node logs them.
+// logChanges logs the changes that this process sees, until ctx ends. In a machine, only the node that answers for the
+// machine's health logs them.
 func (r *instance) logChanges(ctx context.Context, server *routes.Server) error {
 	if r.machine != nil && (routes.HostHealth{Host: r.machine}).Judging().ID != r.settings.ID {
 		return nil
 	}
 	changes, own := changeLog{log: r.Log, misses: map[string]int{}}, processOf(r.settings.ID)
-	return every(ctx, changesEvery, func() error {
+	return every(ctx, changeCheckInterval, func() error {
 		var reached []string
 		for _, id := range r.hub.Streams() {
 			if processOf(id) != own {
@@ -35,8 +36,8 @@ func (r *instance) logChanges(ctx context.Context, server *routes.Server) error 
 			}
 		}
 		if j := server.Judge(ctx); ctx.Err() == nil {
-			changes.notePeers(reached)
-			changes.noteLeader(j)
+			changes.logPeerChanges(reached)
+			changes.logLeaderChange(j)
 		}
 		return nil
 	})
@@ -44,7 +45,7 @@ func (r *instance) logChanges(ctx context.Context, server *routes.Server) error 
 
 func processOf(id paxos.NodeID) string { return cmp.Or(id.Machine(), string(id)) }
 
-func (c *changeLog) noteLeader(j routes.Judgement) {
+func (c *changeLog) logLeaderChange(j routes.Judgement) {
 	switch {
 	case j.Leader == c.leader:
 	case j.Leader == "":
@@ -55,20 +56,21 @@ func (c *changeLog) noteLeader(j routes.Judgement) {
 	c.leader = j.Leader
 }
 
-// lostAfter is how many checks in a row must miss a peer. Streams reopen, for example when a node learns its cluster.
-const lostAfter = 2
+// missesUntilLost is how many checks in a row must miss a peer. Streams reopen, for example when a node learns its
+// cluster.
+const missesUntilLost = 2
 
-func (c *changeLog) notePeers(reached []string) {
+func (c *changeLog) logPeerChanges(reached []string) {
 	for peer := range c.misses {
 		if slices.Contains(reached, peer) {
 			continue
 		}
-		if c.misses[peer]++; c.misses[peer] == lostAfter {
+		if c.misses[peer]++; c.misses[peer] == missesUntilLost {
 			c.log.Warnf("%s is no longer reachable", peer)
 		}
 	}
 	for _, peer := range reached {
-		if c.misses[peer] >= lostAfter {
+		if c.misses[peer] >= missesUntilLost {
 			c.log.Infof("%s is reachable again", peer)
 		}
 		c.misses[peer] = 0

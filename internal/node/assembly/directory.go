@@ -13,7 +13,7 @@ import (
 	"paxos/paxos"
 )
 
-const lockEvery = 100 * time.Millisecond
+const lockRetryInterval = 100 * time.Millisecond
 
 // takeDirectory locks the data directory for this process, and returns its name.
 func (r *instance) takeDirectory(ctx context.Context) (string, error) {
@@ -34,7 +34,7 @@ func (r *instance) takeDirectory(ctx context.Context) (string, error) {
 func (o Options) lockDirectory(ctx context.Context, dir string, s *config.Settings) (wal.Unlocker, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.LockWait)
 	defer cancel()
-	ticker := time.NewTicker(lockEvery)
+	ticker := time.NewTicker(lockRetryInterval)
 	defer ticker.Stop()
 	for logged := false; ; logged = true {
 		lock, err := o.Disk.Lock(dir, string(s.ID))
@@ -51,8 +51,8 @@ func (o Options) lockDirectory(ctx context.Context, dir string, s *config.Settin
 	}
 }
 
-// customMark is an empty file in the directory of a machine that replicates a program's own state machine.
-const customMark = "replica"
+// customMarkerFile is an empty file in the directory of a machine that replicates a program's own state machine.
+const customMarkerFile = "replica"
 
 // claimDirectory refuses a machine's directory that the other kind of program has used: the key-value store if custom
 // is set, or else a program with its own state machine. It marks a new directory if custom is set.
@@ -62,14 +62,15 @@ func (e Environment) claimDirectory(dir string, custom bool) error {
 		return err
 	}
 	has := func(name string) bool { return slices.Contains(names, name) }
-	switch marked := has(customMark); {
+	switch marked := has(customMarkerFile); {
 	case marked == custom:
 		return nil
 	case marked:
 		return fmt.Errorf("%w: --data: %s belongs to a program that uses package replica, and was not changed",
 			ErrUsage, dir)
 	case has(string(paxos.AcceptorRole)) || has(string(paxos.LearnerRole)):
-		return fmt.Errorf("%s belongs to the key-value store (it has no file %q), and was not changed", dir, customMark)
+		return fmt.Errorf("%s belongs to the key-value store (it has no file %q), and was not changed",
+			dir, customMarkerFile)
 	}
-	return wal.WriteFile(e.Disk, filepath.Join(dir, customMark), nil)
+	return wal.WriteFile(e.Disk, filepath.Join(dir, customMarkerFile), nil)
 }

@@ -35,7 +35,7 @@ func (o Options) startGossip(s *config.Settings, opts gossip.Options) (*gossip.G
 
 // stopGossip returns when gossip's port is free, which takes a second at most.
 func stopGossip(g *gossip.Gossip) {
-	_ = g.Stop(context.Background()) // the others notice even without a goodbye
+	_ = g.Stop(context.Background()) // the other nodes notice the exit even if this fails
 }
 
 // leaderEvery is how often a proposer updates its claim to lead in gossip.
@@ -49,7 +49,7 @@ func (r *instance) watchGossip(ctx context.Context) {
 		g := r.gossip
 		d := paxos.Directory{Proposers: g.Of(paxos.ProposerRole), Acceptors: g.Of(paxos.AcceptorRole),
 			Learners: g.Of(paxos.LearnerRole), Clients: g.Of(paxos.ClientRole), Leader: g.Leader().Leader}
-		r.greetIfDuplicate(d)
+		r.dialAllIfDuplicate(d)
 		if now := fmt.Sprint(d); now != last {
 			last = now
 			_ = r.loop.Submit(ctx, paxos.Envelope{To: r.settings.ID, Message: d})
@@ -87,11 +87,11 @@ func (r *instance) publishLeader(ctx context.Context) {
 	r.gossip.SetLeader(hint)
 }
 
-// greetIfDuplicate opens streams from this process to all other nodes, if two acceptors run under its id. The other
+// dialAllIfDuplicate opens streams from this process to all other nodes, if two acceptors run under its id. The other
 // nodes dial only one of the two, which may be the one without the disk, but they answer over every stream that is
-// opened to them. Client services and blank acceptors count no votes, but they adopt no cluster until enough disks have
-// answered.
-func (r *instance) greetIfDuplicate(d paxos.Directory) {
+// opened to them. Client services and blank acceptors are dialled too: they count no votes, but they adopt no cluster
+// until enough disks have answered.
+func (r *instance) dialAllIfDuplicate(d paxos.Directory) {
 	if r.settings.Role != paxos.AcceptorRole || len(r.gossip.Addresses(r.settings.ID)) < 2 {
 		return
 	}

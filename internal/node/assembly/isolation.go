@@ -24,18 +24,18 @@ func (r *instance) watchIsolation(ctx context.Context, server *routes.Server) er
 	if r.role.Acceptor != nil || r.role.Session != nil {
 		partner = paxos.ProposerRole
 	}
-	evidence := 0
+	answeredPings := 0
 	return every(ctx, isolationEvery, func() error {
 		switch {
 		case !r.lacksStreams() || server.Judge(ctx).Leader != "":
-			evidence = 0
+			answeredPings = 0
 		case r.gossip.Ping(partner):
-			evidence = min(evidence+1, isolationPings)
+			answeredPings = min(answeredPings+1, isolationPings)
 		default:
-			evidence = max(evidence-1, 0)
+			answeredPings = max(answeredPings-1, 0)
 		}
 		was := r.isolated.Load()
-		if r.isolated.Store(evidence == isolationPings || was && evidence > 0); !was && r.isolated.Load() {
+		if r.isolated.Store(answeredPings == isolationPings || was && answeredPings > 0); !was && r.isolated.Load() {
 			r.Log.Warnf("%s %s", r.settings.ID, paxos.IsIsolated)
 		}
 		return nil
@@ -58,8 +58,8 @@ func (r *instance) lacksStreams() bool {
 // it.
 func (r *instance) isIsolated() bool { return r.isolated.Load() && r.lacksStreams() }
 
-// unlessIsolated wraps admit, so that an isolated node refuses writes and linearizable reads.
-func (r *instance) unlessIsolated(admit func(paxos.Envelope) error) func(paxos.Envelope) error {
+// withIsolationCheck wraps admit, so that an isolated node refuses writes and linearizable reads.
+func (r *instance) withIsolationCheck(admit func(paxos.Envelope) error) func(paxos.Envelope) error {
 	return func(e paxos.Envelope) error {
 		if !r.isIsolated() || r.configuration() == nil { // without a cluster, wrong seeds are a likelier cause
 			return admit(e)

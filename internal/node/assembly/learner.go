@@ -26,8 +26,8 @@ type learnerParts struct {
 	foreignReports paxos.Adoption // what the acceptors of another cluster report; used only in the loop
 	foreignCluster chan error     // capacity 1; receives an error if a quorum is of another cluster
 
-	raiser     *node.Raiser
-	failedRoom atomic.Int64 // the result of roomIn when a snapshot last did not fit
+	raiser            *node.Raiser
+	freeAtLastFailure atomic.Int64 // writableBytes when a snapshot last did not fit
 }
 
 func (r *instance) makeLearner(ctx context.Context) (none routes.Role, _ error) {
@@ -41,7 +41,7 @@ func (r *instance) makeLearner(ctx context.Context) (none routes.Role, _ error) 
 	}
 	options := node.LearnerOptions{
 		Node: s.ID, Seeds: s.Seeds(), FreshStore: paxos.StoreID(random.ID()), Decode: r.Application.Rules().ReadState,
-		Skims: r.Custom, Room: func() (int64, error) { return r.roomIn(dir) },
+		Skims: r.Custom, Room: func() (int64, error) { return r.writableBytes(dir) },
 	}
 	if a, ok := r.Application.(Shelver); ok {
 		options.NewShelf = func(o snapshot.Options) snapshot.Shelf { return a.NewShelf(o, r.Log) }
@@ -72,7 +72,7 @@ func (r *instance) makeLearner(ctx context.Context) (none routes.Role, _ error) 
 		HealTicks: healTicks(s), TickMillis: uint64(s.Tick.Milliseconds()), PageBytes: pageBytes, LogBytes: logBytes,
 		InterimTicks: func() int { return s.Ticks(r.learner.savesWithin() - interimMargin) },
 	}, machine, r.Application.Rules(), r.learner.raiser.Proposal)
-	r.keepSpare()
+	r.reserveSpace()
 	l := learner.New(config, r.trace.Machine(machine))
 	return routes.Role{
 		Learner:        l,
@@ -90,13 +90,13 @@ func (r *instance) makeLearner(ctx context.Context) (none routes.Role, _ error) 
 	}, nil
 }
 
-// roomIn returns how many bytes a learner may write to the disk. It leaves learnerSpare to others.
-func (r *instance) roomIn(dir string) (int64, error) {
+// writableBytes returns how many bytes a learner may write to the disk. It leaves learnerReserveBytes to others.
+func (r *instance) writableBytes(dir string) (int64, error) {
 	space, err := r.Disk.SpaceOf(dir)
 	if err == nil && space == (wal.Space{}) {
 		return math.MaxInt64, nil // the free space is unknown
 	}
-	return space.Free - learnerSpare, err
+	return space.Free - learnerReserveBytes, err
 }
 
 // withClusterCheck wraps admit, so that a learner whose disk belongs to a cluster gets no messages of other clusters.
@@ -124,7 +124,7 @@ func (l *learnerParts) withClusterCheck(admit func(paxos.Envelope) error) func(p
 	}
 }
 
-// bindDisk binds the disk to the cluster that the learner adopts.
+// bindDisk waits until the learner adopts a cluster, and records that cluster in the disk's identity.
 func (r *instance) bindDisk(ctx context.Context) error {
 	var cluster paxos.ClusterID
 	adopted := func() bool {
@@ -188,16 +188,16 @@ func (l *learnerParts) savesWithin() time.Duration {
 func (r *instance) runKeeper(ctx context.Context) error {
 	transfer := transferLog{log: r.Log}
 	return r.learner.disk.Keeper.Run(ctx, func(ctx context.Context, answer paxos.Message) error {
-		transfer.note(answer)
+		transfer.logAnswer(answer)
 		if saved, ok := answer.(paxos.SnapshotSaved); ok && !saved.NoRoom && !r.learner.savesIncrements() {
 			tuning.NoteRelease() // the save has released the old copies of all data that changed meanwhile
 		} else if saved.NoRoom {
-			room, _ := r.roomIn(r.settings.Data) // an error only makes the retry come earlier
-			r.learner.failedRoom.Store(room)
+			room, _ := r.writableBytes(r.settings.Data) // an error only makes the retry come earlier
+			r.learner.freeAtLastFailure.Store(room)
 		}
 		if _, isPart := answer.(paxos.PartRead); isPart && r.Custom {
-			// Do not block: the loop may be waiting in Apply for the view that the keeper is writing. If the part is
-			// dropped, the other learner asks again.
+			// Do not block: the loop may be waiting in Apply until the keeper has written out its view of the state. If
+			// this part of the snapshot is dropped, the other learner asks again.
 			_ = r.loop.TrySubmit(node.FromKeeper(r.settings.ID, answer))
 			return nil
 		}
@@ -251,11 +251,11 @@ const clockEvery = 200 * time.Millisecond
 
 // every calls do at once and then once per period, until ctx ends or do fails.
 func every(ctx context.Context, period time.Duration, do func() error) error {
-	return everyOr(ctx, period, nil, do)
+	return everyOrOnSignal(ctx, period, nil, do)
 }
 
-// everyOr is like every, but also calls do whenever a value arrives on now.
-func everyOr(ctx context.Context, period time.Duration, now <-chan struct{}, do func() error) error {
+// everyOrOnSignal is like every, but also calls do whenever a value arrives on now.
+func everyOrOnSignal(ctx context.Context, period time.Duration, signal <-chan struct{}, do func() error) error {
 	timer := time.NewTimer(period)
 	defer timer.Stop()
 	for {
@@ -265,7 +265,7 @@ func everyOr(ctx context.Context, period time.Duration, now <-chan struct{}, do 
 		timer.Reset(tuning.UntilNext(period))
 		select {
 		case <-timer.C:
-		case <-now:
+		case <-signal:
 		case <-ctx.Done():
 			return nil
 		}

@@ -13,6 +13,10 @@ import (
 	"paxos/paxos"
 )
 
+// A lineage is a cluster's id together with its origin, the id that it had before any recovery. A process learns its
+// lineage from its directories, or else from its seeds, the gossip addresses that it was started with. A process is
+// "among strangers" if its directories belong to one cluster and its seeds to another.
+
 // clusterOnDisk returns the cluster of a node's directory. It returns zero if the directory is blank, damaged or
 // another node's; the node reports that when it opens the directory.
 func (e Environment) clusterOnDisk(s *config.Settings) paxos.ClusterID {
@@ -96,8 +100,8 @@ func (r *instance) roleCluster() paxos.ClusterID {
 	return r.learner.disk.Cluster()
 }
 
-// noteCluster records the cluster that the node's disk belongs to. It must be called before the loop runs.
-func (r *instance) noteCluster() {
+// recordCluster records the cluster that the node's disk belongs to. It must be called before the loop runs.
+func (r *instance) recordCluster() {
 	id := r.roleCluster()
 	if id.IsZero() {
 		return
@@ -126,10 +130,10 @@ func (r *instance) publishCluster(ctx context.Context) {
 	}
 }
 
-// unlessAmongStrangers wraps admit, so that a process among another cluster's processes accepts no remote messages.
+// withStrangerCheck wraps admit, so that a process among another cluster's processes accepts no remote messages.
 // Otherwise the cluster of its directory could still reach it, and would get the writes that users mean for the other
 // cluster.
-func (r *instance) unlessAmongStrangers(admit func(paxos.Envelope) error) func(paxos.Envelope) error {
+func (r *instance) withStrangerCheck(admit func(paxos.Envelope) error) func(paxos.Envelope) error {
 	return func(e paxos.Envelope) error {
 		if e.From != "" && !e.From.IsLocal() && r.gossip.AmongStrangers() {
 			return &paxos.HeaderError{Field: "cluster", Got: e.Cluster.String(),
@@ -139,9 +143,9 @@ func (r *instance) unlessAmongStrangers(admit func(paxos.Envelope) error) func(p
 	}
 }
 
-// misplaced returns why a learner's directory seems to be another cluster's, or "". The learner then answers no read,
-// because the users at this address expect the data of the cluster around it.
-func (r *instance) misplaced() string {
+// whyMisplaced returns why a learner's directory seems to be another cluster's, or "". The learner then answers no
+// read, because the users at this address expect the data of the seeds' cluster.
+func (r *instance) whyMisplaced() string {
 	if r.learner == nil {
 		return ""
 	}

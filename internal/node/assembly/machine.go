@@ -33,9 +33,9 @@ type Machine struct {
 	lives    transport.Memory
 	metrics  *metrics.Page
 
-	mu      sync.Mutex
-	serving map[paxos.RoleName]servingNode
-	stopped string // why the learner has stopped for good, or ""
+	mu               sync.Mutex
+	serving          map[paxos.RoleName]servingNode
+	learnerStopCause string // why the learner has stopped for good, or ""
 }
 
 // servingNode is a node that has started and has not yet stopped.
@@ -149,14 +149,14 @@ func (m *Machine) runNode(ctx context.Context, s *config.Settings) error {
 	o := m.options
 	o.Log = o.Log.WithField("node", string(s.ID))
 	err := runNode(ctx, s, o, m)
-	if _, alone := errors.AsType[learnerError](err); alone && len(m.settings.Nodes) > 1 {
+	if _, learnerOnly := errors.AsType[learnerError](err); learnerOnly && len(m.settings.Nodes) > 1 {
 		o.Log.WithError(err).Error("the learner has stopped; the machine's other nodes continue")
 		if m.OnLearnerStop != nil {
 			defer m.OnLearnerStop(err)
 		}
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		m.stopped = err.Error()
+		m.learnerStopCause = err.Error()
 		return nil
 	}
 	if err != nil {
@@ -169,7 +169,7 @@ func (m *Machine) runNode(ctx context.Context, s *config.Settings) error {
 func (m *Machine) learnerStopped() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.stopped != ""
+	return m.learnerStopCause != ""
 }
 
 // learnerError stops a machine's learner, but not its other nodes: the learner has found a broken invariant, or refuses
@@ -230,7 +230,7 @@ func (m *Machine) Nodes() []routes.HostNode {
 	for _, s := range m.settings.Nodes {
 		n := routes.HostNode{ID: s.ID, Role: s.Role, Server: m.serving[s.Role].server}
 		if s.Role == paxos.LearnerRole {
-			n.Stopped = m.stopped
+			n.Stopped = m.learnerStopCause
 		}
 		list = append(list, n)
 	}

@@ -16,8 +16,8 @@ import (
 
 const initialiseEvery = 20 * time.Millisecond
 
-// checkAloneAccess refuses a lone machine that would initialise itself as an open cluster without the operator's
-// consent.
+// checkAloneAccess refuses a one-machine cluster (s.Alone) that would initialise itself as open to all callers, unless
+// the operator has asked for that.
 func (o Options) checkAloneAccess(s *config.Machine) error {
 	if !s.Alone {
 		return nil

@@ -116,6 +116,7 @@ func TestPhaseDurationsComeFromEvents(t *testing.T) {
 		`paxos_commands_refused_total{node="proposer1",reason="stepped-down" 4`, `paxos_commands_refused_total{node="proposer1",reason="overloaded" 0`)
 }
 
+// allEvents has 13 events of each kind, one for each reason, and each has Count 3. Hence the values 13 and 39.
 func TestEachRoleCountsItsEvents(t *testing.T) {
 	for role, want := range map[paxos.RoleName][]string{
 		paxos.AcceptorRole: {`paxos_nacks_total{node="acceptor1",reason="preempted" 1`, `paxos_nacks_total{node="acceptor1",reason="two-values" 1`, "paxos_truncations_total{ 13"},
@@ -128,7 +129,7 @@ func TestEachRoleCountsItsEvents(t *testing.T) {
 	}
 }
 
-// The learner has heard of slot 3, but of no earlier slot.
+// The learner has received a vote for slot 3, but none for an earlier slot.
 func TestALearnerThatMissesSlotsLags(t *testing.T) {
 	m := newMeasuredNode(t, paxos.LearnerRole)
 	s := m.settings

@@ -14,7 +14,7 @@ import (
 // restartError is the error with which a node asks to be restarted in the same process.
 type restartError struct {
 	why string
-	// resetDisk sets the node's files aside first. The disk then gets identity, or is blank if identity is nil.
+	// resetDisk sets the node's files aside first. The disk then gets the given identity, or is blank if that is nil.
 	resetDisk bool
 	identity  *paxos.Identity
 }
@@ -120,7 +120,7 @@ func (r *instance) joinRecovered(cluster paxos.ClusterID, store paxos.StoreID) {
 		identity: id})
 }
 
-// restartRecovered restarts a learner with the state that it has staged.
+// restartRecovered restarts a learner, which then switches to the recovered state that it has already saved.
 func (r *instance) restartRecovered(cluster paxos.ClusterID) {
 	r.requestRestart(&restartError{why: fmt.Sprintf("it has the state of the recovered cluster %s, and renames "+
 		"its old files to *%s", cluster, wal.AsideSuffix)})

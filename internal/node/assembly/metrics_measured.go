@@ -17,7 +17,7 @@ import (
 type nodeMeter struct {
 	set      *metrics.Set
 	turns    *metrics.Histogram
-	events   eventMeter // nil for none
+	events   eventMeter // the meter of the node's role, or nil
 	syncTook *metrics.Histogram
 	syncSize *metrics.Histogram
 	server   httpio.Measures
@@ -30,6 +30,7 @@ type eventMeter interface {
 	event(at time.Time, e *paxos.Event)
 }
 
+// Turned implements node.Meter.
 func (m *nodeMeter) Turned(at time.Time, items int, events []paxos.Event) {
 	if items > 0 { // a turn without items is only a tick
 		m.turns.Observe(items)

@@ -116,9 +116,9 @@ const maxReportAge = 5 * reportEvery
 func (r *instance) clientMetrics(g *metrics.Group) {
 	s := r.role.Session
 	var st session.Status
-	var fates session.Fates
+	var outcomes session.Fates
 	var learners []session.LearnerHeard
-	g.First(func() { st, fates, learners = s.Status(), s.Fates(), s.Learners() })
+	g.First(func() { st, outcomes, learners = s.Status(), s.Fates(), s.Learners() })
 	g.Gauge("paxos_leader_known", leaderKnownHelp, func() float64 {
 		return metrics.Bool(st.Leader != "" || r.leaderHint() != "")
 	})
@@ -134,10 +134,10 @@ func (r *instance) clientMetrics(g *metrics.Group) {
 		"(504); no_effect (a burnt or reused idempotency key, or an ended session). Each put in a bundle "+
 		"counts once, as applied if the bundle was applied.", "outcome",
 		func(emit metrics.Emit) {
-			emit("applied", float64(fates.Applied))
-			emit("not_applied", float64(fates.NotApplied))
-			emit("unknown", float64(fates.Unknown))
-			emit("no_effect", float64(fates.NoEffect))
+			emit("applied", float64(outcomes.Applied))
+			emit("not_applied", float64(outcomes.NotApplied))
+			emit("unknown", float64(outcomes.Unknown))
+			emit("no_effect", float64(outcomes.NoEffect))
 		})
 	g.Gauge("paxos_told_applied_slot", "The highest applied watermark that any learner reported.", func() float64 { return float64(st.Applied) })
 	g.Gauges("paxos_learner_applied_slot", "The applied watermark that each learner reported last.", "learner", func(emit metrics.Emit) {

@@ -136,7 +136,7 @@ func (r *instance) join(ctx context.Context) (err error) {
 		return err
 	}
 	r.addresses.setGossip(r.gossip)
-	r.noteCluster()
+	r.recordCluster()
 	// A directory or a fixed address may belong to another cluster, which only the seeds can reveal.
 	if !r.lineage().IsZero() || len(r.addresses.fixed) > 0 {
 		r.gossip.AwaitSeeds()
@@ -147,10 +147,10 @@ func (r *instance) join(ctx context.Context) (err error) {
 // serve runs the node's goroutines until ctx ends or one of them fails. Then it shuts down in order: it hands over
 // leadership, stops taking requests, stops the loop, and closes the streams.
 func (r *instance) serve(ctx context.Context) error {
-	life, endLife := context.WithCancel(context.Background())
-	defer endLife()
-	r.connectLives(life)
-	server, err := r.newServer(life, endLife)
+	lifetime, endLifetime := context.WithCancel(context.Background())
+	defer endLifetime()
+	r.connectLives(lifetime)
+	server, err := r.newServer(lifetime, endLifetime)
 	if err != nil {
 		return err
 	}

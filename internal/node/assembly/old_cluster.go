@@ -27,9 +27,9 @@ const learnersTimeout = time.Second
 func (r *instance) raiseOldCluster(ctx context.Context) error {
 	// Only a learner that has caught up knows the cluster's version: it may be replaying the first slots of the log.
 	isOld := func() bool { return r.role.Machine.Version() < paxos.OldestVersion }
-	knows := func() bool { return !isOld() || r.role.Learner.Status().CaughtUp }
+	knowsVersion := func() bool { return !isOld() || r.role.Learner.Status().CaughtUp }
 	var watch node.ReleaseWatch
-	for r.loop.Await(ctx, knows) == nil {
+	for r.loop.Await(ctx, knowsVersion) == nil {
 		var old, empty bool
 		if r.loop.Inspect(ctx, func() { old, empty = isOld(), r.role.Machine.Empty() }) != nil {
 			break
@@ -51,7 +51,7 @@ func (r *instance) raiseOldCluster(ctx context.Context) error {
 }
 
 // firstVersion returns the version to which an old cluster is raised. A cluster without data is new, and gets the
-// newest version that its running nodes read.
+// newest version that all its running nodes support. paxos.Reads is this node's newest, and hub.Reads has the peers'.
 func (r *instance) firstVersion(empty bool) paxos.Number {
 	if !empty {
 		return paxos.OldestVersion

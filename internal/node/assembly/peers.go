@@ -32,7 +32,7 @@ const (
 // peersFile is what a node remembers of gossip, so that it finds its cluster when its seeds are gone. It is only a
 // hint: a node also starts without it, and a stranger at one of its addresses is refused.
 type peersFile struct {
-	// Origin is the origin in the node's paxos.Lineage.
+	// Origin is the id that the node's cluster had before any recovery.
 	Origin paxos.ClusterID `json:"origin"`
 	// Address is the node's ownAddress.
 	Address string `json:"address"`
@@ -117,7 +117,8 @@ func (r *instance) rememberPeers(ctx context.Context) {
 	}
 }
 
-// rememberLives keeps an acceptor's node.LivesFile current, and saves it once more when ctx ends.
+// rememberLives keeps an acceptor's node.LivesFile current, and saves it once more when ctx ends. That file holds the
+// disks' counts of starts and records, which reveal clones.
 func (r *instance) rememberLives(ctx context.Context) {
 	for isRunning, isFailing := true, false; isRunning; {
 		isRunning = sleep.For(ctx, tuning.UntilNext(peersEvery))

@@ -14,7 +14,8 @@ import (
 	"paxos/paxos"
 )
 
-// ruleRetry is the pause after a failure to save the TLS rule.
+// ruleRetry is the pause after a failure to save the TLS rule. The rule is the cluster's --tls-require. Nodes exchange
+// it in their handshakes, and store it in their directories.
 const ruleRetry = time.Second
 
 // sharePolicy makes the nodes of a process share one tlsnet.Policy, which starts from the requirement stored in their
@@ -65,7 +66,7 @@ func (r *instance) persistTLSRule(ctx context.Context) {
 	logged, failing := s.TLS.Require, false
 	for {
 		stopping := ctx.Err() != nil // a rule that came just before the end is still saved
-		rule, term := s.TLS.Policy.Current()
+		rule, ruleCtx := s.TLS.Policy.Current()
 		if rule.Require != logged {
 			logged = rule.Require
 			r.Log.Warnf("enforcing the cluster's --tls-require %s; this node's own is %s", logged, s.TLS.Require)
@@ -73,7 +74,7 @@ func (r *instance) persistTLSRule(ctx context.Context) {
 		if r.isOnlyProcess() {
 			s.TLS.Policy.Adopt(rule)
 		}
-		agreed, news := s.TLS.Policy.Agreed()
+		agreed, agreedChanged := s.TLS.Policy.Agreed()
 		err := r.saveRule(agreed)
 		if err != nil && !failing {
 			r.Log.Warnf("cannot save the cluster's TLS requirement, retrying: %v", err)
@@ -86,8 +87,8 @@ func (r *instance) persistTLSRule(ctx context.Context) {
 			retry = time.After(ruleRetry)
 		}
 		select {
-		case <-term.Done():
-		case <-news:
+		case <-ruleCtx.Done():
+		case <-agreedChanged:
 		case <-retry:
 		case <-ctx.Done():
 		}

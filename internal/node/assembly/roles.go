@@ -18,24 +18,24 @@ import (
 
 // These sizes and times are not meant to be tuned. The Config types of the roles explain the fields that they fill.
 const (
-	pageBytes       = 1 << 20
-	largeBytes      = 32 << 10 // above this size, only one acceptor's vote carries the value
-	besideBytes     = 512      // the same limit for a learner on an acceptor's machine: a few times the size of a vote
-	batchBytes      = 1 << 20
-	batchCommands   = 4096
-	waitingCommands = 2 * pendingCommands // twice what one client service may have pending
-	resendAfter     = 200 * time.Millisecond
-	pullAfter       = 100 * time.Millisecond
-	finishAfter     = 500 * time.Millisecond
-	reportEvery     = 200 * time.Millisecond
-	sendAgainAfter  = 300 * time.Millisecond
-	retryAfter      = 30 * time.Millisecond
-	abandonAfter    = 10 * time.Minute
-	pendingCommands = 1 << 16
-	touchAfter      = time.Hour // how often an idle session is renewed; a session unused for a day of log time ends
-	keptOutcomes    = 4096
-	keptBytes       = 4 << 20
-	freshAfter      = 5 * time.Second // how long a command's idempotency key is surely remembered
+	pageBytes        = 1 << 20
+	largeBytes       = 32 << 10 // above this size, only one acceptor's vote carries the value
+	sameMachineBytes = 512      // largeBytes for a learner on the acceptor's machine: a few times a vote's size
+	batchBytes       = 1 << 20
+	batchCommands    = 4096
+	waitingCommands  = 2 * pendingCommands // twice what one client service may have pending
+	resendAfter      = 200 * time.Millisecond
+	pullAfter        = 100 * time.Millisecond
+	finishAfter      = 500 * time.Millisecond
+	reportEvery      = 200 * time.Millisecond
+	sendAgainAfter   = 300 * time.Millisecond
+	retryAfter       = 30 * time.Millisecond
+	abandonAfter     = 10 * time.Minute
+	pendingCommands  = 1 << 16
+	touchAfter       = time.Hour // how often an idle session is renewed; a session unused for a day of log time ends
+	keptOutcomes     = 4096
+	keptBytes        = 4 << 20
+	freshAfter       = 5 * time.Second // how long a command's idempotency key is guaranteed to be remembered
 	// Surveys and probes are counted per election timeout.
 	surveysPerPeriod = 4
 	probesPerPeriod  = 2
@@ -69,7 +69,7 @@ func (r *instance) makeAcceptor(ctx context.Context) (none routes.Role, _ error)
 	}
 	config := acceptor.Config{
 		Node: s.ID, Seeds: s.Seeds(), FreshStore: paxos.StoreID(random.ID()), Run: paxos.StartID(random.ID()),
-		PageBytes: pageBytes, LargeBytes: largeBytes, BesideBytes: besideBytes, KeepBytes: valueBytes,
+		PageBytes: pageBytes, LargeBytes: largeBytes, BesideBytes: sameMachineBytes, KeepBytes: valueBytes,
 		Snapshots: s.TruncateLearners, TruncateSlots: truncateSlots,
 		TellTicks: s.Ticks(reportSnapshots), HealTicks: healTicks(s), Links: r.link,
 	}
@@ -112,9 +112,10 @@ func (r *instance) makeAcceptor(ctx context.Context) (none routes.Role, _ error)
 		Leave: r.leave, Join: r.joinRecovered, BeginBlank: r.beginBlank}, r.checkStillAlone(a.Known().Configuration)
 }
 
-// clusterVersion may be called once the hub exists, which is before the loop runs.
+// clusterVersion returns the cluster version. It may be called once the hub exists, which is before the loop runs.
 func (r *instance) clusterVersion() paxos.Number { return r.hub.Version() }
 
+// link returns the state of the connection to a peer.
 func (r *instance) link(peer paxos.NodeID) paxos.Link { return r.hub.Link(peer, r.settings.Tick) }
 
 func (r *instance) makeProposer() routes.Role {

@@ -110,8 +110,8 @@ func (r *instance) withSpaceCheck(admit func(paxos.Envelope) error) func(paxos.E
 	}
 }
 
-// keepSpare leaves a reserve for the next start, which a full disk must not prevent.
-func (r *instance) keepSpare() { wal.KeepSpare(r.Disk, filepath.Clean(r.settings.Data)) }
+// reserveSpace creates a spare file, which the next start may delete, so that a full disk cannot prevent that start.
+func (r *instance) reserveSpace() { wal.KeepSpare(r.Disk, filepath.Clean(r.settings.Data)) }
 
 // measureSpace measures an acceptor's disk, updates r.space, and returns the report for the acceptor.
 func (r *instance) measureSpace() (paxos.DiskSpace, error) {
@@ -133,7 +133,7 @@ func (r *instance) measureSpace() (paxos.DiskSpace, error) {
 		status.Used, status.Size, status.Free = paxos.Number(m.used), paxos.Number(m.size), paxos.Number(free)
 	}
 	if full && files.NoInodes {
-		status.Why = r.whyNoFile(dir)
+		status.Why = r.whyNoInodes(dir)
 	} else if full {
 		m.hasLearner = r.machine != nil
 		status.Why = r.whyFull(m, status, journal.DiskBytes, truncate)
@@ -147,8 +147,8 @@ func newDiskStatus(dir string, used, free int64) *api.Disk {
 	return &api.Disk{Path: dir, Used: paxos.Number(used), Size: paxos.Number(used + free), Free: paxos.Number(free)}
 }
 
-// whyNoFile returns the cause and the remedy for a file system that has no inodes left.
-func (e Environment) whyNoFile(dir string) string {
+// whyNoInodes returns the cause and the remedy for a file system that has no inodes left.
+func (e Environment) whyNoInodes(dir string) string {
 	return fmt.Sprintf("the file system at %s, which holds %s, has no inodes left, so no file can be created (df -i "+
 		"shows them): remove other programs' files; deleting keys does not help", e.Disk.MountOf(dir), dir)
 }
@@ -159,7 +159,7 @@ func (e Environment) withCause(err error, dir string) error {
 		// dir may be missing, so its parents are asked too.
 		for at := filepath.Clean(dir); at != filepath.Dir(at) || at == "."; at = filepath.Dir(at) {
 			if files, statErr := e.Disk.SpaceOf(at); files.NoInodes {
-				return fmt.Errorf("%w: %s", err, e.whyNoFile(at))
+				return fmt.Errorf("%w: %s", err, e.whyNoInodes(at))
 			} else if statErr == nil || at == "." {
 				break
 			}
@@ -190,9 +190,9 @@ func (e Environment) whyFull(m diskLimit, d *api.Disk, journal int64, truncate b
 func (r *instance) watchSpace(ctx context.Context) error {
 	var reported paxos.DiskSpace
 	spare := false
-	err := everyOr(ctx, spaceEvery, r.space.checkNow, func() error {
+	err := everyOrOnSignal(ctx, spaceEvery, r.space.checkNow, func() error {
 		if !spare && r.disk.Stats().Segments > 0 { // until then the directory stays blank
-			r.keepSpare()
+			r.reserveSpace()
 			spare = true
 		}
 		now, err := r.measureSpace()
@@ -222,7 +222,8 @@ const (
 	maxRoomChecks = 30
 )
 
-// Opener is an Application whose caller waits until all nodes have started. Until then a full disk is an error.
+// Opener is an Application whose caller waits until all nodes have started. IsOpen reports whether they have. Until
+// then a full disk is an error, and the node does not wait for free space.
 type Opener interface{ IsOpen() bool }
 
 // waitsForRoom reports whether a node that has ended with err starts again when its disk has room.
@@ -246,8 +247,8 @@ func (o Options) awaitRoom(ctx context.Context, s *config.Settings, cause error)
 	}
 }
 
-// learnerSpare is how many bytes of its disk a learner leaves to others.
-const learnerSpare = wal.SpareBytes / 4
+// learnerReserveBytes is how many bytes of its disk a learner leaves to others.
+const learnerReserveBytes = wal.SpareBytes / 4
 
 // watchSnapshotRoom makes the learner retry a snapshot that did not fit, as soon as the disk has more room.
 func (r *instance) watchSnapshotRoom(ctx context.Context) {
@@ -255,7 +256,8 @@ func (r *instance) watchSnapshotRoom(ctx context.Context) {
 		if !r.learner.disk.Keeper.Stats().NoRoom {
 			return nil
 		}
-		if room, err := r.roomIn(r.settings.Data); err != nil || room-learnerSpare < r.learner.failedRoom.Load() {
+		if room, err := r.writableBytes(r.settings.Data); err != nil ||
+			room-learnerReserveBytes < r.learner.freeAtLastFailure.Load() {
 			return nil
 		}
 		return r.loop.Inspect(ctx, r.role.Learner.RetrySnapshot) // fails only if the node stops
@@ -278,9 +280,9 @@ func (r *instance) diskStatus() *api.Disk {
 	}
 	stats := r.learner.disk.Keeper.Stats()
 	d.Saved, d.SavesWithin = stats.LastSaved.UTC(), int(r.learner.savesWithin()/time.Second)
-	d.Full = stats.NoRoom || files.NoInodes || d.Size > 0 && files.Free < learnerSpare+stats.RefusedBytes
+	d.Full = stats.NoRoom || files.NoInodes || d.Size > 0 && files.Free < learnerReserveBytes+stats.RefusedBytes
 	if files.NoInodes {
-		d.Why = r.whyNoFile(dir)
+		d.Why = r.whyNoInodes(dir)
 	} else if d.Full {
 		d.Why = fmt.Sprintf("the file system at %s, which holds %s, has %d of %d bytes free, which is too little for "+
 			"a snapshot: remove other files, or give the learner a larger disk; if the state is too large, "+

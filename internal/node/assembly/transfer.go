@@ -8,7 +8,7 @@ import (
 	"paxos/paxos"
 )
 
-// The acceptors keep spareSnapshots times --snapshot-bytes of log for the slowest learner, if the state is on disk.
+// If the state is on disk, the acceptors keep spareSnapshots times --snapshot-bytes of log for the slowest learner.
 // They keep as much for a state in memory, so this costs them no extra memory or start time.
 const spareSnapshots = 2
 
@@ -24,8 +24,8 @@ type transferLog struct {
 	progress, refusal time.Time // when each kind of line was last logged
 }
 
-// note logs the keeper's answer, if the answer concerns a transfer.
-func (t *transferLog) note(answer paxos.Message) {
+// logAnswer logs an answer of the keeper, which stores snapshots, if the answer concerns a transfer.
+func (t *transferLog) logAnswer(answer paxos.Message) {
 	if m, _ := answer.(paxos.OfferSaved); m.Why != "" {
 		t.log.Warnf("another learner needs the state, but it could not be saved for that: %s", m.Why)
 	}

@@ -28,7 +28,7 @@ func (r *instance) trackVersion(ctx context.Context) error {
 }
 
 // syncVersion writes the cluster's version to the disk. A learner also passes its version to the other nodes, and
-// checks whether a raise is due after an upgrade.
+// checks whether the version should be raised after an upgrade.
 func (r *instance) syncVersion(ctx context.Context) error {
 	if err := r.hub.Newer(); err != nil {
 		return err
@@ -39,7 +39,7 @@ func (r *instance) syncVersion(ctx context.Context) error {
 			return nil // the node is stopping
 		}
 		r.hub.Raise(version)
-		r.learner.raiser.Observe(version, r.readsOfNodes(), time.Now())
+		r.learner.raiser.Observe(version, r.readableVersions(), time.Now())
 	}
 	return r.raiseDisk(ctx, version)
 }
@@ -73,39 +73,40 @@ func (r *instance) raiseDisk(ctx context.Context, version paxos.Number) (err err
 	return err
 }
 
-// readsOfNodes returns the newest version that each member, proposer and client service can read, or 0 for a node that
-// has no stream to this node. It opens the missing streams, whose handshakes also tell the nodes the cluster's version.
-func (r *instance) readsOfNodes() map[paxos.NodeID]paxos.Number {
+// readableVersions returns the newest version that each member, proposer and client service can read, or 0 for a node
+// that has no stream to this node. paxos.Reads is this node's own. The function opens the missing streams (Greet),
+// whose handshakes also tell the nodes the cluster's version.
+func (r *instance) readableVersions() map[paxos.NodeID]paxos.Number {
 	c := cmp.Or(r.configuration(), r.settings.Seeds().Unformed())
 	found := slices.Concat(r.gossip.Of(paxos.ProposerRole), r.gossip.Of(paxos.ClientRole))
-	stated, reads := r.hub.Reads(), map[paxos.NodeID]paxos.Number{r.settings.ID: paxos.Reads}
+	reported, readable := r.hub.Reads(), map[paxos.NodeID]paxos.Number{r.settings.ID: paxos.Reads}
 	recent := r.learner.raiser.Recent(found, time.Now())
 	for _, id := range slices.Concat(c.ListedAcceptors(), c.ListedLearners(), recent) {
 		if id != r.settings.ID {
-			reads[id] = stated[id]
+			readable[id] = reported[id]
 			r.hub.Greet(id)
 		}
 	}
-	return reads
+	return readable
 }
 
-// raiseNow raises the version to the newest that all nodes read, without waiting for --raise-after. If a node does not
-// read the next version, the result names it, and nothing is proposed.
+// raiseNow raises the version to the newest that all nodes can read, without waiting for --raise-after. If a node
+// cannot read the next version, the result names that node, and nothing is proposed.
 func (r *instance) raiseNow(ctx context.Context) (api.ClusterVersion, error) {
 	raiser := r.learner.raiser
 	version, err := r.awaitVersion(ctx, paxos.OldestVersion) // see raiseOldCluster
 	if err != nil {
 		return *raiser.Status(), err
 	}
-	reads := r.readsOfNodes()
-	if target := slices.Min(slices.Collect(maps.Values(reads))); target > version {
+	readable := r.readableVersions()
+	if target := slices.Min(slices.Collect(maps.Values(readable))); target > version {
 		defer raiser.Request(target)()
 		if version, err = r.awaitVersion(ctx, target); err != nil {
 			return *raiser.Status(), err
 		}
 	}
 	r.hub.Raise(version)
-	raiser.Observe(version, reads, time.Now())
+	raiser.Observe(version, readable, time.Now())
 	return *raiser.Status(), nil
 }
 
