@@ -8,7 +8,7 @@ import (
 	"paxos/internal/security/access"
 )
 
-// IsProtected reports whether the node has TLS and a gossip key, and not --insecure.
+// IsProtected reports whether the node requires TLS between nodes and has a gossip key, and --insecure is not set.
 func (s *Settings) IsProtected() bool {
 	return s.TLS.ForNodes() && s.GossipKeyFile != "" && !s.Insecure
 }

@@ -171,7 +171,7 @@ func (m *Machine) locations() (own location, all []location, err error) {
 	switch {
 	case len(all)+len(m.JoinAt)+len(m.Common.Join) == 0:
 		err = errors.New("--machines is required, such as m1=10.0.0.1,m2=10.0.0.2,m3=10.0.0.3")
-	case len(all) == 0 && m.Name == unknownFounder:
+	case len(all) == 0 && m.Name == placeholderMachine:
 		err = fmt.Errorf("--machine: a machine named %s needs --machines", m.Name)
 	case len(all) == 0 && m.Address == "":
 		err = errors.New("--address is required for a machine that joins without --machines")
@@ -237,9 +237,9 @@ func (m *Machine) checkRoles() error {
 	return nil
 }
 
-// unknownFounder is a placeholder for the first machines of a cluster, at a joining machine that was not given their
-// names. Its seeds then do not list the joining machine, which keeps that machine from creating a cluster.
-const unknownFounder = "first-machine"
+// placeholderMachine stands for the first machines of a cluster, at a joining machine that was not given their names.
+// The joining machine is then missing from its own list of initial members, so it cannot create a cluster.
+const placeholderMachine = "first-machine"
 
 // JoinAdvice names the setting that keeps a machine or a replica from creating a cluster by itself.
 func JoinAdvice(isReplica bool) string {
@@ -264,7 +264,7 @@ func (m *Machine) complete(own location, all []location) error {
 		c.Join = append(c.Join, p.withPort(cmp.Or(gossipPort, p.port+gossipOffset)))
 	}
 	if len(all) == 0 {
-		all = []location{{name: unknownFounder}}
+		all = []location{{name: placeholderMachine}}
 	}
 	var acceptors, learners []string
 	for _, p := range all {

@@ -92,8 +92,8 @@ func hasData(dir string) bool {
 	})
 }
 
-// findMisnamedDir returns a directory with data whose name differs from dir only in the characters that trimVariable
-// removes, or "".
+// findMisnamedDir returns a directory with data whose name differs from dir only in blanks, quotes or a trailing
+// comment, or "".
 func findMisnamedDir(dir string) string {
 	candidates := []string{`"` + dir + `"`, "'" + dir + "'", " " + dir, filepath.Join(dir, "\r")}
 	parent, name := filepath.Split(filepath.Clean(dir))

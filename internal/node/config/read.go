@@ -170,6 +170,7 @@ func (r *reader) warnOfIgnored(why string, flags ...string) {
 // checkListComplete refuses a PAXOS_MACHINES of one entry if other entries seem to have become separate variables. That
 // happens if an env file has one entry per line, and the first machine would then form a cluster alone.
 func checkListComplete(entry string) error {
+	// Machines are often numbered, as m1 and m2 are. stem drops the last character.
 	stem := func(name string) string { return name[:max(len(name)-1, 0)] }
 	first, _, _ := strings.Cut(entry, "=")
 	for _, variable := range os.Environ() {
