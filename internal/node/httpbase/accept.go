@@ -46,7 +46,8 @@ type Opener struct {
 	FirstBytes int
 	// Timeout limits the wait for these bytes, once before the handshake and once after it.
 	Timeout time.Duration
-	// Secure calls tlsnet.Identity.Accept with the port's TLS terms. It is nil if the node has no certificate.
+	// Secure performs the TLS handshake if the first bytes begin one (see tlsnet.Identity.Accept). It is nil if the
+	// node has no certificate.
 	Secure func(raw net.Conn, first []byte) (*tlsnet.Conn, certs.Names, error)
 }
 

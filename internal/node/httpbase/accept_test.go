@@ -32,7 +32,7 @@ func TestAcceptEachRetriesOnlyAfterTemporaryErrors(t *testing.T) {
 		l, reported := &failingListener{errs: []error{syscall.EMFILE, syscall.EMFILE, syscall.EBADF}}, 0
 		err := AcceptEach(t.Context(), l, func(error) { reported++ }, nil)
 		if !errors.Is(err, syscall.EBADF) || reported != 3 {
-			t.Errorf("it ends with %v, and has reported %d errors", err, reported)
+			t.Errorf("AcceptEach returned %v after reporting %d errors, want EBADF after 3", err, reported)
 		}
 	})
 }

@@ -59,16 +59,17 @@ func TestFaultLogsAreRateLimited(t *testing.T) {
 	}
 	if len(recorder.lines) != 2 || !strings.Contains(recorder.lines[0], "too many open files") ||
 		!strings.Contains(recorder.lines[1], "as planted") {
-		t.Errorf("the log says %q", recorder.lines)
+		t.Errorf("log = %q, want one line for each kind of fault", recorder.lines)
 	}
 	f.acceptLog.next = f.acceptLog.next.Add(-faultLogInterval)
 	f.AcceptFailed(errors.New("again"))
 	if last := recorder.lines[len(recorder.lines)-1]; !strings.Contains(last, "again") ||
 		!strings.Contains(last, "2 more") {
-		t.Errorf("the log ends with %q", last)
+		t.Errorf("last log line = %q, want the new fault and the 2 skipped ones", last)
 	}
 }
 
+// With --insecure, the guard checks the Host header even of requests that do not arrive over loopback.
 func TestInsecureNodeChecksTheHostOnAllAddresses(t *testing.T) {
 	t.Setenv("POD_NAMESPACE", "dev")
 	for _, insecure := range []bool{false, true} {
@@ -77,10 +78,10 @@ func TestInsecureNodeChecksTheHostOnAllAddresses(t *testing.T) {
 			"etcd.dev:2379": true, "m-1.paxos-gossip:6000": true, "site.dev:6001": false} {
 			r := httptest.NewRequest(http.MethodGet, "http://"+host+"/kv/k", nil)
 			if err := g.Refuse(r, false); (err == nil) != (allowed || !insecure) {
-				t.Errorf("%s, insecure: %t: %v", host, insecure, err)
+				t.Errorf("host %s, insecure = %t: Refuse = %v", host, insecure, err)
 			}
 			if r.Header.Set(api.HeaderProgram, "test"); g.Refuse(r, false) != nil {
-				t.Errorf("a program is refused as %s", host)
+				t.Errorf("a request with HeaderProgram is refused for host %s", host)
 			}
 		}
 	}

@@ -38,7 +38,7 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 		return nil, err
 	}
 	c := &countedConn{Conn: accepted}
-	if l.port.Admit(l.ctx, &c.held, accepted.RemoteAddr().String(), func() { _ = c.Close() }) != nil {
+	if l.port.Admit(l.ctx, &c.budgetEntry, accepted.RemoteAddr().String(), func() { _ = c.Close() }) != nil {
 		_ = c.Close()
 		return nil, net.ErrClosed
 	}
@@ -56,7 +56,7 @@ func (l *limitedListener) Close() error {
 // countedConn is a connection that counts against the limits until it is closed.
 type countedConn struct {
 	net.Conn
-	held budget.Connection
+	budgetEntry budget.Connection
 
 	mu         sync.Mutex
 	closed     bool
@@ -75,10 +75,10 @@ func (c *countedConn) AfterClose(f func()) {
 }
 
 // Held returns the connection's entry in the budget, for budget.ConnectionOf.
-func (c *countedConn) Held() *budget.Connection { return &c.held }
+func (c *countedConn) Held() *budget.Connection { return &c.budgetEntry }
 
 func (c *countedConn) Close() error {
-	defer c.held.Release()
+	defer c.budgetEntry.Release()
 	c.mu.Lock()
 	if !c.closed && c.afterClose != nil {
 		defer c.afterClose()
