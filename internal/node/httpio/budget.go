@@ -17,7 +17,8 @@ func IsSurplus(c *gin.Context) bool {
 	return conn != nil && conn.Held.IsSurplus()
 }
 
-// TicketOf returns the request's ticket in the memory budget, which InParts has created.
+// TicketOf returns the request's ticket: its reservation in the process's memory budget. The middleware InParts has
+// created the ticket.
 func TicketOf(c *gin.Context) *budget.Ticket { return budget.TicketOf(c.Request.Context()) }
 
 // newTicket returns a ticket that waits for memory for only part of the request's timeout. It leaves half of the
@@ -37,7 +38,7 @@ func (e *Endpoint) newTicket(ctx context.Context, c *gin.Context) budget.Ticket 
 }
 
 // chargeAnswer charges the budget for an answer whose size the handler did not know in advance. It can fail only for a
-// read.
+// read. The answer to a write is charged even if that exceeds the budget (Force).
 func chargeAnswer(c *gin.Context, body []byte) error {
 	if len(body) <= budget.FreeBytes {
 		return nil

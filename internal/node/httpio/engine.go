@@ -9,8 +9,9 @@ import (
 
 var modeMutex sync.Mutex
 
-// WithReleaseMode calls build, which makes an engine and its routes. In its default mode gin prints them to standard output,
-// where the audit log may go. The mode is global, and may be that of a host program, so Quietly restores it.
+// WithReleaseMode calls build, which makes an engine and its routes. In its default mode gin prints them to standard
+// output, where the audit log may go. The mode is global, and may be that of a host program, so WithReleaseMode
+// restores it.
 func WithReleaseMode(build func()) {
 	modeMutex.Lock()
 	defer modeMutex.Unlock()

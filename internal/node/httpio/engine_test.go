@@ -62,7 +62,8 @@ func TestControllerStaysWithItsConnection(t *testing.T) {
 	engine.ServeHTTP(&first, httptest.NewRequest(http.MethodGet, "/", nil))
 	engine.ServeHTTP(&second, httptest.NewRequest(http.MethodGet, "/", nil)) // reuses the context
 	if err := kept.SetWriteDeadline(time.Now()); err != nil || first.deadlines != 1 || second.deadlines != 0 {
-		t.Errorf("%v; %d deadlines for its own request, %d for the next", err, first.deadlines, second.deadlines)
+		t.Errorf("error %v, %d deadlines for the own request and %d for the next; want nil, 1 and 0",
+			err, first.deadlines, second.deadlines)
 	}
 }
 
@@ -74,11 +75,11 @@ func TestStringsAreWrittenInParts(t *testing.T) {
 	})
 	var w deadlineRecorder
 	if engine.ServeHTTP(&w, httptest.NewRequest(http.MethodGet, "/", nil)); w.deadlines < 4 {
-		t.Errorf("4 parts have %d deadlines", w.deadlines)
+		t.Errorf("a write of 4 parts set %d deadlines, want at least 4", w.deadlines)
 	}
 }
 
-func TestQuietlyLeavesTheModeOfGinAsItWas(t *testing.T) {
+func TestWithReleaseModeRestoresTheMode(t *testing.T) {
 	defer gin.SetMode(gin.Mode())
 	gin.SetMode(gin.DebugMode)
 	var within string

@@ -13,8 +13,8 @@ import (
 	"paxos/paxos"
 )
 
-// AllowParameters returns middleware that refuses all query parameters except names. Otherwise a misspelt parameter would be
-// ignored, and the caller would get the answer to a different question.
+// AllowParameters returns middleware that refuses all query parameters except names. Otherwise a misspelt parameter
+// would be ignored, and the caller would get the answer to a different question.
 func AllowParameters(names ...string) gin.HandlerFunc {
 	return Handle(func(c *gin.Context) error {
 		if c.Request.URL.RawQuery == "" {
@@ -73,8 +73,8 @@ func Limit(c *gin.Context, fallback, maximum uint64) (int, error) {
 	return int(limit), err
 }
 
-// RefuseOrphanParameters returns an error if any of the parameters in names is present. Call it when required, the parameter that
-// they depend on, is missing.
+// RefuseOrphanParameters returns an error if any of the parameters in names is present. Call it when required, the
+// parameter that they depend on, is missing.
 func RefuseOrphanParameters(c *gin.Context, names []string, required string) error {
 	for _, name := range names {
 		if _, given := c.GetQuery(name); given {

@@ -33,7 +33,7 @@ type partWriter struct {
 	cancelHead context.CancelFunc              // cancels a HEAD request once its header is sent; otherwise nil
 	before     func()                          // see BeforeAnswer
 	refine     func(*gin.Context, error) error // see RefineErrors
-	ticket     budget.Ticket
+	ticket     budget.Ticket                   // the request's reservation in the memory budget
 }
 
 // InParts is middleware that makes the following handlers answer in parts. The last deadline covers the bytes that
@@ -119,7 +119,7 @@ func (w *partWriter) Write(b []byte) (int, error) {
 	}
 	return httpbase.WriteInParts(b, httpbase.PartBytes, func(part []byte) (int, error) {
 		w.beginPart()
-		w.ticket.Hold.Link.Begin()
+		w.ticket.Hold.Link.Begin() // lets the budget abort the answer if this write stalls
 		defer w.ticket.Hold.Link.End()
 		return w.ResponseWriter.Write(part)
 	})

@@ -28,7 +28,7 @@ func Fail(c *gin.Context, err error) {
 	Send(c, ProblemResponse(c.Writer.Header(), httpbase.Problem(err)))
 }
 
-// ReadBody reads the whole body, up to limit bytes. The memory is charged to the request's ticket until the request
+// ReadBody reads the whole body, up to limit bytes. The memory is charged to the process's budget until the request
 // ends.
 func ReadBody(c *gin.Context, limit int64) ([]byte, error) {
 	if c.Request.ContentLength > limit { // refuse at once, so that the client need not send the body
