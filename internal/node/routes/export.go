@@ -32,7 +32,7 @@ const (
 	// latestTimeout is how long GET /chosen waits for a quorum. It is short, because the last entries matter most when
 	// there is no quorum.
 	latestTimeout = 300 * time.Millisecond
-	// stallTimeout is longer than the time for which paxosctl retries a request to a bucket.
+	// stallTimeout is how long a backup's reader may stall. It is longer than paxosctl retries a request to a bucket.
 	stallTimeout = 15 * time.Minute
 )
 
@@ -52,7 +52,7 @@ func (s *Server) getChosen(c *gin.Context) error {
 	var got paxos.Envelope
 	var floor paxos.Slot
 	var check func(*gin.Context) error
-	if err := s.inspectPatiently(c.Request.Context(), func() {
+	if err := s.inspectWhileBusy(c.Request.Context(), func() {
 		l := s.Learner
 		floor, check = l.Floor(), s.port.Frontend.ExportCheck()
 		entries := l.Chosen(max(paxos.Slot(from), floor), httpio.MessageBytes/2) // from 0 starts at the floor
@@ -115,8 +115,8 @@ func (s *Server) getSnapshot(c *gin.Context) error {
 }
 
 // getLeftState answers GET /recover. It is like getSnapshot, for a learner that has left its cluster, or whose
-// recovered cluster has not begun yet. Nobody can log in to such a learner. The state has holes in place of lost
-// values, because the caller may find those values elsewhere.
+// recovered cluster has not begun yet. Nobody can log in to such a learner. Each lost value is replaced by a hole (its
+// size and hash), because the caller may find that value elsewhere.
 func (s *Server) getLeftState(c *gin.Context) error {
 	return s.writeState(c, writeWithHoles, func() func(*gin.Context) error {
 		status := s.Learner.Status()
@@ -146,7 +146,7 @@ func (s *Server) writeState(c *gin.Context, write func(paxos.State, io.Writer) (
 	var check func(*gin.Context) error
 	var view paxos.State
 	var cluster paxos.ClusterID
-	if err := s.inspectPatiently(c.Request.Context(), func() {
+	if err := s.inspectWhileBusy(c.Request.Context(), func() {
 		view, cluster, check = s.role.Machine.Freeze(), s.Learner.Header().Cluster, newCheck()
 	}); err != nil {
 		return err
@@ -198,15 +198,15 @@ func (s *Server) putArchive(c *gin.Context) error {
 		return httpio.BadRequest(errors.New("a report needs a place, and an age from 0 on"), hint)
 	}
 	var check func(*gin.Context) error
-	if err := s.inspectPatiently(c.Request.Context(), func() { check = s.port.Frontend.ExportCheck() }); err != nil {
+	if err := s.inspectWhileBusy(c.Request.Context(), func() { check = s.port.Frontend.ExportCheck() }); err != nil {
 		return err
 	} else if err := check(c); err != nil {
 		return err
 	}
-	var noted bool
-	if err := s.inspectPatiently(c.Request.Context(), func() { noted = s.role.Archives.Note(report) }); err != nil {
+	var recorded bool
+	if err := s.inspectWhileBusy(c.Request.Context(), func() { recorded = s.role.Archives.Note(report) }); err != nil {
 		return err
-	} else if !noted {
+	} else if !recorded {
 		return httpbase.NewProblem("too-many-archives", http.StatusConflict,
 			fmt.Sprintf("%s knows of %d other archives", s.Settings.ID, node.MostArchives),
 			"stop the follower of one of them")

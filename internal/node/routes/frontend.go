@@ -20,7 +20,7 @@ type Frontend interface {
 	// AnswerUnrouted may answer a request that has no route. Otherwise it returns the beginning of a hint, or "".
 	AnswerUnrouted(*gin.Context) (hint string, answered bool)
 
-	// ReadValue turns the body of POST /propose, in the form {"value": …}, into a key and a command.
+	// ReadValue turns the body of POST /propose, in the form {"value": …}, into an idempotency key and a command.
 	ReadValue(c *gin.Context, body []byte) (key string, command []byte, err error)
 	// ValueOf is the inverse of ReadValue. ok is false for any other command.
 	ValueOf(command []byte) (text string, ok bool)

@@ -39,7 +39,7 @@ func (s *Server) getHealth(c *gin.Context) error {
 		Start:   s.links.Hub.Start(),
 		Started: s.Started.UTC().Format(time.RFC3339), Uptime: time.Since(s.Started).Seconds(),
 		Acceptors: s.Settings.Seeds().Acceptors, Learners: s.Settings.Seeds().Learners,
-		CutFrom: s.links.Hub.CutFrom(), Stopped: s.stoppedNeighbours(), Strangers: s.strangers(),
+		CutFrom: s.links.Hub.CutFrom(), Stopped: s.stoppedNodesOfMachine(), Strangers: s.strangers(),
 		Access: string(s.Settings.Access()), PlainGossip: s.links.Gossip.AcceptsPlain()}
 	err := s.InspectLoop(c, func() {
 		h.State, h.Cluster = s.roleStatus(), s.role.Core().Header().Cluster
@@ -77,7 +77,7 @@ func (s *Server) getHealth(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	s.addJudgement(c.Request.Context(), &h)
+	s.addWriteStatus(c.Request.Context(), &h)
 	if s.role.Disk != nil {
 		h.Disk = s.role.Disk()
 	}
@@ -95,9 +95,9 @@ func (s *Server) getHealth(c *gin.Context) error {
 	return httpio.Reply(c, http.StatusOK, h)
 }
 
-// addJudgement records in h whether writes are served. A standalone proposer, acceptor or learner takes no writes from
-// users, so its status stays that of its role.
-func (s *Server) addJudgement(ctx context.Context, h *api.Health) {
+// addWriteStatus records in h whether writes are served. A standalone proposer, acceptor or learner takes no writes
+// from users, so its status stays that of its role.
+func (s *Server) addWriteStatus(ctx context.Context, h *api.Health) {
 	j := s.Judge(ctx)
 	if j.Partial {
 		return
@@ -163,7 +163,7 @@ func (s *Server) CheckLive() error {
 // A node is ready when a rollout may stop the next node. It becomes ready once per process, and stays ready if the
 // quorum is lost: readiness does not depend on other nodes.
 const (
-	clusterTimeout = 5 * time.Second        // a node that hears of no cluster for this long assumes there is none
+	clusterTimeout = 5 * time.Second        // a node that finds no cluster for this long assumes there is none
 	catchUpEvery   = 100 * time.Millisecond // minimum time between two attempts of catchUp
 )
 
@@ -255,7 +255,7 @@ func (s *Server) CheckReady(ctx context.Context) error {
 
 // whyNotReady returns what a node still needs to become ready for the first time, or "". It must be called in the loop.
 func (s *Server) whyNotReady() string {
-	// A blank disk may have replaced a lost disk. It is not ready until it has had time to hear of its cluster.
+	// A blank disk may have replaced a lost disk. It is not ready until it has had time to find its cluster.
 	blank := s.role.Acceptor != nil && s.role.Acceptor.Status().Standing == paxos.Blank
 	switch {
 	case !s.voteStatus.Load().confirmed && time.Since(s.Started) <= clusterTimeout:

@@ -43,7 +43,7 @@ func (s *Server) Install(ctx context.Context, body io.Reader) (none api.Installe
 	defer s.installing.Release(1)
 	var own paxos.Header
 	var applied paxos.Slot
-	if err := s.inspectPatiently(ctx, func() { own, applied = s.Learner.Header(), s.Learner.Applied() }); err != nil {
+	if err := s.inspectWhileBusy(ctx, func() { own, applied = s.Learner.Header(), s.Learner.Applied() }); err != nil {
 		return none, err
 	}
 	if !own.Cluster.IsZero() && applied > 1 { // refuse before reading the whole body
@@ -134,6 +134,7 @@ func (s *Server) install(ctx context.Context, own paxos.Header, in snapshot.Impo
 	if installed.Why != "" {
 		return refuse(notBlank(installed.Why))
 	}
+	// A Skimmed state was decoded without its data, which stays in a file.
 	if _, skimmed := in.State.(snapshot.Skimmed); skimmed { // the imported file was only a temporary copy
 		return installed, in.Discard()
 	}

@@ -150,8 +150,8 @@ func (h HostHealth) CheckRoom(ctx context.Context) error {
 	return nil
 }
 
-// stoppedNeighbours returns why nodes of this machine have stopped, or nil.
-func (s *Server) stoppedNeighbours() (stopped map[paxos.NodeID]string) {
+// stoppedNodesOfMachine returns why nodes of this machine have stopped, or nil.
+func (s *Server) stoppedNodesOfMachine() (stopped map[paxos.NodeID]string) {
 	if s.port.Host == nil {
 		return nil
 	}

@@ -53,7 +53,7 @@ func (s *Server) deliver(ctx context.Context, e paxos.Envelope) (none paxos.Enve
 	return got, nil
 }
 
-// checkInLoop applies the loop's own checks to e without delivering it. If e passes, admit calls check in the loop.
+// checkInLoop applies the loop's own checks to e without delivering it. If e passes, it calls check in the loop.
 func (s *Server) checkInLoop(ctx context.Context, e paxos.Envelope, check func() error) error {
 	var refused, violation error
 	if err := s.Inspect(ctx, func() {
@@ -102,8 +102,8 @@ func (s *Server) deliverAccept(ctx context.Context, e paxos.Envelope, m paxos.Ac
 	return got, nil
 }
 
-// runTrial checks an Accept against the voters' testimony (see acceptor.Trial). It reserves the slots in a second
-// round, so that a refused value does not use up the ballot.
+// runTrial checks an Accept against the voters' testimony; an acceptor.Trial holds the rules. A second round of
+// questions reserves the slots for this value, so that a value refused in the first round does not use up the ballot.
 func (s *Server) runTrial(ctx context.Context, cluster paxos.ClusterID, m paxos.Accept,
 	voters *paxos.Configuration) error {
 	trial := acceptor.NewTrial(m, voters)

@@ -27,11 +27,11 @@ const (
 	unchangedHint = "nothing was changed; "
 )
 
-// survey makes the learner ask all acceptors, and waits up to surveyLimit for their answers. It returns the survey's
-// number.
-func (s *Server) survey(ctx context.Context) (surveyID paxos.Number, err error) {
+// surveyAcceptors makes the learner ask all acceptors, and waits up to surveyLimit for their answers. It returns the
+// survey's number.
+func (s *Server) surveyAcceptors(ctx context.Context) (surveyID paxos.Number, err error) {
 	l, known := s.Learner, false
-	if err := s.inspectPatiently(ctx, func() { surveyID, known = l.Survey(), l.Known().Done() }); err != nil {
+	if err := s.inspectWhileBusy(ctx, func() { surveyID, known = l.Survey(), l.Known().Done() }); err != nil {
 		return 0, err
 	}
 	if !known {
@@ -53,7 +53,7 @@ func (s *Server) getMembers(c *gin.Context) error {
 
 // Membership returns a learner's view of the members, after it has asked the acceptors.
 func (s *Server) Membership(ctx context.Context) (api.Membership, error) {
-	surveyID, err := s.survey(ctx)
+	surveyID, err := s.surveyAcceptors(ctx)
 	if err != nil {
 		return api.Membership{}, err
 	}
@@ -62,7 +62,7 @@ func (s *Server) Membership(ctx context.Context) (api.Membership, error) {
 
 func (s *Server) membership(ctx context.Context, surveyID paxos.Number) (api.Membership, error) {
 	m := api.Membership{Holders: []paxos.NodeID{}, Running: []paxos.NodeID{}, Disks: []api.SeenDisk{}}
-	if err := s.inspectPatiently(ctx, func() {
+	if err := s.inspectWhileBusy(ctx, func() {
 		known, own := s.Learner.Known(), s.role.Machine.Members()
 		if m.Cluster, m.Configuration = known.Cluster, known.Configuration; own.Configuration != nil &&
 			own.Configuration.At == known.At() {
@@ -79,7 +79,8 @@ func (s *Server) membership(ctx context.Context, surveyID paxos.Number) (api.Mem
 	return m, nil
 }
 
-// sizesWarning describes the drawback of quorum sizes other than a majority, or returns "".
+// sizesWarning describes the drawback of quorum sizes other than a majority, or returns "". set.Lead is the number of
+// acceptors that a leader needs.
 func sizesWarning(set *paxos.Set) string {
 	n := len(set.Disks)
 	loss := fmt.Sprintf("if more than %d of the disks are lost for good, only paxosctl recover helps", n-set.Lead())
@@ -113,7 +114,7 @@ func (s *Server) postMembers(c *gin.Context) error {
 // ChangeMembers makes a learner check a change, and bring it into the log.
 func (s *Server) ChangeMembers(ctx context.Context, request *api.MemberChange,
 	timeout time.Duration) (none api.Membership, _ error) {
-	surveyID, err := s.survey(ctx)
+	surveyID, err := s.surveyAcceptors(ctx)
 	if err != nil {
 		return none, err
 	}
@@ -121,7 +122,7 @@ func (s *Server) ChangeMembers(ctx context.Context, request *api.MemberChange,
 	var change paxos.Configure
 	var refusal error
 	done := false
-	if err := s.inspectPatiently(ctx, func() { change, done, refusal = s.plan(request, surveyID) }); err != nil {
+	if err := s.inspectWhileBusy(ctx, func() { change, done, refusal = s.plan(request, surveyID) }); err != nil {
 		return none, err
 	}
 	if refusal == nil && !done {
@@ -146,8 +147,9 @@ func (s *Server) FullDisks(ctx context.Context, ids []paxos.NodeID) (full []paxo
 	return full
 }
 
-// plan returns the command for a change of members. It must be called in the loop. If the change is already done, plan
-// succeeds whatever the request's base is, because the first answer may have been lost.
+// plan returns the command for a change of members. It must be called in the loop. request.Base is the slot of the
+// configuration that the caller expects. If the change is already done, plan succeeds whatever that base is, because
+// the first answer may have been lost.
 func (s *Server) plan(request *api.MemberChange, surveyID paxos.Number) (change paxos.Configure, done bool, err error) {
 	if why := s.Behind(); why != "" {
 		return change, false, serve.BehindError(why)
@@ -172,7 +174,7 @@ func (s *Server) plan(request *api.MemberChange, surveyID paxos.Number) (change 
 	case request.Base != 0 && request.Base != change.Base:
 		return change, false, paxos.ErrOtherBase
 	}
-	return change, false, cmp.Or(err, s.checkRoom(&change.Set))
+	return change, false, cmp.Or(err, s.checkDiskCapacity(&change.Set))
 }
 
 // checkMachines refuses to add other machines to a machine that is set up to run alone. It must be called in the loop.
@@ -304,8 +306,8 @@ type boundedMachine interface {
 	CheckNewLearner(paxos.NodeID, api.Limits) error
 }
 
-// checkRoom refuses members whose disks could not hold the state. It must be called in the loop.
-func (s *Server) checkRoom(wanted *paxos.Set) error {
+// checkDiskCapacity refuses members whose disks could not hold the state. It must be called in the loop.
+func (s *Server) checkDiskCapacity(wanted *paxos.Set) error {
 	if m, ok := s.role.Machine.(boundedMachine); ok {
 		if err := m.CheckLearners(wanted.Learners); err != nil {
 			return httpbase.NewProblem("no-room-for-twins", http.StatusConflict, err.Error(),
@@ -327,7 +329,7 @@ func (s *Server) checkNewLearners(ctx context.Context, wanted []paxos.NodeID) (r
 	if i := slices.Index(healths, nil); i >= 0 {
 		return fmt.Errorf("%w: learner %s is not running, or does not say its limits", learner.ErrNoAnswer, ids[i])
 	}
-	if err := s.inspectPatiently(ctx, func() {
+	if err := s.inspectWhileBusy(ctx, func() {
 		for i, h := range healths {
 			if h.Limits != nil {
 				refusal = cmp.Or(refusal, m.CheckNewLearner(ids[i], *h.Limits))

@@ -64,7 +64,7 @@ func (s *Server) readProposal(c *gin.Context, m *postedMessage, b []byte) error 
 			return err
 		}
 	}
-	// A command without an admission watermark gets the current chosen watermark.
+	// Admitted is the chosen watermark when a command was first submitted. It defaults to the current one.
 	var chosen paxos.Slot
 	if err := s.Inspect(c.Request.Context(), func() { chosen = s.role.Proposer.Status().Chosen }); err != nil {
 		return err

@@ -89,9 +89,9 @@ func TestPathsAreMatchedAsTheyWereSent(t *testing.T) {
 }
 
 // The engine's middleware runs around a group's middleware, and no handler runs after one that fails.
-func TestHandlersAreCalledInTurn(t *testing.T) {
+func TestMiddlewareRunsInOrder(t *testing.T) {
 	var calls []string
-	note := func(text string) gin.HandlerFunc { return func(*gin.Context) { calls = append(calls, text) } }
+	logCall := func(text string) gin.HandlerFunc { return func(*gin.Context) { calls = append(calls, text) } }
 	refuse := httpio.Handle(func(*gin.Context) error { return needsCertificate("refused") })
 	r := NewRouter(nil)
 	r.Engine.Use(func(c *gin.Context) {
@@ -99,9 +99,9 @@ func TestHandlersAreCalledInTurn(t *testing.T) {
 		c.Next()
 		calls = append(calls, "end", http.StatusText(c.Writer.Status()))
 	})
-	r.Group(Open, note("one")).Mount("/all", note("two"))
-	r.Group(Peers, note("one"), refuse).Mount("/refused", note("two"))
-	r.Engine.NoRoute(note("nowhere"))
+	r.Group(Open, logCall("one")).Mount("/all", logCall("two"))
+	r.Group(Peers, logCall("one"), refuse).Mount("/refused", logCall("two"))
+	r.Engine.NoRoute(logCall("nowhere"))
 	for path, want := range map[string]string{
 		"/all":     "begin one two end OK",
 		"/refused": "begin one end Forbidden",

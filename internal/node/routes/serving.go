@@ -22,63 +22,63 @@ import (
 type Judgement struct {
 	Obstacle string       // why writes fail, or ""
 	Leader   paxos.NodeID // "" if there is an obstacle
-	// Partial is set if the process has only a learner. A learner hears no leader, so it may miss an obstacle.
+	// Partial is set if the process has only a learner. No leader sends to a learner, so it may miss an obstacle.
 	Partial bool
 	// QuorumHasRoom is set if a client service knows of a quorum that has room on its disks.
 	QuorumHasRoom bool
 
-	// withLearner is set if the only obstacle is that no learner reports. It is the judgement to use if a learner turns
+	// withLearner is set if the only obstacle is that no learner reports. It is the status to use if a learner turns
 	// out to be applying commands (see JudgeUnderLoad).
 	withLearner *Judgement
 }
 
 const (
-	// judgeTimeout is how long a loop may take to answer. It is less than the timeouts of probes and of paxosctl.
-	judgeTimeout = time.Second
+	// statusTimeout is how long a loop may take to answer. It is less than the timeouts of probes and of paxosctl.
+	statusTimeout = time.Second
 	// silentElections is the number of election timeouts without a leader after which an acceptor reports an obstacle.
 	// An ordinary failover takes fewer.
 	silentElections = 5
 )
 
-// judgingRoles lists the roles, starting with the role that sees most of a write's path. A machine's judgement comes
-// from the first of these roles that it runs.
-var judgingRoles = []paxos.RoleName{paxos.ClientRole, paxos.AcceptorRole, paxos.ProposerRole, paxos.LearnerRole}
+// reportingRoles lists the roles, starting with the role that sees most of a write's path. A machine's write status
+// comes from the first of these roles that it runs.
+var reportingRoles = []paxos.RoleName{paxos.ClientRole, paxos.AcceptorRole, paxos.ProposerRole, paxos.LearnerRole}
 
-// Judge returns the judgement of this node's process. It must not be called from a node's loop.
+// Judge returns the write status of this node's process. It must not be called from a node's loop.
 func (s *Server) Judge(ctx context.Context) Judgement {
 	if s.port.Host != nil {
 		return HostHealth{s.port.Host}.Judge(ctx)
 	}
-	return s.judgeRole(ctx)
+	return s.roleWriteStatus(ctx)
 }
 
-// Judging returns the node whose judgement stands for the machine.
+// Judging returns the node whose write status stands for the machine.
 func (h HostHealth) Judging() HostNode {
 	return slices.MinFunc(h.Nodes(), func(a, b HostNode) int {
-		return slices.Index(judgingRoles, a.Role) - slices.Index(judgingRoles, b.Role)
+		return slices.Index(reportingRoles, a.Role) - slices.Index(reportingRoles, b.Role)
 	})
 }
 
-// Judge returns the machine's judgement.
+// Judge returns the machine's write status.
 func (h HostHealth) Judge(ctx context.Context) Judgement {
 	n := h.Judging()
 	if n.Server == nil {
 		return Judgement{Obstacle: fmt.Sprintf("%s does not run yet", n.ID)}
 	}
-	return n.Server.judgeRole(ctx)
+	return n.Server.roleWriteStatus(ctx)
 }
 
-func (s *Server) judgeRole(ctx context.Context) Judgement {
-	ctx, cancel := context.WithTimeout(ctx, judgeTimeout)
+func (s *Server) roleWriteStatus(ctx context.Context) Judgement {
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	judged := make(chan Judgement, 1)
-	if s.Loop.Inspect(ctx, func() { judged <- s.judgeInLoop() }) != nil {
+	result := make(chan Judgement, 1)
+	if s.Loop.Inspect(ctx, func() { result <- s.writeStatusInLoop() }) != nil {
 		return Judgement{Obstacle: fmt.Sprintf("the loop of %s does not respond", s.Settings.ID)}
 	}
-	return <-judged
+	return <-result
 }
 
-func (s *Server) judgeInLoop() Judgement {
+func (s *Server) writeStatusInLoop() Judgement {
 	var leader paxos.NodeID
 	switch p := s.role; {
 	case s.role.Core().Header().Cluster.IsZero():
@@ -119,9 +119,9 @@ func (j Judgement) Err() error {
 		"paxosctl explain says what helps; a new cluster needs paxosctl init")
 }
 
-// awaitsInit reports whether the machine's proposer hears a majority of the initial acceptors, and none of them belongs
-// to a cluster. The machine's own empty disk would not prove that there is no cluster, because it may have replaced a
-// lost disk.
+// awaitsInit reports whether a majority of the initial acceptors answer the machine's proposer, and none of them
+// belongs to a cluster. The machine's own empty disk would not prove that there is no cluster, because it may have
+// replaced a lost disk.
 func (h HostHealth) awaitsInit(ctx context.Context) bool {
 	nodes := h.Nodes()
 	i := slices.IndexFunc(nodes, func(n HostNode) bool { return n.Role == paxos.ProposerRole && n.Server != nil })
@@ -159,7 +159,7 @@ type replicaMachine interface {
 
 const progressEvery = 10 * time.Millisecond
 
-// followReadiness notes after each turn whether the learner is a ready member, until ctx ends.
+// followReadiness records after each turn whether the learner is a ready member, until ctx ends.
 func (s *Server) followReadiness(ctx context.Context) {
 	_ = s.Loop.Await(ctx, func() bool {
 		s.wasReady.Store(s.Behind() == "" && s.Learner.Doubt() == "")
@@ -212,8 +212,8 @@ func (h HostHealth) JudgeUnderLoad(ctx context.Context) Judgement {
 	return j
 }
 
-// inspectPatiently calls f in the loop. It waits beyond the request timeout while a replica's state machine is busy.
-func (s *Server) inspectPatiently(ctx context.Context, f func()) error {
+// inspectWhileBusy calls f in the loop. It waits beyond the request timeout while a replica's state machine is busy.
+func (s *Server) inspectWhileBusy(ctx context.Context, f func()) error {
 	ctx, cancel := sleep.Limit(ctx, s.Settings.RequestTimeout, s.IsBusy)
 	defer cancel()
 	if err := s.Loop.Inspect(ctx, f); err != nil {

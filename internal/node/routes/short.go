@@ -36,7 +36,7 @@ const (
 // jsonObject is a JSON object whose fields are not decoded yet.
 type jsonObject map[string]json.RawMessage
 
-// the protocol's types always encode
+// set encodes a field. It ignores the error, because the protocol's types always encode.
 func (o jsonObject) set(name string, value any) { o[name], _ = json.Marshal(value) }
 
 // take decodes and removes a field, if it is there.

@@ -23,15 +23,15 @@ func (s *Server) getSlots(c *gin.Context) error {
 	}
 	row := api.Row{Node: s.Settings.ID, Role: s.Settings.Role, Slots: []api.Cell{}}
 	if err := s.InspectLoop(c, func() {
-		cellOf := s.acceptorCell
+		describeSlot := s.acceptorSlot
 		if l := s.Learner; l != nil {
-			cellOf, row.Floor, row.Applied = s.learnerCell, l.Floor(), l.Applied()
+			describeSlot, row.Floor, row.Applied = s.learnerSlot, l.Floor(), l.Applied()
 		} else {
 			status := s.role.Acceptor.Status()
 			row.Floor, row.Highest = status.Floor, status.Highest
 		}
 		for i := range paxos.Slot(limit) {
-			if cell, ok := cellOf(paxos.Slot(from) + i); ok {
+			if cell, ok := describeSlot(paxos.Slot(from) + i); ok {
 				row.Slots = append(row.Slots, cell)
 			}
 		}
@@ -41,12 +41,12 @@ func (s *Server) getSlots(c *gin.Context) error {
 	return httpio.Reply(c, http.StatusOK, row)
 }
 
-func (s *Server) acceptorCell(slot paxos.Slot) (api.Cell, bool) {
+func (s *Server) acceptorSlot(slot paxos.Slot) (api.Cell, bool) {
 	ballot := s.role.Acceptor.Vote(slot)
 	return api.Cell{Slot: slot, Ballot: ballot.String()}, !ballot.IsZero()
 }
 
-func (s *Server) learnerCell(slot paxos.Slot) (api.Cell, bool) {
+func (s *Server) learnerSlot(slot paxos.Slot) (api.Cell, bool) {
 	l := s.Learner
 	entry, chosen := l.Peek(slot)
 	noOp := slot < l.Applied() && len(entry.Value.Commands) == 0

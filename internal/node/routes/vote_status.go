@@ -23,10 +23,10 @@ const (
 
 // voteStatus says whether the other nodes count the votes of an acceptor's disk.
 type voteStatus struct {
-	// confirmed is true if a learner has heard from this process, or if the disk became a member during this run.
+	// confirmed is true if a learner has seen this process, or if the disk became a member during this run.
 	confirmed bool
 	refusal   string // why the votes do not count, and the remedy; "" if they do
-	// isReplaceable is true if the disk is a clone, and a learner hears from a quorum without it.
+	// isReplaceable is true if the disk is a clone, and a quorum answers a learner without it.
 	isReplaceable bool
 }
 
@@ -103,7 +103,7 @@ func (s *Server) rememberLives(own paxos.ClusterID, learners []*api.Membership) 
 	}
 }
 
-// hearsQuorum reports whether enough disks answer a learner as members to elect a leader.
+// hearsQuorum reports whether enough disks answer a learner as members to elect a leader. Lead is that quorum's size.
 func hearsQuorum(m *api.Membership) bool {
 	c := m.Configuration
 	return c != nil && c.Complete() && c.Lead() <= c.Count(func(disk paxos.StoreOf) bool {

@@ -9,6 +9,8 @@ import (
 	"paxos/paxos"
 )
 
+// An acceptor asks the learners and proposers whether they count its votes. A learner refuses a disk by listing it as
+// mute, and a proposer by listing it as cloned.
 func TestVoteStatusTrustsAnyNodeThatRefusesTheDisk(t *testing.T) {
 	ours, other := paxos.ClusterID{1}, paxos.ClusterID{2}
 	learner := func(cluster paxos.ClusterID, standing paxos.Standing) *api.Membership {
@@ -31,15 +33,15 @@ func TestVoteStatusTrustsAnyNodeThatRefusesTheDisk(t *testing.T) {
 		"nobody answers":            {},
 		"all is well":               {learner(ours, paxos.Member), proposer(ours, ""), true, ""},
 		"a learner refuses":         {learner(ours, paxos.Mute), proposer(ours, ""), true, "went back"},
-		"only a proposer refuses":   {learner(ours, paxos.Member), proposer(ours, "two of it"), true, "two of it"},
+		"only a proposer refuses":   {learner(ours, paxos.Member), proposer(ours, "is a copy"), true, "is a copy"},
 		"another cluster":           {learner(other, paxos.Member), proposer(other, ""), false, other.String()},
-		"a proposer is out of date": {learner(ours, paxos.Member), proposer(other, "two of it"), true, ""},
+		"a proposer is out of date": {learner(ours, paxos.Member), proposer(other, "is a copy"), true, ""},
 	} {
 		got := deriveVoteStatus("acceptor1", &acceptor.Status{Cluster: ours, Store: 7}, []*api.Membership{c.learner},
 			[]*proposerHealth{c.proposer})
 		if got.confirmed != c.confirmed || !strings.Contains(got.refusal, c.refusal) ||
 			(got.refusal == "") != (c.refusal == "") {
-			t.Errorf("%s: %+v", name, got)
+			t.Errorf("%s: status = %+v, want confirmed = %v and refusal %q", name, got, c.confirmed, c.refusal)
 		}
 	}
 }
