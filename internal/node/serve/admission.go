@@ -103,6 +103,7 @@ func (a commandCheck) checkAccept(m paxos.Accept, isManual bool) error {
 		if !isManual {
 			break
 		}
+		// Value.Began marks the start of a new configuration, which only a leader may set.
 		if err := cmp.Or(refuseManualConfig(p.Value.Began != 0), a.checkAll(p.Value.Commands, true)); err != nil {
 			return err
 		}

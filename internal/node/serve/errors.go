@@ -15,13 +15,13 @@ type Code string
 // These codes do not depend on the state machine, which may add its own.
 const (
 	BadRequest         Code = "bad-request"
-	Behind             Code = "behind" // a learner lacks slots that no acceptor has any more
-	Burnt              Code = "burnt"
-	Confirmed          Code = "confirmed"
+	Behind             Code = "behind"    // a learner lacks slots that no acceptor has any more
+	Burnt              Code = "burnt"     // the command was cancelled
+	Confirmed          Code = "confirmed" // a copy of a command whose result is forgotten
 	DiskFull           Code = "disk-full"
 	Internal           Code = "internal"
 	KeyReused          Code = "key-reused"
-	Late               Code = "late"
+	Late               Code = "late" // too old for its idempotency key to be checked
 	NoAnswer           Code = "no-answer"
 	NoLearner          Code = "no-learner"
 	NoQuorum           Code = "no-quorum"
@@ -31,7 +31,7 @@ const (
 	Overloaded         Code = "overloaded"
 	SessionExpired     Code = "session_expired"
 	Stopping           Code = "stopping"
-	Stuck              Code = "stuck"
+	Stuck              Code = "stuck" // the node's loop does not respond
 	TooLarge           Code = "too-large"
 	Unknown            Code = "unknown" // it is unknown whether the command takes effect
 	WrongCluster       Code = "wrong-cluster"

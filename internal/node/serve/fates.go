@@ -7,8 +7,9 @@ import (
 	"paxos/paxos"
 )
 
-// FateError returns the error for a command's fate, or nil if the command is applied or still pending. key is the
-// command's idempotency key, or "".
+// FateError returns the error for a submitted command, or nil if the command is applied or still pending. settled.Fate
+// says what became of the command, and settled.Outcome.Verdict how the state machine treated it. key is the command's
+// idempotency key, or "".
 func FateError(settled *paxos.Settled, key string) *Error {
 	switch settled.Fate {
 	case paxos.FatePending:

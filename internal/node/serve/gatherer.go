@@ -17,9 +17,9 @@ const (
 	HoldMost = 64
 )
 
-// Gatherer collects requests until the loop's next turn. A slot, or a query to the acceptors, costs about the same for
-// one request as for a hundred. So while many requests are unanswered, a Gatherer holds new requests back until more
-// have come, for calls.Hold at most.
+// Gatherer collects requests until the loop's next turn, and then passes them to the loop as questions (messages that
+// the role answers). A slot, or a query to the acceptors, costs about the same for one request as for a hundred. So
+// while many requests are unanswered, a Gatherer holds new requests back until more have come, for calls.Hold at most.
 type Gatherer[T any] struct {
 	node *Node
 	// questions appends the loop's questions for a list of requests. It must call CountUnanswered for the requests,
@@ -36,10 +36,10 @@ type Gatherer[T any] struct {
 	questionBuf []node.Question        // reused by gather; only the loop touches it
 
 	mu         sync.Mutex
-	next       []T
-	queued     int         // requests in next; an element may stand for several
+	pending    []T
+	queued     int         // requests in pending; an element may stand for several
 	scheduled  bool        // the loop will call gather in its next turn
-	holdTimer  *time.Timer // runs while next is held back
+	holdTimer  *time.Timer // runs while pending is held back
 	unanswered int         // requests that the loop has taken
 }
 
@@ -80,8 +80,8 @@ func (g *Gatherer[T]) schedule() bool {
 func (g *Gatherer[T]) stopHolding() {
 	var list []T
 	g.mu.Lock()
-	if len(g.next) > 0 && !g.schedule() {
-		list, g.next, g.queued = g.next, nil, 0
+	if len(g.pending) > 0 && !g.schedule() {
+		list, g.pending, g.queued = g.pending, nil, 0
 	}
 	g.mu.Unlock()
 	if list != nil {
@@ -94,7 +94,7 @@ func (g *Gatherer[T]) stopHolding() {
 func (g *Gatherer[T]) CountUnanswered(requests int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.unanswered += requests; len(g.next) > 0 && !g.shouldHold(g.queued) {
+	if g.unanswered += requests; len(g.pending) > 0 && !g.shouldHold(g.queued) {
 		g.schedule() // if this fails, stopHolding tries again
 	}
 }
@@ -105,11 +105,11 @@ func (g *Gatherer[T]) CountUnanswered(requests int) {
 func (g *Gatherer[T]) Add(ctx context.Context, timeout time.Duration, requests int, list ...T) {
 	g.mu.Lock()
 	hold := !g.scheduled && len(list) == 1 && g.shouldHold(g.queued+requests)
-	if hold && len(g.next) == 0 {
+	if hold && len(g.pending) == 0 {
 		g.holdTimer.Reset(calls.Hold(g.unanswered))
 	}
 	if hold || g.schedule() {
-		g.next, g.queued = append(g.next, list...), g.queued+requests
+		g.pending, g.queued = append(g.pending, list...), g.queued+requests
 		g.mu.Unlock()
 		return
 	}
@@ -131,8 +131,8 @@ func (g *Gatherer[T]) askOrRefuse(ctx context.Context, timeout time.Duration, li
 // gather returns the questions for the collected requests. Only the loop calls it.
 func (g *Gatherer[T]) gather() []node.Question {
 	g.mu.Lock()
-	list := g.next
-	g.next, g.queued, g.scheduled = g.spare[:0], 0, false
+	list := g.pending
+	g.pending, g.queued, g.scheduled = g.spare[:0], 0, false
 	g.holdTimer.Stop()
 	g.mu.Unlock()
 	g.questionBuf = g.questions(g.questionBuf[:0], list)
@@ -141,7 +141,7 @@ func (g *Gatherer[T]) gather() []node.Question {
 	return g.questionBuf
 }
 
-// OverloadedFate is the fate of a command for which there was no room.
+// OverloadedFate is the result of a command that was refused because the node is overloaded.
 var OverloadedFate = paxos.Settled{Fate: paxos.FateNotApplied, Reason: paxos.Overloaded}
 
 // RefuseSubmit answers a paxos.Submit that the loop did not take.

@@ -37,7 +37,7 @@ type Node struct {
 	Busy   func() bool
 	Budget budget.Budget // of the whole process
 	Lag    sleep.Lag
-	// LacksRoom mirrors session.Session.LacksRoom at a client service.
+	// LacksRoom is true at a client service while the cluster refuses writes for lack of disk space.
 	LacksRoom atomic.Bool
 }
 
