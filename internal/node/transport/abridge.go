@@ -14,9 +14,9 @@ import (
 	"paxos/paxos"
 )
 
-// A leader does not send a large command back to the machine from which it came. An abridgedFrame holds an Accept in
-// which stubs replace the bodies of such commands, and the receiver restores the bodies before its acceptor sees the
-// message. If the receiver lacks a body, the message counts as lost. A resent slot is never abridged.
+// A leader does not send a large command back to the machine from which it came. It abridges the Accept: a stub (length
+// and checksum) replaces the body of each such command. The receiving machine restores the bodies before its acceptor
+// sees the message. If the machine lacks a body, the message counts as lost. A resent slot is never abridged.
 
 const (
 	minAbridgedBytes = 4 << 10 // smaller bodies are sent as they are

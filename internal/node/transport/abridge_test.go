@@ -9,6 +9,10 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// A leader abridges an Accept for a machine that already has a large command: a stub (length and checksum) replaces the
+// body, and the machine restores it.
+
+// commandFrom returns a command of client whose body is size copies of filling.
 func commandFrom(client paxos.NodeID, sequence paxos.Sequence, size int, filling byte) paxos.Command {
 	return paxos.Command{Session: 1, Sequence: sequence, Client: client, Body: bytes.Repeat([]byte{filling}, size)}
 }
@@ -18,7 +22,7 @@ func sendAbridged(t *testing.T, s *stream, commands ...paxos.Command) (sent, got
 	sent = paxos.Accept{Proposals: []paxos.Proposal{{Slot: 1, Value: paxos.Value{Commands: commands}}}}
 	envelope := paxos.Envelope{From: "m1-proposer", To: s.Peer, Message: sent}
 	m := s.abridge(queuedMessage{envelope: envelope, size: paxos.MessageSize(sent)}, sent)
-	in := frameReader{from: bytes.NewReader(m.appendFrame(nil)), signal: func(frameKind) error { return nil }}
+	in := frameReader{from: bytes.NewReader(m.appendFrame(nil)), onControl: func(frameKind) error { return nil }}
 	message, err := in.next()
 	testutil.Must(t, err)
 	envelope, err = paxos.DecodeEnvelope(message)
@@ -44,10 +48,10 @@ func TestAbridgedAcceptIsRestoredExactlyOrNotAtAll(t *testing.T) {
 	}
 }
 
-func TestAcceptIsWholeIfRepeatedOrAmbiguous(t *testing.T) {
+func TestAcceptIsNotAbridgedIfResentOrAmbiguous(t *testing.T) {
 	own, s := commandFrom("m2-client", 1, 100_000, 'a'), &stream{Connection: Connection{Peer: "m2-acceptor"}}
 	if _, _, abridged := sendAbridged(t, s, own, commandFrom("m2-client", 2, stubBytes, 'b')); abridged {
-		t.Error("a body could be taken for a stub")
+		t.Error("abridged an Accept with a real body of a stub's length")
 	}
 	if _, _, abridged := sendAbridged(t, s, own); abridged {
 		t.Error("the second copy of a slot is abridged")

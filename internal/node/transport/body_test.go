@@ -8,7 +8,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// The memory of a shared body may be reused only when no stream is still writing it.
+// A large message to several peers is encoded once, into a shared body. Its memory may be reused only when no stream is
+// still writing it.
 func TestSharedBodyIsReusedOnlyAfterItsLastWrite(t *testing.T) {
 	h := newHub(t, newFakeResolver())
 	list := acceptEnvelopes(512)

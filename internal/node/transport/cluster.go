@@ -37,10 +37,10 @@ func strangerText(err error) string {
 	return ""
 }
 
-// untilStranger wraps a stream's handler so that the stream ends after the first message from another cluster. The
+// withStrangerCheck wraps a stream's handler so that the stream ends after the first message from another cluster. The
 // stream may have opened before one side had a cluster, and must not stay connected to a stranger. When it reopens, the
 // handshake decides. opened is the cluster that the peer named in the handshake.
-func (h *Hub) untilStranger(opened paxos.ClusterID, handle func(paxos.Envelope) error) func(paxos.Envelope) error {
+func (h *Hub) withStrangerCheck(opened paxos.ClusterID, handle func(paxos.Envelope) error) func(paxos.Envelope) error {
 	checked := opened
 	return func(e paxos.Envelope) error {
 		if err := handle(e); err != nil || e.Cluster == checked || e.Cluster.IsZero() {

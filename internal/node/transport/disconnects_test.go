@@ -85,7 +85,7 @@ func TestProposerThatAcceptsAndHangsUpIsNotDown(t *testing.T) {
 	p.refuses.Store(true)
 	before := p.dials.Load()
 	testutil.Must(t, s.Close())
-	testutil.Until(t, "probes and tries", func() bool { return p.dials.Load() >= before+maxProbes })
+	testutil.Until(t, "probes and redials", func() bool { return p.dials.Load() >= before+maxProbes })
 	awaitProbes(t, h, "proposer1")
 	if got := m.all(); len(got) > 0 {
 		t.Errorf("%v listens and hangs up, but is reported as down", got)

@@ -16,14 +16,16 @@ const MaxFrameBytes = 32 << 20
 
 const frameHeader = 8 // bytes
 
-// frameKind is in the top bits of a frame's length.
+// frameKind is in the top bits of a frame's length. The kinds after partFrame are control frames, which have only a
+// header. A sender puts marks between its values, and the receiver answers each mark with a receipt, so that the sender
+// can limit the unread bytes (see window).
 type frameKind uint8
 
 const kindShift = 28
 
 const (
 	wholeFrame         frameKind = iota // a message, or a keepalive
-	abridgedFrame                       // a message with stubs (abridge.go)
+	abridgedFrame                       // a message without the bodies that the receiver has (abridge.go)
 	beginFrame                          // the length and checksum of the message that the next parts make up
 	partFrame                           // bytes of that message
 	markFrame                           // asks for a receiptFrame
@@ -93,12 +95,12 @@ func appendKeepalive(b []byte) []byte { return appendHeader(b, wholeFrame, 0) }
 
 // frameReader reads the frames of one stream.
 type frameReader struct {
-	from   io.Reader
-	bodies io.Reader             // if not nil, it replaces from for the bytes of messages
-	signal func(frameKind) error // handles frames that have only a header
-	parts  assembler
-	kind   frameKind // of the last frame
-	head   [frameHeader]byte
+	from      io.Reader
+	bodies    io.Reader             // if not nil, it replaces from for the bytes of messages
+	onControl func(frameKind) error // handles control frames
+	parts     assembler
+	kind      frameKind // of the last frame
+	head      [frameHeader]byte
 }
 
 // next reads one frame, and returns the message that it completes, or nil. Each message is newly allocated, because the
@@ -117,7 +119,7 @@ func (r *frameReader) next() ([]byte, error) {
 	case h.kind > lagFrame || h.kind > partFrame && h.length > 0:
 		return nil, fmt.Errorf("%w: kind %d with %d bytes", errFrame, h.kind, h.length)
 	case h.kind > partFrame:
-		return nil, r.signal(h.kind)
+		return nil, r.onControl(h.kind)
 	case h.kind > abridgedFrame:
 		return r.parts.read(cmp.Or(r.bodies, r.from), h)
 	case h.length == 0:

@@ -36,7 +36,7 @@ func malformedInputs() map[string][]byte {
 		"a cut message":               frameOf(good[frameHeader : len(good)-1]),
 		"a message and more":          frameOf(append(bytes.Clone(good[frameHeader:]), 0)),
 		"another node's message":      from("proposer8", paxos.Survey{}),
-		"a kind that is not taken":    from("proposer9", paxos.Learn{}),
+		"a kind that is refused":      from("proposer9", paxos.Learn{}),
 		"a good one, then garbage":    append(bytes.Clone(good), "garbage that is long enough"...),
 		"half a frame, then no end":   good[:len(good)-2],
 	}
@@ -74,7 +74,7 @@ func TestMalformedInputEndsOnlyItsOwnStream(t *testing.T) {
 func TestTheLargestFrameIsRead(t *testing.T) {
 	if b, err := readFrame(bytes.NewReader(frameOf(make([]byte, MaxFrameBytes)))); err != nil ||
 		len(b) != MaxFrameBytes {
-		t.Errorf("%d bytes, %v", len(b), err)
+		t.Errorf("read %d bytes with error %v, want MaxFrameBytes", len(b), err)
 	}
 }
 
@@ -155,7 +155,7 @@ func FuzzStreams(f *testing.F) {
 			t.Fatal("the stream does not end")
 		}
 		if len(taken) > len(b) {
-			t.Fatalf("%d bytes came, and messages of %d were taken", len(b), len(taken))
+			t.Fatalf("an input of %d bytes delivered messages of %d bytes", len(b), len(taken))
 		}
 	})
 }

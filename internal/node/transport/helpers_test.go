@@ -159,7 +159,7 @@ func dial(t testing.TB, n *testNode, from paxos.NodeID, start string) *testStrea
 
 // next returns the next message, or an error if the stream has ended.
 func (s *testStream) next() (paxos.Envelope, error) {
-	in := frameReader{from: s.in, signal: s.confirm}
+	in := frameReader{from: s.in, onControl: s.answerMark}
 	for {
 		b, err := in.next()
 		if err != nil {
@@ -171,8 +171,9 @@ func (s *testStream) next() (paxos.Envelope, error) {
 	}
 }
 
-// confirm answers a mark, so that the peer's window stays open. If the peer has closed the stream, next reports that.
-func (s *testStream) confirm(kind frameKind) error {
+// answerMark answers a flow-control mark with a receipt, so that the peer keeps sending. If the peer has closed the
+// stream, next reports that.
+func (s *testStream) answerMark(kind frameKind) error {
 	if kind == markFrame || kind == congestedMarkFrame {
 		_, _ = s.Write(appendHeader(nil, receiptFrame, 0))
 	}
@@ -202,7 +203,7 @@ func wantSurveyed(t testing.TB, s *testStream, question paxos.Number) {
 // encodeFrame appends an envelope's frame, encoded in one piece.
 func encodeFrame(b []byte, e paxos.Envelope) []byte { return appendFrame(b, &e) }
 
-// readFrame reads one frame, and ignores it if it is a signal.
+// readFrame reads one frame. It returns nil for a frame that has no message.
 func readFrame(r io.Reader) ([]byte, error) {
-	return (&frameReader{from: r, signal: func(frameKind) error { return nil }}).next()
+	return (&frameReader{from: r, onControl: func(frameKind) error { return nil }}).next()
 }

@@ -32,9 +32,9 @@ type Hub struct {
 	Dialer tlsnet.Dialer
 	// Protocol is the Upgrade header of the hub's streams. Nodes with different protocols do not connect.
 	Protocol string
-	// Memory holds the disk lives that an acceptor reports in its handshakes. Remember, which may block, passes the
-	// lives in a peer's handshake to a proposer or a learner. Each is nil for the other roles. Set them before the
-	// first Send.
+	// Memory holds the lives (each disk's counts of starts and records) that an acceptor reports in its handshakes.
+	// Remember, which may block, passes the lives in a peer's handshake to a proposer or a learner. Each is nil for the
+	// other roles. Set them before the first Send.
 	Memory   *Memory
 	Remember func(paxos.Remembered) error
 
@@ -57,7 +57,7 @@ type Hub struct {
 	disconnects disconnects
 	versions    versions
 	cut         atomic.Pointer[[]paxos.NodeID]
-	busyAt      atomic.Int64 // when values last came in over a congested link, in Unix nanoseconds
+	congestedAt atomic.Int64 // when values last came in over a congested link, in Unix nanoseconds
 
 	sending   sync.Mutex
 	unflushed []*sendQueue // the queues that the current Send has added to
@@ -124,7 +124,7 @@ func (h *Hub) sendOnStream(s *stream, m queuedMessage) {
 			return
 		}
 		if m.envelope.Message.Kind() == paxos.KindPropose {
-			s.queue.noteLoss() // a later Propose may overtake this one, and the leader then drops it
+			s.queue.recordLoss() // a later Propose may overtake this one, and the leader then drops it
 		}
 	} else if h.machine != nil && m.size > minAbridgedBytes {
 		switch message := m.envelope.Message.(type) {
@@ -143,7 +143,7 @@ func (h *Hub) send(m queuedMessage) {
 	if slices.Contains(h.CutFrom(), e.To) {
 		h.Lost.Add(1)
 		h.eachStream(e.To, func(s *stream) {
-			s.queue.noteLoss()
+			s.queue.recordLoss()
 			s.queue.flush()
 		})
 		return
@@ -241,7 +241,7 @@ func (h *Hub) Accept(c Connection) {
 		return
 	}
 	s := &stream{Connection: c, queue: newSendQueue(&h.Lost), handle: h.handle, machine: h.machine}
-	s.localHub, s.busyAt = h.machine.hubOf(s), &h.busyAt
+	s.localHub, s.congestedAt = h.machine.hubOf(s), &h.congestedAt
 	h.mu.Lock()
 	if h.ctx.Err() != nil {
 		h.mu.Unlock()
@@ -309,8 +309,8 @@ func (h *Hub) Streams() []paxos.NodeID {
 		}
 	}
 	for id, streams := range h.inbound {
-		// An incoming stream counts only after its first signal, because the handshake's response may have been lost.
-		if slices.ContainsFunc(streams, func(s *stream) bool { return s.hasSignal.Load() }) {
+		// An incoming stream counts only after its first control frame: the handshake's response may have been lost.
+		if slices.ContainsFunc(streams, func(s *stream) bool { return s.gotControlFrame.Load() }) {
 			peers = append(peers, id)
 		}
 	}

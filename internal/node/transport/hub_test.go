@@ -81,6 +81,7 @@ func (p *fakePeer) stream(t testing.TB) *testStream {
 
 func (p *fakePeer) address() string { return p.listener.Addr().String() }
 
+// heardEnvelope returns a small message with the number n. wantHeard expects that message as the next on a stream.
 func heardEnvelope(to paxos.NodeID, n int) paxos.Envelope {
 	return paxos.Envelope{From: "acceptor1", To: to, Message: paxos.Heard{Count: paxos.Number(n)}}
 }
@@ -108,20 +109,20 @@ func TestStuckPeerDelaysNoOtherAndUsesLittleMemory(t *testing.T) {
 	h.mu.RLock()
 	waiting := h.links["learner1"].queue
 	h.mu.RUnlock()
-	began, most := time.Now(), 0
+	began, maxQueuedBytes := time.Now(), 0
 	for n := 1; n <= 300; n++ {
 		h.Send([]paxos.Envelope{large, heardEnvelope("learner2", n)})
 		wantHeard(t, s, n)
 		waiting.mu.Lock()
-		most = max(most, waiting.bytes)
+		maxQueuedBytes = max(maxQueuedBytes, waiting.bytes)
 		waiting.mu.Unlock()
 	}
 	// A hub that waited for the stuck peer would need writeTimeout for every few messages.
 	if took := time.Since(began); took > testTimeout {
 		t.Errorf("300 messages to a good peer took %v beside a stuck one", took)
 	}
-	if most > QueueBytes || h.Lost.Load() < 100 {
-		t.Errorf("%d bytes waited for the stuck peer, %d messages were lost", most, h.Lost.Load())
+	if maxQueuedBytes > QueueBytes || h.Lost.Load() < 100 {
+		t.Errorf("%d bytes waited for the stuck peer, %d messages were lost", maxQueuedBytes, h.Lost.Load())
 	}
 	// The hub abandons the stuck stream, and opens another.
 	testutil.Until(t, "another try", func() bool { return stuck.dials.Load() > 1 })
@@ -142,7 +143,7 @@ func TestAStreamIsOpenedAgainWithBackOff(t *testing.T) {
 	end := time.Now().Add(1500 * time.Millisecond)
 	testutil.Until(t, "a while", func() bool { return time.Now().After(end) })
 	if n := p.dials.Load() - began; n < 3 || n > 15 {
-		t.Errorf("%d tries in 1.5 s, with pauses from 20 ms to 1 s that double", n)
+		t.Errorf("%d dials in 1.5 s, want 3 to 15: the pause doubles from 20 ms to 1 s", n)
 	}
 	p.refuses.Store(false)
 	again := p.stream(t)
@@ -169,7 +170,7 @@ func TestAddressOfAnotherNodeIsNotUsed(t *testing.T) {
 	h.Send([]paxos.Envelope{heardEnvelope("learner1", 2)})
 	e, err := s.next()
 	if err != nil || e.To != "learner1" {
-		t.Fatalf("%+v %v", e, err)
+		t.Fatalf("got %+v, %v; want a message to learner1", e, err)
 	}
 	if wrong.dials.Load() == 0 {
 		t.Error("the first address was not tried")

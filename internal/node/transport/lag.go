@@ -21,15 +21,15 @@ type lagReader struct {
 
 func (r lagReader) Read(b []byte) (int, error) {
 	n, err := r.from.Read(b)
-	if n > 0 && r.queue.noteArrival(time.Now()) {
+	if n > 0 && r.queue.recordArrival(time.Now()) {
 		r.queue.flush()
 	}
 	return n, err
 }
 
-// noteArrival records that bytes have arrived. If the node has sent nothing for lagInterval since earlier bytes
+// recordArrival records that bytes have arrived. If the node has sent nothing for lagInterval since earlier bytes
 // arrived, it queues a lagFrame and returns true.
-func (q *sendQueue) noteArrival(now time.Time) bool {
+func (q *sendQueue) recordArrival(now time.Time) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.unansweredSince.IsZero() {

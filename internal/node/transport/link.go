@@ -119,9 +119,9 @@ func (l *link) connect(ctx context.Context, address string) error {
 	return err
 }
 
-// errOtherLeads ends a stream to the wrong one of two processes with the same id: the peer is not the leader, but names
-// its own id as the leader.
-var errOtherLeads = errors.New("another process with this id leads")
+// errDuplicateIDLeads ends a stream to the wrong one of two processes with the same id: the peer is not the leader, but
+// names its own id as the leader.
+var errDuplicateIDLeads = errors.New("another process with this id leads")
 
 // handle passes on a message from the peer. If another process with the peer's id leads, handle ends the stream, so
 // that run tries the next address.
@@ -131,7 +131,7 @@ func (l *link) handle(e paxos.Envelope) error {
 	}
 	m, ok := e.Message.(paxos.Refused)
 	if ok && m.Reason == paxos.NotLeading && m.Leader == l.to && len(l.hub.Addresses(l.to)) > 1 {
-		return errOtherLeads
+		return errDuplicateIDLeads
 	}
 	return nil
 }
@@ -192,7 +192,7 @@ func (l *link) upgrade(s *stream, address, endpoint string) error {
 	if err != nil {
 		return err
 	}
-	s.handle = l.hub.untilStranger(cluster, l.handle)
+	s.handle = l.hub.withStrangerCheck(cluster, l.handle)
 	if response.StatusCode != http.StatusSwitchingProtocols {
 		if response.Header.Get(HeaderReads) != "" {
 			if err := l.hub.checkAnswer(l.to, response.Header); err != nil {
@@ -215,6 +215,6 @@ func (l *link) upgrade(s *stream, address, endpoint string) error {
 		return err
 	}
 	s.Start = response.Header.Get(HeaderStart)
-	s.localHub, s.busyAt = l.hub.machine.hubOf(s), &l.hub.busyAt
+	s.localHub, s.congestedAt = l.hub.machine.hubOf(s), &l.hub.congestedAt
 	return s.Conn.SetDeadline(time.Time{})
 }

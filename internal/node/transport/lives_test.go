@@ -9,6 +9,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// A life is a disk's counts of starts and records. An acceptor's handshake passes the lives that it has seen to a
+// proposer, which accepts them only from an acceptor.
 func TestAcceptorReportsItsViewOfAllDisks(t *testing.T) {
 	acceptor, proposer := newMachineHub(t, new(Machine), "m2-acceptor", nil),
 		newMachineHub(t, new(Machine), "m1-proposer", nil)
@@ -17,20 +19,22 @@ func TestAcceptorReportsItsViewOfAllDisks(t *testing.T) {
 		received = append(received, r)
 		return nil
 	}
-	own, third := paxos.StoreOf{Acceptor: "m1-acceptor", Store: 7}, paxos.StoreOf{Acceptor: "m3-acceptor", Store: 5}
-	c, life := paxos.First([]paxos.StoreOf{own, third}, nil), paxos.Life{Starts: 2, Run: 9, Position: 40}
-	for _, disk := range []paxos.StoreOf{own, third, {Acceptor: own.Acceptor, Store: 8}} { // the last is not listed
+	sameMachine, third := paxos.StoreOf{Acceptor: "m1-acceptor", Store: 7},
+		paxos.StoreOf{Acceptor: "m3-acceptor", Store: 5}
+	c, life := paxos.First([]paxos.StoreOf{sameMachine, third}, nil), paxos.Life{Starts: 2, Run: 9, Position: 40}
+	// The configuration does not list the last disk.
+	for _, disk := range []paxos.StoreOf{sameMachine, third, {Acceptor: sameMachine.Acceptor, Store: 8}} {
 		acceptor.Memory.Hear(paxos.Envelope{From: disk.Acceptor, Message: paxos.Learn{Store: disk.Store, Life: life}},
 			c)
 	}
 	header := http.Header{}
 	acceptor.setLifeHeaders("m1-proposer", header)
 	testutil.Must(t, proposer.HearLives(paxos.ClientRole, header), proposer.HearLives(paxos.AcceptorRole, header))
-	if !slices.Equal(received, []paxos.Remembered{{Disk: own, Life: life}, {Disk: third, Life: life}}) {
-		t.Errorf("the proposer was told %+v", received)
+	if !slices.Equal(received, []paxos.Remembered{{Disk: sameMachine, Life: life}, {Disk: third, Life: life}}) {
+		t.Errorf("the proposer received %+v, want the two listed disks", received)
 	}
 	if got := header.Values(HeaderLife); len(got) != 1 {
-		t.Errorf("the last release refuses a third machine in %s: %q", HeaderLife, got)
+		t.Errorf("%s = %q, want only the receiver's machine, as the previous release requires", HeaderLife, got)
 	}
 	if header.Set(HeaderOtherLives, "{"); proposer.HearLives("", header) == nil {
 		t.Error("a damaged header was accepted")

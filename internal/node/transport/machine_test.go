@@ -30,7 +30,7 @@ func acceptFrom(t *testing.T, h *Hub, peer paxos.NodeID, start string) <-chan pa
 	frames, opened := make(chan paxos.Envelope, 8), h.Opened.Load()
 	go h.Accept(Connection{Conn: near, Socket: near, Buffered: near, Peer: peer, Start: start})
 	go func() {
-		_, _ = far.Write(appendHeader(nil, markFrame, 0)) // every peer sends a mark first
+		_, _ = far.Write(appendHeader(nil, markFrame, 0)) // every peer sends this control frame first
 	}()
 	go func() {
 		var head []byte
@@ -53,6 +53,8 @@ func acceptFrom(t *testing.T, h *Hub, peer paxos.NodeID, start string) <-chan pa
 	return frames
 }
 
+// Two hubs of one process pass messages in memory, and use their stream only if the receiver's inbox is full. A
+// duplicate, another process with the same id, gets all messages on its stream.
 func TestMachinePassesMessagesInMemoryAndNeverWaits(t *testing.T) {
 	var m Machine
 	inbox := make(chan paxos.Envelope, 1)
@@ -73,17 +75,17 @@ func TestMachinePassesMessagesInMemoryAndNeverWaits(t *testing.T) {
 		t.Fatal("a message passed before a stream had checked the versions")
 	}
 	own, duplicate := acceptFrom(t, acceptor, "m1-learner", learner.Start()),
-		acceptFrom(t, acceptor, "m1-learner", "twin")
+		acceptFrom(t, acceptor, "m1-learner", "duplicate")
 	send(2)
 	send(3) // the inbox is full
 	for _, c := range []struct {
 		where string
 		from  <-chan paxos.Envelope
 		want  paxos.Number
-	}{{"in memory", inbox, 2}, {"on the own stream", own, 3}, {"at the twin", duplicate, 2},
-		{"at the twin", duplicate, 3}} {
+	}{{"in memory", inbox, 2}, {"on the own stream", own, 3}, {"at the duplicate", duplicate, 2},
+		{"at the duplicate", duplicate, 3}} {
 		if got := (<-c.from).Message.(paxos.Survey).Question; got != c.want {
-			t.Errorf("%s came message %d, want %d", c.where, got, c.want)
+			t.Errorf("%s: got message %d, want %d", c.where, got, c.want)
 		}
 	}
 }

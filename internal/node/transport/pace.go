@@ -12,23 +12,26 @@ import (
 )
 
 // A stream holds back messages with values until its window has room, and cuts large ones into parts. All other
-// messages overtake them. The caller of a sendQueue method whose name ends in Locked must hold q.mu.
+// messages overtake them. The window limits the bytes that the peer has not read yet: the sender puts marks between the
+// values, and the peer answers each mark with a receipt.
+//
+// The caller of a sendQueue method whose name ends in Locked must hold q.mu.
 
 // answerTime is how long a peer may take to answer, in addition to the round trip.
 const answerTime = 400 * time.Millisecond
 
 // pacing is the part of a sendQueue that is in use while its stream is open.
 type pacing struct {
-	window    *window         // nil while no stream is open
-	held      []queuedMessage // oldest first
-	heldBytes int
-	heldSince time.Time // when held last became non-empty; zero while it is empty
-	overtaken int       // bytes that have overtaken held since the last receipt
-	losses    int64     // messages that either side has dropped, counted from a random start
-	busyAt    time.Time // when either side last saw congestion and progress
-	lossDue   bool      // a lossFrame has yet to be sent
+	window      *window         // nil while no stream is open
+	held        []queuedMessage // oldest first
+	heldBytes   int
+	heldSince   time.Time // when held last became non-empty; zero while it is empty
+	overtaken   int       // bytes that have overtaken held since the last receipt
+	losses      int64     // messages that either side has dropped, counted from a random start
+	congestedAt time.Time // when either side last saw congestion and progress
+	lossDue     bool      // a lossFrame has yet to be sent
 
-	unansweredSince time.Time // see noteArrival
+	unansweredSince time.Time // see recordArrival
 	laggedAt        time.Time // when a lagFrame was last sent or received
 }
 
@@ -55,7 +58,7 @@ func (q *sendQueue) releaseLocked() {
 	}
 	w, done := q.window, 0
 	for w.advance(time.Now()); done < len(q.held) && w.room() > 0; {
-		m, last := q.held[done].nextPart(w.step())
+		m, last := q.held[done].nextPart(w.markSpacing())
 		if last {
 			done++
 		}
@@ -97,19 +100,19 @@ func (q *sendQueue) markLocked() {
 	q.messages = append(q.messages, m)
 }
 
-// noteLoss records that a message for the peer was dropped. The next flush tells the peer.
-func (q *sendQueue) noteLoss() {
+// recordLoss records that a message for the peer was dropped. The next flush tells the peer.
+func (q *sendQueue) recordLoss() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.noteLossLocked()
+	q.recordLossLocked()
 }
 
-func (q *sendQueue) noteLossLocked() {
+func (q *sendQueue) recordLossLocked() {
 	q.losses, q.lossDue, q.unansweredSince = q.losses+1, q.window != nil, time.Time{}
 }
 
-// handleSignal handles a frame from the peer that has only a header.
-func (q *sendQueue) handleSignal(kind frameKind) error {
+// handleControlFrame handles a frame from the peer that has only a header.
+func (q *sendQueue) handleControlFrame(kind frameKind) error {
 	defer q.flush()
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -130,7 +133,7 @@ func (q *sendQueue) handleSignal(kind frameKind) error {
 		q.messages = append(q.messages, queuedMessage{frame: receiptFrame})
 	}
 	if kind == congestedMarkFrame || kind == receiptFrame && q.isCongestedLocked() {
-		q.busyAt = now
+		q.congestedAt = now
 	}
 	return nil
 }
@@ -140,7 +143,9 @@ func (q *sendQueue) isCongestedLocked() bool {
 	return q.window.congested || !q.heldSince.IsZero() && q.window.now.Sub(q.heldSince) > congestedDelay
 }
 
-// describe returns the state of q's stream. Its Losses is 0 while no stream is open.
+// describe returns the state of q's stream, for the role's timeouts and flow control. Calm and Lag are the ticks since
+// the last congestion and the last lagFrame, Patience the ticks to wait for an answer, and Room the bytes that may
+// still be sent. Losses is 0 while no stream is open.
 func (q *sendQueue) describe(now time.Time, tick time.Duration) paxos.Link {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -150,10 +155,10 @@ func (q *sendQueue) describe(now time.Time, tick time.Duration) paxos.Link {
 	}
 	w.advance(now)
 	// Room includes some held values, so that the link stays busy until the role's next turn.
-	return paxos.Link{Losses: q.losses, Calm: inTicks(now.Sub(q.busyAt), tick),
+	return paxos.Link{Losses: q.losses, Calm: inTicks(now.Sub(q.congestedAt), tick),
 		Lag:      max(1, inTicks(now.Sub(q.laggedAt), tick)),
 		Patience: 1 + inTicks(answerTime+2*w.roundTrip, tick),
-		Room:     w.room() + w.step() + maxImmediateBytes - q.heldBytes}
+		Room:     w.room() + w.markSpacing() + maxImmediateBytes - q.heldBytes}
 }
 
 func inTicks(d, tick time.Duration) int { return int(min(d/tick, math.MaxInt32)) }
@@ -165,7 +170,7 @@ func (h *Hub) Link(peer paxos.NodeID, tick time.Duration) (all paxos.Link) {
 		l := s.queue.describe(now, tick)
 		if s.localHub != nil {
 			// Values from a node in this process come as fast as that node receives them.
-			l.Room, l.Calm = math.MaxInt, inTicks(now.Sub(time.Unix(0, s.localHub.busyAt.Load())), tick)
+			l.Room, l.Calm = math.MaxInt, inTicks(now.Sub(time.Unix(0, s.localHub.congestedAt.Load())), tick)
 			if peer == h.self.Neighbour(paxos.AcceptorRole) && len(h.CutFrom())+len(s.localHub.CutFrom()) == 0 {
 				l.Lag = 1 // messages in memory always arrive
 			}

@@ -24,7 +24,8 @@ import (
 
 var senderIP, receiverIP = netip.MustParseAddr("127.64.0.1"), netip.MustParseAddr("127.64.0.2")
 
-// pacedPair is two hubs, a and b, with a paced stream between them.
+// pacedPair is two hubs, a and b, with a stream between them over a simulated network. The stream is paced: it holds
+// values back while the peer has too many unread bytes, and lets other messages overtake them.
 type pacedPair struct {
 	net            *memnet.Net
 	a, b           *Hub
@@ -32,7 +33,7 @@ type pacedPair struct {
 }
 
 func withPacedPair(t *testing.T, link memnet.Link, test func(*testing.T, *pacedPair)) {
-	// Probes follow the start of the process, by the real clock. Here the seed decides when they come.
+	// The stream's periodic probes are timed from the real start of the process. Here the seed decides their phase.
 	phase := time.Duration(rand.New(rand.NewPCG(testutil.Seed(t), 0)).Int64N(int64(probeInterval)))
 	synctest.Test(t, func(t *testing.T) {
 		p := &pacedPair{net: memnet.New(), a: newHub(t, newFakeResolver()), b: newHub(t, newFakeResolver()),
@@ -54,7 +55,7 @@ func withPacedPair(t *testing.T, link memnet.Link, test func(*testing.T, *pacedP
 
 func (p *pacedPair) serve(ctx context.Context, h *Hub, conn net.Conn, peer paxos.NodeID) {
 	s := &stream{Connection: Connection{Conn: conn, Socket: conn, Buffered: conn, Peer: peer},
-		queue: newSendQueue(&h.Lost), busyAt: &h.busyAt}
+		queue: newSendQueue(&h.Lost), congestedAt: &h.congestedAt}
 	s.handle = func(e paxos.Envelope) error {
 		if e.Message.Kind().CarriesValues() {
 			p.values <- e.Message
@@ -77,11 +78,13 @@ func (p *pacedPair) links() paxos.Links {
 	return func(peer paxos.NodeID) paxos.Link { return hubs[peer].Link(peer, time.Millisecond) }
 }
 
+// newRequests returns a pending request in each direction. Links.Expects reports whether the answer to such a request
+// may still come, and Links.HasKept whether the stream has lost no message since the request.
 func (p *pacedPair) newRequests() []paxos.Request {
 	return []paxos.Request{p.links().NewRequest("a", 0), p.links().NewRequest("b", 0)}
 }
 
-func TestValuesFillTheLinkAndHeartbeatsPassThem(t *testing.T) {
+func TestHeartbeatsOvertakeValuesOnAFullLink(t *testing.T) {
 	for _, link := range []memnet.Link{{Bandwidth: 2e6}, {Bandwidth: 5e6, Delay: 100 * time.Millisecond},
 		{Bandwidth: 10e6, Delay: 10 * time.Millisecond}} {
 		t.Run(fmt.Sprint(link), func(t *testing.T) {
@@ -146,7 +149,7 @@ func TestValuesOfAllSizesArriveWholeAndInOrder(t *testing.T) {
 
 func TestBothSidesKnowOfALoss(t *testing.T) {
 	for name, lose := range map[string]func(*pacedPair){
-		"a cut by hand": func(p *pacedPair) { p.a.Cut([]paxos.NodeID{"b"}); p.send(paxos.Heartbeat{}) },
+		"Hub.Cut": func(p *pacedPair) { p.a.Cut([]paxos.NodeID{"b"}); p.send(paxos.Heartbeat{}) },
 		"a full queue": func(p *pacedPair) {
 			for part := make([]byte, 1<<20); p.a.Lost.Load() == 0; {
 				p.send(paxos.SnapshotPart{Bytes: part})
@@ -173,25 +176,25 @@ func TestBothSidesKnowOfALoss(t *testing.T) {
 func TestMalformedFramesEndAPacedStream(t *testing.T) {
 	begin, receipt := appendHeader(nil, beginFrame, 2), appendHeader(nil, receiptFrame, 0)
 	for name, frames := range map[string][]byte{
-		"a part alone":          appendPartFrame(nil, []byte("a")),
-		"two messages at once":  slices.Concat(begin, begin),
-		"a part too long":       slices.Concat(begin, appendPartFrame(nil, []byte("abc"))),
-		"a wrong checksum":      slices.Concat(begin, appendPartFrame(nil, []byte("ab"))),
-		"a message too large":   appendHeader(nil, beginFrame, MaxFrameBytes+1),
-		"a mark with a length":  appendHeader(nil, markFrame, 1),
-		"an unknown kind":       appendHeader(nil, lagFrame+1, 0),
-		"a receipt too many":    slices.Concat(receipt, receipt),
-		"marks, and no reading": bytes.Repeat(appendHeader(nil, markFrame, 0), 5*maxQueued),
+		"a part alone":         appendPartFrame(nil, []byte("a")),
+		"two messages at once": slices.Concat(begin, begin),
+		"a part too long":      slices.Concat(begin, appendPartFrame(nil, []byte("abc"))),
+		"a wrong checksum":     slices.Concat(begin, appendPartFrame(nil, []byte("ab"))),
+		"a message too large":  appendHeader(nil, beginFrame, MaxFrameBytes+1),
+		"a mark with a length": appendHeader(nil, markFrame, 1),
+		"an unknown kind":      appendHeader(nil, lagFrame+1, 0),
+		"an extra receipt":     slices.Concat(receipt, receipt),
+		"too many marks":       bytes.Repeat(appendHeader(nil, markFrame, 0), 5*maxQueued),
 	} {
 		q := newSendQueue(new(atomic.Uint64))
 		q.startPacing()
-		in := frameReader{from: bytes.NewReader(frames), signal: q.handleSignal}
+		in := frameReader{from: bytes.NewReader(frames), onControl: q.handleControlFrame}
 		var err error
 		for err == nil {
 			_, err = in.next()
 		}
 		if !errors.Is(err, errFrame) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: error = %v, want errFrame", name, err)
 		}
 	}
 }

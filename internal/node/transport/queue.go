@@ -118,7 +118,7 @@ func (q *sendQueue) addLocked(m queuedMessage) {
 	}
 	if len(*list) >= maxQueued || len(*list) > 0 && *bytes+m.size > q.limit {
 		q.lost.Add(1)
-		q.noteLossLocked()
+		q.recordLossLocked()
 		return
 	}
 	*list = append(*list, m)
@@ -173,7 +173,8 @@ func (q *sendQueue) addKeepalive() {
 	q.active = false
 }
 
-// probe adds keepalives that fill a packet, and restarts the measurement of the round trip.
+// probe adds keepalives that fill a packet, to detect a link that loses large packets. It also restarts the measurement
+// of the round trip.
 func (q *sendQueue) probe(bytes int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -14,7 +14,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// One part is written directly, and the stream's goroutine writes the rest while more messages arrive.
+// flush writes the beginning of a message directly, and the stream's goroutine writes the rest while more messages
+// arrive.
 func TestPartialWritesArriveCompleteAndInOrder(t *testing.T) {
 	t.Parallel()
 	near, far := connPair(t)
@@ -40,7 +41,7 @@ func TestPartialWritesArriveCompleteAndInOrder(t *testing.T) {
 	for n := range count {
 		message, err := readFrame(far)
 		if err != nil {
-			t.Fatalf("message %d: %v; the writing: %v", n+1, err, len(wrote) > 0)
+			t.Fatalf("message %d: %v; writer has ended: %v", n+1, err, len(wrote) > 0)
 		}
 		e, err := paxos.DecodeEnvelope(message)
 		testutil.Must(t, err)

@@ -64,7 +64,8 @@ func TestBacklogIsWrittenInPartsThatFitTheBuffer(t *testing.T) {
 		}
 	}
 	if n != 1+len(list) || len(parts) != 15 || cap(buf) > 5<<20 {
-		t.Errorf("%d frames in parts of %d bytes, and a buffer for %d", n, parts, cap(buf))
+		t.Errorf("%d frames, writes of %d bytes, buffer of %d; want 43 frames, 15 writes, at most 5 MiB",
+			n, parts, cap(buf))
 	}
 	errWrite := errors.New("no")
 	if _, err := writeFrames(buf, nil, list, func([]byte) error { return errWrite }); err != errWrite {
@@ -88,7 +89,7 @@ func TestSmallMessageIsWrittenWithoutWakingTheWriter(t *testing.T) {
 	message, err := readFrame(far)
 	testutil.Must(t, err)
 	if got, err := paxos.DecodeEnvelope(message); err != nil || got.Message != e.Message {
-		t.Errorf("%+v, %v", got, err)
+		t.Errorf("got %+v, %v; want %+v", got, err, e)
 	}
 }
 

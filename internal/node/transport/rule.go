@@ -10,12 +10,12 @@ import (
 	"paxos/paxos"
 )
 
-// HearRule adopts the tlsnet.Rule in a peer's handshake. role is the role in the peer's certificate; a peer without a
-// certificate is ignored. Call HearRule before the stream carries any message.
+// HearRule adopts the cluster's TLS requirement (a tlsnet.Rule) from a peer's handshake. role is the role in the peer's
+// certificate; a peer without a certificate is ignored. Call HearRule before the stream carries any message.
 func (h *Hub) HearRule(peer paxos.NodeID, role paxos.RoleName, header http.Header) error {
 	text := header.Get(tlsnet.HeaderRule)
-	isNeighbour := peer.Machine() != "" && peer.Machine() == h.self.Machine() // a neighbour shares this node's policy
-	if role == "" || text == "" || h.Dialer.Policy == nil || isNeighbour {
+	sameMachine := peer.Machine() != "" && peer.Machine() == h.self.Machine() // such a peer shares this node's policy
+	if role == "" || text == "" || h.Dialer.Policy == nil || sameMachine {
 		return nil
 	}
 	rule, err := tlsnet.ParseRule(text)
@@ -29,9 +29,9 @@ func (h *Hub) HearRule(peer paxos.NodeID, role paxos.RoleName, header http.Heade
 // closeAtNewRule closes c when the TLS rule changes, so that the next handshake tells the peer. Call it before building
 // the handshake's header, and call stop when the stream has ended. It fails if the rule already forbids c.
 func (h *Hub) closeAtNewRule(c Connection) (stop func() bool, err error) {
-	rule, term := h.Dialer.Policy.Current()
+	rule, ruleCtx := h.Dialer.Policy.Current()
 	if c.Role == "" && rule.Require != tlsnet.RequireNone {
 		return nil, errors.New("the cluster requires certificates between nodes")
 	}
-	return context.AfterFunc(term, func() { _ = c.Conn.Close() }), nil
+	return context.AfterFunc(ruleCtx, func() { _ = c.Conn.Close() }), nil
 }

@@ -55,19 +55,20 @@ type Connection struct {
 	Start    string         // the peer's Hub.Start, which identifies its process
 }
 
-// stream is one open connection to a peer, after its handshake.
+// stream is one open connection to a peer, after its handshake. It carries messages, and control frames, which have
+// only a header and serve flow control.
 type stream struct {
 	Connection
-	sentVersion paxos.Number // the cluster version that this node sent when it dialled
-	queue       *sendQueue
-	handle      func(paxos.Envelope) error
-	localHub    *Hub          // the peer's hub; nil unless the peer is in this process
-	busyAt      *atomic.Int64 // see Hub.busyAt
-	hasSignal   atomic.Bool   // a signal has arrived; the peer sends one as soon as its handshake ends
+	sentVersion     paxos.Number // the cluster version that this node sent when it dialled
+	queue           *sendQueue
+	handle          func(paxos.Envelope) error
+	localHub        *Hub          // the peer's hub; nil unless the peer is in this process
+	congestedAt     *atomic.Int64 // the hub's time of last congestion, in Unix nanoseconds
+	gotControlFrame atomic.Bool   // the peer sends its first one as soon as its handshake ends
 
 	machine     *Machine     // this node's; may be nil
-	highestSlot paxos.Slot   // see abridge; guarded by Hub.sending
-	lostAt      atomic.Int64 // when the last lossFrame arrived, in Unix seconds
+	highestSlot paxos.Slot   // of the Accepts that abridge has seen; guarded by Hub.sending
+	lostAt      atomic.Int64 // when the peer last reported a dropped message, in Unix seconds
 }
 
 // run reads and writes until either fails or ctx ends. It then closes the connection and returns the cause.
@@ -108,8 +109,9 @@ func (r *progressReader) Read(b []byte) (int, error) {
 	return r.from.Read(b)
 }
 
+// read passes each incoming message to s.handle, until the stream fails or the peer sends an invalid message.
 func (s *stream) read() error {
-	in := frameReader{from: s.Buffered, signal: s.handleSignal}
+	in := frameReader{from: s.Buffered, onControl: s.handleControlFrame}
 	if s.localHub == nil {
 		in.from = bufio.NewReaderSize(&progressReader{from: s.Buffered, conn: s.Conn}, readBuffer)
 	}
@@ -134,10 +136,12 @@ func (s *stream) read() error {
 		}
 		isFromLeader := kind == paxos.KindHeartbeat || kind == paxos.KindPrepare
 		if isFromLeader && s.localHub == nil && in.bodies == nil {
+			// From now on, tell the leader when its messages keep arriving while this node is slow to answer.
 			in.bodies = lagReader{in.from, s.queue}
 		}
+		// An abridged Accept lacks bodies that this machine has sent itself. If one is gone, the message is lost.
 		if in.kind == abridgedFrame && !s.machine.restore(e.Message) {
-			s.queue.noteLoss()
+			s.queue.recordLoss()
 			s.queue.flush()
 		} else if err := s.handle(e); err != nil {
 			return err
@@ -145,13 +149,14 @@ func (s *stream) read() error {
 	}
 }
 
-func (s *stream) handleSignal(kind frameKind) error {
-	if s.hasSignal.Store(true); kind == congestedMarkFrame {
-		s.busyAt.Store(time.Now().UnixNano())
+// handleControlFrame records when the peer reports congestion or a dropped message, and passes the frame to the queue.
+func (s *stream) handleControlFrame(kind frameKind) error {
+	if s.gotControlFrame.Store(true); kind == congestedMarkFrame {
+		s.congestedAt.Store(time.Now().UnixNano())
 	} else if kind == lossFrame {
 		s.lostAt.Store(time.Now().Unix())
 	}
-	return s.queue.handleSignal(kind)
+	return s.queue.handleControlFrame(kind)
 }
 
 // write sends keepalives, and the messages that flush could not write. It combines messages into few writes.

@@ -11,8 +11,8 @@ import (
 	"paxos/paxos"
 )
 
-// In the handshake, each side states the newest cluster version that it can read, and the cluster's version as far as
-// it knows. A missing header counts as paxos.FirstVersion.
+// In the handshake, each side states the newest cluster version that it can read (for this node, paxos.Reads), and the
+// cluster's version as far as it knows. A missing header counts as paxos.FirstVersion.
 const (
 	HeaderReads   = "Paxos-Reads"
 	HeaderVersion = "Paxos-Version"

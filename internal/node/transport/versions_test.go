@@ -11,6 +11,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// versionHeader returns a handshake in which the peer can read cluster versions up to reads, and believes that the
+// cluster has version cluster. paxos.Reads is the newest version that this program can read.
 func versionHeader(reads, cluster string) http.Header {
 	h := http.Header{}
 	if reads != "" {

@@ -58,13 +58,13 @@ func (w *window) room() int {
 	return w.limit() - w.marked - int(w.unmarked)
 }
 
-// step returns the distance between two marks, in bytes.
-func (w *window) step() int { return w.limit() / marksPerWindow }
+// markSpacing returns the distance between two marks, in bytes.
+func (w *window) markSpacing() int { return w.limit() / marksPerWindow }
 
 // write counts bytes, and reports whether a mark is due.
 func (w *window) write(bytes int) bool {
 	w.unmarked += float64(bytes)
-	return int(w.unmarked) >= w.step()
+	return int(w.unmarked) >= w.markSpacing()
 }
 
 func (w *window) mark() {
