@@ -20,7 +20,7 @@ import (
 // aliveEvery is the interval of the alive event, with which a page tells a quiet cluster from a frozen client service.
 const aliveEvery = time.Second
 
-// GetFeed streams the feed as server-sent events.
+// GetFeed streams the feed, the states and events of all nodes, as server-sent events.
 func (s *Server) GetFeed(c *gin.Context) error {
 	if c.Request.Method == http.MethodHead {
 		storeio.BeginEvents(c)

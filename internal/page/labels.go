@@ -58,7 +58,7 @@ func GetLabels(e *httpio.Endpoint, a *acceptor.Acceptor) httpio.Handler {
 	}
 }
 
-// labelOf describes the first user command in a vote, and counts the commands after it.
+// labelOf describes the first user command in a vote, and counts the commands after it. kv.GistOf summarises a command.
 func labelOf(vote paxos.Entry) observe.Label {
 	l := observe.Label{Slot: vote.Slot, Ballot: vote.Ballot.String(), Verb: "no-op"}
 	for i, command := range vote.Value.Commands {

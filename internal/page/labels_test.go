@@ -13,6 +13,8 @@ import (
 	"paxos/paxos"
 )
 
+// A label is the page's short description of the value in a vote. It shows the first command that a user sent, and
+// counts the further ones in More.
 func TestLabelNamesTheFirstCommandOfAUser(t *testing.T) {
 	put := func(key, value string) []byte {
 		return kv.Encode(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: key, Value: value}}}})
@@ -21,6 +23,7 @@ func TestLabelNamesTheFirstCommandOfAUser(t *testing.T) {
 		return kv.Encode(kv.Txn{Then: []kv.Op{{Delete: &kv.Delete{Span: kv.Span{Key: key}}}}})
 	}
 	bundle := kv.AppendBundle(nil, kv.Bundle{{Body: put("a", "1")}, {Body: put("b", "2")}})
+	// This transaction may be refused, so its label must not show the put.
 	refusable := kv.Txn{Fences: []kv.Fence{{Lock: "l", Token: 1}},
 		Then: []kv.Op{{Put: &kv.Put{Key: "k", Value: "never"}}}}
 	long := "x" + strings.Repeat("é", labelBytes)

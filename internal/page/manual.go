@@ -19,11 +19,12 @@ import (
 	"paxos/internal/store/storeio"
 )
 
-// manualRequest is a move in the interactive scene "you", in which the viewer acts as a proposer.
+// manualRequest is a request that the page sends to a node while its viewer acts as a proposer (the demonstration
+// "you").
 type manualRequest struct{ method, path string }
 
-// manualRequests lists the allowed moves. The hold is short and the page renews it, so the cluster recovers soon if the
-// browser dies.
+// manualRequests lists the allowed requests. The hold is short and the page renews it, so the cluster recovers soon if
+// the browser dies.
 var manualRequests = map[string]manualRequest{
 	"hold":    {http.MethodPost, "/hold?for=90s"},
 	"release": {http.MethodDelete, "/hold"},
@@ -40,7 +41,7 @@ type manualAnswer struct {
 
 // PostHand forwards a manualRequest to a node, because a browser can often reach only the client services.
 func (s *Server) PostHand(c *gin.Context) error {
-	move, known := manualRequests[c.Param("message")]
+	manual, known := manualRequests[c.Param("message")]
 	if !known {
 		return httpio.BadRequest(fmt.Errorf("%.40q is not hold, release, prepare or accept", c.Param("message")), "")
 	}
@@ -48,7 +49,7 @@ func (s *Server) PostHand(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := s.checkMove(c.Request.Context(), move); err != nil {
+	if err := s.checkManualRequest(c.Request.Context(), manual); err != nil {
 		return err
 	}
 	body, err := httpio.ReadBody(c, httpbase.FewBytes)
@@ -59,7 +60,7 @@ func (s *Server) PostHand(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	answer, err := sender.send(c.Request.Context(), move, body)
+	answer, err := sender.send(c.Request.Context(), manual, body)
 	if err != nil {
 		return httpbase.NewProblem(string(serve.NoAnswer), http.StatusBadGateway,
 			fmt.Sprintf("%s does not answer: %v", target.ID, err), "paxosctl explain says what helps")
@@ -67,12 +68,13 @@ func (s *Server) PostHand(c *gin.Context) error {
 	return storeio.Reply(c, http.StatusOK, answer)
 }
 
-// checkMove refuses a move that would disturb a scene, and a hold that would stall a change of members.
-func (s *Server) checkMove(ctx context.Context, move manualRequest) error {
+// checkManualRequest refuses a request while a scripted demonstration plays, and a hold that would stall a change of
+// members.
+func (s *Server) checkManualRequest(ctx context.Context, manual manualRequest) error {
 	if s.awaitCleanup(ctx); s.playing.Load() != nil {
 		return newScenePlayingError()
 	}
-	if move == manualRequests["hold"] && !s.Configuration().Complete() {
+	if manual == manualRequests["hold"] && !s.Configuration().Complete() {
 		return httpbase.NewProblem("change-under-way", http.StatusConflict, "the members are changing",
 			"try again when paxosctl member list shows that the change is complete")
 	}
@@ -106,15 +108,15 @@ func (s *Server) senderFor(c *gin.Context, t diagnose.Target) (manualSender, err
 		human.Quote(files.Authorities), human.Quote(files.Certificate), human.Quote(files.Key))}, err
 }
 
-func (h manualSender) send(ctx context.Context, move manualRequest, body []byte) (a manualAnswer, err error) {
+func (h manualSender) send(ctx context.Context, manual manualRequest, body []byte) (a manualAnswer, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 3*diagnose.AnswerTimeout) // an acceptor may wait twice for the others
 	defer cancel()
-	a.Command = fmt.Sprintf("%s -X %s %s", h.curl, move.method,
-		human.Quote(strings.TrimPrefix(h.base, "http://")+move.path))
+	a.Command = fmt.Sprintf("%s -X %s %s", h.curl, manual.method,
+		human.Quote(strings.TrimPrefix(h.base, "http://")+manual.path))
 	if len(body) > 0 {
 		a.Command += " -d " + human.Quote(string(body))
 	}
-	request, err := http.NewRequestWithContext(ctx, move.method, h.base+move.path, bytes.NewReader(body))
+	request, err := http.NewRequestWithContext(ctx, manual.method, h.base+manual.path, bytes.NewReader(body))
 	if err != nil {
 		return a, err
 	}

@@ -9,8 +9,8 @@ import (
 	"paxos/internal/store/storeio"
 )
 
-// authorizationKey is the gin.Context key of the Authorization header that a scene or a fault uses on behalf of its
-// caller.
+// authorizationKey is the gin.Context key of the Authorization header that a scripted demonstration or an injected
+// fault uses on behalf of its caller.
 const authorizationKey = "authorization"
 
 // Root is middleware that admits only root, if the store needs users. It asks a learner each time, because nothing

@@ -16,10 +16,11 @@ import (
 	"paxos/internal/store/storeio"
 )
 
-// keepaliveEvery keeps proxies from closing the stream of a scene that waits.
+// keepaliveEvery keeps proxies from closing the stream of a scene that waits for its viewer.
 const keepaliveEvery = 5 * time.Second
 
-// GetScenes lists the scenes. For each scene that cannot play on this cluster, it adds the reason.
+// GetScenes lists the scenes, which are scripted demonstrations of Paxos. For each scene that cannot play on this
+// cluster, it adds the reason.
 func (s *Server) GetScenes(c *gin.Context) error {
 	type sceneInfo struct {
 		*scene.Scene
@@ -100,7 +101,8 @@ func newScenePlayingError() error {
 		"wait for its end, or close its page")
 }
 
-// stageFor returns the scene that a request names, and its stage. It fails if the scene may not play.
+// stageFor returns the scene that a request names, and its stage: the cluster to play on. It fails if the scene may not
+// play.
 func (s *Server) stageFor(c *gin.Context) (*scene.Scene, *scene.Stage, error) {
 	sc := scene.Find(c.Param("name"))
 	if sc == nil || sc.Interactive {

@@ -40,8 +40,8 @@ type Server struct {
 	source *observe.Source
 	feed   *observe.Feed
 
-	playing atomic.Pointer[sceneRun] // nil between scenes
-	next    chan struct{}            // continues that scene
+	playing atomic.Pointer[sceneRun] // the running demonstration, or nil
+	next    chan struct{}            // continues that demonstration
 }
 
 // New returns a server. It does nothing until it gets a request.

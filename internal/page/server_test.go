@@ -7,7 +7,7 @@ import (
 	"paxos/paxos"
 )
 
-func TestStartOnKubernetesNamesWhatExists(t *testing.T) {
+func TestStartOnKubernetesScalesDeploymentsOrTheStatefulSet(t *testing.T) {
 	t.Setenv("POD_NAMESPACE", "team-a")
 	for want, ids := range map[string][]paxos.NodeID{
 		"kubectl -n team-a scale deployment acceptor2 learner1 --replicas=1": {"acceptor2", "learner1"},
