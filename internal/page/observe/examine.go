@@ -13,14 +13,14 @@ import (
 	"paxos/paxos"
 )
 
-// The pauses between two diagnoses, and between two samples.
+// The pauses between two diagnoses (as paxosctl explain makes them), and between two samples of rates and latencies.
 const (
 	examineEvery = time.Second
 	sampleEvery  = 2 * time.Second
 )
 
-// examine adds diagnoses and samples to the feed until ctx ends.
-func (g *collector) examine(ctx context.Context) {
+// collectDiagnoses adds diagnoses and samples to the feed until ctx ends.
+func (g *collector) collectDiagnoses(ctx context.Context) {
 	var before totals
 	for ctx.Err() == nil {
 		e := diagnose.Explain(g.status(ctx), g.Platform)

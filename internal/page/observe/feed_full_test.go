@@ -34,7 +34,8 @@ func TestFeedNumbersItsChangesAndResyncsAfterAGap(t *testing.T) {
 		got := string(<-s.Frames())
 		if !strings.HasPrefix(got, "event: resync\ndata: {}\n\nevent: snapshot\n") ||
 			strings.Count(got, `"accepted"`) != keptEvents {
-			t.Errorf("after a gap: %d events in %.60q", strings.Count(got, `"accepted"`), got)
+			t.Errorf("after falling behind: got %d events in %.60q, want a resync and a full snapshot",
+				strings.Count(got, `"accepted"`), got)
 		}
 	})
 }

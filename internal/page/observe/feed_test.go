@@ -23,7 +23,7 @@ type fakeNode struct {
 	start    string
 	last     paxos.Number
 	requests int
-	since    []string
+	since    []string // the parameter since of each request
 }
 
 func (n *fakeNode) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -100,7 +100,7 @@ func TestFeedReadsARestartedNodeFromItsFirstEvent(t *testing.T) {
 		<-time.After(2 * normalRound)
 		n.withLock(func() {
 			if got := fmt.Sprint(n.since); got != "[5 0 2]" {
-				t.Errorf("the values of the parameter since were %s", got)
+				t.Errorf("the values of the parameter since were %s, want [5 0 2]", got)
 			}
 		})
 	})
@@ -114,6 +114,6 @@ func TestSampleLeavesOutARestartedNode(t *testing.T) {
 	before := totals{time.Unix(0, 0), map[paxos.NodeID]histogramSums{"a": sums(100, 10), "b": sums(500, 50)}}
 	now := totals{time.Unix(2, 0), map[paxos.NodeID]histogramSums{"a": sums(140, 14), "b": sums(3, 3), "c": sums(9, 9)}}
 	if s := now.since(before); s.Commands != 20 || s.Slots != 2 || s.Sync != nil {
-		t.Errorf("got %+v", s)
+		t.Errorf("sample = %+v, want 20 commands and 2 slots a second, and no sync time", s)
 	}
 }

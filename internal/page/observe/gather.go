@@ -33,8 +33,8 @@ type collector struct {
 	nodes   map[paxos.NodeID]*watchedNode
 	pending Update
 
-	sentNodes []Node
-	sentPlace []byte
+	sentNodes      []Node
+	sentDeployment []byte
 }
 
 // watchedNode is a node's last known state, and the position reached in its events.
@@ -51,7 +51,7 @@ func collect(ctx context.Context, source *Source, publish func(context.Context, 
 	g := &collector{Source: source, nodes: map[paxos.NodeID]*watchedNode{}}
 	var running sync.WaitGroup
 	defer running.Wait()
-	running.Go(func() { g.examine(ctx) })
+	running.Go(func() { g.collectDiagnoses(ctx) })
 	for round := normalRound; ctx.Err() == nil; {
 		targets := g.Targets()
 		for _, t := range targets {
@@ -156,7 +156,7 @@ func nodeOf(t diagnose.Target, s api.RoleState, timing Timing) Node {
 
 // takeChange returns the changes since the last call.
 func (g *collector) takeChange(targets []diagnose.Target) Update {
-	place := g.Place()
+	deployment := g.Place()
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	change := g.pending
@@ -169,8 +169,8 @@ func (g *collector) takeChange(targets []diagnose.Target) Update {
 	if !slices.Equal(nodes, g.sentNodes) {
 		change.Nodes, g.sentNodes = nodes, nodes
 	}
-	if text, _ := json.Marshal(place); !bytes.Equal(text, g.sentPlace) {
-		change.Place, g.sentPlace = place, text
+	if text, _ := json.Marshal(deployment); !bytes.Equal(text, g.sentDeployment) {
+		change.Place, g.sentDeployment = deployment, text
 	}
 	return change
 }

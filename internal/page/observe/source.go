@@ -26,7 +26,7 @@ type Source struct {
 	Targets  func() []diagnose.Target
 	HTTP     *http.Client
 	Platform diagnose.Platform
-	// Place returns further facts for the feed. They are sent whenever their JSON changes.
+	// Place describes the platform and the active faults. The feed sends the result whenever its JSON changes.
 	Place  func() any
 	Timing Timing
 }
@@ -102,7 +102,7 @@ func (s *Source) Log(ctx context.Context, from paxos.Slot, limit int) []*api.Row
 	return askAll[api.Row](ctx, s, path, paxos.AcceptorRole, paxos.LearnerRole)
 }
 
-// Labels returns the labels of a range of slots, once for each ballot under which an acceptor has voted there.
+// Labels returns short descriptions of the votes in a range of slots, one for each slot and ballot.
 func (s *Source) Labels(ctx context.Context, from paxos.Slot, limit int) []Label {
 	all := []Label{}
 	for _, answer := range askAll[Labels](ctx, s, fmt.Sprintf("/labels?from=%d&limit=%d", from, limit),

@@ -35,7 +35,7 @@ func (u *Update) skip(node paxos.NodeID, kind string, n int) {
 	u.Skipped[node][kind] += n
 }
 
-// Node is the state of a node. It keeps its last values while the node is away.
+// Node is the state of a node. It keeps its last values while the node does not answer.
 type Node struct {
 	ID   paxos.NodeID   `json:"node"`
 	Role paxos.RoleName `json:"role"`
@@ -73,7 +73,8 @@ type Sample struct {
 type Label struct {
 	Slot   paxos.Slot `json:"slot"`
 	Ballot string     `json:"ballot"`
-	// Verb, Key, End and Value are those of a kv.Gist. Verb may also be "no-op", or "hidden" for lack of rights.
+	// Verb, Key, End and Value summarise the first command, as a kv.Gist does. Verb may also be "no-op", or "hidden"
+	// for lack of rights.
 	Verb  string `json:"verb"`
 	Key   []byte `json:"key_base64,omitempty"`
 	End   []byte `json:"end_base64,omitempty"`
