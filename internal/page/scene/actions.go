@@ -14,6 +14,9 @@ import (
 	"paxos/paxos"
 )
 
+// This file has the actions that the script of a scene (a scripted demonstration) performs on the cluster. After the
+// first error, which is kept in p.err, they do nothing. p.seen holds the protocol events since p.resetEvents.
+
 func listOf(id paxos.NodeID) []paxos.NodeID { return []paxos.NodeID{id} }
 
 // except returns ids without the excluded ids.
@@ -35,7 +38,7 @@ func inOtherProcesses(ids []paxos.NodeID, others ...paxos.NodeID) []paxos.NodeID
 }
 
 // inject applies a fault to a local cluster. from is the other side of a cut.
-func (p *play) inject(kind local.FaultKind, nodes []paxos.NodeID, from ...paxos.NodeID) {
+func (p *playback) inject(kind local.FaultKind, nodes []paxos.NodeID, from ...paxos.NodeID) {
 	if p.err != nil {
 		return
 	}
@@ -43,19 +46,19 @@ func (p *play) inject(kind local.FaultKind, nodes []paxos.NodeID, from ...paxos.
 	defer cancel()
 	_, err := p.Faults.Inject(ctx,
 		local.Fault{Kind: kind, Nodes: nodes, From: from, Scene: p.name, Until: time.Now().Add(faultTTL)})
-	p.noteError(err)
+	p.recordError(err)
 }
 
 // heal undoes the scene's faults of the given kinds.
-func (p *play) heal(kinds ...local.FaultKind) {
+func (p *playback) heal(kinds ...local.FaultKind) {
 	if p.err == nil {
 		_, err := p.Faults.Heal(p.ctx, func(f local.Fault) bool { return p.owns(f) && slices.Contains(kinds, f.Kind) })
-		p.noteError(err)
+		p.recordError(err)
 	}
 }
 
 // scaleCommand returns the command that scales nodes, or "" if there is none.
-func (p *play) scaleCommand(ids []paxos.NodeID, replicas int) string {
+func (p *playback) scaleCommand(ids []paxos.NodeID, replicas int) string {
 	if p.Kubectl == nil || len(ids) == 0 {
 		return ""
 	}
@@ -64,7 +67,7 @@ func (p *play) scaleCommand(ids []paxos.NodeID, replicas int) string {
 }
 
 // stop stops nodes gracefully, or asks the viewer to do so and waits.
-func (p *play) stop(ids ...paxos.NodeID) {
+func (p *playback) stop(ids ...paxos.NodeID) {
 	if p.Faults != nil {
 		p.inject(local.Stop, ids)
 		return
@@ -75,16 +78,16 @@ func (p *play) stop(ids ...paxos.NodeID) {
 	p.show(Step{Kind: Do, Command: p.scaleCommand(ids, 0), Text: text(
 		"Stop %s. The scene waits for you. If you leave it early, you must start the stopped nodes yourself.",
 		"Pare %s. A cena espera por você. Se sair antes do fim, você mesmo deve iniciar os nós parados.", ids)})
-	allStopped := p.until(humanTimeout, func() bool {
-		p.examine()
+	allStopped := p.pollUntil(humanTimeout, func() bool {
+		p.refreshHealth()
 		return !slices.ContainsFunc(ids, func(id paxos.NodeID) bool { _, answers := p.state(id); return answers })
 	})
 	p.check(allStopped, "%s did not stop within %v", human.List(ids), humanTimeout)
 }
 
-// restart starts the stopped nodes again, or asks the viewer to do so. It waits until the cluster is healthy.
-func (p *play) restart() {
-	p.noteError(p.holds.release(p.ctx))
+// restoreCluster starts the stopped nodes again, or asks the viewer to do so. It waits until the cluster is healthy.
+func (p *playback) restoreCluster() {
+	p.recordError(p.holds.release(p.ctx))
 	if p.Faults != nil {
 		p.heal(local.Stop, local.Kill, local.Pause, local.Cut)
 		p.awaitHealthy(stepTimeout)
@@ -99,10 +102,10 @@ func (p *play) restart() {
 	}
 }
 
-func (p *play) key(name string) string { return "scenes/" + p.name + "/" + name }
+func (p *playback) key(name string) string { return "scenes/" + p.name + "/" + name }
 
 // write performs a write at a client service, which must succeed.
-func (p *play) write(service paxos.NodeID,
+func (p *playback) write(service paxos.NodeID,
 	do func(context.Context, *client.Client) (client.Written, error)) (w client.Written) {
 	if p.err == nil {
 		ctx, cancel := context.WithTimeout(p.ctx, stepTimeout)
@@ -113,7 +116,7 @@ func (p *play) write(service paxos.NodeID,
 }
 
 // put writes a key, and waits until the given learners have applied its slot.
-func (p *play) put(service paxos.NodeID, name, value string, learners []paxos.NodeID) paxos.Slot {
+func (p *playback) put(service paxos.NodeID, name, value string, learners []paxos.NodeID) paxos.Slot {
 	slot := p.write(service, func(ctx context.Context, c *client.Client) (client.Written, error) {
 		return c.Put(ctx, p.key(name), value, client.WithLease(p.lease))
 	}).Slot
@@ -122,18 +125,18 @@ func (p *play) put(service paxos.NodeID, name, value string, learners []paxos.No
 }
 
 // awaitApplied waits until the events show a quorum of votes for a slot, and that the learners applied it.
-func (p *play) awaitApplied(slot paxos.Slot, learners []paxos.NodeID) {
+func (p *playback) awaitApplied(slot paxos.Slot, learners []paxos.NodeID) {
 	p.await(fmt.Sprintf("slot %d was chosen and applied", slot), func() bool {
-		about := p.seen.slot(slot)
-		return len(about.kind("accepted").nodes()) >= p.quorum() &&
-			len(about.kind("applied").at(learners...).nodes()) == len(learners)
+		about := p.seen.inSlots(slot)
+		return len(about.ofKind("accepted").nodes()) >= p.quorum() &&
+			len(about.ofKind("applied").atNodes(learners...).nodes()) == len(learners)
 	})
 }
 
-// writeEvents returns the events of the only write since the last mark, starting with its Propose.
-func (p *play) writeEvents(slot paxos.Slot) events {
-	about := p.seen.slot(slot)
-	return append(p.seen.kind("propose").at(about.kind("accept").nodes()...).last(1), about...)
+// writeEvents returns the events of the only write since the last resetEvents, starting with its Propose.
+func (p *playback) writeEvents(slot paxos.Slot) events {
+	about := p.seen.inSlots(slot)
+	return append(p.seen.ofKind("propose").atNodes(about.ofKind("accept").nodes()...).last(1), about...)
 }
 
 // writeResult is the result of a write that may fail.
@@ -143,7 +146,7 @@ type writeResult struct {
 }
 
 // startWrite starts a write in the background. The client does not retry it once its outcome is unknown.
-func (p *play) startWrite(service paxos.NodeID, name, value string, limit time.Duration) <-chan writeResult {
+func (p *playback) startWrite(service paxos.NodeID, name, value string, limit time.Duration) <-chan writeResult {
 	result := make(chan writeResult, 1)
 	if p.err != nil {
 		result <- writeResult{err: p.err}
@@ -160,7 +163,7 @@ func (p *play) startWrite(service paxos.NodeID, name, value string, limit time.D
 }
 
 // read returns a key's value at a node, or "" if the key does not exist.
-func (p *play) read(node paxos.NodeID, name string, opts ...client.ReadOption) string {
+func (p *playback) read(node paxos.NodeID, name string, opts ...client.ReadOption) string {
 	if p.err != nil {
 		return ""
 	}
@@ -168,13 +171,13 @@ func (p *play) read(node paxos.NodeID, name string, opts ...client.ReadOption) s
 	defer cancel()
 	got, err := p.client(node).Get(ctx, p.key(name), opts...)
 	if !errors.Is(err, client.ErrNotFound) {
-		p.noteError(err)
+		p.recordError(err)
 	}
 	return got.Text()
 }
 
 // checkLearners checks that the state of every learner has a value under a key.
-func (p *play) checkLearners(name, want string) {
+func (p *playback) checkLearners(name, want string) {
 	for _, learner := range p.learners {
 		got := p.read(learner, name, client.Stale)
 		p.check(got == want, "%s has %q as %s, and not %q", learner, got, name, want)

@@ -8,6 +8,10 @@ import (
 	"paxos/paxos"
 )
 
+// A scene is a scripted demonstration on a real cluster. In its script, p.narrate shows the viewer a sentence with the
+// events that prove it, and p.quiz asks a question. p.seen holds the protocol events since the last p.resetEvents.
+// Each text is given in English and in Portuguese.
+
 var duelScene = &Scene{
 	Name:  "duel",
 	Title: text("A duel", "Um duelo"),
@@ -24,18 +28,19 @@ var duelScene = &Scene{
 const maxTries = 60
 
 // duel is the script of duelScene. Two rival proposers outbid each other, and then a random backoff decides.
-func duel(p *play) {
-	p.moveLeaderAway() // the scene pauses both rivals
+func duel(p *playback) {
+	p.moveLeaderOffOwnMachine() // the scene pauses both rivals
 	if p.err != nil {
 		return
 	}
 	rivals := []paxos.NodeID{p.leader, inOtherProcesses(p.followers, p.services[0])[0]}
 	p.hold(except(p.followers, rivals...)...)
-	p.say(text("Duels are rare, so we arrange one between %s. Whenever one has its promises, we pause it before its "+
-		"Accept, and tell the other to campaign without waiting.",
+	p.narrate(text(
+		"Duels are rare, so we arrange one between %s. Whenever one has its promises, we pause it before its "+
+			"Accept, and tell the other to campaign without waiting.",
 		"Duelos são raros, então preparamos um entre %s. Sempre que um tem as suas promessas, nós o pausamos antes do "+
 			"Accept, e mandamos o outro se candidatar sem esperar.", rivals))
-	p.ask(text("Both reach a quorum. One will propose “tea”, and then the other “milk”. Which value will be chosen?",
+	p.quiz(text("Both reach a quorum. One will propose “tea”, and then the other “milk”. Which value will be chosen?",
 		"Os dois alcançam um quórum. Um vai propor “tea”, e depois o outro, “milk”. Qual valor será escolhido?"), 2,
 		text("“tea”", "“tea”"), text("“milk”", "“milk”"), text("Neither", "Nenhum"))
 
@@ -43,15 +48,16 @@ func duel(p *play) {
 		p.show(b.outbid)
 		p.show(b.refused)
 	}
-	p.electByChance(rivals)
+	p.electByRandomBackoff(rivals)
 
-	p.mark()
+	p.resetEvents()
 	slot := p.put(p.services[0], "truce", "green", p.learners)
-	p.say(text("Nobody interrupts phase 2 now, so the next value, “green”, is chosen in slot %d. A duel delays the "+
-		"decision, but never makes it wrong.",
+	p.narrate(text(
+		"Nobody interrupts phase 2 now, so the next value, “green”, is chosen in slot %d. A duel delays the "+
+			"decision, but never makes it wrong.",
 		"Agora ninguém interrompe a fase 2, e o próximo valor, “green”, é escolhido no slot %d. Um duelo adia a "+
 			"decisão, mas nunca a torna errada.", slot), p.writeEvents(slot))
-	p.restart()
+	p.restoreCluster()
 }
 
 // duelRound is one exchange of a duel: a rival outbids the leader, and the acceptors refuse the leader's Accept.
@@ -74,7 +80,7 @@ var roundScripts = []roundScript{
 }
 
 // playRounds returns two rounds in a row, one lost by each rival.
-func (p *play) playRounds(rivals []paxos.NodeID) (rounds []duelRound) {
+func (p *playback) playRounds(rivals []paxos.NodeID) (rounds []duelRound) {
 	for try := 0; len(rounds) < len(roundScripts) && p.err == nil; try++ {
 		p.check(try < maxTries, "the leader stepped down each time before the value reached it")
 		p.awaitHealthy(stepTimeout)
@@ -83,7 +89,7 @@ func (p *play) playRounds(rivals []paxos.NodeID) (rounds []duelRound) {
 		}
 		b, ok := p.playRound(except(rivals, p.leader)[0], roundScripts[len(rounds)])
 		// Votes for another user's write would confuse the viewer, but in a busy cluster every round has some.
-		if isQuiet := len(p.seen.kind("accepted")) == 0; ok && (isQuiet || try >= 2*maxAttempts) {
+		if isQuiet := len(p.seen.ofKind("accepted")) == 0; ok && (isQuiet || try >= 2*maxAttempts) {
 			rounds = append(rounds, b)
 		} else {
 			rounds = nil
@@ -94,8 +100,8 @@ func (p *play) playRounds(rivals []paxos.NodeID) (rounds []duelRound) {
 
 // playRound pauses the leader while the rival outbids it, and then lets it propose a value. It reports false if the
 // acceptors saw no Accept, usually because the answer to a heartbeat deposed the leader first.
-func (p *play) playRound(rival paxos.NodeID, script roundScript) (b duelRound, ok bool) {
-	p.votes = nil // hide the slot that was chosen before the duel
+func (p *playback) playRound(rival paxos.NodeID, script roundScript) (b duelRound, ok bool) {
+	p.earlierVotes = nil // hide the slot that was chosen before the duel
 	old, voters := p.ballot.String(), inOtherProcesses(p.acceptors, p.leader)
 	defer p.heal(local.Pause, local.Cut)
 	if own := except(p.acceptors, voters...); len(own) > 0 {
@@ -105,7 +111,7 @@ func (p *play) playRound(rival paxos.NodeID, script roundScript) (b duelRound, o
 		return b, false
 	}
 	proposal, err := openProposal(p.ctx, p.Faults, p.leader, script.value)
-	if p.noteError(err); err != nil {
+	if p.recordError(err); err != nil {
 		return b, false
 	}
 	defer proposal.close()
@@ -127,7 +133,7 @@ func (p *play) playRound(rival paxos.NodeID, script roundScript) (b duelRound, o
 	if len(refusals) == 0 {
 		return b, false
 	}
-	slot := refusals.kind("accept").first().Slot
+	slot := refusals.ofKind("accept").first().Slot
 	p.label(slot, old, script.value)
 	b.refused = p.buildStep(text("%s wakes up, believes that it still leads, and sends Accept for “%s” in slot %d. "+
 		"Too late: the acceptors refuse ballot %s. "+script.ending.EN,
@@ -138,52 +144,54 @@ func (p *play) playRound(rival paxos.NodeID, script roundScript) (b duelRound, o
 
 // outbid tells the rival to campaign at once, and returns its election. It reports whether all voters have promised,
 // so that none can vote under the leader's ballot any more.
-func (p *play) outbid(rival paxos.NodeID, voters []paxos.NodeID) (elected client.Event, ok bool) {
+func (p *playback) outbid(rival paxos.NodeID, voters []paxos.NodeID) (elected client.Event, ok bool) {
 	if p.err == nil {
-		p.noteError(p.Faults.Post(p.ctx, rival, "/handover", paxos.Handover{Ballot: p.ballot}, nil))
+		p.recordError(p.Faults.Post(p.ctx, rival, "/handover", paxos.Handover{Ballot: p.ballot}, nil))
 	}
-	ok = p.until(settleTimeout, func() bool {
-		p.collect()
-		elected = p.seen.kind("elected").at(rival).first()
-		return len(p.seen.kind("promise").ballot(elected.Ballot).at(voters...).nodes()) == len(voters)
+	ok = p.pollUntil(settleTimeout, func() bool {
+		p.collectEvents()
+		elected = p.seen.ofKind("elected").atNodes(rival).first()
+		return len(p.seen.ofKind("promise").ofBallot(elected.Ballot).atNodes(voters...).nodes()) == len(voters)
 	})
 	return elected, ok
 }
 
 // awaitRefusals waits until the outbid leader steps down. It returns the events of its refused Accept, or nil.
-func (p *play) awaitRefusals(elected client.Event, voters []paxos.NodeID) events {
-	late := func(kinds ...string) events { return p.seen.ballot(p.ballot.String()).after(elected).kind(kinds...) }
-	happens := func(done func() bool) bool {
-		return p.until(settleTimeout, func() bool { p.collect(); return done() })
+func (p *playback) awaitRefusals(elected client.Event, voters []paxos.NodeID) events {
+	late := func(kinds ...string) events {
+		return p.seen.ofBallot(p.ballot.String()).after(elected).ofKind(kinds...)
 	}
-	if !happens(func() bool { return len(late("stepped-down")) > 0 }) || len(late("accept").at(p.leader)) == 0 ||
-		!happens(func() bool { return len(late("accept").at(voters...).nodes()) == len(voters) }) {
+	happens := func(done func() bool) bool {
+		return p.pollUntil(settleTimeout, func() bool { p.collectEvents(); return done() })
+	}
+	if !happens(func() bool { return len(late("stepped-down")) > 0 }) || len(late("accept").atNodes(p.leader)) == 0 ||
+		!happens(func() bool { return len(late("accept").atNodes(voters...).nodes()) == len(voters) }) {
 		return nil
 	}
 	return late("accept", "nack", "stepped-down")
 }
 
-// electByChance leaves the rivals without a leader, and shows how their random waits decide the election. It tries
-// again if the waits were too close to tell apart.
-func (p *play) electByChance(rivals []paxos.NodeID) {
+// electByRandomBackoff leaves the rivals without a leader, and shows how their random waits decide the election. It
+// tries again if the waits were too close to tell apart.
+func (p *playback) electByRandomBackoff(rivals []paxos.NodeID) {
 	var elected client.Event
 	var backoffs events
 	for try := 0; p.err == nil; try++ {
 		p.check(try < maxTries, "the random waits were too close to tell apart each time")
 		p.hold(rivals...)
-		p.mark()
-		p.votes = nil
+		p.resetEvents()
+		p.earlierVotes = nil
 		p.release(rivals...)
-		elected = p.awaitEvent("a rival was elected", func() events { return p.seen.kind("elected") })
-		p.collect() // the other nodes may have answered before the election
-		backoffs = p.seen.kind("backoff")
-		own := backoffs.at(elected.Node).first().Count
+		elected = p.awaitEvent("a rival was elected", func() events { return p.seen.ofKind("elected") })
+		p.collectEvents() // the other nodes may have answered before the election
+		backoffs = p.seen.ofKind("backoff")
+		own := backoffs.atNodes(elected.Node).first().Count
 		if slices.ContainsFunc(backoffs, func(e client.Event) bool { return e.Count > own }) &&
-			len(p.seen.kind("campaign")) == 1 {
+			len(p.seen.ofKind("campaign")) == 1 {
 			break
 		}
 	}
-	p.say(text("We make both start over by their own rule: wait a random time (%s), and campaign only if there is "+
+	p.narrate(text("We make both start over by their own rule: wait a random time (%s), and campaign only if there is "+
 		"still no leader. %s wins with ballot %s, and its rival keeps quiet.",
 		"Fazemos os dois recomeçarem pela sua própria regra: esperar um tempo aleatório (%s) e só se candidatar se "+
 			"ainda não houver líder. %s vence com o ballot %s, e o rival fica quieto.",

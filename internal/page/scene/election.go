@@ -9,6 +9,10 @@ import (
 	"paxos/paxos"
 )
 
+// A scene is a scripted demonstration on a real cluster. In its script, p.narrate shows the viewer a sentence with the
+// events that prove it, and p.quiz asks a question. p.seen holds the protocol events since the last p.resetEvents.
+// Each text is given in English and in Portuguese.
+
 var electionScene = &Scene{
 	Name:  "election",
 	Title: text("The leader dies", "O líder morre"),
@@ -25,81 +29,82 @@ var electionScene = &Scene{
 const maxAttempts = 5
 
 // election is the script of electionScene. The leader dies in the middle of a write, which its successor finishes.
-func election(p *play) {
-	p.moveLeaderAway()
+func election(p *playback) {
+	p.moveLeaderOffOwnMachine()
 	for _, id := range p.acceptors {
 		state, _ := p.state(id)
 		p.check(state.Led == p.ballot, "%s does not hear the leader", id)
 	}
-	p.say(text("%s leads with ballot %s. It sends heartbeats to the acceptors, and while they hear them, no other "+
+	p.narrate(text("%s leads with ballot %s. It sends heartbeats to the acceptors, and while they hear them, no other "+
 		"proposer campaigns.",
 		"%s lidera com o ballot %s. Ele envia heartbeats aos acceptors e, enquanto eles os ouvem, nenhum outro "+
 			"proposer se candidata.", p.leader, p.ballot))
-	p.ask(text("The leader will die in the middle of a write that only one acceptor has. A new leader hears of that "+
+	p.quiz(text("The leader will die in the middle of a write that only one acceptor has. A new leader hears of that "+
 		"value. What must it do?",
 		"O líder vai morrer no meio de uma escrita que só um acceptor tem. Um novo líder fica sabendo desse valor. "+
 			"O que deve fazer?"), 1,
 		text("Discard it", "Descartá-lo"), text("Propose it again", "Propô-lo de novo"),
 		text("Wait for the old leader", "Esperar pelo líder antigo"))
 
-	voter, slot := p.acceptors[0], paxos.Slot(0) // on a cluster of machines, this acceptor is in Stage.Home's process
+	voter, slot := p.acceptors[0], paxos.Slot(0) // with machines, this acceptor is in the scene's own process
 	for try := 0; slot == 0 && p.err == nil; try++ {
 		p.check(try < maxAttempts, "the leader stepped down each time before the write reached it")
-		p.restart()
-		p.moveLeaderAway()
+		p.restoreCluster()
+		p.moveLeaderOffOwnMachine()
 		slot = p.killLeaderMidWrite(voter)
 	}
-	old, elected := p.ballot.String(), p.seen.kind("elected").first()
+	old, elected := p.ballot.String(), p.seen.ofKind("elected").first()
 	p.label(slot, old, "red")
-	p.say(text("%s sent Accept for “red” in slot %d. We have cut some links, so only %s received it. Then the leader "+
-		"died without warning.",
+	p.narrate(text(
+		"%s sent Accept for “red” in slot %d. We have cut some links, so only %s received it. Then the leader "+
+			"died without warning.",
 		"%s enviou Accept com “red” no slot %d. Cortamos algumas conexões, e só %s o recebeu. Depois o líder morreu "+
 			"sem aviso.",
-		p.leader, slot, voter), p.seen.slot(slot).ballot(old))
+		p.leader, slot, voter), p.seen.inSlots(slot).ofBallot(old))
 
-	backoffs := p.seen.kind("backoff").at(p.followers...)
+	backoffs := p.seen.ofKind("backoff").atNodes(p.followers...)
 	p.check(len(backoffs) > 0, "no proposer waited before its campaign")
-	p.say(text("The heartbeats stopped. A proposer that notices waits a random time (%s), so that they rarely "+
+	p.narrate(text("The heartbeats stopped. A proposer that notices waits a random time (%s), so that they rarely "+
 		"campaign together. %s won, with the higher ballot %s.",
 		"Os heartbeats pararam. Um proposer que nota isso espera um tempo aleatório (%s), para que raramente se "+
 			"candidatem juntos. %s venceu, com o ballot maior %s.",
 		describeBackoffs(backoffs), elected.Node, elected.Ballot),
 		backoffs, p.seen.phase1(elected.Ballot))
 
-	finished := p.seen.slot(slot).where(func(e client.Event) bool { return e.Ballot != old })
-	p.check(len(finished.kind("chosen")) > 0, "slot %d was not chosen under a new ballot", slot)
-	p.say(text("The promise of %s reported “red”. That might have been chosen, so %s proposed it again in slot "+
+	finished := p.seen.inSlots(slot).where(func(e client.Event) bool { return e.Ballot != old })
+	p.check(len(finished.ofKind("chosen")) > 0, "slot %d was not chosen under a new ballot", slot)
+	p.narrate(text("The promise of %s reported “red”. That might have been chosen, so %s proposed it again in slot "+
 		"%d. The user's write succeeded, once.",
 		"A promessa de %s informou “red”. Ele podia ter sido escolhido, então %s o propôs de novo no slot %d. A "+
 			"escrita do usuário teve sucesso, uma única vez.", voter, elected.Node, slot), finished)
-	p.restart()
+	p.restoreCluster()
 }
 
 // killLeaderMidWrite kills the leader while only the voter has accepted its last value. It returns the slot in which
 // that value was then chosen, or 0 if the write came too late.
-func (p *play) killLeaderMidWrite(voter paxos.NodeID) paxos.Slot {
+func (p *playback) killLeaderMidWrite(voter paxos.NodeID) paxos.Slot {
 	if spare := inOtherProcesses(p.acceptors, p.leader)[p.quorum():]; len(spare) > 0 {
 		p.inject(local.Cut, spare, p.followers...) // so that the next quorum includes the voter
 	}
 	p.inject(local.Cut, listOf(p.leader), except(p.acceptors, voter)...)
 	write := p.startWrite(p.services[0], "half-done", "red", stepTimeout)
-	votes := func() events { return p.seen.kind("accepted").at(voter).ballot(p.ballot.String()) }
-	p.until(time.Second, func() bool { p.collect(); return len(votes()) > 0 })
+	votes := func() events { return p.seen.ofKind("accepted").atNodes(voter).ofBallot(p.ballot.String()) }
+	p.pollUntil(time.Second, func() bool { p.collectEvents(); return len(votes()) > 0 })
 	p.inject(local.Pause, listOf(p.leader)) // a killed process would close its port, and shorten the timeouts
 	result := <-write
 	p.inject(local.Kill, listOf(p.leader))
-	if result.err != nil || len(votes().slot(result.Slot)) == 0 {
+	if result.err != nil || len(votes().inSlots(result.Slot)) == 0 {
 		return 0
 	}
 	p.awaitApplied(result.Slot, inOtherProcesses(p.learners, p.leader))
-	p.awaitEvent("a proposer was elected", func() events { return p.seen.kind("elected") })
+	p.awaitEvent("a proposer was elected", func() events { return p.seen.ofKind("elected") })
 	return result.Slot
 }
 
 // describeBackoffs describes backoff events.
 func describeBackoffs(backoffs events) (list []string) {
 	for _, id := range backoffs.nodes() {
-		list = append(list, fmt.Sprintf("%s %d ms", id, backoffs.at(id).first().Count))
+		list = append(list, fmt.Sprintf("%s %d ms", id, backoffs.atNodes(id).first().Count))
 	}
 	return list
 }

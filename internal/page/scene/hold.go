@@ -10,8 +10,8 @@ import (
 	"paxos/paxos"
 )
 
-// holds tracks the proposers that a scene keeps from leading. Unlike a fault, a hold stops no process, and works on any
-// platform.
+// holds tracks the proposers that a scene (a scripted demonstration) keeps from leading. Unlike an injected fault, a
+// hold stops no process, and works on any platform.
 type holds struct {
 	mu sync.Mutex
 	// send has a function for each held proposer, which sets the length of its hold. A length of 0 releases it.
@@ -45,8 +45,8 @@ func (h *holds) release(ctx context.Context) (err error) {
 	return err
 }
 
-// hold keeps proposers from leading until release or restart.
-func (p *play) hold(ids ...paxos.NodeID) {
+// hold keeps proposers from leading until release or restoreCluster.
+func (p *playback) hold(ids ...paxos.NodeID) {
 	p.holds.mu.Lock()
 	defer p.holds.mu.Unlock()
 	for _, id := range ids {
@@ -59,43 +59,45 @@ func (p *play) hold(ids ...paxos.NodeID) {
 			defer cancel()
 			return c.Hold(ctx, address, length)
 		}
-		p.noteError(p.holds.send[id](p.ctx, faultTTL))
+		p.recordError(p.holds.send[id](p.ctx, faultTTL))
 	}
 }
 
 // release ends the holds of some proposers.
-func (p *play) release(ids ...paxos.NodeID) {
+func (p *playback) release(ids ...paxos.NodeID) {
 	p.holds.mu.Lock()
 	defer p.holds.mu.Unlock()
 	for _, id := range ids {
 		if p.err != nil {
 			return
 		}
-		if p.noteError(p.holds.send[id](p.ctx, 0)); p.err == nil {
+		if p.recordError(p.holds.send[id](p.ctx, 0)); p.err == nil {
 			delete(p.holds.send, id)
 		}
 	}
 }
 
 // moveLeaderTo makes one of the given proposers the leader, unless one of them already leads.
-func (p *play) moveLeaderTo(proposers ...paxos.NodeID) {
+func (p *playback) moveLeaderTo(proposers ...paxos.NodeID) {
 	if p.err != nil || slices.Contains(proposers, p.leader) {
 		return
 	}
-	p.mark()
+	p.resetEvents()
 	p.hold(append(except(p.followers, proposers...), p.leader)...)
-	p.awaitEvent("another proposer was elected", func() events { return p.seen.kind("elected").at(proposers...) })
-	p.restart()
+	p.awaitEvent("another proposer was elected",
+		func() events { return p.seen.ofKind("elected").atNodes(proposers...) })
+	p.restoreCluster()
 }
 
-// moveLeaderHome moves the leadership to the machine of the first client service, if the cluster has machines.
-func (p *play) moveLeaderHome() {
+// moveLeaderToOwnMachine moves the leadership to the machine of the first client service, if the cluster has machines.
+func (p *playback) moveLeaderToOwnMachine() {
 	if proposer := p.services[0].Neighbour(paxos.ProposerRole); proposer != "" {
 		p.moveLeaderTo(proposer)
 	}
 }
 
-// moveLeaderAway moves the leadership off the machine of the first client service, so that a scene may kill the leader.
-func (p *play) moveLeaderAway() {
+// moveLeaderOffOwnMachine moves the leadership off the machine of the first client service, so that a scene may kill
+// the leader.
+func (p *playback) moveLeaderOffOwnMachine() {
 	p.moveLeaderTo(inOtherProcesses(append(listOf(p.leader), p.followers...), p.services[0])...)
 }

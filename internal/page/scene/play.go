@@ -27,24 +27,24 @@ const (
 	// A scene renews its faults. If its process dies, they end after faultTTL.
 	faultTTL    = 15 * time.Second
 	maxEvidence = 80  // the maximum number of events in a step
-	maxEarlier  = 200 // the same for a Moment
+	maxEarlier  = 200 // the same for the events before a step (a Moment)
 )
 
-// play is one run of a scene. Its first error is kept in err, and makes all further methods do nothing. So a script
-// need not check errors.
-type play struct {
+// playback is one run of a scene, a scripted demonstration. Its first error is kept in err, and makes all further
+// methods do nothing. So a script need not check errors.
+type playback struct {
 	*Stage
 	ctx  context.Context
 	err  error
 	name string // the scene's name, with a random suffix
 
 	clusterView
-	clients map[string]*client.Client // by address
-	cursors map[paxos.NodeID]cursor
-	marked  map[paxos.NodeID]observe.Node // the nodes' states at the last call of mark
-	seen    events                        // the events since then
-	shown   events                        // the events in seen that steps have shown
-	votes   events                        // the last votes before the mark
+	clients       map[string]*client.Client // by address
+	cursors       map[paxos.NodeID]cursor
+	statesAtReset map[paxos.NodeID]observe.Node // the nodes' states at the last resetEvents
+	seen          events                        // the events since then
+	shown         events                        // the events in seen that steps have shown
+	earlierVotes  events                        // the last votes before then
 
 	next    Step // the fields of the next step that are already known
 	preface Text // precedes the text of the next step
@@ -62,7 +62,7 @@ func (s *Scene) Play(ctx context.Context, stage *Stage) error {
 	limited, cancel := context.WithTimeoutCause(ctx, sceneTimeout,
 		fmt.Errorf("a scene may take at most %v", sceneTimeout))
 	defer cancel()
-	p := &play{Stage: stage, ctx: limited, name: s.Name + "-" + strings.ToLower(rand.Text()[:6]),
+	p := &playback{Stage: stage, ctx: limited, name: s.Name + "-" + strings.ToLower(rand.Text()[:6]),
 		clients: map[string]*client.Client{}, cursors: map[paxos.NodeID]cursor{}, next: Step{Number: 1, Of: s.steps}}
 	p.holds.send = map[paxos.NodeID]func(context.Context, time.Duration) error{}
 	var renewing sync.WaitGroup
@@ -85,16 +85,16 @@ func (s *Scene) Play(ctx context.Context, stage *Stage) error {
 
 // endFaults ends the faults that a user has left active, and reports whether any fault was active. It waits for the
 // faults of another scene to end, because that scene may be cleaning up or may have died.
-func (p *play) endFaults() bool {
+func (p *playback) endFaults() bool {
 	active, err := p.Faults.List()
-	if p.noteError(err); len(active) == 0 {
+	if p.recordError(err); len(active) == 0 {
 		return false
 	}
 	ended, err := p.Faults.Heal(p.ctx, func(f local.Fault) bool { return f.Scene == "" })
-	if p.noteError(err); len(ended) > 0 {
+	if p.recordError(err); len(ended) > 0 {
 		p.preface = text("First we ended the faults that were on. ", "Primeiro encerramos as falhas ativas. ")
 	}
-	p.check(p.until(faultTTL+settleTimeout, func() bool {
+	p.check(p.pollUntil(faultTTL+settleTimeout, func() bool {
 		active, err = p.Faults.List()
 		return err == nil && len(active) == 0
 	}), "another scene is playing; wait for its end, or close it")
@@ -102,7 +102,7 @@ func (p *play) endFaults() bool {
 }
 
 // begin waits for a healthy cluster, and takes the lease for the scene's keys.
-func (p *play) begin(s *Scene) {
+func (p *playback) begin(s *Scene) {
 	limit := settleTimeout
 	if p.Faults != nil && p.endFaults() {
 		limit = stepTimeout
@@ -120,13 +120,13 @@ func (p *play) begin(s *Scene) {
 	ctx, cancel := context.WithTimeout(p.ctx, stepTimeout)
 	defer cancel()
 	granted, err := p.client(p.services[0]).Grant(ctx, sceneTimeout)
-	p.noteError(err)
+	p.recordError(err)
 	p.lease = granted.Lease.ID
 }
 
-func (p *play) owns(f local.Fault) bool { return f.Scene == p.name }
+func (p *playback) owns(f local.Fault) bool { return f.Scene == p.name }
 
-func (p *play) renewFaults(ctx context.Context) {
+func (p *playback) renewFaults(ctx context.Context) {
 	for sleep.For(ctx, faultTTL/3) {
 		if p.Faults != nil {
 			_ = p.Faults.Extend(p.owns, time.Now().Add(faultTTL)) // at worst a fault ends early, and a check fails
@@ -136,7 +136,7 @@ func (p *play) renewFaults(ctx context.Context) {
 }
 
 // cleanUp undoes the faults and deletes the keys. Anything that it cannot undo expires by itself.
-func (p *play) cleanUp() (err error) {
+func (p *playback) cleanUp() (err error) {
 	if p.Faults != nil && p.Life.Err() == nil { // a node that is stopping must not start others
 		_, err = p.Faults.Heal(p.Life, p.owns)
 	}
@@ -153,50 +153,50 @@ func (p *play) cleanUp() (err error) {
 	return err
 }
 
-func (p *play) noteError(err error) {
+func (p *playback) recordError(err error) {
 	if p.err == nil {
 		p.err = err
 	}
 }
 
 // check stops the scene unless ok is true.
-func (p *play) check(ok bool, format string, args ...any) {
+func (p *playback) check(ok bool, format string, args ...any) {
 	if !ok {
-		p.noteError(fmt.Errorf(format, args...))
+		p.recordError(fmt.Errorf(format, args...))
 	}
 }
 
-// until polls done, and reports whether it returned true within the limit.
-func (p *play) until(limit time.Duration, done func() bool) bool {
+// pollUntil polls done, and reports whether it returned true within the limit.
+func (p *playback) pollUntil(limit time.Duration, done func() bool) bool {
 	for end := time.Now().Add(limit); p.err == nil && time.Now().Before(end); {
 		if done() {
 			return true
 		}
 		if !sleep.For(p.ctx, pollEvery) {
-			p.noteError(context.Cause(p.ctx))
+			p.recordError(context.Cause(p.ctx))
 		}
 	}
 	return false
 }
 
 // show presents a step, completed with the fields in p.next.
-func (p *play) show(step Step) {
+func (p *playback) show(step Step) {
 	step.Number, step.Of, step.Labels, step.Counts, step.Hides = p.next.Number, p.next.Of, p.next.Labels, p.next.Counts,
 		p.next.Hides
 	step.Text, p.preface = Text{p.preface.EN + step.Text.EN, p.preface.PT + step.Text.PT}, Text{}
 	if p.err == nil {
-		p.noteError(p.Show(p.ctx, step))
+		p.recordError(p.Show(p.ctx, step))
 	}
 	if p.err == nil && step.Kind != Do {
 		p.next.Number++
 	}
 }
 
-// say shows a sentence, with the events that prove it.
-func (p *play) say(t Text, evidence ...events) { p.show(p.buildStep(t, evidence...)) }
+// narrate shows a sentence, with the events that prove it.
+func (p *playback) narrate(t Text, evidence ...events) { p.show(p.buildStep(t, evidence...)) }
 
-// buildStep returns the step that say would show, for a scene that cannot yet wait for the viewer.
-func (p *play) buildStep(t Text, evidence ...events) Step {
+// buildStep returns the step that narrate would show, for a scene that cannot yet wait for the viewer.
+func (p *playback) buildStep(t Text, evidence ...events) Step {
 	step := Step{Kind: Say, Text: t, Waits: true}
 	if all := slices.Concat(evidence...).sorted(); len(all) > 0 && p.err == nil {
 		step.Events = all[:min(len(all), maxEvidence)]
@@ -208,13 +208,13 @@ func (p *play) buildStep(t Text, evidence ...events) Step {
 
 // momentBefore returns the cluster as it was before the evidence. The viewer has seen the events of earlier steps, so
 // they count as past whatever their time.
-func (p *play) momentBefore(evidence events) *Moment {
-	earlier := slices.Concat(p.votes, p.seen).where(func(e client.Event) bool {
+func (p *playback) momentBefore(evidence events) *Moment {
+	earlier := slices.Concat(p.earlierVotes, p.seen).where(func(e client.Event) bool {
 		return (e.Time < evidence[0].Time || slices.Contains(p.shown, e)) && !slices.Contains(evidence, e)
 	})
 	m := &Moment{Events: earlier.sorted().last(maxEarlier), Quorum: p.quorum()}
 	for _, t := range p.status.Nodes {
-		n := p.marked[t.ID]
+		n := p.statesAtReset[t.ID]
 		if n.ID, n.Role, n.Held = t.ID, t.Role, p.holds.has(t.ID); p.isDown(t.ID) {
 			n.Away = string(local.Stopped)
 			if p.Faults != nil && local.StatusIn(p.Faults.Dir, t.ID) == local.Paused {
@@ -227,11 +227,11 @@ func (p *play) momentBefore(evidence events) *Moment {
 }
 
 // label names the value of a vote for the following steps.
-func (p *play) label(slot paxos.Slot, ballot, value string) {
+func (p *playback) label(slot paxos.Slot, ballot, value string) {
 	p.next.Labels = append(p.next.Labels, observe.Label{Slot: slot, Ballot: ballot, Verb: "put", Value: []byte(value)})
 }
 
-// ask asks what will happen next. answer is the index of the right option.
-func (p *play) ask(question Text, answer int, options ...Text) {
+// quiz asks what will happen next. answer is the index of the right option.
+func (p *playback) quiz(question Text, answer int, options ...Text) {
 	p.show(Step{Kind: Ask, Text: question, Options: options, Answer: answer, Waits: true})
 }

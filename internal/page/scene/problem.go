@@ -7,6 +7,10 @@ import (
 	"paxos/paxos"
 )
 
+// A scene is a scripted demonstration on a real cluster. In its script, p.narrate shows the viewer a sentence with the
+// events that prove it, and p.quiz asks a question. p.seen holds the protocol events since the last p.resetEvents.
+// Each text is given in English and in Portuguese.
+
 var problemScene = &Scene{
 	Name:  "problem",
 	Title: text("The problem", "O problema"),
@@ -19,15 +23,16 @@ var problemScene = &Scene{
 }
 
 // problem is the script of problemScene. It introduces one term in each step, and ends with two concurrent writes.
-func problem(p *play) {
+func problem(p *playback) {
 	p.next.Hides = []string{"acceptor", "quorum", "proposer", "ballot", "slot", "client"}
 	introduce := func(t Text, evidence ...events) {
 		p.next.Hides = p.next.Hides[1:]
-		p.say(t, evidence...)
+		p.narrate(t, evidence...)
 	}
-	p.say(text("Data on one computer is lost with it, so we keep copies, called learners. Now one user writes “red” "+
-		"while another writes “blue”. Every copy must take them in the same order, though computers crash and "+
-		"messages get lost. Paxos solves that problem, which is called consensus.",
+	p.narrate(text(
+		"Data on one computer is lost with it, so we keep copies, called learners. Now one user writes “red” "+
+			"while another writes “blue”. Every copy must take them in the same order, though computers crash and "+
+			"messages get lost. Paxos solves that problem, which is called consensus.",
 		"Dados num só computador se perdem com ele, então guardamos cópias, chamadas learners. Agora um usuário "+
 			"escreve “red” enquanto outro escreve “blue”. Toda cópia deve recebê-los na mesma ordem, embora "+
 			"computadores caiam e mensagens se percam. O Paxos resolve esse problema, chamado consenso."))
@@ -35,7 +40,7 @@ func problem(p *play) {
 		"its vote to disk before it tells anybody, so a crash does not make it forget.",
 		"As cópias não decidem. Quem decide são os acceptors, votando em qual valor vem a seguir. Um acceptor grava o "+
 			"voto em disco antes de contá-lo a alguém, e assim uma queda não o faz esquecer."))
-	p.ask(text("There are %d acceptors, and any of them may be down. How many votes should decide?",
+	p.quiz(text("There are %d acceptors, and any of them may be down. How many votes should decide?",
 		"Há %d acceptors, e qualquer um pode estar fora do ar. Quantos votos devem decidir?", len(p.acceptors)), 1,
 		text("One", "Um"), text("More than half", "Mais da metade"), text("All", "Todos"))
 	introduce(text("With one, two acceptors could decide differently. With all, one crash would stop everything. So a "+
@@ -71,24 +76,25 @@ func problem(p *play) {
 }
 
 // writeConcurrently writes "red" and "blue" to one key concurrently, and returns their slots and events. The leader may
-// batch both into one slot, which would hide their order. race then tries again, and gives "red" a growing head start.
-func (p *play) writeConcurrently() (red, blue paxos.Slot, evidence events) {
+// batch both into one slot, which would hide their order. The function then tries again, and gives "red" a growing head
+// start.
+func (p *playback) writeConcurrently() (red, blue paxos.Slot, evidence events) {
 	first, second := p.services[0], p.services[len(p.services)-1]
 	for headStart := time.Millisecond; red == blue && p.err == nil; headStart *= 10 {
-		p.mark()
+		p.resetEvents()
 		writing := p.startWrite(first, "colour", "red", stepTimeout)
 		sleep.For(p.ctx, headStart)
 		blue = p.put(second, "colour", "blue", p.learners)
 		written := <-writing
-		p.noteError(written.err)
+		p.recordError(written.err)
 		red = written.Slot
 	}
 	p.awaitApplied(red, p.learners)
 	for slot, service := range map[paxos.Slot]paxos.NodeID{red: first, blue: second} {
-		for _, e := range p.seen.kind("propose").at(p.leader).peer(service).last(1) {
+		for _, e := range p.seen.ofKind("propose").atNodes(p.leader).withPeer(service).last(1) {
 			e.Slot = slot // so that the page can draw the value in the message
 			evidence = append(evidence, e)
 		}
 	}
-	return red, blue, append(evidence, p.seen.slot(red, blue)...)
+	return red, blue, append(evidence, p.seen.inSlots(red, blue)...)
 }

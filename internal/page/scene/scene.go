@@ -30,7 +30,7 @@ type Scene struct {
 	steps                int  // the number of steps, including the last
 	proposers, acceptors int  // the minimum numbers that the scene needs
 	stops                bool // the scene stops nodes, even if Local is false
-	script               func(*play)
+	script               func(*playback)
 }
 
 // All lists the scenes, in the order in which they build on each other.

@@ -15,8 +15,9 @@ import (
 	"paxos/paxos"
 )
 
-// clusterView is the cluster as awaitHealthy last found it. The nodes in the process of Stage.Home come first in their
-// lists.
+// clusterView is the cluster as awaitHealthy last found it. The nodes in the process that presents the scene
+// (Stage.Home) come first in their lists. followers are the proposers that do not lead, and services the client
+// services.
 type clusterView struct {
 	status                                   diagnose.Status
 	leader                                   paxos.NodeID
@@ -47,11 +48,11 @@ func (c *clusterView) address(id paxos.NodeID) string {
 }
 
 // client returns the client for a node.
-func (p *play) client(id paxos.NodeID) *client.Client {
+func (p *playback) client(id paxos.NodeID) *client.Client {
 	address := p.address(id)
 	if p.clients[address] == nil {
 		c, err := p.Client(address)
-		if p.noteError(err); err != nil {
+		if p.recordError(err); err != nil {
 			c, _ = client.New([]string{"unknown:1"}) // unused, since the scene has failed
 		}
 		p.clients[address] = c
@@ -59,8 +60,8 @@ func (p *play) client(id paxos.NodeID) *client.Client {
 	return p.clients[address]
 }
 
-// examine asks all nodes for their health.
-func (p *play) examine() {
+// refreshHealth asks all nodes for their health.
+func (p *playback) refreshHealth() {
 	targets := p.Targets()
 	p.status.Nodes = nil
 	for _, t := range targets {
@@ -79,20 +80,20 @@ func (p *play) examine() {
 }
 
 // awaitHealthy waits until all nodes work and the leader hears all acceptors, and updates p.clusterView.
-func (p *play) awaitHealthy(limit time.Duration) {
+func (p *playback) awaitHealthy(limit time.Duration) {
 	why := ""
-	settled := p.until(limit, func() bool {
-		p.examine()
+	settled := p.pollUntil(limit, func() bool {
+		p.refreshHealth()
 		why = p.updateView()
 		return why == ""
 	})
 	p.check(settled, "the cluster is not healthy: %s; paxosctl explain says more", why)
-	p.mark()
+	p.resetEvents()
 }
 
 // updateView sets p.clusterView from p.status. If the cluster is not healthy, it returns the reason and keeps the old
 // view.
-func (p *play) updateView() string {
+func (p *playback) updateView() string {
 	c := clusterView{status: p.status, leader: p.status.Leader}
 	for _, n := range c.status.Nodes {
 		switch {
@@ -131,26 +132,26 @@ type cursor struct {
 	last  paxos.Number
 }
 
-// mark starts a new stretch of the scene: it records the nodes' states, and forgets the events so far except the last
-// votes.
-func (p *play) mark() {
-	p.votes = slices.Concat(p.votes, p.seen.kind("accepted")).last(maxEarlier / 2)
-	p.marked = map[paxos.NodeID]observe.Node{}
+// resetEvents starts a new section of the scene: it records the nodes' states, and forgets the events so far except the
+// last votes.
+func (p *playback) resetEvents() {
+	p.earlierVotes = slices.Concat(p.earlierVotes, p.seen.ofKind("accepted")).last(maxEarlier / 2)
+	p.statesAtReset = map[paxos.NodeID]observe.Node{}
 	for _, log := range p.fetch(func(cursor) client.Events { return client.Events{Limit: 1} }) {
-		p.marked[log.Node] = observe.NodeOf(diagnose.Target{ID: log.Node, Role: log.Role}, log)
+		p.statesAtReset[log.Node] = observe.NodeOf(diagnose.Target{ID: log.Node, Role: log.Role}, log)
 	}
 	p.seen, p.shown = nil, nil
 }
 
-// collect adds the new events of all nodes to p.seen.
-func (p *play) collect() {
+// collectEvents adds the new events of all nodes to p.seen.
+func (p *playback) collectEvents() {
 	p.fetch(func(at cursor) client.Events {
 		return client.Events{Since: uint64(at.last), FromStart: true, Limit: 10000}
 	})
 }
 
 // fetch adds events to p.seen, and returns the answer of each node: the zero Log if there is none.
-func (p *play) fetch(selectEvents func(cursor) client.Events) []client.Log {
+func (p *playback) fetch(selectEvents func(cursor) client.Events) []client.Log {
 	if p.err != nil {
 		return nil
 	}
@@ -186,7 +187,7 @@ func (p *play) fetch(selectEvents func(cursor) client.Events) []client.Log {
 }
 
 // isDown reports whether a node is known not to answer, so that waiting for it would only delay the scene.
-func (p *play) isDown(id paxos.NodeID) bool {
+func (p *playback) isDown(id paxos.NodeID) bool {
 	if p.Faults != nil {
 		return local.StatusIn(p.Faults.Dir, id) != local.Running
 	}
@@ -194,13 +195,13 @@ func (p *play) isDown(id paxos.NodeID) bool {
 }
 
 // await collects events until happened returns true, and stops the scene if that takes too long.
-func (p *play) await(what string, happened func() bool) {
-	found := p.until(stepTimeout, func() bool { p.collect(); return happened() })
+func (p *playback) await(what string, happened func() bool) {
+	found := p.pollUntil(stepTimeout, func() bool { p.collectEvents(); return happened() })
 	p.check(found, "the events do not show that %s", what)
 }
 
 // awaitEvent waits for the first event that find returns.
-func (p *play) awaitEvent(what string, find func() events) client.Event {
+func (p *playback) awaitEvent(what string, find func() events) client.Event {
 	p.await(what, func() bool { return len(find()) > 0 })
 	return find().first()
 }
@@ -212,19 +213,19 @@ func (list events) where(keep func(client.Event) bool) events {
 	return slices.DeleteFunc(slices.Clone(list), func(e client.Event) bool { return !keep(e) })
 }
 
-func (list events) kind(kinds ...string) events {
+func (list events) ofKind(kinds ...string) events {
 	return list.where(func(e client.Event) bool { return slices.Contains(kinds, e.Kind) })
 }
 
-func (list events) at(nodes ...paxos.NodeID) events {
+func (list events) atNodes(nodes ...paxos.NodeID) events {
 	return list.where(func(e client.Event) bool { return slices.Contains(nodes, e.Node) })
 }
 
-func (list events) peer(id paxos.NodeID) events {
+func (list events) withPeer(id paxos.NodeID) events {
 	return list.where(func(e client.Event) bool { return e.Peer == id })
 }
 
-func (list events) ballot(ballot string) events {
+func (list events) ofBallot(ballot string) events {
 	return list.where(func(e client.Event) bool { return e.Ballot == ballot })
 }
 
@@ -233,9 +234,9 @@ func (list events) after(earlier client.Event) events {
 	return list.where(func(e client.Event) bool { return e.Time > earlier.Time })
 }
 
-// slot returns the events of phase 2 and of learning for the given slots.
-func (list events) slot(slots ...paxos.Slot) events {
-	return list.kind("accept", "accepted", "learn", "chosen", "applied", "notify").where(func(e client.Event) bool {
+// inSlots returns the events of phase 2 and of learning for the given slots.
+func (list events) inSlots(slots ...paxos.Slot) events {
+	return list.ofKind("accept", "accepted", "learn", "chosen", "applied", "notify").where(func(e client.Event) bool {
 		event := paxos.Event{Slot: e.Slot, Count: e.Count}
 		return event.Kind.UnmarshalText([]byte(e.Kind)) == nil && slices.ContainsFunc(slots, event.Concerns)
 	})
@@ -243,7 +244,7 @@ func (list events) slot(slots ...paxos.Slot) events {
 
 // phase1 returns the events of one ballot's election.
 func (list events) phase1(ballot string) events {
-	return list.kind("campaign", "prepare", "promise", "elected").ballot(ballot)
+	return list.ofKind("campaign", "prepare", "promise", "elected").ofBallot(ballot)
 }
 
 func (list events) sorted() events {
