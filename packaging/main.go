@@ -1,5 +1,6 @@
 // Command packaging writes the generated files of a release: manual pages, completions, the SBOM, the licences of
-// linked code, and the authorities that the image trusts. It builds and packs nothing: scripts/release.sh does that.
+// linked code, and the root certificates that the container image trusts. It builds and packs nothing:
+// scripts/release.sh does that.
 //
 //	go run . DIRECTORY VERSION PROGRAM...
 //
@@ -37,12 +38,12 @@ func write(dir, version string, programs []string) error {
 		writeCompletions(filepath.Join(dir, "completions")),
 		writeSBOM(filepath.Join(dir, "sbom.cdx.json"), version, modules),
 		writeLicences(filepath.Join(dir, "THIRD-PARTY-LICENCES"), modules),
-		writeAuthorities(filepath.Join(dir, "ca-certificates.crt")))
+		writeRootCertificates(filepath.Join(dir, "ca-certificates.crt")))
 }
 
-// writeAuthorities writes Mozilla's list of root certificates. Unlike the build machine's list, it is pinned to a
+// writeRootCertificates writes Mozilla's list of root certificates. Unlike the build machine's list, it is pinned to a
 // version.
-func writeAuthorities(path string) error {
+func writeRootCertificates(path string) error {
 	var text []byte
 	for root := range bundle.Roots() {
 		if root.Constraint == nil { // PEM cannot express a constraint

@@ -56,15 +56,15 @@ const (
 // MostPasswordBytes is the longest password that bcrypt accepts.
 const MostPasswordBytes = 72
 
-// hashing lets one password be hashed at a time, which takes a processor for about 60 ms. It is global because all
-// nodes of a process share the processors.
-var hashing = make(chan struct{}, 1)
+// hashSemaphore lets one password be hashed at a time, which takes a processor for about 60 ms. It is global because
+// all nodes of a process share the processors.
+var hashSemaphore = make(chan struct{}, 1)
 
-// awaitHashing waits for a turn to hash. The caller ends its turn by receiving from hashing.
+// awaitHashing acquires hashSemaphore. The caller releases it by receiving from the channel.
 func awaitHashing(ctx context.Context) error {
 	if ctx.Err() == nil {
 		select {
-		case hashing <- struct{}{}:
+		case hashSemaphore <- struct{}{}:
 			return nil
 		case <-ctx.Done():
 		}
@@ -82,7 +82,7 @@ func HashPassword(ctx context.Context, password string) (string, error) {
 	if err := awaitHashing(ctx); err != nil {
 		return "", err
 	}
-	defer func() { <-hashing }()
+	defer func() { <-hashSemaphore }()
 	hash, err := bcrypt.GenerateFromPassword([]byte(password), bcrypt.DefaultCost)
 	return string(hash), err
 }
@@ -102,20 +102,20 @@ func passwordMatches(ctx context.Context, hash, password string) (bool, error) {
 	if hash == "" || len(password) > MostPasswordBytes { // bcrypt would ignore the rest
 		hash = dummyHash
 	}
-	if verified.has(hash, password) {
+	if passwordCache.has(hash, password) {
 		return true, nil
 	}
 	if err := awaitHashing(ctx); err != nil {
 		return false, err
 	}
-	defer func() { <-hashing }()
-	if verified.has(hash, password) { // by a login that was ahead in the queue
+	defer func() { <-hashSemaphore }()
+	if passwordCache.has(hash, password) { // a login that was ahead in the queue may have added it
 		return true, nil
 	}
 	if bcrypt.CompareHashAndPassword([]byte(hash), []byte(password)) != nil || hash == dummyHash {
 		return false, nil
 	}
-	verified.add(hash, password)
+	passwordCache.add(hash, password)
 	return true, nil
 }
 
@@ -134,8 +134,8 @@ func (r *Reader) Users(ctx context.Context) (*kv.Users, error) {
 // catchUpLimit is how long a login waits for the newest users. It is short, because stale reads work without a quorum.
 const catchUpLimit = 250 * time.Millisecond
 
-// Login implements Authority. An old state is enough to accept a caller, because each command and read is checked
-// again. It is not enough to refuse a caller, or to say that no users are needed.
+// Login implements Authority. A stale state is enough to accept a caller, because each command and read is checked
+// again. Before Login refuses a caller, or reports that no users are needed, it tries to read the newest users.
 func (r *Reader) Login(ctx context.Context, c Credentials, ttl time.Duration) (Login, error) {
 	users, err := r.Users(ctx)
 	if err != nil {
@@ -158,6 +158,7 @@ func (r *Reader) Login(ctx context.Context, c Credentials, ttl time.Duration) (L
 
 // LoginAmong checks credentials against the users of one state.
 func (r *Reader) LoginAmong(ctx context.Context, users *kv.Users, c Credentials, ttl time.Duration) (Login, error) {
+	// A learner whose users may be out of date is "locked": it admits only operators (see rights.go).
 	if c.Certificate == kv.Root && r.isLockedWith(users) {
 		return Login{Identity: operator, Root: true, Token: operatorToken, Until: time.Now().Add(operatorTTL)}, nil
 	}
@@ -231,9 +232,9 @@ func TooManyPasswords() *serve.Error {
 		"try again in a few seconds; tokens and certificates are still accepted")
 }
 
-// verified lets a correct password skip bcrypt from the second login on, because etcd's client logs in for every
+// passwordCache lets a correct password skip bcrypt from the second login on, because etcd's client logs in for every
 // stream. A changed password has another hash, so it is verified again.
-var verified = verifiedPasswords{secret: rand.Text(), sums: map[string][]byte{}}
+var passwordCache = verifiedPasswords{secret: rand.Text(), sums: map[string][]byte{}}
 
 // verifiedPasswords keeps, for each bcrypt hash, an HMAC of the password that matched it.
 type verifiedPasswords struct {

@@ -17,14 +17,14 @@ import (
 // Submission is a checked command on its way to the loop.
 type Submission struct {
 	Request
-	Ticks    int // the timeout of its sender
+	Ticks    int // the sender's timeout, in ticks of the loop
 	NoWait   bool
 	Receiver Receiver
-	bypassed int64 // the bytes that it has reserved in the bypass
+	bypassed int64 // the bytes that the command has reserved by skipping the queue of writes (see bypass)
 }
 
-// Receiver gets the outcome of a submission. Settle is called once, by the loop or by the goroutine that failed to
-// submit, and must not block.
+// Receiver gets the outcome of a submission, which is then "settled". Settle is called once, by the loop or by the
+// goroutine that failed to submit, and must not block.
 type Receiver interface {
 	Settle(*paxos.Settled, error)
 }
@@ -60,14 +60,15 @@ func (b *batcher) submit(ctx context.Context, timeout time.Duration, list ...Sub
 	b.Add(ctx, timeout, len(list), list...)
 }
 
-// appendQuestions bundles the submissions, and appends a question to the loop for each resulting command.
+// appendQuestions bundles the submissions, and appends a node.Question for each resulting command. A Question is a
+// message for the loop with a callback for the reply.
 func (b *batcher) appendQuestions(to []node.Question, list []Submission) []node.Question {
 	sortByUser(list)
 	maxBytes := min(bundleBytes, b.node.Settings.MaxValueBytes)
 	for len(list) > 0 {
 		n := bundleLength(list, maxBytes)
 		b.CountUnanswered(n)
-		ask, onAnswer := b.newQuestion(list[:n])
+		ask, onAnswer := b.newLoopRequest(list[:n])
 		to = append(to, node.Question{Envelope: b.node.Envelope(ask), Told: onAnswer})
 		list = list[n:]
 	}
@@ -98,8 +99,8 @@ func bundleLength(list []Submission, maxBytes int) int {
 	return len(list)
 }
 
-// question is a pending request to the loop for one command: a single submission, or a bundle of several.
-type question struct {
+// loopRequest is a pending request to the loop for one command: a single submission, or a bundle of several.
+type loopRequest struct {
 	batcher   *batcher // counts its submissions until they are answered
 	receivers []Receiver
 	bypassed  int64
@@ -107,10 +108,10 @@ type question struct {
 	onAnswer  func(paxos.Envelope, error) // the method answer, bound once to save allocations
 }
 
-var questionPool = sync.Pool{New: func() any { return new(question) }}
+var loopRequestPool = sync.Pool{New: func() any { return new(loopRequest) }}
 
-func (b *batcher) newQuestion(list []Submission) (paxos.Submit, func(paxos.Envelope, error)) {
-	q := questionPool.Get().(*question)
+func (b *batcher) newLoopRequest(list []Submission) (paxos.Submit, func(paxos.Envelope, error)) {
+	q := loopRequestPool.Get().(*loopRequest)
 	if q.onAnswer == nil {
 		q.onAnswer = q.answer
 	}
@@ -144,7 +145,7 @@ func withUser(who kv.Identity, body []byte) []byte {
 }
 
 // answer passes the loop's answer to the receivers, and returns q to the pool.
-func (q *question) answer(e paxos.Envelope, err error) {
+func (q *loopRequest) answer(e paxos.Envelope, err error) {
 	q.batcher.CountUnanswered(-len(q.receivers))
 	settled, _ := e.Message.(paxos.Settled)
 	q.batcher.bypass.leave(q.bypassed, err == nil && settled.Fate == paxos.FateKnown)
@@ -172,5 +173,5 @@ func (q *question) answer(e paxos.Envelope, err error) {
 	}
 	clear(q.receivers)
 	q.receivers = q.receivers[:0]
-	questionPool.Put(q)
+	loopRequestPool.Put(q)
 }

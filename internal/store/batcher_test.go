@@ -21,12 +21,12 @@ import (
 // blockLoop blocks the store's loop until release is called.
 func blockLoop(t *testing.T, s *store.Store) (release func()) {
 	t.Helper()
-	held, reusable := make(chan struct{}), make(chan struct{})
+	blocked, unblock := make(chan struct{}), make(chan struct{})
 	inspected := make(chan error, 1)
-	go func() { inspected <- s.Loop.Inspect(t.Context(), func() { close(held); <-reusable }) }()
-	<-held
+	go func() { inspected <- s.Loop.Inspect(t.Context(), func() { close(blocked); <-unblock }) }()
+	<-blocked
 	return func() {
-		close(reusable)
+		close(unblock)
 		if err := <-inspected; err != nil {
 			t.Error(err)
 		}
@@ -41,12 +41,12 @@ type fate struct {
 
 type receiver struct {
 	fate
-	all *sync.WaitGroup
+	unsettled *sync.WaitGroup
 }
 
 func (r *receiver) Settle(settled *paxos.Settled, err error) {
 	r.fate = fate{*settled, err}
-	r.all.Done()
+	r.unsettled.Done()
 }
 
 // command is one command of a stream.
@@ -60,21 +60,21 @@ type command struct {
 func submitTogether(t *testing.T, s *store.Store, list []command) []fate {
 	t.Helper()
 	release := blockLoop(t, s)
-	var all sync.WaitGroup
+	var unsettled sync.WaitGroup
 	receivers, submissions := make([]receiver, len(list)), make([]store.Submission, 0, len(list))
 	for i, c := range list {
 		request, err := s.CheckStreamed(store.Call{Key: c.key, Timeout: c.timeout}, kv.Encode(c.body))
 		if err != nil {
 			t.Fatalf("command %d: %v", i, err)
 		}
-		receivers[i].all = &all
-		all.Add(1)
+		receivers[i].unsettled = &unsettled
+		unsettled.Add(1)
 		submissions = append(submissions, store.Submission{Request: request, Ticks: s.Settings.TicksUntil(c.timeout),
 			Receiver: &receivers[i]})
 	}
 	s.Submit(t.Context(), submissions)
 	release()
-	all.Wait()
+	unsettled.Wait()
 	fates := make([]fate, len(list))
 	for i := range receivers {
 		fates[i] = receivers[i].fate
@@ -85,25 +85,25 @@ func submitTogether(t *testing.T, s *store.Store, list []command) []fate {
 func TestBundleAnswersEachOfItsCommands(t *testing.T) {
 	s, _ := storetest.New(t)
 	txn := func(ops ...kv.Op) any { return kv.Txn{Then: ops} }
-	one, other := kv.Op{Put: &kv.Put{Key: "a", Value: "1"}}, kv.Op{Put: &kv.Put{Key: "b", Value: "2"}}
+	putA, putB := kv.Op{Put: &kv.Put{Key: "a", Value: "1"}}, kv.Op{Put: &kv.Put{Key: "b", Value: "2"}}
 	list := []command{
-		{"k0", txn(one), time.Second},
-		{"k1", txn(other, kv.Op{Range: &kv.Range{Span: kv.Span{Key: "b"}, KeysOnly: true}}), time.Second},
-		{"k0", txn(one), time.Second},
-		{"k0", txn(other), time.Second},
-		{"k4", txn(one, one), time.Second},
-		{"k5", txn(one), time.Minute}, // another timeout, so another bundle
-		{"k6", txn(one), time.Minute},
-		{"", txn(one), time.Second},
+		{"k0", txn(putA), time.Second},
+		{"k1", txn(putB, kv.Op{Range: &kv.Range{Span: kv.Span{Key: "b"}, KeysOnly: true}}), time.Second},
+		{"k0", txn(putA), time.Second},
+		{"k0", txn(putB), time.Second},
+		{"k4", txn(putA, putA), time.Second},
+		{"k5", txn(putA), time.Minute}, // another timeout, so another bundle
+		{"k6", txn(putA), time.Minute},
+		{"", txn(putA), time.Second},
 		{"k8", txn(kv.Op{Range: &kv.Range{Span: kv.Span{Key: "a"}}}), time.Second}, // a read is not bundled
-		{"k1", txn(other), time.Second},
+		{"k1", txn(putB), time.Second},
 	}
 	fates := submitTogether(t, s, list)
 	bundles := map[paxos.Sequence][]int{}
 	for i, f := range fates {
 		want := map[int]serve.Code{3: serve.KeyReused, 4: kv.FailDuplicateKey, 9: serve.KeyReused}[i]
 		if got := errorCode(s.Outcome(&f.settled, f.err, list[i].key)); got != want {
-			t.Errorf("command %d has the error %q, not %q", i, got, want)
+			t.Errorf("command %d: error = %q, want %q", i, got, want)
 		}
 		bundles[f.settled.Name.Sequence] = append(bundles[f.settled.Name.Sequence], i)
 	}
@@ -112,24 +112,24 @@ func TestBundleAnswersEachOfItsCommands(t *testing.T) {
 		got = append(got, bundles[sequence])
 	}
 	if want := "[[0 1 2 3 4] [5 6] [7] [8] [9]]"; fmt.Sprint(got) != want {
-		t.Errorf("the bundles are %v, not %s", got, want)
+		t.Errorf("bundles = %v, want %s", got, want)
 	}
 	if revision, written, ok := kv.WrittenKey(fates[1].settled.Outcome.Result, "b"); !ok || revision != written.Mod ||
 		written.Version != 1 {
-		t.Errorf("a put that reads its key gave %d, %+v, %v", revision, written, ok)
+		t.Errorf("WrittenKey = %d, %+v, %v, want version 1 at that revision", revision, written, ok)
 	}
 }
 
 func TestConcurrentPutsAreOneCommand(t *testing.T) {
 	const users = 64
 	s, _ := storetest.New(t)
-	done := make([]store.WriteResult, users)
+	results := make([]store.WriteResult, users)
 	release := blockLoop(t, s)
 	var running sync.WaitGroup
 	for i := range users {
 		running.Go(func() {
 			var err error
-			if done[i], err = s.Put(t.Context(), store.Call{}, fmt.Sprint("k", i), []byte("v")); err != nil {
+			if results[i], err = s.Put(t.Context(), store.Call{}, fmt.Sprint("k", i), []byte("v")); err != nil {
 				t.Error(err)
 			}
 		})
@@ -138,11 +138,11 @@ func TestConcurrentPutsAreOneCommand(t *testing.T) {
 	release()
 	running.Wait()
 	revisions := map[kv.Revision]bool{}
-	for i, d := range done {
+	for i, d := range results {
 		revisions[d.Revision] = true
-		if d.Command.CommandName != done[0].Command.CommandName || d.Command.Slot != done[0].Command.Slot ||
+		if d.Command.CommandName != results[0].Command.CommandName || d.Command.Slot != results[0].Command.Slot ||
 			d.Key == nil || d.Key.Key != fmt.Sprint("k", i) || d.Key.Mod != d.Revision {
-			t.Errorf("put %d gave %+v", i, d)
+			t.Errorf("put %d = %+v, want its own key, and the command of put 0", i, d)
 		}
 	}
 	if len(revisions) != users {
@@ -164,7 +164,7 @@ func TestBundleIsSplitAtItsLimit(t *testing.T) {
 		names[f.settled.Name]++
 	}
 	if len(names) != 2 {
-		t.Errorf("%d puts are %d commands", len(list), len(names))
+		t.Errorf("%d puts became %d commands, want 2", len(list), len(names))
 	}
 }
 
@@ -179,15 +179,16 @@ func testACommandWithoutRoomIsRefusedAndNotApplied(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var over sync.WaitGroup
+	var settled sync.WaitGroup
 	start := func() *store.Pending {
 		p := &store.Pending{Request: put}
-		over.Add(1)
-		s.Start(t.Context(), p, store.Call{Timeout: time.Minute}, over.Done)
+		settled.Add(1)
+		s.Start(t.Context(), p, store.Call{Timeout: time.Minute}, settled.Done)
 		return p
 	}
 	first := start()
-	for _, reusable := s.Window().Room(); reusable > 200; _, reusable = s.Window().Room() {
+	// Fill the window, which limits the bytes in flight, until a value of 200 bytes does not fit.
+	for _, free := s.Window().Room(); free > 200; _, free = s.Window().Room() {
 		start()
 	}
 	begun := time.Now()
@@ -195,20 +196,20 @@ func testACommandWithoutRoomIsRefusedAndNotApplied(t *testing.T) {
 	var e *serve.Error
 	if !errors.As(err, &e) || e.Code != serve.NotApplied || e.Detail != "too many commands are waiting" ||
 		time.Since(begun) > time.Second {
-		t.Errorf("after %v the error is %#v", time.Since(begun), err)
+		t.Errorf("Put = %#v after %v, want a prompt refusal", err, time.Since(begun))
 	}
 	release()
-	over.Wait()
+	settled.Wait()
 	if _, err := first.SendResult(); err != nil {
 		t.Errorf("the first command: %v", err)
 	}
 	if s.Waiting() != 0 {
-		t.Errorf("%d are waiting after all were settled", s.Waiting())
+		t.Errorf("%d bytes are in flight after all commands were settled, want 0", s.Waiting())
 	}
 	if got, _, err := r.Key(t.Context(), store.Read{}, "b", nil); err != nil || got.Found {
 		t.Errorf("a refused write was applied: %+v, %v", got, err)
 	}
 	if _, err := s.Put(t.Context(), store.Call{}, "b", nil); err != nil {
-		t.Errorf("with room again: %v", err)
+		t.Errorf("Put after the window has emptied: %v", err)
 	}
 }

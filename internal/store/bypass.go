@@ -11,8 +11,9 @@ const (
 	minBypassBytes = 256 << 10
 )
 
-// bypass lets small commands skip the queue of the window (see window.go). Its bytes in flight are limited to the bytes
-// that it delivered in the last bypassPeriod. Small commands beyond that limit are a backlog, and wait in the window.
+// bypass lets small commands skip the window, the queue that limits the bytes of writes in flight (see window.go). The
+// bytes in flight through the bypass are limited to the bytes that it delivered in the last bypassPeriod. Small
+// commands beyond that limit are a backlog, and wait in the window.
 type bypass struct {
 	maxSize        int64
 	inflight, size atomic.Int64

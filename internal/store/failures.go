@@ -9,7 +9,7 @@ import (
 	"paxos/paxos"
 )
 
-// The store adds these codes, and those of the state machine's failures (kv.FailCompacted and the others).
+// The store uses these error codes, and those of the state machine's failures (kv.FailCompacted and the others).
 const (
 	ConditionFailed serve.Code = "condition-failed"
 	NoLease         serve.Code = kv.FailNoLease
@@ -67,7 +67,8 @@ func FailureError(f *kv.Failure) *serve.Error {
 	if !known {
 		return serve.NewError("not-done", f.Detail, nothingChanged)
 	}
-	// Remove the catalog's internal prefix from a quoted key, because rights are granted on the name without it.
+	// The catalog of services stores its keys under an internal prefix. Remove that prefix from a quoted key, because
+	// rights are granted on the name without it.
 	return serve.NewError(serve.Code(f.Code), strings.Replace(f.Detail, quotedCatalog, `"`, 1), hint)
 }
 

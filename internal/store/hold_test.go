@@ -17,22 +17,25 @@ import (
 	"paxos/paxos"
 )
 
+// The batcher holds puts back while at least serve.HoldFrom are unanswered, to bundle them. It releases them when as
+// many are held as are unanswered (at most serve.HoldMost), or after the time calls.Hold.
+
 // slowRole answers its oldest pending command each time that it receives an AskRead.
 type slowRole struct {
-	mu     sync.Mutex
-	sizes  []int // the number of puts in each command
-	askers []paxos.NodeID
+	mu      sync.Mutex
+	sizes   []int // the number of puts in each command
+	senders []paxos.NodeID
 }
 
 func (r *slowRole) Step(e paxos.Envelope) (out paxos.Effects) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if m, is := e.Message.(paxos.Submit); is {
-		r.sizes, r.askers = append(r.sizes, kv.Commands(m.Body)), append(r.askers, e.From)
+		r.sizes, r.senders = append(r.sizes, kv.Commands(m.Body)), append(r.senders, e.From)
 		return out
 	}
-	out.Send = []paxos.Envelope{{To: r.askers[0], Message: paxos.Settled{Fate: paxos.FateUnknown}}}
-	r.askers = r.askers[1:]
+	out.Send = []paxos.Envelope{{To: r.senders[0], Message: paxos.Settled{Fate: paxos.FateUnknown}}}
+	r.senders = r.senders[1:]
 	return out
 }
 
@@ -89,7 +92,7 @@ func (s *slowBatcher) wantCommands(sizes ...int) {
 	s.role.mu.Lock()
 	defer s.role.mu.Unlock()
 	if !slices.Equal(s.role.sizes, sizes) {
-		s.t.Errorf("the loop took commands of %v puts, not %v", s.role.sizes, sizes)
+		s.t.Errorf("puts per command = %v, want %v", s.role.sizes, sizes)
 	}
 	s.role.sizes = nil
 }
@@ -156,7 +159,7 @@ func TestBatcherRefusesAHeldPutWhenTheLoopStops(t *testing.T) {
 		advanceClock(calls.Hold(serve.HoldFrom))
 		synctest.Wait()
 		if got.times != 1 || got.settled.Fate != paxos.FateNotApplied || got.settled.Reason != paxos.Stopping {
-			t.Errorf("the receiver got %+v", got)
+			t.Errorf("receiver = %+v, want one refusal with the reason Stopping", got)
 		}
 	})
 }
@@ -169,7 +172,7 @@ func TestBatcherDoesNotHoldACommandThatTheLoopRefuses(t *testing.T) {
 		synctest.Wait()
 		s.submit(t.Context(), time.Second, newSubmission(false, got), newSubmission(false, &recordingReceiver{}))
 		if got.times != 1 {
-			t.Errorf("the receiver got %+v", got)
+			t.Errorf("receiver = %+v, want one call of Settle", got)
 		}
 	})
 }

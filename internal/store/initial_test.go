@@ -26,57 +26,58 @@ func TestAMirrorEqualsTheStoreAtEveryRevision(t *testing.T) {
 	seed := testutil.Seed(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	life, err := storetest.NewWorkload(ctx, s, seed)
+	workload, err := storetest.NewWorkload(ctx, s, seed)
 	testutil.Must(t, err)
 	var running sync.WaitGroup
-	begun := make([]int, 12)
-	for i := range begun {
-		m := &storetest.Mirror{Life: life}
+	starts := make([]int, 12)
+	for i := range starts {
+		m := &storetest.Mirror{Life: workload}
 		if i%3 != 0 {
 			m.Slow = rand.New(rand.NewPCG(seed, uint64(i)))
 		}
 		running.Go(func() {
-			err := errors.New("it was never begun")
+			err := errors.New("the watch never started")
 			for tries := 0; tries == 0 || store.IsCompacted(err); tries++ {
 				err = runWatch(ctx, r, store.Watch{Span: kv.Prefix(storetest.Mirrored), Initial: true}, m)
 			}
 			if !errors.Is(err, storetest.ErrMirrored) {
 				t.Errorf("mirror %d: %v", i, err)
 			}
-			begun[i] = m.Begun
+			starts[i] = m.Begun
 		})
 	}
-	if err := life.Run(ctx, 2000); err != nil {
+	if err := workload.Run(ctx, 2000); err != nil {
 		t.Error(err)
 	}
 	running.Wait()
-	if slices.Max(begun) < 2 {
-		t.Errorf("no mirror had to begin anew: %v", begun)
+	if slices.Max(starts) < 2 {
+		t.Errorf("initial states per mirror = %v, want a compaction to force a second one", starts)
 	}
 }
 
 // runWatch sends changes to a sink until ctx ends or the sink fails.
-func runWatch(ctx context.Context, r *store.Reader, what store.Watch, to store.WatchSink) error {
-	w, err := flat.NewAtLearner(r).Subscribe(ctx, flat.Subscription{Watch: what})
+func runWatch(ctx context.Context, r *store.Reader, watch store.Watch, to store.WatchSink) error {
+	w, err := flat.NewAtLearner(r).Subscribe(ctx, flat.Subscription{Watch: watch})
 	if err != nil {
 		return err
 	}
 	return w.Follow(ctx, to)
 }
 
-// recordingSink is a sink that records the parts of the initial state, and calls before for each part and each change.
+// recordingSink is a sink that records the parts of the initial state, and calls onMessage for each part and each
+// change.
 type recordingSink struct {
-	parts  []store.InitialPart
-	before func(what string) error
+	parts     []store.InitialPart
+	onMessage func(what string) error
 }
 
 func (w *recordingSink) InitialState(p store.InitialPart) error {
 	w.parts = append(w.parts, p)
-	return w.before(string(p.Kind))
+	return w.onMessage(string(p.Kind))
 }
 
 func (w *recordingSink) Changes(events []kv.Event) error {
-	return w.before("change " + events[0].KV.Key)
+	return w.onMessage("change " + events[0].KV.Key)
 }
 
 func (*recordingSink) Progress(kv.Revision, paxos.NodeID) error { return nil }
@@ -108,7 +109,7 @@ func TestLargeInitialKeysComeOneByOne(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	w := &recordingSink{before: func(what string) error {
+	w := &recordingSink{onMessage: func(what string) error {
 		if what == "end" {
 			return errStopWatch
 		}
@@ -116,7 +117,7 @@ func TestLargeInitialKeysComeOneByOne(t *testing.T) {
 	}}
 	err := watchWithInitialState(t, r, store.Watch{Span: kv.Prefix("k")}, w)
 	if !errors.Is(err, errStopWatch) || len(w.parts) != 7 {
-		t.Fatalf("%d parts, %v", len(w.parts), err)
+		t.Fatalf("watch sent %d parts and ended with %v, want 7 parts", len(w.parts), err)
 	}
 	for i, p := range w.parts[1:6] {
 		if p.Revision != 6 || len(p.Keys) != 1 || p.Keys[0].Key != fmt.Sprint("k", i) {
@@ -130,16 +131,16 @@ func TestWatchFailsIfInitialKeysAreAlwaysCompacted(t *testing.T) {
 	if _, err := storetest.NewWorkload(t.Context(), s, 0); err != nil {
 		t.Fatal(err)
 	}
-	begun := 0
-	w := &recordingSink{before: func(what string) error {
+	starts := 0
+	w := &recordingSink{onMessage: func(what string) error {
 		if what == "begin" {
-			begun++
+			starts++
 		}
 		return putAndCompact(t, s, "other")
 	}}
 	err := watchWithInitialState(t, r, store.Watch{Span: kv.Prefix(storetest.Mirrored)}, w)
-	if !store.IsCompacted(err) || begun != 3 {
-		t.Errorf("it began %d times, and ended with %v", begun, err)
+	if !store.IsCompacted(err) || starts != 3 {
+		t.Errorf("watch started %d times and ended with %v, want 3 times and compacted", starts, err)
 	}
 }
 
@@ -149,7 +150,7 @@ func TestWatchResumesOrResendsInitialKeys(t *testing.T) {
 	testutil.Must(t, err)
 	for _, want := range []string{"change k", "begin keys end"} {
 		var got []string
-		w := &recordingSink{before: func(what string) error {
+		w := &recordingSink{onMessage: func(what string) error {
 			got = append(got, what)
 			if what == "end" || strings.HasPrefix(what, "change") {
 				return errStopWatch
@@ -159,7 +160,7 @@ func TestWatchResumesOrResendsInitialKeys(t *testing.T) {
 		again := store.Watch{Span: kv.Prefix("k"), From: first.Revision, Told: true}
 		if err := watchWithInitialState(t, r, again, w); !errors.Is(err, errStopWatch) ||
 			strings.Join(got, " ") != want {
-			t.Errorf("the watch sent %q, not %s, and ended with %v", got, want, err)
+			t.Errorf("watch sent %q, want %q; it ended with %v", got, want, err)
 		}
 		testutil.Must(t, putAndCompact(t, s, "k2"))
 	}

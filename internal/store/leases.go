@@ -29,7 +29,7 @@ type LeaseResult struct {
 // Lease grants, renews or revokes a lease: the command is a kv.Grant, a kv.KeepAlive
 // or a kv.Revoke.
 func (s *Store) Lease(ctx context.Context, call Call, command any) (LeaseResult, error) {
-	end := time.Now().Add(s.Timeout(call.Timeout))
+	deadline := time.Now().Add(s.Timeout(call.Timeout))
 	applied, err := s.Do(ctx, call, command)
 	if err != nil {
 		return LeaseResult{}, err
@@ -46,11 +46,11 @@ func (s *Store) Lease(ctx context.Context, call Call, command any) (LeaseResult,
 		return out, nil
 	}
 	// With an idempotency key, this may be the outcome of an earlier request. So read the remaining time.
-	now, err := s.Reads.Lease(ctx, Read{Caller: call.Caller, Timeout: time.Until(end)}, out.ID)
+	current, err := s.Reads.Lease(ctx, Read{Caller: call.Caller, Timeout: time.Until(deadline)}, out.ID)
 	var e *serve.Error
 	switch {
 	case err == nil:
-		out.Remaining = now.Remaining
+		out.Remaining = current.Remaining
 		return out, nil
 	case errors.As(err, &e) && e.Code == NoLease:
 		e = serve.NewError(NoLease, fmt.Sprintf("lease %v has ended", out.ID),

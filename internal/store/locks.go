@@ -47,9 +47,9 @@ func QueuePath(q kv.Queue, name string) string {
 }
 
 // Acquire takes a place in a queue, and waits until that place is the first. At the timeout, or when ctx ends, it gives
-// the place up unless ask.Stay is set.
+// the place up unless request.Stay is set.
 func (s *Store) Acquire(ctx context.Context, call Call, request Acquire) (PlaceResult, error) {
-	end := time.Now().Add(s.Timeout(call.Timeout))
+	deadline := time.Now().Add(s.Timeout(call.Timeout))
 	if request.TTL == 0 && request.Lease == 0 {
 		request.TTL = defaultTTL
 	}
@@ -68,7 +68,7 @@ func (s *Store) Acquire(ctx context.Context, call Call, request Acquire) (PlaceR
 			seen = 0 // the outcome may be that of an earlier request, so read linearizably
 		}
 		out.Place, err = s.Reads.Place(ctx, Read{Caller: call.Caller, Freshness: freshnessAfter(seen),
-			Timeout: time.Until(end)}, request.Queue, out.Place)
+			Timeout: time.Until(deadline)}, request.Queue, out.Place)
 	}
 	switch {
 	case ctx.Err() != nil && !request.Stay:
@@ -81,7 +81,7 @@ func (s *Store) Acquire(ctx context.Context, call Call, request Acquire) (PlaceR
 		}
 		return out, ctx.Err()
 	case IsUnauthenticated(err): // the token has expired; the caller logs in again, and finds its place by key or lease
-		s.abandonUnnamed(call, request.Acquire, applied.Place.Token)
+		s.abandonIfUnrecoverable(call, request.Acquire, applied.Place.Token)
 		return out, err
 	case out.Held && err != nil:
 		return out, applied.attachTo(unconfirmedError(request.Queue, request.Name))
@@ -90,7 +90,7 @@ func (s *Store) Acquire(ctx context.Context, call Call, request Acquire) (PlaceR
 	case out.Ahead == 0:
 		return out, applied.attachTo(placeGoneError(request.Name))
 	case IsCutOff(err):
-		s.abandonUnnamed(call, request.Acquire, applied.Place.Token)
+		s.abandonIfUnrecoverable(call, request.Acquire, applied.Place.Token)
 		return out, applied.attachTo(serve.NewError(serve.Unknown, s.CutOffError().Detail,
 			"the request may stay in the queue until its lease ends; send it to another node, with the same "+
 				"Idempotency-Key or lease to keep its place"))
@@ -98,9 +98,9 @@ func (s *Store) Acquire(ctx context.Context, call Call, request Acquire) (PlaceR
 	return out, s.leaveQueue(ctx, call.Caller, request.Acquire, out.Place)
 }
 
-// abandonUnnamed releases a place, unless the caller can find the place again by an idempotency key or a lease. In that
-// case a late release could take the lock from its holder.
-func (s *Store) abandonUnnamed(call Call, request kv.Acquire, token kv.Revision) {
+// abandonIfUnrecoverable releases a place, unless the caller can find the place again by an idempotency key or a lease.
+// In that case a late release could take the lock from its holder.
+func (s *Store) abandonIfUnrecoverable(call Call, request kv.Acquire, token kv.Revision) {
 	if call.Key == "" && request.Lease == 0 {
 		// If this fails, the place ends with its lease.
 		_ = s.abandon(call.Caller, kv.Release{Queue: request.Queue, Name: request.Name, Token: token})
@@ -171,18 +171,18 @@ func (s *Store) Release(ctx context.Context, call Call, release kv.Release) (Pla
 
 // Proclaim changes the value of the first place of a queue.
 func (s *Store) Proclaim(ctx context.Context, call Call, p kv.Proclaim) (PlaceResult, error) {
-	end := time.Now().Add(s.Timeout(call.Timeout))
+	deadline := time.Now().Add(s.Timeout(call.Timeout))
 	applied, err := s.Do(ctx, call, p)
 	out, err := placeResult(&applied, err)
 	if err != nil || !out.Held || call.Key == "" {
 		return out, err
 	}
 	// With an idempotency key, this may be the outcome of an earlier request.
-	now, err := s.Reads.Place(ctx, Read{Caller: call.Caller, Timeout: time.Until(end)}, p.Queue, out.Place)
+	current, err := s.Reads.Place(ctx, Read{Caller: call.Caller, Timeout: time.Until(deadline)}, p.Queue, out.Place)
 	switch {
 	case err != nil:
 		return out, applied.attachTo(unconfirmedError(p.Queue, p.Name))
-	case !now.Held:
+	case !current.Held:
 		return out, applied.attachTo(placeGoneError(p.Name))
 	}
 	return out, nil

@@ -13,10 +13,10 @@ import (
 )
 
 // Lookup is an asynchronous read. It waits until the learner's state is fresh enough. In the loop, it then finds some
-// keys, or freezes the state if Keys is nil. It loads no value, because the loop must not wait for a disk. A lookup may
-// be reused after Done was called.
+// keys, or takes an immutable view of the state if Keys is nil. It loads no value, because the loop must not wait for a
+// disk. A lookup may be reused after Done was called.
 type Lookup struct {
-	Read   Read // each key has its own Seen
+	Read   Read // Read.Seen is not used, because each KeyRead has its own
 	Keys   []KeyRead
 	Done   func() // called once, in the loop or by Start; it must not wait
 	Source Source // valid after Finish
@@ -75,7 +75,8 @@ func (r *Reader) Start(ctx context.Context, l *Lookup) {
 // readCount returns how many reads the lookup stands for.
 func (l *Lookup) readCount() int { return max(1, len(l.Keys)) }
 
-// appendQuestions appends one question to the loop for each run of linearizable lookups with the same timeout.
+// appendQuestions appends one node.Question, a request to the loop, for each sequence of linearizable lookups that have
+// the same timeout.
 func (r *Reader) appendQuestions(to []node.Question, list []*Lookup) []node.Question {
 	for len(list) > 0 {
 		ask, n := paxos.AskRead{Ticks: list[0].request.Ticks}, 0
@@ -95,6 +96,7 @@ func (r *Reader) appendQuestions(to []node.Question, list []*Lookup) []node.Ques
 	return to
 }
 
+// refuseLookups fails the lookups of a request that the loop did not accept.
 func refuseLookups(q node.Question, err error) { q.Told(paxos.Envelope{}, err) }
 
 // answer handles the learner's answer. It runs in the loop.

@@ -43,9 +43,9 @@ func TestFullLoopRefusesACommandAndReleasesItsRoom(t *testing.T) {
 			if err != nil {
 				return err
 			}
-			p, over := &store.Pending{Request: request}, make(chan struct{})
-			s.Start(ctx, p, call, func() { close(over) })
-			<-over
+			p, done := &store.Pending{Request: request}, make(chan struct{})
+			s.Start(ctx, p, call, func() { close(done) })
+			<-done
 			_, err = p.SendResult()
 			return err
 		},
@@ -53,10 +53,10 @@ func TestFullLoopRefusesACommandAndReleasesItsRoom(t *testing.T) {
 		var e *serve.Error
 		if err := write(); !errors.As(err, &e) || e.Code != serve.NotApplied ||
 			e.Detail != "too many commands are waiting" {
-			t.Errorf("%s gave %#v", name, err)
+			t.Errorf("%s = %#v, want a refusal for overload", name, err)
 		}
 		if waiting := s.Waiting(); waiting != 0 {
-			t.Errorf("after %s, %d are waiting", name, waiting)
+			t.Errorf("after %s, %d bytes are in flight, want 0", name, waiting)
 		}
 	}
 }
@@ -117,24 +117,24 @@ func TestWatchesAndWaitsCostTheLoopNothing(t *testing.T) {
 		}
 		held <- place
 	})
-	mine := &countingSink{want: writes, done: make(chan struct{})}
-	watch(kv.Prefix("k"), mine)
+	matching := &countingSink{want: writes, done: make(chan struct{})}
+	watch(kv.Prefix("k"), matching)
 	testutil.Until(t, "the place waits", func() bool { return feed.Watching() == 2 })
-	looks := s.Loop.Counts().Looks.Load()
+	inspections := s.Loop.Counts().Looks.Load()
 	for range writes {
 		if _, err := s.Put(ctx, store.Call{}, "k", []byte("v")); err != nil {
 			t.Fatal(err)
 		}
 	}
-	<-mine.done
-	if n := s.Loop.Counts().Looks.Load() - looks; n > 3*writes { // the feed inspects the loop twice per poll
+	<-matching.done
+	if n := s.Loop.Counts().Looks.Load() - inspections; n > 3*writes { // the feed inspects the loop twice per poll
 		t.Errorf("%d inspections of the loop for %d writes", n, writes)
 	}
 	if _, err := s.Release(ctx, store.Call{}, kv.Release{Name: "l", Token: places[0].Token}); err != nil {
 		t.Error(err)
 	}
 	if place := <-held; !place.Held || place.Token != places[1].Token {
-		t.Errorf("the waiting place is %+v", place)
+		t.Errorf("second place = %+v, want it to hold the lock", place)
 	}
 	cancel()
 	running.Wait()
@@ -143,6 +143,7 @@ func TestWatchesAndWaitsCostTheLoopNothing(t *testing.T) {
 	}
 }
 
+// A place is a caller's entry in the queue of a lock. The first place holds the lock.
 func TestPlaceWaitEndsAtItsTimeout(t *testing.T) {
 	synctest.Test(t, testPlaceWaitEndsAtItsTimeout)
 }
@@ -163,7 +164,7 @@ func testPlaceWaitEndsAtItsTimeout(t *testing.T) {
 	place := second.In(places)
 	if took := time.Since(begun); err != nil || place.Held || place.Ahead != 1 || took < 100*time.Millisecond ||
 		took > 5*time.Second {
-		t.Errorf("after %v the place is %+v, %v", took, place, err)
+		t.Errorf("after %v: place = %+v, %v, want it still second after 100ms", took, place, err)
 	}
 }
 
@@ -190,7 +191,7 @@ func TestLockPassesToWaitersInTokenOrder(t *testing.T) {
 				got.Place, err = awaitLock(t.Context(), r, await, got.Place)
 			}
 			if err != nil || !got.Held || got.Token <= last {
-				t.Errorf("%+v holds after %d, %v", got, last, err)
+				t.Errorf("place = %+v, want it held with a token above %d; error %v", got, last, err)
 				return
 			}
 			last = got.Token
@@ -227,13 +228,14 @@ func TestPlaceKeepsWaitingWhenAPlaceAheadIsReleased(t *testing.T) {
 		return at, nil
 	}
 	if got, err := awaitLock(t.Context(), r, await, places[3]); err != nil || got.Held || got.Ahead != 0 {
-		t.Errorf("the released place is %+v, %v", got, err)
+		t.Errorf("released place = %+v, %v, want it gone", got, err)
 	}
 	if got, err := awaitLock(t.Context(), r, await, places[2]); err != nil || !got.Held {
-		t.Errorf("the third place is %+v, %v", got, err)
+		t.Errorf("third place = %+v, %v, want it held", got, err)
 	}
 }
 
+// awaitLock waits until the place p holds its lock or has left the queue, and returns its new state.
 func awaitLock(ctx context.Context, r *store.Reader, await store.AwaitFunc, p store.Place) (store.Place, error) {
 	q := store.PlaceQuery{Queue: kv.Locks, Name: p.Name, Token: p.Token, Brief: true}
 	places, _, err := r.Places(ctx, store.Read{Timeout: time.Minute}, q, await)

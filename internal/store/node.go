@@ -22,7 +22,7 @@ type Node struct {
 	Cluster func() paxos.ClusterID
 	Version func() paxos.Number
 	Tokens  func() tokens.Source
-	// UsersSeen is set while the store seems to need users. Callers without a login are then checked at a learner
+	// UsersSeen is set while the store seems to require logins. Callers without a login are then checked at a learner
 	// first, so that they cannot fill the log with commands that are refused.
 	UsersSeen atomic.Bool
 }
@@ -42,5 +42,6 @@ func Rules(limits kv.Limits) rsm.Rules {
 		return err
 	}
 	return rsm.Rules{Count: kv.Commands, AddsNoData: kv.AddsNoData, Raises: kv.Raises, Check: check,
+		// Compacting to revision 0 discards nothing, so it serves as the no-op.
 		NoOp: kv.Encode(kv.Compact{Kept: true}), ReadState: kv.ReadState}
 }

@@ -19,7 +19,8 @@ type Outcome struct {
 	Result   *kv.Result  // nil if it is unknown, or the command is a bundle
 }
 
-// OutcomeOf decodes an outcome of the state machine.
+// OutcomeOf decodes an outcome of the state machine. A stored result may begin with its owner, the user who sent the
+// command, which kv.SplitOwner removes.
 func OutcomeOf(o paxos.Outcome) Outcome {
 	name := paxos.CommandName{Session: o.Session, Sequence: o.Sequence}
 	out := Outcome{Status: o.Verdict.String(),
@@ -48,7 +49,7 @@ func OutcomeOf(o paxos.Outcome) Outcome {
 	return out
 }
 
-// OutcomeIn looks for the outcome of a command in a state.
+// OutcomeIn looks up the outcome of a command in a state: by its idempotency key, or by its name if key is "".
 func OutcomeIn(view kv.UserView, key string, name paxos.CommandName) (Outcome, error) {
 	o, seen, fail := view.OutcomeOf(name)
 	if key != "" {

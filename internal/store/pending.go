@@ -13,14 +13,14 @@ import (
 // Pending is a command that is submitted asynchronously, with Store.Start.
 type Pending struct {
 	Request
-	Results *Results // nil if the result need not be counted
+	Results *Results // charges the result to the memory budget; may be nil
 	store   *Store
 	onDone  func()
 	result
 }
 
-// Start submits a command. It calls onDone once, when the command is settled or refused; onDone must not block. Start
-// itself blocks until the command has room in the window.
+// Start submits a command. It calls onDone once, when the command's outcome is known or it is refused; onDone must not
+// block. Start itself blocks until there is room in the window, which limits the bytes of writes in flight.
 func (s *Store) Start(ctx context.Context, p *Pending, call Call, onDone func()) {
 	p.store, p.onDone, p.by = s, onDone, call.Caller
 	timeout := s.Timeout(call.Timeout)
@@ -57,7 +57,7 @@ func (p *Pending) WriteResult(w *Write) (WriteResult, error) {
 	return p.store.writeResult(w, &p.settled, p.err, p.Key)
 }
 
-// SendResult returns the result of a command that adds a value to the log of values (see Store.Send).
+// SendResult returns the result of a command that appends a value to the log of values (see Store.Send).
 func (p *Pending) SendResult() (SendResult, error) {
 	return p.store.sendResult(&p.settled, p.err, p.Key)
 }
@@ -82,17 +82,18 @@ func (s *Store) CheckStreamed(call Call, body []byte) (Request, error) {
 	return check(call, body, limits)
 }
 
-// Submit hands requests from CheckStreamed to the loop, in batches where it can. It blocks until each has entered the
-// bypass or the window, or has been refused.
+// Submit hands requests from CheckStreamed to the loop, in batches where it can. Small requests take the bypass around
+// the window, and the others wait for room in the window. Submit blocks until each request has entered one of the two,
+// or has been refused.
 func (s *Store) Submit(ctx context.Context, list []Submission) {
 	for begun := time.Now(); len(list) > 0; {
-		passing := 0
-		for passing < len(list) && s.batcher.bypass.enter(&list[passing]) {
-			passing++
+		bypassing := 0
+		for bypassing < len(list) && s.batcher.bypass.enter(&list[bypassing]) {
+			bypassing++
 		}
-		if passing > 0 {
-			s.batcher.submit(ctx, serve.MaxTimeout, list[:passing]...)
-			list = list[passing:]
+		if bypassing > 0 {
+			s.batcher.submit(ctx, serve.MaxTimeout, list[:bypassing]...)
+			list = list[bypassing:]
 			continue
 		}
 		sub := list[0]

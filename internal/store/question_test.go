@@ -20,6 +20,7 @@ func (f *recordingReceiver) Settle(settled *paxos.Settled, err error) {
 	f.times++
 }
 
+// When a bundle of puts ends without readable results, each put in it must get the bundle's error, once.
 func TestBundleWithoutResultsGivesEachPartTheSameError(t *testing.T) {
 	name := paxos.CommandName{Session: 1, Sequence: 2}
 	applied := paxos.Settled{Fate: paxos.FateKnown, Name: name,
@@ -40,7 +41,7 @@ func TestBundleWithoutResultsGivesEachPartTheSameError(t *testing.T) {
 			list[i] = Submission{Request: Request{Body: kv.Encode(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "k"}}}})},
 				Receiver: &receivers[i]}
 		}
-		submit, answer := newBatcher(&Node{}).newQuestion(list)
+		submit, answer := newBatcher(&Node{}).newLoopRequest(list)
 		if kv.Commands(submit.Body) != len(list) {
 			t.Fatalf("%d commands are in the bundle", kv.Commands(submit.Body))
 		}
@@ -49,13 +50,15 @@ func TestBundleWithoutResultsGivesEachPartTheSameError(t *testing.T) {
 			err := (&Store{Node: &Node{Node: &serve.Node{}}}).Outcome(&r.settled, r.err, "")
 			e, ok := err.(*serve.Error)
 			if !ok || r.times != 1 || e.Code != c.want {
-				t.Errorf("%+v, %v: command %d was settled %d times: %#v", c.answer, c.err, i, r.times, err)
+				t.Errorf("reply %+v, %v: put %d was settled %d times with %#v, want once with %q",
+					c.answer, c.err, i, r.times, err, c.want)
 			}
 		}
 	}
 }
 
-// A command that is sent again under a new name is applied again.
+// A command that is sent again under a new name is applied again. So the hint may advise that only if the first attempt
+// certainly had no effect.
 func TestHintDoesNotSuggestADuplicateWrite(t *testing.T) {
 	for verdict, want := range map[paxos.Verdict]string{
 		paxos.Expired: "an earlier copy may have taken effect: " +
@@ -64,7 +67,7 @@ func TestHintDoesNotSuggestADuplicateWrite(t *testing.T) {
 	} {
 		settled := paxos.Settled{Fate: paxos.FateKnown, Outcome: paxos.Outcome{Verdict: verdict}}
 		if e := serve.FateError(&settled, "k"); e == nil || e.Hint != want {
-			t.Errorf("%v: %+v", verdict, e)
+			t.Errorf("%v: error = %+v, want the hint %q", verdict, e, want)
 		}
 	}
 }

@@ -8,7 +8,8 @@ import (
 	"paxos/internal/kv"
 )
 
-// PlaceQuery asks for the places in the queue of a lock or an election.
+// PlaceQuery asks for the places in the queue of a lock or an election. A place is one caller's entry in the queue, and
+// its Token identifies it. The first place holds the lock, or leads.
 type PlaceQuery struct {
 	Queue kv.Queue
 	Name  string
@@ -47,10 +48,10 @@ func (r *Reader) Places(ctx context.Context, read Read, q PlaceQuery, await Awai
 		case r.Life.Err() != nil:
 			return queue.load(ctx)
 		case err == nil || waiting.Err() != nil:
-			asked := queue.source.Consistency // a later state of this learner satisfies it too
+			consistency := queue.source.Consistency // a later state of this learner satisfies it too
 			queue, err = r.readQueue(ctx, Read{Caller: read.Caller,
 				Freshness: freshnessAfter(queue.source.Applied - 1)}, q)
-			queue.source.Consistency = asked
+			queue.source.Consistency = consistency
 		}
 	}
 	if err != nil {
@@ -69,11 +70,12 @@ type queueState struct {
 	awaited []kv.Span
 }
 
-// load reserves memory for the places' values in the ticket of ctx, and returns the places with their values.
+// load reserves memory for the places' values with the request's budget ticket, and returns the places with their
+// values.
 func (s *queueState) load(ctx context.Context) ([]kv.Place, Source, error) {
 	t := budget.TicketOf(ctx)
 	reserve := t.Answer
-	if len(s.places) <= 2 { // the caller cannot ask for less
+	if len(s.places) <= 2 { // a brief query returns two places, so the caller cannot ask for less
 		reserve = t.WholeAnswer
 	}
 	if err := t.Fit(ctx, func() error { return reserve(s.loads.Bytes()) }); err != nil {

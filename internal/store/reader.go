@@ -31,7 +31,7 @@ type Reader struct {
 	Losses func() api.Losses
 	Supply func(value string) (repaired int)
 
-	users            atomic.Pointer[kv.Users] // nil before the first turn
+	users            atomic.Pointer[kv.Users] // nil until the loop's first iteration
 	minUsersRevision atomic.Uint64            // see RequireRights
 
 	linearizable *serve.Gatherer[*Lookup]
@@ -136,17 +136,17 @@ func (r *Reader) lookUp(ctx context.Context, read Read, keys []KeyRead) (Lookup,
 // Applied returns the current state, whatever its age. It fails if the learner is so far behind that the slots after
 // its state are truncated.
 func (r *Reader) Applied(ctx context.Context, by Caller) (kv.UserView, error) {
-	var now struct { // Inspect may still write to it after an error
+	var current struct { // Inspect may still write to it after an error
 		view   *kv.View
 		behind string
 	}
-	if err := r.Inspect(ctx, func() { now.view, now.behind = r.Machine.View(), r.Behind() }); err != nil {
+	if err := r.Inspect(ctx, func() { current.view, current.behind = r.Machine.View(), r.Behind() }); err != nil {
 		return kv.UserView{}, r.Stuck(err)
 	}
-	if now.behind != "" {
-		return kv.UserView{}, serve.BehindError(now.behind)
+	if current.behind != "" {
+		return kv.UserView{}, serve.BehindError(current.behind)
 	}
-	return r.viewAs(now.view, by)
+	return r.viewAs(current.view, by)
 }
 
 // AwaitSlot waits until a slot is applied.

@@ -22,7 +22,7 @@ func TestNewRequestValidatesAPutLikeCheck(t *testing.T) {
 			}
 		}
 	}
-	same := func(call Call, command any, limits kv.Limits) {
+	wantSameAsCheck := func(call Call, command any, limits kv.Limits) {
 		got, err := newRequest(call, command, limits)
 		want, wantErr := check(call, kv.Encode(command), limits)
 		if !reflect.DeepEqual(got, want) || !reflect.DeepEqual(err, wantErr) {
@@ -31,12 +31,12 @@ func TestNewRequestValidatesAPutLikeCheck(t *testing.T) {
 		}
 	}
 	for _, command := range commands {
-		same(Call{Caller: Caller{Address: "a"}}, command, limits)
-		same(Call{Key: "\xff"}, command, limits)
+		wantSameAsCheck(Call{Caller: Caller{Address: "a"}}, command, limits)
+		wantSameAsCheck(Call{Key: "\xff"}, command, limits)
 	}
 	// The value is within its limit, but the whole body is not.
 	limits.ValueBytes = 2 << 20
-	same(Call{}, kv.Flat{Txn: kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "k", Value: x(3 << 20)}}}}}, limits)
+	wantSameAsCheck(Call{}, kv.Flat{Txn: kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "k", Value: x(3 << 20)}}}}}, limits)
 }
 
 func TestNewRequestDoesNotParseAValidPut(t *testing.T) {

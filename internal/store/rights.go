@@ -13,8 +13,8 @@ import (
 )
 
 // A learner checks each read against the users in the state that it reads. That state may be older than rights that the
-// learner has applied before, or may still lack the users of a closed cluster. The learner is then "locked", and serves
-// only operators.
+// learner has applied before, or may still lack the users of a closed cluster (one created to require logins). The
+// learner is then "locked", and serves only operators.
 
 // UnknownRights is the argument of RequireRights for a learner that cannot tell which revision of the users it has
 // applied before. The learner is then locked until it has caught up.
@@ -40,7 +40,7 @@ func (c Caller) Vouched(proof Credentials) Credentials {
 // IsLocked reports whether the login comes from a learner that serves only operators.
 func (l Login) IsLocked() bool { return l.Identity == operator }
 
-// NeedsUsers reports whether the node's cluster was created closed, and relies on users to keep strangers out. A node
+// NeedsUsers reports whether the node's cluster was created closed, and relies on logins to keep outsiders out. A node
 // that does not know its cluster yet decides by its settings alone.
 func (n *Node) NeedsUsers() bool {
 	if !n.Settings.IsProtected() || n.Settings.TLS.NeedsCertificate() {

@@ -56,7 +56,7 @@ type Store struct {
 func New(n *Node, reads Reads) *Store {
 	s := &Store{Node: n, Reads: reads, Pursues: func(paxos.Sequence) bool { return false }, batcher: newBatcher(n),
 		window: newWindow(n.Budget.Shares.Session / 2), waiters: sync.Pool{New: newCommandWaiter}}
-	s.window.unawaited.store, s.batcher.bypass.maxSize = s, n.Budget.Shares.Session/8
+	s.window.noWait.store, s.batcher.bypass.maxSize = s, n.Budget.Shares.Session/8
 	return s
 }
 
@@ -65,7 +65,7 @@ type Request struct {
 	Key       string
 	Body      []byte // the output of kv.Encode
 	mayBundle bool   // it may be part of a bundle
-	urgent    bool   // it renews leases, so it skips the window
+	urgent    bool   // it renews leases, so it skips the queue of writes (see window)
 	by        Caller
 }
 
@@ -94,7 +94,8 @@ func check(call Call, body []byte, limits kv.Limits) (Request, error) {
 	return Request{Key: call.Key, Body: body, mayBundle: mayBundle, by: call.Caller}, nil
 }
 
-// CheckFlat is Check for a flat transaction. A conditional put shares a bundle, so its Else must be empty.
+// CheckFlat is Check for a kv.Flat, the transaction of the APIs of etcd and Consul. A conditional put may share a
+// bundle, so its Else must be empty.
 func (s *Store) CheckFlat(call Call, t kv.Flat) (Request, error) {
 	r, err := s.Check(call, kv.Encode(t))
 	r.mayBundle = call.Key == "" && t.MayBundle()
@@ -125,7 +126,7 @@ func OnlyPut(t kv.Txn) *kv.Put {
 	return t.Then[0].Put
 }
 
-// result is the fate of a submitted command, or the loop's error.
+// result is the fate of a submitted command (applied, not applied or unknown), or the loop's error.
 type result struct {
 	settled paxos.Settled
 	err     error
@@ -137,7 +138,8 @@ func (w *commandWaiter) Settle(s *paxos.Settled, err error) { w.values <- result
 
 func newCommandWaiter() any { return &commandWaiter{newWaiter(result{err: context.DeadlineExceeded})} }
 
-// submit submits a command and waits for its fate. With noWait it waits only until the command has a name.
+// submit submits a command and waits for its fate. With noWait it waits only until the session has named the command
+// with a sequence number.
 func (s *Store) submit(ctx context.Context, r Request, timeout time.Duration, noWait bool) (paxos.Settled, error) {
 	w := s.waiters.Get().(*commandWaiter)
 	left, ok := s.start(ctx, s.submission(r, timeout, noWait, w), timeout)
@@ -156,8 +158,9 @@ func (s *Store) submit(ctx context.Context, r Request, timeout time.Duration, no
 	return got.settled, err
 }
 
-// start hands a command to the loop once it has entered the bypass or the window, and returns the rest of its timeout.
-// It reports false if the command was not submitted.
+// start hands a command to the loop, and returns the rest of its timeout. A small command may take the bypass; any
+// other first waits for room in the window, which limits the bytes in flight. start reports false if the command was
+// not submitted.
 func (s *Store) start(ctx context.Context, sub Submission, timeout time.Duration) (left time.Duration, ok bool) {
 	if left, ok = timeout, s.batcher.bypass.enter(&sub); !ok {
 		sub, left, ok = s.awaitWindow(ctx, sub, timeout)

@@ -34,37 +34,37 @@ func TestInMemoryStoreReadsBackWrites(t *testing.T) {
 	ctx := t.Context()
 	put, err := s.Put(ctx, store.Call{}, "a", []byte("1"))
 	if err != nil || put.Key == nil || put.Key.Version != 1 {
-		t.Fatalf("Put gave %+v, %v", put, err)
+		t.Fatalf("Put = %+v, %v", put, err)
 	}
 	for _, c := range []store.Consistency{store.Linearizable, store.Stale} {
 		got, source, err := r.Key(ctx, store.Read{Freshness: store.Freshness{Consistency: c}}, "a", nil)
 		if err != nil || !got.Found || got.KV.Value != "1" || source.Revision != put.Revision {
-			t.Errorf("%s: Key gave %+v of %+v, %v", c, got, source, err)
+			t.Errorf("%s: Key = %+v of %+v, %v", c, got, source, err)
 		}
 	}
 	again, err := s.Write(ctx, store.Call{}, store.Write{Op: kv.Op{Put: &kv.Put{Key: "a", Value: "2", Prev: true}}})
 	if err != nil || len(again.Prev) != 1 || again.Prev[0].Value != "1" || again.Key.Version != 2 {
-		t.Errorf("Write gave %+v, %v", again, err)
+		t.Errorf("Write = %+v, %v", again, err)
 	}
 	sum, err := s.Write(ctx, store.Call{}, store.Write{Op: kv.Op{Increment: &kv.Increment{Key: "a", By: 40}}})
 	if err != nil || sum.Key.Value != "42" {
-		t.Errorf("Increment gave %+v, %v", sum, err)
+		t.Errorf("Increment = %+v, %v", sum, err)
 	}
-	gone, err := s.Write(ctx, store.Call{}, store.Write{Op: kv.Op{Delete: &kv.Delete{Span: kv.Prefix("")}}})
-	if err != nil || gone.Count != 1 {
-		t.Errorf("Delete gave %+v, %v", gone, err)
+	deleted, err := s.Write(ctx, store.Call{}, store.Write{Op: kv.Op{Delete: &kv.Delete{Span: kv.Prefix("")}}})
+	if err != nil || deleted.Count != 1 {
+		t.Errorf("Delete = %+v, %v", deleted, err)
 	}
 	if got, err := readRange(t, r, kv.Range{Span: kv.Prefix("")}); err != nil || len(got.KVs) != 0 {
 		t.Errorf("after the deletion there is %+v, %v", got, err)
 	}
 }
 
-func readRange(t *testing.T, r *store.Reader, what kv.Range) (kv.RangeResult, error) {
+func readRange(t *testing.T, r *store.Reader, request kv.Range) (kv.RangeResult, error) {
 	view, _, err := r.State(t.Context(), store.Read{})
 	if err != nil {
 		return kv.RangeResult{}, err
 	}
-	got, fail := view.Range(what)
+	got, fail := view.Range(request)
 	if fail != nil {
 		return got, store.StateError(view, fail)
 	}
@@ -80,7 +80,7 @@ func TestErrorCodes(t *testing.T) {
 		return err
 	}
 	lease := func(command any) error { _, err := s.Lease(ctx, store.Call{}, command); return err }
-	past := func() error {
+	readCompacted := func() error {
 		_, err := s.Do(ctx, store.Call{}, kv.Compact{Revision: 2})
 		_, read := readRange(t, r, kv.Range{Span: kv.Span{Key: "a"}, Revision: 1})
 		return errors.Join(err, read)
@@ -92,14 +92,14 @@ func TestErrorCodes(t *testing.T) {
 		want serve.Code
 	}{
 		{"a first put", put("a", absent), ""},
-		{"a put that wants no key there", put("a", absent), store.ConditionFailed},
+		{"a put that requires the key to be absent", put("a", absent), store.ConditionFailed},
 		{"a put without a key", put(""), serve.BadRequest},
 		{"a key that is too long", put(string(make([]byte, 1<<16))), serve.TooLarge},
-		{"a lease that is not there", lease(kv.KeepAlive{ID: 7}), store.NoLease},
-		{"a past that was compacted", past(), kv.FailCompacted},
+		{"a renewal of an unknown lease", lease(kv.KeepAlive{ID: 7}), store.NoLease},
+		{"a read of a compacted revision", readCompacted(), kv.FailCompacted},
 	} {
 		if got := errorCode(c.err); got != c.want {
-			t.Errorf("%s: %q, not %q (%v)", c.what, got, c.want, c.err)
+			t.Errorf("%s: code = %q, want %q (%v)", c.what, got, c.want, c.err)
 		}
 	}
 }
@@ -109,7 +109,7 @@ func TestLockPassesToTheNextCaller(t *testing.T) {
 	ask := store.Acquire{Acquire: kv.Acquire{Name: "printer"}}
 	first, err := s.Acquire(t.Context(), store.Call{}, ask)
 	if err != nil || !first.Held {
-		t.Fatalf("the first Acquire gave %+v, %v", first, err)
+		t.Fatalf("the first Acquire = %+v, %v", first, err)
 	}
 	if _, err := s.Acquire(t.Context(), store.Call{Timeout: 50 * time.Millisecond},
 		ask); errorCode(err) != store.NotHeld {
@@ -119,7 +119,7 @@ func TestLockPassesToTheNextCaller(t *testing.T) {
 	go func() {
 		got, err := s.Acquire(t.Context(), store.Call{}, ask)
 		if err == nil && !got.Held {
-			err = errors.New("it does not hold")
+			err = errors.New("the lock is not held")
 		}
 		second <- err
 	}()
@@ -175,24 +175,24 @@ func TestWatchDeliversEachChange(t *testing.T) {
 func TestSendAppliesOncePerIdempotencyKey(t *testing.T) {
 	s, r := storetest.New(t)
 	first, err := s.Send(t.Context(), store.Call{Key: "k"}, "hello", false)
-	again, twice := s.Send(t.Context(), store.Call{Key: "k"}, "hello", false)
-	if err != nil || twice != nil || first.Command.Slot != again.Command.Slot {
-		t.Errorf("sent in %+v, %v and in %+v, %v", first, err, again, twice)
+	again, againErr := s.Send(t.Context(), store.Call{Key: "k"}, "hello", false)
+	if err != nil || againErr != nil || first.Command.Slot != again.Command.Slot {
+		t.Errorf("Send = %+v, %v, then %+v, %v, want the same slot", first, err, again, againErr)
 	}
 	if view, err := r.Applied(t.Context(), store.Caller{}); err != nil {
 		t.Error(err)
 	} else if got, _ := view.Range(kv.Range{Span: kv.ValueSpan()}); got.Count != 1 {
-		t.Errorf("there are %d values", got.Count)
+		t.Errorf("the store has %d values, want 1", got.Count)
 	}
 	if _, err := s.Send(t.Context(), store.Call{Key: "k"}, "other", false); errorCode(err) != serve.KeyReused {
-		t.Errorf("another value under the same key gave %v", err)
+		t.Errorf("Send of another value with the same idempotency key = %v, want KeyReused", err)
 	}
 }
 
 func TestHexNumbersMatchTheFormatOfIDs(t *testing.T) {
 	for _, n := range []uint64{0, 1, 0xfedcba9876543210, 1<<64 - 1} {
 		if got := string(codec.AppendHex(nil, n)); got != paxos.SessionID(n).String() || got != kv.LeaseID(n).String() {
-			t.Errorf("%d is %s", n, got)
+			t.Errorf("AppendHex(%d) = %s, want the format of session and lease ids", n, got)
 		}
 	}
 }

@@ -52,13 +52,13 @@ func TestLogins(t *testing.T) {
 	s, r := newStoreWithUsers(t)
 	login, err := r.Login(t.Context(), store.Credentials{Name: "reader", Password: "secret"}, time.Minute)
 	if err != nil || login.User != "reader" || login.Root || time.Until(login.Until) > time.Minute {
-		t.Fatalf("%+v %v", login, err)
+		t.Fatalf("login with a password = %+v, %v", login, err)
 	}
 	again, err := r.Login(t.Context(), store.Credentials{Token: login.Token}, 0)
 	if err != nil || again.Identity != login.Identity || !again.Until.Equal(login.Until.Truncate(time.Millisecond)) {
-		t.Errorf("%+v %v", again, err)
+		t.Errorf("login with the token = %+v, %v, want the same identity and expiry", again, err)
 	}
-	ended, err := r.Login(t.Context(), store.Credentials{Certificate: "reader"}, time.Nanosecond)
+	expired, err := r.Login(t.Context(), store.Credentials{Certificate: "reader"}, time.Nanosecond)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,14 +68,14 @@ func TestLogins(t *testing.T) {
 	}
 	forged := login.Token[:len(login.Token)-8] + "AAAAAAAA"
 	for name, c := range map[string]store.Credentials{
-		"a wrong password":      {Name: "reader", Password: "wrong"},
-		"no password":           {Name: "reader"},
-		"no such user":          {Name: "someone", Password: "secret"},
-		"a name in no list":     {Certificate: "someone"},
-		"a token that ended":    {Token: ended.Token},
-		"a forged token":        {Token: forged},
-		"what is no token":      {Token: "secret"},
-		"nothing but the start": {Token: "paxos_"},
+		"a wrong password":       {Name: "reader", Password: "wrong"},
+		"no password":            {Name: "reader"},
+		"no such user":           {Name: "someone", Password: "secret"},
+		"an unknown certificate": {Certificate: "someone"},
+		"an expired token":       {Token: expired.Token},
+		"a forged token":         {Token: forged},
+		"a malformed token":      {Token: "secret"},
+		"only a token's prefix":  {Token: "paxos_"},
 	} {
 		if _, err := r.Login(t.Context(), c, 0); errorCode(err) != kv.FailUnauthenticated {
 			t.Errorf("%s: %v", name, err)

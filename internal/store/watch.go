@@ -71,17 +71,17 @@ func (n *Node) CutOffAfter() time.Duration {
 	return max(1500*time.Millisecond, n.Settings.RequestTimeout, 2*n.Settings.Election) * 5 / 2
 }
 
-// BehindAfter replaces CutOffAfter for a learner that reaches a quorum, lacks a slot and gets no new revision: 2.5 s
-// with the default settings. Only an election has to fit in. It is shorter because that state may begin 2 s after a
-// cut, when a link that still delivers in one direction times out.
+// BehindAfter replaces CutOffAfter for a learner that reaches a quorum, but lacks a slot and gets no new revision: 2.5
+// s with the default settings. It only has to outlast an election. It is shorter than CutOffAfter because a learner may
+// enter that state as late as 2 s after a network cut, when a link that still delivers in one direction times out.
 func (n *Node) BehindAfter() time.Duration { return max(n.CutOffAfter()*2/3, 5*n.Settings.Election) }
 
 // ProbeKey is the key that a node reads to test whether a learner reaches a quorum. It need not exist, and
 // the reader needs no right to it: on a stream, a learner asks the acceptors before it checks rights.
 const ProbeKey = "~"
 
-// cutOff marks a CutOffError.
-type cutOff struct{}
+// cutOffMarker marks a CutOffError.
+type cutOffMarker struct{}
 
 // CutOffError returns the error that ends watches and waits after CutOffAfter.
 func (n *Node) CutOffError() *serve.Error {
@@ -89,12 +89,12 @@ func (n *Node) CutOffError() *serve.Error {
 		Code:   serve.NoLearner,
 		Detail: fmt.Sprintf("%s may be cut off: it finds no learner that keeps up with a quorum", n.Settings.ID),
 		Hint:   "continue at another node; paxosctl explain shows what is wrong",
-		Extra:  cutOff{},
+		Extra:  cutOffMarker{},
 	}
 }
 
 // IsCutOff reports whether err is a CutOffError of this node.
 func IsCutOff(err error) bool {
 	e, ok := errors.AsType[*serve.Error](err)
-	return ok && e.Extra == cutOff{}
+	return ok && e.Extra == cutOffMarker{}
 }

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// smallCommand is the size up to which a command may use the bypass.
+	// smallCommand is the size up to which a command may skip the window (see bypass).
 	smallCommand = 2 << 10
 	// commandBytes is the approximate overhead of a command in messages and queues, besides its key and body.
 	commandBytes = 64
@@ -21,15 +21,15 @@ const (
 	minWindowBytes     = 64 << 10
 )
 
-// window bounds the bytes of the commands that are submitted and not settled. The session and all later stages are
-// first in, first out, so a backlog must wait here, where callers take turns.
+// window bounds the bytes of the commands that are submitted and not yet settled, that is, have no outcome yet. The
+// session and all later stages are first in, first out, so a backlog must wait here, where callers take turns.
 //
 // The window's size is the number of bytes that the cluster has recently delivered in windowDelay plus one round trip,
 // plus the size of one command.
 type window struct {
-	account   *budget.Account
-	maxSize   int64
-	unawaited unawaited
+	account *budget.Account
+	maxSize int64
+	noWait  noWaitTracker
 
 	mu        sync.Mutex
 	inflight  int
@@ -83,7 +83,7 @@ func (w *window) enter(ctx context.Context, sub Submission, maxWait time.Duratio
 // Settle implements Receiver.
 func (c *inflightCommand) Settle(settled *paxos.Settled, err error) {
 	if settled.Fate == paxos.FatePending {
-		c.window.unawaited.add(c, settled.Name.Sequence)
+		c.window.noWait.add(c, settled.Name.Sequence)
 	} else {
 		c.leave(err == nil && settled.Fate == paxos.FateKnown)
 	}

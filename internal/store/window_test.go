@@ -14,8 +14,8 @@ type ignoringReceiver struct{}
 
 func (ignoringReceiver) Settle(*paxos.Settled, error) {}
 
-// 48 callers write through one simulated link, which needs the time c.each for each command. The link must stay busy,
-// and its queue must stay short.
+// 48 callers write through one simulated link, which needs the time c.each for each command. The window, which limits
+// the bytes in flight, must keep the link busy, and the link's queue short.
 func TestWindowAdaptsToThroughput(t *testing.T) {
 	for _, c := range []struct {
 		bytes           int

@@ -149,8 +149,8 @@ type SendResult struct {
 	Revision kv.Revision // zero if Pending is set
 }
 
-// Send adds a value to the log of values. With noWait it returns as soon as the command has a name, by which the caller
-// can look up the outcome.
+// Send appends a value to the store's "log of values", an append-only list without keys. With noWait it
+// returns as soon as the command has a name, by which the caller can look up the outcome.
 func (s *Store) Send(ctx context.Context, call Call, value string, noWait bool) (SendResult, error) {
 	r, err := s.Check(call, kv.Append(value))
 	if err != nil {
@@ -192,7 +192,7 @@ func (s *Store) Burn(ctx context.Context, call Call, body []byte) (paxos.Outcome
 	if err == nil {
 		return found, nil
 	}
-	if a, bad := s.commandResult(&settled, nil, ""); bad == nil && a.Failure != nil {
+	if a, resultErr := s.commandResult(&settled, nil, ""); resultErr == nil && a.Failure != nil {
 		return found, a.failure() // the state machine had no room to record the burn
 	}
 	return found, serve.NewError(serve.Internal, err.Error(), "")

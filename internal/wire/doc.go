@@ -38,17 +38,17 @@
 // leases and locks, or to cancel a command, send an ordinary HTTP request.
 //
 //	transaction = list of fences | list of conditions | list of operations (then) | list of operations (else)
-//	list        = number | so many
+//	list        = count | that many elements
 //	fence       = lock, bytes | token
 //	condition   = key, bytes | end, bytes | target | relation | value, bytes, for target 3, else number
 //	operation   = 01 put: key, bytes | value, bytes | lease, 8 bytes | keep value | keep lease | prev
 //	            | 02 delete: key, bytes | end, bytes | prev
 //	            | 03 range: key, bytes | end, bytes | limit | revision | keys only | count only
 //	            | 04 increment: key, bytes | by, zigzag
-//	            | 05 append: key, bytes | item as JSON, bytes | most bytes of the list, 1 to --max-value-bytes
+//	            | 05 append: key, bytes | item as JSON, bytes | the list's size limit, 1 to --max-value-bytes
 //	            | 06 transaction
 //	result      = 01 | flags: 02 if the conditions held | revision | list of responses
-//	response    = list of keys | count | more | is a transaction, then: held | list of responses
+//	response    = list of keys | count | more | is a transaction; if so: conditions held | list of responses
 //	key         = key, bytes | value, bytes | create revision | mod revision | version | lease, 8 bytes
 //
 // Targets, relations and truth values are one byte each. The targets are version 0, create revision 1, mod revision 2,

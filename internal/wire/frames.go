@@ -13,16 +13,16 @@ type Frames struct {
 	from io.Reader
 	// If kept is set, returned frames are never overwritten, because the buffer is not reused. A caller that keeps one
 	// frame then keeps the whole buffer alive.
-	kept       bool
-	buf        []byte
-	start, end int // buf[start:end] has been read, but not yet returned
+	keepsFrames bool
+	buf         []byte
+	start, end  int // buf[start:end] has been read, but not yet returned
 }
 
 // NewFrames returns a reader whose frames are valid until the next frame is read.
 func NewFrames(from io.Reader) *Frames { return &Frames{from: from} }
 
 // NewKeptFrames returns a reader whose frames are never overwritten.
-func NewKeptFrames(from io.Reader) *Frames { return &Frames{from: from, kept: true} }
+func NewKeptFrames(from io.Reader) *Frames { return &Frames{from: from, keepsFrames: true} }
 
 // Next returns the kind and the content of the next frame. Kind 0 is a heartbeat. Next reads from the connection only
 // if no whole frame is buffered.
@@ -92,7 +92,7 @@ func (f *Frames) fill(n int) error {
 // only as bytes arrive.
 func (f *Frames) grow(n int) {
 	rest := f.buf[f.start:f.end]
-	if !f.kept && f.start > 0 && len(rest) <= len(f.buf)/2 {
+	if !f.keepsFrames && f.start > 0 && len(rest) <= len(f.buf)/2 {
 		copy(f.buf, rest)
 	} else {
 		buf := make([]byte, max(defaultBufferBytes, min(n, 2*len(rest))+defaultBufferBytes/16))

@@ -51,6 +51,7 @@ func onlyFrame(t *rapid.T, b []byte) (wire.Kind, []byte) {
 }
 
 func TestMalformedReadIsRefused(t *testing.T) {
+	// [5:] skips the frame's length and kind.
 	whole := wire.AppendRead(nil, wire.Read{ID: 1, Timeout: time.Second, Freshness: wire.Stale}, "")[5:]
 	for cut := range whole {
 		if _, err := wire.ReadRead(whole[:cut]); !errors.Is(err, wire.ErrFrame) {

@@ -2,6 +2,10 @@ package topology
 
 import "slices"
 
+// In this file, server k is the pair of proposer k and acceptor k, and proposer 1 leads before any link is cut. A deaf
+// node receives no messages from some others, and a mute node's messages to them are lost. The package comment cites
+// the OmniPaxos paper and the Cloudflare incident.
+
 // All returns all topologies.
 func All() []Topology {
 	return []Topology{

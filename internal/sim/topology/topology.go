@@ -130,8 +130,8 @@ func acceptors(numbers ...int) []paxos.NodeID {
 // serverLinks returns all links between the nodes of server a and the nodes of server b.
 func serverLinks(a, b int) []Link {
 	serverB := []paxos.NodeID{proposer(b), acceptor(b)}
-	ofProposerA := linksBetween(proposer(a), proposer(b), acceptor(b))
-	return append(ofProposerA, linksBetween(acceptor(a), serverB...)...)
+	proposerALinks := linksBetween(proposer(a), proposer(b), acceptor(b))
+	return append(proposerALinks, linksBetween(acceptor(a), serverB...)...)
 }
 
 // linksExcept returns the links in both directions between proposer k and acceptors 1 to n, except for the

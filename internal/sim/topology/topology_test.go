@@ -40,7 +40,7 @@ func TestEachTopologyLeavesAQuorumToTheExpectedNodes(t *testing.T) {
 		delete(wantConnected, topology.Name)
 	}
 	if len(wantConnected) > 0 {
-		t.Errorf("not in the list: %v", wantConnected)
+		t.Errorf("All() lacks these topologies: %v", wantConnected)
 	}
 }
 
@@ -48,7 +48,7 @@ func TestTheLeaderHasAQuorumUntilTheLastStep(t *testing.T) {
 	for _, topology := range All() {
 		topology.Steps = topology.Steps[:len(topology.Steps)-1]
 		if !topology.LeaderStays() {
-			t.Errorf("%s: it is deposed before the last step", topology.Name)
+			t.Errorf("%s: the leader loses its quorum before the last step", topology.Name)
 		}
 	}
 }
@@ -65,12 +65,13 @@ func TestLinksAreCutOnceAndBetweenExistingNodes(t *testing.T) {
 		seen := map[Link]bool{}
 		for _, l := range topology.Cut() {
 			if seen[l] || l.From == l.To || !slices.Contains(all, l.From) || !slices.Contains(all, l.To) {
-				t.Errorf("%s: %v", topology.Name, l)
+				t.Errorf("%s: link %v is cut twice, is a loop, or names an unknown node", topology.Name, l)
 			}
 			seen[l] = true
 		}
 		if topology.About == "" || len(seen) == 0 {
-			t.Errorf("%s: %d links are cut, %q", topology.Name, len(seen), topology.About)
+			t.Errorf("%s: %d links are cut and About = %q, want links and a text",
+				topology.Name, len(seen), topology.About)
 		}
 	}
 }
@@ -80,10 +81,12 @@ func TestTopologyHasTheSameShapeForAnyLeader(t *testing.T) {
 		for k := 1; k <= topology.Proposers; k++ {
 			led := topology.LedBy(proposer(k))
 			if slices.Contains(led.QuorumConnected(), proposer(k)) != topology.LeaderStays() || len(led.QuorumConnected()) != len(topology.QuorumConnected()) {
-				t.Errorf("%s led by %s: %v", topology.Name, proposer(k), led.QuorumConnected())
+				t.Errorf("%s led by %s: wrong quorum-connected proposers %v",
+					topology.Name, proposer(k), led.QuorumConnected())
 			}
 			if back := led.LedBy(proposer(k)); !slices.EqualFunc(back.Steps, topology.Steps, slices.Equal) {
-				t.Errorf("%s led by %s and back is another one", topology.Name, proposer(k))
+				t.Errorf("%s: swapping the leader with %s twice does not restore the topology",
+					topology.Name, proposer(k))
 			}
 		}
 	}

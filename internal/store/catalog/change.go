@@ -16,12 +16,12 @@ import (
 	"paxos/paxos"
 )
 
-// ttlGrace is how much longer than its TTL a report stays valid. It is needed because Vault reports just before the
-// deadline.
+// ttlGrace is how much longer than its TTL the report of a TTL check stays valid. It is needed because HashiCorp Vault,
+// which registers itself as a service, reports just before the deadline.
 const ttlGrace = time.Second
 
-// lookup says how to find an instance. pointer is the key whose value is the instance's key (see keys.go). guess is the
-// probable value of the pointer, or "". A correct guess saves a read.
+// lookup says how to find an instance, one registration of a service. pointer is an index key whose value is the
+// instance's key (see keys.go). guess is the probable value of the pointer, or "". A correct guess saves a read.
 type lookup struct{ pointer, guess string }
 
 // load returns an instance, or nil, and the caller's node, both from the same state. If there is no instance and no
@@ -36,7 +36,7 @@ func (r *Registry) load(ctx context.Context, by Caller, fresh flat.Freshness, l 
 		found, err := r.Store.Txn(ctx, by.Caller, fresh, kv.Txn{Then: reads})
 		var node nodeRecord
 		if err == nil && l.guess != "" {
-			node = onlyNode(found.Responses[1])
+			node = nodeFromResponse(found.Responses[1])
 		}
 		if err != nil || len(found.Responses[0].KVs) == 0 {
 			return nil, node, err
@@ -102,6 +102,8 @@ func (r *Registry) commit(ctx context.Context, by store.Caller, old, updated *In
 	return err
 }
 
+// replace submits the transaction of commit. It also ends the leases that depend on a check that fails or disappears
+// with this change (see Dependent).
 func (r *Registry) replace(ctx context.Context, by store.Caller, old, updated *Instance,
 	conditions []kv.Compare) error {
 	t := transition(old, updated)
@@ -111,7 +113,8 @@ func (r *Registry) replace(ctx context.Context, by store.Caller, old, updated *I
 		t.Then = []kv.Op{{Delete: &kv.Delete{Span: kv.Span{Key: Span(old.Name).Key}}}}
 	}
 	t.If = append(t.If, conditions...)
-	t.Then = append(t.Then, deleteBondsOps(cmp.Or(updated, old).Node.Name, old.conditions(), updated.conditions())...)
+	t.Then = append(t.Then,
+		deleteMarkersOps(cmp.Or(updated, old).Node.Name, old.ownHealthByID(), updated.ownHealthByID())...)
 	result, err := r.Store.Do(ctx, by, kv.Flat{Txn: t})
 	if err != nil {
 		return err
@@ -119,9 +122,9 @@ func (r *Registry) replace(ctx context.Context, by store.Caller, old, updated *I
 		r.revokeDependents(ctx, result)
 		return nil
 	}
-	for _, taken := range keysOf(result.Responses) {
+	for _, existing := range keysOf(result.Responses) {
 		for _, id := range updated.checkIDs() {
-			if taken.Key == checkPointer(updated.Node.Name, id) && taken.Value != updated.key() {
+			if existing.Key == checkPointer(updated.Node.Name, id) && existing.Value != updated.key() {
 				return serve.Invalid(fmt.Errorf("field CheckID: another service on node %s has the check %.100q",
 					updated.Node.Name, id), "")
 			}
@@ -130,6 +133,7 @@ func (r *Registry) replace(ctx context.Context, by store.Caller, old, updated *I
 	return flat.ErrConflict
 }
 
+// grantLeases grants a lease for each TTL check that has a result but no lease yet. The result expires with the lease.
 func (r *Registry) grantLeases(ctx context.Context, by store.Caller, i *Instance) error {
 	for at := 0; i != nil && at < len(i.Checks); at++ {
 		if ttl, result := i.Checks[at].TTL, &i.Results[at]; ttl != 0 && result.Reported != "" && result.lease == 0 {
@@ -188,7 +192,7 @@ func encode(v any) string {
 }
 
 // transition returns the transaction that replaces the instance old with updated. It writes in key order, so that a
-// Table gets a definition before its results. If its conditions fail, it reads the pointers that it would have added.
+// watcher gets a definition before its results. If its conditions fail, it reads the pointers that it would have added.
 func transition(old, updated *Instance) (t kv.Txn) {
 	if old != nil {
 		t.If = append(t.If, modIs(old.key(), old.Mod))
@@ -217,6 +221,7 @@ func transition(old, updated *Instance) (t kv.Txn) {
 	return t
 }
 
+// modIs returns the condition that a key was last changed at revision mod. A mod of 0 requires the key to be absent.
 func modIs(key string, mod kv.Revision) kv.Compare {
 	return kv.Compare{Span: kv.Span{Key: key}, Target: kv.TargetMod, Relation: kv.Equal, Number: uint64(mod)}
 }

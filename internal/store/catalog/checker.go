@@ -25,7 +25,7 @@ const maxProbes = 256
 
 // timing has the checker's durations, which tests shorten.
 type timing struct {
-	tick           time.Duration // between two reads of the catalog's copy
+	tick           time.Duration // between two looks at the local copy of the catalog
 	lease          time.Duration // of the checker's key
 	minRemoveAfter time.Duration // the minimum of Check.RemoveAfter
 }
@@ -36,20 +36,23 @@ var errCutOff = errors.New("the checker reaches none of the hosts that it probes
 
 // runChecker tries to become the checker by taking checkerKey, but only while there is something to check, so that an
 // unused catalog writes nothing. While another client service holds the key, this one is an assistant: it repeats the
-// probes to which that checker gets no answer.
+// probes to which that checker gets no answer. Each of them publishes the outcome of such a probe as a key, called a
+// finding.
 func (r *Registry) runChecker(ctx context.Context) {
 	for pause := r.timing.tick; sleep.For(ctx, pause); {
 		var holder kv.KeyValue
 		var needed, needsAssistants bool
-		r.WithTable(func(t *Table) { holder, needed, needsAssistants = t.checker, len(t.checked) > 0, t.needsAssistants() })
+		r.WithTable(func(t *Table) {
+			holder, needed, needsAssistants = t.checker, len(t.needChecker) > 0, t.needsAssistants()
+		})
 		var err error
 		switch pause = emptyPause; {
 		case !needed:
 		case holder.Lease == 0 || holder.Value == string(r.Settings.ID): // no holder, or this node's earlier term
-			err = r.newTerm(holder.Mod).serve(ctx)
+			err = r.x(holder.Mod).serve(ctx)
 		case needsAssistants:
-			t := r.newTerm(holder.Mod)
-			t.assists = true
+			t := r.x(holder.Mod)
+			t.isAssistant = true
 			err = t.serve(ctx)
 		default:
 			pause = r.timing.tick
@@ -63,19 +66,21 @@ func (r *Registry) runChecker(ctx context.Context) {
 	}
 }
 
-// term is one period in which this client service is the checker, or an assistant of one checker. No state carries over
-// to the next term.
-type term struct {
+// checkerTerm is one period in which this client service is the checker, or an assistant of one checker. No state
+// carries over to the next term.
+type checkerTerm struct {
 	*Registry
-	assists      bool
+	isAssistant  bool
 	lease        kv.LeaseID
 	keyUnchanged kv.Compare // holds while the checker still has its key
 	checks       map[checkVersion]*checkState
 	jobs         sync.WaitGroup
-	// Every job acquires allJobs. If its host did not answer last time, it acquires slowJobs too.
+	// A job is one probe or removal. Every job acquires allJobs. If its host did not answer last time, it acquires
+	// slowJobs too.
 	allJobs, slowJobs *semaphore.Weighted
 	lastAnswerAt      atomic.Pointer[time.Time] // when a probe last got an answer
-	sweeping          atomic.Bool
+	// sweeping is set while this term's outdated findings are being deleted.
+	sweeping atomic.Bool
 }
 
 // checkVersion identifies a check by its definition's key and revision, and its index in Definition.Checks.
@@ -98,13 +103,13 @@ type checkState struct {
 	unreached atomic.Bool // neither the checker nor its assistants reach the host
 
 	// Only the check's job uses these.
-	wasSilent bool
+	wasSilent bool // the host did not answer the last probe
 	streak    streak
 	writtenAt time.Time // when a result was last written
 }
 
-func (r *Registry) newTerm(elected kv.Revision) *term {
-	t := &term{Registry: r, lease: flat.NewLeaseID(), keyUnchanged: modIs(checkerKey, elected),
+func (r *Registry) x(checkerKeyMod kv.Revision) *checkerTerm {
+	t := &checkerTerm{Registry: r, lease: flat.NewLeaseID(), keyUnchanged: modIs(checkerKey, checkerKeyMod),
 		allJobs: semaphore.NewWeighted(maxProbes), slowJobs: semaphore.NewWeighted(maxProbes / 2)}
 	t.lastAnswerAt.Store(&time.Time{})
 	return t
@@ -112,7 +117,7 @@ func (r *Registry) newTerm(elected kv.Revision) *term {
 
 // serve runs the term. Unless it is an assistant's term, serve first takes the checker's key. It then runs checks until
 // the key or the lease may be lost, or nothing is left to check.
-func (t *term) serve(ctx context.Context) error {
+func (t *checkerTerm) serve(ctx context.Context) error {
 	granted, grant := time.Now(), kv.Grant{ID: t.lease, TTL: paxos.LogTime(t.timing.lease.Milliseconds())}
 	if _, err := t.submit(ctx, grant); err != nil {
 		return err
@@ -122,12 +127,12 @@ func (t *term) serve(ctx context.Context) error {
 		defer cancel()
 		_, _ = t.submit(ctx, kv.Revoke{ID: t.lease}) // if this fails, the lease expires
 	}()
-	if !t.assists {
-		taken, err := t.write(ctx, kv.Op{Put: &kv.Put{Key: checkerKey, Value: string(t.Settings.ID), Lease: t.lease}})
-		if err != nil || !taken.Succeeded {
+	if !t.isAssistant {
+		result, err := t.write(ctx, kv.Op{Put: &kv.Put{Key: checkerKey, Value: string(t.Settings.ID), Lease: t.lease}})
+		if err != nil || !result.Succeeded {
 			return err
 		}
-		t.keyUnchanged = modIs(checkerKey, taken.Revision)
+		t.keyUnchanged = modIs(checkerKey, result.Revision)
 		t.Log.Infof("%s is the checker of services", t.Settings.ID)
 	}
 	defer t.jobs.Wait()
@@ -138,12 +143,12 @@ func (t *term) serve(ctx context.Context) error {
 }
 
 // write applies an operation if the checker's key is unchanged, and the conditions hold.
-func (t *term) write(ctx context.Context, op kv.Op, conditions ...kv.Compare) (kv.Result, error) {
+func (t *checkerTerm) write(ctx context.Context, op kv.Op, conditions ...kv.Compare) (kv.Result, error) {
 	return t.submit(ctx, kv.Flat{Txn: kv.Txn{If: append(conditions, t.keyUnchanged), Then: []kv.Op{op}}})
 }
 
 func (r *Registry) submit(ctx context.Context, command any) (result kv.Result, _ error) {
-	err := r.asUser(ctx, true, func(by store.Caller) (err error) {
+	err := r.asCatalogUser(ctx, true, func(by store.Caller) (err error) {
 		result, err = r.Store.Do(ctx, by, command)
 		return err
 	})
@@ -153,11 +158,11 @@ func (r *Registry) submit(ctx context.Context, command any) (result kv.Result, _
 // keepLease renews the term's lease, and fails as soon as the lease may have ended. It also fails in an outage,
 // although leases do not end then: reports cannot arrive during an outage, so that time must not count towards a
 // removal.
-func (t *term) keepLease(ctx context.Context, lease kv.LeaseID, renewed time.Time) (err error) {
+func (t *checkerTerm) keepLease(ctx context.Context, lease kv.LeaseID, renewed time.Time) (err error) {
 	for err == nil && sleep.For(ctx, t.timing.lease/4) {
 		attempt, cancel := context.WithDeadline(ctx, renewed.Add(t.timing.lease))
 		renewed = time.Now()
-		err = t.asUser(attempt, false, func(by store.Caller) error { return t.renew(attempt, by, lease) })
+		err = t.asCatalogUser(attempt, false, func(by store.Caller) error { return t.renew(attempt, by, lease) })
 		cancel()
 	}
 	return err
@@ -166,7 +171,7 @@ func (t *term) keepLease(ctx context.Context, lease kv.LeaseID, renewed time.Tim
 // errTermOver ends a term in which nothing went wrong.
 var errTermOver = errors.New("the term is over")
 
-func (t *term) run(ctx context.Context) error {
+func (t *checkerTerm) run(ctx context.Context) error {
 	for {
 		var work map[checkVersion]*Instance
 		t.WithTable(func(table *Table) { work = t.findWork(table) })
@@ -183,7 +188,8 @@ func (t *term) run(ctx context.Context) error {
 		}
 		for version, state := range t.checks {
 			if cutOff && state.host != "" {
-				state.criticalSince = time.Time{} // or one host's recovery would get all others removed
+				// Otherwise the first host to answer again would get all others removed.
+				state.criticalSince = time.Time{}
 			}
 			t.startJob(ctx, work[version], version.index, state, manyHosts)
 		}
@@ -194,12 +200,12 @@ func (t *term) run(ctx context.Context) error {
 }
 
 // findWork returns the checks of this term, each with its instance.
-func (t *term) findWork(table *Table) map[checkVersion]*Instance {
+func (t *checkerTerm) findWork(table *Table) map[checkVersion]*Instance {
 	if uint64(table.checker.Mod) > t.keyUnchanged.Number {
 		return nil
 	}
 	work := make(map[checkVersion]*Instance, len(t.checks))
-	if t.assists {
+	if t.isAssistant {
 		for version := range table.findings {
 			if i := table.instanceToAssist(version); i != nil {
 				work[version] = i
@@ -207,7 +213,7 @@ func (t *term) findWork(table *Table) map[checkVersion]*Instance {
 		}
 		return work
 	}
-	for key, i := range table.checked {
+	for key, i := range table.needChecker {
 		for at := range i.Checks {
 			work[checkVersion{key, i.Mod, at}] = i
 		}
@@ -216,7 +222,7 @@ func (t *term) findWork(table *Table) map[checkVersion]*Instance {
 }
 
 // updateStates keeps a checkState for each check in work, and drops all other states.
-func (t *term) updateStates(work map[checkVersion]*Instance) {
+func (t *checkerTerm) updateStates(work map[checkVersion]*Instance) {
 	now, checks := time.Now(), make(map[checkVersion]*checkState, len(work))
 	for version, i := range work {
 		state, result := t.checks[version], i.Results[version.index]
@@ -235,7 +241,7 @@ func (t *term) updateStates(work map[checkVersion]*Instance) {
 
 // checkReachability reports whether the checker probes several hosts, and whether the last probes have reached none of
 // them. In that case the checker is probably cut off itself.
-func (t *term) checkReachability() (manyHosts, cutOff bool) {
+func (t *checkerTerm) checkReachability() (manyHosts, cutOff bool) {
 	first, cutOff := "", true
 	for _, state := range t.checks {
 		if state.host != "" {

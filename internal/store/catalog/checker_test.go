@@ -23,17 +23,18 @@ import (
 func TestAddressRule(t *testing.T) {
 	s := newTestRegistry(t)
 	s.IsOwn = func(to netip.AddrPort) bool { return to == netip.MustParseAddrPort("10.0.0.1:80") }
-	const always, unlisted = "metadata address", "--check-networks"
+	// Each case is an address and a part of the expected error, or "" if the address is allowed.
+	const banned, unlisted = "metadata address", "--check-networks"
 	for networks, cases := range map[string]map[string]string{
 		"": {"10.0.0.7": unlisted},
 		"0.0.0.0/0 ::/0": {
 			"10.0.0.7": "", "2001:db8::7": "", "10.0.0.1": "store itself", "::ffff:10.0.0.1": "store itself",
 			"127.0.0.1": unlisted, "::1": unlisted, "::ffff:127.0.0.1": unlisted, "64:ff9b::7f00:1": unlisted,
-			"169.254.169.254": always, "::ffff:169.254.169.254": always, "64:ff9b::a9fe:a9fe": always,
-			"fe80::1%eth0": always, "fd00:ec2::254": always, "100.100.100.200": always, "168.63.129.16": always,
-			"0.0.0.0": always, "0.1.2.3": always, "::": always, "224.0.0.1": always, "ff02::1": always,
+			"169.254.169.254": banned, "::ffff:169.254.169.254": banned, "64:ff9b::a9fe:a9fe": banned,
+			"fe80::1%eth0": banned, "fd00:ec2::254": banned, "100.100.100.200": banned, "168.63.129.16": banned,
+			"0.0.0.0": banned, "0.1.2.3": banned, "::": banned, "224.0.0.1": banned, "ff02::1": banned,
 		},
-		"127.0.0.1/32 169.254.0.0/16": {"127.0.0.1": "", "127.0.0.2": unlisted, "169.254.169.254": always},
+		"127.0.0.1/32 169.254.0.0/16": {"127.0.0.1": "", "127.0.0.2": unlisted, "169.254.169.254": banned},
 		"127.0.0.1/1":                 {"127.0.0.1": unlisted},
 	} {
 		s.Settings.Catalog.Networks = nil
@@ -148,26 +149,27 @@ func TestCheckerRemovesOnlyWhatStaysCritical(t *testing.T) {
 	s := newTestRegistry(t)
 	closed := httptest.NewServer(nil)
 	closed.Close()
-	s.register("web", "living", Check{ID: "1", TTL: time.Hour, RemoveAfter: 1, Initial: Warning})
-	s.register("web", "lasting", Check{ID: "2", TTL: time.Hour})
-	s.register("web", "patient", Check{ID: "3", TTL: time.Hour, RemoveAfter: time.Hour})
-	s.register("web", "resting", Check{ID: "4", TTL: time.Hour, RemoveAfter: 1})
-	testutil.Must(t, s.SetMaintenance(t.Context(), testCaller, "resting", "why"))
+	s.register("web", "warning", Check{ID: "1", TTL: time.Hour, RemoveAfter: 1, Initial: Warning})
+	s.register("web", "never-removed", Check{ID: "2", TTL: time.Hour})
+	s.register("web", "not-due", Check{ID: "3", TTL: time.Hour, RemoveAfter: time.Hour})
+	s.register("web", "in-maintenance", Check{ID: "4", TTL: time.Hour, RemoveAfter: 1})
+	testutil.Must(t, s.SetMaintenance(t.Context(), testCaller, "in-maintenance", "why"))
 	s.register("web", "silent", Check{ID: "5", TTL: time.Hour, RemoveAfter: 300 * time.Millisecond})
 	s.register("web", "closed",
 		Check{ID: "6", TCP: closed.Listener.Addr().String(), Interval: time.Hour, RemoveAfter: 1})
 	startRegistry(t, s.Registry)
-	testutil.Until(t, "two are removed", func() bool { return s.find("silent") == nil && s.find("closed") == nil })
+	testutil.Until(t, "both overdue instances are removed",
+		func() bool { return s.find("silent") == nil && s.find("closed") == nil })
 	if list := NewTable(s.keys(Span(""))).Sorted(); len(list) != 4 {
-		t.Errorf("%d instances are left", len(list))
+		t.Errorf("%d instances are left, want 4", len(list))
 	}
 }
 
 func TestRecoveryBetweenTwoTicksRestartsTheRemovalTimer(t *testing.T) {
 	s := newTestRegistry(t)
 	s.register("web", "a", Check{ID: "beat", TTL: time.Hour, RemoveAfter: time.Hour})
-	table, checker := NewTable(s.keys(Span(""))), &term{}
-	since := func() time.Time {
+	table, checker := NewTable(s.keys(Span(""))), &checkerTerm{}
+	criticalSince := func() time.Time {
 		checker.updateStates(checker.findWork(table))
 		i := table.Sorted()[0]
 		return checker.checks[checkVersion{i.key(), i.Mod, 0}].criticalSince
@@ -176,12 +178,12 @@ func TestRecoveryBetweenTwoTicksRestartsTheRemovalTimer(t *testing.T) {
 		testutil.Must(t, s.Report(t.Context(), testCaller, "beat", status, output))
 		table.apply(&s.keys(Span(""))[1])
 	}
-	first := since()
-	if report(Critical, "another output"); since() != first {
+	first := criticalSince()
+	if report(Critical, "another output"); criticalSince() != first {
 		t.Error("a second failure restarted the removal timer")
 	}
 	report(Passing, "")
-	if report(Critical, ""); !since().After(first) {
+	if report(Critical, ""); !criticalSince().After(first) {
 		t.Error("a recovery did not restart the removal timer")
 	}
 }
@@ -205,17 +207,19 @@ func TestCutOffCheckerRemovesNoInstance(t *testing.T) {
 	testutil.Until(t, "the checker reports that it is cut off",
 		func() bool { return errors.Is(s.Trouble(), errCutOff) })
 	if list := NewTable(s.keys(Span(""))).Sorted(); len(list) != 2 {
-		t.Errorf("%d instances are left", len(list))
+		t.Errorf("%d instances are left, want 2", len(list))
 	}
 }
 
+// The checker may remove an instance only if it still holds the checker's key, its probe was not cancelled, and (if it
+// probes several hosts) some host has answered recently.
 func TestRemovalNeedsCheckerKeyFinishedProbeAndRecentAnswer(t *testing.T) {
 	s := newTestRegistry(t)
 	server := httptest.NewServer(http.NotFoundHandler())
 	defer server.Close()
 	s.register("web", "a", Check{ID: "http", HTTP: server.URL, Interval: time.Second, RemoveAfter: 1})
 	elected := s.do(kv.Flat{Txn: kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: checkerKey}}}}}).Revision
-	removes := func(ctx context.Context, checker *term, manyHosts bool) bool {
+	removes := func(ctx context.Context, checker *checkerTerm, manyHosts bool) bool {
 		for range 2 { // the first job may write a status
 			if i := s.find("a"); i != nil {
 				checker.startJob(ctx, i, 0, &checkState{criticalSince: time.Now().Add(-time.Hour)}, manyHosts)
@@ -224,12 +228,12 @@ func TestRemovalNeedsCheckerKeyFinishedProbeAndRecentAnswer(t *testing.T) {
 		}
 		return s.find("a") == nil
 	}
-	if removes(t.Context(), s.newTerm(elected-1), false) || s.Store.Revision() != elected {
+	if removes(t.Context(), s.x(elected-1), false) || s.Store.Revision() != elected {
 		t.Fatal("a former checker has changed the instance")
 	}
 	reachable := s.Network
 	s.Network = network.New(unreachableSystem{reachable.System})
-	checker := s.newTerm(elected)
+	checker := s.x(elected)
 	checker.lastAnswerAt.Store(new(time.Now().Add(-time.Hour)))
 	if removes(t.Context(), checker, true) {
 		t.Fatal("a checker that has reached nobody for long has removed the instance")
@@ -245,12 +249,13 @@ func TestRemovalNeedsCheckerKeyFinishedProbeAndRecentAnswer(t *testing.T) {
 	}
 }
 
+// Probes of hosts that did not answer last time may use only half of the job limit. The test uses up that half.
 func TestSilentHostsDoNotBlockOtherProbes(t *testing.T) {
 	s := newTestRegistry(t)
 	server := httptest.NewServer(nil)
 	defer server.Close()
 	s.register("web", "a", Check{ID: "tcp", TCP: server.Listener.Addr().String(), Interval: time.Second})
-	checker, silent, answering := s.newTerm(1), &checkState{}, &checkState{}
+	checker, silent, answering := s.x(1), &checkState{}, &checkState{}
 	testutil.Must(t, checker.slowJobs.Acquire(t.Context(), maxProbes/2),
 		checker.allJobs.Acquire(t.Context(), maxProbes/2))
 	silent.wasSilent = true
@@ -268,7 +273,7 @@ func TestTermEndsWhenItsLeaseIsNotRenewed(t *testing.T) {
 	s.timing.lease = 40 * time.Millisecond
 	ctx, cancel := context.WithTimeout(t.Context(), testutil.Patience)
 	defer cancel()
-	if err := s.newTerm(1).keepLease(ctx, flat.NewLeaseID(), time.Now()); err == nil {
+	if err := s.x(1).keepLease(ctx, flat.NewLeaseID(), time.Now()); err == nil {
 		t.Error("keepLease succeeded for a lease that does not exist")
 	}
 }

@@ -19,9 +19,9 @@ import (
 // Dependent is a lease that ends when one of its checks is critical or gone, such as a session of Consul. Its JSON is
 // stored on disk.
 //
-// It is stored as a record key, and one marker key for each check, called a bond. A write that changes a check's
-// condition deletes the check's bonds. So a missing bond shows that a check has failed, even after the check has
-// recovered, and any client service can end the lease.
+// It is stored as a record key, and one marker key for each check. A write that changes a check's health deletes the
+// check's markers. So a missing marker shows that a check has failed, even after the check has recovered. Each client
+// service runs a reaper (runReaper), which then revokes the lease.
 type Dependent struct {
 	Lease  kv.LeaseID `json:"lease"`
 	Node   string     `json:"node"`
@@ -32,24 +32,24 @@ type Dependent struct {
 }
 
 const (
-	// maxBonds is the maximum number of checks of a Dependent.
-	maxBonds = 64
+	// maxDependentChecks is the maximum number of checks of a Dependent.
+	maxDependentChecks = 64
 	// maxRevocations is how many dependents a write revokes before it answers. runReaper revokes the others.
 	maxRevocations = 16
 )
 
-// condition is the state of a check, as far as its dependents are concerned.
-type condition byte
+// checkHealth is the state of a check, as far as its dependents are concerned.
+type checkHealth byte
 
 const (
-	missing condition = iota
+	missing checkHealth = iota
 	failing
 	healthy // passing or warning
 )
 
-// conditionsOf returns the conditions of checks by their IDs.
-func conditionsOf(checks []StaticCheck) map[string]condition {
-	all := make(map[string]condition, len(checks))
+// healthByID returns the health of checks by their IDs.
+func healthByID(checks []StaticCheck) map[string]checkHealth {
+	all := make(map[string]checkHealth, len(checks))
 	for _, c := range checks {
 		if all[c.ID] = healthy; c.Status == Critical {
 			all[c.ID] = failing
@@ -58,30 +58,30 @@ func conditionsOf(checks []StaticCheck) map[string]condition {
 	return all
 }
 
-// conditions returns the conditions of an instance's checks. Nil stands for no instance.
-func (i *Instance) conditions() map[string]condition {
+// ownHealthByID returns the health of an instance's checks by their IDs. A nil instance has none.
+func (i *Instance) ownHealthByID() map[string]checkHealth {
 	if i == nil {
 		return nil
 	}
-	all := conditionsOf(i.OwnChecks())
+	all := healthByID(i.OwnChecks())
 	delete(all, maintenancePrefix+i.ID) // the maintenance check is never healthy
 	for _, c := range i.Node.Checks {
-		delete(all, c.ID) // else the right to one service could end the dependents of its node's check
+		delete(all, c.ID) // otherwise a user who may write one service could end the dependents of the node's check
 	}
 	return all
 }
 
-// readCondition reads the condition of a check of the caller's node, or of one of its instances.
-func (r *Registry) readCondition(ctx context.Context, by Caller, id string) (condition, error) {
+// readHealth reads the health of a check of the caller's node, or of one of its instances.
+func (r *Registry) readHealth(ctx context.Context, by Caller, id string) (checkHealth, error) {
 	if validName("CheckID", id) != nil {
 		return missing, nil
 	}
 	i, _, err := r.load(ctx, by, flat.Linearizable, lookup{pointer: checkPointer(by.Node.Name, id)})
-	if own := i.conditions()[id]; err != nil || own != missing {
+	if own := i.ownHealthByID()[id]; err != nil || own != missing {
 		return own, err
 	}
 	node, err := r.loadNode(ctx, by)
-	return conditionsOf(node.Checks)[id], err
+	return healthByID(node.Checks)[id], err
 }
 
 // Bind returns the puts that make a lease depend on checks. It fails unless the caller may read the checks, and all are
@@ -90,8 +90,9 @@ func (r *Registry) Bind(ctx context.Context, by store.Caller, d Dependent) ([]kv
 	switch d.Checks = slices.Compact(slices.Sorted(slices.Values(d.Checks))); {
 	case len(d.Checks) == 0:
 		return nil, nil
-	case len(d.Checks) > maxBonds:
-		return nil, serve.Invalid(fmt.Errorf("a session may name %d checks, not %d", maxBonds, len(d.Checks)), "")
+	case len(d.Checks) > maxDependentChecks:
+		return nil, serve.Invalid(fmt.Errorf("a session may name %d checks, not %d",
+			maxDependentChecks, len(d.Checks)), "")
 	case r.lacksUser(by):
 		return nil, serve.Invalid(fmt.Errorf("a session with checks is refused: %w", errNoUser), "")
 	}
@@ -102,7 +103,7 @@ func (r *Registry) Bind(ctx context.Context, by store.Caller, d Dependent) ([]kv
 	puts := []kv.Op{{Put: record}}
 	for _, id := range d.Checks {
 		// Programs match on these error texts of Consul.
-		switch state, err := r.readCondition(ctx, Caller{by, Node{Name: d.Node}}, id); {
+		switch state, err := r.readHealth(ctx, Caller{by, Node{Name: d.Node}}, id); {
 		case err != nil:
 			return nil, err
 		case state == missing:
@@ -110,35 +111,35 @@ func (r *Registry) Bind(ctx context.Context, by store.Caller, d Dependent) ([]kv
 		case state == failing:
 			return nil, errors.New("Check '" + id + "' is in critical state")
 		}
-		puts = append(puts, kv.Op{Put: &kv.Put{Key: d.bondKey(id), Lease: d.Lease}})
+		puts = append(puts, kv.Op{Put: &kv.Put{Key: d.markerKey(id), Lease: d.Lease}})
 	}
 	return puts, nil
 }
 
-// deleteBondsOps returns the operations that delete the bonds of those checks of a node whose conditions differ. A
-// check can fail without a write, when its lease ends, so the recovery of a check deletes its bonds too. For each check
-// that fails, the operations first read some of its bonds, for revokeDependents.
-func deleteBondsOps(node string, before, after map[string]condition) (ops []kv.Op) {
-	all := map[string]condition{}
+// deleteMarkersOps returns the operations that delete the markers of a node's checks whose health differs between
+// before and after. A check can fail without a write, when its lease ends, so the recovery of a check deletes its
+// markers too. For each check that fails, the operations first read some of its markers, for revokeDependents.
+func deleteMarkersOps(node string, before, after map[string]checkHealth) (ops []kv.Op) {
+	all := map[string]checkHealth{}
 	maps.Copy(all, before)
 	maps.Copy(all, after)
 	for _, id := range slices.Sorted(maps.Keys(all)) {
-		bonds := kv.Prefix(bondsKey(node, id))
+		markers := kv.Prefix(markersKey(node, id))
 		if before[id] == after[id] {
 			continue
 		} else if before[id] == healthy {
-			ops = append(ops, kv.Op{Range: &kv.Range{Span: bonds, Limit: maxRevocations}})
+			ops = append(ops, kv.Op{Range: &kv.Range{Span: markers, Limit: maxRevocations}})
 		}
-		ops = append(ops, kv.Op{Delete: &kv.Delete{Span: bonds}})
+		ops = append(ops, kv.Op{Delete: &kv.Delete{Span: markers}})
 	}
 	return ops
 }
 
-// revokeDependents revokes the leases of the bonds that a write has read with deleteBondsOps.
+// revokeDependents revokes the leases of the markers that a write has read with deleteMarkersOps.
 func (r *Registry) revokeDependents(ctx context.Context, written kv.Result) {
-	bonds := keysOf(written.Responses)
-	for _, bond := range bonds[:min(len(bonds), maxRevocations)] {
-		if r.revoke(ctx, bond.Lease) != nil {
+	markers := keysOf(written.Responses)
+	for _, marker := range markers[:min(len(markers), maxRevocations)] {
+		if r.revoke(ctx, marker.Lease) != nil {
 			return // the reaper revokes the rest
 		}
 	}
@@ -157,10 +158,10 @@ func (r *Registry) revoke(ctx context.Context, lease kv.LeaseID) error {
 	return call.Err
 }
 
-// dependents holds the records and the bonds of a Table, by their keys.
+// dependents holds the records and the markers of a Table, by their keys.
 type dependents struct {
 	records map[string]Dependent
-	bonds   map[string]bool
+	markers map[string]bool
 }
 
 func (all *dependents) apply(k *kv.KeyValue) {
@@ -171,33 +172,33 @@ func (all *dependents) apply(k *kv.KeyValue) {
 	switch {
 	case k.Version == 0:
 		delete(all.records, k.Key)
-		delete(all.bonds, k.Key)
+		delete(all.markers, k.Key)
 	case !strings.HasPrefix(k.Key, recordsKey):
-		all.bonds[k.Key] = true
+		all.markers[k.Key] = true
 	case json.Unmarshal([]byte(k.Value), &d) == nil && d.key() == k.Key:
 		all.records[k.Key] = d
 	}
 }
 
-// suspects returns the dependents that should probably end: in this table, they lack a bond or a healthy check.
-func (t *Table) suspects() (list []Dependent) {
+// probablyFailed returns the dependents that lack a marker or a healthy check in this table, which may be stale.
+func (t *Table) probablyFailed() (list []Dependent) {
 	if len(t.dependents.records) == 0 {
 		return nil
 	}
-	checks := map[string]map[string]condition{} // by the node's segment
+	checks := map[string]map[string]checkHealth{} // by the node's name as it appears in keys, then by check ID
 	for _, d := range t.dependents.records {
-		checks[nameSegment(d.Node)] = conditionsOf(t.storedNodes[nameSegment(d.Node)].Checks)
+		checks[nameSegment(d.Node)] = healthByID(t.storedNodes[nameSegment(d.Node)].Checks)
 	}
 	for _, instances := range t.services {
 		for _, i := range instances {
 			if ofNode := checks[nameSegment(i.Node.Name)]; ofNode != nil {
-				maps.Copy(ofNode, i.conditions())
+				maps.Copy(ofNode, i.ownHealthByID())
 			}
 		}
 	}
 	for _, d := range t.dependents.records {
 		if slices.ContainsFunc(d.Checks, func(id string) bool {
-			return !t.dependents.bonds[d.bondKey(id)] || checks[nameSegment(d.Node)][id] != healthy
+			return !t.dependents.markers[d.markerKey(id)] || checks[nameSegment(d.Node)][id] != healthy
 		}) {
 			list = append(list, d)
 		}

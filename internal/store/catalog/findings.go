@@ -21,12 +21,14 @@ const assistantsWait = 2 * time.Second
 //
 // A probe may get no answer because of the checker's own network. So the checker publishes a finding for as long as an
 // instance does not answer. Meanwhile the other client services, its assistants, probe that instance too and publish
-// their findings. The finding with the highest reach counts. Only the checker writes statuses and removes instances.
+// their findings. The finding whose probe got furthest (outcome.Reach) counts. Only the checker writes statuses and
+// removes instances.
 //
-// A finding is attached to the lease of the term that wrote it, so a dead assistant's finding soon expires.
+// A finding is attached to the lease of its writer's term (its period as checker or assistant), so a dead assistant's
+// finding soon expires.
 type finding struct {
 	outcome
-	term kv.LeaseID // that term's lease
+	lease kv.LeaseID // the lease of the writer's term
 }
 
 // findings are indexed by check, and then by the id of the client service.
@@ -37,6 +39,7 @@ func (v checkVersion) findingKey(client string) string {
 	return fmt.Sprintf("%s%s/%d/%d/%s", findingsKey, strings.TrimPrefix(v.key, servicesKey), v.mod, v.index, client)
 }
 
+// apply adds, updates or removes the finding that is stored in a key. A deleted key has the version 0.
 func (all findings) apply(k *kv.KeyValue) {
 	parts := strings.SplitN(strings.TrimPrefix(k.Key, findingsKey), "/", 6)
 	if len(parts) < 6 {
@@ -45,7 +48,7 @@ func (all findings) apply(k *kv.KeyValue) {
 	mod, _ := strconv.ParseUint(parts[3], 10, 63) // no definition has the revision 0
 	at, _ := strconv.ParseUint(parts[4], 10, 8)
 	version := checkVersion{servicesKey + strings.Join(parts[:3], "/"), kv.Revision(mod), int(at)}
-	f, client := finding{term: k.Lease}, parts[5]
+	f, client := finding{lease: k.Lease}, parts[5]
 	if k.Version == 0 || json.Unmarshal([]byte(k.Value), &f.outcome) != nil {
 		if delete(all[version], client); len(all[version]) == 0 {
 			delete(all, version)
@@ -62,7 +65,7 @@ func (all findings) apply(k *kv.KeyValue) {
 // assistance. Otherwise it returns nil.
 func (t *Table) instanceToAssist(v checkVersion) *Instance {
 	_, published := t.findings[v][t.checker.Value]
-	if i := t.checked[v.key]; published && i != nil && i.Mod == v.mod && v.index < len(i.Checks) &&
+	if i := t.needChecker[v.key]; published && i != nil && i.Mod == v.mod && v.index < len(i.Checks) &&
 		i.Checks[v.index].isProbe() {
 		return i
 	}
@@ -88,30 +91,31 @@ func (r *Registry) countPeers() int {
 // publish brings this client service's finding up to date. It reports whether it has added the finding. If a write
 // fails, the next probe repeats it.
 func (j *job) publish(ctx context.Context, own outcome) (added bool) {
-	var was finding
-	j.WithTable(func(t *Table) { was = t.findings[j.version][string(j.Settings.ID)] })
-	switch wanted := j.assists || own.Reach != answered; {
-	case wanted && was != finding{own, j.lease}:
+	var published finding
+	j.WithTable(func(t *Table) { published = t.findings[j.version][string(j.Settings.ID)] })
+	switch wanted := j.isAssistant || own.Reach != answered; {
+	case wanted && published != finding{own, j.lease}:
 		key := j.version.findingKey(string(j.Settings.ID))
 		_, _ = j.write(ctx, kv.Op{Put: &kv.Put{Key: key, Value: encode(own), Lease: j.lease}})
-		return was.term != j.lease
-	case !wanted && was.term != 0:
+		return published.lease != j.lease
+	case !wanted && published.lease != 0:
 		j.retract(ctx, j.version)
 	}
 	return false
 }
 
-func (t *term) retract(ctx context.Context, v checkVersion) {
+// retract deletes this client service's finding about a check.
+func (t *checkerTerm) retract(ctx context.Context, v checkVersion) {
 	span := kv.Span{Key: v.findingKey(string(t.Settings.ID))}
 	_, _ = t.write(ctx, kv.Op{Delete: &kv.Delete{Span: span}}) // if this fails, the caller retries later
 }
 
 // startSweep retracts this term's findings about checks that it no longer probes.
-func (t *term) startSweep(ctx context.Context) {
+func (t *checkerTerm) startSweep(ctx context.Context) {
 	var stale []checkVersion
 	t.WithTable(func(table *Table) {
 		for version, byClient := range table.findings {
-			if t.checks[version] == nil && byClient[string(t.Settings.ID)].term == t.lease {
+			if t.checks[version] == nil && byClient[string(t.Settings.ID)].lease == t.lease {
 				stale = append(stale, version)
 			}
 		}

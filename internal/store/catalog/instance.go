@@ -120,7 +120,7 @@ type Result struct {
 
 	mod   kv.Revision
 	lease kv.LeaseID
-	// lastHealthy is the last revision at which a Table has seen the check set to a status other than Critical.
+	// lastHealthy is the last revision at which the check was seen to be set to a status other than Critical.
 	lastHealthy kv.Revision
 }
 

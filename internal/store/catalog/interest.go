@@ -34,7 +34,8 @@ type Interest struct {
 	Node    string // "" for all nodes
 }
 
-// Matches reports whether the interest selects an event of a key in Span(""). The event must have its Prev.
+// Matches reports whether the interest selects an event of a key of the catalog's services, that is, of Span(""). The
+// event must include the key's previous value, Prev.
 func (in Interest) Matches(e *kv.Event) bool {
 	segments := strings.Split(strings.TrimPrefix(e.KV.Key, servicesKey), "/")
 	if len(segments) < 2 || in.Node != "" && segments[1] != nameSegment(in.Node) {
@@ -94,6 +95,7 @@ func (i *Instance) checkSummary() any {
 	return []any{i.Name, i.Tags, checks}
 }
 
+// serviceOnly returns the definition without the fields that belong to other aspects than OfServices.
 func (d Definition) serviceOnly() Definition {
 	d.Node, d.Checks, d.StaticChecks, d.Maintenance = Node{}, nil, nil, ""
 	return d

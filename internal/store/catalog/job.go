@@ -14,7 +14,7 @@ import (
 
 // job is one probe of a check, a removal of its instance, or both. A check has one job at a time.
 type job struct {
-	*term
+	*checkerTerm
 	instance  *Instance
 	version   checkVersion
 	state     *checkState
@@ -23,7 +23,7 @@ type job struct {
 }
 
 // startJob starts a probe or a removal if one is due.
-func (t *term) startJob(ctx context.Context, i *Instance, at int, state *checkState, manyHosts bool) {
+func (t *checkerTerm) startJob(ctx context.Context, i *Instance, at int, state *checkState, manyHosts bool) {
 	c, now := i.Checks[at], time.Now()
 	removeAfter := max(c.RemoveAfter, t.timing.minRemoveAfter)
 	overdue := c.RemoveAfter != 0 && i.MaintenanceReason() == "" && !state.criticalSince.IsZero() &&
@@ -53,14 +53,15 @@ func withSemaphore(ctx context.Context, sem *semaphore.Weighted, do func()) {
 	}
 }
 
-// runProbe probes the check and publishes the finding. The checker, unlike an assistant, then records the best outcome,
-// and removes the instance if that is due.
+// runProbe probes the check. If the host does not answer, other client services, the assistants, probe it too, and each
+// publishes its outcome (see finding). The checker, unlike an assistant, then records the best of these outcomes, and
+// removes the instance if that is due.
 func (j *job) runProbe(ctx context.Context, c Check) {
 	var own outcome
-	var first bool
+	var justPublished bool
 	probe := func() {
 		if own = j.probe(ctx, j.instance.origin(), c, j.state.wasSilent); ctx.Err() == nil {
-			first = j.publish(ctx, own)
+			justPublished = j.publish(ctx, own)
 		}
 	}
 	if j.state.wasSilent {
@@ -68,10 +69,10 @@ func (j *job) runProbe(ctx context.Context, c Check) {
 	} else {
 		withSemaphore(ctx, j.allJobs, probe)
 	}
-	if j.state.wasSilent = own.Reach == silent; j.assists {
+	if j.state.wasSilent = own.Reach == silent; j.isAssistant {
 		return
 	}
-	best, confirmed := j.bestOutcome(ctx, own, first)
+	best, confirmed := j.bestOutcome(ctx, own, justPublished)
 	if j.state.unreached.Store(best.Reach <= silent); best.Reach > silent {
 		j.lastAnswerAt.Store(new(time.Now()))
 	}
@@ -88,16 +89,17 @@ const outputPause = 30 * time.Second
 
 // record counts a probe, and writes its result if it is the check's first or differs from the stored one.
 func (j *job) record(ctx context.Context, c Check, result Result) {
-	i, was := j.instance, j.instance.Results[j.version.index]
+	i, stored := j.instance, j.instance.Results[j.version.index]
 	result.Reported = j.state.streak.count(c, result.Reported)
-	hasNewOutput := result.Output != was.Output && time.Since(j.state.writtenAt) >= outputPause
-	if result.Reported != "" && (result.Reported != was.Reported || was.Output == "" || hasNewOutput) {
+	hasNewOutput := result.Output != stored.Output && time.Since(j.state.writtenAt) >= outputPause
+	if result.Reported != "" && (result.Reported != stored.Reported || stored.Output == "" || hasNewOutput) {
 		j.state.writtenAt = time.Now()
 		put := &kv.Put{Key: resultKey(i.key(), c.ID), Value: encode(result), Lease: i.Lease}
 		op := kv.Op{Put: put}
 		if result.Reported == Critical {
-			bonds := &kv.Delete{Span: kv.Prefix(bondsKey(i.Node.Name, c.ID))}
-			op = kv.Op{Txn: &kv.Txn{Then: []kv.Op{op, {Delete: bonds}}}}
+			// Deleting the check's markers ends the leases that depend on it (see Dependent).
+			markers := &kv.Delete{Span: kv.Prefix(markersKey(i.Node.Name, c.ID))}
+			op = kv.Op{Txn: &kv.Txn{Then: []kv.Op{op, {Delete: markers}}}}
 		}
 		_, _ = j.write(ctx, op, modIs(i.key(), i.Mod)) // if this fails, the next probe writes the result
 	}
@@ -111,8 +113,10 @@ func (j *job) remove(ctx context.Context) {
 		time.Since(*j.lastAnswerAt.Load()) >= j.timing.minRemoveAfter {
 		return
 	}
-	// If this fails, the removal is due again.
-	if j.asUser(ctx, true, func(by store.Caller) error { return j.commit(ctx, by, i, nil, j.keyUnchanged) }) == nil {
+	// If this fails, a later job tries again.
+	if j.asCatalogUser(ctx, true, func(by store.Caller) error {
+		return j.commit(ctx, by, i, nil, j.keyUnchanged)
+	}) == nil {
 		j.Log.Warnf("removed the instance %q of %q at %s: its check %q was critical for too long", i.ID, i.Name,
 			i.origin(), i.Checks[j.version.index].ID)
 	}

@@ -13,7 +13,7 @@
 //	kv.Public   catalog/NODE/s/ID              key of the Definition   Instance.Lease
 //	kv.Public   catalog/NODE/c/CHECK           key of the Definition   Instance.Lease
 //	kv.Public   catalog//d/LEASE               Dependent               Dependent.DelayLease, or else Dependent.Lease
-//	kv.Public   catalog//b/NODE/CHECK/LEASE    none: it is a bond      Dependent.Lease
+//	kv.Public   catalog//b/NODE/CHECK/LEASE    none: it is a marker    Dependent.Lease
 //
 // Segments are escaped as in a URL, and NAME and NODE are in lower case. The annotations with the key of a Definition
 // are pointers: they find an instance by one of its IDs, and keep these unique on a node. When Instance.Lease ends, the
@@ -84,12 +84,12 @@ func pointer(node, kind, id string) string {
 
 func (d *Dependent) key() string { return recordsKey + d.Lease.String() }
 
-func (d *Dependent) bondKey(checkID string) string {
-	return bondsKey(d.Node, checkID) + d.Lease.String()
+func (d *Dependent) markerKey(checkID string) string {
+	return markersKey(d.Node, checkID) + d.Lease.String()
 }
 
-// bondsKey returns the prefix of the keys of a check's bonds (see Dependent).
-func bondsKey(node, checkID string) string {
+// markersKey returns the prefix of the marker keys that tie leases to a check (see Dependent).
+func markersKey(node, checkID string) string {
 	return dependentsKey + "b/" + nameSegment(node) + "/" + url.PathEscape(checkID) + "/"
 }
 

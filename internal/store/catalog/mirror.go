@@ -18,8 +18,8 @@ const (
 	// emptyPause is the pause between two reads of an empty catalog. A watch would bring every write of the store to
 	// this client service, although nobody uses the catalog.
 	emptyPause = time.Second
-	// mirrorAge is the age at which a read of the catalog looks for a better learner. An idle learner that is not cut
-	// off renews its age sooner.
+	// mirrorAge is how stale a learner's state may be before a read of the catalog tries another learner. An idle
+	// learner that is not cut off confirms its state more often than that.
 	mirrorAge = 3 * time.Second
 	// refusedPause is the pause after the catalog's user was refused.
 	refusedPause = 5 * time.Second
@@ -29,7 +29,8 @@ const (
 // while the store cannot be reached.
 type mirror struct {
 	changed chan struct{} // signalled after this client service has changed the catalog
-	// dependentsChanged is signalled after a change to a table that has dependents.
+	// dependentsChanged is signalled after a change to a table that has dependents, the leases that end when a check
+	// fails. It wakes runReaper, which revokes them.
 	dependentsChanged chan struct{}
 
 	mu    sync.RWMutex
@@ -69,8 +70,8 @@ func (m *mirror) set(t *Table) (old *Table) {
 	return old
 }
 
-// WithTable calls read with the copy of the catalog, which needs no quorum and may be old. It reports false if there is no
-// copy. Read must not keep the table, and the copy does not advance until it returns.
+// WithTable calls read with the copy of the catalog, which needs no quorum and may be stale. It reports false if there
+// is no copy. read must not keep the table, and the copy does not advance until read returns.
 func (r *Registry) WithTable(read func(*Table)) bool {
 	r.mirror.mu.RLock()
 	defer r.mirror.mu.RUnlock()
@@ -92,13 +93,13 @@ func (r *Registry) Run(ctx context.Context) {
 		case code == kv.FailUnauthenticated || code == kv.FailDenied:
 			pause, err = refusedPause, fmt.Errorf("%w: %w", errNoUser, err)
 			// A refusal is not a problem if nobody uses the catalog or has configured it.
-			if had := r.mirror.set(nil); had != nil && len(had.checked)+len(had.dependents.records) > 0 ||
+			if old := r.mirror.set(nil); old != nil && len(old.needChecker)+len(old.dependents.records) > 0 ||
 				r.Settings.DNSListen != "" || r.User != (store.Credentials{}) {
-				r.setProblem(&r.copyProblem, err)
+				r.setProblem(&r.mirrorProblem, err)
 			}
 		case code == kv.FailResult:
 			pause = refusedPause
-			r.setProblem(&r.copyProblem, fmt.Errorf("DNS and health checks cannot read the catalog: %w", err))
+			r.setProblem(&r.mirrorProblem, fmt.Errorf("DNS and health checks cannot read the catalog: %w", err))
 		}
 		select {
 		case <-time.After(pause):
@@ -113,7 +114,7 @@ var errNoUser = errors.New("DNS or health checks are off, because they need a --
 
 // Trouble returns why DNS or the checker do not work at this client service, or nil. An outage is not such a reason.
 func (r *Registry) Trouble() error {
-	return *cmp.Or(r.copyProblem.Load(), r.checkerProblem.Load(), new(error))
+	return *cmp.Or(r.mirrorProblem.Load(), r.checkerProblem.Load(), new(error))
 }
 
 // setProblem stores err, which may be nil, and logs when a problem begins or ends.
@@ -125,8 +126,8 @@ func (r *Registry) setProblem(problem *atomic.Pointer[error], err error) {
 	}
 }
 
-// asUser calls do as the catalog's user.
-func (r *Registry) asUser(ctx context.Context, audited bool, do func(store.Caller) error) error {
+// asCatalogUser calls do as the catalog's user.
+func (r *Registry) asCatalogUser(ctx context.Context, audited bool, do func(store.Caller) error) error {
 	call := r.Store.NewCall(store.Caller{Unaudited: !audited}, r.user())
 	for call.Next(ctx) {
 		call.Err = do(call.By)
@@ -138,13 +139,13 @@ func (r *Registry) asUser(ctx context.Context, audited bool, do func(store.Calle
 // error of the read.
 func (r *Registry) follow(ctx context.Context) error {
 	span, dependents := kv.Catalog.Span(kv.Prefix(Prefix)), kv.Prefix(dependentsKey)
-	return r.asUser(ctx, false, func(by store.Caller) error {
+	return r.asCatalogUser(ctx, false, func(by store.Caller) error {
 		fresh := flat.Freshness{MaxAge: mirrorAge, OutageAge: flat.KnownAge}
 		found, err := r.Store.Txn(ctx, by, fresh, kv.Txn{Then: []kv.Op{rangeOf(span), rangeOf(dependents)}})
 		if err != nil {
 			return err
 		}
-		r.setProblem(&r.copyProblem, nil)
+		r.setProblem(&r.mirrorProblem, nil)
 		keys := keysOf(found.Responses)
 		if r.mirror.set(NewTable(keys)); len(keys) > 0 {
 			r.watch(ctx, by, found.Revision+1, span, dependents)

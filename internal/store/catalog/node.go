@@ -27,7 +27,7 @@ const (
 // reader of one service needs only the keys and the rights of that service.
 type Node struct {
 	Name    string        `json:"name"`
-	Address string        `json:"address,omitempty"` // "" for the one node of all callers
+	Address string        `json:"address,omitempty"` // "" with --catalog-one-node, where all callers share a node
 	Checks  []StaticCheck `json:"checks,omitempty"`  // they apply to all its instances
 
 	External        bool              `json:"external,omitempty"` // only such a node has the fields below
@@ -82,7 +82,7 @@ func readNode(k *kv.KeyValue) (n nodeRecord) {
 	return n
 }
 
-func onlyNode(r kv.Response) nodeRecord {
+func nodeFromResponse(r kv.Response) nodeRecord {
 	if len(r.KVs) == 0 {
 		return nodeRecord{}
 	}
@@ -106,7 +106,7 @@ func (r *Registry) loadNode(ctx context.Context, by Caller) (nodeRecord, error) 
 	if err != nil {
 		return nodeRecord{}, err
 	}
-	return onlyNode(found.Responses[0]), nil
+	return nodeFromResponse(found.Responses[0]), nil
 }
 
 // writeNode sets or deletes the keys of the caller's node, and updates n.mod. It returns flat.ErrConflict if the keys
@@ -120,7 +120,7 @@ func (r *Registry) writeNode(ctx context.Context, by Caller, n *nodeRecord) erro
 			t.Then = append(t.Then, kv.Op{Delete: &kv.Delete{Span: kv.Span{Key: key}}})
 		}
 	}
-	t.Then = append(t.Then, deleteBondsOps(by.Node.Name, conditionsOf(n.stored), conditionsOf(n.Checks))...)
+	t.Then = append(t.Then, deleteMarkersOps(by.Node.Name, healthByID(n.stored), healthByID(n.Checks))...)
 	result, err := r.Store.Do(ctx, by.Caller, kv.Flat{Txn: t})
 	if err != nil || !result.Succeeded {
 		return cmp.Or(err, flat.ErrConflict)

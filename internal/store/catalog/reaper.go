@@ -15,8 +15,9 @@ import (
 // maxReaps is how many dependents a reaper examines at once.
 const maxReaps = 16
 
-// runReaper revokes the dependents whose checks have failed. Every client service with a copy of the catalog runs it,
-// so no failover is needed. It sleeps until the copy changes while there are dependents.
+// runReaper revokes the dependents whose checks have failed. A Dependent is a lease that must end when a health check
+// fails. Every client service with a copy of the catalog runs a reaper, so no failover is needed. It sleeps until the
+// copy changes while there are dependents.
 func (r *Registry) runReaper(ctx context.Context) {
 	var jobs sync.WaitGroup
 	defer jobs.Wait()
@@ -28,15 +29,15 @@ func (r *Registry) runReaper(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		var suspects []Dependent
-		r.WithTable(func(t *Table) { suspects = t.suspects() })
-		for _, d := range suspects {
+		var candidates []Dependent
+		r.WithTable(func(t *Table) { candidates = t.probablyFailed() })
+		for _, d := range candidates {
 			if _, running := busy.LoadOrStore(d.Lease, true); running {
 				continue
 			}
 			jobs.Go(func() {
 				r.reap(ctx, d, sem)
-				sleep.For(ctx, emptyPause) // lets the copy catch up; if d is still a suspect, it gets another job
+				sleep.For(ctx, emptyPause) // lets the copy catch up; if d still looks failed, it is retried
 				busy.Delete(d.Lease)
 				r.mirror.wakeReaper()
 			})
@@ -45,13 +46,13 @@ func (r *Registry) runReaper(ctx context.Context) {
 	}
 }
 
-// reap revokes the leases of a suspect (see Table.suspects), if the store confirms that a check has failed. The
-// confirmation is needed because the copy may be old.
+// reap revokes the leases of a dependent that looks failed in the copy, if the store confirms that a check has failed.
+// The confirmation is needed because the copy may be stale.
 func (r *Registry) reap(ctx context.Context, d Dependent, sem *semaphore.Weighted) {
 	var ended bool
 	withSemaphore(ctx, sem, func() {
 		var failed bool
-		err := r.asUser(ctx, false, func(by store.Caller) (err error) {
+		err := r.asCatalogUser(ctx, false, func(by store.Caller) (err error) {
 			failed, err = r.hasFailed(ctx, by, d)
 			return err
 		})
@@ -62,11 +63,12 @@ func (r *Registry) reap(ctx context.Context, d Dependent, sem *semaphore.Weighte
 	}
 }
 
-// hasFailed reports whether a dependent exists, and lacks a bond or a healthy check.
+// hasFailed reports whether a dependent exists, and lacks a marker or a healthy check. Each of its checks has a marker
+// key, which is deleted when the check fails, so that even a brief failure is noticed.
 func (r *Registry) hasFailed(ctx context.Context, by store.Caller, d Dependent) (bool, error) {
 	reads := []kv.Op{rangeOf(kv.Span{Key: d.key()})}
 	for _, id := range d.Checks {
-		reads = append(reads, rangeOf(kv.Span{Key: d.bondKey(id)}))
+		reads = append(reads, rangeOf(kv.Span{Key: d.markerKey(id)}))
 	}
 	found, err := r.Store.Txn(ctx, by, flat.Linearizable, kv.Txn{Then: reads})
 	if err != nil || len(found.Responses[0].KVs) == 0 {
@@ -75,7 +77,7 @@ func (r *Registry) hasFailed(ctx context.Context, by store.Caller, d Dependent) 
 		return true, nil
 	}
 	for _, id := range d.Checks {
-		if state, err := r.readCondition(ctx, Caller{by, Node{Name: d.Node}}, id); err != nil || state != healthy {
+		if state, err := r.readHealth(ctx, Caller{by, Node{Name: d.Node}}, id); err != nil || state != healthy {
 			return err == nil, err
 		}
 	}

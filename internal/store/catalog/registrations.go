@@ -23,7 +23,8 @@ func GroupKeys(keys []kv.KeyValue) (groups [][]kv.KeyValue) {
 	return groups
 }
 
-// ownerOf returns the key of the definition or the node to which a key belongs.
+// ownerOf returns the key of the instance or the node to which a key belongs. A public key is either a pointer, whose
+// value is an instance's key, or the copy of a node (see the table in keys.go).
 func ownerOf(k kv.KeyValue) string {
 	rest, isPublic := strings.CutPrefix(k.Key, pointersKey)
 	switch node, _, _ := strings.Cut(rest, "/"); {

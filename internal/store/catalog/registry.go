@@ -28,7 +28,8 @@ type Options struct {
 	// User is the login with which the catalog's copy is read and the checker writes, if the store has users. It is
 	// zero without --catalog-user.
 	User store.Credentials
-	// IsClosed, if not nil, reports whether the cluster was made closed. Root then stands in for a missing User.
+	// IsClosed, if not nil, reports whether the cluster was created closed, that is, to require logins. Root then
+	// stands in for a missing User.
 	IsClosed func() bool
 	// IsOwn reports whether an address is a port of the cluster.
 	IsOwn func(netip.AddrPort) bool
@@ -45,10 +46,10 @@ type Options struct {
 // Registry is the catalog at one client service. Its methods may be called concurrently.
 type Registry struct {
 	Options
-	timing                      timing
-	mirror                      mirror
-	copyProblem, checkerProblem atomic.Pointer[error]
-	lateRenewals                sync.Map // maps a kv.LeaseID to the time.Time until which renewLate retries
+	timing                        timing
+	mirror                        mirror
+	mirrorProblem, checkerProblem atomic.Pointer[error]
+	lateRenewals                  sync.Map // maps a kv.LeaseID to the time.Time until which renewLate retries
 }
 
 // New returns a registry. It has no copy of the catalog and no checker until Run is called.
@@ -82,13 +83,13 @@ type Registration struct {
 
 // Register adds an instance to the caller's node, or replaces the instance with the same ID. Existing checks keep their
 // status. If nothing differs, nothing is written.
-func (r *Registry) Register(ctx context.Context, by Caller, given Registration) (updated *Instance, _ error) {
-	d := given.Definition
+func (r *Registry) Register(ctx context.Context, by Caller, request Registration) (updated *Instance, _ error) {
+	d := request.Definition
 	d.Node = by.Node
 	d.setDefaults()
 	err := d.validate()
-	if given.Health != nil {
-		err = cmp.Or(err, given.Health.Reported.Validate())
+	if request.Health != nil {
+		err = cmp.Or(err, request.Health.Reported.Validate())
 	}
 	for _, c := range d.Checks {
 		err = cmp.Or(err, r.admit(by, &c))
@@ -97,16 +98,16 @@ func (r *Registry) Register(ctx context.Context, by Caller, given Registration) 
 		return nil, serve.Invalid(err, "")
 	}
 	edit := func(old *Instance) (*Instance, error) {
-		if old != nil && old.Lease != 0 && given.Lease != 0 && old.Lease != given.Lease &&
+		if old != nil && old.Lease != 0 && request.Lease != 0 && old.Lease != request.Lease &&
 			(old.Port != d.Port || old.Address != d.Address) {
 			return nil, serve.Invalid(fmt.Errorf("field ID: a running instance with another address or port has the "+
 				"ID %.100q on this host", d.ID), "choose another ID, or wait until its lease has ended")
 		}
-		updated = &Instance{Definition: d, Lease: given.Lease}
+		updated = &Instance{Definition: d, Lease: request.Lease}
 		if updated.Checks = nil; old != nil {
 			updated.Checks, updated.Results = slices.Clone(old.Checks), slices.Clone(old.Results)
 		}
-		if given.ReplaceChecks {
+		if request.ReplaceChecks {
 			updated.keepOnly(d.Checks)
 		} else if old != nil {
 			updated.Maintenance, updated.StaticChecks = old.Maintenance, withChecks(old.StaticChecks, d.StaticChecks...)
@@ -114,7 +115,7 @@ func (r *Registry) Register(ctx context.Context, by Caller, given Registration) 
 		for _, c := range d.Checks {
 			updated.setCheck(c)
 		}
-		updated.setHealth(given.Health)
+		updated.setHealth(request.Health)
 		return updated, nil
 	}
 	err = r.change(ctx, by, lookup{servicePointer(by.Node.Name, d.ID), d.key()}, edit)
@@ -222,13 +223,13 @@ func (r *Registry) RemoveCheck(ctx context.Context, by Caller, id string) error 
 	if !errors.Is(err, ErrUnknown) {
 		return err
 	}
-	failed := r.changeNode(ctx, by, func(n *Node) error {
+	nodeErr := r.changeNode(ctx, by, func(n *Node) error {
 		if findStatic(n.Checks, id) >= 0 {
 			n.Checks, err = withoutCheck(n.Checks, id), nil
 		}
 		return nil // even without the check, so that changeNode finishes a removal that has failed halfway
 	})
-	return cmp.Or(failed, err)
+	return cmp.Or(nodeErr, err)
 }
 
 // Report sets the status of a TTL check, and restarts its TTL. A report that equals the last one changes no key.
@@ -241,8 +242,9 @@ func (r *Registry) Report(ctx context.Context, by Caller, id string, status Stat
 		if at < 0 || old.Checks[at].TTL == 0 {
 			return nil, serve.Invalid(fmt.Errorf("check %.100q has no TTL, so it takes no reports", id), "")
 		}
-		if was := old.Results[at]; was.lease != 0 {
-			if err := r.renew(ctx, by.Caller, was.lease); err != nil || was.Reported == status && was.Output == output {
+		if last := old.Results[at]; last.lease != 0 {
+			if err := r.renew(ctx, by.Caller, last.lease); err != nil ||
+				last.Reported == status && last.Output == output {
 				return old, err
 			}
 		}
@@ -263,6 +265,7 @@ func isOutage(err error) bool {
 
 // renew renews a lease. It returns flat.ErrConflict if the lease has ended.
 func (r *Registry) renew(ctx context.Context, by store.Caller, lease kv.LeaseID) error {
+	// The response for a lease has More set if the caller may not renew it, and a Count of 0 if it has ended.
 	result, err := r.Store.Renew(ctx, by, []kv.LeaseID{lease})
 	switch {
 	case err != nil:

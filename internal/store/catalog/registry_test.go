@@ -119,7 +119,8 @@ func TestReportThatChangesNothingOnlyRenews(t *testing.T) {
 	testutil.Must(t, s.Report(t.Context(), testCaller, "beat", Passing, "fine"))
 	s.register("web", "a", Check{ID: "beat", TTL: time.Hour})
 	if renewals := s.renewals("a"); s.Store.Revision() != before || renewals != 1 {
-		t.Errorf("the revision went from %d to %d, with %d renewals", before, s.Store.Revision(), renewals)
+		t.Errorf("revision went from %d to %d with %d renewals, want no change and 1 renewal",
+			before, s.Store.Revision(), renewals)
 	}
 }
 
@@ -138,7 +139,7 @@ func TestReportWithoutAQuorumStillRenews(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	if s.Report(ctx, testCaller, "beat", Passing, "") == nil {
-		t.Fatal("the report succeeds")
+		t.Fatal("Report succeeded without a quorum")
 	}
 	testutil.Until(t, "the lease is renewed", func() bool { return s.renewals("a") == 1 })
 }
@@ -190,20 +191,21 @@ func TestRegistrationEndsWithItsLease(t *testing.T) {
 	_, err := s.Register(t.Context(), testCaller, Registration{Definition: Definition{Name: "web"}, Lease: lease})
 	testutil.Must(t, err, s.AddCheck(t.Context(), testCaller, "web", Check{ID: "beat", TTL: time.Hour}),
 		s.SetMaintenance(t.Context(), testCaller, "web", "why"))
-	s.awaitCopy(1)
+	s.awaitMirror(1)
 	other := s.do(kv.Grant{TTL: 60_000}).Lease.ID
 	_, err = s.Register(t.Context(), testCaller,
 		Registration{Definition: Definition{Name: "web", Port: 1}, Lease: other})
 	if flat.CodeOf(err) != serve.BadRequest {
-		t.Errorf("another program takes the ID: %v", err)
+		t.Errorf("Register with the ID of a running instance = %v, want BadRequest", err)
 	}
 	s.do(kv.Revoke{ID: other})
 	s.do(kv.Revoke{ID: lease})
-	s.awaitCopy(0)
+	s.awaitMirror(0)
 	s.wantNoKeysOrLeases()
 }
 
-func (s *testRegistry) awaitCopy(instances int) {
+// awaitMirror waits until the registry's local copy of the catalog has this number of instances.
+func (s *testRegistry) awaitMirror(instances int) {
 	s.t.Helper()
 	testutil.Until(s.t, "the copy has the instances", func() (has bool) {
 		s.WithTable(func(t *Table) { has = len(t.Sorted()) == instances && len(t.nodes) == min(instances, 1) })
@@ -270,13 +272,13 @@ func TestNodeOfACaller(t *testing.T) {
 	}
 }
 
-func TestCopyAndCheckerActAsTheCatalogsUser(t *testing.T) {
+func TestMirrorAndCheckerActAsTheCatalogsUser(t *testing.T) {
 	t.Parallel()
 	s := newTestRegistry(t)
 	s.register("web", "a", Check{ID: "beat", TTL: time.Hour})
 	s.Settings.DNSListen = ":8600" // nothing opens it
 	startRegistry(t, s.Registry)
-	s.awaitCopy(1)
+	s.awaitMirror(1)
 	hash, err := bcrypt.GenerateFromPassword([]byte("secret"), bcrypt.MinCost)
 	testutil.Must(t, err)
 	for _, name := range []string{kv.Root, "catalog"} {
@@ -295,16 +297,16 @@ func TestCopyAndCheckerActAsTheCatalogsUser(t *testing.T) {
 	other := &testRegistry{Registry: New(options), t: t}
 	other.timing = s.timing
 	startRegistry(t, other.Registry)
-	other.awaitCopy(1)
+	other.awaitMirror(1)
 	add := func(r *Registry) error {
-		return other.asUser(t.Context(), false, func(by store.Caller) error {
+		return other.asCatalogUser(t.Context(), false, func(by store.Caller) error {
 			return r.AddCheck(t.Context(), Caller{by, testCaller.Node}, "a",
 				Check{ID: "b", TTL: time.Hour, RemoveAfter: 1})
 		})
 	}
 	if err := add(s.Registry); err == nil || !strings.Contains(err.Error(), "--catalog-user") {
-		t.Errorf("without a checker, a check that needs one returns %v", err)
+		t.Errorf("AddCheck without a catalog user = %v, want an error that names --catalog-user", err)
 	}
 	testutil.Must(t, add(other.Registry))
-	other.awaitCopy(0)
+	other.awaitMirror(0)
 }

@@ -16,13 +16,13 @@ import (
 // who may write all keys can create. A segment is a name as it appears in a key (see nameSegment).
 type Table struct {
 	services    map[string]map[string]*Instance // by the service's segment, and by key
-	checked     map[string]*Instance            // the instances that need the checker, by key
+	needChecker map[string]*Instance            // the instances that need the checker, by key
 	nodes       map[string]nodeUse              // the nodes that have instances, by segment
 	storedNodes map[string]Node                 // the nodes that have keys of their own, by segment
 	checker     kv.KeyValue                     // zero if there is no checker
-	findings    findings
+	findings    findings                        // the published outcomes of probes that got no answer
 
-	dependents dependents // set only in the registry's mirror
+	dependents dependents // the leases that end when a check fails; only in the registry's mirror
 }
 
 // nodeUse is a node with the number of its instances.
@@ -35,7 +35,7 @@ type nodeUse struct {
 func NewTable(keys []kv.KeyValue) *Table {
 	t := &Table{
 		services:    map[string]map[string]*Instance{},
-		checked:     map[string]*Instance{},
+		needChecker: map[string]*Instance{},
 		nodes:       map[string]nodeUse{},
 		storedNodes: map[string]Node{},
 		findings:    findings{},
@@ -121,8 +121,8 @@ func readDefinition(k *kv.KeyValue, old *Instance) *Instance {
 	}
 	i.Results = make([]Result, len(i.Checks))
 	for at := 0; old != nil && at < len(i.Checks); at++ {
-		if was := old.findCheck(i.Checks[at].ID); was >= 0 {
-			i.Results[at] = old.Results[was]
+		if oldIndex := old.findCheck(i.Checks[at].ID); oldIndex >= 0 {
+			i.Results[at] = old.Results[oldIndex]
 		}
 	}
 	return i
@@ -139,12 +139,12 @@ func readResult(k *kv.KeyValue, lastHealthy kv.Revision) Result {
 	return r
 }
 
-// replace sets the instance of a key, or removes it if now is nil.
+// replace sets the instance of a key, or removes it if updated is nil.
 func (t *Table) replace(segment, key string, updated *Instance) {
 	if old := t.services[segment][key]; old != nil {
 		t.addInstanceCount(old.Node, -1)
 	}
-	delete(t.checked, key)
+	delete(t.needChecker, key)
 	if updated == nil {
 		if delete(t.services[segment], key); len(t.services[segment]) == 0 {
 			delete(t.services, segment)
@@ -157,7 +157,7 @@ func (t *Table) replace(segment, key string, updated *Instance) {
 	t.services[segment][key] = updated
 	t.addInstanceCount(updated.Node, 1)
 	if slices.ContainsFunc(updated.Checks, Check.needsChecker) {
-		t.checked[key] = updated
+		t.needChecker[key] = updated
 	}
 }
 

@@ -88,15 +88,16 @@ func (s *WatchSet) AwaitMatch(ctx context.Context, by store.Caller, w Wait) (kv.
 	}
 }
 
-// UnlessCutOff calls read on behalf of a blocking query, which must notice a network cut as soon as a watch does. It
-// ends read with a CutOffError when the node is cut off, or when the set's feed ends with that error.
+// UnlessCutOff calls read on behalf of a blocking query (Consul's long poll), which must notice a network cut as soon
+// as a watch does. It ends read with a CutOffError when the node is cut off, or when the feed that supplies the set's
+// events ends with that error.
 func (s *WatchSet) UnlessCutOff(ctx context.Context, read func(context.Context) error) error {
 	limited, stop := s.store.contextUntilCutOff(ctx, s.store.node.CutOffAfter)
 	defer stop()
 	limited, cancel := context.WithCancelCause(limited)
 	defer cancel(nil)
 	if f := s.feed; f != nil {
-		defer context.AfterFunc(f.life, func() {
+		defer context.AfterFunc(f.ctx, func() {
 			f.mu.Lock()
 			defer f.mu.Unlock()
 			if store.IsCutOff(f.err) {

@@ -51,23 +51,25 @@ func deliverAll(t *testing.T, set *WatchSet) (revisions []kv.Revision) {
 	}
 }
 
+// The feed keeps only recent events. A watcher that starts just before, at or after the oldest of them must get every
+// event once, from the learner's history or from the feed.
 func TestWatcherResumesAroundTheOldestRevisionOfTheFeed(t *testing.T) {
 	s := newMemoryStore(t)
-	keeper, _ := newWatcher(t, s, 0)
+	writerSet, _ := newWatcher(t, s, 0)
 	var last kv.Revision
 	for range 8 {
-		last = putAndAwaitFeed(t, keeper, strings.Repeat("v", recentBytes/8))
+		last = putAndAwaitFeed(t, writerSet, strings.Repeat("v", recentBytes/8))
 	}
-	keeper.feed.mu.Lock()
-	oldest := keeper.feed.recent[0].events[0].KV.Mod
-	keeper.feed.mu.Unlock()
+	writerSet.feed.mu.Lock()
+	oldest := writerSet.feed.recent[0].events[0].KV.Mod
+	writerSet.feed.mu.Unlock()
 	if oldest < 4 {
 		t.Fatalf("the feed still has revision %d", oldest)
 	}
 	for from := oldest - 2; from <= oldest+1; from++ {
 		set, _ := newWatcher(t, s, from)
 		if got := deliverAll(t, set); len(got) != int(last-from+1) || got[0] != from {
-			t.Errorf("from %d, where the feed has %d to %d: %v", from, oldest, last, got)
+			t.Errorf("watch from %d (the feed has %d to %d) got revisions %v", from, oldest, last, got)
 		}
 	}
 }
@@ -77,26 +79,26 @@ func TestProgressWaitsForUndeliveredEvents(t *testing.T) {
 	deliverAll(t, set)
 	written := putAndAwaitFeed(t, set, "v")
 	if revision, ok := set.Progress(0); ok {
-		t.Errorf("progress on request says %d before the event of %d", revision, written)
+		t.Errorf("Progress = %d before the event of revision %d was delivered", revision, written)
 	}
 	if revision, ok := set.ProgressOf(w); ok {
-		t.Errorf("progress by the clock says %d before the event of %d", revision, written)
+		t.Errorf("ProgressOf = %d before the event of revision %d was delivered", revision, written)
 	}
 	deliverAll(t, set)
 	all, allOK := set.Progress(written)
 	if own, ok := set.ProgressOf(w); !allOK || !ok || all != written || own != written {
-		t.Errorf("after the event of %d: %d %v, %d %v", written, all, allOK, own, ok)
+		t.Errorf("after delivering %d: Progress = %d, %v; ProgressOf = %d, %v", written, all, allOK, own, ok)
 	}
 }
 
-// heldSource lets a read see its state, and then holds its answer until the test sends on release.
-type heldSource struct {
+// blockingSource lets a read see its state, and then holds its answer until the test sends on release.
+type blockingSource struct {
 	query.Source
 	reads   atomic.Int32
 	release chan struct{}
 }
 
-func (h *heldSource) Query(ctx context.Context, read store.Read, q *query.Query) (query.Answer, error) {
+func (h *blockingSource) Query(ctx context.Context, read store.Read, q *query.Query) (query.Answer, error) {
 	a, err := h.Source.Query(ctx, read, q)
 	h.reads.Add(1)
 	<-h.release
@@ -106,7 +108,7 @@ func (h *heldSource) Query(ctx context.Context, read store.Read, q *query.Query)
 func TestCallersShareOneReadThatBeginsAfterThem(t *testing.T) {
 	const callers = 100
 	s := newMemoryStore(t)
-	source := &heldSource{Source: s.Source, release: make(chan struct{})}
+	source := &blockingSource{Source: s.Source, release: make(chan struct{})}
 	s.Source = source
 	var running sync.WaitGroup
 	ask := func(keys int) {
@@ -132,6 +134,6 @@ func TestCallersShareOneReadThatBeginsAfterThem(t *testing.T) {
 	})
 	close(source.release)
 	if running.Wait(); source.reads.Load() != 2 {
-		t.Errorf("%d reads", source.reads.Load())
+		t.Errorf("the learner got %d reads, want 2", source.reads.Load())
 	}
 }

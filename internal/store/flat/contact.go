@@ -14,12 +14,13 @@ import (
 // maxBusyDelay is how long a read for a watch or a blocking query may take at a node that is busy, but not cut off.
 const maxBusyDelay = 30 * time.Second
 
-// contextUntilCutOff returns a context for a read that must end soon if the node is cut off. A slow read does not prove
-// a cut, because it may be waiting for memory or a connection. So after half of the limit, the node starts to probe for
-// a quorum with small reads.
+// contextUntilCutOff returns a context for a read that must end soon if the node is cut off from a quorum. A slow read
+// does not prove a cut, because it may be waiting for memory or a connection. So after half of the limit, the node
+// starts to probe for a quorum with small reads.
 //
 // The context ends with a CutOffError if the limit passes without a successful probe, or if CutOffAfter passes after
 // the last successful one. It ends with serve.ErrBusy after maxBusyDelay. The limit may shrink until the probes begin.
+// Time in which the process waits for a CPU is not counted (see sleep.Lag).
 func (s *Store) contextUntilCutOff(parent context.Context,
 	limit func() time.Duration) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(parent)

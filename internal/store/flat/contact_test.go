@@ -50,9 +50,9 @@ var longWaits = map[string]func(context.Context, *WatchSet) error{
 	},
 }
 
-// testLongWaitsUnderOverload starts each long wait at an overloaded learner, calls the function then after 10 s, and
-// checks the wait's result.
-func testLongWaitsUnderOverload(t *testing.T, then func(*testing.T, *Store, *overloadedSource),
+// testLongWaitsUnderOverload starts each long wait at an overloaded learner. After 10 s it calls next, and then passes
+// the wait's error and the time since that call to check.
+func testLongWaitsUnderOverload(t *testing.T, next func(*testing.T, *Store, *overloadedSource),
 	check func(error, time.Duration) bool) {
 	for name, wait := range longWaits {
 		synctest.Test(t, func(t *testing.T) {
@@ -67,7 +67,7 @@ func testLongWaitsUnderOverload(t *testing.T, then func(*testing.T, *Store, *ove
 				t.Fatalf("%s at a busy node ends with %v", name, <-ended)
 			}
 			begun := time.Now()
-			then(t, s, source)
+			next(t, s, source)
 			if err := <-ended; !check(err, time.Since(begun)) {
 				t.Errorf("%s ends after %v with %v", name, time.Since(begun), err)
 			}

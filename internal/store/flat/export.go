@@ -18,8 +18,8 @@ const exportQuorumWait = 2 * time.Second
 var ErrNoState = errors.New("there is no quorum, and no learner that answers has any keys or users; start more " +
 	"acceptors, or run paxosctl recover, which also reads their logs")
 
-// FindExport returns the learner whose state OpenState should open. Only root may call it. The source is linearizable
-// if there is a quorum. Otherwise it is the most advanced learner.
+// FindExport returns the learner from which OpenState should stream a backup of the whole state. Only root may call it.
+// The source is linearizable if there is a quorum. Otherwise it is the most advanced learner.
 func (s *Store) FindExport(ctx context.Context, by store.Caller) (_ store.Source, err error) {
 	var a query.Answer
 	if s.node.Audit != nil {
@@ -35,15 +35,16 @@ func (s *Store) FindExport(ctx context.Context, by store.Caller) (_ store.Source
 		return err
 	})
 	if e, ok := errors.AsType[*serve.Error](err); ok && isTemporary(e) {
-		if a, err = s.askFurthest(ctx, by, q); err == nil && a.Revision == 1 && a.Users == 0 {
+		if a, err = s.askMostAdvanced(ctx, by, q); err == nil && a.Revision == 1 && a.Users == 0 {
 			err = ErrNoState
 		}
 	}
 	return a.Source, err
 }
 
-// askFurthest returns the answer of the learner that has applied the most slots.
-func (s *Store) askFurthest(ctx context.Context, by store.Caller, q *query.Query) (a query.Answer, err error) {
+// askMostAdvanced returns the answer of the learner that has applied the most slots. It asks for a state beyond the
+// last answer's, again and again, until no learner has one.
+func (s *Store) askMostAdvanced(ctx context.Context, by store.Caller, q *query.Query) (a query.Answer, err error) {
 	read := store.Read{Caller: by, Freshness: store.Freshness{Consistency: store.Session}}
 	err = s.retryFor(ctx, Patience, isTemporaryOrBusy, func(time.Duration) (err error) {
 		a, err = s.Source.Query(ctx, read, q)

@@ -37,27 +37,27 @@ type feeds struct {
 type feed struct {
 	store *Store
 	user  kv.Identity
-	life  context.Context // ends with the feed
+	ctx   context.Context // ends with the feed
 	stop  context.CancelFunc
-	sets  int // the number of WatchSets that use the feed; guarded by feeds.mu
+	sets  int // the number of WatchSets (a goroutine's watchers) that use it; guarded by feeds.mu
 
-	mu       sync.Mutex // guards the rest, and the feed's watchers and sets
-	by       store.Caller
-	err      error        // why the feed has ended
-	revision kv.Revision  // the feed has all events up to this revision
-	users    uint64       // the revision of the users under whose rights the events were read
-	first    kv.Revision  // recent has all events from this revision on
-	learner  paxos.NodeID // the learner that answered last
-	recent   []batch
-	bytes    int
-	held     budget.Hold               // the memory reserved for recent
-	keys     map[kv.Span]*watcherGroup // watchers of one key
-	ranges   map[kv.Span]*watcherGroup
-	waiting  map[*WatchSet]bool // woken at the next revision, whichever keys it changes
-	advanced chan struct{}      // if not nil, it is closed at the next revision
+	mu            sync.Mutex // guards the rest, and the feed's watchers and sets
+	caller        store.Caller
+	err           error        // why the feed has ended
+	revision      kv.Revision  // the feed has all events up to this revision
+	usersRevision uint64       // the revision of the users under whose rights events were read
+	firstRecent   kv.Revision  // recent has all events from this revision on
+	learner       paxos.NodeID // the learner that answered last
+	recent        []batch
+	bytes         int
+	reserved      budget.Hold               // the memory reserved for recent
+	keys          map[kv.Span]*watcherGroup // watchers of one key
+	ranges        map[kv.Span]*watcherGroup
+	waiting       map[*WatchSet]bool // woken at the next revision, whichever keys it changes
+	advanced      chan struct{}      // if not nil, it is closed at the next revision
 
 	onDisk          bool          // a learner has reported that values are on disk
-	wanted          *query.Wanted // the values to ask for; nil before the first poll with onDisk
+	wanted          *query.Wanted // whose values to load; nil until a poll with onDisk
 	watchers        int
 	removedWatchers int // since wanted was last rebuilt
 }
@@ -84,20 +84,20 @@ func (s *Store) joinFeed(by store.Caller, after *query.Answer) *feed {
 	if f == nil {
 		ctx, stop := context.WithCancel(s.node.Life)
 		f = &feed{
-			store:    s,
-			user:     by.Identity,
-			life:     ctx,
-			learner:  after.Source.Learner,
-			stop:     stop,
-			by:       by,
-			held:     budget.Hold{Account: s.node.Budget.Open, Caller: by.Name()},
-			revision: after.Revision,
-			users:    after.Users,
-			onDisk:   after.OnDisk,
-			first:    after.Revision + 1,
-			keys:     map[kv.Span]*watcherGroup{},
-			ranges:   map[kv.Span]*watcherGroup{},
-			waiting:  map[*WatchSet]bool{},
+			store:         s,
+			user:          by.Identity,
+			ctx:           ctx,
+			learner:       after.Source.Learner,
+			stop:          stop,
+			caller:        by,
+			reserved:      budget.Hold{Account: s.node.Budget.Open, Caller: by.Name()},
+			revision:      after.Revision,
+			usersRevision: after.Users,
+			onDisk:        after.OnDisk,
+			firstRecent:   after.Revision + 1,
+			keys:          map[kv.Span]*watcherGroup{},
+			ranges:        map[kv.Span]*watcherGroup{},
+			waiting:       map[*WatchSet]bool{},
 		}
 		s.feeds.byUser[by.Identity] = f
 		go f.run()
@@ -110,12 +110,12 @@ func (f *feed) leave() {
 	f.store.feeds.mu.Lock()
 	defer f.store.feeds.mu.Unlock()
 	if f.sets--; f.sets == 0 {
-		f.retire()
+		f.unregister()
 	}
 }
 
-// retire stops a feed, so that the next caller gets a new one. The caller must hold feeds.mu.
-func (f *feed) retire() {
+// unregister stops a feed, so that the next caller gets a new one. The caller must hold feeds.mu.
+func (f *feed) unregister() {
 	f.stop()
 	if f.store.feeds.byUser[f.user] == f {
 		delete(f.store.feeds.byUser, f.user)
@@ -123,10 +123,10 @@ func (f *feed) retire() {
 }
 
 func (f *feed) run() {
-	defer f.held.Release()
+	defer f.reserved.Release()
 	for limit := f.store.node.CutOffAfter(); ; {
 		a, wanted, err := f.poll(limit)
-		if err == nil && f.missesValues(a.Events, wanted) { // or a new watcher would need the history
+		if err == nil && f.missesValues(a.Events, wanted) { // otherwise a new watcher must read the history
 			a, wanted, err = f.poll(limit)
 		}
 		if err != nil {
@@ -152,7 +152,7 @@ func (f *feed) limitAfter(a *query.Answer) time.Duration {
 // quorum (see query.Feed). So a node that is cut off gets no answer, and never mistakes the cut for an idle store.
 func (f *feed) poll(limit time.Duration) (query.Answer, *query.Wanted, error) {
 	options := queryOptions{fresh: Serializable, timeout: Patience, lackedSlot: new(atomic.Bool)}
-	ctx, cancel := f.store.contextUntilCutOff(f.life, func() time.Duration {
+	ctx, cancel := f.store.contextUntilCutOff(f.ctx, func() time.Duration {
 		if options.lackedSlot.Load() { // a learner that is merely slow would have had a new revision
 			return min(limit, f.store.node.BehindAfter())
 		}
@@ -161,12 +161,12 @@ func (f *feed) poll(limit time.Duration) (query.Answer, *query.Wanted, error) {
 	defer cancel()
 	for {
 		f.mu.Lock()
-		q := &query.Query{Kind: query.Feed, Revision: f.revision + 1, Users: f.users, Prev: true}
-		options.by, q.Wanted = f.by, f.currentWanted()
+		q := &query.Query{Kind: query.Feed, Revision: f.revision + 1, Users: f.usersRevision, Prev: true}
+		options.by, q.Wanted = f.caller, f.currentWanted()
 		f.mu.Unlock()
 		a, err := f.store.askUnshared(ctx, options, q)
 		switch {
-		case f.life.Err() != nil:
+		case f.ctx.Err() != nil:
 			return a, nil, &serve.Error{Code: serve.Stopping, Detail: "the node is stopping"}
 		case err == nil || store.IsUnauthenticated(err):
 			return a, q.Wanted, err
@@ -177,14 +177,14 @@ func (f *feed) poll(limit time.Duration) (query.Answer, *query.Wanted, error) {
 	}
 }
 
-// fail ends all watchers of the feed.
+// fail ends all watchers of the feed with an error.
 func (f *feed) fail(err error) {
 	f.store.feeds.mu.Lock()
 	defer f.store.feeds.mu.Unlock()
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.err = err
-	f.retire()
+	f.unregister()
 	f.queueAll()
 }
 
@@ -198,10 +198,11 @@ func (f *feed) applyAnswer(a *query.Answer, wanted *query.Wanted) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	switch {
-	case a.Gap || a.Users != f.users: // each watcher must read the history, under its current rights
+	// After a gap in the events or a change of rights, each watcher must read the history, under its current rights.
+	case a.Gap || a.Users != f.usersRevision:
 		f.queueAll()
-		f.users, f.first, f.recent, f.bytes = a.Users, a.Next, nil, 0
-		f.held.Release()
+		f.usersRevision, f.firstRecent, f.recent, f.bytes = a.Users, a.Next, nil, 0
+		f.reserved.Release()
 	case len(keys) > 0:
 		f.addBatch(batch{a.Events, a.Next - 1, query.EventsSize(a.Events) + eventOverhead*len(a.Events), wanted})
 		f.queueAffected(keys)
@@ -219,12 +220,12 @@ func (f *feed) applyAnswer(a *query.Answer, wanted *query.Wanted) {
 
 // addBatch adds a batch, and drops old ones. A feed keeps fewer as the budget fills, because each user has a feed.
 func (f *feed) addBatch(b batch) {
-	f.held.Force(int64(b.bytes))
-	_, free := f.held.Account.Room()
+	f.reserved.Force(int64(b.bytes))
+	_, free := f.reserved.Account.Room()
 	f.recent, f.bytes = append(f.recent, b), f.bytes+b.bytes
 	for int64(f.bytes) > min(recentBytes, free/4) && len(f.recent) > 1 {
-		f.held.Return(int64(f.recent[0].bytes))
-		f.first, f.bytes = f.recent[0].last+1, f.bytes-f.recent[0].bytes
+		f.reserved.Return(int64(f.recent[0].bytes))
+		f.firstRecent, f.bytes = f.recent[0].last+1, f.bytes-f.recent[0].bytes
 		f.recent[0] = batch{}
 		f.recent = f.recent[1:]
 	}

@@ -37,7 +37,8 @@ func putTxn(key, value string) kv.Txn {
 	return kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: key, Value: value}}}}
 }
 
-// drain serves a set until its progress has reached a revision, and returns each watcher's revisions or error code.
+// drain takes a set's deliveries until its progress has reached a revision. It appends each event's revision, or the
+// error code, to got, under the watch's ID.
 func drain(t *testing.T, set *flat.WatchSet, to kv.Revision, got map[int64][]string) {
 	t.Helper()
 	for limit := time.After(time.Minute); ; {
@@ -74,31 +75,32 @@ func newSet(t *testing.T, s *flat.Store, by store.Caller, watches ...flat.Watch)
 	return set
 }
 
-// Watchers start at random revisions, and repeatedly fall so far behind that the feed no longer has their events.
+// Watchers start at random revisions, and repeatedly fall so far behind that the feed, the node's buffer of recent
+// events, no longer has their events.
 func TestProgressIsNeverAheadOfEvents(t *testing.T) {
 	s, random := edgetest.New(t).Store, rand.New(rand.NewPCG(testutil.Seed(t), 0))
 	keys, large := []string{"a", "b", "b/1", "c"}, strings.Repeat("v", 300<<10)
 	spans := []kv.Span{{Key: "a"}, kv.Prefix("b"), kv.Prefix(""), {Key: "none"}}
 	set, got, want := newSet(t, s, anonymous), map[int64][]string{}, map[int64][]string{}
-	written := []string{"", ""} // by revision
+	keyAt := []string{"", ""} // the key written at each revision; the first write is 2
 	var watches []flat.Watch
 	for range 400 {
 		switch roll := random.IntN(100); {
 		case roll < 8 || len(watches) == 0:
 			w := flat.Watch{ID: int64(len(watches)), Span: spans[random.IntN(len(spans))],
-				From: kv.Revision(random.IntN(len(written) + 5))}
-			_, now, err := set.Add(t.Context(), anonymous, w)
+				From: kv.Revision(random.IntN(len(keyAt) + 5))}
+			_, current, err := set.Add(t.Context(), anonymous, w)
 			testutil.Must(t, err)
 			if w.From == 0 {
-				w.From = now + 1
+				w.From = current + 1
 			}
 			watches = append(watches, w)
 		case roll < 13:
 			drain(t, set, s.Revision(), got)
 			for _, w := range watches {
 				want[w.ID] = nil
-				for revision := int(max(w.From, 2)); revision < len(written); revision++ {
-					if w.Span.Shows(written[revision]) {
+				for revision := int(max(w.From, 2)); revision < len(keyAt); revision++ {
+					if w.Span.Shows(keyAt[revision]) {
 						want[w.ID] = append(want[w.ID], fmt.Sprint(revision))
 					}
 				}
@@ -107,8 +109,8 @@ func TestProgressIsNeverAheadOfEvents(t *testing.T) {
 				}
 			}
 		default:
-			written = append(written, keys[random.IntN(len(keys))])
-			mustDo(t, s, anonymous, putTxn(written[len(written)-1], large[:random.IntN(2)*len(large)]))
+			keyAt = append(keyAt, keys[random.IntN(len(keys))])
+			mustDo(t, s, anonymous, putTxn(keyAt[len(keyAt)-1], large[:random.IntN(2)*len(large)]))
 		}
 	}
 }
@@ -146,31 +148,31 @@ func TestProgressIsWithheldWhileAWatcherHasEvents(t *testing.T) {
 	s := edgetest.New(t).Store
 	mustDo(t, s, anonymous, putTxn("k", ""))
 	if revision, ok := newSet(t, s, anonymous, flat.Watch{Span: kv.Span{Key: "k"}, From: 1}).Progress(1); ok {
-		t.Errorf("progress to %d, and the put was not delivered", revision)
+		t.Errorf("Progress = %d before the put was delivered", revision)
 	}
 }
 
-// delayedFeedSource is a source that blocks the feed's queries until the context open ends.
+// delayedFeedSource is a source that blocks the feed's polls for events until the context released ends.
 type delayedFeedSource struct {
 	query.Source
-	open context.Context
+	released context.Context
 }
 
 func (l delayedFeedSource) Query(ctx context.Context, read store.Read, q *query.Query) (query.Answer, error) {
 	if q.Kind == query.Feed {
-		<-l.open.Done()
+		<-l.released.Done()
 	}
 	return l.Source.Query(ctx, read, q)
 }
 
 func TestCompactionEndsOnlyWatchersBehindIt(t *testing.T) {
 	s := edgetest.New(t).Store
-	late, open := context.WithCancel(t.Context())
-	s.Source = delayedFeedSource{s.Source, late}
+	released, release := context.WithCancel(t.Context())
+	s.Source = delayedFeedSource{s.Source, released}
 	set, got := newSet(t, s, anonymous, flat.Watch{Span: kv.Span{Key: "k"}}), map[int64][]string{}
 	drain(t, set, 1, got)
 	last := mustDo(t, s, anonymous, putTxn("k", ""), putTxn("k", ""), putTxn("k", "")).Revision
-	time.AfterFunc(20*time.Millisecond, open) // keep the feed 20 ms behind the compaction
+	time.AfterFunc(20*time.Millisecond, release) // keep the feed 20 ms behind the compaction
 	_, err := s.Compact(t.Context(), anonymous, last)
 	testutil.Must(t, err)
 	for _, from := range []int64{3, 4} {
@@ -233,7 +235,7 @@ func TestConcurrentCallsShareCommands(t *testing.T) {
 		"renewals": func(n int) error {
 			r, err := s.Renew(t.Context(), anonymous, []kv.LeaseID{kv.LeaseID(n + 1)})
 			if err == nil && r.Responses[0].Count != n+100 {
-				err = fmt.Errorf("lease %d has another's answer: %+v", n+1, r)
+				err = fmt.Errorf("lease %d got the answer for another lease: %+v", n+1, r)
 			}
 			return err
 		},
@@ -280,6 +282,7 @@ func TestReadRetriesWithoutLearnersAndSeesTheNodesWrites(t *testing.T) {
 	mustDo(t, s, anonymous, putTxn("k", "v"))
 	a, err := s.Ask(t.Context(), anonymous, flat.Serializable, query.Range(&kv.Range{Span: kv.Span{Key: "k"}}))
 	if err != nil || a.Responses[0].Count != 1 || source.last.Seen != a.Applied-1 {
-		t.Errorf("%+v, %v, by %+v", a, err, source.last)
+		t.Errorf("Ask = %+v, %v with read options %+v, want the key, and Seen at the put's slot",
+			a, err, source.last)
 	}
 }

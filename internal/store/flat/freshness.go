@@ -14,8 +14,8 @@ import (
 	"paxos/paxos"
 )
 
-// Freshness bounds the age of the state that answers a query: that state has every write that was acknowledged longer
-// ago. Whatever the bounds are, the state is at least as new as any that this node has served.
+// Freshness bounds the age of the state that answers a query. A state of age d has every write that was acknowledged
+// more than d ago. Whatever the bounds are, the state is at least as new as any that this node has served.
 type Freshness struct {
 	MaxAge time.Duration
 	// OutageAge replaces MaxAge while no learner can catch up with a quorum. It is at least MaxAge.
@@ -55,7 +55,9 @@ func AgeOf(a *query.Answer) time.Duration {
 	return time.Duration(a.Source.Age+1) * time.Millisecond // the learner has rounded down
 }
 
-// queryFresh makes one attempt to answer a query from a state that is fresh enough.
+// queryFresh makes one attempt to answer a query from a state that is fresh enough. It first reads the nearest
+// learner's state as it is. If that is too old, it tries a linearizable read, and if that fails, it falls back on
+// OutageAge.
 func (s *Store) queryFresh(ctx context.Context, read store.Read, fresh Freshness,
 	q *query.Query) (query.Answer, error) {
 	if fresh == Linearizable {
@@ -63,14 +65,15 @@ func (s *Store) queryFresh(ctx context.Context, read store.Read, fresh Freshness
 	}
 	seen, begun := paxos.Slot(s.seenSlot.Load()), time.Now()
 	read.Freshness = store.Freshness{Consistency: store.Session, Seen: seen}
-	local, refusal := s.Source.Query(ctx, read, q)
-	if CodeOf(refusal) == kv.FailDenied { // a refusal has no age, and the right may be newer than that state
+	local, localErr := s.Source.Query(ctx, read, q)
+	// A denial has no age, and the right may have been granted after that state. So treat the age as unknown.
+	if CodeOf(localErr) == kv.FailDenied {
 		local.Source = store.Source{Age: -1}
-	} else if refusal != nil {
-		return local, refusal
+	} else if localErr != nil {
+		return local, localErr
 	}
 	if AgeOf(&local) <= fresh.MaxAge {
-		return local, refusal
+		return local, localErr
 	}
 	// A linearizable read makes the learner catch up, or goes to another one.
 	a, err := s.Source.Query(ctx, store.Read{Caller: read.Caller, Timeout: min(read.Timeout, catchUpWait)}, q)
@@ -81,7 +84,7 @@ func (s *Store) queryFresh(ctx context.Context, read store.Read, fresh Freshness
 		local.Source.Age += time.Since(begun).Milliseconds()
 	}
 	if AgeOf(&local) <= fresh.OutageAge {
-		return local, refusal
+		return local, localErr
 	}
 	// Another learner may have caught up before the outage.
 	read.Freshness = store.Freshness{Consistency: store.Bounded, MaxAge: min(fresh.OutageAge, store.LongestMaxAge)}

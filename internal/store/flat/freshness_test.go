@@ -13,6 +13,8 @@ import (
 	"paxos/paxos"
 )
 
+// scriptedAnswer is a learner's answer: the age of its state in ms (-1 for unknown) and its watermark, or an error
+// code.
 type scriptedAnswer struct {
 	age     int64
 	applied paxos.Slot
@@ -32,16 +34,17 @@ func (s scriptedSource) Query(_ context.Context, read store.Read, _ *query.Query
 }
 
 func TestFreshnessChoosesTheAnswer(t *testing.T) {
+	// seen is the newest slot that the node has served.
 	const seen, session, quorum, bounded = 5, store.Session, store.Linearizable, store.Bounded
 	restarted, denied := scriptedAnswer{age: -1}, scriptedAnswer{code: kv.FailDenied}
-	second := Freshness{time.Second, time.Second}
+	oneSecond := Freshness{time.Second, time.Second}
 	for i, c := range []struct {
 		fresh  Freshness
 		source scriptedSource
 		want   any // the consistency of the answer, or the code of the error
 	}{
-		{second, scriptedSource{session: {age: 999}, quorum: {}}, session},
-		{second, scriptedSource{session: {age: 1000}, quorum: {}}, quorum},
+		{oneSecond, scriptedSource{session: {age: 999}, quorum: {}}, session},
+		{oneSecond, scriptedSource{session: {age: 1000}, quorum: {}}, quorum},
 		{CaughtUp, scriptedSource{session: {age: 2 * store.LongestMaxAge.Milliseconds()}}, session},
 		{CaughtUp, scriptedSource{session: restarted}, serve.NoQuorum},
 		{CaughtUp, scriptedSource{session: restarted, bounded: {applied: seen + 1}}, bounded},

@@ -13,15 +13,16 @@ import (
 	"paxos/internal/store/query"
 )
 
-// readHistory asks a learner for the next delivery of a watcher that the feed cannot serve.
+// readHistory asks a learner for a watcher's next events, when the node's feed of recent events cannot supply them. A
+// learner may split a large revision into parts; the answer's Position is then the offset of the next part.
 func (s *WatchSet) readHistory(ctx context.Context, by store.Caller, w *Watcher) (Delivery, error) {
 	ctx, cancel := s.contextUntilFeedEnds(ctx)
 	defer cancel()
 	q := s.historyQuery(w)
-	a, err := s.store.history(ctx, by, q)
+	a, err := s.store.askHistory(ctx, by, q)
 	if err == nil && a.Position > 0 && !w.InParts {
 		q.Revision, a.Events = a.Next, nil
-		a, err = s.store.wholeRevision(ctx, by, q)
+		a, err = s.store.readWholeRevision(ctx, by, q)
 	}
 	events := slices.DeleteFunc(a.Events, func(e kv.Event) bool { return w.excludes(&e) })
 	s.feed.mu.Lock()
@@ -31,7 +32,7 @@ func (s *WatchSet) readHistory(ctx context.Context, by store.Caller, w *Watcher)
 	} else if err != nil {
 		return Delivery{}, cmp.Or(s.feed.err, err)
 	}
-	w.next, w.position, w.users, w.lacksValues = a.Next, a.Position, a.Users, false
+	w.next, w.deliveredInRevision, w.usersRevision, w.lacksValues = a.Next, a.Position, a.Users, false
 	more := a.Position > 0
 	if more {
 		s.queue = slices.Insert(s.queue, 0, w)
@@ -45,8 +46,8 @@ func (s *WatchSet) readHistory(ctx context.Context, by store.Caller, w *Watcher)
 func (s *WatchSet) historyQuery(w *Watcher) query.Query {
 	s.feed.mu.Lock()
 	defer s.feed.mu.Unlock()
-	q := query.Query{Kind: query.History, Span: w.Span, Revision: w.next, Position: w.position, Prev: w.Prev,
-		Keys: s.native}
+	q := query.Query{Kind: query.History, Span: w.Span, Revision: w.next, Position: w.deliveredInRevision, Prev: w.Prev,
+		Keys: s.forStream}
 	if s.feed.onDisk {
 		q.Wanted = addWanted(query.Wanted{NoPuts: w.NoPuts, NoDeletes: w.NoDeletes}, &w.Watch)
 	}
@@ -56,16 +57,16 @@ func (s *WatchSet) historyQuery(w *Watcher) query.Query {
 // HintInParts is the hint of the error kv.FailCompacted for a revision that is too large for a Watch without InParts.
 const HintInParts = "read the keys again, and watch with fragment or without prev_kv"
 
-// wholeRevision asks for all events of a revision that a learner has split into parts. It allows the answer 7/8 of the
-// memory budget, or less if the front end's copies of the answer would not fit too.
-func (s *Store) wholeRevision(ctx context.Context, by store.Caller, q query.Query) (query.Answer, error) {
+// readWholeRevision asks for all events of a revision that a learner has split into parts. It allows the answer 7/8 of
+// the memory budget, or less if the copies that the front end makes of the answer would not fit too.
+func (s *Store) readWholeRevision(ctx context.Context, by store.Caller, q query.Query) (query.Answer, error) {
 	capacity, _ := s.node.Budget.Memory.Room()
 	size := capacity / 8 * 7
 	for t := budget.TicketOf(ctx); t != nil && t.Copies != nil && size > 0 && size+t.Copies(size) > capacity; {
 		size = size / 8 * 7
 	}
 	q.WholeBytes = int(max(size, 1))
-	a, err := s.history(ctx, by, q)
+	a, err := s.askHistory(ctx, by, q)
 	if err == nil && a.Gap {
 		err = &serve.Error{Code: kv.FailCompacted, Extra: q.Revision + 1, Hint: HintInParts,
 			Detail: fmt.Sprintf("the values of revision %d exceed the memory for one response", q.Revision)}
@@ -73,8 +74,8 @@ func (s *Store) wholeRevision(ctx context.Context, by store.Caller, q query.Quer
 	return a, err
 }
 
-// history sends a query.History. It returns a copy of the list of events, which the caller may change.
-func (s *Store) history(ctx context.Context, by store.Caller, q query.Query) (query.Answer, error) {
+// askHistory sends a query.History. It returns a copy of the list of events, which the caller may change.
+func (s *Store) askHistory(ctx context.Context, by store.Caller, q query.Query) (query.Answer, error) {
 	a, err := s.ask(ctx, by, Serializable, &q)
 	a.Events = slices.Clone(a.Events)
 	return a, err

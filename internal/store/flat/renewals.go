@@ -43,7 +43,7 @@ func (s *Store) Renew(ctx context.Context, by store.Caller, ids []kv.LeaseID) (k
 	}
 }
 
-// renewAll sends a user's renewals until none waits.
+// renewAll sends a user's renewals until the queue is empty.
 func (s *Store) renewAll(who kv.Identity) {
 	for {
 		list, ids := s.renewals.take(who)

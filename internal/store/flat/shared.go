@@ -24,8 +24,8 @@ type queryOptions struct {
 // readKey is equal for all callers who can share an answer.
 type readKey struct {
 	queryOptions
-	query   string // its binary form
-	counted bool   // false for the node's own reads, which do not wait for callers
+	query     string // its binary form
+	isCharged bool   // false for the node's own reads, which bypass the memory budget
 }
 
 // sharedReads lets callers with the same query share one read, as thousands of blocking reads do after one change.
@@ -37,7 +37,7 @@ type sharedReads struct {
 }
 
 type sharedRead struct {
-	ticket  budget.Ticket // holds the answer; as a context, it ends when no caller is left
+	ticket  budget.Ticket // reserves the answer's memory; as a context, it ends with the last caller
 	cancel  context.CancelFunc
 	callers int // guarded by sharedReads.mu
 	done    chan struct{}
@@ -47,7 +47,7 @@ type sharedRead struct {
 }
 
 // ask queries a learner. The answer may be shared, so the caller must not change it. The answer's memory is charged to
-// the budget ticket of ctx until the next call with that ticket.
+// the ticket in ctx, which holds the request's reservations in the memory budget, until the next call with that ticket.
 func (s *Store) ask(ctx context.Context, by store.Caller, fresh Freshness, q *query.Query) (query.Answer, error) {
 	options, t := queryOptions{by: by, fresh: fresh, timeout: retryTimeout(ctx)}, budget.TicketOf(ctx)
 	// Three kinds of read are not shared. Reads of one key are already batched on their stream. A caller that holds
@@ -75,8 +75,8 @@ func (s *Store) ask(ctx context.Context, by store.Caller, fresh Freshness, q *qu
 	return s.askUnshared(ctx, options, q)
 }
 
-// awaitShared waits for a shared read. It gives up after the ticket's Patience only if requests are queued for the
-// budget.
+// awaitShared waits for a shared read. Once the ticket's waiting limit has passed, it gives up, but only if
+// requests are queued for the budget.
 func (s *Store) awaitShared(ctx context.Context, read *sharedRead) error {
 	var patienceTimer <-chan time.Time
 	if t := budget.TicketOf(ctx); t != nil {
@@ -130,7 +130,7 @@ func (r *sharedReads) join(key readKey, b *budget.Budget, caller string) (read *
 	defer r.mu.Unlock()
 	read, inFlight := r.next[key]
 	if read == nil {
-		if !key.counted {
+		if !key.isCharged {
 			b = &budget.Budget{}
 		}
 		ctx, cancel := context.WithCancel(context.Background())

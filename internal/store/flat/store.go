@@ -186,12 +186,12 @@ func (s *Store) Ask(ctx context.Context, by store.Caller, fresh Freshness, q *qu
 		a, err = s.askWithinMemory(ctx, by, Linearizable, q)
 	}
 	if s.node.Audit != nil && !by.Unaudited {
-		s.Writes.AuditRequest(entryOf(by, q, a.Revision), err)
+		s.Writes.AuditRequest(auditEntryOf(by, q, a.Revision), err)
 	}
 	return a, err
 }
 
-func entryOf(by store.Caller, q *query.Query, revision kv.Revision) auditlog.Entry {
+func auditEntryOf(by store.Caller, q *query.Query, revision kv.Revision) auditlog.Entry {
 	e := by.AuditEntry(q.Kind.String())
 	if q.Kind == query.Read {
 		e = store.CommandEntry(by, kv.Encode(q.Txn))
@@ -238,41 +238,41 @@ func (s *Store) Probe(ctx context.Context, fresh Freshness) error {
 // Do encodes a command with kv.Encode, submits it, and waits for its result. It fails if the command is refused, or if
 // its outcome is unknown.
 func (s *Store) Do(ctx context.Context, by store.Caller, command any) (kv.Result, error) {
-	var done store.CommandResult
+	var result store.CommandResult
 	err := s.retry(ctx, isRefusal, func(left time.Duration) (err error) {
 		if s.node.LacksRoom.Load() && !kv.AddsNoData(kv.Encode(command)) {
 			// Wait briefly for a truncation. A refusal at the caller's deadline would look like a timeout.
 			left = min(left/2, 2*s.node.Settings.RequestTimeout)
 		}
-		done, err = s.Writes.Do(ctx, store.Call{Caller: by, Timeout: left}, command)
+		result, err = s.Writes.Do(ctx, store.Call{Caller: by, Timeout: left}, command)
 		return err
 	})
-	s.noteServed(done.Command.Slot, done.Revision)
+	s.noteServed(result.Command.Slot, result.Revision)
 	switch {
 	case err != nil && CodeOf(err) == serve.DiskFull:
 		s.fullAt.Store(time.Now().UnixNano())
 	case err == nil && s.fullAt.Load() != 0 && !kv.AddsNoData(kv.Encode(command)):
 		s.ForgetFull()
 	}
-	return done.Result, err
+	return result.Result, err
 }
 
-// Txn submits a transaction, or asks a learner if the transaction only reads. A put that needs no kv.Flat may be
-// bundled with concurrent puts.
+// Txn submits a transaction, or asks a learner if the transaction only reads. Simple puts are sent as a kv.Txn, which
+// may be bundled with concurrent puts. Anything else is sent as a kv.Flat, the transaction of etcd and Consul.
 func (s *Store) Txn(ctx context.Context, by store.Caller, fresh Freshness, t kv.Txn) (kv.Result, error) {
 	if t.ReadsOnly() {
 		a, err := s.Ask(ctx, by, fresh, &query.Query{Kind: query.Read, Txn: kv.Flat{Txn: t}})
 		return kv.Result{Revision: a.Revision, Succeeded: a.Succeeded, Responses: a.Responses}, err
 	}
-	if p := store.OnlyPut(t); p != nil && !p.Prev && len(p.Value) <= s.limits.ValueBytes || s.isPlain(&t) {
+	if p := store.OnlyPut(t); p != nil && !p.Prev && len(p.Value) <= s.limits.ValueBytes || s.hasOnlySimplePuts(&t) {
 		return s.Do(ctx, by, t)
 	}
 	return s.Do(ctx, by, kv.Flat{Txn: t})
 }
 
-// isPlain reports whether a transaction has only simple puts of ordinary keys, within the limits of a kv.Txn. Learners
-// apply such a transaction without decoding it.
-func (s *Store) isPlain(t *kv.Txn) bool {
+// hasOnlySimplePuts reports whether a transaction has only simple puts of ordinary keys, within the limits of a
+// kv.Txn. Learners apply such a transaction without decoding it.
+func (s *Store) hasOnlySimplePuts(t *kv.Txn) bool {
 	return len(t.Fences)+len(t.If)+len(t.Else) == 0 && len(t.Then) <= s.limits.Operations &&
 		!slices.ContainsFunc(t.Then, func(o kv.Op) bool {
 			if o.Put == nil || *o.Put != (kv.Put{Key: o.Put.Key, Value: o.Put.Value}) {

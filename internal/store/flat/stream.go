@@ -15,16 +15,18 @@ import (
 	"paxos/paxos"
 )
 
-// Subscription is a request for a watch through the store's own API. Such a watch sees hidden keys too.
+// Subscription is a request for a watch through the store's own API. Such a watch also sees the keys that are hidden
+// from etcd's and Consul's callers, such as those of locks.
 type Subscription struct {
 	store.Watch
 	Read          store.Read
 	ProgressEvery time.Duration // 0 stands for store.ProgressEvery
-	// Login identifies the caller again after the token of its feed has expired. If Login is nil, the watch ends then.
+	// Login identifies the caller again after its token has expired. If Login is nil, the watch ends then.
 	Login func(context.Context) (store.Caller, error)
 }
 
-// Stream is a subscription that has begun. Its From advances with the events. It has no buffer of its own.
+// Stream is a subscription that has begun. It takes its events from the feed, the recent events that all of a user's
+// watchers at this node share, and has no buffer of its own. Its From advances with the events.
 type Stream struct {
 	Subscription
 	store        *Store
@@ -49,7 +51,9 @@ func (s *Store) Subscribe(ctx context.Context, sub Subscription) (*Stream, error
 		read.Freshness = store.Freshness{} // the right or the revision may be newer than that state
 		err = w.readStatus(ctx, read)
 	case err == nil && w.From > w.status.Revision:
-		err = w.readStatus(ctx, sub.Read) // a node that is cut off has no events for this watch, and refuses it
+		// The watch waits for future events. Read with the caller's freshness, so that a node that is cut off refuses
+		// it.
+		err = w.readStatus(ctx, sub.Read)
 	}
 	if err == nil {
 		err = w.CheckFrom(w.status.Compacted, w.status.Revision)
@@ -67,14 +71,14 @@ func (w *Stream) Source() store.Source { return w.status.Source }
 
 // readStatus asks whether the caller may read the span, and retries until a learner answers or the read times out.
 func (w *Stream) readStatus(ctx context.Context, read store.Read) error {
-	var first error // returned in preference, because the first attempt had the most time to find the cause
+	var firstErr error // returned in preference, because the first attempt had the most time to find the cause
 	s, q := w.store, &query.Query{Kind: query.Status, Span: w.Span}
 	err := s.retryFor(ctx, s.node.Timeout(read.Timeout), isTemporaryOrBusy, func(left time.Duration) (err error) {
 		read.Timeout = max(left, time.Millisecond)
 		w.status, err = s.Source.Query(ctx, read, q)
 		if e, ok := errors.AsType[*serve.Error](err); ok && isTemporary(e) {
-			first = cmp.Or(first, err)
-			return first
+			firstErr = cmp.Or(firstErr, err)
+			return firstErr
 		}
 		return err
 	})
@@ -137,6 +141,7 @@ const initialPageBytes = 1 << 20
 func (w *Stream) readPage(ctx context.Context, request kv.Range) (page kv.RangeResult, _ error) {
 	t := budget.TicketOf(ctx)
 	defer t.SetCaller(t.Caller())
+	// Queue for memory together with the other watchers of the caller's host.
 	t.JoinHost()
 	err := t.Fit(ctx, func() error {
 		return w.store.retryFor(ctx, w.store.node.CutOffAfter(), isTemporaryOrBusy, func(left time.Duration) error {
@@ -159,7 +164,7 @@ func (w *Stream) readPage(ctx context.Context, request kv.Range) (page kv.RangeR
 func (w *Stream) sendChanges(ctx context.Context, to store.WatchSink) error {
 	set := w.store.NewWatchSet()
 	defer set.Close()
-	set.native = true
+	set.forStream = true
 	parts, inParts := to.(store.PartSink)
 	watcher := set.add(w.Read.Caller, Watch{Span: w.Span, From: w.From, Prev: w.Prev, InParts: inParts,
 		NoPuts: w.Only == "delete", NoDeletes: w.Only == "put"}, &w.status)

@@ -7,8 +7,9 @@ import (
 	"paxos/internal/store/query"
 )
 
-// While values are on disk, a feed asks only for the values that its watchers want. A watcher that finds a recent event
-// without a value that it needs reads the history instead.
+// A feed polls a learner for the events that a user's watchers share. While values are on disk, the feed asks only for
+// the values that its watchers want. A watcher that finds a recent event without a value that it needs reads the
+// learner's history instead.
 
 // addWanted returns wanted, extended by the values that a watch needs.
 func addWanted(wanted query.Wanted, w *Watch) *query.Wanted {

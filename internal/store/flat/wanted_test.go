@@ -25,6 +25,8 @@ func nextChange(t *testing.T, set *flat.WatchSet) string {
 	}
 }
 
+// While values are on disk, the feed, which polls a learner for all watchers, must make the learner load only the
+// values that some watcher needs.
 func TestFeedLoadsOnlyWantedValues(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := edgetest.New(t)
@@ -40,7 +42,7 @@ func TestFeedLoadsOnlyWantedValues(t *testing.T) {
 		newSet(t, s, anonymous, flat.Watch{Span: kv.Span{Key: "a"}})
 		revision := mustDo(t, s, anonymous, putTxn("a", "new"), putTxn("b", "new")).Revision
 		synctest.Wait()
-		expect("loads for nobody", disk.Loads(), 0)
+		expect("loads while no watcher needs a value", disk.Loads(), 0)
 
 		late := newSet(t, s, anonymous, flat.Watch{Span: kv.Span{Key: "b"}, From: revision, Prev: true})
 		expect("a watcher of a recent event", nextChange(t, late), "old to new, history: true")
@@ -51,7 +53,7 @@ func TestFeedLoadsOnlyWantedValues(t *testing.T) {
 		testutil.Must(t, err)
 		mustDo(t, s, anonymous, putTxn("c1", "new"))
 		expect("a watcher that came during a poll", nextChange(t, set), "old to new, history: false")
-		expect("loads for both", disk.Loads(), 2)
+		expect("loads for the two watchers", disk.Loads(), 2)
 
 		set.Remove(w)
 		for _, key := range []string{"d", "c2"} {

@@ -17,7 +17,8 @@ const (
 	deliveryBytes = 1 << 20
 )
 
-// Watch is a request for the events of the keys in a span, without hidden keys (see kv.Span.Shows).
+// Watch is a request for the events of the keys in a span, without hidden keys such as those of locks (see
+// kv.Span.Shows).
 type Watch struct {
 	ID   int64 // for the front end
 	Span kv.Span
@@ -33,20 +34,21 @@ type Watch struct {
 
 func (w *Watch) bytes() int64 { return int64(watcherBytes + len(w.Span.Key) + len(w.Span.End)) }
 
-// Watcher is a watch that has begun. It has no goroutine and no buffer.
+// Watcher is a watch that has begun. It has no goroutine and no buffer: it reads from the feed, which polls a learner
+// and keeps the recent events for all watchers of one user.
 type Watcher struct {
 	Watch
-	set         *WatchSet
-	hidden      bool // it gets the events of hidden keys too
-	position    int  // how many changes of the revision next were already delivered in parts
-	lacksValues bool // recent events lack values that it needs
+	set                 *WatchSet
+	seesHiddenKeys      bool // it gets the events of hidden keys too
+	deliveredInRevision int  // changes of the revision next that were delivered in parts
+	lacksValues         bool // recent events lack values that it needs
 
 	// The feed's mu guards the rest.
-	state     watcherState
-	index     int         // its position in its watcherGroup
-	next      kv.Revision // events below it were delivered; while idle, so were all events in the feed
-	users     uint64      // the revision of the users at its last check of rights
-	compacted kv.Revision // the store's compaction when the watch began; the feed may have older events
+	state         watcherState
+	index         int         // its position in its watcherGroup
+	next          kv.Revision // events below it were delivered; while idle, so were all events in the feed
+	usersRevision uint64      // the revision of the users at its last check of rights
+	compacted     kv.Revision // the store's compaction when the watch began; the feed may have older events
 }
 
 type watcherState byte
@@ -59,7 +61,7 @@ const (
 )
 
 func (w *Watcher) wants(e *kv.Event) bool {
-	if w.hidden {
+	if w.seesHiddenKeys {
 		return w.Span.Has(e.KV.Key) && !w.excludes(e)
 	}
 	return w.Span.Shows(e.KV.Key) && !w.excludes(e)
@@ -74,7 +76,7 @@ func (w *Watcher) queue(from kv.Revision) {
 	switch w.state {
 	case idle:
 		w.next = max(w.next, from)
-		w.set.behind++
+		w.set.pending++
 	case queued, removed:
 		return
 	}
@@ -87,18 +89,18 @@ func (w *Watcher) queue(from kv.Revision) {
 // until there is no delivery. If it forwards each delivery before it calls the set again, Progress is never ahead of
 // the events. The feed never waits for a set.
 type WatchSet struct {
-	store    *Store
-	feed     *feed       // nil before the first watcher
-	native   bool        // it serves a Stream, which sees hidden keys and is counted by a store.WatchLimit
-	open     budget.Hold // for the watchers, unless native
-	ready    chan struct{}
-	watchers map[*Watcher]bool
-	batches  []batch     // a buffer for Next
-	events   [1]kv.Event // a buffer for a delivery of one event
+	store     *Store
+	feed      *feed       // nil before the first watcher
+	forStream bool        // it serves a Stream, which sees hidden keys and is counted by a store.WatchLimit
+	open      budget.Hold // for the watchers, unless native
+	ready     chan struct{}
+	watchers  map[*Watcher]bool
+	batches   []batch     // a buffer for Next
+	events    [1]kv.Event // a buffer for a delivery of one event
 
 	// The feed's mu guards the rest.
-	queue  []*Watcher
-	behind int // watchers that are queued or parked
+	queue   []*Watcher
+	pending int // watchers that are queued or parked
 }
 
 // NewWatchSet makes an empty set. It must be closed.
@@ -124,7 +126,7 @@ func (s *WatchSet) Add(ctx context.Context, by store.Caller, watch Watch) (*Watc
 	q := &query.Query{Kind: query.Status, Span: watch.Span}
 	fresh := Serializable
 	if watch.From == 0 {
-		fresh = PreferCaughtUp // or a restarted learner's replay would look like new events
+		fresh = PreferCaughtUp // otherwise a restarted learner's replay would look like new events
 	}
 	a, err := s.store.Ask(ctx, by, fresh, q)
 	if CodeOf(err) == kv.FailDenied { // the right may be newer than that state
@@ -151,7 +153,7 @@ func (s *WatchSet) contextUntilFeedEnds(ctx context.Context) (context.Context, c
 		return ctx, func() {}
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	stop := context.AfterFunc(s.feed.life, cancel)
+	stop := context.AfterFunc(s.feed.ctx, cancel)
 	return ctx, func() { stop(); cancel() }
 }
 
@@ -160,17 +162,17 @@ func (s *WatchSet) add(by store.Caller, watch Watch, a *query.Answer) *Watcher {
 	if s.feed == nil {
 		s.feed = s.store.joinFeed(by, a)
 	}
-	w := &Watcher{Watch: watch, set: s, next: watch.From, users: a.Users, compacted: a.Compacted}
+	w := &Watcher{Watch: watch, set: s, next: watch.From, usersRevision: a.Users, compacted: a.Compacted}
 	if w.From == 0 {
 		w.next = a.Revision + 1
 	} else if w.From.IsOfLostCluster(a.Compacted) {
-		w.next = a.Compacted - 1 // so the watcher is told to read again
+		w.next = a.Compacted - 1 // From is from before a restore, so report it as compacted
 	}
-	w.hidden = s.native
+	w.seesHiddenKeys = s.forStream
 	s.watchers[w] = true
 	s.feed.mu.Lock()
 	defer s.feed.mu.Unlock()
-	s.feed.by = by // the newest caller's token is likely to expire last
+	s.feed.caller = by // the newest caller's token is likely to expire last
 	s.feed.add(w)
 	w.queue(0)
 	return w
@@ -192,14 +194,14 @@ func (s *Store) Watching() int {
 // Remove ends a watcher of the set.
 func (s *WatchSet) Remove(w *Watcher) {
 	delete(s.watchers, w)
-	if !s.native {
+	if !s.forStream {
 		s.store.countWatchers(-1)
 		s.open.Return(w.bytes())
 	}
 	s.feed.mu.Lock()
 	defer s.feed.mu.Unlock()
 	if w.state != idle {
-		s.behind--
+		s.pending--
 	}
 	w.state = removed
 	s.feed.remove(w)
@@ -231,7 +233,7 @@ type Delivery struct {
 // memory is charged to the budget ticket of ctx until the next call.
 func (s *WatchSet) Next(ctx context.Context) (d Delivery, _ error) {
 	t := budget.TicketOf(ctx)
-	defer t.SetCaller(t.Caller()) // undoes JoinHost
+	defer t.SetCaller(t.Caller()) // undoes JoinHost, which makes all watchers of a host queue as one caller
 	err := t.Fit(ctx, func() (err error) {
 		d, err = s.next(ctx, t)
 		return err
@@ -248,12 +250,13 @@ func (s *WatchSet) next(ctx context.Context, t *budget.Ticket) (Delivery, error)
 	}
 	clear(s.events[:])
 	s.feed.mu.Lock()
-	w, by, err := s.pop(), s.feed.by, s.feed.err
+	w, by, err := s.pop(), s.feed.caller, s.feed.err
 	switch {
 	case w == nil || err != nil:
 		s.feed.mu.Unlock()
 		return Delivery{}, err
-	case w.users != s.feed.users || w.next < s.feed.first || w.next <= w.compacted, w.position > 0, w.lacksValues:
+	case w.usersRevision != s.feed.usersRevision || w.next < s.feed.firstRecent || w.next <= w.compacted,
+		w.deliveredInRevision > 0, w.lacksValues:
 		s.feed.mu.Unlock()
 		t.JoinHost()
 		return s.readHistory(ctx, by, w)
@@ -263,7 +266,7 @@ func (s *WatchSet) next(ctx context.Context, t *budget.Ticket) (Delivery, error)
 	d := Delivery{Watcher: w, Events: s.events[:0], Revision: w.next - 1}
 	if w.next > s.feed.revision {
 		w.state = idle
-		s.behind--
+		s.pending--
 	} else {
 		s.queue = append(s.queue, w)
 	}
@@ -299,7 +302,7 @@ func (s *WatchSet) pop() *Watcher {
 		s.queue[0], s.queue = nil, s.queue[1:]
 		switch {
 		case w.state == removed:
-		case w.users > s.feed.users && w.position == 0:
+		case w.usersRevision > s.feed.usersRevision && w.deliveredInRevision == 0:
 			w.state = parked
 		default:
 			return w
@@ -320,7 +323,7 @@ func (s *WatchSet) Progress(minimum kv.Revision) (revision kv.Revision, ok bool)
 		s.feed.waiting[s] = true
 		return 0, false
 	}
-	return s.feed.revision, s.behind == 0
+	return s.feed.revision, s.pending == 0
 }
 
 // ProgressOf is Progress for one watcher.

@@ -19,7 +19,7 @@ import (
 type askOptions struct {
 	timeout    time.Duration
 	isLongPoll bool // the learner may answer only at the end of the timeout, so it gets all of it
-	isCounted  bool // the read counts in the metric of reads by learner
+	isCounted  bool // the read counts in the metric of reads per learner
 }
 
 // attempt is one try of a read at one learner.
@@ -35,26 +35,26 @@ func (c *Client) ask(ctx context.Context, q askOptions, try func(attempt) error)
 	var (
 		end    = time.Now().Add(q.timeout)
 		tried  []*learner
-		behind *learner // a learner that timed out, and might answer with more time
+		slow   *learner // a learner that timed out, and might answer with more time
 		failed failures
 	)
 	for {
 		r := c.ranking()
-		l, share := r.choose(tried), time.Until(end)
-		if l == nil && share > q.timeout/4 { // the learners after a slow one failed at once
-			l, behind = behind, nil
+		l, attemptTimeout := r.choose(tried), time.Until(end)
+		if l == nil && attemptTimeout > q.timeout/4 { // all others failed at once, so retry the slow learner
+			l, slow = slow, nil
 		} else if !q.isLongPoll && len(tried) < len(r.learners)-1 {
-			share /= 2
+			attemptTimeout /= 2
 		}
-		if l == nil || len(tried) > 0 && (ctx.Err() != nil || q.isLongPoll && share <= 0) {
+		if l == nil || len(tried) > 0 && (ctx.Err() != nil || q.isLongPoll && attemptTimeout <= 0) {
 			return failed.err()
 		}
 		if c.IsIsolated() && c.ownReader(l) == nil {
 			tried, failed.silent = append(tried, l), []string{string(c.Settings.ID) + " " + paxos.IsIsolated}
 			continue
 		}
-		at, begun := attempt{l, c.beginRequest(l), max(share, time.Millisecond)}, time.Now()
-		err := try(at)
+		current, begun := attempt{l, c.beginRequest(l), max(attemptTimeout, time.Millisecond)}, time.Now()
+		err := try(current)
 		l.endRequest()
 		condition := conditionOf(err)
 		switch {
@@ -65,17 +65,17 @@ func (c *Client) ask(ctx context.Context, q askOptions, try func(attempt) error)
 				c.served.Of(string(l.id)).Add(1)
 			}
 			return err
-		case at.preempt.Err() != nil && ctx.Err() == nil && time.Now().Before(end):
+		case current.preempt.Err() != nil && ctx.Err() == nil && time.Now().Before(end):
 			tried = nil // the better learner may be one that has failed this read before
 			continue
 		case errors.Is(err, errFull), c.timedOutFromOverload(l, err):
-			failed.isFull = true
+			failed.isOverloaded = true
 		case condition == silent:
 			failed.noteSilence(l, time.Since(begun), err)
 		default:
 			failed.noteRefusal(err)
 			if statusOf(err) == http.StatusGatewayTimeout && !slices.Contains(tried, l) {
-				behind = l
+				slow = l
 			}
 		}
 		if tried = append(tried, l); ctx.Err() == nil && !mayBeHealthy(err) {
@@ -104,10 +104,10 @@ func isTimeout(err error) bool {
 
 // failures collects the reasons why learners did not answer a read.
 type failures struct {
-	refusal     error
-	silent      []string
-	hasTimedOut bool // one of the silent learners is at least running
-	isFull      bool
+	refusal      error
+	silent       []string
+	hasTimedOut  bool // one of the silent learners is at least running
+	isOverloaded bool
 }
 
 // noteRefusal keeps the last refusal, but prefers the refusal of a learner that is merely behind, because that learner
@@ -125,7 +125,7 @@ func (f *failures) noteSilence(l *learner, waited time.Duration, err error) {
 // err returns the error of the read when all learners have failed.
 func (f *failures) err() error {
 	switch {
-	case f.isFull:
+	case f.isOverloaded:
 		return serve.NewError(serve.Overloaded, "too many reads are waiting at this node",
 			"nothing was changed; try again in a second, or ask another client service or a learner")
 	case f.refusal != nil:
@@ -134,12 +134,12 @@ func (f *failures) err() error {
 		return serve.NewError(serve.NoLearner, strings.Join(f.silent, "; "),
 			"nothing was changed; the learner is running, but is still catching up or is busy: try again")
 	case len(f.silent) > 0:
-		return noLearner(strings.Join(f.silent, "; "))
+		return noLearnerError(strings.Join(f.silent, "; "))
 	}
-	return noLearner("no learner is known")
+	return noLearnerError("no learner is known")
 }
 
-func noLearner(why string) error {
+func noLearnerError(why string) error {
 	return serve.NewError(serve.NoLearner, why,
 		"nothing was changed; start a learner; see /gossip/nodes for a list of the nodes")
 }
@@ -151,7 +151,7 @@ func (l *learner) describeSilence(waited time.Duration, err error) string {
 	}
 	description := silence.Describe(l.address, waited, err)
 	name := string(l.id) + " at " + description.Address
-	if what, why, more := strings.Cut(description.Why, ": "); more {
+	if what, why, hasCause := strings.Cut(description.Why, ": "); hasCause {
 		return fmt.Sprintf("%s %s (%s)", name, what, why)
 	}
 	return name + " " + description.Why
@@ -159,6 +159,6 @@ func (l *learner) describeSilence(waited time.Duration, err error) string {
 
 // timeoutWithMargin returns how long to wait for a learner that was given this timeout. A live learner replies by then,
 // if only with an error.
-func (c *Client) timeoutWithMargin(share time.Duration) time.Duration {
-	return share + min(share, c.Settings.RequestTimeout)/4
+func (c *Client) timeoutWithMargin(timeout time.Duration) time.Duration {
+	return timeout + min(timeout, c.Settings.RequestTimeout)/4
 }

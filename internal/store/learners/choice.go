@@ -16,11 +16,11 @@ import (
 )
 
 // This file chooses the learner for every read, watch, wait, login and query. A node ranks the learners in a fixed
-// order, near ones first, and asks the first one of those in the best condition. So it stays with one learner while
-// that works, and client services stay spread over the learners after a restart.
+// order, near ones first. Among the learners in the best condition (working, lagging or silent), it asks the first. So
+// it stays with one learner while that works, and client services stay spread over the learners after a restart.
 //
-// A failed request, or a death reported by gossip, worsens a learner's condition at once. Only a probe improves the
-// condition, so no user's request is risked on a failed learner.
+// A failed request, or a death reported by gossip, worsens a learner's condition at once. Only a probe, a test read by
+// the learner's monitor goroutine, improves the condition, so no user's request is risked on a failed learner.
 
 // probeEvery is the pause between two probes of a learner. A learner that works is probed only while requests to it are
 // open, because a watch or a wait cannot tell a quiet store from a learner that is frozen or cut off.
@@ -77,7 +77,7 @@ func newPreemption() *preemption {
 // configuration or this node's cluster changes.
 type ranking struct {
 	learners      []*learner
-	members       int      // how many of them have the state; the others are joining, and may still be fetching it
+	members       int      // how many of the first learners are members; the rest are still joining
 	own           *learner // this machine's learner; nil if it is not a member
 	changed       <-chan struct{}
 	configuration *paxos.Configuration

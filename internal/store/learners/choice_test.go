@@ -82,6 +82,8 @@ func TestAJoiningLearnerIsAskedLastEvenOnTheSameHost(t *testing.T) {
 	}
 }
 
+// The learners a, b and c are ranked in this order. Those beyond the first c.members are still joining, and count as
+// lagging at best.
 func TestLearnerIsChosenByConditionThenRank(t *testing.T) {
 	for _, c := range []struct {
 		conditions [3]int32

@@ -41,18 +41,19 @@ type Client struct {
 	// Own returns the reader of the learner in this process, or nil while that learner is not running. Own itself may
 	// be nil.
 	Own func() *store.Reader
-	// IsDead reports whether gossip calls a node dead. The book must signal each change. IsDead may be nil.
+	// IsDead reports whether gossip considers a node dead. The address book must signal each change. IsDead may be nil.
 	IsDead func(paxos.NodeID) bool
 
 	served     *metrics.OpenCounts // answers, by learner; may be nil
 	book       Book
 	dialer     tlsnet.Dialer
 	requests   *http.Transport
-	querySlots *budget.Account
+	queryLimit *budget.Account
 	closed     context.Context // ends the probes
 	close      context.CancelFunc
 
-	// failingSince is when the first probe began that found a new failure. It is nil if a probe has succeeded since.
+	// failingSince is the start of the first health probe that found a new failure. It is nil if a probe has succeeded
+	// since.
 	failingSince atomic.Pointer[time.Time]
 
 	mu     sync.Mutex // held while a ranking is made
@@ -69,7 +70,7 @@ func New(n *store.Node, book Book, dialer tlsnet.Dialer, served *metrics.OpenCou
 		dialer:  dialer,
 		requests: &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 64,
 			IdleConnTimeout: 30 * time.Second},
-		querySlots: budget.NewAccount(budget.Terms{Size: maxConcurrentQueries + 1, Spare: 1}),
+		queryLimit: budget.NewAccount(budget.Terms{Size: maxConcurrentQueries + 1, Spare: 1}),
 	}
 	c.closed, c.close = context.WithCancel(context.Background())
 	c.requests.DialContext = c.dial

@@ -8,7 +8,8 @@ import (
 )
 
 // clusterTransport carries every request to a learner, including those that open streams. It adds this node's cluster
-// to the header. It turns a refusal by a node of another cluster into an error, so that the address counts as silent.
+// to the header. It turns a refusal by a node of another cluster into an error, so that the address counts as not
+// answering.
 type clusterTransport struct {
 	dialer tlsnet.Dialer
 	next   http.RoundTripper

@@ -19,7 +19,7 @@ import (
 
 func TestLearnerOfAnotherClusterNeverAnswers(t *testing.T) {
 	ours, theirs := paxos.Lineage{Cluster: paxos.ClusterID{1}}, paxos.Lineage{Cluster: paxos.ClusterID{2}}
-	stranger := newFakeLearner(t)
+	foreign := newFakeLearner(t)
 	refuse := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if got := r.Header.Get(tlsnet.HeaderCluster); got != ours.String() {
 			t.Errorf("%s %s names the cluster %q", r.Method, r.URL, got)
@@ -28,11 +28,11 @@ func TestLearnerOfAnotherClusterNeverAnswers(t *testing.T) {
 		w.WriteHeader(http.StatusConflict)
 		_, _ = io.WriteString(w, `{"type":"urn:paxos:wrong-cluster","status":409}`)
 	})
-	stranger.fault.Store(&refuse)
+	foreign.fault.Store(&refuse)
 	s, _ := storetest.New(t)
 	s.Settings.Learners = []string{"learner1"}
 	s.Settings.RequestTimeout = 10 * time.Second
-	c := New(s.Node, fixedBook{"learner1": stranger.address},
+	c := New(s.Node, fixedBook{"learner1": foreign.address},
 		tlsnet.Dialer{Cluster: func() paxos.Lineage { return ours }}, nil)
 	defer c.Close()
 	ctx, read := t.Context(), store.Read{Timeout: 2 * time.Second}

@@ -11,6 +11,10 @@ import (
 	"paxos/internal/store"
 )
 
+// A monitor is a goroutine that probes one learner with test reads, and records the learner's condition: working,
+// lagging or silent (see choice.go).
+
+// probeNow makes l's monitor probe at once.
 func (c *Client) probeNow(l *learner) {
 	select {
 	case l.wake <- struct{}{}:
@@ -99,8 +103,8 @@ func (c *Client) moveRequestsAway(l *learner, isNew bool) {
 }
 
 // untilCutOff returns a context for a wait at learners. The context ends with a CutOffError once all probes have failed
-// for CutOffAfter. The learner's feed ends the wait then too, but its answer may not reach this node. Failures from
-// before the call count, so that a series of short waits ends as well.
+// for CutOffAfter. The learner ends the wait then too, but its answer may not reach this node. Failures from before the
+// call count, so that a series of short waits ends as well.
 func (c *Client) untilCutOff(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	go func() {

@@ -8,7 +8,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// queryWhileFarWorks sends a query, unless the far learner has failed a probe because the test's host is overloaded.
+// queryWhileFarWorks sends a query. It first waits until the far learner, that of the other machine, counts as working:
+// on an overloaded test host it may have failed a probe.
 func queryWhileFarWorks(t *testing.T, c *Client) {
 	t.Helper()
 	testutil.Until(t, "the far learner works", func() bool {

@@ -56,7 +56,8 @@ var faults = map[string]http.HandlerFunc{
 	"no quorum": func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) },
 }
 
-// newMachineClient returns the client of machine m1, and the learners of m1 and m2.
+// newMachineClient returns the client of machine m1, and the learners of m1 (near) and m2 (far). The client's monitors
+// probe these learners with test reads.
 func newMachineClient(t *testing.T) (c *Client, near, far *fakeLearner) {
 	s, _ := storetest.New(t)
 	s.Settings.ID, s.Settings.Learners = "m1-client", []string{"m1-learner", "m2-learner"}

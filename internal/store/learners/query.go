@@ -84,7 +84,7 @@ func queryLocal(ctx context.Context, at attempt, own *store.Reader, read store.R
 func (c *Client) postQuery(ctx context.Context, at attempt, read store.Read, q *query.Query) (query.Answer, error) {
 	ticket, isFeed := budget.TicketOf(ctx), q.Kind == query.Feed
 	switch {
-	case isFeed: // a feed mostly waits, and its answer is small, so it is not limited
+	case isFeed: // a poll for events mostly waits and has a small answer: no limit
 	case q.IsPage() && read.Seen != 0: // may wait long for a slot, so it must not block other queries
 		release, ok := c.holdConnection(ctx)
 		if !ok {
@@ -92,21 +92,21 @@ func (c *Client) postQuery(ctx context.Context, at attempt, read store.Read, q *
 		}
 		defer release()
 	default:
-		turn := budget.Hold{Account: c.querySlots, Caller: ticket.Caller()}
-		if turn.Reserve(ctx, 1, at.timeout) != nil {
+		permit := budget.Hold{Account: c.queryLimit, Caller: ticket.Caller()}
+		if permit.Reserve(ctx, 1, at.timeout) != nil {
 			return query.Answer{}, cmp.Or(ctx.Err(), errFull) // the learner was not asked, so it is not silent
 		}
-		defer turn.Release()
+		defer permit.Release()
 	}
 	response, err := c.send(ctx, at, &request{
 		method:     http.MethodPost,
 		path:       "/query",
-		parameters: parameters(read),
+		parameters: readParameters(read),
 		token:      read.Caller.Token,
 		body:       q.Append(nil),
 		maxBytes:   math.MaxInt32, // the answer must fit into one gRPC message
 		reserve:    func(_ *learner, bytes int64) error { return q.Reserve(ticket, bytes) },
-		mayExtend:  !isFeed, // a stuck learner sends 102 too, and a feed must then switch learners
+		mayExtend:  !isFeed, // a stuck learner sends "102 Processing" too; a poll must move on
 	})
 	if err == nil {
 		err = response.Err()

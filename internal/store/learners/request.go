@@ -25,9 +25,10 @@ import (
 const (
 	// maxJSONBytes bounds an answer in JSON.
 	maxJSONBytes = 64 << 20
-	// timedBytes is how much of an answer must arrive within the learner's time. Each further read has partTimeout.
-	timedBytes  = 1 << 20
-	partTimeout = 12 * time.Second
+	// firstPartBytes is how much of an answer must arrive within the attempt's timeout. Each further read has
+	// partTimeout.
+	firstPartBytes = 1 << 20
+	partTimeout    = 12 * time.Second
 )
 
 // request is an HTTP request to a learner.
@@ -111,7 +112,7 @@ func (r *request) readBody(from *learner, in *http.Response, timer *time.Timer) 
 		}
 	}
 	body := make([]byte, size)
-	n, err := io.ReadFull(in.Body, body[:min(size, timedBytes)])
+	n, err := io.ReadFull(in.Body, body[:min(size, firstPartBytes)])
 	if err == nil {
 		_, err = io.ReadFull(timedReader{in.Body, timer}, body[n:])
 	}

@@ -20,8 +20,8 @@ import (
 	"paxos/paxos"
 )
 
-// parameters returns the query parameters of a read, except its timeout.
-func parameters(r store.Read) url.Values {
+// readParameters returns the query parameters of a read, except its timeout.
+func readParameters(r store.Read) url.Values {
 	query := url.Values{"consistency": {string(cmp.Or(r.Consistency, store.Linearizable))}}
 	if r.MaxAge != 0 {
 		query.Set("max_age", r.MaxAge.String())
@@ -59,7 +59,7 @@ func (c *Client) fetch(ctx context.Context, q askOptions, r *request) (response 
 	r.method = http.MethodGet
 	release, ok := c.holdConnection(ctx)
 	if !ok {
-		return nil, (&failures{isFull: true}).err()
+		return nil, (&failures{isOverloaded: true}).err()
 	}
 	defer release()
 	err = c.ask(ctx, q, func(at attempt) (err error) {
@@ -80,8 +80,8 @@ func (c *Client) get(ctx context.Context, q askOptions, r *request, into any) er
 	return err
 }
 
-// Forward sends a user's GET to a learner's route. Call it inside budget.Ticket.Fit. If a healthy learner has refused
-// the request, Forward returns that response.
+// Forward sends a user's GET to a learner's route. Call it inside budget.Ticket.Fit, which retries it when there is
+// memory for the answer. If a healthy learner has refused the request, Forward returns that response.
 func (c *Client) Forward(ctx context.Context, read store.Read, header http.Header, to *url.URL) (*Response, error) {
 	return c.forward(ctx, askOptions{timeout: read.Timeout, isCounted: true}, read.Caller, header, to)
 }
@@ -104,22 +104,22 @@ func (c *Client) forward(ctx context.Context, q askOptions, by store.Caller, hea
 	return nil, err
 }
 
-// Place implements store.Reads.
+// Place implements store.Reads. It waits until a caller's place in the queue of a lock or an election is the first.
 func (c *Client) Place(ctx context.Context, read store.Read, q kv.Queue, place store.Place) (store.Place, error) {
 	query := url.Values{}
 	if read.Seen != 0 {
-		query = parameters(read)
+		query = readParameters(read)
 	}
 	query.Set("token", strconv.FormatUint(uint64(place.Token), 10))
-	// While the server stops, there must be time left to leave the queue.
+	// Return as soon as the node begins to stop, so that the caller still has time to leave the queue.
 	ctx, cancel := c.untilCutOff(ctx)
 	defer cancel()
 	defer context.AfterFunc(c.Life, cancel)()
 	r := &request{path: store.QueuePath(q, place.Name), parameters: query, token: read.Caller.Token,
 		header: http.Header{"Prefer": {storehttp.Minimal}}}
-	err := c.retry(ctx, read.Timeout, func(share time.Duration) (done bool, err error) {
+	err := c.retry(ctx, read.Timeout, func(timeout time.Duration) (done bool, err error) {
 		var queue api.Queue
-		if err = c.get(ctx, askOptions{timeout: share, isLongPoll: true}, r, &queue); err == nil {
+		if err = c.get(ctx, askOptions{timeout: timeout, isLongPoll: true}, r, &queue); err == nil {
 			place = place.In(placesOf(queue))
 		}
 		return place.Ahead == 0, err
@@ -145,10 +145,10 @@ func placesOf(queue api.Queue) (places []kv.Place) {
 // Lease implements store.Reads.
 func (c *Client) Lease(ctx context.Context, read store.Read, id kv.LeaseID) (out store.Lease, err error) {
 	var noLeaseErr error
-	err = c.retry(ctx, read.Timeout, func(share time.Duration) (bool, error) {
+	err = c.retry(ctx, read.Timeout, func(timeout time.Duration) (bool, error) {
 		var lease api.Lease
-		r := &request{path: "/lease/" + id.String(), parameters: parameters(read), token: read.Caller.Token}
-		err := c.get(ctx, askOptions{timeout: share, isLongPoll: true}, r, &lease)
+		r := &request{path: "/lease/" + id.String(), parameters: readParameters(read), token: read.Caller.Token}
+		err := c.get(ctx, askOptions{timeout: timeout, isLongPoll: true}, r, &lease)
 		if serve.CodeOf(err) == store.NoLease {
 			noLeaseErr, err = err, nil
 		}
@@ -166,7 +166,7 @@ func (c *Client) retry(ctx context.Context, timeout time.Duration,
 	if len(c.ranking().learners) > 1 {
 		attemptTimeout = timeout / 2 // a learner that hangs must not use up the whole timeout
 	}
-	last, answered := errors.New("there was no time to ask a learner"), false
+	lastErr, answered := errors.New("there was no time to ask a learner"), false
 	for pause := firstPause; time.Until(end) > time.Millisecond && ctx.Err() == nil; {
 		done, err := ask(min(attemptTimeout, time.Until(end)))
 		if err == nil {
@@ -176,7 +176,7 @@ func (c *Client) retry(ctx context.Context, timeout time.Duration,
 			}
 			continue
 		}
-		if last = err; store.IsUnauthenticated(err) { // only another login can help
+		if lastErr = err; store.IsUnauthenticated(err) { // only another login can help
 			return err
 		}
 		if !sleep.For(ctx, min(pause, time.Until(end))) {
@@ -187,7 +187,7 @@ func (c *Client) retry(ctx context.Context, timeout time.Duration,
 	if answered {
 		return nil
 	}
-	return last
+	return lastErr
 }
 
 // AwaitPlace is Forward for a user's wait for a place in a queue.

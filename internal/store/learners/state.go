@@ -25,7 +25,7 @@ func (c *Client) OpenState(ctx context.Context, by store.Caller, source store.So
 	r := c.ranking()
 	l := r.choose(slices.DeleteFunc(slices.Clone(r.learners), func(l *learner) bool { return l.id == source.Learner }))
 	if l == nil {
-		return nil, noLearner(string(source.Learner) + " is no longer known")
+		return nil, noLearnerError(string(source.Learner) + " is no longer known")
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	s := &stateReader{from: l, cancel: cancel, timer: time.AfterFunc(stateTimeout, cancel), sum: sha256.New()}
@@ -37,7 +37,7 @@ func (c *Client) OpenState(ctx context.Context, by store.Caller, source store.So
 	}
 	if err != nil {
 		cancel()
-		return nil, noLearner(l.describeSilence(stateTimeout, err))
+		return nil, noLearnerError(l.describeSilence(stateTimeout, err))
 	}
 	if err := s.checkHeader(source); err != nil {
 		_ = s.Close()
@@ -57,12 +57,12 @@ type stateReader struct {
 
 func (s *stateReader) checkHeader(source store.Source) error {
 	if s.response.StatusCode != http.StatusOK {
-		body, _ := io.ReadAll(io.LimitReader(s.response.Body, timedBytes)) // if this fails, Err uses the status
+		body, _ := io.ReadAll(io.LimitReader(s.response.Body, firstPartBytes)) // if this fails, Err uses the status
 		return (&Response{Status: s.response.StatusCode, Body: body}).Err()
 	}
 	applied, err := strconv.ParseUint(s.response.Header.Get(api.HeaderApplied), 10, 64)
 	if err != nil || applied < uint64(source.Applied) {
-		return noLearner(string(s.from.id) + " has restarted, and has not caught up yet")
+		return noLearnerError(string(s.from.id) + " has restarted, and has not caught up yet")
 	}
 	return nil
 }
@@ -73,9 +73,9 @@ func (s *stateReader) Read(b []byte) (int, error) {
 	switch {
 	case err == nil:
 	case !errors.Is(err, io.EOF):
-		err = noLearner(s.from.describeSilence(partTimeout, err))
+		err = noLearnerError(s.from.describeSilence(partTimeout, err))
 	case s.response.Trailer.Get(api.HeaderDigest) != hex.EncodeToString(s.sum.Sum(nil)):
-		err = noLearner("the state of " + string(s.from.id) + " does not match its digest")
+		err = noLearnerError("the state of " + string(s.from.id) + " does not match its digest")
 	}
 	return n, err
 }

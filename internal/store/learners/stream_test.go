@@ -64,7 +64,7 @@ func TestReadIsRefusedWhenTheStreamIsFull(t *testing.T) {
 	_, err := c.Query(t.Context(), store.Read{Timeout: time.Second}, query.Range(&kv.Range{Span: kv.Span{Key: "a"}}))
 	var e *serve.Error
 	if !errors.As(err, &e) || e.Code != serve.Overloaded {
-		t.Errorf("ask gave %v", err)
+		t.Errorf("Query = %v, want Overloaded", err)
 	}
 }
 
@@ -77,7 +77,7 @@ func TestQueryWithoutRoomReportsOverload(t *testing.T) {
 	s.Settings.Learners = []string{"learner1"}
 	c := New(s.Node, fixedBook{"learner1": learner.Listener.Addr().String()}, tlsnet.Dialer{}, nil)
 	defer c.Close()
-	(&budget.Hold{Account: c.querySlots}).Force(maxConcurrentQueries)
+	(&budget.Hold{Account: c.queryLimit}).Force(maxConcurrentQueries)
 	_, err := c.Query(t.Context(), store.Read{Timeout: time.Millisecond}, &query.Query{})
 	if storehttp.Problem(err).Kind() != string(serve.Overloaded) {
 		t.Error(err)
@@ -91,7 +91,7 @@ func TestQueryCallsTheOwnLearnerOnlyIfItIsAMember(t *testing.T) {
 		c := New(s.Node, singleBook{}, tlsnet.Dialer{}, nil)
 		c.Own = func() *store.Reader { return reader }
 		if got := c.ownReader(c.ranking().learners[0]) != nil; got != want {
-			t.Errorf("with the member %s, the own learner is called: %t", member, got)
+			t.Errorf("member %s: uses the in-process learner = %t, want %t", member, got, want)
 		}
 	}
 }

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// disabledFor is how long the cache remembers that the store needs no users.
+	// disabledFor is how long the cache remembers that users are disabled, so that the store needs no logins.
 	disabledFor = time.Second
 	// renewBefore is how long before its token expires a login is renewed, so that no request outlives the token.
 	renewBefore = 2 * serve.MaxTimeout
@@ -103,7 +103,7 @@ func (c *Cache) NewToken(ctx context.Context, proof store.Credentials, ttl time.
 	if login.User != "" && proof.HasPassword() {
 		c.remember(proof, login)
 	}
-	if login.User != "" { // or the new token would count as anonymous
+	if login.User != "" { // otherwise the new token would count as anonymous
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.disabledUntil = time.Time{}
@@ -118,8 +118,8 @@ func (c *Cache) Refuses(proof store.Credentials) bool {
 	if !proof.HasPassword() || c.limiter.allows(proof, c.digestOf(proof)) {
 		return false
 	}
-	before, known := c.Known(proof)
-	return !known && before.User == ""
+	cached, known := c.Known(proof)
+	return !known && cached.User == ""
 }
 
 // checkLimited calls check, unless Refuses is true. It runs one password check at a time, and counts wrong passwords.
@@ -128,7 +128,7 @@ func (c *Cache) checkLimited(ctx context.Context, proof store.Credentials,
 	if !proof.HasPassword() || proof.Host == "" {
 		return check()
 	}
-	if before, _ := c.Known(proof); before.User == "" { // a password that was right does not queue behind guesses
+	if cached, _ := c.Known(proof); cached.User == "" { // a password that was right does not queue behind guesses
 		if c.Refuses(proof) || !c.awaitTurn(ctx) {
 			return store.Login{}, store.TooManyPasswords()
 		}

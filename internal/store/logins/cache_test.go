@@ -63,14 +63,14 @@ func TestConcurrentPasswordsCostFewHashes(t *testing.T) {
 		call func(c *Cache, i int) error
 		want int
 	}{
-		"the right one": {func(c *Cache, _ int) error { return tryLogin(c, "ann", rightPassword, hostA) }, 1},
-		"empty ones":    {func(c *Cache, _ int) error { return tryLogin(c, "ann", "", hostA) }, nameBudget.burst / 2},
-		"one name": {func(c *Cache, i int) error { return tryLogin(c, "ann", fmt.Sprint(i), hostA) },
-			nameBudget.burst},
-		"one host": {func(c *Cache, i int) error { return tryLogin(c, fmt.Sprint(i), "x", hostA) },
-			hostBudget.burst},
-		"many hosts": {func(c *Cache, i int) error { return tryLogin(c, "ann", "x", fmt.Sprint(i)) },
-			nodeBudget.burst},
+		"correct password": {func(c *Cache, _ int) error { return tryLogin(c, "ann", rightPassword, hostA) }, 1},
+		"empty password":   {func(c *Cache, _ int) error { return tryLogin(c, "ann", "", hostA) }, nameLimit.burst / 2},
+		"guesses for one name": {func(c *Cache, i int) error { return tryLogin(c, "ann", fmt.Sprint(i), hostA) },
+			nameLimit.burst},
+		"guesses from one host": {func(c *Cache, i int) error { return tryLogin(c, fmt.Sprint(i), "x", hostA) },
+			hostLimit.burst},
+		"guesses from many hosts": {func(c *Cache, i int) error { return tryLogin(c, "ann", "x", fmt.Sprint(i)) },
+			nodeLimit.burst},
 	} {
 		withCache(t, func(t *testing.T, c *Cache, a *fakeAuthority) {
 			runThousandTimes(func(i int) { _ = test.call(c, i) })
@@ -86,7 +86,7 @@ func TestGuessesLockOutOnlyTheirNameAndHost(t *testing.T) {
 		testutil.Must(t, tryLogin(c, "ann", rightPassword, "elsewhere")) // a cached login must not help the guesser
 		runThousandTimes(func(i int) { _ = tryLogin(c, "ann", fmt.Sprint(i), hostA) })
 		if err := tryLogin(c, "ann", rightPassword, hostA); err == nil || store.IsUnauthenticated(err) {
-			t.Errorf("a guess beyond the budget was checked: %v", err)
+			t.Errorf("a guess beyond the limit was checked: %v", err)
 		}
 		testutil.Must(t, tryLogin(c, "bob", rightPassword, hostA), tryLogin(c, "ann", rightPassword, hostB))
 	})
@@ -112,8 +112,8 @@ func TestAbandonedLoginCountsAsAWrongPassword(t *testing.T) {
 			_, _ = c.Login(ctx, store.Credentials{Name: "ann", Password: fmt.Sprint(i), Host: hostA})
 			cancel()
 		}
-		if got := int(a.calls.Load()); got != nameBudget.burst {
-			t.Errorf("%d passwords were checked, want %d", got, nameBudget.burst)
+		if got := int(a.calls.Load()); got != nameLimit.burst {
+			t.Errorf("%d passwords were checked, want %d", got, nameLimit.burst)
 		}
 	})
 }

@@ -10,29 +10,29 @@ import (
 	"paxos/internal/store"
 )
 
-// A budget is the rate at which wrong passwords are checked. Each costs a learner about 60 ms of one processor.
-type budget struct {
+// A rateLimit is the rate at which wrong passwords are checked. Each costs a learner about 60 ms of one processor.
+type rateLimit struct {
 	perSecond rate.Limit
 	burst     int
 }
 
-// The narrowest budget runs out first. So guesses at one name do not lock out the other users of that host, and guesses
-// from one host do not lock out other hosts.
+// The narrowest limit is reached first. So guesses at one name do not lock out the other users of that host, and
+// guesses from one host do not lock out other hosts.
 var (
-	nameBudget = budget{0.2, 10} // for one name from one host
-	hostBudget = budget{1, 20}
-	nodeBudget = budget{3, 60}
+	nameLimit = rateLimit{0.2, 10} // for one name from one host
+	hostLimit = rateLimit{1, 20}
+	nodeLimit = rateLimit{3, 60}
 )
 
-// A scope identifies the guesses that share a budget.
+// A scope identifies the guesses that share a limit.
 type scope struct {
-	budget
+	rateLimit
 	host, name string
 }
 
 func scopesOf(proof store.Credentials) [3]scope {
 	name := proof.Name[:min(len(proof.Name), kv.MaxUserBytes)]
-	return [3]scope{{nameBudget, proof.Host, name}, {hostBudget, proof.Host, ""}, {nodeBudget, "", ""}}
+	return [3]scope{{nameLimit, proof.Host, name}, {hostLimit, proof.Host, ""}, {nodeLimit, "", ""}}
 }
 
 type bucket struct {
@@ -40,7 +40,7 @@ type bucket struct {
 	last digest // of the last wrong password
 }
 
-// limiter counts wrong passwords. It keeps only buckets that are not full, so nodeBudget bounds its size.
+// limiter counts wrong passwords. It keeps only buckets that are not full, so nodeLimit bounds its size.
 type limiter struct {
 	mu      sync.Mutex
 	buckets map[scope]*bucket
@@ -48,8 +48,8 @@ type limiter struct {
 
 func newLimiter() *limiter { return &limiter{buckets: map[scope]*bucket{}} }
 
-// allows reports whether the budgets allow another check. A repeated wrong password gets only half of a budget, so that
-// a program that keeps trying an old password does not lock out the new one.
+// allows reports whether the limits allow another check. A repeated wrong password gets only half of a limit's burst,
+// so that a program that keeps trying an old password does not lock out the new one.
 func (l *limiter) allows(proof store.Credentials, d digest) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -10,6 +10,9 @@ import (
 	"paxos/internal/store"
 )
 
+// A request's ticket (budget.Ticket) holds its reservations of memory. A query that needs much work must also queue for
+// a processor, with Ticket.Work. A query whose answer stays below budget.LargeBytes usually need not.
+
 const (
 	// manyKeys is the number of keys from which a scan is expensive, and must queue for a processor (Ticket.Work).
 	manyKeys = 2000
@@ -18,20 +21,20 @@ const (
 	historyDivisor = 16
 )
 
-// filler fills an answer in two steps. find looks up the keys or events. load then reserves memory and loads their
-// values.
-type filler struct {
+// answerBuilder fills an answer in two steps. find looks up the keys or events. load then reserves memory and loads
+// their values.
+type answerBuilder struct {
 	view    kv.UserView
 	query   *Query
 	answer  *Answer
 	ticket  *budget.Ticket
 	encodes bool      // see Learner.Encodes
-	loads   *kv.Loads // nil unless values are on disk
+	loads   *kv.Loads // the values still to be read from disk; nil if values are in memory
 }
 
 // fillThrottled first tries to fill the answer within a small limit. If the query needs more work, it queues for a
 // processor and fills the answer then.
-func (f *filler) fillThrottled(ctx context.Context) error {
+func (f *answerBuilder) fillThrottled(ctx context.Context) error {
 	q, t := f.query, f.ticket
 	switch {
 	case q.IsPage():
@@ -56,7 +59,7 @@ func (f *filler) fillThrottled(ctx context.Context) error {
 	return t.Work(ctx, func() error { return f.fill(min(t.Largest(), MostBytes)) })
 }
 
-func (f *filler) fill(bytes int64) error {
+func (f *answerBuilder) fill(bytes int64) error {
 	if err := f.find(bytes); err != nil {
 		return err
 	}
@@ -65,7 +68,7 @@ func (f *filler) fill(bytes int64) error {
 
 // find looks up the answer's keys or events, up to a limit of bytes. It loads only the values that a read compares or
 // sorts, and these count against the limit too.
-func (f *filler) find(bytes int64) error {
+func (f *answerBuilder) find(bytes int64) error {
 	view, t := f.view, f.ticket
 	var reserveErr error
 	if view.OnDisk() {
@@ -78,6 +81,7 @@ func (f *filler) find(bytes int64) error {
 		view = view.Deferring(f.loads)
 	}
 	var fail *kv.Failure
+	// Repairing runs the read, and returns an error for a value that is damaged and that no learner can supply.
 	switch missing := kv.Repairing(func() { fail = f.answer.fill(view, f.query, int(bytes)) }); {
 	case missing != nil:
 		return store.LostError(missing)
@@ -96,9 +100,9 @@ func (f *filler) find(bytes int64) error {
 	}
 }
 
-// load reserves memory for the answer, and loads the values that are on disk. It reports a Gap instead of events whose
-// values exceed WholeBytes or the budget.
-func (f *filler) load() error {
+// load reserves memory for the answer, and loads the values that are on disk. If the values of events exceed
+// Query.WholeBytes or the budget, it drops the events and sets Answer.Gap.
+func (f *answerBuilder) load() error {
 	q, a := f.query, f.answer
 	if f.loads == nil {
 		return q.Reserve(f.ticket, a.Bytes())
@@ -117,7 +121,7 @@ func (f *filler) load() error {
 		return err
 	}
 	err := f.loads.Load()
-	if err != nil && q.Kind == Feed { // watchers fall back to the history, and only that key's watchers fail
+	if err != nil && q.Kind == Feed { // watchers then read the history, and only that key's watchers fail
 		a.Events, a.Gap = nil, true
 		return nil
 	}

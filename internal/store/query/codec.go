@@ -79,6 +79,7 @@ func ReadAnswer(b []byte) (a Answer, err error) {
 	a.Users, a.UsersEnabled, a.Succeeded = r.Uint("users"), r.Bool("users enabled"), r.Bool("succeeded")
 	a.Responses = r.responses(1)
 	a.Events, a.Next, a.Gap = codec.ReadList(r, minKeyValueSize, "events", (*reader).event), r.revision(), r.Bool("gap")
+	// The number passed to ReadList is the least number of bytes that an element takes. It bounds the list's length.
 	a.Leases = codec.ReadList(r, 11, "leases", (*reader).lease)
 	a.Names = codec.ReadList(r, 1, "names", (*reader).text)
 	a.Permissions, a.Number = codec.ReadList(r, 3, "permissions", (*reader).permission), r.Uint("number")

@@ -18,6 +18,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // hash answers a query of the kind Hash. It reads page by page, so that other large reads can run while it reads a
 // whole disk.
 func hash(ctx context.Context, view kv.UserView, revision kv.Revision) (_ uint64, err error) {
+	// Only a caller who may read the whole store may hash it.
 	if _, fail := view.Whole(); fail != nil {
 		return 0, store.FailureError(fail)
 	}
@@ -25,9 +26,9 @@ func hash(ctx context.Context, view kv.UserView, revision kv.Revision) (_ uint64
 	if capacity, _ := t.Room(); view.OnDisk() {
 		err = t.Cover(min(2*kv.MaxValue, capacity)) // a page, and the copy of one value
 	}
-	h := hasher{view: view, rest: &kv.Range{Span: kv.Prefix(""), Revision: revision, Limit: hashPageKeys,
+	h := hasher{view: view, nextPage: &kv.Range{Span: kv.Prefix(""), Revision: revision, Limit: hashPageKeys,
 		NoCount: true}}
-	for err == nil && h.rest != nil {
+	for err == nil && h.nextPage != nil {
 		if err = ctx.Err(); err == nil {
 			err = t.Work(ctx, h.addPage)
 		}
@@ -36,15 +37,15 @@ func hash(ctx context.Context, view kv.UserView, revision kv.Revision) (_ uint64
 }
 
 type hasher struct {
-	view   kv.UserView
-	rest   *kv.Range // nil after the last page
-	sum    uint32
-	buffer []byte
+	view     kv.UserView
+	nextPage *kv.Range // nil after the last page
+	sum      uint32
+	buffer   []byte
 }
 
 func (h *hasher) addPage() error {
 	var loads kv.Loads
-	result := h.view.Deferring(&loads).Read(Range(h.rest).Txn, math.MaxInt)
+	result := h.view.Deferring(&loads).Read(Range(h.nextPage).Txn, math.MaxInt)
 	if result.Failure != nil {
 		return store.StateError(h.view, result.Failure)
 	}
@@ -58,9 +59,9 @@ func (h *hasher) addPage() error {
 		h.sum = crc32.Update(h.sum, castagnoli, h.buffer)
 	}
 	if page.More || n < len(page.KVs) {
-		h.rest.Key = After(page.KVs[n-1].Key)
+		h.nextPage.Key = After(page.KVs[n-1].Key)
 	} else {
-		h.rest = nil
+		h.nextPage = nil
 	}
 	return nil
 }

@@ -22,11 +22,12 @@ const (
 // Learner answers queries from the state of a learner.
 type Learner struct {
 	Reader *store.Reader
-	// Encodes says that the caller encodes each answer at once, and that its ticket counts only the encoded bytes.
+	// Encodes says that the caller encodes each answer at once, and that it reserves memory only for the encoded bytes.
 	Encodes bool
 }
 
-// Query implements Source. It reserves the answer in the ticket of ctx, so call it in budget.Ticket.Fit.
+// Query implements Source. It reserves the answer's memory in the budget.Ticket of ctx, so call it in Ticket.Fit, which
+// waits for room and retries.
 func (l Learner) Query(ctx context.Context, read store.Read, q *Query) (Answer, error) {
 	if key, only := q.OnlyKey(); only {
 		found, source, err := l.Reader.Key(ctx, read, key, budget.TicketOf(ctx))
@@ -47,7 +48,7 @@ func (l Learner) Query(ctx context.Context, read store.Read, q *Query) (Answer, 
 	case Hash:
 		a.Number, err = hash(ctx, view, q.Revision)
 	default:
-		f := filler{view: view, query: q, answer: &a, ticket: budget.TicketOf(ctx), encodes: l.Encodes}
+		f := answerBuilder{view: view, query: q, answer: &a, ticket: budget.TicketOf(ctx), encodes: l.Encodes}
 		err = f.fillThrottled(ctx)
 	}
 	if err != nil {
@@ -115,6 +116,7 @@ func (a *Answer) fill(view kv.UserView, q *Query, bytes int) (fail *kv.Failure) 
 		a.Succeeded, a.Responses, fail = result.Succeeded, result.Responses, result.Failure
 	case History:
 		read := view.SpanEvents
+		// For History, Keys asks for hidden keys too, and Succeeded confirms that they are included.
 		if a.Succeeded = q.Keys; !q.Keys {
 			read, page.Bytes = view.FlatEvents, min(historyBytes, bytes)
 		}

@@ -24,9 +24,9 @@ type Page struct {
 	Counted kv.Span
 }
 
-// Read returns the page from one state. Call it in budget.Ticket.Fit.
+// Read returns the page from one state. Call it in budget.Ticket.Fit, which waits for memory and retries.
 //
-// A learner of the last release ignores Bytes. Read then lowers the limit until the answer fits into memory.
+// A learner of the previous release ignores Bytes. Read then lowers the limit until the answer fits into memory.
 func (p Page) Read(ctx context.Context, from Source, read store.Read) (kv.RangeResult, store.Source, error) {
 	a, err := from.Query(ctx, read, p.query())
 	for err != nil && p.Limit > 1 && serve.IsAnswerTooLarge(err) {
@@ -50,8 +50,8 @@ func (p Page) Read(ctx context.Context, from Source, read store.Read) (kv.RangeR
 	return page, a.Source, err
 }
 
-// query returns the query for the page. It has one range for each part of the span, because a range of a query leaves
-// out any hidden keys that it crosses.
+// query returns the query for the page. A range of a query skips any hidden keys, such as those of locks, unless it
+// begins with one. So the span is split at the borders of hidden keys, and each part gets its own range.
 func (p Page) query() *Query {
 	q := &Query{Kind: Read, Span: p.Span, WholeBytes: p.Bytes}
 	hasOwnCount := p.Counted != kv.Span{}
@@ -75,7 +75,7 @@ func (q *Query) IsPage() bool {
 }
 
 // fillPage first tries to fill a page within a small limit. If the page needs more work, it queues for a processor.
-func (f *filler) fillPage(ctx context.Context) error {
+func (f *answerBuilder) fillPage(ctx context.Context) error {
 	if fail := f.view.May(kv.MayRead, f.query.Span); fail != nil {
 		return store.FailureError(fail)
 	}
@@ -98,7 +98,7 @@ func (f *filler) fillPage(ctx context.Context) error {
 
 // findPage reads the ranges in order. They share one limit of keys and one limit of bytes. It reports whether the bytes
 // ran out.
-func (f *filler) findPage(bytes int64) (isFull bool, _ error) {
+func (f *answerBuilder) findPage(bytes int64) (isFull bool, _ error) {
 	f.loads, f.answer.Responses, f.answer.Succeeded = &kv.Loads{}, nil, true
 	size, hasEnded := pageSize{maxBytes: bytes, loads: f.loads}, false
 	for _, op := range f.query.Txn.Then {

@@ -13,13 +13,15 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// oldLearner is a learner of the last release, which does not support pages.
-type oldLearner struct{ query.Learner }
+// previousReleaseLearner is a learner of the previous release, which does not support pages.
+type previousReleaseLearner struct{ query.Learner }
 
-func (l oldLearner) Query(ctx context.Context, read store.Read, q *query.Query) (query.Answer, error) {
+func (l previousReleaseLearner) Query(ctx context.Context, read store.Read, q *query.Query) (query.Answer, error) {
 	return l.Learner.Query(ctx, read, &query.Query{Kind: q.Kind, Txn: q.Txn})
 }
 
+// The store keeps its own, hidden keys below "locks/" and "values/". The test writes ordinary keys on both sides of
+// these prefixes.
 func TestPagesCoverARangeIncludingHiddenKeys(t *testing.T) {
 	s, reader := storetest.New(t)
 	for i, key := range []string{"a", "b", "f", "locks", "locks0", "m", "values", "w", "x", "y"} {
@@ -45,7 +47,7 @@ func TestPagesCoverARangeIncludingHiddenKeys(t *testing.T) {
 				for _, bytes := range []int{1, 250, 700, 1 << 20} {
 					p := query.Page{Range: kv.Range{Span: span, Limit: limit}, Bytes: bytes}
 					checkPages(t, learner, p, want.KVs, 2*bytes+500)
-					checkPages(t, oldLearner{learner}, p, want.KVs, 1<<20)
+					checkPages(t, previousReleaseLearner{learner}, p, want.KVs, 1<<20)
 				}
 			}
 		}

@@ -20,14 +20,17 @@ type Kind byte
 const (
 	Status Kind = iota // Span, if set, must be readable for the caller. Sets Number to the state's bytes
 	Read               // Txn, read-only. Sets Succeeded and Responses. With Span and WholeBytes it is a Page
-	// History returns the Events of Span from Revision on, with Prev, and Next. With Keys it includes hidden keys, and
-	// confirms that with Succeeded, which client services of the last release read.
+	// History returns the Events of Span from Revision on, with their previous values if Prev is set. It also sets
+	// Next. If Keys is set, it includes hidden keys, such as those of locks. It confirms that by setting Succeeded,
+	// which client services of the previous release check.
 	//
-	// If values are on disk, an answer with a Position has only a part of the revision Next. Ask for the rest with that
-	// Position, or for the whole revision with WholeBytes. The answer is a Gap if its values exceed those bytes.
+	// If values are on disk, a large revision may be split. An answer with a Position has only a part of the revision
+	// Next. Ask for the rest with that Position, or for the whole revision with a size limit in WholeBytes. If the
+	// values exceed that limit, the answer has Gap set, and no events.
 	History
-	// Feed waits briefly until the store reaches Revision, or the users are newer than Users. It sets Next, and either
-	// the Events from Revision on that the caller may read, or Gap. It sets Succeeded, as History does.
+	// Feed is the long poll that supplies a node's watchers. It waits briefly until the store reaches Revision, or the
+	// users' revision exceeds Users. It sets Next, and either the Events from Revision on that the caller may read, or
+	// Gap. It sets Succeeded, as History does.
 	Feed
 	Lease  // Lease and Keys. Sets Leases to that lease, or to none
 	Leases // Sets Leases to all leases, with only their ids

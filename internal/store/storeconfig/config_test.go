@@ -65,7 +65,7 @@ func TestHelpShowsEveryFlagWithItsDefaultAndUnit(t *testing.T) {
 			t.Fatal(err)
 		}
 		if diff := cmp.Diff(string(want), got); diff != "" {
-			t.Errorf("%s (go test -rewrite writes it anew): %s", file, diff)
+			t.Errorf("%s (go test -rewrite updates it): %s", file, diff)
 		}
 		set.VisitAll(func(f *pflag.Flag) {
 			if strings.HasSuffix(f.Name, "-bytes") && !strings.Contains(f.Usage, "bytes") {
@@ -255,18 +255,18 @@ func TestEveryFlagIsChecked(t *testing.T) {
 
 func TestFlagOverridesEnvironmentOverridesDefault(t *testing.T) {
 	if s := mustParse(t, paxos.ProposerRole); s.Window != 64 {
-		t.Errorf("the default is %d", s.Window)
+		t.Errorf("default: Window = %d, want 64", s.Window)
 	}
 	t.Setenv("PAXOS_WINDOW", "7")
 	if s := mustParse(t, paxos.ProposerRole); s.Window != 7 {
-		t.Errorf("with the environment it is %d", s.Window)
+		t.Errorf("with the variable: Window = %d, want 7", s.Window)
 	}
 	if s := mustParse(t, paxos.ProposerRole, "--window", "9"); s.Window != 9 {
-		t.Errorf("with a flag it is %d", s.Window)
+		t.Errorf("with the flag: Window = %d, want 9", s.Window)
 	}
 	// The flag wins even if its value equals the default.
 	if s := mustParse(t, paxos.ProposerRole, "--window", "4"); s.Window != 4 {
-		t.Errorf("with a flag it is %d", s.Window)
+		t.Errorf("with the flag: Window = %d, want 4", s.Window)
 	}
 }
 

@@ -32,7 +32,7 @@ func (m *Machine) Check() error { return cmp.Or(m.Machine.Check(), m.checkStore(
 // Read is Settings.Read for a machine.
 func (m *Machine) Read(set *pflag.FlagSet, n *network.Network) (warnings []string, err error) {
 	warnings, err = m.Machine.Read(set, n)
-	unknown, misspelt := m.Common.checkNames()
+	unknown, misspelt := m.Common.checkVariableNames()
 	return append(warnings, unknown...), cmp.Or(misspelt, err, m.checkStore())
 }
 

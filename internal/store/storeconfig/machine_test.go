@@ -55,7 +55,8 @@ func TestMachineInAPodBindsAllAddressesAndAdvertisesOne(t *testing.T) {
 	}
 }
 
-// A machine that initialised itself although it is to join a cluster would make a second cluster.
+// A machine that is Alone initialises a cluster by itself. If it were meant to join one, that would make a second
+// cluster.
 func TestMachineIsAloneOnlyWithoutPeers(t *testing.T) {
 	for more, want := range map[string]bool{"": true, "--join 10.0.0.9:14001": false, "--acceptors a,b,c": false,
 		"--machine m2 --address 10.0.0.2": false} {

@@ -49,12 +49,12 @@ func readMachine(t *testing.T, variables []string, args ...string) (m *storeconf
 
 func TestListsAreReadWithAnySeparator(t *testing.T) {
 	const a, b, c = "m1=10.0.0.1", "m2=10.0.0.2", "m3=[fd00::3]"
-	for _, form := range []string{
+	for _, format := range []string{
 		"%s\n%s\n%s\n", "%s,\r\n%s,\r\n%s\r\n", "%s\r%s\r%s", "\n  %s\n\n  %s\n  %s", "%s %s\t%s", "%s; %s; %s;",
 		"\ufeff%s,\u00a0%s,%s", `"%s,%s,%s"`, "'%s %s %s'\r", `"%s","%s","%s"`, `["%s", "%s", "%s"]`, "[%s, %s, %s]",
 		"- %s\n- %s\n- %s", "%s,\\\n%s,\\\n%s", "# ours\n%s # first\n%s\n#m4=10.0.0.4\n%s", `"%s,%s,%s" # all`,
 	} {
-		list := fmt.Sprintf(form, a, b, c)
+		list := fmt.Sprintf(format, a, b, c)
 		for _, args := range [][]string{nil, {"--machines", list}} {
 			m, output, err := readMachine(t, []string{"PAXOS_MACHINES=" + list}, args...)
 			if err != nil || output != "" || m.Alone || !slices.Equal(m.Machines, []string{a, b, c}) {
@@ -204,7 +204,7 @@ func TestNameThatResolvesToLoopbackIsRefusedAmongOtherHosts(t *testing.T) {
 		}
 	}
 	if _, err := parse(paxos.ProposerRole, "--listen=m1:3001", "--join=m2"); err == nil {
-		t.Error("a single node listens on loopback")
+		t.Error("a node that joins another host accepted a --listen name that resolves to loopback")
 	}
 }
 

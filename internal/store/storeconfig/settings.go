@@ -79,7 +79,7 @@ func addFlags(set *pflag.FlagSet, node *config.Settings) *Settings {
 		set.StringVar(&s.Values, "values", ValuesAuto,
 			"where values are kept: memory, disk (for good), or auto (disk once they are large)")
 	}
-	s.edgeFlags(set)
+	s.frontEndFlags(set)
 	config.UseSplitList(set)
 	return s
 }
@@ -90,7 +90,7 @@ func (s *Settings) Check() error { return cmp.Or(s.Settings.Check(), s.checkStor
 // Read completes the parsed flags from the environment, and checks the result. The warnings are for the log.
 func (s *Settings) Read(set *pflag.FlagSet, n *network.Network) (warnings []string, err error) {
 	warnings, err = s.Settings.Read(set, n)
-	unknown, misspelt := s.checkNames()
+	unknown, misspelt := s.checkVariableNames()
 	return append(warnings, unknown...), cmp.Or(misspelt, err, s.checkStore())
 }
 
@@ -109,7 +109,7 @@ func (s *Settings) checkStore() error {
 	case s.HistoryBytes < 0:
 		return fmt.Errorf("--history-bytes: %d is negative; 0 turns the size limit off", s.HistoryBytes)
 	}
-	return cmp.Or(s.checkEdges(), s.checkEdgeTLS())
+	return cmp.Or(s.checkFrontEnds(), s.checkFrontEndTLS())
 }
 
 // HasMaxOperations reports whether --max-operations or its variable is set, even if to the default.

@@ -14,7 +14,7 @@ func TestTLSNeedsFilesThatCanBeUsed(t *testing.T) {
 	a, dir := authority.New(t), t.TempDir()
 	a.Write(t, dir, a.Node(t, certs.Node{Role: paxos.ClientRole, ID: "client1"}))
 	flags := authority.Flags(dir)
-	// Each key is the expected --tls-require level, or a part of the expected error.
+	// Each key is the expected --tls-require level ("" for the default, all), or a part of the expected error.
 	for want, more := range map[string][]string{
 		"":      {},
 		"all":   {"--tls-require=all"},

@@ -114,8 +114,9 @@ func similarity(a, b string) float64 {
 	return 2 * float64(common) / float64(len(a)+len(b)-2)
 }
 
-// checkNames warns of unknown variables. It refuses one that was meant to turn encryption on, if encryption is off.
-func (s *Settings) checkNames() (warnings []string, err error) {
+// checkVariableNames warns of unknown variables. It refuses one that was meant to turn encryption on, if
+// encryption is off.
+func (s *Settings) checkVariableNames() (warnings []string, err error) {
 	for _, v := range UnknownVariables() {
 		switch {
 		case v.AsksForTLS && !s.TLS.On():

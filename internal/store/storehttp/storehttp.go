@@ -26,8 +26,8 @@ const (
 	// HeaderCaller tells a learner from which address a client service got a request, so that the learner can queue
 	// callers fairly.
 	HeaderCaller = "Paxos-Caller"
-	// Minimal, in the header Prefer (RFC 7240), asks for only the holder of a queue and the requested place. A learner
-	// that does not know it returns the whole queue.
+	// Minimal, in the header Prefer (RFC 7240), asks for only the holder of a lock and the requester's own place in the
+	// lock's queue. A learner that does not know this preference returns the whole queue.
 	Minimal = "return=minimal"
 )
 

@@ -40,7 +40,7 @@ type caller struct {
 	store.Caller
 	logins    *logins.Cache
 	proof     store.Credentials
-	unchecked bool // the proof was not checked for this request
+	unchecked bool // the credentials were not checked for this request
 }
 
 // Identify is middleware that authenticates the caller. The following handlers get the result from CallerOf.

@@ -39,7 +39,7 @@ func TestFailWatchAsksABrowserToReconnect(t *testing.T) {
 		}
 		for _, accept := range []string{"*/*", "application/x-ndjson", "text/event-stream, application/problem+json"} {
 			if w := ask(accept); w.Code < 400 || w.Header().Get("Content-Type") != "application/problem+json" {
-				t.Errorf("%s: with Accept: %s it is %d %s", code, accept, w.Code, w.Body)
+				t.Errorf("%s: Accept %s: got %d %s, want a problem", code, accept, w.Code, w.Body)
 			}
 		}
 	}

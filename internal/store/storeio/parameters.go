@@ -16,7 +16,7 @@ import (
 // any further slash belongs to the key.
 func EscapedKey(c *gin.Context) string { return strings.TrimPrefix(c.Param("key"), "/") }
 
-// Token reads ?token=, which names a place in a queue.
+// Token reads ?token=, which identifies a caller's place in the queue of a lock or an election.
 func Token(c *gin.Context, needed bool) (kv.Revision, error) {
 	n, err := httpio.Number(c, "token", 0)
 	_, given := c.GetQuery("token")

@@ -86,6 +86,7 @@ func (e *Endpoint) PathSpan(c *gin.Context) (kv.Span, error) {
 func QueueName(c *gin.Context) (string, error) {
 	name, err := PathText(c.Param("name"), "name")
 	if err == nil {
+		// Validate the name as the state machine would, by checking a dummy command that contains it.
 		err = kv.Check(paxos.Command{Session: 1, Sequence: 1, Body: kv.Encode(kv.Release{Name: name, Token: 1})})
 	}
 	if err == nil {
@@ -113,6 +114,7 @@ func LeaseID(c *gin.Context) (id kv.LeaseID, err error) {
 func CommandKey(c *gin.Context) (string, error) {
 	key, err := url.PathUnescape(c.Param("key"))
 	if err == nil {
+		// Validate the key by checking a dummy command that contains it.
 		_, err = store.CheckCommand(paxos.Command{Session: 1, Sequence: 1, Key: key, Body: kv.BurnKey(key)},
 			kv.Limits{})
 	}

@@ -171,7 +171,7 @@ func ParseKeyQuery(c *gin.Context) (q KeyQuery, err error) {
 	return q, nil
 }
 
-// ValueParameters are the parameters of a read of values in log order.
+// ValueParameters are the parameters of a read of the log of values, the append-only list that POST /send writes.
 var ValueParameters = []string{"from", "position", "limit", "slot", "timeout"}
 
 // Limits of a page of values, log entries or responses.

@@ -34,32 +34,32 @@ func (t Tag) String() string {
 // TagHint shows the form of conditions.
 const TagHint = `a tag is quoted as in the header ETag, for example "7", and * matches any tag; a fence is LOCK:TOKEN`
 
-// Tags parses a header of entity tags; any reports whether it is "*". Tags drops the tags that no key can have, which
-// caches and compressing proxies send: they match nothing (RFC 9110, section 13.1). It ignores the prefix W/, which
-// such proxies add.
-func Tags(c *gin.Context, name string) (list []Tag, any bool, err error) {
+// Tags parses a header of entity tags; isWildcard reports whether it is "*". Tags drops the tags that no key can have,
+// which caches and compressing proxies send: they match nothing (RFC 9110, section 13.1). It ignores the prefix W/,
+// which such proxies add.
+func Tags(c *gin.Context, name string) (list []Tag, isWildcard bool, err error) {
 	count := 0
 	for _, line := range c.Request.Header.Values(name) {
 		for text := range splitTags(line) {
 			if text == "*" {
-				any = true
+				isWildcard = true
 				continue
 			}
 			count++
-			bare, opened := strings.CutPrefix(strings.TrimPrefix(text, "W/"), `"`)
-			bare, closed := strings.CutSuffix(bare, `"`)
+			unquoted, opened := strings.CutPrefix(strings.TrimPrefix(text, "W/"), `"`)
+			unquoted, closed := strings.CutSuffix(unquoted, `"`)
 			if !opened || !closed {
 				return nil, false, fmt.Errorf("header %s: %.40q is not a key's tag", name, text)
 			}
-			if n, err := strconv.ParseUint(bare, 10, 63); err == nil {
-				list = append(list, Tag{kv.Revision(n), len(bare) > 1 && bare[0] == '0'})
+			if n, err := strconv.ParseUint(unquoted, 10, 63); err == nil {
+				list = append(list, Tag{kv.Revision(n), len(unquoted) > 1 && unquoted[0] == '0'})
 			}
 		}
 	}
-	if any && count > 0 {
+	if isWildcard && count > 0 {
 		return nil, false, fmt.Errorf("header %s: * cannot be combined with tags", name)
 	}
-	return list, any, nil
+	return list, isWildcard, nil
 }
 
 // splitTags returns the members of a list of entity tags. A comma between quotes is part of a tag (RFC 9110, section

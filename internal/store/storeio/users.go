@@ -15,7 +15,7 @@ import (
 	"paxos/paxos"
 )
 
-func shownLogin(l store.Login) api.Login {
+func loginJSON(l store.Login) api.Login {
 	if l.User == "" {
 		return api.Login{}
 	}
@@ -76,10 +76,10 @@ func ReadSpan(key, end string, prefix bool) (kv.Span, error) {
 
 // ReadPermission reads a permission in JSON.
 func ReadPermission(p api.Permission) (kv.Permission, error) {
-	key, wrongKey := api.ReadKey("key", p.Key, p.KeyBase64)
-	end, wrongEnd := api.ReadKey("end", p.End, p.EndBase64)
+	key, keyErr := api.ReadKey("key", p.Key, p.KeyBase64)
+	end, endErr := api.ReadKey("end", p.End, p.EndBase64)
 	span, err := ReadSpan(key, end, p.Prefix)
-	if err = cmp.Or(wrongKey, wrongEnd, err); err != nil {
+	if err = cmp.Or(keyErr, endErr, err); err != nil {
 		return kv.Permission{}, err
 	}
 	for _, access := range []kv.Access{kv.MayRead, kv.MayWrite, kv.MayReadWrite} {
@@ -97,8 +97,9 @@ func (e *Endpoint) PostLogin(c *gin.Context) error {
 		return err
 	}
 	proof := CredentialsOf(c.Request)
-	// A client service logs in for many users, and limits their wrong passwords itself, so a learner does not limit it.
-	// Without certificates, a learner cannot tell a client service from other callers.
+	// A client service logs in for many users, and limits their wrong passwords itself, so a learner does not limit it
+	// again: an empty Host turns the limit off. Without certificates, a learner cannot tell a client service from other
+	// callers.
 	if e.Settings.Role == paxos.LearnerRole &&
 		(!e.Settings.TLS.ForNodes() || httpio.Peer(c.Request.Context()).HasRole(paxos.ClientRole)) {
 		proof.Host = ""
@@ -109,5 +110,5 @@ func (e *Endpoint) PostLogin(c *gin.Context) error {
 	}
 	setCaller(c, caller{Caller: origin(c.Request).As(login)})
 	c.Header("Cache-Control", "no-store")
-	return Reply(c, http.StatusOK, shownLogin(login))
+	return Reply(c, http.StatusOK, loginJSON(login))
 }

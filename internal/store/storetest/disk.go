@@ -10,7 +10,7 @@ import (
 	"paxos/internal/store"
 )
 
-// Disk is a kv.Pack that counts its loads.
+// Disk is a fake kv.Pack, a file of values. It keeps the values in memory, and counts its loads.
 type Disk struct {
 	onLoad atomic.Pointer[func(size int)]
 	values []string
@@ -37,7 +37,7 @@ func MoveValues(t testing.TB, r *store.Reader) *Disk {
 	t.Helper()
 	d := &Disk{}
 	err := r.Loop.Inspect(t.Context(), func() {
-		applyChore(r.Machine, kv.Encode(kv.MoveValues{}))
+		applyWithoutSession(r.Machine, kv.Encode(kv.MoveValues{}))
 		for c := range r.Machine.View().Changes() {
 			d.values = append(d.values, c.Value())
 		}

@@ -15,7 +15,7 @@ import (
 	"paxos/paxos"
 )
 
-// Mirrored is the prefix of the keys that a Life writes and a Mirror copies.
+// Mirrored is the prefix of the keys that a Workload writes and a Mirror copies.
 const Mirrored = "mirrored/"
 
 // lastKey is written last.
@@ -34,50 +34,50 @@ type Workload struct {
 
 // NewWorkload fills a store with more keys than fit into one page of a watch's initial state.
 func NewWorkload(ctx context.Context, s *store.Store, seed uint64) (*Workload, error) {
-	l := &Workload{store: s, random: rand.New(rand.NewPCG(seed, 0)), states: map[kv.Revision]map[string]string{}}
-	l.advanced = sync.NewCond(&l.mu)
+	w := &Workload{store: s, random: rand.New(rand.NewPCG(seed, 0)), states: map[kv.Revision]map[string]string{}}
+	w.advanced = sync.NewCond(&w.mu)
 	puts := make([]kv.Op, keyCount)
 	for i := range puts {
 		puts[i] = kv.Op{Put: &kv.Put{Key: fmt.Sprintf("%s%03d", Mirrored, i), Value: "first"}}
 	}
-	return l, l.write(ctx, puts...)
+	return w, w.write(ctx, puts...)
 }
 
 const keyCount = 600
 
 // Run makes random writes, and then writes the last key, which ends a Mirror.
-func (l *Workload) Run(ctx context.Context, steps int) error {
+func (w *Workload) Run(ctx context.Context, steps int) error {
 	defer func() {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		l.finished = true
-		l.advanced.Broadcast()
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.finished = true
+		w.advanced.Broadcast()
 	}()
 	for n := range steps {
-		if err := l.step(ctx, fmt.Sprint(n)); err != nil {
+		if err := w.step(ctx, fmt.Sprint(n)); err != nil {
 			return fmt.Errorf("step %d: %w", n, err)
 		}
 	}
-	return l.write(ctx, kv.Op{Put: &kv.Put{Key: lastKey}})
+	return w.write(ctx, kv.Op{Put: &kv.Put{Key: lastKey}})
 }
 
-func (l *Workload) step(ctx context.Context, value string) error {
+func (w *Workload) step(ctx context.Context, value string) error {
 	put := func(key string) kv.Op { return kv.Op{Put: &kv.Put{Key: key, Value: value}} }
-	first := l.random.IntN(keyCount - 1)
+	first := w.random.IntN(keyCount - 1)
 	key, next := fmt.Sprintf("%s%03d", Mirrored, first), fmt.Sprintf("%s%03d", Mirrored, first+1)
-	switch roll := l.random.IntN(100); {
+	switch roll := w.random.IntN(100); {
 	case roll < 50:
-		return l.write(ctx, put(key))
+		return w.write(ctx, put(key))
 	case roll < 65:
-		return l.write(ctx, kv.Op{Delete: &kv.Delete{Span: kv.Span{Key: key}}})
+		return w.write(ctx, kv.Op{Delete: &kv.Delete{Span: kv.Span{Key: key}}})
 	case roll < 70:
-		return l.write(ctx, kv.Op{Delete: &kv.Delete{Span: kv.Prefix(key[:len(key)-1])}})
+		return w.write(ctx, kv.Op{Delete: &kv.Delete{Span: kv.Prefix(key[:len(key)-1])}})
 	case roll < 80:
-		return l.write(ctx, put(key), kv.Op{Delete: &kv.Delete{Span: kv.Span{Key: next}}})
+		return w.write(ctx, put(key), kv.Op{Delete: &kv.Delete{Span: kv.Span{Key: next}}})
 	case roll < 95:
-		return l.write(ctx, put("elsewhere"))
+		return w.write(ctx, put("elsewhere"))
 	}
-	_, err := l.store.Do(ctx, store.Call{}, kv.Compact{Revision: l.last})
+	_, err := w.store.Do(ctx, store.Call{}, kv.Compact{Revision: w.last})
 	if store.IsCompacted(err) {
 		return nil // nothing was written since the last compaction
 	}
@@ -85,14 +85,14 @@ func (l *Workload) step(ctx context.Context, value string) error {
 }
 
 // write writes one revision, if it changes anything.
-func (l *Workload) write(ctx context.Context, ops ...kv.Op) error {
-	done, err := l.store.Do(ctx, store.Call{}, kv.Txn{Then: ops})
+func (w *Workload) write(ctx context.Context, ops ...kv.Op) error {
+	done, err := w.store.Do(ctx, store.Call{}, kv.Txn{Then: ops})
 	if err != nil {
 		return err
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	state := maps.Clone(l.states[l.last])
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	state := maps.Clone(w.states[w.last])
 	if state == nil {
 		state = map[string]string{}
 	}
@@ -106,40 +106,40 @@ func (l *Workload) write(ctx context.Context, ops ...kv.Op) error {
 			})
 		}
 	}
-	l.last, l.states[done.Revision] = done.Revision, state
-	l.advanced.Broadcast()
+	w.last, w.states[done.Revision] = done.Revision, state
+	w.advanced.Broadcast()
 	return nil
 }
 
 // keysAt returns the keys at a revision. It waits if the writer has not seen that revision yet.
-func (l *Workload) keysAt(revision kv.Revision) (map[string]string, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for l.last < revision && !l.finished {
-		l.advanced.Wait()
+func (w *Workload) keysAt(revision kv.Revision) (map[string]string, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for w.last < revision && !w.finished {
+		w.advanced.Wait()
 	}
-	state, known := l.states[revision]
+	state, known := w.states[revision]
 	if !known {
-		return nil, fmt.Errorf("there was no revision %d; the last one is %d", revision, l.last)
+		return nil, fmt.Errorf("there was no revision %d; the last one is %d", revision, w.last)
 	}
 	return state, nil
 }
 
 // awaitRevisions waits until count more revisions were written, or Run has ended.
-func (l *Workload) awaitRevisions(count int) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for to := l.last + kv.Revision(count); l.last < to && !l.finished; {
-		l.advanced.Wait()
+func (w *Workload) awaitRevisions(count int) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for to := w.last + kv.Revision(count); w.last < to && !w.finished; {
+		w.advanced.Wait()
 	}
 }
 
-// Mirror rebuilds the keys of a Life from a watch with Initial. It fails at the first revision at which its keys differ
-// from the store's.
+// Mirror rebuilds the keys of a Workload from a watch that begins with the initial state (store.Watch.Initial). It
+// fails at the first revision at which its keys differ from the store's.
 type Mirror struct {
 	Life  *Workload
 	Slow  *rand.Rand // if not nil, the mirror pauses at random
-	Begun int        // how often the initial state was begun
+	Begun int        // how often the watch began to send the initial state
 
 	initialRevision  kv.Revision // the revision of the initial keys, while they arrive
 	completeRevision kv.Revision // the last revision that is complete

@@ -29,6 +29,7 @@ func New(t testing.TB) (*store.Store, *store.Reader) {
 	}
 	role := &fakeRole{settings.ID, kv.New(), 0}
 	role.apply(kv.Encode(kv.Open{}), "")
+	// Raise the cluster version to paxos.Reads, the newest that this program supports.
 	for version := paxos.FirstVersion + 1; version <= paxos.Reads; version++ { // as in every new cluster
 		role.apply(kv.Encode(kv.Raise{Version: version}), "")
 	}
@@ -121,13 +122,13 @@ func (r *fakeRole) Flush() paxos.Effects { return paxos.Effects{} }
 // Tick implements paxos.Role: it ends leases that are due.
 func (r *fakeRole) Tick() paxos.Effects {
 	for _, body := range r.machine.Chores(logTime(), kv.History{}) {
-		applyChore(r.machine, body)
+		applyWithoutSession(r.machine, body)
 	}
 	return paxos.Effects{}
 }
 
-// applyChore applies a command that has no session.
-func applyChore(m *kv.Machine, body []byte) {
+// applyWithoutSession applies a command that has no session, as a learner's own commands do.
+func applyWithoutSession(m *kv.Machine, body []byte) {
 	c := paxos.Command{Sequence: paxos.Sequence(m.Applied()), Body: body}
 	value := paxos.Value{Time: logTime(), Commands: []paxos.Command{c}}
 	if _, err := m.Apply(paxos.Entry{Slot: m.Applied(), Value: value}); err != nil {

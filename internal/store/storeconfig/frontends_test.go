@@ -51,7 +51,7 @@ func TestFrontEndsAreOptionalAndOnlyAtClientServices(t *testing.T) {
 		t.Errorf("a proposer: %q and %q", s.EtcdListen, s.ConsulListen)
 	}
 	if _, err := parse(paxos.ProposerRole, "--etcd-listen=:2379"); err == nil {
-		t.Error("a proposer takes --etcd-listen")
+		t.Error("a proposer accepted --etcd-listen")
 	}
 }
 

@@ -17,8 +17,8 @@ import (
 // maxURLBytes bounds --etcd-advertise, which must fit into gossip's metadata.
 const maxURLBytes = 160
 
-// edgeFlags declares the flags of a client service's front ends for etcd, Consul and DNS.
-func (s *Settings) edgeFlags(set *pflag.FlagSet) {
+// frontEndFlags declares the flags of a client service's front ends for etcd, Consul and DNS.
+func (s *Settings) frontEndFlags(set *pflag.FlagSet) {
 	if !s.MayBe(paxos.ClientRole) {
 		return
 	}
@@ -40,7 +40,7 @@ func (s *Settings) edgeFlags(set *pflag.FlagSet) {
 	s.Catalog.flags(set)
 }
 
-func (s *Settings) checkEdges() error {
+func (s *Settings) checkFrontEnds() error {
 	for _, address := range []*string{&s.EtcdListen, &s.ConsulListen, &s.DNSListen} {
 		*address = config.UsualForm(*address, *address) // if this misreads the address, listening fails later
 	}
@@ -67,8 +67,8 @@ func (s *Settings) checkEdges() error {
 	return err
 }
 
-// checkEdgeTLS refuses settings under which one port would expose the keys that another port protects.
-func (s *Settings) checkEdgeTLS() error {
+// checkFrontEndTLS refuses settings under which one port would expose the keys that another port protects.
+func (s *Settings) checkFrontEndTLS() error {
 	switch etcdTLS := s.EtcdTLS; {
 	case s.TLS.NeedsCertificate() && s.DNSListen != "":
 		return errors.New("--dns-listen: DNS tells anybody about services, and --tls-require certificates forbids " +

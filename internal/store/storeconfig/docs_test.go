@@ -20,10 +20,10 @@ import (
 
 // These locate the table of settings in its page, and the ConfigMap.
 const (
-	tuningPage  = "../../../docs/reference/settings.md"
-	tuningBegin = "<!-- Written from the flags: go test ./internal/store/storeconfig -rewrite -->\n\n"
-	tuningEnd   = "\n<!-- End of the table of settings -->\n"
-	configMap   = "../../../k8s/base/config.yaml"
+	settingsPage = "../../../docs/reference/settings.md"
+	tableBegin   = "<!-- Written from the flags: go test ./internal/store/storeconfig -rewrite -->\n\n"
+	tableEnd     = "\n<!-- End of the table of settings -->\n"
+	configMap    = "../../../k8s/base/config.yaml"
 )
 
 // setByPods has the settings that each pod gets from its manifest, with the value and the reason.
@@ -134,17 +134,18 @@ func (f *flagInfo) kubernetesValue(t *testing.T, settings map[string]string) str
 		return podValue
 	case slices.Equal(f.defaults, []string{value}):
 		if hasReason {
-			t.Errorf("--%s is said to differ in %s, and is the default there", f.name, configMap)
+			t.Errorf("--%s is in reasonsForOverrides, but has its default in %s", f.name, configMap)
 		}
 		return ""
 	case !hasReason:
-		t.Errorf("--%s is %q in %s, the default is %q, and nothing says why", f.name, value, configMap, f.defaults)
+		t.Errorf("--%s is %q in %s, the default is %q, and reasonsForOverrides lacks it",
+			f.name, value, configMap, f.defaults)
 	}
 	return formatValue(f.name, value) + ": " + why
 }
 
-// tuningTable returns a table of settings for each set of roles, and one of the values on Kubernetes.
-func tuningTable(t *testing.T) string {
+// settingsTable returns a table of settings for each set of roles, and one of the values on Kubernetes.
+func settingsTable(t *testing.T) string {
 	t.Helper()
 	settings := configMapSettings(t)
 	var titles []string
@@ -179,24 +180,25 @@ func tuningTable(t *testing.T) string {
 
 // docs/reference/settings.md shows every setting, as the flags declare it and as k8s/base sets it.
 func TestSettingsTableMatchesTheFlags(t *testing.T) {
-	text, err := os.ReadFile(filepath.FromSlash(tuningPage))
+	text, err := os.ReadFile(filepath.FromSlash(settingsPage))
 	if err != nil {
 		t.Fatal(err)
 	}
-	before, rest, begins := strings.Cut(string(text), tuningBegin)
-	have, after, ends := strings.Cut(rest, tuningEnd)
+	before, rest, begins := strings.Cut(string(text), tableBegin)
+	have, after, ends := strings.Cut(rest, tableEnd)
 	if !begins || !ends {
-		t.Fatalf("%s has no place for the table: %q … %q", tuningPage, tuningBegin, tuningEnd)
+		t.Fatalf("%s has no place for the table: %q … %q", settingsPage, tableBegin, tableEnd)
 	}
-	want := tuningTable(t)
+	want := settingsTable(t)
 	if *rewrite {
-		if err := os.WriteFile(filepath.FromSlash(tuningPage), []byte(before+tuningBegin+want+tuningEnd+after), 0o644); err != nil {
+		if err := os.WriteFile(filepath.FromSlash(settingsPage),
+			[]byte(before+tableBegin+want+tableEnd+after), 0o644); err != nil {
 			t.Fatal(err)
 		}
 		return
 	}
 	if diff := cmp.Diff(want, have); diff != "" {
-		t.Errorf("%s (go test ./internal/store/storeconfig -rewrite writes it anew): %s", tuningPage,
+		t.Errorf("%s (go test ./internal/store/storeconfig -rewrite updates it): %s", settingsPage,
 			diff)
 	}
 }

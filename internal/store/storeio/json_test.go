@@ -34,7 +34,7 @@ func TestBundleOutcomeReportsWhetherAllWasApplied(t *testing.T) {
 		o := apply(paxos.Sequence(i+2), kv.AppendBundle(nil, c.bundle))
 		out, err := ShownOutcome(store.OutcomeOf(o))
 		if err != nil || out.Status != c.want || out.Revision != 0 || out.Slot != o.Slot || out.Result != nil {
-			t.Errorf("%+v, %v; it is %s", out, err, c.want)
+			t.Errorf("outcome = %+v, %v, want the status %q and no revision", out, err, c.want)
 		}
 	}
 }

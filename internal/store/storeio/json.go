@@ -24,7 +24,7 @@ func ShownEvent(e kv.Event) api.KeyEvent {
 	return out
 }
 
-// ShownPlace converts a place to its JSON type.
+// ShownPlace converts a caller's place in the queue of a lock or an election to its JSON type.
 func ShownPlace(p store.Place) api.Place {
 	return api.Place{Name: p.Name, Key: p.Key, Held: p.Held, Token: paxos.Number(p.Token), Lease: p.Lease,
 		Value: p.Value, Ahead: p.Ahead}
@@ -49,14 +49,14 @@ func ShownOutcome(o store.Outcome) (out api.Outcome, err error) {
 	out = api.Outcome{Status: o.Status, Slot: c.Slot, Position: c.Position, Session: c.Session, Sequence: c.Sequence,
 		Revision: paxos.Number(o.Revision)}
 	if o.Result != nil {
-		out.Result, err = storehttp.CompactJSON(shownResult(*o.Result))
+		out.Result, err = storehttp.CompactJSON(resultJSON(*o.Result))
 	}
 	return out, err
 }
 
-// shownResult returns the fields of an api.Written, api.Leased, api.Placed or api.Problem, except the fields that
+// resultJSON returns the fields of an api.Written, api.Leased, api.Placed or api.Problem, except the fields that
 // identify the command.
-func shownResult(r kv.Result) any {
+func resultJSON(r kv.Result) any {
 	switch {
 	case r.Failure != nil:
 		return storehttp.Problem(store.FailureError(r.Failure))
