@@ -19,17 +19,17 @@ func becomeReaper() {}
 func adoptOrphans() (kill func()) { return func() {} }
 
 // signal sends a signal to the program, and to its process group if it has one. Sending fails if they have ended.
-func (f *processTree) signal(s syscall.Signal) {
-	if f.ownGroup {
-		_ = syscall.Kill(-f.pid, s)
+func (tree *processTree) signal(s syscall.Signal) {
+	if tree.ownGroup {
+		_ = syscall.Kill(-tree.pid, s)
 	} else {
-		_ = syscall.Kill(f.pid, s)
+		_ = syscall.Kill(tree.pid, s)
 	}
 }
 
 // awaitProcessGroup waits for the rest of the program's process group.
-func (f *processTree) awaitProcessGroup() {
-	for f.ownGroup && syscall.Kill(-f.pid, 0) == nil {
+func (tree *processTree) awaitProcessGroup() {
+	for tree.ownGroup && syscall.Kill(-tree.pid, 0) == nil {
 		<-time.After(killPause)
 	}
 }
