@@ -35,7 +35,7 @@ type certsCmd struct {
 	days    int
 	// ifMissing keeps a certificate that exists, instead of refusing the command.
 	ifMissing bool
-	// yearLimitedName names a certificate that lasts certificateDays at most, whatever --days says.
+	// yearLimitedName is the name of one certificate that lasts at most certificateDays, whatever --days says.
 	yearLimitedName string
 }
 
@@ -168,13 +168,13 @@ func (c *certsCmd) clusterName() (string, error) {
 	if err != nil {
 		return "", c.withHint(err)
 	}
-	own := certs.Cluster(authority.Certificate)
-	if own != "" && c.cluster != "" && c.cluster != own {
+	inAuthority := certs.Cluster(authority.Certificate)
+	if inAuthority != "" && c.cluster != "" && c.cluster != inAuthority {
 		return "", exit.Errorf(exit.Usage, "another cluster has its own authority, in another --dir",
 			"the authority in %s is for the cluster %s, not %s",
-			human.Cell(c.dir), human.Cell(own), human.Cell(c.cluster))
+			human.Cell(c.dir), human.Cell(inAuthority), human.Cell(c.cluster))
 	}
-	return cmp.Or(own, c.cluster, certs.DefaultCluster), nil
+	return cmp.Or(inAuthority, c.cluster, certs.DefaultCluster), nil
 }
 
 // issue issues a certificate for each name. If one already exists, it issues none, unless ifMissing is set.
@@ -192,11 +192,11 @@ func (c *certsCmd) issue(names []string, templates []*x509.Certificate) error {
 		files = append(files, c.directory().Certificate(name))
 	}
 	for i, name := range names {
-		life := valid
+		lifetime := valid
 		if name == c.yearLimitedName {
-			life = min(valid, certificateDays*day)
+			lifetime = min(valid, certificateDays*day)
 		}
-		if _, err := c.directory().Issue(name, templates[i], life); err != nil && !isKept(err) {
+		if _, err := c.directory().Issue(name, templates[i], lifetime); err != nil && !isKept(err) {
 			return c.withHint(err)
 		}
 	}

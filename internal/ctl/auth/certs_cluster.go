@@ -29,24 +29,24 @@ import (
 const (
 	gossipName   = "gossip"
 	operatorName = "admin"
-	// firstFile records the names of the machines that the cluster began with.
-	firstFile   = "first-machines"
-	minMachines = 3 // the fewest that tolerate a failure
+	// initialMachinesFile records the names of the machines that the cluster began with.
+	initialMachinesFile = "first-machines"
+	minMachines         = 3 // the fewest that tolerate a failure
 	// The installed service reads a machine's files from installedDir, as a member of installedGroup.
 	installedDir   = "/etc/paxos"
 	installedGroup = "paxos"
 )
 
-// clusterCmd is "certs cluster".
+// clusterCmd implements paxosctl certs cluster.
 type clusterCmd struct {
 	certsCmd
-	first, added []string // machines, as NAME=HOST
-	hosts        []string
+	initial, added []string // machines, as NAME=HOST
+	hosts          []string
 }
 
 func certsCluster(pr *cli.Printer) *cobra.Command {
 	c := &clusterCmd{certsCmd: certsCmd{Printer: pr, ifMissing: true,
-		yearLimitedName: personFile("operator", operatorName)}}
+		yearLimitedName: certBaseName("operator", operatorName)}}
 	cmd := &cobra.Command{
 		Use: "cluster NAME=HOST...", Short: "Makes all keys, certificates and settings that a list of machines needs.",
 		Long: `It makes an authority, a gossip key, and certificates for each machine and for the operator admin, and
@@ -60,7 +60,7 @@ it when needed. After "certs renew", run this command again to update the archiv
 	cmd.Flags().StringSliceVar(&c.hosts, "host", nil, "further names and addresses of all machines, comma separated")
 	cmd.Flags().StringSliceVar(&c.added, "added", nil, "machines that join the cluster later, as NAME=HOST")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if c.first, c.added = splitMachines(args), splitMachines(c.added); len(c.first) == 0 {
+		if c.initial, c.added = splitMachines(args), splitMachines(c.added); len(c.initial) == 0 {
 			return exit.Usagef("%s: which machines?", cmd.CommandPath())
 		}
 		return c.withHint(c.run())
@@ -69,7 +69,7 @@ it when needed. After "certs renew", run this command again to update the archiv
 }
 
 func (c *clusterCmd) run() (err error) {
-	entries, d := slices.Concat(c.first, c.added), c.directory()
+	entries, d := slices.Concat(c.initial, c.added), c.directory()
 	isNew := d.CheckMissing("ca") == nil
 	if isNew && len(c.added) == 0 { // a machine that joins needs the cluster's own authority
 		c.cluster = cmp.Or(c.cluster, certs.DefaultCluster)
@@ -88,7 +88,7 @@ func (c *clusterCmd) run() (err error) {
 	if _, daysErr := c.validity(); err != nil || daysErr != nil {
 		return cmp.Or(err, daysErr)
 	}
-	if err := cmp.Or(c.checkKept(names, templates), c.checkFirst()); err != nil {
+	if err := cmp.Or(c.checkExisting(names, templates), c.checkInitialMachines()); err != nil {
 		return err
 	}
 	if isNew {
@@ -102,14 +102,15 @@ func (c *clusterCmd) run() (err error) {
 	if err != nil {
 		return err
 	}
-	if err := c.issue(append(names, personFile("operator", operatorName)), append(templates, operator)); err != nil {
+	if err := c.issue(append(names, certBaseName("operator", operatorName)), append(templates, operator)); err != nil {
 		return err
 	}
 	return c.writeSettings(entries, endpoints)
 }
 
 func (c *clusterCmd) writeSettings(entries, endpoints []string) error {
-	err := newfile.Write(filepath.Join(c.dir, firstFile), []byte(strings.Join(c.firstNames(), " ")+"\n"), 0o600)
+	err := newfile.Write(filepath.Join(c.dir, initialMachinesFile), []byte(strings.Join(c.initialNames(), " ")+"\n"),
+		0o600)
 	for _, entry := range entries {
 		err = cmp.Or(err, c.writeArchive(entry))
 	}
@@ -125,22 +126,22 @@ func (c *clusterCmd) writeSettings(entries, endpoints []string) error {
 	return nil
 }
 
-// checkFirst fails if the initial machines differ from those of an earlier run. Their addresses may change.
-func (c *clusterCmd) checkFirst() error {
-	path := filepath.Join(c.dir, firstFile)
+// checkInitialMachines fails if the initial machines differ from those of an earlier run. Their addresses may change.
+func (c *clusterCmd) checkInitialMachines() error {
+	path := filepath.Join(c.dir, initialMachinesFile)
 	text, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	if earlier := strings.Fields(string(text)); err == nil && !slices.Equal(earlier, c.firstNames()) {
+	if earlier := strings.Fields(string(text)); err == nil && !slices.Equal(earlier, c.initialNames()) {
 		return exit.Errorf(exit.Conflict, "nothing was changed; name further machines with --added, or use another "+
 			"--dir for another cluster", "%s says that the cluster began with %q", human.Cell(path), earlier)
 	}
 	return err
 }
 
-func (c *clusterCmd) firstNames() (names []string) {
-	for _, entry := range c.first {
+func (c *clusterCmd) initialNames() (names []string) {
+	for _, entry := range c.initial {
 		name, _, _ := strings.Cut(entry, "=")
 		names = append(names, name)
 	}
@@ -148,11 +149,11 @@ func (c *clusterCmd) firstNames() (names []string) {
 	return names
 }
 
-// checkKept fails if an existing certificate is unusable for its machine, or if the gossip key is missing beside it.
-func (c *clusterCmd) checkKept(names []string, templates []*x509.Certificate) error {
+// checkExisting fails if an existing certificate is unusable for its machine, or if the gossip key is missing beside it.
+func (c *clusterCmd) checkExisting(names []string, templates []*x509.Certificate) error {
 	for i, name := range names {
 		path := c.directory().Certificate(name)
-		kept, err := certs.Read(path)
+		existing, err := certs.Read(path)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		} else if err != nil {
@@ -162,7 +163,7 @@ func (c *clusterCmd) checkKept(names []string, templates []*x509.Certificate) er
 			return exit.Errorf(exit.Conflict, "nothing was changed; copy the machines' gossip key there",
 				"%s exists, but %s does not", human.Cell(path), human.Cell(c.directory().Key(gossipName)))
 		}
-		if err := c.verify(kept[0], templates[i]); err != nil {
+		if err := c.verify(existing[0], templates[i]); err != nil {
 			return exit.Errorf(exit.Conflict, "nothing was changed; move that file away to get a new certificate",
 				"%s exists, and cannot be used: %w", human.Cell(path), err)
 		}
@@ -194,7 +195,7 @@ func (c *clusterCmd) verify(certificate, template *x509.Certificate) error {
 func (c *clusterCmd) writeArchive(entry string) (err error) {
 	name, address, _ := strings.Cut(entry, "=")
 	d, files := c.directory(), map[string][]byte{}
-	settings := map[string]string{"machine": name, "address": address, "machines": strings.Join(c.first, ","),
+	settings := map[string]string{"machine": name, "address": address, "machines": strings.Join(c.initial, ","),
 		"cluster-name": c.cluster}
 	for flag, path := range map[string]string{"tls-ca": d.AuthorityFile(), "tls-cert": d.Certificate(name),
 		"tls-key": d.Key(name), "gossip-key-file": d.Key(gossipName)} {
@@ -227,7 +228,7 @@ func (c *clusterCmd) writeOperatorEnv(endpoints []string) error {
 	if err != nil {
 		return err
 	}
-	d, name := certs.Directory(dir), personFile("operator", operatorName)
+	d, name := certs.Directory(dir), certBaseName("operator", operatorName)
 	settings := map[string]string{"endpoints": strings.Join(endpoints, ","), "tls-ca": d.AuthorityFile(),
 		"tls-cert": d.Certificate(name), "tls-key": d.Key(name)}
 	return newfile.Write(filepath.Join(dir, "operator.env"), formatEnvFile("export ", settings), 0o600)

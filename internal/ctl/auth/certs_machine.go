@@ -55,8 +55,10 @@ func certsMachine(pr *cli.Printer) *cobra.Command {
 	return cmd
 }
 
+// splitMachines returns the entries of arguments that may each be a list of machines.
 func splitMachines(lists []string) []string { return config.SplitList(strings.Join(lists, "\n")) }
 
+// machineTemplates returns the name and the certificate template of each machine.
 func machineTemplates(cluster string, entries, hosts []string) (names []string, list []*x509.Certificate, _ error) {
 	for _, entry := range entries {
 		name, template, err := machineTemplate(cluster, entry, hosts)

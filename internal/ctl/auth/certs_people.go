@@ -12,9 +12,9 @@ import (
 	"paxos/internal/security/certs"
 )
 
-// followerName is the operator name for a continuous backup. Nobody is there to renew its certificate, so it lasts
-// long.
-const followerName = "backup"
+// backupOperator is the name of the operator that runs a continuous backup. Nobody is there to renew its certificate,
+// so by default it lasts as long as the authority.
+const backupOperator = "backup"
 
 // personKind has what differs between the commands "certs user" and "certs operator".
 type personKind struct {
@@ -35,7 +35,7 @@ func certsOperator(pr *cli.Printer) *cobra.Command {
 	return certsPerson(pr, personKind{
 		kind: "operator", short: "Makes the certificate of an operator.",
 		long: `Whoever has operator.NAME.crt and its key may do everything that nodes and the user root may do.
-paxosctl renews it while it lies beside ca.key. The operator ` + followerName + ` is for a backup service on another
+paxosctl renews it while it lies beside ca.key. The operator ` + backupOperator + ` is for a backup service on another
 host, so by default it lasts as long as the authority.`,
 		example:  "  paxosctl certs operator alice\n  paxosctl certs operator alice --days 7 --dir /etc/paxos/certs",
 		template: certs.ForOperator,
@@ -60,8 +60,8 @@ func certsPerson(pr *cli.Printer, p personKind) *cobra.Command {
 		if err != nil {
 			return exit.Usagef("%w", err)
 		}
-		name := personFile(p.kind, args[0])
-		if name == personFile("operator", followerName) && !cmd.Flags().Changed("days") {
+		name := certBaseName(p.kind, args[0])
+		if name == certBaseName("operator", backupOperator) && !cmd.Flags().Changed("days") {
 			c.days = maxDays
 		}
 		if err := c.issue([]string{name}, []*x509.Certificate{template}); err != nil {
@@ -75,7 +75,7 @@ func certsPerson(pr *cli.Printer, p personKind) *cobra.Command {
 	return cmd
 }
 
-// personFile returns the base name of a user's or operator's files. It has a dot, so it cannot clash with a node's.
-func personFile(kind, name string) string {
+// certBaseName returns the base name of a user's or operator's files. It has a dot, so it cannot clash with a node's.
+func certBaseName(kind, name string) string {
 	return kind + "." + strings.NewReplacer("%", "%25", "/", "%2F").Replace(name)
 }

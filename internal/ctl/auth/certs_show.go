@@ -79,11 +79,11 @@ func (c *certsCmd) printFiles(files []string) error {
 			for i, name := range r.Names {
 				names[i] = human.Cell(name)
 			}
-			who := r.Kind + " " + strings.Join(names, ", ")
+			owner := r.Kind + " " + strings.Join(names, ", ")
 			if r.Kind == "authority" {
-				who = "authority of " + human.Cell(cmp.Or(r.Cluster, "?"))
+				owner = "authority of " + human.Cell(cmp.Or(r.Cluster, "?"))
 			}
-			row(human.Cell(r.File), who, human.Dash(human.OptionalCell(strings.Join(r.Hosts, ", "))),
+			row(human.Cell(r.File), owner, human.Dash(human.OptionalCell(strings.Join(r.Hosts, ", "))),
 				human.Cell(r.Authority),
 				r.Ends.UTC().Format(time.DateOnly), human.Dash(r.State))
 		}

@@ -14,7 +14,7 @@ func TestCertificateNearExpiryIsMarked(t *testing.T) {
 		time.Second: ""} {
 		c := &x509.Certificate{NotAfter: now.Add(left)}
 		if got := describeCertificate("a.crt", c, now).State; got != want {
-			t.Errorf("%v before the end it is %q, not %q", left, got, want)
+			t.Errorf("%v before expiry: state = %q, want %q", left, got, want)
 		}
 	}
 }

@@ -12,11 +12,12 @@ import (
 	"paxos/paxos"
 )
 
-// A client service tries the catalog's user within a second after users are enabled.
+// After users are enabled, a client service needs up to a second to try the user with which it reads the catalog of
+// services. warnOfDiscovery polls every discoveryPoll, for up to discoveryWait.
 const discoveryWait, discoveryPoll = 2 * time.Second, 100 * time.Millisecond
 
-// warnOfDiscovery warns if enabling users has ended DNS or health checks. It asks the client services, because only
-// they can tell whether their user, password and rights fit together.
+// warnOfDiscovery warns if enabling users has broken service discovery: DNS and health checks. It asks the client
+// services, because only they can tell whether their user, password and rights work.
 func warnOfDiscovery(ctx context.Context, env *cli.Env, p *cli.Cluster) {
 	env.Answered()
 	nodes, err := env.Nodes(ctx, p)
@@ -24,6 +25,7 @@ func warnOfDiscovery(ctx context.Context, env *cli.Env, p *cli.Cluster) {
 		env.Tell("cannot check that DNS and health checks still work: %s", cli.Sentence(err))
 	}
 	nodes = slices.DeleteFunc(nodes, func(n diagnose.Target) bool { return n.Role != paxos.ClientRole })
+	// Consul's API and DNS use the catalog. etcd's API does not.
 	hasCatalog := func(l client.Listener) bool { return l.API != "etcd" && l.Error == "" }
 	for end, isLast := time.Now().Add(discoveryWait), false; len(nodes) > 0 && !isLast; {
 		isLast = !sleep.For(ctx, discoveryPoll) || time.Now().After(end)

@@ -97,12 +97,12 @@ func Logout(env *cli.Env) *cobra.Command {
 func newPasswordFlags(env *cli.Env, cmd *cobra.Command) *string {
 	const flag = "new-password-file"
 	file := cmd.Flags().String(flag, "", "file with the password, in place of the prompt")
-	none := cmd.Flags().Bool("no-password", false, "log in only with a certificate")
+	noPassword := cmd.Flags().Bool("no-password", false, "log in only with a certificate")
 	_ = cmd.MarkFlagFilename(flag)
 	cli.Exclusive(cmd, flag, "no-password")
 	var password string
 	cmd.PreRunE = func(cmd *cobra.Command, args []string) (err error) {
-		if *none {
+		if *noPassword {
 			return nil
 		}
 		if password, err = env.Password(cmd.Context(), "--"+flag, *file, "new password of "+args[0]); err != nil ||

@@ -13,8 +13,8 @@ import (
 	"paxos/internal/ctl/cli"
 )
 
-// spreadTime is enough for the nodes to reopen their streams, and so to learn each other's TLS requirement.
-const spreadTime = time.Second
+// propagationTime is enough for the nodes to reopen their streams, and so to learn each other's TLS requirement.
+const propagationTime = time.Second
 
 // LowerTLS returns the command lower-tls.
 func LowerTLS(env *cli.Env) *cobra.Command {
@@ -30,6 +30,8 @@ func LowerTLS(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
+// lowerTLS lowers the TLS requirement that the cluster enforces to the nodes' --tls-require. Nodes pass the strictest
+// requirement on to each other, so a restart with a lower flag is not enough.
 func lowerTLS(ctx context.Context, env *cli.Env, p *cli.Cluster) error {
 	const hint = "restart all nodes with the lower --tls-require, and try again"
 	targets, err := env.Nodes(ctx, p)
@@ -60,7 +62,7 @@ func lowerTLS(ctx context.Context, env *cli.Env, p *cli.Cluster) error {
 		}
 	}
 	if len(nodes) > 0 {
-		sleep.For(ctx, spreadTime)
+		sleep.For(ctx, propagationTime)
 		health, err := p.Health(ctx, nodes[0].Address)
 		if err != nil {
 			return err

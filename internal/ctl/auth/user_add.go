@@ -45,7 +45,7 @@ func (a *userAddCmd) run(ctx context.Context, p *cli.Cluster, args []string) (ch
 	name := args[0]
 	rights, err := a.rights(name)
 	if err == nil && len(rights) > 0 && !a.replace {
-		err = checkRoleIsFree(ctx, p, name, rights)
+		err = checkExistingRole(ctx, p, name, rights)
 	}
 	if err != nil {
 		return changed, err
@@ -96,21 +96,21 @@ func setRole(ctx context.Context, p *cli.Cluster, name string, rights []client.P
 		}
 	}
 	role, err := p.Role(ctx, name)
-	for _, has := range role.Permissions {
-		if err == nil && !slices.Contains(rights, has) {
-			_, err = p.RevokePermission(ctx, name, has)
+	for _, granted := range role.Permissions {
+		if err == nil && !slices.Contains(rights, granted) {
+			_, err = p.RevokePermission(ctx, name, granted)
 		}
 	}
 	return err
 }
 
-// checkRoleIsFree fails if a role of this name exists with permissions beyond rights.
-func checkRoleIsFree(ctx context.Context, p *cli.Cluster, name string, rights []client.Permission) error {
+// checkExistingRole fails if a role of this name exists, and has permissions beyond rights.
+func checkExistingRole(ctx context.Context, p *cli.Cluster, name string, rights []client.Permission) error {
 	role, err := p.Role(ctx, name)
 	if errors.Is(err, client.ErrNotFound) {
 		return nil
 	}
-	isOther := func(has client.Permission) bool { return !slices.Contains(rights, has) }
+	isOther := func(granted client.Permission) bool { return !slices.Contains(rights, granted) }
 	if slices.ContainsFunc(role.Permissions, isOther) {
 		return exit.Errorf(exit.Conflict,
 			"nothing was changed; choose another name, or add --replace, which changes that role for all who have it",
@@ -119,7 +119,7 @@ func checkRoleIsFree(ctx context.Context, p *cli.Cluster, name string, rights []
 	return err
 }
 
-// setPassword keeps a password that is already right, because a change would end the user's logins.
+// setPassword sets the password, unless the user already has it: a change would end the user's logins.
 func (a *userAddCmd) setPassword(ctx context.Context, p *cli.Cluster, name string) (client.UsersChanged, error) {
 	if *a.password != "" && p.Accepts(ctx, name, *a.password) {
 		return client.UsersChanged{}, nil
