@@ -18,26 +18,31 @@ import (
 	"paxos/paxos"
 )
 
-// hasGoal reports whether --until or --revision asks for an earlier state than the newest.
-func (l *loader) hasGoal() bool { return !l.until.IsZero() || l.revision != 0 }
+// An archive consists of bases (full backups) and segments (files with consecutive log entries). A span is a base and
+// the unbroken log after it, and can restore every moment of its period. A gap lies between two spans. This file
+// selects the part of an archive that --until or --revision asks for.
 
-// selection is the part of an archive to restore: a span (a period without gaps), one of its bases, and the last slot
-// to apply. If base is nil, the span's log continues another source.
+// hasTarget reports whether --until or --revision asks for an earlier state than the newest.
+func (l *loader) hasTarget() bool { return !l.until.IsZero() || l.revision != 0 }
+
+// selection is the part of an archive to restore: a span, one of its bases, and the last slot to apply. If base is nil,
+// the span's log continues another source.
 type selection struct {
 	span archive.Span
 	base *archive.File
 	last paxos.Slot
 }
 
-// archiveSources returns the base and the log that choose selects. It checks all their files first. If one is damaged,
-// it calls choose again, which then avoids that file or ends earlier.
+// archiveSources returns the base and the log that choose selects, as sources for package salvage, which builds a state
+// from them. It checks all their files first. If a file is damaged, it calls choose again, which then avoids that file
+// or ends earlier.
 func (l *loader) archiveSources(ctx context.Context, a *openPlace,
 	choose func(context.Context, *openPlace) (selection, error)) ([]*salvage.Source, error) {
 	for {
-		before := a.damaged
+		before := a.damagedCount
 		s, err := choose(ctx, a)
 		var sources []*salvage.Source
-		if err == nil && a.damaged == before {
+		if err == nil && a.damagedCount == before {
 			sources, err = l.openSelection(ctx, a, s)
 		}
 		if damage, ok := errors.AsType[*archive.DamageError](err); ok {
@@ -46,7 +51,7 @@ func (l *loader) archiveSources(ctx context.Context, a *openPlace,
 		switch {
 		case err != nil && a.missingKeyErr != nil && cli.ExitCode(err) == exit.NotFound:
 			return nil, archiveError(a.missingKeyErr)
-		case err != nil || a.damaged == before:
+		case err != nil || a.damagedCount == before:
 			return sources, archiveError(err)
 		}
 	}
@@ -65,17 +70,17 @@ func (l *loader) openSelection(ctx context.Context, a *openPlace, s selection) (
 	s.span.Segments = s.span.Segments.Where(func(f *archive.File) bool {
 		return (s.base == nil || f.Last > s.base.Last) && f.First <= s.last
 	})
-	meter, before := l.NewMeter("of the log checked"), a.damaged
+	meter, before := l.NewMeter("of the log checked"), a.damagedCount
 	for batch := range slices.Chunk(s.span.Segments, parallelChecks) {
 		if err := l.checkSegments(ctx, a, batch, true, meter.Add); err != nil {
 			return nil, err
 		}
-		if end := batch[len(batch)-1]; l.revision != 0 && uint64(a.checked[end]) > l.revision {
+		if end := batch[len(batch)-1]; l.revision != 0 && uint64(a.intact[end]) > l.revision {
 			s.last = end.Last
 			break
 		}
 	}
-	if a.damaged > before {
+	if a.damagedCount > before {
 		return nil, nil
 	} else if a.log != nil {
 		a.log.Close()
@@ -85,13 +90,13 @@ func (l *loader) openSelection(ctx context.Context, a *openPlace, s selection) (
 	if err != nil || s.base == nil {
 		return []*salvage.Source{log}, err
 	}
-	b, err := l.loadOne(ctx, a.Place.Address(s.base.Name()))
+	b, err := l.loadNamed(ctx, a.Place.Address(s.base.Name()))
 	if err != nil {
 		return nil, l.recordBaseDamage(ctx, a, s.base, err)
 	} else if b.header.Cluster != s.base.Cluster || b.header.Slot != s.base.Last {
 		return nil, l.recordDamage(ctx, a, s.base, errors.New("it has another state than its name says"))
 	}
-	progress(l.Printer, "taking %s, of the cluster %s", human.Cell(b.name), s.base.Cluster)
+	noteProgress(l.Printer, "taking %s, of the cluster %s", human.Cell(b.name), s.base.Cluster)
 	base := salvage.OfBase(b.name, b.header.Cluster, b.base())
 	base.Saved = s.base.Moment()
 	return []*salvage.Source{base, log}, nil
@@ -102,8 +107,8 @@ func errNoBase(a *openPlace) error {
 		"%s has no base that can be used", human.Cell(a.address))
 }
 
-// chooseGoal selects what --until or --revision asks for, or else the end of the archive.
-func (l *loader) chooseGoal(ctx context.Context, a *openPlace) (selection, error) {
+// chooseTarget selects what --until or --revision asks for, or else the end of the archive.
+func (l *loader) chooseTarget(ctx context.Context, a *openPlace) (selection, error) {
 	spans := a.survey().Spans
 	switch {
 	case len(spans) == 0:
@@ -172,7 +177,7 @@ func (l *loader) chooseRevision(ctx context.Context, a *openPlace, spans []archi
 		l.revision)
 }
 
-// refuseTwoHistories fails if an earlier span of another history also contains the revision. Such a span ends above the
+// refuseTwoHistories fails if an earlier span of another history also contains --revision. Such a span ends above the
 // revision of the chosen base, which happens only if old copies of the cluster's disks were put back.
 func (l *loader) refuseTwoHistories(ctx context.Context, a *openPlace, spans []archive.Span, chosen archive.Span,
 	base kv.Revision) error {
@@ -184,7 +189,7 @@ func (l *loader) refuseTwoHistories(ctx context.Context, a *openPlace, spans []a
 		if err := l.checkSegments(ctx, a, last, true, func(int) {}); err != nil {
 			return err
 		}
-		if end := uint64(a.checked[last[0]]); end > uint64(base) && end >= l.revision {
+		if end := uint64(a.intact[last[0]]); end > uint64(base) && end >= l.revision {
 			return exit.Errorf(exit.Conflict, "nothing was changed; use --until",
 				"revision %d is ambiguous: the cluster went back to an earlier revision after %s", l.revision,
 				utcTime(s.To))
@@ -218,9 +223,9 @@ func (l *loader) revisionOf(ctx context.Context, a *openPlace, base *archive.Fil
 	return 0, err
 }
 
-// reportGoal prints which state was built from an archive, and returns its time. It fails if the state does not have
+// reportTarget prints which state was built from an archive, and returns its time. It fails if the state does not have
 // the requested revision.
-func (l *loader) reportGoal(a *openPlace, plan *salvage.Plan, state *kv.View) (time.Time, error) {
+func (l *loader) reportTarget(a *openPlace, plan *salvage.Plan, state *kv.View) (time.Time, error) {
 	moment, ok := a.log.TimeOf(state.Applied() - 1)
 	if !l.until.IsZero() {
 		moment = l.until.Time
@@ -232,10 +237,10 @@ func (l *loader) reportGoal(a *openPlace, plan *salvage.Plan, state *kv.View) (t
 			"the archive does not have revision %d: its last earlier one is %d, of %s", l.revision, state.Revision(),
 			utcTime(moment))
 	}
-	progress(l.Printer, "the state is that of %s, %v ago, at revision %d", bothTimes(moment),
+	noteProgress(l.Printer, "the state is that of %s, %v ago, at revision %d", utcAndLocalTime(moment),
 		time.Since(moment).Round(time.Second), state.Revision())
 	if l.until.isRelative {
-		progress(l.Printer, "if you repeat the command, write --until %s, or it takes a later state",
+		noteProgress(l.Printer, "if you repeat the command, write --until %s, or it takes a later state",
 			moment.UTC().Format(time.RFC3339Nano))
 	}
 	return moment, nil

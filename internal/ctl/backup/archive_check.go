@@ -11,6 +11,8 @@ import (
 	"paxos/internal/disk/snapshot"
 )
 
+// This file checks the files of an archive: its bases (full backups) and segments (files with consecutive log entries).
+
 const (
 	// parallelChecks is how many segments are checked concurrently.
 	parallelChecks = 8
@@ -40,14 +42,15 @@ func (l *loader) recordDamage(ctx context.Context, a *openPlace, f *archive.File
 	if damage == nil {
 		return err
 	}
-	if a.damaged++; a.damaged <= maxDamageReported {
-		progress(l.Printer, "%v", damage)
+	if a.damagedCount++; a.damagedCount <= maxDamageReported {
+		noteProgress(l.Printer, "%v", damage)
 	}
 	if lacksKey {
 		a.missingKeyErr = damage
 	}
-	// If no key opens a segment, none opens the rest of its timeline. That does not follow for a base, where a damaged
-	// header causes the same error. A segment has already passed its checksum.
+	// A timeline is a series of files that are encrypted to the same keys. So if no key opens a segment, mark its whole
+	// timeline. A segment has already passed its checksum here. A base has not, and a damaged header would cause the
+	// same error.
 	if lacksKey && !f.IsBase {
 		for _, other := range a.catalog.Where(func(other *archive.File) bool { return other.Timeline == f.Timeline }) {
 			other.Damage = f.Damage
@@ -72,7 +75,7 @@ func (l *loader) checkSegments(ctx context.Context, a *openPlace, files archive.
 		var checking sync.WaitGroup
 		segments, results := make([]*archive.Segment, len(batch)), make([]error, len(batch))
 		for i, f := range batch {
-			if _, known := a.checked[f]; !known && f.Damage == "" {
+			if _, known := a.intact[f]; !known && f.Damage == "" {
 				checking.Go(func() {
 					if segments[i], results[i] = a.Check(ctx, f); results[i] == nil && checkKeys {
 						results[i] = a.CanOpen(segments[i])
@@ -83,7 +86,7 @@ func (l *loader) checkSegments(ctx context.Context, a *openPlace, files archive.
 		checking.Wait()
 		for i, f := range batch {
 			if results[i] == nil && segments[i] != nil {
-				a.checked[f] = segments[i].Revision
+				a.intact[f] = segments[i].Revision
 				onChecked(int(f.Size))
 			} else if f.Damage == "" {
 				if err := l.recordDamage(ctx, a, f, results[i]); err != nil {

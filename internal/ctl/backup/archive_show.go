@@ -15,6 +15,10 @@ import (
 	"paxos/paxos"
 )
 
+// This file implements backup show and backup verify for an archive. An archive consists of bases (full backups) and
+// segments (files with consecutive log entries). A span is a base and the unbroken log after it, and restores one
+// period. A survey lists the spans and the gaps between them.
+
 // ArchivePeriod is a period that an archive can restore, or a gap.
 type ArchivePeriod struct {
 	Cluster paxos.ClusterID `json:"cluster"`
@@ -36,12 +40,13 @@ type ArchiveSummary struct {
 	Damage []string `json:"damage"`
 }
 
-// showArchive lists an archive's periods. It reads only the ends of each base, and the last segment of each period.
+// showArchive lists an archive's periods. It reads only the start and the end of each base, and the last segment of
+// each period.
 func (l *loader) showArchive(ctx context.Context, a *openPlace) error {
-	a.damaged = maxDamageReported // the summary lists all damage anyway
+	a.damagedCount = maxDamageReported // the summary lists all damage anyway
 	summary := ArchiveSummary{Periods: []ArchivePeriod{}, Damage: []string{}}
 	for _, cluster := range a.catalog.Clusters() {
-		survey, err := l.checkEnds(ctx, a, a.catalog.Of(cluster))
+		survey, err := l.checkBoundaries(ctx, a, a.catalog.Of(cluster))
 		if err != nil {
 			return archiveError(err)
 		}
@@ -53,7 +58,7 @@ func (l *loader) showArchive(ctx context.Context, a *openPlace) error {
 		}
 	}
 	if len(summary.Periods) == 0 {
-		progress(l.Printer, "the archive can restore nothing: it has no complete base")
+		noteProgress(l.Printer, "the archive can restore nothing: it has no complete base")
 	}
 	return l.Print(summary, summary.rows)
 }
@@ -81,18 +86,18 @@ func (summary ArchiveSummary) rows(row func(...any)) {
 	}
 }
 
-// checkEnds checks the ends of the bases and the last segment of each span, and returns the survey of the files. Each
-// of its spans ends with a file that is known to be intact.
-func (l *loader) checkEnds(ctx context.Context, a *openPlace, files archive.Catalog) (archive.Survey, error) {
+// checkBoundaries checks the start and the end of each base, and the last segment of each span. It returns the survey
+// of the files, in which each span ends with a file that is known to be intact.
+func (l *loader) checkBoundaries(ctx context.Context, a *openPlace, files archive.Catalog) (archive.Survey, error) {
 	for _, f := range files {
-		if _, known := a.checked[f]; f.IsBase && f.Damage == "" && !known {
+		if _, known := a.intact[f]; f.IsBase && f.Damage == "" && !known {
 			if err := l.recordDamage(ctx, a, f, backups.CheckEnds(ctx, a.Place, f.Name())); err != nil {
 				return archive.Survey{}, err
 			}
 		}
 	}
 	for {
-		survey, before := files.Survey(a.now()), a.damaged
+		survey, before := files.Survey(a.now()), a.damagedCount
 		for _, s := range survey.Spans {
 			for _, f := range slices.Backward(s.Segments) {
 				if err := l.checkSegments(ctx, a, archive.Catalog{f}, false, func(int) {}); err != nil {
@@ -102,7 +107,7 @@ func (l *loader) checkEnds(ctx context.Context, a *openPlace, files archive.Cata
 				}
 			}
 		}
-		if a.damaged == before {
+		if a.damagedCount == before {
 			return survey, nil
 		}
 	}
@@ -112,7 +117,7 @@ func (a *openPlace) periodsOf(cluster paxos.ClusterID, survey archive.Survey) (p
 	for _, s := range survey.Spans {
 		p := ArchivePeriod{Cluster: cluster, Period: s.Period, Bases: len(s.Bases), Segments: len(s.Segments)}
 		for _, f := range slices.Concat(s.Bases, s.Segments) {
-			p.Bytes, p.Revision = p.Bytes+paxos.Number(f.Size), a.checked[f]
+			p.Bytes, p.Revision = p.Bytes+paxos.Number(f.Size), a.intact[f]
 		}
 		periods = append(periods, p)
 	}
@@ -126,8 +131,10 @@ func (a *openPlace) periodsOf(cluster paxos.ClusterID, survey archive.Survey) (p
 
 // verifyArchive reads all files of an archive, lists the periods, and replays the newest log of each cluster.
 func (l *loader) verifyArchive(ctx context.Context, a *openPlace) error {
+	// Forget the damage that was only guessed from the listing, because every file is read now.
 	a.catalog.IgnoreSuspicions()
-	a.damaged = maxDamageReported // showArchive lists all damage anyway
+	a.damagedCount = maxDamageReported // showArchive lists all damage anyway
+	// Skip marks: they have no entries, and only record that the log was idle.
 	segments := a.catalog.Where(func(f *archive.File) bool { return !f.IsBase && !f.IsMark() })
 	if err := l.checkSegments(ctx, a, segments, false, l.NewMeter("of the log checked").Add); err != nil {
 		return archiveError(err)
@@ -138,7 +145,7 @@ func (l *loader) verifyArchive(ctx context.Context, a *openPlace) error {
 				return archiveError(err)
 			}
 		}
-		if _, isRead := a.checked[f]; isRead {
+		if _, isRead := a.intact[f]; isRead {
 			a.ClearDamageNotes(ctx, f)
 		}
 	}
@@ -152,11 +159,11 @@ func (l *loader) verifyArchive(ctx context.Context, a *openPlace) error {
 			return err
 		}
 	}
-	if a.unopened > 0 {
-		progress(l.Printer, "warning: no --identity opens %s; those periods need another key",
-			human.Count(a.unopened, "base"))
+	if a.undecryptedBases > 0 {
+		noteProgress(l.Printer, "warning: no --identity opens %s; those periods need another key",
+			human.Count(a.undecryptedBases, "base"))
 	}
-	progress(l.Printer, "all listed periods can be restored, and the newest state was replayed")
+	noteProgress(l.Printer, "all listed periods can be restored, and the newest state was replayed")
 	return nil
 }
 
@@ -169,7 +176,7 @@ func (l *loader) verifyBase(ctx context.Context, a *openPlace, base *archive.Fil
 		if errors.Is(result, backups.ErrNoChecksum) {
 			return err
 		}
-		a.checked[base], a.unopened = 0, a.unopened+1
+		a.intact[base], a.undecryptedBases = 0, a.undecryptedBases+1
 		return l.recordDamage(ctx, a, base, result)
 	} else if err == nil {
 		defer from.Close()
@@ -177,7 +184,7 @@ func (l *loader) verifyBase(ctx context.Context, a *openPlace, base *archive.Fil
 			func(r io.Reader) (paxos.State, error) { return readState(r, packs.Drop) })
 	}
 	if err == nil {
-		a.checked[base] = 0
+		a.intact[base] = 0
 	}
 	return l.recordBaseDamage(ctx, a, base, err)
 }
@@ -192,8 +199,8 @@ func (l *loader) verifyCluster(ctx context.Context, a *openPlace, cluster paxos.
 	}
 	ifIntact := a.catalog.WithoutDamage().Survey(a.now())
 	lost := ifIntact.Slots() > survey.Slots() || len(survey.Gaps()) > len(ifIntact.Gaps())
-	clear(a.checked) // the earlier checks did not test decryption
-	if err := l.replay(ctx, a, l.chooseGoal, nil); err != nil {
+	clear(a.intact) // the earlier checks did not test decryption
+	if err := l.replay(ctx, a, l.chooseTarget, nil); err != nil {
 		return err
 	} else if a.missingKeyErr != nil && !a.survey().HasEnd() {
 		return archiveError(a.missingKeyErr)

@@ -134,7 +134,7 @@ func (b *backupCmd) toFile(cmd *cobra.Command, path string) error {
 	}
 	defer file.Abort()
 	return b.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
-		s, err := b.backUpEncrypted(ctx, p, file.done, file.begin)
+		s, err := b.backUpEncrypted(ctx, p, file.noRename, file.begin)
 		if err != nil {
 			return err
 		}

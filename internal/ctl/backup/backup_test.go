@@ -11,29 +11,32 @@ import (
 
 func TestBackupTimerBacksOffAndSkipsMissedPeriods(t *testing.T) {
 	for _, every := range []time.Duration{time.Second, time.Minute, time.Hour, 24 * time.Hour} {
-		times := backupTimer{every: every}
+		timer := backupTimer{every: every}
 		last := time.Duration(0)
 		for range 100 {
-			pause := times.afterFailure()
+			pause := timer.afterFailure()
 			if longest := min(every/4, longestPause); pause <= last && pause != longest || pause > longest ||
 				last == 0 && pause > firstPause {
-				t.Fatalf("--every %v: a pause of %v after one of %v", every, pause, last)
+				t.Fatalf("--every %v: pause = %v after %v, want it to grow within its limits", every, pause, last)
 			}
 			last = pause
 		}
 		for took, want := range map[time.Duration]time.Duration{0: every, every / 4: 3 * every / 4, every: every,
 			5 * every / 2: every / 2} {
-			if got := times.afterBackup(took); got != want {
-				t.Errorf("--every %v: after a backup that took %v the next one is in %v, not %v",
+			if got := timer.afterBackup(took); got != want {
+				t.Errorf("--every %v: wait after a backup that took %v = %v, want %v",
 					every, took, got, want)
 			}
 		}
-		if pause := times.afterFailure(); pause > firstPause {
+		if pause := timer.afterFailure(); pause > firstPause {
 			t.Errorf("--every %v: after a backup the first pause is %v", every, pause)
 		}
 	}
 }
 
+// A restored cluster's revisions start at a number derived from the clock (year). Short revisions have at most 14
+// digits, and long ones more. The backups here have a short revision, a long one, or the oldest cluster version
+// (kv.New). want is a part of the warning, or "" for none.
 func TestRestoreWarnsOfRevisionsThatMayBeTooLongOrTooLow(t *testing.T) {
 	short, _ := kv.NewImporter().Finish(7)
 	long, _ := kv.NewImporter().Finish(kv.FirstLongRevision)

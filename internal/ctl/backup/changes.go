@@ -21,7 +21,10 @@ import (
 	"paxos/internal/kvjson"
 )
 
-// Change is a change with its time. The store's own history has no times.
+// A span of an archive is a full backup (its base) and the unbroken log after it. Replaying the spans yields the
+// changes.
+
+// Change is a change of a key, with its time. Only an archive records times; the store's own history does not.
 type Change struct {
 	Time time.Time `json:"time,omitzero"`
 	client.KeyChange
@@ -60,7 +63,7 @@ restore --until, or the revision before it to restore --revision.`,
 	cmd.Flags().Var(&c.since, "since", "leave out earlier changes (default: 1 day ago)")
 	cmd.Flags().Var(&c.upTo, "until", "leave out this moment and all later ones")
 	cmd.Flags().IntVar(&c.limit, "limit", 100, "show only so many of the newest changes")
-	c.placeFlags(cmd)
+	c.accessFlags(cmd)
 	c.clusterFlag(cmd)
 	env.RemoteFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -105,13 +108,13 @@ func (c *changesCmd) listFromStore(env *cli.Env, cmd *cobra.Command) error {
 		c.changes = append(c.changes, Change{KeyChange: change})
 	}
 	if len(list.Changes) == 0 {
-		progress(c.Printer, "the store's history has no change of %s; for a prefix, add --prefix",
+		noteProgress(c.Printer, "the store's history has no change of %s; for a prefix, add --prefix",
 			human.Quote(c.keys.Key))
 	}
 	if list.More {
-		progress(c.Printer, "earlier changes are left out: see --limit")
+		noteProgress(c.Printer, "earlier changes are left out: see --limit")
 	} else if list.Compacted > 0 {
-		progress(c.Printer, "the history begins at revision %d; an archive has earlier changes", list.Compacted)
+		noteProgress(c.Printer, "the history begins at revision %d; an archive has earlier changes", list.Compacted)
 	}
 	return c.print()
 }
@@ -127,7 +130,7 @@ func (c *changesCmd) run(ctx context.Context, address string) error {
 	} else if a == nil {
 		return errNoArchive(address)
 	}
-	a.singles = nil
+	a.backups = nil
 	if err := c.selectCluster(ctx, a); err != nil {
 		return err
 	}
@@ -142,7 +145,7 @@ func (c *changesCmd) run(ctx context.Context, address string) error {
 			return s, err
 		}, func(m *kv.Machine, before kv.Revision) error { return c.add(a.log, m, before) })
 		if from = span.Latest().Add(time.Millisecond); from.After(begun) && span.Latest().After(span.To) {
-			err = cmp.Or(err, errNoMoreSpans) // a mistimed span's end moves with the clock, so stop here
+			err = cmp.Or(err, errNoMoreSpans) // with a wrong file time, a span's end follows the clock
 		}
 	}
 	if !errors.Is(err, errNoMoreSpans) {
@@ -156,16 +159,18 @@ func (c *changesCmd) run(ctx context.Context, address string) error {
 		switch {
 		case !gap.To.After(c.since.Time) || !gap.From.Before(c.upTo.Time):
 		case gap.IsFork:
-			progress(c.Printer, "at %s the cluster went on with another history, without the last changes before %s",
+			noteProgress(c.Printer,
+				"at %s the cluster went on with another history, without the last changes before %s",
 				utcTime(gap.To), utcTime(gap.From))
 		default:
-			progress(c.Printer, "the archive has no changes from %s to %s: a gap", utcTime(gap.From), utcTime(gap.To))
+			noteProgress(c.Printer, "the archive has no changes from %s to %s: a gap", utcTime(gap.From),
+				utcTime(gap.To))
 		}
 	}
 	if c.omitted > 0 {
-		progress(c.Printer, "%s left out: see --limit and --until", human.Count(c.omitted, "earlier change"))
+		noteProgress(c.Printer, "%s left out: see --limit and --until", human.Count(c.omitted, "earlier change"))
 	} else if len(c.changes) == 0 {
-		progress(c.Printer, "the archive has no such change since %s: see --since and --prefix",
+		noteProgress(c.Printer, "the archive has no such change since %s: see --since and --prefix",
 			utcTime(c.since.Time))
 	}
 	return cmp.Or(c.print(), archiveError(a.missingKeyErr))
@@ -203,7 +208,7 @@ func (l *loader) replay(ctx context.Context, a *openPlace,
 // add records the changes of the slot that m has just applied.
 func (c *changesCmd) add(log *archive.Log, m *kv.Machine, before kv.Revision) error {
 	when, _ := log.TimeOf(m.Applied() - 1)
-	if when.Before(c.since.Time) || m.Revision() <= c.lastRevision { // the spans of two followers may overlap
+	if when.Before(c.since.Time) || m.Revision() <= c.lastRevision { // spans that two followers wrote may overlap
 		return nil
 	}
 	groups, _ := m.LastChanges(c.keys, max(before, c.lastRevision), math.MaxInt)

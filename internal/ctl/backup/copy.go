@@ -55,8 +55,8 @@ func (b *backupCmd) bytesPerSecond(size int64) rate.Limit {
 	return rate.Limit(b.rate * 1e6)
 }
 
-// sizeAt estimates the size of a backup from a learner. It returns 0 if that is unknown.
-func sizeAt(ctx context.Context, p *cli.Cluster, learner string) int64 {
+// estimateSize estimates the size of a backup from a learner. It returns 0 if that is unknown.
+func estimateSize(ctx context.Context, p *cli.Cluster, learner string) int64 {
 	ctx, cancel := context.WithTimeout(ctx, 2*p.AnswerTimeout())
 	defer cancel()
 	if h, err := p.Health(ctx, learner); err == nil && h.Limits != nil {
@@ -90,7 +90,7 @@ func (b *backupCmd) backUpFromAny(ctx context.Context, p *cli.Cluster, learners 
 		problem, _ := errors.AsType[*client.Problem](err)
 		isStranger := problem != nil && problem.Kind() == "wrong-cluster"
 		absent := isStranger || errors.As(err, new(*client.Silence))
-		if !cli.LacksQuorum(last) || !absent { // "no quorum" is the better error
+		if !cli.LacksQuorum(last) || !absent { // keep a "no quorum" error, which says more
 			last = err
 		}
 		if ctx.Err() != nil || !isStranger && !errors.Is(err, client.ErrUnavailable) || i == len(learners)-1 {
@@ -162,7 +162,7 @@ func (b *backupCmd) backUpFrom(ctx context.Context, p *cli.Cluster, learner stri
 	if b.stale {
 		options = append(options, client.Stale)
 	}
-	size := sizeAt(ctx, p, learner)
+	size := estimateSize(ctx, p, learner)
 	open := p.Snapshot
 	if out.mayStall {
 		open = p.PatientSnapshot

@@ -103,8 +103,8 @@ func (l *loader) decrypt(name string, from source) (source, error) {
 // errUndecryptable marks damage that age has found.
 var errUndecryptable = errors.New("it is damaged or cut off")
 
-// decryptionError adds an exit code and a hint to an error of age. age also passes on the errors of the underlying
-// place.
+// decryptionError adds an exit code and a hint to an error of age. age also passes on the errors of the directory or
+// bucket that it reads from.
 func decryptionError(err error) error {
 	switch {
 	case errors.Is(err, backups.ErrEncrypted):

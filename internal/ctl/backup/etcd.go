@@ -46,19 +46,21 @@ func (l *loader) loadEtcd(ctx context.Context, name string, from source, stream 
 	db, err := read(ctx, file, func(checked, size int64, changes int) {
 		select {
 		case <-slow:
-			progress(l.Printer, "%s of %s checked, %s read", human.Bytes(paxos.Number(checked)),
+			noteProgress(l.Printer, "%s of %s checked, %s read", human.Bytes(paxos.Number(checked)),
 				human.Bytes(paxos.Number(size)), human.Count(changes, "change"))
 		default:
 		}
 	})
 	if err != nil {
+		// A file in etcd's format can also hold the complete state of a cluster of this store.
 		return nil, cmp.Or(l.spool.Err(), etcdError(sourceName(name), err))
 	}
 	sizes, origin := db.State.Sizes(), "etcd"
 	if db.Whole {
 		origin = "this store"
 	}
-	progress(l.Printer, "%s is from %s at revision %d: %s, %s and %s", sourceName(name), origin, db.State.Revision(),
+	noteProgress(l.Printer, "%s is from %s at revision %d: %s, %s and %s", sourceName(name), origin,
+		db.State.Revision(),
 		human.Count(sizes.Keys, "key"), human.Count(sizes.Leases, "lease"),
 		human.Count(len(db.State.Users().Names()), "user"))
 	for _, note := range db.Notes {
@@ -93,7 +95,7 @@ func (l *loader) showEtcd(ctx context.Context, name string, from source, stream 
 	if err := l.showLoaded(b, from.modified); err != nil {
 		return err
 	}
-	return misfitError(l.Printer, name, b.etcd.Misfits, "change these in etcd, and take another snapshot")
+	return incompatibleError(l.Printer, name, b.etcd.Misfits, "change these in etcd, and take another snapshot")
 }
 
 func etcdError(name string, err error) error {
@@ -115,8 +117,8 @@ func etcdError(name string, err error) error {
 	return err
 }
 
-// checkEtcdImport returns an error if the nodes cannot take the etcd snapshot. It prints each misfit: a key or a state
-// that exceeds the nodes' limits, or a user, role or alarm that cannot be imported.
+// checkEtcdImport returns an error if the nodes cannot take the etcd snapshot. It prints each part that does not fit (a
+// misfit): a key or a state that exceeds the nodes' limits, or a user, role or alarm that cannot be imported.
 func (r *restoreCmd) checkEtcdImport(nodes []diagnose.NodeStatus) error {
 	var limits []client.Limits
 	for _, n := range nodes {
@@ -128,13 +130,14 @@ func (r *restoreCmd) checkEtcdImport(nodes []diagnose.NodeStatus) error {
 		return exit.Errorf(exit.Conflict, "nothing was changed", "%s", open)
 	}
 	db, state := r.backup.etcd, r.backup.state.(*kv.View)
-	return misfitError(&r.Printer, r.backup.name, slices.Concat(listOversized(state, lowestLimits(limits)), db.Misfits),
+	return incompatibleError(&r.Printer, r.backup.name,
+		slices.Concat(listOversized(state, lowestLimits(limits)), db.Misfits),
 		"nothing was changed; start the nodes with higher limits, or change these in etcd and take another snapshot")
 }
 
-// misfitError prints the parts of a file that cannot be imported, and returns an error. It returns nil if there are
+// incompatibleError prints the parts of a file that cannot be imported, and returns an error. It returns nil if there are
 // none.
-func misfitError(pr *cli.Printer, name string, list []string, hint string) error {
+func incompatibleError(pr *cli.Printer, name string, list []string, hint string) error {
 	if len(list) == 0 {
 		return nil
 	}

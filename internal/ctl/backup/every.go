@@ -18,7 +18,7 @@ import (
 // runPeriodically makes one backup in each period until interrupted. Only a usage error ends it early. It fails if it
 // made no backup and the last attempt failed.
 func (k *scheduleCmd) runPeriodically(cmd *cobra.Command) error {
-	ctx, times := cmd.Context(), backupTimer{every: k.every}
+	ctx, timer := cmd.Context(), backupTimer{every: k.every}
 	hasBackup, exitErr := false, error(nil) // exitErr is the result until a backup succeeds
 	wait, err := cli.FromCluster(k.Env, cmd, k.untilDue)
 	if ctx.Err() != nil {
@@ -29,7 +29,7 @@ func (k *scheduleCmd) runPeriodically(cmd *cobra.Command) error {
 			return err
 		}
 		exitErr = exit.Status(cli.ExitCode(err))
-		wait = times.afterFailure()
+		wait = timer.afterFailure()
 		k.reportRetry(cmd, err, wait)
 	}
 	for sleep.For(ctx, wait) {
@@ -42,7 +42,7 @@ func (k *scheduleCmd) runPeriodically(cmd *cobra.Command) error {
 			if !hasBackup {
 				exitErr = exit.Status(cli.ExitCode(err))
 			}
-			wait = times.afterFailure()
+			wait = timer.afterFailure()
 			k.reportRetry(cmd, err, wait)
 			continue
 		}
@@ -53,7 +53,7 @@ func (k *scheduleCmd) runPeriodically(cmd *cobra.Command) error {
 		if s.pruneErr != nil {
 			k.Report(cmd, nil, s.pruneErr)
 		}
-		wait = times.afterBackup(time.Since(begun))
+		wait = timer.afterBackup(time.Since(begun))
 	}
 	return exitErr
 }
@@ -85,13 +85,13 @@ func (t *backupTimer) afterBackup(took time.Duration) time.Duration {
 	return t.every - took%t.every
 }
 
-// untilDue checks the cluster and the place, and returns the time until the newest backup is one period old. Without
-// this wait, frequent restarts would make backups that push out the older ones.
+// untilDue checks the cluster and the destination, and returns the time until the newest backup is one period old.
+// Without this wait, frequent restarts would make backups that push out the older ones.
 func (k *scheduleCmd) untilDue(ctx context.Context, p *cli.Cluster) (time.Duration, error) {
 	if err := k.place.Prepare(ctx); err != nil {
 		return 0, placeError(err)
 	}
-	cluster, err := clusterAt(ctx, p)
+	cluster, err := fetchClusterID(ctx, p)
 	if err != nil {
 		return 0, err
 	}
@@ -110,8 +110,8 @@ func (k *scheduleCmd) untilDue(ctx context.Context, p *cli.Cluster) (time.Durati
 	return k.every - age, nil
 }
 
-// clusterAt returns the cluster's id, from the first endpoint that knows it.
-func clusterAt(ctx context.Context, p *cli.Cluster) (paxos.ClusterID, error) {
+// fetchClusterID returns the cluster's id, from the first endpoint that knows it.
+func fetchClusterID(ctx context.Context, p *cli.Cluster) (paxos.ClusterID, error) {
 	var last error
 	for _, address := range p.Endpoints {
 		h, err := p.Health(ctx, address)

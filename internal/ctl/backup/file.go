@@ -21,10 +21,10 @@ const partSuffix = ".part"
 type File struct {
 	*os.File
 	path     string
-	replaces snapshot.Header // of the existing backup; if it is zero, any backup may replace the file
+	replaces snapshot.Header // header of the existing backup; zero allows any replacement
 	unsynced int
-	// done means that there is nothing to rename: the file is committed, or is a pipe or a device.
-	done bool
+	// noRename is set if the file is already committed, or is a pipe or a device.
+	noRename bool
 }
 
 // CreateFile creates a temporary file beside path. Without overwrite, only a backup may be replaced.
@@ -43,7 +43,7 @@ func CreateFile(path string, overwrite bool) (*File, error) {
 		return nil, exit.Errorf(exit.Usage, "name a file in that directory: "+example,
 			"%s is a directory", human.Cell(path))
 	case !old.Mode().IsRegular():
-		f.done = true // write a pipe or device in place
+		f.noRename = true // write a pipe or device in place
 		if f.File, err = os.OpenFile(path, os.O_WRONLY, 0); err != nil {
 			return nil, exit.Usagef("%w", err)
 		}
@@ -90,7 +90,7 @@ func openPart(path string) (*os.File, error) {
 func (f *File) begin(h snapshot.Header) (io.Writer, error) {
 	const hint = "name another file, or use --overwrite"
 	switch old := f.replaces; {
-	case f.done:
+	case f.noRename:
 		return f, nil
 	case old.Cluster.IsZero():
 	case h.Cluster != old.Cluster:
@@ -107,7 +107,7 @@ func (f *File) begin(h snapshot.Header) (io.Writer, error) {
 // Write implements io.Writer.
 func (f *File) Write(b []byte) (int, error) {
 	n, err := f.File.Write(b)
-	if f.unsynced += n; err != nil || f.unsynced < syncEvery || f.done {
+	if f.unsynced += n; err != nil || f.unsynced < syncEvery || f.noRename {
 		return n, err
 	}
 	f.unsynced = 0
@@ -119,7 +119,7 @@ const syncEvery = 4 << 20
 
 // commit syncs the file, and gives it its final name.
 func (f *File) commit() error {
-	if f.done {
+	if f.noRename {
 		return nil
 	}
 	if err := f.Sync(); err != nil {
@@ -128,13 +128,13 @@ func (f *File) commit() error {
 	if err := os.Rename(f.path+partSuffix, f.path); err != nil {
 		return err
 	}
-	f.done = true
+	f.noRename = true
 	return wal.OS().SyncDir(filepath.Dir(f.path))
 }
 
 // Abort closes the file, and removes it unless it was committed.
 func (f *File) Abort() {
-	if !f.done {
+	if !f.noRename {
 		_ = os.Remove(f.path + partSuffix)
 	}
 	_ = f.Close()

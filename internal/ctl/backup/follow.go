@@ -29,7 +29,8 @@ import (
 const (
 	defaultSegmentTime = 10 * time.Second
 	reconnectPause     = 2 * time.Second
-	// reportPause is longer than the interval between the reports of a follower that is reading the log.
+	// reportPause is the time without a report to the learners after which the follower reports a problem by itself. It
+	// is longer than the interval between the reports of a follower that is reading the log.
 	reportPause = 5 * time.Second
 	minKeepFor  = time.Minute
 )
@@ -37,7 +38,9 @@ const (
 var errCustomState = exit.Errorf(exit.Usage, "use --every instead of --follow",
 	"the cluster runs a program's own state machine, whose log only that program can apply")
 
-// followCmd implements paxosctl backup --follow.
+// followCmd implements paxosctl backup --follow, the follower. It writes an archive to a place (a directory or a
+// bucket): full backups, called bases, and the log after them in files called segments. It reports its progress to the
+// learners.
 type followCmd struct {
 	*scheduleCmd
 	cmd   *cobra.Command
@@ -45,10 +48,10 @@ type followCmd struct {
 
 	reported atomic.Int64 // time of the last report to the learners, in Unix ms
 
-	printMu    sync.Mutex
-	lastReport string
-	hasStored  bool
-	pageTime   time.Duration // see learnerPool.ReadLog
+	printMu     sync.Mutex
+	lastReport  string
+	hasStored   bool
+	pageTimeout time.Duration // see learnerPool.readPage
 }
 
 // runFollower maintains an archive until it is interrupted. It ends early if its credentials expire. Other errors that
@@ -59,11 +62,11 @@ func (k *scheduleCmd) runFollower(cmd *cobra.Command) (err error) {
 	}
 	ctx, abort := context.WithCancelCause(cmd.Context())
 	defer abort(nil)
-	f := &followCmd{scheduleCmd: k, cmd: cmd, abort: abort, pageTime: minPageTime}
+	f := &followCmd{scheduleCmd: k, cmd: cmd, abort: abort, pageTimeout: minPageTimeout}
 	waits := &waitReporter{every: time.Minute, note: func(text string) { f.note("%s", text) }}
 	k.s3.Waiting = func(waited time.Duration, last error) {
 		if waits.add(waited, last); last != nil && time.Since(f.reportedAt()) > reportPause {
-			f.reportObstacle(ctx, placeError(last))
+			f.reportProblem(ctx, placeError(last))
 		}
 	}
 	if k.place, err = backups.At(k.to, k.s3); err != nil {
@@ -79,7 +82,9 @@ func (k *scheduleCmd) runFollower(cmd *cobra.Command) (err error) {
 	return err
 }
 
-// keepFollowing returns nil only if the archive has all writes that were acknowledged before ctx ended.
+// keepFollowing runs the follower, and restarts it after errors, until ctx ends. It returns nil only if the archive has
+// all writes that were acknowledged before then. ErrUnstored means that some writes are not stored, and ErrUnconfirmed
+// that the cluster could not confirm that all are.
 func (f *followCmd) keepFollowing(ctx context.Context, follower *archive.Follower) error {
 	outcome, isPrepared := fmt.Errorf("%w: the follower had not begun", archive.ErrUnstored), false
 	for ; ctx.Err() == nil; sleep.For(ctx, reconnectPause) {
@@ -104,7 +109,7 @@ func (f *followCmd) keepFollowing(ctx context.Context, follower *archive.Followe
 		if err = placeError(err); err == nil || ctx.Err() != nil {
 			continue
 		} else if isPlaceError {
-			f.reportObstacle(ctx, err)
+			f.reportProblem(ctx, err)
 		}
 		if !f.hasStored && slices.Contains([]int{exit.Usage, exit.NotFound, exit.Denied}, cli.ExitCode(err)) {
 			return err
@@ -156,8 +161,8 @@ func reportedName(address string) string {
 
 func (f *followCmd) reportedAt() time.Time { return time.UnixMilli(f.reported.Load()) }
 
-// reportObstacle tells the learners why a follower cannot begin, so that explain and the alert show it.
-func (f *followCmd) reportObstacle(ctx context.Context, obstacle error) {
+// reportProblem tells the learners why the follower cannot begin, so that paxosctl explain and the alert show it.
+func (f *followCmd) reportProblem(ctx context.Context, obstacle error) {
 	p, err := f.FindCluster(ctx)
 	if err != nil {
 		return
@@ -174,7 +179,7 @@ func (f *followCmd) follow(ctx context.Context, follower *archive.Follower) erro
 		return err
 	}
 	defer p.Close()
-	if _, err := clusterAt(ctx, p); err != nil { // drop its hint to run init: a restore may be pending
+	if _, err := fetchClusterID(ctx, p); err != nil { // drop its hint to run init: a restore may be pending
 		return exit.Errorf(cli.ExitCode(err), "", "waiting for the cluster: %s", cli.Sentence(err))
 	}
 	pool := f.newPool(p)
@@ -214,7 +219,7 @@ func (f *followCmd) note(format string, args ...any) {
 	f.printMu.Lock()
 	defer f.printMu.Unlock()
 	f.lastReport = ""
-	progress(&f.Printer, format, args...)
+	noteProgress(&f.Printer, format, args...)
 }
 
 // storedFile is a line of the follower's output.

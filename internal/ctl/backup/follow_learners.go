@@ -18,13 +18,14 @@ import (
 )
 
 const (
-	discoverEvery = 10 * time.Second
-	minPageTime   = 2 * time.Second
-	maxPageTime   = time.Minute
+	discoverEvery  = 10 * time.Second
+	minPageTimeout = 2 * time.Second
+	maxPageTimeout = time.Minute
 )
 
-// learnerPool implements archive.Cluster. It asks the learners in turn, so that a learner that is cut off or behind
-// delays the archive by only one poll.
+// learnerPool implements archive.Cluster: it reads the log for the follower, and reports the archive's progress to the
+// learners. It asks the learners in turn, so that a learner that is cut off or behind delays the archive by only one
+// poll.
 type learnerPool struct {
 	*followCmd
 	cluster *cli.Cluster
@@ -32,8 +33,8 @@ type learnerPool struct {
 	discovered time.Time // the last lookup of the learners; only Report reads it
 
 	reading   chan struct{} // a lock, held during ReadLog
-	turn      int
-	truncated paxos.Slot // the last slot that a learner no longer had
+	nextIndex int
+	truncated paxos.Slot // the last requested slot that a learner no longer had
 
 	mu       sync.Mutex
 	learners []string
@@ -76,14 +77,15 @@ func (p *learnerPool) failure(address string) error {
 	return err
 }
 
-// ReadLog implements archive.Cluster.
+// ReadLog implements archive.Cluster. After one learner has reported the slot as truncated, an empty page counts only
+// from a learner that is up to date.
 func (p *learnerPool) ReadLog(ctx context.Context, from paxos.Slot) (client.LogPage, error) {
 	p.reading <- struct{}{}
 	defer func() { <-p.reading }()
 	learners, last := p.addresses(), errNoLearner()
 	for range learners {
-		p.turn++
-		address := learners[p.turn%len(learners)]
+		p.nextIndex++
+		address := learners[p.nextIndex%len(learners)]
 		if err := p.failure(address); err != nil {
 			last = err
 			continue
@@ -108,12 +110,12 @@ func (p *learnerPool) ReadLog(ctx context.Context, from paxos.Slot) (client.LogP
 // readPage reads one page of the log. It adapts its timeout to the previous reads, because a page may be large and the
 // link slow.
 func (p *learnerPool) readPage(ctx context.Context, address string, from paxos.Slot) (client.LogPage, error) {
-	ctx, cancel := context.WithTimeout(ctx, p.pageTime)
+	ctx, cancel := context.WithTimeout(ctx, p.pageTimeout)
 	defer cancel()
 	begun := time.Now()
 	page, err := p.cluster.ReadLog(ctx, address, from)
 	if err == nil || errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		p.pageTime = min(max(2*time.Since(begun), p.pageTime/2, minPageTime), maxPageTime)
+		p.pageTimeout = min(max(2*time.Since(begun), p.pageTimeout/2, minPageTimeout), maxPageTimeout)
 	}
 	if err == nil && page.Cluster.IsZero() {
 		err = exit.Errorf(exit.Unavailable, "", "the learner at %s does not know its cluster yet", address)

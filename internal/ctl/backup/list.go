@@ -43,7 +43,7 @@ enough to detect a truncated backup; verify reads everything. Exit code 3: PLACE
 			return placeError(err)
 		}
 		if files, _ := archive.List(cmd.Context(), place); len(files) > 0 { // listing has just succeeded above
-			progress(pr, "there is an archive too: see paxosctl backup show %s", human.Quote(args[0]))
+			noteProgress(pr, "there is an archive too: see paxosctl backup show %s", human.Quote(args[0]))
 		}
 		list := make([]ListEntry, len(found))
 		for i, b := range found {
@@ -76,6 +76,6 @@ type ListEntry struct {
 	Bytes   paxos.Number    `json:"bytes"`
 	// Damage describes a visible defect.
 	Damage string `json:"damage,omitempty"`
-	// Unread is why it could not be read, for example because it is archived.
+	// Unread is why the backup could not be read, for example because it is in cold storage.
 	Unread string `json:"unread,omitempty"`
 }

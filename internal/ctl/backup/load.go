@@ -17,17 +17,20 @@ import (
 	"paxos/paxos"
 )
 
-// loader reads states from files, buckets, standard input and learners' directories. It keeps their keys in memory.
-// Their values can be read until close.
+// loader reads states from files, buckets, standard input and learners' directories, which are called sources. It keeps
+// the keys of a state in memory, and large amounts of values in a temporary file (spool). The values can be read until
+// close.
+//
+// A place is a directory or a bucket that holds separate backups, an archive (a continuous backup), or both.
 type loader struct {
 	*cli.Printer
-	s3       backups.S3
-	keysOnly bool                  // the values in a file of etcd are checked, but not kept
-	needs    func(key string) bool // if not nil, selects the keys whose values are kept
+	s3         backups.S3
+	keysOnly   bool                  // the values in a file of etcd are checked, but not kept
+	needsValue func(key string) bool // if not nil, selects the keys whose values are kept
 	// hasRunningSources means that the command takes the state of running nodes too.
 	hasRunningSources bool
-	// running, if not nil, returns the id of the running cluster, or zero if that is unknown.
-	running func(context.Context) paxos.ClusterID
+	// runningCluster, if not nil, returns the id of the running cluster, or zero if that is unknown.
+	runningCluster func(context.Context) paxos.ClusterID
 	// These are the flags of the same names.
 	allowOlder, skipLost bool
 	fromCluster          string
@@ -56,9 +59,10 @@ func (l *loader) close() {
 	}
 }
 
-// spill is a kv.Spill.
+// spill is a kv.Spill, which is called for each value as a state is read. It drops the values that are not needed, and
+// passes the others to the spool.
 func (l *loader) spill(c *kv.Change) (*kv.Location, error) {
-	if l.needs != nil && !l.needs(c.Head().Key) {
+	if l.needsValue != nil && !l.needsValue(c.Head().Key) {
 		return packs.Drop(c)
 	}
 	return l.spool.Spill(c)
@@ -70,18 +74,18 @@ func (l *loader) loadBackup(ctx context.Context, args []string) (*loadedBackup, 
 	if err := l.findPlaces(ctx, args); err != nil {
 		return nil, err
 	} else if l.isOneBackup(args) {
-		return l.loadOne(ctx, args[0])
-	} else if a, err := l.placeOfSingles(ctx, args); err != nil {
+		return l.loadNamed(ctx, args[0])
+	} else if a, err := l.placeWithoutArchive(ctx, args); err != nil {
 		return nil, err
 	} else if a != nil {
-		return l.loadSingle(ctx, a)
+		return l.loadNewestBackup(ctx, a)
 	}
 	return l.loadSources(ctx, args)
 }
 
-// placeOfSingles returns the only source if it is a place with single backups and no archive, whose newest backup can
-// be loaded directly. Otherwise it returns nil.
-func (l *loader) placeOfSingles(ctx context.Context, args []string) (*openPlace, error) {
+// placeWithoutArchive returns the only source if it is a place that has separate backups and no archive, and whose
+// newest backup can be loaded directly. Otherwise it returns nil.
+func (l *loader) placeWithoutArchive(ctx context.Context, args []string) (*openPlace, error) {
 	a := l.places[args[0]]
 	if a == nil || len(args) > 1 {
 		return nil, nil
@@ -92,7 +96,8 @@ func (l *loader) placeOfSingles(ctx context.Context, args []string) (*openPlace,
 	return a, nil
 }
 
-func (l *loader) loadOne(ctx context.Context, name string) (*loadedBackup, error) {
+// loadNamed loads one backup: a file, an object in a bucket, or standard input.
+func (l *loader) loadNamed(ctx context.Context, name string) (*loadedBackup, error) {
 	from, err := l.openSource(ctx, name)
 	if err != nil {
 		return nil, err
@@ -116,7 +121,7 @@ func (l *loader) loadOpened(ctx context.Context, name string, from source) (*loa
 	if holdsCustomState(stream) {
 		return l.loadCustomState(ctx, name, from, stream)
 	}
-	if l.needs == nil {
+	if l.needsValue == nil {
 		if err := l.spool.CheckRoom(from.size); err != nil {
 			return nil, err
 		}
@@ -160,18 +165,18 @@ func (r contextReader) Read(b []byte) (int, error) {
 	return r.from.Read(b)
 }
 
-// placeValues applies --values, which says whether values are kept on disk. All learners must begin with the same
+// applyValuesFlag applies --values, which says whether values are kept on disk. All learners must begin with the same
 // state, so they cannot each decide this. The decision becomes part of the digest, and thus of the cluster's id, so a
 // restore cannot be resumed with a different decision.
-func (b *loadedBackup) placeValues(pr *cli.Printer, values string) {
+func (b *loadedBackup) applyValuesFlag(pr *cli.Printer, values string) {
 	view, ok := b.state.(*kv.View)
 	switch {
 	case !ok || view.OnDisk() || values == "memory" || values == "auto" && !isLarge(view):
 	case values == "auto" && view.Version() < paxos.PacksVersion:
-		progress(pr, "each learner needs %s of memory for this backup of an earlier release, unless you add "+
+		noteProgress(pr, "each learner needs %s of memory for this backup of an earlier release, unless you add "+
 			"--values disk", human.Bytes(paxos.Number(view.Sizes().StateBytes)))
 	default:
-		b.wasRaised = view.Version() < paxos.PacksVersion
+		b.versionRaised = view.Version() < paxos.PacksVersion
 		b.state, b.digest = view.ForDisk(), sha256.Sum256(append(b.digest[:], "disk"...))
 	}
 }

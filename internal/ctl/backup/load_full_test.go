@@ -25,6 +25,7 @@ func TestLoaderKeepsValuesOutOfMemory(t *testing.T) {
 		testutil.Must(t, importer.Put(kv.KeyValue{Key: fmt.Sprint(key), Create: 2, Mod: 2, Version: 1,
 			Value: strings.Repeat(fmt.Sprintf("%8d", key), valueBytes/8)}))
 	}
+	// Use up the memory that the loader allows for values, so that all further values go to its temporary file.
 	for range cli.SpoolAfter / valueBytes {
 		put(0)
 	}
@@ -47,6 +48,6 @@ func TestLoaderKeepsValuesOutOfMemory(t *testing.T) {
 	}
 	l.close()
 	if cli.WriteState(io.Discard, snapshot.Header{}, state) == nil {
-		t.Error("a state is written without its values")
+		t.Error("WriteState succeeded after the loader closed the file with the values")
 	}
 }

@@ -21,12 +21,13 @@ func quietLoader(t *testing.T, in io.Reader) *loader {
 	return l
 }
 
+// A root is a learner's snapshot file that only points to the pack files with the keys and values.
 func TestRootWithoutItsPacksIsRefusedWithAHint(t *testing.T) {
 	var root bytes.Buffer
 	testutil.Must(t, cli.WriteState(&root, snapshot.Header{Slot: 1}, strings.NewReader(snapshot.RootMark+"\x01\x00")))
 	_, err := quietLoader(t, &root).loadBackup(t.Context(), []string{"-"})
 	if _, hint := cli.Describe(err); cli.ExitCode(err) != exit.Usage || !strings.Contains(hint, "whole directory") {
-		t.Errorf("%v; %s", err, hint)
+		t.Errorf("error = %v, hint = %q; want a usage error that asks for the whole directory", err, hint)
 	}
 }
 
@@ -40,7 +41,7 @@ func liveHeap() int64 {
 
 func TestValuesDiskMovesAnOldBackupToDisk(t *testing.T) {
 	b := &loadedBackup{state: kv.New().View()}
-	b.placeValues(nil, "disk")
+	b.applyValuesFlag(nil, "disk")
 	var encoded bytes.Buffer
 	_, _ = b.state.(*kv.View).Successor(1).WriteTo(&encoded)
 	if view, err := kv.Read(&encoded); err != nil || !view.OnDisk() {

@@ -81,7 +81,7 @@ func parseMoment(text string, now time.Time) (time.Time, error) {
 	}
 	moment, err := inZone(wall, parts[4], now.Location())
 	if err == nil && moment.After(now) {
-		err = fmt.Errorf("it is in the future: now is %s", bothTimes(now))
+		err = fmt.Errorf("it is in the future: now is %s", utcAndLocalTime(now))
 	}
 	return moment, err
 }
@@ -91,7 +91,7 @@ func inZone(wall time.Time, zone string, local *time.Location) (time.Time, error
 	switch upper := strings.ToUpper(zone); {
 	case upper == "Z", upper == "UTC", upper == "GMT":
 		return wall, nil
-	case zone == "" && !obeysTZ(local):
+	case zone == "" && !matchesTZ(local):
 		return time.Time{}, fmt.Errorf("TZ=%s is not the name of a zone: add a zone to the time, such as "+
 			"Europe/Paris or -03:00", os.Getenv("TZ"))
 	case zone == "":
@@ -113,8 +113,8 @@ func inZone(wall time.Time, zone string, local *time.Location) (time.Time, error
 		"zone such as Europe/Paris", zone)
 }
 
-// obeysTZ reports whether a location is the one that date(1) uses. Go takes UTC for a TZ that it cannot load.
-func obeysTZ(local *time.Location) bool {
+// matchesTZ reports whether a location is the one that date(1) uses. Go takes UTC for a TZ that it cannot load.
+func matchesTZ(local *time.Location) bool {
 	tz := strings.TrimPrefix(os.Getenv("TZ"), ":")
 	return local.String() != "UTC" || tz == "" || tz == "UTC" || tz == "UTC0"
 }
@@ -143,8 +143,8 @@ func inLocation(wall time.Time, local *time.Location) (time.Time, error) {
 // utcTime returns a moment in a form that parseMoment reads.
 func utcTime(t time.Time) string { return t.UTC().Format(time.DateTime + " UTC") }
 
-func bothTimes(t time.Time) string {
-	if !obeysTZ(time.Local) {
+func utcAndLocalTime(t time.Time) string {
+	if !matchesTZ(time.Local) {
 		return utcTime(t)
 	}
 	return fmt.Sprintf("%s (local time %s)", utcTime(t), t.Local().Format(time.DateTime+" "+offsetForm))

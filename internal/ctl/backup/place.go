@@ -20,22 +20,25 @@ import (
 	"paxos/paxos"
 )
 
-// openPlace is a directory or a bucket that holds an archive, single backups (from backup --to without --follow), or
-// both.
+// openPlace is an opened place: a directory or a bucket that holds an archive, separate backups (from backup --to
+// without --follow), or both. An archive consists of bases (full backups) and segments (parts of the log). A span is a
+// base and the unbroken log after it.
 type openPlace struct {
 	archive.Reader
 	address string
+	// catalog lists the archive's files.
 	catalog archive.Catalog
-	singles []backups.Backup // the oldest first
-	// only is the cluster that was chosen among several, or zero.
-	only paxos.ClusterID
+	backups []backups.Backup // the separate backups, oldest first
+	// selectedCluster is the cluster that was chosen among several, or zero.
+	selectedCluster paxos.ClusterID
 
-	// checked has the files that were found intact. The value is a segment's revision, or 0 if that is unknown.
-	checked       map[*archive.File]paxos.Number
-	damaged       int
-	unopened      int          // bases that verify has checked without their keys
-	missingKeyErr error        // from the first file that no key from --identity decrypts
-	log           *archive.Log // the log that was opened last
+	// intact has the files that were checked and found intact. The value is a segment's revision, or 0 if that is
+	// unknown.
+	intact           map[*archive.File]paxos.Number
+	damagedCount     int
+	undecryptedBases int          // bases that verify could check only by checksum
+	missingKeyErr    error        // from the first file that no key from --identity decrypts
+	log              *archive.Log // the log that was opened last
 }
 
 func (a *openPlace) close() {
@@ -51,6 +54,7 @@ func (a *openPlace) now() time.Time {
 	return slices.MaxFunc([]time.Time{time.Now(), a.Place.Clock().Date}, time.Time.Compare)
 }
 
+// survey returns the spans that the archive can restore.
 func (a *openPlace) survey() archive.Survey { return a.catalog.Survey(a.now()) }
 
 // archiveIn returns the place of that name if it has an archive, or nil.
@@ -61,7 +65,7 @@ func (l *loader) archiveIn(name string) *openPlace {
 	return nil
 }
 
-// findPlaces lists the places among the sources of a command.
+// findPlaces opens those of a command's sources that are places, and stores them in l.places.
 func (l *loader) findPlaces(ctx context.Context, args []string) error {
 	l.places = map[string]*openPlace{}
 	for _, name := range args {
@@ -73,7 +77,7 @@ func (l *loader) findPlaces(ctx context.Context, args []string) error {
 		}
 	}
 	switch {
-	case !l.hasGoal():
+	case !l.hasTarget():
 	case len(args) > 1:
 		return exit.Usagef("--until and --revision take one archive, and no other source")
 	case l.archiveIn(args[0]) == nil:
@@ -91,17 +95,17 @@ func (l *loader) findPlace(ctx context.Context, name string) error {
 	}
 	entries, err := backups.Files(ctx, place, "paxos-")
 	a := &openPlace{Reader: archive.Reader{Place: place, Identities: l.identities.all}, address: name,
-		catalog: archive.CatalogOf(entries), singles: backups.ParseBackups(entries), checked: map[*archive.File]paxos.Number{}}
-	if err == nil && len(a.catalog)+len(a.singles) > 0 {
+		catalog: archive.CatalogOf(entries), backups: backups.ParseBackups(entries), intact: map[*archive.File]paxos.Number{}}
+	if err == nil && len(a.catalog)+len(a.backups) > 0 {
 		l.places[name] = a
 		return nil
 	}
 	place.Close()
 	isFolder := isBucket(name) && strings.HasSuffix(name, "/")
 	switch {
-	case err == nil && isFolder && !l.hasGoal():
+	case err == nil && isFolder && !l.hasTarget():
 		return errNoBackup(name)
-	case errors.Is(err, backups.ErrRefused) && !isFolder && !l.hasGoal(): // reading a file needs no list right
+	case errors.Is(err, backups.ErrRefused) && !isFolder && !l.hasTarget(): // reading a file needs no list right
 		return nil
 	}
 	return placeError(err)
@@ -128,7 +132,7 @@ func (a *openPlace) clusters() map[paxos.ClusterID]time.Time {
 	for _, f := range a.catalog {
 		update(f.Cluster, f.Time)
 	}
-	for _, b := range a.singles {
+	for _, b := range a.backups {
 		update(b.Cluster, b.Time)
 	}
 	return ends
@@ -139,15 +143,15 @@ func (a *openPlace) clusters() map[paxos.ClusterID]time.Time {
 func (l *loader) selectCluster(ctx context.Context, a *openPlace) error {
 	wanted, err := l.wantedCluster()
 	ends, why := a.clusters(), ""
-	if err != nil || len(ends) == 1 && (wanted.IsZero() || wanted == a.only) {
+	if err != nil || len(ends) == 1 && (wanted.IsZero() || wanted == a.selectedCluster) {
 		return err
-	} else if wanted.IsZero() && l.running != nil {
-		wanted, why = l.running(ctx), ", which is running; --from-cluster takes another"
+	} else if wanted.IsZero() && l.runningCluster != nil {
+		wanted, why = l.runningCluster(ctx), ", which is running; --from-cluster takes another"
 	}
 	if _, has := ends[wanted]; has {
-		progress(l.Printer, "%s: taking the files of the cluster %s%s", human.Cell(a.address), wanted, why)
-		a.only, a.catalog = wanted, a.catalog.Of(wanted)
-		a.singles = slices.DeleteFunc(a.singles, func(b backups.Backup) bool { return b.Cluster != wanted })
+		noteProgress(l.Printer, "%s: taking the files of the cluster %s%s", human.Cell(a.address), wanted, why)
+		a.selectedCluster, a.catalog = wanted, a.catalog.Of(wanted)
+		a.backups = slices.DeleteFunc(a.backups, func(b backups.Backup) bool { return b.Cluster != wanted })
 		return nil
 	}
 	var list []string
@@ -163,7 +167,7 @@ func (l *loader) selectCluster(ctx context.Context, a *openPlace) error {
 // useRunningCluster makes selectCluster default to the running cluster, if a place has the files of several.
 func (l *loader) useRunningCluster(env *cli.Env) {
 	l.s3.Timeout = env.Timeout
-	l.running = func(ctx context.Context) paxos.ClusterID {
+	l.runningCluster = func(ctx context.Context) paxos.ClusterID {
 		ctx, cancel := context.WithTimeout(ctx, 8*time.Second)
 		defer cancel()
 		p, err := env.FindCluster(ctx)
@@ -171,23 +175,23 @@ func (l *loader) useRunningCluster(env *cli.Env) {
 			return paxos.ClusterID{} // then the user must choose
 		}
 		defer p.Close()
-		id, _ := clusterAt(ctx, p) // as above
+		id, _ := fetchClusterID(ctx, p) // zero after an error
 		return id
 	}
 }
 
-// needsLoading reports whether a place's single backups must be read as a stream, because they are in a bucket or
+// needsLoading reports whether a place's separate backups must be read as a stream, because they are in a bucket or
 // encrypted. Package salvage reads the plain backups of a directory itself.
 func (a *openPlace) needsLoading() bool {
-	return len(a.singles) > 0 &&
-		(isBucket(a.address) || strings.HasSuffix(a.singles[len(a.singles)-1].Name, backups.EncryptedSuffix))
+	return len(a.backups) > 0 &&
+		(isBucket(a.address) || strings.HasSuffix(a.backups[len(a.backups)-1].Name, backups.EncryptedSuffix))
 }
 
-// takeSingle calls take with a place's single backups, from the newest on, until one can be read. It stops at a backup
-// for which isStale holds, and then returns false.
-func (l *loader) takeSingle(ctx context.Context, a *openPlace, isStale func(backups.Backup) bool,
-	take func(address string) error) (isTaken bool, _ error) {
-	for _, b := range slices.Backward(a.singles) {
+// tryNewestBackup calls load with a place's separate backups, from the newest on, until one can be read. It stops at a
+// backup for which isStale holds, and then returns false.
+func (l *loader) tryNewestBackup(ctx context.Context, a *openPlace, isStale func(backups.Backup) bool,
+	load func(address string) error) (found bool, _ error) {
+	for _, b := range slices.Backward(a.backups) {
 		address := a.Place.Address(b.Name)
 		if err := b.Inspect(ctx, a.Place); errors.Is(err, fs.ErrNotExist) {
 			continue
@@ -199,8 +203,8 @@ func (l *loader) takeSingle(ctx context.Context, a *openPlace, isStale func(back
 		} else if isStale != nil && isStale(b) {
 			break
 		}
-		progress(l.Printer, "taking %s, of the cluster %s", human.Cell(address), b.Cluster)
-		err := take(address)
+		noteProgress(l.Printer, "taking %s, of the cluster %s", human.Cell(address), b.Cluster)
+		err := load(address)
 		if !isSourceFault(err) || !backups.IsFileSpecific(ctx, a.Place, err) {
 			return true, err
 		}
@@ -209,13 +213,13 @@ func (l *loader) takeSingle(ctx context.Context, a *openPlace, isStale func(back
 	return false, nil
 }
 
-// loadSingle loads the newest single backup that is intact.
-func (l *loader) loadSingle(ctx context.Context, a *openPlace) (b *loadedBackup, _ error) {
-	isTaken, err := l.takeSingle(ctx, a, nil, func(address string) (err error) {
-		b, err = l.loadOne(ctx, address)
+// loadNewestBackup loads the newest separate backup that is intact.
+func (l *loader) loadNewestBackup(ctx context.Context, a *openPlace) (b *loadedBackup, _ error) {
+	found, err := l.tryNewestBackup(ctx, a, nil, func(address string) (err error) {
+		b, err = l.loadNamed(ctx, address)
 		return err
 	})
-	if err == nil && !isTaken {
+	if err == nil && !found {
 		err = errNoBackup(a.address)
 	}
 	return b, err
@@ -228,13 +232,14 @@ func (l *loader) openPlaceSources(ctx context.Context, a *openPlace, isAlone boo
 	if err := l.selectCluster(ctx, a); err != nil {
 		return nil, err
 	}
+	// Forget the damage that was only guessed from the listing, because each file is read before it is used.
 	a.catalog.IgnoreSuspicions()
-	if l.hasGoal() {
-		return l.archiveSources(ctx, a, l.chooseGoal)
+	if l.hasTarget() {
+		return l.archiveSources(ctx, a, l.chooseTarget)
 	}
 	var end archive.Span
 	if len(a.catalog) > 0 {
-		if sources, end, err = l.openNewest(ctx, a, isAlone && len(a.singles) == 0); err != nil {
+		if sources, end, err = l.openNewest(ctx, a, isAlone && len(a.backups) == 0); err != nil {
 			return nil, err
 		}
 	}
@@ -244,7 +249,7 @@ func (l *loader) openPlaceSources(ctx context.Context, a *openPlace, isAlone boo
 	isStale := func(b backups.Backup) bool {
 		return !b.Encrypted && b.Slot <= end.Last || b.Encrypted && !b.Time.After(end.To)
 	}
-	_, err = l.takeSingle(ctx, a, isStale, func(address string) error {
+	_, err = l.tryNewestBackup(ctx, a, isStale, func(address string) error {
 		single, err := l.loadAsSource(ctx, address)
 		if err == nil {
 			sources = append(sources, single)
@@ -254,8 +259,8 @@ func (l *loader) openPlaceSources(ctx context.Context, a *openPlace, isAlone boo
 	return sources, err
 }
 
-// openNewest returns an archive's newest base and all of the log after it. end is the span that they can restore
-// without other sources.
+// openNewest returns an archive's newest base and all of the log after it, even beyond gaps, which other sources may
+// fill. end is the span that they can restore without other sources.
 func (l *loader) openNewest(ctx context.Context, a *openPlace, needsBase bool) (_ []*salvage.Source, end archive.Span,
 	_ error) {
 	var last selection
@@ -273,15 +278,15 @@ func (l *loader) openNewest(ctx context.Context, a *openPlace, needsBase bool) (
 	if end = last.span; err != nil {
 		return nil, end, err
 	} else if last.base != nil {
-		progress(l.Printer, "the archive ends at %s, %v ago", bothTimes(end.Latest()),
+		noteProgress(l.Printer, "the archive ends at %s, %v ago", utcAndLocalTime(end.Latest()),
 			time.Since(end.Latest()).Round(time.Second))
 	}
-	known := newest.Files[len(newest.Files)-1].Last
-	if newest != end.History && newest.Ended.After(end.To) && known < last.last && !l.allowOlder {
-		return nil, end, errOlder(exit.Failure, "after that, the cluster went on with another history, of "+
+	lastKnownSlot := newest.Files[len(newest.Files)-1].Last
+	if newest != end.History && newest.Ended.After(end.To) && lastKnownSlot < last.last && !l.allowOlder {
+		return nil, end, errNeedsAllowOlder(exit.Failure, "after that, the cluster went on with another history, of "+
 			"which the archive has no base")
 	}
 	log := sources[len(sources)-1]
-	log.Chosen = max(log.Chosen, known) // so the planner notices a gap at the end
+	log.Chosen = max(log.Chosen, lastKnownSlot) // so the planner notices a gap at the end
 	return sources, end, nil
 }

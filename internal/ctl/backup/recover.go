@@ -29,12 +29,14 @@ const (
 	pollInterval = 50 * time.Millisecond
 )
 
-// recoverCmd implements paxosctl recover.
+// recoverCmd implements paxosctl recover. It makes two plans: which nodes form the new cluster, and how its first state
+// is built. That state is built from sources: running nodes, backups and data directories. One source supplies a saved
+// state, the base, and the acceptors' votes supply the later slots.
 type recoverCmd struct {
 	*cli.Env
 	loader     *loader
 	cluster    *cli.Cluster
-	onProgress func() // postpones stallLimit
+	onProgress func() // restarts the timer of stallLimit
 
 	plan         *plans.Recovery   // the members of the old cluster and of the new one
 	givenSources []*salvage.Source // from the command line
@@ -48,7 +50,7 @@ type recoverResult struct {
 	Cluster paxos.ClusterID `json:"cluster"`
 	// Replaced lists the clusters that the new one replaces, the latest first.
 	Replaced []paxos.ClusterID `json:"replaced"`
-	// Slot, Revision and LogTime are those of the state that the recovery began with. Up to them nothing is missing.
+	// Slot, Revision and LogTime are those of the base. Up to them nothing is missing.
 	Slot     paxos.Slot    `json:"slot"`
 	Revision paxos.Number  `json:"revision"`
 	LogTime  paxos.LogTime `json:"log_time_ms"`
@@ -100,14 +102,14 @@ interrupted, run it again.`,
 		if r.givenSources, r.options, err = r.loader.openSources(cmd.Context(), args); err != nil {
 			return err
 		}
-		r.options.Cluster = paxos.ClusterID{} // the nodes decide
+		r.options.Cluster = paxos.ClusterID{} // the nodes' cluster counts, not --from-cluster
 		return env.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
 			ctx, cancel := context.WithCancelCause(ctx)
 			defer cancel(nil)
 			limit := max(stallLimit, env.Timeout)
-			alarm := time.AfterFunc(limit, func() { cancel(fmt.Errorf("no progress for %v", limit)) })
-			defer alarm.Stop()
-			r.cluster, r.onProgress = p, func() { alarm.Reset(limit) }
+			stallTimer := time.AfterFunc(limit, func() { cancel(fmt.Errorf("no progress for %v", limit)) })
+			defer stallTimer.Stop()
+			r.cluster, r.onProgress = p, func() { stallTimer.Reset(limit) }
 			if err := r.planWithRetry(ctx, cli.NodeIDs(onto), cli.NodeIDs(without)); err != nil {
 				return err
 			}
@@ -122,10 +124,10 @@ interrupted, run it again.`,
 
 func (r *recoverCmd) recover(ctx context.Context) error {
 	for _, line := range slices.Concat(r.plan.Sources, []string{r.statePlan.Result()}, r.plan.Warnings) {
-		progress(&r.Printer, "%s", line)
+		noteProgress(&r.Printer, "%s", line)
 	}
-	if why := r.shortfall(); why != "" {
-		return errOlder(exit.Conflict, "nothing was changed: "+why)
+	if why := r.whyOlder(); why != "" {
+		return errNeedsAllowOlder(exit.Conflict, "nothing was changed: "+why)
 	}
 	out, err := r.run(ctx)
 	if err != nil {
@@ -162,7 +164,8 @@ func (r *recoverCmd) planWithRetry(ctx context.Context, onto, without []paxos.No
 	if err := r.planState(ctx); err != nil {
 		return err
 	}
-	// A resumed recovery must send exactly the state that some learners already have.
+	// Resume an interrupted recovery only if this run yields exactly the state that some learners already have. Since
+	// is the first slot of the new cluster.
 	r.plan.Resumes = r.plan.Resumes && !r.loader.skipLost && r.statePlan.Last+1 == r.plan.Configuration.Since
 	return r.checkRoom()
 }
@@ -178,7 +181,7 @@ func (r *recoverCmd) makePlan(ctx context.Context, onto, without []paxos.NodeID)
 	if err := cli.CheckProxy(st, false); err != nil {
 		return err
 	}
-	var heard []client.SeenDisk
+	var reportedDisks []client.SeenDisk
 	for _, n := range st.Nodes {
 		if n.Health != nil && n.Health.Custom {
 			return exit.Errorf(exit.Usage, "save its state with paxosctl backup --stale, start all replicas with new "+
@@ -186,14 +189,15 @@ func (r *recoverCmd) makePlan(ctx context.Context, onto, without []paxos.NodeID)
 		}
 		if n.Role == paxos.LearnerRole && n.Health != nil {
 			m, _ := r.cluster.Membership(shortCtx, n.Address) // a learner without a cluster reports no disks
-			heard = append(heard, m.Disks...)
+			reportedDisks = append(reportedDisks, m.Disks...)
 		}
 	}
-	r.plan, err = plans.NewRecovery(st.Nodes, heard, onto, without)
+	r.plan, err = plans.NewRecovery(st.Nodes, reportedDisks, onto, without)
 	return err
 }
 
-// planState plans how to build the state, from the running nodes as they are now and from the given sources.
+// planState plans how to build the state, from the running nodes as they are now and from the given sources. It fails
+// if the newest state belongs to an unrelated cluster.
 func (r *recoverCmd) planState(ctx context.Context) error {
 	if r.options.NoEntries {
 		return exit.Usagef("a source has the state of a program's own machine, which only paxosctl restore takes")
@@ -206,24 +210,26 @@ func (r *recoverCmd) planState(ctx context.Context) error {
 	if r.statePlan, err = choosePlan(ctx, r.sources, salvage.Options{}); err != nil {
 		return err
 	}
-	p, e := r.plan, r.statePlan
-	if p.Sources, p.Warnings, p.Last = e.Sources(), e.Warnings(time.Now()), e.Last; e.Base >= 0 {
-		p.Source, p.Applied = paxos.NodeID(e.Holdings[e.Base].Name), e.Holdings[e.Base].Base+1
+	p, statePlan := r.plan, r.statePlan
+	if p.Sources, p.Warnings, p.Last = statePlan.Sources(), statePlan.Warnings(time.Now()), statePlan.Last; statePlan.Base >= 0 {
+		p.Source, p.Applied = paxos.NodeID(statePlan.Holdings[statePlan.Base].Name), statePlan.Holdings[statePlan.Base].Base+1
 	}
-	isSuccessor := e.Base >= 0 && slices.Contains(e.Holdings[e.Base].Replaces, p.Cluster)
+	isSuccessor := statePlan.Base >= 0 && slices.Contains(statePlan.Holdings[statePlan.Base].Replaces, p.Cluster)
 	for i := range nodes {
-		if e.Foreign[i] != "" && nodes[i].Cluster == p.Cluster && e.Cluster != p.Cluster && !isSuccessor {
+		if statePlan.Foreign[i] != "" && nodes[i].Cluster == p.Cluster && statePlan.Cluster != p.Cluster &&
+			!isSuccessor {
 			return exit.Errorf(exit.Conflict, "nothing was changed; leave out the sources of that cluster",
-				"%s belongs to cluster %s, but the newest state is of cluster %s", nodes[i].Name, p.Cluster, e.Cluster)
+				"%s belongs to cluster %s, but the newest state is of cluster %s", nodes[i].Name, p.Cluster, statePlan.Cluster)
 		}
 	}
 	return nil
 }
 
-// shortfall says why the recovery needs --allow-older, or returns "".
-func (r *recoverCmd) shortfall() string {
+// whyOlder says why the recovered state may lack writes that exist somewhere, so that the recovery needs --allow-older.
+// Otherwise it returns "". Doubt is the plan's reason why acknowledged writes may be missing.
+func (r *recoverCmd) whyOlder() string {
 	acceptors := r.plan.WithRole(paxos.AcceptorRole)
-	switch unread := slices.IndexFunc(acceptors, r.isUnread); {
+	switch unread := slices.IndexFunc(acceptors, r.hasUnreadJournal); {
 	case r.loader.allowOlder:
 	case unread >= 0 && r.plan.Doubt != "":
 		return fmt.Sprintf("the damaged journal of %s may have more writes, and its directory is not a source",
@@ -243,6 +249,7 @@ func (r *recoverCmd) checkRoom() error {
 	}
 	base := r.sources[r.statePlan.Base]
 	need := paxos.Number(base.PackBytes)
+	// With few learners, each keeps a second copy (twin) of its values.
 	if len(r.plan.Learners) < packs.LearnersWithoutTwins {
 		need *= 2
 	}
@@ -285,7 +292,7 @@ func (r *recoverCmd) planRows(row func(...any)) {
 			"ends them, and ALL THEIR LATER WRITES ARE LOST", human.List(p.Unseen)))
 	}
 	flags := "--accept-loss"
-	if r.shortfall() != "" {
+	if r.whyOlder() != "" {
 		row("first:", addSourcesHint)
 		flags += " " + allowOlderFlag
 	}
@@ -293,7 +300,7 @@ func (r *recoverCmd) planRows(row func(...any)) {
 	row("Nothing was changed. To recover, repeat with " + flags + ". This cannot be undone.")
 }
 
-// progressWriter is a writer that shows how much of a state was copied, and postpones stallLimit.
+// progressWriter is a writer that shows how much of a state was copied, and restarts the timer of stallLimit.
 type progressWriter struct {
 	*cli.Meter
 	onProgress func()

@@ -12,12 +12,16 @@ import (
 	"paxos/paxos"
 )
 
-// nodeSources returns the running nodes as sources, with their current state.
+// This file presents the nodes that survive the loss of a quorum as sources for package salvage, which builds the
+// recovered state. A learner supplies a saved state (the base), and an acceptor supplies votes for later slots. A hole
+// is a value that the base has lost. A source's Offer function fills holes with the source's own copies.
+
+// nodeSources returns the running learners and acceptors as sources.
 func (r *recoverCmd) nodeSources(ctx context.Context) (sources []*salvage.Source, _ error) {
 	from := paxos.Slot(1) // votes that a learner has already applied are not needed
 	for _, s := range slices.Concat(r.plan.WithRole(paxos.LearnerRole), r.plan.WithRole(paxos.AcceptorRole)) {
 		if s.Role == paxos.AcceptorRole && !slices.Contains(r.plan.Remaining, s.ID) {
-			if r.isUnread(s) {
+			if r.hasUnreadJournal(s) {
 				sources = append(sources, damagedNode(s, 0, "add its data directory to the command"))
 			}
 			continue
@@ -42,13 +46,14 @@ func (r *recoverCmd) nodeSources(ctx context.Context) (sources []*salvage.Source
 	return sources, nil
 }
 
-// isUnread reports whether an acceptor's journal is damaged, and its directory is not among the given sources.
-func (r *recoverCmd) isUnread(s *plans.Survivor) bool {
+// hasUnreadJournal reports whether an acceptor's journal is damaged, and its directory is not among the given sources.
+func (r *recoverCmd) hasUnreadJournal(s *plans.Survivor) bool {
 	return s.State.Damaged && !slices.ContainsFunc(r.givenSources, func(named *salvage.Source) bool {
 		return named.Store != 0 && (named.Store == s.State.Store || s.State.Store == 0)
 	})
 }
 
+// holdingOf returns the description that all sources made from a running node share.
 func holdingOf(s *plans.Survivor) salvage.Holding {
 	return salvage.Holding{Name: string(s.ID), Cluster: s.ClusterID(), Running: true, History: s.State.History}
 }
@@ -59,8 +64,8 @@ func damagedNode(s *plans.Survivor, base paxos.Slot, advice string) *salvage.Sou
 		Base: base, Damage: advice}}
 }
 
-// learnerSources returns a learner's state as a source. If the learner has lost a later state, a second source reports
-// that damage.
+// learnerSources returns a learner's state as a source. If the learner had a later state that is now damaged
+// (State.Lost is its slot), a second source reports that.
 func (r *recoverCmd) learnerSources(s *plans.Survivor) []*salvage.Source {
 	source := &salvage.Source{Holding: holdingOf(s)}
 	source.Base, source.Live = max(s.State.Applied, 1)-1, s.State.CaughtUp
@@ -116,7 +121,7 @@ func (r *recoverCmd) acceptorSource(ctx context.Context, s *plans.Survivor, from
 		}
 		page.Votes = slices.DeleteFunc(page.Votes, func(v paxos.Vote) bool { return v.Slot < slot })
 		if len(page.Votes) == 0 || page.Votes[0].Slot != slot || page.Votes[0].Ballot != ballot {
-			return nil, errChanged(string(s.ID))
+			return nil, errShrunk(string(s.ID))
 		}
 		return page.Votes[0].Value, nil
 	}

@@ -32,6 +32,8 @@ func (r *recoverCmd) run(ctx context.Context) (*recoverResult, error) {
 	if err != nil {
 		return nil, err
 	}
+	// complete is the saved state that the recovery began with, in which no write is missing. state also has the later
+	// slots from the acceptors' journals.
 	state, complete := result.State.(*kv.View), result.Complete.(*kv.View)
 	out := &recoverResult{Plan: r.plan, Slot: complete.Applied() - 1, Revision: paxos.Number(complete.Revision()),
 		LogTime: complete.Time(), FromDisks: r.statePlan.Entries(), Keys: state.Sizes().Keys, Skipped: result.Skipped}
@@ -40,7 +42,7 @@ func (r *recoverCmd) run(ctx context.Context) (*recoverResult, error) {
 		out.Missing = "the keys " + salvage.QuoteKeys(result.Skipped) + ". Apart from these: " + out.Missing
 	}
 	if out.Cluster = r.plan.Cluster; !r.plan.Resumes {
-		out.Cluster, state = r.successor(state)
+		out.Cluster, state = r.newClusterState(state)
 	}
 	out.Replaced = state.Members().Configuration.Instead
 	if err := r.formCluster(ctx, out.Cluster, state); err != nil {
@@ -63,7 +65,7 @@ func errUnfinished(err error) error {
 	return exit.Errorf(exit.Unknown, hint, "the recovery is not finished: %s", cli.Sentence(err))
 }
 
-func errChanged(what string) error { return fmt.Errorf("%s has less than it had a moment ago", what) }
+func errShrunk(what string) error { return fmt.Errorf("%s has less than it had a moment ago", what) }
 
 // leaveAll makes all acceptors and learners leave the old cluster. It must run first, or writes could be acknowledged
 // after the state was fetched.
@@ -88,7 +90,7 @@ func (r *recoverCmd) buildState(ctx context.Context) (*salvage.Result, error) {
 		return nil, errUnfinished(err)
 	}
 	if r.statePlan.Last < plannedLast {
-		return nil, errUnfinished(errChanged("the cluster"))
+		return nil, errUnfinished(errShrunk("the cluster"))
 	}
 	result, err := r.loader.build(ctx, r.statePlan, r.sources, r.plan.Doubt == "", r.onProgress)
 	if e, ok := errors.AsType[*exit.Error](err); ok && e.Code == exit.Failure {
@@ -99,8 +101,9 @@ func (r *recoverCmd) buildState(ctx context.Context) (*salvage.Result, error) {
 	return result, nil
 }
 
-// successor returns the id and the first state of a new cluster.
-func (r *recoverCmd) successor(state *kv.View) (cluster paxos.ClusterID, _ *kv.View) {
+// newClusterState returns the id and the first state of a new cluster. The id says, like the old one, whether the
+// cluster is closed to anonymous callers. The configuration lists the clusters that the new one replaces (Instead).
+func (r *recoverCmd) newClusterState(state *kv.View) (cluster paxos.ClusterID, _ *kv.View) {
 	p := r.plan
 	random.Fill(cluster[:])
 	cluster = cluster.MarkedLike(p.Cluster)

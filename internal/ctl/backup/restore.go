@@ -17,6 +17,7 @@ import (
 	"paxos/paxos"
 )
 
+// restoreCmd makes a new cluster from a loaded backup.
 type restoreCmd struct {
 	*cli.Env
 	backup        *loadedBackup
@@ -92,25 +93,25 @@ func Restore(env *cli.Env) *cobra.Command {
 			return exit.Usagef("--values takes auto, disk or memory")
 		case !keys.IsEmpty():
 			l.useRunningCluster(env)
-			return l.undo(cmd.Context(), keys, args)
+			return l.restoreKeys(cmd.Context(), keys, args)
 		}
 		l.s3.Timeout = env.Timeout
 		b, err := l.loadBackup(cmd.Context(), args)
 		if err != nil {
 			return err
 		}
-		b.placeValues(&env.Printer, values)
+		b.applyValuesFlag(&env.Printer, values)
 		return (&restoreCmd{env, b, long}).run(cmd)
 	}
 	return cmd
 }
 
-// undo loads the sources of restore --prefix, and runs it.
-func (l *loader) undo(ctx context.Context, keys *undo.Command, args []string) error {
+// restoreKeys loads the sources of restore --prefix, and writes the selected keys into the running cluster.
+func (l *loader) restoreKeys(ctx context.Context, keys *undo.Command, args []string) error {
 	if len(args) == 0 {
 		return keys.RunFromHistory(ctx, kv.Revision(l.revision), l.spool.Spill)
 	}
-	l.needs = keys.Needs
+	l.needsValue = keys.Needs
 	b, err := l.loadBackup(ctx, args)
 	if err != nil {
 		return err
@@ -126,19 +127,22 @@ func (l *loader) undo(ctx context.Context, keys *undo.Command, args []string) er
 
 // loadedBackup is a state that was read from a backup, or built from several sources.
 type loadedBackup struct {
-	name      string
-	header    snapshot.Header // zero for a file of etcd
-	state     paxos.State
-	digest    paxos.Digest
-	bytes     int64
-	time      time.Time        // of the state, or of its file; zero if it is not known
-	etcd      *etcddb.Database // nil unless the file is etcd's
-	wasRaised bool             // the file has an earlier cluster version than state
-	// replayedFrom is the base of state, or nil. It may have values that later slots have replaced.
+	name          string
+	header        snapshot.Header // zero for a file of etcd
+	state         paxos.State
+	digest        paxos.Digest
+	bytes         int64
+	time          time.Time        // of the state, or of its file; zero if it is not known
+	etcd          *etcddb.Database // nil unless the file is etcd's
+	versionRaised bool             // applying --values raised the cluster version
+	// replayedFrom is the saved state to which later slots were applied to get state, or nil. It may have values that
+	// those slots have replaced.
 	replayedFrom paxos.State
 }
 
-// revisionWarning says why the revisions of the new cluster may be too long or too low, or returns "".
+// revisionWarning says why the revisions of the new cluster may be too long or too low, or returns "". A restored
+// cluster's revisions start at a number derived from the clock, so that they exceed the old cluster's. That number has
+// at most 14 digits (short revisions), or 16 with --long-revisions. next is the new cluster's first state.
 func (b *loadedBackup) revisionWarning(plan plans.Restore, next firstState) string {
 	const tooLong = "revisions have more than 14 digits, which Lua rounds, "
 	switch view, hasKeys := b.state.(*kv.View); {
@@ -147,7 +151,7 @@ func (b *loadedBackup) revisionWarning(plan plans.Restore, next firstState) stri
 		return tooLong + "as in the backup. For short ones, write the keys into a new cluster with restore --prefix"
 	case next.(*kv.View).Revision() >= kv.FirstLongRevision:
 		return tooLong + "because they follow this machine's clock. If it is wrong, restore onto blank nodes again"
-	case view.Version() < paxos.HistoryVersion || b.wasRaised || b.etcd != nil && !b.etcd.Whole:
+	case view.Version() < paxos.HistoryVersion || b.versionRaised || b.etcd != nil && !b.etcd.Whole:
 		// A release before cluster version 5 may have restored this backup, with long revisions.
 		return "revisions have at most 14 digits. If programs have seen longer ones, from a restore or recovery by " +
 			"an earlier release, restore onto blank nodes with --long-revisions"

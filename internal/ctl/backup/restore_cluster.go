@@ -54,10 +54,10 @@ func (r *restoreCmd) createCluster(ctx context.Context, p *cli.Cluster) error {
 	out := RestoreResult{Cluster: plan.Cluster, Slot: state.Applied() - 1, Source: b.name,
 		SourceCluster: b.header.Cluster}
 	if !out.SourceCluster.IsZero() {
-		progress(&r.Printer, "restoring %s, of the cluster %s", sourceName(b.name), out.SourceCluster)
+		noteProgress(&r.Printer, "restoring %s, of the cluster %s", sourceName(b.name), out.SourceCluster)
 	}
 	if out.Warning = b.revisionWarning(plan, state); out.Warning != "" {
-		progress(&r.Printer, "%s", out.Warning)
+		noteProgress(&r.Printer, "%s", out.Warning)
 	}
 	if len(plan.Learners) > 0 {
 		if out.Learners, err = r.installState(ctx, p, plan, b, state); err != nil {
@@ -163,13 +163,14 @@ func (r *restoreCmd) installState(ctx context.Context, p *cli.Cluster, plan plan
 	}
 	var installed []paxos.NodeID
 	var last error
-	for left, slow := len(plan.Learners), time.Tick(cli.SlowAfter); left > 0; {
+	for pending, slow := len(plan.Learners), time.Tick(cli.SlowAfter); pending > 0; {
 		var a answer
 		select {
 		case a = <-answers:
-			left--
+			pending--
 		case <-slow:
-			progress(&r.Printer, "the learners were given %s of about %s", human.Bytes(paxos.Number(written.Load())),
+			noteProgress(&r.Printer, "the learners were given %s of about %s",
+				human.Bytes(paxos.Number(written.Load())),
 				human.Bytes(paxos.Number(b.bytes)*paxos.Number(len(plan.Learners))))
 			continue
 		}
@@ -210,8 +211,8 @@ func (w byteCountingWriter) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// progress prints a note, unless the output is JSON.
-func progress(pr *cli.Printer, format string, args ...any) {
+// noteProgress prints a note, unless the output is JSON.
+func noteProgress(pr *cli.Printer, format string, args ...any) {
 	if pr.Format != "json" {
 		pr.Note(format, args...)
 	}

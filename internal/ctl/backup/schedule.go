@@ -16,7 +16,7 @@ import (
 	"paxos/internal/disk/snapshot"
 )
 
-// scheduleCmd implements paxosctl backup --to.
+// scheduleCmd implements paxosctl backup --to, which stores backups in a place: a directory or a bucket.
 type scheduleCmd struct {
 	*backupCmd
 	s3           backups.S3
@@ -112,7 +112,7 @@ func (k *scheduleCmd) run(cmd *cobra.Command) (err error) {
 		return err
 	}
 	if k.follow {
-		return followerError(k.runFollower(cmd)) // keeps its priority, or it would fall behind on a busy host
+		return followerError(k.runFollower(cmd)) // at normal priority, to keep up on a busy host
 	}
 	if k.place, err = backups.At(k.to, k.s3); err != nil {
 		return placeError(err)

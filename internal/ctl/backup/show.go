@@ -87,14 +87,14 @@ type showResult struct {
 
 type stateDecoder func(io.Reader, *stateCounter) (paxos.State, error)
 
-// readBackup implements both verify and show. It passes an archive to readArchive, and reads a single backup with
-// decode.
+// readBackup implements both verify and show. It passes an archive to readArchive, and reads a separate backup with
+// decode. Of a directory or bucket (a place) that has no archive, it reads the newest backup.
 func (l *loader) readBackup(ctx context.Context, args []string, readArchive func(context.Context, *openPlace) error,
 	decode stateDecoder) (err error) {
 	defer l.close()
 	if err := l.findPlaces(ctx, args); err != nil {
 		return err
-	} else if a := l.archiveIn(args[0]); a != nil && len(args) == 1 && !l.hasGoal() {
+	} else if a := l.archiveIn(args[0]); a != nil && len(args) == 1 && !l.hasTarget() {
 		if l.fromCluster != "" {
 			err = l.selectCluster(ctx, a)
 		}
@@ -102,16 +102,16 @@ func (l *loader) readBackup(ctx context.Context, args []string, readArchive func
 			return readArchive(ctx, a)
 		}
 	}
-	a, otherErr := l.placeOfSingles(ctx, args)
+	a, otherErr := l.placeWithoutArchive(ctx, args)
 	if err = cmp.Or(err, otherErr); err != nil {
 		return err
 	} else if a != nil {
 		// The command is about the newest backup, so its failure is the result. Do not fall back to an older one.
-		isTaken, otherErr := l.takeSingle(ctx, a, nil, func(name string) error {
-			err = l.readOne(ctx, name, decode)
+		found, otherErr := l.tryNewestBackup(ctx, a, nil, func(name string) error {
+			err = l.showNamed(ctx, name, decode)
 			return nil
 		})
-		if otherErr == nil && !isTaken {
+		if otherErr == nil && !found {
 			return errNoBackup(a.address)
 		}
 		return cmp.Or(otherErr, err)
@@ -123,10 +123,11 @@ func (l *loader) readBackup(ctx context.Context, args []string, readArchive func
 		}
 		return l.showLoaded(b, nil)
 	}
-	return l.readOne(ctx, args[0], decode)
+	return l.showNamed(ctx, args[0], decode)
 }
 
-func (l *loader) readOne(ctx context.Context, path string, decode stateDecoder) error {
+// showNamed reads one backup with decode, and prints its summary.
+func (l *loader) showNamed(ctx context.Context, path string, decode stateDecoder) error {
 	from, err := l.openSource(ctx, path)
 	if err != nil {
 		return err
@@ -189,6 +190,8 @@ const (
 
 var errNotBackup = errors.New("not a backup")
 
+// readError turns an error from reading a backup into a message with an exit code and a hint. size is the number of
+// bytes that were read.
 func readError(path string, size int64, err error) error {
 	name := sourceName(path)
 	var damage *snapshot.DamageError

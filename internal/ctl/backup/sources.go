@@ -22,6 +22,11 @@ import (
 	"paxos/paxos"
 )
 
+// A source is anything from which a state can be rebuilt: a backup, an archive, or a node's data directory. Package
+// salvage makes a plan from the sources: it takes the newest saved state as the base, and adds the later slots from
+// journals and archives. A place is a directory or bucket of backups. A target is the state that --until or --revision
+// names.
+
 const (
 	allowOlderFlag = "--allow-older"
 	skipLostFlag   = "--skip-lost-values"
@@ -34,11 +39,11 @@ func (l *loader) sourceFlags(cmd *cobra.Command) {
 		"accept a state that is empty, or older than one of the sources proves")
 	cmd.Flags().BoolVar(&l.skipLost, skipLostFlag[2:], false,
 		"leave out the keys whose values are damaged in all sources")
-	l.placeFlags(cmd)
+	l.accessFlags(cmd)
 }
 
-// placeFlags adds the flags that reading any backup may need.
-func (l *loader) placeFlags(cmd *cobra.Command) {
+// accessFlags adds the flags that reading any backup may need.
+func (l *loader) accessFlags(cmd *cobra.Command) {
 	s3Flag(cmd, l.Printer, &l.s3)
 	cmd.Flags().Var(&l.identities, "identity", "decrypt with the secret keys of age in this file; may be repeated")
 }
@@ -84,30 +89,30 @@ func (l *loader) isOneBackup(args []string) bool {
 	return len(args) == 1 && !isDirectory(args[0]) && l.fromCluster == "" && len(l.places) == 0
 }
 
-// openSources opens directories, files, buckets and standard input. If the first argument is a snapshot or a root file
-// inside one of the directories, only that file may serve as the base.
+// openSources opens directories, files, buckets and standard input. If the first argument is a learner's snapshot or
+// SLOT.root file inside one of the directories, only that file may serve as the base.
 func (l *loader) openSources(ctx context.Context, args []string) (all []*salvage.Source, o salvage.Options, err error) {
-	l.needs = nil // applying the log may need any value
+	l.needsValue = nil // applying the log may need any value
 	if o.Cluster, err = l.wantedCluster(); err != nil {
 		return nil, o, err
 	}
 	for _, name := range args {
 		if a := l.places[name]; a != nil {
 			found, err := l.openPlaceSources(ctx, a, len(args) == 1 && !l.hasRunningSources)
-			if all = append(all, found...); err != nil || l.hasGoal() {
+			if all = append(all, found...); err != nil || l.hasTarget() {
 				return all, o, err
 			}
 		}
 	}
 	checked := l.NewMeter("checked")
 	l.salvage = salvage.Files{Load: l.loadBase, Checked: checked.Add,
-		Warn: func(err error) { progress(l.Printer, "%v", err) }}
+		Warn: func(err error) { noteProgress(l.Printer, "%v", err) }}
 	for _, dir := range slices.DeleteFunc(slices.Clone(args), func(name string) bool { return !isDirectory(name) }) {
 		found, err := l.openDirectory(ctx, dir)
-		if a := l.places[dir]; a != nil && !a.only.IsZero() {
-			found = slices.DeleteFunc(found, func(s *salvage.Source) bool { return s.Cluster != a.only })
+		if a := l.places[dir]; a != nil && !a.selectedCluster.IsZero() {
+			found = slices.DeleteFunc(found, func(s *salvage.Source) bool { return s.Cluster != a.selectedCluster })
 		}
-		if l.archiveIn(dir) != nil { // it may have single backups too
+		if l.archiveIn(dir) != nil { // an archive's directory may hold separate backups too
 			found = slices.DeleteFunc(found, func(s *salvage.Source) bool { s.Optional = true; return !hasContent(s) })
 		}
 		if all = append(all, found...); err != nil {
@@ -153,7 +158,8 @@ func (l *loader) openDirectory(ctx context.Context, dir string) ([]*salvage.Sour
 	return found, nil
 }
 
-// openBackup reads a file only if the plan needs it. A stream must be read at once.
+// openBackup opens one backup as a source. A regular file is read later, and only if the plan needs it. A stream must
+// be read at once.
 func (l *loader) openBackup(ctx context.Context, name string) (*salvage.Source, error) {
 	if info, err := os.Stat(name); name != "-" && err == nil && info.Mode().IsRegular() {
 		if s, err := l.salvage.Backup(name); err == nil && s.Base > 0 {
@@ -171,7 +177,7 @@ func (l *loader) openBackup(ctx context.Context, name string) (*salvage.Source, 
 }
 
 func (l *loader) loadAsSource(ctx context.Context, name string) (*salvage.Source, error) {
-	b, err := l.loadOne(ctx, name)
+	b, err := l.loadNamed(ctx, name)
 	if err != nil {
 		return nil, err
 	}
@@ -203,7 +209,7 @@ func choosePlan(ctx context.Context, sources []*salvage.Source, o salvage.Option
 	return plan, err
 }
 
-func errOlder(code int, why string) error {
+func errNeedsAllowOlder(code int, why string) error {
 	return exit.Errorf(code, addSourcesHint+"; to go on with what there is, add "+allowOlderFlag, "%s", why)
 }
 
@@ -220,7 +226,7 @@ func (l *loader) build(ctx context.Context, plan *salvage.Plan, sources []*salva
 		return nil, archiveError(err)
 	}
 	if view, hasKeys := result.State.(*kv.View); hasKeys && view.Empty() && !mayBeEmpty && !l.allowOlder {
-		return nil, errOlder(exit.Failure, "the result would be AN EMPTY STORE")
+		return nil, errNeedsAllowOlder(exit.Failure, "the result would be AN EMPTY STORE")
 	}
 	if len(result.Skipped) > 0 {
 		l.Note("left out, because their values are damaged in all copies: %s", salvage.QuoteKeys(result.Skipped))
@@ -242,10 +248,10 @@ func (l *loader) loadSources(ctx context.Context, args []string) (*loadedBackup,
 		return nil, err
 	}
 	for _, line := range plan.Sources() {
-		progress(l.Printer, "%s", line)
+		noteProgress(l.Printer, "%s", line)
 	}
 	if len(plan.Foreign) > 0 && l.fromCluster == "" {
-		progress(l.Printer, "to take the sources of another cluster instead, name it with --from-cluster ID")
+		noteProgress(l.Printer, "to take the sources of another cluster instead, name it with --from-cluster ID")
 	}
 	switch {
 	case plan.Last == 0:
@@ -256,22 +262,22 @@ func (l *loader) loadSources(ctx context.Context, args []string) (*loadedBackup,
 				return nil, archiveError(a.missingKeyErr)
 			}
 		}
-		return nil, errOlder(exit.Failure, plan.Shortfall())
+		return nil, errNeedsAllowOlder(exit.Failure, plan.Shortfall())
 	}
-	result, err := l.build(ctx, plan, sources, l.hasGoal(), func() {})
+	result, err := l.build(ctx, plan, sources, l.hasTarget(), func() {})
 	if err != nil {
 		return nil, err
 	}
 	b := &loadedBackup{name: args[0], header: snapshot.Header{Cluster: plan.Cluster, Slot: result.State.Applied() - 1},
 		state: result.State, digest: result.Digest, bytes: result.Bytes, replayedFrom: result.Complete}
-	if view, hasKeys := result.State.(*kv.View); hasKeys && l.hasGoal() {
-		if b.time, err = l.reportGoal(l.places[args[0]], plan, view); err != nil {
+	if view, hasKeys := result.State.(*kv.View); hasKeys && l.hasTarget() {
+		if b.time, err = l.reportTarget(l.places[args[0]], plan, view); err != nil {
 			return nil, err
 		}
 	} else {
-		progress(l.Printer, "%s; it lacks all writes after slot %d", plan.Result(), plan.Last)
+		noteProgress(l.Printer, "%s; it lacks all writes after slot %d", plan.Result(), plan.Last)
 		for _, line := range plan.Warnings(time.Now()) {
-			progress(l.Printer, "%s", line)
+			noteProgress(l.Printer, "%s", line)
 		}
 	}
 	if plan.Base >= 0 && l.archiveIn(args[0]) == nil {

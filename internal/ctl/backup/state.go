@@ -69,8 +69,8 @@ func (l *loader) loadFile(ctx context.Context, name string, file io.ReaderAt) (*
 	if err != nil {
 		return nil, err
 	}
-	if own, ok := b.state.(*custom.State); ok {
-		own.SetSource(func(read func(io.Reader) error) error { return b.readAgain(file, read) })
+	if customState, ok := b.state.(*custom.State); ok {
+		customState.SetSource(func(read func(io.Reader) error) error { return b.readAgain(file, read) })
 	}
 	return b, nil
 }
@@ -97,8 +97,8 @@ type firstState interface {
 // newFirstState converts the state of a backup into the state with which the planned cluster begins.
 func newFirstState(state paxos.State, plan plans.Restore) firstState {
 	now := plan.Cluster.RestoredAt()
-	if own, ok := state.(*custom.State); ok {
-		return own.Successor(now)
+	if customState, ok := state.(*custom.State); ok {
+		return customState.Successor(now)
 	}
 	if plan.Revisions != plans.ShortRevisions {
 		return state.(*kv.View).LongSuccessor(now)
@@ -122,7 +122,8 @@ type stateCounter struct {
 // headBytes is more than the header of a custom.State has.
 const headBytes = 64 << 10
 
-// Write implements io.Writer. It never fails, because the kind of state is not known until its whole mark has arrived.
+// Write implements io.Writer. It never fails, because the kind of state is not known until its magic prefix (such as
+// custom.Mark) has arrived completely.
 func (c *stateCounter) Write(b []byte) (int, error) {
 	c.head = append(c.head, b[:min(len(b), headBytes-len(c.head))]...)
 	if c.storeErr == nil {

@@ -30,7 +30,8 @@ func TestCustomStateStaysOutOfMemory(t *testing.T) {
 		grown := liveHeap() - before
 		testutil.Must(t, cli.WriteState(got, snapshot.Header{Slot: 1}, b.state))
 		if left, _ := os.ReadDir(os.TempDir()); got.Sum32() != want || grown > size/2 || len(left) > 0 {
-			t.Errorf("%s: the checksum is %x, want %x; %d bytes; files: %v", source, got.Sum32(), want, grown, left)
+			t.Errorf("%s: checksum = %x, want %x; heap grew by %d bytes; temporary files left: %v", source, got.Sum32(),
+				want, grown, left)
 		}
 	}
 	writeSnapshot(t, dir, paddingMachine(1).machine().Freeze())

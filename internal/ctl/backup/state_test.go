@@ -44,6 +44,8 @@ func writeSnapshot(t *testing.T, dir string, state io.WriterTo) (string, uint32)
 	return path, crc32.ChecksumIEEE(b.Bytes())
 }
 
+// A partial state is a learner's snapshot without the data of the program's state machine, which keeps its own files.
+// It cannot serve as a backup.
 func TestPartialCustomStateIsRefused(t *testing.T) {
 	m, dir := paddingMachine(1).machine(), t.TempDir()
 	for want, state := range map[error]io.WriterTo{nil: m.Freeze(), errPartial: m.FreezePartial()} {

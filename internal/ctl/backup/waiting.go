@@ -20,7 +20,7 @@ func s3Flag(cmd *cobra.Command, pr *cli.Printer, s3 *backups.S3) {
 	s3.Dial = func(ctx context.Context, _, address string) (net.Conn, error) {
 		return pr.Network.Dial(ctx, address, dialTimeout)
 	}
-	s3.Waiting = (&waitReporter{every: time.Second, note: func(text string) { progress(pr, "%s", text) }}).add
+	s3.Waiting = (&waitReporter{every: time.Second, note: func(text string) { noteProgress(pr, "%s", text) }}).add
 	cmd.Flags().StringVar(&s3.Endpoint, "s3-endpoint", "",
 		"URL of the S3-compatible store ($AWS_ENDPOINT_URL; default: Amazon's)")
 }
@@ -35,9 +35,9 @@ type waitReporter struct {
 	every time.Duration // the least time between two notes
 	note  func(string)
 
-	mu               sync.Mutex
-	noted, troubleAt time.Time
-	trouble          string
+	mu                    sync.Mutex
+	lastNoteAt, problemAt time.Time
+	problem               string
 }
 
 // add is the callback for backups.S3.Waiting.
@@ -49,10 +49,10 @@ func (w *waitReporter) add(waited time.Duration, last error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if last != nil || waited >= time.Minute { // a large upload may simply take that long
-		w.trouble, w.troubleAt = text, time.Now()
+		w.problem, w.problemAt = text, time.Now()
 	}
-	if time.Since(w.noted) >= w.every {
-		w.noted = time.Now()
+	if time.Since(w.lastNoteAt) >= w.every {
+		w.lastNoteAt = time.Now()
 		w.note(text)
 	}
 }
@@ -61,8 +61,8 @@ func (w *waitReporter) add(waited time.Duration, last error) {
 func (w *waitReporter) current() string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if time.Since(w.troubleAt) > 10*time.Second {
+	if time.Since(w.problemAt) > 10*time.Second {
 		return ""
 	}
-	return w.trouble
+	return w.problem
 }
