@@ -2,8 +2,8 @@ package paxos
 
 import "slices"
 
-// Adoption tracks which cluster a node belongs to, and the members of that cluster (docs/design/membership.md,
-// "Who knows what"). A node adopts a cluster once a quorum of acceptors' disks claims to belong to that cluster.
+// Adoption tracks which cluster a node belongs to, and the members of that cluster (docs/design/membership.md, "Who
+// knows what"). A node adopts a cluster once a quorum of acceptors report that their disks belong to that cluster.
 // After that, the node never changes its cluster, and only replaces its configuration with a newer one.
 type Adoption struct {
 	Cluster ClusterID
@@ -12,12 +12,12 @@ type Adoption struct {
 	// ReplacedBy is the cluster that replaced this one in a recovery, if any is known.
 	ReplacedBy ClusterID
 
-	claims       map[NodeID]claim // each acceptor's latest claim, until a cluster is adopted
-	lastSentTick map[NodeID]int   // the tick of the last Configured to each node
+	reports      map[NodeID]acceptorReport // each acceptor's latest report, until a cluster is adopted
+	lastSentTick map[NodeID]int            // the tick of the last Configured to each node
 }
 
-// claim is an acceptor's survey reply about its own cluster, disk and configuration.
-type claim struct {
+// acceptorReport is an acceptor's survey reply about its own cluster, disk and configuration.
+type acceptorReport struct {
 	cluster       ClusterID
 	disk          StoreOf
 	member        bool
@@ -46,27 +46,29 @@ func (a *Adoption) IsVoter(from NodeID, store StoreID) bool {
 
 // Hear processes an acceptor's survey reply, and reports whether the configuration changed.
 //
-// A node without a configuration surveys its seeds and the acceptors that gossip finds. It adopts the newest
-// configuration that max(Read, Write) disks confirm.
+// A node without a configuration surveys its seeds (the acceptors in its settings) and the acceptors that gossip finds.
+// It adopts the newest configuration that max(Read, Write) disks confirm.
 func (a *Adoption) Hear(seeds Seeds, from NodeID, cluster ClusterID, m Surveyed) bool {
 	if a.Done() {
 		return m.Configuration != nil && a.Take(cluster, m.Configuration)
 	}
-	s := claim{cluster, StoreOf{from, m.Store}, m.Standing == Member, m.Configuration}
-	if s.configuration == nil && s.member && namesAll(m.Stores, seeds.Acceptors) {
-		s.configuration, s.disk.Store = First(m.Stores, seeds.Learners), StoreIn(m.Stores, from)
+	report := acceptorReport{cluster, StoreOf{from, m.Store}, m.Standing == Member, m.Configuration}
+	// Until a configuration is in the log, a member lists only the first disks. Build the first configuration from
+	// them.
+	if report.configuration == nil && report.member && hasDiskOfEach(m.Stores, seeds.Acceptors) {
+		report.configuration, report.disk.Store = First(m.Stores, seeds.Learners), StoreIn(m.Stores, from)
 	}
-	if cluster.IsZero() || s.configuration == nil || len(a.claims) >= maxTracked {
+	if cluster.IsZero() || report.configuration == nil || len(a.reports) >= maxTracked {
 		return false
 	}
-	if a.claims == nil {
-		a.claims = map[NodeID]claim{}
+	if a.reports == nil {
+		a.reports = map[NodeID]acceptorReport{}
 	}
-	if old := a.claims[from]; s.member || !old.member { // of two processes with one id, prefer the member
-		a.claims[from] = s
+	if old := a.reports[from]; report.member || !old.member { // of two processes with one id, prefer the member
+		a.reports[from] = report
 	}
-	newest := s.configuration
-	for _, other := range a.claims {
+	newest := report.configuration
+	for _, other := range a.reports {
 		if other.cluster == cluster && other.configuration.At > newest.At {
 			newest = other.configuration
 		}
@@ -74,20 +76,21 @@ func (a *Adoption) Hear(seeds Seeds, from NodeID, cluster ClusterID, m Surveyed)
 	if !a.hasQuorum(cluster, newest) && (newest.Before == nil || !a.hasQuorum(cluster, newest.Before)) {
 		return false
 	}
-	a.Cluster, a.Configuration, a.claims = cluster, newest, nil
+	a.Cluster, a.Configuration, a.reports = cluster, newest, nil
 	return true
 }
 
-func namesAll(stores []StoreOf, acceptors []NodeID) bool {
+func hasDiskOfEach(stores []StoreOf, acceptors []NodeID) bool {
 	return len(stores) == len(acceptors) &&
 		!slices.ContainsFunc(acceptors, func(id NodeID) bool { return StoreIn(stores, id) == 0 })
 }
 
-// hasQuorum reports whether enough disks of c claim to be members of cluster.
+// hasQuorum reports whether enough disks of c, as many as the larger of its two quorums, are members of cluster.
 func (a *Adoption) hasQuorum(cluster ClusterID, c *Configuration) bool {
 	return c.Count(func(d StoreOf) bool {
-		s := a.claims[d.Acceptor]
-		return s.member && s.disk == d && s.cluster == cluster && (c.At > 0 || c.SameVoters(&s.configuration.Set))
+		report := a.reports[d.Acceptor]
+		return report.member && report.disk == d && report.cluster == cluster &&
+			(c.At > 0 || c.SameVoters(&report.configuration.Set))
 	}) >= c.Lead()
 }
 
@@ -112,15 +115,15 @@ func (a *Adoption) Take(cluster ClusterID, c *Configuration) bool {
 // gossip, and the acceptors named in their replies.
 func (a *Adoption) Candidates(seeds Seeds, found []NodeID) []NodeID {
 	var named []NodeID
-	for _, s := range a.claims {
-		named = append(named, s.configuration.ListedAcceptors()...)
+	for _, report := range a.reports {
+		named = append(named, report.configuration.ListedAcceptors()...)
 	}
 	slices.Sort(named)
 	return Union(seeds.Acceptors, found, named)
 }
 
 // Tell returns a Configured message for the sender of e, if that node is in our cluster and knows an older
-// configuration. After telling a node, it waits interval ticks before it tells that node again.
+// configuration. It returns at most one message per node in interval ticks.
 func (a *Adoption) Tell(e *Envelope, tick, interval int) (Configured, bool) {
 	if e.At >= a.At() || e.Cluster != a.Cluster || e.From == "" || e.From.IsLocal() {
 		return Configured{}, false

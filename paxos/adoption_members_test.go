@@ -6,6 +6,11 @@ import (
 	"paxos/paxos"
 )
 
+// These tests use the four stages of one change of members, in which the acceptor a4 replaces a3 (members_test.go).
+// initialConfig has a1, a2 and a3. decidedConfig (slot 5) and begunConfig (slot 7) have the new members, and still list
+// the old ones. completeConfig (slot 9) has only a1, a2 and a4. threeSeeds, the acceptors in a node's settings, are a1
+// to a3. The disk of a<n> has the id 10+n. A field At is the slot of the newest configuration that a node knows.
+
 var ourCluster, otherCluster = paxos.ClusterID{1}, paxos.ClusterID{2}
 
 func TestNewestConfigurationIsAdoptedWhenEnoughOfItsDisksReportIt(t *testing.T) {
@@ -16,16 +21,16 @@ func TestNewestConfigurationIsAdoptedWhenEnoughOfItsDisksReportIt(t *testing.T) 
 	}
 	fromMember := func(n int, c *paxos.Configuration) answer { return answer{diskOf(n), paxos.Member, c} }
 	duplicate := answer{paxos.StoreOf{Acceptor: "a1", Store: 99}, paxos.Waiting, completeConfig}
-	readsAll := &paxos.Configuration{At: 2, Set: withQuorums(oldSet, 3, 1), Since: 1}
+	readQuorumOfThree := &paxos.Configuration{At: 2, Set: withQuorums(oldSet, 3, 1), Since: 1}
 	for name, c := range map[string]struct {
 		answers []answer
 		want    *paxos.Configuration
 	}{
 		"a disk that the seeds do not name": {[]answer{fromMember(1, completeConfig), fromMember(4, completeConfig)},
 			completeConfig},
-		"one of them lags": {[]answer{fromMember(4, completeConfig), fromMember(1, initialConfig)},
+		"one disk has an old configuration": {[]answer{fromMember(4, completeConfig), fromMember(1, initialConfig)},
 			completeConfig},
-		"disks of the one before": {[]answer{fromMember(1, decidedConfig), fromMember(3, initialConfig)},
+		"old disks during a change": {[]answer{fromMember(1, decidedConfig), fromMember(3, initialConfig)},
 			decidedConfig},
 		"a disk that was replaced": {[]answer{fromMember(1, completeConfig), fromMember(3, initialConfig)},
 			nil},
@@ -35,7 +40,8 @@ func TestNewestConfigurationIsAdoptedWhenEnoughOfItsDisksReportIt(t *testing.T) 
 			{duplicate.disk, paxos.Member, completeConfig}}, nil},
 		"a second process with one id": {[]answer{fromMember(1, completeConfig), duplicate,
 			fromMember(2, completeConfig)}, completeConfig},
-		"fewer than the larger quorum": {[]answer{fromMember(1, readsAll), fromMember(2, readsAll)}, nil},
+		"fewer than the larger quorum": {[]answer{fromMember(1, readQuorumOfThree),
+			fromMember(2, readQuorumOfThree)}, nil},
 	} {
 		var a paxos.Adoption
 		for _, s := range c.answers {
@@ -43,7 +49,7 @@ func TestNewestConfigurationIsAdoptedWhenEnoughOfItsDisksReportIt(t *testing.T) 
 				paxos.Surveyed{Standing: s.standing, Store: s.disk.Store, Configuration: s.c})
 		}
 		if a.Configuration != c.want {
-			t.Errorf("%s: %+v", name, a.Configuration)
+			t.Errorf("%s: adopted %+v, want %+v", name, a.Configuration, c.want)
 		}
 	}
 }
@@ -52,7 +58,7 @@ func TestNodeWithoutAClusterAsksSeedsDiscoveredNodesAndTheirMembers(t *testing.T
 	var a paxos.Adoption
 	a.Hear(threeSeeds, "a3", ourCluster, paxos.Surveyed{Standing: paxos.Left, Store: 13, Configuration: completeConfig})
 	if got := a.Candidates(threeSeeds, []paxos.NodeID{"a2", "a7"}); len(got) != 5 || got[3] != "a7" || got[4] != "a4" {
-		t.Errorf("%v", got)
+		t.Errorf("Candidates = %v, want the seeds, then a7 and a4", got)
 	}
 }
 
@@ -63,7 +69,7 @@ func TestAKnownConfigurationOnlyGetsNewer(t *testing.T) {
 	a := paxos.Adoption{Cluster: ourCluster, Configuration: decidedConfig}
 	if a.Take(ourCluster, initialConfig) || a.Take(ourCluster, decidedConfig) || a.Take(otherCluster, begunConfig) ||
 		!a.ReplacedBy.IsZero() {
-		t.Errorf("%+v", a)
+		t.Errorf("took a configuration that is not newer, or of another cluster: %+v", a)
 	}
 	if !a.Take(ourCluster, begunConfig) || !a.IsVoter("a3", 13) || !a.IsVoter("a4", 14) {
 		t.Errorf("begun: %+v", a)
@@ -93,7 +99,7 @@ func TestLaggingNodeIsUpdatedAtOnceAndThenRarely(t *testing.T) {
 		{10, paxos.Envelope{From: "p1", Cluster: ourCluster, At: 2}, true},
 	} {
 		if m, due := a.Tell(&c.e, c.tick, 10); due != c.want || due && m.Configuration != decidedConfig {
-			t.Errorf("%+v: %v", c, due)
+			t.Errorf("%+v: Tell returned a message = %v", c, due)
 		}
 	}
 	a.Take(ourCluster, begunConfig)
@@ -119,10 +125,10 @@ func TestConfigurationOfAnotherClusterReachesOnlyAffectedNodes(t *testing.T) {
 		c          *paxos.Configuration
 		passes     bool
 	}{
-		"a node without a cluster": {paxos.ClusterID{}, otherCluster, completeConfig, true},
-		"a node of a replaced one": {ourCluster, otherCluster, recovered, true},
-		"a node of a third one":    {ourCluster, otherCluster, completeConfig, false},
-		"from no cluster":          {ourCluster, paxos.ClusterID{}, recovered, false},
+		"a node without a cluster":       {paxos.ClusterID{}, otherCluster, completeConfig, true},
+		"a node of a replaced cluster":   {ourCluster, otherCluster, recovered, true},
+		"a node of an unrelated cluster": {ourCluster, otherCluster, completeConfig, false},
+		"from no cluster":                {ourCluster, paxos.ClusterID{}, recovered, false},
 	} {
 		e := paxos.Header{Node: "l1", Cluster: c.other, At: c.c.At}.Envelope("a1", paxos.Configured{Configuration: c.c})
 		if err := (paxos.Header{Node: "a1", Cluster: c.own}).Check(e); (err == nil) != c.passes {

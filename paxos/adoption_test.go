@@ -7,6 +7,9 @@ import (
 	"paxos/paxos"
 )
 
+// A node adopts a cluster when a quorum of acceptors report it. Adoption.Hear takes one acceptor's survey reply, and
+// reports whether the node adopted a configuration. threeSeeds, the acceptors in the node's settings, are a1 to a3.
+
 var memberDisks = []paxos.StoreOf{{Acceptor: "a1", Store: 11}, {Acceptor: "a2", Store: 12}, {Acceptor: "a3", Store: 13}}
 
 func memberReply(stores []paxos.StoreOf) paxos.Surveyed {
@@ -54,7 +57,7 @@ func TestAnAdoptedClusterStays(t *testing.T) {
 		}
 	}
 	if a.Cluster != x || !a.IsVoter("a3", 13) || a.IsVoter("a3", 23) {
-		t.Errorf("%+v", a)
+		t.Errorf("adoption = %+v, want the first cluster and its disks", a)
 	}
 }
 
@@ -69,10 +72,10 @@ func TestAdoptionCountsOnlyReportsOfMembers(t *testing.T) {
 		{"a stranger", "a9", x, memberReply(memberDisks)},
 		{"a learner", "l1", x, memberReply(memberDisks)},
 		{"no cluster", "a2", paxos.ClusterID{}, memberReply(memberDisks)},
-		{"one that is forming", "a2", x, paxos.Surveyed{Standing: paxos.Forming, Stores: memberDisks}},
-		{"one that is mute", "a2", x, paxos.Surveyed{Standing: paxos.Mute, Stores: memberDisks}},
+		{"a forming acceptor", "a2", x, paxos.Surveyed{Standing: paxos.Forming, Stores: memberDisks}},
+		{"a mute acceptor", "a2", x, paxos.Surveyed{Standing: paxos.Mute, Stores: memberDisks}},
 		{"no stores", "a2", x, memberReply(nil)},
-		{"a store too few", "a2", x, memberReply(memberDisks[:2])},
+		{"one store missing", "a2", x, memberReply(memberDisks[:2])},
 		{"a store of an unknown acceptor", "a2", x,
 			memberReply([]paxos.StoreOf{memberDisks[0], memberDisks[1], {Acceptor: "a9", Store: 19}})},
 		{"a store without an id", "a2", x, memberReply([]paxos.StoreOf{memberDisks[0], memberDisks[1],
@@ -87,7 +90,7 @@ func TestAdoptionCountsOnlyReportsOfMembers(t *testing.T) {
 			t.Errorf("%s was counted", c.name)
 		}
 		if !a.Hear(threeSeeds, "a3", x, memberReply(memberDisks)) || a.Cluster != x {
-			t.Errorf("after %s a quorum was not heard any more", c.name)
+			t.Errorf("after %s, a quorum's reports no longer adopt the cluster", c.name)
 		}
 	}
 }

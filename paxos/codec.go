@@ -7,11 +7,12 @@ import (
 	"paxos/internal/base/codec"
 )
 
-// The binary form is a sequence of fields, encoded by package codec. Decoding is strict: a decoded value encodes to
-// the same bytes again, so sender and receiver compute the same digest.
+// The binary form is a sequence of fields, encoded by package codec. Decoding is strict: a decoded value encodes to the
+// same bytes again, so sender and receiver compute the same digest.
 //
-// The fields that cluster version 2 added are omitted when they are 0. They stay 0 until the cluster
-// has recorded its configuration in the log. So until then, the encoding is the same as in cluster version 1.
+// Fields that a later cluster version added are omitted while they are zero, so that older releases can read the
+// encoding. When such a field is present, a prefix announces it (codec.PutOptional, PutFlag and PutMark). The fields of
+// cluster version 2, for example, stay 0 until the cluster has recorded its configuration in the log.
 
 // FormatVersion is the first byte of every binary envelope. Other versions are rejected, never
 // skipped. Format 1 had no Life.
@@ -22,9 +23,9 @@ var ErrFormat = errors.New("malformed binary form")
 
 type reader struct {
 	codec.Reader
-	// known caches node ids, because a message repeats the same few ids.
-	known [4]NodeID
-	next  int // the index in known to replace next
+	// recentIDs caches node ids, because a message repeats the same few ids.
+	recentIDs [4]NodeID
+	next      int // the index in recentIDs to replace next
 }
 
 func newReader(b []byte) *reader { return &reader{Reader: codec.NewReader(b)} }
@@ -34,7 +35,7 @@ func (r *reader) node(what string) NodeID {
 	if len(b) == 0 {
 		return ""
 	}
-	for _, id := range r.known {
+	for _, id := range r.recentIDs {
 		if string(b) == string(id) {
 			return id
 		}
@@ -44,8 +45,8 @@ func (r *reader) node(what string) NodeID {
 		r.Fail(err.Error())
 		return ""
 	}
-	r.known[r.next] = id
-	r.next = (r.next + 1) % len(r.known)
+	r.recentIDs[r.next] = id
+	r.next = (r.next + 1) % len(r.recentIDs)
 	return id
 }
 

@@ -2,6 +2,10 @@ package paxos
 
 import "paxos/internal/base/codec"
 
+// This file encodes the messages of messages_snapshots.go, which explains their fields. A field that a later cluster
+// version added is written only if it is not zero, after a marker (codec.PutMark). Decoding rejects a marker that is
+// followed by zero, so that each message has only one encoding.
+
 func (m Kept) append(b []byte) []byte {
 	if b = putSlot(putSlot(codec.PutID(b, m.Store), m.Last), m.Previous); m.Spare != 0 {
 		b = codec.PutUint(codec.PutMark(b), m.Spare)

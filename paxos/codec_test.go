@@ -62,25 +62,25 @@ func TestEveryOutcomeSurvivesABinaryRoundTrip(t *testing.T) {
 
 func TestAppendKeepsTheExistingBytes(t *testing.T) {
 	for _, prototype := range allMessages {
-		e := randomEnvelope(newDice(int(prototype.Kind())), prototype)
+		e := randomEnvelope(newSeededSource(int(prototype.Kind())), prototype)
 		if got := paxos.AppendEnvelope([]byte("before"), e); !bytes.Equal(got, append([]byte("before"), paxos.AppendEnvelope(nil, e)...)) {
 			t.Errorf("%v: the encoding depends on the existing bytes", prototype.Kind())
 		}
 	}
 }
 
-// lacksOptional reports whether the bytes that were cut off begin with an optional field. The bytes before them are
-// then valid in version 1.
-func lacksOptional(cut []byte) bool {
+// startsWithOptionalField reports whether the bytes that were cut off begin with the prefix of an optional field. The
+// bytes before them are then a valid encoding of an older version.
+func startsWithOptionalField(cut []byte) bool {
 	return bytes.HasPrefix(cut, []byte{0x80, 0}) || bytes.HasPrefix(cut, []byte{0x81, 0})
 }
 
 func TestTruncatedOrOverlongMessageIsRefused(t *testing.T) {
 	for _, prototype := range allMessages {
-		whole := paxos.AppendEnvelope(nil, randomEnvelope(newDice(7), prototype))
+		whole := paxos.AppendEnvelope(nil, randomEnvelope(newSeededSource(7), prototype))
 		for n := range len(whole) {
 			if _, err := paxos.DecodeEnvelope(whole[:n]); !errors.Is(err, paxos.ErrFormat) &&
-				!lacksOptional(whole[n:]) {
+				!startsWithOptionalField(whole[n:]) {
 				t.Fatalf("%v cut to %d of %d bytes: %v", prototype.Kind(), n, len(whole), err)
 			}
 		}
@@ -92,10 +92,10 @@ func TestTruncatedOrOverlongMessageIsRefused(t *testing.T) {
 
 func TestTruncatedOrOverlongRecordIsRefused(t *testing.T) {
 	for _, prototype := range allRecords {
-		whole := paxos.AppendRecord(nil, randomValue(newDice(7), prototype))
+		whole := paxos.AppendRecord(nil, randomValue(newSeededSource(7), prototype))
 		for n := range len(whole) {
 			if _, err := paxos.DecodeRecord(prototype.RecordKind(), whole[:n]); !errors.Is(err, paxos.ErrFormat) &&
-				!lacksOptional(whole[n:]) {
+				!startsWithOptionalField(whole[n:]) {
 				t.Fatalf("kind %d cut to %d of %d bytes: %v", prototype.RecordKind(), n, len(whole), err)
 			}
 		}
@@ -197,7 +197,7 @@ func allocatedBytes(f func()) uint64 {
 func TestASmallMessageAllocatesLittle(t *testing.T) {
 	huge := []byte{0xff, 0xff, 0xff, 0xff, 0x0f}
 	for _, prototype := range allMessages {
-		whole := paxos.AppendEnvelope(nil, randomEnvelope(newDice(int(prototype.Kind())+100), prototype))
+		whole := paxos.AppendEnvelope(nil, randomEnvelope(newSeededSource(int(prototype.Kind())+100), prototype))
 		for n := 2; n <= len(whole); n++ {
 			bad := append(bytes.Clone(whole[:n]), huge...)
 			if got := allocatedBytes(func() { paxos.DecodeEnvelope(bad) }); got > 64<<10+64*uint64(len(bad)) {
@@ -290,7 +290,7 @@ func TestDigestCoversTheWholeBinaryForm(t *testing.T) {
 		form := paxos.AppendRecord(nil, paxos.AcceptedRecord{Proposals: []paxos.Proposal{{Slot: 1, Value: v}}})
 		head := len(paxos.AppendRecord(nil, paxos.AcceptedRecord{})) + 1
 		if want := paxos.Digest(sha256.Sum256(form[head:])); v.Digest() != want {
-			t.Fatalf("bodies up to %d bytes: %v, and the form's is %v", size, v.Digest(), want)
+			t.Fatalf("bodies up to %d bytes: Digest = %v, want %v", size, v.Digest(), want)
 		}
 	}
 	v := paxos.Value{Commands: make([]paxos.Command, 1000)}

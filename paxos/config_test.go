@@ -9,6 +9,7 @@ import (
 	"paxos/paxos"
 )
 
+// threeSeeds are the acceptors and learners in a node's settings. Their Stamp is a hash of the acceptors.
 var threeSeeds = paxos.Seeds{Acceptors: []paxos.NodeID{"a1", "a2", "a3"}, Learners: []paxos.NodeID{"l1", "l2"}}
 
 func TestAConfigurationNamesEveryNodeOnce(t *testing.T) {
@@ -37,7 +38,7 @@ func TestAnyTwoQuorumsShareAnAcceptor(t *testing.T) {
 	for n := 1; n <= 9; n++ {
 		c := paxos.Seeds{Acceptors: make([]paxos.NodeID, n)}
 		if q := c.Quorum(); 2*q <= n || 2*(q-1) > n {
-			t.Errorf("of %d acceptors %d are called a quorum", n, q)
+			t.Errorf("%d acceptors: Quorum = %d, want the smallest majority", n, q)
 		}
 	}
 }
@@ -137,6 +138,7 @@ func TestAHeaderErrorNamesBothClusters(t *testing.T) {
 	}
 }
 
+// Tells reports whether an acceptor sends a slot's value to the learners, and not just its digest.
 func TestEveryQuorumHasAValueSenderAndSendersAreMinimal(t *testing.T) {
 	for n := 1; n <= 7; n++ {
 		c := paxos.Seeds{}

@@ -20,6 +20,6 @@ func (d *Delays) Note(ticks int) {
 }
 
 // Wait returns the timeout in ticks for a message that was sent the given number of times.
-func (d *Delays) Wait(times int) int {
-	return d.base*min(1<<min(max(times-1, 0), 8), maxDelayFactor) + d.replyTime
+func (d *Delays) Wait(sends int) int {
+	return d.base*min(1<<min(max(sends-1, 0), 8), maxDelayFactor) + d.replyTime
 }

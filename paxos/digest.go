@@ -14,10 +14,11 @@ import (
 
 // Digest is the SHA-256 of a value's binary form. Votes are counted by slot, ballot and digest.
 //
-// If the value has Checksums, each large body is replaced by its xxHash64, which is over ten times as fast but can be
-// forged. That is safe because such a value has an Author: a leader creates only one value for a slot, so two values in
-// one slot differ in their authors, and SHA-256 covers these. The checksums only have to reveal damage. A person could
-// copy an author, so acceptors refuse such a value if it is sent by hand.
+// If Value.Checksums is set, each large body is replaced by its xxHash64, which is over ten times as fast but can be
+// forged. That is safe because such a value also has an Author, which identifies the leader that created it. A leader
+// creates only one value for a slot, so two values in one slot differ in their authors, and SHA-256 covers these. The
+// checksums only have to reveal damage. A person could copy an author, so acceptors refuse such a value if it is sent
+// by hand.
 type Digest [sha256.Size]byte
 
 // largeBodyBytes is the minimum size of a large body. Digests depend on it, so it must never change.

@@ -12,8 +12,10 @@ type Envelope struct {
 	From    NodeID
 	To      NodeID
 	Cluster ClusterID
-	Config  Stamp
-	// At identifies the sender's newest Configuration. It is 0 if the sender knows none from the log.
+	// Config identifies the acceptors in the sender's settings.
+	Config Stamp
+	// At is the slot in which the sender's newest Configuration last changed. It is 0 if the sender knows none from the
+	// log.
 	At      Slot
 	Message Message
 }
@@ -61,7 +63,7 @@ type FloorRecord struct {
 	History  *History // repeated like the promise; nil if the acceptor has none
 }
 
-// HistoryRecord stores the History that the acceptor confirms to learners.
+// HistoryRecord stores the History, a summary of which leaders wrote the log, that the acceptor confirms to learners.
 type HistoryRecord struct{ History History }
 
 // IdentityRecord stores the acceptor's identity. It is made durable before the other records and

@@ -14,7 +14,7 @@ import (
 func FuzzDecodeEnvelope(f *testing.F) {
 	for _, prototype := range allMessages {
 		for seed := range 2 {
-			f.Add(paxos.AppendEnvelope(nil, randomEnvelope(newDice(int(prototype.Kind())*10+seed), prototype)))
+			f.Add(paxos.AppendEnvelope(nil, randomEnvelope(newSeededSource(int(prototype.Kind())*10+seed), prototype)))
 		}
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -46,7 +46,7 @@ func FuzzDecodeEnvelope(f *testing.F) {
 func FuzzDecodeRecord(f *testing.F) {
 	for _, prototype := range allRecords {
 		for seed := range 3 {
-			f.Add(byte(prototype.RecordKind()), paxos.AppendRecord(nil, randomValue(newDice(seed), prototype)))
+			f.Add(byte(prototype.RecordKind()), paxos.AppendRecord(nil, randomValue(newSeededSource(seed), prototype)))
 		}
 	}
 	const floorWithoutPosition = 3
@@ -75,7 +75,7 @@ func FuzzDecodeRecord(f *testing.F) {
 // FuzzDecodeOutcome checks that a decoded outcome encodes to the same bytes. Outcomes are also embedded in results.
 func FuzzDecodeOutcome(f *testing.F) {
 	for seed := range 4 {
-		f.Add(paxos.AppendOutcome(nil, randomValue(newDice(seed), paxos.Outcome{})))
+		f.Add(paxos.AppendOutcome(nil, randomValue(newSeededSource(seed), paxos.Outcome{})))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		o, err := paxos.DecodeOutcome(b)
@@ -91,7 +91,7 @@ func FuzzDecodeOutcome(f *testing.F) {
 // FuzzDecodeJSON checks that JSON input either gets a readable error or means the same in both forms.
 func FuzzDecodeJSON(f *testing.F) {
 	for _, prototype := range allMessages {
-		text, err := paxos.EncodeJSON(randomEnvelope(newDice(int(prototype.Kind())), prototype))
+		text, err := paxos.EncodeJSON(randomEnvelope(newSeededSource(int(prototype.Kind())), prototype))
 		if err != nil {
 			f.Fatal(err)
 		}

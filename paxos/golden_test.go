@@ -13,19 +13,24 @@ import (
 // The binary forms must not change, because other releases store and send them. testdata/forms.txt
 // has a digest of 100 samples of each kind in version 1; forms2.txt adds the fields of version 2, forms4.txt
 // those of versions 3 and 4, and each later file those of its version.
-func TestBinaryFormsMatchTheGoldenFiles(t *testing.T) {
-	compareForms(t, "testdata/forms.txt", allMessages[:len(allMessages)-3], func(seed int) source {
-		return version1Source{newDice(seed)}
+func TestEncodingsMatchTheGoldenFiles(t *testing.T) {
+	// The last messages of allMessages did not exist in the older versions.
+	compareWithGoldenFile(t, "testdata/forms.txt", allMessages[:len(allMessages)-3], func(seed int) source {
+		return version1Source{newSeededSource(seed)}
 	})
-	compareForms(t, "testdata/forms2.txt", allMessages[:len(allMessages)-2], func(seed int) source {
-		return version2Source{newDice(seed)}
+	compareWithGoldenFile(t, "testdata/forms2.txt", allMessages[:len(allMessages)-2], func(seed int) source {
+		return version2Source{newSeededSource(seed)}
 	})
-	compareForms(t, "testdata/forms4.txt", allMessages, func(seed int) source { return version4Source{newDice(seed)} })
-	compareForms(t, "testdata/forms5.txt", allMessages, func(seed int) source { return version5Source{newDice(seed)} })
-	compareForms(t, "testdata/forms6.txt", allMessages, func(seed int) source { return newDice(seed) })
+	compareWithGoldenFile(t, "testdata/forms4.txt", allMessages, func(seed int) source {
+		return version4Source{newSeededSource(seed)}
+	})
+	compareWithGoldenFile(t, "testdata/forms5.txt", allMessages, func(seed int) source {
+		return version5Source{newSeededSource(seed)}
+	})
+	compareWithGoldenFile(t, "testdata/forms6.txt", allMessages, func(seed int) source { return newSeededSource(seed) })
 }
 
-func compareForms(t *testing.T, file string, messages []paxos.Message, newSource func(seed int) source) {
+func compareWithGoldenFile(t *testing.T, file string, messages []paxos.Message, newSource func(seed int) source) {
 	t.Helper()
 	var got strings.Builder
 	add := func(name string, form func(source) []byte) {
@@ -41,8 +46,9 @@ func compareForms(t *testing.T, file string, messages []paxos.Message, newSource
 		})
 	}
 	for _, prototype := range allRecords {
-		_, fifth := newSource(0).(version5Source)
-		if _, newest := newSource(0).(*paxos.Dice); prototype.RecordKind() == paxos.HistoryKind && !fifth && !newest {
+		_, isV5 := newSource(0).(version5Source)
+		if _, isNewest := newSource(0).(*paxos.Dice); prototype.RecordKind() == paxos.HistoryKind &&
+			!isV5 && !isNewest {
 			continue
 		}
 		add(fmt.Sprint("record-", prototype.RecordKind()), func(src source) []byte {
@@ -55,6 +61,6 @@ func compareForms(t *testing.T, file string, messages []paxos.Message, newSource
 		t.Fatal(err)
 	}
 	if got.String() != string(want) {
-		t.Errorf("the forms are\n%sand not\n%s", got.String(), want)
+		t.Errorf("got the digests\n%swant\n%s", got.String(), want)
 	}
 }

@@ -6,7 +6,7 @@ import "fmt"
 type Header struct {
 	Node    NodeID
 	Cluster ClusterID
-	Config  Stamp // identifies the node's seeds
+	Config  Stamp // identifies the node's seeds: the acceptors in its settings
 	At      Slot  // the slot in which the node's newest known configuration last changed
 }
 

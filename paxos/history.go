@@ -10,8 +10,9 @@ import (
 )
 
 // Old copies of the acceptors' disks let a second value be chosen in a slot. Nodes notice that by comparing histories
-// (docs/design/protocol.md, Histories). A leader creates at most one value for a slot, so the authors of a log's values
-// identify that log. They change only at elections, so a short list holds them all.
+// (docs/design/protocol.md, Histories). The author of a value identifies the ballot whose leader created it. A leader
+// creates at most one value for a slot, so the authors of a log's values identify that log. They change only at
+// elections, so a short list of runs, called eras, holds them all.
 
 // MaxEras is how many eras a History keeps. Older eras are reflected only in Era.Sum.
 const MaxEras = 512
@@ -130,26 +131,26 @@ func (h *History) Covers(other *History) bool {
 // Histories holds the history that each acceptor's disk last reported to a node.
 type Histories map[StoreOf]*History
 
-// Dispute reports whether h conflicts with the history of a disk of c, and no quorum supports h against that disk. A
-// history that ends before the two diverge supports neither.
+// Dispute reports whether h is in doubt: it conflicts with the history of a disk of c, and no quorum supports h against
+// that disk. A history that ends before the two diverge supports neither.
 func (all Histories) Dispute(c *Configuration, h *History) bool {
 	return slices.ContainsFunc(c.Disks, func(disk StoreOf) bool {
-		rival := all[disk]
-		return rival.Conflicts(h) && !c.CanVouch(func(disk StoreOf) bool {
+		conflicting := all[disk]
+		return conflicting.Conflicts(h) && !c.CanVouch(func(disk StoreOf) bool {
 			other := all[disk]
-			return !other.Conflicts(h) && (other.Conflicts(rival) || other.End() >= min(h.Next, rival.Next))
+			return !other.Conflicts(h) && (other.Conflicts(conflicting) || other.End() >= min(h.Next, conflicting.Next))
 		})
 	})
 }
 
-// Refute reports whether h conflicts with the histories of a quorum.
+// Refute reports whether h is proven wrong: it conflicts with the histories of a quorum.
 func (all Histories) Refute(c *Configuration, h *History) bool {
 	return c.CanVouch(func(disk StoreOf) bool { return all[disk].Conflicts(h) })
 }
 
 // CanVouch reports whether the disks for which agrees is true are enough to confirm (vouch for) a history. That takes
 // the smaller of the two quorums, so that neither reads nor writes need more acceptors than they would without
-// histories.
+// histories. Until c has begun to choose values, a quorum of the previous configuration is enough too.
 func (c *Configuration) CanVouch(agrees func(StoreOf) bool) bool {
 	return c.Count(agrees) >= int(min(c.Read, c.Write)) || c.Since == 0 && c.Before != nil && c.Before.CanVouch(agrees)
 }

@@ -9,6 +9,8 @@ import (
 	"paxos/paxos"
 )
 
+// historyOf returns the history of a log whose values, from slot 1 on, were created by these authors (leaders). A
+// history stores one era for each run of slots with the same author.
 func historyOf(authors []paxos.Number) *paxos.History {
 	h := &paxos.History{Next: 1}
 	for _, author := range authors {
@@ -26,7 +28,7 @@ func TestHistoriesConflictUnlessOneLogIsAPrefixOfTheOther(t *testing.T) {
 		n := min(len(a), len(b))
 		x, y, want := historyOf(a), historyOf(b), !slices.Equal(a[:n], b[:n])
 		if x.Conflicts(y) != want || x.HasEras() && x.For(y.Next).Conflicts(y) != want {
-			t.Fatalf("%v and %v: the conflict is not %v", a, b, want)
+			t.Fatalf("authors %v and %v: want Conflicts = %v", a, b, want)
 		}
 	})
 }
@@ -41,6 +43,6 @@ func TestHistoryIsBoundedAndRemembersAnOldConflict(t *testing.T) {
 		t.Errorf("%d eras, conflict: %v", len(a.Eras), a.Conflicts(b))
 	}
 	if !a.Covers(historyOf([]paxos.Number{1})) {
-		t.Error("a history refuses its own beginning")
+		t.Error("a history does not cover its own prefix")
 	}
 }

@@ -148,7 +148,7 @@ func leaksGo(text string) bool {
 func TestWrongTypeInAnyFieldGetsAReadableError(t *testing.T) {
 	wrong := []any{nil, true, -1.5, 7.0, "\x01", []any{}, []any{7.0}, map[string]any{"no": 1.0}}
 	for _, prototype := range allMessages {
-		text, err := paxos.EncodeJSON(randomEnvelope(newDice(int(prototype.Kind())*3+1), prototype))
+		text, err := paxos.EncodeJSON(randomEnvelope(newSeededSource(int(prototype.Kind())*3+1), prototype))
 		if err != nil {
 			t.Fatal(err)
 		}

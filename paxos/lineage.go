@@ -11,9 +11,9 @@ import (
 // So a process keeps the id of its first cluster as its origin.
 //
 // Acceptors and learners keep the origin and the members' gossip addresses in peers.json. A node ignores these
-// addresses if its own address has changed, because the directory may then belong to another cluster. If the seeds of a
-// process are strangers, it accepts no message and answers no read until it has met its own cluster. If its own address
-// has changed, it must meet that cluster at a seed.
+// addresses if its own address has changed, because the directory may then belong to another cluster. If the nodes that
+// a process is configured to join are strangers, it accepts no message and answers no read until it has met its own
+// cluster. If its own address has changed, it must meet that cluster at one of those configured nodes.
 type Lineage struct {
 	Cluster ClusterID `json:"cluster"`
 	Origin  ClusterID `json:"origin"` // equals Cluster unless the id has changed

@@ -8,19 +8,19 @@ import "math"
 type Link struct {
 	// Losses changes whenever a message may have been lost, in either direction. It is 0 while there is no stream.
 	Losses int64
-	// Calm is the time since the link was last congested: since values that had to queue for it last arrived, in either
-	// direction.
+	// Calm is the time since the link was last congested: since the last arrival, in either direction, of values that
+	// had to queue for it.
 	Calm int
-	// Lag is the time since the last sign that a leader's messages reach an acceptor whose answers are late. It is at
-	// least 1, or 0 if the transport reports no such signs.
+	// Lag is the time since the transport last saw evidence that an acceptor whose answers are late still receives the
+	// leader's messages. It is at least 1, or 0 if the transport reports no such evidence.
 	Lag int
-	// Patience is how long an answer may take on a link that is not congested.
+	// Patience is the timeout for an answer on a link that is not congested.
 	Patience int
 	// Room is how many more bytes of values the link can take without a growing backlog. It may be negative.
 	Room int
 }
 
-// Times in multiples of Link.Patience.
+// These durations are in multiples of Link.Patience.
 const (
 	thinDuration = 25 // how long congestion marks a link as thin
 	longestWait  = 75 // the longest wait for an answer; a peer may also have ignored the request
@@ -29,7 +29,7 @@ const (
 // IsBusy reports whether the link is congested and delivers values.
 func (l Link) IsBusy() bool { return l.Calm < l.Patience }
 
-// LagsWithin reports whether there was a sign of lag within the given time.
+// LagsWithin reports whether, within the given number of ticks, the peer was seen to be slow but alive (see Lag).
 func (l Link) LagsWithin(ticks int) bool { return l.Lag > 0 && l.Lag < ticks }
 
 // IsThin reports whether the link has lately been congested.
@@ -58,7 +58,8 @@ func (links Links) NewRequest(to NodeID, now int) Request {
 	return Request{to, now, links.To(to).Losses}
 }
 
-// HasKept reports whether the link cannot have lost the request or its answer, and longestWait has not passed.
+// HasKept reports whether the request or its answer must still be under way: the link has lost no message since the
+// request was sent, and longestWait has not passed.
 func (links Links) HasKept(r Request, now int) bool {
 	if r.losses == 0 {
 		return false

@@ -30,13 +30,13 @@ type Life struct {
 // earlier; and a message of an earlier start whose Position is above the latest Began. Truncation lowers none of these
 // counts.
 type Lives struct {
-	disks map[StoreOf]*diskHistory
+	disks map[StoreOf]*diskRecord
 }
 
-// diskHistory holds a disk's latest known start, and the highest Position that it ever reported.
-type diskHistory struct {
+// diskRecord holds a disk's latest known start, and the highest Position that it ever reported.
+type diskRecord struct {
 	Life
-	why string // if set, the disk is a clone
+	cloneEvidence string // if set, the disk is a clone
 }
 
 // Clone is an acceptor whose disk was rolled back or copied.
@@ -56,15 +56,15 @@ func (l *Lives) Hear(from NodeID, store StoreID, life Life) bool {
 	h := l.disks[disk]
 	if h == nil {
 		if l.disks == nil {
-			l.disks = map[StoreOf]*diskHistory{}
+			l.disks = map[StoreOf]*diskRecord{}
 		}
-		l.disks[disk] = &diskHistory{Life: life}
+		l.disks[disk] = &diskRecord{Life: life}
 		return true
 	}
-	if h.why == "" {
-		h.why = h.contradiction(life)
+	if h.cloneEvidence == "" {
+		h.cloneEvidence = h.contradiction(life)
 	}
-	if h.why != "" || life.Starts < h.Starts {
+	if h.cloneEvidence != "" || life.Starts < h.Starts {
 		return false
 	}
 	life.Position = max(life.Position, h.Position)
@@ -73,7 +73,7 @@ func (l *Lives) Hear(from NodeID, store StoreID, life Life) bool {
 }
 
 // contradiction explains why life and h cannot describe the same disk, or returns "".
-func (h *diskHistory) contradiction(life Life) string {
+func (h *diskRecord) contradiction(life Life) string {
 	switch {
 	case life.Starts == h.Starts && life.Run != h.Run:
 		return fmt.Sprintf("two processes started from the same disk state: start %d is both run %v and run %v",
@@ -91,7 +91,7 @@ func (h *diskHistory) contradiction(life Life) string {
 // Why returns the evidence that a disk is a clone, or "".
 func (l *Lives) Why(from NodeID, store StoreID) string {
 	if h := l.disks[StoreOf{from, store}]; h != nil {
-		return h.why
+		return h.cloneEvidence
 	}
 	return ""
 }
@@ -107,8 +107,8 @@ func (l *Lives) Clones(stores []StoreOf) []Clone {
 	return list
 }
 
-// Remembered holds what an acceptor's process knows about a disk, including what it knew before its last start. It is a
-// local message to a proposer or a learner.
+// Remembered holds what an acceptor's process knows about the Life of a disk, including what it knew before its last
+// start. It is a local message to a proposer or a learner.
 //
 // A proposer or a learner that has just started remembers nothing. It would count an old copy of a disk, which together
 // with one other disk could overwrite a chosen value. So it adopts an acceptor's knowledge before any message from that
@@ -122,7 +122,7 @@ type Remembered struct {
 // All returns the known state of all disks, sorted by acceptor and store id.
 func (l *Lives) All() (list []Remembered) {
 	for disk, h := range l.disks {
-		list = append(list, Remembered{disk, h.Life, h.why})
+		list = append(list, Remembered{disk, h.Life, h.cloneEvidence})
 	}
 	slices.SortFunc(list, func(a, b Remembered) int {
 		return cmp.Or(cmp.Compare(a.Disk.Acceptor, b.Disk.Acceptor), cmp.Compare(a.Disk.Store, b.Disk.Store))
@@ -135,7 +135,7 @@ func (l *Lives) All() (list []Remembered) {
 // form a quorum with the messages of the acceptor that sent m: the learner withdraws open votes and replies, and the
 // proposer steps down.
 func (l *Lives) Remember(m Remembered) (withdraw bool) {
-	var before diskHistory
+	var before diskRecord
 	if h := l.disks[m.Disk]; h != nil {
 		before = *h
 	}
@@ -144,8 +144,8 @@ func (l *Lives) Remember(m Remembered) (withdraw bool) {
 	if h == nil {
 		return false
 	}
-	h.why = cmp.Or(h.why, m.Why)
-	return before.Starts > 0 && before.why == "" && (h.why != "" || h.Starts > before.Starts)
+	h.cloneEvidence = cmp.Or(h.cloneEvidence, m.Why)
+	return before.Starts > 0 && before.cloneEvidence == "" && (h.cloneEvidence != "" || h.Starts > before.Starts)
 }
 
 // LifeIn returns the disk's store id and the Life in an acceptor's message. Life.Starts is 0 if m has none.

@@ -10,7 +10,9 @@ import (
 	"paxos/paxos"
 )
 
-// life returns a Life that started with began records and now has position.
+// life returns what an acceptor reports with a message: it is in its start number starts, with the random id run. Its
+// journal had began records at that start, and has position records now. Lives.Hear reports whether such a message
+// counts. It refuses a disk whose reports show that it was rolled back or copied.
 func life(starts paxos.Number, run paxos.StartID, began, position paxos.Number) paxos.Life {
 	return paxos.Life{Starts: starts, Run: run, Began: began, Position: position}
 }
@@ -20,24 +22,24 @@ func TestLivesOfOneDiskAreAcceptedInAnyOrder(t *testing.T) {
 		lives []paxos.Life
 		count []bool
 	}{
-		"records follow records": {[]paxos.Life{life(1, 7, 0, 0), life(1, 7, 0, 5), life(1, 7, 0, 9)},
+		"a growing journal": {[]paxos.Life{life(1, 7, 0, 0), life(1, 7, 0, 5), life(1, 7, 0, 9)},
 			[]bool{true, true, true}},
-		"a start follows": {[]paxos.Life{life(1, 7, 0, 5), life(2, 8, 5, 5), life(2, 8, 5, 6)},
+		"a restart": {[]paxos.Life{life(1, 7, 0, 5), life(2, 8, 5, 5), life(2, 8, 5, 6)},
 			[]bool{true, true, true}},
-		"a start that wrote more": {[]paxos.Life{life(1, 7, 0, 5), life(2, 8, 6, 6)}, []bool{true, true}},
+		"unreported records":      {[]paxos.Life{life(1, 7, 0, 5), life(2, 8, 6, 6)}, []bool{true, true}},
 		"starts without messages": {[]paxos.Life{life(1, 7, 0, 5), life(9, 8, 5, 5)}, []bool{true, true}},
-		"overtaken within a start": {[]paxos.Life{life(1, 7, 0, 5), life(1, 7, 0, 3), life(1, 7, 0, 5),
+		"reordered within a start": {[]paxos.Life{life(1, 7, 0, 5), life(1, 7, 0, 3), life(1, 7, 0, 5),
 			life(2, 8, 5, 5)}, []bool{true, true, true, true}},
-		"late, of an ended process": {[]paxos.Life{life(2, 8, 5, 9), life(1, 7, 0, 5), life(2, 8, 5, 7)},
+		"late, from the last start": {[]paxos.Life{life(2, 8, 5, 9), life(1, 7, 0, 5), life(2, 8, 5, 7)},
 			[]bool{true, false, true}},
-		"late, of long ago": {[]paxos.Life{life(4, 8, 5, 9), life(2, 6, 1, 5), life(1, 7, 0, 1),
+		"late, from earlier starts": {[]paxos.Life{life(4, 8, 5, 9), life(2, 6, 1, 5), life(1, 7, 0, 1),
 			life(4, 8, 5, 9)}, []bool{true, false, false, true}},
 		"a start count of zero": {[]paxos.Life{{}, life(0, 7, 0, 99), life(1, 7, 0, 0)},
 			[]bool{false, false, true}},
 	} {
 		var l paxos.Lives
-		for i, w := range c.lives {
-			if got := l.Hear("a1", 11, w); got != c.count[i] {
+		for i, message := range c.lives {
+			if got := l.Hear("a1", 11, message); got != c.count[i] {
 				t.Errorf("%s: message %d counts: %v", name, i+1, got)
 			}
 		}
@@ -63,21 +65,21 @@ func TestDiskThatContradictsItselfIsRefusedPermanently(t *testing.T) {
 			"it had 9 records before"},
 		"an old image after a restart": {[]paxos.Life{life(3, 7, 5, 9), life(4, 8, 9, 9)}, life(5, 9, 8, 8),
 			"it had 9 records before"},
-		"a copy was started, the first goes on": {[]paxos.Life{life(4, 8, 9, 9)}, life(3, 7, 5, 10), "start 3 has 10 records, and start 4 began with 9"},
-		"the copy has written more":             {[]paxos.Life{life(4, 8, 9, 30)}, life(3, 7, 5, 10), "start 3 has 10 records, and start 4 began with 9"},
+		"the original writes after a copy started": {[]paxos.Life{life(4, 8, 9, 9)}, life(3, 7, 5, 10), "start 3 has 10 records, and start 4 began with 9"},
+		"the copy has written more":                {[]paxos.Life{life(4, 8, 9, 30)}, life(3, 7, 5, 10), "start 3 has 10 records, and start 4 began with 9"},
 	} {
 		var l paxos.Lives
-		for _, w := range c.before {
-			if !l.Hear("a1", 11, w) {
-				t.Errorf("%s: %+v does not count", name, w)
+		for _, message := range c.before {
+			if !l.Hear("a1", 11, message) {
+				t.Errorf("%s: %+v does not count", name, message)
 			}
 		}
 		if l.Hear("a1", 11, c.life) || !strings.Contains(l.Why("a1", 11), c.want) {
 			t.Errorf("%s: %q", name, l.Why("a1", 11))
 		}
-		for _, w := range append(c.before, c.life, life(99, 1, 1<<40, 1<<40)) {
-			if l.Hear("a1", 11, w) {
-				t.Errorf("%s: %+v counts again", name, w)
+		for _, message := range append(c.before, c.life, life(99, 1, 1<<40, 1<<40)) {
+			if l.Hear("a1", 11, message) {
+				t.Errorf("%s: %+v counts again", name, message)
 			}
 		}
 		if got := l.Why("a1", 11); !strings.Contains(got, c.want) {
@@ -108,7 +110,7 @@ func TestLivesOfDifferentDisksAreIndependent(t *testing.T) {
 // fakeDisk counts starts and records, as a real disk does.
 type fakeDisk struct {
 	starts, records paxos.Number
-	now             paxos.Life
+	current         paxos.Life
 }
 
 var lastRunID paxos.StartID
@@ -116,13 +118,13 @@ var lastRunID paxos.StartID
 func (d *fakeDisk) start() {
 	d.starts++
 	lastRunID++
-	d.now = life(d.starts, lastRunID, d.records, d.records)
+	d.current = life(d.starts, lastRunID, d.records, d.records)
 }
 
 func (d *fakeDisk) write(n int) paxos.Life {
 	d.records += paxos.Number(n)
-	d.now.Position = d.records
-	return d.now
+	d.current.Position = d.records
+	return d.current
 }
 
 // Once a disk and its copy have both written, no observer counts messages from both histories, in
@@ -152,8 +154,8 @@ func TestTwoHistoriesOfADiskAreNeverBothCounted(t *testing.T) {
 		var counted [2]bool
 		for n := range rapid.IntRange(2, 12).Draw(t, "heard") {
 			i := rapid.IntRange(0, 1).Draw(t, "which")
-			w := rapid.SampledFrom(lives[i]).Draw(t, "message")
-			if w.Position > common && l.Hear("a1", 11, w) {
+			message := rapid.SampledFrom(lives[i]).Draw(t, "message")
+			if message.Position > common && l.Hear("a1", 11, message) {
 				counted[i] = true
 			}
 			if counted[0] && counted[1] {

@@ -70,7 +70,7 @@ type State interface {
 	WriteTo(w io.Writer) (int64, error)
 }
 
-// ErrNoView is wrapped by the error of a State that cannot be written, although a later State may be.
+// ErrNoView is wrapped by the error of a State that cannot be written as a snapshot now, although a later State may be.
 var ErrNoView = errors.New("the state machine has no snapshot now")
 
 // ErrMissingValue is wrapped by the error of a state machine that needs a value which is damaged on its disk. Nothing
@@ -118,8 +118,8 @@ type SnapshotSaved struct {
 // Newest returns the slot of the newest snapshot of either kind, or 0.
 func (s SnapshotSaved) Newest() Slot { return max(s.Slot, s.Interim) }
 
-// SaveOffer asks the keeper to store a state only for other learners to fetch, in place of the last such offer.
-// Without a State it just removes that offer, and has no answer. No offer survives a restart.
+// SaveOffer asks the keeper to store an offer: a snapshot that exists only for other learners to fetch. It replaces the
+// previous offer. Without a State it just removes that offer, and has no answer. No offer survives a restart.
 type SaveOffer SaveSnapshot
 
 // OfferSaved answers SaveOffer. If Why is set, there is no offer.
@@ -157,8 +157,9 @@ type PartWritten struct {
 	State   State
 	Damaged string
 	NoRoom  bool // with Damaged: the snapshot is too large for the disk
-	// Total is the size of the files that follow a snapshot's root file, and Have is how much of that the keeper has.
-	// Both are 0 until the root has arrived. Learners' files differ, so only From can continue such a transfer.
+	// If values are on disk, a snapshot is a root file and the packs that it names. Total is the size of those packs,
+	// and Have is how much of that the keeper has. Both are 0 until the root has arrived. Learners' packs differ, so
+	// only From can continue such a transfer.
 	Have, Total int64
 }
 
@@ -168,7 +169,7 @@ type PartWritten struct {
 // A restore or a recovery begins a new cluster in this way.
 type InstallState struct {
 	Cluster ClusterID
-	Config  Stamp // for the snapshot's header; zero means the seeds' stamp
+	Config  Stamp // for the snapshot's header; zero means that of the node's settings
 	State   State
 	// NamesMembers means that State includes a configuration, as after paxosctl recover.
 	NamesMembers bool
@@ -212,7 +213,8 @@ type DiskSpace struct {
 	// Truncate means that the log takes much of the space, so the acceptor should ask learners to
 	// take snapshots early. It can then drop the slots that those snapshots include.
 	Truncate bool
-	// Short means that the acceptor should keep no slots for the sake of a slow learner (see Kept.Spare).
+	// Short means that the disk is short of space, so the acceptor should keep no extra slots for a slow learner (see
+	// Kept.Spare).
 	Short bool
 }
 

@@ -28,6 +28,7 @@ func TestNodeIDNamesItsMachine(t *testing.T) {
 	}
 }
 
+// Copies is how many learners must have a snapshot of a slot before the acceptors may truncate it.
 func TestCopiesExceedTheToleratedMachineFailures(t *testing.T) {
 	for n, want := range map[int]int{1: 1, 2: 2, 3: 2, 4: 2, 5: 3, 7: 4} {
 		if set := machines(n); set.Copies() != want {
@@ -40,7 +41,8 @@ func TestCopiesExceedTheToleratedMachineFailures(t *testing.T) {
 	}
 }
 
-func TestChangeAmongFiveMachinesNeedsThreeHolders(t *testing.T) {
+// A change of members is complete once enough different learners have reported a snapshot, each with a Hold command.
+func TestChangeToFiveMachinesNeedsThreeSnapshotReports(t *testing.T) {
 	c := &paxos.Configuration{Number: 1, At: 5, Since: 5, Set: machines(5),
 		Before: &paxos.Configuration{At: 1, Since: 1, Set: machines(3)}}
 	m := paxos.Members{Configuration: c}
@@ -52,7 +54,8 @@ func TestChangeAmongFiveMachinesNeedsThreeHolders(t *testing.T) {
 	}
 }
 
-// The clone may since have written so many records that its Life contradicts nothing.
+// A node adopts another node's finding that a disk is a clone, because the clone may since have written so many records
+// that its Life contradicts nothing.
 func TestRememberedVerdictOnACloneIsAdopted(t *testing.T) {
 	var old, fresh paxos.Lives
 	old.Hear("a1", 1, paxos.Life{Starts: 1, Run: 1, Position: 9})

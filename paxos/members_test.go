@@ -35,7 +35,10 @@ func inSlot(slot paxos.Slot) paxos.Position {
 	return paxos.Position{Slot: slot, Time: paxos.LogTime(100 * slot)}
 }
 
-// The stages of one change, in which a4 replaces a3.
+// These are the stages of one change of members, in which a4 replaces a3. A Configure command decides the change. The
+// new configuration begins, in the slot Since, with a value that the leader marks with Began. It is complete once two
+// learners have reported a snapshot with a Hold command. At is the slot of the latest of these steps, and a command has
+// an effect only if its Base equals At.
 var (
 	oldSet, newSet = setOf("123", "l1", "l2", "l3"), setOf("124", "l1", "l2", "l4")
 
@@ -45,6 +48,7 @@ var (
 	completeConfig = &paxos.Configuration{Number: 1, At: 9, Time: 900, Set: newSet, Since: 7}
 )
 
+// membersOf returns the state with a configuration, and the learners that have reported a snapshot.
 func membersOf(c *paxos.Configuration, holders ...paxos.NodeID) paxos.Members {
 	return paxos.Members{Configuration: c, Holders: holders}
 }
@@ -89,17 +93,17 @@ func TestCommandForAnotherConfigurationDoesNothing(t *testing.T) {
 		command any
 		slot    paxos.Slot
 	}{
-		"a change before the first":        {membersOf(nil), paxos.Configure{Base: 2, Set: other}, 20},
-		"the first one again":              {membersOf(initialConfig), paxos.Configure{Set: other}, 20},
-		"a change of an older one":         {membersOf(completeConfig), paxos.Configure{Base: 2, Set: other}, 20},
-		"a change in the slot of the last": {membersOf(completeConfig), paxos.Configure{Base: 9, Set: other}, 9},
-		"an unsound change": {membersOf(completeConfig),
+		"a change with no configuration": {membersOf(nil), paxos.Configure{Base: 2, Set: other}, 20},
+		"the first Configure again":      {membersOf(initialConfig), paxos.Configure{Set: other}, 20},
+		"a change with an old Base":      {membersOf(completeConfig), paxos.Configure{Base: 2, Set: other}, 20},
+		"two changes in one slot":        {membersOf(completeConfig), paxos.Configure{Base: 9, Set: other}, 9},
+		"quorums that do not overlap": {membersOf(completeConfig),
 			paxos.Configure{Base: 9, Set: withQuorums(other, 1, 2)}, 20},
 		"a change before the last began": {membersOf(decidedConfig), paxos.Configure{Base: 5, Set: other}, 20},
 		"other learners before it began": {membersOf(decidedConfig),
 			paxos.Configure{Base: 5, Set: setOf("124", "l1")}, 20},
 		"other disks before it is complete": {membersOf(begunConfig), paxos.Configure{Base: 7, Set: other}, 20},
-		"other sizes before it is complete": {membersOf(begunConfig),
+		"other quorums before it is complete": {membersOf(begunConfig),
 			paxos.Configure{Base: 7, Set: withQuorums(newSet, 3, 1)}, 20},
 		"Began without a configuration": {membersOf(nil), paxos.Number(1), 20},
 		"Began of another number":       {membersOf(decidedConfig), paxos.Number(2), 20},
@@ -134,7 +138,7 @@ func TestASoleLearnerCompletesWithTwoSnapshots(t *testing.T) {
 		t.Fatalf("with one snapshot: %+v; another is due: %v", m.Configuration, due)
 	}
 	if m, _ = apply(m, paxos.Hold{Base: 7, Learner: "l1", Previous: 7}, 9); !m.Configuration.Complete() {
-		t.Errorf("with two: %+v", m.Configuration)
+		t.Errorf("with two snapshots: %+v, want it complete", m.Configuration)
 	}
 }
 
@@ -179,6 +183,7 @@ func TestInvalidMemberSetIsRefused(t *testing.T) {
 	}
 }
 
+// from and to list acceptors by their digits. silent is an acceptor that does not answer, or 0.
 func TestChangeSurvivesTheLossOfNewMembersIfAQuorumRemains(t *testing.T) {
 	for _, c := range []struct {
 		from, to    string
@@ -200,7 +205,7 @@ func TestChangeSurvivesTheLossOfNewMembersIfAQuorumRemains(t *testing.T) {
 	} {
 		from, to := setOf(c.from, "l1"), withQuorums(setOf(c.to, "l1"), c.read, c.write)
 		if got := from.Outlasts(&to, func(d paxos.StoreOf) bool { return d != diskOf(c.silent) }); got != c.want {
-			t.Errorf("%+v: %v", c, got)
+			t.Errorf("%+v: Outlasts = %v", c, got)
 		}
 	}
 }
@@ -208,12 +213,12 @@ func TestChangeSurvivesTheLossOfNewMembersIfAQuorumRemains(t *testing.T) {
 func TestBallotsAreOrderedByConfigurationFirst(t *testing.T) {
 	old, next := paxos.Ballot{Number: 9, Proposer: "p2"}, paxos.Ballot{Config: 1, Number: 1, Proposer: "p1"}
 	if !old.Less(next) || next.Less(old) || next.String() != "1:1.p1" {
-		t.Errorf("%v, %v", old, next)
+		t.Errorf("want %v below %v, which is shown as 1:1.p1", old, next)
 	}
 }
 
 func TestBeganIsPartOfAValuesDigest(t *testing.T) {
 	if (paxos.Value{Began: 1}).Digest() == (paxos.Value{}).Digest() {
-		t.Error("a no-op and Began have one digest")
+		t.Error("Began does not change the digest")
 	}
 }

@@ -4,6 +4,7 @@ package paxos
 
 // Survey asks an acceptor for its identity and when it last heard a leader. It changes no state.
 type Survey struct {
+	// Question numbers the survey. The answer repeats it.
 	Question Number `json:"question"`
 }
 
@@ -18,8 +19,8 @@ type Surveyed struct {
 	Stores []StoreOf `json:"stores"`
 	// Promise is the highest ballot the acceptor promised or accepted.
 	Promise Ballot `json:"promise"`
-	// Led is the ballot of the last leader heard. Silent is the number of ticks since then (or
-	// since the acceptor started), or NobodyListens.
+	// Led is the ballot of the last leader from which the acceptor received a message. Silent is the number of ticks
+	// since then (or since the acceptor started), or NobodyListens.
 	Led    Ballot `json:"led"`
 	Silent uint32 `json:"silent"`
 	// All slots below Chosen are known to be chosen, and all below Floor are truncated.
@@ -27,7 +28,7 @@ type Surveyed struct {
 	Floor  Slot `json:"floor"`
 	// Configuration is the disk's newest configuration, and supersedes Stores. It is nil until the log has one.
 	Configuration *Configuration `json:"configuration,omitempty"`
-	// History is the end of the acceptor's history.
+	// History is the end of the acceptor's history, by which nodes detect diverged logs.
 	History *History `json:"history,omitempty"`
 }
 

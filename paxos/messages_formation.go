@@ -1,6 +1,7 @@
 package paxos
 
-// These messages form a cluster, and announce its members.
+// These messages form a cluster, and announce its members. After Init, the acceptor with the lowest id sends Form to
+// all acceptors, and Enroll once all have answered with their disks' ids.
 
 // Init asks to initialise the cluster. It is idempotent.
 type Init struct{}

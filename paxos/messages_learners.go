@@ -5,9 +5,10 @@ package paxos
 // Highest asks an acceptor for the highest slot that it has accepted, for a quorum read (Paxos
 // Quorum Reads, HotStorage'19, section 3).
 type Highest struct {
+	// Question numbers the request. The answer repeats it.
 	Question Number `json:"question"`
-	// History is the end of the learner's history. If Keep is set, it is the whole history, and the acceptor must store
-	// it.
+	// History is the end of the learner's history, by which nodes detect diverged logs. If Keep is set, it is the whole
+	// history, and the acceptor must store it.
 	History *History `json:"history,omitempty"`
 	Keep    bool     `json:"keep,omitempty"`
 }

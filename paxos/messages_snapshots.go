@@ -20,9 +20,9 @@ type Kept struct {
 type StateIs struct {
 	Slot   Slot   `json:"slot"`
 	Digest Digest `json:"digest"`
-	// Short means that the sender may be unable to save the next snapshot.
+	// Short means that the sender is short of disk space, and may be unable to save the next snapshot.
 	Short bool `json:"short,omitempty"`
-	// Era is the Era.Sum of Slot in the sender's history.
+	// Era identifies the sender's log up to Slot (see Era.Sum), so that digests of diverged logs are not compared.
 	Era Number `json:"era,omitempty"`
 }
 

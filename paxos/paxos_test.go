@@ -39,49 +39,50 @@ type network struct {
 	chosen   map[paxos.Slot]paxos.Digest
 }
 
-func (w *network) send(message func()) { w.messages = append(w.messages, message) }
+func (net *network) send(message func()) { net.messages = append(net.messages, message) }
 
 // broadcast sends a message to all voters.
-func (w *network) broadcast(message func(*acceptor.Voter, paxos.StoreOf)) {
-	for i := range w.voters {
-		w.send(func() { message(&w.voters[i], paxos.StoreOf{Store: paxos.StoreID(i)}) })
+func (net *network) broadcast(message func(*acceptor.Voter, paxos.StoreOf)) {
+	for i := range net.voters {
+		net.send(func() { message(&net.voters[i], paxos.StoreOf{Store: paxos.StoreID(i)}) })
 	}
 }
 
 // campaign runs both phases of a ballot, which proposes its own value in every slot where it may.
-func (w *network) campaign(ballot paxos.Ballot) {
+func (net *network) campaign(ballot paxos.Ballot) {
 	promises, leads := proposer.NewPromises(ballot), false
-	w.broadcast(func(v *acceptor.Voter, id paxos.StoreOf) {
+	net.broadcast(func(v *acceptor.Voter, id paxos.StoreOf) {
 		if promise, _, ok := v.Prepare(paxos.Prepare{Ballot: ballot, First: 1}); ok {
-			w.send(func() {
+			net.send(func() {
 				if promises.Add(id, promise); !leads && promises.HasQuorum(isQuorum) {
 					leads = true
-					w.lead(ballot, promises.Dictated(1, paxos.Value{}))
+					net.lead(ballot, promises.Dictated(1, paxos.Value{}))
 				}
 			})
 		}
 	})
 }
 
-func (w *network) lead(ballot paxos.Ballot, dictated []paxos.Proposal) {
+// lead is phase 2. It proposes the values that the promises dictate, and a value of its own in the remaining slots.
+func (net *network) lead(ballot paxos.Ballot, dictated []paxos.Proposal) {
 	proposals := &proposer.Proposals{Chosen: 1}
 	for proposals.Begin(ballot, dictated); proposals.Next <= slots; {
 		proposals.Append(paxos.Value{Commands: []paxos.Command{{Body: fmt.Append(nil, ballot, proposals.Next)}}})
 	}
 	for proposals.HasUnsent() {
 		accept := paxos.Accept{Ballot: ballot, Proposals: []paxos.Proposal{proposals.Take()}}
-		w.broadcast(func(v *acceptor.Voter, id paxos.StoreOf) {
+		net.broadcast(func(v *acceptor.Voter, id paxos.StoreOf) {
 			cast, _, _ := v.Accept(accept)
 			for _, vote := range cast {
 				accepted := paxos.Accepted{Ballot: ballot, Slots: []paxos.Slot{vote.Slot}}
-				w.send(func() {
+				net.send(func() {
 					if len(proposals.Add(id, accepted, isQuorum)) > 0 {
-						w.seeChosen(vote)
+						net.seeChosen(vote)
 					}
 				})
-				w.send(func() {
-					if w.tallies[vote.Slot].Add(id, vote, isQuorum) != learner.TooFewVotes {
-						w.seeChosen(vote)
+				net.send(func() {
+					if net.tallies[vote.Slot].Add(id, vote, isQuorum) != learner.TooFewVotes {
+						net.seeChosen(vote)
 					}
 				})
 			}
@@ -90,19 +91,19 @@ func (w *network) lead(ballot paxos.Ballot, dictated []paxos.Proposal) {
 }
 
 // seeChosen is called when a proposer or the learner believes that a value is chosen.
-func (w *network) seeChosen(v paxos.Vote) {
-	if earlier, ok := w.chosen[v.Slot]; ok && earlier != v.Digest {
-		w.t.Fatalf("ballot %v has chosen a second value in slot %d", v.Ballot, v.Slot)
+func (net *network) seeChosen(v paxos.Vote) {
+	if earlier, ok := net.chosen[v.Slot]; ok && earlier != v.Digest {
+		net.t.Fatalf("ballot %v has chosen a second value in slot %d", v.Ballot, v.Slot)
 	}
-	w.chosen[v.Slot] = v.Digest
+	net.chosen[v.Slot] = v.Digest
 }
 
 // deliver takes a message at random. A faulty network loses a fifth of them, and repeats a fifth.
-func (w *network) deliver(random *rand.Rand, isFaulty bool) {
-	i, roll := random.IntN(len(w.messages)), random.IntN(5)
-	message := w.messages[i]
+func (net *network) deliver(random *rand.Rand, isFaulty bool) {
+	i, roll := random.IntN(len(net.messages)), random.IntN(5)
+	message := net.messages[i]
 	if !isFaulty || roll != 0 {
-		w.messages = append(w.messages[:i], w.messages[i+1:]...)
+		net.messages = append(net.messages[:i], net.messages[i+1:]...)
 	}
 	if !isFaulty || roll != 1 {
 		message()
@@ -111,22 +112,22 @@ func (w *network) deliver(random *rand.Rand, isFaulty bool) {
 
 func TestPaxosChoosesOneValueInASlot(t *testing.T) {
 	for seed := range uint64(1000) {
-		w, random := &network{t: t, chosen: map[paxos.Slot]paxos.Digest{}}, rand.New(rand.NewPCG(seed, 0))
-		for i := range w.voters {
-			w.voters[i].Votes = votes{}
+		net, random := &network{t: t, chosen: map[paxos.Slot]paxos.Digest{}}, rand.New(rand.NewPCG(seed, 0))
+		for i := range net.voters {
+			net.voters[i].Votes = votes{}
 		}
-		for slot := range w.tallies {
-			w.tallies[slot] = learner.NewTally()
+		for slot := range net.tallies {
+			net.tallies[slot] = learner.NewTally()
 		}
 		const ballots = 8 // the last ballot has a reliable network and no rival
 		for number := range paxos.Number(ballots) {
-			w.campaign(paxos.Ballot{Number: number + 1, Proposer: paxos.NodeID(fmt.Sprint(random.IntN(proposers)))})
-			for steps := random.IntN(30); len(w.messages) > 0 && (steps > 0 || number == ballots-1); steps-- {
-				w.deliver(random, number < ballots-1)
+			net.campaign(paxos.Ballot{Number: number + 1, Proposer: paxos.NodeID(fmt.Sprint(random.IntN(proposers)))})
+			for steps := random.IntN(30); len(net.messages) > 0 && (steps > 0 || number == ballots-1); steps-- {
+				net.deliver(random, number < ballots-1)
 			}
 		}
 		for slot := paxos.Slot(1); slot <= slots; slot++ {
-			if value, ok := w.tallies[slot].Chosen(); !ok || value.Digest() != w.chosen[slot] {
+			if value, ok := net.tallies[slot].Chosen(); !ok || value.Digest() != net.chosen[slot] {
 				t.Fatalf("seed %d: the learner lacks the chosen value of slot %d", seed, slot)
 			}
 		}

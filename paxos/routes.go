@@ -44,7 +44,7 @@ func readRoute(r *reader) Message {
 // the leader may offer each other routes in a circle. Such a route grows with every probe, and ends at this limit.
 const MaxHops = 3
 
-// Times in intervals between two probes.
+// These durations are in multiples of the interval between two probes.
 const (
 	routeProbes    = 4   // how long a reply stays valid
 	proposerProbes = 300 // how long a silent proposer is still asked, although gossip does not list it

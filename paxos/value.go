@@ -9,8 +9,8 @@ type Command struct {
 	// The client needs no more answers for sequences below Confirmed, so their results may be forgotten.
 	Confirmed Sequence `json:"confirmed"`
 	// When the command was first submitted, all slots below Admitted had already been chosen. Admitted is the same in
-	// all copies. Package kv detects duplicates with a table of past commands. If the table has forgotten entries from
-	// slot Admitted or later, the command may be a duplicate of one of them, so kv refuses it.
+	// all copies. The state machine detects duplicates with a table of past commands. If the table has forgotten
+	// entries from slot Admitted or later, the command may be a duplicate of one of them, so it is refused.
 	Admitted Slot `json:"admitted"`
 	// Client is the client service that waits for the outcome.
 	Client NodeID `json:"client"`

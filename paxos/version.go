@@ -24,12 +24,13 @@ const (
 	HistoryVersion Number = 5
 	// CompactionVersion lets the state machine compact history to make room for a write (kv.Limit.Compacts).
 	CompactionVersion Number = 5
-	// PacksVersion lets a state keep its values on disk (kv.MoveValues), and learners save and send roots and packs.
+	// PacksVersion lets a state keep its values on disk (kv.MoveValues), and learners save and send snapshots that
+	// consist of a root file and packs.
 	PacksVersion Number = 5
-	// LeadVersion adds the claims of replica.Replica.Lead, and a configurable lifetime of idempotency keys (package
-	// custom).
+	// LeadVersion lets the replicas of a user's state machine elect one of themselves (replica.Replica.Lead), and makes
+	// the lifetime of idempotency keys configurable (package custom).
 	LeadVersion Number = 5
-	// TasksVersion adds named tasks to the claims of replica.Replica.LeadTask (package custom).
+	// TasksVersion adds such an election for each named task (replica.Replica.LeadTask, package custom).
 	TasksVersion Number = 6
 	// ChecksumsVersion adds Value.Checksums.
 	ChecksumsVersion Number = 6
@@ -37,8 +38,8 @@ const (
 	TokensVersion Number = 7
 	// UndoVersion adds kv.Skip, and conditions on the last deletion of a key (kv.TargetDeletion).
 	UndoVersion Number = 7
-	// OldestVersion is the version of the last release. A node speaks only to nodes that read it, and a cluster below
-	// it accepts no new data until it is raised. Stored data of every lower version still opens.
+	// OldestVersion is the version of the previous release. A node talks only to nodes that can read this version, and
+	// a cluster below it accepts no new data until it is raised. Stored data of every lower version still opens.
 	OldestVersion Number = 6
 	// Reads is the newest version that this program can read. It is also the number of this release.
 	Reads Number = 7

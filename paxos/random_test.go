@@ -58,7 +58,7 @@ var (
 	version1EnumSizes = map[reflect.Type]int{reflect.TypeFor[paxos.Standing](): 4, reflect.TypeFor[paxos.Reason](): 15}
 )
 
-func newDice(seed int) *paxos.Dice {
+func newSeededSource(seed int) *paxos.Dice {
 	d := paxos.Dice(seed)
 	return &d
 }
@@ -86,7 +86,7 @@ func fill(src source, v reflect.Value) {
 		return
 	}
 	if c, ok := v.Addr().Interface().(**paxos.Configuration); ok {
-		*c = drawConfiguration(src)
+		*c = randomConfiguration(src)
 		return
 	}
 	switch v.Kind() {
@@ -123,14 +123,14 @@ func fill(src source, v reflect.Value) {
 	case reflect.Struct:
 		for i := range v.NumField() {
 			name := v.Type().Name() + "." + v.Type().Field(i).Name
-			_, first := src.(version1Source)
-			_, second := src.(version2Source)
-			_, fourth := src.(version4Source)
-			_, fifth := src.(version5Source)
-			if first && slices.Contains(version2Fields, name) ||
-				(first || second) && slices.Contains(version3And4Fields, name) ||
-				(first || second || fourth) && slices.Contains(version5Fields, name) ||
-				(first || second || fourth || fifth) && slices.Contains(version6Fields, name) {
+			_, isV1 := src.(version1Source)
+			_, isV2 := src.(version2Source)
+			_, isV4 := src.(version4Source)
+			_, isV5 := src.(version5Source)
+			if isV1 && slices.Contains(version2Fields, name) ||
+				(isV1 || isV2) && slices.Contains(version3And4Fields, name) ||
+				(isV1 || isV2 || isV4) && slices.Contains(version5Fields, name) ||
+				(isV1 || isV2 || isV4 || isV5) && slices.Contains(version6Fields, name) {
 				continue
 			}
 			fill(src, v.Field(i))
@@ -140,8 +140,8 @@ func fill(src source, v reflect.Value) {
 	}
 }
 
-// drawConfiguration returns a valid configuration, because decoding rejects any other.
-func drawConfiguration(src source) *paxos.Configuration {
+// randomConfiguration returns a valid configuration, because decoding rejects any other.
+func randomConfiguration(src source) *paxos.Configuration {
 	newConfig := func(number paxos.Number, at paxos.Slot) *paxos.Configuration {
 		c := &paxos.Configuration{Number: number, At: at, Since: at,
 			Set: paxos.NewSet(memberDisks[src.Below(3):], threeSeeds.Learners)}
