@@ -51,7 +51,8 @@ type Raise struct {
 	IfEmpty bool
 }
 
-// Encode returns the body of an Open, Touch, ExpireSession, Raise, paxos.Configure or paxos.Hold, or else nil.
+// Encode returns the body of an Open, Touch, ExpireSession, Raise, paxos.Configure or paxos.Hold, or else nil. A
+// Configure changes the members, and a Hold reports that a learner has a snapshot that the change needs.
 func Encode(command any) []byte {
 	switch c := command.(type) {
 	case Open:

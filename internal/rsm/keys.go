@@ -13,6 +13,9 @@ import (
 // There are two classes of idempotency keys. A user supplies a user key, and the table never forgets it before it
 // expires: a full table refuses new keys. A client library generates a call key for one call, and the table may forget
 // it early.
+//
+// Forgetting a key raises the horizon of its class above the key's slot. The table refuses commands that were first
+// submitted below the horizon, because they may be copies of a forgotten command.
 const (
 	userKeys = iota
 	callKeys
@@ -37,8 +40,8 @@ func (set ClassSet) With(key string) ClassSet {
 	return set
 }
 
-// keyLife is how long the keys of each class are remembered, in milliseconds of log time.
-var keyLife = [keyClasses]paxos.LogTime{userKeys: 24 * 60 * 60 * 1000, callKeys: 10 * 60 * 1000}
+// keyLifetime is how long the keys of each class are remembered, in milliseconds of log time.
+var keyLifetime = [keyClasses]paxos.LogTime{userKeys: 24 * 60 * 60 * 1000, callKeys: 10 * 60 * 1000}
 
 // BodyDigest identifies the body with which a key was first used. It is the body's SHA-256 or its Checksum.
 type BodyDigest [sha256.Size]byte
@@ -104,7 +107,7 @@ func (m *Machine) RememberAgain(k KeyNote) {
 // dropKeys forgets up to n expired keys of each class. It also forgets the oldest call keys until the rest fit within
 // their bounds.
 func (m *Machine) dropKeys(n int) {
-	limit, life := m.maxKeys(callKeys), keyLife
+	limit, life := m.maxKeys(callKeys), keyLifetime
 	life[userKeys] = cmp.Or(m.Bounds.KeyLife, life[userKeys])
 	for class := range keyClasses {
 		l := &m.keyed[class]

@@ -46,11 +46,11 @@ type Options struct {
 // Machine applies the log to an Application. Only one goroutine may use it.
 type Machine struct {
 	*State
-	Bounds  Bounds
-	app     Application
-	options Options
-	due     bool
-	traits  []Traits // reused for each slot
+	Bounds      Bounds
+	app         Application
+	options     Options
+	snapshotDue bool
+	traits      []Traits // reused for each slot
 
 	increment increment // of this slot
 }
@@ -62,11 +62,11 @@ func New(state *State, app Application, o Options) *Machine {
 }
 
 // Restored tells the machine that its state was replaced.
-func (m *Machine) Restored() { m.due = false }
+func (m *Machine) Restored() { m.snapshotDue = false }
 
 // SnapshotDue reports whether to take a snapshot after the last Apply. Learners with equal Options agree on that,
 // whichever snapshot they were restored from.
-func (m *Machine) SnapshotDue() bool { return m.due }
+func (m *Machine) SnapshotDue() bool { return m.snapshotDue }
 
 // maxDropsPerSlot is how many expired idempotency keys a slot forgets, plus two for each of its commands.
 const maxDropsPerSlot = 256
@@ -80,8 +80,9 @@ func (m *Machine) Apply(entry paxos.Entry) ([]paxos.Outcome, error) {
 		return nil, err
 	}
 	// A value that was proposed again may have an older timestamp than the slot before it.
-	m.next, m.time, m.due = entry.Slot+1, max(m.time, entry.Value.Time), false
+	m.next, m.time, m.snapshotDue = entry.Slot+1, max(m.time, entry.Value.Time), false
 	if m.version >= paxos.HistoryVersion {
+		// The eras record which leader first proposed each slot, to detect logs that have diverged.
 		m.eras = paxos.ExtendEras(m.eras, entry.Slot, entry.Value.Author)
 	}
 	work := len(commands)
@@ -89,7 +90,7 @@ func (m *Machine) Apply(entry paxos.Entry) ([]paxos.Outcome, error) {
 		work += m.traits[i].Parts
 	}
 	m.dropKeys(maxDropsPerSlot + 2*work)
-	if entry.Value.Began != 0 {
+	if entry.Value.Began != 0 { // the leader marks the first slot of a new configuration
 		m.setMembers(m.members.Begin(entry.Value.Began, m.position()))
 	}
 	m.app.BeginSlot(&entry)
@@ -135,7 +136,7 @@ func (m *Machine) Perform(command any, at paxos.Outcome) {
 	case Raise:
 		if c.Version == m.version+1 && (!c.IfEmpty || m.app.IsEmpty()) {
 			if m.version = c.Version; c.Version == paxos.PacksVersion {
-				m.freshBytes = 0 // see countTowardsSnapshot
+				m.logBytes = 0 // see countTowardsSnapshot
 			}
 		}
 	case paxos.Configure, paxos.Hold:
@@ -147,16 +148,16 @@ func (m *Machine) Perform(command any, at paxos.Outcome) {
 }
 
 // A snapshot is as large as the state, however short the log since the last snapshot. So the snapshot of a large state
-// is due only when the log has grown by 1/logPart of the state's size. An acceptor that cannot hold so much log asks
+// is due only when the log has grown by 1/logDivisor of the state's size. An acceptor that cannot hold so much log asks
 // for earlier snapshots.
 const (
-	logPart           = 4
+	logDivisor        = 4
 	maxIntervalFactor = 2 // before paxos.MachinesVersion, the interval is at most this multiple of SnapshotBytes
 )
 
-// An incremental save, which writes only the changes, is due after 1/incrementPart of SnapshotBytes. If the part that
-// every save writes in full exceeds 1/logPart of that interval, the interval grows, up to SnapshotBytes.
-const incrementPart = 8
+// An incremental save, which writes only the changes, is due after 1/incrementDivisor of SnapshotBytes. If the part
+// that every save writes in full exceeds 1/logDivisor of that interval, the interval grows, up to SnapshotBytes.
+const incrementDivisor = 8
 
 // unsavedIncrements is how many increments a learner with a slow disk holds in memory. Together they may take as much
 // memory as the state's limit, which is what full snapshots need for a second state. A learner holds more increments
@@ -176,23 +177,24 @@ func (m *Machine) CountIncrement(changed, fixed int) { m.increment = increment{t
 // countTowardsSnapshot decides whether a snapshot is due. One is also due at fixed slots, so that learners with
 // different options have snapshots in common: only states of the same slot can be compared.
 //
-// The count is a part of the state, and learners stop if their states differ. So it must not depend on the options:
-// from paxos.PacksVersion on it is never reset, and a snapshot is due whenever it passes a multiple of the interval.
+// The count of bytes is a part of the state, and learners stop if their states differ. So it must not depend on the
+// options: from paxos.PacksVersion on it is never reset, and a snapshot is due whenever it passes a multiple of the
+// interval.
 func (m *Machine) countTowardsSnapshot(entry *paxos.Entry) {
-	before, interval := m.freshBytes, max(1, m.interval())
-	m.freshBytes += uint64(max(entry.Value.Size(), m.increment.changed))
+	before, interval := m.logBytes, max(1, m.interval())
+	m.logBytes += uint64(max(entry.Value.Size(), m.increment.changed))
 	m.increment = increment{}
-	m.due = m.due || uint64(entry.Slot)%m.options.SnapshotSlots == 0
+	m.snapshotDue = m.snapshotDue || uint64(entry.Slot)%m.options.SnapshotSlots == 0
 	if m.version >= paxos.PacksVersion {
-		m.due = m.due || m.freshBytes/interval > before/interval
-	} else if m.due = m.due || m.freshBytes >= interval; m.due {
-		m.freshBytes = 0
+		m.snapshotDue = m.snapshotDue || m.logBytes/interval > before/interval
+	} else if m.snapshotDue = m.snapshotDue || m.logBytes >= interval; m.snapshotDue {
+		m.logBytes = 0
 	}
 }
 
 // interval returns the bytes between two snapshots.
 func (m *Machine) interval() uint64 {
-	base, part := uint64(m.options.SnapshotBytes), (m.app.StoredBytes()+m.StoredBytes())/logPart
+	base, part := uint64(m.options.SnapshotBytes), (m.app.StoredBytes()+m.StoredBytes())/logDivisor
 	switch {
 	case m.version < paxos.MachinesVersion:
 		return min(max(base, uint64(part)), maxIntervalFactor*base)
@@ -201,7 +203,7 @@ func (m *Machine) interval() uint64 {
 	}
 	bytes := max(base, nearPowerOfTwo(part))
 	if m.increment.counted {
-		bytes = min(max(base/incrementPart, nearPowerOfTwo(logPart*(m.increment.fixed+m.StoredBytes()))), base)
+		bytes = min(max(base/incrementDivisor, nearPowerOfTwo(logDivisor*(m.increment.fixed+m.StoredBytes()))), base)
 		if limit := m.app.LimitBytes(); limit > 0 {
 			bytes = min(bytes, uint64(limit/unsavedIncrements))
 		}

@@ -63,14 +63,14 @@ func newTestMachine(b Bounds, onEffect func(*paxos.Command, paxos.Outcome)) *Mac
 // modelTest applies one random log to the model and to two machines, and compares them.
 type modelTest struct {
 	*testing.T
-	rng      *rand.Rand
-	model    model
-	steady   *Machine
-	restored *Machine // is often replaced by its snapshot
-	keys     int      // the number of distinct idempotency keys that clients use
-	sent     []paxos.Command
-	effects  map[paxos.CommandName]bool
-	byKey    map[string]modelKey // the latest effect
+	rng        *rand.Rand
+	model      model
+	continuous *Machine
+	restored   *Machine // often replaced by a snapshot of the first machine
+	keys       int      // the number of distinct idempotency keys that clients use
+	sent       []paxos.Command
+	effects    map[paxos.CommandName]bool
+	byKey      map[string]modelKey // the latest effect under each idempotency key
 }
 
 func newModelTest(t *testing.T, seed uint64) *modelTest {
@@ -87,7 +87,7 @@ func newModelTest(t *testing.T, seed uint64) *modelTest {
 		KeyLife:  pick[paxos.LogTime](rng, 0, 1000, 20_000),
 	}
 	r.model = model{bounds: b, sessions: map[paxos.SessionID]*modelSession{}}
-	r.steady, r.restored = newTestMachine(b, r.checkOnce), newTestMachine(b, func(*paxos.Command, paxos.Outcome) {})
+	r.continuous, r.restored = newTestMachine(b, r.checkOnce), newTestMachine(b, func(*paxos.Command, paxos.Outcome) {})
 	return r
 }
 
@@ -99,17 +99,17 @@ func (r *modelTest) checkOnce(c *paxos.Command, at paxos.Outcome) {
 		r.Fatalf("slot %d: %+v takes effect twice", at.Slot, c)
 	}
 	if last, ok := r.byKey[c.Key]; ok && c.Key != "" && (c.Admitted <= last.outcome.Slot ||
-		classOf(c.Key) == userKeys && r.steady.Time()-last.used <= r.model.life(userKeys)) {
+		classOf(c.Key) == userKeys && r.continuous.Time()-last.used <= r.model.keyLifetime(userKeys)) {
 		r.Fatalf("slot %d: %+v takes effect during the life of its key: %+v", at.Slot, c, last)
 	}
-	r.effects[c.Name()], r.byKey[c.Key] = true, modelKey{used: r.steady.Time(), outcome: at}
+	r.effects[c.Name()], r.byKey[c.Key] = true, modelKey{used: r.continuous.Time(), outcome: at}
 }
 
-// send adds a new command to the commands that may be chosen. It reopens sessions that were forgotten.
-func (r *modelTest) send() {
+// addCommand adds a new command to the commands that may be chosen. It reopens sessions that were forgotten.
+func (r *modelTest) addCommand() {
 	n := len(r.sent) + 1
 	c := paxos.Command{Session: paxos.SessionID(1 + r.rng.IntN(4)), Sequence: paxos.Sequence(n),
-		Confirmed: paxos.Sequence(max(0, n-r.rng.IntN(60))), Admitted: r.steady.Applied(), Body: []byte("a")}
+		Confirmed: paxos.Sequence(max(0, n-r.rng.IntN(60))), Admitted: r.continuous.Applied(), Body: []byte("a")}
 	switch roll := r.rng.IntN(40); {
 	case roll == 0 || roll < 20 && r.model.sessions[c.Session] == nil:
 		c.Body = Encode(Open{})
@@ -126,16 +126,16 @@ func (r *modelTest) send() {
 
 // nextEntry returns the next entry. A command may be chosen any number of times, however late.
 func (r *modelTest) nextEntry() paxos.Entry {
-	e := paxos.Entry{Slot: r.steady.Applied()}
-	e.Value.Time = r.steady.Time() + pick[paxos.LogTime](r.rng, 0, 250, 500)
+	e := paxos.Entry{Slot: r.continuous.Applied()}
+	e.Value.Time = r.continuous.Time() + pick[paxos.LogTime](r.rng, 0, 250, 500)
 	if r.rng.IntN(80) == 0 {
 		e.Value.Time = pick(r.rng, 0, e.Value.Time+10*minute, e.Value.Time+day)
 	}
-	for _, body := range r.steady.AppendChores(nil, e.Value.Time+1000) { // a learner's clock may be ahead
+	for _, body := range r.continuous.AppendChores(nil, e.Value.Time+1000) { // a learner's clock may be ahead
 		r.sent = append(r.sent, paxos.Command{Body: body})
 	}
 	for range 1 + r.rng.IntN(6) {
-		r.send()
+		r.addCommand()
 		age := r.rng.IntN(min(len(r.sent), pick(r.rng, 1, 1, 8, 40, len(r.sent))))
 		e.Value.Commands = append(e.Value.Commands, r.sent[len(r.sent)-1-age])
 	}
@@ -149,13 +149,13 @@ func equalOutcomes(a, b paxos.Outcome) bool {
 func (r *modelTest) applyNext() []paxos.Outcome {
 	e := r.nextEntry()
 	want := r.model.apply(e)
-	for _, m := range []*Machine{r.steady, r.restored} {
+	for _, m := range []*Machine{r.continuous, r.restored} {
 		if got, err := m.Apply(e); err != nil || !slices.EqualFunc(got, want, equalOutcomes) {
 			r.Fatalf("%+v\n got %+v, %v\nwant %+v", e, got, err, want)
 		}
 	}
 	summary := func(m *Machine) any { return []any{m.Header(), m.SnapshotDue(), m.HeapBytes(), m.StoredBytes()} }
-	if a, b := summary(r.steady), summary(r.restored); !reflect.DeepEqual(a, b) {
+	if a, b := summary(r.continuous), summary(r.restored); !reflect.DeepEqual(a, b) {
 		r.Fatalf("slot %d: the restored machine has %+v, want %+v", e.Slot, b, a)
 	}
 	return want
@@ -187,7 +187,7 @@ func (r *modelTest) restore(frozen State, table []byte) {
 
 func (r *modelTest) run(verdicts map[paxos.Verdict]int) {
 	for range 20 {
-		frozen, keys := r.steady.Freeze(), slices.Concat(r.model.keys[:]...)
+		frozen, keys := r.continuous.Freeze(), slices.Concat(r.model.keys[:]...)
 		table := r.encode(&frozen)
 		if !bytes.Equal(r.encode(r.restored.State), table) {
 			r.Fatalf("the machines differ before slot %d", frozen.Applied())

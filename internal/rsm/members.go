@@ -7,8 +7,9 @@ func (s *State) WantsMembers() bool {
 	return s.version >= paxos.MembersVersion && s.members.Configuration == nil
 }
 
-// ChangeMembers applies a paxos.Configure or a paxos.Hold to the members of a cluster with the given version. It also
-// reports whether a snapshot is due.
+// ChangeMembers applies a paxos.Configure (a change of members) or a paxos.Hold (a learner's report that it has the
+// snapshot that completes a change) to the members of a cluster with the given version. It also reports whether a
+// snapshot is due.
 func ChangeMembers(m paxos.Members, command any, at paxos.Position, version paxos.Number) (paxos.Members, bool) {
 	switch c := command.(type) {
 	case paxos.Configure:
@@ -23,7 +24,7 @@ func ChangeMembers(m paxos.Members, command any, at paxos.Position, version paxo
 }
 
 func (m *Machine) setMembers(members paxos.Members, snapshotDue bool) {
-	m.members, m.due = members, m.due || snapshotDue
+	m.members, m.snapshotDue = members, m.snapshotDue || snapshotDue
 }
 
 // position returns the position of the slot that is being applied.

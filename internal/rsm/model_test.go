@@ -9,7 +9,12 @@ import (
 	"paxos/paxos"
 )
 
-// model is a simple reference implementation of the table, in plain maps and slices, with testApp built in.
+// model is a simple reference implementation of the table that detects duplicate commands, in plain maps and slices. It
+// has the application of the tests built in.
+//
+// A session's notes are the outcomes that its client has not confirmed. Forgetting a session or a key raises a horizon
+// above its last slot. A command whose Admitted slot is below the horizon is refused, because it may be a copy of a
+// forgotten command. A session's since is the horizon at which it was opened.
 type model struct {
 	bounds   Bounds
 	time     paxos.LogTime
@@ -36,14 +41,14 @@ const (
 	day                  = 24 * 60 * minute
 )
 
-func (m *model) life(class int) paxos.LogTime {
+func (m *model) keyLifetime(class int) paxos.LogTime {
 	return [...]paxos.LogTime{userKeys: cmp.Or(m.bounds.KeyLife, day), callKeys: 10 * minute}[class]
 }
 
 func (m *model) apply(e paxos.Entry) (outcomes []paxos.Outcome) {
 	m.time = max(m.time, e.Value.Time)
 	for class := range keyClasses {
-		for len(m.keys[class]) > 0 && m.time-m.keys[class][0].used > m.life(class) {
+		for len(m.keys[class]) > 0 && m.time-m.keys[class][0].used > m.keyLifetime(class) {
 			m.forgetKey(class)
 		}
 	}
@@ -104,7 +109,7 @@ func (m *model) execute(c paxos.Command, at paxos.Outcome) paxos.Outcome {
 			return at
 		}
 	}
-	if c.Key != "" && class == userKeys && m.room(userKeys) <= 0 {
+	if c.Key != "" && class == userKeys && m.keyRoomLeft(userKeys) <= 0 {
 		at.Result = []byte(noRoom)
 	} else if at.Result = resultAt(at); c.Key != "" {
 		m.keys[class] = append(m.keys[class], modelKey{c.Key, string(c.Body), m.time, at})
@@ -112,8 +117,8 @@ func (m *model) execute(c paxos.Command, at paxos.Outcome) paxos.Outcome {
 	return at
 }
 
-// room is negative if a class exceeds one of its bounds, and zero if it has reached one.
-func (m *model) room(class int) int {
+// keyRoomLeft is negative if a class exceeds one of its bounds, and zero if it has reached one.
+func (m *model) keyRoomLeft(class int) int {
 	left := m.bounds.Keys[class]
 	for _, k := range m.keys[class] {
 		left = Holding{left.Keys - 1, left.Bytes - keyNoteOverhead - len(k.key) - len(k.outcome.Result)}
@@ -122,7 +127,7 @@ func (m *model) room(class int) int {
 }
 
 func (m *model) enforceBounds(id paxos.SessionID) {
-	for m.room(callKeys) < 0 {
+	for m.keyRoomLeft(callKeys) < 0 {
 		m.forgetKey(callKeys)
 	}
 	s, size := m.sessions[id], 0
