@@ -12,7 +12,8 @@ import (
 	"paxos/paxos"
 )
 
-// application implements rsm.Application.
+// application implements rsm.Application. Users' commands arrive in bundles, which are lists of commands that share one
+// name and at most one idempotency key.
 type application struct{ *Machine }
 
 func (m application) Decode(commands []paxos.Command, traits []rsm.Traits) (err error) {
@@ -29,7 +30,7 @@ func (m application) Execute(c *paxos.Command, at paxos.Outcome) paxos.Outcome {
 		if options, bundle := unwrap(c.Body); bundle != nil {
 			return m.executeBundle(c.Key, options, bundle, at)
 		}
-		m.takeCheckpoint(at.Slot) // nil without a bundle is a check command
+		m.takeCheckpoint(at.Slot) // decode returns nil only for a bundle or a checkpoint command
 	case Claim:
 		at.Result = appendResult(nil, m.claim(command), nil)
 	default:
@@ -38,8 +39,8 @@ func (m application) Execute(c *paxos.Command, at paxos.Outcome) paxos.Outcome {
 	return at
 }
 
-// executeBundle applies a bundle, unless its idempotency key was used before, its term is over, or its key does not
-// fit.
+// executeBundle applies a bundle, unless its idempotency key was used before, the table of keys is full, or the bundle
+// is fenced by a leadership term (see Claim) that is over.
 func (m *Machine) executeBundle(key string, o Options, bundle []byte, at paxos.Outcome) paxos.Outcome {
 	if key != "" {
 		if m.Version() >= paxos.LeadVersion { // an older snapshot format cannot store keyLife
@@ -92,7 +93,7 @@ func (m *Machine) applyBundle(bundle []byte, note *rsm.KeyNote) (results []byte)
 	hash := sha256.New()
 	hash.Write(m.state.results[:])
 	hash.Write(results)
-	m.state.results, m.unchecked = paxos.Digest(hash.Sum(m.state.results[:0])), true
+	m.state.results, m.needsCheckpoint = paxos.Digest(hash.Sum(m.state.results[:0])), true
 	return bytes.Clone(results)
 }
 
@@ -117,7 +118,7 @@ func (m *Machine) applyEach(results []byte, commands [][]byte, apply func(comman
 }
 
 func (m application) EndSlot() {
-	if m.HasOwnDisk() { // each snapshot makes receipts obsolete
+	if m.HasOwnDisk() { // each snapshot makes receipts obsolete, so their size decides when one is due
 		m.CountIncrement(m.disk.slotResults, 0)
 	}
 }

@@ -19,6 +19,9 @@ import (
 //	Claim:               | version | 67 | term | holder | duration | from paxos.TasksVersion on, if any: task |
 //
 // The result of a bundle has one part for each command: | Status | length | result |. That of a Claim has one part.
+//
+// A bundle is a list of the user's commands. A Claim asks to lead a task of the user's program for a time, under a
+// fencing token called a term.
 const (
 	opBundle  = 64
 	opCheck   = 65
@@ -30,9 +33,9 @@ const (
 // exist.
 var Stamp = rsm.Encode(rsm.ExpireSession{})
 
-// checkBody is the check command, which makes every learner take a checkpoint (see Machine.Checkpoint). Learners
-// propose it.
-var checkBody = []byte{rsm.BodyVersion, opCheck}
+// checkpointBody is the check command, which makes every learner take a checkpoint, a digest of its state (see
+// Machine.Checkpoint). Learners propose it.
+var checkpointBody = []byte{rsm.BodyVersion, opCheck}
 
 const (
 	// MaxParts is the maximum number of commands in a bundle.
@@ -96,7 +99,7 @@ func unwrap(body []byte) (o Options, bundle []byte) {
 
 func isBundle(c paxos.Command) bool { return hasOp(c.Body, opBundle) || hasOp(c.Body, opOptions) }
 
-func isCheck(c paxos.Command) bool { return string(c.Body) == string(checkBody) }
+func isCheckpoint(c paxos.Command) bool { return string(c.Body) == string(checkpointBody) }
 
 func hasOp(body []byte, op byte) bool {
 	return len(body) > 2 && body[0] == rsm.BodyVersion && body[1] == op
@@ -136,7 +139,7 @@ func EachResult(results []byte, f func(Status, []byte)) error {
 func decode(c *paxos.Command, maxBytes int) (command any, traits rsm.Traits, err error) {
 	_, bundle := unwrap(c.Body)
 	switch {
-	case isCheck(*c):
+	case isCheckpoint(*c):
 		return nil, rsm.Traits{Idempotent: true}, nil
 	case hasOp(c.Body, opClaim):
 		command, err = decodeClaim(c.Body)
@@ -183,7 +186,7 @@ func Rules(maxBytes int) rsm.Rules {
 			return bundle == nil // a user's command may add data
 		},
 		Raises: rsm.Raises,
-		NoOp:   checkBody,
+		NoOp:   checkpointBody,
 		ReadState: func(r io.Reader) (paxos.State, error) {
 			s, err := Skim(r)
 			if err != nil {

@@ -10,6 +10,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// A Claim{term, holder, duration, task} asks to lead a task of the user's program for a time, under a term number. A
+// command that carries a term takes effect only while that term is the latest.
 func TestClaimFencesEarlierTerms(t *testing.T) {
 	h := newReferenceLog(t, paxos.LeadVersion)
 	inTerm := func(term uint64) []byte { return Options{Term: term}.Wrap(Bundle(nil)) }
@@ -42,7 +44,7 @@ func TestClaimFencesEarlierTerms(t *testing.T) {
 	}
 	old := newReferenceLog(t, paxos.LeadVersion-1)
 	if old.appendSlot(0, old.newCommand("", Claim{1, 7, 100, ""}.Encode()))[0] != NotLeading {
-		t.Error("a term has begun that no snapshot of this version would hold")
+		t.Error("a Claim succeeded at a version whose snapshots cannot store terms")
 	}
 }
 
@@ -76,7 +78,7 @@ func TestClaimsOfTasksAreIndependent(t *testing.T) {
 	}
 	old := newReferenceLog(t, paxos.TasksVersion-1)
 	if old.appendSlot(0, old.newCommand("", Claim{1, 7, 100, "a"}.Encode()))[0] != NotLeading {
-		t.Error("a task has begun that no snapshot of this version would hold")
+		t.Error("a Claim of a task succeeded at a version whose snapshots cannot store tasks")
 	}
 }
 
@@ -90,8 +92,8 @@ func TestBundleDefersCommandsAfterALargeResult(t *testing.T) {
 
 // FuzzDecoders reads its input as a command, a result, a receipt and a state.
 func FuzzDecoders(f *testing.F) {
-	h := newReferenceLog(f, paxos.Reads)
-	h.appendSlot(1, h.newCommand("", Claim{1, 7, 100, "task"}.Encode()), h.newCommand("", checkBody),
+	h := newReferenceLog(f, paxos.Reads) // the newest cluster version
+	h.appendSlot(1, h.newCommand("", Claim{1, 7, 100, "task"}.Encode()), h.newCommand("", checkpointBody),
 		h.newCommand("key", Options{1, 1000}.Wrap(Bundle([]byte("a")))))
 	for _, c := range h.sent {
 		f.Add(c.Body)

@@ -12,7 +12,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// testLearner calls a Machine as a learner does. Its fields survive a crash.
+// testLearner calls a Machine as a learner does, to apply a reference log to a DiskMachine. Its fields survive a crash.
 type testLearner struct {
 	*referenceLog
 	rng        *rand.Rand

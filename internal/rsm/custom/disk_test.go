@@ -13,7 +13,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// applyNext applies the next slot to m, and returns an error unless m behaves like the machine in memory.
+// applyNext applies the next slot of the reference log to m. It returns an error unless m behaves like the in-memory
+// machine that produced the log.
 func (h *referenceLog) applyNext(m *Machine) error {
 	want := h.slots[m.Applied()-1]
 	outcomes, err := m.Apply(want.entry)
@@ -46,7 +47,7 @@ func (h *referenceLog) fullStates(disk *diskHashChain) (states []*State) {
 	return states
 }
 
-func TestDiskMachineThatDoesNotFitIsRefused(t *testing.T) {
+func TestDiskMachineThatDoesNotMatchTheLogIsRefused(t *testing.T) {
 	h, other := newReferenceLog(t, paxos.LeadVersion), newReferenceLog(t, paxos.LeadVersion)
 	for range 8 {
 		h.appendSlot(0, h.newCommand("", Bundle([]byte("a"))))

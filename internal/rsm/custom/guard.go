@@ -171,20 +171,20 @@ func (g *Guard) callRestore(slot paxos.Slot, f func() error) error {
 
 // restore calls the user's Restore, within callRestore.
 func (g *Guard) restore(snapshot io.Reader) error {
-	in := &interruptible{Reader: snapshot, guard: g}
+	in := &interruptibleReader{Reader: snapshot, guard: g}
 	if err := g.machine.(restorer).Restore(in); !in.hasFailed {
 		return err
 	}
 	return ErrInterrupted
 }
 
-type interruptible struct {
+type interruptibleReader struct {
 	io.Reader
 	guard     *Guard
 	hasFailed bool
 }
 
-func (r *interruptible) Read(b []byte) (int, error) {
+func (r *interruptibleReader) Read(b []byte) (int, error) {
 	if r.hasFailed = r.guard.isInterrupted.Load(); r.hasFailed {
 		return 0, ErrInterrupted
 	}

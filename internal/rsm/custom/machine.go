@@ -73,9 +73,9 @@ type Machine struct {
 
 	progress atomic.Uint64
 
-	checkpoint paxos.StateIs
-	unchecked  bool          // results may have changed since the checkpoint
-	checkAt    paxos.LogTime // no check is proposed before this time
+	checkpoint       paxos.StateIs
+	needsCheckpoint  bool          // results may have changed since the checkpoint
+	nextCheckpointAt paxos.LogTime // no check is proposed before this time
 }
 
 // New returns the machine before the first slot. It takes over the user's machine from any earlier Machine of guard.
@@ -115,7 +115,7 @@ func (m *Machine) Start() error {
 		}
 		if m.HasOwnDisk() && m.Index() == 0 {
 			abortOnError("IsEmpty", m.guard.checkEmpty())
-			_, m.unchecked = m.guard.machine.(digester) // the replicas may have begun with different data
+			_, m.needsCheckpoint = m.guard.machine.(digester) // the replicas may have begun with different data
 		}
 		return nil
 	})
@@ -152,7 +152,7 @@ func (m *Machine) needsGuard(commands []paxos.Command) bool {
 		return true
 	}
 	_, hasDigest := m.guard.machine.(digester)
-	return hasDigest && slices.ContainsFunc(commands, isCheck) && m.guard.lockWithin(digestWait)
+	return hasDigest && slices.ContainsFunc(commands, isCheckpoint) && m.guard.lockWithin(digestWait)
 }
 
 // Restore implements learner.Machine, for a state that Skim returned.
@@ -161,7 +161,7 @@ func (m *Machine) Restore(state paxos.State) error {
 	return m.guard.callRestore(s.Applied()-1, func() error {
 		m.commit()
 		m.state, m.Bounds.KeyLife = State{State: s.Thaw(), ownState: s.ownState}, s.keyLife
-		m.checkpoint, m.unchecked, m.mayHaveState = paxos.StateIs{}, true, false
+		m.checkpoint, m.needsCheckpoint, m.mayHaveState = paxos.StateIs{}, true, false
 		m.Restored()
 		data, _ := s.data.(storedData)
 		switch {
@@ -177,10 +177,11 @@ func (m *Machine) Restore(state paxos.State) error {
 // Checkpoint returns the slot of the last check, and a digest of the state there. See learner.Config.Checkpoint.
 func (m *Machine) Checkpoint() paxos.StateIs { return m.checkpoint }
 
-// A check is proposed at most once per checkEvery, and rarely enough that Digest takes about 1/digestShare of the time.
+// A checkpoint is proposed at most once per checkEvery, and rarely enough that Digest takes about 1/digestTimeFactor of
+// the time.
 const (
-	checkEvery  = time.Second
-	digestShare = 100
+	checkEvery       = time.Second
+	digestTimeFactor = 100
 )
 
 func (m *Machine) takeCheckpoint(slot paxos.Slot) {
@@ -190,25 +191,25 @@ func (m *Machine) takeCheckpoint(slot paxos.Slot) {
 	hash, begun := sha256.New(), time.Now()
 	hash.Write(m.state.results[:])
 	if d, ok := m.guard.machine.(digester); ok && !m.guard.isLocked { // a slow reader holds the lock
-		m.checkAt = m.Time() + paxos.LogTime(checkEvery.Milliseconds())
+		m.nextCheckpointAt = m.Time() + paxos.LogTime(checkEvery.Milliseconds())
 		return
 	} else if ok {
 		m.commit()
 		hash.Write(d.Digest())
 	}
-	m.checkpoint, m.unchecked = paxos.StateIs{Slot: slot, Digest: paxos.Digest(hash.Sum(nil))}, false
-	m.checkAt = m.Time() + paxos.LogTime(max(checkEvery, digestShare*time.Since(begun)).Milliseconds())
+	m.checkpoint, m.needsCheckpoint = paxos.StateIs{Slot: slot, Digest: paxos.Digest(hash.Sum(nil))}, false
+	m.nextCheckpointAt = m.Time() + paxos.LogTime(max(checkEvery, digestTimeFactor*time.Since(begun)).Milliseconds())
 }
 
-// stampAfter is the maximum log time, in milliseconds, that an idle cluster loses when its leader fails. A new leader
-// continues from the last Stamp in the log.
-const stampAfter = 1000
+// stampInterval is how often an idle learner proposes Stamp, a command that only records the log time, in milliseconds.
+// A new leader continues from the last time in the log, so this is the most that an idle cluster loses in a failover.
+const stampInterval = 1000
 
-// Chores implements node.Machine.
+// Chores implements node.Machine. It returns the housekeeping commands that are due.
 func (m *Machine) Chores(now paxos.LogTime) (bodies [][]byte) {
-	if m.unchecked && now >= m.checkAt {
-		bodies = append(bodies, checkBody)
-	} else if m.guard.SeesTime() && now >= m.Time()+stampAfter {
+	if m.needsCheckpoint && now >= m.nextCheckpointAt {
+		bodies = append(bodies, checkpointBody)
+	} else if m.guard.SeesTime() && now >= m.Time()+stampInterval {
 		bodies = append(bodies, Stamp)
 	}
 	return m.AppendChores(bodies, now)

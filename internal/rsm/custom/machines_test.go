@@ -17,7 +17,7 @@ type hashChain struct {
 	Sum   uint32
 }
 
-// largeCommand is a command whose result defers the rest of its bundle.
+// largeCommand is a command whose result is so large that the later commands of its bundle are deferred.
 const largeCommand = "large"
 
 func (c *hashChain) ApplyAt(_ uint64, logTime time.Duration, command []byte) []byte {
@@ -132,7 +132,7 @@ func (d *diskHashChain) Commit(r Receipt) error {
 
 func (d *diskHashChain) Rollback() error { d.batch = nil; return nil }
 
-// syncedChain is a diskHashChain that may fall back to any of its versions in a crash.
+// syncedChain is a diskHashChain with a Sync method. In a crash it may fall back to any version since the last Sync.
 type syncedChain struct{ *diskHashChain }
 
 func (d syncedChain) Sync() error {

@@ -8,12 +8,12 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// concurrentChain is a diskHashChain that may be read while a batch is open.
+// concurrentChain is a test's DiskMachine that may be read while a batch is open.
 type concurrentChain struct{ *diskHashChain }
 
 func (concurrentChain) ReadsBesideWrites() bool { return true }
 
-// A turn sends its results before it commits, so the open batch may hold an acknowledged command.
+// A learner sends results before it commits the batch, so the open batch may hold an acknowledged command.
 func TestReadCaughtUpOfAConcurrentReaderWaitsForTheOpenBatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h, disk := newReferenceLog(t, paxos.LeadVersion), newDiskChain()

@@ -10,23 +10,23 @@ import (
 	"paxos/paxos"
 )
 
-// receiptForm begins the data of a Receipt. The CRC32C has 4 bytes, big-endian, and the other numbers are varints.
+// receiptFormat begins the data of a Receipt. The CRC32C has 4 bytes, big-endian, and the other numbers are varints.
 //
-//	| receiptForm | the index before the batch | bundles | CRC32C |
+//	| receiptFormat | the index before the batch | bundles | CRC32C |
 //	bundle: | checksum | commands | time | slot | position | length, results | length, key | with a key: SHA-256 |
-const receiptForm = 1
+const receiptFormat = 1
 
-// appliedBundle is a bundle in a receipt, or the piece of a bundle that fits into the batch.
+// appliedBundle is a bundle of commands in a receipt, or the piece of a bundle that fits into the batch.
 type appliedBundle struct {
 	checksum    uint32 // of the bundle; it detects the log of another cluster
 	commands    uint64 // the number of commands that were not deferred
 	time        paxos.LogTime
-	rsm.KeyNote // its Key may be empty, and its Outcome has no name
+	rsm.KeyNote // the idempotency key, which may be empty, and the outcome
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-func newReceipt(before uint64) []byte { return codec.PutUint([]byte{receiptForm}, before) }
+func newReceipt(before uint64) []byte { return codec.PutUint([]byte{receiptFormat}, before) }
 
 func (a *appliedBundle) append(b []byte) []byte {
 	o := &a.Outcome
@@ -65,7 +65,7 @@ func readReceipts(machine DiskMachine) (last uint64, bundles map[uint64]appliedB
 		if end < 1 || binary.BigEndian.Uint32(data[end:]) != crc32.Checksum(data[:end], castagnoli) {
 			return 0, nil, fmt.Errorf("a receipt of %d bytes is not as Commit got it", len(data))
 		}
-		if data[0] != receiptForm {
+		if data[0] != receiptFormat {
 			return 0, nil, &paxos.NewerError{What: "a receipt"}
 		}
 		r := codec.NewReader(data[1:end])

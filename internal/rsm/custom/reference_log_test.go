@@ -89,8 +89,8 @@ func (h *referenceLog) appendSlot(after paxos.LogTime, commands ...paxos.Command
 	return statuses
 }
 
-// newRandomLog returns a log with duplicate commands, idempotency keys, claims, fenced bundles, checks, and one bundle
-// with a deferred part.
+// newRandomLog returns a log with duplicate commands, idempotency keys, claims to lead a task, bundles that are valid
+// only during such a claim's term, checkpoints, and one bundle whose last command is deferred.
 func newRandomLog(t testing.TB, seed uint64) *referenceLog {
 	const slots = 40
 	h, rng := newReferenceLog(t, paxos.LeadVersion), rand.New(rand.NewPCG(seed, 0))
@@ -114,7 +114,7 @@ func (h *referenceLog) randomCommand(rng *rand.Rand) paxos.Command {
 	case 0:
 		return h.sent[max(0, len(h.sent)-1-rng.IntN(8))]
 	case 1:
-		return paxos.Command{Body: [][]byte{checkBody, checkBody, Stamp}[rng.IntN(3)]}
+		return paxos.Command{Body: [][]byte{checkpointBody, checkpointBody, Stamp}[rng.IntN(3)]}
 	case 2:
 		return h.newCommand("", Claim{term + min(1, rng.Uint64N(3)), rng.Uint64N(2), 600, ""}.Encode())
 	case 3:

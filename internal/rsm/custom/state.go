@@ -11,13 +11,21 @@ import (
 	"paxos/paxos"
 )
 
-// A mark begins the binary form of a State. Its last byte is the number of the form. A partial state ends after the
-// table, because a DiskMachine has the rest.
+// The encoding of a State begins with a mark, whose last byte is the number of the format. A partial state ends after
+// the table, because a DiskMachine stores the user's data itself.
 //
 //	| mark | header (a record) | the table of package rsm | the user's snapshot, up to the end |
 //	header: | version | applied | time | 2 horizons | fresh bytes | commands | sessions | notes | keys |
 //	        | hash of the results (32 bytes) | from version 5 on: life of keys, tenures, eras | members |
 //	tenures: in version 5 | term | holder | until |, and later | count | count × (term | holder | until | task) |
+//
+// The table detects duplicate commands. In the header:
+//
+//   - sessions, notes (stored outcomes) and keys (idempotency keys) count the table's records;
+//   - horizons are the slots below which the table has forgotten keys: those of users, and those that clients draw;
+//   - fresh bytes is the amount of applied log, which decides when a snapshot is due;
+//   - a tenure is a program's lease on a named task, and its term is the lease's fencing token, not a ballot;
+//   - an era is a run of slots that one leader first proposed.
 const (
 	Mark        = "sm\x01"
 	PartialMark = "sp\x01"
@@ -32,14 +40,14 @@ type State struct {
 
 // ownState holds this package's part of the replicated state.
 type ownState struct {
-	commands uint64        // the number that the user's machine has applied, and the index of the last
-	results  paxos.Digest  // a chain of hashes over all of their results
-	keyLife  paxos.LogTime // see Options
-	tenures  tenures
+	commands uint64        // how many commands the user's machine has applied
+	results  paxos.Digest  // a chain of hashes over the results of all those commands
+	keyLife  paxos.LogTime // how long idempotency keys are remembered
+	tenures  tenures       // who leads each task
 }
 
 // Successor returns the first state of a new cluster that continues from s (see rsm.State.Succeed). Its terms exceed
-// those that the old cluster may have issued after s, because they fence effects outside the cluster.
+// any that the old cluster may have issued after s, because programs use terms as fencing tokens outside the cluster.
 func (s *State) Successor(now uint64) *State {
 	next := *s
 	if next.Succeed(now); s.Version() >= paxos.TasksVersion { // the previous release may have begun this restore
@@ -119,7 +127,7 @@ func (s *State) SetSource(source func(read func(io.Reader) error) error) {
 	}
 }
 
-// storedData is the source of a skimmed state.
+// storedData reads the bytes of a state again whose user's snapshot Skim has skipped.
 type storedData func(read func(io.Reader) error) error
 
 func noSource(func(io.Reader) error) error { return errors.New("the state was only skimmed") }
@@ -161,7 +169,7 @@ func readStart(in *rsm.RecordReader) (s *State, h rsm.Header, err error) {
 	if err == nil {
 		err = in.Each(1, func(r *codec.Reader) { s.readHeader(r, &h) })
 	}
-	if h.Version > paxos.Reads {
+	if h.Version > paxos.Reads { // the newest version that this release can read
 		err = &paxos.NewerError{What: "the state", Version: h.Version}
 	}
 	return s, h, err

@@ -8,9 +8,10 @@ import (
 	"paxos/paxos"
 )
 
-// Tenure says which caller of replica.Replica.LeadTask leads a task. It is a lease with a fencing token (M. Burrows,
-// The Chubby Lock Service, section 2.4). Time only decides when the next term may begin. Safety rests on the term,
-// which each command of a leader carries (see Options). All tasks draw their terms from one sequence.
+// Tenure says which caller of replica.Replica.LeadTask leads a task, a named job of the user's program. It has nothing
+// to do with the Paxos leader. It is a lease with a fencing token, called its term (M. Burrows, The Chubby Lock
+// Service, section 2.4). Time only decides when the next term may begin. Safety rests on the term, which each command
+// of the task's leader carries (see Options). All tasks draw their terms from one sequence.
 type Tenure struct {
 	Term   uint64
 	Holder uint64 // a random id, or 0 after the holder has resigned

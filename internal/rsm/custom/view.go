@@ -35,19 +35,19 @@ func (g *Guard) freeze(slot paxos.Slot) io.WriterTo {
 	if g.HasOwnDisk() {
 		frozen, err := g.disk.Freeze()
 		if err != nil {
-			return failedData{g.noteSnapshot("Freeze", slot, err)}
+			return failedData{g.reportSnapshot("Freeze", slot, err)}
 		}
 		return g.newView(frozen, slot)
 	}
 	if f, ok := g.machine.(freezer); ok {
 		return g.newView(f.Freeze(), slot)
 	}
-	return copyToMemory(func(w io.Writer) error { return g.noteSnapshot("Snapshot", slot, g.memory.Snapshot(w)) })
+	return copyToMemory(func(w io.Writer) error { return g.reportSnapshot("Snapshot", slot, g.memory.Snapshot(w)) })
 }
 
-// noteSnapshot passes the result of the user's method to OnSnapshot. If that result is an error, it returns an error
+// reportSnapshot passes the result of the user's method to OnSnapshot. If that result is an error, it returns an error
 // that wraps paxos.ErrNoView.
-func (g *Guard) noteSnapshot(method string, slot paxos.Slot, err error) error {
+func (g *Guard) reportSnapshot(method string, slot paxos.Slot, err error) error {
 	if err != nil {
 		err = &learner.MachineError{Slot: slot, Method: method, Err: err}
 	}
@@ -78,7 +78,8 @@ type failedData struct{ err error }
 
 func (d failedData) WriteTo(io.Writer) (int64, error) { return 0, d.err }
 
-// view is the result of a user's Freeze. The caller for which claim returns true must call finish.
+// view is a point-in-time snapshot that the user's Freeze has returned. It is used once: the caller for which claim
+// returns true must call finish.
 type view struct {
 	guard     *Guard
 	frozen    io.WriterTo
@@ -87,8 +88,8 @@ type view struct {
 	written   bool
 }
 
-// abandonAfter is the time after which a view is released if nobody has claimed it. A node that stops drops its
-// keeper's tasks, while its loop may be waiting in Apply for their views.
+// abandonAfter is the time after which a view is released if nobody has claimed it. A node that stops drops the
+// snapshots that it has not written yet, while its loop may be waiting in Apply for their views.
 const abandonAfter = 2 * time.Second
 
 func (g *Guard) newView(frozen io.WriterTo, slot paxos.Slot) io.WriterTo {
@@ -135,7 +136,7 @@ func (v *view) writeTo(out *stickyWriter) (_ int64, err error) {
 	case panicked != nil:
 		return out.written, panicked
 	}
-	return out.written, v.guard.noteSnapshot("WriteTo", v.slot, err)
+	return out.written, v.guard.reportSnapshot("WriteTo", v.slot, err)
 }
 
 // stickyWriter counts the bytes written to w, and fails every write after the first error.
