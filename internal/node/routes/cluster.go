@@ -14,6 +14,7 @@ import (
 )
 
 // checkCluster refuses a request whose header tlsnet.HeaderCluster names another cluster.
+//
 // Routes for users' data require exactly the same cluster. For the other routes a common origin (the cluster's id
 // before any recovery) is enough, and a node without a cluster answers too: init, restore and recovery depend on that.
 func (s *Server) checkCluster(c *gin.Context) error {
