@@ -10,12 +10,16 @@ import (
 	"paxos/paxos"
 )
 
+// A process with a blank disk has no cluster yet, and must choose one. It contacts its seeds, the gossip addresses in
+// its settings, and each answers with its own cluster. Two clusters may use the same node names, so a name that appears
+// at an unexpected address counts against a cluster.
+
 // Lineage returns the cluster of this process: the one in Options, the one from the last SetCluster, or else the one
 // that the process has chosen to join. It is zero until there is one.
 func (g *Gossip) Lineage() paxos.Lineage { return g.table.ownMetadata().Lineage }
 
 // SetCluster publishes the cluster that a node of this process has created or adopted. If the process had another
-// cluster, it keeps its origin. SetCluster never blocks.
+// cluster, as before a recovery, Lineage.Origin keeps the id of the original one. SetCluster never blocks.
 func (g *Gossip) SetCluster(cluster paxos.ClusterID) {
 	g.setLineage(func(old paxos.Lineage) paxos.Lineage {
 		return paxos.Lineage{Cluster: cluster, Origin: cmp.Or(old.Origin, cluster)}
@@ -24,8 +28,8 @@ func (g *Gossip) SetCluster(cluster paxos.ClusterID) {
 
 func (g *Gossip) setLineage(change func(old paxos.Lineage) paxos.Lineage) {
 	if g.table.updateOwn(func(m *metadata) { m.Lineage = change(m.Lineage) }) {
-		g.delegate.sightings.clear() // so that inspect logs the new strangers
-		signal(g.delegate.rejoin)    // rejoin announces the change, and retries refused seeds
+		g.delegate.sightings.clear() // so that processes of other clusters are logged anew
+		wake(g.delegate.rejoin)      // rejoin announces the change, and retries refused seeds
 	}
 }
 
@@ -41,7 +45,7 @@ type candidate struct {
 // that. A sighting is a process of some cluster that it has seen but not admitted.
 type clusterChoice struct {
 	self           paxos.NodeID
-	seeds          []string                 // all addresses, also those that did not answer
+	seeds          []string                 // all seed addresses, even if they did not answer
 	answers        map[string]paxos.Lineage // of the seeds that have a cluster
 	sightings      []sighting
 	knownAddresses map[paxos.NodeID][]string // of this process and the live ones that it has admitted, by name

@@ -14,11 +14,11 @@ import (
 type delegate struct {
 	table      *processTable
 	log        *asyncLog
-	roster     roster
-	refreshing atomic.Bool   // refreshStates is running
-	refresh    chan struct{} // requests refreshStates; capacity 1
-	rejoin     chan struct{} // wakes Gossip.rejoin; capacity 1
-	sightings  sightings
+	roster     roster                   // the client services with etcd's API, even while they are down
+	refreshing atomic.Bool              // refreshStates is running
+	refresh    chan struct{}            // requests refreshStates; capacity 1
+	rejoin     chan struct{}            // wakes Gossip.rejoin; capacity 1
+	sightings  sightings                // recently seen processes of other clusters
 	announced  atomic.Pointer[metadata] // the metadata that NodeMeta last returned
 }
 
@@ -35,26 +35,26 @@ func (d *delegate) NodeMeta(limit int) []byte {
 }
 
 func (d *delegate) NotifyJoin(n *memberlist.Node) {
-	if m, ok := d.record(n); ok && n.Name != d.table.self && !d.table.ownMetadata().Lineage.Excludes(m.Lineage) {
+	if m, ok := d.recordProcess(n); ok && n.Name != d.table.self && !d.table.ownMetadata().Lineage.Excludes(m.Lineage) {
 		for _, m := range m.nodes() {
 			d.log.infof("gossip: %s %s joined from %s, REST at %s", m.Role, m.ID, n.Address(), m.REST)
 		}
 	}
 }
 
-func (d *delegate) NotifyUpdate(n *memberlist.Node) { d.record(n) }
+func (d *delegate) NotifyUpdate(n *memberlist.Node) { d.recordProcess(n) }
 
 // NotifyLeave records that a process is gone. n.State does not say whether it died or left.
 func (d *delegate) NotifyLeave(n *memberlist.Node) {
 	d.table.markGone(n.Name, time.Now())
 	d.sightings.remove(n.Name)
-	signal(d.refresh)
-	signal(d.rejoin) // the process may only be cut off
+	wake(d.refresh)
+	wake(d.rejoin) // the process may only be cut off
 }
 
-// record adds a process to the table and reports whether its metadata is readable. If not, the
+// recordProcess adds a process to the table and reports whether its metadata is readable. If not, the
 // process is stored but hidden, so that rejoin does not contact it again and again.
-func (d *delegate) record(n *memberlist.Node) (metadata, bool) {
+func (d *delegate) recordProcess(n *memberlist.Node) (metadata, bool) {
 	m, err := decodeMetadata(n.Meta)
 	if err == nil && !strings.HasPrefix(n.Name, string(m.ID)+"/") {
 		err = errors.New("the metadata belongs to another node: " + string(m.ID))
@@ -72,29 +72,29 @@ func (d *delegate) record(n *memberlist.Node) (metadata, bool) {
 	return m, err == nil
 }
 
-// NotifyMerge leaves a merge to checkList, with one exception. While refreshStates runs, this node joins itself and so
-// receives its own member list (see echo.go). NotifyMerge then copies each process's state (alive, suspect, dead or
-// left) from that list into the table, and rejects the merge.
+// NotifyMerge decides whether to merge another process's member list. Normally checkMemberList decides. But while
+// refreshStates runs, this node joins itself and so receives its own member list (see echo.go). NotifyMerge then copies
+// each process's state (alive, suspect, dead or left) from that list into the table, and rejects the merge.
 func (d *delegate) NotifyMerge(nodes []*memberlist.Node) error {
 	if !d.refreshing.Load() {
-		return d.checkList(nodes)
+		return d.checkMemberList(nodes)
 	}
 	names := make([]string, len(nodes))
 	for i, n := range nodes {
 		names[i] = n.Name
 	}
 	if !d.table.hasAll(names) {
-		return d.checkList(nodes) // a new process is joining during the refresh
+		return d.checkMemberList(nodes) // a new process is joining during the refresh
 	}
 	for _, n := range nodes {
-		if state, ok := states[n.State]; ok {
+		if state, ok := stateByMemberlist[n.State]; ok {
 			d.table.refineState(n.Name, state)
 		}
 	}
 	return errEcho
 }
 
-var states = map[memberlist.NodeStateType]State{
+var stateByMemberlist = map[memberlist.NodeStateType]State{
 	memberlist.StateAlive: Alive, memberlist.StateSuspect: Suspect,
 	memberlist.StateDead: Dead, memberlist.StateLeft: Left,
 }
@@ -115,8 +115,8 @@ func (d *delegate) MergeRemoteState(b []byte, _ bool) {
 func (d *delegate) NotifyMsg([]byte)                {}
 func (d *delegate) GetBroadcasts(_, _ int) [][]byte { return nil }
 
-// signal sends on c without blocking. Signals that are not yet received coalesce.
-func signal(c chan struct{}) {
+// wake sends on c without blocking. Signals that are not yet received coalesce.
+func wake(c chan struct{}) {
 	select {
 	case c <- struct{}{}:
 	default:

@@ -28,7 +28,7 @@ var errEcho = errors.New("echoed state is not merged")
 // echoConn reads back what is written to it. It is not safe for concurrent use.
 type echoConn struct {
 	buf  bytes.Buffer
-	skip int
+	skip int // how many leading bytes not to echo
 }
 
 func newEchoConn(label string) *echoConn {

@@ -19,10 +19,10 @@ import (
 )
 
 const (
-	retryMissing    = time.Second            // between joins while a seed is unreachable, or no other process is live
-	refreshInterval = time.Second            // between calls of refreshStates
-	publishInterval = 500 * time.Millisecond // least time between updates of our metadata
-	leaveTimeout    = time.Second            // for announcing the shutdown
+	quickRejoinInterval = time.Second            // between joins while a seed is unreachable, or no peer is live
+	refreshInterval     = time.Second            // between calls of refreshStates
+	publishInterval     = 500 * time.Millisecond // least time between updates of our metadata
+	leaveTimeout        = time.Second            // for announcing the shutdown
 )
 
 // membership is the part of memberlist.Memberlist that Gossip uses. It is an interface to save build time: with the
@@ -55,7 +55,7 @@ type Gossip struct {
 	// joinMu keeps refreshStates from running during a joinOne.
 	joinMu sync.RWMutex
 
-	announcing chan struct{} // capacity 1; orders the updates of memberlist's copy of our metadata
+	announcing chan struct{} // a lock (capacity 1) around updates of memberlist's copy of our metadata
 
 	ctx     context.Context
 	cancel  context.CancelFunc
@@ -118,7 +118,7 @@ func (g *Gossip) open(config *memberlist.Config) error {
 	if err != nil {
 		return err
 	}
-	g.port, g.address = sockets.port(), sockets.public.String()
+	g.port, g.address = sockets.port(), sockets.advertised.String()
 
 	// memberlist refuses a known name at a new address until the old process has long been dead. So
 	// every start gets a new name, and the metadata carries the node's id.
@@ -140,7 +140,7 @@ func (g *Gossip) open(config *memberlist.Config) error {
 	return nil
 }
 
-func logger(n *asyncLog) *log.Logger { return log.New(n, "", 0) }
+func logger(out *asyncLog) *log.Logger { return log.New(out, "", 0) }
 
 // Address returns the advertised host:port. If Bind has port 0, it has the port that the system chose.
 func (g *Gossip) Address() string { return g.address }
@@ -154,7 +154,7 @@ func (g *Gossip) SetLeader(h Hint) {
 		return
 	}
 	if g.table.updateOwn(func(m *metadata) { m.Hint = h }) {
-		signal(g.metaChanged)
+		wake(g.metaChanged)
 	}
 }
 
@@ -166,7 +166,7 @@ func (g *Gossip) SetEtcd(url string) error {
 		return err
 	}
 	if g.table.updateOwn(func(m *metadata) { m.Etcd = url }) {
-		signal(g.metaChanged)
+		wake(g.metaChanged)
 	}
 	return nil
 }
@@ -231,15 +231,15 @@ func (g *Gossip) refreshStates() {
 	_, _ = g.list.Join([]string{echoTarget}) // NotifyMerge rejects it with errEcho
 }
 
-// sleep waits for d or for wake, and reports whether gossip is still running.
-func (g *Gossip) sleep(d time.Duration, wake <-chan struct{}) bool {
+// sleep waits for d or for wakeup, and reports whether gossip is still running.
+func (g *Gossip) sleep(d time.Duration, wakeup <-chan struct{}) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()
 	select {
 	case <-g.ctx.Done():
 		return false
 	case <-t.C:
-	case <-wake:
+	case <-wakeup:
 	}
 	return true
 }

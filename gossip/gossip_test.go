@@ -32,10 +32,10 @@ func TestOneSeedIsEnough(t *testing.T) {
 			t.Errorf("members %q, want %q", rows, want)
 		}
 		if ids := g.Of(paxos.AcceptorRole); !slices.Equal(ids, []paxos.NodeID{"acceptor1", "acceptor2"}) {
-			t.Errorf("acceptors %q", ids)
+			t.Errorf("Of(acceptor) = %q, want both acceptors", ids)
 		}
 		if a := g.Addresses("proposer1"); !slices.Equal(a, []string{"127.0.0.1:3001"}) {
-			t.Errorf("addresses %q", a)
+			t.Errorf("Addresses(proposer1) = %q, want its REST address", a)
 		}
 		if a := g.Addresses("nobody"); len(a) != 0 {
 			t.Errorf("addresses of an unknown node: %q", a)
@@ -49,15 +49,15 @@ func TestRestartOnAnotherAddress(t *testing.T) {
 	kill(all[1])
 	begun := time.Now()
 	o := testOptions("acceptor2", paxos.AcceptorRole, "127.0.0.1:4999", all[0].Address())
-	again := startNode(t, o)
-	for _, g := range []*Gossip{all[0], all[2], again} {
+	restarted := startNode(t, o)
+	for _, g := range []*Gossip{all[0], all[2], restarted} {
 		testutil.Until(t, "the new address comes first", func() bool {
 			a := g.Addresses("acceptor2")
 			return len(a) > 0 && a[0] == "127.0.0.1:4999"
 		})
 	}
 	t.Logf("a node killed and restarted elsewhere is found everywhere after %v", time.Since(begun).Round(time.Millisecond))
-	testutil.Until(t, "the old process is given up", func() bool {
+	testutil.Until(t, "the old process is declared dead", func() bool {
 		return slices.Equal(all[2].Addresses("acceptor2"), []string{"127.0.0.1:4999"})
 	})
 }
@@ -81,7 +81,7 @@ func TestSilentMemberIsSuspectThenDead(t *testing.T) {
 	}
 }
 
-func TestStopIsSeenAsLeft(t *testing.T) {
+func TestStoppedMemberHasStateLeft(t *testing.T) {
 	t.Parallel()
 	all := startThreeNodes(t)
 	changed := all[0].Changed()
@@ -102,14 +102,14 @@ func TestStopIsSeenAsLeft(t *testing.T) {
 		t.Error("the change was not signalled")
 	}
 	if s := memberState(all[1], "acceptor2"); s != Left {
-		t.Errorf("it sees itself %s", s)
+		t.Errorf("the stopped node sees itself as %s, want left", s)
 	}
 	if _, err := all[1].Join([]string{all[0].Address()}); err == nil || !strings.Contains(err.Error(), "stopped") {
 		t.Errorf("join after stop: %v", err)
 	}
 }
 
-func TestStopGivesUpWithItsContext(t *testing.T) {
+func TestStopReturnsWhenItsContextEnds(t *testing.T) {
 	t.Parallel()
 	g := startNode(t, testOptions("client1", paxos.ClientRole, "127.0.0.1:6001"))
 	ctx, cancel := context.WithCancel(t.Context())
@@ -159,7 +159,7 @@ func TestJoin(t *testing.T) {
 	} {
 		n, err := a.Join([]string{host})
 		if n != 0 || err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "\n") {
-			t.Errorf("%s: %d, %v", host, n, err)
+			t.Errorf("Join(%s) = %d, %v; want one line with %q", host, n, err, want)
 		}
 	}
 	if _, err := a.Join(nil); err == nil {
@@ -195,7 +195,7 @@ func TestEncryption(t *testing.T) {
 	for _, g := range []*Gossip{a, b} {
 		testutil.Until(t, "the same key", func() bool { return len(g.Members()) == 2 })
 	}
-	// The echo connection must also work with a key and a label.
+	// A node learns the state Suspect by joining itself (echo.go). That must also work with a key and a label.
 	kill(b)
 	testutil.Until(t, "suspect", func() bool { return memberState(a, "client2") == Suspect })
 }
@@ -210,11 +210,11 @@ func TestTwoProcessesUnderOneID(t *testing.T) {
 		return slices.Equal(seed.Addresses("proposer1"), []string{"127.0.0.1:3002", "127.0.0.1:3001"})
 	})
 	if ids := seed.Of(paxos.ProposerRole); !slices.Equal(ids, []paxos.NodeID{"proposer1"}) {
-		t.Errorf("proposers %q", ids)
+		t.Errorf("Of(proposer) = %q, want proposer1 once", ids)
 	}
 	rows := seed.Members()
 	if len(rows) != 2 || rows[1].REST != "127.0.0.1:3002" || !slices.Equal(rows[1].Others, []string{"127.0.0.1:3001"}) {
-		t.Errorf("members %+v", rows)
+		t.Errorf("Members() = %+v, want the newer process, with the older in Others", rows)
 	}
 }
 
@@ -232,7 +232,7 @@ func TestLeaderHint(t *testing.T) {
 			testutil.Until(t, "the leader is "+string(h.Leader), func() bool { return g.Leader() == h })
 		}
 	}
-	a.SetLeader(hint(99, "proposer2")) // a claim about another node
+	a.SetLeader(hint(99, "proposer2")) // a claim about another node, which does not count
 	c.SetLeader(hint(7, "proposer1"))
 	wantLeader(hint(7, "proposer1"))
 	d.SetLeader(hint(8, "proposer2"))
@@ -241,7 +241,7 @@ func TestLeaderHint(t *testing.T) {
 		d.SetLeader(hint(n+9, "proposer2"))
 	}
 	wantLeader(hint(1008, "proposer2"))
-	d.SetLeader(hint(1, paxos.NodeID(strings.Repeat("x", 64)))) // refused
+	d.SetLeader(hint(1, paxos.NodeID(strings.Repeat("x", 64)))) // ignored, because the id is too long
 	d.SetLeader(Hint{})
 	wantLeader(hint(7, "proposer1"))
 	kill(c)
@@ -283,6 +283,6 @@ func TestForeignMetadataIsIgnoredAndLogged(t *testing.T) {
 		testutil.Until(t, name+" is logged", func() bool { return log.has("warn", `"`+name+`"`, "ignoring") })
 	}
 	if rows := g.Members(); len(rows) != 1 {
-		t.Errorf("members %+v", rows)
+		t.Errorf("Members() = %+v, want only this node", rows)
 	}
 }

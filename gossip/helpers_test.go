@@ -59,6 +59,7 @@ func (r *recordingLog) Debugf(format string, args ...any) { r.put("debug", forma
 func (r *recordingLog) Infof(format string, args ...any)  { r.put("info", format, args) }
 func (r *recordingLog) Warnf(format string, args ...any)  { r.put("warn", format, args) }
 
+// has reports whether some line contains all parts.
 func (r *recordingLog) has(parts ...string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -121,13 +122,13 @@ func startThreeNodes(t *testing.T) []*Gossip {
 func wantNoJoin(t *testing.T, a, b *Gossip) {
 	t.Helper()
 	if n, err := b.Join([]string{a.Address()}); n != 0 || err == nil {
-		t.Errorf("join: %d, %v", n, err)
+		t.Errorf("Join() = %d, %v; want an error", n, err)
 	} else {
 		t.Log(err)
 	}
 	for _, g := range []*Gossip{a, b} {
 		if n := len(g.Members()); n != 1 {
-			t.Errorf("%d members", n)
+			t.Errorf("a node has %d members, want only itself", n)
 		}
 	}
 }

@@ -16,6 +16,9 @@ import (
 	"paxos/paxos"
 )
 
+// To join an address is to exchange member lists with the process there. The seeds are the addresses that the settings
+// name. A process refuses the list of another cluster.
+
 // Join contacts every address of the given hosts (host:port or DNS names) once, and waits up to 2 s
 // for them. It returns how many it has joined. If none, the error lists each failure. Seeds are
 // joined automatically and need no call of Join.
@@ -73,16 +76,16 @@ func (g *Gossip) AwaitSeeds() {
 func (g *Gossip) rejoin() {
 	warning := ""
 	for first := true; ; first = false {
-		undecided, unreachable, err := g.joinSeeds()
+		whyUndecided, unreachable, err := g.joinSeeds()
 		if first {
 			close(g.seedsTried)
 		}
-		alone, last := g.table.alone(), warning
+		alone, last := g.table.isAlone(), warning
 		switch {
 		case g.ctx.Err() != nil:
 			return
-		case undecided != "":
-			warning = "joining no cluster, because one of them may be a stranger: " + undecided +
+		case whyUndecided != "":
+			warning = "joining no cluster, because one of them may be a stranger: " + whyUndecided +
 				"; check --machines and --join"
 		case err != nil && alone:
 			warning = "no seed answers yet, retrying"
@@ -90,7 +93,7 @@ func (g *Gossip) rejoin() {
 			warning = ""
 		}
 		switch {
-		case warning != last && undecided != "":
+		case warning != last && whyUndecided != "":
 			g.log.warnf("gossip: %s", warning)
 		case warning != last && warning != "":
 			g.log.warnf("gossip: %s: %v", warning, err)
@@ -98,8 +101,8 @@ func (g *Gossip) rejoin() {
 			g.log.debugf("gossip: rejoin: %v", err)
 		}
 		wait := g.options.RejoinInterval
-		if alone || unreachable || undecided != "" {
-			wait = min(wait, retryMissing)
+		if alone || unreachable || whyUndecided != "" {
+			wait = min(wait, quickRejoinInterval)
 		}
 		if !g.sleep(wait, g.delegate.rejoin) {
 			return
@@ -108,12 +111,13 @@ func (g *Gossip) rejoin() {
 }
 
 // joinSeeds joins the seeds and the remembered addresses once. err lists all failures, even if other addresses
-// answered. undecided is as for join. unreachable reports whether some address accepted no connection.
-func (g *Gossip) joinSeeds() (undecided string, unreachable bool, err error) {
+// answered. whyUndecided is the reason why no cluster was chosen, or "". unreachable reports whether some address
+// accepted no connection.
+func (g *Gossip) joinSeeds() (whyUndecided string, unreachable bool, err error) {
 	seeds, failed := g.resolve(slices.Concat(g.options.Seeds, loadList(&g.seeds.remembered)))
 	seeds = slices.DeleteFunc(seeds, func(address string) bool { return address == g.address })
 	g.seeds.addresses.Store(&seeds)
-	results, undecided := g.join(seeds, slices.DeleteFunc(slices.Clone(seeds), g.table.needsNoJoin))
+	results, whyUndecided := g.join(seeds, slices.DeleteFunc(slices.Clone(seeds), g.table.needsNoJoin))
 	for _, r := range results {
 		if r.err != nil {
 			failed = append(failed, r.err)
@@ -121,7 +125,7 @@ func (g *Gossip) joinSeeds() (undecided string, unreachable bool, err error) {
 			unreachable = unreachable || strings.Contains(r.err.Error(), "dial tcp")
 		}
 	}
-	return undecided, unreachable, joinErrors(failed)
+	return whyUndecided, unreachable, joinErrors(failed)
 }
 
 // joinResult is the result of a join with one address.
@@ -132,15 +136,15 @@ type joinResult struct {
 }
 
 // join joins the addresses, which are some of the seeds. A process without a cluster first refuses every seed that has
-// one. It then chooses a cluster from their answers, and joins again. If it cannot choose, undecided is the reason.
-func (g *Gossip) join(seeds, addresses []string) (results []joinResult, undecided string) {
+// one. It then chooses a cluster from their answers, and joins again. If it cannot choose, whyUndecided is the reason.
+func (g *Gossip) join(seeds, addresses []string) (results []joinResult, whyUndecided string) {
 	if !g.announce().IsZero() {
 		return g.joinAll(addresses, func([]joinResult) bool { return false }), ""
 	}
 	results = g.joinAll(addresses, func(got []joinResult) bool { return hasMajority(got, len(seeds)) })
-	members, undecided := g.chooseCluster(seeds, results)
+	members, whyUndecided := g.chooseCluster(seeds, results)
 	if g.Lineage().IsZero() {
-		return results, undecided
+		return results, whyUndecided
 	}
 	return g.join(seeds, paxos.Union(addresses, members))
 }
@@ -149,7 +153,7 @@ func (g *Gossip) join(seeds, addresses []string) (results []joinResult, undecide
 func (g *Gossip) joinAll(addresses []string, enough func([]joinResult) bool) (results []joinResult) {
 	done := make(chan joinResult, len(addresses))
 	for _, address := range addresses {
-		go func() { done <- g.joinOne(address) }() // it ends within streamTimeout of its connection
+		go func() { done <- g.joinOne(address) }() // ends at most streamTimeout after it connects
 	}
 	for range addresses {
 		if results = append(results, <-done); enough(results) {
@@ -206,7 +210,7 @@ func (g *Gossip) resolve(hosts []string) (addresses []string, failed []error) {
 }
 
 func (g *Gossip) resolveOne(ctx context.Context, host string) (addresses []string, err error) {
-	name, port, err := g.split(host)
+	name, port, err := g.splitHostPort(host)
 	if err != nil {
 		return nil, err
 	}
@@ -220,7 +224,7 @@ func (g *Gossip) resolveOne(ctx context.Context, host string) (addresses []strin
 	return addresses, nil
 }
 
-func (g *Gossip) split(host string) (name, port string, err error) {
+func (g *Gossip) splitHostPort(host string) (name, port string, err error) {
 	name, port, err = net.SplitHostPort(host)
 	if err != nil {
 		// A name or an IP without a port; an IPv6 address may be in brackets.

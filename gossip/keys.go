@@ -29,11 +29,11 @@ func NewKey() string {
 
 type keySet struct {
 	keys  [][]byte // at least one; the first encrypts
-	plain plainUse
+	plain plaintextPolicy
 }
 
-// plainUse says in which directions a node allows unencrypted traffic.
-type plainUse struct{ sends, receives bool }
+// plaintextPolicy says in which directions a node allows unencrypted traffic.
+type plaintextPolicy struct{ sends, receives bool }
 
 // String returns the keys' fingerprints, so that operators can compare the logs of nodes.
 func (s keySet) String() string {
@@ -67,7 +67,7 @@ func parseKeys(text string) (set keySet, err error) {
 		switch line = strings.TrimSpace(line); line {
 		case "":
 		case plainLine:
-			set.plain = plainUse{sends: set.plain.sends || len(set.keys) == 0, receives: true}
+			set.plain = plaintextPolicy{sends: set.plain.sends || len(set.keys) == 0, receives: true}
 		default:
 			key, err := parseKey(line)
 			if err != nil {
@@ -94,8 +94,8 @@ func parseKey(text string) ([]byte, error) {
 	return key, nil
 }
 
-// lines returns the keys in the order of their use, with nil for plainLine.
-func (s keySet) lines() [][]byte {
+// inFileOrder returns the keys with the sending key first, and with nil for plainLine.
+func (s keySet) inFileOrder() [][]byte {
 	switch {
 	case s.plain.sends:
 		return slices.Concat([][]byte{nil}, s.keys)
@@ -111,7 +111,7 @@ func (g *Gossip) Keys() [][]byte {
 	if g.keys == nil {
 		return [][]byte{nil}
 	}
-	return *g.keys.published.Load()
+	return *g.keys.sharedKeys.Load()
 }
 
 // AcceptsPlain reports whether this process accepts gossip without a key.
@@ -119,7 +119,7 @@ func (g *Gossip) AcceptsPlain() bool {
 	return slices.ContainsFunc(g.Keys(), func(key []byte) bool { return key == nil })
 }
 
-// keyring keeps memberlist's keys in sync with a file. Only published is safe for concurrent use.
+// keyring keeps memberlist's keys in sync with a file. Only sharedKeys is safe for concurrent use.
 type keyring struct {
 	path    string
 	ring    *memberlist.Keyring
@@ -127,10 +127,10 @@ type keyring struct {
 	current keySet // current.plain is fixed at the start, because memberlist reads it without a lock
 	warning string // the last warning, so that it is logged only once
 
-	published atomic.Pointer[[][]byte] // current.lines()
+	sharedKeys atomic.Pointer[[][]byte] // current.inFileOrder(), for Gossip.Keys
 }
 
-func openKeyring(path string, config *memberlist.Config, n *asyncLog) (*keyring, error) {
+func openKeyring(path string, config *memberlist.Config, log *asyncLog) (*keyring, error) {
 	set, err := readKeys(path)
 	if err != nil {
 		return nil, err
@@ -139,12 +139,12 @@ func openKeyring(path string, config *memberlist.Config, n *asyncLog) (*keyring,
 		return nil, err
 	}
 	config.GossipVerifyOutgoing, config.GossipVerifyIncoming = !set.plain.sends, !set.plain.receives
-	n.infof("gossip: the keys are %v", set)
+	log.infof("gossip: the keys are %v", set)
 	if set.plain.receives {
-		n.warnf("gossip: anybody may join without a key, because %s has the line %s", path, plainLine)
+		log.warnf("gossip: anybody may join without a key, because %s has the line %s", path, plainLine)
 	}
-	k := &keyring{path: path, ring: config.Keyring, log: n, current: set}
-	k.published.Store(new(set.lines()))
+	k := &keyring{path: path, ring: config.Keyring, log: log, current: set}
+	k.sharedKeys.Store(new(set.inFileOrder()))
 	return k, nil
 }
 
@@ -154,7 +154,7 @@ func (k *keyring) reload() {
 	if err == nil && !slices.EqualFunc(set.keys, k.current.keys, bytes.Equal) {
 		if err = k.install(set.keys); err == nil {
 			k.current.keys = set.keys
-			k.published.Store(new(k.current.lines()))
+			k.sharedKeys.Store(new(k.current.inFileOrder()))
 			k.log.infof("gossip: the keys are %v", set)
 		}
 	}

@@ -12,6 +12,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// A key file has one base64 key per line. The first key encrypts, and all keys decrypt. The line "plain" allows
+// unencrypted traffic: a node receives it if the line is anywhere in the file, and sends it if the line is first.
+
 func keyLines(keys [][]byte) (text string) {
 	for _, key := range keys {
 		text += base64.StdEncoding.EncodeToString(key) + "\n"
@@ -33,17 +36,17 @@ func TestKeyFileToleratesLineBreaksAndBOM(t *testing.T) {
 	} {
 		set, err := readKeys(writeKeyFile(t, c.text))
 		if keyLines(set.keys) != c.keys || err != nil && !strings.Contains(err.Error(), c.refusal) {
-			t.Errorf("%s: %v, %v", name, set, err)
+			t.Errorf("%s: readKeys() = %v, %v; want other keys, or the error %q", name, set, err, c.refusal)
 		}
 	}
 }
 
 func TestKeysAreReloadedWhenTheirFileChanges(t *testing.T) {
 	a, b, c := NewKey(), NewKey(), NewKey()
-	path, n := writeKeyFile(t, a), newAsyncLog(&recordingLog{})
-	k, err := openKeyring(path, &memberlist.Config{}, n)
+	path, log := writeKeyFile(t, a), newAsyncLog(&recordingLog{})
+	k, err := openKeyring(path, &memberlist.Config{}, log)
 	testutil.Must(t, err)
-	<-n.lines
+	<-log.lines
 	for i, step := range []struct{ text, keys, logged string }{
 		{a + b, a + b, "the keys are"},
 		{b + a, b + a, "the keys are"},
@@ -58,11 +61,11 @@ func TestKeysAreReloadedWhenTheirFileChanges(t *testing.T) {
 		testutil.Must(t, os.WriteFile(path, []byte(step.text), 0o600))
 		k.reload()
 		k.reload()
-		if got := keyLines(k.ring.GetKeys()); got != step.keys || len(n.lines) != 1 {
-			t.Fatalf("step %d: %d lines are logged, and the keys are\n%swant\n%s", i, len(n.lines), got, step.keys)
+		if got := keyLines(k.ring.GetKeys()); got != step.keys || len(log.lines) != 1 {
+			t.Fatalf("step %d: %d lines are logged, and the keys are\n%swant\n%s", i, len(log.lines), got, step.keys)
 		}
-		if line := (<-n.lines).text; !strings.Contains(line, step.logged) || strings.Contains(line, a[:12]) {
-			t.Errorf("step %d logs %q", i, line)
+		if line := (<-log.lines).text; !strings.Contains(line, step.logged) || strings.Contains(line, a[:12]) {
+			t.Errorf("step %d logs %q, want %q and no part of a key", i, line, step.logged)
 		}
 	}
 }

@@ -56,6 +56,7 @@ func (n *asyncLog) put(l level, text string) {
 // warnings: a silent peer is not an error of this node, and discovery will try again.
 func (n *asyncLog) Write(line []byte) (int, error) {
 	text := string(bytes.TrimSpace(line))
+	// Drop the expected errors: of this node's joins with itself (echo.go), and of refusing another cluster.
 	if strings.Contains(text, echoHost) || strings.Contains(text, refusalPrefix) {
 		return len(line), nil
 	}

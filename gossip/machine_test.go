@@ -11,7 +11,7 @@ import (
 	"paxos/paxos"
 )
 
-func TestMachineHasARowForEachRole(t *testing.T) {
+func TestMachineIsListedOnceForEachRole(t *testing.T) {
 	o := Options{Node: "m1", REST: "fd00::1", Ports: map[paxos.RoleName]uint16{paxos.ProposerRole: 3001,
 		paxos.AcceptorRole: 4001, paxos.ClientRole: 6001}}
 	sent := o.metadata(time.Now())

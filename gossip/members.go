@@ -58,7 +58,7 @@ func appendUnique(list []string, text string) []string {
 // does not define the set of acceptors: the configuration does.
 func (g *Gossip) Of(role paxos.RoleName) []paxos.NodeID {
 	var ids []paxos.NodeID
-	g.table.each(func(p *process) {
+	g.table.forEachNode(func(p *process) {
 		if p.meta.Role == role && p.state.live() {
 			ids = append(ids, p.meta.ID)
 		}
@@ -69,7 +69,7 @@ func (g *Gossip) Of(role paxos.RoleName) []paxos.NodeID {
 
 // RoleOf returns the role of a node for which Addresses has a result, or "".
 func (g *Gossip) RoleOf(id paxos.NodeID) (role paxos.RoleName) {
-	g.table.each(func(p *process) {
+	g.table.forEachNode(func(p *process) {
 		if p.meta.ID == id && (p.state.live() || p.state == Dead && role == "") {
 			role = p.meta.Role
 		}

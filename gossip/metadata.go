@@ -18,8 +18,8 @@ import (
 	"paxos/paxos"
 )
 
-// Hint names the leader that a node knows of. The zero Hint means that it knows of none. Other processes
-// receive Leader in place of Ballot.Proposer.
+// Hint names the leader that a node knows of. The zero Hint means that it knows of none. Ballot.Proposer is not sent:
+// other processes fill it in from Leader.
 type Hint struct {
 	Leader paxos.NodeID `json:"leader"`
 	Ballot paxos.Ballot `json:"ballot"`
@@ -39,7 +39,7 @@ func (h Hint) check() error {
 }
 
 // metadata is what a process publishes about itself through memberlist. For a machine, ID is its name, Role is empty
-// and REST is its host: four ids with four addresses might not fit.
+// and REST is its host, because four ids with four addresses might exceed memberlist's size limit.
 type metadata struct {
 	ID      paxos.NodeID
 	Role    paxos.RoleName

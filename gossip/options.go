@@ -15,7 +15,7 @@ const DefaultPort = 7946
 
 const (
 	defaultRejoin = 10 * time.Second
-	lookupTimeout = 2 * time.Second // for the names of all seeds; a slower answer serves the next round
+	lookupTimeout = 2 * time.Second // to resolve all seeds; a slower answer is used in the next round
 	streamTimeout = 2 * time.Second // for one state exchange
 )
 
@@ -43,7 +43,8 @@ type Options struct {
 	SeedNames []paxos.NodeID
 	// Remembered are addresses at which members were last seen. They are joined like Seeds.
 	Remembered []string
-	// Moved is set if the data that names the process's cluster was last used at another address.
+	// Moved is set if the process's data directory was last used at another address. The directory may then belong to
+	// another cluster than the one at Seeds.
 	Moved bool
 	// Lineage is the cluster that this process belongs to, if it knows. Processes of other clusters are ignored. A
 	// process without a cluster joins the cluster to which most of its seeds belong.

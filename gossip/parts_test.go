@@ -44,7 +44,7 @@ func TestStartRefusesInvalidOptions(t *testing.T) {
 		c.change(&o)
 		_, err := Start(o)
 		if err == nil || !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "secret") {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: Start() = %v, want an error with %q", name, err, c.want)
 		}
 	}
 }
@@ -93,7 +93,7 @@ func TestDepartedMembersAreBounded(t *testing.T) {
 		table.markGone(name, begun.Add(time.Duration(i)))
 	}
 	if n := len(g.Members()); n != maxGone+1 {
-		t.Errorf("%d members", n)
+		t.Errorf("got %d members, want %d departed ones and this node", n, maxGone)
 	}
 	last := paxos.NodeID(fmt.Sprintf("learner%d", 3*maxGone-1))
 	if memberState(g, last) != Dead || memberState(g, "learner0") != "" {
@@ -108,26 +108,26 @@ func TestDepartedMembersAreBounded(t *testing.T) {
 	}
 	table.prune(begun.Add(2 * goneRetention))
 	if n := len(g.Members()); n != 1 {
-		t.Errorf("%d members", n)
+		t.Errorf("got %d members after the retention time, want only this node", n)
 	}
 	<-changed
 }
 
 func TestAsyncLogMapsLevelsAndDropsExcessLines(t *testing.T) {
 	log := &recordingLog{}
-	n := newAsyncLog(log)
-	l := logger(n)
+	async := newAsyncLog(log)
+	l := logger(async)
 	l.Printf("[DEBUG] memberlist: chatter")
 	l.Printf("[INFO] memberlist: talk")
 	l.Printf("[WARN] memberlist: worry")
 	l.Printf("[ERR] memberlist: trouble")
 	l.Printf("[DEBUG] memberlist: Initiating push/pull sync with: %s %s", echoName, echoAddr{})
-	for i := range 2 * cap(n.lines) {
-		n.infof("line %d", i)
+	for i := range 2 * cap(async.lines) {
+		async.infof("line %d", i)
 	}
 	stop := make(chan struct{})
 	close(stop)
-	n.run(stop)
+	async.run(stop)
 	for _, want := range []string{"debug memberlist: chatter", "debug memberlist: talk", "warn memberlist: worry",
 		"warn memberlist: trouble", "the log was too slow"} {
 		if !log.has(want) {
@@ -135,7 +135,7 @@ func TestAsyncLogMapsLevelsAndDropsExcessLines(t *testing.T) {
 		}
 	}
 	if log.has(echoName) {
-		t.Error("the echo connection shows in the log")
+		t.Error("the node's join with itself (echo.go) shows in the log")
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 // time. A member's state may be seconds old, but this result is current.
 func (g *Gossip) Ping(role paxos.RoleName) bool {
 	var others []process
-	g.table.each(func(p *process) {
+	g.table.forEachNode(func(p *process) {
 		if p.meta.Role == role && p.state.live() && p.address != g.address {
 			others = append(others, *p)
 		}

@@ -39,8 +39,8 @@ type rosterEntry struct {
 	at  time.Time
 }
 
-// sentEntry is the wire form of a rosterEntry. It has an age instead of a time, because clocks differ.
-type sentEntry struct {
+// wireEntry is the wire form of a rosterEntry. It has an age instead of a time, because clocks differ.
+type wireEntry struct {
 	URL string        `json:"url"`
 	Age time.Duration `json:"age_ns"`
 }
@@ -80,19 +80,20 @@ func (r *roster) all() map[paxos.NodeID]rosterEntry {
 	return maps.Clone(r.entries)
 }
 
-// clusterKey is the key of an entry whose URL is the sender's cluster. memberlist exchanges state with a member's
-// address even after a stranger has taken it over. The key is not a node id.
+// clusterKey is the key of a special entry, whose field URL holds the sender's cluster. The receiver must check it,
+// because memberlist exchanges state with a member's address even after a stranger has taken it over. The key cannot be
+// a node id.
 const clusterKey = "/cluster"
 
 func (r *roster) encode(own paxos.Lineage, now time.Time) []byte {
-	sent := map[paxos.NodeID]sentEntry{}
+	sent := map[paxos.NodeID]wireEntry{}
 	for id, e := range r.all() {
-		sent[id] = sentEntry{e.url, now.Sub(e.at)}
+		sent[id] = wireEntry{e.url, now.Sub(e.at)}
 	}
 	if len(sent) == 0 {
 		return nil
 	}
-	sent[clusterKey] = sentEntry{URL: own.String()}
+	sent[clusterKey] = wireEntry{URL: own.String()}
 	b, _ := json.Marshal(sent) // strings and numbers always encode
 	return b
 }
@@ -101,7 +102,7 @@ func (r *roster) encode(own paxos.Lineage, now time.Time) []byte {
 // of another cluster.
 func (r *roster) merge(b []byte, own paxos.Lineage, now time.Time) (changed bool) {
 	const maxBytes = rosterSize * 512
-	var sent map[paxos.NodeID]sentEntry
+	var sent map[paxos.NodeID]wireEntry
 	if len(b) > maxBytes || json.Unmarshal(b, &sent) != nil {
 		return false
 	}

@@ -8,10 +8,12 @@ import (
 	"paxos/paxos"
 )
 
+// The roster lists the client services that serve etcd's API, and keeps each for a day after it was last seen. Nodes
+// exchange their rosters. A member prints as {id URL isAway}.
 func TestRosterKeepsAMemberThatIsAway(t *testing.T) {
-	node := func() *Gossip { return &Gossip{table: newProcessTable("self", "", metadata{}), delegate: &delegate{}} }
-	old, fresh, now := node(), node(), time.Now()
-	want := func(what string, g *Gossip, members string) {
+	newNode := func() *Gossip { return &Gossip{table: newProcessTable("self", "", metadata{}), delegate: &delegate{}} }
+	old, fresh, now := newNode(), newNode(), time.Now()
+	wantMembers := func(what string, g *Gossip, members string) {
 		t.Helper()
 		if got := fmt.Sprint(g.EtcdMembers()); got != members {
 			t.Errorf("%s: %s, want %s", what, got, members)
@@ -21,20 +23,20 @@ func TestRosterKeepsAMemberThatIsAway(t *testing.T) {
 		seen := now.Add(time.Duration(pod-10) * time.Minute)
 		old.delegate.roster.update("client1", rosterEntry{fmt.Sprint("http://pod", pod), seen})
 	}
-	want("after five pods", old, "[{client1 http://pod4 true}]")
+	wantMembers("after five restarts at new addresses", old, "[{client1 http://pod4 true}]")
 	fresh.delegate.roster.merge(old.delegate.roster.encode(paxos.Lineage{}, now), paxos.Lineage{}, now)
-	want("a node that starts later", fresh, "[{client1 http://pod4 true}]")
+	wantMembers("a node that starts later", fresh, "[{client1 http://pod4 true}]")
 	fresh.RemoveEtcdMember("client1")
 	fresh.delegate.roster.merge(old.delegate.roster.encode(paxos.Lineage{}, time.Now()), paxos.Lineage{}, time.Now())
 	old.delegate.roster.merge(fresh.delegate.roster.encode(paxos.Lineage{}, time.Now()), paxos.Lineage{}, time.Now())
-	want("where it was removed", fresh, "[]")
-	want("elsewhere", old, "[]")
+	wantMembers("where it was removed", fresh, "[]")
+	wantMembers("elsewhere", old, "[]")
 	for i := range 2 * rosterSize {
 		old.delegate.roster.update(paxos.NodeID(fmt.Sprint("client", i)), rosterEntry{"http://a", time.Now()})
 	}
 	if old.updateRoster(now.Add(EtcdAwayFor - time.Minute)); len(old.EtcdMembers()) != rosterSize {
-		t.Errorf("%d members", len(old.EtcdMembers()))
+		t.Errorf("got %d members, want the limit of %d", len(old.EtcdMembers()), rosterSize)
 	}
 	old.updateRoster(now.Add(EtcdAwayFor + time.Minute))
-	want("a day later", old, "[]")
+	wantMembers("a day later", old, "[]")
 }

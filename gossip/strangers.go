@@ -115,7 +115,7 @@ func (d *delegate) inspect(n *memberlist.Node) (m metadata, admitted bool) {
 	}
 	switch isNew := d.sightings.add(n.Name, sighting{m, n.Address(), time.Now()}); {
 	case isNew && own.Lineage.IsZero():
-		signal(d.rejoin)
+		wake(d.rejoin)
 	case isNew:
 		d.log.warnf("gossip: ignoring the stranger %s at %s: it belongs to cluster %s, this process to cluster %s; "+
 			"check --machines, --join and --data on both sides", m.ID, n.Address(), m.Lineage.Cluster,
@@ -133,14 +133,14 @@ func (d *delegate) NotifyAlive(n *memberlist.Node) error {
 	return errors.New(refusalPrefix)
 }
 
-// checkList refuses the member list of another cluster as a whole. A process without a cluster refuses every list
+// checkMemberList refuses the member list of another cluster as a whole. A process without a cluster refuses every list
 // that has a cluster.
-func (d *delegate) checkList(nodes []*memberlist.Node) error {
+func (d *delegate) checkMemberList(nodes []*memberlist.Node) error {
 	own := d.table.ownMetadata().Lineage
 	var other paxos.Lineage
 	hasOwn, hasAdmitted := false, false
 	for _, n := range nodes {
-		if !states[n.State].live() {
+		if !stateByMemberlist[n.State].live() {
 			d.sightings.remove(n.Name)
 			continue
 		}
@@ -151,24 +151,25 @@ func (d *delegate) checkList(nodes []*memberlist.Node) error {
 			other = cmp.Or(other, m.Lineage)
 		}
 	}
+	// Accept a list with a process of our own cluster, or one with an admitted process and no other cluster.
 	if hasOwn && !own.IsZero() || hasAdmitted && other.IsZero() {
 		return nil
 	}
 	return errors.New(refusalPrefix + other.String())
 }
 
-// refusedCluster returns the cluster that checkList named in the error of a join.
+// refusedCluster returns the cluster that checkMemberList named in the error of a join.
 func refusedCluster(err error) (cluster paxos.Lineage, refused bool) {
 	_, text, refused := strings.Cut(err.Error(), refusalPrefix)
 	cluster, _ = paxos.ParseLineage(strings.TrimSpace(text))
 	return cluster, refused
 }
 
-// hasMetCluster reports whether this process has ever met another process of its cluster. With Options.Moved, only a
-// process at a seed's address counts: the data may belong to another cluster whose processes happen to know this
-// address.
+// hasMetCluster reports whether this process has ever met another process of its cluster. If the data directory has
+// moved (Options.Moved), only a process at a seed's address counts: the directory may belong to another cluster whose
+// processes happen to know this address.
 func (g *Gossip) hasMetCluster() bool {
-	if !g.metCluster.Load() && !g.table.alone() &&
+	if !g.metCluster.Load() && !g.table.isAlone() &&
 		(!g.options.Moved || slices.ContainsFunc(g.seeds.resolved(), g.table.needsNoJoin)) {
 		g.metCluster.Store(true)
 	}

@@ -66,7 +66,8 @@ func TestProcessWithoutClusterJoinsTheClusterOfMostSeeds(t *testing.T) {
 		return log.has("warn", "joining no cluster", clusterA.String(), clusterB.String())
 	})
 	if !seesOnly(undecided, undecided) || !seesOnly(b1, b1) || memberState(a1, "a4") != "" {
-		t.Errorf("it sees %v, and its seeds see %v and %v", undecided.Members(), a1.Members(), b1.Members())
+		t.Errorf("the undecided process sees %v, and its seeds see %v and %v; want no contact",
+			undecided.Members(), a1.Members(), b1.Members())
 	}
 }
 
@@ -74,14 +75,16 @@ func TestSetClusterSpreadsToPeersAndKeepsTheOrigin(t *testing.T) {
 	t.Parallel()
 	all := startThreeNodes(t)
 	all[2].SetCluster(clusterA.Cluster) // all[2] is not a seed of any node
-	testutil.Until(t, "all follow", func() bool { return all[0].Lineage() == clusterA && all[1].Lineage() == clusterA })
+	testutil.Until(t, "the others adopt the cluster",
+		func() bool { return all[0].Lineage() == clusterA && all[1].Lineage() == clusterA })
 	all[0].SetCluster(clusterB.Cluster)
 	recovered := all[0].Lineage()
 	if recovered.Cluster != clusterB.Cluster || recovered.Origin != clusterA.Cluster {
 		t.Fatalf("after a recovery: %v", recovered)
 	}
 	late, _ := startInCluster(t, recovered, "a9", all[1].Address())
-	testutil.Until(t, "both ids share the gossip", func() bool { return seesOnly(all[2], append(all, late)...) })
+	testutil.Until(t, "nodes with the old and the new cluster id see each other",
+		func() bool { return seesOnly(all[2], append(all, late)...) })
 }
 
 func TestProcessWithoutClusterJoinsTheClusterThatContactsIt(t *testing.T) {
@@ -101,6 +104,9 @@ func TestRememberedAddressIsJoinedLikeASeed(t *testing.T) {
 	testutil.Until(t, "they find each other", func() bool { return seesOnly(a1, a1, a2) && seesOnly(a2, a1, a2) })
 }
 
+// The choosing process is m1, at the address "own". Its seeds are s2 and s3, where it expects m2 and m3. answers has
+// the cluster with which each seed answered. A sighting is a process of some cluster that m1 has seen, and a caller is
+// such a process that contacted m1 without being a seed.
 func TestChooseCluster(t *testing.T) {
 	type answers = map[string]paxos.Lineage
 	seen := func(cluster paxos.Lineage, id paxos.NodeID, address string) sighting {
@@ -170,6 +176,6 @@ func TestRosterOfAnotherClusterIsIgnored(t *testing.T) {
 	theirs.update("client1", rosterEntry{"http://stranger", now})
 	if ours.merge(theirs.encode(clusterB, now), clusterA, now) ||
 		!ours.merge(theirs.encode(clusterA, now), clusterA, now) {
-		t.Errorf("the roster has %v", ours.all())
+		t.Errorf("the roster of etcd members is %v, want only that of our own cluster merged", ours.all())
 	}
 }

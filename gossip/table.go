@@ -61,8 +61,8 @@ type process struct {
 	meta       metadata
 	unreadable bool // its metadata could not be decoded, so meta is empty
 	state      State
-	gone       time.Time // when it became dead or left
-	machine    string    // the machine's name; set only in the copies that the method each makes
+	goneAt     time.Time // when it became dead or left
+	machine    string    // the machine's name; set only in the copies that forEachNode makes
 }
 
 // processTable holds all known processes. memberlist's callbacks use it while they hold
@@ -118,7 +118,7 @@ func (t *processTable) markGone(name string, now time.Time) {
 	if p == nil || !p.state.live() {
 		return
 	}
-	p.state, p.gone = Dead, now
+	p.state, p.goneAt = Dead, now
 	if name == t.self {
 		p.state = Left
 	}
@@ -155,11 +155,11 @@ func (t *processTable) pruneLocked(now time.Time) bool {
 		}
 	}
 	slices.SortFunc(gone, func(p, q *process) int {
-		return cmp.Or(q.gone.Compare(p.gone), cmp.Compare(p.name, q.name))
+		return cmp.Or(q.goneAt.Compare(p.goneAt), cmp.Compare(p.name, q.name))
 	})
 	pruned := false
 	for i, p := range gone {
-		if i >= maxGone || now.Sub(p.gone) > goneRetention {
+		if i >= maxGone || now.Sub(p.goneAt) > goneRetention {
 			delete(t.processes, p.name)
 			pruned = true
 		}
@@ -224,7 +224,7 @@ func (t *processTable) liveAddresses() map[paxos.NodeID][]string {
 	return addresses
 }
 
-func (t *processTable) alone() bool {
+func (t *processTable) isAlone() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, p := range t.processes {
@@ -235,9 +235,9 @@ func (t *processTable) alone() bool {
 	return true
 }
 
-// each calls f with a copy of each process with readable metadata, once for each of its nodes. It omits strangers.
-// The copy is valid only during the call, and f must not use the table.
-func (t *processTable) each(f func(*process)) {
+// forEachNode calls f with a copy of each process with readable metadata, once for each of its nodes. It omits
+// strangers. The copy is valid only during the call, and f must not use the table.
+func (t *processTable) forEachNode(f func(*process)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	var row process
@@ -255,11 +255,11 @@ func (t *processTable) each(f func(*process)) {
 	}
 }
 
-// sorted returns the processes that the method each visits, sorted by role and id. Within one id, live processes come
+// sorted returns the processes that forEachNode visits, sorted by role and id. Within one id, live processes come
 // first, then newer ones.
 func (t *processTable) sorted() []process {
 	var all []process
-	t.each(func(p *process) { all = append(all, *p) })
+	t.forEachNode(func(p *process) { all = append(all, *p) })
 	slices.SortFunc(all, func(p, q process) int {
 		return cmp.Or(
 			cmp.Compare(p.meta.Role, q.meta.Role),

@@ -27,13 +27,13 @@ const (
 // transport implements memberlist.NodeAwareTransport on a network.Network. memberlist's own transport can use only the
 // operating system's sockets, and leaves its connections open when it shuts down.
 type transport struct {
-	network *network.Network
-	label   string
-	public  netip.AddrPort // the advertised address
-	tcp     net.Listener
-	udp     net.PacketConn
-	packets chan *memberlist.Packet
-	streams chan net.Conn
+	network    *network.Network
+	label      string
+	advertised netip.AddrPort // the advertised address
+	tcp        net.Listener
+	udp        net.PacketConn
+	packets    chan *memberlist.Packet
+	streams    chan net.Conn
 
 	ctx     context.Context // ends at Shutdown
 	cancel  context.CancelFunc
@@ -42,19 +42,19 @@ type transport struct {
 
 // listen opens the sockets, and starts to read them.
 func listen(ctx context.Context, o Options, log *asyncLog) (*transport, error) {
-	bind, err := resolveOwn(ctx, o, cmp.Or(o.Bind, ":"+strconv.Itoa(DefaultPort)))
+	bind, err := resolveOwnAddress(ctx, o, cmp.Or(o.Bind, ":"+strconv.Itoa(DefaultPort)))
 	if err != nil {
 		return nil, fmt.Errorf("bind address: %w", err)
 	}
 	t := &transport{network: o.Network, label: o.Label, packets: make(chan *memberlist.Packet),
 		streams: make(chan net.Conn)}
-	if t.public, err = advertised(ctx, o, bind); err != nil {
+	if t.advertised, err = advertisedAddress(ctx, o, bind); err != nil {
 		return nil, err
 	}
 	if t.tcp, t.udp, err = o.Network.ListenBoth(ctx, bind.String()); err != nil {
 		return nil, err
 	}
-	t.public = netip.AddrPortFrom(t.public.Addr(), cmp.Or(t.public.Port(), uint16(t.port())))
+	t.advertised = netip.AddrPortFrom(t.advertised.Addr(), cmp.Or(t.advertised.Port(), uint16(t.port())))
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	buffer := make([]byte, maxPacketBytes)
 	t.running.Go(func() { t.repeat(log, t.acceptStream) })
@@ -62,11 +62,11 @@ func listen(ctx context.Context, o Options, log *asyncLog) (*transport, error) {
 	return t, nil
 }
 
-// advertised returns the address to advertise. Port 0 stands for the bound port.
-func advertised(ctx context.Context, o Options, bind netip.AddrPort) (netip.AddrPort, error) {
+// advertisedAddress returns the address to advertise. Port 0 stands for the bound port.
+func advertisedAddress(ctx context.Context, o Options, bind netip.AddrPort) (netip.AddrPort, error) {
 	switch {
 	case o.Advertise != "":
-		at, err := resolveOwn(ctx, o, o.Advertise)
+		at, err := resolveOwnAddress(ctx, o, o.Advertise)
 		if err != nil {
 			return at, fmt.Errorf("advertised address: %w", err)
 		} else if at.Addr().IsUnspecified() {
@@ -86,8 +86,8 @@ func advertised(ctx context.Context, o Options, bind netip.AddrPort) (netip.Addr
 	return netip.AddrPortFrom(ip, bind.Port()), nil
 }
 
-// resolveOwn resolves an address of this process. It refuses a zone, which means nothing to other hosts.
-func resolveOwn(ctx context.Context, o Options, address string) (netip.AddrPort, error) {
+// resolveOwnAddress resolves an address of this process. It refuses an IPv6 zone, which means nothing to other hosts.
+func resolveOwnAddress(ctx context.Context, o Options, address string) (netip.AddrPort, error) {
 	all, err := o.Network.ResolveAddress(ctx, address)
 	if err != nil {
 		return netip.AddrPort{}, err
@@ -139,7 +139,7 @@ func (t *transport) PacketCh() <-chan *memberlist.Packet { return t.packets }
 func (t *transport) StreamCh() <-chan net.Conn { return t.streams }
 
 func (t *transport) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
-	return t.public.Addr().AsSlice(), int(t.public.Port()), nil
+	return t.advertised.Addr().AsSlice(), int(t.advertised.Port()), nil
 }
 
 func (t *transport) WriteToAddress(b []byte, a memberlist.Address) (time.Time, error) {
