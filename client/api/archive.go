@@ -8,7 +8,7 @@ import (
 
 // Archive is the state of a continuous backup, as its follower (paxosctl backup --follow) reports it to the learners.
 type Archive struct {
-	// Place is the directory or the bucket.
+	// Place is the directory or the bucket in which the archive is stored.
 	Place string `json:"place"`
 	// Next is the first slot that the archive lacks. A learner keeps its log from there on, within a limit. It is 0 if
 	// the follower cannot read Place. The learner then updates only Problem, and keeps the rest of the last report.
@@ -55,7 +55,7 @@ type LogPage struct {
 	Cluster paxos.ClusterID
 	// Now is the log's time when the page was made.
 	Now paxos.LogTime
-	// Revision is the store's revision at Watermark.
+	// Revision is the store's revision at the page's Watermark, the first slot that the learner has not applied.
 	Revision paxos.Number
 	// IsLatest means that every write acknowledged before the call lies below Watermark.
 	IsLatest bool

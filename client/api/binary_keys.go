@@ -122,6 +122,7 @@ func RestoreKeys(answer any) {
 	}
 }
 
+// restore sets key to the content of its base64 field, if that field is set.
 func restore(key *string, binary Bytes) {
 	if binary != "" {
 		*key = string(binary)
@@ -161,6 +162,7 @@ func (l *Lease) restoreKeys() {
 	l.KeysBase64 = nil
 }
 
+// moveBinary moves a key that is not UTF-8 to its base64 field.
 func moveBinary(key *string, encoded *Bytes) {
 	if binary := BinaryKey(*key); binary != "" {
 		*key, *encoded = "", binary

@@ -28,9 +28,9 @@ type Disk struct {
 	StateFull string `json:"state_full,omitempty"`
 	// Volume identifies the file system: learners that share one report the same Volume. It may be empty.
 	Volume string `json:"volume,omitempty"`
-	// LostValues counts the keys whose value is damaged on a learner's disk, and that no other learner has sent.
-	// LostKeys quotes the first of them, unless the store needs a login or a certificate. If the learner waits for a
-	// value, its key comes first.
+	// LostValues counts the keys whose value is damaged on a learner's disk, and for which no other learner has sent a
+	// copy. LostKeys lists the first of these keys, quoted, unless the store needs a login or a certificate. If the
+	// learner waits for a value, its key comes first.
 	LostValues int      `json:"lost_values,omitempty"`
 	LostKeys   []string `json:"lost_keys,omitempty"`
 	// Saved is when a learner wrote its newest snapshot, if that is known.
@@ -39,7 +39,7 @@ type Disk struct {
 	SavesWithin int `json:"saves_within_seconds,omitempty"`
 }
 
-// Losses lists the values that are damaged on a learner's disk, and that no other learner has sent.
+// Losses lists the values that are damaged on a learner's disk, and for which no other learner has sent a copy.
 type Losses struct {
 	// Waits reports that the learner cannot apply its next slot without a damaged value. Values lists that value once
 	// the other learners have failed to send it.

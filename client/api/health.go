@@ -22,7 +22,7 @@ type Leader struct {
 	Acceptors []Seen `json:"acceptors"`
 }
 
-// Seen is one acceptor as a proposer sees it.
+// Seen is the status of one acceptor, as a proposer sees it.
 type Seen struct {
 	Node paxos.NodeID `json:"node"`
 	// Answering reports whether it answers and may vote.
@@ -58,7 +58,7 @@ type Health struct {
 	Configuration *paxos.Configuration `json:"configuration,omitempty"`
 	// Status is "ok", "waiting" (to be initialised, to learn its cluster or to become a member),
 	// "left" (no longer a member), "mute" (an acceptor that does not vote, or whose votes do not
-	// count), "full" (its disk has no room) or "unavailable" (the node is fit, but writes fail at its
+	// count), "full" (its disk has no room) or "unavailable" (the node itself works, but writes fail at its
 	// machine or client service, or it is cut off). Why is the reason.
 	Status string `json:"status"`
 	Why    string `json:"why,omitempty"`
@@ -69,7 +69,8 @@ type Health struct {
 	Version string       `json:"version"`
 	// Custom is true if the node replicates a program's own state machine (package replica), and not the store.
 	Custom bool `json:"custom,omitempty"`
-	// Start is a random text that changes at every restart.
+	// Start is a random text that changes at every restart. Started is the time of that start, and Starts counts the
+	// starts with this disk.
 	Start   string       `json:"start"`
 	Started string       `json:"started"`
 	Uptime  float64      `json:"uptime_seconds"`
@@ -100,7 +101,8 @@ type Health struct {
 	Listeners []Listener `json:"listeners,omitempty"`
 	// Discovery says why DNS or the health checks of services do not work at a client service, or is empty.
 	Discovery string `json:"discovery,omitempty"`
-	// Crowded lists the process's resources that are in short supply: callers wait for them, or hold more than half.
+	// Crowded lists the process's resources that are in short supply: callers wait for them, or hold more than half of
+	// them.
 	Crowded []Share `json:"crowded,omitempty"`
 	// RefusedReads is set if a client service has refused a read within the last hour, because its answer could never
 	// fit in memory.

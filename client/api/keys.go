@@ -32,7 +32,8 @@ type KV struct {
 	Lease       *LeaseID     `json:"lease,omitempty"`
 }
 
-// Freshness says how fresh the answer to a read is. A raw value has the same fields in headers.
+// Freshness says how fresh the answer to a read is. An answer that is a raw value, not JSON, has the same fields in its
+// headers.
 type Freshness struct {
 	// Revision is the store's revision. Applied is the first slot that the learner has not applied.
 	Revision paxos.Number `json:"revision"`
@@ -41,7 +42,7 @@ type Freshness struct {
 	// in milliseconds, or nil if that is unknown.
 	Consistency string `json:"consistency"`
 	Age         *int64 `json:"age_ms,omitempty"`
-	// NotCaughtUp means that the learner has heard no quorum since its start, and may lack any number of writes.
+	// NotCaughtUp means that the learner has not reached a quorum since its start, and may lack any number of writes.
 	NotCaughtUp bool         `json:"not_caught_up,omitempty"`
 	Learner     paxos.NodeID `json:"learner"`
 	// SessionToken, passed to SessionAfter, makes a later read see at least this state.

@@ -32,14 +32,14 @@ type SeenDisk struct {
 
 // MemberChange lists all members of the next configuration.
 type MemberChange struct {
-	// Base is the At of the configuration to change. The change is refused if that configuration is
-	// no longer current. 0 skips the check.
+	// Base is the slot (Configuration.At) of the configuration to change. The change is refused if that configuration
+	// is no longer current. 0 skips the check.
 	Base      paxos.Slot     `json:"base,omitempty"`
 	Acceptors []paxos.NodeID `json:"acceptors"`
 	Learners  []paxos.NodeID `json:"learners"`
 	// Renew lists the current acceptors whose new disks replace their old ones.
 	Renew []paxos.NodeID `json:"renew,omitempty"`
-	// Read and Write are the quorum sizes; 0 means more than half.
+	// Read and Write are the quorum sizes of phase 1 and phase 2; 0 means more than half.
 	Read  uint32 `json:"read,omitempty"`
 	Write uint32 `json:"write,omitempty"`
 	// AtOnce allows a change that replaces so many acceptors that it cannot complete without the new ones.
@@ -50,7 +50,7 @@ type MemberChange struct {
 type RecoveryStep struct {
 	// Step is "leave" or "join". With "leave", the node stops taking part in its cluster. With
 	// "join", a node that is not a member sets its files aside and joins Cluster; an acceptor takes
-	// the store id Store.
+	// Store as the id of its disk.
 	Step    string          `json:"step"`
 	Cluster paxos.ClusterID `json:"cluster,omitzero"`
 	Store   paxos.StoreID   `json:"store,omitzero"`

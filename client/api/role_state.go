@@ -24,47 +24,48 @@ type RoleState struct {
 	Next      paxos.Slot   `json:"next_slot"`
 	Answering int          `json:"acceptors_answering"`
 	Needed    int          `json:"acceptors_needed"`
-	Fresh     bool         `json:"fresh"`
-	Retired   bool         `json:"retired"`
-	Held      paxos.Number `json:"held_ms"`
-	Moved     paxos.Number `json:"moved_ms"`
+	Fresh     bool         `json:"fresh"`    // it does not know yet which acceptors answer
+	Retired   bool         `json:"retired"`  // it will not campaign again
+	Held      paxos.Number `json:"held_ms"`  // how long it is still kept out of elections
+	Moved     paxos.Number `json:"moved_ms"` // how long its switch to a new configuration took
 	Acceptors []Seen       `json:"acceptors"`
 
 	// An acceptor has these. Standing is the text of a paxos.Standing.
 	Standing string        `json:"standing"`
-	Store    paxos.StoreID `json:"store"`
+	Store    paxos.StoreID `json:"store"` // the id of the disk
 	Promise  paxos.Ballot  `json:"promise"`
 	Floor    paxos.Slot    `json:"floor"`
-	Highest  paxos.Slot    `json:"highest"`
-	Led      paxos.Ballot  `json:"led"`
-	Silent   uint32        `json:"silent_ticks"`
+	Highest  paxos.Slot    `json:"highest"`      // the highest slot with a vote
+	Led      paxos.Ballot  `json:"led"`          // the ballot of the last leader that it heard from
+	Silent   uint32        `json:"silent_ticks"` // since that leader's last message
 	Damaged  bool          `json:"damaged"`
 
 	// A learner has these.
 	LogFloor   paxos.Slot    `json:"log_floor"`
 	Snapshot   paxos.Slot    `json:"snapshot"`
 	Interim    paxos.Slot    `json:"interim_snapshot"`
-	Behind     paxos.Slot    `json:"behind_truncated_log"`
-	Fetched    int           `json:"fetched_percent"`
-	Lost       paxos.Slot    `json:"damaged_state"`
-	LacksValue bool          `json:"lacks_value"`
-	Braked     bool          `json:"braked"`
-	CaughtUp   bool          `json:"caught_up"`
-	Left       bool          `json:"left"`
+	Behind     paxos.Slot    `json:"behind_truncated_log"` // the acceptors' floor, if it needs truncated slots
+	Fetched    int           `json:"fetched_percent"`      // the progress of a snapshot download
+	Lost       paxos.Slot    `json:"damaged_state"`        // not 0 until its damaged state is replaced
+	LacksValue bool          `json:"lacks_value"`          // a damaged value blocks the next slot
+	Braked     bool          `json:"braked"`               // it applies slowly, because its disk lags
+	CaughtUp   bool          `json:"caught_up"`            // it has been up to date since its start
+	Left       bool          `json:"left"`                 // it is no longer a member
 	Clones     []paxos.Clone `json:"clones"`
-	Doubt      string        `json:"history_in_doubt"`
+	Doubt      string        `json:"history_in_doubt"` // why its log may differ from the quorum's
 
 	// A client service has these.
 	Session paxos.SessionID `json:"session"`
 	Last    paxos.Sequence  `json:"last_sequence"`
-	Pending int             `json:"pending"`
-	Unknown int             `json:"unknown"`
+	Pending int             `json:"pending"` // commands that wait for their result
+	Unknown int             `json:"unknown"` // commands whose outcome is unknown
 	Contact struct {
 		Full bool `json:"full"`
-	} `json:"contact"`
+	} `json:"contact"` // what it knows of the leader and its quorum
 }
 
-// DecodeRoleState reads the State of a Health or of a log. After an error, the fields that could be read are set.
+// DecodeRoleState decodes the field State of a Health, or of an answer to /view-logs. After an error, the fields that
+// could be read are set.
 func DecodeRoleState(state any) (s RoleState, _ error) {
 	text, err := json.Marshal(state)
 	if err == nil {

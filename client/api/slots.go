@@ -4,13 +4,14 @@ import (
 	"paxos/paxos"
 )
 
-// The default and the limit of the slots in a Row.
+// These are the default and the maximum number of slots in a Row.
 const (
 	DefaultSlots = 100
 	MaxSlots     = 2000
 )
 
-// Row is the answer to GET /slots: a part of one acceptor's or learner's log, without the values.
+// Row is the answer to GET /slots: a part of one acceptor's or learner's log, without the values. It is one row of a
+// table that has a row for each node and a Cell for each slot.
 type Row struct {
 	Node paxos.NodeID   `json:"node"`
 	Role paxos.RoleName `json:"role"`

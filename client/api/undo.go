@@ -11,7 +11,8 @@ type RestoreOp struct {
 	// SeenAt is the store's revision at which the caller saw that the key had the revision Mod. The command fails if
 	// the key was deleted after that.
 	SeenAt paxos.Number `json:"seen_at,omitempty"`
-	// Annotation is the key's kv.Lasting annotation, which is written in the same revision, or nil.
+	// Annotation is the key's annotation of the kind kv.Lasting, which outlives leases, or nil. It is written in the
+	// same revision as the key.
 	Annotation *RestoredValue `json:"annotation,omitempty"`
 }
 
@@ -23,7 +24,8 @@ type RestoredValue struct {
 	Mod *paxos.Number `json:"mod_revision,omitempty"`
 }
 
-// RevisionRaise is the body of POST /revision, which raises the store's revision before an import: see kv.Skip.
+// RevisionRaise is the body of POST /revision. Before an import from another store, it raises this store's revision
+// above the other store's revision, Above. See kv.Skip.
 type RevisionRaise struct {
 	Above paxos.Number `json:"above"`
 	// Prefixes are the prefixes of the keys that will be imported, in the form that etcd's API uses.
@@ -37,7 +39,7 @@ type KeyChange struct {
 	// Key is the first key. JSON has KeyBase64 instead if the key is not UTF-8.
 	Key       string `json:"key"`
 	KeyBase64 []byte `json:"key_base64,omitempty"`
-	Keys      int    `json:"keys"`
+	Keys      int    `json:"keys"` // how many keys changed
 	// User made the change. It is empty if the store had no users, or if the source does not know.
 	User string `json:"user,omitempty"`
 	// Expired reports that the keys' lease ran out.

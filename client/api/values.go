@@ -146,10 +146,10 @@ func (p *Problem) Kind() string {
 	return kind
 }
 
-// Coverage returns the session token, and the first slot that it does not cover.
+// Coverage returns the session token and a slot. A read with that token sees all slots below that slot.
 func (f Freshness) Coverage() (token string, below paxos.Slot) { return f.SessionToken, f.Applied }
 
-// Coverage returns the session token, and the first slot that it does not cover.
+// Coverage returns the session token and a slot. A read with that token sees all slots below that slot.
 func (c Command) Coverage() (token string, below paxos.Slot) { return c.SessionToken, c.Slot + 1 }
 
 // Compacted is the result of Client.Compact.
