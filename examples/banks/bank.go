@@ -12,9 +12,9 @@ type bank struct {
 
 	mu       sync.Mutex
 	balance  int
-	lockedBy string // the transfer that the bank has voted for
-	change   int
-	ended    map[string]bool // so that a late prepare cannot lock the account again
+	lockedBy string          // the transfer that the bank has voted for
+	change   int             // what that transfer adds to the balance
+	ended    map[string]bool // the finished transfers, so that a late prepare cannot lock the account again
 }
 
 func newBank(name string, balance int) *bank {

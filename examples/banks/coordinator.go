@@ -85,13 +85,13 @@ const orphanTimeout = 500 * time.Millisecond
 // finishOrphans finishes the transfers that stay open for orphanTimeout, until ctx ends. It aborts a transfer that has
 // no decision yet.
 func (c *coordinator) finishOrphans(ctx context.Context) {
-	var before, open ledger
-	for tick := time.Tick(orphanTimeout); ctx.Err() == nil; before = open {
+	var previouslyOpen, open ledger
+	for tick := time.Tick(orphanTimeout); ctx.Err() == nil; previouslyOpen = open {
 		if <-tick; c.Read(ctx, func() { open = maps.Clone(c.ledger) }) != nil {
 			continue
 		}
 		for transfer := range open {
-			if before[transfer] != "" {
+			if previouslyOpen[transfer] != "" {
 				_ = c.finish(ctx, transfer, abort) // the next round tries again
 			}
 		}

@@ -36,7 +36,7 @@ func TestTransferNeedsAReplicatedCoordinator(t *testing.T) {
 			var output strings.Builder
 			err := runScenario(t.Context(), &output, newCoordinators(t, c.coordinators), c.limit)
 			if err != nil || !strings.HasSuffix(output.String(), c.ending) {
-				t.Errorf("%v\n%s", err, &output)
+				t.Errorf("runScenario() = %v, with the output\n%swant the ending %q", err, &output, c.ending)
 			}
 		})
 	}

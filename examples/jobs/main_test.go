@@ -132,13 +132,14 @@ func TestFileGrowsLinearlyWhileAViewIsOpen(t *testing.T) {
 	s.NoSync = true
 	frozen, err := s.Freeze()
 	must(t, err)
-	var held [2]int
+	var pinnedPages [2]int
 	for i := range uint64(2 * commits) {
 		apply(t, s, i+1, 0, nil)
-		held[i/commits] = s.Stats().PendingPageN
+		pinnedPages[i/commits] = s.Stats().PendingPageN
 	}
-	if held[1] > held[0]*5/2 {
-		t.Errorf("the view holds %d pages, and after twice the commits %d", held[0], held[1])
+	if pinnedPages[1] > pinnedPages[0]*5/2 {
+		t.Errorf("the view pins %d pages, and %d after twice the commits; want linear growth",
+			pinnedPages[0], pinnedPages[1])
 	}
 	must(t, frozen.Close(), s.Close())
 	checkReceipts(t, open(t, dir), (2*commits-1)%256, 2*commits%256)
@@ -149,6 +150,6 @@ func TestAddJobRefusesAKeyThatIsNotText(t *testing.T) {
 	req.Header.Set("Idempotency-Key", "caf\xe9")
 	service{}.addJob(w, req)
 	if w.Code != http.StatusBadRequest || !strings.Contains(w.Body.String(), "UTF-8") {
-		t.Errorf("%d %s", w.Code, w.Body)
+		t.Errorf("answer = %d %s, want 400 about UTF-8", w.Code, w.Body)
 	}
 }

@@ -17,6 +17,7 @@ var (
 // timeout is how long a worker has a job to itself. It is in log time, on which all replicas agree.
 const timeout = 5 * time.Second
 
+// job is the stored state of one job. Its ID is the log index of the command that added it.
 type job struct {
 	ID      uint64
 	Due     time.Duration // the log time from which a worker may take it
@@ -69,6 +70,7 @@ func (b batch) load(id []byte) (j job, ok bool) {
 	return j, ok
 }
 
+// replace stores j in place of old, updates the pending list, and returns j as JSON.
 func (b batch) replace(old, j job) ([]byte, error) {
 	data, err := json.Marshal(j)
 	err = errors.Join(err, b.Bucket(jobs).Put(key(j.ID), data), b.Bucket(pending).Delete(old.pendingKey()))

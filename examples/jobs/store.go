@@ -21,6 +21,7 @@ type store struct {
 	path      string
 }
 
+// A receipt is the replica's record of which commands a batch has applied. It is stored in the batch's transaction.
 var receipts = []byte("receipts") // index → data
 
 // bbolt waits for all read transactions before it enlarges its memory map, so the map is large from the start. On Unix
@@ -48,13 +49,15 @@ func openStore(dir string) (s *store, err error) {
 type batch struct{ *bbolt.Tx }
 
 func (s *store) Begin() (replica.Batch, error) {
-	// While a view is open, no page is reused. Each list of free pages would then lengthen the next, and the file would
-	// grow exponentially. Without the list, a start has to scan the file.
+	// While a read transaction is open, bbolt reuses no page. Each commit writes a list of the free pages, which would
+	// then lengthen the next list, so the file would grow exponentially. Without the list, a start has to scan the
+	// file.
 	s.NoFreelistSync = s.Stats().OpenTxN > 0
 	tx, err := s.DB.Begin(true)
 	return batch{tx}, err
 }
 
+// Commit stores the batch's receipt, deletes the obsolete ones, and commits the transaction.
 func (b batch) Commit(r replica.Receipt) error {
 	c := b.Bucket(receipts).Cursor()
 	for k, _ := c.First(); k != nil && bytes.Compare(k, key(r.Obsolete)) < 0; k, _ = c.Seek(k) {
@@ -78,7 +81,8 @@ func (s *store) Receipts() (all [][]byte, err error) {
 	return all, err
 }
 
-// IsEmpty lets the replica refuse a file whose jobs the others would never get.
+// IsEmpty reports whether there are no jobs. With it, the replica can refuse a file with jobs that the log does not
+// have, and that the other replicas would therefore never get.
 func (s *store) IsEmpty() (isEmpty bool, err error) {
 	err = s.View(func(tx *bbolt.Tx) error {
 		first, _ := tx.Bucket(jobs).Cursor().First()
@@ -93,6 +97,7 @@ type view struct{ *bbolt.Tx }
 
 func (v view) Close() error { return v.Rollback() }
 
+// Freeze returns a view of the current state, from which a snapshot is written while commands go on.
 func (s *store) Freeze() (replica.View, error) {
 	tx, err := s.DB.Begin(false)
 	return view{tx}, err

@@ -53,14 +53,14 @@ func (p *processes) kill(i int) {
 	_ = p.running[i].Wait()
 }
 
-// terms returns how often each process has become the leader that advances the clock.
-func (p *processes) terms() (terms []int) {
+// leaderCounts returns how often each process has become the leader that advances the clock.
+func (p *processes) leaderCounts() (counts []int) {
 	for i := range p.running {
 		log, err := os.ReadFile(p.path(i) + ".log")
 		testutil.Must(p.t, err)
-		terms = append(terms, strings.Count(string(log), "keeps the clock"))
+		counts = append(counts, strings.Count(string(log), "keeps the clock"))
 	}
-	return terms
+	return counts
 }
 
 // post returns the status and the body of an answer, or 0 and the error.
@@ -79,8 +79,8 @@ func (p *processes) post(ctx context.Context, i int, target, key, sql string) (i
 	return answer.StatusCode, string(body)
 }
 
-// await repeats a query at replica i until the answer contains want.
-func (p *processes) await(i int, sql, want string) {
+// awaitResult repeats a query at replica i until the answer contains want.
+func (p *processes) awaitResult(i int, sql, want string) {
 	p.t.Helper()
 	ctx, cancel := context.WithTimeout(p.t.Context(), 10*time.Minute) // a slow disk may have to take 200 MB four times
 	defer cancel()
@@ -133,9 +133,12 @@ func (p *processes) querySlowly(i int) {
 			p.t.Error("a stale read has waited for the slow query")
 		}
 	}
-	p.t.Logf("stale reads beside it: median %v, slowest %v", took.Quantile(0.5), took.Quantile(1))
+	p.t.Logf("stale reads during the slow query: median %v, slowest %v", took.Quantile(0.5), took.Quantile(1))
 }
 
+// The cluster is created from a file whose table old has 200 MB. Callers insert numbered rows into the table acks,
+// while the leader runs a slow query, and the other replicas are killed and one loses its disk. The leader must not
+// change, and every replica must have each acknowledged row exactly once.
 func TestDatabaseOf200MBUnderFaults(t *testing.T) {
 	p := &processes{t: t, dir: harness.Dir(t), host: fmt.Sprintf("127.78.%d.%d", rand.IntN(256), 1+rand.IntN(254))}
 	old := filepath.Join(p.dir, "old.db")
@@ -150,11 +153,11 @@ func TestDatabaseOf200MBUnderFaults(t *testing.T) {
 		t.Cleanup(func() { p.kill(i) })
 	}
 	for i := range p.running {
-		p.await(i, "SELECT count(*) FROM old", "[[200000]]")
+		p.awaitResult(i, "SELECT count(*) FROM old", "[[200000]]")
 	}
-	testutil.Until(t, "a replica keeps the clock", func() bool { return slices.Contains(p.terms(), 1) })
-	terms := p.terms()
-	keeper := slices.Index(terms, 1)
+	testutil.Until(t, "a replica keeps the clock", func() bool { return slices.Contains(p.leaderCounts(), 1) })
+	leaderCounts := p.leaderCounts()
+	leader := slices.Index(leaderCounts, 1)
 
 	ctx, stop := context.WithCancel(t.Context())
 	var callers sync.WaitGroup
@@ -163,30 +166,31 @@ func TestDatabaseOf200MBUnderFaults(t *testing.T) {
 	for range 8 {
 		callers.Go(func() { p.write(ctx, &next, &inserted) })
 	}
-	callers.Go(func() { p.querySlowly(keeper) })
-	for _, i := range []int{(keeper + 1) % 3, (keeper + 2) % 3, (keeper + 1) % 3, (keeper + 2) % 3} {
+	callers.Go(func() { p.querySlowly(leader) })
+	for _, i := range []int{(leader + 1) % 3, (leader + 2) % 3, (leader + 1) % 3, (leader + 2) % 3} {
 		sleep.For(ctx, 3*time.Second)
 		p.kill(i)
 		p.start(i)
-		p.await(i, "SELECT 1", "[[1]]")
+		p.awaitResult(i, "SELECT 1", "[[1]]")
 	}
-	lost := (keeper + 1) % 3
+	lost := (leader + 1) % 3
 	p.kill(lost)
 	testutil.Must(t, os.RemoveAll(p.path(lost)))
 	p.start(lost)
-	p.await(lost, "SELECT count(*) FROM old", "[[200000]]")
+	p.awaitResult(lost, "SELECT count(*) FROM old", "[[200000]]")
 	sleep.For(ctx, 10*time.Second)
 	stop()
-	if callers.Wait(); !slices.Equal(p.terms(), terms) {
-		t.Errorf("the replicas have had %v terms, and at first %v", p.terms(), terms)
+	if callers.Wait(); !slices.Equal(p.leaderCounts(), leaderCounts) {
+		t.Errorf("times elected per replica = %v, want still %v", p.leaderCounts(), leaderCounts)
 	}
 	const sums = "SELECT count(*), count(DISTINCT n), sum(salt % 1000) FROM acks"
-	_, want := p.post(t.Context(), keeper, "/query", "", sums)
+	_, want := p.post(t.Context(), leader, "/query", "", sums)
 	if !strings.Contains(want, fmt.Sprintf("[[%[1]d,%[1]d,", inserted.Load())) {
 		t.Fatalf("after %d acknowledged inserts: %s", inserted.Load(), want)
 	}
 	for i := range p.running {
-		p.await(i, sums, want)
+		p.awaitResult(i, sums, want)
 	}
-	t.Logf("%d inserts are applied once, and %d statements failed alone", inserted.Load(), next.Load()-inserted.Load())
+	t.Logf("%d inserts are applied once, and %d statements failed as intended",
+		inserted.Load(), next.Load()-inserted.Load())
 }

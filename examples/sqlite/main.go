@@ -66,6 +66,7 @@ func main() {
 	}
 }
 
+// initFrom creates the cluster from an existing database file, after checking that the file is complete and safe.
 func initFrom(ctx context.Context, r *replica.Replica, path string) error {
 	for _, journal := range []string{path + "-wal", path + "-journal"} {
 		if info, err := os.Stat(journal); err == nil && info.Size() > 0 {

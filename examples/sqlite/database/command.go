@@ -27,8 +27,9 @@ type Result struct {
 type command struct {
 	Statement
 	Clock int64 `json:"clock,omitempty"` // Unix time in milliseconds
-	// IsStrict is false in commands that earlier releases proposed. Other replicas may have applied such a command
-	// already, so newer rules that would change its effect or its result do not apply to it.
+	// IsStrict is true if all of today's rules apply to the command. It is false in commands that earlier releases
+	// proposed. Other replicas may have applied such a command already, so a newer rule must not change its effect or
+	// its result.
 	IsStrict bool `json:"strict,omitempty"`
 }
 

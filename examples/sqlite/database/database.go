@@ -34,28 +34,28 @@ type DB struct {
 	writer   *conn
 	readers  chan *conn // idle connections
 	builtins *conn      // in memory, with SQLite's own functions
-	shadows  shadows
-	maxSteps int // the step limit of a strict command
+	shadows  shadows    // empty copies of tables; see shadow.go
+	maxSteps int        // the most SQLite instructions that one command may execute
 
-	done     []step // the commands of the open batch that have succeeded
-	current  step
-	effects  effects // of the statement that the writer runs
-	obsolete uint64  // receipts below it are deleted
+	succeeded []appliedCommand // the commands of the open batch that have succeeded
+	current   appliedCommand   // the command that is running
+	effects   effects          // of the statement that the writer runs
+	obsolete  uint64           // receipts below it are deleted
 }
 
-// step is a command with its place in the log.
-type step struct {
+// appliedCommand is a command with its place in the log.
+type appliedCommand struct {
 	command
 	index   uint64
 	logTime time.Duration
 
-	draws        uint64 // how many random sources it has used
-	hasLastRowid bool   // it used the largest rowid; SQLite then picks rowids at random
-	hasNewPlans  bool   // it changes an index or the query planner's statistics
-	hasBadIndex  bool   // SQLite found a corrupt index, and may refuse writes until the transaction ends
+	randomCalls       uint64 // how often it has asked for random numbers
+	usedMaxRowid      bool   // it used the largest rowid; SQLite then picks rowids at random
+	changesQueryPlans bool   // it changes an index or the query planner's statistics
+	hasBadIndex       bool   // SQLite found a corrupt index, and may refuse writes until the transaction ends
 }
 
-// Open opens or creates the database in dir. maxBatch is the result of MaxBatch.
+// Open opens or creates the database in dir. maxBatch is the most commands in one transaction.
 func Open(dir string, maxBatch int) (_ *DB, err error) {
 	db := &DB{dir: dir, maxBatch: maxBatch, readers: make(chan *conn, 8), shadows: shadows{}, maxSteps: maxSteps}
 	if err := errors.Join(os.MkdirAll(dir, 0o700), os.RemoveAll(db.scratchDir())); err != nil {
@@ -126,17 +126,18 @@ func (db *DB) Sync() error {
 		version[0][0]))
 }
 
+// batch implements replica.Batch. It is one SQLite transaction that holds several commands.
 type batch struct{ *DB }
 
 // Begin implements replica.DiskMachine.
 func (db *DB) Begin() (replica.Batch, error) {
-	db.done = nil
+	db.succeeded = nil
 	return batch{db}, db.writer.execInternal("BEGIN IMMEDIATE")
 }
 
 // Apply runs a command as a transaction of its own: if it fails, it leaves no trace.
 func (b batch) Apply(index uint64, logTime time.Duration, data []byte) ([]byte, error) {
-	s, hasSavepoint := step{index: index, logTime: logTime}, len(b.done) > 0
+	s, hasSavepoint := appliedCommand{index: index, logTime: logTime}, len(b.succeeded) > 0
 	if err := s.decode(data); err != nil {
 		return Result{Error: err.Error()}.encode(), nil
 	}
@@ -148,11 +149,11 @@ func (b batch) Apply(index uint64, logTime time.Duration, data []byte) ([]byte, 
 	result, err := b.run(s)
 	switch {
 	case err == nil && hasSavepoint:
-		b.done, err = append(b.done, s), b.writer.execInternal("RELEASE command")
+		b.succeeded, err = append(b.succeeded, s), b.writer.execInternal("RELEASE command")
 	case err == nil:
-		b.done = append(b.done, s)
-	case !isUserError(err): // the replica stops
-	case b.writer.hasPanicked:
+		b.succeeded = append(b.succeeded, s)
+	case !isUserError(err): // a fault of this host, which stops the replica
+	case b.writer.hasPanicked: // replace the connection, and repeat the batch
 		result, err = Result{Error: err.Error()}, cmp.Or(b.writer.close(), b.shadows.close())
 		if err == nil {
 			err = b.openWriter()
@@ -160,7 +161,7 @@ func (b batch) Apply(index uint64, logTime time.Duration, data []byte) ([]byte, 
 		if err == nil {
 			err = b.redo()
 		}
-	case hasSavepoint && !b.writer.GetAutocommit() && !b.current.hasNewPlans && !b.current.hasBadIndex:
+	case hasSavepoint && !b.writer.GetAutocommit() && !b.current.changesQueryPlans && !b.current.hasBadIndex:
 		result, err = Result{Error: err.Error()}, b.writer.Exec("ROLLBACK TO command; RELEASE command")
 	default:
 		result, err = Result{Error: err.Error()}, b.redo()
@@ -168,7 +169,7 @@ func (b batch) Apply(index uint64, logTime time.Duration, data []byte) ([]byte, 
 	return result.encode(), err
 }
 
-func (b batch) run(s step) (Result, error) {
+func (b batch) run(s appliedCommand) (Result, error) {
 	if b.current = s; s.Clock != 0 {
 		return Result{}, b.writer.execInternal("REPLACE INTO replica_clock VALUES(1, ?)",
 			s.Clock-s.logTime.Milliseconds())
@@ -177,14 +178,14 @@ func (b batch) run(s step) (Result, error) {
 		return Result{}, err
 	}
 	result, err := b.write()
-	if b.current.hasLastRowid && (err == nil || s.IsStrict && isUserError(err)) {
+	if b.current.usedMaxRowid && (err == nil || s.IsStrict && isUserError(err)) {
 		return result, userError("the largest rowid is reserved") // any other error may be due to a random rowid
 	} else if err != nil {
 		return result, err
 	}
 	if broken, _, _ := b.writer.Status(sqlite3.DBSTATUS_DEFERRED_FKS, false); broken != 0 {
 		return result, userError("a deferred FOREIGN KEY constraint failed") // Commit would fail, too late
-	} else if b.current.hasNewPlans {
+	} else if b.current.changesQueryPlans {
 		err = b.writer.Exec(reloadSchema)
 	}
 	return result, err
@@ -194,8 +195,8 @@ func (b batch) run(s step) (Result, error) {
 // be undone alone, for example after INSERT OR ROLLBACK.
 func (b batch) redo() error {
 	err := cmp.Or(b.Rollback(), b.writer.Exec(reloadSchema), b.writer.execInternal("BEGIN IMMEDIATE"))
-	for i := 0; i < len(b.done) && err == nil; i++ {
-		_, err = b.run(b.done[i])
+	for i := 0; i < len(b.succeeded) && err == nil; i++ {
+		_, err = b.run(b.succeeded[i])
 	}
 	return err
 }

@@ -19,7 +19,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-const tables = `
+const createTables = `
 	CREATE TABLE IF NOT EXISTS parents(id INTEGER PRIMARY KEY AUTOINCREMENT, made DEFAULT CURRENT_TIMESTAMP, salt);
 	CREATE TABLE IF NOT EXISTS children(parent REFERENCES parents DEFERRABLE INITIALLY DEFERRED);`
 
@@ -35,9 +35,10 @@ func TestDatabaseSurvivesSimulation(t *testing.T) {
 			Command: func(r *rand.Rand) []byte {
 				return [][]byte{
 					SetClock(time.UnixMilli(r.Int64N(1e12))),
-					commandOf(tables + "INSERT INTO parents(salt) VALUES(random() || hex(randomblob(2))) RETURNING *"),
-					commandOf(tables+"INSERT OR ROLLBACK INTO parents(id) VALUES(?)", r.IntN(3)),
-					commandOf(tables+"INSERT INTO children VALUES(?)", r.IntN(6)),
+					commandOf(createTables +
+						"INSERT INTO parents(salt) VALUES(random() || hex(randomblob(2))) RETURNING *"),
+					commandOf(createTables+"INSERT OR ROLLBACK INTO parents(id) VALUES(?)", r.IntN(3)),
+					commandOf(createTables+"INSERT INTO children VALUES(?)", r.IntN(6)),
 				}[r.IntN(4)]
 			},
 			State: func(db *DB) any {
@@ -83,7 +84,7 @@ func query(t *testing.T, db *DB, sql string) string {
 
 func TestFailedStatementDoesNotAffectItsBatch(t *testing.T) {
 	db := open(t)
-	applyAll(t, db, SetClock(time.Unix(0, 1e6)), commandOf(tables+"INSERT INTO parents(id) VALUES(1)"))
+	applyAll(t, db, SetClock(time.Unix(0, 1e6)), commandOf(createTables+"INSERT INTO parents(id) VALUES(1)"))
 	succeeded := 0
 	for sql, want := range map[string]string{
 		"INSERT OR ROLLBACK INTO parents(id) VALUES(1)":               "UNIQUE",
@@ -128,7 +129,7 @@ func TestTableIsRebuiltWithoutForeignKeys(t *testing.T) {
 	applyAll(t, db, commandOf("CREATE TABLE a(id INTEGER PRIMARY KEY);"+
 		"CREATE TABLE b(a REFERENCES a ON DELETE CASCADE); INSERT INTO a VALUES(1); INSERT INTO b VALUES(1)"), rebuild)
 	if got := query(t, db, "SELECT count(*) FROM b") + query(t, db, "SELECT count(*) FROM a"); got != "[[1]][[0]]" {
-		t.Errorf("the counts are %s", got)
+		t.Errorf("row counts of b and a = %s, want 1 and 0", got)
 	}
 }
 
@@ -137,7 +138,7 @@ func TestWritesSeeTheDatabasesClock(t *testing.T) {
 		commandOf("SELECT current_timestamp, strftime('%S'), date('NOW', '+1 day'), date(2451545), 1e999, ?", 1<<62+1))
 	const want = `[["2030-01-02 03:04:06","06","2030-01-03","2000-01-01","+Inf",4611686018427387905]]`
 	if !strings.Contains(got[0], "not set yet") || !strings.Contains(got[2], want) {
-		t.Errorf("%q", got)
+		t.Errorf("results = %q, want an error before the clock is set, and then %s", got, want)
 	}
 }
 
@@ -147,7 +148,7 @@ func TestQueryOnlyReadsAndEndsWithItsContext(t *testing.T) {
 		"CREATE TABLE t(a)": "readonly", "VACUUM INTO '" + other + "'": "transaction", "SELECT 1; -- one": "[[1]]",
 	} {
 		if got := query(t, db, sql); !strings.Contains(got, want) {
-			t.Errorf("%s: %s", sql, got)
+			t.Errorf("%s = %s, want %s", sql, got, want)
 		}
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
@@ -175,6 +176,6 @@ func TestRestoreTakesAnyDatabaseFile(t *testing.T) {
 	}
 	if err := db.Restore(strings.NewReader(strings.Repeat("text", 2000))); err == nil ||
 		query(t, db, "SELECT * FROM t") != "[[2]]" {
-		t.Errorf("a file of text: %v", err)
+		t.Errorf("Restore of a text file = %v, want an error and unchanged data", err)
 	}
 }

@@ -28,8 +28,9 @@ func openWriterConn(path string) (*conn, error) {
 	return c, err
 }
 
-// writerVFS reports a full disk as IOERR. SQLite would report FULL, which is also the error of an AUTOINCREMENT that
-// has run out of numbers. The replica would then skip a write that the others apply.
+// writerVFS is the file layer (VFS) of the connection that writes. It reports a full disk as IOERR. SQLite would report
+// FULL, which is also the error of an AUTOINCREMENT that has run out of numbers. The replica would then take the full
+// disk for the statement's fault, and skip a write that the others apply.
 type writerVFS struct{ vfs.VFSFilename }
 
 func (v writerVFS) OpenFilename(name *vfs.Filename, flags vfs.OpenFlag) (vfs.File, vfs.OpenFlag, error) {

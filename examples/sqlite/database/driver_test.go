@@ -47,7 +47,7 @@ func TestFullDiskIsNotAUserError(t *testing.T) {
 	disk.isFull = true
 	result, err := b.Apply(1, 0, commandOf("CREATE TABLE t AS SELECT zeroblob(1e7)")) // more than the cache holds
 	if !errors.Is(err, sqlite3.IOERR) {
-		t.Errorf("got %s, %v", result, err)
+		t.Errorf("Apply() = %s, %v; want an I/O error", result, err)
 	}
 	disk.isFull = false
 	testutil.Must(t, b.Rollback())

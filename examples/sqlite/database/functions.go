@@ -50,7 +50,7 @@ func (db *DB) replaceFunctions() (err error) {
 	}
 	for _, name := range inexactFunctions {
 		replace(name, sqlite3.DETERMINISTIC, func(c sqlite3.Context, values []sqlite3.Value) error {
-			if db.current.IsStrict {
+			if db.current.IsStrict { // commands of earlier releases may still use it
 				return fmt.Errorf("%s() differs by processor: only a query may use it", name)
 			}
 			args := make([]any, len(values))
@@ -63,11 +63,11 @@ func (db *DB) replaceFunctions() (err error) {
 	return err
 }
 
-// newRand returns a source that depends only on the command's index and its earlier draws. Anyone can predict its
-// numbers.
+// newRand returns a source that depends only on the command's index and how many sources it has already used. Anyone
+// can predict its numbers.
 func (db *DB) newRand() *rand.Rand {
-	db.current.draws++
-	return rand.New(rand.NewPCG(db.current.index, db.current.draws))
+	db.current.randomCalls++
+	return rand.New(rand.NewPCG(db.current.index, db.current.randomCalls))
 }
 
 func (db *DB) randomBlob(c sqlite3.Context, args []sqlite3.Value) error {
@@ -92,17 +92,17 @@ func (db *DB) date(c sqlite3.Context, name string, values []sqlite3.Value) (err 
 			args[i] = v.Text()
 		}
 	}
-	if at := dateFunctions[name]; len(args) == at || len(args) > at && isWord(args[at], "subsec", "subsecond") {
+	if at := dateFunctions[name]; len(args) == at || len(args) > at && isKeyword(args[at], "subsec", "subsecond") {
 		args = slices.Insert(args, at, any("now"))
 	}
-	if name == "timediff" && len(args) > 0 && isWord(args[0], "subsec", "subsecond") {
+	if name == "timediff" && len(args) > 0 && isKeyword(args[0], "subsec", "subsecond") {
 		args[0] = "now"
 	}
 	for i := 0; i < len(args) && err == nil; i++ {
-		if isWord(args[i], "now") {
+		if isKeyword(args[i], "now") {
 			db.noteClockRead(name)
 			args[i], err = db.now()
-		} else if isWord(args[i], "localtime", "utc") {
+		} else if isKeyword(args[i], "localtime", "utc") {
 			err = errors.New("the time zone differs by replica")
 		}
 	}
@@ -114,7 +114,7 @@ func (db *DB) date(c sqlite3.Context, name string, values []sqlite3.Value) (err 
 
 // callBuiltin sets the result of c to that of SQLite's own function.
 func (db *DB) callBuiltin(c sqlite3.Context, name string, args []any) error {
-	rows, err := db.builtins.queryInternal(fmt.Sprintf("SELECT %s(%s)", name, parameters(len(args))), args...)
+	rows, err := db.builtins.queryInternal(fmt.Sprintf("SELECT %s(%s)", name, placeholders(len(args))), args...)
 	if err != nil {
 		return err
 	}
@@ -129,7 +129,8 @@ func (db *DB) callBuiltin(c sqlite3.Context, name string, args []any) error {
 	return nil
 }
 
-func parameters(n int) string { return strings.TrimPrefix(strings.Repeat(",?", n), ",") }
+// placeholders returns n question marks, separated by commas.
+func placeholders(n int) string { return strings.TrimPrefix(strings.Repeat(",?", n), ",") }
 
 func goValue(v sqlite3.Value) any {
 	switch v.Type() {
@@ -146,12 +147,14 @@ func goValue(v sqlite3.Value) any {
 	}
 }
 
-func isWord(arg any, words ...string) bool {
+// isKeyword reports whether arg is a string that SQLite reads as one of words.
+func isKeyword(arg any, words ...string) bool {
 	text, _ := arg.(string)
 	text, _, _ = strings.Cut(text, "\x00") // where SQLite stops reading
 	return slices.Contains(words, strings.ToLower(text))
 }
 
+// now returns the database's time. The table replica_clock holds the Unix time at log time 0, in milliseconds.
 func (db *DB) now() (string, error) {
 	rows, err := db.writer.queryInternal("SELECT zero_ms FROM replica_clock")
 	if err != nil || len(rows) == 0 {

@@ -10,10 +10,12 @@ import (
 	"github.com/ncruces/go-sqlite3"
 )
 
-// shadow is an empty copy of one table with its indexes, in a connection that has SQLite's own date functions. Those
-// functions refuse 'now' in an index, a generated column or a CHECK, even if the word comes from a row. The writer's
-// replacements cannot do that, because SQLite does not tell them where they are called. So each row is also inserted
-// into the shadow, to see whether SQLite refuses it.
+// An index, a generated column or a CHECK must not depend on the current time. SQLite's own date functions refuse 'now'
+// in these places, even if the word comes from a row. But the writing connection replaces those functions
+// (functions.go), and SQLite does not tell a replacement where it is called.
+//
+// So a shadow is an empty copy of one table with its indexes, in a connection that has SQLite's own date functions.
+// Each new row is also inserted into the shadow, to see whether SQLite refuses it.
 type shadow struct {
 	conn    *conn
 	schema  string
@@ -26,7 +28,7 @@ type shadows map[string]*shadow
 
 const maxShadows = 64
 
-// replacedCall matches SQL that may call a function of the writer whose arguments or uses SQLite would restrict.
+// replacedCall matches SQL that may call one of the replaced functions. Only a table with such SQL needs a shadow.
 var replacedCall = regexp.MustCompile(`(?i)\bcurrent_(date|time)|\b(date|time|datetime|julianday|unixepoch|strftime|` +
 	`timediff|random|randomblob|changes|total_changes|sqlite_version|sqlite_source_id|` +
 	strings.Join(inexactFunctions, "|") + `)\W*(\(|/\*|--)`)
@@ -83,7 +85,7 @@ func (s *shadow) open(table string) (err error) {
 	for _, column := range columns {
 		s.columns = append(s.columns, int(column[0].(int64)))
 	}
-	s.insert = fmt.Sprintf("INSERT INTO %s VALUES(%s)", sqlite3.QuoteIdentifier(table), parameters(len(columns)))
+	s.insert = fmt.Sprintf("INSERT INTO %s VALUES(%s)", sqlite3.QuoteIdentifier(table), placeholders(len(columns)))
 	// A CHECK may call these functions, whose results would differ by replica.
 	for _, name := range slices.Concat(inexactFunctions,
 		[]string{"random", "randomblob", "current_date", "current_time", "current_timestamp"}) {

@@ -45,7 +45,7 @@ func (v view) Close() error { return v.db.endRead(v.reader) }
 
 func (v view) WriteTo(w io.Writer) (n int64, err error) {
 	err = v.db.withCopy(func(file *os.File) error {
-		if err = v.reader.Backup("main", uri(file)); err == nil {
+		if err = v.reader.Backup("main", tempCopyURI(file)); err == nil {
 			n, err = io.Copy(w, file)
 		}
 		return err
@@ -59,19 +59,19 @@ func (db *DB) Restore(r io.Reader) error {
 		if _, err := io.Copy(file, r); err != nil {
 			return err
 		}
-		if err := db.adapt(file.Name()); err != nil {
+		if err := db.prepareCopy(file.Name()); err != nil {
 			return err
 		}
-		if err := db.writer.Restore("main", uri(file)); err != nil {
+		if err := db.writer.Restore("main", tempCopyURI(file)); err != nil {
 			return err
 		}
 		return db.Sync()
 	})
 }
 
-// adapt converts a database to the writer's page size, and creates this package's tables. It deletes the receipts,
-// which are another replica's.
-func (db *DB) adapt(path string) (err error) {
+// prepareCopy converts a database to the writer's page size, and creates this package's tables. It deletes the
+// receipts, which are another replica's.
+func (db *DB) prepareCopy(path string) (err error) {
 	c, err := openConn(path, sqlite3.OPEN_READWRITE)
 	defer func() { err = errors.Join(err, c.close()) }()
 	if err != nil {
@@ -124,7 +124,8 @@ func fileURI(path, query string) string {
 	return "file:" + (&url.URL{Path: filepath.Clean(path)}).EscapedPath() + "?" + query
 }
 
-// uri returns the URI that opens a temporary copy, without syncs and with the pragma of skipBadSchema.
-func uri(file *os.File) string {
+// tempCopyURI returns the URI that opens a temporary copy without syncs. Like skipBadSchema, it sets writable_schema,
+// so that SQLite tolerates an index that it would otherwise refuse.
+func tempCopyURI(file *os.File) string {
 	return fileURI(file.Name(), "_pragma=writable_schema(ON)&_pragma=synchronous(OFF)")
 }

@@ -27,15 +27,15 @@ var depthLimits = map[sqlite3.LimitCategory]int{
 var reservedTables = []string{"replica_receipts", "replica_clock", "sqlite_schema", "sqlite_master", "sqlite_stat"}
 
 // skipBadSchema lets a connection with SQLite's own functions open a database with an index on CURRENT_TIMESTAMP, which
-// a command that is not strict can create.
+// a command of an earlier release may have created.
 const skipBadSchema = "PRAGMA writable_schema=ON;"
 
 // conn is a connection that one goroutine uses at a time.
 type conn struct {
 	*sqlite3.Conn
 	prepared  map[string]*sqlite3.Stmt // see queryInternal
-	isWriter  bool
-	inUserSQL bool // a user's statement is running
+	isWriter  bool                     // it applies commands, and so must behave alike at all replicas
+	inUserSQL bool                     // a user's statement is running
 	// hasPanicked is true once the driver has panicked. Only close may then be called.
 	hasPanicked bool
 }
@@ -91,7 +91,7 @@ func (c *conn) authorize(action sqlite3.AuthorizerActionCode, name, value, schem
 
 // queryInternal runs one of this package's own statements, which it keeps prepared, and returns the rows.
 func (c *conn) queryInternal(sql string, args ...any) (rows [][]any, err error) {
-	defer c.SetInterrupt(c.SetInterrupt(context.Background())) // not counted in the user's step budget
+	defer c.SetInterrupt(c.SetInterrupt(context.Background())) // not counted against the user's limit
 	stmt := c.prepared[sql]
 	if stmt == nil {
 		if stmt, _, err = c.Prepare(sql); err != nil {

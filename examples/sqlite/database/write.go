@@ -12,12 +12,15 @@ import (
 	"github.com/ncruces/go-sqlite3"
 )
 
+// These rules make a write have the same result at all replicas. They apply in full only to strict commands
+// (command.IsStrict). A command that an earlier release proposed is not strict, and must keep its old result.
+
 const (
 	// maxSteps bounds the instructions of SQLite's virtual machine in a command. A timeout would differ by replica.
 	maxSteps = 250_000_000
-	// laxFactor multiplies maxSteps for a command of an earlier release (see command.IsStrict), which had no bound when
-	// it was proposed.
-	laxFactor = 8
+	// legacyStepFactor multiplies maxSteps for a command of an earlier release (see command.IsStrict), which had no
+	// bound when it was proposed.
+	legacyStepFactor = 8
 	// stepsPerCheck is the interval at which the driver asks for the error of a connection's context.
 	stepsPerCheck = 1000
 )
@@ -41,12 +44,13 @@ type effects struct {
 	droppedTable string
 	buildsIndex  bool
 	readsClock   bool
-	checksRows   bool               // new rows must be tried in the tables' shadows
+	checksRows   bool               // new rows must be tried in empty copies of their tables (shadow.go)
 	shadows      map[string]*shadow // by table; nil for a table that needs none
 	err          error              // of checkRow, which cannot return it
 }
 
-// authorize is the writer's authorizer.
+// authorize is the writer's authorizer: SQLite calls it for each action of a statement that it prepares. It records the
+// statement's effects, and leaves most decisions to conn.authorize.
 func (db *DB) authorize(action sqlite3.AuthorizerActionCode, name, value, schema,
 	inner string) sqlite3.AuthorizerReturnCode {
 	if !db.writer.inUserSQL || !db.current.IsStrict {
@@ -60,13 +64,13 @@ func (db *DB) authorize(action sqlite3.AuthorizerActionCode, name, value, schema
 	case sqlite3.AUTH_ALTER_TABLE:
 		db.effects.definedTable = value
 	case sqlite3.AUTH_CREATE_INDEX:
-		db.effects.definedTable, db.current.hasNewPlans = value, true
+		db.effects.definedTable, db.current.changesQueryPlans = value, true
 	case sqlite3.AUTH_REINDEX:
 		db.effects.buildsIndex = true
 	case sqlite3.AUTH_DROP_TABLE:
 		db.effects.droppedTable = name
 	case sqlite3.AUTH_DROP_INDEX, sqlite3.AUTH_ANALYZE:
-		db.current.hasNewPlans = true
+		db.current.changesQueryPlans = true
 	case sqlite3.AUTH_READ: // an imported view or trigger may name a reserved table
 		if inner != "" && slices.ContainsFunc(reservedTables,
 			func(r string) bool { return strings.HasPrefix(name, r) }) {
@@ -76,9 +80,10 @@ func (db *DB) authorize(action sqlite3.AuthorizerActionCode, name, value, schema
 	return db.writer.authorize(action, name, value, schema, inner)
 }
 
+// noteRowid notices a write of the largest rowid. After that rowid, SQLite would pick rowids at random.
 func (db *DB) noteRowid(op sqlite3.AuthorizerActionCode, _, _ string, rowid int64) {
 	if rowid == math.MaxInt64 && op != sqlite3.AUTH_DELETE {
-		db.current.hasLastRowid = true
+		db.current.usedMaxRowid = true
 	}
 }
 
@@ -96,7 +101,7 @@ func (db *DB) noteClockRead(function string) {
 func (db *DB) write() (Result, error) {
 	steps := db.maxSteps
 	if !db.current.IsStrict {
-		steps *= laxFactor
+		steps *= legacyStepFactor
 	} else if strings.Contains(db.current.SQL, "\x00") {
 		return Result{}, userError("the SQL has a NUL, at which SQLite would stop reading")
 	}
@@ -119,6 +124,7 @@ func (db *DB) write() (Result, error) {
 	return result, err
 }
 
+// executeWrite executes one prepared statement, and then checks the effects that were recorded for it.
 func (db *DB) executeWrite(stmt *sqlite3.Stmt, args []any) (rows [][]any, err error) {
 	e := &db.effects
 	if e.droppedTable != "" {
@@ -132,7 +138,7 @@ func (db *DB) executeWrite(stmt *sqlite3.Stmt, args []any) (rows [][]any, err er
 	}
 	db.writer.PreUpdateHook(nil) // it slows every write down
 	switch {
-	case errors.Is(err, sqlite3.CORRUPT) && db.isTimedIndexFault(err):
+	case errors.Is(err, sqlite3.CORRUPT) && db.isTimeIndexCorruption(err):
 		db.current.hasBadIndex = true
 		return nil, userError("an index of this table depends on the time, and is out of date: drop the index")
 	case err != nil && !isUserError(err) && !errors.Is(err, sqlite3.INTERRUPT):
@@ -147,9 +153,9 @@ func (db *DB) executeWrite(stmt *sqlite3.Stmt, args []any) (rows [][]any, err er
 	return rows, err
 }
 
-// isTimedIndexFault reports whether a corruption error comes from an index on the current time, in which case all
+// isTimeIndexCorruption reports whether a corruption error comes from an index on the current time, in which case all
 // replicas get it. Only a command that is not strict can fill such an index.
-func (db *DB) isTimedIndexFault(corruption error) bool {
+func (db *DB) isTimeIndexCorruption(corruption error) bool {
 	if errors.Is(corruption, sqlite3.CORRUPT_INDEX) && db.effects.readsClock {
 		return true
 	}

@@ -15,8 +15,8 @@ import (
 
 var setClock = SetClock(time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC))
 
-// laxCommand returns a command as earlier releases proposed it.
-func laxCommand(sql string) []byte {
+// legacyCommand returns a command as earlier releases proposed it. The newer rules do not apply to such a command.
+func legacyCommand(sql string) []byte {
 	data, _ := json.Marshal(Statement{SQL: sql})
 	return data
 }
@@ -31,14 +31,14 @@ func checkCommand(t *testing.T, db *DB, command []byte, want string) {
 		t.Errorf("%.200s: %.200s, want %q", command, got[2], want)
 	}
 	if !strings.Contains(got[3], "[[1]]") {
-		t.Errorf("after %.200s: %s", command, got[3])
+		t.Errorf("%.200s disturbed its batch: the row count is %s, want 1", command, got[3])
 	}
 }
 
 func TestEmptyBlobIsNotNull(t *testing.T) {
 	db := open(t)
 	const sql, want = "SELECT x'', NULL", `"rows":[["",null]]`
-	got := applyAll(t, db, commandOf(sql), laxCommand(sql))
+	got := applyAll(t, db, commandOf(sql), legacyCommand(sql))
 	result, err := db.Query(t.Context(), Statement{SQL: sql})
 	if err != nil || !strings.Contains(got[0], want) || !bytes.Contains(result.encode(), []byte(want)) {
 		t.Errorf("a write returns %s, and a query %s, %v", got[0], result.encode(), err)
@@ -48,6 +48,7 @@ func TestEmptyBlobIsNotNull(t *testing.T) {
 	}
 }
 
+// Each case is the SQL that follows "CREATE TABLE t", and a part of the expected error, or "" for success.
 func TestSchemaCannotDependOnTheTime(t *testing.T) {
 	db := open(t)
 	const insert, refused = "; INSERT INTO t(a) VALUES('2031-01-01')", "non-deterministic"
@@ -86,12 +87,13 @@ func TestIndexOnTheTimeFromAnOldLogCanBeDropped(t *testing.T) {
 		dir := t.TempDir()
 		old, err := Open(dir, 0)
 		testutil.Must(t, err)
-		applyAll(t, old, SetClock(time.Unix(1, 0)), laxCommand("CREATE TABLE t(a); CREATE INDEX i ON t(a) WHERE a < "+
-			now+"; INSERT INTO t VALUES('2000-01-01')"))
+		applyAll(t, old, SetClock(time.Unix(1, 0)),
+			legacyCommand("CREATE TABLE t(a); CREATE INDEX i ON t(a) WHERE a < "+
+				now+"; INSERT INTO t VALUES('2000-01-01')"))
 		testutil.Must(t, old.Close())
 		db, err := Open(dir, 0)
 		testutil.Must(t, err)
-		checkCommand(t, db, laxCommand("DELETE FROM t WHERE rowid = 1"), "drop the index")
+		checkCommand(t, db, legacyCommand("DELETE FROM t WHERE rowid = 1"), "drop the index")
 
 		var file bytes.Buffer
 		view, err := db.Freeze()
@@ -108,10 +110,10 @@ func TestIndexOnTheTimeFromAnOldLogCanBeDropped(t *testing.T) {
 
 func TestStaleEntryInAnOldIndexFailsOnlyItsCommand(t *testing.T) {
 	db := open(t)
-	applyAll(t, db, SetClock(time.Unix(1, 0)), laxCommand(`CREATE TABLE t(a, b);
+	applyAll(t, db, SetClock(time.Unix(1, 0)), legacyCommand(`CREATE TABLE t(a, b);
 		CREATE INDEX i ON t(b) WHERE a > datetime('now'); INSERT INTO t VALUES('2000-01-01', 1)`))
-	checkCommand(t, db, laxCommand("DELETE FROM t WHERE rowid = 1"), "")
-	checkCommand(t, db, laxCommand("SELECT a FROM t INDEXED BY i WHERE a > datetime('now')"), "drop the index")
+	checkCommand(t, db, legacyCommand("DELETE FROM t WHERE rowid = 1"), "")
+	checkCommand(t, db, legacyCommand("SELECT a FROM t INDEXED BY i WHERE a > datetime('now')"), "drop the index")
 }
 
 func TestWriteSeesNeitherTheProcessorNorTheHostsClock(t *testing.T) {
@@ -122,10 +124,10 @@ func TestWriteSeesNeitherTheProcessorNorTheHostsClock(t *testing.T) {
 			"differs by processor")
 	}
 	got := applyAll(t, db, setClock, commandOf("SELECT timediff('subsec', '2030-01-02'), sqrt(4), mod(7, 4)"),
-		laxCommand("SELECT pow(2, '3'), ln(NULL)"))
+		legacyCommand("SELECT pow(2, '3'), ln(NULL)"))
 	if !strings.Contains(got[1], `[["+0000-00-00 03:04:06.000",2,3]]`) || !strings.Contains(got[2], "[[8,null]]") ||
 		query(t, db, "SELECT pow(2, 3)") != "[[8]]" {
-		t.Errorf("%q", got)
+		t.Errorf("results = %q, want the database's clock, and pow allowed in old commands and queries", got)
 	}
 }
 
@@ -144,13 +146,13 @@ func TestWriteBeyondALimitDoesNotAffectItsBatch(t *testing.T) {
 		{"SELECT *, * FROM (SELECT 1 AS " + name + ") LIMIT 0", "names of the columns"},
 		{"SELECT date(a, a) FROM (SELECT zeroblob(1e7) AS a)", "at most"},
 		{"DELETE FROM marks\x00 WHERE 0", "NUL"},
-		{tables + "INSERT INTO sqlite_sequence VALUES('parents', 9223372036854775807);" +
+		{createTables + "INSERT INTO sqlite_sequence VALUES('parents', 9223372036854775807);" +
 			"INSERT INTO parents DEFAULT VALUES", "full"},
-		{tables + "INSERT INTO sqlite_sequence(rowid) VALUES(9223372036854775807)", "largest rowid"},
+		{createTables + "INSERT INTO sqlite_sequence(rowid) VALUES(9223372036854775807)", "largest rowid"},
 	} {
 		checkCommand(t, db, commandOf(c[0]), c[1])
 	}
-	checkCommand(t, db, laxCommand(endless+"SELECT max(i) FROM n"), "steps")
+	checkCommand(t, db, legacyCommand(endless+"SELECT max(i) FROM n"), "steps")
 	if got := query(t, db, deep) + query(t, db, "SELECT 1"); !strings.HasSuffix(got, "nests too deeply[[1]]") {
 		t.Errorf("queries return %s", got)
 	}
@@ -164,7 +166,7 @@ func TestFailedAnalyzeDoesNotChangeTheOrderOfRows(t *testing.T) {
 	got = append(got, applyAll(t, db, first, commandOf("ANALYZE; SELEKT"), first)...)
 	got = append(got, applyAll(t, db, commandOf("ANALYZE"), first)...)
 	if got[3] != got[1] || got[5] == got[1] {
-		t.Errorf("%q", got)
+		t.Errorf("results = %q, want another first row only after the successful ANALYZE", got)
 	}
 }
 
