@@ -11,7 +11,8 @@ import (
 	"paxos/internal/audit"
 )
 
-// audit checks the traces of all processes, over the whole run, against the protocol's invariants.
+// audit checks the whole run against the protocol's invariants. It replays the traces, in which each process has logged
+// the records that it wrote and the messages that it sent.
 func (r *run) audit() error {
 	began := time.Now()
 	replay, err := audit.ReadDir(filepath.Join(r.c.dir, "trace"))
@@ -52,12 +53,13 @@ func (r *run) findRaces() error {
 	return err
 }
 
-// checkReplay checks the result of replaying the traces. Every node must appear in them.
+// checkReplay checks the result of replaying the traces. Every node must appear in them, and the audit must find no
+// violation (objection).
 //
 // It also checks the number of lost disks, because an acceptor that stops voting would hide a lost vote. Normally no
-// disk may be lost. If the members change, disks are lost on purpose, and the operator checks that no others are.
-// Machines must have lost exactly the volumes that the nemesis emptied. A start on another acceptor's disk is not
-// counted as a loss.
+// disk may be lost. If the members change, disks are lost on purpose, and the simulated operator checks that no others
+// are. Machines must have lost exactly the volumes that the injected faults emptied. A start on another acceptor's disk
+// is not counted as a loss.
 func (r *run) checkReplay(replay *audit.Replay) {
 	for _, u := range replay.Unseen() {
 		r.report.Errorf("audit: %s, or a process of it that used %d ballots, left no trace", u.Node, len(u.Ballots))
@@ -66,15 +68,15 @@ func (r *run) checkReplay(replay *audit.Replay) {
 		r.report.Errorf("audit: %s", o)
 	}
 	counts := replay.Counts()
-	counts.Lost -= min(counts.Lost, r.sums[disksSwapped])
+	counts.Lost -= min(counts.Lost, r.totals[disksSwapped])
 	if r.o.Members {
-		r.sums["audited configurations"] = counts.Changes
-		if completed := r.sums[changesCompleted]; counts.Changes < completed {
+		r.totals["audited configurations"] = counts.Changes
+		if completed := r.totals[changesCompleted]; counts.Changes < completed {
 			r.report.Errorf("audit: %d changes were completed, and the traces show %d", completed, counts.Changes)
 		}
 	} else if r.o.Machines {
-		r.sums["audited configurations"] = counts.Changes
-		if healed := r.sums[disksHealed]; counts.Lost != healed || counts.Changes < healed {
+		r.totals["audited configurations"] = counts.Changes
+		if healed := r.totals[disksHealed]; counts.Lost != healed || counts.Changes < healed {
 			r.report.Errorf("audit: %d disks were emptied and healed, and the traces show %d lost disks and %d changes",
 				healed, counts.Lost, counts.Changes)
 		}
@@ -85,7 +87,7 @@ func (r *run) checkReplay(replay *audit.Replay) {
 		"processes": counts.Processes, "votes": counts.Votes, "slots chosen": counts.Chosen, "elections": counts.Elections,
 		"entries applied": counts.Applied, "disks read back": counts.Found, "acknowledged placements": counts.Placements,
 	} {
-		r.sums["audited "+what] = n
+		r.totals["audited "+what] = n
 		if n == 0 {
 			r.report.Errorf("too little happened: the traces show no %s", what)
 		}

@@ -16,7 +16,7 @@ func TestMachinesAreLinearizableThroughFaults(t *testing.T) {
 		Faults: []string{"kill", "pause", "cut", "power", "loss", "rollback"}})
 }
 
-func TestMistakesLeakNoDataAndAreUndone(t *testing.T) {
+func TestOperatorMistakesLeakNoDataBetweenClusters(t *testing.T) {
 	for name, machines := range map[string]bool{"nodes": false, "machines": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -12,7 +12,8 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// historyCase is a handwritten history with the checker's expected verdict.
+// historyCase is a handwritten history with the linearizability checker's expected verdict. In the names of the cases,
+// an "unknown" write is one that got no answer, and a "declined" write is one whose condition failed.
 type historyCase struct {
 	name    string
 	legal   bool
@@ -40,7 +41,8 @@ var (
 	okOutput  = opOutput{}
 )
 
-// checkCases compares the checker's verdicts with the expected ones. They must be the same with and without prune.
+// checkCases compares the checker's verdicts with the expected ones. They must be the same with and without prune,
+// which drops the unanswered writes that no read has seen.
 func checkCases(t *testing.T, model porcupine.Model, cases []historyCase) {
 	t.Helper()
 	for _, v := range cases {
@@ -56,7 +58,7 @@ func checkCases(t *testing.T, model porcupine.Model, cases []historyCase) {
 	}
 }
 
-func TestCheckerJudgesRegisters(t *testing.T) {
+func TestRegisterModelAcceptsOnlyLegalHistories(t *testing.T) {
 	put := func(v string) opInput { return opInput{kind: "put", value: v} }
 	swap := func(old, v string) opInput { return opInput{kind: "swap", old: old, value: v} }
 	a, b := op(1, 2, put("a"), okOutput), op(3, 4, put("b"), okOutput)
@@ -65,39 +67,43 @@ func TestCheckerJudgesRegisters(t *testing.T) {
 		{"a forged read: an older value", false, opList{a, b, op(5, 6, readInput, withValue("a"))}},
 		{"a forged read: nobody wrote it", false, opList{a, b, op(5, 6, readInput, withValue("c"))}},
 		{"a forged read: the key is gone", false, opList{a, b, op(5, 6, readInput, withValue(""))}},
-		{"two at a time, in either order", true,
+		{"concurrent puts, in either order", true,
 			opList{op(1, 5, put("a"), okOutput), b, op(6, 7, readInput, withValue("a"))}},
-		{"two at a time, in both orders", false, opList{op(1, 5, put("a"), okOutput), b,
+		{"concurrent puts, seen in both orders", false, opList{op(1, 5, put("a"), okOutput), b,
 			op(6, 7, readInput, withValue("a")), op(8, 9, readInput, withValue("b"))}},
-		{"an unknown put that came late", true,
+		{"an unknown put that takes effect late", true,
 			opList{unanswered(1, put("a")), op(2, 3, readInput, withValue("")), op(4, 5, readInput, withValue("a"))}},
-		{"an unknown put that came and went", false,
+		{"an unknown put that is seen and then disappears", false,
 			opList{unanswered(1, put("a")), op(2, 3, readInput, withValue("a")), op(4, 5, readInput, withValue(""))}},
-		{"an unknown put that came twice", false, opList{unanswered(1, put("a")), op(2, 3, readInput, withValue("a")),
-			op(4, 5, put("b"), okOutput), op(6, 7, readInput, withValue("b")), op(8, 9, readInput, withValue("a"))}},
-		{"an unknown put that never came", true, opList{unanswered(1, put("a")), op(2, 3, readInput, withValue(""))}},
-		{"a value before it was asked for", false,
+		{"an unknown put that takes effect twice", false,
+			opList{unanswered(1, put("a")), op(2, 3, readInput, withValue("a")),
+				op(4, 5, put("b"), okOutput), op(6, 7, readInput, withValue("b")),
+				op(8, 9, readInput, withValue("a"))}},
+		{"an unknown put that never takes effect", true,
+			opList{unanswered(1, put("a")), op(2, 3, readInput, withValue(""))}},
+		{"a value is read before its put began", false,
 			opList{op(1, 2, readInput, withValue("a")), unanswered(3, put("a"))}},
-		{"a swap of what is there", true,
+		{"a swap that expects the current value", true,
 			opList{a, op(3, 4, swap("a", "b"), okOutput), op(5, 6, readInput, withValue("b"))}},
-		{"a swap of what is not there", false, opList{a, op(3, 4, swap("", "b"), okOutput)}},
-		{"a swap that was declined, and done", false,
+		{"a swap that succeeds with a wrong old value", false, opList{a, op(3, 4, swap("", "b"), okOutput)}},
+		{"a declined swap that takes effect", false,
 			opList{a, op(3, 4, swap("c", "b"), declinedWith("a")), op(5, 6, readInput, withValue("b"))}},
 		{"a swap that was declined without a reason", false, opList{a, op(3, 4, swap("a", "b"), declinedWith("a"))}},
 		{"a declined swap that shows the value", true, opList{a, op(3, 4, swap("c", "b"), declinedWith("a"))}},
-		{"a declined swap that shows another", false, opList{a, op(3, 4, swap("c", "b"), declinedWith("d"))}},
+		{"a declined swap that shows a wrong value", false, opList{a, op(3, 4, swap("c", "b"), declinedWith("d"))}},
 		{"two swaps of the same value", false,
 			opList{op(1, 9, swap("", "a"), okOutput), op(1, 9, swap("", "b"), okOutput)}},
-		{"an unknown swap that was done", true,
+		{"an unknown swap that takes effect", true,
 			opList{a, unanswered(3, swap("a", "b")), op(4, 5, readInput, withValue("b"))}},
-		{"an unknown swap of what was not there", false,
+		{"an unknown swap that takes effect with a wrong old value", false,
 			opList{a, unanswered(3, swap("c", "b")), op(4, 5, readInput, withValue("b"))}},
 		{"a swap of what an unknown put wrote", true,
 			opList{unanswered(1, put("a")), op(2, 3, swap("a", "b"), okOutput)}},
 	})
 }
 
-// Unless their positions are known, 20 appends have more orders than the checker can try.
+// prune takes the positions of unanswered appends from a later read. Otherwise 20 appends would have more orders than
+// the checker can try.
 func TestPrunePlacesUnknownAppends(t *testing.T) {
 	var history opList
 	var items []string
@@ -109,11 +115,11 @@ func TestPrunePlacesUnknownAppends(t *testing.T) {
 	slices.Reverse(items)
 	history = append(history, op(30, 31, readInput, withValue(strings.Join(items, ","))))
 	if got := porcupine.CheckOperationsTimeout(listModel, prune(history), checkLimit); got != porcupine.Ok {
-		t.Errorf("the checker says %s", got)
+		t.Errorf("verdict = %s, want Ok", got)
 	}
 }
 
-func TestCheckerJudgesLists(t *testing.T) {
+func TestListModelAcceptsOnlyLegalHistories(t *testing.T) {
 	add := func(v string) opInput { return opInput{kind: "append", value: v} }
 	withCount := func(count int) opOutput { return opOutput{count: count} }
 	a, b := op(1, 2, add("a"), withCount(1)), op(3, 4, add("b"), withCount(2))
@@ -126,34 +132,35 @@ func TestCheckerJudgesLists(t *testing.T) {
 		{"an append that is there twice", false, opList{a, unanswered(3, add("c")),
 			op(4, 5, readInput, withValue("a,c")), op(6, 7, readInput, withValue("a,c,c"))}},
 		{"an append that overwrote another", false, opList{a, op(3, 4, add("b"), withCount(1))}},
-		{"an unknown append that came late", true,
+		{"an unknown append that takes effect late", true,
 			opList{unanswered(1, add("c")), op(2, 3, add("a"), withCount(1)), op(4, 5, readInput, withValue("a,c"))}},
-		{"an unknown append that never came", true,
+		{"an unknown append that never takes effect", true,
 			opList{a, unanswered(2, add("c")), op(5, 6, readInput, withValue("a"))}},
-		{"two at a time, seen in both orders", false, opList{unanswered(1, add("a")), unanswered(1, add("b")),
+		{"concurrent appends, seen in both orders", false, opList{unanswered(1, add("a")), unanswered(1, add("b")),
 			op(2, 3, readInput, withValue("a,b")), op(2, 3, readInput, withValue("b,a"))}},
 	})
 }
 
-func TestCheckerJudgesCounters(t *testing.T) {
+func TestCounterModelAcceptsOnlyLegalHistories(t *testing.T) {
 	increment := opInput{kind: "increment"}
 	first, second := op(1, 2, increment, withValue("1")), op(3, 4, increment, withValue("2"))
 	checkCases(t, counterModel, []historyCase{
-		{"each counts once", true, opList{first, second, op(5, 6, readInput, withValue("2"))}},
+		{"each increment counts once", true, opList{first, second, op(5, 6, readInput, withValue("2"))}},
 		{"a forged read: a lost increment", false, opList{first, second, op(5, 6, readInput, withValue("1"))}},
 		{"a forged read: a doubled increment", false, opList{first, second, op(5, 6, readInput, withValue("3"))}},
-		{"one that counted twice while it was sent again", false,
+		{"a retried increment counts twice", false,
 			opList{op(1, 9, increment, withValue("1")), op(2, 3, readInput, withValue("2"))}},
-		{"two that were told the same sum", false,
+		{"two increments return the same sum", false,
 			opList{op(1, 9, increment, withValue("1")), op(1, 9, increment, withValue("1"))}},
-		{"one that is seen before it is acknowledged", true,
+		{"an increment is seen before it is acknowledged", true,
 			opList{op(1, 9, increment, withValue("1")), op(2, 3, readInput, withValue("1"))}},
-		{"one that is seen before it was asked for", false,
+		{"an increment is seen before it began", false,
 			opList{op(1, 2, readInput, withValue("1")), op(3, 4, increment, withValue("1"))}},
 	})
 }
 
-func TestCheckerJudgesLocks(t *testing.T) {
+// Each holder of a lock gets a higher fencing token, and writes the lock's record with it.
+func TestLockModelAcceptsOnlyLegalHistories(t *testing.T) {
 	acquire := opInput{kind: "acquire"}
 	hold := func(call, end int64, token uint64) porcupine.Operation {
 		return op(call, end, acquire, opOutput{token: token})
@@ -162,12 +169,13 @@ func TestCheckerJudgesLocks(t *testing.T) {
 	release := func(token uint64) opInput { return opInput{kind: "release", token: token} }
 	acquire5, a, acquire7 := hold(1, 2, 5), op(3, 4, write(5, "a"), okOutput), hold(5, 6, 7)
 	checkCases(t, lockModel, []historyCase{
-		{"each writes while it holds", true,
+		{"each holder writes while it has the lock", true,
 			opList{acquire5, a, acquire7, op(7, 8, write(7, "b"), okOutput), op(9, 10, readInput, withValue("b"))}},
 		{"a write of an earlier holder", false, opList{acquire5, a, acquire7, op(7, 8, write(5, "b"), okOutput)}},
-		{"one that was refused", true, opList{acquire5, a, acquire7, op(7, 8, write(5, "b"), declinedWith("")),
-			op(9, 10, readInput, withValue("a"))}},
-		{"one that was refused, and is seen", false, opList{acquire5, a, acquire7,
+		{"a write of an earlier holder is declined", true,
+			opList{acquire5, a, acquire7, op(7, 8, write(5, "b"), declinedWith("")),
+				op(9, 10, readInput, withValue("a"))}},
+		{"a declined write of an earlier holder is seen", false, opList{acquire5, a, acquire7,
 			op(7, 8, write(5, "b"), declinedWith("")), op(9, 10, readInput, withValue("b"))}},
 		{"an unknown write of an earlier holder, in time", true,
 			opList{acquire5, unanswered(3, write(5, "b")), op(4, 5, readInput, withValue("b")), acquire7}},
@@ -175,9 +183,9 @@ func TestCheckerJudgesLocks(t *testing.T) {
 			acquire7, op(7, 8, readInput, withValue("")), op(9, 10, readInput, withValue("b"))}},
 		{"a token that is given twice", false, opList{acquire5, hold(5, 6, 5)}},
 		{"a token that is lower than the last", false, opList{acquire5, hold(5, 6, 4)}},
-		{"a write after the lock was let go", false,
+		{"a write after the lock was released", false,
 			opList{acquire5, op(3, 4, release(5), okOutput), op(5, 6, write(5, "b"), okOutput)}},
-		{"a write after one that was refused", false,
+		{"a write with a token that was declined before", false,
 			opList{acquire5, op(3, 4, write(5, "a"), declinedWith("")), op(5, 6, write(5, "b"), okOutput)}},
 		{"a forged read: an older record", false,
 			opList{acquire5, a, op(5, 6, write(5, "b"), okOutput), op(7, 8, readInput, withValue("a"))}},

@@ -30,7 +30,7 @@ type cluster struct {
 	report  *report
 	dir     string
 	hosts   []*host
-	seeds   []local.Node // the first nodes, which the flags of all nodes name
+	seeds   []local.Node // the initial nodes, whose addresses every node gets in its flags
 	network clusterNetwork
 	http    *http.Client
 
@@ -39,22 +39,23 @@ type cluster struct {
 	memberLost atomic.Bool
 
 	mu    sync.Mutex
-	nodes []*node // in service; a change makes a new list
+	nodes []*node // the nodes in service; the slice is replaced, never modified
 
 	tls           bool
 	membersChange bool         // the members change during the run
 	machines      bool         // each process runs all roles
-	etcd          bool         // its client services answer etcd's API
-	packs         bool         // its values move to disk
+	etcd          bool         // the client services answer etcd's API
+	packs         bool         // the values move from memory to packs on disk during the run
 	onDisk        atomic.Bool  // learners start with --values disk
 	operator      *http.Client // the same as http, unless the run is secure
 	authorization string       // the users' Authorization header in a secure run
 
-	// These fields are set only with Options.Mistakes.
-	second  *cluster // nil in the second cluster
-	mark    string
-	program string // paxosctl
-	lent    lentAddresses
+	// These fields are set only with Options.Mistakes, in which a simulated operator confuses two clusters.
+	second *cluster // the other cluster; nil in that cluster itself
+	// marker is a stored value that identifies this cluster.
+	marker     string
+	program    string // the path of paxosctl
+	reassigned reassignedAddresses
 }
 
 // roleCounts lists how many nodes each role has at first, and how many spare hosts it gets if the members change.
@@ -153,13 +154,13 @@ func (c *cluster) launchConfigOf(n *node) launchConfig {
 	return launchConfig{node: n.Node, seeds: slices.Clone(c.seeds), data: n.data, traces: filepath.Join(c.dir, "trace")}
 }
 
-// setCommand sets a process's log and its command line, which only a mistake changes.
+// setCommand sets a process's log and its command line. The command line changes only while n.wrongConfig is set.
 func (c *cluster) setCommand(n *node, program string, flags []string) {
 	n.Log = filepath.Join(c.dir, "log", string(local.ProcessOf(n.ID))+"-"+n.name+".log")
 	n.Command = func() *exec.Cmd {
 		l := c.launchConfigOf(n)
-		if n.mistaken != nil {
-			l = *n.mistaken
+		if n.wrongConfig != nil {
+			l = *n.wrongConfig
 		}
 		args := slices.Concat([]string{"node"}, local.Arguments(l.node, l.seeds), flags, c.packFlags(n), l.flags)
 		if n.secure {

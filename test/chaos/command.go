@@ -52,16 +52,18 @@ too little happened, or it was interrupted; 2: wrong usage.
 // perCluster is how many operations a cluster answers before it is checked and replaced, because traces are large.
 const perCluster = 60_000
 
-// perClusterWithMistakes is perCluster for the slower users of a run with mistakes.
+// perClusterWithMistakes is perCluster for a run with -mistakes, whose users are slower.
 const perClusterWithMistakes = 30_000
 
+// command holds the flags and the state of one invocation. A long run consists of many invocations ("legs"), which add
+// their counts to the file of -sums.
 type command struct {
 	operations int
 	length     time.Duration
 	seed       uint64
 	faults     string
 	out        string
-	sums       string
+	totalsFile string
 	phase      time.Duration
 	secure     bool
 	members    bool
@@ -97,7 +99,7 @@ func Main(args []string, stdout, stderr io.Writer) int {
 	flags.BoolVar(&c.packs, "packs", false, "the values move to disk at a random moment; adds the fault damage; "+
 		"with -for and without -operations it runs for that long")
 	flags.BoolVar(&c.race, "race", false, "build the nodes with the race detector; a data race is a failure")
-	flags.StringVar(&c.sums, "sums", "", "add the counts to this file of sums")
+	flags.StringVar(&c.totalsFile, "sums", "", "add the counts to this file of sums")
 	if code, ok := figures.ParseFlags(flags, usage, args, stdout); !ok {
 		return code
 	}
@@ -170,8 +172,8 @@ func (c *command) check(rest int) error {
 // prepare creates the directory. It skips, with a notice, the faults that this host does not support, unless they were
 // requested by name.
 func (c *command) prepare(requested bool) error {
-	if c.sums != "" {
-		f, err := figures.Read(c.sums)
+	if c.totalsFile != "" {
+		f, err := figures.Read(c.totalsFile)
 		if err != nil {
 			return err
 		}
@@ -217,14 +219,14 @@ const defaultWorkDir = "/var/tmp"
 // run runs one cluster after the other.
 func (c *command) run(ctx context.Context, stdout io.Writer) int {
 	c.logf("seed %d, faults %s", c.seed, strings.Join(c.kinds, ","))
-	sums := map[string]int64{}
+	totals := map[string]int64{}
 	var flags []string
 	if c.race {
 		flags = []string{"-race"}
 	}
 	program, err := harness.Build(c.out, flags...)
 	if err != nil {
-		return c.finish(ctx, err, nil, sums, stdout)
+		return c.finish(ctx, err, nil, totals, stdout)
 	}
 	o := Options{Program: program, Dir: c.out, Phase: c.phase, Faults: c.kinds, Secure: c.secure,
 		Members: c.members, Machines: c.machines, Mistakes: c.mistakes, Packs: c.packs, Tell: c.logf}
@@ -232,27 +234,27 @@ func (c *command) run(ctx context.Context, stdout io.Writer) int {
 		o.Until = c.began.Add(c.length)
 	}
 	var findings []string
-	for (c.byTime || sums["operations"] < int64(c.operations)) && len(findings) == 0 && err == nil &&
+	for (c.byTime || totals["operations"] < int64(c.operations)) && len(findings) == 0 && err == nil &&
 		!o.pastDeadline() {
-		o.Seed, o.Operations = c.seed+uint64(sums["clusters"]), c.nextClusterOperations(int(sums["operations"]))
+		o.Seed, o.Operations = c.seed+uint64(totals["clusters"]), c.nextClusterOperations(int(totals["operations"]))
 		var result Result
 		result, err = Run(ctx, o)
 		findings = result.Wrong
 		if err == nil && len(findings) == 0 {
-			sums["clusters"]++
+			totals["clusters"]++
 			for what, n := range result.Sums {
-				sums[what] += n
+				totals[what] += n
 			}
-			c.logf("cluster %d was right; %d operations so far", sums["clusters"], sums["operations"])
+			c.logf("cluster %d was right; %d operations so far", totals["clusters"], totals["operations"])
 		}
 	}
-	for _, what := range slices.Sorted(maps.Keys(sums)) {
-		fmt.Fprintf(stdout, "%10d  %s\n", sums[what], what)
+	for _, what := range slices.Sorted(maps.Keys(totals)) {
+		fmt.Fprintf(stdout, "%10d  %s\n", totals[what], what)
 	}
 	for _, w := range findings {
 		fmt.Fprintf(stdout, "WRONG  %s\n", w)
 	}
-	return c.finish(ctx, err, findings, sums, stdout)
+	return c.finish(ctx, err, findings, totals, stdout)
 }
 
 // nextClusterOperations returns how many operations the next cluster must answer, if done are already checked.
@@ -267,9 +269,9 @@ func (c *command) nextClusterOperations(done int) int {
 }
 
 // finish saves the totals and cleans up. Finished clusters count even if a later one was interrupted.
-func (c *command) finish(ctx context.Context, err error, findings []string, sums map[string]int64,
+func (c *command) finish(ctx context.Context, err error, findings []string, totals map[string]int64,
 	stdout io.Writer) int {
-	passed, enough := len(findings) == 0, sums["operations"] >= int64(c.operations)
+	passed, enough := len(findings) == 0, totals["operations"] >= int64(c.operations)
 	if c.byTime {
 		enough = time.Since(c.began) >= c.length
 	}
@@ -278,19 +280,20 @@ func (c *command) finish(ctx context.Context, err error, findings []string, sums
 		c.logf("interrupted: %v", err)
 		err = nil
 	}
-	if err == nil && passed && sums["clusters"] == 0 && !interrupted {
+	if err == nil && passed && totals["clusters"] == 0 && !interrupted {
 		err = errors.New("not one cluster came to its end")
 	}
-	if c.sums != "" && err == nil && passed && sums["clusters"] > 0 {
-		leg := figures.NewLeg(c.began)
-		leg.Sums, leg.Notes = sums, map[string]string{}
+	if c.totalsFile != "" && err == nil && passed && totals["clusters"] > 0 {
+		record := figures.NewLeg(c.began)
+		record.Sums, record.Notes = totals, map[string]string{}
 		if len(c.skipped) > 0 {
-			leg.Notes["left out"] = strings.Join(c.skipped, ",")
+			record.Notes["left out"] = strings.Join(c.skipped, ",")
 		}
 		if interrupted {
-			leg.Notes[fmt.Sprintf("the leg with seed %d", c.seed)] = fmt.Sprintf("was interrupted after %d clusters", sums["clusters"])
+			record.Notes[fmt.Sprintf("the leg with seed %d", c.seed)] = fmt.Sprintf("was interrupted after %d clusters",
+				totals["clusters"])
 		}
-		f, failed := figures.Add(c.sums, "chaos", leg)
+		f, failed := figures.Add(c.totalsFile, "chaos", record)
 		if failed == nil {
 			f.Print(stdout)
 		}
@@ -304,10 +307,14 @@ func (c *command) finish(ctx context.Context, err error, findings []string, sums
 	}
 	switch {
 	case err == nil && interrupted:
-		fmt.Fprintf(stdout, "interrupted after %d of %d operations, in %d clusters that came to their end and were right; nothing is said of the one under way\n", sums["operations"], c.operations, sums["clusters"])
+		fmt.Fprintf(stdout,
+			"interrupted after %d of %d operations, in %d clusters that came to their end and were right; "+
+				"nothing is said of the one under way\n",
+			totals["operations"], c.operations, totals["clusters"])
 		return 1
 	case err == nil && passed && !enough:
-		fmt.Fprintf(stdout, "too little happened: %d operations, and %d were to be; nothing was wrong in them\n", sums["operations"], c.operations)
+		fmt.Fprintf(stdout, "too little happened: %d operations, and %d were to be; nothing was wrong in them\n",
+			totals["operations"], c.operations)
 		return 1
 	case err == nil && passed:
 		fmt.Fprintln(stdout, "nothing was wrong, and enough happened")

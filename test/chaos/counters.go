@@ -17,8 +17,9 @@ import (
 	"paxos/paxos"
 )
 
-// counterUsers increment counters. They retry with the same idempotency key, each time at another client service, until
-// the increment is acknowledged. The final sums must equal the numbers of acknowledgements.
+// counterUsers returns the workload that increments counters. Its users retry with the same idempotency key, each time
+// at another client service, until the increment is acknowledged. The final sums must equal the numbers of
+// acknowledgements.
 func counterUsers() *workload {
 	return &workload{
 		name: "counters", model: counterModel, forgeries: []forgery{lostIncrement, doubledIncrement, unwrittenValue},
@@ -33,18 +34,18 @@ func counterUsers() *workload {
 // checkSums compares each counter's value, on which all nodes agree by now, with the acknowledged increments.
 func checkSums(_ context.Context, r *recorder) error {
 	sum := 0
-	for _, part := range byKey(r.ops) {
+	for _, keyHistory := range byKey(r.ops) {
 		acks := 0
-		for _, op := range part {
+		for _, op := range keyHistory {
 			if op.Input.(opInput).kind == "increment" && op.Output.(opOutput).outcome == acknowledged {
 				acks++
 			}
 		}
-		last, _ := lastAckedBefore(part, math.MaxInt64, "read")
+		last, _ := lastAckedBefore(keyHistory, math.MaxInt64, "read")
 		// A counter that was never incremented does not exist.
 		if got := last.Output.(opOutput).value; got != strconv.Itoa(acks) && (got != "" || acks != 0) {
 			r.report.Errorf("%s is %s in the end, and %d increments were acknowledged",
-				part[0].Input.(opInput).key, got, acks)
+				keyHistory[0].Input.(opInput).key, got, acks)
 		}
 		sum += acks
 	}
@@ -57,7 +58,7 @@ func checkSums(_ context.Context, r *recorder) error {
 
 func useCounters(ctx context.Context, u *user) {
 	for n := 0; ctx.Err() == nil; n++ {
-		key := u.rec.drawKey(u.rng, "counters", 3, 60)
+		key := u.rec.pickKey(u.rng, "counters", 3, 60)
 		if u.rng.IntN(4) != 0 {
 			u.increment(key, fmt.Sprintf("increment-%d-%d", u.id, n))
 		} else if _, ok := u.read(u.randomReader(), key); !ok {
@@ -67,7 +68,7 @@ func useCounters(ctx context.Context, u *user) {
 }
 
 // increment adds one exactly once, however many retries that takes.
-func (u *user) increment(key, name string) {
+func (u *user) increment(key, idempotencyKey string) {
 	in, call := opInput{key: key, kind: "increment"}, u.rec.now()
 	clients := u.nodesOf(paxos.ClientRole)
 	timeout := "1s"
@@ -81,11 +82,11 @@ func (u *user) increment(key, name string) {
 	if hadUnknown {
 		var racing sync.WaitGroup
 		defer racing.Wait()
-		racing.Go(func() { u.incrementOnce(clients[(first+1)%len(clients)], key, name, "1s") })
+		racing.Go(func() { u.incrementOnce(clients[(first+1)%len(clients)], key, idempotencyKey, "1s") })
 	}
 	for try := 0; time.Duration(u.rec.now()-call) < 30*time.Second; try++ {
-		w, f := u.incrementOnce(clients[(first+try)%len(clients)], key, name, timeout)
-		if f == acknowledged {
+		w, result := u.incrementOnce(clients[(first+try)%len(clients)], key, idempotencyKey, timeout)
+		if result == acknowledged {
 			if hadUnknown {
 				u.rec.count("retried after an unknown answer")
 			} else if try > 0 {
@@ -93,26 +94,26 @@ func (u *user) increment(key, name string) {
 			}
 			u.rec.record(u.id, call, in, opOutput{value: w.Key.Text()})
 			if u.rng.IntN(4) == 0 {
-				u.repeatIncrement(clients[(first+try+1)%len(clients)], key, name, w)
+				u.repeatIncrement(clients[(first+try+1)%len(clients)], key, idempotencyKey, w)
 			}
 			return
 		}
-		hadUnknown = hadUnknown || f == unknown
+		hadUnknown = hadUnknown || result == unknown
 		timeout = "1s"
 		sleep.For(context.Background(), 20*time.Millisecond)
 	}
 	u.rec.record(u.id, call, in, opOutput{outcome: unknown})
 }
 
-func (u *user) incrementOnce(node *node, key, name, timeout string) (client.Written, outcome) {
+func (u *user) incrementOnce(node *node, key, idempotencyKey, timeout string) (client.Written, outcome) {
 	a := u.send(node, http.MethodPost, u.rec.path(key, timeout), `{"increment":"1"}`,
-		http.Header{"Idempotency-Key": {name}})
+		http.Header{"Idempotency-Key": {idempotencyKey}})
 	var w client.Written
 	if a.outcome == declined {
-		u.report.Errorf("%s of %s: %+v", name, key, a.problem)
+		u.report.Errorf("%s of %s: %+v", idempotencyKey, key, a.problem)
 	}
 	if u.decodeOK(a, &w) && w.Key == nil {
-		u.report.Errorf("%s of %s does not show the sum: %s", name, key, a.body)
+		u.report.Errorf("%s of %s does not show the sum: %s", idempotencyKey, key, a.body)
 		w.Key = &client.KV{}
 	}
 	return w, a.outcome

@@ -1,11 +1,12 @@
 // Package chaos runs ten real processes over real sockets, injects faults into them, their network and their disks, and
 // checks the answers to users and the nodes' actions.
 //
-// Four kinds of users work at once while the nemesis injects faults: registers (put, swap), lists (append), counters
-// (increments, retried under one idempotency key until acknowledged), and locks (fenced writes by holders who sleep too
-// long). A checker (porcupine) decides whether all answers could have come from one store that never fails. A history
-// that it cannot decide is a failure too, and it must reject forged answers. Keys are replaced after some dozens of
-// operations, so that each key's history is short and quick to decide.
+// Four kinds of users work at once while the nemesis (Jepsen's name for the fault injector) runs: registers (put,
+// swap), lists (append), counters (increments, retried under one idempotency key until acknowledged), and locks (fenced
+// writes by holders who sleep too long). A checker (porcupine) decides whether all answers could have come from one
+// store that never fails. A history that it cannot decide is a failure too, and it must reject answers that the test
+// has falsified on purpose. Keys are replaced after some dozens of operations, so that each key's history is short and
+// quick to decide.
 //
 // Each kind of fault has a phase: kill -9, SIGSTOP, SIGTERM, network cuts (in namespaces, test/support/netns), failing
 // and short writes and syncs, slow syncs (on disks of test/chaos/lossfs), and power cuts. A power cut hits all

@@ -21,16 +21,19 @@ import (
 	"paxos/test/support/netns"
 )
 
+// This file has the faults that the nemesis (the fault injector) injects. Each function breaks a node, and sets in its
+// activeFault when and how to repair it.
+
 // pause freezes a process, sometimes for longer than an election takes.
-func (n *nemesis) pause(victim *node, b *activeFault) {
+func (n *nemesis) pause(victim *node, fault *activeFault) {
 	n.recordError(victim.Signal(syscall.SIGSTOP, false))
-	b.repair = func() error { return victim.Signal(syscall.SIGCONT, false) }
-	b.until = time.Now().Add(n.randomDuration(200*time.Millisecond, 3*time.Second))
+	fault.repair = func() error { return victim.Signal(syscall.SIGCONT, false) }
+	fault.until = time.Now().Add(n.randomDuration(200*time.Millisecond, 3*time.Second))
 }
 
 // cut disconnects a node from the network. A "mute" node cannot send, a "deaf" node cannot receive, and otherwise both
 // directions are cut.
-func (n *nemesis) cut(victim *node, variant string, b *activeFault) {
+func (n *nemesis) cut(victim *node, variant string, fault *activeFault) {
 	var links []netns.Link
 	for _, other := range n.c.all() {
 		if other == victim {
@@ -44,12 +47,12 @@ func (n *nemesis) cut(victim *node, variant string, b *activeFault) {
 		}
 	}
 	n.recordError(n.c.network.Cut(links...))
-	b.repair = func() error { return n.c.network.Heal(links...) }
-	b.until = time.Now().Add(n.randomDuration(300*time.Millisecond, 3*time.Second))
+	fault.repair = func() error { return n.c.network.Heal(links...) }
+	fault.until = time.Now().Add(n.randomDuration(300*time.Millisecond, 3*time.Second))
 }
 
 // slowDisks delays syncs: those of one node for a long time, or those of all acceptors for a short time.
-func (n *nemesis) slowDisks(victim *node, target string, b *activeFault) {
+func (n *nemesis) slowDisks(victim *node, target string, fault *activeFault) {
 	hit, delay := []*node{victim}, n.randomDuration(50*time.Millisecond, time.Second)
 	if target == "acceptors" {
 		hit, delay = n.c.processesOf(paxos.AcceptorRole), n.randomDuration(5*time.Millisecond, 100*time.Millisecond)
@@ -57,13 +60,13 @@ func (n *nemesis) slowDisks(victim *node, target string, b *activeFault) {
 	for _, h := range hit {
 		h.disk.Slow(delay)
 	}
-	b.repair = func() error {
+	fault.repair = func() error {
 		for _, h := range hit {
 			h.disk.Slow(0)
 		}
 		return nil
 	}
-	b.until = time.Now().Add(n.randomDuration(500*time.Millisecond, 2*time.Second))
+	fault.until = time.Now().Add(n.randomDuration(500*time.Millisecond, 2*time.Second))
 }
 
 // exitTimeout is how long a node may take to exit after a disk error.
@@ -71,15 +74,15 @@ const exitTimeout = 15 * time.Second
 
 // failDisk makes a node's disk fail. The repair function checks that the node exits, repairs the disk, and restarts the
 // node. A node that writes no data meanwhile does not notice the fault.
-func (n *nemesis) failDisk(victim *node, variant string, b *activeFault) {
+func (n *nemesis) failDisk(victim *node, variant string, fault *activeFault) {
 	var failed atomic.Int64
 	victim.MayExit(true)
 	victim.disk.Inject(diskFaultInjector(variant, &failed))
-	b.until = time.Now().Add(n.randomDuration(300*time.Millisecond, 900*time.Millisecond))
+	fault.until = time.Now().Add(n.randomDuration(300*time.Millisecond, 900*time.Millisecond))
 	if victim.Role == paxos.LearnerRole {
-		b.until = b.until.Add(2 * time.Second) // a learner writes only occasionally
+		fault.until = fault.until.Add(2 * time.Second) // a learner writes only occasionally
 	}
-	b.repair = func() error {
+	fault.repair = func() error {
 		if failed.Load() == 0 {
 			victim.disk.Inject(nil)
 		}
@@ -111,19 +114,19 @@ func (n *nemesis) failDisk(victim *node, variant string, b *activeFault) {
 	}
 }
 
-// isDispensable reports whether a node must go on when it cannot write this file.
-func isDispensable(name string) bool {
+// isOptionalFile reports whether a node must go on when it cannot write this file, which holds only hints.
+func isOptionalFile(name string) bool {
 	hints := []string{"peers.json.tmp", "lives.tmp", "tls-required.tmp", "spare.tmp"}
 	return slices.Contains(hints, path.Base(name))
 }
 
 // diskFaultInjector returns a function that makes a disk's operations fail. It counts the failures, except those of
-// dispensable files. A short write ends at a sector boundary: kernels write whole pages, and a journal treats a partly
+// optional files. A short write ends at a sector boundary: kernels write whole pages, and a journal treats a partly
 // written sector as damaged.
 func diskFaultInjector(variant string, failed *atomic.Int64) func(memfs.Op) *memfs.Fault {
 	return func(op memfs.Op) *memfs.Fault {
 		fail := func(f memfs.Fault) *memfs.Fault {
-			if !isDispensable(op.Name) {
+			if !isOptionalFile(op.Name) {
 				failed.Add(1)
 			}
 			return &f
@@ -152,21 +155,21 @@ const maxExtraPowerCuts = 10
 func (n *nemesis) powerPhase(ctx context.Context, length time.Duration) error {
 	keepGoing, all := n.phaseCondition(length), n.rng.IntN(2) == 0
 	for ; keepGoing(); all = !all {
-		if err := n.injectPowerFailure(ctx, all, n.randomPick()); err != nil {
+		if err := n.injectPowerFailure(ctx, all, n.randomSurvival()); err != nil {
 			return err
 		}
 	}
-	for i := 0; i < maxExtraPowerCuts && n.missingPick() != nil; i++ {
-		if err := n.injectPowerFailure(ctx, false, n.missingPick()); err != nil {
+	for i := 0; i < maxExtraPowerCuts && n.uncoveredSurvival() != nil; i++ {
+		if err := n.injectPowerFailure(ctx, false, n.uncoveredSurvival()); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// missingPick returns memfs.Lose if no unsynced change has been lost yet, memfs.Keep if none has been kept yet, and
-// otherwise nil.
-func (n *nemesis) missingPick() func(int) int {
+// uncoveredSurvival returns the outcome of a power cut that the run has not covered yet: memfs.Lose if no unsynced
+// change has been lost, memfs.Keep if none has been kept, and otherwise nil.
+func (n *nemesis) uncoveredSurvival() func(int) int {
 	switch {
 	case n.counts["unsynced changes lost"] == 0:
 		return memfs.Lose
@@ -177,8 +180,9 @@ func (n *nemesis) missingPick() func(int) int {
 }
 
 // injectPowerFailure slows syncs for a while, so that many are in progress. It then cuts the power of all acceptors at
-// once, or of all nodes if all is set, and restores it. With machines it hits one machine or all.
-func (n *nemesis) injectPowerFailure(ctx context.Context, all bool, pick func(int) int) error {
+// once, or of all nodes if all is set, and restores it. With machines it hits one machine or all. survival chooses
+// which unsynced changes survive.
+func (n *nemesis) injectPowerFailure(ctx context.Context, all bool, survival func(int) int) error {
 	slow := n.c.processesOf(paxos.AcceptorRole)
 	for _, h := range slow {
 		h.disk.Slow(n.randomDuration(time.Millisecond, 30*time.Millisecond))
@@ -190,7 +194,7 @@ func (n *nemesis) injectPowerFailure(ctx context.Context, all bool, pick func(in
 	} else if n.c.machines {
 		hit, target = n.shuffledMachines()[:1], "machine"
 	}
-	if err := n.powerCycle(hit, pick); err != nil {
+	if err := n.powerCycle(hit, survival); err != nil {
 		return err
 	}
 	for _, h := range slow {
@@ -204,7 +208,7 @@ func (n *nemesis) injectPowerFailure(ctx context.Context, all bool, pick func(in
 }
 
 // powerCycle cuts the power of nodes and their disks at once, and starts them again.
-func (n *nemesis) powerCycle(nodes []*node, pick func(int) int) error {
+func (n *nemesis) powerCycle(nodes []*node, survival func(int) int) error {
 	var hit []*node
 	var disks []*lossfs.Disk
 	for _, h := range nodes {
@@ -234,16 +238,16 @@ func (n *nemesis) powerCycle(nodes []*node, pick func(int) int) error {
 		}
 	}
 	for _, d := range disks {
-		loss := d.Crash(pick)
+		loss := d.Crash(survival)
 		n.counts["unsynced changes lost"] += int64(loss.Lost)
 		n.counts["unsynced changes kept"] += int64(loss.Kept)
 	}
 	return n.c.start(hit...)
 }
 
-// randomPick returns a function that chooses which unsynced changes survive a crash: none, all, or each sector and name
-// at random.
-func (n *nemesis) randomPick() func(int) int {
+// randomSurvival returns a function that chooses which unsynced changes survive a crash: none, all, or each sector and
+// file name at random.
+func (n *nemesis) randomSurvival() func(int) int {
 	switch n.rng.IntN(5) {
 	case 0:
 		return memfs.Lose

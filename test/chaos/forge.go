@@ -10,17 +10,18 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// A forgery falsifies the output of operation i in part, which is the history of one key. ok is false if the forged
-// output would not certainly be illegal.
+// A forgery tests the linearizability checker: it falsifies the output of operation i in the history of one key, and
+// the checker must then reject the history. ok is false if the forged output would not certainly be illegal.
 type forgery struct {
 	name  string
 	kind  string // of the operations whose answers are forged
-	forge func(part []porcupine.Operation, i int, out opOutput) (forged opOutput, ok bool)
+	forge func(keyHistory []porcupine.Operation, i int, out opOutput) (forged opOutput, ok bool)
 }
 
 // lastAckedBefore returns the last operation of these kinds that was acknowledged before a time.
-func lastAckedBefore(part []porcupine.Operation, time int64, kinds ...string) (last porcupine.Operation, found bool) {
-	for _, op := range part {
+func lastAckedBefore(keyHistory []porcupine.Operation, time int64, kinds ...string) (last porcupine.Operation,
+	found bool) {
+	for _, op := range keyHistory {
 		if op.Return < time && op.Output.(opOutput).outcome == acknowledged &&
 			slices.Contains(kinds, op.Input.(opInput).kind) && (!found || op.Call > last.Call) {
 			last, found = op, true
@@ -31,12 +32,12 @@ func lastAckedBefore(part []porcupine.Operation, time int64, kinds ...string) (l
 
 // staleValue forges a read that returns a value that was overwritten before the read began.
 var staleValue = forgery{"an older value", "read",
-	func(part []porcupine.Operation, i int, out opOutput) (opOutput, bool) {
-		newer, found := lastAckedBefore(part, part[i].Call, "put", "swap", "write")
+	func(keyHistory []porcupine.Operation, i int, out opOutput) (opOutput, bool) {
+		newer, found := lastAckedBefore(keyHistory, keyHistory[i].Call, "put", "swap", "write")
 		if !found {
 			return out, false
 		}
-		old, found := lastAckedBefore(part, newer.Call, "put", "swap", "write")
+		old, found := lastAckedBefore(keyHistory, newer.Call, "put", "swap", "write")
 		if found {
 			out.value = old.Input.(opInput).value
 		}
@@ -55,8 +56,8 @@ var unwrittenValue = forgery{"a value that nobody wrote", "read",
 
 // listForgery forges a read of a list that lacks an item that was acknowledged earlier.
 func listForgery(name string, without func(items []string, at int) []string) forgery {
-	return forgery{name, "read", func(part []porcupine.Operation, i int, out opOutput) (opOutput, bool) {
-		last, found := lastAckedBefore(part, part[i].Call, "append")
+	return forgery{name, "read", func(keyHistory []porcupine.Operation, i int, out opOutput) (opOutput, bool) {
+		last, found := lastAckedBefore(keyHistory, keyHistory[i].Call, "append")
 		if !found {
 			return out, false
 		}
@@ -77,8 +78,8 @@ var (
 )
 
 // countIncrements counts the increments that match a condition.
-func countIncrements(part []porcupine.Operation, match func(porcupine.Operation) bool) (n int) {
-	for _, op := range part {
+func countIncrements(keyHistory []porcupine.Operation, match func(porcupine.Operation) bool) (n int) {
+	for _, op := range keyHistory {
 		if op.Input.(opInput).kind == "increment" && match(op) {
 			n++
 		}
@@ -88,38 +89,38 @@ func countIncrements(part []porcupine.Operation, match func(porcupine.Operation)
 
 // lostIncrement forges a read of a sum that lacks an increment that was acknowledged earlier.
 var lostIncrement = forgery{"a lost increment", "read",
-	func(part []porcupine.Operation, i int, out opOutput) (opOutput, bool) {
-		sum := countIncrements(part, func(op porcupine.Operation) bool { return op.Return < part[i].Call })
+	func(keyHistory []porcupine.Operation, i int, out opOutput) (opOutput, bool) {
+		sum := countIncrements(keyHistory, func(op porcupine.Operation) bool { return op.Return < keyHistory[i].Call })
 		out.value = strconv.Itoa(sum - 1)
 		return out, sum > 0
 	}}
 
 // doubledIncrement forges a read of a sum that counts an increment twice.
 var doubledIncrement = forgery{"a doubled increment", "read",
-	func(part []porcupine.Operation, i int, out opOutput) (opOutput, bool) {
-		sum := countIncrements(part, func(op porcupine.Operation) bool { return op.Call <= part[i].Return })
+	func(keyHistory []porcupine.Operation, i int, out opOutput) (opOutput, bool) {
+		sum := countIncrements(keyHistory, func(op porcupine.Operation) bool { return op.Call <= keyHistory[i].Return })
 		out.value = strconv.Itoa(sum + 1)
 		return out, true
 	}}
 
-// staleTokenWrite forges an accepted write with an earlier holder's token. It lowers the token of the acknowledged
-// write part[i], because a short history may have no write that was declined for its token.
+// staleTokenWrite forges an accepted write with the fencing token of a lock's earlier holder. It lowers the token of
+// the acknowledged write keyHistory[i], because a short history may have no write that was declined for its token.
 var staleTokenWrite = forgery{"a write of an earlier holder", "write",
-	func(part []porcupine.Operation, i int, out opOutput) (opOutput, bool) {
-		holder, found := lastAckedBefore(part, part[i].Call, "acquire")
+	func(keyHistory []porcupine.Operation, i int, out opOutput) (opOutput, bool) {
+		holder, found := lastAckedBefore(keyHistory, keyHistory[i].Call, "acquire")
 		found = found && out.outcome == acknowledged
 		if found {
-			in := part[i].Input.(opInput)
+			in := keyHistory[i].Input.(opInput)
 			in.token = holder.Output.(opOutput).token - 1
-			part[i].Input = in
+			keyHistory[i].Input = in
 		}
 		return out, found
 	}}
 
 // duplicateToken forges two holders of a lock with the same token.
 var duplicateToken = forgery{"a token given twice", "acquire",
-	func(part []porcupine.Operation, i int, out opOutput) (opOutput, bool) {
-		holder, found := lastAckedBefore(part, part[i].Call, "acquire")
+	func(keyHistory []porcupine.Operation, i int, out opOutput) (opOutput, bool) {
+		holder, found := lastAckedBefore(keyHistory, keyHistory[i].Call, "acquire")
 		if found {
 			out.token = holder.Output.(opOutput).token
 		}
@@ -134,8 +135,8 @@ const forgeriesPerKind = 3
 func (r *recorder) checkForgeriesRejected(model porcupine.Model, history []porcupine.Operation, kinds ...forgery) {
 	for _, kind := range kinds {
 		forged := 0
-		for _, part := range sampleHistories(byKey(history)) {
-			if forged < forgeriesPerKind && r.forgeOne(model, part, kind) {
+		for _, keyHistory := range sampleHistories(byKey(history)) {
+			if forged < forgeriesPerKind && r.forgeOne(model, keyHistory, kind) {
 				forged++
 			}
 		}
@@ -147,13 +148,13 @@ func (r *recorder) checkForgeriesRejected(model porcupine.Model, history []porcu
 
 // forgeOne applies f to the first suitable operation in the second half of a key's history, and runs the checker. It
 // reports whether there was such an operation.
-func (r *recorder) forgeOne(model porcupine.Model, part []porcupine.Operation, f forgery) bool {
-	half, forged := medianCallTime(part), slices.Clone(part)
-	for i := range part {
-		if part[i].Call < half || part[i].Input.(opInput).kind != f.kind {
+func (r *recorder) forgeOne(model porcupine.Model, keyHistory []porcupine.Operation, f forgery) bool {
+	half, forged := medianCallTime(keyHistory), slices.Clone(keyHistory)
+	for i := range keyHistory {
+		if keyHistory[i].Call < half || keyHistory[i].Input.(opInput).kind != f.kind {
 			continue
 		}
-		out, ok := f.forge(forged, i, part[i].Output.(opOutput))
+		out, ok := f.forge(forged, i, keyHistory[i].Output.(opOutput))
 		if !ok {
 			continue
 		}
@@ -175,9 +176,9 @@ func sampleHistories(parts [][]porcupine.Operation) (some [][]porcupine.Operatio
 }
 
 // medianCallTime returns the median call time of a history's operations.
-func medianCallTime(part []porcupine.Operation) int64 {
+func medianCallTime(keyHistory []porcupine.Operation) int64 {
 	var calls []int64
-	for _, op := range part {
+	for _, op := range keyHistory {
 		calls = append(calls, op.Call)
 	}
 	slices.Sort(calls)

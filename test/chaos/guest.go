@@ -19,7 +19,8 @@ import (
 	"paxos/test/support/harness"
 )
 
-// Guest is a workload that uses etcd's API in place of this package's users, and checks its own responses.
+// Guest is an external workload, such as a third-party test, that uses etcd's API in place of this package's
+// users. It checks its own responses.
 type Guest interface {
 	// Begin starts the work, before the first fault. There is an endpoint for each client service. The guest calls
 	// succeeded after each successful read and write: a phase with too few is a failure.
@@ -42,7 +43,7 @@ func (n *node) etcdAddress() string {
 // another node, but etcd's clients wait for one node, and pause for a second before they reconnect.
 const guestGap = 500 * time.Millisecond
 
-// runGuest lets the guest work through one phase of each kind of fault.
+// runGuest runs the guest's workload while the nemesis, the fault injector, runs one phase for each kind of fault.
 func (r *run) runGuest(ctx context.Context) error {
 	var forwarding sync.WaitGroup
 	defer forwarding.Wait()
@@ -67,7 +68,7 @@ func (r *run) runGuest(ctx context.Context) error {
 	n := newNemesis(r.c, rand.New(rand.NewPCG(r.o.Seed, 0)))
 	n.gap = guestGap
 	if err = n.run(ctx, r.o.Faults, r.o.Phase, func() bool { return true }); err == nil {
-		maps.Copy(r.sums, n.counts)
+		maps.Copy(r.totals, n.counts)
 		n.checkCoverage(r.o.Faults)
 		err = r.c.awaitHealthy(ctx)
 	}

@@ -39,7 +39,7 @@ func (c *cluster) makeSingleNodes(o Options) error {
 	return nil
 }
 
-// makeHosts makes the network and the disks, and names the seeds.
+// makeHosts creates the network and the disks, and assigns ids and addresses to the initial nodes (c.seeds).
 func (c *cluster) makeHosts(o Options) (err error) {
 	var names []string
 	for _, n := range roleCounts {

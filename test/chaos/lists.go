@@ -13,8 +13,8 @@ import (
 	"paxos/internal/base/sleep"
 )
 
-// listUsers append unique items to lists, and read whole lists linearizably. Any lost, duplicated or reordered item
-// stays visible.
+// listUsers returns the workload that appends unique items to lists, and reads whole lists linearizably. Any lost,
+// duplicated or reordered item stays visible.
 func listUsers() *workload {
 	return &workload{
 		name: "lists", model: listModel, forgeries: []forgery{lostAppend, staleList, unwrittenValue},
@@ -27,7 +27,7 @@ func listUsers() *workload {
 
 func useLists(ctx context.Context, u *user) {
 	for n := 0; ctx.Err() == nil; n++ {
-		key := u.rec.drawKey(u.rng, "lists", 4, 50)
+		key := u.rec.pickKey(u.rng, "lists", 4, 50)
 		var ok bool
 		if u.rng.IntN(2) == 0 {
 			ok = u.write(opInput{key: key, kind: "append",

@@ -18,9 +18,9 @@ import (
 // lockTTL is the TTL of the locks' leases. The store grants no less than a second.
 const lockTTL = time.Second
 
-// lockUsers take locks and make fenced writes to each lock's record. Some release the lock. Others sleep until another
-// user has it and then write, which must be refused. A watch also checks that no earlier holder's write follows a later
-// holder's.
+// lockUsers returns the workload that takes locks. Each lock protects one key, its record, which holders write with
+// their fencing token. Some users release the lock. Others sleep until another user has it and then write, which must
+// be refused. A watch also checks that no earlier holder's write follows a later holder's.
 func lockUsers(watch *recordWatch) *workload {
 	w := &workload{
 		name: "locks", keyPrefix: recordPrefix, model: lockModel,
@@ -30,8 +30,8 @@ func lockUsers(watch *recordWatch) *workload {
 			"write of a former holder": 1, "write declined": 1},
 	}
 	for _, name := range []string{"front", "back", "cellar"} {
-		d := &rotatingLock{name: name}
-		w.workers = append(w.workers, d.holdAndRelease, d.holdAndSleep, d.holdAndRelease, d.holdAndSleep, d.read)
+		l := &rotatingLock{name: name}
+		w.workers = append(w.workers, l.holdAndRelease, l.holdAndSleep, l.holdAndRelease, l.holdAndSleep, l.read)
 	}
 	return w
 }
@@ -45,19 +45,19 @@ type rotatingLock struct {
 
 const holdsPerLock = 12
 
-func (d *rotatingLock) currentName() string {
-	return fmt.Sprintf("%s-%d", d.name, d.acquisitions.Load()/holdsPerLock)
+func (l *rotatingLock) currentName() string {
+	return fmt.Sprintf("%s-%d", l.name, l.acquisitions.Load()/holdsPerLock)
 }
 
 // read reads the lock's record, and adds the read to the lock's history.
-func (d *rotatingLock) read(ctx context.Context, u *user) {
+func (l *rotatingLock) read(ctx context.Context, u *user) {
 	for ; ctx.Err() == nil; sleep.For(ctx, 20*time.Millisecond) {
-		u.read(u.randomReader(), d.currentName())
+		u.read(u.randomReader(), l.currentName())
 	}
 }
 
 // holdAndRelease is a well-behaved user of the Go client.
-func (d *rotatingLock) holdAndRelease(ctx context.Context, u *user) {
+func (l *rotatingLock) holdAndRelease(ctx context.Context, u *user) {
 	cl, err := u.client(u.rng)
 	if err != nil {
 		u.report.Errorf("%v", err)
@@ -65,7 +65,7 @@ func (d *rotatingLock) holdAndRelease(ctx context.Context, u *user) {
 	}
 	defer cl.Close()
 	for n := 0; ctx.Err() == nil; n++ {
-		lock, call := d.currentName(), u.rec.now()
+		lock, call := l.currentName(), u.rec.now()
 		lockCtx, cancel := context.WithTimeout(ctx, 5*time.Second)
 		held, err := cl.Lock(lockCtx, lock, client.TTL(lockTTL), client.Owner(fmt.Sprint("worker ", u.id)))
 		cancel()
@@ -74,16 +74,16 @@ func (d *rotatingLock) holdAndRelease(ctx context.Context, u *user) {
 			sleep.For(ctx, 20*time.Millisecond)
 			continue
 		}
-		d.acquisitions.Add(1)
+		l.acquisitions.Add(1)
 		u.rec.record(u.id, call, opInput{key: lock, kind: "acquire"}, opOutput{token: held.Token()})
 		for m := range 2 + u.rng.IntN(3) {
 			value := fmt.Sprintf("%d %d-%d-%d", held.Token(), u.id, n, m)
 			in := opInput{key: lock, kind: "write", value: value, token: held.Token()}
-			f := u.callAndRecord(in, func(ctx context.Context) error {
+			result := u.callAndRecord(in, func(ctx context.Context) error {
 				_, err := cl.Put(ctx, recordPrefix+lock, value, held.Fence())
 				return err
 			})
-			if f == declined {
+			if result == declined {
 				break
 			}
 		}
@@ -96,9 +96,9 @@ func (u *user) callAndRecord(in opInput, do func(context.Context) error) outcome
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
 	defer cancel()
 	call := u.rec.now()
-	f := u.outcomeOf(do(ctx))
-	u.rec.record(u.id, call, in, opOutput{outcome: f})
-	return f
+	result := u.outcomeOf(do(ctx))
+	u.rec.record(u.id, call, in, opOutput{outcome: result})
+	return result
 }
 
 // outcomeOf returns the outcome that an error of the Go client implies.
@@ -119,9 +119,9 @@ func (c *cluster) outcomeOf(err error) outcome {
 }
 
 // holdAndSleep is a user of plain HTTP that never renews its lease.
-func (d *rotatingLock) holdAndSleep(ctx context.Context, u *user) {
+func (l *rotatingLock) holdAndSleep(ctx context.Context, u *user) {
 	for n := 0; ctx.Err() == nil; n++ {
-		lock, call := d.currentName(), u.rec.now()
+		lock, call := l.currentName(), u.rec.now()
 		body := fmt.Sprintf(`{"ttl_ms":"%d","value":"worker %d"}`, lockTTL.Milliseconds(), u.id)
 		a := u.send(u.randomNode(paxos.ClientRole), http.MethodPost, "/lock/"+lock+"?timeout=1500ms", body, nil)
 		var placed client.Placed
@@ -133,7 +133,7 @@ func (d *rotatingLock) holdAndSleep(ctx context.Context, u *user) {
 		if !placed.Held || placed.Token == 0 {
 			u.report.Errorf("answered with 200, and not held: %s", a.body)
 		}
-		d.acquisitions.Add(1)
+		l.acquisitions.Add(1)
 		token := uint64(placed.Token)
 		u.rec.record(u.id, call, opInput{key: lock, kind: "acquire"}, opOutput{token: token})
 		write := func(m int) outcome {
@@ -167,10 +167,10 @@ func (u *user) writeAfterExpiry(lock string, mine client.Placed, write func() ou
 		if !u.decodeOK(a, &q) || q.Holder != nil && q.Holder.Token == mine.Token {
 			continue
 		}
-		if f := write(); f == acknowledged {
+		if result := write(); result == acknowledged {
 			u.report.Errorf("a write with token %d of %q took effect when the lock was seen to be another's",
 				mine.Token, lock)
-		} else if f == declined {
+		} else if result == declined {
 			u.rec.count("write of a former holder")
 		}
 		return

@@ -39,8 +39,8 @@ func (c *cluster) makeMachines(o Options) (err error) {
 	return nil
 }
 
-// newMachine returns a machine's client service, whose neighbours are the other three roles. The roles' ports begin at
-// the host's port.
+// newMachine returns the client service that represents a machine. Its field otherRoles has the other three nodes. The
+// roles' ports begin at the host's port.
 func (c *cluster) newMachine(name string, h *host) *node {
 	m := &node{host: h, secure: c.tls}
 	first, gossip := c.network.addresses(h.name)
@@ -50,22 +50,22 @@ func (c *cluster) newMachine(name string, h *host) *node {
 		if role == paxos.ClientRole {
 			m.Node = n
 		} else {
-			m.neighbours = append(m.neighbours, &node{Node: n, secure: c.tls})
+			m.otherRoles = append(m.otherRoles, &node{Node: n, secure: c.tls})
 		}
 		address = netip.AddrPortFrom(address.Addr(), address.Port()+roleStep)
 	}
 	return m
 }
 
-// neighbour returns a machine's proposer, acceptor or learner.
-func (n *node) neighbour(role paxos.RoleName) *node {
-	return n.neighbours[slices.Index(paxos.Roles(), role)]
+// nodeWithRole returns a machine's proposer, acceptor or learner.
+func (n *node) nodeWithRole(role paxos.RoleName) *node {
+	return n.otherRoles[slices.Index(paxos.Roles(), role)]
 }
 
 // endpoints returns all nodes in service, including those that share a process.
 func (c *cluster) endpoints() (list []*node) {
 	for _, n := range c.all() {
-		list = append(append(list, n), n.neighbours...)
+		list = append(append(list, n), n.otherRoles...)
 	}
 	return list
 }
@@ -91,7 +91,7 @@ func (c *cluster) keepsServing(m *node) bool {
 	ctx := context.Background()
 	silent := func(n *node) bool { return !c.get(ctx, n, "/health", &struct{}{}) }
 	return harness.Until(ctx, exitTimeout, "the machine to answer or exit", func() bool {
-		return !m.Running() || !silent(m) && !slices.ContainsFunc(m.neighbours, silent)
+		return !m.Running() || !silent(m) && !slices.ContainsFunc(m.otherRoles, silent)
 	}) == nil && m.Running()
 }
 

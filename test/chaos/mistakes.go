@@ -45,22 +45,23 @@ var mistakeVariants = map[string][]mistakeVariant{
 
 const (
 	backupsChecked = "backups during mistakes"
-	// disksSwapped counts the starts of the first cluster's acceptors on a directory of another of its acceptors.
+	// disksSwapped counts the starts of the first cluster's acceptors on the directory of another of its acceptors.
 	disksSwapped = "acceptors started on a neighbour's disk"
 )
 
 type mistakeVariant struct {
-	name string
-	make func(*mistake, context.Context) error
+	name   string
+	inject func(*mistake, context.Context) error
 }
 
-// mistake is the state of one operator's mistake, until it is undone. Only one is active at a time.
+// mistake is the state of one operator's mistake, until it is undone. Only one is active at a time. There are two
+// clusters with the same node names, each identified by its marker. The embedded nemesis is the fault injector.
 type mistake struct {
 	*nemesis
-	own, other *cluster // the mistake is made on own
+	target, other *cluster // the mistake is made on target
 
-	touched       []*node // processes that need not serve meanwhile
-	breaksOwn     bool    // own has no quorum meanwhile
+	affected      []*node // processes that need not serve meanwhile
+	breaksQuorum  bool    // target has no quorum meanwhile
 	mixesClusters bool    // the mistake brings the two clusters into contact
 	restarted     []*node // processes that undo kills and restarts with correct settings
 	beforeStart   func()  // if not nil, undo calls it before that restart
@@ -71,9 +72,9 @@ type mistake struct {
 func (n *nemesis) mistakePhase(ctx context.Context, kind string, length time.Duration) error {
 	variants := mistakeVariants[kind]
 	for _, i := range n.rng.Perm(len(variants)) {
-		m := &mistake{nemesis: n, own: n.c, other: n.c.second}
+		m := &mistake{nemesis: n, target: n.c, other: n.c.second}
 		if n.rng.IntN(3) == 0 {
-			m.own, m.other = m.other, m.own
+			m.target, m.other = m.other, m.target
 		}
 		if err := m.run(ctx, variants[i], n.randomDuration(length/8, length/2)); err != nil {
 			return fmt.Errorf("%s: %w", variants[i].name, err)
@@ -86,21 +87,21 @@ func (m *mistake) run(ctx context.Context, variant mistakeVariant, length time.D
 	if err := m.awaitBoth(ctx); err != nil {
 		return fmt.Errorf("before it is made: %w", err)
 	}
-	if err := variant.make(m, ctx); err != nil {
+	if err := variant.inject(m, ctx); err != nil {
 		return err
 	}
-	m.c.report.Logf("%s: %s of the cluster with %s", variant.name, local.ProcessOf(m.touched[0].ID), m.own.mark)
+	m.c.report.Logf("%s: %s of the cluster with %s", variant.name, local.ProcessOf(m.affected[0].ID), m.target.marker)
 	m.count(variant.name, "a process by mistake")
 	sleep.For(ctx, length)
-	err := m.other.awaitService(ctx, m.touched...)
-	if err == nil && !m.breaksOwn {
-		err = m.own.awaitService(ctx, m.touched...)
+	err := m.other.awaitService(ctx, m.affected...)
+	if err == nil && !m.breaksQuorum {
+		err = m.target.awaitService(ctx, m.affected...)
 	}
 	if err != nil {
 		return fmt.Errorf("while it lasts: %w", err)
 	}
-	for _, c := range []*cluster{m.own, m.other} {
-		if m.mixesClusters && c.checkBackup(ctx, m.touched...) {
+	for _, c := range []*cluster{m.target, m.other} {
+		if m.mixesClusters && c.checkBackup(ctx, m.affected...) {
 			m.counts[backupsChecked]++
 		}
 	}
@@ -115,9 +116,9 @@ func (m *mistake) run(ctx context.Context, variant mistakeVariant, length time.D
 
 // awaitBoth waits until all nodes of both clusters are healthy and serve.
 func (m *mistake) awaitBoth(ctx context.Context) error {
-	for _, c := range []*cluster{m.own, m.other} {
+	for _, c := range []*cluster{m.target, m.other} {
 		if err := c.awaitHealthy(ctx); err != nil {
-			return fmt.Errorf("the cluster with %s: %w: %q", c.mark, err, c.unhealthyNodes(ctx))
+			return fmt.Errorf("the cluster with %s: %w: %q", c.marker, err, c.unhealthyNodes(ctx))
 		}
 		if err := c.awaitService(ctx); err != nil {
 			return err
@@ -129,32 +130,32 @@ func (m *mistake) awaitBoth(ctx context.Context) error {
 func (m *mistake) undo() (err error) {
 	for _, p := range m.restarted {
 		err = errors.Join(err, p.End(syscall.SIGKILL))
-		p.mistaken = nil
+		p.wrongConfig = nil
 	}
 	if m.beforeStart != nil {
 		m.beforeStart()
 	}
-	for _, p := range m.touched {
+	for _, p := range m.affected {
 		err = errors.Join(err, p.Signal(syscall.SIGCONT, false))
 	}
-	return errors.Join(err, m.own.start(m.restarted...))
+	return errors.Join(err, m.target.start(m.restarted...))
 }
 
-// draw returns a process of own with one of these roles, or with any role.
-func (m *mistake) draw(roles ...paxos.RoleName) *node {
+// randomProcess returns a process of the target cluster with one of these roles, or with any role if none is given.
+func (m *mistake) randomProcess(roles ...paxos.RoleName) *node {
 	if len(roles) == 0 {
 		roles = paxos.Roles()
 	}
-	list := m.own.processesOf(roles[m.rng.IntN(len(roles))])
+	list := m.target.processesOf(roles[m.rng.IntN(len(roles))])
 	return list[m.rng.IntN(len(list))]
 }
 
 // counterpart returns the other cluster's process with the same name.
-func (m *mistake) counterpart(p *node) *node { return m.other.all()[slices.Index(m.own.all(), p)] }
+func (m *mistake) counterpart(p *node) *node { return m.other.all()[slices.Index(m.target.all(), p)] }
 
 // stop stops processes as systemd does. undo starts them again.
 func (m *mistake) stop(processes ...*node) (err error) {
-	m.touched, m.restarted = append(m.touched, processes...), append(m.restarted, processes...)
+	m.affected, m.restarted = append(m.affected, processes...), append(m.restarted, processes...)
 	for _, p := range processes {
 		err = errors.Join(err, p.End(syscall.SIGTERM))
 	}
@@ -166,15 +167,15 @@ func (m *mistake) restart(p *node, wrong launchConfig) error {
 	if err := m.stop(p); err != nil {
 		return err
 	}
-	p.mistaken = &wrong
-	return m.own.start(p)
+	p.wrongConfig = &wrong
+	return m.target.start(p)
 }
 
 // wrongSeed gives one entry of --machines or --join the address that the other cluster has for that name.
 func (m *mistake) wrongSeed(context.Context) error {
-	p := m.draw()
+	p := m.randomProcess()
 	m.mixesClusters = true
-	wrong, entry := m.own.launchConfigOf(p), m.drawOther(p)
+	wrong, entry := m.target.launchConfigOf(p), m.randomOtherProcess(p)
 	for i, seed := range wrong.seeds {
 		if local.ProcessOf(seed.ID) == local.ProcessOf(entry.ID) {
 			wrong.seeds[i] = m.other.seeds[i]
@@ -183,10 +184,10 @@ func (m *mistake) wrongSeed(context.Context) error {
 	return m.restart(p, wrong)
 }
 
-// drawOther returns a process of own that is not p, and has one of these roles.
-func (m *mistake) drawOther(p *node, roles ...paxos.RoleName) *node {
+// randomOtherProcess is randomProcess, but never returns p.
+func (m *mistake) randomOtherProcess(p *node, roles ...paxos.RoleName) *node {
 	for {
-		if other := m.draw(roles...); other != p {
+		if other := m.randomProcess(roles...); other != p {
 			return other
 		}
 	}
@@ -194,12 +195,12 @@ func (m *mistake) drawOther(p *node, roles ...paxos.RoleName) *node {
 
 // wrongPeer uses --peers to pin a node's address to that of its counterpart in the other cluster.
 func (m *mistake) wrongPeer(context.Context) error {
-	p := m.draw()
-	peer := m.counterpart(m.drawOther(p, paxos.AcceptorRole, paxos.LearnerRole))
-	if m.own.machines {
-		peer = peer.neighbours[m.rng.IntN(len(peer.neighbours))]
+	p := m.randomProcess()
+	peer := m.counterpart(m.randomOtherProcess(p, paxos.AcceptorRole, paxos.LearnerRole))
+	if m.target.machines {
+		peer = peer.otherRoles[m.rng.IntN(len(peer.otherRoles))]
 	}
-	wrong := m.own.launchConfigOf(p)
+	wrong := m.target.launchConfigOf(p)
 	m.mixesClusters = true
 	wrong.flags = []string{"--peers", string(peer.ID) + "=" + peer.Address}
 	return m.restart(p, wrong)
@@ -207,17 +208,17 @@ func (m *mistake) wrongPeer(context.Context) error {
 
 // reuseAddress stops a process, and moves a process of the other cluster to its address, as happens with pods.
 func (m *mistake) reuseAddress(context.Context) error {
-	stopped := m.draw()
+	stopped := m.randomProcess()
 	stranger := m.counterpart(stopped)
 	if m.rng.IntN(2) == 0 {
-		stranger = m.counterpart(m.draw())
+		stranger = m.counterpart(m.randomProcess())
 	}
 	if err := m.stop(stopped); err != nil {
 		return err
 	}
 	m.mixesClusters = true
-	m.own.lent.set(stopped)
-	m.beforeStart = func() { m.own.lent.set(nil) }
+	m.target.reassigned.set(stopped)
+	m.beforeStart = func() { m.target.reassigned.set(nil) }
 	moved := m.other.launchConfigOf(stranger)
 	moved.node.Address, moved.node.Gossip = stopped.Address, stopped.Gossip
 	return m.restart(stranger, moved)
@@ -225,18 +226,18 @@ func (m *mistake) reuseAddress(context.Context) error {
 
 // swapWithin gives two processes of a cluster each other's directories.
 func (m *mistake) swapWithin(context.Context) error {
-	a := m.draw(paxos.AcceptorRole, paxos.LearnerRole)
-	b := m.drawOther(a, a.Role)
-	m.breaksOwn = true
-	if m.own == m.c && (m.own.machines || a.Role == paxos.AcceptorRole) {
+	a := m.randomProcess(paxos.AcceptorRole, paxos.LearnerRole)
+	b := m.randomOtherProcess(a, a.Role)
+	m.breaksQuorum = true
+	if m.target == m.c && (m.target.machines || a.Role == paxos.AcceptorRole) {
 		m.counts[disksSwapped] += 2
 	}
-	return m.swap(a, b, m.own)
+	return m.swap(a, b, m.target)
 }
 
 // swapBetween swaps the directories of a process and its counterpart in the other cluster.
 func (m *mistake) swapBetween(context.Context) error {
-	a := m.draw(paxos.AcceptorRole, paxos.LearnerRole)
+	a := m.randomProcess(paxos.AcceptorRole, paxos.LearnerRole)
 	m.mixesClusters = true
 	return m.swap(a, m.counterpart(a), m.other)
 }
@@ -247,19 +248,19 @@ func (m *mistake) swap(a, b *node, ofB *cluster) error {
 	if err := m.stop(a, b); err != nil {
 		return err
 	}
-	wrongA, wrongB := m.own.launchConfigOf(a), ofB.launchConfigOf(b)
+	wrongA, wrongB := m.target.launchConfigOf(a), ofB.launchConfigOf(b)
 	wrongA.data, wrongB.data = wrongB.data, wrongA.data
 	wrongA.traces, wrongB.traces = wrongB.traces, wrongA.traces
-	a.mistaken, b.mistaken = &wrongA, &wrongB
+	a.wrongConfig, b.wrongConfig = &wrongA, &wrongB
 	mayExit := func(error) {}
 	return errors.Join(a.Start(mayExit), b.Start(mayExit))
 }
 
 // shorterList removes one acceptor or machine from a process's list of seeds, or all but the process itself.
 func (m *mistake) shorterList(context.Context) error {
-	p := m.draw()
-	wrong, all := m.own.launchConfigOf(p), m.own.machines && m.rng.IntN(2) == 0
-	omitted := local.ProcessOf(m.drawOther(p, paxos.AcceptorRole).ID)
+	p := m.randomProcess()
+	wrong, all := m.target.launchConfigOf(p), m.target.machines && m.rng.IntN(2) == 0
+	omitted := local.ProcessOf(m.randomOtherProcess(p, paxos.AcceptorRole).ID)
 	wrong.seeds = slices.DeleteFunc(wrong.seeds, func(seed local.Node) bool {
 		return local.ProcessOf(seed.ID) == omitted || all && local.ProcessOf(seed.ID) != local.ProcessOf(p.ID)
 	})
@@ -268,8 +269,8 @@ func (m *mistake) shorterList(context.Context) error {
 
 // longerList adds an acceptor that does not exist to a process's list.
 func (m *mistake) longerList(context.Context) error {
-	p := m.draw()
-	wrong := m.own.launchConfigOf(p)
+	p := m.randomProcess()
+	wrong := m.target.launchConfigOf(p)
 	wrong.flags = []string{"--acceptors", "m4-acceptor"}
 	return m.restart(p, wrong)
 }
@@ -277,8 +278,8 @@ func (m *mistake) longerList(context.Context) error {
 // harmlessSignal sends a signal that must not end a process. The harness reports an exit.
 func harmlessSignal(signal syscall.Signal) func(*mistake, context.Context) error {
 	return func(m *mistake, _ context.Context) error {
-		m.touched = []*node{m.draw()}
-		return m.touched[0].Signal(signal, false)
+		m.affected = []*node{m.randomProcess()}
+		return m.affected[0].Signal(signal, false)
 	}
 }
 
@@ -288,13 +289,13 @@ const usageExit = 2
 // fatalSignal sends a signal that ends a process, which must end in a way that systemd restarts.
 func fatalSignal(signal syscall.Signal) func(*mistake, context.Context) error {
 	return func(m *mistake, ctx context.Context) error {
-		p := m.draw()
+		p := m.randomProcess()
 		if m.counts["leaders ended by a signal"] < minLeaderChanges { // a short run needs these leader changes
-			m.own, m.other = m.c, m.c.second
-			p = m.leaderOr(ctx, m.draw(paxos.ProposerRole))
+			m.target, m.other = m.c, m.c.second
+			p = m.leaderOr(ctx, m.randomProcess(paxos.ProposerRole))
 			m.counts["leaders ended by a signal"]++
 		}
-		m.touched, m.restarted = []*node{p}, []*node{p}
+		m.affected, m.restarted = []*node{p}, []*node{p}
 		if err := p.End(signal); err != nil {
 			return err
 		}
@@ -305,10 +306,10 @@ func fatalSignal(signal syscall.Signal) func(*mistake, context.Context) error {
 	}
 }
 
-// leaderOr returns the process of own that leads, or else p.
+// leaderOr returns the process that leads the target cluster, or else p.
 func (m *mistake) leaderOr(ctx context.Context, p *node) *node {
-	leader, _ := m.own.findLeader(ctx)
-	for _, candidate := range m.own.processesOf(paxos.ProposerRole) {
+	leader, _ := m.target.findLeader(ctx)
+	for _, candidate := range m.target.processesOf(paxos.ProposerRole) {
 		if local.ProcessOf(candidate.ID) == local.ProcessOf(leader.Node) {
 			return candidate
 		}
@@ -317,6 +318,6 @@ func (m *mistake) leaderOr(ctx context.Context, p *node) *node {
 }
 
 func (m *mistake) freeze(context.Context) error {
-	m.touched = []*node{m.draw()}
-	return m.touched[0].Signal(syscall.SIGSTOP, false)
+	m.affected = []*node{m.randomProcess()}
+	return m.affected[0].Signal(syscall.SIGSTOP, false)
 }

@@ -10,8 +10,10 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// newModel builds a model of one key from a step function. The function reports whether an answer is right in a state,
-// and returns the next state.
+// newModel builds the model of one key for the linearizability checker, from a step function. The function reports
+// whether an answer is right in a state, and returns the next state.
+//
+// An operation is acknowledged, is declined because its condition failed, or has an unknown outcome.
 func newModel[S comparable](step func(state S, in opInput, out opOutput) (bool, S)) porcupine.Model {
 	return porcupine.Model{
 		Partition: byKey,
@@ -64,8 +66,8 @@ var counterModel = newModel(func(state int, in opInput, out opOutput) (bool, int
 	return out.outcome == unknown || out.value == strconv.Itoa(state+1), state + 1
 })
 
-// lockState is a lock's last known holder, the highest token that is known to be lost, and the record that holders
-// write.
+// lockState holds the fencing token of a lock's last known holder, the highest token that is known to have lost the
+// lock, and the record: the value that holders write.
 type lockState struct {
 	holder, lost uint64
 	record       string

@@ -14,9 +14,12 @@ import (
 	"paxos/paxos"
 )
 
-// nemesis injects faults into a running cluster, and repairs them. Each role has at most one fault at a time, on one
-// node, so a quorum of acceptors and one node of each other role remain. The exceptions are slow disks, which may hit
-// all acceptors, and power cuts. With machines, only one machine has a fault at a time.
+// nemesis is the fault injector, named as in Jepsen. It injects faults into a running cluster, and repairs them. A
+// phase is a period with one kind of fault.
+//
+// Each role has at most one fault at a time, on one node, so a quorum of acceptors and one node of each other role
+// remain. The exceptions are slow disks, which may hit all acceptors, and power cuts. With machines, only one machine
+// has a fault at a time.
 type nemesis struct {
 	c          *cluster
 	rng        *rand.Rand
@@ -33,7 +36,7 @@ type plannedFault struct{ variant, target string }
 
 // activeFault is a fault that was injected and is not yet repaired.
 type activeFault struct {
-	victim *node // claimed until the repair
+	victim *node // its claim mutex is held until the repair
 	until  time.Time
 	repair func() error
 }
@@ -46,7 +49,8 @@ var MachineFaults = append(slices.Clone(Faults), "loss", "rollback")
 
 var (
 	anyTarget = []string{"leader", "proposer", "acceptor", "learner", "client"}
-	// faultVariants lists the variants of each kind of fault, and their possible targets.
+	// faultVariants lists the variants of each kind of fault, and their possible targets. A "deaf" node cannot receive,
+	// and a "mute" node cannot send.
 	faultVariants = map[string]struct{ variants, targets []string }{
 		"kill":  {[]string{"kill"}, anyTarget},
 		"pause": {[]string{"pause"}, anyTarget},
@@ -57,7 +61,7 @@ var (
 		// These kinds have their own phase functions, and planFaults omits them.
 		"loss":     {variants: []string{lostVolume}},
 		"rollback": {variants: []string{oldVolume}},
-		"damage":   {variants: []string{flippedValue, flippedHead, lostPack}},
+		"damage":   {variants: []string{flippedValue, flippedPackHead, lostPack}},
 	}
 )
 
@@ -69,17 +73,17 @@ func newNemesis(c *cluster, rng *rand.Rand) *nemesis {
 // planFaults returns every combination of a variant of these kinds and a target, shuffled. Each variant appears once
 // before any appears again, so that even a short phase has all variants.
 func (n *nemesis) planFaults(kinds []string) (plan []plannedFault) {
-	type way struct {
+	type variantTargets struct {
 		variant string
 		target  []string
 	}
-	var all []way
+	var all []variantTargets
 	maxTargets := 0
 	for _, kind := range kinds {
 		for _, variant := range faultVariants[kind].variants {
 			target := slices.Clone(faultVariants[kind].targets)
 			n.rng.Shuffle(len(target), func(i, j int) { target[i], target[j] = target[j], target[i] })
-			all, maxTargets = append(all, way{variant, target}), max(maxTargets, len(target))
+			all, maxTargets = append(all, variantTargets{variant, target}), max(maxTargets, len(target))
 		}
 	}
 	for i := range maxTargets {
@@ -258,44 +262,45 @@ func roleOf(target string) paxos.RoleName {
 	return paxos.RoleName(target)
 }
 
-// inject injects a planned fault. It returns false if the operator is working on the target.
-func (n *nemesis) inject(ctx context.Context, k plannedFault, role paxos.RoleName) bool {
+// inject injects a planned fault. It returns false if the simulated operator, who changes the members, is working on
+// the target.
+func (n *nemesis) inject(ctx context.Context, planned plannedFault, role paxos.RoleName) bool {
 	nodes := n.c.processesOf(role)
 	victim := nodes[n.rng.IntN(len(nodes))]
-	if k.target == "leader" {
+	if planned.target == "leader" {
 		leader, _ := n.c.findLeader(ctx)
 		leads := func(p *node) bool { return local.ProcessOf(p.ID) == local.ProcessOf(leader.Node) }
 		if i := slices.IndexFunc(nodes, leads); i >= 0 {
 			victim = nodes[i]
 		} else {
-			k.target = "proposer" // there is no leader now, so any proposer is hit
+			planned.target = "proposer" // there is no leader now, so any proposer is hit
 		}
 	}
-	if n.c.machines && k.target != "leader" && k.target != "acceptors" {
-		k.target = "machine"
+	if n.c.machines && planned.target != "leader" && planned.target != "acceptors" {
+		planned.target = "machine"
 	}
 	if !victim.tryClaim() {
 		return false
 	}
-	b := activeFault{victim: victim, until: time.Now().Add(n.randomDuration(200*time.Millisecond,
+	fault := activeFault{victim: victim, until: time.Now().Add(n.randomDuration(200*time.Millisecond,
 		1200*time.Millisecond))}
-	b.repair = func() error { return n.c.start(victim) }
-	switch k.variant {
+	fault.repair = func() error { return n.c.start(victim) }
+	switch planned.variant {
 	case "kill":
 		n.recordError(victim.End(syscall.SIGKILL))
 	case "stop":
 		n.recordError(victim.End(syscall.SIGTERM))
 	case "pause":
-		n.pause(victim, &b)
+		n.pause(victim, &fault)
 	case "cut off", "deaf", "mute":
-		n.cut(victim, k.variant, &b)
+		n.cut(victim, planned.variant, &fault)
 	case "slow disk":
-		n.slowDisks(victim, k.target, &b)
+		n.slowDisks(victim, planned.target, &fault)
 	default:
-		n.failDisk(victim, k.variant, &b)
+		n.failDisk(victim, planned.variant, &fault)
 	}
-	n.active[role] = b
-	n.count(k.variant, k.target)
+	n.active[role] = fault
+	n.count(planned.variant, planned.target)
 	return true
 }
 

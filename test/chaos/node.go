@@ -15,14 +15,14 @@ type node struct {
 	*host
 	harness.Process
 
-	secure   bool          // it speaks TLS
-	mistaken *launchConfig // the settings of its next start, if they are wrong
-	// neighbours are the other nodes of a machine. They answer requests, but have no host or process of their own.
-	neighbours []*node
+	secure      bool          // it speaks TLS
+	wrongConfig *launchConfig // the settings of its next start, if they are wrong
+	// otherRoles are the other nodes of a machine. They answer requests, but have no host or process of their own.
+	otherRoles []*node
 
-	// claim must be held to break, start or retire the node. The nemesis holds it for as long as a fault lasts.
+	// claim must be held to break, start or retire the node. The fault injector holds it for as long as a fault lasts.
 	claim   sync.Mutex
-	retired bool // guarded by claim; if set, the host may belong to another node
+	retired bool // killed for good; guarded by claim; if set, the host may belong to another node
 }
 
 // tryClaim locks claim, unless it is already locked or the node is retired.

@@ -30,19 +30,22 @@ const (
 	maxDisks = audit.MaxAcceptors - 8
 	// stepLimit bounds each wait of the operator. Faults go on meanwhile, and a change needs a moment with a quorum.
 	stepLimit = 2 * time.Minute
-	// minChanges is how many changes must be completed while the nemesis runs.
+	// minChanges is how many changes of members must be completed while faults are injected.
 	minChanges = 3
 )
 
-// These are the names of the totals.
+// These are the names of counts that the run reports.
 const (
 	changesCompleted   = "changes completed"
 	changesUnderFaults = "changes completed under faults"
 	disksHealed        = "disks healed"
 )
 
-// operator changes the members of a running cluster, one step after another, while the nemesis injects faults. Between
-// two steps the configuration is complete, and the acceptors and learners in service are its members.
+// operator changes the members of a running cluster, one step (see steps.go) after another, while the nemesis injects
+// faults. Between two steps the configuration is complete, and the acceptors and learners in service are its members.
+//
+// A configuration is identified by At, the slot of its last change. It is complete once the old members are no
+// longer needed.
 type operator struct {
 	c           *cluster
 	program     string
@@ -198,8 +201,9 @@ func (o *operator) currentMembers() client.MemberChange {
 	return client.MemberChange{Acceptors: o.current.Acceptors(), Learners: slices.Clone(o.current.Learners)}
 }
 
-// fulfils reports whether c is later than the current configuration, and matches the requested change.
-func (o *operator) fulfils(c *paxos.Configuration, change *client.MemberChange) bool {
+// isResultOf reports whether c is later than the current configuration, and matches the requested change. The acceptors
+// in change.Renew must have new disks.
+func (o *operator) isResultOf(c *paxos.Configuration, change *client.MemberChange) bool {
 	majority := uint32(len(change.Acceptors)/2 + 1)
 	return c.At > o.current.At &&
 		slices.Equal(c.Acceptors(), slices.Sorted(slices.Values(change.Acceptors))) &&
@@ -215,7 +219,7 @@ func (o *operator) fulfils(c *paxos.Configuration, change *client.MemberChange) 
 func (o *operator) propose(ctx context.Context, change client.MemberChange) error {
 	var last error
 	err := o.await(ctx, fmt.Sprintf("%+v to be in the log", change), func(m *client.Membership) bool {
-		if m.Configuration.At < o.current.At || o.fulfils(m.Configuration, &change) {
+		if m.Configuration.At < o.current.At || o.isResultOf(m.Configuration, &change) {
 			return m.Configuration.At > o.current.At
 		}
 		requestCtx, cancel := context.WithTimeout(ctx, 1500*time.Millisecond)
@@ -225,7 +229,7 @@ func (o *operator) propose(ctx context.Context, change client.MemberChange) erro
 		switch answer, last = o.client.ChangeMembers(requestCtx, o.learnerURL(), change); {
 		case errors.Is(last, client.ErrBadRequest) || errors.Is(last, client.ErrDenied):
 			o.c.report.Errorf("%+v: %v", change, last)
-		case last == nil && !o.fulfils(answer.Configuration, &change):
+		case last == nil && !o.isResultOf(answer.Configuration, &change):
 			o.c.report.Errorf("%+v is acknowledged with the configuration %+v", change, answer.Configuration)
 		default:
 			return last == nil
@@ -244,7 +248,7 @@ func (o *operator) awaitComplete(ctx context.Context, change client.MemberChange
 	var c *paxos.Configuration
 	if err := o.await(ctx, fmt.Sprintf("%+v to be complete", change), func(m *client.Membership) bool {
 		c = m.Configuration
-		return o.fulfils(c, &change) && mayDelete(m)
+		return o.isResultOf(c, &change) && mayDelete(m)
 	}); err != nil {
 		return err
 	}

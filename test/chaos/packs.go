@@ -24,11 +24,12 @@ import (
 // PackFaults are the kinds of faults that need Options.Packs.
 var PackFaults = []string{"damage"}
 
-// The ways in which packs are damaged.
+// The ways in which packs are damaged: a bit flipped in the first value, a bit flipped in the head (the index at the
+// end of the file), or the whole file deleted.
 const (
-	flippedValue = "flipped value"
-	flippedHead  = "flipped head"
-	lostPack     = "lost pack"
+	flippedValue    = "flipped value"
+	flippedPackHead = "flipped head"
+	lostPack        = "lost pack"
 )
 
 // packFlags returns the flags that give a process packs of 64 KiB.
@@ -37,7 +38,7 @@ func (c *cluster) packFlags(n *node) []string {
 		return nil
 	}
 	flags := []string{"--snapshot-bytes=262144", "--snapshot-slots=100"}
-	if !c.etcd { // a guest compacts by itself
+	if !c.etcd { // a workload that uses etcd's API compacts by itself
 		flags = append(flags, "--history-revisions=1000")
 	}
 	if c.onDisk.Load() {
@@ -53,7 +54,7 @@ func (n *nemesis) moveValues(ctx context.Context, phase string) error {
 	}
 	sleep.For(ctx, n.randomDuration(0, 2*time.Second))
 	n.c.onDisk.Store(true)
-	victim := n.drawLearner()
+	victim := n.randomLearner()
 	if err := errors.Join(victim.End(syscall.SIGKILL), n.c.start(victim)); err != nil {
 		return err
 	}
@@ -61,7 +62,7 @@ func (n *nemesis) moveValues(ctx context.Context, phase string) error {
 	return n.c.awaitRoots(ctx, victim, 1)
 }
 
-func (n *nemesis) drawLearner() *node {
+func (n *nemesis) randomLearner() *node {
 	learners := n.c.processesOf(paxos.LearnerRole)
 	return learners[n.rng.IntN(len(learners))]
 }
@@ -76,7 +77,8 @@ func (c *cluster) newestRoot(n *node) string {
 	return slices.Max(append(roots, ""))
 }
 
-// awaitRoots waits until a process has saved or fetched the given number of new snapshot roots, or has exited.
+// awaitRoots waits until a process has saved or fetched the given number of new snapshots (files SLOT.root), or has
+// exited.
 func (c *cluster) awaitRoots(ctx context.Context, n *node, more int) error {
 	last := c.newestRoot(n)
 	return harness.Until(ctx, stepLimit, string(n.ID)+" to save a root", func() bool {
@@ -90,7 +92,7 @@ func (c *cluster) awaitRoots(ctx context.Context, n *node, more int) error {
 // damagePhase damages packs in each way, at one learner at a time.
 func (n *nemesis) damagePhase(ctx context.Context) error {
 	for _, variant := range faultVariants["damage"].variants {
-		victim := n.drawLearner()
+		victim := n.randomLearner()
 		if err := errors.Join(n.c.awaitHealthy(ctx), n.c.awaitRoots(ctx, victim, 1),
 			victim.End(syscall.SIGKILL)); err != nil {
 			return err
@@ -107,7 +109,7 @@ func (n *nemesis) damagePhase(ctx context.Context) error {
 	return n.c.awaitProgress(ctx)
 }
 
-// damage harms up to three packs, and in half of the cases their twins too.
+// damage corrupts or deletes up to three packs, and in half of the cases their twins too.
 func (n *nemesis) damage(content files, variant string) files {
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(content)), func(name string) bool {
 		return path.Ext(name) != snapshot.FileSuffix
@@ -119,7 +121,7 @@ func (n *nemesis) damage(content files, variant string) files {
 			switch b := content[stem+suffix]; {
 			case variant == lostPack || len(b) == 0:
 				delete(content, stem+suffix)
-			case variant == flippedHead:
+			case variant == flippedPackHead:
 				b[len(b)-1] ^= 1 << n.rng.IntN(8)
 			default:
 				b[0] ^= 1 << n.rng.IntN(8)
@@ -137,7 +139,7 @@ func (n *nemesis) awaitRepair(ctx context.Context, victim *node) error {
 			return err
 		}
 		err := harness.Until(ctx, stepLimit, string(victim.ID)+" to read all values", func() bool {
-			return !victim.Running() || n.c.readsState(ctx, victim)
+			return !victim.Running() || n.c.canReadWholeState(ctx, victim)
 		})
 		if err = errors.Join(err, n.c.awaitRoots(ctx, victim, 2)); err != nil {
 			return err
@@ -152,10 +154,10 @@ func (n *nemesis) awaitRepair(ctx context.Context, victim *node) error {
 	return fmt.Errorf("%s does not recover, and exits with %d: %s", victim.ID, victim.ExitCode(), victim.LastLines())
 }
 
-// readsState reports whether the learner of a process sends its whole state.
-func (c *cluster) readsState(ctx context.Context, n *node) bool {
+// canReadWholeState reports whether the learner of a process sends its whole state.
+func (c *cluster) canReadWholeState(ctx context.Context, n *node) bool {
 	if c.machines {
-		n = n.neighbour(paxos.LearnerRole)
+		n = n.nodeWithRole(paxos.LearnerRole)
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, n.url("/snapshot"), nil)
 	if err != nil {

@@ -16,7 +16,8 @@ import (
 	"paxos/test/support/harness"
 )
 
-// recordPrefix is the prefix of the keys that lock holders write, one record for each lock.
+// recordPrefix is the prefix of the records. A record is the key that the holders of one lock write; each value begins
+// with the holder's fencing token.
 const recordPrefix = "records/"
 
 // recordWatch collects every change of the lock holders' records through a watch, in log order. It thus sees changes

@@ -25,6 +25,7 @@ import (
 type outcome = history.Outcome
 
 const (
+	// An operation is acknowledged, is refused (it certainly had no effect), has an unknown outcome, or is declined.
 	acknowledged = history.Acknowledged
 	refused      = history.Refused
 	unknown      = history.Unknown
@@ -53,13 +54,13 @@ type recorder struct {
 	report    *report
 	began     time.Time
 	keyPrefix string        // prefix in the store of the history's keys
-	pause     time.Duration // before each drawKey, to lighten the load
+	pause     time.Duration // before each pickKey, to lighten the load
 
 	mu            sync.Mutex
 	ops           []porcupine.Operation
 	counts        map[string]int
 	revisions     map[string]paxos.Number
-	drawn         int            // number of calls of drawKey
+	picks         int            // number of calls of pickKey
 	seenRevisions []seenRevision // sorted by both time and revision
 }
 
@@ -67,16 +68,16 @@ func newRecorder(r *report) *recorder {
 	return &recorder{report: r, began: time.Now(), counts: map[string]int{}, revisions: map[string]paxos.Number{}}
 }
 
-// drawKey returns one of the keys in current use, at random. They are replaced after perKey draws each, so that each
-// key's history stays short.
-func (r *recorder) drawKey(rng *rand.Rand, name string, keys, perKey int) string {
+// pickKey returns one of the keys in current use, at random. They are replaced after about perKey uses each, so that
+// each key's history stays short.
+func (r *recorder) pickKey(rng *rand.Rand, name string, keys, perKey int) string {
 	if r.pause > 0 {
 		sleep.For(context.Background(), r.pause)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.drawn++
-	return fmt.Sprintf("%s/%d/%d", name, r.drawn/(keys*perKey), rng.IntN(keys))
+	r.picks++
+	return fmt.Sprintf("%s/%d/%d", name, r.picks/(keys*perKey), rng.IntN(keys))
 }
 
 // now returns the time for an operation, on the monotonic clock.
@@ -174,7 +175,8 @@ func formatCounts(counts map[string]int) string {
 	return strings.Join(parts, ", ")
 }
 
-// checkLimit is the time for one search. A history that is not decided by then is a failure, because it may be wrong.
+// checkLimit is the time limit for one run of the checker. A history that is not decided by then is a failure, because
+// it may be wrong.
 const checkLimit = 60 * time.Second
 
 // checkLinearizable checks the history against its model, and returns the operations that were checked. It writes an

@@ -11,7 +11,8 @@ import (
 	"paxos/internal/base/sleep"
 )
 
-// registerUsers put, swap and read single keys, linearizably. Each write is sent only once.
+// registerUsers returns the workload that puts, swaps and reads single keys, linearizably. Each write is sent only
+// once.
 func registerUsers() *workload {
 	return &workload{
 		name: "registers", model: registerModel, forgeries: []forgery{staleValue, unwrittenValue},
@@ -29,7 +30,7 @@ func useRegisters(ctx context.Context, u *user) {
 		if len(seen) > 100 {
 			clear(seen) // most of these keys are no longer in use
 		}
-		key := u.rec.drawKey(u.rng, "registers", 6, 50)
+		key := u.rec.pickKey(u.rng, "registers", 6, 50)
 		value := fmt.Sprintf("%d-%d", u.id, n)
 		old, known := seen[key]
 		var ok bool

@@ -39,9 +39,9 @@ type Options struct {
 	Secure     bool          // with TLS and a gossip key, as a user who is not root
 	Members    bool          // the members change all the time; not with Release
 	Machines   bool          // three machines in place of ten nodes; not with Release or Members
-	Mistakes   bool          // with a second cluster; not with Release, Secure, Members, Guest or cuts
+	Mistakes   bool          // an operator confuses two clusters; not with Release, Secure, Members, Guest or cuts
 	Packs      bool          // the values move to tiny packs; not with Release, Members or Mistakes
-	Guest      Guest         // works in place of the users; not with Release, Secure or Members
+	Guest      Guest         // an external workload in place of the users; not with Release, Secure or Members
 	Tell       func(format string, args ...any)
 }
 
@@ -68,7 +68,7 @@ func Run(ctx context.Context, o Options) (result Result, err error) {
 	}
 	r := &report{Logf: o.Tell}
 	c, err := newCluster(o, dir, r)
-	run := &run{o: o, c: c, report: r, sums: map[string]int64{}}
+	run := &run{o: o, c: c, report: r, totals: map[string]int64{}}
 	if err == nil {
 		err = run.execute(ctx)
 		if err != nil && ctx.Err() == nil {
@@ -83,7 +83,7 @@ func Run(ctx context.Context, o Options) (result Result, err error) {
 	} else {
 		err = errors.Join(err, c.close())
 	}
-	result = Result{Wrong: r.allFindings(), Sums: run.sums}
+	result = Result{Wrong: r.allFindings(), Sums: run.totals}
 	if len(result.Wrong) > 0 || err != nil && ctx.Err() == nil {
 		kept := filepath.Join(o.Dir, fmt.Sprintf("failed-%d", o.Seed))
 		o.Tell("logs, traces and disks are kept in %s", kept)
@@ -102,7 +102,7 @@ type run struct {
 	o             Options
 	c             *cluster
 	report        *report
-	sums          map[string]int64
+	totals        map[string]int64
 	leaderBallots map[paxos.Ballot]bool // the ballots of all leaders seen
 	guestFinished bool                  // a guest has completed its work
 }
@@ -157,8 +157,9 @@ func (r *run) execute(ctx context.Context) error {
 	return r.checkResults(ctx, all, took)
 }
 
-// runFaults runs the nemesis, and the operator too if the members change, and checks that they did enough. It returns
-// how long the faults lasted; the operator finishes its steps after that.
+// runFaults runs the nemesis, which injects the faults. If the members change, it also runs the operator, which changes
+// them. It checks that both did enough, and returns how long the faults lasted; the operator finishes its steps after
+// that.
 func (r *run) runFaults(ctx context.Context, all []*workload) (took time.Duration, err error) {
 	began := time.Now()
 	n := newNemesis(r.c, rand.New(rand.NewPCG(r.o.Seed, 0)))
@@ -177,12 +178,12 @@ func (r *run) runFaults(ctx context.Context, all []*workload) (took time.Duratio
 		group.Go(func() error { return op.run(ctx) })
 	}
 	err = group.Wait()
-	maps.Copy(r.sums, n.counts) // the audit needs them, also after an error
+	maps.Copy(r.totals, n.counts) // the audit needs them, also after an error
 	if err != nil {
 		return took, err
 	}
-	maps.Copy(r.sums, op.counts)
-	r.sums["phases"] = n.phases
+	maps.Copy(r.totals, op.counts)
+	r.totals["phases"] = n.phases
 	n.checkCoverage(r.o.Faults)
 	if r.o.Members {
 		op.checkCoverage()
@@ -201,7 +202,7 @@ func (r *run) checkResults(ctx context.Context, all []*workload, took time.Durat
 			return fmt.Errorf("%s: %w", w.name, err)
 		}
 		last[i] = countRecorded(all[i:i+1]) - before
-		r.sums["reads at the end"] += int64(last[i])
+		r.totals["reads at the end"] += int64(last[i])
 	}
 	for i, w := range all {
 		checked, keys, err := w.check(ctx, runUnits(took, countRecorded(all)), r.o.Dir)
@@ -209,22 +210,22 @@ func (r *run) checkResults(ctx context.Context, all []*workload, took time.Durat
 			return fmt.Errorf("%s: %w", w.name, err)
 		}
 		operations := checked - last[i]
-		r.sums["operations"] += int64(operations)
-		r.sums["operations: "+w.name] += int64(operations)
-		r.sums["keys"] += int64(keys)
+		r.totals["operations"] += int64(operations)
+		r.totals["operations: "+w.name] += int64(operations)
+		r.totals["keys"] += int64(keys)
 		for what, count := range w.rec.counts {
 			if _, result, found := strings.Cut(what, " "); found && slices.Contains([]string{acknowledged.String(),
 				declined.String(), unknown.String(), refused.String()}, result) {
-				r.sums["answers: "+result] += int64(count)
+				r.totals["answers: "+result] += int64(count)
 			}
 		}
 	}
-	r.sums["leader changes"] = int64(max(0, len(r.leaderBallots)-1))
-	if r.sums["leader changes"] < minLeaderChanges {
-		r.report.Errorf("too little happened: %d leader changes, at least %d are needed", r.sums["leader changes"],
+	r.totals["leader changes"] = int64(max(0, len(r.leaderBallots)-1))
+	if r.totals["leader changes"] < minLeaderChanges {
+		r.report.Errorf("too little happened: %d leader changes, at least %d are needed", r.totals["leader changes"],
 			minLeaderChanges)
 	}
-	if got := r.sums["operations"]; got < int64(r.o.Operations) && !r.o.pastDeadline() {
+	if got := r.totals["operations"]; got < int64(r.o.Operations) && !r.o.pastDeadline() {
 		r.report.Errorf("too little happened: %d operations were checked, at least %d are needed", got, r.o.Operations)
 	}
 	for _, n := range r.c.all() {

@@ -13,9 +13,12 @@ import (
 	"paxos/paxos"
 )
 
-// step is one action of the operator, or one simulated accident. Each step leaves 3 to 5 acceptors, quorums that
-// tolerate the loss of one acceptor, and 2 or 3 learners. No step loses more disks than every listed configuration
-// tolerates.
+// step is one action of the simulated operator, who changes the members, or one simulated accident. Each step leaves 3
+// to 5 acceptors, quorums that tolerate the loss of one acceptor, and 2 or 3 learners. No step loses more disks than
+// every listed configuration tolerates.
+//
+// In a change, Renew lists the acceptors whose disks are replaced under the same id. AtOnce allows a change that cannot
+// complete without its new acceptors.
 type step struct {
 	name string
 	run  func(*operator, context.Context) error
@@ -52,7 +55,7 @@ func (o *operator) shuffledSteps() []step {
 }
 
 // split returns count random ids, and the rest.
-func (o *operator) split(ids []paxos.NodeID, count int) (drawn, others []paxos.NodeID) {
+func (o *operator) split(ids []paxos.NodeID, count int) (picked, others []paxos.NodeID) {
 	ids = slices.Clone(ids)
 	o.rng.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
 	return ids[:count:count], ids[count:]
@@ -140,7 +143,7 @@ func (o *operator) emptyDisks(ctx context.Context) error {
 	})
 }
 
-// damageDisks flips a bit near the beginning of the identity, or of all segments.
+// damageDisks flips a bit near the beginning of the identity file, or of all segments of the journal.
 func (o *operator) damageDisks(ctx context.Context) error {
 	return o.loseDisks(ctx, func(_ paxos.NodeID, content files) files {
 		const offset = 20
@@ -155,7 +158,7 @@ func (o *operator) damageDisks(ctx context.Context) error {
 }
 
 // loseDisks restarts some acceptors on files that damage has changed. It picks at most as many as the configuration
-// tolerates. They must heal by themselves.
+// tolerates: enough must remain for both quorums. They must heal by themselves.
 func (o *operator) loseDisks(ctx context.Context, damage func(paxos.NodeID, files) files) error {
 	change := o.currentMembers()
 	change.Read, change.Write = o.current.Read, o.current.Write

@@ -24,7 +24,8 @@ import (
 	"paxos/test/support/harness"
 )
 
-// user is one of the concurrent users.
+// user is one of the concurrent clients of the store. An operation is acknowledged, is refused (it certainly had no
+// effect), is declined (its condition failed), or has an unknown outcome.
 type user struct {
 	*cluster
 	rec *recorder // records the user's operations

@@ -17,8 +17,8 @@ import (
 	"paxos/test/support/harness"
 )
 
-// These are the faults of a machine's volume. A phase breaks one volume, so maxPhases keeps the number of disks below
-// audit.MaxAcceptors.
+// These are the faults of a machine's volume. Each phase (a period with one kind of fault) breaks one volume, so
+// maxPhases keeps the number of disks below audit.MaxAcceptors.
 const (
 	lostVolume = "lost volume"
 	oldVolume  = "old volume"
@@ -51,8 +51,8 @@ func (n *nemesis) startEmpty(ctx context.Context, victim *node) error {
 
 // rollbackPhase puts an old copy of a volume back, and then empties the volume, as an operator must.
 //
-// The trace of the acceptor that ran on the copy is moved out of the audit. Its votes must count nowhere, so the votes
-// of the other disks must account for all that was applied and acknowledged.
+// The trace (the log of all actions) of the acceptor that ran on the copy is hidden from the final audit. Its votes
+// must count nowhere, so the votes of the other disks must account for all that was applied and acknowledged.
 func (n *nemesis) rollbackPhase(ctx context.Context) error {
 	machines := n.shuffledMachines()
 	victim := machines[0]
@@ -90,7 +90,7 @@ func (c *cluster) rollBack(ctx context.Context, victim *node) error {
 	if err := errors.Join(err, c.start(victim)); err != nil {
 		return err
 	}
-	// Only a machine that has heard from the acceptor since the copy was made can recognise the copy.
+	// Only a machine that has received a message from the acceptor since the copy was made can recognise the copy.
 	if err := errors.Join(c.awaitVoters(ctx), c.awaitProgress(ctx)); err != nil {
 		return err
 	}
@@ -103,7 +103,7 @@ func (c *cluster) runClone(ctx context.Context, victim, paused *node) error {
 	if err := errors.Join(paused.Signal(syscall.SIGSTOP, false), c.start(victim)); err != nil {
 		return err
 	}
-	learner := victim.neighbour(paxos.LearnerRole)
+	learner := victim.nodeWithRole(paxos.LearnerRole)
 	if err := harness.Until(ctx, stepLimit, string(learner.ID)+" to refuse the old volume", func() bool {
 		var h struct {
 			State struct{ Clones []paxos.Clone }
@@ -126,7 +126,8 @@ func (c *cluster) awaitProgress(ctx context.Context) error {
 	})
 }
 
-// awaitVoters waits until all nodes are healthy, and each learner hears from all disks of a complete configuration.
+// awaitVoters waits until all nodes are healthy, and each learner gets answers from all disks of a complete
+// configuration.
 func (c *cluster) awaitVoters(ctx context.Context) error {
 	if err := c.awaitHealthy(ctx); err != nil {
 		return err

@@ -24,7 +24,8 @@ type workload struct {
 
 	// extraCheck reports errors that the linearizability check cannot find. It may be nil.
 	extraCheck func(ctx context.Context, r *recorder) error
-	// minCounts is how often each event must happen per unit of a run's length (see runUnits).
+	// minCounts is how often each event must happen per unit of a run's length, which is ten seconds or 2,500
+	// operations (see runUnits).
 	minCounts map[string]int
 	// minReadsPerLearner is how many reads each learner must answer per unit.
 	minReadsPerLearner int
@@ -33,7 +34,7 @@ type workload struct {
 // worker is the loop of one user. It runs until ctx ends.
 type worker func(ctx context.Context, u *user)
 
-// pauseWithMistakes slows the users down, because two clusters share the host.
+// pauseWithMistakes slows the users down in a run with Options.Mistakes, in which two clusters share the host.
 const pauseWithMistakes = 50 * time.Millisecond
 
 // workloads returns all workloads. members says whether the members change during the run.

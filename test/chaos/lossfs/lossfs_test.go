@@ -54,13 +54,14 @@ func syncDir(d *lossfs.Disk) error {
 	return errors.Join(f.Sync(), f.Close())
 }
 
-// cutPower cuts the power while no process uses the disk.
+// cutPower cuts the power while no process uses the disk. pick chooses which unsynced changes survive.
 func cutPower(d *lossfs.Disk, pick func(int) int) lossfs.Loss {
 	d.Cut()
 	d.Refuse()
 	return d.Crash(pick)
 }
 
+// sectors returns two sectors, filled with these two bytes.
 func sectors(first, second byte) []byte {
 	return append(bytes.Repeat([]byte{first}, wal.SectorBytes), bytes.Repeat([]byte{second}, wal.SectorBytes)...)
 }
@@ -79,15 +80,15 @@ func TestUnsyncedDataIsLostSectorBySector(t *testing.T) {
 		_, err := f.WriteAt(sectors('b', 'b'), 0)
 		testutil.Must(t, err)
 		if seen, err := os.ReadFile(f.Name()); err != nil || !bytes.Equal(seen, sectors('b', 'b')) {
-			t.Errorf("%s: before: %.1q, %v", name, seen, err)
+			t.Errorf("%s: before the power cut, the file has %.1q, %v; want the new content", name, seen, err)
 		}
 		testutil.Must(t, f.Close())
 		loss := cutPower(d, c.pick)
 		if seen, err := os.ReadFile(f.Name()); err != nil || !bytes.Equal(seen, c.want) {
-			t.Errorf("%s: %d bytes, %v", name, len(seen), err)
+			t.Errorf("%s: wrong content after the power cut: %d bytes, %v", name, len(seen), err)
 		}
 		if loss.Lost+loss.Kept != 2 {
-			t.Errorf("%s: %+v, of two sectors", name, loss)
+			t.Errorf("%s: loss = %+v, want two sectors in all", name, loss)
 		}
 	}
 }
@@ -104,21 +105,21 @@ func TestFileSyncKeepsContentAndDirectorySyncKeepsNames(t *testing.T) {
 	testutil.Must(t, f.Close())
 	cutPower(d, memfs.Lose)
 	if seen, err := os.ReadFile(f.Name()); err != nil || !bytes.Equal(seen, sectors('b', 'c')) {
-		t.Errorf("the old name: %d bytes, %v", len(seen), err)
+		t.Errorf("after an unsynced rename, the old name has %d bytes, %v; want the synced content", len(seen), err)
 	}
 	testutil.Must(t, os.Rename(f.Name(), f.Name()+"2"), syncDir(d))
 	cutPower(d, memfs.Lose)
 	if _, err := os.Stat(f.Name()); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("the old name after a sync of the new: %v", err)
+		t.Errorf("after a synced rename, Stat of the old name = %v, want ErrNotExist", err)
 	}
 	names, err := filepath.Glob(filepath.Join(d.Dir, "*"))
 	if err != nil || len(names) != 1 {
-		t.Errorf("%q, %v", names, err)
+		t.Errorf("files = %q, %v; want one", names, err)
 	}
 	testutil.Must(t, os.Remove(names[0]))
 	cutPower(d, memfs.Lose)
 	if _, err := os.Stat(names[0]); err != nil {
-		t.Errorf("a removal that was not synced: %v", err)
+		t.Errorf("an unsynced removal survived the power cut: %v", err)
 	}
 }
 
@@ -136,22 +137,23 @@ func TestInjectedFaultsFailOperations(t *testing.T) {
 		return nil
 	})
 	if _, err := f.WriteAt(sectors('b', 'b'), 0); !errors.Is(err, syscall.ENOSPC) {
-		t.Errorf("a short write: %v", err)
+		t.Errorf("WriteAt = %v, want ENOSPC", err)
 	}
 	if err := f.Sync(); !errors.Is(err, syscall.EIO) {
-		t.Errorf("a sync: %v", err)
+		t.Errorf("Sync = %v, want EIO", err)
 	}
 	d.Inject(nil)
 	testutil.Must(t, f.Sync())
 	if seen, err := os.ReadFile(f.Name()); err != nil || !bytes.Equal(seen, sectors('b', 'a')) {
-		t.Errorf("seen: %d bytes, %v", len(seen), err)
+		t.Errorf("after a short write: %d bytes, %v; want only the first sector changed", len(seen), err)
 	}
 	cutPower(d, memfs.Lose)
 	if seen, err := os.ReadFile(f.Name()); err != nil || !bytes.Equal(seen, sectors('a', 'a')) {
-		t.Errorf("a sync that failed lets the next one write: %v", err)
+		t.Errorf("data whose sync failed was made durable by a later sync: %v", err)
 	}
 }
 
+// After Cut the disk has no power and answers nothing. Refuse then fails the waiting operations.
 func TestOperationsBlockAfterCutUntilRefuse(t *testing.T) {
 	d := mount(t)
 	f := writeDurably(t, d, "f", sectors('a', 'a'))
@@ -163,12 +165,12 @@ func TestOperationsBlockAfterCutUntilRefuse(t *testing.T) {
 	}()
 	select {
 	case err := <-done:
-		t.Errorf("answered: %v", err)
+		t.Errorf("a write without power returned %v, want it to block", err)
 	case <-time.After(50 * time.Millisecond):
 	}
 	d.Refuse()
 	if err := <-done; !errors.Is(err, syscall.EIO) {
-		t.Errorf("refused with %v", err)
+		t.Errorf("after Refuse, the write returned %v, want EIO", err)
 	}
 	testutil.Must(t, f.Close())
 	d.Crash(memfs.Keep)
@@ -233,7 +235,7 @@ func TestNoProcessInheritsADisk(t *testing.T) {
 	mount(t)
 	out, err := exec.Command("ls", "-l", "/proc/self/fd").CombinedOutput()
 	if err != nil || bytes.Contains(out, []byte("fuse")) {
-		t.Errorf("%v: %s", err, out)
+		t.Errorf("the child's descriptors must not include fuse: %v: %s", err, out)
 	}
 }
 
@@ -242,6 +244,6 @@ func TestSaveCopiesFilesToTheHost(t *testing.T) {
 	testutil.Must(t, os.Mkdir(filepath.Join(d.Dir, "sub"), 0o700))
 	testutil.Must(t, writeDurably(t, d, "sub/f", sectors('a', 'b')).Close(), d.Save(to))
 	if saved, err := os.ReadFile(filepath.Join(to, "sub", "f")); err != nil || !bytes.Equal(saved, sectors('a', 'b')) {
-		t.Errorf("%d bytes, %v", len(saved), err)
+		t.Errorf("the saved copy differs: %d bytes, %v", len(saved), err)
 	}
 }

@@ -81,7 +81,8 @@ func (n *node) Getattr(_ context.Context, h fs.FileHandle, out *fuse.AttrOut) sy
 	return toErrno(err)
 }
 
-// Setattr implements fs.NodeSetattrer. Only a volatile file can shrink; other files can only grow.
+// Setattr implements fs.NodeSetattrer. Only a volatile file (LOCK, which no crash preserves) can shrink; other files
+// can only grow.
 func (n *node) Setattr(ctx context.Context, h fs.FileHandle, in *fuse.SetAttrIn, out *fuse.AttrOut) syscall.Errno {
 	if size, ok := in.GetSize(); ok {
 		if s := n.disk.volatileFileAt(n.path()); s != nil {

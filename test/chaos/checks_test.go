@@ -23,50 +23,56 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// These tests check the chaos test itself: that its checks report what they should, and that its fault injector (the
+// nemesis) covers every kind of fault.
+
 func silentReport() *report { return &report{Logf: func(string, ...any) {}} }
 
-// wantFinding fails unless the report has a finding with these words. For "", the report must have no finding.
-func wantFinding(t *testing.T, r *report, words string) {
+// wantFinding fails unless the report has a finding (a reported failure) that contains want. For "", the report must
+// have no finding.
+func wantFinding(t *testing.T, r *report, want string) {
 	t.Helper()
 	all := strings.Join(r.allFindings(), "\n")
-	if (words == "") != (all == "") || !strings.Contains(all, words) {
-		t.Errorf("found %q, want %q", all, words)
+	if (want == "") != (all == "") || !strings.Contains(all, want) {
+		t.Errorf("found %q, want %q", all, want)
 	}
 }
 
-func TestIllegalHistoryIsReportedAndDrawn(t *testing.T) {
+func TestIllegalHistoryIsReportedAndVisualized(t *testing.T) {
 	put := opInput{key: "k/1", kind: "put", value: "a"}
 	readOf := func(v string) []porcupine.Operation {
 		return []porcupine.Operation{op(1, 2, put, okOutput), op(3, 4, opInput{key: "k/1", kind: "read"}, withValue(v)),
 			op(3, 4, opInput{key: "k/2", kind: "read"}, withValue(""))}
 	}
-	for value, words := range map[string]string{"a": "", "b": "the history of k/1 is certain not to be linearizable"} {
+	for value, want := range map[string]string{"a": "", "b": "the history of k/1 is certain not to be linearizable"} {
 		r, dir := newRecorder(silentReport()), t.TempDir()
 		r.ops = readOf(value)
 		r.checkLinearizable("registers", registerModel, dir)
-		wantFinding(t, r.report, words)
-		drawn, err := filepath.Glob(filepath.Join(dir, "*"))
-		if err != nil || (len(drawn) > 0) != (words != "") {
-			t.Errorf("drawn: %q, %v", drawn, err)
+		wantFinding(t, r.report, want)
+		pages, err := filepath.Glob(filepath.Join(dir, "*"))
+		if err != nil || (len(pages) > 0) != (want != "") {
+			t.Errorf("HTML pages = %q, %v; want some only for an illegal history", pages, err)
 		}
-		if len(drawn) > 0 {
+		if len(pages) > 0 {
 			page, err := os.ReadFile(filepath.Join(dir, "registers-k-1.html"))
 			if err != nil || !bytes.Contains(page, []byte("kind:put")) {
-				t.Errorf("a page of %d bytes, %v", len(page), err)
+				t.Errorf("the HTML page (%d bytes, %v) does not show the put", len(page), err)
 			}
 		}
 	}
 }
 
+// A forgery falsifies one answer in a legal history. The run must fail if the checker accepts the result, or if no
+// answer can be forged.
 func TestUndetectedForgeryIsAFailure(t *testing.T) {
 	legal := []porcupine.Operation{op(1, 2, opInput{kind: "put", value: "a"}, okOutput),
 		op(3, 4, opInput{kind: "put", value: "b"}, okOutput), op(5, 6, readInput, withValue("b"))}
 	blind := newModel(func(state string, _ opInput, _ opOutput) (bool, string) { return true, state })
-	for words, m := range map[string]porcupine.Model{"": registerModel,
+	for want, m := range map[string]porcupine.Model{"": registerModel,
 		"a value that nobody wrote goes unnoticed": blind} {
 		r := newRecorder(silentReport())
 		r.checkForgeriesRejected(m, legal, unwrittenValue)
-		wantFinding(t, r.report, words)
+		wantFinding(t, r.report, want)
 	}
 	r := newRecorder(silentReport())
 	r.checkForgeriesRejected(registerModel, legal, lostAppend)
@@ -116,13 +122,13 @@ func TestRunWithTooLittleActivityFails(t *testing.T) {
 func TestPowerCutsRepeatUntilChangesWereLostAndKept(t *testing.T) {
 	n := newNemesis(&cluster{report: silentReport()}, nil)
 	for _, what := range []string{"unsynced changes lost", "unsynced changes kept"} {
-		if pick := n.missingPick(); pick == nil || (pick(2) == 0) != strings.HasSuffix(what, "lost") {
-			t.Fatalf("the next failure does not bring %s", what)
+		if survival := n.uncoveredSurvival(); survival == nil || (survival(2) == 0) != strings.HasSuffix(what, "lost") {
+			t.Fatalf("the next power cut is not chosen to get %s", what)
 		}
 		n.counts[what]++
 	}
-	if n.missingPick() != nil {
-		t.Error("the power fails again, though nothing is missing")
+	if n.uncoveredSurvival() != nil {
+		t.Error("another power cut is planned, although changes were both lost and kept")
 	}
 }
 
@@ -134,13 +140,16 @@ func TestReadOlderThanItsReportedAgeIsAFailure(t *testing.T) {
 		f      client.Freshness
 		words  string
 	}{
-		"all that was shown":          {time.Second, client.Freshness{Revision: 9, Age: ms(0)}, ""},
-		"as old as it says":           {time.Second, client.Freshness{Revision: 8, Age: ms(500)}, ""},
-		"within the millisecond":      {time.Second, client.Freshness{Revision: 8, Age: ms(499)}, ""},
-		"older than it says":          {time.Second, client.Freshness{Revision: 8, Age: ms(498)}, "is of revision 8, and revision 9 was shown 500ms ago"},
-		"older than the read allows":  {499 * time.Millisecond, client.Freshness{Revision: 8, Age: ms(900)}, "at most 499ms ago"},
-		"older than it says, by much": {time.Second, client.Freshness{Revision: 7, Age: ms(900)}, "revision 8 was shown 2s ago"},
-		"of unknown age":              {time.Second, client.Freshness{Revision: 9}, "without its age"},
+		"all that was shown":     {time.Second, client.Freshness{Revision: 9, Age: ms(0)}, ""},
+		"as old as it says":      {time.Second, client.Freshness{Revision: 8, Age: ms(500)}, ""},
+		"within the millisecond": {time.Second, client.Freshness{Revision: 8, Age: ms(499)}, ""},
+		"older than it says": {time.Second, client.Freshness{Revision: 8, Age: ms(498)},
+			"is of revision 8, and revision 9 was shown 500ms ago"},
+		"older than the read allows": {499 * time.Millisecond, client.Freshness{Revision: 8, Age: ms(900)},
+			"at most 499ms ago"},
+		"older than it says, by much": {time.Second, client.Freshness{Revision: 7, Age: ms(900)},
+			"revision 8 was shown 2s ago"},
+		"of unknown age": {time.Second, client.Freshness{Revision: 9}, "without its age"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRecorder(silentReport())
@@ -160,14 +169,15 @@ func TestReadOlderThanItsReportedAgeIsAFailure(t *testing.T) {
 
 func TestCounterMustMatchAcknowledgedIncrements(t *testing.T) {
 	increment := opInput{key: "c", kind: "increment"}
-	for sum, words := range map[string]string{"2": "", "1": "c is 1 in the end, and 2 increments were acknowledged", "3": "c is 3 in the end"} {
+	for sum, want := range map[string]string{"2": "", "1": "c is 1 in the end, and 2 increments were acknowledged",
+		"3": "c is 3 in the end"} {
 		r := newRecorder(silentReport())
 		r.ops = []porcupine.Operation{op(1, 2, increment, withValue("1")), op(3, 4, increment, withValue("2")),
 			op(5, 6, opInput{key: "c", kind: "read"}, withValue(sum))}
 		if err := checkSums(t.Context(), r); err != nil {
 			t.Error(err)
 		}
-		wantFinding(t, r.report, words)
+		wantFinding(t, r.report, want)
 	}
 }
 
@@ -183,7 +193,7 @@ func TestPlanHasEveryFaultBeforeAnyRepeats(t *testing.T) {
 		}
 	}
 	if n := len(n.planFaults([]string{"disk"})); n != 12 {
-		t.Errorf("%d cards of failing disks, of 4 ways to each of 3", n)
+		t.Errorf("%d planned disk faults, want 12: 4 variants with 3 targets each", n)
 	}
 }
 
@@ -191,19 +201,19 @@ func TestKeysAreReplacedAfterEnoughOperations(t *testing.T) {
 	r, rng := newRecorder(silentReport()), rand.New(rand.NewPCG(1, 2))
 	uses := map[string]int{}
 	for range 10_000 {
-		uses[r.drawKey(rng, "k", 4, 25)]++
+		uses[r.pickKey(rng, "k", 4, 25)]++
 	}
 	for key, n := range uses {
 		if n > 60 {
-			t.Errorf("%s is drawn %d times", key, n)
+			t.Errorf("%s is used %d times, want at most 60", key, n)
 		}
 	}
 	if len(uses) < 390 {
-		t.Errorf("only %d keys", len(uses))
+		t.Errorf("%d keys were used, want at least 390", len(uses))
 	}
 }
 
-// A learner that is not yet a member writes only dispensable files.
+// Optional files hold only hints, such as peers.json. A learner that is not yet a member writes only those.
 func TestOnlyAFailedWriteOfDataMustEndANode(t *testing.T) {
 	for variant, kind := range map[string]memfs.Kind{"failed write": memfs.WriteOp, "failed sync": memfs.SyncOp} {
 		for name, want := range map[string]int64{"peers.json.tmp": 0, "tls-required.tmp": 0, "spare.tmp": 0,
@@ -223,10 +233,10 @@ func TestUnexpectedExitIsNoticed(t *testing.T) {
 		before  func(*node)
 		noticed bool
 	}{
-		"nobody ended it":   {func(*node) {}, true},
-		"it was allowed to": {func(n *node) { n.MayExit(true) }, false},
-		"no more":           {func(n *node) { n.MayExit(true); n.MayExit(false) }, true},
-		"it was killed":     {func(n *node) { _ = n.End(syscall.SIGKILL) }, false},
+		"it exits by itself":            {func(*node) {}, true},
+		"its exit is allowed":           {func(n *node) { n.MayExit(true) }, false},
+		"its exit is no longer allowed": {func(n *node) { n.MayExit(true); n.MayExit(false) }, true},
+		"it was killed":                 {func(n *node) { _ = n.End(syscall.SIGKILL) }, false},
 	} {
 		exits := make(chan error, 1)
 		n := &node{}
@@ -245,7 +255,7 @@ func TestUnexpectedExitIsNoticed(t *testing.T) {
 		case <-time.After(100 * time.Millisecond):
 		}
 		if noticed != c.noticed || n.Running() {
-			t.Errorf("%s: noticed: %v, runs: %v", name, noticed, n.Running())
+			t.Errorf("%s: exit reported: %v, running: %v; want %v, false", name, noticed, n.Running(), c.noticed)
 		}
 	}
 }
@@ -260,7 +270,7 @@ func TestDataRaceInALogIsAFailure(t *testing.T) {
 }
 
 func TestMainReportsUsageErrors(t *testing.T) {
-	for args, words := range map[string]string{
+	for args, want := range map[string]string{
 		"-faults flood":         `there is no "flood"; there are kill,pause`,
 		"-operations 0":         "-operations 0: at least 1",
 		"-faults loss":          "loss needs -machines",
@@ -272,12 +282,14 @@ func TestMainReportsUsageErrors(t *testing.T) {
 		"-sums judging_test.go": "is not a file of sums",
 	} {
 		var out, err bytes.Buffer
-		if code := Main(strings.Fields(args), &out, &err); code != 2 || !strings.Contains(err.String(), words) || out.Len() > 0 {
-			t.Errorf("%s: %d, %s", args, code, &err)
+		if code := Main(strings.Fields(args), &out, &err); code != 2 || !strings.Contains(err.String(), want) ||
+			out.Len() > 0 {
+			t.Errorf("%s: exit code %d, %s; want 2 and %q", args, code, &err, want)
 		}
 	}
 	var out, err bytes.Buffer
-	if code := Main([]string{"-h"}, &out, &err); code != 0 || !strings.Contains(out.String(), "-faults") || err.Len() > 0 {
+	if code := Main([]string{"-h"}, &out, &err); code != 0 || !strings.Contains(out.String(), "-faults") ||
+		err.Len() > 0 {
 		t.Errorf("-h: %d, %s, %s", code, &out, &err)
 	}
 }

@@ -50,7 +50,8 @@ func (r *recorder) checkAge(call int64, maxAge time.Duration, f client.Freshness
 	defer r.mu.Unlock()
 	n := sort.Search(len(r.seenRevisions), func(i int) bool { return r.seenRevisions[i].at >= call-int64(age) })
 	if n > 0 && f.Revision < r.seenRevisions[n-1].revision {
-		r.report.Errorf("a state that was the latest at most %v ago, by %s, is of revision %d, and revision %d was shown %v ago",
+		r.report.Errorf("a state that was the latest at most %v ago, by %s, is of revision %d, "+
+			"and revision %d was shown %v ago",
 			age, f.Learner, f.Revision, r.seenRevisions[n-1].revision, time.Duration(call-r.seenRevisions[n-1].at))
 	}
 }
