@@ -1,4 +1,4 @@
-// Command figures writes the figures of docs/design/testing.md from the saved totals of long test runs; see -h.
+// Command figures updates the numbers in docs/design/testing.md from the saved totals of long test runs; see -h.
 package main
 
 import (

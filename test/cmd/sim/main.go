@@ -1,5 +1,9 @@
 // Command sim runs the random simulator (package sim): many seeds, one seed with its messages, or a saved scenario. The
-// checkers, not this command, decide what is a failure.
+// simulator's checkers, not this command, decide what is a failure.
+//
+// A seed determines a scenario, also called a world: a cluster, its load and its faults. An objection is a violation
+// that a checker has found. Sums are the counts of events over all seeds. A long run consists of several invocations,
+// called legs, which add their sums to one file.
 package main
 
 import (
@@ -139,7 +143,7 @@ func (o *options) check(extraArgs int) error {
 	return nil
 }
 
-func (o *options) draw(seed uint64) sim.Scenario {
+func (o *options) scenarioFor(seed uint64) sim.Scenario {
 	if o.packs {
 		return sim.DrawPacks(seed)
 	}
@@ -154,7 +158,7 @@ func (o *options) draw(seed uint64) sim.Scenario {
 
 // runOne runs a single scenario.
 func (o *options) runOne(stdout, stderr io.Writer) int {
-	scenario := o.draw(o.seed)
+	scenario := o.scenarioFor(o.seed)
 	if o.scenario != "" {
 		text, err := os.ReadFile(o.scenario)
 		if err == nil {
@@ -210,13 +214,15 @@ func (o *options) runMany(stdout, stderr io.Writer) int {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	return o.runSwarm(ctx, stdout, stderr)
+	return o.runSeeds(ctx, stdout, stderr)
 }
 
-func (o *options) runSwarm(ctx context.Context, stdout, stderr io.Writer) int {
+// runSeeds simulates many seeds in parallel, and reports and saves their sums.
+func (o *options) runSeeds(ctx context.Context, stdout, stderr io.Writer) int {
 	reported := 0
-	swarm := sim.Swarm{First: max(1, o.seed), Seeds: o.seeds, Workers: o.workers, Draw: o.draw, FailFast: o.failFast}
-	swarm.Progress = func(s sim.Sums) {
+	runner := sim.Swarm{First: max(1, o.seed), Seeds: o.seeds, Workers: o.workers, Draw: o.scenarioFor,
+		FailFast: o.failFast}
+	runner.Progress = func(s sim.Sums) {
 		fmt.Fprintf(stderr, "%6.0f s: %d seeds, %.1f million events, %d faults, %d slots, %d failures\n",
 			s.Elapsed.Seconds(), s.Seeds, float64(s.Events)/1e6, s.AllFaults(), s.Slots, len(s.Failures))
 		for _, f := range s.Failures[reported:] {
@@ -226,9 +232,9 @@ func (o *options) runSwarm(ctx context.Context, stdout, stderr io.Writer) int {
 	}
 	begun := time.Now()
 	if o.length > 0 {
-		swarm.Until = begun.Add(o.length)
+		runner.Until = begun.Add(o.length)
 	}
-	sums := swarm.Run(ctx)
+	sums := runner.Run(ctx)
 	code := o.report(sums, stdout, stderr)
 	if o.within > 0 && sums.Elapsed > o.within {
 		fmt.Fprintf(stderr, "it took %.1f s, and -within demands %v at most\n", sums.Elapsed.Seconds(), o.within)
@@ -236,10 +242,10 @@ func (o *options) runSwarm(ctx context.Context, stdout, stderr io.Writer) int {
 	}
 	interrupted := ctx.Err() != nil
 	if interrupted {
-		fmt.Fprintf(stderr, "interrupted after %d seeds, from %d on\n", sums.Seeds, swarm.First)
+		fmt.Fprintf(stderr, "interrupted after %d seeds, from %d on\n", sums.Seeds, runner.First)
 		code = 1
 	}
-	if err := o.saveSums(sums, swarm.First, begun, interrupted, stdout); err != nil {
+	if err := o.saveSums(sums, runner.First, begun, interrupted, stdout); err != nil {
 		fmt.Fprintln(stderr, "sim:", err)
 		return 1
 	}
@@ -252,10 +258,11 @@ func (o *options) saveSums(sums sim.Sums, first uint64, begun time.Time, interru
 	if o.sums == "" && o.last == "" || sums.Seeds == 0 || sums.Enough() != nil {
 		return nil
 	}
-	leg := figures.NewLeg(begun)
-	leg.Sums = sums.Named()
+	record := figures.NewLeg(begun)
+	record.Sums = sums.Named()
 	if interrupted {
-		leg.Notes = map[string]string{fmt.Sprintf("the leg from seed %d on", first): fmt.Sprintf("was interrupted after %d seeds", sums.Seeds)}
+		record.Notes = map[string]string{fmt.Sprintf("the leg from seed %d on",
+			first): fmt.Sprintf("was interrupted after %d seeds", sums.Seeds)}
 	}
 	save, path, test := figures.Add, o.sums, "simulation"
 	if o.machines {
@@ -266,7 +273,7 @@ func (o *options) saveSums(sums sim.Sums, first uint64, begun time.Time, interru
 	if o.last != "" {
 		save, path, test = figures.Replace, o.last, test+", short"
 	}
-	file, err := save(path, test, leg)
+	file, err := save(path, test, record)
 	if err == nil {
 		file.Print(stdout)
 	}

@@ -41,7 +41,7 @@ func TestWrongUsageIsExitCode2(t *testing.T) {
 	}
 }
 
-func TestHintReplaysTheSameSimulation(t *testing.T) {
+func TestFailurePrintsItsReplayCommand(t *testing.T) {
 	failed := sim.Sums{Seeds: 1, Failures: []sim.Failure{{Seed: 17}}}
 	for want, o := range map[string]options{
 		"go run ./test/cmd/sim -seed 17 -v":           {},
@@ -65,6 +65,8 @@ func TestRunThatTimesOutDoesNotPass(t *testing.T) {
 	}
 }
 
+// Both flags save a run's counts in a file, in which each run is one "leg". -last replaces the saved run, and -sums
+// adds to the saved runs.
 func TestLastReplacesAndSumsAccumulates(t *testing.T) {
 	last, sums := filepath.Join(t.TempDir(), "last.json"), filepath.Join(t.TempDir(), "sums.json")
 	for i, flag := range []string{"-last", "-last", "-sums", "-sums"} {
@@ -90,7 +92,7 @@ func TestInterruptedRunIsMarked(t *testing.T) {
 	var out, errs bytes.Buffer
 	o := options{workers: 1, seed: 7, length: time.Hour, sums: sums, output: "text"}
 	// The test interrupts the run at its first line of progress.
-	code := o.runSwarm(ctx, &out, cancelOnWrite{&errs, cancel})
+	code := o.runSeeds(ctx, &out, cancelOnWrite{&errs, cancel})
 	file, err := figures.Read(sums)
 	if code != 1 || err != nil || len(file.Legs) != 1 || !strings.Contains(file.Notes()["the leg from seed 7 on"], "was interrupted after") || !strings.Contains(errs.String(), "interrupted after") {
 		t.Errorf("exit code %d, %v\n%+v\n%s", code, err, file, &errs)
