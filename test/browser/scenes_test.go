@@ -9,6 +9,7 @@ import (
 
 func TestPageShowsTheRealStateUnderFaults(t *testing.T) { t.Parallel(); runJSTest(t, "faults.test.js") }
 
+// A scene is a guided demonstration that the web page plays on the live cluster.
 func TestPagePlaysEveryScene(t *testing.T) { runOnNodesAndMachines(t, "scenes.test.js") }
 
 func TestPageEditsKeysThroughOutages(t *testing.T) { runOnNodesAndMachines(t, "editing.test.js") }
