@@ -68,22 +68,22 @@ type Member struct {
 	bridge *bridge
 }
 
-// tbAdapter turns etcd's smaller interface testutil.TB, which its examples use, into a testing.TB.
-type tbAdapter struct {
+// wholeTB turns etcd's smaller interface testutil.TB, which its examples use, into a testing.TB.
+type wholeTB struct {
 	testing.TB
 	t testutil.TB
 }
 
-func (w tbAdapter) Helper()                        {}
-func (w tbAdapter) Cleanup(f func())               { w.t.Cleanup(f) }
-func (w tbAdapter) Error(args ...any)              { w.t.Error(args...) }
-func (w tbAdapter) Errorf(text string, all ...any) { w.t.Errorf(text, all...) }
-func (w tbAdapter) Fatal(args ...any)              { w.t.Fatal(args...) }
-func (w tbAdapter) Fatalf(text string, all ...any) { w.t.Fatalf(text, all...) }
+func (w wholeTB) Helper()                        {}
+func (w wholeTB) Cleanup(f func())               { w.t.Cleanup(f) }
+func (w wholeTB) Error(args ...any)              { w.t.Error(args...) }
+func (w wholeTB) Errorf(text string, all ...any) { w.t.Errorf(text, all...) }
+func (w wholeTB) Fatal(args ...any)              { w.t.Fatal(args...) }
+func (w wholeTB) Fatalf(text string, all ...any) { w.t.Fatalf(text, all...) }
 
 func NewCluster(t testutil.TB, cfg *ClusterConfig) *Cluster {
 	progress := cmp.Or(cfg.WatchProgressNotifyInterval, v3rpc.GetProgressReportInterval())
-	c := &Cluster{ours: memory.New(tbAdapter{t: t}, cfg.Size, progress)}
+	c := &Cluster{ours: memory.New(wholeTB{t: t}, cfg.Size, progress)}
 	for _, ours := range c.ours.Members {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		require.NoError(t, err)
@@ -161,7 +161,7 @@ func (m *Member) Metric(name string, labels ...string) (string, error) {
 	case name == "grpc_server_handled_total" && slices.Contains(labels, `grpc_code="Canceled"`):
 		return strconv.Itoa(m.ours.Calls(keepAlive, `"4xx"`)), nil
 	}
-	return "", fmt.Errorf("there is no equivalent of the metric %s%q", name, labels)
+	return "", fmt.Errorf("nothing stands for the metric %s%q", name, labels)
 }
 
 func WaitClientV3(t testutil.TB, kv clientv3.KV) {
@@ -177,23 +177,23 @@ func connect(t testutil.TB, m *Member) *clientv3.Client {
 	return c
 }
 
-func MakeSingleNodeClients(t testutil.TB, c *Cluster, created *[]*clientv3.Client) func() *clientv3.Client {
-	return MakeMultiNodeClients(t, &Cluster{Members: c.Members[:1]}, created)
+func MakeSingleNodeClients(t testutil.TB, c *Cluster, made *[]*clientv3.Client) func() *clientv3.Client {
+	return MakeMultiNodeClients(t, &Cluster{Members: c.Members[:1]}, made)
 }
 
-func MakeMultiNodeClients(t testutil.TB, c *Cluster, created *[]*clientv3.Client) func() *clientv3.Client {
+func MakeMultiNodeClients(t testutil.TB, c *Cluster, made *[]*clientv3.Client) func() *clientv3.Client {
 	var mu sync.Mutex
 	return func() *clientv3.Client {
-		client := connect(t, c.Members[rand.N(len(c.Members))])
+		one := connect(t, c.Members[rand.N(len(c.Members))])
 		mu.Lock()
 		defer mu.Unlock()
-		*created = append(*created, client)
-		return client
+		*made = append(*made, one)
+		return one
 	}
 }
 
 func CloseClients(t testutil.TB, all []*clientv3.Client) {
-	for _, client := range all {
-		require.NoError(t, client.Close())
+	for _, one := range all {
+		require.NoError(t, one.Close())
 	}
 }
