@@ -12,22 +12,23 @@ func inDirectoryWithBackup(t *testing.T) {
 	t.Helper()
 	t.Chdir(t.TempDir())
 	if got := runBackup(t, serveLearners(t, newFakeLearner(t, newState(t, 1))), "b"); got.code != ExitOK {
-		t.Fatal(got)
+		t.Fatalf("unexpected result: %v", got)
 	}
 }
 
 func TestRestoreReportsThatInternalKeysAreOmitted(t *testing.T) {
 	inDirectoryWithBackup(t)
 	got := run(t.Context(), nil, "restore", "b", "--prefix", "locks/", "--endpoints", ports.Closed(t))
-	if got.code != ExitNotFound || !strings.Contains(got.err, "1 key left out on purpose") {
-		t.Error(got)
+	if got.code != ExitNotFound || !strings.Contains(got.stderr, "1 key left out on purpose") {
+		t.Errorf("unexpected result: %v", got)
 	}
 }
 
 func TestVerifyReportsAnIntactBackup(t *testing.T) {
 	inDirectoryWithBackup(t)
-	if got := run(t.Context(), nil, "backup", "verify", "b"); got.code != ExitOK || got.err != "the backup is whole\n" {
-		t.Error(got)
+	if got := run(t.Context(), nil, "backup", "verify", "b"); got.code != ExitOK ||
+		got.stderr != "the backup is whole\n" {
+		t.Errorf("unexpected result: %v", got)
 	}
 }
 
@@ -41,7 +42,7 @@ func TestHintsAboutUsersFitTheCommand(t *testing.T) {
 		{403, "permission-denied", "user passwd ann --new-password-file -", "needs the role root"},
 	} {
 		args := append(strings.Fields(x.line), "--endpoints", serveProblem(t, x.status, x.kind, "no"))
-		if got := run(t.Context(), strings.NewReader("sesame"), args...); !strings.Contains(got.err, x.wantText) {
+		if got := run(t.Context(), strings.NewReader("sesame"), args...); !strings.Contains(got.stderr, x.wantText) {
 			t.Errorf("%s: %v", x.line, got)
 		}
 	}

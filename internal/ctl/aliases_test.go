@@ -14,7 +14,7 @@ import (
 func TestEtcdAndConsulCommandLinesWorkOrGetAHint(t *testing.T) {
 	t.Chdir(t.TempDir())
 	var request string
-	at := startServer(t, func(w http.ResponseWriter, r *http.Request) {
+	addr := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		request = r.Method + " " + r.URL.RequestURI()
 		_ = json.NewEncoder(w).Encode(client.Keys{Keys: []client.KV{{Key: "k", Value: strPtr("7")}}, Count: 1})
 	})
@@ -66,13 +66,13 @@ func TestEtcdAndConsulCommandLinesWorkOrGetAHint(t *testing.T) {
 			words = append(words, "")
 		}
 		if x.code != ExitUsage {
-			words = append(words, "--endpoints", at)
+			words = append(words, "--endpoints", addr)
 		} else {
 			t.Setenv("PAXOS_ENDPOINTS", ports.Closed(t))
 		}
 		got := run(t.Context(), strings.NewReader(""), words...)
-		if got.code != x.code || !strings.Contains(got.err+request, x.wantText) {
-			t.Errorf("%s: want exit code %d and %q; asked %q\n%v", x.line, x.code, x.wantText, request, got)
+		if got.code != x.code || !strings.Contains(got.stderr+request, x.wantText) {
+			t.Errorf("%s: want exit code %d and %q; request = %q\n%v", x.line, x.code, x.wantText, request, got)
 		}
 	}
 }

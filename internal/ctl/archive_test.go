@@ -20,7 +20,7 @@ func TestStoredArchiveIsReadable(t *testing.T) {
 		if args[1] == "changes" {
 			args = append(args, "config/")
 		}
-		if got := run(t.Context(), nil, args...); got.code != ExitOK || !strings.Contains(got.out, want) {
+		if got := run(t.Context(), nil, args...); got.code != ExitOK || !strings.Contains(got.stdout, want) {
 			t.Errorf("%s: want %q\n%v", line, want, got)
 		}
 	}
@@ -50,7 +50,7 @@ func TestArchiveRefusesWrongCommands(t *testing.T) {
 		"restore ARCHIVE --identity testdata/no-such-secret": {ExitUsage, "no such file"},
 	} {
 		got := run(t.Context(), nil, strings.Fields(strings.ReplaceAll(line, "ARCHIVE", storedArchive))...)
-		if got.code != want.code || !strings.Contains(got.err, want.wantText) || got.out != "" {
+		if got.code != want.code || !strings.Contains(got.stderr, want.wantText) || got.stdout != "" {
 			t.Errorf("%s: want exit code %d and %q\n%v", line, want.code, want.wantText, got)
 		}
 	}

@@ -37,13 +37,13 @@ func TestBackupToExplainsItsErrors(t *testing.T) {
 		"backup --to text.txt":                       {ExitUsage, "text.txt is not a directory"},
 		"backup --to x":                              {ExitUnavailable, "connection refused"},
 		"backup --to no/such/x --every 1h":           {ExitNotFound, "no/such"},
-		"backup --to s3://bucket --s3-endpoint AWAY": {ExitUnavailable, "the backup location does not answer"},
+		"backup --to s3://bucket --s3-endpoint DOWN": {ExitUnavailable, "the backup location does not answer"},
 	} {
-		line = strings.ReplaceAll(line, "AWAY", "http://"+closed)
+		line = strings.ReplaceAll(line, "DOWN", "http://"+closed)
 		got := run(t.Context(), strings.NewReader(""), append(strings.Fields(line), "--endpoints", closed)...)
-		if got.code != want.code || !strings.Contains(got.err, want.wantText) ||
-			strings.Contains(got.err, "topsecret") ||
-			got.out != "" {
+		if got.code != want.code || !strings.Contains(got.stderr, want.wantText) ||
+			strings.Contains(got.stderr, "topsecret") ||
+			got.stdout != "" {
 			t.Errorf("%s: want exit code %d and %q\n%v", line, want.code, want.wantText, got)
 		}
 	}
@@ -56,14 +56,14 @@ func TestBackupToExplainsItsErrors(t *testing.T) {
 	}()
 	line := []string{"paxosctl", "backup", "--to", "x", "--every", "1h", "--endpoints", closed}
 	if code := Run(ctx, line, Streams{Out: out, Err: out}); code != ExitUnavailable {
-		t.Errorf("interrupted without any backup, it ends with exit code %d", code)
+		t.Errorf("exit code after an interrupt before any backup = %d, want ExitUnavailable", code)
 	}
 	if got := run(t.Context(), nil, "backup", "list", "nothing"); got.code != ExitNotFound ||
-		got.err != "there is no directory nothing\n" {
+		got.stderr != "there is no directory nothing\n" {
 		t.Errorf("a list of a directory that is not there: %v", got)
 	}
 	if got := run(t.Context(), nil, "backup", "list", "text.txt"); got.code != ExitUsage ||
-		!strings.Contains(got.err, "is not a directory") {
+		!strings.Contains(got.stderr, "is not a directory") {
 		t.Errorf("a list of a file: %v", got)
 	}
 }
@@ -74,7 +74,7 @@ func TestStaleBackupRemovesNoOtherBackup(t *testing.T) {
 	ours, other, noCluster := newFakeLearner(t, newState(t, 5)), newFakeLearner(t, newState(t, 5)),
 		newFakeLearner(t, newState(t, 3))
 	other.cluster, noCluster.cluster = paxos.ClusterID{8}, paxos.ClusterID{}
-	backUp := func(from *fakeLearner, more ...string) result {
+	backUp := func(from *fakeLearner, more ...string) cliResult {
 		t.Helper()
 		line := []string{"backup", "--to", "kept", "--rate", "0", "--endpoints", serveLearners(t, from)}
 		return run(t.Context(), nil, append(line, more...)...)
@@ -82,32 +82,32 @@ func TestStaleBackupRemovesNoOtherBackup(t *testing.T) {
 	checkCount := func(want int) {
 		t.Helper()
 		if list, err := filepath.Glob("kept/*"); err != nil || len(list) != want {
-			t.Errorf("there are %q, %v, and not %d", list, err, want)
+			t.Errorf("backups = %q, %v; want %d", list, err, want)
 		}
 	}
 	for _, l := range []*fakeLearner{ours, ours, other} {
 		if got := backUp(l); got.code != ExitOK {
-			t.Fatal(got)
+			t.Fatalf("unexpected result: %v", got)
 		}
 	}
 	got := backUp(noCluster, "--keep", "1", "--stale")
 	if got.code != ExitUnavailable ||
-		!strings.Contains(got.err, "does not know which cluster its state belongs to\npaxosctl restore also") {
+		!strings.Contains(got.stderr, "does not know which cluster its state belongs to\npaxosctl restore also") {
 		t.Errorf("a state of no cluster: %v", got)
 	}
 	checkCount(3)
 	if got := backUp(ours, "--keep", "1", "--stale"); got.code != ExitOK ||
-		!strings.Contains(got.err, "--keep removes nothing") {
-		t.Error(got)
+		!strings.Contains(got.stderr, "--keep removes nothing") {
+		t.Errorf("unexpected result: %v", got)
 	}
 	checkCount(4)
-	if got := backUp(ours, "--keep", "1", "--stale", "-o", "json"); got.code != ExitOK || got.err != "" ||
-		!strings.Contains(got.out, `"removed": []`) {
-		t.Error(got)
+	if got := backUp(ours, "--keep", "1", "--stale", "-o", "json"); got.code != ExitOK || got.stderr != "" ||
+		!strings.Contains(got.stdout, `"removed": []`) {
+		t.Errorf("unexpected result: %v", got)
 	}
 	checkCount(5)
-	if got := backUp(ours, "--keep", "1"); got.code != ExitOK || got.err != "" {
-		t.Error(got)
+	if got := backUp(ours, "--keep", "1"); got.code != ExitOK || got.stderr != "" {
+		t.Errorf("unexpected result: %v", got)
 	}
 	checkCount(2)
 }

@@ -18,7 +18,6 @@ import (
 
 	"paxos/client"
 	"paxos/internal/ctl/bench"
-	"paxos/test/support/ports"
 )
 
 // benchStore is a fake client service for bench, with configurable faults.
@@ -49,15 +48,15 @@ func writeProblem(w http.ResponseWriter, status int, kind string) {
 
 func (s *benchStore) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
-	root, key, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
+	route, key, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
 	s.Lock()
 	defer s.Unlock()
 	if r.Header.Get("Upgrade") != "" {
 		writeProblem(w, http.StatusUpgradeRequired, "wrong-protocol")
 		return
 	}
-	s.requestCounts[r.Method+" "+root+" "+r.URL.Query().Get("consistency")]++
-	if s.intercept != nil && root == "kv" && s.intercept(w, r, key, string(body)) {
+	s.requestCounts[r.Method+" "+route+" "+r.URL.Query().Get("consistency")]++
+	if s.intercept != nil && route == "kv" && s.intercept(w, r, key, string(body)) {
 		return
 	}
 	// A write that its sender has abandoned may arrive after it was burnt.
@@ -66,10 +65,10 @@ func (s *benchStore) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	switch {
-	case root == "outcome":
+	case route == "outcome":
 		s.burnt, s.burntAfterDelete = append(s.burnt, key), s.burntAfterDelete || s.deleted != nil
 		_ = json.NewEncoder(w).Encode(client.Outcome{Status: "burnt"})
-	case root == "txn":
+	case route == "txn":
 		var txn client.Txn
 		if err := json.Unmarshal(body, &txn); err != nil {
 			writeProblem(w, http.StatusBadRequest, "bad-request")
@@ -105,7 +104,7 @@ func (s *benchStore) put(key, value string) {
 }
 
 // runBench runs the command for a second.
-func (s *benchStore) runBench(t *testing.T, line string) result {
+func (s *benchStore) runBench(t *testing.T, line string) cliResult {
 	t.Helper()
 	return run(t.Context(), nil, append(strings.Fields(line), "--endpoints", startServer(t, s.ServeHTTP), "--for",
 		"1s")...)
@@ -123,25 +122,27 @@ func TestBenchCountsVerifiesAndCleansUp(t *testing.T) {
 			s := newBenchStore()
 			got := s.runBench(t, line)
 			var r bench.Result
-			if err := json.Unmarshal([]byte(got.out), &r); err != nil || got.code != ExitOK {
+			if err := json.Unmarshal([]byte(got.stdout), &r); err != nil || got.code != ExitOK {
 				t.Fatalf("%v: %v", err, got)
 			}
 			var reported []string
-			for _, k := range r.Operations {
-				reported = append(reported, k.Operation)
-				if k.Count == 0 || math.Abs(k.PerSecond-float64(k.Count)/r.Seconds) > 0.1 || k.Bytes != int64(k.Count*r.Size) || k.P50 <= 0 || k.P99 < k.P50 || k.P999 < k.P99 || k.Longest < k.P999 || k.Refused+k.Unknown != 0 {
-					t.Errorf("%+v", k)
+			for _, stats := range r.Operations {
+				reported = append(reported, stats.Operation)
+				if stats.Count == 0 || math.Abs(stats.PerSecond-float64(stats.Count)/r.Seconds) > 0.1 ||
+					stats.Bytes != int64(stats.Count*r.Size) || stats.P50 <= 0 || stats.P99 < stats.P50 ||
+					stats.P999 < stats.P99 || stats.Longest < stats.P999 || stats.Refused+stats.Unknown != 0 {
+					t.Errorf("inconsistent statistics: %+v", stats)
 				}
 			}
 			if !slices.Equal(reported, kinds) || r.Lost != 0 || r.Kept || r.Interrupted || r.Seconds != 1 {
-				t.Errorf("%+v", r)
+				t.Errorf("result = %+v, want one second of %v without losses", r, kinds)
 			}
 			want := len(s.everWritten)
 			if kinds[0] == "get" {
 				want = 0
 			}
 			if r.ReadBack != want || want > 0 && s.requestCounts["GET kv "] < want {
-				t.Errorf("%d of %d keys read back, asked %v", r.ReadBack, want, s.requestCounts)
+				t.Errorf("%d of %d keys read back, requests: %v", r.ReadBack, want, s.requestCounts)
 			}
 			if len(s.everWritten) != r.Clients*r.Keys && kinds[0] == "get" || len(s.keys) != 0 ||
 				len(s.deleted) != r.Clients {
@@ -153,12 +154,14 @@ func TestBenchCountsVerifiesAndCleansUp(t *testing.T) {
 					t.Errorf("%s is not below %s", key, r.Prefix)
 				}
 			}
-			if !strings.Contains(got.err, fmt.Sprintf("of %d bytes, of %d keys below %s of the cluster at 127.0.0.1:", r.Size, r.Clients*r.Keys, r.Prefix)) || strings.Count(got.err, "\n") != 1 {
-				t.Errorf("%v", got)
+			if !strings.Contains(got.stderr,
+				fmt.Sprintf("of %d bytes, of %d keys below %s of the cluster at 127.0.0.1:", r.Size, r.Clients*r.Keys,
+					r.Prefix)) || strings.Count(got.stderr, "\n") != 1 {
+				t.Errorf("unexpected result: %v", got)
 			}
 			if consistency := "GET kv session"; (s.requestCounts[consistency] > 0) != strings.Contains(line,
 				"session") {
-				t.Errorf("asked %v", s.requestCounts)
+				t.Errorf("requests: %v", s.requestCounts)
 			}
 		})
 	}
@@ -169,19 +172,20 @@ func TestBenchReadsBackAtMostAThousandKeys(t *testing.T) {
 	s := newBenchStore()
 	got := s.runBench(t, "bench mixed --clients 2 --keys 2000 --keep --consistency stale")
 	if got.code != ExitOK ||
-		!strings.Contains(got.out, "read back 1000 keys linearizably: no acknowledged value is missing") ||
+		!strings.Contains(got.stdout, "read back 1000 keys linearizably: no acknowledged value is missing") ||
 		s.requestCounts["GET kv "] != 1000 || len(s.keys) != 4000 || s.deleted != nil {
-		t.Errorf("%v, asked %v, %d keys are kept", got, s.requestCounts, len(s.keys))
+		t.Errorf("%v, requests: %v, %d keys are kept", got, s.requestCounts, len(s.keys))
 	}
 }
 
-// The lost value is either missing, or replaced by an older one.
+// The lost value is either missing, or replaced by an older one. bench's values begin with WORKER.WRITE., so "0.5." is
+// the fifth write of worker 0.
 func TestBenchDetectsALostAcknowledgedValue(t *testing.T) {
 	t.Parallel()
 	for name, x := range map[string]struct {
-		line     string
-		loses    func(number int) bool
-		wantText string
+		line       string
+		losesWrite func(number int) bool
+		wantText   string
 	}{
 		"missing": {"bench --clients 1 --keys 100000", func(n int) bool { return n == 5 }, `"0.5.`},
 		"older":   {"bench --clients 1 --keys 1", func(n int) bool { return n > 5 }, `and "0.5.`},
@@ -190,19 +194,20 @@ func TestBenchDetectsALostAcknowledgedValue(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := newBenchStore()
-			s.losesWrite = x.loses
+			s.losesWrite = x.losesWrite
 			// Slow the writes down, so that there are few enough keys for bench to read all back.
 			s.intercept = func(http.ResponseWriter, *http.Request, string, string) bool {
 				<-time.After(4 * time.Millisecond)
 				return false
 			}
 			got := s.runBench(t, x.line)
-			missing := strings.Contains(got.out, "was acknowledged last, and it is not there")
-			if got.code != ExitError || !strings.Contains(got.out, "LOST: of bench/") ||
-				!strings.Contains(got.out, x.wantText) || missing == (name == "older") {
-				t.Errorf("%v", got)
+			missing := strings.Contains(got.stdout, "was acknowledged last, and it is not there")
+			if got.code != ExitError || !strings.Contains(got.stdout, "LOST: of bench/") ||
+				!strings.Contains(got.stdout, x.wantText) || missing == (name == "older") {
+				t.Errorf("unexpected result: %v", got)
 			}
-			if s.deleted != nil || !strings.Contains(got.err, " lost: of bench/") || !strings.Contains(got.err, "paxosctl del --prefix bench/") {
+			if s.deleted != nil || !strings.Contains(got.stderr, " lost: of bench/") ||
+				!strings.Contains(got.stderr, "paxosctl del --prefix bench/") {
 				t.Errorf("deleted %q: %v", s.deleted, got)
 			}
 		})
@@ -238,11 +243,13 @@ func TestBenchDoesNotCountUnansweredWritesAsLost(t *testing.T) {
 	}
 	got := s.runBench(t, "bench -o json --clients 1 --keys 20 --timeout 300ms")
 	var r bench.Result
-	if err := json.Unmarshal([]byte(got.out), &r); err != nil || got.code != ExitOK || r.Lost != 0 || r.ReadBack == 0 {
+	if err := json.Unmarshal([]byte(got.stdout), &r); err != nil || got.code != ExitOK || r.Lost != 0 ||
+		r.ReadBack == 0 {
 		t.Fatalf("%v: %v", err, got)
 	}
-	if o := r.Operations[0]; o.Unknown == 0 || o.Refused == 0 || o.Count == 0 || !strings.Contains(got.err, "the last error: it is ") {
-		t.Errorf("%v", got)
+	if o := r.Operations[0]; o.Unknown == 0 || o.Refused == 0 || o.Count == 0 ||
+		!strings.Contains(got.stderr, "the last error: it is ") {
+		t.Errorf("unexpected result: %v", got)
 	}
 	for name, outcome := range outcomes {
 		if (outcome == 1 || outcome == 2) && !slices.Contains(s.burnt, name) {
@@ -284,11 +291,12 @@ func TestBenchCountsAFinalStallButNotTheWarmUp(t *testing.T) {
 	}
 	got := s.runBench(t, "bench -o json --clients 1 --verbose")
 	var r bench.Result
-	if err := json.Unmarshal([]byte(got.out), &r); err != nil || got.code != ExitOK || refused == 0 || strings.Contains(got.err, "last error") || !strings.Contains(got.err, "1s: ") {
+	if err := json.Unmarshal([]byte(got.stdout), &r); err != nil || got.code != ExitOK || refused == 0 ||
+		strings.Contains(got.stderr, "last error") || !strings.Contains(got.stderr, "1s: ") {
 		t.Fatalf("%v: %d refused: %v", err, refused, got)
 	}
 	if o := r.Operations[0]; o.Refused != 0 || o.Count == 0 || o.Longest < 600 || r.Seconds != 1 {
-		t.Errorf("%v", got)
+		t.Errorf("unexpected result: %v", got)
 	}
 }
 
@@ -301,9 +309,9 @@ func TestBenchGoesThroughTheAPIServer(t *testing.T) {
 			"metadata": map[string]any{"name": "client1", "labels": map[string]any{"role": "client"}}}}}}[path]
 	}, func(string, string) string { return service })
 	got := run(t.Context(), nil, "bench", "mixed", "--kube", "-n", "mine", "--for", "1s", "--clients", "3", "--keys", "5")
-	if got.code != ExitOK || !strings.Contains(got.out, "read back 15 keys") ||
-		!strings.Contains(got.err, " of the cluster in namespace mine of context here, ") || len(s.keys) != 0 {
-		t.Errorf("%v", got)
+	if got.code != ExitOK || !strings.Contains(got.stdout, "read back 15 keys") ||
+		!strings.Contains(got.stderr, " of the cluster in namespace mine of context here, ") || len(s.keys) != 0 {
+		t.Errorf("unexpected result: %v", got)
 	}
 }
 
@@ -318,10 +326,11 @@ func TestBenchDoesNotCountAFinalOutageAsLoss(t *testing.T) {
 		return r.Method != http.MethodPut
 	}
 	got := s.runBench(t, "bench --clients 2 --keys 3 --timeout 200ms")
-	if got.code != ExitUnavailable || !strings.Contains(got.out, "\nnothing was read back\n") || !strings.Contains(got.err, "is not all deleted: it is not-applied; paxosctl del --prefix bench/") ||
-		!strings.HasSuffix(got.err,
+	if got.code != ExitUnavailable || !strings.Contains(got.stdout, "\nnothing was read back\n") ||
+		!strings.Contains(got.stderr, "is not all deleted: it is not-applied; paxosctl del --prefix bench/") ||
+		!strings.HasSuffix(got.stderr,
 			"what was acknowledged could not be read back: it is not-applied\npaxosctl explain says why\n") {
-		t.Errorf("%v", got)
+		t.Errorf("unexpected result: %v", got)
 	}
 }
 
@@ -332,68 +341,11 @@ func TestAnInterruptedBenchPrintsAndCleansUp(t *testing.T) {
 	defer cancel()
 	time.AfterFunc(1500*time.Millisecond, cancel)
 	got := run(ctx, nil, "bench", "--clients", "2", "--for", "1m", "--endpoints", startServer(t, s.ServeHTTP))
-	if got.code != ExitInterrupted || !strings.Contains(got.out, "put        ") || !strings.Contains(got.out, "interrupted after 0.") || !strings.HasSuffix(got.err, "interrupted before it was done\n") {
-		t.Errorf("%v", got)
+	if got.code != ExitInterrupted || !strings.Contains(got.stdout, "put        ") || !strings.Contains(got.stdout,
+		"interrupted after 0.") || !strings.HasSuffix(got.stderr, "interrupted before it was done\n") {
+		t.Errorf("unexpected result: %v", got)
 	}
 	if len(s.keys) != 0 || len(s.everWritten) == 0 {
 		t.Errorf("%d of %d keys are left", len(s.keys), len(s.everWritten))
-	}
-}
-
-func TestBenchReportsClusterErrors(t *testing.T) {
-	for line, x := range map[string]struct {
-		at       string
-		code     int
-		wantText string
-	}{
-		"bench mixed --timeout 300ms":       {ports.Closed(t), ExitUnavailable, "connection refused"},
-		"bench --size 4000000":              {serveProblem(t, 413, "too-large", "too large"), ExitUsage, "too large"},
-		"bench get --size 4000 --clients 1": {serveProblem(t, 413, "too-large", "too large"), ExitUsage, "too large"},
-		"bench --clients 2 --prefix a//b": {serveProblem(t, 400, "bad-request", "no such key"), ExitUsage,
-			"no such key"},
-		"bench --timeout 300ms -o json put ": {ports.Closed(t), ExitUnavailable, `"exit_code":5`},
-	} {
-		got := run(t.Context(), nil, append(strings.Fields(line), "--endpoints", x.at)...)
-		if got.code != x.code || !strings.Contains(got.err, x.wantText) || got.out != "" {
-			t.Errorf("%s: %v", line, got)
-		}
-	}
-}
-
-func TestBenchRefusesInvalidArguments(t *testing.T) {
-	t.Chdir(t.TempDir())
-	for line, want := range map[string]string{
-		"bench delete":                     `"delete" is not one of put, get, mixed`,
-		"bench put get":                    `"get" is not expected`,
-		"bench --clients 0":                "--clients 0 is not between 1 and 1024",
-		"bench --clients 1025":             "--clients 1025 is not",
-		"bench --for 999ms":                "--for 999ms is not between 1s and 10m0s",
-		"bench --for 11m":                  "--for 11m0s is not",
-		"bench --size 0":                   "--size 0 is not between 1 and 4194304 bytes",
-		"bench --size 4194305":             "--size 4194305 is not",
-		"bench --keys 0":                   "--keys 0 is not between 1 and 100000",
-		"bench --keys 100001":              "--keys 100001 is not",
-		"bench get --keys 20000":           "1280000 keys of 256 bytes would be written first",
-		"bench get --size 100000":          "64000 keys of 100000 bytes would be written first",
-		"bench --consistency stale":        "apply only to bench get",
-		"bench get --consistency old":      "not one of linearizable",
-		"bench get --consistency bounded":  "needs a maximum age",
-		"bench --prefix=":                  "must not be empty",
-		"bench --prefix locks/x":           "--prefix locks/x/ is reserved",
-		"bench --prefix values":            "--prefix values/ is reserved",
-		"bench --prefix elections/":        "written only by the store",
-		"bench --timeout 1us":              "the minimum is 1ms",
-		"bench -o yaml":                    "neither table nor json",
-		"bench --for soon":                 `--for "soon" is not a duration`,
-		"bench --clients many":             `--clients "many" is not a whole number`,
-		"bench mixed --endpoints nowhere ": "not host:port",
-	} {
-		got := run(t.Context(), nil, strings.Fields(line)...)
-		if got.code != ExitUsage || !strings.Contains(got.err, want) || !strings.HasSuffix(got.err, "see --help\n") || got.out != "" {
-			t.Errorf("%s: want %q\n%v", line, want, got)
-		}
-	}
-	if got := run(t.Context(), nil, "__complete", "bench", ""); !strings.HasPrefix(got.out, "put\nget\nmixed\n") {
-		t.Errorf("%v", got)
 	}
 }

@@ -17,6 +17,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// A sandbox (smoke_test.go) runs paxosctl as a real process against a local cluster of its own.
+
 // checkAndDeleteKeys checks that the store has exactly these keys and values, and then deletes all keys. after names
 // the preceding command in failures.
 func checkAndDeleteKeys(t *testing.T, c *client.Client, after string, want map[string]string) {
@@ -38,10 +40,12 @@ func checkAndDeleteKeys(t *testing.T, c *client.Client, after string, want map[s
 	testutil.Must(t, err)
 }
 
+// kv.Lasting.Key(k) and kv.Leased.Key(k) are the hidden keys of k's annotations: one lasts as long as k, and the other
+// only as long as a lease. kv.FlatKey escapes a user's key that looks like one of the store's own.
 func TestBinaryKeysAndAnnotationsSurviveExportAndRestore(t *testing.T) {
 	t.Parallel()
 	sb := newSandbox(t)
-	sb.up()
+	sb.startCluster()
 	c, ctx := sb.connect(), t.Context()
 	testutil.Until(t, "the cluster has version 2", func() bool {
 		_, err := c.Put(ctx, "\xff", "first")
@@ -49,9 +53,9 @@ func TestBinaryKeysAndAnnotationsSurviveExportAndRestore(t *testing.T) {
 	})
 	lease, err := c.Grant(ctx, time.Hour)
 	testutil.Must(t, err)
-	below := map[string]string{"a/\xff\x00": "1", kv.Lasting.Key("a/\xff\x00"): "flags"}
+	underPrefixA := map[string]string{"a/\xff\x00": "1", kv.Lasting.Key("a/\xff\x00"): "flags"}
 	all := map[string]string{"\xff": "first", kv.FlatKey("locks/x"): "\xfe", "l": "", kv.Lasting.Key("\xff"): "last"}
-	maps.Copy(all, below)
+	maps.Copy(all, underPrefixA)
 	// These two annotations are stale: one is older than its key, and the other has no key. They must not be exported.
 	txn := client.Txn{Then: []client.Operation{client.ThenPut(kv.Lasting.Key("l"), "old"),
 		client.ThenPut(kv.Lasting.Key("a/gone"), "old")}}
@@ -77,11 +81,12 @@ func TestBinaryKeysAndAnnotationsSurviveExportAndRestore(t *testing.T) {
 	_, err = c.DeletePrefix(ctx, "")
 	testutil.Must(t, err)
 	for line, want := range map[string]map[string]string{
-		"import all.jsonl": all, "import all.csv": all, "import a.jsonl": below, "import all.csv --prefix a/": below,
-		"import l.jsonl": {"l": "", kv.FlatKey("locks/x"): "\xfe"},
+		"import all.jsonl": all, "import all.csv": all, "import a.jsonl": underPrefixA,
+		"import all.csv --prefix a/":                 underPrefixA,
+		"import l.jsonl":                             {"l": "", kv.FlatKey("locks/x"): "\xfe"},
 		"import all.jsonl --prefix a/ --to-prefix z": {"z\xff\x00": "1", kv.Lasting.Key("z\xff\x00"): "flags"},
 
-		"restore " + backup + " --prefix a/": below, "restore " + backup + " --prefix= --all": all,
+		"restore " + backup + " --prefix a/": underPrefixA, "restore " + backup + " --prefix= --all": all,
 	} {
 		sb.mustRun(ExitOK, strings.Fields(line)...)
 		checkAndDeleteKeys(t, c, line, want)
@@ -101,16 +106,16 @@ func (sb *sandbox) checkBinaryKeyOutput(lease kv.LeaseID) {
 		"watch a/" + limit + " -- env":              "PAXOS_WATCH_KEY_BASE64=YS//AA==\n",
 		"lease info " + lease.String() + " -o json": `"keys_base64"`,
 	} {
-		if got := sb.mustRun(ExitOK, strings.Fields(line)...); !strings.Contains(got.out, want) ||
-			strings.Contains(got.out, `\ufffd`) || strings.Contains(got.out, "\xff") {
+		if got := sb.mustRun(ExitOK, strings.Fields(line)...); !strings.Contains(got.stdout, want) ||
+			strings.Contains(got.stdout, `\ufffd`) || strings.Contains(got.stdout, "\xff") {
 			sb.t.Errorf("%q: want %s: %v", line, want, got)
 		}
 	}
 	got := sb.mustRun(ExitConflict, "put", "\xff", "2", "--if-missing", "-o", "json")
-	if !strings.Contains(got.err, `"current":{"key_base64":"/w=="`) {
-		sb.t.Error(got)
+	if !strings.Contains(got.stderr, `"current":{"key_base64":"/w=="`) {
+		sb.t.Errorf("unexpected result: %v", got)
 	}
-	if got := sb.mustRun(ExitNotFound, "get", "\xfe'/x"); !strings.Contains(got.err, `--prefix $'\xfe\x27/'`) {
-		sb.t.Error(got)
+	if got := sb.mustRun(ExitNotFound, "get", "\xfe'/x"); !strings.Contains(got.stderr, `--prefix $'\xfe\x27/'`) {
+		sb.t.Errorf("unexpected result: %v", got)
 	}
 }

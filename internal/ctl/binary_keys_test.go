@@ -9,7 +9,7 @@ import (
 func TestReadAtThePortOfAnotherAPIIsExplained(t *testing.T) {
 	t.Parallel()
 	got := run(t.Context(), nil, "get", "k", "--endpoints", startServer(t, http.NotFound), "--timeout", "2s")
-	if got.code == ExitOK || !strings.Contains(got.err, "etcd or Consul") {
-		t.Error(got)
+	if got.code == ExitOK || !strings.Contains(got.stderr, "etcd or Consul") {
+		t.Errorf("unexpected result: %v", got)
 	}
 }

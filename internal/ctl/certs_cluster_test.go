@@ -33,7 +33,7 @@ func readTar(t *testing.T, path string) map[string]string {
 func checkCertsCommand(t *testing.T, line string, code int, wantText string) {
 	t.Helper()
 	got := run(t.Context(), nil, strings.Fields("certs "+line)...)
-	if got.code != code || !strings.Contains(got.err, wantText) {
+	if got.code != code || !strings.Contains(got.stderr, wantText) {
 		t.Fatalf("%s: want exit code %d and %q\n%v", line, code, wantText, got)
 	}
 }
@@ -46,7 +46,7 @@ func TestCertsClusterCreatesOnlyMissingFiles(t *testing.T) {
 	first := readTar(t, "certs/m1.tar")
 	names := strings.Join(slices.Sorted(maps.Keys(first)), " ")
 	if names != "ca.crt gossip.key m1.crt m1.key machine.env" {
-		t.Errorf("m1 gets %s", names)
+		t.Errorf("m1.tar holds the wrong files: %s", names)
 	}
 	checkCertsCommand(t, "cluster "+list+" --added m3=10.0.0.3", ExitOK, "")
 	added := readTar(t, "certs/m3.tar")

@@ -47,11 +47,12 @@ func TestCertificatesAreMadeAndReplaced(t *testing.T) {
 		{"renew --forget", ExitOK, []string{"authority of blue"}, "Next: give certs/ca.crt to every node and client"},
 	} {
 		got := run(t.Context(), nil, append([]string{"certs"}, strings.Fields(step.line)...)...)
-		if got.code != step.code || !strings.Contains(got.err, step.err) || (got.out == "") != (step.code != ExitOK) {
+		if got.code != step.code || !strings.Contains(got.stderr, step.err) ||
+			(got.stdout == "") != (step.code != ExitOK) {
 			t.Errorf("%s: want exit code %d and %q\n%v", step.line, step.code, step.err, got)
 		}
 		for _, part := range step.out {
-			if !strings.Contains(got.out, part) {
+			if !strings.Contains(got.stdout, part) {
 				t.Errorf("%s: the output lacks %q\n%v", step.line, part, got)
 			}
 		}
@@ -63,14 +64,14 @@ func TestCertificatesAreMadeAndReplaced(t *testing.T) {
 	node, err := certs.Read("certs/acceptor1.crt")
 	if err != nil || node[0].VerifyHostname("paxos.example.org") != nil ||
 		node[0].CheckSignatureFrom(trusted[0]) != nil {
-		t.Errorf("the renewed certificate is another: %v", err)
+		t.Errorf("the renewed certificate lacks its host or the new authority's signature: %v", err)
 	}
 }
 
 func TestCertsRefusesInvalidInput(t *testing.T) {
 	t.Chdir(t.TempDir())
 	if got := run(t.Context(), nil, "certs", "init"); got.code != ExitOK {
-		t.Fatal(got)
+		t.Fatalf("unexpected result: %v", got)
 	}
 	if err := os.WriteFile("text.crt", []byte("text"), 0o644); err != nil {
 		t.Fatal(err)
@@ -97,12 +98,12 @@ func TestCertsRefusesInvalidInput(t *testing.T) {
 		"operator x --dir certs --days -1": "--days -1 is not between",
 	} {
 		got := run(t.Context(), nil, append([]string{"certs"}, strings.Fields(line)...)...)
-		if got.code != ExitUsage || !strings.Contains(got.err, want) || got.out != "" {
+		if got.code != ExitUsage || !strings.Contains(got.stderr, want) || got.stdout != "" {
 			t.Errorf("%s: want %q\n%v", line, want, got)
 		}
 	}
 	if files, err := certs.Directory("certs").Files(); err != nil || len(files) > 0 {
-		t.Errorf("%v were made: %v", files, err)
+		t.Errorf("certificates = %v, %v; want none", files, err)
 	}
 }
 
@@ -111,7 +112,7 @@ func TestCertificatesAsJSON(t *testing.T) {
 	run(t.Context(), nil, "certs", "init")
 	got := run(t.Context(), nil, "certs", "node", "acceptor1", "-o", "json")
 	var rows []auth.CertificateInfo
-	if err := json.Unmarshal([]byte(got.out), &rows); err != nil || len(rows) != 1 {
+	if err := json.Unmarshal([]byte(got.stdout), &rows); err != nil || len(rows) != 1 {
 		t.Fatalf("%v: %v", err, got)
 	}
 	rows[0].Authority, rows[0].Ends = "", time.Time{}

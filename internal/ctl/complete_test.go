@@ -8,6 +8,7 @@ import (
 	"weak"
 )
 
+// The last line of a completion is cobra's directive to the shell. :4 means that no file names are offered.
 func TestFlagsAreCompleted(t *testing.T) {
 	for line, want := range map[string]string{
 		"__complete get --consistency":     "linearizable\nsession\nbounded\nstale\n:4\n",
@@ -15,8 +16,8 @@ func TestFlagsAreCompleted(t *testing.T) {
 		"__complete status -o":             "table\njson\n:4\n",
 		"__complete status --namespace":    ":4\n",
 	} {
-		if got := run(t.Context(), nil, append(strings.Fields(line), "")...); got.out != want {
-			t.Errorf("%s prints %q, want %q", line, got.out, want)
+		if got := run(t.Context(), nil, append(strings.Fields(line), "")...); got.stdout != want {
+			t.Errorf("%s prints %q, want %q", line, got.stdout, want)
 		}
 	}
 }

@@ -32,21 +32,21 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// result is the outcome of a command line.
-type result struct {
-	code     int
-	out, err string
+// cliResult is the outcome of a command line.
+type cliResult struct {
+	code           int
+	stdout, stderr string
 }
 
-func (r result) String() string {
-	return fmt.Sprintf("exit code %d\nstdout: %s\nstderr: %s", r.code, r.out, r.err)
+func (r cliResult) String() string {
+	return fmt.Sprintf("exit code %d\nstdout: %s\nstderr: %s", r.code, r.stdout, r.stderr)
 }
 
 // run runs a paxosctl command line in this process, with in as its standard input.
-func run(ctx context.Context, in io.Reader, args ...string) result {
+func run(ctx context.Context, in io.Reader, args ...string) cliResult {
 	var out, err bytes.Buffer
 	code := Run(ctx, append([]string{"paxosctl"}, args...), Streams{In: in, Out: &out, Err: &err})
-	return result{code, out.String(), err.String()}
+	return cliResult{code, out.String(), err.String()}
 }
 
 // startServer starts an HTTP server for the duration of the test, and returns its host:port.
@@ -77,13 +77,13 @@ var (
 func TestInterruptedCommandReportsItsEffect(t *testing.T) {
 	for line, want := range map[string]string{"read": "interrupted before it was done\n", "send v": "the outcome is unknown"} {
 		ctx, cancel := context.WithCancel(t.Context())
-		at := startServer(t, func(_ http.ResponseWriter, r *http.Request) {
+		addr := startServer(t, func(_ http.ResponseWriter, r *http.Request) {
 			_, _ = io.Copy(io.Discard, r.Body)
 			cancel()
 			<-r.Context().Done()
 		})
-		got := run(ctx, nil, append(strings.Fields(line), "--endpoints", at)...)
-		if got.code != ExitInterrupted || !strings.Contains(got.err, want) || got.out != "" {
+		got := run(ctx, nil, append(strings.Fields(line), "--endpoints", addr)...)
+		if got.code != ExitInterrupted || !strings.Contains(got.stderr, want) || got.stdout != "" {
 			t.Errorf("%s: %v", line, got)
 		}
 		cancel()
@@ -101,7 +101,7 @@ func TestAnInterruptEndsReadingStandardInput(t *testing.T) {
 			_, _ = out.Write([]byte("{")) // returns once the command is reading
 			cancel()
 		}()
-		if got := run(ctx, in, strings.Fields(line)...); got.code != ExitInterrupted || got.out != "" {
+		if got := run(ctx, in, strings.Fields(line)...); got.code != ExitInterrupted || got.stdout != "" {
 			t.Errorf("%s: %v", line, got)
 		}
 		_ = out.Close()
@@ -147,7 +147,8 @@ func TestWrongCommandLinesAreExplainedInASentence(t *testing.T) {
 		"local up --port-offset 60000": "port offset 60000",
 	} {
 		got := run(t.Context(), strings.NewReader(""), strings.Fields(line)...)
-		if got.code != ExitUsage || !strings.Contains(got.err, want) || !strings.HasSuffix(got.err, "see --help\n") || got.out != "" {
+		if got.code != ExitUsage || !strings.Contains(got.stderr, want) ||
+			!strings.HasSuffix(got.stderr, "see --help\n") || got.stdout != "" {
 			t.Errorf("%s: want %q\n%v", line, want, got)
 		}
 	}
@@ -167,31 +168,32 @@ func TestJSONOutputIsAloneOnStdout(t *testing.T) {
 	} {
 		got := run(t.Context(), nil, append(strings.Fields(line), "-o", "json")...)
 		var b bytes.Buffer
-		if err := json.Compact(&b, []byte(got.out)); err != nil || !strings.Contains(b.String(), want) || got.code != ExitOK {
+		if err := json.Compact(&b, []byte(got.stdout)); err != nil || !strings.Contains(b.String(), want) ||
+			got.code != ExitOK {
 			t.Errorf("%s: %v, %v", line, err, got)
 		}
 	}
 }
 
 func TestTablesKeepStrangeValuesOnOneLine(t *testing.T) {
-	at := serveJSON(t, 200, client.Page{Values: []client.Value{{Slot: 1, Value: "plain, ação"},
+	addr := serveJSON(t, 200, client.Page{Values: []client.Value{{Slot: 1, Value: "plain, ação"},
 		{Slot: 2, Position: 1, Value: "a\nb\x1b[2J"}, {Slot: 3}},
 		More: true, Next: client.Cursor{Slot: 3, Position: 1}})
-	got := run(t.Context(), nil, "read", "--endpoints", at)
+	got := run(t.Context(), nil, "read", "--endpoints", addr)
 	want := "SLOT  POSITION  VALUE\n1     0         plain, ação\n2     1         \"a\\nb\\x1b[2J\"\n3     0         \"\"\n"
-	if got.out != want || !strings.Contains(got.err, "--from 3.1") {
+	if got.stdout != want || !strings.Contains(got.stderr, "--from 3.1") {
 		t.Errorf("%v\nwant %s", got, want)
 	}
 }
 
 func TestAValueMayComeFromStandardInput(t *testing.T) {
 	var body string
-	at := startServer(t, func(w http.ResponseWriter, r *http.Request) {
+	addr := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		b, _ := io.ReadAll(r.Body)
 		body = strings.TrimSpace(string(b))
 		_ = json.NewEncoder(w).Encode(client.Sent{Status: "applied"})
 	})
-	t.Setenv("PAXOS_ENDPOINTS", ports.Closed(t)+", "+at)
+	t.Setenv("PAXOS_ENDPOINTS", ports.Closed(t)+", "+addr)
 	if got := run(t.Context(), strings.NewReader("a\n\"b\"\n"), "send", "-"); got.code != ExitOK || body != `{"value":"a\n\"b\"\n"}` {
 		t.Errorf("%s\n%v", body, got)
 	}
@@ -245,42 +247,46 @@ func serveEvents(w http.ResponseWriter, r *http.Request, id paxos.NodeID) {
 }
 
 func TestStatusShowsSilentNodesToo(t *testing.T) {
-	at := startFakeNodes(t)
-	got := run(t.Context(), nil, "status", "--endpoints", at)
+	addr := startFakeNodes(t)
+	got := run(t.Context(), nil, "status", "--endpoints", addr)
 	for _, want := range []string{"leads with ballot 5.proposer1; 3 acceptors answer, 2 are needed",
 		"member, 8 slots accepted", "connection refused", "dead"} {
-		if got.code != ExitUnavailable || !strings.Contains(got.out, want) {
+		if got.code != ExitUnavailable || !strings.Contains(got.stdout, want) {
 			t.Errorf("%q is missing: %v", want, got)
 		}
 	}
 	var st diagnose.Status
-	got = run(t.Context(), nil, "status", "--endpoints", at, "-o", "json")
-	if err := json.Unmarshal([]byte(got.out), &st); err != nil || !strings.Contains(got.err, "no learner is ready: nothing can be read") || st.Leader != "proposer1" || len(st.Nodes) != 3 || st.Nodes[2].Health != nil || st.Nodes[2].Problem == "" {
+	got = run(t.Context(), nil, "status", "--endpoints", addr, "-o", "json")
+	if err := json.Unmarshal([]byte(got.stdout), &st); err != nil || !strings.Contains(got.stderr,
+		"no learner is ready: nothing can be read") || st.Leader != "proposer1" || len(st.Nodes) != 3 ||
+		st.Nodes[2].Health != nil || st.Nodes[2].Problem == "" {
 		t.Errorf("%v: %v", err, got)
 	}
-	if got := run(t.Context(), nil, "init", "--endpoints", at); got.code != ExitOK || !strings.Contains(got.out, "before") {
+	if got := run(t.Context(), nil, "init", "--endpoints", addr); got.code != ExitOK ||
+		!strings.Contains(got.stdout, "before") {
 		t.Errorf("init: %v", got)
 	}
 }
 
 func TestLogsMergeAllNodesAndShowEachEventOnce(t *testing.T) {
 	t.Parallel()
-	at := startFakeNodes(t)
-	got := run(t.Context(), nil, "logs", "--endpoints", at)
+	addr := startFakeNodes(t)
+	got := run(t.Context(), nil, "logs", "--endpoints", addr)
 	var order []string
-	for line := range strings.Lines(got.out) {
+	for line := range strings.Lines(got.stdout) {
 		f := strings.Fields(line)
 		order = append(order, f[1]+" "+f[3])
 	}
 	want := "acceptor1 slot=1,proposer1 slot=1,acceptor1 slot=2,proposer1 slot=2,acceptor1 slot=3,proposer1 slot=3"
-	if got.code != ExitOK || strings.Join(order, ",") != want || !strings.Contains(got.err, "learner1 does not answer") {
-		t.Errorf("%v", got)
+	if got.code != ExitOK || strings.Join(order, ",") != want ||
+		!strings.Contains(got.stderr, "learner1 does not answer") {
+		t.Errorf("unexpected result: %v", got)
 	}
 	// With --follow, the streams break at once and are resumed again and again.
 	got = run(t.Context(), nil, "logs", "--follow", "--timeout", (3 * inspect.RetryInterval).String(), "--endpoints",
-		at, "-o", "json", "proposer1", "acceptor1")
+		addr, "-o", "json", "proposer1", "acceptor1")
 	seen := map[string]int{}
-	for line := range strings.Lines(got.out) {
+	for line := range strings.Lines(got.stdout) {
 		var e client.Event
 		if err := json.Unmarshal([]byte(line), &e); err != nil {
 			t.Fatal(err)
@@ -293,12 +299,13 @@ func TestLogsMergeAllNodesAndShowEachEventOnce(t *testing.T) {
 		}
 	}
 	if got.code != ExitOK || len(seen) != 6 {
-		t.Errorf("%v", got)
+		t.Errorf("unexpected result: %v", got)
 	}
-	if got := run(t.Context(), nil, "logs", "--endpoints", at, "nobody"); got.code != ExitNotFound {
-		t.Errorf("%v", got)
+	if got := run(t.Context(), nil, "logs", "--endpoints", addr, "nobody"); got.code != ExitNotFound {
+		t.Errorf("unexpected result: %v", got)
 	}
-	if got := run(t.Context(), nil, "logs", "--endpoints", at, "--since", time.Second.String(), "proposer1"); got.code != ExitOK || got.out != "" {
+	if got := run(t.Context(), nil, "logs", "--endpoints", addr, "--since", time.Second.String(),
+		"proposer1"); got.code != ExitOK || got.stdout != "" {
 		t.Errorf("events of a past year: %v", got)
 	}
 }
@@ -306,17 +313,20 @@ func TestLogsMergeAllNodesAndShowEachEventOnce(t *testing.T) {
 func TestCompletionKnowsTheNodes(t *testing.T) {
 	t.Chdir(t.TempDir())
 	got := run(t.Context(), nil, "__complete", "local", "kill", "")
-	if got.code != ExitOK || !strings.Contains(got.out, "acceptor3\tacceptor at 127.0.0.1:4003") || !strings.Contains(got.out, "leader\t") {
-		t.Errorf("%v", got)
+	if got.code != ExitOK || !strings.Contains(got.stdout, "acceptor3\tacceptor at 127.0.0.1:4003") ||
+		!strings.Contains(got.stdout, "leader\t") {
+		t.Errorf("unexpected result: %v", got)
 	}
-	if got := run(t.Context(), nil, "__complete", "local", "start", ""); got.code != ExitOK || strings.Contains(got.out, "leader\t") {
+	if got := run(t.Context(), nil, "__complete", "local", "start", ""); got.code != ExitOK ||
+		strings.Contains(got.stdout, "leader\t") {
 		t.Errorf("completion of local start must succeed and not offer leader: %v", got)
 	}
 }
 
 func TestCobrasOwnCommandsStillWork(t *testing.T) {
 	for line, want := range map[string]string{"help": "Usage:", "help local up": "paxosctl local up", "completion bash": "bash completion", "completion": "Usage:", "send --help": "VALUE"} {
-		if got := run(t.Context(), nil, strings.Fields(line)...); got.code != ExitOK || !strings.Contains(got.out, want) {
+		if got := run(t.Context(), nil, strings.Fields(line)...); got.code != ExitOK ||
+			!strings.Contains(got.stdout, want) {
 			t.Errorf("%s: %v", line, got)
 		}
 	}
@@ -324,12 +334,12 @@ func TestCobrasOwnCommandsStillWork(t *testing.T) {
 
 func TestOutcomeKeyFlagEscapesASessionLikeKey(t *testing.T) {
 	var paths []string
-	at := startServer(t, func(w http.ResponseWriter, r *http.Request) {
+	addr := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		paths = append(paths, r.URL.EscapedPath())
 		_ = json.NewEncoder(w).Encode(client.Outcome{Status: "applied", Slot: 1})
 	})
-	run(t.Context(), nil, "outcome", "--endpoints", at, "00000000000000ab/3")
-	run(t.Context(), nil, "outcome", "--endpoints", at, "--key", "00000000000000ab/3")
+	run(t.Context(), nil, "outcome", "--endpoints", addr, "00000000000000ab/3")
+	run(t.Context(), nil, "outcome", "--endpoints", addr, "--key", "00000000000000ab/3")
 	if strings.Join(paths, " ") != "/outcome/00000000000000ab/3 /outcome/00000000000000ab%2F3" {
 		t.Error(paths)
 	}

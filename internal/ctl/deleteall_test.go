@@ -13,15 +13,17 @@ import (
 func TestRangeDeleteOfEmptyKeyRequiresAll(t *testing.T) {
 	closed := ports.Closed(t)
 	for _, args := range [][]string{{"del", "--prefix", ""}, {"del", "", "--end", "m"}} {
-		if got := run(t.Context(), nil, append(args, "--endpoints", closed)...); got.code != ExitUsage || !strings.Contains(got.err, "--all") {
+		if got := run(t.Context(), nil, append(args, "--endpoints", closed)...); got.code != ExitUsage ||
+			!strings.Contains(got.stderr, "--all") {
 			t.Errorf("%q: %v", args, got)
 		}
 	}
-	if got := run(t.Context(), strings.NewReader("\ndel --prefix \"\""), "txn", "--endpoints", closed); got.code != ExitUsage || !strings.Contains(got.err, "--all") {
+	if got := run(t.Context(), strings.NewReader("\ndel --prefix \"\""), "txn", "--endpoints",
+		closed); got.code != ExitUsage || !strings.Contains(got.stderr, "--all") {
 		t.Errorf("txn: %v", got)
 	}
 	var request string
-	at := startServer(t, func(w http.ResponseWriter, r *http.Request) {
+	addr := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		request = r.Method + " " + r.URL.Path + "?" + r.URL.RawQuery + " " + string(body)
 		_, _ = io.WriteString(w, `{"succeeded":true}`)
@@ -30,15 +32,15 @@ func TestRangeDeleteOfEmptyKeyRequiresAll(t *testing.T) {
 		"DELETE /kv/?prefix=": {"del", "--prefix", "", "--all"}, "DELETE /kv/?end=m": {"del", "", "--end", "m", "--all"},
 		`{"delete":{"key":"","prefix":true}}`: {"txn"},
 	} {
-		got := run(t.Context(), strings.NewReader("\ndel --prefix \"\" --all"), append(args, "--endpoints", at)...)
+		got := run(t.Context(), strings.NewReader("\ndel --prefix \"\" --all"), append(args, "--endpoints", addr)...)
 		if got.code != ExitOK || !strings.Contains(request, want) {
-			t.Errorf("%q: %s, not %s; %v", args, request, want, got)
+			t.Errorf("%q: request = %s, want %s; %v", args, request, want, got)
 		}
 	}
 }
 
 func TestEmptyArgumentsDoNotSelectAllKeys(t *testing.T) {
-	at := serveJSON(t, http.StatusOK, struct{}{})
+	addr := serveJSON(t, http.StatusOK, struct{}{})
 	for _, x := range []struct {
 		args     []string
 		code     int
@@ -53,8 +55,8 @@ func TestEmptyArgumentsDoNotSelectAllKeys(t *testing.T) {
 		{[]string{"role", "grant", "t", "read", "", "--end", "m", "--all"}, ExitOK, "may read all keys before m"},
 		{[]string{"put", "k", "v", "--user", ""}, ExitUsage, "--user is empty"},
 	} {
-		got := run(t.Context(), nil, append(x.args, "--endpoints", at)...)
-		if got.code != x.code || !strings.Contains(got.err, x.wantText) {
+		got := run(t.Context(), nil, append(x.args, "--endpoints", addr)...)
+		if got.code != x.code || !strings.Contains(got.stderr, x.wantText) {
 			t.Errorf("%q: %v", x.args, got)
 		}
 	}

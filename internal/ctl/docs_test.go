@@ -47,7 +47,7 @@ func visitCommands(cmd *cobra.Command, f func(*cobra.Command)) {
 
 func TestEveryCommandHasHelpExamplesAndExitCodes(t *testing.T) {
 	visitCommands(newRoot(&cli.Env{}), func(cmd *cobra.Command) {
-		help := run(t.Context(), nil, append(strings.Fields(cmd.CommandPath())[1:], "--help")...).out
+		help := run(t.Context(), nil, append(strings.Fields(cmd.CommandPath())[1:], "--help")...).stdout
 		if strings.Contains(help, "--password-file string") || strings.Contains(help, exitCodesHelp()) {
 			t.Errorf("%s repeats common flags or exit codes:\n%s", cmd.CommandPath(), help)
 		}
@@ -89,7 +89,7 @@ func TestHelpHasCommonFlagsAndExitCodesOnce(t *testing.T) {
 		{"lock --help", "--timeout duration"},
 	} {
 		if got := run(t.Context(), nil, strings.Fields(c.line)...); got.code != ExitOK ||
-			strings.Count(got.out, c.want) != 1 {
+			strings.Count(got.stdout, c.want) != 1 {
 			t.Errorf("%s: want %q once\n%v", c.line, c.want, got)
 		}
 	}

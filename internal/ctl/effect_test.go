@@ -64,8 +64,8 @@ func TestEffectIsReportedWhenOutputFails(t *testing.T) {
 		}
 	}
 	var errs bytes.Buffer
-	at := serveJSON(t, 200, client.Got{KV: client.KV{Key: "n", Value: strPtr("7")}})
-	code := Run(t.Context(), []string{"paxosctl", "get", "n", "--endpoints", at}, Streams{Out: full, Err: &errs})
+	addr := serveJSON(t, 200, client.Got{KV: client.KV{Key: "n", Value: strPtr("7")}})
+	code := Run(t.Context(), []string{"paxosctl", "get", "n", "--endpoints", addr}, Streams{Out: full, Err: &errs})
 	if code != ExitError || strings.Contains(errs.String(), "it was done") {
 		t.Errorf("a read changes nothing: exit code %d: %s", code, errs.String())
 	}

@@ -40,25 +40,25 @@ func kvPathHandler(puts *[]string) http.HandlerFunc {
 func TestEndpointMustNotContainAnAPIPath(t *testing.T) {
 	t.Chdir(t.TempDir())
 	var puts []string
-	at := startServer(t, kvPathHandler(&puts))
+	addr := startServer(t, kvPathHandler(&puts))
 	proxy := startServer(t, http.StripPrefix("/kv", kvPathHandler(&puts)).ServeHTTP)
 	for _, x := range []struct {
 		endpoint, source string
 		code             int
 		wantText         string
 	}{
-		{"http://" + at + "/kv", "--endpoints", ExitUsage, "no client service answers under the path /kv"},
-		{at + "/kv/", "--endpoints", ExitUsage, "without the path: http://" + at},
-		{at + "/kv/kv", "--endpoints", ExitUsage, "nothing was changed"},
-		{at + "/other", "--endpoints", ExitUsage, "under the path /other"},
-		{"http://" + at + "/kv", "$PAXOS_ENDPOINTS", ExitUsage, "$PAXOS_ENDPOINTS: no client service"},
-		{"http://" + at + "?prefix", "--endpoints", ExitUsage, "is a page or a request"},
-		{"http://" + at + "/#keys", "--endpoints", ExitUsage, "without it: http://" + at},
+		{"http://" + addr + "/kv", "--endpoints", ExitUsage, "no client service answers under the path /kv"},
+		{addr + "/kv/", "--endpoints", ExitUsage, "without the path: http://" + addr},
+		{addr + "/kv/kv", "--endpoints", ExitUsage, "nothing was changed"},
+		{addr + "/other", "--endpoints", ExitUsage, "under the path /other"},
+		{"http://" + addr + "/kv", "$PAXOS_ENDPOINTS", ExitUsage, "$PAXOS_ENDPOINTS: no client service"},
+		{"http://" + addr + "?prefix", "--endpoints", ExitUsage, "is a page or a request"},
+		{"http://" + addr + "/#keys", "--endpoints", ExitUsage, "without it: http://" + addr},
 		{"127.0.0.1", "--endpoints", ExitUsage, "is not host:port"},
 		{"127.0.0.1", "$PAXOS_ENDPOINTS", ExitUsage, "$PAXOS_ENDPOINTS: address"},
-		{"https://" + at, "--endpoints", ExitUnavailable, "there is no TLS at that port"},
-		{"http://" + at + "/", "--endpoints", ExitOK, ""},
-		{at, "$PAXOS_ENDPOINTS", ExitOK, ""},
+		{"https://" + addr, "--endpoints", ExitUnavailable, "there is no TLS at that port"},
+		{"http://" + addr + "/", "--endpoints", ExitOK, ""},
+		{addr, "$PAXOS_ENDPOINTS", ExitOK, ""},
 		{"http://" + proxy + "/kv", "--endpoints", ExitOK, ""}, // a proxy's prefix, whatever it is called
 	} {
 		puts = nil
@@ -70,7 +70,7 @@ func TestEndpointMustNotContainAnAPIPath(t *testing.T) {
 			t.Setenv("PAXOS_ENDPOINTS", x.endpoint)
 		}
 		got := run(t.Context(), nil, args...)
-		if got.code != x.code || !strings.Contains(got.err, x.wantText) ||
+		if got.code != x.code || !strings.Contains(got.stderr, x.wantText) ||
 			(strings.Join(puts, " ") == "color") != (x.code == ExitOK) {
 			t.Errorf("%s %s: want exit code %d and %q; put %q\n%v", x.source, x.endpoint, x.code, x.wantText, puts, got)
 		}

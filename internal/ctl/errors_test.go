@@ -21,8 +21,8 @@ func TestErrorsAreJSONWithJSONOutput(t *testing.T) {
 	changed := client.Problem{Type: "urn:paxos:condition-failed", Title: "Precondition Failed", Detail: "it is not so",
 		Current: &kv}
 	for _, x := range []struct {
-		line, at string
-		want     cli.Problem // its texts are matched as substrings
+		line, addr string
+		want       cli.Problem // its texts are matched as substrings
 	}{
 		{"put --if-missing a 8 -o json", serveJSON(t, 412, changed),
 			cli.Problem{Problem: client.Problem{Type: "urn:paxos:condition-failed", Detail: "it is not so",
@@ -47,9 +47,9 @@ func TestErrorsAreJSONWithJSONOutput(t *testing.T) {
 			cli.Problem{Problem: client.Problem{Type: "urn:paxos:unknown", Detail: "nobody knows",
 				Hint: "paxosctl burn 00000000000000ab/3"}, Status: 504, Exit: ExitUnknown}},
 	} {
-		got := run(t.Context(), nil, append(strings.Fields(x.line), "--endpoints", x.at)...)
+		got := run(t.Context(), nil, append(strings.Fields(x.line), "--endpoints", x.addr)...)
 		var report map[string]cli.Problem
-		err := json.Unmarshal([]byte(got.err), &report)
+		err := json.Unmarshal([]byte(got.stderr), &report)
 		p := report["error"]
 		if err != nil || p.Type != x.want.Type || p.Status != x.want.Status || p.Exit != x.want.Exit ||
 			got.code != x.want.Exit || p.Title != x.want.Title ||
@@ -59,7 +59,7 @@ func TestErrorsAreJSONWithJSONOutput(t *testing.T) {
 		}
 	}
 	got := run(t.Context(), nil, "lock", "x", "--nonsense", "--", "curl", "-o", "json")
-	if strings.Contains(got.err, "{") {
+	if strings.Contains(got.stderr, "{") {
 		t.Errorf("-o json after -- was taken as a flag of paxosctl: %v", got)
 	}
 }
@@ -67,23 +67,23 @@ func TestErrorsAreJSONWithJSONOutput(t *testing.T) {
 func TestHintsNameOnlyFlagsOfTheCommand(t *testing.T) {
 	t.Chdir(t.TempDir())
 	hint := "ask again, wait longer with ?timeout=, or take an older answer with ?consistency=stale"
-	at := serveJSON(t, 503, client.Problem{Type: "urn:paxos:no-quorum", Detail: "no quorum", Hint: hint})
-	alone := serveJSON(t, 503, client.Problem{Type: "urn:paxos:no-quorum", Detail: "no quorum",
+	addr := serveJSON(t, 503, client.Problem{Type: "urn:paxos:no-quorum", Detail: "no quorum", Hint: hint})
+	shortHintAddr := serveJSON(t, 503, client.Problem{Type: "urn:paxos:no-quorum", Detail: "no quorum",
 		Hint: "start acceptors, or take an older answer with ?consistency=stale"})
-	for _, x := range []struct{ line, at, want string }{
-		{"get a", at,
+	for _, x := range []struct{ line, addr, want string }{
+		{"get a", addr,
 			"no quorum\nask again, wait longer with --timeout, or take an older answer with --consistency stale\n"},
-		{"compact --keep 3", at, "no quorum\nask again, wait longer with --timeout\n"},
-		{"lock --show l", alone, "no quorum\nstart acceptors\n"},
-		{"lease list", alone, "no quorum\nstart acceptors\n"},
+		{"compact --keep 3", addr, "no quorum\nask again, wait longer with --timeout\n"},
+		{"lock --show l", shortHintAddr, "no quorum\nstart acceptors\n"},
+		{"lease list", shortHintAddr, "no quorum\nstart acceptors\n"},
 	} {
-		words := append(strings.Fields(x.line), "--timeout", "300ms", "--endpoints", x.at)
-		if got := run(t.Context(), nil, words...); got.err != x.want {
+		words := append(strings.Fields(x.line), "--timeout", "300ms", "--endpoints", x.addr)
+		if got := run(t.Context(), nil, words...); got.stderr != x.want {
 			t.Errorf("%s: %v\nwant %s", x.line, got, x.want)
 		}
 	}
-	if got := run(t.Context(), nil, "put", "", "x", "--endpoints", at); got.code != ExitUsage ||
-		!strings.HasSuffix(got.err, "see --help\n") {
+	if got := run(t.Context(), nil, "put", "", "x", "--endpoints", addr); got.code != ExitUsage ||
+		!strings.HasSuffix(got.stderr, "see --help\n") {
 		t.Errorf("no key: %v", got)
 	}
 }
@@ -92,23 +92,23 @@ func TestWatchThatNeverOpensIsReported(t *testing.T) {
 	t.Parallel()
 	dead := ports.Closed(t)
 	hangs := startServer(t, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
-	for at, want := range map[string]string{
+	for addr, want := range map[string]string{
 		dead: "connection refused",
 		serveProblem(t, 503, "no-learner", "no one"): "no one",
 		hangs: "gave no answer",
 	} {
 		t.Run(want, func(t *testing.T) {
 			t.Parallel()
-			got := run(t.Context(), nil, "watch", "a", "--timeout", "1500ms", "--endpoints", at)
-			if got.code != ExitUnavailable || strings.Count(got.err, "waiting for "+at+" to answer") != 1 ||
-				!strings.Contains(got.err, "nothing was watched: ") || !strings.Contains(got.err, want) {
+			got := run(t.Context(), nil, "watch", "a", "--timeout", "1500ms", "--endpoints", addr)
+			if got.code != ExitUnavailable || strings.Count(got.stderr, "waiting for "+addr+" to answer") != 1 ||
+				!strings.Contains(got.stderr, "nothing was watched: ") || !strings.Contains(got.stderr, want) {
 				t.Errorf("%s: %v", want, got)
 			}
 		})
 	}
 }
 
-func TestShortMessagesOfCommands(t *testing.T) {
+func TestOutputAndExitCodesOfSmallCases(t *testing.T) {
 	t.Chdir(t.TempDir())
 	kv := client.KV{Key: "a", Value: strPtr("7"), Mod: 5, Version: 3}
 	var sentTTL string
@@ -121,9 +121,9 @@ func TestShortMessagesOfCommands(t *testing.T) {
 		_ = json.NewEncoder(w).Encode(client.Leased{Lease: client.Lease{ID: 0xab, TTL: words.TTL}})
 	})
 	for _, x := range []struct {
-		line, at string
-		code     int
-		want     string // on either stream
+		line, addr string
+		code       int
+		want       string // on either stream
 	}{
 		{"del nokey -o json", serveJSON(t, 200, client.Written{Revision: 5}), ExitOK, `"deleted": "0"`},
 		{"put a 8 --prev", serveJSON(t, 200, client.Written{Key: &kv, Prev: []client.KV{kv}}), ExitOK,
@@ -144,22 +144,23 @@ func TestShortMessagesOfCommands(t *testing.T) {
 		{"version", ports.Closed(t), ExitUnavailable, "paxosctl version "},
 	} {
 		words := strings.Fields(x.line)
-		if x.at != "" {
+		if x.addr != "" {
 			words = append([]string{words[0]}, words...)
-			words[1] = "--endpoints=" + x.at
+			words[1] = "--endpoints=" + x.addr
 			if words[0] == "lease" {
 				words[1], words[2] = words[2], words[1]
 			}
 		}
-		if got := run(t.Context(), nil, words...); got.code != x.code || !strings.Contains(got.out+got.err, x.want) {
+		if got := run(t.Context(), nil, words...); got.code != x.code ||
+			!strings.Contains(got.stdout+got.stderr, x.want) {
 			t.Errorf("%s: want %d and %q: %v", x.line, x.code, x.want, got)
 		}
 	}
 	if sentTTL != "5000" {
-		t.Errorf("5 means %s ms", sentTTL)
+		t.Errorf("lease grant 5 sent a TTL of %s ms, want 5000", sentTTL)
 	}
-	if a, b := run(t.Context(), nil, "version"), run(t.Context(), nil, "--version"); a.out != b.out {
-		t.Errorf("%q is not %q", a.out, b.out)
+	if a, b := run(t.Context(), nil, "version"), run(t.Context(), nil, "--version"); a.stdout != b.stdout {
+		t.Errorf("version prints %q, but --version prints %q", a.stdout, b.stdout)
 	}
 }
 
@@ -167,23 +168,23 @@ func TestDataDirectoryComesFromTheEnvironment(t *testing.T) {
 	t.Chdir(t.TempDir())
 	t.Setenv("PAXOS_DATA", "elsewhere")
 	if got := run(t.Context(), nil, "local", "status"); got.code != ExitNotFound ||
-		!strings.Contains(got.err, "elsewhere") {
-		t.Error(got)
+		!strings.Contains(got.stderr, "elsewhere") {
+		t.Errorf("unexpected result: %v", got)
 	}
-	if got := run(t.Context(), nil, "local", "status", "--data", "here"); !strings.Contains(got.err, "in here") {
-		t.Error(got)
+	if got := run(t.Context(), nil, "local", "status", "--data", "here"); !strings.Contains(got.stderr, "in here") {
+		t.Errorf("unexpected result: %v", got)
 	}
 }
 
 func TestHintWithoutALeaderPointsToAcceptors(t *testing.T) {
 	t.Chdir(t.TempDir())
 	proposer := serveJSON(t, 200, client.Leader{Node: "proposer1", Answering: 1, Needed: 2})
-	at := serveJSON(t, 200, client.Members{Members: []client.Member{{ID: "proposer1", Role: paxos.ProposerRole,
+	addr := serveJSON(t, 200, client.Members{Members: []client.Member{{ID: "proposer1", Role: paxos.ProposerRole,
 		REST: proposer, State: "alive"}}})
-	got := run(t.Context(), nil, "leader", "--endpoints", at)
-	if got.code != ExitUnavailable || !strings.Contains(got.err, "hears 1 acceptor of 2 needed") ||
-		!strings.Contains(got.err, "start acceptors; paxosctl status") ||
-		strings.Contains(got.err, "is the cluster there") {
-		t.Errorf("%v", got)
+	got := run(t.Context(), nil, "leader", "--endpoints", addr)
+	if got.code != ExitUnavailable || !strings.Contains(got.stderr, "hears 1 acceptor of 2 needed") ||
+		!strings.Contains(got.stderr, "start acceptors; paxosctl status") ||
+		strings.Contains(got.stderr, "is the cluster there") {
+		t.Errorf("unexpected result: %v", got)
 	}
 }

@@ -30,7 +30,7 @@ const (
 type exitCase struct {
 	name string
 	code int
-	at   string // the endpoint
+	addr string // the endpoint
 	line string
 	err  string // part of stderr
 }
@@ -48,7 +48,7 @@ func exitCases(t *testing.T) []exitCase {
 		{"a burnt key", ExitOK, serveJSON(t, 200, client.Outcome{Status: "burnt", Slot: 7}), "burn k", ""},
 		{"a value that is refused", ExitUsage, serveJSON(t, 413, client.Problem{Detail: "too large"}), "send v",
 			"too large"},
-		{"an outcome of what failed", ExitConflict, serveJSON(t, 200, client.Outcome{Status: "failed", Slot: 7,
+		{"the outcome of a failed command", ExitConflict, serveJSON(t, 200, client.Outcome{Status: "failed", Slot: 7,
 			Result: json.RawMessage(`{"detail":"no number there"}`)}), "outcome k",
 			"k changed nothing: no number there"},
 		{"an outcome whose condition did not hold", ExitConflict, serveJSON(t, 200, client.Outcome{Status: "applied",
@@ -58,7 +58,7 @@ func exitCases(t *testing.T) []exitCase {
 		{"a condition on a key that is not there", ExitConflict,
 			serveProblem(t, 412, "condition-failed", "it is not so"),
 			"put --if-match 7 a 8", "the key does not exist"},
-		{"an outcome that nobody saw", ExitNotFound, serveJSON(t, 200,
+		{"the outcome of a command that was not seen", ExitNotFound, serveJSON(t, 200,
 			client.Outcome{Status: "not-seen", Learner: "learner1"}), "outcome k", "not seen at learner1"},
 		{"an outcome of a session that is gone", ExitNotFound, serveJSON(t, 200, client.Outcome{Status: "expired",
 			Learner: "learner1"}), "outcome 00000000000000ab/3", "the outcome is forgotten"},
@@ -67,7 +67,7 @@ func exitCases(t *testing.T) []exitCase {
 			"burn 00000000000000ab/3", "can no longer be applied"},
 		{"no such endpoint", ExitNotFound, serveJSON(t, 404, client.Problem{Detail: "nothing there"}), "read",
 			"nothing there"},
-		{"a key with two values", ExitConflict, serveJSON(t, 422,
+		{"an idempotency key reused for another value", ExitConflict, serveJSON(t, 422,
 			client.Problem{Detail: "used for another", Hint: "draw a new key"}), "send --key k v", "draw a new key"},
 		{"an expired command", ExitConflict, serveJSON(t, 409,
 			client.Problem{Type: "urn:paxos:session_expired", Detail: "too old"}), "send v", "too old"},
@@ -75,26 +75,28 @@ func exitCases(t *testing.T) []exitCase {
 			"burn k", "k is not burnt: it is applied"},
 		{"no quorum", ExitUnavailable, serveJSON(t, 503,
 			client.Problem{Type: "urn:paxos:not-applied", Detail: "no quorum"}), "send v", "no quorum"},
-		{"nobody there", ExitUnavailable, ports.Closed(t), "send v", "connection refused"},
-		{"nobody to read from", ExitUnavailable, ports.Closed(t), "read --all", "connection refused"},
-		{"no nodes to look at", ExitUnavailable, ports.Closed(t), "status", "connection refused"},
+		{"send to a closed port", ExitUnavailable, ports.Closed(t), "send v", "connection refused"},
+		{"read from a closed port", ExitUnavailable, ports.Closed(t), "read --all", "connection refused"},
+		{"status of a closed port", ExitUnavailable, ports.Closed(t), "status", "connection refused"},
 		{"no leader", ExitUnavailable, serveJSON(t, 200, client.Members{}), "leader", "no proposer leads"},
 		{"an unknown outcome", ExitUnknown, serveJSON(t, 504, unknown), "send v",
 			"paxosctl outcome 00000000000000ab/3 shows"},
 		{"an unknown outcome of a key", ExitUnknown, serveJSON(t, 504, unknown),
 			"send --key k v", "paxosctl burn k cancels"},
-		{"an unknown outcome of a key like a name", ExitUnknown, serveJSON(t, 504, unknown),
+		{"an unknown outcome of a key that needs quoting", ExitUnknown, serveJSON(t, 504, unknown),
 			"send --key ab'/3 v", `paxosctl burn 'ab'\''/3' cancels`},
 		{"an unknown outcome of a burn", ExitUnknown, serveJSON(t, 504, unknown), "burn --key 00000000000000ab/3",
 			"paxosctl outcome --key 00000000000000ab/3 shows"},
-		{"a key like a name that nobody saw", ExitNotFound, serveJSON(t, 200, client.Outcome{Status: "not-seen"}),
+		{"an unseen key that looks like SESSION/SEQUENCE", ExitNotFound,
+			serveJSON(t, 200, client.Outcome{Status: "not-seen"}),
 			"outcome --key 00000000000000ab/3", "paxosctl burn --key 00000000000000ab/3"},
-		{"a settled command", ExitConflict, serveJSON(t, 200, client.Outcome{Status: "confirmed"}), "burn k",
+		{"a burn of a command confirmed long ago", ExitConflict, serveJSON(t, 200, client.Outcome{Status: "confirmed"}),
+			"burn k",
 			"long ago"},
-		{"a value like a flag", ExitUsage, ports.Closed(t), "send -dash", "paxosctl send -- -dash"},
+		{"a value that looks like a flag", ExitUsage, ports.Closed(t), "send -dash", "paxosctl send -- -dash"},
 		{"a hint for users of REST", ExitUnavailable, serveJSON(t, 503, client.Problem{Type: "urn:paxos:no-learner",
 			Hint: "see /gossip/nodes for a list of the nodes"}), "read", "paxosctl members lists the nodes"},
-		{"an unknown outcome without a name", ExitUnknown, serveJSON(t, 502, "no"), "send v",
+		{"an unknown outcome without key or sequence number", ExitUnknown, serveJSON(t, 502, "no"), "send v",
 			"look for the value with paxosctl read"},
 	}
 }
@@ -102,19 +104,20 @@ func exitCases(t *testing.T) []exitCase {
 func TestExitCodesMatchTheirCauses(t *testing.T) {
 	t.Chdir(t.TempDir()) // where there is no local cluster
 	for _, x := range exitCases(t) {
-		got := run(t.Context(), strings.NewReader(""), append(strings.Fields(x.line), "--endpoints", x.at)...)
-		if got.code != x.code || !strings.Contains(got.err, x.err) || x.code == ExitOK && x.err == "" && got.err != "" {
+		got := run(t.Context(), strings.NewReader(""), append(strings.Fields(x.line), "--endpoints", x.addr)...)
+		if got.code != x.code || !strings.Contains(got.stderr, x.err) ||
+			x.code == ExitOK && x.err == "" && got.stderr != "" {
 			t.Errorf("%s: want exit code %d and %q\n%v", x.name, x.code, x.err, got)
 		}
 		// outcome and burn also print a negative result.
 		printsResult := (strings.HasPrefix(x.line, "outcome") || strings.HasPrefix(x.line, "burn")) &&
 			x.code != ExitUnknown
-		if (got.out == "") == (x.code == ExitOK || printsResult) {
+		if (got.stdout == "") == (x.code == ExitOK || printsResult) {
 			t.Errorf("%s: results go to stdout, and nothing else does\n%v", x.name, got)
 		}
 	}
 	got := run(t.Context(), iotest.ErrReader(errors.New("no input today")), "send", "-")
-	if got.code != ExitError || !strings.Contains(got.err, "no input today") {
+	if got.code != ExitError || !strings.Contains(got.stderr, "no input today") {
 		t.Errorf("an input that cannot be read: %v", got)
 	}
 }

@@ -8,6 +8,9 @@ import (
 	"paxos/paxos"
 )
 
+// A fakeCluster (explain_test.go) is a set of servers with health reports that a test sets. A scenario is a fault in
+// it, with the exit code that paxosctl explain must then return.
+
 var threeAcceptors, fourAcceptors = []paxos.NodeID{"acceptor1", "acceptor2", "acceptor3"},
 	[]paxos.NodeID{"acceptor1", "acceptor2", "acceptor3", "acceptor4"}
 
@@ -67,17 +70,17 @@ func TestExplainCorrectsAWrongAcceptorListWithoutDeleting(t *testing.T) {
 			"-p '{\"data\":{\"PAXOS_ACCEPTORS\":\"acceptor1,acceptor2,acceptor3\"}}'  # ",
 		"\n  kubectl --context here -n paxos rollout restart deployment proposer1 proposer2 proposer3 acceptor1  ",
 	} {
-		if !strings.Contains(got.out, want) {
+		if !strings.Contains(got.stdout, want) {
 			t.Errorf("want %q", want)
 		}
 	}
 	for _, bad := range []string{"deploy-paxos-k8s.sh", "cleanup", "human", "\n  acceptor4"} {
-		if strings.Contains(got.out+got.err, bad) {
+		if strings.Contains(got.stdout+got.stderr, bad) {
 			t.Errorf("the output must not contain %q", bad)
 		}
 	}
 	if got.code != ExitUnavailable || t.Failed() {
-		t.Fatalf("%v", got)
+		t.Fatalf("unexpected result: %v", got)
 	}
 }
 
@@ -101,8 +104,8 @@ func TestExplainAdvisesDeletesOnlyIfTheyFreeSpace(t *testing.T) {
 		fc.health["acceptor2"].Disk = fc.health["acceptor3"].Disk // one full disk would not stop writes
 		_, entry := fc.start(func(_ int, address string) string { return address })
 		got := run(t.Context(), nil, "explain", "--endpoints", entry)
-		if got.code != ExitUnavailable || strings.Contains(got.out+got.err, "paxosctl compact") != wantAdvice ||
-			!strings.Contains(got.out, "acceptor3 has no room: "+why) {
+		if got.code != ExitUnavailable || strings.Contains(got.stdout+got.stderr, "paxosctl compact") != wantAdvice ||
+			!strings.Contains(got.stdout, "acceptor3 has no room: "+why) {
 			t.Errorf("%q: want deletes advised: %v\n%v", why, wantAdvice, got)
 		}
 	}

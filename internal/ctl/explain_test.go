@@ -58,7 +58,8 @@ func newFakeCluster(t *testing.T) *fakeCluster {
 	return fc
 }
 
-// setView sets how a proposer sees an acceptor.
+// setView sets how a proposer sees an acceptor. A view has the JSON fields of api.Seen: "heard" means that the acceptor
+// has answered at some time, and "answering" that it does so now.
 func (fc *fakeCluster) setView(proposer paxos.NodeID, acceptor string, view map[string]any) {
 	view["node"] = acceptor
 	list, _ := fc.state[proposer]["acceptors"].([]any)
@@ -108,7 +109,7 @@ func (fc *fakeCluster) wipeDisks(ids ...paxos.NodeID) {
 	}
 }
 
-// clearLeader makes all proposers followers, each of which hears this many acceptors.
+// clearLeader makes all proposers followers. answering is how many acceptors answer each of them.
 func (fc *fakeCluster) clearLeader(answering int) {
 	for _, id := range []paxos.NodeID{"proposer1", "proposer2", "proposer3"} {
 		s := fc.state[id]
@@ -185,7 +186,7 @@ var scenarios = map[string]scenario{
 	"disk-full": {func(fc *fakeCluster) {
 		fc.setView("proposer2", "acceptor3", map[string]any{"answering": true, "heard": true, "disk_full": true})
 	}, ExitOK},
-	"clone": {func(fc *fakeCluster) { // only one proposer and one learner have noticed it; the clone has not
+	"clone": {func(fc *fakeCluster) { // one proposer and one learner have noticed the clone
 		why := "it went back: it had 9000 records before, and 8000 when start 7 began"
 		fc.setView("proposer2", "acceptor3",
 			map[string]any{"heard": true, "silent_ms": "200", "standing": "member", "cloned": why})
@@ -206,16 +207,16 @@ var scenarios = map[string]scenario{
 	}, ExitUnavailable},
 	"no-proposer": {func(fc *fakeCluster) { fc.kill("proposer1", "proposer2", "proposer3") }, ExitUnavailable},
 	"no-client":   {func(fc *fakeCluster) { fc.kill("client1", "client2") }, ExitUnavailable},
-	"cut-off": {func(fc *fakeCluster) { // from the proposers, not from here
+	"cut-off": {func(fc *fakeCluster) { // two acceptors answer paxosctl, but not the proposers
 		fc.clearLeader(1)
 		fc.setAllViews("acceptor1", map[string]any{"heard": true, "silent_ms": "9000"})
 		fc.setAllViews("acceptor2", map[string]any{"heard": true, "silent_ms": "9000"})
 	}, ExitUnavailable},
-	"leader-left-alone": {func(fc *fakeCluster) { // and it has not stepped down yet
+	"leader-left-alone": {func(fc *fakeCluster) { // the leader has lost its quorum, but not stepped down
 		fc.state["proposer2"]["acceptors_answering"] = 1
 	}, ExitUnavailable},
 	"election": {func(fc *fakeCluster) { fc.clearLeader(3) }, ExitUnavailable},
-	"after-a-start": {func(fc *fakeCluster) { // nobody has been asked yet, or for long enough
+	"after-a-start": {func(fc *fakeCluster) { // the proposers have only just started
 		fc.clearLeader(0)
 		for _, id := range []paxos.NodeID{"proposer1", "proposer2", "proposer3"} {
 			fc.state[id]["fresh"] = true
@@ -223,11 +224,11 @@ var scenarios = map[string]scenario{
 		fc.setAllViews("acceptor2", map[string]any{})
 		fc.setAllViews("acceptor3", map[string]any{})
 	}, ExitUnavailable},
-	"election-after-a-start": {func(fc *fakeCluster) { // their reports about themselves are out of date
+	"election-after-a-start": {func(fc *fakeCluster) { // one proposer has only just started
 		fc.clearLeader(0)
 		fc.state["proposer1"]["fresh"] = true
 	}, ExitUnavailable},
-	"disk-was-full": {func(fc *fakeCluster) { // according to an earlier leader, but not to the current one
+	"disk-was-full": {func(fc *fakeCluster) { // only an earlier leader saw a full disk
 		fc.setView("proposer1", "acceptor3",
 			map[string]any{"answering": true, "heard": true, "standing": "member", "disk_full": true})
 	}, ExitOK},
@@ -236,7 +237,7 @@ var scenarios = map[string]scenario{
 		fc.forgetCluster("proposer1", "proposer2", "proposer3")
 		fc.wipeDisks("acceptor1", "acceptor2", "acceptor3")
 	}, ExitUnavailable},
-	"two-disks-lost": {func(fc *fakeCluster) { // and the third acceptor may still have its own
+	"two-disks-lost": {func(fc *fakeCluster) { // the silent third acceptor may still have its disk
 		fc.clearLeader(0)
 		fc.forgetCluster("proposer1", "proposer2", "proposer3", "learner1")
 		fc.wipeDisks("acceptor1", "acceptor2")
@@ -260,7 +261,7 @@ var scenarios = map[string]scenario{
 		fc.state["acceptor1"]["standing"], fc.health["acceptor1"].Cluster = "forming", paxos.ClusterID{9}
 		fc.kill("acceptor3")
 	}, ExitUnavailable},
-	"gossip-forgot": {func(fc *fakeCluster) { // four of five acceptors, and no node reports that there are five
+	"gossip-forgot": {func(fc *fakeCluster) { // gossip knows one acceptor; no node reports how many exist
 		fc.kill("proposer1", "proposer2", "proposer3")
 		fc.order = []paxos.NodeID{"proposer1", "acceptor1", "learner1", "client1"}
 	}, ExitUnavailable},
@@ -278,7 +279,7 @@ func TestExplainNamesTheCauseOfEachFault(t *testing.T) {
 			sc.setUp(fc)
 			addresses, entry := fc.start(func(_ int, address string) string { return address })
 			got := run(t.Context(), nil, "explain", "--endpoints", entry)
-			text := got.out + "---\n" + got.err
+			text := got.stdout + "---\n" + got.stderr
 			for id, address := range addresses {
 				text = strings.ReplaceAll(text, address, "ADDRESS-OF-"+string(id))
 			}
@@ -300,9 +301,9 @@ func TestExplainNamesTheCauseOfEachFault(t *testing.T) {
 			}
 			asJSON := run(t.Context(), nil, "explain", "-o", "json", "--endpoints", entry)
 			var e diagnose.Explanation
-			if err := json.Unmarshal([]byte(asJSON.out), &e); err != nil || asJSON.code != sc.code ||
+			if err := json.Unmarshal([]byte(asJSON.stdout), &e); err != nil || asJSON.code != sc.code ||
 				e.Writes.Possible != (sc.code == ExitOK) ||
-				!strings.HasPrefix(got.out, "writes: "+e.Writes.Sentence+"\n") {
+				!strings.HasPrefix(got.stdout, "writes: "+e.Writes.Sentence+"\n") {
 				t.Errorf("%v: %v", err, asJSON)
 			}
 		})

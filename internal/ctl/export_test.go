@@ -12,7 +12,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// Pages without values may be longer than pages with them, because a page is bounded in bytes too.
+// export reads pages of keys with values, and skips the store's own keys (elections/, locks/, values/) with pages that
+// have only keys. Those may be longer, because a page is bounded in bytes too. The test tries all combinations of the
+// two page sizes.
 func TestAnExportHasEveryValueWhereverPagesEnd(t *testing.T) {
 	keys := []string{"a", "elections/1", "elections/2", "f", "locks/1", "locks/2", "m", "values/1", "values/2", "z"}
 	const want = `{"key":"a","value":"1","first":true}
@@ -22,7 +24,7 @@ func TestAnExportHasEveryValueWhereverPagesEnd(t *testing.T) {
 `
 	for withValues := 1; withValues <= 5; withValues++ {
 		for keysOnly := withValues; keysOnly <= 7; keysOnly++ {
-			at := startServer(t, func(w http.ResponseWriter, r *http.Request) {
+			addr := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 				from, _ := strconv.Atoi(r.URL.Query().Get("page"))
 				size, value := withValues, strPtr("1")
 				if r.URL.Query().Has("keys_only") {
@@ -37,7 +39,7 @@ func TestAnExportHasEveryValueWhereverPagesEnd(t *testing.T) {
 				}
 				_ = json.NewEncoder(w).Encode(answer)
 			})
-			if got := run(t.Context(), nil, "export", "--endpoints", at); got.code != ExitOK || got.out != want {
+			if got := run(t.Context(), nil, "export", "--endpoints", addr); got.code != ExitOK || got.stdout != want {
 				t.Errorf("pages of %d keys, %d without values: %v", withValues, keysOnly, got)
 			}
 		}
@@ -46,9 +48,9 @@ func TestAnExportHasEveryValueWhereverPagesEnd(t *testing.T) {
 
 func TestAnExportIsPrivateAndReplacesOnlyAnExport(t *testing.T) {
 	t.Chdir(t.TempDir())
-	at, _ := startPagedService(t, client.KV{Key: "a", Value: strPtr("1")})
-	export := func(args ...string) result {
-		return run(t.Context(), nil, append([]string{"export", "--endpoints", at}, args...)...)
+	addr, _ := startPagedService(t, client.KV{Key: "a", Value: strPtr("1")})
+	export := func(args ...string) cliResult {
+		return run(t.Context(), nil, append([]string{"export", "--endpoints", addr}, args...)...)
 	}
 	if got := export(""); got.code != ExitUsage || listFiles(t) != "" {
 		t.Errorf("an empty name: %v; there are %q", got, listFiles(t))
@@ -68,7 +70,7 @@ func TestAnExportIsPrivateAndReplacesOnlyAnExport(t *testing.T) {
 		}
 	}
 	if got := export("notes", "--overwrite"); got.code != ExitOK {
-		t.Error(got)
+		t.Errorf("unexpected result: %v", got)
 	}
 }
 
@@ -78,13 +80,13 @@ func TestExportWithoutKeysKeepsAFileThatHasKeys(t *testing.T) {
 	empty := startServer(t, func(w http.ResponseWriter, _ *http.Request) {
 		_ = json.NewEncoder(w).Encode(client.Keys{Freshness: client.Freshness{Revision: 7, SessionToken: "07"}})
 	})
-	export := func(at string, args ...string) result {
-		return run(t.Context(), nil, append([]string{"export", "--endpoints", at}, args...)...)
+	export := func(addr string, args ...string) cliResult {
+		return run(t.Context(), nil, append([]string{"export", "--endpoints", addr}, args...)...)
 	}
 	for _, name := range []string{"saved.jsonl", "saved.csv"} {
-		for _, at := range []string{empty, empty, full} {
-			if got := export(at, name); got.code != ExitOK {
-				t.Fatalf("%s has no keys, and is not replaced: %v", name, got)
+		for _, addr := range []string{empty, empty, full} {
+			if got := export(addr, name); got.code != ExitOK {
+				t.Fatalf("export to %s, which has no keys yet, failed: %v", name, got)
 			}
 		}
 		saved, err := os.ReadFile(name)
@@ -93,12 +95,12 @@ func TestExportWithoutKeysKeepsAFileThatHasKeys(t *testing.T) {
 			got := export(empty, flag, name)
 			now, err := os.ReadFile(name)
 			testutil.Must(t, err)
-			if got.code != ExitConflict || !strings.Contains(got.err, cause) || string(now) != string(saved) {
+			if got.code != ExitConflict || !strings.Contains(got.stderr, cause) || string(now) != string(saved) {
 				t.Errorf("export %s %s left %q: %v", flag, name, now, got)
 			}
 		}
 		if got := export(empty, name, "--overwrite"); got.code != ExitOK {
-			t.Error(got)
+			t.Errorf("unexpected result: %v", got)
 		}
 	}
 	if files := listFiles(t); strings.Contains(files, ".part") {

@@ -45,14 +45,14 @@ func newKVMachine(keys int) *kv.Machine {
 	return m
 }
 
-// fakeLearner is a fake learner.
+// fakeLearner serves the requests that paxosctl backup sends to a learner. Its fields inject faults.
 type fakeLearner struct {
 	cluster          paxos.ClusterID
 	state            []byte
 	watermark        paxos.Slot // the first slot that is not in the state
-	applied          paxos.Slot // as its linearizable reads say
+	applied          paxos.Slot // the watermark that its reads report
 	cutAfter         int        // if not 0, it sends only this many bytes
-	digest           string     // if not "", it replaces the correct digest
+	digest           string     // "none" omits the digest; other text corrupts it
 	snapshotRequests int        // requests for its state
 	consistency      string     // the consistency of the last read
 }
@@ -107,9 +107,9 @@ func serveLearners(t *testing.T, learners ...*fakeLearner) string {
 }
 
 // runBackup runs "paxosctl backup file" against the client service at, without a rate limit.
-func runBackup(t *testing.T, at, file string, more ...string) result {
+func runBackup(t *testing.T, addr, file string, more ...string) cliResult {
 	t.Helper()
-	return run(t.Context(), nil, append([]string{"backup", file, "--endpoints", at, "--rate", "0"}, more...)...)
+	return run(t.Context(), nil, append([]string{"backup", file, "--endpoints", addr, "--rate", "0"}, more...)...)
 }
 
 // listFiles lists the files in the working directory.
@@ -143,7 +143,7 @@ func (fc *fakeCluster) deployOnFaultyKube(failure func(name string) string) map[
 		}
 		return fmt.Sprintf("10.244.0.%d:%s", i, strings.Split(address, ":")[1])
 	})
-	at := map[string]string{} // addresses by Service or pod
+	byTarget := map[string]string{} // addresses by Service or pod
 	var deployments, pods []any
 	for i, id := range fc.order {
 		role, replicas := string(roleByInitial[string(id[:1])]), 1
@@ -154,8 +154,8 @@ func (fc *fakeCluster) deployOnFaultyKube(failure func(name string) string) map[
 		} else if fc.health[id] == nil {
 			replicas = 0
 		} else {
-			at[string(id)+":http"] = addresses[id]
-			at[fmt.Sprintf("%s-x:%s", id, strings.Split(addresses[id], ":")[1])] = addresses[id]
+			byTarget[string(id)+":http"] = addresses[id]
+			byTarget[fmt.Sprintf("%s-x:%s", id, strings.Split(addresses[id], ":")[1])] = addresses[id]
 			pods = append(pods, map[string]any{"metadata": map[string]any{"name": id + "-x", "labels": labels},
 				"status": map[string]any{"phase": "Running", "podIP": fmt.Sprintf("10.244.0.%d", i), "conditions": []any{map[string]any{"type": "Ready", "status": "True"}}}})
 		}
@@ -168,12 +168,12 @@ func (fc *fakeCluster) deployOnFaultyKube(failure func(name string) string) map[
 		if other := failure(name); other != "" {
 			return other
 		}
-		if path == "gossip/nodes" && at[name] != "" {
+		if path == "gossip/nodes" && byTarget[name] != "" {
 			return entry
 		}
-		return at[name]
+		return byTarget[name]
 	})
-	return at
+	return byTarget
 }
 
 // startAPIServer starts a fake Kubernetes API server, and points $KUBECONFIG at it. object returns the object at a

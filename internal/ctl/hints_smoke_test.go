@@ -12,14 +12,16 @@ import (
 	"testing"
 )
 
+// A sandbox (smoke_test.go) runs paxosctl as a real process against a local cluster of its own.
+
 // hintCommand matches the command line in a hint, as a user would copy it.
 var hintCommand = regexp.MustCompile(`paxosctl [^;#\n]+`)
 
 // runHint runs the first command line that a failure suggests, unchanged, in a shell. It reports false if there is
 // none.
-func (sb *sandbox) runHint(failed result) (command string, ok bool) {
+func (sb *sandbox) runHint(failed cliResult) (command string, ok bool) {
 	sb.t.Helper()
-	lines := strings.Split(strings.TrimSpace(failed.err), "\n")
+	lines := strings.Split(strings.TrimSpace(failed.stderr), "\n")
 	line := hintCommand.FindString(lines[len(lines)-1])
 	if line == "" {
 		return "", false
@@ -46,7 +48,7 @@ func TestFollowingHintsRepairsTheCluster(t *testing.T) {
 	if err := os.Mkdir(sb.dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	sb.up()
+	sb.startCluster()
 	for _, fault := range []string{
 		"down",
 		"kill learner1 learner2",
@@ -67,7 +69,7 @@ func TestFollowingHintsRepairsTheCluster(t *testing.T) {
 				}
 				line, ok := sb.runHint(got)
 				if !ok {
-					t.Errorf("%s, %s: it offers nothing: %v", fault, command, got)
+					t.Errorf("%s, %s: the hint has no command: %v", fault, command, got)
 					break
 				}
 				followed = append(followed, line)
@@ -90,7 +92,7 @@ func (sb *sandbox) checkDownIgnoresInterrupt() {
 	ctx, interrupt := context.WithCancel(sb.t.Context())
 	interrupt()
 	got := run(ctx, nil, "local", "down", "--data", filepath.Join(sb.dir, "data"))
-	if got.code != ExitOK || !strings.Contains(got.err, "stopped; the data stays") {
+	if got.code != ExitOK || !strings.Contains(got.stderr, "stopped; the data stays") {
 		sb.t.Errorf("down: %v", got)
 	}
 }

@@ -18,6 +18,9 @@ import (
 	"paxos/test/support/ports"
 )
 
+// A fakeCluster (explain_test.go) is a set of servers with health reports that a test sets. deployOnKube puts it behind
+// a fake Kubernetes API server, whose kubeconfig has the contexts "here" and "there".
+
 func TestExplainOnKubernetesNamesKubectl(t *testing.T) {
 	t.Chdir(t.TempDir())
 	fc := newFakeCluster(t)
@@ -30,15 +33,19 @@ func TestExplainOnKubernetesNamesKubectl(t *testing.T) {
 		"acceptor1  silent  -            silent for 3.2s ", " scaled to zero\n",
 		"kubectl --context here -n paxos scale deployment acceptor1 acceptor2 --replicas=1  # acceptor1: scaled to zero; acceptor2: scaled to zero\n",
 		"kubectl --context here -n paxos scale deployment client2 --replicas=1 "} {
-		if !strings.Contains(got.out, want) {
+		if !strings.Contains(got.stdout, want) {
 			t.Errorf("want %q", want)
 		}
 	}
-	if got.code != ExitUnavailable || !strings.HasSuffix(got.err, "\nkubectl --context here -n paxos scale deployment acceptor1 acceptor2 --replicas=1\n") {
-		t.Errorf("%v", got)
+	if got.code != ExitUnavailable || !strings.HasSuffix(got.stderr,
+		"\nkubectl --context here -n paxos scale deployment acceptor1 acceptor2 --replicas=1\n") {
+		t.Errorf("unexpected result: %v", got)
 	}
-	if got := run(t.Context(), nil, "status", "--context", "there"); got.code != ExitUnavailable || !strings.Contains(got.out, "acceptor1  acceptor1:4000") || !strings.Contains(got.out, "acceptor3  acceptor3:4000") || !strings.Contains(got.out, "learner1   10.244.0.6:") || !strings.Contains(got.out, "silent  -          -        scaled to zero") {
-		t.Errorf("%v", got)
+	if got := run(t.Context(), nil, "status", "--context", "there"); got.code != ExitUnavailable ||
+		!strings.Contains(got.stdout, "acceptor1  acceptor1:4000") || !strings.Contains(got.stdout,
+		"acceptor3  acceptor3:4000") || !strings.Contains(got.stdout, "learner1   10.244.0.6:") ||
+		!strings.Contains(got.stdout, "silent  -          -        scaled to zero") {
+		t.Errorf("unexpected result: %v", got)
 	}
 }
 
@@ -48,32 +55,33 @@ func TestALostDiskOnKubernetesIsExplained(t *testing.T) {
 	scenarios["lost-disk"].setUp(fc)
 	fc.deployOnKube()
 	got := run(t.Context(), nil, "explain", "--kube")
-	if got.code != ExitOK || !strings.Contains(got.out, "acceptor1 has lost its disk") ||
-		!strings.Contains(got.out, "Its new disk is admitted automatically") {
-		t.Errorf("%v", got)
+	if got.code != ExitOK || !strings.Contains(got.stdout, "acceptor1 has lost its disk") ||
+		!strings.Contains(got.stdout, "Its new disk is admitted automatically") {
+		t.Errorf("unexpected result: %v", got)
 	}
 }
 
-// The nodes are silent because of the API server, which only lets this user list them, or goes away.
+// The nodes seem silent here only because the API server refuses to proxy requests, or goes away.
 func TestAPIServerFailureIsNotBlamedOnNodes(t *testing.T) {
 	t.Chdir(t.TempDir())
-	for about, x := range map[string]struct {
-		instead  func(name string) string
+	for name, x := range map[string]struct {
+		failure  func(name string) string
 		code     int
 		wantText []string
 	}{
-		"a user who may only look": {func(string) string { return forbidden }, ExitUsage, []string{`refuses: User "ana" cannot get services/proxy`, "\nyou need list on pods"}},
-		"an API server that ended": {func(string) string { return shutsDown }, ExitUnavailable,
+		"user may only list": {func(string) string { return forbidden }, ExitUsage,
+			[]string{`refuses: User "ana" cannot get services/proxy`, "\nyou need list on pods"}},
+		"API server shuts down": {func(string) string { return shutsDown }, ExitUnavailable,
 			[]string{"cannot be reached: ", "connection refused\nnothing was changed; is Kubernetes running?"}},
-		"one that answers no request": {func(string) string { return dropsConnection }, ExitUnavailable,
+		"API server drops connections": {func(string) string { return dropsConnection }, ExitUnavailable,
 			[]string{"gave no answer: EOF\nno node answered through the API server", "NetworkPolicies"}},
 	} {
 		for _, verb := range []string{"explain", "status"} {
-			newFakeCluster(t).deployOnFaultyKube(x.instead)
+			newFakeCluster(t).deployOnFaultyKube(x.failure)
 			got := run(t.Context(), nil, verb, "--kube")
-			if got.code != x.code || got.out != "" || !strings.Contains(got.err, x.wantText[0]) ||
-				!strings.Contains(got.err, x.wantText[1]) {
-				t.Errorf("%s, %s: %v", about, verb, got)
+			if got.code != x.code || got.stdout != "" || !strings.Contains(got.stderr, x.wantText[0]) ||
+				!strings.Contains(got.stderr, x.wantText[1]) {
+				t.Errorf("%s, %s: %v", name, verb, got)
 			}
 		}
 	}
@@ -84,11 +92,13 @@ func TestAPIServerFailureIsNotBlamedOnNodes(t *testing.T) {
 		}
 		return ""
 	})
-	if got := run(t.Context(), nil, "explain", "--kube"); got.code != ExitUsage || got.out != "" || !strings.Contains(got.err, "cannot get services/proxy") {
-		t.Errorf("%v", got)
+	if got := run(t.Context(), nil, "explain", "--kube"); got.code != ExitUsage || got.stdout != "" ||
+		!strings.Contains(got.stderr, "cannot get services/proxy") {
+		t.Errorf("unexpected result: %v", got)
 	}
-	if got := run(t.Context(), nil, "status", "--kube"); got.code != ExitOK || !strings.Contains(got.out, "cannot get services/proxy") {
-		t.Errorf("%v", got)
+	if got := run(t.Context(), nil, "status", "--kube"); got.code != ExitOK ||
+		!strings.Contains(got.stdout, "cannot get services/proxy") {
+		t.Errorf("unexpected result: %v", got)
 	}
 	// If only one node's connection breaks, that node counts as silent.
 	newFakeCluster(t).deployOnFaultyKube(func(name string) string {
@@ -97,12 +107,13 @@ func TestAPIServerFailureIsNotBlamedOnNodes(t *testing.T) {
 		}
 		return ""
 	})
-	if got := run(t.Context(), nil, "explain", "--kube"); got.code != ExitOK || !strings.Contains(got.out, "acceptor1  silent") {
-		t.Errorf("%v", got)
+	if got := run(t.Context(), nil, "explain", "--kube"); got.code != ExitOK ||
+		!strings.Contains(got.stdout, "acceptor1  silent") {
+		t.Errorf("unexpected result: %v", got)
 	}
 }
 
-// An acceptor's old disk may still be found.
+// An acceptor's PersistentVolumeClaim must not simply be recreated, because its old volume may still be found.
 func TestLostClaimIsRecreatedOnlyForALearner(t *testing.T) {
 	t.Chdir(t.TempDir())
 	fc := newFakeCluster(t)
@@ -115,12 +126,12 @@ func TestLostClaimIsRecreatedOnlyForALearner(t *testing.T) {
 	got := run(t.Context(), nil, "explain", "--kube")
 	for _, want := range []string{"\n  scripts/deploy-paxos-k8s.sh --context here  ", "# learner1: Pending: ",
 		"\n  acceptor1 has lost its PersistentVolumeClaim: create the claim again", "otherwise bind the old volume"} {
-		if !strings.Contains(got.out, want) {
+		if !strings.Contains(got.stdout, want) {
 			t.Errorf("want %q", want)
 		}
 	}
-	if strings.Contains(got.out, "deploy-paxos-k8s.sh --context here  # acceptor1") || t.Failed() {
-		t.Errorf("%v", got)
+	if strings.Contains(got.stdout, "deploy-paxos-k8s.sh --context here  # acceptor1") || t.Failed() {
+		t.Errorf("unexpected result: %v", got)
 	}
 }
 
@@ -132,8 +143,8 @@ func TestSuggestedCommandsNameTheirCluster(t *testing.T) {
 	for line, want := range map[string]string{"paxosctl --kube": "paxosctl init --kube", "paxosctl --context there": "paxosctl init --context there", "kubectl-paxos --kube": "kubectl paxos init"} {
 		name, flags, _ := strings.Cut(line, " ")
 		got := runAs(t, name, append([]string{"explain"}, strings.Fields(flags)...)...)
-		if !strings.Contains(got.out, "\n  "+want+"  # initialises the cluster\n") ||
-			!strings.HasSuffix(got.err, "\n"+want+"\n") {
+		if !strings.Contains(got.stdout, "\n  "+want+"  # initialises the cluster\n") ||
+			!strings.HasSuffix(got.stderr, "\n"+want+"\n") {
 			t.Errorf("%s: want %q: %v", line, want, got)
 		}
 	}
@@ -147,8 +158,11 @@ func TestAbsentNodesGetKubectlHints(t *testing.T) {
 	fc.deployOnKube()
 	for _, line := range []string{"send v --timeout 1s", "read --timeout 1s", "get k --timeout 1s", "watch k --timeout 500ms"} {
 		got := run(t.Context(), nil, append(strings.Fields(line), "--kube")...)
-		if got.code != ExitUnavailable || !strings.Contains(got.err, "no endpoints available") || !strings.Contains(got.err, ": scaled to zero)") ||
-			!strings.HasSuffix(got.err, "\nnothing was changed; kubectl --context here -n paxos scale deployment client1 client2 --replicas=1\n") {
+		if got.code != ExitUnavailable || !strings.Contains(got.stderr, "no endpoints available") ||
+			!strings.Contains(got.stderr, ": scaled to zero)") ||
+			!strings.HasSuffix(got.stderr,
+				"\nnothing was changed; "+
+					"kubectl --context here -n paxos scale deployment client1 client2 --replicas=1\n") {
 			t.Errorf("%s: %v", line, got)
 		}
 	}
@@ -177,33 +191,34 @@ func TestCommandsGoThroughTheAPIServer(t *testing.T) {
 		t.Errorf("%s: %v", request, got)
 	}
 	if got := run(t.Context(), nil, "put", "--kube", "-n", "mine", "/a", "green"); got.code != ExitUsage ||
-		!strings.Contains(got.err, "cannot pass") || !strings.Contains(got.err,
+		!strings.Contains(got.stderr, "cannot pass") || !strings.Contains(got.stderr,
 		"kubectl --context here -n mine port-forward") {
-		t.Errorf("a key that does not pass: %v", got)
+		t.Errorf("a key that the proxy would rewrite: %v", got)
 	}
 	for name, want := range map[string]string{"paxosctl": "\npaxosctl outcome --context there -n mine k shows the " +
 		"outcome; paxosctl burn --context there -n mine k cancels",
 		"/opt/bin/kubectl-paxos": "\nkubectl paxos outcome --context there -n mine k shows the outcome; kubectl " +
 			"paxos burn"} {
 		got := runAs(t, name, "send", "--key", "k", "--context", "there", "-n", "mine", "v")
-		if got.code != ExitUnknown || !strings.Contains(got.err, want) {
+		if got.code != ExitUnknown || !strings.Contains(got.stderr, want) {
 			t.Errorf("%s: want %q: %v", name, want, got)
 		}
 	}
 }
 
-func runAs(t *testing.T, name string, args ...string) result {
+// runAs runs a command line under another program name.
+func runAs(t *testing.T, name string, args ...string) cliResult {
 	t.Helper()
 	var out, errs bytes.Buffer
 	code := Run(t.Context(), append([]string{name}, args...), Streams{Out: &out, Err: &errs})
-	return result{code, out.String(), errs.String()}
+	return cliResult{code, out.String(), errs.String()}
 }
 
 func TestKubernetesFlags(t *testing.T) {
 	t.Chdir(t.TempDir())
 	newFakeCluster(t).deployOnKube()
 	other := serveJSON(t, http.StatusOK, client.Members{Members: []client.Member{{ID: "proposer99", Role: "proposer"}}})
-	t.Setenv("PAXOS_ENDPOINTS", ports.Closed(t)) // a local cluster may run on this machine
+	t.Setenv("PAXOS_ENDPOINTS", ports.Closed(t)) // never reach a local cluster that runs on this host
 	for _, x := range []struct {
 		name, line, context string // the program's name, and $PAXOS_CONTEXT
 		code                int
@@ -232,13 +247,14 @@ func TestKubernetesFlags(t *testing.T) {
 			_ = os.Unsetenv("PAXOS_CONTEXT")
 		}
 		got := runAs(t, x.name, strings.Fields(x.line)...)
-		if got.code != x.code || !strings.Contains(got.out+got.err, x.wantText) {
+		if got.code != x.code || !strings.Contains(got.stdout+got.stderr, x.wantText) {
 			t.Errorf("%s %s: want exit code %d and %q\n%v", x.name, x.line, x.code, x.wantText, got)
 		}
 	}
 	t.Setenv("KUBECONFIG", filepath.Join(t.TempDir(), "none"))
-	if got := runAs(t, "kubectl-paxos", "status", "-o", "json"); got.code != ExitUsage || !strings.Contains(got.err, `"detail":"there is no kubeconfig with a context"`) {
-		t.Errorf("%v", got)
+	if got := runAs(t, "kubectl-paxos", "status", "-o", "json"); got.code != ExitUsage ||
+		!strings.Contains(got.stderr, `"detail":"there is no kubeconfig with a context"`) {
+		t.Errorf("unexpected result: %v", got)
 	}
 }
 
@@ -248,8 +264,10 @@ func TestTheLeaderIsFoundThroughServices(t *testing.T) {
 	fc.kill("proposer1", "client1", "client2") // the nodes that would report what gossip knows
 	fc.deployOnKube()
 	// Each fake node answers every request with its health.
-	if got := run(t.Context(), nil, "leader", "--kube"); !strings.Contains(got.err, "no proposer leads: ") || !strings.Contains(got.err, "proposer2 hears ") || !strings.Contains(got.err, "proposer1: scaled to zero") {
-		t.Errorf("%v", got)
+	if got := run(t.Context(), nil, "leader", "--kube"); !strings.Contains(got.stderr, "no proposer leads: ") ||
+		!strings.Contains(got.stderr, "proposer2 hears ") ||
+		!strings.Contains(got.stderr, "proposer1: scaled to zero") {
+		t.Errorf("unexpected result: %v", got)
 	}
 }
 
@@ -268,7 +286,7 @@ func TestClusterFlagsMayPrecedeTheCommand(t *testing.T) {
 		"--context explain":        "--context explain",
 	} {
 		if got := strings.Join(moveClusterFlags(strings.Fields(line)), " "); got != want {
-			t.Errorf("%q becomes %q, not %q", line, got, want)
+			t.Errorf("moveClusterFlags(%q) = %q, want %q", line, got, want)
 		}
 	}
 }

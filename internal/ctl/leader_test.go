@@ -7,20 +7,20 @@ import (
 
 // The chosen watermark is the first slot that is not known to be chosen.
 func TestLeaderLabelsTheWatermarkChosenBelow(t *testing.T) {
-	at := serveJSON(t, 200, map[string]any{
+	addr := serveJSON(t, 200, map[string]any{
 		"node":             "proposer1",
 		"leader":           "proposer1",
 		"leading":          true,
 		"chosen_watermark": "16",
 	})
-	args := []string{"leader", "--endpoints", at, "--proposers", at}
+	args := []string{"leader", "--endpoints", addr, "--proposers", addr}
 	got := run(t.Context(), nil, args...)
-	head, row, _ := strings.Cut(got.out, "\n")
+	head, row, _ := strings.Cut(got.stdout, "\n")
 	if column := strings.Index(head, "CHOSEN BELOW"); column < 0 || !strings.HasPrefix(row[column:], "16 ") {
 		t.Errorf("want 16 under CHOSEN BELOW: %v", got)
 	}
 	got = run(t.Context(), nil, append(args, "-o", "json")...)
-	if !strings.Contains(strings.ReplaceAll(got.out, " ", ""), `"chosen_watermark":"16"`) {
+	if !strings.Contains(strings.ReplaceAll(got.stdout, " ", ""), `"chosen_watermark":"16"`) {
 		t.Errorf("want the field chosen_watermark: %v", got)
 	}
 }

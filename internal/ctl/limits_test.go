@@ -16,31 +16,32 @@ func TestLimitsHaveOneExitCode(t *testing.T) {
 	problem := func(status int, kind, detail, hint string) string {
 		return serveJSON(t, status, client.Problem{Type: "urn:paxos:" + kind, Detail: detail, Hint: hint})
 	}
-	long := problem(413, "too-large", "the key has 5000 bytes, at most 4096 are allowed", "send less in one request")
-	longName := problem(400, "bad-request", "an idempotency key is UTF-8 of at most 256 bytes", "")
-	disk := problem(507, "disk-full", "the acceptors' disks are almost full; it was not applied", "")
-	names := problem(507, "too-many-keys", "1048576 idempotency keys are remembered", "nothing was changed; send it without one")
+	longKey := problem(413, "too-large", "the key has 5000 bytes, at most 4096 are allowed", "send less in one request")
+	longIdempotencyKey := problem(400, "bad-request", "an idempotency key is UTF-8 of at most 256 bytes", "")
+	fullDisk := problem(507, "disk-full", "the acceptors' disks are almost full; it was not applied", "")
+	tooManyKeys := problem(507, "too-many-keys", "1048576 idempotency keys are remembered",
+		"nothing was changed; send it without one")
 	for _, x := range []struct {
-		at, line string
-		code     int
-		wantText string
+		addr, line string
+		code       int
+		wantText   string
 	}{
-		{long, "put k v", ExitUsage, "the key has 5000 bytes, at most 4096 are allowed\nnothing was changed\n"},
-		{long, "get k", ExitUsage, "at most 4096 are allowed"},
-		{long, "send v", ExitUsage, "at most 4096 are allowed"},
-		{longName, "put --key k a b", ExitUsage, "at most 256 bytes"},
-		{longName, "outcome k", ExitUsage, "at most 256 bytes"},
-		{disk, "put k v", ExitUnavailable, "disks are almost full"},
-		{disk, "send v", ExitUnavailable, "disks are almost full"},
-		{names, "put k v", ExitUnavailable, "idempotency keys are remembered"},
-		{names, "lease grant 30s", ExitUnavailable, "idempotency keys are remembered"},
+		{longKey, "put k v", ExitUsage, "the key has 5000 bytes, at most 4096 are allowed\nnothing was changed\n"},
+		{longKey, "get k", ExitUsage, "at most 4096 are allowed"},
+		{longKey, "send v", ExitUsage, "at most 4096 are allowed"},
+		{longIdempotencyKey, "put --key k a b", ExitUsage, "at most 256 bytes"},
+		{longIdempotencyKey, "outcome k", ExitUsage, "at most 256 bytes"},
+		{fullDisk, "put k v", ExitUnavailable, "disks are almost full"},
+		{fullDisk, "send v", ExitUnavailable, "disks are almost full"},
+		{tooManyKeys, "put k v", ExitUnavailable, "idempotency keys are remembered"},
+		{tooManyKeys, "lease grant 30s", ExitUnavailable, "idempotency keys are remembered"},
 		{ports.Closed(t), "put k -", ExitUsage, "standard input holds more than 8388608 bytes"},
 		{ports.Closed(t), "txn -", ExitUsage, "standard input holds more than 8388608 bytes"},
 	} {
 		input := strings.NewReader(strings.Repeat("x", keys.MaxInput+1))
-		got := run(t.Context(), input, append(strings.Fields(x.line), "--endpoints", x.at, "--timeout", "3s")...)
-		if got.code != x.code || !strings.Contains(got.err, x.wantText) ||
-			strings.Contains(got.err, "is the cluster there") {
+		got := run(t.Context(), input, append(strings.Fields(x.line), "--endpoints", x.addr, "--timeout", "3s")...)
+		if got.code != x.code || !strings.Contains(got.stderr, x.wantText) ||
+			strings.Contains(got.stderr, "is the cluster there") {
 			t.Errorf("%s: want exit code %d and %q\n%v", x.line, x.code, x.wantText, got)
 		}
 	}

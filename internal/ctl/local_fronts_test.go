@@ -15,7 +15,7 @@ func TestStatusShowsFrontEnds(t *testing.T) {
 		}
 	})
 	want := "; etcd at [::]:2379; no consul API: listen tcp :85: bind: permission denied\n"
-	if got.code != ExitOK || !strings.Contains(got.out, want) {
+	if got.code != ExitOK || !strings.Contains(got.stdout, want) {
 		t.Errorf("want %q: %v", want, got)
 	}
 }

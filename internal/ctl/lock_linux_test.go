@@ -37,9 +37,9 @@ type lockProcess struct {
 	err fmt.Stringer
 }
 
-func newLockProcess(t *testing.T, at, verb, script string) *lockProcess {
+func newLockProcess(t *testing.T, addr, verb, script string) *lockProcess {
 	sb := &sandbox{t, t.TempDir(), "0"}
-	cmd, _, errs := sb.command(append(strings.Fields(verb), "--endpoints", at, "--", "sh", "-c", script)...)
+	cmd, _, errs := sb.command(append(strings.Fields(verb), "--endpoints", addr, "--", "sh", "-c", script)...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	return &lockProcess{Cmd: cmd, t: t, err: errs}
 }
@@ -63,7 +63,7 @@ func (c *lockProcess) readLine() string {
 func (c *lockProcess) checkExit(code int, wantText string) {
 	c.t.Helper()
 	if _, err := io.Copy(io.Discard, c.out); err != nil {
-		c.t.Fatalf("a process goes on: %v", err)
+		c.t.Fatalf("a process is still running: %v", err)
 	}
 	if _ = c.Wait(); c.ProcessState.ExitCode() != code || !strings.Contains(c.err.String(), wantText) {
 		c.t.Errorf("got %v, %q; want %d, %q", c.ProcessState, c.err, code, wantText)
@@ -72,7 +72,8 @@ func (c *lockProcess) checkExit(code int, wantText string) {
 
 func TestLockEndsAllProcessesOfItsCommand(t *testing.T) {
 	t.Parallel()
-	// Where the signal goes: to paxosctl, to its process group, to the guard that it starts, or nowhere.
+	// Where the signal goes: to paxosctl, to its process group (the job), to the guard, or nowhere. The guard is the
+	// process between paxosctl and the script. In a case, last is the script's last line.
 	const toPaxosctl, toJob, toGuard, toNobody = 0, 1, 2, 3
 	for name, c := range map[string]struct {
 		verb, last string
@@ -89,14 +90,14 @@ func TestLockEndsAllProcessesOfItsCommand(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			held := newLockProcess(t, startLongLeaseLock(t, nil), c.verb, processTreeScript+c.last)
-			held.start()
-			parent, err := strconv.Atoi(held.readLine())
+			process := newLockProcess(t, startLongLeaseLock(t, nil), c.verb, processTreeScript+c.last)
+			process.start()
+			parent, err := strconv.Atoi(process.readLine())
 			testutil.Must(t, err)
 			if c.to != toNobody {
-				testutil.Must(t, syscall.Kill([]int{held.Process.Pid, -held.Process.Pid, parent}[c.to], c.signal))
+				testutil.Must(t, syscall.Kill([]int{process.Process.Pid, -process.Process.Pid, parent}[c.to], c.signal))
 			}
-			held.checkExit(c.code, c.wantText)
+			process.checkExit(c.code, c.wantText)
 		})
 	}
 }
@@ -128,23 +129,23 @@ func startLongLeaseLock(t *testing.T, deleted <-chan struct{}) string {
 func TestLockWhoseKeyIsDeletedEndsItsCommand(t *testing.T) {
 	t.Parallel()
 	deleted := make(chan struct{})
-	held := newLockProcess(t, startLongLeaseLock(t, deleted), "lock l", processTreeScript+"wait")
-	held.start()
-	held.readLine()
+	process := newLockProcess(t, startLongLeaseLock(t, deleted), "lock l", processTreeScript+"wait")
+	process.start()
+	process.readLine()
 	close(deleted)
-	held.checkExit(ExitConflict, "its key was deleted")
+	process.checkExit(ExitConflict, "its key was deleted")
 }
 
 func TestLockEndsItsCommandWhilePaxosctlIsStopped(t *testing.T) {
 	t.Parallel()
-	at, _ := startLockService(t, func() bool { return false })
-	held := newLockProcess(t, at, "lock l", `(setsid sh -c 'echo $$; exec sleep 120' &); sleep 120`)
-	held.start()
-	daemon := "/proc/" + held.readLine()
-	testutil.Must(t, held.Process.Signal(syscall.SIGSTOP))
+	addr, _ := startLockService(t, func() bool { return false })
+	process := newLockProcess(t, addr, "lock l", `(setsid sh -c 'echo $$; exec sleep 120' &); sleep 120`)
+	process.start()
+	daemon := "/proc/" + process.readLine()
+	testutil.Must(t, process.Process.Signal(syscall.SIGSTOP))
 	testutil.Until(t, "the daemon is gone", func() bool { _, err := os.Stat(daemon); return err != nil })
-	testutil.Must(t, held.Process.Signal(syscall.SIGCONT))
-	held.checkExit(ExitConflict, "could not be renewed in time")
+	testutil.Must(t, process.Process.Signal(syscall.SIGCONT))
+	process.checkExit(ExitConflict, "could not be renewed in time")
 }
 
 func TestLockLeavesTheTerminalAndOpenFilesToItsCommand(t *testing.T) {
@@ -159,15 +160,15 @@ func TestLockLeavesTheTerminalAndOpenFilesToItsCommand(t *testing.T) {
 	terminal, err := os.OpenFile(fmt.Sprint("/dev/pts/", number), os.O_RDWR|syscall.O_NOCTTY, 0)
 	testutil.Must(t, err)
 	defer terminal.Close()
-	held := newLockProcess(t, startLongLeaseLock(t, nil), "lock l",
+	process := newLockProcess(t, startLongLeaseLock(t, nil), "lock l",
 		`trap '' TERM; trap 'exit 7' INT; read a; read b <&3; echo $a $b; while :; do sleep 0.1; done`)
-	held.Stdin, held.ExtraFiles = terminal, []*os.File{terminal}
-	held.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
-	held.start()
+	process.Stdin, process.ExtraFiles = terminal, []*os.File{terminal}
+	process.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
+	process.start()
 	fmt.Fprint(keyboard, "one\ntwo\n")
-	if got := held.readLine(); got != "one two" {
+	if got := process.readLine(); got != "one two" {
 		t.Errorf("got %q", got)
 	}
 	fmt.Fprint(keyboard, "\x03")
-	held.checkExit(7, "")
+	process.checkExit(7, "")
 }

@@ -16,14 +16,16 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// A sandbox (smoke_test.go) runs paxosctl as a real process against a local cluster of its own.
+
 func (sb *sandbox) nodeDirectory(id string) string { return filepath.Join(sb.dir, "data", "data", id) }
 
-// checkOutput fails unless the output contains each of the words. A word that begins with "!" must be absent instead.
-func (sb *sandbox) checkOutput(got result, words ...string) {
+// checkOutput fails unless the output contains each of the texts. A text that begins with "!" must be absent instead.
+func (sb *sandbox) checkOutput(got cliResult, texts ...string) {
 	sb.t.Helper()
-	for _, word := range words {
-		if word, lacks := strings.CutPrefix(word, "!"); strings.Contains(got.out+got.err, word) == lacks {
-			sb.t.Fatalf("%q must be there: %v, in %v", word, !lacks, got)
+	for _, word := range texts {
+		if word, mustLack := strings.CutPrefix(word, "!"); strings.Contains(got.stdout+got.stderr, word) == mustLack {
+			sb.t.Fatalf("want the output to contain %q: %v; got %v", word, !mustLack, got)
 		}
 	}
 }
@@ -31,7 +33,7 @@ func (sb *sandbox) checkOutput(got result, words ...string) {
 func TestHintsLeadFromLostAcceptorsToRecover(t *testing.T) {
 	t.Parallel()
 	sb := newSandbox(t)
-	sb.mustRun(ExitOK, "local", "up", "--detach", "--port-offset", sb.offset, "--allow-unsafe-filesystem", "--",
+	sb.mustRun(ExitOK, "local", "up", "--detach", "--port-offset", sb.portOffset, "--allow-unsafe-filesystem", "--",
 		"--snapshot-slots=1")
 	sb.mustRun(ExitOK, "put", "only", "copy")
 	sb.mustRun(ExitOK, "backup", "old.backup")
@@ -47,10 +49,10 @@ func TestHintsLeadFromLostAcceptorsToRecover(t *testing.T) {
 		"put their directories back; if the directories are lost for good")
 	sb.run(append([]string{"local", "start", "proposer1", "proposer2", "proposer3", "client1", "client2"},
 		acceptors...)...)
-	explained := sb.mustRun(ExitUnavailable, "explain")
-	sb.checkOutput(explained, "paxosctl recover", "!paxosctl init --")
-	if !strings.Contains(explained.err, "local start") || !strings.Contains(explained.err, "learner1") {
-		t.Errorf("the first step is not to start the learners: %v", explained)
+	explanation := sb.mustRun(ExitUnavailable, "explain")
+	sb.checkOutput(explanation, "paxosctl recover", "!paxosctl init --")
+	if !strings.Contains(explanation.stderr, "local start") || !strings.Contains(explanation.stderr, "learner1") {
+		t.Errorf("the first step is not to start the learners: %v", explanation)
 	}
 	sb.checkOutput(sb.mustRun(ExitUnavailable, "init", "--timeout", "2s"), "learner1, learner2", "paxosctl recover",
 		"--force")
@@ -65,7 +67,7 @@ func TestHintsLeadFromLostAcceptorsToRecover(t *testing.T) {
 func TestHintsOfALocalClusterThatDoesNotStart(t *testing.T) {
 	t.Parallel()
 	sb := newSandbox(t)
-	sb.up()
+	sb.startCluster()
 	sb.mustRun(ExitOK, "put", "only", "copy")
 	c, err := sb.cluster()
 	testutil.Must(t, err)
@@ -80,7 +82,7 @@ func TestHintsOfALocalClusterThatDoesNotStart(t *testing.T) {
 	testutil.Must(t, os.WriteFile(saved, []byte("{"), 0o600))
 	sb.checkOutput(sb.run("local", "up", "--detach"), "remove it to use the defaults")
 	testutil.Must(t, os.Remove(saved))
-	sb.up()
+	sb.startCluster()
 	sb.runUntil(ExitOK, "get", "only")
 }
 
@@ -100,14 +102,14 @@ func getReadyz(t *testing.T, c *local.Cluster, id paxos.NodeID) string {
 func TestAcceptorWhoseVotesDoNotCountIsNotReady(t *testing.T) {
 	t.Parallel()
 	sb, other := newSandbox(t), newSandbox(t)
-	other.up()
+	other.startCluster()
 	other.mustRun(ExitOK, "local", "down")
-	sb.up()
+	sb.startCluster()
 	c, err := sb.cluster()
 	testutil.Must(t, err)
 	// swap stops acceptors, and replaces their directories with copies of others. It returns where their previous
 	// directories are.
-	swap := func(from func(id string) string, ids ...string) (own func(id string) string) {
+	swap := func(from func(id string) string, ids ...string) (original func(id string) string) {
 		kept := t.TempDir()
 		sb.mustRun(ExitOK, append([]string{"local", "stop"}, ids...)...)
 		for _, id := range ids {
@@ -116,7 +118,7 @@ func TestAcceptorWhoseVotesDoNotCountIsNotReady(t *testing.T) {
 		}
 		return func(id string) string { return filepath.Join(kept, id) }
 	}
-	refused := func(id paxos.NodeID, why string) {
+	checkNotReady := func(id paxos.NodeID, why string) {
 		testutil.Until(t, string(id)+" says "+why, func() bool {
 			answer := getReadyz(t, c, id)
 			if answer == "ok" {
@@ -127,11 +129,11 @@ func TestAcceptorWhoseVotesDoNotCountIsNotReady(t *testing.T) {
 		sb.checkOutput(sb.run("explain"), why, "new data directory")
 	}
 
-	own := swap(other.nodeDirectory, "acceptor2", "acceptor3")
+	original := swap(other.nodeDirectory, "acceptor2", "acceptor3")
 	sb.run("local", "start")
-	refused("acceptor2", "is a member of cluster")
-	refused("acceptor3", "is a member of cluster")
-	swap(own, "acceptor2", "acceptor3")
+	checkNotReady("acceptor2", "is a member of cluster")
+	checkNotReady("acceptor3", "is a member of cluster")
+	swap(original, "acceptor2", "acceptor3")
 	if answer := getReadyz(t, c, "acceptor1"); answer != "ok" {
 		t.Errorf("the good acceptor: %s", answer)
 	}
@@ -143,9 +145,9 @@ func TestAcceptorWhoseVotesDoNotCountIsNotReady(t *testing.T) {
 		sb.mustRun(ExitOK, "local", "start")
 		sb.runUntil(ExitOK, "put", "a", "1")
 	}
-	swap(own, "acceptor2") // by now a copy from three starts ago
+	swap(original, "acceptor2") // by now a copy from three starts ago
 	sb.checkOutput(sb.run("local", "start"), "mute")
-	refused("acceptor2", "rolled back or copied")
+	checkNotReady("acceptor2", "rolled back or copied")
 	sb.checkOutput(sb.run("status"), "mute")
 	sb.runUntil(ExitOK, "put", "a", "2")
 }

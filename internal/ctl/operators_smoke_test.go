@@ -19,8 +19,10 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// A sandbox (smoke_test.go) runs paxosctl as a real process against a local cluster of its own.
+
 // runLine runs a command line, and checks its exit code and that its output contains the words.
-func (sb *sandbox) runLine(code int, line string, words ...string) result {
+func (sb *sandbox) runLine(code int, line string, words ...string) cliResult {
 	sb.t.Helper()
 	got := sb.mustRun(code, strings.Fields(line)...)
 	sb.checkOutput(got, words...)
@@ -30,7 +32,7 @@ func (sb *sandbox) runLine(code int, line string, words ...string) result {
 func TestImportedDumpsKeepTheirMeaning(t *testing.T) {
 	t.Parallel()
 	sb := newSandbox(t)
-	sb.up()
+	sb.startCluster()
 	sb.writeFile("consul.json", `[{"key":"locks/job","flags":7,"value":"b25l"},{"key":"plain","value":"dHdv"}]`)
 	sb.writeFile("piece.json", `{"key":"dmFsdWVzL2E=","value":"dGhyZWU="}`)
 	sb.writeFile("page.json", `{"header":{},"kvs":[{"key":"YQ==","value":"YQ=="}],"more":true}`)
@@ -59,8 +61,8 @@ func TestImportedDumpsKeepTheirMeaning(t *testing.T) {
 
 	const escape = "\x1b[2J\u202e"
 	sb.mustRun(ExitOK, "put", "odd", escape)
-	if got := sb.runLine(ExitOK, "get odd"); got.out != escape {
-		t.Errorf("a pipe gets %q", got.out)
+	if got := sb.runLine(ExitOK, "get odd"); got.stdout != escape {
+		t.Errorf("a pipe gets %q", got.stdout)
 	}
 	get, _, _ := sb.command()
 	terminal := exec.Command("script", "-qec", human.Quote(get.Path)+" get odd --data data", os.DevNull)
@@ -74,9 +76,9 @@ func TestImportedDumpsKeepTheirMeaning(t *testing.T) {
 func TestDeniedCommandsAreExplainedToUsers(t *testing.T) {
 	t.Parallel()
 	sb := newSandbox(t)
-	sb.up()
+	sb.startCluster()
 	sb.writeFile("password", "sesame")
-	lease := regexp.MustCompile(`[0-9a-f]{16}`).FindString(sb.runLine(ExitOK, "lease grant 1h").out)
+	lease := regexp.MustCompile(`[0-9a-f]{16}`).FindString(sb.runLine(ExitOK, "lease grant 1h").stdout)
 	for _, line := range []string{"put secret 1 --lease " + lease, "user add root --no-password",
 		"user grant-role root root", "user add ann --new-password-file password", "role add app",
 		"role grant app read app/ --prefix", "user grant-role ann app"} {
@@ -97,7 +99,7 @@ func TestDeniedCommandsAreExplainedToUsers(t *testing.T) {
 func TestLocalUpNamesAnExpiredAuthority(t *testing.T) {
 	t.Parallel()
 	sb := newSandbox(t)
-	up := "local up --tls --detach --allow-unsafe-filesystem --port-offset " + sb.offset
+	up := "local up --tls --detach --allow-unsafe-filesystem --port-offset " + sb.portOffset
 	sb.runLine(ExitOK, up)
 	sb.runLine(ExitOK, "local down")
 	short, err := certs.Directory(filepath.Join(sb.dir, "data", "certs")).Replace(time.Second)

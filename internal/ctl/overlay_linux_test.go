@@ -33,9 +33,9 @@ func mountOverlay(t *testing.T) string {
 func TestLocalUpWarnsOfAnOverlayThatAServerRefuses(t *testing.T) {
 	t.Parallel()
 	offset := ports.Offset(t)
-	sb := &sandbox{t: t, dir: mountOverlay(t), offset: strconv.Itoa(offset)}
+	sb := &sandbox{t: t, dir: mountOverlay(t), portOffset: strconv.Itoa(offset)}
 	t.Cleanup(func() { sb.run("local", "down") })
-	got := sb.mustRun(ExitOK, "local", "up", "--detach", "--port-offset", sb.offset)
+	got := sb.mustRun(ExitOK, "local", "up", "--detach", "--port-offset", sb.portOffset)
 	if !strings.Contains(fmt.Sprint(got), "is on overlayfs, so the data is lost with this container") {
 		t.Errorf("no warning: %v", got)
 	}

@@ -30,10 +30,10 @@ func TestProposeAsksTheLeader(t *testing.T) {
 		bodies <- r.Method + " " + r.URL.Path + " " + string(body)
 		_, _ = io.WriteString(w, `{"placed":[{"slot":"7","position":1}]}`)
 	})
-	at := serveMember(t, "proposer2", paxos.ProposerRole, leader)
-	got := run(t.Context(), strings.NewReader("007"), "propose", "--endpoints", at, "--key", "k", "-")
-	if got.code != ExitOK || !strings.HasSuffix(strings.Join(strings.Fields(got.out), " "), "chosen 7 1") {
-		t.Fatal(got)
+	addr := serveMember(t, "proposer2", paxos.ProposerRole, leader)
+	got := run(t.Context(), strings.NewReader("007"), "propose", "--endpoints", addr, "--key", "k", "-")
+	if got.code != ExitOK || !strings.HasSuffix(strings.Join(strings.Fields(got.stdout), " "), "chosen 7 1") {
+		t.Fatalf("unexpected result: %v", got)
 	}
 	if request := <-bodies; request != `POST /propose {"value":"007","key":"k"}` {
 		t.Error(request)
@@ -48,8 +48,8 @@ func TestProposeIsUnknownUnlessRefusedOrUnsent(t *testing.T) {
 	})
 	breaks := startServer(t, func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
 	for _, x := range []struct {
-		name, at, timeout string
-		code              int
+		name, addr, timeout string
+		code                int
 	}{
 		{"a follower", serveProblem(t, 421, "not-leading", "it does not lead"), "1m", ExitUnavailable},
 		{"no quorum", serveProblem(t, 503, "not-applied", "no quorum"), "1m", ExitUnavailable},
@@ -62,8 +62,8 @@ func TestProposeIsUnknownUnlessRefusedOrUnsent(t *testing.T) {
 		{"a broken connection", breaks, "1m", ExitUnknown},
 		{"our timeout", hangs, "1s", ExitUnknown},
 	} {
-		at := serveMember(t, "proposer1", paxos.ProposerRole, x.at)
-		got := run(t.Context(), nil, "propose", "--endpoints", at, "--node", "proposer1", "--timeout", x.timeout, "v")
+		addr := serveMember(t, "proposer1", paxos.ProposerRole, x.addr)
+		got := run(t.Context(), nil, "propose", "--endpoints", addr, "--node", "proposer1", "--timeout", x.timeout, "v")
 		if got.code != x.code {
 			t.Errorf("%s: want exit code %d: %v", x.name, x.code, got)
 		}
@@ -73,14 +73,14 @@ func TestProposeIsUnknownUnlessRefusedOrUnsent(t *testing.T) {
 func TestNodeFlagAsksOnlyThatNode(t *testing.T) {
 	t.Parallel()
 	learner := serveJSON(t, http.StatusOK, client.Page{Values: []client.Value{{Slot: 3, Value: "its own"}}})
-	at := serveMember(t, "learner2", paxos.LearnerRole, learner)
-	if got := run(t.Context(), nil, "read", "--endpoints", at, "--node", "learner2"); got.code != ExitOK ||
-		!strings.Contains(got.out, "its own") {
-		t.Error(got)
+	addr := serveMember(t, "learner2", paxos.LearnerRole, learner)
+	if got := run(t.Context(), nil, "read", "--endpoints", addr, "--node", "learner2"); got.code != ExitOK ||
+		!strings.Contains(got.stdout, "its own") {
+		t.Errorf("unexpected result: %v", got)
 	}
-	if got := run(t.Context(), nil, "read", "--endpoints", at, "--node", "nobody"); got.code != ExitUsage ||
-		!strings.Contains(got.err, `no node "nobody"`) {
-		t.Error(got)
+	if got := run(t.Context(), nil, "read", "--endpoints", addr, "--node", "nobody"); got.code != ExitUsage ||
+		!strings.Contains(got.stderr, `no node "nobody"`) {
+		t.Errorf("unexpected result: %v", got)
 	}
 }
 
@@ -104,7 +104,7 @@ func TestNodeFlagNamesAServiceOnKubernetes(t *testing.T) {
 	})
 	for line, want := range map[string]string{"send --node client2": "client2", "propose --node proposer1": "4711"} {
 		got := run(t.Context(), nil, append(strings.Fields(line), "--kube", "v")...)
-		if got.code != ExitOK || !strings.Contains(got.out, want) {
+		if got.code != ExitOK || !strings.Contains(got.stdout, want) {
 			t.Errorf("%s: %v", line, got)
 		}
 	}

@@ -28,6 +28,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// A sandbox (smoke_test.go) runs paxosctl as a real process against a local cluster of its own.
+
 // connect returns a client of the local cluster.
 func (sb *sandbox) connect() *client.Client {
 	sb.t.Helper()
@@ -74,7 +76,8 @@ func (sb *sandbox) restartBlank() {
 	sb.t.Helper()
 	sb.killAll()
 	testutil.Must(sb.t, os.RemoveAll(filepath.Join(sb.dir, "data")))
-	sb.mustRun(ExitOK, "local", "up", "--blank", "--detach", "--port-offset", sb.offset, "--allow-unsafe-filesystem")
+	sb.mustRun(ExitOK, "local", "up", "--blank", "--detach", "--port-offset", sb.portOffset,
+		"--allow-unsafe-filesystem")
 }
 
 // clusterIDs returns the distinct cluster ids that the nodes report.
@@ -82,7 +85,7 @@ func (sb *sandbox) clusterIDs() (ids []string) {
 	sb.t.Helper()
 	var st diagnose.Status
 	got := sb.run("status", "-o", "json")
-	if err := json.Unmarshal([]byte(got.out), &st); err != nil {
+	if err := json.Unmarshal([]byte(got.stdout), &st); err != nil {
 		sb.t.Fatal(err, got)
 	}
 	for _, n := range st.Nodes {
@@ -128,11 +131,11 @@ func (sb *sandbox) checkRestoreRefillsLearners(backup string) {
 	}
 }
 
-// A store is filled, backed up and written to again. Then all its disks are lost.
+// A store is filled, backed up and written to again. Then all its disks are lost, and the backup is restored.
 func TestABackupBecomesANewCluster(t *testing.T) {
 	t.Parallel()
 	sb := newSandbox(t)
-	sb.up()
+	sb.startCluster()
 	ctx, old := t.Context(), sb.connect()
 	for _, value := range []string{"green", "blue", "red"} {
 		_, err := old.Put(ctx, "color", value)
@@ -161,22 +164,23 @@ func TestABackupBecomesANewCluster(t *testing.T) {
 	testutil.Must(t, err)
 
 	got := sb.mustRun(ExitConflict, "restore", backup)
-	if !strings.Contains(got.err, "is there: ") || !strings.Contains(got.err, "restore --prefix") {
-		t.Errorf("beside a cluster: %v", got)
+	if !strings.Contains(got.stderr, "is there: ") || !strings.Contains(got.stderr, "restore --prefix") {
+		t.Errorf("restore onto a running cluster: %v", got)
 	}
 	sb.restartBlank()
 	sb.checkDamagedBackupsRefused(backup)
 	sb.interruptRestore(backup)
 	var restored backupcmd.RestoreResult
-	testutil.Must(t, json.Unmarshal([]byte(sb.mustRun(ExitOK, "restore", backup, "-o", "json").out), &restored))
+	testutil.Must(t, json.Unmarshal([]byte(sb.mustRun(ExitOK, "restore", backup, "-o", "json").stdout), &restored))
 	sb.killAll() // kill -9, for all nodes at once
 	sb.mustRun(ExitOK, "local", "start")
 	sb.runUntil(ExitOK, "get", "color")
 	sb.checkRestoreRefillsLearners(backup)
+	// A restored cluster's first slot and revision are derived from the clock. The revision has 13 or 14 digits.
 	if ids := sb.clusterIDs(); len(ids) != 1 || ids[0] != restored.Cluster.String() ||
 		uint64(restored.Slot)+1 != restored.Cluster.RestoredAt() || restored.Revision < 1e12 ||
 		restored.Revision >= 1e14 {
-		t.Errorf("there are the clusters %v, and %+v was made", ids, restored)
+		t.Errorf("the nodes' clusters = %v, want only that of the restore result %+v", ids, restored)
 	}
 
 	c := sb.connect()
@@ -197,8 +201,8 @@ func TestABackupBecomesANewCluster(t *testing.T) {
 	sb.checkRestorePrefix(c, backup)
 }
 
-// checkOldClientContinues checks that a client with a lease, a lock's token or a revision from the lost cluster can
-// continue, or gets an error.
+// checkOldClientContinues checks that a client of the lost cluster can still use its lease and its lock's token, and
+// that a watch from its last revision (lost) gets an error.
 func checkOldClientContinues(t *testing.T, c *client.Client, lease kv.LeaseID, token, lost paxos.Number) {
 	t.Helper()
 	ctx := t.Context()
@@ -234,7 +238,7 @@ func (sb *sandbox) checkDamagedBackupsRefused(backup string) {
 		"is not a backup": {[]byte("hello, world"), ExitUsage},
 	} {
 		testutil.Must(sb.t, os.WriteFile(bad, c.text, 0o600))
-		if got := sb.mustRun(c.code, "restore", bad); !strings.Contains(got.err, want) {
+		if got := sb.mustRun(c.code, "restore", bad); !strings.Contains(got.stderr, want) {
 			sb.t.Errorf("%s: %v", want, got)
 		}
 	}
@@ -247,11 +251,12 @@ func (sb *sandbox) checkDamagedBackupsRefused(backup string) {
 func (sb *sandbox) checkRestorePrefix(c *client.Client, backup string) {
 	sb.t.Helper()
 	ctx := sb.t.Context()
+	// The value "since" marks a key as written since the backup.
 	for _, key := range []string{"color", "once", "new"} {
 		_, err := c.Put(ctx, key, "since")
 		testutil.Must(sb.t, err)
 	}
-	if got := sb.mustRun(ExitOK, "restore", backup); !strings.Contains(got.out, "before") {
+	if got := sb.mustRun(ExitOK, "restore", backup); !strings.Contains(got.stdout, "before") {
 		sb.t.Errorf("a repeated restore: %v", got)
 	}
 	value := func(key string) string {
@@ -261,7 +266,8 @@ func (sb *sandbox) checkRestorePrefix(c *client.Client, backup string) {
 	}
 	sb.mustRun(ExitOK, "restore", backup, "--prefix", "c", "--overwrite")
 	if value("color") != "red" || value("once") != "since" || value("new") != "since" {
-		sb.t.Errorf("color is %s, once %s, new %s", value("color"), value("once"), value("new"))
+		sb.t.Errorf("keys color, once, new = %s, %s, %s; want only color restored", value("color"), value("once"),
+			value("new"))
 	}
 	got := sb.mustRun(ExitOK, "restore", backup, "--prefix", "", "--all", "--from", "lasts", "--overwrite", "-o",
 		"json")
@@ -269,17 +275,19 @@ func (sb *sandbox) checkRestorePrefix(c *client.Client, backup string) {
 		Keys, Equal int
 		Left        int `json:"left_out"`
 	}
-	testutil.Must(sb.t, json.Unmarshal([]byte(got.out), &counts))
+	testutil.Must(sb.t, json.Unmarshal([]byte(got.stdout), &counts))
 	if counts.Keys != 1 || counts.Equal != 1 || counts.Left != 4 || value("once") != "1" || value("new") != "since" {
-		sb.t.Errorf("%+v; once is %s, new %s", counts, value("once"), value("new"))
+		sb.t.Errorf("counts = %+v; keys once, new = %s, %s; want only once restored", counts, value("once"),
+			value("new"))
 	}
-	if got := sb.mustRun(ExitNotFound, "restore", backup, "--prefix", "nothing/"); !strings.Contains(got.err,
+	if got := sb.mustRun(ExitNotFound, "restore", backup, "--prefix", "nothing/"); !strings.Contains(got.stderr,
 		"has no key for --prefix nothing/") {
-		sb.t.Error(got)
+		sb.t.Errorf("unexpected result: %v", got)
 	}
-	if got := sb.mustRun(ExitNotFound, "restore", backup, "--prefix", "c", "--from", "zzz"); !strings.Contains(got.err,
+	if got := sb.mustRun(ExitNotFound, "restore", backup, "--prefix", "c", "--from",
+		"zzz"); !strings.Contains(got.stderr,
 		"--from zzz leaves out 1 key") {
-		sb.t.Error(got)
+		sb.t.Errorf("unexpected result: %v", got)
 	}
 	sb.mustRun(ExitUsage, "restore", backup, "--from", "x")
 }
@@ -291,16 +299,16 @@ func TestErrorsSayThatTheClusterIsBlank(t *testing.T) {
 	testutil.Must(t, err)
 	sb := newSandbox(t)
 	sb.restartBlank()
-	checkBlankHint := func(got result) {
+	checkBlankHint := func(got cliResult) {
 		t.Helper()
-		if !strings.Contains(got.err, "the cluster is blank") || !strings.Contains(got.err, "paxosctl init") {
-			t.Error(got)
+		if !strings.Contains(got.stderr, "the cluster is blank") || !strings.Contains(got.stderr, "paxosctl init") {
+			t.Errorf("unexpected result: %v", got)
 		}
 	}
 	checkBlankHint(sb.mustRun(ExitUnavailable, "get", "a", "--timeout", "2s"))
 	checkBlankHint(sb.mustRun(ExitUnavailable, "restore", backup, "--prefix", "k", "--timeout", "2s"))
 	sb.mustRun(ExitOK, "local", "kill", "learner1")
-	if got := sb.mustRun(ExitUnavailable, "get", "a", "--timeout", "2s"); strings.Contains(got.err, "blank") {
+	if got := sb.mustRun(ExitUnavailable, "get", "a", "--timeout", "2s"); strings.Contains(got.stderr, "blank") {
 		t.Errorf("a silent learner may hold a state: %v", got)
 	}
 	checkBlankHint(sb.mustRun(ExitOK, "local", "start"))
@@ -311,16 +319,16 @@ func (sb *sandbox) checkBackupIsCurrent() {
 	sb.t.Helper()
 	path := filepath.Join(sb.dir, "b")
 	for i := range 5 {
-		word := fmt.Sprint("word ", i)
-		sb.mustRun(ExitOK, "put", "last", word)
+		value := fmt.Sprint("word ", i)
+		sb.mustRun(ExitOK, "put", "last", value)
 		sb.mustRun(ExitOK, "backup", path)
 		file, err := os.Open(path)
 		testutil.Must(sb.t, err)
 		_, state, _, err := snapshot.Load(file, path, func(r io.Reader) (paxos.State, error) { return kv.Read(r) })
 		testutil.Must(sb.t, err)
 		testutil.Must(sb.t, file.Close())
-		if last, _ := state.(*kv.View).Get("last"); last.Value != word {
-			sb.t.Errorf("%q was written, and %q is in the backup", word, last.Value)
+		if last, _ := state.(*kv.View).Get("last"); last.Value != value {
+			sb.t.Errorf("%q was written, and %q is in the backup", value, last.Value)
 		}
 	}
 }

@@ -37,9 +37,9 @@ import (
 const Plugin = "kubectl-paxos"
 
 // Main calls Run with a context that the first signal cancels. A second signal ends the process.
-func Main(line []string, s Streams) int {
-	if guard.IsGuard(line) {
-		return guard.Main(line)
+func Main(argv []string, s Streams) int {
+	if guard.IsGuard(argv) {
+		return guard.Main(argv)
 	}
 	signaled, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
@@ -50,13 +50,13 @@ func Main(line []string, s Streams) int {
 		signal.Notify(to, signals...)
 		detach()
 	}
-	return Run(ctx, line, s)
+	return Run(ctx, argv, s)
 }
 
 // Run runs a command line, whose first word is the program's name, and returns the exit code.
-func Run(ctx context.Context, line []string, s Streams) int {
-	name := strings.TrimSuffix(filepath.Base(line[0]), ".exe")
-	env, args := cli.NewEnv(s, Commands), line[1:]
+func Run(ctx context.Context, argv []string, s Streams) int {
+	name := strings.TrimSuffix(filepath.Base(argv[0]), ".exe")
+	env, args := cli.NewEnv(s, Commands), argv[1:]
 	defer env.Network.EndLookups()
 	env.Kube.Plugin = name == Plugin
 	env.Completes = slices.ContainsFunc(args, func(arg string) bool {
@@ -199,7 +199,7 @@ plugin kubectl paxos, and --kube is the default.`,
 	return cmd
 }
 
-// useSplitList makes all commands read lists as nodes do.
+// useSplitList makes all commands parse list flags in the same way as nodes do.
 func useSplitList(cmd *cobra.Command) {
 	config.UseSplitList(cmd.Flags())
 	for _, sub := range cmd.Commands() {

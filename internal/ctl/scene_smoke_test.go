@@ -20,10 +20,14 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// A sandbox (smoke_test.go) runs paxosctl as a real process against a local cluster of its own. A scene is a scripted
+// demonstration that injects faults into such a cluster, and narrates each step in English and Portuguese. A cut is a
+// simulated network partition.
+
 func TestALocalClusterIsCutAndHealed(t *testing.T) {
 	t.Parallel()
 	sb := newSandbox(t)
-	sb.up()
+	sb.startCluster()
 	sb.runLine(ExitUsage, "local cut acceptor1 --from acceptor1", "two sides")
 	sb.runLine(ExitUsage, "local cut acceptor1 --for 0s", "--for")
 	sb.runLine(ExitOK, "local cut acceptor1 acceptor2", "local heal")
@@ -42,7 +46,7 @@ func TestALocalClusterIsCutAndHealed(t *testing.T) {
 
 	sb.runLine(ExitOK, "local cut acceptor1 acceptor2")
 	sb.runLine(ExitOK, "local down")
-	sb.up() // without the cut
+	sb.startCluster() // without the cut
 
 	sb.runLine(ExitOK, "local stop acceptor1")
 	faults := &local.Faults{Dir: filepath.Join(sb.dir, "data")}
@@ -58,13 +62,13 @@ func TestALocalClusterIsCutAndHealed(t *testing.T) {
 func TestEveryScenePlaysInATerminalWithTLSAndUsers(t *testing.T) {
 	t.Parallel()
 	sb := newSandbox(t)
-	for _, line := range []string{"local up --tls --detach --allow-unsafe-filesystem --port-offset " + sb.offset,
+	for _, line := range []string{"local up --tls --detach --allow-unsafe-filesystem --port-offset " + sb.portOffset,
 		"auth enable --add-root", "put mine untouched"} {
 		sb.runLine(ExitOK, line)
 	}
-	sb.runLine(ExitUsage, "scene hamlet", "lists them")
+	sb.runLine(ExitUsage, "scene no-such-scene", "lists them")
 	sb.runLine(ExitUsage, "scene lost-disk", "--yes")
-	before := sb.runLine(ExitOK, "export -").out
+	before := sb.runLine(ExitOK, "export -").stdout
 	for _, s := range scene.All {
 		if s.Interactive {
 			sb.runLine(ExitUsage, "scene "+s.Name, "web page")
@@ -73,7 +77,7 @@ func TestEveryScenePlaysInATerminalWithTLSAndUsers(t *testing.T) {
 		var step scene.Step
 		events := 0
 		played := sb.runLine(ExitOK, "scene --yes -o json "+s.Name)
-		for lines := json.NewDecoder(strings.NewReader(played.out)); lines.More(); {
+		for lines := json.NewDecoder(strings.NewReader(played.stdout)); lines.More(); {
 			step = scene.Step{}
 			if err := lines.Decode(&step); err != nil || step.Text.EN == step.Text.PT ||
 				strings.Contains(step.Text.EN+step.Text.PT, "%!") {
@@ -87,11 +91,11 @@ func TestEveryScenePlaysInATerminalWithTLSAndUsers(t *testing.T) {
 	}
 	sb.playViaWebPage("partition")
 	sb.runLine(ExitOK, "local heal", "0 faults ended")
-	if after := sb.runLine(ExitOK, "export -").out; after != before || !strings.Contains(after, "untouched") {
+	if after := sb.runLine(ExitOK, "export -").stdout; after != before || !strings.Contains(after, "untouched") {
 		t.Errorf("the keys were %s, and are %s", before, after)
 	}
-	if members := sb.runLine(ExitOK, "member list").out; strings.Contains(members, "acceptor4") {
-		t.Errorf("a guest stayed: %s", members)
+	if members := sb.runLine(ExitOK, "member list").stdout; strings.Contains(members, "acceptor4") {
+		t.Errorf("a scene's temporary acceptor is still a member: %s", members)
 	}
 	sb.runLine(ExitOK, "local down")
 }
@@ -99,10 +103,10 @@ func TestEveryScenePlaysInATerminalWithTLSAndUsers(t *testing.T) {
 func TestDuelSceneRejectsBothProposersUntilBackoff(t *testing.T) {
 	t.Parallel()
 	sb := newSandbox(t)
-	sb.runLine(ExitOK, "local up --tls --machines 3 --detach --allow-unsafe-filesystem --port-offset "+sb.offset)
+	sb.runLine(ExitOK, "local up --tls --machines 3 --detach --allow-unsafe-filesystem --port-offset "+sb.portOffset)
 	var kinds []string
 	var winners, losers []paxos.NodeID
-	for lines := json.NewDecoder(strings.NewReader(sb.runLine(ExitOK, "scene -o json duel").out)); lines.More(); {
+	for lines := json.NewDecoder(strings.NewReader(sb.runLine(ExitOK, "scene -o json duel").stdout)); lines.More(); {
 		var step scene.Step
 		testutil.Must(t, lines.Decode(&step))
 		for _, kind := range []string{"backoff", "elected", "accept", "nack", "chosen"} {
@@ -120,9 +124,10 @@ func TestDuelSceneRejectsBothProposersUntilBackoff(t *testing.T) {
 	}
 	const want = "elected accept nack elected accept nack backoff elected accept chosen"
 	if got := strings.Join(kinds, " "); got != want || winners[0] != losers[1] || winners[1] != losers[0] {
-		t.Errorf("the duel shows %q, want %q; %v were elected, and %v refused", got, want, winners, losers)
+		t.Errorf("events of the duel = %q, want %q; elected: %v, rejected: %v", got, want, winners, losers)
 	}
-	if values := sb.runLine(ExitOK, "read").out; strings.Contains(values, "tea") || strings.Contains(values, "milk") {
+	if values := sb.runLine(ExitOK, "read").stdout; strings.Contains(values, "tea") ||
+		strings.Contains(values, "milk") {
 		t.Errorf("a refused value was chosen: %s", values)
 	}
 	sb.runLine(ExitOK, "local down")

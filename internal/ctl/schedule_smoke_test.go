@@ -20,6 +20,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// A sandbox (smoke_test.go) runs paxosctl as a real process against a local cluster of its own.
+
 // loggedProcess is a long-running paxosctl process whose output goes to files.
 type loggedProcess struct {
 	*exec.Cmd
@@ -50,9 +52,9 @@ func readLines(t *testing.T, path string) []string {
 
 // waitFor waits until holds returns true. Its limit is long, because a request to an unreachable bucket is retried for
 // backups.Patience before it fails.
-func (s *loggedProcess) waitFor(t *testing.T, what string, holds func() bool) {
+func (s *loggedProcess) waitFor(t *testing.T, what string, condition func() bool) {
 	t.Helper()
-	for end := time.Now().Add(backups.Patience + testutil.Patience); !holds(); time.Sleep(10 * time.Millisecond) {
+	for end := time.Now().Add(backups.Patience + testutil.Patience); !condition(); time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatalf("timed out waiting for %s; standard error:\n%s", what, strings.Join(readLines(t, s.err), "\n"))
 		}
@@ -79,7 +81,7 @@ func TestScheduledBackupsSurviveFailures(t *testing.T) {
 	store.Bucket(t, "backups")
 	place, err := backups.At("s3://backups/paxos", backups.S3{})
 	testutil.Must(t, err)
-	good := func() (list []backups.Backup) {
+	intactBackups := func() (list []backups.Backup) {
 		t.Helper()
 		all, err := backups.Backups(t.Context(), place, paxos.ClusterID{})
 		testutil.Must(t, err)
@@ -91,16 +93,16 @@ func TestScheduledBackupsSurviveFailures(t *testing.T) {
 		return list
 	}
 	sb := newSandbox(t)
-	sb.up()
+	sb.startCluster()
 	sb.mustRun(ExitOK, "put", "color", "green")
 	s := sb.startLogged("backup", "--to", "s3://backups/paxos", "--every", "1s", "--keep", "3")
 	s.waitForBackups(t, 5)
 
 	sb.mustRun(ExitOK, "local", "stop", "learner1", "learner2")
 	s.waitForStderr(t, "the next try is in")
-	kept := good()
+	kept := intactBackups()
 	if len(kept) < 3 || len(kept) > 4 { // the last one may have been stored when the learners stopped
-		t.Errorf("there are %d good backups", len(kept))
+		t.Errorf("intact backups = %d, want 3 or 4", len(kept))
 	}
 	// Damage all but one of the latest backups.
 	for _, b := range kept[1:] {
@@ -111,16 +113,16 @@ func TestScheduledBackupsSurviveFailures(t *testing.T) {
 	s.waitForStderr(t, "waiting for the bucket")
 	store.Restart(t)
 	s.waitForBackups(t, 1)
-	if now := good(); now[0].Name != kept[0].Name {
+	if now := intactBackups(); now[0].Name != kept[0].Name {
 		t.Errorf("the last good backup %s was removed while there was one newer one: %+v", kept[0].Name, now)
 	}
 	s.waitForBackups(t, 4)
 	testutil.Must(t, s.Process.Signal(syscall.SIGTERM))
 	if err := s.Wait(); err != nil {
-		t.Errorf("it ends with %v", err)
+		t.Errorf("exit after SIGTERM = %v, want success", err)
 	}
-	if now := good(); len(now) < 3 || len(now) > 4 || now[0].Name == kept[0].Name {
-		t.Errorf("after many backups there are %+v", now)
+	if now := intactBackups(); len(now) < 3 || len(now) > 4 || now[0].Name == kept[0].Name {
+		t.Errorf("intact backups at the end = %+v, want 3 or 4 without the oldest", now)
 	}
 
 	var list []backup.ListEntry

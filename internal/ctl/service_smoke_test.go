@@ -27,6 +27,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// A sandbox (smoke_test.go) runs paxosctl as a real process against a local cluster of its own.
+
 // startBackground starts a command on the sandbox's cluster. It returns a function that reads the next line of its
 // output, and checks it.
 func (sb *sandbox) startBackground(args ...string) (_ *exec.Cmd, await func(line string)) {
@@ -48,18 +50,18 @@ func (sb *sandbox) startBackground(args ...string) (_ *exec.Cmd, await func(line
 func TestServiceRunRegistersAProgramWhileItLives(t *testing.T) {
 	t.Parallel()
 	sb := newSandbox(t)
-	sb.up()
+	sb.startCluster()
 	for want, args := range map[string][]string{
 		"--port is needed": {"web"},
 		"field Address":    {"web", "--port=80", "--address=a b", "--", "true"},
 	} {
 		got := sb.mustRun(ExitUsage, append([]string{"service", "run"}, args...)...)
-		if !strings.Contains(got.err, want) {
+		if !strings.Contains(got.stderr, want) {
 			t.Errorf("%s: %v", args, got)
 		}
 	}
 	sb.mustRun(7, "service", "run", "web", "--port=80", "--", "sh", "-c", "exit 7")
-	if got := sb.mustRun(ExitOK, "lease", "list"); strings.Contains(got.out, "0000") {
+	if got := sb.mustRun(ExitOK, "lease", "list"); strings.Contains(got.stdout, "0000") {
 		t.Errorf("a lease is left: %v", got)
 	}
 
@@ -71,7 +73,7 @@ func TestServiceRunRegistersAProgramWhileItLives(t *testing.T) {
 		awaitLine("started")
 		instance := fmt.Sprintf("web web-8%d 127.0.0.1:8%[1]d", port)
 		awaitWatch("passing " + instance)
-		if got := sb.mustRun(ExitOK, "service", "list", "WEB"); !strings.Contains(got.out, `"\x1b[2J"`) {
+		if got := sb.mustRun(ExitOK, "service", "list", "WEB"); !strings.Contains(got.stdout, `"\x1b[2J"`) {
 			t.Errorf("the tag is not shown as text: %v", got)
 		}
 		testutil.Must(t, run.Process.Signal(signal))
@@ -87,7 +89,7 @@ func TestServiceRunRegistersAProgramWhileItLives(t *testing.T) {
 	testutil.Must(t, err)
 	testutil.Must(t, response.Body.Close())
 	awaitWatch("passing db db 127.0.0.1:0")
-	if got := sb.mustRun(ExitOK, "export", "-"); strings.Contains(got.out, "key_base64") {
+	if got := sb.mustRun(ExitOK, "export", "-"); strings.Contains(got.stdout, "key_base64") {
 		t.Errorf("an export has the catalog: %v", got)
 	}
 
@@ -101,7 +103,7 @@ func TestServiceRunRegistersAProgramWhileItLives(t *testing.T) {
 	sb.mustRun(ExitOK, "user", "grant-role", "root", "root")
 	sb.mustRun(ExitOK, "auth", "enable")
 	testutil.Until(t, "explain says that DNS is off", func() bool {
-		return strings.Contains(sb.run("explain").out, "--catalog-user")
+		return strings.Contains(sb.run("explain").stdout, "--catalog-user")
 	})
 }
 
@@ -114,24 +116,25 @@ rm drained; echo ended; exit 7`
 func TestServiceRunSupervisesItsProgram(t *testing.T) {
 	t.Parallel()
 	sb := newSandbox(t)
-	sb.up()
+	sb.startCluster()
 	for name, test := range map[string]func(*sandbox){
 		"signals": checkForwardsSignals, "wrapper": checkWaitsForWrappedServer, "check": checkHealthProbes,
 		"tags":  checkTagParsing,
 		"nohup": checkNohup,
 	} {
 		t.Run(name, func(t *testing.T) {
-			own := *sb
-			own.t = t
-			test(&own)
+			subSandbox := *sb
+			subSandbox.t = t
+			test(&subSandbox)
 		})
 	}
 }
 
 func (sb *sandbox) serviceListHas(service, text string) bool {
-	return strings.Contains(sb.mustRun(ExitOK, "service", "list", service).out, text)
+	return strings.Contains(sb.mustRun(ExitOK, "service", "list", service).stdout, text)
 }
 
+// checkNohup checks that the program inherits an ignored SIGHUP, as under nohup.
 func checkNohup(sb *sandbox) {
 	run, _, _ := sb.command("service", "run", "kept", "--port=80", "--data", filepath.Join(sb.dir, "data"), "--",
 		"sh", "-c", "kill -HUP $$")
@@ -139,6 +142,8 @@ func checkNohup(sb *sandbox) {
 	testutil.Must(sb.t, run.Run())
 }
 
+// checkForwardsSignals checks that the program gets every signal, and that the service stays registered until the first
+// SIGTERM.
 func checkForwardsSignals(sb *sandbox) {
 	if signal.Ignored(syscall.SIGHUP) { // a shell cannot trap a signal that it inherits as ignored
 		signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
@@ -203,7 +208,7 @@ func checkTagParsing(sb *sandbox) {
 		"--", "sh", "-c", "echo started; exec sleep 300")
 	awaitLine("started")
 	var list client.Services
-	testutil.Must(sb.t, json.Unmarshal([]byte(sb.mustRun(ExitOK, "service", "list", "tagged", "-o", "json").out),
+	testutil.Must(sb.t, json.Unmarshal([]byte(sb.mustRun(ExitOK, "service", "list", "tagged", "-o", "json").stdout),
 		&list))
 	want := []string{"a=gzip,auth", "h.cache=public,max-age=3", `rule=Host("a")`, "blue", "green",
 		"b=c,d", "e", "x=1", "y=2", "dn=cn=a,dc=b"}

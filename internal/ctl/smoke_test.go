@@ -28,11 +28,11 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// sandbox runs paxosctl as separate processes, in a directory and on ports of its own.
+// sandbox runs paxosctl as separate processes against a local cluster, in a directory and on ports of its own.
 type sandbox struct {
-	t      *testing.T
-	dir    string
-	offset string
+	t          *testing.T
+	dir        string
+	portOffset string
 }
 
 // command returns a paxosctl process that is not started yet, and the buffers of its standard output and error.
@@ -49,19 +49,19 @@ func (sb *sandbox) command(args ...string) (*exec.Cmd, *bytes.Buffer, *bytes.Buf
 }
 
 // run runs a command line with --data set to the sandbox's cluster.
-func (sb *sandbox) run(args ...string) result {
+func (sb *sandbox) run(args ...string) cliResult {
 	sb.t.Helper()
 	end := len(args)
-	if at := slices.Index(args, "--"); at >= 0 {
-		end = at
+	if dash := slices.Index(args, "--"); dash >= 0 {
+		end = dash
 	}
 	cmd, out, errs := sb.command(slices.Insert(slices.Clone(args), end, "--data", filepath.Join(sb.dir, "data"))...)
 	_ = cmd.Run()
-	return result{cmd.ProcessState.ExitCode(), out.String(), errs.String()}
+	return cliResult{cmd.ProcessState.ExitCode(), out.String(), errs.String()}
 }
 
 // mustRun runs a command line, and fails the test unless it exits with code.
-func (sb *sandbox) mustRun(code int, args ...string) result {
+func (sb *sandbox) mustRun(code int, args ...string) cliResult {
 	sb.t.Helper()
 	got := sb.run(args...)
 	if got.code != code {
@@ -73,7 +73,7 @@ func (sb *sandbox) mustRun(code int, args ...string) result {
 // runUntil repeats a command line until it exits with code.
 func (sb *sandbox) runUntil(code int, args ...string) {
 	sb.t.Helper()
-	var got result
+	var got cliResult
 	for deadline := time.Now().Add(20 * time.Second); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
 		if got = sb.run(args...); got.code == code {
 			return
@@ -82,13 +82,13 @@ func (sb *sandbox) runUntil(code int, args ...string) {
 	sb.t.Fatalf("paxosctl %s: want exit code %d in the end, got %v", strings.Join(args, " "), code, got)
 }
 
-// up starts the cluster in the background.
-func (sb *sandbox) up() {
+// startCluster starts the cluster in the background.
+func (sb *sandbox) startCluster() {
 	sb.t.Helper()
-	got := sb.mustRun(ExitOK, "local", "up", "--detach", "-o", "json", "--port-offset", sb.offset,
+	got := sb.mustRun(ExitOK, "local", "up", "--detach", "-o", "json", "--port-offset", sb.portOffset,
 		"--allow-unsafe-filesystem")
 	var list []localcmd.NodeRow
-	if err := json.Unmarshal([]byte(got.out), &list); err != nil || len(list) != 10 {
+	if err := json.Unmarshal([]byte(got.stdout), &list); err != nil || len(list) != 10 {
 		sb.t.Fatalf("%v: %v", err, got)
 	}
 	leads := 0
@@ -100,8 +100,8 @@ func (sb *sandbox) up() {
 			leads++
 		}
 	}
-	if leads != 1 || !strings.Contains(got.err, "Next:") {
-		sb.t.Errorf("%d lead: %v", leads, got)
+	if leads != 1 || !strings.Contains(got.stderr, "Next:") {
+		sb.t.Errorf("%d nodes lead, want 1 and a next step: %v", leads, got)
 	}
 }
 
@@ -133,10 +133,10 @@ func TestALocalClusterFromUpToDown(t *testing.T) {
 	sb := newSandbox(t)
 	sb.mustRun(ExitNotFound, "local", "status")
 	sb.mustRun(ExitNotFound, "send", "too early")
-	sb.up()
+	sb.startCluster()
 	var sent client.Sent
 	got := sb.mustRun(ExitOK, "send", "teste123", "--key", "k", "-o", "json")
-	if err := json.Unmarshal([]byte(got.out), &sent); err != nil || sent.Slot == 0 || sent.Status != "applied" {
+	if err := json.Unmarshal([]byte(got.stdout), &sent); err != nil || sent.Slot == 0 || sent.Status != "applied" {
 		t.Errorf("%v: %v", err, got)
 	}
 	sb.mustRun(ExitConflict, "send", "another", "--key", "k")
@@ -144,8 +144,8 @@ func TestALocalClusterFromUpToDown(t *testing.T) {
 	sb.mustRun(ExitOK, "outcome", fmt.Sprintf("%v/%d", sent.Session, sent.Sequence))
 	sb.mustRun(ExitNotFound, "outcome", "a/b")
 	// Only the latest events are kept, and the following steps produce many.
-	if got := sb.mustRun(ExitOK, "logs", "--kind", "elected"); !strings.Contains(got.out, "elected") {
-		t.Error(got)
+	if got := sb.mustRun(ExitOK, "logs", "--kind", "elected"); !strings.Contains(got.stdout, "elected") {
+		t.Errorf("unexpected result: %v", got)
 	}
 	sb.checkStoreCommands()
 	sb.checkExportImport()
@@ -154,7 +154,7 @@ func TestALocalClusterFromUpToDown(t *testing.T) {
 		"read": "teste123", "leader": "127.0.0.1:", "members": "acceptor3", "status": "leads with ballot", "init": "before", "explain": "writes: yes, through proposer", "audit": "objections: none",
 		"local status": "leads", "local up": "leads",
 	} {
-		if got := sb.mustRun(ExitOK, strings.Fields(args)...); !strings.Contains(got.out, want) {
+		if got := sb.mustRun(ExitOK, strings.Fields(args)...); !strings.Contains(got.stdout, want) {
 			t.Errorf("%s: %q is missing: %v", args, want, got)
 		}
 	}
@@ -171,23 +171,23 @@ func TestALocalClusterFromUpToDown(t *testing.T) {
 	sb.mustRun(ExitConflict, "local", "up", "--port-offset", "1")
 	sb.mustRun(ExitConflict, "local", "up", "--", "--log-level", "debug")
 	sb.mustRun(ExitUsage, "local", "up", "--", "--id", "x")
-	if got := sb.mustRun(ExitOK, "local", "resume"); strings.Contains(got.out, "acceptor1") ||
-		!strings.Contains(got.out, "learner1") {
+	if got := sb.mustRun(ExitOK, "local", "resume"); strings.Contains(got.stdout, "acceptor1") ||
+		!strings.Contains(got.stdout, "learner1") {
 		t.Errorf("resume must list only the paused nodes: %v", got)
 	}
-	if got := sb.mustRun(ExitOK, "local", "resume"); !strings.Contains(got.err, "no node is paused") {
+	if got := sb.mustRun(ExitOK, "local", "resume"); !strings.Contains(got.stderr, "no node is paused") {
 		t.Errorf("nothing to resume: %v", got)
 	}
 	sb.checkPortsAreTaken()
 	sb.mustRun(ExitOK, "local", "stop", "client1", "client2")
-	if got := sb.mustRun(ExitUnavailable, "read"); !strings.Contains(got.err, "client1 client2") ||
-		strings.Count(got.err, "refused") != 2 {
+	if got := sb.mustRun(ExitUnavailable, "read"); !strings.Contains(got.stderr, "client1 client2") ||
+		strings.Count(got.stderr, "refused") != 2 {
 		t.Errorf("read without a client service: %v", got)
 	}
 	sb.mustRun(ExitOK, "local", "down")
 	sb.mustRun(ExitOK, "local", "down")
-	if got := sb.mustRun(ExitUnavailable, "send", "too late"); !strings.Contains(got.err, "paxosctl local start") ||
-		strings.Contains(got.err, "client1") {
+	if got := sb.mustRun(ExitUnavailable, "send", "too late"); !strings.Contains(got.stderr, "paxosctl local start") ||
+		strings.Contains(got.stderr, "client1") {
 		t.Errorf("send to a stopped cluster: %v", got)
 	}
 }
@@ -195,13 +195,13 @@ func TestALocalClusterFromUpToDown(t *testing.T) {
 // checkPortsAreTaken checks that a second cluster cannot start on the same ports.
 func (sb *sandbox) checkPortsAreTaken() {
 	sb.t.Helper()
-	other := &sandbox{sb.t, sb.t.TempDir(), sb.offset}
+	other := &sandbox{sb.t, sb.t.TempDir(), sb.portOffset}
 	holder := "which a process outside this cluster uses"
 	if runtime.GOOS == "linux" { // Linux reports a process's directory
 		holder = "\npaxosctl local down --data "
 	}
-	got := other.mustRun(ExitError, "local", "up", "--port-offset", other.offset)
-	if !strings.Contains(got.err, holder) || got.out != "" {
+	got := other.mustRun(ExitError, "local", "up", "--port-offset", other.portOffset)
+	if !strings.Contains(got.stderr, holder) || got.stdout != "" {
 		sb.t.Errorf("ports that are taken: %v", got)
 	}
 }
@@ -211,14 +211,14 @@ func (sb *sandbox) checkExplain() {
 	sb.t.Helper()
 	got := sb.mustRun(ExitUnavailable, "explain")
 	for _, want := range []string{"writes: NO: 1 of 3 acceptors answers and 2 are needed\n", "paxosctl local start --data ", " acceptor1 acceptor2  # acceptor1: stopped; acceptor2: stopped\n", "silent for "} {
-		if !strings.Contains(got.out, want) {
+		if !strings.Contains(got.stdout, want) {
 			sb.t.Errorf("want %q: %v", want, got)
 		}
 	}
 	var e diagnose.Explanation
-	if got := sb.mustRun(ExitUnavailable, "explain", "-o", "json"); json.Unmarshal([]byte(got.out), &e) != nil ||
+	if got := sb.mustRun(ExitUnavailable, "explain", "-o", "json"); json.Unmarshal([]byte(got.stdout), &e) != nil ||
 		e.Quorum.Voting != 1 || len(e.Acceptors) != 3 || len(e.Acceptors[2].SeenBy) != 3 {
-		sb.t.Errorf("%v", got)
+		sb.t.Errorf("unexpected result: %v", got)
 	}
 	for proposer, seen := range e.Acceptors[0].SeenBy {
 		if seen.Answering || !seen.Heard || seen.SilentMillis == 0 {
@@ -233,27 +233,29 @@ func (sb *sandbox) checkPausedNodesReported() {
 	sb.t.Helper()
 	for _, args := range [][]string{{"local", "start", "learner1", "proposer1"}, {"local", "up"}} {
 		got := sb.mustRun(ExitConflict, args...)
-		if !strings.Contains(got.err, "are paused\npaxosctl local resume --data ") {
+		if !strings.Contains(got.stderr, "are paused\npaxosctl local resume --data ") {
 			sb.t.Errorf("%s: %v", args, got)
 		}
 	}
 	got := sb.mustRun(ExitOK, "local", "start")
-	if !strings.Contains(got.err, "proposer1, learner1 stay paused") || !strings.Contains(got.out, "STATE") || !strings.Contains(got.out, "acceptor2") {
+	if !strings.Contains(got.stderr, "proposer1, learner1 stay paused") || !strings.Contains(got.stdout, "STATE") ||
+		!strings.Contains(got.stdout, "acceptor2") {
 		sb.t.Errorf("local start: %v", got)
 	}
 	sb.runUntil(ExitOK, "leader") // the paused proposer may have been the leader
 	leader := sb.mustRun(ExitOK, "leader")
-	if got := sb.mustRun(ExitOK, "local", "stop", "leader"); !strings.Contains(leader.out, strings.Fields(got.out)[4]) {
-		sb.t.Errorf("%v, which led, is not %v", leader, got)
+	if got := sb.mustRun(ExitOK, "local", "stop", "leader"); !strings.Contains(leader.stdout,
+		strings.Fields(got.stdout)[4]) {
+		sb.t.Errorf("the leader was %v, but local stop leader printed %v", leader, got)
 	}
 	sb.mustRun(ExitOK, "local", "start")
 }
 
-// upInForeground starts "local up", and waits until its standard error contains until. The returned function reads that
-// output.
-func (sb *sandbox) upInForeground(until string) (*exec.Cmd, func() string) {
+// startInForeground starts "local up", and waits until its standard error contains until. The returned function
+// reads that output.
+func (sb *sandbox) startInForeground(until string) (*exec.Cmd, func() string) {
 	sb.t.Helper()
-	cmd, _, _ := sb.command("local", "up", "--port-offset", sb.offset, "--allow-unsafe-filesystem", "--data",
+	cmd, _, _ := sb.command("local", "up", "--port-offset", sb.portOffset, "--allow-unsafe-filesystem", "--data",
 		filepath.Join(sb.dir, "data"))
 	path := filepath.Join(sb.t.TempDir(), "stderr")
 	f, err := os.Create(path)
@@ -309,19 +311,19 @@ func (sb *sandbox) checkExit(cmd *exec.Cmd, code int, stderr func() string) {
 func TestForegroundClusterEndsWithItsParent(t *testing.T) {
 	t.Parallel()
 	sb := newSandbox(t)
-	early, stderr := sb.upInForeground("waiting for")
+	early, stderr := sb.startInForeground("waiting for")
 	_ = early.Process.Signal(syscall.SIGINT)
 	sb.checkExit(early, ExitInterrupted, stderr)
 
-	up, stderr := sb.upInForeground("Ctrl-C stops")
+	up, stderr := sb.startInForeground("Ctrl-C stops")
 	sb.mustRun(ExitOK, "send", "kept")
 	sb.mustRun(ExitOK, "local", "stop", "client2")
 	sb.mustRun(ExitOK, "local", "start", "client2")
 	_ = up.Process.Signal(syscall.SIGINT)
 	sb.checkExit(up, ExitOK, stderr)
 
-	killed, stderr := sb.upInForeground("Ctrl-C stops")
-	if got := sb.mustRun(ExitOK, "read"); !strings.Contains(got.out, "kept") {
+	killed, stderr := sb.startInForeground("Ctrl-C stops")
+	if got := sb.mustRun(ExitOK, "read"); !strings.Contains(got.stdout, "kept") {
 		t.Errorf("data is kept between runs: %v", got)
 	}
 	_ = killed.Process.Kill()

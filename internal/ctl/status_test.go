@@ -12,7 +12,7 @@ import (
 )
 
 // runStatus runs paxosctl status on a healthy fake cluster, after setUp has changed it.
-func runStatus(t *testing.T, setUp func(*fakeCluster), words ...string) result {
+func runStatus(t *testing.T, setUp func(*fakeCluster), words ...string) cliResult {
 	t.Helper()
 	t.Chdir(t.TempDir())
 	fc := newFakeCluster(t)
@@ -22,28 +22,30 @@ func runStatus(t *testing.T, setUp func(*fakeCluster), words ...string) result {
 }
 
 func TestStatusShowsAFullDisk(t *testing.T) {
-	for about, x := range map[string]struct {
+	for name, x := range map[string]struct {
 		setUp func(*fakeCluster)
 		hint  string
 	}{
-		"the acceptor says it": {func(fc *fakeCluster) {
+		"the acceptor reports the full disk": {func(fc *fakeCluster) {
 			fc.health["acceptor3"].Disk = &client.Disk{Full: true, Used: 95, Size: 100, Free: 5, Path: "/data",
 				Why: "/data is full: give it room"}
 		}, "/data is full: give it room\n"},
-		"only the leader says it": {func(fc *fakeCluster) {
+		"only the leader reports the full disk": {func(fc *fakeCluster) {
 			fc.setView("proposer2", "acceptor3", map[string]any{"answering": true, "disk_full": true})
 		}, "paxosctl compact --keep 1\n"},
 	} {
 		got := runStatus(t, x.setUp)
-		if got.code != ExitOK || !strings.Contains(got.out, "its disk is full") {
-			t.Errorf("%s, and a quorum has room: %v", about, got)
+		if got.code != ExitOK || !strings.Contains(got.stdout, "its disk is full") {
+			t.Errorf("%s, and a quorum has room: %v", name, got)
 		}
 		got = runStatus(t, func(fc *fakeCluster) {
 			x.setUp(fc)
 			fc.setView("proposer2", "acceptor1", map[string]any{"answering": false})
 		})
-		if got.code != ExitUnavailable || !strings.HasSuffix(got.err, x.hint) || !strings.HasPrefix(got.err, "the disk of acceptor3 is full: nothing can be written") || !strings.Contains(got.out, "its disk is full") {
-			t.Errorf("%s: %v", about, got)
+		if got.code != ExitUnavailable || !strings.HasSuffix(got.stderr, x.hint) || !strings.HasPrefix(got.stderr,
+			"the disk of acceptor3 is full: nothing can be written") ||
+			!strings.Contains(got.stdout, "its disk is full") {
+			t.Errorf("%s: %v", name, got)
 		}
 	}
 	// An acceptor's own report overrides the leader's older view.
@@ -51,7 +53,7 @@ func TestStatusShowsAFullDisk(t *testing.T) {
 		fc.setView("proposer2", "acceptor3", map[string]any{"answering": true, "disk_full": true})
 		fc.health["acceptor3"].Disk = &client.Disk{}
 	})
-	if got.code != ExitOK || strings.Contains(got.out, "full") {
+	if got.code != ExitOK || strings.Contains(got.stdout, "full") {
 		t.Errorf("there is room again: %v", got)
 	}
 }
@@ -66,22 +68,22 @@ func TestStatusShowsTheVersionOfEachNode(t *testing.T) {
 	}
 	got := runStatus(t, setUp)
 	for id, want := range map[string]string{"proposer1": " v1.2.0 ", "acceptor1": " 0b28590d8281 ", "learner1": " (devel) ", "client1": " 70efbf123456 ", "client2": " - "} {
-		_, row, _ := strings.Cut(got.out, "\n"+id+" ")
+		_, row, _ := strings.Cut(got.stdout, "\n"+id+" ")
 		if row, _, _ = strings.Cut(row, "\n"); !strings.Contains(row, want) {
 			t.Errorf("%s: no %q in %q", id, want, row)
 		}
 	}
 	var st diagnose.Status
-	if got := runStatus(t, setUp, "-o", "json"); json.Unmarshal([]byte(got.out), &st) != nil ||
+	if got := runStatus(t, setUp, "-o", "json"); json.Unmarshal([]byte(got.stdout), &st) != nil ||
 		st.Nodes[0].Health.Version != versions["proposer1"] {
-		t.Errorf("%v", got)
+		t.Errorf("unexpected result: %v", got)
 	}
 }
 
 func TestStatusOfAClusterWithoutClientServices(t *testing.T) {
 	got := runStatus(t, func(fc *fakeCluster) { fc.kill("client1", "client2") })
-	if got.code != ExitUnavailable || !strings.HasPrefix(got.err, "no client service answers") {
-		t.Error(got)
+	if got.code != ExitUnavailable || !strings.HasPrefix(got.stderr, "no client service answers") {
+		t.Errorf("unexpected result: %v", got)
 	}
 }
 
@@ -101,7 +103,8 @@ func TestPrintedCommandLinesNameTheDirectory(t *testing.T) {
 	if env.DataGiven = false; env.Rewrite("paxosctl status") != "paxosctl status" {
 		t.Error("the hint names a directory that was not given")
 	}
-	if got := run(t.Context(), nil, "del", "a", "b", "--data", "my data"); !strings.Contains(got.err, "paxosctl del --data 'my data' --end b a") {
-		t.Error(got)
+	if got := run(t.Context(), nil, "del", "a", "b", "--data", "my data"); !strings.Contains(got.stderr,
+		"paxosctl del --data 'my data' --end b a") {
+		t.Errorf("unexpected result: %v", got)
 	}
 }

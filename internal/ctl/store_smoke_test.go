@@ -8,6 +8,8 @@ import (
 	"time"
 )
 
+// A sandbox (smoke_test.go) runs paxosctl as a real process against a local cluster of its own.
+
 // checkStoreCommands tries the store's commands on a real cluster.
 func (sb *sandbox) checkStoreCommands() {
 	sb.t.Helper()
@@ -48,20 +50,20 @@ func (sb *sandbox) checkStoreCommands() {
 		{ExitOK, "0\n", "get|--prefix|bench/|--count"},
 	} {
 		words := strings.Split(x.line, "|")
-		var got result
+		var got cliResult
 		if words[0] == "__complete" {
 			// Flags go before the command, because the words after it are the ones to complete.
 			cmd, out, errs := sb.command(append([]string{"__complete", words[1], "--data", sb.dir + "/data"},
 				words[2:]...)...)
 			_ = cmd.Run()
-			got = result{cmd.ProcessState.ExitCode(), out.String(), errs.String()}
+			got = cliResult{cmd.ProcessState.ExitCode(), out.String(), errs.String()}
 		} else {
 			got = sb.mustRun(x.code, words...)
 		}
 		if x.want == "applied" {
 			got = sb.mustRun(ExitOK, "outcome", "once")
 		}
-		if !strings.Contains(got.out+got.err, x.want) {
+		if !strings.Contains(got.stdout+got.stderr, x.want) {
 			sb.t.Errorf("paxosctl %s: %q is missing: %v", x.line, x.want, got)
 		}
 	}
@@ -70,9 +72,9 @@ func (sb *sandbox) checkStoreCommands() {
 		sb.t.Fatal(err)
 	}
 	begun := time.Now()
-	if got := sb.mustRun(ExitConflict, "lock", "x", "--ttl", "2s", "--", "sh", "-c",
-		`"$0" lease revoke --data "$1" "$PAXOS_LEASE" >&2; sleep 60`, self, sb.dir+"/data"); !strings.Contains(got.err,
-		"was lost") || time.Since(begun) > 20*time.Second {
+	got := sb.mustRun(ExitConflict, "lock", "x", "--ttl", "2s", "--", "sh", "-c",
+		`"$0" lease revoke --data "$1" "$PAXOS_LEASE" >&2; sleep 60`, self, sb.dir+"/data")
+	if !strings.Contains(got.stderr, "was lost") || time.Since(begun) > 20*time.Second {
 		sb.t.Errorf("a lock that is lost, after %v: %v", time.Since(begun), got)
 	}
 }

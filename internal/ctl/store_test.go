@@ -4,18 +4,15 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"fmt"
 	"io"
 	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 
 	"paxos/client"
-	"paxos/paxos"
 	"paxos/test/support/ports"
 )
 
@@ -38,9 +35,9 @@ func shellWords(line string) []string {
 
 // storeCase is the address of a fake service, a command line that is sent to it, and the expected result.
 type storeCase struct {
-	at, line string
-	code     int
-	out, err string // substrings
+	addr, line string
+	code       int
+	out, err   string // substrings
 }
 
 func storeCases(t *testing.T) []storeCase {
@@ -117,26 +114,30 @@ func TestOutputOfStoreCommands(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, x := range storeCases(t) {
 		words := shellWords(x.line)
-		got := run(t.Context(), strings.NewReader(""), append([]string{words[0], "--endpoints", x.at}, words[1:]...)...)
+		got := run(t.Context(), strings.NewReader(""),
+			append([]string{words[0], "--endpoints", x.addr}, words[1:]...)...)
 		if words[0] == "lease" {
-			got = run(t.Context(), strings.NewReader(""), append([]string{"lease", words[1], "--endpoints", x.at}, words[2:]...)...)
+			got = run(t.Context(), strings.NewReader(""),
+				append([]string{"lease", words[1], "--endpoints", x.addr}, words[2:]...)...)
 		}
-		if got.code != x.code || !strings.Contains(got.out, x.out) || !strings.Contains(got.err, x.err) || x.err == "" && got.err != "" || x.out == "" && got.out != "" {
+		if got.code != x.code || !strings.Contains(got.stdout, x.out) || !strings.Contains(got.stderr, x.err) ||
+			x.err == "" && got.stderr != "" || x.out == "" && got.stdout != "" {
 			t.Errorf("%s: want exit code %d, %q and %q\n%v", x.line, x.code, x.out, x.err, got)
 		}
 	}
 }
 
 func TestALockWithoutAValueIsHeldByItsLease(t *testing.T) {
-	at := serveJSON(t, 200, client.Queue{Holder: &client.Place{Lease: 1}})
-	if got := run(t.Context(), strings.NewReader(""), "lock", "--endpoints", at, "--try", "l", "--", "true"); got.code != ExitConflict || !strings.Contains(got.err, "held by the lease 0000000000000001") {
-		t.Errorf("%v", got)
+	addr := serveJSON(t, 200, client.Queue{Holder: &client.Place{Lease: 1}})
+	if got := run(t.Context(), strings.NewReader(""), "lock", "--endpoints", addr, "--try", "l", "--",
+		"true"); got.code != ExitConflict || !strings.Contains(got.stderr, "held by the lease 0000000000000001") {
+		t.Errorf("unexpected result: %v", got)
 	}
 }
 
 func TestValueRoundTripsUnchanged(t *testing.T) {
 	var body []byte
-	at := startServer(t, func(w http.ResponseWriter, r *http.Request) {
+	addr := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodPut {
 			body, _ = io.ReadAll(r.Body)
 			_ = json.NewEncoder(w).Encode(client.Written{})
@@ -145,17 +146,17 @@ func TestValueRoundTripsUnchanged(t *testing.T) {
 		_ = json.NewEncoder(w).Encode(client.Got{KV: client.KV{ValueBase64: body}})
 	})
 	value := "\x00\xff\nno end"
-	if got := run(t.Context(), strings.NewReader(value), "put", "k", "-", "--endpoints", at); got.code != ExitOK {
-		t.Fatal(got)
+	if got := run(t.Context(), strings.NewReader(value), "put", "k", "-", "--endpoints", addr); got.code != ExitOK {
+		t.Fatalf("unexpected result: %v", got)
 	}
-	if got := run(t.Context(), nil, "get", "k", "--endpoints", at); got.out != value {
-		t.Errorf("%q", got.out)
+	if got := run(t.Context(), nil, "get", "k", "--endpoints", addr); got.stdout != value {
+		t.Errorf("%q", got.stdout)
 	}
 }
 
 func TestTransactionsAreReadInBothForms(t *testing.T) {
 	var body string
-	at := startServer(t, func(w http.ResponseWriter, r *http.Request) {
+	addr := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		b, _ := io.ReadAll(r.Body)
 		body = string(b)
 		_ = json.NewEncoder(w).Encode(client.Written{Succeeded: true,
@@ -166,13 +167,15 @@ func TestTransactionsAreReadInBothForms(t *testing.T) {
 		`"then":[{"put":{"key":"k","value":"a \"b\" c"}},{"increment":{"key":"n","by":"-2"}},{"append":{"key":"l","item":{"x":1}}},{"delete":{"key":"p q","prefix":true}}],` +
 		`"else":[{"range":{"key":"k"}}]}`
 	for in, sent := range map[string]string{readable: want, ` {"then":[]}`: ` {"then":[]}`} {
-		got := run(t.Context(), strings.NewReader(in), "txn", "--endpoints", at)
-		if got.code != ExitOK || body != sent || !strings.Contains(got.out, "true") || !strings.Contains(got.out, "deleted:") {
+		got := run(t.Context(), strings.NewReader(in), "txn", "--endpoints", addr)
+		if got.code != ExitOK || body != sent || !strings.Contains(got.stdout, "true") ||
+			!strings.Contains(got.stdout, "deleted:") {
 			t.Errorf("sent %s\nwant %s\n%v", body, sent, got)
 		}
 	}
 	for _, bad := range []string{"", "value(k) ~ 3", "mod(k) = x", "\nput k", "\nput \"k v", "\n\n\nx", "\nincr k x", "\nrm k"} {
-		if got := run(t.Context(), strings.NewReader(bad), "txn", "-", "--endpoints", at); got.code != ExitUsage || got.err == "" {
+		if got := run(t.Context(), strings.NewReader(bad), "txn", "-", "--endpoints", addr); got.code != ExitUsage ||
+			got.stderr == "" {
 			t.Errorf("%q: %v", bad, got)
 		}
 	}
@@ -180,10 +183,10 @@ func TestTransactionsAreReadInBothForms(t *testing.T) {
 
 // startLockService starts a fake service with one lock, whose lease has ended once gone returns true. It returns the
 // address, and a function that lists the requests so far.
-func startLockService(t *testing.T, gone func() bool) (at string, requests func() string) {
+func startLockService(t *testing.T, gone func() bool) (addr string, requests func() string) {
 	var mu sync.Mutex
 	var list []string
-	at = startServer(t, func(w http.ResponseWriter, r *http.Request) {
+	addr = startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/watch" {
 			<-r.Context().Done()
 			return
@@ -202,7 +205,7 @@ func startLockService(t *testing.T, gone func() bool) (at string, requests func(
 			_ = json.NewEncoder(w).Encode(client.Placed{Place: client.Place{Name: "l o", Key: "locks/l o/x", Held: true, Token: 7, Lease: 0xab}})
 		}
 	})
-	return at, func() string {
+	return addr, func() string {
 		mu.Lock()
 		defer mu.Unlock()
 		return strings.Join(list, ", ")
@@ -210,30 +213,33 @@ func startLockService(t *testing.T, gone func() bool) (at string, requests func(
 }
 
 func TestACommandRunsWhileALockIsHeld(t *testing.T) {
-	at, requests := startLockService(t, func() bool { return false })
-	got := run(t.Context(), nil, "lock", "--endpoints", at, "l o", "--", "sh", "-c", `echo "$PAXOS_LOCK|$PAXOS_TOKEN|$PAXOS_FENCE|$PAXOS_LEASE"; exit 9`)
-	if got.code != 9 || got.out != "l o|7|l%20o:7|00000000000000ab\n" || got.err != "" ||
+	addr, requests := startLockService(t, func() bool { return false })
+	got := run(t.Context(), nil, "lock", "--endpoints", addr, "l o", "--", "sh", "-c",
+		`echo "$PAXOS_LOCK|$PAXOS_TOKEN|$PAXOS_FENCE|$PAXOS_LEASE"; exit 9`)
+	if got.code != 9 || got.stdout != "l o|7|l%20o:7|00000000000000ab\n" || got.stderr != "" ||
 		!strings.HasSuffix(requests(), "POST /lock/l o, DELETE /lease/00000000000000ab") {
-		t.Errorf("%v; asked %s", got, requests())
+		t.Errorf("%v; requests: %s", got, requests())
 	}
-	got = run(t.Context(), nil, "elect", "--endpoints", at, "e", "me", "--", "sh", "-c", `echo "$PAXOS_ELECTION|$PAXOS_TOKEN"`)
-	if got.code != ExitOK || got.out != "e|7\n" {
-		t.Error(got)
+	got = run(t.Context(), nil, "elect", "--endpoints", addr, "e", "me", "--", "sh", "-c",
+		`echo "$PAXOS_ELECTION|$PAXOS_TOKEN"`)
+	if got.code != ExitOK || got.stdout != "e|7\n" {
+		t.Errorf("unexpected result: %v", got)
 	}
-	got = run(t.Context(), nil, "lock", "--endpoints", at, "l", "--", "/nowhere/at/all")
-	if got.code != ExitNoProgram || got.err != "/nowhere/at/all cannot be run: no such file or directory\n" {
-		t.Error(got)
+	got = run(t.Context(), nil, "lock", "--endpoints", addr, "l", "--", "/nowhere/at/all")
+	if got.code != ExitNoProgram || got.stderr != "/nowhere/at/all cannot be run: no such file or directory\n" {
+		t.Errorf("unexpected result: %v", got)
 	}
-	got = run(t.Context(), nil, "lock", "--endpoints", at, "l", "--", "sh", "-c", "kill -KILL $$")
+	got = run(t.Context(), nil, "lock", "--endpoints", addr, "l", "--", "sh", "-c", "kill -KILL $$")
 	if got.code != 137 {
-		t.Error(got)
+		t.Errorf("unexpected result: %v", got)
 	}
 	// The next holder may be at work already, so the command gets no time to clean up.
 	ready := filepath.Join(t.TempDir(), "ready")
-	at, _ = startLockService(t, func() bool { _, err := os.Stat(ready); return err == nil })
-	got = run(t.Context(), nil, "lock", "--ttl", "3s", "--endpoints", at, "l", "--", "sh", "-c",
+	addr, _ = startLockService(t, func() bool { _, err := os.Stat(ready); return err == nil })
+	got = run(t.Context(), nil, "lock", "--ttl", "3s", "--endpoints", addr, "l", "--", "sh", "-c",
 		`trap 'echo told to end; kill $!; exit 3' TERM; sleep 60 >/dev/null 2>&1 & : >"$0"; wait`, ready)
-	if got.code != ExitConflict || got.out != "" || !strings.Contains(got.err, "was lost: there is no such lease") {
+	if got.code != ExitConflict || got.stdout != "" ||
+		!strings.Contains(got.stderr, "was lost: there is no such lease") {
 		t.Errorf("a lock that is lost: %v", got)
 	}
 }
@@ -250,111 +256,24 @@ func (w interruptingWriter) Write(b []byte) (int, error) {
 }
 
 func TestALockIsHeldUntilTheInterrupt(t *testing.T) {
-	at, requests := startLockService(t, func() bool { return false })
+	addr, requests := startLockService(t, func() bool { return false })
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
 	var out, errs bytes.Buffer
-	code := Run(ctx, []string{"paxosctl", "lock", "l", "--endpoints", at},
+	code := Run(ctx, []string{"paxosctl", "lock", "l", "--endpoints", addr},
 		Streams{Out: interruptingWriter{&out, interrupt}, Err: &errs})
-	got := result{code, out.String(), errs.String()}
-	if got.code != ExitOK || !strings.Contains(got.out, "l o   7      00000000000000ab") ||
+	got := cliResult{code, out.String(), errs.String()}
+	if got.code != ExitOK || !strings.Contains(got.stdout, "l o   7      00000000000000ab") ||
 		!strings.HasSuffix(requests(), "DELETE /lease/00000000000000ab") {
-		t.Errorf("%v; asked %s", got, requests())
+		t.Errorf("%v; requests: %s", got, requests())
 	}
 }
 
-func TestWatchPrintsChangesOrRunsACommand(t *testing.T) {
-	var request string
-	at := startServer(t, func(w http.ResponseWriter, r *http.Request) {
-		request = r.URL.RawQuery
-		fmt.Fprint(w, "event: progress\nid: 4\ndata: {\"revision\":\"4\"}\n\n")
-		for i, e := range []client.KeyEvent{{Type: "put", KV: client.KV{Key: "a/b", Value: strPtr("v w")}},
-			{Type: "delete", KV: client.KV{Key: "a/c"}}} {
-			b, _ := json.Marshal(client.Changes{Revision: paxos.Number(5 + i), Events: []client.KeyEvent{e}})
-			fmt.Fprintf(w, "event: change\nid: %d\ndata: %s\n\n", 5+i, b)
-		}
-		_ = http.NewResponseController(w).Flush()
-		<-r.Context().Done()
-	})
-	for line, want := range map[string]string{
-		"watch a/ --limit 2":          "5         put     a/b  v w\n6         delete  a/c\n",
-		"watch a/ --limit 1 -o value": "v w\n",
-		"watch a/ --limit 1 -o json":  `{"revision":"5","events":[{"type":"put","key":"a/b","value":"v w"`,
-		"watch a/ --timeout 300ms":    "delete  a/c",
-	} {
-		got := run(t.Context(), nil, append(strings.Fields(line), "--endpoints", at)...)
-		if got.code != ExitOK || !strings.Contains(got.out, want) || got.err != "watching, from revision 5 on\n" ||
-			!strings.Contains(request, "prefix=a%2F") {
-			t.Errorf("%s: %v; asked %s", line, got, request)
-		}
-	}
-	got := run(t.Context(), nil, "watch", "--endpoints", at, "--key", "a/b", "--from", "5", "--", "sh", "-c", `echo "$PAXOS_WATCH_REVISION $PAXOS_WATCH_TYPE $PAXOS_WATCH_KEY $(cat)"; [ "$PAXOS_WATCH_TYPE" = put ] || exit 9`)
-	if got.code != 9 || got.out != "5 put a/b v w\n6 delete a/c \n" || !strings.Contains(request, "from=5&key=a%2Fb") {
-		t.Errorf("%v; asked %s", got, request)
-	}
-	behind := startServer(t, func(w http.ResponseWriter, _ *http.Request) {
-		fmt.Fprint(w, "event: resync\ndata: {\"revision\":\"40\",\"compacted\":\"40\"}\n\n")
-	})
-	if got := run(t.Context(), nil, "watch", "a", "--endpoints", behind); got.code != ExitNotFound || !strings.Contains(got.err, "from revision 40 on") {
-		t.Error(got)
-	}
-}
-
-// startWatchService starts a fake service that answers range reads with one key. It answers the first resyncs watches
-// with a resync event, as if their revisions had been compacted.
-func startWatchService(t *testing.T, resyncs int32) string {
-	var watches atomic.Int32
-	return startServer(t, func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasPrefix(r.URL.Path, "/kv") {
-			fmt.Fprint(w, `{"keys":[{"key":"a/b","value":"v","mod_revision":"3"}],"count":"1","revision":"9"}`)
-			return
-		}
-		if watches.Add(1) <= resyncs {
-			fmt.Fprint(w, "event: resync\ndata: {\"revision\":\"10\",\"compacted\":\"40\"}\n\n")
-			return
-		}
-		fmt.Fprint(w, "event: change\nid: 10\ndata: "+
-			"{\"revision\":\"10\",\"events\":[{\"type\":\"put\",\"key\":\"a/b\",\"value\":\"w\"}]}\n\n")
-		_ = http.NewResponseController(w).Flush()
-		<-r.Context().Done()
-	})
-}
-
-func TestWatchDistinguishesInitialKeysFromChanges(t *testing.T) {
-	const line, program = "watch a/ --initial --limit 1",
-		`echo "$PAXOS_WATCH_REVISION $PAXOS_WATCH_TYPE $PAXOS_WATCH_KEY $(cat) $PAXOS_WATCH_PRESENT"`
-	key, change := `{"type":"put","key":"a/b","value":"v","create_revision":"0","mod_revision":"3","version":"0"}`,
-		`{"revision":"10","events":[{"type":"put","key":"a/b","value":"w"`
-	for _, c := range []struct {
-		resyncs int32
-		more    []string
-		code    int
-		out     string
-		err     string
-	}{
-		{0, nil, ExitOK, "3         present  a/b  v\n10        put      a/b  w\n",
-			"end of the keys at revision 9; watching, from revision 10 on\n"},
-		{0, []string{"-o", "value"}, ExitOK, "v\nw\n", ""},
-		{0, []string{"-o", "json"}, ExitOK, `{"revision":"9","present":"begin","events":[]}` + "\n" +
-			`{"revision":"9","present":"keys","events":[` + key + "]}\n" +
-			`{"revision":"9","present":"end","events":[]}` + "\n" + change, ""},
-		{0, []string{"--", "sh", "-c", program}, ExitOK, "3 put a/b v 1\n10 put a/b w \n", ""},
-		{1, nil, ExitOK, "3         present  a/b  v\n3         present  a/b  v\n10        put      a/b  w\n",
-			"all keys are shown again"},
-		{1, []string{"--", "sh", "-c", program}, ExitNotFound, "3 put a/b v 1\n", "discard the keys"},
-	} {
-		got := run(t.Context(), nil,
-			append(append(strings.Fields(line), "--endpoints", startWatchService(t, c.resyncs)), c.more...)...)
-		if got.code != c.code || !strings.HasPrefix(got.out, c.out) || !strings.Contains(got.err, c.err) {
-			t.Errorf("%q, %d forgotten: %v", c.more, c.resyncs, got)
-		}
-	}
-}
-
+// The last line of a completion is cobra's directive to the shell: 4 offers no file names, and 6 also adds no space.
 func TestKeysAreCompletedUpToTheNextSlash(t *testing.T) {
 	t.Chdir(t.TempDir())
 	keys := []string{"from", "fruit/apple", "fruit/fig/1", "fruit/fig/2", "fruit/pear", "other"}
-	at := startServer(t, func(w http.ResponseWriter, r *http.Request) {
+	addr := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		q := r.URL.Query()
 		var page client.Keys
 		for _, k := range keys {
@@ -366,11 +285,11 @@ func TestKeysAreCompletedUpToTheNextSlash(t *testing.T) {
 			}
 		}
 		if q.Get("consistency") != "stale" || !q.Has("keys_only") {
-			t.Errorf("asked %s", r.URL)
+			t.Errorf("requests: %s", r.URL)
 		}
 		_ = json.NewEncoder(w).Encode(page)
 	})
-	t.Setenv("PAXOS_ENDPOINTS", at)
+	t.Setenv("PAXOS_ENDPOINTS", addr)
 	for line, want := range map[string]string{
 		"__complete get fr":           "from\nfruit/\n:6\n",
 		"__complete get fruit/":       "fruit/apple\nfruit/fig/\nfruit/pear\n:6\n",
@@ -378,12 +297,12 @@ func TestKeysAreCompletedUpToTheNextSlash(t *testing.T) {
 		"__complete put from x":       ":4\n",
 		"__complete get nothing/here": ":4\n",
 	} {
-		if got := run(t.Context(), nil, strings.Fields(line)...); got.out != want {
-			t.Errorf("%s: %q, want %q", line, got.out, want)
+		if got := run(t.Context(), nil, strings.Fields(line)...); got.stdout != want {
+			t.Errorf("%s: %q, want %q", line, got.stdout, want)
 		}
 	}
 	t.Setenv("PAXOS_ENDPOINTS", ports.Closed(t))
-	if got := run(t.Context(), nil, "__complete", "get", "fr"); got.out != ":4\n" {
+	if got := run(t.Context(), nil, "__complete", "get", "fr"); got.stdout != ":4\n" {
 		t.Errorf("completion without a cluster: %v", got)
 	}
 }

@@ -25,13 +25,13 @@ import (
 	"paxos/test/support/testutil"
 )
 
-const someLease = "0000000000000001"
+const testLeaseID = "0000000000000001"
 
-// neededArguments are the arguments without which a command stops before it looks for its cluster.
-var neededArguments = map[string]string{
+// requiredArguments are the arguments without which a command stops before it looks for its cluster.
+var requiredArguments = map[string]string{
 	"append": "k 1", "backup": "out", "burn": "k", "cas": "k a b", "compact": "1", "del": "k --prefix", "elect": "e v",
-	"get": "k", "import": "keys.jsonl", "incr": "k", "lease grant": "10s", "lease info": someLease,
-	"lease keep-alive": someLease, "lease revoke": someLease, "backup changes": "k",
+	"get": "k", "import": "keys.jsonl", "incr": "k", "lease grant": "10s", "lease info": testLeaseID,
+	"lease keep-alive": testLeaseID, "lease revoke": testLeaseID, "backup changes": "k",
 	"lock": "l", "login": "u --password-file password", "member add": "m4",
 	"member quorum": "--write 2", "member remove": "m3", "member replace": "m3=m4", "outcome": "k", "put": "k v",
 	"restore": "backup", "role add": "r", "role delete": "r", "role get": "r", "role grant": "r read k",
@@ -45,7 +45,7 @@ var neededArguments = map[string]string{
 // commandLinesWithFlag returns a command line for each command below cmd that has a flag.
 func commandLinesWithFlag(cmd *cobra.Command, flag string) (lines []string) {
 	if name := strings.TrimPrefix(cmd.CommandPath(), "paxosctl "); cmd.Flags().Lookup(flag) != nil {
-		lines = append(lines, name+" "+neededArguments[name])
+		lines = append(lines, name+" "+requiredArguments[name])
 	}
 	for _, sub := range cmd.Commands() {
 		if !sub.Hidden {
@@ -55,16 +55,16 @@ func commandLinesWithFlag(cmd *cobra.Command, flag string) (lines []string) {
 	return lines
 }
 
-// stranger is a server of another cluster, which listens at all ports of a stopped local cluster in ./paxos-data.
-type stranger struct {
-	address  string
-	requests atomic.Int32
-	unnamed  atomic.Int32 // requests that did not name the stopped cluster
+// foreignServer is a server of another cluster, which listens at all ports of a stopped local cluster in ./paxos-data.
+type foreignServer struct {
+	address          string
+	requests         atomic.Int32
+	withoutClusterID atomic.Int32 // requests without the stopped cluster's id
 }
 
-// newStranger changes to a new directory with a stopped local cluster and the files that neededArguments name, and
-// starts the stranger.
-func newStranger(t *testing.T) *stranger {
+// startForeignServer changes to a new directory with a stopped local cluster and the files that requiredArguments name,
+// and starts the server.
+func startForeignServer(t *testing.T) *foreignServer {
 	var backup strings.Builder
 	_, err := snapshot.Write(&backup, snapshot.Header{Cluster: paxos.ClusterID{8}, Slot: 1}, newState(t, 1))
 	testutil.Must(t, err)
@@ -86,10 +86,10 @@ func newStranger(t *testing.T) *stranger {
 	} {
 		testutil.Must(t, os.WriteFile(name, []byte(text), 0o600))
 	}
-	s := &stranger{address: c.Of(paxos.ClientRole)[0].Address}
+	s := &foreignServer{address: c.Of(paxos.ClientRole)[0].Address}
 	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if s.requests.Add(1); r.Header.Get(client.HeaderCluster) != id.String() {
-			s.unnamed.Add(1)
+			s.withoutClusterID.Add(1)
 		}
 		w.Header().Set("Content-Type", "application/problem+json")
 		w.WriteHeader(http.StatusConflict)
@@ -105,16 +105,16 @@ func newStranger(t *testing.T) *stranger {
 }
 
 // runBriefly interrupts a command that would wait for its cluster.
-func runBriefly(t *testing.T, line string) result {
+func runBriefly(t *testing.T, line string) cliResult {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
 	return run(ctx, strings.NewReader(""), strings.Fields(line)...)
 }
 
 func TestAmbiguousClusterSelectionStopsEveryCommand(t *testing.T) {
-	s := newStranger(t)
+	s := startForeignServer(t)
 	for _, c := range []struct {
-		has, variables, flags string // has selects the commands with that flag; "" selects only del
+		has, variables, flags string // has: run all commands with that flag; "" runs only del
 		code                  int
 		wantText              string
 	}{
@@ -146,7 +146,7 @@ func TestAmbiguousClusterSelectionStopsEveryCommand(t *testing.T) {
 			}
 			for _, line := range lines {
 				got := run(t.Context(), nil, strings.Fields(line+" "+c.flags)...)
-				if n := s.requests.Swap(0); n > 0 || got.code != c.code || !strings.Contains(got.err, c.wantText) {
+				if n := s.requests.Swap(0); n > 0 || got.code != c.code || !strings.Contains(got.stderr, c.wantText) {
 					t.Errorf("%s: %d requests, %v", line, n, got)
 				}
 			}
@@ -154,12 +154,12 @@ func TestAmbiguousClusterSelectionStopsEveryCommand(t *testing.T) {
 	}
 }
 
-// runAll runs all commands that talk to a cluster at once. None may succeed.
-func runAll(t *testing.T, flags string) {
+// checkNoCommandSucceeds runs all commands that talk to a cluster at once, and checks that none prints a result.
+func checkNoCommandSucceeds(t *testing.T, flags string) {
 	var group sync.WaitGroup
 	for _, line := range commandLinesWithFlag(Commands(), "kube") {
 		group.Go(func() {
-			if got := runBriefly(t, line+" --timeout=200ms "+flags); got.code == ExitOK && got.out != "" {
+			if got := runBriefly(t, line+" --timeout=200ms "+flags); got.code == ExitOK && got.stdout != "" {
 				t.Errorf("%s %s: %v", line, flags, got)
 			}
 		})
@@ -168,30 +168,31 @@ func runAll(t *testing.T, flags string) {
 }
 
 func TestStoppedClusterIsNotConfusedWithAnother(t *testing.T) {
-	s := newStranger(t)
-	runAll(t, "--data=paxos-data")
+	s := startForeignServer(t)
+	checkNoCommandSucceeds(t, "--data=paxos-data")
 	t.Setenv("PAXOS_FOO", "names no cluster")
 	run(t.Context(), nil, "local", "status")
 	got := run(t.Context(), nil, "send", "v")
-	if n := s.requests.Load(); n > 0 || got.code != ExitUnavailable || !strings.Contains(got.err, "another process") {
+	if n := s.requests.Load(); n > 0 || got.code != ExitUnavailable ||
+		!strings.Contains(got.stderr, "another process") {
 		t.Errorf("the stranger got %d requests: %v", n, got)
 	}
 }
 
 func TestRequestsCarryTheClusterIDOfTheDataDirectory(t *testing.T) {
-	s := newStranger(t)
-	runAll(t, "--data=paxos-data/data/m1 --endpoints="+s.address)
+	s := startForeignServer(t)
+	checkNoCommandSucceeds(t, "--data=paxos-data/data/m1 --endpoints="+s.address)
 	t.Setenv("PAXOS_DATA", "paxos-data")
 	t.Setenv("PAXOS_ENDPOINTS", s.address)
-	if got := run(t.Context(), nil, "del", "k"); s.unnamed.Load() > 0 || got.code != ExitConflict {
-		t.Errorf("%d of %d requests lack the id: %v", s.unnamed.Load(), s.requests.Load(), got)
+	if got := run(t.Context(), nil, "del", "k"); s.withoutClusterID.Load() > 0 || got.code != ExitConflict {
+		t.Errorf("%d of %d requests lack the id: %v", s.withoutClusterID.Load(), s.requests.Load(), got)
 	}
 }
 
 func TestAcceptorsFlagIgnoresTheDefaultCluster(t *testing.T) {
-	s := newStranger(t)
-	at := serveJSON(t, http.StatusOK, client.Members{})
-	if got := runBriefly(t, "status --acceptors="+at); s.requests.Load() > 0 || strings.Contains(got.out, "m1") {
+	s := startForeignServer(t)
+	addr := serveJSON(t, http.StatusOK, client.Members{})
+	if got := runBriefly(t, "status --acceptors="+addr); s.requests.Load() > 0 || strings.Contains(got.stdout, "m1") {
 		t.Errorf("the stranger got %d requests: %v", s.requests.Load(), got)
 	}
 }
@@ -200,8 +201,8 @@ func TestBlankDataDirectoryRejectsAnInitialisedCluster(t *testing.T) {
 	t.Chdir(t.TempDir())
 	testutil.Must(t, os.WriteFile("LOCK", nil, 0o600))
 	for id, want := range map[paxos.ClusterID]int{{}: ExitOK, {7}: ExitConflict} {
-		at := serveJSON(t, http.StatusOK, client.Members{Lineage: paxos.Lineage{Cluster: id}})
-		if got := run(t.Context(), nil, "members", "--data=.", "--endpoints", at); got.code != want {
+		addr := serveJSON(t, http.StatusOK, client.Members{Lineage: paxos.Lineage{Cluster: id}})
+		if got := run(t.Context(), nil, "members", "--data=.", "--endpoints", addr); got.code != want {
 			t.Errorf("cluster %v: %v", id, got)
 		}
 	}

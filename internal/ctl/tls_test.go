@@ -54,11 +54,11 @@ func TestCommandsSpeakTLSWhereTheClusterDoes(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, line := range []string{"init", "node client1", "user alice", "init --dir other"} {
 		if got := run(t.Context(), nil, append([]string{"certs"}, strings.Fields(line)...)...); got.code != ExitOK {
-			t.Fatal(got)
+			t.Fatalf("unexpected result: %v", got)
 		}
 	}
 	plain, secure := serveJSON(t, http.StatusOK, client.Written{Revision: 7}), startTLSService(t)
-	const ca, own = "--tls-ca certs/ca.crt", "--tls-cert certs/user.alice.crt --tls-key certs/user.alice.key"
+	const ca, clientCert = "--tls-ca certs/ca.crt", "--tls-cert certs/user.alice.crt --tls-key certs/user.alice.key"
 	variables := map[string]string{"PAXOS_TLS_CA": "certs/ca.crt", "PAXOS_TLS_CERT": "certs/user.alice.crt",
 		"PAXOS_TLS_KEY": "certs/user.alice.key"}
 	for _, x := range []struct {
@@ -67,8 +67,8 @@ func TestCommandsSpeakTLSWhereTheClusterDoes(t *testing.T) {
 		code      int
 		wantText  string
 	}{
-		{"put k v --endpoints " + secure + " " + ca + " " + own, nil, ExitOK, "REVISION"},
-		{"put k v --endpoints https://" + secure + " " + ca + " " + own, nil, ExitOK, "REVISION"},
+		{"put k v --endpoints " + secure + " " + ca + " " + clientCert, nil, ExitOK, "REVISION"},
+		{"put k v --endpoints https://" + secure + " " + ca + " " + clientCert, nil, ExitOK, "REVISION"},
 		{"put k v --endpoints " + secure, variables, ExitOK, "REVISION"},
 		{"put k v --endpoints http://" + plain, variables, ExitOK, "REVISION"},
 		// gossip's addresses have no https://
@@ -93,7 +93,7 @@ func TestCommandsSpeakTLSWhereTheClusterDoes(t *testing.T) {
 			t.Setenv(name, x.variables[name])
 		}
 		got := run(t.Context(), nil, strings.Fields(x.line)...)
-		if got.code != x.code || !strings.Contains(got.out+got.err, x.wantText) {
+		if got.code != x.code || !strings.Contains(got.stdout+got.stderr, x.wantText) {
 			t.Errorf("%s, with %d variables: want exit code %d and %q\n%v",
 				x.line, len(x.variables), x.code, x.wantText, got)
 		}

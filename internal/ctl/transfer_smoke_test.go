@@ -20,11 +20,13 @@ import (
 	"paxos/internal/ctl/transfer"
 )
 
+// A sandbox (smoke_test.go) runs paxosctl as a real process against a local cluster of its own.
+
 // checkExportImport tries export and import on a real cluster.
 func (sb *sandbox) checkExportImport() {
 	sb.t.Helper()
-	var odd strings.Builder
-	w, err := keyfile.NewWriter(&odd, keyfile.JSONLines)
+	var unusualKeys strings.Builder
+	w, err := keyfile.NewWriter(&unusualKeys, keyfile.JSONLines)
 	if err != nil {
 		sb.t.Fatal(err)
 	}
@@ -34,29 +36,30 @@ func (sb *sandbox) checkExportImport() {
 	}
 	_ = w.Write(keyfile.Entry{Key: "odd/"})
 	_ = w.Flush()
-	sb.writeFile("in.jsonl", odd.String())
+	sb.writeFile("in.jsonl", unusualKeys.String())
 	sb.mustRun(ExitOK, "import", "in.jsonl")
 	sb.mustRun(ExitOK, "export", "--prefix", "odd/", "first.jsonl")
 	sb.mustRun(ExitOK, "export", "--prefix", "odd/", "first.csv")
 	for _, file := range []string{"first.jsonl", "first.csv"} {
 		sb.mustRun(ExitOK, "del", "--prefix", "odd/")
-		if got := sb.mustRun(ExitOK, "import", "--dry-run", file); !strings.Contains(got.out, "21    21   0        0") {
-			sb.t.Errorf("%v", got)
+		if got := sb.mustRun(ExitOK, "import", "--dry-run", file); !strings.Contains(got.stdout,
+			"21    21   0        0") {
+			sb.t.Errorf("unexpected result: %v", got)
 		}
 		sb.mustRun(ExitOK, "import", file)
-		if got := sb.mustRun(ExitOK, "export", "--prefix", "odd/"); got.out != sb.readFile("first.jsonl") ||
-			strings.Count(got.out, "\n") != 21 {
+		if got := sb.mustRun(ExitOK, "export", "--prefix", "odd/"); got.stdout != sb.readFile("first.jsonl") ||
+			strings.Count(got.stdout, "\n") != 21 {
 			sb.t.Errorf("by %s: %v", file, got)
 		}
 	}
 	sb.mustRun(ExitOK, "put", "odd/007", "7")
 	sb.mustRun(ExitOK, "del", "odd/")
-	if got := sb.mustRun(ExitOK, "import", "--dry-run", "first.csv"); !strings.Contains(got.out,
+	if got := sb.mustRun(ExitOK, "import", "--dry-run", "first.csv"); !strings.Contains(got.stdout,
 		"21    1    1        19") {
-		sb.t.Errorf("%v", got)
+		sb.t.Errorf("unexpected result: %v", got)
 	}
-	if got := sb.mustRun(ExitOK, "export"); strings.Contains(got.out, `"values/`) ||
-		!strings.Contains(sb.mustRun(ExitOK, "export", "--prefix", "values/").out, "teste123") {
+	if got := sb.mustRun(ExitOK, "export"); strings.Contains(got.stdout, `"values/`) ||
+		!strings.Contains(sb.mustRun(ExitOK, "export", "--prefix", "values/").stdout, "teste123") {
 		sb.t.Errorf("keys below values/ must be exported only with --prefix: %v", got)
 	}
 	sb.checkImportResumes()
@@ -88,7 +91,7 @@ func (sb *sandbox) checkImportResumes() {
 		fmt.Fprintf(&text, `{"key":"many/%05d","value":"%d"}`+"\n", i, i)
 	}
 	sb.writeFile("many.jsonl", text.String())
-	offset, err := strconv.Atoi(sb.offset)
+	offset, err := strconv.Atoi(sb.portOffset)
 	if err != nil {
 		sb.t.Fatal(err)
 	}
@@ -97,11 +100,11 @@ func (sb *sandbox) checkImportResumes() {
 	got := sb.mustRun(ExitUnknown, "import", "many.jsonl", "--endpoints", proxy.Listener.Addr().String(), "--timeout",
 		"3s")
 	proxy.Close() // this waits for running requests
-	if !strings.Contains(got.err, fmt.Sprintf("of %d keys are written", blocks*transfer.BlockKeys)) ||
-		!strings.Contains(got.err, "import the same file again") {
-		sb.t.Errorf("%v", got)
+	if !strings.Contains(got.stderr, fmt.Sprintf("of %d keys are written", blocks*transfer.BlockKeys)) ||
+		!strings.Contains(got.stderr, "import the same file again") {
+		sb.t.Errorf("unexpected result: %v", got)
 	}
-	imported := strings.Fields(sb.mustRun(ExitOK, "get", "--prefix", "many/", "--keys-only", "-o", "value").out)
+	imported := strings.Fields(sb.mustRun(ExitOK, "get", "--prefix", "many/", "--keys-only", "-o", "value").stdout)
 	if len(imported) == 0 || len(imported) == blocks*transfer.BlockKeys || len(imported)%transfer.BlockKeys != 0 {
 		sb.t.Fatalf("%d keys are there", len(imported))
 	}
@@ -111,18 +114,18 @@ func (sb *sandbox) checkImportResumes() {
 	again := sb.mustRun(ExitOK, "import", "many.jsonl")
 	want := regexp.MustCompile(fmt.Sprintf(`\n%d +%d +%d `, blocks*transfer.BlockKeys,
 		blocks*transfer.BlockKeys-len(imported), len(imported)))
-	if !want.MatchString(again.out) {
+	if !want.MatchString(again.stdout) {
 		sb.t.Errorf("want %s: %v", want, again)
 	}
 	count := func() int {
-		return strings.Count(sb.mustRun(ExitOK, "export", "--prefix", "many/").out, "changed since")
+		return strings.Count(sb.mustRun(ExitOK, "export", "--prefix", "many/").stdout, "changed since")
 	}
 	if n := count(); n != 2 {
 		sb.t.Errorf("%d changed keys kept their new value, want 2", n)
 	}
 	if got := sb.mustRun(ExitOK, "get", "--prefix", "many/",
-		"--count"); got.out != fmt.Sprintln(blocks*transfer.BlockKeys) {
-		sb.t.Error(got)
+		"--count"); got.stdout != fmt.Sprintln(blocks*transfer.BlockKeys) {
+		sb.t.Errorf("unexpected result: %v", got)
 	}
 	sb.mustRun(ExitOK, "import", "many.jsonl")
 	if n := count(); n != 0 {
@@ -134,7 +137,7 @@ func (sb *sandbox) checkImportResumes() {
 	sb.mustRun(ExitOK, "del", "--prefix", "many/")
 	sb.mustRun(ExitOK, "import", "--anew", "many.jsonl")
 	if got := sb.mustRun(ExitOK, "get", "--prefix", "many/",
-		"--count"); got.out != fmt.Sprintln(blocks*transfer.BlockKeys) {
+		"--count"); got.stdout != fmt.Sprintln(blocks*transfer.BlockKeys) {
 		sb.t.Errorf("imported anew: %v", got)
 	}
 }

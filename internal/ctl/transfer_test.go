@@ -18,12 +18,13 @@ import (
 	"paxos/test/support/ports"
 )
 
-// startPagedService starts a fake service with one key on each page. It also returns the requests that the service
-// gets.
-func startPagedService(t *testing.T, keys ...client.KV) (at string, requests func() []string) {
+// startPagedService starts a fake service with one key on each page. The token of page i is i times "p", and the
+// session token is "07". The returned function lists the requests so far, each as "PAGE CONSISTENCY TOKEN", followed by
+// "names" if the request asked only for keys.
+func startPagedService(t *testing.T, keys ...client.KV) (addr string, requests func() []string) {
 	var lock sync.Mutex
 	var seen []string
-	at = startServer(t, func(w http.ResponseWriter, r *http.Request) {
+	addr = startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasPrefix(r.URL.Path, "/kv/"+kv.Lasting.Key("")) {
 			_ = json.NewEncoder(w).Encode(client.Keys{Freshness: client.Freshness{Revision: 7, SessionToken: "07"}})
 			return
@@ -45,55 +46,57 @@ func startPagedService(t *testing.T, keys ...client.KV) (at string, requests fun
 		}
 		_ = json.NewEncoder(w).Encode(answer)
 	})
-	return at, func() []string { lock.Lock(); defer lock.Unlock(); return seen }
+	return addr, func() []string { lock.Lock(); defer lock.Unlock(); return seen }
 }
 
 func TestExportReadsOneRevision(t *testing.T) {
 	lease := kv.LeaseID(0xab)
-	at, requests := startPagedService(t, client.KV{Key: "a", Value: strPtr("1")},
+	addr, requests := startPagedService(t, client.KV{Key: "a", Value: strPtr("1")},
 		client.KV{Key: "b", ValueBase64: []byte{0xff}, Lease: &lease})
-	got := run(t.Context(), nil, "export", "--prefix", "a", "--endpoints", at)
-	if got.code != ExitOK || got.out != `{"key":"a","value":"1","first":true}`+"\n"+
+	got := run(t.Context(), nil, "export", "--prefix", "a", "--endpoints", addr)
+	if got.code != ExitOK || got.stdout != `{"key":"a","value":"1","first":true}`+"\n"+
 		`{"key":"b","value_base64":"/w==","leased":true,"last":true}`+"\n" ||
-		!strings.Contains(got.err, "2 keys as of revision 7 in ") ||
-		!strings.Contains(got.err, "this includes 1 key with a lease") {
-		t.Error(got)
+		!strings.Contains(got.stderr, "2 keys as of revision 7 in ") ||
+		!strings.Contains(got.stderr, "this includes 1 key with a lease") {
+		t.Errorf("unexpected result: %v", got)
 	}
 	if diff := cmp.Diff([]string{"session 07", "p session 07"}, requests()); diff != "" {
 		t.Error(diff)
 	}
-	got = run(t.Context(), nil, "export", "--prefix", "a", "--endpoints", at, "--no-leased", "--format", "csv")
-	if got.out != "\ufeffkey,value,encoding\na,1,\n" || !strings.Contains(got.err, "1 key with a lease left out") {
-		t.Error(got)
+	got = run(t.Context(), nil, "export", "--prefix", "a", "--endpoints", addr, "--no-leased", "--format", "csv")
+	if got.stdout != "\ufeffkey,value,encoding\na,1,\n" ||
+		!strings.Contains(got.stderr, "1 key with a lease left out") {
+		t.Errorf("unexpected result: %v", got)
 	}
 }
 
-// The export also requests the values of at most one page of those keys.
+// The store's own keys are those below locks/ and values/. The export skips them with requests for keys only, so it
+// fetches the values of at most one page of them.
 func TestExportOmitsTheStoresOwnKeysUnlessNamed(t *testing.T) {
 	var keys []client.KV
 	for _, key := range []string{"a", "locks/1", "locks/2", "locks/3", "m", "values/1"} {
 		keys = append(keys, client.KV{Key: key, Value: strPtr("1")})
 	}
-	at, requests := startPagedService(t, keys...)
-	if got := run(t.Context(), nil, "export", "--endpoints", at); got.out !=
+	addr, requests := startPagedService(t, keys...)
+	if got := run(t.Context(), nil, "export", "--endpoints", addr); got.stdout !=
 		`{"key":"a","value":"1","first":true}`+"\n"+`{"key":"m","value":"1","last":true}`+"\n" {
-		t.Error(got)
+		t.Errorf("unexpected result: %v", got)
 	}
 	if diff := cmp.Diff([]string{"session 07", "p session 07", "pp session 07 names", "ppp session 07 names",
 		"pppp session 07 names", "pppp session 07", "ppppp session 07"}, requests()); diff != "" {
 		t.Error(diff)
 	}
-	at, _ = startPagedService(t, keys[1:4]...)
-	if got := run(t.Context(), nil, "export", "--endpoints", at, "--prefix", "locks/"); strings.Count(got.out,
+	addr, _ = startPagedService(t, keys[1:4]...)
+	if got := run(t.Context(), nil, "export", "--endpoints", addr, "--prefix", "locks/"); strings.Count(got.stdout,
 		`"locks/`) != 3 {
-		t.Error(got)
+		t.Errorf("unexpected result: %v", got)
 	}
 }
 
 func TestExportReplacesAFileOnlyWhenComplete(t *testing.T) {
 	dir := t.TempDir()
 	path, link := filepath.Join(dir, "old.csv"), filepath.Join(dir, "link")
-	names := func() (list []string) {
+	listDir := func() (list []string) {
 		entries, err := os.ReadDir(dir)
 		for _, e := range entries {
 			list = append(list, e.Name())
@@ -109,7 +112,7 @@ func TestExportReplacesAFileOnlyWhenComplete(t *testing.T) {
 	if err := os.Symlink(path, link); err != nil {
 		t.Fatal(err)
 	}
-	at, _ := startPagedService(t, client.KV{Key: "a", Value: strPtr("1")})
+	addr, _ := startPagedService(t, client.KV{Key: "a", Value: strPtr("1")})
 	read := func() string {
 		b, err := os.ReadFile(path)
 		if err != nil {
@@ -128,25 +131,26 @@ func TestExportReplacesAFileOnlyWhenComplete(t *testing.T) {
 	})
 	if got := run(t.Context(), nil, "export", link, "--overwrite", "--endpoints",
 		compacting); got.code != ExitNotFound ||
-		!strings.Contains(got.err, "revision 7 was compacted during the export, which is incomplete\nexport again") ||
+		!strings.Contains(got.stderr,
+			"revision 7 was compacted during the export, which is incomplete\nexport again") ||
 		read() != "old" {
 		t.Errorf("%q, %v", read(), got)
 	}
-	got := run(t.Context(), nil, "export", "--prefix", "a", link, "--overwrite", "--endpoints", at, "--format", "csv")
-	if got.code != ExitOK || !strings.Contains(got.out, "KEYS") || !strings.HasSuffix(read(), "a,1,\n") {
+	got := run(t.Context(), nil, "export", "--prefix", "a", link, "--overwrite", "--endpoints", addr, "--format", "csv")
+	if got.code != ExitOK || !strings.Contains(got.stdout, "KEYS") || !strings.HasSuffix(read(), "a,1,\n") {
 		t.Errorf("%q, %v", read(), got)
 	}
 	if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 ||
-		!slices.Equal(names(), []string{"link", "old.csv"}) {
-		t.Errorf("%v, %v, %v", info, err, names())
+		!slices.Equal(listDir(), []string{"link", "old.csv"}) {
+		t.Errorf("%v, %v, %v", info, err, listDir())
 	}
 	if got := run(t.Context(), nil, "export", filepath.Join(dir, "nodir", "x.csv"), "--endpoints",
-		at); got.code != ExitUsage || !strings.Contains(got.err, "nodir\n") {
-		t.Error(got)
+		addr); got.code != ExitUsage || !strings.Contains(got.stderr, "nodir\n") {
+		t.Errorf("unexpected result: %v", got)
 	}
-	if got := run(t.Context(), nil, "export", dir, "--endpoints", at); got.code != ExitUsage ||
-		!strings.Contains(got.err, "is a directory") {
-		t.Error(got)
+	if got := run(t.Context(), nil, "export", dir, "--endpoints", addr); got.code != ExitUsage ||
+		!strings.Contains(got.stderr, "is a directory") {
+		t.Errorf("unexpected result: %v", got)
 	}
 }
 
@@ -155,7 +159,7 @@ func TestImportSendsNoRequestForAnInvalidFile(t *testing.T) {
 	a, b := `{"key":"a","value":"1"}`, `{"key":"b","value":"2"}`
 	for _, x := range []struct{ name, text, flags, wantText string }{
 		{"a key that comes twice", lines(b, a, "", b), "", `line 4: the key "b" is in line 1 too`},
-		{"a key of the store's own", lines(a, `{"key":"values/1","value":"1"}`), "",
+		{"a reserved key", lines(a, `{"key":"values/1","value":"1"}`), "",
 			`line 2: keys that begin with "values/"`},
 		{"a long key", lines(a, `{"key":"`+strings.Repeat("a", 70000)+`","value":"1"}`), "",
 			"line 2: a key of 70000 bytes, at most 65536"},
@@ -170,30 +174,30 @@ func TestImportSendsNoRequestForAnInvalidFile(t *testing.T) {
 	} {
 		got := run(t.Context(), strings.NewReader(x.text),
 			append([]string{"import", "-", "--endpoints", ports.Closed(t)}, strings.Fields(x.flags)...)...)
-		if got.code != ExitUsage || !strings.Contains(got.err, x.wantText) || got.out != "" ||
-			strings.Count(got.err, "\n") != 2 {
+		if got.code != ExitUsage || !strings.Contains(got.stderr, x.wantText) || got.stdout != "" ||
+			strings.Count(got.stderr, "\n") != 2 {
 			t.Errorf("%s: want %q: %v", x.name, x.wantText, got)
 		}
 	}
 	if got := run(t.Context(), nil, "import", filepath.Join(t.TempDir(), "nothing.csv")); got.code != ExitNotFound ||
-		!strings.Contains(got.err, "there is no file") {
-		t.Error(got)
+		!strings.Contains(got.stderr, "there is no file") {
+		t.Errorf("unexpected result: %v", got)
 	}
 	if got := run(t.Context(), nil, "import", t.TempDir()); got.code != ExitUsage ||
-		!strings.Contains(got.err, "is a directory\nname a file in it") {
-		t.Error(got)
+		!strings.Contains(got.stderr, "is a directory\nname a file in it") {
+		t.Errorf("unexpected result: %v", got)
 	}
 	if got := run(t.Context(), strings.NewReader(a), "import", "-", "--prefix", "typo/"); got.code != ExitNotFound ||
-		!strings.Contains(got.err, "begins with typo/") {
-		t.Error(got)
+		!strings.Contains(got.stderr, "begins with typo/") {
+		t.Errorf("unexpected result: %v", got)
 	}
 }
 
-// The limits are settings of the cluster's nodes.
+// The limits are settings of the cluster's nodes, so import asks them with transactions that write nothing.
 func TestImportChecksLimitsBeforeItWrites(t *testing.T) {
 	var lock sync.Mutex
 	var keys []string
-	at := startServer(t, func(w http.ResponseWriter, r *http.Request) {
+	addr := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Upgrade") != "" || r.URL.Path == "/kv" { // the previous release lacks the restore command
 			w.WriteHeader(http.StatusBadRequest)
 			return
@@ -215,8 +219,8 @@ func TestImportChecksLimitsBeforeItWrites(t *testing.T) {
 		_ = json.NewEncoder(w).Encode(client.Written{})
 	})
 	file := "key,value\na,1\nb,123456\nc,2\n"
-	got := run(t.Context(), strings.NewReader(file), "import", "-", "--endpoints", at)
-	if got.code != ExitUsage || !strings.Contains(got.err,
+	got := run(t.Context(), strings.NewReader(file), "import", "-", "--endpoints", addr)
+	if got.code != ExitUsage || !strings.Contains(got.stderr,
 		"line 3: the value has 6 bytes, at most 5 are allowed; nothing was imported") || len(keys) != 2 {
 		t.Errorf("%q: %v", keys, got)
 	}

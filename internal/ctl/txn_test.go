@@ -19,7 +19,7 @@ func TestRefusalNamesTheArgumentAsTyped(t *testing.T) {
 		{[]string{"txn", `{"then":[]}`}, "standard input"},
 	} {
 		got := run(t.Context(), nil, append(test.args, "--endpoints", ports.Closed(t))...)
-		if got.code != ExitUsage || !strings.Contains(got.err, test.want) {
+		if got.code != ExitUsage || !strings.Contains(got.stderr, test.want) {
 			t.Errorf("%q: want %q: %v", test.args, test.want, got)
 		}
 	}
@@ -27,7 +27,7 @@ func TestRefusalNamesTheArgumentAsTyped(t *testing.T) {
 
 // The service's error speaks of a command, which a user would take for the program that ran under the lock.
 func TestLostLockMessageMentionsNoCommand(t *testing.T) {
-	at := startServer(t, func(w http.ResponseWriter, r *http.Request) {
+	addr := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case strings.HasPrefix(r.URL.Path, "/lease/"):
 			w.Header().Set("Content-Type", "application/problem+json")
@@ -41,8 +41,9 @@ func TestLostLockMessageMentionsNoCommand(t *testing.T) {
 				Token: 7, Lease: 0xab}})
 		}
 	})
-	got := run(t.Context(), nil, "lock", "--ttl", "1s", "--endpoints", at, "l", "--", "sleep", "30")
-	if got.code != ExitConflict || !strings.Contains(got.err, `"l" was lost: its lease could not be renewed in time`) {
-		t.Error(got)
+	got := run(t.Context(), nil, "lock", "--ttl", "1s", "--endpoints", addr, "l", "--", "sleep", "30")
+	if got.code != ExitConflict ||
+		!strings.Contains(got.stderr, `"l" was lost: its lease could not be renewed in time`) {
+		t.Errorf("unexpected result: %v", got)
 	}
 }

@@ -11,35 +11,37 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// A sandbox (smoke_test.go) runs paxosctl as a real process against a local cluster of its own.
+
 func TestUsersImportBackUpAndRestore(t *testing.T) {
 	t.Parallel()
 	sb := newSandbox(t)
 	for name, text := range map[string]string{"password": "sesame", "keys": `{"key":"app/k","value":"1"}`} {
 		testutil.Must(t, os.WriteFile(filepath.Join(sb.dir, name), []byte(text), 0o600))
 	}
-	must := func(code int, line, wantText string) {
+	check := func(code int, line, wantText string) {
 		t.Helper()
 		got := sb.mustRun(code, strings.Fields(strings.ReplaceAll(line, "DIR", sb.dir))...)
-		if !strings.Contains(got.out+got.err, wantText) {
+		if !strings.Contains(got.stdout+got.stderr, wantText) {
 			t.Errorf("%s does not say %q: %v", line, wantText, got)
 		}
 	}
-	for _, line := range []string{"local up --tls --detach --allow-unsafe-filesystem --port-offset " + sb.offset,
+	for _, line := range []string{"local up --tls --detach --allow-unsafe-filesystem --port-offset " + sb.portOffset,
 		"user add ann --new-password-file DIR/password",
 		"role add app", "role grant app write app/ --prefix", "user grant-role ann app",
 		"import DIR/keys", "backup DIR/backup", "login ann --password-file DIR/password"} {
-		must(ExitOK, line, "")
+		check(ExitOK, line, "")
 	}
-	must(ExitOK, "import DIR/keys", "") // ann may only write, and root has imported the same keys
-	must(ExitDenied, "import DIR/keys --prefix app/ --to-prefix other/", "once you have permission to write")
-	must(ExitDenied, "backup DIR/other", "needs the role root")
-	must(ExitOK, "login ann --password-file DIR/password --ttl 1s", "")
-	sb.runUntil(ExitDenied, "put", "app/k", "2") // and does not become the operator
+	check(ExitOK, "import DIR/keys", "") // ann may only write, and root has imported the same keys
+	check(ExitDenied, "import DIR/keys --prefix app/ --to-prefix other/", "once you have permission to write")
+	check(ExitDenied, "backup DIR/other", "needs the role root")
+	check(ExitOK, "login ann --password-file DIR/password --ttl 1s", "")
+	sb.runUntil(ExitDenied, "put", "app/k", "2") // an expired login must not fall back to the operator
 	logout, _, _ := sb.command("logout")
 	testutil.Must(t, logout.Run())
-	must(ExitOK, "role grant app read app/", "--prefix")
-	must(ExitConflict, "export DIR/backup", "is a backup")
+	check(ExitOK, "role grant app read app/", "--prefix")
+	check(ExitConflict, "export DIR/backup", "is a backup")
 	sb.restartBlank()
-	must(ExitOK, "restore DIR/backup", "needs a login")
-	must(ExitOK, "put app/k 3 --user ann --password-file DIR/password", "")
+	check(ExitOK, "restore DIR/backup", "needs a login")
+	check(ExitOK, "put app/k 3 --user ann --password-file DIR/password", "")
 }

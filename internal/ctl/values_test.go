@@ -28,7 +28,8 @@ func serveLearnerAndClient(t *testing.T, answers map[string]string) string {
 	})
 }
 
-// appliedSlotResponses has three applied slots. Slot 1 also has a vote that was not chosen.
+// appliedSlotResponses returns a node's answers, by path, for three applied slots. A label describes the value of a
+// vote. Slot 1 also has a vote of ballot 4.c that was not chosen, and the caller may not read slot 2.
 func appliedSlotResponses() map[string]string {
 	return map[string]string{
 		"/get-responses": `{"responses":[{"learner":"learner1","slot":"1"},{"learner":"learner1","slot":"2"},
@@ -46,15 +47,15 @@ func appliedSlotResponses() map[string]string {
 func TestResponsesAndLogsShowTheValuesOfTheAppliedBallot(t *testing.T) {
 	t.Parallel()
 	const put, hidden = `put "\xff" "\x1bb"`, "(you may not read it)"
-	at := serveLearnerAndClient(t, appliedSlotResponses())
+	addr := serveLearnerAndClient(t, appliedSlotResponses())
 	for line, ends := range map[string][]string{
 		"responses":                    {"VALUE", put, hidden, `send "second"`, "(its slot has txn (+2 more))"},
 		"logs --values --role learner": {"value: " + put, "value: " + hidden, "value: txn (+2 more)"},
 		"logs":                         {"count=1", "count=1", "count=3"},
 		"logs --role acceptor,client":  nil,
 	} {
-		got := run(t.Context(), nil, append(strings.Fields(line), "--endpoints", at)...)
-		lines := strings.Split(got.out, "\n")
+		got := run(t.Context(), nil, append(strings.Fields(line), "--endpoints", addr)...)
+		lines := strings.Split(got.stdout, "\n")
 		if got.code != ExitOK || len(lines) != len(ends)+1 {
 			t.Fatalf("%s: want %d lines: %v", line, len(ends), got)
 		}
@@ -71,9 +72,9 @@ func TestResponsesSayWhyValuesAreMissing(t *testing.T) {
 	answers := appliedSlotResponses()
 	delete(answers, "/ui/api/values")
 	got := run(t.Context(), nil, "responses", "--endpoints", serveLearnerAndClient(t, answers))
-	if got.code != ExitOK || strings.Count(got.out, "learner1") != 4 ||
-		!strings.Contains(got.err, "values are missing: ") || !strings.Contains(got.err, "401") {
-		t.Error(got)
+	if got.code != ExitOK || strings.Count(got.stdout, "learner1") != 4 ||
+		!strings.Contains(got.stderr, "values are missing: ") || !strings.Contains(got.stderr, "401") {
+		t.Errorf("unexpected result: %v", got)
 	}
 }
 
@@ -81,7 +82,7 @@ func TestLogsFollowReportsEachChangeOfANodeOnce(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), testutil.Patience)
 	defer cancel()
-	starts := []string{"A", "", "", "A", "B"} // one for each poll; "" means no answer
+	starts := []string{"A", "", "", "A", "B"} // the process's id at each poll; "" means no answer
 	var polls atomic.Int32
 	since := make(chan string, len(starts))
 	node := startServer(t, func(w http.ResponseWriter, r *http.Request) {
@@ -97,12 +98,12 @@ func TestLogsFollowReportsEachChangeOfANodeOnce(t *testing.T) {
 		}
 	})
 	got := run(ctx, nil, "logs", "--follow", "--limit", "0", "--endpoints", serveMember(t, "learner1", "learner", node))
-	silent, rest, _ := strings.Cut(got.err, "\n")
+	silent, rest, _ := strings.Cut(got.stderr, "\n")
 	if !strings.HasPrefix(silent, "learner1 does not answer: ") ||
 		rest != "learner1 is back\nlearner1 has restarted\n" {
-		t.Fatal(got)
+		t.Fatalf("unexpected result: %v", got)
 	}
 	if cursors := <-since + " " + <-since + " " + <-since; cursors != "9 9 0" {
-		t.Errorf("events were asked for after %s; want none of the past, and all of the new start", cursors)
+		t.Errorf("since parameters = %s, want 9 9 0: no old events, and all events after the restart", cursors)
 	}
 }

@@ -26,13 +26,13 @@ func TestEndpointsTolerateQuotesAndCarriageReturns(t *testing.T) {
 func TestMisspeltVariableIsNamedAndNeverMeansPlainHTTP(t *testing.T) {
 	t.Chdir(t.TempDir())
 	var puts []string
-	at := startServer(t, kvPathHandler(&puts))
+	addr := startServer(t, kvPathHandler(&puts))
 	t.Setenv("PAXOS_TLS_CA_FILE", "ca.crt")
-	got := run(t.Context(), nil, "put", "k", "v", "--endpoints", at)
-	if got.code != ExitUsage || len(puts) > 0 || !strings.Contains(got.err, "the nearest is PAXOS_TLS_CA)") {
+	got := run(t.Context(), nil, "put", "k", "v", "--endpoints", addr)
+	if got.code != ExitUsage || len(puts) > 0 || !strings.Contains(got.stderr, "the nearest is PAXOS_TLS_CA)") {
 		t.Errorf("%d puts: %+v", len(puts), got)
 	}
-	if got := run(t.Context(), nil, "put", "k", "v", "--endpoints", "http://"+at); got.code != ExitOK {
+	if got := run(t.Context(), nil, "put", "k", "v", "--endpoints", "http://"+addr); got.code != ExitOK {
 		t.Errorf("with http://: %+v", got)
 	}
 }
@@ -45,18 +45,18 @@ func TestInitNamesListsThatDiffer(t *testing.T) {
 		addresses = append(addresses, serveJSON(t, http.StatusOK, h))
 	}
 	got := run(t.Context(), nil, "init", "--endpoints", addresses[0], "--acceptors", strings.Join(addresses, ","))
-	if got.code != ExitConflict || !strings.Contains(got.err, "a has [a, b]; b, c have [a, b, c]") ||
-		!strings.Contains(got.err, "--machines") {
-		t.Errorf("%+v", got)
+	if got.code != ExitConflict || !strings.Contains(got.stderr, "a has [a, b]; b, c have [a, b, c]") ||
+		!strings.Contains(got.stderr, "--machines") {
+		t.Errorf("unexpected result: %v", got)
 	}
 }
 
 func TestHintKeepsTheFlagsOfNodes(t *testing.T) {
 	t.Chdir(t.TempDir())
 	const hint = "nothing was changed; start m1 with --join and a new machine's gossip address, such as HOST:16001"
-	at := serveJSON(t, http.StatusConflict,
+	addr := serveJSON(t, http.StatusConflict,
 		client.Problem{Type: "urn:paxos:machine-alone", Detail: "alone", Hint: hint})
-	if got := run(t.Context(), nil, "member", "add", "m2", "--endpoints", at); !strings.Contains(got.err, hint) {
-		t.Errorf("%+v", got)
+	if got := run(t.Context(), nil, "member", "add", "m2", "--endpoints", addr); !strings.Contains(got.stderr, hint) {
+		t.Errorf("unexpected result: %v", got)
 	}
 }

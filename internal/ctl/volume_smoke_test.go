@@ -17,6 +17,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// A sandbox (smoke_test.go) runs paxosctl as a real process against a local cluster of its own.
+
 // scaledKeyCount returns long if PAXOS_LONG is set, and otherwise a hundredth of it.
 func scaledKeyCount(long int) int {
 	if testutil.Long() {
@@ -61,7 +63,7 @@ func (sb *sandbox) keyDigests() (digests [][sha256.Size]byte) {
 func TestBackupRoundTripsManyKeys(t *testing.T) {
 	t.Parallel()
 	sb, keys := newSandbox(t), scaledKeyCount(1_000_000)
-	sb.up()
+	sb.startCluster()
 	sb.mustRun(ExitOK, "import", sb.writeKeysFile(keys))
 	want, backup := sb.keyDigests(), filepath.Join(sb.dir, "x.backup")
 	sb.runTimed(keys, "backup", backup)
@@ -81,7 +83,7 @@ func TestBackupRoundTripsManyKeys(t *testing.T) {
 func TestExportRoundTripsManyKeys(t *testing.T) {
 	t.Parallel()
 	sb, keys := newSandbox(t), scaledKeyCount(100_000)
-	sb.up()
+	sb.startCluster()
 	first := sb.writeKeysFile(keys)
 	csv, last := filepath.Join(sb.dir, "keys.csv"), filepath.Join(sb.dir, "last.jsonl")
 	sb.runTimed(keys, "import", first)
@@ -93,6 +95,6 @@ func TestExportRoundTripsManyKeys(t *testing.T) {
 	got, readErr := os.ReadFile(last)
 	testutil.Must(t, err, readErr)
 	if !bytes.Equal(got, want) {
-		t.Errorf("%d bytes were imported, and %d others exported", len(want), len(got))
+		t.Errorf("the export (%d bytes) differs from the import (%d bytes)", len(got), len(want))
 	}
 }
