@@ -149,7 +149,7 @@ func (c *clusterCmd) initialNames() (names []string) {
 	return names
 }
 
-// checkExisting fails if an existing certificate is unusable for its machine, or if the gossip key is missing beside it.
+// checkExisting fails if an existing certificate is unusable for its machine, or if the gossip key is missing.
 func (c *clusterCmd) checkExisting(names []string, templates []*x509.Certificate) error {
 	for i, name := range names {
 		path := c.directory().Certificate(name)
