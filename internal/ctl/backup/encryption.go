@@ -88,7 +88,8 @@ func (f *identitiesFlag) MayRepeat() {}
 func (l *loader) decrypt(name string, from source) (source, error) {
 	in := bufio.NewReader(from.Reader)
 	from.Reader = in
-	if head, _ := in.Peek(len(backups.EncryptedMark)); string(head) != backups.EncryptedMark { // Read repeats an error
+	// If Peek fails, the next Read returns the error again.
+	if head, _ := in.Peek(len(backups.EncryptedMark)); string(head) != backups.EncryptedMark {
 		return from, nil
 	}
 	plain, err := backups.Decrypt(in, l.identities.all)

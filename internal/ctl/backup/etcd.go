@@ -135,8 +135,8 @@ func (r *restoreCmd) checkEtcdImport(nodes []diagnose.NodeStatus) error {
 		"nothing was changed; start the nodes with higher limits, or change these in etcd and take another snapshot")
 }
 
-// incompatibleError prints the parts of a file that cannot be imported, and returns an error. It returns nil if there are
-// none.
+// incompatibleError prints the parts of a file that cannot be imported, and returns an error. It returns nil if there
+// are none.
 func incompatibleError(pr *cli.Printer, name string, list []string, hint string) error {
 	if len(list) == 0 {
 		return nil

@@ -95,7 +95,8 @@ func (l *loader) findPlace(ctx context.Context, name string) error {
 	}
 	entries, err := backups.Files(ctx, place, "paxos-")
 	a := &openPlace{Reader: archive.Reader{Place: place, Identities: l.identities.all}, address: name,
-		catalog: archive.CatalogOf(entries), backups: backups.ParseBackups(entries), intact: map[*archive.File]paxos.Number{}}
+		catalog: archive.CatalogOf(entries), backups: backups.ParseBackups(entries),
+		intact: map[*archive.File]paxos.Number{}}
 	if err == nil && len(a.catalog)+len(a.backups) > 0 {
 		l.places[name] = a
 		return nil
@@ -105,7 +106,8 @@ func (l *loader) findPlace(ctx context.Context, name string) error {
 	switch {
 	case err == nil && isFolder && !l.hasTarget():
 		return errNoBackup(name)
-	case errors.Is(err, backups.ErrRefused) && !isFolder && !l.hasTarget(): // reading a file needs no list right
+	case errors.Is(err, backups.ErrRefused) && !isFolder && !l.hasTarget():
+		// Listing is forbidden, but the name may be a single file that can be read.
 		return nil
 	}
 	return placeError(err)

@@ -210,16 +210,16 @@ func (r *recoverCmd) planState(ctx context.Context) error {
 	if r.statePlan, err = choosePlan(ctx, r.sources, salvage.Options{}); err != nil {
 		return err
 	}
-	p, statePlan := r.plan, r.statePlan
-	if p.Sources, p.Warnings, p.Last = statePlan.Sources(), statePlan.Warnings(time.Now()), statePlan.Last; statePlan.Base >= 0 {
-		p.Source, p.Applied = paxos.NodeID(statePlan.Holdings[statePlan.Base].Name), statePlan.Holdings[statePlan.Base].Base+1
+	p, sp := r.plan, r.statePlan
+	if p.Sources, p.Warnings, p.Last = sp.Sources(), sp.Warnings(time.Now()), sp.Last; sp.Base >= 0 {
+		p.Source, p.Applied = paxos.NodeID(sp.Holdings[sp.Base].Name), sp.Holdings[sp.Base].Base+1
 	}
-	isSuccessor := statePlan.Base >= 0 && slices.Contains(statePlan.Holdings[statePlan.Base].Replaces, p.Cluster)
+	isSuccessor := sp.Base >= 0 && slices.Contains(sp.Holdings[sp.Base].Replaces, p.Cluster)
 	for i := range nodes {
-		if statePlan.Foreign[i] != "" && nodes[i].Cluster == p.Cluster && statePlan.Cluster != p.Cluster &&
+		if sp.Foreign[i] != "" && nodes[i].Cluster == p.Cluster && sp.Cluster != p.Cluster &&
 			!isSuccessor {
 			return exit.Errorf(exit.Conflict, "nothing was changed; leave out the sources of that cluster",
-				"%s belongs to cluster %s, but the newest state is of cluster %s", nodes[i].Name, p.Cluster, statePlan.Cluster)
+				"%s belongs to cluster %s, but the newest state is of cluster %s", nodes[i].Name, p.Cluster, sp.Cluster)
 		}
 	}
 	return nil
