@@ -13,6 +13,8 @@ import (
 	"paxos/internal/base/metrics"
 )
 
+// The sets in these tests belong to no real node. "puppet" is an arbitrary value for the label role.
+
 func scrapeHandler(t testing.TB, handler http.Handler) string {
 	t.Helper()
 	w := httptest.NewRecorder()
@@ -27,7 +29,7 @@ func scrapeHandler(t testing.TB, handler http.Handler) string {
 // group's scheduler stands in for a node's loop. With stuck set, it fails and leaves the read for later. With timedOut
 // set, it runs the read but reports a failure.
 func TestFailedReadShowsNoStaleValues(t *testing.T) {
-	set := metrics.New("n1", "test")
+	set := metrics.New("n1", "puppet")
 	reads, prepared, stuck, timedOut := 0, 0, false, false
 	late := make(chan func(), 1)
 	g := set.Group(func(read func()) error {
@@ -50,8 +52,9 @@ func TestFailedReadShowsNoStaleValues(t *testing.T) {
 	set.Gauge("paxos_c", "C.", func() float64 { return 3 })
 	handler := set.Handler()
 	text := scrapeHandler(t, handler)
-	for _, want := range []string{`paxos_a{node="n1",role="test"} 1`, `paxos_b_total{kind="y",node="n1",role="test"} 2`,
-		`paxos_loop_answered{node="n1",role="test"} 1`} {
+	for _, want := range []string{`paxos_a{node="n1",role="puppet"} 1`,
+		`paxos_b_total{kind="y",node="n1",role="puppet"} 2`,
+		`paxos_loop_answered{node="n1",role="puppet"} 1`} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the scrape lacks %s", want)
 		}
@@ -62,21 +65,21 @@ func TestFailedReadShowsNoStaleValues(t *testing.T) {
 	stuck = true
 	text = scrapeHandler(t, handler)
 	if strings.Contains(text, "paxos_a") || strings.Contains(text, "paxos_b") ||
-		!strings.Contains(text, `paxos_loop_answered{node="n1",role="test"} 0`) {
+		!strings.Contains(text, `paxos_loop_answered{node="n1",role="puppet"} 0`) {
 		t.Errorf("a loop that is stuck is shown as\n%s", text)
 	}
-	if !strings.Contains(text, `paxos_c{node="n1",role="test"} 3`) {
+	if !strings.Contains(text, `paxos_c{node="n1",role="puppet"} 3`) {
 		t.Error("a metric outside the group is missing")
 	}
 	(<-late)()
 	stuck, timedOut = false, true
 	if text = scrapeHandler(t, handler); strings.Contains(text, "paxos_a") ||
-		!strings.Contains(text, `paxos_loop_answered{node="n1",role="test"} 0`) {
+		!strings.Contains(text, `paxos_loop_answered{node="n1",role="puppet"} 0`) {
 		t.Errorf("after a failed read, the scrape is\n%s", text)
 	}
 	timedOut = false
 	if text = scrapeHandler(t, handler); strings.Count(text, "\npaxos_a{") != 1 ||
-		!strings.Contains(text, `paxos_a{node="n1",role="test"} 4`) {
+		!strings.Contains(text, `paxos_a{node="n1",role="puppet"} 4`) {
 		t.Errorf("after a late read, the scrape is\n%s", text)
 	}
 }
@@ -93,7 +96,7 @@ func TestRecordingWithoutMetricsDoesNothing(_ *testing.T) {
 }
 
 func TestInvalidStatusIsCountedAsOther(t *testing.T) {
-	set := metrics.New("n1", "test")
+	set := metrics.New("n1", "puppet")
 	requests := set.Requests("paxos_requests_total", "R.", "paxos_request_seconds", "S.")
 	handler := set.Handler()
 	route := requests.Route("GET", "/x")
@@ -102,9 +105,9 @@ func TestInvalidStatusIsCountedAsOther(t *testing.T) {
 	}
 	route.Answered(204, time.Second, false)
 	text := scrapeHandler(t, handler)
-	for _, want := range []string{`paxos_requests_total{class="other",method="GET",node="n1",role="test",route="/x"} 4`,
-		`class="2xx",method="GET",node="n1",role="test",route="/x"} 1`,
-		`paxos_request_seconds_count{method="GET",node="n1",role="test",route="/x"} 1`} {
+	for _, want := range []string{`paxos_requests_total{class="other",method="GET",node="n1",role="puppet",route="/x"} 4`,
+		`class="2xx",method="GET",node="n1",role="puppet",route="/x"} 1`,
+		`paxos_request_seconds_count{method="GET",node="n1",role="puppet",route="/x"} 1`} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the scrape lacks %s:\n%s", want, text)
 		}
@@ -113,7 +116,7 @@ func TestInvalidStatusIsCountedAsOther(t *testing.T) {
 
 // Recording allocates nothing once the labels have been resolved.
 func TestMeasuringAllocatesNothing(t *testing.T) {
-	set := metrics.New("n1", "test")
+	set := metrics.New("n1", "puppet")
 	counts := set.Counts("paxos_counts_total", "C.", "kind", "x", "y")
 	histogram := set.Histogram("paxos_times_seconds", "T.", metrics.Quick)
 	route := set.Requests("paxos_requests_total", "R.", "paxos_request_seconds", "S.").Route("GET", "/x")
