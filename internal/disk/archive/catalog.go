@@ -14,6 +14,9 @@ import (
 	"paxos/paxos"
 )
 
+// An archive is a set of files in a place: a directory or a bucket. A follower writes them. The file names are the only
+// index, and this file parses and sorts them.
+
 const (
 	namePrefix = "paxos-archive-"
 	// BaseSuffix ends the name of a base, which is a full backup.
@@ -34,7 +37,8 @@ func (t Timeline) isFork() bool { return strings.HasSuffix(t.ID, forkSuffix) }
 // File describes a base (a full backup) or a segment (a range of log entries) by the fields of its name.
 type File struct {
 	Timeline
-	// Writer is a random id, so that no name is written twice. Era is the result of eraOf for slot Last, or "".
+	// Writer is a random id, so that no name is written twice. Era is a hash that identifies the log up to slot Last
+	// (see eraOf), or "".
 	Writer, Era string
 	// First and Last are the slots that the file covers. First is 1 for a base, and Last + 1 for a mark (see IsMark).
 	First, Last paxos.Slot
@@ -45,7 +49,7 @@ type File struct {
 	Damage string
 	IsBase bool
 	// isSuspect means that Damage comes from the listing, and not from reading the file. hasDamageNote means that a
-	// note of damage is stored beside the file.
+	// reader has stored a small file beside this one, which records the damage.
 	isSuspect, hasDamageNote bool
 
 	// isUnverifiable marks a base that the follower cannot check. It may be intact, but pruning does not rely on it.
@@ -57,7 +61,7 @@ type File struct {
 // IsMark reports whether the file is a mark: a segment without entries, which records that the log was idle until Time.
 func (f *File) IsMark() bool { return f.First > f.Last }
 
-// Moment returns Time, or the time of a later file if Survey has found that Time is wrong.
+// Moment returns Time, or the time of a later file if Catalog.Survey has found that the writer's clock was wrong.
 func (f *File) Moment() time.Time { return *cmp.Or(f.correctedTime, &f.Time) }
 
 // IsMistimed reports whether Survey has found that the writer's clock was wrong.
@@ -103,7 +107,7 @@ func parseName(name string) (_ *File, ok bool) {
 	return f, f.Name() == name && first > 0 && first <= last+1
 }
 
-// Catalog lists the files of an archive. Catalogs and surveys that are derived from it share its *File values.
+// Catalog lists the files of an archive. Each Catalog or Survey that is derived from it shares its *File values.
 type Catalog []*File
 
 // List returns the catalog of a place.
@@ -134,8 +138,8 @@ func CatalogOf(entries []backups.Entry) (c Catalog) {
 	return c
 }
 
-// IgnoreSuspicions clears the damage that is known only from the listing. It is for a caller that reads each file completely
-// before it relies on the file.
+// IgnoreSuspicions clears the damage that is known only from the listing. It is for a caller that reads each file
+// completely before it relies on the file.
 func (c Catalog) IgnoreSuspicions() {
 	for _, f := range c {
 		if f.isSuspect {

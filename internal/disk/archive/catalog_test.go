@@ -12,10 +12,12 @@ var testTimeline = Timeline{paxos.ClusterID{1}, "0a"}
 // timeOf returns the time of a slot. In these tests, one slot is chosen each second.
 func timeOf(slot paxos.Slot) time.Time { return time.Unix(int64(slot), 0).UTC() }
 
+// baseFile returns a base: a full backup of the state after slot last.
 func baseFile(last paxos.Slot) *File {
 	return &File{Timeline: testTimeline, IsBase: true, First: 1, Last: last, Time: timeOf(last)}
 }
 
+// segmentFile returns a segment: a file with the log entries of the slots first to last.
 func segmentFile(first, last paxos.Slot) *File {
 	return &File{Timeline: testTimeline, First: first, Last: last, Time: timeOf(last)}
 }
@@ -24,7 +26,7 @@ func TestParseNameAcceptsOnlyArchiveNames(t *testing.T) {
 	for _, f := range append(withTimeline("0ax", "e1", baseFile(7)), baseFile(7),
 		segmentFile(3, 9), segmentFile(1, 0)) {
 		if got, ok := parseName(f.Name()); !ok || *got != *f {
-			t.Errorf("%s is read as %+v, %v", f.Name(), got, ok)
+			t.Errorf("parseName(%s) = %+v, %v; want the original file", f.Name(), got, ok)
 		}
 	}
 	for _, name := range []string{baseFile(7).Name() + ".bak", "copy of " + baseFile(7).Name(),
@@ -36,7 +38,7 @@ func TestParseNameAcceptsOnlyArchiveNames(t *testing.T) {
 	}
 }
 
-// withTimeline assigns files to a timeline and an era.
+// withTimeline assigns files to a timeline, which is one continuous log, and gives them an era, the hash of that log.
 func withTimeline(id, era string, files ...*File) Catalog {
 	for _, f := range files {
 		f.ID, f.Era = id, era

@@ -22,8 +22,8 @@ const (
 	hostClock          = "this host"
 )
 
-// clock tells the time on which most clocks agree: the bucket's, the learners' and this host's. Its methods may be
-// called concurrently.
+// clock tells the time on which most clocks agree: this host's, the learners', and that of the S3 bucket with the
+// archive. So one wrong clock cannot misdate the archive's files. Its methods may be called concurrently.
 type clock struct {
 	hostNow func() time.Time
 
@@ -71,7 +71,7 @@ func (c *clock) offsets() (map[string]time.Duration, []string) {
 // with the majority.
 func (c *clock) correction() time.Duration {
 	ahead, names := c.offsets()
-	best, most := hostClock, 0
+	best, bestCount := hostClock, 0
 	for _, name := range names {
 		agreeing := 0
 		for _, other := range ahead {
@@ -79,8 +79,8 @@ func (c *clock) correction() time.Duration {
 				agreeing++
 			}
 		}
-		if agreeing > most {
-			best, most = name, agreeing
+		if agreeing > bestCount {
+			best, bestCount = name, agreeing
 		}
 	}
 	if (ahead[best] - ahead[hostClock]).Abs() <= ClockSlack {

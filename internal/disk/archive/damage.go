@@ -9,6 +9,9 @@ import (
 	"paxos/internal/disk/snapshot"
 )
 
+// When a reader finds a file of the archive damaged, it stores a damage note: a small file beside the damaged one.
+// Other readers see the note in a listing of the place (the directory or bucket), and skip the file.
+
 var errNewer = errors.New("is intact, but from a newer release: read it with that one")
 
 // DamageError says that a file of an archive cannot be used. Other files may cover the same slots.
@@ -31,7 +34,8 @@ func (e *DamageError) reason() string {
 	return e.Err.Error()
 }
 
-// isWorthNoting reports whether other readers would meet the same failure and could not see it in a listing.
+// isWorthNoting reports whether the failure needs a damage note: other readers would meet it too, and could not see it
+// in a listing.
 func (e *DamageError) isWorthNoting() bool {
 	lacksRight := errors.Is(e.Err, backups.ErrRefused) && !errors.Is(e.Err, backups.ErrCold)
 	return !lacksRight && !errors.Is(e.Err, backups.ErrEncrypted) && !errors.Is(e.Err, fs.ErrNotExist)
@@ -46,9 +50,9 @@ func (r Reader) asDamage(ctx context.Context, f *File, err error) error {
 	return &DamageError{f, err}
 }
 
-// RecordReadResult records the result of reading a file. A failure that concerns only this file is damage: Judge returns it, sets
-// File.Damage, and stores a note beside the file. Other failures are returned as err. Calls for different files may be
-// concurrent.
+// RecordReadResult records the result of reading a file. A failure that concerns only this file is damage:
+// RecordReadResult returns it, sets File.Damage, and stores a note beside the file. Other failures are returned as err.
+// Calls for different files may be concurrent.
 func (r Reader) RecordReadResult(ctx context.Context, f *File, result error) (damage *DamageError, err error) {
 	err = r.asDamage(ctx, f, result)
 	damage, isDamaged := errors.AsType[*DamageError](err)

@@ -21,6 +21,10 @@ import (
 	"paxos/paxos"
 )
 
+// The follower polls the cluster's log, and stores it in a place: a directory or a bucket. It writes segments, which
+// are files of consecutive log entries, and from time to time a base, which is a full backup. A restore needs a base
+// and all segments after it. The files of one unbroken log form a timeline.
+
 const (
 	pollEvery   = 250 * time.Millisecond
 	reportEvery = 2 * time.Second
@@ -79,11 +83,11 @@ type Follower struct {
 	// Waiting returns why a request to the place is taking long, or "".
 	Waiting func() string
 
-	hasAll bool
+	isComplete bool
 }
 
 // HasAll reports whether, when Run last returned, the archive could restore every write that the follower had seen.
-func (f *Follower) HasAll() bool { return f.hasAll }
+func (f *Follower) HasAll() bool { return f.isComplete }
 
 // followRun is the state of one call of Follower.Run, which writes one timeline.
 type followRun struct {
@@ -129,15 +133,15 @@ func (f *Follower) Run(ctx context.Context, c Cluster) error {
 	writer.Wait() // wait before stopping the loops: the writer may need the space that pruning frees
 	stopFollowing()
 	loops.Wait()
-	f.hasAll = s.progress.canRestore(t.next()-1) && t.watermark <= t.next() && !errors.Is(err, errForked)
+	f.isComplete = s.progress.canRestore(t.next()-1) && t.watermark <= t.next() && !errors.Is(err, errForked)
 	switch {
 	case ctx.Err() == nil:
 		return err
-	case !f.hasAll && s.problem() != "":
+	case !f.isComplete && s.problem() != "":
 		return fmt.Errorf("%w: %s", ErrUnstored, s.problem())
-	case errors.Is(err, ErrUnconfirmed) && f.hasAll:
+	case errors.Is(err, ErrUnconfirmed) && f.isComplete:
 		return err
-	case errors.Is(err, ErrUnconfirmed) || err == nil && !f.hasAll:
+	case errors.Is(err, ErrUnconfirmed) || err == nil && !f.isComplete:
 		return fmt.Errorf("%w: %w", ErrUnstored, errNoBaseYet)
 	case err != nil:
 		return fmt.Errorf("%w: %w", ErrUnstored, err)
@@ -209,7 +213,7 @@ func (s *followRun) readEnd(ctx context.Context) (timedPage, error) {
 }
 
 // readLog queues the log's entries in segments. After ctx has ended, it reads up to the end of the log.
-func (s *followRun) readLog(ctx context.Context, t *tail) error {
+func (s *followRun) readLog(ctx context.Context, t *segmenter) error {
 	readCtx, stop := withGracePeriod(ctx, lastReadTime)
 	defer stop()
 	var failingSince time.Time
@@ -223,7 +227,7 @@ func (s *followRun) readLog(ctx context.Context, t *tail) error {
 		}
 		isBehind := err == nil && len(page.Entries) > 0 && page.Watermark > t.next()
 		pollAtOnce := isBehind || t.bytes-before >= fastPollBytes
-		if wanted := s.progress.noteReached(t.reached); t.isDue(page.arrived, s.Every, wanted) {
+		if awaitedSlot := s.progress.noteReached(t.reached); t.isDue(page.arrived, s.Every, awaitedSlot) {
 			t.closeSegment()
 		} else if len(s.segments) == 0 {
 			t.markIdle(s.Every)
@@ -256,14 +260,14 @@ func (s *followRun) readLog(ctx context.Context, t *tail) error {
 }
 
 // endError says why the end of the log was not read in time. err is the error of the last read.
-func endError(t *tail, err error) error {
+func endError(t *segmenter, err error) error {
 	if errors.Is(err, ErrTruncated) || t.watermark > t.next() {
 		return cmp.Or(err, errors.New("the follower was behind"))
 	}
 	return fmt.Errorf("%w: %w", ErrUnconfirmed, errNoQuorum)
 }
 
-func (s *followRun) queue(t *tail) {
+func (s *followRun) queue(t *segmenter) {
 	for _, segment := range t.takeClosed() {
 		s.segments <- segment
 	}
@@ -271,7 +275,7 @@ func (s *followRun) queue(t *tail) {
 
 // skipGap continues at the end of the log after the learners have truncated unread slots. No base leads to the new
 // segments, so baseLoop then writes one.
-func (s *followRun) skipGap(ctx context.Context, t *tail) error {
+func (s *followRun) skipGap(ctx context.Context, t *segmenter) error {
 	page, err := s.readEnd(ctx)
 	if err != nil || page.Watermark <= t.next() {
 		return err
@@ -282,6 +286,6 @@ func (s *followRun) skipGap(ctx context.Context, t *tail) error {
 		"a new base", t.next(), page.Watermark))
 	t.flush()
 	s.queue(t)
-	*t = *tailAt(s.timeline, page)
+	*t = *segmenterAt(s.timeline, page)
 	return nil
 }

@@ -9,13 +9,17 @@ import (
 	"paxos/paxos"
 )
 
+// A timeline is a series of archive files that followers have written as one continuous log. A fork is a timeline that
+// began because the cluster's log contradicted the archive. An era (File.Era) is a hash of the log up to a file's last
+// slot, so equal eras prove that two timelines hold the same log.
+
 // History groups the files that hold slots of the same log, whichever follower wrote them. A cluster has a second
 // history only if it has lost writes: for example, because old copies of its disks were put back.
 type History struct {
 	// Files are in the order of their last slots, and include the damaged ones.
 	Files     Catalog
 	timelines []Catalog
-	eras      map[string]paxos.Slot // the highest known slot of each era (see File.Era)
+	eras      map[string]paxos.Slot // the highest known slot of each era
 	// Ended is the latest file time that is not from a wrong clock.
 	Ended time.Time
 }
@@ -68,16 +72,16 @@ func (h *History) contains(timeline Catalog) bool {
 // it is.
 func (h *History) correctTimes(now time.Time) {
 	limit := now.Add(ClockSlack)
-	agreed := longestNondecreasing(h.Files.Where(func(f *File) bool { return !f.Time.After(limit) }))
+	consistent := longestNondecreasing(h.Files.Where(func(f *File) bool { return !f.Time.After(limit) }))
 	for _, f := range h.Files {
 		f.correctedTime = nil
-		if len(agreed) > 0 && f == agreed[0] {
-			h.Ended, agreed = f.Time, agreed[1:]
+		if len(consistent) > 0 && f == consistent[0] {
+			h.Ended, consistent = f.Time, consistent[1:]
 			continue
 		}
 		next := &now
-		if len(agreed) > 0 {
-			next = &agreed[0].Time
+		if len(consistent) > 0 {
+			next = &consistent[0].Time
 		}
 		if f.Time.After(next.Add(ClockSlack)) || f.Time.Before(h.Ended.Add(-ClockSlack)) {
 			f.correctedTime = next

@@ -13,6 +13,10 @@ import (
 	"paxos/paxos"
 )
 
+// The archive lies in a place (a directory or a bucket). It has bases, which are full backups, and segments, which hold
+// log entries. A timeline is the files of one continuous log. A span is a base with the unbroken segments after it, and
+// Catalog.Survey computes the spans. A reader that finds a file damaged stores a note beside it.
+
 const (
 	checkEvery = 30 * time.Second // how often the newest base is checked
 	// The time between two listings is listIntervalPerFile times the number of files, and at most maxListInterval. It
@@ -25,7 +29,7 @@ const (
 // may be waiting for the space that it frees.
 type inspector struct {
 	*followRun
-	listedAt, preparedAt time.Time
+	listedAt, preparedAt time.Time // when the place was last listed, and Place.Prepare last called
 	fileCount            int
 	// damage holds the damage that this process has found, by file name, in case the place refused the notes.
 	damage map[string]string
@@ -53,7 +57,8 @@ func (s *followRun) inspectLoop(ctx context.Context) {
 	}
 }
 
-// recordReadResult calls Reader.Judge, and remembers and reports any damage. It returns whether the file is damaged.
+// recordReadResult calls Reader.RecordReadResult, and remembers and reports any damage. It returns whether the file is
+// damaged.
 func (in *inspector) recordReadResult(ctx context.Context, f *File, result error) (bool, error) {
 	damage, err := in.reader.RecordReadResult(ctx, f, result)
 	if damage != nil {
@@ -136,7 +141,7 @@ func (in *inspector) repairGaps(ctx context.Context, c Catalog, last File) (repa
 
 // fillGap stores the slots from the end of a span up to end.Last. No entry gets a time after end.Time.
 func (in *inspector) fillGap(ctx context.Context, after Span, end *File) (stored Catalog, _ error) {
-	t := newTail(&Segment{File: File{Timeline: in.timeline, Last: after.Last}}, minTime(after.To, end.Time))
+	t := newSegmenter(&Segment{File: File{Timeline: in.timeline, Last: after.Last}}, minTime(after.To, end.Time))
 	for t.next() <= end.Last {
 		page, err := in.readPage(ctx, t.next())
 		if err != nil {

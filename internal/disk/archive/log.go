@@ -16,7 +16,8 @@ import (
 // readAhead is how many segments are fetched at once. Most are small, so a replay would mostly wait for the bucket.
 const readAhead = 8
 
-// Log reads the entries of a span, in ascending slots. Call Close in the end.
+// Log reads the entries of a span in ascending slots. A span is a base (a full backup) and the unbroken series of
+// segments (files of log entries) after it. The caller must call Close.
 type Log struct {
 	reader     Reader
 	span       Span
@@ -100,7 +101,8 @@ func (r Reader) SlotBefore(ctx context.Context, s Span, moment time.Time) (paxos
 	return last, nil
 }
 
-// Source returns the entries up to slot last as a source for the planner of package salvage.
+// Source returns the entries up to slot last as a source for the planner of package salvage, which replays them onto a
+// base. The planner treats them like an acceptor's votes that are known to be chosen.
 func (l *Log) Source(name string, last paxos.Slot) (*salvage.Source, error) {
 	s := &salvage.Source{Holding: salvage.Holding{Name: name, Cluster: l.span.History.Files[0].Cluster, Chosen: last,
 		Archived: true}, Check: l.check, Offer: l.offer}
@@ -149,8 +151,9 @@ func (l *Log) offer(ctx context.Context, holes *salvage.Holes) error {
 	return nil
 }
 
-// check compares a replayed state with the history and revision that the segment recorded for the same slot. An era's
-// sum covers all earlier eras, so this also proves that the base and all segments so far belong to one history.
+// check compares a replayed state with the history and revision that the segment recorded for the same slot. The
+// history is a list of eras, each with a hash that covers all earlier slots. So this also proves that the base and all
+// segments so far belong to one history.
 func (l *Log) check(m *kv.Machine) error {
 	s := l.current
 	switch {

@@ -10,6 +10,10 @@ import (
 	"paxos/paxos"
 )
 
+// The archive has bases, which are full backups, and segments, which hold log entries. A timeline is the files of one
+// continuous log. A span is a base with the unbroken segments after it, and Catalog.Survey computes the spans. A
+// checkpoint says that all writes before its time are in slots below checkpoint.next.
+
 const (
 	// A new base is due when the log since the last base is as large as that base, and at least minLogBytes. A segment
 	// counts as at least minSegmentBytes, because a restore needs one request for each segment.
@@ -49,16 +53,16 @@ type progress struct {
 	timeline    Timeline
 	catalog     Catalog // the files of this cluster
 	isListed    bool
-	added       Catalog // the files stored since beginListing
-	last        File    // the segment that was stored last
-	reached     checkpoint
-	awaitedSlot paxos.Slot // the last slot of a base that waits for the log; see tail.isDue
+	added       Catalog    // the files stored since beginListing
+	last        File       // the segment that was stored last
+	reached     checkpoint // the newest checkpoint of the log that was read
+	awaitedSlot paxos.Slot // the last slot of a base that waits for the log; see segmenter.isDue
 	problems    [numJobs]string
 
 	// survey derives these from the catalog.
 	span               *Span     // the span of this timeline's files that includes last, or nil
 	completeUntil      time.Time // all writes before this time can be restored; zero if none can
-	gapEnded, forkedAt time.Time
+	gapEnded, forkedAt time.Time // when the last gap ended, and when the cluster last lost writes
 }
 
 func (p *progress) update(change func()) {
@@ -111,6 +115,7 @@ func (p *progress) endListing(listed Catalog, now time.Time) {
 	})
 }
 
+// survey recomputes the fields that are derived from the catalog. The caller must hold p.mu.
 func (p *progress) survey(now time.Time) {
 	p.span, p.gapEnded, p.forkedAt = nil, time.Time{}, time.Time{}
 	all := p.catalog.Survey(now)
@@ -132,15 +137,15 @@ func (p *progress) survey(now time.Time) {
 	}
 }
 
-// noteReached records the tail's newest checkpoint, and returns awaitedSlot.
-func (p *progress) noteReached(c checkpoint) (wanted paxos.Slot) {
+// noteReached records the segmenter's newest checkpoint, and returns awaited.
+func (p *progress) noteReached(c checkpoint) (awaited paxos.Slot) {
 	p.update(func() {
-		if p.reached, wanted = c, p.awaitedSlot; !c.time.IsZero() && p.completeUntil.After(c.time.Add(ClockSlack)) {
+		if p.reached, awaited = c, p.awaitedSlot; !c.time.IsZero() && p.completeUntil.After(c.time.Add(ClockSlack)) {
 			p.completeUntil = c.time // a clock was ahead, and has been set back
 		}
 		p.advance(c)
 	})
-	return wanted
+	return awaited
 }
 
 // advance moves completeUntil to a checkpoint's time, if all slots before the checkpoint can be restored.
@@ -150,7 +155,7 @@ func (p *progress) advance(c checkpoint) {
 	}
 }
 
-// hasLogUpTo reports whether the segments up to a slot are stored. If not, it asks the tail to close them soon.
+// hasLogUpTo reports whether the segments up to a slot are stored. If not, it asks the segmenter to close them soon.
 func (p *progress) hasLogUpTo(slot paxos.Slot) (has bool) {
 	p.update(func() { p.awaitedSlot, has = slot, p.last.Last >= slot })
 	return has
@@ -180,6 +185,7 @@ func (p *progress) newestBase() (base File, ok bool) {
 	return base, ok
 }
 
+// needsBase reports whether a new base is due: none leads to the stored log, or much log follows the newest.
 func (p *progress) needsBase() (needs bool) {
 	p.update(func() {
 		if needs = p.isListed; p.span == nil {

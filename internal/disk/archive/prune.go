@@ -10,8 +10,12 @@ import (
 	"paxos/internal/disk/backups"
 )
 
-// prune removes the files that are not needed to restore the last KeepFor. It first verifies the anchors, which are the
-// bases that make those files unneeded.
+// The archive lies in a place (a directory or a bucket). A restore needs a base, which is a full backup, and the
+// segments of the log after it. A mark is an empty segment that records an idle log. Catalog.Survey computes what the
+// files can restore.
+
+// prune removes the files that are not needed to restore any moment within the period KeepFor. It first verifies the
+// anchors, which are the bases that make those files unneeded.
 func (in *inspector) prune(ctx context.Context, c Catalog) error {
 	if time.Since(in.refusedAt) < in.KeepFor/2 {
 		return errLocked // do not retry yet: each attempt would read the anchors again
@@ -59,7 +63,7 @@ var errLocked = errors.New("the place refuses to remove files: allow that, or ra
 func (in *inspector) findUnneeded(ctx context.Context, s Survey) (unneeded, anchors Catalog, _ error) {
 	for now := in.clock.earliest(); ; {
 		unneeded, anchors = s.Unneeded(now.Add(-in.KeepFor))
-		byLog, err := in.timeByLog(ctx, unneeded, now)
+		byLog, err := in.nowByLogTime(ctx, unneeded, now)
 		if err != nil || !byLog.Before(now) {
 			return unneeded, anchors, err
 		}
@@ -67,9 +71,9 @@ func (in *inspector) findUnneeded(ctx context.Context, s Survey) (unneeded, anch
 	}
 }
 
-// timeByLog returns the time of the newest segment in files, plus the log time that has passed since. It returns now if
-// there is no such segment, or if that segment is from release 6.
-func (in *inspector) timeByLog(ctx context.Context, files Catalog, now time.Time) (time.Time, error) {
+// nowByLogTime returns the time of the newest segment in files, plus the log time that has passed since. It returns now
+// if there is no such segment, or if that segment has no log time, as in release 6.
+func (in *inspector) nowByLogTime(ctx context.Context, files Catalog, now time.Time) (time.Time, error) {
 	files = files.Where(func(f *File) bool { return !f.IsBase && f.Damage == "" })
 	slices.SortFunc(files, func(a, b *File) int { return b.Moment().Compare(a.Moment()) })
 	for _, f := range files {

@@ -8,9 +8,13 @@ import (
 	"time"
 )
 
-// resume returns a tail that continues the archive from the cluster's log. It starts a new timeline unless an existing
-// one has this follower's keys and matches the cluster's history.
-func (s *followRun) resume(ctx context.Context) (*tail, error) {
+// A follower that starts must find out where to continue the archive. The archive's segments (files of log entries)
+// form timelines. Each timeline is one continuous log, encrypted to one set of age keys. A fork means that the
+// cluster's log contradicts a timeline, because the cluster has lost writes.
+
+// resume returns a segmenter that continues the archive from the cluster's log. It starts a new timeline unless an
+// existing one has this follower's keys and matches the cluster's history.
+func (s *followRun) resume(ctx context.Context) (*segmenter, error) {
 	all, err := List(ctx, s.Place)
 	if err != nil {
 		return nil, err
@@ -24,37 +28,37 @@ func (s *followRun) resume(ctx context.Context) (*tail, error) {
 	if err != nil {
 		return nil, err
 	}
-	var t *tail
+	var t *segmenter
 	switch {
 	case last == nil && hasForked:
 		s.Failed(fmt.Errorf("%w: the cluster has lost writes, and goes on with another history; the archive keeps "+
 			"both", errForked))
-		t = tailAt(Timeline{end.Cluster, randomID() + forkSuffix}, end)
+		t = segmenterAt(Timeline{end.Cluster, randomID() + forkSuffix}, end)
 	case last == nil:
-		t = tailAt(Timeline{end.Cluster, randomID()}, end)
-	case last.keys != recipientsHash(s.Recipients):
+		t = segmenterAt(Timeline{end.Cluster, randomID()}, end)
+	case last.recipientsID != recipientsHash(s.Recipients):
 		s.Note("the archive is not encrypted to these keys, so a new base is needed")
 		last.ID = randomID()
-		t = newTail(last, minTime(last.Time, roundDown(end.asked)))
+		t = newSegmenter(last, minTime(last.Time, roundDown(end.asked)))
 		t.closeSegment()
 	default:
-		t, s.progress.last = newTail(last, minTime(last.Time, roundDown(end.asked))), last.File
+		t, s.progress.last = newSegmenter(last, minTime(last.Time, roundDown(end.asked))), last.File
 	}
 	s.Note("following the cluster %s from slot %d on", end.Cluster, t.next())
 	s.timeline, s.progress.timeline = t.open.Timeline, t.open.Timeline
 	return t, nil
 }
 
-// recentEnd is how long ago a timeline with the follower's keys may have ended, and still be preferred to a longer
-// timeline with other keys.
-const recentEnd = 10 * time.Minute
+// recentTimelineAge is how long ago a timeline with the follower's keys may have ended, and still be preferred to a
+// longer timeline with other keys.
+const recentTimelineAge = 10 * time.Minute
 
 // findLast returns the last intact segment of the longest timeline that the cluster's log continues, or nil. It prefers
 // a recent timeline with the follower's keys. hasForked reports whether the log contradicts a timeline.
 func (s *followRun) findLast(ctx context.Context, c Catalog, end timedPage) (last *Segment, hasForked bool, _ error) {
 	isEncrypted := false
 	for _, files := range c.timelines() {
-		if last != nil && end.arrived.Sub(files.lastFile().Time) > recentEnd {
+		if last != nil && end.arrived.Sub(files.lastFile().Time) > recentTimelineAge {
 			continue
 		}
 		head, err := s.lastSegment(ctx, files)
@@ -63,13 +67,13 @@ func (s *followRun) findLast(ctx context.Context, c Catalog, end timedPage) (las
 		} else if head == nil {
 			continue
 		}
-		isEncrypted = isEncrypted || head.keys != ""
+		isEncrypted = isEncrypted || head.recipientsID != ""
 		switch err := s.checkContinues(ctx, head, end); {
 		case errors.Is(err, errForked):
 			hasForked = true
 		case err != nil:
 			return nil, false, err
-		case head.keys == recipientsHash(s.Recipients) && (head.keys != "" || !isEncrypted || s.Anew):
+		case head.recipientsID == recipientsHash(s.Recipients) && (head.recipientsID != "" || !isEncrypted || s.Anew):
 			return head, hasForked, nil
 		case last == nil:
 			last = head
@@ -84,7 +88,7 @@ func (s *followRun) findLast(ctx context.Context, c Catalog, end timedPage) (las
 // checkContinues returns errForked unless the cluster's log continues a segment.
 func (s *followRun) checkContinues(ctx context.Context, last *Segment, end timedPage) error {
 	page, err := s.cluster.ReadLog(ctx, last.Last+1)
-	if err != nil && !errors.Is(err, ErrTruncated) { // readLog decides whether that is a gap
+	if err != nil && !errors.Is(err, ErrTruncated) { // readLog handles truncated slots later
 		return err
 	} else if err == nil && last.checkContinuedBy(page) != nil {
 		return last.checkContinuedBy(page)

@@ -21,7 +21,7 @@ import (
 	"paxos/paxos"
 )
 
-// A segment's file is
+// A segment is a file of the archive with the log entries of consecutive slots. Its format is
 //
 //	magic | header, in JSON | body | XXH64 of all before, big-endian
 //
@@ -39,11 +39,11 @@ const (
 type header struct {
 	// Name is the file's name, so that a reader notices a renamed file.
 	Name string `json:"name"`
-	// History ends at or before the last slot. Revision is the store's revision after the last slot. Both may be
-	// unknown.
+	// History identifies the log by a hash, and ends at or before the last slot. Revision is the store's revision after
+	// the last slot. Both may be unknown.
 	History  *paxos.History `json:"history,omitempty"`
 	Revision paxos.Number   `json:"revision,omitempty"`
-	// Keys is the result of recipientsHash.
+	// Keys identifies the age keys to which the body is encrypted (see recipientsHash).
 	Keys string `json:"keys,omitempty"`
 	// LogTime is the log time at File.Time, or 0 if that is unknown.
 	LogTime paxos.LogTime `json:"log_time,omitempty"`
@@ -59,13 +59,13 @@ type Segment struct {
 	// decrease.
 	Times []time.Time
 
-	keys    string
-	logTime paxos.LogTime
-	body    []byte // compressed and perhaps encrypted; nil after decodeEntries
+	recipientsID string
+	logTime      paxos.LogTime
+	body         []byte // compressed and perhaps encrypted; nil after decodeEntries
 
 	// Only the follower that writes the segment uses these.
-	reached checkpoint
-	isIdle  bool // a mark of an idle log, which the next file replaces
+	reached checkpoint // how far the log was known to be complete when the segment was closed
+	isIdle  bool       // an empty segment that records an idle log; the next file replaces it
 }
 
 // recipientsHash returns a hash of a set of public keys, or "" if it is empty.
@@ -123,13 +123,13 @@ func decodeSegment(f *File, content []byte) (*Segment, error) {
 	} else if h.Name != f.Name() {
 		return nil, fmt.Errorf("it was written as %.200q", h.Name)
 	}
-	return &Segment{File: *f, History: h.History, Revision: h.Revision, keys: h.Keys, logTime: h.LogTime,
+	return &Segment{File: *f, History: h.History, Revision: h.Revision, recipientsID: h.Keys, logTime: h.LogTime,
 		body: body}, nil
 }
 
 // decodeEntries decrypts and decompresses the body, and fills in Entries and Times.
 func (s *Segment) decodeEntries(identities []age.Identity) error {
-	if s.keys != "" {
+	if s.recipientsID != "" {
 		compressed, err := backups.Decrypt(bytes.NewReader(s.body), identities)
 		if err != nil {
 			return err
@@ -184,7 +184,7 @@ func areConsecutiveFrom(first paxos.Slot, entries []paxos.Entry) bool {
 	return true
 }
 
-// Reader reads the segments of a place.
+// Reader reads the segments in a place: a directory or a bucket.
 type Reader struct {
 	Place      backups.Place
 	Identities []age.Identity
@@ -202,7 +202,7 @@ func (r Reader) Check(ctx context.Context, f *File) (s *Segment, _ error) {
 
 // CanOpen returns an error if none of the identities can decrypt a segment that Check has returned.
 func (r Reader) CanOpen(s *Segment) (err error) {
-	if s.keys != "" {
+	if s.recipientsID != "" {
 		_, err = backups.Decrypt(bytes.NewReader(s.body), r.Identities)
 	}
 	return err

@@ -16,6 +16,10 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// A segment is an archive file of log entries. The segmenter builds segments from the pages of the log that a follower
+// polls, and estimates when each entry was proposed. An era is a run of slots with one Value.Author. Log times are in
+// milliseconds.
+
 const secret = "a secret value"
 
 // pageOf returns a page whose entries begin at slot first and have the given log times. now is the log time of the
@@ -37,10 +41,12 @@ func pageAtSecond(second paxos.Slot, page client.LogPage) timedPage {
 	return timedPage{page, timeOf(second), timeOf(second)}
 }
 
-func tailAfterSlot4() *tail { return tailAt(testTimeline, pageAtSecond(0, pageOf(5, 0))) }
+func segmenterAfterSlot4() *segmenter {
+	return segmenterAt(testTimeline, pageAtSecond(0, pageOf(5, 0)))
+}
 
 // flushLastSegment closes the open segment, and returns it.
-func flushLastSegment(t *tail) *Segment {
+func flushLastSegment(t *segmenter) *Segment {
 	t.flush()
 	return t.closed[len(t.closed)-1]
 }
@@ -48,11 +54,11 @@ func flushLastSegment(t *tail) *Segment {
 // sampleSegment returns a segment of the slots 5 and 6, and its file's content. The entries are 8 s and 1 s old when
 // they arrive at second 100.
 func sampleSegment(t testing.TB, recipients ...age.Recipient) (*Segment, []byte) {
-	tail := tailAfterSlot4()
-	testutil.Must(t, tail.add(pageAtSecond(100, pageOf(5, 9000, 1000, 8000))))
+	seg := segmenterAfterSlot4()
+	testutil.Must(t, seg.add(pageAtSecond(100, pageOf(5, 9000, 1000, 8000))))
 	compressor, err := zstd.NewWriter(nil)
 	testutil.Must(t, err)
-	s := flushLastSegment(tail)
+	s := flushLastSegment(seg)
 	content, err := s.encode(compressor, recipients)
 	testutil.Must(t, err)
 	return s, content
@@ -65,7 +71,7 @@ func TestSegmentIsReadAsWritten(t *testing.T) {
 	got, err := decodeSegment(&want.File, content)
 	if testutil.Must(t, err); bytes.Contains(content, []byte(secret)) ||
 		!errors.Is(got.decodeEntries(nil), backups.ErrEncrypted) {
-		t.Error("it can be read without its key")
+		t.Error("the encrypted segment can be read without its key")
 	}
 	testutil.Must(t, got.decodeEntries([]age.Identity{key}))
 	if diff := cmp.Diff([]any{want.Entries, want.Times, want.History, want.Revision},
@@ -78,7 +84,7 @@ func TestSegmentDetectsFlipsTruncationAndRenaming(t *testing.T) {
 	s, content := sampleSegment(t)
 	wantDamage := func(f *File, content []byte) {
 		if _, err := decodeSegment(f, content); err == nil || errors.Is(err, errNewer) {
-			t.Fatalf("%s with %q: %v", f.Name(), content, err)
+			t.Fatalf("decodeSegment(%s, %q) = %v, want damage", f.Name(), content, err)
 		}
 	}
 	for i := range content {
@@ -96,43 +102,43 @@ func FuzzSegmentBody(f *testing.F) {
 	f.Fuzz(func(t *testing.T, body []byte) {
 		got := Segment{File: s.File}
 		if got.decodeBody(body) == nil && (len(got.Entries) != 2 || len(got.Times) != 2) {
-			t.Errorf("%d entries and %d times", len(got.Entries), len(got.Times))
+			t.Errorf("decoded %d entries and %d times, want 2 of each", len(got.Entries), len(got.Times))
 		}
 	})
 }
 
-func TestTailDatesEntriesByTheLogsTime(t *testing.T) {
+func TestSegmenterDatesEntriesByLogTime(t *testing.T) {
 	s, _ := sampleSegment(t)
 	for i, chosen := range []time.Time{timeOf(92), timeOf(99)} {
 		if late := s.Times[i].Sub(chosen); late < 0 || late > 2*timeError {
-			t.Errorf("the entry of %v has the time %v", chosen, s.Times[i])
+			t.Errorf("the entry chosen at %v is dated %v, want the same time or slightly later", chosen, s.Times[i])
 		}
 	}
 }
 
-func TestTailDatesEntryAfterLastEmptyPoll(t *testing.T) {
-	tail := tailAfterSlot4()
-	testutil.Must(t, tail.add(pageAtSecond(5000, pageOf(5, 0))), tail.add(pageAtSecond(5001, pageOf(5, 3_600_000, 1))))
-	if got := flushLastSegment(tail).Time; got.Before(timeOf(5000)) {
-		t.Errorf("its time is %v", got)
+func TestSegmenterDatesEntryAfterLastEmptyPoll(t *testing.T) {
+	seg := segmenterAfterSlot4()
+	testutil.Must(t, seg.add(pageAtSecond(5000, pageOf(5, 0))), seg.add(pageAtSecond(5001, pageOf(5, 3_600_000, 1))))
+	if got := flushLastSegment(seg).Time; got.Before(timeOf(5000)) {
+		t.Errorf("segment time = %v, want none before the empty poll at second 5000", got)
 	}
 }
 
-func TestTailFollowsAClockThatIsSetBack(t *testing.T) {
-	tail := tailAfterSlot4()
-	testutil.Must(t, tail.add(pageAtSecond(9_000_000, pageOf(5, 1, 1))), tail.add(pageAtSecond(100, pageOf(6, 2, 2))))
-	if got := flushLastSegment(tail); got.First != 6 || got.Time.After(timeOf(101)) {
-		t.Errorf("the last segment is %s", got.Name())
+func TestSegmenterFollowsAClockThatIsSetBack(t *testing.T) {
+	seg := segmenterAfterSlot4()
+	testutil.Must(t, seg.add(pageAtSecond(9_000_000, pageOf(5, 1, 1))), seg.add(pageAtSecond(100, pageOf(6, 2, 2))))
+	if got := flushLastSegment(seg); got.First != 6 || got.Time.After(timeOf(101)) {
+		t.Errorf("last segment = %s, want one from slot 6, dated by second 101", got.Name())
 	}
 }
 
-func TestTailEndsASegmentWithItsEra(t *testing.T) {
-	tail, page := tailAfterSlot4(), pageOf(5, 2, 1, 2)
+func TestSegmenterEndsASegmentWithItsEra(t *testing.T) {
+	seg, page := segmenterAfterSlot4(), pageOf(5, 2, 1, 2)
 	page.Entries[1].Value.Author, page.History.Eras = 3, paxos.ExtendEras(page.History.Eras, 6, 3)
-	testutil.Must(t, tail.add(pageAtSecond(1, page)))
-	last := flushLastSegment(tail)
-	if last.First != 6 || last.Era == tail.closed[1].Era || tail.closed[1].Era != tail.closed[0].Era {
-		t.Errorf("%s follows %s", last.Name(), tail.closed[1].Name())
+	testutil.Must(t, seg.add(pageAtSecond(1, page)))
+	last := flushLastSegment(seg)
+	if last.First != 6 || last.Era == seg.closed[1].Era || seg.closed[1].Era != seg.closed[0].Era {
+		t.Errorf("%s follows %s, want a segment with a new era from slot 6", last.Name(), seg.closed[1].Name())
 	}
 }
 
@@ -141,21 +147,21 @@ func TestProgressIgnoresFileTimesInTheFuture(t *testing.T) {
 	p.endListing(Catalog{baseFile(5), &p.last}, timeOf(100))
 	p.noteReached(checkpoint{9001, timeOf(100)})
 	if a := p.report("place", timeOf(700)); a.Age != 600 {
-		t.Errorf("%+v", a)
+		t.Errorf("report = %+v, want an age of 600 s", a)
 	}
 }
 
-func TestTailRefusesAnotherLog(t *testing.T) {
+func TestSegmenterRefusesAnotherLog(t *testing.T) {
 	otherCluster, otherAuthor, rolledBack, lagging := pageOf(5, 0, 1), pageOf(5, 0, 1), pageOf(3, 0), pageOf(3, 0)
 	otherCluster.Cluster, lagging.IsLatest = paxos.ClusterID{2}, false
 	otherAuthor.History.Eras = paxos.ExtendEras(nil, 1, 3)
 	for _, page := range []client.LogPage{otherCluster, otherAuthor, rolledBack} {
-		if err := tailAfterSlot4().add(pageAtSecond(1, page)); !errors.Is(err, errForked) {
-			t.Errorf("%+v: %v", page, err)
+		if err := segmenterAfterSlot4().add(pageAtSecond(1, page)); !errors.Is(err, errForked) {
+			t.Errorf("add(%+v) = %v, want errForked", page, err)
 		}
 	}
-	tail := tailAfterSlot4()
-	if testutil.Must(t, tail.add(pageAtSecond(1, lagging))); tail.reached != (checkpoint{}) {
-		t.Errorf("a learner that lags confirms %+v", tail.reached)
+	seg := segmenterAfterSlot4()
+	if testutil.Must(t, seg.add(pageAtSecond(1, lagging))); seg.reached != (checkpoint{}) {
+		t.Errorf("a page from a lagging learner set the checkpoint %+v, want none", seg.reached)
 	}
 }

@@ -12,6 +12,9 @@ import (
 	"paxos/internal/disk/snapshot"
 )
 
+// This file writes the archive's two kinds of files. A segment holds log entries, and a base is a full backup. A mark
+// is a segment without entries, which records that the log was idle.
+
 // storeSegments stores the queued segments in order. After ctx has ended, it only drains the queue. It removes the mark
 // of an idle log once the next file, which starts at the same slot, is stored.
 func (s *followRun) storeSegments(ctx context.Context) {
@@ -70,7 +73,7 @@ func (s *followRun) writeBase(ctx context.Context) error {
 		}
 		base = &File{Timeline: s.timeline, Writer: randomID(), IsBase: true, First: 1, Last: h.Slot,
 			Time: roundUp(s.clock.now())}
-		page, _ := s.cluster.ReadLog(ctx, h.Slot+1) // on an error, the base's name has no era
+		page, _ := s.cluster.ReadLog(ctx, h.Slot+1) // on an error, the name lacks the log's hash (Era)
 		base.Era = eraOf(page.History, h.Slot)
 		return out.Begin(ctx, base.Name(), size)
 	})

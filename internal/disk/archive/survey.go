@@ -8,6 +8,11 @@ import (
 	"paxos/paxos"
 )
 
+// This file computes what an archive can restore, from the names of its files alone. A base is a full backup, and a
+// segment holds log entries. A mark is an empty segment that records an idle log. A timeline is the files of one
+// continuous log, and a History groups the timelines of the same log. A file is mistimed if its writer's clock was
+// wrong; File.Moment then returns a corrected time.
+
 // Period is the time between two moments.
 type Period struct {
 	From time.Time `json:"from"`
@@ -193,7 +198,8 @@ func (s Survey) Unneeded(cutoff time.Time) (unneeded, anchors Catalog) {
 		unneeded.Where(func(f *File) bool { return !f.IsBase })...), anchors
 }
 
-// staleMarks returns the marks before cutoff that a later mark makes unneeded. A locked bucket leaves many behind.
+// staleMarks returns the marks before cutoff that a later mark makes unneeded. A bucket that refuses to remove recent
+// files leaves many behind.
 func (s Survey) staleMarks(cutoff time.Time) (stale Catalog) {
 	for _, h := range s.Histories {
 		for _, files := range h.timelines {

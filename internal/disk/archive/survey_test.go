@@ -11,6 +11,13 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// Catalog.Survey computes what an archive's files can restore. A base is a full backup, and a segment holds log
+// entries. A segment whose first slot is above its last is a mark, which records an idle log. A span is a base with the
+// unbroken segments after it. An anchor is a base that makes older files unneeded.
+//
+// withTimeline(id, era, ...) assigns files to a timeline, which is one continuous log. Files with the same era hold the
+// same log. An id that ends in x is a fork: the cluster had lost writes. timeOf(n) is the time of slot n, at second n.
+
 // testNow is after all slots of these tests.
 var testNow = timeOf(1000)
 
@@ -27,7 +34,7 @@ func randomCatalog(rng *rand.Rand) (c Catalog) {
 	c = c.Where(func(f *File) bool { return rng.IntN(6) < map[bool]int{true: 1, false: 4}[f.IsBase] })
 	for _, f := range c {
 		if rng.IntN(10) == 0 {
-			f.Damage = "drawn"
+			f.Damage = "random damage"
 		}
 	}
 	return c
@@ -42,7 +49,7 @@ func canRestore(c Catalog, slot paxos.Slot) bool {
 		has(func(f *File) bool { return !f.IsBase && f.First <= slot && slot <= f.Last }) && canRestore(c, slot-1)
 }
 
-func hasMoment(s Survey, slot paxos.Slot) bool {
+func surveyCoversSlot(s Survey, slot paxos.Slot) bool {
 	return slices.ContainsFunc(s.Spans, func(s Span) bool { return s.Has(timeOf(slot)) })
 }
 
@@ -55,8 +62,9 @@ func TestSpansAndGapsMatchTheRestorableSlots(t *testing.T) {
 			inGap := slices.ContainsFunc(survey.Gaps(), func(g Gap) bool {
 				return timeOf(slot).After(g.From) && timeOf(slot).Before(g.To)
 			})
-			if want := canRestore(c, slot); hasMoment(survey, slot) != want || want && inGap {
-				t.Fatalf("slot %d can be restored: %v; in a gap: %v; of %q", slot, want, inGap, describeFiles(c))
+			if want := canRestore(c, slot); surveyCoversSlot(survey, slot) != want || want && inGap {
+				t.Fatalf("survey is wrong about slot %d: restorable %v, in a gap %v; files %q",
+					slot, want, inGap, describeFiles(c))
 			}
 		}
 	}
@@ -70,12 +78,12 @@ func TestUnneededKeepsEveryMomentOfThePeriod(t *testing.T) {
 		kept := c.Where(func(f *File) bool { return !slices.Contains(unneeded, f) })
 		for slot := cutoff; slot < 70; slot++ {
 			if canRestore(c, slot) != canRestore(kept, slot) {
-				t.Fatalf("slot %d is lost with the cutoff %d: of %q, %q stay", slot, cutoff,
+				t.Fatalf("pruning loses slot %d with cutoff %d: files %q, kept %q", slot, cutoff,
 					describeFiles(c), describeFiles(kept))
 			}
 		}
 		if len(unneeded) > 0 && len(anchors) == 0 || c.Survey(testNow).HasEnd() && !kept.Survey(testNow).HasEnd() {
-			t.Fatalf("the newest state is lost: of %q, %q stay", describeFiles(c), describeFiles(kept))
+			t.Fatalf("pruning loses the newest state: files %q, kept %q", describeFiles(c), describeFiles(kept))
 		}
 	}
 }
@@ -93,7 +101,7 @@ func TestStaleMarksAreOnlyReplacedMarks(t *testing.T) {
 	c := Catalog{baseFile(5), segmentFile(6, 5), segmentFile(6, 5), segmentFile(6, 5), segmentFile(21, 20)}
 	c[1].Time, c[2].Time, c[3].Time = timeOf(6), timeOf(7), timeOf(8)
 	if got := c.Survey(testNow).staleMarks(timeOf(100)); !slices.Equal(got, c[1:3]) {
-		t.Errorf("%q", describeFiles(got))
+		t.Errorf("staleMarks = %q, want the first two marks", describeFiles(got))
 	}
 }
 
@@ -101,13 +109,13 @@ func TestGapsIncludeAnEndWithoutABase(t *testing.T) {
 	c := Catalog{segmentFile(3, 2), baseFile(5), segmentFile(3, 10), segmentFile(21, 30)}
 	got, want := c.Survey(testNow).Gaps(), []Gap{{Period: Period{timeOf(10), timeOf(30)}}}
 	if !slices.Equal(got, want) {
-		t.Errorf("want %v, got %v", want, got)
+		t.Errorf("Gaps = %v, want %v", got, want)
 	}
 }
 
 func TestTimelinesCombineOnlyWithinOneHistory(t *testing.T) {
 	first := func() Catalog { return withTimeline("0a", "e", baseFile(5), segmentFile(6, 20)) }
-	after := func(f *File) *File { f.Time = timeOf(100); return f }
+	late := func(f *File) *File { f.Time = timeOf(100); return f } // written long after the first timeline
 	for name, c := range map[string]struct {
 		second Catalog
 		spans  int
@@ -116,15 +124,16 @@ func TestTimelinesCombineOnlyWithinOneHistory(t *testing.T) {
 		"the same era": {withTimeline("0b", "e", segmentFile(21, 30)), 1, false},
 		"a later era": {append(withTimeline("0b", "e", segmentFile(21, 20)),
 			withTimeline("0b", "f", segmentFile(21, 30))...), 1, false},
-		"another era":          {withTimeline("0b", "f", after(baseFile(15)), after(segmentFile(16, 30))), 2, true},
-		"back, and idle since": {withTimeline("0bx", "e", after(segmentFile(11, 10)), after(baseFile(10))), 2, true},
-		"back, and far ahead":  {withTimeline("0bx", "f", after(baseFile(40))), 2, true},
-		"release 6":            {withTimeline("0b", "", after(baseFile(40))), 2, false},
+		"another era":        {withTimeline("0b", "f", late(baseFile(15)), late(segmentFile(16, 30))), 2, true},
+		"rolled back, idle":  {withTimeline("0bx", "e", late(segmentFile(11, 10)), late(baseFile(10))), 2, true},
+		"rolled back, ahead": {withTimeline("0bx", "f", late(baseFile(40))), 2, true},
+		"no era (release 6)": {withTimeline("0b", "", late(baseFile(40))), 2, false},
 	} {
 		survey := append(first(), c.second...).Survey(testNow)
 		isFork := slices.ContainsFunc(survey.Gaps(), func(g Gap) bool { return g.IsFork })
 		if len(survey.Spans) != c.spans || isFork != c.isFork || !survey.HasEnd() {
-			t.Errorf("%s: %+v, with the gaps %+v", name, survey.Spans, survey.Gaps())
+			t.Errorf("%s: spans %+v, gaps %+v; want %d spans, fork %v",
+				name, survey.Spans, survey.Gaps(), c.spans, c.isFork)
 		}
 	}
 }
@@ -132,7 +141,7 @@ func TestTimelinesCombineOnlyWithinOneHistory(t *testing.T) {
 func TestBaseOfSlotOneCombinesWithAnotherTimeline(t *testing.T) {
 	survey := append(withTimeline("0a", "", baseFile(1)), withTimeline("0b", "e", segmentFile(2, 9))...).Survey(testNow)
 	if len(survey.Spans) != 1 || survey.Spans[0].Last != 9 {
-		t.Errorf("%+v", survey.Spans)
+		t.Errorf("spans = %+v, want one up to slot 9", survey.Spans)
 	}
 }
 
@@ -146,8 +155,8 @@ func TestTimesOfAWrongClockAreCorrected(t *testing.T) {
 		unneeded, _ := survey.Unneeded(timeOf(15))
 		if got := survey.Spans[0].Period; got != (Period{timeOf(5), timeOf(60)}) || len(unneeded) > 0 ||
 			!c[2].Moment().Equal(timeOf(30)) || c[4].IsMistimed() {
-			t.Errorf("%v: %v, %q are unneeded, and the file counts as of %v", wrong, got, describeFiles(unneeded),
-				c[2].Moment())
+			t.Errorf("wrong time %v: period %v, unneeded %q, corrected time %v; want seconds 5 to 60, none, second 30",
+				wrong, got, describeFiles(unneeded), c[2].Moment())
 		}
 	}
 }
@@ -155,7 +164,7 @@ func TestTimesOfAWrongClockAreCorrected(t *testing.T) {
 func TestClockFollowsTheMajority(t *testing.T) {
 	const month = 30 * 24 * time.Hour
 	for name, c := range map[string]struct{ own, bucket, learner, want, earliest time.Duration }{
-		"all right":          {0, 0, 0, 0, 0},
+		"all agree":          {0, 0, 0, 0, 0},
 		"the follower ahead": {month, 0, 0, 0, 0},
 		"the bucket ahead":   {0, month, 0, 0, 0},
 		"the learner behind": {0, 0, -month, 0, -month},
@@ -166,8 +175,9 @@ func TestClockFollowsTheMajority(t *testing.T) {
 		clock.record(learnerClockPrefix, backups.ClockReading{Date: at.Add(c.learner).Round(0), Asked: at, Arrived: at})
 		if (clock.correction()-c.want).Abs() > time.Minute ||
 			(time.Until(clock.earliest())-c.earliest).Abs() > time.Minute ||
-			(clock.problem() == "") != (name == "all right") {
-			t.Errorf("%s: %v, %v, %q", name, clock.correction(), clock.earliest(), clock.problem())
+			(clock.problem() == "") != (name == "all agree") {
+			t.Errorf("%s: correction %v, earliest %v, problem %q",
+				name, clock.correction(), clock.earliest(), clock.problem())
 		}
 	}
 }

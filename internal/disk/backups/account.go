@@ -31,8 +31,8 @@ const (
 	rereadAfter = 5 * time.Second
 )
 
-// account has the settings that AWS's own tools read from variables and files. It implements credentials.Provider, and
-// may be used concurrently.
+// account has the settings that AWS's own tools read from environment variables and files. It implements
+// credentials.Provider, and may be used concurrently.
 type account struct {
 	dial    func(ctx context.Context, network, address string) (net.Conn, error) // may be nil
 	loaded  atomic.Pointer[loadedConfig]

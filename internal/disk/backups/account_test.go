@@ -72,7 +72,7 @@ func startMockAWS(t *testing.T, start func(http.Handler) *httptest.Server) (_ *m
 func (c *mockAWS) listOnce(t *testing.T) error {
 	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
 		if address != c.Listener.Addr().String() {
-			t.Errorf("it dials %s", address)
+			t.Errorf("the client dialed %s, want only the mock", address)
 			return nil, net.ErrClosed
 		}
 		return new(net.Dialer).DialContext(ctx, network, address)
@@ -98,6 +98,8 @@ source_profile = prod
 credential_process = echo topsecret
 `
 
+// Each case sets environment variables. want is the access key that must sign the request, or a part of the expected
+// error. The mock names each key that it issues after its source.
 func TestCredentialsComeOnlyFromTheRequestedSource(t *testing.T) {
 	for settings, want := range map[string]string{
 		"":                                "there are no credentials",
@@ -120,13 +122,14 @@ func TestCredentialsComeOnlyFromTheRequestedSource(t *testing.T) {
 				t.Setenv(name, value)
 			}
 			if err := c.listOnce(t); err == nil && c.lastAccessKey.Load() != want {
-				t.Errorf("the key %q has signed", c.lastAccessKey.Load())
+				t.Errorf("request signed with key %q, want %q", c.lastAccessKey.Load(), want)
 			} else if err != nil && (!errors.Is(err, backups.ErrCredentials) || !strings.Contains(err.Error(), want) ||
 				strings.Contains(err.Error(), "topsecret")) {
 				t.Error(err)
 			}
 			if (c.metadataRequests.Load() > 0) != (want == "instance") {
-				t.Errorf("%d requests to the metadata service", c.metadataRequests.Load())
+				t.Errorf("%d requests to the metadata service, want some only if it is enabled",
+					c.metadataRequests.Load())
 			}
 		})
 	}

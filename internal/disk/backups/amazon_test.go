@@ -27,7 +27,7 @@ func lockedBucket(t *testing.T, names ...string) Place {
 			refuse(http.StatusBadRequest, "InvalidRequest")
 		case r.Method == http.MethodPut:
 		case r.Method == http.MethodDelete:
-			t.Errorf("%s is removed", r.URL.Path)
+			t.Errorf("unexpected DELETE of %s", r.URL.Path)
 		case r.URL.Query().Has("list-type"):
 			fmt.Fprintf(w, "<ListBucketResult><Contents><Key>%s</Key></Contents></ListBucketResult>",
 				strings.Join(names, "</Key></Contents><Contents><Key>"))
@@ -54,14 +54,14 @@ func TestArchivedBackupIsListedAndKept(t *testing.T) {
 	place := lockedBucket(t, names...)
 	list, err := Backups(t.Context(), place, cluster)
 	if err != nil || len(list) != 2 || list[0].Unread == nil || !strings.Contains(list[0].Unread.Error(), "archived") {
-		t.Errorf("%+v, %v", list, err)
+		t.Errorf("Backups = %+v, %v; want two backups that are marked as archived", list, err)
 	}
 	if removed, err := Prune(t.Context(), place, cluster, 1, names[1]); err != nil || len(removed) > 0 {
-		t.Errorf("%v, %v", removed, err)
+		t.Errorf("Prune = %v, %v; want nothing removed", removed, err)
 	}
 }
 
-func TestAmazonsEndpointIsDualStackOnlyIfNamed(t *testing.T) {
+func TestAmazonEndpointIsDualStackOnlyIfNamed(t *testing.T) {
 	t.Setenv("AWS_ACCESS_KEY_ID", "id")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
 	for endpoint, want := range map[string]string{
@@ -72,7 +72,7 @@ func TestAmazonsEndpointIsDualStackOnlyIfNamed(t *testing.T) {
 		testutil.Must(t, err, b.account.refresh(t.Context()))
 		// With the region given, signing a URL sends no request.
 		if u, err := b.PresignedGetObject(t.Context(), "backups", "a", time.Minute, nil); err != nil || u.Host != want {
-			t.Errorf("%s: %v, %v", endpoint, u, err)
+			t.Errorf("endpoint %s: URL = %v, %v; want host %s", endpoint, u, err, want)
 		}
 	}
 }

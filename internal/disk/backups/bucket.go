@@ -37,7 +37,7 @@ const (
 	abandonedUploadAge = 24 * time.Hour
 )
 
-// bucket is a place in an S3-compatible store.
+// bucket implements Place, a location for backups, in an S3-compatible store.
 type bucket struct {
 	minio.Core
 	S3

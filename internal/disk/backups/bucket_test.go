@@ -16,6 +16,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// The tests that all places for backups must pass (placeTests) run here on a real S3 server, SeaweedFS.
 func TestPlacesInBuckets(t *testing.T) {
 	s := seaweed.Start(t)
 	s.Environment(t)
@@ -50,16 +51,16 @@ func testErrorCauses(t *testing.T, s *seaweed.Server) {
 		return err
 	}
 	if err := list("s3://not-there"); !errors.Is(err, fs.ErrNotExist) || !strings.Contains(err.Error(), "not-there") {
-		t.Errorf("a bucket that is not there: %v", err)
+		t.Errorf("List of a missing bucket = %v, want ErrNotExist with the bucket's name", err)
 	}
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "another-secret")
 	if err := list("s3://backups"); !errors.Is(err, backups.ErrRefused) ||
 		strings.Contains(err.Error(), "another-secret") {
-		t.Errorf("another secret: %v", err)
+		t.Errorf("List with a wrong secret = %v, want ErrRefused without the secret", err)
 	}
 	s.Environment(t)
 	s.Stop()
 	if err := list("s3://backups"); !errors.Is(err, backups.ErrAway) {
-		t.Errorf("a server that is away: %v", err)
+		t.Errorf("List on a stopped server = %v, want it reported as unreachable", err)
 	}
 }

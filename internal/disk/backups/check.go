@@ -32,7 +32,7 @@ func (d *digest) Write(b []byte) (int, error) {
 	return d.sum.Write(b)
 }
 
-// String returns the text of a file's checksum note (see sumSuffix).
+// String returns the text of a file's checksum note: a small file that is stored beside an encrypted backup.
 func (d *digest) String() string {
 	return fmt.Sprintf("%d bytes, XXH64 %016x\n", d.size, d.sum.Sum64())
 }

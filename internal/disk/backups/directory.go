@@ -16,7 +16,7 @@ import (
 	"paxos/internal/disk/wal"
 )
 
-// directory implements Place for the directory with this path.
+// directory implements Place, a location for backups, for the directory with this path.
 type directory string
 
 const (
@@ -64,7 +64,7 @@ func checkWritable(ctx context.Context, d directory) error {
 	return err
 }
 
-// partialFile implements upload.
+// partialFile implements upload. It writes to a temporary name, which commit replaces with the final name.
 type partialFile struct {
 	ctx      context.Context
 	file     *os.File

@@ -25,7 +25,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// mockPlace is a place in a mock bucket, in simulated time.
+// mockPlace is a location for backups in a mock S3 bucket, in simulated time.
 type mockPlace struct {
 	backups.Place
 	*mockbucket.Store
@@ -63,25 +63,26 @@ func withMock(t *testing.T, test func(*testing.T, mockPlace)) {
 	})
 }
 
-// wantStored stores a file of two parts, and checks that the bucket has that file and nothing else.
+// wantStored stores a file that takes two parts of a multipart upload, and checks that the bucket has that file and
+// nothing else.
 func (m mockPlace) wantStored(t *testing.T) {
 	t.Helper()
 	content := bytes.Repeat([]byte("0123456"), 5<<19)
 	e := storeBackup(t, m, testCluster, noon, content)
 	if keys, uploads := m.Keys(); len(keys) != 1 || uploads > 0 || !bytes.Equal(m.Object("paxos/"+e.Name), content) {
-		t.Errorf("the bucket has %q and %d uploads, or another content", keys, uploads)
+		t.Errorf("the bucket has %q and %d open uploads, want only the file, with its content", keys, uploads)
 	}
 }
 
-// faultDuring returns a Fault that applies fault to all requests for length, starting at the first request that
-// matches.
+// faultDuring returns a Fault that applies fault to all requests for the given length of time, starting at the first
+// request that matches.
 func faultDuring(length time.Duration, matches func(*http.Request) bool, fault mockbucket.Fault) mockbucket.Fault {
-	var end atomic.Int64
+	var endNanos atomic.Int64
 	return func(w http.ResponseWriter, r *http.Request, serve func(http.ResponseWriter)) {
 		if matches(r) {
-			end.CompareAndSwap(0, time.Now().Add(length).UnixNano())
+			endNanos.CompareAndSwap(0, time.Now().Add(length).UnixNano())
 		}
-		if time.Now().UnixNano() < end.Load() {
+		if time.Now().UnixNano() < endNanos.Load() {
 			fault(w, r, serve)
 			return
 		}
@@ -91,6 +92,7 @@ func faultDuring(length time.Duration, matches func(*http.Request) bool, fault m
 
 func isSecondPart(r *http.Request) bool { return r.URL.Query().Get("partNumber") == "2" }
 
+// isReadBack reports whether a request reads a backup, as a Writer does to verify what it has stored.
 func isReadBack(r *http.Request) bool {
 	return r.Method == http.MethodGet && strings.HasSuffix(r.URL.Path, ".backup")
 }
@@ -151,7 +153,7 @@ func TestFailedRequestReturnsItsCause(t *testing.T) {
 			_, err := m.Open(t.Context(), "name")
 			if took := time.Since(begun); !errors.Is(err, want) || took > backups.Patience+time.Minute ||
 				errors.Is(err, backups.ErrRefused) != (took == 0) {
-				t.Errorf("want %v, got %v after %v", want, err, took)
+				t.Errorf("Open = %v after %v, want %v, and no retries only for a refusal", err, took, want)
 			}
 		})
 	}
@@ -168,7 +170,7 @@ func TestStoreNeedsNoRightToDelete(t *testing.T) {
 		})
 		e := storeBackup(t, m, testCluster, noon, backupOf(t, testCluster, 7, 100))
 		if newest, err := backups.Newest(t.Context(), m, testCluster); err != nil || newest.Name != e.Name {
-			t.Errorf("%+v, %v", newest, err)
+			t.Errorf("Newest = %+v, %v; want %s", newest, err, e.Name)
 		}
 	})
 }
@@ -181,7 +183,7 @@ func TestListIsCompleteInAnUnreliableBucket(t *testing.T) {
 		}
 		m.SetFault(mockbucket.Unreliable(seed))
 		if got := listNames(t, m); len(got) != 500 {
-			t.Errorf("%d names", len(got))
+			t.Errorf("listed %d names, want 500", len(got))
 		}
 	})
 }

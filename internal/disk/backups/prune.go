@@ -28,7 +28,7 @@ type Backup struct {
 	Unread error
 }
 
-// IsGood reports whether Look has found nothing wrong.
+// IsGood reports whether Inspect has found nothing wrong.
 func (b *Backup) IsGood() bool { return b.Damage == nil && b.Unread == nil }
 
 // Backups returns a cluster's backups in a place, oldest first. The zero cluster selects all clusters. Files with other
@@ -98,8 +98,8 @@ func ParseBackups(entries []Entry) (list []Backup) {
 	return list
 }
 
-// Inspect reads the header and the trailer. It fails only if the file is gone or the place does not answer: one bad file
-// must not keep the others from being listed, restored and removed.
+// Inspect reads the header and the trailer. It fails only if the file is gone or the place does not answer: one bad
+// file must not keep the others from being listed, restored and removed.
 func (b *Backup) Inspect(ctx context.Context, p Place) error {
 	err := b.readEnds(ctx, p)
 	if !errors.Is(err, fs.ErrNotExist) && IsFileSpecific(ctx, p, err) {

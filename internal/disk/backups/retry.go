@@ -36,14 +36,16 @@ const (
 )
 
 var (
+	// regionCodes are the error codes for a request that was signed for the wrong region.
 	regionCodes = []string{"AuthorizationHeaderMalformed", "InvalidRegion"}
 
 	errNoSuchRange = errors.New("the object is shorter")
 	errNoBucket    = fmt.Errorf("no such bucket: %w", fs.ErrNotExist)
 )
 
-// retry sends a request until it succeeds, is refused, or has failed for Patience. limit applies to each try. If limit
-// exceeds Patience it also replaces Patience, so that a few slow completions do not waste a whole upload.
+// retry sends a request until it succeeds, is refused, or has failed for the retry period. limit applies to each try.
+// If limit exceeds the retry period it also replaces that period, so that a few slow completions do not waste a whole
+// upload.
 func (b *bucket) retry(ctx context.Context, limit time.Duration, request func(context.Context) error) error {
 	wait := b.beginWait()
 	defer wait.end()
@@ -80,7 +82,7 @@ func (b *bucket) try(ctx context.Context, limit time.Duration, request func(cont
 		return err
 	}
 	err := request(ctx)
-	if answer, _ := errors.AsType[minio.ErrorResponse](err); slices.Contains(regionCodes, answer.Code) {
+	if response, _ := errors.AsType[minio.ErrorResponse](err); slices.Contains(regionCodes, response.Code) {
 		err = request(ctx) // the library has just learned the bucket's region
 	}
 	if err != nil && ctx.Err() != nil {
@@ -140,17 +142,17 @@ func (b *bucket) isTransient(err error) bool {
 
 // translateError translates an error of the store into an error of this package.
 func (b *bucket) translateError(err error) error {
-	answer, isAnswer := errors.AsType[minio.ErrorResponse](err)
+	response, isResponse := errors.AsType[minio.ErrorResponse](err)
 	if err == nil {
 		return nil
 	} else if errors.As(err, new(x509.UnknownAuthorityError)) {
 		return withKind(ErrCredentials,
 			fmt.Errorf("%w; to trust a private authority, name its file in AWS_CA_BUNDLE", err))
-	} else if !isAnswer {
+	} else if !isResponse {
 		return withKind(ErrAway, err)
 	}
-	described := fmt.Errorf("the bucket %s: %s (%s)", b.name, strings.TrimSuffix(answer.Message, "."), answer.Code)
-	switch status, code := answer.StatusCode, answer.Code; {
+	described := fmt.Errorf("the bucket %s: %s (%s)", b.name, strings.TrimSuffix(response.Message, "."), response.Code)
+	switch status, code := response.StatusCode, response.Code; {
 	case code == "InvalidObjectState":
 		return withKind(ErrRefused, fmt.Errorf("%w: restore it in the bucket %s first (%s)", ErrCold, b.name, code))
 	case code == "InvalidRange":

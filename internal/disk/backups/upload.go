@@ -31,8 +31,9 @@ type bucketUpload struct {
 	key       string
 	partBytes int
 
-	id        string // the multipart upload's id; "" before it begins and after it is complete
-	next      []byte
+	id string // the multipart upload's id; "" before it begins and after it is complete
+	// The caller writes into filling, while sending is being uploaded.
+	filling   []byte
 	sending   []byte
 	sent      chan error // receives the result of uploading sending; nil if no part is in flight
 	completed []minio.CompletePart
@@ -47,13 +48,13 @@ func (b *bucket) create(ctx context.Context, name string, size int64) (upload, e
 
 func (u *bucketUpload) Write(b []byte) (written int, _ error) {
 	for written < len(b) {
-		if len(u.next) == u.partBytes {
+		if len(u.filling) == u.partBytes {
 			if err := u.sendNext(); err != nil {
 				return written, err
 			}
 		}
-		n := min(len(b)-written, u.partBytes-len(u.next))
-		u.next, written = append(u.next, b[written:written+n]...), written+n
+		n := min(len(b)-written, u.partBytes-len(u.filling))
+		u.filling, written = append(u.filling, b[written:written+n]...), written+n
 	}
 	return written, nil
 }
@@ -73,7 +74,7 @@ func (u *bucketUpload) sendNext() error {
 		return fmt.Errorf("%s needs more than %d parts: the store is much larger than its learner said", u.key,
 			maxParts)
 	}
-	u.sending, u.next, u.sent = u.next, u.sending[:0], make(chan error, 1)
+	u.sending, u.filling, u.sent = u.filling, u.sending[:0], make(chan error, 1)
 	go func() { u.sent <- u.sendPart() }()
 	return nil
 }
@@ -111,10 +112,10 @@ func timeToSend(b []byte) time.Duration {
 
 func (u *bucketUpload) commit() error {
 	if u.id == "" {
-		checksum, options := checksumOf(u.next), putOptions
+		checksum, options := checksumOf(u.filling), putOptions
 		options.DisableContentSha256 = true
-		return u.finalize(timeToSend(u.next), func(ctx context.Context) error {
-			_, err := u.bucket.PutObject(ctx, u.bucket.name, u.key, bytes.NewReader(u.next), int64(len(u.next)),
+		return u.finalize(timeToSend(u.filling), func(ctx context.Context) error {
+			_, err := u.bucket.PutObject(ctx, u.bucket.name, u.key, bytes.NewReader(u.filling), int64(len(u.filling)),
 				checksum, "", options)
 			return err
 		})

@@ -23,7 +23,8 @@ type upload interface {
 	abort()
 }
 
-// Writer streams one file into a place. It needs no disk space on this host. Call Discard when done.
+// Writer streams one file into a place (a directory or a bucket). It needs no disk space on this host. Call Discard
+// when done.
 type Writer struct {
 	Place Place
 	// If there are Recipients, the file is encrypted to them.
@@ -51,8 +52,9 @@ func (w *Writer) Begin(ctx context.Context, name string, size int64) (io.Writer,
 	return w.plain, err
 }
 
-// Store completes the file, and reads it back. If that fails, the file is removed, or Files lists it as unverified.
-// onRead, if not nil, is called with the number of bytes of each read.
+// Store completes the file, and reads it back. Meanwhile a small note beside the file marks it as unverified. If
+// reading back fails, the file is removed, or keeps that note. onRead, if not nil, is called with the number of bytes
+// of each read.
 func (w *Writer) Store(onRead func(bytes int)) (Entry, error) {
 	err := w.plain.Close()
 	if err == nil && w.KeepsChecksum && len(w.Recipients) > 0 {

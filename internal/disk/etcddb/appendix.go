@@ -10,8 +10,8 @@ import (
 	"paxos/paxos"
 )
 
-// appendix describes the bytes after the database's last page. They hold the part of the state that etcd cannot store
-// (see kv.Split).
+// appendix describes the bytes that this store appends to an etcd database that it exports. They follow the database's
+// last page, and hold the part of the state that etcd cannot store, such as locks (see kv.Split).
 type appendix struct {
 	Bytes     int64 `json:"bytes"`
 	Confirmed bool  `json:"confirmed"` // a quorum has confirmed that the state is current
@@ -19,21 +19,21 @@ type appendix struct {
 
 func (a appendix) paddedBytes() int64 { return (a.Bytes + pageBytes - 1) / pageBytes * pageBytes }
 
-// isOurs reports whether a Writer created the database, and no etcd has used it since. It can tell because etcdutl adds
-// members when it restores a database.
-func (r *reader) isOurs() bool {
+// isWrittenByThisStore reports whether a Writer created the database, and no etcd has used it since. It can tell
+// because etcdutl adds members when it restores a database.
+func (r *reader) isWrittenByThisStore() bool {
 	members := r.tx.Bucket([]byte(membersBucket))
 	if members == nil {
 		return false
 	}
 	first, _ := members.Cursor().First()
-	return first == nil && string(r.get(metaBucket, confState)) == noVoters
+	return first == nil && string(r.get(metaBucket, confState)) == emptyConfState
 }
 
 // readAllButKeys reads the appendix if the file has a valid one. Otherwise it reads etcd's leases and users.
 func (r *reader) readAllButKeys() error {
 	record := r.get(metaBucket, appendixKey)
-	switch ours := r.isOurs(); {
+	switch ours := r.isWrittenByThisStore(); {
 	case ours && record != nil:
 		return r.readAppendix(record)
 	case ours:

@@ -36,12 +36,12 @@ const (
 	membersBucket, confState, appendixKey          = "members", "confState", "paxosAppendix"
 )
 
-// noVoters is the confState of a database that no etcd has run on.
-const noVoters = `{"auto_leave":false}`
+// emptyConfState is etcd's record of its members (confState) in a database that no etcd has run on.
+const emptyConfState = `{"auto_leave":false}`
 
 const (
-	revisionBytes = 17
-	logSecond     = 1000 // log time is in milliseconds
+	revisionBytes   = 17
+	millisPerSecond = 1000 // log time is in milliseconds
 
 	// HeadBytes is how many bytes from the start of a file IsDatabase needs.
 	HeadBytes = 20

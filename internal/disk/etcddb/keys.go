@@ -18,8 +18,10 @@ import (
 // readLeases gives each lease its full time to live, or the time that remained at its last checkpoint. etcd does the
 // same when it starts.
 func (r *reader) readLeases() error {
-	const maxTTL = kv.MaxTTL / logSecond
-	logTime := func(seconds int64) paxos.LogTime { return paxos.LogTime(min(max(seconds, 1), maxTTL) * logSecond) }
+	const maxTTL = kv.MaxTTL / millisPerSecond
+	logTime := func(seconds int64) paxos.LogTime {
+		return paxos.LogTime(min(max(seconds, 1), maxTTL) * millisPerSecond)
+	}
 	shortened := 0
 	err := r.forEachRecord(leaseBucket, func(key, value []byte) error {
 		var l leasepb.Lease
@@ -56,6 +58,8 @@ func (r *reader) readKeys() error {
 	return err
 }
 
+// readChange imports one record of etcd's bucket "key". The record's key is a revision, followed by "t" (tombstone) if
+// the change is a deletion.
 func (r *reader) readChange(key, value []byte) error {
 	r.changes++
 	r.progress(r.Bytes, r.Bytes, r.changes)
@@ -80,17 +84,18 @@ func (r *reader) readChange(key, value []byte) error {
 	if !r.keepsValues {
 		k.Value = nil
 	}
-	switch name := kv.FlatKey(string(k.Key)); {
-	case name != "" && suffix == "t":
-		r.importer.Delete(name)
+	switch storeKey := kv.FlatKey(string(k.Key)); {
+	case storeKey != "" && suffix == "t":
+		r.importer.Delete(storeKey)
 		return nil
-	case name != "" && suffix == "" && kv.Revision(k.ModRevision) == revision:
-		return r.importer.Put(kv.KeyValue{Key: name, Value: string(k.Value), Create: kv.Revision(k.CreateRevision),
+	case storeKey != "" && suffix == "" && kv.Revision(k.ModRevision) == revision:
+		return r.importer.Put(kv.KeyValue{Key: storeKey, Value: string(k.Value), Create: kv.Revision(k.CreateRevision),
 			Mod: revision, Version: uint64(k.Version), Lease: kv.LeaseID(k.Lease)})
 	}
 	return fmt.Errorf("it is not a change of revision %d", revision)
 }
 
+// readAlarms reports etcd's alarm CORRUPT as a reason not to import the file.
 func (r *reader) readAlarms() error {
 	return r.forEachRecord(alarmBucket, func(key, _ []byte) error {
 		var a pb.AlarmMember

@@ -21,7 +21,7 @@ import (
 
 // Database is the content of an etcd database file.
 type Database struct {
-	State  *kv.View     // at etcd's revision, and without the Misfits
+	State  *kv.View     // at etcd's revision, without what cannot be imported
 	Digest paxos.Digest // hash of the file without its checksum
 	Bytes  int64        // size of the file
 	Whole  bool         // the file holds the complete state of one of this store's clusters
@@ -58,8 +58,9 @@ const (
 // been read.
 type Progress func(checked, size int64, changes int)
 
-// Read reads a database, which must not change meanwhile. Equal files yield equal states. spill may be nil. The error
-// is a *DamageError, ErrInUse, ErrForeign, a *paxos.NewerError, or an error of the disk or of ctx.
+// Read reads a database, which must not change meanwhile. Equal files yield equal states. spill, if not nil, moves
+// values out of memory. The error is a *DamageError, ErrInUse, ErrForeign, a *paxos.NewerError, or an error of the disk
+// or of ctx.
 func Read(ctx context.Context, file *os.File, spill kv.Spill, progress Progress) (*Database, error) {
 	return (&reader{ctx: ctx, file: file, progress: progress, spill: spill, keepsValues: true}).open()
 }
@@ -151,12 +152,12 @@ func (r *reader) verify() (err error) {
 	if r.Digest, err = r.hash(""); err != nil {
 		return err
 	}
-	stated := make([]byte, extra)
-	if _, err := r.file.ReadAt(stated, r.Bytes-extra); err != nil {
+	storedSum := make([]byte, extra)
+	if _, err := r.file.ReadAt(storedSum, r.Bytes-extra); err != nil {
 		return err
 	}
 	switch {
-	case extra > 0 && !bytes.Equal(stated, r.Digest[:]):
+	case extra > 0 && !bytes.Equal(storedSum, r.Digest[:]):
 		return damagef("its content does not match the checksum at its end")
 	case r.tx.Bucket([]byte(keyBucket)) == nil || r.tx.Bucket([]byte(metaBucket)) == nil:
 		return ErrForeign

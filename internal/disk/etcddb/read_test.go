@@ -100,13 +100,14 @@ func TestReadKeepsTheLastChangeOfEachKey(t *testing.T) {
 	want := []kv.KeyValue{{Key: "a", Value: "6", Create: 2, Mod: 6, Version: 3},
 		{Key: kv.FlatKey("locks/x"), Value: "4", Create: 4, Mod: 4, Version: 1, Lease: 7}}
 	if diff := cmp.Diff(want, all.KVs); diff != "" || db.State.Revision() != 7 || len(db.Notes) > 0 {
-		t.Errorf("revision %d, notes %q: %s", db.State.Revision(), db.Notes, diff)
+		t.Errorf("got revision %d and notes %q, want 7 and none; keys differ by: %s",
+			db.State.Revision(), db.Notes, diff)
 	}
 	if l, _ := db.State.Lease(7); l.TTL != 60_000 || l.Due != 60_000 || len(l.Keys) != 1 {
-		t.Errorf("the lease with a key: %+v", l)
+		t.Errorf("lease 7 = %+v, want a TTL of 60 s, all of it left, and one key", l)
 	}
 	if l, _ := db.State.Lease(1<<64 - 1); l.TTL != 90_000 || l.Due != 30_000 {
-		t.Errorf("the lease with a checkpoint: %+v", l)
+		t.Errorf("lease -1 = %+v, want a TTL of 90 s with 30 s left", l)
 	}
 	successorState(t, db)
 }
@@ -118,11 +119,13 @@ func TestReadAcceptsABumpedRevision(t *testing.T) {
 			tx.Bucket([]byte(metaBucket)).Put([]byte(scheduledCompact), bumped))
 	}))
 	if err != nil || db.State.Revision() != 1_000_005 || db.State.Sizes().Keys != 3 {
-		t.Fatalf("%+v, %v", db, err)
+		t.Fatalf("Read = %+v, %v; want revision 1000005 and 3 keys", db, err)
 	}
 }
 
-func TestReadReportsNotesAndMisfits(t *testing.T) {
+// Notes say what the import had to change. The second list names what it cannot import: here a user's name and an
+// alarm.
+func TestReadReportsChangesAndUnimportableRecords(t *testing.T) {
 	permission := func(kind authpb.Permission_Type, key, end string) *authpb.Permission {
 		return &authpb.Permission{PermType: kind, Key: []byte(key), RangeEnd: []byte(end)}
 	}
@@ -149,17 +152,18 @@ func TestReadReportsNotesAndMisfits(t *testing.T) {
 	}
 	if all := strings.Join(db.Misfits, "\n"); len(db.Misfits) != 2 || !strings.Contains(all, `user "system:ann"`) ||
 		!strings.Contains(all, "CORRUPT") {
-		t.Errorf("misfits: %q", db.Misfits)
+		t.Errorf("records that cannot be imported = %q, want the user system:ann and the alarm", db.Misfits)
 	}
 	users := db.State.Users()
 	list, _ := users.PermissionsOf("r")
 	if _, hash, _ := users.Login("root"); !users.Enabled() || hash != "h" || users.TokenKey() == string(db.Digest[:]) ||
 		!slices.Equal(list, []kv.Permission{{Span: kv.Span{Key: "a", End: "b"}, Access: kv.MayReadWrite}}) {
-		t.Errorf("enabled: %v, hash %q, permissions %v", users.Enabled(), hash, list)
+		t.Errorf("users enabled %v, root's hash %q, permissions %v; want true, h, and read-write from a to b",
+			users.Enabled(), hash, list)
 	}
 	if again, err := readDatabase(t, content); err != nil ||
 		!bytes.Equal(successorState(t, db), successorState(t, again)) {
-		t.Errorf("a second reading has another state: %v", err)
+		t.Errorf("reading the file again yields a different state (error %v)", err)
 	}
 }
 
@@ -168,14 +172,14 @@ func TestReadRefusesASnapshotThatIsCutOrChanged(t *testing.T) {
 	for size := HeadBytes; size < len(intact); size += 508 {
 		_, err := readDatabase(t, intact[:size])
 		if damage, ok := errors.AsType[*DamageError](err); (!ok || !damage.Cut) && size != len(intact)-sha256.Size {
-			t.Errorf("%d of %d bytes: %v", size, len(intact), err)
+			t.Errorf("file cut to %d of %d bytes: got %v, want a DamageError with Cut", size, len(intact), err)
 		}
 	}
 	for at := 0; at < len(intact); at += 211 {
 		changed := bytes.Clone(intact)
 		changed[at] ^= 4
 		if _, err := readDatabase(t, changed); !errors.As(err, new(*DamageError)) {
-			t.Errorf("a changed bit in byte %d: %v", at, err)
+			t.Errorf("bit flipped in byte %d: got %v, want a DamageError", at, err)
 		}
 	}
 }
@@ -199,13 +203,13 @@ func TestReadSurvivesDamageWithoutAChecksum(t *testing.T) {
 		}
 	}
 	if refused < 30 {
-		t.Errorf("only %d files were refused", refused)
+		t.Errorf("%d damaged files were refused, want at least 30", refused)
 	}
 	gap := buildDatabase(t, func(tx *bbolt.Tx) error {
 		return putMessage(tx, keyBucket, revisionKey(7, 0), keyValue("b", 6, 7, 2, 0))
 	})
 	if _, err := readDatabase(t, gap); err == nil || !strings.Contains(err.Error(), "revision 6 is missing") {
-		t.Errorf("a lost revision: %v", err)
+		t.Errorf("file without revision 6: got %v, want an error that names it", err)
 	}
 }
 
@@ -217,15 +221,15 @@ func TestReadRefusesTheFileOfARunningOrForeignProgram(t *testing.T) {
 	testutil.Must(t, err)
 	defer file.Close()
 	if _, err := Read(t.Context(), file, nil, nil); !errors.Is(err, ErrInUse) {
-		t.Errorf("while it is open: %v", err)
+		t.Errorf("Read of an open database = %v, want ErrInUse", err)
 	}
 	testutil.Must(t, w.Close())
 	if _, err := Read(t.Context(), file, nil, func(int64, int64, int) {}); !errors.Is(err, ErrForeign) {
-		t.Errorf("without buckets: %v", err)
+		t.Errorf("Read of a database without buckets = %v, want ErrForeign", err)
 	}
 }
 
-func TestReadAcceptsTheGapsOfMigrate(t *testing.T) {
+func TestReadAcceptsRevisionGapsFromEtcdctlMigrate(t *testing.T) {
 	member := buildDatabase(t, func(tx *bbolt.Tx) error {
 		return putMessage(tx, keyBucket, revisionKey(90, 0), keyValue("/b", 70, 90, 1, 0))
 	})
@@ -233,20 +237,22 @@ func TestReadAcceptsTheGapsOfMigrate(t *testing.T) {
 		db, err := readDatabase(t, content)
 		testutil.Must(t, err)
 		if successorState(t, db); db.State.Revision() != 90 {
-			t.Errorf("revision %d", db.State.Revision())
+			t.Errorf("revision = %d, want 90", db.State.Revision())
 		}
 	}
 }
 
+// An earlier release of this store wrote snapshots for etcd that had no members and no users.
 func TestReadWarnsOfOurSnapshotWithoutUsers(t *testing.T) {
 	db, err := readDatabase(t, withChecksum(buildDatabase(t, func(tx *bbolt.Tx) error {
 		return tx.Bucket([]byte(membersBucket)).Delete([]byte("1"))
 	})))
 	if err != nil || !strings.Contains(fmt.Sprint(db.Notes), "NO USERS") {
-		t.Errorf("%+v, %v", db, err)
+		t.Errorf("Read = %+v, %v; want the note NO USERS", db, err)
 	}
 }
 
+// The appendix follows the database, and holds the part of the state that etcd cannot store: here the annotations.
 func TestReadAcceptsOnlyACompleteAppendix(t *testing.T) {
 	importer := kv.NewImporter()
 	for i := range 2 * BatchBytes / pageBytes {
@@ -267,7 +273,7 @@ func TestReadAcceptsOnlyACompleteAppendix(t *testing.T) {
 	}
 	for size := len(content); size > 0; size -= pageBytes {
 		if _, err := readDatabase(t, content[:size]); !errors.As(err, new(*DamageError)) {
-			t.Errorf("%d of %d bytes: %v", size, len(content), err)
+			t.Errorf("file cut to %d of %d bytes: got %v, want a DamageError", size, len(content), err)
 		}
 	}
 }

@@ -22,7 +22,7 @@ import (
 //	| length of the value (4 bytes) | length of the key (1) | key, padded to 18 bytes |
 type sorter struct {
 	file    *os.File
-	pause   func() error // pauses between two steps of work
+	pause   func() error // throttles the work; fails after a cancellation
 	size    int64        // bytes in file
 	batch   []record
 	batched int // bytes in batch

@@ -16,7 +16,7 @@ func TestSorterSortsChangesAndFreesDiskSpace(t *testing.T) {
 	const changes = 2000
 	change := func(n int) (key, value []byte) {
 		key = append(revisionKey(kv.Revision(n/3), uint64(n)), "t"[:n%2]...)
-		if n == 7 {
+		if n == 7 { // one value is larger than a batch
 			return key, bytes.Repeat(key, BatchBytes/revisionBytes+1)
 		}
 		return key, bytes.Repeat(key, n%500)
@@ -40,7 +40,8 @@ func TestSorterSortsChangesAndFreesDiskSpace(t *testing.T) {
 	var stat syscall.Stat_t
 	testutil.Must(t, syscall.Fstat(int(w.sorter.file.Fd()), &stat), w.Close())
 	if next != changes || runtime.GOOS == "linux" && stat.Blocks*512 > stat.Size/20 {
-		t.Errorf("%d of %d changes came, and %d of %d bytes remain", next, changes, stat.Blocks*512, stat.Size)
+		t.Errorf("got %d of %d changes, and %d of %d bytes are still allocated; want all, and under 5%%",
+			next, changes, stat.Blocks*512, stat.Size)
 	}
 }
 
@@ -52,7 +53,7 @@ func TestWriterStopsWhenContextIsCanceled(t *testing.T) {
 	view, _ := kv.NewImporter().Finish(9)
 	err = w.Fill(bytes.NewReader(successorState(t, &Database{State: view})), true)
 	if !errors.Is(err, context.Canceled) {
-		t.Errorf("Fill returns %v", err)
+		t.Errorf("Fill = %v, want context.Canceled", err)
 	}
 	testutil.Must(t, w.Close())
 }

@@ -12,7 +12,7 @@ import (
 	"paxos/internal/kv"
 )
 
-var accesses = map[authpb.Permission_Type]kv.Access{
+var accessOfPermission = map[authpb.Permission_Type]kv.Access{
 	authpb.Permission_READ:      kv.MayRead,
 	authpb.Permission_WRITE:     kv.MayWrite,
 	authpb.Permission_READWRITE: kv.MayReadWrite,
@@ -25,8 +25,9 @@ func (r *reader) readUsers() error {
 	if !bytes.Equal(r.get(authBucket, authEnabled), []byte{1}) {
 		return nil
 	}
-	// A repeated restore must install the same state, so the key is derived from the file, and is not random. As with
-	// the key in a backup, anyone who has the file knows the key. The file's checksum alone does not reveal it.
+	// Enabling users needs a key that signs login tokens. A repeated restore must install the same state, so the key is
+	// derived from the file, and is not random. As with the key in a backup, anyone who has the file knows the key. The
+	// file's checksum alone does not reveal it.
 	key, err := r.hash("the key of tokens")
 	if err == nil {
 		r.changeUsers("authentication", kv.EnableUsers{TokenKey: string(key[:])})
@@ -34,7 +35,8 @@ func (r *reader) readUsers() error {
 	return err
 }
 
-// changeUsers applies commands until one fails, and adds that failure to Misfits under the name subject.
+// changeUsers applies commands until one fails, and reports that failure under the name subject, as something that
+// cannot be imported.
 func (r *reader) changeUsers(subject string, commands ...any) {
 	for _, command := range commands {
 		if err := r.importer.ChangeUsers(command); err != nil {
@@ -53,7 +55,7 @@ func (r *reader) readRole(name, value []byte) error {
 	}
 	commands, allowed := []any{kv.AddRole{Name: string(name)}}, map[kv.Span]kv.Access{}
 	for _, p := range role.KeyPermission {
-		access, known := accesses[p.PermType]
+		access, known := accessOfPermission[p.PermType]
 		span := kv.FlatSpan(kv.Span{Key: string(p.Key), End: string(p.RangeEnd)})
 		if !known || span.End != "" && span.End != "\x00" && span.End <= span.Key {
 			r.note("role %q loses its permission from %.60q to %.60q, which allows nothing", name, p.Key, p.RangeEnd)
@@ -106,13 +108,13 @@ func (w *Writer) writeUsers(users *kv.Users) error {
 		w.put(authBucket, []byte("authRevision"), bigEndian(users.Revision()+1))) // etcd counts from 1
 }
 
-// roleRecord converts a role to etcd's form. It omits permissions for hidden keys, because etcd would apply them to
-// ordinary keys with the same bytes.
+// roleRecord converts a role to etcd's form. It omits permissions for this store's own keys, such as locks, because
+// etcd would apply them to ordinary keys with the same bytes.
 func roleRecord(name string, permissions []kv.Permission) *authpb.Role {
 	role := &authpb.Role{Name: []byte(name)}
 	for _, p := range permissions {
 		names, hasNames := kv.NamesIn(p.Span)
-		for kind, access := range accesses {
+		for kind, access := range accessOfPermission {
 			if hasNames && access == p.Access {
 				role.KeyPermission = append(role.KeyPermission,
 					&authpb.Permission{PermType: kind, Key: []byte(names.Key), RangeEnd: []byte(names.End)})

@@ -30,16 +30,18 @@ const (
 	recordBytes = 128 // memory that a record needs besides its value
 	pageBytes   = 4096
 	freeBytes   = 16 << 20 // how much Close frees in one step
-	// A Writer works for 1/writerParts of the time, and pauses for the rest.
-	writerParts = 2
+	// A Writer works for 1/dutyCycleDivisor of the time, and pauses for the rest.
+	dutyCycleDivisor = 2
 )
 
 // Writer converts a state to a database that both etcdutl and Read can restore. The database is compacted at the
 // state's revision.
 type Writer struct {
-	db        *bbolt.DB
-	file      *os.File // the file that holds db
-	sorter    *sorter
+	db     *bbolt.DB
+	file   *os.File // the file that holds db
+	sorter *sorter
+	// remainder holds the part of the state that etcd cannot store, such as locks. It is written after the database, as
+	// the appendix.
 	remainder *os.File
 	pause     func() error // pauses between two steps of work
 	appendix  appendix
@@ -77,7 +79,7 @@ func Create(ctx context.Context, size int64) (*Writer, error) {
 	if err != nil {
 		return nil, errors.Join(err, unsorted.Close(), remainder.Close())
 	}
-	steps := pace.Begin(writerParts)
+	steps := pace.Begin(dutyCycleDivisor)
 	pause := func() error { steps.Rest(ctx); return ctx.Err() }
 	changes := &sorter{file: unsorted, pause: pause}
 	return &Writer{db: db, file: file, sorter: changes, remainder: remainder, pause: pause}, nil
@@ -120,7 +122,7 @@ func createBuckets(tx *bbolt.Tx) error {
 // that time, instead of the full time to live, for every later renewal.
 func (w *Writer) Grant(l kv.LeaseInfo) error {
 	return w.putMessage(leaseBucket, bigEndian(uint64(l.ID)),
-		&leasepb.Lease{ID: int64(l.ID), TTL: int64((l.TTL + logSecond - 1) / logSecond)})
+		&leasepb.Lease{ID: int64(l.ID), TTL: int64((l.TTL + millisPerSecond - 1) / millisPerSecond)})
 }
 
 // Put implements kv.Exporter.
@@ -171,7 +173,7 @@ func (w *Writer) writeMeta(revision kv.Revision) error {
 	return cmp.Or(
 		w.put(metaBucket, []byte("consistent_index"), bigEndian(1)),
 		w.put(metaBucket, []byte("term"), bigEndian(1)),
-		w.put(metaBucket, []byte(confState), []byte(noVoters)),
+		w.put(metaBucket, []byte(confState), []byte(emptyConfState)),
 		w.put(metaBucket, []byte(scheduledCompact), revisionKey(revision, 0)),
 		w.put(metaBucket, []byte(finishedCompact), revisionKey(revision, 0)),
 	)

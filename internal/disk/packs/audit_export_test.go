@@ -1,7 +1,7 @@
 package packs
 
-// ErrAccounting is the error of a failed audit.
+// ErrAccounting is the error of a failed audit, the check that a snapshot lists all packs that its state needs.
 var ErrAccounting = errAccounting
 
-// ForgetFirstPack acts like a bug that clears the bits of values that are still needed.
-func (s *Shelf) ForgetFirstPack() { delete(s.saved.usage, s.saved.packs()[0]) }
+// ForgetFirstPack simulates a bug: it records a pack as unused although the state still needs its values.
+func (s *Shelf) ForgetFirstPack() { delete(s.savedPlan.usage, s.savedPlan.packs()[0]) }

@@ -8,6 +8,8 @@ import (
 	"paxos/internal/kv"
 )
 
+// A save of many bytes in little time counts as a bulk load, whose packs must not stay in the page cache. The same
+// keys are written within a second, and within a millisecond. kv.MoveValues makes the state keep its values in packs.
 func TestStageDropsOnlyBulkPacksFromTheCache(t *testing.T) {
 	const keys, valueBytes = 500, 100
 	for loadTime, wantCached := range map[time.Duration]bool{time.Second: true, time.Millisecond: false} {
@@ -20,7 +22,7 @@ func TestStageDropsOnlyBulkPacksFromTheCache(t *testing.T) {
 			<-time.After(loadTime)
 			l.save()
 			if cached := l.disk.Cached(); cached >= keys*valueBytes != wantCached {
-				t.Errorf("after a load of %v, %d bytes are cached", loadTime, cached)
+				t.Errorf("after a load within %v, %d bytes are cached; want cached = %v", loadTime, cached, wantCached)
 			}
 			l.checkState()
 		})

@@ -7,6 +7,11 @@ import (
 	"paxos/internal/kv"
 )
 
+// This file is the garbage collection of packs. A pack holds changes, each one version of a key. A change is kept while
+// the state contains it, and dead afterwards. To collect a pack, a save copies its kept changes to a new pack. The old
+// pack is then retired: the newest snapshot no longer lists it, but its files still exist. A plan says which changes of
+// which packs a snapshot keeps.
+
 const (
 	// Packs smaller than Options.PackBytes/smallPackDivisor are merged once there are minPacksToMerge of them.
 	smallPackDivisor = 16
@@ -21,8 +26,7 @@ const (
 	auditBytesPerChange = 1 << 10
 )
 
-// pressure says how much garbage a disk can afford. A change is one version of a key; it is kept while the state
-// contains it, and dead afterwards. Dead changes may take 1/pressure of the bytes of the kept changes.
+// pressure says how much garbage a disk can afford. Dead changes may take 1/pressure of the bytes of the kept changes.
 type pressure int64
 
 const (
@@ -34,7 +38,7 @@ const (
 
 // pressureAt returns the pressure on a disk that has room free bytes for each copy.
 func (s *Shelf) pressureAt(room int64) pressure {
-	switch all, _ := s.saved.sizes(); {
+	switch all, _ := s.savedPlan.sizes(); {
 	case room < lowSpacePacks*s.opts.PackBytes:
 		return highPressure
 	case room < all+all/2:
@@ -52,22 +56,22 @@ func (s *Shelf) isWasteful(all, kept int64) bool { return all-kept > kept/int64(
 func (s *Shelf) collect(p *plan, maxBytes int64) (moved []*kv.Change) {
 	all, kept := p.sizes()
 	isSmall := func(pack *pack) bool { return pack.changeBytes < s.opts.PackBytes/smallPackDivisor }
-	packs, small, fill := p.packs(), 0, map[*pack]float64{}
+	packs, small, keptFraction := p.packs(), 0, map[*pack]float64{}
 	for _, pack := range packs {
-		if !pack.flawed.Load() {
-			fill[pack] = float64(p.usage[pack].keptBytes) / float64(pack.changeBytes)
+		if !pack.damaged.Load() {
+			keptFraction[pack] = float64(p.usage[pack].keptBytes) / float64(pack.changeBytes)
 		}
 		if isSmall(pack) {
 			small++
 		}
 	}
-	slices.SortStableFunc(packs, func(a, b *pack) int { return cmp.Compare(fill[a], fill[b]) })
-	var taken int64
+	slices.SortStableFunc(packs, func(a, b *pack) int { return cmp.Compare(keptFraction[a], keptFraction[b]) })
+	var movedBytes int64
 	for _, pack := range packs {
 		usage := p.usage[pack]
-		wanted := fill[pack] == 0 || small >= minPacksToMerge && isSmall(pack) ||
+		wanted := keptFraction[pack] == 0 || small >= minPacksToMerge && isSmall(pack) ||
 			s.isWasteful(all, kept) && s.isWasteful(pack.changeBytes, usage.keptBytes)
-		if !wanted || taken >= s.opts.PackBytes || taken+usage.keptBytes > maxBytes {
+		if !wanted || movedBytes >= s.opts.PackBytes || movedBytes+usage.keptBytes > maxBytes {
 			continue
 		}
 		for i, c := range pack.changes {
@@ -75,7 +79,7 @@ func (s *Shelf) collect(p *plan, maxBytes int64) (moved []*kv.Change) {
 				moved = append(moved, c)
 			}
 		}
-		all, taken = all-pack.changeBytes+usage.keptBytes, taken+usage.keptBytes
+		all, movedBytes = all-pack.changeBytes+usage.keptBytes, movedBytes+usage.keptBytes
 		delete(p.usage, pack)
 	}
 	slices.SortFunc(moved, (*kv.Change).Compare)
@@ -87,15 +91,15 @@ func (s *Shelf) collect(p *plan, maxBytes int64) (moved []*kv.Change) {
 func (s *Shelf) isAuditDue() bool {
 	var retired, changes int64
 	for _, r := range s.retired {
-		if r.flawed {
+		if r.damaged {
 			return true
 		}
 		retired += r.size
 	}
-	for pack := range s.saved.usage {
+	for pack := range s.savedPlan.usage {
 		changes += int64(pack.count)
 	}
-	_, kept := s.saved.sizes()
+	_, kept := s.savedPlan.sizes()
 	return s.scanRoundDone ||
 		retired > 0 && (s.pressure == highPressure || retired >= min(kept/auditDivisor, changes*auditBytesPerChange))
 }

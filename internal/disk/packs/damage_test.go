@@ -15,6 +15,11 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// A testLearner is a state machine with packs on a simulated disk. newFilledLearner returns one with saved keys, and
+// start restarts it, after which opened says what it found. checkState compares its state with a replay of its log. Its
+// shelf manages the packs. A root is the snapshot file that lists them. A pack ends with heads: the keys and the hashes
+// of the values.
+
 // corruptions lists ways to damage a pack's file.
 var corruptions = map[string]func(l *testLearner, name string){
 	"a flipped value": func(l *testLearner, name string) { l.flipBit(name, 5) },
@@ -29,7 +34,7 @@ func TestScanFindsDamageAndATwinRepairsIt(t *testing.T) {
 	for name, corrupt := range corruptions {
 		for i, suffix := range []string{".pack", ".twin", ".pack", ".twin"} {
 			l := newFilledLearner(t, 40)
-			if corrupt(l, l.files(suffix)[1]); i >= 2 {
+			if corrupt(l, l.files(suffix)[1]); i >= 2 { // the last two cases restart before the scan
 				l.start()
 			}
 			for range l.shelf.Stats().Packs {
@@ -61,15 +66,15 @@ func TestUnreadableRootsKeepTheirFilesUntilANewerRoot(t *testing.T) {
 		corrupt(l, l.files(".twin")[1])
 		before := l.disk.Files()
 		if l.start(); l.opened.State != nil || l.opened.Kept.Slot != 0 || len(l.opened.Damaged) != 2 {
-			t.Fatalf("%s: %+v", name, l.opened)
+			t.Fatalf("%s: the start found %+v, want no state and two damaged roots", name, l.opened)
 		}
 		_, err := l.trySave(early)
 		testutil.Must(t, err)
 		if slices.ContainsFunc(before, func(f string) bool { return !slices.Contains(l.disk.Files(), f) }) {
-			t.Fatalf("%s: of %v only %v remain", name, before, l.disk.Files())
+			t.Fatalf("%s: saving an older state removed files: had %v, now %v", name, before, l.disk.Files())
 		}
 		if l.save(); slices.ContainsFunc(before, func(f string) bool { return slices.Contains(l.disk.Files(), f) }) {
-			t.Fatalf("%s: after a newer root %v remain", name, l.disk.Files())
+			t.Fatalf("%s: files after a newer root = %v, want none of the old ones", name, l.disk.Files())
 		}
 		l.checkState()
 	}
@@ -81,7 +86,7 @@ func TestPreviousRootReplacesADamagedOne(t *testing.T) {
 	saved := l.save()
 	l.flipBit(l.files(".root")[1], 100)
 	if l.start(); l.opened.Kept.Slot != saved.Previous || l.opened.Kept.Previous != 0 {
-		t.Fatalf("%+v", l.opened)
+		t.Fatalf("the start found %+v, want only the previous root", l.opened)
 	}
 	l.checkState()
 }
@@ -98,7 +103,7 @@ func TestDamagedValueIsRepairedFromAPeer(t *testing.T) {
 	l := newFilledLearner(t, 40)
 	l.damagePack(1, newPeerOf(l, 2))
 	if l.checkState(); l.shelf.Stats().Repairs != 1 {
-		t.Fatalf("%+v", l.shelf.Stats())
+		t.Fatalf("Stats = %+v, want one repair", l.shelf.Stats())
 	}
 	l.save()
 	l.peers = nil
@@ -112,11 +117,11 @@ func TestLostValueFailsOnlyItsOwnReads(t *testing.T) {
 	l.damagePack(1)
 	for range 2 { // the other values survive saves and restarts
 		if !l.lacksValue() || len(l.shelf.Lost()) != 1 {
-			t.Fatalf("lost: %v", l.shelf.Lost())
+			t.Fatalf("Lost = %v, want one value", l.shelf.Lost())
 		}
 		l.save()
 		if l.start(); l.shelf.Stats().Flaws == 0 {
-			t.Fatal("the start has forgotten the damage")
+			t.Fatal("the damage is not known after a restart")
 		}
 	}
 	l.peers = append(l.peers, peer)
@@ -139,15 +144,15 @@ func TestSlotThatMissesAValueChangesNothing(t *testing.T) {
 	_, err := l.Apply(entry)
 	missing, ok := errors.AsType[*kv.MissingError](err)
 	if l.peers = append(l.peers, peer); !ok || !missing.Repair() {
-		t.Fatalf("Apply returns %v", err)
+		t.Fatalf("Apply = %v, want a MissingError that can be repaired", err)
 	}
 	if !bytes.Equal(encode(l.View()), before) {
-		t.Fatal("the slot has changed the state")
+		t.Fatal("the failed Apply changed the state")
 	}
 	got, err := l.Apply(entry)
 	want, peerErr := peer.Apply(entry)
 	if testutil.Must(t, err, peerErr); !reflect.DeepEqual(got, want) {
-		t.Errorf("the outcomes are %v, not %v", got, want)
+		t.Errorf("outcomes = %v, want %v", got, want)
 	}
 	l.log = append(l.log, entry)
 	l.checkState()
@@ -181,7 +186,7 @@ func TestTransferContinuesPastAnUnreadableSector(t *testing.T) {
 
 func TestDamagedPackIsRemovedSoonAfterItsRewrite(t *testing.T) {
 	l := newFilledLearner(t, 2000)
-	l.save() // this save runs an audit
+	l.save() // this save checks the whole state, so no such check is due afterwards
 	damaged := l.files(".pack")[1]
 	l.flipBit(damaged, 0)
 	for range l.shelf.Stats().Packs {
@@ -189,7 +194,7 @@ func TestDamagedPackIsRemovedSoonAfterItsRewrite(t *testing.T) {
 	}
 	for saves := 0; l.shelf.Stats().Untidy; saves++ {
 		if saves == 8 {
-			t.Fatal("the shelf does not get tidy")
+			t.Fatal("the shelf still asks for a save after 8 saves")
 		}
 		l.save()
 	}

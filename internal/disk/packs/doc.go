@@ -46,6 +46,6 @@
 // # Damage
 //
 // A value that does not match its hash is read from the twin, or fetched from another learner (repair.go). Its pack is
-// marked as flawed, and the next save writes the value to a new pack. A value of which no copy exists stays in its old
+// marked as damaged, and the next save writes the value to a new pack. A value of which no copy exists stays in its old
 // pack, and only reads of that value fail.
 package packs

@@ -11,6 +11,9 @@ import (
 	"paxos/paxos"
 )
 
+// These methods let the Shelf, which manages a learner's packs, import a backup. A root is the snapshot file that lists
+// the packs. Its body is the rest of the state, with a checksum of all key versions (changes).
+
 var _ snapshot.Importer = (*Shelf)(nil)
 
 // ImportState implements snapshot.Importer.
@@ -18,7 +21,7 @@ func (s *Shelf) ImportState(r io.Reader, pause snapshot.Pause) (paxos.State, fun
 	return s.Import(r, pause)
 }
 
-// SkimState implements snapshot.Importer.
+// SkimState implements snapshot.Importer. It reads a state, and drops the values.
 func (s *Shelf) SkimState(r io.Reader) (paxos.State, error) { return kv.ReadSpilling(r, Drop) }
 
 // Body implements snapshot.Importer.
@@ -39,7 +42,7 @@ func stateChecksum(view *kv.View) (sum uint64) {
 	return sum
 }
 
-// RemoveStrays implements snapshot.Importer.
+// RemoveStrays implements snapshot.Importer. It removes the packs that earlier processes have written.
 func (s *Shelf) RemoveStrays() error {
 	names, err := s.opts.FS.ReadDir(s.opts.Dir)
 	own, suffixes := fmt.Sprintf("%016x-", s.opts.ID), []string{snapshot.FileSuffix, snapshot.TwinSuffix, tempSuffix}

@@ -14,6 +14,10 @@ import (
 	"paxos/internal/kv"
 )
 
+// The Shelf manages a learner's packs. A pack holds changes, each one version of a key: first the values, then the
+// heads. A head is a change without its value. A root is the snapshot file that lists the packs, and says which of
+// their changes the state still keeps. The others are dead.
+
 // Load implements snapshot.Shelf. It reads the heads of all packs, but no values.
 func (s *Shelf) Load(files []snapshot.File, body io.Reader) (snapshot.Root, error) {
 	r, err := s.loadRoot(files, body)
@@ -23,7 +27,7 @@ func (s *Shelf) Load(files []snapshot.File, body io.Reader) (snapshot.Root, erro
 	return r, nil
 }
 
-// loadedRoot is a root, a snapshot file that lists packs, that was read from disk. It owns the open files of its packs,
+// loadedRoot is a root that was read from disk. It owns the open files of its packs,
 // and Abort closes them.
 type loadedRoot struct {
 	*root
@@ -67,7 +71,7 @@ func (s *Shelf) loadRoot(files []snapshot.File, body io.Reader) (_ *loadedRoot, 
 	return &loadedRoot{r, l}, nil
 }
 
-// Check implements snapshot.Shelf. It skips the packs of the newest root, unless they are marked as flawed.
+// Check implements snapshot.Shelf. It skips the packs of the newest root, unless they are marked as damaged.
 func (s *Shelf) Check(files []snapshot.File) error {
 	l, err := s.newLoader()
 	if err != nil {
@@ -75,12 +79,12 @@ func (s *Shelf) Check(files []snapshot.File) error {
 	}
 	defer l.close()
 	loaded := map[string]*pack{}
-	for p := range s.saved.usage {
+	for p := range s.savedPlan.usage {
 		loaded[p.stem] = p
 	}
 	for _, f := range files {
 		known := loaded[stemOf(f.Name)]
-		if known != nil && !known.flawed.Load() {
+		if known != nil && !known.damaged.Load() {
 			continue
 		}
 		p, err := l.load(f)
@@ -88,13 +92,14 @@ func (s *Shelf) Check(files []snapshot.File) error {
 			return err
 		}
 		if known == nil {
-			s.retired[p.stem] = retiredPack{p.size, p.diskBytes(), p.flawed.Load()}
+			s.retired[p.stem] = retiredPack{p.size, p.diskBytes(), p.damaged.Load()}
 		}
 		p.changes = nil
 	}
 	return nil
 }
 
+// stemOf returns a file's name without its suffix. A pack and its twin have the same stem.
 func stemOf(name string) string {
 	stem, _, _ := strings.Cut(name, ".")
 	return stem
@@ -151,13 +156,13 @@ func (l *loader) load(f snapshot.File) (*pack, error) {
 	if err := p.decodeHeads(l.buffer, kept); err != nil {
 		return nil, asDamage(l.shelf.path(f.Name), p.headsAt, err)
 	}
-	if l.exists(p.stem + flawMarkerSuffix) {
-		p.markFlawed(fmt.Errorf("%s had a damaged value before this start", l.shelf.path(f.Name)))
+	if l.exists(p.stem + damageMarkerSuffix) {
+		p.markDamaged(fmt.Errorf("%s had a damaged value before this start", l.shelf.path(f.Name)))
 	}
 	return p, nil
 }
 
-// open opens the file of a pack and its twin. If only the twin exists, it marks the pack as flawed.
+// open opens the file of a pack and its twin. If only the twin exists, it marks the pack as damaged.
 func (l *loader) open(p *pack) error {
 	p.setFiles()
 	l.opened = append(l.opened, p)
@@ -176,7 +181,7 @@ func (l *loader) open(p *pack) error {
 		if len(p.files()) == 0 {
 			return missing
 		}
-		p.markFlawed(missing)
+		p.markDamaged(missing)
 	}
 	return nil
 }

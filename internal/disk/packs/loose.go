@@ -6,7 +6,7 @@ import (
 	"paxos/internal/kv"
 )
 
-// Loose is a file of values that no Shelf manages, such as a tool's temporary file. It implements kv.Pack.
+// Loose is a file of values outside a learner's set of packs, such as a tool's temporary file. It implements kv.Pack.
 type Loose struct{ File io.ReaderAt }
 
 // At returns the location of the value at an offset, which may exceed 4 GiB: its high 32 bits are stored in Index.
@@ -30,5 +30,5 @@ func (f *Loose) read(b []byte, offset int64, hash uint64) error {
 	return checkHash(b, hash)
 }
 
-// Drop is a kv.Spill that keeps only the hash of a value.
+// Drop is a kv.Spill, a callback for each value that is read. It discards the value, and keeps only its hash.
 func Drop(c *kv.Change) (*kv.Location, error) { return kv.Hole(c.Head().Hash), nil }

@@ -19,22 +19,25 @@ import (
 )
 
 const (
-	flawMarkerSuffix = ".unsound"
-	tempSuffix       = snapshot.TwinSuffix + ".tmp"
-	bufferBytes      = 256 << 10
+	damageMarkerSuffix = ".unsound"
+	tempSuffix         = snapshot.TwinSuffix + ".tmp"
+	bufferBytes        = 256 << 10
 )
 
 // pack is an open pack. It implements kv.Pack and kv.Repairer.
+//
+// A pack holds changes, each one version of a key: first the values, then the heads, which are the changes without
+// their values. A change is kept while the state contains it, and dead afterwards. The Shelf manages all packs.
 type pack struct {
-	shelf  *Shelf
-	stem   string                     // its name without a suffix
-	copies atomic.Pointer[[]packFile] // one or two
-	flawed atomic.Bool                // a copy is damaged or lost, so the next save rewrites the pack
+	shelf   *Shelf
+	stem    string                     // its name without a suffix
+	copies  atomic.Pointer[[]packFile] // one or two
+	damaged atomic.Bool                // a copy is damaged or lost, so the next save rewrites the pack
 
 	// Readers of values do not use these fields.
 	layout
 	changeBytes int64        // total bytes of its changes; see changeSize
-	changes     []*kv.Change // by index, with nil for dead changes; nil once no root needs it
+	changes     []*kv.Change // by index, with nil for dead changes; nil once no snapshot needs the pack
 }
 
 // packFile is one copy of a pack.
@@ -53,7 +56,7 @@ func (p *pack) diskBytes() int64 { return p.size * int64(len(p.files())) }
 
 // Load implements kv.Pack.
 func (p *pack) Load(at *kv.Location, size int) string {
-	if p.flawed.Load() { // prefer a repaired value: a bad sector can take seconds to fail
+	if p.damaged.Load() { // prefer a repaired value: a bad sector can take seconds to fail
 		if value := p.shelf.repairs.value(at); value != "" {
 			return value
 		}
@@ -76,7 +79,7 @@ func (p *pack) read(b []byte, offset int64, hash uint64) (first error) {
 			return nil
 		}
 		first = cmp.Or(first, asDamage(f.path, offset, err))
-		p.markFlawed(first)
+		p.markDamaged(first)
 	}
 	return first
 }
@@ -102,19 +105,20 @@ func asDamage(path string, offset int64, err error) error {
 
 func isDamage(err error) bool { return errors.As(err, new(*snapshot.DamageError)) }
 
-func (p *pack) markFlawed(err error) {
-	if !p.flawed.Swap(true) {
-		p.shelf.flaws.Add(1)
+// markDamaged makes the next save rewrite the pack. It warns only the first time.
+func (p *pack) markDamaged(err error) {
+	if !p.damaged.Swap(true) {
+		p.shelf.damageCount.Add(1)
 		p.shelf.needsRepair.Store(true)
 		p.shelf.opts.Warn(err)
 	}
 }
 
-// writeFlawMarker creates a marker file, so that the next start treats the pack as flawed. Without the marker, the
+// writeDamageMarker creates a marker file, so that the next start treats the pack as damaged. Without the marker, the
 // damage would be forgotten until a scan finds it again.
-func (p *pack) writeFlawMarker() error {
+func (p *pack) writeDamageMarker() error {
 	opts := &p.shelf.opts
-	f, err := opts.FS.Create(p.path(flawMarkerSuffix))
+	f, err := opts.FS.Create(p.path(damageMarkerSuffix))
 	if err == nil {
 		err = errors.Join(f.Sync(), f.Close())
 	} else if errors.Is(err, fs.ErrExist) {

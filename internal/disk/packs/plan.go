@@ -11,7 +11,11 @@ import (
 	"paxos/internal/kv"
 )
 
-// packUsage says which changes of a pack a state keeps, and their total size. A change is one version of a key.
+// A pack holds changes, each one version of a key. A root is the snapshot file that lists a state's packs, and the
+// changes that the state keeps in each. Before a save, the Shelf (the manager of the packs) plans the next root. It
+// either walks the whole state, or updates the last plan from the trail, the state's recent history.
+
+// packUsage says which changes of a pack a state keeps, and their total size.
 type packUsage struct {
 	kept      bitset
 	keptBytes int64
@@ -21,7 +25,7 @@ type packUsage struct {
 type plan struct {
 	usage   map[*pack]*packUsage
 	unsaved []*kv.Change // the changes that are in none of these packs
-	sum     uint64
+	sum     uint64       // the sum of the checksums of all changes
 }
 
 // packs returns the packs in the order of their names.
@@ -31,13 +35,13 @@ func (p *plan) packs() []*pack {
 
 // sizes returns the size of all changes in the packs, and the size of the kept changes.
 func (p *plan) sizes() (all, kept int64) {
-	for pack, share := range p.usage {
-		all, kept = all+pack.changeBytes, kept+share.keptBytes
+	for pack, usage := range p.usage {
+		all, kept = all+pack.changeBytes, kept+usage.keptBytes
 	}
 	return all, kept
 }
 
-// packOf returns the pack that holds the head of a change, or nil. It also returns nil if the change only shares the
+// packOf returns the pack that holds a change, or nil. It also returns nil if the change only shares the
 // value of an older change, or if its pack is retired: the newest root no longer lists it. The latter happens when a
 // learner ignores a fetched state, and continues with its own.
 func (s *Shelf) packOf(c *kv.Change) (_ *pack, index uint32) {
@@ -77,11 +81,11 @@ func (p *plan) keep(pack *pack, index uint32, c *kv.Change) {
 
 var errAccounting = errors.New("the record of which values are kept is wrong, which is a bug; no pack was removed")
 
-// planFromTrail derives a plan from the newest root's plan. trail, the state's recent history, must continue that
+// planFromTrail derives a plan from the newest root's plan. trail must continue that
 // root's trail. It visits only the changes that were added or dropped since that root.
 func (s *Shelf) planFromTrail(trail *kv.Trail) (*plan, error) {
-	p := &plan{usage: map[*pack]*packUsage{}, sum: s.saved.sum}
-	for pack, usage := range s.saved.usage {
+	p := &plan{usage: map[*pack]*packUsage{}, sum: s.savedPlan.sum}
+	for pack, usage := range s.savedPlan.usage {
 		p.usage[pack] = &packUsage{slices.Clone(usage.kept), usage.keptBytes}
 	}
 	markDead := func(c *kv.Change) bool {

@@ -11,6 +11,10 @@ import (
 	"paxos/internal/kv"
 )
 
+// A damaged value is repaired with a copy from another learner. The copy stays in memory until the next save writes it
+// to a new pack. A change is one version of a key, and its head is the change without the value: it has the value's
+// size and hash. The Shelf manages all packs of a learner.
+
 const (
 	// maxRepairedBytes bounds the repaired values that wait in memory for a save. A dropped value is fetched again.
 	maxRepairedBytes = 64 << 20
@@ -72,7 +76,7 @@ func (r *repairs) remove(at *kv.Location) {
 	delete(r.all, at)
 }
 
-// forgetRepaired drops the entries whose changes are dead, or have moved to new packs.
+// forgetRepaired drops the entries whose changes are no longer in the state, or have moved to new packs.
 func (s *Shelf) forgetRepaired() {
 	r := &s.repairs
 	r.mu.Lock()

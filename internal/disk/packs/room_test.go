@@ -10,6 +10,10 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// A test learner is a state machine with packs on a simulated disk. Its shelf manages the packs, and checkState
+// compares its state with a replay of its log. kv.MoveValues makes the state keep its values in packs. Packs have twins
+// only in a cluster of fewer than three learners.
+
 // newFilledMember returns a learner with 400 keys in packs, in a cluster with the given learners.
 func newFilledMember(t *testing.T, learners ...paxos.NodeID) *testLearner {
 	l := newLearner(t, 1)
@@ -22,16 +26,17 @@ func newFilledMember(t *testing.T, learners ...paxos.NodeID) *testLearner {
 	return l
 }
 
+// Old values in packs may fill at most half of the disk, so that another learner's packs still fit.
 func TestGarbageLeavesRoomForATransfer(t *testing.T) {
 	l, rng := newFilledMember(t, "l1", "l2", "l3"), rand.New(rand.NewPCG(1, 1))
-	l.volume = 3 * l.shelf.DiskBytes()
+	l.diskSize = 3 * l.shelf.DiskBytes()
 	for range 200 {
 		for range 7 {
 			l.put(rng.IntN(400))
 		}
 		l.apply(kv.Compact{Revision: l.Revision()})
-		if l.save(); l.shelf.DiskBytes() > l.volume/2 {
-			t.Fatalf("packs take %d of %d bytes", l.shelf.DiskBytes(), l.volume)
+		if l.save(); l.shelf.DiskBytes() > l.diskSize/2 {
+			t.Fatalf("packs take %d of %d bytes, want at most half", l.shelf.DiskBytes(), l.diskSize)
 		}
 	}
 	l.checkState()
@@ -39,10 +44,10 @@ func TestGarbageLeavesRoomForATransfer(t *testing.T) {
 
 func TestTwinsAreNotWrittenWithoutRoom(t *testing.T) {
 	l := newFilledMember(t, "l1", "l2", "l3")
-	l.volume = l.disk.Used() * 3 / 2
+	l.diskSize = l.disk.Used() * 3 / 2
 	l.apply(paxos.Configure{Base: l.Members().Configuration.At, Set: learnerSet("l1", "l2")})
 	if saved := l.save(); !saved.NoRoom || len(l.files(".twin")) > 0 {
-		t.Errorf("%+v, with %d twins", saved, len(l.files(".twin")))
+		t.Errorf("save = %+v with %d twins, want NoRoom and no twin", saved, len(l.files(".twin")))
 	}
 }
 
@@ -67,10 +72,11 @@ func TestStateDoesNotDependOnWhenSavesAreDue(t *testing.T) {
 		testutil.Must(t, err)
 	}
 	if !bytes.Equal(encode(eager.View()), encode(l.View())) {
-		t.Error("learners with other settings have other digests, and would stop")
+		t.Error("the state depends on the snapshot settings, so learners' digests would differ")
 	}
 }
 
+// The state may at most double between two snapshots, and all snapshots together may take at most 7 times its size.
 func TestSnapshotsKeepPaceWithAGrowingState(t *testing.T) {
 	l, small := newLearner(t, 1), kv.New(kv.Options{SnapshotBytes: 1000})
 	for key := range 4000 {

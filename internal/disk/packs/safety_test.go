@@ -22,6 +22,13 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// A test learner is a state machine with packs on a simulated disk. start restarts it, and checkState compares its
+// state with a replay of its log. kv.MoveValues makes the state keep its values in packs, and a Shelf manages them.
+//
+// A root is the snapshot file that lists the packs. It has a note for each pack, which locates the pack's heads (the
+// keys and the hashes of the values), and a body, which begins with a checksum. An audit checks that a root lists every
+// pack that its state needs.
+
 func neverPause(int64) error { return nil }
 
 // corruptingDisk flips the first bit of each new file whose name contains a text, and reports no error.
@@ -47,7 +54,7 @@ func (f corruptingFile) WriteAt(b []byte, offset int64) (int, error) {
 	return f.File.WriteAt(b, offset)
 }
 
-// learnerSet returns a set with one acceptor.
+// learnerSet returns a set of members with one acceptor and the given learners.
 func learnerSet(learners ...paxos.NodeID) paxos.Set {
 	return paxos.NewSet([]paxos.StoreOf{{Acceptor: "a1", Store: 1}}, learners)
 }
@@ -60,7 +67,7 @@ func TestSaveReadsEachCopyBack(t *testing.T) {
 		l.put(1)
 		shelf := packs.New(packs.Options{FS: corruptingDisk{l.disk, suffix}, Dir: dataDir, ID: 7})
 		if _, err := shelf.Stage(l.View(), neverPause); !errors.As(err, new(*snapshot.DamageError)) {
-			t.Errorf("a disk that changes a %s: %v", suffix, err)
+			t.Errorf("Stage on a disk that corrupts a %s = %v, want a DamageError", suffix, err)
 		}
 		l.checkState()
 	}
@@ -75,19 +82,19 @@ func TestAuditStopsTheLearnerBeforeANeededPackIsRemoved(t *testing.T) {
 		l.apply(kv.Compact{Revision: l.Revision() - 3})
 		_, err := l.trySave(l.View())
 		if !slices.Contains(l.files(".pack"), needed) {
-			t.Fatal("the pack was removed")
+			t.Fatal("a pack that the state needs was removed")
 		}
 		if errors.Is(err, packs.ErrAccounting) {
 			return
 		}
 		testutil.Must(t, err)
 	}
-	t.Error("no audit has noticed it")
+	t.Error("no audit noticed the forgotten pack")
 }
 
 // A learner proposes paxos.Hold, which lets a change of members complete, once it has saved a root with the new
 // configuration. If that configuration needs twins, they must be durable by then.
-func TestHoldWaitsForTwins(t *testing.T) {
+func TestSaveOfNewConfigurationMakesTwinsDurable(t *testing.T) {
 	l := newLearner(t, 1)
 	l.apply(paxos.Configure{Set: learnerSet("l1", "l2", "l3")})
 	l.apply(kv.MoveValues{})
@@ -119,7 +126,7 @@ func TestNoRootIsWrittenBeforePacksVersion(t *testing.T) {
 	l.apply(kv.MoveValues{})
 	l.put(1)
 	if l.save(); !slices.Equal(l.disk.Files(), l.files(".snapshot")) {
-		t.Errorf("the files are %v", l.disk.Files())
+		t.Errorf("files = %v, want only ordinary snapshots", l.disk.Files())
 	}
 }
 
@@ -136,12 +143,12 @@ func stagedRoot(t *testing.T) (*memfs.Disk, []snapshot.File, []byte) {
 	return l.disk, root.Files(), encode(root)
 }
 
-func TestStartVerifiesTheSum(t *testing.T) {
+func TestLoadVerifiesTheRootChecksum(t *testing.T) {
 	disk, files, body := stagedRoot(t)
 	body[0]++
 	_, err := packs.New(packs.Options{FS: disk, Dir: dataDir}).Load(files, bytes.NewReader(body))
 	if !errors.As(err, new(*snapshot.DamageError)) {
-		t.Errorf("a wrong sum: %v", err)
+		t.Errorf("Load with a wrong checksum = %v, want a DamageError", err)
 	}
 }
 
@@ -163,7 +170,7 @@ func garble(rng *rand.Rand, b []byte) []byte {
 
 // The checksums are right, so the parsers see the garbage. They may refuse it, but must not panic or change a value.
 func TestParsersSurviveGarbledRootsNotesAndHeads(t *testing.T) {
-	disk, files, rightBody := stagedRoot(t)
+	disk, files, validBody := stagedRoot(t)
 	name, note := files[0].Name, codec.NewReader(files[0].Note)
 	headsAt, count, _, kept := note.Uint("heads"), note.Uint("count"), note.ID("hash"), note.Rest()
 	pack, err := disk.Content(path.Join(dataDir, name))
@@ -171,28 +178,29 @@ func TestParsersSurviveGarbledRootsNotesAndHeads(t *testing.T) {
 	var want []string
 	for seed := range uint64(1000) {
 		rng := rand.New(rand.NewPCG(seed, 2))
-		usage := func(number uint64, b []byte) []byte {
+		// Each seed garbles one of four parts. Seed 0 garbles none, and yields the expected values.
+		maybeGarble := func(number uint64, b []byte) []byte {
 			if seed > 0 && seed%4 == number {
 				return garble(rng, b)
 			}
 			return b
 		}
-		heads := usage(0, pack[headsAt:])
+		heads := maybeGarble(0, pack[headsAt:])
 		testutil.Must(t, disk.Put(path.Join(dataDir, name), slices.Concat(pack[:headsAt], heads)))
 		note := append(codec.PutID(codec.PutUint(codec.PutUint(nil, headsAt), count), xxhash.Sum64(heads)), kept...)
 		list := codec.PutUint(codec.PutBytes(codec.PutUint(nil, 1), name), headsAt+uint64(len(heads)))
 		var payload bytes.Buffer
 		out := rsm.NewRecordWriter(&payload, snapshot.RootMark)
-		out.Write(usage(1, codec.PutBytes(list, usage(2, note))))
+		out.Write(maybeGarble(1, codec.PutBytes(list, maybeGarble(2, note))))
 		_, _ = out.Flush()
-		payload.Write(usage(3, rightBody))
+		payload.Write(maybeGarble(3, validBody))
 		var got []string
 		testutil.WantLittleMemory(t, "a root", len(pack), func() { got, err = loadValues(disk, &payload) })
 		if seed == 0 {
 			testutil.Must(t, err)
 			want = got
 		} else if err == nil && !slices.Equal(got, want) {
-			t.Fatalf("seed %d: other values were accepted", seed)
+			t.Fatalf("seed %d: a garbled root was loaded with wrong values", seed)
 		}
 	}
 }

@@ -13,6 +13,9 @@ import (
 	"paxos/internal/kv"
 )
 
+// A pack holds changes, each one version of a key: first the values, then the heads, which are the changes without
+// their values. A root is the snapshot file that lists a state's packs. Its body has the rest of the state.
+
 // Salvage holds the packs and twins from the directories of several learners, by file name without suffix. Any of them
 // may be damaged.
 type Salvage map[string][]*Loose
@@ -26,12 +29,12 @@ type changeID struct {
 type packedHead struct {
 	kv.Head
 	offset int64 // of its value
-	kept   bool
+	kept   bool  // the root's state contains the change
 }
 
-// Keys returns the state that a root's body describes, with a kv.Hole in place of each value. files lists the packs of
-// all learners' roots of that state. Learners pack their changes differently, so a head that one learner has lost may
-// be in any pack of another learner.
+// Keys returns the state that a root's body describes, with a placeholder (kv.Hole) for each value. files lists the
+// packs of all learners' roots of that state. Learners pack their changes differently, so a head that one learner has
+// lost may be in any pack of another learner.
 func (s Salvage) Keys(files []snapshot.File, body io.Reader) (*kv.View, error) {
 	changes := map[changeID]*kv.Change{}
 	var unread []string

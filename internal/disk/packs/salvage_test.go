@@ -14,11 +14,15 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// salvage returns the encoded state of the first learner's newest root.
+// A testLearner is a state machine with packs on a simulated disk, and its keeper saves and imports snapshots. A root
+// is the snapshot file that lists the packs. A pack begins with its values, and ends with their heads: the keys and the
+// hashes of the values. flipBit with a negative offset counts from the end.
+
+// salvage rebuilds the state of the first learner's newest root from the packs of all learners, and encodes it.
 func salvage(t *testing.T, learners ...*testLearner) ([]byte, error) {
 	all := packs.Salvage{}
-	var wanted []byte
-	var own, every []snapshot.File
+	var wantedBody []byte
+	var rootFiles, allFiles []snapshot.File
 	for _, l := range learners {
 		open := func(name string) *bytes.Reader {
 			b, err := l.disk.Content(name)
@@ -31,19 +35,19 @@ func salvage(t *testing.T, learners ...*testLearner) ([]byte, error) {
 		root := slices.Max(l.files(".root"))
 		_, err := snapshot.InspectRoot(open(root), root, func(files []snapshot.File, r io.Reader) error {
 			body, err := io.ReadAll(r)
-			if every = append(every, files...); wanted == nil || bytes.Equal(body, wanted) {
-				wanted, own = body, append(own, files...)
+			if allFiles = append(allFiles, files...); wantedBody == nil || bytes.Equal(body, wantedBody) {
+				wantedBody, rootFiles = body, append(rootFiles, files...)
 			}
 			return err
 		})
 		testutil.Must(t, err)
 	}
-	view, err := all.Keys(own, bytes.NewReader(wanted))
+	view, err := all.Keys(rootFiles, bytes.NewReader(wantedBody))
 	if err != nil {
 		return nil, err
 	}
 	for c := range view.Changes() {
-		for _, f := range every {
+		for _, f := range allFiles {
 			for _, at := range all.Values(f, func(h kv.Head) bool { return h == c.Head() }) {
 				c.Move(at)
 			}
@@ -66,7 +70,7 @@ func TestSalvageTakesEachValueFromAnIntactCopy(t *testing.T) {
 		got, err := salvage(t, learners...)
 		if wantErr == "" && !bytes.Equal(got, want) ||
 			wantErr != "" && (err == nil || !strings.Contains(err.Error(), wantErr)) {
-			t.Errorf("%s: %d of %d bytes, and the error %v", what, len(got), len(want), err)
+			t.Errorf("%s: got %d of %d bytes and error %v, want error %q", what, len(got), len(want), err, wantErr)
 		}
 	}
 	check("no damage", "", a)
@@ -96,14 +100,15 @@ func TestImportPredictsTheDigestOfItsRoot(t *testing.T) {
 	compared := load(snapshot.ToCompare)
 	_, err = to.keeper.Import(bytes.NewReader(backup.Bytes()[:backup.Len()-1]), "cut", snapshot.ToSave)
 	if left := to.files(".pack"); err == nil || len(left) > 0 {
-		t.Fatalf("a comparison and a cut backup leave %v, and the error %v", left, err)
+		t.Fatalf("after a comparison and a truncated import: packs %v, error %v; want no pack and an error",
+			left, err)
 	}
 	load(snapshot.ToSaveFirst)
 	once := len(to.files(".pack"))
 	to.start() // as after a kill
 	in := load(snapshot.ToSaveFirst)
 	if now := len(to.files(".pack")); once == 0 || now != once {
-		t.Errorf("%d packs after one import, and %d after its repetition", once, now)
+		t.Errorf("%d packs after one import and %d after a second, want the same number", once, now)
 	}
 	saved, err := to.trySave(in.State.(*kv.View))
 	if err != nil || saved.Digest != in.SavedDigest || saved.Digest != compared.SavedDigest {

@@ -14,6 +14,10 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// A test learner is a state machine with packs on a simulated disk. start restarts it, after which opened says what it
+// found. checkState compares its state with a replay of its log. kv.MoveValues makes the state keep its values in
+// packs, and the shelf manages them. A root is the snapshot file that lists the packs.
+
 func randomCommand(rng *rand.Rand, revision kv.Revision) any {
 	key, lease := fmt.Sprint("k", rng.IntN(30)), kv.LeaseID(rng.IntN(6)/5)
 	value := strings.Repeat(fmt.Sprint(rng.IntN(9)), rng.IntN(1<<rng.IntN(9)))
@@ -60,14 +64,15 @@ func TestResultsDoNotDependOnWhereValuesAre(t *testing.T) {
 			case n == 79:
 				l.disk.Crash(rng.IntN)
 				if l.start(); len(l.opened.Damaged) > 0 {
-					t.Fatalf("seed %d: %v", seed, l.opened.Damaged)
+					t.Fatalf("seed %d: damage after a crash: %v", seed, l.opened.Damaged)
 				}
 				frozen = nil
 				l.checkState()
 			}
 		}
 		if a, b := model.save(), l.save(); a.Digest != b.Digest || len(l.files(".root")) != 2 {
-			t.Fatalf("seed %d: the digests are %v and %v, of %v", seed, a.Digest, b.Digest, l.files(".root"))
+			t.Fatalf("seed %d: digests %v and %v, roots %v; want equal digests and two roots",
+				seed, a.Digest, b.Digest, l.files(".root"))
 		}
 		l.checkState()
 	}
@@ -78,7 +83,7 @@ func TestDigestCoversValues(t *testing.T) {
 	a.apply(txn(kv.Op{Put: &kv.Put{Key: "k", Value: "a"}}))
 	b.apply(txn(kv.Op{Put: &kv.Put{Key: "k", Value: "b"}}))
 	if a.save().Digest == b.save().Digest {
-		t.Error("different states have one digest")
+		t.Error("different states have the same digest")
 	}
 }
 
@@ -93,7 +98,7 @@ func TestSaveWritesOnlyWhatChangedAndStartReadsNoValue(t *testing.T) {
 	l.put(7)
 	l.save()
 	if l.start(); bytesOf[memfs.WriteOp] > 150 || bytesOf[memfs.ReadOp] > 500*30 {
-		t.Errorf("bytes of packs: %v", bytesOf)
+		t.Errorf("bytes of pack I/O by operation = %v, want one value written and none read", bytesOf)
 	}
 }
 
@@ -107,7 +112,8 @@ func TestSpaceIsFreedAndOldViewsStayReadable(t *testing.T) {
 		}
 		l.apply(kv.Compact{Revision: l.Revision() - 20})
 		if l.save(); l.disk.Used() > copies*l.shelf.Stats().KeptBytes*5/2 {
-			t.Fatalf("%d bytes are used: %+v", l.disk.Used(), l.shelf.Stats())
+			t.Fatalf("%d bytes are used, want at most 2.5 times the live data per copy: %+v",
+				l.disk.Used(), l.shelf.Stats())
 		}
 	}
 	l.apply(txn(kv.Op{Delete: &kv.Delete{Span: kv.Prefix("k")}}))
@@ -115,11 +121,11 @@ func TestSpaceIsFreedAndOldViewsStayReadable(t *testing.T) {
 	l.apply(kv.Compact{Revision: l.Revision()})
 	for saves := 0; saves == 0 || l.shelf.Stats().Untidy; saves++ {
 		if l.save(); saves == 3 {
-			t.Fatalf("it stays untidy: %+v", l.shelf.Stats())
+			t.Fatalf("the shelf still asks for a save after 4 saves: %+v", l.shelf.Stats())
 		}
 	}
 	if len(l.files(".pack")) != 1 || !bytes.Equal(encode(old), want) {
-		t.Errorf("an old view has changed, or these remain: %v", l.disk.Files())
+		t.Errorf("files = %v, want one pack, and the old view unchanged", l.disk.Files())
 	}
 }
 
@@ -143,12 +149,12 @@ func TestSaveOnAFullDiskLeavesNoTrace(t *testing.T) {
 			break
 		}
 		if l.disk.Inject(nil); !slices.Equal(l.disk.Files(), before) {
-			t.Fatalf("operation %d left %v", n, l.disk.Files())
+			t.Fatalf("disk full at operation %d: files = %v, want them unchanged", n, l.disk.Files())
 		}
 		l.checkState()
 		saved := l.save()
 		if l.start(); l.opened.Kept != saved {
-			t.Fatalf("operation %d: %+v", n, l.opened)
+			t.Fatalf("disk full at operation %d: a restart found %+v, want the next save", n, l.opened)
 		}
 		l.checkState()
 	}
@@ -166,17 +172,17 @@ func TestImportWritesEachValueOnce(t *testing.T) {
 		if adopted {
 			remaining = l.files(".pack")
 			if saved, err := l.trySave(view); err != nil || saved.Digest != want.Digest {
-				t.Fatalf("%+v, %v", saved, err)
+				t.Fatalf("save = %+v, %v; want the source's digest", saved, err)
 			}
 		}
 		if testutil.Must(t, release()); !slices.Equal(l.files(".pack"), remaining) {
-			t.Fatalf("the packs are %v, not %v", l.files(".pack"), remaining)
+			t.Fatalf("packs = %v, want %v", l.files(".pack"), remaining)
 		}
 	}
 	l.log = source.log
 	l.disk.Crash(memfs.Lose)
 	if l.start(); l.opened.Kept.Slot != want.Slot {
-		t.Fatalf("%+v", l.opened)
+		t.Fatalf("the start found %+v, want slot %d", l.opened, want.Slot)
 	}
 	l.checkState()
 }
@@ -190,7 +196,7 @@ func TestStartRemovesThePacksOfAnInterruptedFirstSave(t *testing.T) {
 	testutil.Must(t, err)
 	l.disk.Crash(memfs.Keep)
 	if l.start(); len(l.disk.Files()) != 1 {
-		t.Errorf("these remain: %v", l.disk.Files())
+		t.Errorf("files = %v, want only the old snapshot", l.disk.Files())
 	}
 	l.checkState()
 }

@@ -20,6 +20,10 @@ import (
 	"paxos/internal/kv"
 )
 
+// A pack holds changes, each one version of a key. A change is kept while the state contains it. A root is the snapshot
+// file that lists a state's packs. A pack's stem is its file name without the suffix. An audit is a walk over the whole
+// state, which confirms that the newest root lists every pack that is needed.
+
 // DefaultPackBytes is the size of a full pack.
 const DefaultPackBytes = 64 << 20
 
@@ -46,26 +50,26 @@ type Shelf struct {
 	opts Options
 
 	// These fields describe the newest root.
-	saved   *plan
-	trail   *kv.Trail // nil if there is no root
-	copies  int
-	audited bool // a walk over the whole state has confirmed that it needs no other pack
+	savedPlan *plan
+	trail     *kv.Trail // its recent history; nil if there is no root
+	copies    int
+	audited   bool // an audit has confirmed that it needs no other pack
 
 	retired       map[string]retiredPack // by stem
-	pressure      pressure               // at the last save
+	pressure      pressure               // how short disk space was at the last save
 	stagedAt      time.Time              // when the last save began; before that, when the shelf was created
 	lastScanned   string                 // the stem of the pack that was scanned last
-	scanRoundDone bool                   // all packs were scanned since the last walk
+	scanRoundDone bool                   // all packs were scanned since the last audit
 	urgent        urgentScans
 
-	mu       sync.Mutex
-	number   uint64          // of the last new pack
-	reserved map[string]bool // the stems of new packs that no root names yet
-	stats    Stats
+	mu            sync.Mutex
+	number        uint64          // of the last new pack
+	reservedStems map[string]bool // the stems of new packs that no root names yet
+	stats         Stats
 
-	repairs repairs
-	flaws   atomic.Int64
-	removed atomic.Int64
+	repairs     repairs
+	damageCount atomic.Int64
+	removed     atomic.Int64
 	// hasGarbage means that the next save would free space, and needsRepair that it would repair a pack.
 	hasGarbage, needsRepair atomic.Bool
 }
@@ -73,7 +77,7 @@ type Shelf struct {
 // retiredPack is a pack on the disk that the newest root does not name.
 type retiredPack struct {
 	size, diskBytes int64
-	flawed          bool
+	damaged         bool
 }
 
 // New returns a shelf. It does not touch the disk.
@@ -85,7 +89,7 @@ func New(opts Options) *Shelf {
 	if opts.Warn == nil {
 		opts.Warn = func(error) {}
 	}
-	return &Shelf{opts: opts, saved: &plan{}, retired: map[string]retiredPack{}, reserved: map[string]bool{},
+	return &Shelf{opts: opts, savedPlan: &plan{}, retired: map[string]retiredPack{}, reservedStems: map[string]bool{},
 		pressure: lowPressure, stagedAt: time.Now(), repairs: repairs{all: map[*kv.Location]repair{}}}
 }
 
@@ -107,7 +111,7 @@ func (s *Shelf) reserveStem() string {
 	defer s.mu.Unlock()
 	s.number++
 	stem := fmt.Sprintf("%016x-%08x", s.opts.ID, s.number)
-	s.reserved[stem] = true
+	s.reservedStems[stem] = true
 	return stem
 }
 
@@ -115,12 +119,12 @@ func (s *Shelf) reserveStem() string {
 func (s *Shelf) releaseStem(stem string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	was := s.reserved[stem]
-	delete(s.reserved, stem)
+	was := s.reservedStems[stem]
+	delete(s.reservedStems, stem)
 	return was
 }
 
-// Tidy implements snapshot.Shelf. It removes nothing unless a walk has confirmed the newest root.
+// Tidy implements snapshot.Shelf. It removes the packs that are not needed, but only after an audit of the newest root.
 func (s *Shelf) Tidy(needed []snapshot.File) error {
 	if !s.audited {
 		return nil
@@ -130,12 +134,12 @@ func (s *Shelf) Tidy(needed []snapshot.File) error {
 		return err
 	}
 	s.mu.Lock()
-	keep := maps.Clone(s.reserved) // after ReadDir, because an Import may be running
+	keep := maps.Clone(s.reservedStems) // after ReadDir, because an Import may be running
 	s.mu.Unlock()
 	for _, f := range needed {
 		keep[stemOf(f.Name)] = true
 	}
-	suffixes := []string{snapshot.FileSuffix, snapshot.TwinSuffix, flawMarkerSuffix, tempSuffix}
+	suffixes := []string{snapshot.FileSuffix, snapshot.TwinSuffix, damageMarkerSuffix, tempSuffix}
 	for _, name := range names {
 		if stem := stemOf(name); !keep[stem] && slices.Contains(suffixes, name[len(stem):]) {
 			failpoint.Hit("pack-before-delete")
@@ -164,16 +168,16 @@ type Stats struct {
 	Short     bool  // disk space was short at the last save
 	// Untidy means that a save would free space or repair a pack, even if the state has not changed.
 	Untidy bool
-	// NeedsRepair means that a save would repair a pack. It implies Untidy.
+	// NeedsRepair means that a save would repair a pack. It implies the field above.
 	NeedsRepair bool
 }
 
-// Stats returns the shelf's figures.
+// Stats returns the shelf's statistics.
 func (s *Shelf) Stats() Stats {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	stats := s.stats
-	stats.Flaws, stats.Removed, stats.NeedsRepair = s.flaws.Load(), s.removed.Load(), s.needsRepair.Load()
+	stats.Flaws, stats.Removed, stats.NeedsRepair = s.damageCount.Load(), s.removed.Load(), s.needsRepair.Load()
 	stats.Untidy = stats.NeedsRepair || s.hasGarbage.Load()
 	s.repairs.mu.Lock()
 	defer s.repairs.mu.Unlock()
@@ -186,19 +190,19 @@ func (s *Shelf) DiskBytes() int64 { return s.Stats().DiskBytes }
 
 // updateStats recomputes the statistics, and whether a save would free space or repair a pack.
 func (s *Shelf) updateStats() {
-	all, kept := s.saved.sizes()
-	stats := Stats{Packs: len(s.saved.usage), Copies: s.copies, KeptBytes: kept, Short: s.pressure == highPressure}
+	all, kept := s.savedPlan.sizes()
+	stats := Stats{Packs: len(s.savedPlan.usage), Copies: s.copies, KeptBytes: kept, Short: s.pressure == highPressure}
 	stats.Files = int64(s.copies * len(s.retired))
 	s.hasGarbage.Store(s.isWasteful(all, kept) || s.isAuditDue())
 	s.needsRepair.Store(false)
-	for p := range s.saved.usage {
+	for p := range s.savedPlan.usage {
 		stats.Files += int64(len(p.files()))
-		if stats.DiskBytes += p.diskBytes(); p.flawed.Load() || len(p.files()) < s.copies {
+		if stats.DiskBytes += p.diskBytes(); p.damaged.Load() || len(p.files()) < s.copies {
 			s.needsRepair.Store(true)
 		}
 	}
 	for _, r := range s.retired {
-		if stats.DiskBytes += r.diskBytes; r.flawed {
+		if stats.DiskBytes += r.diskBytes; r.damaged {
 			s.needsRepair.Store(true)
 		}
 	}

@@ -17,13 +17,19 @@ import (
 	"paxos/paxos"
 )
 
+// A save has two steps. Stage writes the packs that a state needs, and returns a root: the snapshot file that lists
+// them. Once the root is on disk, Commit makes the Shelf, the manager of the packs, use it.
+//
+// A pack holds changes, each one version of a key. A change is kept while the state contains it, and dead afterwards.
+// To collect a pack is to copy its kept changes to a new pack. The old pack is then retired, and removed later.
+
 // root implements snapshot.Root. It is a state, the plan that assigns its changes to packs, and the batch of new packs
 // that it needs.
 type root struct {
 	*plan
 	batch  batch
 	view   *kv.View
-	walked bool // the plan agrees with a walk over view
+	walked bool // a walk over all of view has confirmed the plan
 }
 
 // LearnersWithoutTwins is the smallest number of learners with which packs need no twins. Smaller clusters need them,
@@ -62,13 +68,13 @@ func (s *Shelf) Stage(state paxos.State, pause snapshot.Pause) (snapshot.Root, e
 	if r.plan, r.walked, err = s.makePlan(view, s.isAuditDue()); err != nil {
 		return nil, err
 	}
-	var fresh int64
+	var newBytes int64
 	for _, c := range r.unsaved {
-		fresh += changeSize(c)
+		newBytes += changeSize(c)
 	}
-	r.batch.isBulk, s.stagedAt = float64(fresh) > bulkRate*time.Since(s.stagedAt).Seconds(), time.Now()
+	r.batch.isBulk, s.stagedAt = float64(newBytes) > bulkRate*time.Since(s.stagedAt).Seconds(), time.Now()
 	// Changes from collected packs get packs of their own, because they tend to live longer than new changes.
-	if err := r.write(r.unsaved, s.collect(r.plan, (room-fresh)/2)); err != nil {
+	if err := r.write(r.unsaved, s.collect(r.plan, (room-newBytes)/2)); err != nil {
 		return nil, errors.Join(err, r.Abort())
 	}
 	r.unsaved = nil
@@ -98,10 +104,10 @@ func (r *root) write(lists ...[]*kv.Change) error {
 		r.usage[p.pack] = usage
 	}
 	for _, p := range r.packs() {
-		if !p.flawed.Load() {
+		if !p.damaged.Load() {
 			continue
 		}
-		if err := p.writeFlawMarker(); err != nil {
+		if err := p.writeDamageMarker(); err != nil {
 			return err
 		}
 	}
@@ -127,14 +133,14 @@ func (r *root) addTwins() error {
 	if Copies(r.view.Members()) == 1 {
 		return nil
 	}
-	single := slices.DeleteFunc(r.packs(), func(p *pack) bool { return len(p.files()) > 1 || p.flawed.Load() })
+	single := slices.DeleteFunc(r.packs(), func(p *pack) bool { return len(p.files()) > 1 || p.damaged.Load() })
 	if err := r.batch.shelf.checkRoom(single); err != nil {
 		return err
 	}
 	for _, p := range single {
 		err := r.batch.addTwin(p, p.locationOf)
 		if isDamage(err) && isDamage(p.verify(p.files()[0], p.locationOf, r.batch.throttle)) {
-			p.markFlawed(err) // the next save rewrites the pack, with a twin
+			p.markDamaged(err) // the next save rewrites the pack, with a twin
 		} else if err != nil {
 			return err
 		}
@@ -183,21 +189,21 @@ func (r *root) Commit() {
 	for _, p := range r.batch.packs {
 		p.move()
 	}
-	for p := range s.saved.usage {
+	for p := range s.savedPlan.usage {
 		if r.usage[p] == nil {
-			p.changes, s.retired[p.stem] = nil, retiredPack{p.size, p.diskBytes(), p.flawed.Load()}
+			p.changes, s.retired[p.stem] = nil, retiredPack{p.size, p.diskBytes(), p.damaged.Load()}
 		}
 	}
 	for p, usage := range r.usage {
 		s.releaseStem(p.stem)
 		delete(s.retired, p.stem) // a fetched root may name it again
 		before := bytes.Repeat([]byte{0xff}, len(usage.kept))
-		if old := s.saved.usage[p]; old != nil {
+		if old := s.savedPlan.usage[p]; old != nil {
 			before = old.kept
 		}
 		p.forgetDead(before, usage.kept)
 	}
-	s.saved, s.trail, s.audited, s.copies = r.plan, r.view.Trail(), r.walked, Copies(r.view.Members())
+	s.savedPlan, s.trail, s.audited, s.copies = r.plan, r.view.Trail(), r.walked, Copies(r.view.Members())
 	s.scanRoundDone = s.scanRoundDone && !r.walked
 	s.forgetRepaired()
 	s.updateStats()

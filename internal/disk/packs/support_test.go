@@ -26,19 +26,19 @@ const (
 
 var cluster = paxos.ClusterID{1}
 
-// testLearner is a state machine with a snapshot.Keeper and tiny packs, on a disk in memory. Its state has no members,
-// so it keeps twins.
+// testLearner is a state machine with tiny packs, on a disk in memory. Its keeper saves the snapshots, and its shelf
+// manages the packs. Its state has no members, so it keeps twins.
 type testLearner struct {
 	*kv.Machine
-	t      testing.TB
-	id     uint64 // the Options.ID of this start
-	disk   *memfs.Disk
-	shelf  *packs.Shelf
-	keeper *snapshot.Keeper
-	opened snapshot.Found
-	log    []paxos.Entry
-	peers  []*testLearner // the learners that supply copies of damaged values
-	volume int64          // the size of the disk, or 0 for no bound
+	t        testing.TB
+	id       uint64 // the Options.ID of this start
+	disk     *memfs.Disk
+	shelf    *packs.Shelf
+	keeper   *snapshot.Keeper
+	opened   snapshot.Found // what the last start found on the disk
+	log      []paxos.Entry
+	peers    []*testLearner // the learners that supply copies of damaged values
+	diskSize int64          // the size of the disk, or 0 for no bound
 }
 
 // newLearner returns a learner with an open session, whose values are still in memory.
@@ -46,7 +46,7 @@ func newLearner(t testing.TB, id uint64) *testLearner {
 	l := &testLearner{t: t, id: id << 32, disk: memfs.NewWith(dataDir)}
 	l.start()
 	for version := paxos.FirstVersion + 1; version <= paxos.Reads; version++ {
-		l.apply(kv.Raise{Version: version})
+		l.apply(kv.Raise{Version: version}) // up to the newest cluster version
 	}
 	l.apply(kv.Open{})
 	return l
@@ -71,7 +71,7 @@ func (l *testLearner) start() {
 	}
 }
 
-func (l *testLearner) room() (int64, error) { return cmp.Or(l.volume, 1<<50) - l.disk.Used(), nil }
+func (l *testLearner) room() (int64, error) { return cmp.Or(l.diskSize, 1<<50) - l.disk.Used(), nil }
 
 // apply applies a command in a slot of its own, and returns its encoded result.
 func (l *testLearner) apply(command any) []byte {
@@ -113,10 +113,10 @@ func (l *testLearner) save() paxos.SnapshotSaved {
 	return saved
 }
 
-// newFilledLearner returns a learner with the given number of keys in packs, and two roots.
+// newFilledLearner returns a learner with the given number of keys in packs, and two saved snapshots.
 func newFilledLearner(t testing.TB, keys int) *testLearner {
 	l := newLearner(t, 1)
-	l.apply(kv.MoveValues{})
+	l.apply(kv.MoveValues{}) // keep the values in packs
 	for key := range keys {
 		l.put(key)
 	}
@@ -140,7 +140,7 @@ func (l *testLearner) flipBit(name string, offset int) {
 	testutil.Must(l.t, err, f.Sync(), f.Close())
 }
 
-// copies returns nil for a learner without peers.
+// copies returns the function that fetches the peers' copies of a value, or nil for a learner without peers.
 func (l *testLearner) copies() func(kv.Head) iter.Seq[string] {
 	if l.peers == nil {
 		return nil
@@ -179,6 +179,6 @@ func (l *testLearner) checkState() {
 		l.t.Fatalf("the state of slot %d is wrong", l.Applied()-1)
 	}
 	if l.Sizes() != model.Sizes() {
-		l.t.Fatalf("the sizes are %+v, not %+v", l.Sizes(), model.Sizes())
+		l.t.Fatalf("sizes = %+v, want %+v", l.Sizes(), model.Sizes())
 	}
 }

@@ -16,6 +16,11 @@ import (
 	"paxos/paxos"
 )
 
+// This file sends the packs of a snapshot to another learner, and receives them. A root is the snapshot file that lists
+// the packs, and which of their values the state keeps. A pack has its values, and then their heads: the keys with the
+// values' sizes and hashes. A stem is a pack's file name without the suffix. A hole is a value that no learner has. The
+// Shelf manages all packs of a learner.
+
 // partSyncBytes is how much of a received pack may be unsynced. A larger sync would delay an acceptor on the same disk.
 const partSyncBytes = 4 << 20
 
@@ -124,9 +129,9 @@ func (t *transfer) bestCopy(f snapshot.File) (best string, err error) {
 		if err = t.verify(f, suffix, func(int64) error { return nil }); !isDamage(err) {
 			return suffix, err
 		}
-		for p := range t.shelf.saved.usage {
+		for p := range t.shelf.savedPlan.usage {
 			if p.stem == stemOf(f.Name) {
-				p.markFlawed(err)
+				p.markDamaged(err)
 			}
 		}
 		if t.shelf.opts.Copies != nil && t.withPack(f, suffix, func(*pack, packFile) error { return nil }) == nil {
@@ -186,8 +191,8 @@ func (t *transfer) Expect(files []snapshot.File) error {
 	maps.DeleteFunc(t.verified, func(stem string, v verifiedPack) bool {
 		return !wanted[stem] || !l.exists(stem+v.suffix)
 	})
-	for p := range t.shelf.saved.usage {
-		if p.flawed.Load() {
+	for p := range t.shelf.savedPlan.usage {
+		if p.damaged.Load() {
 			delete(t.verified, p.stem)
 		}
 	}
@@ -349,8 +354,8 @@ func (r *fetchedRoot) rename(files []snapshot.File) error {
 			obsolete = append(obsolete, twin)
 		}
 		if !v.hasHoles {
-			obsolete = append(obsolete, stem+flawMarkerSuffix)
-		} else if err := (&pack{shelf: s, stem: stem}).writeFlawMarker(); err != nil {
+			obsolete = append(obsolete, stem+damageMarkerSuffix)
+		} else if err := (&pack{shelf: s, stem: stem}).writeDamageMarker(); err != nil {
 			return err
 		}
 		r.transfer.verified[stem] = verifiedPack{suffix: snapshot.FileSuffix, kept: v.kept, hasHoles: v.hasHoles}

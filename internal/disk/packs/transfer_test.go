@@ -17,6 +17,12 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// A testLearner is a state machine with packs on a simulated disk. Its keeper saves, sends and receives snapshots, and
+// its shelf manages the packs. start restarts it, after which opened says what it found.
+//
+// A transfer sends a root, the snapshot file that lists the packs, and then the packs. A pack that is being received
+// has the suffix .part. The receiver's last reply has a State on success, and a reason in Damaged on failure.
+
 const partBytes = 700
 
 // download drives a transfer of a snapshot between two keepers, as the learner role does, in parts of partBytes.
@@ -31,11 +37,11 @@ func newDownload(from *testLearner) *download {
 	return &download{from: from, to: newLearner(from.t, 9)}
 }
 
-func (d *download) isOver() bool { return d.last.State != nil || d.last.Damaged != "" }
+func (d *download) isDone() bool { return d.last.State != nil || d.last.Damaged != "" }
 
 // run transfers at most the given number of parts.
 func (d *download) run(parts int) error {
-	for ; parts > 0 && !d.isOver(); parts-- {
+	for ; parts > 0 && !d.isDone(); parts-- {
 		answers, err := d.from.keeper.Do(paxos.ReadPart{Ask: paxos.SnapshotAsk{Slot: d.last.Slot, Offset: d.last.Next}})
 		testutil.Must(d.from.t, err)
 		p := answers[0].(paxos.PartRead).Part
@@ -76,42 +82,43 @@ func (d *download) checkDurable() {
 	to.log = slices.Clone(d.from.log)
 	to.disk.Crash(memfs.Lose)
 	if to.start(); to.opened.Kept.Slot != d.last.Slot {
-		to.t.Fatalf("found %+v", to.opened)
+		to.t.Fatalf("after a power failure the receiver found %+v, want slot %d", to.opened, d.last.Slot)
 	}
 	for range to.shelf.Stats().Packs {
 		testutil.Must(to.t, to.shelf.Scan(func(int64) error { return nil }))
 	}
 	if to.checkState(); to.shelf.Stats().Flaws > 0 || len(to.files(".twin")) != len(to.files(".pack")) {
-		to.t.Fatalf("%+v in %v", to.shelf.Stats(), to.disk.Files())
+		to.t.Fatalf("Stats = %+v, files %v; want no damage, and a twin for each pack",
+			to.shelf.Stats(), to.disk.Files())
 	}
 }
 
 func TestTransferSendsNoByteTwice(t *testing.T) {
 	d := newDownload(newFilledLearner(t, 60))
-	for parts := 0; !d.isOver(); parts++ {
+	for parts := 0; !d.isDone(); parts++ {
 		if d.from.save(); parts%2 == 1 {
 			d.to.disk.Kill()
 			d.to.start()
 		}
-		if d.restart(2); !d.isOver() && d.last.Have != d.packBytes || parts > 100 {
-			t.Fatalf("after %d bytes: %+v", d.packBytes, d.last)
+		if d.restart(2); !d.isDone() && d.last.Have != d.packBytes || parts > 100 {
+			t.Fatalf("%d bytes were sent, but the receiver replies %+v", d.packBytes, d.last)
 		}
 	}
 	d.checkDurable()
 	d.from.put(1)
 	d.from.save()
 	if d.finish(); d.packBytes != d.from.shelf.DiskBytes()/2 {
-		t.Fatalf("sent %d bytes of %+v", d.packBytes, d.from.shelf.Stats())
+		t.Fatalf("sent %d bytes, want one copy of the packs in %+v", d.packBytes, d.from.shelf.Stats())
 	}
 	if own, other := d.to.save(), d.from.save(); own.Digest != other.Digest {
-		t.Fatalf("%+v and %+v", own, other)
+		t.Fatalf("the receiver saved %+v and the source %+v, want equal digests", own, other)
 	}
 }
 
 func TestTransferEndsUnderWritesAndSaves(t *testing.T) {
 	d := newDownload(newFilledLearner(t, 200))
 	d.to.apply(kv.MoveValues{})
-	for round := 0; !d.isOver() && round < 100; round++ {
+	for round := 0; !d.isDone() && round < 100; round++ {
 		for key := range 5 {
 			d.from.put((5*round + key) % 200)
 		}
@@ -133,7 +140,8 @@ func TestTransferVerifiesEveryValue(t *testing.T) {
 			}
 		}
 		if d.restart(100); d.last.Damaged == "" || flips != 2 || len(d.to.files(".root"))+len(d.to.files(".pack")) > 0 {
-			t.Fatalf("byte %d was wrong %d times: %+v, %v", at, flips, d.last, d.to.disk.Files())
+			t.Fatalf("byte %d was corrupted %d times: reply %+v, files %v; want two tries, a refusal and no files",
+				at, flips, d.last, d.to.disk.Files())
 		}
 		d.alter = nil
 		d.finish()
@@ -151,7 +159,7 @@ func TestTransferFromADamagedSource(t *testing.T) {
 		corrupt(d.from, twin)
 		d = newDownload(d.from)
 		if d.restart(100); d.last.Damaged != "it has no snapshot" {
-			t.Fatalf("%s in both copies: %+v", name, d.last)
+			t.Fatalf("%s in both copies: reply = %+v, want a refusal", name, d.last)
 		}
 	}
 }
@@ -169,7 +177,7 @@ func TestTransferReplacesOnlyTheDamagedPack(t *testing.T) {
 			d.from.save()
 			d.packBytes = 0
 			if d.finish(); d.packBytes > packBytes {
-				t.Fatalf("%s in %v: sent %d bytes", name, suffixes, d.packBytes)
+				t.Fatalf("%s in %v: sent %d bytes, want at most one pack", name, suffixes, d.packBytes)
 			}
 		}
 	}
@@ -192,10 +200,10 @@ func TestTransferKeepsPartsWhenAnotherSourceAnswersAfterRestart(t *testing.T) {
 	parts := d.to.files(".part")
 	d.from = newPeerOf(d.from, 2)
 	if d.restart(100); d.last.Damaged == "" || !slices.Equal(parts, d.to.files(".part")) {
-		t.Fatalf("%+v, %v", d.last, d.to.disk.Files())
+		t.Fatalf("reply = %+v, files %v; want a refusal that keeps the partial packs", d.last, d.to.disk.Files())
 	}
 	if d.finish(); len(d.to.files(".part")) > 0 {
-		t.Fatal(d.to.disk.Files())
+		t.Fatalf("files = %v, want no partial packs", d.to.disk.Files())
 	}
 }
 
@@ -204,7 +212,7 @@ func TestTransferSurvivesAFailureOfAnyOperation(t *testing.T) {
 	old := newPeerOf(from, 2)
 	from.put(1)
 	from.save()
-	for kind, end := range []func(*memfs.Disk){
+	for kind, crash := range []func(*memfs.Disk){
 		(*memfs.Disk).Kill,
 		func(d *memfs.Disk) { d.Crash(memfs.Lose) },
 		func(d *memfs.Disk) { d.Crash(rand.New(rand.NewPCG(uint64(d.Ops()), 1)).IntN) },
@@ -221,9 +229,9 @@ func TestTransferSurvivesAFailureOfAnyOperation(t *testing.T) {
 			if d.run(100) == nil {
 				break
 			}
-			end(d.to.disk)
+			crash(d.to.disk)
 			if d.to.start(); d.to.opened.State == nil || len(d.to.opened.Damaged) > 0 {
-				t.Fatalf("end %d at operation %d: %+v", kind, n, d.to.opened)
+				t.Fatalf("crash mode %d at operation %d: found %+v, want an intact state", kind, n, d.to.opened)
 			}
 			d.restart(100)
 			d.checkDurable()
@@ -240,7 +248,7 @@ func TestTransferWaitsForRoomForBothCopies(t *testing.T) {
 		Room: func() (int64, error) { return room, nil }})
 	testutil.Must(t, err)
 	if d.restart(100); !d.last.NoRoom || d.packBytes > 0 || d.to.keeper.Stats().RefusedBytes != room+1 {
-		t.Fatalf("%+v", d.last)
+		t.Fatalf("reply = %+v, want NoRoom before any pack is sent", d.last)
 	}
 	room++
 	d.finish()
@@ -256,7 +264,8 @@ func TestTransferThatFillsTheDiskLeavesNothing(t *testing.T) {
 			return nil
 		})
 		if d.restart(100); d.last.Damaged == "" || len(d.to.disk.Files()) > 0 || d.to.shelf.DiskBytes() > 0 {
-			t.Fatalf("%s: %+v, %v", suffix, d.last, d.to.disk.Files())
+			t.Fatalf("disk full at %s: reply %+v, files %v; want a refusal and no files",
+				suffix, d.last, d.to.disk.Files())
 		}
 		d.to.disk.Inject(nil)
 		d.finish()
@@ -270,7 +279,7 @@ func TestSaveAfterAnIgnoredTransfer(t *testing.T) {
 	for range 2 { // the second root lets the receiver remove its own packs
 		d.from.save()
 		if d.restart(100); d.last.State == nil {
-			t.Fatal(cmp.Or(d.last.Damaged, "no end"))
+			t.Fatal(cmp.Or(d.last.Damaged, "the transfer did not finish"))
 		}
 		to.apply(kv.Touch{})
 	}
@@ -278,7 +287,7 @@ func TestSaveAfterAnIgnoredTransfer(t *testing.T) {
 	saved := to.save()
 	to.disk.Crash(memfs.Lose)
 	if to.start(); to.opened.Kept != saved {
-		t.Fatalf("%+v", to.opened)
+		t.Fatalf("the start found %+v, want %+v", to.opened, saved)
 	}
 	to.checkState()
 }

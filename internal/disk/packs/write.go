@@ -17,6 +17,10 @@ import (
 	"paxos/internal/kv"
 )
 
+// A pack holds changes, each one version of a key: first the values, then the heads, which are the changes without
+// their values. The Shelf manages all packs of a learner. A root, the snapshot file that lists packs, adopts a new pack
+// when it is saved.
+
 // batch writes new packs. Their changes keep their old locations until move.
 type batch struct {
 	shelf   *Shelf
@@ -24,7 +28,7 @@ type batch struct {
 	written int64
 	packs   []*newPack
 	copies  int  // how many copies each pack gets
-	isBulk  bool // see bulkRate
+	isBulk  bool // a bulk load: keep the packs out of the page cache
 
 	out   *bufio.Writer // writes to the last pack; nil if that pack is finished
 	heads []byte        // the encoded heads of the last pack
@@ -75,7 +79,7 @@ func (b *batch) add(c *kv.Change, value string) error {
 	p.count, p.headsAt, p.changeBytes = p.count+1, p.headsAt+int64(h.Size), p.changeBytes+changeSize(c)
 	if len(value) != int(h.Size) {
 		value, p.holes[p.count-1] = strings.Repeat("\x00", int(h.Size)), true
-		p.flawed.Store(true)
+		p.damaged.Store(true)
 	}
 	_, err := b.out.WriteString(value)
 	return err

@@ -14,13 +14,17 @@ import (
 	"paxos/paxos"
 )
 
+// A salvaged state is a base, which is a saved state, plus the log entries after it. Both come from sources: nodes,
+// snapshots, backups, journals or archives. A hole is a value that the base lacks, and any source may fill it. To spill
+// a value is to move it from memory to a temporary file.
+
 // DamageError is the error of Source.Load for a base that cannot be read. Choose then takes the next best base.
 type DamageError struct{ error }
 
 func (e DamageError) Unwrap() error { return e.error }
 
-// Choose returns a plan whose base, the state to which entries are added, is intact or belongs to a running node. It
-// loads the best base, and plans again if that base is damaged.
+// Choose returns a plan whose base is intact or belongs to a running node. It loads the best base, and plans again if
+// that base is damaged.
 func Choose(ctx context.Context, sources []*Source, o Options) (*Plan, error) {
 	for {
 		holdings := make([]Holding, len(sources))
@@ -63,7 +67,7 @@ type Builder struct {
 	SkipLost bool
 	// Revision, if not 0, ends the replay before the command that would make a higher revision.
 	Revision kv.Revision
-	// Changed, if not nil, is called after each entry that has raised the revision above before.
+	// Changed, if not nil, is called after each entry that has raised the revision. before is the previous revision.
 	Changed func(m *kv.Machine, before kv.Revision) error
 }
 
@@ -75,8 +79,8 @@ type Result struct {
 	Complete paxos.State
 	// Skipped lists the keys that were left out.
 	Skipped []string
-	// Guessed is the first slot that read a lost value, or 0. From that slot on, commands may have had different
-	// effects than in the original cluster.
+	// Guessed is the first slot whose commands read a lost value, for which zeros were substituted, or 0. From that
+	// slot on, commands may have had different effects than in the original cluster.
 	Guessed paxos.Slot
 }
 
@@ -103,7 +107,7 @@ func QuoteKeys(keys []string) string {
 	return strings.Join(quoted, ", ")
 }
 
-// Build loads the base, fills its holes (the values that it lacks) from all sources, and applies the entries.
+// Build loads the base, fills its holes from all sources, and applies the entries.
 func (p *Plan) Build(ctx context.Context, sources []*Source, b Builder) (_ *Result, err error) {
 	defer kv.Catch(&err) // reading a temporary file may fail too
 	base := &Base{State: kv.New().View()}

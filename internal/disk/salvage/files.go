@@ -19,11 +19,13 @@ import (
 	"paxos/paxos"
 )
 
-// nodeFile matches the names of backups, and of a node's files that hold data, also after they were set aside.
+// nodeFile matches the names of backups, and of a node's files that hold data, also after they were set aside. Its
+// groups are the stem (a slot or an id), three alternatives for the kind of file, and a last suffix.
 var nodeFile = regexp.MustCompile(
 	`^(?:([0-9a-f-]+)\.(snapshot|root|pack|twin|wal)|(identity)|.*\.(backup))(\.damaged|(?:\.\d+)?\.aside)?$`)
 
-// Files reads the sources that are files, and keeps them open until Close. It never writes to them.
+// Files turns backups and the files of data directories into sources, from which a state can be salvaged. It keeps the
+// files open until Close, and never writes to them.
 type Files struct {
 	// Load reads a snapshot or a backup. Its error is a DamageError if it wraps a *snapshot.DamageError.
 	Load func(ctx context.Context, name string, file io.ReaderAt) (*Base, error)
@@ -55,19 +57,19 @@ func (f *file) pattern() string {
 }
 
 // Close closes the files. A Result may read its values from them, so call Close only when it is no longer used.
-func (all *Files) Close() {
-	for _, f := range all.open {
+func (fileSet *Files) Close() {
+	for _, f := range fileSet.open {
 		_ = f.Close() // it was only read
 	}
 }
 
-func (all *Files) openFile(path string) (*file, error) {
+func (fileSet *Files) openFile(path string) (*file, error) {
 	opened, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
 	f := &file{File: opened}
-	all.open = append(all.open, f)
+	fileSet.open = append(fileSet.open, f)
 	info, err := opened.Stat()
 	if err != nil {
 		return nil, err
@@ -77,9 +79,9 @@ func (all *Files) openFile(path string) (*file, error) {
 }
 
 // NameOf returns the name of the source that is the same file as path, or "".
-func (all *Files) NameOf(path string) string {
+func (fileSet *Files) NameOf(path string) string {
 	named, _ := os.Stat(path) // on an error it is nil, which matches no file
-	for _, f := range all.open {
+	for _, f := range fileSet.open {
 		if info, err := f.Stat(); err == nil && os.SameFile(info, named) {
 			return f.Name()
 		}
@@ -88,16 +90,16 @@ func (all *Files) NameOf(path string) string {
 }
 
 // Backup returns the source of a backup file. It reads only the file's beginning and end.
-func (all *Files) Backup(path string) (*Source, error) {
-	f, err := all.openFile(path)
+func (fileSet *Files) Backup(path string) (*Source, error) {
+	f, err := fileSet.openFile(path)
 	if err != nil {
 		return nil, err
 	}
-	return all.readState(f), nil
+	return fileSet.readState(f), nil
 }
 
 // Directory returns the sources in the directory of a node or of a machine, or in a directory of backups.
-func (all *Files) Directory(ctx context.Context, dir string) ([]*Source, error) {
+func (fileSet *Files) Directory(ctx context.Context, dir string) ([]*Source, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return nil, err
@@ -106,11 +108,11 @@ func (all *Files) Directory(ctx context.Context, dir string) ([]*Source, error) 
 	for _, entry := range entries {
 		path := filepath.Join(dir, entry.Name())
 		if role := paxos.RoleName(entry.Name()); role == paxos.LearnerRole || role == paxos.AcceptorRole {
-			inner, err := all.Directory(ctx, path)
+			inner, err := fileSet.Directory(ctx, path)
 			if d.sources = append(d.sources, inner...); err != nil {
 				return nil, err
 			}
-		} else if err := all.add(&d, path); err != nil {
+		} else if err := fileSet.add(&d, path); err != nil {
 			return nil, err
 		}
 	}
@@ -125,32 +127,32 @@ type directory struct {
 	bindings []wal.Binding // the cluster and disk ids in the identity files
 }
 
-func (all *Files) add(d *directory, path string) error {
+func (fileSet *Files) add(d *directory, path string) error {
 	parts := nodeFile.FindStringSubmatch(filepath.Base(path))
 	if parts == nil {
 		return nil
 	}
 	kind := parts[2] + parts[3] + parts[4]
 	isPack := "."+kind == snapshot.FileSuffix || "."+kind == snapshot.TwinSuffix
-	f, err := all.openFile(path)
+	f, err := fileSet.openFile(path)
 	if err != nil && isPack && !errors.Is(err, fs.ErrPermission) {
-		all.Warn(err)
+		fileSet.Warn(err)
 		return nil
 	} else if err != nil {
 		return err
 	}
 	switch f.stem, f.isAside = parts[1], strings.HasSuffix(path, wal.AsideSuffix); {
 	case isPack:
-		if all.packs == nil {
-			all.packs = packs.Salvage{}
+		if fileSet.packs == nil {
+			fileSet.packs = packs.Salvage{}
 		}
-		all.packs[f.stem] = append(all.packs[f.stem], &packs.Loose{File: f})
+		fileSet.packs[f.stem] = append(fileSet.packs[f.stem], &packs.Loose{File: f})
 	case kind == "wal":
 		d.segments = append(d.segments, f)
 	case kind == "identity":
 		d.bindings = append(d.bindings, wal.BindingIn(f))
 	default:
-		s := all.readState(f)
+		s := fileSet.readState(f)
 		if filepath.Base(path) == DivergedBackup {
 			s.Offer, s.Base = nil, 0
 			s.Unused = "it is the state of a learner that has stopped for good; name the file to use it"

@@ -9,8 +9,9 @@ import (
 	"paxos/paxos"
 )
 
-// Holes tracks the values that a base lacks. A value is identified by its key, size and hash, so any source may fill a
-// hole, even a source from another cluster.
+// Holes tracks the values that are missing from a base, the saved state that is being salvaged. Each missing value is a
+// hole. Every source, such as another snapshot or a journal, may offer its values to fill the holes. A value is
+// identified by its key, size and hash, so even a source from another cluster will do.
 type Holes struct {
 	missing map[valueID][]*kv.Change
 	spill   kv.Spill
@@ -53,12 +54,12 @@ func (h *Holes) offer(key, value string) error {
 	if !h.lacks(head) {
 		return nil
 	}
-	held := &kv.Location{Pack: memoryPack(strings.Clone(value)), Hash: head.Hash}
-	at, err := h.spill(kv.NewChange(&head, held))
+	inMemory := &kv.Location{Pack: memoryPack(strings.Clone(value)), Hash: head.Hash}
+	at, err := h.spill(kv.NewChange(&head, inMemory))
 	if err != nil {
 		return err
 	} else if at == nil {
-		at = held
+		at = inMemory
 	}
 	h.fill(head, at)
 	return nil
@@ -73,7 +74,8 @@ func (h *Holes) offerChange(c *kv.Change) error {
 	return nil
 }
 
-// SpillIntoHoles is a kv.Spill for reading another state. It keeps only the values that fill holes, and drops the others.
+// SpillIntoHoles is a kv.Spill, a callback for each value of another state that is being read. It keeps only the values
+// that fill holes, and drops the others.
 func (h *Holes) SpillIntoHoles(c *kv.Change) (*kv.Location, error) {
 	return kv.Hole(c.Head().Hash), h.offerChange(c)
 }

@@ -12,7 +12,7 @@ import (
 	"paxos/paxos"
 )
 
-// journal is the source of the readable votes in the journal files (segments) of one acceptor's disk.
+// journal is a Source with the readable votes in the journal files (segments) of one acceptor's disk.
 type journal struct {
 	Source
 	batches []batch // sorted by first slot, once all segments are read
@@ -30,31 +30,32 @@ type batch struct {
 	records     []paxos.AcceptedRecord // nil until they are needed
 }
 
-// readJournals returns a source for each disk that the segments belong to. One directory may hold several: a journal
-// that was set aside has another disk id than the current one.
+// readJournals returns a source for each disk that the segments belong to. A binding is the pair of cluster id and disk
+// id that a file carries. One directory may hold the files of several disks: a journal that was set aside has another
+// disk id than the current one.
 func readJournals(ctx context.Context, segments []*file, bindings []wal.Binding) (sources []*Source, _ error) {
 	journals := map[wal.Binding]*journal{}
 	for _, f := range segments {
 		bindings = append(bindings, wal.BindingIn(f))
 	}
 	for _, f := range segments {
-		part, wreck := readSegment(f.File, f.size, bindings)
+		part, segment := readSegment(f.File, f.size, bindings)
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
-		} else if wreck.Binding == (wal.Binding{}) && wreck.Damaged == 0 {
+		} else if segment.Binding == (wal.Binding{}) && segment.Damaged == 0 {
 			continue // it was never used
 		}
-		j := journals[wreck.Binding]
+		j := journals[segment.Binding]
 		if j == nil {
 			j = &journal{}
-			j.Holding = Holding{Name: f.pattern(), Cluster: wreck.Binding.Cluster, Store: wreck.Binding.Store,
+			j.Holding = Holding{Name: f.pattern(), Cluster: segment.Binding.Cluster, Store: segment.Binding.Store,
 				Optional: f.isAside}
 			j.Vote, j.Offer = j.vote, j.offer
-			journals[wreck.Binding], sources = j, append(sources, &j.Source)
+			journals[segment.Binding], sources = j, append(sources, &j.Source)
 		}
 		j.batches, j.Votes = append(j.batches, part.batches...), append(j.Votes, part.Votes...)
 		j.noteChosen(part.Chosen+1, part.History)
-		if j.damaged += wreck.Damaged; j.damaged > 0 {
+		if j.damaged += segment.Damaged; j.damaged > 0 {
 			j.Damage = human.Count(j.damaged, "place") + " cannot be read"
 		}
 	}
@@ -64,9 +65,10 @@ func readJournals(ctx context.Context, segments []*file, bindings []wal.Binding)
 	return sources, nil
 }
 
+// readSegment indexes the votes of one segment, and skips its damaged parts.
 func readSegment(f *os.File, size int64, bindings []wal.Binding) (*journal, *wal.DamagedSegment) {
 	j := &journal{}
-	wreck := wal.ReadDamagedSegment(f, size, bindings, func(offset int64, kind byte, payload []byte) {
+	segment := wal.ReadDamagedSegment(f, size, bindings, func(offset int64, kind byte, payload []byte) {
 		switch record, _ := paxos.DecodeRecord(paxos.RecordKind(kind), payload); record := record.(type) {
 		case paxos.AcceptedRecord:
 			j.noteVotes(offset, record)
@@ -77,9 +79,9 @@ func readSegment(f *os.File, size int64, bindings []wal.Binding) (*journal, *wal
 		}
 	})
 	for i := range j.batches {
-		j.batches[i].segment = wreck
+		j.batches[i].segment = segment
 	}
-	return j, wreck
+	return j, segment
 }
 
 func (j *journal) noteVotes(offset int64, record paxos.AcceptedRecord) {
@@ -132,7 +134,7 @@ func (j *journal) vote(_ context.Context, slot paxos.Slot, ballot paxos.Ballot) 
 	return nil, fmt.Errorf("%s no longer has its vote for slot %d", j.Name, slot)
 }
 
-// offer implements Source.Offer.
+// offer implements Source.Offer: it fills holes, the values that the salvaged state lacks, from the votes' commands.
 func (j *journal) offer(ctx context.Context, holes *Holes) error {
 	for _, b := range j.batches {
 		if holes.AreFilled() || ctx.Err() != nil {

@@ -8,6 +8,10 @@ import (
 	"paxos/paxos"
 )
 
+// A source is a running node, a snapshot, a backup, a journal or an archive. A Holding describes what one source holds:
+// a base, which is a saved state, or votes, or both. A plan picks one base, and for each later slot the source whose
+// vote is applied to it.
+
 // Options limits a plan.
 type Options struct {
 	// Only names the one source whose base may be taken. No entries are added to it.
@@ -18,16 +22,18 @@ type Options struct {
 	Cluster paxos.ClusterID
 }
 
-// Plan says how to make the newest state from some sources. It refers to them by their indexes.
+// Plan says how to make the newest state from some sources.
 type Plan struct {
+	// Holdings describes what each source holds. The other fields refer to a source by its index here.
 	Holdings []Holding
 	// Foreign says, for each source of another cluster or history, why its base and entries are not used.
 	Foreign map[int]string
 	Cluster paxos.ClusterID
-	// Base is the source of the base, or -1 if the entries begin with the first slot.
+	// Base is the source of the base, or -1 if there is none and the steps begin with the first slot.
 	Base  int
 	Steps []Step
-	// Last is the last slot of the result. Reached is the last slot that the source Furthest proves to be chosen.
+	// Last is the last slot of the result. Reached is the highest slot that any source proves to be chosen, and
+	// Furthest is that source.
 	Last, Reached paxos.Slot
 	Furthest      int
 	// Unused is the last slot with a vote, if that lies beyond Last.
@@ -36,7 +42,7 @@ type Plan struct {
 	options Options
 }
 
-// Step takes some slots from one source.
+// Step takes the votes for a run of consecutive slots from one source.
 type Step struct {
 	Source int
 	Run
@@ -53,16 +59,16 @@ func (e *ConflictError) Error() string {
 // value whenever one of the votes that chose it is among the sources. The error is a *ConflictError.
 func NewPlan(holdings []Holding, o Options) (*Plan, error) {
 	p := &Plan{Holdings: holdings, Foreign: map[int]string{}, Base: -1, options: o}
-	own, err := p.selectSources()
+	selected, err := p.selectSources()
 	if err != nil {
 		return nil, err
 	}
-	for _, i := range own {
+	for _, i := range selected {
 		h := &holdings[i]
 		if h.hasBase() && h.Base > p.Last && (o.Only == "" || h.Name == o.Only) {
 			p.Base, p.Last = i, h.Base
 		}
-		reached := h.reached()
+		reached := h.lastChosen()
 		if o.NoEntries {
 			reached = h.Base
 		}
@@ -70,13 +76,13 @@ func NewPlan(holdings []Holding, o Options) (*Plan, error) {
 			p.Furthest, p.Reached = i, reached
 		}
 	}
-	p.addEntries(own)
+	p.addEntries(selected)
 	return p, nil
 }
 
 // selectSources returns the sources that belong to one cluster and one history, the most trusted first. It records the
 // others in Foreign.
-func (p *Plan) selectSources() (own []int, _ error) {
+func (p *Plan) selectSources() (selected []int, _ error) {
 	var order []int
 	for i := range p.Holdings {
 		if h := &p.Holdings[i]; !h.isBlank() {
@@ -85,28 +91,29 @@ func (p *Plan) selectSources() (own []int, _ error) {
 	}
 	slices.SortStableFunc(order, func(a, b int) int {
 		x, y := &p.Holdings[a], &p.Holdings[b]
-		return cmp.Or(cmp.Compare(p.rank(x), p.rank(y)), cmp.Compare(y.Base, x.Base),
-			cmp.Compare(y.reached(), x.reached()))
+		return cmp.Or(cmp.Compare(p.trustRank(x), p.trustRank(y)), cmp.Compare(y.Base, x.Base),
+			cmp.Compare(y.lastChosen(), x.lastChosen()))
 	})
 	for _, i := range order {
 		h := &p.Holdings[i]
-		rival, why := p.contradiction(own, h)
+		conflicting, why := p.contradiction(selected, h)
 		switch wanted := p.options.Cluster; {
 		case !wanted.IsZero() && !h.Cluster.IsZero() && h.Cluster != wanted:
 			p.Foreign[i] = "of cluster " + h.Cluster.String()
 		case why == "":
-			own, p.Cluster = append(own, i), cmp.Or(p.Cluster, h.Cluster)
+			selected, p.Cluster = append(selected, i), cmp.Or(p.Cluster, h.Cluster)
 		case h.Optional || p.options.Only != "" || p.isReplaced(h.Cluster):
 			p.Foreign[i] = why
 		default:
-			return nil, &ConflictError{p.Holdings[rival].Name, h.Name, why}
+			return nil, &ConflictError{p.Holdings[conflicting].Name, h.Name, why}
 		}
 	}
-	return own, nil
+	return selected, nil
 }
 
-// rank is lowest for the sources that decide which cluster and history count.
-func (p *Plan) rank(h *Holding) int {
+// trustRank orders the sources by trust, lowest first. The most trusted source decides which cluster and history count.
+// A source is optional if the user did not name it.
+func (p *Plan) trustRank(h *Holding) int {
 	switch {
 	case h.Name == p.options.Only:
 		return 0
@@ -127,9 +134,9 @@ func (p *Plan) isReplaced(cluster paxos.ClusterID) bool {
 	})
 }
 
-// contradiction returns the first of sources that h contradicts, and how. why is "" if there is none.
-func (p *Plan) contradiction(sources []int, h *Holding) (rival int, why string) {
-	for _, i := range sources {
+// contradiction returns the first of the selected sources that h contradicts, and how. why is "" if there is none.
+func (p *Plan) contradiction(selected []int, h *Holding) (conflicting int, why string) {
+	for _, i := range selected {
 		switch other := &p.Holdings[i]; {
 		case h.Cluster != other.Cluster && !h.Cluster.IsZero() && !other.Cluster.IsZero():
 			return i, "of cluster " + h.Cluster.String()
@@ -140,21 +147,22 @@ func (p *Plan) contradiction(sources []int, h *Holding) (rival int, why string) 
 	return 0, ""
 }
 
-// addEntries adds steps from the base up to the first slot without a vote.
-func (p *Plan) addEntries(own []int) {
-	var waiting, active []Step
+// addEntries adds steps for the slots after the base, up to the first slot for which no source has a vote. pending has
+// the runs of votes that begin after the current slot, and active those that include it.
+func (p *Plan) addEntries(selected []int) {
+	var pending, active []Step
 	var histories []*paxos.History
-	for _, i := range own {
+	for _, i := range selected {
 		histories = append(histories, p.Holdings[i].History)
 		for _, run := range p.Holdings[i].Votes {
-			waiting, p.Unused = append(waiting, Step{i, run}), max(p.Unused, run.Last)
+			pending, p.Unused = append(pending, Step{i, run}), max(p.Unused, run.Last)
 		}
 	}
-	slices.SortStableFunc(waiting, func(a, b Step) int { return cmp.Compare(a.First, b.First) })
+	slices.SortStableFunc(pending, func(a, b Step) int { return cmp.Compare(a.First, b.First) })
 	for p.options.Only == "" && !p.options.NoEntries {
 		slot := p.Last + 1
-		for len(waiting) > 0 && waiting[0].First <= slot {
-			active, waiting = append(active, waiting[0]), waiting[1:]
+		for len(pending) > 0 && pending[0].First <= slot {
+			active, pending = append(active, pending[0]), pending[1:]
 		}
 		active = slices.DeleteFunc(active, func(s Step) bool { return s.Last < slot })
 		best, found := p.highestVote(active, slot, histories)
@@ -171,8 +179,9 @@ func (p *Plan) addEntries(own []int) {
 	}
 }
 
-// highestVote returns the vote with the highest ballot. It skips a vote if a history proves that the slot's chosen
-// value has another author. An archived entry wins, because it is known to be chosen.
+// highestVote returns the vote with the highest ballot. A history records, for each chosen slot, which leader created
+// its value (the author). A vote for a value of a different author was not chosen, and is skipped. An entry from an
+// archive always wins, because it is known to be chosen.
 func (p *Plan) highestVote(votes []Step, slot paxos.Slot, histories []*paxos.History) (best Step, found bool) {
 	for _, vote := range votes {
 		if p.Holdings[vote.Source].Archived {

@@ -10,13 +10,13 @@ import (
 
 var ourCluster, otherCluster = paxos.ClusterID{1}, paxos.ClusterID{2}
 
-// baseHolding returns a source with a state that ends at slot.
+// baseHolding describes a source with a base: a saved state that ends at slot.
 func baseHolding(name string, slot paxos.Slot) Holding {
 	return Holding{Name: name, Cluster: ourCluster, Base: slot}
 }
 
-// journalHolding returns a source with votes for the slots first to last. round is their ballot's number and their
-// author.
+// journalHolding describes a source with votes for the slots first to last. round is their ballot's number, and also
+// identifies the leader that created their values (the author).
 func journalHolding(name string, first, last paxos.Slot, round paxos.Number) Holding {
 	return Holding{Name: name, Cluster: ourCluster, Votes: []Run{{first, last, paxos.Ballot{Number: round}, round}}}
 }
@@ -54,7 +54,7 @@ func summarizePlan(holdings []Holding, o Options) string {
 func TestPlan(t *testing.T) {
 	damaged := func(h *Holding) { h.Damage = "a flipped byte" }
 	foreign := func(h *Holding) { h.Cluster = otherCluster }
-	aside := func(h *Holding) { h.Optional = true }
+	optional := func(h *Holding) { h.Optional = true } // not named by the user
 	for _, c := range []struct {
 		name, want string
 		holdings   []Holding
@@ -66,23 +66,24 @@ func TestPlan(t *testing.T) {
 		{"a gap", "a j:6-7", []Holding{baseHolding("a", 5), journalHolding("j", 6, 7, 1),
 			journalHolding("k", 9, 9, 1)}},
 		{"a damaged base", "a older", []Holding{baseHolding("a", 5), baseHolding("b", 9).with(damaged)}},
-		{"journals pass it", "a j:6-9",
+		{"votes replace a damaged base", "a j:6-9",
 			[]Holding{baseHolding("a", 5), baseHolding("b", 9).with(damaged), journalHolding("j", 1, 9, 1)}},
 		{"another cluster", "conflict", []Holding{baseHolding("a", 5), journalHolding("j", 6, 9, 1).with(foreign)}},
-		{"another cluster aside", "a", []Holding{baseHolding("a", 5), baseHolding("b", 9).with(foreign).with(aside)}},
+		{"optional, other cluster", "a",
+			[]Holding{baseHolding("a", 5), baseHolding("b", 9).with(foreign).with(optional)}},
 		{"a replaced cluster", "a", []Holding{baseHolding("b", 5).with(foreign),
 			baseHolding("a", 90).with(func(h *Holding) { h.Replaces = []paxos.ClusterID{otherCluster} })}},
 		{"another history", "conflict",
 			[]Holding{baseHolding("a", 5).with(withHistory(1, 6)), baseHolding("b", 9).with(withHistory(3, 10))}},
-		{"another history aside", "a",
+		{"optional, other history", "a",
 			[]Holding{baseHolding("a", 5).with(withHistory(1, 6)),
-				journalHolding("j", 1, 9, 3).with(withHistory(3, 10)).with(aside)}},
+				journalHolding("j", 1, 9, 3).with(withHistory(3, 10)).with(optional)}},
 		{"a vote that was not chosen", "a j:6-7 older",
 			[]Holding{baseHolding("a", 5), journalHolding("j", 6, 7, 3).with(withHistory(3, 9)),
 				journalHolding("k", 8, 8, 1)}},
 	} {
 		if got := summarizePlan(c.holdings, Options{}); got != c.want {
-			t.Errorf("%s: the plan is %q, not %q", c.name, got, c.want)
+			t.Errorf("%s: plan = %q, want %q", c.name, got, c.want)
 		}
 	}
 }
@@ -91,7 +92,7 @@ func TestClusterOptionSelectsAReplacedCluster(t *testing.T) {
 	successor := Holding{Name: "b", Cluster: otherCluster, Base: 90, Replaces: []paxos.ClusterID{ourCluster}}
 	holdings := []Holding{baseHolding("a", 5), journalHolding("j", 1, 9, 1), successor}
 	if got := summarizePlan(holdings, Options{Cluster: ourCluster}); got != "a j:6-9" {
-		t.Errorf("the plan is %q", got)
+		t.Errorf("plan = %q, want a j:6-9", got)
 	}
 }
 
@@ -99,7 +100,7 @@ func TestOptionsLeaveTheEntriesOut(t *testing.T) {
 	holdings := []Holding{baseHolding("a", 5), baseHolding("b", 7), journalHolding("j", 1, 9, 1)}
 	for o, want := range map[Options]string{{Only: "a"}: "a", {NoEntries: true}: "b"} {
 		if got := summarizePlan(holdings, o); got != want {
-			t.Errorf("%+v: the plan is %q, not %q", o, got, want)
+			t.Errorf("%+v: plan = %q, want %q", o, got, want)
 		}
 	}
 }

@@ -14,7 +14,7 @@ import (
 // spillEvery is how many bytes of commands are applied before their values are moved out of memory.
 const spillEvery = 64 << 20
 
-// replay applies entries to a base.
+// replay applies log entries to a base, the saved state that is being salvaged.
 type replay struct {
 	Builder
 	machine   *kv.Machine
@@ -95,7 +95,8 @@ func (r *replay) applyPart(before *kv.View, entry paxos.Entry) (err error) {
 	return err
 }
 
-// apply applies an entry. With skipLost, it substitutes zeros for each lost value that the entry reads.
+// apply applies an entry. The entry may read a hole: a value that is damaged in all sources. With skipLost, apply
+// substitutes zeros for that value, and otherwise it fails.
 func (r *Result) apply(m *kv.Machine, entry paxos.Entry, skipLost bool) error {
 	digest := entry.Value.Digest()
 	r.Digest = sha256.Sum256(append(r.Digest[:], digest[:]...))

@@ -8,15 +8,16 @@ import (
 	"paxos/paxos"
 )
 
-// Source is a running node, a snapshot, a backup, a journal or an archive. Functions that do not apply to its kind are
-// nil.
+// Source is something from which a part of a lost cluster's state can be salvaged: a running node, a snapshot, a
+// backup, a journal or an archive. It may have a base (a saved state), votes for later slots, or both. Functions that
+// do not apply to its kind are nil.
 type Source struct {
 	Holding
-	// Load returns the source's state. A value that the source lacks is a kv.Hole. Load is called once.
+	// Load returns the source's state. A value that the source lacks is a hole (kv.Hole). Load is called once.
 	Load func(context.Context) (*Base, error)
 	// Vote returns the value of a vote in Holding.Votes. Slots ascend from call to call.
 	Vote func(ctx context.Context, slot paxos.Slot, ballot paxos.Ballot) (*paxos.Value, error)
-	// Offer fills the holes for which the source has values. It skips damaged parts without an error.
+	// Offer fills the holes of a state with the values that this source has. It skips damaged parts without an error.
 	Offer func(context.Context, *Holes) error
 	// Check verifies the state after an entry from Vote against the source's own record of that state.
 	Check func(*kv.Machine) error
@@ -67,7 +68,8 @@ type Holding struct {
 	Chosen paxos.Slot
 }
 
-// Run is the votes of one ballot, for values of one author, in consecutive slots.
+// Run describes the votes of one ballot in consecutive slots. All their values have the same Author, the leader that
+// created them.
 type Run struct {
 	First, Last paxos.Slot
 	Ballot      paxos.Ballot
@@ -93,8 +95,8 @@ func (h *Holding) Describe(next paxos.Slot, members paxos.Members, eras []paxos.
 	}
 }
 
-// reached returns the last slot that the source proves to be chosen.
-func (h *Holding) reached() paxos.Slot { return max(h.Base, h.Chosen, max(h.History.End(), 1)-1) }
+// lastChosen returns the last slot that the source proves to be chosen.
+func (h *Holding) lastChosen() paxos.Slot { return max(h.Base, h.Chosen, max(h.History.End(), 1)-1) }
 
 func (h *Holding) hasBase() bool { return h.Base > 0 && h.Damage == "" }
 

@@ -15,7 +15,9 @@ import (
 	"paxos/paxos"
 )
 
-// savedState is a source that is a backup, a snapshot, or a root: a snapshot whose values are in packs.
+// savedState is a Source that is a file with a saved state: a backup, a snapshot, or a root. A root is a snapshot that
+// has only the keys, and whose values are in packs. A value that a loaded state lacks is a hole, and any source may
+// offer its values to fill holes.
 type savedState struct {
 	Source
 	files  *Files
@@ -25,10 +27,10 @@ type savedState struct {
 }
 
 // readState describes a file as a source. It reads all of a root, but only the ends of any other file.
-func (all *Files) readState(f *file) *Source {
-	s := &savedState{files: all, file: f}
+func (fileSet *Files) readState(f *file) *Source {
+	s := &savedState{files: fileSet, file: f}
 	s.Holding = Holding{Name: f.Name(), Optional: f.isAside, Saved: f.modified}
-	s.Load, s.Offer = s.loadWhole, s.offerWhole
+	s.Load, s.Offer = s.loadSnapshot, s.offerSnapshotValues
 	header, _, err := snapshot.Ends(f, f.size, f.Name())
 	slot, _ := strconv.ParseUint(f.stem, 16, 64) // the name has the slot, even if the file is damaged
 	s.Cluster, s.Base = header.Cluster, max(header.Slot, paxos.Slot(slot))
@@ -36,7 +38,7 @@ func (all *Files) readState(f *file) *Source {
 	if _, _ = f.ReadAt(head, 0); err == nil && snapshot.IsRoot(head) {
 		err = s.inspectRoot()
 	} else if err == nil {
-		s.inspectWhole()
+		s.inspectSnapshot()
 	}
 	if err != nil {
 		s.Damage = err.Error()
@@ -62,9 +64,9 @@ func (s *savedState) inspectRoot() (err error) {
 
 var errStopEarly = errors.New("the rest is not needed")
 
-// inspectWhole reads the header of a state that contains its values. It ignores errors, because Load reports them
+// inspectSnapshot reads the header of a state that contains its values. It ignores errors, because Load reports them
 // better.
-func (s *savedState) inspectWhole() {
+func (s *savedState) inspectSnapshot() {
 	from := &snapshot.Stoppable{Reader: s.file.reader()}
 	_, _, _, _ = snapshot.Load(from, s.Name, func(r io.Reader) (paxos.State, error) {
 		defer from.Stop(errStopEarly)
@@ -89,7 +91,7 @@ func (s *savedState) readHeader(r io.Reader) error {
 	return err
 }
 
-func (s *savedState) loadWhole(ctx context.Context) (*Base, error) {
+func (s *savedState) loadSnapshot(ctx context.Context) (*Base, error) {
 	base, err := s.files.Load(ctx, s.Name, s.file)
 	pathErr, _ := errors.AsType[*fs.PathError](err)
 	if errors.As(err, new(*snapshot.DamageError)) || pathErr != nil && pathErr.Path == s.file.Name() {
@@ -98,8 +100,8 @@ func (s *savedState) loadWhole(ctx context.Context) (*Base, error) {
 	return base, err
 }
 
-// offerWhole fills holes from the file's values, up to the first damage.
-func (s *savedState) offerWhole(ctx context.Context, holes *Holes) error {
+// offerSnapshotValues fills holes from the file's values, up to the first damage.
+func (s *savedState) offerSnapshotValues(ctx context.Context, holes *Holes) error {
 	from := &snapshot.Stoppable{Reader: s.file.reader()}
 	_, _, _, _ = snapshot.Load(from, s.Name, func(r io.Reader) (paxos.State, error) {
 		return kv.ReadSpilling(r, func(c *kv.Change) (*kv.Location, error) {

@@ -9,38 +9,39 @@ import (
 	"paxos/internal/base/human"
 )
 
-// Sources returns a line for each source: what it has, and why it is left out if it is.
+// Sources returns a line for each source, such as a backup or a journal: what the source has, and why the plan leaves
+// it out if it does.
 func (p *Plan) Sources() (lines []string) {
 	for i, h := range p.Holdings {
-		has := "nothing"
+		text := "nothing"
 		if h.Base > 0 {
-			has = fmt.Sprintf("a state of slot %d", h.Base)
+			text = fmt.Sprintf("a state of slot %d", h.Base)
 		} else if h.Archived && len(h.Votes) > 0 {
-			has = fmt.Sprintf("the log from slot %d to %d", h.Votes[0].First, h.Votes[0].Last)
+			text = fmt.Sprintf("the log from slot %d to %d", h.Votes[0].First, h.Votes[0].Last)
 		} else if h.Archived {
-			has = "no log to add"
+			text = "no log to add"
 		} else if len(h.Votes) > 0 {
 			first := slices.MinFunc(h.Votes, func(a, b Run) int { return cmp.Compare(a.First, b.First) })
 			last := slices.MaxFunc(h.Votes, func(a, b Run) int { return cmp.Compare(a.Last, b.Last) })
-			has = fmt.Sprintf("votes from slot %d to %d", first.First, last.Last)
+			text = fmt.Sprintf("votes from slot %d to %d", first.First, last.Last)
 		} else if h.Chosen > 0 {
-			has = fmt.Sprintf("no votes to add; it knows of slot %d", h.Chosen)
+			text = fmt.Sprintf("no votes to add; it knows of slot %d", h.Chosen)
 		}
 		if h.Damage != "" {
-			has += "; DAMAGED: " + h.Damage
+			text += "; DAMAGED: " + h.Damage
 		}
 		if why := p.Foreign[i]; why != "" {
-			has += "; LEFT OUT: it is " + why
+			text += "; LEFT OUT: it is " + why
 		}
-		if has = " has " + has; h.Unused != "" {
-			has = " is LEFT OUT: " + h.Unused
+		if text = " has " + text; h.Unused != "" {
+			text = " is LEFT OUT: " + h.Unused
 		}
-		lines = append(lines, human.Cell(h.Name)+has)
+		lines = append(lines, human.Cell(h.Name)+text)
 	}
 	return lines
 }
 
-// Result says how the state is made.
+// Result says how the state is made: from which saved state (the base), and how many later slots.
 func (p *Plan) Result() string {
 	switch {
 	case p.Last == 0:
@@ -86,7 +87,7 @@ func (p *Plan) Warnings(now time.Time) (lines []string) {
 	return lines
 }
 
-// Shortfall explains IsOlder.
+// Shortfall returns the warning for a result that lacks slots which a source proves to be chosen.
 func (p *Plan) Shortfall() string {
 	h := &p.Holdings[p.Furthest]
 	text := fmt.Sprintf("the result ends at slot %d, but %s shows that the cluster reached slot %d", p.Last,

@@ -16,13 +16,13 @@ func TestFileIsInTMPDIRAndHasNoName(t *testing.T) {
 	}
 	defer file.Close()
 	if left, _ := os.ReadDir(dir); filepath.Dir(file.Name()) != dir || len(left) > 0 {
-		t.Errorf("the file is %s, and %s has %v", file.Name(), dir, left)
+		t.Errorf("created %s; want it in %s, and unlinked, but found %v", file.Name(), dir, left)
 	}
 	if _, err := Create(1 << 60); err == nil || !strings.Contains(err.Error(), dir) {
-		t.Errorf("a file that cannot fit: %v", err)
+		t.Errorf("Create of a file that cannot fit = %v, want an error that names the directory", err)
 	}
 	t.Setenv("TMPDIR", filepath.Join(dir, "missing"))
 	if _, err := Create(0); err == nil {
-		t.Error("another directory took the place of TMPDIR")
+		t.Error("Create succeeded although TMPDIR does not exist")
 	}
 }

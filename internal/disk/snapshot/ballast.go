@@ -12,8 +12,8 @@ const (
 	// ballastName has the suffix of unfinished files, so that a start on a full disk may remove it.
 	ballastName = "ballast.tmp"
 	// The ballast has minBallast bytes, which is more than Options.Room leaves to other files. It adds 1/ballastDivisor
-	// of the size of the keeper's files, for the values that a save copies out of sparse packs. A keeper with less than
-	// minBallast bytes of files needs no ballast.
+	// of the size of the learner's snapshots and packs, for the values that a save copies out of mostly empty packs. A
+	// learner with less than minBallast bytes of such files needs no ballast.
 	minBallast     = 4 << 20
 	ballastDivisor = 8
 	maxBallast     = 36 << 20
@@ -66,7 +66,8 @@ func (k *Keeper) dropBallast() error {
 	return k.remove([]string{ballastName})
 }
 
-// resizeBallast resizes the ballast in proportion to the keeper's files. It grows only as far as the disk has room.
+// resizeBallast resizes the ballast in proportion to the snapshots and packs. It grows only as far as the disk has
+// room.
 func (k *Keeper) resizeBallast() error {
 	b, files := &k.ballast, k.stats.diskBytes.Load()
 	room, err := k.room()

@@ -11,7 +11,7 @@ import (
 
 // A root is a snapshot file that lists data files (see shelf.go). It is sent like a snapshot. Its data files follow in
 // order, at offsets that begin at the root's size. The receiver skips the bytes that it already has, so little is lost
-// if the source moves on to a newer root.
+// if the source moves on to a newer root. The Keeper, which manages a learner's snapshots, runs both ends.
 
 // incomingFiles is the second phase of a transfer, which begins when a root has arrived.
 type incomingFiles struct {
@@ -116,7 +116,7 @@ func (k *Keeper) admit(m paxos.WritePart) ([]paxos.Message, error) {
 		return refusalReply(m, fmt.Sprintf("%d bytes of another learner's files are here", inventory.Unrelated)), nil
 	}
 	k.refusedSources = nil
-	if err := cmp.Or(k.tidy(), k.transfer.Expect(files.list)); err != nil {
+	if err := cmp.Or(k.removeUnusedFiles(), k.transfer.Expect(files.list)); err != nil {
 		return nil, err
 	}
 	if refusal, err := k.checkRoom(m, inventory.Needed+roomToLeave(inventory.Needed)); refusal != nil || err != nil {
@@ -144,8 +144,8 @@ func (k *Keeper) completeRoot(m paxos.WritePart) ([]paxos.Message, error) {
 	return k.finishTransfer(m, root.State())
 }
 
-// dropFiles removes the files of an unfinished transfer, unless the transfer is of a later slot.
-func (k *Keeper) dropFiles(slot paxos.Slot) error {
+// dropTransferFiles removes the files of an unfinished transfer, unless the transfer is of a later slot.
+func (k *Keeper) dropTransferFiles(slot paxos.Slot) error {
 	i := k.incoming
 	if k.transfer == nil || i != nil && i.slot > slot {
 		return nil

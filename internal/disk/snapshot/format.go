@@ -130,15 +130,16 @@ type fileID struct {
 	digest paxos.Digest
 }
 
-// keptFile is a complete snapshot or root.
+// keptFile is a complete snapshot on the disk. It may be a root: a snapshot that lists packs instead of holding values.
 type keptFile struct {
 	fileID
-	root  *rootInfo // nil for a snapshot
+	root  *rootInfo // nil unless it is a root
 	saved time.Time // zero if unknown
-	// incomparable is as in paxos.SnapshotSaved. It is known only for the newest file.
+	// incomparable means that the digest depends on this learner's settings, so it cannot be compared with other
+	// learners' digests. It is known only for the newest file.
 	incomparable bool
 	unverified   bool // Open did not verify it, because it is large
-	interim      bool // see interim.go
+	interim      bool // saved because time has passed; does not allow truncation
 }
 
 func isIncomparable(state paxos.State) bool {

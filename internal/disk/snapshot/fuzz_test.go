@@ -44,7 +44,8 @@ func readFuzzedState(r io.Reader) (paxos.State, error) {
 	return testState{applied: paxos.Slot(binary.LittleEndian.Uint64(head[:])), body: body.Bytes()}, nil
 }
 
-// payloadOf returns the payload of an intact snapshot file, and the length of its trailer.
+// payloadOf returns the payload of an intact snapshot file, and the length of its trailer. The file has a header of 64
+// bytes, chunks that begin with their length and CRC (8 bytes), and a trailer of 48 that begins with all ones.
 func payloadOf(content []byte) (whole []byte, end int) {
 	b := content[64:]
 	for n := binary.LittleEndian.Uint32(b); n != 1<<32-1; n = binary.LittleEndian.Uint32(b) {
@@ -76,8 +77,8 @@ func FuzzContainer(f *testing.F) {
 	longer := savedFileBytes(f, testState{applied: 8, body: []byte("and more")}, 0)
 	longer[64+8+8]-- // the state's length
 	add(longer)
-	f.Fuzz(func(t *testing.T, content []byte, sealed bool) {
-		if sealed {
+	f.Fuzz(func(t *testing.T, content []byte, fixChecksums bool) {
+		if fixChecksums {
 			content = snapshot.Sealed(content)
 		}
 		disk := memfs.NewWith(dataDir)
@@ -90,7 +91,7 @@ func FuzzContainer(f *testing.F) {
 			var unknown *snapshot.UnknownError
 			var foreign *snapshot.ForeignError
 			if !errors.As(err, &unknown) && !errors.As(err, &foreign) {
-				t.Fatalf("neither a snapshot nor refused: %v", err)
+				t.Fatalf("Open = %v, want nil, an UnknownError or a ForeignError", err)
 			}
 			if now, err := disk.Content(name); err != nil || !bytes.Equal(now, content) {
 				t.Fatalf("Open refused the file, but changed it: %v", err)

@@ -34,9 +34,9 @@ func TestMain(m *testing.M) {
 const dataDir = "/data"
 
 var (
-	testCluster = paxos.ClusterID{1, 2, 3}
-	testStamp   = paxos.Stamp{Number: 1, Acceptors: 7}
-	errPower    = errors.New("the power is gone")
+	testCluster     = paxos.ClusterID{1, 2, 3}
+	testStamp       = paxos.Stamp{Number: 1, Acceptors: 7}
+	errPowerFailure = errors.New("power failure")
 )
 
 // testState is a state that consists of arbitrary bytes. It is encoded as applied and len(body), 8 bytes each, and
@@ -64,6 +64,7 @@ func (s testState) WriteTo(w io.Writer) (n int64, err error) {
 	return n, err
 }
 
+// errUnreadable is the error for a body that begins with "unreadable", which stands for a newer release's state.
 var errUnreadable = errors.New("version 9 is unknown")
 
 func readTestState(r io.Reader) (paxos.State, error) {
@@ -126,13 +127,14 @@ func mustSave(t testing.TB, k *snapshot.Keeper, s paxos.State) paxos.SnapshotSav
 	return saved
 }
 
+// readPart asks the keeper, which manages the snapshots, for a part of a snapshot, as the learner l2 would.
 func readPart(t testing.TB, k *snapshot.Keeper, slot paxos.Slot, offset paxos.Number) paxos.SnapshotPart {
 	t.Helper()
 	answers, err := k.Do(paxos.ReadPart{To: "l2", Ask: paxos.SnapshotAsk{Slot: slot, Offset: offset}})
 	testutil.Must(t, err)
 	read := answers[0].(paxos.PartRead)
 	if len(answers) != 1 || read.To != "l2" {
-		t.Fatalf("%d answers, the first to %s", len(answers), read.To)
+		t.Fatalf("got %d answers, the first to %s; want one to l2", len(answers), read.To)
 	}
 	return read.Part
 }
@@ -166,7 +168,7 @@ func failFrom(disk *memfs.Disk, n int) {
 	last := disk.Ops() + n
 	disk.Inject(func(op memfs.Op) *memfs.Fault {
 		if op.N >= last {
-			return &memfs.Fault{Err: errPower, Short: op.Size / 2}
+			return &memfs.Fault{Err: errPowerFailure, Short: op.Size / 2}
 		}
 		return nil
 	})
@@ -176,7 +178,7 @@ func failFrom(disk *memfs.Disk, n int) {
 func crashModes() map[string]func(int) int {
 	list := map[string]func(int) int{"nothing": memfs.Lose, "everything": memfs.Keep}
 	for seed := range uint64(4) {
-		list[fmt.Sprint("dice ", seed)] = rand.New(rand.NewPCG(seed, 7)).IntN
+		list[fmt.Sprint("a random part, seed ", seed)] = rand.New(rand.NewPCG(seed, 7)).IntN
 	}
 	return list
 }

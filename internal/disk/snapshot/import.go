@@ -11,6 +11,9 @@ import (
 	"paxos/paxos"
 )
 
+// The Keeper manages a learner's snapshots. For a large state it saves a root: a snapshot file that lists data files
+// (packs), and has the rest of the state as its body. A Shelf manages these data files.
+
 // Importer is a Shelf that can import a state that does not fit into memory. Any goroutine may call its methods.
 type Importer interface {
 	// ImportState decodes a state, and streams its values into data files, which a later save of the state adopts.
@@ -44,8 +47,8 @@ type Imported struct {
 	Discard func() error
 }
 
-// Import is like Load, but writes the values of a large state to the keeper's directory instead of memory. It also
-// returns errors of that disk. Any goroutine may call it, but only one at a time.
+// Import reads a backup like Load, but writes the values of a large state to the keeper's directory instead of memory.
+// It also returns errors of that disk. Any goroutine may call it, but only one at a time.
 func (k *Keeper) Import(from io.Reader, name string, mode ImportMode) (Imported, error) {
 	if k.opts.Skims && mode != ToCompare {
 		return k.importSkimmed(from, name)

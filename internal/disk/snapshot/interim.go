@@ -32,8 +32,9 @@ func (k *Keeper) snapshotToSend() keptFile {
 	return k.kept[0]
 }
 
-// stageMarked is like stage, but first writes the marker of an interim snapshot. After an error no marker is left.
-func (k *Keeper) stageMarked(name string, h Header, m paxos.SaveSnapshot) (w keptFile, root Root, err error) {
+// stageWithMarker writes a state to a temporary file. For an interim snapshot, it first writes the marker. After an
+// error no marker is left.
+func (k *Keeper) stageWithMarker(name string, h Header, m paxos.SaveSnapshot) (w keptFile, root Root, err error) {
 	if !m.Interim {
 		return k.stage(name, h, m.State)
 	}

@@ -12,6 +12,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// The keeper keeps two regular snapshots, and at most one newer interim snapshot, which has a marker file (.interim).
+// To promote an interim snapshot is to make it regular. stateAt(slot, size) returns a test state.
+
 func saveInterim(k *snapshot.Keeper, slot paxos.Slot) (paxos.SnapshotSaved, error) {
 	answers, err := k.Do(paxos.SaveSnapshot{Cluster: testCluster, Config: testStamp,
 		State: stateAt(slot, 900), Interim: true})
@@ -39,9 +42,9 @@ func wantKept(t *testing.T, disk *memfs.Disk, want ...paxos.Slot) {
 	t.Helper()
 	_, found := openKeeper(t, disk)
 	got := []paxos.Slot{found.Kept.Previous, found.Kept.Slot, found.Kept.Interim}
-	marks := int(min(want[2], 1))
+	markers := int(min(want[2], 1))
 	if !slices.Equal(got, want) || !equalState(found.State, stateAt(slices.Max(want), 900)) ||
-		len(filesWithSuffix(disk, ".interim")) != marks || len(filesWithSuffix(disk, ".snapshot")) != 2+marks {
+		len(filesWithSuffix(disk, ".interim")) != markers || len(filesWithSuffix(disk, ".snapshot")) != 2+markers {
 		t.Errorf("kept %v, want %v: %v", got, want, disk.Files())
 	}
 }
@@ -49,7 +52,7 @@ func wantKept(t *testing.T, disk *memfs.Disk, want ...paxos.Slot) {
 func TestInterimSnapshotReplacesOnlyInterimSnapshots(t *testing.T) {
 	disk, k := newDiskWithInterim(t)
 	if offered := readPart(t, k, 0, 0).Slot; offered != 4 {
-		t.Errorf("other learners get slot %d", offered)
+		t.Errorf("other learners are sent slot %d, want the regular snapshot 4", offered)
 	}
 	wantKept(t, disk.Clone(), 2, 4, 6)
 	mustSave(t, k, stateAt(7, 900))
@@ -91,7 +94,7 @@ func TestInterimSnapshotStaysInterimAfterPowerFailure(t *testing.T) {
 				wantKept(t, disk, 2, 4, 6)
 			}
 			if t.Failed() {
-				t.Fatalf("the power went at operation %d, and %s survived", n, name)
+				t.Fatalf("power failure at operation %d; unsynced data that survived: %s", n, name)
 			}
 		}
 	}

@@ -29,7 +29,7 @@ type Options struct {
 	Raise func(paxos.Number) error
 	// Decode must read exactly the bytes that State.WriteTo wrote. An error means that it does not understand them.
 	Decode func(io.Reader) (paxos.State, error)
-	// Skims says that Decode returns Skimmed states.
+	// Skims says that Decode skips most of a state's data, which is read from the file again later (see Skimmed).
 	Skims bool
 	// Shelf, if not nil, may keep a state in data files of its own. The snapshot file is then a root, which lists them.
 	Shelf Shelf
@@ -47,12 +47,12 @@ type Sizes struct {
 	Previous int // the size of the largest previous snapshot that Open verifies
 }
 
-// Verifying a previous snapshot above previousBytes would double the time of a start. Such a file stays on the disk in
-// case the newest one is damaged, but it is not reported, so the acceptors do not count it for truncation.
-const previousBytes = 128 << 20
+// Verifying a previous snapshot above maxVerifiedPreviousBytes would double the time of a start. Such a file stays on
+// the disk in case the newest one is damaged, but it is not reported, so the acceptors do not count it for truncation.
+const maxVerifiedPreviousBytes = 128 << 20
 
 func (s Sizes) withDefaults() Sizes {
-	return Sizes{cmp.Or(s.Chunk, ChunkBytes), cmp.Or(s.Sync, syncBytes), cmp.Or(s.Previous, previousBytes)}
+	return Sizes{cmp.Or(s.Chunk, ChunkBytes), cmp.Or(s.Sync, syncBytes), cmp.Or(s.Previous, maxVerifiedPreviousBytes)}
 }
 
 // Found describes the snapshots that Open found.
@@ -72,26 +72,28 @@ type Found struct {
 //
 // At a start, the newest snapshot is verified while it is decoded. An older one is verified too, unless it exceeds 128
 // MiB; it is then kept, but does not count for truncation.
+//
+// It keeps the newest two regular snapshots, and perhaps a newer interim one, which does not count for truncation.
 type Keeper struct {
 	opts         Options
 	kept         []keptFile   // newest first
-	unusable     []paxos.Slot // roots that are damaged, or name damaged files; see tidy
+	unusable     []paxos.Slot // roots that are damaged, or name damaged files
 	incoming     *incomingSnapshot
-	offer        fileID       // see paxos.SaveOffer; zero if there is none
+	offer        fileID       // a snapshot written only for another learner to fetch, or zero
 	betweenSteps func() error // called between the steps of a long task; see Run
 	failed       error
 	queue        queue
 	stats        counters
-	ballast      ballast
+	ballast      ballast      // disk space that is reserved for a save
 	yield        func() error // like betweenSteps, but does not pause
-	behind       atomic.Bool  // see SetBehind
+	behind       atomic.Bool  // a newer state waits to be saved; see SetBehind
 
 	interimBegan time.Time // zero unless an interim snapshot is being written
 
 	lastRefusal    offerRefusal
 	transfer       Transfer              // of opts.Shelf, or nil
 	retriedFile    string                // the last file that arrived damaged, and was requested again
-	refusedSources map[paxos.NodeID]bool // the sources that admit has refused; nil once it has accepted one
+	refusedSources map[paxos.NodeID]bool // learners whose transfers were refused; nil once one is accepted
 }
 
 // Open returns a Keeper for opts.Dir. It decodes the newest intact snapshot, verifies the previous one unless it is
@@ -111,7 +113,7 @@ func Open(opts Options) (*Keeper, Found, error) {
 	}
 	names, err := opts.FS.ReadDir(opts.Dir)
 	if err == nil {
-		err = k.clean(names)
+		err = k.removeUnfinished(names)
 	}
 	if err == nil {
 		err = k.findSnapshots(names, &found)
@@ -136,8 +138,8 @@ func Open(opts Options) (*Keeper, Found, error) {
 
 func (k *Keeper) path(name string) string { return filepath.Join(k.opts.Dir, name) }
 
-// clean removes unfinished saves, and all unfinished transfers except the newest, which can be resumed.
-func (k *Keeper) clean(names []string) error {
+// removeUnfinished removes unfinished saves, and all unfinished transfers except the newest, which can be resumed.
+func (k *Keeper) removeUnfinished(names []string) error {
 	var remove []string
 	for _, name := range names {
 		switch {

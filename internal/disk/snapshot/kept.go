@@ -7,7 +7,9 @@ import (
 	"paxos/paxos"
 )
 
-// These methods manage the list of complete snapshots.
+// These methods manage Keeper.kept, the complete snapshots on a learner's disk, newest first. A regular snapshot lets
+// the acceptors truncate their log. An interim snapshot is saved only because time has passed, does not allow that, and
+// has a marker file beside it.
 
 // regular returns the regular snapshots, newest first.
 func (k *Keeper) regular() []keptFile {
@@ -49,14 +51,14 @@ func (k *Keeper) prune() error {
 		}
 	}
 	var kept []keptFile
-	var names, marks []string
+	var names, markers []string
 	regular := 0
 	for i, w := range k.kept {
 		switch {
 		case w.interim && i == 0:
 			kept = append(kept, w)
 		case w.interim:
-			names, marks = append(names, w.name()), append(marks, interimMarkerName(w.slot))
+			names, markers = append(names, w.name()), append(markers, interimMarkerName(w.slot))
 		case regular < 2:
 			kept, regular = append(kept, w), regular+1
 		default:
@@ -69,8 +71,8 @@ func (k *Keeper) prune() error {
 	if err := k.remove(names); err != nil {
 		return err
 	}
-	if err := k.remove(marks); err != nil {
+	if err := k.remove(markers); err != nil {
 		return err
 	}
-	return k.tidy()
+	return k.removeUnusedFiles()
 }

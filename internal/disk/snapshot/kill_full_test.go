@@ -17,6 +17,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// The disk starts with the snapshots 10 and 20. A child process receives snapshot 30 and saves snapshot 40, and is
+// killed at each hit of each failpoint. Two consecutive snapshots must be intact afterwards.
 func TestKillAtAnyFailpointLosesNoSnapshot(t *testing.T) {
 	killed := 0
 	for _, name := range failpoint.Names {
@@ -34,7 +36,7 @@ func TestKillAtAnyFailpointLosesNoSnapshot(t *testing.T) {
 				fmt.Sprintf("%s=%s=kill:%d", failpoint.Variable, name, hit))
 			out, err := cmd.CombinedOutput()
 			if err == nil {
-				break // the failpoint has fewer hits
+				break // the child finished: the failpoint is not hit that often
 			}
 			if status := cmd.ProcessState.Sys().(syscall.WaitStatus); !status.Signaled() || status.Signal() != syscall.SIGKILL {
 				t.Fatalf("%s, hit %d: %v: %s", name, hit, err, out)
@@ -42,7 +44,7 @@ func TestKillAtAnyFailpointLosesNoSnapshot(t *testing.T) {
 			killed++
 			_, found, err := snapshot.Open(realOptions(dir))
 			testutil.Must(t, err)
-			want := map[paxos.Slot]paxos.Slot{20: 10, 30: 20, 40: 30}
+			want := map[paxos.Slot]paxos.Slot{20: 10, 30: 20, 40: 30} // the previous slot, by the newest
 			if previous := want[found.Kept.Slot]; previous == 0 || found.Kept.Previous != previous || len(found.Damaged) > 0 {
 				t.Fatalf("killed at %s, hit %d: found %+v", name, hit, found)
 			}

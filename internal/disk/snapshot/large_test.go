@@ -45,14 +45,16 @@ func TestLargeSnapshotIsSyncedInPieces(t *testing.T) {
 	})
 	mustSave(t, k, stateAt(10, 20*snapshot.ChunkBytes))
 	if most > 6<<20 || written != 0 {
-		t.Fatalf("%d bytes were written between two syncs, and %d after the last", most, written)
+		t.Fatalf("%d bytes between two syncs and %d after the last, want at most 6 MiB and 0", most, written)
 	}
 }
 
 func TestTransferWithDamagedPartIsDiscarded(t *testing.T) {
 	from := sourceKeeper(t, transferSize, 20)
 	size := readPart(t, from, 0, 0).Size
-	for _, at := range []paxos.Number{0, 9, 20, 45, 63, 64, 72, snapshot.PartBytes + 5, size - 49, size - 48, size - 44, size - 40, size - 1} {
+	// The offsets hit the fields of the header (64 bytes), two chunks, and the fields of the trailer (48 bytes).
+	for _, at := range []paxos.Number{0, 9, 20, 45, 63, 64, 72, snapshot.PartBytes + 5,
+		size - 49, size - 48, size - 44, size - 40, size - 1} {
 		disk := memfs.NewWith(dataDir)
 		to, _ := openKeeper(t, disk)
 		var w paxos.PartWritten
@@ -65,11 +67,12 @@ func TestTransferWithDamagedPartIsDiscarded(t *testing.T) {
 			w, saved = mustWrite(t, to, p)
 		}
 		if w.Damaged == "" || w.State != nil || saved.Slot != 0 || len(disk.Files()) != 0 {
-			t.Fatalf("byte %d of %d: %q, files %q", at, size, w.Damaged, disk.Files())
+			t.Fatalf("byte %d of %d flipped: refusal %q, files %q; want a refusal and no files",
+				at, size, w.Damaged, disk.Files())
 		}
 		// The next attempt must succeed.
 		if w, _ := fetch(t, from, to, 0, 0, 99); !equalState(w.State, stateAt(20, transferSize)) {
-			t.Fatalf("after damage at byte %d: %q", at, w.Damaged)
+			t.Fatalf("the transfer after damage at byte %d failed: %q", at, w.Damaged)
 		}
 	}
 }

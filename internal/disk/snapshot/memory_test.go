@@ -43,10 +43,11 @@ func TestSaveUsesLittlePageCache(t *testing.T) {
 	observe := func() { most = max(most, disk.Cached()) }
 	mustSave(t, k, observedState{s, observe})
 	if observe(); most > 4000 {
-		t.Errorf("up to %d bytes are held", most)
+		t.Errorf("up to %d bytes were in the page cache, want at most 4000", most)
 	}
 }
 
+// Open does not verify a previous snapshot that exceeds Sizes.Previous, and so must not report it.
 func TestLargePreviousSnapshotIsKeptButNotReported(t *testing.T) {
 	disk := memfs.NewWith(dataDir)
 	k, _ := openKeeper(t, disk)
@@ -56,10 +57,10 @@ func TestLargePreviousSnapshotIsKeptButNotReported(t *testing.T) {
 	opts.Sizes.Previous = 500
 	k, found, err := snapshot.Open(opts)
 	if err != nil || found.Kept.Slot != 20 || found.Kept.Previous != 0 || len(disk.Files()) != 2 {
-		t.Fatalf("found %+v, files %q, error %v", found, disk.Files(), err)
+		t.Fatalf("found %+v, files %q, error %v; want two files, and only slot 20 reported", found, disk.Files(), err)
 	}
 	mustSave(t, k, stateAt(30, 600))
 	if stats := k.Stats(); stats.Last != 30 || stats.Previous != 20 {
-		t.Errorf("after the next save: %+v", stats)
+		t.Errorf("Stats after the next save = %+v, want slots 30 and 20", stats)
 	}
 }

@@ -28,6 +28,7 @@ type offerRefusal struct {
 	skips int   // how many more offers to refuse without an attempt
 }
 
+// saveOffer writes the offer, or removes it if m has no state. A failure for lack of room is reported in the reply.
 func (k *Keeper) saveOffer(m paxos.SaveOffer) (_ []paxos.Message, err error) {
 	if k.offer = (fileID{}); m.State == nil {
 		return nil, k.remove([]string{offerName})
@@ -42,7 +43,8 @@ func (k *Keeper) saveOffer(m paxos.SaveOffer) (_ []paxos.Message, err error) {
 	return nil, cmp.Or(err, k.remove([]string{offerName}))
 }
 
-// writeOffer does not pause, because the cluster lacks a copy of its state until another learner has the offer.
+// writeOffer writes the offer, and fails as soon as too little room is left. Unlike a save, it does not pause between
+// chunks (betweenSteps), because the cluster lacks a copy of its state until another learner has the offer.
 func (k *Keeper) writeOffer(m paxos.SaveOffer) (fileID, error) {
 	before, err := k.room()
 	if err != nil {
@@ -65,7 +67,7 @@ func (k *Keeper) writeOffer(m paxos.SaveOffer) (fileID, error) {
 	return k.writeTemp(offerName, Header{m.Cluster, m.Config, m.State.Applied() - 1}, m.State)
 }
 
-// readOffer is like readPart, but reads from the offer.
+// readOffer reads a part of the offer for another learner.
 func (k *Keeper) readOffer(m paxos.ReadPart) (_ []paxos.Message, err error) {
 	w := k.offer
 	part := paxos.SnapshotPart{Slot: w.slot, Size: paxos.Number(w.size), Digest: w.digest}

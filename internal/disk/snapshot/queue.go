@@ -13,6 +13,10 @@ import (
 	"paxos/paxos"
 )
 
+// This file runs the Keeper, which manages a learner's snapshots, on its own goroutine. Its tasks are messages from the
+// learner: save a state, write a received part of a snapshot, or read a part for another learner (ReadPart). The shelf,
+// if there is one, manages the packs, and a root is a snapshot that lists packs.
+
 // maxReads limits the queued ReadParts. Further reads are dropped, and the other learners ask again. This learner's own
 // tasks are never dropped: it has only one or two of each kind outstanding.
 const maxReads = 8
@@ -73,14 +77,14 @@ func (k *Keeper) Run(ctx context.Context, answer func(context.Context, paxos.Mes
 	}
 	k.betweenSteps = func() error {
 		if !k.behind.Load() { // when behind, do not even yield the processor, or writes would outrun the save
-			steps.SetParts(k.paceParts())
+			steps.SetParts(k.currentDutyDivisor())
 			steps.Rest(ctx)
 		}
 		return k.serve(ctx, answer, true)
 	}
 	var err error
 	for scanned := time.Now(); err == nil; {
-		steps = pace.Begin(keeperParts)
+		steps = pace.Begin(dutyCycleDivisor)
 		if err = k.serve(ctx, answer, false); err != nil {
 			break
 		}
@@ -88,7 +92,7 @@ func (k *Keeper) Run(ctx context.Context, answer func(context.Context, paxos.Mes
 		case <-ctx.Done():
 		case <-k.queue.wake:
 		case scanned = <-k.nextScan(scanned):
-			steps = pace.Begin(keeperParts)
+			steps = pace.Begin(dutyCycleDivisor)
 			err = k.opts.Shelf.Scan(func(int64) error { return k.betweenSteps() })
 		}
 	}
@@ -99,26 +103,26 @@ func (k *Keeper) Run(ctx context.Context, answer func(context.Context, paxos.Mes
 }
 
 const (
-	// The keeper works 1/keeperParts of the time, and pauses for the rest.
-	keeperParts = 2
-	// No write waits for an interim snapshot, so it works only 1/gentleParts of the time at first. After gentleTime it
-	// speeds up, so that a large one still ends in time.
-	gentleParts = 12
-	gentleTime  = 4 * time.Second
+	// The keeper works 1/dutyCycleDivisor of the time, and pauses for the rest.
+	dutyCycleDivisor = 2
+	// No write waits for an interim snapshot, so it works only 1/interimDutyDivisor of the time at first. After
+	// interimSlowPeriod it speeds up, so that a large one still ends in time.
+	interimDutyDivisor = 12
+	interimSlowPeriod  = 4 * time.Second
 )
 
-func (k *Keeper) paceParts() int {
-	if time.Since(k.interimBegan) < gentleTime {
-		return gentleParts
+func (k *Keeper) currentDutyDivisor() int {
+	if time.Since(k.interimBegan) < interimSlowPeriod {
+		return interimDutyDivisor
 	}
-	return keeperParts
+	return dutyCycleDivisor
 }
 
 // SetBehind tells the keeper whether a newer state, whose values belong on disk, is waiting to be saved. Until then the
 // learner holds the new values in memory, and soon stops applying. So while the keeper is behind, it does not pause,
 // and it abandons the save of an ordinary snapshot, which the newer state replaces anyway. Any goroutine may call
 // SetBehind.
-func (k *Keeper) SetBehind(is bool) { k.behind.Store(is) }
+func (k *Keeper) SetBehind(isBehind bool) { k.behind.Store(isBehind) }
 
 // yieldAfter adapts k.yield to the type Pause.
 func (k *Keeper) yieldAfter(int64) error { return k.yield() }
@@ -173,7 +177,7 @@ type Stats struct {
 	LastSaved      time.Time     // when it was written, or zero if that is unknown
 	DiskBytes      int64         // total size of the snapshots, the shelf and the unfinished transfer
 	LastTook       time.Duration // duration of the last save, including pauses
-	Saved, Taken   int64         // snapshots saved here, and received from other learners, since Open
+	Saved, Taken   int64         // snapshots saved here, and snapshots received, since Open
 	PartsRead      int64         // parts read for other learners since Open
 	PartsDropped   int64         // reads dropped from a full queue since Open
 	NoRoom         bool          // the last snapshot to be saved did not fit on the disk

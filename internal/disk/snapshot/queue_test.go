@@ -16,6 +16,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// The keeper manages a learner's snapshots. Take queues a task for it, and Run executes the tasks and passes on their
+// replies. A ReadPart reads a part of a snapshot for another learner; at most 8 of them are queued.
+
 // replyRecorder collects a keeper's replies.
 type replyRecorder struct {
 	mu   sync.Mutex
@@ -52,7 +55,7 @@ func waitForRun(t testing.TB, ended chan error) error {
 	case err := <-ended:
 		return err
 	case <-time.After(testutil.Patience):
-		t.Fatal("the keeper does not end")
+		t.Fatal("Run did not return")
 		return nil
 	}
 }
@@ -82,7 +85,7 @@ func TestRunExecutesConcurrentSavesInOrder(t *testing.T) {
 		for _, m := range r.replies() {
 			if s, ok := m.(paxos.SnapshotSaved); ok {
 				if n++; s.Slot != n {
-					t.Fatalf("slot %d is saved as number %d", s.Slot, n)
+					t.Fatalf("saved slot %d, want slot %d next", s.Slot, n)
 				}
 			}
 		}
@@ -94,7 +97,7 @@ func TestRunExecutesConcurrentSavesInOrder(t *testing.T) {
 		return s.PartsRead+s.PartsDropped == savers*each
 	})
 	if s := k.Stats(); s.Saved != savers*each || s.Last != savers*each {
-		t.Fatalf("%+v", s)
+		t.Fatalf("Stats = %+v, want %d saves", s, savers*each)
 	}
 	stop()
 	if err := waitForRun(t, ended); err != nil {
@@ -113,7 +116,7 @@ func TestTakeNeverWaitsAndOnlyReadsAreDropped(t *testing.T) {
 		k.Take(paxos.SaveSnapshot{Cluster: testCluster, Config: testStamp, State: stateAt(slot, 10)})
 	}
 	if s := k.Stats(); s.PartsDropped != 92 {
-		t.Fatalf("%d reads were dropped", s.PartsDropped)
+		t.Fatalf("%d reads were dropped, want 92", s.PartsDropped)
 	}
 	var r replyRecorder
 	startKeeper(t, k, r.record)
@@ -132,7 +135,7 @@ func TestPartsAreReadWhileASnapshotIsWritten(t *testing.T) {
 	k.Take(paxos.ReadPart{To: "l2", Ask: paxos.SnapshotAsk{Slot: 1}})
 	testutil.Until(t, "both are answered", func() bool { return len(r.replies()) == 2 })
 	if read, ok := r.replies()[0].(paxos.PartRead); !ok || read.Part.Slot != 1 {
-		t.Fatalf("first came %+v", r.replies()[0])
+		t.Fatalf("first reply = %+v, want the part of slot 1", r.replies()[0])
 	}
 }
 
@@ -191,7 +194,7 @@ func TestSavePausesHalfOfTheTime(t *testing.T) {
 		k.Take(paxos.SaveSnapshot{Cluster: testCluster, Config: testStamp, State: s})
 		<-time.After(time.Second)
 		if len(r.replies()) != 1 {
-			t.Fatalf("it is not saved: %+v", r.replies())
+			t.Fatalf("replies = %+v, want one for the save", r.replies())
 		}
 		var sum time.Duration
 		for _, p := range s.pauses {
@@ -205,6 +208,7 @@ func TestSavePausesHalfOfTheTime(t *testing.T) {
 	})
 }
 
+// The keeper is behind if a newer state is waiting to be saved. It then gives up the current save, and replies NoView.
 func TestKeeperThatIsBehindAbandonsAWholeSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := memfs.NewWith(dataDir)
@@ -219,7 +223,7 @@ func TestKeeperThatIsBehindAbandonsAWholeSnapshot(t *testing.T) {
 		<-time.After(10 * time.Millisecond)
 		if replies := r.replies(); len(replies) != 1 || replies[0] != (paxos.SnapshotSaved{NoView: true}) ||
 			len(disk.Files()) != 1 || k.Stats().Last != 1 {
-			t.Errorf("answers %+v, files %q", replies, disk.Files())
+			t.Errorf("replies %+v, files %q; want NoView, and only the old snapshot", replies, disk.Files())
 		}
 		stop()
 		testutil.Must(t, waitForRun(t, ended))
@@ -231,15 +235,15 @@ func TestRunStopsOnFailureWithoutReply(t *testing.T) {
 	k, _ := openKeeper(t, disk)
 	disk.Inject(func(op memfs.Op) *memfs.Fault {
 		if op.Kind == memfs.SyncOp {
-			return &memfs.Fault{Err: errPower}
+			return &memfs.Fault{Err: errPowerFailure}
 		}
 		return nil
 	})
 	var r replyRecorder
 	_, ended := startKeeper(t, k, r.record)
 	k.Take(paxos.SaveSnapshot{Cluster: testCluster, Config: testStamp, State: stateAt(1, 10)})
-	if err := waitForRun(t, ended); !errors.Is(err, errPower) || len(r.replies()) != 0 {
-		t.Fatalf("%v, answers %v", err, r.replies())
+	if err := waitForRun(t, ended); !errors.Is(err, errPowerFailure) || len(r.replies()) != 0 {
+		t.Fatalf("Run = %v with replies %v, want the disk's error and no reply", err, r.replies())
 	}
 }
 
@@ -255,11 +259,11 @@ func TestRunStopsDuringSave(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, found := openKeeper(t, disk); found.State != nil || len(disk.Files()) != 0 {
-		t.Fatalf("found %+v, files %q", found, disk.Files())
+		t.Fatalf("found %+v, files %q; want an empty disk", found, disk.Files())
 	}
 	last := paxos.SaveSnapshot{Cluster: testCluster, Config: testStamp, State: stateAt(12, 600)}
 	if saved, err := k.SaveLast(t.Context(), last); err != nil || saved.Slot != 12 {
-		t.Errorf("the last snapshot: %+v, %v", saved, err)
+		t.Errorf("SaveLast = %+v, %v; want slot 12", saved, err)
 	}
 }
 
@@ -270,7 +274,7 @@ func TestSaveLastLeavesNoFileAfterDeadline(t *testing.T) {
 	defer cancel()
 	_, err := k.SaveLast(ctx, paxos.SaveSnapshot{Cluster: testCluster, Config: testStamp, State: stateAt(12, 600)})
 	if !errors.Is(err, context.DeadlineExceeded) || len(disk.Files()) != 0 {
-		t.Errorf("error %v, files %q", err, disk.Files())
+		t.Errorf("SaveLast = %v, files %q; want DeadlineExceeded and no file", err, disk.Files())
 	}
 }
 

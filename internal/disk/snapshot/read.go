@@ -14,7 +14,8 @@ import (
 	"paxos/paxos"
 )
 
-// chunkReader reads and verifies a snapshot from its beginning. It holds one chunk in memory.
+// chunkReader reads and verifies a snapshot file from its beginning: a header, chunks with checksums, and a trailer. It
+// holds one chunk in memory.
 type chunkReader struct {
 	from          io.Reader
 	name          string
@@ -177,15 +178,15 @@ func (f *uncachedFile) Read(b []byte) (int, error) {
 		return 0, io.EOF
 	}
 	n, err := f.file.ReadAt(b[:min(int64(len(b)), f.size-f.at)], f.at)
-	before, piece := f.at, f.size/forgetPieces+1
+	before, piece := f.at, f.size/evictionSteps+1
 	if f.at += int64(n); err == nil && before/piece != f.at/piece {
 		err = wal.ForgetBefore(f.file, f.at)
 	}
 	return n, err
 }
 
-// forgetPieces is the number of steps in which uncachedFile drops a file from the page cache.
-const forgetPieces = 256
+// evictionSteps is the number of steps in which uncachedFile drops a file from the page cache.
+const evictionSteps = 256
 
 // verify reads a synced file in full, checks its checksums and its digest, and returns its header and identity.
 func verify(file wal.File, name string, betweenSteps func() error) (Header, fileID, error) {

@@ -16,7 +16,11 @@ import (
 	"paxos/paxos"
 )
 
-// RootMark begins the payload of a root: a snapshot file that lists a Shelf's data files instead of holding their data.
+// A large state is saved as data files (packs), which a Shelf manages, and a root. The root is a snapshot file whose
+// payload is the list of the data files, followed by a body: the rest of the state, as the shelf encodes it. The Keeper
+// saves and loads all snapshot files. A root is unusable if it or one of its data files is damaged.
+
+// RootMark begins the payload of a root.
 const RootMark = "root\x01"
 
 // fileName matches the names that a root may list. A root can come from another node, so it must not refer to other
@@ -147,9 +151,9 @@ func (k *Keeper) undoFirstSave() error {
 	return shelf.RemoveStrays()
 }
 
-// tidy removes unusable roots, and lets the shelf remove the files that no root names. It removes nothing while an
-// unusable root is newer than all intact ones: its files may hold the only copy of a value.
-func (k *Keeper) tidy() error {
+// removeUnusedFiles removes unusable roots, and lets the shelf remove the files that no root names. It removes nothing
+// while an unusable root is newer than all intact ones: its files may hold the only copy of a value.
+func (k *Keeper) removeUnusedFiles() error {
 	last := k.newest()
 	if k.opts.Shelf == nil || last == 0 || len(k.unusable) > 0 && slices.Max(k.unusable) > last {
 		return nil

@@ -15,6 +15,10 @@ import (
 	"paxos/paxos"
 )
 
+// A state is saved as one snapshot file, unless the shelf (the manager of the packs) takes its values. The file is then
+// a root, which lists the packs. An interim snapshot is an extra one beside the two regular snapshots; to promote it is
+// to make it regular. The ballast is a file that reserves disk space for a save.
+
 // save makes a state durable. It writes a temporary file, syncs it, reads it back, and only then renames it. If the
 // state is not newer than the newest snapshot, save writes nothing and replies with the existing snapshots. If the disk
 // is full, save replies NoRoom. That error is not fatal, because nothing relies on the temporary file.
@@ -52,7 +56,7 @@ func (k *Keeper) trySave(m paxos.SaveSnapshot) ([]paxos.Message, error) {
 		}
 		return []paxos.Message{k.describeKept()}, err
 	}
-	if err := k.dropFiles(h.Slot); err != nil {
+	if err := k.dropTransferFiles(h.Slot); err != nil {
 		return nil, err
 	}
 	if err := k.raiseVersion(m.State); wal.NoSpace(err) {
@@ -62,13 +66,14 @@ func (k *Keeper) trySave(m paxos.SaveSnapshot) ([]paxos.Message, error) {
 	}
 	begin := time.Now()
 	tempName := strings.TrimSuffix(name, snapshotSuffix) + tempSuffix
-	w, root, err := k.stageMarked(tempName, h, m)
+	w, root, err := k.stageWithMarker(tempName, h, m)
 	if errors.Is(err, paxos.ErrNoView) {
 		return []paxos.Message{paxos.SnapshotSaved{NoView: true}}, k.remove([]string{tempName})
 	}
 	if wal.NoSpace(err) {
 		k.stats.noRoom.Store(true)
-		return []paxos.Message{paxos.SnapshotSaved{NoRoom: true}}, cmp.Or(k.remove([]string{tempName}), k.tidy())
+		return []paxos.Message{paxos.SnapshotSaved{NoRoom: true}}, cmp.Or(k.remove([]string{tempName}),
+			k.removeUnusedFiles())
 	}
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		return nil, cmp.Or(k.remove([]string{tempName}), err)
@@ -118,7 +123,7 @@ func (k *Keeper) stage(name string, h Header, state paxos.State) (w keptFile, ro
 		defer func() { k.betweenSteps = paced }()
 		k.betweenSteps = func() error {
 			if k.behind.Load() {
-				return paxos.ErrNoView // see SetBehind
+				return paxos.ErrNoView // abandon this save: a newer state is waiting
 			}
 			return paced()
 		}

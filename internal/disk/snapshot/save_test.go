@@ -14,6 +14,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// The keeper manages a learner's snapshots. openKeeper starts one on a simulated disk, and returns what it found there.
+// stateAt(slot, size) returns a test state. A crash with memfs.Lose drops all data that was not synced.
+
 func TestKeeperKeepsLastTwoAndOpensNewest(t *testing.T) {
 	disk := memfs.NewWith(dataDir)
 	k, found := openKeeper(t, disk)
@@ -25,11 +28,11 @@ func TestKeeperKeepsLastTwoAndOpensNewest(t *testing.T) {
 		previous := last.Slot
 		last = mustSave(t, k, stateAt(slot, 3000))
 		if last.Slot != slot || last.Previous != previous || last.Digest == (paxos.Digest{}) {
-			t.Fatalf("slot %d: %+v", slot, last)
+			t.Fatalf("save of slot %d = %+v, want a digest and the previous slot %d", slot, last, previous)
 		}
 	}
 	if got := filesWithSuffix(disk, ""); len(got) != 2 {
-		t.Fatalf("the files are %q", got)
+		t.Fatalf("files = %q, want two", got)
 	}
 	disk.Crash(memfs.Lose)
 	k, found = openKeeper(t, disk)
@@ -37,12 +40,14 @@ func TestKeeperKeepsLastTwoAndOpensNewest(t *testing.T) {
 		t.Fatalf("found %+v, saved %+v", found, last)
 	}
 	if s := k.Stats(); s.Last != 50 || s.Previous != 40 || s.LastBytes < 3000 || s.DiskBytes != 2*s.LastBytes {
-		t.Fatalf("%+v", s)
+		t.Fatalf("Stats = %+v, want the slots 50 and 40, of equal size", s)
 	}
 }
 
+// A test state has 16 bytes before its body, so the sizes include one that fills a chunk exactly.
 func TestSaveRoundTripsStatesOfAnySize(t *testing.T) {
-	for _, size := range []int{0, 1, 511, snapshot.ChunkBytes - 17, snapshot.ChunkBytes - 16, snapshot.ChunkBytes - 15, 9*snapshot.ChunkBytes + 5} {
+	for _, size := range []int{0, 1, 511, snapshot.ChunkBytes - 17, snapshot.ChunkBytes - 16,
+		snapshot.ChunkBytes - 15, 9*snapshot.ChunkBytes + 5} {
 		disk := memfs.NewWith(dataDir)
 		k, _ := openKeeper(t, disk)
 		mustSave(t, k, stateAt(7, size))
@@ -81,7 +86,7 @@ func TestSaveOfOlderStateChangesNothing(t *testing.T) {
 	want := mustSave(t, k, stateAt(20, 100))
 	for _, slot := range []paxos.Slot{5, 10, 20} {
 		if got := mustSave(t, k, stateAt(slot, 100)); got != want {
-			t.Errorf("slot %d: %+v", slot, got)
+			t.Errorf("save of slot %d = %+v, want %+v", slot, got, want)
 		}
 	}
 }
@@ -92,18 +97,19 @@ func TestForeignSnapshotIsFatal(t *testing.T) {
 	mustSave(t, k, stateAt(10, 100))
 	var foreign *snapshot.ForeignError
 	for name, change := range map[string]func(*snapshot.Options){
-		"cluster": func(o *snapshot.Options) { o.Cluster = paxos.ClusterID{9} }, "none yet": func(o *snapshot.Options) { o.Cluster = paxos.ClusterID{} },
+		"cluster":  func(o *snapshot.Options) { o.Cluster = paxos.ClusterID{9} },
+		"none yet": func(o *snapshot.Options) { o.Cluster = paxos.ClusterID{} },
 	} {
 		o := testOptions(disk)
 		change(&o)
 		if _, _, err := snapshot.Open(o); !errors.As(err, &foreign) || !strings.Contains(err.Error(), name) {
-			t.Errorf("another %s: %v", name, err)
+			t.Errorf("Open = %v, want a ForeignError that says %q", err, name)
 		}
 	}
 	for name, m := range map[string]paxos.SaveSnapshot{
-		"cluster":    {Cluster: paxos.ClusterID{9}, Config: testStamp, State: stateAt(30, 1)},
-		"no cluster": {Config: testStamp, State: stateAt(30, 1)},
-		"nothing":    {Cluster: testCluster, Config: testStamp, State: testState{applied: 1}},
+		"another cluster": {Cluster: paxos.ClusterID{9}, Config: testStamp, State: stateAt(30, 1)},
+		"no cluster":      {Config: testStamp, State: stateAt(30, 1)},
+		"no slot applied": {Cluster: testCluster, Config: testStamp, State: testState{applied: 1}},
 	} {
 		k, _ := openKeeper(t, disk)
 		if _, err := k.Do(m); err == nil {
@@ -112,6 +118,7 @@ func TestForeignSnapshotIsFatal(t *testing.T) {
 	}
 }
 
+// Options.Bind records on a blank disk which cluster the disk belongs to.
 func TestBindIsCalledBeforeFirstSnapshotIsKept(t *testing.T) {
 	disk := memfs.NewWith(dataDir)
 	o := testOptions(disk)
@@ -119,7 +126,7 @@ func TestBindIsCalledBeforeFirstSnapshotIsKept(t *testing.T) {
 	var bound []paxos.ClusterID
 	o.Bind = func(c paxos.ClusterID) error {
 		if len(filesWithSuffix(disk, ".snapshot")) > 0 {
-			t.Error("a snapshot was kept first")
+			t.Error("a snapshot got its final name before Bind was called")
 		}
 		bound = append(bound, c)
 		return nil
@@ -129,7 +136,7 @@ func TestBindIsCalledBeforeFirstSnapshotIsKept(t *testing.T) {
 	mustSave(t, k, stateAt(1, 10))
 	mustSave(t, k, stateAt(2, 10))
 	if !slices.Equal(bound, []paxos.ClusterID{testCluster}) {
-		t.Fatalf("bound to %v", bound)
+		t.Fatalf("Bind was called with %v, want once with the test's cluster", bound)
 	}
 	if _, err := k.Do(paxos.SaveSnapshot{Cluster: paxos.ClusterID{9}, Config: testStamp,
 		State: stateAt(3, 10)}); err == nil {
@@ -145,10 +152,10 @@ func TestOpenFailsOnIntactButUnreadableSnapshot(t *testing.T) {
 	var unknown *snapshot.UnknownError
 	if _, _, err := snapshot.Open(testOptions(disk)); !errors.As(err, &unknown) ||
 		!strings.Contains(err.Error(), errUnreadable.Error()) {
-		t.Fatalf("%v", err)
+		t.Fatalf("Open = %v, want an UnknownError with the reason", err)
 	}
 	if got := filesWithSuffix(disk, ".damaged"); len(got) != 0 {
-		t.Fatalf("it was set aside: %q", got)
+		t.Fatalf("the intact file was set aside: %q", got)
 	}
 }
 
@@ -240,7 +247,7 @@ func TestFailedOperationIsFinal(t *testing.T) {
 		at := disk.Ops() + n
 		disk.Inject(func(op memfs.Op) *memfs.Fault {
 			if op.N == at {
-				return &memfs.Fault{Err: errPower}
+				return &memfs.Fault{Err: errPowerFailure}
 			}
 			return nil
 		})
@@ -249,11 +256,11 @@ func TestFailedOperationIsFinal(t *testing.T) {
 		if disk.Ops() < at {
 			return
 		}
-		if !errors.Is(err, errPower) {
+		if !errors.Is(err, errPowerFailure) {
 			t.Fatalf("operation %d failed, and the error is %v", n, err)
 		}
 		ops := disk.Ops()
-		if _, err := saveState(k, stateAt(20, 3000)); !errors.Is(err, errPower) || disk.Ops() != ops {
+		if _, err := saveState(k, stateAt(20, 3000)); !errors.Is(err, errPowerFailure) || disk.Ops() != ops {
 			t.Fatalf("after a failure at operation %d the disk is touched again: %v", n, err)
 		}
 		// The process exits, and the page cache survives.
@@ -288,7 +295,7 @@ func TestOpenDetectsEveryFlippedBit(t *testing.T) {
 			t.Fatalf("%s: found %+v", what, found)
 		}
 		if got := filesWithSuffix(d, ".damaged"); len(got) != 1 {
-			t.Fatalf("%s: it was not set aside: %q", what, d.Files())
+			t.Fatalf("%s: the file was not set aside: %q", what, d.Files())
 		}
 		if corruptionCount%97 == 0 {
 			mustSave(t, k, stateAt(20, 600)) // the damaged file's name is free again
@@ -306,12 +313,12 @@ func TestOpenDetectsEveryFlippedBit(t *testing.T) {
 		}
 		checkDamaged(fmt.Sprintf("cut at byte %d", at), content[:at])
 	}
-	checkDamaged("a byte more", append(bytes.Clone(content), 0))
+	checkDamaged("a trailing byte", append(bytes.Clone(content), 0))
 	other, err := disk.Content(dataDir + "/000000000000000a.snapshot")
 	testutil.Must(t, err)
-	checkDamaged("another's content", other)
-	begin, end := 64, len(content)-48
-	checkDamaged("another's chunk", slices.Concat(content[:begin], other[begin:end], content[end:]))
+	checkDamaged("another snapshot's content", other)
+	begin, end := 64, len(content)-48 // between the header and the trailer
+	checkDamaged("another snapshot's chunk", slices.Concat(content[:begin], other[begin:end], content[end:]))
 }
 
 // corruptionCount counts the damaged files, so that a sample of them gets further checks.
@@ -328,7 +335,7 @@ func TestDamagedPreviousSnapshotIsNotReported(t *testing.T) {
 	content[300] ^= 1
 	testutil.Must(t, disk.Put(name, content))
 	if _, found := openKeeper(t, disk); found.Kept.Slot != 20 || found.Kept.Previous != 0 || len(found.Damaged) != 1 {
-		t.Fatalf("found %+v", found)
+		t.Fatalf("found %+v, want slot 20 and one damaged file", found)
 	}
 }
 
@@ -343,7 +350,7 @@ func TestOpenFailsOnUnknownFormatVersion(t *testing.T) {
 	var unknown *snapshot.UnknownError
 	if _, _, err := snapshot.Open(testOptions(disk)); !errors.As(err, &unknown) ||
 		!strings.Contains(err.Error(), "format version 2 is unknown") {
-		t.Fatalf("%v", err)
+		t.Fatalf("Open = %v, want an UnknownError with the reason", err)
 	}
 	testutil.Must(t, disk.Put(name, snapshot.WithVersion(content, 1)))
 	openKeeper(t, disk)

@@ -11,8 +11,9 @@ import (
 	"paxos/paxos"
 )
 
-// Skimmed is a state whose decoder has skipped most of the data, so that the data is never in memory. The keeper calls
-// SetSource with a function that reads the file again. That file remains until two newer snapshots are saved.
+// Skimmed is a state whose decoder has skipped most of the data, so that the data is never in memory. The Keeper of the
+// snapshots calls SetSource with a function that reads the file again. That file remains until two newer snapshots are
+// saved.
 type Skimmed interface {
 	SetSource(source func(read func(io.Reader) error) error)
 }
@@ -66,7 +67,7 @@ func writeFile(fsys wal.FS, path string, write func(*syncedFile) error) error {
 	return cmp.Or(write(&syncedFile{file: file, syncEvery: syncBytes}), file.Sync(), file.Close())
 }
 
-// Single is one file in the format of snapshots, with any payload.
+// Single is a standalone file with any payload. It has the format of snapshots, and so their checksums.
 type Single struct {
 	fs   wal.FS
 	path string

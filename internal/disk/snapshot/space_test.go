@@ -12,7 +12,7 @@ import (
 )
 
 func TestSaveWithoutRoomKeepsOlderSnapshots(t *testing.T) {
-	for what, sabotage := range map[string]func(*memfs.Disk, *int64){
+	for what, fillDisk := range map[string]func(*memfs.Disk, *int64){
 		"a write fails": func(d *memfs.Disk, _ *int64) {
 			d.Inject(func(op memfs.Op) *memfs.Fault {
 				if op.Kind == memfs.WriteOp {
@@ -21,7 +21,7 @@ func TestSaveWithoutRoomKeepsOlderSnapshots(t *testing.T) {
 				return nil
 			})
 		},
-		"the last of the disk is for others": func(_ *memfs.Disk, room *int64) { *room = -1 },
+		"Options.Room reports no room": func(_ *memfs.Disk, room *int64) { *room = -1 },
 	} {
 		disk, room := memfs.NewWith(dataDir), int64(1<<30)
 		o := testOptions(disk)
@@ -30,23 +30,24 @@ func TestSaveWithoutRoomKeepsOlderSnapshots(t *testing.T) {
 		testutil.Must(t, err)
 		mustSave(t, k, stateAt(10, 100))
 		mustSave(t, k, stateAt(20, 100))
-		sabotage(disk, &room)
+		fillDisk(disk, &room)
 		answers, err := k.Do(paxos.SaveSnapshot{Cluster: testCluster, Config: testStamp, State: stateAt(30, 3000)})
 		if err != nil || len(answers) != 1 || !answers[0].(paxos.SnapshotSaved).NoRoom || !k.Stats().NoRoom {
-			t.Fatalf("%s: %+v, %v", what, answers, err)
+			t.Fatalf("%s: save = %+v, %v; want NoRoom", what, answers, err)
 		}
 		if s := k.Stats(); s.Last != 20 || s.Previous != 10 || len(disk.Files()) != 2 {
-			t.Errorf("%s: %+v, %q", what, s, disk.Files())
+			t.Errorf("%s: Stats = %+v, files %q; want the snapshots 20 and 10", what, s, disk.Files())
 		}
 		disk.Inject(nil)
 		room = 1 << 30
 		mustSave(t, k, stateAt(30, 3000))
 		if s := k.Stats(); s.Last != 30 || s.NoRoom {
-			t.Errorf("%s, and there is room again: %+v", what, s)
+			t.Errorf("%s, then room again: Stats = %+v, want slot 30", what, s)
 		}
 	}
 }
 
+// A snapshot above 4 MiB must leave some room for other files. Here only 100 bytes are left.
 func TestSaveLeavesRoomOnlyIfSnapshotIsLarge(t *testing.T) {
 	o := testOptions(memfs.NewWith(dataDir))
 	o.Room = func() (int64, error) { return 100, nil }
@@ -56,7 +57,7 @@ func TestSaveLeavesRoomOnlyIfSnapshotIsLarge(t *testing.T) {
 		answers, err := k.Do(paxos.SaveSnapshot{Cluster: testCluster, Config: testStamp,
 			State: stateAt(paxos.Slot(size), size)})
 		if err != nil || len(answers) != 1 || answers[0].(paxos.SnapshotSaved).NoRoom != noRoom {
-			t.Errorf("%d bytes: %+v, %v", size, answers, err)
+			t.Errorf("save of %d bytes = %+v, %v; want NoRoom = %v", size, answers, err, noRoom)
 		}
 	}
 }
@@ -73,11 +74,11 @@ func TestTransferWithoutRoomIsDiscarded(t *testing.T) {
 		})
 		if w, _ := mustWrite(t, to, readPart(t, from, 20, 0)); !strings.Contains(w.Damaged, "no space") ||
 			len(disk.Files()) > 0 {
-			t.Fatalf("%s: %+v, %q", kind, w, disk.Files())
+			t.Fatalf("%s fails: reply %+v, files %q; want a refusal and no file", kind, w, disk.Files())
 		}
 		disk.Inject(nil)
 		if w, _ := fetch(t, from, to, 20, 0, 9); !equalState(w.State, stateAt(20, 500)) {
-			t.Errorf("%s: %+v", kind, w)
+			t.Errorf("after a failed %s: reply = %+v, want the state", kind, w)
 		}
 	}
 }

@@ -34,31 +34,33 @@ func TestWriteMatchesKeepersFile(t *testing.T) {
 		testutil.Must(t, err)
 		want := snapshot.Header{Cluster: testCluster, Config: testStamp, Slot: 7}
 		if h != want || read != digest || !bytes.Equal(state.(testState).body, s.body) {
-			t.Errorf("a state of %d bytes comes back as one of %+v, %x instead of %x", size, h, read, digest)
+			t.Errorf("state of %d bytes: Load = header %+v, digest %x; want digest %x", size, h, read, digest)
 		}
 	}
 }
 
+// DamageError.Cut means a truncated file. DamageError.Begins has the first bytes of a file that is not a snapshot,
+// which the magic number in the first 8 of the header's 64 bytes decides.
 func TestLoadReportsCauseOfDamage(t *testing.T) {
 	whole, _ := encodeSnapshot(t, stateAt(7, 3000))
 	for n := range whole {
 		var damage *snapshot.DamageError
 		_, state, _, err := snapshot.Load(bytes.NewReader(whole[:n]), "file", readFuzzedState)
 		if !errors.As(err, &damage) || !damage.Cut || damage.Begins != nil || state != nil {
-			t.Fatalf("the first %d bytes: %v", n, err)
+			t.Fatalf("file cut to %d bytes: got %v, want a DamageError with Cut", n, err)
 		}
 		damaged := bytes.Clone(whole)
 		damaged[n] ^= 4
 		_, state, _, err = snapshot.Load(bytes.NewReader(damaged), "file", readFuzzedState)
 		if !errors.As(err, &damage) || damage.Cut && n < 64 || (damage.Begins != nil) != (n < 8) || state != nil {
-			t.Fatalf("byte %d flipped: %v", n, err)
+			t.Fatalf("byte %d flipped: got %v, want a DamageError", n, err)
 		}
 	}
 	for what, content := range map[string]string{"a word": "word", "a text": strings.Repeat("text ", 100)} {
 		var damage *snapshot.DamageError
 		_, _, _, err := snapshot.Load(strings.NewReader(content), "file", readTestState)
 		if !errors.As(err, &damage) || !strings.HasPrefix(content, string(damage.Begins)) || len(damage.Begins) == 0 {
-			t.Errorf("%s: %v", what, err)
+			t.Errorf("%s: got %v, want a DamageError with the first bytes", what, err)
 		}
 	}
 }
@@ -74,19 +76,19 @@ func TestLoadDistinguishesUnknownVersionFromDamage(t *testing.T) {
 		"a file of another version":  snapshot.WithVersion(whole, 2),
 		"a state of another version": unreadable,
 		"a state of another slot":    snapshot.Sealed(other),
-		"something behind the state": snapshot.Sealed(append(bytes.Clone(whole[:64]), chunkOf(8, 0, 1)...)),
+		"bytes after the state":      snapshot.Sealed(append(bytes.Clone(whole[:64]), chunkOf(8, 0, 1)...)),
 	} {
 		var unknown *snapshot.UnknownError
 		_, state, _, err := snapshot.Load(bytes.NewReader(content), "file", readTestState)
 		if !errors.As(err, &unknown) || state != nil {
-			t.Errorf("%s: %v", what, err)
+			t.Errorf("%s: got %v, want an UnknownError", what, err)
 		}
 	}
 	// Damage takes precedence over an unreadable state.
 	var damage *snapshot.DamageError
 	_, _, _, err := snapshot.Load(bytes.NewReader(unreadable[:len(unreadable)-1]), "file", readTestState)
 	if !errors.As(err, &damage) {
-		t.Errorf("a state of another version that is cut off: %v", err)
+		t.Errorf("truncated state of another version: got %v, want a DamageError", err)
 	}
 }
 
@@ -108,7 +110,7 @@ func TestLoadAndWriteReturnStreamErrors(t *testing.T) {
 	for _, n := range []int{0, 30, 64, 100, len(whole) - 1, len(whole)} {
 		from := io.MultiReader(bytes.NewReader(whole[:n]), iotest.ErrReader(broken))
 		if _, state, _, err := snapshot.Load(from, "file", readTestState); !errors.Is(err, broken) || state != nil {
-			t.Errorf("after %d bytes: %v", n, err)
+			t.Errorf("stream fails after %d bytes: Load = %v, want the stream's error", n, err)
 		}
 	}
 	var b bytes.Buffer

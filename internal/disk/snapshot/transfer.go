@@ -13,11 +13,14 @@ import (
 	"paxos/paxos"
 )
 
+// The Keeper, which manages a learner's snapshots, sends and receives them in parts. A root is a snapshot that lists
+// data files (packs); these follow it in the same transfer. A refusal is a reply with the reason in Damaged.
+
 // PartBytes is the maximum number of snapshot bytes in one message.
 const PartBytes = 1 << 20
 
 // readPart reads a part of a complete snapshot for another learner. If the keeper has no snapshot of the requested slot
-// (0 never matches), readPart returns the first part of the one that it offers.
+// (0 never matches), readPart returns the first part of its newest regular snapshot.
 func (k *Keeper) readPart(m paxos.ReadPart) ([]paxos.Message, error) {
 	if m.Offer {
 		return k.readOffer(m)
@@ -85,7 +88,7 @@ func (i *incomingSnapshot) name() string { return i.incomingName() }
 func (k *Keeper) writePart(m paxos.WritePart) ([]paxos.Message, error) {
 	answers, err := k.storePart(m)
 	if wal.NoSpace(err) && k.incoming != nil {
-		return refusalReply(m, err.Error()), cmp.Or(k.discardIncoming(), k.dropFiles(m.Part.Slot))
+		return refusalReply(m, err.Error()), cmp.Or(k.discardIncoming(), k.dropTransferFiles(m.Part.Slot))
 	}
 	if why := rejectionReason(err); why != "" && k.incoming != nil {
 		return refusalReply(m, why), k.discardIncoming()

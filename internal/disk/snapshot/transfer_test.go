@@ -13,6 +13,10 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// A keeper manages a learner's snapshots. A transfer reads a part from one keeper (readPart), and writes it to another
+// (mustWrite). The reply to a write has the next offset, or the State once the snapshot is complete, or the reason for
+// a refusal in Damaged. stateAt(slot, size) returns a test state.
+
 const transferSize = 2*snapshot.ChunkBytes + 123
 
 // sourceKeeper returns another learner's keeper, with snapshots of these slots.
@@ -27,7 +31,8 @@ func sourceKeeper(t testing.TB, size int, slots ...paxos.Slot) *snapshot.Keeper 
 
 // fetch transfers at most the given number of parts between two keepers, from the offset next on. It returns the
 // replies to the last part.
-func fetch(t testing.TB, from, to *snapshot.Keeper, slot paxos.Slot, next paxos.Number, parts int) (w paxos.PartWritten, s paxos.SnapshotSaved) {
+func fetch(t testing.TB, from, to *snapshot.Keeper, slot paxos.Slot, next paxos.Number,
+	parts int) (w paxos.PartWritten, s paxos.SnapshotSaved) {
 	t.Helper()
 	for ; parts > 0 && w.State == nil && w.Damaged == ""; parts-- {
 		p := readPart(t, from, slot, next)
@@ -43,7 +48,7 @@ func TestTransferCopiesSnapshot(t *testing.T) {
 	w, saved := fetch(t, from, to, 0, 0, 99)
 	if !equalState(w.State, stateAt(20, transferSize)) || w.Next != 0 || saved.Slot != 20 || saved.Previous != 0 ||
 		saved.Digest != readPart(t, from, 0, 0).Digest {
-		t.Fatalf("next %d, damaged %q, %+v", w.Next, w.Damaged, saved)
+		t.Fatalf("next offset %d, refusal %q, saved %+v; want the snapshot of slot 20", w.Next, w.Damaged, saved)
 	}
 	disk.Crash(memfs.Lose)
 	to, found := openKeeper(t, disk)
@@ -53,14 +58,14 @@ func TestTransferCopiesSnapshot(t *testing.T) {
 	// A received snapshot can be sent on.
 	third, _ := openKeeper(t, memfs.NewWith(dataDir))
 	if w, _ := fetch(t, to, third, 20, 0, 99); !equalState(w.State, stateAt(20, transferSize)) {
-		t.Fatalf("handed on: %q", w.Damaged)
+		t.Fatalf("sending the received snapshot on failed: %q", w.Damaged)
 	}
 }
 
 func TestReadPartServesRequestedOrNewestSlot(t *testing.T) {
 	empty, _ := openKeeper(t, memfs.NewWith(dataDir))
 	if p := readPart(t, empty, 0, 0); p.Slot != 0 || p.Size != 0 || p.Bytes != nil {
-		t.Fatalf("from nothing: %+v", p)
+		t.Fatalf("part from an empty keeper = %+v, want none", p)
 	}
 	from := sourceKeeper(t, transferSize, 10, 20, 30)
 	for _, c := range []struct {
@@ -69,30 +74,33 @@ func TestReadPartServesRequestedOrNewestSlot(t *testing.T) {
 	}{{0, 30, 0, 0}, {20, 20, 0, 0}, {20, 20, 5, 5}, {10, 30, 5, 0}, {40, 30, 5, 0}, {0, 30, 5, 0}} {
 		p := readPart(t, from, c.slot, c.offset)
 		if p.Slot != c.want || p.Offset != c.wantAt || len(p.Bytes) != snapshot.PartBytes {
-			t.Errorf("slot %d from byte %d: slot %d from byte %d, %d bytes", c.slot, c.offset, p.Slot, p.Offset, len(p.Bytes))
+			t.Errorf("asked for slot %d at byte %d: got slot %d at byte %d, with %d bytes",
+				c.slot, c.offset, p.Slot, p.Offset, len(p.Bytes))
 		}
 	}
 	size := readPart(t, from, 30, 0).Size
 	for _, offset := range []paxos.Number{size, size + 1, 1<<64 - 1} {
 		if p := readPart(t, from, 30, offset); p.Offset != size || len(p.Bytes) != 0 {
-			t.Errorf("from byte %d of %d: %d bytes from %d on", offset, size, len(p.Bytes), p.Offset)
+			t.Errorf("asked for byte %d of %d: got %d bytes at %d, want none", offset, size, len(p.Bytes), p.Offset)
 		}
 	}
 	if p := readPart(t, from, 30, size-3); len(p.Bytes) != 3 {
-		t.Errorf("the end has %d bytes", len(p.Bytes))
+		t.Errorf("the last part has %d bytes, want 3", len(p.Bytes))
 	}
 }
 
 func TestTransferResumesFromAnotherLearnerAfterRestart(t *testing.T) {
 	first, second := sourceKeeper(t, transferSize, 20), sourceKeeper(t, transferSize, 10, 20)
 	for parts := 1; parts <= 2; parts++ {
-		for name, end := range map[string]func(*memfs.Disk){
-			"killed": (*memfs.Disk).Kill, "crash that keeps all": func(d *memfs.Disk) { d.Crash(memfs.Keep) }, "crash that keeps nothing": func(d *memfs.Disk) { d.Crash(memfs.Lose) },
+		for name, crash := range map[string]func(*memfs.Disk){
+			"killed":                   (*memfs.Disk).Kill,
+			"crash that keeps all":     func(d *memfs.Disk) { d.Crash(memfs.Keep) },
+			"crash that keeps nothing": func(d *memfs.Disk) { d.Crash(memfs.Lose) },
 		} {
 			disk := memfs.NewWith(dataDir)
 			to, _ := openKeeper(t, disk)
 			before, _ := fetch(t, first, to, 20, 0, parts)
-			end(disk)
+			crash(disk)
 			to, found := openKeeper(t, disk)
 			if found.State != nil {
 				t.Fatal("half a snapshot was loaded")
@@ -104,7 +112,7 @@ func TestTransferResumesFromAnotherLearnerAfterRestart(t *testing.T) {
 			}
 			w, saved := fetch(t, second, to, 20, w.Next, 99)
 			if !equalState(w.State, stateAt(20, transferSize)) || saved.Slot != 20 {
-				t.Fatalf("%s after %d parts: %q", name, parts, w.Damaged)
+				t.Fatalf("%s after %d parts: the transfer failed: %q", name, parts, w.Damaged)
 			}
 			if len(disk.Files()) != 1 {
 				t.Fatalf("%s after %d parts: files %q", name, parts, disk.Files())
@@ -124,10 +132,10 @@ func TestTransferRequestsDamagedPartAgainAfterRestart(t *testing.T) {
 	to, _ = openKeeper(t, disk)
 	w, _ := fetch(t, from, to, 20, 0, 1)
 	if w.Next == 0 || w.Next > 100 {
-		t.Fatalf("the transfer resumes at byte %d", w.Next)
+		t.Fatalf("the transfer resumes at byte %d, want the end of the header", w.Next)
 	}
 	if w, _ := fetch(t, from, to, 20, w.Next, 99); !equalState(w.State, stateAt(20, transferSize)) {
-		t.Fatalf("%q", w.Damaged)
+		t.Fatalf("the transfer did not yield the state; refusal: %q", w.Damaged)
 	}
 }
 
@@ -138,22 +146,22 @@ func TestTransferRewritesDataAfterFailedSync(t *testing.T) {
 	to, _ := openKeeper(t, disk)
 	disk.Inject(func(op memfs.Op) *memfs.Fault {
 		if op.Kind == memfs.SyncOp {
-			return &memfs.Fault{Err: errPower}
+			return &memfs.Fault{Err: errPowerFailure}
 		}
 		return nil
 	})
-	if _, _, err := writePart(to, readPart(t, from, 20, 0)); !errors.Is(err, errPower) {
+	if _, _, err := writePart(to, readPart(t, from, 20, 0)); !errors.Is(err, errPowerFailure) {
 		t.Fatal(err)
 	}
 	disk.Kill()
 	to, _ = openKeeper(t, disk)
 	w, saved := fetch(t, from, to, 20, 0, 9)
 	if saved.Slot != 20 {
-		t.Fatalf("%+v", w)
+		t.Fatalf("reply = %+v, want the snapshot of slot 20 saved", w)
 	}
 	disk.Crash(memfs.Lose)
 	if _, found := openKeeper(t, disk); found.Kept != saved || !equalState(found.State, stateAt(20, 5000)) {
-		t.Fatalf("what was reported as saved is gone: %+v", found)
+		t.Fatalf("the saved snapshot did not survive a crash: found %+v", found)
 	}
 }
 
@@ -161,16 +169,16 @@ func TestTransferAnswersMisplacedPartWithNextOffset(t *testing.T) {
 	from := sourceKeeper(t, transferSize, 20)
 	to, _ := openKeeper(t, memfs.NewWith(dataDir))
 	if w, _ := mustWrite(t, to, readPart(t, from, 20, snapshot.PartBytes)); w.Next != 0 || w.Damaged != "" {
-		t.Fatalf("it begins in the middle: %+v", w)
+		t.Fatalf("first part from the middle: reply = %+v, want next offset 0", w)
 	}
 	mustWrite(t, to, readPart(t, from, 20, 0))
 	for _, offset := range []paxos.Number{0, 5, 2 * snapshot.PartBytes} {
 		if w, _ := mustWrite(t, to, readPart(t, from, 20, offset)); w.Next != snapshot.PartBytes || w.Damaged != "" {
-			t.Errorf("a part from byte %d on: %+v", offset, w)
+			t.Errorf("part at byte %d: reply = %+v, want the offset of the second part", offset, w)
 		}
 	}
 	if w, _ := fetch(t, from, to, 20, snapshot.PartBytes, 99); !equalState(w.State, stateAt(20, transferSize)) {
-		t.Fatalf("%q", w.Damaged)
+		t.Fatalf("the transfer did not yield the state; refusal: %q", w.Damaged)
 	}
 }
 
@@ -180,10 +188,10 @@ func TestTransferRestartsForAnotherSnapshot(t *testing.T) {
 	fetch(t, first, to, 20, 0, 2)
 	if w, _ := mustWrite(t, to, readPart(t, second, 30, snapshot.PartBytes)); w.Next != 0 ||
 		len(filesWithSuffix(disk, ".incoming")) != 1 {
-		t.Fatalf("%+v, %q", w, disk.Files())
+		t.Fatalf("reply %+v, files %q; want next offset 0 and one incoming file", w, disk.Files())
 	}
 	if w, _ := fetch(t, second, to, 30, 0, 99); !equalState(w.State, stateAt(30, transferSize)) {
-		t.Fatalf("%q", w.Damaged)
+		t.Fatalf("the transfer did not yield the state; refusal: %q", w.Damaged)
 	}
 }
 
@@ -196,8 +204,7 @@ func TestTransferRefusesInvalidParts(t *testing.T) {
 		"not 111":                        func(p *paxos.SnapshotPart) { p.Size = 111 },
 		"it has no snapshot":             func(p *paxos.SnapshotPart) { p.Slot = 0 },
 		"is outside a snapshot of": func(p *paxos.SnapshotPart) {
-			p.Bytes = append(p.Bytes,
-				1)
+			p.Bytes = append(p.Bytes, 1)
 		},
 		"at offset 18446744073709551615":                          func(p *paxos.SnapshotPart) { p.Offset = 1<<64 - 1 },
 		"it is of slot 9, and this learner already has slot 10":   func(p *paxos.SnapshotPart) { p.Slot = 9 },
@@ -216,7 +223,7 @@ func TestTransferRefusesInvalidParts(t *testing.T) {
 		change(&p)
 		w, _ := mustWrite(t, to, p)
 		if !strings.Contains(w.Damaged, want) || w.State != nil || len(disk.Files()) != 1 {
-			t.Errorf("%s: %q, files %q", want, w.Damaged, disk.Files())
+			t.Errorf("refusal = %q with files %q, want %q and one file", w.Damaged, disk.Files(), want)
 		}
 	}
 }
@@ -235,7 +242,8 @@ func TestTransferChecksClusterButNotConfiguration(t *testing.T) {
 		w, _ := mustWrite(t, to, readPart(t, from, 0, 0))
 		discarded := w.Damaged != "" && w.State == nil && len(disk.Files()) == 0
 		if discarded != (sourceCluster != testCluster) {
-			t.Errorf("of cluster %s: %q, files %q", sourceCluster, w.Damaged, disk.Files())
+			t.Errorf("snapshot of cluster %s: refusal %q, files %q; want only another cluster's discarded",
+				sourceCluster, w.Damaged, disk.Files())
 		}
 	}
 }
@@ -254,7 +262,7 @@ func TestTransferOfUnreadableSnapshotIsFatal(t *testing.T) {
 		var unknown *snapshot.UnknownError
 		if w, _, err := writePart(to, p); !errors.As(err, &unknown) ||
 			!strings.Contains(err.Error(), errUnreadable.Error()) || w.State != nil {
-			t.Fatalf("%v, %+v", err, w)
+			t.Fatalf("writePart = %+v, %v; want an UnknownError", w, err)
 		}
 		testutil.Must(t, to.Close())
 	}
@@ -266,7 +274,7 @@ func TestSaveDiscardsOlderTransfer(t *testing.T) {
 	fetch(t, from, to, 20, 0, 2)
 	mustSave(t, to, stateAt(25, 100))
 	if got := filesWithSuffix(disk, ".incoming"); len(got) != 0 {
-		t.Fatalf("%q", got)
+		t.Fatalf("incoming files = %q, want none", got)
 	}
 }
 
@@ -314,11 +322,11 @@ func TestCrashDuringTransferLosesNoSnapshot(t *testing.T) {
 			what := fmt.Sprintf("crash before operation %d, %s survives", n, name)
 			to, found := openKeeper(t, disk)
 			old := found.Kept.Slot == 20 && found.Kept.Previous == 10 && equalState(found.State, stateAt(20, 900))
-			taken := found.Kept.Slot == 30 && found.Kept.Previous == 20 && equalState(found.State, stateAt(30, 5000))
-			if !old && !taken || len(found.Damaged) > 0 {
+			received := found.Kept.Slot == 30 && found.Kept.Previous == 20 && equalState(found.State, stateAt(30, 5000))
+			if !old && !received || len(found.Damaged) > 0 {
 				t.Fatalf("%s: found %+v", what, found)
 			}
-			if taken {
+			if received {
 				continue
 			}
 			if w, _ := fetch(t, from, to, 30, 0, 3); !equalState(w.State, stateAt(30, 5000)) {

@@ -9,11 +9,11 @@ import (
 	"paxos/paxos"
 )
 
-// segmentBytes is the size of the values at which a segment is closed early.
+// segmentBytes is the total size of values at which a segment is closed early.
 const segmentBytes = 4 << 20
 
-// errForked means that the cluster's log contradicts the timeline, because old copies of its disks were put back, or
-// because it is another cluster.
+// errForked means that the cluster's log contradicts the archived log (the timeline), because old copies of its disks
+// were put back, or because it is another cluster.
 var errForked = errors.New("the cluster's log is no longer the one in the archive")
 
 // checkpoint records that every write acknowledged before time is in a slot below next.
@@ -28,8 +28,9 @@ type timedPage struct {
 	asked, arrived time.Time
 }
 
-// tail turns pages of the log into segments. It does no I/O, and reads no clock.
-type tail struct {
+// segmenter turns pages of the log into segments, the archive's files of consecutive entries. A segment without entries
+// is a mark, which records that the log was idle. The segmenter does no I/O, and reads no clock.
+type segmenter struct {
 	open      Segment   // the segment that entries are added to
 	openedAt  time.Time // when open got its first entry
 	bytes     int
@@ -38,16 +39,16 @@ type tail struct {
 	closed    []*Segment // segments that takeClosed has not returned yet
 }
 
-// newTail returns a tail that continues after a segment. No entry gets an earlier time than from.
-func newTail(after *Segment, from time.Time) *tail {
-	return &tail{open: Segment{History: after.History, Revision: after.Revision, logTime: after.logTime,
+// newSegmenter returns a segmenter that continues after a segment. No entry gets an earlier time than from.
+func newSegmenter(after *Segment, from time.Time) *segmenter {
+	return &segmenter{open: Segment{History: after.History, Revision: after.Revision, logTime: after.logTime,
 		File: File{Timeline: after.Timeline, First: after.Last + 1, Last: after.Last, Time: from}}}
 }
 
-// tailAt returns a tail that begins at a page's watermark, with a mark: a segment without entries. The page must have
+// segmenterAt returns a segmenter that begins at a page's watermark, with a mark. The page must have
 // IsLatest set.
-func tailAt(timeline Timeline, page timedPage) *tail {
-	t := newTail(&Segment{File: File{Timeline: timeline, Last: page.Watermark - 1}, Revision: page.Revision,
+func segmenterAt(timeline Timeline, page timedPage) *segmenter {
+	t := newSegmenter(&Segment{File: File{Timeline: timeline, Last: page.Watermark - 1}, Revision: page.Revision,
 		History: historyUpTo(page.History, page.Watermark-1), logTime: page.Now}, roundDown(page.asked))
 	t.closeSegment()
 	return t
@@ -66,7 +67,7 @@ func historyUpTo(h *paxos.History, slot paxos.Slot) *paxos.History {
 	return nil
 }
 
-func (t *tail) next() paxos.Slot { return t.open.Last + 1 }
+func (t *segmenter) next() paxos.Slot { return t.open.Last + 1 }
 
 // checkContinuedBy returns errForked unless the log that a page comes from is a continuation of s.
 func (s *Segment) checkContinuedBy(page api.LogPage) error {
@@ -79,12 +80,12 @@ func (s *Segment) checkContinuedBy(page api.LogPage) error {
 	return nil
 }
 
-// add appends a page's entries. It starts a new segment with each era (a run of slots with one Value.Author), so that a
-// segment's name identifies its history.
+// add appends a page's entries. It starts a new segment with each era (a run of slots whose values one leader made, see
+// Value.Author), so that a segment's name identifies its history.
 //
 // An entry's time is the page's arrival minus the entry's age in log time. Log time never runs faster than a wall
 // clock, so that time can only be too late, and a restore up to a moment never includes a later write.
-func (t *tail) add(page timedPage) error {
+func (t *segmenter) add(page timedPage) error {
 	if err := t.open.checkContinuedBy(page.LogPage); err != nil {
 		return err
 	} else if !areConsecutiveFrom(t.next(), page.Entries) {
@@ -120,7 +121,7 @@ func (t *tail) add(page timedPage) error {
 	return nil
 }
 
-func (t *tail) noteHistory(h *paxos.History) {
+func (t *segmenter) noteHistory(h *paxos.History) {
 	if h = historyUpTo(h, t.open.Last); h != nil {
 		t.open.History = h
 	}
@@ -129,16 +130,16 @@ func (t *tail) noteHistory(h *paxos.History) {
 // timeError allows for the granularity of the ticks in which the leader and the learner count log time.
 const timeError = 100 * time.Millisecond
 
-// isDue reports whether to close the open segment. wanted is the last slot of a base that is waiting for the log to be
-// stored.
-func (t *tail) isDue(now time.Time, every time.Duration, wanted paxos.Slot) bool {
+// isDue reports whether to close the open segment. awaited is the last slot of a base (a full backup) that is
+// waiting for the log to be stored.
+func (t *segmenter) isDue(now time.Time, every time.Duration, awaitedSlot paxos.Slot) bool {
 	s := &t.open
 	return len(s.Entries) > 0 &&
-		(now.Sub(t.openedAt) >= every || t.bytes >= segmentBytes || s.First <= wanted && wanted <= s.Last)
+		(now.Sub(t.openedAt) >= every || t.bytes >= segmentBytes || s.First <= awaitedSlot && awaitedSlot <= s.Last)
 }
 
 // markIdle closes the open segment as a mark if the log is confirmed to have had no entry for length.
-func (t *tail) markIdle(length time.Duration) {
+func (t *segmenter) markIdle(length time.Duration) {
 	if t.open.IsMark() && t.reached.next == t.next() && t.reached.time.Sub(t.open.Time) >= length {
 		t.open.Time, t.open.logTime = roundDown(t.reached.time), 0
 		t.closeSegment()
@@ -147,21 +148,21 @@ func (t *tail) markIdle(length time.Duration) {
 }
 
 // flush closes the open segment, if it has entries.
-func (t *tail) flush() {
+func (t *segmenter) flush() {
 	if !t.open.IsMark() {
 		t.closeSegment()
 	}
 }
 
 // closeSegment closes the open segment, and opens the next.
-func (t *tail) closeSegment() {
+func (t *segmenter) closeSegment() {
 	closed := t.open
 	closed.Era, closed.reached = eraOf(closed.History, closed.Last), t.reached
-	t.open, t.bytes, t.closed = newTail(&closed, closed.Time).open, 0, append(t.closed, &closed)
+	t.open, t.bytes, t.closed = newSegmenter(&closed, closed.Time).open, 0, append(t.closed, &closed)
 }
 
 // takeClosed returns the segments that were closed since the last call.
-func (t *tail) takeClosed() (closed []*Segment) {
+func (t *segmenter) takeClosed() (closed []*Segment) {
 	closed, t.closed = t.closed, nil
 	return closed
 }
