@@ -105,7 +105,8 @@ func TestInvalidStatusIsCountedAsOther(t *testing.T) {
 	}
 	route.Answered(204, time.Second, false)
 	text := scrapeHandler(t, handler)
-	for _, want := range []string{`paxos_requests_total{class="other",method="GET",node="n1",role="puppet",route="/x"} 4`,
+	for _, want := range []string{
+		`paxos_requests_total{class="other",method="GET",node="n1",role="puppet",route="/x"} 4`,
 		`class="2xx",method="GET",node="n1",role="puppet",route="/x"} 1`,
 		`paxos_request_seconds_count{method="GET",node="n1",role="puppet",route="/x"} 1`} {
 		if !strings.Contains(text, want) {
