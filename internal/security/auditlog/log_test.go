@@ -12,7 +12,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// fakeDisk accepts room more bytes. While the channel stuck is open, writes block.
+// fakeDisk is an output with space for room more bytes. If stuck is not nil, writes block until it is closed.
 type fakeDisk struct {
 	strings.Builder
 	room  int
@@ -62,7 +62,7 @@ func TestStuckDiskBlocksNoCaller(t *testing.T) {
 			synctest.Wait()
 		}
 		if err := l.Close(); err == nil || l.Lost() != 3 { // one line is being written, and 16 are buffered
-			t.Errorf("%d lines are lost, and Close returns %v", l.Lost(), err)
+			t.Errorf("Lost() = %d and Close() = %v, want 3 and a timeout", l.Lost(), err)
 		}
 		close(disk.stuck)
 	})
