@@ -37,7 +37,8 @@ type Source struct {
 
 // Keys returns the keys that sign tokens. Users must be enabled.
 func (s Source) Keys(users *kv.Users) (keys Keys) {
-	// Learners of the previous release know only the state's key. That release never created a closed cluster.
+	// Learners of the previous release sign only with the key in the replicated state. That release never created a
+	// closed cluster, one that requires credentials from its start.
 	if s.Version < paxos.TokensVersion && !s.Cluster.IsClosed() {
 		keys = Keys{[]byte(users.TokenKey())}
 	}
