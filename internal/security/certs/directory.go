@@ -156,9 +156,9 @@ func (d Directory) Files() ([]string, error) {
 	return list, err
 }
 
-// defaultValid is the validity of a renewed certificate if the old validity is unknown. Sign shortens longestValid to
-// the life of the authority.
-const defaultValid, longestValid = 365 * 24 * time.Hour, 100 * 365 * 24 * time.Hour
+// defaultValidity is the validity of a renewed certificate if the old validity is unknown. Sign shortens
+// longestValidity to the life of the authority.
+const defaultValidity, longestValidity = 365 * 24 * time.Hour, 100 * 365 * 24 * time.Hour
 
 // renewedValidity returns the validity of a renewed certificate. That is the old validity, unless the authority's
 // expiry had cut it short. A node's certificate of a year or more lasts as long as the authority, because no node can
@@ -168,10 +168,10 @@ func renewedValidity(old, authority *x509.Certificate) time.Duration {
 	wasCut := !old.NotAfter.Before(authority.NotAfter)
 	isNode := len(NamesIn(old, Cluster(old)).Nodes) > 0
 	switch {
-	case isNode && (wasCut || life >= defaultValid), wasCut && life > defaultValid:
-		return longestValid
+	case isNode && (wasCut || life >= defaultValidity), wasCut && life > defaultValidity:
+		return longestValidity
 	case wasCut:
-		return defaultValid
+		return defaultValidity
 	}
 	return life
 }

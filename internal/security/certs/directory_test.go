@@ -75,7 +75,7 @@ func TestCertificateCarriesItsNamesAndUsages(t *testing.T) {
 	for host, want := range map[string]bool{"localhost": true, "127.0.0.1": true, "::1": true, "a.example.org": true,
 		"example.com": false, "10.0.0.1": false} {
 		if trusts(t, d.AuthorityFile(), node, host, x509.ExtKeyUsageServerAuth) != want {
-			t.Errorf("it names the host %s: %v", host, !want)
+			t.Errorf("valid for the host %s = %v, want %v", host, !want, want)
 		}
 	}
 	authority := must(Read(d.AuthorityFile()))[0]
@@ -90,14 +90,14 @@ func TestKeysArePrivateAndNoFileIsOverwritten(t *testing.T) {
 	issue("alice", template, err)
 	for _, name := range []string{"ca", "alice"} {
 		if info, err := os.Stat(d.Key(name)); err != nil || info.Mode().Perm() != 0o600 {
-			t.Errorf("%s: %v, %v", name, info.Mode(), err)
+			t.Errorf("key of %s: mode = %v, %v; want 0600", name, info.Mode(), err)
 		}
 		if _, err := d.Issue(name, template, day); !errors.Is(err, ErrExists) {
-			t.Errorf("%s is made again: %v", name, err)
+			t.Errorf("second Issue of %s = %v, want ErrExists", name, err)
 		}
 	}
 	if _, err := d.Init("paxos", day); !errors.Is(err, ErrExists) {
-		t.Errorf("the authority is made again: %v", err)
+		t.Errorf("second Init = %v, want ErrExists", err)
 	}
 }
 
@@ -106,7 +106,7 @@ func TestCertificateExpiresWithItsAuthority(t *testing.T) {
 	template, _ := ForUser("alice")
 	long := must(d.Issue("alice", template, 100*day))
 	if end := must(Read(d.AuthorityFile()))[0].NotAfter; !long.NotAfter.Equal(end) {
-		t.Errorf("it ends at %v, and its authority at %v", long.NotAfter, end)
+		t.Errorf("the certificate expires at %v, want the authority's expiry %v", long.NotAfter, end)
 	}
 }
 
@@ -155,11 +155,11 @@ func TestRenewingKeepsNamesAndKey(t *testing.T) {
 	before := must(Read(path))[0]
 	if renewed := must(d.Renew(path, day,
 		false)); !before.PublicKey.(interface{ Equal(crypto.PublicKey) bool }).Equal(renewed.PublicKey) {
-		t.Error("it is for another key than the one that is kept elsewhere")
+		t.Error("without a key file, Renew changed the public key")
 	}
 	foreign, _ := newTestDirectory(t, "paxos")
 	if _, err := foreign.Renew(path, day, false); !errors.Is(err, ErrForeign) {
-		t.Errorf("another authority renews it: %v", err)
+		t.Errorf("Renew by another authority = %v, want ErrForeign", err)
 	}
 }
 
@@ -169,10 +169,10 @@ func TestRenewKeepsTheLifetime(t *testing.T) {
 	issue("alice", template, err) // for a day
 	must(d.Issue("bob", template, 100*day))
 	must(d.Replace(1000 * day)) // or later certificates would expire with the first authority again
-	for name, want := range map[string]time.Duration{"alice": day, "bob": defaultValid} {
+	for name, want := range map[string]time.Duration{"alice": day, "bob": defaultValidity} {
 		renewed := must(d.Renew(d.Certificate(name), 0, false))
 		if valid := renewed.NotAfter.Sub(renewed.NotBefore) - clockSkew; valid.Round(time.Minute) != want {
-			t.Errorf("%s: %v", name, valid)
+			t.Errorf("%s: validity = %v, want %v", name, valid, want)
 		}
 	}
 }
@@ -183,24 +183,24 @@ func TestAnAuthorityReplacesAnother(t *testing.T) {
 	old := issue("alice", template, err)
 	next := must(d.Replace(10 * day))
 	if Cluster(next.Certificate) != "blue" {
-		t.Errorf("the new one is for the cluster %q", Cluster(next.Certificate))
+		t.Errorf("the new authority's cluster = %q, want blue", Cluster(next.Certificate))
 	}
 	if !trusts(t, d.AuthorityFile(), old, "", x509.ExtKeyUsageClientAuth) {
 		t.Error("certificates of the old authority are no longer trusted")
 	}
 	if _, err := d.Forget(); !errors.Is(err, ErrNeeded) || !strings.Contains(err.Error(), "alice.crt") {
-		t.Errorf("the old one is forgotten while it is needed: %v", err)
+		t.Errorf("Forget while the old authority is needed = %v, want ErrNeeded", err)
 	}
 	renewed := must(d.Renew(d.Certificate("alice"), day, false))
 	if removed, err := d.Forget(); err != nil || len(removed) != 1 {
-		t.Errorf("%d are forgotten: %v", len(removed), err)
+		t.Errorf("Forget removed %d authorities (%v), want 1", len(removed), err)
 	}
 	if trusts(t, d.AuthorityFile(), old, "", x509.ExtKeyUsageClientAuth) ||
 		!trusts(t, d.AuthorityFile(), renewed, "", x509.ExtKeyUsageClientAuth) {
 		t.Error("after Forget, the new authority is not the only trusted one")
 	}
 	if removed, err := d.Forget(); err != nil || len(removed) != 0 {
-		t.Errorf("%d are forgotten once more: %v", len(removed), err)
+		t.Errorf("a second Forget removed %d authorities (%v), want 0", len(removed), err)
 	}
 }
 

@@ -43,7 +43,7 @@ func NewOperator(authorityPEM, keyPEM []byte, cluster, name string) (none tls.Ce
 		return none, err
 	}
 	authority := Authority{pair.Leaf, pair.PrivateKey.(crypto.Signer)} // all keys of crypto/tls are signers
-	created, err := authority.Sign(template, key.Public(), longestValid)
+	created, err := authority.Sign(template, key.Public(), longestValidity)
 	if err != nil {
 		return none, err
 	}

@@ -56,7 +56,7 @@ func TestRenewOperator(t *testing.T) {
 	}
 }
 
-func TestRenewGivesAnExpiredNodeTheLifeOfTheAuthority(t *testing.T) {
+func TestRenewedNodeCertificateLastsAsLongAsTheAuthority(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := issueForAYear(t)
 		<-time.After(2 * year)

@@ -58,7 +58,7 @@ func TestReplaceAndForgetKeepOtherContentOfTheFiles(t *testing.T) {
 	removed, forgetErr := d.Forget()
 	_, trusted, err := d.Authorities()
 	if testutil.Must(t, replaceErr, renewErr, forgetErr, err); len(removed) != 1 || len(trusted) != 1 {
-		t.Errorf("%d are forgotten, and %d trusted", len(removed), len(trusted))
+		t.Errorf("%d authorities removed and %d trusted, want 1 and 1", len(removed), len(trusted))
 	}
 	for _, path := range []string{d.AuthorityFile(), d.Key(authorityName), d.Key("ann")} {
 		if !bytes.HasSuffix(contentOf(t, path), note) {
@@ -67,7 +67,7 @@ func TestReplaceAndForgetKeepOtherContentOfTheFiles(t *testing.T) {
 	}
 }
 
-func TestWithKeyNamesTheFormOfAKey(t *testing.T) {
+func TestWithKeyExplainsUnsupportedKeyFormats(t *testing.T) {
 	d := newDirectoryWithUser(t)
 	chain, err := Read(d.Certificate("ann"))
 	testutil.Must(t, err)
@@ -92,7 +92,9 @@ func TestWithKeyNamesTheFormOfAKey(t *testing.T) {
 	}
 }
 
-func TestRenewKeepsBothFilesOfAPairInStep(t *testing.T) {
+// Either the .crt file or the .key file holds both the certificate and the key. After a renewal with a new key, every
+// certificate must still match its key.
+func TestRenewKeepsCertificateAndKeyFilesConsistent(t *testing.T) {
 	for _, bundle := range []func(Directory, string) string{Directory.Certificate, Directory.Key} {
 		d := newDirectoryWithUser(t)
 		certificate, key := d.Certificate("ann"), d.Key("ann")
