@@ -56,7 +56,7 @@ func (t *callerTable) open(caller Caller) *callerUse {
 	if t.uses[caller] == nil {
 		t.uses[caller] = &callerUse{}
 	}
-	own, last, now := t.uses[caller], caller, time.Now()
+	own, latestExpiring, now := t.uses[caller], caller, time.Now()
 	own.open++
 	for other, use := range t.uses {
 		if other.Name == caller.Name {
@@ -64,12 +64,12 @@ func (t *callerTable) open(caller Caller) *callerUse {
 		}
 		if use.isUnused(now) {
 			delete(t.uses, other)
-		} else if other.Ends.After(last.Ends) {
-			last = other
+		} else if other.Ends.After(latestExpiring.Ends) {
+			latestExpiring = other
 		}
 	}
 	if len(t.uses) > maxCallers {
-		delete(t.uses, last)
+		delete(t.uses, latestExpiring)
 	}
 	return own
 }

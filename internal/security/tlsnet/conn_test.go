@@ -73,7 +73,7 @@ func TestBufferedBytesAreSentWithTheNextWrite(t *testing.T) {
 		t.Error("the received bytes differ from those sent")
 	}
 	if n, buffered := w.WriteNow([]byte("more")); n != 4 || buffered {
-		t.Errorf("after that %d bytes are taken, and kept: %t", n, buffered)
+		t.Errorf("WriteNow after the flush = %d, %t; want 4, false", n, buffered)
 	}
 }
 
@@ -85,6 +85,6 @@ func TestCloseDoesNotBlock(t *testing.T) {
 	begun := time.Now()
 	testutil.Must(t, from.Close())
 	if took := time.Since(begun); took > 2*time.Second {
-		t.Errorf("it took %v", took)
+		t.Errorf("Close took %v", took)
 	}
 }

@@ -39,7 +39,7 @@ type credentials struct {
 	authorities *x509.CertPool
 	revoked     certs.Revoked
 	server      *tls.Config
-	ends        time.Time
+	expiry      time.Time
 }
 
 func (f Files) read(o Owner) (*credentials, error) {
@@ -66,10 +66,10 @@ func (f Files) read(o Owner) (*credentials, error) {
 		}
 	}
 	if c.server = c.serverConfig(o.Cluster); !o.isNode() {
-		c.ends = chain[0].NotAfter
+		c.expiry = chain[0].NotAfter
 		return c, nil
 	}
-	if c.ends, err = c.verify(); err != nil {
+	if c.expiry, err = c.verify(); err != nil {
 		return nil, fmt.Errorf("--tls-cert: %s cannot be verified with --tls-ca: %w", f.Certificate, err)
 	}
 	if names := certs.NamesIn(c.certificate.Leaf, o.Cluster); !isNamed(names, o.Node) {

@@ -36,7 +36,7 @@ func Open(f Files, o Owner, warn func(error)) (*Identity, error) {
 }
 
 // Ends returns the time at which the certificate or an authority in its chain expires.
-func (i *Identity) Ends() time.Time { return i.current().ends }
+func (i *Identity) Ends() time.Time { return i.current().expiry }
 
 func (i *Identity) current() *credentials {
 	i.mu.Lock()
@@ -55,7 +55,7 @@ func (i *Identity) reload() {
 		return
 	}
 	creds, err := i.files.read(i.owner)
-	if err == nil && !i.owner.isNode() && time.Now().After(creds.ends) {
+	if err == nil && !i.owner.isNode() && time.Now().After(creds.expiry) {
 		err = fmt.Errorf("--etcd-tls-cert: %s has expired", i.files.Certificate)
 	}
 	if err != nil {

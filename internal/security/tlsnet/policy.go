@@ -19,8 +19,8 @@ type Policy struct {
 	rule atomic.Pointer[Rule] // stored under mu
 
 	mu            sync.Mutex
-	term          context.Context // ends when the rule changes
-	end           context.CancelFunc
+	ruleCtx       context.Context // ends when the rule changes
+	cancelRule    context.CancelFunc
 	agreed        Rule                     // see Agreed
 	agreedChanged chan struct{}            // closed and replaced when agreed changes
 	anonymous     map[net.Conn]Requirement // open connections without a certificate, and the strictest rule each meets
@@ -31,7 +31,7 @@ func NewPolicy(flag Requirement) *Policy {
 	p := &Policy{flag: flag, agreed: Rule{Require: RequireNone}, agreedChanged: make(chan struct{}),
 		anonymous: map[net.Conn]Requirement{}}
 	p.rule.Store(&Rule{Require: flag})
-	p.term, p.end = context.WithCancel(context.Background())
+	p.ruleCtx, p.cancelRule = context.WithCancel(context.Background())
 	return p
 }
 
@@ -46,7 +46,7 @@ func (p *Policy) Current() (Rule, context.Context) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return *p.rule.Load(), p.term
+	return *p.rule.Load(), p.ruleCtx
 }
 
 // Agreed returns the rule that is known to be the cluster's, and a channel that is closed when that rule changes. The
@@ -78,8 +78,8 @@ func (p *Policy) Adopt(other Rule) {
 			closeAsync(c)
 		}
 	}
-	p.end()
-	p.term, p.end = context.WithCancel(context.Background())
+	p.cancelRule()
+	p.ruleCtx, p.cancelRule = context.WithCancel(context.Background())
 }
 
 // Lower lowers the cluster's requirement to this process's flag. A node with a stricter flag raises it again.

@@ -131,7 +131,7 @@ func TestNodesKnowEachOtherByTheirCertificates(t *testing.T) {
 		{Role: paxos.LearnerRole}} {
 		if _, err := dialAndEcho(d, s.Addr().String(), peer); err == nil ||
 			!strings.Contains(err.Error(), ", not for") {
-			t.Errorf("%v was asked for: %v", peer, err)
+			t.Errorf("dialling %v: error = %v, want a refusal of the certificate's name", peer, err)
 		}
 		<-s.results
 	}
@@ -141,8 +141,8 @@ func TestForeignAndExpiredCertificatesAreRefused(t *testing.T) {
 	a, other := authority.New(t), authority.New(t)
 	s := startEchoServer(t, openIdentity(t, a, acceptor1, a.Node(t, acceptor1)))
 	past := time.Now().Add(-time.Minute)
-	ended := a.Issue(t, x509.Certificate{URIs: []*url.URL{learner1.URI(authority.Cluster)}, NotAfter: past})
-	for what, c := range map[string]tls.Certificate{"expired": ended, "unknown": other.Node(t, learner1)} {
+	expired := a.Issue(t, x509.Certificate{URIs: []*url.URL{learner1.URI(authority.Cluster)}, NotAfter: past})
+	for what, c := range map[string]tls.Certificate{"expired": expired, "unknown": other.Node(t, learner1)} {
 		conn, err := tls.Dial("tcp", s.Addr().String(), a.Client(c))
 		if err == nil {
 			_, err = conn.Read(make([]byte, 1)) // the refusal comes after the handshake
@@ -150,11 +150,11 @@ func TestForeignAndExpiredCertificatesAreRefused(t *testing.T) {
 		}
 		if got := <-s.results; got.err == nil || !strings.Contains(got.err.Error(), what) || err == nil ||
 			!strings.Contains(err.Error(), "remote error: tls") {
-			t.Errorf("%s: the node says %v, the other side hears %v", what, got.err, err)
+			t.Errorf("%s: the node's error is %v and the caller's %v; want a refusal at both", what, got.err, err)
 		}
 	}
 	// The dialer must refuse such certificates too.
-	for what, i := range map[string]*Identity{"expired": openIdentity(t, a, learner1, ended),
+	for what, i := range map[string]*Identity{"expired": openIdentity(t, a, learner1, expired),
 		"unknown": openIdentity(t, other, learner1, other.Node(t, learner1))} {
 		port := startEchoServer(t, i)
 		d := Dialer{Identity: openIdentity(t, a, acceptor1, a.Node(t, acceptor1)), Policy: NewPolicy(RequireNone)}
@@ -181,7 +181,7 @@ func TestTLS12IsForUsersOnly(t *testing.T) {
 			_ = c.Close()
 		}
 		if got := <-s.results; (err == nil) != test.good || test.good != (got.err == nil) {
-			t.Errorf("%+v: %v, %v", got.names, err, got.err)
+			t.Errorf("%+v: errors = %v and %v, want accepted = %v", got.names, err, got.err, test.good)
 		}
 	}
 }
@@ -228,7 +228,7 @@ func TestPlainNodesAreReachedUnlessTLSIsRequired(t *testing.T) {
 	_, err = c.Write([]byte("echo\n"))
 	testutil.Must(t, err)
 	if b, err := io.ReadAll(c); err != nil || string(b) != "good" {
-		t.Errorf("%q, %v", b, err)
+		t.Errorf("read %q, %v; want good", b, err)
 	}
 }
 
@@ -239,7 +239,7 @@ func TestConnectionsWithoutTLSAreLeftAsTheyAre(t *testing.T) {
 	testutil.Must(t, err)
 	_ = c.Close()
 	if got := <-s.results; got.secure || got.err != nil {
-		t.Errorf("%+v", got)
+		t.Errorf("Accept = %+v, want a plain connection and no error", got)
 	}
 }
 
@@ -247,18 +247,18 @@ func TestFilesAreReadAgainWhenTheyChange(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		a := authority.New(t)
-		until := func(after time.Duration) tls.Certificate {
+		expiringIn := func(after time.Duration) tls.Certificate {
 			end := time.Now().Add(after).Truncate(time.Second)
 			return a.Issue(t, x509.Certificate{URIs: []*url.URL{acceptor1.URI(authority.Cluster)}, NotAfter: end})
 		}
-		first, second := until(10*time.Minute), until(20*time.Minute)
+		first, second := expiringIn(10*time.Minute), expiringIn(20*time.Minute)
 		a.Write(t, dir, first)
 		var warnings []string
 		i, err := Open(filesIn(dir), Owner{acceptor1, authority.Cluster}, func(err error) {
 			warnings = append(warnings, err.Error())
 		})
 		testutil.Must(t, err)
-		want := func(what string, c tls.Certificate, words ...string) {
+		checkLoaded := func(what string, c tls.Certificate, wantWarnings ...string) {
 			t.Helper()
 			for range 3 {
 				<-time.After(reloadEvery)
@@ -266,33 +266,33 @@ func TestFilesAreReadAgainWhenTheyChange(t *testing.T) {
 					t.Errorf("%s: the certificate ends at %v, want %v", what, i.Ends(), c.Leaf.NotAfter)
 				}
 			}
-			if len(warnings) != len(words) {
+			if len(warnings) != len(wantWarnings) {
 				t.Errorf("%s: the log has %q", what, warnings)
 				return
 			}
-			for n, word := range words {
+			for n, word := range wantWarnings {
 				if !strings.Contains(warnings[n], word) {
 					t.Errorf("%s: the log has %q", what, warnings)
 				}
 			}
 			warnings = nil
 		}
-		want("at first", first)
+		checkLoaded("at first", first)
 		good, err := os.ReadFile(filepath.Join(dir, "cert.pem"))
 		testutil.Must(t, err)
 		testutil.Must(t, os.WriteFile(filepath.Join(dir, "cert.pem"), good[:100], 0o600))
-		want("half written", first, "--tls-cert")
+		checkLoaded("half written", first, "--tls-cert")
 		testutil.Must(t, os.WriteFile(filepath.Join(dir, "cert.pem"), good, 0o600),
 			os.Remove(filepath.Join(dir, "key.pem")))
-		want("without the key", first, "--tls-key")
+		checkLoaded("without the key", first, "--tls-key")
 		a.Write(t, dir, second)
-		want("whole again", second)
+		checkLoaded("whole again", second)
 		testutil.Must(t, os.WriteFile(filepath.Join(dir, "cert.pem"), good, 0o600))
-		want("with another key", second, "is not the key of")
+		checkLoaded("with another key", second, "is not the key of")
 	})
 }
 
-func TestEtcdsPortKeepsItsCertificateOverAnExpiredOne(t *testing.T) {
+func TestEtcdPortDoesNotReloadAnExpiredCertificate(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		a, warnings := authority.New(t), ""
@@ -336,7 +336,7 @@ func TestErrorsExplainInvalidFiles(t *testing.T) {
 		breakFiles(dir, &f)
 		if err := f.Check(owner); err == nil || !strings.Contains(err.Error(), want) ||
 			strings.Contains(err.Error(), "\n") {
-			t.Errorf("%q: %v", want, err)
+			t.Errorf("error = %v, want one line with %q", err, want)
 		}
 	}
 }
