@@ -12,6 +12,10 @@ import (
 	"paxos/paxos"
 )
 
+// A command is named by its session and sequence number. Its Admitted is the applied watermark when it was first sent.
+// Its Confirmed tells the learners that they may forget the outcomes of all lower sequence numbers. An answer's Fate
+// says whether the outcome is known, unknown, or certainly not applied.
+
 // randomNetwork simulates a session's environment: proposers that behave at random, and a network that
 // loses, delays and reorders messages and duplicates answers. It tracks whether each copy of a
 // command may still take effect.
@@ -21,15 +25,15 @@ type randomNetwork struct {
 	rng paxos.Dice
 	now int
 
-	inFlight  []sentPropose    // copies in flight
-	replies   []paxos.Envelope // answers in flight
-	proposed  map[paxos.Sequence]bool
-	first     map[paxos.Sequence]paxos.Command
-	bodies    map[paxos.Sequence]string
-	fate      map[paxos.Sequence]paxos.Fate
-	holdUntil map[paxos.Sequence]int // until which tick each unknown command must hold the floor
-	last      paxos.Sequence
-	tally     map[paxos.Fate]int
+	inFlight   []sentPropose    // copies in flight
+	replies    []paxos.Envelope // answers in flight
+	proposed   map[paxos.Sequence]bool
+	first      map[paxos.Sequence]paxos.Command
+	bodies     map[paxos.Sequence]string
+	fate       map[paxos.Sequence]paxos.Fate
+	holdUntil  map[paxos.Sequence]int // until which tick each unknown command must stay unconfirmed
+	last       paxos.Sequence
+	fateCounts map[paxos.Fate]int
 }
 
 // checkOutput collects and checks the session's output.
@@ -43,16 +47,16 @@ func (w *randomNetwork) checkOutput() {
 			}
 			w.first[name] = normalised
 			if string(c.Body) != w.bodies[name] || c.Session != sessionID || c.Admitted == 0 {
-				w.t.Fatalf("%+v", c)
+				w.t.Fatalf("command %+v has the wrong body, session or watermark", c)
 			}
 			for s := paxos.Sequence(1); s < c.Confirmed; s++ {
 				fate, settled := w.fate[s]
 				if !settled || fate == paxos.FateUnknown && w.now < w.holdUntil[s] {
-					w.t.Fatalf("the floor %d passed %d, which is not settled", c.Confirmed, s)
+					w.t.Fatalf("Confirmed = %d, but command %d is not settled", c.Confirmed, s)
 				}
 			}
 			if _, over := w.fate[name]; over {
-				w.t.Fatalf("%d is settled, and sent", name)
+				w.t.Fatalf("command %d was sent after its user got an answer", name)
 			}
 		}
 		w.inFlight = append(w.inFlight, a)
@@ -72,7 +76,7 @@ func (w *randomNetwork) checkAnswer(sequence paxos.Sequence, m paxos.Settled) {
 	}
 	w.fate[sequence] = m.Fate
 	w.holdUntil[sequence] = w.now + abandonTicks
-	w.tally[m.Fate]++
+	w.fateCounts[m.Fate]++
 	if m.Fate != paxos.FateNotApplied {
 		return
 	}
@@ -153,11 +157,11 @@ func (w *randomNetwork) randomStep() {
 func TestNotAppliedIsReportedOnlyWhenNoCopyCanTakeEffect(t *testing.T) {
 	tally := map[paxos.Fate]int{}
 	rapid.Check(t, func(t *rapid.T) {
-		w := &randomNetwork{fixture: newFixture(t), t: t, rng: paxos.Dice(rapid.Uint64().Draw(t, "luck")),
+		w := &randomNetwork{fixture: newFixture(t), t: t, rng: paxos.Dice(rapid.Uint64().Draw(t, "seed")),
 			proposed: map[paxos.Sequence]bool{},
 			first:    map[paxos.Sequence]paxos.Command{}, bodies: map[paxos.Sequence]string{},
 			fate:      map[paxos.Sequence]paxos.Fate{},
-			holdUntil: map[paxos.Sequence]int{}, tally: tally}
+			holdUntil: map[paxos.Sequence]int{}, fateCounts: tally}
 		for range 500 {
 			w.randomStep()
 		}

@@ -65,7 +65,7 @@ type contactState struct {
 	caughtUp int
 }
 
-// tickContact sends the probes that are due.
+// tickContact sends the probes that are due. A probe is a Locate, which asks a proposer for its route to the leader.
 func (s *Session) tickContact() {
 	proposers := s.routes.Tick(s.directory.Proposers)
 	if s.cfg.ProbeTicks == 0 || !s.adoption.Done() {

@@ -10,16 +10,18 @@ import (
 
 const probeTicks = 5
 
+// A session probes proposers with Locate, and each answers with its Route to the leader. The leader itself answers with
+// directRoute. Another proposer that can forward commands to the leader answers with forwardedRoute.
 var (
-	direct = paxos.Route{Leader: "p1", Chosen: 5, Answering: 2, Needed: 2}
-	detour = paxos.Route{Leader: "p1", Hops: 1, Chosen: 5, Answering: 2, Needed: 2}
+	directRoute    = paxos.Route{Leader: "p1", Chosen: 5, Answering: 2, Needed: 2}
+	forwardedRoute = paxos.Route{Leader: "p1", Hops: 1, Chosen: 5, Answering: 2, Needed: 2}
 )
 
 // probedFixture is a session among nodes that answer its probes.
 type probedFixture struct {
 	*fixture
 	answers map[paxos.NodeID]paxos.Message // each node's reply to Locate or Survey; a learner sends it every tick
-	located []paxos.NodeID                 // the proposers that got a Locate in the last run
+	probed  []paxos.NodeID                 // the proposers that got a Locate in the last run
 }
 
 func newProbedFixture(t *testing.T, changes ...func(*session.Config)) *probedFixture {
@@ -40,7 +42,7 @@ func newProbedFixture(t *testing.T, changes ...func(*session.Config)) *probedFix
 
 // run advances the session by this number of probe intervals, and delivers the nodes' answers.
 func (n *probedFixture) run(probes int) {
-	n.located = nil
+	n.probed = nil
 	for range probes * probeTicks {
 		old := len(n.sent)
 		n.tick(1)
@@ -49,7 +51,7 @@ func (n *probedFixture) run(probes int) {
 		}
 		for _, e := range n.sent[old:] {
 			if e.Message.Kind() == paxos.KindLocate {
-				n.located = append(n.located, e.To)
+				n.probed = append(n.probed, e.To)
 			}
 			if m := n.answers[e.To]; m != nil && e.Message.Kind() != paxos.KindPropose {
 				n.deliver(e.To, m)
@@ -65,12 +67,12 @@ func (n *probedFixture) wantContact(want session.Contact) {
 	}
 }
 
-func TestDetourIsTakenOnlyWhileTheLeaderIsOutOfReach(t *testing.T) {
+func TestCommandsAreForwardedOnlyWhileTheLeaderIsUnreachable(t *testing.T) {
 	n := newProbedFixture(t)
-	n.answers["p1"], n.answers["p2"] = direct, detour
+	n.answers["p1"], n.answers["p2"] = directRoute, forwardedRoute
 	n.run(1)
-	if n.run(2); !slices.Equal(n.located, []paxos.NodeID{"p1", "p1"}) {
-		t.Errorf("while the leader answers, %v are probed", n.located)
+	if n.run(2); !slices.Equal(n.probed, []paxos.NodeID{"p1", "p1"}) {
+		t.Errorf("while the leader answers, %v are probed", n.probed)
 	}
 	n.wantContact(session.Contact{Leader: "p1"})
 
@@ -84,23 +86,23 @@ func TestDetourIsTakenOnlyWhileTheLeaderIsOutOfReach(t *testing.T) {
 	second := n.takeOnlyPropose()
 	if first.to != "p1" || first.Forward || second.to != "p2" || !second.Forward ||
 		second.Commands[0].Name() != first.Commands[0].Name() {
-		t.Fatalf("first %+v, then %+v", first, second)
+		t.Fatalf("sent %+v, then %+v; want one command, first to p1 and then through p2", first, second)
 	}
 
-	n.answers["p1"] = direct
+	n.answers["p1"] = directRoute
 	n.run(1)
 	n.wantContact(session.Contact{Leader: "p1"})
 	n.submit("u2", "y", 1000)
 	n.flush()
 	if healed := n.takeOnlyPropose(); healed.to != "p1" || healed.Forward {
-		t.Fatalf("after the healing: %+v", healed)
+		t.Fatalf("with the leader reachable again, sent %+v, want a direct Propose to p1", healed)
 	}
 }
 
-func TestDetourIsUnknownUnlessItsRefusalReturns(t *testing.T) {
+func TestForwardedCommandIsUnknownUnlessItsRefusalReturns(t *testing.T) {
 	for refused, want := range map[bool]paxos.Fate{false: paxos.FateUnknown, true: paxos.FateNotApplied} {
 		n := newProbedFixture(t)
-		n.answers["p2"] = detour
+		n.answers["p2"] = forwardedRoute
 		n.run(1)
 		n.submit("u1", "x", 1)
 		n.flush()
@@ -128,7 +130,7 @@ func TestContactNamesTheProblemWhileIdle(t *testing.T) {
 			session.Contact{Problem: session.NoLearner, Leader: "p1"}},
 	} {
 		n := newProbedFixture(t)
-		n.answers["p1"] = direct
+		n.answers["p1"] = directRoute
 		n.run(2)
 		for id, m := range c.change {
 			n.answers[id] = m

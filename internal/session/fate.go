@@ -2,6 +2,10 @@ package session
 
 import "paxos/paxos"
 
+// A command's name is its session id and sequence number. It is admitted when it is first sent, and carries the applied
+// watermark of that time. An attempt is one send; it is open until a proposer definitely refuses it. A command's fate
+// is the answer to its user: applied with some outcome, not applied, or unknown.
+
 // canRename reports whether o rejects only the command's name, so that it is safe to send the
 // command under a new one. No copy with the old name took effect or ever will. There are two cases:
 //   - Late: the command was admitted with the low watermark of a learner that had just started.
@@ -53,7 +57,7 @@ func (s *Session) settle(sequence paxos.Sequence, p *pendingCommand, answer paxo
 		s.largeResults[sequence] = n
 		s.largeBytes += n
 	}
-	s.fates.count(answer, s.cfg.Counting.Of(p.command))
+	s.outcomeCounts.count(answer, s.cfg.Counting.Of(p.command))
 	if p.user == "" {
 		s.keepOutcome(sequence) // a user who did not wait may ask for it later
 	} else {

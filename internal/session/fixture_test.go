@@ -64,7 +64,7 @@ func newFixture(t tester) *fixture {
 
 func (d *fixture) collect(out paxos.Effects) {
 	if out.Broken != nil || len(out.Persist) > 0 {
-		d.t.Fatalf("%+v", out)
+		d.t.Fatalf("the session reports a broken invariant or writes records: %+v", out)
 	}
 	d.sent = append(d.sent, out.Send...)
 }

@@ -7,9 +7,9 @@ import (
 	"paxos/paxos"
 )
 
-// handleGone handles the hint that a proposer's address no longer accepts connections. It schedules that
-// proposer's commands for another proposer, under the same names. Their attempts stay open, because
-// the copies already sent may still be chosen.
+// handleGone handles the hint that a proposer's address no longer accepts connections. It schedules that proposer's
+// commands for another proposer, under the same session and sequence numbers. The earlier sends do not count as
+// refused, because their copies may still be chosen.
 func (s *Session) handleGone(id paxos.NodeID) {
 	s.avoid(id)
 	s.resendSoon(func(p *pendingCommand) bool { return p.proposer == id })

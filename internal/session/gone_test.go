@@ -12,7 +12,7 @@ func TestCommandAtADeadLeaderIsResentSoonUnderItsName(t *testing.T) {
 	d.flush()
 	first := d.takeOnlyPropose()
 	if first.to != "p1" {
-		t.Fatalf("it asks %s, and p1 leads", first.to)
+		t.Fatalf("sent to %s, want the leader p1", first.to)
 	}
 	d.deliver("c1", paxos.Gone{Node: "p1"})
 	n := 0
@@ -33,7 +33,7 @@ func TestCommandAtADeadLeaderIsResentSoonUnderItsName(t *testing.T) {
 		}
 	}
 	if got := d.takeOnlyAnswer("u1"); got.Fate != paxos.FateUnknown {
-		t.Errorf("p1 had a copy, and the user is told %+v", got)
+		t.Errorf("answer = %+v, want an unknown outcome, because p1 had a copy", got)
 	}
 }
 
@@ -50,7 +50,7 @@ func TestDeathOfAnotherProposerCausesNoResend(t *testing.T) {
 	d.submit("u2", "y", 100)
 	d.flush()
 	if a := d.takeOnlyPropose(); a.to != "p1" {
-		t.Errorf("p1 leads, p2 is gone, and %s is asked", a.to)
+		t.Errorf("sent to %s, want the leader p1", a.to)
 	}
 }
 

@@ -7,6 +7,10 @@ import (
 	"paxos/paxos"
 )
 
+// A session must be opened by a command before users' commands may be sent, and an idle session sends a touch command
+// to stay open. The verdict Late means that a command had no effect, because the watermark that it carried (Admitted)
+// was too old. Expired means that its session has ended.
+
 const touchTicks = 50
 
 // newUnopenedFixture returns a fixture whose session must be opened.
@@ -47,13 +51,13 @@ func TestCommandsWaitUntilTheSessionIsOpen(t *testing.T) {
 	d.submit("u2", "b", 100)
 	d.tick(resendTicks) // it is resent, still alone
 	if again := d.takeOnlyCommand("open"); again.Name() != opening.Name() {
-		t.Errorf("%+v after %+v", again, opening)
+		t.Errorf("resent %+v, want a copy of %+v", again, opening)
 	}
 	d.notify(opening, 7, paxos.Applied)
 	got := d.takeOnlyPropose()
 	if len(got.Commands) != 2 || string(got.Commands[0].Body) != "a" || string(got.Commands[1].Body) != "b" ||
 		got.Commands[0].Session != sessionID {
-		t.Errorf("%+v", got)
+		t.Errorf("sent %+v, want the commands a and b", got)
 	}
 	d.submit("u3", "c", 100)
 	d.flush()
@@ -68,11 +72,11 @@ func TestLateOpenIsResentUnderANewName(t *testing.T) {
 	d.notify(first, 900, paxos.Late)
 	second := d.takeOnlyCommand("open")
 	if second.Sequence == first.Sequence || second.Admitted != 900 || second.Session != sessionID {
-		t.Errorf("%+v after %+v", second, first)
+		t.Errorf("sent %+v after %+v, want a new sequence number and watermark 900", second, first)
 	}
 	d.notify(first, 901, paxos.Late) // a copy of the first one opens nothing
 	if list := d.takeProposes(); len(list) > 0 {
-		t.Errorf("%+v", list)
+		t.Errorf("sent %+v, want nothing", list)
 	}
 	d.notify(second, 902, paxos.Applied)
 	d.takeOnlyCommand("a")
@@ -88,7 +92,7 @@ func TestRefusedOpenIsReportedAsNoQuorum(t *testing.T) {
 	d.tick(2 * resendTicks)
 	if got := d.takeOnlyAnswer("u1"); got.Fate != paxos.FateNotApplied || got.Reason != paxos.NoQuorum ||
 		got.Answering != 1 {
-		t.Errorf("%+v: nothing of it was ever sent", got)
+		t.Errorf("answer = %+v, want not applied for lack of a quorum", got)
 	}
 }
 
@@ -99,7 +103,7 @@ func TestUnconfirmedOpenIsReportedAsNoLearner(t *testing.T) {
 	d.takeOnlyCommand("open") // a proposer takes it, but no learner reports it
 	d.tick(2 * resendTicks)
 	if got := d.takeOnlyAnswer("u1"); got.Fate != paxos.FateNotApplied || got.Reason != paxos.NoLearner {
-		t.Errorf("%+v", got)
+		t.Errorf("answer = %+v, want not applied for lack of a learner", got)
 	}
 }
 
@@ -112,7 +116,7 @@ func TestExpiredSessionIsReportedAndReplaced(t *testing.T) {
 	d.notify(old, 9, paxos.Expired)
 	if got := d.takeOnlyAnswer("u1"); got.Fate != paxos.FateKnown || got.Outcome.Verdict != paxos.Expired ||
 		got.Name != old.Name() {
-		t.Errorf("%+v: whether a copy applied before is not known here, and it must not be sent anew", got)
+		t.Errorf("answer = %+v, want Expired: an earlier copy may have been applied", got)
 	}
 	d.submit("u2", "b", 100)
 	d.flush()
@@ -122,7 +126,7 @@ func TestExpiredSessionIsReportedAndReplaced(t *testing.T) {
 	}
 	d.notify(opening, 11, paxos.Applied)
 	if c := d.takeOnlyCommand("b"); c.Session != opening.Session {
-		t.Errorf("%+v", c)
+		t.Errorf("%+v is not in the new session", c)
 	}
 }
 
@@ -138,12 +142,12 @@ func TestAnIdleSessionIsKeptAlive(t *testing.T) {
 	d.notify(d.takeOnlyCommand("a"), 8, paxos.Applied)
 	d.tick(touchTicks - 1)
 	if list := d.takeProposes(); len(list) > 0 {
-		t.Errorf("%+v", list)
+		t.Errorf("sent %+v, want nothing", list)
 	}
 	d.tick(1)
 	d.notify(d.takeOnlyCommand("touch"), 9, paxos.Applied)
 	d.tick(touchTicks - 1)
 	if list := d.takeProposes(); len(list) > 0 {
-		t.Errorf("%+v", list)
+		t.Errorf("sent %+v, want nothing", list)
 	}
 }

@@ -7,6 +7,10 @@ import (
 	"paxos/paxos"
 )
 
+// A command is named by its session and sequence number. Its Admitted is the applied watermark when it was first sent.
+// Its Confirmed tells the learners that they may forget the outcomes of all lower sequence numbers. An answer's Fate
+// says whether the outcome is known, unknown, or certainly not applied.
+
 // confirmedAfter settles n more commands and returns the last one's Confirmed.
 func (d *fixture) confirmedAfter(n int) paxos.Sequence {
 	d.t.Helper()
@@ -27,11 +31,11 @@ func TestOutcomeCanBeQueriedLater(t *testing.T) {
 	sequence := d.takeOnlyPropose().Commands[0].Sequence
 	d.deliver("l1", paxos.Notify{Applied: 9, Outcomes: []paxos.Outcome{outcome(sequence)}})
 	if got := d.confirmedAfter(3); got > sequence {
-		t.Errorf("%d is confirmed, and %d, for which nobody waited, cannot be asked for any more", got, sequence)
+		t.Errorf("Confirmed = %d, want at most %d, whose outcome no user has received", got, sequence)
 	}
 	d.tick(abandonTicks + 1)
 	if got := d.confirmedAfter(1); got <= sequence {
-		t.Errorf("%d is kept for ever", sequence)
+		t.Errorf("command %d is still unconfirmed after abandonTicks", sequence)
 	}
 }
 
@@ -57,29 +61,29 @@ func TestFewerOutcomesAreKeptIfResultsAreLarge(t *testing.T) {
 		d.flush()
 		c := d.takeOnlyPropose().Commands[0]
 		if behind := c.Sequence - c.Confirmed; behind > 3 {
-			t.Errorf("with command %d only what is below %d is confirmed", c.Sequence, c.Confirmed)
+			t.Errorf("command %d has Confirmed = %d, want at most 3 behind", c.Sequence, c.Confirmed)
 		}
 		o := outcome(c.Sequence)
 		o.Result = make([]byte, 5_000)
 		d.deliver("l1", paxos.Notify{Applied: 9, Outcomes: []paxos.Outcome{o}})
 		if got := d.takeOnlyAnswer("u1"); got.Fate != paxos.FateKnown {
-			t.Fatalf("%+v", got)
+			t.Fatalf("answer = %+v, want a known outcome", got)
 		}
 	}
 	if got := d.confirmedAfter(9); got < 3 || got > 9 {
-		t.Errorf("after small ones, all below %d are confirmed", got)
+		t.Errorf("after small results Confirmed = %d, want 3 to 9", got)
 	}
 }
 
 func TestLatestOutcomesAreKept(t *testing.T) {
 	d := newKeepingFixture(t, 0)
 	if got := d.confirmedAfter(30); got < 15 || got > 21 {
-		t.Errorf("the 30th command confirms all below %d; the last ten must stay askable, and not many more", got)
+		t.Errorf("the 30th command has Confirmed = %d, want 15 to 21: about ten outcomes stay", got)
 	}
 }
 
-// A learner that has just started reports a low watermark. A command admitted with that watermark
-// is late and has no effect. The user must not notice.
+// A learner that has just started reports a low watermark. A command admitted with that watermark gets the verdict
+// Late, and has no effect. The user must not notice.
 func TestLateCommandIsResentUnderANewName(t *testing.T) {
 	d := newFixture(t)
 	d.submit("u1", "pay", 100)
@@ -91,11 +95,11 @@ func TestLateCommandIsResentUnderANewName(t *testing.T) {
 	d.flush()
 	again := d.takeOnlyPropose().Commands[0]
 	if again.Sequence == first.Sequence || again.Admitted != 900 || string(again.Body) != "pay" {
-		t.Errorf("%+v follows %+v", again, first)
+		t.Errorf("sent %+v after %+v, want a new sequence number and watermark 900", again, first)
 	}
 	d.deliver("l1", paxos.Notify{Applied: 901, Outcomes: []paxos.Outcome{outcome(again.Sequence)}})
 	if got := d.takeOnlyAnswer("u1"); got.Fate != paxos.FateKnown || got.Name != again.Name() {
-		t.Errorf("%+v", got)
+		t.Errorf("answer = %+v, want the outcome under the new name", got)
 	}
 }
 
@@ -114,7 +118,7 @@ func TestVeryLateCommandIsNotResent(t *testing.T) {
 	d.flush()
 	if got := d.takeOnlyAnswer("u1"); got.Fate != paxos.FateKnown || got.Outcome.Verdict != paxos.Late ||
 		len(d.takeProposes()) > 0 {
-		t.Errorf("%+v", got)
+		t.Errorf("answer = %+v, want the verdict Late and no resend", got)
 	}
 }
 
@@ -132,14 +136,14 @@ func TestNameBurntBeforeItIsAssignedIsHarmless(t *testing.T) {
 	again := d.takeOnlyPropose().Commands[0]
 	d.deliver("l1", paxos.Notify{Applied: 10, Outcomes: []paxos.Outcome{outcome(again.Sequence)}})
 	if got := d.takeOnlyAnswer("u1"); again.Sequence == first.Sequence || got.Outcome.Verdict != paxos.Applied {
-		t.Errorf("%+v after %+v: %+v", again, first, got)
+		t.Errorf("sent %+v after %+v, answer = %+v; want it applied under a new name", again, first, got)
 	}
 	d.deliver("u2", paxos.Submit{Body: []byte("keyed"), Key: "k", Ticks: 100})
 	d.flush()
 	burnt.Sequence = d.takeOnlyPropose().Commands[0].Sequence
 	d.deliver("l1", paxos.Notify{Applied: 11, Outcomes: []paxos.Outcome{burnt}})
 	if got := d.takeOnlyAnswer("u2"); got.Outcome.Verdict != paxos.Burnt {
-		t.Errorf("%+v", got)
+		t.Errorf("answer = %+v, want the verdict Burnt", got)
 	}
 }
 
@@ -150,7 +154,7 @@ func TestRefusalReportsAMissingLearner(t *testing.T) {
 	d.submit("u1", "pay", 5)
 	d.tick(6)
 	if got := d.takeOnlyAnswer("u1"); got.Fate != paxos.FateNotApplied || got.Reason != paxos.NoLearner {
-		t.Errorf("%+v", got)
+		t.Errorf("answer = %+v, want not applied for lack of a learner", got)
 	}
 }
 
@@ -166,7 +170,7 @@ func TestPendingBodiesAreBounded(t *testing.T) {
 	d.submit("u1", "one larger than all", 5) // allowed if nothing else is pending
 	d.submit("u2", "x", 5)
 	if got := d.takeOnlyAnswer("u2"); got.Fate != paxos.FateNotApplied || got.Reason != paxos.Overloaded {
-		t.Errorf("%+v", got)
+		t.Errorf("answer = %+v, want not applied for overload", got)
 	}
 	d.tick(6)
 	d.takeOnlyAnswer("u1")
@@ -174,6 +178,6 @@ func TestPendingBodiesAreBounded(t *testing.T) {
 		d.submit(id, "12345", 100)
 	}
 	if list := d.takeAnswers("u4"); len(list) > 0 {
-		t.Errorf("ten bytes fit: %+v", list)
+		t.Errorf("answers = %+v, want none, because ten bytes fit", list)
 	}
 }

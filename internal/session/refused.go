@@ -20,8 +20,8 @@ func (s *Session) retryLater(sequences []paxos.Sequence) {
 	}
 }
 
-// handleRefused handles a proposer's refusal of one attempt. Unless the refusal is marked Uncertain, that
-// copy never takes effect.
+// handleRefused handles a proposer's refusal of one attempt, which is one Propose message. Unless the refusal is marked
+// Uncertain, the copies in that message never take effect, and the attempt leaves the commands' openAttempts.
 func (s *Session) handleRefused(from paxos.NodeID, m paxos.Refused) {
 	if from == s.directory.Leader && m.Leader != from {
 		s.directory.Leader = "" // gossip may take seconds to withdraw the claim

@@ -43,10 +43,10 @@ func TestBusyLeaderIsRetriedDespiteGossip(t *testing.T) {
 	}
 }
 
-// Of two processes under one id, the one that does not lead names its own id.
+// If two processes run under one id, the process that does not lead names its own id as the leader.
 func TestAProposerThatNamesItselfIsAskedAgain(t *testing.T) {
 	if asked := targetAfterRefusals(t, paxos.NotLeading, "p1"); asked != "p1" {
-		t.Errorf("%s is asked", asked)
+		t.Errorf("sent to %s, want p1", asked)
 	}
 }
 

@@ -6,13 +6,13 @@ import (
 	"paxos/paxos"
 )
 
-// cheapBytes is the total size of pending commands up to which needless copies do no harm.
-const cheapBytes = 16 << 10
+// smallBacklogBytes is the total size of pending commands up to which needless copies do no harm.
+const smallBacklogBytes = 16 << 10
 
 // holdBack removes from s.unsent the large commands for which a congested link has no room, and returns them. In the
 // link's queue they would outlive their deadlines, and delay the commands whose users still wait.
 func (s *Session) holdBack() (held []paxos.Sequence) {
-	if s.bytes <= cheapBytes {
+	if s.bytes <= smallBacklogBytes {
 		return nil
 	}
 	link := s.cfg.Links.To(s.routes.Best().From)
@@ -21,7 +21,7 @@ func (s *Session) holdBack() (held []paxos.Sequence) {
 	}
 	s.unsent = slices.DeleteFunc(s.unsent, func(sequence paxos.Sequence) bool {
 		p := s.pending[sequence]
-		if p == nil || len(p.command.Body) <= cheapBytes {
+		if p == nil || len(p.command.Body) <= smallBacklogBytes {
 			return false
 		}
 		if link.Room > 0 {
@@ -53,21 +53,21 @@ func (s *Session) tickRetry(p *pendingCommand) {
 func (s *Session) isInFlight(p *pendingCommand) bool {
 	if own := s.learners[s.cfg.OwnLearner]; len(p.reports) > 0 {
 		// Another learner has applied the command. The own learner would reach a second copy even later than the first.
-		return s.bytes > cheapBytes && own.applied <= p.reports[0].Outcome.Slot &&
+		return s.bytes > smallBacklogBytes && own.applied <= p.reports[0].Outcome.Slot &&
 			s.isRecent(min(own.tick, p.admittedAt))
 	}
 	route := s.routes.Best()
 	if p.proposer == "" || route.From != p.proposer || p.slot != 0 && p.slot < s.applied {
 		return false
 	}
-	if route.Hops > 0 || s.bytes <= cheapBytes || s.tick-route.Tick > 2*s.cfg.ProbeTicks {
+	if route.Hops > 0 || s.bytes <= smallBacklogBytes || s.tick-route.Tick > 2*s.cfg.ProbeTicks {
 		return s.cfg.Links.To(p.proposer).IsBusy() && s.cfg.Links.Expects(p.request, s.tick)
 	}
-	return s.cfg.Links.HasKept(p.request, s.tick)
+	return s.cfg.Links.HasKept(p.request, s.tick) // the link has lost nothing since the send
 }
 
-// notePlaces records the slots in which commands were chosen, and answers the users who wait only for that.
-func (s *Session) notePlaces(placed []paxos.Placed) {
+// recordSlots records the slots in which commands were chosen, and answers the users who wait only for that.
+func (s *Session) recordSlots(placed []paxos.Placed) {
 	for _, at := range placed {
 		if p := s.pending[at.Sequence]; p != nil && p.command.Session == at.Session {
 			if p.slot = at.Slot; p.untilChosen {

@@ -8,6 +8,8 @@ import (
 	"paxos/paxos"
 )
 
+// A paxos.Link is the transport's view of a connection. Losses changes when a message may be lost, Calm is the time
+// since the last congestion, Patience how long an answer may take, and Room how many more bytes fit.
 func TestLargeCommandIsResentOnlyIfItOrItsOutcomeMayBeLost(t *testing.T) {
 	for name, fault := range map[string]func(*probedFixture, *paxos.Link){
 		"the link loses a message": func(_ *probedFixture, link *paxos.Link) { link.Losses++ },
@@ -21,7 +23,7 @@ func TestLargeCommandIsResentOnlyIfItOrItsOutcomeMayBeLost(t *testing.T) {
 		n := newProbedFixture(t, func(c *session.Config) {
 			c.ResendTicks, c.Links = resendTicks, func(paxos.NodeID) paxos.Link { return link }
 		})
-		n.answers["p1"] = direct
+		n.answers["p1"] = directRoute
 		n.run(2)
 		n.submit("local-1", strings.Repeat("v", 100<<10), 1000)
 		n.run(20)
@@ -33,12 +35,12 @@ func TestLargeCommandIsResentOnlyIfItOrItsOutcomeMayBeLost(t *testing.T) {
 	}
 }
 
-func TestSmallCommandOvertakesWhatACongestedLinkCannotTake(t *testing.T) {
+func TestSmallCommandOvertakesALargeOneOnACongestedLink(t *testing.T) {
 	link := paxos.Link{Losses: 1, Patience: resendTicks}
 	n := newProbedFixture(t, func(c *session.Config) {
 		c.ResendTicks, c.Links = resendTicks, func(paxos.NodeID) paxos.Link { return link }
 	})
-	n.answers["p1"] = direct
+	n.answers["p1"] = directRoute
 	n.run(2)
 	n.submit("local-1", strings.Repeat("v", 100<<10), 1000)
 	n.submit("local-2", "small", 1000)

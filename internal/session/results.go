@@ -7,8 +7,9 @@ import (
 	"paxos/paxos"
 )
 
-// acceptsOutcome reports whether the user may get the outcome that a learner reports. Without Config.OwnLearner, the
-// first report is enough. With it, one learner's state machine may be faulty, and also the fastest. So the user gets
+// acceptsOutcome reports whether the user may get the outcome that a learner reports. Without Config.OwnLearner (the
+// learner in this process), the first report is enough. With it, the learners run a user's state machine, and the
+// fastest may be faulty. So the user gets
 //   - the outcome from the own learner, or
 //   - the outcome from a majority of learners, if the own learner does not apply commands or is long overdue, or
 //   - the outcome on which all reachable learners agree, if the own learner does not apply commands.

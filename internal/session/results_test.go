@@ -8,6 +8,8 @@ import (
 	"paxos/paxos"
 )
 
+// The own learner runs in the session's process. The user gets its result, even if other learners report sooner, unless
+// it is overdue, stopped or not a member. In the names of the cases, "it" is the own learner.
 func TestOwnLearnerDecidesTheResult(t *testing.T) {
 	seeds := paxos.Seeds{Acceptors: config.Acceptors, Learners: []paxos.NodeID{"l1", "l2", "l3"}}
 	for name, c := range map[string]struct {

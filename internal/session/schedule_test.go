@@ -7,6 +7,7 @@ import (
 	"paxos/paxos"
 )
 
+// A command with the verdict Late had no effect, and is sent again under a new sequence number. It keeps its deadline.
 func TestRenamedCommandIsAbandonedAtItsDeadline(t *testing.T) {
 	d := newFixture(t)
 	d.submit("u1", "pay", 5)
@@ -22,7 +23,7 @@ func TestRenamedCommandIsAbandonedAtItsDeadline(t *testing.T) {
 	}
 	d.tick(1)
 	if got := d.takeOnlyAnswer("u1"); got.Fate != paxos.FateUnknown || got.Name != again.Name() {
-		t.Errorf("%+v", got)
+		t.Errorf("answer = %+v, want an unknown outcome under the new name", got)
 	}
 }
 
@@ -36,11 +37,11 @@ func TestACommandIsSentAgainOnce(t *testing.T) {
 	d.refuse(d.takeOnlyPropose(), paxos.NotLeading, false, "p2")
 	d.flush()
 	if a := d.takeOnlyPropose(); a.to != "p2" || len(a.Commands) != 2 {
-		t.Fatalf("after a redirect %+v", a)
+		t.Fatalf("after a redirect sent %+v, want both commands to p2", a)
 	}
 	d.tick(resendTicks)
 	if got := sequences(d.takeOnlyPropose()); !slices.Equal(got, []paxos.Sequence{1, 2}) {
-		t.Errorf("sent again: %v", got)
+		t.Errorf("resent %v, want [1 2]", got)
 	}
 }
 
@@ -63,13 +64,13 @@ func TestCommandsOfOneTickAreSentAgainInTheirOrder(t *testing.T) {
 				got := sequences(a)
 				sameTick = sameTick || len(got) == 2
 				if !slices.IsSorted(got) {
-					t.Fatalf("sent again: %v", got)
+					t.Fatalf("resent %v, want ascending order", got)
 				}
 			}
 		}
 	}
 	if !sameTick {
-		t.Error("they were never due at one tick")
+		t.Error("the two commands were never due at the same tick")
 	}
 }
 

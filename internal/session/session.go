@@ -79,19 +79,19 @@ type Session struct {
 	abandoned    map[paxos.Sequence]int // outcomes that no user received, and until which tick to keep them
 	unsent       []paxos.Sequence
 
-	attempt      paxos.Number
-	leader       paxos.NodeID // the presumed leader
-	avoided      paxos.NodeID // the last proposer that did not answer, or is stopping
-	avoidUntil   int
-	redirectedAt int // the tick of the last immediate redirect
-	directory    paxos.Directory
-	surveyedAt   map[paxos.NodeID]int // the tick at which each acceptor last answered a survey
-	reports      []Report             // the most recent ones, oldest first
-	learners     map[paxos.NodeID]learnerReport
-	routes       paxos.Routes
-	contacts     contactState
-	fates        Fates
-	delays       paxos.Delays
+	attempt       paxos.Number
+	leader        paxos.NodeID // the presumed leader
+	avoided       paxos.NodeID // the last proposer that did not answer, or is stopping
+	avoidUntil    int
+	redirectedAt  int // the tick of the last immediate redirect
+	directory     paxos.Directory
+	surveyedAt    map[paxos.NodeID]int // the tick at which each acceptor last answered a survey
+	reports       []Report             // the most recent ones, oldest first
+	learners      map[paxos.NodeID]learnerReport
+	routes        paxos.Routes
+	contacts      contactState
+	outcomeCounts Fates
+	delays        paxos.Delays
 
 	out paxos.Effects
 }
@@ -165,7 +165,7 @@ func (s *Session) Step(e paxos.Envelope) paxos.Effects {
 func (s *Session) Flush() paxos.Effects {
 	if len(s.unsent) > 0 && s.adoption.Done() && s.applied > 0 {
 		if s.ensureOpen() {
-			held := append(s.holdUntilRaised(), s.holdBack()...)
+			held := append(s.holdWhileClusterIsOld(), s.holdBack()...)
 			s.propose(s.unsent)
 			s.unsent = append(s.unsent[:0], held...)
 		} else if i := slices.Index(s.unsent, s.opening); i >= 0 {
@@ -221,7 +221,7 @@ func (s *Session) send(to paxos.NodeID, m paxos.Message) {
 func (s *Session) submit(from paxos.NodeID, m paxos.Submit) {
 	if len(s.pending) >= s.cfg.MaxPending || s.cfg.PendingBytes > 0 && s.bytes > 0 && s.bytes+len(m.Body) > s.cfg.PendingBytes {
 		refused := paxos.Settled{Fate: paxos.FateNotApplied, Reason: paxos.Overloaded}
-		s.fates.count(refused, s.cfg.Counting.Of(paxos.Command{Body: m.Body}))
+		s.outcomeCounts.count(refused, s.cfg.Counting.Of(paxos.Command{Body: m.Body}))
 		s.send(from, refused)
 		return
 	}
@@ -259,7 +259,7 @@ func (s *Session) propose(sequences []paxos.Sequence) {
 		return
 	}
 	s.lastUsed = s.tick
-	floor, request := s.floor(), s.cfg.Links.NewRequest(to, s.tick)
+	confirmed, request := s.advanceConfirmed(), s.cfg.Links.NewRequest(to, s.tick)
 	var commands []paxos.Command
 	bytes, limit := 0, s.cfg.MaxBytes
 	if s.bytes > paxos.SmallProposeBytes && s.cfg.Links.To(to).IsBusy() {
@@ -282,7 +282,7 @@ func (s *Session) propose(sequences []paxos.Sequence) {
 			// Every copy carries the watermark of the first send, so that learners can recognise an old copy.
 			c.Admitted, p.admittedAt = s.applied, s.tick
 		}
-		c.Confirmed = floor
+		c.Confirmed = confirmed
 		size := len(c.Body) + len(c.Key) + 64
 		if bytes+size > limit {
 			flush()
@@ -306,10 +306,10 @@ func (s *Session) propose(sequences []paxos.Sequence) {
 	flush()
 }
 
-// floor returns the lowest sequence whose outcome the learners must keep. It stays KeptOutcomes
-// behind the last sequence, or less if the results exceed KeptBytes. It never passes a command that
-// is pending or abandoned.
-func (s *Session) floor() paxos.Sequence {
+// advanceConfirmed returns the lowest sequence whose outcome the learners must keep. It stays KeptOutcomes behind the
+// last sequence, or less if the results exceed KeptBytes. It never passes a command that is pending, or whose outcome
+// no user has received.
+func (s *Session) advanceConfirmed() paxos.Sequence {
 	for s.confirmed <= s.lastSequence && (s.lastSequence-s.confirmed >= paxos.Sequence(s.cfg.KeptOutcomes) ||
 		s.cfg.KeptBytes > 0 && s.largeBytes > s.cfg.KeptBytes) {
 		_, kept := s.abandoned[s.confirmed]
@@ -326,7 +326,7 @@ func (s *Session) floor() paxos.Sequence {
 // handleProposed handles the report that commands are chosen: the sender leads. Their outcomes come from the learners.
 func (s *Session) handleProposed(from paxos.NodeID, m paxos.Proposed) {
 	s.leader, s.avoided = from, ""
-	s.notePlaces(m.Placed)
+	s.recordSlots(m.Placed)
 	s.routes.Confirm(from)
 	s.followRoute()
 }

@@ -11,13 +11,17 @@ import (
 	"paxos/paxos"
 )
 
+// A command is named by its session and sequence number. Its Admitted is the applied watermark when it was first sent.
+// Its Confirmed tells the learners that they may forget the outcomes of all lower sequence numbers. An answer's Fate
+// says whether the outcome is known, unknown, or certainly not applied.
+
 func TestNothingIsSentBeforeTheClusterAndAWatermarkAreKnown(t *testing.T) {
 	d := newBareFixture(t)
 	d.deliver("c1", paxos.Directory{Proposers: []paxos.NodeID{"p1"}, Leader: "p1"})
 	d.submit("u1", "x", 100)
 	d.tick(5)
 	if len(d.sent) != 9 {
-		t.Errorf("in 5 ticks 3 surveys of 3 acceptors, not %+v", d.sent)
+		t.Errorf("sent %+v in 5 ticks, want 3 surveys to each of 3 acceptors", d.sent)
 	}
 	d.adoptCluster()
 	d.tick(5)
@@ -55,7 +59,7 @@ func TestResentCommandKeepsItsNameAndAdmission(t *testing.T) {
 	d.submit("u2", "y", 1000)
 	d.flush()
 	if c := d.takeOnlyPropose().Commands[0]; c.Admitted != 500 || c.Sequence != 2 || c.Confirmed != 1 {
-		t.Errorf("%+v", c)
+		t.Errorf("command = %+v, want Admitted 500, Sequence 2 and Confirmed 1", c)
 	}
 }
 
@@ -87,11 +91,11 @@ func TestSilentProposerIsNotRetriedAtOnce(t *testing.T) {
 	d.submit("u1", "x", 1000)
 	d.flush()
 	if a := d.takeOnlyPropose(); a.to != "p1" {
-		t.Fatalf("asked %s", a.to)
+		t.Fatalf("sent to %s, want p1", a.to)
 	}
 	d.tick(resendTicks)
 	if a := d.takeOnlyPropose(); a.to == "p1" {
-		t.Error("the silent one is asked again, though others are there")
+		t.Error("resent to the silent p1, want another proposer")
 	}
 }
 
@@ -150,7 +154,7 @@ func TestNotAppliedRequiresThatEveryAttemptWasRefused(t *testing.T) {
 			d.refuse(a, paxos.SteppedDown, true, "")
 			d.refuse(b, paxos.SteppedDown, true, "")
 		}, paxos.FateUnknown},
-		"one was placed": {func(d *fixture, a, b sentPropose) {
+		"one was chosen": {func(d *fixture, a, b sentPropose) {
 			d.refuse(a, paxos.NoQuorum, false, "")
 			d.deliver(b.to, paxos.Proposed{Placed: []paxos.Placed{{Session: sessionID, Sequence: 1}}})
 		}, paxos.FateUnknown},
@@ -170,10 +174,10 @@ func TestNotAppliedRequiresThatEveryAttemptWasRefused(t *testing.T) {
 		d.tick(1)
 		got := d.takeOnlyAnswer("u1")
 		if got.Fate != c.want || got.Name != (paxos.CommandName{Session: sessionID, Sequence: 1}) {
-			t.Errorf("%s: %+v", name, got)
+			t.Errorf("%s: answer = %+v, want fate %v", name, got, c.want)
 		}
 		if c.want == paxos.FateNotApplied && (got.Reason != paxos.NoQuorum || got.Answering != 1 || got.Needed != 2) {
-			t.Errorf("%s: it does not say why: %+v", name, got)
+			t.Errorf("%s: the answer lacks the refusal's reason: %+v", name, got)
 		}
 	}
 }
@@ -196,7 +200,7 @@ func TestCommandsOverThePendingLimitAreRefused(t *testing.T) {
 		d.submit("u1", fmt.Sprint(n), 100)
 	}
 	if got := d.takeOnlyAnswer("u1"); got.Fate != paxos.FateNotApplied || got.Reason != paxos.Overloaded {
-		t.Errorf("%+v", got)
+		t.Errorf("answer = %+v, want not applied for overload", got)
 	}
 	d.flush()
 	n := 0
@@ -204,7 +208,7 @@ func TestCommandsOverThePendingLimitAreRefused(t *testing.T) {
 		n += len(a.Commands)
 	}
 	if n != maxPending {
-		t.Errorf("%d were sent", n)
+		t.Errorf("%d commands were sent, want %d", n, maxPending)
 	}
 }
 
@@ -219,7 +223,7 @@ func TestSubmitWithoutWaitingReturnsTheNameAndKeepsTrying(t *testing.T) {
 	d.refuse(d.takeOnlyPropose(), paxos.NotLeading, false, "")
 	d.tick(2 * retryTicks)
 	if a := d.takeOnlyPropose(); a.Commands[0].Name() != name {
-		t.Errorf("%+v", a)
+		t.Errorf("resent %+v, want the name %v", a, name)
 	}
 	d.deliver("l1", paxos.Notify{Applied: 10, Outcomes: []paxos.Outcome{outcome(1)}})
 	d.tick(200)
@@ -291,31 +295,31 @@ func TestManyCommandsTravelInMessagesOfBoundedSize(t *testing.T) {
 	}
 }
 
-func TestUnknownCommandHoldsTheFloorWhileItsOutcomeCanBeQueried(t *testing.T) {
+func TestUnknownCommandStaysUnconfirmedWhileItCanBeQueried(t *testing.T) {
 	d := newFixture(t)
 	d.submit("u1", "x", 1)
 	d.flush()
 	d.tick(1)
 	if got := d.takeOnlyAnswer("u1"); got.Fate != paxos.FateUnknown {
-		t.Fatalf("%+v", got)
+		t.Fatalf("answer = %+v, want an unknown outcome", got)
 	}
-	floor := func() paxos.Sequence {
+	confirmed := func() paxos.Sequence {
 		d.sent = nil
 		d.submit("u2", "y", 1000)
 		d.flush()
 		return d.takeOnlyPropose().Commands[0].Confirmed
 	}
-	if f := floor(); f != 1 {
-		t.Errorf("the floor %d passed the unknown command 1", f)
+	if f := confirmed(); f != 1 {
+		t.Errorf("Confirmed = %d, want 1: the outcome of command 1 is unknown", f)
 	}
 	d.deliver("l1", paxos.Notify{Applied: 10, Outcomes: []paxos.Outcome{outcome(2)}})
 	d.tick(abandonTicks - 1)
-	if f := floor(); f != 1 {
-		t.Errorf("the floor %d passed the unknown command 1", f)
+	if f := confirmed(); f != 1 {
+		t.Errorf("Confirmed = %d, want 1: the outcome of command 1 is unknown", f)
 	}
 	d.tick(1)
-	if f := floor(); f != 3 {
-		t.Errorf("the floor is %d; 1 is given up, 2 is settled, 3 is not", f)
+	if f := confirmed(); f != 3 {
+		t.Errorf("Confirmed = %d, want 3: command 1 is given up, 2 is settled, 3 is pending", f)
 	}
 }
 
@@ -328,7 +332,7 @@ func TestDuplicateRefusalCausesNoResend(t *testing.T) {
 		d.refuse(a, paxos.NotLeading, false, "p2")
 		d.flush()
 		if got := len(d.takeProposes()); (got == 1) != (n == 0) || got > 1 {
-			t.Errorf("the refusal, heard %d times, sent %d Proposes", n+1, got)
+			t.Errorf("delivery %d of the refusal caused %d Proposes; want one, for the first only", n+1, got)
 		}
 		d.collect(d.s.Tick())
 	}
@@ -345,11 +349,11 @@ func TestRefusalOfAnEarlierCopyCausesNoResend(t *testing.T) {
 	d.refuse(earlier, paxos.SteppedDown, true, "")
 	d.tick(resendTicks - 1)
 	if again := d.takeProposes(); len(again) > 0 {
-		t.Fatalf("the refusal of a copy that is not the last sent %+v", again)
+		t.Fatalf("the refusal of an earlier copy caused the resend %+v", again)
 	}
 	d.refuse(later, paxos.SteppedDown, true, "")
 	d.tick(resendTicks - 1)
 	if d.takeOnlyPropose().Attempt == later.Attempt {
-		t.Error("the refusal of the last copy sent none")
+		t.Error("the refusal of the last copy caused no new attempt")
 	}
 }

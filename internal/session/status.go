@@ -62,7 +62,7 @@ func (f *Fates) count(answer paxos.Settled, n int) {
 }
 
 // Fates returns the counts since New.
-func (s *Session) Fates() Fates { return s.fates }
+func (s *Session) Fates() Fates { return s.outcomeCounts }
 
 // learnerReport is a learner's last applied watermark and the tick at which it arrived.
 type learnerReport struct {

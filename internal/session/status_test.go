@@ -9,7 +9,7 @@ import (
 )
 
 // Each command is counted once, by its outcome.
-func TestFatesAreCounted(t *testing.T) {
+func TestOutcomesAreCounted(t *testing.T) {
 	d := newFixture(t)
 	report := func(sequence paxos.Sequence, verdict paxos.Verdict) {
 		o := outcome(sequence)
@@ -39,7 +39,7 @@ func TestFatesAreCounted(t *testing.T) {
 		d.submit("u", "x", 100)
 	}
 	if got, want := d.s.Fates(), (session.Fates{Applied: 1, NotApplied: 3, Unknown: 1, NoEffect: 1}); got != want {
-		t.Errorf("%+v, not %+v", got, want)
+		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
 
@@ -51,7 +51,7 @@ func TestLearnersReturnsEachLearnersLatestReport(t *testing.T) {
 	d.deliver("l2", paxos.Notify{Applied: 8}) // it restarted
 	want := []session.LearnerHeard{{Learner: "l1", Applied: 5, Silent: 3}, {Learner: "l2", Applied: 8}}
 	if got := d.s.Learners(); !slices.Equal(got, want) {
-		t.Errorf("%+v, not %+v", got, want)
+		t.Errorf("got %+v, want %+v", got, want)
 	}
 	if got := newBareFixture(t).s.Learners(); len(got) != 0 {
 		t.Errorf("a new session lists learners: %+v", got)

@@ -12,9 +12,9 @@ func (s *Session) isClusterOld() bool {
 	return s.cfg.Version != nil && s.cfg.Version() < paxos.OldestVersion
 }
 
-// holdUntilRaised removes from s.unsent the commands that add data, while the cluster is old, and returns them. So no
-// data is stored under the rules of an old version, and no front end needs its own check.
-func (s *Session) holdUntilRaised() (held []paxos.Sequence) {
+// holdWhileClusterIsOld removes from s.unsent the commands that add data, while the cluster is old, and returns them.
+// So no data is stored under the rules of an old version, and no front end needs its own check.
+func (s *Session) holdWhileClusterIsOld() (held []paxos.Sequence) {
 	if !s.isClusterOld() {
 		return nil
 	}

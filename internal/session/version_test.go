@@ -13,7 +13,7 @@ func TestOldClusterGetsOnlyCommandsThatAddNoData(t *testing.T) {
 		c.Version = func() paxos.Number { return version }
 		c.AddsNoData = func(body []byte) bool { return string(body) == "delete" }
 	})
-	n.answers["p1"] = direct
+	n.answers["p1"] = directRoute
 	n.run(2)
 	n.wantContact(session.Contact{Problem: session.OldVersion, Leader: "p1"})
 	mustPropose := func(want string) {
@@ -30,7 +30,7 @@ func TestOldClusterGetsOnlyCommandsThatAddNoData(t *testing.T) {
 	mustPropose("delete")
 	n.tick(2)
 	if got := n.takeOnlyAnswer("u1"); got.Fate != paxos.FateNotApplied || got.Reason != paxos.OldVersion {
-		t.Errorf("at its deadline, the put is %+v", got)
+		t.Errorf("answer at the deadline = %+v, want not applied for the old version", got)
 	}
 
 	version++
