@@ -19,9 +19,9 @@ import (
 // A value that is sent through one client service appears in /read of both, and in /get-values of both learners.
 func TestAValueIsReadEverywhere(t *testing.T) {
 	runWithDriver(t, tenNodes(), func(t *testing.T, c *driver) {
-		f, sent, p := c.Send("client1", "teste123", harness.SendTimeout)
-		if f != history.Acknowledged || sent.Slot == 0 {
-			t.Fatalf("send: %v %+v %+v", f, sent, p)
+		outcome, sent, problem := c.Send("client1", "teste123", harness.SendTimeout)
+		if outcome != history.Acknowledged || sent.Slot == 0 {
+			t.Fatalf("send: %v %+v %+v", outcome, sent, problem)
 		}
 		for _, node := range []paxos.NodeID{"learner1", "learner2", "client1", "client2"} {
 			path := "/get-values"
@@ -49,8 +49,8 @@ func TestAcceptorsKilled(t *testing.T) {
 		h := history.New("value-")
 		sendN := func(n int) {
 			for range n {
-				if f, p := c.SendNext(h, "client1", harness.SendTimeout); f != history.Acknowledged {
-					t.Errorf("send: %v %+v", f, p)
+				if outcome, problem := c.SendNext(h, "client1", harness.SendTimeout); outcome != history.Acknowledged {
+					t.Errorf("send: %v %+v", outcome, problem)
 				}
 			}
 		}
@@ -62,9 +62,10 @@ func TestAcceptorsKilled(t *testing.T) {
 			var l client.Leader
 			return c.Get("proposer1", "/leader", &l) && !l.Leading && l.Answering == 1 && l.Leader == ""
 		})
-		p := c.wantRefusedInTime(h, "urn:paxos:not-applied")
-		if p == nil || p.Answering == nil || p.Needed == nil || *p.Answering != 1 || *p.Needed != 2 {
-			t.Errorf("the refusal does not say how many acceptors answer and how many are needed: %+v", p)
+		problem := c.wantRefusedInTime(h, "urn:paxos:not-applied")
+		if problem == nil || problem.Answering == nil || problem.Needed == nil || *problem.Answering != 1 ||
+			*problem.Needed != 2 {
+			t.Errorf("the refusal does not say how many acceptors answer and how many are needed: %+v", problem)
 		}
 		var page client.Page
 		if !c.Get("client2", "/read", &page) || len(page.Values) < 40 {
@@ -79,9 +80,9 @@ func TestAcceptorsKilled(t *testing.T) {
 	})
 }
 
-// sendUntilUnknown sends values in turn until one is not acknowledged. That send was in flight when do removed the
-// quorum, so its outcome must be reported as unknown.
-func (c *driver) sendUntilUnknown(h *history.History, do func()) *client.Problem {
+// sendUntilUnknown sends values in turn until one is not acknowledged. That send was in flight when breakQuorum ran, so
+// its outcome must be reported as unknown.
+func (c *driver) sendUntilUnknown(h *history.History, breakQuorum func()) *client.Problem {
 	c.t.Helper()
 	done := make(chan *client.Problem)
 	began := make(chan struct{})
@@ -91,21 +92,22 @@ func (c *driver) sendUntilUnknown(h *history.History, do func()) *client.Problem
 			if i == 3 {
 				close(began)
 			}
-			if f, p := c.SendNext(h, "client1", harness.SendTimeout); f != history.Acknowledged {
-				done <- p
+			if outcome, problem := c.SendNext(h, "client1", harness.SendTimeout); outcome != history.Acknowledged {
+				done <- problem
 				return
 			}
 		}
 	}()
 	<-began
-	do()
+	breakQuorum()
 	lost := time.Now()
-	p := <-done
-	c.t.Logf("in flight when the quorum went: after %v (bound 2s): %+v", time.Since(lost).Round(time.Millisecond), p)
-	if p == nil || p.Status != http.StatusGatewayTimeout || time.Since(lost) > 2*time.Second {
-		c.t.Fatalf("not told that its outcome is unknown: %+v", p)
+	problem := <-done
+	c.t.Logf("the send in flight when the quorum was lost failed after %v (bound 2s): %+v",
+		time.Since(lost).Round(time.Millisecond), problem)
+	if problem == nil || problem.Status != http.StatusGatewayTimeout || time.Since(lost) > 2*time.Second {
+		c.t.Fatalf("the send returned %+v, want status 504 (outcome unknown) within 2s", problem)
 	}
-	return p
+	return problem
 }
 
 // wantRefusedInTime sends one value without a quorum. The send must fail within two seconds, with a problem of the
@@ -113,29 +115,30 @@ func (c *driver) sendUntilUnknown(h *history.History, do func()) *client.Problem
 func (c *driver) wantRefusedInTime(h *history.History, kind string) *client.Problem {
 	c.t.Helper()
 	began := time.Now()
-	f, p := c.SendNext(h, "client1", harness.SendTimeout)
+	outcome, problem := c.SendNext(h, "client1", harness.SendTimeout)
 	took := time.Since(began)
-	if f == history.Acknowledged || p == nil {
-		c.t.Errorf("without a quorum: %v %+v", f, p)
+	if outcome == history.Acknowledged || problem == nil {
+		c.t.Errorf("without a quorum: %v %+v", outcome, problem)
 		return nil
 	}
-	c.t.Logf("without a quorum: status %d after %v (bound 2s): %s", p.Status, took.Round(time.Millisecond), p.Detail)
-	if took > 2*time.Second || kind != "" && p.Type != kind {
-		c.t.Errorf("after %v: %+v", took, p)
+	c.t.Logf("without a quorum: status %d after %v (bound 2s): %s", problem.Status, took.Round(time.Millisecond),
+		problem.Detail)
+	if took > 2*time.Second || kind != "" && problem.Type != kind {
+		c.t.Errorf("the send failed after %v with %+v, want %q within 2s", took, problem, kind)
 	}
-	return p
+	return problem
 }
 
 // resolveUnknownSend looks up the outcome of an unknown send, and burns it if no learner has seen it. Afterwards the
 // send is applied once, or never will be.
-func (c *driver) resolveUnknownSend(p *client.Problem) {
+func (c *driver) resolveUnknownSend(problem *client.Problem) {
 	c.t.Helper()
 	var o client.Outcome
-	if !c.Get("client1", p.Outcome, &o) {
-		c.t.Fatalf("GET %s gives nothing", p.Outcome)
+	if !c.Get("client1", problem.Outcome, &o) {
+		c.t.Fatalf("GET %s failed", problem.Outcome)
 	}
 	first := o.Status
-	request, err := http.NewRequest(http.MethodDelete, c.At("client1", p.Outcome), nil)
+	request, err := http.NewRequest(http.MethodDelete, c.At("client1", problem.Outcome), nil)
 	c.must(err)
 	response, err := c.HTTP.Do(request)
 	c.must(err)
@@ -202,8 +205,9 @@ func TestALostDiskNeverVotes(t *testing.T) {
 		})
 		t.Logf("acceptor1: %s", h.Why)
 		c.kill("acceptor3")
-		if f, _, p := c.Send("client1", "with a lost disk", harness.SendTimeout); f == history.Acknowledged {
-			t.Errorf("a lost disk voted: %+v", p)
+		if outcome, _,
+			problem := c.Send("client1", "with a lost disk", harness.SendTimeout); outcome == history.Acknowledged {
+			t.Errorf("a lost disk voted: %+v", problem)
 		}
 		c.wantInitRefused("acceptor1", before.Cluster)
 	})

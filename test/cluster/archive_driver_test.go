@@ -29,14 +29,15 @@ func init() { // parallel tests cannot set variables
 	_ = os.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
 }
 
-// segmentTime is a little longer than a follower needs to store a write.
-const segmentTime = 12 * time.Second
+// archiveDelay is a little longer than a follower needs to store a write in the archive.
+const archiveDelay = 12 * time.Second
 
 // startBackupFollower runs paxosctl backup --follow until stop is called, which returns its result.
 func (c *driver) startBackupFollower(location string) (stop func() testcluster.Result) {
 	return c.startBackupFollowerWithClock(0, location)
 }
 
+// startBackupFollowerWithClock is startBackupFollower with the follower's clock set ahead.
 func (c *driver) startBackupFollowerWithClock(ahead time.Duration, location string) (stop func() testcluster.Result) {
 	ctx, cancel := context.WithCancel(c.t.Context())
 	ended := make(chan testcluster.Result, 1)
@@ -70,6 +71,7 @@ func (c *driver) showArchive(location string) (summary backup.ArchiveSummary) {
 	return summary
 }
 
+// awaitArchive waits until a learner reports that the archive has all writes made so far.
 func (c *driver) awaitArchive(limit time.Duration) {
 	c.t.Helper()
 	wanted := time.Now()
@@ -83,9 +85,9 @@ func (c *driver) awaitArchive(limit time.Duration) {
 	})
 }
 
-// wantRestored runs paxosctl restore with the arguments in line onto a new machine, and checks that it has exactly the
-// first n numbered keys.
-func (c *driver) wantRestored(n int, line string) {
+// wantRestoredKeys runs paxosctl restore with the arguments in line onto a new machine, and checks that it has exactly
+// the first n numbered keys (key0000, key0001, ...).
+func (c *driver) wantRestoredKeys(n int, line string) {
 	c.t.Helper()
 	h, _ := restoreOntoNewMachine(c.t, c.cluster, strings.Fields(line)...)
 	defer h.Kill()
@@ -97,7 +99,8 @@ func (c *driver) wantRestored(n int, line string) {
 
 func isGap(p backup.ArchivePeriod) bool { return p.Gap }
 
-// segmentsIn returns the segments of a directory that have entries, in the order of their slots.
+// segmentsIn returns the log segments of an archive directory, in the order of their slots. It omits bases, and marks
+// (segments without entries).
 func (c *driver) segmentsIn(dir string) archive.Catalog {
 	location, err := backups.At(dir, backups.S3{})
 	c.must(err)

@@ -30,7 +30,8 @@ import (
 // searchRetention is the followers' --keep-for.
 const searchRetention = time.Minute
 
-// archiveScenario is an archive with two followers (paxosctl backup --follow), under random faults.
+// archiveScenario is an archive with two followers (paxosctl backup --follow), under random faults. The archive
+// consists of bases and log segments. A checkpoint is a point in time that the test later tries to restore.
 type archiveScenario struct {
 	*driver
 	rng          *rand.Rand
@@ -39,23 +40,24 @@ type archiveScenario struct {
 	keyFile      string
 	flags        [2]string // of each follower
 	stop         [2]func() testcluster.Result
-	requestsLeft atomic.Int64 // requests left until the bucket becomes unavailable, or negative
+	requestsLeft atomic.Int64 // requests left until the bucket becomes unavailable; negative for no limit
 
-	mu          sync.Mutex
-	damaged     map[string]bool
-	cold        map[string]bool
-	checkpoints []checkpoint
+	mu            sync.Mutex
+	damaged       map[string]bool
+	inColdStorage map[string]bool
+	checkpoints   []checkpoint
 }
 
-// TestArchiveSearch randomizes followers, kills, --anew, keys, clocks, damage and the kind of bucket. An independent
-// oracle, the function covers, then computes which moments the intact files can restore.
+// TestArchiveSearch randomizes followers, kills, --anew (which starts a new base), age keys, clocks, damage and the
+// kind of bucket. An independent oracle, the function covers, then computes which checkpoints the intact files can
+// restore.
 func TestArchiveSearch(t *testing.T) {
 	first := testutil.Seed(t)
-	for seed := first; seed < first+scenarios(2, 30); seed++ {
+	for seed := first; seed < first+scenarioCount(2, 30); seed++ {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
-			runWithDriver(t, plainMachines(1), func(_ *testing.T, c *driver) {
+			runWithDriver(t, machinesWithoutTLS(1), func(_ *testing.T, c *driver) {
 				d := &archiveScenario{driver: c, rng: rand.New(rand.NewPCG(seed, 96)), damaged: map[string]bool{},
-					cold: map[string]bool{}, keyFile: c.tempFile("")}
+					inColdStorage: map[string]bool{}, keyFile: c.tempFile("")}
 				foreign := d.setUp()
 				d.runFaults()
 				d.check()
@@ -95,6 +97,7 @@ func (d *archiveScenario) setUp() (foreign []string) {
 	return foreign
 }
 
+// newKey adds a new age key to the key file, and returns the flag that encrypts to it.
 func (d *archiveScenario) newKey() (flag string) {
 	key, err := age.GenerateX25519Identity()
 	d.must(err)
@@ -105,7 +108,7 @@ func (d *archiveScenario) newKey() (flag string) {
 }
 
 // bucketHook intercepts each request to the bucket. It simulates outages and cold storage, and checks that no deletion
-// makes a moment within --keep-for unrestorable.
+// makes a checkpoint within --keep-for unrestorable.
 func (d *archiveScenario) bucketHook(w http.ResponseWriter, r *http.Request, serve func(http.ResponseWriter)) {
 	if left := d.requestsLeft.Load(); left == 0 {
 		mockbucket.Disconnect(w, r, serve)
@@ -114,7 +117,7 @@ func (d *archiveScenario) bucketHook(w http.ResponseWriter, r *http.Request, ser
 	}
 	key := strings.TrimPrefix(r.URL.Path, "/bucket/")
 	d.mu.Lock()
-	isCold := d.cold[key]
+	isCold := d.inColdStorage[key]
 	switch d.mu.Unlock(); {
 	case r.Method == http.MethodGet && isCold:
 		mockbucket.Refuse(w, http.StatusForbidden, "InvalidObjectState")
@@ -127,7 +130,7 @@ func (d *archiveScenario) bucketHook(w http.ResponseWriter, r *http.Request, ser
 		serve(w)
 		for _, p := range d.checkpoints {
 			if time.Since(p.time) <= searchRetention && covers(before, p) && !covers(d.intactFiles(), p) {
-				d.t.Errorf("removing %s has cost the moment %+v", key, p)
+				d.t.Errorf("deleting %s made the checkpoint %+v unrestorable", key, p)
 			}
 		}
 	}
@@ -148,9 +151,9 @@ func (d *archiveScenario) startFollower(i int, flags string) {
 	d.stop[i] = d.startBackupFollowerWithClock(skew, d.location+" --every 2s"+d.flags[i]+flags)
 }
 
-// endFollower stops a follower. In half of the cases it simulates a kill, by letting the bucket accept only a few more
+// stopFollower stops a follower. In half of the cases it simulates a kill, by letting the bucket accept only a few more
 // requests.
-func (d *archiveScenario) endFollower(i int) {
+func (d *archiveScenario) stopFollower(i int) {
 	if d.stop[i] == nil {
 		return
 	}
@@ -171,15 +174,15 @@ func (d *archiveScenario) runFaults() {
 		d.addCheckpoint()
 		switch i := d.rng.IntN(2); d.rng.IntN(12) {
 		case 0:
-			d.endFollower(i)
+			d.stopFollower(i)
 		case 1:
-			d.endFollower(i)
+			d.stopFollower(i)
 			d.startFollower(i, "")
 		case 2, 3:
-			d.endFollower(i)
+			d.stopFollower(i)
 			d.startFollower(i, " --anew")
 		case 4:
-			d.endFollower(i)
+			d.stopFollower(i)
 			d.flags[i] = d.newKey()
 			d.startFollower(i, "")
 		case 5, 6, 7:
@@ -188,11 +191,11 @@ func (d *archiveScenario) runFaults() {
 			d.ctl("backup verify " + d.source())
 		}
 	}
-	d.endFollower(0)
-	d.endFollower(1)
+	d.stopFollower(0)
+	d.stopFollower(1)
 }
 
-// addCheckpoint records a moment to restore later. The moment is not close to the time of any slot.
+// addCheckpoint records a point in time to restore later. It is not close to the time of any slot.
 func (d *archiveScenario) addCheckpoint() {
 	applied := func() int {
 		return int(d.cluster.Hosts[0].Metric(paxos.LearnerRole, "paxos_applied_watermark_slot")) - 1
@@ -231,7 +234,7 @@ func (d *archiveScenario) damage() {
 	case kind == 2:
 		content = content[:d.rng.IntN(len(content))]
 	case kind == 3:
-		d.cold[f.key] = true
+		d.inColdStorage[f.key] = true
 	default:
 		content[d.rng.IntN(len(content))] ^= 1 << d.rng.IntN(8)
 	}
@@ -240,6 +243,7 @@ func (d *archiveScenario) damage() {
 	d.damaged[f.key] = true
 }
 
+// source returns the arguments that name the archive for paxosctl.
 func (d *archiveScenario) source() string {
 	return d.location + " --identity " + d.keyFile + " --from-cluster " + d.id
 }
@@ -261,7 +265,7 @@ func (d *archiveScenario) check() {
 		var shown backup.Summary
 		if want := covers(intact, p); want != (got.Code == exit.OK) ||
 			want && (json.Unmarshal([]byte(got.Out), &shown) != nil || int(shown.Revision) != p.revision) {
-			d.t.Errorf("the moment %+v is covered: %v, but it gives %v", p, want, got)
+			d.t.Errorf("checkpoint %+v: the oracle says restorable: %v, but backup show returns %v", p, want, got)
 		}
 	}
 	d.ctl("backup verify " + d.source())
@@ -271,7 +275,8 @@ func (d *archiveScenario) check() {
 			return !period.Gap && !p.time.Before(period.From) && !p.time.After(period.To)
 		})
 		if isListed != covers(intact, p) {
-			d.t.Errorf("the moment %+v is covered: %v, but show lists %+v", p, !isListed, periods)
+			d.t.Errorf("checkpoint %+v: the oracle says restorable: %v, but backup show lists %+v", p, !isListed,
+				periods)
 		}
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// This oracle computes which moments a set of archive files can restore. It uses no product code, and ignores diverged
-// histories.
+// This oracle computes which points in time a set of archive files can restore. It uses no product code, and ignores
+// diverged histories.
 
 var archiveName = regexp.MustCompile(`paxos-archive-(\w+)-\w+-(\d+)-(\d+)-([0-9T.]+Z)-[\w.]+\.(base|log)$`)
 
@@ -22,7 +22,7 @@ type oracleFile struct {
 	isBase      bool
 }
 
-// checkpoint is a moment, with the cluster's last slot and revision at that moment.
+// checkpoint is a point in time, with the cluster's last slot and revision at that time.
 type checkpoint struct {
 	time           time.Time
 	slot, revision int

@@ -54,7 +54,7 @@ func TestArchiveRestoresRandomRevisions(t *testing.T) {
 
 func (r *archivedRun) runFaults(faults int) {
 	r.stop = r.startBackupFollower(r.location + " --every 2s")
-	r.awaitArchive(segmentTime)
+	r.awaitArchive(archiveDelay)
 	r.recordState()
 	kinds, offset := []func(){r.killLeader, r.killFollower, r.replaceLearner, r.restartAll}, r.rng.IntN(4)
 	for i := range faults {
@@ -65,7 +65,7 @@ func (r *archivedRun) runFaults(faults int) {
 		kinds[(i+offset)%len(kinds)]()
 		r.recordState()
 	}
-	r.awaitArchive(3 * segmentTime)
+	r.awaitArchive(3 * archiveDelay)
 	r.stop()
 }
 
@@ -169,14 +169,14 @@ func (r *archivedRun) killLeader() {
 // killFollower damages the newest segment, as a kill before its upload or its read-back would.
 func (r *archivedRun) killFollower() {
 	if len(r.segmentsIn(r.location)) == 0 { // this is the first fault of the run
-		r.awaitArchive(segmentTime)
+		r.awaitArchive(archiveDelay)
 	}
 	r.stop()
 	segments := r.segmentsIn(r.location)
 	r.damageSegment(r.location, segments[len(segments)-1], r.rng.IntN(2) == 0)
 	r.sendRandomCommand()
 	r.stop = r.startBackupFollower(r.location + " --every 2s")
-	r.awaitArchive(segmentTime)
+	r.awaitArchive(archiveDelay)
 }
 
 // replaceLearner never replaces the first learner, because new hosts join through it.
@@ -208,7 +208,7 @@ type storeContents struct {
 	Users  []string
 }
 
-// contentsOf takes the keys from one state, at a revision, and the rest from another.
+// contentsOf takes the keys from one state, at a revision, and the leases and users from another state.
 func (r *archivedRun) contentsOf(keys *kv.View, revision kv.Revision, rest *kv.View) storeContents {
 	found, failure := keys.Range(kv.Range{Span: kv.Prefix(""), Revision: revision})
 	if failure != nil {
@@ -224,23 +224,23 @@ func (r *archivedRun) contentsOf(keys *kv.View, revision kv.Revision, rest *kv.V
 
 func (r *archivedRun) checkRestores(restores int) {
 	if a := r.showArchive(r.location); slices.ContainsFunc(a.Periods, isGap) {
-		r.t.Fatalf("%+v", a)
+		r.t.Fatalf("the archive has a gap: %+v", a)
 	}
 	first, last := r.states[0].Revision(), r.states[len(r.states)-1].Revision()
 	for range restores {
 		revision := first + kv.Revision(r.rng.IntN(int(last-first)+1))
-		reaching := slices.IndexFunc(r.states, func(s *kv.View) bool { return s.Revision() >= revision })
-		within := 0
+		firstAtOrAfter := slices.IndexFunc(r.states, func(s *kv.View) bool { return s.Revision() >= revision })
+		lastAtOrBefore := 0
 		for i, s := range r.states {
 			if s.Revision() <= revision {
-				within = i
+				lastAtOrBefore = i
 			}
 		}
 		h, _ := restoreOntoNewMachine(r.t, r.cluster, r.location, "--allow-older", fmt.Sprint("--revision=", revision))
 		restored, err := stateAt(h)
 		r.must(err)
 		h.Kill()
-		if diff := cmp.Diff(r.contentsOf(r.states[reaching], revision, r.states[within]),
+		if diff := cmp.Diff(r.contentsOf(r.states[firstAtOrAfter], revision, r.states[lastAtOrBefore]),
 			r.contentsOf(restored, 0, restored)); diff != "" {
 			r.t.Fatalf("revision %d (-cluster +restored):\n%s", revision, diff)
 		}
@@ -248,11 +248,12 @@ func (r *archivedRun) checkRestores(restores int) {
 	r.t.Logf("%d revisions from %d to %d are restored as they were", restores, first, last)
 }
 
-// beginArchive starts a follower. end stops it, and removes or damages some of its segments.
+// beginArchive adds an archive to a disaster scenario (disasters_test.go). It starts a follower; end stops the
+// follower, and removes or damages some of its segments.
 func (d *disaster) beginArchive() (end func()) {
 	location := d.t.TempDir()
 	stop := d.startBackupFollower(location + " --every 1s")
-	d.awaitArchive(segmentTime)
+	d.awaitArchive(archiveDelay)
 	return func() {
 		stop()
 		d.sources, d.archived = append(d.sources, location), map[paxos.Slot]bool{}

@@ -18,15 +18,19 @@ import (
 	"paxos/test/support/testcluster"
 )
 
+// A follower (paxosctl backup --follow) writes an archive, which consists of bases and log segments.
+// wantRestoredKeys(n, args) restores onto a new machine, and expects the first n numbered keys.
+
 // withBucket runs a test with one machine and a mock bucket.
 func withBucket(t *testing.T, test func(c *driver, store *mockbucket.Store, location string)) {
-	runWithDriver(t, plainMachines(1), func(_ *testing.T, c *driver) {
+	runWithDriver(t, machinesWithoutTLS(1), func(_ *testing.T, c *driver) {
 		store, location := c.newBucket()
 		test(c, store, location)
 	})
 }
 
-// archiveObjects returns the bucket's keys of the bases, or else of the segments with entries, sorted by time.
+// archiveObjects returns the bucket's object names, sorted by time: those of the archive's bases if bases is set, and
+// otherwise those of its log segments that have entries.
 func (c *driver) archiveObjects(store *mockbucket.Store, bases bool) (keys []string) {
 	all, _ := store.Keys()
 	files := parseArchiveKeys(c.clusterID().String(), all)
@@ -45,49 +49,53 @@ func flipByte(store *mockbucket.Store, key string) {
 	store.SetObject(key, content)
 }
 
-// archiveKeys writes some numbered keys, each into a segment of its own. The follower must have --every 1s.
-func (c *driver) archiveKeys(from, to int) {
+// putOnePerSegment writes some numbered keys, so slowly that each gets a log segment of its own. The follower must have
+// --every 1s.
+func (c *driver) putOnePerSegment(from, to int) {
 	for i := from; i < to; i++ {
 		c.putNumbered(i, i+1)
 		c.cluster.Sleep(2 * time.Second)
 	}
 }
 
-func untilNow() string { return " --until " + time.Now().Format(time.RFC3339Nano) }
+// untilNowFlag returns the flag that restores the state as of now.
+func untilNowFlag() string { return " --until " + time.Now().Format(time.RFC3339Nano) }
 
-func TestPruningReadsTheNextBaseFirst(t *testing.T) {
+// A follower with --anew writes a new base, and --keep-for makes it prune older files.
+func TestPruningKeepsTheOldBaseIfTheNextIsDamaged(t *testing.T) {
 	withBucket(t, func(c *driver, store *mockbucket.Store, location string) {
 		stop := c.startBackupFollower(location + " --every 1s")
-		c.archiveKeys(0, 2)
+		c.putOnePerSegment(0, 2)
 		stop()
 		c.startBackupFollower(location + " --every 1s --anew --keep-for 1m")
-		c.archiveKeys(2, 3)
+		c.putOnePerSegment(2, 3)
 		bases := c.archiveObjects(store, true)
 		flipByte(store, bases[1])
 		c.cluster.Sleep(40 * time.Second)
-		moment := untilNow()
+		moment := untilNowFlag()
 		c.cluster.Sleep(50 * time.Second)
-		c.wantRestored(3, location+moment)
+		c.wantRestoredKeys(3, location+moment)
 		if damage := c.showArchive(location).Damage; len(damage) != 1 || store.Object(bases[0]) == nil {
-			c.t.Errorf("show knows of %q, and the bases are %q", damage, c.archiveObjects(store, true))
+			c.t.Errorf("damage = %q, bases = %q; want one damaged file, and the first base kept", damage,
+				c.archiveObjects(store, true))
 		}
 	})
 }
 
-func TestEncryptedBaseWithoutAChecksumReplacesNothing(t *testing.T) {
+func TestPruningKeepsTheOldBaseIfTheNextHasNoChecksum(t *testing.T) {
 	withBucket(t, func(c *driver, store *mockbucket.Store, location string) {
 		key, err := age.GenerateX25519Identity()
 		c.must(err)
 		location += " --every 1s --encrypt-to " + key.Recipient().String()
 		stop := c.startBackupFollower(location)
-		c.archiveKeys(0, 2)
+		c.putOnePerSegment(0, 2)
 		stop()
 		c.startBackupFollower(location + " --anew --keep-for 1m")
-		c.archiveKeys(2, 3)
+		c.putOnePerSegment(2, 3)
 		bases := c.archiveObjects(store, true)
 		store.SetObject(bases[1]+".sum", nil) // release 6 wrote no checksum
 		if c.cluster.Sleep(80 * time.Second); store.Object(bases[0]) == nil {
-			c.t.Error("the first base is removed")
+			c.t.Error("the first base was removed")
 		}
 	})
 }
@@ -96,16 +104,16 @@ func TestFollowerRepairsDamageThatVerifyFound(t *testing.T) {
 	withBucket(t, func(c *driver, store *mockbucket.Store, location string) {
 		store.Kind = mockbucket.Locked
 		c.startBackupFollower(location + " --every 1s")
-		c.archiveKeys(0, 2)
-		moment := untilNow()
-		c.archiveKeys(2, 4)
+		c.putOnePerSegment(0, 2)
+		moment := untilNowFlag()
+		c.putOnePerSegment(2, 4)
 		segments := c.archiveObjects(store, false)
 		flipByte(store, segments[len(segments)-2])
 		flipByte(store, segments[len(segments)-4])
 		c.wantOutput("backup verify "+location, exit.Failure, "mends the archive")
 		c.cluster.Sleep(35 * time.Second)
 		c.mustCtl("backup verify " + location)
-		c.wantRestored(2, location+moment)
+		c.wantRestoredKeys(2, location+moment)
 	})
 }
 
@@ -114,23 +122,22 @@ func TestArchiveFilesOfTwoLocationsCombine(t *testing.T) {
 		other := strings.Replace(location, "/paxos", "/other", 1)
 		stops := []func() testcluster.Result{c.startBackupFollower(location + " --every 1s"),
 			c.startBackupFollower(other + " --every 1s")}
-		c.archiveKeys(0, 2)
+		c.putOnePerSegment(0, 2)
 		stops[0]()
-		c.archiveKeys(2, 4)
+		c.putOnePerSegment(2, 4)
 		stops[1]()
-		for _, key := range c.archiveObjects(store,
-			false) { // one location has the base, the other the later log
+		for _, key := range c.archiveObjects(store, false) { // one location has the base, the other the later log
 			if name, isOther := strings.CutPrefix(key, "other/"); isOther {
 				store.SetObject("paxos/"+name, store.Object(key))
 			}
 		}
-		c.wantRestored(4, location)
+		c.wantRestoredKeys(4, location)
 	})
 }
 
-func TestRunningClusterChoosesItsOwnBackups(t *testing.T) {
+func TestRestoreOfAPrefixPrefersTheRunningClustersBackups(t *testing.T) {
 	withBucket(t, func(c *driver, _ *mockbucket.Store, bucket string) {
-		staging := newDriver(c.t, c.cluster.NewCluster(plainMachines(1)))
+		staging := newDriver(c.t, c.cluster.NewCluster(machinesWithoutTLS(1)))
 		staging.awaitCtl("put config/db staging", exit.OK, "")
 		for _, location := range []string{bucket, c.t.TempDir()} {
 			c.mustCtl("put config/db production")
@@ -149,11 +156,11 @@ func TestRunningClusterChoosesItsOwnBackups(t *testing.T) {
 	})
 }
 
-func TestUnreadableFileIsDamage(t *testing.T) {
+func TestRestoreSkipsAnUnreadableFileAndTimesOutOnASilentBucket(t *testing.T) {
 	withBucket(t, func(c *driver, store *mockbucket.Store, location string) {
 		stops := []func() testcluster.Result{c.startBackupFollower(location + " --every 1s"),
 			c.startBackupFollower(location + " --every 1s")}
-		c.archiveKeys(0, 2)
+		c.putOnePerSegment(0, 2)
 		stops[0]()
 		stops[1]()
 		segments := c.archiveObjects(store, false)
@@ -175,7 +182,7 @@ func TestUnreadableFileIsDamage(t *testing.T) {
 		begun := time.Now()
 		c.wantOutput("restore --prefix key --timeout 9s "+location, exit.Unavailable, "waiting for the bucket for 8s")
 		if took := time.Since(begun); took > 9*time.Second {
-			c.t.Errorf("it has ended after %v", took)
+			c.t.Errorf("restore took %v, want at most its timeout of 9s", took)
 		}
 	})
 }
@@ -183,19 +190,19 @@ func TestUnreadableFileIsDamage(t *testing.T) {
 func TestFollowerWithAWrongClockLosesNoArchiveData(t *testing.T) {
 	withBucket(t, func(c *driver, store *mockbucket.Store, location string) {
 		stop := c.startBackupFollower(location + " --every 1s")
-		c.archiveKeys(0, 2)
-		moment := untilNow()
-		c.archiveKeys(2, 3)
+		c.putOnePerSegment(0, 2)
+		moment := untilNowFlag()
+		c.putOnePerSegment(2, 3)
 		stop()
 		c.startBackupFollowerWithClock(30*24*time.Hour, location+" --every 1s --anew --keep-for 7d")
-		c.archiveKeys(3, 4)
-		later := untilNow()
+		c.putOnePerSegment(3, 4)
+		later := untilNowFlag()
 		c.mustCtl("del " + numberedKey(0))
 		c.cluster.Sleep(35 * time.Second)
 		c.wantOutput("explain", exit.OK, "the clock of the follower is off by 720h")
 		c.wantOutput("backup changes "+location+" "+numberedKey(0), exit.OK, "delete")
-		c.wantRestored(2, location+moment)
-		c.wantRestored(4, location+later)
+		c.wantRestoredKeys(2, location+moment)
+		c.wantRestoredKeys(4, location+later)
 	})
 }
 
@@ -204,7 +211,7 @@ func TestIdleArchiveKnowsThatItIsComplete(t *testing.T) {
 		store.Kind = mockbucket.Google
 		c.startBackupFollower(location)
 		c.putNumbered(0, 1)
-		c.cluster.Sleep(2 * segmentTime)
+		c.cluster.Sleep(2 * archiveDelay)
 		before, _ := store.Keys()
 		store.SetFault(func(w http.ResponseWriter, r *http.Request, serve func(http.ResponseWriter)) {
 			if strings.HasSuffix(r.URL.Path, ".base") && r.Header.Get("Range") == "" {
@@ -212,24 +219,24 @@ func TestIdleArchiveKnowsThatItIsComplete(t *testing.T) {
 			}
 			serve(w)
 		})
-		c.cluster.Sleep(3 * segmentTime)
+		c.cluster.Sleep(3 * archiveDelay)
 		if after, _ := store.Keys(); len(after) != len(before) {
-			c.t.Errorf("an idle cluster turns %q into %q", before, after)
+			c.t.Errorf("the archive of an idle cluster grew from %q to %q", before, after)
 		}
 		store.SetFault(nil)
-		c.wantRestored(1, location+" --until 12s")
+		c.wantRestoredKeys(1, location+" --until 12s")
 	})
 }
 
 func TestFollowerExitsWithZeroOnlyIfAllIsStored(t *testing.T) {
 	withBucket(t, func(c *driver, store *mockbucket.Store, location string) {
 		stop := c.startBackupFollower(location)
-		c.awaitArchive(segmentTime)
+		c.awaitArchive(archiveDelay)
 		c.putNumbered(0, 1)
 		if got := stop(); got.Code != exit.OK {
 			c.t.Error(got)
 		}
-		c.wantRestored(1, location)
+		c.wantRestoredKeys(1, location)
 
 		stop = c.startBackupFollower(location)
 		c.cluster.Sleep(time.Second)
@@ -243,13 +250,13 @@ func TestFollowerExitsWithZeroOnlyIfAllIsStored(t *testing.T) {
 	})
 }
 
-func TestFollowerThatNeverGetsThroughRaisesAnAlert(t *testing.T) {
+func TestFollowerThatIsAlwaysThrottledRaisesAnAlert(t *testing.T) {
 	withBucket(t, func(c *driver, store *mockbucket.Store, location string) {
 		store.SetFault(mockbucket.Throttling)
 		stop := c.startBackupFollower(location)
 		c.cluster.Sleep(6 * time.Minute)
 		if age := c.cluster.Hosts[0].Metric(paxos.LearnerRole, "paxos_archive_age_seconds"); age < 300 {
-			c.t.Errorf("the age is %v", age)
+			c.t.Errorf("paxos_archive_age_seconds = %v, want at least 300", age)
 		}
 		if got := stop(); got.Code == exit.OK {
 			c.t.Error(got)

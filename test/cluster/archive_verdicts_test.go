@@ -14,15 +14,18 @@ import (
 	"paxos/test/support/mockbucket"
 )
 
-func TestStoppedFollowerFailsIfTheClusterCannotConfirmItsEnd(t *testing.T) {
-	for _, away := range []time.Duration{0, 15 * time.Second} {
-		t.Run(away.String(), func(t *testing.T) {
+// These tests check what paxosctl reports about an incomplete or damaged archive. A follower (paxosctl backup --follow)
+// writes the archive, as bases and log segments; --anew starts a new base.
+
+func TestStoppedFollowerFailsIfTheClusterIsDown(t *testing.T) {
+	for _, downtime := range []time.Duration{0, 15 * time.Second} {
+		t.Run(downtime.String(), func(t *testing.T) {
 			withBucket(t, func(c *driver, _ *mockbucket.Store, location string) {
 				stop := c.startBackupFollower(location)
-				c.awaitArchive(segmentTime)
+				c.awaitArchive(archiveDelay)
 				c.putNumbered(0, 1)
 				c.cluster.Hosts[0].Kill()
-				c.cluster.Sleep(away)
+				c.cluster.Sleep(downtime)
 				if got := stop(); got.Code != exit.Failure || !strings.Contains(got.Err, "may lack the last writes") {
 					c.t.Error(got)
 				}
@@ -31,10 +34,10 @@ func TestStoppedFollowerFailsIfTheClusterCannotConfirmItsEnd(t *testing.T) {
 	}
 }
 
-func TestArchiveWithoutItsBaseIsNotCalledGood(t *testing.T) {
+func TestArchiveWithoutItsBaseIsReportedAsBroken(t *testing.T) {
 	withBucket(t, func(c *driver, store *mockbucket.Store, location string) {
 		stop := c.startBackupFollower(location + " --every 1s")
-		c.archiveKeys(0, 2)
+		c.putOnePerSegment(0, 2)
 		store.SetObject(c.archiveObjects(store, true)[0], nil)
 		if got := stop(); got.Code != exit.Failure || !strings.Contains(got.Err, "gone or damaged") {
 			c.t.Error(got)
@@ -46,9 +49,9 @@ func TestArchiveWithoutItsBaseIsNotCalledGood(t *testing.T) {
 func TestArchiveRefusalsNameTheirCause(t *testing.T) {
 	withBucket(t, func(c *driver, store *mockbucket.Store, location string) {
 		stop := c.startBackupFollower(location + " --every 1s")
-		c.archiveKeys(0, 1)
-		moment := untilNow()
-		c.archiveKeys(1, 2)
+		c.putOnePerSegment(0, 1)
+		moment := untilNowFlag()
+		c.putOnePerSegment(1, 2)
 		stop()
 		stop = c.startBackupFollower(location + " --every 1s --anew")
 		c.cluster.Sleep(3 * time.Second)
@@ -57,20 +60,20 @@ func TestArchiveRefusalsNameTheirCause(t *testing.T) {
 		c.wantOutput("backup show "+strings.Replace(location, "/paxos", "/paxo", 1), exit.NotFound, "check the bucket")
 
 		segments := c.archiveObjects(store, false)
-		flipByte(store, segments[len(segments)-1]) // the second base has its slot, but not the moments before it
+		flipByte(store, segments[len(segments)-1]) // the second base has this slot, but no earlier state
 		c.wantOutput("backup verify "+location, exit.Failure, "have cost an earlier period")
 		c.wantOutput("backup show "+location+moment, exit.NotFound, "A gap follows")
 	})
 }
 
-func TestMissingKeyIsNotTakenForMissingWrites(t *testing.T) {
+func TestMissingAgeKeyIsNotReportedAsMissingWrites(t *testing.T) {
 	withBucket(t, func(c *driver, _ *mockbucket.Store, location string) {
 		var identities []string
 		for i := range 2 {
 			encryption, identity := c.newAgeKey()
 			identities = append(identities, identity)
 			stop := c.startBackupFollower(location + " --every 1s" + encryption)
-			c.archiveKeys(2*i, 2*i+2)
+			c.putOnePerSegment(2*i, 2*i+2)
 			stop()
 		}
 		c.wantOutput("restore --prefix k --dry-run "+location+identities[0], exit.Usage, "--identity")
@@ -78,19 +81,19 @@ func TestMissingKeyIsNotTakenForMissingWrites(t *testing.T) {
 	})
 }
 
-func TestDamagedHeaderOfABaseIsNotTakenForAnotherKey(t *testing.T) {
+func TestDamagedAgeHeaderOfABaseIsNotMistakenForAnotherKey(t *testing.T) {
 	withBucket(t, func(c *driver, store *mockbucket.Store, location string) {
 		encryption, identity := c.newAgeKey()
 		for i := range 2 {
 			stop := c.startBackupFollower(location + " --every 1s --anew" + encryption)
-			c.archiveKeys(2*i, 2*i+2)
+			c.putOnePerSegment(2*i, 2*i+2)
 			stop()
 		}
 		newest := c.archiveObjects(store, true)[1]
 		content := store.Object(newest)
 		content[bytes.Index(content, []byte("X25519"))] = 'Y'
 		store.SetObject(newest, content)
-		c.wantRestored(4, location+identity)
+		c.wantRestoredKeys(4, location+identity)
 	})
 }
 

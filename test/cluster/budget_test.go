@@ -84,17 +84,19 @@ func TestBacklogOfWritesDelaysNoOtherCaller(t *testing.T) {
 	}
 }
 
+// Idle connections use up the node's room for connections. Ordinary requests are then refused, but health probes and
+// lease renewals must still be served.
 func TestIdleConnectionsBlockNoProbeOrRenewal(t *testing.T) {
 	o := testcluster.Options{Machines: 1, Memory: 32 << 20, Flags: []string{"--max-connections=5000"}}
 	testcluster.Run(t, o, func(t *testing.T, c *testcluster.Cluster) {
 		h := c.Hosts[0]
 		ctx, cancel := context.WithCancel(t.Context())
-		var crowd sync.WaitGroup
-		defer crowd.Wait()
+		var idleCallers sync.WaitGroup
+		defer idleCallers.Wait()
 		defer cancel()
 		at := h.Target()
-		at.REST = h.Address(testcluster.Port(paxos.AcceptorRole)) // every port counts
-		crowd.Go(func() {
+		at.REST = h.Address(testcluster.Port(paxos.AcceptorRole)) // the limit covers all ports
+		idleCallers.Go(func() {
 			greedy.Run(ctx, time.Hour, greedy.Group{At: at, API: greedy.REST, Call: greedy.Connect, Callers: 120})
 		})
 		c.Sleep(time.Second)
@@ -113,7 +115,7 @@ func TestIdleConnectionsBlockNoProbeOrRenewal(t *testing.T) {
 		}
 		renew()
 		if _, err := pb.NewKVClient(conn).Range(ctx, key); !strings.Contains(fmt.Sprint(err), "too many requests") {
-			t.Errorf("a range: %v", err)
+			t.Errorf("Range = %v, want too many requests", err)
 		}
 		cancel()
 		c.Sleep(5 * time.Second)
@@ -155,13 +157,13 @@ func TestStalledStreamOfSmallEventsLosesItsShare(t *testing.T) {
 			Callers: 1, Calls: 100, ValueBytes: 3000, Pause: 20 * time.Millisecond})
 		c.Sleep(4 * time.Second)
 		before, others := h.Metric(paxos.ClientRole, "paxos_watchers"), pb.NewWatchClient(h.Etcd())
-		for range 200 { // more than fit
+		for range 200 { // more streams than the budget has room for
 			_, err := others.Watch(t.Context())
 			testutil.Must(t, err)
 		}
 		c.Sleep(time.Second)
 		if after := h.Metric(paxos.ClientRole, "paxos_watchers"); after != before-1 {
-			t.Errorf("%v watchers are left of %v", after, before)
+			t.Errorf("%v of %v watchers are left, want the stalled one to be dropped", after, before)
 		}
 	})
 }

@@ -26,6 +26,8 @@ func mustPaxosctl(t *testing.T, c *testcluster.Cluster, lines ...string) (printe
 	return printed
 }
 
+// Once users are enabled, DNS needs a --catalog-user with rights to the catalog of services. Enabling users without
+// such a user must cause a warning. The test registers and resolves a service named web.
 func TestAuthEnableDoesNotSilentlyBreakDNS(t *testing.T) {
 	for _, flags := range [][]string{nil, {"--catalog-user=dns"}} {
 		o := testcluster.Options{Machines: 1, TLS: true, Flags: flags}
@@ -46,7 +48,7 @@ func TestAuthEnableDoesNotSilentlyBreakDNS(t *testing.T) {
 					t.Errorf("paxosctl with %v: %q", flags, got)
 				}
 			}
-			addWeb(t, at)
+			registerWeb(t, at)
 			mustPaxosctl(t, c, "user add root --no-password", "user grant-role root root", "user add dns --no-password",
 				"role add dns", "user grant-role dns dns")
 			if enable(true); flags != nil {
@@ -63,7 +65,7 @@ func TestRestoreOfAllKeysIncludesTheCatalog(t *testing.T) {
 	testcluster.Run(t, testcluster.Options{Machines: 1}, func(t *testing.T, c *testcluster.Cluster) {
 		at, file := c.Hosts[0], filepath.Join(t.TempDir(), "backup")
 		const register, deregister = "PUT /v1/agent/service/register", "PUT /v1/agent/service/deregister/"
-		addWeb(t, at)
+		registerWeb(t, at)
 		testutil.Must(t, at.Consul(register, `{"Name":"old","ID":"reused"}`).Err(),
 			at.Consul(register, `{"Name":"db","Check":{"TTL":"1h","Status":"passing"}}`).Err())
 		mustPaxosctl(t, c, "user add alice --no-password", "backup "+file)

@@ -43,13 +43,13 @@ func TestMaximumSizeValuesAreLearned(t *testing.T) {
 		for i := range 8 {
 			wg.Go(func() {
 				v := large(fmt.Sprintf("value-%02d", i))
-				f, sent, p := c.Send("client1", v, "20s")
+				outcome, sent, p := c.Send("client1", v, "20s")
 				// Handshakes delay some of the sends, so the service may lower its limit and refuse the last ones.
 				ctx := harness.Context(t)
-				for ; f == history.Refused && ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
-					f, sent, p = c.Send("client1", v, "20s")
+				for ; outcome == history.Refused && ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
+					outcome, sent, p = c.Send("client1", v, "20s")
 				}
-				if h.Record(v, f, sent); f != history.Acknowledged {
+				if h.Record(v, outcome, sent); outcome != history.Acknowledged {
 					t.Errorf("value %d: %+v", i, p)
 				}
 			})

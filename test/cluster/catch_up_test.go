@@ -51,7 +51,7 @@ func TestLossOfAllSnapshotsNeverServesAnEmptyState(t *testing.T) {
 		})
 		learners := c.IDs(paxos.LearnerRole)
 		c.kill(learners...)
-		aside := c.host("learner2").CopyDisk()
+		savedDisk := c.host("learner2").CopyDisk()
 		c.loseDisks(learners...)
 		for _, id := range learners {
 			c.Within(10*time.Second, string(id)+" says that it is behind the truncated log", func() bool {
@@ -69,7 +69,7 @@ func TestLossOfAllSnapshotsNeverServesAnEmptyState(t *testing.T) {
 			}
 		}
 		c.kill(learners...)
-		c.host("learner2").PutBack(aside)
+		c.host("learner2").PutBack(savedDisk)
 		c.start(learners...)
 		for _, id := range learners {
 			c.Within(20*time.Second, string(id)+" has the state again", func() bool {

@@ -15,9 +15,11 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestCheckOfThisHostProbesTheHostThatRegistered(t *testing.T) {
+// A check may name its target as localhost, in any spelling. It must then probe the host that registered it, and not
+// the checker's own loopback address, where a decoy answers.
+func TestCheckOfLocalhostProbesTheHostThatRegistered(t *testing.T) {
 	t.Parallel()
-	for _, o := range []testcluster.Options{{Machines: 3}, withClients(1, "--catalog-one-node=true")} {
+	for _, o := range []testcluster.Options{{Machines: 3}, withClientServices(1, "--catalog-one-node=true")} {
 		runCheckCluster(t, o, func(s *checkCluster) {
 			decoy := s.serveAt(netip.MustParseAddr("127.0.0.1"))
 			s.Net.SetName("myself.test", decoy.ip)
@@ -42,6 +44,8 @@ func TestCheckOfThisHostProbesTheHostThatRegistered(t *testing.T) {
 	}
 }
 
+// If the checker cannot reach a service, the other client services probe it too. Here the checker reaches "near", only
+// one other client service reaches "far", and none reaches "dead".
 func TestCheckRemovesOnlyWhatNoClientServiceReaches(t *testing.T) {
 	t.Parallel()
 	runCheckCluster(t, testcluster.Options{Machines: 3}, func(s *checkCluster) {
@@ -64,7 +68,7 @@ func TestCheckRemovesOnlyWhatNoClientServiceReaches(t *testing.T) {
 
 func TestCheckRemovalWaitsForAClientServiceThatIsDown(t *testing.T) {
 	t.Parallel()
-	runCheckCluster(t, withClients(2), func(s *checkCluster) {
+	runCheckCluster(t, withClientServices(2), func(s *checkCluster) {
 		server := s.addRemovableService("silent")
 		checker, others := s.checkerAndOthers()
 		others[0].Kill()
@@ -79,38 +83,41 @@ func TestCheckRemovalWaitsForAClientServiceThatIsDown(t *testing.T) {
 	})
 }
 
-func TestCheckIsConfirmedWithUsers(t *testing.T) {
+func TestCheckRemovalWorksWithAuthEnabled(t *testing.T) {
 	t.Parallel()
 	secret := filepath.Join(t.TempDir(), "secret")
 	testutil.Must(t, os.WriteFile(secret, []byte("a long password"), 0o600))
-	runCheckCluster(t, withClients(2, "--catalog-user=dns", "--catalog-password-file="+secret), func(s *checkCluster) {
-		run := func(args ...string) {
-			if got := s.Paxosctl(args...); got.Code != 0 {
-				s.t.Fatalf("%s: %v", args, got)
+	runCheckCluster(t, withClientServices(2, "--catalog-user=dns", "--catalog-password-file="+secret),
+		func(s *checkCluster) {
+			run := func(args ...string) {
+				if got := s.Paxosctl(args...); got.Code != 0 {
+					s.t.Fatalf("%s: %v", args, got)
+				}
 			}
-		}
-		far, dead := s.addRemovableService("far"), s.addRemovableService("dead")
-		run("role", "add", "dns")
-		run("role", "grant", "dns", "readwrite", "_catalog/", "--prefix")
-		for _, name := range []string{"root", "dns"} {
-			run("user", "add", name, "--new-password-file", secret)
-			run("user", "grant-role", name, name)
-		}
-		run("auth", "enable")
-		checker, _ := s.checkerAndOthers()
-		s.cutServerFrom(far, checker)
-		s.cutServerFrom(dead, s.Hosts...)
-		s.Sleep(100 * time.Second)
-		plain := "--endpoints=http://" + checker.Address(testcluster.Port(paxos.ClientRole))
-		run("auth", "disable", "--user=root", "--password-file", secret, plain)
-		s.wantStatusFor(time.Millisecond, "dead", "gone")
-		s.awaitStatus(time.Minute, "far", "passing")
-	})
+			far, dead := s.addRemovableService("far"), s.addRemovableService("dead")
+			run("role", "add", "dns")
+			run("role", "grant", "dns", "readwrite", "_catalog/", "--prefix")
+			for _, name := range []string{"root", "dns"} {
+				run("user", "add", name, "--new-password-file", secret)
+				run("user", "grant-role", name, name)
+			}
+			run("auth", "enable")
+			checker, _ := s.checkerAndOthers()
+			s.cutServerFrom(far, checker)
+			s.cutServerFrom(dead, s.Hosts...)
+			s.Sleep(100 * time.Second)
+			plain := "--endpoints=http://" + checker.Address(testcluster.Port(paxos.ClientRole))
+			run("auth", "disable", "--user=root", "--password-file", secret, plain)
+			s.wantStatusFor(time.Millisecond, "dead", "gone")
+			s.awaitStatus(time.Minute, "far", "passing")
+		})
 }
 
+// The checker's assistants are the other client services. Each holds a lease while it helps to probe a service that
+// does not answer.
 func TestCheckPassesSoonAfterAllHostsWereSilent(t *testing.T) {
 	t.Parallel()
-	runCheckCluster(t, withClients(2), func(s *checkCluster) {
+	runCheckCluster(t, withClientServices(2), func(s *checkCluster) {
 		first, second := s.addRemovableService("first"), s.addRemovableService("second")
 		s.cutServerFrom(first, s.Hosts...)
 		s.cutServerFrom(second, s.Hosts...)

@@ -39,8 +39,8 @@ func runCheckCluster(t *testing.T, o testcluster.Options, test func(*checkCluste
 	})
 }
 
-// withClients returns the smallest cluster that has n client services.
-func withClients(n int, flags ...string) testcluster.Options {
+// withClientServices returns the options of the smallest cluster that has n client services.
+func withClientServices(n int, flags ...string) testcluster.Options {
 	nodes := testcluster.OneOfEach()
 	nodes[paxos.ClientRole] = n
 	return testcluster.Options{Nodes: nodes, Flags: flags}
@@ -97,6 +97,7 @@ func (s *checkCluster) register(ip netip.Addr, name, fields string) {
 
 const deregisterAfter1m = `"DeregisterCriticalServiceAfter":"1m"`
 
+// addRemovableService starts a server, and registers it with a check that removes it after a minute of failures.
 func (s *checkCluster) addRemovableService(name string) *checkedServer {
 	server := s.addServer()
 	s.register(server.ip, name, fmt.Sprintf(`"HTTP":"http://%v:8080",%s`, server.ip, deregisterAfter1m))
@@ -156,9 +157,9 @@ func (s *checkCluster) cutServerFrom(server *checkedServer, from ...*testcluster
 	}
 }
 
-func TestCheckOfThisHostObeysTheAddressRule(t *testing.T) {
+func TestCheckOfLocalhostObeysCheckNetworks(t *testing.T) {
 	t.Parallel()
-	runCheckCluster(t, withClients(1), func(s *checkCluster) {
+	runCheckCluster(t, withClientServices(1), func(s *checkCluster) {
 		const body = `{"Name":"web","Check":{"Interval":"1s","TCP":"localhost:8500"}}`
 		unlisted := netip.MustParseAddr("198.51.100.1")
 		testutil.Must(s.t, s.agentPut(unlisted, "service/register", body).Want(400, "198.51.100.1 is in no range"),
@@ -168,7 +169,7 @@ func TestCheckOfThisHostObeysTheAddressRule(t *testing.T) {
 
 func TestCheckOfLoopbackBesideAClientServicePassesWithAnyChecker(t *testing.T) {
 	t.Parallel()
-	runCheckCluster(t, withClients(2), func(s *checkCluster) {
+	runCheckCluster(t, withClientServices(2), func(s *checkCluster) {
 		s.serveAt(netip.MustParseAddr("127.0.0.1")) // in the simulated network, all hosts share this address
 		for _, h := range s.With(paxos.ClientRole) {
 			s.register(h.IP, h.Name, `"TCP":"localhost:8080"`)
@@ -179,7 +180,7 @@ func TestCheckOfLoopbackBesideAClientServicePassesWithAnyChecker(t *testing.T) {
 
 func TestCheckThatIsNotProbedRemovesNothing(t *testing.T) {
 	t.Parallel()
-	runCheckCluster(t, withClients(1), func(s *checkCluster) {
+	runCheckCluster(t, withClientServices(1), func(s *checkCluster) {
 		server := s.addServer()
 		s.Net.SetName("web.test", netip.MustParseAddr("198.51.100.1"))
 		s.register(server.ip, "web", `"TCP":"web.test:8080",`+deregisterAfter1m)
@@ -190,14 +191,14 @@ func TestCheckThatIsNotProbedRemovesNothing(t *testing.T) {
 
 func TestCheckThresholdsDelayAChangeOfStatus(t *testing.T) {
 	t.Parallel()
-	runCheckCluster(t, withClients(2), func(s *checkCluster) {
+	runCheckCluster(t, withClientServices(2), func(s *checkCluster) {
 		server := s.addServer()
 		s.register(server.ip, "web", `"HTTP":"http://localhost:8080",`+
 			`"SuccessBeforePassing":8,"FailuresBeforeWarning":3,"FailuresBeforeCritical":6`)
 		s.awaitStatus(testcluster.Bound, "web", "passing") // the very first probe sets the status at once
 		checker, _ := s.checkerAndOthers()
 		server.failures.Store(2)
-		checker.Stop() // the next checker's first probe does not
+		checker.Stop() // but the first probe of the next checker must obey the thresholds
 		s.wantStatusFor(20*time.Second, "web", "passing")
 		server.failures.Store(6)
 		for _, step := range []struct {

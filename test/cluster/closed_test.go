@@ -29,9 +29,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// runClosed runs a test with nodes, not yet started, that create a closed cluster: one that requires TLS and users from
-// the start. Such tests hash passwords, so they do not run in parallel.
-func runClosed(t *testing.T, machines int, test func(*testing.T, *driver)) {
+// runClosedCluster runs a test with nodes, not yet started, that create a closed cluster: one that requires TLS and
+// users from the start. Such tests hash passwords, so they do not run in parallel.
+func runClosedCluster(t *testing.T, machines int, test func(*testing.T, *driver)) {
 	o := testcluster.Options{Machines: machines, TLS: true, GossipKey: true, Stopped: true}
 	testcluster.Run(t, o, func(t *testing.T, cluster *testcluster.Cluster) { test(t, newDriver(t, cluster)) })
 }
@@ -42,12 +42,13 @@ func (c *driver) passwordFile(password string) string {
 	return file
 }
 
-// addApp adds the user app with rights to the prefix app/, and returns its Authorization header.
-func (c *driver) addApp() string {
+// addAppUser adds the user app with rights to the prefix app/, and returns its Authorization header.
+func (c *driver) addAppUser() string {
 	c.mustCtl("user add app --prefix app/ --new-password-file " + c.passwordFile("secret"))
 	return "Authorization: " + client.Basic("app", "secret")
 }
 
+// wantOutput runs paxosctl, and checks its exit code and that its output contains all texts.
 func (c *driver) wantOutput(line string, code int, texts ...string) {
 	c.t.Helper()
 	got, out := c.ctl(line)
@@ -56,7 +57,8 @@ func (c *driver) wantOutput(line string, code int, texts ...string) {
 	}
 }
 
-// startOutsider starts a caller without credentials, which keeps trying every port of the cluster.
+// startOutsider starts a caller without credentials, which keeps trying to read and to write ("plant" keys and users)
+// at every port of the cluster.
 func (c *driver) startOutsider() *outsider.Outsider {
 	var ports []outsider.Port
 	for _, h := range c.cluster.Hosts {
@@ -91,7 +93,7 @@ func TestClosedClusterNeverServesAnOutsider(t *testing.T) {
 		{"restore to machines", 3, restore},
 	}) {
 		t.Run(w.name, func(t *testing.T) {
-			runClosed(t, w.machines, func(t *testing.T, c *driver) {
+			runClosedCluster(t, w.machines, func(t *testing.T, c *driver) {
 				o := c.startOutsider()
 				defer o.Stop()
 				c.start()
@@ -123,13 +125,13 @@ func TestClosedClusterNeverServesAnOutsider(t *testing.T) {
 }
 
 func TestClosedClusterServesItsProgramAndDiscovery(t *testing.T) {
-	runClosed(t, 3, func(_ *testing.T, c *driver) {
+	runClosedCluster(t, 3, func(_ *testing.T, c *driver) {
 		for i, h := range c.cluster.Hosts { // on loopback, credentials may always be sent
 			h.IP = netip.AddrFrom4([4]byte{192, 0, 2, byte(i + 1)})
 		}
 		c.start()
 		c.mustCtl("init")
-		app, m1 := c.addApp(), c.host("m1")
+		app, m1 := c.addAppUser(), c.host("m1")
 		c.must(m1.Do(paxos.ClientRole, "PUT /kv/app/k", "v", app).Err())
 		c.must(m1.Do(paxos.ClientRole, "GET /ui/api/values", "", app).Err())
 		c.must(m1.Do(paxos.ClientRole, "PUT /kv/other", "v", app).Want(http.StatusForbidden, "app"))
@@ -148,7 +150,7 @@ func TestClosedClusterServesItsProgramAndDiscovery(t *testing.T) {
 
 func TestOpenClusterNeedsConsent(t *testing.T) {
 	const exposed = "--bind=0.0.0.0"
-	o := plainMachines(3, exposed)
+	o := machinesWithoutTLS(3, exposed)
 	o.Stopped = true
 	runWithDriver(t, o, func(t *testing.T, c *driver) {
 		c.host("m1").Flags = []string{"--insecure=true"}
@@ -180,7 +182,7 @@ func TestOpenClusterNeedsConsent(t *testing.T) {
 }
 
 func TestMachineRefusesToInitialiseItselfOpen(t *testing.T) {
-	o := plainMachines(1, "--consul-listen=0.0.0.0:8500")
+	o := machinesWithoutTLS(1, "--consul-listen=0.0.0.0:8500")
 	o.Stopped = true
 	runWithDriver(t, o, func(t *testing.T, c *driver) {
 		m1 := c.host("m1")
@@ -196,10 +198,10 @@ func TestMachineRefusesToInitialiseItselfOpen(t *testing.T) {
 }
 
 func TestTokenOfARestoredCopyIsRefused(t *testing.T) {
-	runClosed(t, 3, func(t *testing.T, c *driver) {
+	runClosedCluster(t, 3, func(t *testing.T, c *driver) {
 		c.start()
 		c.mustCtl("init")
-		c.addApp()
+		c.addAppUser()
 		trial := newDriver(t, c.cluster.NewCluster(testcluster.Options{Machines: 3, GossipKey: true, Stopped: true}))
 		trial.start()
 		trial.wantOutput("restore "+c.backUp(""), exit.OK, "are those of the backup", "the role root belongs to root")
@@ -211,12 +213,13 @@ func TestTokenOfARestoredCopyIsRefused(t *testing.T) {
 	})
 }
 
-// The cluster has TLS but was not created closed, so only the file "rights" shows that the snapshot is too old.
+// A learner records in its file "rights" how recent the users' rights were that it has applied. If it restarts from an
+// older snapshot, it must serve only operators. The cluster was not created closed, so only that file shows it.
 func TestLearnerNeverServesOlderRights(t *testing.T) {
 	o := testcluster.Options{Machines: 3, TLS: true, GossipKey: true, Flags: []string{"--insecure=true"}}
 	testcluster.Run(t, o, func(t *testing.T, cluster *testcluster.Cluster) {
 		c := newDriver(t, cluster)
-		app, m1 := c.addApp(), c.host("m1")
+		app, m1 := c.addAppUser(), c.host("m1")
 		anonymous := "Authorization: " + client.Basic("nobody", "x")
 		c.mustCtl("put app/k private")
 		for change, caller := range [][2]string{{"auth enable --add-root", anonymous}, {"user delete app", app}} {
@@ -269,17 +272,17 @@ func TestNodeWithAnExpiredCertificateIsNotReady(t *testing.T) {
 			}
 		}
 		c.Await("readiness", probe(http.StatusOK, "ok"))
-		c.Await("the end", probe(http.StatusServiceUnavailable, "expired"))
+		c.Await("the certificate to expire", probe(http.StatusServiceUnavailable, "expired"))
 		issue(time.Hour)
 		c.Await("the renewal", probe(http.StatusOK, "ok"))
 	})
 }
 
 func TestUserAddGivesExactlyItsPrefixes(t *testing.T) {
-	runClosed(t, 1, func(_ *testing.T, c *driver) {
+	runClosedCluster(t, 1, func(_ *testing.T, c *driver) {
 		c.start()
 		c.awaitCtl("explain", exit.OK, "callers need a user")
-		app, m1 := c.addApp(), c.host("m1")
+		app, m1 := c.addAppUser(), c.host("m1")
 		c.mustCtl("role add other")
 		c.mustCtl("role grant other read secrets/ --prefix")
 		c.wantOutput("user add other --prefix o/ --no-password", exit.Conflict, "other rights")
@@ -300,7 +303,7 @@ func TestUserAddGivesExactlyItsPrefixes(t *testing.T) {
 }
 
 func TestUserAddTwiceAtOnceKeepsTheWinnersRights(t *testing.T) {
-	runClosed(t, 1, func(t *testing.T, c *driver) {
+	runClosedCluster(t, 1, func(t *testing.T, c *driver) {
 		c.start()
 		c.awaitCtl("explain", exit.OK, "callers need a user")
 		password, prefixes, codes := c.passwordFile("secret"), []string{"a/", "b/"}, make([]int, 2)
@@ -312,7 +315,7 @@ func TestUserAddTwiceAtOnceKeepsTheWinnersRights(t *testing.T) {
 		running.Wait()
 		winner := slices.Index(codes, exit.OK)
 		if winner < 0 || codes[1-winner] != exit.Conflict {
-			t.Fatalf("the exit codes are %v", codes)
+			t.Fatalf("exit codes = %v, want one success and one conflict", codes)
 		}
 		app, m1 := "Authorization: "+client.Basic("app", "secret"), c.host("m1")
 		c.must(m1.Do(paxos.ClientRole, "PUT /kv/"+prefixes[winner]+"k", "v", app).Err())
@@ -321,7 +324,7 @@ func TestUserAddTwiceAtOnceKeepsTheWinnersRights(t *testing.T) {
 }
 
 func TestOperatorIsServedByALearnerThatLacksRootsNewPassword(t *testing.T) {
-	runClosed(t, 3, func(t *testing.T, c *driver) {
+	runClosedCluster(t, 3, func(t *testing.T, c *driver) {
 		c.start()
 		c.mustCtl("init")
 		m1, m2 := c.host("m1"), c.host("m2")
@@ -336,7 +339,7 @@ func TestOperatorIsServedByALearnerThatLacksRootsNewPassword(t *testing.T) {
 }
 
 func TestSendWithCredentialsSurvivesTheEnablingOfUsers(t *testing.T) {
-	runWithDriver(t, plainMachines(3), func(t *testing.T, c *driver) {
+	runWithDriver(t, machinesWithoutTLS(3), func(t *testing.T, c *driver) {
 		c.mustCtl("user add root --new-password-file " + c.passwordFile("secret"))
 		c.mustCtl("user grant-role root root")
 		program, err := client.New([]string{c.host("m1").URL(testcluster.Port(paxos.ClientRole))},
@@ -357,7 +360,7 @@ func TestSendWithCredentialsSurvivesTheEnablingOfUsers(t *testing.T) {
 }
 
 func TestWaitingLockOutlivesItsToken(t *testing.T) {
-	runClosed(t, 3, func(t *testing.T, c *driver) {
+	runClosedCluster(t, 3, func(t *testing.T, c *driver) {
 		c.start()
 		c.mustCtl("init")
 		program := c.cluster.Client(c.host("m1"))

@@ -51,6 +51,8 @@ func startFirstWrite(c *driver) <-chan error {
 	return written
 }
 
+// However a cluster is created, it must start at the newest cluster version, which is paxos.Reads. It must not wait for
+// --raise-after, the delay of an ordinary upgrade.
 func TestClusterStartsAtTheNewestVersion(t *testing.T) {
 	initialise := func(c *driver) { c.mustCtl("init") }
 	postInit := func(c *driver) { c.must(c.host("m1").Do(paxos.AcceptorRole, "POST /init", "").Err()) }
@@ -71,7 +73,7 @@ func TestClusterStartsAtTheNewestVersion(t *testing.T) {
 	} {
 		for _, after := range []time.Duration{0, time.Hour} {
 			t.Run(fmt.Sprint(name, ", ", after), func(t *testing.T) {
-				o := plainMachines(variant.machines, fmt.Sprint("--raise-after=", after))
+				o := machinesWithoutTLS(variant.machines, fmt.Sprint("--raise-after=", after))
 				o.Stopped = true
 				runWithDriver(t, o, func(_ *testing.T, c *driver) {
 					c.cluster.Start()
@@ -120,7 +122,7 @@ func TestInitAndRestoreWaitForNodesThatStart(t *testing.T) {
 func TestClusterIsRecoveredAtTheNewestVersion(t *testing.T) {
 	for _, after := range []time.Duration{0, time.Hour} {
 		t.Run(fmt.Sprint(after), func(t *testing.T) {
-			runWithDriver(t, plainNodes(fmt.Sprint("--raise-after=", after)), func(_ *testing.T, c *driver) {
+			runWithDriver(t, nodesWithoutTLS(fmt.Sprint("--raise-after=", after)), func(_ *testing.T, c *driver) {
 				c.kill(c.IDs(paxos.LearnerRole)...)
 				c.loseDisks(c.IDs(paxos.AcceptorRole)...)
 				c.start(c.IDs(paxos.LearnerRole)...)

@@ -57,7 +57,7 @@ func TestConsulListIsRefusedInTime(t *testing.T) {
 		c.Sleep(time.Second)
 		begun := time.Now()
 		if err := h.Consul("GET /v1/kv/k?recurse", "").Want(429, ""); err != nil || time.Since(begun) > 11*time.Second {
-			t.Errorf("after %v: %.200v", time.Since(begun), err)
+			t.Errorf("want status 429 within 11s; after %v: %.200v", time.Since(begun), err)
 		}
 	})
 }

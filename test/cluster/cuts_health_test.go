@@ -17,7 +17,8 @@ import (
 // error means that the indicator could not be read.
 type healthIndicator func() (good bool, text string, err error)
 
-// healthIndicators returns the health indicators of a host's client service, by name.
+// healthIndicators returns the health indicators of a host's client service, by name. "The page" is the web page. A
+// host without a Role is a machine.
 func (s *cutTest) healthIndicators(h *testcluster.Host) map[string]healthIndicator {
 	status := func(port int, path string) healthIndicator {
 		return func() (bool, string, error) {
@@ -53,7 +54,7 @@ func (s *cutTest) healthIndicators(h *testcluster.Host) map[string]healthIndicat
 	return indicators
 }
 
-// writesVerdict is the part of an explanation that is about puts.
+// writesVerdict is the part of the diagnosis of paxosctl explain that says whether puts work.
 type writesVerdict struct {
 	Writes struct {
 		Possible bool
@@ -61,12 +62,12 @@ type writesVerdict struct {
 	}
 }
 
-// explainAt runs paxosctl explain on a host, behind the same cuts.
+// explainAt runs paxosctl explain on a host, so that it is affected by that host's broken links.
 func explainAt(h *testcluster.Host) (bool, string, error) {
 	var v writesVerdict
 	r := h.Paxosctl("explain", "--output", "json")
 	if json.NewDecoder(strings.NewReader(r.Out)).Decode(&v) != nil || v.Writes.Possible != (r.Code == 0) {
-		return false, "", fmt.Errorf("no verdict that fits the %v", r)
+		return false, "", fmt.Errorf("explain printed no verdict that matches its exit code: %v", r)
 	}
 	return v.Writes.Possible, v.Writes.Sentence, nil
 }

@@ -51,7 +51,7 @@ var threeLinks = cutPattern{
 }
 
 // linkPatterns returns every non-empty set of the six links. Of two sets that differ only by swapping a and b, it
-// returns one.
+// returns one. A set is a bit mask over threeLinks, so swapping its two groups of three bits mirrors it.
 func linkPatterns() (patterns []cutPattern) {
 	for set := 1; set < 1<<6; set++ {
 		if mirror := set>>3 | set&7<<3; mirror < set {
@@ -80,8 +80,7 @@ func (s *cutTest) randomPattern(rng *rand.Rand, probability float64) cutPattern 
 			}
 		}
 		hasQuorum := func(id paxos.NodeID) bool {
-			return s.isQuorum(p.directlyLinked(s.api.IDs(paxos.AcceptorRole),
-				id))
+			return s.isQuorum(p.directlyLinked(s.api.IDs(paxos.AcceptorRole), id))
 		}
 		if len(p) > 0 && slices.ContainsFunc(s.api.IDs(paxos.ProposerRole), hasQuorum) {
 			return p

@@ -12,10 +12,12 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestCutsOfLargerClusters is like TestEveryCut, for five machines and for ten nodes. Its long form picks new random
+// TestCutsOfLargerClusters breaks one-way links among five machines, and among ten separate nodes (machines is 0). As
+// in TestEveryCut, the connected hosts must serve and report their health correctly. The long form picks new random
 // cuts.
 func TestCutsOfLargerClusters(t *testing.T) {
 	// On ten nodes, the first cuts of this seed leave a node that can receive but not send.
+	// patterns is the number of random cuts, by number of machines.
 	seed, patterns := uint64(249874359469316), map[int]uint64{0: 2}
 	if testutil.Long() {
 		seed, patterns = testutil.Seed(t), map[int]uint64{0: 24, 5: 24}

@@ -21,9 +21,10 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestEveryCut breaks each set of one-way links between three machines, and repairs it. Within cutBound of each step,
-// every machine that is connected to a majority serves, every health indicator agrees with a put, and every watch has
-// all events or has ended with an error. The short form tries a random sample of the cuts.
+// TestEveryCut breaks each set of one-way links between three machines, and repairs it. A broken link drops all
+// packets, or only those with data. Within cutBound of each step, every machine that is connected to a majority serves,
+// every health indicator (such as /readyz) says that writes work exactly if a put succeeds, and every watch has all
+// events or has ended with an error. The short form tries a random sample of the cuts.
 func TestEveryCut(t *testing.T) {
 	for kind, fault := range map[string]memnet.Link{"all": {Cut: true}, "data": {DropsFrom: 1}} {
 		for _, p := range testutil.Sample(t, map[string]int{"all": 3, "data": 1}[kind], linkPatterns()) {
@@ -100,10 +101,10 @@ func (s *cutTest) check(phase string, p cutPattern) {
 	var load, checking sync.WaitGroup
 	defer load.Wait()
 	const pause = 500 * time.Millisecond
-	var due []string
+	var expectedKeys []string
 	for i := range cutBound / pause {
 		s.mu.Lock()
-		due = slices.Clone(s.written) // the events of these keys have one pause to arrive
+		expectedKeys = slices.Clone(s.written) // the events of these keys have one pause to arrive
 		s.mu.Unlock()
 		for _, h := range s.With(paxos.ClientRole) {
 			load.Go(func() { s.putWatched(h, fmt.Sprintf("%s%s-%s-%d", watchedPrefix, phase, h, i)) })
@@ -114,12 +115,12 @@ func (s *cutTest) check(phase string, p cutPattern) {
 	}
 	s.Logf("check the %s", phase)
 	var leader paxos.NodeID
-	if s.Hosts[0].Role != "" { // which machines must serve does not depend on the leader
+	if s.Hosts[0].Role != "" { // these are separate nodes; with machines, the leader does not affect which must serve
 		leader = s.Leader().ID(paxos.ProposerRole)
 	}
 	puts, gets := s.mustServe(p, leader)
 	for _, w := range s.watches {
-		if missing := w.missing(due); len(missing) > 0 {
+		if missing := w.missing(expectedKeys); len(missing) > 0 {
 			s.t.Errorf("after the %s, %s is open and lacks %q", phase, w.name, missing)
 		}
 	}

@@ -15,6 +15,8 @@ import (
 	"paxos/paxos"
 )
 
+// Every copy of one value is damaged, and a put that returns the previous value needs it. The learners then cannot go
+// on, and a recovery from a backup must help.
 func TestLearnersThatWaitForALostValueCanBeRecovered(t *testing.T) {
 	withPacks(t, 10, func(t *testing.T, c *driver) {
 		backup := filepath.Join(t.TempDir(), "backup")
@@ -32,9 +34,10 @@ func TestLearnersThatWaitForALostValueCanBeRecovered(t *testing.T) {
 	})
 }
 
+// Each value begins with a marker such as <0012>. Damage flips its first bit, which turns < into =.
 func TestOnePercentOfDamagedValuesIsRepairedByOneScan(t *testing.T) {
 	const values = 600
-	flippedMark := regexp.MustCompile(`=\d{4}>v`)
+	damagedMarker := regexp.MustCompile(`=\d{4}>v`)
 	withPacks(t, values, func(t *testing.T, c *driver) {
 		for m, h := range c.cluster.Hosts {
 			for i := range values / 100 {
@@ -49,7 +52,7 @@ func TestOnePercentOfDamagedValuesIsRepairedByOneScan(t *testing.T) {
 			c.cluster.Sleep(5 * time.Second)
 			for _, h := range c.cluster.Hosts {
 				for _, name := range h.Disk.Files() {
-					if content, _ := h.Disk.Content(name); path.Ext(name) == ".pack" && flippedMark.Match(content) {
+					if content, _ := h.Disk.Content(name); path.Ext(name) == ".pack" && damagedMarker.Match(content) {
 						return fmt.Errorf("%s still has the damaged %s", h, name)
 					}
 				}

@@ -121,7 +121,7 @@ func withPacks(t *testing.T, n int, test func(*testing.T, *driver)) {
 		test(t, c)
 		for _, h := range c.cluster.Hosts {
 			if strings.Contains(h.Log(), "the node ends") {
-				t.Errorf("%s has ended", h)
+				t.Errorf("a node of %s has exited", h)
 			}
 		}
 	})
@@ -154,7 +154,7 @@ func TestRestoreOfDirectoriesAddsTheirJournals(t *testing.T) {
 	})
 }
 
-func TestTransferGoesOnPastDamagedValues(t *testing.T) {
+func TestStateTransferSurvivesDamagedValues(t *testing.T) {
 	withPacks(t, 200, func(_ *testing.T, c *driver) {
 		c.damageValue(c.host("m1"), 1)
 		c.damageValue(c.host("m2"), 2)
@@ -165,7 +165,7 @@ func TestTransferGoesOnPastDamagedValues(t *testing.T) {
 	})
 }
 
-func TestValueThatIsLostEverywhereCostsOnlyItsKey(t *testing.T) {
+func TestValueLostEverywhereAffectsOnlyItsKey(t *testing.T) {
 	withPacks(t, 200, func(t *testing.T, c *driver) {
 		for _, h := range c.cluster.Hosts {
 			c.damageValue(h, 0)
@@ -206,13 +206,14 @@ func TestCommandWaitsForTheValueThatItNeeds(t *testing.T) {
 		c.damageValue(c.host("m1"), 0)
 		c.damageValue(c.host("m2"), 0)
 		if w, err := c.overwriteWithPrev(); err != nil || len(w.Prev) != 1 || *w.Prev[0].Value != numberedValue(0) {
-			t.Fatalf("%+v, %v", w, err)
+			t.Fatalf("Put = %+v, %v; want the previous value", w, err)
 		}
 		c.AwaitEqualStates()
 	})
 }
 
-func TestLearnerOfAnotherHistoryStopsNoOther(t *testing.T) {
+// All disks but learner2's are rolled back, so learner2 has applied slots that the others have lost.
+func TestLearnerWithADivergedHistoryStopsOnlyItself(t *testing.T) {
 	runWithDriver(t, tenNodes("--snapshot-slots=16"), func(t *testing.T, c *driver) {
 		c.putNumbered(0, 5)
 		old := map[*testcluster.Host]*memfs.Disk{}

@@ -13,7 +13,8 @@ import (
 	"paxos/test/support/testcluster"
 )
 
-// disturbEachDisk restarts or cuts off one host after another, and writes during and after each outage.
+// disturbEachDisk restarts or cuts off one host after another, and writes during and after each outage. So each host's
+// journal misses some slots. It is a step of the disaster scenario in disasters_test.go.
 func (d *disaster) disturbEachDisk() {
 	hosts := paxos.Union(d.cluster.With(paxos.AcceptorRole), d.cluster.With(paxos.LearnerRole))
 	write := func() { d.slots = append(d.slots, d.putNumbered(len(d.slots), len(d.slots)+1)...) }

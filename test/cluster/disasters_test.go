@@ -25,8 +25,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// disaster is one random scenario of lost and damaged disks. It derives which writes must be recovered only from the
-// damage that it did.
+// disaster is one random scenario of lost and damaged disks. It writes numbered keys, damages the disks, follows the
+// advice of paxosctl explain, and checks the result. It derives which writes must be recovered only from the damage
+// that it did.
 type disaster struct {
 	*driver
 	rng     *rand.Rand
@@ -46,7 +47,7 @@ type recoverySource struct {
 
 func TestDisasters(t *testing.T) {
 	first := testutil.Seed(t)
-	for seed := first; seed < first+scenarios(2, 60); seed++ {
+	for seed := first; seed < first+scenarioCount(2, 60); seed++ {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 74))
 			o := tenNodes("--values="+[]string{"memory", "disk"}[rng.IntN(2)], "--snapshot-bytes=16384",
@@ -126,7 +127,7 @@ func (d *disaster) damageLearner(h *testcluster.Host) {
 		case extension == "" || !strings.Contains(target, extension) || d.rng.IntN(2) == 0:
 			return -1
 		case target == ".pack .twin":
-			return len(content) - 1 // a pack ends with its heads
+			return len(content) - 1 // a pack ends with the index of its keys
 		}
 		return d.rng.IntN(len(content))
 	})
@@ -206,8 +207,8 @@ func (d *disaster) followAdvice() {
 // runCommand runs paxosctl. If disturb is set, it may kill the command or a node at a random moment, or fill a node's
 // disk.
 func (d *disaster) runCommand(args []string, disturb bool) (r testcluster.Result) {
-	const hang = 8 * time.Minute // longer than any wait of the commands
-	ctx, cancel := context.WithTimeout(d.t.Context(), hang)
+	const timeout = 8 * time.Minute // longer than any wait of the commands
+	ctx, cancel := context.WithTimeout(d.t.Context(), timeout)
 	defer cancel()
 	kind, hosts := d.rng.IntN(4), slices.Concat(d.cluster.With(paxos.LearnerRole), d.cluster.With(paxos.AcceptorRole))
 	victim := hosts[d.rng.IntN(len(hosts))]
@@ -224,7 +225,7 @@ func (d *disaster) runCommand(args []string, disturb bool) (r testcluster.Result
 		victim.Start()
 	}
 	if <-done; errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		d.t.Fatalf("paxosctl %v still runs after %v: %v", args, hang, r)
+		d.t.Fatalf("paxosctl %v still runs after %v: %v", args, timeout, r)
 	}
 	return r
 }
@@ -275,7 +276,7 @@ func TestInterruptedRecoveryLosesNothing(t *testing.T) {
 			m1 := c.host("m1")
 			m1.SetDiskSize(m1.Disk.Used() + 30_000)
 			if c.awaitCtl(line, exit.Unknown, "no room"); hasFilesAside(m1) {
-				c.t.Errorf("m1 has given up its files: %v", m1.Disk.Files())
+				c.t.Errorf("m1 has set its files aside: %v", m1.Disk.Files())
 			}
 			m1.SetDiskSize(0)
 		},

@@ -10,7 +10,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// After 45 seconds, gossip has declared the other side dead.
+// The cluster is partitioned for 45 seconds, after which gossip has declared the other side dead. All hosts must serve
+// soon after the repair.
 func TestSplitOf45SecondsEndsWithItsRepair(t *testing.T) { checkRepairedSplit(t, 5, 45*time.Second) }
 
 func TestSlowResolverStopsNoNode(t *testing.T) {

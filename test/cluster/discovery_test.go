@@ -39,6 +39,7 @@ func (statelessMachine) Snapshot(io.Writer) error { return nil }
 
 func (statelessMachine) Restore(io.Reader) error { return nil }
 
+// replica.Open must wait for its host's name to appear in DNS, and fail if it never does.
 func TestOpenWaitsForItsOwnName(t *testing.T) {
 	o := testcluster.Options{Machines: 3, Names: true, Stopped: true,
 		StateMachine: func(string) replica.StateMachine { return statelessMachine{} }}

@@ -3,7 +3,8 @@
 // It starts no process and opens no socket. Tests that need signals, real disks or older releases are in
 // test/integration, test/chaos and test/release.
 //
-// These values of -run select its searches. Without PAXOS_LONG, each draws a few of its cases by PAXOS_SEED:
+// These values of -run select its searches, which are tests with many generated cases. Without PAXOS_LONG, each runs a
+// few of its cases, chosen by PAXOS_SEED:
 //   - EveryCut: three machines with each set of broken one-way links, and each blocked port. 5 s after the cut and
 //     after its repair, each connected machine serves, each health indicator agrees with a put, and each watch has all
 //     events or has ended with an error.

@@ -31,7 +31,7 @@ type driver struct {
 	cluster *testcluster.Cluster
 }
 
-// tenNodes returns the options of ten separate nodes. The seed decides whether they use TLS.
+// tenNodes returns the options of ten separate nodes. The test's random seed decides whether they use TLS.
 func tenNodes(flags ...string) testcluster.Options {
 	return testcluster.Options{Flags: flags, DrawTLS: true}
 }

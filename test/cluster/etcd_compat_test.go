@@ -41,7 +41,7 @@ func TestEtcdTakesLargerValuesWhenTheLimitIsRaised(t *testing.T) {
 		testutil.Must(t, err)
 		for _, value := range [][]byte{written.PrevKv.Value, seen.Events[0].Kv.Value, seen.Events[0].PrevKv.Value} {
 			if len(value) != len(put.Value) {
-				t.Errorf("a value has %d bytes", len(value))
+				t.Errorf("a value has %d bytes, want %d", len(value), len(put.Value))
 			}
 		}
 	})
@@ -52,8 +52,8 @@ func TestEtcdTakesTheLargestValueThatRestoreAccepts(t *testing.T) {
 		o := testcluster.Options{Machines: 1, Flags: []string{fmt.Sprint("--max-value-bytes=", limit)}}
 		testcluster.Run(t, o, func(t *testing.T, c *testcluster.Cluster) {
 			k := kv.KeyValue{Key: strings.Repeat("k", 4096), Value: strings.Repeat("v", limit)}
-			most := etcd.MostValueBytes(k, limit)
-			for n, want := range map[int]error{most: nil, most + 1: rpctypes.ErrGRPCRequestTooLarge} {
+			largest := etcd.MostValueBytes(k, limit)
+			for n, want := range map[int]error{largest: nil, largest + 1: rpctypes.ErrGRPCRequestTooLarge} {
 				put := &pb.PutRequest{Key: []byte(k.Key), Value: make([]byte, n)}
 				if _, err := pb.NewKVClient(c.Hosts[0].Etcd()).Put(t.Context(), put); !errors.Is(err, want) {
 					t.Errorf("%d bytes with the limit %d: %v", n, limit, err)
@@ -65,9 +65,9 @@ func TestEtcdTakesTheLargestValueThatRestoreAccepts(t *testing.T) {
 
 func TestEtcdTakesAsManyOperationsAsTheFlagSays(t *testing.T) {
 	limits := map[int][]string{128: nil, 256: {"--max-operations=256"}, 1024: {"--max-operations=1024"}}
-	for most, flags := range limits {
+	for limit, flags := range limits {
 		testcluster.Run(t, testcluster.Options{Machines: 1, Flags: flags}, func(t *testing.T, c *testcluster.Cluster) {
-			for n, want := range map[int]error{most: nil, most + 1: rpctypes.ErrGRPCTooManyOps} {
+			for n, want := range map[int]error{limit: nil, limit + 1: rpctypes.ErrGRPCTooManyOps} {
 				var txn pb.TxnRequest
 				for i := range n {
 					key := fmt.Append(nil, n, i)
@@ -117,7 +117,7 @@ func testMoveLeader(t *testing.T, c *testcluster.Cluster) {
 		testutil.Must(t, move(hosts[before.Leader], id))
 		for _, h := range members {
 			if got := status(h).Leader; got != id {
-				t.Fatalf("after a move to %s, %s names %v", target, h, hosts[got])
+				t.Fatalf("after a move to %s, %s reports the leader %v", target, h, hosts[got])
 			}
 			page := h.Request(testcluster.EtcdPort, "GET /metrics", "")
 			if leads := page.Want(http.StatusOK, "\netcd_server_is_leader 1") == nil; leads != (h == target) {
@@ -131,13 +131,13 @@ func testMoveLeader(t *testing.T, c *testcluster.Cluster) {
 	}
 	other := status(members[1]).Header.MemberId
 	if err := move(members[1], other); !errors.Is(err, rpctypes.ErrGRPCNotLeader) {
-		t.Errorf("at a member that does not lead: %v", err)
+		t.Errorf("MoveLeader at a member that does not lead = %v, want ErrGRPCNotLeader", err)
 	}
 	members[1].Stop()
 	c.Sleep(testcluster.Bound)
 	for _, id := range []uint64{7, other} {
 		if err := move(members[0], id); !errors.Is(err, rpctypes.ErrGRPCBadLeaderTransferee) {
-			t.Errorf("to a member that does not run: %v", err)
+			t.Errorf("MoveLeader to a member that does not run = %v, want ErrGRPCBadLeaderTransferee", err)
 		}
 	}
 }

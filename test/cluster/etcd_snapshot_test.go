@@ -111,7 +111,7 @@ func TestEtcdSnapshotRestoresTheWholeState(t *testing.T) {
 				file, err := saveEtcdSnapshot(t, h, "secret")
 				testutil.Must(t, err)
 				if _, err := saveEtcdSnapshot(t, h, ""); err == nil && !o.TLS {
-					t.Error("a snapshot needs no login")
+					t.Error("a snapshot without a login succeeded")
 				}
 				var out strings.Builder
 				code := ctl.Run(t.Context(), []string{"paxosctl", "backup", "verify", file},
@@ -149,6 +149,8 @@ func TestEtcdSnapshotIsRefusedByASurvivorWithoutAState(t *testing.T) {
 	})
 }
 
+// A restored cluster starts at a revision above those of the old cluster. Revisions are "short" up to 14 digits, and
+// "long" above that; --long-revisions asks for long ones.
 func TestRestoreKeepsRevisionsShortUnlessTheyWereLong(t *testing.T) {
 	const short = 1e14
 	testcluster.Run(t, testcluster.Options{Machines: 1, TLS: true}, func(t *testing.T, c *testcluster.Cluster) {
@@ -170,7 +172,7 @@ func TestRestoreKeepsRevisionsShortUnlessTheyWereLong(t *testing.T) {
 		testutil.Must(t, err)
 		long, third := restoreOntoNewMachine(t, c, file)
 		if second < short || third <= second {
-			t.Errorf("the long revisions are %d and %d", second, third)
+			t.Errorf("revisions after two restores = %d and %d, want long and increasing", second, third)
 		}
 		if r := long.Paxosctl("restore", file, "-o", "json"); !strings.Contains(r.Out, "more than 14 digits") {
 			t.Errorf("no warning of long revisions: %v", r)

@@ -19,7 +19,10 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// manualProposer plays a person who sends Paxos messages by hand. It also restarts nodes.
+// manualProposer plays a person who sends Paxos messages by hand, through HTTP. It also restarts nodes.
+//
+// The embedded Student sends the messages. Its Survey returns the acceptors' highest promise and the first unused slot,
+// and its Write makes an ordinary write. Nodes refuse a manual message that breaks a rule of Paxos, and name that rule.
 type manualProposer struct {
 	*harness.Student
 	*driver
@@ -40,7 +43,7 @@ func runManualProposer(t *testing.T, seed uint64, test func(*testing.T, *manualP
 	}
 }
 
-// appendValue returns a value that appends text to the log of values.
+// appendValue returns a Paxos value that opens a session and appends text to the list that GET /read shows.
 func appendValue(session paxos.SessionID, admitted paxos.Slot, text string) paxos.Value {
 	return paxos.Value{Commands: []paxos.Command{
 		{Session: session, Sequence: 1, Admitted: admitted, Body: kv.Encode(kv.Open{})},
@@ -157,7 +160,7 @@ func TestHandMessagesAdoptEverySlotOfALog(t *testing.T) {
 }
 
 // PAXOS_TEST_SEED replays a seed's choices, though not the timing of the nodes.
-func TestHandMessagesAtRandomLoseNoWrite(t *testing.T) {
+func TestRandomManualMessagesLoseNoWrite(t *testing.T) {
 	steps, seed := 40, uint64(1)
 	if testutil.Long() {
 		steps, seed = 1500, rand.Uint64()
@@ -219,7 +222,7 @@ func (s *manualProposer) sendRandomMessages() {
 		var m paxos.Message = accept
 		if d.IntN(5) == 0 {
 			voter, _ := harness.Ask[paxos.Surveyed](s.Student, to, paxos.Survey{})
-			voter.Life.Run += paxos.StartID(d.IntN(2)) // as if the disk were a clone
+			voter.Life.Run += paxos.StartID(d.IntN(2)) // a life from another start, as of a cloned disk
 			to, m = pick(d, s.IDs(paxos.LearnerRole)...), paxos.Learn{Store: voter.Store, Life: voter.Life,
 				Votes: []paxos.Vote{{Slot: slot, Ballot: b, Digest: value.Digest(), Value: &value}}}
 		}
@@ -234,13 +237,13 @@ func (s *manualProposer) invalidValue(admitted paxos.Slot) paxos.Value {
 	case 0:
 		v.Time = 1 << 62
 	case 1:
-		v.Began = 1
+		v.Began = 1 // the marker of a change of members
 	case 2:
 		c.Body = []byte{0xff, 0xff}
 	case 3:
-		c.Client = paxos.Keeper
+		c.Client = paxos.Keeper // the id of a part of a learner, not of a client service
 	case 4:
-		c.Body = kv.Encode(kv.Raise{Version: paxos.Reads})
+		c.Body = kv.Encode(kv.Raise{Version: paxos.Reads}) // raises the cluster version to the newest
 	case 5: // reuse the session and sequence number of a client service's next command
 		var h struct {
 			State struct {

@@ -2,8 +2,9 @@
 
 package cluster
 
-// Each test causes a fault, waits for the hint that names its remedy, and follows that advice. runHintScenario then
-// checks that the cluster serves and has its keys.
+// A hint is a message of paxosctl, a log or an HTTP response that tells an operator what to do. Each test causes a
+// fault, waits for the hint that names its remedy, and follows that advice. runHintScenario first writes hintKeys keys,
+// and at the end checks that the cluster serves and still has them.
 
 import (
 	"bytes"
@@ -41,7 +42,7 @@ func (c *driver) foreignDisk(o testcluster.Options, id paxos.NodeID) *memfs.Disk
 }
 
 func TestHintsOnADiskThatWasRolledBack(t *testing.T) {
-	runHintScenario(t, plainNodes(), func(c *driver) {
+	runHintScenario(t, nodesWithoutTLS(), func(c *driver) {
 		old := c.host("acceptor2").CopyDisk()
 		c.putNumbered(0, hintKeys)
 		c.restartWithDisk("acceptor2", old)
@@ -53,7 +54,7 @@ func TestHintsOnADiskThatWasRolledBack(t *testing.T) {
 }
 
 func TestHintsOnDisksThatAreMissing(t *testing.T) {
-	runHintScenario(t, plainNodes(), func(c *driver) {
+	runHintScenario(t, nodesWithoutTLS(), func(c *driver) {
 		c.kill("acceptor1", "acceptor2")
 		one, two := c.restartWithDisk("acceptor1", memfs.New()), c.restartWithDisk("acceptor2", memfs.New())
 		c.awaitCtlHint("explain", ", not an older copy of it")
@@ -63,8 +64,8 @@ func TestHintsOnDisksThatAreMissing(t *testing.T) {
 }
 
 func TestHintOnTheDiskOfAnotherCluster(t *testing.T) {
-	runHintScenario(t, plainNodes(), func(c *driver) {
-		own := c.restartWithDisk("acceptor2", c.foreignDisk(plainNodes(), "acceptor2"))
+	runHintScenario(t, nodesWithoutTLS(), func(c *driver) {
+		own := c.restartWithDisk("acceptor2", c.foreignDisk(nodesWithoutTLS(), "acceptor2"))
 		c.awaitHTTPHint("acceptor2", "GET /readyz", "check --join, or start it with its own disk")
 		c.restartWithDisk("acceptor2", own)
 	})
@@ -86,7 +87,7 @@ func TestHintOnAFirstAcceptorThatIsLostDuringInit(t *testing.T) {
 }
 
 func TestHintsOnALearnerWithADamagedIdentity(t *testing.T) {
-	runHintScenario(t, plainMachines(3), func(c *driver) {
+	runHintScenario(t, machinesWithoutTLS(3), func(c *driver) {
 		c.stop("m2")
 		identity := path.Join(c.host("m2").Dir(paxos.LearnerRole), "identity")
 		c.flipBitInFiles(c.host("m2"), func(name string, content []byte) int {
@@ -124,7 +125,7 @@ func TestHintsOnAMissingFile(t *testing.T) {
 }
 
 func TestHintsOnALostValue(t *testing.T) {
-	runHintScenario(t, plainMachines(3, "--values=disk", "--snapshot-bytes=4096"), func(c *driver) {
+	runHintScenario(t, machinesWithoutTLS(3, "--values=disk", "--snapshot-bytes=4096"), func(c *driver) {
 		c.cluster.Sleep(5 * time.Second) // until the values have moved to disk
 		c.putNumbered(0, 60)
 		backup := c.backUp("")
@@ -140,7 +141,7 @@ func TestHintsOnALostValue(t *testing.T) {
 }
 
 func TestHintsLeadToRecoveryAfterQuorumLoss(t *testing.T) {
-	runHintScenario(t, plainNodes(), func(c *driver) {
+	runHintScenario(t, nodesWithoutTLS(), func(c *driver) {
 		c.kill("acceptor2", "acceptor3")
 		c.restartWithDisk("acceptor1", memfs.New())
 		c.restartWithDisk("acceptor3", c.host("acceptor2").Disk)
@@ -156,8 +157,8 @@ func TestHintsLeadToRecoveryAfterQuorumLoss(t *testing.T) {
 
 // Gossip keeps clusters apart, unless only one directory of a machine is foreign.
 func TestHintsOnOneDirectoryOfAnotherCluster(t *testing.T) {
-	runHintScenario(t, plainMachines(3), func(c *driver) {
-		m3, foreign := c.host("m3"), c.foreignDisk(plainMachines(3), "m3")
+	runHintScenario(t, machinesWithoutTLS(3), func(c *driver) {
+		m3, foreign := c.host("m3"), c.foreignDisk(machinesWithoutTLS(3), "m3")
 		c.kill("m3")
 		m3.PutBack(foreign, paxos.LearnerRole)
 		c.start("m3")
@@ -179,7 +180,7 @@ func TestHintsOnOneDirectoryOfAnotherCluster(t *testing.T) {
 }
 
 func TestHintOnAMachineThatARecoveryLeftBehind(t *testing.T) {
-	runHintScenario(t, plainMachines(3), func(c *driver) {
+	runHintScenario(t, machinesWithoutTLS(3), func(c *driver) {
 		c.kill("m2", "m3")
 		c.runRecovery("--without m2,m3 --onto m1")
 		c.start("m2", "m3")
@@ -190,7 +191,7 @@ func TestHintOnAMachineThatARecoveryLeftBehind(t *testing.T) {
 }
 
 func TestHintsOfRestore(t *testing.T) {
-	runHintScenario(t, plainNodes(), func(c *driver) {
+	runHintScenario(t, nodesWithoutTLS(), func(c *driver) {
 		restore := "restore --timeout 5s " + c.backUp("")
 		acceptors, learners := c.IDs(paxos.AcceptorRole), c.IDs(paxos.LearnerRole)
 		c.awaitCtlHint(restore, "To restore the backup, start all nodes with new data directories")
@@ -214,8 +215,8 @@ func TestHintsOfRestore(t *testing.T) {
 }
 
 func TestHintsOnTheLimitsOfARestore(t *testing.T) {
-	runHintScenario(t, plainMachines(3), func(c *driver) {
-		c.space().putLargeValues(30)
+	runHintScenario(t, machinesWithoutTLS(3), func(c *driver) {
+		c.asSpaceCluster().putLargeValues(30)
 		c.awaitCtlHint("backup --rate 1 --timeout 1s "+filepath.Join(c.t.TempDir(), "backup"),
 			"raise --timeout or --rate")
 		c.backUp("--rate 1 --timeout 1m")
@@ -238,19 +239,19 @@ func TestHintsOnTheLimitsOfARestore(t *testing.T) {
 // putBackOldCopies gives m1 and m2 disks that lack the keys from first on. Their history then diverges from m3's.
 func (c *driver) putBackOldCopies(first int) {
 	c.stop()
-	one, two := c.host("m1").CopyDisk(), c.host("m2").CopyDisk()
+	copyOfM1, copyOfM2 := c.host("m1").CopyDisk(), c.host("m2").CopyDisk()
 	c.start()
 	c.awaitServing()
 	c.putNumbered(first, first+40)
 	c.stop()
 	removeLivesFile(c.host("m3"))
-	c.restartWithDisk("m1", one)
-	c.restartWithDisk("m2", two)
+	c.restartWithDisk("m1", copyOfM1)
+	c.restartWithDisk("m2", copyOfM2)
 	c.putNumbered(100, 101)
 }
 
 func TestHintsOnAnotherHistoryThatIsKept(t *testing.T) {
-	runHintScenario(t, plainMachines(3, "--snapshot-slots=16"), func(c *driver) {
+	runHintScenario(t, machinesWithoutTLS(3, "--snapshot-slots=16"), func(c *driver) {
 		c.putBackOldCopies(hintKeys)
 		c.start("m3")
 		c.awaitCtlHint("explain", "To go on with it, stop all nodes, keep their directories, start them with new ones")
@@ -267,7 +268,7 @@ func TestHintsOnAnotherHistoryThatIsKept(t *testing.T) {
 }
 
 func TestHintsOnAnotherHistoryThatIsDropped(t *testing.T) {
-	runHintScenario(t, plainMachines(3, "--snapshot-slots=16"), func(c *driver) {
+	runHintScenario(t, machinesWithoutTLS(3, "--snapshot-slots=16"), func(c *driver) {
 		c.putBackOldCopies(hintKeys)
 		c.kill("m1", "m2")
 		c.start("m3", "m2")

@@ -2,8 +2,9 @@
 
 package cluster
 
-// Each test causes a fault, waits for the hint that names its remedy, and follows that advice. runHintScenario then
-// checks that the cluster serves and has its keys.
+// A hint is a message of paxosctl, a log or an HTTP response that tells an operator what to do. Each test causes a
+// fault, waits for the hint that names its remedy, and follows that advice. runHintScenario first writes hintKeys keys,
+// and at the end checks that the cluster serves and still has them.
 
 import (
 	"slices"

@@ -2,8 +2,11 @@
 
 package cluster
 
-// Each test causes a fault, waits for the hint that names its remedy, and follows that advice. runHintScenario then
-// checks that the cluster serves and has its keys.
+// A hint is a message of paxosctl, a log or an HTTP response that tells an operator what to do. Each test causes a
+// fault, waits for the hint that names its remedy, and follows that advice. runHintScenario first writes hintKeys keys,
+// and at the end checks that the cluster serves and still has them.
+//
+// FillDisk(size, free) fills a disk with other programs' files. putLargeValues(n) writes n values of 100 KB.
 
 import (
 	"fmt"
@@ -21,7 +24,7 @@ func oneOfEachWith(flags ...string) testcluster.Options {
 }
 
 func TestHintsOnOtherFilesAtAnAcceptor(t *testing.T) {
-	runHintScenario(t, plainNodes(), func(c *driver) {
+	runHintScenario(t, nodesWithoutTLS(), func(c *driver) {
 		c.host("acceptor1").FillDisk(100e6, 2e6)
 		c.awaitCtlHint("explain", "remove other files, or give the acceptor a larger disk")
 		c.awaitCtlHint("member remove acceptor2", "nothing was changed; make room on the disk of")
@@ -34,18 +37,18 @@ func TestHintsOnOtherFilesAtAnAcceptor(t *testing.T) {
 func TestHintsOnTheLimitOfTheJournal(t *testing.T) {
 	runHintScenario(t, oneOfEachWith("--disk-limit-bytes=4000000", "--values=memory"), func(c *driver) {
 		c.host("learner1").FillDisk(100e6, 0)
-		c.space().awaitPut("k", strings.Repeat("v", 100_000), http.StatusInsufficientStorage, "")
+		c.asSpaceCluster().awaitPut("k", strings.Repeat("v", 100_000), http.StatusInsufficientStorage, "")
 		c.awaitCtlHint("explain", "check that learners run and have room")
 		c.host("learner1").RemoveOtherFiles()
 	})
 }
 
 func TestHintsOnOtherFilesAtALearner(t *testing.T) {
-	runHintScenario(t, plainMachines(3, "--values=memory", "--snapshot-bytes=2000000"), func(c *driver) {
-		c.space().putLargeValues(20)
+	runHintScenario(t, machinesWithoutTLS(3, "--values=memory", "--snapshot-bytes=2000000"), func(c *driver) {
+		c.asSpaceCluster().putLargeValues(20)
 		m1 := c.host("m1")
 		m1.FillDisk(60e6, 12e6)
-		c.space().putLargeValues(150)
+		c.asSpaceCluster().putLargeValues(150)
 		c.awaitCtlHint("explain", "remove other files, or give the learner a larger disk")
 		c.awaitCtlHint("explain --can-stop m2", "make room on the disk of")
 		m1.RemoveOtherFiles()
@@ -54,18 +57,18 @@ func TestHintsOnOtherFilesAtALearner(t *testing.T) {
 }
 
 func TestHintOnOtherFilesAtAMachine(t *testing.T) {
-	runHintScenario(t, plainMachines(1, "--values=disk", "--snapshot-bytes=4194304"), func(c *driver) {
-		c.space().putLargeValues(150)
+	runHintScenario(t, machinesWithoutTLS(1, "--values=disk", "--snapshot-bytes=4194304"), func(c *driver) {
+		c.asSpaceCluster().putLargeValues(150)
 		c.restart("") // the restart saves a snapshot
 		c.host("m1").FillDisk(100e6, 0)
 		c.awaitCtlHint("explain", "or delete keys to free its learner's room")
-		c.space().deleteLargeValues()
+		c.asSpaceCluster().deleteLargeValues()
 		c.ctl("compact --keep 1") // the store may have compacted by itself
 	})
 }
 
 func TestHintOnAMachineThatStartsOnAFullDisk(t *testing.T) {
-	runHintScenario(t, plainMachines(3), func(c *driver) {
+	runHintScenario(t, machinesWithoutTLS(3), func(c *driver) {
 		c.stop("m2")
 		c.host("m2").Wipe()
 		c.host("m2").FillDisk(100e6, 0)
@@ -77,7 +80,7 @@ func TestHintOnAMachineThatStartsOnAFullDisk(t *testing.T) {
 
 func TestHintOnASmallVolume(t *testing.T) {
 	runHintScenario(t, oneOfEachWith("--values=memory"), func(c *driver) {
-		c.space().putLargeValues(20)
+		c.asSpaceCluster().putLargeValues(20)
 		c.restart("", "learner1") // the restart saves a snapshot
 		c.host("learner1").SetDiskSize(5.5e6)
 		c.awaitCtlHint("explain", "a larger volume: it has")
@@ -87,12 +90,12 @@ func TestHintOnASmallVolume(t *testing.T) {
 
 func TestHintsOnAFullState(t *testing.T) {
 	runHintScenario(t, oneOfEachWith("--values=memory", "--state-limit-bytes=1000000"), func(c *driver) {
-		c.space().putLargeValues(10)
+		c.asSpaceCluster().putLargeValues(10)
 		c.awaitHTTPHint("client1", "PUT /kv/k", "delete keys (writes resume below 95 % of the limit")
 		c.awaitCtlHint("explain", "delete keys and compact until it is below")
-		c.space().deleteLargeValues()
+		c.asSpaceCluster().deleteLargeValues()
 		c.mustCtl("compact --keep 1")
-		c.space().putLargeValues(10)
+		c.asSpaceCluster().putLargeValues(10)
 		c.awaitCtlHint("explain", ", or start one with --values disk")
 		c.restart("--values=disk --stored-limit-bytes=500000", "learner1")
 		c.awaitLogHint("learner1", "they exceed --stored-limit-bytes: raise it")
@@ -105,20 +108,20 @@ func TestHintsOnAFullState(t *testing.T) {
 
 func TestHintsOnValuesWithoutRoom(t *testing.T) {
 	runHintScenario(t, oneOfEachWith("--values=disk", "--snapshot-bytes=4194304"), func(c *driver) {
-		c.space().putLargeValues(50)
+		c.asSpaceCluster().putLargeValues(50)
 		c.host("learner1").FillDisk(100e6, 1e5)
-		c.space().awaitPut("k", "v", http.StatusInsufficientStorage, "")
+		c.asSpaceCluster().awaitPut("k", "v", http.StatusInsufficientStorage, "")
 		c.awaitCtlHint("explain", "free; delete keys and compact, remove other files, or enlarge the disk")
 		c.host("learner1").RemoveOtherFiles()
 	})
 }
 
 func TestHintOnALearnerThatAwaitsRoom(t *testing.T) {
-	o := plainMachines(3, "--values=disk", "--stored-limit-bytes=1000000000", "--state-limit-bytes=3000000")
+	o := machinesWithoutTLS(3, "--values=disk", "--stored-limit-bytes=1000000000", "--state-limit-bytes=3000000")
 	runHintScenario(t, o, func(c *driver) {
 		c.cluster.Sleep(5 * time.Second) // until the values have moved to disk
 		c.host("m1").FillDisk(100e6, 0)
-		c.space().putLargeValues(40)
+		c.asSpaceCluster().putLargeValues(40)
 		c.awaitCtlHint("explain", "applies no more writes until it can save their values")
 		c.host("m1").RemoveOtherFiles()
 	})
@@ -132,7 +135,7 @@ func TestHintOnLearnersWithSlowDisks(t *testing.T) {
 		c.awaitText("a write", "504", func() string {
 			return fmt.Sprint(c.firstClientService().Put("large", strings.Repeat("x", 2000)).Status)
 		})
-		c.space().awaitMetric("paxos_braked", func(v float64) bool { return v == 1 })
+		c.asSpaceCluster().awaitMetric("paxos_braked", func(v float64) bool { return v == 1 }) // writes wait
 		c.awaitCtlHint("explain", "waits until its disk has saved the earlier values: if that lasts, write less")
 		if _, out := c.ctl("explain"); strings.Contains(out, "check the network") {
 			c.t.Errorf("explain blames the network:\n%s", out)
@@ -142,9 +145,9 @@ func TestHintOnLearnersWithSlowDisks(t *testing.T) {
 }
 
 func TestHintsOnRoomForOtherMembers(t *testing.T) {
-	runHintScenario(t, plainMachines(3, "--values=disk", "--stored-limit-bytes=1500000"), func(c *driver) {
-		c.space().putLargeValues(10)
-		c.space().awaitMetric("paxos_stored_limit_bytes", func(v float64) bool { return v > 0 })
+	runHintScenario(t, machinesWithoutTLS(3, "--values=disk", "--stored-limit-bytes=1500000"), func(c *driver) {
+		c.asSpaceCluster().putLargeValues(10)
+		c.asSpaceCluster().awaitMetric("paxos_stored_limit_bytes", func(v float64) bool { return v > 0 })
 		c.awaitCtlHint("member remove m3", "add a learner first, delete keys, or enlarge the disks")
 		c.cluster.AddHost("m4", "").Flags = []string{"--stored-limit-bytes=500000"}
 		c.start("m4")
@@ -158,7 +161,7 @@ func TestHintsOnRoomForOtherMembers(t *testing.T) {
 
 func TestHintsOnRoomForARecovery(t *testing.T) {
 	runHintScenario(t, oneOfEachWith("--values=disk", "--snapshot-bytes=500000"), func(c *driver) {
-		c.space().putLargeValues(20)
+		c.asSpaceCluster().putLargeValues(20)
 		c.cluster.Sleep(5 * time.Second)
 		restore := "restore --timeout 5s " + c.backUp("")
 		c.restartWiped("acceptor1")

@@ -2,7 +2,9 @@
 
 package cluster
 
-// The hint tests cause a fault, wait for the hint, and follow its advice.
+// A hint is a message of paxosctl, a log or an HTTP response that tells an operator what to do. Each test causes a
+// fault, waits for the hint that names its remedy, and follows that advice. runHintScenario first writes hintKeys keys,
+// and at the end checks that the cluster serves and still has them.
 
 import (
 	"fmt"
@@ -39,13 +41,13 @@ func runHintScenario(t *testing.T, o testcluster.Options, scenario func(c *drive
 	})
 }
 
-// plainMachines returns the options of the given number of machines, without TLS. 0 means ten separate nodes.
-func plainMachines(machines int, flags ...string) testcluster.Options {
+// machinesWithoutTLS returns the options of the given number of machines, without TLS. 0 means ten separate nodes.
+func machinesWithoutTLS(machines int, flags ...string) testcluster.Options {
 	return testcluster.Options{Machines: machines, Flags: flags}
 }
 
-// plainNodes returns the options of ten separate nodes, without TLS.
-func plainNodes(flags ...string) testcluster.Options { return plainMachines(0, flags...) }
+// nodesWithoutTLS returns the options of ten separate nodes, without TLS.
+func nodesWithoutTLS(flags ...string) testcluster.Options { return machinesWithoutTLS(0, flags...) }
 
 func (c *driver) putHintKeys() {
 	c.awaitServing()
@@ -66,6 +68,7 @@ func (c *driver) awaitServing() {
 	c.awaitCtl("explain", exit.OK, "")
 }
 
+// awaitText calls read until its result contains part. source names it in the failure message.
 func (c *driver) awaitText(source, part string, read func() string) {
 	c.t.Helper()
 	c.cluster.Within(hintTimeout, source, func() error {
@@ -131,7 +134,7 @@ func (c *driver) backUp(flags string) (file string) {
 }
 
 func TestHintsOnProposers(t *testing.T) {
-	runHintScenario(t, plainNodes(), func(c *driver) {
+	runHintScenario(t, nodesWithoutTLS(), func(c *driver) {
 		for _, h := range c.cluster.With(paxos.ProposerRole) {
 			c.must(h.Do(h.Role, "POST /hold?for=30m", "").Err())
 		}
@@ -150,7 +153,7 @@ func TestHintsOnProposers(t *testing.T) {
 }
 
 func TestHintsOnMembers(t *testing.T) {
-	runHintScenario(t, plainNodes(), func(c *driver) {
+	runHintScenario(t, nodesWithoutTLS(), func(c *driver) {
 		c.awaitCtlHint("member remove client2", "which keeps nothing: stop it")
 		c.remove("client2")
 
@@ -191,7 +194,7 @@ func TestHintsOnListsBeforeInit(t *testing.T) {
 }
 
 func TestHintOnAMachineInTheDirectoryOfASingleNode(t *testing.T) {
-	runHintScenario(t, plainNodes(), func(c *driver) {
+	runHintScenario(t, nodesWithoutTLS(), func(c *driver) {
 		m := c.cluster.AddHost("m1", "")
 		m.Flags = []string{"--machines=m1=" + m.HostName(),
 			"--join=" + c.firstClientService().Address(testcluster.GossipPort),
@@ -205,7 +208,7 @@ func TestHintOnAMachineInTheDirectoryOfASingleNode(t *testing.T) {
 }
 
 func TestHintOnTheTLSRequirementOfAPlainCluster(t *testing.T) {
-	runHintScenario(t, plainMachines(3), func(c *driver) {
+	runHintScenario(t, machinesWithoutTLS(3), func(c *driver) {
 		m1 := c.host("m1")
 		rule := m1.Dir(paxos.AcceptorRole) + "/tls-required"
 		c.stop("m1")
@@ -222,7 +225,7 @@ func TestHintOnTheTLSRequirementOfAPlainCluster(t *testing.T) {
 
 func TestHintsOnMemory(t *testing.T) {
 	runHintScenario(t, testcluster.Options{Machines: 1, Memory: 32 << 20}, func(c *driver) {
-		c.space().putLargeValues(130)
+		c.asSpaceCluster().putLargeValues(130)
 		m1 := c.firstClientService()
 		c.must(m1.Consul("GET /v1/kv/large/?recurse", "").Want(http.StatusRequestEntityTooLarge, ""))
 		c.awaitCtlHint("explain", "give the nodes more memory")
@@ -284,7 +287,7 @@ func TestHintOfRecoverForReplicas(t *testing.T) {
 }
 
 func TestHintOnARootWithoutAPassword(t *testing.T) {
-	runHintScenario(t, plainMachines(1), func(c *driver) {
+	runHintScenario(t, machinesWithoutTLS(1), func(c *driver) {
 		c.mustCtl("user add root --no-password")
 		c.mustCtl("user grant-role root root")
 		c.awaitCtlHint("auth enable", "first give root a password")
@@ -296,6 +299,6 @@ func TestHintOnARootWithoutAPassword(t *testing.T) {
 	})
 }
 
-func (c *driver) space() spaceCluster {
+func (c *driver) asSpaceCluster() spaceCluster {
 	return spaceCluster{c.cluster, c.t, c.firstClientService(), c.cluster.With(paxos.LearnerRole)[0]}
 }

@@ -22,18 +22,21 @@ import (
 
 var scenariosFlag = flag.Uint64("scenarios", 0, "how many scenarios a search plays, from PAXOS_SEED on")
 
-// scenarios returns how many scenarios a search runs: the flag -scenarios, or else short or long, by PAXOS_LONG.
-func scenarios(short, long uint64) uint64 { return cmp.Or(*scenariosFlag, testutil.Size(short, long)) }
+// scenarioCount returns how many scenarios a randomized test runs: the flag -scenarios, or else short or long, by
+// PAXOS_LONG.
+func scenarioCount(short, long uint64) uint64 {
+	return cmp.Or(*scenariosFlag, testutil.Size(short, long))
+}
 
-// TestHistorySearch mixes cuts, kills and old copies of any set of disks. Learners never serve different histories.
-// Unless an acceptor's disk is put back, no learner stops and no write is lost. Without any old copy, all serve in the
-// end. The seed fixes the faults, but not the order of goroutines.
+// TestHistorySearch mixes cuts, kills, and rollbacks of any set of disks to old copies. Learners must never serve
+// different histories (diverged logs). Unless an acceptor's disk is rolled back, no learner stops and no write is lost.
+// Without any rollback, all serve in the end. The seed fixes the faults, but not the order of goroutines.
 func TestHistorySearch(t *testing.T) {
 	searchHistories(t, func(s *historySearch, seed uint64) {
 		if seed%4 == 0 {
 			s.run(nil)
 		} else {
-			s.run(s.putBack)
+			s.run(s.restoreOldCopies)
 		}
 	})
 }
@@ -41,12 +44,12 @@ func TestHistorySearch(t *testing.T) {
 // TestHistorySearchWithAKnownCopy rolls back one disk after the other acceptors have seen its newer state, and restarts
 // all nodes. No learner stops, and no write is lost.
 func TestHistorySearchWithAKnownCopy(t *testing.T) {
-	searchHistories(t, func(s *historySearch, _ uint64) { s.run(sync.OnceFunc(s.putBackKnownCopy)) })
+	searchHistories(t, func(s *historySearch, _ uint64) { s.run(sync.OnceFunc(s.restoreKnownCopy)) })
 }
 
 func searchHistories(t *testing.T, play func(s *historySearch, seed uint64)) {
 	first := testutil.Seed(t)
-	for seed := first; seed < first+scenarios(2, 12); seed++ {
+	for seed := first; seed < first+scenarioCount(2, 12); seed++ {
 		t.Run(fmt.Sprint("PAXOS_SEED=", seed), func(t *testing.T) {
 			t.Parallel()
 			rng := rand.New(rand.NewPCG(seed, 0))
@@ -59,6 +62,7 @@ func searchHistories(t *testing.T, play func(s *historySearch, seed uint64)) {
 	}
 }
 
+// historySearch is one random scenario. copies holds the earlier copies of each host's disk.
 type historySearch struct {
 	*historyRun
 	rng                *rand.Rand
@@ -67,9 +71,9 @@ type historySearch struct {
 	acceptorRolledBack bool // an acceptor's disk was replaced by an old copy
 }
 
-// run runs a scenario. restartWithDisk, if not nil, replaces disks with old copies.
-func (s *historySearch) run(putBack func()) {
-	withCopies := putBack != nil
+// run runs a scenario. restoreCopies, if not nil, replaces disks with old copies.
+func (s *historySearch) run(restoreCopies func()) {
+	withCopies := restoreCopies != nil
 	for step := range 10 {
 		s.writeSome()
 		for _, h := range s.Hosts {
@@ -79,7 +83,7 @@ func (s *historySearch) run(putBack func()) {
 			}
 		}
 		if withCopies && (step == 4 || step > 4 && s.rng.IntN(8) == 0) {
-			putBack()
+			restoreCopies()
 		} else {
 			s.injectFault()
 		}
@@ -105,7 +109,8 @@ func (s *historySearch) run(putBack func()) {
 	for _, h := range s.Hosts {
 		s.shutDown(h, (*testcluster.Host).Kill)
 	}
-	s.t.Logf("%d hosts, old acceptors: %v; %d serve, %d have stopped", len(s.Hosts), s.acceptorRolledBack, serving,
+	s.t.Logf("%d hosts, acceptor rolled back: %v; %d serve, %d have stopped", len(s.Hosts), s.acceptorRolledBack,
+		serving,
 		stopped)
 }
 
@@ -154,9 +159,9 @@ func (s *historySearch) injectFault() {
 	}
 }
 
-// restartWithDisk replaces random disks with old copies. It stops most hosts, because a node that keeps running refuses
-// old disks, and then no second history begins.
-func (s *historySearch) putBack() {
+// restoreOldCopies replaces random disks with old copies. It stops most hosts, because a node that keeps running
+// refuses old disks, and then no second history begins.
+func (s *historySearch) restoreOldCopies() {
 	s.Heal()
 	acceptors := s.With(paxos.AcceptorRole)
 	late := acceptors[:0] // these hosts keep their disks, and start only after the others have continued
@@ -186,9 +191,9 @@ func (s *historySearch) putBack() {
 	s.start(slices.DeleteFunc(s.someHosts(1), func(h *testcluster.Host) bool { return slices.Contains(late, h) }))
 }
 
-// putBackKnownCopy lets a minimal quorum choose a write, and rolls back the disk of one of these acceptors. It then
+// restoreKnownCopy lets a minimal quorum choose a write, and rolls back the disk of one of these acceptors. It then
 // starts that acceptor together with the acceptors that missed the write.
-func (s *historySearch) putBackKnownCopy() {
+func (s *historySearch) restoreKnownCopy() {
 	acceptors := slices.DeleteFunc(s.someHosts(1), func(h *testcluster.Host) bool { return !h.Has(paxos.AcceptorRole) })
 	victim, missing, witnesses := acceptors[0], acceptors[1:len(acceptors)/2+1], acceptors[len(acceptors)/2+1:]
 	s.Heal()

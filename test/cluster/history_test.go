@@ -22,6 +22,9 @@ import (
 )
 
 // historyRun is a cluster in which each write uses a new key, so that the keys at a learner show its history.
+//
+// These tests roll disks back to old copies, after which the cluster may choose other values for the same slots: a
+// second history. A learner that has applied the first history must then stop, and save its state as broken.backup.
 type historyRun struct {
 	*testcluster.Cluster
 	t            *testing.T
@@ -144,8 +147,8 @@ func (r *historyRun) savedKeys(h *testcluster.Host) (keys []string, stopped bool
 	return historyKey.FindAllString(string(text), -1), true
 }
 
-// removeLivesFile deletes an acceptor's record of the other disks' lives. Old copies can then be detected only by their
-// diverged histories.
+// removeLivesFile deletes the file in which an acceptor remembers the lives (counts of starts and records) of the other
+// disks. Old copies can then be detected only by their diverged histories.
 func removeLivesFile(h *testcluster.Host) {
 	if h.Has(paxos.AcceptorRole) {
 		_ = h.Disk.Remove(path.Join(h.Dir(paxos.AcceptorRole), "lives")) // it may not be saved yet
@@ -196,6 +199,8 @@ func (r *historyRun) startInOrder(order string, writes int) {
 	r.awaitServing(quorum)
 }
 
+// Each host's copy is newer than that of the host before it. In each case, stopped lists the machines whose learners
+// must stop, because the first quorum did not have their writes.
 func TestOldCopiesServeOneHistoryInEveryOrderOfStarts(t *testing.T) {
 	for _, c := range testutil.Sample(t, 2, []struct {
 		order           string

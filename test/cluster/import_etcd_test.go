@@ -56,8 +56,10 @@ func (c *driver) watchEtcd(h *testcluster.Host, prefix string, from paxos.Number
 	return next
 }
 
+// An import from etcd raises the store's revision above etcd's. Watchers of the imported prefix must be told that their
+// revision is compacted, and other watchers must go on.
 func TestImportFromEtcdEndsOnlyTheWatchesOfItsPrefix(t *testing.T) {
-	runPlain(t, func(t *testing.T, c *driver) {
+	runWithoutTLS(t, func(t *testing.T, c *driver) {
 		m1 := c.host("m1")
 		c.mustCtl("put /other/k old")
 		old := c.revision()
@@ -116,7 +118,7 @@ func (c *driver) etcdSnapshot() string {
 	name := c.tempFile(content.String())
 	db, err := bbolt.Open(name, 0o600, nil)
 	c.must(err)
-	c.must(db.Update(func(tx *bbolt.Tx) error { // a file without members would count as one of this store
+	c.must(db.Update(func(tx *bbolt.Tx) error { // without a member it would not count as etcd's snapshot
 		return tx.Bucket([]byte("members")).Put([]byte("1"), []byte("{}"))
 	}))
 	c.must(db.Close())
@@ -127,10 +129,10 @@ func (c *driver) etcdSnapshot() string {
 }
 
 func TestImportFromEtcdsSnapshotKeepsLeases(t *testing.T) {
-	runClosed(t, 3, func(t *testing.T, c *driver) {
+	runClosedCluster(t, 3, func(t *testing.T, c *driver) {
 		c.start()
 		c.mustCtl("init")
-		c.addApp()
+		c.addAppUser()
 		line := "import " + c.etcdSnapshot() + " --prefix /registry/ --to-prefix app/"
 		c.wantOutput(line+" --user app --password-file "+c.passwordFile("secret"), exit.Denied, "only root")
 		c.wantOutput("get app/pod", exit.NotFound)
@@ -147,15 +149,16 @@ func TestImportFromEtcdsSnapshotKeepsLeases(t *testing.T) {
 	})
 }
 
+// restore --prefix must refuse a snapshot of a real etcd whose revision is higher than the store's.
 func TestUndoRefusesTheSnapshotOfAnEtcdThatIsAhead(t *testing.T) {
-	runPlain(t, func(t *testing.T, c *driver) {
+	runWithoutTLS(t, func(t *testing.T, c *driver) {
 		c.wantOutput("restore --prefix /registry/ "+c.etcdSnapshot(), exit.Usage, "paxosctl import")
 		c.wantValues("/registry/pod", "")
 	})
 }
 
 func TestImportSkipsLeasedKeysAndRefusesATruncatedExport(t *testing.T) {
-	runPlain(t, func(t *testing.T, c *driver) {
+	runWithoutTLS(t, func(t *testing.T, c *driver) {
 		c.mustCtl("put k/a v")
 		c.mustCtl("put k/leased v --ttl 1h")
 		c.mustCtl("put k/z v")

@@ -70,9 +70,9 @@ func TestMemberAddRefusesALearnerThatIsTooSmall(t *testing.T) {
 func TestLimitOfALearnerDoesNotKeepItFromLeaving(t *testing.T) {
 	o := testcluster.Options{Nodes: map[paxos.RoleName]int{paxos.LearnerRole: 3}, Flags: []string{"--values=disk"}}
 	runHintScenario(t, o, func(c *driver) {
-		c.space().putLargeValues(10)
+		c.asSpaceCluster().putLargeValues(10)
 		c.restart("--stored-limit-bytes=500000", "learner3")
-		c.space().awaitPut("small", "v", http.StatusInsufficientStorage, "learner3")
+		c.asSpaceCluster().awaitPut("small", "v", http.StatusInsufficientStorage, "learner3")
 		c.mustCtl("member remove learner3")
 		c.remove("learner3")
 	})

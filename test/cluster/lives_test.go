@@ -49,7 +49,8 @@ func TestOldCopyIsRefusedAfterAllHaveRestarted(t *testing.T) {
 	}
 }
 
-func TestOutdatedOrDamagedLivesRaiseNoAlarm(t *testing.T) {
+// In its file "lives", an acceptor remembers the newest known life of each other disk, in order to detect clones.
+func TestOutdatedOrDamagedLivesFileRaisesNoAlarm(t *testing.T) {
 	runWithDriver(t, threeMachines(), func(t *testing.T, c *driver) {
 		m2, m3 := c.host("m2"), c.host("m3")
 		c.cluster.Sleep(2 * time.Second)
@@ -65,8 +66,7 @@ func TestOutdatedOrDamagedLivesRaiseNoAlarm(t *testing.T) {
 		}
 		c.cluster.Sleep(2 * time.Second)
 		c.kill()
-		c.flipBitInFiles(m2, func(name string,
-			content []byte) int {
+		c.flipBitInFiles(m2, func(name string, content []byte) int {
 			return bytes.Index(content, []byte(`","position"`)) - 1
 		})
 		c.start()

@@ -54,6 +54,8 @@ func (c *driver) blockLearners(line, body string) {
 	c.cluster.Sleep(10 * time.Second)
 }
 
+// A value is lost at all learners, and a command needs it, so the learners wait. paxosctl restore must supply the value
+// from a backup.
 func TestLostValueIsHandedToLearnersThatWait(t *testing.T) {
 	for _, secure := range []bool{false, true} {
 		t.Run(fmt.Sprint("tls=", secure), func(t *testing.T) {

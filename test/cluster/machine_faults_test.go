@@ -31,7 +31,7 @@ func TestMachinesAreAddedReplacedAndRemovedByName(t *testing.T) {
 	})
 }
 
-// Five machines may lose two volumes, so two snapshots must not allow the acceptors to forget the log.
+// Five machines may lose two volumes, so two snapshots must not allow the acceptors to truncate the log.
 func TestMachinesKeepThreeCopiesAmongFive(t *testing.T) {
 	runWithDriver(t, threeMachines("--snapshot-slots=10", "--segment-bytes=16384"), func(t *testing.T, c *driver) {
 		written := harness.Written{}
@@ -90,7 +90,7 @@ func TestMachineRecoversWithoutTheOtherTwo(t *testing.T) {
 		c.awaitCtl("recover --without m2,m3", exit.Unavailable, "--onto")
 		c.awaitCtl("recover "+flags, exit.OK, "do not restart m1")
 		if r := c.runRecovery(flags); !strings.Contains(r.Missing, "may have applied more") {
-			t.Errorf("the recovery has no doubt: %s", r.Missing)
+			t.Errorf("the recovery does not warn of missing writes: %s", r.Missing)
 		}
 		c.AwaitMachines("m1")
 		c.PutNew(written, 5)

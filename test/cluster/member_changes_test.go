@@ -34,7 +34,7 @@ func TestAChangeDoesNotUndoThatOfAnotherOperator(t *testing.T) {
 		}()
 		c.Within(20*time.Second, "the first change has begun", func() bool {
 			now := c.Configuration()
-			return now.Number == 1 && now.Since != 0
+			return now.Number == 1 && now.Since != 0 // Since is the slot from which the configuration is in effect
 		})
 		c.mustCtl("member replace learner2=learner3")
 		if out := <-ended; !strings.HasPrefix(out, "0 ") {

@@ -19,7 +19,7 @@ import (
 
 // checkLargePacketLoss drops large packets to ("in") or from ("out") a host while the cluster is idle. The host must
 // count as failed, and recover after the repair.
-func (c minorityTest) checkLargePacketLoss(h *testcluster.Host, directions string) {
+func (c degradedCluster) checkLargePacketLoss(h *testcluster.Host, directions string) {
 	for _, other := range c.Except(h) {
 		if strings.Contains(directions, "in") {
 			c.SetLink(other, h, memnet.Link{DropsFrom: 1400})
@@ -33,7 +33,8 @@ func (c minorityTest) checkLargePacketLoss(h *testcluster.Host, directions strin
 	for range 4 {
 		err := h.Ready()
 		if err == nil || !strings.Contains(err.Error(), "MTU") || leader == h || c.Leader() != leader {
-			c.t.Fatalf("%s leads after %s, and the readiness of %s is %v", c.Leader(), leader, h, err)
+			c.t.Fatalf("the leader is %s, and was %s; readiness of %s = %v; want another, stable leader and an MTU error",
+				c.Leader(), leader, h, err)
 		}
 		if h.Has(paxos.AcceptorRole) {
 			c.wantCountedAsFailed(h, "check the MTU in both")
@@ -50,7 +51,7 @@ func (c minorityTest) checkLargePacketLoss(h *testcluster.Host, directions strin
 		_, etcd := etcdserverpb.NewKVClient(h.Etcd()).Put(c.t.Context(), &etcdserverpb.PutRequest{Key: []byte("k")})
 		consul := h.Consul("PUT /v1/kv/k", value).Err()
 		if took := time.Since(began); etcd == nil || consul == nil || took > 100*time.Millisecond {
-			c.t.Errorf("after %v, etcd's API says %v, and Consul's %v", took, etcd, consul)
+			c.t.Errorf("after %v, etcd's API returns %v, and Consul's %v; want immediate errors", took, etcd, consul)
 		}
 	}
 	c.Heal()
@@ -58,7 +59,7 @@ func (c minorityTest) checkLargePacketLoss(h *testcluster.Host, directions strin
 }
 
 func TestExplainNamesALinkThatLosesLargePackets(t *testing.T) {
-	runMinorityTest(t, "nodes", testcluster.Options{}, func(c minorityTest) {
+	runDegraded(t, "nodes", testcluster.Options{}, func(c degradedCluster) {
 		c.SetLink(c.Leader(), c.Host("acceptor1"), memnet.Link{DropsFrom: 1400})
 		c.Sleep(10 * time.Second)
 		c.wantCtl(exit.OK, "acceptor1 runs, but "+c.Leader().Name+" does not hear it", "explain")

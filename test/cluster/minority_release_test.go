@@ -21,7 +21,7 @@ import (
 func TestCompactionKeepsUpWithOverwrites(t *testing.T) {
 	for name, machines := range map[string]int{"machines": 3, "nodes": 0} {
 		o := testcluster.Options{Machines: machines, Flags: []string{"--state-limit-bytes=5000000", "--values=memory"}}
-		runMinorityTest(t, name, o, func(c minorityTest) {
+		runDegraded(t, name, o, func(c degradedCluster) {
 			h, value := c.With(paxos.ClientRole)[0], strings.Repeat("v", 300_000)
 			for i := range 14 { // 85 % of the state limit
 				testutil.Must(c.t, h.Put(fmt.Sprint("k", i), value).Err())

@@ -18,24 +18,24 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// minorityTest is a cluster in which one host runs, but counts as failed.
-type minorityTest struct {
+// degradedCluster is a cluster in which one host runs, but counts as failed, for example because its disk is full.
+type degradedCluster struct {
 	*testcluster.Cluster
 	t *testing.T
 }
 
-func runMinorityTest(t *testing.T, name string, o testcluster.Options, test func(minorityTest)) {
+func runDegraded(t *testing.T, name string, o testcluster.Options, test func(degradedCluster)) {
 	t.Run(name, func(t *testing.T) {
-		testcluster.Run(t, o, func(t *testing.T, c *testcluster.Cluster) { test(minorityTest{c, t}) })
+		testcluster.Run(t, o, func(t *testing.T, c *testcluster.Cluster) { test(degradedCluster{c, t}) })
 	})
 }
 
-// withShortLog returns the options of a cluster that often truncates its log.
+// withShortLog returns the options of a cluster that often truncates its log. 0 machines means ten separate nodes.
 func withShortLog(machines int) testcluster.Options {
 	return testcluster.Options{Machines: machines, Flags: []string{"--snapshot-slots=20", "--segment-bytes=262144"}}
 }
 
-func (c minorityTest) wantCtl(code int, text string, args ...string) {
+func (c degradedCluster) wantCtl(code int, text string, args ...string) {
 	c.t.Helper()
 	if r := c.Paxosctl(args...); r.Code != code || !strings.Contains(r.Out+r.Err, text) {
 		c.t.Fatalf("paxosctl %v: want exit code %d and %q, got %v", args, code, text, r)
@@ -43,7 +43,7 @@ func (c minorityTest) wantCtl(code int, text string, args ...string) {
 }
 
 // wantCountedAsFailed checks that explain, readiness and the leader's metric all count a host's acceptor as failed.
-func (c minorityTest) wantCountedAsFailed(failed *testcluster.Host, cause string) {
+func (c degradedCluster) wantCountedAsFailed(failed *testcluster.Host, cause string) {
 	c.t.Helper()
 	for _, h := range c.With(paxos.AcceptorRole) {
 		code, text := exit.Unavailable, "0 more may fail"
@@ -56,12 +56,12 @@ func (c minorityTest) wantCountedAsFailed(failed *testcluster.Host, cause string
 		}
 	}
 	if n := c.Leader().Metric(paxos.ProposerRole, "paxos_failures_tolerated"); n != 0 {
-		c.t.Fatalf("the leader tolerates %v failures", n)
+		c.t.Fatalf("paxos_failures_tolerated = %v, want 0", n)
 	}
 }
 
 // wantTruncation writes at all client services, and checks that the acceptors with room truncate their logs.
-func (c minorityTest) wantTruncation(full *testcluster.Host) {
+func (c degradedCluster) wantTruncation(full *testcluster.Host) {
 	c.t.Helper()
 	clients := c.With(paxos.ClientRole)
 	for i := range 90 {
@@ -76,7 +76,7 @@ func (c minorityTest) wantTruncation(full *testcluster.Host) {
 }
 
 // wantRejoined checks that a host is healthy within seconds, and that the quorum can rely on it.
-func (c minorityTest) wantRejoined(h *testcluster.Host) {
+func (c degradedCluster) wantRejoined(h *testcluster.Host) {
 	c.t.Helper()
 	c.Sleep(6 * time.Second)
 	testutil.Must(c.t, h.Ready())
@@ -91,7 +91,8 @@ func (c minorityTest) wantRejoined(h *testcluster.Host) {
 	c.Await("a put", func() error { return c.otherWith(paxos.ClientRole, other).Put("k", "back").Err() })
 }
 
-func (c minorityTest) otherWith(role paxos.RoleName, not *testcluster.Host) *testcluster.Host {
+// otherWith returns a host with this role, other than not.
+func (c degradedCluster) otherWith(role paxos.RoleName, not *testcluster.Host) *testcluster.Host {
 	hosts := c.With(role)
 	if hosts[0] == not {
 		return hosts[1]
@@ -99,9 +100,9 @@ func (c minorityTest) otherWith(role paxos.RoleName, not *testcluster.Host) *tes
 	return hosts[0]
 }
 
-func TestFullMinorityCountsAsFailed(t *testing.T) {
+func TestAcceptorWithAFullDiskCountsAsFailed(t *testing.T) {
 	for name, machines := range map[string]int{"machines": 3, "nodes": 0} {
-		runMinorityTest(t, name, withShortLog(machines), func(c minorityTest) {
+		runDegraded(t, name, withShortLog(machines), func(c degradedCluster) {
 			full := c.With(paxos.AcceptorRole)[0]
 			if machines > 0 {
 				full = c.Leader()
@@ -124,7 +125,7 @@ func TestFullMinorityCountsAsFailed(t *testing.T) {
 			began := time.Now()
 			_, err := etcdserverpb.NewKVClient(user.Etcd()).Put(ctx, &etcdserverpb.PutRequest{Key: []byte("k")})
 			if took := time.Since(began); took > 4*time.Second || !strings.Contains(fmt.Sprint(err), "space exceeded") {
-				c.t.Errorf("after %v, etcd's API says %v", took, err)
+				c.t.Errorf("after %v, etcd's API returns %v, want space exceeded within 4s", took, err)
 			}
 			c.wantCtl(exit.Unavailable, "only deletes", "explain")
 			other.Start()
@@ -134,9 +135,9 @@ func TestFullMinorityCountsAsFailed(t *testing.T) {
 	}
 }
 
-func TestFullDiskAtAStartIsAwaited(t *testing.T) {
+func TestNodeThatStartsOnAFullDiskWaitsForRoom(t *testing.T) {
 	for name, machines := range map[string]int{"machines": 3, "nodes": 0} {
-		runMinorityTest(t, name, withShortLog(machines), func(c minorityTest) {
+		runDegraded(t, name, withShortLog(machines), func(c degradedCluster) {
 			full := c.With(paxos.AcceptorRole)[2]
 			full.Kill()
 			full.SetDiskSize(1)
@@ -155,13 +156,13 @@ func TestFullDiskAtAStartIsAwaited(t *testing.T) {
 func TestFullLearnerAmongThreeStopsNoTruncation(t *testing.T) {
 	o := withShortLog(0)
 	o.Nodes = map[paxos.RoleName]int{paxos.LearnerRole: 3, paxos.ClientRole: 1}
-	runMinorityTest(t, "nodes", o, func(c minorityTest) {
+	runDegraded(t, "nodes", o, func(c degradedCluster) {
 		full := c.Host("learner1")
 		full.SetDiskSize(1)
 		c.wantTruncation(full)
 		c.wantCtl(exit.OK, "learner1 has no room", "explain")
 		if full.Metric(paxos.LearnerRole, "paxos_disk_full") != 1 {
-			c.t.Error("no alert would name the learner")
+			c.t.Error("paxos_disk_full is not 1")
 		}
 		full.SetDiskSize(0)
 		c.wantRejoined(full)

@@ -16,7 +16,7 @@ import (
 //	PAXOS_SEED=7 go test -tags full ./test/cluster -run 'OverloadSearch/=7$'
 func TestOverloadSearch(t *testing.T) {
 	first := testutil.Seed(t)
-	for seed := first; seed < first+scenarios(1, 20); seed++ {
+	for seed := first; seed < first+scenarioCount(1, 20); seed++ {
 		t.Run(fmt.Sprint("PAXOS_SEED=", seed), func(t *testing.T) {
 			for i, part := range []func(*overloadRun){(*overloadRun).runGreedyCallers, (*overloadRun).runCatchUp} {
 				t.Run([]string{"callers", "return"}[i], func(t *testing.T) {

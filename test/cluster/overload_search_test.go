@@ -24,7 +24,8 @@ const (
 	burstBytes = 16_000_000
 )
 
-// overloadScenario holds the random parameters of a scenario, except for the greedy callers.
+// overloadScenario holds the random parameters of a scenario. A scenario has two parts: greedy callers, which send as
+// much as they can, and the catch-up of a machine that returns after an outage.
 type overloadScenario struct {
 	Machines   int
 	Memory     int64       // of each machine
@@ -36,7 +37,7 @@ type overloadScenario struct {
 	MissedBytes, MissedValueBytes int
 }
 
-func drawOverload(rng *rand.Rand) overloadScenario {
+func randomOverloadScenario(rng *rand.Rand) overloadScenario {
 	s := overloadScenario{
 		Machines: []int{3, 3, 3, 5}[rng.IntN(4)],
 		Link: memnet.Link{
@@ -63,7 +64,7 @@ type overloadRun struct {
 }
 
 func runOverload(t *testing.T, rng *rand.Rand, play func(*overloadRun)) {
-	s := drawOverload(rng)
+	s := randomOverloadScenario(rng)
 	t.Logf("%+v", s)
 	o := testcluster.Options{Machines: s.Machines, Memory: s.Memory}
 	if s.Truncates {
@@ -117,7 +118,7 @@ func (r *overloadRun) runGreedyCallers() {
 		full.SetDiskSize(full.Disk.Used())
 	}
 	began := time.Now()
-	for _, result := range greedy.Run(ctx, overloadTime, r.drawCallers(healthy)...) {
+	for _, result := range greedy.Run(ctx, overloadTime, r.randomCallers(healthy)...) {
 		r.t.Log(result)
 	}
 	r.Sleep(overloadTime - time.Since(began))
@@ -126,9 +127,9 @@ func (r *overloadRun) runGreedyCallers() {
 	}
 }
 
-// drawCallers returns a group of bulk writers, and a random group for each API. Computation takes no simulated time, so
-// only the number of calls limits the test's real cost.
-func (r *overloadRun) drawCallers(healthy []*testcluster.Host) []greedy.Group {
+// randomCallers returns a group of bulk writers, and a random group for each API. Computation takes no simulated time,
+// so only the number of calls limits the test's real cost.
+func (r *overloadRun) randomCallers(healthy []*testcluster.Host) []greedy.Group {
 	bulk := greedy.Group{
 		At:         healthy[r.rng.IntN(len(healthy))].Target(),
 		API:        greedy.APIs[r.rng.IntN(slices.Index(greedy.APIs, greedy.DNS))],
@@ -148,9 +149,9 @@ func (r *overloadRun) drawCallers(healthy []*testcluster.Host) []greedy.Group {
 }
 
 func (r *overloadRun) runCatchUp() {
-	leader, away := r.Hosts[0], r.Hosts[1]
-	away.Kill()
-	defer r.holdLeases(r.Except(away))()
+	leader, returning := r.Hosts[0], r.Hosts[1]
+	returning.Kill()
+	defer r.holdLeases(r.Except(returning))()
 	// Write in several rounds, because truncation takes several snapshots.
 	for range r.MissedBytes / 1e6 {
 		testutil.Must(r.t, leader.Target().Fill(r.t.Context(), 1e6/r.MissedValueBytes, r.MissedValueBytes))
@@ -161,11 +162,11 @@ func (r *overloadRun) runCatchUp() {
 		needed = max(needed, leader.Metric(paxos.LearnerRole, "paxos_state_bytes"))
 	}
 	r.slowDown()
-	before, began := sentTo(r.Cluster, away), time.Now()
-	sent := func() float64 { return float64(sentTo(r.Cluster, away) - before) }
-	away.Start()
-	r.Within(time.Minute, away.Name+" to catch up", func() error {
-		if has := away.Metric(paxos.LearnerRole, "paxos_revision"); !(has >= revision) {
+	before, began := sentTo(r.Cluster, returning), time.Now()
+	sent := func() float64 { return float64(sentTo(r.Cluster, returning) - before) }
+	returning.Start()
+	r.Within(time.Minute, returning.Name+" to catch up", func() error {
+		if has := returning.Metric(paxos.LearnerRole, "paxos_revision"); !(has >= revision) {
 			r.Sleep(400 * time.Millisecond)
 			return fmt.Errorf("it has revision %v of %v, needs %.0f bytes, and was sent %.0f",
 				has, revision, needed, sent())
@@ -175,9 +176,9 @@ func (r *overloadRun) runCatchUp() {
 	took := time.Since(began)
 	r.Sleep(5 * time.Second) // further copies may be on their way
 	r.t.Logf("%s caught up in %v; it needed %.0f bytes, and was sent %.0f; the leader's log begins at slot %v",
-		away, took, needed, sent(), leader.Metric(paxos.AcceptorRole, "paxos_floor_slot"))
+		returning, took, needed, sent(), leader.Metric(paxos.AcceptorRole, "paxos_floor_slot"))
 	if sent() > 1.5*needed {
-		r.t.Errorf("%s was sent %.2f times what it needed, want at most 1.5", away, sent()/needed)
+		r.t.Errorf("%s was sent %.2f times what it needed, want at most 1.5", returning, sent()/needed)
 	}
 }
 

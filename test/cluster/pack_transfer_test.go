@@ -16,20 +16,20 @@ import (
 
 var packTransferFlags = []string{"--values=disk", "--snapshot-bytes=131072"}
 
-func packedValue(key int) string { return fmt.Sprintf("%04000d", key) }
+func largeValue(key int) string { return fmt.Sprintf("%04000d", key) }
 
-func putPacked(c *testcluster.Cluster, from, to int) {
+func putLargeKeys(c *testcluster.Cluster, from, to int) {
 	for key := from; key < to; key++ {
 		c.Await("a put", func() error {
-			return c.With(paxos.ClientRole)[0].Put(fmt.Sprint("k", key), packedValue(key)).Err()
+			return c.With(paxos.ClientRole)[0].Put(fmt.Sprint("k", key), largeValue(key)).Err()
 		})
 	}
 }
 
-func awaitPacked(c *testcluster.Cluster, h *testcluster.Host, keys int) {
+func awaitLargeKeys(c *testcluster.Cluster, h *testcluster.Host, keys int) {
 	for key := range keys {
 		c.Await("a read at "+h.Name, func() error {
-			return h.Do(paxos.LearnerRole, fmt.Sprint("GET /kv/k", key), "").Want(http.StatusOK, packedValue(key))
+			return h.Do(paxos.LearnerRole, fmt.Sprint("GET /kv/k", key), "").Want(http.StatusOK, largeValue(key))
 		})
 	}
 }
@@ -37,10 +37,10 @@ func awaitPacked(c *testcluster.Cluster, h *testcluster.Host, keys int) {
 // fillPacks writes enough keys into a store on disk that the first slots are truncated.
 func fillPacks(c *testcluster.Cluster) {
 	c.Until("a root is saved", func() bool {
-		putPacked(c, 0, 1)
+		putLargeKeys(c, 0, 1)
 		return strings.Contains(fmt.Sprint(c.With(paxos.LearnerRole)[0].Disk.Files()), ".root")
 	})
-	putPacked(c, 0, 40)
+	putLargeKeys(c, 0, 40)
 	c.Sleep(2 * time.Second)
 }
 
@@ -58,25 +58,25 @@ func TestPackTransferIsNeededOnlyAfterALongOutage(t *testing.T) {
 		fillPacks(c)
 		h := c.Host("m3")
 		h.PowerOff()
-		putPacked(c, 40, 54)
+		putLargeKeys(c, 40, 54)
 		h.Start()
-		awaitPacked(c, h, 54)
+		awaitLargeKeys(c, h, 54)
 		if strings.Contains(h.Log(), "fetched the state") {
-			t.Fatal("a short outage has cost a transfer")
+			t.Fatal("the learner fetched the whole state after a short outage")
 		}
 		h.Stop()
 		removePacks(t, h)
-		putPacked(c, 54, 100)
+		putLargeKeys(c, 54, 100)
 		for _, other := range []*testcluster.Host{c.Host("m1"), c.Host("m2")} {
 			other.Stop() // its learner has the whole log in memory
 			other.Start()
 		}
 		h.Start()
-		putPacked(c, 100, 120)
+		putLargeKeys(c, 100, 120)
 		h.AwaitLog("fetched the state")
 		h.PowerOff()
 		h.Start()
-		awaitPacked(c, h, 120)
+		awaitLargeKeys(c, h, 120)
 	})
 }
 
@@ -93,13 +93,13 @@ func TestPackTransferRepairsALearnerWithMissingPacks(t *testing.T) {
 			c.Await(request, func() error { return h.Do(h.Role, request, "").Want(http.StatusServiceUnavailable, why) })
 		}
 		c.Await("health", func() error { return h.Do(h.Role, "GET /health", "").Want(http.StatusOK, why) })
-		c.Until("explain names the way out", func() bool {
+		c.Until("explain gives its advice", func() bool {
 			return strings.Contains(c.Paxosctl("explain").String(), "keep the directory of learner1")
 		})
 		c.Until("recover names the damage", func() bool {
 			return strings.Contains(c.Paxosctl("recover", "--without", "learner2").String(), "DAMAGED")
 		})
 		other.Start()
-		awaitPacked(c, h, 40)
+		awaitLargeKeys(c, h, 40)
 	})
 }

@@ -18,6 +18,8 @@ func sendValue(h *testcluster.Host, value string) error {
 	return h.Do(paxos.ClientRole, "POST /send", `{"value":"`+value+`"}`).Err()
 }
 
+// POST /send appends a value to a list, and GET /read returns that list. The read must have the new value, even if one
+// learner is cut off from the acceptors.
 func TestReadHasTheValueThatWasJustSent(t *testing.T) {
 	runWithDriver(t, tenNodes(), func(_ *testing.T, c *driver) {
 		at := c.host("client1")

@@ -12,6 +12,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// The cluster is split in two, and recovered on one side. In each case, at is the host that runs paxosctl, cut lists
+// the hosts on the other side, and add those of them that must be wiped and added again.
 func TestRecoveryAtOneOfTwoSitesSaysHowTheOtherJoins(t *testing.T) {
 	for _, site := range []struct {
 		machines            int

@@ -20,8 +20,8 @@ type recoverReport struct {
 	Missing   string       `json:"may_be_missing"`
 }
 
-// runRecovery repeats a dry run of paxosctl recover until it succeeds, which it does once no node hears from the lost
-// disks. It then performs the recovery.
+// runRecovery repeats a dry run of paxosctl recover until it succeeds, which it does once no node gets answers from the
+// lost disks. It then performs the recovery.
 func (c *driver) runRecovery(flags string) (r recoverReport) {
 	c.t.Helper()
 	c.awaitCtl("recover "+flags, exit.OK, "Nothing was changed")
@@ -113,7 +113,8 @@ func TestRecoverTakesFromARemainingDiskWhatNoLearnerHas(t *testing.T) {
 		c.start("learner1")
 		c.awaitCtl("recover --accept-loss", exit.Unavailable, "--without learner2")
 		if r := c.runRecovery("--without learner2"); c.CountMissing(written, r.Revision) > 0 || r.Revision != 1 {
-			t.Errorf("%d slots came from the disk, and it vouches for revision %d", r.FromDisks, r.Revision)
+			t.Errorf("%d slots came from the disk, complete up to revision %d; want revision 1 and no missing key",
+				r.FromDisks, r.Revision)
 		}
 		c.PutNew(written, 1)
 	})

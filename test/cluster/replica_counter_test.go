@@ -25,7 +25,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// visitHistory records increments and reads. An operation's input says whether it increments; its output is a count.
+// visitHistory records the increments and reads of a replicated counter of visits. An operation's input says whether it
+// increments; its output is a count.
 type visitHistory struct {
 	clock atomic.Int64 // orders events that have the same simulated time
 

@@ -29,7 +29,8 @@ func hasRootFile(h *testcluster.Host) bool {
 	return slices.ContainsFunc(h.Disk.Files(), func(name string) bool { return path.Ext(name) == ".root" })
 }
 
-// copyDamaged copies a stopped host's directory as if its files were set aside. One value is damaged in all of them.
+// copyDamaged copies a stopped host's learner directory, with each file renamed to *.aside. One value is damaged in all
+// of them.
 func copyDamaged(t *testing.T, h *testcluster.Host, value string) string {
 	dir := t.TempDir()
 	for _, name := range h.Disk.Files() {
@@ -123,7 +124,7 @@ func TestInstallOfAStateOnDiskMayBeRepeated(t *testing.T) {
 			c.Await("the state", func() error { return install("v") })
 			testutil.Must(t, install("v"))
 			if err := install("w"); err == nil || !strings.Contains(err.Error(), "another state") {
-				t.Errorf("another value: %v", err)
+				t.Errorf("installing a different state = %v, want a refusal", err)
 			}
 			h.Kill()
 			h.Start()
@@ -145,7 +146,7 @@ func TestRecoverOfAStateOnDisk(t *testing.T) {
 	})
 }
 
-// A backup's view keeps removed packs open, so their disk space stays in use.
+// A running backup keeps removed packs open, so their disk space stays in use.
 func TestStalledBackupEndsWithinAMinute(t *testing.T) {
 	testcluster.Run(t, testcluster.Options{Machines: 1}, func(t *testing.T, c *testcluster.Cluster) {
 		h := c.Hosts[0]

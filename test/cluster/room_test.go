@@ -58,6 +58,7 @@ func (c spaceCluster) deleteLargeValues() {
 	testutil.Must(c.t, c.client.Do(paxos.ClientRole, "DELETE /kv/large/?prefix", "").Err())
 }
 
+// A single learner stores each value twice, in a pack and its twin. So it allows a sixth of its disk for values.
 func TestStoredLimitAllowsForTwinPacks(t *testing.T) {
 	o := testcluster.Options{Nodes: testcluster.OneOfEach(), Flags: []string{"--values=disk"}}
 	runSpaceCluster(t, o, func(c spaceCluster) {

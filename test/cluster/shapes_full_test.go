@@ -11,7 +11,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestWritesSurviveTheEndOfAllProcesses(t *testing.T) {
+func TestWritesSurviveARestartOfAllProcesses(t *testing.T) {
 	runOnNodesAndMachines(t, testcluster.Options{}, func(t *testing.T, c *testcluster.Cluster) {
 		at := c.With(paxos.ClientRole)[0]
 		for name, end := range map[string]func(*testcluster.Host){

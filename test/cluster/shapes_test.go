@@ -15,6 +15,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// Fewer garbage collections make these tests faster.
 func init() { testutil.CollectRarely() }
 
 // runOnNodesAndMachines runs a test on ten nodes and on three machines.

@@ -22,6 +22,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// These tests check stale reads: they must not report an existing entry as missing, and must state their age.
+// registerWeb creates a service, a key and a session named web, and findWeb looks for them in DNS and Consul's API.
+
 // rangeWeb reads the key web with etcd's serializable read.
 func rangeWeb(ctx context.Context, at *testcluster.Host) error {
 	got, err := pb.NewKVClient(at.Etcd()).Range(ctx, &pb.RangeRequest{Key: []byte("web"), Serializable: true})
@@ -62,7 +65,7 @@ func TestRestartWithAQuorumReportsNoEntryAsMissing(t *testing.T) {
 		}
 		c.Start()
 		c.AwaitReady()
-		addWeb(t, at)
+		registerWeb(t, at)
 		for _, h := range restarted {
 			h.Kill()
 		}
@@ -91,7 +94,7 @@ func TestStaleReadsFindTheLearnerThatHasCaughtUp(t *testing.T) {
 	for _, learner := range []string{"learner1", "learner2"} { // one of them is client1's first choice
 		testcluster.Run(t, testcluster.Options{}, func(t *testing.T, c *testcluster.Cluster) {
 			at := c.Host("client1")
-			addWeb(t, at)
+			registerWeb(t, at)
 			c.Sleep(3 * time.Second)
 			for _, h := range append(c.With(paxos.AcceptorRole), at, c.Host(learner)) {
 				h.Kill()
@@ -107,7 +110,7 @@ func TestStaleReadsFindTheLearnerThatHasCaughtUp(t *testing.T) {
 func TestStaleReadsReportTheirAgeDuringAPartition(t *testing.T) {
 	runOnNodesAndMachines(t, testcluster.Options{}, func(t *testing.T, c *testcluster.Cluster) {
 		at := c.With(paxos.ClientRole)[0]
-		addWeb(t, at)
+		registerWeb(t, at)
 		c.Sleep(3 * time.Second)
 		testutil.Must(t, at.Consul("GET /v1/kv/web?stale&max_stale=1ns", "").Err())
 		c.Isolate(at, c.With(paxos.LearnerRole)[0])

@@ -17,10 +17,10 @@ import (
 )
 
 // errReportedMissing means that a read wrongly reported an existing entry as missing.
-var errReportedMissing = errors.New("web is denied")
+var errReportedMissing = errors.New("web is reported as missing")
 
-// addWeb adds a service, a key and a session that are named web.
-func addWeb(t *testing.T, at *testcluster.Host) {
+// registerWeb adds a service, a key and a session that are named web.
+func registerWeb(t *testing.T, at *testcluster.Host) {
 	testutil.Must(t, at.Consul("PUT /v1/agent/service/register", `{"Name":"web","Port":80}`).Err(),
 		at.Put("web", "web").Err(), at.Consul("PUT /v1/session/create", `{"Name":"web"}`).Err())
 }
@@ -75,7 +75,7 @@ func TestLoneSurvivorReportsNoEntryAsMissing(t *testing.T) {
 		m1.Stop() // saves a snapshot
 		m1.Start()
 		c.AwaitReady()
-		addWeb(t, m1)
+		registerWeb(t, m1)
 		for _, h := range c.Hosts {
 			h.Kill()
 		}
@@ -86,18 +86,18 @@ func TestLoneSurvivorReportsNoEntryAsMissing(t *testing.T) {
 		}
 		rest := m1.Do(paxos.ClientRole, "GET /kv/saved?consistency=stale", "")
 		if rest.Body != "v" || rest.Header.Get(client.HeaderAge) != "" {
-			t.Errorf("rescue over REST: %v, %v", rest, rest.Header)
+			t.Errorf("stale read over REST: %v, %v", rest, rest.Header)
 		}
 		request := &pb.RangeRequest{Key: []byte("saved"), Serializable: true}
 		if got, err := pb.NewKVClient(m1.Etcd()).Range(t.Context(), request); got.GetCount() != 1 {
-			t.Errorf("rescue over etcd's API: %v, %v", got, err)
+			t.Errorf("serializable read over etcd's API: %v, %v", got, err)
 		}
 		c.Start()
 		c.Within(5*time.Second, "web", func() error { return findWeb(m1) })
 	})
 }
 
-func TestDNSLeavesALearnerThatIsCutOff(t *testing.T) {
+func TestDNSFailsOverFromALearnerThatIsCutOff(t *testing.T) {
 	for _, learner := range []string{"learner1", "learner2"} { // one of them is client1's first choice
 		testcluster.Run(t, testcluster.Options{}, func(t *testing.T, c *testcluster.Cluster) {
 			at := c.Host("client1")
@@ -105,7 +105,7 @@ func TestDNSLeavesALearnerThatIsCutOff(t *testing.T) {
 			for _, h := range c.Except(at, c.Host(learner)) {
 				c.Cut(h, c.Host(learner))
 			}
-			addWeb(t, c.Host("client2"))
+			registerWeb(t, c.Host("client2"))
 			c.Within(5*time.Second, "web", func() error { return resolveWeb(at) })
 		})
 	}

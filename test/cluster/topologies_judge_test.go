@@ -13,8 +13,8 @@ import (
 	"paxos/paxos"
 )
 
-// After a cut, a leader must be elected within electedWithin election timeouts, and then keep leading for stableFor
-// more.
+// After links are cut, a leader must be elected within electedWithin election timeouts, and then keep leading for
+// stableFor more.
 const (
 	electedWithin = 4
 	stableFor     = 10
@@ -34,7 +34,7 @@ type electionVerdict struct {
 	electedAfter    time.Duration // from the cut to that election
 	firstWriteAfter time.Duration // from the cut to the first answer to a later write
 	elections       int           // elections won since the cut
-	written         int           // writes begun and acknowledged while the leader had to stay
+	written         int           // writes begun and acknowledged in the stableFor timeouts after the election
 	gap             time.Duration // the longest pause between two of these writes
 	failures        []string
 }
@@ -81,7 +81,7 @@ func judgeElections(record electionRecord, cut time.Time, connected []paxos.Node
 	return v
 }
 
-// judgeWrites checks the writes that began after the leader was settled.
+// judgeWrites checks the writes between settled, from when one proposer leads, and end.
 func (v *electionVerdict) judgeWrites(writes []timedWrite, settled, cut, end time.Time, timeout time.Duration,
 	fail func(string, ...any)) {
 	last := settled
@@ -121,13 +121,13 @@ func eventTime(e client.Event) time.Time {
 
 // The test passes handwritten records to judgeElections. An election timeout is a second, and the cut is at second 100.
 func TestJudgeElectionsDetectsBadRuns(t *testing.T) {
-	second := func(s float64) time.Time { return time.UnixMilli(int64(s * 1000)).UTC() }
+	at := func(s float64) time.Time { return time.UnixMilli(int64(s * 1000)).UTC() }
 	event := func(s float64, node paxos.NodeID, kind string) client.Event {
-		return client.Event{Time: second(s).Format("2006-01-02T15:04:05.000000Z"), Node: node, Kind: kind}
+		return client.Event{Time: at(s).Format("2006-01-02T15:04:05.000000Z"), Node: node, Kind: kind}
 	}
 	writes := func(from, to float64) (list []timedWrite) {
 		for s := from; s < to; s += 0.1 {
-			list = append(list, timedWrite{second(s), second(s + 0.05)})
+			list = append(list, timedWrite{at(s), at(s + 0.05)})
 		}
 		return list
 	}
@@ -138,9 +138,9 @@ func TestJudgeElectionsDetectsBadRuns(t *testing.T) {
 		name      string
 		record    electionRecord
 		connected []paxos.NodeID
-		wrong     string // "" for a good run
+		want      string // "" for a good run
 	}{
-		{"a good one", electionRecord{with(event(102, "p2", "elected")), writes(90, 120)}, connected, ""},
+		{"a good run", electionRecord{with(event(102, "p2", "elected")), writes(90, 120)}, connected, ""},
 		{"a duel that ends in time", electionRecord{with(event(102, "p2", "elected"),
 			event(102.5, "p2", "stepped-down"), event(102.5, "p3", "elected")), writes(90, 120)}, connected, ""},
 		{"a leader that stays", electionRecord{p1StepsDown[:1], writes(90, 120)}, []paxos.NodeID{"p1", "p2"}, ""},
@@ -149,7 +149,8 @@ func TestJudgeElectionsDetectsBadRuns(t *testing.T) {
 		{"nobody leads", electionRecord{p1StepsDown, writes(90, 120)}, connected, "nobody was elected"},
 		{"nobody leads in time", electionRecord{with(event(104.1, "p2", "elected")), writes(90, 120)}, connected,
 			"nobody was elected"},
-		{"one without a quorum leads", electionRecord{with(event(102, "p4", "elected")), writes(90, 120)}, connected,
+		{"a proposer without a quorum leads", electionRecord{with(event(102, "p4", "elected")), writes(90, 120)},
+			connected,
 			"p4 was elected, which has no quorum"},
 		{"a livelock", electionRecord{with(event(102, "p2", "elected"), event(107, "p3", "elected")),
 			writes(90, 120)}, connected, "p3 elected"},
@@ -168,9 +169,9 @@ func TestJudgeElectionsDetectsBadRuns(t *testing.T) {
 		{"a long pause", electionRecord{with(event(102, "p2", "elected")),
 			append(writes(90, 105), writes(108, 120)...)}, connected, "although somebody leads"},
 	} {
-		v := judgeElections(c.record, second(100), c.connected, "p1", time.Second)
-		if all := strings.Join(v.failures, "; "); (all == "") != (c.wrong == "") || !strings.Contains(all, c.wrong) {
-			t.Errorf("%s: judged %q, want %q", c.name, all, c.wrong)
+		v := judgeElections(c.record, at(100), c.connected, "p1", time.Second)
+		if all := strings.Join(v.failures, "; "); (all == "") != (c.want == "") || !strings.Contains(all, c.want) {
+			t.Errorf("%s: judged %q, want %q", c.name, all, c.want)
 		}
 	}
 }

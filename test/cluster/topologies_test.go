@@ -22,7 +22,8 @@ import (
 const (
 	// topologyTimeout is the election timeout of these clusters.
 	topologyTimeout = time.Second
-	// writesPerStep is how many writes are chosen before each step of a topology.
+	// writesPerStep is how many writes are chosen before each step of a topology. A topology is a pattern of broken
+	// links, which are cut in one or more steps.
 	writesPerStep = 20
 )
 
@@ -38,8 +39,8 @@ type topologyRun struct {
 // write that began after the election is acknowledged. For ten more, nobody else wins one, and writes go on. A leader
 // that keeps its quorum is never deposed.
 func TestQuorumConnectedProposerBecomesAndStaysLeader(t *testing.T) {
-	sums := newTopologySums()
-	t.Cleanup(func() { sums.save(t) })
+	results := newTopologyResults()
+	t.Cleanup(func() { results.save(t) })
 	run := func(name string, top topology.Topology, cut memnet.Link) {
 		o := tenNodes("--election-timeout=" + topologyTimeout.String())
 		o.Nodes = map[paxos.RoleName]int{
@@ -48,14 +49,14 @@ func TestQuorumConnectedProposerBecomesAndStaysLeader(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			runWithDriver(t, o, func(t *testing.T, c *driver) {
 				r := &topologyRun{driver: c, history: history.New("value-")}
-				sums.add(name, top, r.run(t, top, cut))
+				results.add(name, top, r.run(t, top, cut))
 			})
 		})
 	}
 	for _, top := range testutil.Sample(t, 3, topology.All()) {
 		run(top.Name, top, memnet.Link{Cut: true})
-		// If only data is dropped and TCP's acknowledgements pass, the acceptors keep hearing a leader that does not
-		// hear them.
+		// A "deaf" leader can send, but not receive. If only data is dropped and TCP's acknowledgements pass, the
+		// acceptors keep receiving from a leader that gets none of their replies.
 		if top.Name == "deaf-leader" || top.Name == "half-deaf-leader" {
 			run(top.Name+"-to-words", top, memnet.Link{DropsFrom: 1})
 		}
@@ -99,7 +100,7 @@ func (c *topologyRun) run(t *testing.T, top topology.Topology, fault memnet.Link
 	v = judgeElections(c.recordSoFar(), cut, connected, leader, topologyTimeout)
 	c.cluster.Sleep(time.Until(cut.Add(v.electedAfter + stableFor*topologyTimeout)))
 	c.cluster.Heal()
-	healed := c.Await(20*time.Second, "after the healing all proposers hear all acceptors", c.allProposersConnected)
+	healed := c.Await(20*time.Second, "after the healing all proposers reach all acceptors", c.allProposersConnected)
 	c.awaitWrites(writesPerStep)
 	stop()
 	load.Stop()
@@ -110,7 +111,7 @@ func (c *topologyRun) run(t *testing.T, top topology.Topology, fault memnet.Link
 	}
 	t.Logf("led by %s; %s leads after %v, the first write after %v; %d elections",
 		leader, v.winner.Node, v.electedAfter, v.firstWriteAfter, v.elections)
-	t.Logf("then %d writes, the longest gap %v; whole again after %v", v.written, v.gap, healed)
+	t.Logf("then %d writes, the longest gap %v; reconnected after %v", v.written, v.gap, healed)
 	c.CheckLog(c.history, 20*time.Second)
 	return v
 }
@@ -163,7 +164,7 @@ func (c *topologyRun) awaitStableLeader() (id paxos.NodeID) {
 // send sends one value and records the outcome.
 func (c *topologyRun) send() {
 	begun := time.Now()
-	if fate, _ := c.SendNext(c.history, "client1", "1s"); fate == history.Acknowledged {
+	if outcome, _ := c.SendNext(c.history, "client1", "1s"); outcome == history.Acknowledged {
 		c.mu.Lock()
 		c.record.writes = append(c.record.writes, timedWrite{begun, time.Now()})
 		c.mu.Unlock()

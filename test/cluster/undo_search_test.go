@@ -28,7 +28,7 @@ import (
 )
 
 // undoScenario is a store whose keys were changed by accident. The undo, paxosctl restore --prefix, runs while other
-// writers work.
+// writers work. The source is the backup, archive or old revision that it restores from.
 type undoScenario struct {
 	*driver
 	rng    *rand.Rand
@@ -44,7 +44,7 @@ func TestUndoSearch(t *testing.T) {
 	first := testutil.Seed(t)
 	for i := range uint64(testutil.Size(1, 60)) {
 		t.Run(fmt.Sprint(first+i), func(t *testing.T) {
-			runPlain(t, func(t *testing.T, c *driver) {
+			runWithoutTLS(t, func(t *testing.T, c *driver) {
 				s := &undoScenario{driver: c, rng: rand.New(rand.NewPCG(first+i, 0)),
 					leases: map[string]kv.LeaseID{}, ended: map[kv.LeaseID]bool{}}
 				s.run()
@@ -75,7 +75,7 @@ func (s *undoScenario) run() {
 	for key, lease := range s.leases {
 		now := s.getKey(key)
 		if now.Mod == 0 && !s.ended[lease] || mode == "--overwrite" && lease == 0 && now.Text() != "old" {
-			s.t.Errorf("%s is not back: %+v", key, now)
+			s.t.Errorf("%s was not restored: %+v", key, now)
 		}
 	}
 	for _, lease := range s.leases {

@@ -29,7 +29,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// undoReport is what restore --prefix prints as JSON.
+// undoReport is what an undo prints as JSON. An undo is paxosctl restore --prefix: it compares some keys with a source,
+// such as a backup, and writes their old values back into the running cluster.
 type undoReport struct {
 	Missing, Different, Equal int
 	CreatedSince              int `json:"created_since"`
@@ -83,7 +84,7 @@ var undoSources = map[string]func(*driver) string{
 	"archive": func(c *driver) string {
 		location := c.t.TempDir()
 		c.startBackupFollower(location)
-		c.awaitArchive(segmentTime)
+		c.awaitArchive(archiveDelay)
 		return fmt.Sprint(location, " --revision ", c.revision())
 	},
 	"etcd's snapshot": func(c *driver) string {
@@ -93,10 +94,10 @@ var undoSources = map[string]func(*driver) string{
 	},
 }
 
-func TestUndoComparesFirst(t *testing.T) {
+func TestUndoComparesKeysBeforeWriting(t *testing.T) {
 	for _, name := range testutil.Sample(t, 2, slices.Sorted(maps.Keys(undoSources))) {
 		t.Run(name, func(t *testing.T) {
-			runPlain(t, func(t *testing.T, c *driver) {
+			runWithoutTLS(t, func(t *testing.T, c *driver) {
 				for _, key := range []string{"a/second", "a/changed", "a/equal", "b/deleted", "a/first", "c/other"} {
 					c.mustCtl("put " + key + " old")
 				}
@@ -111,7 +112,7 @@ func TestUndoComparesFirst(t *testing.T) {
 				c.wantOutput("restore --dry-run "+both, exit.OK, "into  cluster", "a/first", "created since")
 				c.wantOutput("restore "+both, exit.Conflict, "a/changed", "--missing", "--overwrite")
 				if c.revision() != before {
-					t.Fatal("a plan has written something")
+					t.Fatal("a dry run or a refused restore has written something")
 				}
 
 				plan.Written = 3
@@ -133,15 +134,15 @@ func TestUndoComparesFirst(t *testing.T) {
 	}
 }
 
-// runPlain runs a test on three machines without TLS or users, because it calls etcd's and Consul's APIs.
-func runPlain(t *testing.T, test func(*testing.T, *driver), flags ...string) {
+// runWithoutTLS runs a test on three machines without TLS or users, because it calls etcd's and Consul's APIs.
+func runWithoutTLS(t *testing.T, test func(*testing.T, *driver), flags ...string) {
 	t.Parallel()
-	testcluster.Run(t, plainMachines(3, flags...),
+	testcluster.Run(t, machinesWithoutTLS(3, flags...),
 		func(t *testing.T, c *testcluster.Cluster) { test(t, newDriver(t, c)) })
 }
 
 func TestUndoKeepsKeysOnTheirLeases(t *testing.T) {
-	runPlain(t, func(t *testing.T, c *driver) {
+	runWithoutTLS(t, func(t *testing.T, c *driver) {
 		lease, err := c.Store().Grant(t.Context(), time.Hour)
 		c.must(err)
 		c.mustCtl("put app/held v --lease " + lease.ID.String())
@@ -163,7 +164,7 @@ func TestUndoKeepsKeysOnTheirLeases(t *testing.T) {
 		}
 
 		// Another cluster counts its leases from 1 too.
-		other := newDriver(t, c.cluster.NewCluster(plainMachines(1)))
+		other := newDriver(t, c.cluster.NewCluster(machinesWithoutTLS(1)))
 		other.awaitCtl("lease grant 1h", exit.OK, lease.ID.String())
 		other.wantUndo(backup+" --prefix app/", exit.OK, undoReport{LeaseEnded: 3})
 
@@ -173,7 +174,7 @@ func TestUndoKeepsKeysOnTheirLeases(t *testing.T) {
 }
 
 func TestUndoRestoresKeysOfEveryAPI(t *testing.T) {
-	runPlain(t, func(t *testing.T, c *driver) {
+	runWithoutTLS(t, func(t *testing.T, c *driver) {
 		m1, large := c.host("m1"), strings.Repeat("v", 1_100_000)
 		etcd := pb.NewKVClient(m1.Etcd())
 		values := map[string]string{"locks/mine": "a name like the store's own", "x/large": large, "x/\xff\x00": "\xfe"}
@@ -194,7 +195,7 @@ func TestUndoRestoresKeysOfEveryAPI(t *testing.T) {
 			for name, value := range values {
 				got, err := etcd.Range(t.Context(), &pb.RangeRequest{Key: []byte(name)})
 				if err != nil || got.Count != 1 || string(got.Kvs[0].Value) != value {
-					t.Errorf("after %s, %q is not back: %v", line, name, err)
+					t.Errorf("after %s, %q was not restored: %v", line, name, err)
 				}
 			}
 			c.must(m1.Consul("GET /v1/kv/x/flagged", "").Want(http.StatusOK, `"Flags":42`))
@@ -213,7 +214,7 @@ func TestUndoRestoresKeysOfEveryAPI(t *testing.T) {
 }
 
 func TestUndoLetsAConcurrentWriterWin(t *testing.T) {
-	runPlain(t, func(t *testing.T, c *driver) {
+	runWithoutTLS(t, func(t *testing.T, c *driver) {
 		for _, key := range []string{"k/changed", "k/created", "k/flickered", "k/quiet"} {
 			c.mustCtl("put " + key + " old")
 		}
@@ -243,6 +244,7 @@ func TestUndoLetsAConcurrentWriterWin(t *testing.T) {
 	})
 }
 
+// keyRequests returns how many requests to /kv a host has served.
 func keyRequests(h *testcluster.Host) (n int) {
 	counter := regexp.MustCompile(`(?m)^paxos_http_requests_total\{.*route="/kv/\*key".*\} (\d+)$`)
 	for _, line := range counter.FindAllStringSubmatch(h.Do(paxos.ClientRole, "GET /metrics", "").Body, -1) {
@@ -253,7 +255,7 @@ func keyRequests(h *testcluster.Host) (n int) {
 }
 
 func TestUndoFromTheHistoryOutlivesItsOwnCompaction(t *testing.T) {
-	runPlain(t, func(t *testing.T, c *driver) {
+	runWithoutTLS(t, func(t *testing.T, c *driver) {
 		const keys = 2500
 		for first := 0; first < keys; first += 500 {
 			var txn client.Txn
@@ -287,16 +289,16 @@ func TestUndoCountsALostValueAsMissing(t *testing.T) {
 }
 
 func TestChangesNameTheirAuthor(t *testing.T) {
-	runClosed(t, 3, func(t *testing.T, c *driver) {
+	runClosedCluster(t, 3, func(t *testing.T, c *driver) {
 		c.start()
 		c.mustCtl("init")
-		location, app, m1 := t.TempDir(), c.addApp(), c.host("m1")
+		location, app, m1 := t.TempDir(), c.addAppUser(), c.host("m1")
 		c.startBackupFollower(location)
-		c.awaitArchive(segmentTime)
+		c.awaitArchive(archiveDelay)
 		c.mustCtl("put app/k v")
 		c.must(m1.Do(paxos.ClientRole, "PUT /kv/app/k?ttl=2s", "v", app).Err())
 		c.cluster.Sleep(5 * time.Second)
-		c.awaitArchive(segmentTime)
+		c.awaitArchive(archiveDelay)
 		for _, source := range []string{location, ""} {
 			var changes []backup.Change
 			c.must(json.Unmarshal([]byte(c.mustCtl("backup changes -o json --prefix "+source+" app/")), &changes))

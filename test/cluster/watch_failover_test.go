@@ -21,26 +21,26 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// writeLedger records the acknowledged writes: the key and the value of every revision after first.
-type writeLedger struct {
-	first  uint64
-	writes []string
-	filled atomic.Int64
+// writeLog records the acknowledged writes: the key and the value of every revision after first.
+type writeLog struct {
+	first    uint64
+	writes   []string
+	recorded atomic.Int64
 }
 
 // write records an acknowledged write. Each write has its own revision.
-func (l *writeLedger) write(t *testing.T, revision paxos.Number, key, value string) {
+func (l *writeLog) write(t *testing.T, revision paxos.Number, key, value string) {
 	n := int(uint64(revision) - l.first - 1)
 	if n < 0 || n >= len(l.writes) || l.writes[n] != "" {
 		t.Errorf("%s=%s was acknowledged at revision %d, which is another write's", key, value, revision)
 		return
 	}
 	l.writes[n] = key + "=" + value
-	l.filled.Add(1)
+	l.recorded.Add(1)
 }
 
 // writeKeys performs as many writes as l has room for, concurrently and through all client services.
-func (c *driver) writeKeys(l *writeLedger, writers int) *sync.WaitGroup {
+func (c *driver) writeKeys(l *writeLog, writers int) *sync.WaitGroup {
 	var wg sync.WaitGroup
 	var next atomic.Int64
 	for i, to := range c.Stores(writers) {
@@ -80,14 +80,15 @@ func (w *watchChecker) recordLearner(by paxos.NodeID) {
 func (w *watchChecker) recordChange(t *testing.T, c client.Changes) {
 	expected := w.first + 1 + uint64(len(w.events))
 	if uint64(c.Revision) != expected || len(c.Events) != 1 || c.Events[0].Mod != c.Revision {
-		t.Errorf("%s: revision %d with %d events came where %d was due", w.name, c.Revision, len(c.Events), expected)
+		t.Errorf("%s: got revision %d with %d events, want revision %d with one event", w.name, c.Revision,
+			len(c.Events), expected)
 	}
 	w.events = append(w.events, c.Events[0].Key+"="+c.Events[0].Text())
 	w.count.Store(int64(len(w.events)))
 }
 
 // check compares the events with the writes.
-func (w *watchChecker) check(t *testing.T, l *writeLedger) {
+func (w *watchChecker) check(t *testing.T, l *writeLog) {
 	t.Helper()
 	if len(w.events) != len(l.writes) {
 		t.Errorf("%s: %d events were reported for %d writes", w.name, len(w.events), len(l.writes))
@@ -169,7 +170,7 @@ func TestAWatchOutlivesItsLearners(t *testing.T) {
 		defer cancel()
 		state, err := c.Store().Page(ctx, client.Prefix(""), "")
 		c.must(err)
-		l := &writeLedger{first: uint64(state.Revision), writes: make([]string, total)}
+		l := &writeLog{first: uint64(state.Revision), writes: make([]string, total)}
 		overHTTP := &watchChecker{name: "/watch at client1", first: l.first}
 		library := &watchChecker{name: "the Go client at both services", first: l.first}
 		direct := &watchChecker{name: "the Go client at the learners themselves", first: l.first}
@@ -180,17 +181,17 @@ func TestAWatchOutlivesItsLearners(t *testing.T) {
 		watching.Go(func() { direct.watchWithClient(ctx, t, c.Store(c.IDs(paxos.LearnerRole)...), total) })
 		writing := c.writeKeys(l, 64)
 		for n := range 2 {
-			mark := int64(total * (n + 1) / 3)
-			c.Within(time.Minute, fmt.Sprintf("event %d has come", mark), func() bool {
-				return overHTTP.count.Load() >= mark && l.filled.Load() >= mark
+			threshold := int64(total * (n + 1) / 3)
+			c.Within(time.Minute, fmt.Sprintf("event %d has come", threshold), func() bool {
+				return overHTTP.count.Load() >= threshold && l.recorded.Load() >= threshold
 			})
 			victim := *overHTTP.learner.Load()
-			written, received := l.filled.Load(), overHTTP.count.Load()
+			written, received := l.recorded.Load(), overHTTP.count.Load()
 			c.kill(victim)
 			t.Logf("%s killed, after %d writes and %d events", victim, written, received)
 			c.Within(2*time.Second, "the watch and the writes go on without it", func() bool {
 				return overHTTP.count.Load() > received+int64(total/20) &&
-					l.filled.Load() > written+int64(total/20) && *overHTTP.learner.Load() != victim
+					l.recorded.Load() > written+int64(total/20) && *overHTTP.learner.Load() != victim
 			})
 			c.start(victim)
 			c.Within(10*time.Second, "it serves again", func() bool {
@@ -199,7 +200,7 @@ func TestAWatchOutlivesItsLearners(t *testing.T) {
 			})
 		}
 		writing.Wait()
-		c.Within(10*time.Second, "all is told", func() bool {
+		c.Within(10*time.Second, "all events have arrived", func() bool {
 			return min(overHTTP.count.Load(), library.count.Load(), direct.count.Load()) == int64(total) || t.Failed()
 		})
 		if t.Failed() {

@@ -11,12 +11,13 @@ import (
 	"paxos/test/support/testcluster"
 )
 
+// cut says whether packets to the host ("in") or from it ("out") are dropped.
 func TestWatchesEndAtAHostThatIsCutOff(t *testing.T) {
 	for _, cut := range []string{"in", "out", "in and out"} {
 		t.Run(cut, func(t *testing.T) {
 			runOnNodesAndMachines(t, testcluster.Options{}, func(t *testing.T, c *testcluster.Cluster) {
 				h := c.With(paxos.ClientRole)[0]
-				ends := openWaits(t, c, h)
+				ends := startBlockingCalls(t, c, h)
 				for _, other := range c.Except(h) {
 					if cut != "out" {
 						c.Cut(other, h)
@@ -40,7 +41,7 @@ func TestWatchesEndAtAHostThatIsCutOff(t *testing.T) {
 
 func TestWatchesOutliveALeaderAndEachLearner(t *testing.T) {
 	testcluster.Run(t, testcluster.Options{}, func(t *testing.T, c *testcluster.Cluster) {
-		ends := openWaits(t, c, c.With(paxos.ClientRole)[0])
+		ends := startBlockingCalls(t, c, c.With(paxos.ClientRole)[0])
 		for _, h := range append(c.With(paxos.LearnerRole), c.Leader()) {
 			h.PowerOff()
 			c.Sleep(5 * time.Second)

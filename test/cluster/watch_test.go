@@ -16,9 +16,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// openWaits opens a watch or wait of each kind at a host, for keys that do not change. A channel reports how each
-// ended.
-func openWaits(t *testing.T, c *testcluster.Cluster, h *testcluster.Host) map[string]chan string {
+// startBlockingCalls starts a watch or blocking request of each kind at a host, for keys that do not change. For each
+// it returns a channel that receives the response when the call ends.
+func startBlockingCalls(t *testing.T, c *testcluster.Cluster, h *testcluster.Host) map[string]chan string {
 	var second client.Placed
 	testutil.Must(t, h.Do(paxos.ClientRole, "POST /lock/l", `{"ttl":"1h"}`).Err())
 	queued := h.Do(paxos.ClientRole, "POST /lock/l?queue", `{"ttl":"1h"}`, "Prefer: respond-async")
@@ -69,7 +69,7 @@ func resumeWatches(t *testing.T, c *testcluster.Cluster, fault func(*testcluster
 	ctx, cancel := context.WithTimeout(t.Context(), 6*time.Second) // 5 s after the fault
 	defer cancel()
 	var running sync.WaitGroup
-	var got [3]string // one per watcher; together they must not move back to the first machine
+	var got [3]string // the values that each of the three watchers received; none may reconnect to the first machine
 	for i := range 2 {
 		running.Go(func() {
 			for changes := range all.Watch(ctx, client.Prefix(""), client.WatchFrom(leader.Token())) {
