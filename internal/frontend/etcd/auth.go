@@ -34,6 +34,7 @@ func (s *authService) change(ctx context.Context, command any) (*pb.ResponseHead
 	return s.header(result.Revision), err
 }
 
+// read asks a learner about users or roles.
 func (s *authService) read(ctx context.Context, kind query.Kind, name string) (query.Answer, error) {
 	return s.askLearner(ctx, flat.Linearizable, &query.Query{Kind: kind, Name: name})
 }
@@ -174,6 +175,7 @@ func (s *authService) RoleGet(ctx context.Context, r *pb.AuthRoleGetRequest) (*p
 	}
 	out := &pb.AuthRoleGetResponse{Header: s.header(a.Revision)}
 	for _, p := range a.Permissions {
+		// FlatNames converts stored keys to the keys that etcd's clients use.
 		names := kv.FlatNames(p.Span)
 		out.Perm = append(out.Perm, &authpb.Permission{PermType: authpb.Permission_Type(p.Access - accessOffset),
 			Key: []byte(names.Key), RangeEnd: []byte(names.End)})

@@ -43,23 +43,24 @@ func TestAuthEnforcesRightsWithEtcdsErrors(t *testing.T) {
 	login := func(name, password string) (*pb.AuthenticateResponse, error) {
 		return auth.Authenticate(m.ctx, &pb.AuthenticateRequest{Name: name, Password: password})
 	}
-	with := func(token string) context.Context { return metadata.AppendToOutgoingContext(m.ctx, "token", token) }
+	withToken := func(token string) context.Context { return metadata.AppendToOutgoingContext(m.ctx, "token", token) }
 	put := func(ctx context.Context, key string) error {
 		return errorOf(m.Put(ctx, &pb.PutRequest{Key: []byte(key)}))
 	}
 	loginBeforeEnable, enableWithoutRoot := errorOf(login("ann", "secret")),
 		errorOf(auth.AuthEnable(m.ctx, &pb.AuthEnableRequest{}))
-	before := m.watch(m.ctx)
-	before.create(&pb.WatchCreateRequest{RangeEnd: []byte{0}})
+	anonymousWatch := m.watch(m.ctx)
+	anonymousWatch.create(&pb.WatchCreateRequest{RangeEnd: []byte{0}})
 	enableUsers(m.ctx, auth)
 	token := must(login("ann", "secret")).Token
-	ann, root, maintenance := with(token), with(must(login("root", "secret")).Token), pb.NewMaintenanceClient(m.conn)
+	ann, root := withToken(token), withToken(must(login("root", "secret")).Token)
+	maintenance := pb.NewMaintenanceClient(m.conn)
 	for i, c := range [][2]error{
 		{loginBeforeEnable, rpctypes.ErrGRPCAuthNotEnabled},
 		{enableWithoutRoot, rpctypes.ErrGRPCRootUserNotExist},
 		{errorOf(login("ann", "wrong")), rpctypes.ErrGRPCAuthFailed},
 		{put(m.ctx, "locks/a"), rpctypes.ErrGRPCUserEmpty},
-		{put(with("forged"), "locks/a"), rpctypes.ErrGRPCInvalidAuthToken},
+		{put(withToken("forged"), "locks/a"), rpctypes.ErrGRPCInvalidAuthToken},
 		{put(ann, "locks/a"), nil},
 		{put(ann, "other"), rpctypes.ErrGRPCPermissionDenied},
 		{errorOf(m.Range(ann, allKeysRequest())), rpctypes.ErrGRPCPermissionDenied},
@@ -72,12 +73,13 @@ func TestAuthEnforcesRightsWithEtcdsErrors(t *testing.T) {
 			t.Errorf("case %d: %v, want %v", i, c[0], c[1])
 		}
 	}
-	if r, err := before.Recv(); status.Code(err) != codes.Unavailable {
+	if r, err := anonymousWatch.Recv(); status.Code(err) != codes.Unavailable {
 		t.Errorf("an anonymous watch is still open: %v, %v", r, err)
 	}
 	if p := must(auth.RoleGet(ann, &pb.AuthRoleGetRequest{Role: "ann"})).Perm[0]; string(p.RangeEnd) != "locks0" {
-		t.Error(p)
+		t.Errorf("permission = %v, want the range end locks0", p)
 	}
+	// Watch responses are written as "WATCHID@REVISION flags". A refusal has the id -1.
 	w := m.watch(ann)
 	w.expect(w.create(&pb.WatchCreateRequest{Key: []byte("other")}),
 		"-1@2 created canceled "+rpctypes.ErrGRPCPermissionDenied.Error())
@@ -93,11 +95,11 @@ func TestAuthEnforcesRightsWithEtcdsErrors(t *testing.T) {
 	w.expect(w.next(), "0@3 canceled")
 	must(auth.UserChangePassword(root, &pb.AuthUserChangePasswordRequest{Name: "ann", Password: "other"}))
 	if err := put(ann, "locks/a"); !errors.Is(err, rpctypes.ErrGRPCInvalidAuthToken) {
-		t.Errorf("an old token: %v", err)
+		t.Errorf("put with an old token = %v, want ErrGRPCInvalidAuthToken", err)
 	}
 	_ = w.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{}}) // the stream may have ended already
 	if r, err := w.Recv(); status.Code(err) != codes.Unavailable {
-		t.Errorf("a stream with an old token is not opened anew: %v, %v", r, err)
+		t.Errorf("a stream with an old token got %v, %v; want Unavailable, so that the client reopens it", r, err)
 	}
 }
 
@@ -112,22 +114,22 @@ func TestCertificatesIdentifyUsersAndTLSIsRequired(t *testing.T) {
 		}
 		s.Identity = must(tlsnet.Open(s.Settings.TLS.Files, s.Settings.Owner(), func(err error) { t.Error(err) }))
 	})
-	as := func(own ...tls.Certificate) *grpc.ClientConn {
+	dialAs := func(own ...tls.Certificate) *grpc.ClientConn {
 		return m.dial(grpc.WithTransportCredentials(credentials.NewTLS(a.Client(own...))))
 	}
 	if _, err := m.Range(m.ctx, allKeysRequest()); status.Code(err) != codes.Unavailable {
-		t.Errorf("gRPC without TLS: %v", err)
+		t.Errorf("gRPC without TLS = %v, want Unavailable", err)
 	}
 	if code, body := m.request("GET", "/version", ""); code != http.StatusBadRequest || !strings.Contains(body, "TLS") {
-		t.Errorf("HTTP without TLS: %d %s", code, body)
+		t.Errorf("HTTP without TLS = %d %s, want 400 with a hint about TLS", code, body)
 	}
-	enableUsers(m.ctx, pb.NewAuthClient(as()))
-	ann := pb.NewKVClient(as(a.User(t, "ann")))
+	enableUsers(m.ctx, pb.NewAuthClient(dialAs()))
+	ann := pb.NewKVClient(dialAs(a.User(t, "ann")))
 	must(ann.Put(m.ctx, &pb.PutRequest{Key: []byte("locks/a")}))
 	if _, err := ann.Range(m.ctx, allKeysRequest()); !errors.Is(err, rpctypes.ErrGRPCPermissionDenied) {
 		t.Error(err)
 	}
-	must(pb.NewKVClient(as(a.Operator(t, "olga"))).Range(m.ctx, allKeysRequest()))
+	must(pb.NewKVClient(dialAs(a.Operator(t, "olga"))).Range(m.ctx, allKeysRequest()))
 	browser := &http.Transport{TLSClientConfig: a.Client(a.User(t, "ann")), ForceAttemptHTTP2: true}
 	defer browser.CloseIdleConnections()
 	answer := must((&http.Client{Transport: browser}).Post("https://"+m.address+"/v3/kv/range", "",

@@ -21,11 +21,11 @@ func TestOversizedAnswerIsRefusedWithAHintToPage(t *testing.T) {
 	}
 	m.Store.Writes.Budget.Fit(budget.Limits{Memory: 4 << 20})
 	if _, err := m.Range(m.ctx, allKeysRequest()); !strings.Contains(fmt.Sprint(err), "in pages") {
-		t.Errorf("gRPC: %v", err)
+		t.Errorf("Range = %v, want a hint to read in pages", err)
 	}
 	code, answer := m.request("POST", "/v3/kv/range", `{"key":"MA==","range_end":"NQ=="}`)
 	if code != 400 || !strings.Contains(answer, "in pages") {
-		t.Errorf("the gateway: %d %.200s", code, answer)
+		t.Errorf("range through the gateway = %d %.200s, want 400 with a hint to read in pages", code, answer)
 	}
 	must(m.Range(m.ctx, &pb.RangeRequest{Key: []byte("0"), RangeEnd: []byte("z"), Limit: 5}))
 	for stream, keys := must(m.RangeStream(m.ctx, allKeysRequest())), 0; keys < 10; {
@@ -50,7 +50,7 @@ func TestLargeCallsWaitForRoomAndSmallOnesDoNot(t *testing.T) {
 			t.Error(code, answer)
 		}
 	})
-	testutil.Until(t, "all four wait", func() bool { return blocker.Account.Status().Waiters == 4 })
+	testutil.Until(t, "four calls wait", func() bool { return blocker.Account.Status().Waiters == 4 })
 	revision := m.put("small", "v")
 	must(m.Range(m.ctx, &pb.RangeRequest{Key: []byte("small"), RangeEnd: []byte("t")}))
 	blocker.Release()
@@ -60,6 +60,8 @@ func TestLargeCallsWaitForRoomAndSmallOnesDoNot(t *testing.T) {
 	testutil.Until(t, "all memory is released", func() bool { return blocker.Account.Status().Held == 0 })
 }
 
+// The budget's account for open calls is exhausted. A connection may still renew leases and make one unary call, but
+// may not open a watch.
 func TestConnectionKeepsRoomForACallAndForRenewals(t *testing.T) {
 	m := newMember(t)
 	leases := pb.NewLeaseClient(m.conn)
@@ -69,7 +71,7 @@ func TestConnectionKeepsRoomForACallAndForRenewals(t *testing.T) {
 	testutil.Must(t, renewals.Send(&pb.LeaseKeepAliveRequest{ID: id}), errorOf(renewals.Recv()))
 	m.put("k", "v")
 	if _, err := m.watch(m.ctx).Recv(); !strings.Contains(fmt.Sprint(err), "too many requests") {
-		t.Errorf("a new watch: %v", err)
+		t.Errorf("a new watch got %v, want too many requests", err)
 	}
 }
 

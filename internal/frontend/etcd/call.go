@@ -21,19 +21,25 @@ import (
 
 // budgetedCall is a gRPC call that reserves its memory from the node's budget. Without it, grpc-go reads every request
 // at once, and queues one answer for each call whether the client reads or not.
+//
+// A call makes two kinds of reservations: one for being open, and, through its ticket, those for a large request or
+// answer. The gateway is etcd's JSON API, which forwards HTTP requests to the gRPC server within this process.
 type budgetedCall struct {
 	grpc.ServerStream
-	server      *Server
-	method      *method
-	conn        *connection
-	gateway     *gatewayRequest // nil unless the call comes from the gateway
-	caller      string          // the connection's remote address
-	ticket      budget.Ticket
-	link        budget.Link
-	reservation budget.Hold
-	isFirst     bool // this call uses the connection's own reservation (connection.hasCall)
-	queued      int  // bytes of small messages that may not be sent yet
-	extra       int  // bytes that may be queued beyond queuedBytes
+	server  *Server
+	method  *method
+	conn    *connection
+	gateway *gatewayRequest // nil unless the call comes from the gateway
+	caller  string          // the connection's remote address
+	// ticket reserves the memory of large requests and answers.
+	ticket budget.Ticket
+	// link reports the progress of a transfer, so that the budget can abort a stalled one.
+	link budget.Link
+	// reservation is the memory of the open call itself.
+	reservation     budget.Hold
+	usesConnMemory  bool // the call needs no reservation, because each connection has paid for one call
+	queued          int  // bytes of small messages that may not be sent yet
+	extraQueueBytes int  // bytes that may be queued beyond queuedBytes
 }
 
 const (
@@ -55,12 +61,12 @@ func (s *Server) openCall(ctx context.Context, m *method, stream grpc.ServerStre
 	} else if deadline, has := ctx.Deadline(); has {
 		maxWait = time.Until(deadline) / 10 * 9 // leave time to send the error
 	}
-	from, bytes := c.conn.peer, int64(budget.CallBytes)
-	if from != nil {
-		c.caller, c.link.Cut = c.conn.peer.Address, c.conn.cut
+	peer, bytes := c.conn.peer, int64(budget.CallBytes)
+	if peer != nil {
+		c.caller, c.link.Cut = c.conn.peer.Address, c.conn.abort
 		c.ticket = b.Ticket(ctx, c.caller, &c.link, maxWait)
 	} else if c.gateway = s.gatewayRequestOf(ctx); c.gateway != nil {
-		c.caller, from, bytes = c.gateway.caller, c.gateway.peer, bytes+gatewayCallBytes
+		c.caller, peer, bytes = c.gateway.caller, c.gateway.peer, bytes+gatewayCallBytes
 		c.ticket = b.Ticket(ctx, c.caller, c.gateway.link, min(maxWait, c.gateway.maxWait))
 		c.ticket.Copies = gatewayCopies
 	} else {
@@ -70,10 +76,11 @@ func (s *Server) openCall(ctx context.Context, m *method, stream grpc.ServerStre
 	if m.ServerStreams {
 		c.reservation.Link, bytes = c.ticket.Hold.Link, bytes+queuedBytes
 	}
-	isServed := m.urgent || !from.IsSurplus() || m.StreamName == "Authenticate" // a renewal may need a login
-	c.isFirst = isServed && !m.ServerStreams && c.conn.hasCall.CompareAndSwap(false, true)
+	// A surplus connection was accepted beyond the budget. It may only probe, renew leases, and log in for that.
+	mayServe := m.urgent || !peer.IsSurplus() || m.StreamName == "Authenticate"
+	c.usesConnMemory = mayServe && !m.ServerStreams && c.conn.hasCall.CompareAndSwap(false, true)
 	switch {
-	case c.isFirst, isServed && b.TryOpen(&c.reservation, bytes):
+	case c.usesConnMemory, mayServe && b.TryOpen(&c.reservation, bytes):
 		return c, nil
 	case m.ClientStreams:
 		return nil, asUnavailable(rpctypes.ErrGRPCRequestTooManyRequests)
@@ -82,7 +89,7 @@ func (s *Server) openCall(ctx context.Context, m *method, stream grpc.ServerStre
 }
 
 func (c *budgetedCall) close() {
-	if c.isFirst {
+	if c.usesConnMemory {
 		c.conn.hasCall.Store(false)
 	} else {
 		c.reservation.Release()
@@ -94,23 +101,23 @@ func (c *budgetedCall) close() {
 	}
 }
 
-// widenQueue lets a stream queue one small message for each of its watchers, while half of the budget is free. A full
-// queue costs a write to the socket, which would otherwise carry the events of only 40 watchers.
+// widenQueue lets a watch stream queue one small message for each of its watchers, while half of the budget is free.
+// Each time the queue is full costs a write to the socket, which would otherwise carry the events of only 40 watchers.
 func (c *budgetedCall) widenQueue(watchers int) {
 	const watcherBytes, maxExtra = 2 * messageBytes, 256 << 10 // grpc-go itself queues about this much
-	if c.gateway != nil || c.extra >= maxExtra || watchers*watcherBytes <= queuedBytes+c.extra {
+	if c.gateway != nil || c.extraQueueBytes >= maxExtra || watchers*watcherBytes <= queuedBytes+c.extraQueueBytes {
 		return
 	}
 	if capacity, free := c.reservation.Account.Room(); free > capacity/2 && c.reservation.Try(queuedBytes) {
-		c.extra += queuedBytes
+		c.extraQueueBytes += queuedBytes
 	}
 }
 
 // Context implements grpc.ServerStream.
 func (c *budgetedCall) Context() context.Context { return &c.ticket }
 
-// reserveForParts lowers the memory that a call reserves for a large answer. Use it if the answer is an itemEncoder, so
-// that only a few parts are encoded at a time.
+// reserveForParts lowers the memory that a call reserves for copies of a large answer. Use it if the answer is an
+// itemEncoder (parts.go), which is encoded only a few parts at a time.
 func reserveForParts(ctx context.Context) {
 	if t := budget.TicketOf(ctx); t.Copies == nil {
 		t.Copies = func(size int64) int64 { return min(size, 2*partBytes+size/256) }
@@ -145,7 +152,8 @@ func (c *budgetedCall) RecvMsg(v any) error {
 	}
 	t := &c.ticket
 	if c.method.ClientStreams { // the call's own ticket belongs to the goroutine that sends
-		t = new(c.server.store.Writes.Budget.Ticket(t.Context, c.caller, &budget.Link{Cut: c.conn.cut}, budget.Forever))
+		t = new(c.server.store.Writes.Budget.Ticket(t.Context, c.caller, &budget.Link{Cut: c.conn.abort},
+			budget.Forever))
 		defer t.Release()
 	}
 	data, err := c.readMessage(t, in, size)
@@ -218,8 +226,8 @@ func (l requestLimits) decompress(t *budget.Ticket, name string, data mem.Buffer
 // the answer, SendMsg returns only after the message is sent.
 func (c *budgetedCall) SendMsg(v any) error {
 	var encoded []byte
-	list, isList := v.(itemEncoder)
-	if !isList {
+	items, hasItems := v.(itemEncoder)
+	if !hasItems {
 		m := v.(proto.Message)
 		size := proto.Size(m)
 		if err := c.reserveResult(int64(size)); err != nil {
@@ -234,15 +242,15 @@ func (c *budgetedCall) SendMsg(v any) error {
 	if c.gateway != nil {
 		c.gateway.sent++
 	}
-	switch held := c.ticket.HasAnswer(); {
-	case held && isList:
-		return c.sendParts(list)
-	case held:
+	switch reserved := c.ticket.HasAnswer(); {
+	case reserved && hasItems:
+		return c.sendParts(items)
+	case reserved:
 		return c.sendParts(encodedMessage(encoded))
-	case isList:
-		encoded = encodeAll(list)
+	case hasItems:
+		encoded = encodeAll(items)
 	}
-	if c.queued += messageBytes + len(encoded); c.queued > queuedBytes+c.extra && len(encoded) > 0 {
+	if c.queued += messageBytes + len(encoded); c.queued > queuedBytes+c.extraQueueBytes && len(encoded) > 0 {
 		return c.sendParts(encodedMessage(encoded))
 	}
 	return c.ServerStream.SendMsg(mem.BufferSlice{mem.SliceBuffer(encoded)})
@@ -262,11 +270,11 @@ func (c *budgetedCall) reserveResult(size int64) error {
 }
 
 // sendParts sends a message, and waits until grpc-go has written and freed all of it.
-func (c *budgetedCall) sendParts(list itemEncoder) error {
+func (c *budgetedCall) sendParts(items itemEncoder) error {
 	c.queued = 0
 	c.link.Begin()
 	defer c.link.End()
-	parts, freed := splitMessage(list, &c.link)
+	parts, freed := splitMessage(items, &c.link)
 	if err := c.ServerStream.SendMsg(parts); err != nil {
 		return err
 	}

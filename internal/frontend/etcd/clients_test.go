@@ -46,6 +46,7 @@ func newSecureMember(t *testing.T) (*member, *tls.Config) {
 	}), a.Client()
 }
 
+// Watch responses are written as "WATCHID@REVISION events" (see watchClient.next).
 func TestClientThatOffersBothProtocolsGetsGRPCAndJSON(t *testing.T) {
 	m, config := newSecureMember(t)
 	config.NextProtos = []string{"http/1.1", "h2"}
@@ -62,7 +63,7 @@ func TestClientThatOffersBothProtocolsGetsGRPCAndJSON(t *testing.T) {
 	defer answer.Body.Close()
 	if line := must(bufio.NewReader(answer.Body).ReadString('\n')); answer.ProtoMajor != 2 ||
 		!strings.Contains(line, "created") {
-		t.Errorf("%s: %s", answer.Proto, line)
+		t.Errorf("JSON watch = %s %s, want a created response over HTTP/2", answer.Proto, line)
 	}
 }
 
@@ -90,7 +91,7 @@ func TestCompressedCallIsAnswered(t *testing.T) {
 	m := newMember(t)
 	must(m.Put(m.ctx, &pb.PutRequest{Key: []byte("k"), Value: make([]byte, 1<<20)}, grpc.UseCompressor("gzip")))
 	if got := must(m.Range(m.ctx, allKeysRequest(), grpc.UseCompressor("gzip"))); len(got.Kvs[0].Value) != 1<<20 {
-		t.Errorf("%d bytes", len(got.Kvs[0].Value))
+		t.Errorf("the value has %d bytes, want 1 MiB", len(got.Kvs[0].Value))
 	}
 }
 
@@ -132,7 +133,7 @@ func TestHealthChecksHaveEtcdsNames(t *testing.T) {
 		"/readyz/other":                     "404 ",
 	} {
 		if code, body := m.request("GET", path, ""); !strings.HasPrefix(fmt.Sprint(code, " ", body), want) {
-			t.Errorf("%s: %d %q", path, code, body)
+			t.Errorf("GET %s = %d %q, want the prefix %q", path, code, body, want)
 		}
 	}
 }
@@ -143,7 +144,7 @@ func TestLeaseIDsAreLargeAndDifferAmongClusters(t *testing.T) {
 		return must(pb.NewLeaseClient(m.conn).LeaseGrant(m.ctx, &pb.LeaseGrantRequest{TTL: 60})).ID
 	}
 	if a, b := grant(), grant(); a == b || min(a, b) < 1<<62 {
-		t.Error(a, b)
+		t.Errorf("first lease ids = %d and %d, want different ids of at least 2^62", a, b)
 	}
 }
 
@@ -177,7 +178,7 @@ func TestGrantAvoidsAnIDThatACallerHasChosen(t *testing.T) {
 	}
 }
 
-func TestMemberThatIsAwayIsListedUntilRemoved(t *testing.T) {
+func TestStoppedMemberIsListedUntilRemoved(t *testing.T) {
 	m := newMember(t)
 	before := m.Now.Load()
 	now := *before
@@ -188,18 +189,18 @@ func TestMemberThatIsAwayIsListedUntilRemoved(t *testing.T) {
 	list := must(cluster.MemberList(m.ctx, &pb.MemberListRequest{})).Members
 	if leader := must(pb.NewMaintenanceClient(m.conn).Status(m.ctx, &pb.StatusRequest{})).Leader; len(list) != 2 ||
 		leader != list[1].ID {
-		t.Fatalf("%v, led by %d", list, leader)
+		t.Fatalf("members = %v with the leader %d, want two, led by the running one", list, leader)
 	}
 	remove := func(ctx context.Context, id uint64) (*pb.MemberRemoveResponse, error) {
 		return cluster.MemberRemove(ctx, &pb.MemberRemoveRequest{ID: id})
 	}
 	if _, err := remove(m.ctx, list[1].ID); status.Code(err) != codes.Unimplemented {
-		t.Errorf("a member that runs: %v", err)
+		t.Errorf("removing a running member = %v, want Unimplemented", err)
 	}
 	if left := must(remove(m.ctx, list[0].ID)).Members; len(left) != 1 {
-		t.Error(left)
+		t.Errorf("members after the removal = %v, want one", left)
 	}
 	if _, err := remove(m.ctx, list[0].ID); !errors.Is(err, rpctypes.ErrGRPCMemberNotFound) {
-		t.Errorf("once more: %v", err)
+		t.Errorf("removing the member again = %v, want ErrGRPCMemberNotFound", err)
 	}
 }

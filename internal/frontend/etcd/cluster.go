@@ -12,6 +12,8 @@ import (
 	"paxos/internal/store/flat"
 )
 
+// clusterService implements etcd's Cluster service. Its members are the client services that offer etcd's API. A member
+// is Away while it is not running.
 type clusterService struct {
 	*Server
 	pb.UnimplementedClusterServer

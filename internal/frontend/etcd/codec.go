@@ -16,7 +16,7 @@ import (
 type codec struct {
 	encoding.CodecV2
 	limits requestLimits
-	meters *meters
+	meters *meters // counts the bytes that are sent and received
 }
 
 func newCodec(limits requestLimits, m *meters) codec {

@@ -19,12 +19,12 @@ import (
 func TestCertificateOfAnUnknownUserGetsStatusButNoKeys(t *testing.T) {
 	a := authority.New(t)
 	m := newMemberWithOwnTLS(t, a, true)
-	as := func(name string) *grpc.ClientConn {
+	dialAs := func(name string) *grpc.ClientConn {
 		return m.dial(grpc.WithTransportCredentials(credentials.NewTLS(a.Client(a.User(t, name)))))
 	}
-	enableUsers(m.ctx, pb.NewAuthClient(as("root")))
+	enableUsers(m.ctx, pb.NewAuthClient(dialAs("root")))
 	for _, name := range []string{"kube-etcd-healthcheck-client", ""} {
-		conn := as(name)
+		conn := dialAs(name)
 		maintenance, keys := pb.NewMaintenanceClient(conn), pb.NewKVClient(conn)
 		testutil.Must(t, errorOf(maintenance.Status(m.ctx, nil)), errorOf(maintenance.Alarm(m.ctx, nil)),
 			errorOf(pb.NewClusterClient(conn).MemberList(m.ctx, &pb.MemberListRequest{Linearizable: true})),
@@ -37,7 +37,7 @@ func TestCertificateOfAnUnknownUserGetsStatusButNoKeys(t *testing.T) {
 			errorOf(must(maintenance.Snapshot(m.ctx, nil)).Recv()),
 		} {
 			if !errors.Is(err, rpctypes.ErrGRPCPermissionDenied) {
-				t.Errorf("call %d of %q: %v", i, name, err)
+				t.Errorf("call %d as %q = %v, want permission denied", i, name, err)
 			}
 		}
 	}
@@ -68,12 +68,13 @@ func TestCallsThatTheClientEndsCountAsCanceled(t *testing.T) {
 		cancel()
 		for _, line := range await(`grpc_server_handled_total\{grpc_code="(\w+)"`) {
 			if line[1] != "Canceled" {
-				t.Error(line[0])
+				t.Errorf("metric = %s, want the code Canceled", line[0])
 			}
 		}
 	}
 }
 
+// 9 is not a valid number of a comparison's result or target.
 func TestUnknownComparisonsEvaluateAsInEtcd(t *testing.T) {
 	m := newMember(t)
 	m.put("k", "")
@@ -88,7 +89,7 @@ func TestUnknownComparisonsEvaluateAsInEtcd(t *testing.T) {
 		{Key: none, Target: 9, Result: pb.Compare_LESS}:   false,
 	} {
 		if got, err := m.Txn(m.ctx, &pb.TxnRequest{Compare: []*pb.Compare{c}}); err != nil || got.Succeeded != want {
-			t.Errorf("%v: %v, %v", c, got, err)
+			t.Errorf("Txn with %v = %v, %v; want Succeeded %v", c, got, err, want)
 		}
 	}
 }

@@ -10,17 +10,18 @@ import (
 	"paxos/internal/frontend/edge"
 )
 
-// connection is a gRPC connection. Its RemoteAddr method returns the connection itself, which is how a call finds it.
+// connection is a gRPC connection. Its RemoteAddr method returns the connection itself, because the address is all that
+// grpc-go lets a call know about its connection.
 type connection struct {
 	net.Conn
-	peer    *edge.Peer // nil for the gateway's connection
-	cut     func()
+	peer    *edge.Peer // nil for the in-process connection of the JSON gateway
+	abort   func()
 	hasCall atomic.Bool   // a unary call is using the memory that the connection has reserved
 	writing chan struct{} // has an element during Write
 }
 
 func newConnection(c net.Conn, from *edge.Peer) *connection {
-	return &connection{Conn: c, peer: from, cut: func() { _ = c.Close() }, writing: make(chan struct{}, 1)}
+	return &connection{Conn: c, peer: from, abort: func() { _ = c.Close() }, writing: make(chan struct{}, 1)}
 }
 
 // connectionKey is the key of the connection in the context of a call that came through net/http.

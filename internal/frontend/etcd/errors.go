@@ -44,11 +44,11 @@ var statuses = map[serve.Code]error{
 // statusOf converts an error to the one that etcd would return. It never returns the codes Canceled and
 // DeadlineExceeded, because clientv3 would repeat a write after them.
 func statusOf(err error) error {
-	e, ours := errors.AsType[*serve.Error](serve.FromBudget(err))
+	e, isStoreError := errors.AsType[*serve.Error](serve.FromBudget(err))
 	switch {
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		return rpctypes.ErrGRPCTimeout
-	case !ours:
+	case !isStoreError:
 		return err
 	case e.Code == serve.NotApplied && e.Reason == paxos.Overloaded:
 		return rpctypes.ErrGRPCRequestTooManyRequests

@@ -9,7 +9,7 @@ import (
 )
 
 // One change may go to thousands of watchers, so responses with events are encoded straight from the store's events,
-// without a message for each. TestEventEncodingMatchesProtobuf compares the bytes.
+// without building a protobuf message for each. TestEventEncodingMatchesProtobuf compares the bytes.
 
 // eventResponse is a pb.WatchResponse with events.
 type eventResponse struct {
@@ -29,8 +29,8 @@ const (
 	keysField, moreField, countField                      = 2, 3, 4
 )
 
-// encoder appends fields, or only counts their bytes. It leaves out zeros, as protobuf does. It drops the
-// first skip bytes, and all beyond the capacity of b.
+// encoder appends protobuf fields to b, or only counts their bytes. It leaves out zeros, as protobuf does. It drops the
+// first skip bytes, and all beyond the capacity of b, so that it can encode any slice of a large message (parts.go).
 type encoder struct {
 	b          []byte
 	size, skip int

@@ -25,15 +25,15 @@ func TestEventEncodingMatchesProtobuf(t *testing.T) {
 		message := &pb.WatchResponse{WatchId: r.watchID, Fragment: r.fragment,
 			Header: &pb.ResponseHeader{ClusterId: h[0], MemberId: h[1], Revision: int64(h[2]), RaftTerm: h[3]}}
 		for _, k := range rapid.SliceOfN(keyValues, 1, 4).Draw(t, "events") {
-			ours := kv.Event{Type: kv.PutEvent, KV: k, Prev: rapid.Ptr(keyValues, true).Draw(t, "previous")}
-			theirs := &mvccpb.Event{Kv: setKeyValue(&mvccpb.KeyValue{}, &k)}
+			event := kv.Event{Type: kv.PutEvent, KV: k, Prev: rapid.Ptr(keyValues, true).Draw(t, "previous")}
+			pbEvent := &mvccpb.Event{Kv: setKeyValue(&mvccpb.KeyValue{}, &k)}
 			if rapid.Bool().Draw(t, "deleted") {
-				ours.Type, theirs.Type = kv.DeleteEvent, mvccpb.Event_DELETE
+				event.Type, pbEvent.Type = kv.DeleteEvent, mvccpb.Event_DELETE
 			}
-			if r.prev && ours.Prev != nil {
-				theirs.PrevKv = setKeyValue(&mvccpb.KeyValue{}, ours.Prev)
+			if r.prev && event.Prev != nil {
+				pbEvent.PrevKv = setKeyValue(&mvccpb.KeyValue{}, event.Prev)
 			}
-			r.events, message.Events = append(r.events, ours), append(message.Events, theirs)
+			r.events, message.Events = append(r.events, event), append(message.Events, pbEvent)
 		}
 		want, err := proto.Marshal(message)
 		if got := encodeAll(&r); err != nil || !bytes.Equal(got, want) {

@@ -28,8 +28,12 @@ import (
 	"paxos/internal/kv"
 )
 
+// The gateway is etcd's JSON API: grpc-gateway decodes an HTTP request, and calls the gRPC server within this process.
+// This file bounds the memory of that path. It checks each body before the gateway decodes it, and charges all buffers
+// to the node's budget, through the request's ticket (budget.Ticket).
+
 const (
-	// streamedBytes bounds one request on a stream of the gateway. The longest key and range end fit in base64.
+	// streamedBytes bounds one request on a stream of the gateway. That fits the longest key and range end in base64.
 	streamedBytes = 256 << 10
 	// streamedItems bounds the lists of such a request, which are the filters of a watcher.
 	streamedItems = 16
@@ -71,7 +75,7 @@ func (s *Server) serveGateway(gateway *runtime.ServeMux, w http.ResponseWriter, 
 	g := &gatewayRequest{ResponseWriter: w, ctx: ctx, caller: t.Caller(), link: t.Hold.Link, maxWait: budget.Forever,
 		peer: edge.PeerOf(r), flushed: make(chan struct{}, 1)}
 	if t.HasBody() {
-		g.maxWait = time.Second // the call might wait for the memory that this body holds
+		g.maxWait = time.Second // a longer wait could be for the memory that this request's own body holds
 	}
 	s.gatewayRequests.Store(id, g)
 	defer s.gatewayRequests.Delete(id)
@@ -121,6 +125,7 @@ func (g *gatewayRequest) FlushError() error {
 	return err
 }
 
+// awaitWritten waits until the gateway has flushed all messages that the call has sent.
 func (g *gatewayRequest) awaitWritten() {
 	for g.written.Load() < g.sent && g.ctx.Err() == nil {
 		select {
@@ -136,6 +141,7 @@ func (s *Server) readUnary(r *http.Request, body *edge.Body) (io.Reader, error) 
 	if needsNoLogin(r.URL.Path) {
 		limit = budget.FreeBytes // so anonymous callers use none of the budget
 	} else if peer := edge.PeerOf(r); body.MayBeLarge() {
+		// A surplus connection was accepted beyond the budget, and may not send a large body.
 		if peer.IsSurplus() {
 			return nil, rpctypes.ErrGRPCRequestTooManyRequests
 		}
@@ -162,7 +168,8 @@ func needsNoLogin(path string) bool {
 	return path == "/v3/auth/authenticate" || path == "/v3/auth/status"
 }
 
-// reserveUntil returns a function that tries to reserve buffers of a connection, until the request's ctx ends.
+// reserveUntil returns a function that tries to reserve memory for a stream's buffers. The memory is released when ctx
+// ends.
 func (s *Server) reserveUntil(ctx context.Context) func(bytes int64) bool {
 	caller := budget.TicketOf(ctx).Caller()
 	return func(bytes int64) bool {
@@ -181,8 +188,8 @@ const streamCopies = 5
 type streamSource struct {
 	in       io.Reader
 	reserve  func(bytes int64) bool
-	read     int // of the current request
-	reserved int // beyond budget.FreeBytes
+	read     int // bytes of the current request so far
+	reserved int // bytes beyond budget.FreeBytes, the size that needs no reservation
 }
 
 func (s *streamSource) Read(b []byte) (int, error) {
@@ -255,7 +262,7 @@ func (s *requestStream) Read(b []byte) (int, error) {
 
 // streamStatus returns the status that ends a stream of the gateway. If a request was invalid, its error replaces err.
 func streamStatus(ctx context.Context, err error) *status.Status {
-	if cause, ours := status.FromError(context.Cause(ctx)); ours && cause != nil {
+	if cause, isStatus := status.FromError(context.Cause(ctx)); isStatus && cause != nil {
 		return cause
 	}
 	return status.Convert(err)

@@ -18,7 +18,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// member is a server over a store in memory, and a connection to it.
+// member is an etcd server over a store in memory, and a connection to it.
 type member struct {
 	*edgetest.Node
 	pb.KVClient
@@ -60,6 +60,7 @@ func must[T any](result T, err error) T {
 	return result
 }
 
+// errorOf returns only the error of a call with two results.
 func errorOf[T any](_ T, err error) error { return err }
 
 func (m *member) put(key, value string) int64 {

@@ -41,14 +41,14 @@ func (s *Server) admit(ctx context.Context) (needsLeader bool, _ error) {
 	return needsLeader, nil
 }
 
-// begin counts a call, and returns the time for finish.
-func (s *Server) begin(method string) time.Time {
+// beginCall counts a call, and returns the time for finish.
+func (s *Server) beginCall(method string) time.Time {
 	s.methods[method].Start()
 	return time.Now()
 }
 
-// finish is deferred by each call. It counts the call, and keeps a panic from ending the node.
-func (s *Server) finish(ctx context.Context, m *method, start time.Time, err *error) {
+// finishCall is deferred by each call. It counts the call, and keeps a panic from ending the node.
+func (s *Server) finishCall(ctx context.Context, m *method, start time.Time, err *error) {
 	if cause := recover(); cause != nil {
 		s.Log.Printf("http: panic serving %s: %v\n%s", m.path, cause, debug.Stack())
 		*err = status.Error(codes.Internal, "internal error; see this node's log")
@@ -75,7 +75,7 @@ func isAbandoned(ctx context.Context, m *method) bool {
 // one message. The only difference is that the handler receives and sends the messages itself.
 type registrar struct {
 	*Server
-	to *grpc.Server
+	target *grpc.Server
 }
 
 // RegisterService implements grpc.ServiceRegistrar.
@@ -89,7 +89,7 @@ func (r registrar) RegisterService(desc *grpc.ServiceDesc, service any) {
 			urgent: slices.Contains([]string{"LeaseKeepAlive", "Status", "Check"}, s.StreamName)}
 		streams[i].Handler = func(service any, stream grpc.ServerStream) error { return r.serve(m, service, stream) }
 	}
-	r.to.RegisterService(&grpc.ServiceDesc{ServiceName: desc.ServiceName, HandlerType: desc.HandlerType,
+	r.target.RegisterService(&grpc.ServiceDesc{ServiceName: desc.ServiceName, HandlerType: desc.HandlerType,
 		Streams: streams, Metadata: desc.Metadata}, service)
 }
 
@@ -106,16 +106,17 @@ func (s *Server) unaryHandler(m grpc.MethodDesc) grpc.StreamHandler {
 	}
 }
 
+// method describes a registered gRPC method.
 type method struct {
 	grpc.StreamDesc
 	path   string
-	urgent bool // a renewal or a probe, which may use the budget's reserve
+	urgent bool // a lease renewal or health probe, which may use the budget's spare memory
 }
 
 // serve runs one call. A stream ends when the server stops. A stream that requires a leader also ends when there is no
 // leader.
 func (s *Server) serve(m *method, service any, stream grpc.ServerStream) (err error) {
-	defer s.finish(stream.Context(), m, s.begin(m.path), &err)
+	defer s.finishCall(stream.Context(), m, s.beginCall(m.path), &err)
 	ctx, scope := stream.Context(), s.lifetime
 	needsLeader, err := s.admit(ctx)
 	if err != nil {
@@ -159,7 +160,8 @@ func credentials(ctx context.Context) (origin store.Caller, proof store.Credenti
 // unnamedCertificate stands for a certificate without a common name. No user can have this name.
 const unnamedCertificate = "/"
 
-// newCall returns a call of the store with the credentials of a gRPC call.
+// newCall returns a call of the store with the credentials of a gRPC call. Its Next method identifies the user, and
+// reports whether to attempt the operation, or attempt it again.
 func (s *Server) newCall(ctx context.Context) flat.Call {
 	origin, proof := credentials(ctx)
 	if proof == (store.Credentials{}) && s.Settings.EtcdTLS.Authorities != "" { // every caller has a certificate

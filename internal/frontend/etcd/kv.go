@@ -16,6 +16,9 @@ import (
 	"paxos/internal/store/query"
 )
 
+// kvService implements etcd's KV service. Its calls of the store run in a loop: call.Next identifies the user
+// (call.By), and reports whether to attempt the operation, or attempt it again. A flat.Freshness says how current a
+// read must be.
 type kvService struct {
 	*Server
 	pb.UnimplementedKVServer

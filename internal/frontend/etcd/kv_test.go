@@ -68,6 +68,7 @@ func TestBadInputHasEtcdsOwnErrors(t *testing.T) {
 	}
 }
 
+// The store keeps its own locks under keys that etcd's clients may use too. Neither must see or delete the other's.
 func TestReservedPrefixesAreOrdinaryKeysForEtcd(t *testing.T) {
 	m := newMember(t)
 	held := must(m.Store.Do(m.ctx, store.Caller{}, kv.Acquire{Name: "x", TTL: 60000})).Place
@@ -81,7 +82,7 @@ func TestReservedPrefixesAreOrdinaryKeysForEtcd(t *testing.T) {
 	}
 	deleted := must(m.DeleteRange(m.ctx, &pb.DeleteRangeRequest{Key: []byte{0}, RangeEnd: []byte{0}})).Deleted
 	if !slices.Equal(got, want) || deleted != 4 {
-		t.Errorf("%q, of which %d were deleted", got, deleted)
+		t.Errorf("keys = %q, of which %d were deleted; want %q, all deleted", got, deleted, want)
 	}
 	must(m.Store.Do(m.ctx, store.Caller{}, kv.Release{Name: "x", Token: held.Token}))
 }
@@ -89,15 +90,15 @@ func TestReservedPrefixesAreOrdinaryKeysForEtcd(t *testing.T) {
 func TestEachOperationOfATransactionHasItsRevision(t *testing.T) {
 	m := newMember(t)
 	m.put("b", "")
-	first := &pb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}, SortTarget: pb.RangeRequest_CREATE, Limit: 1}
-	positive := &pb.Compare{Key: []byte("none"), Result: pb.Compare_GREATER,
+	oldestKey := &pb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}, SortTarget: pb.RangeRequest_CREATE, Limit: 1}
+	alwaysTrue := &pb.Compare{Key: []byte("none"), Result: pb.Compare_GREATER,
 		TargetUnion: &pb.Compare_Version{Version: -1}}
-	got := must(m.Txn(m.ctx, &pb.TxnRequest{Compare: []*pb.Compare{positive},
-		Success: []*pb.RequestOp{rangeOp(first), putOp("a"), rangeOp(first)}}))
+	got := must(m.Txn(m.ctx, &pb.TxnRequest{Compare: []*pb.Compare{alwaysTrue},
+		Success: []*pb.RequestOp{rangeOp(oldestKey), putOp("a"), rangeOp(oldestKey)}}))
 	before, after := got.Responses[0].GetResponseRange(), got.Responses[2].GetResponseRange()
 	if before.Header.Revision != 2 || after.Header.Revision != 3 || got.Header.Revision != 3 ||
 		string(after.Kvs[0].Key) != "b" || after.Count != 2 || !after.More {
-		t.Error(got)
+		t.Errorf("Txn = %v, want revision 2 before the put, and 3 after it", got)
 	}
 }
 
@@ -129,7 +130,7 @@ func TestRenewalsAreAnsweredInTheirOrder(t *testing.T) {
 	leases := pb.NewLeaseClient(m.conn)
 	must(leases.LeaseGrant(m.ctx, &pb.LeaseGrantRequest{ID: 1, TTL: 100}))
 	if got := must(leases.LeaseGrant(m.ctx, &pb.LeaseGrantRequest{ID: -5})); got.TTL != 2 || got.ID != -5 {
-		t.Error(got)
+		t.Errorf("LeaseGrant = %v, want id -5 and the minimum TTL of 2", got)
 	}
 	stream := must(leases.LeaseKeepAlive(m.ctx))
 	for i := range int64(1000) {
@@ -138,14 +139,14 @@ func TestRenewalsAreAnsweredInTheirOrder(t *testing.T) {
 	testutil.Must(t, stream.CloseSend())
 	for i := range int64(1000) {
 		if got := must(stream.Recv()); got.ID != 1+i%2 || got.TTL != 100*(1-i%2) {
-			t.Fatalf("answer %d: %v", i, got)
+			t.Fatalf("answer %d = %v, want lease 1 renewed and lease 2 missing, in turn", i, got)
 		}
 	}
 	if _, err := stream.Recv(); err != io.EOF {
 		t.Error(err)
 	}
 	if got := must(leases.LeaseTimeToLive(m.ctx, &pb.LeaseTimeToLiveRequest{ID: 2})); got.TTL != -1 {
-		t.Error(got)
+		t.Errorf("LeaseTimeToLive of a missing lease = %v, want TTL -1", got)
 	}
 }
 
@@ -164,14 +165,14 @@ func TestSnapshotIsADatabaseFollowedByItsChecksum(t *testing.T) {
 	}
 	file, data := filepath.Join(t.TempDir(), "db"), all[:len(all)-sha256.Size]
 	if sum := sha256.Sum256(data); !bytes.HasSuffix(all, sum[:]) || len(data)%512 != 0 {
-		t.Fatalf("%d bytes with another checksum", len(data))
+		t.Fatalf("the database of %d bytes has a wrong checksum or size", len(data))
 	}
 	testutil.Must(t, os.WriteFile(file, data, 0o600))
 	db := must(bbolt.Open(file, 0o600, nil))
 	defer db.Close()
 	testutil.Must(t, db.View(func(tx *bbolt.Tx) error {
 		if n := tx.Bucket([]byte("key")).Stats().KeyN; n != 30 {
-			t.Errorf("%d keys", n)
+			t.Errorf("the database has %d keys, want 30", n)
 		}
 		return nil
 	}))
@@ -195,7 +196,7 @@ func TestGatewayAndStatusPagesAnswer(t *testing.T) {
 		{"GET", "/kv/k", "", 404, "etcd's v3 API"},
 	} {
 		if code, body := m.request(c.method, c.path, c.body); code != c.status || !strings.Contains(body, c.has) {
-			t.Errorf("%s %s: %d %s", c.path, c.body, code, body)
+			t.Errorf("%s %s = %d %s, want %d with %s", c.path, c.body, code, body, c.status, c.has)
 		}
 	}
 }
@@ -219,7 +220,7 @@ func TestMissingLeaderShowsInErrorsStatusAndHealth(t *testing.T) {
 		t.Errorf("/health answers %d", code)
 	}
 	if got := must(pb.NewMaintenanceClient(m.conn).Status(m.ctx, &pb.StatusRequest{})); got.Leader != 0 {
-		t.Error(got)
+		t.Errorf("Status = %v, want no leader", got)
 	}
 	for _, want := range []healthpb.HealthCheckResponse_ServingStatus{healthpb.HealthCheckResponse_NOT_SERVING,
 		healthpb.HealthCheckResponse_SERVING} {

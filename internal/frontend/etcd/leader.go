@@ -22,15 +22,16 @@ type Proposers interface {
 	HandOver(ctx context.Context, leader, successor paxos.NodeID) error
 }
 
-// leadership maps proposers to members, because to etcd's clients the leader is a member.
-type leadership struct {
+// leaderMapping maps proposers to members, because etcd's clients expect the leader to be a member. Here a member is a
+// client service with etcd's API, and the leader is a proposer. A member is Away while it is not running.
+type leaderMapping struct {
 	leader    paxos.NodeID
 	proposers []paxos.NodeID
 	members   []edge.Member
 }
 
-func (s *Server) leadership() leadership {
-	l := leadership{members: s.Status().Members}
+func (s *Server) leaderMapping() leaderMapping {
+	l := leaderMapping{members: s.Status().Members}
 	if s.Proposers != nil {
 		l.leader, l.proposers = s.Proposers.Running()
 	}
@@ -40,7 +41,7 @@ func (s *Server) leadership() leadership {
 // memberOf returns the id of the running member that represents a proposer, or 0. That is the member of the same
 // machine. If there is none, the nth member represents the nth proposer. If that member is not running, the next one
 // does.
-func (l leadership) memberOf(proposer paxos.NodeID) uint64 {
+func (l leaderMapping) memberOf(proposer paxos.NodeID) uint64 {
 	at := slices.IndexFunc(l.members, func(m edge.Member) bool { return shareMachine(m.ID, proposer) })
 	if at < 0 {
 		at, _ = slices.BinarySearch(l.proposers, proposer)
@@ -54,7 +55,7 @@ func (l leadership) memberOf(proposer paxos.NodeID) uint64 {
 }
 
 // proposerOf returns a proposer that a member represents, or "". It prefers the proposer of the member's machine.
-func (l leadership) proposerOf(member paxos.NodeID) (found paxos.NodeID) {
+func (l leaderMapping) proposerOf(member paxos.NodeID) (found paxos.NodeID) {
 	for _, id := range l.proposers {
 		if shareMachine(member, id) || found == "" && l.memberOf(id) == memberID(member) {
 			found = id
@@ -70,7 +71,7 @@ func (s *Server) leaderID() uint64 {
 	if s.Status().Leader == "" {
 		return 0
 	}
-	l := s.leadership()
+	l := s.leaderMapping()
 	return l.memberOf(l.leader)
 }
 
@@ -79,7 +80,7 @@ func (s *maintenanceService) MoveLeader(ctx context.Context, r *pb.MoveLeaderReq
 	if err := s.requireRoot(ctx); err != nil {
 		return nil, err
 	}
-	l := s.leadership()
+	l := s.leaderMapping()
 	at := slices.IndexFunc(l.members, func(m edge.Member) bool { return memberID(m.ID) == r.TargetID && !m.Away })
 	switch {
 	case s.leaderID() != s.memberID:

@@ -35,7 +35,8 @@ type leaseService struct {
 
 func newLeaseService(s *Server) *leaseService {
 	service := &leaseService{Server: s}
-	service.lastID.Store(uint64(flat.NewLeaseID()) &^ (1 << 61)) // so that it never counts to 2^63
+	// Clear a high bit, so that counting never reaches 2^63, where etcd's ids become negative.
+	service.lastID.Store(uint64(flat.NewLeaseID()) &^ (1 << 61))
 	return service
 }
 
@@ -67,7 +68,7 @@ func (s *leaseService) LeaseRevoke(ctx context.Context, r *pb.LeaseRevokeRequest
 func (s *leaseService) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error {
 	ctx := stream.Context()
 	// Most streams have one request, so the channel gets a buffer only when a second request arrives.
-	requests, ended := receive(ctx, stream.Recv, 0)
+	requests, readErr := receive(ctx, stream.Recv, 0)
 	for answered := false; ; answered = true {
 		select {
 		case <-ctx.Done():
@@ -75,10 +76,10 @@ func (s *leaseService) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) erro
 		case first, open := <-requests:
 			if !open && ctx.Err() != nil {
 				return rpctypes.ErrGRPCTimeout
-			} else if !open && errors.Is(*ended, io.EOF) {
+			} else if !open && errors.Is(*readErr, io.EOF) {
 				return nil
 			} else if !open {
-				return *ended
+				return *readErr
 			}
 			if answered && cap(requests) == 0 {
 				requests = readAhead(ctx, requests, renewalBatch)
@@ -142,6 +143,7 @@ func (s *leaseService) LeaseTimeToLive(ctx context.Context,
 		// Some time has passed since the renewal, though the log's time may not show it yet.
 		out.TTL, out.GrantedTTL = int64(min(l.Remaining, l.TTL-1)/second), int64(l.TTL/second)
 		for _, key := range l.Keys {
+			// Leave out the store's own keys, which etcd's clients do not see.
 			if kv.Prefix("").Shows(key) {
 				out.Keys = append(out.Keys, bytesOf(kv.FlatName(key)))
 			}

@@ -13,6 +13,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// For each path, the test has two JSON templates, which ExtremeJSON fills with huge lists and strings.
 func TestDecodersRefuseExtremeInputWithLittleMemory(t *testing.T) {
 	m := newMember(t)
 	for path, forms := range map[string][2]string{
@@ -25,7 +26,7 @@ func TestDecodersRefuseExtremeInputWithLittleMemory(t *testing.T) {
 		for name, body := range testutil.ExtremeJSON(forms[0], forms[1], 3<<20) {
 			testutil.WantLittleMemory(t, path+" with "+name, len(body), func() {
 				if code, answer := m.request("POST", path, body); code/100 != 4 {
-					t.Errorf("%s with %s: %d %.200s", path, name, code, answer)
+					t.Errorf("%s with %s = %d %.200s, want a 4xx status", path, name, code, answer)
 				}
 			})
 		}
@@ -39,7 +40,7 @@ func TestDecodersRefuseExtremeInputWithLittleMemory(t *testing.T) {
 	for name, txn := range map[string]*pb.TxnRequest{"deep": deep, "wide": wide, "nested": nested} {
 		testutil.WantLittleMemory(t, name, 2*len(wide.Success), func() {
 			if _, err := m.Txn(m.ctx, txn); !errors.Is(err, rpctypes.ErrGRPCTooManyOps) {
-				t.Errorf("%s: %v", name, err)
+				t.Errorf("%s transaction = %v, want ErrGRPCTooManyOps", name, err)
 			}
 		})
 	}

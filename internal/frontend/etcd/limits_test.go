@@ -14,12 +14,12 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestGatewayAnswersEveryWrongRequestOfAStream(t *testing.T) {
+func TestGatewayAnswersEveryInvalidRequestOfAStream(t *testing.T) {
 	m := newMember(t)
 	for _, body := range []string{`{"create_request":{"key":"` + strings.Repeat("A", 10<<20) + `"}}`, `{"crea`,
 		`{"create_request":{"key":"no base64"}}`} {
 		if code, answer := m.request("POST", "/v3/watch", body); code != http.StatusBadRequest {
-			t.Errorf("%.40s: %d %s", body, code, answer)
+			t.Errorf("watch with %.40s = %d %s, want 400", body, code, answer)
 		}
 	}
 	requests, send := io.Pipe()
@@ -31,7 +31,7 @@ func TestGatewayAnswersEveryWrongRequestOfAStream(t *testing.T) {
 	must(lines.ReadString('\n'))
 	must(io.WriteString(send, `{"create_request":7}`))
 	if last := must(lines.ReadString('\n')); !strings.Contains(last, `"code":3`) {
-		t.Errorf("the second request: %s", last)
+		t.Errorf("answer to the second request = %s, want code 3 (InvalidArgument)", last)
 	}
 }
 
@@ -41,7 +41,7 @@ func TestGatewayAuthenticatesBeforeItReadsTheBody(t *testing.T) {
 	m.request("POST", "/v3/kv/range", `{"key":"aw=="}`) // makes the member notice that users are enabled
 	body := `{"key":"aw==","value":"` + strings.Repeat("A", 1<<20) + `"}`
 	blocker := &budget.Hold{Account: m.Store.Writes.Budget.Memory}
-	blocker.Force(1 << 30) // reading would wait, and then say "too many requests"
+	blocker.Force(1 << 30) // fills the budget: reading the body would wait, and then fail with "too many requests"
 	if _, answer := m.request("POST", "/v3/kv/put", body); !strings.Contains(answer, "user name is empty") {
 		t.Error(answer)
 	}

@@ -34,14 +34,14 @@ func (s *Server) requireRoot(ctx context.Context) error {
 // read them. Learners answer only users, so if the certificate names no user, this node asks as root.
 func (s *Server) askStatus(ctx context.Context, fresh flat.Freshness) (a query.Answer, _ error) {
 	call := s.newCall(ctx)
-	keyRange := func() {
+	ask := func() {
 		for call.Next(ctx) {
 			a, call.Err = s.store.Ask(ctx, call.By, fresh, &query.Query{})
 		}
 	}
-	if keyRange(); namesNoUser(&call) {
+	if ask(); namesNoUser(&call) {
 		call = s.store.NewCall(store.Caller{Unaudited: true}, store.Credentials{Certificate: kv.Root})
-		keyRange()
+		ask()
 	}
 	return a, errorOf(&call)
 }
@@ -51,6 +51,7 @@ func (s *maintenanceService) Status(ctx context.Context, _ *pb.StatusRequest) (*
 	if err != nil {
 		return nil, err
 	}
+	// For this query, a.Number is the state's size in bytes.
 	header, size := s.header(a.Revision), int64(max(a.Number, minReportedSize))
 	limits, _ := s.fetchLimits(ctx) // after an error the quota is 0, as in etcd 3.5
 	used, quota := limits.Tightest()
@@ -110,6 +111,7 @@ func (s *maintenanceService) Defragment(ctx context.Context, _ *pb.DefragmentReq
 	return &pb.DefragmentResponse{}, s.requireRoot(ctx)
 }
 
+// HashKV implements pb.MaintenanceServer. The learner returns the hash in Answer.Number.
 func (s *maintenanceService) HashKV(ctx context.Context, r *pb.HashKVRequest) (*pb.HashKVResponse, error) {
 	a, err := s.askLearner(ctx, flat.Linearizable, &query.Query{Kind: query.Hash, Revision: revisionOf(r.Revision)})
 	if err != nil {

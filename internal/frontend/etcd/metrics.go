@@ -11,7 +11,8 @@ import (
 	"paxos/internal/base/metrics"
 )
 
-// aliases maps metrics of this process to the etcd metrics with the same meaning. Only a machine has a journal.
+// aliases maps metrics of this process to the etcd metrics with the same meaning. The journal's metric exists only in a
+// machine, whose process also runs an acceptor.
 var aliases = map[string]string{
 	"paxos_journal_sync_seconds": "etcd_disk_wal_fsync_duration_seconds",
 	"paxos_commands_pending":     "etcd_server_proposals_pending",

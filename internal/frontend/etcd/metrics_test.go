@@ -31,7 +31,7 @@ func TestMetricsHaveEtcdsNames(t *testing.T) {
 		"etcd_server_quota_backend_bytes 1.073741824e+09", "etcd_network_client_grpc_received_bytes_total 6",
 		"grpc_server_started_total{"+put+" 2", `grpc_server_handled_total{grpc_code="InvalidArgument",`+put+" 1")
 	if status := must(pb.NewMaintenanceClient(m.conn).Status(m.ctx, nil)); status.DbSizeQuota != edgetest.StateLimit {
-		t.Errorf("the quota is %d", status.DbSizeQuota)
+		t.Errorf("DbSizeQuota = %d, want %d", status.DbSizeQuota, edgetest.StateLimit)
 	}
 	m.Now.Store(&edge.Status{})
 	awaitMetrics("etcd_server_has_leader 0")

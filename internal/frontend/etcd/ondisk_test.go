@@ -25,6 +25,8 @@ func newLargeMember(t *testing.T) *member {
 	return m
 }
 
+// storetest.MoveValues moves the values to a fake disk that counts each read of a value, a load. With
+// RequireReservations, it fails the test if a load is not covered by the memory budget.
 func TestRangeReservesBeforeItLoads(t *testing.T) {
 	m := newLargeMember(t)
 	disk, memory := storetest.MoveValues(t, m.Reader), m.Store.Writes.Budget.Memory
@@ -40,13 +42,13 @@ func TestRangeReservesBeforeItLoads(t *testing.T) {
 		disk.RequireReservations(t, memory)
 		size := len(must(m.Range(m.ctx, r)).Kvs[0].Value)
 		if loads := disk.Loads(); loads != want || size != min(want, 1)*diskValueBytes {
-			t.Errorf("%v: %d loads, and a value of %d bytes", r, loads, size)
+			t.Errorf("%v: %d loads, and a value of %d bytes; want %d loads", r, loads, size, want)
 		}
 	}
 	m.Store.Writes.Budget.Fit(budget.Limits{Memory: 24 << 20})
 	for _, r := range []*pb.RangeRequest{allKeysRequest(), sorted} {
 		if _, err := m.Range(m.ctx, r); status.Code(err) != codes.InvalidArgument || disk.Loads() > 0 {
-			t.Errorf("%v can never fit: %v", r, err)
+			t.Errorf("%v, which exceeds the budget, got %v; want InvalidArgument and no loads", r, err)
 		}
 	}
 }
@@ -71,7 +73,8 @@ func TestHashIsTheSameOnDisk(t *testing.T) {
 	before := hash()
 	disk := storetest.MoveValues(t, m.Reader)
 	if after, loads := hash(), disk.Loads(); after != before || loads != diskKeys {
-		t.Errorf("%x, then %x with %d loads", before, after, loads)
+		t.Errorf("hash in memory = %x, on disk = %x with %d loads; want equal hashes and a load for each key",
+			before, after, loads)
 	}
 }
 
@@ -93,7 +96,7 @@ func (w watchClient) prevBytes() (id int64, bytes int) {
 
 func TestWatchOfARevisionLargerThanMemory(t *testing.T) {
 	m := newLargeMember(t)
-	for i := range diskKeys { // make the deletion too large for the feed
+	for i := range diskKeys { // make the deletion too large for the node's buffer of recent events
 		m.put(fmt.Sprint("kk", i), strings.Repeat("v", diskValueBytes))
 	}
 	const allBytes = 2 * diskKeys * diskValueBytes
@@ -112,12 +115,13 @@ func TestWatchOfARevisionLargerThanMemory(t *testing.T) {
 	r.Fragment, r.StartRevision = false, revision
 	w.create(r)
 	if got := must(w.Recv()); got.CompactRevision != revision+1 || !strings.Contains(got.CancelReason, "fragment") {
-		t.Fatalf("without fragments: %d events, %q", len(got.Events), got.CancelReason)
+		t.Fatalf("without fragments: got %d events and the reason %q, want a cancellation",
+			len(got.Events), got.CancelReason)
 	}
 	memory.Resize(32 << 20)
 	w.create(r)
 	if got := must(w.Recv()); got.Fragment || len(got.Events) != 2*diskKeys ||
 		len(got.Events[2*diskKeys-1].PrevKv.Value) != diskValueBytes {
-		t.Errorf("with enough memory: %d events", len(got.Events))
+		t.Errorf("with enough memory: got %d events, want all in one response", len(got.Events))
 	}
 }

@@ -11,7 +11,8 @@ import (
 // partBytes is the size of the parts in which a large message is encoded.
 const partBytes = 32 << 10
 
-// itemEncoder is a message that can be encoded item by item. It must not change while it is sent.
+// itemEncoder is a message that can be encoded item by item, where an item is a header, a key or an event. It must not
+// change while it is sent.
 type itemEncoder interface {
 	count() int
 	encodeItem(e *encoder, i int)
@@ -39,6 +40,7 @@ func encodeAll(list itemEncoder) []byte {
 // kept for a slow reader, and each part that is written shows that the reader makes progress.
 type lazyMessage struct {
 	items itemEncoder
+	// link is told of each part that is written, so that the memory budget can abort a stalled reader.
 	link  *budget.Link
 	freed chan struct{} // closed when all parts are freed
 

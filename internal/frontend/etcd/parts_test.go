@@ -12,6 +12,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// A large response is encoded in parts of partBytes. Together they must equal protobuf's encoding, wherever a part
+// ends.
 func TestPartEncodingMatchesProtobuf(t *testing.T) {
 	for shift := range 80 { // the end of a part falls on each byte of the second key
 		r := &kv.Response{Count: 300, More: true, KVs: []kv.KeyValue{

@@ -17,9 +17,11 @@ import (
 	"paxos/internal/store/query"
 )
 
-// The services Lock and Election use the same keys as clientv3/concurrency, so that programs which use either exclude
-// each other. A place in a queue is the key NAME/LEASE, and the oldest place holds the lock. These are not the store's
-// own locks.
+// etcd's services Lock and Election use the same keys as clientv3/concurrency, so that programs which use either
+// exclude each other. A lock or election is a queue of contenders. Each has a place in it, the key NAME/LEASE, and the
+// oldest place holds the lock. These are not the store's own locks.
+//
+// kv.FlatKey and kv.FlatName convert between the keys of etcd's clients and the stored keys.
 
 // The errors of clientv3/concurrency, which etcd passes on.
 var (
@@ -53,9 +55,9 @@ func (s *Server) acquire(ctx context.Context, name []byte, put kv.Put) (kv.KeyVa
 		put.Lease = granted.Lease.ID
 	}
 	put.Key = kv.FlatKey(fmt.Sprintf("%s/%x", name, int64(put.Lease)))
-	own := kv.Span{Key: put.Key}
-	read := kv.Op{Range: &kv.Range{Span: own}}
-	sameValue := kv.Compare{Span: own, Target: kv.TargetValue, Value: put.Value}
+	ownKey := kv.Span{Key: put.Key}
+	read := kv.Op{Range: &kv.Range{Span: ownKey}}
+	sameValue := kv.Compare{Span: ownKey, Target: kv.TargetValue, Value: put.Value}
 	result, err := s.txn(ctx, flat.Linearizable,
 		kv.Txn{If: []kv.Compare{sameValue}, Then: []kv.Op{read}, Else: []kv.Op{{Put: &put}, read}})
 	var place kv.KeyValue
@@ -67,7 +69,7 @@ func (s *Server) acquire(ctx context.Context, name []byte, put kv.Put) (kv.KeyVa
 		cleanupCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), dequeueTimeout)
 		defer cancel()
 		// If that fails, the place ends with its lease.
-		_, _ = s.txn(cleanupCtx, flat.Linearizable, kv.Txn{Then: []kv.Op{{Delete: &kv.Delete{Span: own}}}})
+		_, _ = s.txn(cleanupCtx, flat.Linearizable, kv.Txn{Then: []kv.Op{{Delete: &kv.Delete{Span: ownKey}}}})
 	}
 	return place, result.Revision, err
 }

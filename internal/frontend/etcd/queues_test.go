@@ -17,10 +17,11 @@ func (m *member) awaitKeyCount(n int64) {
 	testutil.Until(m.t, "the queue has its length", has)
 }
 
+// The contenders have the leases 10 to 13, and each adds one key. The holder's key is locks/a, because 10 is a in hex.
 func TestLockPassesToTheNextLiveWaiter(t *testing.T) {
 	m := newMember(t)
 	locks, leases := v3lockpb.NewLockClient(m.conn), pb.NewLeaseClient(m.conn)
-	wait := func(ctx context.Context, lease int64) <-chan error {
+	enqueue := func(ctx context.Context, lease int64) <-chan error {
 		must(leases.LeaseGrant(m.ctx, &pb.LeaseGrantRequest{ID: lease, TTL: 100}))
 		got := make(chan error, 1)
 		go func() { got <- errorOf(locks.Lock(ctx, &v3lockpb.LockRequest{Name: []byte("locks"), Lease: lease})) }()
@@ -28,8 +29,8 @@ func TestLockPassesToTheNextLiveWaiter(t *testing.T) {
 		return got
 	}
 	waiterCtx, cancelWaiter := context.WithCancel(m.ctx)
-	testutil.Must(t, <-wait(m.ctx, 10))
-	canceled, expired, next := wait(waiterCtx, 11), wait(m.ctx, 12), wait(m.ctx, 13)
+	testutil.Must(t, <-enqueue(m.ctx, 10))
+	canceled, expired, next := enqueue(waiterCtx, 11), enqueue(m.ctx, 12), enqueue(m.ctx, 13)
 	cancelWaiter()
 	must(leases.LeaseRevoke(m.ctx, &pb.LeaseRevokeRequest{ID: 12}))
 	if err := <-expired; <-canceled == nil || err == nil || !strings.Contains(err.Error(), "session is expired") {
@@ -62,21 +63,22 @@ func TestObserverReceivesEachLeaderAndValue(t *testing.T) {
 		got += string(must(observer.Recv()).Kv.Value)
 	}
 	if _, err := e.Proclaim(m.ctx, proclaim); got != "123" || err == nil {
-		t.Errorf("the observer heard %q, and the last leader may proclaim: %v", got, err)
+		t.Errorf("the observer received %q, want 123; Proclaim after Resign = %v, want an error", got, err)
 	}
 }
 
+// The stalled connection never reads, so the server must hold its messages, but only up to the memory budget.
 func TestObserversThatAreNeverReadUseBoundedMemory(t *testing.T) {
-	m, keyRange := newMember(t), &v3electionpb.LeaderRequest{Name: []byte("e")}
+	m, request := newMember(t), &v3electionpb.LeaderRequest{Name: []byte("e")}
 	e := v3electionpb.NewElectionClient(m.conn)
-	must(e.Campaign(m.ctx, &v3electionpb.CampaignRequest{Name: keyRange.Name, Value: make([]byte, 512<<10)}))
+	must(e.Campaign(m.ctx, &v3electionpb.CampaignRequest{Name: request.Name, Value: make([]byte, 512<<10)}))
 	stalled, before := v3electionpb.NewElectionClient(m.dialStalled()), liveBytes()
 	for range 600 {
-		must(stalled.Observe(m.ctx, keyRange))
+		must(stalled.Observe(m.ctx, request))
 	}
 	testutil.Until(t, "the observers have used up their memory share", m.Store.Writes.Budget.Memory.HasWaiters)
 	for range 50 {
-		must(must(e.Observe(m.ctx, keyRange)).Recv())
+		must(must(e.Observe(m.ctx, request)).Recv())
 	}
 	held := (liveBytes() - before) >> 20
 	if t.Logf("%d MiB are held of 300 MiB of messages", held); held > 170 {

@@ -10,6 +10,8 @@ import (
 	"paxos/internal/kv"
 )
 
+// spanOf converts etcd's key and range end to a span of stored keys. Like kv.FlatKey, it escapes the prefixes that the
+// store reserves for itself.
 func spanOf(key, end []byte) kv.Span { return kv.FlatSpan(kv.Span{Key: string(key), End: string(end)}) }
 
 // revisionOf converts etcd's revision. A number below 1 becomes 0, which means the current revision, or no bound.
@@ -143,10 +145,10 @@ func txnOf(r *pb.TxnRequest, depth, limit int) (*kv.Txn, error) {
 			return nil, err
 		}
 	}
-	var inThen, inElse error
-	t.Then, inThen = opsOf(r.GetSuccess(), depth, limit-count)
-	t.Else, inElse = opsOf(r.GetFailure(), depth, limit-count)
-	return t, cmp.Or(inThen, inElse)
+	var thenErr, elseErr error
+	t.Then, thenErr = opsOf(r.GetSuccess(), depth, limit-count)
+	t.Else, elseErr = opsOf(r.GetFailure(), depth, limit-count)
+	return t, cmp.Or(thenErr, elseErr)
 }
 
 func opsOf(list []*pb.RequestOp, depth, limit int) (_ []kv.Op, err error) {

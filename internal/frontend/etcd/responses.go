@@ -26,7 +26,8 @@ func memberID(id paxos.NodeID) uint64 {
 	return max(h.Sum64(), 1)
 }
 
-// headerFields are those of a pb.ResponseHeader, in the order of their numbers.
+// headerFields are the fields of a pb.ResponseHeader: cluster id, member id, revision, and Raft term, for which the
+// leader's ballot stands in.
 type headerFields [4]uint64
 
 func (s *Server) headerFields(revision kv.Revision) headerFields {
@@ -55,7 +56,8 @@ func keyValues(list []kv.KeyValue) []*mvccpb.KeyValue {
 	return out
 }
 
-// hidesLeases reports whether etcd would read only its index, which has no leases.
+// hidesLeases reports whether a range's keys are returned without their leases. etcd answers such a range from its
+// index, which has no leases.
 func hidesLeases(keyRange *kv.Range) bool {
 	return keyRange.KeysOnly && keyRange.Sort.By != kv.SortByValue
 }
@@ -84,33 +86,33 @@ func deleteResponse(header *pb.ResponseHeader, r *kv.Response) *pb.DeleteRangeRe
 
 // txnResponse converts the result of a transaction. The header of each operation has the revision after it.
 func txnResponse(header *pb.ResponseHeader, t *kv.Txn, r *kv.Result) *pb.TxnResponse {
-	var w txnWalk
+	var w txnConverter
 	out := w.response(t, &kv.TxnResponse{Succeeded: r.Succeeded, Responses: r.Responses})
 	out.Header = header
 	for i, h := range w.headers {
-		if h.Revision = header.Revision; w.wrote && i < w.unchanged {
+		if h.Revision = header.Revision; w.wrote && i < w.opsBeforeWrite {
 			h.Revision--
 		}
 	}
 	return out
 }
 
-// txnWalk collects the headers of a transaction's operations, in their order.
-type txnWalk struct {
-	headers   []*pb.ResponseHeader
-	wrote     bool
-	unchanged int // operations before the first that changed a key
+// txnConverter collects the headers of a transaction's operations, in their order.
+type txnConverter struct {
+	headers        []*pb.ResponseHeader
+	wrote          bool
+	opsBeforeWrite int // operations before the first that changed a key
 }
 
-func (w *txnWalk) header(writes bool) *pb.ResponseHeader {
+func (w *txnConverter) header(writes bool) *pb.ResponseHeader {
 	if w.wrote = w.wrote || writes; !w.wrote {
-		w.unchanged++
+		w.opsBeforeWrite++
 	}
 	w.headers = append(w.headers, &pb.ResponseHeader{})
 	return w.headers[len(w.headers)-1]
 }
 
-func (w *txnWalk) response(t *kv.Txn, r *kv.TxnResponse) *pb.TxnResponse {
+func (w *txnConverter) response(t *kv.Txn, r *kv.TxnResponse) *pb.TxnResponse {
 	ops := t.Else
 	if r.Succeeded {
 		ops = t.Then

@@ -14,7 +14,8 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// ann may read and write the names from locks/ up to locks0.
+// ann may read and write the keys from locks/ up to locks0. Each span is written as "KEY END", followed by "allowed" if
+// it is within her rights.
 func TestRightsEndAtRangeBounds(t *testing.T) {
 	m := newMember(t)
 	leases, auth := pb.NewLeaseClient(m.conn), pb.NewAuthClient(m.conn)
@@ -40,18 +41,18 @@ func TestRightsEndAtRangeBounds(t *testing.T) {
 				&pb.TxnRequest{Success: []*pb.RequestOp{putOp("locks/a"), rangeOp(read)}})),
 		} {
 			if allowed && err != nil || !allowed && !errors.Is(err, rpctypes.ErrGRPCPermissionDenied) {
-				t.Errorf("%s of %q: %v", call, span, err)
+				t.Errorf("%s of %q = %v, want allowed: %v", call, span, err, allowed)
 			}
 		}
 		for _, from := range []int64{0, 1} {
 			got := m.watch(ann).create(&pb.WatchCreateRequest{Key: key, RangeEnd: end, StartRevision: from})
 			if strings.Contains(got, "permission denied") == allowed {
-				t.Errorf("watch of %q from %d: %s", span, from, got)
+				t.Errorf("watch of %q from %d = %s, want allowed: %v", span, from, got, allowed)
 			}
 		}
 	}
 	if list := must(leases.LeaseLeases(ann, &pb.LeaseLeasesRequest{})).Leases; len(list) != 1 {
-		t.Errorf("every user may list leases: %v", list)
+		t.Errorf("leases = %v, want one: every user may list them", list)
 	}
 	if _, err := leases.LeaseTimeToLive(ann, &pb.LeaseTimeToLiveRequest{ID: lease, Keys: true}); err == nil {
 		t.Error("ann can read the keys of a lease outside her rights")
@@ -64,7 +65,7 @@ func TestRootCannotBeLockedOutWithoutTLS(t *testing.T) {
 	wantRefusal := func(step string, err error) {
 		t.Helper()
 		if status.Code(err) != codes.FailedPrecondition || !strings.Contains(err.Error(), "paxosctl user passwd root") {
-			t.Fatalf("%s: %v", step, err)
+			t.Fatalf("%s = %v, want FailedPrecondition with a hint", step, err)
 		}
 	}
 	must(auth.UserAdd(m.ctx, &pb.AuthUserAddRequest{Name: "root", Options: &authpb.UserAddOptions{NoPassword: true}}))
@@ -88,8 +89,8 @@ func TestRateLimitedLoginReturnsUnavailable(t *testing.T) {
 	m := newMember(t)
 	auth := pb.NewAuthClient(m.conn)
 	enableUsers(m.ctx, auth)
-	right := &pb.AuthenticateRequest{Name: "ann", Password: "secret"}
-	must(auth.Authenticate(m.ctx, right))
+	validLogin := &pb.AuthenticateRequest{Name: "ann", Password: "secret"}
+	must(auth.Authenticate(m.ctx, validLogin))
 	var err error
 	for tries := 0; tries == 0 || errors.Is(err, rpctypes.ErrGRPCAuthFailed) && tries < 30; tries++ {
 		_, err = auth.Authenticate(m.ctx, &pb.AuthenticateRequest{Name: "ann", Password: "wrong"})
@@ -97,18 +98,18 @@ func TestRateLimitedLoginReturnsUnavailable(t *testing.T) {
 	if status.Code(err) != codes.Unavailable {
 		t.Errorf("clientv3 would not try again after %v", err)
 	}
-	must(auth.Authenticate(m.ctx, right))
+	must(auth.Authenticate(m.ctx, validLogin))
 }
 
 func TestEachKindOfRightWorksAlone(t *testing.T) {
 	m := newMember(t)
 	auth := pb.NewAuthClient(m.conn)
 	enableUsers(m.ctx, auth)
-	as := func(name string) context.Context {
+	loginAs := func(name string) context.Context {
 		token := must(auth.Authenticate(m.ctx, &pb.AuthenticateRequest{Name: name, Password: "secret"})).Token
 		return metadata.AppendToOutgoingContext(m.ctx, "token", token)
 	}
-	root, ann, key := as("root"), as("ann"), []byte("a")
+	root, ann, key := loginAs("root"), loginAs("ann"), []byte("a")
 	for kind, want := range map[authpb.Permission_Type][2]bool{authpb.Permission_READ: {true, false},
 		authpb.Permission_WRITE: {false, true}, authpb.Permission_READWRITE: {true, true}} {
 		must(auth.RoleGrantPermission(root, &pb.AuthRoleGrantPermissionRequest{Name: "ann",

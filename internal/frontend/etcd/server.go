@@ -80,7 +80,7 @@ type Server struct {
 	grpcOverHTTP    *grpc.Server
 	health          *health.Server
 	http            *http.Server
-	gateway         *grpc.ClientConn // to grpc, within this process
+	gateway         *grpc.ClientConn // the JSON gateway's connection to the gRPC server, within this process
 	gatewayRequests sync.Map         // of *gatewayRequest, by id
 	codec           codec
 	meters          meters

@@ -49,6 +49,7 @@ func (s *maintenanceService) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenan
 	return cmp.Or(err, db.Close())
 }
 
+// fillSnapshot reads the state from source, a learner, into db. It reserves memory for one batch of keys meanwhile.
 func (s *maintenanceService) fillSnapshot(ctx context.Context, db *etcddb.Writer, by store.Caller,
 	source store.Source) error {
 	t := budget.TicketOf(ctx)
@@ -73,6 +74,7 @@ func sendSnapshot(stream pb.Maintenance_SnapshotServer, db *etcddb.Writer) error
 	return stream.Send(&pb.SnapshotResponse{Blob: sum.Sum(nil), Version: minorVersion})
 }
 
+// blobWriter sends what is written to it as the messages of a snapshot.
 type blobWriter struct {
 	stream    pb.Maintenance_SnapshotServer
 	remaining uint64

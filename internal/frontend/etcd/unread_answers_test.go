@@ -13,6 +13,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// The stalled connection asks for 600 answers of 1 MiB, and reads none of them.
 func TestClientThatNeverReadsUsesBoundedMemoryAndBlocksNoOthers(t *testing.T) {
 	m := newMember(t)
 	m.put("k", strings.Repeat("v", 1<<20))

@@ -26,7 +26,7 @@ const (
 	// maxEventsBehind is how many events a watcher may lag, and still count as up to date.
 	maxEventsBehind = 8
 	// A stream checks for new requests after this many deliveries or bytes, or after one read of the history.
-	turnDeliveries, turnBytes = 64, 32 << 10
+	deliveriesPerRound, bytesPerRound = 64, 32 << 10
 )
 
 type watchService struct {
@@ -36,6 +36,10 @@ type watchService struct {
 
 // watchStream is one stream with its watchers. One goroutine sends all its responses, so progress never overtakes an
 // event, and flow control blocks no other stream.
+//
+// The stream takes deliveries from its WatchSet. A delivery is the next events of one watcher. A revision that is too
+// large for one delivery comes in parts, which are sent as etcd's fragments. A progress response has no events, and
+// tells the client up to which revision it has received everything.
 type watchStream struct {
 	*Server
 	stream         pb.Watch_WatchServer
@@ -54,9 +58,9 @@ type watchStream struct {
 
 type watcher struct {
 	*flat.Watcher
-	createdAt kv.Revision // the store's revision when the watcher was created
-	notify    bool
-	idle      bool // the watcher had no event since the last tick
+	createdAt     kv.Revision // the store's revision when the watcher was created
+	wantsProgress bool
+	idle          bool // the watcher had no event since the last tick
 }
 
 var alwaysReady = func() <-chan struct{} {
@@ -72,7 +76,7 @@ func (s *watchService) Watch(stream pb.Watch_WatchServer) error {
 	w := &watchStream{Server: s.Server, stream: stream, call: call, set: s.store.NewWatchSet(),
 		watchers: map[int64]*watcher{}}
 	defer w.set.Close()
-	requests, ended := receive(ctx, stream.Recv, 0)
+	requests, readErr := receive(ctx, stream.Recv, 0)
 	ticker := time.NewTicker(s.ProgressEvery)
 	defer ticker.Stop()
 	for {
@@ -83,14 +87,14 @@ func (s *watchService) Watch(stream pb.Watch_WatchServer) error {
 		select {
 		case <-ready:
 		case <-ticker.C:
-			err = w.notify()
+			err = w.notifyIdleWatchers()
 		case <-ctx.Done():
 			err = rpctypes.ErrGRPCWatchCanceled
 		case request, open := <-requests:
 			if open {
 				err = w.handleRequest(ctx, request)
-			} else if requests = nil; !errors.Is(*ended, io.EOF) {
-				err = *ended
+			} else if requests = nil; !errors.Is(*readErr, io.EOF) {
+				err = *readErr
 			}
 		}
 		if err != nil {
@@ -103,7 +107,7 @@ func (s *watchService) Watch(stream pb.Watch_WatchServer) error {
 // channel that is ready when there is more to send.
 func (w *watchStream) sendNext(ctx context.Context) (ready <-chan struct{}, _ error) {
 	w.sent = 0
-	for n := 0; n < turnDeliveries && w.sent < turnBytes || w.fragmentRevision != 0; n++ {
+	for n := 0; n < deliveriesPerRound && w.sent < bytesPerRound || w.fragmentRevision != 0; n++ {
 		d, err := w.set.Next(ctx)
 		switch {
 		case err != nil:
@@ -166,7 +170,7 @@ func (w *watchStream) create(ctx context.Context, r *pb.WatchCreateRequest) erro
 		}
 		watch.ID = w.nextID
 	}
-	target := &watcher{notify: r.ProgressNotify, idle: true}
+	target := &watcher{wantsProgress: r.ProgressNotify, idle: true}
 	call := w.newCall(ctx)
 	for call.Next(ctx) {
 		target.Watcher, target.createdAt, call.Err = w.set.Add(ctx, call.By, watch)
@@ -291,11 +295,11 @@ func (w *watchStream) answerProgress() error {
 	return w.send(revision, &pb.WatchResponse{WatchId: noWatcher})
 }
 
-// notify sends the revision to each watcher that has asked for progress notifications, and has had no event for an
-// interval.
-func (w *watchStream) notify() error {
+// notifyIdleWatchers sends the revision to each watcher that has asked for progress notifications, and has had no
+// event for an interval.
+func (w *watchStream) notifyIdleWatchers() error {
 	for _, target := range w.watchers {
-		if target.notify && target.idle {
+		if target.wantsProgress && target.idle {
 			if revision, ok := w.set.ProgressOf(target.Watcher); ok && revision >= max(w.highestSent, target.From) {
 				if err := w.send(revision, &pb.WatchResponse{WatchId: target.ID}); err != nil {
 					return err

@@ -15,6 +15,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// watchClient is a watch stream whose methods return each response as text (see next). A refusal, and a progress
+// response for all watchers, have the watch id -1.
 type watchClient struct {
 	pb.Watch_WatchClient
 	t *testing.T

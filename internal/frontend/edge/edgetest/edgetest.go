@@ -1,5 +1,5 @@
-// Package edgetest provides tests with the edge.Parts of a front end, backed by a store in memory (storetest) instead
-// of a cluster.
+// Package edgetest provides tests with the dependencies (edge.Parts) of the etcd or Consul front end. They are backed
+// by a store in memory (storetest) instead of a cluster.
 package edgetest
 
 import (
