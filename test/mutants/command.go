@@ -165,7 +165,7 @@ func (o *options) judgeAll(ctx context.Context, selected []Mutant, stdout, stder
 	original, err := o.judgeOriginal(ctx, root, dir, prog)
 	switch {
 	case ctx.Err() != nil:
-		return 0, errors.New("interrupted before the program without a bug was judged: no mutant has a verdict")
+		return 0, errors.New("interrupted before the program without a bug was judged: nothing is said of any mutant")
 	case err != nil:
 		return 0, err
 	}
@@ -179,7 +179,7 @@ func (o *options) judgeAll(ctx context.Context, selected []Mutant, stdout, stder
 		prog.setStatus("mutant %d of %d: %s", i+1, len(selected), m.Name)
 		v, err := o.judgeMutant(ctx, root, filepath.Join(dir, m.Name), m)
 		if err != nil && ctx.Err() != nil {
-			return survived, fmt.Errorf("interrupted after %d of %d mutants: the others have no verdict",
+			return survived, fmt.Errorf("interrupted after %d of %d mutants: nothing is said of the others",
 				i, len(selected))
 		}
 		totals.Sums["mutants judged"]++

@@ -137,15 +137,15 @@ func TestSimulatorOutputDecidesTheVerdict(t *testing.T) {
 	sums := `echo '{"sums":{"seeds":7,"events":70},"seconds":1}'` + "\n"
 	for name, c := range map[string]struct{ script, checker, wantErr string }{
 		"no failure":             {sums, "", ""},
-		"the lowest seed counts": {`echo '{"seed":5,"checker":"election"}'; echo '{"seed":3,"checker":"agreement","text":"two"}'` + "\n" + sums + "exit 1", "agreement", ""},
+		"the lowest seed counts": {`echo '{"seed":5,"checker":"late"}'; echo '{"seed":3,"checker":"agreement","text":"two"}'` + "\n" + sums + "exit 1", "agreement", ""},
 		"a crash names no seed": {"echo 'panic: index out of range' >&2; echo 'goroutine 1' >&2; exit 2", "",
 			`named no seed; it said "panic: index out of range"`},
-		"a failure without a seed": {`echo '{"checker":"election"}'` + "\n" + sums + "exit 1", "",
+		"a failure without a seed": {`echo '{"checker":"late"}'` + "\n" + sums + "exit 1", "",
 			"named no seed"},
 		"a usage error":                 {sums + "echo 'see -h' >&2; exit 2", "", "see -h"},
 		"exit code 1 without a failure": {sums + "echo 'too little happened' >&2; exit 1", "", "too little happened"},
-		"a failure with exit code 0": {`echo '{"seed":5,"checker":"election"}'` + "\n" + sums, "",
-			`found "election"`},
+		"a failure with exit code 0": {`echo '{"seed":5,"checker":"late"}'` + "\n" + sums, "",
+			`found "late"`},
 		"no summary line":         {"echo '{}'", "", "how many seeds"},
 		"output that is not JSON": {"echo fine", "", "not JSON"},
 	} {
@@ -163,13 +163,15 @@ func TestSimulatorOutputDecidesTheVerdict(t *testing.T) {
 	}
 }
 
+// The fake simulator always reports a failure, from a checker that happens to be named "late". The mutant counts as
+// caught only if the report comes within the time limit.
 func TestMutantFoundTooLateIsNotCaught(t *testing.T) {
 	program := fakeSimulator(t,
-		`echo '{"seed":5,"checker":"agreement"}'`+"\n"+`echo '{"sums":{"seeds":7},"seconds":1}'`+"\nexit 1")
+		`echo '{"seed":5,"checker":"late"}'`+"\n"+`echo '{"sums":{"seeds":7},"seconds":1}'`+"\nexit 1")
 	for timeLimit, caught := range map[time.Duration]bool{time.Minute: true, time.Nanosecond: false} {
 		v, err := Swarm{First: 1, For: timeLimit, Workers: 1}.Judge(context.Background(), program)
 		if err != nil || v.Caught() != caught ||
-			!caught && !strings.Contains(describeVerdict(v, err), "too late: found by agreement at seed 5") {
+			!caught && !strings.Contains(describeVerdict(v, err), "too late: found by late at seed 5") {
 			t.Errorf("within %v: %+v, %v: %s", timeLimit, v, err, describeVerdict(v, err))
 		}
 	}
@@ -258,11 +260,11 @@ func TestJudgeAllSeparatesCaughtAndSurvivingMutants(t *testing.T) {
 	ctx, interrupt := context.WithCancel(context.Background())
 	if _, err := o.judgeAll(ctx, []Mutant{caught, survivor}, interrupter{&out, "caught  ", interrupt},
 		&errs); err == nil ||
-		!strings.Contains(err.Error(), "interrupted after 1 of 2 mutants: the others have no verdict") {
+		!strings.Contains(err.Error(), "interrupted after 1 of 2 mutants: nothing is said of the others") {
 		t.Errorf("a run that is interrupted after one mutant: %v", err)
 	}
 	if _, err := o.judgeAll(ctx, []Mutant{caught}, &out, &errs); err == nil ||
-		!strings.Contains(err.Error(), "no mutant has a verdict") {
+		!strings.Contains(err.Error(), "nothing is said of any mutant") {
 		t.Errorf("a run that is interrupted at once: %v", err)
 	}
 	o.swarm = Swarm{First: 8, For: 20e9, Workers: 1}
