@@ -50,7 +50,7 @@ func parseChange(text string) (sets [][]paxos.Set, err error) {
 		for choice := range strings.SplitSeq(part, "+") {
 			m := setSyntax.FindStringSubmatch(choice)
 			if m == nil {
-				return nil, fmt.Errorf("%q is not a set: digits from 1 to %d are needed, e.g. 123 or 123r1w3",
+				return nil, fmt.Errorf("%q is no set: digits from 1 to %d are needed, e.g. 123 or 123r1w3",
 					choice, maxDisks)
 			}
 			var disks []paxos.StoreOf
@@ -78,7 +78,7 @@ func parseChange(text string) (sets [][]paxos.Set, err error) {
 func (o Options) checkChange() error {
 	switch {
 	case o.Change == "" && o.Decided:
-		return errors.New("-decided needs a change, e.g. -change 123,124")
+		return errors.New("-decided is set, but no change: name one, e.g. -change 123,124")
 	case o.Change == "":
 		return nil
 	case o.Crashes+o.Restarts > 0 || o.Heartbeats || o.Pages || o.Learner || o.Lives:

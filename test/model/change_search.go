@@ -273,11 +273,11 @@ func (s *changeSearch) stopReason(ctx context.Context, began time.Time) string {
 	case ctx.Err() != nil:
 		return "it was interrupted"
 	case o.States > 0 && uint64(len(s.parents)) >= o.States:
-		return "the limit on states is reached"
+		return "the bound of states is reached"
 	case o.For > 0 && time.Since(began) >= o.For:
 		return "the time limit is reached"
 	case o.Megabytes > 0 && peakMiB() >= o.Megabytes:
-		return "the limit on memory is reached"
+		return "the bound of memory is reached"
 	}
 	return ""
 }

@@ -127,12 +127,12 @@ func TestToolSearchesAChangeAndAddsItToTheTotals(t *testing.T) {
 		{"-change 1,2 -complete -sums " + sums, 0, "there are no more states"},
 		{"-change 1,2 -sums " + sums, 2, "counted twice"},
 		{"-change 1,2+3 -decided -depth 3 -complete -sums " + sums, 0, "2 legs"}, // the file now has two runs
-		{"-change 1,2 -states 5 -complete", 1, "the limit on states is reached"},
+		{"-change 1,2 -states 5 -complete", 1, "the bound of states is reached"},
 		{"-change 1", 2, "one first set and a next one"},
-		{"-change 1,7", 2, `"7" is not a set`},
+		{"-change 1,7", 2, `"7" is no set`},
 		{"-change 1,123r1w2", 2, "do not always overlap"},
 		{"-change 1,2 -pages", 2, "leave them out"},
-		{"-decided", 2, "needs a change"},
+		{"-decided", 2, "no change"},
 	} {
 		var out bytes.Buffer
 		args := strings.Fields("-campaigns 2,0 -commands 0 -crashes 0 -restarts 0 -beats=false " + c.args)

@@ -188,7 +188,7 @@ func (s *search) expand() {
 				}
 				s.level[i] = nil
 				if s.opts.States > 0 && s.states.Load() >= s.opts.States {
-					s.end("the limit on states is reached")
+					s.end("the bound of states is reached")
 				}
 			}
 		})
@@ -241,7 +241,7 @@ func (s *search) enforceLimits(ctx context.Context, done chan struct{}) {
 			s.end("the time limit is reached")
 		}
 		if s.opts.Megabytes > 0 && peakMiB() > s.opts.Megabytes {
-			s.end("the limit on memory is reached")
+			s.end("the bound of memory is reached")
 		}
 		if s.opts.Progress != nil && seconds%5 == 0 {
 			s.opts.Progress(Result{States: s.states.Load(), Depth: s.currentDepth(), RoleSteps: s.space.stepsRun.Load(),

@@ -123,7 +123,7 @@ func Main(args []string, out, errs io.Writer) int {
 // runs returns the state spaces that the flags select. A state space is one set of bounds, and is searched in one run.
 func (t *tool) runs(f *flag.FlagSet) ([]Options, error) {
 	if f.NArg() > 0 {
-		return nil, fmt.Errorf("%q is not a flag", f.Arg(0))
+		return nil, fmt.Errorf("%q is no flag", f.Arg(0))
 	}
 	a, b, hasComma := strings.Cut(t.campaigns, ",")
 	first, err1 := strconv.Atoi(a)
@@ -186,7 +186,7 @@ func (t *tool) run(ctx context.Context, runs []Options) int {
 		case r.Complete:
 			sums["spaces visited to their end"]++
 		case t.requireComplete || t.short:
-			fmt.Fprintf(t.err, "model: the search had to be complete, but stopped: %s\n", r.StopReason)
+			fmt.Fprintf(t.err, "model: the space was to be visited to its end: %s\n", r.StopReason)
 			code = 1
 		}
 	}
