@@ -25,7 +25,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// apiServer is a real kube-apiserver, in the network namespace of a machine and outside its cgroup.
+// apiServer is a real kube-apiserver that stores its data in a hostCluster: three machines, each in a network namespace
+// and a memory cgroup. It runs in one machine's namespace, but outside its cgroup.
 type apiServer struct {
 	*hostCluster
 	process    harness.Process
@@ -81,8 +82,8 @@ func (a *apiServer) restart() {
 	a.Await(3*time.Minute, "a ready API server", func() bool { return a.send(http.MethodGet, "/readyz", "") != nil })
 }
 
-// testAPIServerListsLargeSecrets restarts an API server, which then lists all Secrets. At first the Secrets exceed the
-// machine's memory budget for callers, and then twice its whole memory.
+// testAPIServerListsLargeSecrets restarts an API server, which then lists all Secrets. In the first round the Secrets
+// exceed the machine's memory budget for callers, and in the second round twice its whole memory.
 func testAPIServerListsLargeSecrets(t *testing.T) {
 	const secretBytes, secrets = 800_000, "/api/v1/namespaces/default/secrets"
 	a, created := newAPIServer(startOnHosts(t, machineMemory)), 0

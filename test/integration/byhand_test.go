@@ -15,11 +15,12 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// This test runs the commands of the guide to Paxos by hand, on a cluster that already has a log, a replaced member and
-// a new leader. The student is a helper that sends the proposer's messages by hand.
+// docs/guides/course.md shows how to run a round of Paxos by hand, with curl. This test runs those commands on a
+// cluster that already has a log, a replaced member and a new leader. The helper manual writes keys before and after
+// them, and checks that none is lost.
 func TestByHandGuideWorksAfterHistoryAndChangedMembers(t *testing.T) {
 	onNodesAndMachines(t, func(t *testing.T, c *cluster) {
-		c.AwaitVersion(paxos.Reads)
+		c.AwaitVersion(paxos.Reads) // the newest cluster version
 		c.mustCtl("send before")
 		lines := []string{"local add acceptor4", "member replace acceptor1=acceptor4", "local remove acceptor1"}
 		if c.leader().Machine() != "" {
@@ -28,10 +29,10 @@ func TestByHandGuideWorksAfterHistoryAndChangedMembers(t *testing.T) {
 		for _, line := range lines {
 			c.mustCtl(line)
 		}
-		student := c.NewStudent()
+		manual := c.NewStudent()
 		leader := c.leader()
 		c.must(c.Kill(leader))
-		student.Write()
+		manual.Write()
 		testutil.Must(t, c.Start(leader), c.WaitAnswering(harness.Context(t), nil))
 		nodes := map[paxos.RoleName][]paxos.NodeID{}
 		for _, role := range paxos.Roles() {
@@ -39,11 +40,12 @@ func TestByHandGuideWorksAfterHistoryAndChangedMembers(t *testing.T) {
 		}
 		addressOf := func(id paxos.NodeID) string { return c.At(id, "") }
 		harness.ByHand{Root: "../..", Nodes: nodes, Address: addressOf}.Play(t)
-		student.CheckAll(c.audit)
+		manual.CheckAll(c.audit)
 		var got []string
 		all, _ := c.Values(nodes[paxos.LearnerRole][0])
 		for _, v := range all {
 			got = append(got, v.Value)
+			// These are the value sent above, and then the values that the guide's lessons get chosen.
 		}
 		want := []string{"before", "blue", "after blue", "yellow", "after yellow", "truce"}
 		if !slices.Equal(got, want) {
@@ -52,9 +54,10 @@ func TestByHandGuideWorksAfterHistoryAndChangedMembers(t *testing.T) {
 	})
 }
 
+// Each case is an invalid request that a reader of the guide might send, and a part of the error that it must get.
 func TestByHandMistakesGetHelpfulErrors(t *testing.T) {
 	t.Parallel()
-	c := startExactCluster(t, local.Options{})
+	c := startClusterAsGiven(t, local.Options{})
 	for _, x := range []struct {
 		to               paxos.NodeID
 		path, body, want string
@@ -86,7 +89,7 @@ func onNodesAndMachines(t *testing.T, test func(*testing.T, *cluster)) {
 	for name, o := range map[string]local.Options{"ten nodes": {}, "three machines": {Machines: 3}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			test(t, startExactCluster(t, o))
+			test(t, startClusterAsGiven(t, o))
 		})
 	}
 }

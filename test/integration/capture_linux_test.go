@@ -96,12 +96,13 @@ func TestNoSecretIsInTrafficOrLogs(t *testing.T) {
 	for _, secure := range []bool{false, true} {
 		t.Run(fmt.Sprint("TLS=", secure), func(t *testing.T) {
 			socket := startCapture(t)
-			c := startExactCluster(t, local.Options{TLS: secure, Program: viaShellScript(withAuditLogs),
+			c := startClusterAsGiven(t, local.Options{TLS: secure, Program: viaShellScript(withAuditLogs),
 				Args: []string{"--log-level", "debug"}})
 			c.enableUsers("known/", "values/")
 			secrets := c.useSecrets()
 			c.searchLogs(secrets)
 			c.must(c.Kill())
+			// Without encryption, gossip shows the nodes' names.
 			secrets["name in gossip"] = "acceptor1/"
 			c.searchTraffic(socket.flows(t), secrets)
 		})
@@ -110,7 +111,7 @@ func TestNoSecretIsInTrafficOrLogs(t *testing.T) {
 
 // useSecrets writes and reads a value in many ways, some of which are refused. It returns the secrets by name.
 func (c *cluster) useSecrets() map[string]string {
-	ctx, value, wrong := harness.Context(c.t), rand.Text(), rand.Text()
+	ctx, value, wrongPassword := harness.Context(c.t), rand.Text(), rand.Text()
 	login, err := c.Store().Login(ctx, time.Hour)
 	c.must(err)
 	clientWith := func(credentials client.Option) *client.Client {
@@ -133,15 +134,15 @@ func (c *cluster) useSecrets() map[string]string {
 		expect(client.ErrConflict)(store.Increment(ctx, "known/key", 1))
 		expect(client.ErrDenied)(store.Put(ctx, "elsewhere", value))
 	}
-	expect(client.ErrDenied)(clientWith(client.WithUser(users.Name, wrong)).Put(ctx, "known/key", value))
+	expect(client.ErrDenied)(clientWith(client.WithUser(users.Name, wrongPassword)).Put(ctx, "known/key", value))
 	c.Within(5*time.Second, "the value is sent", func() bool {
-		f, _, _ := c.Send("client2", value, harness.SendTimeout)
-		return f == history.Acknowledged
+		outcome, _, _ := c.Send("client2", value, harness.SendTimeout)
+		return outcome == history.Acknowledged
 	})
 	c.must(c.Start("learner2"))
 	for _, id := range append(c.IDs(paxos.LearnerRole), c.IDs(paxos.ClientRole)...) {
 		if got, err := c.Store(id).Get(ctx, "known/key"); err != nil || got.Text() != value {
-			c.t.Fatalf("%s gives %+v, %v", id, got, err)
+			c.t.Fatalf("Get at %s = %+v, %v; want the written value", id, got, err)
 		}
 	}
 	for changes, err := range c.Store().Watch(ctx, client.Prefix("known/"), client.WatchFrom(uint64(1))) {
@@ -149,7 +150,8 @@ func (c *cluster) useSecrets() map[string]string {
 			break
 		}
 	}
-	return map[string]string{"value": value, "password": users.Password, "wrong password": wrong, "token": login.Token}
+	return map[string]string{"value": value, "password": users.Password, "wrong password": wrongPassword,
+		"token": login.Token}
 }
 
 // searchLogs fails the test if a secret appears in any node's logs, audit log, metrics or health.
@@ -182,13 +184,13 @@ func (c *cluster) searchLogs(secrets map[string]string) {
 
 // searchTraffic checks that the captured traffic has no secret with TLS, and every secret without TLS.
 func (c *cluster) searchTraffic(flows map[flow][]byte, secrets map[string]string) {
-	atAcceptors := false // only other nodes send values to acceptors
+	valueSeenAtAcceptors := false // only other nodes send values to acceptors
 	for name, secret := range secrets {
 		found := 0
 		for f, payload := range flows {
 			if containsSecret(string(payload), secret) {
 				found++
-				atAcceptors = atAcceptors || name == "value" && c.isAtAcceptor(f)
+				valueSeenAtAcceptors = valueSeenAtAcceptors || name == "value" && c.isAtAcceptor(f)
 			}
 		}
 		c.t.Logf("the %s is in %d flows", name, found)
@@ -196,8 +198,8 @@ func (c *cluster) searchTraffic(flows map[flow][]byte, secrets map[string]string
 			c.t.Errorf("the %s must be hidden with TLS, and seen without", name)
 		}
 	}
-	if !c.Options.TLS && !atAcceptors {
-		c.t.Error("the control does not see the value between nodes")
+	if !c.Options.TLS && !valueSeenAtAcceptors {
+		c.t.Error("without TLS the value must be visible between nodes, but the capture lacks it")
 	}
 }
 
@@ -231,10 +233,10 @@ func runInNetworkNamespace(t *testing.T) bool {
 	out, err := cmd.CombinedOutput()
 	t.Logf("%s", out)
 	if err != nil {
-		t.Fatalf("in a network of its own: %v", err)
+		t.Fatalf("the test failed in its network namespace: %v", err)
 	}
 	if strings.Contains(string(out), "no tests to run") {
-		t.Fatal("in a network of its own nothing ran")
+		t.Fatal("no test ran in the network namespace")
 	}
 	return false
 }

@@ -17,16 +17,16 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// program is this test binary, which acts as paxosctl. So nothing is built while the tests run, the nodes have the race
-// detector if the tests have it, and a cached result never outlives a change of the product.
-var program string
+// paxosctlPath is this test binary, which acts as paxosctl. So nothing is built while the tests run, the nodes have the
+// race detector if the tests have it, and a cached result never outlives a change of the product.
+var paxosctlPath string
 
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && !strings.HasPrefix(os.Args[1], "-") {
 		os.Exit(ctl.Main(os.Args, ctl.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr}))
 	}
 	var err error
-	if program, err = os.Executable(); err != nil {
+	if paxosctlPath, err = os.Executable(); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
@@ -36,7 +36,7 @@ func TestMain(m *testing.M) {
 // viaShellScript returns a local.Options.Program that starts each node through a shell script. The script gets the
 // whole command line as its arguments; "$5" is the node's id.
 func viaShellScript(script string) []string {
-	return []string{"sh", "-c", script, "sh", program, "node"}
+	return []string{"sh", "-c", script, "sh", paxosctlPath, "node"}
 }
 
 // cluster is a running cluster, with helpers to inject faults and check the results.
@@ -56,15 +56,15 @@ func startCluster(t *testing.T, args ...string) *cluster {
 func startClusterWith(t *testing.T, o local.Options) *cluster {
 	t.Helper()
 	o.TLS = testutil.Secure(t)
-	c := startExactCluster(t, o)
+	c := startClusterAsGiven(t, o)
 	if o.TLS {
 		c.enableUsers("")
 	}
 	return c
 }
 
-// startExactCluster is like startClusterWith, but does not add TLS and users at random.
-func startExactCluster(t *testing.T, o local.Options) *cluster {
+// startClusterAsGiven is like startClusterWith, but does not add TLS and users at random.
+func startClusterAsGiven(t *testing.T, o local.Options) *cluster {
 	t.Helper()
 	c := newCluster(t, o)
 	c.Boot(testutil.Patience)
@@ -77,7 +77,7 @@ func startExactCluster(t *testing.T, o local.Options) *cluster {
 func newCluster(t *testing.T, o local.Options) *cluster {
 	t.Helper()
 	if o.PortOffset = ports.Offset(t); o.Program == nil {
-		o.Program = []string{program, "node"}
+		o.Program = []string{paxosctlPath, "node"}
 	}
 	return &cluster{Cluster: harness.New(t, o), t: t}
 }

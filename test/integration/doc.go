@@ -6,7 +6,8 @@
 // captured packets, paxosctl local, and a kill at each step that internal/base/failpoint names. Other kills, network
 // cuts, lost disks and changes of members are in test/cluster, in simulated time.
 //
-// TestOverload uses the greedy callers of test/support/greedy, memory cgroups and slow links.
+// TestOverload uses memory cgroups, slow links, and the callers of test/support/greedy, which ask for as much as they
+// can.
 //
 // Some tests revoke rights, and replace certificates and keys, under load. In the other tests, testutil.Secure decides
 // at random whether the cluster has TLS and the test works as a user other than root.

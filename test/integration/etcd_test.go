@@ -15,8 +15,8 @@ import (
 	"paxos/paxos"
 )
 
-// gateway sends a request to etcd's JSON gateway at the nth client service, as the cluster's user.
-func (c *cluster) gateway(n int, path string, request map[string]any) *http.Response {
+// gatewayPost sends a request to etcd's JSON gateway at the nth client service, as the cluster's user.
+func (c *cluster) gatewayPost(n int, path string, request map[string]any) *http.Response {
 	c.t.Helper()
 	body, err := json.Marshal(request)
 	c.must(err)
@@ -24,7 +24,7 @@ func (c *cluster) gateway(n int, path string, request map[string]any) *http.Resp
 		"https://"+c.Of(paxos.ClientRole)[n].Etcd+"/v3/"+path, bytes.NewReader(body))
 	c.must(err)
 	r.Header.Set("Authorization", c.Authorization)
-	if request["needs_leader"] != nil { // a field that the gateway does not know, and so ignores
+	if request["needs_leader"] != nil { // the tests' own field, which the gateway ignores
 		r.Header.Set("Grpc-Metadata-Hasleader", "true")
 	}
 	httpClient := *c.HTTP
@@ -35,10 +35,10 @@ func (c *cluster) gateway(n int, path string, request map[string]any) *http.Resp
 	return response
 }
 
-// gatewayHas sends a request to the gateway, and reports whether the response contains text.
-func (c *cluster) gatewayHas(n int, path string, request map[string]any, text string) bool {
+// gatewayResponseHas sends a request to the gateway, and reports whether the response contains text.
+func (c *cluster) gatewayResponseHas(n int, path string, request map[string]any, text string) bool {
 	c.t.Helper()
-	answer, err := io.ReadAll(c.gateway(n, path, request).Body)
+	answer, err := io.ReadAll(c.gatewayPost(n, path, request).Body)
 	c.must(err)
 	return strings.Contains(string(answer), text)
 }
@@ -48,13 +48,14 @@ func TestEtcdAPISurvivesLostLearnersAndReportsALostQuorum(t *testing.T) {
 	t.Parallel()
 	c, key := startSecure(t, "k"), []byte("k\xff")
 	c.Within(5*time.Second, "client1 lists client2", func() bool {
-		return c.gatewayHas(0, "cluster/member/list", map[string]any{},
+		return c.gatewayResponseHas(0, "cluster/member/list", map[string]any{},
 			"https://"+c.Of(paxos.ClientRole)[1].Etcd)
 	})
-	if !c.gatewayHas(0, "kv/range", map[string]any{"key": []byte("other")}, "etcdserver: permission denied") {
-		t.Error("the user reads beyond their rights")
+	if !c.gatewayResponseHas(0, "kv/range", map[string]any{"key": []byte("other")}, "etcdserver: permission denied") {
+		t.Error("the user can read a key outside their prefix")
 	}
-	watch := json.NewDecoder(c.gateway(0, "watch", map[string]any{"create_request": map[string]any{"key": key}}).Body)
+	watch := json.NewDecoder(c.gatewayPost(0, "watch",
+		map[string]any{"create_request": map[string]any{"key": key}}).Body)
 	var message struct {
 		Result struct {
 			Events []struct{ KV struct{ Key, Value []byte } }
@@ -64,8 +65,8 @@ func TestEtcdAPISurvivesLostLearnersAndReportsALostQuorum(t *testing.T) {
 	for i, learner := range c.IDs(paxos.LearnerRole) {
 		c.must(c.Pause(learner))
 		value := bytes.Repeat([]byte{byte(i)}, 1+i*1_400_000)
-		if !c.gatewayHas(1, "kv/put", map[string]any{"key": key, "value": value}, `"revision"`) ||
-			!c.gatewayHas(0, "kv/range", map[string]any{"key": key}, fmt.Sprintf(`"version":"%d"`, i+1)) {
+		if !c.gatewayResponseHas(1, "kv/put", map[string]any{"key": key, "value": value}, `"revision"`) ||
+			!c.gatewayResponseHas(0, "kv/range", map[string]any{"key": key}, fmt.Sprintf(`"version":"%d"`, i+1)) {
 			t.Fatalf("a put cannot be read back while %s is paused", learner)
 		}
 		c.must(watch.Decode(&message))
@@ -78,9 +79,9 @@ func TestEtcdAPISurvivesLostLearnersAndReportsALostQuorum(t *testing.T) {
 	c.must(c.Kill(c.IDs(paxos.AcceptorRole)[:2]...))
 	c.Within(5*time.Second, "nobody leads", func() bool {
 		request := map[string]any{"key": key, "serializable": true, "needs_leader": true}
-		return c.gatewayHas(0, "kv/range", request, "etcdserver: no leader")
+		return c.gatewayResponseHas(0, "kv/range", request, "etcdserver: no leader")
 	})
-	if !c.gatewayHas(0, "kv/range", map[string]any{"key": key, "serializable": true}, `"version":"2"`) {
-		t.Error("a serializable read needs a quorum")
+	if !c.gatewayResponseHas(0, "kv/range", map[string]any{"key": key, "serializable": true}, `"version":"2"`) {
+		t.Error("a serializable read fails without a quorum, want it to succeed")
 	}
 }

@@ -33,26 +33,26 @@ func TestFullDiskAcceptsWritesAfterDeletesAndCompaction(t *testing.T) {
 			}
 		}
 		if !full {
-			t.Logf("round %d: learners were faster than the writer", round)
+			t.Logf("round %d: the journals were truncated before they filled up", round)
 		} else if round == 0 {
 			c.checkFullDisksNamePath()
 		}
 		if code := c.Call(http.MethodDelete, "client1", "/kv/a", ""); code != http.StatusOK {
 			t.Fatalf("a full disk refuses a delete: status %d", code)
 		}
-		c.Within(5*time.Second, "a write is taken again", func() bool { return put("b") == http.StatusOK })
+		c.Within(5*time.Second, "a write is accepted again", func() bool { return put("b") == http.StatusOK })
 	}
-	var floors int
+	var truncated int
 	for _, id := range c.IDs(paxos.AcceptorRole) {
 		var h struct {
 			State struct{ Floor paxos.Slot }
 		}
 		if c.Get(id, "/health", &h) && h.State.Floor > 1 {
-			floors++
+			truncated++
 		}
 	}
-	if floors < 2 {
-		t.Errorf("%d acceptors have truncated their logs: the disks never were short of room", floors)
+	if truncated < 2 {
+		t.Errorf("%d acceptors have truncated their logs, want at least 2: the disks never filled up", truncated)
 	}
 	c.CheckAlive()
 }

@@ -26,8 +26,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// hostCluster is three machines, each in its own network namespace and memory cgroup. The test fails if a machine exits
-// by itself. If PAXOS_TEST_PROGRAM is set, the machines run that paxosctl.
+// hostCluster is three machines, each on a simulated host: its own network namespace and memory cgroup. The test fails
+// if a machine exits by itself. If PAXOS_TEST_PROGRAM is set, the machines run that paxosctl.
 type hostCluster struct {
 	harness.API
 	t       *testing.T
@@ -35,6 +35,7 @@ type hostCluster struct {
 	hosts   []*host // hosts[0] was the leader at the start
 }
 
+// host is one machine's process. Target has its name and the addresses of its APIs.
 type host struct {
 	greedy.Target
 	process harness.Process
@@ -62,7 +63,7 @@ func startOnHosts(t *testing.T, memory int, flags ...string) *hostCluster {
 		h.process.Command = func() *exec.Cmd {
 			return exec.Command("sh", slices.Concat([]string{
 				"-c", enterCgroup + ` && PAXOS_INSECURE=true exec "$@"`, "sh", "nsenter", "--net=" + world.Path(name),
-				cmp.Or(os.Getenv("PAXOS_TEST_PROGRAM"), program), "node", "machine",
+				cmp.Or(os.Getenv("PAXOS_TEST_PROGRAM"), paxosctlPath), "node", "machine",
 				"--machine", name, "--machines", strings.Join(machines, ","), "--data", h.data,
 				"--etcd-listen", h.Etcd, "--consul-listen", h.Consul, "--dns-listen", h.DNS,
 			}, harness.DiskFlags(dir), flags)...)
@@ -79,6 +80,7 @@ func startOnHosts(t *testing.T, memory int, flags ...string) *hostCluster {
 	return c
 }
 
+// initialise runs init, waits until the cluster accepts writes at the newest version, and moves the leader to hosts[0].
 func (c *hostCluster) initialise() {
 	c.Await(time.Minute, "init", func() bool {
 		status, _, _ := c.Post("m1-acceptor", "/init", struct{}{})
@@ -165,8 +167,9 @@ func (c *hostCluster) procNumber(h *host, file, label string) float64 {
 	return c.numberAfter(label+":", text)
 }
 
-// run runs greedy callers for at most limit, and then checks that all machines accept writes.
-func (c *hostCluster) run(limit time.Duration, groups ...greedy.Group) []greedy.Result {
+// runCallers runs groups of callers that load the cluster as hard as they can, for at most limit. It then checks that
+// all machines accept writes.
+func (c *hostCluster) runCallers(limit time.Duration, groups ...greedy.Group) []greedy.Result {
 	c.t.Helper()
 	began := time.Now()
 	results := greedy.Run(c.t.Context(), limit, groups...)

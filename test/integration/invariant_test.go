@@ -22,8 +22,8 @@ import (
 	"paxos/test/support/harness"
 )
 
-// sendOnStream sends a message as a faulty proposer would: on a stream between nodes, which bypasses the checks that
-// messages sent by hand must pass.
+// sendOnStream sends a message as a faulty proposer would: on a stream between nodes. That bypasses the safety checks
+// which an acceptor applies to a message that a person posts over HTTP.
 func (c *cluster) sendOnStream(e paxos.Envelope) {
 	to := e.To
 	request, err := http.NewRequestWithContext(harness.Context(c.t), http.MethodPost, c.At(to, "/accept"), nil)
@@ -61,15 +61,15 @@ func (c *cluster) learnersStoppedWith(learners []paxos.NodeID, text string) bool
 }
 
 // This test forces a second value into a chosen slot. The learners must stop and refuse to restart, and their saved
-// state must restore into a new cluster.
+// state must restore into a new cluster. The helper manual acts as a proposer named "me", and has written a key.
 func TestLearnerKeepsItsStateAfterABrokenInvariant(t *testing.T) {
 	onNodesAndMachines(t, func(t *testing.T, c *cluster) {
-		student, learners := c.NewStudent(), c.IDs(paxos.LearnerRole)
-		student.CheckAll(c.audit)
+		manual, learners := c.NewStudent(), c.IDs(paxos.LearnerRole)
+		manual.CheckAll(c.audit)
 		c.Await(harness.Patience, "the learners see a second value in slot 1", func() bool {
-			if promise, _ := student.Survey(); promise.Proposer != "me" { // at first, or if a leader overtook us
-				for _, id := range student.Acceptors {
-					c.sendOnStream(student.Envelope(id,
+			if promise, _ := manual.Survey(); promise.Proposer != "me" { // "me" is not the highest ballot
+				for _, id := range manual.Acceptors {
+					c.sendOnStream(manual.Envelope(id,
 						harness.Proposal(harness.BallotAbove(promise), 1, paxos.Value{Time: 1})))
 				}
 			}
@@ -101,7 +101,7 @@ func TestLearnerKeepsItsStateAfterABrokenInvariant(t *testing.T) {
 		next.must(next.Start())
 		next.must(next.WaitAnswering(harness.Context(t), nil))
 		next.mustCtl("restore " + filepath.Join(dir, "broken.backup"))
-		for _, key := range student.Written {
+		for _, key := range manual.Written {
 			next.AwaitAnswer(next.IDs(paxos.ClientRole)[0], "/kv/"+key, http.StatusOK, key)
 		}
 	})

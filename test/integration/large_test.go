@@ -37,9 +37,9 @@ const (
 	largeValueBytes  = 16_000
 	largeCallers     = 32
 
-	packCopies  = 2   // a lone learner keeps each pack twice
-	diskPerCopy = 2.5 // times the state, at most
-	startSlack  = 2   // a start may take this many times longer than its size explains
+	packCopies     = 2   // a cluster's only learner keeps each pack twice
+	diskPerCopy    = 2.5 // the most disk that one copy may take, as a multiple of the state
+	startTimeSlack = 2   // the time to start may grow this many times faster than the state
 )
 
 var (
@@ -68,8 +68,8 @@ func TestMachineWithALargeState(t *testing.T) {
 	}
 	if len(starts) == 2 {
 		ratio := starts[1].Seconds() / starts[0].Seconds()
-		t.Logf("%d times the state starts in %.1f times the time", factor, ratio)
-		if ratio > startSlack*factor {
+		t.Logf("a state %d times as large takes %.1f times as long to start", factor, ratio)
+		if ratio > startTimeSlack*factor {
 			t.Error("the time of a start grows faster than the state")
 		}
 	}
@@ -100,24 +100,24 @@ type largeMachine struct {
 func runLargeState(t *testing.T, size int64, args ...string) time.Duration {
 	m := &largeMachine{size: size, script: harness.MemoryCgroups(t, largeMemory) + ` && exec "$@"`}
 	options := local.Options{Machines: 1, Program: viaShellScript(m.script), Args: args}
-	m.cluster = startExactCluster(t, options)
-	m.AwaitVersion(paxos.Reads)
+	m.cluster = startClusterAsGiven(t, options)
+	m.AwaitVersion(paxos.Reads) // the newest cluster version
 	m.store = m.Store()
-	m.step("fill", m.withoutElection(func() { m.putAll(0, false) }))
-	m.step("overwrite", m.withoutElection(func() { m.putAll(1, *shuffled) }))
-	start := m.step("kill, start and a write", func() {
+	m.measureStep("fill", m.withoutElection(func() { m.putAll(0, false) }))
+	m.measureStep("overwrite", m.withoutElection(func() { m.putAll(1, *shuffled) }))
+	start := m.measureStep("kill, start and a write", func() {
 		m.must(m.Kill())
 		m.must(m.Start())
 		m.awaitWrite()
 	})
-	m.step("read all values", m.checkAll)
+	m.measureStep("read all values", m.checkAll)
 	backup := filepath.Join(t.TempDir(), "backup")
-	m.step("backup, under writes", m.withoutElection(func() {
+	m.measureStep("backup, under writes", m.withoutElection(func() {
 		load := harness.NewLoad(t)
 		defer load.Stop()
 		load.Go(func(n int) error {
 			sleep.For(t.Context(), 10*time.Millisecond) // the backup keeps garbage on the disk
-			return m.put(n%m.keys(), 1)
+			return m.put(n%m.keyCount(), 1)
 		})
 		m.runInCgroup(nil, "backup", backup, "--rate", "0")
 	}))
@@ -129,18 +129,18 @@ func runLargeState(t *testing.T, size int64, args ...string) time.Duration {
 	m.must(m.WaitAnswering(harness.Context(t), nil))
 	m.connect()
 	m.store = m.Store()
-	m.step("restore and a write", func() {
+	m.measureStep("restore and a write", func() {
 		m.restore(backup)
 		m.awaitWrite()
 	})
-	m.step("read all restored values", m.checkAll)
+	m.measureStep("read all restored values", m.checkAll)
 	return start
 }
 
-func (m *largeMachine) keys() int { return int(m.size / largeValueBytes) }
+func (m *largeMachine) keyCount() int { return int(m.size / largeValueBytes) }
 
-// step logs the time, disk and memory of a step, and returns the time.
-func (m *largeMachine) step(what string, run func()) time.Duration {
+// measureStep logs the time, disk and memory of a step, and returns the time.
+func (m *largeMachine) measureStep(what string, run func()) time.Duration {
 	ctx, stop := context.WithCancel(m.t.Context())
 	defer stop()
 	begun, dir, peakDisk := time.Now(), m.Dir(), make(chan int64, 1)
@@ -158,7 +158,7 @@ func (m *largeMachine) step(what string, run func()) time.Duration {
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", m.State("m1-learner").PID))
 	m.must(err)
 	m.t.Logf("%s: %.1f s; disk at most %.2f × the state, %.2f × for each copy; at most %d MiB resident so far",
-		what, took.Seconds(), disk, disk/packCopies, m.number(`VmHWM:`, string(status))>>10)
+		what, took.Seconds(), disk, disk/packCopies, m.numberAfter(`VmHWM:`, string(status))>>10)
 	// In a smaller state, the journal and the history outweigh the values.
 	if m.size > 2*largeMemory && (disk > packCopies*diskPerCopy || disk > diskPerCopy && !*shuffled) {
 		m.t.Errorf("%s: too much disk", what)
@@ -177,8 +177,8 @@ func allocatedBytes(dir string) (sum int64) {
 	return sum
 }
 
-// number returns the number that follows a pattern at the beginning of a line.
-func (m *largeMachine) number(pattern, text string) int {
+// numberAfter returns the number that follows a pattern at the beginning of a line.
+func (m *largeMachine) numberAfter(pattern, text string) int {
 	found := regexp.MustCompile(`(?m)^` + pattern + `\s+(\d+)`).FindStringSubmatch(text)
 	if found == nil {
 		m.t.Fatalf("no %s in %.500s", pattern, text)
@@ -191,13 +191,13 @@ func (m *largeMachine) number(pattern, text string) int {
 // withoutElection wraps run, so that the test fails if an election happens during it.
 func (m *largeMachine) withoutElection(run func()) func() {
 	elections := func() int {
-		return m.number(`paxos_elections_stood_total\{.*\}`, m.getBody("m1-proposer", "/metrics"))
+		return m.numberAfter(`paxos_elections_stood_total\{.*\}`, m.getBody("m1-proposer", "/metrics"))
 	}
 	return func() {
 		before := elections()
 		run()
 		if n := elections() - before; n > 0 {
-			m.t.Errorf("%d elections", n)
+			m.t.Errorf("%d elections happened, want none", n)
 		}
 	}
 }
@@ -205,6 +205,7 @@ func (m *largeMachine) withoutElection(run func()) func() {
 // largeKey returns the nth key. Multiplying by a prime scatters consecutive keys over 1,000 prefixes.
 func largeKey(n int) string { return fmt.Sprintf("large/%03d/%07d", n*7919%1000, n) }
 
+// largeValue returns the value that the nth key gets in a round of writes.
 func largeValue(n, round int) string {
 	word := fmt.Sprintf("%08d.%d", n, round)
 	return strings.Repeat(word, largeValueBytes/len(word))
@@ -233,9 +234,9 @@ func (m *largeMachine) eachKey(f func(n int) error) {
 	callers, ctx := errgroup.WithContext(m.t.Context())
 	for range largeCallers {
 		callers.Go(func() error {
-			for n := int(next.Add(1)) - 1; n < m.keys() && ctx.Err() == nil; n = int(next.Add(1)) - 1 {
+			for n := int(next.Add(1)) - 1; n < m.keyCount() && ctx.Err() == nil; n = int(next.Add(1)) - 1 {
 				if err := f(n); err != nil {
-					return fmt.Errorf("call %d of %d: %w", n, m.keys(), err)
+					return fmt.Errorf("call %d of %d: %w", n, m.keyCount(), err)
 				}
 			}
 			return nil
@@ -245,7 +246,7 @@ func (m *largeMachine) eachKey(f func(n int) error) {
 }
 
 func (m *largeMachine) putAll(round int, shuffle bool) {
-	order := rand.Perm(m.keys())
+	order := rand.Perm(m.keyCount())
 	m.eachKey(func(n int) error {
 		if shuffle {
 			n = order[n]
@@ -280,7 +281,7 @@ func (m *largeMachine) restore(backup string) {
 func (m *largeMachine) runInCgroup(stdin io.Reader, args ...string) {
 	ctx, cancel := context.WithTimeout(m.t.Context(), largeStepTimeout)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, "sh", "-c", m.script, "sh", program)
+	cmd := exec.CommandContext(ctx, "sh", "-c", m.script, "sh", paxosctlPath)
 	cmd.Args = append(append(cmd.Args, args...), "--data", m.Dir())
 	cmd.Stdin = stdin
 	if out, err := cmd.CombinedOutput(); err != nil {

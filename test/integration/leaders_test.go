@@ -18,6 +18,7 @@ import (
 // get two values.
 func TestLeaderPaused(t *testing.T) {
 	t.Parallel()
+	// h records each sent value with its outcome, so that CheckSends can compare them with the learners' logs.
 	c := startCluster(t)
 	h := history.New("value-")
 	load := c.StartSenders(h, 4)
@@ -26,15 +27,15 @@ func TestLeaderPaused(t *testing.T) {
 	c.must(c.Pause(old))
 	n := h.Count(history.Acknowledged)
 	paused := time.Now()
-	c.Within(2*time.Second, "somebody else leads", func() bool { return h.Count(history.Acknowledged) > n+20 })
+	c.Within(2*time.Second, "another proposer leads", func() bool { return h.Count(history.Acknowledged) > n+20 })
 	for ; time.Since(paused) < 10*time.Second; time.Sleep(20 * time.Millisecond) {
 	}
 	// After it resumes, the old leader first handles the requests that arrived while it was paused.
-	direct := c.proposeDirectly(h, old, 8)
+	whilePaused := c.proposeDirectly(h, old, 8)
 	c.must(c.Resume(old))
-	late := c.proposeDirectly(h, old, 8)
-	direct.Wait()
-	late.Wait()
+	afterResume := c.proposeDirectly(h, old, 8)
+	whilePaused.Wait()
+	afterResume.Wait()
 	c.Within(2*time.Second, "the old leader steps down", func() bool {
 		var l client.Leader
 		return c.Get(old, "/leader", &l) && !l.Leading
@@ -53,8 +54,8 @@ func (c *cluster) proposeDirectly(h *history.History, id paxos.NodeID, n int) *s
 		begun.Add(1)
 		wg.Go(func() {
 			begun.Done()
-			f, sent := c.propose(id, v)
-			h.Record(v, f, sent)
+			outcome, sent := c.propose(id, v)
+			h.Record(v, outcome, sent)
 		})
 	}
 	begun.Wait()

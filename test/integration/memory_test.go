@@ -37,9 +37,9 @@ type writeRequest struct{ method, path, body, idempotencyKey string }
 
 // dataShape is a way to fill the state.
 type dataShape struct {
-	name  string
-	short bool // the shape is also tested without PAXOS_LONG
-	write func(i int) writeRequest
+	name       string
+	inShortRun bool // the shape is also tested without PAXOS_LONG
+	write      func(i int) writeRequest
 	// writes is the number of writes for a shape that need not fill the state. With 0, the test writes until the state
 	// is full.
 	writes int
@@ -51,28 +51,29 @@ type dataShape struct {
 
 var hugeValue = strings.Repeat("v", 1<<20)
 
-// swapLarge puts a large value and asks for the previous one, so that its response is large too.
-var swapLarge = txnOf(1, func(int) string {
+// putReturningLarge puts a large value and asks for the previous one, so that its response is large too.
+var putReturningLarge = txnRequest(1, func(int) string {
 	return fmt.Sprintf(`{"put":{"key":"k/0","value":%q,"prev":true}}`, hugeValue[:512<<10])
 })
 
 var dataShapes = []dataShape{
-	{name: "tiny keys", short: true, deletePrefix: "k/",
+	{name: "tiny keys", inShortRun: true, deletePrefix: "k/",
 		write: func(i int) writeRequest { return manyPuts(1000*i, 1000) }},
-	{name: "huge values", short: true, deletePrefix: "k/",
-		write: func(i int) writeRequest { return putOf(i, hugeValue) }},
-	{name: "packs", packs: true, deletePrefix: "k/", write: func(i int) writeRequest { return putOf(i, hugeValue) }},
+	{name: "huge values", inShortRun: true, deletePrefix: "k/",
+		write: func(i int) writeRequest { return putRequest(i, hugeValue) }},
+	{name: "packs", packs: true, deletePrefix: "k/",
+		write: func(i int) writeRequest { return putRequest(i, hugeValue) }},
 	{name: "values of 32 KiB", deletePrefix: "k/",
-		write: func(i int) writeRequest { return putOf(i, hugeValue[:32<<10]) }},
+		write: func(i int) writeRequest { return putRequest(i, hugeValue[:32<<10]) }},
 	{name: "long keys", deletePrefix: "k/", write: func(i int) writeRequest {
 		return writeRequest{method: http.MethodPut, path: fmt.Sprintf("/kv/k/%04000d", i)}
 	}},
 	{name: "overwrites", writes: 300, deletePrefix: "k/",
-		write: func(i int) writeRequest { return putOf(i%24, hugeValue) }},
+		write: func(i int) writeRequest { return putRequest(i%24, hugeValue) }},
 	{name: "large transactions", writes: 1000, deletePrefix: "k/",
 		write: func(i int) writeRequest { return manyPuts(i%64*1000, 1000) }},
 	{name: "lists", writes: 2000, deletePrefix: "k/", write: func(i int) writeRequest {
-		return txnOf(8, func(n int) string {
+		return txnRequest(8, func(n int) string {
 			const items = 2500 // a list is one value, of at most 1 MiB
 			return fmt.Sprintf(`{"append":{"key":"k/%d/%d","item":%q}}`, i/items, n, hugeValue[:400])
 		})
@@ -87,26 +88,26 @@ var dataShapes = []dataShape{
 		return writeRequest{method: http.MethodPost, path: "/lease", body: `{"ttl":3600}`}
 	}},
 	{name: "idempotency keys", deletePrefix: "k/", write: func(i int) writeRequest {
-		w := putOf(0, "1")
+		w := putRequest(0, "1")
 		w.idempotencyKey = fmt.Sprintf("%0100d", i)
 		return w
 	}},
 	{name: "large answers", writes: 500, deletePrefix: "k/", write: func(i int) writeRequest {
-		w := swapLarge
+		w := putReturningLarge
 		w.idempotencyKey = fmt.Sprint(paxos.CallKeyPrefix, i)
 		return w
 	}},
 }
 
-func putOf(i int, value string) writeRequest {
+func putRequest(i int, value string) writeRequest {
 	return writeRequest{method: http.MethodPut, path: fmt.Sprintf("/kv/k/%07d", i), body: value}
 }
 
 func manyPuts(first, n int) writeRequest {
-	return txnOf(n, func(i int) string { return fmt.Sprintf(`{"put":{"key":"k/%07d","value":"1"}}`, first+i) })
+	return txnRequest(n, func(i int) string { return fmt.Sprintf(`{"put":{"key":"k/%07d","value":"1"}}`, first+i) })
 }
 
-func txnOf(n int, operation func(i int) string) writeRequest {
+func txnRequest(n int, operation func(i int) string) writeRequest {
 	operations := make([]string, n)
 	for i := range operations {
 		operations[i] = operation(i)
@@ -119,7 +120,7 @@ func txnOf(n int, operation func(i int) string) writeRequest {
 func TestMemoryLimitHoldsForEveryDataShape(t *testing.T) {
 	t.Parallel()
 	for _, shape := range dataShapes {
-		if !shape.short && !testutil.Long() {
+		if !shape.inShortRun && !testutil.Long() {
 			continue
 		}
 		t.Run(shape.name, func(t *testing.T) {
@@ -131,7 +132,7 @@ func TestMemoryLimitHoldsForEveryDataShape(t *testing.T) {
 			c.limitFlag = limit
 			c.fillWith(shape, c.IDs(paxos.ClientRole)...)
 			c.snapshotAll()
-			if shape.short { // with these shapes, only a delete frees space
+			if shape.inShortRun { // with these shapes, only a delete frees space
 				c.checkRefusalsNameLimit()
 			}
 			c.CheckAlive()
@@ -143,7 +144,7 @@ func TestMemoryLimitHoldsForEveryDataShape(t *testing.T) {
 				c.must(c.Kill("m3-client"))
 				c.deleteEverything(shape.deletePrefix)
 				c.fillWith(shape, "m1-client", "m2-client")
-				c.useSlots(2 * snapshotSlots)
+				c.consumeSlots(2 * snapshotSlots)
 				c.must(c.Start("m3-client"))
 				c.fillWith(shape, "m1-client", "m2-client")
 			}
@@ -165,9 +166,10 @@ func startInCgroups(t *testing.T, flag string) *cgroupCluster {
 	enterCgroup := harness.MemoryCgroups(t, machineMemory)
 	c := &cgroupCluster{http: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: memoryWriters}}}
 	t.Cleanup(c.http.CloseIdleConnections)
-	c.cluster = startExactCluster(t, local.Options{Machines: 3, Program: viaShellScript(enterCgroup + ` && exec "$@"`),
-		Args: []string{"--snapshot-slots", fmt.Sprint(snapshotSlots), flag}})
-	c.AwaitVersion(paxos.Reads)
+	c.cluster = startClusterAsGiven(t, local.Options{Machines: 3,
+		Program: viaShellScript(enterCgroup + ` && exec "$@"`),
+		Args:    []string{"--snapshot-slots", fmt.Sprint(snapshotSlots), flag}})
+	c.AwaitVersion(paxos.Reads) // the newest cluster version
 	return c
 }
 
@@ -224,7 +226,7 @@ func (c *cgroupCluster) fillWith(shape dataShape, services ...paxos.NodeID) {
 		})
 	}
 	c.must(writers.Wait())
-	c.t.Logf("%d writes taken and %d refused in %v", accepted.Load(), refused.Load(), time.Since(began))
+	c.t.Logf("%d writes accepted and %d refused in %v", accepted.Load(), refused.Load(), time.Since(began))
 }
 
 // isBusy reports whether a status says that a client service is overloaded. It may also close the connection.
@@ -248,8 +250,8 @@ func (c *cgroupCluster) awaitPut(what string, wantStatus, otherStatus int) {
 	c.t.Logf("%s: %d in %v", what, status, took.Round(time.Millisecond))
 }
 
-// useSlots sends n puts, one after the other. Each takes a slot, even if it is refused.
-func (c *cgroupCluster) useSlots(n int) {
+// consumeSlots sends n puts, one after the other. Each takes a slot, even if it is refused.
+func (c *cgroupCluster) consumeSlots(n int) {
 	for range n {
 		c.send(c.At("m1-client", ""), smallPut)
 	}
@@ -257,7 +259,7 @@ func (c *cgroupCluster) useSlots(n int) {
 
 // snapshotAll uses enough slots for a snapshot to be due, and waits until all learners have applied them.
 func (c *cgroupCluster) snapshotAll() {
-	c.useSlots(snapshotSlots)
+	c.consumeSlots(snapshotSlots)
 	for _, id := range c.IDs(paxos.LearnerRole) {
 		c.Await(memoryStepTimeout, string(id)+" is up to date", func() bool {
 			status, _, _ := c.Fetch(id, "/kv/absent")
@@ -295,7 +297,7 @@ func (c *cgroupCluster) deleteEverything(prefix string) {
 			writeRequest{method: http.MethodDelete, path: "/kv/" + prefix + "?prefix"})
 		return status == http.StatusOK
 	})
-	c.awaitPut("writes are back", http.StatusOK, http.StatusOK)
+	c.awaitPut("writes succeed again", http.StatusOK, http.StatusOK)
 }
 
 // restartWith kills all nodes, and starts them with further flags.

@@ -34,7 +34,7 @@ const (
 func TestUndoOfADeletedNamespace(t *testing.T) {
 	a := newAPIServer(startOnHosts(t, 1<<30))
 	archiveDir := t.TempDir()
-	follower := a.newSideProcess("follower", program, "backup", "--follow", "--every", "1s", "--to", archiveDir,
+	follower := a.newSideProcess("follower", paxosctlPath, "backup", "--follow", "--every", "1s", "--to", archiveDir,
 		"--endpoints", a.hosts[0].REST)
 	follower.start()
 	a.restart()
@@ -65,7 +65,7 @@ func TestUndoOfADeletedNamespace(t *testing.T) {
 	a.fillNamespace("later", 1, 0)
 	sleep.For(t.Context(), time.Minute)
 	if now := a.objectsIn("shop", "uid"); !maps.Equal(shop, now) {
-		t.Errorf("shop had %d objects, and now has %d others", len(shop), len(now))
+		t.Errorf("the objects of shop differ after the restore: %d before, %d now", len(shop), len(now))
 	}
 	if !maps.Equal(other, a.objectsIn("other", "resourceVersion")) {
 		t.Error("another namespace has changed")
@@ -99,7 +99,7 @@ func (c *sideProcess) stop() { testutil.Must(c.t, c.process.End(syscall.SIGKILL)
 
 func (a *apiServer) paxosctl(args ...string) ([]byte, error) {
 	args = append(args, "--endpoints", a.hosts[0].REST)
-	return a.network.Command(a.t.Context(), a.hosts[1].Name, program, args...).CombinedOutput()
+	return a.network.Command(a.t.Context(), a.hosts[1].Name, paxosctlPath, args...).CombinedOutput()
 }
 
 // fillNamespace creates a namespace, and waits until each Deployment has its three pods.

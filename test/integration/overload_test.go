@@ -25,7 +25,9 @@ const (
 	storedBytes = 50_000
 )
 
-// TestOverload needs root. Without PAXOS_LONG it runs only one random load, for a few seconds.
+// TestOverload checks that machines survive more load than their memory, processors or links can carry. The load comes
+// from package greedy, whose callers ask for as much as they can. The test needs root. Without PAXOS_LONG it runs only
+// one random load, for a few seconds.
 func TestOverload(t *testing.T) {
 	if !testutil.Long() {
 		t.Parallel()
@@ -46,6 +48,7 @@ func TestOverload(t *testing.T) {
 	t.Run("crowds/2GiB", func(t *testing.T) { testRandomLoads(t, chartMemory, 30, 20*time.Second) })
 }
 
+// fill stores this many bytes of values.
 func (c *hostCluster) fill(bytes int) {
 	c.t.Helper()
 	testutil.Must(c.t, c.hosts[0].Fill(c.t.Context(), bytes/storedBytes, storedBytes))
@@ -56,7 +59,7 @@ func testSlowListers(t *testing.T) {
 	const callers, stored = 60, 50e6
 	c := startOnHosts(t, chartMemory)
 	c.fill(stored)
-	r := c.run(5*time.Minute, greedy.Group{
+	r := c.runCallers(5*time.Minute, greedy.Group{
 		At: c.hosts[1].Target, API: greedy.Etcd, Call: greedy.List, Callers: callers, Calls: 1, Rate: 10e6,
 	})[0]
 	if r.Done != callers || r.Bytes < callers*stored {
@@ -70,7 +73,7 @@ func testStalledWatchers(t *testing.T, api greedy.API) {
 	c := startOnHosts(t, 512<<20)
 	c.fill(20e6)
 	watchers := greedy.Group{At: c.hosts[1].Target, API: api, Call: greedy.Watch, Callers: 60, Stalls: true}
-	if c.run(15*time.Second, watchers)[0].Stalled == 0 {
+	if c.runCallers(15*time.Second, watchers)[0].Stalled == 0 {
 		t.Error("no watch began")
 	}
 }
@@ -92,7 +95,7 @@ func (c *hostCluster) holdLeases() (check func()) {
 		}
 		for _, h := range c.hosts {
 			if n := elections(h) - before[h]; n > 0 {
-				c.t.Errorf("%s stood in %v elections", h, n)
+				c.t.Errorf("%s campaigned %v times, want no election", h, n)
 			}
 		}
 	}
@@ -105,13 +108,13 @@ func testBulkWritersOnSlowLinks(t *testing.T) {
 	defer c.holdLeases()()
 	writers := greedy.Group{At: c.hosts[1].Target, API: greedy.Etcd, Call: greedy.Put, Callers: 48, ValueBytes: 500e3}
 	// In 30 s a link carries 375 values to each of two machines.
-	if r := c.run(30*time.Second, writers)[0]; r.Done < 375/2 {
+	if r := c.runCallers(30*time.Second, writers)[0]; r.Done < 375/2 {
 		t.Errorf("%d puts succeeded, which is less than half of what the links carry", r.Done)
 	}
 }
 
 // testCatchUpOverSlowLink restarts a machine that has missed some writes. It must catch up without being sent much more
-// than it missed. With truncated set, the log is gone, so the machine needs a snapshot.
+// than it missed. With truncated set, the others have dropped that part of the log, so the machine needs a snapshot.
 func testCatchUpOverSlowLink(t *testing.T, missedBytes float64, truncated bool) {
 	const bitsPerSecond = 10e6
 	var flags []string
@@ -129,7 +132,7 @@ func testCatchUpOverSlowLink(t *testing.T, missedBytes float64, truncated bool) 
 	}
 	testutil.Must(t, c.network.LimitSending(bitsPerSecond), c.network.LimitReceiving(lagging.Name, bitsPerSecond))
 	defer c.holdLeases()()
-	before, began := c.received(lagging), time.Now()
+	before, began := c.receivedBytes(lagging), time.Now()
 	c.start(lagging)
 	ideal := time.Duration(missedBytes * 8 / bitsPerSecond * float64(time.Second))
 	err := harness.Until(t.Context(), 4*ideal, lagging.Name+" is up to date", func() bool {
@@ -137,16 +140,17 @@ func testCatchUpOverSlowLink(t *testing.T, missedBytes float64, truncated bool) 
 		return status == http.StatusNotFound
 	})
 	took := time.Since(began).Round(time.Millisecond)
-	sent := c.received(lagging) - before
+	sent := c.receivedBytes(lagging) - before
 	t.Logf("%s lacked %.0f MB, which take %v; it was sent %.1f MB in %v", lagging, missedBytes/1e6, ideal, sent/1e6,
 		took)
 	if err != nil || sent > 1.5*missedBytes {
-		t.Errorf("it was sent %.2f times what it lacked, want at most 1.5; error: %v", sent/missedBytes, err)
+		t.Errorf("the machine received %.2f times the bytes that it missed, want at most 1.5; error: %v",
+			sent/missedBytes, err)
 	}
 }
 
-// received returns the bytes that have arrived at a host, with the packets' headers.
-func (c *hostCluster) received(h *host) float64 {
+// receivedBytes returns the bytes that have arrived at a host, with the packets' headers.
+func (c *hostCluster) receivedBytes(h *host) float64 {
 	text, err := c.network.Command(c.t.Context(), h.Name, "cat", "/proc/net/dev").Output()
 	testutil.Must(c.t, err)
 	return c.numberAfter("eth0:", text)
@@ -177,7 +181,7 @@ func testRestartUnderWrites(t *testing.T) {
 	began := time.Now()
 	c.start(c.hosts...)
 	c.awaitWrites(c.hosts...)
-	t.Logf("all take writes after %v", time.Since(began).Round(time.Millisecond))
+	t.Logf("all machines accept writes after %v", time.Since(began).Round(time.Millisecond))
 	for _, h := range c.hosts {
 		read, limit := c.procNumber(h, "io", "rchar"), snapshots[h]+2*journals[h]
 		t.Logf("%s has %.0f MB of snapshots and %.0f MB of journal, and read %.0f MB",
@@ -217,17 +221,17 @@ func testRandomLoads(t *testing.T, memory, rounds int, roundTime time.Duration) 
 			g.Shared, g.Pause = rng.IntN(2) == 0, time.Duration(rng.IntN(500))*time.Millisecond
 			groups = append(groups, g)
 		}
-		t.Log("crowd", n+1)
+		t.Log("load", n+1)
 		liftCPULimit := func() {}
 		if slow, share := c.hosts[rng.IntN(len(c.hosts))], 100+rng.IntN(400); rng.IntN(3) == 0 {
 			t.Logf("%s has %d thousandths of a processor", slow, share)
 			liftCPULimit = harness.LimitCPU(t, slow.process.PID(), share)
 		}
-		results := c.run(roundTime, groups...)
+		results := c.runCallers(roundTime, groups...)
 		liftCPULimit()
 		for _, r := range results {
 			if r.CutOff > 0 {
-				t.Errorf("the links are whole, and %d calls were told that their node is cut off: %v", r.CutOff, r)
+				t.Errorf("no link is cut, but %d calls failed because their node seemed cut off: %v", r.CutOff, r)
 			}
 		}
 	}

@@ -18,7 +18,7 @@ import (
 // A TLS record may hold several pipelined requests, or only part of one. All must be answered in order.
 func TestPipelinedRequestsOverTLS(t *testing.T) {
 	t.Parallel()
-	c := startExactCluster(t, local.Options{TLS: true, Args: []string{"--request-timeout", "30s"}})
+	c := startClusterAsGiven(t, local.Options{TLS: true, Args: []string{"--request-timeout", "30s"}})
 	c.must(c.WaitUse(harness.Context(t), nil))
 	service := c.Of(paxos.ClientRole)[0]
 	conn, err := dialTLS(service, c.operatorTLS())

@@ -11,7 +11,7 @@ import (
 	"paxos/test/support/harness"
 )
 
-// Linearizable reads at learners must be correct or refused.
+// While the leader is paused, linearizable reads must never be stale, and most must be answered.
 func TestReadsWithTheLeaderPaused(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)
@@ -22,7 +22,7 @@ func TestReadsWithTheLeaderPaused(t *testing.T) {
 // cpuUsage is the processor time that a cluster's nodes have used, by role.
 type cpuUsage struct{ leader, proposers, acceptors, learners time.Duration }
 
-func (c *cluster) usage(leader paxos.NodeID) cpuUsage {
+func (c *cluster) cpuUsage(leader paxos.NodeID) cpuUsage {
 	return cpuUsage{c.cpuTime(leader), c.totalCPUTime(c.IDs(paxos.ProposerRole)...),
 		c.totalCPUTime(c.IDs(paxos.AcceptorRole)...),
 		c.totalCPUTime(c.IDs(paxos.LearnerRole)...)}
@@ -33,13 +33,13 @@ func (u cpuUsage) since(old cpuUsage) cpuUsage {
 		u.learners - old.learners}
 }
 
-// usageOver measures the processor time during an interval.
-func (c *cluster) usageOver(leader paxos.NodeID, length time.Duration) cpuUsage {
+// cpuUsageOver measures the processor time during an interval.
+func (c *cluster) cpuUsageOver(leader paxos.NodeID, length time.Duration) cpuUsage {
 	c.t.Helper()
-	before := c.usage(leader)
+	before := c.cpuUsage(leader)
 	for began := time.Now(); time.Since(began) < length; time.Sleep(20 * time.Millisecond) {
 	}
-	return c.usage(leader).since(before)
+	return c.cpuUsage(leader).since(before)
 }
 
 // With both learners serving, the leader's CPU does not grow with reads. The test measures, so it is not parallel.
@@ -52,17 +52,21 @@ func TestReadsCostTheLeaderNothing(t *testing.T) {
 	}
 	leader := c.leader()
 	length := 4 * time.Second
-	idle := c.usageOver(leader, length)
+	idle := c.cpuUsageOver(leader, length)
 	count, stop := c.startReaders("x", 8)
-	busy := c.usageOver(leader, length)
+	busy := c.cpuUsageOver(leader, length)
 	reads := count.Load()
 	stop()
 	extra := busy.since(idle)
-	t.Logf("%d linearizable reads in %v at both learners (%d a second)", reads, length, reads*int64(time.Second)/int64(length))
-	t.Logf("CPU over %v, idle: leader %v, acceptors %v, learners %v", length, idle.leader, idle.acceptors, idle.learners)
-	t.Logf("CPU over %v, reading: leader %v, acceptors %v, learners %v", length, busy.leader, busy.acceptors, busy.learners)
+	t.Logf("%d linearizable reads in %v at both learners (%d a second)",
+		reads, length, reads*int64(time.Second)/int64(length))
+	t.Logf("CPU over %v, idle: leader %v, acceptors %v, learners %v",
+		length, idle.leader, idle.acceptors, idle.learners)
+	t.Logf("CPU over %v, reading: leader %v, acceptors %v, learners %v",
+		length, busy.leader, busy.acceptors, busy.learners)
 	t.Logf("growth: leader %v, acceptors %v, learners %v; the leader's is %.3f of the learners'; the leader uses %.2f of what it used idle",
-		extra.leader, extra.acceptors, extra.learners, float64(extra.leader)/float64(extra.learners), float64(busy.leader)/float64(max(idle.leader, clockTick)))
+		extra.leader, extra.acceptors, extra.learners, float64(extra.leader)/float64(extra.learners),
+		float64(busy.leader)/float64(max(idle.leader, clockTick)))
 	if reads < 1000 {
 		t.Errorf("only %d reads: nothing is measured", reads)
 	}

@@ -22,6 +22,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// recoverOntoM1 is the paxosctl command that makes a new cluster from machine m1 alone. Without --accept-loss it only
+// prints its plan.
 const recoverOntoM1 = "recover --without m2,m3 --onto m1 --accept-loss"
 
 // mountVolume mounts a new ext4 file system on dir, with the files that dir had. That needs root.
@@ -48,9 +50,9 @@ func fillVolume(t *testing.T, dir string) (free func()) {
 
 // startWithValues returns three machines with size bytes of values in packs. m1 has a volume of 640 MiB.
 func startWithValues(t *testing.T, size int64) *largeMachine {
-	m := &largeMachine{size: size, cluster: startExactCluster(t, local.Options{Machines: 3,
+	m := &largeMachine{size: size, cluster: startClusterAsGiven(t, local.Options{Machines: 3,
 		Args: []string{"--values=disk", "--segment-bytes=4194304", "--snapshot-bytes=4194304"}})}
-	m.AwaitVersion(paxos.Reads)
+	m.AwaitVersion(paxos.Reads) // the newest cluster version
 	m.must(m.Kill("m1-learner"))
 	mountVolume(t, filepath.Dir(m.DataDir("m1-learner")), 640)
 	m.must(m.Start())
@@ -77,7 +79,7 @@ func (m *largeMachine) filesOf(id paxos.NodeID, pattern string) []string {
 // disturbRecovery runs recover, calls disturb as soon as m1 has a file that matches pattern, and returns the output.
 func (m *largeMachine) disturbRecovery(pattern string, disturb func(*os.Process)) string {
 	var out bytes.Buffer
-	cmd := exec.CommandContext(m.t.Context(), program, strings.Fields(recoverOntoM1+" --data "+m.Dir())...)
+	cmd := exec.CommandContext(m.t.Context(), paxosctlPath, strings.Fields(recoverOntoM1+" --data "+m.Dir())...)
 	cmd.Stdout, cmd.Stderr = &out, &out
 	m.must(cmd.Start())
 	for deadline := time.Now().Add(testutil.Patience); len(m.filesOf("m1-learner", pattern)) == 0; {
@@ -92,35 +94,35 @@ func (m *largeMachine) disturbRecovery(pattern string, disturb func(*os.Process)
 }
 
 // This test makes a recovery fail for lack of disk space at several stages, and then interrupts it. A last attempt must
-// still recover every key.
+// still recover every key. A recovery first writes the new files as *.next, and then renames the old ones to *.aside.
 func TestRecoveryOnASmallVolumeLosesNothing(t *testing.T) {
 	m := startWithValues(t, 100<<20)
 	m.must(m.Kill("m2-learner", "m3-learner"))
 	volume := filepath.Dir(m.DataDir("m1-learner"))
 	wantOldFiles := func() {
 		if aside := m.filesOf("m1-learner", "*.aside"); len(aside) > 0 {
-			t.Fatalf("m1 has given up %v", aside)
+			t.Fatalf("the failed recovery has already set aside m1's old files: %v", aside)
 		}
 	}
 
 	free := fillVolume(t, volume)
 	m.runSteps([]ctlStep{{recoverOntoM1, exit.Unavailable, "free bytes for the recovered state"}})
 	free()
-	small, roomy := t.TempDir(), t.TempDir()
+	small, large := t.TempDir(), t.TempDir()
 	mountVolume(t, small, 16)
 	t.Setenv("TMPDIR", small)
 	m.runSteps([]ctlStep{{recoverOntoM1, exit.Failure, "set TMPDIR"}})
-	t.Setenv("TMPDIR", roomy)
+	t.Setenv("TMPDIR", large)
 	wantOldFiles()
 
 	out := m.disturbRecovery("*.next", func(*os.Process) { free = fillVolume(t, volume) })
 	if wantOldFiles(); !strings.Contains(out, "no room") {
-		t.Errorf("a volume that runs full: %s", out)
+		t.Errorf("recover does not report the full volume: %s", out)
 	}
 	free()
 	m.runSteps([]ctlStep{{strings.TrimSuffix(recoverOntoM1, "--accept-loss"), exit.OK, "Nothing was changed"}})
 	m.disturbRecovery("*.aside", func(p *os.Process) { m.must(p.Signal(syscall.SIGTERM)) })
-	m.runSteps([]ctlStep{{recoverOntoM1, exit.OK, fmt.Sprintf("it has %d keys", m.keys())}})
+	m.runSteps([]ctlStep{{recoverOntoM1, exit.OK, fmt.Sprintf("it has %d keys", m.keyCount())}})
 	m.store = m.Store("m1-client")
 	m.checkAll()
 }
@@ -141,6 +143,8 @@ func (m *largeMachine) damageValue(id paxos.NodeID, n int) {
 	m.t.Fatalf("%s has no pack with value %d", id, n)
 }
 
+// Each machine has a different damaged value. The backup must succeed, and afterwards every learner must return all
+// values.
 func TestBackupOfMachinesWithDifferentDamage(t *testing.T) {
 	m := startWithValues(t, 32<<20)
 	for n, id := range m.IDs(paxos.LearnerRole) {
@@ -159,12 +163,12 @@ func TestBackupOfMachinesWithDifferentDamage(t *testing.T) {
 func TestRecoveryWithALargeState(t *testing.T) {
 	m := &largeMachine{size: testutil.Size[int64](16<<20, 2<<30),
 		script: harness.MemoryCgroups(t, 512<<20) + ` && exec "$@"`}
-	m.cluster = startExactCluster(t, local.Options{Machines: 3, Program: viaShellScript(m.script)})
-	m.AwaitVersion(paxos.Reads)
+	m.cluster = startClusterAsGiven(t, local.Options{Machines: 3, Program: viaShellScript(m.script)})
+	m.AwaitVersion(paxos.Reads) // the newest cluster version
 	m.fill()
 	m.must(m.Kill("m2-learner", "m3-learner"))
 	m.runSteps([]ctlStep{{strings.TrimSuffix(recoverOntoM1, "--accept-loss"), exit.OK, "Nothing was changed"}})
-	m.step("recover", func() { m.runInCgroup(nil, strings.Fields(recoverOntoM1)...) })
+	m.measureStep("recover", func() { m.runInCgroup(nil, strings.Fields(recoverOntoM1)...) })
 	m.store = m.Store("m1-client")
-	m.step("read all recovered values", m.checkAll)
+	m.measureStep("read all recovered values", m.checkAll)
 }

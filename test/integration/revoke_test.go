@@ -68,6 +68,9 @@ func (c *cluster) watchUntilEnd(id paxos.NodeID, prefix string) <-chan watchEnd 
 	return end
 }
 
+// The user's right to the prefix taken/ is revoked while 1,000 writers and some watches use it. No write may take
+// effect after the revocation, and the watches must end. The right to kept/ must remain.
+//
 // This test does not run in parallel: its writers take all processors, and the clients of other tests in this process
 // would time out.
 func TestRevokedRightStopsAThousandWriters(t *testing.T) {
@@ -96,10 +99,11 @@ func TestRevokedRightStopsAThousandWriters(t *testing.T) {
 		})
 		// On a busy machine, hundreds of concurrent TLS handshakes would all time out and start over.
 		if len(results)%50 == 0 {
-			c.Within(10*time.Second, "all write", func() bool { return started.Load() == int64(len(results)) })
+			c.Within(10*time.Second, "each writer has written",
+				func() bool { return started.Load() == int64(len(results)) })
 		}
 	}
-	c.Within(10*time.Second, "all write", func() bool { return started.Load() == int64(len(results)) })
+	c.Within(10*time.Second, "each writer has written", func() bool { return started.Load() == int64(len(results)) })
 	revokeStart := time.Now()
 	revoked, err := root.RevokePermission(ctx, users.Role, users.Below("taken/"))
 	c.must(err)
@@ -132,13 +136,13 @@ func (c *cluster) checkWriters(results map[string]*writerResult, revoked client.
 			c.t.Errorf("%s was written by %+v, after %+v", stored.Key, w.last, revoked)
 		}
 		if got := stored.Text(); got != fmt.Sprint(w.acknowledged) && got != fmt.Sprint(w.unknown) {
-			c.t.Errorf("%s is %s, and its writer was told %+v", stored.Key, got, w)
+			c.t.Errorf("%s = %s, which its writer's results do not allow: %+v", stored.Key, got, w)
 		}
 		keys, writes, unknown = keys+1, writes+w.acknowledged, unknown+min(w.unknown, 1)
 		highest = max(highest, w.last.Slot)
 	}
 	if keys != len(results) {
-		c.t.Errorf("%d keys of %d writers", keys, len(results))
+		c.t.Errorf("%d keys exist, want one for each of %d writers", keys, len(results))
 	}
 	c.t.Logf("%d writers were denied after %d writes (%d unknown); the last is in slot %d, the revocation in slot %d",
 		keys, writes, unknown, highest, revoked.Slot)

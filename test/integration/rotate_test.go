@@ -27,15 +27,16 @@ import (
 // awaitOnAllNodes waits until condition has been true for each node.
 func (c *cluster) awaitOnAllNodes(what string, condition func(local.Node) bool) {
 	c.t.Helper()
-	left := c.Nodes()
+	pending := c.Nodes()
 	c.Within(5*time.Second, what, func() bool {
-		left = slices.DeleteFunc(left, condition)
-		return len(left) == 0
+		pending = slices.DeleteFunc(pending, condition)
+		return len(pending) == 0
 	})
 }
 
-// restart restarts nodes one at a time. It waits until each is ready before it stops the next.
-func (c *cluster) restart(load *harness.Counters, ids ...paxos.NodeID) {
+// rollingRestart restarts nodes one at a time. Before it stops the next, it waits until the node is ready and the load
+// has made progress.
+func (c *cluster) rollingRestart(load *harness.Counters, ids ...paxos.NodeID) {
 	c.t.Helper()
 	for _, id := range ids {
 		c.stop(id)
@@ -84,9 +85,9 @@ func getHealthOver(conn net.Conn) error {
 	return err
 }
 
-// renew runs paxosctl certs renew. It waits until each node serves the certificate in its file, and accepts the
-// operator's certificate.
-func (c *cluster) renew(args string) {
+// renewCertificates runs paxosctl certs renew. It waits until each node serves the certificate in its file, and accepts
+// the operator's certificate.
+func (c *cluster) renewCertificates(args string) {
 	c.t.Helper()
 	if code, out := c.ctl("certs renew --dir certs " + args); code != 0 {
 		c.t.Fatalf("certs renew %s: %s", args, out)
@@ -103,6 +104,7 @@ func (c *cluster) renew(args string) {
 // oneNodePerRole lists the nodes that are restarted to show that all roles can open new connections to each other.
 var oneNodePerRole = []paxos.NodeID{"acceptor1", "proposer1", "learner1", "client1"}
 
+// The load is writers that increment counters. Its End fails the test if any write has failed.
 func TestCertificatesAndTheirAuthorityAreExchangedUnderLoad(t *testing.T) {
 	t.Parallel()
 	c := startSecure(t, "load/")
@@ -116,7 +118,7 @@ func TestCertificatesAndTheirAuthorityAreExchangedUnderLoad(t *testing.T) {
 		open = append(open, conn)
 	}
 	streams := c.streamsOpened()
-	c.renew("--new-key")
+	c.renewCertificates("--new-key")
 	for i, n := range c.Nodes() {
 		now, err := certs.Read(c.Secrets().Certificate(string(n.ID)))
 		c.must(errors.Join(err, getHealthOver(open[i])))
@@ -129,10 +131,11 @@ func TestCertificatesAndTheirAuthorityAreExchangedUnderLoad(t *testing.T) {
 	load.End("certificates renewed")
 
 	load = c.StartCounters("load/authority/")
-	c.renew("--authority")
-	c.renew("certs/operator.local.crt") // a node that accepts this certificate has read the new ca.crt
-	c.renew("")
-	c.renew("--forget")
+	// Add a new authority, renew the certificates under it, and then drop the old authority.
+	c.renewCertificates("--authority")
+	c.renewCertificates("certs/operator.local.crt") // a node that accepts this certificate has read the new ca.crt
+	c.renewCertificates("")
+	c.renewCertificates("--forget")
 	old.RootCAs = c.operatorTLS().RootCAs
 	c.awaitOnAllNodes("the old authority is refused", func(n local.Node) bool {
 		conn, err := dialTLS(n, old)
@@ -142,7 +145,7 @@ func TestCertificatesAndTheirAuthorityAreExchangedUnderLoad(t *testing.T) {
 		return err != nil && strings.Contains(err.Error(), "unknown certificate authority")
 	})
 	c.connect()
-	c.restart(load, oneNodePerRole...)
+	c.rollingRestart(load, oneNodePerRole...)
 	load.End("authority exchanged")
 }
 
@@ -197,13 +200,15 @@ func TestTheGossipKeyIsExchangedUnderLoad(t *testing.T) {
 	c.must(err)
 	old, next := string(text), gossip.NewKey()
 	load := c.StartCounters("load/")
+	// A node encrypts with the first key of its file, and decrypts with any. So: add the new key, put it first, drop
+	// the old.
 	for step, keys := range []string{old + next, next + old, next} {
 		c.writeGossipKeys(keys)
 		c.awaitOnAllNodes("the keys are read", func(n local.Node) bool {
 			return strings.Count(c.readLog(n.ID), "gossip: the keys are") == step+2
 		})
 	}
-	c.restart(load, "client1") // it finds the others by gossip alone
+	c.rollingRestart(load, "client1") // it finds the others by gossip alone
 	load.End("gossip key exchanged")
 	if withOld, withNext := c.countJoinable(old), c.countJoinable(next); withOld != 0 || withNext == 0 {
 		t.Errorf("%d nodes can be joined with the old key, and %d with the new one", withOld, withNext)
@@ -224,19 +229,21 @@ func (c *cluster) withTLSRequire(require string) *cluster {
 
 func TestPlainClusterGetsTLSAndAGossipKeyUnderLoad(t *testing.T) {
 	t.Parallel()
-	plain := startExactCluster(t, local.Options{})
+	plain := startClusterAsGiven(t, local.Options{})
 	plain.must(plain.Secrets().Make(plain.Nodes()))
 	key := gossip.NewKey()
-	round := func(load *harness.Counters, require, keys string) *cluster {
+	restartAll := func(load *harness.Counters, require, keys string) *cluster {
 		c := plain.withTLSRequire(require)
 		c.writeGossipKeys(keys)
-		c.restart(load, c.IDs("")...)
+		c.rollingRestart(load, c.IDs("")...)
 		load.End("all restarted with --tls-require " + require)
 		return c
 	}
-	round(plain.StartCounters("none/"), "none", "plain\n"+key)
-	c := round(plain.StartCounters("nodes/"), "nodes", key+"plain\n")
-	c = round(c.StartCounters("all/"), "all", key)
+	restartAll(plain.StartCounters("none/"), "none", "plain\n"+key)
+	// Each round of restarts requires TLS from more peers. In the key file, the line "plain" stands for unencrypted
+	// gossip.
+	c := restartAll(plain.StartCounters("nodes/"), "nodes", key+"plain\n")
+	c = restartAll(c.StartCounters("all/"), "all", key)
 	for _, id := range append(c.IDs(paxos.ClientRole), c.IDs(paxos.LearnerRole)...) {
 		if got := plain.status(id, "/kv/all/0"); got/100 != 4 {
 			t.Errorf("%s answers a read without TLS with status %d", id, got)

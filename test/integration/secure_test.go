@@ -24,7 +24,7 @@ import (
 // startSecure brings up a cluster with TLS, a gossip key, and a user who may access the keys with these prefixes.
 func startSecure(t *testing.T, prefixes ...string) *cluster {
 	t.Helper()
-	c := startExactCluster(t, local.Options{TLS: true})
+	c := startClusterAsGiven(t, local.Options{TLS: true})
 	c.enableUsers(prefixes...)
 	return c
 }
@@ -34,7 +34,7 @@ func (c *cluster) ctl(line string) (int, string) {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(c.t.Context(), harness.Patience)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, program, strings.Fields(line)...)
+	cmd := exec.CommandContext(ctx, paxosctlPath, strings.Fields(line)...)
 	cmd.Dir = c.Dir()
 	out, err := cmd.CombinedOutput()
 	if !errors.As(err, new(*exec.ExitError)) {
@@ -52,22 +52,24 @@ type ctlStep struct {
 
 // runSteps repeats each command line until it has the expected result, because the cluster needs a moment to notice a
 // fault.
-func (c *cluster) runSteps(drills []ctlStep) {
+func (c *cluster) runSteps(steps []ctlStep) {
 	c.t.Helper()
-	for _, d := range drills {
+	for _, step := range steps {
 		for began := time.Now(); ; time.Sleep(50 * time.Millisecond) {
-			code, out := c.ctl(d.line + " --data " + c.Dir())
-			if code == d.code && strings.Contains(out, d.wantOutput) {
+			code, out := c.ctl(step.line + " --data " + c.Dir())
+			if code == step.code && strings.Contains(out, step.wantOutput) {
 				break
 			}
 			if time.Since(began) > 20*time.Second {
-				c.t.Fatalf("paxosctl %s: want exit code %d and %q, got %d:\n%s", d.line, d.code, d.wantOutput, code,
+				c.t.Fatalf("paxosctl %s: want exit code %d and %q, got %d:\n%s",
+					step.line, step.code, step.wantOutput, code,
 					out)
 			}
 		}
 	}
 }
 
+// The test rehearses an operator's commands (kill, pause, restart, explain, back up) on a cluster with TLS and a user.
 func TestDrillsPassWithTLSAndUsers(t *testing.T) {
 	t.Parallel()
 	c := startSecure(t, "ann/", "values/")
@@ -100,7 +102,7 @@ func TestDrillsPassWithTLSAndUsers(t *testing.T) {
 // Without TLS, paxosctl local up has no certificate, so its own test write and read are denied.
 func TestLocalClusterWithUsersAndNoTLSRestarts(t *testing.T) {
 	t.Parallel()
-	c := startExactCluster(t, local.Options{})
+	c := startClusterAsGiven(t, local.Options{})
 	c.enableUsers()
 	c.must(c.Kill())
 	c.runSteps([]ctlStep{{"local up --detach", exit.OK, "leads"}})
@@ -110,7 +112,8 @@ func TestNodeWithTLSAndNoGossipKeyWarns(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, local.Options{TLS: true, Args: []string{"--gossip-key-file="}})
 	c.must(c.Start())
-	c.Within(5*time.Second, "it warns", func() bool { return strings.Contains(c.readLog("client1"), noGossipKey) })
+	c.Within(5*time.Second, "client1 logs the warning",
+		func() bool { return strings.Contains(c.readLog("client1"), noGossipKey) })
 }
 
 const noGossipKey = "TLS does not cover gossip"
@@ -121,14 +124,15 @@ func (c *cluster) readLog(id paxos.NodeID) string {
 	return string(text)
 }
 
-// A node caches for a second that users are disabled, and meanwhile sends its queries without a user.
+// A node caches for a second that users are disabled, and meanwhile sends its queries to learners without a user. That
+// must not make it refuse a request with a valid password.
 func TestUserIsNotRefusedWhileAnotherNodeEnablesUsers(t *testing.T) {
 	t.Parallel()
-	c := startExactCluster(t, local.Options{})
+	c := startClusterAsGiven(t, local.Options{})
 	c.Authorization = client.Basic(users.Name, users.Password)
 	ctx, root, enabled := harness.Context(t), c.StoreWith([]paxos.NodeID{"client1"}), make(chan error, 1)
 	go func() { enabled <- users.Enable(ctx, root, "") }()
-	for after := 0; after < 3; after += len(enabled) {
+	for roundsAfterEnable := 0; roundsAfterEnable < 3; roundsAfterEnable += len(enabled) {
 		// This leaves the body unread, so each request uses a new connection.
 		for _, id := range []paxos.NodeID{"learner1", "learner2", "client2"} {
 			if c.status(id, "/kv/key") == http.StatusUnauthorized {

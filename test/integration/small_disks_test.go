@@ -56,7 +56,7 @@ func TestEmptyStoreOnSmallDisksTakesWritesAgain(t *testing.T) {
 	c.must(err)
 	_, err = store.Compact(harness.Context(t), uint64(deleted.Revision))
 	c.must(err)
-	c.Within(20*time.Second, "a write is taken again", func() bool {
+	c.Within(20*time.Second, "a write is accepted again", func() bool {
 		return c.Call(http.MethodPut, "client1", "/kv/a", "1") == http.StatusOK
 	})
 	c.CheckAlive()

@@ -95,11 +95,11 @@ func (l *crashLoad) write(ctx context.Context, store *client.Client, i, n int) e
 	if i == 0 {
 		return l.compact(ctx, store)
 	}
-	return l.lease(ctx, store)
+	return l.grantShortLease(ctx, store)
 }
 
-// lease grants a lease that is never renewed, and attaches a key to it.
-func (l *crashLoad) lease(ctx context.Context, store *client.Client) error {
+// grantShortLease grants a lease that is never renewed, and attaches a key to it.
+func (l *crashLoad) grantShortLease(ctx context.Context, store *client.Client) error {
 	lease, err := store.Grant(ctx, time.Second)
 	if errors.Is(err, client.ErrNotFound) {
 		return nil // the lease expired before a retry of the grant was answered
@@ -159,10 +159,10 @@ func (l *crashLoad) checkWrites(id paxos.NodeID) {
 	}
 	lease, err := store.Lease(ctx, l.longLease)
 	if err != nil || !slices.Equal(lease.Keys, []string{"crash/held"}) {
-		t.Errorf("%s: the lease of an hour: %+v %v", id, lease, err)
+		t.Errorf("%s: the one-hour lease = %+v, %v; want it to hold crash/held", id, lease, err)
 	}
 	if _, err := store.Get(ctx, "crash/held"); err != nil {
-		t.Errorf("%s: what the lease of an hour holds: %v", id, err)
+		t.Errorf("%s: the key of the one-hour lease is gone: %v", id, err)
 	}
 }
 
@@ -186,8 +186,8 @@ func (l *crashLoad) awaitLeasesExpired() {
 	l.shortLeases = nil
 }
 
-// nodeForStep returns the node that performs a step, and whether its disk must be emptied first. A transfer needs a
-// learner with an empty disk.
+// nodeForStep returns the node that reaches a step (the name of a failpoint), and whether its disk must be emptied
+// first. The transfer of a snapshot needs a learner with an empty disk.
 func nodeForStep(step string) (id paxos.NodeID, blank bool) {
 	switch kind, _, _ := strings.Cut(step, "-"); kind {
 	case "truncate":
@@ -198,7 +198,8 @@ func nodeForStep(step string) (id paxos.NodeID, blank bool) {
 	return "learner1", false
 }
 
-// withFailpoints is a script that passes a node the failpoint that restartWithFailpoint wrote, for one start.
+// withFailpoints is a script that passes a node the failpoint that restartWithFailpoint wrote, for one start. A
+// failpoint names a step in the code at which the process kills itself. "$5" is the node's id.
 const withFailpoints = `[ ! -e "$5.failpoint" ] || { export ` + failpoint.Variable + `="$(cat "$5.failpoint")"; rm "$5.failpoint"; }
 exec "$@"`
 
@@ -228,14 +229,15 @@ func TestAllNodesKilledAtEachStep(t *testing.T) {
 		Args: []string{"--snapshot-bytes=262144", "--segment-bytes=131072", "--history-revisions=60"}})
 	l := newCrashLoad(c)
 	began := time.Now()
-	// This store keeps its values in memory. test/release kills learners at the steps of packs.
+	// This store keeps its values in memory, so it never reaches the steps of packs. test/release tests those.
 	steps := slices.DeleteFunc(slices.Clone(failpoint.Names), func(step string) bool {
 		return strings.HasPrefix(step, "pack-")
 	})
 	if !testutil.Long() {
 		// A step takes seconds; each run takes a third of them.
 		first := int(testutil.Seed(t) % 3)
-		steps = slices.DeleteFunc(slices.Clone(steps), func(step string) bool { return slices.Index(failpoint.Names, step)%3 != first })
+		steps = slices.DeleteFunc(slices.Clone(steps),
+			func(step string) bool { return slices.Index(failpoint.Names, step)%3 != first })
 	}
 	for _, step := range steps {
 		l.killAllAt(step)
@@ -273,5 +275,6 @@ func (l *crashLoad) killAllAt(step string) {
 	}
 	l.awaitLeasesExpired()
 	c.AwaitEqualStates()
-	c.t.Logf("%s: all killed and back, nothing lost, nothing twice: %v", step, time.Since(began).Round(time.Millisecond))
+	c.t.Logf("%s: all nodes restarted, and no write is lost or repeated: %v",
+		step, time.Since(began).Round(time.Millisecond))
 }

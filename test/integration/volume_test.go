@@ -80,7 +80,7 @@ func (v *volumeLoad) run(writers int) {
 	}
 	stop := make(chan struct{})
 	var samplers sync.WaitGroup
-	samplers.Go(func() { v.sample(stop) })
+	samplers.Go(func() { v.sampleUntil(stop) })
 	samplers.Go(func() { v.lookForSnapshots(stop) })
 	wg.Wait()
 	close(stop)
@@ -89,8 +89,8 @@ func (v *volumeLoad) run(writers int) {
 
 func volumeKey(n int) string { return fmt.Sprintf("volume/%04d", n) }
 
-// sample measures every node every 100 ms until stop is closed.
-func (v *volumeLoad) sample(stop chan struct{}) {
+// sampleUntil measures every node every 100 ms until stop is closed.
+func (v *volumeLoad) sampleUntil(stop chan struct{}) {
 	ticker := time.NewTicker(100 * time.Millisecond)
 	defer ticker.Stop()
 	for ended := false; !ended; {
@@ -182,8 +182,8 @@ func (v *volumeLoad) checkBounded(name string, measure func(sample) map[paxos.No
 	}
 }
 
-// percentile99 returns the 99th percentile of the latency of the writes that ok selects, or 0 if there are fewer than
-// 200.
+// percentile99 returns the 99th percentile of the latency of the writes that include selects, or 0 if there are fewer
+// than 200.
 func (v *volumeLoad) percentile99(include func(writeTiming) bool) time.Duration {
 	var list []time.Duration
 	for _, writes := range v.timings {
@@ -213,7 +213,8 @@ func (v *volumeLoad) tailLatencies() (usual time.Duration, ratio float64) {
 	var during []time.Duration
 	for _, w := range v.windows {
 		if p := v.percentile99(w.overlaps); p > 0 {
-			v.c.t.Logf("snapshot written in %v: p99 of the writes meanwhile %v", w.to.Sub(w.from).Round(time.Millisecond), p.Round(time.Microsecond))
+			v.c.t.Logf("snapshot written in %v: p99 of the writes meanwhile %v",
+				w.to.Sub(w.from).Round(time.Millisecond), p.Round(time.Microsecond))
 			during = append(during, p)
 		}
 	}
@@ -278,14 +279,16 @@ func TestDiskAndMemoryStayBounded(t *testing.T) {
 	began := time.Now()
 	v.run(64)
 	took := time.Since(began)
-	t.Logf("%d writes of %d B to %d keys in %v: %d a second", total, valueBytes, v.keys, took.Round(time.Millisecond), int64(total)*int64(time.Second)/int64(took))
+	t.Logf("%d writes of %d B to %d keys in %v: %d a second",
+		total, valueBytes, v.keys, took.Round(time.Millisecond), int64(total)*int64(time.Second)/int64(took))
 	if v.failures.Load() > 0 {
 		t.Fatalf("%d writers failed", v.failures.Load())
 	}
 	v.checkBounded("disk", diskUse, 2<<20, diskLimit)
 	v.checkBounded("memory", memoryUse, 48<<20, memoryLimit)
 	usual, ratio := v.tailLatencies()
-	t.Logf("%d snapshots; usual p99 of writes %v, while a snapshot is written %.2f times that (bound 3)", len(v.windows), usual.Round(time.Microsecond), ratio)
+	t.Logf("%d snapshots; usual p99 of writes %v, while a snapshot is written %.2f times that (bound 3)",
+		len(v.windows), usual.Round(time.Microsecond), ratio)
 	if len(v.windows) < 3 {
 		t.Errorf("only %d snapshots were seen", len(v.windows))
 	}
