@@ -93,8 +93,8 @@ func (a *Authority) User(t testing.TB, name string) tls.Certificate {
 	return a.Issue(t, x509.Certificate{Subject: pkix.Name{CommonName: name}})
 }
 
-// Client returns the TLS settings of a client that trusts this authority at any server address, and has this
-// certificate, or none.
+// Client returns the TLS settings of a client that trusts this authority, whatever the server's address. The client
+// presents the given certificate, if any.
 func (a *Authority) Client(own ...tls.Certificate) *tls.Config {
 	return &tls.Config{Certificates: own, InsecureSkipVerify: true,
 		VerifyConnection: func(s tls.ConnectionState) error {
