@@ -14,7 +14,8 @@ import (
 	"paxos/internal/base/sleep"
 )
 
-// caller is one of the concurrent callers of a running Group.
+// caller is one of the concurrent callers of a running Group. The group says which API it uses, which call it repeats,
+// how fast it reads, and whether it stalls: stops reading once a response has begun.
 type caller struct {
 	*groupRun
 	http *http.Transport
@@ -46,6 +47,7 @@ func (t Target) address(api API) string {
 	return t.REST
 }
 
+// callClient makes one call with the Go client.
 func (c caller) callClient(ctx context.Context) (bytes int64, err error) {
 	switch c.Call {
 	case List:
@@ -56,7 +58,7 @@ func (c caller) callClient(ctx context.Context) (bytes int64, err error) {
 			bytes += int64(len(key.Text()))
 		}
 	case Watch:
-		for _, err := range c.store.Watch(ctx, client.Prefix(prefix), client.WatchFrom(uint64(c.from))) {
+		for _, err := range c.store.Watch(ctx, client.Prefix(prefix), client.WatchFrom(uint64(c.watchFrom))) {
 			if err != nil || c.stall(ctx) != nil {
 				return 0, err
 			}
@@ -116,8 +118,9 @@ type rateLimit struct {
 	rate int
 }
 
-// step transfers as much of b as the rate allows in a tenth of a second, and sleeps for the time that this should take.
-func (p rateLimit) step(transfer func([]byte) (int, error), b []byte) (int, error) {
+// transferChunk transfers as much of b as the rate allows in a tenth of a second, and sleeps for the time that this
+// should take.
+func (p rateLimit) transferChunk(transfer func([]byte) (int, error), b []byte) (int, error) {
 	if p.rate == 0 {
 		return transfer(b)
 	}
@@ -128,23 +131,25 @@ func (p rateLimit) step(transfer func([]byte) (int, error), b []byte) (int, erro
 	return n, err
 }
 
+// pacedReader reads at a limited rate.
 type pacedReader struct {
 	io.Reader
 	rateLimit
 }
 
-func (r pacedReader) Read(b []byte) (int, error) { return r.step(r.Reader.Read, b) }
+func (r pacedReader) Read(b []byte) (int, error) { return r.transferChunk(r.Reader.Read, b) }
 
+// pacedConn reads and writes at a limited rate.
 type pacedConn struct {
 	net.Conn
 	rateLimit
 }
 
-func (c pacedConn) Read(b []byte) (int, error) { return c.step(c.Conn.Read, b) }
+func (c pacedConn) Read(b []byte) (int, error) { return c.transferChunk(c.Conn.Read, b) }
 
 func (c pacedConn) Write(b []byte) (written int, err error) {
 	for n := 0; written < len(b) && err == nil; written += n {
-		n, err = c.step(c.Conn.Write, b[written:])
+		n, err = c.transferChunk(c.Conn.Write, b[written:])
 	}
 	return written, err
 }

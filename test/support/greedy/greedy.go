@@ -30,7 +30,7 @@ func (t Target) String() string { return t.Name }
 // API is a way to reach a Target.
 type API string
 
-// The APIs.
+// The APIs. Etcd is etcd's gRPC API, Gateway is its JSON gateway, and DNS is over TCP.
 const (
 	REST     API = "rest"
 	GoClient API = "go"
@@ -66,11 +66,12 @@ type Group struct {
 	ValueBytes int           // of a Put
 	Rate       int           // bytes a second that a caller sends or reads; 0 means no limit
 	Stalls     bool          // a caller never reads its answer
-	Shared     bool          // over gRPC all use one connection; callers of the Go client always share one client
+	Shared     bool          // share one gRPC connection; the Go client is always shared
 	Pause      time.Duration // between two calls of a caller
 }
 
-// RandomGroup returns a random group for an API, with at most the given number of callers, or ten times that for Connect.
+// RandomGroup returns a random group for an API, with at most the given number of callers, or ten times that for
+// Connect.
 func RandomGroup(rng *rand.Rand, target Target, api API, callers int) Group {
 	g := Group{At: target, API: api, Callers: 1 + rng.IntN(callers)}
 	switch g.Call = []Call{List, List, Watch, Watch, Put, Put, Connect}[rng.IntN(7)]; g.Call {
@@ -92,7 +93,7 @@ type Result struct {
 	Done, Failed int
 	Stalled      int   // calls whose answer had begun when the caller stopped reading
 	Bytes        int64 // of all answers
-	CutOff       int   // failed calls whose node said that it may be cut off
+	CutOff       int   // failed calls whose node reported that it may be cut off from the cluster
 	FirstError   error
 }
 
@@ -122,9 +123,9 @@ func Run(ctx context.Context, limit time.Duration, groups ...Group) []Result {
 // groupRun is a running Group.
 type groupRun struct {
 	Group
-	store *client.Client
-	value string
-	from  int64 // the revision at which watches begin
+	store     *client.Client
+	value     string
+	watchFrom int64 // the revision at which watches begin
 
 	mu     sync.Mutex
 	result Result
@@ -138,7 +139,7 @@ func (g Group) run(ctx context.Context) Result {
 	}
 	defer c.store.Close()
 	if g.Call == Watch {
-		c.from = g.At.oldestRevision(ctx)
+		c.watchFrom = g.At.oldestRevision(ctx)
 	}
 	var running sync.WaitGroup
 	transport := g.At.transport(g.API)
@@ -146,8 +147,8 @@ func (g Group) run(ctx context.Context) Result {
 		if !g.Shared {
 			transport = g.At.transport(g.API)
 		}
-		member := caller{groupRun: c, http: transport, key: fmt.Sprint(putPrefix, n)}
-		running.Go(func() { member.run(ctx) })
+		groupCaller := caller{groupRun: c, http: transport, key: fmt.Sprint(putPrefix, n)}
+		running.Go(func() { groupCaller.run(ctx) })
 	}
 	running.Wait()
 	return c.result

@@ -16,13 +16,13 @@ import (
 )
 
 const (
-	largestPage  = 10_000    // keys
-	windowBytes  = 256 << 10 // of a gRPC stream, and of one read
-	refusalBytes = 1 << 10
+	largestPage       = 10_000    // keys
+	windowBytes       = 256 << 10 // of a gRPC stream, and of one read
+	maxErrorBodyBytes = 1 << 10
 )
 
-// transport returns a new pool of connections. It serves gRPC too: gRPC's own client keeps each answer whole in memory,
-// and cannot send or read one slowly.
+// transport returns a new pool of connections. It is used for gRPC too, because gRPC's own client keeps each response
+// whole in memory, and cannot send or read one slowly.
 func (t Target) transport(api API) *http.Transport {
 	transport := &http.Transport{DialContext: t.Dial, DisableCompression: true}
 	if api == Etcd {
@@ -38,7 +38,7 @@ func (c caller) route() string {
 	return map[API]map[Call]string{
 		REST: {
 			List:  fmt.Sprintf("GET /kv/%s?prefix&limit=%d", fillPrefix, largestPage),
-			Watch: fmt.Sprintf("GET /watch?prefix=%s&from=%d", prefix, c.from),
+			Watch: fmt.Sprintf("GET /watch?prefix=%s&from=%d", prefix, c.watchFrom),
 			Put:   "PUT /kv/" + c.key,
 		},
 		Consul: {
@@ -60,12 +60,14 @@ func (c caller) etcdMessage() proto.Message {
 	case List:
 		return &pb.RangeRequest{Key: []byte(fillPrefix), RangeEnd: []byte(fillPrefix + "~")}
 	case Watch:
-		create := &pb.WatchCreateRequest{Key: []byte(prefix), RangeEnd: []byte(prefix + "~"), StartRevision: c.from}
+		create := &pb.WatchCreateRequest{Key: []byte(prefix), RangeEnd: []byte(prefix + "~"),
+			StartRevision: c.watchFrom}
 		return &pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: create}}
 	}
 	return &pb.PutRequest{Key: []byte(c.key), Value: []byte(c.value)}
 }
 
+// body returns the request's body. A gRPC message is framed by a flag byte and its length.
 func (c caller) body() ([]byte, error) {
 	switch c.API {
 	case Gateway:
@@ -96,6 +98,7 @@ func (c caller) request(ctx context.Context) (*http.Request, error) {
 	return request, nil
 }
 
+// callHTTP makes one call over HTTP or gRPC, at the group's rate, and returns how many bytes it has read.
 func (c caller) callHTTP(ctx context.Context) (int64, error) {
 	request, err := c.request(ctx)
 	if err != nil {
@@ -107,7 +110,7 @@ func (c caller) callHTTP(ctx context.Context) (int64, error) {
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		text, _ := io.ReadAll(io.LimitReader(response.Body, refusalBytes))
+		text, _ := io.ReadAll(io.LimitReader(response.Body, maxErrorBodyBytes))
 		return 0, fmt.Errorf("%s: %s", response.Status, text)
 	}
 	if response.Header.Get("Grpc-Status") != "" {

@@ -37,7 +37,7 @@ func newValue(bytes int) string {
 	return string(value)
 }
 
-// Fill writes the keys that callers list, each in a revision of its own. A second Fill overwrites them.
+// Fill writes the keys that the callers of List read, each in a revision of its own. A second Fill overwrites them.
 func (t Target) Fill(ctx context.Context, keys, valueBytes int) error {
 	store, err := t.client()
 	if err != nil {
