@@ -24,7 +24,7 @@ type API struct {
 	HTTP *http.Client
 	// Authorization is the Authorization header of the test's user, or "" while users are disabled.
 	Authorization string
-	// Simulated says that the test runs in simulated time. Bounds are then strict, and loads are paced.
+	// Simulated is set if the test runs in simulated time. Time bounds are then strict, and loads pause between steps.
 	Simulated bool
 
 	userOptions func() []client.Option
@@ -38,7 +38,7 @@ func NewAPI(t testing.TB, c *http.Client, nodes []local.Node) API {
 	return API{HTTP: c, t: t, nodes: nodes, userOptions: func() []client.Option { return nil }}
 }
 
-// SetNodes replaces the nodes. secure says whether they have TLS.
+// SetNodes replaces the nodes. secure is set if they have TLS.
 func (a *API) SetNodes(nodes []local.Node, secure bool) { a.nodes, a.secure = nodes, secure }
 
 // IDs returns the nodes of a role, or all nodes if role is empty.
@@ -99,7 +99,8 @@ func (a *API) Get(id paxos.NodeID, path string, to any) bool {
 	return err == nil && json.Unmarshal(body, to) == nil
 }
 
-// Send sends a value through a client service. Any answer other than 200, 503 or 504 fails the test.
+// Send appends a value to the log, by POST /send at a client service. It returns the outcome: acknowledged, refused or
+// unknown. Any status other than 200, 503 or 504 fails the test.
 func (a *API) Send(id paxos.NodeID, value, timeout string) (history.Outcome, client.Sent, *client.Problem) {
 	var sent client.Sent
 	status, body, err := a.Post(id, "/send?timeout="+timeout, map[string]string{"value": value})
@@ -125,9 +126,9 @@ func (a *API) Send(id paxos.NodeID, value, timeout string) (history.Outcome, cli
 // SendNext sends the next value of h, and records the outcome in h.
 func (a *API) SendNext(h *history.History, id paxos.NodeID, timeout string) (history.Outcome, *client.Problem) {
 	value := h.NextValue()
-	fate, sent, problem := a.Send(id, value, timeout)
-	h.Record(value, fate, sent)
-	return fate, problem
+	outcome, sent, problem := a.Send(id, value, timeout)
+	h.Record(value, outcome, sent)
+	return outcome, problem
 }
 
 // Values returns all values that a learner has applied, and reports whether it answered.
@@ -152,8 +153,8 @@ func (a *API) Await(limit time.Duration, what string, ok func() bool) time.Durat
 	return time.Since(began).Round(time.Millisecond)
 }
 
-// Within waits until ok returns true, and logs the time taken beside the expected bound. It fails the test at the
-// deadline that limit derives from the bound.
+// Within waits until ok returns true, and logs the time taken beside the expected bound. In simulated time, exceeding
+// the bound fails the test. In real time only a much longer wait does; see limit.
 func (a *API) Within(bound time.Duration, what string, ok func() bool) {
 	a.t.Helper()
 	took := a.Await(a.limit(bound), what, ok)
@@ -170,7 +171,8 @@ func (a *API) limit(bound time.Duration) time.Duration {
 	return max(5*bound, testutil.Patience)
 }
 
-// CheckLog waits until both learners have the same log with all acknowledged values, and checks the log against h.
+// CheckLog waits until both learners have the same log with all acknowledged values. It then checks the log against h,
+// the record of what was sent.
 func (a *API) CheckLog(h *history.History, limit time.Duration) {
 	a.t.Helper()
 	var logs [][]client.Value

@@ -24,7 +24,7 @@ type ByHand struct {
 	Kubectl string
 }
 
-// Play runs the guide's curl lines, and compares the answers with its examples.
+// Play runs the guide's curl commands, and compares their output with its examples. "…" in an example matches any text.
 func (h ByHand) Play(t testing.TB) {
 	var pairs []string
 	for role, port := range map[paxos.RoleName]int{

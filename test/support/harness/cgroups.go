@@ -16,11 +16,11 @@ import (
 // MemoryCgroups creates a cgroup, v1 or v2. It returns a shell command that moves its shell into a new child of that
 // cgroup, with the given memory limit and no swap. The test fails if the kernel kills a process there.
 func MemoryCgroups(t testing.TB, bytes int) (enter string) {
-	own, err := os.ReadFile("/proc/self/cgroup")
+	ownCgroups, err := os.ReadFile("/proc/self/cgroup")
 	testutil.Must(t, err)
 	parent, limit, events := "/sys/fs/cgroup", "memory.max", "memory.events"
 	noSwap := "{ [ ! -e $g/memory.swap.max ] || echo 0 >$g/memory.swap.max; }"
-	v1 := regexp.MustCompile(`(?m)^\d+:memory:(.*)$`).FindSubmatch(own)
+	v1 := regexp.MustCompile(`(?m)^\d+:memory:(.*)$`).FindSubmatch(ownCgroups)
 	if v1 != nil {
 		parent, limit, events = "/sys/fs/cgroup/memory"+string(v1[1]), "memory.limit_in_bytes", "memory.oom_control"
 		noSwap = "echo 0 >$g/memory.swappiness"

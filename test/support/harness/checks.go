@@ -44,6 +44,7 @@ func (a *API) AwaitMachines(names ...string) {
 		learners = append(learners, paxos.NodeOf(name, paxos.LearnerRole))
 	}
 	a.Within(10*time.Second, fmt.Sprint("the members are ", names), func() bool {
+		// At is 0 until a configuration is in the log. It is complete once the previous members are no longer needed.
 		now := a.Configuration()
 		return now.At > 0 && now.Complete() && slices.Equal(now.Acceptors(), acceptors) &&
 			slices.Equal(now.Learners, learners)

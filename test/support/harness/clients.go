@@ -17,14 +17,16 @@ import (
 // Patience is a timeout long enough for a write to outlast any fault that a test injects.
 const Patience = 90 * time.Second
 
-// Context returns a context that ends after Patience, or after the cleanups that the test registers later.
+// Context returns a context that ends after Patience, or when the test is cleaned up. Cleanups that the test registers
+// later can still use it.
 func Context(t testing.TB) context.Context {
 	ctx, cancel := context.WithTimeout(context.Background(), Patience)
 	t.Cleanup(cancel)
 	return ctx
 }
 
-// Connect sets the transport of single requests, and the function that returns the options of each Store.
+// Connect sets the transport for the API's own HTTP requests, and the function that returns the options of each Go
+// client that Store creates.
 func (a *API) Connect(transport http.RoundTripper, userOptions func() []client.Option) {
 	a.HTTP = &http.Client{Timeout: 20 * time.Second, Transport: userTransport{transport, a}}
 	a.userOptions = userOptions

@@ -99,10 +99,10 @@ func (r *ReadChecker) read(id paxos.NodeID, counter *counterKey) error {
 	return nil
 }
 
-// Tally counts what happened during a fault.
+// Tally counts acknowledged writes, valid reads and refused reads.
 type Tally struct{ Writes, Reads, Refusals int64 }
 
-func (r *ReadChecker) tally() Tally {
+func (r *ReadChecker) counts() Tally {
 	return Tally{r.writes.Load(), r.reads.Load(), r.refusals.Load()}
 }
 
@@ -113,9 +113,9 @@ func (t Tally) since(old Tally) Tally {
 // During waits for at least the given time, and returns what happened meanwhile.
 func (r *ReadChecker) During(length time.Duration, what string) Tally {
 	r.api.t.Helper()
-	before := r.tally()
+	before := r.counts()
 	sleep.For(r.api.t.Context(), length)
-	got := r.tally().since(before)
+	got := r.counts().since(before)
 	r.api.t.Logf("%s, %v: %d writes acknowledged, %d reads right, %d refused",
 		what, length, got.Writes, got.Reads, got.Refusals)
 	return got

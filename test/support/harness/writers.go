@@ -17,7 +17,8 @@ import (
 // SendTimeout is the timeout parameter of requests to /send.
 const SendTimeout = "1500ms"
 
-// StartSenders starts n workers that send values through all client services in turn.
+// StartSenders starts n workers that append values to the log through all client services in turn. They record each
+// value and its outcome in h.
 func (a *API) StartSenders(h *history.History, n int) *Load {
 	load, clients := a.newLoad(), a.IDs(paxos.ClientRole)
 	for i := range n {
@@ -31,8 +32,8 @@ func (a *API) StartSenders(h *history.History, n int) *Load {
 
 // SendOne sends the next value of h, and reports whether it was acknowledged.
 func (a *API) SendOne(h *history.History, id paxos.NodeID) bool {
-	fate, _ := a.SendNext(h, id, SendTimeout)
-	return fate == history.Acknowledged
+	outcome, _ := a.SendNext(h, id, SendTimeout)
+	return outcome == history.Acknowledged
 }
 
 // CheckSends checks the learners' logs against h. The learners are expected to agree within 10 s.
@@ -124,8 +125,9 @@ func (l CheckedLoad) End(what string) {
 	l.api.t.Helper()
 	l.Counters.End(what)
 	l.reads.Stop()
-	got := l.reads.tally()
-	l.api.t.Logf("beside them %d writes, and %d reads of which none was stale; %d reads were refused", got.Writes,
+	got := l.reads.counts()
+	l.api.t.Logf("beside them %d writes, and %d reads of which none was stale; %d reads were refused",
+		got.Writes,
 		got.Reads, got.Refusals)
 	if got.Reads == 0 {
 		l.api.t.Error("no read was answered")

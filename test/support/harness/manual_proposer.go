@@ -12,8 +12,8 @@ import (
 	"paxos/paxos"
 )
 
-// Student sends Paxos messages by hand, as a reader of docs/guides/course.md does. It records the acknowledged writes
-// and the accepted values, to check that the messages do no damage.
+// Student sends Paxos messages by hand, under the proposer name "me", as a reader of docs/guides/course.md does. It
+// records the acknowledged writes and the accepted values, to check that the messages do no damage.
 type Student struct {
 	api       *API
 	header    paxos.Envelope // an acceptor's reply, for its cluster and configuration
@@ -31,7 +31,7 @@ type Student struct {
 func (a *API) NewStudent() *Student {
 	s := &Student{api: a, Acceptors: a.IDs(paxos.AcceptorRole),
 		store: a.Store(), accepted: map[string]paxos.Digest{}, Answers: map[string]int{}}
-	a.AwaitVersion(paxos.Reads)
+	a.AwaitVersion(paxos.Reads) // the newest version that this program reads
 	s.Write()
 	s.api.Await(Patience, "an acceptor knows the cluster", func() bool {
 		_, body, _ := a.Post(s.Acceptors[0], "/survey", paxos.Survey{})
@@ -108,7 +108,7 @@ func (s *Student) Survey() (promise paxos.Ballot, unused paxos.Slot) {
 	return promise, unused
 }
 
-// BallotAbove returns a ballot of the student that is higher than b.
+// BallotAbove returns a ballot of the proposer "me" that is higher than b.
 func BallotAbove(b paxos.Ballot) paxos.Ballot {
 	return paxos.Ballot{Config: b.Config, Number: b.Number + 1, Proposer: "me", Start: 1}
 }
