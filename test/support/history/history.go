@@ -1,6 +1,6 @@
-// Package history records the outcome of each value that a test sends, and checks a learner's log against the outcomes.
-// Each acknowledged value must appear once, at its reported position and in real-time order. No refused value may
-// appear.
+// Package history records the outcome of each value that a test sends (appends to the log with POST /send), and checks
+// a learner's log against the outcomes. Each acknowledged value must appear once, at its reported position and in
+// real-time order. No refused value may appear.
 //
 // It is independent of the cluster: test/integration fills it from ten processes, and test/e2e from ten pods. Histories
 // of the store's keys need a search, which test/chaos does with porcupine.
@@ -67,11 +67,11 @@ func (h *History) NextValue() string {
 }
 
 // Record records the outcome of a send. Call it as soon as the outcome is known.
-func (h *History) Record(value string, f Outcome, sent client.Sent) {
+func (h *History) Record(value string, outcome Outcome, sent client.Sent) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.outcomes[value] = f
-	if f == Acknowledged {
+	h.outcomes[value] = outcome
+	if outcome == Acknowledged {
 		h.acknowledged[value] = acknowledgedSend{client.Value{Value: value, Slot: sent.Slot, Position: sent.Position},
 			h.started[value],
 			time.Now()}
@@ -79,12 +79,12 @@ func (h *History) Record(value string, f Outcome, sent client.Sent) {
 }
 
 // Count returns the number of sends with an outcome.
-func (h *History) Count(f Outcome) int {
+func (h *History) Count(outcome Outcome) int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	n := 0
 	for _, got := range h.outcomes {
-		if got == f {
+		if got == outcome {
 			n++
 		}
 	}
@@ -110,22 +110,22 @@ func (h *History) Judge(values []client.Value) []string {
 				first.Position, v.Slot, v.Position))
 		}
 		inLog[v.Value] = v
-		switch f, known := h.outcomes[v.Value]; {
+		switch outcome, known := h.outcomes[v.Value]; {
 		case !known:
 			violations = append(violations, fmt.Sprintf("%q was never sent", v.Value))
-		case f == Refused:
+		case outcome == Refused:
 			violations = append(violations, fmt.Sprintf("%q was refused as not applied, and stands at %d.%d", v.Value,
 				v.Slot, v.Position))
 		}
 	}
-	for value, c := range h.acknowledged {
+	for value, send := range h.acknowledged {
 		got, found := inLog[value]
 		if !found {
 			violations = append(violations, fmt.Sprintf("%q was acknowledged at %d.%d and is lost",
-				value, c.entry.Slot, c.entry.Position))
-		} else if got != c.entry {
+				value, send.entry.Slot, send.entry.Position))
+		} else if got != send.entry {
 			violations = append(violations, fmt.Sprintf("%q was acknowledged at %d.%d and stands at %d.%d",
-				value, c.entry.Slot, c.entry.Position, got.Slot, got.Position))
+				value, send.entry.Slot, send.entry.Position, got.Slot, got.Position))
 		}
 	}
 	return append(violations, h.realTimeViolations()...)
@@ -139,9 +139,9 @@ func precedes(a, b client.Value) bool {
 // that have no start time, because the caller chose their values.
 func (h *History) realTimeViolations() []string {
 	var begun, ended []acknowledgedSend
-	for _, c := range h.acknowledged {
-		if !c.begun.IsZero() {
-			begun = append(begun, c)
+	for _, send := range h.acknowledged {
+		if !send.begun.IsZero() {
+			begun = append(begun, send)
 		}
 	}
 	ended = slices.Clone(begun)
@@ -152,18 +152,18 @@ func (h *History) realTimeViolations() []string {
 		return cmp.Or(a.end.Compare(b.end), cmp.Compare(a.entry.Value, b.entry.Value))
 	})
 	var violations []string
-	var highest acknowledgedSend // the latest in the log among the sends that ended before c began
+	var highest acknowledgedSend // the latest in the log among the sends that ended before this one began
 	next := 0
-	for _, c := range begun {
-		for ; next < len(ended) && ended[next].end.Before(c.begun); next++ {
+	for _, send := range begun {
+		for ; next < len(ended) && ended[next].end.Before(send.begun); next++ {
 			if precedes(highest.entry, ended[next].entry) {
 				highest = ended[next]
 			}
 		}
-		if precedes(c.entry, highest.entry) {
+		if precedes(send.entry, highest.entry) {
 			violations = append(violations,
 				fmt.Sprintf("%q stands at %d.%d, before %q at %d.%d, which was acknowledged before it was sent",
-					c.entry.Value, c.entry.Slot, c.entry.Position, highest.entry.Value, highest.entry.Slot,
+					send.entry.Value, send.entry.Slot, send.entry.Position, highest.entry.Value, highest.entry.Slot,
 					highest.entry.Position))
 		}
 	}
