@@ -22,47 +22,47 @@ type Server struct {
 	Arrived chan struct{}
 }
 
-// conn is a connection whose writes, once late is set, block until release is closed.
+// conn is a connection whose Write, once blockWrites is set, sends its data and then blocks until release is closed.
 type conn struct {
 	net.Conn
-	late    *atomic.Bool
-	release chan struct{}
+	blockWrites *atomic.Bool
+	release     chan struct{}
 }
 
 func (c *conn) Write(p []byte) (int, error) {
 	n, err := c.Conn.Write(p)
-	if c.late.Load() {
+	if c.blockWrites.Load() {
 		<-c.release
 	}
 	return n, err
 }
 
-// New returns a Way with an established connection. Further writes return late until the test ends.
+// New returns a Server with an established connection. Further writes to it do not return until the test ends.
 func New(t testing.TB) *Server {
 	t.Helper()
-	w := &Server{Arrived: make(chan struct{}, 1)}
+	s := &Server{Arrived: make(chan struct{}, 1)}
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/first" {
 			return
 		}
-		w.Arrived <- struct{}{}
+		s.Arrived <- struct{}{}
 		<-r.Context().Done()
 	}))
 	server.EnableHTTP2 = true
 	server.StartTLS()
 	t.Cleanup(server.Close)
-	late, release := new(atomic.Bool), make(chan struct{})
-	w.URL = server.URL
-	w.Transport = &http.Transport{ForceAttemptHTTP2: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true},
+	blockWrites, release := new(atomic.Bool), make(chan struct{})
+	s.URL = server.URL
+	s.Transport = &http.Transport{ForceAttemptHTTP2: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true},
 		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 			c, err := (&net.Dialer{}).DialContext(ctx, network, address)
-			return &conn{c, late, release}, err
+			return &conn{c, blockWrites, release}, err
 		}}
-	t.Cleanup(func() { close(release); w.Transport.CloseIdleConnections(); server.CloseClientConnections() })
-	first, err := (&http.Client{Transport: w.Transport}).Get(server.URL + "/first")
+	t.Cleanup(func() { close(release); s.Transport.CloseIdleConnections(); server.CloseClientConnections() })
+	first, err := (&http.Client{Transport: s.Transport}).Get(server.URL + "/first")
 	if err != nil || first.ProtoMajor != 2 || first.Body.Close() != nil {
 		t.Fatalf("%v, %v", first, err)
 	}
-	late.Store(true)
-	return w
+	blockWrites.Store(true)
+	return s
 }
