@@ -5,14 +5,14 @@ import (
 	"strings"
 )
 
-// varying matches the parts of an output that depend on the cluster's history: slots, ballots and proposers.
-var varying = []*regexp.Regexp{
+// varyingParts matches the parts of an output that depend on the cluster's history: slots, ballots and proposers.
+var varyingParts = []*regexp.Regexp{
 	regexp.MustCompile(`slot(":"| )\d+`),
 	regexp.MustCompile(`(\d+\.)?proposer\d`),
 }
 
-// configuration matches a ballot with the prefix that it has after a change of members, as in "5:7.proposer1".
-var configuration = regexp.MustCompile(`\b\d+:(\d+\.[a-z])`)
+// configPrefix matches a ballot with the prefix that it has after a change of members, as in "5:7.proposer1".
+var configPrefix = regexp.MustCompile(`\b\d+:(\d+\.[a-z])`)
 
 // Matches reports whether a command printed the output that a page shows. An ellipsis stands for any text. Slot
 // numbers, the cluster's own proposers and their ballots, and the amount of white space may differ.
@@ -22,8 +22,8 @@ func Matches(shown, printed string) bool {
 }
 
 func normalise(output string) string {
-	output = configuration.ReplaceAllString(strings.Join(strings.Fields(output), " "), "$1")
-	for _, part := range varying {
+	output = configPrefix.ReplaceAllString(strings.Join(strings.Fields(output), " "), "$1")
+	for _, part := range varyingParts {
 		output = part.ReplaceAllStringFunc(output, func(s string) string { return digits.ReplaceAllString(s, "N") })
 	}
 	return output
