@@ -18,9 +18,9 @@ const (
 	packetBytes  = 1500     // the segment size on the slowest links
 	maxUnacked   = 10       // segments that still pass when only the reverse direction is cut
 
-	firstRetry = 200 * time.Millisecond // the first wait to resend a lost segment; doubles up to lastRetry
-	lastRetry  = 2 * time.Minute
-	maxRetries = 15
+	firstRetryWait = 200 * time.Millisecond // the first wait to resend a lost segment; doubles up to maxRetryWait
+	maxRetryWait   = 2 * time.Minute
+	maxRetries     = 15
 )
 
 // segment is a part of a stream. A segment without data ends the stream.
@@ -87,8 +87,9 @@ func (c *conn) Write(b []byte) (written int, _ error) {
 	}
 }
 
-// WriteNow implements tlsnet.DirectWriter, so that streams between nodes take the same path as on a real socket.
-func (c *conn) WriteNow(b []byte) (n int, kept bool) {
+// WriteNow implements tlsnet.DirectWriter: it writes as much as fits without waiting. So streams between nodes take the
+// same path as on a real socket.
+func (c *conn) WriteNow(b []byte) (n int, buffered bool) {
 	c.owner.net.locked(func() { n, _ = c.enqueue(b) }) // the next Write returns the error
 	return n, false
 }
@@ -123,7 +124,8 @@ func (c *conn) segmentSize() int {
 	return segmentBytes
 }
 
-// send puts unsent segments on the link, each when the previous one has left.
+// send puts unsent segments on the link, each when the previous one has left. If the link drops a segment, or too many
+// lack an acknowledgement, it retries with backoff.
 func (c *conn) send() {
 	n := c.owner.net
 	for len(c.unsent) > 0 && !time.Now().Before(c.nextSend.at) {
@@ -132,7 +134,7 @@ func (c *conn) send() {
 		}
 		data := c.unsent[0].data
 		if n.drops(c.addr, c.peer.addr, len(data)) || c.unacked >= maxUnacked {
-			c.nextSend.set(n, time.Now().Add(min(firstRetry<<c.retries, lastRetry)), c.send)
+			c.nextSend.set(n, time.Now().Add(min(firstRetryWait<<c.retries, maxRetryWait)), c.send)
 			if c.retries++; c.retries > maxRetries {
 				c.fail(syscall.ETIMEDOUT)
 			}

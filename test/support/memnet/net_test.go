@@ -63,6 +63,8 @@ func TestConnectionsShareTheBandwidth(t *testing.T) {
 	})
 }
 
+// Sixteen connections fill a slow link. A one-byte write on another must wait for only one segment of each, not for all
+// their data.
 func TestSmallWriteWaitsForABoundedQueue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := New()

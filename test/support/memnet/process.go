@@ -65,7 +65,7 @@ func (p *Process) LookUp(ctx context.Context, name string) ([]netip.Addr, error)
 	return p.net.lookUp(ctx, name)
 }
 
-// IsOwn implements network.System.
+// IsOwn implements network.System. It reports whether ip is an address of the process's host.
 func (p *Process) IsOwn(ip netip.Addr) (bool, error) {
 	return ip == p.ip || ip.IsLoopback() || ip.IsUnspecified(), nil
 }
