@@ -10,7 +10,8 @@ import (
 	"paxos/internal/base/sleep"
 )
 
-// SlowCompletion is how long Unreliable takes to complete an upload. Amazon documents several minutes as normal.
+// SlowCompletion is how long Unreliable takes to complete a multipart upload. Amazon documents several minutes as
+// normal.
 const SlowCompletion = 130 * time.Second
 
 // Disconnect is a Fault that cuts every connection.

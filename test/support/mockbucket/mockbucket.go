@@ -26,7 +26,7 @@ const pageKeys = 50
 // Fault answers a request in place of the store. It may call serve, which carries the request out.
 type Fault func(w http.ResponseWriter, r *http.Request, serve func(http.ResponseWriter))
 
-// Kind says how a store differs from a plain bucket of S3.
+// Kind says how a store differs from a plain S3 bucket.
 type Kind string
 
 const (
