@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// LimitSending limits what each host sends to the given bits per second, with a queue of 50 ms.
+// LimitSending limits what each host of the test network sends to the given bits per second, with a queue of 50 ms.
 func (w *World) LimitSending(bits int) error {
 	for _, host := range w.hosts {
 		if err := w.limit(host, "eth0", bits); err != nil {
@@ -28,4 +28,4 @@ func (w *World) limit(host, device string, bits int) error {
 }
 
 // Path returns the file of a host's namespace, for nsenter. Unlike Command, nsenter leaves the cgroups in /sys visible.
-func (w *World) Path(host string) string { return filepath.Join(namespaces, w.namespace(host)) }
+func (w *World) Path(host string) string { return filepath.Join(namespaceDir, w.namespace(host)) }

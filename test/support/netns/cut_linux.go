@@ -9,9 +9,10 @@ import (
 	"sync"
 )
 
-// Cut cuts links. All links into one host are cut at the same moment, and the hosts follow in quick succession. Cutting
-// a link twice has no further effect.
-func (w *World) Cut(links ...Link) error { return w.change(links, true) }
+// Cut makes links drop all packets. A link is one direction between two hosts of the test network. All links into one
+// host are cut at the same moment, and the hosts follow in quick succession. Cutting a link twice has no further
+// effect.
+func (w *World) Cut(links ...Link) error { return w.setCut(links, true) }
 
 // Heal restores the given links, or all if none is given. It ignores links that are not cut.
 func (w *World) Heal(links ...Link) error {
@@ -20,11 +21,11 @@ func (w *World) Heal(links ...Link) error {
 		links = slices.Collect(maps.Keys(w.cut))
 		w.mu.Unlock()
 	}
-	return w.change(links, false)
+	return w.setCut(links, false)
 }
 
-// change updates the hosts' firewall rules. It replaces each host's rules atomically.
-func (w *World) change(links []Link, cut bool) error {
+// setCut updates the hosts' firewall rules. It replaces each host's rules atomically.
+func (w *World) setCut(links []Link, cut bool) error {
 	for _, l := range links {
 		for _, host := range []string{l.From, l.To} {
 			if !slices.Contains(w.hosts, host) {

@@ -16,14 +16,16 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// newWorld creates a test network, with a namespace for each host. On each host, one helper process sends datagrams and
+// another prints those that it receives.
 func TestCutBlocksOnlyOneDirectionOfOneLink(t *testing.T) {
 	w := newWorld(t, "one", "two", "three")
 	senders, receivers := map[string]io.Writer{}, map[string]*bufio.Scanner{}
 	for _, host := range []string{"one", "two", "three"} {
-		senders[host], _ = startHelper(t, w, host, "say")
-		_, receivers[host] = startHelper(t, w, host, "hear")
+		senders[host], _ = startHelper(t, w, host, "send")
+		_, receivers[host] = startHelper(t, w, host, "receive")
 		if receivers[host].Scan(); receivers[host].Text() != "ready" {
-			t.Fatalf("%s hears nothing: %q", host, receivers[host].Text())
+			t.Fatalf("the receiver at %s is not ready: %q", host, receivers[host].Text())
 		}
 	}
 	// arrives reports whether a datagram gets through. It counts as lost if a later control datagram arrives first.
@@ -44,7 +46,7 @@ func TestCutBlocksOnlyOneDirectionOfOneLink(t *testing.T) {
 				return got == text
 			}
 		}
-		t.Fatalf("%s ended", to)
+		t.Fatalf("the receiver at %s has exited", to)
 		return false
 	}
 	check := func(when string, from, to string, want bool) {
@@ -54,10 +56,10 @@ func TestCutBlocksOnlyOneDirectionOfOneLink(t *testing.T) {
 			timeout = 10 * time.Second // a busy machine must not look like a cut
 		}
 		if got := arrives(from, to, timeout); got != want {
-			t.Errorf("%s: what %s sends to %s arrives: %v", when, from, to, got)
+			t.Errorf("%s: a datagram from %s to %s arrives = %v, want %v", when, from, to, got, want)
 		}
 	}
-	check("whole", "one", "two", true)
+	check("before the cut", "one", "two", true)
 	testutil.Must(t, w.Cut(link("one", "two")))
 	testutil.Must(t, w.Cut(link("one", "two")))
 	check("cut", "one", "two", false)
@@ -81,7 +83,8 @@ func TestAnIsolatedHostIsReachedFromOutsideOnly(t *testing.T) {
 	w := newWorld(t, "one", "two")
 	startHelper(t, w, "two", "serve")
 	get := func() string {
-		http := &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{DialContext: w.Dial, DisableKeepAlives: true}}
+		http := &http.Client{Timeout: 5 * time.Second,
+			Transport: &http.Transport{DialContext: w.Dial, DisableKeepAlives: true}}
 		for begun := time.Now(); ; time.Sleep(20 * time.Millisecond) {
 			response, err := http.Get("http://two/")
 			if err == nil {
@@ -100,13 +103,13 @@ func TestAnIsolatedHostIsReachedFromOutsideOnly(t *testing.T) {
 		return w.Command(ctx, "one", "bash", "-c", fmt.Sprintf("</dev/tcp/%s/80", w.Address("two"))).Run()
 	}
 	if from := get(); !strings.HasPrefix(from, "10.77.0.254:") {
-		t.Errorf("the caller comes from %s", from)
+		t.Errorf("Dial connects from %s, want the bridge's address", from)
 	}
 	testutil.Must(t, dial(10*time.Second))
 	testutil.Must(t, w.Cut(linksOf("two", "one")...))
 	get()
 	if dial(500*time.Millisecond) == nil {
-		t.Error("one reaches two, which is isolated")
+		t.Error("host one reaches host two, which is isolated")
 	}
 	testutil.Must(t, w.Heal())
 	testutil.Must(t, dial(10*time.Second))

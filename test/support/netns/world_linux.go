@@ -20,8 +20,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// World is a test network: a namespace for each host, joined by a bridge in a further namespace. It is safe for
-// concurrent use.
+// World is a test network: a namespace for each host, joined by a bridge in a further namespace. The names of its
+// namespaces begin with its prefix. It is safe for concurrent use.
 type World struct {
 	prefix string
 	hosts  []string
@@ -44,8 +44,8 @@ const (
 	maxWorlds    = 64
 )
 
-// namespaces is the directory in which iproute2 keeps named namespaces.
-const namespaces = "/run/netns"
+// namespaceDir is the directory in which iproute2 keeps named namespaces.
+const namespaceDir = "/run/netns"
 
 // originalNamespace is this process's original namespace.
 var originalNamespace = sync.OnceValues(func() (*os.File, error) { return os.Open("/proc/self/ns/net") })
@@ -88,7 +88,7 @@ func New(prefix string, hosts ...string) (*World, error) {
 		err = w.build()
 	}
 	if err == nil {
-		w.bridge, err = os.Open(filepath.Join(namespaces, w.namespace(bridgeName)))
+		w.bridge, err = os.Open(filepath.Join(namespaceDir, w.namespace(bridgeName)))
 	}
 	if err != nil {
 		return nil, errors.Join(err, w.Close())
@@ -112,7 +112,8 @@ func NewFree(base string, hosts ...string) (*World, error) {
 // lockPrefix locks the prefix until this process exits or the world is closed.
 func lockPrefix(prefix string) (*os.File, error) {
 	for {
-		lock, err := os.OpenFile(filepath.Join(os.TempDir(), "paxos-netns-"+prefix+".lock"), os.O_RDWR|os.O_CREATE, 0o600)
+		lock, err := os.OpenFile(filepath.Join(os.TempDir(), "paxos-netns-"+prefix+".lock"), os.O_RDWR|os.O_CREATE,
+			0o600)
 		if err != nil {
 			return nil, err
 		}
@@ -174,7 +175,8 @@ func (w *World) waitForBridge() error {
 	ticker := time.NewTicker(10 * time.Millisecond)
 	defer ticker.Stop()
 	for begun := time.Now(); ; <-ticker.C {
-		out, err := run("", "ip", "-n", w.namespace(bridgeName), "-details", "-oneline", "link", "show", "master", "br0")
+		out, err := run("", "ip", "-n", w.namespace(bridgeName), "-details", "-oneline", "link", "show", "master",
+			"br0")
 		n := strings.Count(string(out), " state forwarding ")
 		if err != nil || n == len(w.hosts) {
 			return err
@@ -276,7 +278,7 @@ func (w *World) Close() error {
 
 // clear removes every namespace of the prefix, and kills what runs in it.
 func (w *World) clear() error {
-	entries, err := os.ReadDir(namespaces)
+	entries, err := os.ReadDir(namespaceDir)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}

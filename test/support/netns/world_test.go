@@ -21,6 +21,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// A world is a test network, with one Linux network namespace for each host.
+//
 // roleVariable makes the test binary act as a helper on a host, or as a process that is killed while it owns a world.
 const roleVariable = "PAXOS_TEST_NETNS"
 
@@ -29,9 +31,9 @@ func TestMain(m *testing.M) {
 	switch role, value, _ := strings.Cut(os.Getenv(roleVariable), " "); role {
 	case "":
 		os.Exit(m.Run())
-	case "hear":
+	case "receive":
 		err = receiveDatagrams()
-	case "say":
+	case "send":
 		err = sendDatagrams()
 	case "serve":
 		err = http.ListenAndServe(":80", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, r.RemoteAddr) }))
@@ -147,12 +149,12 @@ func TestHostNetworkIsUnchanged(t *testing.T) {
 	conn, err := w.Dial(t.Context(), "udp", "one:9")
 	testutil.Must(t, err)
 	testutil.Must(t, conn.Close())
-	for _, words := range []string{"ip addr", "ip route show table all", "ip neigh", "iptables-save"} {
-		argv := strings.Fields(words)
+	for _, command := range []string{"ip addr", "ip route show table all", "ip neigh", "iptables-save"} {
+		argv := strings.Fields(command)
 		out, err := exec.Command(argv[0], argv[1:]...).CombinedOutput()
 		testutil.Must(t, err)
 		if bytes.Contains(out, []byte("10.77.0.")) {
-			t.Errorf("%s shows the world's network:\n%s", words, out)
+			t.Errorf("%s shows the world's network:\n%s", command, out)
 		}
 	}
 	for range 100 { // no thread may be left in another namespace
@@ -189,16 +191,16 @@ func TestLeftoversOfADeadProcessAreRemoved(t *testing.T) {
 	w, err := netns.New(name, "one")
 	testutil.Must(t, err)
 	if err := w.Cut(link("one", "two")); err == nil || !strings.Contains(err.Error(), `no host "two"`) {
-		t.Errorf("the old world's host is there: %v", err)
+		t.Errorf("the old world's host still exists: %v", err)
 	}
 	testutil.Must(t, w.Close())
 	isDead := func() bool { // a zombie counts as dead
 		stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 		return err != nil || bytes.Contains(stat, []byte(") Z "))
 	}
-	testutil.Until(t, "what ran in the old world has ended", isDead)
+	testutil.Until(t, "the old world's process has ended", isDead)
 	if left, _ := exec.Command("ip", "netns", "list").Output(); bytes.Contains(left, []byte(name+".")) {
-		t.Errorf("there are still\n%s", left)
+		t.Errorf("the old world's namespaces still exist:\n%s", left)
 	}
 }
 
@@ -210,11 +212,11 @@ func TestCommandsDieWithTheirWorld(t *testing.T) {
 	testutil.Must(t, cmd.Start())
 	testutil.Must(t, w.Close())
 	if err := cmd.Wait(); err == nil || !strings.Contains(err.Error(), "killed") {
-		t.Errorf("it ended with %v", err)
+		t.Errorf("the command ended with %v, want it to be killed", err)
 	}
 }
 
-func TestTwoRunsShareAMachine(t *testing.T) {
+func TestWorldsOnOneMachineAreIndependent(t *testing.T) {
 	one := newWorld(t, "one")
 	two := newWorld(t, "one")
 	if err := one.Command(t.Context(), "one", "ip", "link", "set", "eth0", "down").Run(); err != nil {
@@ -222,7 +224,7 @@ func TestTwoRunsShareAMachine(t *testing.T) {
 	}
 	out, err := two.Command(t.Context(), "one", "ip", "link", "show", "eth0").Output()
 	if err != nil || !bytes.Contains(out, []byte(",UP")) {
-		t.Errorf("what is done in one world is seen in the other: %v: %s", err, out)
+		t.Errorf("a link that was set down in one world is down in the other too: %v: %s", err, out)
 	}
 }
 
@@ -230,12 +232,15 @@ func TestWrongNamesAreRefused(t *testing.T) {
 	for _, c := range []struct {
 		prefix, hosts, want string
 	}{
-		{"", "one", `prefix "": 1 to 63 letters`}, {"a.b", "one", `prefix "a.b"`}, {"a/b", "one", `prefix "a/b"`}, {"-a", "one", `prefix "-a"`},
-		{"a", "", "0 hosts: 1 to 250"}, {"a", strings.Repeat("x ", 251), "251 hosts"}, {"a", "b/c", `host "b/c"`}, {"a", "b b", `host "b": the name is taken`},
+		{"", "one", `prefix "": 1 to 63 letters`}, {"a.b", "one", `prefix "a.b"`}, {"a/b", "one", `prefix "a/b"`},
+		{"-a", "one", `prefix "-a"`},
+		{"a", "", "0 hosts: 1 to 250"}, {"a", strings.Repeat("x ", 251), "251 hosts"}, {"a", "b/c", `host "b/c"`},
+		{"a", "b b", `host "b": the name is taken`},
 		{"a", "bridge", `host "bridge": the name is taken`}, {"a", strings.Repeat("x", 64), "1 to 63"},
 	} {
-		if _, err := netns.New(c.prefix, strings.Fields(c.hosts)...); err == nil || !strings.Contains(err.Error(), c.want) {
-			t.Errorf("%q %q: %v", c.prefix, c.hosts, err)
+		if _, err := netns.New(c.prefix, strings.Fields(c.hosts)...); err == nil ||
+			!strings.Contains(err.Error(), c.want) {
+			t.Errorf("New(%q, %q) = %v, want an error with %q", c.prefix, c.hosts, err, c.want)
 		}
 	}
 	w := newWorld(t, "one", "two")
@@ -247,7 +252,8 @@ func TestWrongNamesAreRefused(t *testing.T) {
 			t.Errorf("%s succeeds for an unknown host", name)
 		}
 	}
-	if _, err := w.Dial(t.Context(), "tcp", "three:80"); err == nil || !strings.Contains(err.Error(), `no host "three"`) {
+	if _, err := w.Dial(t.Context(), "tcp", "three:80"); err == nil ||
+		!strings.Contains(err.Error(), `no host "three"`) {
 		t.Errorf("dial: %v", err)
 	}
 }
