@@ -11,7 +11,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// attempt is a request. Its line is a method and a path.
+// attempt is a request that a caller without a credential sends, and that must be refused. Its line is a method and a
+// path.
 type attempt struct{ line, body string }
 
 // repeatedAttempts has one request for each way to read or change the store. In base64, "Kw==" is "+", and "AA==" is
@@ -39,8 +40,8 @@ var repeatedAttempts = map[API][]attempt{
 	},
 }
 
-// foreignAttempts are further routes of Consul's and etcd's APIs, which access.md does not list one by one.
-var foreignAttempts = map[API][]attempt{
+// consulAndEtcdAttempts are further routes of Consul's and etcd's APIs, which access.md does not list one by one.
+var consulAndEtcdAttempts = map[API][]attempt{
 	Consul: {
 		{"PUT /v1/txn", `[{"KV":{"Verb":"set","Key":"planted"}}]`},
 		{"PUT /v1/session/create", `{}`},

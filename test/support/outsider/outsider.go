@@ -1,5 +1,5 @@
-// Package outsider is a caller without a credential, for the tests of closed clusters, which require one from their
-// first start. It fails the test if any request succeeds.
+// Package outsider is a caller without a credential. It tests closed clusters: those that require a credential from
+// their first start. It fails the test if any request succeeds.
 package outsider
 
 import (
@@ -61,7 +61,7 @@ var schemes = []string{"https://", "http://"}
 // trustAll lets the outsider connect before it could know the cluster's authority.
 func trustAll() *tls.Config { return &tls.Config{InsecureSkipVerify: true} }
 
-// Start sends the repeatedAttempts to all ports, again and again, until Stop is called.
+// Start sends one request for each way to read or change the store to all ports, repeatedly, until Stop is called.
 func Start(t testing.TB, options Options) *Outsider {
 	if options.Dial == nil {
 		options.Dial = (&net.Dialer{Timeout: time.Second}).DialContext
@@ -91,13 +91,14 @@ func (o *Outsider) Stop() {
 	}
 }
 
-// TryAll tries every route that access.md denies, and the other APIs, once at each port.
+// TryAll tries, once at each port, every route that docs/reference/access.md denies, and further routes of Consul's and
+// etcd's APIs.
 func (o *Outsider) TryAll() {
 	documented := documentedAttempts(o.t)
 	var workers sync.WaitGroup
 	for _, port := range o.options.Ports {
-		attempts, isForeign := foreignAttempts[port.API]
-		if !isForeign {
+		attempts, isConsulOrEtcd := consulAndEtcdAttempts[port.API]
+		if !isConsulOrEtcd {
 			attempts = documented
 		}
 		workers.Go(func() {
@@ -121,7 +122,8 @@ func (o *Outsider) try(ctx context.Context, base string, a attempt) {
 		o.t.Error(err)
 		return
 	}
-	if strings.Contains(path, "&limit=1") { // a client service sends this header to a learner, for an operator
+	// These attempts also carry the header that a client service sends to a learner on behalf of an operator.
+	if strings.Contains(path, "&limit=1") {
 		request.Header.Set("Authorization", "Bearer operator")
 	}
 	response, err := o.http.Do(request)
