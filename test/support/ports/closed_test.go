@@ -9,20 +9,21 @@ import (
 	"testing"
 )
 
+// Closed must return a new address each time, which refuses connections and on which no server can listen.
 func TestClosedAddressRefusesAndStaysBound(t *testing.T) {
 	t.Parallel()
 	closed := map[string]bool{}
 	for range 200 {
 		addr := Closed(t)
 		if closed[addr] {
-			t.Fatalf("%s was given twice", addr)
+			t.Fatalf("%s was returned twice", addr)
 		}
 		closed[addr] = true
 		if c, err := net.Dial("tcp", addr); !errors.Is(err, syscall.ECONNREFUSED) {
-			t.Fatalf("a connection to %s: %v, %v, not refused", addr, c, err)
+			t.Fatalf("Dial(%s) = %v, %v; want ECONNREFUSED", addr, c, err)
 		}
 		if l, err := net.Listen("tcp", addr); !errors.Is(err, syscall.EADDRINUSE) {
-			t.Fatalf("a server at %s: %v, %v, not refused", addr, l, err)
+			t.Fatalf("Listen(%s) = %v, %v; want EADDRINUSE", addr, l, err)
 		}
 	}
 }
@@ -33,7 +34,7 @@ func TestFreeNeverRepeatsAnAddress(t *testing.T) {
 	for range 2000 {
 		addr := Free(t)
 		if seen[addr] {
-			t.Fatalf("%s was given twice", addr)
+			t.Fatalf("%s was returned twice", addr)
 		}
 		seen[addr] = true
 	}

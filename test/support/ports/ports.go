@@ -10,8 +10,9 @@ import (
 	"time"
 )
 
-// The offsets lie within one thousand, so no two of them share a port: a role's ports begin 1,000 after those of the
-// role before it. All ports stay below the range that the system uses for outgoing connections.
+// An offset is added to all default ports of a cluster. The offsets span less than 1,000, so no two of them share a
+// port: a role's ports begin 1,000 after those of the role before it. All ports stay below the range that the system
+// uses for outgoing connections.
 const (
 	firstOffset = 7020
 	offsetStep  = 20

@@ -7,6 +7,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// An offset is added to all default ports of a cluster. Each role then uses portsPerRole ports from its first one on.
 func TestReserveReturnsOffsetsThatShareNoPort(t *testing.T) {
 	owners := map[int]int{}
 	for range offsets / 3 { // enough for a collision; other packages need offsets too
