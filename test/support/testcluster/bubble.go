@@ -35,7 +35,8 @@ const (
 // UserIP is the address of the test's own host.
 var UserIP = netip.MustParseAddr("127.62.0.250")
 
-// bubble is a testing/synctest bubble, with the network and the logs that all clusters of one test share.
+// bubble is a testing/synctest bubble, in which time is simulated. It has the network and the logs that all clusters of
+// one test share.
 type bubble struct {
 	// Net is the network, and User the test's own process on it.
 	Net  *memnet.Net
@@ -45,13 +46,15 @@ type bubble struct {
 	// Authority has issued all certificates. It is nil without TLS.
 	Authority *authority.Authority
 
-	t              *testing.T
-	tls            *tls.Config
-	allHosts       []*Host
-	processes      sync.WaitGroup
+	t         *testing.T
+	tls       *tls.Config
+	allHosts  []*Host
+	processes sync.WaitGroup
+	// scenario lists what the test did to the cluster. logs has those lines and the nodes' output.
 	scenario, logs syncBuffer
 }
 
+// inBubble runs test in a new bubble. With secure set, the test's host gets an operator's certificate.
 func inBubble(t *testing.T, secure bool, test func(*bubble)) {
 	var ticks atomic.Int64
 	ctx, stop := context.WithCancel(context.Background())

@@ -50,11 +50,13 @@ type Options struct {
 	Names bool
 	// TLS gives every process a certificate, and the test an operator's certificate.
 	TLS bool
-	// GossipKey encrypts the gossip. With TLS, a new cluster is then closed.
+	// GossipKey encrypts the gossip. With TLS too, a new cluster is closed: it requires a credential from its first
+	// start.
 	GossipKey bool
 	// DrawTLS lets testutil.Secure decide whether TLS is set.
 	DrawTLS bool
-	// Memory is the bytes that each process divides into its budget. It does not change the limit of the state.
+	// Memory is the bytes that each process divides into its memory budget. It does not change the limit on the state's
+	// size.
 	Memory int64
 	// Stopped leaves Start and Init to the test.
 	Stopped bool
@@ -199,9 +201,9 @@ func (c *Cluster) Leader() *Host {
 }
 
 // SetLink sets the faults of one direction between two hosts.
-func (c *Cluster) SetLink(from, to *Host, l memnet.Link) {
-	c.Logf("link %s > %s: %+v", from, to, l)
-	c.Net.SetLink(from.IP, to.IP, l)
+func (c *Cluster) SetLink(from, to *Host, run memnet.Link) {
+	c.Logf("link %s > %s: %+v", from, to, run)
+	c.Net.SetLink(from.IP, to.IP, run)
 }
 
 // Cut drops all traffic from one host to another, in that direction only.

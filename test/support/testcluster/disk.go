@@ -44,7 +44,7 @@ func (h *Host) FillDisk(size, free int64) {
 // RemoveOtherFiles removes the files of FillDisk.
 func (h *Host) RemoveOtherFiles() { h.limits.otherFileBytes.Store(0) }
 
-// SetVolume sets wal.Space.Volume.
+// SetVolume sets the name that the disk reports for its volume, in wal.Space.Volume.
 func (h *Host) SetVolume(name string) { h.limits.volume.Store(&name) }
 
 // SetDiskDelay sets how long each sync takes.

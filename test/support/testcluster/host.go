@@ -22,8 +22,8 @@ import (
 // exitTimeout is how long Wait waits for a process to end by itself.
 const exitTimeout = 2 * time.Minute
 
-// Host is a host with one process: a single node, a machine or a replica. A test may change its fields while it is
-// down.
+// Host is a simulated host with one process: a single node, a machine, or a replica (a machine with a test's own state
+// machine). A test may change its fields while it is down.
 type Host struct {
 	Name string
 	Role paxos.RoleName // of a single node; "" for a machine or a replica
@@ -40,11 +40,11 @@ type Host struct {
 	cluster *Cluster
 	limits  diskLimits
 	log     syncBuffer
-	current *incarnation // nil while the host is down
+	current *processRun // nil while the host is down
 }
 
-// incarnation is one run of a host's process, from its start to its end.
-type incarnation struct {
+// processRun is one run of a host's process, from its start to its end.
+type processRun struct {
 	process *memnet.Process
 	alive   context.Context // ends when the process is killed
 	kill    func()
@@ -57,16 +57,16 @@ type incarnation struct {
 }
 
 // Write logs a line, unless the process is killed.
-func (l *incarnation) Write(line []byte) (int, error) {
-	if l.alive.Err() != nil {
+func (run *processRun) Write(line []byte) (int, error) {
+	if run.alive.Err() != nil {
 		return len(line), nil
 	}
-	return l.log.Write(line)
+	return run.log.Write(line)
 }
 
-func (l *incarnation) notify(state string) error {
+func (run *processRun) notify(state string) error {
 	_, status, _ := strings.Cut(state, "STATUS=")
-	l.status.Store(status)
+	run.status.Store(status)
 	return nil
 }
 
@@ -113,19 +113,19 @@ func (h *Host) Start() {
 	}
 	h.cleanUpProcess()
 	c.Logf("start %s", h)
-	l := &incarnation{process: c.Net.Start(h.IP), log: io.MultiWriter(&h.log, &c.logs), ended: make(chan struct{})}
-	l.alive, l.kill = context.WithCancel(context.Background())
-	ctx, stop := context.WithCancel(l.alive)
-	h.current, l.stop = l, stop
-	disk := &volume{Disk: h.Disk, limits: &h.limits, alive: l.alive}
-	env := service.Environment{Log: l, Systemd: l.notify}
-	env.Network, env.Disk = network.New(l.process), disk
+	run := &processRun{process: c.Net.Start(h.IP), log: io.MultiWriter(&h.log, &c.logs), ended: make(chan struct{})}
+	run.alive, run.kill = context.WithCancel(context.Background())
+	ctx, stop := context.WithCancel(run.alive)
+	h.current, run.stop = run, stop
+	disk := &volume{Disk: h.Disk, limits: &h.limits, alive: run.alive}
+	env := service.Environment{Log: run, Systemd: run.notify}
+	env.Network, env.Disk = network.New(run.process), disk
 	env.Limits = h.Limits
 	env.Limits.Memory = cmp.Or(h.Limits.Memory, c.options.Memory)
-	run := h.program(env, l)
+	runProgram := h.program(env, run)
 	c.processes.Go(func() {
-		defer close(l.ended)
-		l.err = run(ctx)
+		defer close(run.ended)
+		run.err = runProgram(ctx)
 	})
 	synctest.Wait()
 }
@@ -160,18 +160,18 @@ func (h *Host) Wait() (err error) {
 
 // cleanUpProcess forgets a process that has ended. It fails the test if the process failed or left sockets open.
 func (h *Host) cleanUpProcess() {
-	l, t := h.current, h.cluster.t
-	if l == nil {
+	run, t := h.current, h.cluster.t
+	if run == nil {
 		return
 	}
-	if l.err != nil {
-		t.Errorf("%s ended: %v", h, l.err)
+	if run.err != nil {
+		t.Errorf("%s ended: %v", h, run.err)
 	}
 	synctest.Wait()
-	if open := l.process.OpenSockets(); len(open) > 0 {
+	if open := run.process.OpenSockets(); len(open) > 0 {
 		t.Errorf("sockets outlive %s: %q", h, open)
 	}
-	l.process.Kill()
+	run.process.Kill()
 	h.current = nil
 }
 

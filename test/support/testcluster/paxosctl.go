@@ -50,7 +50,9 @@ func (h *Host) Paxosctl(args ...string) Result {
 	return h.cluster.paxosctl(h.IP, []*Host{h}, 0, args)(h.cluster.t.Context())
 }
 
-func (c *Cluster) paxosctl(from netip.Addr, endpoints []*Host, ahead time.Duration,
+// paxosctl returns a function that runs a command at the address from. It adds the flags for the endpoints and TLS,
+// unless the command only reads files.
+func (c *Cluster) paxosctl(from netip.Addr, endpoints []*Host, clockAhead time.Duration,
 	args []string) func(context.Context) Result {
 	var flags []string
 	readsFiles := len(args) > 1 && args[0] == "backup" &&
@@ -80,7 +82,7 @@ func (c *Cluster) paxosctl(from netip.Addr, endpoints []*Host, ahead time.Durati
 		var out, errs syncBuffer
 		code := ctl.Run(ctx, slices.Concat([]string{"paxosctl"}, args[:end], flags, args[end:]),
 			ctl.Streams{In: strings.NewReader(""), Out: &out, Err: &errs, Network: network.New(process),
-				Now: func() time.Time { return time.Now().Add(ahead) }})
+				Now: func() time.Time { return time.Now().Add(clockAhead) }})
 		return Result{code, out.String(), errs.String()}
 	}
 }

@@ -41,8 +41,9 @@ func (h *Host) HostName() string {
 // Address returns the host:port of one of the host's ports.
 func (h *Host) Address(port int) string { return net.JoinHostPort(h.HostName(), strconv.Itoa(port)) }
 
-// program returns the function that runs the host's process until ctx ends.
-func (h *Host) program(env service.Environment, l *incarnation) func(ctx context.Context) error {
+// program returns the function that runs the host's process until ctx ends. The process is a single node, a machine, or
+// a replica: a machine with a test's own state machine (package replica) in place of the store.
+func (h *Host) program(env service.Environment, run *processRun) func(ctx context.Context) error {
 	c, set := h.cluster, pflag.NewFlagSet("", pflag.ContinueOnError)
 	if h.Role != "" {
 		s := storeconfig.Flags(set, h.Role)
@@ -54,7 +55,7 @@ func (h *Host) program(env service.Environment, l *incarnation) func(ctx context
 		testutil.Must(c.t, set.Parse(h.arguments(set)), s.Check())
 		return func(ctx context.Context) error { return service.RunMachine(ctx, s, env) }
 	}
-	settings, machine := replica.Config{Flags: h.arguments(set), Log: l, KeyLife: c.options.KeyLife}, any(nil)
+	settings, machine := replica.Config{Flags: h.arguments(set), Log: run, KeyLife: c.options.KeyLife}, any(nil)
 	if h.Configure != nil {
 		h.Configure(&settings)
 	}
@@ -66,7 +67,7 @@ func (h *Host) program(env service.Environment, l *incarnation) func(ctx context
 	return func(ctx context.Context) error {
 		r, err := replica.OpenIn(env.Environment, settings, machine)
 		if err == nil {
-			l.replica.Store(r)
+			run.replica.Store(r)
 			<-ctx.Done()
 			_ = r.Close() // a failed replica stays open, so tests check Replica.Err
 		}
@@ -76,8 +77,8 @@ func (h *Host) program(env service.Environment, l *incarnation) func(ctx context
 
 func (o *Options) hasReplicas() bool { return o.StateMachine != nil || o.DiskMachine != nil }
 
-// arguments returns the host's flags, without those of the product's flags that set does not define. If several have
-// the same name, the last wins.
+// arguments returns the host's flags. It omits the product's flags that set does not define, which belong to other
+// roles. If several flags have the same name, the last wins.
 func (h *Host) arguments(set *pflag.FlagSet) (args []string) {
 	seen := map[string]bool{}
 	for _, flag := range slices.Backward(slices.Concat(h.defaultFlags(), h.cluster.options.Flags, h.Flags)) {

@@ -9,7 +9,8 @@ import (
 	"paxos/test/support/greedy"
 )
 
-// Target returns the host's client service for greedy callers, who call from the test's host.
+// Target returns the addresses of the host's client service, for the load generators of package greedy. They call from
+// the test's own host.
 func (h *Host) Target() greedy.Target {
 	address := func(port int) string { return netip.AddrPortFrom(h.IP, uint16(port)).String() }
 	return greedy.Target{
