@@ -33,7 +33,7 @@ func WantLittleMemory(t testing.TB, what string, inputBytes int, decode func()) 
 // ExtremeJSON returns the widest, deepest and longest JSON documents of about size bytes, by name. list and text are
 // templates: the %s in list is replaced by a JSON list, and the %s in text by a JSON string.
 func ExtremeJSON(list, text string, size int) map[string]string {
-	fill := func(form, part string) string { return strings.Replace(form, "%s", part, 1) }
+	fill := func(template, part string) string { return strings.Replace(template, "%s", part, 1) }
 	var fields strings.Builder
 	for i := 0; fields.Len() < size; i++ {
 		fields.WriteString(`"f` + strconv.Itoa(i) + `":0,`)

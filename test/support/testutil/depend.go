@@ -23,7 +23,7 @@ func DependOn(t testing.TB, dirs ...string) {
 	}
 }
 
-// DependOnProduct is DependOn for a test that builds one of the programs.
+// DependOnProduct calls DependOn with all sources of the programs. Use it in a test that builds one of them.
 func DependOnProduct(t testing.TB) {
 	t.Helper()
 	root := Root(t)

@@ -16,7 +16,8 @@ func SetParallel(tests int) {
 	}
 }
 
-// ballast is never written, so it takes no physical memory.
+// ballast enlarges the live heap, and so the garbage collector's next target. It is never written, so it takes no
+// physical memory.
 var ballast [][]byte
 
 // CollectRarely lets 64 MiB more garbage build up before each collection. Tests that keep little and allocate much

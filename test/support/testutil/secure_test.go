@@ -15,20 +15,21 @@ type namedTest struct {
 func (n namedTest) Name() string      { return n.name }
 func (namedTest) Logf(string, ...any) {}
 
-// secureTests returns which of 300 tests are secure under these variables.
-func secureTests(t *testing.T, long, seed, secure string) (drawn []int) {
+// secureTests sets the environment variables, and returns the numbers of those among 300 fake tests for which Secure
+// chooses TLS and users.
+func secureTests(t *testing.T, long, seed, secure string) (secureIndexes []int) {
 	t.Setenv("PAXOS_LONG", long)
 	t.Setenv("PAXOS_SEED", seed)
 	t.Setenv("PAXOS_SECURE", secure)
 	for i := range 300 {
 		if Secure(namedTest{t, fmt.Sprint("Test", i)}) {
-			drawn = append(drawn, i)
+			secureIndexes = append(secureIndexes, i)
 		}
 	}
-	return drawn
+	return secureIndexes
 }
 
-func TestSecureIsDrawnFromTheSeedInLongForms(t *testing.T) {
+func TestSecureIsDrawnFromTheSeedInLongRuns(t *testing.T) {
 	drawn := secureTests(t, "1", "7", "")
 	if len(drawn) < 75 || len(drawn) > 125 {
 		t.Errorf("%d of 300 tests are secure, want about a third", len(drawn))

@@ -12,7 +12,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// fakeTest is a fake test that records why it failed.
+// fakeTest is a testing.TB that records its failure message.
 type fakeTest struct {
 	testing.TB
 	failure string
@@ -42,7 +42,7 @@ func failureOf(test func(t testing.TB)) string {
 func TestMustEndsAtTheFirstError(t *testing.T) {
 	for want, errs := range map[string][]error{"": {nil, nil}, "one": {nil, errors.New("one"), errors.New("two")}} {
 		if got := failureOf(func(t testing.TB) { testutil.Must(t, errs...) }); got != want {
-			t.Errorf("%v: it ended with %q", errs, got)
+			t.Errorf("Must(%v) fails with %q, want %q", errs, got, want)
 		}
 	}
 }
@@ -53,13 +53,13 @@ func TestUntilNamesWhatItWaitedFor(t *testing.T) {
 		if got := failureOf(func(t testing.TB) {
 			testutil.Until(t, "a second", func() bool { return time.Since(begun) >= time.Second })
 		}); got != "" || time.Since(begun) > 2*time.Second {
-			t.Errorf("it ended after %v with %q", time.Since(begun), got)
+			t.Errorf("Until returned after %v with the failure %q, want 1s and no failure", time.Since(begun), got)
 		}
 		if got := failureOf(func(t testing.TB) {
 			testutil.Until(t, "never",
 				func() bool { return false })
 		}); got != "never: not after 1m0s" {
-			t.Errorf("it ended with %q", got)
+			t.Errorf("Until fails with %q, want a message that names the condition and the time", got)
 		}
 	})
 }
@@ -67,7 +67,7 @@ func TestUntilNamesWhatItWaitedFor(t *testing.T) {
 func TestSeedIsReadFromTheEnvironment(t *testing.T) {
 	t.Setenv("PAXOS_SEED", "7")
 	if n := testutil.Seed(t); n != 7 {
-		t.Errorf("the seed is %d", n)
+		t.Errorf("Seed = %d, want 7", n)
 	}
 }
 

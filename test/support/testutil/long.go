@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// Long reports whether PAXOS_LONG is set. It selects the long forms of tests, which the release gate runs.
+// Long reports whether PAXOS_LONG is set. It selects the long forms of tests, which run before a release.
 func Long() bool { return os.Getenv("PAXOS_LONG") != "" }
 
 // Size returns long if PAXOS_LONG is set, and short otherwise.
@@ -23,9 +23,9 @@ func Sample[T any](t testing.TB, n int, cases []T) []T {
 	if Long() || n >= len(cases) {
 		return cases
 	}
-	var drawn []T
+	var sample []T
 	for _, i := range rand.New(rand.NewPCG(Seed(t), 0)).Perm(len(cases))[:n] {
-		drawn = append(drawn, cases[i])
+		sample = append(sample, cases[i])
 	}
-	return drawn
+	return sample
 }
