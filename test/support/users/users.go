@@ -19,7 +19,7 @@ const (
 // Enable adds root and the user, who may read and write the keys with these prefixes. It then enables authentication.
 func Enable(ctx context.Context, c *client.Client, prefixes ...string) error {
 	_, err := c.AddUser(ctx, "root", "root's "+Password)
-	if errors.Is(err, client.ErrConflict) { // a closed cluster has root from the start
+	if errors.Is(err, client.ErrConflict) { // a cluster that starts with users enabled already has root
 		_, err = c.SetPassword(ctx, "root", "root's "+Password)
 	}
 	check := func(_ client.UsersChanged, failed error) { err = errors.Join(err, failed) }
