@@ -1,7 +1,8 @@
 package main
 
-// This file is added to examples/jobs. It records each command in the command's own transaction, and lets a test
-// propose under the context of a leader that was replaced.
+// The tests add this file to examples/jobs, a replicated job queue whose leader runs a worker. It records each applied
+// command, in the same database transaction as the command. It also lets a test propose a command with the context of
+// a worker whose leader was replaced, which must be refused.
 
 import (
 	"bytes"
@@ -19,7 +20,8 @@ import (
 	"paxos/replica"
 )
 
-var history = []byte("history") // a sequence of its own → a line of JSON
+// history names the bucket of applied commands. It maps a sequence number to a line of JSON.
+var history = []byte("history")
 
 func init() { buckets = append(buckets, history) }
 
@@ -43,10 +45,11 @@ func (b recordingBatch) Apply(index uint64, now time.Duration, data []byte) ([]b
 	return result, errors.Join(err, sequenceErr, b.Bucket(history).Put(key(n), append(entry, "}\n"...)))
 }
 
+// probe wraps the queue's service, and adds the HTTP routes that the tests use.
 type probe struct {
 	service
 	leading  atomic.Value // the name of the running worker, or ""
-	contexts sync.Map     // of all workers so far, by name; they never end
+	contexts sync.Map     // the context of every worker so far, by name, without its cancellation
 }
 
 func newProbe(s service) *probe {
@@ -69,7 +72,7 @@ func newProbe(s service) *probe {
 	return p
 }
 
-// work gives each term's worker a name of its own.
+// work runs the worker while this replica leads. Each period of leadership gets a new worker name.
 func (p *probe) work(ctx context.Context, name string) {
 	name += "-" + rand.Text()[:8]
 	p.contexts.Store(name, context.WithoutCancel(ctx))

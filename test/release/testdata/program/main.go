@@ -1,6 +1,6 @@
 // Command program is written against the client package of the last release, and must
-// compile and work unchanged. It writes through the services named by its arguments,
-// from the second on; the first is the prefix of its keys.
+// compile and work unchanged. Its first argument is the prefix of its keys. The others
+// are the client services through which it writes.
 package main
 
 import (
@@ -16,7 +16,7 @@ import (
 
 const (
 	writers = 4
-	each    = 50
+	each    = 50 // writes per writer
 )
 
 func main() {
@@ -33,8 +33,8 @@ func main() {
 	c.Close()
 }
 
-// work writes in all ways, and reads what it wrote. A sum tells what was lost, and what
-// took effect twice.
+// work makes every kind of write, and reads the results back. A counter shows whether a write was lost or took effect
+// twice.
 func work(ctx context.Context, c *client.Client, name string) error {
 	var all sync.WaitGroup
 	failed := make([]error, writers)
@@ -74,7 +74,8 @@ func work(ctx context.Context, c *client.Client, name string) error {
 	return errors.Join(locked(ctx, c, name), leased(ctx, c, name))
 }
 
-// locked writes under a lock, and sees the write in a watch.
+// locked writes under a lock, and checks that a watch delivers the write. After the unlock, a write that is fenced by
+// the lock must fail.
 func locked(ctx context.Context, c *client.Client, name string) error {
 	lock, err := c.Lock(ctx, name)
 	if err != nil {
@@ -99,7 +100,7 @@ func locked(ctx context.Context, c *client.Client, name string) error {
 	return nil
 }
 
-// leased sees a key end with its lease.
+// leased checks that a key is deleted when its lease is revoked.
 func leased(ctx context.Context, c *client.Client, name string) error {
 	lease, err := c.Grant(ctx, time.Minute)
 	if err == nil {

@@ -21,7 +21,9 @@ func credentials() []client.Option {
 	return []client.Option{client.WithUser("root", password)}
 }
 
-// login gets new tokens, and reads with each of them and with the first one, which other processes have issued.
+// login is a workload that logs in repeatedly. It reads with each new token, and with the very first one, which must
+// stay valid although the process that issued it has since been replaced. u.told records the outcome of a request, and
+// reports whether it succeeded. always is a context without a deadline.
 func (u *users) login() {
 	if password == "" {
 		return

@@ -1,8 +1,11 @@
 // Command users is written against the client package of the last release, and must
-// compile and work unchanged. Its users write through the services named by its arguments,
-// from the third on, until its standard input ends. The first is how long each of them
-// waits between two rounds, the second the prefix of their keys. Then it prints as JSON
-// what they were told, and what of it was not so. With ROOT_PASSWORD they work as root, and also log in.
+// compile and work unchanged.
+//
+//	users PAUSE PREFIX SERVICE...
+//
+// It runs several workloads through the client services until its standard input ends. Each workload waits PAUSE
+// between two rounds of requests, and uses keys that begin with PREFIX. The command then prints, as JSON, which writes
+// failed, were lost or took effect twice. With ROOT_PASSWORD set, it works as root, and also tests logins.
 package main
 
 import (
@@ -18,7 +21,7 @@ import (
 	"paxos/client"
 )
 
-// report is what the users were told.
+// report is the command's output.
 type report struct {
 	Writes int `json:"writes"`
 	// Failed, Lost and Twice have a sentence for each case.
@@ -28,6 +31,8 @@ type report struct {
 	Slowest time.Duration `json:"slowest"`
 }
 
+// users is the client and the results that all workloads share. name is the prefix of their keys, and end is closed
+// when they must stop.
 type users struct {
 	*client.Client
 	services []string
@@ -62,8 +67,8 @@ func main() {
 	}
 }
 
-// rounds repeats a round until the end, and gives how many there were. A round that
-// gives false is the last: after a failed write nobody knows what the next must give.
+// rounds calls round until the run ends, and returns the number of successful rounds. It stops when round returns
+// false, because after a failed write the expected result of the next one is unknown.
 func (u *users) rounds(round func(i int) bool) int {
 	for i := 0; ; i++ {
 		select {
@@ -77,7 +82,7 @@ func (u *users) rounds(round func(i int) bool) int {
 	}
 }
 
-// told notes a write that began then, and reports whether it succeeded.
+// told records the outcome and the duration of a write, and reports whether it succeeded.
 func (u *users) told(what string, began time.Time, err error) bool {
 	took := time.Since(began)
 	u.mu.Lock()
@@ -91,7 +96,7 @@ func (u *users) told(what string, began time.Time, err error) bool {
 	return err == nil
 }
 
-// same compares a number that grows with each write with what it must be.
+// same checks a number that grows with each write. Less than want counts as a lost write, and more as a repeated one.
 func (u *users) same(what string, got, want int) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -103,7 +108,7 @@ func (u *users) same(what string, got, want int) {
 	}
 }
 
-// read asks until there is an answer: only writes are counted.
+// read runs a read with a timeout of a minute. It is recorded only if it fails.
 func (u *users) read(what string, ask func(context.Context) error) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()

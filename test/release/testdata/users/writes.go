@@ -15,10 +15,17 @@ import (
 	"paxos/client"
 )
 
-var always = context.Background() // the client's own limits hold
+// This file has the workloads, each a method of users. They share four helpers of main.go:
+//   - rounds repeats a function until the run ends or the function returns false.
+//   - told records the outcome of a write, and reports whether it succeeded.
+//   - same compares a count with the expected one, and records a lost or repeated write if they differ.
+//   - read runs a read, and records a failure.
 
-// count adds to a number and to lists that nobody else writes: each answer shows whether
-// all writes before it are there once.
+// always is a context without a deadline, so that only the client's own timeouts apply.
+var always = context.Background()
+
+// count increments a counter and appends to lists that nobody else writes. So each result shows whether all earlier
+// writes took effect exactly once.
 func (u *users) count() {
 	key, sum := u.name+"/count", 0
 	u.rounds(func(i int) bool {
@@ -48,7 +55,7 @@ func (u *users) count() {
 	})
 }
 
-// keys makes keys by transactions, and deletes half of them.
+// keys creates keys in transactions, and deletes half of them.
 func (u *users) keys() {
 	left := 0
 	u.rounds(func(i int) bool {
@@ -85,14 +92,14 @@ func (u *users) keys() {
 	})
 }
 
-// send appends values to the log, each under a key of its own.
+// send appends values to the log, each with its own idempotency key. Each must then be in the log once.
 func (u *users) send() {
 	sent := u.rounds(func(i int) bool {
 		value, began := u.value(i), time.Now()
 		_, err := u.Send(always, value, client.Key(value))
 		return u.told("send", began, err)
 	})
-	// A learner answers with what it has applied: what is not there yet may come.
+	// A learner returns only the values that it has applied, so read again until all have arrived.
 	there := map[string]int{}
 	u.read("the values", func(ctx context.Context) error {
 		for len(there) < sent && ctx.Err() == nil {
@@ -115,8 +122,7 @@ func (u *users) send() {
 
 func (u *users) value(i any) string { return fmt.Sprint(u.name, "/value/", i) }
 
-// lock adds to a number by reading and writing it, which is right only while nobody else
-// holds the lock.
+// lock increments a number by reading and rewriting it under a lock. Two holders at once would lose an increment.
 func (u *users) lock() {
 	u.rounds(func(i int) bool {
 		began := time.Now()
@@ -145,13 +151,13 @@ func (u *users) lock() {
 	})
 }
 
-// beside counts what is written under the lock.
+// beside counts a write under the lock in a second, atomic counter. The test compares the two counters.
 func (u *users) beside() error {
 	_, err := u.Increment(always, "locked/writes", 1)
 	return err
 }
 
-// lease ends leases, and with them their keys.
+// lease attaches a key to a new lease, revokes the lease, and checks that the key is gone.
 func (u *users) lease() {
 	key := u.name + "/leased"
 	u.rounds(func(i int) bool {
@@ -184,7 +190,7 @@ func (u *users) lease() {
 	})
 }
 
-// keepLease keeps one lease alive all the time, and with it a key.
+// keepLease renews one lease for the whole run, and checks that its key still exists at the end.
 func (u *users) keepLease() {
 	ctx, cancel := context.WithCancel(always)
 	go func() { <-u.end; cancel() }()
@@ -207,7 +213,7 @@ func (u *users) keepLease() {
 	})
 }
 
-// watch sees each change of a key once, in order, over one watch.
+// watch checks that one watch delivers each change of a key once, in order.
 func (u *users) watch() {
 	key, began := u.name+"/watched", time.Now()
 	first, err := u.Put(always, key, "0")
@@ -245,9 +251,8 @@ func (u *users) watch() {
 	<-done
 }
 
-// curl adds to a number over REST. Like a user of curl it sends the write again, to the
-// other service, under the same key, until there is an answer; and once more, as if that
-// had been lost.
+// curl increments a counter over REST, without the Go client. It resends each write to the next client service, with
+// the same idempotency key, until it gets a response. It then sends it once more, as if that response had been lost.
 func (u *users) curl() {
 	key, sum := u.name+"%2Fcurl", 0
 	u.rounds(func(i int) bool {
@@ -272,7 +277,7 @@ func (u *users) curl() {
 
 var web = &http.Client{Timeout: 3 * time.Second}
 
-// post increments a key, and gives its value.
+// post increments a key, and returns its new value.
 func post(service, key, idempotency string) (int, error) {
 	r, err := http.NewRequest(http.MethodPost, "http://"+service+"/kv/"+key,
 		bytes.NewReader([]byte(`{"increment":"1"}`)))
