@@ -25,13 +25,14 @@ type change struct {
 
 // listing is the result of a list request, with all its pages.
 type listing struct {
-	source   string
-	revision int64
-	floor    int64 // the highest revision acknowledged before a consistent list began; 0 for others
-	objects  state
+	source      string
+	revision    int64
+	minRevision int64 // the highest revision acknowledged before a consistent list began; 0 for others
+	objects     state
 }
 
-// watchRun is one list of an informer, and the watch events that followed until its next list.
+// watchRun is one list of an informer, and the watch events that followed until its next list. An informer is a
+// Kubernetes client that lists all objects and then watches for changes.
 type watchRun struct {
 	listing
 	events []change
@@ -108,14 +109,15 @@ func (h history) checkWrites(writes []change) error {
 // first that differs or is stale.
 func (h history) checkListings(listings []listing) (equal int, err error) {
 	for _, l := range listings {
-		if l.revision < l.floor {
-			return equal, fmt.Errorf("%s has revision %d, after %d was acknowledged", l.source, l.revision, l.floor)
+		if l.revision < l.minRevision {
+			return equal, fmt.Errorf("%s has revision %d, after %d was acknowledged",
+				l.source, l.revision, l.minRevision)
 		}
 		s := h.at(l.revision)
 		if s == nil {
 			continue
 		}
-		if err := compare(s, l.objects); err != nil {
+		if err := compareStates(s, l.objects); err != nil {
 			return equal, fmt.Errorf("against %s at revision %d: %w", l.source, l.revision, err)
 		}
 		equal++
@@ -136,11 +138,11 @@ func checkWritesAreStored(writes []change, stored state) error {
 			got[name] = version{stamp: v.stamp}
 		}
 	}
-	return compare(want, got)
+	return compareStates(want, got)
 }
 
-// compare returns an error that names the first object in which two states differ.
-func compare(want, got state) error {
+// compareStates returns an error that names the first object in which two states differ.
+func compareStates(want, got state) error {
 	if maps.Equal(want, got) {
 		return nil
 	}

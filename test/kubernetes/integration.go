@@ -33,8 +33,8 @@ var certificateDirs = []string{
 
 const reasonOwnEtcd = "it starts an etcd of its own"
 
-// leftOut gives the reason for each test that is not run.
-var leftOut = map[string]string{
+// excludedTests gives the reason for each test that is not run.
+var excludedTests = map[string]string{
 	"apiserver/TestHealthHandler":                 reasonOwnEtcd,
 	"apiserver/TestWatchCacheUpdatedByEtcd":       reasonOwnEtcd,
 	"apimachinery/TestReflectorWatchListFallback": reasonOwnEtcd,
@@ -42,7 +42,7 @@ var leftOut = map[string]string{
 	"garbagecollector/TestCascadingDeleteOnCRDConversionFailure": "it calls a webhook at a host outside the test",
 }
 
-// suite runs Kubernetes' tests on two stores: ours and a real etcd. Each test uses its own key prefix.
+// suite runs Kubernetes' integration tests on two stores: ours and a real etcd. Each test uses its own key prefix.
 type suite struct {
 	dir        string
 	ours, etcd string // URLs
@@ -54,7 +54,8 @@ type verdicts map[string]string
 
 // tally counts tests by how their verdicts compare.
 type tally struct {
-	passed, subtests  int
+	passed, subtests int
+	// notPassed failed or were skipped alike on both stores. repeated were run a second time.
 	notPassed, differ []string
 	repeated          []string
 }
@@ -78,14 +79,14 @@ func (s suite) run(ctx context.Context, only string) error {
 			if !pattern.MatchString(name) {
 				continue
 			}
-			if reason, isLeftOut := leftOut[pkg+"/"+name]; isLeftOut {
+			if reason, isExcluded := excludedTests[pkg+"/"+name]; isExcluded {
 				log.Printf("%s/%s is left out: %s", pkg, name, reason)
 			} else if err := s.compare(ctx, pkg, name, &t); err != nil {
 				return err
 			}
 		}
 	}
-	return t.verdict()
+	return t.report()
 }
 
 // build compiles the tests in a new module. Kubernetes' go.mod replaces its staging modules with directories that the
@@ -139,7 +140,7 @@ func (s *suite) build(ctx context.Context) error {
 	return nil
 }
 
-// workspace returns the TEST_WORKSPACE for a store, which is its port. So two test servers never write the same
+// workspace returns the TEST_WORKSPACE for a store: the store's port. So two test servers never write the same
 // certificate at once.
 func workspace(url string) string { return url[strings.LastIndex(url, ":")+1:] }
 
@@ -165,7 +166,7 @@ func (s suite) compare(ctx context.Context, pkg, name string, t *tally) error {
 			return err
 		}
 		log.Printf("ours %s, etcd %s: %s", ours[name], etcd[name], test)
-		if agree(name, ours, etcd) {
+		if verdictsAgree(name, ours, etcd) {
 			break
 		}
 		if attempt == 1 {
@@ -204,15 +205,15 @@ func parseVerdicts(out string) verdicts {
 	return v
 }
 
-// agree reports whether a test has the same verdict on both stores. If it fails on both, the same subtests must fail.
-// If it passes, subtests are not compared, because some of their names contain a revision or an address.
-func agree(name string, ours, etcd verdicts) bool {
+// verdictsAgree reports whether a test has the same verdict on both stores. If it fails on both, the same subtests must
+// fail. If it passes, subtests are not compared, because some of their names contain a revision or an address.
+func verdictsAgree(name string, ours, etcd verdicts) bool {
 	return ours[name] == "PASS" && etcd[name] == "PASS" || maps.Equal(ours, etcd)
 }
 
 func (t *tally) add(test, name string, ours, etcd verdicts) {
 	switch {
-	case !agree(name, ours, etcd):
+	case !verdictsAgree(name, ours, etcd):
 		t.differ = append(t.differ, test)
 	case ours[name] == "PASS":
 		t.passed++
@@ -222,7 +223,8 @@ func (t *tally) add(test, name string, ours, etcd verdicts) {
 	}
 }
 
-func (t *tally) verdict() error {
+// report prints the counts, and returns an error if the stores differ or too few tests passed.
+func (t *tally) report() error {
 	fmt.Printf("pass on both: %d tests with %d subtests\n", t.passed, t.subtests)
 	fmt.Printf("fail or skip alike on both: %d %v\n", len(t.notPassed), t.notPassed)
 	fmt.Printf("run twice: %d %v\n", len(t.repeated), t.repeated)

@@ -27,8 +27,8 @@ const widgetDefinition = `{"apiVersion": "apiextensions.k8s.io/v1", "kind": "Cus
 		"versions": [{"name": "v1", "served": true, "storage": true,
 			"schema": {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": true}}}]}}`
 
-// node has no kubelet: the scheduler binds pods to it, and they never run.
-const node = `{"apiVersion": "v1", "kind": "Node", "metadata": {"name": "node"},
+// nodeManifest is a Node without a kubelet: the scheduler binds pods to it, and they never run.
+const nodeManifest = `{"apiVersion": "v1", "kind": "Node", "metadata": {"name": "node"},
 	"status": {"capacity": {"cpu": "100", "memory": "100Gi", "pods": "1000"}}}`
 
 // A manifest returns the JSON of an object for the nth write of a writer.

@@ -16,6 +16,7 @@ import (
 
 const pageSize = 500
 
+// versionOf returns an object's revision, and the stamp with which the test's writer has marked that write.
 func versionOf(o *unstructured.Unstructured) version {
 	return version{revision: revisionOf(o.GetResourceVersion()), stamp: o.GetAnnotations()["stamp"]}
 }
@@ -26,8 +27,8 @@ func revisionOf(resourceVersion string) int64 {
 	return n
 }
 
-// informer is the store of a client-go reflector, which is the part of every informer that lists and watches. It
-// records each list and each event.
+// informer is the store of a client-go reflector, which is the part of every Kubernetes informer that lists and
+// watches. It records each list and each event.
 type informer struct {
 	source string
 	mu     sync.Mutex

@@ -56,8 +56,8 @@ type apiServer struct {
 	http *http.Client
 }
 
-// soak is one run, with two API servers. Writes go to the server "cached". The server "direct" has no watch cache, so
-// it sends the store a Range for each page of a list, and a Watch for each watch.
+// soak is one long run under load, with two API servers. Writes go to the server "cached". The server "direct" has no
+// watch cache, so it sends the store a Range for each page of a list, and a Watch for each watch.
 type soak struct {
 	dir            string
 	length         time.Duration
@@ -100,7 +100,7 @@ func (s *soak) prepare(ctx context.Context) error {
 	if s.direct, err = connect(filepath.Join(s.dir, "direct.kubeconfig")); err != nil {
 		return err
 	}
-	if err := errors.Join(createOnce(ctx, s.cached.Resource(nodes), node),
+	if err := errors.Join(createOnce(ctx, s.cached.Resource(nodes), nodeManifest),
 		createOnce(ctx, s.cached.Resource(definitions), widgetDefinition)); err != nil {
 		return err
 	}
@@ -141,6 +141,7 @@ func (r *resource) startInformers(ctx context.Context) error {
 	return nil
 }
 
+// fill lets each writer create its objects.
 func (s *soak) fill(ctx context.Context) error {
 	begin := time.Now()
 	group, ctx := errgroup.WithContext(ctx)
@@ -148,10 +149,10 @@ func (s *soak) fill(ctx context.Context) error {
 	for _, w := range s.writers {
 		total += w.objects
 		group.Go(func() (err error) {
-			for err == nil && w.n < w.objects {
+			for err == nil && w.writeCount < w.objects {
 				err = w.create(ctx)
 			}
-			w.n += (10 - w.n%10) % 10 // round up, so that step creates before it deletes
+			w.writeCount += (10 - w.writeCount%10) % 10 // round up, so that step creates before it deletes
 			return err
 		})
 	}
@@ -226,11 +227,13 @@ func (s *soak) listAll(ctx context.Context) error {
 	return nil
 }
 
+// list lists the resource, and records the result. The resourceVersion "0" accepts stale data, and "" asks for a
+// consistent list.
 func (r *resource) list(ctx context.Context, source string, api dynamic.ResourceInterface,
 	resourceVersion string) error {
 	var l listing
 	var inconsistency error
-	floor := r.writeLog.floor()
+	minRevision := r.writeLog.highestRevision()
 	err := retry(ctx, func() (err error) {
 		if l, inconsistency, err = listPages(ctx, api, resourceVersion); err != nil && ctx.Err() == nil {
 			log.Printf("%s, %s, is tried again: %v", r.id.Resource, source, err)
@@ -241,7 +244,7 @@ func (r *resource) list(ctx context.Context, source string, api dynamic.Resource
 		return fmt.Errorf("%s: %w", source, err)
 	}
 	if l.source = source; resourceVersion == "" {
-		l.floor = floor
+		l.minRevision = minRevision
 	}
 	r.listings = append(r.listings, l)
 	return nil

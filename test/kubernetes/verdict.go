@@ -31,6 +31,8 @@ func (s *soak) judge(ctx context.Context) error {
 	return errors.Join(append(errs, s.checkCompaction(ctx), s.checkMetrics(ctx))...)
 }
 
+// judge prints the resource's figures. It checks that the store holds exactly the acknowledged writes, and that each
+// informer (a client that lists and then watches) saw them all, in order.
 func (r *resource) judge(ctx context.Context) error {
 	stored, l := r.listings[len(r.listings)-1].objects, &r.writeLog
 	fmt.Printf("%s: %d in the store", r.id.Resource, len(stored))
@@ -50,7 +52,7 @@ func (r *resource) judge(ctx context.Context) error {
 		if err := retry(ctx, func() (err error) {
 			h = i.history()
 			equal, err = h.checkListings(r.listings)
-			return errors.Join(err, h.checkOrder(), h.checkWrites(l.writes), compare(stored, h.at(1<<62)))
+			return errors.Join(err, h.checkOrder(), h.checkWrites(l.writes), compareStates(stored, h.at(1<<62)))
 		}); err != nil {
 			errs = append(errs, fmt.Errorf("the informer of %s on the %s: %w", r.id.Resource, i.source, err))
 		}
@@ -121,11 +123,11 @@ func (s *soak) checkMetrics(ctx context.Context) error {
 		return err
 	}
 	const checks, reads = "apiserver_storage_consistency_checks_total", "apiserver_watch_cache_consistent_read_total"
-	failed := sum(metrics, checks, `status="failure"`)
+	failed := sumMetric(metrics, checks, `status="failure"`)
 	fmt.Printf("consistent lists: %.0f from the watch cache, %.0f fell back to the store\n",
-		sum(metrics, reads, `fallback="false"`, `success="true"`), sum(metrics, reads, `fallback="true"`))
+		sumMetric(metrics, reads, `fallback="false"`, `success="true"`), sumMetric(metrics, reads, `fallback="true"`))
 	fmt.Printf("kube-apiserver's consistency checks: %.0f passed, %.0f failed, %.0f without a result\n",
-		sum(metrics, checks, `status="success"`), failed, sum(metrics, checks, `status="error"`))
+		sumMetric(metrics, checks, `status="success"`), failed, sumMetric(metrics, checks, `status="error"`))
 	if failed > 0 {
 		return errors.New("kube-apiserver found a watch cache that differs from the store")
 	}
@@ -134,15 +136,15 @@ func (s *soak) checkMetrics(ctx context.Context) error {
 		return nil
 	}
 	for _, r := range s.resources {
-		if sum(metrics, checks, `status="success"`, `resource="`+r.id.Resource+`"`) == 0 {
+		if sumMetric(metrics, checks, `status="success"`, `resource="`+r.id.Resource+`"`) == 0 {
 			return fmt.Errorf("no consistency check of %s passed", r.id.Resource)
 		}
 	}
 	return nil
 }
 
-// sum adds the samples of a metric that have all the labels.
-func sum(metrics, name string, labels ...string) (total float64) {
+// sumMetric adds the samples of a metric that have all the labels.
+func sumMetric(metrics, name string, labels ...string) (total float64) {
 	for line := range strings.Lines(metrics) {
 		sample, value, _ := strings.Cut(line, "} ")
 		matches := strings.HasPrefix(sample, name+"{")

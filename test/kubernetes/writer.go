@@ -32,7 +32,7 @@ func (l *writeLog) record(c change, repeats int, took time.Duration) {
 	l.highest, l.repeats, l.slowest = max(l.highest, c.revision), l.repeats+repeats, max(l.slowest, took)
 }
 
-func (l *writeLog) floor() int64 {
+func (l *writeLog) highestRevision() int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.highest
@@ -41,15 +41,15 @@ func (l *writeLog) floor() int64 {
 // writer makes one write at a time, to objects that no other writer touches.
 type writer struct {
 	*resource
-	prefix    string
-	n         int      // writes so far
-	names     []string // oldest first
-	revisions map[string]int64
+	prefix     string
+	writeCount int      // writes so far
+	names      []string // oldest first
+	revisions  map[string]int64
 }
 
 // step makes the next write: of ten, one creates an object, one deletes the oldest, and eight update.
 func (w *writer) step(ctx context.Context) error {
-	switch w.n % 10 {
+	switch w.writeCount % 10 {
 	case 0:
 		return w.create(ctx)
 	case 5:
@@ -59,15 +59,16 @@ func (w *writer) step(ctx context.Context) error {
 }
 
 func (w *writer) create(ctx context.Context) error {
-	name := w.prefix + strconv.Itoa(w.n)
+	name := w.prefix + strconv.Itoa(w.writeCount)
 	w.names = append(w.names, name)
 	return w.update(ctx, name)
 }
 
 // update creates or replaces an object, on the condition that it is unchanged since its last acknowledged write. So a
-// conflict at the first attempt means that a write was lost or applied twice.
+// conflict at the first attempt means that a write was lost or applied twice. At a later attempt it may mean that an
+// earlier one succeeded; the annotation "stamp", which numbers the writes, shows whether it did.
 func (w *writer) update(ctx context.Context, name string) error {
-	o, stamp := decode(w.manifest(name, w.n)), strconv.Itoa(w.n)
+	o, stamp := decode(w.manifest(name, w.writeCount)), strconv.Itoa(w.writeCount)
 	o.SetName(name)
 	o.SetAnnotations(map[string]string{"stamp": stamp})
 	revision, exists := w.revisions[name]
@@ -111,7 +112,7 @@ func (w *writer) deleteOldest(ctx context.Context) error {
 
 // write repeats a request until its outcome is known, and records it.
 func (w *writer) write(ctx context.Context, request func(repeated bool) (change, error)) error {
-	w.n++
+	w.writeCount++
 	for begin, repeats := time.Now(), 0; ; repeats++ {
 		c, err := request(repeats > 0)
 		if err == nil {
