@@ -42,8 +42,9 @@ var leaseIDRenamer = strings.NewReplacer("kv.LeaseID", "LeaseID", "kv type Lease
 var withdrawnNames = regexp.MustCompile(`^kv type (KeyValue|Op|Response|Span|Txn)\b|^client (func|type|method) [(*]*` +
 	`(TxnReader|Shown(Keys?|Answers)|Branch|BinaryKey|ReadKey|RestoreKeys|ParseInt|NoAnswer)\b`)
 
-// TestGoClientKeepsTheLastReleasesAPI checks that each name in the public packages has kept its type, and each
-// field its tag. It also checks the fields and the value methods of the types that these packages expose.
+// TestGoClientKeepsTheLastReleasesAPI checks that each name in the public packages has kept its type, and each field
+// its tag. It also checks the fields and the valueMethods of exposed types: types of non-public packages that appear in
+// the public API.
 func TestGoClientKeepsTheLastReleasesAPI(t *testing.T) {
 	if *releaseTree != "" {
 		testutil.Must(t, os.WriteFile(apiFile, []byte(strings.Join(listAPI(t, *releaseTree), "\n")+"\n"), 0o644))

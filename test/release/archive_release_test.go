@@ -27,11 +27,11 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestArchiveFollowsAnUpgrade upgrades one node after another under writes, and raises the version. Meanwhile it kills
-// the last release's archive follower, and today's follower must continue the same archive.
+// TestArchiveFollowsAnUpgrade upgrades one node after another under writes, and raises the cluster version. Meanwhile
+// it kills the last release's archive follower, and the follower of today's tree must continue the same archive.
 func TestArchiveFollowsAnUpgrade(t *testing.T) {
 	t.Parallel()
-	old, now := lastRelease(t), todaysPrograms(t)
+	old, today := lastRelease(t), todaysPrograms(t)
 	m := startCluster(t, old, local.Options{Args: []string{"--snapshot-slots=500", "--history-revisions=0"}})
 	dir, services := t.TempDir(), m.services()
 	follow := func(p Programs) (kill func()) {
@@ -43,13 +43,13 @@ func TestArchiveFollowsAnUpgrade(t *testing.T) {
 	}
 	kill := follow(old)
 	defer func() { kill() }()
-	m.Await(stepTimeout, "the archive has a base", func() bool { return len(spansIn(t, dir)) > 0 })
-	checkKeepCountsOldBackups(t, old, now, services[0])
-	load := StartLoad(t, old, now, 100*time.Millisecond, services)
+	m.Await(stepTimeout, "the archive has a base", func() bool { return len(archiveSpans(t, dir)) > 0 })
+	checkKeepCountsOldBackups(t, old, today, services[0])
+	load := StartLoad(t, old, today, 100*time.Millisecond, services)
 	for i, id := range m.processes() {
-		if m.replace(id, now); i%3 == 2 {
+		if m.restartWith(id, today); i%3 == 2 {
 			kill()
-			kill = follow(now)
+			kill = follow(today)
 		}
 		// A killed follower loses its open segment. After a restart of both learners, nobody would have those slots.
 		if id == "learner1" {
@@ -58,18 +58,18 @@ func TestArchiveFollowsAnUpgrade(t *testing.T) {
 	}
 	m.Await(stepTimeout, "the version is raised", func() bool {
 		v, err := m.Store().RaiseVersion(t.Context(), m.Of(paxos.LearnerRole)[0].Address)
-		return err == nil && v.Version == paxos.Reads
+		return err == nil && v.Version == paxos.Reads // the newest version
 	})
 	load.End()
 	compareRevisions(t, dir, awaitArchive(t, m, dir))
-	if bases := spansIn(t, dir)[0].Bases; len(bases) != 1 {
+	if bases := archiveSpans(t, dir)[0].Bases; len(bases) != 1 {
 		t.Errorf("today's follower did not continue the last release's archive: it has %d bases", len(bases))
 	}
-	Run(t, dir, now.Ctl, "backup", "verify", dir)
+	Run(t, dir, today.Ctl, "backup", "verify", dir)
 }
 
 // checkKeepCountsOldBackups checks that today's --keep counts and removes the backups of the last release.
-func checkKeepCountsOldBackups(t *testing.T, old, now Programs, service string) {
+func checkKeepCountsOldBackups(t *testing.T, old, today Programs, service string) {
 	dir := t.TempDir()
 	backUp := func(p Programs) []string {
 		Run(t, dir, p.Ctl, "backup", "--to", dir, "--keep", "2", "--endpoints", service)
@@ -78,9 +78,9 @@ func checkKeepCountsOldBackups(t *testing.T, old, now Programs, service string) 
 		return files
 	}
 	first := backUp(old)
-	second := backUp(now)
-	if third := backUp(now); len(second) != 2 || len(third) != 2 || slices.Contains(third, first[0]) {
-		t.Errorf("the place has %q, then %q, and then %q", first, second, third)
+	second := backUp(today)
+	if third := backUp(today); len(second) != 2 || len(third) != 2 || slices.Contains(third, first[0]) {
+		t.Errorf("the directory has the backups %q, then %q, and then %q; want the last two", first, second, third)
 	}
 }
 
@@ -91,7 +91,7 @@ func awaitArchive(t *testing.T, m *mixedCluster, dir string) *kv.View {
 	cluster, err := kv.Read(strings.NewReader(string(answer)))
 	testutil.Must(t, err)
 	m.Await(stepTimeout, "the archive has all slots", func() bool {
-		return spansIn(t, dir)[0].Last >= cluster.Applied()-1
+		return archiveSpans(t, dir)[0].Last >= cluster.Applied()-1
 	})
 	return cluster
 }
@@ -102,7 +102,9 @@ func backupPlace(t *testing.T, dir string) backups.Place {
 	return place
 }
 
-func spansIn(t *testing.T, dir string) []archive.Span {
+// archiveSpans returns the archive's spans: the unbroken ranges of slots that it can restore. The test fails if there
+// are several.
+func archiveSpans(t *testing.T, dir string) []archive.Span {
 	catalog, err := archive.List(t.Context(), backupPlace(t, dir))
 	survey := catalog.Survey(time.Now())
 	if testutil.Must(t, err); len(survey.Spans) > 1 {
@@ -111,9 +113,10 @@ func spansIn(t *testing.T, dir string) []archive.Span {
 	return survey.Spans
 }
 
-// compareRevisions replays an archive up to random revisions, and compares the keys with the cluster's own history.
+// compareRevisions restores the archive's base and log up to 100 random revisions, in memory, and compares the keys
+// with the cluster's own history.
 func compareRevisions(t *testing.T, dir string, cluster *kv.View) {
-	span := spansIn(t, dir)[0]
+	span := archiveSpans(t, dir)[0]
 	file, err := os.Open(filepath.Join(dir, span.Bases[0].Name()))
 	testutil.Must(t, err)
 	defer file.Close()
@@ -139,5 +142,5 @@ func compareRevisions(t *testing.T, dir string, cluster *kv.View) {
 			t.Fatalf("revision %d (-cluster +archive):\n%s", revision, cmp.Diff(want.KVs, got.KVs))
 		}
 	}
-	t.Logf("100 revisions from %d to %d are as they were", first, cluster.Revision())
+	t.Logf("100 restored revisions from %d to %d match the cluster", first, cluster.Revision())
 }

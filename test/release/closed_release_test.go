@@ -15,12 +15,12 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestClosedClusterServesNoOutsiderDuringAnUpgrade enables users on a cluster of the last release. A caller without a
-// credential tries all ports while the machines are upgraded, rolled back and upgraded again, and while the cluster
-// version is raised.
+// TestClosedClusterServesNoOutsiderDuringAnUpgrade enables users on a cluster of the last release, which closes it to
+// callers without a credential. Such a caller, the outsider, tries all ports while the machines are upgraded to today's
+// tree, rolled back and upgraded again, and while the cluster version is raised.
 func TestClosedClusterServesNoOutsiderDuringAnUpgrade(t *testing.T) {
 	t.Parallel()
-	old, now := lastRelease(t), todaysPrograms(t)
+	old, today := lastRelease(t), todaysPrograms(t)
 	m := newStoppedCluster(t, old, local.Options{Machines: 3, TLS: true})
 	m.Boot(2 * time.Minute)
 	files, _ := m.TLS()
@@ -45,14 +45,14 @@ func TestClosedClusterServesNoOutsiderDuringAnUpgrade(t *testing.T) {
 
 	o := outsider.Start(t, outsider.Options{Ports: m.ports(), Pause: 200 * time.Millisecond})
 	defer o.Stop()
-	for _, p := range []Programs{now, old, now} {
+	for _, p := range []Programs{today, old, today} {
 		for _, process := range m.processes() {
-			m.replace(process, p)
+			m.restartWith(process, p)
 			o.TryAll()
 		}
 	}
-	asOperator(now, "version", "--raise")
-	m.AwaitVersion(paxos.Reads)
+	asOperator(today, "version", "--raise")
+	m.AwaitVersion(paxos.Reads) // the newest version
 	o.TryAll()
 	if keys, err := m.Store().Count(t.Context(), client.Prefix("p")); keys.Count != 1 {
 		t.Errorf("%d keys begin with p, want only private: %v", keys.Count, err)

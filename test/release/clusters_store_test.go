@@ -17,8 +17,11 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// storeClusters writes the directory of a version in testdata/clusters. The nodes run the program of that version's
-// release, and backup and archive are the programs that write the backup and the archive.
+// This file writes the fixtures in testdata/clusters: data directories that later releases must be able to open. It
+// runs only with the flag -store.
+//
+// storeClusters writes the fixtures of one cluster version. The nodes run the program of that version's release, and
+// backup and archive are the programs that write the backup and the archive.
 func storeClusters(t *testing.T, version paxos.Number, nodes, backup, archive Programs) {
 	testutil.Must(t, os.RemoveAll(storedCluster{version: version}.path("")))
 	for _, c := range storedClusters() {
@@ -26,15 +29,15 @@ func storeClusters(t *testing.T, version paxos.Number, nodes, backup, archive Pr
 			continue
 		}
 		m := c.fill(t, nodes)
-		if c.shape == "nodes" {
+		if c.layout == "nodes" {
 			testutil.Must(t, os.MkdirAll(c.path(""), 0o755))
 			m.awaitCtl(backup, "backup", c.path("paxos.backup"))
 		}
-		testutil.Must(t, m.Kill()) // a learner that is stopped gracefully would save journalKeys too
+		testutil.Must(t, m.Kill()) // a graceful stop would put journalKeys into a snapshot
 		for _, id := range m.processesWithDisks() {
-			copyWithoutHost(t, m.DataDir(id), filepath.Join(c.path(c.shape), string(id)))
+			copyWithoutHost(t, m.DataDir(id), filepath.Join(c.path(c.layout), string(id)))
 		}
-		if c.shape == "nodes" {
+		if c.layout == "nodes" {
 			c.storeArchive(t, archive)
 		}
 	}
@@ -43,9 +46,9 @@ func storeClusters(t *testing.T, version paxos.Number, nodes, backup, archive Pr
 // fill returns a new cluster with the contents that checkContents expects. Machines keep their values on disk if the
 // version supports that.
 func (c storedCluster) fill(t *testing.T, p Programs) *mixedCluster {
-	m := newStoppedCluster(t, p, shapes[c.shape])
+	m := newStoppedCluster(t, p, layouts[c.layout])
 	m.addFlags("--segment-bytes=16384", "--snapshot-slots=40")
-	if c.shape == "machines" && c.version >= paxos.PacksVersion {
+	if c.layout == "machines" && c.version >= paxos.PacksVersion {
 		m.addFlags("--values=disk")
 	}
 	m.Boot(time.Minute)
@@ -84,7 +87,7 @@ func (m *mixedCluster) put(keys keySet) {
 	}
 }
 
-// storeArchive runs the stored cluster at its own version, and archives one more write.
+// storeArchive runs the stored cluster at its own version, and saves an archive of it with one more write.
 func (c storedCluster) storeArchive(t *testing.T, p Programs) {
 	m, dir := c.load(t, p), c.path("archive")
 	m.addFlags("--raise-after=0")

@@ -24,20 +24,22 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// storedCluster names the data directories of a whole cluster that a release wrote, in testdata/clusters. Each version
-// also has a backup and an archive of its cluster of single nodes.
+// storedCluster is a fixture: the data directories of a whole cluster that a release wrote, in testdata/clusters. Each
+// cluster version also has a backup and an archive of its cluster of single nodes. The tests open them with today's
+// programs, those of the working tree.
 type storedCluster struct {
 	version paxos.Number
-	shape   string // a key of shapes
+	layout  string // "nodes" or "machines"
 }
 
-func (c storedCluster) String() string { return fmt.Sprintf("version%d/%s", c.version, c.shape) }
+func (c storedCluster) String() string { return fmt.Sprintf("version%d/%s", c.version, c.layout) }
 
 // path returns the path of a file or directory of the cluster's version.
 func (c storedCluster) path(name string) string {
 	return filepath.Join("testdata", "clusters", fmt.Sprint("version", c.version), name)
 }
 
+// storedClusters lists the fixtures of all versions, up to paxos.Reads, the newest that today's programs read.
 func storedClusters() (list []storedCluster) {
 	for version := paxos.FirstVersion; version <= paxos.Reads; version++ {
 		if list = append(list, storedCluster{version, "nodes"}); version >= paxos.MachinesVersion {
@@ -61,13 +63,13 @@ func forEachStoredCluster(t *testing.T, clusters []storedCluster, test func(*tes
 // load returns a stopped cluster in which these processes, or else all, have copies of their stored directories.
 func (c storedCluster) load(t *testing.T, p Programs, processes ...paxos.NodeID) *mixedCluster {
 	t.Helper()
-	m := newStoppedCluster(t, p, shapes[c.shape])
+	m := newStoppedCluster(t, p, layouts[c.layout])
 	m.actAsRoot()
 	if len(processes) == 0 {
 		processes = m.processesWithDisks()
 	}
 	for _, id := range processes {
-		testutil.Must(t, os.CopyFS(m.DataDir(id), os.DirFS(filepath.Join(c.path(c.shape), string(id)))))
+		testutil.Must(t, os.CopyFS(m.DataDir(id), os.DirFS(filepath.Join(c.path(c.layout), string(id)))))
 	}
 	return m
 }
@@ -199,7 +201,7 @@ func TestStoredClusterRaisesItselfWithoutAMember(t *testing.T) {
 		m.startProcesses(map[string][]paxos.NodeID{
 			"nodes":    {"acceptor1", "acceptor2", "learner1", "proposer1", "client1"},
 			"machines": {"m1", "m2"},
-		}[c.shape]...)
+		}[c.layout]...)
 		c.checkServes(m, savedKeys, journalKeys)
 		m.startProcesses(m.processesWithDisks()...)
 		for _, id := range slices.Concat(m.IDs(paxos.AcceptorRole), m.IDs(paxos.LearnerRole)) {
@@ -212,7 +214,7 @@ func TestStoredClusterRaisesItselfWithoutAMember(t *testing.T) {
 // TestStoredBackupAndArchiveRestore restores the backup and the archive of each version. All archives were written
 // by release 6 or a later one, from the log of a cluster of their version.
 func TestStoredBackupAndArchiveRestore(t *testing.T) {
-	clusters := slices.DeleteFunc(storedClusters(), func(c storedCluster) bool { return c.shape != "nodes" })
+	clusters := slices.DeleteFunc(storedClusters(), func(c storedCluster) bool { return c.layout != "nodes" })
 	forEachStoredCluster(t, clusters, func(t *testing.T, c storedCluster) {
 		c.checkServes(restore(t, c.path("paxos.backup")), savedKeys, journalKeys)
 		c.checkServes(restore(t, c.path("archive")), savedKeys, journalKeys, archivedKeys)

@@ -17,21 +17,24 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// buildJobs builds the last release's job queue with the library of that release, and with today's.
-func buildJobs(t *testing.T) (old, now string) {
+// buildJobs builds the last release's example of a job queue twice: with the library of that release, and with that of
+// today's tree.
+func buildJobs(t *testing.T) (old, today string) {
 	testutil.DependOnProduct(t)
 	tree, root := Last().Tree(t), testutil.Root(t)
 	old, err := testutil.Builder{Module: tree, Flags: []string{"-trimpath"}}.Build("./examples/jobs", t.TempDir())
 	testutil.Must(t, err)
-	now = filepath.Join(t.TempDir(), "jobs")
+	today = filepath.Join(t.TempDir(), "jobs")
 	sources, err := filepath.Glob(filepath.Join(tree, "examples", "jobs", "*.go"))
 	testutil.Must(t, err)
-	Run(t, root, "go", append([]string{"build", "-o", now}, sources...)...) // go build ignores the tests among them
-	return old, now
+	Run(t, root, "go", append([]string{"build", "-o", today}, sources...)...) // go build ignores the tests among them
+	return old, today
 }
 
+// The queue runs three times on one directory: first with the old library, then twice with today's. Each run adds a job
+// under a new idempotency key. All earlier keys must still return their jobs.
 func TestJobQueueOfTheLastReleaseBuildsAndOpensItsDirectory(t *testing.T) {
-	old, now := buildJobs(t)
+	old, today := buildJobs(t)
 	dir, host := harness.Dir(t), fmt.Sprintf("127.79.%d.%d", rand.IntN(256), 1+rand.IntN(254))
 	var ids []uint64
 	call := func(method, path, key string) (job struct {
@@ -46,7 +49,7 @@ func TestJobQueueOfTheLastReleaseBuildsAndOpensItsDirectory(t *testing.T) {
 		})
 		return job
 	}
-	for n, program := range []string{old, now, now} {
+	for n, program := range []string{old, today, today} {
 		queue := exec.CommandContext(t.Context(), program, append([]string{"-members", "m1=" + host, "-dir", dir,
 			"-listen", host + ":8080", "--"}, harness.DiskFlags(dir)...)...)
 		queue.Stderr = t.Output()

@@ -16,22 +16,23 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestNodesOfTheLastReleaseWorkBesideTodays runs both programs in each role. Users of both releases write through both
-// client services while the leader is killed. Then each node restarts as the other program, on the same data.
+// TestNodesOfTheLastReleaseWorkBesideTodays runs, in each role, nodes of the last release beside nodes of today's tree.
+// Clients of both releases write through both client services while the leader is killed. Then each node restarts as
+// the other program, on the same data.
 func TestNodesOfTheLastReleaseWorkBesideTodays(t *testing.T) {
 	t.Parallel()
-	old, now := lastRelease(t), todaysPrograms(t)
+	old, today := lastRelease(t), todaysPrograms(t)
 	m := startCluster(t, old, local.Options{})
 	clients := m.Of(paxos.ClientRole)
-	for round, pair := range [][2]Programs{{old, now}, {now, old}} {
+	for round, pair := range [][2]Programs{{old, today}, {today, old}} {
 		m.stop()
 		m.setPrograms(pair[1], m.processes()...)
 		m.setPrograms(pair[0], "proposer1", "acceptor1", "learner1", "client1")
 		m.startAndAwaitReady()
-		m.runUsersThroughFailover(round, old, now, clients)
+		m.runUsersThroughFailover(round, old, today, clients)
 		m.awaitEqualSnapshots()
 	}
-	for _, p := range []Programs{old, now} {
+	for _, p := range []Programs{old, today} {
 		for _, c := range clients {
 			if got := Run(t, "", p.Ctl, "get", "--prefix", "", "--count", "--endpoints",
 				c.Address); strings.TrimSpace(got) == "0" {
@@ -47,7 +48,7 @@ func TestNodesOfTheLastReleaseWorkBesideTodays(t *testing.T) {
 
 // runUsersThroughFailover runs the user program of both releases at each client service, all at once, and kills the
 // leader meanwhile.
-func (m *mixedCluster) runUsersThroughFailover(round int, old, now Programs, clients []local.Node) {
+func (m *mixedCluster) runUsersThroughFailover(round int, old, today Programs, clients []local.Node) {
 	m.t.Helper()
 	type result struct {
 		name string
@@ -55,7 +56,7 @@ func (m *mixedCluster) runUsersThroughFailover(round int, old, now Programs, cli
 		err  error
 	}
 	results := make(chan result, 4)
-	for i, p := range []Programs{old, now} {
+	for i, p := range []Programs{old, today} {
 		for j := range clients {
 			name := fmt.Sprintf("round%d-%d-%d", round, i, j)
 			c := exec.CommandContext(m.t.Context(), p.User, name, clients[j].Address)

@@ -37,8 +37,8 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// compile returns the programs of a commit. The first caller builds them.
-func compile(t *testing.T, commit string, build func(testing.TB, string) Programs) Programs {
+// buildOnce returns the programs of a commit. The first caller builds them.
+func buildOnce(t *testing.T, commit string, build func(testing.TB, string) Programs) Programs {
 	t.Helper()
 	compiled.Lock()
 	defer compiled.Unlock()
@@ -53,9 +53,10 @@ func compile(t *testing.T, commit string, build func(testing.TB, string) Program
 	return compiled.programs[commit]
 }
 
-func todaysPrograms(t *testing.T) Programs { return compile(t, "today", BuildToday) }
+// todaysPrograms returns the programs of the working tree.
+func todaysPrograms(t *testing.T) Programs { return buildOnce(t, "today", BuildToday) }
 
-func lastRelease(t *testing.T) Programs { return compile(t, Last().Commit, Last().Build) }
+func lastRelease(t *testing.T) Programs { return buildOnce(t, Last().Commit, Last().Build) }
 
 // mixedCluster is a cluster in which each process can run a different release.
 type mixedCluster struct {
@@ -133,9 +134,9 @@ func (m *mixedCluster) stop(processes ...paxos.NodeID) {
 	testutil.Must(m.t, m.Stop(ctx, local.NodesOf(processes...)...))
 }
 
-// replace restarts a process with other programs, as a rolling upgrade does. It first waits until the process is safe
-// to stop, and afterwards until the process is ready.
-func (m *mixedCluster) replace(process paxos.NodeID, p Programs) {
+// restartWith restarts a process with other programs, as a rolling upgrade does. It first waits until the process is
+// safe to stop, and afterwards until the process is ready.
+func (m *mixedCluster) restartWith(process paxos.NodeID, p Programs) {
 	m.t.Helper()
 	nodes := local.NodesOf(process)
 	m.awaitSafeToStop(process)
@@ -151,7 +152,7 @@ func (m *mixedCluster) replace(process paxos.NodeID, p Programs) {
 func (m *mixedCluster) awaitSafeToStop(process paxos.NodeID) {
 	m.t.Helper()
 	for _, id := range local.NodesOf(process) {
-		m.await(id, string(id)+" can be missed", m.whyNeeded)
+		m.await(id, string(id)+" is safe to stop", m.whyNotStoppable)
 	}
 }
 
@@ -172,7 +173,7 @@ func (m *mixedCluster) awaitEqualSnapshots() {
 			testutil.Must(m.t, err)
 			s.Close()
 			if s.Config.IsZero() || s.Cluster.IsZero() {
-				m.t.Fatalf("%s does not say whose state it has: %+v", n.ID, s)
+				m.t.Fatalf("the snapshot of %s lacks its cluster or configuration: %+v", n.ID, s)
 			}
 			sums[string(sum.Sum(nil))] = true
 		}
@@ -198,9 +199,9 @@ func (m *mixedCluster) whyNotReady(id paxos.NodeID) string {
 	return ""
 }
 
-// whyNeeded returns why a node cannot be stopped now, or "". As in scripts/lib/turns.sh, the leader must hear all other
-// acceptors, and the other learners must be ready.
-func (m *mixedCluster) whyNeeded(id paxos.NodeID) string {
+// whyNotStoppable returns why a node cannot be stopped now, or "". As in scripts/lib/turns.sh, all other acceptors must
+// answer the leader, and the other learners must be ready.
+func (m *mixedCluster) whyNotStoppable(id paxos.NodeID) string {
 	switch n, _ := m.Node(id); n.Role {
 	case paxos.AcceptorRole:
 		for _, p := range m.Of(paxos.ProposerRole) {
@@ -208,7 +209,7 @@ func (m *mixedCluster) whyNeeded(id paxos.NodeID) string {
 			if m.Get(p.ID, "/leader", &l) && l.Leading {
 				for _, seen := range l.Acceptors {
 					if seen.Node != id && !seen.Answering {
-						return fmt.Sprintf("%s does not hear %s", p.ID, seen.Node)
+						return fmt.Sprintf("%s gets no answer from %s", p.ID, seen.Node)
 					}
 				}
 				return ""

@@ -76,7 +76,8 @@ func (l *putLog) check(t *testing.T, learner *client.Client) {
 }
 
 // TestUpgradeToPacksLosesNothing upgrades a cluster of the last release and moves its values to disk, under writes.
-// Every step ends with a kill. With PAXOS_LONG the store has 100 MB.
+// Every step ends with a kill, and learner1 also dies at each failpoint of the move. Once its values are in packs, a
+// learner writes its snapshots as *.root files instead of *.snapshot. With PAXOS_LONG the store has 100 MB.
 func TestUpgradeToPacksLosesNothing(t *testing.T) {
 	t.Parallel()
 	keys, args := 100, []string{"--snapshot-slots=50", "--snapshot-bytes=1048576", "--segment-bytes=1048576"}
@@ -117,20 +118,20 @@ func TestUpgradeToPacksLosesNothing(t *testing.T) {
 	}
 	m.Await(stepTimeout, "the version is raised", func() bool {
 		v, err := store.RaiseVersion(t.Context(), m.Of(paxos.LearnerRole)[0].Address)
-		return err == nil && v.Version == paxos.Reads
+		return err == nil && v.Version == paxos.Reads // the newest version
 	})
 	restart("the raise", processes...)
 	for _, step := range []string{"pack-before-sync", "pack-before-dir-sync", "snapshot-before-rename",
 		"snapshot-before-dir-sync", "pack-before-sync" /* leaves a stray pack */, "pack-before-delete"} {
-		for m.moveValuesUntil(step); len(m.filesOf("learner1", "*.pack")) == 0; m.moveValuesUntil(step) {
-			m.moveValuesUntil("pack-before-sync") // the kill hit a snapshot without packs
+		for m.moveValuesToDiskUntil(step); len(m.filesOf("learner1", "*.pack")) == 0; m.moveValuesToDiskUntil(step) {
+			m.moveValuesToDiskUntil("pack-before-sync") // the kill hit a snapshot without packs
 		}
 	}
 	restart("the move", processes...)
 	m.Await(stepTimeout, "both learners have only roots", func() bool {
 		return len(m.filesOf("learner1", "*.snapshot"))+len(m.filesOf("learner2", "*.snapshot")) == 0
 	})
-	restart("the last whole snapshot", processes...)
+	restart("the removal of the last *.snapshot file", processes...)
 	load.Stop()
 	for _, id := range m.IDs(paxos.LearnerRole) {
 		if l.check(t, m.Store(id)); len(m.filesOf(id, "*.root")) == 0 {

@@ -29,13 +29,14 @@ func (p testPut) value() string {
 	return strings.Repeat(fmt.Sprintf("%20s%12d", p.key, p.number), p.size/32)
 }
 
-// moveValuesUntil restarts learner1 with --values disk, and waits until it has killed itself at a failpoint.
-func (m *mixedCluster) moveValuesUntil(step string) {
+// moveValuesToDiskUntil restarts learner1 with --values disk, and waits until it has killed itself at a failpoint: a
+// named step in the code.
+func (m *mixedCluster) moveValuesToDiskUntil(step string) {
 	m.t.Helper()
-	usual, armed := m.Options, m.Options
-	armed.Program = append([]string{"env", failpoint.Variable + "=" + step + "=kill"}, usual.Program...)
-	armed.Args = append(slices.Clone(usual.Args), "--values=disk")
-	m.SetOptions(armed)
+	usual, withFailpoint := m.Options, m.Options
+	withFailpoint.Program = append([]string{"env", failpoint.Variable + "=" + step + "=kill"}, usual.Program...)
+	withFailpoint.Args = append(slices.Clone(usual.Args), "--values=disk")
+	m.SetOptions(withFailpoint)
 	testutil.Must(m.t, m.Kill("learner1"), m.Start("learner1"))
 	m.Await(stepTimeout, "learner1 reaches "+step, func() bool { return m.State("learner1").Status == local.Stopped })
 	m.t.Logf("killed at %s, with %d packs", step, len(m.filesOf("learner1", "*.pack")))
@@ -48,14 +49,16 @@ func (m *mixedCluster) filesOf(id paxos.NodeID, pattern string) []string {
 	return names
 }
 
-// TestStoredPacksAreReadWhole is TestStoredDirectoriesAreReadWhole for a store with its values on disk.
+// TestStoredPacksAreReadWhole opens the data directories that each release wrote with its values on disk, in packs.
+// Today's programs must answer every query as that release did. With -store, the test first writes the directories of
+// paxos.Reads, the newest version.
 func TestStoredPacksAreReadWhole(t *testing.T) {
 	t.Parallel()
 	const dir = "testdata/packs"
 	if *storeFlag {
 		o := smallestCluster
 		o.Args = append(slices.Clone(o.Args), "--values=disk")
-		storeToday(t, o, dir)
+		saveTodaysDirectories(t, o, dir)
 	}
 	for version := paxos.PacksVersion; version <= paxos.Reads; version++ {
 		newStoppedCluster(t, todaysPrograms(t),

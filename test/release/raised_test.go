@@ -17,7 +17,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// nextVersion is the version of the release that follows the last one.
+// nextVersion is the cluster version of the release that follows the last one. paxos.Reads is the newest version that
+// today's tree, the working tree, can read.
 var nextVersion = max(paxos.Reads, Last().Version+1)
 
 // nextRelease returns today's programs, built to read nextVersion even while today's tree has no new format.
@@ -25,7 +26,7 @@ func nextRelease(t *testing.T) Programs {
 	if paxos.Reads == nextVersion {
 		return todaysPrograms(t)
 	}
-	return compile(t, "next", func(t testing.TB, dir string) Programs {
+	return buildOnce(t, "next", func(t testing.TB, dir string) Programs {
 		testutil.DependOnProduct(t)
 		source := filepath.Join(testutil.Root(t), "paxos", "version.go")
 		text, err := os.ReadFile(source)
@@ -44,9 +45,10 @@ func nextRelease(t *testing.T) Programs {
 	})
 }
 
-// TestTheLastReleaseLeavesARaisedClusterAlone upgrades a cluster to a release with a higher version. The version stays
-// while one node runs the last release, and with --raise-after 0, so a node can go back. After the raise, the last
-// release's nodes name the release that is needed, and change nothing on their disks.
+// TestTheLastReleaseLeavesARaisedClusterAlone upgrades a cluster to a release with a higher cluster version. The
+// version is not raised while one node runs the last release, nor with --raise-after 0, so a node can be rolled back.
+// After the raise, the last release's nodes must refuse to start, name the release that is needed, and change nothing
+// on their disks.
 func TestTheLastReleaseLeavesARaisedClusterAlone(t *testing.T) {
 	t.Parallel()
 	old, next := lastRelease(t), nextRelease(t)
@@ -62,23 +64,23 @@ func TestTheLastReleaseLeavesARaisedClusterAlone(t *testing.T) {
 	put("before")
 	m.addFlags("--raise-after=0")
 	for _, id := range m.processes() {
-		m.replace(id, next)
+		m.restartWith(id, next)
 	}
 	m.await("learner1", "all nodes read the next version, and it is not raised", func(paxos.NodeID) string {
 		return jsonMismatch(m.query("learner1 /health"),
 			fmt.Sprintf(`{"cluster_version":{"version":"%d","missing":[],"raised_in_seconds":null}}`, Last().Version))
 	})
 	put("held")
-	m.replace("learner2", old)
-	m.await("learner1", "learner2 holds the raise", func(paxos.NodeID) string {
+	m.restartWith("learner2", old)
+	m.await("learner1", "learner2 blocks the raise", func(paxos.NodeID) string {
 		return jsonMismatch(m.query("learner1 /health"), `{"cluster_version":{"missing":["learner2"]}}`)
 	})
 	if _, err := store.RaiseVersion(t.Context(), learner); !errors.Is(err, client.ErrConflict) ||
 		!strings.Contains(err.Error(), "[learner2]") ||
 		!strings.Contains(err.Error(), "upgrade them first") {
-		t.Fatalf("a raise beside the last release: %v", err)
+		t.Fatalf("RaiseVersion = %v, want a conflict that names learner2", err)
 	}
-	m.replace("learner2", next)
+	m.restartWith("learner2", next)
 	m.await("learner1", "the version is raised", func(paxos.NodeID) string {
 		if v, err := store.RaiseVersion(t.Context(), learner); err != nil || v.Version != nextVersion {
 			return fmt.Sprint(v, err)
@@ -90,7 +92,7 @@ func TestTheLastReleaseLeavesARaisedClusterAlone(t *testing.T) {
 	m.setPrograms(next, m.processes()...)
 	m.startAndAwaitReady()
 	if got, err := store.Get(t.Context(), "key"); err != nil || got.Text() != "after" {
-		t.Errorf("afterwards: %+v, %v", got, err)
+		t.Errorf("Get after the last upgrade = %+v, %v; want \"after\"", got, err)
 	}
 	m.awaitEqualSnapshots()
 }
@@ -99,7 +101,7 @@ func TestTheLastReleaseLeavesARaisedClusterAlone(t *testing.T) {
 // today's version is higher, the cluster starts with that version, and the last release must refuse its directories.
 func TestAClusterOfTodayGoesBackToTheLastRelease(t *testing.T) {
 	t.Parallel()
-	for name, o := range shapes {
+	for name, o := range layouts {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			m := startCluster(t, todaysPrograms(t), withFrequentSnapshots(o))
@@ -125,9 +127,9 @@ func (m *mixedCluster) checkLastReleaseRefuses(version paxos.Number) {
 	}
 	m.stop()
 	for _, id := range withDisks {
-		output := m.startRefused(local.ProcessOf(id), lastRelease(m.t), "LOCK") // LOCK names its last owner
+		output := m.startExpectingRefusal(local.ProcessOf(id), lastRelease(m.t), "LOCK") // LOCK names its last owner
 		if !strings.Contains(output, needed) || strings.Contains(output, "emptied") {
-			m.t.Errorf("the last release's %s says %s", id, output)
+			m.t.Errorf("the last release's %s prints %q, want %q and no advice to empty it", id, output, needed)
 		}
 	}
 }

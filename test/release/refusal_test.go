@@ -22,14 +22,16 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// heldCluster returns a cluster of the last release whose version --raise-after 0 keeps below paxos.OldestVersion.
-func heldCluster(t *testing.T, shape string, isStored bool) *mixedCluster {
+// startOutdatedCluster returns a cluster of the last release whose cluster version is below paxos.OldestVersion, the
+// lowest that today's tree works with. --raise-after 0 keeps the version from rising. With isStored, the cluster starts
+// from the data directories in testdata, and otherwise blank.
+func startOutdatedCluster(t *testing.T, layout string, isStored bool) *mixedCluster {
 	t.Helper()
 	var m *mixedCluster
 	if isStored {
-		m = storedCluster{paxos.OldestVersion - 1, shape}.load(t, lastRelease(t))
+		m = storedCluster{paxos.OldestVersion - 1, layout}.load(t, lastRelease(t))
 	} else {
-		m = newStoppedCluster(t, lastRelease(t), shapes[shape])
+		m = newStoppedCluster(t, lastRelease(t), layouts[layout])
 	}
 	m.addFlags("--raise-after=0")
 	m.Boot(2 * time.Minute)
@@ -37,9 +39,9 @@ func heldCluster(t *testing.T, shape string, isStored bool) *mixedCluster {
 	return m
 }
 
-// raise repeats paxosctl version --raise while it fails. Just after a machine has restarted, a learner of the last
-// release does not know yet which version that machine supports, and raises the version only part of the way.
-func (m *mixedCluster) raise() {
+// raiseVersion repeats paxosctl version --raise while it fails. Just after a machine has restarted, a learner of the
+// last release does not know yet which version that machine supports, and raises the version only part of the way.
+func (m *mixedCluster) raiseVersion() {
 	m.t.Helper()
 	m.await("paxosctl", "the version is raised", func(paxos.NodeID) string {
 		if _, err := m.ctl(todaysPrograms(m.t), "version", "--raise"); err != nil {
@@ -59,37 +61,37 @@ func (m *mixedCluster) raise() {
 // directory unchanged so that it can be rolled back.
 func TestNodeRefusesAClusterWithTooLowAVersion(t *testing.T) {
 	t.Parallel()
-	type held struct {
-		shape    string
+	type setup struct {
+		layout   string
 		isStored bool
 	}
-	cases := testutil.Size([]held{{"machines", true}},
-		[]held{{"machines", true}, {"machines", false}, {"nodes", true}, {"nodes", false}})
+	cases := testutil.Size([]setup{{"machines", true}},
+		[]setup{{"machines", true}, {"machines", false}, {"nodes", true}, {"nodes", false}})
 	for _, c := range cases {
-		t.Run(fmt.Sprintf("%s/stored=%t", c.shape, c.isStored), func(t *testing.T) {
+		t.Run(fmt.Sprintf("%s/stored=%t", c.layout, c.isStored), func(t *testing.T) {
 			t.Parallel()
-			m := heldCluster(t, c.shape, c.isStored)
+			m := startOutdatedCluster(t, c.layout, c.isStored)
 			processes, ignored := []paxos.NodeID{"acceptor1", "learner1", "client1", "proposer1"}, []string{}
-			if c.shape == "machines" { // a machine writes its lock file before it checks the version
+			if c.layout == "machines" { // a machine writes its lock file before it checks the version
 				processes, ignored = []paxos.NodeID{"m1"}, []string{"LOCK"}
 			}
 			for _, process := range processes {
 				m.awaitSafeToStop(process)
 				m.stop(process)
-				output := m.startRefused(process, todaysPrograms(t), ignored...)
+				output := m.startExpectingRefusal(process, todaysPrograms(t), ignored...)
 				if !strings.Contains(output, "paxosctl version --raise") {
-					t.Errorf("today's %s says %s", process, output)
+					t.Errorf("today's %s prints %q, want it to name paxosctl version --raise", process, output)
 				}
-				if c.shape == "machines" {
+				if c.layout == "machines" {
 					if out, err := m.ctl(todaysPrograms(t), "version", "--raise"); err == nil {
 						t.Errorf("a raise without %s succeeds: %s", process, out)
 					}
 				}
-				m.replace(process, lastRelease(t))
+				m.restartWith(process, lastRelease(t))
 			}
-			m.raise()
+			m.raiseVersion()
 			for _, process := range processes {
-				m.replace(process, todaysPrograms(t))
+				m.restartWith(process, todaysPrograms(t))
 			}
 			m.CheckServes(m.IDs(paxos.ClientRole)[0], "raised")
 			m.awaitEqualSnapshots()
@@ -98,24 +100,25 @@ func TestNodeRefusesAClusterWithTooLowAVersion(t *testing.T) {
 	}
 }
 
-// TestNodeKeepsRunningBesideALearnerThatReportsAnOldVersion starts today's nodes beside the only running learner of a
-// raised cluster. That learner is of the last release and has no snapshot, so it reports version 1. Today's nodes
-// cannot know the real version: their only directory is a learner's from before the raise. They must not exit.
+// TestNodeKeepsRunningBesideALearnerThatReportsAnOldVersion starts today's nodes (newcomers) beside the only running
+// learner (survivor) of a cluster whose version was raised. That learner is of the last release and has no snapshot, so
+// it reports version 1. Today's nodes cannot know the real version: their only directory is a learner's from before the
+// raise. They must not exit.
 func TestNodeKeepsRunningBesideALearnerThatReportsAnOldVersion(t *testing.T) {
 	t.Parallel()
-	for _, shape := range testutil.Size([]string{"machines"}, []string{"machines", "nodes"}) {
-		t.Run(shape, func(t *testing.T) {
+	for _, layout := range testutil.Size([]string{"machines"}, []string{"machines", "nodes"}) {
+		t.Run(layout, func(t *testing.T) {
 			t.Parallel()
-			m, outdated := heldCluster(t, shape, false), t.TempDir()
+			m, outdated := startOutdatedCluster(t, layout, false), t.TempDir()
 			survivor, newcomers := paxos.NodeID("m1"), []paxos.NodeID{"m2"}
-			if shape == "nodes" {
+			if layout == "nodes" {
 				survivor, newcomers = "learner1", []paxos.NodeID{"learner2", "client1", "proposer1"}
 			}
 			dir := m.DataDir(m.IDs(paxos.LearnerRole)[1])
 			m.stop(newcomers[0])
 			testutil.Must(t, os.CopyFS(outdated, os.DirFS(dir)))
 			m.startProcesses(newcomers[0])
-			m.raise()
+			m.raiseVersion()
 			testutil.Must(t, m.Kill(), os.RemoveAll(m.DataDir(newcomers[0])), os.CopyFS(dir, os.DirFS(outdated)))
 
 			m.startProcesses(survivor)
@@ -130,7 +133,7 @@ func TestNodeKeepsRunningBesideALearnerThatReportsAnOldVersion(t *testing.T) {
 			m.startProcesses(slices.DeleteFunc(m.processes(), isNewcomer)...)
 			got, err := m.Store().Get(harness.Context(t), "served")
 			if err != nil || got.Text() != "held" {
-				t.Errorf("with a quorum: %v, %v", got, err)
+				t.Errorf("Get with a quorum = %v, %v; want the value from before the raise", got, err)
 			}
 			m.AwaitVersion(Last().Version)
 			m.CheckAlive()
@@ -151,9 +154,9 @@ func (m *mixedCluster) awaitGossip(nodes []paxos.NodeID, peer paxos.NodeID) {
 	}
 }
 
-// startRefused starts a process with programs that must exit without changing any file in its directory, except files
-// with the ignored names. It returns what the process printed.
-func (m *mixedCluster) startRefused(process paxos.NodeID, p Programs, ignored ...string) string {
+// startExpectingRefusal starts a process with programs that must exit without changing any file in its directory,
+// except files with the ignored names. It returns what the process printed.
+func (m *mixedCluster) startExpectingRefusal(process paxos.NodeID, p Programs, ignored ...string) string {
 	m.t.Helper()
 	nodes := local.NodesOf(process)
 	before := digests(m.t, m.DataDir(process), ignored)

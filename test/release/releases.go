@@ -26,7 +26,8 @@ var All = []Release{
 // Last returns the last release.
 func Last() Release { return All[len(All)-1] }
 
-// Programs are the paths of paxosctl and of two test programs that use the Go client, all built from one tree.
+// Programs are the paths of three programs, all built from one tree: paxosctl, and the two test programs
+// testdata/program (User) and testdata/users (Users), which use the Go client.
 type Programs struct{ Ctl, User, Users string }
 
 // userPrograms are the directories of programs that use nothing newer than the last release.
@@ -46,7 +47,8 @@ func Run(t testing.TB, dir, name string, args ...string) string {
 	return string(out)
 }
 
-// Tree returns a temporary directory with the release's files and the users' programs. It needs the git history.
+// Tree returns a temporary directory with the release's files, and today's copies of userPrograms. It needs the git
+// history.
 func (r Release) Tree(t testing.TB) string {
 	t.Helper()
 	root, tree := testutil.Root(t), t.TempDir()
@@ -71,7 +73,8 @@ func (r Release) Build(t testing.TB, dir string) Programs {
 	return build(t, dir, testutil.Builder{Module: r.Tree(t), Flags: []string{"-trimpath"}})
 }
 
-// BuildToday compiles today's programs into dir. It uses the flags of go test, which has compiled the packages already.
+// BuildToday compiles the programs of the working tree into dir. It uses the flags of go test, which has compiled the
+// packages already.
 func BuildToday(t testing.TB, dir string) Programs {
 	t.Helper()
 	testutil.DependOnProduct(t)

@@ -12,12 +12,16 @@ import (
 	"paxos/paxos"
 )
 
-// flatOpcodes are the opcodes of the commands kv.Flat and kv.Renew.
-var flatOpcodes = []byte{32, 33}
+// These helpers put commands that REST cannot send into the stored fixtures in testdata, and check that a stored
+// journal has them.
+//
+// frontEndOpcodes are the opcodes of kv.Flat, a transaction of the front ends for etcd and Consul, and kv.Renew, which
+// renews leases.
+var frontEndOpcodes = []byte{32, 33}
 
-// proposeFlat proposes the commands that the front ends for etcd and Consul use, in a new session. They write a key
-// that needs escaping, its annotation and a key that is not UTF-8, and they renew two leases.
-func (m *mixedCluster) proposeFlat(session paxos.SessionID, name string) {
+// proposeFrontEndCommands proposes the commands that the front ends for etcd and Consul use, in a new session. They
+// write a key that needs escaping, its annotation and a key that is not UTF-8, and they renew two leases.
+func (m *mixedCluster) proposeFrontEndCommands(session paxos.SessionID, name string) {
 	m.t.Helper()
 	escaped := kv.FlatKey("locks/" + name)
 	flat := kv.Flat{Txn: kv.Txn{Then: []kv.Op{
@@ -32,8 +36,8 @@ func (m *mixedCluster) proposeFlat(session paxos.SessionID, name string) {
 	})
 }
 
-// proposeOwners proposes the commands that paxos.OwnersVersion added: one gives a lease an owner, and one deletes a
-// user on the condition that root can still log in.
+// proposeOwners proposes the commands that the cluster version paxos.OwnersVersion added: one gives a lease an owner,
+// and one deletes a user on the condition that root can still log in.
 func (m *mixedCluster) proposeOwners(session paxos.SessionID) {
 	m.t.Helper()
 	owner := kv.Put{Key: kv.OwnerKey(kv.Root, 0xa1), Lease: 0xa1}
@@ -44,7 +48,8 @@ func (m *mixedCluster) proposeOwners(session paxos.SessionID) {
 // journalKey is the key of the conditional puts that follow the last snapshot.
 const journalKey = "conditional/in the journal"
 
-// conditionalBundle returns a bundle of paxos.MachinesVersion. It creates a key and updates it; its last part fails.
+// conditionalBundle returns a bundle of conditional puts, which the cluster version paxos.MachinesVersion added. It
+// creates a key and updates it; its last part fails.
 func conditionalBundle(key string) []byte {
 	put := func(version uint64, value string) kv.Part {
 		return kv.Part{Body: kv.Encode(kv.Flat{Txn: kv.Txn{
@@ -78,9 +83,9 @@ func (m *mixedCluster) proposeAsRoot(session paxos.SessionID, bodies ...[]byte) 
 	}
 }
 
-// lacksFlat reports whether records lack a command of root with one of flatOpcodes.
-func lacksFlat(records []paxos.Record) bool {
-	return slices.ContainsFunc(flatOpcodes, func(n byte) bool {
+// lacksFrontEndCommands reports whether records lack a command of root with one of frontEndOpcodes.
+func lacksFrontEndCommands(records []paxos.Record) bool {
+	return slices.ContainsFunc(frontEndOpcodes, func(n byte) bool {
 		return !slices.ContainsFunc(rootCommands(records), func(body []byte) bool { return body[1] == n })
 	})
 }

@@ -12,8 +12,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestStoredDirectoriesKeepTheirKeysThroughTheRaise starts a whole cluster with the default --raise-after on the
-// directories that hold every kind of command.
+// testdata has the data directories that each release wrote, with every kind of command, and that release's answers to
+// some queries. This test starts a cluster of today's programs on them. The cluster raises its version by itself, and
+// must then still give those answers.
 func TestStoredDirectoriesKeepTheirKeysThroughTheRaise(t *testing.T) {
 	t.Parallel()
 	dirs, err := filepath.Glob("testdata/*/version*/answers.txt")

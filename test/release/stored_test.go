@@ -35,12 +35,13 @@ const storedDir = "testdata/stored"
 var smallestCluster = local.Options{Proposers: 1, Acceptors: 1, Learners: 1, Clients: 1,
 	Args: []string{"--segment-bytes=16384", "--snapshot-slots=40"}}
 
-// TestStoredDirectoriesAreReadWhole starts today's acceptor and learner on the directories that a release wrote. They
-// must answer every query as that release did.
+// TestStoredDirectoriesAreReadWhole starts the acceptor and learner of today's tree on the directories that each
+// release wrote. They must answer every query as that release did. There is one release for each cluster version, up to
+// paxos.Reads.
 func TestStoredDirectoriesAreReadWhole(t *testing.T) {
 	t.Parallel()
 	if *storeFlag {
-		storeToday(t, smallestCluster, storedDir)
+		saveTodaysDirectories(t, smallestCluster, storedDir)
 		storeClusters(t, paxos.Reads, todaysPrograms(t), todaysPrograms(t), todaysPrograms(t))
 	}
 	releases, err := os.ReadDir(storedDir)
@@ -56,8 +57,8 @@ func TestStoredDirectoriesAreReadWhole(t *testing.T) {
 	}
 }
 
-// storeToday fills a cluster of today's programs, and keeps its directories in dir.
-func storeToday(t *testing.T, o local.Options, dir string) {
+// saveTodaysDirectories fills a cluster of today's programs, and keeps its directories in dir.
+func saveTodaysDirectories(t *testing.T, o local.Options, dir string) {
 	if last := Last(); last.Version == paxos.Reads {
 		t.Fatalf("version %d was released with %s, so its directories must not change; a new form needs a "+
 			"higher paxos.Reads", last.Version, last.Commit)
@@ -78,9 +79,9 @@ func storeToday(t *testing.T, o local.Options, dir string) {
 func (m *mixedCluster) checkStoredDirectories(from, pattern string) {
 	m.t.Helper()
 	m.copyDirectories(from)
-	records := m.records()
-	if filepath.Base(from) != "version1" && lacksFlat(records) {
-		m.t.Errorf("the journal lacks one of the commands %v", flatOpcodes)
+	records := m.journalRecords()
+	if filepath.Base(from) != "version1" && lacksFrontEndCommands(records) {
+		m.t.Errorf("the journal lacks one of the commands %v", frontEndOpcodes)
 	}
 	if filepath.Base(from) >= fmt.Sprint("version", paxos.MachinesVersion) && lacksConditional(records) {
 		m.t.Error("the journal lacks a bundle of conditional puts")
@@ -101,7 +102,7 @@ func (m *mixedCluster) checkStoredDirectories(from, pattern string) {
 		}
 	}
 	if n := m.filesOf("learner1", pattern); len(n) != 2 {
-		m.t.Errorf("the learner has the snapshots %v, and not two", n)
+		m.t.Errorf("the learner has the snapshots %v, want two", n)
 	}
 	testutil.Must(m.t, m.Start("acceptor1", "learner1"))
 	m.t.Logf("%d answers were compared; records by kind: %v", m.compareAnswers(from), kinds)
@@ -121,27 +122,27 @@ func (m *mixedCluster) compareAnswers(dir string, ignored ...string) int {
 	text, err := os.ReadFile(filepath.Join(dir, "answers.txt"))
 	testutil.Must(m.t, err)
 	answers := strings.Split(strings.TrimSpace(string(text)), "\n\n")
-	m.await("learner1", "it has applied the whole log", func(paxos.NodeID) string {
-		question, want, _ := strings.Cut(answers[0], "\n")
-		return jsonMismatch(m.query(question), want, ignored...)
+	m.await("learner1", "learner1 has applied the whole log", func(paxos.NodeID) string {
+		query, want, _ := strings.Cut(answers[0], "\n")
+		return jsonMismatch(m.query(query), want, ignored...)
 	})
 	for _, answer := range answers {
-		question, want, _ := strings.Cut(answer, "\n")
-		got := m.query(question)
+		query, want, _ := strings.Cut(answer, "\n")
+		got := m.query(query)
 		if why := jsonMismatch(got, want, ignored...); why != "" {
-			m.t.Errorf("%s: %s\nis   %s\nnot  %s", question, why, got, want)
+			m.t.Errorf("%s: %s\ngot  %s\nwant %s", query, why, got, want)
 		}
 	}
 	return len(answers)
 }
 
-// records returns the records of the acceptor's journal.
-func (m *mixedCluster) records() []paxos.Record {
+// journalRecords returns the records of the acceptor's journal.
+func (m *mixedCluster) journalRecords() []paxos.Record {
 	m.t.Helper()
 	d, found, err := node.OpenDisk(wal.OS(), m.DataDir("acceptor1"), "acceptor1", wal.Options{AllowUnsafeFS: true})
 	testutil.Must(m.t, err)
 	if found.Mute != "" {
-		m.t.Fatalf("the acceptor must not vote: %s", found.Mute)
+		m.t.Fatalf("the stored acceptor is mute: %s", found.Mute)
 	}
 	testutil.Must(m.t, d.Close())
 	return found.Records
@@ -195,8 +196,8 @@ func valueMismatch(path string, got, want any) string {
 var volatilePattern = regexp.MustCompile(`"(age_ms|remaining_ms)":([0-9]+)`)
 
 // query sends a query of the form "learner1 /path". It rounds values that change with time to hours.
-func (m *mixedCluster) query(question string) string {
-	id, path, _ := strings.Cut(question, " ")
+func (m *mixedCluster) query(query string) string {
+	id, path, _ := strings.Cut(query, " ")
 	n, _ := m.Node(paxos.NodeID(id))
 	r, err := http.Get("http://root:secret@" + n.Address + path)
 	if err != nil {
@@ -242,8 +243,8 @@ var fillRequests = []string{
 	`PUT /auth/roles/dir/permissions - {"key":"dir/","prefix":true,"access":"read"}`, `POST /auth/enable - `,
 }
 
-// fill sends all requests, across several snapshots. It then restarts all nodes and repeats most of them, so that the
-// journal has a promise after its floor.
+// fill sends every kind of request and command, so that snapshots hold them. It then restarts all nodes and repeats
+// most kinds, so that the journal holds them too, and has a promise after its floor.
 func (m *mixedCluster) fill() {
 	m.t.Helper()
 	m.sendRequests(largeHistoryRequests)
@@ -251,7 +252,7 @@ func (m *mixedCluster) fill() {
 	m.sendRequests([]string{`PUT /kv/expires/replaced?ttl=8760h - 1`, `PUT /kv/expires/kept?ttl=8760h - 1`})
 	m.proposeOwners(3)
 	m.proposeConditional(5, "conditional/in a snapshot")
-	m.proposeFlat(1, "in a snapshot")
+	m.proposeFrontEndCommands(1, "in a snapshot")
 	var many []string
 	for i := range 150 {
 		many = append(many, fmt.Sprintf("PUT /kv/many/%d - %d", i%3, i))
@@ -267,11 +268,12 @@ func (m *mixedCluster) fill() {
 		`PUT /auth/users/ann - {"no_password":true}`, `PUT /auth/users/ann/roles/dir - `})
 	m.proposeOwners(4)
 	m.proposeConditional(6, journalKey)
-	m.proposeFlat(2, "in the journal")
+	m.proposeFrontEndCommands(2, "in the journal")
 	m.sendRequests(undoRequests("in-the-journal"))
 }
 
-// undoRequests returns the requests of paxos.UndoVersion: a skip of revisions, and a restore that compares a deletion.
+// undoRequests returns the requests that the cluster version paxos.UndoVersion added: one makes the revision jump
+// ahead, and one restores a key on a condition about its deletion.
 func undoRequests(key string) []string {
 	name := base64.StdEncoding.EncodeToString([]byte(key))
 	return []string{fmt.Sprintf(`POST /revision - {"above":"1","prefixes_base64":[%q]}`, name),
@@ -338,11 +340,11 @@ func (m *mixedCluster) storedQueries() (list []string) {
 		list = append(list, "/outcome?key="+key+"&"+stale)
 	}
 	for revision := 160; revision < 300; revision++ {
-		question := fmt.Sprintf("/kv/?prefix&revision=%d&%s", revision, stale)
-		if strings.Contains(m.query("learner1 "+question), "future") {
+		query := fmt.Sprintf("/kv/?prefix&revision=%d&%s", revision, stale)
+		if strings.Contains(m.query("learner1 "+query), "future") {
 			break
 		}
-		list = append(list, question)
+		list = append(list, query)
 	}
 	for i := range list {
 		list[i] = "learner1 " + list[i]

@@ -12,12 +12,14 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestLoneSurvivorOfAStoredClusterExportsItsData starts one learner or one machine of a cluster whose other disks are
-// lost. Without a quorum the version cannot rise. A backup, stale reads and recover must still yield the data.
+// TestLoneSurvivorOfAStoredClusterExportsItsData starts one learner or one machine on the data directory that an
+// earlier release wrote (in testdata). The cluster's other disks are lost. Without a quorum the cluster version cannot
+// rise. A backup, stale reads and recover must still yield the data: savedKeys, which are in the snapshots, and where a
+// journal is left, journalKeys too.
 func TestLoneSurvivorOfAStoredClusterExportsItsData(t *testing.T) {
 	forEachStoredCluster(t, storedClusters(), func(t *testing.T, c storedCluster) {
 		survivor, frontEnd := paxos.NodeID("learner1"), []paxos.NodeID{"client1", "proposer1"}
-		if c.shape == "machines" {
+		if c.layout == "machines" {
 			survivor, frontEnd = "m1", []paxos.NodeID{"m1"}
 		}
 		m, backup := c.load(t, todaysPrograms(t), survivor), filepath.Join(t.TempDir(), "survivor.backup")
@@ -33,7 +35,7 @@ func TestLoneSurvivorOfAStoredClusterExportsItsData(t *testing.T) {
 			t.Errorf("a put without a quorum gets status %d", status)
 		}
 
-		if c.shape == "machines" { // its acceptor's journal has the writes after the snapshot
+		if c.layout == "machines" { // its acceptor's journal has the writes after the snapshot
 			m.awaitCtl(todaysPrograms(t), "recover", "--accept-loss", "--without", "m2,m3", "--onto", "m1")
 			c.checkServes(m, savedKeys, journalKeys)
 		} else {

@@ -18,20 +18,20 @@ import (
 // rootPassword is root's password in all clusters of this package, also the stored ones.
 const rootPassword = "secret"
 
-// shapes are the two ways to install a cluster.
-var shapes = map[string]local.Options{"nodes": {}, "machines": {Machines: 3}}
+// layouts are the two ways to install a cluster.
+var layouts = map[string]local.Options{"nodes": {}, "machines": {Machines: 3}}
 
 // TestUpgradeAndRollbackFailNoWrite upgrades a cluster of the last release process by process, and rolls it back.
 // Meanwhile users of both releases write, read, watch, lock and log in. Without PAXOS_LONG it tests only machines.
 func TestUpgradeAndRollbackFailNoWrite(t *testing.T) {
 	t.Parallel()
-	for _, shape := range testutil.Size([]string{"machines"}, []string{"machines", "nodes"}) {
-		t.Run(shape, func(t *testing.T) {
+	for _, layout := range testutil.Size([]string{"machines"}, []string{"machines", "nodes"}) {
+		t.Run(layout, func(t *testing.T) {
 			t.Parallel()
-			old, now := lastRelease(t), todaysPrograms(t)
-			m := startCluster(t, old, withFrequentSnapshots(shapes[shape]))
+			old, today := lastRelease(t), todaysPrograms(t)
+			m := startCluster(t, old, withFrequentSnapshots(layouts[layout]))
 			m.addFlags("--raise-after=0")
-			m.rollUnderLoad(testutil.Size([]Programs{now, old}, []Programs{now, old, now, old, now})...)
+			m.rollUnderLoad(testutil.Size([]Programs{today, old}, []Programs{today, old, today, old, today})...)
 		})
 	}
 }
@@ -41,7 +41,7 @@ func withFrequentSnapshots(o local.Options) local.Options {
 	return o
 }
 
-// rollUnderLoad replaces all processes with each of the programs in turn. No user may notice it.
+// rollUnderLoad replaces all processes, one at a time, with each of the programs in turn. No client's request may fail.
 func (m *mixedCluster) rollUnderLoad(programs ...Programs) {
 	m.t.Helper()
 	m.enableUsers()
@@ -54,7 +54,7 @@ func (m *mixedCluster) rollUnderLoad(programs ...Programs) {
 					m.await(id, string(id)+" has written a snapshot", m.whyNoSnapshot)
 				}
 			}
-			m.replace(process, p)
+			m.restartWith(process, p)
 		}
 	}
 	load.End()

@@ -27,13 +27,13 @@ type userProcess struct {
 	output bytes.Buffer
 }
 
-// StartLoad starts the program testdata/users, as built by the last release and by today's tree, and lets it run until End.
-// Each client service is the first endpoint of one copy of each build. pause is the time between two rounds of
-// requests. env has further environment variables.
-func StartLoad(t testing.TB, old, now Programs, pause time.Duration, services []string, env ...string) *Load {
+// StartLoad starts the program testdata/users, as built by the last release and by the working tree, and lets it run
+// until End. Each client service is the first endpoint of one copy of each build. pause is the time between two rounds
+// of requests. env has further environment variables.
+func StartLoad(t testing.TB, old, today Programs, pause time.Duration, services []string, env ...string) *Load {
 	t.Helper()
 	l := &Load{t: t}
-	for _, user := range []struct{ of, program string }{{"release", old.Users}, {"tree", now.Users}} {
+	for _, user := range []struct{ of, program string }{{"release", old.Users}, {"tree", today.Users}} {
 		for i := range services {
 			name := fmt.Sprintf("%s-%d", user.of, i)
 			args := slices.Concat([]string{pause.String(), name}, services[i:], services[:i])
