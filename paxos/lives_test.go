@@ -65,8 +65,10 @@ func TestDiskThatContradictsItselfIsRefusedPermanently(t *testing.T) {
 			"it had 9 records before"},
 		"an old image after a restart": {[]paxos.Life{life(3, 7, 5, 9), life(4, 8, 9, 9)}, life(5, 9, 8, 8),
 			"it had 9 records before"},
-		"the original writes after a copy started": {[]paxos.Life{life(4, 8, 9, 9)}, life(3, 7, 5, 10), "start 3 has 10 records, and start 4 began with 9"},
-		"the copy has written more":                {[]paxos.Life{life(4, 8, 9, 30)}, life(3, 7, 5, 10), "start 3 has 10 records, and start 4 began with 9"},
+		"the original writes after a copy started": {[]paxos.Life{life(4, 8, 9, 9)}, life(3, 7, 5, 10),
+			"start 3 has 10 records, and start 4 began with 9"},
+		"the copy has written more": {[]paxos.Life{life(4, 8, 9, 30)}, life(3, 7, 5, 10),
+			"start 3 has 10 records, and start 4 began with 9"},
 	} {
 		var l paxos.Lives
 		for _, message := range c.before {

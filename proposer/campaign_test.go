@@ -46,11 +46,11 @@ func TestBackOffResetsAfterAStableLeader(t *testing.T) {
 	}
 }
 
-// One acceptor's promise is more than one step above the others'. The proposer climbs in steps
-// until all three promise.
+// A ballot's number may exceed an acceptor's promise by at most maxStep. One acceptor's promise is three such steps
+// above the others'. The proposer climbs in steps until all three promise.
 func TestFarHigherPromiseIsReachedInSteps(t *testing.T) {
-	const stride = 1 << 32
-	promises := map[paxos.NodeID]paxos.Number{"a1": 3 * stride, "a2": 5, "a3": 6}
+	const maxStep = 1 << 32
+	promises := map[paxos.NodeID]paxos.Number{"a1": 3 * maxStep, "a2": 5, "a3": 6}
 	f := newFixture(t)
 	used := map[paxos.Ballot]bool{}
 	for range 10 {
@@ -59,21 +59,21 @@ func TestFarHigherPromiseIsReachedInSteps(t *testing.T) {
 			t.Fatalf("ballot %v is used twice", b)
 		}
 		used[b] = true
-		taken := 0
+		promised := 0
 		for _, id := range config.Acceptors {
 			switch {
 			case b.Number < promises[id]:
 				f.deliver(id, paxos.Nack{Ballot: b, Reason: paxos.Preempted,
 					Promise: paxos.Ballot{Number: promises[id], Proposer: "p9"}})
-			case b.Number-promises[id] > stride:
+			case b.Number-promises[id] > maxStep:
 				t.Fatalf("ballot %v is out of reach for %s with promise %d", b, id, promises[id])
 			default:
 				promises[id] = b.Number
 				f.replyPromise(id, paxos.Promise{Ballot: b})
-				taken++
+				promised++
 			}
 		}
-		if taken == len(config.Acceptors) {
+		if promised == len(config.Acceptors) {
 			f.wantLeading()
 			return
 		}
@@ -114,17 +114,17 @@ func TestCopyOfACommandInFlightIsRefusedAsUncertain(t *testing.T) {
 	f.sent = nil
 	f.propose(2, 1, maxWaiting+5)
 	if got := takeSent[paxos.Refused](f); len(got) != 1 || !got[0].Uncertain {
-		t.Errorf("command 1 is in flight, and its copy is answered with %+v", got)
+		t.Errorf("command 1 is in flight: got %+v, want an uncertain refusal", got)
 	}
 	f.propose(3, maxWaiting+6)
 	if got := takeSent[paxos.Refused](f); len(got) != 1 || got[0].Uncertain {
-		t.Errorf("nothing of this message is in flight: %+v", got)
+		t.Errorf("no command of this message is in flight: got %+v, want a certain refusal", got)
 	}
 }
 
 func TestAnotherProcessWithTheSameIDMayLead(t *testing.T) {
 	f := newFixture(t)
-	led := func(start paxos.StartID) paxos.NodeID {
+	leaderWithStart := func(start paxos.StartID) paxos.NodeID {
 		for _, id := range config.Acceptors {
 			m := f.surveyReply(id, 0)
 			m.Led = paxos.Ballot{Number: 5, Proposer: "p1", Start: start}
@@ -133,10 +133,10 @@ func TestAnotherProcessWithTheSameIDMayLead(t *testing.T) {
 		f.tick(1)
 		return f.p.Status().Leader
 	}
-	if got := led(99); got != "p1" {
+	if got := leaderWithStart(99); got != "p1" {
 		t.Errorf("the leader is %q, want p1 with another start id", got)
 	}
-	if got := led(7); got != "" {
+	if got := leaderWithStart(7); got != "" {
 		t.Errorf("the proposer mistakes its own lost ballot for the leader %q", got)
 	}
 }

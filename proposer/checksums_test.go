@@ -7,6 +7,8 @@ import (
 	"paxos/proposer"
 )
 
+// The leader sets Value.Checksums, which selects a cheaper digest, only for a body of 4 KiB or more, and only once the
+// cluster's version allows it.
 func TestChecksumsNeedALargeBodyAndTheirVersion(t *testing.T) {
 	for _, c := range []struct {
 		version paxos.Number

@@ -8,7 +8,10 @@ import (
 	"paxos/paxos"
 )
 
-// Three lives of one disk: the current one, one after a rollback, and an earlier one.
+// These are three lives of one disk: the current one, one after a rollback, and an earlier one. A life counts the
+// acceptor's starts, and the records in its journal at that start (Began) and now (Position). The rolled-back disk
+// started with 6 records, although it had 9 before. The message paxos.Remembered passes on the latest life that another
+// node has seen.
 var (
 	currentLife    = paxos.Life{Starts: 3, Run: 7, Began: 5, Position: 9}
 	rolledBackLife = paxos.Life{Starts: 4, Run: 8, Began: 6, Position: 30}
@@ -29,17 +32,18 @@ func (f *fixture) rejectedClones() (list []paxos.NodeID) {
 func (f *fixture) wantRejectedClones(want ...paxos.NodeID) {
 	f.t.Helper()
 	if got := f.rejectedClones(); !slices.Equal(got, want) {
-		f.t.Errorf("refused as clones are %v, want %v", got, want)
+		f.t.Errorf("rejected clones = %v, want %v", got, want)
 	}
 }
 
 func TestPromiseOfACloneDoesNotCount(t *testing.T) {
-	for name, life := range map[string]paxos.Life{"an image": rolledBackLife, "a process that has ended": earlierLife} {
+	for name, life := range map[string]paxos.Life{"a rolled-back disk": rolledBackLife,
+		"an earlier start": earlierLife} {
 		f := newFixture(t)
 		s := f.surveyReply("a2", 0)
 		s.Life = currentLife
 		f.tick(1)
-		f.answerSurvey(0) // the cluster is known from now on
+		f.answerSurvey(0) // the proposer knows the cluster from now on
 		f.deliver("a2", paxos.Accepted{Store: 12, Life: currentLife})
 		f.campaign()
 		f.replyPromise("a1", paxos.Promise{})
@@ -67,12 +71,12 @@ func TestVoteOfACloneDoesNotCount(t *testing.T) {
 	if f.p.Status().Chosen > 1 {
 		t.Fatalf("one vote made a quorum: %+v", f.p.Status())
 	}
-	if two := f.acceptorStatus("a2"); !strings.Contains(two.Cloned,
+	if a2 := f.acceptorStatus("a2"); !strings.Contains(a2.Cloned,
 		"it had 9 records before, and 6 when start 4 began") {
-		t.Errorf("the status lacks the evidence of the clone: %+v", two)
+		t.Errorf("the status lacks the evidence of the clone: %+v", a2)
 	}
-	if one := f.acceptorStatus("a1"); one.Cloned != "" {
-		t.Errorf("a1 is reported as a clone: %+v", one)
+	if a1 := f.acceptorStatus("a1"); a1.Cloned != "" {
+		t.Errorf("a1 is reported as a clone: %+v", a1)
 	}
 	f.replyAccepted("a3", 1)
 	if f.p.Status().Chosen != 2 {
@@ -121,7 +125,7 @@ func TestSurveyAnswerOfACloneDoesNotCount(t *testing.T) {
 	f.deliver("a2", mute)
 	f.wantRejectedClones()
 	if f.deliver("a2", paxos.Accepted{Store: 12, Life: currentLife}); f.acceptorStatus("a2").Cloned != "" {
-		t.Errorf("%+v", f.acceptorStatus("a2"))
+		t.Errorf("a mute acceptor counts as a clone: %+v", f.acceptorStatus("a2"))
 	}
 }
 
@@ -135,7 +139,7 @@ func TestProposerRefusesADiskThatAnotherMachineRemembersAsNewer(t *testing.T) {
 	f.wantRejectedClones("a2")
 }
 
-func TestRememberedWithdrawsThePromiseOfAnOldVolume(t *testing.T) {
+func TestRememberedLifeWithdrawsThePromiseOfARolledBackDisk(t *testing.T) {
 	f := newFixture(t)
 	f.campaign()
 	f.replyPromise("a2", paxos.Promise{Life: rolledBackLife})
@@ -146,7 +150,7 @@ func TestRememberedWithdrawsThePromiseOfAnOldVolume(t *testing.T) {
 }
 
 // The promise of an old volume may lack a chosen value.
-func TestRememberedEndsALeadershipThatMayDependOnAnOldVolume(t *testing.T) {
+func TestRememberedLifeEndsALeadershipBasedOnARolledBackDisk(t *testing.T) {
 	for _, life := range []paxos.Life{rolledBackLife, earlierLife, currentLife} {
 		f := newFixture(t)
 		f.campaign()
@@ -159,7 +163,7 @@ func TestRememberedEndsALeadershipThatMayDependOnAnOldVolume(t *testing.T) {
 	}
 }
 
-func TestRepeatedRememberedDoesNotEndALeadership(t *testing.T) {
+func TestRepeatedReportOfACloneDoesNotEndALeadership(t *testing.T) {
 	f := newFixture(t)
 	clone := paxos.Remembered{Disk: paxos.StoreOf{Acceptor: "a2", Store: 12}, Life: currentLife,
 		Why: "records are missing"}

@@ -7,8 +7,8 @@ import (
 	"paxos/proposer"
 )
 
-// closedPortWait returns how many ticks pass before the proposer campaigns, or -1 if it never does. The acceptors in
-// portClosedAt find the leader's port closed; the others still hear the leader.
+// closedPortWait returns how many ticks pass before the proposer campaigns, or -1 if it never does. The election
+// timeout is 80 ticks. The acceptors in portClosedAt find the leader's port closed; the others still hear the leader.
 func closedPortWait(t *testing.T, seed uint64, lostElections int, portClosedAt ...paxos.NodeID) int {
 	t.Helper()
 	cfg := configOf("p1", 7)
@@ -90,6 +90,6 @@ func TestWaitStaysRandomWithAShortTimeout(t *testing.T) {
 		waits[n] = true
 	}
 	if len(waits) < 2 {
-		t.Errorf("all wait %v ticks", waits)
+		t.Errorf("all seeds wait the same time: %v", waits)
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"paxos/proposer"
 )
 
-// newLeaderWithFullDisks returns a leader to which the given acceptors have reported full disks. Commands with even
-// sequences free space.
+// newLeaderWithFullDisks returns a leader to which the given acceptors have reported full disks, in their replies to a
+// heartbeat (Heard). Commands with even sequence numbers free space.
 func newLeaderWithFullDisks(t *testing.T, ids ...paxos.NodeID) (*fixture, paxos.Ballot) {
 	cfg := configOf("p1", 7)
 	cfg.AddsNoData = func(c paxos.Command) bool { return c.Sequence%2 == 0 }
@@ -47,12 +47,12 @@ func TestFullDisksAdmitOnlyCommandsThatFreeRoom(t *testing.T) {
 		if diff := cmp.Diff(c.refused, refused); diff != "" {
 			t.Errorf("%s: %s", name, diff)
 		}
-		taken := 0
+		admitted := 0
 		for _, p := range f.proposals("a1") {
-			taken += len(p.Value.Commands)
+			admitted += len(p.Value.Commands)
 		}
-		if taken+len(refused) != 4 {
-			t.Errorf("%s: %d taken, %d refused, of 4", name, taken, len(refused))
+		if admitted+len(refused) != 4 {
+			t.Errorf("%s: %d admitted and %d refused, want 4 in all", name, admitted, len(refused))
 		}
 	}
 }
@@ -97,7 +97,7 @@ func TestFullDiskGetsProposalsOnlyWhenTheQuorumNeedsIt(t *testing.T) {
 	f.propose(1, 1)
 	f.flush()
 	if st := f.p.Status(); len(f.proposals("a3")) > 0 || st.Tolerated() != 0 {
-		t.Errorf("a3 got %v, and %d more may fail", f.proposals("a3"), st.Tolerated())
+		t.Errorf("a3 got %v and Tolerated = %d, want nothing and 0", f.proposals("a3"), st.Tolerated())
 	}
 	f, _ = newLeaderWithFullDisks(t, "a2", "a3")
 	f.propose(1, 2)

@@ -8,7 +8,7 @@ import (
 
 // These handlers watch for a missing leader, and begin a campaign when the type election (election.go) decides so.
 
-// survey asks the acceptors when they last heard a leader.
+// survey asks the acceptors when they last received a message from a leader.
 func (p *Proposer) survey() {
 	m := p.election.nextSurvey()
 	if p.adoption.Done() {
@@ -27,12 +27,12 @@ func (p *Proposer) handleSurveyed(e *paxos.Envelope, m paxos.Surveyed) {
 	if !p.isAcceptor(e.From) || !p.election.isCurrent(&m) {
 		return
 	}
-	p.display.noteSurvey(e.From, &m, p.tick)
+	p.stats.noteSurvey(e.From, &m, p.tick)
 	if m.Standing != paxos.Member {
 		return
 	}
 	disk := paxos.StoreOf{Acceptor: e.From, Store: m.Store}
-	if p.noteHistory(disk, m.History); !p.counts(disk, m.Life) {
+	if p.noteHistory(disk, m.History); !p.messageCounts(disk, m.Life) {
 		return
 	}
 	p.election.recordSurvey(disk, &m, p.tick)
@@ -47,7 +47,8 @@ func (p *Proposer) handleSurveyed(e *paxos.Envelope, m paxos.Surveyed) {
 	}
 }
 
-// isAcceptor reports whether a node is a listed acceptor, or a seed until a cluster is adopted.
+// isAcceptor reports whether a node is an acceptor of the cluster. Until the cluster is known, it goes by the node's
+// settings.
 func (p *Proposer) isAcceptor(id paxos.NodeID) bool {
 	if !p.adoption.Done() {
 		return slices.Contains(p.cfg.Seeds.Acceptors, id)
@@ -81,7 +82,7 @@ func (p *Proposer) tickFollowing() {
 // handleHandover campaigns at once, at the request of a stopping leader. Phase 1 runs as usual.
 func (p *Proposer) handleHandover(m paxos.Handover) {
 	p.emit(paxos.Event{Kind: paxos.EventHandover, Ballot: m.Ballot})
-	if p.mayCampaign() && p.election.takeHandover(m.Ballot) {
+	if p.mayCampaign() && p.election.acceptHandover(m.Ballot) {
 		p.campaign(p.activeConfig())
 	}
 }
@@ -90,7 +91,7 @@ func (p *Proposer) handleHandover(m paxos.Handover) {
 // replies yet, so it returns our last count as leader.
 func (p *Proposer) countAnswering() int {
 	switch {
-	case p.phase != Leading && p.election.isFresh(p.tick):
+	case p.phase != Leading && p.election.justBeganFollowing(p.tick):
 		return p.election.lastAnswering
 	case !p.adoption.Done():
 		return 0

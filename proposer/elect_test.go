@@ -10,6 +10,8 @@ import (
 	"paxos/proposer"
 )
 
+// An acceptor answers a survey with the ticks for which it has heard no leader. In these cases it is "silent" if that
+// is at least an election timeout, and "away" if it does not answer.
 func TestElectionNeedsAQuorumThatHearsNoLeader(t *testing.T) {
 	const e = electionTicks
 	for _, c := range []struct {
@@ -45,9 +47,9 @@ func TestOnlyRecentReportsOfSilenceFromMembersCount(t *testing.T) {
 	}{
 		{"another disk", func(_ *fixture, m *paxos.Surveyed) { m.Store = 99 }},
 		{"a disk that does not vote", func(_ *fixture, m *paxos.Surveyed) { m.Standing = paxos.Mute }},
-		{"an answer to a question of long ago",
-			func(f *fixture, m *paxos.Surveyed) { m.Question = f.question - min(f.question, 3) }},
-		{"an answer to a question of a former start", func(_ *fixture, m *paxos.Surveyed) { m.Question = 5000 }},
+		{"a reply to an old survey",
+			func(f *fixture, m *paxos.Surveyed) { m.Question = f.surveyNumber - min(f.surveyNumber, 3) }},
+		{"a reply from before a restart", func(_ *fixture, m *paxos.Surveyed) { m.Question = 5000 }},
 	} {
 		f := newFixture(t)
 		f.tickWithSurveys(10, map[paxos.NodeID]uint32{"a1": 0, "a2": 0, "a3": 0})
@@ -68,12 +70,12 @@ func TestOnlyRecentReportsOfSilenceFromMembersCount(t *testing.T) {
 func TestProposerSurveysAgainBeforeItCampaigns(t *testing.T) {
 	for _, silent := range []uint32{0, electionTicks} {
 		f := newFixture(t)
-		asked := false
-		for n := 1; n <= 100 && !asked; n++ {
-			before := f.question
+		resurveyed := false
+		for n := 1; n <= 100 && !resurveyed; n++ {
+			before := f.surveyNumber
 			f.tick(1)
-			asked = f.question-before > paxos.Number(n%surveyTicks) // a survey beyond the periodic ones
-			if !asked {
+			resurveyed = f.surveyNumber-before > paxos.Number(n%surveyTicks) // a survey beyond the periodic ones
+			if !resurveyed {
 				f.answerSurvey(electionTicks)
 			}
 			if f.p.Status().Phase != proposer.Following {
@@ -81,8 +83,9 @@ func TestProposerSurveysAgainBeforeItCampaigns(t *testing.T) {
 			}
 		}
 		f.answerSurvey(silent)
-		if campaigns := len(takeSent[paxos.Prepare](f)) > 0; !asked || campaigns != (silent > 0) {
-			t.Errorf("asked: %v; when the leader was last heard %d ticks ago, campaigned: %v", asked, silent, campaigns)
+		if campaigns := len(takeSent[paxos.Prepare](f)) > 0; !resurveyed || campaigns != (silent > 0) {
+			t.Errorf("surveyed again: %v; leader last heard %d ticks ago; campaigned: %v",
+				resurveyed, silent, campaigns)
 		}
 	}
 }
@@ -105,6 +108,8 @@ func TestNewBallotExceedsEveryKnownBallot(t *testing.T) {
 	}
 }
 
+// An acceptor's report is its promise, which may come in several pages. In the expected proposals, "1:y" is the value y
+// in slot 1, and "3:-" is a no-op.
 func TestNothingIsProposedBeforeAQuorumsReportsAreComplete(t *testing.T) {
 	f := newFixture(t)
 	f.campaign()
@@ -134,7 +139,7 @@ func TestNothingIsProposedBeforeAQuorumsReportsAreComplete(t *testing.T) {
 	f.replyPromise("a2", paxos.Promise{Next: 3, More: true, Entries: []paxos.Entry{entry(1, b0, "y")}})
 	wantNotLeading("one report and a page")
 	if next := takeSent[paxos.Prepare](f); !slices.Equal(next, []paxos.Prepare{{Ballot: f.ballot, First: 3}}) {
-		t.Errorf("the next page was asked for by %+v", next)
+		t.Errorf("sent %+v, want a Prepare for the page from slot 3", next)
 	}
 	f.replyPromise("a2", paxos.Promise{Next: 3, More: true, Entries: []paxos.Entry{entry(1, b0, "z")}})
 	wantNotLeading("the same page again")
@@ -218,10 +223,10 @@ func TestCandidateRetriesAndFinallyGivesUp(t *testing.T) {
 	f.replyPromise("a2", paxos.Promise{Ballot: b})
 	f.replyPromise("a3", paxos.Promise{Ballot: b})
 	if f.p.Status().Leading {
-		t.Error("it leads by an attempt that it gave up")
+		t.Error("late promises elected the proposer with an abandoned ballot")
 	}
 	if again := f.campaign(); !b.Less(again) {
-		t.Errorf("the next attempt is %v after %v", again, b)
+		t.Errorf("next ballot = %v, want one above %v", again, b)
 	}
 }
 
@@ -237,7 +242,7 @@ func TestACandidateThatIsPreemptedGivesUpAtOnce(t *testing.T) {
 
 func TestHandoverSkipsOnlyTheWait(t *testing.T) {
 	b := paxos.Ballot{Number: 30, Proposer: "p2", Start: 1}
-	ready := func() *fixture {
+	newFollowerOfB := func() *fixture {
 		f := newFixture(t)
 		for range 4 {
 			for _, id := range config.Acceptors {
@@ -250,16 +255,16 @@ func TestHandoverSkipsOnlyTheWait(t *testing.T) {
 		f.sent = nil
 		return f
 	}
-	f := ready()
+	f := newFollowerOfB()
 	f.deliver("p2", paxos.Handover{Ballot: b})
 	if got := takeSent[paxos.Prepare](f); len(got) != 3 || got[0].Ballot.Number != 31 || f.p.Status().Leading {
 		t.Errorf("after a handover, the proposer sent %+v", got)
 	}
 	for name, stale := range map[string]paxos.Ballot{
-		"of a leader of long ago": {Number: 29, Proposer: "p2", Start: 1}, "too far ahead": {Number: 32, Proposer: "p2",
-			Start: 1},
+		"with an old ballot":          {Number: 29, Proposer: "p2", Start: 1},
+		"with a ballot too far ahead": {Number: 32, Proposer: "p2", Start: 1},
 	} {
-		f := ready()
+		f := newFollowerOfB()
 		f.deliver("p2", paxos.Handover{Ballot: stale})
 		if len(takeSent[paxos.Prepare](f)) > 0 {
 			t.Errorf("a handover %s disturbed the leader", name)

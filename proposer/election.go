@@ -18,17 +18,17 @@ type election struct {
 	timeout, interval int // Config.ElectionTicks and Config.SurveyTicks
 	random            paxos.Dice
 
-	question  paxos.Number // numbers the latest survey
-	surveys   map[paxos.StoreOf]surveyReply
-	maxNumber paxos.Number // the highest ballot number seen
-	restarted bool         // since the last stable leader, an acceptor has started, perhaps on an old disk
+	surveyNumber      paxos.Number // numbers the latest survey
+	surveys           map[paxos.StoreOf]surveyReply
+	maxNumber         paxos.Number // the highest ballot number seen
+	acceptorRestarted bool         // an acceptor has started since the last stable leader, perhaps on an old disk
 
-	followingSince int          // the tick at which we last stopped leading
-	lastAnswering  int          // how many acceptors answered then
-	failures       int          // elections lost in a row
-	stableTicks    int          // ticks since a quorum last reported no leader
-	backoff        int          // ticks until the next campaign; -1 if none is due
-	recheck        paxos.Number // the survey sent to confirm that the leader is missing, or 0
+	followingSince   int          // the tick at which we last stopped leading
+	lastAnswering    int          // how many acceptors answered then
+	lostElections    int          // elections lost in a row
+	stableTicks      int          // ticks since a quorum last reported no leader
+	backoff          int          // ticks until the next campaign; -1 if none is due
+	confirmingSurvey paxos.Number // the survey sent to confirm that the leader is missing, or 0
 }
 
 type surveyReply struct {
@@ -46,19 +46,19 @@ func (e *election) isSurveyDue(now int) bool {
 }
 
 func (e *election) nextSurvey() paxos.Survey {
-	e.question++
-	return paxos.Survey{Question: e.question}
+	e.surveyNumber++
+	return paxos.Survey{Question: e.surveyNumber}
 }
 
 // isCurrent reports whether m answers one of the latest surveys, and not one from long ago or before a restart.
 func (e *election) isCurrent(m *paxos.Surveyed) bool {
-	return m.Question+2 >= e.question && m.Question <= e.question
+	return m.Question+2 >= e.surveyNumber && m.Question <= e.surveyNumber
 }
 
 // recordSurvey records the reply of a disk that may vote.
 func (e *election) recordSurvey(disk paxos.StoreOf, m *paxos.Surveyed, now int) {
 	e.noteBallot(m.Promise)
-	e.restarted = e.restarted || m.Led.IsZero() && m.History != nil
+	e.acceptorRestarted = e.acceptorRestarted || m.Led.IsZero() && m.History != nil
 	e.surveys[disk] = surveyReply{*m, now}
 }
 
@@ -72,8 +72,10 @@ func (e *election) recentSurvey(disk paxos.StoreOf, now int) (surveyReply, bool)
 	return s, ok && now-s.tick <= recentSurveys*e.interval
 }
 
-// isFresh reports whether we began to follow so recently that survey replies may still be missing.
-func (e *election) isFresh(now int) bool { return now-e.followingSince <= recentSurveys*e.interval }
+// justBeganFollowing reports whether we began to follow so recently that survey replies may still be missing.
+func (e *election) justBeganFollowing(now int) bool {
+	return now-e.followingSince <= recentSurveys*e.interval
+}
 
 // liveBallot returns the highest ballot whose leader an acceptor has heard lately, or zero.
 func (e *election) liveBallot(now int) (best paxos.Ballot) {
@@ -85,10 +87,10 @@ func (e *election) liveBallot(now int) (best paxos.Ballot) {
 	return best
 }
 
-// isLeaderMissing reports whether a quorum of c has heard no leader for an election timeout. It counts only replies
-// with Question >= since. Only what the acceptors hear matters, so a proposer that merely cannot reach the leader does
-// not depose the leader. A disk that has promised a ballot of a later configuration does not count, because it would
-// refuse our ballot.
+// isLeaderMissing reports whether a quorum of c has heard no leader for an election timeout. It counts only replies to
+// the survey with the number since, or to later ones. Only what the acceptors hear matters, so a proposer that merely
+// cannot reach the leader does not depose the leader. A disk that has promised a ballot of a later configuration does
+// not count, because it would refuse our ballot. c.Lead is the larger of the quorums of phases 1 and 2.
 func (e *election) isLeaderMissing(c *paxos.Configuration, since paxos.Number, now int) bool {
 	return c.Count(func(disk paxos.StoreOf) bool {
 		s, ok := e.recentSurvey(disk, now)
@@ -100,7 +102,7 @@ func (e *election) isLeaderMissing(c *paxos.Configuration, since paxos.Number, n
 func (e *election) tickWithLeader() {
 	e.cancel()
 	if e.stableTicks++; e.stableTicks >= stableTimeouts*e.timeout {
-		e.failures, e.restarted = 0, false // any duel is long over
+		e.lostElections, e.acceptorRestarted = 0, false // any duel is long over
 	}
 }
 
@@ -120,7 +122,7 @@ func (e *election) drawBackoff(c *paxos.Configuration, now int) (ticks int, isNe
 	}) >= c.Lead() {
 		base = max(2, e.timeout/8)
 	}
-	e.backoff = e.random.Below(base << min(e.failures, maxDoublings))
+	e.backoff = e.random.Below(base << min(e.lostElections, maxDoublings))
 	return e.backoff, true
 }
 
@@ -130,24 +132,24 @@ func (e *election) tickBackoff() bool {
 		e.backoff--
 		return false
 	}
-	if e.recheck != 0 {
+	if e.confirmingSurvey != 0 {
 		return false
 	}
-	e.recheck = e.question + 1
+	e.confirmingSurvey = e.surveyNumber + 1
 	return true
 }
 
 // isConfirmed reports whether the leader is still missing after the backoff. Another proposer may have won meanwhile.
 func (e *election) isConfirmed(c *paxos.Configuration, now int) bool {
-	return e.recheck != 0 && e.isLeaderMissing(c, e.recheck, now)
+	return e.confirmingSurvey != 0 && e.isLeaderMissing(c, e.confirmingSurvey, now)
 }
 
 // cancel ends the wait before a campaign.
-func (e *election) cancel() { e.backoff, e.recheck = -1, 0 }
+func (e *election) cancel() { e.backoff, e.confirmingSurvey = -1, 0 }
 
-// takeHandover reports whether to campaign for the stopping leader of ballot b. If we have seen a higher ballot, the
+// acceptHandover reports whether to campaign for the stopping leader of ballot b. If we have seen a higher ballot, the
 // request is stale, and a campaign would only disturb the new leader.
-func (e *election) takeHandover(b paxos.Ballot) bool {
+func (e *election) acceptHandover(b paxos.Ballot) bool {
 	if b.Number < e.maxNumber || b.Number-e.maxNumber >= 2 {
 		return false
 	}
@@ -171,14 +173,14 @@ func (e *election) begin(last paxos.Number, now int) paxos.Number {
 
 // win ends a campaign that succeeded, and reports whether an acceptor had restarted before it.
 func (e *election) win() (afterRestart bool) {
-	afterRestart, e.failures, e.restarted = e.restarted, 0, false
+	afterRestart, e.lostElections, e.acceptorRestarted = e.acceptorRestarted, 0, false
 	return afterRestart
 }
 
 // lose ends a campaign that failed.
 func (e *election) lose() {
 	e.cancel()
-	e.failures++
+	e.lostElections++
 }
 
 // resumeFollowing resets the election after we have stopped leading. answering is how many acceptors answered at that

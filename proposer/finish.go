@@ -13,8 +13,9 @@ const (
 	maxFinishBytes = maxInflightBytes
 )
 
-// finisher queues the learners' requests to finish chosen slots. If requests were not served in order, a learner that
-// asks forever could starve another that asks at the same interval (sim, seed 47167).
+// finisher queues the learners' requests to finish chosen slots: to propose their values again, so that a learner which
+// has missed the votes gets new ones. If requests were not served in order, a learner that asks forever could starve
+// another that asks at the same interval (sim, seed 47167).
 type finisher struct {
 	requests []finishRequest // oldest first
 	nextTick int             // the earliest at which to serve another request
@@ -63,7 +64,7 @@ func (p *Proposer) handleFinish(from paxos.NodeID, m paxos.Finish) {
 	if p.phase != Leading {
 		return
 	}
-	for p.proposals.Next < m.Next && p.hasWindow() {
+	for p.proposals.Next < m.Next && p.hasRoomInWindow() {
 		p.proposals.Append(p.newValue(nil))
 	}
 	if m.First < 1 || m.First >= min(m.Next, p.proposals.Chosen) {
@@ -78,7 +79,7 @@ func (p *Proposer) serveFinish() {
 	if p.phase1 != nil || p.proposals.HasUnsent() {
 		return
 	}
-	// Lower slots predate the listed disks, and only learners' snapshots have them.
+	// Lower slots predate the current acceptors' disks, and only learners' snapshots have them.
 	available := paxos.Finish{First: p.adoption.Configuration.Lowest(), Next: p.proposals.Chosen}
 	if m, ok := p.lead.finisher.take(available, p.tick, p.cfg.ElectionTicks/2); ok {
 		p.emit(paxos.Event{Kind: paxos.EventFinish, Ballot: p.ballot, Slot: m.First})
@@ -88,11 +89,11 @@ func (p *Proposer) serveFinish() {
 
 // tickFinish runs the timers of the phase 1 that serves a Finish.
 func (p *Proposer) tickFinish() {
-	if c := p.phase1; c != nil {
+	if prep := p.phase1; prep != nil {
 		switch p.awaitPages(); {
-		case p.tick-c.lastProgress >= p.cfg.ElectionTicks:
+		case p.tick-prep.lastProgress >= p.cfg.ElectionTicks:
 			p.phase1 = nil // dead disks must not block other requests; the learner will ask again
-		case p.tick-c.lastSent >= p.cfg.ResendTicks:
+		case p.tick-prep.lastSent >= p.cfg.ResendTicks:
 			p.sendPrepares()
 		}
 	}
@@ -113,33 +114,34 @@ func (p *Proposer) repeatChosen() {
 	p.proposals.Repeat(chosen)
 }
 
-// addBelowLimit adds the part of a page of promises that a Finish needs. It lowers the limit if the values so far reach
-// maxFinishBytes. A disk's report that has reached the limit needs no further pages, so an empty page is added to
-// complete it.
-func (c *preparation) addBelowLimit(disk paxos.StoreOf, m paxos.Promise) {
-	if m.Floor > c.first {
-		c.limit = c.first // the learner needs a snapshot first, so later slots are useless to it
+// addBelowLimit adds the part of a page of promises that a Finish needs: the slots below prep.limit. It lowers the
+// limit if the values so far reach maxFinishBytes. A disk's report that has reached the limit needs no further pages,
+// so an empty page is added to complete it.
+func (prep *preparation) addBelowLimit(disk paxos.StoreOf, m paxos.Promise) {
+	if m.Floor > prep.first {
+		prep.limit = prep.first // the learner needs a snapshot first, so later slots are useless to it
 	}
-	m.Entries = slices.DeleteFunc(slices.Clone(m.Entries), func(e paxos.Entry) bool { return e.Slot >= c.limit })
-	c.promises.Add(disk, m)
+	m.Entries = slices.DeleteFunc(slices.Clone(m.Entries), func(e paxos.Entry) bool { return e.Slot >= prep.limit })
+	prep.promises.Add(disk, m)
 	size := 0
-	for slot := c.first; slot < min(m.Next, c.limit); slot++ {
-		size += c.promises.highest[slot].Value.Size()
+	for slot := prep.first; slot < min(m.Next, prep.limit); slot++ {
+		size += prep.promises.highest[slot].Value.Size()
 	}
 	if size >= maxFinishBytes {
-		c.limit = min(c.limit, m.Next)
+		prep.limit = min(prep.limit, m.Next)
 	}
-	if m.Next >= c.limit {
-		c.promises.Add(disk, paxos.Promise{Ballot: m.Ballot})
+	if m.Next >= prep.limit {
+		prep.promises.Add(disk, paxos.Promise{Ballot: m.Ballot})
 	}
 }
 
 // awaitsValue reports whether a phase 1 for a Finish should wait for more than a quorum, because a slot that was chosen
-// before firstLed has no value yet. Only old copies of disks cause that, and a newer disk may still have the value.
-func (c *preparation) awaitsValue(firstLed paxos.Slot) bool {
-	for slot := max(c.first, c.floor); slot < min(c.limit, firstLed); slot++ {
-		if _, ok := c.promises.highest[slot]; !ok {
-			return len(c.promises.promised) < len(c.disks)
+// before our election (below firstLed) has no value yet. Only old copies of disks cause that, and a newer disk may
+// still have the value.
+func (prep *preparation) awaitsValue(firstLed paxos.Slot) bool {
+	for slot := max(prep.first, prep.floor); slot < min(prep.limit, firstLed); slot++ {
+		if _, ok := prep.promises.highest[slot]; !ok {
+			return len(prep.promises.promised) < len(prep.disks)
 		}
 	}
 	return false
@@ -155,9 +157,10 @@ func (c *preparation) awaitsValue(firstLed paxos.Slot) bool {
 // This phase 1 ignores late promises that answer the Prepare of the election
 // (internal/sim/testdata/late-page-of-an-election.json). Without Finish, the learner of
 // chosen-where-no-learner-hears.json would wait for ever.
-func (c *preparation) chosenValues(own paxos.Ballot, firstLed paxos.Slot) (chosen []paxos.Proposal, lost paxos.Slot) {
-	for slot := max(c.first, c.floor); slot < c.limit; slot++ {
-		e, ok := c.promises.highest[slot]
+func (prep *preparation) chosenValues(own paxos.Ballot,
+	firstLed paxos.Slot) (chosen []paxos.Proposal, lost paxos.Slot) {
+	for slot := max(prep.first, prep.floor); slot < prep.limit; slot++ {
+		e, ok := prep.promises.highest[slot]
 		if slot >= firstLed && (!ok || e.Ballot != own) {
 			// The Promise was sent before we proposed this slot. The learner will ask again.
 			continue

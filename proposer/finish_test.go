@@ -11,6 +11,10 @@ import (
 	"paxos/proposer"
 )
 
+// A learner that cannot tell what was chosen sends the leader a Finish for those slots. The leader then repeats both
+// phases for the chosen slots, and fills unused ones with no-ops. In the expected proposals, "2:b" is the value b in
+// slot 2, and "4:-" is a no-op. f.propose(attempt, n) proposes a command with the body "body n".
+
 // newLeaderAtSlot4 returns a leader whose chosen watermark was 4 when it was elected.
 func newLeaderAtSlot4(t *testing.T) *fixture {
 	f := newFixture(t)
@@ -48,11 +52,11 @@ func TestFinishProposesAgainSlotsChosenBeforeTheElection(t *testing.T) {
 	f.replyAccepted("a1", 2, 3, 4)
 	f.replyAccepted("a2", 2, 3, 4)
 	if c := f.p.Status().Chosen; c != 5 {
-		t.Errorf("the watermark is %d", c)
+		t.Errorf("watermark = %d, want 5", c)
 	}
 	takeSent[paxos.Prepare](f)
-	for _, never := range []paxos.Slot{5, 6, 0} {
-		f.deliver("l1", paxos.Finish{First: never, Next: 7})
+	for _, notChosen := range []paxos.Slot{5, 6, 0} {
+		f.deliver("l1", paxos.Finish{First: notChosen, Next: 7})
 	}
 	if got := takeSent[paxos.Prepare](f); len(got) > 0 {
 		t.Errorf("the leader ran phase 1 for slots that are not chosen: %+v", got)
@@ -70,7 +74,7 @@ func TestFinishProposesAgainWhatTheLeaderSawChosen(t *testing.T) {
 	f.sent = nil
 	f.deliver("l1", paxos.Finish{First: 4, Next: 5})
 	if got := takeSent[paxos.Prepare](f); len(got) != 3 || got[2].First != 4 {
-		t.Fatalf("asks %+v", got)
+		t.Fatalf("sent %+v, want three Prepares from slot 4", got)
 	}
 	own := paxos.Entry{Slot: 4, Ballot: f.ballot,
 		Value: paxos.Value{Time: 1, Commands: []paxos.Command{{Body: []byte("own")}}}}
@@ -91,11 +95,11 @@ func TestFinishServesEveryLearnerInTurn(t *testing.T) {
 	f.deliver("l2", paxos.Finish{First: 2, Next: 4})
 	f.deliver("l1", paxos.Finish{First: 3, Next: 4})
 	high := paxos.Ballot{Number: 0, Proposer: "p9"}
-	var asked []paxos.Slot
+	var preparedFrom []paxos.Slot
 	for range 100 {
 		for _, m := range takeSent[paxos.Prepare](f) {
-			if n := len(asked); n == 0 || asked[n-1] != m.First {
-				asked = append(asked, m.First)
+			if n := len(preparedFrom); n == 0 || preparedFrom[n-1] != m.First {
+				preparedFrom = append(preparedFrom, m.First)
 			}
 			for _, a := range []paxos.NodeID{"a1", "a2"} {
 				f.replyPromise(a, paxos.Promise{First: m.First, Next: 4,
@@ -104,7 +108,7 @@ func TestFinishServesEveryLearnerInTurn(t *testing.T) {
 		}
 		f.tickWithHeartbeats(1)
 	}
-	if diff := cmp.Diff([]paxos.Slot{3, 2, 3}, asked); diff != "" {
+	if diff := cmp.Diff([]paxos.Slot{3, 2, 3}, preparedFrom); diff != "" {
 		t.Error(diff)
 	}
 }
@@ -152,7 +156,7 @@ func TestChosenSlotThatNoAcceptorHoldsIsABrokenInvariant(t *testing.T) {
 	}
 	f.replyPromise("a1", paxos.Promise{First: 2, Next: 2})
 	if f.broken == nil || len(f.proposals("a1")) > 0 {
-		t.Errorf("slot 3 was filled, or forgotten: %v", f.broken)
+		t.Errorf("broken invariant = %v, want one for the lost slot 3, and no proposal", f.broken)
 	}
 }
 
@@ -181,7 +185,7 @@ func TestNonLeaderFinishesNothing(t *testing.T) {
 	f.sent = nil
 	f.deliver("l1", paxos.Finish{First: 1, Next: 4})
 	if len(f.sent) > 0 {
-		t.Errorf("%+v", f.sent)
+		t.Errorf("sent %+v, want nothing", f.sent)
 	}
 }
 
@@ -244,7 +248,7 @@ func TestAStoppingLeaderDrainsAndThenAsksItsSuccessor(t *testing.T) {
 		t.Errorf("%+v: %s", f.p.Status(), diff)
 	}
 	if refused := takeSent[paxos.Refused](f); len(refused) > 0 {
-		t.Errorf("drained, it refuses %+v", refused)
+		t.Errorf("the drained leader refused %+v", refused)
 	}
 	f.sent = nil
 	f.tickWithSurveys(100, allSilent)
@@ -264,14 +268,14 @@ func TestStoppingLeaderRespectsItsTimeLimit(t *testing.T) {
 	f.sent = nil
 	f.tickWithHeartbeats(3)
 	if !f.p.Stopped() || len(takeSent[paxos.Handover](f)) > 0 {
-		t.Fatalf("%+v", f.p.Status())
+		t.Fatalf("status = %+v, want stopped without a handover", f.p.Status())
 	}
 	uncertain := map[bool]int{}
 	for _, m := range takeSent[paxos.Refused](f) {
 		uncertain[m.Uncertain] += len(m.Commands)
 	}
 	if uncertain[true] != window || uncertain[false] != 1 {
-		t.Errorf("refused: %v", uncertain)
+		t.Errorf("refused commands by Uncertain = %v, want %d uncertain and 1 certain", uncertain, window)
 	}
 }
 
@@ -280,7 +284,7 @@ func TestNonLeaderStopsAtOnce(t *testing.T) {
 	f.collect(f.p.Stop("p2", 5))
 	f.tickWithSurveys(100, allSilent)
 	if !f.p.Stopped() || len(takeSent[paxos.Handover](f)) > 0 || len(takeSent[paxos.Prepare](f)) > 0 {
-		t.Errorf("%+v", f.p.Status())
+		t.Errorf("status = %+v, want stopped without a handover or campaign", f.p.Status())
 	}
 }
 
@@ -294,7 +298,7 @@ func TestLeaderSendsHeartbeatsWhileItLeads(t *testing.T) {
 	}
 	for _, m := range beats {
 		if m.Ballot != f.ballot || m.Chosen != 1 {
-			t.Errorf("%+v", m)
+			t.Errorf("heartbeat = %+v, want the leader's ballot and watermark 1", m)
 		}
 	}
 }
@@ -310,16 +314,16 @@ func TestFinishHoldsFewLargeValues(t *testing.T) {
 	f.sent = nil
 	old, large := paxos.Ballot{Proposer: "p9"}, strings.Repeat("v", 3<<20)
 	f.deliver("l1", paxos.Finish{First: 1, Next: 200})
-	asked := 0
+	pages := 0
 	for slot := paxos.Slot(1); len(takeSent[paxos.Prepare](f)) > 0 && slot < 200; slot++ {
 		page := paxos.Promise{First: slot, Next: slot + 1, More: true, Entries: []paxos.Entry{entry(slot, old, large)}}
 		f.replyPromise("a1", page)
 		f.replyPromise("a2", page)
-		asked++
+		pages++
 	}
 	f.flush()
-	if got := f.proposals("a1"); asked != 3 || len(got) != 3 || got[0].Slot != 1 {
-		t.Errorf("it asked for %d values of 3 MiB and proposed %d, want 3 of each", asked, len(got))
+	if got := f.proposals("a1"); pages != 3 || len(got) != 3 || got[0].Slot != 1 {
+		t.Errorf("it asked for %d values of 3 MiB and proposed %d, want 3 of each", pages, len(got))
 	}
 }
 

@@ -35,13 +35,13 @@ func configOf(id paxos.NodeID, start paxos.StartID) proposer.Config {
 
 // fixture drives one proposer with messages that the test writes.
 type fixture struct {
-	t        testing.TB
-	p        *proposer.Proposer
-	sent     []paxos.Envelope
-	question paxos.Number
-	ballot   paxos.Ballot // of its last Prepare
-	events   []paxos.Event
-	broken   error
+	t            testing.TB
+	p            *proposer.Proposer
+	sent         []paxos.Envelope
+	surveyNumber paxos.Number
+	ballot       paxos.Ballot // of its last Prepare
+	events       []paxos.Event
+	broken       error
 }
 
 func newFixture(t testing.TB) *fixture { return &fixture{t: t, p: proposer.New(configOf("p1", 7))} }
@@ -58,7 +58,7 @@ func (f *fixture) collect(out paxos.Effects) {
 	for _, e := range out.Send {
 		switch m := e.Message.(type) {
 		case paxos.Survey:
-			f.question = m.Question
+			f.surveyNumber = m.Question
 		case paxos.Prepare:
 			f.ballot = m.Ballot
 		}
@@ -104,7 +104,7 @@ func takeSent[M paxos.Message](f *fixture) (list []M) {
 }
 
 func (f *fixture) surveyReply(id paxos.NodeID, silent uint32) paxos.Surveyed {
-	return paxos.Surveyed{Question: f.question, Standing: paxos.Member, Store: paxos.StoreIn(stores, id),
+	return paxos.Surveyed{Question: f.surveyNumber, Standing: paxos.Member, Store: paxos.StoreIn(stores, id),
 		Stores: stores, Silent: silent, Chosen: 1, Floor: 1}
 }
 
@@ -192,6 +192,7 @@ func command(sequence int) paxos.Command {
 		Body: []byte(fmt.Sprint("body ", sequence))}
 }
 
+// propose delivers a Propose with this attempt number from c1, with a command for each sequence number.
 func (f *fixture) propose(attempt paxos.Number, sequences ...int) {
 	f.proposeFor("c1", attempt, sequences...)
 }

@@ -54,15 +54,15 @@ func (f *flowControl) newRequests(voters *paxos.Configuration, isSkipped func(pa
 
 func (f *flowControl) noteRefusal(id paxos.NodeID, now int) { f.refused[id] = now }
 
-// expects reports whether an acceptor's answer is still to come.
-func (f *flowControl) expects(r paxos.Request, now int) bool {
+// awaitsAnswer reports whether an acceptor's answer is still under way, so that the request need not be resent.
+func (f *flowControl) awaitsAnswer(r paxos.Request, now int) bool {
 	at, refused := f.refused[r.To]
 	return (!refused || at < r.Tick) && f.links.Expects(r, now)
 }
 
 // isArriving reports whether an expected answer seems to be delayed on a congested link.
 func (f *flowControl) isArriving(r paxos.Request, now int) bool {
-	return f.expects(r, now) && f.links.To(r.To).IsBusy()
+	return f.awaitsAnswer(r, now) && f.links.To(r.To).IsBusy()
 }
 
 // isSlowButReachable reports whether our messages reach an acceptor that has not answered since the given tick.

@@ -8,8 +8,10 @@ import (
 	"paxos/proposer"
 )
 
-// newThinFixture returns a proposer whose links are all busy. The test may change them.
-func newThinFixture(t *testing.T) (*fixture, map[paxos.NodeID]*paxos.Link) {
+// newCongestedFixture returns a proposer whose links are all congested but still deliver. The test may change them:
+// raising Losses reports a lost message, Calm is the time since the last delivery, and Room is how many more bytes the
+// link can take.
+func newCongestedFixture(t *testing.T) (*fixture, map[paxos.NodeID]*paxos.Link) {
 	cfg, links := configOf("p1", 7), map[paxos.NodeID]*paxos.Link{}
 	for _, id := range config.Acceptors {
 		links[id] = &paxos.Link{Losses: 1, Patience: resendTicks, Room: 1}
@@ -26,7 +28,7 @@ func TestLeaderResendsOnlyWhatMayBeLost(t *testing.T) {
 			f.deliver("a2", paxos.Nack{Ballot: f.ballot, Reason: paxos.UnknownConfiguration})
 		},
 	} {
-		f, links := newThinFixture(t)
+		f, links := newCongestedFixture(t)
 		f.elect()
 		f.propose(1, 1)
 		if f.tickWithHeartbeats(10 * resendTicks); len(takeSent[paxos.Accept](f)) != 3 {
@@ -40,7 +42,7 @@ func TestLeaderResendsOnlyWhatMayBeLost(t *testing.T) {
 }
 
 func TestCommandsWaitForTheLinksOfAQuorumAndSmallOnesGoFirst(t *testing.T) {
-	f, links := newThinFixture(t)
+	f, links := newCongestedFixture(t)
 	f.elect()
 	links["a2"].Room, links["a3"].Room = 0, -1
 	large := []paxos.Command{command(1), command(2)}
@@ -57,7 +59,7 @@ func TestCommandsWaitForTheLinksOfAQuorumAndSmallOnesGoFirst(t *testing.T) {
 }
 
 func TestCandidateWaitsForPagesThatArriveSlowly(t *testing.T) {
-	f, _ := newThinFixture(t)
+	f, _ := newCongestedFixture(t)
 	f.campaign()
 	f.sent = nil
 	f.tick(5 * electionTicks)

@@ -5,9 +5,10 @@ import "paxos/paxos"
 // forwarder keeps a route to the leader. A proposer that does not lead forwards the commands of client services that
 // have no shorter route (docs/design/protocol.md, Broken links).
 //
-// A refusal is still true when it reaches the client service, because there is only one copy of an attempt. Each
-// proposer handles an attempt at most once (attempts.stale), and either refuses it, queues it, or forwards it to one
-// other proposer. For the same reason an attempt cannot travel in a circle.
+// An attempt is one numbered Propose of a client service. A refusal is still true when it reaches the client service,
+// because there is only one copy of an attempt. Each proposer handles an attempt at most once (see attempts), and
+// either refuses it, queues it, or forwards it to one other proposer. For the same reason an attempt cannot travel in a
+// circle.
 type forwarder struct {
 	proposers  []paxos.NodeID // found by gossip
 	routes     paxos.Routes
@@ -32,7 +33,8 @@ func (f *forwarder) routeFor(sender paxos.NodeID) (paxos.RouteReply, bool) {
 	return next, next.From != "" && next.From != sender && next.Hops < paxos.MaxHops
 }
 
-// admitFinish reports whether to forward a Finish now. At most one passes per tick, so none travels in a circle.
+// admitFinish reports whether to forward a Finish, a learner's request to get slots chosen, now. At most one passes per
+// tick, so none travels in a circle.
 func (f *forwarder) admitFinish(now int) bool {
 	isFirst := f.lastFinish != now
 	f.lastFinish = now
@@ -49,6 +51,7 @@ func (p *Proposer) tickRoutes() {
 	}
 }
 
+// handleLocate answers a question for our route to the leader.
 func (p *Proposer) handleLocate(from paxos.NodeID) {
 	m := paxos.Route{Answering: uint32(p.countAnswering()), Needed: uint32(p.quorumNeeded())}
 	if p.lead != nil && p.stopping == nil {
@@ -72,7 +75,7 @@ func (p *Proposer) forwardPropose(from paxos.NodeID, m paxos.Propose) bool {
 		return false
 	}
 	next, ok := p.nextHop(from)
-	if ok && !p.attempts.stale(m) {
+	if ok && !p.attempts.isStaleElseRecord(m) {
 		p.attempts.forward(m.Commands[0].Session, from, next.From)
 		p.send(next.From, m)
 		p.emit(paxos.Event{Kind: paxos.EventPropose, Peer: from, Count: p.cfg.Counting.Of(m.Commands...)})

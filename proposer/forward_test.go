@@ -43,21 +43,21 @@ func (f *fixture) wantSent(want map[paxos.NodeID]paxos.Message) {
 	f.sent = nil
 }
 
-// forwardable returns a Propose that asks to be forwarded.
-func forwardable(attempt paxos.Number) paxos.Propose {
+// forwardablePropose returns a Propose that asks to be forwarded.
+func forwardablePropose(attempt paxos.Number) paxos.Propose {
 	return paxos.Propose{Attempt: attempt, Commands: []paxos.Command{command(1)}, Forward: true}
 }
 
 func TestForwardSendsAnAttemptOnceAndReturnsItsRefusal(t *testing.T) {
 	f := newForwarder(t)
-	f.deliver("c1", forwardable(1))
-	f.wantSent(map[paxos.NodeID]paxos.Message{"p2": forwardable(1)})
+	f.deliver("c1", forwardablePropose(1))
+	f.wantSent(map[paxos.NodeID]paxos.Message{"p2": forwardablePropose(1)})
 
 	// A second copy must be neither forwarded elsewhere nor refused: the first one may be chosen.
 	f.deliver("p2", paxos.Route{})
-	f.deliver("c1", forwardable(1))
+	f.deliver("c1", forwardablePropose(1))
 	f.deliver("p3", paxos.Route{Leader: "p3"})
-	f.deliver("c1", forwardable(1))
+	f.deliver("c1", forwardablePropose(1))
 	f.wantSent(map[paxos.NodeID]paxos.Message{})
 
 	refusal := paxos.Refused{Attempt: 1, Commands: []paxos.CommandName{command(1).Name()}, Reason: paxos.DiskFull}
@@ -68,12 +68,12 @@ func TestForwardSendsAnAttemptOnceAndReturnsItsRefusal(t *testing.T) {
 
 func TestForwardNeverFollowsARefusal(t *testing.T) {
 	f := newRoutingFixture(t)
-	f.deliver("c1", forwardable(1))
+	f.deliver("c1", forwardablePropose(1))
 	if refusals := takeSent[paxos.Refused](f); len(refusals) != 1 || refusals[0].Uncertain {
 		t.Fatalf("without a route: %+v", refusals)
 	}
 	f.deliver("p2", paxos.Route{Leader: "p2"})
-	f.deliver("c1", forwardable(1))
+	f.deliver("c1", forwardablePropose(1))
 	if sent := takeSent[paxos.Propose](f); len(sent) > 0 {
 		t.Fatalf("a refused attempt was forwarded: %+v", sent)
 	}
@@ -82,24 +82,24 @@ func TestForwardNeverFollowsARefusal(t *testing.T) {
 func TestForwardIsRefused(t *testing.T) {
 	for name, propose := range map[string]func(*fixture){
 		"unless it is asked for": func(f *fixture) { f.propose(1, 1) },
-		"by hand":                func(f *fixture) { f.deliver(paxos.LocalPrefix+"1", forwardable(1)) },
-		"without an attempt":     func(f *fixture) { f.deliver("c1", forwardable(0)) },
-		"back to the sender":     func(f *fixture) { f.deliver("p2", forwardable(1)) },
+		"if it is sent by hand":  func(f *fixture) { f.deliver(paxos.LocalPrefix+"1", forwardablePropose(1)) },
+		"without an attempt":     func(f *fixture) { f.deliver("c1", forwardablePropose(0)) },
+		"back to the sender":     func(f *fixture) { f.deliver("p2", forwardablePropose(1)) },
 		"if a quorum misses the leader": func(f *fixture) {
 			f.answerSurvey(electionTicks)
-			f.deliver("c1", forwardable(1))
+			f.deliver("c1", forwardablePropose(1))
 		},
 		"if the route is old": func(f *fixture) {
 			f.tickWithSurveys(4*probeTicks, map[paxos.NodeID]uint32{"a1": 0, "a2": 0})
-			f.deliver("c1", forwardable(1))
+			f.deliver("c1", forwardablePropose(1))
 		},
 		"if the route is too long": func(f *fixture) {
 			f.deliver("p2", paxos.Route{Leader: "p3", Hops: paxos.MaxHops})
-			f.deliver("c1", forwardable(1))
+			f.deliver("c1", forwardablePropose(1))
 		},
 		"if the route ends here": func(f *fixture) {
 			f.deliver("p2", paxos.Route{Leader: "p1", Hops: 1})
-			f.deliver("c1", forwardable(1))
+			f.deliver("c1", forwardablePropose(1))
 		},
 	} {
 		f := newForwarder(t)

@@ -16,11 +16,11 @@ const maxAcceptBytes = 1 << 20
 // handlePropose queues the commands of m, or refuses them and names the leader. Unless the refusal is marked
 // Uncertain, no Accept was sent for the commands, so the client may report "not applied".
 func (p *Proposer) handlePropose(from paxos.NodeID, m paxos.Propose) {
-	if p.attempts.stale(m) {
+	if p.attempts.isStaleElseRecord(m) {
 		return // admitting a late duplicate could contradict an earlier refusal
 	}
 	w := waiter{from, m.Attempt}
-	if why := p.refusePropose(from, m.Commands); why != paxos.NoReason {
+	if why := p.refusalReason(from, m.Commands); why != paxos.NoReason {
 		names := make([]paxos.CommandName, len(m.Commands))
 		for i, c := range m.Commands {
 			names[i] = c.Name()
@@ -33,15 +33,15 @@ func (p *Proposer) handlePropose(from paxos.NodeID, m paxos.Propose) {
 	p.emit(paxos.Event{Kind: paxos.EventPropose, Peer: from, Count: p.cfg.Counting.Of(m.Commands...)})
 }
 
-// refusePropose returns why to refuse all commands of a message, or paxos.NoReason.
-func (p *Proposer) refusePropose(from paxos.NodeID, commands []paxos.Command) paxos.Reason {
+// refusalReason returns why to refuse all commands of a message, or paxos.NoReason.
+func (p *Proposer) refusalReason(from paxos.NodeID, commands []paxos.Command) paxos.Reason {
 	// A proposer that has just started does not yet know how many acceptors answer.
-	isSure := !p.election.isFresh(p.tick) || p.election.followingSince > 0
+	knowsAnswering := !p.election.justBeganFollowing(p.tick) || p.election.followingSince > 0
 	switch leads := p.lead != nil; {
 	case p.stopping != nil && (leads || !p.stopping.isHold()):
 		return paxos.Stopping
 	// With a route to a leader, our own count says nothing about the quorum.
-	case !leads && isSure && p.countAnswering() < p.quorumNeeded() && !p.forwarder.hasRoute():
+	case !leads && knowsAnswering && p.countAnswering() < p.quorumNeeded() && !p.forwarder.hasRoute():
 		return paxos.NoQuorum
 	case !leads:
 		return paxos.NotLeading
@@ -110,17 +110,17 @@ func (p *Proposer) sendAccepts() {
 		if !ok {
 			break
 		}
-		f := p.lead.addInflight(proposal, waiters, requests, p.tick)
-		if f == nil {
+		inflight := p.lead.addInflight(proposal, waiters, requests, p.tick)
+		if inflight == nil {
 			continue // already in flight, with the same value and ballot
 		}
-		room -= f.size
+		room -= inflight.size
 		// An Accept holds only consecutive slots, because its event describes a range.
-		if n := len(batch); n > 0 && (size+f.size > maxAcceptBytes || proposal.Slot != batch[n-1].Slot+1) {
+		if n := len(batch); n > 0 && (size+inflight.size > maxAcceptBytes || proposal.Slot != batch[n-1].Slot+1) {
 			send()
 		}
 		batch = append(batch, proposal)
-		size += f.size
+		size += inflight.size
 	}
 	send()
 }
@@ -132,7 +132,7 @@ func (p *Proposer) nextProposal(room int) (_ paxos.Proposal, waiters []waiter, o
 	switch {
 	case p.proposals.HasUnsent():
 		ok = len(p.lead.inflight) < repeatWindow
-	case p.queue.len() > 0 && p.hasWindow():
+	case p.queue.len() > 0 && p.hasRoomInWindow():
 		var commands []paxos.Command
 		commands, waiters = p.queue.take(p.cfg.MaxBatch, min(p.cfg.MaxBatchBytes, room))
 		p.proposals.Append(p.newValue(commands))
@@ -144,13 +144,13 @@ func (p *Proposer) nextProposal(room int) (_ paxos.Proposal, waiters []waiter, o
 	return p.proposals.Take(), waiters, true
 }
 
-// hasWindow reports whether the next free slot is less than Window slots ahead of the chosen watermark (α in Paxos Made
-// Simple, section 3).
-func (p *Proposer) hasWindow() bool {
+// hasRoomInWindow reports whether the next free slot is less than Window slots ahead of the chosen watermark (α in
+// Paxos Made Simple, section 3).
+func (p *Proposer) hasRoomInWindow() bool {
 	return p.proposals.Next < p.proposals.Chosen+paxos.Slot(p.cfg.Window)
 }
 
-// newValue returns a value for the end of the log.
+// newValue returns a value for the end of the log. Its Author identifies our ballot (see paxos.History).
 func (p *Proposer) newValue(commands []paxos.Command) paxos.Value {
 	if p.lead.author == 0 && p.hasVersion(paxos.HistoryVersion) {
 		p.lead.author = p.ballot.Author()
@@ -171,17 +171,17 @@ func (p *Proposer) handleAccepted(from paxos.NodeID, m paxos.Accepted) {
 		return
 	}
 	for _, slot := range p.proposals.Add(disk, m, p.voters.IsWriteQuorum) {
-		f := p.lead.removeInflight(slot)
+		inflight := p.lead.removeInflight(slot)
 		p.emit(paxos.Event{Kind: paxos.EventChosen, Ballot: p.ballot, Slot: slot,
-			Count: p.cfg.Counting.Of(f.value.Commands...)})
-		p.flow.delays.Note(p.tick - f.firstSent)
-		for i, w := range f.waiters {
-			c := &f.value.Commands[i]
+			Count: p.cfg.Counting.Of(inflight.value.Commands...)})
+		p.flow.delays.Note(p.tick - inflight.firstSent)
+		for i, w := range inflight.waiters {
+			c := &inflight.value.Commands[i]
 			placed := paxos.Placed{Session: c.Session, Sequence: c.Sequence, Slot: slot, Position: uint32(i)}
-			p.placed[w.sender] = append(p.placed[w.sender], placed)
+			p.pendingReplies[w.sender] = append(p.pendingReplies[w.sender], placed)
 			for _, other := range p.queue.retriesOf(c.Name()) {
 				if other.sender != w.sender {
-					p.placed[other.sender] = append(p.placed[other.sender], placed)
+					p.pendingReplies[other.sender] = append(p.pendingReplies[other.sender], placed)
 				}
 			}
 			p.queue.forget(c.Name())
@@ -189,6 +189,7 @@ func (p *Proposer) handleAccepted(from paxos.NodeID, m paxos.Accepted) {
 	}
 }
 
+// handleHeard handles an acceptor's reply to a heartbeat.
 func (p *Proposer) handleHeard(e *paxos.Envelope, m paxos.Heard) {
 	if disk := (paxos.StoreOf{Acceptor: e.From, Store: m.Store}); p.recordReply(disk, m.Life, m.Ballot) {
 		p.lead.full[disk] = m.Full
@@ -199,7 +200,7 @@ func (p *Proposer) handleHeard(e *paxos.Envelope, m paxos.Heard) {
 // recordReply reports whether a reply counts for the ballot that we lead. If so, it records that the
 // disk is alive.
 func (p *Proposer) recordReply(disk paxos.StoreOf, life paxos.Life, ballot paxos.Ballot) bool {
-	if !p.counts(disk, life) || p.phase != Leading || !p.proposals.IsFor(ballot) {
+	if !p.messageCounts(disk, life) || p.phase != Leading || !p.proposals.IsFor(ballot) {
 		return false
 	}
 	p.noteAlive(disk)
@@ -210,7 +211,7 @@ func (p *Proposer) noteAlive(disk paxos.StoreOf) {
 	if p.phase == Leading {
 		p.lead.lastHeard[disk] = p.tick
 	}
-	p.display.noteContact(disk.Acceptor, p.tick)
+	p.stats.noteContact(disk.Acceptor, p.tick)
 }
 
 // isAnsweringLeader reports whether a disk counts as answering the ballot that we lead.
@@ -248,14 +249,15 @@ func (p *Proposer) handleNack(from paxos.NodeID, m paxos.Nack) {
 
 // handleBelowFloor handles the refusal of a slot that is chosen and truncated.
 func (p *Proposer) handleBelowFloor(m paxos.Nack) {
-	var f *inflightSlot
+	var inflight *inflightSlot
 	if p.lead != nil {
-		f = p.lead.inflight[m.Slot]
+		inflight = p.lead.inflight[m.Slot]
 	}
-	if chosen := p.proposals.Chosen; m.Slot >= chosen || m.Floor > chosen || f != nil && f.waiters != nil {
+	if chosen := p.proposals.Chosen; m.Slot >= chosen || m.Floor > chosen ||
+		inflight != nil && inflight.waiters != nil {
 		p.stepDown(paxos.Preempted) // our view of the log is out of date
 		p.proposals.Chosen = max(chosen, m.Floor)
-	} else if f != nil {
+	} else if inflight != nil {
 		// We proposed the slot again, for a slow learner.
 		p.lead.removeInflight(m.Slot)
 		p.proposals.Forget(m.Slot)
@@ -277,24 +279,25 @@ func (p *Proposer) tickLeading() {
 }
 
 func (p *Proposer) sendHeartbeat() {
-	p.display.heartbeats++
-	p.sendAcceptors(paxos.Heartbeat{Ballot: p.ballot, Count: p.display.heartbeats, Chosen: p.proposals.Chosen})
+	p.stats.heartbeats++
+	p.sendAcceptors(paxos.Heartbeat{Ballot: p.ballot, Count: p.stats.heartbeats, Chosen: p.proposals.Chosen})
 }
 
 // resendAccepts resends each overdue slot to the acceptors that have not voted for it, unless it is still on its way.
 func (p *Proposer) resendAccepts() {
 	for _, slot := range sortedKeys(p.lead.inflight) {
-		f := p.lead.inflight[slot]
-		if p.tick-f.lastSent < p.flow.delays.Wait(f.sends) {
+		inflight := p.lead.inflight[slot]
+		if p.tick-inflight.lastSent < p.flow.delays.Wait(inflight.sends) {
 			continue
 		}
-		f.lastSent, f.requests = p.tick, slices.Clone(f.requests)
-		f.sends++
+		inflight.lastSent, inflight.requests = p.tick, slices.Clone(inflight.requests)
+		inflight.sends++
 		for i, disk := range p.voters.Disks {
-			if !p.proposals.votes[slot][disk] && !p.skipsFullDisk(disk) && !p.flow.expects(f.requests[i], p.tick) {
-				f.requests[i] = p.cfg.Links.NewRequest(disk.Acceptor, p.tick)
+			if !p.proposals.votes[slot][disk] && !p.skipsFullDisk(disk) &&
+				!p.flow.awaitsAnswer(inflight.requests[i], p.tick) {
+				inflight.requests[i] = p.cfg.Links.NewRequest(disk.Acceptor, p.tick)
 				p.send(disk.Acceptor, paxos.Accept{Ballot: p.ballot, Chosen: p.proposals.Chosen,
-					Proposals: []paxos.Proposal{{Slot: slot, Value: f.value}}})
+					Proposals: []paxos.Proposal{{Slot: slot, Value: inflight.value}}})
 			}
 		}
 	}

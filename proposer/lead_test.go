@@ -10,6 +10,9 @@ import (
 	"paxos/proposer"
 )
 
+// In these tests, f.propose(attempt, n...) sends a Propose with commands whose bodies are "body n". In the expected
+// proposals, "5:body 5" is such a command in slot 5. The disk of the acceptor a<n> has the id 10+n.
+
 // slotsAhead returns how far the leader has run ahead of the chosen watermark.
 func slotsAhead(s proposer.Status) int { return int(s.Next - s.Chosen) }
 
@@ -21,7 +24,7 @@ func TestLeaderStaysWithinTheWindow(t *testing.T) {
 		f.flush()
 	}
 	if s := f.p.Status(); slotsAhead(s) != window || s.InFlight != window || s.Waiting != 2 {
-		t.Fatalf("%+v", s)
+		t.Fatalf("status = %+v, want a full window and 2 waiting commands", s)
 	}
 	f.sent = nil
 	// Slots 2 and 3 are chosen; the watermark stays, and so does the window.
@@ -52,8 +55,8 @@ func TestQuorumCountsDistinctDisksOfMembers(t *testing.T) {
 		from paxos.NodeID
 		m    paxos.Accepted
 	}{
-		"the first":             {"a1", paxos.Accepted{Ballot: f.ballot, Store: 11, Slots: []paxos.Slot{1, 1, 1}}},
-		"its copy":              {"a1", paxos.Accepted{Ballot: f.ballot, Store: 11, Slots: []paxos.Slot{1}}},
+		"a1's vote":             {"a1", paxos.Accepted{Ballot: f.ballot, Store: 11, Slots: []paxos.Slot{1, 1, 1}}},
+		"a1's vote again":       {"a1", paxos.Accepted{Ballot: f.ballot, Store: 11, Slots: []paxos.Slot{1}}},
 		"a1's disk, sent by a2": {"a2", paxos.Accepted{Ballot: f.ballot, Store: 11, Slots: []paxos.Slot{1}}},
 		"another disk of a2":    {"a2", paxos.Accepted{Ballot: f.ballot, Store: 99, Slots: []paxos.Slot{1}}},
 		"another ballot":        {"a2", paxos.Accepted{Ballot: other, Store: 12, Slots: []paxos.Slot{1}}},
@@ -177,7 +180,7 @@ func TestAcceptIsResentOnlyToSilentAcceptors(t *testing.T) {
 func TestAcceptIsNotResentWhileRepliesAreSlow(t *testing.T) {
 	f := newFixture(t)
 	f.elect()
-	copies := func(slot paxos.Slot) (list []int) {
+	sendTicks := func(slot paxos.Slot) (list []int) {
 		f.propose(paxos.Number(slot), int(slot))
 		f.flush()
 		for tick := range 3*resendTicks + 1 {
@@ -190,10 +193,10 @@ func TestAcceptIsNotResentWhileRepliesAreSlow(t *testing.T) {
 		f.replyAccepted("a2", slot)
 		return list
 	}
-	if got := copies(1); !slices.Equal(got, []int{0, resendTicks, 3 * resendTicks}) {
+	if got := sendTicks(1); !slices.Equal(got, []int{0, resendTicks, 3 * resendTicks}) {
 		t.Errorf("without slow replies, copies were sent at ticks %v", got)
 	}
-	if got := copies(2); !slices.Equal(got, []int{0}) {
+	if got := sendTicks(2); !slices.Equal(got, []int{0}) {
 		t.Errorf("after a slow reply, copies were sent at ticks %v", got)
 	}
 }
@@ -208,11 +211,11 @@ func TestALeaderThatHearsOfAHigherBallotStepsDownAtOnce(t *testing.T) {
 		from paxos.NodeID
 		m    paxos.Nack
 	}{
-		"of another ballot":   {"a1", paxos.Nack{Ballot: other, Reason: paxos.Preempted, Promise: higher}},
-		"by a stranger":       {"p2", paxos.Nack{Ballot: f.ballot, Reason: paxos.Preempted, Promise: higher}},
-		"by the own ballot":   {"a1", paxos.Nack{Ballot: f.ballot, Reason: paxos.Preempted, Promise: f.ballot}},
-		"by a lower ballot":   {"a1", paxos.Nack{Ballot: f.ballot, Reason: paxos.Preempted, Promise: other}},
-		"of one without vote": {"a1", paxos.Nack{Ballot: f.ballot, Reason: paxos.NotMember}},
+		"for another ballot":  {"a1", paxos.Nack{Ballot: other, Reason: paxos.Preempted, Promise: higher}},
+		"from a non-acceptor": {"p2", paxos.Nack{Ballot: f.ballot, Reason: paxos.Preempted, Promise: higher}},
+		"with our own ballot": {"a1", paxos.Nack{Ballot: f.ballot, Reason: paxos.Preempted, Promise: f.ballot}},
+		"with a lower ballot": {"a1", paxos.Nack{Ballot: f.ballot, Reason: paxos.Preempted, Promise: other}},
+		"from a non-member":   {"a1", paxos.Nack{Ballot: f.ballot, Reason: paxos.NotMember}},
 	} {
 		f.deliver(e.from, e.m)
 		if !f.p.Status().Leading {
@@ -276,7 +279,7 @@ func TestLeaderWithoutAQuorumReportsItAndRefusesCommands(t *testing.T) {
 		f.tick(1)
 	}
 	if s := f.p.Status(); s.Leading || s.Answering != 1 || s.Needed != 2 {
-		t.Fatalf("%+v", s)
+		t.Fatalf("status = %+v, want a follower with 1 of 2 needed acceptors", s)
 	}
 	if got := takeSent[paxos.Refused](f); len(got) != 1 || !got[0].Uncertain {
 		t.Errorf("want an uncertain refusal of the command in flight, got %+v", got)
@@ -317,7 +320,7 @@ func TestAnAttemptIsAnsweredOnce(t *testing.T) {
 	f.tickWithSurveys(20, map[paxos.NodeID]uint32{"a1": 0, "a2": 0, "a3": 0})
 	f.propose(1, 1)
 	if got := takeSent[paxos.Refused](f); len(got) != 1 || got[0].Uncertain {
-		t.Fatalf("%+v", got)
+		t.Fatalf("refusals = %+v, want one that is certain", got)
 	}
 	f.elect()
 	f.propose(1, 1)
@@ -328,12 +331,12 @@ func TestAnAttemptIsAnsweredOnce(t *testing.T) {
 	f.propose(2, 1)
 	f.flush()
 	if got := f.proposals("a1"); len(got) != 1 {
-		t.Fatalf("a new attempt is not taken: %v", formatProposals(got))
+		t.Fatalf("a new attempt was not proposed: %v", formatProposals(got))
 	}
 	f.deliver("a3", paxos.Nack{Ballot: f.ballot, Reason: paxos.Preempted,
 		Promise: paxos.Ballot{Number: 99, Proposer: "p2"}})
 	if got := takeSent[paxos.Refused](f); len(got) != 1 || !got[0].Uncertain {
-		t.Fatalf("%+v", got)
+		t.Fatalf("refusals = %+v, want one that is uncertain", got)
 	}
 	f.propose(2, 1)
 	f.propose(1, 1)
@@ -347,7 +350,7 @@ func TestUnnumberedAttemptsAreAllAnswered(t *testing.T) {
 	for range 3 {
 		f.propose(0, 1)
 		if got := takeSent[paxos.Refused](f); len(got) != 1 {
-			t.Errorf("%+v", got)
+			t.Errorf("refusals = %+v, want one", got)
 		}
 	}
 }

@@ -25,7 +25,7 @@ type leadership struct {
 	inflightBytes int
 
 	finisher finisher
-	moving   *move // non-nil while moving to the next configuration
+	moving   *move // non-nil while we switch to the next configuration of members
 }
 
 // inflightSlot is a slot that we have proposed and not yet seen chosen.
@@ -99,9 +99,9 @@ func (l *leadership) needsFullDisk(voters *paxos.Configuration, answers func(pax
 	return full > 0 && withRoom < int(voters.Write)
 }
 
-// gapValue returns a no-op for a gap between the values of earlier leaders. Its author differs from ours in the lowest
-// bit, because acceptors assume that the values of Ballot.Author form one unbroken era below our watermark (see
-// paxos.History).
+// gapValue returns a no-op for a gap between the values of earlier leaders. A value's Author identifies its leader (see
+// paxos.History). The no-op's author differs from ours in the lowest bit, because acceptors assume that the values with
+// our author form one unbroken run of slots below our watermark.
 func gapValue(noop paxos.Value) paxos.Value {
 	noop.Author &^= 1
 	return noop

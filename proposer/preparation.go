@@ -7,12 +7,12 @@ import "paxos/paxos"
 type preparation struct {
 	promises     *Promises
 	first, limit paxos.Slot
-	// own is the ballot's configuration. before is the previous one, or nil if it need not promise.
-	own, before  *paxos.Configuration
-	disks        []paxos.StoreOf // of both configurations
-	reports      map[paxos.StoreOf]*report
-	lastProgress int // tick
-	lastSent     int // tick
+	// config is the ballot's configuration. previousConfig is the one before, or nil if it need not promise.
+	config, previousConfig *paxos.Configuration
+	disks                  []paxos.StoreOf // of both configurations
+	reports                map[paxos.StoreOf]*report
+	lastProgress           int // tick
+	lastSent               int // tick
 
 	// These are the highest values in any page, and are valid even if that disk's report stays incomplete. Slots below
 	// a floor or a chosen watermark are chosen, even if no report shows their values.
@@ -27,55 +27,57 @@ type report struct {
 }
 
 // newPreparation begins phase 1 of a ballot that belongs to the configuration own. The previous configuration may have
-// chosen slots before own began. For those slots, both configurations must promise (docs/design/membership.md, The
-// rule).
+// chosen slots before own took over. For those slots, both configurations must promise (docs/design/membership.md, The
+// rule). That also holds when a leader repeats phase 1 for old slots.
 func newPreparation(b paxos.Ballot, own *paxos.Configuration, first, limit paxos.Slot) *preparation {
-	c := &preparation{promises: NewPromises(b), first: first, limit: limit, own: own, disks: own.Disks,
+	prep := &preparation{promises: NewPromises(b), first: first, limit: limit, config: own, disks: own.Disks,
 		reports: map[paxos.StoreOf]*report{}}
 	if !own.BegunBy(first) {
-		c.before, c.disks = own.Before, own.ListedDisks()
+		prep.previousConfig, prep.disks = own.Before, own.ListedDisks()
 	}
-	for _, disk := range c.disks {
-		c.reports[disk] = &report{next: first}
+	for _, disk := range prep.disks {
+		prep.reports[disk] = &report{next: first}
 	}
-	return c
+	return prep
 }
 
-func (c *preparation) isComplete(disk paxos.StoreOf) bool { return c.promises.promised[disk] }
+func (prep *preparation) isComplete(disk paxos.StoreOf) bool { return prep.promises.promised[disk] }
 
-// expects reports whether m is the next page of a disk's report. All pages of a report then show the acceptor's state
-// after its promise.
+// isNextPage reports whether m is the next page of a disk's report. All pages of a report then show the acceptor's
+// state after its promise.
 //
 // A leader repeats phase 1, with the same ballot, when a learner asks it to finish slots (paxos.Finish). A page may
 // then be a late reply to an earlier Prepare, and lack values proposed since. chosenValues skips those slots.
-func (c *preparation) expects(disk paxos.StoreOf, m *paxos.Promise) bool {
-	r := c.reports[disk]
-	return c.promises.IsFor(m.Ballot) && r != nil && !c.isComplete(disk) && m.First == r.next &&
+func (prep *preparation) isNextPage(disk paxos.StoreOf, m *paxos.Promise) bool {
+	r := prep.reports[disk]
+	return prep.promises.IsFor(m.Ballot) && r != nil && !prep.isComplete(disk) && m.First == r.next &&
 		(!m.More || m.Next > m.First)
 }
 
-// add adds a page for which expects has returned true.
-func (c *preparation) add(disk paxos.StoreOf, m paxos.Promise, now int) {
-	c.lastProgress, c.reports[disk].next = now, m.Next
-	c.floor, c.chosen, c.time = max(c.floor, m.Floor), max(c.chosen, m.Chosen, m.History.End()), max(c.time, m.Time)
-	if c.limit == 0 {
-		c.promises.Add(disk, m)
+// add adds a page for which isNextPage has returned true.
+func (prep *preparation) add(disk paxos.StoreOf, m paxos.Promise, now int) {
+	prep.lastProgress, prep.reports[disk].next = now, m.Next
+	prep.floor, prep.chosen, prep.time = max(prep.floor, m.Floor), max(prep.chosen, m.Chosen, m.History.End()),
+		max(prep.time, m.Time)
+	if prep.limit == 0 {
+		prep.promises.Add(disk, m)
 	} else {
-		c.addBelowLimit(disk, m)
+		prep.addBelowLimit(disk, m)
 	}
 }
 
-// isQuorum is the paxos.Quorum of phase 1: a read quorum. If the previous configuration takes part, enough of its disks
-// must also promise, so that the other disks are too few to choose a value or to serve a read.
-func (c *preparation) isQuorum(voters paxos.Voters) bool {
+// isQuorum is the paxos.Quorum of phase 1: a read quorum. If the previous configuration takes part, the larger of its
+// two quorums (Lead) must also promise, so that its other disks are too few to choose a value or to serve a read.
+func (prep *preparation) isQuorum(voters paxos.Voters) bool {
 	has := func(disk paxos.StoreOf) bool { return voters[disk] }
-	return c.own.Count(has) >= int(c.own.Read) && (c.before == nil || c.before.Count(has) >= c.before.Lead())
+	return prep.config.Count(has) >= int(prep.config.Read) &&
+		(prep.previousConfig == nil || prep.previousConfig.Count(has) >= prep.previousConfig.Lead())
 }
 
 // anyIncomplete reports whether any disk with an incomplete report meets a condition.
-func (c *preparation) anyIncomplete(meets func(paxos.StoreOf, *report) bool) bool {
-	for _, disk := range c.disks {
-		if !c.isComplete(disk) && meets(disk, c.reports[disk]) {
+func (prep *preparation) anyIncomplete(meets func(paxos.StoreOf, *report) bool) bool {
+	for _, disk := range prep.disks {
+		if !prep.isComplete(disk) && meets(disk, prep.reports[disk]) {
 			return true
 		}
 	}

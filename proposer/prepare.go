@@ -13,7 +13,7 @@ func (p *Proposer) campaign(c *paxos.Configuration) {
 	number := p.election.begin(p.ballot.Number, p.tick)
 	p.ballot = paxos.Ballot{Config: c.Number, Number: number, Proposer: p.cfg.Node, Start: p.cfg.Start}
 	p.phase, p.voters = Preparing, c
-	p.proposals.Chosen = max(p.proposals.Chosen, p.adoption.At()+1) // all slots up to a configuration's At are chosen
+	p.proposals.Chosen = max(p.proposals.Chosen, p.adoption.At()+1) // slots up to the last change of members are chosen
 	p.emit(paxos.Event{Kind: paxos.EventCampaign, Ballot: p.ballot, Slot: p.proposals.Chosen})
 	p.beginPhase1(p.proposals.Chosen, 0)
 }
@@ -26,14 +26,14 @@ func (p *Proposer) beginPhase1(first, limit paxos.Slot) {
 
 // sendPrepares is phase 1a. It asks each disk with an incomplete report for its next page.
 func (p *Proposer) sendPrepares() {
-	c := p.phase1
-	c.lastSent = p.tick
-	for _, disk := range c.disks {
-		if !c.isComplete(disk) && !p.flow.expects(c.reports[disk].request, p.tick) {
+	prep := p.phase1
+	prep.lastSent = p.tick
+	for _, disk := range prep.disks {
+		if !prep.isComplete(disk) && !p.flow.awaitsAnswer(prep.reports[disk].request, p.tick) {
 			p.requestPage(disk)
 		}
 	}
-	p.emit(paxos.Event{Kind: paxos.EventPrepare, Ballot: p.ballot, Slot: c.first})
+	p.emit(paxos.Event{Kind: paxos.EventPrepare, Ballot: p.ballot, Slot: prep.first})
 }
 
 func (p *Proposer) requestPage(disk paxos.StoreOf) {
@@ -45,51 +45,53 @@ func (p *Proposer) requestPage(disk paxos.StoreOf) {
 // handlePromise handles one page of phase 1b.
 func (p *Proposer) handlePromise(from paxos.NodeID, m paxos.Promise) {
 	disk := paxos.StoreOf{Acceptor: from, Store: m.Store}
-	if p.noteHistory(disk, m.History); !p.counts(disk, m.Life) || p.phase1 == nil || !p.phase1.expects(disk, &m) {
+	if p.noteHistory(disk, m.History); !p.messageCounts(disk, m.Life) || p.phase1 == nil ||
+		!p.phase1.isNextPage(disk, &m) {
 		return
 	}
 	p.noteAlive(disk)
-	c := p.phase1
-	if c.add(disk, m, p.tick); !c.isComplete(disk) {
+	prep := p.phase1
+	if prep.add(disk, m, p.tick); !prep.isComplete(disk) {
 		p.requestPage(disk)
 		return
 	}
-	p.emit(paxos.Event{Kind: paxos.EventPromise, Peer: from, Ballot: m.Ballot, Slot: c.first,
-		Count: len(c.promises.highest)})
+	p.emit(paxos.Event{Kind: paxos.EventPromise, Peer: from, Ballot: m.Ballot, Slot: prep.first,
+		Count: len(prep.promises.highest)})
 	switch {
-	case !c.promises.HasQuorum(c.isQuorum):
+	case !prep.promises.HasQuorum(prep.isQuorum):
 	case p.phase == Preparing:
 		p.becomeLeader()
-	default:
+	default: // the leader has repeated phase 1 for a learner
 		p.repeatChosen()
 	}
 }
 
 // becomeLeader ends the phase 1 of an election, and begins phase 2 with the values that phase 1 has dictated.
 func (p *Proposer) becomeLeader() {
-	c := p.phase1
+	prep := p.phase1
 	// Slots that are known to be chosen must not be filled with no-ops (docs/design/protocol.md, Many slots).
-	first := max(c.first, c.floor, c.chosen)
-	p.display.noteElection(p.lead, p.tick)
-	p.phase, p.phase1, p.lead = Leading, nil, newLeadership(first, max(c.time, p.adoption.Configuration.Time), p.tick)
-	for _, disk := range c.own.Disks {
+	first := max(prep.first, prep.floor, prep.chosen)
+	p.stats.noteElection(p.lead, p.tick)
+	p.phase, p.phase1, p.lead = Leading, nil,
+		newLeadership(first, max(prep.time, p.adoption.Configuration.Time), p.tick)
+	for _, disk := range prep.config.Disks {
 		// If the phase 2 quorum (Write) is larger than the phase 1 quorum (Read), the leader also needs disks that
 		// have not promised yet. Give those disks an election timeout to answer.
-		if c.isComplete(disk) || c.own.Write > c.own.Read {
+		if prep.isComplete(disk) || prep.config.Write > prep.config.Read {
 			p.lead.lastHeard[disk] = p.tick
 		}
 	}
 	noop := p.newValue(nil)
 	p.proposals.Chosen = first
-	p.proposals.Begin(p.ballot, c.promises.Dictated(first, gapValue(noop)))
-	if c.before != nil {
+	p.proposals.Begin(p.ballot, prep.promises.Dictated(first, gapValue(noop)))
+	if prep.previousConfig != nil {
 		// The new configuration begins here: the old one has chosen nothing from this slot on, and never will.
-		noop.Began = c.own.Number
+		noop.Began = prep.config.Number
 	}
-	// If our quorum was restored from old disks, a no-op starts the new history now (see paxos.History). Otherwise a
-	// learner that starts later would spread the lost slots to the other learners, and our first command would conflict
-	// with them all.
-	if afterRestart := p.election.win(); afterRestart || c.before != nil {
+	// After a restart, our quorum may consist of old copies of disks. A no-op then makes our log differ visibly from
+	// the lost one at once (see paxos.History). Otherwise a learner that starts later would spread the lost slots to
+	// the other learners, and our first command would conflict with them all.
+	if afterRestart := p.election.win(); afterRestart || prep.previousConfig != nil {
 		p.proposals.Append(noop)
 	}
 	p.emit(paxos.Event{Kind: paxos.EventElected, Ballot: p.ballot, Slot: first, Count: int(p.proposals.Next - first)})
@@ -99,14 +101,14 @@ func (p *Proposer) becomeLeader() {
 // tickPreparing gives up a campaign that makes no progress, and otherwise repeats its requests.
 func (p *Proposer) tickPreparing() {
 	p.awaitPages()
-	c := p.phase1
+	prep := p.phase1
 	isLate := func(disk paxos.StoreOf, _ *report) bool {
-		return p.flow.isSlowButReachable(disk.Acceptor, c.lastProgress, p.tick)
+		return p.flow.isSlowButReachable(disk.Acceptor, prep.lastProgress, p.tick)
 	}
 	switch {
-	case p.tick-c.lastProgress >= p.cfg.ElectionTicks && !c.anyIncomplete(isLate):
+	case p.tick-prep.lastProgress >= p.cfg.ElectionTicks && !prep.anyIncomplete(isLate):
 		p.stepDown(paxos.NoQuorum)
-	case p.tick-c.lastSent >= p.cfg.ResendTicks:
+	case p.tick-prep.lastSent >= p.cfg.ResendTicks:
 		p.sendPrepares()
 	}
 }
@@ -117,12 +119,12 @@ const slotPastEnd = math.MaxInt64
 // awaitPages counts a page that is arriving over a slow link as progress. Meanwhile a candidate asks the acceptors for
 // empty pages, so that they do not report a missing leader.
 func (p *Proposer) awaitPages() {
-	c := p.phase1
-	if !c.anyIncomplete(func(_ paxos.StoreOf, r *report) bool { return p.flow.isArriving(r.request, p.tick) }) {
+	prep := p.phase1
+	if !prep.anyIncomplete(func(_ paxos.StoreOf, r *report) bool { return p.flow.isArriving(r.request, p.tick) }) {
 		return
 	}
-	if c.lastProgress = p.tick; p.phase == Preparing && p.tick%p.cfg.HeartbeatTicks == 0 {
-		for _, disk := range c.disks {
+	if prep.lastProgress = p.tick; p.phase == Preparing && p.tick%p.cfg.HeartbeatTicks == 0 {
+		for _, disk := range prep.disks {
 			p.send(disk.Acceptor, paxos.Prepare{Ballot: p.ballot, First: slotPastEnd})
 		}
 	}

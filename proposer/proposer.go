@@ -66,7 +66,7 @@ func (p Phase) MarshalText() ([]byte, error) { return []byte(p.String()), nil }
 // Proposer is the state of one proposer. It implements paxos.Role.
 type Proposer struct {
 	cfg        Config
-	stamp      paxos.Stamp // of cfg.Seeds
+	stamp      paxos.Stamp // a hash of cfg.Seeds, the acceptors in the settings
 	tick       int
 	adoption   paxos.Adoption
 	discovered []paxos.NodeID // acceptors found by gossip
@@ -74,7 +74,7 @@ type Proposer struct {
 	phase     Phase
 	ballot    paxos.Ballot         // our latest ballot
 	voters    *paxos.Configuration // the configuration of ballot
-	phase1    *preparation         // non-nil during an election, and while a leader serves a Finish
+	phase1    *preparation         // non-nil during an election, and while a leader repeats slots for a learner
 	proposals Proposals
 
 	trust     trust
@@ -86,25 +86,25 @@ type Proposer struct {
 	attempts  attempts
 	forwarder forwarder
 	stopping  *shutdown // non-nil after Stop or Hold
-	display   display
+	stats     statusData
 
-	placed map[paxos.NodeID][]paxos.Placed // replies that the next Flush sends
-	out    paxos.Effects
+	pendingReplies map[paxos.NodeID][]paxos.Placed // replies that the next Flush sends
+	out            paxos.Effects
 }
 
 // New returns a proposer in phase Following.
 func New(cfg Config) *Proposer {
 	return &Proposer{
-		cfg:       cfg,
-		stamp:     cfg.Seeds.Stamp(),
-		proposals: Proposals{Chosen: 1},
-		trust:     trust{histories: paxos.Histories{}},
-		election:  newElection(cfg),
-		readiness: readiness{},
-		flow:      newFlowControl(cfg),
-		forwarder: forwarder{routes: paxos.NewRoutes(cfg.ProbeTicks)},
-		display:   display{contacts: map[paxos.NodeID]contact{}},
-		placed:    map[paxos.NodeID][]paxos.Placed{},
+		cfg:            cfg,
+		stamp:          cfg.Seeds.Stamp(),
+		proposals:      Proposals{Chosen: 1},
+		trust:          trust{histories: paxos.Histories{}},
+		election:       newElection(cfg),
+		readiness:      readiness{},
+		flow:           newFlowControl(cfg),
+		forwarder:      forwarder{routes: paxos.NewRoutes(cfg.ProbeTicks)},
+		stats:          statusData{contacts: map[paxos.NodeID]contact{}},
+		pendingReplies: map[paxos.NodeID][]paxos.Placed{},
 	}
 }
 
@@ -172,9 +172,9 @@ func (p *Proposer) Flush() paxos.Effects {
 	if p.phase == Leading {
 		p.sendAccepts()
 	}
-	for _, sender := range sortedKeys(p.placed) {
-		p.send(sender, paxos.Proposed{Placed: p.placed[sender]})
-		delete(p.placed, sender)
+	for _, sender := range sortedKeys(p.pendingReplies) {
+		p.send(sender, paxos.Proposed{Placed: p.pendingReplies[sender]})
+		delete(p.pendingReplies, sender)
 	}
 	return p.effects()
 }

@@ -24,9 +24,9 @@ type attempts struct {
 }
 
 type attempt struct {
-	number paxos.Number
-	large  paxos.Number // the number of the latest attempt that was not small (Propose.IsSmall)
-	used   int          // attempts.count at the time; the lowest is evicted first
+	number    paxos.Number
+	lastLarge paxos.Number // the number of the latest attempt that was not small (Propose.IsSmall)
+	lastUsed  int          // attempts.count at the time; the lowest is evicted first
 	// from sent the attempt, and to is where it was forwarded. Both are "" if it was not forwarded.
 	from, to paxos.NodeID
 }
@@ -50,25 +50,25 @@ func (a *attempts) refusalTarget(from paxos.NodeID, m paxos.Refused) paxos.NodeI
 	return ""
 }
 
-// stale reports whether m is a duplicate, or arrives after a later attempt of its session that was not allowed to
-// overtake it. If not, it records m.
-func (a *attempts) stale(m paxos.Propose) bool {
+// isStaleElseRecord reports whether m is a duplicate, or arrives after a later attempt of its session that was not
+// allowed to overtake it. If not, it records m.
+func (a *attempts) isStaleElseRecord(m paxos.Propose) bool {
 	if m.Attempt == 0 || len(m.Commands) == 0 {
 		return false
 	}
 	session := m.Commands[0].Session
 	latest, isSmall := a.latest[session], m.IsSmall()
-	if m.Attempt <= latest.large || isSmall && m.Attempt <= latest.number {
+	if m.Attempt <= latest.lastLarge || isSmall && m.Attempt <= latest.number {
 		return true
 	}
 	if !isSmall {
-		latest.large = m.Attempt
+		latest.lastLarge = m.Attempt
 	}
 	if a.latest == nil {
 		a.latest = map[paxos.SessionID]attempt{}
 	}
 	a.count++
-	a.latest[session] = attempt{number: max(latest.number, m.Attempt), large: latest.large, used: a.count}
+	a.latest[session] = attempt{number: max(latest.number, m.Attempt), lastLarge: latest.lastLarge, lastUsed: a.count}
 	if len(a.latest) > maxSessions {
 		a.forgetOldest()
 	}
@@ -79,8 +79,8 @@ func (a *attempts) forgetOldest() {
 	var oldest paxos.SessionID
 	used := a.count
 	for session, latest := range a.latest {
-		if latest.used < used {
-			oldest, used = session, latest.used
+		if latest.lastUsed < used {
+			oldest, used = session, latest.lastUsed
 		}
 	}
 	delete(a.latest, oldest)
@@ -175,48 +175,48 @@ func (q *queue) push(commands []paxos.Command, w waiter) {
 	if q.pending == nil {
 		q.pending, q.retries = map[paxos.CommandName]bool{}, map[paxos.CommandName][]waiter{}
 	}
-	fresh := commands
+	added := commands
 	for i := range commands {
 		c := &commands[i]
-		known := q.pending[c.Name()]
-		if retries := q.retries[c.Name()]; known && len(retries) < maxRetries && !slices.Contains(retries, w) {
+		isPending := q.pending[c.Name()]
+		if retries := q.retries[c.Name()]; isPending && len(retries) < maxRetries && !slices.Contains(retries, w) {
 			q.retries[c.Name()] = append(retries, w)
 		}
 		switch {
-		case known && len(fresh) == len(commands):
-			fresh = slices.Clone(commands[:i])
-		case !known:
+		case isPending && len(added) == len(commands):
+			added = slices.Clone(commands[:i])
+		case !isPending:
 			q.pending[c.Name()] = true
-			if len(fresh) < len(commands) {
-				fresh = append(fresh, *c)
+			if len(added) < len(commands) {
+				added = append(added, *c)
 			}
 		}
 	}
-	for len(fresh) > 0 {
+	for len(added) > 0 {
 		n := 1
-		for n < len(fresh) && isLarge(&fresh[n]) == isLarge(&fresh[0]) {
+		for n < len(added) && isLarge(&added[n]) == isLarge(&added[0]) {
 			n++
 		}
-		q.append(fresh[:n], w)
-		fresh = fresh[n:]
+		q.append(added[:n], w)
+		added = added[n:]
 	}
 }
 
 func isLarge(c *paxos.Command) bool { return len(c.Body) >= largeCommand }
 
 // append adds commands that are all small or all large to their flow.
-func (q *queue) append(fresh []paxos.Command, w waiter) {
-	f, bytes := q.flowOf(w.sender, isLarge(&fresh[0])), 0
-	for i := range fresh {
-		bytes += fresh[i].Size()
+func (q *queue) append(commands []paxos.Command, w waiter) {
+	f, bytes := q.flowOf(w.sender, isLarge(&commands[0])), 0
+	for i := range commands {
+		bytes += commands[i].Size()
 	}
 	if f.count == 0 {
 		q.flows = append(q.flows, f)
 	}
-	f.messages = append(f.messages, message{fresh, w})
-	f.count += len(fresh)
+	f.messages = append(f.messages, message{commands, w})
+	f.count += len(commands)
 	f.bytes += bytes
-	q.count += len(fresh)
+	q.count += len(commands)
 	q.bytes += bytes
 }
 

@@ -32,7 +32,7 @@ func TestFullQueueRefusesAsNotApplied(t *testing.T) {
 		t.Error(diff)
 	}
 	if !f.p.Status().Leading || f.p.Status().Waiting != maxWaiting {
-		t.Errorf("%+v", f.p.Status())
+		t.Errorf("status = %+v, want a leader with a full queue", f.p.Status())
 	}
 }
 
@@ -40,16 +40,17 @@ func TestFullQueueRefusesAsNotApplied(t *testing.T) {
 func TestNoClientServiceFillsTheQueue(t *testing.T) {
 	f := newFixture(t)
 	f.elect()
-	taken := map[paxos.NodeID]int{}
+	admitted := map[paxos.NodeID]int{}
 	next := 0
 	for _, client := range []paxos.NodeID{"c1", "c2", "c3"} {
 		for range maxWaiting {
 			next++
 			f.proposeFor(client, paxos.Number(next), next)
 		}
-		taken[client] = maxWaiting - len(takeSent[paxos.Refused](f))
+		admitted[client] = maxWaiting - len(takeSent[paxos.Refused](f))
 	}
-	if diff := cmp.Diff(map[paxos.NodeID]int{"c1": maxWaiting / 2, "c2": maxWaiting / 4, "c3": maxWaiting / 8}, taken); diff != "" {
+	if diff := cmp.Diff(map[paxos.NodeID]int{"c1": maxWaiting / 2, "c2": maxWaiting / 4, "c3": maxWaiting / 8},
+		admitted); diff != "" {
 		t.Error(diff)
 	}
 }
@@ -82,7 +83,7 @@ func TestQueueIsFairByBytes(t *testing.T) {
 	}
 }
 
-// All direct HTTP requests share one flow.
+// All direct HTTP requests share one flow: for fairness, they count as one sender.
 func TestDirectRequestsShareOneFlow(t *testing.T) {
 	f := newFixture(t)
 	f.elect()
@@ -124,7 +125,7 @@ func TestSecondSenderOfAPendingCommandIsAnswered(t *testing.T) {
 		}
 		return replies
 	}
-	ask := func() *fixture {
+	newLeaderWithRetries := func() *fixture {
 		f := newFixture(t)
 		f.elect()
 		f.propose(1, 1)
@@ -134,7 +135,7 @@ func TestSecondSenderOfAPendingCommandIsAnswered(t *testing.T) {
 		f.proposeFor("local/3", 0, 2) // while it is queued
 		return f
 	}
-	f := ask()
+	f := newLeaderWithRetries()
 	f.flush()
 	f.replyAccepted("a1", 1, 2)
 	f.replyAccepted("a2", 1, 2)
@@ -150,7 +151,7 @@ func TestSecondSenderOfAPendingCommandIsAnswered(t *testing.T) {
 		answers(f)); diff != "" {
 		t.Error(diff)
 	}
-	f = ask()
+	f = newLeaderWithRetries()
 	f.deliver("a3", paxos.Nack{Ballot: f.ballot, Reason: paxos.Preempted,
 		Promise: paxos.Ballot{Number: 99, Proposer: "p2"}})
 	replies := answers(f)

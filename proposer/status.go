@@ -38,10 +38,10 @@ func (p *Proposer) Status() Status {
 		Phase: p.phase, Leading: p.phase == Leading, Cluster: p.adoption.Cluster, Ballot: p.ballot, Leader: p.leader(),
 		Chosen: p.proposals.Chosen, Next: p.proposals.Next, Waiting: p.queue.len(),
 		Answering: p.countAnswering(), Needed: p.quorumNeeded(), Fresh: p.phase != Leading &&
-			p.election.isFresh(p.tick),
+			p.election.justBeganFollowing(p.tick),
 		Acceptors: p.acceptors(), Configuration: p.adoption.Configuration,
 		Retired:    p.stopping != nil && !p.stopping.isHold(),
-		HeldMillis: millis(p.stopping.heldTicks(p.tick)), MovedMillis: millis(p.display.moveTicks),
+		HeldMillis: millis(p.stopping.heldTicks(p.tick)), MovedMillis: millis(p.stats.moveTicks),
 	}
 	if p.lead != nil {
 		s.InFlight = len(p.lead.inflight)
@@ -84,11 +84,11 @@ type Seen struct {
 	Full bool `json:"disk_full"`
 }
 
-// display holds the data that is only reported in Status. No rule depends on it.
-type display struct {
+// statusData holds the data that is only reported in Status. No rule depends on it.
+type statusData struct {
 	contacts   map[paxos.NodeID]contact
 	heartbeats paxos.Number // sent since the start
-	moveTicks  int          // how long the last election took, rounded up, if it was a move
+	moveTicks  int          // how long the last election took, rounded up, if it changed the configuration
 }
 
 // contact records when an acceptor last answered, and its last survey reply, even if it may not vote.
@@ -97,16 +97,16 @@ type contact struct {
 	reply *paxos.Surveyed // or nil
 }
 
-func (d *display) noteContact(id paxos.NodeID, now int) {
+func (d *statusData) noteContact(id paxos.NodeID, now int) {
 	d.contacts[id] = contact{now, d.contacts[id].reply}
 }
 
-func (d *display) noteSurvey(id paxos.NodeID, m *paxos.Surveyed, now int) {
+func (d *statusData) noteSurvey(id paxos.NodeID, m *paxos.Surveyed, now int) {
 	d.contacts[id] = contact{now, m}
 }
 
 // noteElection records an election that we have won. before is the leadership that it continues, or nil.
-func (d *display) noteElection(before *leadership, now int) {
+func (d *statusData) noteElection(before *leadership, now int) {
 	if d.moveTicks = 0; before != nil {
 		d.moveTicks = now - before.moving.since + 1
 	}
@@ -126,7 +126,7 @@ func (p *Proposer) acceptors() []Seen {
 		s.Node, s.Answering = id, p.isAnswering(disk)
 		s.Full = p.phase == Leading && p.lead.full[disk]
 		s.Cloned = p.trust.evidence(disk, p.adoption.Configuration)
-		c, heard := p.display.contacts[id]
+		c, heard := p.stats.contacts[id]
 		if !heard {
 			continue
 		}

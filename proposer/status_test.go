@@ -11,14 +11,14 @@ func (f *fixture) acceptorStatus(id paxos.NodeID) proposer.Seen {
 	f.t.Helper()
 	list := f.p.Status().Acceptors
 	if len(list) != len(config.Acceptors) {
-		f.t.Fatalf("%d acceptors are seen of %d: %+v", len(list), len(config.Acceptors), list)
+		f.t.Fatalf("the status has %d acceptors, want %d: %+v", len(list), len(config.Acceptors), list)
 	}
 	for _, s := range list {
 		if s.Node == id {
 			return s
 		}
 	}
-	f.t.Fatalf("%s is not seen", id)
+	f.t.Fatalf("the status lacks %s", id)
 	return proposer.Seen{}
 }
 
@@ -41,15 +41,16 @@ func TestFollowerReportsEachAcceptor(t *testing.T) {
 	// Only a1 answers again, and then three ticks pass in silence.
 	f.deliver("a1", f.surveyReply("a1", 0))
 	f.tick(3)
-	one, two, three := f.acceptorStatus("a1"), f.acceptorStatus("a2"), f.acceptorStatus("a3")
-	if !one.Answering || one.SilentMillis != 300 || one.Standing != "member" || one.Stranger {
-		t.Errorf("an acceptor that answers: %+v", one)
+	a1, a2, a3 := f.acceptorStatus("a1"), f.acceptorStatus("a2"), f.acceptorStatus("a3")
+	if !a1.Answering || a1.SilentMillis != 300 || a1.Standing != "member" || a1.Stranger {
+		t.Errorf("an acceptor that answers: %+v", a1)
 	}
-	if two.Answering || !two.Heard || two.SilentMillis != 1100 || two.Standing != "blank" || two.Why != "this disk is blank" {
-		t.Errorf("a lost disk: %+v", two)
+	if a2.Answering || !a2.Heard || a2.SilentMillis != 1100 || a2.Standing != "blank" ||
+		a2.Why != "this disk is blank" {
+		t.Errorf("a lost disk: %+v", a2)
 	}
-	if three.Answering || !three.Stranger {
-		t.Errorf("another disk than the member's: %+v", three)
+	if a3.Answering || !a3.Stranger {
+		t.Errorf("another disk than the member's: %+v", a3)
 	}
 }
 
@@ -58,19 +59,19 @@ func TestLeaderReportsEachAcceptor(t *testing.T) {
 	f.elect()
 	f.deliver("a2", paxos.Heard{Ballot: f.ballot, Store: paxos.StoreIn(stores, "a2"), Full: true})
 	f.tick(2)
-	one, two, three := f.acceptorStatus("a1"), f.acceptorStatus("a2"), f.acceptorStatus("a3")
-	if !one.Answering || one.Full || one.SilentMillis != 200 {
-		t.Errorf("an acceptor that promised: %+v", one)
+	a1, a2, a3 := f.acceptorStatus("a1"), f.acceptorStatus("a2"), f.acceptorStatus("a3")
+	if !a1.Answering || a1.Full || a1.SilentMillis != 200 {
+		t.Errorf("an acceptor that promised: %+v", a1)
 	}
-	if !two.Answering || !two.Full {
-		t.Errorf("a full disk: %+v", two)
+	if !a2.Answering || !a2.Full {
+		t.Errorf("a full disk: %+v", a2)
 	}
-	if three.Answering || !three.Heard {
-		t.Errorf("an acceptor that did not promise: %+v", three)
+	if a3.Answering || !a3.Heard {
+		t.Errorf("an acceptor that did not promise: %+v", a3)
 	}
 	f.replyAccepted("a1", 1)
-	if one := f.acceptorStatus("a1"); one.SilentMillis != 0 {
-		t.Errorf("an acceptor that has just accepted: %+v", one)
+	if a1 := f.acceptorStatus("a1"); a1.SilentMillis != 0 {
+		t.Errorf("an acceptor that has just accepted: %+v", a1)
 	}
 }
 

@@ -9,21 +9,21 @@ import (
 
 // shutdown is the state of a proposer after Stop or Hold.
 type shutdown struct {
-	ticks     int // the ticks left for finishing pending commands
-	successor paxos.NodeID
-	done      bool
-	until     int // the tick at which a Hold ends; 0 after Stop
+	drainTicksLeft int // the ticks left for finishing pending commands
+	successor      paxos.NodeID
+	done           bool
+	holdUntil      int // the tick at which a Hold ends; 0 after Stop
 }
 
 // isHold reports whether the shutdown ends by itself. s may be nil.
-func (s *shutdown) isHold() bool { return s != nil && s.until != 0 }
+func (s *shutdown) isHold() bool { return s != nil && s.holdUntil != 0 }
 
 // heldTicks returns how long a Hold still lasts. s may be nil.
 func (s *shutdown) heldTicks(now int) int {
 	if !s.isHold() {
 		return 0
 	}
-	return max(s.until-now, 0)
+	return max(s.holdUntil-now, 0)
 }
 
 // tick counts a leader's tick, and reports whether it is time to step down. s may be nil.
@@ -31,8 +31,8 @@ func (s *shutdown) tick(hasWork bool) bool {
 	if s == nil || s.done {
 		return false
 	}
-	s.ticks--
-	s.done = s.ticks <= 0 || !hasWork
+	s.drainTicksLeft--
+	s.done = s.drainTicksLeft <= 0 || !hasWork
 	return s.done
 }
 
@@ -44,31 +44,31 @@ func (p *Proposer) stepDown(why paxos.Reason) {
 	} else {
 		p.election.resumeFollowing(p.countAnswering(), p.tick)
 	}
-	ended := p.lead
+	former := p.lead
 	p.phase, p.phase1, p.lead = Following, nil, nil
 	p.emit(paxos.Event{Kind: paxos.EventSteppedDown, Ballot: p.ballot, Reason: why})
-	if ended == nil {
+	if former == nil {
 		return
 	}
-	p.abandonInflight(ended)
+	p.abandonInflight(former)
 	if why != paxos.NoQuorum {
 		why = paxos.NotLeading
 	}
-	certain := refusals{}
+	notApplied := refusals{}
 	commands, waiters := p.queue.take(p.queue.len(), 1<<62)
 	for i := range commands {
-		certain.take(&p.queue, waiters[i], commands[i].Name())
+		notApplied.take(&p.queue, waiters[i], commands[i].Name())
 	}
-	p.refuseAll(certain, why, false)
+	p.refuseAll(notApplied, why, false)
 }
 
 // abandonInflight drops the work of our ballot, and refuses the commands in flight as uncertain.
 func (p *Proposer) abandonInflight(l *leadership) {
 	uncertain := refusals{}
 	for _, slot := range sortedKeys(l.inflight) {
-		f := l.removeInflight(slot)
-		for i, w := range f.waiters {
-			uncertain.take(&p.queue, w, f.value.Commands[i].Name())
+		inflight := l.removeInflight(slot)
+		for i, w := range inflight.waiters {
+			uncertain.take(&p.queue, w, inflight.value.Commands[i].Name())
 		}
 	}
 	p.refuseAll(uncertain, paxos.SteppedDown, true)
@@ -96,21 +96,21 @@ func (p *Proposer) refuseAll(r refusals, why paxos.Reason, uncertain bool) {
 // its pending commands. It then asks successor, if not "", to campaign at once.
 func (p *Proposer) Stop(successor paxos.NodeID, ticks int) paxos.Effects {
 	if p.stopping == nil {
-		p.stopping = &shutdown{ticks: ticks, successor: successor}
+		p.stopping = &shutdown{drainTicksLeft: ticks, successor: successor}
 	}
-	p.stopping.until = 0
+	p.stopping.holdUntil = 0
 	return p.effects()
 }
 
 // Hold keeps the proposer from leading for the given ticks, so that a person can run a round of Paxos by hand without
-// competition. As after Stop, the proposer refuses new commands, and a leader has up to drainTicks to finish its
+// competition. As after Stop, the proposer refuses new commands, and a leader has up to moveDrainTicks to finish its
 // pending commands. Calling Hold during a hold sets a new end for the hold. Hold does not undo a Stop.
 func (p *Proposer) Hold(ticks, drainTicks int) {
 	switch {
 	case p.stopping == nil:
-		p.stopping = &shutdown{ticks: drainTicks, until: p.tick + max(ticks, 1)}
+		p.stopping = &shutdown{drainTicksLeft: drainTicks, holdUntil: p.tick + max(ticks, 1)}
 	case p.stopping.isHold():
-		p.stopping.until = p.tick + max(ticks, 1)
+		p.stopping.holdUntil = p.tick + max(ticks, 1)
 	}
 	if p.phase == Preparing && p.lead == nil {
 		p.stepDown(paxos.Stopping)

@@ -9,15 +9,15 @@ import (
 // trust decides whether a disk's messages count. Paxos assumes that disks never forget, but a disk may be a clone: one
 // that was rolled back or copied. And after old copies of all disks were restored, one acceptor may hold a different
 // log than the others. Counting its watermark, floor and votes would mix the two logs (docs/design/protocol.md,
-// Histories).
+// Histories). A disk is in dispute if its history conflicts with another disk's, and no quorum supports it.
 type trust struct {
 	lives     paxos.Lives
 	histories paxos.Histories
 	disputed  []paxos.StoreOf // the disks whose histories are in dispute
 }
 
-// checkDisk reports whether a listed disk's message counts, and if not, whether the disk is a clone. The message must
-// not predate the acceptor's latest known start.
+// checkDisk reports whether a member's message counts, and if not, whether its disk is a clone. The message must not
+// predate the acceptor's latest known start.
 func (t *trust) checkDisk(disk paxos.StoreOf, life paxos.Life) (counts, isClone bool) {
 	if slices.Contains(t.disputed, disk) {
 		return false, false
@@ -26,7 +26,7 @@ func (t *trust) checkDisk(disk paxos.StoreOf, life paxos.Life) (counts, isClone 
 	return counts, !counts && t.lives.Why(disk.Acceptor, disk.Store) != ""
 }
 
-// recordHistory records a listed disk's history, and reports whether that puts any further disk in dispute.
+// recordHistory records the history of a member's disk, and reports whether that puts any further disk in dispute.
 func (t *trust) recordHistory(disk paxos.StoreOf, h *paxos.History, c *paxos.Configuration) (isNewDispute bool) {
 	before := t.disputed
 	t.histories[disk], t.disputed = h, nil
@@ -52,8 +52,8 @@ func (t *trust) evidence(disk paxos.StoreOf, c *paxos.Configuration) string {
 	return why
 }
 
-// counts reports whether a message from disk may count toward a quorum.
-func (p *Proposer) counts(disk paxos.StoreOf, life paxos.Life) bool {
+// messageCounts reports whether a message from disk may count toward a quorum.
+func (p *Proposer) messageCounts(disk paxos.StoreOf, life paxos.Life) bool {
 	if !p.adoption.IsVoter(disk.Acceptor, disk.Store) {
 		return false
 	}
