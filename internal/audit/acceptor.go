@@ -2,6 +2,9 @@ package audit
 
 import "paxos/paxos"
 
+// An objection is a report that a rule was violated. Comments give the name of the rule in parentheses. A judge that is
+// not Live reads the traces of the processes one after another, so it may see an effect before its cause.
+
 // acceptor tracks everything that an acceptor has made durable on one disk. A turn of the node's loop writes before it
 // sends, and each message may describe any moment of the turn. So the judge keeps both the durable state at the start
 // of the turn, and everything that the turn wrote.
@@ -21,7 +24,7 @@ type acceptor struct {
 	promises    []paxos.Ballot // all durable promises during this turn, oldest first
 	sentPromise paxos.Ballot   // the highest promise that it has sent
 
-	floor, floorBefore     paxos.Slot
+	floor, floorBefore     paxos.Slot  // now, and before this turn
 	highest, highestBefore paxos.Slot  // the highest slot with a vote: now, and before this turn
 	turnVotes              []*proposal // the votes of this turn
 
@@ -39,8 +42,8 @@ func newAcceptor(id paxos.NodeID) *acceptor {
 }
 
 func (a *acceptor) endTurn() {
-	for _, o := range a.turnVotes {
-		o.turnVoters &^= a.bit
+	for _, prop := range a.turnVotes {
+		prop.turnVoters &^= a.bit
 	}
 	if a.hasNextStanding && len(a.identities) <= 1 {
 		a.standing = a.nextStanding
@@ -120,11 +123,12 @@ func (j *Judge) checkWrittenVote(p *process, a *acceptor, ballot paxos.Ballot, v
 	if v.Slot < a.floor {
 		j.addObjection(BelowFloor, p, v.Slot, "accepts below its floor %d", a.floor)
 	}
-	o := j.recordProposal(p, v.Slot, ballot, &v.Value)
-	if j.options.Live && !o.sent {
-		j.addObjection(SafeProposal, p, v.Slot, "accepts %v under ballot %v, which nobody proposed", o.hash(), ballot)
+	prop := j.recordProposal(p, v.Slot, ballot, &v.Value)
+	if j.options.Live && !prop.sent {
+		j.addObjection(SafeProposal, p, v.Slot, "accepts %v under ballot %v, which nobody proposed",
+			prop.hash(), ballot)
 	}
-	j.recordVote(p, a, v.Slot, o)
+	j.recordVote(p, a, v.Slot, prop)
 }
 
 // Found tells the judge what an acceptor's process found on its disk when it started, as node.OpenDisk returns it. mute
@@ -186,14 +190,16 @@ func (j *Judge) checkJournal(p *process, a *acceptor, records []paxos.Record) {
 	}
 	for at := floor; at <= a.highest; at++ {
 		if s := j.slots.find(at); s != nil {
-			if o := s.latestVote(a.bit, paxos.Ballot{}); o != nil && votes[at].Less(o.ballot) {
+			if prop := s.latestVote(a.bit, paxos.Ballot{}); prop != nil && votes[at].Less(prop.ballot) {
 				j.addObjection(VoteLost, p, at,
-					"finds its vote under ballot %v on its disk, where one under %v was written", votes[at], o.ballot)
+					"finds its vote under ballot %v on its disk, where one under %v was written",
+					votes[at], prop.ballot)
 			}
 		}
 	}
-	if !j.options.Live && len(p.node.processes) == 1 && floor > j.base {
-		j.base = floor
+	// If the node's first trace starts with a floor, the slots below it were chosen before tracing began.
+	if !j.options.Live && len(p.node.processes) == 1 && floor > j.firstTracked {
+		j.firstTracked = floor
 		j.chosenBelow = max(j.chosenBelow, floor)
 		j.advanceWatermark()
 	} else if !j.options.Live && floor > a.floor {
@@ -203,11 +209,11 @@ func (j *Judge) checkJournal(p *process, a *acceptor, records []paxos.Record) {
 		if r, ok := r.(paxos.AcceptedRecord); ok {
 			for i := range r.Proposals {
 				v := &r.Proposals[i]
-				o := j.recordProposal(p, v.Slot, r.Ballot, &v.Value)
-				if o.voters&a.bit == 0 && !j.options.Live {
+				prop := j.recordProposal(p, v.Slot, r.Ballot, &v.Value)
+				if prop.voters&a.bit == 0 && !j.options.Live {
 					a.untracedSlots[v.Slot] = true
 				}
-				j.recordVote(p, a, v.Slot, o)
+				j.recordVote(p, a, v.Slot, prop)
 			}
 		}
 	}

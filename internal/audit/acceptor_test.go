@@ -6,6 +6,14 @@ import (
 	"paxos/paxos"
 )
 
+// The test cluster reports what nodes write and send to a Judge. wantObjections names the rules (checkers) that must
+// have been violated so far; without arguments it expects none. ballotOf(n, p) is ballot n of proposer p, and
+// commandValue(session, sequence) is a value with one command. The last arguments of elect, promise and castVotes are
+// the numbers of the acceptors that take part.
+//
+// A turn is one iteration of the loop of a node: it writes its records, and then sends its messages. A live judge sees
+// events in their real order. A replay judge sees each process separately, and defers some checks.
+
 func TestWrittenPromiseMustNotDecrease(t *testing.T) {
 	for _, r := range []paxos.Record{
 		paxos.PromisedRecord{Ballot: ballotOf(1, 1)},
@@ -58,9 +66,9 @@ func TestAcceptorMustWriteBeforeItSends(t *testing.T) {
 	for name, m := range map[string]paxos.Message{
 		"a promise": paxos.Promise{Ballot: ballotOf(2, 2), Store: store, First: 1, Next: 2, Floor: 1, Chosen: 1,
 			Entries: []paxos.Entry{{Slot: 1, Ballot: ballotOf(1, 1), Value: commandValue(1, 1)}}},
-		"a vote":           paxos.Accepted{Ballot: ballotOf(1, 1), Store: store, Slots: []paxos.Slot{2}},
-		"a vote to learn":  learnMessage("acceptor1", ballotOf(1, 1), 2, commandValue(1, 1)),
-		"of another value": learnMessage("acceptor1", ballotOf(1, 1), 1, commandValue(1, 2)),
+		"a vote":                   paxos.Accepted{Ballot: ballotOf(1, 1), Store: store, Slots: []paxos.Slot{2}},
+		"a vote sent to a learner": learnMessage("acceptor1", ballotOf(1, 1), 2, commandValue(1, 1)),
+		"a vote for another value": learnMessage("acceptor1", ballotOf(1, 1), 1, commandValue(1, 2)),
 		"a vote in a page": paxos.Voted{Store: store, First: 2, Next: 3, Floor: 1,
 			Votes: learnMessage("acceptor1", ballotOf(1, 1), 2, commandValue(1, 1)).Votes},
 		"a floor":           paxos.Nack{Promise: ballotOf(1, 1), Floor: 2},
@@ -129,7 +137,7 @@ func TestPageMustReportTheLatestVote(t *testing.T) {
 // An acceptor may promise and then vote in one turn. Its Promise may omit that later vote, but must report every vote
 // under a lower ballot.
 func TestTurnMayPromiseAndThenVote(t *testing.T) {
-	for lower, checkers := range map[bool][]string{false: nil, true: {VoteLost}} {
+	for votesFirst, checkers := range map[bool][]string{false: nil, true: {VoteLost}} {
 		s := newLiveCluster(t)
 		s.elect(ballotOf(1, 1), 1, 1, 2, 3)
 		s.propose(ballotOf(1, 1), 1, commandValue(1, 1))
@@ -137,12 +145,12 @@ func TestTurnMayPromiseAndThenVote(t *testing.T) {
 		s.write("acceptor2", paxos.PromisedRecord{Ballot: ballotOf(2, 2)})
 		s.write("acceptor3", paxos.PromisedRecord{Ballot: ballotOf(2, 2)})
 		s.propose(ballotOf(2, 2), 1, commandValue(1, 1))
-		under := ballotOf(2, 2)
-		if lower {
-			under = ballotOf(1, 1)
+		voteBallot := ballotOf(2, 2)
+		if votesFirst {
+			voteBallot = ballotOf(1, 1)
 		}
-		records := []paxos.Record{paxos.AcceptedRecord(accept(under, 1, 1, commandValue(1, 1)))}
-		if lower {
+		records := []paxos.Record{paxos.AcceptedRecord(accept(voteBallot, 1, 1, commandValue(1, 1)))}
+		if votesFirst {
 			records = append(records, paxos.PromisedRecord{Ballot: ballotOf(2, 2)})
 		} else {
 			records = append([]paxos.Record{paxos.PromisedRecord{Ballot: ballotOf(2, 2)}}, records...)
@@ -159,18 +167,20 @@ func TestFloorRulesAreChecked(t *testing.T) {
 		do       func(*testCluster)
 		checkers []string
 	}{
-		"above what is chosen": {func(s *testCluster) { s.write("acceptor1", floor(4)) }, []string{BelowFloor}},
-		"of what is chosen": {func(s *testCluster) {
+		"a floor above the chosen slots": {func(s *testCluster) { s.write("acceptor1", floor(4)) },
+			[]string{BelowFloor}},
+		"a floor right after the chosen slots": {func(s *testCluster) {
 			s.write("acceptor1", floor(3))
 			s.send("acceptor1", paxos.Nack{Promise: ballotOf(1, 1), Floor: 3})
 		}, nil},
-		"that falls on disk": {func(s *testCluster) { s.write("acceptor1", floor(3)); s.write("acceptor1", floor(2)) },
+		"a floor that falls on disk": {
+			func(s *testCluster) { s.write("acceptor1", floor(3)); s.write("acceptor1", floor(2)) },
 			[]string{BelowFloor}},
-		"that falls in a message": {func(s *testCluster) {
+		"a floor that falls in a message": {func(s *testCluster) {
 			s.write("acceptor1", floor(3))
 			s.send("acceptor1", paxos.Nack{Promise: ballotOf(1, 1), Floor: 2})
 		}, []string{BelowFloor}},
-		"a vote sent below it": {func(s *testCluster) {
+		"a vote sent below the floor": {func(s *testCluster) {
 			s.write("acceptor1", floor(3))
 			s.send("acceptor1", learnMessage("acceptor1", ballotOf(1, 1), 2, commandValue(1, 2)))
 		}, []string{BelowFloor}},
@@ -178,19 +188,20 @@ func TestFloorRulesAreChecked(t *testing.T) {
 			s.turn("acceptor1", []paxos.Record{floor(3)},
 				learnMessage("acceptor1", ballotOf(1, 1), 2, commandValue(1, 2)))
 		}, nil},
-		"a vote taken below it": {func(s *testCluster) {
+		"a vote taken below the floor": {func(s *testCluster) {
 			s.write("acceptor3", floor(3))
 			s.castVotes(ballotOf(1, 1), 2, commandValue(1, 2), 3)
 		}, []string{BelowFloor}},
-		"a vote written below it": {func(s *testCluster) {
+		"a vote written below the floor": {func(s *testCluster) {
 			s.write("acceptor3", floor(3), paxos.AcceptedRecord(accept(ballotOf(1, 1), 1, 2, commandValue(1, 2))))
 		}, []string{BelowFloor}},
-		"a vote in a page below it": {func(s *testCluster) {
+		"a vote in a page below the floor": {func(s *testCluster) {
 			s.write("acceptor1", floor(3))
 			s.send("acceptor1", paxos.Voted{Store: storeOf("acceptor1"), First: 1, Next: 3, Floor: 3,
 				Votes: learnMessage("acceptor1", ballotOf(1, 1), 2, commandValue(1, 2)).Votes})
 		}, []string{BelowFloor}},
-		"with a lower promise": {func(s *testCluster) { s.write("acceptor1", paxos.FloorRecord{Floor: 2}) },
+		"a floor with a lower promise": {
+			func(s *testCluster) { s.write("acceptor1", paxos.FloorRecord{Floor: 2}) },
 			[]string{PromiseRegress}},
 	} {
 		s := newLiveCluster(t)
@@ -201,7 +212,7 @@ func TestFloorRulesAreChecked(t *testing.T) {
 	}
 }
 
-func TestFloorIsJudgedLaterInAReplay(t *testing.T) {
+func TestFloorCheckIsDeferredInAReplay(t *testing.T) {
 	s := newReplayCluster(t)
 	s.write("acceptor1", paxos.FloorRecord{Floor: 3, Promise: ballotOf(1, 1)})
 	s.wantObjections(BelowFloor)
@@ -210,10 +221,11 @@ func TestFloorIsJudgedLaterInAReplay(t *testing.T) {
 	s.wantObjections()
 }
 
+// A learner reports its last two snapshots in a paxos.Kept. Only the previous one counts for truncation.
 func TestTruncationNeedsSnapshotsOfEnoughLearners(t *testing.T) {
 	for previous, checkers := range map[paxos.Slot][]string{1: {BelowFloor}, 2: nil} {
 		s := newBlankCluster(t, Options{Live: true, Snapshots: 2})
-		s.enroll()
+		s.makeMembers()
 		s.chooseValues(ballotOf(1, 1), commandValue(1, 1), commandValue(1, 2), commandValue(1, 3))
 		s.send("learner1", paxos.Kept{Store: 1, Last: 3, Previous: 2})
 		s.send("learner2", paxos.Kept{Store: 2, Last: 3, Previous: previous})

@@ -6,8 +6,13 @@ import (
 	"paxos/paxos"
 )
 
+// These checks compare what clients are told with what was chosen and applied. An objection is a report that a rule was
+// violated. Comments give the name of the rule in parentheses. A judge that is not Live reads the traces of the
+// processes one after another, so it may see an effect before its cause. It defers such a check until the end.
+
 func describeOutcome(o *paxos.Outcome) string {
-	return fmt.Sprintf("%v of %v.%d in slot %d at %d with %d bytes of result", o.Verdict, o.Session, o.Sequence, o.Slot, o.Position, len(o.Result))
+	return fmt.Sprintf("%v of %v.%d in slot %d at %d with %d bytes of result",
+		o.Verdict, o.Session, o.Sequence, o.Slot, o.Position, len(o.Result))
 }
 
 // deferredAck is a leader's acknowledgement that is checked at the end, because the judge had not yet seen its slot
@@ -24,9 +29,9 @@ type deferredOutcome struct {
 	outcome paxos.Outcome
 }
 
-// checkPlaced checks a leader's acknowledgement: the command must be chosen at exactly that slot and position
-// (acknowledged).
-func (j *Judge) checkPlaced(p *process, m paxos.Placed) {
+// checkAck checks a leader's acknowledgement (paxos.Placed): the command must be chosen at exactly that slot and
+// position (acknowledged).
+func (j *Judge) checkAck(p *process, m paxos.Placed) {
 	if !j.isTracked(m.Slot) {
 		return
 	}
@@ -35,11 +40,12 @@ func (j *Judge) checkPlaced(p *process, m paxos.Placed) {
 		j.deferredAcks = append(j.deferredAcks, deferredAck{p, m})
 		return
 	}
-	j.judgePlaced(p, m)
+	j.judgeAck(p, m)
 }
 
-func (j *Judge) judgePlaced(p *process, m paxos.Placed) {
-	c := j.commandAt(place{m.Slot, m.Position})
+// judgeAck is the part of checkAck that may be deferred.
+func (j *Judge) judgeAck(p *process, m paxos.Placed) {
+	c := j.commandAt(logPosition{m.Slot, m.Position})
 	if _, chosen := j.Chosen(m.Slot); !chosen {
 		switch {
 		case !j.maybeChosen(m.Slot, nil):
@@ -66,23 +72,24 @@ func (j *Judge) checkNotify(p *process, m paxos.Notify) {
 			continue
 		}
 		j.counts.Placements++
-		_, had := j.effects[paxos.CommandName{Session: o.Session, Sequence: o.Sequence}]
-		if !had && !j.options.Live && o.Slot < p.next {
+		_, had := j.appliedAt[paxos.CommandName{Session: o.Session, Sequence: o.Sequence}]
+		if !had && !j.options.Live && o.Slot < p.nextToApply {
 			j.deferredOutcomes = append(j.deferredOutcomes, deferredOutcome{p, *o})
 			continue
 		}
-		j.judgeNotified(p, o)
+		j.judgeNotifiedOutcome(p, o)
 	}
 }
 
-func (j *Judge) judgeNotified(p *process, o *paxos.Outcome) {
-	at, had := j.effects[paxos.CommandName{Session: o.Session, Sequence: o.Sequence}]
+// judgeNotifiedOutcome compares one outcome of a Notify with the outcome that a state machine first returned.
+func (j *Judge) judgeNotifiedOutcome(p *process, o *paxos.Outcome) {
+	at, had := j.appliedAt[paxos.CommandName{Session: o.Session, Sequence: o.Sequence}]
 	s := j.slots.find(o.Slot)
-	if !had && !j.options.Live && o.Slot < p.next && (s == nil || !s.hasOutcomes) {
+	if !had && !j.options.Live && o.Slot < p.nextToApply && (s == nil || !s.hasOutcomes) {
 		j.notJudged.Answers++ // no trace shows that slot being applied
 		return
 	}
-	if !had || at != (place{o.Slot, o.Position}) {
+	if !had || at != (logPosition{o.Slot, o.Position}) {
 		j.addObjection(Acknowledged, p, o.Slot, "reports an effect that no state machine had: %s", describeOutcome(o))
 		return
 	}
@@ -119,11 +126,11 @@ func (j *Judge) checkChosenPage(p *process, m paxos.Chosen) {
 			j.judgeAppliedValue(p, s, e)
 		case j.options.Live:
 			j.addObjection(AppliedChosen, p, e.Slot, "reports %v as chosen, but nothing is", e.Value.Digest())
-		case s.applied == nil:
-			s.applied = &earlyEntry{*e, p}
-		case !equalValues(&s.applied.entry.Value, &e.Value):
+		case s.early == nil:
+			s.early = &earlyEntry{*e, p}
+		case !equalValues(&s.early.entry.Value, &e.Value):
 			j.addObjection(AppliedChosen, p, e.Slot, "reports %v as chosen, but %s applied %v",
-				e.Value.Digest(), s.applied.by.node.id, s.applied.entry.Value.Digest())
+				e.Value.Digest(), s.early.by.node.id, s.early.entry.Value.Digest())
 		}
 	}
 }

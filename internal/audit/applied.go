@@ -9,8 +9,12 @@ import (
 	"paxos/paxos"
 )
 
-// place is where a command took effect: a slot, and an index among the commands of that slot.
-type place struct {
+// These checks cover what learners apply. An objection is a report that a rule was violated. Comments give the name of
+// the rule in parentheses. A judge that is not Live reads the traces of the processes one after another, so it may see
+// an effect before its cause.
+
+// logPosition is where a command took effect: a slot, and an index among the commands of that slot.
+type logPosition struct {
 	slot     paxos.Slot
 	position uint32
 }
@@ -26,10 +30,10 @@ type earlyEntry struct {
 func (j *Judge) Applied(node paxos.NodeID, process uint64, e paxos.Entry, outcomes []paxos.Outcome) {
 	j.counts.Applied++
 	p := j.process(node, process)
-	if e.Slot != p.next {
-		j.addObjection(AppliedChosen, p, e.Slot, "applies slot %d where slot %d is next", e.Slot, p.next)
+	if e.Slot != p.nextToApply {
+		j.addObjection(AppliedChosen, p, e.Slot, "applies slot %d where slot %d is next", e.Slot, p.nextToApply)
 	}
-	p.next = e.Slot + 1
+	p.nextToApply = e.Slot + 1
 	if !j.isTracked(e.Slot) {
 		return
 	}
@@ -39,11 +43,11 @@ func (j *Judge) Applied(node paxos.NodeID, process uint64, e paxos.Entry, outcom
 		j.judgeAppliedValue(p, s, &e)
 	case j.options.Live:
 		j.addObjection(AppliedChosen, p, e.Slot, "applies %v, but nothing is chosen", e.Value.Digest())
-	case s.applied == nil:
-		s.applied = &earlyEntry{e, p}
-	case !equalValues(&s.applied.entry.Value, &e.Value):
+	case s.early == nil:
+		s.early = &earlyEntry{e, p}
+	case !equalValues(&s.early.entry.Value, &e.Value):
 		j.addObjection(AppliedChosen, p, e.Slot, "applies %v, but %s applied %v",
-			e.Value.Digest(), s.applied.by.node.id, s.applied.entry.Value.Digest())
+			e.Value.Digest(), s.early.by.node.id, s.early.entry.Value.Digest())
 	}
 	j.judgeOutcomes(p, s, &e, outcomes)
 }
@@ -56,8 +60,9 @@ func (j *Judge) judgeAppliedValue(p *process, s *slot, e *paxos.Entry) {
 			s.chosen.hash())
 		return
 	}
-	for o := s.proposals; o != nil; o = o.next {
-		if o.ballot == e.Ballot && o.first == s.chosen.first && j.isWriteQuorum(o.ballot, o.voters) {
+	for prop := s.proposals; prop != nil; prop = prop.next {
+		if prop.ballot == e.Ballot && prop.canonical == s.chosen.canonical &&
+			j.isWriteQuorum(prop.ballot, prop.voters) {
 			return
 		}
 	}
@@ -67,15 +72,15 @@ func (j *Judge) judgeAppliedValue(p *process, s *slot, e *paxos.Entry) {
 	}
 }
 
-// judgeUnchosen checks the entries that were applied before the judge saw them chosen.
-func (j *Judge) judgeUnchosen() {
+// judgeEarlyEntries checks the entries that were applied before the judge saw them chosen.
+func (j *Judge) judgeEarlyEntries() {
 	for _, at := range slices.Sorted(maps.Keys(j.slots.chunks)) {
 		for i := range j.slots.chunks[at] {
 			s := &j.slots.chunks[at][i]
-			if s.applied == nil {
+			if s.early == nil {
 				continue
 			}
-			p, e := s.applied.by, &s.applied.entry
+			p, e := s.early.by, &s.early.entry
 			switch {
 			case s.chosen != nil:
 				j.judgeAppliedValue(p, s, e)
@@ -94,10 +99,10 @@ func (j *Judge) judgeUnchosen() {
 func (j *Judge) Installed(node paxos.NodeID, process uint64, applied paxos.Slot) {
 	p := j.process(node, process)
 	j.counts.Installed++
-	if applied < p.next {
-		j.addObjection(AppliedChosen, p, 0, "goes back to a state of slot %d from slot %d", applied, p.next)
+	if applied < p.nextToApply {
+		j.addObjection(AppliedChosen, p, 0, "goes back to a state of slot %d from slot %d", applied, p.nextToApply)
 	}
-	p.next = applied
+	p.nextToApply = applied
 	if !j.recordInitialState(p, applied) {
 		j.checkClaim(p, installClaim, applied)
 	}
@@ -144,19 +149,20 @@ func (j *Judge) judgeEffect(p *process, e *paxos.Entry, i int, o *paxos.Outcome)
 	if o.Verdict != paxos.Applied || o.Session == 0 {
 		return
 	}
-	at := place{o.Slot, o.Position}
-	if first, had := j.effects[c.Name()]; had && first != at {
+	at := logPosition{o.Slot, o.Position}
+	if first, had := j.appliedAt[c.Name()]; had && first != at {
 		j.addObjection(SameOutcome, p, e.Slot, "lets a command take effect twice: %s, and before in slot %d at %d",
 			describeOutcome(o), first.slot, first.position)
 		return
 	}
-	j.effects[c.Name()] = at
-	if at == (place{e.Slot, uint32(i)}) || !j.isTracked(at.slot) {
+	j.appliedAt[c.Name()] = at
+	if at == (logPosition{e.Slot, uint32(i)}) || !j.isTracked(at.slot) {
 		return
 	}
+	// The outcome points to another position, so this command must be a repetition of the one there.
 	first := j.commandAt(at)
 	if s := j.slots.find(at.slot); at.slot <= e.Slot && first == nil &&
-		(s == nil || s.chosen == nil && s.applied == nil) && j.maybeChosen(at.slot, nil) {
+		(s == nil || s.chosen == nil && s.early == nil) && j.maybeChosen(at.slot, nil) {
 		return // the judge has not seen that slot's value
 	}
 	if at.slot > e.Slot || first == nil || first.Name() != c.Name() && !mayHaveKey(first, c.Key) {
@@ -181,7 +187,7 @@ func containsWithLength(b []byte, text string) bool {
 }
 
 // commandAt returns the chosen or applied command at a place, or nil.
-func (j *Judge) commandAt(at place) *paxos.Command {
+func (j *Judge) commandAt(at logPosition) *paxos.Command {
 	s := j.slots.find(at.slot)
 	var value *paxos.Value
 	switch {
@@ -189,8 +195,8 @@ func (j *Judge) commandAt(at place) *paxos.Command {
 		return nil
 	case s.chosen != nil:
 		value = &s.chosen.value
-	case s.applied != nil:
-		value = &s.applied.entry.Value
+	case s.early != nil:
+		value = &s.early.entry.Value
 	default:
 		return nil
 	}

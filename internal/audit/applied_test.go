@@ -7,8 +7,17 @@ import (
 	"paxos/paxos"
 )
 
+// The test cluster reports what nodes write and send to a Judge. wantObjections names the rules (checkers) that must
+// have been violated so far; without arguments it expects none. ballotOf(n, p) is ballot n of proposer p, and
+// commandValue(session, sequence) is a value with one command. The last arguments of elect, promise and castVotes are
+// the numbers of the acceptors that take part.
+//
+// A live judge sees events in their real order. A replay judge sees each process separately, and defers some checks.
+
 func TestLearnerMustApplyEachSlotOnceAndInOrder(t *testing.T) {
-	for order, checkers := range map[[3]paxos.Slot][]string{{1, 2, 3}: nil, {1, 3, 2}: {AppliedChosen}, {1, 1, 2}: {AppliedChosen}, {2, 3, 3}: {AppliedChosen}} {
+	for order, checkers := range map[[3]paxos.Slot][]string{
+		{1, 2, 3}: nil, {1, 3, 2}: {AppliedChosen}, {1, 1, 2}: {AppliedChosen}, {2, 3, 3}: {AppliedChosen},
+	} {
 		for _, s := range []*testCluster{newLiveCluster(t), newReplayCluster(t)} {
 			s.chooseValues(ballotOf(1, 1), commandValue(1, 1), commandValue(1, 2), commandValue(1, 3))
 			for _, slot := range order {
@@ -43,7 +52,7 @@ func TestLearnerMustApplyOnlyChosenValues(t *testing.T) {
 			s.castVotes(ballotOf(2, 2), 1, commandValue(1, 1), 3)
 			s.propose(ballotOf(2, 2), 2, commandValue(1, 2))
 			s.castVotes(ballotOf(2, 2), 2, commandValue(1, 2), 3)
-			s.wantObjections(map[bool][]string{true: c.checkers}[i == 2]...)
+			s.wantObjections(map[bool][]string{true: c.checkers}[i == 2]...) // none, unless already applied
 			if i < 2 {
 				s.Installed("learner1", 1, c.slot)
 				s.apply("learner1", c.slot, c.ballot, c.value)
@@ -59,7 +68,7 @@ func TestLearnersMustAgreeBeforeVotesAreSeen(t *testing.T) {
 	s.apply("learner1", 1, ballotOf(1, 1), commandValue(1, 1))
 	s.apply("learner2", 1, ballotOf(1, 1), commandValue(1, 2))
 	if list := s.Objections(); len(list) == 0 || list[0].Node != "learner2" || list[0].Checker != AppliedChosen {
-		t.Errorf("objections %v", list)
+		t.Errorf("objections = %v, want applied-chosen against learner2 first", list)
 	}
 }
 
@@ -107,6 +116,8 @@ func TestEachCommandMustHaveAnOutcome(t *testing.T) {
 	s.wantObjections(SameOutcome)
 }
 
+// Slot 1 holds the command keyed, and slot 2 holds second. The outcome of second claims that it took effect in slot at.
+// The invalid verdict 99 marks the case in which the outcome belongs to another command.
 func TestCommandMustTakeEffectOnce(t *testing.T) {
 	keyed := commandValue(2, 1)
 	keyed.Commands[0].Key = "k"
@@ -121,7 +132,7 @@ func TestCommandMustTakeEffectOnce(t *testing.T) {
 		"a copy gets the first one's answer": {keyed, paxos.Applied, 1, nil},
 		"a copy takes effect again":          {keyed, paxos.Applied, 2, []string{SameOutcome}},
 		"a copy is refused":                  {keyed, paxos.Confirmed, 2, nil},
-		"another name with the same key":     {copied, paxos.Applied, 1, nil},
+		"another sequence, the same key":     {copied, paxos.Applied, 1, nil},
 		"another command in the first slot":  {commandValue(2, 2), paxos.Applied, 1, []string{SameOutcome}},
 		"another command in its own place":   {commandValue(2, 2), paxos.Applied, 2, nil},
 		"another command in a later slot":    {commandValue(2, 2), paxos.Applied, 3, []string{SameOutcome}},
@@ -153,7 +164,7 @@ func TestLeaderMustAcknowledgeOnlyChosenCommands(t *testing.T) {
 		"where nothing is proposed": {paxos.Placed{Session: 1, Sequence: 3, Slot: 900}, []string{Acknowledged}},
 	} {
 		for i, s := range []*testCluster{newLiveCluster(t), newReplayCluster(t)} {
-			if i == 1 {
+			if i == 1 { // a replay may see the acknowledgement before the votes
 				s.send(proposer(1), paxos.Proposed{Placed: []paxos.Placed{c.placed}})
 			}
 			s.chooseValues(ballotOf(1, 1), commandValue(1, 1), commandValue(1, 2))
@@ -168,7 +179,7 @@ func TestLeaderMustAcknowledgeOnlyChosenCommands(t *testing.T) {
 	}
 }
 
-func TestLearnerMustReportItsMachinesOutcomes(t *testing.T) {
+func TestLearnerMustReportTheOutcomesOfItsStateMachine(t *testing.T) {
 	for name, c := range map[string]struct {
 		change   func(*paxos.Outcome)
 		checkers []string
@@ -203,6 +214,8 @@ func TestStatesAreEqualAtEqualSlots(t *testing.T) {
 	}
 }
 
+// A root is the snapshot file of a learner whose values are on disk. Its header ends in "root". Its digest covers that
+// learner's file, not the state.
 func TestRootFilesOfEqualStatesMayHaveDifferentDigests(t *testing.T) {
 	s := newLiveCluster(t)
 	s.chooseValues(ballotOf(1, 1), commandValue(1, 1))
@@ -284,7 +297,7 @@ func TestObjectionsAreKeptUpToALimit(t *testing.T) {
 		s.send("learner1", paxos.HighestIs{Store: 1})
 	}
 	if got := s.Objections(); len(got) != keptObjections || s.Counts().Objections != 250 {
-		t.Errorf("%d objections are kept of %d", len(got), s.Counts().Objections)
+		t.Errorf("%d objections are kept of %d, want 100 of 250", len(got), s.Counts().Objections)
 	}
 }
 

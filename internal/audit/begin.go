@@ -2,6 +2,8 @@ package audit
 
 import "paxos/paxos"
 
+// An objection is a report that a rule was violated. Comments give the name of the rule in parentheses.
+
 // restoredStart is where the log of a restored cluster begins. All earlier slots were chosen in another cluster, which
 // this judge does not know.
 type restoredStart struct {
@@ -45,7 +47,7 @@ func (j *Judge) checkLogStart(p *process, a *acceptor, r paxos.FloorRecord) {
 			r.Floor, holders, needed)
 	}
 	j.logStart.floor, j.logStart.time = r.Floor, r.Time
-	j.base, j.chosenBelow = max(j.base, r.Floor), max(j.chosenBelow, r.Floor)
+	j.firstTracked, j.chosenBelow = max(j.firstTracked, r.Floor), max(j.chosenBelow, r.Floor)
 	j.advanceWatermark()
 }
 

@@ -8,6 +8,12 @@ import (
 	"paxos/paxos"
 )
 
+// A change of members creates a configuration with the next number. The log then holds several versions of it, each
+// identified by its slot (At): the change is decided, then it has begun (Since is the first slot chosen under it), and
+// finally it is complete.
+//
+// An objection is a report that a rule was violated. Comments give the name of the rule in parentheses.
+
 // configurations holds every configuration that a node has written or sent. The judge does not decode the commands that
 // create them.
 type configurations struct {
@@ -18,7 +24,7 @@ type configurations struct {
 // voters are the disks of a configuration.
 type voters struct {
 	paxos.Set
-	bits  uint64
+	bits  uint64     // the same disks as a bit set; each disk has one bit
 	since paxos.Slot // its first slot; 0 until a node reports that it has begun
 	// last is the highest slot that was chosen under the configuration.
 	last paxos.Slot
@@ -50,14 +56,14 @@ func (j *Judge) isWriteQuorum(ballot paxos.Ballot, set uint64) bool {
 }
 
 // isAnyWriteQuorum reports whether a set of disks can choose a value under any configuration. If no configuration is
-// known, it reports whether the absent acceptors are a quorum of the seeds.
+// known, it reports whether the acceptors without a trace are a quorum of the initial members.
 func (j *Judge) isAnyWriteQuorum(set uint64) bool {
 	for _, v := range j.byNumber {
 		if v.count(set) >= int(v.Write) {
 			return true
 		}
 	}
-	return len(j.byNumber) == 0 && len(j.options.Absent) >= j.config.Quorum()
+	return len(j.byNumber) == 0 && len(j.options.Absent) >= j.seeds.Quorum()
 }
 
 // registerVoters records the disks of a configuration whose number is new.
@@ -94,8 +100,8 @@ func (j *Judge) checkConfiguration(p *process, c *paxos.Configuration) {
 		return
 	}
 	j.byAt[c.At] = c
-	if c.Instead != nil && c.Since > c.At && j.base < c.Since {
-		j.base, j.chosenBelow = c.Since, max(j.chosenBelow, c.Since) // a recovered cluster's log begins here
+	if c.Instead != nil && c.Since > c.At && j.firstTracked < c.Since {
+		j.firstTracked, j.chosenBelow = c.Since, max(j.chosenBelow, c.Since) // a recovered cluster's log begins here
 		j.advanceWatermark()
 	}
 	j.checkClaim(p, configurationClaim, c.At+1)
@@ -108,6 +114,7 @@ func (j *Judge) checkConfiguration(p *process, c *paxos.Configuration) {
 	}
 }
 
+// checkVoters checks that all versions of a configuration agree on its disks and on the slot at which it began.
 func (j *Judge) checkVoters(p *process, c *paxos.Configuration) {
 	v := j.byNumber[c.Number]
 	if v == nil {
@@ -145,24 +152,24 @@ func (j *Judge) checkChosenConfiguration(p *process, at paxos.Slot, ballot paxos
 }
 
 // checkComplete checks a configuration that claims to be complete. Enough learners must have reported a snapshot that
-// contains the configuration's previous record. A sole learner must have reported two (configuration).
+// contains the previous version of the configuration. A sole learner must have reported two (configuration).
 func (j *Judge) checkComplete(p *process, c *paxos.Configuration) {
-	base := c.Since
+	neededSlot := c.Since
 	for at, other := range j.byAt {
 		if other.Number == c.Number && at < c.At {
-			base = max(base, at)
+			neededSlot = max(neededSlot, at)
 		}
 	}
 	holders := 0
 	for _, id := range c.Learners {
-		if k := j.snapshotReports[id]; k.Last >= base && (len(c.Learners) > 1 || k.Previous >= base) {
+		if k := j.snapshotReports[id]; k.Last >= neededSlot && (len(c.Learners) > 1 || k.Previous >= neededSlot) {
 			holders++
 		}
 	}
 	if needed := j.requiredCopies(2, c); holders < needed {
 		j.addObjection(Configuration, p, c.At,
 			"says that configuration %d is complete, but only %d of %d learners have saved slot %d",
-			c.Number, holders, needed, base)
+			c.Number, holders, needed, neededSlot)
 	}
 }
 

@@ -8,8 +8,9 @@ import (
 	"paxos/paxos"
 )
 
-// memberChange is a cluster in which slots 1 and 2 are chosen, and acceptor4 is to replace acceptor3. Its fields are
-// the configurations that the change passes through.
+// memberChange is a test cluster in which slots 1 and 2 are chosen, and acceptor4 is to replace acceptor3. Its fields
+// are the configurations that the change passes through. At is the slot that recorded each, and Since is the first slot
+// chosen under the new members. Before is the old configuration, which is needed until the change is complete.
 type memberChange struct {
 	*testCluster
 	initial, decided, begun, complete *paxos.Configuration
@@ -45,18 +46,18 @@ func (c *memberChange) sendConfiguration(config *paxos.Configuration) {
 
 // The steps of the change, in their order.
 const (
-	atStart = iota
-	atDecided
-	atElected
-	atBegan
-	atBegun
-	atSaved
-	atComplete
+	atStart      = iota
+	atDecided    // the acceptors have stored the new configuration
+	atElected    // a leader is elected under it
+	atFirstValue // its first value, marked with Began, is chosen in slot 3
+	atAnnounced  // a learner has announced that it has begun
+	atSaved      // one learner has a snapshot of slot 3
+	atComplete   // both learners have one, and acceptor3 has left
 )
 
 // advanceTo performs the steps of a correct change, up to and including last.
 func (c *memberChange) advanceTo(last int) {
-	began := paxos.Value{Time: 5, Began: 1}
+	firstValue := paxos.Value{Time: 5, Began: 1}
 	steps := []func(){
 		atDecided: func() {
 			c.Found("acceptor4", 1, paxos.Identity{}, nil, "")
@@ -65,10 +66,11 @@ func (c *memberChange) advanceTo(last int) {
 				c.writeIdentity(id, paxos.Member, c.decided)
 			}
 		},
-		atElected: func() { c.elect(newBallot, 3, 1, 2) },
-		atBegan:   func() { c.choose(newBallot, 3, began); c.choose(newBallot, 4, commandValue(1, 4)) },
-		atBegun:   func() { c.sendConfiguration(c.begun) },
-		atSaved:   func() { c.send("learner1", paxos.Kept{Last: 3}) },
+		// The numbers are the first slot, and then the acceptors that promise.
+		atElected:    func() { c.elect(newBallot, 3, 1, 2) },
+		atFirstValue: func() { c.choose(newBallot, 3, firstValue); c.choose(newBallot, 4, commandValue(1, 4)) },
+		atAnnounced:  func() { c.sendConfiguration(c.begun) },
+		atSaved:      func() { c.send("learner1", paxos.Kept{Last: 3}) },
 		atComplete: func() {
 			c.send("learner2", paxos.Kept{Last: 3})
 			c.writeIdentity("acceptor3", paxos.Left, c.complete)
@@ -100,12 +102,12 @@ func TestCorrectChangeOfMembersPasses(t *testing.T) {
 	c.advanceTo(atComplete)
 	c.wantObjections()
 	if n := c.Counts().Changes; n != 1 {
-		t.Errorf("%d changes are counted", n)
+		t.Errorf("%d changes are counted, want 1", n)
 	}
 }
 
-// violations lists what must not happen during a change of members: the step after which it happens, and the objection
-// that the judge must raise.
+// violations lists what must not happen during a change of members: the step after which it happens, the rule (checker)
+// that the judge must report, and a part of the report's text.
 var violations = []struct {
 	after             int
 	checker, wantText string
@@ -115,20 +117,20 @@ var violations = []struct {
 	{atDecided, Configuration, "was stated", func(c *memberChange) {
 		c.sendConfiguration(modifiedCopy(c.decided, func(n *paxos.Configuration) { n.Time++ }))
 	}},
-	{atBegan, Configuration, "states other disks", func(c *memberChange) {
+	{atFirstValue, Configuration, "states other disks", func(c *memberChange) {
 		c.sendConfiguration(modifiedCopy(c.begun, func(n *paxos.Configuration) { n.Set = c.initial.Set }))
 	}},
-	{atBegun, Configuration, "another beginning", func(c *memberChange) {
+	{atAnnounced, Configuration, "another beginning", func(c *memberChange) {
 		c.sendConfiguration(modifiedCopy(c.begun, func(n *paxos.Configuration) { n.At, n.Since = 4, 4 }))
 	}},
-	{atBegan, Configuration, "but the value does not", func(c *memberChange) {
+	{atFirstValue, Configuration, "but the value does not", func(c *memberChange) {
 		c.sendConfiguration(modifiedCopy(c.begun, func(n *paxos.Configuration) { n.At, n.Since = 4, 4 }))
 	}},
 	{atDecided, Configuration, "chosen under the previous", func(c *memberChange) {
 		c.choose(oldBallot, 3, paxos.Value{Began: 1})
 		c.sendConfiguration(c.begun)
 	}},
-	{atBegun, Configuration, "the next configuration began",
+	{atAnnounced, Configuration, "the next configuration began",
 		func(c *memberChange) { c.choose(oldBallot, 5, commandValue(1, 5)) }},
 	{atSaved, Configuration, "1 of 2 learners have saved", func(c *memberChange) { c.sendConfiguration(c.complete) }},
 	{atStart, Configuration, "one more disk", func(c *memberChange) {

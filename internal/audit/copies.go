@@ -9,10 +9,10 @@ import (
 
 // requiredCopies returns how many learners must hold a state that no log can rebuild. That is normally minimum. If
 // minimum is above 1 and a learner shares a machine with an acceptor, it is at least one more than the number of
-// machines that may fail. A nil c stands for the seeds. The function does not call paxos.Set.Copies, because it is
-// meant to check that function.
+// machines that may fail. A nil c stands for the initial members. The function does not call paxos.Set.Copies, because
+// it is meant to check that function.
 func (j *Judge) requiredCopies(minimum int, c *paxos.Configuration) int {
-	acceptors, learners, quorum := j.config.Acceptors, j.config.Learners, len(j.config.Acceptors)/2+1
+	acceptors, learners, quorum := j.seeds.Acceptors, j.seeds.Learners, len(j.seeds.Acceptors)/2+1
 	if c != nil {
 		acceptors, learners, quorum = nil, c.Learners, int(max(c.Read, c.Write))
 		for _, disk := range c.Disks {

@@ -7,6 +7,8 @@ import (
 	"paxos/paxos"
 )
 
+// requiredCopies is how many learners must hold a snapshot before the log is truncated. m0-learner shares a machine
+// with m0-acceptor, and so fails with it. other0-learner does not.
 func TestCopiesAreOneMoreThanTheMachinesThatMayFail(t *testing.T) {
 	for _, c := range []struct {
 		learner     string

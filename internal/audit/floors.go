@@ -6,6 +6,9 @@ import (
 	"paxos/paxos"
 )
 
+// An objection is a report that a rule was violated. Comments give the name of the rule in parentheses. A turn is one
+// iteration of the loop of a node: it writes its records, and then sends its messages.
+
 // checkWrittenFloor checks a written floor. It must increase, all slots below it must be chosen, and enough learners
 // must have those slots in their second newest snapshot (below-floor).
 func (j *Judge) checkWrittenFloor(p *process, a *acceptor, floor paxos.Slot) {
@@ -18,7 +21,7 @@ func (j *Judge) checkWrittenFloor(p *process, a *acceptor, floor paxos.Slot) {
 	if !j.options.Live || j.options.Snapshots == 0 {
 		return
 	}
-	learners := j.config.Learners
+	learners := j.seeds.Learners
 	if c := a.identity.Configuration; c != nil {
 		learners = c.Learners
 	}
@@ -66,8 +69,9 @@ func (j *Judge) checkHighest(p *process, a *acceptor, m paxos.HighestIs) {
 	}
 }
 
-// checkKept records the highest snapshot slots that a learner has reported. The slots in a snapshot must be chosen.
-func (j *Judge) checkKept(p *process, m paxos.Kept) {
+// checkSnapshotReport records the highest snapshot slots that a learner has reported. The slots in a snapshot must be
+// chosen.
+func (j *Judge) checkSnapshotReport(p *process, m paxos.Kept) {
 	k := j.snapshotReports[p.node.id]
 	j.snapshotReports[p.node.id] = paxos.Kept{Last: max(k.Last, m.Last), Previous: max(k.Previous, m.Previous)}
 	if m.Last > 0 {

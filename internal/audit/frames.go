@@ -59,7 +59,8 @@ func (f *frameReader) read() (kind byte, payload []byte, err error) {
 	return body[4], body[frameHead:], nil
 }
 
-// tornError converts an end of file within a frame to errTorn. A plain io.EOF counts only if midFrame is given.
+// tornError converts an end of file within a frame to errTorn. A plain io.EOF counts only if a second argument is
+// passed, which means that a part of the frame was already read.
 func tornError(err error, midFrame ...bool) error {
 	if errors.Is(err, io.ErrUnexpectedEOF) || len(midFrame) > 0 && errors.Is(err, io.EOF) {
 		return errTorn
@@ -159,6 +160,8 @@ func (p *payloadDecoder) envelopes() (list []paxos.Envelope) {
 	return list
 }
 
+// applied decodes an entry that a learner has applied, which is stored in the form of an AcceptedRecord, and its
+// outcomes.
 func (p *payloadDecoder) applied() (e paxos.Entry, outcomes []paxos.Outcome) {
 	r, _ := p.record(byte(paxos.AcceptedKind)).(paxos.AcceptedRecord)
 	if p.err == nil && len(r.Proposals) != 1 {

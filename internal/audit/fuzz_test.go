@@ -36,10 +36,10 @@ func FuzzTraces(f *testing.F) {
 	w, err := Create(dir, start)
 	value := commandValue(1, 1)
 	m := w.Machine(&fakeMachine{applied: 1})
-	_, applied := m.Apply(paxos.Entry{Slot: 1, Ballot: ballotOf(1, 1), Value: value})
+	_, applyErr := m.Apply(paxos.Entry{Slot: 1, Ballot: ballotOf(1, 1), Value: value})
 	sent := []paxos.Envelope{{From: "acceptor1", Cluster: memberIdentity("acceptor1").Cluster,
 		Config: testSeeds().Stamp(), Message: learnMessage("acceptor1", ballotOf(1, 1), 1, value)}}
-	err = errors.Join(err, applied,
+	err = errors.Join(err, applyErr,
 		w.Found(memberIdentity("acceptor1"), []paxos.Record{paxos.PromisedRecord{Ballot: ballotOf(1, 1)}}, ""),
 		w.Found(memberIdentity("acceptor1"), nil, "damaged"),
 		w.Turned([]paxos.Record{paxos.AcceptedRecord(accept(ballotOf(1, 1), 1, 1, value))}, sent), m.Restore(nil),
@@ -61,8 +61,8 @@ func FuzzTraces(f *testing.F) {
 		other[i] ^= 0xff
 		f.Add(other, true)
 	}
-	f.Fuzz(func(t *testing.T, content []byte, sealed bool) {
-		if sealed {
+	f.Fuzz(func(t *testing.T, content []byte, withValidChecksums bool) {
+		if withValidChecksums {
 			content = fixChecksums(content)
 		}
 		dir := t.TempDir()
@@ -70,10 +70,10 @@ func FuzzTraces(f *testing.F) {
 		if err := os.WriteFile(path, content, 0o644); err != nil {
 			t.Fatal(err)
 		}
-		one, err := ReadDir(dir)
-		two, again := ReadDir(dir)
-		if (err == nil) != (again == nil) || err != nil && err.Error() != again.Error() {
-			t.Fatalf("read twice: %v, then %v", err, again)
+		first, err := ReadDir(dir)
+		second, secondErr := ReadDir(dir)
+		if (err == nil) != (secondErr == nil) || err != nil && err.Error() != secondErr.Error() {
+			t.Fatalf("read twice: %v, then %v", err, secondErr)
 		}
 		if err != nil {
 			if errors.Is(err, io.EOF) || errors.Is(err, errTorn) {
@@ -81,8 +81,11 @@ func FuzzTraces(f *testing.F) {
 			}
 			return
 		}
-		if len(one.Files) != 1 || one.Files[0].Bytes > int64(len(content)) || one.Files[0].Torn != two.Files[0].Torn || one.Counts() != two.Counts() || len(one.Objections()) != len(two.Objections()) {
-			t.Fatalf("%d bytes are judged to %+v, and again to %+v", len(content), one.Counts(), two.Counts())
+		if len(first.Files) != 1 || first.Files[0].Bytes > int64(len(content)) ||
+			first.Files[0].Torn != second.Files[0].Torn ||
+			first.Counts() != second.Counts() || len(first.Objections()) != len(second.Objections()) {
+			t.Fatalf("a trace of %d bytes gave the counts %+v, and on a second read %+v",
+				len(content), first.Counts(), second.Counts())
 		}
 	})
 }

@@ -23,6 +23,7 @@ func testSeeds() paxos.Seeds {
 		Learners: []paxos.NodeID{"learner1", "learner2"}}
 }
 
+// storeOf returns the id of an acceptor's disk.
 func storeOf(id paxos.NodeID) paxos.StoreID { return paxos.StoreID(100 + id[len(id)-1]) }
 
 func memberIdentity(id paxos.NodeID) paxos.Identity {
@@ -45,18 +46,18 @@ func newBlankCluster(t *testing.T, o Options) *testCluster {
 // newLiveCluster returns an initialised cluster whose judge sees events in the order in which they happen.
 func newLiveCluster(t *testing.T) *testCluster {
 	s := newBlankCluster(t, Options{Live: true})
-	s.enroll()
+	s.makeMembers()
 	return s
 }
 
 // newReplayCluster returns an initialised cluster that is judged afterwards, so the order between nodes is unknown.
 func newReplayCluster(t *testing.T) *testCluster {
 	s := newBlankCluster(t, Options{})
-	s.enroll()
+	s.makeMembers()
 	return s
 }
 
-func (s *testCluster) enroll() {
+func (s *testCluster) makeMembers() {
 	for _, id := range testSeeds().Acceptors {
 		s.write(id, paxos.IdentityRecord{Identity: memberIdentity(id)})
 	}
@@ -74,6 +75,7 @@ func (s *testCluster) write(id paxos.NodeID, records ...paxos.Record) { s.turn(i
 
 func (s *testCluster) send(id paxos.NodeID, messages ...paxos.Message) { s.turn(id, nil, messages...) }
 
+// turn reports one iteration of a node's loop, which writes records and then sends messages.
 func (s *testCluster) turn(id paxos.NodeID, records []paxos.Record, messages ...paxos.Message) {
 	s.Turned(id, s.processID(id), records, s.envelopes(id, messages))
 }
@@ -85,7 +87,7 @@ func (s *testCluster) envelopes(id paxos.NodeID, messages []paxos.Message) (sent
 	return sent
 }
 
-// wantObjections fails the test unless exactly these checkers have objected.
+// wantObjections fails the test unless exactly these checkers have reported a violation of their rules.
 func (s *testCluster) wantObjections(checkers ...string) {
 	s.t.Helper()
 	var got []string
@@ -97,11 +99,11 @@ func (s *testCluster) wantObjections(checkers ...string) {
 	slices.Sort(got)
 	slices.Sort(checkers)
 	if !slices.Equal(got, checkers) {
-		s.t.Fatalf("checkers %q object, want %q: %v", got, checkers, s.Objections())
+		s.t.Fatalf("violated rules = %q, want %q: %v", got, checkers, s.Objections())
 	}
 }
 
-// ballotOf returns the ballot with a number of proposer p. The start id is 1, unless start sets another.
+// ballotOf returns proposer p's ballot with the given number. Its start id is 1, unless start sets another.
 func ballotOf(number int, p int, start ...int) paxos.Ballot {
 	ballot := paxos.Ballot{Number: paxos.Number(number), Proposer: proposer(p), Start: 1}
 	for _, n := range start {
@@ -123,19 +125,19 @@ func accept(ballot paxos.Ballot, chosen, slot paxos.Slot, v paxos.Value) paxos.A
 	return paxos.Accept{Ballot: ballot, Chosen: chosen, Proposals: []paxos.Proposal{{Slot: slot, Value: v}}}
 }
 
-// promise makes the acceptors numbered ns promise a ballot, and report no votes.
-func (s *testCluster) promise(ballot paxos.Ballot, first paxos.Slot, ns ...int) {
-	for _, n := range ns {
+// promise makes the acceptors with these numbers promise a ballot, and report no votes.
+func (s *testCluster) promise(ballot paxos.Ballot, first paxos.Slot, acceptors ...int) {
+	for _, n := range acceptors {
 		id := acceptorN(n)
 		s.turn(id, []paxos.Record{paxos.PromisedRecord{Ballot: ballot}},
 			paxos.Promise{Ballot: ballot, Store: storeOf(id), First: first, Next: first, Floor: 1, Chosen: 1})
 	}
 }
 
-// elect makes a proposer win an election in which the acceptors numbered ns report no votes.
-func (s *testCluster) elect(ballot paxos.Ballot, first paxos.Slot, ns ...int) {
+// elect makes a proposer win an election in which the acceptors with these numbers report no votes.
+func (s *testCluster) elect(ballot paxos.Ballot, first paxos.Slot, acceptors ...int) {
 	s.send(ballot.Proposer, paxos.Prepare{Ballot: ballot, First: first})
-	s.promise(ballot, first, ns...)
+	s.promise(ballot, first, acceptors...)
 }
 
 // propose makes the ballot's proposer send an Accept. Use castVotes to make acceptors vote for it.
@@ -143,9 +145,9 @@ func (s *testCluster) propose(ballot paxos.Ballot, slot paxos.Slot, v paxos.Valu
 	s.send(ballot.Proposer, accept(ballot, 1, slot, v))
 }
 
-// castVotes makes the acceptors numbered ns write and send a vote.
-func (s *testCluster) castVotes(ballot paxos.Ballot, slot paxos.Slot, v paxos.Value, ns ...int) {
-	for _, n := range ns {
+// castVotes makes the acceptors with these numbers write and send a vote.
+func (s *testCluster) castVotes(ballot paxos.Ballot, slot paxos.Slot, v paxos.Value, acceptors ...int) {
+	for _, n := range acceptors {
 		id := acceptorN(n)
 		s.turn(id, []paxos.Record{paxos.AcceptedRecord(accept(ballot, 1, slot, v))},
 			paxos.Accepted{Ballot: ballot, Store: storeOf(id), Slots: []paxos.Slot{slot}},

@@ -6,6 +6,10 @@ import (
 	"paxos/paxos"
 )
 
+// An identity is the record that says whose disk this is: its cluster, node, random id (Store) and standing. An
+// objection is a report that a rule was violated. Comments give the name of the rule in parentheses. A turn is one
+// iteration of the loop of a node: it writes its records, and then sends its messages.
+
 func sameIdentity(a, b *paxos.Identity) bool {
 	return a.Standing == b.Standing && a.Cluster == b.Cluster && a.Node == b.Node && a.Store == b.Store &&
 		slices.Equal(a.Stores, b.Stores) && configurationSlot(a.Configuration) == configurationSlot(b.Configuration)
@@ -39,7 +43,7 @@ func (j *Judge) checkWrittenIdentity(p *process, id paxos.Identity) {
 	if id.Node != a.id {
 		j.addObjection(Identity, p, 0, "writes the identity of %s", id.Node)
 	}
-	if id.Configuration == nil && id.Standing <= paxos.Member && id.Config.Stamp() != j.config.Stamp() {
+	if id.Configuration == nil && id.Standing <= paxos.Member && id.Config.Stamp() != j.seeds.Stamp() {
 		j.addObjection(Identity, p, 0, "writes an identity for the acceptors %v", id.Config.Acceptors)
 	}
 	if standingOrder[id.Standing] < standingOrder[old.Standing] ||
@@ -61,10 +65,11 @@ func (j *Judge) checkWrittenIdentity(p *process, id paxos.Identity) {
 // standingOrder orders the standings of a disk.
 var standingOrder = map[paxos.Standing]int{paxos.Forming: 1, paxos.Waiting: 1, paxos.Member: 2, paxos.Left: 3}
 
+// checkMemberIdentity checks that a member's disk is listed, and that all members agree on the cluster and its disks.
 func (j *Judge) checkMemberIdentity(p *process, id *paxos.Identity) {
 	c := id.Configuration
 	if c == nil {
-		c = paxos.First(id.Stores, j.config.Learners)
+		c = paxos.First(id.Stores, j.seeds.Learners)
 	}
 	if id.Store == 0 || !c.Lists(paxos.StoreOf{Acceptor: p.node.id, Store: id.Store}) {
 		j.addObjection(Identity, p, 0, "becomes a member with the disk %v, which is not among the members' disks",
@@ -87,7 +92,8 @@ func (j *Judge) checkMemberIdentity(p *process, id *paxos.Identity) {
 }
 
 // checkSentIdentity checks the identity that an acceptor reports: it must have been on disk at some moment of the turn
-// (identity). An acceptor may always report that it is blank or mute, but must not vote from the next turn on.
+// (identity). An acceptor may always report that it is blank or mute, but must not vote from the next turn on. The
+// result is true if the identity matches and the disk was a member.
 func (j *Judge) checkSentIdentity(p *process, standing paxos.Standing, matches func(*paxos.Identity) bool) bool {
 	a := p.disk
 	switch {

@@ -6,6 +6,15 @@ import (
 	"paxos/paxos"
 )
 
+// The test cluster reports what nodes write and send to a Judge. wantObjections names the rules (checkers) that must
+// have been violated so far; without arguments it expects none. ballotOf(n, p) is ballot n of proposer p, and
+// commandValue(session, sequence) is a value with one command.
+//
+// An identity is the record that says whose disk this is: its cluster, node, random id (Store) and standing. Found
+// reports what a restarted acceptor has read from its disk. A turn is one iteration of the loop of a node: it writes
+// its records, and then sends its messages.
+
+// voterMessages returns one of each kind of message that only a voting acceptor may send.
 func voterMessages(id paxos.NodeID) map[string]paxos.Message {
 	store := storeOf(id)
 	return map[string]paxos.Message{
@@ -86,7 +95,7 @@ func TestReportedIdentityMustMatchTheDisk(t *testing.T) {
 		m        paxos.Message
 		checkers []string
 	}{
-		"what is written": {paxos.Surveyed{Standing: paxos.Member, Store: member.Store, Stores: member.Stores,
+		"the written identity": {paxos.Surveyed{Standing: paxos.Member, Store: member.Store, Stores: member.Stores,
 			Floor: 1}, nil},
 		"another disk": {paxos.Surveyed{Standing: paxos.Member, Store: 1, Stores: member.Stores, Floor: 1},
 			[]string{Identity}},
@@ -95,7 +104,7 @@ func TestReportedIdentityMustMatchTheDisk(t *testing.T) {
 			[]string{Identity}},
 		"the current standing": {paxos.Formed{Standing: paxos.Member, Current: cluster, Store: member.Store}, nil},
 		"another cluster":      {paxos.Formed{Standing: paxos.Member, Store: member.Store}, []string{Identity}},
-		"that it may not vote": {paxos.Formed{Standing: paxos.Mute}, nil},
+		"the standing mute":    {paxos.Formed{Standing: paxos.Mute}, nil},
 	} {
 		s := newLiveCluster(t)
 		s.send("acceptor1", c.m)

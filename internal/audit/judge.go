@@ -6,7 +6,7 @@ import (
 	"paxos/paxos"
 )
 
-// Options of a Judge.
+// Options configure a Judge.
 type Options struct {
 	// Live promises that each message is reported as sent before its effects are reported. Otherwise the reports are in
 	// order only within one process, and between the processes of one acceptor. Rules that need the full order are then
@@ -23,32 +23,32 @@ type Options struct {
 	UnequalSnapshots bool
 }
 
-// Judge receives reports of what the processes of one cluster write and send, and objects when they break a rule. It
-// checks each report at once, and keeps them all. It is not safe for concurrent use.
+// Judge receives reports of what the processes of one cluster write and send, and records an objection when one
+// violates a rule. It checks each report at once, and keeps them all. It is not safe for concurrent use.
 type Judge struct {
-	config  paxos.Seeds
+	seeds   paxos.Seeds
 	options Options
 
 	nodes     map[paxos.NodeID]*node
-	latest    *node
+	latest    *node       // caches the last lookup in nodes
 	acceptors []*acceptor // the disks that any configuration lists, in the order of their bits
 	disks     map[paxos.StoreOf]*acceptor
 	configurations
 	firstMember *paxos.Identity // the first member's identity that was written
 
 	slots slots
-	// base is the first slot whose votes the judge has seen. Earlier slots were chosen and truncated before the judge
-	// began. chosenBelow is the first slot that is not known to be chosen.
-	base, chosenBelow paxos.Slot
-	logStart          restoredStart
-	ballots           map[paxos.Ballot]*ballotUse
-	effects           map[paxos.CommandName]place
-	states            map[paxos.Slot]stateDigest
-	snapshotReports   map[paxos.NodeID]paxos.Kept
-	claims            map[claimKind]claim
-	deferredAcks      []deferredAck
-	deferredOutcomes  []deferredOutcome
-	pageVotes         []sentVote
+	// firstTracked is the first slot whose votes the judge has seen. Earlier slots were chosen and truncated before the
+	// judge began. chosenBelow is the first slot that is not known to be chosen.
+	firstTracked, chosenBelow paxos.Slot
+	logStart                  restoredStart
+	ballots                   map[paxos.Ballot]*ballotUse
+	appliedAt                 map[paxos.CommandName]logPosition // where each command took effect
+	states                    map[paxos.Slot]stateDigest
+	snapshotReports           map[paxos.NodeID]paxos.Kept
+	claims                    map[claimKind]claim // deferred claims that slots are chosen
+	deferredAcks              []deferredAck
+	deferredOutcomes          []deferredOutcome
+	pageVotes                 []sentVote // scratch space for checkPage
 
 	counts     Counts
 	notJudged  NotJudged
@@ -65,11 +65,11 @@ type node struct {
 
 // process is one run of a node.
 type process struct {
-	node       *node
-	id         uint64
-	disk       *acceptor  // nil unless it is an acceptor's
-	lastBallot *ballotUse // the last ballot it used
-	next       paxos.Slot // it has applied, or restored, all slots below this one
+	node        *node
+	id          uint64
+	disk        *acceptor  // nil unless it is an acceptor's
+	lastBallot  *ballotUse // the last ballot it used
+	nextToApply paxos.Slot // it has applied, or restored, all slots below this one
 }
 
 // MaxAcceptors is the maximum number of disks in all configurations together.
@@ -81,11 +81,11 @@ func NewWith(c paxos.Seeds, o Options) *Judge {
 		panic(fmt.Sprintf("audit: %d acceptors, at most %d are judged", len(c.Acceptors), MaxAcceptors))
 	}
 	j := &Judge{
-		config: c, options: o, base: 1, chosenBelow: 1, disks: map[paxos.StoreOf]*acceptor{},
+		seeds: c, options: o, firstTracked: 1, chosenBelow: 1, disks: map[paxos.StoreOf]*acceptor{},
 		configurations: configurations{map[paxos.Number]*voters{}, map[paxos.Slot]*paxos.Configuration{}},
 		nodes:          map[paxos.NodeID]*node{}, ballots: map[paxos.Ballot]*ballotUse{},
-		effects: map[paxos.CommandName]place{},
-		states:  map[paxos.Slot]stateDigest{}, snapshotReports: map[paxos.NodeID]paxos.Kept{},
+		appliedAt: map[paxos.CommandName]logPosition{},
+		states:    map[paxos.Slot]stateDigest{}, snapshotReports: map[paxos.NodeID]paxos.Kept{},
 		claims: map[claimKind]claim{},
 	}
 	for _, id := range c.Acceptors {
@@ -94,6 +94,7 @@ func NewWith(c paxos.Seeds, o Options) *Judge {
 	return j
 }
 
+// process returns a node's process with the given number, and creates it if it is new.
 func (j *Judge) process(id paxos.NodeID, number uint64) *process {
 	n := j.latest
 	if n == nil || n.id != id {
@@ -106,7 +107,7 @@ func (j *Judge) process(id paxos.NodeID, number uint64) *process {
 	if n.latest == nil || n.latest.id != number {
 		if n.latest = n.processes[number]; n.latest == nil {
 			j.counts.Processes++
-			n.latest = &process{node: n, id: number, disk: n.acceptor, next: 1}
+			n.latest = &process{node: n, id: number, disk: n.acceptor, nextToApply: 1}
 			n.processes[number] = n.latest
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"paxos/paxos"
 )
 
-// The checkers, as objections name them.
+// A checker enforces one rule, and "objects to" a violation by recording an Objection. These are the checkers' names.
 const (
 	// OneValuePerSlot objects to two values that quorums accepted in one slot.
 	OneValuePerSlot = "one-value-per-slot"
@@ -102,9 +102,9 @@ func (j *Judge) deferredResults() ([]Objection, NotJudged) {
 	before, counts, notJudged := j.objections, j.counts, j.notJudged
 	j.objections = append([]Objection(nil), before...)
 	j.runDeferredChecks()
-	all, left := j.objections, j.notJudged
+	all, unchecked := j.objections, j.notJudged
 	j.objections, j.counts, j.notJudged = before, counts, notJudged
-	return all, left
+	return all, unchecked
 }
 
 // Counts says how much the judge has seen, so that a test can tell that a run was not empty.

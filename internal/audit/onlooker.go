@@ -8,11 +8,13 @@ import (
 	"paxos/paxos"
 )
 
+// An objection is a report that a rule was violated. Comments give the name of the rule in parentheses.
+
 // Onlooker checks a running cluster from the nodes' answers to one or more polls. It sees less than a Judge: it sees no
 // individual votes, and only the events that the nodes still keep.
 type Onlooker struct {
 	acceptors map[paxos.NodeID]Shown
-	runs      map[string]*observedProcess
+	processes map[string]*observedProcess
 	values    map[paxos.Slot]observedValue
 	compared  map[paxos.Slot]bool
 
@@ -37,9 +39,9 @@ type ShownEvent struct {
 
 // observedProcess holds what the Onlooker has seen of one process.
 type observedProcess struct {
-	number  uint64
-	promise eventBallot
-	applied paxos.Slot
+	lastEvent uint64
+	promise   eventBallot
+	applied   paxos.Slot
 }
 
 // eventBallot is a ballot without its start.
@@ -81,7 +83,7 @@ type ShownCounts struct {
 
 // NewOnlooker returns an Onlooker that has seen nothing.
 func NewOnlooker() *Onlooker {
-	return &Onlooker{acceptors: map[paxos.NodeID]Shown{}, runs: map[string]*observedProcess{},
+	return &Onlooker{acceptors: map[paxos.NodeID]Shown{}, processes: map[string]*observedProcess{},
 		values: map[paxos.Slot]observedValue{}, compared: map[paxos.Slot]bool{}}
 }
 
@@ -118,15 +120,15 @@ func (o *Onlooker) Acceptor(id paxos.NodeID, now Shown) {
 // Event does not compare different processes, because an event is shown before its record is on disk, and a crash may
 // lose both.
 func (o *Onlooker) Event(id paxos.NodeID, process string, e ShownEvent) {
-	r := o.runs[string(id)+" "+process]
+	r := o.processes[string(id)+" "+process]
 	if r == nil {
 		r = &observedProcess{}
-		o.runs[string(id)+" "+process] = r
+		o.processes[string(id)+" "+process] = r
 	}
-	if e.Number <= r.number {
+	if e.Number <= r.lastEvent {
 		return
 	}
-	r.number = e.Number
+	r.lastEvent = e.Number
 	o.counts.Events++
 	switch e.Kind {
 	case "promise", "accepted":

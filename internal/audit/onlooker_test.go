@@ -7,6 +7,9 @@ import (
 	"paxos/paxos"
 )
 
+// An Onlooker checks a running cluster from the status and the events that its nodes show. In each case, checkers names
+// the rules that it must report as violated. An event is {number, kind, ballot, slot}.
+
 func TestOnlookerReportsDecreasingPromisesAndSlots(t *testing.T) {
 	before := Shown{Store: 7, Promise: ballotOf(5, 1), Floor: 10, Highest: 20}
 	for name, c := range map[string]struct {
@@ -15,10 +18,10 @@ func TestOnlookerReportsDecreasingPromisesAndSlots(t *testing.T) {
 	}{
 		"nothing":                    {func(*Shown) {}, nil},
 		"all rise":                   {func(s *Shown) { s.Promise, s.Floor, s.Highest = ballotOf(6, 1), 11, 21 }, nil},
-		"a promise":                  {func(s *Shown) { s.Promise = ballotOf(4, 1) }, []string{PromiseRegress}},
-		"a promise's proposer":       {func(s *Shown) { s.Promise.Proposer = "a" }, []string{PromiseRegress}},
-		"a floor":                    {func(s *Shown) { s.Floor = 9 }, []string{BelowFloor}},
-		"the highest slot":           {func(s *Shown) { s.Highest = 19 }, []string{Highest}},
+		"a lower promise":            {func(s *Shown) { s.Promise = ballotOf(4, 1) }, []string{PromiseRegress}},
+		"a lower proposer":           {func(s *Shown) { s.Promise.Proposer = "a" }, []string{PromiseRegress}},
+		"a lower floor":              {func(s *Shown) { s.Floor = 9 }, []string{BelowFloor}},
+		"a lower highest slot":       {func(s *Shown) { s.Highest = 19 }, []string{Highest}},
 		"truncation counts as votes": {func(s *Shown) { s.Floor, s.Highest = 21, 0 }, nil},
 		"another disk may be lower":  {func(s *Shown) { *s = Shown{Store: 8} }, nil},
 	} {
@@ -73,7 +76,7 @@ func TestOnlookerChecksTheOrderOfEvents(t *testing.T) {
 	o.Event("acceptor2", "first", ShownEvent{6, "promise", "7.proposer1", 1})
 	wantOnlookerObjections(t, "other processes", o)
 	if got := o.Counts(); got.Events != 3 || got.Promises != 3 {
-		t.Errorf("counts %+v", got)
+		t.Errorf("Counts() = %+v, want 3 events and 3 promises", got)
 	}
 }
 
@@ -88,7 +91,7 @@ func TestOnlookerComparesLearners(t *testing.T) {
 	o.Chosen("learner1", paxos.Entry{Slot: 4, Value: commandValue(1, 4)})
 	wantOnlookerObjections(t, "equal logs", o)
 	if got := o.Counts(); got.Slots != 4 || got.Compared != 3 {
-		t.Errorf("counts %+v", got)
+		t.Errorf("Counts() = %+v, want 4 slots, of which 3 were compared", got)
 	}
 	o.Chosen("learner2", paxos.Entry{Slot: 4, Value: commandValue(1, 5)})
 	wantOnlookerObjections(t, "two values", o, OneValuePerSlot)

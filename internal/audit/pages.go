@@ -2,23 +2,26 @@ package audit
 
 import "paxos/paxos"
 
+// An acceptor reports its votes in pages: in a Promise to a proposer, or in a Voted to a learner. An objection is a
+// report that a rule was violated. Comments give the name of the rule in parentheses.
+
 // page is the range of a Promise or a Voted. The message claims to hold all votes from slot first up to, but not
 // including, next. If more is false, the range has no end. Slots below floor are excluded.
 type page struct {
 	first, next paxos.Slot
 	more        bool
 	floor       paxos.Slot
-	// bound is the ballot of a Promise. The acceptor wrote all votes under lower ballots before it promised, so the
-	// page must report them. bound is zero for a Voted, which may precede or follow any vote of its turn.
-	bound paxos.Ballot
+	// promised is the ballot of a Promise. The acceptor wrote all votes under lower ballots before it promised, so the
+	// page must report them. It is zero for a Voted, which may precede or follow any vote of its turn.
+	promised paxos.Ballot
 }
 
 // checkPage checks that j.pageVotes holds exactly the acceptor's written votes in the page's range, each with its
 // highest ballot (vote-lost).
-func (j *Judge) checkPage(p *process, a *acceptor, g page) {
+func (j *Judge) checkPage(p *process, a *acceptor, pg page) {
 	j.counts.Pages++
-	end := g.next
-	if !g.more {
+	end := pg.next
+	if !pg.more {
 		end = max(end, a.highest+1)
 	}
 	i, last := 0, paxos.Slot(0)
@@ -26,16 +29,16 @@ func (j *Judge) checkPage(p *process, a *acceptor, g page) {
 		v := &j.pageVotes[k]
 		j.checkVoteWritten(p, a, v)
 		switch {
-		case v.slot < g.floor:
-			j.addObjection(BelowFloor, p, v.slot, "reports a vote below its floor %d", g.floor)
-		case v.slot < g.first || v.slot >= end || v.slot <= last:
-			j.addObjection(VoteLost, p, v.slot, "reports a misplaced vote in the page from slot %d to %d", g.first,
-				g.next)
+		case v.slot < pg.floor:
+			j.addObjection(BelowFloor, p, v.slot, "reports a vote below its floor %d", pg.floor)
+		case v.slot < pg.first || v.slot >= end || v.slot <= last:
+			j.addObjection(VoteLost, p, v.slot, "reports a misplaced vote in the page from slot %d to %d", pg.first,
+				pg.next)
 			return
 		}
 		last = v.slot
 	}
-	for at := max(g.first, g.floor); at < end; at++ {
+	for at := max(pg.first, pg.floor); at < end; at++ {
 		for i < len(j.pageVotes) && j.pageVotes[i].slot < at {
 			i++
 		}
@@ -43,14 +46,14 @@ func (j *Judge) checkPage(p *process, a *acceptor, g page) {
 		if s == nil {
 			continue
 		}
-		must := s.latestVote(a.bit, g.bound)
+		required := s.latestVote(a.bit, pg.promised)
 		switch {
-		case must == nil:
+		case required == nil:
 		case i == len(j.pageVotes) || j.pageVotes[i].slot != at:
-			j.addObjection(VoteLost, p, at, "does not report its vote under ballot %v", must.ballot)
-		case j.pageVotes[i].ballot.Less(must.ballot):
+			j.addObjection(VoteLost, p, at, "does not report its vote under ballot %v", required.ballot)
+		case j.pageVotes[i].ballot.Less(required.ballot):
 			j.addObjection(VoteLost, p, at, "reports its vote under ballot %v, not the one under %v",
-				j.pageVotes[i].ballot, must.ballot)
+				j.pageVotes[i].ballot, required.ballot)
 		}
 	}
 }

@@ -6,6 +6,9 @@ import (
 	"paxos/paxos"
 )
 
+// An objection is a report that a rule was violated. Comments give the name of the rule in parentheses. A turn is one
+// iteration of the loop of a node: it writes its records, and then sends its messages.
+
 // checkSentPromise checks a promise in a message. It must have been durable at some moment of the turn
 // (written-before-said), and must not be below an earlier promise (promise-regress).
 func (j *Judge) checkSentPromise(p *process, a *acceptor, b paxos.Ballot) {
@@ -67,8 +70,10 @@ type sentVote struct {
 // checkVoteWritten checks that a vote in a message was written to disk.
 func (j *Judge) checkVoteWritten(p *process, a *acceptor, v *sentVote) {
 	if s := j.slots.find(v.slot); s != nil {
-		for o := s.proposals; o != nil; o = o.next {
-			if o.voters&a.bit != 0 && o.ballot == v.ballot && (v.value == nil || equalValues(v.value, &o.value)) && (v.digest == nil || *v.digest == o.hash()) {
+		for prop := s.proposals; prop != nil; prop = prop.next {
+			if prop.voters&a.bit != 0 && prop.ballot == v.ballot &&
+				(v.value == nil || equalValues(v.value, &prop.value)) &&
+				(v.digest == nil || *v.digest == prop.hash()) {
 				return
 			}
 		}

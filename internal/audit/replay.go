@@ -13,6 +13,8 @@ import (
 	"paxos/paxos"
 )
 
+// A trace is a file in which one process has recorded its writes and messages, as a sequence of frames (trace.go).
+
 // Replay is the result of checking the traces in a directory.
 type Replay struct {
 	*Judge
@@ -30,8 +32,8 @@ type TraceFile struct {
 	Turns int64
 	Bytes int64
 	// Torn means that the process ended while it was writing its last frame. It had not yet sent that frame's messages.
-	Torn     bool
-	acceptor bool // the trace reports what the process found on its disk
+	Torn       bool
+	isAcceptor bool // the trace reports what the process found on its disk
 }
 
 // ReadDir checks all traces in a directory. They may cover any period, but must come from one cluster. It skips checks
@@ -55,7 +57,7 @@ func ReadDir(dir string) (*Replay, error) {
 		if err != nil {
 			return nil, err
 		}
-		r.Files = append(r.Files, TraceFile{Path: path, Start: start, acceptor: acceptor})
+		r.Files = append(r.Files, TraceFile{Path: path, Start: start, isAcceptor: acceptor})
 	}
 	if len(r.Files) == 0 {
 		return nil, fmt.Errorf("%s has %d traces, and none has a whole frame", dir, len(names))
@@ -73,7 +75,7 @@ func ReadDir(dir string) (*Replay, error) {
 	})
 	r.Judge = NewWith(c, Options{Absent: r.missing(c)})
 	for i := range r.Files {
-		if err := r.feed(&r.Files[i]); err != nil {
+		if err := r.judgeTrace(&r.Files[i]); err != nil {
 			return nil, err
 		}
 	}
@@ -92,7 +94,7 @@ func ReadDir(dir string) (*Replay, error) {
 
 // readOrder sorts acceptors' traces before all others.
 func readOrder(f TraceFile) int {
-	if f.acceptor || f.Start.Seeds.IsAcceptor(f.Start.Node) {
+	if f.isAcceptor || f.Start.Seeds.IsAcceptor(f.Start.Node) {
 		return 0
 	}
 	return 1
@@ -121,8 +123,8 @@ func readStart(path string) (s Start, acceptor bool, err error) {
 	return s, kind == frameFound, nil
 }
 
-// feed judges one trace.
-func (r *Replay) feed(t *TraceFile) error {
+// judgeTrace judges one trace.
+func (r *Replay) judgeTrace(t *TraceFile) error {
 	file, err := os.Open(t.Path)
 	if err != nil {
 		return err

@@ -6,6 +6,9 @@ import (
 	"paxos/paxos"
 )
 
+// A trace is a file in which one process has recorded its writes and messages. Some traces may be missing, so the judge
+// must allow for votes that it has not seen. A set of acceptors is a uint64 with one bit for each.
+
 // NotJudged counts what could not be checked: it would be wrong given only the traces, but processes without a trace
 // may explain it.
 type NotJudged struct {
@@ -17,8 +20,8 @@ type NotJudged struct {
 
 // NotJudged returns the counts of what could not be checked.
 func (j *Judge) NotJudged() NotJudged {
-	_, left := j.deferredResults()
-	return left
+	_, unchecked := j.deferredResults()
+	return unchecked
 }
 
 // unseenVoters returns the set of acceptors that may have cast a vote in a slot that the judge has not seen.
@@ -42,9 +45,9 @@ func (j *Judge) maybeChosen(at paxos.Slot, e *paxos.Entry) bool {
 	if unseen == 0 || s == nil {
 		return false
 	}
-	for o := s.proposals; o != nil; o = o.next {
-		if j.isWriteQuorum(o.ballot, o.voters|unseen) &&
-			(e == nil || o.ballot == e.Ballot && equalValues(&o.value, &e.Value)) {
+	for prop := s.proposals; prop != nil; prop = prop.next {
+		if j.isWriteQuorum(prop.ballot, prop.voters|unseen) &&
+			(e == nil || prop.ballot == e.Ballot && equalValues(&prop.value, &e.Value)) {
 			return true
 		}
 	}
@@ -76,11 +79,11 @@ func (r *Replay) hasTrace(id paxos.NodeID) bool {
 }
 
 // Missing returns the acceptors of the configuration that have no trace.
-func (r *Replay) Missing() []paxos.NodeID { return r.missing(r.config) }
+func (r *Replay) Missing() []paxos.NodeID { return r.missing(r.seeds) }
 
 // QuorumSeen reports whether a quorum of acceptors has traces. Otherwise no slot is known to be chosen.
 func (r *Replay) QuorumSeen() bool {
-	return len(r.config.Acceptors)-len(r.Missing()) >= r.config.Quorum()
+	return len(r.seeds.Acceptors)-len(r.Missing()) >= r.seeds.Quorum()
 }
 
 func (r *Replay) missing(c paxos.Seeds) (ids []paxos.NodeID) {
@@ -134,7 +137,7 @@ func (r *Replay) Unseen() (list []Unseen) {
 	for _, id := range proposers {
 		list = append(list, Unseen{Node: id, Role: paxos.ProposerRole, Ballots: used[id]})
 	}
-	for _, id := range r.config.Learners {
+	for _, id := range r.seeds.Learners {
 		if !r.hasTrace(id) {
 			list = append(list, Unseen{Node: id, Role: paxos.LearnerRole})
 		}

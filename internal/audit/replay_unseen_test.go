@@ -10,6 +10,11 @@ import (
 	"paxos/paxos"
 )
 
+// A trace is a file in which one process has recorded its writes and messages. These tests remove traces. The judge
+// must then report no violation (objection) that the missing processes could explain, and must count in NotJudged what
+// it could not check. ballotOf(n, p) is ballot n of proposer p, and commandValue(session, sequence) is a value with one
+// command.
+
 // writeCorrectTraces writes the traces of a correct cluster. They include an acceptor that restarts and votes again, a
 // learner that installs a snapshot, outcomes, floors and watermarks.
 func writeCorrectTraces(t *testing.T) *recorder {
@@ -20,7 +25,7 @@ func writeCorrectTraces(t *testing.T) *recorder {
 		m := r.writers[id].Machine(&fakeMachine{applied: 1})
 		first := 1
 		if id == "learner1" {
-			r.check(m.Restore(nil)) // has slots 1 and 2
+			r.check(m.Restore(nil)) // the fake's snapshot has slots 1 and 2
 			first = 3
 		}
 		for i := first; i <= 4; i++ {
@@ -70,7 +75,7 @@ func TestMissingTracesCauseNoObjection(t *testing.T) {
 		if err := os.Mkdir(dir, 0o700); err != nil {
 			t.Fatal(err)
 		}
-		present, removed, lastSeen := map[string]bool{}, []string{}, false
+		present, removed, hasLastTrace := map[string]bool{}, []string{}, false
 		for i, path := range paths {
 			node, _, _ := strings.Cut(filepath.Base(path), "-")
 			if set&(1<<i) != 0 {
@@ -78,10 +83,10 @@ func TestMissingTracesCauseNoObjection(t *testing.T) {
 				continue
 			}
 			present[node] = true
-			lastSeen = lastSeen || path == last
+			hasLastTrace = hasLastTrace || path == last
 			r.check(os.Link(path, filepath.Join(dir, filepath.Base(path))))
 		}
-		if present["acceptor1"] && !lastSeen {
+		if present["acceptor1"] && !hasLastTrace {
 			continue
 		}
 		got, err := ReadDir(dir)
@@ -95,12 +100,12 @@ func TestMissingTracesCauseNoObjection(t *testing.T) {
 		}
 		for _, id := range []string{"acceptor1", "acceptor2", "acceptor3", "learner1", "learner2"} {
 			if unseen[id] == present[id] {
-				t.Errorf("without %v: %s is not seen: %v", removed, id, unseen[id])
+				t.Errorf("without %v: %s listed as missing = %v, want the opposite", removed, id, unseen[id])
 			}
 		}
 		if detectable := present["acceptor2"] && !present["proposer1"]; detectable && !unseen["proposer1"] ||
 			present["proposer1"] && unseen["proposer1"] {
-			t.Errorf("without %v: proposer1 is not seen: %v", removed, unseen["proposer1"])
+			t.Errorf("without %v: proposer1 listed as missing = %v, want the opposite", removed, unseen["proposer1"])
 		}
 	}
 }
@@ -139,8 +144,8 @@ func TestViolationsAreFoundWithoutOneAcceptorsTrace(t *testing.T) {
 		got := r.replay()
 		t.Log(name)
 		r.wantObjections(c.checkers...)
-		if left := got.NotJudged(); left != c.left {
-			t.Errorf("%s: not judged is %+v, want %+v", name, left, c.left)
+		if unchecked := got.NotJudged(); unchecked != c.left {
+			t.Errorf("%s: NotJudged() = %+v, want %+v", name, unchecked, c.left)
 		}
 	}
 }
@@ -154,7 +159,7 @@ func TestProposerWithoutATraceIsListedWithItsBallots(t *testing.T) {
 		{Node: proposer(2), Role: paxos.ProposerRole, Ballots: []paxos.Ballot{ballotOf(3, 2)}},
 		{Node: "learner1", Role: paxos.LearnerRole}, {Node: "learner2", Role: paxos.LearnerRole}}
 	if got := r.replay().Unseen(); fmt.Sprint(got) != fmt.Sprint(want) {
-		t.Errorf("not seen are %v, want %v", got, want)
+		t.Errorf("Unseen() = %v, want %v", got, want)
 	}
 }
 
@@ -215,8 +220,8 @@ func TestOutcomeFromAnUnseenSlotIsAccepted(t *testing.T) {
 		// The watermark is far too high to check the slots one by one.
 		s.send(proposer(1), paxos.Heartbeat{Ballot: ballotOf(1, 1), Chosen: 1 << 60})
 		s.wantObjections(c.checkers...)
-		if left := s.NotJudged(); (left == NotJudged{Slots: 1, Watermark: 1}) != (c.absent != nil) {
-			t.Errorf("without %v, not judged is %+v", c.absent, left)
+		if unchecked := s.NotJudged(); (unchecked == NotJudged{Slots: 1, Watermark: 1}) != (c.absent != nil) {
+			t.Errorf("without the traces of %v, NotJudged() = %+v", c.absent, unchecked)
 		}
 	}
 }

@@ -10,8 +10,8 @@ import (
 type slot struct {
 	proposals *proposal // list of all proposals, highest ballot first
 	chosen    *proposal // the chosen proposal with the lowest ballot
-	// applied is the entry that a learner applied before the judge saw it chosen.
-	applied     *earlyEntry
+	// early is the entry that a learner applied before the judge saw it chosen.
+	early       *earlyEntry
 	hasOutcomes bool // a learner has applied the slot, and outcomes is set
 	outcomes    []paxos.Outcome
 }
@@ -24,17 +24,17 @@ type proposal struct {
 	// current turn. Each acceptor has one bit.
 	voters, turnVoters uint64
 	sent               bool      // a proposer has sent it
-	first              *proposal // the first proposal in this slot with an equal value
+	canonical          *proposal // the slot's first proposal with an equal value, to compare values cheaply
 	next               *proposal
 	digested           bool
 	digest             paxos.Digest
 }
 
-func (o *proposal) hash() paxos.Digest {
-	if !o.digested {
-		o.digest, o.digested = o.value.Digest(), true
+func (prop *proposal) hash() paxos.Digest {
+	if !prop.digested {
+		prop.digest, prop.digested = prop.value.Digest(), true
 	}
-	return o.digest
+	return prop.digest
 }
 
 const chunkSize = 64
@@ -42,7 +42,7 @@ const chunkSize = 64
 // slots holds all known slots. It stores them in chunks, because the log may begin at any slot.
 type slots struct {
 	chunks map[paxos.Slot]*[chunkSize]slot
-	last   *[chunkSize]slot
+	last   *[chunkSize]slot // caches the last lookup in chunks
 	lastAt paxos.Slot
 }
 
@@ -72,9 +72,9 @@ func (s *slots) findOrAdd(at paxos.Slot) *slot {
 // latestVote returns an acceptor's vote with the highest ballot in this slot, or nil. A vote of the current turn counts
 // only if its ballot is below bound.
 func (s *slot) latestVote(bit uint64, bound paxos.Ballot) *proposal {
-	for o := s.proposals; o != nil; o = o.next {
-		if o.voters&bit != 0 && (o.turnVoters&bit == 0 || o.ballot.Less(bound)) {
-			return o
+	for prop := s.proposals; prop != nil; prop = prop.next {
+		if prop.voters&bit != 0 && (prop.turnVoters&bit == 0 || prop.ballot.Less(bound)) {
+			return prop
 		}
 	}
 	return nil
@@ -82,9 +82,9 @@ func (s *slot) latestVote(bit uint64, bound paxos.Ballot) *proposal {
 
 // voteUnder returns the proposal that an acceptor voted for under a ballot, or nil.
 func (s *slot) voteUnder(bit uint64, ballot paxos.Ballot) *proposal {
-	for o := s.proposals; o != nil; o = o.next {
-		if o.voters&bit != 0 && o.ballot == ballot {
-			return o
+	for prop := s.proposals; prop != nil; prop = prop.next {
+		if prop.voters&bit != 0 && prop.ballot == ballot {
+			return prop
 		}
 	}
 	return nil

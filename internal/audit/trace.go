@@ -16,8 +16,9 @@ import (
 // length takes four bytes, little-endian, and covers the kind and the payload. The first frame is the start, which
 // holds the version.
 //
-// A turn is written with one system call, after its records are durable and before its messages are sent. So even the
-// trace of a killed process has every message that another node may have received.
+// A turn is one iteration of the node's loop. It is written with one system call, after its records are durable and
+// before its messages are sent. So even the trace of a killed process has every message that another node may have
+// received.
 const TraceVariable = "PAXOS_TRACE_DIR"
 
 // TraceVersion is the version of the file format. Files of other versions are refused.
@@ -26,10 +27,10 @@ const TraceVersion = 1
 // The kinds of frame. Their numbers are in files: never reuse one.
 const (
 	frameStart     = 1
-	frameFound     = 2
-	frameTurn      = 3
-	frameApplied   = 4
-	frameInstalled = 5
+	frameFound     = 2 // what an acceptor found on its disk at the start
+	frameTurn      = 3 // the records and messages of one turn
+	frameApplied   = 4 // an entry that a learner applied
+	frameInstalled = 5 // a state that a learner loaded
 )
 
 const (
@@ -130,7 +131,7 @@ func (w *Writer) Found(id paxos.Identity, records []paxos.Record, mute string) e
 	return w.flush()
 }
 
-// Turned implements node.Tap.
+// Turned implements node.Tap. It writes the records and messages of one turn.
 func (w *Writer) Turned(records []paxos.Record, sent []paxos.Envelope) error {
 	if w == nil {
 		return nil
@@ -169,7 +170,7 @@ func stripMessage(m paxos.Message) (paxos.Message, bool) {
 		m.Votes = withoutValues(m.Votes)
 		return m, true
 	case paxos.SnapshotPart:
-		if isFirstRootPart(m) {
+		if isFirstRootPart(m) { // keep the header by which the judge recognises this kind of snapshot file
 			m.Bytes = m.Bytes[:rootMarkEnd]
 		} else {
 			m.Bytes = nil

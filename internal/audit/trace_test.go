@@ -13,6 +13,10 @@ import (
 	"paxos/paxos"
 )
 
+// A trace is a file in which one process records, frame by frame, what it writes and sends in each turn of its loop.
+// wantObjections names the rules that the judge must report as violated; without arguments it expects none. ballotOf(n,
+// p) is ballot n of proposer p, and commandValue(session, sequence) is a value with one command.
+
 // fakeMachine is a learner's state machine that returns the outcomes of a correct learner.
 type fakeMachine struct {
 	applied paxos.Slot
@@ -212,11 +216,12 @@ func TestTruncatedTraceIsReadUpToItsEnd(t *testing.T) {
 		}
 		turns[got.Files[0].Turns] = true
 		if got.Files[0].Torn == (got.Files[0].Bytes == int64(n)) {
-			t.Fatalf("after %d bytes %d are whole, torn %v", n, got.Files[0].Bytes, got.Files[0].Torn)
+			t.Fatalf("cut at %d bytes: %d are in complete frames, but Torn = %v",
+				n, got.Files[0].Bytes, got.Files[0].Torn)
 		}
 	}
 	if len(turns) != 3 {
-		t.Errorf("cuts left %v turns", turns)
+		t.Errorf("the cut traces have these numbers of turns: %v, want 0, 1 and 2", turns)
 	}
 }
 
@@ -270,9 +275,9 @@ func TestMalformedOrNewerTraceIsRefused(t *testing.T) {
 		"a turn that is short": {frame(frameTurn, 3), "it is cut short"},
 		"an unknown record":    {frame(frameTurn, 1, 99, 0), "a record of kind 99 needs a newer release"},
 		"an unknown message":   {frame(frameTurn, 0, 2, 1, 200), "malformed"},
-		"too much":             {frame(frameInstalled, 1, 1), "1 bytes too many"},
+		"extra bytes":          {frame(frameInstalled, 1, 1), "1 bytes too many"},
 		"an entry of no slot":  {frame(frameApplied, 12, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0), "applies 0 slots"},
-		"found, and short":     {frame(frameFound, 5), "it is cut short"},
+		"a short disk report":  {frame(frameFound, 5), "it is cut short"},
 		"a truncated entry":    {frame(frameApplied, 9), "it is cut short"},
 	} {
 		r := newRecorder(t)
@@ -308,7 +313,7 @@ func TestWriterKeepsReturningItsFirstError(t *testing.T) {
 	r.check(w.file.Close())
 	first := w.Turned(nil, r.envelopes("acceptor1", []paxos.Message{paxos.Survey{}}))
 	if first == nil || !errors.Is(w.Turned(nil, nil), first) {
-		t.Errorf("a turn that was not written gives %v", first)
+		t.Errorf("Turned() on a closed file = %v, want the same error every time", first)
 	}
 	file, err := os.OpenFile(filepath.Join(t.TempDir(), "x"), os.O_CREATE|os.O_WRONLY, 0o644)
 	r.check(err)

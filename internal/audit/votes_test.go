@@ -6,6 +6,13 @@ import (
 	"paxos/paxos"
 )
 
+// The test cluster reports what nodes write and send to a Judge. wantObjections names the rules (checkers) that must
+// have been violated so far; without arguments it expects none. ballotOf(n, p) is ballot n of proposer p, and
+// commandValue(session, sequence) is a value with one command. The last arguments of elect, promise and castVotes are
+// the numbers of the acceptors that take part.
+//
+// A live judge sees events in their real order. A replay judge sees each process separately, and defers some checks.
+
 func TestCorrectClusterPasses(t *testing.T) {
 	for _, s := range []*testCluster{newLiveCluster(t), newReplayCluster(t)} {
 		s.chooseValues(ballotOf(1, 1), commandValue(1, 1), commandValue(1, 2), paxos.Value{})
@@ -134,7 +141,7 @@ func TestProposalMustFollowTheValueRule(t *testing.T) {
 		}
 		s.propose(ballotOf(2, 2), 1, c.value)
 		if got := len(s.Objections()) == 0; got != c.safe {
-			t.Errorf("%s: %v", name, s.Objections())
+			t.Errorf("%s: objections = %v, want safe = %v", name, s.Objections(), c.safe)
 		}
 		if !c.safe {
 			s.wantObjections(SafeProposal)
@@ -177,7 +184,7 @@ func TestProposalMustUseTheValueOfTheHighestBallot(t *testing.T) {
 		promise(ballotOf(3, 3), 1, 2, 3)
 		propose(ballotOf(3, 3), commandValue(1, value))
 		if got := len(j.Objections()) == 0; got != safe {
-			t.Errorf("value %d: %v", value, j.Objections())
+			t.Errorf("value %d: objections = %v, want safe = %v", value, j.Objections(), safe)
 		}
 	}
 }

@@ -2,6 +2,9 @@ package audit
 
 import "paxos/paxos"
 
+// An objection is a report that a rule was violated. Comments give the name of the rule in parentheses. A judge that is
+// not Live reads the traces of the processes one after another, so it may see an effect before its cause.
+
 // claimKind is the source of a claim that all slots below some slot are chosen.
 type claimKind int
 
@@ -67,10 +70,10 @@ func (j *Judge) runDeferredChecks() {
 		}
 	}
 	for _, later := range j.deferredAcks {
-		j.judgePlaced(later.by, later.placed)
+		j.judgeAck(later.by, later.placed)
 	}
 	for i := range j.deferredOutcomes {
-		j.judgeNotified(j.deferredOutcomes[i].by, &j.deferredOutcomes[i].outcome)
+		j.judgeNotifiedOutcome(j.deferredOutcomes[i].by, &j.deferredOutcomes[i].outcome)
 	}
-	j.judgeUnchosen()
+	j.judgeEarlyEntries()
 }

@@ -10,6 +10,7 @@ type broadcastFilter struct {
 	count     int
 }
 
+// isRepeat reports whether m shares its list with the previous message of its kind, and remembers m's list.
 func (r *broadcastFilter) isRepeat(m paxos.Message) bool {
 	switch m := m.(type) {
 	case paxos.Accept:
@@ -30,7 +31,7 @@ func (r *broadcastFilter) isRepeat(m paxos.Message) bool {
 	return false
 }
 
-// checkMessage checks one message. It ignores messages that make no claim.
+// checkMessage checks one message that process p has sent. It ignores messages that assert nothing.
 func (j *Judge) checkMessage(p *process, e *paxos.Envelope) {
 	switch m := e.Message.(type) {
 	case paxos.Prepare:
@@ -42,7 +43,7 @@ func (j *Judge) checkMessage(p *process, e *paxos.Envelope) {
 		j.checkClaim(p, leaderClaim, m.Chosen)
 	case paxos.Proposed:
 		for i := range m.Placed {
-			j.checkPlaced(p, m.Placed[i])
+			j.checkAck(p, m.Placed[i])
 		}
 	case paxos.Chosen:
 		j.checkChosenPage(p, m)
@@ -51,7 +52,7 @@ func (j *Judge) checkMessage(p *process, e *paxos.Envelope) {
 	case paxos.Configured:
 		j.checkConfiguration(p, m.Configuration)
 	case paxos.Kept:
-		j.checkKept(p, m)
+		j.checkSnapshotReport(p, m)
 	case paxos.StateIs:
 		j.checkStateDigest(p, m.Slot, m.Digest)
 	case paxos.SnapshotPart:
