@@ -13,9 +13,9 @@ import (
 // Terms are the sizes of an account. Most accounts count bytes.
 type Terms struct {
 	Size int64
-	// Spare is the part of Size that only urgent holds, and holds of at most Small, may use. Its last eighth is for
-	// urgent holds only. The rest of Size is the main part. If Spare is not 0, a caller that holds half of the account
-	// gets no more.
+	// An account has a main part and a spare part. Spare is the size of the spare part, which only urgent holds, and
+	// holds of at most Small, may use. Its last eighth is for urgent holds only. If Spare is not 0, a caller that holds
+	// half of the account is called greedy, and gets no more.
 	Spare, Small int64
 }
 
@@ -26,25 +26,25 @@ type Terms struct {
 // (weighted fair queueing). So a small request passes the large ones of other callers, and a large one does not starve.
 type Account struct {
 	mu          sync.Mutex
-	terms       Terms
+	sizes       Terms
 	main, spare int64 // the amounts held in the main and the spare part
 	callers     map[string]usage
-	greedy      string // the last caller that reached half of the account
-	refused     uint64
+	lastGreedy  string // the last caller that reached half of the account
+	refused     uint64 // how many waits have failed
 
 	queue          []*waiter // sorted by finish
 	waitingCallers int64     // callers in queue
-	virtualTime    float64   // the bytes that a caller would have got if it had always been waiting
+	virtualTime    float64   // the bytes that a caller would have received, had it always been waiting
 	heldByWaiters  int64     // bytes of main that belong to waiting holds
 
-	linked map[*Hold]struct{} // holds that have bytes and a Link
-	sweep  *time.Timer        // runs cutStalled; nil unless that is scheduled
+	linkedHolds map[*Hold]struct{} // holds that have bytes, and depend on a network peer
+	stallTimer  *time.Timer        // aborts the stalled transfers among them; nil unless scheduled
 }
 
 // usage is what one caller holds and waits for.
 type usage struct {
 	held, wanted int64
-	finish       float64 // of the caller's last waiter
+	finish       float64 // the virtual finish time of the caller's last waiter
 }
 
 // waiter is a hold's queued request for more bytes. held is what the hold had of the main part when it began to wait,
@@ -59,7 +59,7 @@ type waiter struct {
 
 // NewAccount returns an empty account.
 func NewAccount(t Terms) *Account {
-	return &Account{terms: t, callers: map[string]usage{}, linked: map[*Hold]struct{}{}}
+	return &Account{sizes: t, callers: map[string]usage{}, linkedHolds: map[*Hold]struct{}{}}
 }
 
 // Resize changes the size, and the spare part in proportion. Holders keep their bytes. A waiter that no longer fits is
@@ -67,8 +67,8 @@ func NewAccount(t Terms) *Account {
 func (a *Account) Resize(size int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.terms.Spare = int64(float64(a.terms.Spare) / float64(max(a.terms.Size, 1)) * float64(size))
-	a.terms.Size = size
+	a.sizes.Spare = int64(float64(a.sizes.Spare) / float64(max(a.sizes.Size, 1)) * float64(size))
+	a.sizes.Size = size
 	a.serve()
 }
 
@@ -82,7 +82,7 @@ func (a *Account) Room() (limit, free int64) {
 	return a.mainSize(), max(a.mainSize()-a.main, 0)
 }
 
-func (a *Account) mainSize() int64 { return a.terms.Size - a.terms.Spare }
+func (a *Account) mainSize() int64 { return a.sizes.Size - a.sizes.Spare }
 
 // HasWaiters reports whether anybody waits.
 func (a *Account) HasWaiters() bool {
@@ -101,19 +101,19 @@ func (a *Account) IsThrottlingOther(caller string) bool {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.greedy != caller && a.isGreedy(&Hold{Caller: a.greedy})
+	return a.lastGreedy != caller && a.isGreedy(&Hold{Caller: a.lastGreedy})
 }
 
 // grant adds n bytes to a hold if they fit, and reports whether it did. isNext means that no waiter is ahead of the
 // hold.
 func (a *Account) grant(h *Hold, n int64, isNext bool) bool {
 	fits := a.main+n <= a.mainSize() || a.main == h.main
-	isSmall := h.main+h.spare+n <= a.terms.Small && a.spare+n <= a.terms.Spare-a.terms.Spare/8
+	isSmall := h.main+h.spare+n <= a.sizes.Small && a.spare+n <= a.sizes.Spare-a.sizes.Spare/8
 	switch {
 	case fits && (isNext || h.main > 0) && !a.isGreedy(h):
 		a.add(h, n, 0)
-	case (h.Urgent || isSmall) && a.spare+n <= a.terms.Spare &&
-		(a.spare+n <= a.terms.Spare/2 || !a.isGreedy(h)):
+	case (h.Urgent || isSmall) && a.spare+n <= a.sizes.Spare &&
+		(a.spare+n <= a.sizes.Spare/2 || !a.isGreedy(h)):
 		a.add(h, 0, n)
 	default:
 		return false
@@ -124,8 +124,8 @@ func (a *Account) grant(h *Hold, n int64, isNext bool) bool {
 // isGreedy reports whether a hold must wait because its caller already holds half of the account. A hold that has bytes
 // is exempt, because the caller's other holds may be waiting for it to finish.
 func (a *Account) isGreedy(h *Hold) bool {
-	half := a.terms.Size / 2
-	return a.terms.Spare > 0 && h.main == 0 && a.main >= half && a.callers[h.Caller].held-h.spare >= half
+	half := a.sizes.Size / 2
+	return a.sizes.Spare > 0 && h.main == 0 && a.main >= half && a.callers[h.Caller].held-h.spare >= half
 }
 
 // add adds the amounts, which may be negative, to a hold's use of the main and the spare part.
@@ -135,14 +135,14 @@ func (a *Account) add(h *Hold, main, spare int64) {
 	}
 	h.main, h.spare, a.main, a.spare = h.main+main, h.spare+spare, a.main+main, a.spare+spare
 	u := a.callers[h.owner]
-	if u.held += main + spare; u.held >= a.terms.Size/2 {
-		a.greedy = h.owner
+	if u.held += main + spare; u.held >= a.sizes.Size/2 {
+		a.lastGreedy = h.owner
 	}
 	a.setUsage(h.owner, u)
 	if h.Link != nil && h.main+h.spare > 0 {
-		a.linked[h] = struct{}{}
+		a.linkedHolds[h] = struct{}{}
 	} else if h.Link != nil {
-		delete(a.linked, h)
+		delete(a.linkedHolds, h)
 	}
 }
 
@@ -201,9 +201,11 @@ func (a *Account) serve() {
 	for len(a.queue) > 0 && a.wake(a.queue[0], true) {
 		a.queue[0], a.queue = nil, a.queue[1:]
 	}
-	if a.terms.Spare == 0 && a.heldByWaiters == 0 {
-		return // nobody can pass the first waiter, so a long queue costs nothing
+	if a.sizes.Spare == 0 && a.heldByWaiters == 0 {
+		return // no waiter can overtake the first one, so the queue need not be scanned
 	}
+	// Later waiters may overtake the first: if they fit into the spare part, already hold bytes, or follow only greedy
+	// callers.
 	isNext := true
 	a.queue = slices.DeleteFunc(a.queue, func(w *waiter) bool {
 		woken := a.wake(w, isNext)
@@ -247,7 +249,7 @@ func (a *Account) Status() Status {
 		return Status{}
 	}
 	a.mu.Lock()
-	s := Status{Size: a.terms.Size, Held: a.main + a.spare, Waiters: len(a.queue), Refused: a.refused}
+	s := Status{Size: a.sizes.Size, Held: a.main + a.spare, Waiters: len(a.queue), Refused: a.refused}
 	callers := make([]Weight, 0, len(a.callers))
 	for caller, u := range a.callers {
 		callers, s.Wanted = append(callers, Weight{caller, u.held + u.wanted}), s.Wanted+u.wanted

@@ -12,6 +12,9 @@ import (
 	"time"
 )
 
+// An Account shares a limited number of bytes between callers, and a Hold is one reservation in it. Try reserves
+// without waiting, and Reserve waits. The Spare part of an account is for holds that are urgent or at most Small.
+
 func mustReserve(t *testing.T, a *Account, caller string, n int64) *Hold {
 	t.Helper()
 	h := &Hold{Account: a, Caller: caller}
@@ -65,11 +68,11 @@ func TestSmallAndUrgentHoldsPassAFullAccount(t *testing.T) {
 	mustReserve(t, a, "large", 80)
 	mustReserve(t, a, "small", 5)
 	if (&Hold{Account: a}).Try(6) || !(&Hold{Account: a, Urgent: true}).Try(15) || (&Hold{Account: a}).Try(1) {
-		t.Errorf("%+v", a.Status())
+		t.Errorf("status = %+v, want only the urgent hold to get the rest of the spare part", a.Status())
 	}
 }
 
-func TestGreedyCallerLeavesRoomAndIsNamed(t *testing.T) {
+func TestGreedyCallerLeavesRoomAndAppearsInStatus(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := NewAccount(Terms{Size: 100, Spare: 10})
 		for range 20 {
@@ -81,7 +84,7 @@ func TestGreedyCallerLeavesRoomAndIsNamed(t *testing.T) {
 		mustReserve(t, a, "c", 2)
 		s := a.Status()
 		if s.Waiters != 15 || !slices.Equal(s.Heaviest, []Weight{{"greedy", 200}, {"a", 30}, {"c", 2}}) {
-			t.Errorf("%+v", s)
+			t.Errorf("status = %+v, want 15 waiters, and the greedy caller listed first", s)
 		}
 	})
 }
@@ -109,7 +112,7 @@ func TestReserveDistinguishesBusyFromTooLarge(t *testing.T) {
 		first, h := mustReserve(t, a, "first", 1), &Hold{Account: a}
 		large, busy := h.Reserve(t.Context(), 101, time.Hour), h.Reserve(t.Context(), 100, time.Second)
 		if !errors.Is(large, ErrTooLarge) || !errors.Is(busy, ErrBusy) || time.Since(begun) != time.Second {
-			t.Errorf("%v and %v after %v", large, busy, time.Since(begun))
+			t.Errorf("got %v and %v after %v, want ErrTooLarge and ErrBusy after 1 s", large, busy, time.Since(begun))
 		}
 		first.Release()
 		wantEmpty(t, a)
@@ -140,7 +143,7 @@ func TestGrowingHoldersNeitherDeadlockNorOverdraw(t *testing.T) {
 				defer h.Release()
 				for step := 0; step < 3 && h.Reserve(t.Context(), 1+rng.Int64N(30), time.Minute) == nil; step++ {
 					if <-time.After(time.Millisecond); a.Status().Held > 100 {
-						t.Errorf("%+v", a.Status())
+						t.Errorf("status = %+v, want at most 100 bytes held", a.Status())
 					}
 				}
 			})
@@ -152,6 +155,8 @@ func TestGrowingHoldersNeitherDeadlockNorOverdraw(t *testing.T) {
 	})
 }
 
+// A Link tells the account since when a holder has been waiting for its network peer. The account calls Cut to abort a
+// transfer that has stalled.
 func TestStalledHolderIsCutOnlyIfAnotherWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := NewAccount(Terms{Size: 100})
@@ -167,7 +172,7 @@ func TestStalledHolderIsCutOnlyIfAnotherWaits(t *testing.T) {
 		slow.Link.Begin()
 		err := (&Hold{Account: a}).Reserve(t.Context(), 40, time.Second)
 		if synctest.Wait(); err != nil || a.Status().Held != 90 {
-			t.Errorf("%v, %+v", err, a.Status())
+			t.Errorf("Reserve() = %v with the status %+v, want only the stalled holder cut", err, a.Status())
 		}
 	})
 }
@@ -175,11 +180,11 @@ func TestStalledHolderIsCutOnlyIfAnotherWaits(t *testing.T) {
 func TestReserveWithoutAWaitAllocatesNothing(t *testing.T) {
 	h := &Hold{Account: NewAccount(Terms{Size: 100}), Caller: "a", Link: &Link{}}
 	if n := testing.AllocsPerRun(100, func() { _ = h.Reserve(t.Context(), 1, Forever); h.Release() }); n != 0 {
-		t.Errorf("%v allocations", n)
+		t.Errorf("got %v allocations, want 0", n)
 	}
 }
 
-func TestSharesAddUp(t *testing.T) {
+func TestSharesLeaveMemoryForTheRuntime(t *testing.T) {
 	for memory := int64(256 << 20); memory < 64<<30; memory += 64 << 20 {
 		for _, hasState := range []bool{true, false} {
 			s := New(Limits{Memory: memory}, hasState).Shares

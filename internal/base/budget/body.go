@@ -5,6 +5,9 @@ import (
 	"io"
 )
 
+// A Ticket holds the memory reservations of one request. This file reserves room for the request's body. A body of at
+// most FreeBytes needs no reservation. Budget.Open is the separate account for the buffers of connections.
+
 // bodyCopies is how many copies of a request's body are in memory: the raw one, the decoded one, and the command with
 // and without its user.
 const bodyCopies = 4
@@ -81,8 +84,8 @@ type BodyReader struct {
 	In     io.Reader
 	Size   int64 // as announced; 0 or less if it is unknown
 
-	read, reserved int64
-	linked         LinkReader
+	read, reserved int64      // the bytes read so far, and the body size for which there is room
+	linked         LinkReader // notices if the sender stalls
 }
 
 // Read implements io.Reader.

@@ -35,7 +35,7 @@ type Shares struct {
 	State   int64
 	Callers int64 // requests and answers
 	Open    int64 // connections, calls and watchers
-	Loan    int64 // extra room for these, lent from State's second share; it shrinks as the state grows
+	Loan    int64 // extra room for Open, taken from State's second share; it shrinks as the state grows
 	Session int64 // commands that a client service has in flight
 	Leader  int64 // commands that wait at a leader
 	Link    int64 // messages that wait for a peer; the queues of all peers share their values
@@ -76,49 +76,51 @@ type Budget struct {
 	Open       *Account // bytes of connections, calls and watchers
 	Loan       *Account // extra room for Open; see SetState
 	Files      *Account // connections
-	Processors *Account // large reads
+	Processors *Account // turns at a processor, for large reads
 	Exports    *Account // readers of the whole state; each keeps an old state alive
 
-	surplus int64 // surplus connections that each Port may have
-	derived *derivedLimits
+	surplusPerPort int64 // connections that each listener admits beyond the limits, for peers and probes
+	derived        *derivedLimits
 }
 
 // derivedLimits holds the values of a Budget that change with the limits, other than the sizes of accounts.
 type derivedLimits struct {
 	hasState bool
 	loan     atomic.Int64 // Shares.Loan
-	// largest is the most that one answer may take, if it is alone. It then uses the second share of Shares.State too.
-	largest atomic.Int64
+	// largestAnswer is the most memory that one answer may take, if no other is in progress. It then uses the second
+	// share of Shares.State too.
+	largestAnswer atomic.Int64
 }
 
-// New returns the budget of a process. In a process without a state, callers get twice their share.
+// New returns the budget of a process. hasState is true if the process runs a learner. Otherwise callers get twice
+// their share.
 func New(l Limits, hasState bool) Budget {
 	s, files := sharesFor(l.Memory, hasState), filesFor(l)
 	b := Budget{
-		Shares:     s,
-		Memory:     NewAccount(Terms{Size: s.Callers, Spare: s.Callers / 8, Small: smallBytes}),
-		Open:       NewAccount(Terms{Size: s.Open, Spare: s.Open / 8}),
-		Loan:       NewAccount(Terms{}),
-		Files:      NewAccount(Terms{}),
-		Processors: NewAccount(Terms{Size: int64(max(1, l.Processors/2))}),
-		Exports:    NewAccount(Terms{Size: 1}),
-		surplus:    max(min(files/8/maxPorts, s.Open/16/ConnectionBytes), 8),
-		derived:    &derivedLimits{hasState: hasState},
+		Shares:         s,
+		Memory:         NewAccount(Terms{Size: s.Callers, Spare: s.Callers / 8, Small: smallBytes}),
+		Open:           NewAccount(Terms{Size: s.Open, Spare: s.Open / 8}),
+		Loan:           NewAccount(Terms{}),
+		Files:          NewAccount(Terms{}),
+		Processors:     NewAccount(Terms{Size: int64(max(1, l.Processors/2))}),
+		Exports:        NewAccount(Terms{Size: 1}),
+		surplusPerPort: max(min(files/8/maxPorts, s.Open/16/ConnectionBytes), 8),
+		derived:        &derivedLimits{hasState: hasState},
 	}
 	b.Fit(l)
 	return b
 }
 
-// Fit resizes the callers' accounts for new limits. The shares of the protocol keep their initial sizes.
+// Fit resizes the callers' accounts for new limits. The shares Session, Leader and Link keep their initial sizes.
 func (b *Budget) Fit(l Limits) {
-	f := b.derived
-	s, files := sharesFor(l.Memory, f.hasState), filesFor(l)
+	derived := b.derived
+	s, files := sharesFor(l.Memory, derived.hasState), filesFor(l)
 	b.Memory.Resize(s.Callers)
 	b.Open.Resize(s.Open)
-	b.Files.Resize(max(files-maxPorts*b.surplus, files/2))
-	f.loan.Store(s.Loan)
-	f.largest.Store(s.Callers + SharesOf(cmp.Or(l.Memory, defaultMemory)).State)
-	if !f.hasState {
+	b.Files.Resize(max(files-maxPorts*b.surplusPerPort, files/2))
+	derived.loan.Store(s.Loan)
+	derived.largestAnswer.Store(s.Callers + SharesOf(cmp.Or(l.Memory, defaultMemory)).State)
+	if !derived.hasState {
 		b.SetState(0)
 	}
 }
@@ -131,7 +133,7 @@ func sharesFor(memory int64, hasState bool) Shares {
 	return s
 }
 
-// filesFor leaves some files to the journal, snapshots and peers.
+// filesFor returns how many files the connections may use. It leaves some to the journal, snapshots and peers.
 func filesFor(l Limits) int64 {
 	files := cmp.Or(l.Files, 1<<20)
 	return files - min(files/4, 1024)

@@ -7,7 +7,11 @@ import (
 	"time"
 )
 
-// surplusTimeout is how long a silent surplus connection may keep other connections waiting for its place.
+// Each connection needs a file from the account Budget.Files, and memory from Budget.Open or Budget.Loan. Loan is
+// memory that is set aside for the learner's state, and lent to connections until the state needs it. A connection for
+// which there is no room is called surplus. To cut a connection is to close it and reclaim its memory.
+
+// surplusTimeout is how long a surplus connection that sends nothing may keep other connections waiting.
 const surplusTimeout = 100 * time.Millisecond
 
 // Port admits the connections of one listener. When the process has no files or memory left for callers, a port still
@@ -19,7 +23,7 @@ type Port struct {
 
 // NewPort returns a port that admits at most limit connections.
 func (b *Budget) NewPort(limit int) *Port {
-	return &Port{*b, NewAccount(Terms{Size: int64(limit)}), NewAccount(Terms{Size: b.surplus})}
+	return &Port{*b, NewAccount(Terms{Size: int64(limit)}), NewAccount(Terms{Size: b.surplusPerPort})}
 }
 
 // Count returns the number of open connections.
@@ -78,16 +82,16 @@ func (c *Connection) IsSurplus() bool {
 	return !c.hasRoom.Load()
 }
 
-// FirstTimeout returns how long to wait for the connection's first byte. That is usual, or surplusTimeout for a surplus
-// connection if more than half of the surplus places are taken.
-func (c *Connection) FirstTimeout(usual time.Duration) time.Duration {
+// FirstTimeout returns how long to wait for the connection's first byte. That is normal, or surplusTimeout for a
+// surplus connection if more than half of the surplus places are taken.
+func (c *Connection) FirstTimeout(normal time.Duration) time.Duration {
 	if !c.IsSurplus() {
-		return usual
+		return normal
 	}
 	if limit, free := c.port.surplus.Room(); free < limit/2 {
 		return surplusTimeout
 	}
-	return usual
+	return normal
 }
 
 // takeMemory reserves the connection's memory, and reports whether it did. The first connections use up to 2/8 of
@@ -162,9 +166,9 @@ func (b *Budget) SetState(bytes int64) {
 	a := b.Loan
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.terms.Size = max(b.derived.loan.Load()-bytes, 0)
-	excess := a.main - a.terms.Size
-	for h := range a.linked {
+	a.sizes.Size = max(b.derived.loan.Load()-bytes, 0)
+	excess := a.main - a.sizes.Size
+	for h := range a.linkedHolds {
 		if excess <= 0 {
 			return
 		}

@@ -8,6 +8,10 @@ import (
 	"time"
 )
 
+// A connection takes its memory from the account Open, or borrows it from Loan, which shrinks as the learner's state
+// grows. A connection for which there is no room is admitted as one of a few surplus connections. With 256 MiB of
+// memory, a reservation of 28 MiB fills the accounts Memory (for requests) and Open.
+
 func TestConnectionsBorrowMemoryUntilTheStateNeedsIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := New(Limits{Memory: 2 << 30}, true)
@@ -45,7 +49,7 @@ func TestWaitingBodiesAreBoundedAndLeaveRoomForConnections(t *testing.T) {
 		}
 		synctest.Wait()
 		if n := int64(b.Memory.Status().Waiters); n < 60 || n*UnreadBytes > b.Shares.Open {
-			t.Errorf("%d bodies wait", n)
+			t.Errorf("%d bodies wait, want at least 60 but no more than Open can buffer", n)
 		}
 		var c Connection
 		if b.NewPort(1).Admit(t.Context(), &c, "new", nil) != nil || c.IsSurplus() {
@@ -70,11 +74,12 @@ func TestSurplusConnectionsGetAShortTimeoutOnlyWhenFewPlacesAreLeft(t *testing.T
 	b := New(Limits{Memory: 256 << 20}, true)
 	mustReserve(t, b.Open, "other", 28<<20)
 	port := b.NewPort(1000)
-	for i := range b.surplus {
+	for i := range b.surplusPerPort {
 		var c Connection
 		err := port.Admit(t.Context(), &c, "new", nil)
-		if got := c.FirstTimeout(time.Hour); err != nil || !c.IsSurplus() || got < time.Hour != (i >= b.surplus/2) {
-			t.Fatalf("connection %d gets %v: %v", i, got, err)
+		got := c.FirstTimeout(time.Hour)
+		if err != nil || !c.IsSurplus() || got < time.Hour != (i >= b.surplusPerPort/2) {
+			t.Fatalf("connection %d: timeout %v, error %v; want a short timeout only in the second half", i, got, err)
 		}
 	}
 }

@@ -23,11 +23,11 @@ type Hold struct {
 	Account *Account
 	Caller  string // the user, or else the connection
 	Urgent  bool   // it is served first, and may use the account's spare part
-	Link    *Link  // nil if no slow peer can delay the release
+	Link    *Link  // lets the account abort a stalled transfer; nil if there is no network peer
 
 	// Account.mu guards the rest.
-	owner string // Caller, when the first bytes were reserved
-	// main and spare are the bytes held in the account's two parts (see Terms).
+	owner string // the value of Caller when the first bytes were reserved
+	// main and spare are the bytes held in the account's main part, and in its spare part for small and urgent holds.
 	main, spare int64
 }
 
@@ -45,7 +45,7 @@ func (h *Hold) Try(n int64) bool {
 	if a.grant(h, n, len(a.queue) == 0) || len(a.queue) > 0 && !a.withdraw(a.enqueue(h, n)) {
 		return true
 	}
-	a.scheduleSweep()
+	a.scheduleStallCheck()
 	return false
 }
 
@@ -61,8 +61,8 @@ func (h *Hold) tryWithin(n, eighths int64) bool {
 	return a.main+n <= a.mainSize()/8*eighths && a.grant(h, n, true)
 }
 
-// Reserve waits for n more bytes. It returns ErrTooLarge if they can never fit, and ErrBusy if ctx ends or the time
-// patience passes first.
+// Reserve waits for n more bytes. It returns ErrTooLarge if they can never fit, and ErrBusy if ctx ends, or the wait
+// exceeds patience.
 //
 // A hold that already has bytes may wait only if its total fits together with the bytes that all waiters hold.
 // Otherwise it gets ErrBusy at once. So the last such waiter can always be served, and holders cannot deadlock.
@@ -106,7 +106,7 @@ func (h *Hold) startWait(n int64) (*waiter, error) {
 		a.refused++
 		return nil, ErrBusy
 	}
-	defer a.scheduleSweep()
+	defer a.scheduleStallCheck()
 	return a.enqueue(h, n), nil
 }
 

@@ -7,12 +7,14 @@ import (
 )
 
 const (
-	// StallLimit is how long a holder's peer may take for one part of a transfer while other callers lack room. After
-	// that, the transfer is cut.
-	StallLimit = 3 * time.Second
-	sweepEvery = 100 * time.Millisecond
+	// StallLimit is how long a network peer may take for one part of a transfer while other callers lack memory. After
+	// that, the transfer is aborted (cut), which frees the memory reserved for it.
+	StallLimit         = 3 * time.Second
+	stallCheckInterval = 100 * time.Millisecond
 )
 
+// epoch is the origin of the monotonic times in Link.since. Stored times have their lowest bit set, so they are never
+// 0.
 var epoch = time.Now()
 
 // Link tells an account how long a holder has been waiting for its network peer, so that the account can abort a
@@ -37,8 +39,8 @@ func (l *Link) End() {
 	}
 }
 
-// LinkReader reads from a link's peer. Progress is counted only in steps of FreeBytes, so a sender that trickles single
-// bytes counts as stalled.
+// LinkReader reads from a link's peer. Progress is counted only in steps of FreeBytes (16 KiB), so a sender that
+// trickles single bytes counts as stalled.
 type LinkReader struct {
 	Link *Link // nil while nothing is held
 	In   io.Reader
@@ -54,20 +56,20 @@ func (r *LinkReader) Read(b []byte) (int, error) {
 		r.read, r.waited = 0, 0
 		return r.In.Read(b)
 	}
-	begun := time.Since(epoch) - r.waited
-	r.Link.since.Store(int64(begun) | 1)
+	start := time.Since(epoch) - r.waited
+	r.Link.since.Store(int64(start) | 1)
 	defer r.Link.End()
 	n, err := r.In.Read(b)
-	if r.read, r.waited = r.read+n, time.Since(epoch)-begun; r.read >= FreeBytes {
+	if r.read, r.waited = r.read+n, time.Since(epoch)-start; r.read >= FreeBytes {
 		r.read, r.waited = 0, 0
 	}
 	return n, err
 }
 
-// scheduleSweep schedules cutStalled. Call it with a.mu held, when a caller lacks room.
-func (a *Account) scheduleSweep() {
-	if a.sweep == nil && (len(a.linked) > 0 || len(a.queue) > 0) {
-		a.sweep = time.AfterFunc(sweepEvery, a.cutStalled)
+// scheduleStallCheck schedules cutStalled. Call it with a.mu held, when a caller lacks room.
+func (a *Account) scheduleStallCheck() {
+	if a.stallTimer == nil && (len(a.linkedHolds) > 0 || len(a.queue) > 0) {
+		a.stallTimer = time.AfterFunc(stallCheckInterval, a.cutStalled)
 	}
 }
 
@@ -75,13 +77,13 @@ func (a *Account) scheduleSweep() {
 func (a *Account) cutStalled() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for h := range a.linked {
+	for h := range a.linkedHolds {
 		if since := h.Link.since.Load(); since != 0 && time.Since(epoch)-time.Duration(since) >= StallLimit {
 			h.Link.End()
 			go h.Link.Cut()
 		}
 	}
-	if a.sweep = nil; len(a.queue) > 0 {
-		a.scheduleSweep()
+	if a.stallTimer = nil; len(a.queue) > 0 {
+		a.scheduleStallCheck()
 	}
 }

@@ -27,10 +27,10 @@ type Ticket struct {
 
 	processors, open *Account
 	derived          *derivedLimits // nil for no limits
-	body, answer     int64          // the bytes of Hold for each purpose
+	body, answer     int64          // how many bytes of Hold are for the body, and for the answer
 	failedCost       int64          // the cost for which Answer last failed
-	fitBegun         time.Time      // the start of the outermost Fit; zero outside of it
-	unshare          func()
+	fitStart         time.Time      // the start of the outermost Fit; zero outside of it
+	releaseShared    func()         // the callback of Share, or nil
 	turn             *processorTurn
 }
 
@@ -72,8 +72,8 @@ func (t *Ticket) SetCaller(name string) {
 }
 
 // JoinHost renames the caller from its connection's address to its host with port 0, until the next SetCaller. All such
-// connections of a host then count as one caller. Watchers do this for large deliveries: they never give up, so stalled
-// watchers would otherwise fill the account again each time they are cut.
+// connections of a host then count as one caller. Watchers do this for large deliveries. They always reconnect, so
+// stalled watchers would otherwise fill the account again each time they are disconnected.
 func (t *Ticket) JoinHost() {
 	if address, err := netip.ParseAddrPort(t.Caller()); err == nil {
 		t.SetCaller(netip.AddrPortFrom(address.Addr(), 0).String())
@@ -84,7 +84,7 @@ func (t *Ticket) JoinHost() {
 func (t *Ticket) HasBody() bool { return t != nil && t.body > 0 }
 
 // HasAnswer reports whether the ticket holds or shares bytes for an answer.
-func (t *Ticket) HasAnswer() bool { return t != nil && (t.answer > 0 || t.unshare != nil) }
+func (t *Ticket) HasAnswer() bool { return t != nil && (t.answer > 0 || t.releaseShared != nil) }
 
 // Room is like Account.Room, but subtracts the ticket's body from the limit.
 func (t *Ticket) Room() (limit, free int64) {
@@ -102,13 +102,13 @@ func (t *Ticket) copies(size int64) int64 {
 	return t.Copies(size)
 }
 
-// Largest returns the highest cost that Cover accepts.
+// Largest returns the highest cost that Cover accepts. A cost is the bytes of an answer together with its copies.
 func (t *Ticket) Largest() int64 {
 	limit, _ := t.Room()
 	if t == nil || t.derived == nil {
 		return limit
 	}
-	return max(limit, t.derived.largest.Load()-t.body)
+	return max(limit, t.derived.largestAnswer.Load()-t.body)
 }
 
 // Answer reserves room for an answer and its copies, in place of the last answer. It does not wait, but returns ErrBusy
@@ -164,10 +164,10 @@ func (t *Ticket) Share(size int64, done func()) bool {
 		done()
 		return true
 	}
-	if t.Cover(max(t.copies(size), FreeBytes+1)) != nil { // hold something, so that a stall can be cut
+	if t.Cover(max(t.copies(size), FreeBytes+1)) != nil { // hold some bytes, so that a stall is detected
 		return false
 	}
-	t.unshare = done
+	t.releaseShared = done
 	return true
 }
 
@@ -178,9 +178,9 @@ func (t *Ticket) Fit(ctx context.Context, read func() error) error {
 		return read()
 	}
 	t.DropAnswer()
-	if t.fitBegun.IsZero() {
-		t.fitBegun = time.Now()
-		defer func() { t.fitBegun = time.Time{} }()
+	if t.fitStart.IsZero() {
+		t.fitStart = time.Now()
+		defer func() { t.fitStart = time.Time{} }()
 	}
 	for {
 		t.failedCost = 0
@@ -202,10 +202,10 @@ func (t *Ticket) Fit(ctx context.Context, read func() error) error {
 }
 
 func (t *Ticket) remainingWait() time.Duration {
-	if t.fitBegun.IsZero() {
+	if t.fitStart.IsZero() {
 		return t.Patience
 	}
-	return t.Patience - time.Since(t.fitBegun)
+	return t.Patience - time.Since(t.fitStart)
 }
 
 // DropAnswer releases the last answer's reservation, and ends the turn at a processor.
@@ -214,13 +214,13 @@ func (t *Ticket) DropAnswer() {
 		return
 	}
 	t.Hold.Return(t.answer)
-	if t.unshare != nil {
-		t.unshare()
+	if t.releaseShared != nil {
+		t.releaseShared()
 	}
 	if t.turn != nil {
 		t.turn.end()
 	}
-	t.answer, t.failedCost, t.unshare, t.turn = 0, 0, nil, nil
+	t.answer, t.failedCost, t.releaseShared, t.turn = 0, 0, nil, nil
 }
 
 // Release releases everything. The ticket can be used again.

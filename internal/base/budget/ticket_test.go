@@ -10,18 +10,23 @@ import (
 	"time"
 )
 
-func TestFitReadsAgainAfterItsWait(t *testing.T) {
+// A Ticket holds the reservations of one request. Answer reserves four times an answer's size, for its copies, and
+// fails if there is no room. Fit calls a read again once that room is free. Work waits for a turn at a processor. With
+// 256 MiB of memory, a reservation of 28 MiB fills the account for requests.
+
+func TestFitRepeatsTheReadAfterWaitingForMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, reads := New(Limits{Memory: 256 << 20}, true), 0
 		time.AfterFunc(time.Second, mustReserve(t, b.Memory, "other", 28<<20).Release)
 		ticket := new(b.Ticket(t.Context(), "a", nil, time.Minute))
 		err := ticket.Fit(ticket, func() error { reads++; return TicketOf(ticket).Answer(1 << 20) })
 		if err != nil || reads != 2 || b.Memory.Status().Held < 4<<20 {
-			t.Errorf("%v after %d reads: %+v", err, reads, b.Memory.Status())
+			t.Errorf("Fit() = %v after %d reads, status %+v; want 2 reads and 4 MiB held",
+				err, reads, b.Memory.Status())
 		}
 		err = ticket.Fit(ticket, func() error { return ticket.Answer(18 << 20) })
 		if _, free := b.Memory.Room(); err != nil || free > 0 {
-			t.Errorf("an answer beyond the account: %v, and %d bytes stay free", err, free)
+			t.Errorf("an answer larger than the account: %v, %d bytes free; want success and 0", err, free)
 		}
 		if err := ticket.Fit(ticket, func() error { return ticket.Answer(19 << 20) }); !errors.Is(err, ErrTooLarge) {
 			t.Error(err)
@@ -63,7 +68,7 @@ func TestWorkPausesAsLongAsItRanWhileOthersWait(t *testing.T) {
 			})
 		}
 		if readers.Wait(); time.Since(begun) != 19*time.Millisecond {
-			t.Errorf("ten reads of 1 ms took %v", time.Since(begun))
+			t.Errorf("ten reads of 1 ms took %v, want 19 ms with the pauses", time.Since(begun))
 		}
 	})
 }
@@ -102,7 +107,7 @@ func TestFitSharesOneTimeoutBetweenMemoryAndProcessors(t *testing.T) {
 			return ticket.Work(ticket, func() error { return ticket.Answer(1 << 20) })
 		})
 		if !errors.Is(err, ErrBusy) || time.Since(begun) != 2*time.Second {
-			t.Errorf("%v after %v", err, time.Since(begun))
+			t.Errorf("Fit() = %v after %v, want ErrBusy after 2 s", err, time.Since(begun))
 		}
 	})
 }
@@ -110,8 +115,9 @@ func TestFitSharesOneTimeoutBetweenMemoryAndProcessors(t *testing.T) {
 func TestBudgetFollowsNewLimits(t *testing.T) {
 	b, want := New(Limits{Memory: 256 << 20, Files: 1000}, false), New(Limits{Memory: 1 << 30, Files: 90_000}, false)
 	b.Fit(Limits{Memory: 1 << 30, Files: 90_000})
-	if b.Memory.terms != want.Memory.terms || b.MaxConnections() != want.MaxConnections() {
-		t.Errorf("%+v for %d connections, not %+v for %d", b.Memory.terms, b.MaxConnections(), want.Memory.terms,
+	if b.Memory.sizes != want.Memory.sizes || b.MaxConnections() != want.MaxConnections() {
+		t.Errorf("got the sizes %+v and %d connections, want %+v and %d",
+			b.Memory.sizes, b.MaxConnections(), want.Memory.sizes,
 			want.MaxConnections())
 	}
 }

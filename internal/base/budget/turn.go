@@ -41,8 +41,9 @@ func (t *Ticket) Work(ctx context.Context, work func() error) error {
 	return work()
 }
 
-// end releases the processor. If others wait, it first pauses for as long as the turn has lasted. Go polls the network
-// only every 10 ms while any goroutine can run, and a small write needs several polls.
+// end releases the processor. If other reads wait, it first pauses for as long as the turn has lasted, so that the
+// processor goes idle. Go polls the network only every 10 ms while any goroutine can run, and a small write needs
+// several polls.
 func (u *processorTurn) end() {
 	u.ended.Do(func() {
 		if u.hold.Account.HasWaiters() {

@@ -1,4 +1,4 @@
-// Package codec reads and appends the fields of binary forms: those of messages,
+// Package codec reads and appends the fields of binary formats: those of messages,
 // records, commands, results, snapshots, and the frames of the Go client.
 //
 //	number   unsigned varint, in its shortest form
@@ -11,7 +11,7 @@
 //	flag     nothing if it is false, else the bytes 82 00
 //
 // Reading is strict: the Put functions reproduce, byte for byte, any input that a Reader accepts. The package defines
-// no forms. The order of fields and the versions belong to paxos, kv, internal/wire and gossip.
+// no formats. The order of fields and the versions belong to paxos, kv, internal/wire and gossip.
 package codec
 
 import (
@@ -115,7 +115,7 @@ func (r *Reader) Mark() bool { return r.skipEscape(0x81) }
 // Flag reads a bool that PutFlag has appended.
 func (r *Reader) Flag() bool { return r.skipEscape(0x82) }
 
-// skipEscape takes first and a zero if they come next. Together they are not the shortest form of any number.
+// skipEscape consumes the byte first and a zero byte, if they come next. No number is encoded as such a pair.
 func (r *Reader) skipEscape(first byte) bool {
 	if len(r.b) < 2 || r.b[0] != first || r.b[1] != 0 {
 		return false
@@ -165,10 +165,10 @@ func (r *Reader) Bytes(what string) []byte {
 	return b
 }
 
-// String reads any bytes.
+// String reads a byte string, which need not be UTF-8.
 func (r *Reader) String(what string) string { return string(r.Bytes(what)) }
 
-// Text reads UTF-8.
+// Text reads a byte string, which must be UTF-8.
 func (r *Reader) Text(what string) string {
 	b := r.Bytes(what)
 	if !utf8.Valid(b) {

@@ -54,10 +54,10 @@ func checkRoundTrip(t interface {
 		again = next
 	}
 	if taken := input[:len(input)-r.Len()]; !bytes.Equal(again, taken) {
-		t.Fatalf("%x came back as %x", taken, again)
+		t.Fatalf("the input %x was encoded again as %x", taken, again)
 	}
 	if left := r.Len() > 0; left != (r.End(errKind) != nil) {
-		t.Fatalf("bytes are left: %v, and the end is %v", left, r.End(errKind))
+		t.Fatalf("unread bytes = %v, but End() = %v", left, r.End(errKind))
 	}
 }
 
@@ -91,7 +91,7 @@ func TestReaderReportsItsFirstFailure(t *testing.T) {
 		r := codec.NewReader(c.input)
 		c.read(&r)
 		if err := r.End(errKind); err == nil || err.Error() != "bad form: "+c.want {
-			t.Errorf("%x: %v, and not %q", c.input, err, c.want)
+			t.Errorf("%x: error = %v, want %q", c.input, err, c.want)
 		}
 	}
 }
@@ -106,13 +106,13 @@ func TestClaimedLengthDoesNotDecideTheAllocation(t *testing.T) {
 	}{{input, 0}, {fitting, 25}, {fitting[:100], 0}} {
 		r := codec.NewReader(c.input)
 		if n := r.Length(4, "items"); n != c.want || r.Failed() != (c.want == 0) {
-			t.Errorf("%d items of 4 bytes in %d bytes, %v", n, len(c.input), r.Err(errKind))
+			t.Errorf("Length() = %d for %d bytes, %v; want %d", n, len(c.input), r.Err(errKind), c.want)
 		}
 	}
 	if n := testing.AllocsPerRun(10, func() {
 		r := codec.NewReader(input)
 		codec.ReadList(&r, 4, "items", readString)
 	}); n > 1 {
-		t.Errorf("%v allocations for a list that cannot be there", n)
+		t.Errorf("%v allocations for a list longer than its input, want at most 1", n)
 	}
 }

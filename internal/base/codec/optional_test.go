@@ -16,7 +16,7 @@ func TestOptionalNumberIsOmittedAtZeroAndNotConfusedWithTheNextField(t *testing.
 			r := codec.NewReader(b)
 			if r.Optional("first") != optional || r.Uint("second") != next || r.Optional("last") != 0 ||
 				r.End(errKind) != nil || optional == 0 && !bytes.Equal(b, codec.PutUint(nil, next)) {
-				t.Errorf("%d before %d: %x", optional, next, b)
+				t.Errorf("the optional number %d followed by %d does not round-trip: %x", optional, next, b)
 			}
 		}
 	}
@@ -31,6 +31,6 @@ func TestOptionalNumberHasOneEncodingThatOlderReadersRefuse(t *testing.T) {
 	}
 	r := codec.NewReader(codec.PutOptional(nil, uint64(1)))
 	if r.Uint("number"); !r.Failed() {
-		t.Error("the mark is read as a number")
+		t.Error("the prefix of an optional number was read as a plain number")
 	}
 }

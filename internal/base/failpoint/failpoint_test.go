@@ -58,7 +58,7 @@ func TestFailpointDelaysAProcess(t *testing.T) {
 	begin := time.Now()
 	out, _ := runChild(t, "truncate-after-sync=sleep:50ms", "truncate-after-sync")
 	if took := time.Since(begin); out != "xxx" || took < 150*time.Millisecond {
-		t.Errorf("%q after %v", out, took)
+		t.Errorf("the child printed %q after %v, want xxx after three sleeps of 50 ms", out, took)
 	}
 }
 

@@ -13,6 +13,9 @@ import (
 	"strings"
 )
 
+// A leg is one finished run of a long test. A file of sums holds the legs of one test, each with its counts. A figure
+// is a number in a documentation page that is generated from such a file.
+
 const usage = `usage: figures [-check] [-page FILE] [-dir DIR]
        figures add [-last] -test NAME -sums FILE -command LINE -seconds N [-commit HASH] COUNT=NUMBER …
        figures commit

@@ -14,7 +14,7 @@ import (
 	"syscall"
 )
 
-// Leg is one finished run of a command.
+// Leg is one finished run of a test command. A long test is split into many such runs, whose counts are added up.
 type Leg struct {
 	Command string            `json:"command"` // as typed, e.g. "go run ./test/cmd/sim -seeds 5000"
 	Commit  string            `json:"commit"`  // short hash of HEAD, with "+" if the tree differed

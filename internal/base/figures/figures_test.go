@@ -10,6 +10,8 @@ import (
 	"time"
 )
 
+// A leg is one finished run of a long test, with its counts (Sums). A file holds all legs of one test.
+
 func testLeg(events int64) Leg {
 	return Leg{Command: "go run ./test/cmd/sim -seeds 10", Commit: "abc1234", Date: "2026-01-02", Seconds: 1.5,
 		Sums: map[string]int64{"events": events, "simulated seconds": 40_000_000}}
@@ -18,7 +20,7 @@ func testLeg(events int64) Leg {
 func TestLegsAddUpAcrossRuns(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "new", "simulation.json")
 	if f, err := Read(path); err != nil || len(f.Legs) != 0 || len(f.Sums()) != 0 {
-		t.Fatalf("a missing file is %+v, %v", f, err)
+		t.Fatalf("Read of a missing file = %+v, %v; want an empty File", f, err)
 	}
 	for _, events := range []int64{5, 7} {
 		if _, err := Add(path, "simulation", testLeg(events)); err != nil {
@@ -27,13 +29,13 @@ func TestLegsAddUpAcrossRuns(t *testing.T) {
 	}
 	f, err := Read(path)
 	if err != nil || len(f.Legs) != 2 || f.Test != "simulation" || f.Legs[1].Sums["events"] != 7 {
-		t.Fatalf("read %+v, %v", f, err)
+		t.Fatalf("Read() = %+v, %v; want both legs", f, err)
 	}
 	if s := f.Sums(); s["events"] != 12 || s["simulated seconds"] != 80_000_000 || f.Seconds() != 3 {
-		t.Fatalf("sums are %v in %v s", s, f.Seconds())
+		t.Fatalf("sums = %v in %v s, want the totals of both legs", s, f.Seconds())
 	}
 	if files, err := os.ReadDir(filepath.Dir(path)); err != nil || len(files) != 1 {
-		t.Fatalf("besides the file there are %v, %v", files, err)
+		t.Fatalf("the directory has %v, %v; want no temporary file", files, err)
 	}
 }
 
@@ -41,14 +43,14 @@ func TestReplaceKeepsOnlyTheNewLeg(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "x.json")
 	for _, n := range []int64{3, 4} {
 		if f, err := Replace(path, "x", testLeg(n)); err != nil || len(f.Legs) != 1 || f.Sums()["events"] != n {
-			t.Errorf("%d: %+v, %v", n, f, err)
+			t.Errorf("Replace with %d events = %+v, %v; want only that leg", n, f, err)
 		}
 	}
 	if _, err := Replace(path, "y", testLeg(5)); err == nil {
 		t.Error("the file of another test was overwritten")
 	}
 	if f, err := Read(path); err != nil || len(f.Legs) != 1 || f.Sums()["events"] != 4 {
-		t.Errorf("%+v, %v", f, err)
+		t.Errorf("Read() = %+v, %v; want the last leg unchanged", f, err)
 	}
 }
 
@@ -91,7 +93,7 @@ func TestForeignFileIsRefusedAndUnchanged(t *testing.T) {
 			t.Errorf("%s: the error is %v, and should say %q", text, err, why)
 		}
 		if now, _ := os.ReadFile(path); string(now) != text {
-			t.Errorf("%s: became %s", text, now)
+			t.Errorf("the refused file %s was changed to %s", text, now)
 		}
 	}
 }

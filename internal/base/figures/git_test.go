@@ -19,7 +19,7 @@ func git(t *testing.T, dir string, args ...string) {
 func TestACommitIsMarkedWhenTheTreeDiffers(t *testing.T) {
 	dir := t.TempDir()
 	if got := commit(dir); got != "unknown" {
-		t.Errorf("outside a repository: %q", got)
+		t.Errorf("commit outside a repository = %q, want unknown", got)
 	}
 	git(t, dir, "init", "-q")
 	writeFile(t, dir, "a.go", "package a\n")
@@ -27,15 +27,15 @@ func TestACommitIsMarkedWhenTheTreeDiffers(t *testing.T) {
 	git(t, dir, "-c", "user.name=t", "-c", "user.email=t@example.org", "commit", "-qm", "one")
 	clean := commit(dir)
 	if len(clean) < 7 || strings.HasSuffix(clean, "+") {
-		t.Errorf("a clean tree: %q", clean)
+		t.Errorf("commit of a clean tree = %q, want a hash without +", clean)
 	}
 	writeFile(t, dir, "docs/figures/simulation.json", "{}")
 	writeFile(t, dir, "docs/design/testing.md", "# Testing\n")
 	if got := commit(dir); got != clean {
-		t.Errorf("with new figures: %q, not %q", got, clean)
+		t.Errorf("commit with only generated results changed = %q, want %q", got, clean)
 	}
 	writeFile(t, dir, "b.go", "package a\n")
 	if got := commit(filepath.Join(dir, "docs")); got != clean+"+" {
-		t.Errorf("with a new file, seen from a directory below: %q, not %q", got, clean+"+")
+		t.Errorf("with a new file, seen from a directory below: %q, want %q", got, clean+"+")
 	}
 }

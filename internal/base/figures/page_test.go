@@ -8,6 +8,9 @@ import (
 	"testing"
 )
 
+// A figure is a generated number between two HTML comments in a page. It comes from a JSON file that holds the legs
+// (finished runs) of one test.
+
 // The figures in docs/design/testing.md are generated from files, and must not be edited by hand.
 func TestPageMatchesTheFigureFiles(t *testing.T) {
 	changed, err := Rewrite("../../../docs/design/testing.md", "../../../docs/figures", true)
@@ -67,7 +70,7 @@ func TestTheCommandChecksAndWritesThePage(t *testing.T) {
 		t.Helper()
 		var out, errs bytes.Buffer
 		if got := Run(args, &out, &errs); got != want || !strings.Contains(out.String()+errs.String(), wantText) {
-			t.Errorf("%v: exit code %d, not %d; it said %q and %q, and should say %q", args, got, want, out.String(),
+			t.Errorf("%v: exit code %d, want %d; output %q and %q, want %q", args, got, want, out.String(),
 				errs.String(), wantText)
 		}
 	}
@@ -97,7 +100,7 @@ func TestTheCommandChecksAndWritesThePage(t *testing.T) {
 	}
 	run(0, "1,006 events", "add", "-test", "simulation", "-sums", file, "-command", "y.sh", "-commit", "abc9999", "-seconds", "2", "events=1")
 	if f, err := Read(file); err != nil || f.Legs[2].Commit != "abc9999" || f.Legs[1].Commit != Commit() {
-		t.Errorf("%+v, %v", f.Legs, err)
+		t.Errorf("legs = %+v, %v; want the commit of the tree, and then the given one", f.Legs, err)
 	}
 	replaced := filepath.Join(t.TempDir(), "allocations.json")
 	for _, count := range []string{"3", "2"} {
