@@ -15,19 +15,19 @@ const architecturePage = "ARCHITECTURE.md"
 // maxFiles is the most files that one table may name.
 const maxFiles = 12
 
-// table is a table of a page: its head, and its rows.
+// table is a Markdown table: its header, and its rows.
 type table struct {
-	head []string
-	rows [][]string
+	header []string
+	rows   [][]string
 }
 
-func tables(p page) (list []table) {
-	open := false
+func parseTables(p page) (list []table) {
+	inTable := false
 	for _, line := range p.prose() {
 		text, row := strings.CutPrefix(line, "|")
 		switch {
 		case !row:
-			open = false
+			inTable = false
 			continue
 		case strings.HasPrefix(line, "| ---"):
 			continue
@@ -36,19 +36,19 @@ func tables(p page) (list []table) {
 		for cell := range strings.SplitSeq(strings.TrimSuffix(text, "|"), "|") {
 			cells = append(cells, strings.TrimSpace(cell))
 		}
-		if open {
+		if inTable {
 			t := &list[len(list)-1]
 			t.rows = append(t.rows, cells)
 		} else {
-			list, open = append(list, table{head: cells}), true
+			list, inTable = append(list, table{header: cells}), true
 		}
 	}
 	return list
 }
 
-// column returns the quoted words of a column, row by row, and whether the column exists.
+// column returns the words in backquotes in the named column, row by row, and whether the column exists.
 func (t table) column(name string) (words [][]string, found bool) {
-	i := slices.Index(t.head, name)
+	i := slices.Index(t.header, name)
 	if i < 0 {
 		return nil, false
 	}
@@ -83,7 +83,7 @@ func checkFunctionTable(t *testing.T, files, functions [][]string) (problems []s
 		}
 	}
 	if len(declared) > maxFiles {
-		problems = append(problems, fmt.Sprintf("a table leads through %d files, at most %d are allowed", len(declared),
+		problems = append(problems, fmt.Sprintf("a table names %d files, at most %d are allowed", len(declared),
 			maxFiles))
 	}
 	return problems
@@ -108,7 +108,7 @@ func checkFolderTable(folders []string) (problems []string) {
 // The page's tables must name existing files, functions and folders, and only a few files each.
 func TestArchitecturePageMatchesTheCode(t *testing.T) {
 	functionTables, folderTables := 0, 0
-	for _, table := range tables(readPages(t, architecturePage)[0]) {
+	for _, table := range parseTables(readPages(t, architecturePage)[0]) {
 		var problems []string
 		files, found := table.column("file")
 		if functions, both := table.column("function"); found && both {

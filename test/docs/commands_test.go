@@ -27,7 +27,7 @@ const (
 	commandLimit = 5 * time.Minute // an example may have to be compiled
 	outputLimit  = testutil.Patience
 	staleLimit   = 5 * time.Second // how stale a read may be
-	bootLimit    = 5 * time.Minute // five times the bound of the first command, build included
+	bootLimit    = 5 * time.Minute // five times the README's limit for its first command, including the build
 )
 
 func TestReadmeCommandsDoWhatTheySay(t *testing.T) {
@@ -41,8 +41,8 @@ func TestReadmeCommandsDoWhatTheySay(t *testing.T) {
 	c.stop()
 }
 
-// createExampleInputs creates what the examples of cli.md assume: programs, files, and a lease with their id. The
-// traces that they read are written by the cluster.
+// createExampleInputs creates what the examples of cli.md assume: programs, files, and a lease with the id that they
+// use. The trace files that they read are written by the cluster.
 func (c *cluster) createExampleInputs() {
 	c.t.Helper()
 	for name, text := range map[string]string{
@@ -120,7 +120,7 @@ func (c *cluster) environment(bin string) []string {
 	return env
 }
 
-// start runs the README's first command as it stands, in the module's root.
+// start runs the README's first command, which starts a local cluster, in the module's root.
 func (c *cluster) start() {
 	c.t.Helper()
 	data := filepath.Join(c.dir, "paxos-data")
@@ -150,7 +150,8 @@ func (c *cluster) stop() {
 	}
 }
 
-// runBlock runs the lines of a code block, and returns the indexes of the expectations that they used.
+// runBlock runs the lines of a code block. It returns the indexes of the entries of expectations (exceptions from the
+// default result) that they used.
 func (c *cluster) runBlock(p page, b markdown.Block) (used []int) {
 	for i, line := range b.Commands {
 		var shown markdown.Block
@@ -162,7 +163,8 @@ func (c *cluster) runBlock(p page, b markdown.Block) (used []int) {
 	return used
 }
 
-// runPageLine runs a line of a page and checks the result. It returns the index of the expectation that it used.
+// runPageLine runs a line of a page and checks the result. shown has the output that the page shows for it, if any. It
+// returns the index of the expectation that it used.
 func (c *cluster) runPageLine(p page, number int, line string, shown markdown.Block) int {
 	e, index := expectationFor(p.path, line)
 	if _, err := exec.LookPath("jq"); err != nil && strings.Contains(line, "jq ") {
@@ -233,7 +235,7 @@ func (c *cluster) runAndCompare(e expectation, shown markdown.Block) error {
 	return checkAnswer(e, shown.Examples, p.status(), out)
 }
 
-// checkAnswer compares an answer with the example of its status.
+// checkAnswer compares curl's response with the page's example that has the same HTTP status.
 func checkAnswer(e expectation, examples []markdown.Example, status, out string) error {
 	pattern := e.status
 	if pattern == "" {
@@ -269,7 +271,7 @@ func (c *cluster) mustRun(line string) {
 	c.t.Logf("%5.2fs  (%s)", time.Since(began).Seconds(), line)
 }
 
-// servedPaths asks a node of each role which paths it has.
+// servedPaths returns the HTTP paths of all roles. A node lists its paths in the hint of a 404 response.
 func (c *cluster) servedPaths() string {
 	var list strings.Builder
 	for _, port := range []int{3001, 4001, 5001, 6001} {

@@ -18,7 +18,8 @@ var (
 	linkPattern       = regexp.MustCompile(`\[([^\]]*)\]\(([^)\s]+)\)`)
 	transcriptPattern = regexp.MustCompile(`(?i)^transcript (\d\d)$`)
 	typePattern       = regexp.MustCompile(`urn:paxos:([a-z_-]+)`)
-	raisePattern      = regexp.MustCompile(`\b(?:NewProblem\(|NewError\(|Code += |Fail\w+ += |failed\()"([a-z_-]+)"`)
+	// problemCodePattern matches the places in the Go source that name the type of an error response.
+	problemCodePattern = regexp.MustCompile(`\b(?:NewProblem\(|NewError\(|Code += |Fail\w+ += |failed\()"([a-z_-]+)"`)
 )
 
 const (
@@ -61,7 +62,7 @@ func TestLinkTargetsExist(t *testing.T) {
 				continue
 			}
 			if _, err := os.Stat(filepath.Join(root, filepath.FromSlash(l.file()))); err != nil {
-				t.Errorf("%s:%d: %s leads nowhere", p.path, l.line, l.target)
+				t.Errorf("%s:%d: the target of %s does not exist", p.path, l.line, l.target)
 				continue
 			}
 			if _, anchor, ok := strings.Cut(l.target, "#"); ok && !anchors(t, l.file())[anchor] {
@@ -169,7 +170,8 @@ func receiver(d *ast.FuncDecl) string {
 	return "?."
 }
 
-// A link "transcript 17" must point to the file whose name begins with 17, and every transcript must have a link.
+// A transcript is a recorded exchange of messages in test/transcripts. A link "transcript 17" must point to the file
+// whose name begins with 17, and every transcript must have a link.
 func TestTheProtocolShowsEveryTranscript(t *testing.T) {
 	shown := map[string]bool{}
 	both := readPages(t, protocolPage, "docs/design/membership.md")
@@ -205,7 +207,7 @@ func TestEveryProblemIsDocumented(t *testing.T) {
 		"internal/frontend/rest/*/*.go", "internal/store/*.go", "internal/store/storehttp/*.go", "internal/page/*.go",
 		"internal/kv/*.go"}
 	for _, p := range readPages(t, sources...) {
-		for _, m := range raisePattern.FindAllStringSubmatch(strings.Join(p.lines, "\n"), -1) {
+		for _, m := range problemCodePattern.FindAllStringSubmatch(strings.Join(p.lines, "\n"), -1) {
 			if !strings.HasSuffix(p.path, "_test.go") {
 				returned[m[1]] = true
 			}
@@ -219,7 +221,7 @@ func TestEveryProblemIsDocumented(t *testing.T) {
 	}
 	for kind := range listed {
 		if !returned[kind] {
-			t.Errorf("docs/reference/api.md lists urn:paxos:%s, which nothing gives", kind)
+			t.Errorf("docs/reference/api.md lists urn:paxos:%s, which no code returns", kind)
 		}
 	}
 }

@@ -8,19 +8,20 @@ import (
 	"testing"
 )
 
-// TestEveryCommandDoesWhatItSays runs the commands of all pages on one cluster.
+// TestEveryCommandDoesWhatItSays runs the commands of all pages on one cluster. It also checks that every entry of
+// expectations was used, and that the API reference lists every path that the nodes serve.
 func TestEveryCommandDoesWhatItSays(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
 	c.start()
 	used := map[int]bool{}
-	var offered string
+	var servedPaths string
 	for _, p := range readPages(t, pageOrder...) {
 		if slices.Contains(kubernetesPages, p.path) || p.path == testingPage || p.path == translations[coursePage] {
 			continue
 		}
 		if p.path == cliPage {
-			offered = c.servedPaths()
+			servedPaths = c.servedPaths()
 			c.stop()
 			c.mustRun("PAXOS_TRACE_DIR=$PWD/traces paxosctl local up --detach")
 			c.createExampleInputs()
@@ -36,11 +37,11 @@ func TestEveryCommandDoesWhatItSays(t *testing.T) {
 	}
 	for i, e := range expectations {
 		if !used[i] {
-			t.Errorf("the plan expects something of %q, which %s does not show", e.line, e.page)
+			t.Errorf("expectations has an entry for %q, which %s does not contain", e.line, e.page)
 		}
 	}
 	api := strings.Join(readPages(t, apiPage)[0].lines, "\n")
-	for _, path := range strings.Fields(offered) {
+	for _, path := range strings.Fields(servedPaths) {
 		path, _, _ = strings.Cut(path, "/:")
 		if !strings.Contains(api, "`"+path+"`") && !strings.Contains(api, " "+path+"`") && !strings.Contains(api, path+"/") {
 			t.Errorf("docs/reference/api.md does not show %s", path)

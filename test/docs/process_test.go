@@ -65,7 +65,7 @@ func (p *process) end(sig syscall.Signal) int {
 	return p.exit
 }
 
-// await waits until the process has written text to stderr. If text is "", it waits for any output on stdout.
+// await waits until the process has written text to stderr. If text is "", it waits for any output.
 func (p *process) await(t *testing.T, text string, limit time.Duration) {
 	t.Helper()
 	for began := time.Now(); ; time.Sleep(20 * time.Millisecond) {
@@ -74,12 +74,12 @@ func (p *process) await(t *testing.T, text string, limit time.Duration) {
 		}
 		select {
 		case <-p.done:
-			t.Fatalf("it ended (exit code %d) and did not say %q\n%s", p.exit, text, p.output())
+			t.Fatalf("the process exited with %d before printing %q\n%s", p.exit, text, p.output())
 		default:
 		}
 		if time.Since(began) > limit {
 			p.end(syscall.SIGKILL)
-			t.Fatalf("it did not say %q within %v\n%s", text, limit, p.output())
+			t.Fatalf("the process did not print %q within %v\n%s", text, limit, p.output())
 		}
 	}
 }

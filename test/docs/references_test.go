@@ -54,7 +54,7 @@ func TestReferencedPagesExist(t *testing.T) {
 		}
 		broken, all := brokenReferences(t, string(text))
 		for _, reference := range broken {
-			t.Errorf("%s: %s leads nowhere", name, reference)
+			t.Errorf("%s: the target of %s does not exist", name, reference)
 		}
 		found += all
 		return nil

@@ -27,7 +27,7 @@ func compareShape(at string, want, have any) error {
 	case map[string]any:
 		have, ok := have.(map[string]any)
 		if !ok {
-			return fmt.Errorf("%s is no object", at)
+			return fmt.Errorf("%s is not an object", at)
 		}
 		if a, b := fields(want), fields(have); a != b {
 			return fmt.Errorf("%s has the fields %s, in the example they are %s", at, b, a)
@@ -41,7 +41,7 @@ func compareShape(at string, want, have any) error {
 	case []any:
 		list, ok := have.([]any)
 		if !ok && have != nil {
-			return fmt.Errorf("%s is no list", at)
+			return fmt.Errorf("%s is not a list", at)
 		}
 		for i, e := range list {
 			if len(want) > 0 && !slices.ContainsFunc(want, func(w any) bool { return compareShape("", w, e) == nil }) {
@@ -83,7 +83,7 @@ func TestSameShapeComparesFieldsAndTypes(t *testing.T) {
 		`{"slot":"9","position":7,"list":[],"none":null}{"slot":"again"`: false,
 	} {
 		if err := sameShape(example, got); (err == nil) != same {
-			t.Errorf("%s: %v", got, err)
+			t.Errorf("sameShape(%s) = %v, want a match: %v", got, err, same)
 		}
 	}
 }

@@ -22,6 +22,7 @@ const (
 // translations names the Portuguese version of each page that has one.
 var translations = map[string]string{readme: "README.pt-BR.md", coursePage: "docs/guides/course.pt-BR.md"}
 
+// readmeLines is the maximum length of the README.
 const readmeLines = 110
 
 var headingPattern = regexp.MustCompile(`^(#+) +\S`)
@@ -113,6 +114,7 @@ func TestEveryLessonShowsAnOutput(t *testing.T) {
 	}
 }
 
+// The web page embeds a copy of the course in each language.
 func TestWebPageHasTheCurrentCourse(t *testing.T) {
 	for language, source := range map[string]string{"en": coursePage, "pt": translations[coursePage]} {
 		both := readPages(t, source, "internal/page/ui/static/vendor/course."+language+".txt")
@@ -122,6 +124,7 @@ func TestWebPageHasTheCurrentCourse(t *testing.T) {
 	}
 }
 
+// In the output that a page shows, "…" matches any text, and slot numbers and white space may differ.
 func TestMatchesComparesShownOutput(t *testing.T) {
 	const shown = "slot 9: … under 100.you"
 	for printed, want := range map[string]bool{
@@ -132,7 +135,7 @@ func TestMatchesComparesShownOutput(t *testing.T) {
 		"":                                   false,
 	} {
 		if markdown.Matches(shown, printed) != want {
-			t.Errorf("%q: want %v", printed, want)
+			t.Errorf("Matches(%q) = %v, want %v", printed, !want, want)
 		}
 	}
 }
@@ -153,7 +156,7 @@ func TestKubernetesPagesAreCoveredByE2E(t *testing.T) {
 	}
 	for _, p := range append([]string{readme}, kubernetesPages...) {
 		if !strings.Contains(all.String(), `"`+p+`"`) {
-			t.Errorf("test/e2e does not play %s", p)
+			t.Errorf("test/e2e does not run the commands of %s", p)
 		}
 	}
 	for _, p := range readPages(t, kubernetesPages...) {
@@ -164,7 +167,7 @@ func TestKubernetesPagesAreCoveredByE2E(t *testing.T) {
 			for _, line := range b.Commands {
 				named := strings.Count(line, "--context ") + strings.Count(line, "--kubeconfig=")
 				if named < strings.Count(line, "kubectl ")-strings.Count(line, "kubectl kustomize") {
-					t.Errorf("%s:%d: it names no context: %s", p.path, b.Line, line)
+					t.Errorf("%s:%d: kubectl is called without --context: %s", p.path, b.Line, line)
 				}
 			}
 		}

@@ -18,34 +18,35 @@ import (
 
 // These are the paths of the page of guarantees, and of the page about their tests.
 const (
-	promisePage = "docs/design/guarantees.md"
-	testingPage = "docs/design/testing.md"
+	guaranteesPage = "docs/design/guarantees.md"
+	testingPage    = "docs/design/testing.md"
 )
 
-// sectionsWithoutPromises lists the sections whose sentences need no test. "" is the text before the first heading. All
-// other sections, including new ones, make promises.
-var sectionsWithoutPromises = []string{"", "Limits", "Not held by a test"}
+// sectionsWithoutGuarantees lists the sections whose sentences need not cite a test. "" is the text before the first
+// heading. All other sections, including new ones, state guarantees.
+var sectionsWithoutGuarantees = []string{"", "Limits", "Not held by a test"}
 
 var (
 	// citationPattern is a parenthesis that names tests: "(`internal/kv` TestThis, TestThat;
 	// `internal/sim` checker `lease`)".
-	citationPattern = regexp.MustCompile("\\((`[a-z0-9_/]+` [^()]+)\\)")
-	partPattern     = regexp.MustCompile("^`([a-z0-9_/]+)` (.+)$")
-	objectPattern   = regexp.MustCompile(`w\.object\("([a-z-]+)"`)
-	sentenceEnd     = regexp.MustCompile(`[.!?](\s|$)`)
-	quotePattern    = regexp.MustCompile("`[^`]*`")
+	citationPattern    = regexp.MustCompile("\\((`[a-z0-9_/]+` [^()]+)\\)")
+	partPattern        = regexp.MustCompile("^`([a-z0-9_/]+)` (.+)$")
+	checkerCallPattern = regexp.MustCompile(`w\.object\("([a-z-]+)"`)
+	sentenceEnd        = regexp.MustCompile(`[.!?](\s|$)`)
+	quotePattern       = regexp.MustCompile("`[^`]*`")
 )
 
-// citables holds the names of the tests, checkers and mutants that a page may cite.
-type citables struct {
+// citableNames holds the names that a page may cite: tests, checkers (the invariants that the simulator and the audit
+// check), and mutants (deliberate bugs that the tests must catch).
+type citableNames struct {
 	tests    map[string]map[string]bool // by package directory
 	checkers map[string][]string        // by package; those of sim include those of audit
 	mutants  []string
 }
 
-func loadCitables(t *testing.T) *citables {
+func loadCitableNames(t *testing.T) *citableNames {
 	t.Helper()
-	p := &citables{tests: map[string]map[string]bool{}, checkers: map[string][]string{
+	p := &citableNames{tests: map[string]map[string]bool{}, checkers: map[string][]string{
 		"internal/audit": audit.Checkers,
 		"internal/sim":   slices.Concat(audit.Checkers, simCheckers(t)),
 	}}
@@ -59,7 +60,8 @@ func loadCitables(t *testing.T) *citables {
 	return p
 }
 
-// simCheckers returns the simulator's own checkers, without those of audit.
+// simCheckers returns the simulator's own checkers, without those of audit. It finds them in the calls that report a
+// violation.
 func simCheckers(t *testing.T) []string {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(root, "internal/sim", "*.go"))
@@ -72,7 +74,7 @@ func simCheckers(t *testing.T) []string {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, m := range objectPattern.FindAllStringSubmatch(string(text), -1) {
+		for _, m := range checkerCallPattern.FindAllStringSubmatch(string(text), -1) {
 			if !strings.HasSuffix(file, "_test.go") && !slices.Contains(audit.Checkers, m[1]) {
 				list = append(list, m[1])
 			}
@@ -83,7 +85,7 @@ func simCheckers(t *testing.T) []string {
 }
 
 // testsIn returns the tests and fuzz targets that a directory declares.
-func (p *citables) testsIn(t *testing.T, dir string) map[string]bool {
+func (p *citableNames) testsIn(t *testing.T, dir string) map[string]bool {
 	t.Helper()
 	if p.tests[dir] != nil {
 		return p.tests[dir]
@@ -104,12 +106,12 @@ func (p *citables) testsIn(t *testing.T, dir string) map[string]bool {
 }
 
 // missingNames lists the names in a citation that do not exist.
-func (p *citables) missingNames(t *testing.T, inside string) (list []string) {
+func (p *citableNames) missingNames(t *testing.T, citation string) (list []string) {
 	t.Helper()
-	for part := range strings.SplitSeq(inside, ";") {
+	for part := range strings.SplitSeq(citation, ";") {
 		m := partPattern.FindStringSubmatch(strings.TrimSpace(part))
 		if m == nil {
-			list = append(list, "what is meant by "+part)
+			list = append(list, "valid citation in "+part)
 			continue
 		}
 		kind := ""
@@ -126,7 +128,8 @@ func (p *citables) missingNames(t *testing.T, inside string) (list []string) {
 	return list
 }
 
-func (p *citables) has(t *testing.T, dir, kind, name string) bool {
+// has reports whether dir has something of this kind and name. The kind "" is a test or a mutant.
+func (p *citableNames) has(t *testing.T, dir, kind, name string) bool {
 	t.Helper()
 	switch {
 	case kind == "checker":
@@ -152,20 +155,21 @@ type claim struct {
 
 // claims returns the claims of a page. Headings and table headers are not claims.
 func claims(p page) (list []claim) {
-	section, open := "", false
+	section, inClaim := "", false
 	lines := markdown.Prose(p.lines)
 	for i, line := range lines {
 		trimmed := strings.TrimSpace(line)
 		row := strings.HasPrefix(trimmed, "|")
-		head := row && (strings.HasPrefix(trimmed, "| ---") || i+1 < len(lines) && strings.HasPrefix(lines[i+1], "| ---"))
+		isHeader := row &&
+			(strings.HasPrefix(trimmed, "| ---") || i+1 < len(lines) && strings.HasPrefix(lines[i+1], "| ---"))
 		title, isTitle := strings.CutPrefix(trimmed, "## ")
 		switch {
 		case isTitle:
-			section, open = title, false
-		case trimmed == "" || strings.HasPrefix(trimmed, "#") || head:
-			open = false
-		case !open || row || strings.HasPrefix(trimmed, "- "):
-			list, open = append(list, claim{section, i + 1, strings.TrimPrefix(trimmed, "- "), row}), true
+			section, inClaim = title, false
+		case trimmed == "" || strings.HasPrefix(trimmed, "#") || isHeader:
+			inClaim = false
+		case !inClaim || row || strings.HasPrefix(trimmed, "- "):
+			list, inClaim = append(list, claim{section, i + 1, strings.TrimPrefix(trimmed, "- "), row}), true
 		default:
 			list[len(list)-1].text += " " + trimmed
 		}
@@ -193,15 +197,15 @@ func (c claim) sentences() (list []string) {
 
 func mask(s string) string { return strings.Repeat("x", len(s)) }
 
-// checkPage lists a page's faults: citations of things that do not exist, and sentences without a citation, except in
-// sections without promises.
-func (p *citables) checkPage(t *testing.T, page page, free func(section string) bool) (problems []string,
+// checkPage lists a page's problems: citations of things that do not exist, and sentences without a citation, except in
+// exempt sections.
+func (p *citableNames) checkPage(t *testing.T, page page, isExempt func(section string) bool) (problems []string,
 	citations int) {
 	t.Helper()
 	for _, c := range claims(page) {
 		for _, s := range c.sentences() {
 			named := citationPattern.FindAllStringSubmatch(s, -1)
-			if len(named) == 0 && !free(c.section) {
+			if len(named) == 0 && !isExempt(c.section) {
 				problems = append(problems, "no test is named: "+s)
 			}
 			for _, m := range named {
@@ -215,16 +219,17 @@ func (p *citables) checkPage(t *testing.T, page page, free func(section string) 
 	return problems, citations
 }
 
-// The cited tests, checkers, faults, transcripts and mutants must also exist.
-func TestEveryPromiseNamesTheTestThatHoldsIt(t *testing.T) {
-	p := loadCitables(t)
-	problems, citations := p.checkPage(t, readPages(t, promisePage)[0],
-		func(section string) bool { return slices.Contains(sectionsWithoutPromises, section) })
+// Each sentence of the page of guarantees must cite a test. The cited tests, checkers, faults, transcripts and mutants
+// must exist.
+func TestEveryGuaranteeCitesATest(t *testing.T) {
+	p := loadCitableNames(t)
+	problems, citations := p.checkPage(t, readPages(t, guaranteesPage)[0],
+		func(section string) bool { return slices.Contains(sectionsWithoutGuarantees, section) })
 	for _, w := range problems {
-		t.Errorf("%s: %s", promisePage, w)
+		t.Errorf("%s: %s", guaranteesPage, w)
 	}
 	if citations < 50 {
-		t.Errorf("%s names tests in %d places only: the test looks for the wrong thing", promisePage, citations)
+		t.Errorf("%s names tests in %d places only: the test looks for the wrong thing", guaranteesPage, citations)
 	}
 	problems, _ = p.checkPage(t, readPages(t, testingPage)[0], func(string) bool { return true })
 	for _, w := range problems {
@@ -232,12 +237,13 @@ func TestEveryPromiseNamesTheTestThatHoldsIt(t *testing.T) {
 	}
 }
 
-// The comment of package sim, or of the constant in package audit, must say what each checker objects to.
+// The comment of package sim, or of the constant in package audit, must say which violation each checker reports.
 func TestEveryCheckerIsExplained(t *testing.T) {
 	explained := map[string][]string{}
 	for file, pattern := range map[string]*regexp.Regexp{
-		"internal/sim/doc.go":          regexp.MustCompile(`(?m)^//   - ([a-z-]+): .`),
-		"internal/audit/objections.go": regexp.MustCompile(`(?m)^\t// \w+ objects to .*\n(?:\t//.*\n)*\t\w+ += "([a-z-]+)"`),
+		"internal/sim/doc.go": regexp.MustCompile(`(?m)^//   - ([a-z-]+): .`),
+		"internal/audit/objections.go": regexp.MustCompile(
+			`(?m)^\t// \w+ objects to .*\n(?:\t//.*\n)*\t\w+ += "([a-z-]+)"`),
 	} {
 		for _, m := range pattern.FindAllStringSubmatch(strings.Join(readPages(t, file)[0].lines, "\n"), -1) {
 			explained[file] = append(explained[file], m[1])

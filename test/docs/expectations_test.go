@@ -122,15 +122,18 @@ var expectations = []expectation{
 	{page: coursePage, line: `curl -s -w '\n' 127.0.0.1:5001/kv/door`, contains: []string{"closed\n"}},
 	{page: coursePage, line: "scripts/monitor.sh", exit: 143, endless: true},
 
-	{page: storePage, line: "curl -s '127.0.0.1:6002/kv/config/?prefix'", contains: []string{`"config/colour"`, `"config/size"`}},
+	{page: storePage, line: "curl -s '127.0.0.1:6002/kv/config/?prefix'",
+		contains: []string{`"config/colour"`, `"config/size"`}},
 	{page: storePage, line: "go run ./cmd/paxosctl get config/ --prefix -o table",
 		contains: []string{"config/colour ", "config/size "}},
 	{page: storePage, line: "curl -s 127.0.0.1:6001/outcome/visit-1", contains: []string{`"applied"`}},
-	{page: storePage, line: `curl -s -X PUT 127.0.0.1:6001/kv/config/colour -H 'If-None-Match: *' -d 'red'`, status: "412"},
+	{page: storePage, line: `curl -s -X PUT 127.0.0.1:6001/kv/config/colour -H 'If-None-Match: *' -d 'red'`,
+		status: "412"},
 	{page: storePage, line: "curl -s -N '127.0.0.1:6001/watch?prefix=config/&from=2'", exit: 143, endless: true},
 	{page: storePage, line: "go run ./cmd/paxosctl watch config/ --from 2", endless: true},
 	{page: storePage, line: "go run ./cmd/paxosctl watch config/ --initial", endless: true},
-	{page: storePage, line: `curl -s -X PUT 127.0.0.1:6001/kv/job -H 'If-Fence: press:1' -d 'by nobody who holds it'`, status: "412"},
+	{page: storePage, line: `curl -s -X PUT 127.0.0.1:6001/kv/job -H 'If-Fence: press:1' -d 'by nobody who holds it'`,
+		status: "412"},
 	{page: storePage, line: `go run ./cmd/paxosctl elect scheduler node-7 -- echo "I lead"`,
 		contains: []string{"I lead\n"}},
 
@@ -234,8 +237,7 @@ var expectations = []expectation{
 	{page: cliPage, line: "paxosctl import --prefix config/ --to-prefix test/config/ backup.jsonl", exit: 3},
 	{page: cliPage, line: "paxosctl lease keep-alive 00000000000000ab", endless: true},
 	{page: cliPage, line: "paxosctl put --lease 00000000000000ab workers/7 ready", exit: 3}, // it was revoked
-	{page: cliPage, line: "paxosctl put --if-match 12 config/color blue", exit: 4},
-	// it is at another revision
+	{page: cliPage, line: "paxosctl put --if-match 12 config/color blue", exit: 4},          // another revision
 	{page: cliPage, line: "paxosctl watch config/", endless: true},
 	{page: cliPage, line: "paxosctl watch --key config/color -o value", endless: true},
 	{page: cliPage, line: "paxosctl watch config/ --from 120 -o json", endless: true},
