@@ -14,7 +14,8 @@ import (
 	"paxos/internal/kv"
 )
 
-// comparison is one run, which takes the same steps on etcd (theirs) and on our state machine (ours).
+// comparison is one run, which takes the same steps (operations) on etcd (theirs) and on our state machine (ours). A
+// run consists of many short random sequences of steps.
 type comparison struct {
 	theirs, ours store
 	revision     kv.Revision // the current revision of both stores
@@ -173,14 +174,14 @@ type storeFactory func(*testing.T) (theirs, ours store)
 
 // shrink removes the steps that are not needed to make two empty stores differ. It returns nil if the sequence alone
 // shows no difference.
-func shrink(t *testing.T, fresh storeFactory, steps []step, found error) (shrunk []step, cause error) {
+func shrink(t *testing.T, newStorePair storeFactory, steps []step, found error) (shrunk []step, cause error) {
 	if !errors.As(found, new(difference)) {
 		return nil, nil
 	}
 	fails := func(steps []step) error {
 		var err error
 		t.Run("", func(t *testing.T) { // the subtest closes the stores when it ends
-			err = newComparison(fresh(t)).run(steps)
+			err = newComparison(newStorePair(t)).run(steps)
 		})
 		return err
 	}
@@ -202,16 +203,16 @@ func shrink(t *testing.T, fresh storeFactory, steps []step, found error) (shrunk
 }
 
 // explain reports a difference: with the shrunk sequence if that shows it alone, or else with the run's last steps.
-func (l *comparison) explain(t *testing.T, fresh storeFactory, steps []step, err error) string {
+func (l *comparison) explain(t *testing.T, newStorePair storeFactory, steps []step, err error) string {
 	var b strings.Builder
-	if shrunk, cause := shrink(t, fresh, steps, err); shrunk != nil {
-		fmt.Fprintf(&b, "%v\nThese steps show it in a fresh life:\n", cause)
+	if shrunk, cause := shrink(t, newStorePair, steps, err); shrunk != nil {
+		fmt.Fprintf(&b, "%v\nThese steps show it on empty stores:\n", cause)
 		for _, s := range shrunk {
 			fmt.Fprintln(&b, s)
 		}
 		return b.String()
 	}
-	fmt.Fprintf(&b, "%v\nThe sequence alone does not show it; the life before:\n", err)
+	fmt.Fprintf(&b, "%v\nThe sequence alone does not show it; the last steps were:\n", err)
 	for _, entry := range l.recent {
 		fmt.Fprintln(&b, entry)
 	}

@@ -10,6 +10,8 @@ import (
 	"paxos/paxos"
 )
 
+// This file converts requests from the types of package kv to etcd's, and etcd's responses back.
+
 func revisionOf(h *pb.ResponseHeader) kv.Revision { return kv.Revision(h.Revision) }
 
 func bytesOf(s string) []byte {

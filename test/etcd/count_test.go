@@ -7,7 +7,8 @@ import (
 	"paxos/internal/kv"
 )
 
-// eventCounts counts the kinds of operations and results on etcd's side, by name.
+// eventCounts counts the kinds of operations and results on etcd's side, by name. The counts show that the random steps
+// (operations) of a comparison with etcd cover every case.
 type eventCounts map[string]int
 
 func (c eventCounts) addStep(s step, a result) {
@@ -134,7 +135,8 @@ func (c eventCounts) checkCoverage(t *testing.T, sequences int) {
 	}
 	for name, n := range minCounts {
 		if c[name]*1000 < n*sequences {
-			t.Errorf("%q happened only %d times in %d sequences; %d in a thousand are the least", name, c[name], sequences, n)
+			t.Errorf("%q happened only %d times in %d sequences, want at least %d per thousand",
+				name, c[name], sequences, n)
 		}
 	}
 }

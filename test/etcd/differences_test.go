@@ -14,8 +14,8 @@ var differences = []struct {
 	theirs, ours result
 }{
 	{
-		what: "a read of keys only leaves out the lease too",
-		why:  "etcd 3.7 answers it from an index that knows no leases; earlier releases, and we, leave out no more than the value",
+		what: "etcd omits the lease from a keys-only read",
+		why:  "etcd 3.7 answers it from an index without leases; earlier releases and our store omit only the value",
 		steps: []step{
 			{kind: doGrant, lease: 1, ttl: longTTL},
 			{kind: doPut, txn: txnOf(kv.Op{Put: &kv.Put{Key: "a", Value: "v", Lease: 1}})},
@@ -27,16 +27,17 @@ var differences = []struct {
 			Version: 1, Lease: 1}}, Count: 1}}},
 	},
 	{
-		what: "a transaction may put a key and delete all keys from one below it on",
-		why:  "etcd refuses a put and a delete of one key but overlooks an open end, so that a key can change twice in one revision; ours cannot",
+		what: "etcd lets a transaction put a key and delete an open-ended range that contains it",
+		why: "etcd refuses a put and a delete of one key, but overlooks ranges without an end; " +
+			"in our store, a key cannot change twice in one revision",
 		steps: []step{{kind: doTxn, txn: txnOf(kv.Op{Put: &kv.Put{Key: "b"}},
 			kv.Op{Delete: &kv.Delete{Span: kv.Span{Key: "a", End: "\x00"}}})}},
 		theirs: result{Revision: 2, Succeeded: true, Responses: []kv.Response{{}, {Count: 1}}},
 		ours:   failureResult(kv.FailDuplicateKey),
 	},
 	{
-		what: "a nested transaction may delete what one before it puts",
-		why:  "the same: etcd looks at the deletes before the put, and not at those after it",
+		what: "etcd lets a nested transaction delete a key that an earlier one puts",
+		why:  "etcd checks only the deletes before the put, and not those after it",
 		steps: []step{{kind: doTxn, txn: txnOf(nested(kv.Op{Put: &kv.Put{Key: "a"}}),
 			nested(kv.Op{Delete: &kv.Delete{Span: kv.Span{Key: "a"}}}))}},
 		theirs: result{Revision: 2, Succeeded: true, Responses: []kv.Response{
@@ -44,8 +45,8 @@ var differences = []struct {
 		ours: failureResult(kv.FailDuplicateKey),
 	},
 	{
-		what:   "a store that was never compacted can be compacted at revision 0, once",
-		why:    "etcd begins at -1; it forgets nothing, and revision 0 does not exist",
+		what:   "etcd lets a store that was never compacted be compacted at revision 0, once",
+		why:    "etcd's compacted revision starts at -1; the compaction removes nothing",
 		steps:  []step{{kind: doCompact}},
 		theirs: result{Revision: 1},
 		ours:   failureResult(kv.FailCompacted),
@@ -158,10 +159,10 @@ func TestTheMachineDiffersFromEtcdOnlyAsListed(t *testing.T) {
 				}
 			}
 			if d := diff(a, d.theirs); d != "" {
-				t.Errorf("etcd (- is, + as listed):\n%s", d)
+				t.Errorf("etcd (-got +listed):\n%s", d)
 			}
 			if d := diff(b, d.ours); d != "" {
-				t.Errorf("ours (- is, + as listed):\n%s", d)
+				t.Errorf("ours (-got +listed):\n%s", d)
 			}
 		})
 	}

@@ -24,7 +24,8 @@ const longTTL paxos.LogTime = 100_000_000
 // much history to read and then to compact.
 const phaseLength = 250
 
-// generator generates random sequences. A sequence depends only on the seed and its number.
+// generator generates random sequences of steps (operations), which are run on both etcd and our store. A sequence
+// depends only on the seed and its number.
 type generator struct {
 	r            *rand.Rand
 	keepsHistory bool // nothing is compacted

@@ -8,7 +8,8 @@ import (
 	"paxos/paxos"
 )
 
-// ourMachine is our state machine. Each command has its own slot.
+// ourMachine adapts our state machine to the interface store, so that it can be compared with etcd. Each command has
+// its own slot.
 type ourMachine struct {
 	m        *kv.Machine
 	slot     paxos.Slot
@@ -28,7 +29,7 @@ func (m *ourMachine) apply(command any) (kv.Result, error) {
 	m.sequence++
 	c := paxos.Command{Session: 1, Sequence: m.sequence, Confirmed: m.sequence, Admitted: m.slot, Client: "client", Body: kv.Encode(command)}
 	if err := kv.Check(c); err != nil {
-		return kv.Result{}, fmt.Errorf("it is not admitted: %w", err)
+		return kv.Result{}, fmt.Errorf("the command is invalid: %w", err)
 	}
 	entry := paxos.Entry{Slot: m.slot, Value: paxos.Value{Time: paxos.LogTime(m.slot), Commands: []paxos.Command{c}}}
 	outcomes, err := m.m.Apply(entry)

@@ -14,7 +14,8 @@ import (
 	"paxos/paxos"
 )
 
-// packedMachine moves its values to tiny packs at a random slot. It saves at random, and reopens after a power cut.
+// packedMachine moves its values to tiny packs at a random slot. It saves at random, and reopens after a power cut. The
+// keeper stores its snapshots, and the shelf its packs.
 type packedMachine struct {
 	*ourMachine
 	rng     *rand.Rand
@@ -67,7 +68,8 @@ func (m *packedMachine) reopen() error {
 	m.disk.Crash(m.rng.IntN)
 	found, err := m.open()
 	if err != nil || found.Kept.Slot != m.slot || len(found.Damaged) > 0 {
-		return errors.Join(err, fmt.Errorf("slot %d was saved, and it finds %+v %q", m.slot, found.Kept, found.Damaged))
+		return errors.Join(err,
+			fmt.Errorf("slot %d was saved, but reopening found %+v %q", m.slot, found.Kept, found.Damaged))
 	}
 	m.m = kv.New()
 	return m.m.Restore(found.State)

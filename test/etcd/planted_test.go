@@ -8,14 +8,15 @@ import (
 	"paxos/internal/kv"
 )
 
-// faultyStore is our machine with one injected fault, to test the comparison itself.
+// faultyStore is our state machine with one injected fault, to test that the comparison with etcd finds it.
 type faultyStore struct {
 	store
 	corrupt       func(step, *result) bool // each hook reports whether it has injected its fault
 	corruptEvents func([]kv.Event) ([]kv.Event, bool)
 	skip          func(step) bool // selects a command that is not executed
-	always        bool
-	injected      bool
+	// always injects the fault at every opportunity, not only once.
+	always   bool
+	injected bool
 }
 
 func (p *faultyStore) armed() bool { return p.always || !p.injected }
@@ -113,8 +114,7 @@ var plantedFaults = map[string]faultyStore{
 	"another mod revision":       {corrupt: corruptKey(func(k *kv.KeyValue) { k.Mod-- })},
 	"another value":              {corrupt: corruptKey(func(k *kv.KeyValue) { k.Value += "!" })},
 	"another lease":              {corrupt: corruptKey(func(k *kv.KeyValue) { k.Lease ^= 1 })},
-	"another branch": {corrupt: func(s step,
-		a *result) bool {
+	"another branch": {corrupt: func(s step, a *result) bool {
 		a.Succeeded = !a.Succeeded
 		return s.kind == doTxn
 	}},
@@ -125,14 +125,14 @@ var plantedFaults = map[string]faultyStore{
 		return r.Txn != nil
 	})},
 	"one key too many": {corrupt: corruptResponse(func(r *kv.Response) bool { r.Count++; return true })},
-	"more":             {corrupt: corruptResponse(func(r *kv.Response) bool { r.More = !r.More; return true })},
+	"a flipped More":   {corrupt: corruptResponse(func(r *kv.Response) bool { r.More = !r.More; return true })},
 	"a lost key": {corrupt: corruptResponse(func(r *kv.Response) bool {
 		found := len(r.KVs) > 0
 		r.KVs = nil
 		return found
 	})},
 	"a failure": {corrupt: func(_ step, a *result) bool { *a = failureResult(kv.FailNoKey); return true }},
-	"a lost attachment": {corrupt: func(_ step, a *result) bool {
+	"a key missing from its lease": {corrupt: func(_ step, a *result) bool {
 		found := a.Lease != nil && len(a.Lease.Keys) > 0
 		if found {
 			a.Lease.Keys = a.Lease.Keys[1:]
@@ -144,18 +144,18 @@ var plantedFaults = map[string]faultyStore{
 		a.Leases = a.Leases[:max(0, len(a.Leases)-1)]
 		return found
 	}},
-	"a lost event":                   {corruptEvents: loseEvent},
-	"an order of events":             {corruptEvents: swapEvents},
-	"an event that lost what it had": {corruptEvents: losePrev},
-	"a forgotten put":                {skip: func(s step) bool { return s.kind == doPut }},
-	"a forgotten transaction": {skip: func(s step) bool {
+	"a lost event":              {corruptEvents: loseEvent},
+	"swapped events":            {corruptEvents: swapEvents},
+	"an event without its Prev": {corruptEvents: losePrev},
+	"a skipped put":             {skip: func(s step) bool { return s.kind == doPut }},
+	"a skipped transaction": {skip: func(s step) bool {
 		return s.kind == doTxn && len(s.txn.If) == 0 &&
 			len(s.txn.Then) > 0
 	}},
-	"a forgotten revocation": {skip: func(s step) bool { return s.kind == doRevoke }},
-	"a forgotten compaction": {skip: func(s step) bool { return s.kind == doCompact }},
-	"a forgotten grant":      {skip: func(s step) bool { return s.kind == doGrant }},
-	"a forgotten deletion of a range": {skip: func(s step) bool {
+	"a skipped revocation": {skip: func(s step) bool { return s.kind == doRevoke }},
+	"a skipped compaction": {skip: func(s step) bool { return s.kind == doCompact }},
+	"a skipped grant":      {skip: func(s step) bool { return s.kind == doGrant }},
+	"a skipped deletion of a range": {skip: func(s step) bool {
 		return s.kind == doDelete &&
 			s.txn.Then[0].Delete.End != ""
 	}},
@@ -165,10 +165,10 @@ func wantDifference(t *testing.T, l *comparison, injected *bool) {
 	t.Helper()
 	_, err := l.runSequences(1, 3*watchEvery)
 	if !*injected {
-		t.Fatalf("nothing was spoilt in %d steps (%v)", l.counts["steps"], err)
+		t.Fatalf("no fault was injected in %d steps (%v)", l.counts["steps"], err)
 	}
 	if !errors.As(err, new(difference)) {
-		t.Fatalf("it was not seen: %v", err)
+		t.Fatalf("the fault was not detected: %v", err)
 	}
 }
 
@@ -190,20 +190,21 @@ func TestComparisonDetectsEveryPlantedFault(t *testing.T) {
 }
 
 func TestAPlantedDifferenceIsShrunk(t *testing.T) {
-	fresh := func(t *testing.T) (theirs, ours store) {
+	newFaultyPair := func(t *testing.T) (theirs, ours store) {
 		theirs, ours = newStores(t)
 		return theirs, &faultyStore{store: ours, always: true,
 			skip: func(s step) bool { return s.kind == doRevoke && s.lease == 3 }}
 	}
-	l := newComparison(fresh(t))
+	l := newComparison(newFaultyPair(t))
 	steps, err := l.runSequences(7, 100)
 	if err == nil {
-		t.Fatal("it was not seen")
+		t.Fatal("the fault was not detected")
 	}
-	if shrunk, _ := shrink(t, fresh, steps, err); len(shrunk) == 0 || len(shrunk) > 3 {
+	if shrunk, _ := shrink(t, newFaultyPair, steps, err); len(shrunk) == 0 || len(shrunk) > 3 {
 		t.Errorf("shrunk to %d steps: %v", len(shrunk), shrunk)
 	}
-	if text := l.explain(t, fresh, steps, err); !strings.Contains(text, "revoke 3") || !strings.Contains(text, "in a fresh life") {
-		t.Errorf("it is not explained: %s", text)
+	if text := l.explain(t, newFaultyPair, steps, err); !strings.Contains(text, "revoke 3") ||
+		!strings.Contains(text, "on empty stores") {
+		t.Errorf("the report lacks the shrunk steps: %s", text)
 	}
 }
