@@ -10,9 +10,9 @@ import (
 	"paxos/paxos"
 )
 
-// acceptorOwner drives an acceptor's disk, and knows what the disk must hold. Each of its writes is on the disk
-// completely or not at all, and only if all earlier writes are.
-type acceptorOwner struct {
+// acceptorDriver writes to an acceptor's disk, and knows what the disk must hold after a crash. Each of its writes is
+// on the disk completely or not at all, and only if all earlier writes are.
+type acceptorDriver struct {
 	cluster       paxos.ClusterID
 	store         paxos.StoreID
 	segmentBytes  int64
@@ -28,22 +28,22 @@ type acceptorOwner struct {
 	disk *node.Disk
 }
 
-// atomicWrite is an identity, or the records of one call of Disk.Keep.
+// atomicWrite is an identity, or the records of one call of Disk.Keep, which writes and syncs them as one batch.
 type atomicWrite struct {
 	identity *paxos.Identity
 	records  []paxos.Record
 }
 
-func (a *acceptorOwner) fork() diskOwner {
+func (a *acceptorDriver) fork() diskDriver {
 	out := *a
 	out.writes = a.writes[:len(a.writes):len(a.writes)]
 	out.fs, out.mem, out.disk = nil, nil, nil
 	return &out
 }
 
-func (a *acceptorOwner) activity() string { return a.currentOp }
+func (a *acceptorDriver) activity() string { return a.currentOp }
 
-func (a *acceptorOwner) close() error {
+func (a *acceptorDriver) close() error {
 	if err := a.disk.Close(); err != nil {
 		return violationf("close: %v", err)
 	}
@@ -51,11 +51,11 @@ func (a *acceptorOwner) close() error {
 }
 
 // options makes segments small, and the disk operations deterministic.
-func (a *acceptorOwner) options() wal.Options {
+func (a *acceptorDriver) options() wal.Options {
 	return wal.Options{SegmentBytes: a.segmentBytes, Inline: true}
 }
 
-func (a *acceptorOwner) open(fs wal.FS, mem *memfs.Disk) error {
+func (a *acceptorDriver) open(fs wal.FS, mem *memfs.Disk) error {
 	a.fs, a.mem, a.currentOp = fs, mem, "start"
 	a.starts.attempts++
 	disk, found, err := node.OpenDisk(fs, dataDir, "a1", a.options())
@@ -66,7 +66,7 @@ func (a *acceptorOwner) open(fs wal.FS, mem *memfs.Disk) error {
 	return a.checkRecovery(disk, found)
 }
 
-func (a *acceptorOwner) do(s step) error {
+func (a *acceptorDriver) do(s step) error {
 	if s.kind == "restart" {
 		if err := a.close(); err != nil {
 			return err
@@ -137,7 +137,7 @@ func operationKind(records []paxos.Record) string {
 
 // records returns the records that a step writes. They are legal for an acceptor at this point: promises rise, and
 // nothing is accepted below the promise or the floor.
-func (a *acceptorOwner) records(s step) []paxos.Record {
+func (a *acceptorDriver) records(s step) []paxos.Record {
 	now := a.stateAfter(len(a.writes))
 	ballot := now.promise
 	if ballot.IsZero() || s.kind == "promise" || s.kind == "batch" || s.kind == "again" {
@@ -187,7 +187,7 @@ func (a *acceptorOwner) records(s step) []paxos.Record {
 	return []paxos.Record{paxos.PromisedRecord{Ballot: ballot}}
 }
 
-// valueOf returns a value as a leader of the newest version would propose it.
+// valueOf returns a value as a leader of the newest cluster version would propose it.
 func valueOf(ballot paxos.Ballot, slot paxos.Slot, size int) paxos.Value {
 	v := paxos.Value{Time: paxos.LogTime(slot), Author: ballot.Author(), Commands: []paxos.Command{
 		{Session: 5, Sequence: paxos.Sequence(slot), Admitted: slot, Client: "c1",
@@ -198,12 +198,15 @@ func valueOf(ballot paxos.Ballot, slot paxos.Slot, size int) paxos.Value {
 
 // acceptorLifecycle generates an acceptor's steps. Seed 0 is handwritten, and has: an initialisation with a restart in
 // the middle; batches of one and of several records and sectors; values larger than a sector and than a segment;
-// segment rolls with and without a link; truncations that drop no, one and several segments, also together with votes;
-// and restarts.
+// changes to the next segment, with and without a link (an empty batch) in the old one; truncations that drop no, one
+// and several segments, also together with votes; and restarts.
 //
-// The step "again" votes again in the highest slot under a new ballot, and "floor" truncates all but the last n slots.
+// The steps "form" and "join" write the identity of a forming acceptor and of a member. "accept" votes for values of
+// the given sizes in one record. "batch" writes a promise, a record for each value, and the log's history, which says
+// which leader wrote which slots. "again" votes again in the highest slot under a new ballot, and "floor" truncates all
+// but the last n slots.
 func acceptorLifecycle(seed uint64, rng *rand.Rand) lifecycle {
-	a := &acceptorOwner{cluster: clusterOf(seed), store: paxos.StoreID(seed<<8 | 1), segmentBytes: 4096}
+	a := &acceptorDriver{cluster: clusterOf(seed), store: paxos.StoreID(seed<<8 | 1), segmentBytes: 4096}
 	after := []step{{kind: "batch", sizes: []int{40, 700}}, {kind: "accept", sizes: []int{900}}}
 	if seed == 0 {
 		return lifecycle{a, []step{

@@ -115,6 +115,8 @@ func (s *sampler) tryOnce(pick func(i, n int) int) {
 	}
 }
 
+// trySystematic tries the fixed patterns for length unsynced changes: none, all, one, all but one, and each prefix and
+// suffix.
 func (s *sampler) trySystematic(length int) {
 	s.tryOnce(loseAll)
 	s.tryOnce(keepAll)

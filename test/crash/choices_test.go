@@ -47,10 +47,10 @@ func TestEverySurvivingStateIsTriedOnce(t *testing.T) {
 		return true
 	})
 	if len(images) != 64 || len(list) != 64 {
-		t.Errorf("%d tries gave %d disks, and there are 64", len(list), len(images))
+		t.Errorf("%d tries gave %d distinct disks, want 64 of each", len(list), len(images))
 	}
 	if slices.Sort(list); len(slices.Compact(list)) != 64 {
-		t.Error("the same was tried twice")
+		t.Error("a state was tried twice")
 	}
 }
 
@@ -75,9 +75,9 @@ func TestSamplingTriesSystematicChoicesFirst(t *testing.T) {
 }
 
 func TestEnumerationStopsOnRequest(t *testing.T) {
-	for _, whole := range []int{1, 1 << 20} {
+	for _, maxExhaustive := range []int{1, 1 << 20} {
 		n := 0
-		forEachCrashState(diskWithUnsyncedSectors(t, 8), whole, 100, newRNG(1),
+		forEachCrashState(diskWithUnsyncedSectors(t, 8), maxExhaustive, 100, newRNG(1),
 			func(*memfs.Disk, []int) bool { n++; return n < 7 })
 		if n != 7 {
 			t.Errorf("%d tries, want 7", n)
@@ -85,19 +85,21 @@ func TestEnumerationStopsOnRequest(t *testing.T) {
 	}
 }
 
+// Each point is printed as: completed changes, completed sectors of the next write, whether a sync failed, and the size
+// of the file b.
 func TestRecordingFSAnnouncesEveryCrashPoint(t *testing.T) {
 	d := memfs.NewWith(dataDir)
 	var points []string
-	tp := &recordingFS{disk: d, onPoint: func(p crashPoint, d *memfs.Disk) {
+	fs := &recordingFS{disk: d, onPoint: func(p crashPoint, d *memfs.Disk) {
 		size := int64(-1)
 		if f, err := d.Open(dataDir + "/b"); err == nil {
 			size, _ = f.Size()
 		}
 		points = append(points, fmt.Sprint(p.change, p.sectors, p.failed, size))
 	}}
-	f, err := tp.Create(dataDir + "/a")
+	f, err := fs.Create(dataDir + "/a")
 	if err == nil {
-		err = tp.Rename(dataDir+"/a", dataDir+"/b")
+		err = fs.Rename(dataDir+"/a", dataDir+"/b")
 	}
 	if err == nil {
 		_, err = f.WriteAt(make([]byte, 1200), 500)
@@ -106,30 +108,30 @@ func TestRecordingFSAnnouncesEveryCrashPoint(t *testing.T) {
 		err = f.SyncData()
 	}
 	if err == nil {
-		_, err = tp.Open(dataDir + "/b")
+		_, err = fs.Open(dataDir + "/b")
 	}
 	if err == nil {
-		err = tp.Remove(dataDir + "/b")
+		err = fs.Remove(dataDir + "/b")
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
 	want := []string{"0 0 false -1", "1 0 false -1", "2 0 false 0", "2 1 false 512", "2 2 false 1024", "2 3 false 1536", "3 0 false 1700", "3 0 true 1700", "4 0 false 1700"}
 	if !slices.Equal(points, want) {
-		t.Errorf("told %q, want %q", points, want)
+		t.Errorf("crash points = %q, want %q", points, want)
 	}
 }
 
-func TestPlaceParsesWhatItPrints(t *testing.T) {
+func TestCrashPathParsesWhatItPrints(t *testing.T) {
 	for _, text := range []string{"acceptor:7", "acceptor:0/105+4!0.1.0.1/4fk/9!0", "learner:0/3k/0!0.0.2", "learner:12/7!0"} {
 		p, err := parseCrashPath(text)
 		if err != nil || p.String() != text {
-			t.Errorf("%s is read as %v, %v", text, p, err)
+			t.Errorf("parseCrashPath(%s) = %v, %v", text, p, err)
 		}
 	}
 	for _, text := range []string{"", "acceptor", "proposer:1", "acceptor:x", "acceptor:1/2", "acceptor:1/!0", "acceptor:1/2!x", "acceptor:1/2+!0", "acceptor:1//"} {
 		if p, err := parseCrashPath(text); err == nil {
-			t.Errorf("%s is read as %v", text, p)
+			t.Errorf("parseCrashPath(%s) = %v, want an error", text, p)
 		}
 	}
 }

@@ -50,6 +50,9 @@ there were fewer states; 2: wrong usage.
 
 `
 
+// flags holds the command's flags. In the output, a "life" is a lifecycle: a sequence of disk operations of one node,
+// generated from a seed. A "place" is a crashPath, which names one crash state. A long run consists of many invocations
+// ("legs"), which add their counts to the file of -sums.
 type flags struct {
 	states  int64
 	length  time.Duration
@@ -152,14 +155,14 @@ func (f *flags) runMany(ctx context.Context, stdout, stderr io.Writer) int {
 			fmt.Fprintln(stderr, "crash:", err)
 			return 2
 		}
-		first = file.Sums()[livesKey]
+		first = file.Sums()[lifecyclesKey]
 	}
 	// Nearly all allocations are short-lived, so collect less often.
 	defer debug.SetGCPercent(debug.SetGCPercent(400))
 	begun := time.Now()
 	s := &Swarm{First: first, Packs: f.packs, States: f.states, Workers: f.workers, Progress: func(sums Sums) {
 		fmt.Fprintf(stderr, "%6.0f s: %d lives, %d states, %d damage states\n", time.Since(begun).Seconds(),
-			sums[livesKey], sums[statesKey], sums[damagedKey])
+			sums[lifecyclesKey], sums[statesKey], sums[damagedKey])
 	}}
 	if f.length > 0 {
 		s.Until = begun.Add(f.length)
@@ -179,13 +182,13 @@ func (f *flags) runMany(ctx context.Context, stdout, stderr io.Writer) int {
 
 func (f *flags) finish(begun time.Time, first int64, interrupted bool, sums Sums, stdout, stderr io.Writer) int {
 	if f.sums != "" {
-		leg := figures.NewLeg(begun)
-		leg.Sums = sums
+		record := figures.NewLeg(begun)
+		record.Sums = sums
 		if interrupted {
-			leg.Notes = map[string]string{fmt.Sprintf("the leg from life %d on",
-				first): fmt.Sprintf("was interrupted after %d lives", sums[livesKey])}
+			record.Notes = map[string]string{fmt.Sprintf("the leg from life %d on",
+				first): fmt.Sprintf("was interrupted after %d lives", sums[lifecyclesKey])}
 		}
-		file, err := figures.Add(f.sums, "crash states", leg)
+		file, err := figures.Add(f.sums, "crash states", record)
 		if err != nil {
 			fmt.Fprintln(stderr, "crash:", err)
 			return 1
@@ -198,6 +201,6 @@ func (f *flags) finish(begun time.Time, first int64, interrupted bool, sums Sums
 			sums[statesKey], f.states)
 		return 1
 	}
-	fmt.Fprintf(stdout, "nothing was wrong in %d states of %d lives\n", sums[statesKey], sums[livesKey])
+	fmt.Fprintf(stdout, "nothing was wrong in %d states of %d lives\n", sums[statesKey], sums[lifecyclesKey])
 	return 0
 }

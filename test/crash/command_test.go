@@ -16,6 +16,9 @@ import (
 	"paxos/internal/disk/wal/memfs"
 )
 
+// The flag -at takes a crash path (a "PLACE" in the usage), which names one crash state. The flag -sums names a file of
+// totals, in which each run is one "leg".
+
 func run(args ...string) (code int, stdout, stderr string) {
 	var out, err bytes.Buffer
 	code = Run(context.Background(), args, &out, &err)
@@ -30,22 +33,22 @@ func lastLine(out string) string {
 func TestCommandCountsAndResumesFromSavedTotals(t *testing.T) {
 	sums := filepath.Join(t.TempDir(), "crash.json")
 	if _, err := figures.Add(sums, "crash states", figures.Leg{Command: "x", Commit: "x", Date: "2026-01-02",
-		Seconds: 1, Sums: Sums{livesKey: 7, statesKey: 1}}); err != nil {
+		Seconds: 1, Sums: Sums{lifecyclesKey: 7, statesKey: 1}}); err != nil {
 		t.Fatal(err)
 	}
 	code, out, errs := run("-states", "500", "-workers", "1", "-sums", sums)
 	f, err := figures.Read(sums)
 	if code != 0 || err != nil || !strings.HasPrefix(lastLine(out), "nothing was wrong in ") || len(f.Legs) != 2 ||
-		f.Sums()[statesKey] < 501 || f.Sums()[livesKey] != 8 {
+		f.Sums()[statesKey] < 501 || f.Sums()[lifecyclesKey] != 8 {
 		t.Fatalf("exit %d: %s%s%+v, %v", code, out, errs, f, err)
 	}
 	// Lifecycle 7 is a learner's.
-	if leg := f.Legs[1].Sums; leg[statesKey+": snapshot"] == 0 || leg[statesKey+": journal"] != 0 {
-		t.Errorf("%+v", leg)
+	if added := f.Legs[1].Sums; added[statesKey+": snapshot"] == 0 || added[statesKey+": journal"] != 0 {
+		t.Errorf("counts = %+v, want those of a learner", added)
 	}
 }
 
-func TestTheCommandJudgesOneState(t *testing.T) {
+func TestCommandRejectsAnInvalidCrashPath(t *testing.T) {
 	for _, at := range []string{
 		"acceptor:0/99999!0", "elsewhere", "learner:0/1f!0", "acceptor:0/111+4!0.1.0.1.1", "acceptor:0/111+4!2",
 	} {
@@ -56,7 +59,7 @@ func TestTheCommandJudgesOneState(t *testing.T) {
 }
 
 // The examples that -h prints must parse, and must cover the whole notation.
-func TestHelpExamplesAreValidPlaces(t *testing.T) {
+func TestHelpExamplesAreValidCrashPaths(t *testing.T) {
 	examples := regexp.MustCompile(`-at ([a-z]+:\S+)`).FindAllStringSubmatch(usage, -1)
 	if len(examples) < 2 {
 		t.Fatalf("the examples are %q", examples)
@@ -75,7 +78,7 @@ func TestHelpExamplesAreValidPlaces(t *testing.T) {
 	}
 }
 
-func TestPlaceIsDescribedInWords(t *testing.T) {
+func TestCrashPathIsDescribedInWords(t *testing.T) {
 	for at, want := range map[string][]string{
 		"acceptor:0/111+4!0.1.0.1/4fk/9!0": {
 			"start 1: 111 changes of the disk are done, and 4 sectors of the next: to write 3584 bytes into " +
@@ -125,34 +128,34 @@ func TestTooFewStatesExitWith1(t *testing.T) {
 	}
 }
 
-// failingOwner is an owner that rejects its disk from its third start on.
-type failingOwner struct {
-	*acceptorOwner
+// failingDriver is a driver that rejects its disk from its third start on.
+type failingDriver struct {
+	*acceptorDriver
 	starts int
 }
 
-func (f *failingOwner) fork() diskOwner {
-	return &failingOwner{f.acceptorOwner.fork().(*acceptorOwner), f.starts}
+func (f *failingDriver) fork() diskDriver {
+	return &failingDriver{f.acceptorDriver.fork().(*acceptorDriver), f.starts}
 }
 
-func (f *failingOwner) open(fs wal.FS, d *memfs.Disk) error {
+func (f *failingDriver) open(fs wal.FS, d *memfs.Disk) error {
 	if f.starts++; f.starts > 2 {
 		return violationf("this is start %d", f.starts)
 	}
-	return f.acceptorOwner.open(fs, d)
+	return f.acceptorDriver.open(fs, d)
 }
 
-func TestFailureExitsWith1AndNamesItsPlace(t *testing.T) {
-	right := lifecycleKinds["acceptor"]
-	defer func() { lifecycleKinds["acceptor"] = right }()
+func TestFailureExitsWith1AndNamesItsCrashPath(t *testing.T) {
+	original := lifecycleKinds["acceptor"]
+	defer func() { lifecycleKinds["acceptor"] = original }()
 	lifecycleKinds["acceptor"] = func(seed uint64, rng *rand.Rand) lifecycle {
-		l := right(seed, rng)
-		l.owner = &failingOwner{l.owner.(*acceptorOwner), 0}
+		l := original(seed, rng)
+		l.driver = &failingDriver{l.driver.(*acceptorDriver), 0}
 		return l
 	}
 	sums := filepath.Join(t.TempDir(), "crash.json")
 	if _, err := figures.Add(sums, "crash states", figures.Leg{Command: "x", Commit: "x", Date: "2026-01-02",
-		Seconds: 1, Sums: Sums{livesKey: 2, statesKey: 1}}); err != nil {
+		Seconds: 1, Sums: Sums{lifecyclesKey: 2, statesKey: 1}}); err != nil {
 		t.Fatal(err)
 	}
 	code, out, err := run("-states", "10", "-workers", "1", "-sums", sums)
@@ -171,6 +174,6 @@ func TestFailureExitsWith1AndNamesItsPlace(t *testing.T) {
 		t.Errorf("exit %d: %s", code, out)
 	}
 	if f, err := figures.Read(sums); err != nil || len(f.Legs) != 1 {
-		t.Errorf("a leg that failed was added: %+v, %v", f, err)
+		t.Errorf("a failed run was added to the totals: %+v, %v", f, err)
 	}
 }

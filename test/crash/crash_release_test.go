@@ -4,9 +4,10 @@ package crash
 
 import "testing"
 
-// TestFixedLivesCoverEveryKindOfOperation checks that each kind of operation that the figures count was really in
-// progress during a power cut.
-func TestFixedLivesCoverEveryKindOfOperation(t *testing.T) {
+// TestFixedLifecyclesCoverEveryKindOfOperation crashes the handwritten lifecycles (sequences of disk operations) of
+// seed 0. Each kind of operation that the totals count must really have been in progress during a power cut, and each
+// result of recovering a damaged disk must occur.
+func TestFixedLifecyclesCoverEveryKindOfOperation(t *testing.T) {
 	want := map[string]map[string]int64{
 		"acceptor": {"start": 50, "identity": 50, "journal": 500, "truncation": 100},
 		"learner":  {"start": 50, "identity": 10, "snapshot": 300, "transfer": 100},
@@ -25,7 +26,7 @@ func TestFixedLivesCoverEveryKindOfOperation(t *testing.T) {
 		}
 		for _, v := range verdicts[kind] {
 			if sums[damagedKey+": "+string(v)] == 0 {
-				t.Errorf("%s: no disk was found %s", kind, v)
+				t.Errorf("%s: no damaged disk had the result %q", kind, v)
 			}
 		}
 		if sums[distinctKey] < 500 || sums[statesKey] < sums[distinctKey] {
@@ -35,13 +36,13 @@ func TestFixedLivesCoverEveryKindOfOperation(t *testing.T) {
 	}
 }
 
-func TestLivesOfOneSeedAreTheSame(t *testing.T) {
+func TestLifecycleOfASeedIsDeterministic(t *testing.T) {
 	for _, kind := range jobOrder {
 		first, _ := explore(&explorer{kind: kind, seed: 5, bounds: bounds{4, 4, 16, 16, 64}})
 		second, _ := explore(&explorer{kind: kind, seed: 5, bounds: bounds{4, 4, 16, 16, 64}})
 		for name, n := range first {
 			if second[name] != n {
-				t.Errorf("%s: %d %s, and then %d", kind, n, name, second[name])
+				t.Errorf("%s: %d %s in the first run, and %d in the second", kind, n, name, second[name])
 			}
 		}
 	}

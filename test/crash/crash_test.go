@@ -12,10 +12,11 @@ import (
 	"paxos/internal/disk/wal/memfs"
 )
 
-// smallBounds is for tests that check one thing.
+// smallBounds limits the number of crash states, for tests that check one thing.
 var smallBounds = bounds{maxExhaustive: 32, samples: 32, recrashEvery: 64, killEvery: 16, damageEvery: 64}
 
-// explore crashes a lifecycle at its points, and returns the counts.
+// explore crashes a lifecycle, a sequence of disk operations of one node, at every point. It returns the counts of the
+// checked states.
 func explore(e *explorer) (Sums, *Failure) { return exploreLifecycle(e, newLifecycle(e.kind, e.seed)) }
 
 func exploreLifecycle(e *explorer, l lifecycle) (Sums, *Failure) {
@@ -29,20 +30,20 @@ func exploreLifecycle(e *explorer, l lifecycle) (Sums, *Failure) {
 	return sums, failed
 }
 
-func TestSwarmRecoversEveryCrashState(t *testing.T) {
+func TestEveryCrashStateIsRecovered(t *testing.T) {
 	s := &Swarm{First: 2, States: 2000, Workers: runtime.NumCPU()}
 	sums, failed := s.Run(context.Background())
 	if failed != nil {
 		t.Fatal(failed)
 	}
-	if sums[statesKey] < 2000 || sums[livesKey] < 2 {
+	if sums[statesKey] < 2000 || sums[lifecyclesKey] < 2 {
 		t.Errorf("too little happened: %v", sums)
 	}
 	t.Log(sums)
 }
 
-// The test also checks that the truncations of the fixed lifecycles remove something.
-func TestTheFixedLivesLeaveEveryKindOfFile(t *testing.T) {
+// The handwritten lifecycles of seed 0 must create each kind of file, and their truncations must remove some segments.
+func TestFixedLifecyclesLeaveEveryKindOfFile(t *testing.T) {
 	for kind, suffixes := range map[string][]string{"acceptor": {"identity", ".wal"}, "learner": {"identity", ".snapshot", ".incoming", ".damaged"}} {
 		disk, _ := runLifecycle(t, newLifecycle(kind, 0))
 		for _, suffix := range suffixes {
@@ -58,7 +59,7 @@ func TestTheFixedLivesLeaveEveryKindOfFile(t *testing.T) {
 }
 
 // checkDamaged must reject a disk that has silently lost data.
-func TestJudgeDetectsARolledBackJournal(t *testing.T) {
+func TestCheckDamagedDetectsARolledBackJournal(t *testing.T) {
 	seen := 0
 	for seed := uint64(1); seed < 40; seed++ {
 		l := newLifecycle("acceptor", seed)
@@ -68,13 +69,13 @@ func TestJudgeDetectsARolledBackJournal(t *testing.T) {
 			t.Fatal(err)
 		}
 		clear(content[batch.from:batch.to])
-		h := damage{kind: "the last batch is gone", files: []string{batch.name}, content: [][]byte{content},
+		dmg := damage{kind: "the last batch is gone", files: []string{batch.name}, content: [][]byte{content},
 			unwritten: true}
-		back, err := h.apply(disk)
+		rolledBack, err := dmg.apply(disk)
 		if err != nil {
 			t.Fatal(err)
 		}
-		v, err := l.owner.fork().checkDamaged(back.Clone(), h)
+		v, err := l.driver.fork().checkDamaged(rolledBack.Clone(), dmg)
 		if err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
@@ -82,14 +83,14 @@ func TestJudgeDetectsARolledBackJournal(t *testing.T) {
 			continue // The batch was the first of its segment, so the next segment reveals the loss.
 		}
 		seen++
-		h.unwritten = false
-		if v, err := l.owner.fork().checkDamaged(back, h); err == nil ||
+		dmg.unwritten = false
+		if v, err := l.driver.fork().checkDamaged(rolledBack, dmg); err == nil ||
 			!strings.Contains(err.Error(), "were acknowledged") {
-			t.Errorf("a batch that was acknowledged is gone, and the judge says %q, %v", v, err)
+			t.Errorf("checkDamaged = %q, %v; want an error for a lost acknowledged batch", v, err)
 		}
 	}
 	if seen < 3 {
-		t.Errorf("only %d journals were put back", seen)
+		t.Errorf("only %d journals were rolled back, want at least 3", seen)
 	}
 }
 
@@ -97,7 +98,7 @@ func TestJudgeDetectsARolledBackJournal(t *testing.T) {
 func runLifecycle(t *testing.T, l lifecycle) (*memfs.Disk, extent) {
 	t.Helper()
 	disk := memfs.NewWith(dataDir)
-	fs, err := (&explorer{lifecycle: l}).runNode(disk, l.owner, l.steps, nil)
+	fs, err := (&explorer{lifecycle: l}).runNode(disk, l.driver, l.steps, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -107,7 +108,8 @@ func runLifecycle(t *testing.T, l lifecycle) (*memfs.Disk, extent) {
 func TestEveryKindOfDamageIsApplied(t *testing.T) {
 	disk, batch := runLifecycle(t, newLifecycle("acceptor", 3))
 	tried := map[string]int{}
-	if err := forEachDamage(disk, batch, newRNG(1), func(h damage) bool { tried[h.kind]++; return true }); err != nil {
+	if err := forEachDamage(disk, batch, newRNG(1),
+		func(dmg damage) bool { tried[dmg.kind]++; return true }); err != nil {
 		t.Fatal(err)
 	}
 	size := 0

@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// crashPath names a crash state: a lifecycle, and where and how each of its starts ended. An example:
+// crashPath names a crash state: a lifecycle (a node's disk operations, generated from a seed), and where and how each
+// start of the node ended. The command's messages call it a "place". An example:
 //
 //	acceptor:0/105+4!0.1.0.1/4fk/9!0
 //

@@ -18,9 +18,10 @@ type damage struct {
 	kind    string
 	files   []string
 	content [][]byte // the new content of each file; nil removes the file
+	// missing means that the file is removed.
 	missing bool
-	// unwritten means that a sector of the last batch has its old content again. This is indistinguishable from a power
-	// cut during the write.
+	// unwritten means that a sector of the journal's last batch has its old content again. This is indistinguishable
+	// from a power cut during the write.
 	unwritten bool
 }
 
@@ -55,9 +56,9 @@ func forEachDamage(d *memfs.Disk, batch extent, rng *rand.Rand, try func(damage)
 		return err
 	}
 	for _, name := range names {
-		tryFile := func(what string, b []byte, h damage) bool {
-			h.kind, h.files, h.content = what, []string{name}, [][]byte{b}
-			return try(h)
+		tryFile := func(what string, b []byte, dmg damage) bool {
+			dmg.kind, dmg.files, dmg.content = what, []string{name}, [][]byte{b}
+			return try(dmg)
 		}
 		if !forEachBitFlip(content[name], rng, tryFile) || !forEachZeroedSector(name, content[name], batch, tryFile) ||
 			!forEachTruncation(content[name], tryFile) || !tryFile("gone", nil, damage{missing: true}) {
@@ -141,12 +142,12 @@ func staleSectors(before, now *memfs.Disk, batch extent) (list []damage, err err
 }
 
 // apply durably applies the damage to a copy of a disk.
-func (h damage) apply(to *memfs.Disk) (*memfs.Disk, error) {
+func (dmg damage) apply(to *memfs.Disk) (*memfs.Disk, error) {
 	d := to.Clone()
 	d.Crash(memfs.Lose)
-	for i, name := range h.files {
-		if h.content[i] != nil {
-			if err := d.Put(name, h.content[i]); err != nil {
+	for i, name := range dmg.files {
+		if dmg.content[i] != nil {
+			if err := d.Put(name, dmg.content[i]); err != nil {
 				return nil, err
 			}
 			continue

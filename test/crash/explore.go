@@ -21,13 +21,14 @@ type bounds struct {
 type Sums map[string]int64
 
 const (
-	statesKey   = "states"          // crash states that were recovered and checked
-	distinctKey = "distinct states" // crash states with distinct disk contents
-	damagedKey  = "damage states"
-	livesKey    = "lives"
+	statesKey     = "states"          // crash states that were recovered and checked
+	distinctKey   = "distinct states" // crash states with distinct disk contents
+	damagedKey    = "damage states"
+	lifecyclesKey = "lives"
 )
 
-// explorer crashes one lifecycle at every point.
+// explorer crashes one lifecycle, a sequence of disk operations of one node, at every crash point: before each change
+// of the disk, and within writes. A crash state is one possible content of the disk after such a crash.
 type explorer struct {
 	kind   string
 	seed   uint64
@@ -66,14 +67,14 @@ func (e *explorer) run(l lifecycle) *Failure {
 	e.seen, e.counts = map[uint64]struct{}{}, Sums{}
 	disk := memfs.NewWith(dataDir)
 	root := crashPath{kind: e.kind, seed: e.seed}
-	o := e.lifecycle.owner
+	o := e.lifecycle.driver
 	t, err := e.runNode(disk, o, e.lifecycle.steps, e.crashExhaustively(root))
 	if err != nil {
 		e.fail(root, o, "", err)
 	} else if e.bounds.damageEvery > 0 {
 		e.tryAllDamage(root, disk, o, t.lastBatch)
 	}
-	e.counts[livesKey]++
+	e.counts[lifecyclesKey]++
 	e.flushCounts()
 	return e.failed
 }
@@ -85,15 +86,15 @@ func (e *explorer) flushCounts() {
 	e.counts = Sums{}
 }
 
-func (e *explorer) fail(at crashPath, o diskOwner, damageText string, err error) {
+func (e *explorer) fail(at crashPath, o diskDriver, damageText string, err error) {
 	if e.failed == nil {
 		e.failed = &Failure{Where: at.String(), While: o.activity(), Harm: damageText, Why: err}
 	}
 }
 
 // runNode starts the node and runs some steps. It calls onPoint, if not nil, at every crash point and at the end.
-func (e *explorer) runNode(disk *memfs.Disk, o diskOwner, steps []step,
-	onPoint func(crashPoint, *memfs.Disk, diskOwner)) (*recordingFS, error) {
+func (e *explorer) runNode(disk *memfs.Disk, o diskDriver, steps []step,
+	onPoint func(crashPoint, *memfs.Disk, diskDriver)) (*recordingFS, error) {
 	t := &recordingFS{disk: disk}
 	if onPoint != nil {
 		t.onPoint = func(p crashPoint, d *memfs.Disk) { onPoint(p, d, o) }
@@ -120,8 +121,8 @@ func (e *explorer) fs(t *recordingFS) wal.FS {
 
 // crashExhaustively returns the callback for the crash points of a lifecycle's first run. It cuts the power with each
 // possible outcome. It also kills the process, restarts it, and then cuts the power.
-func (e *explorer) crashExhaustively(root crashPath) func(crashPoint, *memfs.Disk, diskOwner) {
-	return func(p crashPoint, d *memfs.Disk, o diskOwner) {
+func (e *explorer) crashExhaustively(root crashPath) func(crashPoint, *memfs.Disk, diskDriver) {
+	return func(p crashPoint, d *memfs.Disk, o diskDriver) {
 		if e.failed != nil {
 			return
 		}
@@ -142,7 +143,7 @@ func (e *explorer) crashExhaustively(root crashPath) func(crashPoint, *memfs.Dis
 }
 
 // restartAfterKill restarts the node on the files that the dead process left, synced or not.
-func (e *explorer) restartAfterKill(at crashPath, d *memfs.Disk, o diskOwner) {
+func (e *explorer) restartAfterKill(at crashPath, d *memfs.Disk, o diskDriver) {
 	d.Kill()
 	if _, err := e.runNode(d, o, e.lifecycle.afterRecovery, e.crashRandomly(at)); err != nil {
 		e.fail(at, o, "", err)
@@ -150,8 +151,8 @@ func (e *explorer) restartAfterKill(at crashPath, d *memfs.Disk, o diskOwner) {
 }
 
 // crashRandomly returns a callback that cuts the power at each crash point, with one random outcome.
-func (e *explorer) crashRandomly(at crashPath) func(crashPoint, *memfs.Disk, diskOwner) {
-	return func(p crashPoint, d *memfs.Disk, o diskOwner) {
+func (e *explorer) crashRandomly(at crashPath) func(crashPoint, *memfs.Disk, diskDriver) {
+	return func(p crashPoint, d *memfs.Disk, o diskDriver) {
 		if e.failed != nil || p.failed {
 			return
 		}
@@ -164,7 +165,7 @@ func (e *explorer) crashRandomly(at crashPath) func(crashPoint, *memfs.Disk, dis
 // checkCrashState recovers a disk after a power cut, and checks it. first says that this is the lifecycle's first
 // crash. If such a state is new, the node continues and the power is cut twice more. Sometimes the recovery itself is
 // crashed.
-func (e *explorer) checkCrashState(at crashPath, d *memfs.Disk, o diskOwner, first bool) {
+func (e *explorer) checkCrashState(at crashPath, d *memfs.Disk, o diskDriver, first bool) {
 	fresh := e.count(o, d, first)
 	if fresh && first && e.rng.IntN(e.bounds.recrashEvery) == 0 {
 		if _, err := e.runNode(d.Clone(), o.fork(), e.lifecycle.afterRecovery, e.crashRandomly(at)); err != nil {
@@ -195,7 +196,7 @@ func (e *explorer) checkCrashState(at crashPath, d *memfs.Disk, o diskOwner, fir
 }
 
 // crashAgain cuts the power once more, loses all unsynced changes, and checks the recovery.
-func (e *explorer) crashAgain(at crashPath, changes int, d *memfs.Disk, o diskOwner) {
+func (e *explorer) crashAgain(at crashPath, changes int, d *memfs.Disk, o diskDriver) {
 	d.Crash(memfs.Lose)
 	next := o.fork()
 	e.count(next, d, false)
@@ -205,7 +206,7 @@ func (e *explorer) crashAgain(at crashPath, changes int, d *memfs.Disk, o diskOw
 }
 
 // count counts a state and reports whether its bytes were not seen before.
-func (e *explorer) count(o diskOwner, d *memfs.Disk, first bool) bool {
+func (e *explorer) count(o diskDriver, d *memfs.Disk, first bool) bool {
 	e.counts[statesKey]++
 	if first {
 		e.counts[statesKey+": "+o.activity()]++
@@ -222,11 +223,11 @@ func (e *explorer) count(o diskOwner, d *memfs.Disk, first bool) bool {
 }
 
 // tryAllDamage tries every kind of damage on the disk of a finished lifecycle.
-func (e *explorer) tryAllDamage(at crashPath, d *memfs.Disk, o diskOwner, batch extent) {
+func (e *explorer) tryAllDamage(at crashPath, d *memfs.Disk, o diskDriver, batch extent) {
 	n := 0
-	err := forEachDamage(d, batch, e.rng, func(h damage) bool {
-		if n++; h.kind != "flip" || n%e.bounds.damageEvery == 0 {
-			e.checkDamaged(at, h, d, o)
+	err := forEachDamage(d, batch, e.rng, func(dmg damage) bool {
+		if n++; dmg.kind != "flip" || n%e.bounds.damageEvery == 0 {
+			e.checkDamaged(at, dmg, d, o)
 		}
 		return e.failed == nil
 	})
@@ -235,25 +236,25 @@ func (e *explorer) tryAllDamage(at crashPath, d *memfs.Disk, o diskOwner, batch 
 	}
 }
 
-func (e *explorer) tryStaleSectors(at crashPath, before, d *memfs.Disk, o diskOwner, batch extent) {
+func (e *explorer) tryStaleSectors(at crashPath, before, d *memfs.Disk, o diskDriver, batch extent) {
 	list, err := staleSectors(before, d, batch)
 	if err != nil {
 		e.fail(at, o, "", err)
 	}
-	for _, h := range list {
-		e.checkDamaged(at, h, d, o)
+	for _, dmg := range list {
+		e.checkDamaged(at, dmg, d, o)
 	}
 }
 
-func (e *explorer) checkDamaged(at crashPath, h damage, d *memfs.Disk, o diskOwner) {
-	disk, err := h.apply(d)
+func (e *explorer) checkDamaged(at crashPath, dmg damage, d *memfs.Disk, o diskDriver) {
+	disk, err := dmg.apply(d)
 	v := verdict("")
 	if err == nil {
-		v, err = o.fork().checkDamaged(disk, h)
+		v, err = o.fork().checkDamaged(disk, dmg)
 	}
 	e.counts[damagedKey]++
 	e.counts[damagedKey+": "+string(v)]++
 	if err != nil {
-		e.fail(at, o, fmt.Sprintf("%s: %v", h.kind, h.files), err)
+		e.fail(at, o, fmt.Sprintf("%s: %v", dmg.kind, dmg.files), err)
 	}
 }

@@ -14,16 +14,17 @@ import (
 	"paxos/paxos"
 )
 
-// learnerOwner drives a learner's disk, and knows which snapshots it must hold. A state must be on the disk once the
-// snapshot.Keeper has confirmed its save. The learner receives one transfer at a time.
-type learnerOwner struct {
-	cluster    paxos.ClusterID
-	stores     []paxos.StoreID // the ids that the disk may have
-	lastStore  paxos.StoreID   // the last id that was offered to a blank disk
-	starts     startCounter
-	bound      bool // the disk is known to belong to the cluster
-	maybeBound bool // the disk may belong to the cluster
-	sizes      snapshot.Sizes
+// learnerDriver writes to a learner's disk, and knows which snapshots it must hold after a crash. The keeper
+// (snapshot.Keeper) is the component that stores snapshots: a state must be on the disk once the keeper has confirmed
+// its save. The learner receives one transfer at a time.
+type learnerDriver struct {
+	cluster        paxos.ClusterID
+	stores         []paxos.StoreID // the store ids (ids of a disk) that the disk may have
+	lastStore      paxos.StoreID   // the last id that was offered to a blank disk
+	starts         startCounter
+	inCluster      bool // the disk is known to belong to the cluster
+	maybeInCluster bool // the disk may belong to the cluster
+	sizes          snapshot.Sizes
 
 	saved     []savedSnapshot // acknowledged, the newest first, two at most
 	saving    *savedSnapshot  // the save in progress, or nil
@@ -60,7 +61,7 @@ type toyState struct {
 
 func (s toyState) Applied() paxos.Slot { return s.slot + 1 }
 
-// Version makes the keeper record the newest version in the identity before its first snapshot.
+// Version returns the newest cluster version, so that the keeper records it in the identity before its first snapshot.
 func (toyState) Version() paxos.Number { return paxos.Reads }
 
 func (s toyState) WriteTo(w io.Writer) (int64, error) {
@@ -84,7 +85,7 @@ func readToyState(r io.Reader) (paxos.State, error) {
 	return s, err
 }
 
-func (l *learnerOwner) fork() diskOwner {
+func (l *learnerDriver) fork() diskDriver {
 	out := *l
 	out.stores = l.stores[:len(l.stores):len(l.stores)]
 	out.saved = l.saved[:len(l.saved):len(l.saved)]
@@ -101,20 +102,20 @@ func (l *learnerOwner) fork() diskOwner {
 	return &out
 }
 
-func (l *learnerOwner) activity() string { return l.currentOp }
+func (l *learnerDriver) activity() string { return l.currentOp }
 
-func (l *learnerOwner) close() error {
+func (l *learnerDriver) close() error {
 	if err := l.disk.Close(); err != nil {
 		return violationf("close: %v", err)
 	}
 	return nil
 }
 
-func (l *learnerOwner) options(store paxos.StoreID) node.LearnerOptions {
+func (l *learnerDriver) options(store paxos.StoreID) node.LearnerOptions {
 	return node.LearnerOptions{Node: "l1", Seeds: seeds, FreshStore: store, Decode: readToyState, Sizes: l.sizes}
 }
 
-func (l *learnerOwner) open(fs wal.FS, mem *memfs.Disk) error {
+func (l *learnerDriver) open(fs wal.FS, mem *memfs.Disk) error {
 	l.fs, l.mem, l.currentOp = fs, mem, "start"
 	l.starts.attempts++
 	if l.starts.reported == 0 {
@@ -132,14 +133,14 @@ func (l *learnerOwner) open(fs wal.FS, mem *memfs.Disk) error {
 	return l.checkRecovery(disk, found)
 }
 
-func (l *learnerOwner) newest() (slot paxos.Slot) {
+func (l *learnerDriver) newest() (slot paxos.Slot) {
 	if len(l.saved) > 0 {
 		slot = l.saved[0].slot()
 	}
 	return slot
 }
 
-func (l *learnerOwner) do(s step) error {
+func (l *learnerDriver) do(s step) error {
 	switch s.kind {
 	case "restart":
 		if err := l.close(); err != nil {
@@ -147,11 +148,11 @@ func (l *learnerOwner) do(s step) error {
 		}
 		return l.open(l.fs, l.mem)
 	case "adopt":
-		l.currentOp, l.maybeBound = "identity", true
+		l.currentOp, l.maybeInCluster = "identity", true
 		if err := l.disk.Adopt(l.cluster); err != nil {
 			return violationf("adopt: %v", err)
 		}
-		l.bound = true
+		l.inCluster = true
 		return nil
 	case "save":
 		return l.save(s.sizes[0], paxos.Slot(1+s.n))
@@ -168,9 +169,9 @@ func (l *learnerOwner) do(s step) error {
 	return l.corruptNewest()
 }
 
-func (l *learnerOwner) save(size int, ahead paxos.Slot) error {
+func (l *learnerDriver) save(size int, ahead paxos.Slot) error {
 	slot := l.newest() + ahead
-	l.currentOp, l.maybeBound = "snapshot", true
+	l.currentOp, l.maybeInCluster = "snapshot", true
 	l.saving = &savedSnapshot{state: toyState{slot, fillerBytes(uint64(slot), size)}}
 	answers, err := l.disk.Keeper.Do(paxos.SaveSnapshot{Cluster: l.cluster, Config: seeds.Stamp(),
 		State: l.saving.state})
@@ -181,7 +182,7 @@ func (l *learnerOwner) save(size int, ahead paxos.Slot) error {
 }
 
 // confirmSave handles the keeper's confirmation that the save in progress is durable.
-func (l *learnerOwner) confirmSave(answer paxos.Message) error {
+func (l *learnerDriver) confirmSave(answer paxos.Message) error {
 	saved, ok := answer.(paxos.SnapshotSaved)
 	if !ok || saved.Slot != l.saving.slot() || saved.Previous != l.newest() {
 		return violationf("the snapshot of slot %d follows that of slot %d, and the keeper answers %+v",
@@ -189,12 +190,12 @@ func (l *learnerOwner) confirmSave(answer paxos.Message) error {
 	}
 	l.saving.digest = saved.Digest
 	l.addSaved(*l.saving)
-	l.bound = true
+	l.inCluster = true
 	return nil
 }
 
 // addSaved records the newest snapshot, and abandons any save or transfer that could only yield an older one.
-func (l *learnerOwner) addSaved(i savedSnapshot) {
+func (l *learnerDriver) addSaved(i savedSnapshot) {
 	list := []savedSnapshot{i}
 	l.saved = append(list, l.saved[:min(1, len(l.saved))]...)
 	l.saving = nil
@@ -205,14 +206,14 @@ func (l *learnerOwner) addSaved(i savedSnapshot) {
 
 // sendPart passes some bytes of the incoming snapshot to the keeper. After a restart the stored length is unknown, so
 // the first part is offered again, and the keeper replies with the offset that it needs.
-func (l *learnerOwner) sendPart(s step) error {
+func (l *learnerDriver) sendPart(s step) error {
 	if l.incoming == nil {
 		if err := l.beginTransfer(s); err != nil {
 			return err
 		}
 	}
 	c := l.incoming
-	l.currentOp, l.maybeBound = "transfer", true
+	l.currentOp, l.maybeInCluster = "transfer", true
 	part, size := c.full, len(c.full.Bytes)
 	from := max(c.next, 0)
 	to := min(size, from+max(s.n, 1))
@@ -243,7 +244,7 @@ func (l *learnerOwner) sendPart(s step) error {
 }
 
 // beginTransfer saves a newer snapshot at another learner, and makes it the incoming transfer.
-func (l *learnerOwner) beginTransfer(s step) error {
+func (l *learnerDriver) beginTransfer(s step) error {
 	size := 900
 	if len(s.sizes) > 0 {
 		size = s.sizes[0]
@@ -274,7 +275,7 @@ func sameToyState(have paxos.State, want toyState) bool {
 }
 
 // corruptNewest damages the newest snapshot while the learner is down, and starts the learner again.
-func (l *learnerOwner) corruptNewest() error {
+func (l *learnerDriver) corruptNewest() error {
 	if err := l.close(); err != nil {
 		return err
 	}
@@ -297,9 +298,10 @@ func (l *learnerOwner) corruptNewest() error {
 // snapshots of no, one and many chunks until some are pruned. It receives two in parts with restarts in between,
 // abandons a third, and twice finds its newest snapshot damaged.
 //
-// The step "part" sends n bytes of a transfer, "rest" sends all remaining parts, and "spoil" is corruptNewest.
+// The step "adopt" writes the cluster's id into the identity. "part" sends n bytes of a transfer, "rest" sends all
+// remaining parts, and "spoil" is corruptNewest.
 func learnerLifecycle(seed uint64, rng *rand.Rand) lifecycle {
-	l := &learnerOwner{cluster: clusterOf(seed), lastStore: paxos.StoreID(seed<<20 | 1<<10),
+	l := &learnerDriver{cluster: clusterOf(seed), lastStore: paxos.StoreID(seed<<20 | 1<<10),
 		sizes: snapshot.Sizes{Chunk: 600, Sync: 1500}}
 	after := []step{{kind: "rest", n: 700}, {kind: "save", sizes: []int{700}}}
 	if seed == 0 {

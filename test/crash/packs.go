@@ -16,8 +16,11 @@ import (
 	"paxos/paxos"
 )
 
-// packsOwner is a learner of the real store, whose values move to tiny packs. It saves, fetches and imports states.
-type packsOwner struct {
+// packsDriver is a learner of the real store, whose values move to tiny packs. It saves, fetches and imports states.
+//
+// The keeper stores the snapshots, and the shelf the packs. A root is a snapshot file that refers to packs. The script
+// supplies the log, and the expected state after each slot.
+type packsDriver struct {
 	packsExpectation
 	fs      wal.FS
 	mem     *memfs.Disk
@@ -26,7 +29,7 @@ type packsOwner struct {
 	machine *kv.Machine
 }
 
-// packsExpectation is the part of a packsOwner that outlives a crash.
+// packsExpectation is the part of a packsDriver that outlives a crash.
 type packsExpectation struct {
 	script           *logScript
 	starts           uint64
@@ -35,11 +38,11 @@ type packsExpectation struct {
 	currentOp        string
 }
 
-func (o *packsOwner) fork() diskOwner  { return &packsOwner{packsExpectation: o.packsExpectation} }
-func (o *packsOwner) activity() string { return o.currentOp }
-func (o *packsOwner) close() error     { return o.keeper.Close() }
+func (o *packsDriver) fork() diskDriver { return &packsDriver{packsExpectation: o.packsExpectation} }
+func (o *packsDriver) activity() string { return o.currentOp }
+func (o *packsDriver) close() error     { return o.keeper.Close() }
 
-func (o *packsOwner) open(fs wal.FS, mem *memfs.Disk) (err error) {
+func (o *packsDriver) open(fs wal.FS, mem *memfs.Disk) (err error) {
 	o.fs, o.mem, o.currentOp, o.machine = fs, mem, "start", kv.New()
 	o.starts++
 	var found snapshot.Found
@@ -63,7 +66,7 @@ func (o *packsOwner) open(fs wal.FS, mem *memfs.Disk) (err error) {
 }
 
 // checkFallbacks checks that the previous root is intact, and that the twins alone hold all values.
-func (o *packsOwner) checkFallbacks() error {
+func (o *packsDriver) checkFallbacks() error {
 	without := func(suffix string, want paxos.Slot) (err error) {
 		disk := o.mem.Clone()
 		for _, name := range filesWithSuffix(disk, suffix) {
@@ -84,7 +87,7 @@ func (o *packsOwner) checkFallbacks() error {
 	return without(snapshot.FileSuffix, o.newest)
 }
 
-func (o *packsOwner) do(s step) error {
+func (o *packsDriver) do(s step) error {
 	switch s.kind {
 	case "save":
 		o.currentOp, o.saving = "save", o.newest+paxos.Slot(s.n)
@@ -98,7 +101,7 @@ func (o *packsOwner) do(s step) error {
 }
 
 // noteSaved handles the keeper's answers once the save in progress is durable.
-func (o *packsOwner) noteSaved(answers []paxos.Message, err error) error {
+func (o *packsDriver) noteSaved(answers []paxos.Message, err error) error {
 	if err != nil {
 		return violationf("slot %d: %v", o.saving, err)
 	}
@@ -110,7 +113,7 @@ func (o *packsOwner) noteSaved(answers []paxos.Message, err error) error {
 }
 
 // importState streams a backup into packs, and saves it.
-func (o *packsOwner) importState(slot paxos.Slot) error {
+func (o *packsDriver) importState(slot paxos.Slot) error {
 	o.currentOp, o.saving = "import", slot
 	if err := o.script.extend(slot); err != nil {
 		return err
@@ -123,8 +126,9 @@ func (o *packsOwner) importState(slot paxos.Slot) error {
 	return errors.Join(err, release(), o.machine.Restore(view))
 }
 
-// fetch transfers the other learner's next state. The step "parts" stops after s.n parts.
-func (o *packsOwner) fetch(s step) error {
+// fetch transfers the other learner's next state. The step "parts" stops after s.n parts, and "fetch and ignore" saves
+// the state without loading it into the machine.
+func (o *packsDriver) fetch(s step) error {
 	const partBytes, maxParts = 700, 500
 	o.currentOp, o.saving = "transfer", (o.newest/sourceEvery+1)*sourceEvery
 	source, err := o.script.source(o.saving)
@@ -159,11 +163,11 @@ func (o *packsOwner) fetch(s step) error {
 
 // checkDamaged checks that a damaged disk yields no wrong value. The learner may report a value as missing, or fall
 // back to an older state or to none. With twins, damage to one copy of a pack must have no effect.
-func (o *packsOwner) checkDamaged(mem *memfs.Disk, h damage) (verdict, error) {
-	suffix := path.Ext(h.files[0])
+func (o *packsDriver) checkDamaged(mem *memfs.Disk, dmg damage) (verdict, error) {
+	suffix := path.Ext(dmg.files[0])
 	harmless := o.script.twins && (suffix == snapshot.FileSuffix || suffix == snapshot.TwinSuffix)
 	_, _, found, err := o.script.open(mem, 0)
-	if err != nil && !harmless && strings.Contains(err.Error(), path.Base(h.files[0])) {
+	if err != nil && !harmless && strings.Contains(err.Error(), path.Base(dmg.files[0])) {
 		return refusedDisk, nil
 	}
 	switch err = errors.Join(err, o.script.check(found.State, found.Kept.Slot)); {
@@ -171,7 +175,7 @@ func (o *packsOwner) checkDamaged(mem *memfs.Disk, h damage) (verdict, error) {
 		return refusedFile, nil
 	case err != nil || found.Kept.Slot == o.newest:
 		return sameState, err
-	case harmless || len(found.Damaged) == 0 && !h.missing:
+	case harmless || len(found.Damaged) == 0 && !dmg.missing:
 		return "", violationf("it goes back from slot %d to %d: %q", o.newest, found.Kept.Slot, found.Damaged)
 	}
 	return refusedFile, nil
@@ -188,7 +192,7 @@ func packsLifecycle(seed uint64, rng *rand.Rand) lifecycle {
 		model:     kv.New(),
 		sources:   map[paxos.Slot]*snapshot.Keeper{},
 	}
-	l := lifecycle{owner: &packsOwner{packsExpectation: packsExpectation{script: s}},
+	l := lifecycle{driver: &packsDriver{packsExpectation: packsExpectation{script: s}},
 		afterRecovery: []step{{kind: "fetch"}, {kind: "save", n: 2}}}
 	all := []string{"save", "save", "parts", "restart", "fetch", "save", "fetch and ignore", "save", "import", "save"}
 	if seed == 0 {

@@ -4,6 +4,7 @@ package crash
 
 import "testing"
 
+// The test cuts the power at every point of a learner's saves, transfers and imports, with values in packs.
 func TestPacksSurviveEveryCrashState(t *testing.T) {
 	minimal := bounds{maxExhaustive: 4, samples: 4, recrashEvery: 256, killEvery: 256, damageEvery: 64}
 	l := newLifecycle("packs", 0)

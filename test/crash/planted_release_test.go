@@ -22,7 +22,7 @@ func TestPlantedBugsAreFound(t *testing.T) {
 			bounds.damageEvery, bounds.killEvery = 0, 1
 			_, failed := explore(&explorer{kind: bug.kind, bounds: bounds, wrapFS: wrap})
 			if failed == nil {
-				t.Fatal("nobody objects")
+				t.Fatal("the bug was not found")
 			}
 			t.Logf("%.200s", failed.Error())
 			at, err := parseCrashPath(failed.Where)
@@ -31,7 +31,7 @@ func TestPlantedBugsAreFound(t *testing.T) {
 			}
 			again, err := (&explorer{bounds: bounds, wrapFS: wrap}).replay(at)
 			if err != nil || again == nil || again.Why.Error() != failed.Why.Error() {
-				t.Errorf("replaying that place returns %v, %v", again, err)
+				t.Errorf("replaying the crash state returns %v, %v; want the same failure", again, err)
 			}
 		})
 	}

@@ -19,7 +19,8 @@ type buggyFS struct {
 	rename       func(fs wal.FS, from, to string) error
 	shouldSync   func(name string) bool // reports whether Sync really syncs the file
 	skipSyncData bool                   // SyncData does nothing
-	write        func(f wal.File, name string, p []byte, at int64) bool
+	// write reports whether a write really happens.
+	write func(f wal.File, name string, p []byte, at int64) bool
 }
 
 type buggyFile struct {
@@ -85,7 +86,8 @@ func syncAllExcept(suffix string) func(string) bool {
 	return func(name string) bool { return !strings.HasSuffix(name, suffix) }
 }
 
-// plantedBugs lists the bugs to plant, each with the kind of lifecycle whose disk reveals it.
+// plantedBugs lists the bugs to plant, each with the kind of node whose disk reveals it. A file "is named" when it is
+// renamed from its temporary name, and "names" are directory entries.
 var plantedBugs = map[string]struct {
 	kind string
 	make func(wal.FS) *buggyFS
@@ -103,7 +105,7 @@ var plantedBugs = map[string]struct {
 		func(wal.FS) *buggyFS { return &buggyFS{shouldSync: syncAllExcept(".snapshot.tmp")} }},
 	"a transfer is named before its sync": {"learner",
 		func(wal.FS) *buggyFS { return &buggyFS{shouldSync: syncAllExcept(".incoming")} }},
-	"what a truncation drops stays": {"acceptor", func(fs wal.FS) *buggyFS {
+	"truncated segments are not removed": {"acceptor", func(fs wal.FS) *buggyFS {
 		return &buggyFS{remove: func(name string) error {
 			if strings.HasSuffix(name, ".wal") {
 				return nil
@@ -140,7 +142,7 @@ var plantedBugs = map[string]struct {
 			return fs.Rename(from, to)
 		}}
 	}},
-	"the old snapshot goes before the new one is named": {"learner", func(wal.FS) *buggyFS {
+	"the old snapshot is removed before the new one is named": {"learner", func(wal.FS) *buggyFS {
 		return &buggyFS{rename: func(fs wal.FS, from, to string) error {
 			names, err := fs.ReadDir(dataDir)
 			for _, name := range names {

@@ -8,8 +8,8 @@ import (
 	"paxos/internal/disk/wal/memfs"
 )
 
-// replay runs a lifecycle along the path p, and checks the state there and the steps after it. An error means that the
-// path does not exist.
+// replay runs a lifecycle (a node's disk operations, generated from a seed) through the crashes that p names. It checks
+// the state there and the steps after it. An error means that the path does not exist.
 func (e *explorer) replay(p crashPath) (*Failure, error) {
 	e.kind, e.seed = p.kind, p.seed
 	if len(p.ends) == 0 {
@@ -31,10 +31,10 @@ func (e *explorer) replay(p crashPath) (*Failure, error) {
 
 // walk runs a new lifecycle along the path p. It returns the disk there, its expected content, and a description of the
 // steps.
-func (e *explorer) walk(p crashPath) (disk *memfs.Disk, o diskOwner, description []string, err error) {
+func (e *explorer) walk(p crashPath) (disk *memfs.Disk, o diskDriver, description []string, err error) {
 	disk = memfs.NewWith(dataDir)
 	e.lifecycle = newLifecycle(p.kind, p.seed)
-	o, steps := e.lifecycle.owner, e.lifecycle.steps
+	o, steps := e.lifecycle.driver, e.lifecycle.steps
 	for i, where := range p.ends {
 		at, diskAtPoint, expected, err := e.runToPoint(disk, o, steps, where.at)
 		if at == nil {
@@ -83,27 +83,27 @@ func (p crashPoint) describe() string {
 // error.
 func crashAndDescribe(disk *memfs.Disk, choices []int) (after *memfs.Disk, description []string, err error) {
 	after = disk.Clone()
-	asked, short := 0, map[string]bool{}
+	numChanges, growthLost := 0, map[string]bool{}
 	after.CrashAt(func(x memfs.UnsyncedChange) int {
-		c := fixedChoices(choices)(asked, x.N)
-		if asked++; c < 0 || c >= x.N {
-			err = fmt.Errorf("thing %d that was not durable (%s) has the versions 0 to %d, and not %d", asked,
+		c := fixedChoices(choices)(numChanges, x.N)
+		if numChanges++; c < 0 || c >= x.N {
+			err = fmt.Errorf("thing %d that was not durable (%s) has the versions 0 to %d, and not %d", numChanges,
 				describeChange(x), x.N-1, c)
 			return 0
 		}
 		line := fmt.Sprintf("    %s: %s", describeChange(x), describeOutcome(x, c))
 		switch {
 		case x.Kind == memfs.GrowthChange:
-			short[x.Name] = c == 0
-		case c > 0 && x.Kind == memfs.SectorChange && short[x.Name]:
+			growthLost[x.Name] = c == 0
+		case c > 0 && x.Kind == memfs.SectorChange && growthLost[x.Name]:
 			line += ", as far as the file reaches"
 		}
 		description = append(description, line)
 		return c
 	})
-	for _, c := range choices[min(asked, len(choices)):] {
+	for _, c := range choices[min(numChanges, len(choices)):] {
 		if c != 0 && err == nil {
-			err = fmt.Errorf("choices for %[2]d things, and %[1]d were not durable", asked, len(choices))
+			err = fmt.Errorf("choices for %[2]d things, and %[1]d were not durable", numChanges, len(choices))
 		}
 	}
 	if len(description) == 0 {
@@ -141,9 +141,9 @@ func describeOutcome(x memfs.UnsyncedChange, c int) string {
 }
 
 // runToPoint runs a lifecycle up to a point, and returns the disk and its expected content.
-func (e *explorer) runToPoint(disk *memfs.Disk, o diskOwner, steps []step, to crashPoint) (at *crashPoint,
-	diskAtPoint *memfs.Disk, expected diskOwner, err error) {
-	_, err = e.runNode(disk, o, steps, func(p crashPoint, d *memfs.Disk, o diskOwner) {
+func (e *explorer) runToPoint(disk *memfs.Disk, o diskDriver, steps []step, to crashPoint) (at *crashPoint,
+	diskAtPoint *memfs.Disk, expected diskDriver, err error) {
+	_, err = e.runNode(disk, o, steps, func(p crashPoint, d *memfs.Disk, o diskDriver) {
 		if at == nil && p.equals(to) {
 			at, diskAtPoint, expected = &p, d.Clone(), o.fork()
 		}

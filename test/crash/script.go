@@ -15,21 +15,21 @@ import (
 	"paxos/paxos"
 )
 
-// logScript is an endless random log of the store, with the state after each slot. All forks of a packsOwner share it.
+// logScript is an endless random log of the store, with the state after each slot. All forks of a packsDriver share it.
 type logScript struct {
 	cluster   paxos.ClusterID
 	packBytes int64
-	twins     bool       // the cluster has fewer than three learners
+	twins     bool       // packs have twins: the cluster has fewer than three learners
 	movesAt   paxos.Slot // the slot of kv.MoveValues
 	rng       *rand.Rand
 
 	model   *kv.Machine // the reference store, in memory only
 	entries []paxos.Entry
 	states  [][]byte
-	sources map[paxos.Slot]*snapshot.Keeper // by their newest slot
+	sources map[paxos.Slot]*snapshot.Keeper // the other learner, by its newest slot
 }
 
-// commands draws the commands of the next slot.
+// commands generates the commands of the next slot. Slot 1 raises the cluster version to the newest, paxos.Reads.
 func (s *logScript) commands() (list []any) {
 	switch s.model.Applied() {
 	case 1:
@@ -57,10 +57,11 @@ func (s *logScript) commands() (list []any) {
 	return append(list, kv.Txn{Then: []kv.Op{op}})
 }
 
-// leaderSlots is the number of slots after which the author of the log changes, so that states span several leaders.
+// leaderSlots is the number of slots after which the leader (a value's Author) changes, so that states span several
+// leaders.
 const leaderSlots = 7
 
-// extend draws the log up to a slot.
+// extend generates the log up to a slot.
 func (s *logScript) extend(to paxos.Slot) error {
 	for slot := s.model.Applied(); slot <= to; slot++ {
 		entry, first := paxos.Entry{Slot: slot}, 10*paxos.Sequence(slot)
@@ -85,7 +86,7 @@ func (s *logScript) extend(to paxos.Slot) error {
 	return nil
 }
 
-// save applies the log up to a slot, and returns the keeper's answers to a save.
+// save applies the log up to a slot, saves a snapshot through the keeper k, and returns the keeper's answers.
 func (s *logScript) save(k *snapshot.Keeper, m *kv.Machine, slot paxos.Slot) (_ []paxos.Message, err error) {
 	for err = s.extend(slot); err == nil && m.Applied() <= slot; {
 		_, err = m.Apply(s.entries[m.Applied()-1])
@@ -96,10 +97,10 @@ func (s *logScript) save(k *snapshot.Keeper, m *kv.Machine, slot paxos.Slot) (_ 
 	return k.Do(paxos.SaveSnapshot{Cluster: s.cluster, State: m.View()})
 }
 
-// sourceEvery is the number of slots between two saves of the other learner.
+// sourceEvery is the number of slots between two saves of the other learner, from which snapshots are fetched.
 const sourceEvery = 5
 
-// source returns the other learner as it was after its save of a slot. Its successive roots share packs.
+// source returns the other learner as it was after its save of a slot. Its successive snapshots share packs.
 func (s *logScript) source(slot paxos.Slot) (*snapshot.Keeper, error) {
 	if k := s.sources[slot]; k != nil {
 		return k, nil
@@ -112,6 +113,7 @@ func (s *logScript) source(slot paxos.Slot) (*snapshot.Keeper, error) {
 	return k, err
 }
 
+// open opens a learner's snapshots (the keeper) and packs (the shelf).
 func (s *logScript) open(fs wal.FS, id uint64) (*snapshot.Keeper, *packs.Shelf, snapshot.Found, error) {
 	shelf := packs.New(packs.Options{FS: fs, Dir: dataDir, ID: id, PackBytes: s.packBytes})
 	k, found, err := snapshot.Open(snapshot.Options{FS: fs, Dir: dataDir, Cluster: s.cluster, Decode: kv.ReadState,

@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// jobOrder numbers the lifecycles: each seed has an acceptor's, and then a learner's.
+// jobOrder numbers the lifecycles: each seed has an acceptor's, and then a learner's. A lifecycle is a sequence of disk
+// operations of one node, which an explorer crashes at every point.
 var jobOrder = []string{"acceptor", "learner"}
 
 // Swarm explores many lifecycles, several at once.
@@ -26,15 +27,15 @@ type Swarm struct {
 	failed *Failure
 }
 
-// Run explores lifecycles until there are enough states, the time is over, or one has failed. It finishes the
-// lifecycles that it has begun, so that the next swarm can continue after the last one.
+// Run explores lifecycles until it has checked enough crash states, the time is over, or one has failed. It finishes
+// the lifecycles that it has begun, so that the next run can continue after the last one.
 func (s *Swarm) Run(ctx context.Context) (Sums, *Failure) {
 	s.next, s.sums = s.First, Sums{}
 	done := make(chan struct{})
 	var workers sync.WaitGroup
 	for range s.Workers {
 		workers.Go(func() {
-			for kind, seed, ok := s.job(ctx); ok; kind, seed, ok = s.job(ctx) {
+			for kind, seed, ok := s.nextJob(ctx); ok; kind, seed, ok = s.nextJob(ctx) {
 				e := &explorer{kind: kind, seed: seed, bounds: defaultBounds(kind, seed), add: s.add}
 				if f := e.run(newLifecycle(kind, seed)); f != nil {
 					s.fail(f)
@@ -74,7 +75,7 @@ func defaultBounds(kind string, seed uint64) bounds {
 	return bounds{maxExhaustive: 512, samples: 384, recrashEvery: 64, killEvery: 8, damageEvery: 32}
 }
 
-func (s *Swarm) job(ctx context.Context) (kind string, seed uint64, ok bool) {
+func (s *Swarm) nextJob(ctx context.Context) (kind string, seed uint64, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if ctx.Err() != nil || s.failed != nil || s.sums[statesKey] >= s.States ||

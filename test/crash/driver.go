@@ -13,11 +13,11 @@ import (
 
 const dataDir = "/data"
 
-// A diskOwner is a node with a disk, and the expected content of that disk: the acknowledged writes and the writes in
-// progress. The expectation comes from the node's requests and their results, never from the disk.
-type diskOwner interface {
-	// fork returns an owner with the same expectation and no open files.
-	fork() diskOwner
+// A diskDriver performs a node's disk operations, and tracks the expected content of its disk: the acknowledged writes
+// and the writes in progress. The expectation comes from the node's requests and their results, never from the disk.
+type diskDriver interface {
+	// fork returns a driver with the same expectation and no open files.
+	fork() diskDriver
 	// open starts the node on a disk, checks the recovered state, and expects that state from then on. The node uses
 	// fs; the disk itself serves only to inspect names and bytes. An error is a failed check.
 	open(fs wal.FS, disk *memfs.Disk) error
@@ -31,7 +31,7 @@ type diskOwner interface {
 	checkDamaged(disk *memfs.Disk, h damage) (verdict, error)
 }
 
-// step is one action of an owner. The meaning of its numbers depends on its kind.
+// step is one action of a driver. The meaning of its numbers depends on its kind.
 type step struct {
 	kind  string
 	sizes []int // of values or states, in bytes
@@ -41,9 +41,9 @@ type step struct {
 // String formats the step for messages.
 func (s step) String() string { return fmt.Sprintf("%s%v%d", s.kind, s.sizes, s.n) }
 
-// lifecycle is an owner in its initial state, and the steps that it will take.
+// lifecycle is a driver in its initial state, and the steps that it will take.
 type lifecycle struct {
-	owner         diskOwner
+	driver        diskDriver
 	steps         []step
 	afterRecovery []step // the steps after each recovery
 }

@@ -13,8 +13,11 @@ import (
 	"paxos/paxos"
 )
 
+// This file checks what a learner has recovered from its disk after a crash, against the saves that learnerDriver has
+// made. A store is the id of a disk.
+
 // checkRecovery compares the recovered state with the expected one, and expects the recovered state from then on.
-func (l *learnerOwner) checkRecovery(disk *node.LearnerDisk, found snapshot.Found) error {
+func (l *learnerDriver) checkRecovery(disk *node.LearnerDisk, found snapshot.Found) error {
 	if err := l.starts.check(disk.Starts()); err != nil {
 		return err
 	}
@@ -24,15 +27,15 @@ func (l *learnerOwner) checkRecovery(disk *node.LearnerDisk, found snapshot.Foun
 	l.stores = []paxos.StoreID{disk.Store()}
 	switch disk.Cluster() {
 	case l.cluster:
-		if !l.maybeBound {
+		if !l.maybeInCluster {
 			return violationf("the disk belongs to cluster %v, which nobody adopted", disk.Cluster())
 		}
-		l.bound = true
+		l.inCluster = true
 	case paxos.ClusterID{}:
-		if l.bound {
+		if l.inCluster {
 			return violationf("the disk has forgotten its cluster")
 		}
-		l.maybeBound = false
+		l.maybeInCluster = false
 	default:
 		return violationf("the disk belongs to cluster %v, and should to %v", disk.Cluster(), l.cluster)
 	}
@@ -52,7 +55,7 @@ func (l *learnerOwner) checkRecovery(disk *node.LearnerDisk, found snapshot.Foun
 }
 
 // checkSnapshots checks that the newest snapshots are the expected ones, and are complete.
-func (l *learnerOwner) checkSnapshots(found snapshot.Found) error {
+func (l *learnerDriver) checkSnapshots(found snapshot.Found) error {
 	var want paxos.SnapshotSaved
 	if len(l.saved) > 0 {
 		want.Slot, want.Digest = l.saved[0].slot(), l.saved[0].digest
@@ -86,7 +89,7 @@ func (l *learnerOwner) checkSnapshots(found snapshot.Found) error {
 func snapshotName(slot paxos.Slot) string { return fmt.Sprintf("%016x.snapshot", uint64(slot)) }
 
 // checkNoStrayFiles checks that the disk has only the two newest snapshots and the one in progress.
-func (l *learnerOwner) checkNoStrayFiles() error {
+func (l *learnerDriver) checkNoStrayFiles() error {
 	var want []string
 	for _, i := range l.saved {
 		want = append(want, snapshotName(i.slot()))
@@ -107,24 +110,25 @@ func (l *learnerOwner) checkNoStrayFiles() error {
 // checkDamaged checks a damaged disk. The learner must recover the same state, refuse the disk and name a file, or
 // report a damaged snapshot and use the previous one. A removed snapshot may go unnoticed, because the log reaches back
 // to the previous one. A damaged transfer must still end with the whole state.
-func (l *learnerOwner) checkDamaged(mem *memfs.Disk, h damage) (verdict, error) {
+func (l *learnerDriver) checkDamaged(mem *memfs.Disk, dmg damage) (verdict, error) {
 	disk, found, err := node.OpenLearnerDisk(mem, dataDir, l.options(1))
 	if err != nil {
-		if !slices.ContainsFunc(h.files, func(f string) bool { return strings.Contains(err.Error(), path.Base(f)) }) {
-			return "", violationf("%v was harmed, and the reason given is: %v", h.files, err)
+		if !slices.ContainsFunc(dmg.files, func(f string) bool { return strings.Contains(err.Error(), path.Base(f)) }) {
+			return "", violationf("%v was harmed, and the reason given is: %v", dmg.files, err)
 		}
 		return refusedDisk, nil
 	}
-	if disk.Starts() != l.starts.reported+1 || disk.Store() != l.stores[0] || l.bound != (disk.Cluster() == l.cluster) {
+	if disk.Starts() != l.starts.reported+1 || disk.Store() != l.stores[0] ||
+		l.inCluster != (disk.Cluster() == l.cluster) {
 		return "", violationf("start %d of store %v of cluster %v", disk.Starts(), disk.Store(), disk.Cluster())
 	}
 	l.starts.reported++
 	l.mem, l.disk = mem, disk
 	verdict := sameState
-	for _, file := range h.files {
+	for _, file := range dmg.files {
 		reported := slices.ContainsFunc(found.Damaged,
 			func(s string) bool { return strings.Contains(s, path.Base(file)) })
-		if reported || h.missing && strings.HasSuffix(file, ".snapshot") {
+		if reported || dmg.missing && strings.HasSuffix(file, ".snapshot") {
 			verdict = refusedFile
 			l.saved = slices.DeleteFunc(slices.Clone(l.saved),
 				func(i savedSnapshot) bool { return snapshotName(i.slot()) == path.Base(file) })
@@ -140,9 +144,9 @@ func (l *learnerOwner) checkDamaged(mem *memfs.Disk, h damage) (verdict, error) 
 	return verdict, l.finishTransfer()
 }
 
-// finishTransfer completes a transfer whose stored part may be damaged. The keeper must report and discard a damaged
-// transfer, which is then requested again.
-func (l *learnerOwner) finishTransfer() error {
+// finishTransfer completes the transfer of a snapshot from another learner, whose stored part may be damaged. The
+// keeper, which stores snapshots, must report and discard a damaged transfer, which is then requested again.
+func (l *learnerDriver) finishTransfer() error {
 	whole := l.incoming.full
 	next, size := 0, len(whole.Bytes)
 	for tries := 0; tries < 10; tries++ {

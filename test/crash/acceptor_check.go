@@ -15,6 +15,9 @@ import (
 	"paxos/paxos"
 )
 
+// This file checks what an acceptor has recovered from its disk after a crash, against the writes that acceptorDriver
+// has made. The error messages call such a write a "thing", and say "kept" for written and synced.
+
 // acceptorState is the reference model of what an acceptor must remember.
 type acceptorState struct {
 	identity    paxos.Identity
@@ -32,7 +35,7 @@ type vote struct {
 }
 
 // stateAfter returns the expected state after the first n writes.
-func (a *acceptorOwner) stateAfter(n int) acceptorState {
+func (a *acceptorDriver) stateAfter(n int) acceptorState {
 	m := acceptorState{floor: 1, votes: map[paxos.Slot]vote{}}
 	for _, w := range a.writes[:n] {
 		if w.identity != nil {
@@ -69,7 +72,7 @@ func (m *acceptorState) apply(rec paxos.Record) {
 }
 
 // checkRecovery compares the recovered state with the expected one, and expects the recovered state from then on.
-func (a *acceptorOwner) checkRecovery(disk *node.Disk, found node.Found) error {
+func (a *acceptorDriver) checkRecovery(disk *node.Disk, found node.Found) error {
 	if found.Mute != "" {
 		return violationf("a disk that only lost its power may not vote: %s", found.Mute)
 	}
@@ -93,8 +96,9 @@ func (a *acceptorOwner) checkRecovery(disk *node.Disk, found node.Found) error {
 	return a.checkNoStrayFiles()
 }
 
-// match finds how many writes reached the disk (at least acked), and how many of them were deleted with their segments.
-func (a *acceptorOwner) match(found node.Found, acked int) (n, truncated int, err error) {
+// match finds how many of a.writes reached the disk (at least acked), and how many of them were deleted with their
+// segments.
+func (a *acceptorDriver) match(found node.Found, acked int) (n, truncated int, err error) {
 	why := error(nil)
 	for n := len(a.writes); n >= acked; n-- {
 		if !reflect.DeepEqual(found.Identity, a.identityAfter(n)) {
@@ -114,7 +118,7 @@ func (a *acceptorOwner) match(found node.Found, acked int) (n, truncated int, er
 			acked, len(a.writes), why)
 }
 
-func (a *acceptorOwner) identityAfter(n int) paxos.Identity {
+func (a *acceptorDriver) identityAfter(n int) paxos.Identity {
 	for i := n - 1; i >= 0; i-- {
 		if id := a.writes[i].identity; id != nil {
 			return *id
@@ -125,7 +129,7 @@ func (a *acceptorOwner) identityAfter(n int) paxos.Identity {
 
 // countTruncated returns how many of the first n writes have no records in have. Records may be missing only at the
 // beginning, as after a truncation.
-func (a *acceptorOwner) countTruncated(have []paxos.Record, n int) (truncated int, err error) {
+func (a *acceptorDriver) countTruncated(have []paxos.Record, n int) (truncated int, err error) {
 	left := len(have)
 	truncated = n
 	for truncated > 0 && left > 0 {
@@ -137,8 +141,7 @@ func (a *acceptorOwner) countTruncated(have []paxos.Record, n int) (truncated in
 		for i, rec := range records {
 			if other := have[left-len(records)+i]; !sameRecord(rec, other) {
 				return 0, lazyError(func() string {
-					return fmt.Sprintf("where %+v was kept, there is %+v", rec,
-						other)
+					return fmt.Sprintf("where %+v was kept, there is %+v", rec, other)
 				})
 			}
 		}
@@ -162,7 +165,7 @@ func (l lazyError) Error() string { return l() }
 
 // checkTruncation returns an error unless a truncation may delete the first truncated of n writes. They must precede
 // the last floor, and hold no slot's last vote at or above that floor.
-func (a *acceptorOwner) checkTruncation(truncated, n int) error {
+func (a *acceptorDriver) checkTruncation(truncated, n int) error {
 	floor, floorIndex, lastVote := paxos.Slot(0), 0, map[paxos.Slot]int{}
 	for i, w := range a.writes[:n] {
 		for _, rec := range w.records {
@@ -199,9 +202,10 @@ func sameRecord(x, y paxos.Record) bool {
 	if !ok1 || !ok2 {
 		return reflect.DeepEqual(x, y)
 	}
-	return a.Ballot == b.Ballot && a.Chosen == b.Chosen && slices.EqualFunc(a.Proposals, b.Proposals, func(p, q paxos.Proposal) bool {
-		return p.Slot == q.Slot && sameValue(p.Value, q.Value)
-	})
+	return a.Ballot == b.Ballot && a.Chosen == b.Chosen &&
+		slices.EqualFunc(a.Proposals, b.Proposals, func(p, q paxos.Proposal) bool {
+			return p.Slot == q.Slot && sameValue(p.Value, q.Value)
+		})
 }
 
 func sameValue(a, b paxos.Value) bool {
@@ -209,13 +213,14 @@ func sameValue(a, b paxos.Value) bool {
 		return false
 	}
 	return slices.EqualFunc(a.Commands, b.Commands, func(c, d paxos.Command) bool {
-		return c.Session == d.Session && c.Sequence == d.Sequence && c.Confirmed == d.Confirmed && c.Admitted == d.Admitted &&
+		return c.Session == d.Session && c.Sequence == d.Sequence && c.Confirmed == d.Confirmed &&
+			c.Admitted == d.Admitted &&
 			c.Client == d.Client && c.Key == d.Key && bytes.Equal(c.Body, d.Body)
 	})
 }
 
 // checkAcceptorState builds a real acceptor from the recovered records, and compares its state with the model.
-func (a *acceptorOwner) checkAcceptorState(found node.Found) error {
+func (a *acceptorDriver) checkAcceptorState(found node.Found) error {
 	config := acceptor.Config{Node: "a1", Seeds: seeds, Starts: paxos.Number(a.starts.reported), Run: 3,
 		PageBytes: 1 << 20}
 	role := acceptor.Recover(config, found.Identity, found.Records)
@@ -223,7 +228,8 @@ func (a *acceptorOwner) checkAcceptorState(found node.Found) error {
 	if role.Barred() {
 		return violationf("the acceptor does not vote: %s", role.WhyNotVoting())
 	}
-	if have.Promise != want.promise || have.Floor != want.floor || have.Accepted != len(want.votes) || have.Standing != want.identity.Standing {
+	if have.Promise != want.promise || have.Floor != want.floor || have.Accepted != len(want.votes) ||
+		have.Standing != want.identity.Standing {
 		return violationf("the acceptor remembers promise %v, floor %d, %d votes as %v; it should %v, %d, %d as %v",
 			have.Promise, have.Floor, have.Accepted,
 			have.Standing, want.promise, want.floor, len(want.votes), want.identity.Standing)
@@ -251,7 +257,7 @@ func (a *acceptorOwner) checkAcceptorState(found node.Found) error {
 }
 
 // checkNoStrayFiles checks that dropped data stays dropped, and that a crash leaves no stray files.
-func (a *acceptorOwner) checkNoStrayFiles() error {
+func (a *acceptorDriver) checkNoStrayFiles() error {
 	segments := filesWithSuffix(a.mem, ".wal")
 	if len(segments) > 0 && segments[0] < a.oldestSegment {
 		return violationf("segment %s is there again, and the journal had dropped all before %s", segments[0],
@@ -279,8 +285,9 @@ func nextSegmentName(name string) string {
 }
 
 // checkDamaged checks a damaged disk: the acceptor must recover the same state, or refuse to vote and name a file. If a
-// sector of the last batch looks unwritten, the disk looks exactly as after a power cut, so that batch may be missing.
-func (a *acceptorOwner) checkDamaged(mem *memfs.Disk, h damage) (verdict, error) {
+// sector of the journal's last batch looks unwritten, the disk looks exactly as after a power cut, so that batch may be
+// missing.
+func (a *acceptorDriver) checkDamaged(mem *memfs.Disk, dmg damage) (verdict, error) {
 	disk, found, err := node.OpenDisk(mem, dataDir, "a1", a.options())
 	why := found.Mute
 	if err != nil {
@@ -289,10 +296,10 @@ func (a *acceptorOwner) checkDamaged(mem *memfs.Disk, h damage) (verdict, error)
 		defer func() { _ = disk.Close() }()
 	}
 	if why != "" {
-		if !h.missing && !slices.ContainsFunc(h.files, func(f string) bool {
+		if !dmg.missing && !slices.ContainsFunc(dmg.files, func(f string) bool {
 			return strings.Contains(why, path.Base(f)) || strings.Contains(why, nextSegmentName(f))
 		}) {
-			return "", violationf("%v was harmed, and the reason given is: %s", h.files, why)
+			return "", violationf("%v was harmed, and the reason given is: %s", dmg.files, why)
 		}
 		if len(found.Records) > 0 {
 			return "", violationf("a disk that may not vote gives %d records", len(found.Records))
@@ -300,7 +307,7 @@ func (a *acceptorOwner) checkDamaged(mem *memfs.Disk, h damage) (verdict, error)
 		return refusedDisk, nil
 	}
 	acked := len(a.writes)
-	if h.unwritten {
+	if dmg.unwritten {
 		acked--
 	}
 	n, _, err := a.match(found, acked)
