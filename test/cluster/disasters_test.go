@@ -127,7 +127,7 @@ func (d *disaster) damageLearner(h *testcluster.Host) {
 		case extension == "" || !strings.Contains(target, extension) || d.rng.IntN(2) == 0:
 			return -1
 		case target == ".pack .twin":
-			return len(content) - 1 // a pack ends with the index of its keys
+			return len(content) - 1 // a pack ends with its keys and hashes
 		}
 		return d.rng.IntN(len(content))
 	})

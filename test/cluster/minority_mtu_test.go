@@ -33,7 +33,7 @@ func (c degradedCluster) checkLargePacketLoss(h *testcluster.Host, directions st
 	for range 4 {
 		err := h.Ready()
 		if err == nil || !strings.Contains(err.Error(), "MTU") || leader == h || c.Leader() != leader {
-			c.t.Fatalf("the leader is %s, and was %s; readiness of %s = %v; want another, stable leader and an MTU error",
+			c.t.Fatalf("the leader is %s, and was %s; readiness of %s = %v; want a stable leader and an MTU error",
 				c.Leader(), leader, h, err)
 		}
 		if h.Has(paxos.AcceptorRole) {
