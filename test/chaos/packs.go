@@ -24,7 +24,7 @@ import (
 // PackFaults are the kinds of faults that need Options.Packs.
 var PackFaults = []string{"damage"}
 
-// The ways in which packs are damaged: a bit flipped in the first value, a bit flipped in the head (the index at the
+// The ways in which packs are damaged: a bit flipped in the first value, a bit flipped in the heads (the keys at the
 // end of the file), or the whole file deleted.
 const (
 	flippedValue    = "flipped value"
