@@ -28,10 +28,10 @@ func drillOneAcceptorDown(w *testEnv) {
 	l.stop()
 	l.wantAllAcknowledged()
 	w.wantNoRestarts(before)
-	w.checkLog()
+	w.checkNoWriteLost()
 }
 
-// awaitVoting waits until an acceptor accepts new proposals, and the leader counts it. That needs a running load.
+// awaitVoting waits until an acceptor accepts new proposals, and the leader counts it. Writers must be running.
 func (w *testEnv) awaitVoting(id paxos.NodeID) {
 	w.t.Helper()
 	began := time.Now()
@@ -43,7 +43,7 @@ func (w *testEnv) awaitVoting(id paxos.NodeID) {
 		return ok
 	})
 	var now acceptorState
-	w.withinSince(began, 10*time.Second, string(id)+" takes part again, from ready on", func() bool {
+	w.withinSince(began, 10*time.Second, string(id)+" votes again, counted from when its pod was ready", func() bool {
 		l, leads := w.currentLeader()
 		if !leads || l.Answering != len(nodesOf(paxos.AcceptorRole)) || getJSON(id, "/health", &now) != http.StatusOK {
 			return false
@@ -52,8 +52,8 @@ func (w *testEnv) awaitVoting(id paxos.NodeID) {
 	})
 }
 
-// sendOnce sends a value to a client service as curl would: without a key or a retry. It returns the status and the
-// refusal.
+// sendOnce sends a value to a client service as curl would: without an idempotency key or a retry. It returns the
+// status, and the error response if there is one.
 func (w *testEnv) sendOnce(id paxos.NodeID) (int, client.Problem) {
 	w.t.Helper()
 	value := w.history.NextValue()
@@ -79,16 +79,16 @@ func (w *testEnv) sendOnce(id paxos.NodeID) (int, client.Problem) {
 func (w *testEnv) awaitRefusal() {
 	w.t.Helper()
 	const bound = 2 * time.Second
-	w.within(5*time.Second, "503, once it is noticed", func() bool {
+	w.within(5*time.Second, "a write is refused with 503", func() bool {
 		began := time.Now()
 		status, p := w.sendOnce("client1")
 		took := time.Since(began)
 		w.t.Logf("a write without a quorum: bound %v: %v: %d, %s", bound, took.Round(time.Millisecond), status, p.Detail)
 		if took > 5*bound {
-			w.t.Fatalf("more than five times the bound")
+			w.t.Fatalf("the response took more than five times the bound")
 		}
 		if status != http.StatusServiceUnavailable && status != http.StatusGatewayTimeout || p.Detail == "" {
-			w.t.Fatalf("status %d with the reason %q; 503 or 504 with one are expected", status, p.Detail)
+			w.t.Fatalf("status %d with the reason %q, want 503 or 504 with a reason", status, p.Detail)
 		}
 		return status == http.StatusServiceUnavailable
 	})
@@ -97,7 +97,7 @@ func (w *testEnv) awaitRefusal() {
 // awaitWriteSuccess waits until a write is acknowledged. began is when the nodes were scaled up.
 func (w *testEnv) awaitWriteSuccess(began time.Time) {
 	w.t.Helper()
-	w.withinSince(began, 40*time.Second, "recovered: a write is acknowledged, from kubectl scale on", func() bool {
+	w.withinSince(began, 40*time.Second, "a write is acknowledged after the scale-up", func() bool {
 		status, _ := w.sendOnce("client2")
 		return status == http.StatusOK
 	})
@@ -122,7 +122,7 @@ func drillNoQuorum(w *testEnv) {
 	w.awaitWriteSuccess(began)
 	w.awaitPodsReady(nodeIDs...)
 	w.wantNoRestarts(before)
-	w.checkLog()
+	w.checkNoWriteLost()
 }
 
 // drillScaleAllToZero scales all ten pods to zero at once under load, and back.
@@ -141,5 +141,5 @@ func drillScaleAllToZero(w *testEnv) {
 			w.t.Errorf("%s: its container was restarted %d times", pod, n)
 		}
 	}
-	w.checkLog()
+	w.checkNoWriteLost()
 }

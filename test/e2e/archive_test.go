@@ -19,7 +19,7 @@ import (
 const (
 	archivePage = "docs/operate/archive.md"
 	archiveURL  = "s3://backups/paxos"
-	// maxLostTime is how many seconds of writes may be missing after the loss of everything but the bucket.
+	// maxLostTime is how many seconds of writes may be missing after the loss of everything but the archive's bucket.
 	maxLostTime = 15 * time.Second
 )
 
@@ -31,7 +31,7 @@ func drillArchive(w *testEnv) {
 	overlay := w.archiveOverlay(bucket)
 	deploy := func() {
 		w.kubectl("create", "secret", "generic", "paxos-backup",
-			"--from-env-file="+w.bucketVariables(w.t.TempDir(), "http://"+bucket.String()))
+			"--from-env-file="+w.writeBucketEnvFile(w.t.TempDir(), "http://"+bucket.String()))
 		w.deploy("--overlay", overlay)
 	}
 	deploy()
@@ -59,7 +59,7 @@ func drillChartArchive(w *testEnv) {
 	r.page, r.fence, r.replacements = archivePage, "text",
 		append(r.replacements, "s3://company-backups/paxos", archiveURL)
 	endpoint := "https://" + w.startBucket(w.bucketCertificate(r.dir)).String()
-	w.bucketVariables(r.dir, endpoint)
+	w.writeBucketEnvFile(r.dir, endpoint)
 	r.mustShell(fmt.Sprintf("export AWS_ENDPOINT_URL=%s AWS_CA_BUNDLE=bucket-ca.crt", endpoint))
 	w.t.Setenv("AWS_ENDPOINT_URL", endpoint)
 	w.wantText(w.readArchive("show", archiveURL), "AWS_CA_BUNDLE")
@@ -69,7 +69,7 @@ func drillChartArchive(w *testEnv) {
 	w.wantText(w.paxosctl("explain"), "access: closed")
 	w.awaitArchive()
 	w.exposeClients()
-	undo := w.asProgram("https")
+	undo := w.useProgramCredentials("https")
 	w.undoDelete()
 	acknowledged := w.deleteNamespaceUnderWrites()
 	undo()
@@ -77,7 +77,7 @@ func drillChartArchive(w *testEnv) {
 	r.runSection("Into the chart")
 	w.exposeClients()
 	w.wantOutsidersRefused()
-	defer w.asProgram("https")()
+	defer w.useProgramCredentials("https")()
 	w.checkRestored(acknowledged)
 	r.runSection("With the chart")
 	w.awaitArchive() // of the new cluster
@@ -105,7 +105,8 @@ func (w *testEnv) checkRestored(acknowledged []timedWrite) {
 	w.t.Logf("%d of %d acknowledged writes are missing", missing, len(acknowledged))
 }
 
-// archiveOverlay writes the overlay of the docs.
+// archiveOverlay writes the Kustomize overlay that the docs describe, with a network policy for the bucket, and returns
+// its directory.
 func (w *testEnv) archiveOverlay(bucket *net.TCPAddr) string {
 	dir := w.overlay("archive")
 	file := filepath.Join(dir, "kustomization.yaml")
@@ -132,6 +133,7 @@ func (w *testEnv) readArchive(args ...string) commandResult {
 	return w.run(time.Minute, "", append([]string{paxosctlPath(w.t), "backup"}, args...)...)
 }
 
+// undoDelete writes some keys and deletes them, and then restores them from the archive.
 func (w *testEnv) undoDelete() {
 	const prefix = "e2e/config/"
 	for i := range 10 {
@@ -153,7 +155,7 @@ func (w *testEnv) undoDelete() {
 	w.wantSuccess(w.paxosctl("restore", archiveURL, "--until", strings.Join(deletion[:3], " "), "--prefix", prefix),
 		"10")
 	if diff := cmp.Diff(before, valuesByKey(w.keys(prefix))); diff != "" {
-		w.t.Errorf("the undo gives other keys (-before +after):\n%s", diff)
+		w.t.Errorf("the restored keys differ (-before +after):\n%s", diff)
 	}
 }
 

@@ -38,7 +38,7 @@ func drillBackup(w *testEnv) {
 	w.wantSuccess(w.paxosctl("del", "--prefix", prefix), "")
 	w.wantSuccess(w.paxosctl("restore", "--prefix", prefix, file), "10")
 	if diff := cmp.Diff(valuesByKey(before), valuesByKey(w.keys(prefix))); diff != "" {
-		w.t.Errorf("restore --prefix gives back other keys (-before +after):\n%s", diff)
+		w.t.Errorf("the keys differ after restore --prefix (-before +after):\n%s", diff)
 	}
 
 	began := time.Now()
@@ -47,12 +47,12 @@ func drillBackup(w *testEnv) {
 	w.deploy()
 	w.wantSuccess(w.paxosctl("restore", file), "now")
 	w.runStartScript()
-	w.t.Logf("another network of the backup in %v", time.Since(began).Round(100*time.Millisecond))
+	w.t.Logf("a new cluster was restored from the backup in %v", time.Since(began).Round(100*time.Millisecond))
 	w.awaitPodsReady(nodeIDs...)
 	if diff := cmp.Diff(before, w.keys(prefix)); diff != "" {
-		w.t.Errorf("the new network has other keys or revisions (-before +after):\n%s", diff)
+		w.t.Errorf("the new cluster has other keys or revisions (-before +after):\n%s", diff)
 	}
-	w.checkLog()
+	w.checkNoWriteLost()
 }
 
 // backupNow runs the job of components/backup at once, instead of at its scheduled time.
@@ -60,7 +60,7 @@ func (w *testEnv) backupNow() {
 	w.t.Helper()
 	w.kubectl("create", "job", "backup-now", "--from=cronjob/backup")
 	w.within(podLimit, "the job of the CronJob is complete", func() bool {
-		ctx, cancel := w.ctx()
+		ctx, cancel := w.requestContext()
 		defer cancel()
 		job, err := w.kube.BatchV1().Jobs(namespace).Get(ctx, "backup-now", meta.GetOptions{})
 		w.must(err)
@@ -75,7 +75,7 @@ func (w *testEnv) backupNow() {
 	w.wantSuccess(w.kubectl("get", "cronjob", "backup", "-o", "jsonpath={.status.lastSuccessfulTime}"), "T")
 }
 
-// overlay writes an overlay that adds components to the overlay "kind", and returns its directory.
+// overlay writes a Kustomize overlay that adds components to the overlay "kind", and returns its directory.
 func (w *testEnv) overlay(components ...string) (dir string) {
 	w.t.Helper()
 	dir, err := filepath.EvalSymlinks(w.t.TempDir())
@@ -98,13 +98,13 @@ func (w *testEnv) wantSuccess(p commandResult, text string) {
 	w.t.Helper()
 	w.t.Logf("%s: %v\n%s", p.line, p.took.Round(time.Millisecond), p.output())
 	if p.exit != 0 || !strings.Contains(p.stdout, text) {
-		w.t.Fatalf("it must succeed and say %q: %v", text, p)
+		w.t.Fatalf("want exit code 0 and the output %q: %v", text, p)
 	}
 }
 
 func (w *testEnv) put(key, value string) {
 	w.t.Helper()
-	ctx, cancel := w.ctx()
+	ctx, cancel := w.requestContext()
 	defer cancel()
 	_, err := w.client.Put(ctx, key, value)
 	w.must(err)
@@ -112,7 +112,7 @@ func (w *testEnv) put(key, value string) {
 
 func (w *testEnv) keys(prefix string) (list []client.KV) {
 	w.t.Helper()
-	ctx, cancel := w.ctx()
+	ctx, cancel := w.requestContext()
 	defer cancel()
 	for k, err := range w.client.GetPrefix(ctx, prefix) {
 		w.must(err)

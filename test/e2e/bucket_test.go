@@ -26,8 +26,8 @@ func (w *testEnv) hostAddress() string {
 		"{{range .NetworkSettings.Networks}}{{.Gateway}}{{end}}").stdout)
 }
 
-// startBucket returns the address at which pods reach a new SeaweedFS on this host. Without a certificate it speaks
-// plain HTTP.
+// startBucket starts SeaweedFS, an S3 server, on this host, and returns the address at which pods reach it. Without a
+// certificate it speaks plain HTTP.
 func (w *testEnv) startBucket(certificate *tls.Certificate) *net.TCPAddr {
 	store := seaweed.Start(w.t)
 	store.Environment(w.t)
@@ -62,8 +62,8 @@ func (w *testEnv) bucketCertificate(dir string) *tls.Certificate {
 	return &tls.Certificate{Certificate: [][]byte{signed.Raw}, PrivateKey: key}
 }
 
-// bucketVariables writes the file backup.env of the docs into dir, and returns its path.
-func (w *testEnv) bucketVariables(dir, endpoint string) string {
+// writeBucketEnvFile writes the file backup.env of the docs into dir, and returns its path.
+func (w *testEnv) writeBucketEnvFile(dir, endpoint string) string {
 	const form = "BACKUP_TO=%s\nAWS_ACCESS_KEY_ID=%s\nAWS_SECRET_ACCESS_KEY=%s\nAWS_ENDPOINT_URL=%s\n"
 	path := filepath.Join(dir, "backup.env")
 	w.must(os.WriteFile(path, fmt.Appendf(nil, form, archiveURL, seaweed.Key, seaweed.Secret, endpoint), 0o600))

@@ -10,7 +10,8 @@ import (
 	"paxos/test/support/harness"
 )
 
-// drillManualRound runs the course's manual Paxos round through the NodePorts.
+// drillManualRound runs the lesson of docs/guides/course.md in which a person sends the messages of a Paxos round by
+// hand. It reaches the nodes through their NodePorts.
 func drillManualRound(w *testEnv) {
 	nodes := map[paxos.RoleName][]paxos.NodeID{
 		paxos.ProposerRole: {"proposer1", "proposer2", "proposer3"},

@@ -14,7 +14,8 @@ import (
 	"paxos/client"
 )
 
-// programPod writes a key with the Secret for programs, as the chart's notes say. The image has paxosctl, and no curl.
+// The Helm chart creates the Secret paxos-program, with the credentials that the users' programs need. programPod
+// writes a key with them, as the chart's notes say. The image has paxosctl, and no curl.
 const programPod = `{"spec":{"volumes":[{"name":"paxos","secret":{"secretName":"paxos-program"}}],
 "containers":[{"name":"program","image":%q,"volumeMounts":[{"name":"paxos","mountPath":"/paxos"}],
 "command":["paxosctl","put","by-pod","written","--endpoints=https://client.paxos:6001","--tls-ca=/paxos/ca.crt",
@@ -32,7 +33,7 @@ func (r *docRunner) checkWriteFromPod() {
 // programSecret returns the files of the Secret for programs, and a configuration that trusts its authority.
 func (w *testEnv) programSecret() (map[string][]byte, *tls.Config) {
 	w.t.Helper()
-	ctx, cancel := w.ctx()
+	ctx, cancel := w.requestContext()
 	defer cancel()
 	secret, err := w.kube.CoreV1().Secrets(namespace).Get(ctx, "paxos-program", meta.GetOptions{})
 	w.must(err)
@@ -41,8 +42,8 @@ func (w *testEnv) programSecret() (map[string][]byte, *tls.Config) {
 	return secret.Data, &tls.Config{RootCAs: authorities}
 }
 
-// asProgram makes the test's writers use the Secret for programs, until undo is called.
-func (w *testEnv) asProgram(scheme string) (undo func()) {
+// useProgramCredentials makes the test's writers use the Secret for programs, until undo is called.
+func (w *testEnv) useProgramCredentials(scheme string) (undo func()) {
 	w.t.Helper()
 	files, trust := w.programSecret()
 	at := strings.NewReplacer("http://", scheme+"://")
@@ -54,21 +55,23 @@ func (w *testEnv) asProgram(scheme string) (undo func()) {
 	return func() { program.Close(); w.client = anonymous }
 }
 
-// checkValuesReadByClient reads all values with the test's client, and checks them against the history.
+// checkValuesReadByClient reads all values with the test's client, and checks them against the recorded outcomes of the
+// writes.
 func (w *testEnv) checkValuesReadByClient() {
 	w.t.Helper()
-	ctx, cancel := w.ctx()
+	ctx, cancel := w.requestContext()
 	defer cancel()
 	var values []client.Value
 	for value, err := range w.client.ReadAll(ctx, client.Cursor{Slot: 1}) {
 		w.must(err)
 		values = append(values, value)
 	}
-	if wrong := w.history.Judge(values); len(wrong) > 0 {
-		w.t.Errorf("%d values are wrong; the first: %s", len(wrong), wrong[0])
+	if problems := w.history.Judge(values); len(problems) > 0 {
+		w.t.Errorf("%d values are wrong; the first: %s", len(problems), problems[0])
 	}
 }
 
+// wantOutsidersRefused checks that a caller without credentials is refused, with and without TLS.
 func (w *testEnv) wantOutsidersRefused() {
 	w.t.Helper()
 	_, trust := w.programSecret()
@@ -83,8 +86,9 @@ func (w *testEnv) wantOutsidersRefused() {
 	}
 }
 
-// checkClosingUpgrades takes an open release through the three upgrades of security.md. No write may fail.
-func (r *docRunner) checkClosingUpgrades() {
+// checkUpgradesToClosedCluster takes an open Helm release through the three upgrades of security.md, after which it
+// requires TLS and users. No write may fail.
+func (r *docRunner) checkUpgradesToClosedCluster() {
 	r.wantText(r.shell(helmUpgrade+" --set tls.enabled=true"), "in three upgrades")
 	r.exposeClients()
 	upgrade := func(values string) {
@@ -96,10 +100,10 @@ func (r *docRunner) checkClosingUpgrades() {
 		l.wantAllAcknowledged()
 	}
 	upgrade("tls.enabled=true,tls.require=none")
-	undo := r.asProgram("http")
+	undo := r.useProgramCredentials("http")
 	upgrade("tls.require=nodes")
 	undo()
-	defer r.asProgram("https")()
+	defer r.useProgramCredentials("https")()
 	upgrade("tls.require=all,users.enabled=true")
 	r.checkValuesReadByClient()
 	r.wantOutsidersRefused()

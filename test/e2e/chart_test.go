@@ -19,8 +19,9 @@ const (
 	helmUninstall = "helm uninstall paxos -n paxos --cascade foreground --wait"
 )
 
-// drillChart follows installPage. Helm installs a closed cluster, upgrades it and rolls it back without a failed write,
-// and installs it again on its old volumes.
+// drillChart follows installPage. Helm installs a closed cluster (one that requires TLS and users), upgrades it and
+// rolls it back without a failed write, and installs it again on its old volumes. Meanwhile an outsider, a caller
+// without credentials, must always be refused.
 func drillChart(w *testEnv) {
 	w.ensureEmptyCluster()
 	r := w.newChartRunner()
@@ -30,7 +31,7 @@ func drillChart(w *testEnv) {
 	w.exposeClients()
 	w.wantOutsidersRefused()
 	r.checkWriteFromPod()
-	undo := w.asProgram("https")
+	undo := w.useProgramCredentials("https")
 	l := w.startWriters(4)
 	l.awaitMoreWrites(20)
 	r.runSection("Upgrade the chart")
@@ -59,7 +60,8 @@ func drillChart(w *testEnv) {
 	r.checkUpgradeFromLastRelease()
 }
 
-// newChartRunner returns a docRunner, and loads the releases' images into the cluster.
+// newChartRunner returns a docRunner, which runs the commands of installPage, and loads the releases' images into the
+// cluster.
 func (w *testEnv) newChartRunner() *docRunner {
 	r := w.newDocRunner()
 	for _, version := range pageVersions {
@@ -69,7 +71,7 @@ func (w *testEnv) newChartRunner() *docRunner {
 }
 
 // checkUpgradeFromLastRelease shows that no immutable field has changed, and that no new value is required. The upgrade
-// must leave the cluster open, until checkClosingUpgrades turns on TLS and users.
+// must leave the cluster open, until checkUpgradesToClosedCluster turns on TLS and users.
 func (r *docRunner) checkUpgradeFromLastRelease() {
 	defer r.mustRun(scriptLimit, "kubectl", "--context", kubectx, "delete", "namespace", namespace)
 	tree := release.Last().Tree(r.t)
@@ -82,7 +84,7 @@ func (r *docRunner) checkUpgradeFromLastRelease() {
 	r.kubectl("get", "--raw", "/api/v1/namespaces/paxos/services/client:6001/proxy/kv/color")
 	r.mustShell(helmUpgrade + " --reset-then-reuse-values --wait")
 	r.wantText(r.mustShell("paxosctl explain --kube"), "access: open")
-	r.checkClosingUpgrades()
+	r.checkUpgradesToClosedCluster()
 }
 
 func (w *testEnv) awaitTwoMachinesReady() {
@@ -128,7 +130,8 @@ func (r *docRunner) checkServiceDNS() {
 	})
 }
 
-// checkNoInitOverData installs on one old volume and two empty ones, which would be a quorum.
+// checkNoInitOverData installs on one old volume and two empty ones. The empty ones would be a quorum, but the chart
+// must not initialise a new cluster.
 func (r *docRunner) checkNoInitOverData() {
 	r.mustShell(helmUninstall)
 	r.kubectl("delete", "persistentvolumeclaim", "data-m-1", "data-m-2")

@@ -43,7 +43,7 @@ func TestCompose(t *testing.T) {
 	harness.ByHand{Root: root}.Play(t)
 	for _, s := range scene.All {
 		if s.Interactive {
-			nodes.playYou()
+			nodes.playManualProposerScene()
 		} else {
 			nodes.playScene(s.Name)
 		}
@@ -106,7 +106,7 @@ func (p composeProject) up(flags string, isNew bool) {
 		return strings.Contains(p.run("logs"), "Ctrl-C stops all nodes")
 	}))
 	if strings.Contains(p.run("logs"), "initialised cluster") != isNew {
-		p.t.Fatalf("the log must announce a new cluster: %v", isNew)
+		p.t.Fatalf("want the log to announce a new cluster: %v, but it does the opposite", isNew)
 	}
 }
 
@@ -161,7 +161,7 @@ func (p composeProject) useTemporaryFiles() {
 	p.expect("GET 6001/kv/piped", "", "200 in")
 }
 
-// playScene plays a scene with the requests of the web page.
+// playScene plays a scene, one of the web page's guided demonstrations, with the requests that the page would send.
 func (p composeProject) playScene(name string) {
 	response := p.send("POST 6001/ui/api/scenes/"+name+"?confirm", "")
 	defer func() { _ = response.Body.Close() }()
@@ -181,8 +181,9 @@ func (p composeProject) playScene(name string) {
 	}
 }
 
-// playYou has a value chosen with the requests of the scene "you".
-func (p composeProject) playYou() {
+// playManualProposerScene sends the requests of the interactive scene "you", in which the user acts as a proposer and
+// gets a value chosen.
+func (p composeProject) playManualProposerScene() {
 	for _, move := range []struct{ role, message, body string }{
 		{"proposer", "hold", ""},
 		{"acceptor", "prepare", `{"ballot":1000}`},

@@ -14,8 +14,9 @@ import (
 	"paxos/test/support/history"
 )
 
-// counter is a key that a few users increment during a drill. Each response has the new sum, so the check needs no
-// search: no two sums may be equal, and a call that begins after another has returned must get a higher sum.
+// counter is a key that a few users increment during a drill (a test scenario). Each response has the new sum, so
+// linearizability is easy to check: no two sums may be equal, and a call that begins after another has returned must
+// get a higher sum.
 type counter struct {
 	w      *testEnv
 	key    string
@@ -78,8 +79,8 @@ func (c *counter) stopAndCheck() {
 	c.w.must(err)
 	last, err := got.Int()
 	c.w.must(err)
-	for _, wrong := range history.JudgeSums(c.sums, c.unknown, last) {
-		c.w.t.Error(wrong)
+	for _, problem := range history.JudgeSums(c.sums, c.unknown, last) {
+		c.w.t.Error(problem)
 	}
-	c.w.t.Logf("judged: a counter stands at %d after %d increments acknowledged, %d unknown", last, len(c.sums), c.unknown)
+	c.w.t.Logf("the counter is %d after %d acknowledged and %d unknown increments", last, len(c.sums), c.unknown)
 }

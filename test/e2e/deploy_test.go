@@ -25,16 +25,17 @@ func drillFreshDeploy(w *testEnv) {
 	deployed := w.deploy()
 	w.t.Logf("deploy-paxos-k8s.sh: %v", deployed.took.Round(100*time.Millisecond))
 	run := w.runStartScript()
-	w.t.Logf("run.sh: %v; from nothing in %v", run.took.Round(100*time.Millisecond), time.Since(began).Round(100*time.Millisecond))
+	w.t.Logf("run.sh: %v; in total %v", run.took.Round(100*time.Millisecond),
+		time.Since(began).Round(100*time.Millisecond))
 	w.ensureCluster()
 	if !w.healthy() {
-		w.t.Fatalf("ten nodes are expected to be ready, and one to lead; %v are: %v", w.readyNodes(), run)
+		w.t.Fatalf("ready nodes = %v, want ten and a leader: %v", w.readyNodes(), run)
 	}
 	if leader := w.awaitLeader(); !strings.Contains(run.stdout, string(leader.Node)) {
 		w.t.Errorf("%s leads, and run.sh does not say so: %v", leader.Node, run)
 	}
 	if requiringCerts := w.nodesRequiringCerts(); len(requiringCerts) != len(nodeIDs) {
-		w.t.Errorf("a new cluster has TLS between nodes, and only %v ask for a certificate", requiringCerts)
+		w.t.Errorf("only %v require a certificate, want all nodes of a new cluster", requiringCerts)
 	}
 
 	before := w.objects()
@@ -47,7 +48,7 @@ func drillFreshDeploy(w *testEnv) {
 		}
 	}
 	if len(after) != len(before) || len(after) < 40 {
-		w.t.Errorf("there were %d objects, there are %d; more than 40 are expected", len(before), len(after))
+		w.t.Errorf("%d objects before and %d after, want the same number, at least 40", len(before), len(after))
 	}
 }
 
@@ -134,7 +135,7 @@ func drillCleanup(w *testEnv) {
 	}
 	w.deploy()
 	w.runStartScript()
-	w.checkLog()
+	w.checkNoWriteLost()
 	w.wipe()
 	if p := w.tryKubectl("get", "namespace", namespace, "--ignore-not-found", "-o", "name"); p.exit != 0 || p.stdout != "" {
 		w.t.Errorf("the namespace is still there: %v", p)
@@ -159,12 +160,12 @@ func drillOverlays(w *testEnv) {
 		list = append(list, filepath.Join("k8s", "overlays", d.Name()))
 	}
 	if len(list) < 5 {
-		w.t.Errorf("only %v are there", list)
+		w.t.Errorf("found only the overlays %v", list)
 	}
 	for _, overlay := range list {
 		p := w.run(kubectlLimit, "", "kubectl", "--context", kubectx, "apply", "-k", overlay, "--dry-run=server", "--warnings-as-errors")
 		if p.exit != 0 || strings.Contains(p.stderr, "Warning") {
-			w.t.Errorf("it must be accepted without a warning: %v", p)
+			w.t.Errorf("the overlay must be accepted without a warning: %v", p)
 		}
 		w.t.Logf("%s: %d objects accepted in %v", overlay, strings.Count(p.stdout, "\n"), p.took.Round(100*time.Millisecond))
 	}

@@ -15,7 +15,7 @@ import (
 	"paxos/test/support/history"
 )
 
-// drills run in this order. Each starts and ends with a healthy cluster.
+// drills are the test scenarios. They run in this order, and each starts and ends with a healthy cluster.
 var drills = []struct {
 	name     string
 	play     func(*testEnv)
@@ -36,7 +36,7 @@ var drills = []struct {
 	{"etcd and Consul", drillEtcdAndConsul, false, 4 * time.Minute},
 	{"one pod per node", drillOnePodPerNode, false, time.Minute},
 	{"lost disk", drillLostDisk, false, time.Minute},
-	{"old seeds", drillOldSeeds, false, 2 * time.Minute},
+	{"old seeds", drillOutdatedMemberList, false, 2 * time.Minute},
 	{"lost learner", drillLostLearner, false, 2 * time.Minute},
 	{"healing", drillHealing, false, 3 * time.Minute},
 	{"upgrade with a lost disk", drillUpgradeWithLostDisk, false, 4 * time.Minute},
@@ -56,7 +56,7 @@ var drills = []struct {
 	{"template", drillHelmTemplate, true, 6 * time.Minute},
 	{"packages", drillDebianPackage, true, 9 * time.Minute},
 	{"from etcd", drillMigrateFromEtcd, true, 13 * time.Minute},
-	{"handbook", drillHandbook, true, 5 * time.Minute},
+	{"handbook", drillDocumentedCommands, true, 5 * time.Minute},
 	{"overlays", drillOverlays, true, time.Minute},
 	{"deleted", drillDeleteCluster, true, 10 * time.Second},
 }
@@ -100,7 +100,8 @@ func TestOnKubernetes(t *testing.T) {
 			}
 			ready := time.Now()
 			d.play(w)
-			t.Logf("%s: %v, and %v to find the cluster whole", d.name, time.Since(ready).Round(100*time.Millisecond), ready.Sub(began).Round(100*time.Millisecond))
+			t.Logf("%s: %v, and %v to make the cluster healthy", d.name, time.Since(ready).Round(100*time.Millisecond),
+				ready.Sub(began).Round(100*time.Millisecond))
 		})
 	}
 }
@@ -126,7 +127,7 @@ func (w *testEnv) ensureHealthy() {
 	}
 	if p := w.tryKubectl("get", "deployment", "-o", "name"); p.exit == 0 &&
 		len(strings.Fields(p.stdout)) == len(nodeIDs) {
-		w.t.Log("not whole: scaled up again")
+		w.t.Log("the cluster is unhealthy: scaling up again")
 		w.kubectl("scale", "--replicas=1", "deployment", "--all")
 		for began := time.Now(); time.Since(began) < time.Minute; time.Sleep(time.Second) {
 			if w.healthy() {
@@ -134,12 +135,12 @@ func (w *testEnv) ensureHealthy() {
 			}
 		}
 	}
-	w.t.Log("not whole: deployed anew, without the data")
+	w.t.Log("the cluster is unhealthy: redeploying without the data")
 	w.wipe()
 	w.deploy()
 	w.runStartScript()
 	if !w.healthy() {
-		w.t.Fatalf("not whole after a deployment from nothing: %v are ready", w.readyNodes())
+		w.t.Fatalf("the cluster is unhealthy after a fresh deployment: %v are ready", w.readyNodes())
 	}
 }
 

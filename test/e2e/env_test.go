@@ -18,7 +18,7 @@ import (
 	"paxos/test/support/history"
 )
 
-// testEnv is the kind cluster that all drills share, with the current drill's testing.T.
+// testEnv is the kind cluster that all drills (test scenarios) share, with the current drill's testing.T.
 type testEnv struct {
 	t      *testing.T
 	kube   *kubernetes.Clientset
@@ -26,7 +26,8 @@ type testEnv struct {
 	// history has the outcomes of all drills' writes since the data was last wiped, so that a later drill cannot lose
 	// an old value unnoticed.
 	history *history.History
-	// scratch is a directory for the files that the commands of drillHandbook create. It is removed after that drill.
+	// scratch is a directory for the files that the commands of drillDocumentedCommands create. It is removed after
+	// that drill.
 	scratch string
 	// releases is a directory for the releases that drills build.
 	releases string
@@ -39,7 +40,8 @@ func (w *testEnv) must(err error) {
 	}
 }
 
-// within waits until ok returns true, and logs the time beside its bound. It fails at five times the bound.
+// within waits until ok returns true, and logs how long that took beside bound, the expected maximum. It fails only at
+// five times the bound, so that a slow host passes.
 func (w *testEnv) within(bound time.Duration, what string, ok func() bool) time.Duration {
 	w.t.Helper()
 	return w.withinSince(time.Now(), bound, what, ok)
@@ -104,7 +106,7 @@ func (w *testEnv) mustRun(limit time.Duration, args ...string) commandResult {
 	w.t.Helper()
 	p := w.run(limit, "", args...)
 	if p.exit != 0 {
-		w.t.Fatalf("it must succeed: %v", p)
+		w.t.Fatalf("the command failed: %v", p)
 	}
 	return p
 }
@@ -123,7 +125,7 @@ func (w *testEnv) kubectl(args ...string) commandResult {
 	w.t.Helper()
 	p := w.tryKubectl(args...)
 	if p.exit != 0 {
-		w.t.Fatalf("it must succeed: %v", p)
+		w.t.Fatalf("the command failed: %v", p)
 	}
 	return p
 }

@@ -42,6 +42,7 @@ func newKindUser(t *testing.T) shellUser {
 	return u
 }
 
+// The "first hour" is what a new user does: deploy, use, break and repair, restart and clean up.
 func TestFirstHourOnKind(t *testing.T) {
 	u := newKindUser(t)
 	u.deployAndUse(`Using the kind cluster "paxos".`)
@@ -92,14 +93,17 @@ func (u shellUser) mustShell(line string, texts ...string) commandResult {
 	u.t.Logf("$ %s (%v)\n%s", line, p.took.Round(time.Second), lastLines(p.output(), 25))
 	if p.exit != 0 || slices.ContainsFunc(texts,
 		func(text string) bool { return !strings.Contains(p.output(), text) }) {
-		u.t.Fatalf("it must succeed and say %q: %v", texts, p)
+		u.t.Fatalf("want exit code 0 and the output %q: %v", texts, p)
 	}
 	return p
 }
 
-func (u shellUser) deployAndUse(choice string) {
-	u.mustShell("scripts/deploy-paxos-k8s.sh", choice, "Compiling", "all 10 nodes are ready")
-	u.mustShell("scripts/run.sh", choice, " leads.")
+// deployAndUse deploys with the scripts, which must print clusterMessage, and then writes and reads while acceptors are
+// scaled down. The digits that are piped into paxos-client.sh are items of its menu: 2 sends a value, 3 reads, 4 shows
+// the logs, and q quits.
+func (u shellUser) deployAndUse(clusterMessage string) {
+	u.mustShell("scripts/deploy-paxos-k8s.sh", clusterMessage, "Compiling", "all 10 nodes are ready")
+	u.mustShell("scripts/run.sh", clusterMessage, " leads.")
 	u.mustShell(`printf '2\nteste123\n3\n4\nq\n' | scripts/paxos-client.sh`, "  teste123\n", `send "teste123"`)
 	u.mustShell("kubectl scale deployment acceptor1 -n paxos --replicas=0")
 	u.mustShell("kubectl wait --for=delete pod -l app=acceptor1 -n paxos --timeout=60s")
@@ -114,13 +118,14 @@ func (u shellUser) deployAndUse(choice string) {
 	u.mustShell("scripts/run.sh", "10 pods are ready")
 }
 
-// votingDisk prints the id of acceptor3's disk, if the acceptor votes.
-const votingDisk = `kubectl get --raw /api/v1/namespaces/paxos/services/acceptor3:http/proxy/health |
+// printDiskIDCommand prints the id of acceptor3's disk, if the acceptor votes.
+const printDiskIDCommand = `kubectl get --raw /api/v1/namespaces/paxos/services/acceptor3:http/proxy/health |
 	grep -o '"standing":"member".*' | grep -o '"store":"[0-9a-f]*"' | head -n 1`
 
-// rebindVolume deletes the claim of a retained volume. Deploy must refuse, and say how to bind it.
+// rebindVolume deletes the claim of a retained volume. The deploy script must refuse, and print the command that binds
+// the volume again.
 func (u shellUser) rebindVolume() {
-	before := u.mustShell(votingDisk, "store").stdout
+	before := u.mustShell(printDiskIDCommand, "store").stdout
 	volume := u.mustShell("kubectl -n paxos get pvc acceptor3 -o jsonpath={.spec.volumeName}").stdout
 	u.mustShell("kubectl patch pv " + volume + ` -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'`)
 	u.mustShell("kubectl -n paxos scale deployment acceptor3 --replicas=0 && kubectl -n paxos delete pvc acceptor3")
@@ -128,14 +133,14 @@ func (u shellUser) rebindVolume() {
 	hint, _, _ = strings.Cut(hint, "\n")
 	u.mustShell(hint, "patched")
 	u.mustShell("scripts/deploy-paxos-k8s.sh")
-	u.mustShell(votingDisk, before)
+	u.mustShell(printDiskIDCommand, before)
 	u.mustShell("kubectl patch pv " + volume + ` -p '{"spec":{"persistentVolumeReclaimPolicy":"Delete"}}'`)
 }
 
 // loseDisk follows the manual's section on a lost disk. Afterwards the acceptor must vote with the disk that it had
 // before.
 func (u shellUser) loseDisk() {
-	before := u.mustShell(votingDisk, "store").stdout
+	before := u.mustShell(printDiskIDCommand, "store").stdout
 	page, err := os.ReadFile(filepath.Join(u.clone, kubernetesPage))
 	u.must(err)
 	_, drill, _ := strings.Cut(string(page), "### A disk is lost")
@@ -149,7 +154,7 @@ func (u shellUser) loseDisk() {
 	if !strings.Contains(output, "has lost its disk") || !strings.Contains(output, "0/1") {
 		u.t.Error("the drill did not lose a disk")
 	}
-	u.mustShell(votingDisk, before)
+	u.mustShell(printDiskIDCommand, before)
 }
 
 // restart stops the cluster, checks that the scripts call it stopped, and starts it.
@@ -163,7 +168,7 @@ func (u shellUser) restart() {
 		func() bool { return u.shell("kubectl get --raw /readyz").exit == 0 })
 }
 
-// cleanUp deletes the data and keeps the cluster. The program script provides the terminal for the questions.
+// cleanUp deletes the data and keeps the cluster. script(1) provides the terminal for the cleanup script's questions.
 func (u shellUser) cleanUp() {
 	u.mustShell(`printf 'y\nn\nn\n' | script -qec scripts/cleanup-paxos-k8s.sh /dev/null`,
 		"DATA, permanently", "Done.", "Stop the ", "Delete the whole ")

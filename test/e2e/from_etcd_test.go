@@ -56,7 +56,7 @@ func drillMigrateFromEtcd(w *testEnv) {
 	}
 	w.t.Logf("%d keys are equal, with their revisions and leases", strings.Count(old, "\n"))
 	r.checkCertificateRequired()
-	r.mustShell(shortenAPIServersCertificate)
+	r.mustShell(shortenAPIServerCert)
 	r.runSection("Switch over")
 	r.wantObjectsUnchanged(before)
 	r.within(20*time.Second, "etcd has stopped",
@@ -79,9 +79,9 @@ func drillMigrateFromEtcd(w *testEnv) {
 	r.mustShell("ssh control-plane rm -r old-member on-paxos.yaml")
 }
 
-// shortenAPIServersCertificate is a command that makes that certificate expire in 20 days, as if most of a year had
-// passed.
-const shortenAPIServersCertificate = `ssh control-plane 'cd /etc/kubernetes/pki && c=apiserver-etcd-client &&
+// shortenAPIServerCert is a command that makes the API server's client certificate for etcd expire in 20 days, as if
+// most of a year had passed.
+const shortenAPIServerCert = `ssh control-plane 'cd /etc/kubernetes/pki && c=apiserver-etcd-client &&
 openssl x509 -x509toreq -copy_extensions=copy -in $c.crt -key $c.key |
 openssl x509 -req -copy_extensions=copy -CA etcd/ca.crt -CAkey etcd/ca.key -days 20 -out new.crt && mv new.crt $c.crt'`
 
@@ -92,13 +92,13 @@ func (r *docRunner) checkCertificateRenewal() {
 		list := r.shell("ssh control-plane kubeadm certs check-expiration").stdout
 		return strings.Contains(list, "apiserver-kubelet-client") && !strings.Contains(list, "apiserver-etcd-client")
 	})
-	r.awaitAPIServersDaysLeft(19, 21)
+	r.awaitAPIServerCertDaysLeft(19, 21)
 	const serial = "openssl x509 -noout -serial"
 	old := r.mustShell(serial + " <certs/etcd/paxos.crt").stdout
 
 	r.runSection("Renew every year")
 	r.within(time.Minute, "the API server is ready", func() bool { return r.shell("k get --raw /readyz").exit == 0 })
-	r.awaitAPIServersDaysLeft(364, 366)
+	r.awaitAPIServerCertDaysLeft(364, 366)
 	for i := range hosts {
 		show := fmt.Sprintf("openssl s_client -connect 10.0.0.%d:2379 </dev/null | %s", i+1, serial)
 		r.within(5*time.Second, "the etcd port shows its new certificate", func() bool {
@@ -109,16 +109,18 @@ func (r *docRunner) checkCertificateRenewal() {
 	r.mustShell("etcdctl --endpoints $servers endpoint health")
 }
 
-// awaitAPIServersDaysLeft waits until all machines report that the API server's certificate ends within these bounds.
-func (r *docRunner) awaitAPIServersDaysLeft(least, longest float64) {
+// awaitAPIServerCertDaysLeft waits until all machines report that the API server's certificate ends within these
+// bounds.
+func (r *docRunner) awaitAPIServerCertDaysLeft(minDays, maxDays float64) {
 	r.t.Helper()
 	const sample = `curl -sk https://10.0.0.%d:6001/metrics | grep ^paxos_caller_certificate_left_seconds | ` +
 		`grep -F '"kube-apiserver-etcd-client@10.0.0.9"' | cut -d ' ' -f 2`
 	for i, host := range hosts {
-		what := fmt.Sprintf("%s gives the API server's certificate %v to %v days", host, least, longest)
+		what := fmt.Sprintf("%s reports that the API server's certificate has %v to %v days left", host, minDays,
+			maxDays)
 		r.within(10*time.Second, what, func() bool {
 			seconds, err := strconv.ParseFloat(strings.TrimSpace(r.shell(fmt.Sprintf(sample, i+1)).stdout), 64)
-			return err == nil && seconds > least*86400 && seconds < longest*86400
+			return err == nil && seconds > minDays*86400 && seconds < maxDays*86400
 		})
 	}
 }

@@ -47,8 +47,8 @@ func drillEtcdAndConsul(w *testEnv) {
 
 	f := &frontEndClient{testEnv: w}
 	defer f.closeWatch()
-	f.round()
-	f.round()
+	f.runRound()
+	f.runRound()
 	if keys := valuesByKey(w.keys(frontEndPrefix)); len(keys) != 2 || keys[etcdKey] != f.value() {
 		w.t.Errorf("REST shows %v after both wrote %q", keys, f.value())
 	}
@@ -62,12 +62,12 @@ func drillEtcdAndConsul(w *testEnv) {
 		}
 		w.kubectl("delete", "pod", old.Name, "--wait=false")
 		w.within(podLimit, fmt.Sprintf("%s has only another pod, which is ready", id), func() bool {
-			f.round()
+			f.runRound()
 			pod, _, ok := w.pod(id)
 			return ok && pod.UID != old.UID && len(w.pods()[id]) == 1
 		})
 	}
-	f.round()
+	f.runRound()
 	w.awaitBothEtcdMembers()
 	w.t.Logf("%d rounds, %d calls repeated, the watch opened %d times", f.rounds, f.repeats, f.watches)
 	if f.watches < 2 {
@@ -126,7 +126,7 @@ func (w *testEnv) awaitBothEtcdMembers() {
 // checkEtcdSnapshot fails if a pod has no temporary directory.
 func (w *testEnv) checkEtcdSnapshot() {
 	w.t.Helper()
-	ctx, cancel := w.ctx()
+	ctx, cancel := w.requestContext()
 	defer cancel()
 	text, err := w.toEtcd("/v3/maintenance/snapshot", map[string]any{}).DoRaw(ctx)
 	if err != nil || !bytes.Contains(text, []byte(`"blob"`)) || bytes.Contains(text, []byte(`"error"`)) {
@@ -167,8 +167,8 @@ func (f *frontEndClient) retry(call func() error) {
 	}
 }
 
-// round writes a new value through each API, reads it, and waits for it in a watch or blocking read.
-func (f *frontEndClient) round() {
+// runRound writes a new value through each API, reads it, and waits for it in a watch or blocking read.
+func (f *frontEndClient) runRound() {
 	f.t.Helper()
 	f.rounds++
 	f.etcdRound()
@@ -190,7 +190,7 @@ func (f *frontEndClient) etcdRound() {
 	revision := answer.Header.Revision
 	f.retry(func() error { return doJSON(f.toEtcd("/v3/kv/range", map[string]any{"key": key}), &answer) })
 	if len(answer.KVs) != 1 || string(answer.KVs[0].Value) != f.value() {
-		f.t.Fatalf("%q was put, and etcd's API gives %+v", f.value(), answer.KVs)
+		f.t.Fatalf("%q was put, and etcd's API returns %+v", f.value(), answer.KVs)
 	}
 	if f.next == 0 {
 		f.next = revision
@@ -279,7 +279,7 @@ func (f *frontEndClient) consulRound() {
 	}
 	f.retry(func() error { return doJSON(get(), &entries) })
 	if len(entries) != 1 || string(entries[0].Value) != f.value() || entries[0].ModifyIndex <= f.index {
-		f.t.Fatalf("%q was put after index %d, and Consul's API gives %+v", f.value(), f.index, entries)
+		f.t.Fatalf("%q was put after index %d, and Consul's API returns %+v", f.value(), f.index, entries)
 	}
 	f.index = entries[0].ModifyIndex
 }

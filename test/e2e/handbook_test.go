@@ -15,12 +15,12 @@ import (
 
 const kubernetesPage = "docs/operate/kubernetes.md"
 
-// manuals lists the pages to run, each with its minimum number of command lines. test/docs runs the lines for which
-// selects returns false.
+// manuals lists the pages whose commands are run, each with its minimum number of command lines. test/docs runs the
+// lines for which selects returns false.
 var manuals = []struct {
-	page    string
-	least   int
-	selects func(line string) bool
+	page     string
+	minLines int
+	selects  func(line string) bool
 }{
 	{kubernetesPage, 40, always},
 	{"docs/operate/backup.md", 1, aboutKubernetes},
@@ -37,9 +37,10 @@ var kubernetesPattern = regexp.MustCompile(`^kubectl |k8s|--kube|kind-paxos|^scr
 
 func aboutKubernetes(line string) bool { return kubernetesPattern.MatchString(line) }
 
-// drillHandbook runs the pages about Kubernetes, starting with nothing deployed. It runs every line of their sh blocks
-// in order, changed only by rewriteLine. A line must exit with code 0, unless expectations lists an exception.
-func drillHandbook(w *testEnv) {
+// drillDocumentedCommands runs the pages about Kubernetes, starting with nothing deployed. It runs every line of their
+// sh blocks in order, changed only by rewriteLine. A line must exit with code 0, unless expectations lists an
+// exception.
+func drillDocumentedCommands(w *testEnv) {
 	w.ensureEmptyCluster()
 	w.scratch = w.t.TempDir()
 	used, seen := map[int]bool{}, map[string]int{}
@@ -60,15 +61,15 @@ func drillHandbook(w *testEnv) {
 				n++
 			}
 		}
-		if n < m.least {
+		if n < m.minLines {
 			w.t.Errorf("%s: only %d command lines found: the test looks for the wrong thing", page, n)
 		}
 		// A page must repair whatever it breaks.
-		w.within(podLimit, "all is whole after "+page, w.healthy)
+		w.within(podLimit, "the cluster is healthy after "+page, w.healthy)
 	}
 	for i, e := range expectations {
 		if !used[i] {
-			w.t.Errorf("the plan expects something of %q, which %s does not show", e.line, e.page)
+			w.t.Errorf("expectations has an entry for %q, which %s does not contain", e.line, e.page)
 		}
 	}
 }
@@ -92,18 +93,18 @@ func (w *testEnv) runPageLine(where, line string, e expectation) {
 		return
 	}
 	began := time.Now()
-	p, wrong := w.runAndCompare(line, e)
-	for ; wrong != "" && e.eventually && time.Since(began) < 15*time.Second; time.Sleep(200 * time.Millisecond) {
-		p, wrong = w.runAndCompare(line, e)
+	p, problem := w.runAndCompare(line, e)
+	for ; problem != "" && e.eventually && time.Since(began) < 15*time.Second; time.Sleep(200 * time.Millisecond) {
+		p, problem = w.runAndCompare(line, e)
 	}
 	w.t.Logf("%s: %v: %s", where, time.Since(began).Round(10*time.Millisecond), line)
-	if wrong != "" {
-		w.t.Errorf("%s: %s: %v", where, wrong, p)
+	if problem != "" {
+		w.t.Errorf("%s: %s: %v", where, problem, p)
 	}
 }
 
 // runAndCompare runs a line once, and returns how the result differs from the expectation.
-func (w *testEnv) runAndCompare(line string, e expectation) (p commandResult, wrong string) {
+func (w *testEnv) runAndCompare(line string, e expectation) (p commandResult, problem string) {
 	w.t.Helper()
 	p = w.run(5*time.Minute, "", "bash", "-c", rewriteLine(w, line))
 	if p.exit != e.exit {
@@ -111,7 +112,7 @@ func (w *testEnv) runAndCompare(line string, e expectation) (p commandResult, wr
 	}
 	for _, text := range e.contains {
 		if !strings.Contains(p.output(), text) {
-			return p, fmt.Sprintf("it must say %q", text)
+			return p, fmt.Sprintf("the output lacks %q", text)
 		}
 	}
 	return p, ""

@@ -22,7 +22,7 @@ import (
 // policyName names the admission policy that refuses a second replica of a node.
 const policyName = "paxos-one-pod-per-node"
 
-func (w *testEnv) ctx() (context.Context, context.CancelFunc) {
+func (w *testEnv) requestContext() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.Background(), kubectlLimit)
 }
 
@@ -38,13 +38,13 @@ func drillOnePodPerNode(w *testEnv) {
 		p := w.tryKubectl(args...)
 		if p.exit == 0 || !strings.Contains(p.stderr, policyName) ||
 			!strings.Contains(p.stderr, "acceptor1 is one node of the cluster") {
-			w.t.Errorf("it must be refused, with the reason: %v", p)
+			w.t.Errorf("a second replica must be refused, with the reason: %v", p)
 		}
 	}
 	for _, id := range nodeIDs {
 		if p := w.tryKubectl("scale", "deployment", string(id), "--replicas=2", "--dry-run=server"); p.exit == 0 ||
 			!strings.Contains(p.stderr, policyName) {
-			w.t.Errorf("it must be refused: %v", p)
+			w.t.Errorf("a second replica must be refused: %v", p)
 		}
 	}
 
@@ -64,7 +64,7 @@ func drillOnePodPerNode(w *testEnv) {
 	l.stop()
 	l.wantAllAcknowledged()
 	w.wantSamePods(before)
-	w.checkLog()
+	w.checkNoWriteLost()
 }
 
 // awaitSecondPodLockedOut waits until the second process reports that the directory is locked. Its pod must not be
@@ -87,7 +87,7 @@ func (w *testEnv) awaitSecondPodLockedOut(before map[string]int32) {
 		return false
 	})
 	if _, ok := podReadySince(second); ok {
-		w.t.Errorf("%s is ready: two processes of one acceptor", second.Name)
+		w.t.Errorf("%s is ready, so one acceptor has two processes", second.Name)
 	}
 }
 
@@ -116,7 +116,7 @@ func (w *testEnv) wantSamePods(before map[string]int32) {
 // withoutPolicy removes the policy's binding, and returns a function that restores it.
 func (w *testEnv) withoutPolicy() (restore func()) {
 	w.t.Helper()
-	ctx, cancel := w.ctx()
+	ctx, cancel := w.requestContext()
 	defer cancel()
 	bindings := w.kube.AdmissionregistrationV1().ValidatingAdmissionPolicyBindings()
 	old, err := bindings.Get(ctx, policyName, meta.GetOptions{})
@@ -124,7 +124,7 @@ func (w *testEnv) withoutPolicy() (restore func()) {
 	w.must(bindings.Delete(ctx, policyName, meta.DeleteOptions{}))
 	return func() {
 		w.t.Helper()
-		ctx, cancel := w.ctx()
+		ctx, cancel := w.requestContext()
 		defer cancel()
 		fresh := &admission.ValidatingAdmissionPolicyBinding{
 			ObjectMeta: meta.ObjectMeta{Name: old.Name, Labels: old.Labels, Annotations: old.Annotations}, Spec: old.Spec}
@@ -136,8 +136,8 @@ func (w *testEnv) withoutPolicy() (restore func()) {
 	}
 }
 
-// drillLostDisk replaces an acceptor's claim with an empty one. The acceptor must not vote, explain must say why, and
-// the others must continue. The old disk is put back before the new one heals.
+// drillLostDisk replaces an acceptor's PersistentVolumeClaim with an empty one. The acceptor must not vote, explain
+// must say why, and the others must continue. The old disk is put back before the new one heals.
 func drillLostDisk(w *testEnv) {
 	const id = paxos.NodeID("acceptor3")
 	l := w.startWriters(4)
@@ -156,7 +156,7 @@ func drillLostDisk(w *testEnv) {
 	}
 
 	w.restoreDisk(id, old, volume)
-	w.checkLog()
+	w.checkNoWriteLost()
 }
 
 // loseDisk gives an acceptor an empty claim; its volume is kept.
@@ -223,7 +223,7 @@ func (w *testEnv) wantNeverVoted(id paxos.NodeID) {
 // deleteClaimKeepVolume deletes a claim and keeps its volume.
 func (w *testEnv) deleteClaimKeepVolume(claim string) (old *core.PersistentVolumeClaim, volume string) {
 	w.t.Helper()
-	ctx, cancel := w.ctx()
+	ctx, cancel := w.requestContext()
 	defer cancel()
 	claims := w.kube.CoreV1().PersistentVolumeClaims(namespace)
 	old, err := claims.Get(ctx, claim, meta.GetOptions{})
@@ -232,7 +232,7 @@ func (w *testEnv) deleteClaimKeepVolume(claim string) (old *core.PersistentVolum
 	w.setReclaimPolicy(volume, core.PersistentVolumeReclaimRetain)
 	w.must(claims.Delete(ctx, claim, meta.DeleteOptions{}))
 	w.within(podLimit, "the claim "+claim+" is deleted", func() bool {
-		ctx, cancel := w.ctx()
+		ctx, cancel := w.requestContext()
 		defer cancel()
 		_, err := claims.Get(ctx, claim, meta.GetOptions{})
 		return errors.IsNotFound(err)
@@ -243,7 +243,7 @@ func (w *testEnv) deleteClaimKeepVolume(claim string) (old *core.PersistentVolum
 // recreateClaim creates a claim like an old one: for a retained volume, or for a new one if volume is "".
 func (w *testEnv) recreateClaim(like *core.PersistentVolumeClaim, volume string) {
 	w.t.Helper()
-	ctx, cancel := w.ctx()
+	ctx, cancel := w.requestContext()
 	defer cancel()
 	fresh := &core.PersistentVolumeClaim{ObjectMeta: meta.ObjectMeta{Name: like.Name, Labels: like.Labels}, Spec: *like.Spec.DeepCopy()}
 	fresh.Spec.VolumeName = volume
@@ -263,7 +263,7 @@ func (w *testEnv) recreateClaim(like *core.PersistentVolumeClaim, volume string)
 // setReclaimPolicy sets a volume's reclaim policy. A released volume loses its data as soon as that is Delete.
 func (w *testEnv) setReclaimPolicy(volume string, policy core.PersistentVolumeReclaimPolicy) {
 	w.t.Helper()
-	ctx, cancel := w.ctx()
+	ctx, cancel := w.requestContext()
 	defer cancel()
 	patch := fmt.Sprintf(`{"spec":{"persistentVolumeReclaimPolicy":%q}}`, policy)
 	_, err := w.kube.CoreV1().PersistentVolumes().Patch(ctx, volume, types.MergePatchType, []byte(patch), meta.PatchOptions{})
@@ -272,7 +272,7 @@ func (w *testEnv) setReclaimPolicy(volume string, policy core.PersistentVolumeRe
 
 func (w *testEnv) dropVolume(volume string) {
 	w.t.Helper()
-	ctx, cancel := w.ctx()
+	ctx, cancel := w.requestContext()
 	defer cancel()
 	w.must(w.kube.CoreV1().PersistentVolumes().Delete(ctx, volume, meta.DeleteOptions{}))
 }

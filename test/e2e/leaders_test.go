@@ -25,7 +25,7 @@ func drillLeaderDeleted(w *testEnv) {
 	began := time.Now()
 	w.kubectl("delete", "pod", pod.Name, "--grace-period=0", "--force")
 	var now client.Leader
-	w.withinSince(began, 3*time.Second, "another leads", func() bool {
+	w.withinSince(began, 3*time.Second, "another proposer leads", func() bool {
 		var leads bool
 		now, leads = w.currentLeader()
 		return leads && old.Ballot.Less(now.Ballot)
@@ -35,10 +35,10 @@ func drillLeaderDeleted(w *testEnv) {
 	w.awaitReplacementPod(pod)
 	l.stop()
 	c.stopAndCheck()
-	w.checkLog()
+	w.checkNoWriteLost()
 }
 
-// awaitReplacementPod waits until a node whose pod was deleted is back at another address: the others know that
+// awaitReplacementPod waits until a proposer whose pod was deleted is back at another address: the others know that
 // address, and the acceptors answer it.
 func (w *testEnv) awaitReplacementPod(old core.Pod) {
 	w.t.Helper()
@@ -51,21 +51,22 @@ func (w *testEnv) awaitReplacementPod(old core.Pod) {
 		return ok && pod.UID != old.UID
 	})
 	if pod.Status.PodIP == old.Status.PodIP {
-		w.t.Errorf("%s has the address %s again: nothing is shown", id, pod.Status.PodIP)
+		w.t.Errorf("%s has the address %s again, so a change of address was not tested", id, pod.Status.PodIP)
 	}
-	w.withinSince(ready, 5*time.Second, fmt.Sprintf("%s is used at %s instead of %s, from ready on", id,
-		pod.Status.PodIP, old.Status.PodIP), func() bool {
-		var l client.Leader
-		if getJSON(id, "/leader", &l) != 200 || l.Leader == "" || l.Answering != len(nodesOf(paxos.AcceptorRole)) {
-			return false
-		}
-		for _, other := range nodeIDs {
-			if other != id && !w.gossipHasAddress(other, id, pod.Status.PodIP) {
+	w.withinSince(ready, 5*time.Second,
+		fmt.Sprintf("%s is used at %s instead of %s, counted from when its pod was ready", id,
+			pod.Status.PodIP, old.Status.PodIP), func() bool {
+			var l client.Leader
+			if getJSON(id, "/leader", &l) != 200 || l.Leader == "" || l.Answering != len(nodesOf(paxos.AcceptorRole)) {
 				return false
 			}
-		}
-		return true
-	})
+			for _, other := range nodeIDs {
+				if other != id && !w.gossipHasAddress(other, id, pod.Status.PodIP) {
+					return false
+				}
+			}
+			return true
+		})
 }
 
 // gossipHasAddress reports whether node's gossip lists other as alive at ip.
@@ -96,7 +97,7 @@ func drillRollout(w *testEnv) {
 	l.stop()
 	c.stopAndCheck()
 	w.awaitPodsReady(nodeIDs...)
-	w.checkLog()
+	w.checkNoWriteLost()
 }
 
 // drillPodDeleted deletes the pods of an acceptor and of a learner, as when a host is drained. The new pod starts while
@@ -116,7 +117,7 @@ func drillPodDeleted(w *testEnv) {
 		})
 		for pod, restarts := range w.restartCounts() {
 			if restarts > 0 && strings.HasPrefix(pod, string(id)+" ") {
-				w.t.Errorf("%s: its container was started %d times more", pod, restarts)
+				w.t.Errorf("%s: its container was restarted %d times", pod, restarts)
 			}
 		}
 		l.awaitMoreWrites(50)
@@ -124,5 +125,5 @@ func drillPodDeleted(w *testEnv) {
 	w.awaitVoting("acceptor2")
 	l.stop()
 	l.wantAllAcknowledged()
-	w.checkLog()
+	w.checkNoWriteLost()
 }

@@ -150,7 +150,7 @@ func (l *load) wantAllAcknowledged() {
 			continue
 		}
 		if shown++; shown <= 5 {
-			l.w.t.Errorf("a write failed: %s %v after the beginning, %v long: %s: %v", x.value,
+			l.w.t.Errorf("a write failed: %s began at %v and took %v: %s: %v", x.value,
 				x.begun.Sub(l.began).Round(time.Millisecond), x.end.Sub(x.begun).Round(time.Millisecond), x.outcome,
 				x.err)
 		}
@@ -188,14 +188,15 @@ func (w *testEnv) getFromAnyNode(id paxos.NodeID, path string, to any) bool {
 	return p.exit == 0 && json.Unmarshal([]byte(p.stdout), to) == nil
 }
 
-// checkLog waits until both learners have the same log, with all acknowledged writes, and then checks that log.
-func (w *testEnv) checkLog() {
+// checkNoWriteLost waits until both learners have the same log, with all acknowledged writes, and then checks that log
+// against the outcomes of all writes.
+func (w *testEnv) checkNoWriteLost() {
 	w.t.Helper()
-	w.checkLogAt(nodesOf(paxos.LearnerRole)...)
+	w.checkNoWriteLostAt(nodesOf(paxos.LearnerRole)...)
 }
 
-// checkLogAt is checkLog for any two learners.
-func (w *testEnv) checkLogAt(learners ...paxos.NodeID) {
+// checkNoWriteLostAt is checkNoWriteLost for any two learners.
+func (w *testEnv) checkNoWriteLostAt(learners ...paxos.NodeID) {
 	w.t.Helper()
 	var logs [][]client.Value
 	w.within(10*time.Second, "both learners have the same log, everything acknowledged in it", func() bool {
@@ -209,13 +210,13 @@ func (w *testEnv) checkLogAt(learners ...paxos.NodeID) {
 		}
 		return len(logs[0]) >= w.history.Count(history.Acknowledged) && slices.Equal(logs[0], logs[1])
 	})
-	wrong := w.history.Judge(logs[0])
-	for _, text := range wrong[:min(10, len(wrong))] {
+	problems := w.history.Judge(logs[0])
+	for _, text := range problems[:min(10, len(problems))] {
 		w.t.Error(text)
 	}
-	if len(wrong) > 10 {
-		w.t.Errorf("and %d more", len(wrong)-10)
+	if len(problems) > 10 {
+		w.t.Errorf("and %d more", len(problems)-10)
 	}
-	w.t.Logf("judged: %d acknowledged, %d refused, %d unknown, %d in the log", w.history.Count(history.Acknowledged),
+	w.t.Logf("checked: %d acknowledged, %d refused, %d unknown, %d in the log", w.history.Count(history.Acknowledged),
 		w.history.Count(history.Refused), w.history.Count(history.Unknown), len(logs[0]))
 }

@@ -10,8 +10,8 @@ import (
 	"paxos/paxos"
 )
 
-// drillMachines deploys the compact overlay with the scripts. It must lose no write while it is upgraded, and while its
-// machines are deleted, are scaled down, and lose their volumes.
+// drillMachines deploys the Kustomize overlay "compact", which has three machines, with the scripts. It must lose no
+// write while it is upgraded, and while its machines are deleted, are scaled down, and lose their volumes.
 func drillMachines(w *testEnv) {
 	w.ensureEmptyCluster()
 	defer w.wipe()
@@ -44,19 +44,19 @@ func drillMachines(w *testEnv) {
 	w.awaitMachinesReady(90 * time.Second) // it heals after a minute
 	l.stop()
 	l.wantAllAcknowledged()
-	w.checkLogAt(learners...)
+	w.checkNoWriteLostAt(learners...)
 
 	w.kubectl("scale", "statefulset", "m", "--replicas=1")
 	w.kubectl("wait", "--for=delete", "pod/m-2", "pod/m-3")
-	w.within(5*time.Second, "explain misses the quorum", func() bool {
+	w.within(5*time.Second, "explain reports the loss of the quorum", func() bool {
 		return strings.Contains(w.paxosctl("explain").output(), "1 of 3 acceptors")
 	})
 	w.kubectl("scale", "statefulset", "m", "--replicas=0")
 	w.kubectl("wait", "--for=delete", "pod/m-1")
 	w.kubectl("scale", "statefulset", "m", "--replicas=3")
 	w.awaitMachinesReady(30 * time.Second)
-	w.checkLogAt(learners...)
-	w.faultTest()
+	w.checkNoWriteLostAt(learners...)
+	w.runFaultTestScript()
 }
 
 func (w *testEnv) wantText(p commandResult, text string) {

@@ -73,7 +73,7 @@ func prepare() error {
 		return err
 	}
 	kubeconfig = filepath.Join(dir, "kubeconfig")
-	if err := useStandIn(); err != nil {
+	if err := useFakeMinikube(); err != nil {
 		return err
 	}
 	for _, variable := range os.Environ() {
@@ -127,7 +127,7 @@ func (w *testEnv) blockStrayPodTraffic() {
 	nodes, err := kindProvider().ListInternalNodes(clusterName)
 	w.must(err)
 	for _, n := range nodes {
-		ctx, cancel := w.ctx()
+		ctx, cancel := w.requestContext()
 		defer cancel()
 		described, err := w.kube.CoreV1().Nodes().Get(ctx, n.String(), meta.GetOptions{})
 		w.must(err)

@@ -41,7 +41,7 @@ func drillMemberChanges(w *testEnv) {
 	w.checkUpgradeOfNewMembers()
 	l.stop()
 	l.wantAllAcknowledged()
-	w.checkLogAt("learner3", "learner4")
+	w.checkNoWriteLostAt("learner3", "learner4")
 	menu := w.mustRun(kubectlLimit, "scripts/paxos-client.sh", "--context", kubectx, "--lang", "en", "members")
 	w.wantSuccess(menu, "learner4   learner   learns")
 }
@@ -55,7 +55,7 @@ func (w *testEnv) checkUpgradeOfNewMembers() {
 	w.wantSuccess(w.deploy("--image", image), "all 10 nodes are ready")
 	for _, id := range []paxos.NodeID{"acceptor4", "acceptor5", "acceptor6", "learner3", "learner4"} {
 		if now := w.image(id); now != image {
-			w.t.Errorf("%s runs %s still", id, now)
+			w.t.Errorf("%s still runs the image %s", id, now)
 		}
 	}
 	existing := w.kubectl("get", "deployments,services,persistentvolumeclaims", "-o", "name").stdout
@@ -68,7 +68,7 @@ func (w *testEnv) checkUpgradeOfNewMembers() {
 	w.runStartScript()
 }
 
-// changeMembers changes the members, and waits until that is complete.
+// changeMembers runs paxosctl member with args, which waits until the change is complete. Its output must contain text.
 func (w *testEnv) changeMembers(text string, args ...string) {
 	w.t.Helper()
 	w.wantSuccess(w.paxosctl(append([]string{"member"}, args...)...), text)
@@ -86,15 +86,15 @@ func (w *testEnv) deleteNodes(nodes ...paxos.NodeID) {
 func (w *testEnv) wantDisruptionBudget(want string) {
 	w.t.Helper()
 	if got := w.kubectl("get", "pdb", "acceptors", "-o", "jsonpath={.spec.minAvailable}").stdout; got != want {
-		w.t.Errorf("%s acceptors must stay by the disruption budget, not %s", got, want)
+		w.t.Errorf("minAvailable of the acceptors' disruption budget = %s, want %s", got, want)
 	}
 }
 
 // drillHealing deletes the claim of one acceptor after another. Each must heal before the next, and must not be ready
 // until it votes. No write may fail or be lost.
 func drillHealing(w *testEnv) {
-	w.setAtLearners("PAXOS_HEAL_AFTER=5s")
-	defer w.setAtLearners("PAXOS_HEAL_AFTER-")
+	w.setLearnersEnv("PAXOS_HEAL_AFTER=5s")
+	defer w.setLearnersEnv("PAXOS_HEAL_AFTER-")
 	l := w.startWriters(2)
 	for _, id := range nodesOf(paxos.AcceptorRole) {
 		l.awaitMoreWrites(100)
@@ -109,12 +109,12 @@ func drillHealing(w *testEnv) {
 	l.awaitMoreWrites(100)
 	l.stop()
 	l.wantAllAcknowledged()
-	w.checkLog()
+	w.checkNoWriteLost()
 }
 
-// setAtLearners changes the environment of one learner after another. The learners decide when an empty disk is
+// setLearnersEnv changes the environment of one learner after another. The learners decide when an empty disk is
 // admitted.
-func (w *testEnv) setAtLearners(variable string) {
+func (w *testEnv) setLearnersEnv(variable string) {
 	w.t.Helper()
 	for _, id := range nodesOf(paxos.LearnerRole) {
 		w.kubectl("set", "env", "deployment/"+string(id), variable)
@@ -137,7 +137,7 @@ func (w *testEnv) emptyDisks(nodes ...paxos.NodeID) {
 }
 
 // drillRecovery loses the claims of all acceptors under load. paxosctl recover then makes a new cluster from the
-// learners' state. It must report that no acknowledged write is missing, and checkLog verifies that.
+// learners' state. It must report that no acknowledged write is missing, and checkNoWriteLost verifies that.
 func drillRecovery(w *testEnv) {
 	const prefix = "e2e/recovery/"
 	acceptors := nodesOf(paxos.AcceptorRole)
@@ -168,7 +168,7 @@ func drillRecovery(w *testEnv) {
 	}
 	w.must(json.Unmarshal([]byte(p.stdout), &out))
 	if !strings.HasPrefix(out.Missing, "no write that a client service acknowledged") {
-		w.t.Errorf("both learners ran all the time, and it says that this may be missing: %s", out.Missing)
+		w.t.Errorf("both learners ran all the time, but recover reports as possibly missing: %s", out.Missing)
 	}
 	w.awaitWriteSuccess(began)
 	w.awaitPodsReady(nodeIDs...)
@@ -176,6 +176,6 @@ func drillRecovery(w *testEnv) {
 	if n := len(w.keys(prefix)); n != 10 {
 		w.t.Errorf("%d keys of 10 are left", n)
 	}
-	w.checkLog()
+	w.checkNoWriteLost()
 	w.runStartScript()
 }

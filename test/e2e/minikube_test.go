@@ -19,21 +19,23 @@ import (
 )
 
 const (
-	standIn      = "paxos-minikube" // the kind cluster behind testdata/minikube
-	standInNode  = standIn + "-control-plane"
-	hostPaths    = "/tmp/hostpath-provisioner"
-	identityKey  = "hostPathProvisionerIdentity"
+	fakeMinikube     = "paxos-minikube" // the kind cluster behind testdata/minikube
+	fakeMinikubeNode = fakeMinikube + "-control-plane"
+	hostPaths        = "/tmp/hostpath-provisioner"
+	identityKey      = "hostPathProvisionerIdentity"
+
 	defaultClass = `{"apiVersion":"storage.k8s.io/v1","kind":"StorageClass","provisioner":"k8s.io/minikube-hostpath",
 		"metadata":{"name":"standard","annotations":{"storageclass.kubernetes.io/is-default-class":"true"}}}`
 )
 
-// startMinikube creates and starts the stand-in for minikube. Like minikube, it publishes no NodePort at 127.0.0.1.
+// startMinikube starts a fake minikube: a kind cluster, with a goroutine that imitates minikube's volume provisioner.
+// Like minikube, it publishes no NodePort at 127.0.0.1.
 func (u shellUser) startMinikube() {
 	config := os.Getenv("KUBECONFIG")
-	u.t.Cleanup(func() { u.must(kindProvider().Delete(standIn, config)) })
-	u.must(kindProvider().Create(standIn, cluster.CreateWithKubeconfigPath(config),
+	u.t.Cleanup(func() { u.must(kindProvider().Delete(fakeMinikube, config)) })
+	u.must(kindProvider().Create(fakeMinikube, cluster.CreateWithKubeconfigPath(config),
 		cluster.CreateWithNodeImage(os.Getenv("KIND_NODE_IMAGE"))))
-	u.mustShell("minikube start && kubectl config delete-context kind-" + standIn)
+	u.mustShell("minikube start && kubectl config delete-context kind-" + fakeMinikube)
 	u.mustShell("kubectl delete --wait=false storageclass/standard namespace/local-path-storage")
 	u.mustShell("kubectl create -f - <<<'" + defaultClass + "'")
 
@@ -47,7 +49,8 @@ func (u shellUser) startMinikube() {
 	running.Go(func() {
 		for ctx := u.t.Context(); ctx.Err() == nil; time.Sleep(time.Second) {
 			// The next round retries any failure, such as while the cluster is stopped.
-			started, err := exec.Command("docker", "inspect", "--format", "{{.State.StartedAt}}", standInNode).Output()
+			started,
+				err := exec.Command("docker", "inspect", "--format", "{{.State.StartedAt}}", fakeMinikubeNode).Output()
 			if err == nil {
 				deleteVolumes(ctx, kube, string(started))
 				createVolumes(ctx, kube, string(started))
@@ -56,13 +59,13 @@ func (u shellUser) startMinikube() {
 	})
 }
 
-// useStandIn puts the stand-in first in the PATH, so that no script reaches a real minikube.
-func useStandIn() error {
+// useFakeMinikube puts the script testdata/minikube first in the PATH, so that no script reaches a real minikube.
+func useFakeMinikube() error {
 	dir, err := filepath.Abs("testdata")
 	if err != nil {
 		return err
 	}
-	if err := os.Setenv("STANDIN_CLUSTER", standIn); err != nil {
+	if err := os.Setenv("STANDIN_CLUSTER", fakeMinikube); err != nil {
 		return err
 	}
 	return os.Setenv("PATH", dir+":"+os.Getenv("PATH"))
@@ -79,7 +82,7 @@ func createVolumes(ctx context.Context, kube *kubernetes.Clientset, identity str
 			continue
 		}
 		dir := path.Join(hostPaths, c.Namespace, c.Name)
-		if exec.Command("docker", "exec", standInNode, "mkdir", "-p", "-m", "777", dir).Run() != nil {
+		if exec.Command("docker", "exec", fakeMinikubeNode, "mkdir", "-p", "-m", "777", dir).Run() != nil {
 			continue
 		}
 		source := core.PersistentVolumeSource{HostPath: &core.HostPathVolumeSource{Path: dir}}
@@ -100,7 +103,8 @@ func createVolumes(ctx context.Context, kube *kubernetes.Clientset, identity str
 	}
 }
 
-// deleteVolumes deletes released volumes and their directories, but only those created since the last start.
+// deleteVolumes deletes released volumes and their directories, but only those created since the last start, which
+// identity names.
 func deleteVolumes(ctx context.Context, kube *kubernetes.Clientset, identity string) {
 	volumes, err := kube.CoreV1().PersistentVolumes().List(ctx, meta.ListOptions{})
 	if err != nil {
@@ -109,7 +113,7 @@ func deleteVolumes(ctx context.Context, kube *kubernetes.Clientset, identity str
 	for _, v := range volumes.Items {
 		if v.Status.Phase == core.VolumeReleased && v.Annotations[identityKey] == identity &&
 			v.Spec.PersistentVolumeReclaimPolicy == core.PersistentVolumeReclaimDelete &&
-			exec.Command("docker", "exec", standInNode, "rm", "-rf", v.Spec.HostPath.Path).Run() == nil {
+			exec.Command("docker", "exec", fakeMinikubeNode, "rm", "-rf", v.Spec.HostPath.Path).Run() == nil {
 			_ = kube.CoreV1().PersistentVolumes().Delete(ctx, v.Name, meta.DeleteOptions{})
 		}
 	}

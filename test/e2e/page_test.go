@@ -14,7 +14,8 @@ import (
 )
 
 // drillWebPage opens the web page through paxosctl ui in Chromium. The page must show an acceptor that is scaled to
-// zero. The drill then runs paxosctl scene, and executes the kubectl lines that the scene asks for.
+// zero. The drill then runs paxosctl scene, a guided demonstration, and executes the kubectl lines that the scene asks
+// for.
 func drillWebPage(w *testEnv) {
 	// lines starts a program, and returns a function that reads its next line.
 	lines := func(t *testing.T, cmd *exec.Cmd) func() string {

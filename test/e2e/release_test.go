@@ -32,7 +32,7 @@ func drillLastRelease(w *testEnv) {
 	for _, step := range []struct {
 		what string
 		args []string
-	}{{"upgraded", oldImageArgs[:4]}, {"taken back", oldImageArgs}, {"upgraded again", oldImageArgs[:4]}} {
+	}{{"upgraded", oldImageArgs[:4]}, {"rolled back", oldImageArgs}, {"upgraded again", oldImageArgs[:4]}} {
 		p := w.mustRun(scriptLimit, append([]string{"scripts/deploy-paxos-k8s.sh"}, step.args...)...)
 		w.t.Logf("%s in %v", step.what, p.took.Round(100*time.Millisecond))
 		for _, id := range nodeIDs {
@@ -43,9 +43,9 @@ func drillLastRelease(w *testEnv) {
 	}
 	l.End()
 	w.awaitPodsReady(nodeIDs...)
-	w.checkLog()
+	w.checkNoWriteLost()
 	if after := w.nodesRequiringCerts(); !slices.Equal(after, requiringCerts) {
-		w.t.Errorf("%v required TLS in the release; nobody asked for a change, and %v require it now", requiringCerts,
+		w.t.Errorf("%v required TLS before the upgrades, and %v require it now; want no change", requiringCerts,
 			after)
 	}
 }

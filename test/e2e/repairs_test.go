@@ -11,9 +11,9 @@ import (
 
 // These drills cause faults that the deploy script repairs or tolerates.
 
-// drillOldSeeds restarts nodes with a ConfigMap that names acceptors that do not exist. The nodes ask the cluster for
-// the real members, so no write may fail. The deploy script then restores the overlay's list.
-func drillOldSeeds(w *testEnv) {
+// drillOutdatedMemberList restarts nodes with a ConfigMap that names acceptors that do not exist. The nodes ask the
+// cluster for the real members, so no write may fail. The deploy script then restores the right list.
+func drillOutdatedMemberList(w *testEnv) {
 	l := w.startWriters(2)
 	l.awaitMoreWrites(50)
 	w.kubectl("patch", "configmap", "paxos-config", "--type=merge", "-p",
@@ -25,11 +25,11 @@ func drillOldSeeds(w *testEnv) {
 	}
 	w.awaitVoting("acceptor1")
 	if p := w.deploy(); strings.Contains(p.stderr, "wrong acceptors") {
-		w.t.Errorf("seeds cannot be wrong: %v", p)
+		w.t.Errorf("the deploy script must not complain about the outdated list: %v", p)
 	}
 	l.stop()
 	l.wantAllAcknowledged()
-	w.checkLog()
+	w.checkNoWriteLost()
 }
 
 // drillLostLearner deletes a learner's claim. The script creates it again, and the learner fetches the state from the
@@ -48,7 +48,7 @@ func drillLostLearner(w *testEnv) {
 	l.awaitMoreWrites(50)
 	l.stop()
 	l.wantAllAcknowledged()
-	w.checkLog()
+	w.checkNoWriteLost()
 }
 
 // drillUpgradeWithLostDisk deploys another version while one of three acceptors has lost its claim. The script must
@@ -73,11 +73,11 @@ func drillUpgradeWithLostDisk(w *testEnv) {
 	l.wantAllAcknowledged()
 	for _, id := range nodeIDs {
 		if now := w.image(id); now != image {
-			w.t.Errorf("%s runs %s still", id, now)
+			w.t.Errorf("%s still runs the image %s", id, now)
 		}
 	}
 	if !strings.Contains(p.stderr, "acceptor1 cannot be stopped safely yet") {
 		w.t.Errorf("the script does not say why it waits: %v", p)
 	}
-	w.checkLog()
+	w.checkNoWriteLost()
 }

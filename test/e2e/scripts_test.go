@@ -11,35 +11,36 @@ import (
 	"paxos/paxos"
 )
 
-// script runs one of the users' scripts against this cluster, in English. It must succeed.
-func (w *testEnv) script(input, script string, args ...string) commandResult {
+// runScript runs one of the users' scripts against this cluster, in English. It must succeed.
+func (w *testEnv) runScript(input, script string, args ...string) commandResult {
 	w.t.Helper()
 	p := w.run(kubectlLimit, input, append([]string{"scripts/" + script, "--context", kubectx, "--lang", "en"}, args...)...)
 	if p.exit != 0 {
-		w.t.Fatalf("it must succeed: %v", p)
+		w.t.Fatalf("the command failed: %v", p)
 	}
 	return p
 }
 
 var appliedAt = regexp.MustCompile(`Applied at slot ([0-9]+), position ([0-9]+)`)
 
-// drillScriptAndMonitor sends teste123 with the interactive script and reads it back. The monitor must show the
-// protocol's steps.
+// drillScriptAndMonitor sends the value teste123 with the menu of scripts/paxos-client.sh, and reads it back.
+// scripts/monitor.sh must show the protocol's steps.
 func drillScriptAndMonitor(w *testEnv) {
 	w.ensureShortLog()
 	began := time.Now()
-	menu := w.script("2\nteste123\n3\nq\n", "paxos-client.sh")
+	menu := w.runScript("2\nteste123\n3\nq\n", "paxos-client.sh")
 	w.t.Logf("the menu: %v", time.Since(began).Round(10*time.Millisecond))
 	w.readBack(menu.stdout, menu.stdout)
 
-	sent := w.script("", "paxos-client.sh", "send", "teste123")
-	slot := w.readBack(sent.stdout, w.script("", "paxos-client.sh", "read").stdout)
+	sent := w.runScript("", "paxos-client.sh", "send", "teste123")
+	slot := w.readBack(sent.stdout, w.runScript("", "paxos-client.sh", "read").stdout)
 
-	seen := w.script("", "monitor.sh", "--no-follow", "--last", "1000")
+	seen := w.runScript("", "monitor.sh", "--no-follow", "--last", "1000")
 	leader := w.awaitLeader()
 	ballot := fmt.Sprintf("ballot=%d.%s ", leader.Ballot.Number, leader.Node)
 	// One Prepare covers all slots of a ballot. It is sent before the first of them, and repeated only if it was lost.
-	var prepared, first string
+	var prepared, first string // the times of the last Prepare, and of the value's Accept
+	// count counts the monitor's lines of the leader's ballot that have this role, kind and text.
 	count := func(role paxos.RoleName, kind, what string) int {
 		n := 0
 		for line := range strings.Lines(seen.stdout) {
@@ -59,17 +60,17 @@ func drillScriptAndMonitor(w *testEnv) {
 	}
 	at := "slot=" + slot + " "
 	for _, x := range []struct {
-		who         paxos.RoleName
-		kind, what  string
-		least, most int
+		role       paxos.RoleName
+		kind, text string
+		min, max   int
 	}{
 		{paxos.ProposerRole, "elected", "", 1, 1}, {paxos.ProposerRole, "prepare", "", 1, 3}, {paxos.ProposerRole, "accept", at, 1, 1}, {paxos.AcceptorRole, "accept", at, 2, 3},
 		{paxos.AcceptorRole, "learn", at, 2, 3}, {paxos.LearnerRole, "chosen", at, 2, 2}, {paxos.LearnerRole, "applied", at, 2, 2},
 	} {
-		n := count(x.who, x.kind, x.what)
-		w.t.Logf("the monitor shows of slot %s: %s %s: %d", slot, x.who, x.kind, n)
-		if n < x.least || n > x.most {
-			w.t.Errorf("%s %s %s: %d to %d times are expected", x.who, x.kind, x.what, x.least, x.most)
+		n := count(x.role, x.kind, x.text)
+		w.t.Logf("the monitor shows of slot %s: %s %s: %d", slot, x.role, x.kind, n)
+		if n < x.min || n > x.max {
+			w.t.Errorf("the monitor must show %s %s %s between %d and %d times", x.role, x.kind, x.text, x.min, x.max)
 		}
 	}
 	if prepared >= first {
@@ -88,7 +89,7 @@ func (w *testEnv) ensureShortLog() {
 	if w.awaitLeader().Chosen < 10 {
 		return
 	}
-	w.t.Log("the log is long by now: deployed anew, without the data")
+	w.t.Log("the log is too long: redeploying without the data")
 	w.wipe()
 	w.deploy()
 	w.runStartScript()
@@ -99,7 +100,7 @@ func (w *testEnv) readBack(sent, read string) string {
 	w.t.Helper()
 	match := appliedAt.FindStringSubmatch(sent)
 	if match == nil {
-		w.t.Fatalf("it was not applied:\n%s", sent)
+		w.t.Fatalf("the send was not applied:\n%s", sent)
 	}
 	want := regexp.MustCompile(fmt.Sprintf(`(?m)^%s +%s +teste123$`, match[1], match[2]))
 	if len(want.FindAllString(read, -1)) != 1 {

@@ -36,7 +36,7 @@ func drillEnableTLS(w *testEnv) {
 	l.awaitMoreWrites(20)
 	l.stop()
 	l.wantAllAcknowledged()
-	w.checkLog()
+	w.checkNoWriteLost()
 
 	// Users may still connect without TLS, so the scripts must detect by themselves that they need a certificate.
 	w.wantSuccess(w.paxosctl("version", "--raise"), "")
@@ -46,9 +46,9 @@ func drillEnableTLS(w *testEnv) {
 	w.wantSuccess(w.paxosctl("user", "grant-role", "root", "root"), "")
 	w.wantSuccess(w.paxosctl("auth", "enable"), "")
 	if status, text := postJSON("client1", "/send", `{"value":"of nobody"}`); status != http.StatusUnauthorized {
-		w.t.Errorf("a write of nobody: %d %s", status, text)
+		w.t.Errorf("an anonymous write returns %d %s, want 401", status, text)
 	}
-	w.wantSuccess(w.script("", "paxos-client.sh", "send", "of root"), "Applied")
+	w.wantSuccess(w.runScript("", "paxos-client.sh", "send", "of root"), "Applied")
 	w.wantSuccess(w.paxosctl("auth", "disable"), "")
 }
 
@@ -91,7 +91,7 @@ func (w *testEnv) renewCertificates() {
 // clientTLSConfig returns the configuration of a caller that trusts the cluster's authority, and has no certificate.
 func (w *testEnv) clientTLSConfig() *tls.Config {
 	w.t.Helper()
-	ctx, cancel := w.ctx()
+	ctx, cancel := w.requestContext()
 	defer cancel()
 	secret, err := w.kube.CoreV1().Secrets(namespace).Get(ctx, "paxos-tls-client1", meta.GetOptions{})
 	w.must(err)
@@ -119,7 +119,7 @@ func drillUsers(w *testEnv) {
 	w.must(err)
 	w.must(response.Body.Close())
 	if response.StatusCode != http.StatusUnauthorized {
-		w.t.Errorf("a write of nobody: %s", response.Status)
+		w.t.Errorf("an anonymous write returns %s, want 401", response.Status)
 	}
 
 	password := filepath.Join(w.t.TempDir(), "password")
@@ -129,9 +129,9 @@ func drillUsers(w *testEnv) {
 		w.t.Errorf("a user without the right must be refused: %v", p)
 	}
 	w.wantSuccess(w.paxosctl("explain"), "writes: yes")
-	w.wantSuccess(w.script("", "paxos-client.sh", "--client", "client2", "send", "of root"), "Applied")
-	w.wantSuccess(w.script("", "monitor.sh", "--no-follow", "--last", "20"), "applied")
+	w.wantSuccess(w.runScript("", "paxos-client.sh", "--client", "client2", "send", "of root"), "Applied")
+	w.wantSuccess(w.runScript("", "monitor.sh", "--no-follow", "--last", "20"), "applied")
 	w.checkMenuAndMonitor()
 	w.backupNow()
-	w.faultTest("--lang", "pt")
+	w.runFaultTestScript("--lang", "pt")
 }

@@ -20,7 +20,7 @@ func drillPaxosctl(w *testEnv) {
 		p := w.paxosctl(args...)
 		w.t.Logf("%v: %v", args, p.took.Round(time.Millisecond))
 		if p.exit != 0 || !strings.Contains(p.stdout, want) {
-			w.t.Errorf("it must succeed and say %q: %v", want, p)
+			w.t.Errorf("want exit code 0 and the output %q: %v", want, p)
 		}
 		return p
 	}
@@ -43,7 +43,7 @@ func drillPaxosctl(w *testEnv) {
 	var parsed json.RawMessage
 	for _, verb := range []string{"status", "explain", "leader", "members"} {
 		if p := must("{", verb, "-o", "json"); json.Unmarshal([]byte(p.stdout), &parsed) != nil {
-			w.t.Errorf("it is no JSON: %v", p)
+			w.t.Errorf("the output is not JSON: %v", p)
 		}
 	}
 	w.checkWatch()
@@ -53,7 +53,7 @@ func drillPaxosctl(w *testEnv) {
 // checkWatch checks that a watch from the beginning shows an earlier put.
 func (w *testEnv) checkWatch() {
 	w.t.Helper()
-	ctx, cancel := w.ctx()
+	ctx, cancel := w.requestContext()
 	defer cancel()
 	watch := exec.CommandContext(ctx, paxosctlPath(w.t), "watch", "--kube", "--context", kubectx, "--key", "e2e/colour",
 		"--from", "2", "-o", "value")

@@ -9,33 +9,33 @@ import (
 	"time"
 )
 
-// drillFaultTestVerdict checks that the drills of fault-test.sh pass, and that its check fails if an acknowledged write
-// is missing.
+// drillFaultTestVerdict checks that the scenarios of scripts/fault-test.sh pass, and that its check fails if an
+// acknowledged write is missing.
 func drillFaultTestVerdict(w *testEnv) {
 	dir := filepath.Join(w.t.TempDir(), "kept")
-	w.faultTest("--keep", dir, "acceptor", "leader") // the drill "users" runs all of them
+	w.runFaultTestScript("--keep", dir, "acceptor", "leader") // the drill "users" runs all of them
 	check := func() commandResult {
 		return w.run(time.Minute, "", "scripts/fault-test.sh", "--lang", "en", "--check", dir)
 	}
 	if p := check(); p.exit != 0 || !strings.Contains(p.stdout, "VERDICT: PASS") {
-		w.t.Errorf("the same history, asked again: %v", p)
+		w.t.Errorf("checking the kept results again must pass: %v", p)
 	}
 	value := w.removeAckedWrite(dir)
 	if p := check(); p.exit != 1 || !strings.Contains(p.stdout, "VERDICT: FAIL") || !strings.Contains(p.stdout, value) {
-		w.t.Errorf("%s was acknowledged and is missing: %v", value, p)
+		w.t.Errorf("the check must fail, because the acknowledged %s is missing: %v", value, p)
 	} else {
 		w.t.Logf("with %s removed by hand:\n%s", value, lastLines(strings.TrimSpace(p.stdout), 5))
 	}
 }
 
-// faultTest runs drills of fault-test.sh, which must pass.
-func (w *testEnv) faultTest(args ...string) {
+// runFaultTestScript runs drills of fault-test.sh, which must pass.
+func (w *testEnv) runFaultTestScript(args ...string) {
 	w.t.Helper()
 	line := []string{"scripts/fault-test.sh", "--context", kubectx, "--lang", "en", "--seconds", "2"}
 	p := w.run(8*time.Minute, "", append(line, args...)...)
 	w.t.Logf("fault-test.sh, %v:\n%s", p.took.Round(100*time.Millisecond), p.stdout)
 	if p.exit != 0 || !strings.Contains(p.stdout, "VERDICT: PASS") {
-		w.t.Fatalf("it must pass: %v", p)
+		w.t.Fatalf("fault-test.sh did not pass: %v", p)
 	}
 }
 
