@@ -78,7 +78,8 @@ func (g authCluster) mustRequest(t *testing.T, line, body string, headers ...str
 	return b
 }
 
-// readAccessTable returns the table's callers, and each caller's expected result by route.
+// readAccessTable parses the table in docs/reference/access.md. It returns the names of the callers (the columns), and
+// each caller's expected result by route: "yes", "TLS" for a failed handshake, or an HTTP status.
 func readAccessTable(t *testing.T) (callers []string, rows map[string][]string) {
 	page, err := os.ReadFile(accessPage)
 	testutil.Must(t, err)
@@ -97,6 +98,8 @@ func readAccessTable(t *testing.T) (callers []string, rows map[string][]string) 
 }
 
 // credentialsOf returns the TLS configuration and the Authorization header that a caller uses for a path at a node.
+// caller is a column of the access table, such as "wrong" for a wrong password, or "foreign" for a node of another
+// cluster.
 func (g authCluster) credentialsOf(t *testing.T, caller string, n *testNode, path string) (*tls.Config, string) {
 	a := g.authority
 	issueOnce := func(name *url.URL, c x509.Certificate) *tls.Config {
@@ -131,7 +134,8 @@ func (g authCluster) credentialsOf(t *testing.T, caller string, n *testNode, pat
 	return a.Client(), client.Basic(caller, password)
 }
 
-// routesOf returns the routes of a node as they are registered, its page, and its streams.
+// routesOf returns the routes of a node as they are registered, its index page, and its upgrades to streams, which have
+// the made-up method STREAM.
 func routesOf(n *testNode) []routeKey {
 	routes := []routeKey{{Method: "GET", Path: "/"}, {Method: "STREAM", Path: "/:message"}}
 	for _, route := range n.routes {
@@ -173,7 +177,7 @@ func accessRequest(t *testing.T, n *testNode, route routeKey, outcome string) *h
 		r.Header.Set("Connection", "Upgrade")
 		r.Header.Set("Upgrade", protocols[route.Path])
 		r.Header.Set(transport.HeaderFrom, "proposer1")
-		r.Header.Set(transport.HeaderReads, fmt.Sprint(paxos.Reads))
+		r.Header.Set(transport.HeaderReads, fmt.Sprint(paxos.Reads)) // the newest cluster version that is readable
 		r.Header.Set(transport.HeaderTo, string(n.id))
 		r.Header.Set(transport.HeaderConfig, testSeeds.Stamp().String())
 	}
@@ -183,7 +187,7 @@ func accessRequest(t *testing.T, n *testNode, route routeKey, outcome string) *h
 // accessResult sends a request, and returns the result in the form of a cell of the access table, and the answer.
 func accessResult(t *testing.T, c *tls.Config, r *http.Request) (cell, answer string) {
 	conn, err := tls.Dial("tcp", r.URL.Host, cheapHandshake(c))
-	testutil.Must(t, err) // with TLS 1.3, a client hears only later that its certificate was refused
+	testutil.Must(t, err) // with TLS 1.3, a client learns only later that its certificate was refused
 	defer func() { _ = conn.Close() }()
 	testutil.Must(t, conn.SetDeadline(time.Now().Add(testTimeout)))
 	_ = r.Write(conn) // if the write fails, the answer explains why
@@ -238,7 +242,7 @@ func TestAnonymousWritesStayOutOfTheLog(t *testing.T) {
 		r, b := anonymous.call(t, http.MethodPut, "/kv/k", nil)
 		wantProblem(t, "a put", r, b, http.StatusUnauthorized)
 		if i > 0 && strings.Contains(string(b), `"outcome"`) { // the first put reveals that users are enabled
-			t.Errorf("put %d became a command: %s", i, b)
+			t.Errorf("anonymous put %d was submitted to the log: %s", i, b)
 		}
 	}
 }

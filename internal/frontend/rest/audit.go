@@ -18,8 +18,8 @@ import (
 )
 
 // audit returns middleware that records a request in the audit log when its answer begins, so that a watch is in the
-// log while it is open. It omits commands, which internal/store records, and streams of messages or commands. For a
-// stream of reads, it records only the opening.
+// log while it is open. class says who may use the route. The middleware omits commands, which internal/store records,
+// and streams of messages or commands. For a stream of reads, it records only the opening.
 func (s *Server) audit(class routes.Class) gin.HandlerFunc {
 	return func(c *gin.Context) {
 		if s.Node.Audit == nil || class != routes.Peers && s.isRelayed(httpio.Peer(c.Request.Context())) {
@@ -27,9 +27,9 @@ func (s *Server) audit(class routes.Class) gin.HandlerFunc {
 		}
 		route := strings.TrimSuffix(c.FullPath(), "/*key")
 		httpio.BeforeAnswer(c, func() {
-			reads := c.Request.Method == http.MethodGet || c.Request.Method == http.MethodHead || route == "/query"
-			opened := c.Writer.Status() == http.StatusSwitchingProtocols
-			if !reads && (opened || class == routes.User && storeio.IsIdentified(c)) {
+			isRead := c.Request.Method == http.MethodGet || c.Request.Method == http.MethodHead || route == "/query"
+			isUpgrade := c.Writer.Status() == http.StatusSwitchingProtocols
+			if !isRead && (isUpgrade || class == routes.User && storeio.IsIdentified(c)) {
 				return
 			}
 			e := storeio.CallerOf(c).AuditEntry(c.Request.Method + " " + route)
@@ -76,6 +76,7 @@ func (s *Server) spanOf(c *gin.Context, route string) (span kv.Span, named bool)
 		w, err := s.ParseWatch(c)
 		return w.Span, err == nil
 	case "/read", "/get-values", "/send":
+		// Without a key, these routes use the append-only log of values.
 		if key, given := c.GetQuery("key"); given {
 			return kv.Span{Key: key}, s.CheckKey(key) == nil
 		}

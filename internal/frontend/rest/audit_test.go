@@ -22,7 +22,8 @@ import (
 )
 
 // auditLines returns a summary of each complete line in a node's audit log. It checks that every line has the required
-// fields and no secret.
+// fields and no secret. A summary has these fields, if they are set: user, operator, verb, subject, keys (with * for a
+// prefix), verdict, reason and revision.
 func auditLines(t *testing.T, file string, n *testNode) (lines []string) {
 	t.Helper()
 	text, err := os.ReadFile(file)
@@ -50,6 +51,8 @@ func auditLines(t *testing.T, file string, n *testNode) (lines []string) {
 	return lines
 }
 
+// wantAudit checks the node's audit log from the line want[0] on. It first sends a request that is denied, and waits
+// for its line, so that all earlier lines are written.
 func wantAudit(t *testing.T, file string, n *testNode, want ...string) {
 	t.Helper()
 	n.withTLS(&tls.Config{InsecureSkipVerify: true}).post(t, "/gossip", "")
@@ -67,7 +70,7 @@ func wantAudit(t *testing.T, file string, n *testNode, want ...string) {
 func TestAuditLogRecordsUsersAndActions(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "audit")
 	g := newAuthCluster(t, "--audit-log", file)
-	g.mustRequest(t, "PUT /auth/users/ann", `{"password":"`+password+`"}`) // neither it nor its hash may be logged
+	g.mustRequest(t, "PUT /auth/users/ann", `{"password":"`+password+`"}`) // must not be logged, nor its hash
 	service := g.client.withTLS(g.authority.Client())
 	want := []string{"test role-grant-permission writer write k* ok 1", "test auth-enable ok 1",
 		"root test user-add ann ok 1", "root POST /auth/login ok 0"}

@@ -17,12 +17,14 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// badBodies are JSON bodies that every message endpoint refuses.
+// badBodies are JSON bodies that every message endpoint refuses. A message endpoint is the route POST /KIND, at which a
+// node accepts one kind of Paxos message.
 func badBodies(m paxos.Message) map[string]string {
 	bad := map[string]string{
-		"cut": "{", "no JSON": "value=x", "a list": "[]", "null": "null", "a string": `"x"`, "a number": "1",
+		"truncated": "{", "not JSON": "value=x",
+		"a list": "[]", "null": "null", "a string": `"x"`, "a number": "1",
 		"an unknown field": `{"nonsense":1}`,
-		"twice":            "{}{}", "followed by more": "{} x", "no UTF-8": "{\"from\":\"\xff\"}",
+		"two objects":      "{}{}", "trailing text": "{} x", "invalid UTF-8": "{\"from\":\"\xff\"}",
 		"deep": strings.Repeat(`{"a":`, 20000), "an empty key": `{"":1}`,
 		"another kind": `{"message":"directory"}`,
 	}
@@ -186,7 +188,7 @@ func TestBodiesOverTheLimitAreRefused(t *testing.T) {
 	if r, err := httpClient.Do(long); err == nil {
 		testutil.Must(t, r.Body.Close())
 		if r.StatusCode != http.StatusRequestHeaderFieldsTooLarge {
-			t.Errorf("a header over the limit: %d", r.StatusCode)
+			t.Errorf("a header over the limit got status %d, want 431", r.StatusCode)
 		}
 	}
 	for _, n := range w.all() {

@@ -16,6 +16,10 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// wantProblem checks that an answer is an error in the form of problem+json, with the given status and texts. POST
+// /send appends a value to the store's log of values, an append-only list. /read and /get-values read that list. DELETE
+// /outcome burns a command, by its idempotency key or by its session and sequence number.
+
 // badNumbers are values that every numeric parameter refuses.
 var badNumbers = []string{"-1", tooLarge64, "x", "", "1.5", "0x10", "1e3", "%20", "+1", "１"}
 
@@ -87,13 +91,13 @@ func TestTheLargestNumbersAreAnswered(t *testing.T) {
 		{w.client, "/outcome/ffffffffffffffff/" + limit},
 	} {
 		if status, b := c.n.get(t, c.path); status != http.StatusOK {
-			t.Errorf("%s: %d %s", c.path, status, b)
+			t.Errorf("GET %s = %d %s, want 200", c.path, status, b)
 		}
 	}
 	var logs struct{ Lost string }
 	_, b := w.acceptor.get(t, "/view-logs?since="+limit)
 	if testutil.Must(t, json.Unmarshal(b, &logs)); logs.Lost != "0" {
-		t.Errorf("after the largest number, %s events are lost", logs.Lost)
+		t.Errorf("since the largest number, Lost = %s, want 0", logs.Lost)
 	}
 }
 
@@ -120,22 +124,22 @@ func TestBadSendsAndOutcomesAreRefused(t *testing.T) {
 		"two keys": {"POST", "/send", `{"value":"x","key":"a"}`, []string{"Idempotency-Key", "b"}, 400,
 			"differ"},
 		"an empty key":        {"POST", "/send", `{"value":"x"}`, []string{"Idempotency-Key", ""}, 400, "empty"},
-		"a key of no UTF-8":   {"POST", "/send", `{"value":"x"}`, []string{"Idempotency-Key", "\xff"}, 400, "UTF-8"},
+		"a non-UTF-8 key":     {"POST", "/send", `{"value":"x"}`, []string{"Idempotency-Key", "\xff"}, 400, "UTF-8"},
 		"an unknown wait":     {"POST", "/send?wait=long", `{"value":"x"}`, nil, 400, "is not none"},
 		"a bad timeout":       {"POST", "/send?timeout=2", `{"value":"x"}`, nil, 400, "is not a duration"},
-		"an outcome's name":   {"GET", "/outcome/zz/1", ``, nil, 400, "session id"},
+		"a bad session id":    {"GET", "/outcome/zz/1", ``, nil, 400, "session id"},
 		"a negative sequence": {"GET", "/outcome/0000000000000001/-1", ``, nil, 400, "is negative"},
 		"a large sequence":    {"GET", "/outcome/0000000000000001/" + tooLarge64, ``, nil, 400, "is too large"},
-		"a burnt bad name":    {"DELETE", "/outcome/zz/1", ``, nil, 400, "session id"},
-		"a burnt long key":    {"DELETE", "/outcome/" + strings.Repeat("k", 257), ``, nil, 413, "at most 256 bytes"},
-		"a burnt bad key":     {"DELETE", "/outcome/%ff", ``, nil, 400, "UTF-8"},
+		"burn, bad session":   {"DELETE", "/outcome/zz/1", ``, nil, 400, "session id"},
+		"burn, long key":      {"DELETE", "/outcome/" + strings.Repeat("k", 257), ``, nil, 413, "at most 256 bytes"},
+		"burn, bad key":       {"DELETE", "/outcome/%ff", ``, nil, 400, "UTF-8"},
 		"a long outcome key":  {"GET", "/outcome/" + strings.Repeat("k", 257), ``, nil, 413, "at most 256 bytes"},
 		"nobody to join":      {"POST", "/gossip", `{"join":[]}`, nil, 400, "1 to 64"},
 		"too many to join": {"POST", "/gossip", `{"join":[` + strings.Repeat(`"a:1",`, 64) + `"a:1"]}`, nil, 413,
 			"at most 64"},
 		"join's wrong type": {"POST", "/gossip", `{"join":"a:1"}`, nil, 400, "a list is needed"},
 		"join null":         {"POST", "/gossip", `null`, nil, 400, "1 to 64"},
-		"an unknown join":   {"POST", "/gossip", `{"jion":["a:1"]}`, nil, 400, "jion"},
+		"a misspelt field":  {"POST", "/gossip", `{"jion":["a:1"]}`, nil, 400, "jion"},
 	} {
 		r, b := w.client.call(t, c.method, c.path, []byte(c.body), c.headers...)
 		wantProblem(t, name, r, b, c.status, c.wantText)

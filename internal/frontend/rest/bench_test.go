@@ -8,9 +8,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// BenchmarkHot measures what a put and a read over the stream allocate. One user sends them through all nodes of a
-// small cluster in this process.
-func BenchmarkHot(b *testing.B) {
+// BenchmarkPutAndGetOverHTTP measures what a put and a read allocate. One user sends them through all nodes of a small
+// cluster in this process.
+func BenchmarkPutAndGetOverHTTP(b *testing.B) {
 	w := newTestCluster(b)
 	w.client.get(b, "/kv/a") // opens the read stream
 	for _, c := range []struct{ name, request string }{

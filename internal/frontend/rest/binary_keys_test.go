@@ -96,12 +96,13 @@ func TestTheGoClientKeepsTheBytesOfKeys(t *testing.T) {
 		testutil.Must(t, err)
 		ranged = append(ranged, k.Key)
 	}
-	held, err := c.Lease(ctx, lease.ID)
-	if err != nil || !slices.Equal(put, keys) || !slices.Equal(ranged, keys) || !slices.Equal(held.Keys, keys) {
-		t.Errorf("put %q, read %q, of the lease %q: %v", put, ranged, held.Keys, err)
+	leaseInfo, err := c.Lease(ctx, lease.ID)
+	if err != nil || !slices.Equal(put, keys) || !slices.Equal(ranged, keys) || !slices.Equal(leaseInfo.Keys, keys) {
+		t.Errorf("keys that were put = %q, read = %q, attached to the lease = %q, error %v; want equal lists",
+			put, ranged, leaseInfo.Keys, err)
 	}
 	if got, err := c.Get(ctx, binaryKey); err != nil || got.Key != binaryKey {
-		t.Errorf("%v, %v", got, err)
+		t.Errorf("Get = %v, %v; want the binary key", got, err)
 	}
 	// The append forces the client to send the request as JSON.
 	txn := client.Txn{If: []client.Condition{client.Exists(binaryKey)}, Then: []client.Operation{
@@ -113,11 +114,11 @@ func TestTheGoClientKeepsTheBytesOfKeys(t *testing.T) {
 	a := done.Responses
 	if got := fmt.Sprint(a[0].Key.Key, a[1].Key.Key, a[3].Txn.Responses[0].Keys[1].Key, a[4].Deleted); got !=
 		"b\xffn\xffp\xff1" || txn.Then[2].Put.Key != "p\xff" {
-		t.Errorf("%q; the caller's put is of %q", got, txn.Then[2].Put.Key)
+		t.Errorf("the transaction returned the keys %q, and left %q in the caller's put", got, txn.Then[2].Put.Key)
 	}
 	_, err = c.Append(ctx, binaryKey, 1, client.IfMissing())
 	if p, ok := errors.AsType[*client.Problem](err); !ok || p.Current == nil || p.Current.Key != binaryKey {
-		t.Errorf("a condition that does not hold: %v", err)
+		t.Errorf("Append with a failing condition = %v, want an error with the binary key", err)
 	}
 	_, err = c.AddRole(ctx, "r")
 	testutil.Must(t, err)
@@ -125,7 +126,7 @@ func TestTheGoClientKeepsTheBytesOfKeys(t *testing.T) {
 	testutil.Must(t, err)
 	role, err := c.Role(ctx, "r")
 	if err != nil || role.Permissions[0].Key != binaryKey || role.Permissions[0].End != "\xff" {
-		t.Errorf("%+v, %v", role, err)
+		t.Errorf("Role = %+v, %v; want a permission with binary bounds", role, err)
 	}
 }
 
@@ -154,7 +155,7 @@ func TestWatchesKeepTheBytesOfKeys(t *testing.T) {
 		}
 	}
 	if !slices.Equal(got, []string{binaryKey, binaryKey, binaryKey}) {
-		t.Errorf("the present key, the change and what was before: %q", got)
+		t.Errorf("keys of the initial event, the change and its Prev = %q, want the binary key each time", got)
 	}
 	for _, n := range []*testNode{w.client, w.learner} {
 		for _, query := range []string{"prefix=b%FF&initial", "key=b%FF&from=1"} {

@@ -12,18 +12,18 @@ import (
 // exportWait is how long an export of the state waits for other exports to finish.
 const exportWait = time.Minute
 
-// reserveExport is middleware that reserves from the budget what an export needs: memory for a page of the log
-// (/chosen), or one of the places for concurrent exports of the state (/snapshot).
+// reserveExport is middleware that reserves from the budget what an export needs: memory for a page of the Paxos log
+// (/chosen), or one of the limited permits for concurrent exports of the state (/snapshot).
 func (s *Server) reserveExport(c *gin.Context) {
 	var err error
 	switch ctx, t := c.Request.Context(), httpio.TicketOf(c); c.FullPath() {
 	case "/chosen":
 		err = t.Fit(ctx, func() error { return t.WholeAnswer(httpio.MessageBytes / 2) })
 	case "/snapshot":
-		state := budget.Hold{Account: s.Budget.Exports, Caller: t.Caller(), Link: t.Hold.Link}
-		defer state.Release()
+		export := budget.Hold{Account: s.Budget.Exports, Caller: t.Caller(), Link: t.Hold.Link}
+		defer export.Release()
 		httpio.WithoutReadTimeout(c)
-		err = state.Reserve(ctx, 1, exportWait)
+		err = export.Reserve(ctx, 1, exportWait)
 	}
 	if err != nil {
 		httpio.Fail(c, err)

@@ -21,6 +21,10 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// A command stream is an upgraded connection on which the Go client sends commands to a client service, as frames
+// (package wire). Each command has an id, and is answered with a frame Applied or Refused. A frame Fault reports a
+// protocol error, and Leaving that the node stops. At most 2048 commands may be in flight: the stream's window.
+
 // newHTTPAndStreamClients returns a Client that sends commands as HTTP requests, and one that sends them over a stream.
 func newHTTPAndStreamClients(t *testing.T, n *testNode) (requests, streamed *client.Client) {
 	t.Helper()
@@ -48,7 +52,7 @@ func (n *testNode) openStreams() int {
 	return open
 }
 
-// rawStream is a stream whose frames the test reads and writes itself.
+// rawStream is a command stream whose frames the test reads and writes itself.
 type rawStream struct {
 	*wire.Frames
 	conn interface {
@@ -106,40 +110,40 @@ func TestStreamRefusesUnsupportedCommandsAndContinues(t *testing.T) {
 		return kv.Encode(kv.Txn{Then: []kv.Op{{Append: &kv.ListAppend{Key: "l", Item: "1", Limit: limit}}}})
 	}
 	for i, x := range []struct {
-		about   string
-		timeout time.Duration
-		key     string
-		body    []byte
-		status  int
-		word    string
+		about    string
+		timeout  time.Duration
+		key      string
+		body     []byte
+		status   int
+		wantText string
 	}{
 		{"an expiry of a session", 0, "", kv.Encode(kv.ExpireSession{Session: 1}), 400, "operation 5"},
 		{"a compaction", 0, "", kv.Encode(kv.Compact{Revision: 1, Kept: true}), 400, "operation 11"},
 		{"no body", 0, "", nil, 400, "unknown command"},
 		{"another version", 0, "", []byte{9, 9}, 400, "operation 9"},
 		{"garbage", 0, "", []byte{1, 6, 0xff}, 400, "malformed"},
-		{"a key of the store's", 0, "", putBody("locks/x"), 400, "bad-request"},
-		{"no UTF-8", 0, "\xff", putBody("k"), 400, "UTF-8"},
-		{"too patient", 61 * time.Second, "", putBody("k"), 400, "timeout"},
-		{"too hasty", time.Microsecond, "", putBody("k"), 400, "timeout"},
-		{"a list without end", 0, "", list(0), 413, "append"},
+		{"a reserved key", 0, "", putBody("locks/x"), 400, "bad-request"},
+		{"a non-UTF-8 idempotency key", 0, "\xff", putBody("k"), 400, "UTF-8"},
+		{"a timeout that is too long", 61 * time.Second, "", putBody("k"), 400, "timeout"},
+		{"a timeout that is too short", time.Microsecond, "", putBody("k"), 400, "timeout"},
+		{"a list without a limit", 0, "", list(0), 413, "append"},
 		{"a list that is too long", 0, "", list(1<<20 + 1), 413, "append"},
-		{"a value", 0, "", kv.Append("\xff"), 400, "UTF-8"},
+		{"a non-UTF-8 value", 0, "", kv.Append("\xff"), 400, "UTF-8"},
 	} {
 		c.write(t, wire.AppendWrite(nil, uint64(i), x.timeout, x.key, x.body))
 		kind, content := c.next(t)
 		id, text, err := wire.ReadRefused(content)
 		var p client.Problem
 		if kind != wire.KindRefused || err != nil || id != uint64(i) || paxos.StrictJSON(text, &p) != nil ||
-			p.Status != x.status || !strings.Contains(string(text), x.word) {
-			t.Errorf("%s: %d %q", x.about, kind, content)
+			p.Status != x.status || !strings.Contains(string(text), x.wantText) {
+			t.Errorf("%s: got frame %d %q, want a refusal with %d and %q", x.about, kind, content, x.status, x.wantText)
 		}
 	}
 	c.write(t, wire.AppendWrite(nil, 1<<40, 0, "", list(1<<20)))
 	kind, content := c.next(t)
 	if a, err := wire.ReadApplied(content); kind != wire.KindApplied || err != nil || a.ID != 1<<40 || a.Slot == 0 ||
 		a.Name.Sequence == 0 {
-		t.Errorf("a valid command: %d %q", kind, content)
+		t.Errorf("a valid command got frame %d %q, want Applied", kind, content)
 	}
 }
 
@@ -150,12 +154,12 @@ func TestAMalformedFrameEndsTheStreamWithAReason(t *testing.T) {
 	for about, bytes := range map[string][]byte{
 		"too long":         {0xff, 0, 0, 0},
 		"kind 0":           {0, 0, 0, 1, 0},
-		"a kind of ours":   wire.AppendRefused(nil, 1, nil),
+		"a server's frame": wire.AppendRefused(nil, 1, nil),
 		"no id":            {0, 0, 0, 1, 1},
 		"a long varint":    {0, 0, 0, 5, 1, 0x81, 0x00, 0, 0},
 		"a key cut off":    {0, 0, 0, 5, 1, 1, 0, 9, 'a'},
 		"the same id":      append(good[:len(good):len(good)], good...),
-		"an endless wait":  {0, 0, 0, 12, 1, 1, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1},
+		"a huge timeout":   {0, 0, 0, 12, 1, 1, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1},
 		"half a frame":     good[:len(good)-1],
 		"half of a length": {0, 0},
 	} {
@@ -178,7 +182,7 @@ func TestAMalformedFrameEndsTheStreamWithAReason(t *testing.T) {
 				break
 			}
 			if kind != wire.KindApplied || about != "the same id" {
-				t.Errorf("%s: kind %d %q", about, kind, content)
+				t.Errorf("%s: got frame %d %q, want Fault", about, kind, content)
 			}
 		}
 	}
@@ -200,7 +204,7 @@ func TestStoppingServiceAnswersPendingCommandsAndRefusesNewOnes(t *testing.T) {
 	stopped := make(chan struct{})
 	go func() { w.client.stop(); close(stopped) }()
 	if kind, reason := c.next(t); kind != wire.KindLeaving || !strings.Contains(string(reason), "stopping") {
-		t.Errorf("%d %q", kind, reason)
+		t.Errorf("got frame %d %q, want Leaving", kind, reason)
 	}
 	c.write(t, wire.AppendWrite(nil, 3, 0, "", putBody("k")))
 	kinds := map[uint64]string{}
@@ -209,12 +213,12 @@ func TestStoppingServiceAnswersPendingCommandsAndRefusesNewOnes(t *testing.T) {
 		id, text, err := wire.ReadRefused(content)
 		var p client.Problem
 		if kind != wire.KindRefused || err != nil || json.Unmarshal(text, &p) != nil {
-			t.Fatalf("%d %q", kind, content)
+			t.Fatalf("got frame %d %q, want Refused", kind, content)
 		}
 		kinds[id] = p.Kind()
 	}
 	if kinds[3] != "stopping" || kinds[2] != "not-applied" && kinds[2] != "unknown" {
-		t.Errorf("%v", kinds)
+		t.Errorf("errors by command id = %v, want 2 not-applied or unknown, and 3 stopping", kinds)
 	}
 	testutil.Must(t, c.conn.Close())
 	<-stopped
@@ -225,7 +229,7 @@ func (n *testNode) inFlight() int {
 	return commands
 }
 
-// The server also stops reading from that stream.
+// The server stops reading from a stream whose answers are not read, and keeps serving the others.
 func TestStreamWithUnreadAnswersDelaysNoOtherStream(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
@@ -295,7 +299,7 @@ func TestAnUpgradeToAnotherVersionIsRefused(t *testing.T) {
 	r, b := w.client.call(t, http.MethodPost, "/send", nil, "Connection", "Upgrade", "Upgrade", "x-paxos-commands/9")
 	wantProblem(t, "another version", r, b, http.StatusUpgradeRequired, wire.Protocol)
 	if r.Header.Get("Connection") != "Upgrade" || r.Header.Get("Upgrade") != wire.Protocol {
-		t.Errorf("426 goes with %v", r.Header)
+		t.Errorf("headers of the 426 = %v, want an Upgrade to the supported protocol", r.Header)
 	}
 }
 

@@ -42,7 +42,8 @@ func TestASnapshotIsFollowedByItsDigest(t *testing.T) {
 	digest := sha256.Sum256(b)
 	if got := r.Trailer.Get(client.HeaderDigest); got != hex.EncodeToString(digest[:]) ||
 		r.Header.Get(client.HeaderCluster) != (paxos.ClusterID{7}).String() {
-		t.Errorf("the digest is %q; %v", got, r.Header)
+		t.Errorf("digest = %q with the headers %v, want the body's SHA-256 and the cluster's id",
+			got, r.Header)
 	}
 	view, err := kv.Read(strings.NewReader(string(b)))
 	testutil.Must(t, err)
@@ -69,7 +70,7 @@ func TestTheGoClientTakesASnapshot(t *testing.T) {
 		testutil.Must(t, err)
 		s.Close()
 		if n != int64(state.Len()) || s.Cluster != (paxos.ClusterID{7}) || s.Config.IsZero() {
-			t.Errorf("%d bytes of %d, of %s and %s", n, state.Len(), s.Cluster, s.Config)
+			t.Errorf("WriteTo = %d for %d bytes; cluster %s, configuration %s", n, state.Len(), s.Cluster, s.Config)
 		}
 		view, err := kv.Read(&state)
 		testutil.Must(t, err)

@@ -12,6 +12,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// The first request holds a lock, and the others wait for it. Then the only acceptor stops. Each waiting request and
+// each watch must end with the hint that the node may be cut off.
 func TestWatchesAndLockWaitsEndWithoutAQuorum(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t, "--request-timeout=1500ms")
@@ -23,7 +25,7 @@ func TestWatchesAndLockWaitsEndWithoutAQuorum(t *testing.T) {
 		waits.Go(func() {
 			got := sendRaw(t, n.address, requestText(line, body))
 			if got.status != status || !strings.Contains(got.body, "may be cut off") {
-				t.Errorf("%s at %s: %d %s", line, n.id, got.status, got.body)
+				t.Errorf("%s at %s = %d %s, want %d with the hint", line, n.id, got.status, got.body, status)
 			}
 		})
 	}
@@ -44,7 +46,7 @@ func TestWatchesAndLockWaitsEndWithoutAQuorum(t *testing.T) {
 	for _, n := range w.readNodes() {
 		n.watch(t, "key=k&from=1&timeout=10s").want(fmt.Sprintf("%d:put k=1;", last))
 		if status, b := n.get(t, fmt.Sprintf("/watch?key=k&from=%d&timeout=200ms", last+1)); status < 500 {
-			t.Errorf("resuming at %s: %d %s", n.id, status, b)
+			t.Errorf("resuming at %s = %d %s, want a 5xx status", n.id, status, b)
 		}
 	}
 }

@@ -13,7 +13,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// This test measures the process's memory, so it is not parallel.
+// Each route has two JSON templates, which ExtremeJSON fills with a huge list and a huge string. This test measures the
+// process's memory, so it is not parallel.
 func TestDecodersRefuseExtremeInputWithLittleMemory(t *testing.T) {
 	w := newTestCluster(t)
 	for _, route := range []struct {

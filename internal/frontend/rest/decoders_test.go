@@ -19,7 +19,7 @@ func TestBodiesOfAllRequestsShareABudget(t *testing.T) {
 	wantProblem(t, "a large body", r, b, http.StatusServiceUnavailable, "urn:paxos:overloaded")
 	line := `{"key":"a","value":"` + strings.Repeat("v", 1<<20) + `"}`
 	if _, b := w.client.post(t, "/kv?import&timeout=20ms", line); !strings.Contains(string(b), "urn:paxos:overloaded") {
-		t.Errorf("a long line: %s", b)
+		t.Errorf("import of a long line = %s, want overloaded", b)
 	}
 	w.put(t, "a", "small")
 	blocker.Release()

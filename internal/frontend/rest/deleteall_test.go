@@ -44,7 +44,7 @@ func TestDeleteWithAllRemovesAllKeys(t *testing.T) {
 		w.put(t, "a", "1")
 		r, b := w.client.call(t, http.MethodDelete, path, nil)
 		if got := decode[client.Written](t, r.StatusCode, b, http.StatusOK); got.Deleted != 1 {
-			t.Errorf("%s: %s", path, b)
+			t.Errorf("DELETE %s = %s, want one deleted key", path, b)
 		}
 	}
 	for path, body := range map[string]string{"/txn": `{"then":[{"delete":{"key":"","prefix":true}}]}`,
@@ -52,7 +52,7 @@ func TestDeleteWithAllRemovesAllKeys(t *testing.T) {
 		w.put(t, "a", "1")
 		if status, b := w.client.post(t, path, body); status != http.StatusOK ||
 			!strings.Contains(string(b), `"deleted":"1"`) {
-			t.Errorf("%s: %d %s", path, status, b)
+			t.Errorf("POST %s = %d %s, want one deleted key", path, status, b)
 		}
 	}
 }

@@ -32,13 +32,13 @@ func TestRightsEndAtRangeBounds(t *testing.T) {
 		status   int
 	}{{"b", "d", 200}, {"c", "e", 403}, {"a", "c", 403}, {"a", "e", 403}, {"b", "d0", 403}} {
 		path := fmt.Sprintf("/kv/%s?end=%s", span.key, span.end)
-		in := func(form string) string {
+		withSpan := func(form string) string {
 			return fmt.Sprintf(form, fmt.Sprintf(`"key":%q,"end":%q`, span.key, span.end))
 		}
 		steps := []requestStep{{line: "GET " + path}, {line: "GET " + path + "&count_only"}, {line: "DELETE " + path},
-			{line: "POST /txn", body: in(`{"if":[{%s,"version":"0"}]}`)},
-			{line: "POST /txn", body: in(`{"else":[{"range":{%s}}]}`)},
-			{line: "POST /txn", body: in(`{"then":[{"txn":{"then":[{"delete":{%s}}]}}]}`)}}
+			{line: "POST /txn", body: withSpan(`{"if":[{%s,"version":"0"}]}`)},
+			{line: "POST /txn", body: withSpan(`{"else":[{"range":{%s}}]}`)},
+			{line: "POST /txn", body: withSpan(`{"then":[{"txn":{"then":[{"delete":{%s}}]}}]}`)}}
 		if span.status != 200 { // an allowed watch would not end
 			steps = append(steps, requestStep{line: fmt.Sprintf("GET /watch?key=%s&end=%s", span.key, span.end)})
 		}

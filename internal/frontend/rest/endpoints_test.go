@@ -21,6 +21,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// POST /send appends a value to the store's log of values, an append-only list. /read and /get-values read that list.
+// wantProblem checks that an answer is an error in the form of problem+json, with the given status and texts.
+
 func TestSentValueIsReadableAtClientServiceAndLearner(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
@@ -30,14 +33,14 @@ func TestSentValueIsReadableAtClientServiceAndLearner(t *testing.T) {
 		status, b := w.client.post(t, "/send", string(body))
 		sent := decode[client.Sent](t, status, b, http.StatusOK)
 		if sent.Status != "applied" || sent.Slot == 0 || sent.Client != "client1" {
-			t.Errorf("value %d: %+v", i, sent)
+			t.Errorf("send of value %d = %+v, want it applied", i, sent)
 		}
 		for path, n := range map[string]*testNode{"/read": w.client, "/get-values": w.learner} {
 			status, b := n.get(t, fmt.Sprintf("%s?slot=%d", path, sent.Slot))
 			page := decode[client.Page](t, status, b, http.StatusOK)
 			if len(page.Values) != 1 || page.Values[0].Value != value || page.Consistency != "stale" ||
 				page.Learner != "learner1" {
-				t.Errorf("value %d at %s: %.300s", i, path, b)
+				t.Errorf("value %d at %s = %.300s, want the value that was sent", i, path, b)
 			}
 		}
 	}
@@ -72,30 +75,30 @@ func TestSendWithAnIdempotencyKeyTakesEffectOnce(t *testing.T) {
 		t.Errorf("the same key gave %+v and then %+v", first, again)
 	}
 	if b := send("y", "k", http.StatusUnprocessableEntity); !strings.Contains(string(b), "urn:paxos:key-reused") {
-		t.Errorf("another value under the key: %s", b)
+		t.Errorf("another value under the same key got %s, want key-reused", b)
 	}
 	r, b := w.client.call(t, http.MethodDelete, "/outcome/fresh", nil)
 	if o := decode[client.Outcome](t, r.StatusCode, b, http.StatusOK); o.Status != "burnt" {
-		t.Errorf("burning a fresh key: %s", b)
+		t.Errorf("burning an unused key = %s, want burnt", b)
 	}
 	if b := send("z", "fresh", http.StatusConflict); !strings.Contains(string(b), "urn:paxos:burnt") {
-		t.Errorf("a value under a burnt key: %s", b)
+		t.Errorf("a value under a burnt key got %s, want burnt", b)
 	}
 	status, b := w.client.get(t, "/outcome/never")
 	if o := decode[client.Outcome](t, status, b, http.StatusOK); o.Status != "not-seen" {
-		t.Errorf("a key that nobody used: %s", b)
+		t.Errorf("outcome of an unused key = %s, want not-seen", b)
 	}
 	status, b = w.learner.get(t, "/outcome?key=")
 	if o := decode[client.Outcome](t, status, b, http.StatusOK); o.Status != "not-seen" {
-		t.Errorf("no key: %s", b)
+		t.Errorf("outcome of an empty key = %s, want not-seen", b)
 	}
 	status, b = w.client.get(t, "/outcome/0123456789abcdef/7")
 	if o := decode[client.Outcome](t, status, b, http.StatusOK); o.Status != "expired" {
-		t.Errorf("a name of a session that is not open: %s", b)
+		t.Errorf("outcome in a session that is not open = %s, want expired", b)
 	}
 	r, b = w.client.call(t, http.MethodDelete, "/outcome/0123456789abcdef/7", nil)
 	if o := decode[client.Outcome](t, r.StatusCode, b, http.StatusOK); o.Status != "expired" || o.Slot == 0 {
-		t.Errorf("burning a name of a session that is not open: %s", b)
+		t.Errorf("burning a command of a session that is not open = %s, want expired", b)
 	}
 }
 
@@ -105,7 +108,7 @@ func TestAsyncSendPointsToItsOutcome(t *testing.T) {
 	status, b := w.client.post(t, "/send?wait=none", `{"value":"x"}`)
 	sent := decode[client.Sent](t, status, b, http.StatusAccepted)
 	if sent.Status != "pending" || sent.Outcome == "" {
-		t.Fatalf("%s", b)
+		t.Fatalf("send = %s, want pending with the path of its outcome", b)
 	}
 	testutil.Until(t, "it is applied", func() bool {
 		var o client.Outcome
@@ -133,7 +136,7 @@ func TestFollowerNamesTheLeader(t *testing.T) {
 	var p client.Problem
 	testutil.Must(t, json.Unmarshal(b, &p))
 	if p.Leader != "proposer1" || p.Address != w.proposer.address {
-		t.Errorf("%s", b)
+		t.Errorf("refusal = %s, want the id and address of proposer1", b)
 	}
 	e := w.envelope(t, paxos.Propose{Commands: []paxos.Command{appendCommand("x")}})
 	e.To = "proposer2"
@@ -153,7 +156,7 @@ func TestBinaryMessageWithoutClusterIsRefused(t *testing.T) {
 	e.To, e.Cluster = w.proposer.id, paxos.ClusterID{}
 	r, b := w.proposer.call(t, http.MethodPost, "/propose", paxos.AppendEnvelope(nil, e), "Content-Type",
 		httpio.BinaryForm)
-	wantProblem(t, "the node fills in only JSON", r, b, http.StatusConflict, "wrong-cluster")
+	wantProblem(t, "a binary message without a cluster id", r, b, http.StatusConflict, "wrong-cluster")
 }
 
 // A proposer fills in the missing cluster id of a request in one turn of its loop, and checks the id in a later turn.
@@ -211,10 +214,11 @@ func TestSendFailsWithCauseWithoutAcceptors(t *testing.T) {
 		r, b := w.client.call(t, http.MethodPost, "/send?timeout=300ms", []byte(`{"value":"x"}`))
 		switch r.StatusCode {
 		case http.StatusGatewayTimeout:
-			wantProblem(t, "in flight", r, b, http.StatusGatewayTimeout, "urn:paxos:unknown", `"outcome":"/outcome/`)
+			wantProblem(t, "before the leader noticed", r, b, http.StatusGatewayTimeout,
+				"urn:paxos:unknown", `"outcome":"/outcome/`)
 			return false
 		default:
-			wantProblem(t, "noticed", r, b, http.StatusServiceUnavailable,
+			wantProblem(t, "after the leader noticed", r, b, http.StatusServiceUnavailable,
 				"no quorum: 0 acceptors answer, 1 are needed", `"acceptors_needed":1`)
 			return true
 		}
@@ -311,11 +315,10 @@ func TestEveryNodeReportsItsIdentity(t *testing.T) {
 		})
 		if h.Node != n.id || h.Role != roleOf(n.id) || h.Cluster != (paxos.ClusterID{7}) || h.Why != "" ||
 			h.State == nil {
-			t.Errorf("%+v", h)
+			t.Errorf("health = %+v, want the identity of %s", h, n.id)
 		}
 		testutil.Until(t, string(n.id)+" is ready", func() bool {
-			status,
-				_ := n.get(t, "/readyz")
+			status, _ := n.get(t, "/readyz")
 			return status == http.StatusOK
 		})
 		_, b := n.get(t, "/view-logs")
@@ -337,7 +340,7 @@ func TestEveryNodeReportsItsIdentity(t *testing.T) {
 	status, b := w.proposer.get(t, "/leader")
 	if l := decode[client.Leader](t, status, b, http.StatusOK); len(l.Acceptors) != 1 ||
 		l.Acceptors[0].Node != w.acceptor.id || !l.Acceptors[0].Answering || !l.Acceptors[0].Heard {
-		t.Errorf("%+v", l)
+		t.Errorf("/leader = %+v, want one acceptor that answers", l)
 	}
 	status, b = w.acceptor.get(t, "/highest")
 	if status != http.StatusOK || !strings.Contains(string(b), `"message":"highest-is"`) {

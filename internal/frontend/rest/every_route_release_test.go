@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-// The nodes must behave as docs/reference/access.md says.
+// The nodes must behave as the table in docs/reference/access.md says. It has a row for each route, a column for each
+// kind of caller, and in each cell the expected result.
 func TestAccessTableMatchesTheNodes(t *testing.T) {
 	g := newAuthCluster(t, "--pprof")
 	g.mustRequest(t, "POST /send", `{"value":"`+secretText+`"}`)

@@ -18,7 +18,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// These tests walk every route of every role, with thousands of requests.
+// These tests walk every route of every role, with thousands of requests. forEachRoute supplies an example request for
+// each route, in whose path # stands for a unique text. A route's class says who may call it.
 
 // The store has no users here, so only the certificate check protects the keys.
 func TestNoRouteRevealsKeysWithoutACertificate(t *testing.T) {
@@ -53,9 +54,9 @@ func TestRoutesAdmitTheCallersOfTheirClass(t *testing.T) {
 	for caller, c := range map[string]*tls.Config{"nobody": nil, "TLS alone": a.Client(),
 		"a user":      a.Client(a.User(t, "alice")),
 		"an operator": a.Client(a.Operator(t, "bob")), "a node": a.Client(learner)} {
-		known := caller == "an operator" || caller == "a node"
+		trusted := caller == "an operator" || caller == "a node"
 		for _, n := range w.all() {
-			asked := n.withTLS(c)
+			target := n.withTLS(c)
 			for _, route := range n.routes {
 				if route.Method == http.MethodHead || strings.Contains(route.Path, "/profile") ||
 					strings.Contains(route.Path, "/trace") {
@@ -63,12 +64,12 @@ func TestRoutesAdmitTheCallersOfTheirClass(t *testing.T) {
 				}
 				class := route.Class
 				guarded := class == routes.Peers || class == routes.Operators || class == routes.RootOperators
-				if known && !guarded { // the request might block
+				if trusted && !guarded { // the request might block
 					continue
 				}
-				r, b := asked.call(t, route.Method, samplePath(route.Path)+"?nonsense", nil)
+				r, b := target.call(t, route.Method, samplePath(route.Path)+"?nonsense", nil)
 				refused := strings.Contains(string(b), "urn:paxos:needs-certificate")
-				allowed := !guarded || caller == "an operator" || known && class == routes.Peers
+				allowed := !guarded || caller == "an operator" || trusted && class == routes.Peers
 				if refused == allowed || refused && r.StatusCode != http.StatusForbidden {
 					t.Errorf("%s asks %s for %s %s (class %d): %d %s",
 						caller, n.id, route.Method, route.Path, class, r.StatusCode, b)
@@ -158,7 +159,7 @@ func TestStuckLoopIsReportedOnEveryRoute(t *testing.T) {
 				continue // these do not use the loop, or refuse before they reach it
 			}
 			if route.Method == http.MethodHead || strings.HasPrefix(route.Path, "/ui") {
-				continue // HEAD behaves like GET, and the page shows a stuck node as away
+				continue // HEAD behaves like GET, and the web page only shows a stuck node as unreachable
 			}
 			if roleOf(id) == paxos.ClientRole && (route.Path == "/auth/login" || route.Method == http.MethodGet &&
 				(route.Path == "/read" || strings.HasPrefix(route.Path, "/outcome"))) {
@@ -199,7 +200,7 @@ func TestStuckLoopIsReportedOnEveryRoute(t *testing.T) {
 			}
 		}
 		if status, b := n.get(t, "/livez"); status != http.StatusOK {
-			t.Errorf("/livez says %d %s so soon", status, b)
+			t.Errorf("/livez = %d %s, want 200 while the loop is only briefly stuck", status, b)
 		}
 		close(release)
 		// On a busy machine, even a free loop can miss a timeout of 50 ms.

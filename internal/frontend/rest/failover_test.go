@@ -29,10 +29,10 @@ func TestFrozenLearnerIsAskedOnlyOnce(t *testing.T) {
 	w, first := newTwoLearners(t, "--request-timeout=10s")
 	frozen, thaw := context.WithCancel(t.Context())
 	defer thaw()
-	var asked atomic.Int32
+	var requests atomic.Int32
 	w.book.set(first.id, startProxy(t, first, func(r *http.Request) (int, string) {
-		if r.URL.Path != "/kv/~" && r.Header.Get("Upgrade") == "" { // not a probe
-			asked.Add(1)
+		if r.URL.Path != "/kv/~" && r.Header.Get("Upgrade") == "" { // not a health probe or a stream
+			requests.Add(1)
 		}
 		<-frozen.Done()
 		return 0, ""
@@ -41,11 +41,11 @@ func TestFrozenLearnerIsAskedOnlyOnce(t *testing.T) {
 		t.Fatalf("the first read: %d %s", status, b)
 	}
 	for _, path := range []string{"/kv/a", "/kv/a?consistency=stale", "/kv/a?prefix", "/lease", "/lock/l?token=1"} {
-		if status, b := w.client.get(t, path); status != http.StatusOK || asked.Load() != 1 {
-			t.Fatalf("%s: %d %s; the frozen learner got %d requests", path, status, b, asked.Load())
+		if status, b := w.client.get(t, path); status != http.StatusOK || requests.Load() != 1 {
+			t.Fatalf("%s: %d %s; the frozen learner got %d requests", path, status, b, requests.Load())
 		}
 	}
-	if w.client.watch(t, "key=a"); asked.Load() != 1 {
+	if w.client.watch(t, "key=a"); requests.Load() != 1 {
 		t.Error("the frozen learner got a watch")
 	}
 	thaw()

@@ -42,7 +42,7 @@ var storeBodies = []string{`{"join":[]}`, `{"increment":"-1"}`, `{"append":{"A":
 	`{"swap":{"old":null,"new_base64":"/w=="}}`, `{"ttl":"1s","lease":"00000000000000ab","value":"x"}`,
 	`{"revision":"2"}`, `{"if":[{"key":"a","is":"!=","lease":"00000000000000ab"}],"then":[{"append":{"key":"l","item":[{"X":1}]}},{"txn":{"else":[{"delete":{"key":"","prefix":true}}]}}],"fences":[{"lock":"l","token":1}]}`}
 
-// FuzzBodies checks that no body makes a node answer 500, return an error that is not a problem, or stop.
+// FuzzBodies checks that no body makes a node answer 500, return an error that is not valid problem+json, or stop.
 func FuzzBodies(f *testing.F) {
 	w := newTestCluster(f)
 	list := bodyEndpoints(w)

@@ -54,7 +54,7 @@ const testTimeout = testutil.Patience
 
 func TestMain(m *testing.M) {
 	testutil.SetParallel(6)
-	testutil.CollectRarely()
+	testutil.CollectRarely() // fewer garbage collections
 	goleak.VerifyTestMain(m, goleak.Cleanup(func(code int) { os.Exit(code) }))
 }
 
@@ -127,11 +127,11 @@ type testNode struct {
 	stop        func()
 }
 
-// plainMachine is a store without chores and limits.
-type plainMachine struct{ *kv.Machine }
+// unlimitedMachine is a store that proposes no maintenance commands, and is never full.
+type unlimitedMachine struct{ *kv.Machine }
 
-func (plainMachine) Chores(paxos.LogTime) [][]byte { return nil }
-func (plainMachine) Full() bool                    { return false }
+func (unlimitedMachine) Chores(paxos.LogTime) [][]byte { return nil }
+func (unlimitedMachine) Full() bool                    { return false }
 
 // makeRole returns the node's role, and fills in the parts of p that serve it.
 func (n *testNode) makeRole(t testing.TB, s *storeconfig.Settings, p *routes.Role) paxos.Role {
@@ -154,7 +154,7 @@ func (n *testNode) makeRole(t testing.TB, s *storeconfig.Settings, p *routes.Rol
 			MaxWaitingBytes: 1 << 20})
 		return p.Proposer
 	case paxos.LearnerRole:
-		m := plainMachine{kv.New()}
+		m := unlimitedMachine{kv.New()}
 		c := learner.Config{Node: s.ID, Seeds: c, PullTicks: 10, FinishTicks: 50, BeatTicks: 20, ReportTicks: 100,
 			PageBytes: 1 << 20}
 		p.Machine, p.Learner = m, learner.New(node.Connect(c, m, p.Rules, func() *rsm.Raise { return nil }), m)
@@ -186,20 +186,20 @@ func startNode(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string
 	testutil.Must(t, s.Check())
 	n := &testNode{id: id, address: address, url: "http://" + address, httpClient: httpClient,
 		hub: transport.NewHub(id, s.Seeds().Stamp(), book, discardLogger())}
-	measured := metrics.New(string(id), string(s.Role))
+	metricSet := metrics.New(string(id), string(s.Role))
 	lifetime, end := context.WithCancel(context.Background())
 	endpoint := &httpio.Endpoint{Log: discardLogger(), PartTimeout: testTimeout,
 		Node: &serve.Node{Settings: s.Settings, Started: time.Now(), Life: lifetime,
 			Budget: budget.New(budget.Limits{}, true)},
-		Measures: httpio.Measures{Requests: measured.Requests("requests", "Requests.", "seconds", "Their time.")}}
+		Measures: httpio.Measures{Requests: metricSet.Requests("requests", "Requests.", "seconds", "Their time.")}}
 	p := Parts{Shared: &store.Node{Node: endpoint.Node, Settings: s, Tokens: storetest.Tokens,
-		Version: func() paxos.Number { return paxos.Reads }}}
+		Version: func() paxos.Number { return paxos.Reads }}} // the newest cluster version
 	role := routes.Role{Rules: store.Rules(store.LimitsOf(s)),
 		RaiseVersion: func(context.Context) (client.ClusterVersion, error) {
 			return client.ClusterVersion{Version: 1, Next: 2, Missing: []paxos.NodeID{"acceptor1"}}, nil
 		}}
 	if s.TLS.On() {
-		n.secure(t, s)
+		n.installCertificate(t, s)
 	}
 	if s.AuditLog != "" {
 		out, err := auditlog.Open(s.AuditLog)
@@ -220,7 +220,7 @@ func startNode(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string
 	endpoint.Loop, endpoint.Learner = n.loop, role.Learner
 	switch s.Role {
 	case paxos.LearnerRole:
-		p.Reader = store.NewReader(p.Shared, role.Machine.(plainMachine).Machine)
+		p.Reader = store.NewReader(p.Shared, role.Machine.(unlimitedMachine).Machine)
 		p.Logins = logins.New(p.Shared, p.Reader)
 	case paxos.ClientRole:
 		p.Learners = learners.New(p.Shared, n.hub, n.hub.Dialer, nil)
@@ -230,7 +230,7 @@ func startNode(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string
 	}
 	n.server = New(endpoint, role, links, p)
 	n.routeServer = routes.New(endpoint, role, links, routes.Port{Frontend: n.server, EndLife: end, Version: "test",
-		Metrics: measured.Handler(), Guard: httpbase.NewGuard(s.Settings),
+		Metrics: metricSet.Handler(), Guard: httpbase.NewGuard(s.Settings),
 		Faults: &httpbase.Faults{Log: discardLogger()}})
 	n.routes = n.routeServer.Router.Routes
 	n.hub.Handle(n.routeServer.Take)
@@ -239,15 +239,16 @@ func startNode(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string
 	return n
 }
 
+// serve runs the node's HTTP server and loop until the test ends, or n.stop is called.
 func (n *testNode) serve(t testing.TB, l net.Listener, p Parts) {
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 2)
 	go func() { ended <- n.routeServer.Serve(l) }()
 	go func() { ended <- n.loop.Run(ctx) }()
 	n.stop = sync.OnceFunc(func() {
-		closing, done := context.WithTimeout(context.Background(), 300*time.Millisecond)
-		defer done()
-		n.routeServer.Shutdown(closing, cancel)
+		shutdownCtx, cancelShutdown := context.WithTimeout(context.Background(), 300*time.Millisecond)
+		defer cancelShutdown()
+		n.routeServer.Shutdown(shutdownCtx, cancel)
 		if p.Learners != nil {
 			p.Learners.Close()
 		}
@@ -257,9 +258,9 @@ func (n *testNode) serve(t testing.TB, l net.Listener, p Parts) {
 				t.Errorf("%s: %v", n.id, err)
 			}
 		}
-		leaving, left := context.WithTimeout(context.Background(), 3*time.Second)
-		defer left()
-		_ = n.server.links.Gossip.Stop(leaving)
+		gossipCtx, cancelGossip := context.WithTimeout(context.Background(), 3*time.Second)
+		defer cancelGossip()
+		_ = n.server.links.Gossip.Stop(gossipCtx)
 		if n.disk != nil {
 			testutil.Must(t, n.disk.Close())
 		}
@@ -331,7 +332,7 @@ func (n *testNode) post(t testing.TB, path, body string) (int, []byte) {
 	return r.StatusCode, b
 }
 
-// wantProblem checks that the answer is a complete problem+json with this status, and contains these words.
+// wantProblem checks that the answer is a complete problem+json with this status, and contains each wantText.
 func wantProblem(t testing.TB, what string, r *http.Response, b []byte, status int, wantText ...string) {
 	t.Helper()
 	fail := func(why string) { t.Errorf("%s: %s: %d %s", what, why, r.StatusCode, b) }

@@ -25,8 +25,8 @@ func snapshotOf(t *testing.T, config paxos.Stamp) []byte {
 	return file.Bytes()
 }
 
-// A state that does not suit this learner is refused with the cause. The tests of internal/service show that a blank
-// learner with a disk accepts a state.
+// PUT /snapshot installs a state at a blank learner, as in a restore. A state that does not suit the learner is refused
+// with the cause. The tests of internal/service show that a blank learner with a disk accepts a state.
 func TestInstallRefusesAnUnsuitableStateWithTheCause(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
@@ -55,7 +55,7 @@ func TestInstallRefusesAnUnsuitableStateWithTheCause(t *testing.T) {
 		wantProblem(t, name, r, b, c.status, c.wantText)
 	}
 	r, b = w.acceptor.call(t, http.MethodPost, "/begin", nil)
-	wantProblem(t, "an empty beginning", r, b, http.StatusBadRequest, "the body is empty")
+	wantProblem(t, "an empty POST /begin", r, b, http.StatusBadRequest, "the body is empty")
 }
 
 func TestConcurrentInstallsWaitForEachOther(t *testing.T) {
@@ -64,7 +64,7 @@ func TestConcurrentInstallsWaitForEachOther(t *testing.T) {
 	for range 16 {
 		repeated.Go(func() {
 			r, b := blank.call(t, http.MethodPut, "/snapshot", good)
-			wantProblem(t, "beside others", r, b, http.StatusConflict, "keeps no snapshots")
+			wantProblem(t, "a concurrent install", r, b, http.StatusConflict, "keeps no snapshots")
 		})
 	}
 	repeated.Wait()

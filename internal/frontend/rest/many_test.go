@@ -20,6 +20,10 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// One request can carry many commands: as a JSON list, or as NDJSON, a stream with a command on each line. Each command
+// gets its own answer, of one of three kinds: "written" for a write of a key, "sent" for a value that is appended to
+// the store's log of values, or the type of its error (a problem).
+
 // commandAnswer is the answer to one command of a list or an NDJSON request.
 type commandAnswer struct {
 	Sent    *client.Sent    `json:"sent"`
@@ -88,7 +92,7 @@ func TestInvalidListChangesNothing(t *testing.T) {
 	for what, c := range map[string]struct {
 		path, body, header string
 		status             int
-		word               string
+		wantText           string
 	}{
 		"an empty command": {"/send", `{"commands":[` + putCommand + `,{}]}`, "", 400,
 			"commands[1]: exactly one of value, put, delete and increment"},
@@ -96,10 +100,10 @@ func TestInvalidListChangesNothing(t *testing.T) {
 			"not 2"},
 		"an empty key": {"/kv", `{"commands":[` + putCommand + `,{"put":{"key":"","value":"1"}}]}`, "", 400,
 			"commands[1]: a key is needed"},
-		"a put of nothing": {"/kv", `{"commands":[{"put":{"key":"a"}}]}`, "", 400,
+		"a put without a value": {"/kv", `{"commands":[{"put":{"key":"a"}}]}`, "", 400,
 			"commands[0]: put: exactly one of value"},
 		"an unknown field":       {"/kv", `{"commands":[{"putt":{}}]}`, "", 400, "putt"},
-		"an unknown field above": {"/send", `{"commands":[` + putCommand + `],"atomic":true}`, "", 400, "atomic"},
+		"an unknown outer field": {"/send", `{"commands":[` + putCommand + `],"atomic":true}`, "", 400, "atomic"},
 		"a transaction":          {"/kv", `{"commands":[{"txn":{}}]}`, "", 400, "txn"},
 		"none":                   {"/kv", `{"commands":[]}`, "", 400, "commands is empty; 1 to 1024"},
 		"null":                   {"/kv", `{"commands":null}`, "", 400, "commands is empty"},
@@ -111,7 +115,7 @@ func TestInvalidListChangesNothing(t *testing.T) {
 			`","value":"1"}}]}`, "", 413, "commands[1]: the key has 5000 bytes"},
 		"a large value": {"/send", `{"commands":[` + putCommand + `,{"value":"` + strings.Repeat("v", 1<<20+1) +
 			`"}]}`, "", 413, "commands[1]: the value has"},
-		"a large idempotency": {"/send",
+		"a long idempotency key": {"/send",
 			`{"commands":[` + putCommand + `,{"value":"v","key":"` + strings.Repeat("k", 257) +
 				`"}]}`, "", 413, "commands[1]: an idempotency key"},
 		"a key for the list": {"/send", `{"commands":[` + putCommand + `]}`, "Idempotency-Key", 400,
@@ -119,23 +123,23 @@ func TestInvalidListChangesNothing(t *testing.T) {
 		"a condition for all": {"/kv", `{"commands":[` + putCommand + `]}`, "If-Match", 400,
 			"If-Match has no meaning here"},
 		"a value in two ways":  {"/send", `{"value":"x","commands":[` + putCommand + `]}`, "", 400, "value"},
-		"not waited for":       {"/send?wait=none", `{"commands":[` + putCommand + `]}`, "", 400, "wait"},
+		"wait=none":            {"/send?wait=none", `{"commands":[` + putCommand + `]}`, "", 400, "wait"},
 		"an unknown parameter": {"/kv?prefix", `{"commands":[` + putCommand + `]}`, "", 400, "prefix"},
-		"something after it":   {"/kv", `{"commands":[` + putCommand + `]}{}`, "", 400, "follows"},
+		"trailing JSON":        {"/kv", `{"commands":[` + putCommand + `]}{}`, "", 400, "follows"},
 	} {
 		headers := []string{"Content-Type", "application/json"}
 		if c.header != "" {
 			headers = append(headers, c.header, `"1"`)
 		}
 		r, b := w.client.call(t, http.MethodPost, c.path, []byte(c.body), headers...)
-		wantProblem(t, what, r, b, c.status, c.word)
+		wantProblem(t, what, r, b, c.status, c.wantText)
 	}
 	if _, b := w.client.get(t, "/kv?prefix"); !strings.Contains(string(b), `"count":"0"`) {
 		t.Errorf("something was written: %s", b)
 	}
 }
 
-// If the commands were submitted one by one, each would take its own turn of the loop.
+// If the commands were submitted one by one, each would be proposed in its own message.
 func TestManyCommandsAreInFlightAtOnce(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
@@ -152,7 +156,7 @@ func TestManyCommandsAreInFlightAtOnce(t *testing.T) {
 		t.Errorf("64 commands were proposed in %d messages", n)
 	}
 	if _, b := w.client.get(t, "/kv?prefix&count_only"); !strings.Contains(string(b), `"count":"64"`) {
-		t.Errorf("%s", b)
+		t.Errorf("count = %s, want 64 keys", b)
 	}
 }
 
@@ -199,7 +203,7 @@ func (s *ndjsonStream) want(kind string) commandAnswer {
 	s.t.Helper()
 	a, got := s.readAnswer()
 	if got != kind {
-		s.t.Fatalf("%s instead of %s: %s", got, kind, s.lines.Bytes())
+		s.t.Fatalf("got the answer %s, want %s: %s", got, kind, s.lines.Bytes())
 	}
 	return a
 }
@@ -224,12 +228,12 @@ func TestNDJSONLinesAreAnsweredAsTheyArrive(t *testing.T) {
 		first := s.want("sent")
 		s.send(`lue":"y"}` + "\n")
 		if second := s.want("sent"); second.Sent.Slot < first.Sent.Slot {
-			t.Errorf("%+v after %+v", second.Sent, first.Sent)
+			t.Errorf("the second value %+v has an earlier slot than the first, %+v", second.Sent, first.Sent)
 		}
 		s.send(`{"value":"half"}`)
 		testutil.Must(t, s.w.Close())
 		if a := s.want("bad-request"); !strings.Contains(a.Problem.Detail, "the last line is incomplete") {
-			t.Errorf("%+v", a.Problem)
+			t.Errorf("problem = %+v, want it to name the incomplete line", a.Problem)
 		}
 		s.want("end")
 	}
@@ -255,12 +259,12 @@ func TestNDJSONAnswersAllLinesWhenTheBodyEnds(t *testing.T) {
 	}()
 	for i := range n {
 		if a := s.want("written"); a.Written.Key.Key != fmt.Sprintf("k%d", i) {
-			t.Fatalf("answer %d is of %s", i, a.Written.Key.Key)
+			t.Fatalf("answer %d is for the key %s", i, a.Written.Key.Key)
 		}
 	}
 	s.want("end")
 	if waiting := w.client.server.writes.Store().Waiting(); waiting != 0 {
-		t.Errorf("%d are still waiting", waiting)
+		t.Errorf("%d bytes of commands are still in flight", waiting)
 	}
 }
 
@@ -290,7 +294,7 @@ func TestNDJSONRefusesSingleCommandHeaders(t *testing.T) {
 	wantProblem(t, "wait", r, b, http.StatusBadRequest, "wait")
 }
 
-// A sender that reads no answers has at most its share of commands in flight, and is disconnected in the end.
+// A sender that reads no answers has a bounded number of commands in flight, and is disconnected in the end.
 func TestNDJSONStopsReadingWhileAnswersAreUnread(t *testing.T) {
 	w := newTestCluster(t)
 	w.client.server.PartTimeout = 300 * time.Millisecond
@@ -310,11 +314,11 @@ func TestNDJSONStopsReadingWhileAnswersAreUnread(t *testing.T) {
 	if sent > 200000 {
 		t.Errorf("%d lines were taken, and no answer was read", sent)
 	}
-	testutil.Until(t, "its commands have left", func() bool { return w.client.server.writes.Store().Waiting() == 0 })
+	testutil.Until(t, "no command is in flight", func() bool { return w.client.server.writes.Store().Waiting() == 0 })
 	w.client.wantHealthy(t)
 }
 
-// The node also says that it accepts no more lines.
+// A stopping node answers the lines that it has read, and then says that it accepts no more.
 func TestStoppingNodeAnswersTheLinesItHasRead(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
@@ -328,7 +332,7 @@ func TestStoppingNodeAnswersTheLinesItHasRead(t *testing.T) {
 	<-stopped
 }
 
-// Each line gets its answer in time.
+// Each line gets its answer in time, although the node's loop is blocked.
 func TestNDJSONOutcomesAreUnknownIfTheLoopIsStuck(t *testing.T) {
 	t.Parallel()
 	n := startNode(t, newAddressBook(), "client1", "--request-timeout", "50ms")

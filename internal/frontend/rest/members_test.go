@@ -11,6 +11,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// forgedConfiguration is a configuration of members that the cluster has never had.
 const forgedConfiguration = `{"number":"7","at":"9000000","since":"9000001","read":1,"write":1,` +
 	`"disks":[{"acceptor":"mallory","store":"0000000000000001"}],"learners":["learner9"]}`
 
@@ -46,7 +47,7 @@ func TestConfigurationFromAUserIsRefused(t *testing.T) {
 	}
 }
 
-func TestAWrongChangeOfMembersIsRefusedWithItsCause(t *testing.T) {
+func TestInvalidChangeOfMembersIsRefusedWithItsCause(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	w.raiseVersion(t)
@@ -97,6 +98,8 @@ func TestRecoverRefusesToJoinAnActiveMember(t *testing.T) {
 	w.put(t, "k", "y")
 }
 
+// The learner receives a message whose header says that the members changed at slot 9000, which it has not applied. So
+// it must not answer that the requested members, which equal those it knows, are in force.
 func TestLaggingLearnerDoesNotReportAChangeAsDone(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
@@ -108,8 +111,8 @@ func TestLaggingLearnerDoesNotReportAChangeAsDone(t *testing.T) {
 		paxos.Surveyed{Question: anyQuestion, Standing: paxos.Waiting, Store: 9})))
 	r, b := w.learner.call(t, http.MethodPost, "/members",
 		[]byte(`{"acceptors":["acceptor1"],"learners":["learner1"]}`))
-	wantProblem(t, "the members that it knows", r, b, http.StatusServiceUnavailable, "has not applied the change yet",
-		"try again")
+	wantProblem(t, "a change to the members that the learner knows", r, b, http.StatusServiceUnavailable,
+		"has not applied the change yet", "try again")
 }
 
 func TestInitWaitsForTheListedLearners(t *testing.T) {
@@ -118,9 +121,9 @@ func TestInitWaitsForTheListedLearners(t *testing.T) {
 	r, b := n.call(t, http.MethodPost, "/init", nil)
 	wantProblem(t, "without its learner", r, b, http.StatusServiceUnavailable, "learner1", "paxosctl recover")
 	if status, b := n.post(t, "/init?force", ""); status != http.StatusOK || !strings.Contains(string(b), "done") {
-		t.Errorf("by force: %d %s", status, b)
+		t.Errorf("init with force = %d %s, want done", status, b)
 	}
 	if status, b := n.post(t, "/init", ""); status != http.StatusOK || !strings.Contains(string(b), "already") {
-		t.Errorf("once more: %d %s", status, b)
+		t.Errorf("a second init = %d %s, want already", status, b)
 	}
 }

@@ -22,7 +22,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// operation is the OpenAPI description of one method of one path.
+// operation is the OpenAPI description of one method of one path. roles are the roles of the nodes that serve it, and
+// problems the codes of the errors that it may return.
 type operation struct {
 	roles    []string
 	query    []string // parameters
@@ -107,7 +108,7 @@ func resolve(t *testing.T, all object, at any) object {
 
 var routeParameter = regexp.MustCompile(`[:*]([a-z]+)`)
 
-// emptyHost is a machine that only has routes.
+// emptyHost stands in for a machine, so that a node registers the routes below /machine/.
 type emptyHost struct{ routes.Host }
 
 func (emptyHost) Metrics() *metrics.Page { return metrics.NewUnlabelled().Handler() }
@@ -134,7 +135,7 @@ func TestOpenAPIMatchesTheRoutes(t *testing.T) {
 	t.Parallel()
 	all, operations := parseOpenAPI(t)
 	if all["openapi"] != "3.1.0" {
-		t.Errorf("it is of version %v", all["openapi"])
+		t.Errorf("OpenAPI version = %v, want 3.1.0", all["openapi"])
 	}
 	book := newAddressBook()
 	served := routesOfMachines(t, operations)
@@ -156,10 +157,10 @@ func TestOpenAPIMatchesTheRoutes(t *testing.T) {
 				t.Errorf("%s of a %s: needs a login: %v, but the description says %v",
 					name, roleOf(id), needs, o.secured)
 			}
-			takes := slices.Clone(route.Parameters)
-			slices.Sort(takes)
-			if !slices.Equal(takes, o.query) {
-				t.Errorf("%s takes %q, the description says %q", name, takes, o.query)
+			parameters := slices.Clone(route.Parameters)
+			slices.Sort(parameters)
+			if !slices.Equal(parameters, o.query) {
+				t.Errorf("%s takes %q, the description says %q", name, parameters, o.query)
 			}
 		}
 		r, b := n.call(t, http.MethodGet, "/openapi.yaml", nil)

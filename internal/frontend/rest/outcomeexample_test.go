@@ -31,6 +31,6 @@ func TestDocumentedOutcomeMatchesARealOne(t *testing.T) {
 	status, b := w.client.get(t, "/outcome/order%2F42")
 	if live, shown := decode[outcome](t, status, b, http.StatusOK),
 		decode[outcome](t, http.StatusOK, example[1], http.StatusOK); live != shown {
-		t.Errorf("it is %s, and docs/reference/api.md shows %s", b, example[1])
+		t.Errorf("the outcome is %s, and docs/reference/api.md shows %s", b, example[1])
 	}
 }

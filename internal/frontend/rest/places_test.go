@@ -11,21 +11,22 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// A request with the same Idempotency-Key gets the first answer again, unless another caller holds the lock by now.
+// A request for a lock or an election gets a place in a queue, with a token. A request with the same Idempotency-Key
+// gets the first answer again, unless another caller holds the lock by now.
 func TestRepeatedLockRequestReportsTheCurrentState(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	for _, root := range []string{"/lock/", "/election/"} {
-		ask := func() (*http.Response, []byte) {
+		acquire := func() (*http.Response, []byte) {
 			return w.client.call(t, http.MethodPost, root+"l", []byte(`{"ttl":"1h","value":"me"}`), "Idempotency-Key",
 				"mine"+root[1:5])
 		}
-		r, b := ask()
+		r, b := acquire()
 		first := decode[client.Placed](t, r.StatusCode, b, http.StatusOK)
-		r, b = ask()
+		r, b = acquire()
 		if again := decode[client.Placed](t, r.StatusCode, b, http.StatusOK); !again.Held ||
 			again.Token != first.Token || again.Slot != first.Slot {
-			t.Errorf("%s: still held, and asked for again: %s", root, b)
+			t.Errorf("%s: the holder's repeated request got %s, want the first answer", root, b)
 		}
 		proclaim := func() (*http.Response, []byte) {
 			return w.client.call(t, http.MethodPut, fmt.Sprintf("/election/l?token=%d", first.Token), []byte("new"),
@@ -38,7 +39,7 @@ func TestRepeatedLockRequestReportsTheCurrentState(t *testing.T) {
 		r, b = w.client.call(t, http.MethodDelete, fmt.Sprintf("%sl?token=%d", root, first.Token), nil)
 		decode[client.Placed](t, r.StatusCode, b, http.StatusOK)
 		w.acquire(t, root+"l", `{"ttl":"1h","value":"you"}`, http.StatusOK)
-		r, b = ask()
+		r, b = acquire()
 		wantProblem(t, root+": another holds it", r, b, http.StatusConflict, "urn:paxos:not-held", "is gone",
 			"request it again")
 		if root == "/election/" {
@@ -64,7 +65,7 @@ func TestQueueHonoursPreferAsyncAndMinimal(t *testing.T) {
 		})
 		if q := decode[client.Queue](t, r.StatusCode, b, http.StatusOK); q.Holder == nil || len(q.Queue) != 1 ||
 			q.Queue[0].Token != mine.Token || q.Queue[0].Ahead != 2 {
-			t.Errorf("at %s: %s", n.id, b)
+			t.Errorf("queue at %s = %s, want only the holder and the caller's place", n.id, b)
 		}
 	}
 }

@@ -9,16 +9,17 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// A cache assumes that equal tags mean equal bytes.
-func TestEachRepresentationHasItsTag(t *testing.T) {
+// A cache assumes that equal ETags mean equal bytes. So the raw value has the key's revision as its tag, and the JSON
+// form has that revision with a leading 0.
+func TestEachRepresentationHasItsETag(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	w.put(t, "k", "x") // revision 2
 	for _, n := range w.readNodes() {
 		for _, c := range []struct {
-			accept, has string
-			status      int
-			tag         string
+			accept, ifNoneMatch string
+			status              int
+			tag                 string
 		}{
 			{"*/*", "", 200, `"2"`}, {"application/json", "", 200, `"02"`},
 			{"application/json;q=0, */*", "", 200, `"2"`},
@@ -27,8 +28,8 @@ func TestEachRepresentationHasItsTag(t *testing.T) {
 			{"application/json", `"2"`, 200, `"02"`}, {"application/json", `"02"`, 304, `"02"`},
 		} {
 			headers := []string{"Accept", c.accept}
-			if c.has != "" {
-				headers = append(headers, "If-None-Match", c.has)
+			if c.ifNoneMatch != "" {
+				headers = append(headers, "If-None-Match", c.ifNoneMatch)
 			}
 			r, b := n.call(t, http.MethodGet, "/kv/k", nil, headers...)
 			if r.StatusCode != c.status || r.Header.Get("ETag") != c.tag || r.Header.Get("Vary") != "Accept" {
@@ -41,8 +42,9 @@ func TestEachRepresentationHasItsTag(t *testing.T) {
 	}
 }
 
-// The tags may be of either representation, or of no key at all.
-func TestAWriteMayNameSeveralTags(t *testing.T) {
+// A tag is the key's revision, or that revision with a leading 0 for the JSON form. A write may name both forms, and
+// tags that belong to no key at all.
+func TestWriteMayNameSeveralETags(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	w.put(t, "k", "x")

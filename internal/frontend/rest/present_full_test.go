@@ -17,8 +17,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// A mirror is a copy of the keys that is kept up to date by a watch. The test covers every way to watch, while keys are
-// written, deleted and compacted.
+// A mirror (storetest.Mirror) is a copy of the keys that is kept up to date by a watch, and checked against the
+// workload. It ends the watch with ErrMirrored once it has the last key. The test covers every way to watch, while
+// keys are written, deleted and compacted.
 func TestMirrorsEqualTheStoreAtEveryRevision(t *testing.T) {
 	w := newTestCluster(t)
 	seed := testutil.Seed(t)
@@ -67,7 +68,7 @@ func TestMirrorsEqualTheStoreAtEveryRevision(t *testing.T) {
 				if !errors.Is(err, storetest.ErrMirrored) {
 					t.Errorf("%s: %v", name, err)
 				}
-				t.Logf("%s: the present keys came %d times", name, m.Begun)
+				t.Logf("%s: the initial keys came %d times", name, m.Begun)
 			})
 		}
 	}

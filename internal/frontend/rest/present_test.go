@@ -22,39 +22,42 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// A watch with ?initial first sends the keys that are present: an event "begin", events "keys", and an event "end".
+// Expected events are written as "[kind ]revision:put key=value", followed by "of" and the key's mod revision, or "was"
+// and its previous value.
 func TestWatchWithInitialSendsExistingKeysFirst(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	for _, n := range w.readNodes() {
-		none := n.watch(t, "prefix=none/&initial")
-		now := w.put(t, "a/1", "x\ny").Revision
+		noKeys := n.watch(t, "prefix=none/&initial")
+		rev := w.put(t, "a/1", "x\ny").Revision
 		w.put(t, "b", "no")
 		all, single := n.watch(t, "prefix=a/&initial=true"), n.watch(t, "key=a/1&initial&prev&filter=put")
-		none.want(fmt.Sprintf("begin %d:", now-1), fmt.Sprintf("end %d:", now-1))
+		noKeys.want(fmt.Sprintf("begin %d:", rev-1), fmt.Sprintf("end %d:", rev-1))
 		for _, watch := range []*watchStream{all, single} {
 			begin, err := watch.next()
 			testutil.Must(t, err)
 			if text := string(begin.Raw); !strings.HasPrefix(text, "id:\n") {
-				t.Errorf("a browser keeps the id that it has: %s", text)
+				t.Errorf("begin event = %s, want an empty id, which clears a browser's last id", text)
 			}
-			watch.want(fmt.Sprintf("keys %d:put a/1=x\ny of %d;", now+1, now))
+			watch.want(fmt.Sprintf("keys %d:put a/1=x\ny of %d;", rev+1, rev))
 			end, err := watch.next()
 			testutil.Must(t, err)
-			if got := formatEvent(t, end); got != fmt.Sprintf("end %d:", now+1) || end.ID != uint64(now+1) {
-				t.Errorf("the end is %s", end.Raw)
+			if got := formatEvent(t, end); got != fmt.Sprintf("end %d:", rev+1) || end.ID != uint64(rev+1) {
+				t.Errorf("end event = %s, want the revision of the initial keys", end.Raw)
 			}
 		}
 		w.put(t, "a/1", "z")
 		last := w.put(t, "b", "no").Revision
-		all.want(fmt.Sprintf("%d:put a/1=z;", now+2))
-		single.want(fmt.Sprintf("%d:put a/1=z was x\ny;", now+2))
+		all.want(fmt.Sprintf("%d:put a/1=z;", rev+2))
+		single.want(fmt.Sprintf("%d:put a/1=z was x\ny;", rev+2))
 		// A reader that has seen the initial keys resumes after them, as long as the history reaches back so far.
-		id := fmt.Sprint(now + 1)
-		n.watch(t, "prefix=a/&initial", "Last-Event-ID", id).want(fmt.Sprintf("%d:put a/1=z;", now+2))
+		id := fmt.Sprint(rev + 1)
+		n.watch(t, "prefix=a/&initial", "Last-Event-ID", id).want(fmt.Sprintf("%d:put a/1=z;", rev+2))
 		status, b := w.client.post(t, "/compact", fmt.Sprintf(`{"revision":"%d"}`, last))
 		decode[client.Compacted](t, status, b, http.StatusOK)
 		n.watch(t, "prefix=a/&initial", "Last-Event-ID", id).want(fmt.Sprintf("begin %d:", last),
-			fmt.Sprintf("keys %d:put a/1=z of %d;", last, now+2), fmt.Sprintf("end %d:", last))
+			fmt.Sprintf("keys %d:put a/1=z of %d;", last, rev+2), fmt.Sprintf("end %d:", last))
 		status, b = w.client.post(t, "/txn", `{"then":[{"delete":{"key":"a/1"}}]}`)
 		decode[client.Written](t, status, b, http.StatusOK)
 	}
@@ -144,8 +147,8 @@ func startProxy(t *testing.T, n *testNode, intercept func(*http.Request) (status
 	return strings.TrimPrefix(server.URL, "http://")
 }
 
-// No key is missing or repeated, even if no other learner answers at once.
-func TestWatchOfPresentKeysSurvivesALearnerFailure(t *testing.T) {
+// The mirror must get each key exactly once, even if no other learner answers at once.
+func TestWatchOfInitialKeysSurvivesALearnerFailure(t *testing.T) {
 	t.Parallel()
 	flags := []string{"--learners", "learner2"}
 	w := newTestCluster(t, flags...)
@@ -178,7 +181,7 @@ func TestWatchOfPresentKeysSurvivesALearnerFailure(t *testing.T) {
 	testutil.Must(t, err)
 	err = stream.Follow(ctx, m)
 	if !errors.Is(err, storetest.ErrMirrored) || m.Begun != 1 || refused.Load() < 4 {
-		t.Errorf("the present keys came %d times, after %d refusals, and the watch ended with %v",
+		t.Errorf("the initial keys came %d times, after %d refusals, and the watch ended with %v",
 			m.Begun, refused.Load(),
 			err)
 	}

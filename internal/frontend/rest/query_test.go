@@ -14,6 +14,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// POST /query is the binary route by which a client service reads at a learner.
 func TestBadQueriesAreRefused(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t, "--request-timeout=10s")
@@ -45,6 +46,7 @@ func TestBadQueriesAreRefused(t *testing.T) {
 	}
 }
 
+// The user reader may read all keys, and writer may only write k. Each case has the status that each of them gets.
 func TestQueryNeedsTheRightsToItsKeys(t *testing.T) {
 	g := newAuthCluster(t)
 	g.mustRequest(t, "PUT /kv/k", secretText)
@@ -75,7 +77,7 @@ func TestQueryNeedsTheRightsToItsKeys(t *testing.T) {
 	}
 }
 
-func TestOnlyAQueryHasASortOrAFilter(t *testing.T) {
+func TestSortAndFilterAreAllowedOnlyInQueries(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t, "--request-timeout=10s")
 	w.raiseVersion(t)
@@ -84,7 +86,7 @@ func TestOnlyAQueryHasASortOrAFilter(t *testing.T) {
 		_, streamed := w.client.server.writes.Store().CheckStreamed(store.Call{Timeout: testTimeout},
 			kv.Encode(kv.Txn{Then: []kv.Op{{Range: &r}}}))
 		if streamed == nil || !strings.Contains(streamed.Error(), "a sort or a filter") {
-			t.Errorf("%+v: %v", r, streamed)
+			t.Errorf("a command with the range %+v got %v, want a refusal", r, streamed)
 		}
 		_, err := w.client.server.parts.Learners.Query(t.Context(), store.Read{}, query.Range(&r))
 		testutil.Must(t, err)

@@ -20,7 +20,7 @@ func TestATimeToLiveMayBeANumberOfSeconds(t *testing.T) {
 	w := newTestCluster(t)
 	status, b := w.client.post(t, "/lease", `{"ttl":60}`)
 	if l := decode[client.Leased](t, status, b, http.StatusOK); l.TTL != 60000 {
-		t.Errorf("%s", b)
+		t.Errorf("lease = %s, want a TTL of 60000 ms", b)
 	}
 }
 
@@ -58,7 +58,7 @@ func TestLeaseEndDeletesItsKeys(t *testing.T) {
 	status, b := w.client.post(t, "/lease", `{"ttl":"30s"}`)
 	l := decode[client.Leased](t, status, b, http.StatusOK)
 	if l.ID == 0 || l.TTL != 30000 || l.Remaining != 30000 || l.Slot == 0 || l.SessionToken == "" {
-		t.Fatalf("%s", b)
+		t.Fatalf("lease = %s, want a new lease of 30 s", b)
 	}
 	status, b = w.client.post(t, "/lease", `{"ttl_ms":"5000","lease":"00000000000000ff"}`)
 	if own := decode[client.Leased](t, status, b, http.StatusOK); own.ID != 0xff || own.TTL != 5000 {
@@ -106,6 +106,8 @@ func TestLeaseEndDeletesItsKeys(t *testing.T) {
 	}
 }
 
+// A token identifies one tenure of a lock or election. The leader needs it to proclaim (change its value), and a write
+// with If-Fence needs it to apply.
 func TestProclaimAndFenceNeedTheCurrentToken(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
@@ -134,7 +136,8 @@ func TestProclaimAndFenceNeedTheCurrentToken(t *testing.T) {
 	}
 }
 
-// An abandoned place would block all places behind it until its lease ends.
+// A waiter has a place in the lock's queue. An abandoned place would block all places behind it until its lease ends.
+// With ?queue, the caller asks to keep its place.
 func TestDisconnectedWaiterLeavesTheQueue(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
@@ -164,7 +167,7 @@ func TestDisconnectedWaiterLeavesTheQueue(t *testing.T) {
 	disconnect()
 	w.put(t, "k", "x")
 	if n := length(); n != 2 {
-		t.Errorf("a waiter that is still connected was removed: length %d", n)
+		t.Errorf("queue length = %d, want 2: a waiter with ?queue keeps its place", n)
 	}
 }
 
@@ -203,11 +206,11 @@ func TestRetryWithTheSameKeyKeepsItsPlace(t *testing.T) {
 	answer, b := w.client.call(t, http.MethodPost, "/lock/l", nil, "Idempotency-Key", "mine")
 	if again := decode[client.Placed](t, answer.StatusCode, b, http.StatusOK); !again.Held ||
 		uint64(again.Token) != uint64(token) {
-		t.Errorf("it had the place %d: %s", token, b)
+		t.Errorf("the place with token %d was not kept; the retry got %s", token, b)
 	}
 }
 
-// The place is removed, and its owner gets an error.
+// The waiter's place in the queue is removed, and its request gets an error.
 func TestWaiterLosesItsPlaceWhenItsLeaseEnds(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
@@ -232,7 +235,7 @@ func TestWaiterLosesItsPlaceWhenItsLeaseEnds(t *testing.T) {
 	}
 	if b := <-answers; !strings.Contains(string(b), "urn:paxos:not-held") ||
 		!strings.Contains(string(b), "its lease has ended") || time.Since(began) > 40*time.Second {
-		t.Errorf("after %v: %s", time.Since(began), b)
+		t.Errorf("after %v the waiter got %s, want a prompt not-held", time.Since(began), b)
 	}
 	r, b = w.client.call(t, http.MethodPost, "/lock/l", []byte(fmt.Sprintf(`{"lease":%q}`, l.ID)))
 	wantProblem(t, "a lease that has ended", r, b, http.StatusNotFound, "urn:paxos:no-lease")

@@ -15,6 +15,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// GET /read returns the append-only log of values, in pages of about valuesBytes.
 func TestLargeValuesComeInPages(t *testing.T) {
 	const values, size = 70, 1_000_000
 	book := newAddressBook()
@@ -44,9 +45,9 @@ func TestLargeValuesComeInPages(t *testing.T) {
 			page.Next.Slot, page.Next.Position)
 	}
 	if 6*valuesBytes+storeio.ValuesMost*100 > 64<<20 { // 6 bytes per escaped byte, plus 100 per value
-		t.Error("a page may be larger than what is passed on")
+		t.Error("a page may exceed the 64 MiB that a client service forwards")
 	}
 	if limit := valuesBytes / size; pages != (values+limit-1)/limit {
-		t.Errorf("%d pages of at most %d values", pages, limit)
+		t.Errorf("got %d pages, want full pages of %d values", pages, limit)
 	}
 }

@@ -43,13 +43,15 @@ func replyLate(status int) fakeHandler {
 
 func disconnect(http.ResponseWriter, *http.Request, time.Duration) { panic(http.ErrAbortHandler) }
 
+// The client service asks its two fake learners in turn, and the nth request gets the nth handler. 504 means that a
+// learner is behind, and 503 that it is stuck or stopping.
 func TestReadWaitsForItsTimeout(t *testing.T) {
 	t.Parallel()
 	const timeout = 2 * time.Second // a busy machine may use up a part of this
 	for name, c := range map[string]struct {
 		handlers []fakeHandler
 		status   int
-		asked    int
+		requests int
 		waits    bool // the read takes the whole timeout
 	}{
 		"the first is behind, the second not":  {[]fakeHandler{replyLate(504), replyWith(200)}, 200, 2, false},
@@ -61,9 +63,9 @@ func TestReadWaitsForItsTimeout(t *testing.T) {
 			3, true},
 		"it stays behind, and the second is gone": {[]fakeHandler{replyLate(504), disconnect, replyLate(504)}, 504,
 			3, true},
-		"the question is wrong, whoever is asked":    {[]fakeHandler{replyWith(400)}, 400, 1, false},
+		"a bad query is not retried":                 {[]fakeHandler{replyWith(400)}, 400, 1, false},
 		"the first is stuck, the second is stopping": {[]fakeHandler{replyWith(500), replyWith(503)}, 503, 2, false},
-		"nobody is there":                            {[]fakeHandler{disconnect}, 503, 2, false},
+		"both hang up": {[]fakeHandler{disconnect}, 503, 2, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -73,12 +75,12 @@ func TestReadWaitsForItsTimeout(t *testing.T) {
 			took := time.Since(began)
 			f.mu.Lock()
 			defer f.mu.Unlock()
-			if status != c.status || len(f.timeouts) != c.asked || f.timeouts[0] > timeout/2 ||
-				f.learners[0] == f.learners[min(1, c.asked-1)] && c.asked > 1 {
+			if status != c.status || len(f.timeouts) != c.requests || f.timeouts[0] > timeout/2 ||
+				f.learners[0] == f.learners[min(1, c.requests-1)] && c.requests > 1 {
 				t.Errorf("%d %s; the learners %v were asked, with the timeouts %v", status, b, f.learners, f.timeouts)
 			}
 			if c.waits && took < timeout*9/10 {
-				t.Errorf("it gave up after %v", took)
+				t.Errorf("the read gave up after %v", took)
 			}
 		})
 	}
@@ -113,7 +115,7 @@ func TestHeadOfAnEmptyValueHasALength(t *testing.T) {
 	w := newTestCluster(t)
 	w.put(t, "empty", "")
 	if r, _ := w.client.call(t, http.MethodHead, "/kv/empty", nil); r.Header.Get("Content-Length") != "0" {
-		t.Errorf("%d %v", r.StatusCode, r.Header)
+		t.Errorf("HEAD = %d %v, want Content-Length 0", r.StatusCode, r.Header)
 	}
 }
 
@@ -137,7 +139,8 @@ func TestTruncatedAnswerIsFetchedFromAnotherLearner(t *testing.T) {
 	}
 }
 
-// applyValue puts a value into a learner's state, as if the learner had learned it. Call it only in the loop.
+// applyValue appends a value to the log of values in a learner's state, as if the learner had learned it. Call it only
+// in the loop.
 func applyValue(t testing.TB, learner *testNode, slot paxos.Slot, value string) {
 	t.Helper()
 	applyValueTo(t, learner.server.parts.Reader.Machine, slot, value)

@@ -32,17 +32,17 @@ func (w *testCluster) awaitReadStream(t testing.TB) {
 // streamedQueries returns the number of queries that arrived over streams.
 func (n *testNode) streamedQueries(t testing.TB) int { return n.streamedQueriesOfClass(t, ".") }
 
-// streamedQueriesOfClass is like streamed, but counts only statuses whose first digit matches a pattern.
-func (n *testNode) streamedQueriesOfClass(t testing.TB, digit string) (questions int) {
+// streamedQueriesOfClass is like streamedQueries, but counts only statuses whose first digit matches a pattern.
+func (n *testNode) streamedQueriesOfClass(t testing.TB, digit string) (queries int) {
 	t.Helper()
 	_, page := n.get(t, "/metrics")
 	lines := regexp.MustCompile(`(?m)^requests\{class="` + digit + `xx",method="STREAM".*\} ([0-9]+)$`)
 	for _, line := range lines.FindAllSubmatch(page, -1) {
 		count, err := strconv.Atoi(string(line[1]))
 		testutil.Must(t, err)
-		questions += count
+		queries += count
 	}
-	return questions
+	return queries
 }
 
 // blockLoop blocks the loop until release is called.
@@ -56,8 +56,8 @@ func (n *testNode) blockLoop(t *testing.T) (release func()) {
 	return release
 }
 
-// Each read still gets its own answer.
-func TestConcurrentReadsShareOneQuestionToTheAcceptors(t *testing.T) {
+// Concurrent linearizable reads share the learner's query for the highest slot, but each gets its own answer.
+func TestConcurrentReadsShareOneQueryToTheAcceptors(t *testing.T) {
 	t.Parallel()
 	const reads = 300
 	w := newTestCluster(t)
@@ -81,7 +81,7 @@ func TestConcurrentReadsShareOneQuestionToTheAcceptors(t *testing.T) {
 	release()
 	running.Wait()
 	if n := questions.Load() - before; n == 0 || n > reads/10 {
-		t.Errorf("%d questions were asked for %d reads", n, reads)
+		t.Errorf("the acceptors got %d queries for %d reads", n, reads)
 	}
 }
 
@@ -181,7 +181,7 @@ func TestTimeoutErrorNamesTheLearner(t *testing.T) {
 		t.Errorf("the time of the wait is wrong: %s", b)
 	}
 	if r.Header.Get("Retry-After") != "1" || r.Header.Get(client.HeaderLearner) != "" {
-		t.Errorf("%v", r.Header)
+		t.Errorf("headers = %v, want Retry-After and no learner", r.Header)
 	}
 	release()
 	for range 20 {

@@ -16,6 +16,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// These tests export keys as JSON lines, and post the lines back to /kv. Each line gets an answer of one kind:
+// "written" for a key, or the type of its error, such as "bad-request".
+
 // export returns the lines that paxosctl get -o ndjson writes for these keys.
 func (w *testCluster) export(t *testing.T, path string) (lines []string) {
 	t.Helper()
@@ -88,7 +91,7 @@ func TestAnExportCanBePostedBack(t *testing.T) {
 	for what, body := range map[string]string{
 		"as it is": strings.Join(lines, "\n") + "\n", "without the last line feed": strings.Join(lines, "\n"),
 		"with CR LF": strings.Join(lines, "\r\n") + "\r\n",
-		"with CR":    strings.Join(lines, "\r") + "\r", "without any": strings.Join(lines, ""),
+		"with CR":    strings.Join(lines, "\r") + "\r", "without separators": strings.Join(lines, ""),
 		"with commas": strings.Join(lines, ",\n") + ",\n",
 		"with a BOM":  "\xef\xbb\xbf" + strings.Join(lines, "\n"), "with empty rows": "\n" +
 			strings.Join(lines, "\n \n\r\n") + "\n\n",
@@ -110,8 +113,8 @@ func TestAnExportCanBePostedBack(t *testing.T) {
 	}
 }
 
-// The lines set keys only with ?import. Without it they become values of the log, and the answer explains how to set
-// keys.
+// The lines set keys only with ?import. Without it they are appended to the store's log of values, which has the answer
+// "sent", and the answer explains how to set keys.
 func TestLinesOfKeysAndValuesAreImported(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
@@ -137,7 +140,7 @@ func TestLinesOfKeysAndValuesAreImported(t *testing.T) {
 	}
 }
 
-// The other lines are still imported.
+// Each refused line gets an answer with the reason. The other lines are still imported.
 func TestImportNamesTheRefusedLines(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)

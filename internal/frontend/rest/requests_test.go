@@ -100,6 +100,7 @@ func newTwoLearners(t *testing.T, flags ...string) (w *testCluster, first *testN
 	w = newTestCluster(t, flags...)
 	second := w.startLearner(t, "learner2", flags...)
 	w.put(t, "a", "1")
+	// A client service picks its preferred learner by a hash of its own id.
 	if crc32.ChecksumIEEE([]byte(w.client.id))%2 == 1 {
 		return w, second
 	}
@@ -156,7 +157,7 @@ func newFakeLearners(t testing.TB, handlers ...fakeHandler) *fakeLearners {
 				w.WriteHeader(http.StatusUpgradeRequired)
 				return
 			}
-			if r.URL.Path == "/kv/~" { // a probe
+			if r.URL.Path == "/kv/~" { // the client service's health probe
 				return
 			}
 			_, _ = io.Copy(io.Discard, r.Body) // until then, the server does not notice that the client has left
@@ -174,8 +175,9 @@ func newFakeLearners(t testing.TB, handlers ...fakeHandler) *fakeLearners {
 	return f
 }
 
-// secure installs a node's certificate, as internal/service does. The test's requests use the same certificate.
-func (n *testNode) secure(t testing.TB, s *storeconfig.Settings) {
+// installCertificate installs a node's certificate, as internal/service does. The test's requests use the same
+// certificate.
+func (n *testNode) installCertificate(t testing.TB, s *storeconfig.Settings) {
 	t.Helper()
 	identity, err := tlsnet.Open(s.TLS.Files, s.Owner(), func(err error) { t.Error(err) })
 	testutil.Must(t, err)
@@ -298,7 +300,7 @@ func (w *watchStream) want(list ...string) {
 		for got == "" {
 			e, err := w.next()
 			if err != nil {
-				w.t.Fatalf("instead of %s: %v", want, err)
+				w.t.Fatalf("want the event %s, got the error %v", want, err)
 			}
 			got = formatEvent(w.t, e)
 		}
@@ -308,7 +310,8 @@ func (w *watchStream) want(list ...string) {
 	}
 }
 
-// formatEvent returns a short form of an event, or "" for progress.
+// formatEvent returns a short form of an event, or "" for progress. An event "present" carries the initial keys of a
+// watch, and "resync" says that the watcher has missed compacted changes.
 func formatEvent(t testing.TB, e sentEvent) string {
 	t.Helper()
 	_, data, _ := strings.Cut(string(e.Raw), "data: ")
@@ -335,7 +338,7 @@ func formatEvent(t testing.TB, e sentEvent) string {
 		var p client.Progress
 		testutil.Must(t, json.Unmarshal([]byte(data), &p))
 		if uint64(p.Revision) != e.ID || p.Learner == "" {
-			t.Errorf("a progress: %s", e.Raw)
+			t.Errorf("a progress event has a wrong id or no learner: %s", e.Raw)
 		}
 		return ""
 	case "present":

@@ -42,7 +42,7 @@ var routeExamples = map[string]routeExample{
 	"GET /labels":                    {path: "/labels?limit=1", status: 200},
 	"GET /ui/api/values":             {path: "/ui/api/values?limit=16", status: 200},
 	"POST /ui/api/hand/:id/:message": {path: "/ui/api/hand/none/hold", status: 404, ignoresBody: true},
-	// A hold would stop writes.
+	// for=0s is invalid on purpose: holding the only proposer out of elections would stop writes.
 	"POST /hold":                {path: "/hold?for=0s", status: 400, ignoresBody: true},
 	"DELETE /hold":              {path: "/hold", status: 200, ignoresBody: true},
 	"GET /ui":                   {path: "/ui", status: 302},
@@ -55,7 +55,7 @@ var routeExamples = map[string]routeExample{
 	"GET /ui/api/scenes":        {path: "/ui/api/scenes", status: 200},
 	"POST /ui/api/scenes/:name": {path: "/ui/api/scenes/none", status: 404, ignoresBody: true},
 	"POST /ui/api/next":         {path: "/ui/api/next", status: 204, ignoresBody: true},
-	// The cluster is not local.
+	// Faults can be injected only into a local cluster, which this is not.
 	"POST /ui/api/faults":   {path: "/ui/api/faults", status: 403, ignoresBody: true},
 	"DELETE /ui/api/faults": {path: "/ui/api/faults", status: 403, ignoresBody: true},
 	"GET /kv":               {path: "/kv?prefix", status: 200},
@@ -72,7 +72,7 @@ var routeExamples = map[string]routeExample{
 	"GET /get-values":     {path: "/get-values?limit=1", status: 200},
 	"GET /chosen":         {path: "/chosen?limit=1", status: 200},
 	"GET /snapshot":       {path: "/snapshot", status: 200},
-	// Refused by a member.
+	// A learner that is already a member refuses to install a snapshot.
 	"PUT /snapshot":                  {path: "/snapshot", body: "x", status: 409, ignoresBody: true},
 	"GET /outcome":                   {path: "/outcome?key=none", status: 200},
 	"POST /query":                    {path: "/query", body: queryForK, status: 200},
@@ -225,14 +225,14 @@ var clientBehaviors = []clientBehavior{
 			return e.status
 		}},
 	{"JSON refused (12.4.2)", headerLines("Accept: application/json;q=0, */*"), usualStatus},
-	{"a page of this very node", func(address string) []string { return []string{"Origin: http://" + address} },
+	{"a web page of this node", func(address string) []string { return []string{"Origin: http://" + address} },
 		usualStatus},
 	{"a page of another site", headerLines("Origin: http://site.example"), statusForWrites(http.StatusForbidden)},
 	{"a page of another site, in a new browser", headerLines("Sec-Fetch-Site: cross-site"),
 		statusForWrites(http.StatusForbidden)},
 	{"a page of another port", headerLines("Sec-Fetch-Site: same-site", "Origin: http://127.0.0.1:1"),
 		statusForWrites(http.StatusForbidden)},
-	{"a page under a name that points here (7.4)", headerLines("Host: site.example:6001",
+	{"a page that uses DNS rebinding (7.4)", headerLines("Host: site.example:6001",
 		"Origin: http://site.example:6001"),
 		func(string, routeExample) int { return http.StatusMisdirectedRequest }},
 	{"a name of this machine", headerLines("Host: client1:6000"), usualStatus},
@@ -264,7 +264,7 @@ func roundTripRaw(t *testing.T, address, method, text string, body ...byte) (*ht
 	defer func() { _ = conn.Close() }()
 	testutil.Must(t, conn.SetDeadline(time.Now().Add(testTimeout)))
 	if _, err = (&net.Buffers{[]byte(text), body}).WriteTo(conn); err != nil {
-		t.Errorf("%.100q: it is not read: %v", text, err)
+		t.Errorf("%.100q: the server did not read the request: %v", text, err)
 	}
 	in := bufio.NewReader(conn)
 	r, err := http.ReadResponse(in, &http.Request{Method: method})

@@ -16,7 +16,8 @@ import (
 	"paxos/paxos"
 )
 
-// AddRoutes implements routes.Frontend.
+// AddRoutes implements routes.Frontend. Each group of g has the routes for one class of callers: Open for anyone, User
+// for the store's users, Peer for other nodes, and so on. The strings after a handler are its query parameters.
 func (s *Server) AddRoutes(g routes.Groups) {
 	g.Open.GET("/openapi.yaml", getOpenAPI)
 	if s.Node.Settings.Pprof {
@@ -58,6 +59,8 @@ func pageRoutes(g routes.Groups, p *page.Server) {
 	g.Open.GET("/ui/api/nodes/:id", p.GetNode)
 	g.Open.GET("/ui/api/scenes", p.GetScenes)
 	g.User.GET("/ui/api/values", p.GetValues, "from", "limit")
+	// These routes let an operator experiment: send a Paxos message by hand, play a scripted demonstration (a scene)
+	// step by step, and inject faults.
 	g.RootOperator.POST("/ui/api/hand/:id/:message", p.PostHand)
 	g.RootOperator.POST("/ui/api/scenes/:name", p.PostScene, "confirm")
 	g.RootOperator.POST("/ui/api/next", p.PostNext)

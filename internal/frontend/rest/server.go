@@ -86,7 +86,8 @@ func (s *Server) Prepare(c *gin.Context) {
 	}
 }
 
-// Guards implements routes.Frontend.
+// Guards implements routes.Frontend. It returns the middleware that runs before and after the node's own access check,
+// for the routes of one class of callers.
 func (s *Server) Guards(class routes.Class) (before, after []gin.HandlerFunc) {
 	rootOnly := s.reads.Root
 	if s.page != nil { // a client service has no state in which to look up users
@@ -108,6 +109,7 @@ func (s *Server) Guards(class routes.Class) (before, after []gin.HandlerFunc) {
 func (s *Server) identifyUser(c *gin.Context) {
 	if s.reads != nil && reads.AsksStream(c) {
 		routes.PeersOnly(s.Endpoint.Endpoint)(c)
+		// A surplus connection is beyond the limit, and may only query and renew leases.
 	} else if path := c.FullPath(); httpio.IsSurplus(c) && path != "/query" && path != "/lease/:id/keepalive" {
 		httpio.Fail(c, serve.ErrConnections)
 	} else {
@@ -115,7 +117,8 @@ func (s *Server) identifyUser(c *gin.Context) {
 	}
 }
 
-// ReadValue implements routes.Frontend.
+// ReadValue implements routes.Frontend. It parses a request to append a value to the store's append-only log of values,
+// and returns the idempotency key and the command.
 func (s *Server) ReadValue(c *gin.Context, body []byte) (key string, command []byte, err error) {
 	request, err := writes.ReadSend(s.Endpoint, storeio.KeyHeader(c), body)
 	if err != nil {
@@ -124,12 +127,12 @@ func (s *Server) ReadValue(c *gin.Context, body []byte) (key string, command []b
 	return request.Key, kv.Append(*request.Value), nil
 }
 
-// ValueOf implements routes.Frontend.
+// ValueOf implements routes.Frontend. It is the inverse of ReadValue: it returns the value that a command appends.
 func (s *Server) ValueOf(command []byte) (text string, ok bool) {
 	return strings.CutPrefix(string(command), string(kv.Append("")))
 }
 
-// ExportCheck implements routes.Frontend.
+// ExportCheck implements routes.Frontend. It returns a check that the caller is root among the current users.
 func (s *Server) ExportCheck() func(*gin.Context) error {
 	users := s.parts.Reader.Machine.Users()
 	return func(c *gin.Context) error { return s.reads.CheckRoot(c, users) }

@@ -37,7 +37,7 @@ func TestAdmittedCommandsFitIntoEveryMessage(t *testing.T) {
 		t.Helper()
 		n := len(paxos.AppendEnvelope(nil, paxos.Envelope{From: id, To: id, Message: m}))
 		if n > transport.MaxFrameBytes {
-			t.Errorf("%s takes %d bytes, a frame %d", name, n, transport.MaxFrameBytes)
+			t.Errorf("%s takes %d bytes, but a frame holds %d", name, n, transport.MaxFrameBytes)
 		}
 	}
 	fitsAllMessages := func(name string, values ...paxos.Value) {
@@ -73,9 +73,9 @@ func TestCommandsOverTheLimitAreRefused(t *testing.T) {
 	for i := range many {
 		many[i] = appendCommand("x")
 	}
-	var heavy []paxos.Command // each of them is small enough
-	for paxos.Value.Size(paxos.Value{Commands: heavy}) <= limit+(1<<20) {
-		heavy = append(heavy, full)
+	var tooManyBytes []paxos.Command // each of them is small enough
+	for paxos.Value.Size(paxos.Value{Commands: tooManyBytes}) <= limit+(1<<20) {
+		tooManyBytes = append(tooManyBytes, full)
 	}
 	_, before := w.acceptor.get(t, "/highest")
 	for name, c := range map[string]struct {
@@ -86,7 +86,7 @@ func TestCommandsOverTheLimitAreRefused(t *testing.T) {
 			fmt.Sprintf("the command's body has %d bytes, at most %d are allowed", limit+commandMargin+1,
 				limit+commandMargin)},
 		"too many commands": {many, "4097 commands, at most 4096"},
-		"too many bytes":    {heavy, fmt.Sprintf("bytes in all, at most %d", limit+(1<<20))},
+		"too many bytes":    {tooManyBytes, fmt.Sprintf("bytes in all, at most %d", limit+(1<<20))},
 	} {
 		e := w.envelope(t, paxos.Propose{Commands: c.commands})
 		r, b := w.proposer.call(t, http.MethodPost, "/propose", paxos.AppendEnvelope(nil, e), "Content-Type",
@@ -188,7 +188,7 @@ func TestTheLargestValueIsLearnedByAll(t *testing.T) {
 		status, b := n.get(t, fmt.Sprintf("/get-values?timeout=20s&slot=%d", sent.Slot))
 		page := decode[client.Page](t, status, b, http.StatusOK)
 		if len(page.Values) != 1 || len(page.Values[0].Value) != config.MaxValueLimit {
-			t.Errorf("%s has %d values there", n.id, len(page.Values))
+			t.Errorf("%s has %d values from that slot on, want the large one", n.id, len(page.Values))
 		}
 	}
 	wantLearned(w.learner)

@@ -42,7 +42,7 @@ func largestCommand(limit int) paxos.Command {
 	panic("there is no command of that size")
 }
 
-// appendCommand returns a command that appends a value. Nobody waits for its result.
+// appendCommand returns a command that appends a value to the store's log of values. Nobody waits for its result.
 func appendCommand(value string) paxos.Command {
 	return paxos.Command{Session: paxos.SessionID(rand.Uint64() | 1), Sequence: 1, Body: kv.Append(value)}
 }

@@ -13,7 +13,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// The order does not depend on the ids of the leases, although the places are stored under these ids.
+// Each contender for a lock or election has a place in its queue. The order does not depend on the ids of the leases,
+// although the places are stored under these ids.
 func TestAQueueKeepsTheOrderOfArrival(t *testing.T) {
 	w := newTestCluster(t)
 	leases := []string{"00000000000000ff", "0000000000000001", "0000000000000010", "000000000000000f"}
@@ -39,7 +40,7 @@ func TestAQueueKeepsTheOrderOfArrival(t *testing.T) {
 				status, b := n.get(t, root+"l")
 				if q := decode[client.Queue](t, status, b, http.StatusOK); q.Holder == nil ||
 					q.Holder.Lease.String() != lease || len(q.Queue) != len(leases)-1-i {
-					t.Errorf("%s: instead of %s holds at %s: %s", root, lease, n.id, b)
+					t.Errorf("%s: want the holder %s at %s, got %s", root, lease, n.id, b)
 				}
 			}
 			r, b := w.client.call(t, http.MethodDelete, fmt.Sprintf("%sl?token=%d", root, tokens[i]), nil)
@@ -48,20 +49,20 @@ func TestAQueueKeepsTheOrderOfArrival(t *testing.T) {
 	}
 }
 
-func TestALockIsHeldByOneAtATime(t *testing.T) {
+func TestLockHasOneHolderAtATime(t *testing.T) {
 	w := newTestCluster(t)
 	for root, q := range map[string]kv.Queue{"/lock/": kv.Locks, "/election/": kv.Elections} {
 		first := w.acquire(t, root+"a%20b", `{"ttl":"20s","value":"me"}`, http.StatusOK)
 		if !first.Held || first.Token == 0 || first.Lease == 0 || first.Value != "me" || first.Name != "a b" ||
 			first.Ahead != 0 {
-			t.Fatalf("%+v", first)
+			t.Fatalf("first place = %+v, want the holder", first)
 		}
 		r, b := w.client.call(t, http.MethodPost, root+"a%20b?timeout=500ms", nil)
-		wantProblem(t, "a second one", r, b, http.StatusConflict, "urn:paxos:not-held", "1 are ahead",
+		wantProblem(t, "a second contender", r, b, http.StatusConflict, "urn:paxos:not-held", "1 are ahead",
 			"the request left the queue")
 		waiter := w.acquire(t, root+"a%20b?timeout=500ms&queue", `{"value":"you"}`, http.StatusAccepted)
 		if waiter.Held || waiter.Ahead != 1 || waiter.Token <= first.Token {
-			t.Errorf("one that stays: %+v", waiter)
+			t.Errorf("a contender with ?queue got %+v, want the second place", waiter)
 		}
 		for _, n := range w.readNodes() {
 			status, b := n.get(t, root+"a%20b")
@@ -72,7 +73,7 @@ func TestALockIsHeldByOneAtATime(t *testing.T) {
 			}
 			if status, b := n.get(t, root+"free"); status != http.StatusOK ||
 				!strings.Contains(string(b), `"holder":null,"queue":[]`) {
-				t.Errorf("a free one at %s: %d %s", n.id, status, b)
+				t.Errorf("an unused queue at %s = %d %s, want it empty", n.id, status, b)
 			}
 		}
 		queues := make(chan client.Queue, 2)
@@ -82,8 +83,8 @@ func TestALockIsHeldByOneAtATime(t *testing.T) {
 				queues <- decode[client.Queue](t, status, b, http.StatusOK)
 			}()
 		}
-		turn := make(chan client.Placed, 1)
-		go func() { turn <- w.acquire(t, root+"a%20b?timeout=20s", `{"value":"third"}`, http.StatusOK) }()
+		thirdResult := make(chan client.Placed, 1)
+		go func() { thirdResult <- w.acquire(t, root+"a%20b?timeout=20s", `{"value":"third"}`, http.StatusOK) }()
 		testutil.Until(t, "three are in the queue", func() bool {
 			var queue []kv.Place
 			testutil.Must(t, w.learner.loop.Inspect(t.Context(),
@@ -100,8 +101,9 @@ func TestALockIsHeldByOneAtATime(t *testing.T) {
 			}
 		}
 		r, _ = w.client.call(t, http.MethodDelete, fmt.Sprintf("%sa%%20b?token=%d", root, waiter.Token), nil)
-		if third := <-turn; r.StatusCode != http.StatusOK || !third.Held || third.Value != "third" || third.Ahead != 0 {
-			t.Errorf("the third: %+v", third)
+		if third := <-thirdResult; r.StatusCode != http.StatusOK || !third.Held || third.Value != "third" ||
+			third.Ahead != 0 {
+			t.Errorf("the third contender got %+v, want to hold the lock", third)
 		}
 		r, b = w.client.call(t, http.MethodDelete, fmt.Sprintf("%sa%%20b?token=%d", root, first.Token), nil)
 		wantProblem(t, "released again", r, b, http.StatusConflict, "urn:paxos:not-held")

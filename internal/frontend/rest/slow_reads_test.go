@@ -56,7 +56,7 @@ func TestReadReportsItsTrueFreshness(t *testing.T) {
 		}
 	}
 	if status, b := w.client.get(t, "/read?slot=1&consistency=bounded&max_age=1h"); status != http.StatusOK {
-		t.Errorf("a slot, with a bound on the age: %d %s", status, b)
+		t.Errorf("a read with both slot and max_age = %d %s, want 200", status, b)
 	}
 }
 
@@ -96,11 +96,11 @@ func TestReadOverTheStreamMatchesReadOverHTTP(t *testing.T) {
 		}
 		class := "2" // the answer to a query for a missing key is a success
 		if c.status == 504 {
-			class = "5" // the probe that follows succeeds
+			class = "5" // count only failures, because the client service's next health probe succeeds
 		}
 		before := w.learner.streamedQueriesOfClass(t, class)
 		got := w.compareAtReadNodes(t, requestText("GET /kv/"+c.path, "", headers...))
-		// A read that the learner refers to an HTTP request is not counted.
+		// A read that the learner tells the client service to repeat over HTTP is not counted.
 		streamed := w.learner.streamedQueriesOfClass(t, class) > before
 		overHTTP := c.status == 504 || strings.HasPrefix(c.path, "large")
 		if got.status != c.status || streamed == overHTTP {

@@ -74,14 +74,15 @@ func TestStalledReaderIsDisconnected(t *testing.T) {
 	}
 }
 
-// Unlike a stalled reader, a slow reader is not disconnected.
+// Unlike a stalled reader, a slow reader is not disconnected: the node writes an answer in parts, and sets a new write
+// deadline for each.
 func TestSlowReaderGetsTheWholeAnswer(t *testing.T) {
 	t.Parallel()
-	rec := &slowWriter{ResponseRecorder: httptest.NewRecorder()}
+	rec := &deadlineRecorder{ResponseRecorder: httptest.NewRecorder()}
 	n := startNode(t, newAddressBook(), "learner1")
 	n.routeServer.HTTP.Handler.ServeHTTP(rec, httptest.NewRequest(http.MethodGet, "/health", nil))
 	if rec.Code != http.StatusOK || len(rec.deadlines) < 2 {
-		t.Errorf("status %d, %d deadlines", rec.Code, len(rec.deadlines))
+		t.Errorf("got status %d with %d write deadlines, want 200 and at least 2", rec.Code, len(rec.deadlines))
 	}
 	rec.deadlines = nil
 	large := make([]byte, 10*httpbase.PartBytes+1)
@@ -92,16 +93,17 @@ func TestSlowReaderGetsTheWholeAnswer(t *testing.T) {
 	m.Handle(http.MethodGet, "/", func(c *gin.Context) { written, err = c.Writer.Write(large) })
 	m.ServeHTTP(rec, httptest.NewRequest(http.MethodGet, "/", nil))
 	if err != nil || written != len(large) || len(rec.deadlines) < 11 {
-		t.Errorf("%d of %d bytes, %v, with %d deadlines", written, len(large), err, len(rec.deadlines))
+		t.Errorf("wrote %d of %d bytes, error %v, with %d deadlines; want all bytes and at least 11",
+			written, len(large), err, len(rec.deadlines))
 	}
 }
 
-type slowWriter struct {
+type deadlineRecorder struct {
 	*httptest.ResponseRecorder
 	deadlines []time.Time
 }
 
-func (w *slowWriter) SetWriteDeadline(at time.Time) error {
+func (w *deadlineRecorder) SetWriteDeadline(at time.Time) error {
 	w.deadlines = append(w.deadlines, at)
 	return nil
 }
@@ -142,8 +144,8 @@ func TestLongAnswerOutlastsTheReadDeadline(t *testing.T) {
 // 502.
 func TestIdleConnectionsOutliveThoseOfLoadBalancers(t *testing.T) {
 	t.Parallel()
-	const kept = 10 * time.Minute
-	if got := startNode(t, newAddressBook(), "client1").routeServer.HTTP.IdleTimeout; got <= kept {
-		t.Errorf("connections may be idle for %v, want more than %v", got, kept)
+	const balancerIdleTimeout = 10 * time.Minute
+	if got := startNode(t, newAddressBook(), "client1").routeServer.HTTP.IdleTimeout; got <= balancerIdleTimeout {
+		t.Errorf("connections may be idle for %v, want more than %v", got, balancerIdleTimeout)
 	}
 }

@@ -143,32 +143,32 @@ func TestPostModifiesTheCurrentValue(t *testing.T) {
 		return decode[client.Written](t, got, b, status)
 	}
 	if got := post("n", `{"increment":"5"}`, 200); got.Key.Text() != "5" || got.Key.Version != 1 {
-		t.Errorf("5: %+v", got)
+		t.Errorf("increment = %+v, want 5", got)
 	}
 	if got := post("n", `{"increment":-7}`, 200); got.Key.Text() != "-2" || got.Key.Version != 2 {
-		t.Errorf("-2: %+v", got)
+		t.Errorf("increment = %+v, want -2", got)
 	}
 	item := `{"Name":"x","n":12345678901234567890,"list":[1,{"append":{"item":1}}]}`
 	post("l", `{"append": "a" }`, 200)
 	post("l", `{"append":null}`, 200)
 	if got := post("l", `{"append":  `+item+`}`, 200); got.Count != 3 || got.Key.Version != 3 || got.Key.Value != nil {
-		t.Errorf("a list: %+v", got)
+		t.Errorf("append = %+v, want 3 items and no value", got)
 	}
 	if _, b := w.client.get(t, "/kv/l"); string(b) != `["a",null,`+item+`]` {
-		t.Errorf("a list: %s", b)
+		t.Errorf("list = %s, want the three items unchanged", b)
 	}
 	nested := strings.Repeat("[", kv.MaxItemDepth+1) + strings.Repeat("]", kv.MaxItemDepth+1)
 	r, b := w.client.call(t, http.MethodPost, "/kv/l", []byte(`{"append":`+nested+`}`))
 	wantProblem(t, "a deep item", r, b, http.StatusBadRequest, "urn:paxos:bad-request", "more than 1000 deep")
 	if got := post("s", `{"swap":{"old":null,"new":"a"}}`, 200); got.Key.Version != 1 {
-		t.Errorf("a swap of nothing: %+v", got)
+		t.Errorf("swap of a missing key = %+v, want version 1", got)
 	}
 	if got := post("s", `{"swap":{"old":"a","new_base64":"/w=="}}`, 200); got.Key.Version != 2 {
-		t.Errorf("a swap: %+v", got)
+		t.Errorf("swap = %+v, want version 2", got)
 	}
 	post("s", `{"swap":{"old_base64":"/w==","new":"c"}}`, 200)
 	r, b = w.client.call(t, http.MethodPost, "/kv/s", []byte(`{"swap":{"old":"a","new":"d"}}`))
-	wantProblem(t, "a swap of something else", r, b, http.StatusPreconditionFailed, "urn:paxos:condition-failed",
+	wantProblem(t, "a swap with a wrong value", r, b, http.StatusPreconditionFailed, "urn:paxos:condition-failed",
 		`"current":{"key":"s","value":"c"`)
 	r, b = w.client.call(t, http.MethodPost, "/kv/s", []byte(`{"increment":"1"}`))
 	wantProblem(t, "no number", r, b, http.StatusUnprocessableEntity, "urn:paxos:not-a-number")
@@ -176,7 +176,7 @@ func TestPostModifiesTheCurrentValue(t *testing.T) {
 	wantProblem(t, "no list", r, b, http.StatusUnprocessableEntity, "urn:paxos:not-a-list")
 	post("n", `{"increment":"9223372036854775807"}`, 200)
 	r, b = w.client.call(t, http.MethodPost, "/kv/n", []byte(`{"increment":"9223372036854775807"}`))
-	wantProblem(t, "too much", r, b, http.StatusUnprocessableEntity, "urn:paxos:overflow")
+	wantProblem(t, "an overflow", r, b, http.StatusUnprocessableEntity, "urn:paxos:overflow")
 }
 
 func TestConditionsGuardAWrite(t *testing.T) {
@@ -184,7 +184,7 @@ func TestConditionsGuardAWrite(t *testing.T) {
 	w := newTestCluster(t)
 	w.put(t, "k", "1", "If-None-Match", "*")
 	r, b := w.client.call(t, http.MethodPut, "/kv/k", []byte("2"), "If-None-Match", "*")
-	wantProblem(t, "it is there", r, b, http.StatusPreconditionFailed, "condition-failed",
+	wantProblem(t, "an existing key", r, b, http.StatusPreconditionFailed, "condition-failed",
 		`"current":{"key":"k","value":"1","create_revision":"2"`)
 	w.put(t, "k", "2", "If-Match", `"2"`)
 	for _, headers := range [][]string{{"If-Match", `"2"`}, {"If-None-Match", `"3"`}} {
@@ -194,9 +194,9 @@ func TestConditionsGuardAWrite(t *testing.T) {
 	w.put(t, "k", "3", "If-None-Match", `"2"`)
 	w.put(t, "k", "4", "If-Match", "*")
 	r, b = w.client.call(t, http.MethodPut, "/kv/other", []byte("x"), "If-Match", "*")
-	wantProblem(t, "it is not there", r, b, http.StatusPreconditionFailed, "condition-failed")
+	wantProblem(t, "a missing key", r, b, http.StatusPreconditionFailed, "condition-failed")
 	if strings.Contains(string(b), `"current":`) {
-		t.Errorf("what is not there: %s", b)
+		t.Errorf("the error shows a current value of a missing key: %s", b)
 	}
 	r, b = w.client.call(t, http.MethodDelete, "/kv/k", nil, "If-Match", `"2"`)
 	wantProblem(t, "a delete", r, b, http.StatusPreconditionFailed, "condition-failed")
@@ -205,7 +205,7 @@ func TestConditionsGuardAWrite(t *testing.T) {
 	// A value that is too large to be read in a transaction is left out.
 	w.put(t, "large", strings.Repeat("x", 1<<20))
 	r, b = w.client.call(t, http.MethodPut, "/kv/large", []byte("x"), "If-None-Match", "*")
-	wantProblem(t, "a large one", r, b, http.StatusPreconditionFailed, "condition-failed")
+	wantProblem(t, "a large value", r, b, http.StatusPreconditionFailed, "condition-failed")
 }
 
 func TestARangeComesInPagesOfOneRevision(t *testing.T) {
@@ -276,7 +276,7 @@ func TestTransactionIsAtomic(t *testing.T) {
 		a[2].Keys[0].Value != nil ||
 		a[3].Key.Text() != "3" || a[4].Key.Value != nil || a[4].Count != 1 || a[5].Txn == nil || a[5].Txn.Succeeded ||
 		len(a[5].Txn.Responses) != 1 {
-		t.Errorf("%s", b)
+		t.Errorf("unexpected result of the transaction: %s", b)
 	}
 	status, b = w.client.post(t, "/txn", `{"if":[{"key":"a","value":"1"}],"else":[{"range":{"key":"a"}}]}`)
 	got = decode[client.Written](t, status, b, http.StatusOK)
@@ -341,7 +341,7 @@ func TestCompactedRevisionsAreGone(t *testing.T) {
 	status, b := w.client.post(t, "/compact", `{"revision":"3"}`)
 	if got := decode[client.Compacted](t, status, b, http.StatusOK); got.Revision != 4 || got.Compacted != 3 ||
 		got.Slot == 0 {
-		t.Errorf("%s", b)
+		t.Errorf("compact = %s, want revision 4, compacted to 3", b)
 	}
 	for _, n := range w.readNodes() {
 		for _, path := range []string{"/kv/k?revision=2", "/kv/?prefix&revision=2", "/watch?key=k&from=2"} {

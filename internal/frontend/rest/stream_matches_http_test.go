@@ -34,7 +34,7 @@ func writeCalls(ctx context.Context, c *client.Client, p string) map[string]func
 			return asAny(c.Put(ctx, p+"k", "x", client.IfRevision(uint64(1))))
 		},
 		"07 if exists":      func() (any, error) { return asAny(c.Put(ctx, p+"k", "x", client.IfExists())) },
-		"08 if exists, not": func() (any, error) { return asAny(c.Put(ctx, p+"none", "x", client.IfExists())) },
+		"08 key is missing": func() (any, error) { return asAny(c.Put(ctx, p+"none", "x", client.IfExists())) },
 		"09 two conditions": func() (any, error) {
 			return asAny(c.Put(ctx, p+"k", "x", client.IfExists(), client.IfMissing()))
 		},
@@ -54,11 +54,11 @@ func writeCalls(ctx context.Context, c *client.Client, p string) map[string]func
 		"17 no number":        func() (any, error) { return asAny(c.Increment(ctx, p+"k", 1)) },
 		"18 increment, prev":  func() (any, error) { return asAny(c.Increment(ctx, p+"n", 1, client.WithPrev())) },
 		"19 swap":             func() (any, error) { return asAny(c.Swap(ctx, p+"k", "x", "\xfe")) },
-		"20 swap, not":        func() (any, error) { return asAny(c.Swap(ctx, p+"k", "x", "y")) },
+		"20 swap fails":       func() (any, error) { return asAny(c.Swap(ctx, p+"k", "x", "y")) },
 		"21 append":           func() (any, error) { return asAny(c.Append(ctx, p+"l", map[string]int{"a": 1})) },
 		"22 delete":           func() (any, error) { return asAny(c.Delete(ctx, p+"k", client.WithPrev())) },
 		"23 delete nothing":   func() (any, error) { return asAny(c.Delete(ctx, p+"k")) },
-		"24 delete, not":      func() (any, error) { return asAny(c.Delete(ctx, p+"n", client.IfMissing())) },
+		"24 delete fails":     func() (any, error) { return asAny(c.Delete(ctx, p+"n", client.IfMissing())) },
 		"25 range, condition": func() (any, error) { return asAny(c.DeletePrefix(ctx, p+"n", client.IfMissing())) },
 		"26 delete range":     func() (any, error) { return asAny(c.DeletePrefix(ctx, p+"n", client.WithPrev())) },
 		"27 bad span": func() (any, error) {
@@ -100,7 +100,7 @@ func txnCalls(ctx context.Context, c *client.Client, p string) map[string]func()
 						Else: []client.Operation{client.ThenGet(client.From(p, p+"~"))}}),
 					client.ThenTxn(client.Txn{})}}))
 		},
-		"36 txn, not": func() (any, error) {
+		"36 txn fails": func() (any, error) {
 			return asAny(c.Txn(ctx, client.Txn{If: []client.Condition{client.Unchanged(p+"k", uint64(0))},
 				Then: []client.Operation{client.ThenPut(p+"k", "y")}}))
 		},
@@ -111,7 +111,7 @@ func txnCalls(ctx context.Context, c *client.Client, p string) map[string]func()
 		"39 txn, no value": func() (any, error) {
 			return asAny(c.Txn(ctx, client.Txn{Then: []client.Operation{{Put: &client.PutOp{Key: p}}}}))
 		},
-		"40 txn, two values": func() (any, error) {
+		"40 txn, no target": func() (any, error) {
 			return asAny(c.Txn(ctx, client.Txn{If: []client.Condition{{KeySpan: client.One(p)}}}))
 		},
 		"41 txn, same key": func() (any, error) {
@@ -146,7 +146,7 @@ func normalizeAnswer(t *testing.T, prefix string, v any) string {
 					v[name] = fmt.Sprint(item != "" && item != "0")
 				case "idempotency_key", "outcome", "key":
 					if text, _ := item.(string); strings.Contains(text, "call-") || strings.Count(text, "/") == 3 {
-						v[name] = "drawn"
+						v[name] = "generated"
 					}
 				}
 				strip(item)
@@ -159,25 +159,26 @@ func normalizeAnswer(t *testing.T, prefix string, v any) string {
 	return string(text)
 }
 
+// The Go client sends writes as HTTP requests or over a stream. Both ways must give the same answers and errors.
 func TestWriteOverAStreamMatchesWriteOverHTTP(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	requests, streamed := newHTTPAndStreamClients(t, w.client)
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
-	item, streamCalls := writeCalls(ctx, requests, "one/"), writeCalls(ctx, streamed, "two/")
-	for i := 1; i <= len(item); i++ {
-		for name := range item {
+	httpCalls, streamCalls := writeCalls(ctx, requests, "one/"), writeCalls(ctx, streamed, "two/")
+	for i := 1; i <= len(httpCalls); i++ {
+		for name := range httpCalls {
 			if !strings.HasPrefix(name, fmt.Sprintf("%02d ", i)) {
 				continue
 			}
-			wanted, wantErr := item[name]()
+			wanted, wantErr := httpCalls[name]()
 			got, err := streamCalls[name]()
 			if diff := cmp.Diff(normalizeAnswer(t, "one/", wanted), normalizeAnswer(t, "two/", got)); diff != "" {
-				t.Errorf("%s: requests -, stream +\n%s", name, diff)
+				t.Errorf("%s (-HTTP +stream):\n%s", name, diff)
 			}
 			if diff := cmp.Diff(summarizeError(t, "one/", wantErr), summarizeError(t, "two/", err)); diff != "" {
-				t.Errorf("%s: requests -, stream +\n%s", name, diff)
+				t.Errorf("%s (-HTTP +stream):\n%s", name, diff)
 			}
 		}
 	}

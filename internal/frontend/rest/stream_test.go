@@ -31,7 +31,8 @@ var acceptedKinds = map[paxos.RoleName][]paxos.Kind{
 		paxos.KindConfigured, paxos.KindRoute},
 }
 
-// requestStream requests a stream. headers are pairs of name and value, which override the valid ones.
+// requestStream requests an upgrade to a stream of messages between nodes. headers are pairs of name and value, which
+// override the valid ones. HeaderReads is the newest cluster version that the sender can read.
 func requestStream(t testing.TB, n *testNode, from paxos.NodeID, headers ...string) (*http.Response, []byte) {
 	t.Helper()
 	return n.call(t, http.MethodPost, streamPath(n.id), nil,
@@ -107,6 +108,7 @@ func TestStreamsAreRefusedWithAReason(t *testing.T) {
 	}
 }
 
+// Take is the entry point for a message that has arrived on a stream.
 func TestStreamAcceptsTheMessagesOfItsRole(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
@@ -114,7 +116,7 @@ func TestStreamAcceptsTheMessagesOfItsRole(t *testing.T) {
 		for _, m := range allMessages {
 			e := paxos.Envelope{From: "proposer9", To: "nobody", Message: m}
 			if err := n.routeServer.Take(e); (err == nil) != slices.Contains(acceptedKinds[roleOf(n.id)], m.Kind()) {
-				t.Errorf("%s takes %T: %v", n.id, m, err)
+				t.Errorf("%s: Take of %T = %v, which disagrees with acceptedKinds", n.id, m, err)
 			}
 		}
 	}
@@ -141,6 +143,7 @@ func TestStreamRejectsMisaddressedMessagesAndStaysOpen(t *testing.T) {
 	}
 }
 
+// A Paxos message can arrive over a stream, as a POST of JSON, or as a POST of its binary form.
 func TestAllThreeTransportsGiveTheSameAnswer(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
@@ -192,13 +195,13 @@ func TestAnswersUseTheRequestedFormat(t *testing.T) {
 	r, b := w.acceptor.call(t, http.MethodPost, "/survey", []byte("{}"), "Accept", httpio.BinaryForm)
 	if e, err := paxos.DecodeEnvelope(b); err != nil || e.Message.Kind() != paxos.KindSurveyed ||
 		r.Header.Get("Content-Type") != httpio.BinaryForm {
-		t.Errorf("a JSON question with a binary answer: %v %v", e, err)
+		t.Errorf("a JSON request that accepts the binary form got %v, %v", e, err)
 	}
 	// curl -d sends the content type of a form, even if the body is JSON.
 	r, b = w.acceptor.call(t, http.MethodPost, "/survey", []byte("{}"), "Content-Type",
 		"application/x-www-form-urlencoded")
 	if r.StatusCode != http.StatusOK || !strings.Contains(string(b), `"message":"surveyed"`) {
-		t.Errorf("JSON under another name: %d %s", r.StatusCode, b)
+		t.Errorf("JSON with a form's content type got %d %s", r.StatusCode, b)
 	}
 	status, b := w.acceptor.post(t, "/formed", "{}")
 	if status != http.StatusNoContent || len(b) != 0 {

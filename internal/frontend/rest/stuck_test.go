@@ -15,14 +15,16 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// Stuck returns the error for a request that the node's loop did not handle in time.
 func TestStuckErrorDoesNotBlameTheDiskWhileTheLoopRuns(t *testing.T) {
 	n := startNode(t, newAddressBook(), "learner1")
-	testutil.Until(t, "a late answer is called busy", func() bool {
+	testutil.Until(t, "the error says that the node is busy", func() bool {
 		e := n.server.Stuck(context.DeadlineExceeded)
 		return strings.Contains(e.Detail, "is busy") && !strings.Contains(e.Hint, "disk")
 	})
 }
 
+// isMessage reports whether a path is the route of a Paxos message that a client service accepts.
 func isMessage(path string) bool {
 	return slices.ContainsFunc(acceptedKinds[paxos.ClientRole],
 		func(k paxos.Kind) bool { return "/"+k.String() == path })
@@ -35,7 +37,8 @@ func samplePath(path string) string {
 		"*key", "k").Replace(path)
 }
 
-// See docs/design/protocol.md, Exactly once.
+// A command that the loop has received may still take effect, so its outcome must be reported as unknown. See
+// docs/design/protocol.md, Exactly once.
 func TestStoppingNodeDoesNotReportNotApplied(t *testing.T) {
 	t.Parallel()
 	n := startNode(t, newAddressBook(), "client1")
@@ -51,7 +54,7 @@ func TestStoppingNodeDoesNotReportNotApplied(t *testing.T) {
 	}
 	if p := storehttp.Problem(n.server.LoopError(fmt.Errorf("%w: %w", serve.ErrIdle, context.DeadlineExceeded),
 		paxos.KindPropose)); p.Status != http.StatusServiceUnavailable {
-		t.Errorf("a command that was never taken: %+v", p)
+		t.Errorf("a command that the loop never received got %+v, want 503", p)
 	}
 	status := make(chan string, 1)
 	go func() {
@@ -68,7 +71,7 @@ func TestStoppingNodeDoesNotReportNotApplied(t *testing.T) {
 	n.stop()
 	// The caller gets an answer, not just a closed connection.
 	if got := <-status; !strings.HasPrefix(got, "504 ") {
-		t.Errorf("a send under way when the node stops: %s", got)
+		t.Errorf("a send in flight when the node stops got %s, want 504", got)
 	}
 }
 

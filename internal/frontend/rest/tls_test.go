@@ -55,13 +55,13 @@ func TestCertificateLimitsANodeToItsRoleAndID(t *testing.T) {
 		path, body string
 		good       bool
 	}{
-		"what learners ask":     {"/highest", `{}`, true},
-		"what proposers say":    {"/heartbeat", `{}`, false},
-		"in the name of others": {"/highest", `{"from":"learner2"}`, false},
+		"a learner's message":  {"/highest", `{}`, true},
+		"a proposer's message": {"/heartbeat", `{}`, false},
+		"another learner's id": {"/highest", `{"from":"learner2"}`, false},
 	} {
 		r, b := learner.call(t, http.MethodPost, c.path, []byte(c.body))
 		if refused := r.StatusCode == http.StatusForbidden; refused == c.good {
-			t.Errorf("%s: %d %s", what, r.StatusCode, b)
+			t.Errorf("%s got %d %s, want allowed: %v", what, r.StatusCode, b, c.good)
 		}
 	}
 	r, b := requestStream(t, learner, "proposer1")
@@ -69,7 +69,8 @@ func TestCertificateLimitsANodeToItsRoleAndID(t *testing.T) {
 		"does not name proposer1")
 }
 
-// A learner may ask, but may not lead. The test's learner is not a member, so the acceptor sends it nothing else.
+// A learner may ask for the highest slot, but may not send a Prepare. The test's learner is not a member, so the
+// acceptor sends it nothing else.
 func TestStreamAcceptsOnlyMessagesOfTheSendersRole(t *testing.T) {
 	t.Parallel()
 	w, a := newSecureCluster(t)

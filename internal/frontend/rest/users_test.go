@@ -20,6 +20,8 @@ type requestStep struct {
 	contains, excludes string
 }
 
+// text returns the raw request. The request line may end in " If-Match: TAG" or " Key: IDEMPOTENCY-KEY", which become
+// headers.
 func (s requestStep) text() string {
 	headers := []string{"Content-Type: application/json"}
 	if s.login != "" {
@@ -40,7 +42,7 @@ func runSteps(t *testing.T, address string, steps ...requestStep) {
 	for _, s := range steps {
 		r := sendRaw(t, address, s.text())
 		if s.status == http.StatusUnauthorized && strings.Contains(r.body, "the login has just expired") {
-			r = sendRaw(t, address, s.text()) // the service had not heard of the change yet
+			r = sendRaw(t, address, s.text()) // the client service had not learned of the change yet
 		}
 		if r.status != s.status || !strings.Contains(r.body, s.contains) ||
 			s.excludes != "" && strings.Contains(r.body+r.head, s.excludes) {

@@ -10,6 +10,7 @@ import (
 	"paxos/paxos"
 )
 
+// /view-logs lists a node's recent events. With ?newest it returns the last ones, and counts the skipped ones by kind.
 func TestEventsAreSelectedBySlotOrCounted(t *testing.T) {
 	w := newTestCluster(t)
 	var slots []paxos.Slot

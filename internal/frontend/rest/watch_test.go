@@ -91,6 +91,7 @@ func TestAWatchEndsWithItsNode(t *testing.T) {
 	}
 }
 
+// The history that the watcher has not read yet is compacted. It must get the event "resync", and the stream must end.
 func TestSlowWatcherIsToldOfMissedChanges(t *testing.T) {
 	w := newTestCluster(t)
 	watch := w.learner.watch(t, "prefix=")
@@ -124,7 +125,7 @@ func TestSlowWatcherIsToldOfMissedChanges(t *testing.T) {
 		}
 	}
 	if _, err := watch.next(); err == nil {
-		t.Error("the stream goes on")
+		t.Error("the stream continues after resync")
 	}
 }
 

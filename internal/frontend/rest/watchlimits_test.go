@@ -21,6 +21,7 @@ func (n *testNode) watches() *store.WatchLimit {
 	return n.server.parts.Learners.Watches
 }
 
+// Each node's budget has room for two watches or waits for a lock. A third is refused.
 func TestTooManyWatchesAreRefused(t *testing.T) {
 	w := newTestCluster(t)
 	for _, n := range w.readNodes() {
@@ -72,13 +73,13 @@ func TestAWaitForALockEndsWithItsNode(t *testing.T) {
 		begun := time.Now()
 		status, b := w.learner.get(t, fmt.Sprintf("/lock/l?token=%d&timeout=50s", next.Token))
 		if q := decode[client.Queue](t, status, b, http.StatusOK); len(q.Queue) != 1 {
-			t.Errorf("%+v", q)
+			t.Errorf("queue = %+v, want one waiter", q)
 		}
 		ended <- time.Since(begun)
 	}()
 	testutil.Until(t, "the request waits", func() bool { return w.learner.watches().Count() == 1 })
 	w.learner.stop()
 	if took := <-ended; took >= 50*time.Second {
-		t.Errorf("it outlived its node: %v", took)
+		t.Errorf("the wait outlived its node: it took %v", took)
 	}
 }

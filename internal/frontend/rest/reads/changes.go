@@ -25,7 +25,7 @@ func (s *Server) GetChanges(c *gin.Context) error {
 		return err
 	}
 	out := api.KeyChanges{Changes: []api.KeyChange{}, Compacted: paxos.Number(view.Compacted())}
-	// The scan may cover the whole history, so it waits for a share of the processors.
+	// The scan may cover the whole history, so it waits for its turn at a processor.
 	err = httpio.TicketOf(c).Work(c.Request.Context(), func() error {
 		var groups []kv.ChangeGroup
 		var fail *kv.Failure

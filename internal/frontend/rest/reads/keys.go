@@ -21,10 +21,10 @@ import (
 	"paxos/internal/store/storeio"
 )
 
-// Keys answers the reads of keys and values.
+// Keys answers the reads of keys, and of the store's append-only log of values.
 type Keys struct {
 	*storeio.Endpoint
-	Feed    *flat.Store // its Source answers the queries
+	Feed    *flat.Store // serves the watches; its Source answers the queries
 	Watches *store.WatchLimit
 }
 
@@ -40,7 +40,7 @@ func (k *Keys) GetKV(c *gin.Context) error {
 	return k.replyKey(c, span.Key, httpio.WantsJSON(c))
 }
 
-// GetRead answers GET /read: a key, or the values in log order.
+// GetRead answers GET /read: a key, or a page of the log of values.
 func (k *Keys) GetRead(c *gin.Context) error {
 	key, given := c.GetQuery("key")
 	if !given {
@@ -69,6 +69,7 @@ func (k *Keys) replyKey(c *gin.Context, key string, asJSON bool) error {
 		return err
 	}
 	ctx, ticket := c.Request.Context(), httpio.TicketOf(c)
+	// Fit repeats the read if its answer had to wait for memory.
 	return ticket.Fit(ctx, func() error {
 		a := keyAnswer{key: key, preconditions: request.Has, asJSON: asJSON}
 		// With a precondition, read without the value first: it may not be needed, and it may be large or lost.
@@ -95,7 +96,7 @@ type keyAnswer struct {
 	asJSON        bool
 
 	found  *kv.KeyValue // nil if there is no such key
-	source store.Source
+	source store.Source // the learner that answered, and how fresh its state was
 }
 
 func (a *keyAnswer) find(ctx context.Context, from query.Source, read store.Read, r kv.Range) error {

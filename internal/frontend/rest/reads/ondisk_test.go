@@ -24,7 +24,8 @@ const diskKeys = 40
 
 var diskValue = strings.Repeat("v", 100<<10)
 
-// diskLearner has the keys k0 to k39 and the lock l on disk, and a memory budget of 8 MiB.
+// diskLearner has the keys k0 to k39 and the lock l on a fake disk, and a memory budget of 8 MiB. The disk counts each
+// read of a value, a load. With RequireReservations, it fails the test if the budget does not cover the loads.
 type diskLearner struct {
 	*testLearner
 	t    *testing.T
@@ -94,9 +95,9 @@ func TestReadsReserveAndLoadOnlyWhatTheyReturn(t *testing.T) {
 	ticket := l.store.Budget.Ticket(t.Context(), "test", nil, budget.Forever)
 	l.disk.RequireReservations(t, l.store.Budget.Memory)
 	page := query.Page{Range: kv.Range{Span: kv.Prefix("k")}, Bytes: 1 << 20}
-	present, _, err := page.Read(&ticket, l.Feed.Source, store.Read{})
-	if err != nil || !present.More || len(present.KVs) != l.disk.Loads() || present.KVs[0].Value != diskValue {
-		t.Errorf("%d present keys, %v", len(present.KVs), err)
+	result, _, err := page.Read(&ticket, l.Feed.Source, store.Read{})
+	if err != nil || !result.More || len(result.KVs) != l.disk.Loads() || result.KVs[0].Value != diskValue {
+		t.Errorf("the page has %d keys, error %v; want one load for each, and More", len(result.KVs), err)
 	}
 }
 
@@ -112,7 +113,7 @@ func TestLookupLoadsOutsideTheLoop(t *testing.T) {
 	c := l.openStream(t)
 	c.send(t, staleRead(1, "k0"))
 	if a := c.readAnswer(t); string(a.Body) != diskValue || l.disk.Loads() != 1 {
-		t.Errorf("%d %.100s", a.Status, a.Body)
+		t.Errorf("answer = %d %.100s, want the value with one load", a.Status, a.Body)
 	}
 }
 

@@ -66,14 +66,15 @@ func rangeJSON(request storeio.RangeQuery, page kv.RangeResult, fresh api.Freshn
 	return keys
 }
 
-// pageHandler holds the two steps that differ between pages of keys and pages of values.
+// pageHandler holds the two steps that differ between pages of keys and pages of the log of values (values.go). A
+// store.Source says which learner answered, and how fresh its state was.
 type pageHandler struct {
 	read   func(bytes int) (kv.RangeResult, store.Source, error)
 	format func(kv.RangeResult, store.Source) any // returns the body, before it is encoded
 }
 
-// replyPage answers with a page once the budget has memory for it. A large page also waits for a share of the
-// processors before it is encoded. After a wait for memory the page is read again, so that a waiting request does not
+// replyPage answers with a page once the budget has memory for it. A large page also waits for its turn at a processor
+// before it is encoded. After a wait for memory, ticket.Fit reads the page again, so that a waiting request does not
 // keep an old state alive.
 func replyPage(c *gin.Context, h pageHandler) error {
 	var body []byte

@@ -44,7 +44,8 @@ func (s *Server) PostQuery(c *gin.Context) error {
 	if t != nil {
 		t.Copies = func(int64) int64 { return 0 } // reserve only for the encoded answer
 	}
-	// A query of the watch feed that only waits for changes is answered before the first period ends.
+	// WhileWorking signals the caller once in each period that the query is still running. A query that only waits for
+	// changes to watch is answered before the first period ends.
 	httpio.WhileWorking(c, period, func() {
 		err = t.Fit(ctx, func() error {
 			a, err := query.Learner{Reader: s.reader, Encodes: true}.Query(ctx, read, q)

@@ -13,7 +13,8 @@ import (
 	"paxos/internal/store/storeio"
 )
 
-// EncodeRepair returns the body of POST /repair, which asks for the value of the change that h describes.
+// EncodeRepair returns the body of POST /repair, by which a learner asks another for a value that is damaged on its own
+// disk. h has the value's key, revision and hash.
 func EncodeRepair(h kv.Head) []byte {
 	return codec.PutID(codec.PutUint(codec.PutBytes(nil, h.Key), h.Mod), h.Hash)
 }

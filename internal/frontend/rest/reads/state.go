@@ -47,8 +47,9 @@ func (s *Server) GetLease(c *gin.Context) error {
 	}{storeio.ShownLease(lease), fresh})
 }
 
-// GetQueue answers GET /lock/NAME and /election/NAME with the holder and the waiters. With ?token=, it first waits
-// until the place with that token is at the head of the queue, or has been removed.
+// GetQueue answers GET /lock/NAME and /election/NAME with the holder and the waiters. Each has a place in a queue,
+// which a token identifies. With ?token=, GetQueue first waits until that place is at the head of the queue, or has
+// been removed.
 func (s *Server) GetQueue(q kv.Queue) httpio.Handler {
 	return func(c *gin.Context) error {
 		name, err := storeio.QueueName(c)

@@ -52,10 +52,11 @@ type readStream struct {
 type readGroup struct {
 	store.Lookup
 	stream *readStream
-	ticks  int
+	ticks  int            // the reads' timeout, in ticks of the node's loop
 	reads  []streamedRead // parallel to Lookup.Keys
 }
 
+// streamedRead is one read of a stream: its id, and the format that its answer must have.
 type streamedRead struct {
 	id     uint64
 	json   bool
@@ -194,12 +195,12 @@ func (s *readStream) answer(out *streams.Output, g *readGroup) {
 	refusal := g.Finish()
 	for i, r := range g.reads {
 		k := g.Keys[i] // a copy, so the stream holds one value at a time
-		var missing error
+		var loadErr error
 		if k.Skipped = k.Skipped || k.Stored.Len() > StreamedValueBytes; !k.Skipped {
-			k.KV, missing = k.Stored.Peek() // a repair would hold up the other reads
+			k.KV, loadErr = k.Stored.Peek() // a repair would hold up the other reads
 		}
 		var a wire.Answer // status 0 tells the client service to repeat the read over HTTP
-		if !k.Skipped && missing == nil {
+		if !k.Skipped && loadErr == nil {
 			a = s.encode(r, &k, g.Source, cmp.Or(refusal, k.Denied))
 			s.server.streams.Route.Answered(a.Status, time.Since(g.Begun), false)
 		}
@@ -215,8 +216,8 @@ func (s *readStream) answer(out *streams.Output, g *readGroup) {
 // which client services of the previous release still ask for.
 func (s *readStream) encode(r streamedRead, k *store.KeyRead, source store.Source, refusal error) wire.Answer {
 	if r.binary && refusal == nil {
-		found := query.AnswerOfKey(k, source)
-		s.body = found.Append(s.body[:0])
+		answer := query.AnswerOfKey(k, source)
+		s.body = answer.Append(s.body[:0])
 		a := wire.Answer{Status: http.StatusOK, Body: s.body}
 		if source.Consistency != store.Linearizable && source.Age >= 0 {
 			a.Head = fmt.Appendf(nil, "%s: %d\r\n", api.HeaderAge, source.Age)
@@ -224,14 +225,14 @@ func (s *readStream) encode(r streamedRead, k *store.KeyRead, source store.Sourc
 		return a
 	}
 	var response httpio.Response
-	header, found := http.Header{}, keyAnswer{key: k.Key, asJSON: r.json, source: source}
+	header, answer := http.Header{}, keyAnswer{key: k.Key, asJSON: r.json, source: source}
 	if k.Found {
-		found.found = new(k.KV)
+		answer.found = new(k.KV)
 	}
 	if refusal != nil {
 		response = httpio.ProblemResponse(header, storehttp.Problem(refusal))
 	} else {
-		response = found.response(header)
+		response = answer.response(header)
 	}
 	header.Set("Content-Type", response.ContentType)
 	var head bytes.Buffer

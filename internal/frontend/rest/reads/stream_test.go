@@ -108,6 +108,7 @@ func staleRead(id uint64, key string) []byte {
 	return wire.AppendRead(nil, wire.Read{ID: id, Timeout: time.Second, Freshness: wire.Stale}, key)
 }
 
+// An answer with status 0 tells the client service to repeat the read over HTTP.
 func TestStreamRefersUnsupportedReadsToHTTP(t *testing.T) {
 	l := newLearner(t)
 	_, err := l.store.Put(t.Context(), store.Call{}, "large", make([]byte, StreamedValueBytes+1))
@@ -116,18 +117,18 @@ func TestStreamRefersUnsupportedReadsToHTTP(t *testing.T) {
 	for name, frame := range map[string][]byte{
 		"no key": staleRead(7, ""), "too long a key": staleRead(7, strings.Repeat("k", l.Node.Settings.MaxKeyBytes+1)),
 		"a large value": staleRead(7, "large"),
-		"what a session has seen": wire.AppendRead(nil,
+		"a slot that is not applied": wire.AppendRead(nil,
 			wire.Read{ID: 7, Timeout: time.Second, Freshness: wire.AfterSession, Seen: 1 << 40}, "k"),
 	} {
 		c.send(t, frame)
 		if a := c.readAnswer(t); a.ID != 7 || a.Status != 0 {
-			t.Errorf("%s: %+v", name, a)
+			t.Errorf("%s: answer = %+v, want status 0", name, a)
 		}
 	}
 	c.send(t, staleRead(8, "k"))
 	if a := c.readAnswer(t); a.ID != 8 || a.Status != http.StatusNotFound ||
 		!bytes.Contains(a.Head, []byte("Paxos-Learner: "+l.Settings.ID+"\r\n")) {
-		t.Errorf("%+v", a)
+		t.Errorf("answer = %+v, want 404 with the learner's id", a)
 	}
 }
 
@@ -158,7 +159,7 @@ func TestInvalidFrameEndsOnlyItsOwnStream(t *testing.T) {
 	}
 	other.send(t, staleRead(1, "k"))
 	if a := other.readAnswer(t); a.Status != http.StatusNotFound {
-		t.Errorf("the other stream: %+v", a)
+		t.Errorf("answer on the other stream = %+v, want 404", a)
 	}
 }
 
@@ -242,7 +243,8 @@ func TestWindowBoundsReadsInFlight(t *testing.T) {
 	}
 }
 
-// A read that waits for the acceptors would hold up the client service, which can ask another learner.
+// A stopping learner does not finish its pending reads. One that waits for the acceptors would hold up the client
+// service, which can ask another learner.
 func TestStoppingLearnerEndsItsStreamsAtOnce(t *testing.T) {
 	l := newLearner(t)
 	c := l.openStream(t)
@@ -264,7 +266,7 @@ func TestStoppingLearnerEndsItsStreamsAtOnce(t *testing.T) {
 	defer func() { _, _ = near.Close(), far.Close() }()
 	err := l.Streams().Serve(streams.NewConn(near, nil), &storeio.StreamCaller{})
 	if err == nil || !strings.Contains(err.Error(), "is stopping") {
-		t.Errorf("another stream gave %v", err)
+		t.Errorf("Serve of a new stream = %v, want the error that the node is stopping", err)
 	}
 }
 

@@ -22,7 +22,8 @@ const (
 	caughtUpTimeout = 300 * time.Millisecond  // to find a learner that has caught up
 )
 
-// GetValues answers GET /get-values. The read is stale unless the request asks for another consistency.
+// GetValues answers GET /get-values with a page of the log of values, an append-only list to which POST /send appends.
+// The read is stale unless the request asks for another consistency.
 func (k *Keys) GetValues(c *gin.Context) error { return k.replyValues(c, false) }
 
 func (k *Keys) replyValues(c *gin.Context, isFreshByDefault bool) error {
@@ -47,7 +48,7 @@ func (k *Keys) replyValues(c *gin.Context, isFreshByDefault bool) error {
 	}
 	return replyPage(c, pageHandler{
 		read: func(bytes int) (kv.RangeResult, store.Source, error) {
-			r := valueReader{origin: k.Feed.Source, request: query.Page{Bytes: bytes, Counted: kv.ValueSpan(),
+			r := valueReader{querySource: k.Feed.Source, request: query.Page{Bytes: bytes, Counted: kv.ValueSpan(),
 				Range: kv.Range{Span: span, Limit: request.Limit}}}
 			var err error
 			switch ctx := c.Request.Context(); {
@@ -66,15 +67,15 @@ func (k *Keys) replyValues(c *gin.Context, isFreshByDefault bool) error {
 
 // valueReader reads one page of the log of values. It keeps the result of its last attempt.
 type valueReader struct {
-	origin  query.Source
-	request query.Page
+	querySource query.Source
+	request     query.Page
 
 	page   kv.RangeResult
 	source store.Source
 }
 
 func (r *valueReader) read(ctx context.Context, read store.Read) (err error) {
-	r.page, r.source, err = r.request.Read(ctx, r.origin, read)
+	r.page, r.source, err = r.request.Read(ctx, r.querySource, read)
 	return err
 }
 
@@ -107,6 +108,7 @@ func (r *valueReader) readFreshOrCaughtUp(ctx context.Context, read store.Read) 
 		return err
 	}
 	read.Consistency, read.Timeout = store.Stale, max(time.Until(end), minTimeout)
+	// A negative Age means that the learner has not caught up since its start.
 	if err := r.read(ctx, read); err != nil || r.source.Age >= 0 {
 		return err
 	}

@@ -41,6 +41,6 @@ func TestQueryOutlastsTimeoutWhileLearnerSignalsProgress(t *testing.T) {
 	c := learners.New(s.Node, addressBook(learner.Listener.Addr().String()), tlsnet.Dialer{}, nil)
 	defer c.Close()
 	if a, err := c.Query(t.Context(), store.Read{Timeout: timeout}, &query.Query{}); err != nil || a.Revision != 7 {
-		t.Errorf("%+v, %v", a, err)
+		t.Errorf("Query = %+v, %v; want revision 7", a, err)
 	}
 }

@@ -44,7 +44,8 @@ func (r *Relay) GetLease(c *gin.Context) error {
 	return r.forwardRead(c)
 }
 
-// GetQueue forwards GET /lock/NAME and /election/NAME.
+// GetQueue forwards GET /lock/NAME and /election/NAME. With ?token=, the request waits until that contender holds the
+// lock or leads.
 func (r *Relay) GetQueue(kv.Queue) httpio.Handler {
 	return func(c *gin.Context) error {
 		if _, err := storeio.QueueName(c); err != nil {

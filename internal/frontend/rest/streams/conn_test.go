@@ -36,7 +36,7 @@ func TestConnKeepsASlowPeerAndDropsASilentOne(t *testing.T) {
 			t.Errorf("the read of a silent connection gave %v", err)
 		}
 		if took := time.Since(begun); took < wire.SilenceLimit-wire.BeatEvery || took > wire.SilenceLimit {
-			t.Errorf("it ended after %v", took)
+			t.Errorf("the silent connection ended after %v, want about wire.SilenceLimit", took)
 		}
 
 		large := bytes.Repeat([]byte("x"), 3*partBytes)
@@ -61,7 +61,7 @@ func TestConnWriteFailsIfThePeerDoesNotRead(t *testing.T) {
 			t.Errorf("Write gave %v", err)
 		}
 		if took := time.Since(begun); took != wire.WriteLimit {
-			t.Errorf("after %v", took)
+			t.Errorf("Write failed after %v, want wire.WriteLimit", took)
 		}
 	})
 }

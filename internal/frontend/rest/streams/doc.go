@@ -1,5 +1,5 @@
-// Package streams serves connections that carry many concurrent requests, called questions: the commands of Go clients,
-// and the reads of client services. Package internal/wire defines the frames.
+// Package streams serves connections that carry many concurrent requests: the commands of Go clients, and the reads of
+// client services. Package internal/wire defines the frames.
 //
 // It knows neither commands nor reads: a Handler does. internal/frontend/rest/writes and internal/frontend/rest/reads
 // have the handlers, and internal/http/calls is the client of both.

@@ -19,14 +19,14 @@ import (
 	"paxos/internal/wire"
 )
 
-// Options configures a Server. A question is one request on a stream.
+// Options configures a Server.
 type Options struct {
 	Protocol string // the value of the header Upgrade
 	Path     string // for the metrics
-	// Window and Bytes bound the number and the approximate size of a stream's unanswered questions. At either bound,
+	// Window and Bytes bound the number and the approximate size of a stream's unanswered requests. At either bound,
 	// the server stops reading the stream. Bytes may be 0, for no bound.
 	Window, Bytes int
-	Keep          bool // the content of a question stays valid after Handler.Take returns
+	Keep          bool // the content of a request stays valid after Handler.Take returns
 	// Abrupt ends streams as soon as the node stops, without their pending answers. The peer then asks another node.
 	Abrupt bool
 	// Handle makes the handler of a new stream.
@@ -37,7 +37,7 @@ type Options struct {
 type Server struct {
 	Options
 	endpoint *storeio.Endpoint
-	Route    *metrics.Route // counts questions
+	Route    *metrics.Route // counts requests
 
 	mu      sync.Mutex
 	open    map[*Stream]bool
@@ -100,16 +100,16 @@ func (s *Server) Serve(conn *Conn, caller *storeio.StreamCaller) error {
 	return stream.run()
 }
 
-// Count returns the number of open streams, and of their unanswered questions.
-func (s *Server) Count() (open, questions int) {
+// Count returns the number of open streams, and of their unanswered requests.
+func (s *Server) Count() (open, requests int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for stream := range s.open {
 		stream.mu.Lock()
-		questions += stream.pending
+		requests += stream.pending
 		stream.mu.Unlock()
 	}
-	return len(s.open), questions
+	return len(s.open), requests
 }
 
 func (s *Server) register(stream *Stream) bool {
@@ -149,7 +149,7 @@ func (s *Server) Wait(ctx context.Context) error {
 	}
 }
 
-// Cut ends all streams, and waits for them.
+// Cut aborts all streams without their pending answers, and waits for them to end.
 func (s *Server) Cut() {
 	s.mu.Lock()
 	for stream := range s.open {

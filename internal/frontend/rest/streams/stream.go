@@ -13,16 +13,16 @@ import (
 	"paxos/internal/wire"
 )
 
-// Handler answers the questions (requests) of one stream. The reading goroutine calls Take and Flush, and the writing
-// goroutine calls the other methods.
+// Handler answers the requests of one stream. The reading goroutine calls Take and Flush, and the writing goroutine
+// calls the other methods.
 type Handler interface {
-	// Take handles a question, and calls Stream.Begin for it. An error ends the stream.
+	// Take handles a request, and calls Stream.Begin for it. An error ends the stream.
 	Take(kind wire.Kind, content []byte) error
-	// Flush is called after Take has been called for all questions that arrived together.
+	// Flush is called after Take has been called for all requests that arrived together.
 	Flush()
 	// Answer appends the answers that have become ready since the last call, and calls Stream.End for them.
 	Answer(*Output)
-	// Overdue is called twice a second. It fails the questions that the node's loop has not answered in time.
+	// Overdue is called twice a second. It fails the requests that the node's loop has not answered in time.
 	Overdue(now time.Time)
 }
 
@@ -47,32 +47,33 @@ func (o *Output) write() {
 	o.B = o.B[:0]
 }
 
-// Stream is a connection that carries many concurrent questions.
+// Stream is a connection that carries many concurrent requests.
 type Stream struct {
-	Now     time.Time // when the last questions arrived; for Take
+	Now     time.Time // when the last requests arrived; for Take
 	Context context.Context
 	Caller  *storeio.StreamCaller
 	server  *Server
 	handler Handler
 	conn    *Conn
 	in      *wire.Frames
-	linked  budget.LinkReader
-	ticket  budget.Ticket // holds a large frame until its handler has passed it on
-	cancel  context.CancelFunc
-	ready   chan struct{} // signals that there are answers
-	freed   chan struct{} // signals that a question was answered
+	// progressReader reports the progress of a large frame, so that the memory budget can abort a stalled sender.
+	progressReader budget.LinkReader
+	ticket         budget.Ticket // reserves memory for a large frame until its handler has passed it on
+	cancel         context.CancelFunc
+	ready          chan struct{} // signals that there are answers
+	freed          chan struct{} // signals that a request was answered
 
 	mu      sync.Mutex
-	pending int // questions that are not answered
-	bytes   int // the size of those questions
+	pending int // requests that are not answered
+	bytes   int // the size of those requests
 	ending  bool
 }
 
 func newStream(s *Server, conn *Conn, caller *storeio.StreamCaller) *Stream {
-	st := &Stream{Caller: caller, server: s, conn: conn, linked: budget.LinkReader{In: conn},
+	st := &Stream{Caller: caller, server: s, conn: conn, progressReader: budget.LinkReader{In: conn},
 		ready: make(chan struct{}, 1), freed: make(chan struct{}, 1)}
-	if st.in = wire.NewFrames(&st.linked); s.Keep {
-		st.in = wire.NewKeptFrames(&st.linked)
+	if st.in = wire.NewFrames(&st.progressReader); s.Keep {
+		st.in = wire.NewKeptFrames(&st.progressReader)
 	}
 	st.Context, st.cancel = context.WithCancel(context.Background())
 	st.ticket = s.endpoint.Budget.Ticket(st.Context, caller.Origin.Name(), &budget.Link{Cut: st.cancel}, budget.Forever)
@@ -90,7 +91,7 @@ func notify(c chan struct{}) {
 // Ready wakes the writing goroutine. The handler calls it when it has answers.
 func (s *Stream) Ready() { notify(s.ready) }
 
-// Begin records an unanswered question and its size.
+// Begin records an unanswered request and its size.
 func (s *Stream) Begin(bytes int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -98,16 +99,16 @@ func (s *Stream) Begin(bytes int) {
 	s.bytes += bytes
 }
 
-// End records that questions of this total size were answered.
-func (s *Stream) End(questions, bytes int) {
+// End records that requests of this total size were answered.
+func (s *Stream) End(requests, bytes int) {
 	s.mu.Lock()
-	s.pending -= questions
+	s.pending -= requests
 	s.bytes -= bytes
 	s.mu.Unlock()
 	notify(s.freed)
 }
 
-// Stopping reports whether the node is stopping, and so accepts no more questions.
+// Stopping reports whether the node is stopping, and so accepts no more requests.
 func (s *Stream) Stopping() bool { return s.server.endpoint.Life.Err() != nil }
 
 // run serves the stream until it ends, and returns the reason. When the node stops, run notifies the peer and still
@@ -148,8 +149,8 @@ func (s *Stream) run() error {
 // lastFrameTimeout bounds the time for the last frame.
 const lastFrameTimeout = 200 * time.Millisecond
 
-// close sends the fault, if there is one, and waits briefly for the peer to close its end. Closing a connection with
-// unread input resets it, and the peer could lose the last frames.
+// close sends fault, the text of the error that ends the stream, if there is one. It then waits briefly for the peer to
+// close its end. Closing a connection with unread input resets it, and the peer could lose the last frames.
 func (s *Stream) close(fault string) {
 	raw := s.conn.Conn // Conn would extend the deadline
 	_ = raw.SetDeadline(time.Now().Add(lastFrameTimeout))
@@ -163,11 +164,11 @@ func (s *Stream) close(fault string) {
 	}
 }
 
-// read passes questions to the handler until the peer closes the stream (the error is then nil), or sends a malformed
+// read passes requests to the handler until the peer closes the stream (the error is then nil), or sends a malformed
 // frame.
 func (s *Stream) read() error {
 	defer s.ticket.Release()
-	defer s.handler.Flush() // pass on the questions that were already read
+	defer s.handler.Flush() // pass on the requests that were already read
 	for {
 		mustRead := s.in.NeedsRead()
 		kind, content, err := s.next(mustRead)
@@ -179,7 +180,7 @@ func (s *Stream) read() error {
 			return nil
 		case err != nil:
 			return err
-		case kind == 0:
+		case kind == 0: // a heartbeat
 			continue
 		}
 		if err := s.handler.Take(kind, content); err != nil {
@@ -191,13 +192,13 @@ func (s *Stream) read() error {
 	}
 }
 
-// next returns the next frame. If the frame is not buffered yet (mustRead), next first flushes the earlier questions,
+// next returns the next frame. If the frame is not buffered yet (mustRead), next first flushes the earlier requests,
 // and waits until the budget has memory for the frame.
 func (s *Stream) next(mustRead bool) (wire.Kind, []byte, error) {
 	if mustRead {
 		s.handler.Flush()
 		s.ticket.DropBody()
-		s.linked.Link = nil
+		s.progressReader.Link = nil
 		size, err := s.in.NextSize()
 		if err == nil && size <= wire.MostBytes {
 			err = s.ticket.AwaitBody(int64(size))
@@ -206,13 +207,13 @@ func (s *Stream) next(mustRead bool) (wire.Kind, []byte, error) {
 			return 0, nil, err
 		}
 		if s.ticket.HasBody() {
-			s.linked.Link = s.ticket.Hold.Link
+			s.progressReader.Link = s.ticket.Hold.Link
 		}
 	}
 	return s.in.Next()
 }
 
-// awaitWindow waits while too many questions are unanswered.
+// awaitWindow waits while the window is full: too many requests are unanswered.
 func (s *Stream) awaitWindow() error {
 	for {
 		s.mu.Lock()
@@ -234,7 +235,7 @@ func (s *Stream) awaitWindow() error {
 // maxKeptBuffer is the largest output buffer that is kept for the next answers.
 const maxKeptBuffer = 2 * httpbase.PartBytes
 
-// write writes answers and heartbeats until reading has ended and all questions are answered.
+// write writes answers and heartbeats until reading has ended and all requests are answered.
 func (s *Stream) write() error {
 	beat := time.NewTicker(wire.BeatEvery)
 	defer beat.Stop()

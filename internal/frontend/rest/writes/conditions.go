@@ -30,7 +30,8 @@ func (s *Server) parseConditions(c *gin.Context, key string) (o store.Conditions
 	return o, nil
 }
 
-// parseFences parses the header If-Fence. Each entry is NAME:TOKEN, with the lock's name percent-encoded.
+// parseFences parses the header If-Fence. A fence is the condition that a lock is held with a given token. Each entry
+// is NAME:TOKEN, with the lock's name percent-encoded.
 func parseFences(c *gin.Context) (list []kv.Fence, err error) {
 	for _, line := range c.Request.Header.Values(api.HeaderFence) {
 		for text := range strings.SplitSeq(line, ",") {
@@ -65,7 +66,7 @@ func checkLockName(name string) error {
 }
 
 // matchConditions converts the header If-Match or If-None-Match of a write into conditions on the key's revision. It
-// does not matter which representation of the key a tag came from.
+// does not matter whether an ETag came from the key's raw or JSON representation.
 func (s *Server) matchConditions(c *gin.Context, key, header string) ([]kv.Compare, error) {
 	list, isWildcard, err := storeio.Tags(c, header)
 	if err != nil || len(c.Request.Header.Values(header)) == 0 {

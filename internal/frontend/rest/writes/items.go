@@ -37,21 +37,21 @@ type itemFinder struct {
 	found  items
 }
 
-// frame is an object or a list whose end has not been read yet.
-type frame struct {
+// openContainer is an object or a list whose end has not been read yet.
+type openContainer struct {
 	object bool
 	name   string // the name of the field whose value this is
 }
 
 func (m *itemFinder) walk() error {
-	var open []frame
-	name, field := "", false // field is true if the value of name comes next
+	var open []openContainer
+	name, atValue := "", false // field is true if the value of name comes next
 	for {
-		if field && isItem(open, name) {
+		if atValue && isItem(open, name) {
 			if err := m.extractItem(); err != nil {
 				return err
 			}
-			field = false
+			atValue = false
 			continue
 		}
 		token, err := m.dec.Token()
@@ -63,24 +63,24 @@ func (m *itemFinder) walk() error {
 		case json.Delim:
 			switch t {
 			case '{', '[':
-				open = append(open, frame{t == '{', name})
+				open = append(open, openContainer{t == '{', name})
 			default:
 				open = open[:len(open)-1]
 			}
-			name, field = "", false
+			name, atValue = "", false
 		case string:
-			if inObject && !field {
-				name, field = t, true
+			if inObject && !atValue {
+				name, atValue = t, true
 				continue
 			}
-			name, field = "", false
+			name, atValue = "", false
 		default:
-			name, field = "", false
+			name, atValue = "", false
 		}
 	}
 }
 
-func isItem(open []frame, name string) bool {
+func isItem(open []openContainer, name string) bool {
 	switch n := len(open); {
 	case n == 1:
 		return name == "append"

@@ -125,8 +125,9 @@ func (s *Server) submitLease(c *gin.Context, command any, hint string) error {
 		Command:  s.commandInfo(result.Command)})
 }
 
-// PostQueue answers POST /lock/NAME and /election/NAME: it joins the queue and waits until its place is the first. At
-// the timeout it leaves the queue, unless the request has ?queue.
+// PostQueue answers POST /lock/NAME and /election/NAME. A lock or election is a queue, in which each contender has a
+// place with a token. The request joins the queue and waits until its place is the first. At the timeout it leaves the
+// queue, unless the request has ?queue.
 func (s *Server) PostQueue(q kv.Queue) httpio.Handler {
 	return func(c *gin.Context) error {
 		name, err := storeio.QueueName(c)

@@ -12,7 +12,8 @@ import (
 	"paxos/internal/store/storehttp"
 )
 
-// A request may have thousands of lines, so the problem of a refused line names its number and its key.
+// An NDJSON request may have thousands of lines, so the error (a problem+json object) for a refused line names the
+// line's number and its key.
 
 // maxKeyRunesInProblem bounds how much of a key a problem quotes. The key may have been refused for being too long.
 const maxKeyRunesInProblem = 256
@@ -20,24 +21,25 @@ const maxKeyRunesInProblem = 256
 // problem converts an error of the command to a REST problem that names the line and its key.
 func (c *pendingCommand) problem(err error) *httpbase.ProblemDetails {
 	p := *storehttp.Problem(err)
-	if c.record && p.Kind() == string(store.NoLease) {
+	if c.isRecord && p.Kind() == string(store.NoLease) {
 		p.Hint = endedLeaseHint
 	}
 	if c.line == 0 {
 		return &p
 	}
-	place := fmt.Sprintf("line %d", c.line)
+	location := fmt.Sprintf("line %d", c.line)
 	switch {
 	case utf8.RuneCountInString(c.lineKey) > maxKeyRunesInProblem:
-		place += fmt.Sprintf(", key %.*q…", maxKeyRunesInProblem, c.lineKey)
+		location += fmt.Sprintf(", key %.*q…", maxKeyRunesInProblem, c.lineKey)
 	case c.lineKey != "":
-		place += fmt.Sprintf(", key %q", c.lineKey)
+		location += fmt.Sprintf(", key %q", c.lineKey)
 	}
-	p.Detail = place + ": " + p.Detail
+	p.Detail = location + ": " + p.Detail
 	return &p
 }
 
-// namedKey returns the key that the command changes, or the idempotency key of a value for the log.
+// namedKey returns the key that the command changes. For a command that appends to the log of values, it returns the
+// idempotency key.
 func (c *pendingCommand) namedKey() string {
 	if c.write == nil {
 		return c.Key

@@ -26,7 +26,8 @@ import (
 // A request may carry many commands, as a list or line by line. Unlike the operations of a transaction, each command
 // has its own outcome.
 
-// commandJSON is one of many commands: a value for the log, or an operation on the store.
+// commandJSON is one of many commands. It appends Value to the store's append-only log of values, or is an operation on
+// a key. Restore sets a key back to an earlier value (undo.go).
 type commandJSON struct {
 	Value     *string          `json:"value"`
 	Put       *api.PutOp       `json:"put"`
@@ -42,12 +43,12 @@ const commandHint = `for example {"put":{"key":"a","value":"1"}}, {"value":"test
 // pendingCommand is a command from when it is read until it is answered.
 type pendingCommand struct {
 	store.Pending
-	write   *store.Write // nil for a value of the log
-	err     error        // the command is invalid, and was not submitted
-	record  bool         // the line is an exported key (see record)
-	hint    string       // added to the answer
-	line    int          // of the request's body, from 1; 0 if it is not read line by line
-	lineKey string       // the key that the line names, "" if none
+	write    *store.Write // nil if the command appends to the log of values
+	err      error        // the command is invalid, and was not submitted
+	isRecord bool         // the line is an exported key (see record)
+	hint     string       // added to the answer
+	line     int          // of the request's body, from 1; 0 if it is not read line by line
+	lineKey  string       // the key that the line names, "" if none
 }
 
 func (s *Server) newCommand(o commandJSON) (*pendingCommand, error) {
@@ -87,7 +88,8 @@ func (s *Server) readCommand(b []byte) (*pendingCommand, error) {
 	return s.newCommand(o)
 }
 
-// commandAnswer is the outcome of one of many commands. It has one of Sent, Written and Problem.
+// commandAnswer is the outcome of one of many commands. It has one of Sent (an appended value), Written (an operation
+// on a key) and Problem (an error).
 type commandAnswer struct {
 	Sent    *api.Sent                `json:"sent,omitempty"`
 	Written any                      `json:"written,omitempty"`

@@ -58,7 +58,7 @@ func (s *Server) PostMany(c *gin.Context) error {
 // pendingLine is a line that has not been answered yet.
 type pendingLine struct {
 	*pendingCommand
-	cost int64         // how much the line counts towards store.MostOfOne
+	cost int64         // counts towards the limit for one request; grows with the line's size
 	done chan struct{} // closed when the command has finished
 }
 
@@ -73,7 +73,7 @@ type ndjsonRequest struct {
 	in            jsonlines.Reader
 	body          *budget.BodyReader // holds the line that is being read
 	results       *store.Results
-	imported      bool // the lines are exported keys, not commands
+	isImport      bool // the lines are exported keys, not commands
 	awaitsLastKey bool // an export has begun, and its last key has not arrived yet
 	addValueHint  bool // add valueHint to the first value that has an idempotency key
 
@@ -102,7 +102,7 @@ func (s *Server) postLines(c *gin.Context, timeout time.Duration) error {
 	results := s.store.NewResults(storeio.CallerOf(c))
 	defer results.Close()
 	r := &ndjsonRequest{body: body, server: s, caller: storeio.CallerOf(c), timeout: timeout, control: control,
-		imported:     imported,
+		isImport:     imported,
 		results:      results,
 		forgetLogin:  s.forgetOnce(storeio.CallerOf(c)),
 		addValueHint: c.FullPath() == "/kv",
@@ -227,7 +227,7 @@ func (r *ndjsonRequest) start(c *pendingCommand) {
 
 // hasSeveralCommands reports whether a line consists of several commands that are all valid. It discards the parsed
 // commands, which take far more memory than their text.
-func (r *ndjsonRequest) hasSeveralCommands(text []byte) (holds bool) {
+func (r *ndjsonRequest) hasSeveralCommands(text []byte) (found bool) {
 	for object := range jsonlines.Objects(text) {
 		if len(object) == len(bytes.TrimSpace(text)) { // the line itself, which was refused
 			return false
@@ -235,9 +235,9 @@ func (r *ndjsonRequest) hasSeveralCommands(text []byte) (holds bool) {
 		if _, err := r.readLine(object); err != nil {
 			return false
 		}
-		holds = true
+		found = true
 	}
-	return holds
+	return found
 }
 
 // refuse answers an invalid line with an error. key is the key that the line names, if any.

@@ -27,10 +27,11 @@ func TestNDJSONEndsWhenAnAnswerCannotBeWritten(t *testing.T) {
 		answered: make(chan struct{}, 1), writerCtx: t.Context()}
 	r.refuse(httpio.BadRequest(errors.New("no command"), ""), "")
 	if r.write(brokenWriter{}) {
-		t.Error("write reports that the answers are read")
+		t.Error("write = true on a broken connection, want false")
 	}
 }
 
+// A request stops reading when its unanswered lines reach a limit. Large lines count more, so fewer of them are taken.
 func TestNDJSONBoundsTheBytesInFlight(t *testing.T) {
 	s := newServer(t)
 	for size, want := range map[int]int{1: store.MostOfOne, 100 << 10: 11, 1 << 20: 1} {
@@ -67,12 +68,12 @@ func TestARefusedLineIsNamedByNumberAndKey(t *testing.T) {
 		"a key that is too long": {"/kv?import", `{"key":"` + long + `","value":"1"}`,
 			`line 1, key "` + long[:2*maxKeyRunesInProblem] + `"…: the key has 10000 bytes`},
 		"an increment of a text": {"/kv", put + `{"increment":{"key":"a","by":1}}`, `line 2, key "a": `},
-		"a put of nothing": {"/kv", put + put + `{"put":{"key":"b"}}`,
+		"a put without a value": {"/kv", put + put + `{"put":{"key":"b"}}`,
 			`line 3, key "b": put: exactly one of value`},
 		"an idempotency key again": {"/send", `{"value":"1","key":"k"}` + "\n" + `{"value":"2","key":"k"}`,
 			`line 2, key "k": this idempotency key was used`},
-		"half a line":               {"/kv", "[\n" + put + ",\n\n" + `{"put":`, "line 5: the last command is incomplete"},
-		"an object of several ones": {"/kv", "{\n\"value\":\n\"1\"}\n\n{\n\"delete\":{}}\n", "line 5: "},
+		"half a line":        {"/kv", "[\n" + put + ",\n\n" + `{"put":`, "line 5: the last command is incomplete"},
+		"multi-line objects": {"/kv", "{\n\"value\":\n\"1\"}\n\n{\n\"delete\":{}}\n", "line 5: "},
 	} {
 		w := s.doRequest(http.MethodPost, c.path, c.body, "Content-Type", ndjson)
 		lines := strings.Split(strings.TrimSpace(w.body), "\n")

@@ -23,7 +23,8 @@ type record struct {
 	Mod         *paxos.Number `json:"mod_revision"`
 	Version     *paxos.Number `json:"version"`
 	api.Freshness
-	// The fields that paxosctl export adds.
+	// The fields that paxosctl export adds. Leased marks a key that had a lease. First and Last mark the ends of the
+	// export, so that a truncated one is noticed.
 	Leased bool `json:"leased"`
 	First  bool `json:"first"`
 	Last   bool `json:"last"`
@@ -51,7 +52,7 @@ func (r *record) isExported() bool { return r.Create != nil || r.Mod != nil || r
 
 // readLine reads a line of /kv or /send. In an import, each line is a record.
 func (req *ndjsonRequest) readLine(b []byte) (*pendingCommand, error) {
-	s, imported := req.server, req.imported
+	s, imported := req.server, req.isImport
 	var commandErr error
 	if !imported {
 		var c *pendingCommand
@@ -88,6 +89,6 @@ func (s *Server) putRecord(r *record) (*pendingCommand, error) {
 		}
 		return nil, httpio.BadRequest(err, hint)
 	}
-	c.record = true
+	c.isRecord = true
 	return c, nil
 }

@@ -16,8 +16,9 @@ import (
 	"paxos/paxos"
 )
 
-// PostSend answers POST /send: it submits a value, and answers when the value is chosen and applied. With ?wait=none it
-// answers at once, with the path of the outcome. The route also accepts many commands, and opens command streams.
+// PostSend answers POST /send: it appends a value to the store's append-only log of values, and answers when the
+// command is chosen and applied. With ?wait=none it answers at once, with the path of the outcome. The route also
+// accepts many commands, and opens command streams.
 func (s *Server) PostSend(c *gin.Context) error {
 	if httpio.AsksStream(c) {
 		return s.streams.Open(c)
@@ -38,6 +39,7 @@ func (s *Server) PostSend(c *gin.Context) error {
 		}
 		return s.postLines(c, call.Timeout)
 	}
+	// In JSON, one byte of a value may take six: \u0000.
 	b, err := httpio.ReadBody(c, 6*int64(s.Settings.MaxValueBytes)+httpbase.FewBytes)
 	if err != nil {
 		return err

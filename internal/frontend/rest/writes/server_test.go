@@ -107,7 +107,7 @@ func TestWriteIsRefusedWithinItsTimeoutWhenWindowIsFull(t *testing.T) {
 		if got.status != http.StatusServiceUnavailable || got.header.Get("Retry-After") != "1" ||
 			time.Since(begun) > time.Second || !strings.Contains(got.body, `"urn:paxos:not-applied"`) ||
 			!strings.Contains(got.body, "too many commands are waiting") {
-			t.Errorf("%s after %v: %+v", request, time.Since(begun), got)
+			t.Errorf("%s after %v = %+v, want a prompt 503", request, time.Since(begun), got)
 		}
 	}
 }
@@ -127,7 +127,7 @@ func TestCommandsOfAListAreRefusedOneByOne(t *testing.T) {
 		testutil.Must(t, s.postList(c, list, store.Call{Timeout: time.Second}))
 		if body := recorder.Body.String(); recorder.Code != http.StatusOK || strings.Count(body, `"sent"`) != 2 ||
 			!strings.Contains(body, `,{"problem":{"type":"urn:paxos:not-applied"`) {
-			t.Errorf("%d %s", recorder.Code, body)
+			t.Errorf("answer = %d %s, want two commands applied and the third refused", recorder.Code, body)
 		}
 	})
 }
@@ -139,7 +139,7 @@ func TestPostOfAPlainValueSuggestsPut(t *testing.T) {
 		got := s.doRequest(http.MethodPost, "/kv/greeting", value, "Content-Type", "application/x-www-form-urlencoded")
 		if got.status != http.StatusBadRequest ||
 			!strings.Contains(got.body, "to set the key to the body, use PUT (curl -X PUT)") {
-			t.Errorf("%q: %+v", value, got)
+			t.Errorf("POST of %q = %+v, want 400 with a hint to use PUT", value, got)
 		}
 	}
 }

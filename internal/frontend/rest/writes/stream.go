@@ -43,8 +43,9 @@ type commandStream struct {
 
 	mu      sync.Mutex
 	open    map[uint64]*streamedCommand // by id, until their answers are written
-	settled []*streamedCommand          // finished, but their answers are not written yet
-	spare   []*streamedCommand
+	settled []*streamedCommand          // have their outcome, but their answers are not written yet
+	// spare is the buffer that replaces settled.
+	spare []*streamedCommand
 }
 
 // streamedCommand is a command from when it is read until its answer is written.
@@ -58,7 +59,7 @@ type streamedCommand struct {
 
 	// Guarded by stream.mu until the command is settled (has its outcome):
 	isSettled bool
-	late      bool // it timed out, and the loop may still refer to it
+	timedOut  bool // it timed out, and the loop may still refer to it
 	settled   paxos.Settled
 	err       error // of the loop
 	refusal   error // why the command was not submitted
@@ -79,12 +80,12 @@ func (s *commandStream) Take(kind wire.Kind, content []byte) error {
 	*c = streamedCommand{stream: s, id: w.ID, key: string(w.Key), bytes: len(w.Body), begun: s.stream.Now,
 		deadline: s.stream.Now.Add(timeout + s.server.Settings.RequestTimeout)}
 	s.mu.Lock()
-	_, twice := s.open[c.id]
-	if !twice {
+	_, isDuplicate := s.open[c.id]
+	if !isDuplicate {
 		s.open[c.id] = c
 	}
 	s.mu.Unlock()
-	if twice {
+	if isDuplicate {
 		return fmt.Errorf("%w: the id %d is already in flight", wire.ErrFrame, w.ID)
 	}
 	s.stream.Begin(c.bytes)
@@ -119,6 +120,7 @@ func (s *commandStream) Flush() {
 	}
 }
 
+// Settle receives the command's outcome from the node's loop.
 func (c *streamedCommand) Settle(settled *paxos.Settled, err error) { c.settle(settled, err, nil) }
 
 func (c *streamedCommand) settle(settled *paxos.Settled, err, refusal error) {
@@ -143,7 +145,7 @@ func (s *commandStream) Overdue(now time.Time) {
 	defer s.mu.Unlock()
 	for _, c := range s.open {
 		if !c.isSettled && now.After(c.deadline) {
-			c.isSettled, c.late, c.err = true, true, context.DeadlineExceeded
+			c.isSettled, c.timedOut, c.err = true, true, context.DeadlineExceeded
 			s.settled = append(s.settled, c)
 		}
 	}
@@ -160,7 +162,7 @@ func (s *commandStream) Answer(out *streams.Output) {
 	}
 	now, bytes := time.Now(), 0
 	for _, c := range settled {
-		c.append(out, now)
+		c.appendAnswer(out, now)
 		out.Part()
 		s.results.Drop(&c.settled)
 		bytes += c.bytes
@@ -173,14 +175,14 @@ func (s *commandStream) Answer(out *streams.Output) {
 	s.stream.End(len(settled), bytes)
 	for i, c := range settled {
 		settled[i] = nil
-		if !c.late {
+		if !c.timedOut {
 			streamedCommands.Put(c)
 		}
 	}
 	s.spare = settled
 }
 
-func (c *streamedCommand) append(out *streams.Output, now time.Time) {
+func (c *streamedCommand) appendAnswer(out *streams.Output, now time.Time) {
 	s := c.stream.server
 	err := c.refusal
 	if err == nil {

@@ -28,9 +28,9 @@ func (s *Server) PostTxn(c *gin.Context) error {
 		err = httpio.RefuseHeaders(c, "If-Match", "If-None-Match")
 	}
 	if err == nil {
-		var more []kv.Fence
-		more, err = parseFences(c)
-		txn.Fences = append(txn.Fences, more...)
+		var headerFences []kv.Fence
+		headerFences, err = parseFences(c)
+		txn.Fences = append(txn.Fences, headerFences...)
 	}
 	if err != nil {
 		return httpio.BadRequest(err, txnHint)
@@ -61,7 +61,8 @@ func (s *Server) readTxn(b []byte) (kv.Txn, error) {
 	return s.txnReader(found).Txn(&fields)
 }
 
-// txnReader returns a parser for a body whose items maskItems has replaced.
+// txnReader returns a parser for a body in which maskItems has replaced the items of appends, which are arbitrary JSON,
+// by their indexes in found.
 func (s *Server) txnReader(found items) *kvjson.TxnReader {
 	return &kvjson.TxnReader{KeyBytes: s.Node.Settings.MaxKeyBytes, ValueBytes: s.Settings.MaxValueBytes,
 		Item: found.itemAt}

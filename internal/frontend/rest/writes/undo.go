@@ -15,20 +15,23 @@ import (
 	"paxos/paxos"
 )
 
-// newRestore returns the command that restores a key to an earlier value. It is a kv.Flat, whose larger limit admits
-// the values of all APIs.
+// newRestore returns the command by which paxosctl undo restores a key to an earlier value. The command is a kv.Flat,
+// the kind of transaction that the etcd and Consul front ends use, whose larger limit admits the values of all APIs.
 func (s *Server) newRestore(call store.Call, r *api.RestoreOp) (*pendingCommand, error) {
 	key := string(r.Key)
-	if _, _, isAnnotation := kv.AnnotationOf(key); isAnnotation { // a kv.Flat could forge sessions and owners
+	// With an annotation, a caller could forge Consul's sessions and the owners of leases.
+	if _, _, isAnnotation := kv.AnnotationOf(key); isAnnotation {
 		return nil, errors.New("restore: the key is one of the store's own")
 	}
 	var t kv.Flat
 	addRestored(&t.Txn, key, &r.RestoredValue)
+	// The caller saw the key at revision SeenAt. It must not have been deleted since then.
 	if r.SeenAt != 0 && s.store.Version() >= paxos.UndoVersion {
 		t.If = append(t.If, kv.Compare{Span: kv.Span{Key: key}, Target: kv.TargetDeletion, Relation: kv.Less,
 			Number: uint64(r.SeenAt) + 1})
 	}
 	if r.Annotation != nil {
+		// Restore the key's annotation too, which has Consul's extra data.
 		addRestored(&t.Txn, kv.Lasting.Key(key), r.Annotation)
 	}
 	request, err := s.store.CheckFlat(call, t)
@@ -57,7 +60,7 @@ func (s *Server) PostRevision(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	if version := s.store.Version(); version < paxos.UndoVersion { // a learner of the previous release would stop
+	if version := s.store.Version(); version < paxos.UndoVersion { // older learners would stop at this command
 		return store.FailureError(&kv.Failure{Code: kv.FailVersion, Detail: fmt.Sprintf(
 			"raising the revision needs cluster version %d, and the cluster has %d", paxos.UndoVersion, version)})
 	}

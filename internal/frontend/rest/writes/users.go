@@ -147,6 +147,7 @@ func (s *Server) GrantPermission(c *gin.Context) error {
 		return err
 	}
 	var request api.Permission
+	// A permission has two keys, and in JSON one byte may take six.
 	limit := httpbase.FewBytes + int64(12*s.Node.Settings.MaxKeyBytes)
 	if err := httpio.ReadJSON(c, limit, &request, permissionHint); err != nil {
 		return err
