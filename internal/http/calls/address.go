@@ -22,7 +22,8 @@ const (
 	openTimeout   = time.Second
 )
 
-// Address is the address of a node, with the stream to it while one is open. The exported fields must not change.
+// Address is the address of a node, with the stream to it while one is open. A stream is an upgraded HTTP connection
+// that carries many concurrent requests. The exported fields must not change.
 type Address struct {
 	Transport http.RoundTripper
 	Base      string // the URL, without a path
@@ -33,8 +34,9 @@ type Address struct {
 	// Window is how many requests may be in flight; further ones fail with ErrFull. If Window is 0, the node announces
 	// the number, and further requests wait.
 	Window int
-	// Spares is a pool in which the user of the package may keep its Calls. With one pool for all addresses, a test in
-	// a testing/synctest bubble could wait on a channel from outside the bubble, which would stop its clock.
+	// Spares is a pool in which the user of the package may keep its Calls for reuse. Each address has its own: with
+	// one pool for all, a test in a testing/synctest bubble could wait on a channel from outside the bubble, which
+	// would stop its clock.
 	Spares sync.Pool
 
 	stream atomic.Pointer[Stream]

@@ -18,9 +18,9 @@ const (
 	maxKeptBuffer = 1 << 20
 )
 
-// Hold returns how long a request may wait for others, so that they share a write, a turn of the node's loop and a disk
-// sync. The time grows with the requests in flight, by about the processor time of one request. It does not depend on
-// the network: on a slow link, waiting for the earlier answers would cost a second round trip.
+// Hold returns how long a request may be held back to wait for others, so that they share a write, a turn of the node's
+// loop and a disk sync. The time grows with the requests in flight, by about the processor time of one request. It does
+// not depend on the network: on a slow link, waiting for the earlier answers would cost a second round trip.
 func Hold(inFlight int) time.Duration {
 	return min(time.Duration(inFlight)*holdPerRequest, maxHold)
 }

@@ -68,9 +68,9 @@ func (s *Stream) deliver(kind wire.Kind, content []byte) error {
 		}
 	}
 	if e.Call != nil {
-		s.awaited--
+		s.waitingCallers--
 	}
-	s.unlock()
+	s.unlockAndEndIfDrained()
 	s.capacity.Release(e.units)
 	if e.Call != nil {
 		e.Kind, e.Answer = kind, append(e.Answer[:0], content...)

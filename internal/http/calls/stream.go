@@ -20,7 +20,8 @@ const (
 	IdleTimeout = 30 * time.Second
 	// answerTimeout is how long after its deadline a request may stay unanswered before the stream fails.
 	answerTimeout = time.Minute
-	// unitBytes is the size of one unit of the window. A request takes one unit, and one more for each unitBytes.
+	// unitBytes is the size of one unit of the window, which bounds the requests in flight. A request takes one unit,
+	// and one more for each unitBytes.
 	unitBytes = 16 << 10
 	// minTimerGap is the shortest time between two checks for overdue calls, except before the first.
 	minTimerGap = 5 * time.Millisecond
@@ -52,7 +53,7 @@ type Call struct {
 
 	Kind   wire.Kind // of the answer
 	Answer []byte    // the answer's frame, after the kind
-	Left   bool      // set without an answer if the request may have been sent, or may still be
+	Left   bool      // after an error: the request may have been sent, or may still be
 
 	err  error
 	done chan struct{} // has capacity 1
@@ -72,13 +73,13 @@ type Stream struct {
 	received atomic.Bool   // bytes arrived since the last heartbeat
 	wrote    atomic.Bool   // a write began since the last heartbeat
 
-	mu            sync.Mutex
-	calls         table
-	awaited       int  // calls whose callers are still waiting
-	draining      bool // the stream accepts no more requests
-	failed        bool
-	deadlineTimer *time.Timer // fires at the earliest deadline of a call
-	nextDeadline  time.Time   // zero if there is none
+	mu             sync.Mutex
+	calls          table
+	waitingCallers int  // calls whose callers are still waiting
+	draining       bool // the stream accepts no more requests
+	failed         bool
+	deadlineTimer  *time.Timer // fires at the earliest deadline of a call
+	nextDeadline   time.Time   // zero if there is none
 	queue
 }
 
@@ -114,7 +115,7 @@ func (s *Stream) Do(ctx context.Context, c *Call, q Question) error {
 		return ErrNotTaken
 	}
 	id := s.calls.add(entry{Call: c, units: units, deadline: c.Until, batch: c.Batch})
-	s.awaited++
+	s.waitingCallers++
 	if s.nextDeadline.IsZero() || c.Until.Before(s.nextDeadline) {
 		s.nextDeadline = c.Until
 		s.deadlineTimer.Reset(time.Until(c.Until))
@@ -153,18 +154,18 @@ func (s *Stream) acquireWindow(ctx context.Context, c *Call, units int64) error 
 func (s *Stream) abandon(id uint64) bool {
 	s.mu.Lock()
 	e := s.calls.get(id)
-	awaited := e != nil && e.Call != nil
-	if awaited {
+	wasWaiting := e != nil && e.Call != nil
+	if wasWaiting {
 		e.Call = nil
-		s.awaited--
+		s.waitingCallers--
 	}
-	s.unlock()
-	return awaited
+	s.unlockAndEndIfDrained()
+	return wasWaiting
 }
 
-// unlock releases s.mu. It also ends the stream if that is draining, and no caller waits for an answer.
-func (s *Stream) unlock() {
-	done := s.draining && s.awaited == 0
+// unlockAndEndIfDrained releases s.mu. It also ends the stream if that is draining, and no caller waits for an answer.
+func (s *Stream) unlockAndEndIfDrained() {
+	done := s.draining && s.waitingCallers == 0
 	s.mu.Unlock()
 	if done {
 		s.fail(ErrNotTaken)
@@ -177,7 +178,7 @@ func (s *Stream) drain(healthy bool) {
 	s.Address.remove(s, healthy)
 	s.mu.Lock()
 	s.draining = true
-	s.unlock()
+	s.unlockAndEndIfDrained()
 }
 
 // fail ends the stream, and finishes all waiting calls with cause.
@@ -189,7 +190,7 @@ func (s *Stream) fail(cause error) {
 	}
 	s.failed, s.draining = true, true
 	open, lastSent := s.calls.entries, s.lastSent
-	s.calls, s.awaited = table{}, 0
+	s.calls, s.waitingCallers = table{}, 0
 	s.deadlineTimer.Stop()
 	s.holdTimer.Stop()
 	s.mu.Unlock()
@@ -228,7 +229,7 @@ func (s *Stream) endOverdue() {
 			e.Left = true
 			e.finish(context.DeadlineExceeded)
 			e.Call = nil
-			s.awaited--
+			s.waitingCallers--
 		case s.nextDeadline.IsZero() || e.deadline.Before(s.nextDeadline):
 			s.nextDeadline = e.deadline
 		}
@@ -236,7 +237,7 @@ func (s *Stream) endOverdue() {
 	if !s.nextDeadline.IsZero() {
 		s.deadlineTimer.Reset(max(s.nextDeadline.Sub(now), minTimerGap))
 	}
-	s.unlock()
+	s.unlockAndEndIfDrained()
 	if unanswered {
 		s.fail(errSilent)
 	}

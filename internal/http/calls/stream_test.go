@@ -114,7 +114,7 @@ func TestRequestsAreHeldWhileManyAreInFlight(t *testing.T) {
 		enqueue(true)
 		wantWritten(false, "1 queued, 28 in flight")
 		enqueue(false)
-		wantWritten(true, "with one that does not wait")
+		wantWritten(true, "after a request that allows no batching")
 		enqueue(true)
 		wantWritten(false, "1 queued, 29 in flight")
 		<-time.After(Hold(29) / 2)
@@ -176,7 +176,8 @@ func TestFullWindowRefusesOrDelaysARequest(t *testing.T) {
 	})
 }
 
-// A caller may ask for a stream just after another caller's has opened. Close would miss a replaced stream.
+// A caller may call Open just after another caller's Open has succeeded. It must not replace the open stream, which
+// Close could then no longer end.
 func TestOpenKeepsAnOpenStream(t *testing.T) {
 	withStream(t, 0, func(t *testing.T, _ *fakeNode, s *Stream, _ func(bool) <-chan error) {
 		if s.Address.Open() != nil || s.Address.Stream() != s {

@@ -11,8 +11,8 @@ func TestTableFindsEachEntryByID(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var all table
 		var open []uint64 // in the order of their ids; the first one is never answered
-		maxOpen, last := rapid.IntRange(2, 300).Draw(t, "most"), uint64(0)
-		for range rapid.IntRange(1, 2000).Draw(t, "questions") {
+		maxOpen, last := rapid.IntRange(2, 300).Draw(t, "max open"), uint64(0)
+		for range rapid.IntRange(1, 2000).Draw(t, "requests") {
 			id := all.add(entry{units: int64(last)})
 			if id <= last {
 				t.Fatalf("id %d after %d", id, last)
@@ -26,7 +26,7 @@ func TestTableFindsEachEntryByID(t *testing.T) {
 		for id := range last + 200 {
 			x := all.get(id)
 			if _, isOpen := slices.BinarySearch(open, id); isOpen != (x != nil) || isOpen && x.id != id {
-				t.Fatalf("%d: %+v, %v", id, x, isOpen)
+				t.Fatalf("get(%d) = %+v, want found: %v", id, x, isOpen)
 			}
 		}
 		if all.count != len(open) {
