@@ -100,7 +100,7 @@ func (u shellUser) mustShell(line string, texts ...string) commandResult {
 
 // deployAndUse deploys with the scripts, which must print clusterMessage, and then writes and reads while acceptors are
 // scaled down. The digits that are piped into paxos-client.sh are items of its menu: 2 sends a value, 3 reads, 4 shows
-// the logs, and q quits.
+// the responses, and q quits.
 func (u shellUser) deployAndUse(clusterMessage string) {
 	u.mustShell("scripts/deploy-paxos-k8s.sh", clusterMessage, "Compiling", "all 10 nodes are ready")
 	u.mustShell("scripts/run.sh", clusterMessage, " leads.")
