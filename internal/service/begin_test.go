@@ -15,7 +15,7 @@ func TestNodeIsReadyWhenItHasCaughtUp(t *testing.T) {
 		acceptor := startInitialisedAcceptor(t, c)
 		learner, client := start(c.Host("learner1")), start(c.Host("client1"))
 		c.Within(testcluster.Bound, "readiness", func() error { return errors.Join(learner.Ready(), client.Ready()) })
-		if healthChecker(t, learner).Cluster.IsZero() {
+		if readHealth(t, learner).Cluster.IsZero() {
 			t.Error("the learner is ready and knows no cluster")
 		}
 		acceptor.Stop() // a node's readiness does not depend on other nodes

@@ -10,7 +10,8 @@ import (
 	"paxos/internal/base/metrics"
 )
 
-// accounts returns the shares of the budget for which this node's callers queue, by name.
+// accounts returns the shares of the process's budget (memory, connections and so on) for which this node's callers
+// queue, by name.
 func (n *storeNode) accounts() map[string]*budget.Account {
 	b := &n.Budget
 	all := map[string]*budget.Account{"memory": b.Memory, "connections": b.Open, "files": b.Files,

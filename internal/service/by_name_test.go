@@ -24,7 +24,7 @@ func TestRoleOfParsesTheRoleOrExplainsUsage(t *testing.T) {
 	} {
 		role, text, err := roleOf(strings.Fields(x.args))
 		if role != x.role || !strings.Contains(text, x.text) || (text == "") != (x.text == "") || errors.Is(err, ErrUsage) != (x.fail != "") || err != nil && !strings.Contains(err.Error(), x.fail) {
-			t.Errorf("%q: %q, %q, %v", x.args, role, text, err)
+			t.Errorf("roleOf(%q) = %q, %q, %v", x.args, role, text, err)
 		}
 	}
 }

@@ -23,7 +23,7 @@ import (
 	"paxos/paxos"
 )
 
-// newCatalog returns the registry of a client service.
+// newCatalog returns a client service's registry of services, for Consul's API and DNS.
 func (n *storeNode) newCatalog() (*catalog.Registry, error) {
 	user, err := catalogUser(&n.Settings.Catalog, n.Settings.TLS.On())
 	if err != nil {
@@ -63,7 +63,7 @@ func catalogUser(s *storeconfig.Catalog, hasTLS bool) (store.Credentials, error)
 }
 
 func (n *storeNode) isOwnPort(to netip.AddrPort) bool {
-	return isPortOf(n.Network.System, n.Gossip.Members(), n.edges.listeners, to)
+	return isPortOf(n.Network.System, n.Gossip.Members(), n.frontEnds.listeners, to)
 }
 
 // isPortOf reports whether the address to has both a host and a port of the cluster. Gossip does not publish the ports
@@ -94,7 +94,7 @@ func isPortOf(system network.System, members []gossip.Member, listeners []api.Li
 // addCatalogTask adds tasks that run the copy of the catalog, the checker and DNS. When the node stops, the loop waits
 // for them, so that a checker can release its key.
 func (n *storeNode) addCatalogTask() {
-	e, done := &n.edges, make(chan struct{})
+	e, done := &n.frontEnds, make(chan struct{})
 	e.shutdowns = append(e.shutdowns, func(ctx context.Context) {
 		select {
 		case <-done:

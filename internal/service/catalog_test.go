@@ -17,7 +17,7 @@ func TestOwnPortsAreThoseOfGossipAndOfTheListeners(t *testing.T) {
 		"127.0.0.5:8500": true, "192.0.2.2:8080": false, "127.0.0.1:8080": false, "198.51.100.7:8500": false,
 	} {
 		if isPortOf(network.OS(), members, listeners, netip.MustParseAddrPort(address)) != want {
-			t.Errorf("%s: want %v", address, want)
+			t.Errorf("isPortOf(%s) = %v, want %v", address, !want, want)
 		}
 	}
 }

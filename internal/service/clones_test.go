@@ -38,7 +38,8 @@ func TestOldImageOfADiskIsRefused(t *testing.T) {
 		a.Start()
 		if other := life(); own.Starts != 3 || other.Starts != 3 || own.Run == other.Run || own.Began == 0 ||
 			own.Position <= other.Began {
-			t.Fatalf("the disk's last life was %+v, its image's is %+v", own, other)
+			t.Fatalf("disk: %+v, image: %+v; want two different third starts, and fewer records in the image",
+				own, other)
 		}
 		c.Until("the image is refused, and nobody leads with it", func() bool {
 			leader := leaderAt(t, p)
@@ -49,22 +50,22 @@ func TestOldImageOfADiskIsRefused(t *testing.T) {
 }
 
 // A second process has the only acceptor's id and an empty disk, and --peers makes all other nodes dial that process.
-// They hear the real acceptor only over the streams that it opens itself.
+// They reach the real acceptor only over the streams that it opens itself.
 func TestAcceptorIsHeardDespiteABlankProcessWithItsID(t *testing.T) {
 	testcluster.Run(t, fourHosts, func(t *testing.T, c *testcluster.Cluster) {
 		voter := startInitialisedAcceptor(t, c, "--join=")
 		join := "--join=" + voter.Address(testcluster.GossipPort)
-		duplicate := start(c.AddHost("twin", paxos.AcceptorRole), "--id=acceptor1", join)
+		duplicate := start(c.AddHost("duplicate", paxos.AcceptorRole), "--id=acceptor1", join)
 		peers := "--peers=acceptor1=" + duplicate.Address(testcluster.Port(duplicate.Role))
 		for _, h := range c.Except(voter, duplicate) {
 			start(h, join, peers)
 		}
 		c.Until("the configuration is in the log", func() bool {
-			known := healthChecker(t, voter).Configuration
+			known := readHealth(t, voter).Configuration
 			return known != nil && known.At > 0
 		})
-		appendValue(c, "beside the twin")
+		appendValue(c, "beside the duplicate")
 		newcomer := start(c.AddHost("acceptor2", paxos.AcceptorRole), join, peers)
-		c.Until("a newcomer finds the cluster", func() bool { return !healthChecker(t, newcomer).Cluster.IsZero() })
+		c.Until("a newcomer finds the cluster", func() bool { return !readHealth(t, newcomer).Cluster.IsZero() })
 	})
 }

@@ -12,13 +12,13 @@ import (
 	"paxos/paxos"
 )
 
-// A client service checks its cluster's id every closeEvery. While users are not enabled, it retries from closeRetry
-// on.
+// A client service checks its cluster's id every closeEvery. While users are not enabled, it retries with a backoff
+// that starts at closeRetry.
 const closeEvery, closeRetry = time.Second, 50 * time.Millisecond
 
-// enforceClosedClusters enables users in each cluster that was created closed, so that callers need credentials. It
-// runs until ctx ends, because a recovery moves a running client service to another cluster, whose state may predate
-// the users.
+// enforceClosedClusters enables users in each cluster that was created closed, which means that callers need
+// credentials. It runs until ctx ends, because a recovery moves a running client service to another cluster, whose
+// state may predate the users.
 func (n *storeNode) enforceClosedClusters(ctx context.Context) {
 	var closed paxos.ClusterID
 	for pause := closeRetry; n.Settings.IsProtected() && sleep.For(ctx, pause); {

@@ -93,7 +93,7 @@ func (s checker) checkReads(value string, h *testcluster.Host) (answered bool) {
 // checkBackupCluster checks that a backup taken at h is of h's own cluster.
 func (s checker) checkBackupCluster(h *testcluster.Host) {
 	s.t.Helper()
-	s.awaitOutput(h, healthChecker(s.t, h).Cluster.String(), "backup", "-o", "json",
+	s.awaitOutput(h, readHealth(s.t, h).Cluster.String(), "backup", "-o", "json",
 		filepath.Join(s.t.TempDir(), "backup"))
 }
 
@@ -206,7 +206,7 @@ func TestClustersStayApartAtAReusedAddress(t *testing.T) {
 		s.awaitServing("of-a", a[1], a[2])
 		s.checkBackupCluster(a[1])
 		s.awaitOutput(a[1], "stranger: m1 at "+gossipOf(moved), "explain")
-		header := "Paxos-Cluster: " + healthChecker(s.t, a[1]).Cluster.String()
+		header := "Paxos-Cluster: " + readHealth(s.t, a[1]).Cluster.String()
 		for _, path := range []string{"/kv/whose", "/watch?key=whose", "/snapshot", "/health"} {
 			if r := moved.Do(paxos.LearnerRole, "GET "+path, "", header); r.Status != http.StatusConflict {
 				s.t.Errorf("%s for another cluster: %v", path, r)

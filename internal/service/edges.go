@@ -24,8 +24,8 @@ import (
 	"paxos/paxos"
 )
 
-// edges holds a client service's front ends other than REST: etcd's API, Consul's API and DNS.
-type edges struct {
+// frontEnds holds a client service's front ends other than REST: etcd's API, Consul's API and DNS.
+type frontEnds struct {
 	etcd, consul net.Listener // nil if the port is not open
 	dnsTCP       net.Listener
 	dnsUDP       net.PacketConn // open if dnsTCP is
@@ -33,16 +33,16 @@ type edges struct {
 	identity     *tlsnet.Identity // the certificate of etcd's port, if it has its own
 	status       atomic.Pointer[edge.Status]
 	statusMu     sync.Mutex      // held while the next status is built
-	leader       paxos.NodeID    // as of the node's last judgement; guarded by statusMu
+	leader       paxos.NodeID    // as the node last saw it; guarded by statusMu
 	machines     map[string]bool // all machines ever seen as members; guarded by statusMu
 	shutdowns    []func(context.Context)
 	listeners    []api.Listener
 	tasks        []func(context.Context, *routes.Server) // run beside the loop
 }
 
-// listenForEdges opens the ports of the front ends. If a port is taken, perhaps by a real etcd or Consul on this
+// listenForFrontEnds opens the ports of the front ends. If a port is taken, perhaps by a real etcd or Consul on this
 // machine, the node runs without that front end.
-func (n *storeNode) listenForEdges() {
+func (n *storeNode) listenForFrontEnds() {
 	listen := func(name, address string) net.Listener {
 		if address == "" {
 			return nil
@@ -51,7 +51,7 @@ func (n *storeNode) listenForEdges() {
 		var l net.Listener
 		var err error
 		if name == "dns" {
-			l, n.edges.dnsUDP, err = n.Network.ListenBoth(n.Life, address)
+			l, n.frontEnds.dnsUDP, err = n.Network.ListenBoth(n.Life, address)
 		} else {
 			l, err = n.Network.Listen(n.Life, address)
 		}
@@ -62,32 +62,34 @@ func (n *storeNode) listenForEdges() {
 			status.Address = l.Addr().String()
 			n.Log.Infof("%s answers the API of %s on %s", n.Settings.ID, name, status.Address)
 		}
-		n.edges.listeners = append(n.edges.listeners, status)
+		n.frontEnds.listeners = append(n.frontEnds.listeners, status)
 		return l
 	}
-	n.edges.etcd, n.edges.consul = listen("etcd", n.Settings.EtcdListen), listen("consul", n.Settings.ConsulListen)
-	n.edges.dnsTCP = listen("dns", n.Settings.DNSListen)
-	if l := n.edges.etcd; l != nil {
-		n.edges.etcdURL = n.Settings.EtcdURL(l.Addr().(*net.TCPAddr))
+	n.frontEnds.etcd, n.frontEnds.consul = listen("etcd", n.Settings.EtcdListen),
+		listen("consul", n.Settings.ConsulListen)
+	n.frontEnds.dnsTCP = listen("dns", n.Settings.DNSListen)
+	if l := n.frontEnds.etcd; l != nil {
+		n.frontEnds.etcdURL = n.Settings.EtcdURL(l.Addr().(*net.TCPAddr))
 	}
 }
 
-// makeEdges makes a server for each listener.
-func (n *storeNode) makeEdges() error {
-	if n.edges.consul != nil || n.edges.dnsTCP != nil { // only Consul and DNS need the catalog's copy and checker
+// makeFrontEnds makes a server for each listener.
+func (n *storeNode) makeFrontEnds() error {
+	// Only Consul and DNS need the catalog's copy and checker.
+	if n.frontEnds.consul != nil || n.frontEnds.dnsTCP != nil {
 		n.addCatalogTask()
 	}
-	if n.edges.etcd == nil && n.edges.consul == nil {
+	if n.frontEnds.etcd == nil && n.frontEnds.consul == nil {
 		return nil
 	}
-	n.edges.machines = map[string]bool{}
-	n.edges.status.Store(&edge.Status{})
+	n.frontEnds.machines = map[string]bool{}
+	n.frontEnds.status.Store(&edge.Status{})
 	n.refreshStatus(paxos.ClusterID{})
 	parts := &edge.Parts{
 		Settings:     n.Settings,
 		Store:        n.flat,
 		Catalog:      n.Catalog,
-		Status:       n.edges.status.Load,
+		Status:       n.frontEnds.status.Load,
 		Identity:     n.Hub.Dialer.Identity,
 		Limits:       n.Learners.Limits,
 		RemoveMember: n.removeEtcdMember,
@@ -99,20 +101,20 @@ func (n *storeNode) makeEdges() error {
 		HandshakeFailed: n.Faults.HandshakeFailed,
 	}
 	serve := func(s edge.Server, l net.Listener) {
-		n.edges.shutdowns = append(n.edges.shutdowns, s.Shutdown)
-		n.edges.tasks = append(n.edges.tasks, func(context.Context, *routes.Server) { s.Serve(l) })
+		n.frontEnds.shutdowns = append(n.frontEnds.shutdowns, s.Shutdown)
+		n.frontEnds.tasks = append(n.frontEnds.tasks, func(context.Context, *routes.Server) { s.Serve(l) })
 	}
-	if l := n.edges.etcd; l != nil {
+	if l := n.frontEnds.etcd; l != nil {
 		s, err := n.newEtcd(*parts)
 		if err != nil {
 			return fmt.Errorf("--etcd-listen: %w", err)
 		}
 		serve(s, l)
 	}
-	if l := n.edges.consul; l != nil {
+	if l := n.frontEnds.consul; l != nil {
 		serve(consul.New(parts), l)
 	}
-	n.edges.tasks = append(n.edges.tasks, n.followCluster, n.followJudgement)
+	n.frontEnds.tasks = append(n.frontEnds.tasks, n.followCluster, n.followLeader)
 	return nil
 }
 
@@ -126,7 +128,7 @@ func (n *storeNode) newEtcd(parts edge.Parts) (_ *etcd.Server, err error) {
 		if err != nil {
 			return nil, err
 		}
-		n.edges.identity = parts.Identity
+		n.frontEnds.identity = parts.Identity
 		if time.Now().After(parts.Identity.Ends()) { // only warn: the other ports work, and a new file needs no restart
 			n.Log.Warnf("--etcd-tls-cert: %s has expired, so etcd's clients cannot connect", files.Certificate)
 		}
@@ -141,22 +143,22 @@ func (n *storeNode) newEtcd(parts edge.Parts) (_ *etcd.Server, err error) {
 	return s, err
 }
 
-// judgeEvery is how often the front ends' leader is updated while there is a leader. Without a leader, it is updated at
-// every tick.
-const judgeEvery = 100 * time.Millisecond
+// leaderPollInterval is how often the front ends' leader is updated while there is a leader. Without a leader, it is
+// updated at every tick.
+const leaderPollInterval = 100 * time.Millisecond
 
-// followJudgement keeps the leader in the front ends' status up to date, from routes.Server.Judge.
-func (n *storeNode) followJudgement(ctx context.Context, server *routes.Server) {
+// followLeader keeps the leader in the front ends' status up to date, from routes.Server.Judge.
+func (n *storeNode) followLeader(ctx context.Context, server *routes.Server) {
 	var members *paxos.Configuration
 	for pause := n.Settings.Tick; sleep.For(ctx, tuning.UntilNext(pause)); {
 		leader := server.Judge(ctx).Leader
-		if pause = judgeEvery; leader == "" {
+		if pause = leaderPollInterval; leader == "" {
 			pause = n.Settings.Tick
 		}
-		n.edges.statusMu.Lock()
-		changed := leader != n.edges.leader || members != n.Loop.Configuration()
-		n.edges.leader, members = leader, n.Loop.Configuration()
-		n.edges.statusMu.Unlock()
+		n.frontEnds.statusMu.Lock()
+		changed := leader != n.frontEnds.leader || members != n.Loop.Configuration()
+		n.frontEnds.leader, members = leader, n.Loop.Configuration()
+		n.frontEnds.statusMu.Unlock()
 		if changed {
 			n.refreshStatus(paxos.ClusterID{})
 		}
@@ -167,7 +169,7 @@ func (n *storeNode) followJudgement(ctx context.Context, server *routes.Server) 
 // known.
 func (n *storeNode) followCluster(ctx context.Context, _ *routes.Server) {
 	var cluster paxos.ClusterID
-	ticker := time.NewTicker(judgeEvery)
+	ticker := time.NewTicker(leaderPollInterval)
 	defer ticker.Stop()
 	for poll := ticker.C; ; {
 		changed := n.Gossip.Changed()
@@ -177,9 +179,9 @@ func (n *storeNode) followCluster(ctx context.Context, _ *routes.Server) {
 				return
 			}
 			if cluster = <-found; !cluster.IsZero() {
-				if poll = nil; n.Gossip.SetEtcd(n.edges.etcdURL) != nil {
+				if poll = nil; n.Gossip.SetEtcd(n.frontEnds.etcdURL) != nil {
 					n.Log.Warnf("other etcd members will not list this node: "+
-						"%q is too long for gossip", n.edges.etcdURL)
+						"%q is too long for gossip", n.frontEnds.etcdURL)
 				}
 			}
 		}
@@ -201,18 +203,18 @@ func (n *storeNode) removeEtcdMember(id paxos.NodeID) {
 
 // refreshStatus rebuilds the front ends' status. If cluster is zero, it keeps the cluster that is already known.
 func (n *storeNode) refreshStatus(cluster paxos.ClusterID) {
-	n.edges.statusMu.Lock()
-	defer n.edges.statusMu.Unlock()
-	old := n.edges.status.Load()
+	n.frontEnds.statusMu.Lock()
+	defer n.frontEnds.statusMu.Unlock()
+	old := n.frontEnds.status.Load()
 	now := &edge.Status{Cluster: cmp.Or(cluster, old.Cluster), Ballot: max(n.Gossip.Leader().Ballot.Number, old.Ballot)}
-	if id := n.edges.leader; id != "" {
-		now.Leader = append(n.Hub.Addresses(id), string(id))[0] // a leader behind a cut may have no known address
+	if id := n.frontEnds.leader; id != "" {
+		now.Leader = append(n.Hub.Addresses(id), string(id))[0] // an unreachable leader may have no known address
 		now.Proposers = []edge.Proposer{{ID: id, Address: now.Leader}}
 	}
-	if n.edges.etcd != nil {
-		now.Members = append(now.Members, edge.Member{ID: n.Settings.ID, URL: n.edges.etcdURL})
+	if n.frontEnds.etcd != nil {
+		now.Members = append(now.Members, edge.Member{ID: n.Settings.ID, URL: n.frontEnds.etcdURL})
 	}
-	left := n.edges.formerMachines(n.Loop.Configuration())
+	left := n.frontEnds.formerMachines(n.Loop.Configuration())
 	for _, m := range n.Gossip.EtcdMembers() {
 		if m.Away && slices.Contains(left, m.ID.Machine()) {
 			n.Gossip.RemoveEtcdMember(m.ID)
@@ -222,17 +224,17 @@ func (n *storeNode) refreshStatus(cluster paxos.ClusterID) {
 	}
 	for _, m := range n.Gossip.Members() {
 		live := m.State == gossip.Alive || m.State == gossip.Suspect
-		if live && m.Role == paxos.ProposerRole && m.ID != n.edges.leader {
+		if live && m.Role == paxos.ProposerRole && m.ID != n.frontEnds.leader {
 			now.Proposers = append(now.Proposers, edge.Proposer{ID: m.ID, Address: m.REST})
 		}
 	}
 	slices.SortFunc(now.Members, func(a, b edge.Member) int { return cmp.Compare(a.ID, b.ID) })
 	slices.SortFunc(now.Proposers, func(a, b edge.Proposer) int { return cmp.Compare(a.ID, b.ID) })
-	n.edges.status.Store(now)
+	n.frontEnds.status.Store(now)
 }
 
 // formerMachines returns the machines that were members, and are not in c. The caller must hold e.statusMu.
-func (e *edges) formerMachines(c *paxos.Configuration) (left []string) {
+func (e *frontEnds) formerMachines(c *paxos.Configuration) (left []string) {
 	if c == nil {
 		return nil
 	}
@@ -257,13 +259,13 @@ func (e *edges) formerMachines(c *paxos.Configuration) (left []string) {
 // Shutdown begins to stop the front ends for etcd and Consul.
 func (n *storeNode) Shutdown(ctx context.Context) (wait func()) {
 	var stopping sync.WaitGroup
-	for _, shutdown := range n.edges.shutdowns {
+	for _, shutdown := range n.frontEnds.shutdowns {
 		stopping.Go(func() { shutdown(ctx) })
 	}
 	return stopping.Wait
 }
 
-func (e *edges) close() {
+func (e *frontEnds) close() {
 	for _, l := range []io.Closer{e.etcd, e.consul, e.dnsTCP, e.dnsUDP} {
 		if l != nil {
 			_ = l.Close() // its server has usually closed it already

@@ -10,8 +10,9 @@ import (
 	"paxos/paxos"
 )
 
-// findFaults finds the record of faults, if this node belongs to a local cluster.
-func (n *storeNode) findFaults() {
+// findInjectedFaults finds the file that lists the faults injected into a local cluster (kills, pauses and network
+// cuts), if this node belongs to such a cluster.
+func (n *storeNode) findInjectedFaults() {
 	if dir := os.Getenv(local.DirVariable); dir != "" && n.Settings.Local {
 		n.LocalFaults = &local.Faults{Dir: dir}
 		n.applyCuts() // before the first message

@@ -104,7 +104,7 @@ func TestTLSRefusalsAreLoggedOncePerCause(t *testing.T) {
 		c.Sleep(time.Second)
 		for text := range callers {
 			if lines := strings.Count(strings.ReplaceAll(n.Log(), `\`, ""), text); lines != 1 {
-				t.Errorf("%d lines say %s", lines, text)
+				t.Errorf("%d log lines contain %s, want 1", lines, text)
 			}
 		}
 	})

@@ -36,7 +36,7 @@ func startInitialisedAcceptor(t *testing.T, c *testcluster.Cluster, flags ...str
 	return a
 }
 
-func healthChecker(t *testing.T, h *testcluster.Host) (health client.Health) {
+func readHealth(t *testing.T, h *testcluster.Host) (health client.Health) {
 	t.Helper()
 	testutil.Must(t, h.Do(cmp.Or(h.Role, paxos.ClientRole), "GET /health", "").Decode(&health))
 	return health

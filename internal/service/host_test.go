@@ -31,7 +31,7 @@ func TestNodeWaitsForItsLockedDirectory(t *testing.T) {
 					strings.Contains(p.output.String(), "its predecessor")
 			})
 			if code, _, err := get(p.address, "/livez"); err == nil {
-				t.Errorf("it answers %d with another's directory", code)
+				t.Errorf("/livez = %d while another process holds the directory, want no answer", code)
 			}
 			testutil.Must(t, lock.Unlock())
 			awaitLive(t, p.address)
@@ -47,7 +47,7 @@ func TestWaitForALockedDirectoryEndsOnSignalOrTimeout(t *testing.T) {
 	lock, err := wal.Lock(dir, "its predecessor")
 	testutil.Must(t, err)
 	defer func() { testutil.Must(t, lock.Unlock()) }()
-	for name, wait := range map[string]string{"stopped": "10m", "patience is over": "200ms", "no patience": "0"} {
+	for name, wait := range map[string]string{"stopped": "10m", "the wait expires": "200ms", "no wait": "0"} {
 		t.Run(name, func(t *testing.T) {
 			p := launch(t, paxos.AcceptorRole, ports.Free(t), nil, append(dataFlags(dir), "--lock-wait", wait)...)
 			if wait == "10m" {
@@ -69,16 +69,16 @@ func TestSecondProcessOnADirectoryExitsAndNamesTheHolder(t *testing.T) {
 	for name, address := range map[string]string{"at another address": ports.Free(t), "at the same address": first.address} {
 		second := launch(t, paxos.AcceptorRole, address, nil, dataFlags(dir)...)
 		if code := second.exitCode(t); code != 1 {
-			t.Errorf("%s: it exits with %d", name, code)
+			t.Errorf("%s: exit code = %d, want 1", name, code)
 		}
 		for _, want := range []string{dir + " is held by acceptor1", "process "} {
 			if !strings.Contains(second.output.String(), want) {
-				t.Errorf("%s: it does not say %q:\n%s", name, want, second.output.String())
+				t.Errorf("%s: the output lacks %q:\n%s", name, want, second.output.String())
 			}
 		}
 	}
 	if h := healthOf(t, first.address); h.Status != "waiting" {
-		t.Errorf("the first says %+v", h)
+		t.Errorf("health of the first process = %+v, want waiting", h)
 	}
 	first.stop(t)
 	third := launch(t, paxos.AcceptorRole, first.address, nil, dataFlags(dir)...)
@@ -97,7 +97,7 @@ func TestDataDirectoryInMemoryIsRefusedUnlessAllowed(t *testing.T) {
 	t.Parallel()
 	const memory = "/dev/shm"
 	if wal.CheckFileSystem(memory) == nil {
-		t.Skipf("%s is no file system in memory here", memory)
+		t.Skipf("%s is not a file system in memory here", memory)
 	}
 	dir, err := os.MkdirTemp(memory, "paxos-test-")
 	testutil.Must(t, err)
@@ -129,7 +129,7 @@ func TestMachineTellsSystemdThatItIsReadyAndAlive(t *testing.T) {
 		"--machine", "m1", "--machines", "m1=" + address, "--local"}, dataFlags(t.TempDir())...))
 	await("READY=1")
 	if code, body, err := get(address, "/machine/readyz"); code != http.StatusOK {
-		t.Errorf("systemd was told too early: %d %s (%v)", code, body, err)
+		t.Errorf("READY=1 was sent, but /machine/readyz = %d %s (%v)", code, body, err)
 	}
 	await("WATCHDOG=1")
 }

@@ -102,16 +102,16 @@ func TestTenThousandIdleConnectionsAreCheapAndGetClosed(t *testing.T) {
 	before := readProcessStats(t, p.address)
 	t.Logf("before: %v", before)
 	var first processStats
-	asked := 0
+	requests := 0
 	for wave := range 2 {
 		began := time.Now()
 		conns := openIdleConns(t, p.address, idleConns)
 		opened := time.Since(began)
 		for range 20 {
-			asked++
+			requests++
 			began := time.Now()
-			if code, b, err := postMarkedRequest(p.address, asked); err != nil || code != http.StatusOK {
-				t.Fatalf("beside %d idle connections question %d gets %d %s %v", idleConns, asked, code, b, err)
+			if code, b, err := postMarkedRequest(p.address, requests); err != nil || code != http.StatusOK {
+				t.Fatalf("beside %d idle connections request %d gets %d %s %v", idleConns, requests, code, b, err)
 			}
 			if took := time.Since(began); took > 2*time.Second {
 				t.Errorf("beside %d idle connections an answer took %v", idleConns, took)
@@ -154,7 +154,7 @@ func wantClosedByNode(t testing.TB, c net.Conn) {
 	testutil.Must(t, c.SetReadDeadline(time.Now().Add(testTimeout)))
 	b, err := io.ReadAll(c)
 	if errors.Is(err, os.ErrDeadlineExceeded) {
-		t.Errorf("a connection that says nothing is still open after %v", testTimeout)
+		t.Errorf("an idle connection is still open after %v", testTimeout)
 	}
 	if len(b) > 0 && !strings.Contains(string(b), "408") {
 		t.Errorf("the idle connection received %q", b)

@@ -131,6 +131,8 @@ func startRecordedLoop(t *testing.T, r *recorder) (*node.Loop, paxos.Header) {
 	return l, paxos.Header{Node: "proposer1", Cluster: paxos.ClusterID{1}, Config: singleSeeds.Stamp()}
 }
 
+// checkOrder verifies that each ballot or vote in an answer was written and synced before the answer was sent. It finds
+// them by marks: unique strings that appear both in the answer and in the journal's bytes.
 func TestNoAnswerIsSentBeforeItsSyncWithinOneProcess(t *testing.T) {
 	t.Parallel()
 	r := &recorder{}
@@ -156,11 +158,11 @@ func TestNoAnswerIsSentBeforeItsSyncWithinOneProcess(t *testing.T) {
 	checked, err := checkOrder(events)
 	testutil.Must(t, err)
 	if checked < requests {
-		t.Fatalf("%d questions, %d marks checked", requests, checked)
+		t.Fatalf("%d requests, %d marks checked", requests, checked)
 	}
 	unsynced := slices.DeleteFunc(slices.Clone(events), func(d ioEvent) bool { return d.kind == syncEvent })
 	if _, err := checkOrder(unsynced); err == nil {
-		t.Error("without its syncs the order passes")
+		t.Error("checkOrder accepts the events without their syncs")
 	}
-	t.Logf("%d questions, %d marks checked, %d syncs", requests, checked, len(events)-len(unsynced))
+	t.Logf("%d requests, %d marks checked, %d syncs", requests, checked, len(events)-len(unsynced))
 }

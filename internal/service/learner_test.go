@@ -37,7 +37,7 @@ func TestLearnerResumesFromItsSnapshotAfterTruncation(t *testing.T) {
 			t.Fatalf("the last snapshots are of slots %v and %v", last, previous)
 		}
 		if a.Metric(a.Role, "paxos_disk_full") != 0 {
-			t.Fatal("the acceptor's disk is full, says /metrics")
+			t.Fatal("the acceptor's paxos_disk_full is not 0")
 		}
 		l.Stop()
 		// Damage the newest snapshot. The learner must load the previous snapshot, and replay the log from there.
@@ -126,12 +126,12 @@ func TestSnapshotNamesItsClusterWithoutAQuorum(t *testing.T) {
 		cluster := identityOf(t, l).Cluster
 		c.Host("acceptor1").Stop()
 		l.Stop()
-		h := healthChecker(t, start(l))
+		h := readHealth(t, start(l))
 		if !h.Cluster.IsZero() || h.Disk == nil || h.Disk.Cluster == nil || *h.Disk.Cluster != cluster {
 			t.Errorf("/health shows the cluster %s, and the disk as %+v", h.Cluster, h.Disk)
 		}
 		if got := l.Do(l.Role, "GET /snapshot", "").Header.Get(client.HeaderCluster); got != cluster.String() {
-			t.Errorf("the state is of cluster %s, says the learner, and its disk of %s", got, cluster)
+			t.Errorf("/snapshot names cluster %s, want the disk's cluster %s", got, cluster)
 		}
 	})
 }
@@ -147,7 +147,7 @@ func TestFullDiskAppearsInLogMetricsAndHealth(t *testing.T) {
 		a := startInitialisedAcceptor(t, c, fmt.Sprint("--disk-limit-bytes=", limit))
 		c.Until("there is a reserve for the next start",
 			func() bool { return len(filesWithSuffix(a, "spare.tmp")) == 1 })
-		c.Until("the disk is looked at", func() bool { return a.Metric(a.Role, "paxos_disk_full") == 0 })
+		c.Until("the disk is measured", func() bool { return a.Metric(a.Role, "paxos_disk_full") == 0 })
 		testutil.Must(t, a.Do(a.Role, "POST /prepare", ballot+"}").Err())
 		body := base64.StdEncoding.EncodeToString(kv.Append(strings.Repeat("x", 30000)))
 		for slot := 1; slot < 20 && a.Metric(a.Role, "paxos_disk_bytes") < 0.9*limit; slot++ {
@@ -155,7 +155,7 @@ func TestFullDiskAppearsInLogMetricsAndHealth(t *testing.T) {
 		}
 		c.Until("the disk is full", func() bool { return a.Metric(a.Role, "paxos_disk_full") == 1 })
 		a.AwaitLog("the disk is full: the journal in ")
-		if d := healthChecker(t, a).Disk; d == nil || !d.Full || d.Size != limit || d.Used < d.Size*9/10 ||
+		if d := readHealth(t, a).Disk; d == nil || !d.Full || d.Size != limit || d.Used < d.Size*9/10 ||
 			d.Free != max(0, d.Size-d.Used) || !strings.Contains(d.Why, d.Path) {
 			t.Errorf("/health shows the disk as %+v", d)
 		}

@@ -24,22 +24,23 @@ type storeMachine struct {
 	log     *logrus.Entry
 	history kv.History // how much history to keep
 	values  string     // --values
-	limit   stateLimit
-	rights  rightsFile
-	budget  *budget.Budget // nil until the node starts
+	// limit tracks the size of the state against its limits. rights records the revision of the users on disk.
+	limit  stateLimit
+	rights rightsFile
+	budget *budget.Budget // nil until the node starts
 
 	missing chan *kv.MissingError // capacity 1; the value that the next slot needs
 	awaited awaitedValue
 	lost    atomic.Pointer[lostKeys]
 
-	volume  atomic.Pointer[string] // wal.Space.Volume
-	sharers atomic.Int64           // other learners on that volume
+	volume           atomic.Pointer[string] // the volume's id (wal.Space.Volume)
+	learnersOnVolume atomic.Int64           // other learners on that volume
 	// storedAtStart is the size of the state when fitVolume first saw it.
 	storedAtStart int64
 
-	free     int64  // free bytes of the volume, as fitVolume last saw them
-	isShort  bool   // free is too small for a state on disk
-	obstacle string // why --values disk has had no effect, as last logged
+	free      int64  // free bytes of the volume, as fitVolume last saw them
+	isDiskLow bool   // free is too small for a state on disk
+	obstacle  string // why --values disk has had no effect, as last logged
 }
 
 func (p *process) NewMachine(disk *node.LearnerDisk, log *logrus.Entry) node.Machine {
@@ -61,6 +62,7 @@ func (p *process) NewMachine(disk *node.LearnerDisk, log *logrus.Entry) node.Mac
 	return m
 }
 
+// Full implements node.Machine. It also charges the state's size to the memory budget.
 func (m *storeMachine) Full() bool {
 	if m.budget != nil {
 		m.budget.SetState(int64(m.Sizes().ChargedBytes))
@@ -68,7 +70,8 @@ func (m *storeMachine) Full() bool {
 	return m.limit.update(m.Machine, m.log)
 }
 
-// Chores returns the commands that maintain the state, announce this learner's limit, and make room on a full disk.
+// Chores returns the housekeeping commands that are due. They maintain the state, announce this learner's limit, move
+// the values to disk, and make room on a full disk.
 func (m *storeMachine) Chores(now paxos.LogTime) [][]byte {
 	bodies := m.Machine.Chores(now, m.limit.history(m.Machine, m.history))
 	if limit := m.Announce(m.limit.own); limit != nil {
@@ -77,19 +80,20 @@ func (m *storeMachine) Chores(now paxos.LogTime) [][]byte {
 	if m.wantsDisk() {
 		bodies = append(bodies, kv.Encode(kv.MoveValues{}))
 	}
-	if forget := m.ForgetLast(); forget != nil && (m.disk.Keeper.Stats().NoRoom || m.isCrowded()) {
+	if forget := m.ForgetLast(); forget != nil && (m.disk.Keeper.Stats().NoRoom || m.isNearlyFull()) {
 		bodies = append(bodies, forget)
 	}
 	hitChoreFailpoints(bodies, "expire-before-propose", "compact-before-propose")
 	return bodies
 }
 
-// isCrowded reports whether the state is full, or would be full if its history were not discarded for new writes.
-func (m *storeMachine) isCrowded() bool {
+// isNearlyFull reports whether the state is full, or would be full if its history were not discarded for new writes.
+func (m *storeMachine) isNearlyFull() bool {
 	return m.limit.isFull() || m.TightestRoom().Exceeded(true)
 }
 
-// Apply lets a test end the process before or after a chore is applied. Package kv is pure, and has no failpoints.
+// Apply applies an entry. Its failpoints let a test end the process before or after a lease's expiry or a compaction is
+// applied. Package kv is pure, and has no failpoints.
 func (m *storeMachine) Apply(entry paxos.Entry) ([]paxos.Outcome, error) {
 	if !failpoint.IsEnabled() {
 		return m.apply(entry)

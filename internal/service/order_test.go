@@ -136,7 +136,7 @@ func markedRequest(i int) (path, body string) {
 // was written, because the promise has already put it on disk.
 func voteMark(slot paxos.Slot) string { return fmt.Sprintf("vote-%05d", slot) }
 
-// postMarkedRequest posts the i-th question. An Accept over HTTP needs a promise, so it prepares the ballot first.
+// postMarkedRequest posts the i-th request. An Accept over HTTP needs a promise, so it prepares the ballot first.
 func postMarkedRequest(address string, i int) (code int, answer []byte, err error) {
 	path, body := markedRequest(i)
 	if ballot, _, accept := strings.Cut(body, `,"proposals"`); accept {
@@ -157,15 +157,15 @@ func TestCheckOrderDetectsWrongOrders(t *testing.T) {
 		t.Fatalf("a good order: %d, %v", n, err)
 	}
 	for name, corrupt := range map[string]func(d []ioEvent){
-		"no sync":                               func(d []ioEvent) { d[1].kind = "read" },
-		"a sync that never ended":               func(d []ioEvent) { d[1].ended = never },
-		"a sync that ended after the answer":    func(d []ioEvent) { d[1].ended = 8 },
-		"a sync that began before the write":    func(d []ioEvent) { d[1].began = 0 },
-		"a sync that began during the write":    func(d []ioEvent) { d[0].ended = 4 },
-		"a sync of another file":                func(d []ioEvent) { d[1].file = "2.wal" },
-		"a write of something else":             func(d []ioEvent) { d[0].data = []byte("mark-00002") },
-		"an answer that speaks for another too": func(d []ioEvent) { d[2].marks = append(d[2].marks, "mark-00002") },
-		"an answer before everything":           func(d []ioEvent) { d[2].began = 0 },
+		"no sync":                            func(d []ioEvent) { d[1].kind = "read" },
+		"a sync that never ended":            func(d []ioEvent) { d[1].ended = never },
+		"a sync that ended after the answer": func(d []ioEvent) { d[1].ended = 8 },
+		"a sync that began before the write": func(d []ioEvent) { d[1].began = 0 },
+		"a sync that began during the write": func(d []ioEvent) { d[0].ended = 4 },
+		"a sync of another file":             func(d []ioEvent) { d[1].file = "2.wal" },
+		"a write of something else":          func(d []ioEvent) { d[0].data = []byte("mark-00002") },
+		"an answer with an unwritten mark":   func(d []ioEvent) { d[2].marks = append(d[2].marks, "mark-00002") },
+		"an answer before everything":        func(d []ioEvent) { d[2].began = 0 },
 	} {
 		bad := slices.Clone(good)
 		corrupt(bad)

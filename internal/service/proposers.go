@@ -24,9 +24,9 @@ func (p proposers) Running() (leader paxos.NodeID, all []paxos.NodeID) {
 }
 
 func (p proposers) leader() paxos.NodeID {
-	p.node.edges.statusMu.Lock()
-	defer p.node.edges.statusMu.Unlock()
-	return p.node.edges.leader
+	p.node.frontEnds.statusMu.Lock()
+	defer p.node.frontEnds.statusMu.Unlock()
+	return p.node.frontEnds.leader
 }
 
 func (p proposers) HandOver(ctx context.Context, leader, successor paxos.NodeID) error {
@@ -44,7 +44,7 @@ func (p proposers) HandOver(ctx context.Context, leader, successor paxos.NodeID)
 		}
 	}
 	// Each client service locates the leader twice in an election timeout.
-	sleep.For(ctx, p.node.Settings.Election+judgeEvery)
+	sleep.For(ctx, p.node.Settings.Election+leaderPollInterval)
 	return nil
 }
 

@@ -35,7 +35,8 @@ const (
 	maxListedLosses = 1000
 )
 
-// copier gets copies of damaged values from the other learners. Any goroutine may use it.
+// copier gets copies of damaged values from the other learners. A kv.Head identifies a value by its key, revision and
+// hash. Any goroutine may use a copier.
 type copier struct {
 	node      *storeNode
 	transport *http.Transport
@@ -119,7 +120,8 @@ func (m *storeMachine) apply(entry paxos.Entry) ([]paxos.Outcome, error) {
 	return outcomes, err
 }
 
-// awaitedValue is the value that a slot lacked at its last attempt. Only the loop may touch it.
+// awaitedValue is the damaged value that a slot needed when it was last tried. A kv.Change is one write of a key. Only
+// the loop may touch it.
 type awaitedValue struct {
 	slot   paxos.Slot
 	change *kv.Change
@@ -143,7 +145,7 @@ func (m *storeMachine) putAwaitedFirst(lost []*kv.Change) bool {
 	return i >= 0
 }
 
-// losses describes lost changes. It must be called in the loop.
+// losses describes the writes whose values are lost, for GET /repair. It must be called in the loop.
 func (m *storeMachine) losses(lost []*kv.Change) api.Losses {
 	out, isAwaited := api.Losses{Waits: m.awaitedChange() != nil}, m.putAwaitedFirst(lost)
 	for i, c := range lost[:min(len(lost), maxListedLosses)] {
@@ -178,7 +180,7 @@ func (n *storeNode) keysArePublic() bool {
 func (n *storeNode) repairValues(ctx context.Context) {
 	retry := time.NewTicker(retryEvery)
 	defer retry.Stop()
-	for turn := 0; ; {
+	for next := 0; ; {
 		select {
 		case <-ctx.Done():
 			return
@@ -187,8 +189,8 @@ func (n *storeNode) repairValues(ctx context.Context) {
 		case <-retry.C:
 			lost := n.machine.shelf.Lost()
 			for range min(len(lost), retriesAtOnce) {
-				turn++
-				(&kv.MissingError{Change: lost[turn%len(lost)]}).Repair()
+				next++
+				(&kv.MissingError{Change: lost[next%len(lost)]}).Repair()
 			}
 		}
 	}
@@ -201,9 +203,9 @@ type lostKeys struct {
 	names []string
 }
 
-// noteLostKeys updates the lost keys that /health reports. It hides their names unless everybody may read them. It must
-// be called in the loop.
-func (n *storeNode) noteLostKeys(lost []*kv.Change) {
+// updateLostKeys updates the lost keys that /health reports. It hides their names unless everybody may read them. It
+// must be called in the loop.
+func (n *storeNode) updateLostKeys(lost []*kv.Change) {
 	m := n.machine
 	m.putAwaitedFirst(lost)
 	lost = slices.DeleteFunc(lost, func(c *kv.Change) bool { return !m.Shows(c) && c != m.awaitedChange() })

@@ -33,6 +33,8 @@ func watchUntilCut(t *testing.T, caller tlsCaller, h *testcluster.Host) func() b
 	return func() bool { return ended.Load() == 2 }
 }
 
+// The clusters start with --tls-require none. When one host (strict) restarts with a stricter value, all others (lax)
+// must enforce that value too.
 func TestTLSRequirementOfOneNodeBindsAll(t *testing.T) {
 	t.Run("machines", func(t *testing.T) { testcluster.Run(t, laxMachines, testRequirementBindsAll) })
 	t.Run("nodes", func(t *testing.T) { testcluster.Run(t, laxNodes, testRequirementBindsAll) })

@@ -11,6 +11,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// These clusters have certificates, but require TLS of nobody.
 var (
 	laxMachines = testcluster.Options{Machines: 3, TLS: true, Flags: []string{"--tls-require=none"}}
 	laxNodes    = testcluster.Options{Nodes: testcluster.OneOfEach(), TLS: true, Flags: laxMachines.Flags}
@@ -48,7 +49,7 @@ func servedRequests(caller tlsCaller, hosts ...*testcluster.Host) (served []stri
 	return served
 }
 
-func TestTLSRequirementIsHeardOnlyFromCertifiedNodes(t *testing.T) {
+func TestTLSRequirementIsAdoptedOnlyFromNodesWithCertificates(t *testing.T) {
 	testcluster.Run(t, laxNodes, func(t *testing.T, c *testcluster.Cluster) {
 		h, a := c.Host("learner1"), c.Authority
 		for _, config := range []*tls.Config{nil, a.Client(), a.Client(a.User(t, "root"))} {

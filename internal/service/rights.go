@@ -22,7 +22,8 @@ const (
 )
 
 // rightsFile stores the newest revision of users that a learner has applied while users were enabled. A restart takes
-// the learner back to a snapshot, whose rights may be older. Once the loop runs, only the loop may call its methods.
+// the learner back to a snapshot, which may still grant rights that were revoked since. Once the loop runs, only the
+// loop may call its methods.
 type rightsFile struct {
 	disk    *node.LearnerDisk
 	log     *logrus.Entry

@@ -16,7 +16,7 @@ import (
 func TestEachRoleStartsAndStopsWhenItsContextEnds(t *testing.T) {
 	testcluster.Run(t, fourHosts, func(t *testing.T, c *testcluster.Cluster) {
 		for _, n := range c.Hosts {
-			if h := healthChecker(t, start(n)); h.Role != n.Role || h.Status != "waiting" || h.Why == "" {
+			if h := readHealth(t, start(n)); h.Role != n.Role || h.Status != "waiting" || h.Why == "" {
 				t.Errorf("/health says %+v", h)
 			}
 			c.Sleep(5100 * time.Millisecond) // a node that waits to be initialised is ready after 5 s
@@ -41,7 +41,7 @@ func wantSuccessor(t *testing.T, c *testcluster.Cluster, end func(*testcluster.H
 	second := start(c.AddHost("proposer2", paxos.ProposerRole), timeout)
 	c.Until("the proposers know each other and their cluster", func() bool {
 		return strings.Contains(first.Do(first.Role, "GET /gossip/nodes", "").Body, "proposer2") &&
-			healthChecker(t, second).Status == "ok"
+			readHealth(t, second).Status == "ok"
 	})
 	if leaderAt(t, second).Leading {
 		t.Fatal("two proposers lead")
@@ -77,7 +77,7 @@ func TestAcceptorWithADamagedDiskRunsButDoesNotVote(t *testing.T) {
 		flipBit(t, a, segment, func(int) int { return 20 })
 		start(a)
 		c.Await("the acceptor", func() error { return a.Do(a.Role, "GET /livez", "").Err() })
-		h := healthChecker(t, a)
+		h := readHealth(t, a)
 		if h.Status != "mute" || !strings.Contains(h.Why, segment+" is damaged at byte 0") || h.Starts != 2 {
 			t.Errorf("/health says %+v", h)
 		}

@@ -42,7 +42,7 @@ func TestHealthIndicatorsFollowTheQuorum(t *testing.T) {
 			c.Sleep(testcluster.Bound) // the cluster is idle
 			for indicator, got := range healthIndicators(m1) {
 				if got != healthy {
-					t.Errorf("%s says %v", indicator, got)
+					t.Errorf("%s: healthy = %v, want %v", indicator, got, healthy)
 				}
 			}
 			if r := m1.Do(paxos.ClientRole, "POST /send?timeout=200ms", `{"value":"v"}`); (r.Err() == nil) != healthy {

@@ -13,9 +13,9 @@ import (
 // sharersEvery is how often a learner asks the others for their volumes.
 const sharersEvery = 30 * time.Second
 
-// countVolumeSharers keeps counting the other learners whose data is on this learner's volume, until ctx ends. A
+// countLearnersOnVolume keeps counting the other learners whose data is on this learner's volume, until ctx ends. A
 // learner that stops answering stays counted.
-func (n *storeNode) countVolumeSharers(ctx context.Context, server *routes.Server) {
+func (n *storeNode) countLearnersOnVolume(ctx context.Context, server *routes.Server) {
 	sharers := map[paxos.NodeID]bool{}
 	for pause := volumeEvery; sleep.For(ctx, pause); pause = min(2*pause, sharersEvery) {
 		own, members := n.machine.volume.Load(), n.Configuration()
@@ -31,6 +31,6 @@ func (n *storeNode) countVolumeSharers(ctx context.Context, server *routes.Serve
 		maps.DeleteFunc(sharers, func(id paxos.NodeID, shares bool) bool {
 			return !shares || id == n.Settings.ID || !members.ListsLearner(id)
 		})
-		n.machine.sharers.Store(int64(len(sharers)))
+		n.machine.learnersOnVolume.Store(int64(len(sharers)))
 	}
 }

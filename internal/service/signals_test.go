@@ -28,7 +28,7 @@ func unitSetting(t *testing.T, name string) (values []string) {
 	return values
 }
 
-func TestSignalsOfAnOrdinaryHostDoNotEndANode(t *testing.T) {
+func TestHangupPipeAndUserSignalsDoNotEndANode(t *testing.T) {
 	t.Parallel()
 	p := launch(t, paxos.ProposerRole, ports.Free(t), nil)
 	awaitLive(t, p.address)

@@ -18,19 +18,19 @@ const (
 	fillPercent       = 90 // history may fill the state up to this share
 )
 
-// While its disk is short of room, a learner limits the history to 1/shortHistoryPart of its reserve.
-const shortHistoryPart = 32
+// While its disk is low on space, a learner limits the history to 1/lowDiskHistoryDivisor of its reserve.
+const lowDiskHistoryDivisor = 32
 
 // stateLimit tracks a learner's limits on the size of the state. The learner proposes its limit to the log, and the
 // state machine enforces it by refusing writes.
 type stateLimit struct {
 	own              kv.Limit
 	stored           atomic.Int64           // the approximate size of a snapshot, as of the last update
-	used, limitBytes atomic.Int64           // the charged size and the limit in force, as of then
+	used, limitBytes atomic.Int64           // the size that counts against the limit, and that limit
 	cause            atomic.Pointer[string] // nil unless the state is full
 
 	ownMemory, ownDisk  atomic.Int64 // copies of the limits in own, for goroutines outside the loop
-	diskUsed, diskLimit atomic.Int64 // of kv.View.DiskRoom, while the values are on disk
+	diskUsed, diskLimit atomic.Int64 // bytes used and allowed on disk, while the values are there
 	reserve             int          // bytes of the disk that must stay free
 	shortage            string       // why the reserve is not free, or ""; the leader then refuses writes
 }
@@ -65,7 +65,7 @@ func (l *stateLimit) history(machine *kv.Machine, wanted kv.History) kv.History 
 		limit = int(min(withValues, float64(historyWithin(disk.Most, disk.Used-disk.History))))
 	}
 	if l.shortage != "" {
-		limit = min(limit, 1+l.reserve/shortHistoryPart)
+		limit = min(limit, 1+l.reserve/lowDiskHistoryDivisor)
 	}
 	wanted.Bytes = min(wanted.Bytes, limit)
 	return wanted

@@ -38,12 +38,12 @@ type process struct {
 type storeNode struct {
 	assembly.Node
 	rest.Parts
-	Settings *storeconfig.Settings
-	process  *process
-	machine  *storeMachine       // of a learner
-	flat     *flat.Store         // of a client service
-	served   *metrics.OpenCounts // reads, by the learner that answered
-	edges    edges
+	Settings  *storeconfig.Settings
+	process   *process
+	machine   *storeMachine       // of a learner
+	flat      *flat.Store         // a client service's store for etcd's and Consul's APIs
+	served    *metrics.OpenCounts // reads, by the learner that answered
+	frontEnds frontEnds
 }
 
 func (p *process) settingsOf(role paxos.RoleName) *storeconfig.Settings {
@@ -93,7 +93,7 @@ func openAuditLog(s *storeconfig.Settings) (io.WriteCloser, error) {
 
 func (n *storeNode) Frontend() routes.Frontend { return rest.New(n.Endpoint, n.Role, n.Links, n.Parts) }
 
-func (n *storeNode) Identity() *tlsnet.Identity { return n.edges.identity }
+func (n *storeNode) Identity() *tlsnet.Identity { return n.frontEnds.identity }
 
 // start builds the parts that the front ends share: a learner's reader, or a client service's store and its client of
 // the learners.
@@ -121,20 +121,20 @@ func (n *storeNode) start() (err error) {
 			return err
 		}
 	}
-	n.Describe = n.describe
+	n.Describe = n.addHealth
 	n.logConnectionLimit()
-	n.findFaults()
-	n.listenForEdges()
-	return n.makeEdges()
+	n.findInjectedFaults()
+	n.listenForFrontEnds()
+	return n.makeFrontEnds()
 }
 
-func (n *storeNode) describe(h *api.Health) {
+func (n *storeNode) addHealth(h *api.Health) {
 	if n.Catalog != nil {
 		if err := n.Catalog.Trouble(); err != nil {
 			h.Discovery = err.Error()
 		}
 	}
-	if h.Listeners, h.Crowded = n.edges.listeners, n.crowdedShares(); n.flat != nil {
+	if h.Listeners, h.Crowded = n.frontEnds.listeners, n.crowdedShares(); n.flat != nil {
 		h.RefusedReads = n.flat.RefusedReads()
 	}
 	h.Limits = &api.Limits{KeyBytes: paxos.Number(n.Settings.MaxKeyBytes),
@@ -160,12 +160,12 @@ func (n *storeNode) describe(h *api.Health) {
 func (n *storeNode) Run(ctx context.Context, server *routes.Server) {
 	var running sync.WaitGroup
 	defer running.Wait()
-	for _, run := range n.edges.tasks {
+	for _, run := range n.frontEnds.tasks {
 		running.Go(func() { run(ctx, server) })
 	}
 	if n.machine != nil {
 		running.Go(func() { n.watchVolume(ctx) })
-		running.Go(func() { n.countVolumeSharers(ctx, server) })
+		running.Go(func() { n.countLearnersOnVolume(ctx, server) })
 		running.Go(func() { n.repairValues(ctx) })
 	}
 	if n.Store != nil {
@@ -183,7 +183,7 @@ func (n *storeNode) Close() {
 		n.process.copier.Store(nil)
 		c.transport.CloseIdleConnections()
 	}
-	n.edges.close()
+	n.frontEnds.close()
 	if n.Learners != nil {
 		n.Learners.Close()
 	}

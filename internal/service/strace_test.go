@@ -65,7 +65,7 @@ func TestNoAnswerLeavesARealAcceptorBeforeItsSync(t *testing.T) {
 	checked, err := checkOrder(events)
 	testutil.Must(t, err)
 	if checked < sequential+concurrent {
-		t.Fatalf("%d questions were answered; the trace shows %d answers", sequential+concurrent, checked)
+		t.Fatalf("%d requests were answered; the trace shows %d answers", sequential+concurrent, checked)
 	}
 	t.Logf("%d answers, %d events in the trace", checked, len(events))
 	checkCorruptedTraceFails(t, text, events)

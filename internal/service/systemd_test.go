@@ -8,6 +8,7 @@ import (
 	"paxos/internal/node/routes"
 )
 
+// fixedHealth is a healthChecker with fixed results. obstacle says why writes fail, or is "".
 type fixedHealth struct {
 	live, ready, room error
 	obstacle          string

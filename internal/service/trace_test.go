@@ -23,7 +23,8 @@ var (
 	okResult = regexp.MustCompile(`\) = \d+$`)
 )
 
-// parseTrace parses the output of strace.
+// parseTrace parses the output of strace into the journal's writes and syncs, and the answers on sockets. checkOrder
+// then verifies that each answer follows the sync of what it reports.
 func parseTrace(text []byte) ([]ioEvent, error) {
 	var events []ioEvent
 	open := map[string]int{} // the index of each unfinished event, by process and call
@@ -116,13 +117,14 @@ func parseCString(args string) ([]byte, error) {
 	return nil, fmt.Errorf("no whole string in %.80q", args)
 }
 
-// sendMarkedRequests sends some requests one at a time, and then more requests concurrently.
+// sendMarkedRequests sends some requests one at a time, and then more requests concurrently. Each has a unique string,
+// its mark, that appears in the answer and in the journal.
 func sendMarkedRequests(t *testing.T, address string, sequential, concurrent int) {
 	t.Helper()
 	ask := func(i int) error {
 		code, b, err := postMarkedRequest(address, i)
 		if err == nil && code != http.StatusOK && code != http.StatusConflict {
-			err = fmt.Errorf("question %d: %d: %s", i, code, b)
+			err = fmt.Errorf("request %d:  %d: %s", i, code, b)
 		}
 		return err
 	}
@@ -151,18 +153,18 @@ func TestTracesAreReadInTheOrderOfTheirCalls(t *testing.T) {
 		lines []string
 		good  bool
 	}{
-		"as it must be":                    {[]string{write, begin, other, end, answer}, true},
-		"the answer during the sync":       {[]string{write, begin, answer, end, other}, false},
-		"the sync failed":                  {[]string{write, begin, other, failed, answer}, false},
-		"the write after the sync":         {[]string{begin, end, write, answer}, false},
-		"no sync":                          {[]string{write, answer}, false},
-		"the sync of the directory's file": {[]string{write, strings.ReplaceAll(begin, ".wal", ".tmp"), end, answer}, false},
+		"the correct order":          {[]string{write, begin, other, end, answer}, true},
+		"the answer during the sync": {[]string{write, begin, answer, end, other}, false},
+		"the sync failed":            {[]string{write, begin, other, failed, answer}, false},
+		"the write after the sync":   {[]string{begin, end, write, answer}, false},
+		"no sync":                    {[]string{write, answer}, false},
+		"the sync of another file":   {[]string{write, strings.ReplaceAll(begin, ".wal", ".tmp"), end, answer}, false},
 	} {
 		events, err := parseTrace([]byte(strings.Join(c.lines, "\n") + "\n"))
 		testutil.Must(t, err)
 		checked, err := checkOrder(events)
 		if checked != 1 || (err == nil) != c.good {
-			t.Errorf("%s: %d answers, %v", name, checked, err)
+			t.Errorf("%s: checkOrder = %d, %v; want 1 and success = %v", name, checked, err, c.good)
 		}
 	}
 }

@@ -10,7 +10,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// The traces cover writes, snapshots, a truncation, and a restart of the learner.
+// Each node writes a trace of its records and messages, and package audit checks the traces against the rules of Paxos.
+// They cover writes, snapshots, a truncation, and a restart of the learner.
 func TestTracesOfRealNodesPassTheAudit(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv(audit.TraceVariable, dir)

@@ -16,7 +16,7 @@ import (
 // packsPerSnapshot derives the size of a pack from --snapshot-bytes, so that a pack has room for the log of two saves.
 const packsPerSnapshot = 4
 
-// NewShelf implements assembly.Shelver.
+// NewShelf implements assembly.Shelver. The shelf manages the packs, and the keeper the snapshots.
 func (p *process) NewShelf(keeper snapshot.Options, log *logrus.Entry) snapshot.Shelf {
 	return packs.New(packs.Options{
 		FS:        keeper.FS,
@@ -41,7 +41,8 @@ func (m *storeMachine) wantsDisk() bool {
 	case storeconfig.ValuesOnDisk:
 		return !m.OnDisk() && m.mayMoveValues()
 	case storeconfig.ValuesAuto:
-		// The move cannot be undone, so if the disk has no room for growth, the operator must decide.
+		// The move cannot be undone, so if the disk has no room for growth, the operator must decide. So too in a
+		// cluster that an earlier release created, whose id is not marked.
 		return m.disk.Cluster().IsMarked() && m.ShouldMoveValues() && m.DiskRoom().Used <= m.limit.own.DiskBytes/2 &&
 			m.mayMoveValues()
 	}

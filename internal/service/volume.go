@@ -19,21 +19,25 @@ import (
 	"paxos/paxos"
 )
 
+// This file keeps a learner's packs within its volume, the file system of its data directory. A save is a snapshot,
+// which writes new values to packs and frees old ones. The keeper writes the snapshots, and the shelf manages the
+// packs.
+
 const (
 	volumeEvery  = time.Second
 	unknownBytes = 1 << 50 // the assumed size of a file system that reports none
-	// One copy of the state may take 1/volumePart of the volume. Another learner's copy takes as much during a
+	// One copy of the state may take 1/volumeDivisor of the volume. Another learner's copy takes as much during a
 	// transfer, and the rest is for overwritten values and a machine's journal.
-	volumePart = 3
-	// A state that exceeds its share of a volume at the start may grow by 1/growthPart.
-	growthPart = 4
-	// Some file systems report a size that fluctuates. A new limit is announced only if it differs by 1/jitterPart.
-	jitterPart = 32
-	// A learner reserves room for the log of eight saves, which is --snapshot-bytes, but at most 1/reservePart of its
-	// usable space. It needs that room to save deletions, and to copy the live values out of a pack.
-	reservePart = 8
-	// Writes resume when the free room exceeds the reserve by 1/resumePart.
-	resumePart = 4
+	volumeDivisor = 3
+	// A state that exceeds its share of a volume at the start may grow by 1/growthDivisor.
+	growthDivisor = 4
+	// Some file systems report a size that fluctuates. A new limit is announced only if it differs by 1/jitterDivisor.
+	jitterDivisor = 32
+	// A learner reserves room for the log of eight saves, which is --snapshot-bytes, but at most 1/reserveDivisor of
+	// its usable space. It needs that room to save deletions, and to copy the live values out of a pack.
+	reserveDivisor = 8
+	// Writes resume when the free room exceeds the reserve by 1/resumeDivisor.
+	resumeDivisor = 4
 	// Memory is returned to the system whenever saves have written another releaseBytes.
 	releaseBytes = 16 << 20
 )
@@ -49,16 +53,16 @@ func (n *storeNode) watchVolume(ctx context.Context) {
 		files.Force(stats.Files - held)
 		files.Return(held - stats.Files)
 		held = stats.Files
-		releaser.note(stats)
+		releaser.update(stats)
 		lost := m.shelf.Lost()
 		space, err := n.process.Disk.SpaceOf(n.Settings.Data)
 		if err != nil {
 			n.Log.WithError(err).Debug("the size of the volume is unknown") // the next save ends the node
 		} else if n.Loop.Inspect(ctx, func() {
 			n.fitVolume(space, keeper.NoRoom)
-			n.noteLostKeys(lost)
-			now := packsState{stats, m.DiskRoom().Used, m.isShort}
-			now.Untidy = needsTidying(stats, keeper) || now.Copies > packs.Copies(m.Members())
+			n.updateLostKeys(lost)
+			now := packsState{stats, m.DiskRoom().Used, m.isDiskLow}
+			now.Untidy = needsCleanup(stats, keeper) || now.Copies > packs.Copies(m.Members())
 			if m.OnDisk() && saves.isDue(now, keeper, time.Now()) {
 				n.Role.Learner.SaveAgain()
 			}
@@ -71,7 +75,7 @@ func (n *storeNode) watchVolume(ctx context.Context) {
 	}
 }
 
-// fitVolume derives the learner's limit from its volume, and notes whether room is short. It runs in the loop.
+// fitVolume derives the learner's limit from its volume, and records whether space is low. It runs in the loop.
 func (n *storeNode) fitVolume(space wal.Space, noRoom bool) {
 	m, s := n.machine, n.Settings
 	space = cmp.Or(space, wal.Space{Free: unknownBytes})
@@ -79,12 +83,12 @@ func (n *storeNode) fitVolume(space wal.Space, noRoom bool) {
 	members.Configuration = cmp.Or(members.Configuration, s.Seeds().Unformed()) // a restored state has none at first
 	size, copies := space.Used+space.Free, int64(packs.Copies(members))
 	m.volume.Store(&space.Volume)
-	unshared := size / volumePart / copies
+	unshared := size / volumeDivisor / copies
 	// A store may have grown while it had the volume to itself, and a restart must not make it refuse writes.
 	m.storedAtStart = cmp.Or(m.storedAtStart, 1+int64(m.DiskRoom().Used))
-	share := max(unshared/(1+m.sharers.Load()), min(unshared, m.storedAtStart+m.storedAtStart/growthPart))
+	share := max(unshared/(1+m.learnersOnVolume.Load()), min(unshared, m.storedAtStart+m.storedAtStart/growthDivisor))
 	limit, own := int(cmp.Or(s.StoredLimit, share)), &m.limit.own
-	if max(limit-own.DiskBytes, own.DiskBytes-limit) > limit/jitterPart {
+	if max(limit-own.DiskBytes, own.DiskBytes-limit) > limit/jitterDivisor {
 		own.DiskBytes = limit
 	}
 	own.Bytes = int(s.StateBytes()) // the process's memory may change
@@ -94,15 +98,15 @@ func (n *storeNode) fitVolume(space wal.Space, noRoom bool) {
 		m.limit.diskUsed.Store(int64(m.DiskRoom().Used)) // recovery needs this even if no quorum was found
 	}
 	usable := space.Free + m.disk.Keeper.Stats().DiskBytes // other files may take the rest
-	needed := min(copies*int64(s.SnapshotBytes), min(size, usable)/reservePart)
+	needed := min(copies*int64(s.SnapshotBytes), min(size, usable)/reserveDivisor)
 	m.limit.reserve = int(needed)
-	if m.isShort {
-		needed += needed / resumePart
+	if m.isDiskLow {
+		needed += needed / resumeDivisor
 	}
-	m.free, m.isShort, m.limit.shortage = space.Free, m.OnDisk() && (noRoom || space.Free < needed), ""
+	m.free, m.isDiskLow, m.limit.shortage = space.Free, m.OnDisk() && (noRoom || space.Free < needed), ""
 	l := n.Role.Learner
 	// A learner that needs a transfer could not apply the deletions that end a shortage, so it must not stop writes.
-	if l.NoteShortage(m.isShort); m.isShort && l.IsNeeded() && l.Behind() == 0 {
+	if l.NoteShortage(m.isDiskLow); m.isDiskLow && l.IsNeeded() && l.Behind() == 0 {
 		m.limit.shortage = fmt.Sprintf("the disk of %s has too little room to save values: %s has %d of %d bytes "+
 			"free; delete keys and compact, remove other files, or enlarge the disk", s.ID, s.Data, space.Free, size)
 	}
@@ -134,7 +138,7 @@ func (m *storeMachine) CheckLearners(wanted []paxos.NodeID) error {
 // CheckNewLearner refuses a learner whose limits would stop all writes as soon as it is a member.
 func (m *storeMachine) CheckNewLearner(id paxos.NodeID, limits api.Limits) error {
 	check := func(room kv.Room, own paxos.Number) error {
-		lowers := room.Most == 0 || int(own) < room.Most-room.Most/jitterPart // a full store may replace a machine
+		lowers := room.Most == 0 || int(own) < room.Most-room.Most/jitterDivisor // a full store may replace a machine
 		if room.Most, room.Used = int(own), room.Used-room.History; lowers && room.Exceeded(false) {
 			return fmt.Errorf("the state has %d bytes, and %s allows %d at %s", room.Used, room.Flag, room.Most, id)
 		}
@@ -150,23 +154,24 @@ func (m *storeMachine) CheckNewLearner(id paxos.NodeID, limits api.Limits) error
 // packsState holds the inputs that decide what a save can free or repair.
 type packsState struct {
 	packs.Stats
-	stored int // bytes of the state
-	short  bool
+	stored    int // bytes of the state
+	isDiskLow bool
 }
 
-// needsTidying reports whether the packs need an extra snapshot. An extra snapshot counts as a regular snapshot, and
-// lets the acceptors truncate. So a little garbage that an interim snapshot has left waits for the next save.
-func needsTidying(shelf packs.Stats, keeper snapshot.Stats) bool {
+// needsCleanup reports whether an extra snapshot should repair the packs or remove their garbage (Untidy). An extra
+// snapshot counts as a regular snapshot, and lets the acceptors truncate. So a little garbage that an interim snapshot
+// has left waits for the next save.
+func needsCleanup(shelf packs.Stats, keeper snapshot.Stats) bool {
 	garbage := shelf.DiskBytes - shelf.KeptBytes*int64(shelf.Copies)
 	return shelf.NeedsRepair || shelf.Untidy && (keeper.Newest == keeper.Last || garbage > packs.DefaultPackBytes)
 }
 
 // maxFutileSaves is how many extra saves in a row may change nothing. Removing a pack takes three saves: the first
-// retires the pack, the second replaces the older root, and the third audits. The rest allow for retries on a full
-// disk.
+// stops using the pack, the second replaces the older snapshot that lists it, and the third checks and deletes it. The
+// rest allow for retries on a full disk.
 const maxFutileSaves = 8
 
-// extraSaves paces the snapshots that a learner takes only to tidy its packs.
+// extraSaves paces the snapshots that a learner takes only to clean up its packs.
 type extraSaves struct {
 	last   packsState
 	futile int       // saves since last has changed
@@ -186,7 +191,7 @@ func (e *extraSaves) isDue(state packsState, keeper snapshot.Stats, now time.Tim
 	if state != e.last {
 		e.last, e.futile = state, 0
 	}
-	return (state.Untidy || state.short) && e.futile < maxFutileSaves && now.After(e.next)
+	return (state.Untidy || state.isDiskLow) && e.futile < maxFutileSaves && now.After(e.next)
 }
 
 // memoryReleaser returns the memory and disk space that saves have freed. A removed pack keeps its disk blocks until
@@ -196,7 +201,7 @@ type memoryReleaser struct {
 	collections int         // forced collections that remain
 }
 
-func (r *memoryReleaser) note(stats packs.Stats) {
+func (r *memoryReleaser) update(stats packs.Stats) {
 	tuning.NoteStored(stats.KeptBytes)
 	removed := stats.Removed != r.last.Removed
 	if removed || stats.DiskBytes-r.last.DiskBytes >= releaseBytes {

@@ -11,12 +11,14 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// A learner takes extra snapshots while its packs hold garbage (Untidy). It gives up after maxFutileSaves saves that
+// change nothing, until the state of the packs changes.
 func TestExtraSavesEndWithoutProgress(t *testing.T) {
 	var saves extraSaves
-	keeper, outlook, now := snapshot.Stats{LastTook: 5 * time.Second}, packsState{}, time.Unix(0, 0)
-	want := func(total int64, seconds int, when string) {
+	keeper, state, now := snapshot.Stats{LastTook: 5 * time.Second}, packsState{}, time.Unix(0, 0)
+	runAndWantSaves := func(total int64, seconds int, when string) {
 		for range seconds {
-			if now = now.Add(time.Second); saves.isDue(outlook, keeper, now) {
+			if now = now.Add(time.Second); saves.isDue(state, keeper, now) {
 				keeper.Saved++
 			}
 		}
@@ -24,15 +26,16 @@ func TestExtraSavesEndWithoutProgress(t *testing.T) {
 			t.Fatalf("%s: %d saves, want %d", when, keeper.Saved, total)
 		}
 	}
-	want(0, 100, "while the packs are tidy")
-	outlook.Untidy = true
-	want(2, 10, "in the time of two saves")
-	want(maxFutileSaves, 1000, "while nothing changes")
-	outlook.Flaws++
-	want(2*maxFutileSaves, 1000, "after a new flaw")
+	runAndWantSaves(0, 100, "while the packs are tidy")
+	state.Untidy = true
+	runAndWantSaves(2, 10, "in the time of two saves")
+	runAndWantSaves(maxFutileSaves, 1000, "while nothing changes")
+	state.Flaws++
+	runAndWantSaves(2*maxFutileSaves, 1000, "after a new flaw")
 }
 
-func TestValuesMoveByThemselvesOnlyInANewCluster(t *testing.T) {
+// The id of a cluster that this release created is marked. Only such a cluster moves large values to disk by itself.
+func TestValuesMoveToDiskAutomaticallyOnlyInANewCluster(t *testing.T) {
 	for cluster, want := range map[paxos.ClusterID]bool{{7}: false, paxos.ClusterID{7}.Marked(): true} {
 		m := buildNode(t, paxos.LearnerRole).machine
 		testutil.Must(t, m.disk.Adopt(cluster))
@@ -56,7 +59,7 @@ func TestValuesMoveByThemselvesOnlyInANewCluster(t *testing.T) {
 		}
 		_, err := m.Apply(paxos.Entry{Slot: m.Applied(), Value: paxos.Value{Commands: all}})
 		if testutil.Must(t, err); m.wantsDisk() != want {
-			t.Errorf("cluster %v: the values move: %v", cluster, !want)
+			t.Errorf("cluster %v: wantsDisk() = %v, want %v", cluster, !want, want)
 		}
 		if m.limit.own.DiskBytes = 300 << 20; m.wantsDisk() {
 			t.Error("the values move to a disk that they would nearly fill")
