@@ -139,7 +139,7 @@ func (p *pack) verify(f packFile, at func(index int) *kv.Location, pause func() 
 
 // findDamage is like verify, but returns the indexes of the values that do not match their hashes.
 func (p *pack) findDamage(f packFile, at func(int) *kv.Location, pause func() error) (damaged []int, _ error) {
-	if err := wal.Forget(f.File); err != nil {
+	if err := wal.Forget(f.File); err != nil { // read the disk, not the page cache
 		return nil, err
 	}
 	in := bufio.NewReaderSize(pausingReader{io.NewSectionReader(f, 0, p.size), pause}, int(min(p.size, bufferBytes)))

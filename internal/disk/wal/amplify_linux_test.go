@@ -14,6 +14,7 @@ import (
 // writtenBytes returns the bytes that this process has caused to be written to disks.
 func writtenBytes(t *testing.T) int { return ioBytes(t, "write_bytes") }
 
+// ioBytes returns one counter of /proc/self/io.
 func ioBytes(t *testing.T, which string) (n int) {
 	t.Helper()
 	b, err := os.ReadFile("/proc/self/io")
@@ -25,8 +26,8 @@ func ioBytes(t *testing.T, which string) (n int) {
 	return n
 }
 
-// forgetAll evicts a directory's files from the page cache, as a reboot does.
-func forgetAll(t *testing.T, dir string) {
+// evictAll evicts a directory's files from the page cache, as a reboot does.
+func evictAll(t *testing.T, dir string) {
 	t.Helper()
 	files, err := wal.OS().ReadDir(dir)
 	testutil.Must(t, err)
@@ -49,7 +50,8 @@ func dirOnDisk(t *testing.T) string {
 	return dir
 }
 
-// A batch of one sector must write at most a few pages, both in a new segment and in a segment that Open has read.
+// A batch is the records of one Sync. A batch of one sector must write at most a few pages, both in a new segment and
+// in a segment that Open has read.
 func TestSmallBatchCausesSmallDiskWrite(t *testing.T) {
 	dir := dirOnDisk(t)
 	opts := wal.Options{Create: true, AllowUnsafeFS: true, SegmentBytes: 4 << 20, Inline: true}
@@ -71,7 +73,7 @@ func TestSmallBatchCausesSmallDiskWrite(t *testing.T) {
 		}
 		testutil.Must(t, j.Close())
 		opts.Create = false
-		forgetAll(t, filepath.Join(dir, "journal"))
+		evictAll(t, filepath.Join(dir, "journal"))
 	}
 }
 

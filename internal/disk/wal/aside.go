@@ -11,7 +11,7 @@ import (
 const AsideSuffix = ".aside"
 
 // PutAside makes a data directory blank without deleting anything. It renames the files with the given endings, then
-// the identity, then the journal. With this order, a crash leaves a learner that can start or an acceptor that is
+// the identity file, then the journal. With this order, a crash leaves a learner that can start or an acceptor that is
 // visibly damaged. It never leaves an acceptor that has lost data but looks intact.
 func PutAside(fsys FS, dir string, endings ...string) error {
 	names, err := fsys.ReadDir(dir)
@@ -19,13 +19,13 @@ func PutAside(fsys FS, dir string, endings ...string) error {
 		return err
 	}
 	suffix := AsideSuffix
-	taken := func(name string) bool { return slices.Contains(names, name+suffix) }
-	for n := 2; slices.ContainsFunc(names, taken); n++ {
+	isTaken := func(name string) bool { return slices.Contains(names, name+suffix) }
+	for n := 2; slices.ContainsFunc(names, isTaken); n++ {
 		suffix = fmt.Sprintf(".%d%s", n, AsideSuffix)
 	}
-	for _, ends := range [][]string{endings, {identityName}, {segmentSuffix}} {
+	for _, suffixes := range [][]string{endings, {identityName}, {segmentSuffix}} {
 		for _, name := range names {
-			if !slices.ContainsFunc(ends, func(end string) bool { return strings.HasSuffix(name, end) }) {
+			if !slices.ContainsFunc(suffixes, func(end string) bool { return strings.HasSuffix(name, end) }) {
 				continue
 			}
 			path := filepath.Join(dir, name)

@@ -9,6 +9,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// The journal creates its next segment file ahead of time, in the background: that is a preparation. A roll is the
+// switch to that segment.
+
 func backgroundOptions(create bool) wal.Options {
 	return wal.Options{SegmentBytes: 8 * wal.SectorBytes, Create: create}
 }
@@ -37,7 +40,7 @@ func TestPreparationInTheBackground(t *testing.T) {
 	}
 }
 
-// A roll waits for a segment that is not ready yet.
+// A roll waits for a segment that is not ready yet, and returns the error of its preparation.
 func TestRollWaitsForPreparation(t *testing.T) {
 	disk := memfs.NewWith(dataDir)
 	j, _ := mustOpen(t, disk, backgroundOptions(true))
@@ -61,7 +64,7 @@ func TestRollWaitsForPreparation(t *testing.T) {
 	}()
 	close(release)
 	if err := <-failed; !errors.Is(err, errDisk) {
-		t.Errorf("got %v", err)
+		t.Errorf("Sync = %v, want the error of the failed preparation", err)
 	}
 	testutil.Must(t, j.Close())
 }

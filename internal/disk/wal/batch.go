@@ -31,13 +31,15 @@ func releaseLarge(b []byte) []byte {
 	return b[:0]
 }
 
-// batch holds the records appended since the last Sync, already laid out in sectors. seal writes its header and tags.
+// batch holds the records appended since the last Sync, already laid out in sectors. Each sector begins with a tag,
+// which holds the batch's number. The body is the bytes after the tags: a header, and then the records. seal writes the
+// header and the tags.
 type batch struct {
-	seed    uint32
+	seed    uint32 // the initial value of the checksums, which differs for each disk
 	buf     []byte // whole sectors; unused bytes are zero
 	body    int    // bytes of the body in use, including the batch header
-	sum     uint32
-	count   int // records
+	sum     uint32 // the checksum of the records so far
+	count   int    // records
 	scratch [recordHeadBytes]byte
 }
 

@@ -11,37 +11,43 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// A crashModel runs a scenario on a journal with a simulated disk, and checks after each Open that no synced record is
+// lost. A scenario's rounds are the record sizes of its batches. failFrom makes the n-th disk operation and all later
+// ones fail.
+
 // The recovery itself crashes at each of its operations, both after a power failure and after a killed process.
 func TestCrashDuringRecovery(t *testing.T) {
 	for name, rounds := range scenarios {
 		for _, killed := range []bool{false, true} {
 			t.Run(fmt.Sprint(name, ", killed ", killed), func(t *testing.T) {
 				for n := range countOperations(t, rounds) {
-					o := &crashModel{disk: memfs.NewWith(dataDir)}
-					failFrom(o.disk, n+1)
-					_ = o.run(t, rounds)
+					model := &crashModel{disk: memfs.NewWith(dataDir)}
+					failFrom(model.disk, n+1)
+					_ = model.run(t, rounds)
 					rng := rand.New(rand.NewPCG(uint64(n), 2))
 					if killed {
-						o.disk.Kill()
+						model.disk.Kill()
 					} else {
-						o.disk.Crash(rng.IntN)
+						model.disk.Crash(rng.IntN)
 					}
-					crashDuringRecovery(t, o, uint64(n))
+					crashDuringRecovery(t, model, uint64(n))
 				}
 			})
 		}
 	}
 }
 
-func crashDuringRecovery(t *testing.T, o *crashModel, n uint64) {
+// crashDuringRecovery cuts the power at each operation m of Open, with three outcomes for the unsynced data: all is
+// lost, all is kept, or a random part is kept. It returns once Open needs fewer than m operations.
+func crashDuringRecovery(t *testing.T, model *crashModel, n uint64) {
 	t.Helper()
 	for m := 1; ; m++ {
-		for way, pick := range []func(int) int{memfs.Lose, memfs.Keep, rand.New(rand.NewPCG(n, uint64(m))).IntN} {
-			again := o.fork()
+		for mode, pick := range []func(int) int{memfs.Lose, memfs.Keep, rand.New(rand.NewPCG(n, uint64(m))).IntN} {
+			again := model.fork()
 			failFrom(again.disk, m)
 			if again.run(t, nil) == nil {
-				if way > 0 {
-					t.Fatal("the same recovery did not end")
+				if mode > 0 {
+					t.Fatal("Open succeeded at an operation at which it had failed before")
 				}
 				return
 			}

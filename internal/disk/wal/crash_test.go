@@ -12,7 +12,11 @@ import (
 	"paxos/test/support/testutil"
 )
 
-var errPower = errors.New("the power is gone")
+// A journal consists of segment files, and each Sync writes one batch of records. A roll is the switch to the next
+// segment, and a link is an empty batch that names that segment. A batch is torn if a crash has left some of its
+// sectors unwritten.
+
+var errPowerFailure = errors.New("power failure")
 
 // crashModel uses a journal across crashes, and tracks which records the journal must hold.
 type crashModel struct {
@@ -25,14 +29,14 @@ type crashModel struct {
 
 // run opens the journal, and writes a batch for each round, or drops segments for a nil round. It stops at the first
 // error.
-func (o *crashModel) run(t *testing.T, rounds [][]int) error {
+func (model *crashModel) run(t *testing.T, rounds [][]int) error {
 	t.Helper()
-	opts := smallOptions(!o.created)
+	opts := smallOptions(!model.created)
 	var at uint64
 	opts.AtBatch = func(p wal.Position) { at = p.Segment }
 	recordsIn := map[uint64]int{} // the number of synced records in each segment
 	var got []string
-	j, err := wal.Open(o.disk, dataDir, testBinding, opts, func(kind byte, payload []byte) error {
+	j, err := wal.Open(model.disk, dataDir, testBinding, opts, func(kind byte, payload []byte) error {
 		got = append(got, formatRecord(kind, payload))
 		recordsIn[at]++
 		return nil
@@ -40,14 +44,14 @@ func (o *crashModel) run(t *testing.T, rounds [][]int) error {
 	if err != nil {
 		return err
 	}
-	o.check(t, got)
-	o.created = true
+	model.check(t, got)
+	model.created = true
 	for _, sizes := range rounds {
 		if sizes == nil {
 			drop := j.Position().Segment
 			for number, n := range recordsIn {
 				if number < drop {
-					o.dropped += n
+					model.dropped += n
 				}
 			}
 			if err := j.DropBefore(drop); err != nil {
@@ -56,42 +60,42 @@ func (o *crashModel) run(t *testing.T, rounds [][]int) error {
 			continue
 		}
 		for i, n := range sizes {
-			kind, payload := byte(i), testPayload(len(o.synced)+i, n)
+			kind, payload := byte(i), testPayload(len(model.synced)+i, n)
 			j.Append(kind, payload)
-			o.pending = append(o.pending, formatRecord(kind, payload))
+			model.pending = append(model.pending, formatRecord(kind, payload))
 		}
 		if err := j.Sync(); err != nil {
 			return err
 		}
-		recordsIn[j.Position().Segment] += len(o.pending)
-		o.synced, o.pending = append(o.synced, o.pending...), nil
+		recordsIn[j.Position().Segment] += len(model.pending)
+		model.synced, model.pending = append(model.synced, model.pending...), nil
 	}
 	return j.Close()
 }
 
 // check verifies that a journal holds all synced records, all or none of the pending records, and nothing else. From
 // then on, the records that it found count as synced.
-func (o *crashModel) check(t *testing.T, got []string) {
+func (model *crashModel) check(t *testing.T, got []string) {
 	t.Helper()
-	for start := 0; start <= o.dropped; start++ {
-		if slices.Equal(got, o.synced[start:]) {
-			o.synced, o.pending, o.dropped = got, nil, 0
+	for start := 0; start <= model.dropped; start++ {
+		if slices.Equal(got, model.synced[start:]) {
+			model.synced, model.pending, model.dropped = got, nil, 0
 			return
 		}
-		if slices.Equal(got, slices.Concat(o.synced[start:], o.pending)) {
-			o.synced, o.pending, o.dropped = got, nil, 0
+		if slices.Equal(got, slices.Concat(model.synced[start:], model.pending)) {
+			model.synced, model.pending, model.dropped = got, nil, 0
 			return
 		}
 	}
 	t.Fatalf("found %d records; %d were synced (the first %d may be dropped), %d pending:\n got %.20q\nwant %.20q",
-		len(got), len(o.synced), o.dropped, len(o.pending), got, o.synced)
+		len(got), len(model.synced), model.dropped, len(model.pending), got, model.synced)
 }
 
 // fork returns an independent copy.
-func (o *crashModel) fork() *crashModel {
-	out := *o
-	out.disk = o.disk.Clone()
-	out.synced, out.pending = slices.Clone(o.synced), slices.Clone(o.pending)
+func (model *crashModel) fork() *crashModel {
+	out := *model
+	out.disk = model.disk.Clone()
+	out.synced, out.pending = slices.Clone(model.synced), slices.Clone(model.pending)
 	return &out
 }
 
@@ -100,7 +104,7 @@ func failFrom(disk *memfs.Disk, n int) {
 	last := disk.Ops() + n
 	disk.Inject(func(op memfs.Op) *memfs.Fault {
 		if op.N >= last {
-			return &memfs.Fault{Err: errPower}
+			return &memfs.Fault{Err: errPowerFailure}
 		}
 		return nil
 	})
@@ -109,12 +113,12 @@ func failFrom(disk *memfs.Disk, n int) {
 // forEachCrashOutcome calls try once for each possible outcome of a crash, or for a sample if there are many. It passes
 // the argument for Disk.Crash that selects that outcome.
 func forEachCrashOutcome(disk *memfs.Disk, try func(pick func(int) int)) {
-	ways := 1
-	disk.Clone().Crash(func(n int) int { ways = min(ways*n, 1<<20); return 0 })
+	outcomes := 1
+	disk.Clone().Crash(func(n int) int { outcomes = min(outcomes*n, 1<<20); return 0 })
 	const maxOutcomes = 200
-	if ways <= maxOutcomes {
-		for way := range ways {
-			rest := way
+	if outcomes <= maxOutcomes {
+		for outcome := range outcomes {
+			rest := outcome
 			try(func(n int) int { defer func() { rest /= n }(); return rest % n })
 		}
 		return
@@ -139,23 +143,23 @@ var scenarios = map[string][][]int{
 // countOperations returns the number of disk operations of a scenario without faults.
 func countOperations(t *testing.T, rounds [][]int) int {
 	t.Helper()
-	o := &crashModel{disk: memfs.NewWith(dataDir)}
-	before := o.disk.Ops()
-	testutil.Must(t, o.run(t, rounds))
-	return o.disk.Ops() - before
+	model := &crashModel{disk: memfs.NewWith(dataDir)}
+	before := model.disk.Ops()
+	testutil.Must(t, model.run(t, rounds))
+	return model.disk.Ops() - before
 }
 
 func TestCrashAtEveryOperation(t *testing.T) {
 	for name, rounds := range scenarios {
 		t.Run(name, func(t *testing.T) {
 			for n := range countOperations(t, rounds) {
-				o := &crashModel{disk: memfs.NewWith(dataDir)}
-				failFrom(o.disk, n+1)
-				if err := o.run(t, rounds); err != nil && !errors.Is(err, errPower) {
+				model := &crashModel{disk: memfs.NewWith(dataDir)}
+				failFrom(model.disk, n+1)
+				if err := model.run(t, rounds); err != nil && !errors.Is(err, errPowerFailure) {
 					t.Fatalf("operation %d: %v", n, err)
 				}
-				forEachCrashOutcome(o.disk, func(pick func(int) int) {
-					after := o.fork()
+				forEachCrashOutcome(model.disk, func(pick func(int) int) {
+					after := model.fork()
 					after.disk.Crash(pick)
 					recoverAndAppend(t, after)
 				})
@@ -164,13 +168,13 @@ func TestCrashAtEveryOperation(t *testing.T) {
 	}
 }
 
-func recoverAndAppend(t *testing.T, o *crashModel) {
+func recoverAndAppend(t *testing.T, model *crashModel) {
 	t.Helper()
 	for range 2 {
-		if err := o.run(t, [][]int{{33}, {800}}); err != nil {
+		if err := model.run(t, [][]int{{33}, {800}}); err != nil {
 			t.Fatal(err)
 		}
-		o.disk.Crash(memfs.Lose)
+		model.disk.Crash(memfs.Lose)
 	}
 }
 
@@ -180,20 +184,20 @@ func TestReplayedRecordsAreDurable(t *testing.T) {
 	for name, rounds := range scenarios {
 		t.Run(name, func(t *testing.T) {
 			for n := range countOperations(t, rounds) {
-				o := &crashModel{disk: memfs.NewWith(dataDir)}
-				failAt(o.disk, n+1)
-				if err := o.run(t, rounds); err != nil && !errors.Is(err, errDisk) {
+				model := &crashModel{disk: memfs.NewWith(dataDir)}
+				failAt(model.disk, n+1)
+				if err := model.run(t, rounds); err != nil && !errors.Is(err, errDisk) {
 					t.Fatalf("operation %d: %v", n, err)
 				}
-				o.disk.Kill()
+				model.disk.Kill()
 				// The next process opens the journal, and then the power fails.
-				j, got, err := openJournal(o.disk, smallOptions(!o.created))
+				j, got, err := openJournal(model.disk, smallOptions(!model.created))
 				testutil.Must(t, err)
-				o.check(t, got)
-				o.created = true
+				model.check(t, got)
+				model.created = true
 				testutil.Must(t, j.Close())
-				forEachCrashOutcome(o.disk, func(pick func(int) int) {
-					after := o.fork()
+				forEachCrashOutcome(model.disk, func(pick func(int) int) {
+					after := model.fork()
 					after.disk.Crash(pick)
 					recoverAndAppend(t, after)
 				})
@@ -205,9 +209,9 @@ func TestReplayedRecordsAreDurable(t *testing.T) {
 func TestCrashesAtRandom(t *testing.T) {
 	for seed := range uint64(150) {
 		rng := rand.New(rand.NewPCG(seed, 3))
-		o := &crashModel{disk: memfs.NewWith(dataDir)}
+		model := &crashModel{disk: memfs.NewWith(dataDir)}
 		for range 12 {
-			failFrom(o.disk, 5+rng.IntN(60))
+			failFrom(model.disk, 5+rng.IntN(60))
 			var rounds [][]int
 			for range 1 + rng.IntN(10) {
 				var sizes []int
@@ -219,42 +223,43 @@ func TestCrashesAtRandom(t *testing.T) {
 			if rng.IntN(4) == 0 {
 				rounds = append(rounds, nil)
 			}
-			if err := o.run(t, rounds); err != nil && !errors.Is(err, errPower) {
+			if err := model.run(t, rounds); err != nil && !errors.Is(err, errPowerFailure) {
 				t.Fatalf("seed %d: %v", seed, err)
 			}
 			if rng.IntN(3) == 0 {
-				o.disk.Kill()
+				model.disk.Kill()
 			} else {
-				o.disk.Crash(rng.IntN)
+				model.disk.Crash(rng.IntN)
 			}
 		}
 	}
 }
 
-// The tests above depend on outcomes to produce torn batches.
+// The tests above depend on forEachCrashOutcome to produce torn batches.
 func TestCrashOutcomesIncludeTornBatches(t *testing.T) {
-	o := &crashModel{disk: memfs.NewWith(dataDir)}
-	testutil.Must(t, o.run(t, [][]int{{1}}))
-	j, _ := mustOpen(t, o.disk, smallOptions(false))
+	model := &crashModel{disk: memfs.NewWith(dataDir)}
+	testutil.Must(t, model.run(t, [][]int{{1}}))
+	j, _ := mustOpen(t, model.disk, smallOptions(false))
 	j.Append(1, testPayload(1, 1100))
-	o.disk.Inject(func(op memfs.Op) *memfs.Fault {
+	model.disk.Inject(func(op memfs.Op) *memfs.Fault {
 		if op.Kind == memfs.SyncDataOp {
-			return &memfs.Fault{Err: errPower}
+			return &memfs.Fault{Err: errPowerFailure}
 		}
 		return nil
 	})
-	if err := j.Sync(); !errors.Is(err, errPower) {
+	if err := j.Sync(); !errors.Is(err, errPowerFailure) {
 		t.Fatal(err)
 	}
 	found := map[string]int{}
-	forEachCrashOutcome(o.disk, func(pick func(int) int) {
-		disk := o.disk.Clone()
+	forEachCrashOutcome(model.disk, func(pick func(int) int) {
+		disk := model.disk.Clone()
 		disk.Crash(pick)
 		before := imageOf(t, disk)[segment(1)]
 		_, got := mustOpen(t, disk, smallOptions(false))
 		cut := fmt.Sprint(before) != fmt.Sprint(imageOf(t, disk)[segment(1)])
 		found[fmt.Sprintf("%d records, cut %v", len(got), cut)]++
 	})
+	// The batch has three sectors. None, some (six ways) or all of them survive. "cut" means that Open erased it.
 	want := map[string]int{"1 records, cut false": 1, "1 records, cut true": 6, "2 records, cut false": 1}
 	if fmt.Sprint(found) != fmt.Sprint(want) {
 		t.Errorf("got %v, want %v", found, want)

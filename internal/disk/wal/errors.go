@@ -24,7 +24,8 @@ func (e *DamageError) Error() string {
 		e.File, e.Offset, e.Reason)
 }
 
-// ForeignError reports that a segment is intact but was written for another store.
+// ForeignError reports that a segment is intact but was written for another store. A segment is a file of the journal,
+// and a store is one acceptor's disk, which has a random id.
 type ForeignError struct {
 	File string
 	Want Binding // the store that was opened

@@ -11,6 +11,10 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// A journal consists of segment files, and each Sync writes one batch of records. The next segment is created ahead of
+// time, in a preparation, and a roll switches to it. A batch is torn if some of its sectors were not written.
+// segment(n) is the name of segment n, and imageOf copies the files of a simulated disk.
+
 var errDisk = syscall.EIO
 
 // failAt makes the n-th operation from now fail, and no other; a write that
@@ -52,7 +56,7 @@ func TestFirstFailureIsFinal(t *testing.T) {
 		kinds[kind] = true
 		ops := disk.Ops()
 		if !errors.Is(err, syscall.EIO) || !strings.Contains(err.Error(), dataDir) {
-			t.Fatalf("operation %d (%s): %v", n, kind, err)
+			t.Fatalf("operation %d (%s) failed: got %v, want EIO with the directory's name", n, kind, err)
 		}
 		j.Append(1, []byte("more"))
 		for range 2 {
@@ -68,7 +72,8 @@ func TestFirstFailureIsFinal(t *testing.T) {
 		}
 		testutil.Must(t, j.Close())
 	}
-	for _, kind := range []memfs.Kind{memfs.CreateOp, memfs.RenameOp, memfs.RemoveOp, memfs.SyncDirOp, memfs.WriteOp, memfs.SyncOp, memfs.SyncDataOp} {
+	for _, kind := range []memfs.Kind{memfs.CreateOp, memfs.RenameOp, memfs.RemoveOp, memfs.SyncDirOp,
+		memfs.WriteOp, memfs.SyncOp, memfs.SyncDataOp} {
 		if !kinds[kind] {
 			t.Errorf("no %s was made to fail", kind)
 		}
@@ -108,7 +113,7 @@ func TestFailedPreparationFailsJournal(t *testing.T) {
 		want := syncBatch(t, j, 1000)
 		j.Append(0, testPayload(0, 1000))
 		if err := j.Sync(); !errors.Is(err, errDisk) || failed != 1 {
-			t.Errorf("%s: got %v after %d failures", kind, err, failed)
+			t.Errorf("%s: Sync = %v after %d failures, want the disk's error after one", kind, err, failed)
 		}
 		disk.Crash(memfs.Lose)
 		_, got := mustOpen(t, disk, smallOptions(false))
@@ -145,7 +150,7 @@ func TestOversizedBatchFailsJournal(t *testing.T) {
 	defer func() { testutil.Must(t, syscall.Munmap(payload)) }()
 	j.Append(1, payload)
 	if err := j.Sync(); err == nil || !strings.Contains(err.Error(), "between two syncs") {
-		t.Errorf("got %v", err)
+		t.Errorf("Sync = %v, want an error about the batch's size", err)
 	}
 }
 
@@ -157,19 +162,19 @@ func TestOpenSyncsSegmentThatReadsAsEmpty(t *testing.T) {
 	want := syncBatch(t, j, 900)
 	syncBatch(t, j, 2500)
 	if j.Position().Segment != 2 {
-		t.Fatalf("position: %+v", j.Position())
+		t.Fatalf("Position = %+v, want segment 2", j.Position())
 	}
 	im := imageOf(t, disk).with(segment(3), nil)
 	disk = im.with(segment(2), withZeroSector(im[segment(2)], 2)).disk(t)
 	disk.Inject(func(op memfs.Op) *memfs.Fault {
 		if op.Kind == memfs.SyncDataOp && strings.HasSuffix(op.Name, segment(2)) {
-			return &memfs.Fault{Err: errPower}
+			return &memfs.Fault{Err: errPowerFailure}
 		}
 		return nil
 	})
 	// A failed sync marks the pages clean, but a killed process leaves them dirty. So write the zeros again, as that
 	// process had done.
-	if _, _, err := openJournal(disk, smallOptions(false)); !errors.Is(err, errPower) {
+	if _, _, err := openJournal(disk, smallOptions(false)); !errors.Is(err, errPowerFailure) {
 		t.Fatal(err)
 	}
 	disk.Kill()
@@ -182,7 +187,7 @@ func TestOpenSyncsSegmentThatReadsAsEmpty(t *testing.T) {
 	checkRecordsEqual(t, got, want)
 	want = append(want, syncBatch(t, j, 40)...)
 	if j.Position().Segment != 1 {
-		t.Fatalf("position: %+v", j.Position())
+		t.Fatalf("Position = %+v, want segment 1", j.Position())
 	}
 	disk.Crash(memfs.Lose)
 	_, got = mustOpen(t, disk, smallOptions(false))

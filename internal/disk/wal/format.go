@@ -11,6 +11,10 @@ import (
 	"paxos/paxos"
 )
 
+// A journal is a series of segment files. A segment has a header of one sector, and then batches. A batch holds the
+// records of one Sync. Each of its sectors begins with a tag, and the rest of its sectors is its body. A Binding names
+// the cluster and the store (the acceptor's disk) that the journal belongs to. doc.go draws the format.
+
 const (
 	// SectorBytes is the unit that a disk is assumed to write atomically.
 	SectorBytes = 512
@@ -23,7 +27,8 @@ const (
 	batchHeaderBytes = 40
 	recordHeadBytes  = 5
 	recordTailBytes  = 4
-	// minSegmentBytes has room for the header, two batches of one sector, and the link (see Journal.roll).
+	// minSegmentBytes has room for the header, two batches of one sector, and the empty batch that names the next
+	// segment (see Journal.roll).
 	minSegmentBytes = 4 * SectorBytes
 )
 

@@ -11,6 +11,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// These tests cover a full disk. A journal consists of segment files, and creates (prepares) the next one ahead of
+// time. Stats.LastSegment means that the disk has no room for that. The spare file reserves space for a restart.
+
 // limitedDisk reports a given amount of free space.
 type limitedDisk struct {
 	*memfs.Disk
@@ -34,7 +37,7 @@ func TestJournalKeepsUsingLastSegmentOnFullDisk(t *testing.T) {
 	}
 	left, last := j.Room()
 	if !last || left < 1000 {
-		t.Fatalf("%d bytes are left, and it is the last segment: %v", left, last)
+		t.Fatalf("Room = %d, %v; want at least 1000 bytes in the last segment", left, last)
 	}
 	all = append(all, syncBatch(t, j, 10)...)
 	disk.free = 1 << 30
@@ -67,7 +70,7 @@ func TestPreparationIsRetriedAfterFullDisk(t *testing.T) {
 		})
 		all := syncBatch(t, j, 10)
 		if !j.Stats().LastSegment || len(disk.Files()) != 1 {
-			t.Fatalf("%s: %+v, %q", kind, j.Stats(), disk.Files())
+			t.Fatalf("%s fails: Stats = %+v, files %q; want LastSegment and one file", kind, j.Stats(), disk.Files())
 		}
 		full = false
 		for range 8 {
@@ -96,7 +99,7 @@ func TestRestartOnFullDiskRemovesTemporaryFiles(t *testing.T) {
 	})
 	testutil.Must(t, wal.Restart(disk, dataDir, wal.Stored{Starts: 3}))
 	if files := disk.Files(); before != 1 || len(files) != 1 || filepath.Base(files[0]) != "identity" {
-		t.Errorf("%d files were there, now there are %q", before, files)
+		t.Errorf("%d files before, %q after; want the spare file replaced by the identity", before, files)
 	}
 }
 
@@ -117,7 +120,7 @@ func TestKeepSpareCompletesShortFile(t *testing.T) {
 	complete, err := disk.Content(name)
 	testutil.Must(t, err)
 	if len(complete) != 2*len(short) {
-		t.Errorf("it had %d bytes, and has %d", len(short), len(complete))
+		t.Errorf("the spare file grew from %d to %d bytes, want twice the size", len(short), len(complete))
 	}
 }
 

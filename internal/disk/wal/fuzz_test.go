@@ -39,7 +39,7 @@ func FuzzSegments(f *testing.F) {
 			var damage *wal.DamageError
 			var foreign *wal.ForeignError
 			if !errors.As(err, &damage) && !errors.As(err, &foreign) && !errors.As(err, new(*paxos.NewerError)) {
-				t.Fatalf("neither a journal nor refused: %v", err)
+				t.Fatalf("Open = %v, want nil, a DamageError, a ForeignError or a NewerError", err)
 			}
 			return
 		}

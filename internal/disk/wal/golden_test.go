@@ -12,6 +12,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// A journal consists of segment files, and each Sync writes one batch of records, in sectors of 512 bytes. A batch is
+// torn if some of its sectors are unwritten. A dirImage maps the names of a directory's files to their content.
+
 var update = flag.Bool("update", false, "write the golden files anew")
 
 // The files in testdata/v1 define format version 1. A release that writes this version must write exactly these bytes,
@@ -86,23 +89,23 @@ func TestSectorOfDivergedJournalIsDamage(t *testing.T) {
 
 // Data after a torn batch shows that the batch was not the last, so Open must not erase it.
 func TestTornBatchBeforeLastIsDamage(t *testing.T) {
-	w := newDamageCase(t)
-	next := bytes.Clone(w.im[segment(3)])
-	for sector := w.from; sector < w.to; sector++ {
-		torn := w.im.with(segment(2), withZeroSector(w.im[segment(2)], sector))
-		for at := w.to; at < 8; at++ { // data later in the same segment
+	c := newDamageCase(t) // its last batch has the sectors from lastFrom up to lastTo of segment 2
+	next := bytes.Clone(c.image[segment(3)])
+	for sector := c.lastFrom; sector < c.lastTo; sector++ {
+		torn := c.image.with(segment(2), withZeroSector(c.image[segment(2)], sector))
+		for at := c.lastTo; at < 8; at++ { // data later in the same segment
 			altered := bytes.Clone(torn[segment(2)])
-			copy(altered[at*512:][:512], w.im[segment(2)][w.from*512:])
-			_, _, err := w.open(t, torn.with(segment(2), altered).disk(t), segment(2))
-			if sector == w.from && err == nil {
+			copy(altered[at*512:][:512], c.image[segment(2)][c.lastFrom*512:])
+			_, _, err := c.open(t, torn.with(segment(2), altered).disk(t), segment(2))
+			if sector == c.lastFrom && err == nil {
 				continue // this looks like a torn batch whose first sector is missing
 			}
 			wantDamage(t, err, segment(2))
 		}
 		for at := 1; at < 8; at++ { // data in the next segment
 			altered := bytes.Clone(next)
-			copy(altered[at*512:][:512], w.im[segment(2)][w.from*512:])
-			_, _, err := w.open(t, torn.with(segment(3), altered).disk(t), segment(3))
+			copy(altered[at*512:][:512], c.image[segment(2)][c.lastFrom*512:])
+			_, _, err := c.open(t, torn.with(segment(3), altered).disk(t), segment(3))
 			wantDamage(t, err, segment(3))
 		}
 	}

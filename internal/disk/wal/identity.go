@@ -23,7 +23,7 @@ const (
 	maxIdentityBytes = 1 << 20
 )
 
-// Stored is the content of the identity file.
+// Stored is the content of the identity file, which says to which node and cluster a data directory belongs.
 type Stored struct {
 	// Format is the file's version; WriteIdentity sets it.
 	Format uint32 `json:"format"`
@@ -72,7 +72,7 @@ func ReadIdentity(fsys FS, dir string) (s Stored, found bool, err error) {
 	if reason != "" {
 		return Stored{}, false, damage(name, 0, "%s", reason)
 	}
-	if s.Format > IdentityFormat || s.Version > paxos.Reads {
+	if s.Format > IdentityFormat || s.Version > paxos.Reads { // the newest version that this release reads
 		return Stored{}, false, &paxos.NewerError{What: "the data in " + dir, Version: s.Version}
 	}
 	// The process that renamed the file may have died before it synced the directory.

@@ -50,7 +50,7 @@ func TestIdentityThatCannotBeReadBackIsNotWritten(t *testing.T) {
 		t.Error("an identity of unknown standing was written")
 	}
 	if got, _, err := wal.ReadIdentity(disk, dataDir); err != nil || !reflect.DeepEqual(got, sampleIdentity) {
-		t.Errorf("got %+v, %v", got, err)
+		t.Errorf("ReadIdentity = %+v, %v; want the earlier identity", got, err)
 	}
 }
 
@@ -65,16 +65,16 @@ func TestIdentityWithUnexpectedContentIsDamage(t *testing.T) {
 	good := string(imageOf(t, disk)["identity"])
 	json := good[:strings.LastIndex(good, "crc32c ")]
 	cases := map[string]string{
-		"empty":            "",
-		"no JSON":          "hello\n",
-		"format 0":         strings.Replace(json, `"format": 1`, `"format": 0`, 1),
-		"an id with words": strings.Replace(json, `"acceptor2",`, `"acceptor2 in a cluster of version 2",`, 1),
-		"a new field":      strings.Replace(json, "{\n", "{\n  \"colour\": \"blue\",\n", 1),
-		"a field less":     strings.Replace(json, "  \"node\": \"acceptor2\",\n", "", 1),
-		"a field twice":    strings.Replace(json, "{\n", "{\n  \"starts\": \"1\",\n", 1),
-		"other spaces":     strings.Replace(json, "  ", " ", 1),
-		"another standing": strings.Replace(json, "forming", "king", 1),
-		"something behind": json + "{}\n",
+		"empty":               "",
+		"no JSON":             "hello\n",
+		"format 0":            strings.Replace(json, `"format": 1`, `"format": 0`, 1),
+		"a bad id suffix":     strings.Replace(json, `"acceptor2",`, `"acceptor2 in a cluster of version 2",`, 1),
+		"a new field":         strings.Replace(json, "{\n", "{\n  \"colour\": \"blue\",\n", 1),
+		"a missing field":     strings.Replace(json, "  \"node\": \"acceptor2\",\n", "", 1),
+		"a field twice":       strings.Replace(json, "{\n", "{\n  \"starts\": \"1\",\n", 1),
+		"other spaces":        strings.Replace(json, "  ", " ", 1),
+		"an unknown standing": strings.Replace(json, "forming", "king", 1),
+		"trailing JSON":       json + "{}\n",
 	}
 	for name, text := range cases {
 		if text == json {
@@ -89,7 +89,7 @@ func TestIdentityWithUnexpectedContentIsDamage(t *testing.T) {
 	}
 	testutil.Must(t, disk.Put(dataDir+"/identity", identityFile(json)))
 	if _, found, err := wal.ReadIdentity(disk, dataDir); !found || err != nil {
-		t.Errorf("the good one: found %v, %v", found, err)
+		t.Errorf("the unchanged identity: found %v, error %v; want it accepted", found, err)
 	}
 	testutil.Must(t, disk.Put(dataDir+"/identity", make([]byte, 2<<20)))
 	_, _, err := wal.ReadIdentity(disk, dataDir)
@@ -111,7 +111,7 @@ func TestIdentityCrashes(t *testing.T) {
 		if err == nil {
 			return
 		}
-		if !errors.Is(err, errPower) {
+		if !errors.Is(err, errPowerFailure) {
 			t.Fatal(err)
 		}
 		forEachCrashOutcome(disk, func(pick func(int) int) {
@@ -170,18 +170,20 @@ func TestIdentityOnRealDisk(t *testing.T) {
 	testutil.Must(t, lock.Unlock())
 }
 
-// A release without cluster versions takes the suffix for a part of the node id, and so does not change the disk.
+// The required release is written as a suffix of the node id. A release without cluster versions takes that suffix for
+// a part of the node id, and so does not change the disk.
 func TestIdentityNamesRequiredRelease(t *testing.T) {
 	disk := memfs.NewWith(dataDir)
 	raised := sampleIdentity
 	raised.Version = 2
 	testutil.Must(t, wal.WriteIdentity(disk, dataDir, raised))
 	text := string(imageOf(t, disk)["identity"])
-	if want := `"node": "acceptor2 in a cluster of version 2, which needs release 2 or a later one",`; !strings.Contains(text, want) {
-		t.Errorf("it lacks %s:\n%s", want, text)
+	want := `"node": "acceptor2 in a cluster of version 2, which needs release 2 or a later one",`
+	if !strings.Contains(text, want) {
+		t.Errorf("the identity file lacks %s:\n%s", want, text)
 	}
 	if got, _, err := wal.ReadIdentity(disk, dataDir); err != nil || !reflect.DeepEqual(got, raised) {
-		t.Errorf("got %+v, %v", got, err)
+		t.Errorf("ReadIdentity = %+v, %v; want %+v", got, err, raised)
 	}
 }
 
@@ -190,7 +192,7 @@ func TestIdentityOfNewerReleaseIsNotDamage(t *testing.T) {
 	testutil.Must(t, wal.WriteIdentity(disk, dataDir, sampleIdentity))
 	good := string(imageOf(t, disk)["identity"])
 	json := good[:strings.LastIndex(good, "crc32c ")]
-	for text, says := range map[string]string{
+	for text, want := range map[string]string{
 		strings.Replace(json, `"format": 1`, `"format": 3, "colour": "blue"`,
 			1): "use the release that wrote it",
 		strings.Replace(json, `"acceptor2",`, `"acceptor2 in a cluster of version 70, etc.",`,
@@ -198,8 +200,8 @@ func TestIdentityOfNewerReleaseIsNotDamage(t *testing.T) {
 	} {
 		testutil.Must(t, disk.Put(dataDir+"/identity", identityFile(text)))
 		_, found, err := wal.ReadIdentity(disk, dataDir)
-		if found || !errors.As(err, new(*paxos.NewerError)) || !strings.Contains(err.Error(), says) {
-			t.Errorf("found %v, %v", found, err)
+		if found || !errors.As(err, new(*paxos.NewerError)) || !strings.Contains(err.Error(), want) {
+			t.Errorf("ReadIdentity: found %v, error %v; want a NewerError with %q", found, err, want)
 		}
 	}
 }

@@ -15,16 +15,20 @@ import (
 // maxFreeing limits the file descriptors that one DropBefore keeps open.
 const maxFreeing = 512
 
-// minFreeToPause is the free space that a disk must have for Journal.free to pause between segments. An acceptor counts
-// as full well below that.
+// minFreeToPause is the free space that a disk must have for Journal.freeSegments to pause between segments. An
+// acceptor counts as full well below that.
 const minFreeToPause = 1 << 30
 
 // Journal is an open journal. Only Stats is safe for concurrent use.
+//
+// A journal is a series of segments, which are files of fixed size. Each Sync appends one batch of records to the
+// current segment. The next segment is created ahead of time, in a preparation, so that the switch to it (a roll) need
+// not wait.
 type Journal struct {
-	fs   FS
-	dir  string
-	bind Binding
-	opts Options
+	fs      FS
+	dir     string
+	binding Binding
+	opts    Options
 
 	current   *segment
 	previous  *segment // the segment before current, or nil; it stays in the page cache for readers that lag slightly
@@ -36,11 +40,11 @@ type Journal struct {
 	linkBatch *batch // always empty; see roll
 	meanBatch int    // the bytes of recent batches, as a moving average
 	reader    batchReader
-	freeing   sync.WaitGroup // see free
-	closing   atomic.Bool    // tells Journal.free to stop pausing
+	freeing   sync.WaitGroup // see freeSegments
+	closing   atomic.Bool    // tells Journal.freeSegments to stop pausing
 
 	preparing   *preparation // nil until the segment after current is requested
-	ready       *segment     // the result of preparing, if it succeeded
+	prepared    *segment     // the result of preparing, if it succeeded
 	prepareErr  error        // the result of preparing, if it failed
 	retryOffset int64        // after a preparation found no room, the offset in current at which to retry
 
@@ -113,10 +117,11 @@ func (j *Journal) DropBefore(number uint64) error {
 	return nil
 }
 
-// remove deletes segments while they are open, so that the file system frees their blocks only when free closes them.
+// remove deletes segments while they are open, so that the file system frees their blocks only when freeSegments closes
+// them.
 func (j *Journal) remove(from, to uint64) error {
 	var files []File
-	defer func() { j.free(files) }()
+	defer func() { j.freeSegments(files) }()
 	for ; from < to; from++ {
 		name := filepath.Join(j.dir, segmentName(from))
 		f, err := j.fs.Open(name)
@@ -140,9 +145,9 @@ func (j *Journal) remove(from, to uint64) error {
 	return j.fs.SyncDir(j.dir)
 }
 
-// free closes removed segments, in the background unless the journal needs their space now. Freeing can take longer
-// than an election timeout, and all acceptors truncate at the same moment, so the leader would lose its quorum.
-func (j *Journal) free(files []File) {
+// freeSegments closes removed segments, in the background unless the journal needs their space now. Freeing can take
+// longer than an election timeout, and all acceptors truncate at the same moment, so the leader would lose its quorum.
+func (j *Journal) freeSegments(files []File) {
 	if j.opts.Inline || j.preparing == nil || !j.hasRoomForSegment() {
 		for _, f := range files {
 			_ = f.Close() // nothing was written to it
@@ -150,7 +155,7 @@ func (j *Journal) free(files []File) {
 		return
 	}
 	j.freeing.Go(func() {
-		steps := pace.Begin(backgroundParts)
+		steps := pace.Begin(backgroundDutyDivisor)
 		for _, f := range files {
 			_ = f.Close()
 			if !j.closing.Load() && j.hasFree(minFreeToPause) {
@@ -163,8 +168,8 @@ func (j *Journal) free(files []File) {
 // Close waits for the journal's goroutines and closes its files. It does not sync: unsynced records are discarded.
 func (j *Journal) Close() error {
 	_ = j.fail(ErrClosed)
-	if j.preparing != nil && j.ready == nil && j.prepareErr == nil {
-		j.receive(<-j.preparing.done)
+	if j.preparing != nil && j.prepared == nil && j.prepareErr == nil {
+		j.finishPreparation(<-j.preparing.done)
 	}
 	j.closing.Store(true)
 	j.freeing.Wait()
@@ -173,12 +178,12 @@ func (j *Journal) Close() error {
 
 func (j *Journal) closeFiles() error {
 	var errs [3]error
-	for i, s := range []*segment{j.previous, j.current, j.ready} {
+	for i, s := range []*segment{j.previous, j.current, j.prepared} {
 		if s != nil {
 			errs[i] = s.file.Close()
 		}
 	}
-	j.previous, j.current, j.ready, j.preparing = nil, nil, nil, nil
+	j.previous, j.current, j.prepared, j.preparing = nil, nil, nil, nil
 	j.reader.close()
 	return errors.Join(errs[:]...)
 }
@@ -212,7 +217,7 @@ func (j *Journal) fail(err error) error {
 
 // flush writes and syncs the pending batch, even if it is empty.
 func (j *Journal) flush() error {
-	j.poll()
+	j.pollPreparation()
 	if j.prepareErr != nil {
 		// Any failed write or sync is final, including a failure in a preparation.
 		return j.prepareErr
@@ -246,8 +251,8 @@ func (j *Journal) flush() error {
 // write appends a batch to the current segment and makes it durable.
 func (j *Journal) write(b *batch) error {
 	newest := j.current.number
-	if j.ready != nil {
-		newest = j.ready.number
+	if j.prepared != nil {
+		newest = j.prepared.number
 	}
 	h := b.seal(batchHeader{number: j.last.number + 1, oldest: j.oldest, newest: newest, previous: j.last.crc})
 	if _, err := j.current.file.WriteAt(b.padded(j.offset, j.current.size), j.offset); err != nil {
@@ -283,58 +288,59 @@ func (j *Journal) roll(need int64) error {
 	}
 	j.previous.closeAndEvict()
 	j.previous, j.current, j.offset = j.current, next, SectorBytes
-	j.preparing, j.ready, j.retryOffset = nil, nil, 0
+	j.preparing, j.prepared, j.retryOffset = nil, nil, 0
 	return nil
 }
 
 // nextSegment returns the next segment, with room for need bytes. It waits for the preparation or creates the segment
 // itself.
 func (j *Journal) nextSegment(need int64) (*segment, error) {
-	if j.preparing != nil && j.ready == nil && j.prepareErr == nil {
+	if j.preparing != nil && j.prepared == nil && j.prepareErr == nil {
 		j.preparing.endSlowFill()
-		j.receive(<-j.preparing.done)
+		j.finishPreparation(<-j.preparing.done)
 	}
 	if j.prepareErr != nil {
 		return nil, j.prepareErr
 	}
-	if j.ready != nil && need <= roomInSegment(j.ready.size, SectorBytes) {
-		return j.ready, nil
+	if j.prepared != nil && need <= roomInSegment(j.prepared.size, SectorBytes) {
+		return j.prepared, nil
 	}
 	// No segment was prepared, or the batch is too large for the prepared segment.
 	size := max(j.opts.SegmentBytes, SectorBytes+need+SectorBytes)
-	var never atomic.Bool
-	s, err := createSegment(j.fs, j.dir, j.planSegment(j.current.number+1, size), &never)
+	var neverStop atomic.Bool
+	s, err := createSegment(j.fs, j.dir, j.planSegment(j.current.number+1, size), &neverStop)
 	if err != nil {
 		return nil, err
 	}
-	if j.ready != nil {
-		_ = j.ready.file.Close() // Nothing was ever written to it.
-		j.addSegmentStats(-1, -j.ready.size)
+	if j.prepared != nil {
+		_ = j.prepared.file.Close() // Nothing was ever written to it.
+		j.addSegmentStats(-1, -j.prepared.size)
 	}
 	j.addSegmentStats(1, s.size)
-	j.ready = s
+	j.prepared = s
 	return s, nil
 }
 
-// poll receives the result of the preparation if it has finished. It does not wait.
-func (j *Journal) poll() {
+// pollPreparation receives the result of the preparation if it has finished. It does not wait.
+func (j *Journal) pollPreparation() {
 	if j.preparing == nil {
 		return
 	}
 	select {
 	case p := <-j.preparing.done:
-		j.receive(p)
+		j.finishPreparation(p)
 	default:
 	}
 }
 
-// receive records the result of a preparation. If the disk had no room, the preparation is discarded and retried later.
-func (j *Journal) receive(p preparationResult) {
+// finishPreparation records the result of a preparation. If the disk had no room, the preparation is discarded and
+// retried later.
+func (j *Journal) finishPreparation(p preparationResult) {
 	if errors.Is(p.err, errNoRoom) {
 		j.preparing, j.retryOffset = nil, j.offset+j.current.size/8
 		return
 	}
-	j.ready, j.prepareErr = p.segment, p.err
+	j.prepared, j.prepareErr = p.segment, p.err
 	if p.segment != nil {
 		j.addSegmentStats(1, p.segment.size)
 	}
@@ -342,7 +348,7 @@ func (j *Journal) receive(p preparationResult) {
 
 func (j *Journal) planSegment(number uint64, size int64) segmentPlan {
 	return segmentPlan{
-		segmentHeader:   segmentHeader{binding: j.bind, number: number, size: size},
+		segmentHeader:   segmentHeader{binding: j.binding, number: number, size: size},
 		forLargeBatches: j.meanBatch >= largeBatchBytes,
 	}
 }

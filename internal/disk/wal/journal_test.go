@@ -15,6 +15,10 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// A journal consists of segment files, and each Sync writes one batch of records. The next segment is prepared ahead of
+// time, and a roll switches to it. smallOptions selects segments of eight sectors. segment(n) is the name of segment n,
+// and a dirImage maps the names of a directory's files to their content.
+
 // Each case lists the record sizes of its batches. A sector holds 504 bytes of body, a batch header takes 40, and a
 // record's framing takes 9.
 func TestOpenReplaysSyncedRecords(t *testing.T) {
@@ -73,7 +77,7 @@ func TestJournalOnRealDisk(t *testing.T) {
 		j = open()
 	}
 	if s := j.Stats(); s.Segments < 8 || s.DiskBytes != s.Segments*opts.SegmentBytes {
-		t.Errorf("after about 480 kB in segments of 64 KiB: %+v", s)
+		t.Errorf("Stats after about 480 kB = %+v, want at least 8 segments of 64 KiB", s)
 	}
 	testutil.Must(t, j.Close())
 }
@@ -95,7 +99,7 @@ func TestOpenCreatesJournalOnlyWithCreate(t *testing.T) {
 		t.Errorf("Exists with a segment: %v, %v", found, err)
 	}
 	if files := disk.Files(); !slices.Equal(files, []string{dataDir + "/" + segment(1)}) {
-		t.Errorf("files: %q", files)
+		t.Errorf("files = %q, want only segment 1", files)
 	}
 }
 
@@ -108,7 +112,7 @@ func TestOpenRefusesForeignSegment(t *testing.T) {
 		var foreign *wal.ForeignError
 		_, err := wal.Open(disk, dataDir, other, smallOptions(true), nil)
 		if !errors.As(err, &foreign) || foreign.Have != testBinding || foreign.Want != other {
-			t.Errorf("got %v", err)
+			t.Errorf("Open = %v, want a ForeignError with both bindings", err)
 		}
 		if !strings.Contains(err.Error(), "000000000000feed") {
 			t.Errorf("%q does not name the store", err)
@@ -135,7 +139,7 @@ func TestReplayErrorNamesFileAndOffset(t *testing.T) {
 	var at *wal.ReplayError
 	// The batch header (40 bytes) and the first record (9+600) fill one sector and 145 bytes of the next.
 	if !errors.Is(err, unknown) || !errors.As(err, &at) || at.Offset != 512+512+8+145 || !strings.HasSuffix(at.File, segment(1)) {
-		t.Fatalf("got %v (%+v)", err, at)
+		t.Fatalf("Open = %v (%+v), want a ReplayError at the second record", err, at)
 	}
 	for name, content := range imageOf(t, disk) {
 		if !bytes.Equal(content, before[name]) {
@@ -153,7 +157,7 @@ func TestDropBefore(t *testing.T) {
 		kept[j.Position().Segment] = append(kept[j.Position().Segment], got...)
 	}
 	if j.Position().Segment != 6 || j.Position().Batch != 12 {
-		t.Fatalf("position: %+v", j.Position())
+		t.Fatalf("Position = %+v, want segment 6 and batch 12", j.Position())
 	}
 	if err := j.DropBefore(7); err == nil {
 		t.Error("DropBefore accepted a segment that is not in use yet")
@@ -162,7 +166,7 @@ func TestDropBefore(t *testing.T) {
 	j.Append(1, []byte("on the way"))
 	testutil.Must(t, j.DropBefore(4))
 	if s := j.Stats(); s.Segments != 4 || s.DiskBytes != 4*8*512 {
-		t.Errorf("4, 5, 6 and the prepared 7 are left: %+v", s)
+		t.Errorf("Stats = %+v, want four segments: 4, 5, 6 and the prepared 7", s)
 	}
 	testutil.Must(t, j.DropBefore(3))
 	want := slices.Concat(kept[4], kept[5], kept[6], []string{formatRecord(1, []byte("on the way"))})
@@ -173,14 +177,14 @@ func TestDropBefore(t *testing.T) {
 	j, got := mustOpen(t, disk, opts)
 	checkRecordsEqual(t, got, want)
 	if p := positions[0]; p.Segment != 4 || p.Batch != 7 || positions[len(positions)-1] != j.Position() {
-		t.Errorf("positions: %+v, at the end %+v", positions, j.Position())
+		t.Errorf("replayed positions = %+v, want from batch 7 in segment 4 to %+v", positions, j.Position())
 	}
 	testutil.Must(t, j.DropBefore(6))
 	testutil.Must(t, j.DropBefore(6))
 	disk.Crash(memfs.Lose)
 	if files := disk.Files(); !slices.Equal(files,
 		[]string{dataDir + "/" + segment(6), dataDir + "/" + segment(7), dataDir + "/" + segment(8)}) {
-		t.Errorf("files: %q", files)
+		t.Errorf("files = %q, want the segments 6 to 8", files)
 	}
 }
 
@@ -267,7 +271,7 @@ func TestOpenDetectsMissingLastSegment(t *testing.T) {
 	syncBatch(t, j, 9000)
 	im := imageOf(t, disk).with(segment(3), nil)
 	if _, got := mustOpen(t, im.disk(t), smallOptions(false)); len(got) != 2 {
-		t.Errorf("without the prepared segment: %d records", len(got))
+		t.Errorf("without the prepared segment: %d records, want 2", len(got))
 	}
 	_, _, err := openJournal(im.with(segment(2), nil).disk(t), smallOptions(false))
 	wantDamage(t, err, segment(2))
@@ -280,7 +284,7 @@ func TestStats(t *testing.T) {
 	var syncedCounts []int
 	opts.Synced = func(records int, took time.Duration) {
 		if took != time.Millisecond {
-			t.Errorf("a sync took %v", took)
+			t.Errorf("Synced reported %v, want 1ms", took)
 		}
 		syncedCounts = append(syncedCounts, records)
 	}
@@ -288,7 +292,8 @@ func TestStats(t *testing.T) {
 	syncBatch(t, j, 1, 1)
 	testutil.Must(t, j.Sync()) // Nothing to write.
 	syncBatch(t, j, 600)
-	want := wal.Stats{DiskBytes: 2 * 4096, Segments: 2, WrittenBytes: 3 * 512, Records: 3, Syncs: 2, LastSync: time.Millisecond}
+	want := wal.Stats{DiskBytes: 2 * 4096, Segments: 2, WrittenBytes: 3 * 512, Records: 3, Syncs: 2,
+		LastSync: time.Millisecond}
 	if got := j.Stats(); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
@@ -312,7 +317,7 @@ func TestClosedJournalReturnsErrClosed(t *testing.T) {
 	j.Append(1, nil)
 	for _, err := range []error{j.Sync(), j.DropBefore(2)} {
 		if !errors.Is(err, wal.ErrClosed) {
-			t.Errorf("got %v", err)
+			t.Errorf("got %v, want ErrClosed", err)
 		}
 	}
 	testutil.Must(t, j.Close())

@@ -50,18 +50,18 @@ func TestLockNamesHolderToSecondProcess(t *testing.T) {
 		}
 	}
 	if strings.Contains(output, "acceptor9") {
-		t.Errorf("%q: the second one has written into the lock", output)
+		t.Errorf("%q names the second process as the holder", output)
 	}
 	testutil.Must(t, first.Unlock())
 	if output := lockFromAnotherProcess(t, path); output != "<nil>" {
-		t.Errorf("a free directory: %s", output)
+		t.Errorf("Lock of an unlocked directory = %s, want nil", output)
 	}
 	// The second process has exited without Unlock, and the kernel has released its lock.
 	again, err := wal.Lock(path, "acceptor1")
 	testutil.Must(t, err)
 	var held *wal.HeldError
 	if _, err := wal.Lock(path, "acceptor2"); !errors.As(err, &held) || !strings.HasPrefix(held.Holder, "acceptor1 ") {
-		t.Errorf("within one process: %v", err)
+		t.Errorf("second Lock in the same process = %v, want a HeldError", err)
 	}
 	testutil.Must(t, again.Unlock())
 }
@@ -82,13 +82,13 @@ func TestOpenRefusesTmpfs(t *testing.T) {
 	var unsafe *wal.UnsafeFileSystemError
 	err := wal.CheckFileSystem(memory)
 	if !errors.As(err, &unsafe) || unsafe.Kind != "tmpfs" || !strings.Contains(err.Error(), "--allow-unsafe-filesystem") {
-		t.Fatalf("got %v", err)
+		t.Fatalf("CheckFileSystem = %v, want an UnsafeFileSystemError for tmpfs", err)
 	}
 	path, err := os.MkdirTemp(memory, "wal")
 	testutil.Must(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(path) })
 	if _, err := wal.Open(wal.OS(), path, testBinding, wal.Options{Create: true}, nil); !errors.As(err, &unsafe) {
-		t.Errorf("Open: %v", err)
+		t.Errorf("Open = %v, want an UnsafeFileSystemError", err)
 	}
 	j, err := wal.Open(wal.OS(), path, testBinding,
 		wal.Options{Create: true, AllowUnsafeFS: true, SegmentBytes: 4096}, nil)

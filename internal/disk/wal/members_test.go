@@ -16,6 +16,7 @@ import (
 var sampleConfiguration = &paxos.Configuration{At: 2, Since: 1,
 	Set: paxos.NewSet([]paxos.StoreOf{sampleIdentity.Disk()}, []paxos.NodeID{"learner1"})}
 
+// The identity file needs format 2 only for a configuration, or for the standings Waiting and Left.
 func TestIdentityUsesFormat2OnlyIfNeeded(t *testing.T) {
 	next := &paxos.Configuration{Number: 1, At: 5, Time: 7, Set: sampleConfiguration.Set, Before: sampleConfiguration,
 		Instead: []paxos.ClusterID{{9}}}
@@ -55,7 +56,7 @@ func TestPutAsideRenamesTheDataAndDeletesNothing(t *testing.T) {
 	for range 2 {
 		testutil.Must(t, wal.PutAside(disk, dataDir, ".snap"))
 		if disk.Crash(memfs.Lose); !reflect.DeepEqual(imageOf(t, disk), want) {
-			t.Errorf("%v", imageOf(t, disk))
+			t.Errorf("files = %v, want %v", imageOf(t, disk), want)
 		}
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// New files are staged beside the old ones through wal.Next, the identity file last. wal.Switch then replaces the old
+// files, which it keeps as *.aside. The power fails after each operation in turn, and Switch is called again.
 func TestSwitchLeavesTheOldOrTheNewFilesAfterAnyCrash(t *testing.T) {
 	write := func(fsys wal.FS, text string) error {
 		if err := wal.WriteFile(fsys, "/data/1.state", []byte(text)); err != nil {

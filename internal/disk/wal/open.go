@@ -9,6 +9,11 @@ import (
 	"sync/atomic"
 )
 
+// A journal is a series of numbered segment files, which hold batches: the records of one Sync each. Each batch names
+// the oldest and the newest segment that existed when it was written. A batch is torn if a crash has left some of its
+// sectors unwritten. Only the last batch can be torn, and it was never acknowledged. Forget drops a file from the page
+// cache.
+
 // Open opens the journal in dir and calls replay, in order, for every record that was synced and not dropped. The
 // payload is valid only during the call.
 //
@@ -17,7 +22,8 @@ import (
 //
 // Open returns a *DamageError, a *ForeignError, a *paxos.NewerError, a *ReplayError that wraps replay's error, an
 // *UnsafeFileSystemError, or a file system error.
-func Open(fsys FS, dir string, bind Binding, opts Options, replay func(kind byte, payload []byte) error) (*Journal, error) {
+func Open(fsys FS, dir string, bind Binding, opts Options,
+	replay func(kind byte, payload []byte) error) (*Journal, error) {
 	opts, err := opts.withDefaults()
 	if err != nil {
 		return nil, err
@@ -35,11 +41,11 @@ func Open(fsys FS, dir string, bind Binding, opts Options, replay func(kind byte
 			return nil, err
 		}
 	}
-	r := &recovery{fs: fsys, dir: dir, bind: bind, opts: opts}
+	r := &recovery{fs: fsys, dir: dir, binding: bind, opts: opts}
 	if err := r.list(); err != nil {
 		return nil, err
 	}
-	j := &Journal{fs: fsys, dir: dir, bind: bind, opts: opts, pending: newBatch(bind.seed()),
+	j := &Journal{fs: fsys, dir: dir, binding: bind, opts: opts, pending: newBatch(bind.seed()),
 		linkBatch: newBatch(bind.seed())}
 	if len(r.segments) == 0 {
 		err = r.create(j)
@@ -65,16 +71,16 @@ func Exists(fsys FS, dir string) (bool, error) {
 
 // recovery is the state of Open while it reads the directory.
 type recovery struct {
-	fs   FS
-	dir  string
-	bind Binding
-	opts Options
+	fs      FS
+	dir     string
+	binding Binding
+	opts    Options
 
 	segments   []uint64     // all segments in the directory, ascending
 	temps      []string     // unfinished segments left by a crash
 	contiguous []uint64     // the longest suffix of segments without a gap
 	last       scannedBatch // the last complete batch; its number is 0 if there is none
-	torn       *location
+	torn       *location    // the start of the torn batch, or nil
 	oldest     uint64
 }
 
@@ -105,8 +111,8 @@ func (r *recovery) create(j *Journal) error {
 	if err := r.clean(0); err != nil {
 		return err
 	}
-	var never atomic.Bool
-	s, err := createSegment(r.fs, r.dir, j.planSegment(1, r.opts.SegmentBytes), &never)
+	var neverStop atomic.Bool
+	s, err := createSegment(r.fs, r.dir, j.planSegment(1, r.opts.SegmentBytes), &neverStop)
 	if err != nil {
 		return err
 	}
@@ -127,7 +133,7 @@ func (r *recovery) recover(replayRecord func(kind byte, payload []byte) error) e
 	if err != nil {
 		return err
 	}
-	replay := replayTo(r.bind.seed(), r.opts, replayRecord)
+	replay := replayTo(r.binding.seed(), r.opts, replayRecord)
 	complete, err := r.scanSegments(r.contiguous, func(b *scannedBatch) error {
 		if b.segment.number < tail.last.oldest {
 			return nil
@@ -145,12 +151,12 @@ func (r *recovery) recover(replayRecord func(kind byte, payload []byte) error) e
 }
 
 func (r *recovery) scanSegments(numbers []uint64, visit func(*scannedBatch) error) (*scanner, error) {
-	s := &scanner{seed: r.bind.seed(), visit: visit}
+	s := &scanner{seed: r.binding.seed(), visit: visit}
 	if numbers[0] == 1 {
 		s.next = 1
 	}
 	for _, number := range numbers {
-		seg, err := openSegment(r.fs, r.dir, number, r.bind)
+		seg, err := openSegment(r.fs, r.dir, number, r.binding)
 		if err != nil {
 			return nil, err
 		}
@@ -177,7 +183,8 @@ func (r *recovery) checkComplete() error {
 	first, end := r.contiguous[0], r.contiguous[len(r.contiguous)-1]
 	switch {
 	case first > r.oldest:
-		return damage(filepath.Join(r.dir, segmentName(first-1)), 0, "the segment is missing: the journal begins with segment %d", r.oldest)
+		return damage(filepath.Join(r.dir, segmentName(first-1)), 0,
+			"the segment is missing: the journal begins with segment %d", r.oldest)
 	case end < newest:
 		return damage(filepath.Join(r.dir, segmentName(end+1)), 0,
 			"the segment is missing: the last batch refers to segment %d", newest)
@@ -202,7 +209,7 @@ func (r *recovery) makeDurable(j *Journal) error {
 		j.synced = r.last.position()
 	}
 	for number := r.oldest; number <= r.contiguous[len(r.contiguous)-1]; number++ {
-		s, err := openSegment(r.fs, r.dir, number, r.bind)
+		s, err := openSegment(r.fs, r.dir, number, r.binding)
 		if err != nil {
 			return err
 		}
@@ -211,7 +218,7 @@ func (r *recovery) makeDurable(j *Journal) error {
 		case current:
 			j.current = s
 		case current + 1:
-			j.ready, j.preparing = s, &preparation{done: make(chan preparationResult), endSlowFill: func() {}}
+			j.prepared, j.preparing = s, &preparation{done: make(chan preparationResult), endSlowFill: func() {}}
 		default:
 			// This segment was fully synced before the current segment came into use.
 			s.closeAndEvict()
@@ -231,8 +238,8 @@ func (r *recovery) makeDurable(j *Journal) error {
 // the torn batch's number, so a leftover sector would be mistaken for part of the new batch.
 func (r *recovery) makeSegmentDurable(s *segment) error {
 	if r.torn != nil && r.torn.segment.number == s.number {
-		var never atomic.Bool
-		if err := writeZeros(s.file, r.torn.offset, s.size, &never); err != nil {
+		var neverStop atomic.Bool
+		if err := writeZeros(s.file, r.torn.offset, s.size, &neverStop); err != nil {
 			return err
 		}
 	}
@@ -244,7 +251,7 @@ func (r *recovery) makeSegmentDurable(s *segment) error {
 	if err := s.file.SyncData(); err != nil {
 		return err
 	}
-	return Forget(s.file) // see fill for the reason
+	return Forget(s.file) // or small writes would write back the large pages that the scan has cached
 }
 
 // clean removes the leftovers of crashes: unfinished segments, and dropped segments before oldest.

@@ -8,7 +8,8 @@ import (
 // DefaultSegmentBytes is the default for Options.SegmentBytes.
 const DefaultSegmentBytes = 16 << 20
 
-// Options configures Open. The zero value suits an acceptor that is already a member.
+// Options configures Open. A journal consists of segment files, and each Sync writes one batch of records. The zero
+// value suits an acceptor that is already a member.
 type Options struct {
 	// SegmentBytes is the size of new segments: a multiple of 512, at least 2048. 0 means DefaultSegmentBytes. Existing
 	// segments keep their size.
@@ -36,7 +37,8 @@ func (o Options) withDefaults() (Options, error) {
 		o.SegmentBytes = DefaultSegmentBytes
 	}
 	if o.SegmentBytes < minSegmentBytes || o.SegmentBytes%SectorBytes != 0 {
-		return o, fmt.Errorf("segments of %d bytes: a multiple of %d, at least %d, is needed", o.SegmentBytes, SectorBytes, minSegmentBytes)
+		return o, fmt.Errorf("segments of %d bytes: a multiple of %d, at least %d, is needed",
+			o.SegmentBytes, SectorBytes, minSegmentBytes)
 	}
 	if o.Now == nil {
 		o.Now = time.Now

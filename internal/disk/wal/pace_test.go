@@ -13,6 +13,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// The journal prepares its next segment file in the background, by writing zeros in steps of pace.StepBytes. These
+// tests check how that affects the syncs of the records.
+
 // stepTime is how long a queuedDisk takes to sync pace.StepBytes.
 const stepTime = 4 * time.Millisecond
 
@@ -64,7 +67,7 @@ func openQueued(t *testing.T) (*queuedDisk, *wal.Journal) {
 	return disk, j
 }
 
-// Without pauses, the journal needs each segment before its zeros are written.
+// With no pause between the batches, the journal needs each segment before its zeros are written.
 func TestNewSegmentDelaysASyncByOneStepAtMost(t *testing.T) {
 	for _, pause := range []time.Duration{0, 10 * time.Millisecond} {
 		synctest.Test(t, func(t *testing.T) {

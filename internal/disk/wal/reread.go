@@ -1,7 +1,8 @@
 package wal
 
-// batchReader rereads single batches for Journal.Read. A caller usually asks for the following batch next, so
-// batchReader keeps the segment open and keeps the bytes that it read ahead.
+// batchReader rereads single batches (the records of one Sync) for Journal.Read. A caller usually asks for the
+// following batch next, so batchReader keeps the segment file open, and keeps the bytes that it read ahead in the
+// scanner's window.
 type batchReader struct {
 	scanner
 	seg *segment
@@ -26,11 +27,11 @@ func (j *Journal) read(at Position, visit func(kind byte, payload []byte)) error
 	r := &j.reader
 	if r.seg == nil || r.seg.number != at.Segment {
 		r.close()
-		seg, err := openSegment(j.fs, j.dir, at.Segment, j.bind)
+		seg, err := openSegment(j.fs, j.dir, at.Segment, j.binding)
 		if err != nil {
 			return err
 		}
-		r.seg, r.seed, r.synced = seg, j.bind.seed(), 0
+		r.seg, r.seed, r.synced = seg, j.binding.seed(), 0
 	}
 	if r.synced < at.Batch {
 		r.window.reset(r.seg)
@@ -55,12 +56,12 @@ func (r *batchReader) readBatch(at Position, visit func(kind byte, payload []byt
 	case !complete || h.number != at.Batch:
 		return damage(r.seg.name, at.Offset, "batch %d is missing", at.Batch)
 	}
-	flaw, _ := checkRecords(h, r.body, r.seed, func(_ int, kind byte, payload []byte) error {
+	defect, _ := checkRecords(h, r.body, r.seed, func(_ int, kind byte, payload []byte) error {
 		visit(kind, payload)
 		return nil
 	})
-	if flaw != nil {
-		return damage(r.seg.name, at.Offset+diskOffset(flaw.at), "batch %d: %s", at.Batch, flaw.reason)
+	if defect != nil {
+		return damage(r.seg.name, at.Offset+diskOffset(defect.at), "batch %d: %s", at.Batch, defect.reason)
 	}
 	r.body = releaseLarge(r.body)
 	return nil

@@ -9,6 +9,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// A batch is the records of one Sync. Journal.Read reads a batch again, by its position in a segment file.
+
 func readBatch(j *wal.Journal, at wal.Position) (got []string, err error) {
 	err = j.Read(at, func(kind byte, payload []byte) { got = append(got, formatRecord(kind, payload)) })
 	return got, err
@@ -113,7 +115,7 @@ func TestReadDetectsChangedBatch(t *testing.T) {
 		flip(offset)
 		var damage *wal.DamageError
 		if _, err := readBatch(j, at); !errors.As(err, &damage) {
-			t.Fatalf("byte %d has changed: %v", offset-at.Offset, err)
+			t.Fatalf("byte %d flipped: Read = %v, want a DamageError", offset-at.Offset, err)
 		}
 		flip(offset)
 		j.Append(1, nil)

@@ -6,11 +6,12 @@ import (
 	"slices"
 )
 
-// DamagedSegment reads the intact batches of a segment that may be damaged anywhere. It is for recovery tools only: it cannot
+// DamagedSegment reads the intact batches of a journal file (a segment) that may be damaged anywhere. A batch holds the
+// records of one Sync, and each of its sectors begins with a tag. DamagedSegment is for recovery tools only: it cannot
 // tell what is missing, so no acceptor may vote based on its results.
 type DamagedSegment struct {
-	// Binding is the journal's binding, or zero if no batch is intact. Damaged counts the sectors and batches that
-	// cannot be read.
+	// Binding names the cluster and the disk that the journal belongs to, or is zero if no batch is intact. Damaged
+	// counts the sectors and batches that cannot be read.
 	Binding Binding
 	Damaged int
 
@@ -31,35 +32,36 @@ func BindingIn(file io.ReaderAt) (b Binding) {
 	return b
 }
 
-// ReadDamagedSegment passes each intact record of a segment to visit, with the offset of its batch. The payload is valid only
-// during the call. The batches' checksums decide which of the candidates is the journal's binding.
-func ReadDamagedSegment(file io.ReaderAt, size int64, candidates []Binding, visit func(int64, byte, []byte)) *DamagedSegment {
-	w := &DamagedSegment{file: file, size: size}
+// ReadDamagedSegment passes each intact record of a segment to visit, with the offset of its batch. The payload is
+// valid only during the call. The batches' checksums decide which of the candidates is the journal's binding.
+func ReadDamagedSegment(file io.ReaderAt, size int64, candidates []Binding,
+	visit func(int64, byte, []byte)) *DamagedSegment {
+	s := &DamagedSegment{file: file, size: size}
 	var window []byte
 	for offset := int64(SectorBytes); offset+SectorBytes <= size; {
 		if len(window) < SectorBytes {
-			window = w.read(window[:0:0], offset, min(windowBytes, size-offset))
+			window = s.read(window[:0:0], offset, min(windowBytes, size-offset))
 		}
 		extent := int64(SectorBytes)
 		if sector := window[:SectorBytes]; !isZero(sector) {
-			if h, ok := w.header(sector, candidates); !ok || h.extent() > size-offset {
-				w.Damaged++
-			} else if extent = h.extent(); !w.Batch(offset, func(kind byte, b []byte) { visit(offset, kind, b) }) {
-				w.Damaged++
+			if h, ok := s.header(sector, candidates); !ok || h.extent() > size-offset {
+				s.Damaged++
+			} else if extent = h.extent(); !s.Batch(offset, func(kind byte, b []byte) { visit(offset, kind, b) }) {
+				s.Damaged++
 			}
 		}
 		offset, window = offset+extent, window[min(extent, int64(len(window))):]
 	}
-	return w
+	return s
 }
 
-func (w *DamagedSegment) header(sector []byte, candidates []Binding) (batchHeader, bool) {
-	if w.Binding != (Binding{}) {
-		candidates = []Binding{w.Binding}
+func (s *DamagedSegment) header(sector []byte, candidates []Binding) (batchHeader, bool) {
+	if s.Binding != (Binding{}) {
+		candidates = []Binding{s.Binding}
 	}
 	for _, b := range candidates {
 		if h, ok := decodeBatchHeader(sector[tagBytes:], b.seed()); ok {
-			w.Binding = b
+			s.Binding = b
 			return h, true
 		}
 	}
@@ -68,28 +70,28 @@ func (w *DamagedSegment) header(sector []byte, candidates []Binding) (batchHeade
 
 // Batch passes the records of the batch at offset to visit, up to the first damaged record. It reports whether all
 // records were intact.
-func (w *DamagedSegment) Batch(offset int64, visit func(kind byte, payload []byte)) bool {
-	w.body = w.read(w.body[:0], offset, SectorBytes)
-	h, ok := w.header(w.body, nil)
-	if !ok || h.extent() > w.size-offset {
+func (s *DamagedSegment) Batch(offset int64, visit func(kind byte, payload []byte)) bool {
+	s.body = s.read(s.body[:0], offset, SectorBytes)
+	h, ok := s.header(s.body, nil)
+	if !ok || h.extent() > s.size-offset {
 		return false
 	}
-	sectors := w.read(w.body[:0], offset, h.extent())
-	w.body = sectors[:0]
+	sectors := s.read(s.body[:0], offset, h.extent())
+	s.body = sectors[:0]
 	for sector := range slices.Chunk(sectors, SectorBytes) {
-		w.body = append(w.body, sector[tagBytes:]...)
+		s.body = append(s.body, sector[tagBytes:]...)
 	}
-	flaw, _ := checkRecords(h, w.body, w.Binding.seed(), func(_ int, kind byte, payload []byte) error {
+	defect, _ := checkRecords(h, s.body, s.Binding.seed(), func(_ int, kind byte, payload []byte) error {
 		visit(kind, payload)
 		return nil
 	})
-	return flaw == nil
+	return defect == nil
 }
 
-func (w *DamagedSegment) read(b []byte, offset, size int64) []byte {
+func (s *DamagedSegment) read(b []byte, offset, size int64) []byte {
 	b = slices.Grow(b, int(size))[:size]
-	if n, _ := w.file.ReadAt(b, offset); n < len(b) {
-		ReadSectors(w.file, b, offset)
+	if n, _ := s.file.ReadAt(b, offset); n < len(b) {
+		ReadSectors(s.file, b, offset)
 	}
 	return b
 }

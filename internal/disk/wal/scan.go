@@ -2,6 +2,10 @@ package wal
 
 import "fmt"
 
+// A journal's segment files hold batches, each with the records of one Sync. Each sector of a batch begins with a tag
+// that has the batch's number, and an unwritten sector is all zeros. A batch is torn if a crash has left some of its
+// sectors unwritten. Only the last batch may be torn.
+
 // scanner is one pass over a journal's segments, in order. It detects damage and a torn last batch, and writes nothing.
 type scanner struct {
 	seed  uint32
@@ -114,9 +118,9 @@ func (s *scanner) readBody(seg *segment, offset int64, h batchHeader) (complete 
 // verifyBatch verifies a batch that has all of its sectors. A crash cannot explain a checksum mismatch in such a batch,
 // so a mismatch is damage, even in the last batch.
 func (s *scanner) verifyBatch(b scannedBatch) error {
-	flaw, _ := checkRecords(b.batchHeader, b.body, s.seed, nil)
-	if flaw != nil {
-		return damage(b.segment.name, b.offset+diskOffset(flaw.at), "batch %d: %s", b.number, flaw.reason)
+	defect, _ := checkRecords(b.batchHeader, b.body, s.seed, nil)
+	if defect != nil {
+		return damage(b.segment.name, b.offset+diskOffset(defect.at), "batch %d: %s", b.number, defect.reason)
 	}
 	s.last, s.next = b, b.number+1
 	if s.visit == nil {
@@ -155,7 +159,7 @@ func (s *scanner) dataAfterTorn(seg *segment, at int64) error {
 		s.next, s.torn.segment.name, s.torn.offset)
 }
 
-// replayTo returns a scan visitor that passes each record of a batch to the callback to.
+// replayTo returns a scan visitor that passes each record of a batch to replayRecord.
 func replayTo(seed uint32, opts Options, replayRecord func(kind byte, payload []byte) error) func(*scannedBatch) error {
 	return func(b *scannedBatch) error {
 		if opts.AtBatch != nil {

@@ -12,6 +12,8 @@ import (
 	"paxos/paxos"
 )
 
+// segment is an open file of the journal. It is created at its full size, and holds batches: the records of one Sync
+// each.
 type segment struct {
 	file   File
 	name   string
@@ -20,7 +22,7 @@ type segment struct {
 }
 
 // roomInSegment returns the bytes available for a batch at offset in a segment of the given size. The last sector is
-// reserved for the link (see Journal.roll).
+// reserved for an empty batch that names the next segment (see Journal.roll).
 func roomInSegment(size, offset int64) int64 { return size - SectorBytes - offset }
 
 // closeAndEvict closes a fully synced segment, so errors do not matter. It also drops the segment from the page cache:
@@ -129,12 +131,12 @@ func writeZeros(file File, from, to int64, stop *atomic.Bool) error {
 	return nil
 }
 
-// The journal's background work runs 1/backgroundParts of the time, and pauses for the rest.
-const backgroundParts = 8
+// The journal's background work runs 1/backgroundDutyDivisor of the time, and pauses for the rest.
+const backgroundDutyDivisor = 8
 
 // zeroSlowly writes zeros into a reserved segment, with pauses, until ctx ends. The remaining blocks read as zeros too.
 func zeroSlowly(ctx context.Context, file File, size int64) error {
-	steps := pace.Begin(backgroundParts)
+	steps := pace.Begin(backgroundDutyDivisor)
 	for at := int64(SectorBytes); at < size && steps.Rest(ctx); {
 		n := min(size-at, pace.StepBytes-at%pace.StepBytes)
 		if _, err := file.WriteAt(zeros[:n], at); err != nil {
@@ -197,7 +199,8 @@ func (s *segment) check(bind Binding) error {
 	return nil
 }
 
-// preparation is a segment that is created ahead of time, so that roll need not wait for the zeros to reach the disk.
+// preparation is a segment that is created ahead of time, so that the switch to it need not wait for the zeros to reach
+// the disk.
 type preparation struct {
 	done        chan preparationResult
 	stop        atomic.Bool

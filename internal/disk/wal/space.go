@@ -19,9 +19,9 @@ type Space struct {
 	Volume string
 }
 
-// SpareBytes is the space that a journal leaves free when it prepares a segment ahead of time. A learner leaves part of
-// it free when it writes a snapshot. On a full disk, nodes must still be able to start, and learners must be able to
-// write the small snapshots that let acceptors truncate.
+// SpareBytes is the space that a journal leaves free when it creates its next file (segment) ahead of time. A learner
+// leaves part of it free when it writes a snapshot. On a full disk, nodes must still be able to start, and learners
+// must be able to write the small snapshots that let acceptors truncate.
 const SpareBytes = 8 << 20
 
 // NoSpace reports whether err means that the disk or the quota is full. Such an error loses no data if nothing relies

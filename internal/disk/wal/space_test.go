@@ -20,13 +20,14 @@ func TestSpaceOfReportsUsageOrMissingDirectory(t *testing.T) {
 	}
 	s, err := wal.SpaceOf(t.TempDir())
 	if err != nil || s.Used < 0 || s.Free <= 0 {
-		t.Fatalf("%+v, %v", s, err)
+		t.Fatalf("SpaceOf = %+v, %v; want some free space", s, err)
 	}
 	if _, err := wal.SpaceOf(filepath.Join(t.TempDir(), "no")); !errors.Is(err, fs.ErrNotExist) {
-		t.Fatalf("of a missing directory: %v", err)
+		t.Fatalf("SpaceOf a missing directory = %v, want ErrNotExist", err)
 	}
 }
 
+// Forget drops a file from the page cache.
 func TestForgetKeepsFileContent(t *testing.T) {
 	f, err := wal.OS().Create(filepath.Join(t.TempDir(), "f"))
 	if err != nil {
@@ -43,8 +44,8 @@ func TestForgetKeepsFileContent(t *testing.T) {
 	if err := f.Sync(); err != nil {
 		t.Fatal(err)
 	}
-	if forgetful, ok := f.(interface{ Forget() error }); ok {
-		if err := forgetful.Forget(); err != nil {
+	if evicter, ok := f.(interface{ Forget() error }); ok {
+		if err := evicter.Forget(); err != nil {
 			t.Fatal(err)
 		}
 	} else if runtime.GOOS == "linux" {
@@ -56,16 +57,16 @@ func TestForgetKeepsFileContent(t *testing.T) {
 	}
 }
 
-// Written and replayed segments are evicted from the page cache.
+// The journal's files (segments), once written or replayed, are evicted from the page cache.
 func TestJournalUsesLittlePageCache(t *testing.T) {
 	disk := memfs.NewWith(dataDir)
 	j, _ := mustOpen(t, disk, smallOptions(true))
 	// The previous, the current and the next segment, and the sectors that were read last.
-	most := 4 * int(smallOptions(true).SegmentBytes)
+	limit := 4 * int(smallOptions(true).SegmentBytes)
 	checkCache := func(when string) {
 		t.Helper()
-		if held := disk.Cached(); held > most {
-			t.Fatalf("%s: %d bytes are held", when, held)
+		if cached := disk.Cached(); cached > limit {
+			t.Fatalf("%s: %d bytes are cached, want at most %d", when, cached, limit)
 		}
 	}
 	for range 100 {
@@ -120,11 +121,11 @@ func TestDropBeforeClosesSegments(t *testing.T) {
 	for range 20 {
 		syncBatch(t, j, 900)
 	}
-	now := j.Position().Segment
-	testutil.Must(t, j.DropBefore(now))
+	current := j.Position().Segment
+	testutil.Must(t, j.DropBefore(current))
 	for _, name := range disk.open {
-		if base := filepath.Base(name); base < segment(int(now)) {
-			t.Errorf("%s is dropped and open", base)
+		if base := filepath.Base(name); base < segment(int(current)) {
+			t.Errorf("%s is still open after it was dropped", base)
 		}
 	}
 	testutil.Must(t, j.Close())

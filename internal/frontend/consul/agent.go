@@ -11,10 +11,11 @@ import (
 	"paxos/internal/store/catalog"
 )
 
-// noReason is the default reason of a maintenance.
-const noReason = "no reason was given"
+// defaultMaintenanceReason is the default reason of a maintenance.
+const defaultMaintenanceReason = "no reason was given"
 
-// addAgentRoutes adds the routes that change services. They act on the caller's node, through any client service.
+// addAgentRoutes adds the routes that change services. In Consul they act on the node of the local agent. Here they act
+// on the catalog's node for the caller's address, through any client service.
 func (s *Server) addAgentRoutes() {
 	add := func(path, verb string, change func(context.Context, *request, catalog.Caller) error) {
 		s.addRoute("PUT /v1/"+path, verb, func(ctx context.Context, r *request) (answer, error) {
@@ -90,7 +91,7 @@ func (r *request) maintenanceReason() (string, error) {
 	if enable, err := r.boolParam("enable"); !enable {
 		return "", err
 	}
-	return cmp.Or(r.query.Get("reason"), noReason), nil
+	return cmp.Or(r.query.Get("reason"), defaultMaintenanceReason), nil
 }
 
 func (s *Server) setMaintenance(ctx context.Context, r *request, caller catalog.Caller) error {

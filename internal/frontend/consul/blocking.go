@@ -10,6 +10,10 @@ import (
 	"paxos/internal/store/flat"
 )
 
+// A blocking read is Consul's long poll. The request names an index, which here is a revision, and the answer waits
+// until the data has changed after it. A client service that is cut off from the cluster ends such a read with an
+// error.
+
 // How long a blocking read waits, as in Consul.
 const (
 	defaultWait = 5 * time.Minute

@@ -12,6 +12,9 @@ import (
 	"paxos/internal/store/flat"
 )
 
+// The catalog is the registry of services: nodes, the instances of services on them, and health checks. A blocking read
+// is Consul's long poll. It names the index (revision) of its last answer, and wakes when the catalog changes.
+
 // scope is the part of the catalog that a route reads.
 type scope int
 
@@ -31,16 +34,16 @@ type catalogRoute struct {
 	// passing or filter hide the change, and a new instance of a known service wakes the readers of catalog/services:
 	// programs use that as a signal.
 	aspects catalog.Aspects
-	// watched is set if a single event does not show whether the route's answer has changed. A blocking read then wakes
-	// only if the result of watched differs from its result at the caller's index.
-	watched func(*listing) any
+	// watchedValue is set if a single event does not show whether the route's answer has changed. A blocking read then
+	// wakes only if the result of watchedValue differs from its result at the caller's index.
+	watchedValue func(*listing) any
 }
 
 const registrationAspects = catalog.OfServices | catalog.OfNodes
 
 var catalogRoutes = []catalogRoute{
-	{"catalog/services", wholeCatalog, (*listing).names, catalog.OfServices, nil},
-	{"catalog/service/*", namedService, (*listing).flatServices, registrationAspects, nil},
+	{"catalog/services", wholeCatalog, (*listing).serviceNames, catalog.OfServices, nil},
+	{"catalog/service/*", namedService, (*listing).catalogServices, registrationAspects, nil},
 	{"catalog/nodes", wholeCatalog, (*listing).nodeList, catalog.OfNodes | catalog.OfNodeList, watchedNodes},
 	{"catalog/node/*", namedNode, (*listing).nodeWithMap, registrationAspects, nil},
 	{"catalog/node-services/*", namedNode, (*listing).nodeWithList, registrationAspects, nil},
@@ -102,6 +105,7 @@ func (s *Server) readCatalog(ctx context.Context, r *request, route catalogRoute
 	}
 }
 
+// buildAnswer reads the catalog once. If the caller may not read all of it, buildAnswer reads the permitted parts.
 func (c *catalogRead) buildAnswer(ctx context.Context, filter *filter) (answer, error) {
 	found, err := c.read(ctx)
 	if denied := err; flat.CodeOf(denied) == kv.FailDenied && c.route.scope != namedService {

@@ -16,6 +16,9 @@ import (
 	"paxos/internal/store/query"
 )
 
+// A testNode is a client service with Consul's API and an in-memory store. n.expect(status, text, method, path, body)
+// sends a request, and checks its status and that the answer contains the text.
+
 const registerPath = "/v1/agent/service/register"
 
 // register registers an instance of the service "web", with a passing TTL check whose ID is "service:" + id.
@@ -66,7 +69,7 @@ func TestServicesAreSelectedByTagHealthAndFilter(t *testing.T) {
 
 	n.must(n.client.Agent().ServiceDeregister("b"))
 	if got := n.instanceIDs("", false, ""); got != "b@10.0.0.7 a/1@127.0.0.1" {
-		t.Errorf("after one host has deregistered: %q", got)
+		t.Errorf("instances after one host deregistered b = %q, want the other host's b to remain", got)
 	}
 	_, err = n.client.Catalog().Deregister(&api.CatalogDeregistration{Node: other.Node.Name}, nil)
 	n.must(err)
@@ -89,6 +92,7 @@ func TestBlockingReadOfAServiceWakesOnlyForItsChanges(t *testing.T) {
 	index := meta.LastIndex
 	for _, c := range [][2]string{{"check/fail/service:a", "critical"}, {"service/deregister/a", "gone"}} {
 		wait := n.startBlockingRead(read, index)
+		// These writes do not change the service, and must not wake the read.
 		n.register("a")
 		n.expect(200, "", "PUT", registerPath, fmt.Sprintf(`{"name":"web%d"}`, index))
 		if c[1] == "critical" {
@@ -96,7 +100,8 @@ func TestBlockingReadOfAServiceWakesOnlyForItsChanges(t *testing.T) {
 		}
 		n.expect(200, "", "PUT", "/v1/agent/"+c[0], "")
 		if index = wait(); status != c[1] || index != uint64(n.Store.Revision()) {
-			t.Errorf("%s: the read returns %s at %d, and the store is at %d", c[0], status, index, n.Store.Revision())
+			t.Errorf("%s: read = %s at index %d, want %s at the store's revision %d",
+				c[0], status, index, c[1], n.Store.Revision())
 		}
 	}
 }
@@ -191,7 +196,7 @@ func TestCatalogEnforcesRights(t *testing.T) {
 	leases, err := n.Store.Ask(t.Context(), store.Caller{Identity: kv.Identity{User: kv.Root}}, flat.Linearizable,
 		&query.Query{Kind: query.Leases})
 	if err != nil || len(leases.Leases) != 1 {
-		t.Errorf("a refused registration leaves the leases %+v, %v", leases.Leases, err)
+		t.Errorf("leases after a refused registration = %+v, %v; want only that of instance a", leases.Leases, err)
 	}
 	const same = `{"name":"web","id":"a","port":80,"meta":{"id":"a"}}`
 	for _, c := range []struct{ request, body, allowed string }{
@@ -223,7 +228,7 @@ func FuzzParseService(f *testing.F) {
 		d, err := parseService([]byte(body))
 		for _, c := range d.Checks {
 			if err == nil && (c.ID == "" || c.Name == "" || min(c.TTL, c.Interval, c.Timeout) < 0) {
-				t.Errorf("the check is %+v", c)
+				t.Errorf("accepted the check %+v, want an ID, a name and no negative duration", c)
 			}
 		}
 	})

@@ -7,10 +7,15 @@ import (
 	"paxos/internal/store/flat"
 )
 
-// findDelays finds the lock delays that are running in the trees that a draft deletes. A lock delay is a guard (see
-// entry.go) whose session has expired. Such a guard must survive the deletion, because the former holder may still be
-// working. findDelays adds conditions to d.delays. The span of each holds only such guards, and the condition fails if
-// a lock is acquired in that span meanwhile.
+// When a Consul session expires, nobody may take its locks for a while: that is the lock delay. Each locked key has two
+// annotations for this. The kv.Lasting one names the holder, and has the session's lease while the session lives. The
+// kv.Leased one is the guard: it blocks other sessions, and its lease ends later by the lock delay.
+//
+// A draft is a transaction that is being prepared in memory. A tree is all keys with one prefix.
+
+// findDelays finds the lock delays that are running in the trees that a draft deletes. Their guards must survive the
+// deletion, because the former holder may still be working. findDelays adds conditions to d.delays. The span of each
+// holds only such guards, and the condition fails if a lock is acquired in that span meanwhile.
 func (s *Server) findDelays(ctx context.Context, r *request, d *draft) error {
 	for _, prefix := range d.deletedPrefixes {
 		guards, holders := kv.Leased.Span(treeSpan(prefix)), kv.Lasting.Span(treeSpan(prefix))

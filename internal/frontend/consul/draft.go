@@ -13,7 +13,11 @@ import (
 
 // A draft is an in-memory copy of the part of the store that a Consul transaction touches. The operations are simulated
 // on it in order, and each sees the effects of the earlier ones. Only the final state of each key is written to the
-// store. entry.go explains how a key of Consul is stored, with its annotation and its guard.
+// store. A tree is all keys with one prefix.
+//
+// A Consul key is stored as up to three keys (see entry.go): the key itself, an annotation with its flags and its
+// lock's holder, and a guard. The guard blocks the lock for a while after the holder's session has expired (Consul's
+// lock delay). An index is Consul's name for a revision.
 type draft struct {
 	operations      []operation
 	names           []string // the names of the keys, sorted
@@ -21,7 +25,7 @@ type draft struct {
 	sessionIDs      []string            // the sessions named by lock operations
 	sessions        map[string]*session // the sessions in sessionIDs; nil if missing
 	deletedPrefixes []string
-	delays          []kv.Compare // see findDelays
+	delays          []kv.Compare // the running lock delays in the deleted trees; see findDelays
 	// revision is the index of the transaction's writes. It is MaxUint64 until the store has reported the real one.
 	revision index
 }
@@ -32,10 +36,11 @@ type draftKey struct {
 	before                 keyState
 	keyState
 	changed bool
-	// observed says that an operation depends on the value or the ModifyIndex that was read.
-	observed bool
+	// isReadDependency says that an operation depends on the value or the ModifyIndex that was read.
+	isReadDependency bool
 }
 
+// keyState is a key as Consul shows it, and the leases with which it is stored.
 type keyState struct {
 	entry
 	lease      kv.LeaseID // the lease of the key itself
@@ -139,7 +144,7 @@ func (d *draft) tree(prefix string, stored []entry) []entry {
 	list := slices.DeleteFunc(stored, func(e entry) bool { return d.keys[e.Key] != nil || d.isDeleted(e.Key) })
 	for _, name := range d.names {
 		if k := d.keys[name]; strings.HasPrefix(name, prefix) {
-			if k.observed = k.observed || !k.changed; k.exists() {
+			if k.isReadDependency = k.isReadDependency || !k.changed; k.exists() {
 				list = append(list, k.entry)
 			}
 		}
@@ -168,7 +173,7 @@ func (d *draft) deleteTree(prefix string) {
 // failureReason returns why an operation on one key fails, or "" if it succeeds. Programs look for parts of these
 // texts.
 func (d *draft) failureReason(k *draftKey, o *operation) string {
-	k.observed = k.observed || o.Verb != verbSet && o.Verb != verbDelete
+	k.isReadDependency = k.isReadDependency || o.Verb != verbSet && o.Verb != verbDelete
 	needsKey := o.Verb == verbGet || o.Verb == verbCheckIndex || o.Verb == verbCheckSession
 	needsIndex := o.Verb == verbCAS || o.Verb == verbCheckIndex || o.Verb == verbDeleteCAS && k.exists()
 	switch {
@@ -229,7 +234,7 @@ func (d *draft) set(k *draftKey, o *operation) {
 		}
 	}
 	if k.exists() && next == k.keyState {
-		k.observed = true
+		k.isReadDependency = true
 		return
 	}
 	// One command cannot delete a key and put it, so a key that is set again keeps its CreateIndex.

@@ -12,6 +12,10 @@ import (
 	"paxos/internal/store/catalog"
 )
 
+// An external service runs on a node without an agent. A caller registers it through catalog/register, and names the
+// node and the status of each check itself. A fieldMap decodes a JSON object: it maps field names to their
+// destinations, and nil ignores a field. scopeField and withScope refuse other datacenters, namespaces and partitions.
+
 // externalService is the service in a body of catalog/register. Callers send back what they have read, so the fields
 // that occur only in responses are ignored.
 type externalService catalog.Definition

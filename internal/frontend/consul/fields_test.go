@@ -27,7 +27,7 @@ var ignoredFields = map[string]string{
 	"ServiceTags": "it follows from ServiceID",
 
 	"AgentService.Datacenter":            "its sample is the only datacenter",
-	"CatalogRegistration.SkipNodeUpdate": "the node is new; TestCatalogRegisterKeepsExternalServices has an old one",
+	"CatalogRegistration.SkipNodeUpdate": "only for existing nodes; see TestCatalogRegisterKeepsExternalServices",
 }
 
 // sampleValues has values for the fields that do not accept an arbitrary value of their type.
@@ -69,32 +69,32 @@ type requestForm struct {
 	path         string
 	bodyTemplate string // the body, with %s for the value
 	minimal      string // the JSON of a value with only the required fields
-	refused      string // the fields that are refused
+	refused      string // the fields that must be refused, separated by spaces
 }
 
 const (
-	nodeFrame    = `{"Node":"ip-127-0-0-1","Address":"127.0.0.1",`
-	minimalProbe = `"HTTP":"http://10.0.0.7/","Interval":"5s","FailuresBeforeCritical":5}`
-	otherProbes  = "ScriptArgs DockerContainerID Shell Body TCPUseTLS UDP GRPC GRPCUseTLS H2PING H2PingUseTLS " +
-		"AliasNode AliasService"
+	nodeBodyPrefix         = `{"Node":"ip-127-0-0-1","Address":"127.0.0.1",`
+	minimalProbe           = `"HTTP":"http://10.0.0.7/","Interval":"5s","FailuresBeforeCritical":5}`
+	unsupportedProbeFields = "ScriptArgs DockerContainerID Shell Body TCPUseTLS UDP GRPC GRPCUseTLS H2PING " +
+		"H2PingUseTLS AliasNode AliasService"
 )
 
 var requestForms = []requestForm{
 	{api.AgentServiceRegistration{}, registerPath, `%s`, `{"Name":"db"}`, "Kind SocketPath Proxy Connect"},
-	{api.AgentServiceCheck{}, registerPath, `{"Name":"db","Check":%s}`, `{` + minimalProbe, otherProbes},
+	{api.AgentServiceCheck{}, registerPath, `{"Name":"db","Check":%s}`, `{` + minimalProbe, unsupportedProbeFields},
 	{api.AgentCheckRegistration{}, "/v1/agent/check/register", `%s`, `{"Name":"c","ServiceID":"web",` + minimalProbe,
-		otherProbes},
+		unsupportedProbeFields},
 	{api.CatalogRegistration{}, externalPath, `%s`, `{"Node":"n","Address":"n"}`, "Datacenter"},
-	{api.AgentService{}, externalPath, nodeFrame + `"Service":%s}`, `{"Service":"db"}`,
+	{api.AgentService{}, externalPath, nodeBodyPrefix + `"Service":%s}`, `{"Service":"db"}`,
 		"Kind SocketPath Proxy Connect PeerName"},
-	{api.AgentCheck{}, externalPath, nodeFrame + `"Check":%s}`, `{"Name":"c"}`, "Node ExposedPort"},
-	{api.HealthCheck{}, externalPath, nodeFrame + `"Checks":[%s]}`, `{"Name":"c"}`, "Node ExposedPort PeerName"},
-	{api.HealthCheckDefinition{}, externalPath, nodeFrame + `"Check":{"Name":"c","Definition":%s}}`, `{}`, ""},
+	{api.AgentCheck{}, externalPath, nodeBodyPrefix + `"Check":%s}`, `{"Name":"c"}`, "Node ExposedPort"},
+	{api.HealthCheck{}, externalPath, nodeBodyPrefix + `"Checks":[%s]}`, `{"Name":"c"}`, "Node ExposedPort PeerName"},
+	{api.HealthCheckDefinition{}, externalPath, nodeBodyPrefix + `"Check":{"Name":"c","Definition":%s}}`, `{}`, ""},
 }
 
-// send registers two services, and then sends the minimal value with the fields in more added. It returns the refusal,
+// send registers two services, and then sends the minimal value with extraFields added. It returns the refusal,
 // or else what the catalog holds afterwards.
-func (f *requestForm) send(n *testNode, more map[string]any) (stored, refusal string) {
+func (f *requestForm) send(n *testNode, extraFields map[string]any) (stored, refusal string) {
 	for _, name := range []string{"ip-127-0-0-1", "n", "sample"} {
 		n.expect(200, "", "PUT", "/v1/catalog/deregister", `{"Node":"`+name+`"}`)
 	}
@@ -102,12 +102,12 @@ func (f *requestForm) send(n *testNode, more map[string]any) (stored, refusal st
 	n.expect(200, "", "PUT", registerPath, `{"Name":"other"}`)
 	var value map[string]any
 	n.must(json.Unmarshal([]byte(f.minimal), &value))
-	if more["TTL"] != nil {
+	if extraFields["TTL"] != nil {
 		value["HTTP"], value["Interval"] = nil, nil
-	} else if more["TCP"] != nil {
+	} else if extraFields["TCP"] != nil {
 		value["HTTP"] = nil
 	}
-	maps.Copy(value, more)
+	maps.Copy(value, extraFields)
 	if response, body := n.call("PUT", f.path, fmt.Sprintf(f.bodyTemplate, toJSON(value))); response.StatusCode != 200 {
 		return "", response.Status + ": " + body
 	}
@@ -124,7 +124,7 @@ func TestRegistrationFieldsAreStoredIgnoredOrRefused(t *testing.T) {
 	n.Settings.Catalog.Networks = []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")} // no checker runs
 	for _, form := range requestForms {
 		kind := reflect.TypeOf(form.value)
-		without, refusal := form.send(n, nil)
+		baseline, refusal := form.send(n, nil)
 		if refusal != "" {
 			t.Fatalf("%s: %s", kind.Name(), refusal)
 		}
@@ -144,7 +144,7 @@ func TestRegistrationFieldsAreStoredIgnoredOrRefused(t *testing.T) {
 				}
 			case refusal != "":
 				t.Errorf("%s is refused: %s", full, refusal)
-			case ignored != (stored == without):
+			case ignored != (stored == baseline):
 				t.Errorf("%s is ignored: %v, want %v", full, !ignored, ignored)
 			}
 		}

@@ -54,7 +54,7 @@ func TestFilterSelectsAsInConsul(t *testing.T) {
 	n.register("a")
 	n.expect(200, "", "PUT", registerPath, `{"Name":"web","ID":"b","Address":"10.0.0.7","Meta":{"path":"/m","q":"\""},
 		"Checks":[{"TTL":"1h","Status":"passing"},{"TTL":"1h"}]}`)
-	for filter, want := range map[string]string{
+	for filter, want := range map[string]string{ // the IDs of the instances that the filter selects
 		`Service.Kind == ""`:            "a b",
 		`Service.Kind == "mesh"`:        "",
 		`Checks.Status == passing`:      "a b",

@@ -12,7 +12,8 @@ import (
 	"paxos/internal/store/query"
 )
 
-// freshness returns how old the answer to a request may be.
+// freshness returns how old the answer to a request may be: MaxAge normally, and OutageAge while there is no quorum.
+// flat.KnownAge as a bound, and flat.CaughtUp as a result, allow any learner that has caught up at least once.
 func (r *request) freshness() (flat.Freshness, error) {
 	mode, err := r.oneOf("consistent", "stale")
 	if err != nil {

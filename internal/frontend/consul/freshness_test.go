@@ -9,6 +9,8 @@ import (
 	"paxos/internal/store/flat"
 )
 
+// The query and the header Cache-Control decide how old an answer may be, normally and during an outage.
+// flat.CaughtUp allows any learner that has caught up at least once.
 func TestFreshnessOfARequest(t *testing.T) {
 	seconds := func(maxAge, inOutage time.Duration) *flat.Freshness {
 		return &flat.Freshness{MaxAge: maxAge * time.Second, OutageAge: inOutage * time.Second}

@@ -28,16 +28,17 @@ func (s *Server) checkName(name string, isPrefix bool) error {
 	return nil
 }
 
-// listCopies estimates the extra memory that a listAnswer needs for keys of the given total size: the list of entries,
-// and the JSON of one value.
-func listCopies(size int64) int64 { return size/4 + 4*min(size, maxValueBytes) }
+// listAnswerOverhead estimates the extra memory that a listAnswer needs for keys of the given total size: the list of
+// entries, and the JSON of one value.
+func listAnswerOverhead(size int64) int64 { return size/4 + 4*min(size, maxValueBytes) }
 
+// getKeys serves GET /v1/kv. r.name is the Consul key, or with the parameter recurse or keys a prefix.
 func (s *Server) getKeys(ctx context.Context, r *request) (answer, error) {
 	span, isPrefix := keySpan(r.name), r.query.Has("recurse") || r.query.Has("keys")
 	if err := s.checkName(r.name, isPrefix); err != nil {
 		return answer{}, err
 	}
-	budget.TicketOf(ctx).Copies = listCopies
+	budget.TicketOf(ctx).Copies = listAnswerOverhead
 	if r.query.Has("keys") {
 		return s.getNames(ctx, r)
 	} else if isPrefix {
@@ -58,6 +59,7 @@ func (s *Server) getKeys(ctx context.Context, r *request) (answer, error) {
 	return a, err
 }
 
+// getNames serves the parameter keys: it lists the keys with a prefix, up to the separator, without values.
 func (s *Server) getNames(ctx context.Context, r *request) (answer, error) {
 	found, err := s.read(ctx, r, kv.Op{Range: &kv.Range{Span: treeSpan(r.name), KeysOnly: true}})
 	if err != nil {

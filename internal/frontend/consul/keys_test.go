@@ -23,6 +23,10 @@ import (
 	"paxos/paxos"
 )
 
+// A testNode is a client service with Consul's API and an in-memory store, and n.kv is Consul's own client.
+// n.expect(status, text, method, path, body) sends a request, and checks its status and that the answer contains the
+// text. n.submit and n.write change the store directly, as another API would. Flags are kept in kv.Lasting annotations.
+
 func TestAnswersMatchConsulsFormat(t *testing.T) {
 	n := newNode(t)
 	n.put("config/db/host", "localhost")
@@ -57,7 +61,7 @@ func TestAnswersMatchConsulsFormat(t *testing.T) {
 	}
 	n.expect(200, `"127.0.0.1:3001"`, "GET", "/v1/status/leader", "")
 	n.expect(200, `["127.0.0.1:3001"]`, "GET", "/v1/status/peers", "")
-	n.Now.Store(&edge.Status{})
+	n.Now.Store(&edge.Status{}) // no leader and no proposers
 	n.expect(200, `""`, "GET", "/v1/status/leader", "")
 	n.expect(200, `[]`, "GET", "/v1/status/peers", "")
 }
@@ -82,7 +86,7 @@ func TestCheckAndSet(t *testing.T) {
 	n.wantTrue(n.kv.DeleteCAS(n.get("k"), nil))
 	n.wantTrue(n.kv.DeleteCAS(first, nil))
 	if left := n.get("k"); left != nil {
-		t.Errorf("%+v is left", left)
+		t.Errorf("key after the delete = %+v, want none", left)
 	}
 }
 
@@ -111,7 +115,7 @@ func TestCountersLoseNoIncrement(t *testing.T) {
 	}
 	callers.Wait()
 	if got := string(n.get("count").Value); got != "200" {
-		t.Errorf("the count is %s", got)
+		t.Errorf("count = %s, want 200", got)
 	}
 }
 
@@ -122,17 +126,17 @@ func TestKeysAreSharedWithTheOtherAPIs(t *testing.T) {
 	for _, name := range names {
 		n.write(kv.Op{Put: &kv.Put{Key: kv.FlatKey(name), Value: "theirs"}})
 		if pair := n.get(name); pair == nil || pair.Key != name || string(pair.Value) != "theirs" {
-			t.Errorf("%s is %+v", name, pair)
+			t.Errorf("Get(%s) = %+v, want the value that the other API wrote", name, pair)
 		}
 		_, err := n.kv.Put(&api.KVPair{Key: name, Value: []byte("ours"), Flags: 7}, nil)
 		n.must(err)
 		if got := onlyKey(n.write(rangeOp(keySpan(name))).Responses[0]); got.Value != "ours" {
-			t.Errorf("%s is stored as %+v", name, got)
+			t.Errorf("%s is stored as %+v, want the value that Consul's API wrote", name, got)
 		}
 	}
 	id := n.createSession(api.SessionEntry{})
 	if got, _, err := n.kv.Keys("", "", nil); err != nil || !slices.Equal(got, names) {
-		t.Errorf("all keys are %q, %v", got, err)
+		t.Errorf("Keys = %q, %v; want %q", got, err, names)
 	}
 	n.expect(200, "true", "DELETE", "/v1/kv/locks?recurse=false", "")
 	n.expect(200, `"Key":"locks/x","Flags":7`, "GET", "/v1/kv/locks/?recurse", "")
@@ -141,7 +145,8 @@ func TestKeysAreSharedWithTheOtherAPIs(t *testing.T) {
 	n.expect(200, id, "GET", "/v1/session/list", "")
 	own := n.submit(kv.Txn{Then: []kv.Op{rangeOp(kv.Locks.Span("own"))}}).Responses[0].Count
 	if own != 1 || n.countAnnotations(kv.Lasting) != 0 {
-		t.Errorf("%d of the store's locks and %d annotations are left", own, n.countAnnotations(kv.Lasting))
+		t.Errorf("%d of the store's own locks and %d annotations are left, want 1 and 0",
+			own, n.countAnnotations(kv.Lasting))
 	}
 }
 
@@ -210,7 +215,7 @@ func TestBlockingReadsEndAtTimeoutOrShutdown(t *testing.T) {
 		begun := time.Now()
 		response, _ := n.call("GET", "/v1/kv/"+path+"&wait=50ms", "")
 		if got := response.Header.Get("X-Consul-Index"); got != index || time.Since(begun) < 50*time.Millisecond {
-			t.Errorf("%s: index %s after %v", path, got, time.Since(begun))
+			t.Errorf("%s: index %s after %v, want %s after at least 50ms", path, got, time.Since(begun), index)
 		}
 	}
 	wait := n.startBlockingRead(func(o *api.QueryOptions) (*api.QueryMeta, error) {
@@ -221,7 +226,7 @@ func TestBlockingReadsEndAtTimeoutOrShutdown(t *testing.T) {
 	defer cancel()
 	n.server.Shutdown(ctx)
 	if index := wait(); index != 2 || n.Store.Watching() != 0 {
-		t.Errorf("after the stop: index %d, %d watchers", index, n.Store.Watching())
+		t.Errorf("after Shutdown: index %d and %d watchers, want 2 and 0", index, n.Store.Watching())
 	}
 }
 
@@ -271,7 +276,7 @@ func TestBadInputIsRefusedAndChangesNothing(t *testing.T) {
 		n.expect(c.status, c.text, c.method, "/v1/"+c.path, c.body)
 	}
 	if revision := n.write().Revision; revision != 1 {
-		t.Errorf("the store is at revision %d", revision)
+		t.Errorf("revision = %d, want 1: the refused requests must write nothing", revision)
 	}
 	n.expect(200, "true", "PUT", "/v1/kv/values/"+strings.Repeat("k", 4073)+"?flags=1",
 		strings.Repeat("v", maxValueBytes))
@@ -299,17 +304,17 @@ func TestTruncatedOrEndlessBodyIsNotStored(t *testing.T) {
 
 func TestClusterFailuresReturn500(t *testing.T) {
 	for _, c := range []struct {
-		err       *serve.Error
-		text, not string
+		err             *serve.Error
+		text, forbidden string
 	}{
 		{serve.Refused(paxos.NotLeading, 0, 0), "No cluster leader", "unknown"},
 		{serve.Refused(paxos.DiskFull, 0, 0), "full", "leader"},
 		{&serve.Error{Code: serve.Unknown, Detail: "the outcome is unknown"}, "unknown", "nothing was changed"},
 	} {
-		a, text := errorAnswer(c.err), &strings.Builder{}
-		if err := a.body(text); err != nil || a.status != http.StatusInternalServerError ||
-			!strings.Contains(text.String(), c.text) || strings.Contains(text.String(), c.not) {
-			t.Errorf("%v: got %d %s", c.err, a.status, text)
+		response, text := errorAnswer(c.err), &strings.Builder{}
+		if err := response.body(text); err != nil || response.status != http.StatusInternalServerError ||
+			!strings.Contains(text.String(), c.text) || strings.Contains(text.String(), c.forbidden) {
+			t.Errorf("%v: got %d %s", c.err, response.status, text)
 		}
 	}
 }

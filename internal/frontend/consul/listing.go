@@ -11,7 +11,8 @@ import (
 	"paxos/internal/store/catalog"
 )
 
-// listing is the result of a read of the catalog. Its methods build the answers of the catalogRoutes.
+// listing is the result of a read of the catalog of services: nodes, and the instances of services on them. Its methods
+// build the answers of the catalogRoutes.
 type listing struct {
 	*request
 	nodes     []catalog.Node      // sorted by name; none in a read of one service
@@ -47,20 +48,20 @@ func byID[T any](list []T, id func(T) string) map[string]T {
 	return items
 }
 
-// tagged returns the instances that have every tag of the request.
-func (l *listing) tagged() []*catalog.Instance {
+// withRequestedTags returns the instances that have every tag of the request.
+func (l *listing) withRequestedTags() []*catalog.Instance {
 	return slices.DeleteFunc(l.instances, func(i *catalog.Instance) bool {
 		return slices.ContainsFunc(l.query["tag"], func(tag string) bool { return tag != "" && !i.HasTag(tag) })
 	})
 }
 
-func (l *listing) flatServices() answer {
-	return listAnswer(convertAndFilter(l, l.tagged(), toFlatJSON))
+func (l *listing) catalogServices() answer {
+	return listAnswer(convertAndFilter(l, l.withRequestedTags(), toCatalogServiceJSON))
 }
 
 func (l *listing) health() answer {
 	passing, _ := l.boolParam("passing") // readCatalog has checked it
-	return listAnswer(convertAndFilter(l, slices.DeleteFunc(l.tagged(), func(i *catalog.Instance) bool {
+	return listAnswer(convertAndFilter(l, slices.DeleteFunc(l.withRequestedTags(), func(i *catalog.Instance) bool {
 		return passing && i.Status() != catalog.Passing
 	}), toHealthJSON))
 }
@@ -89,11 +90,11 @@ func (l *listing) checksInState() []checkJSON {
 
 func (l *listing) stateList() answer { return listAnswer(l.checksInState()) }
 
-// names answers with the name of each service, and the union of its tags.
-func (l *listing) names() answer {
+// serviceNames answers with the name of each service, and the union of its tags.
+func (l *listing) serviceNames() answer {
 	tags := map[string][]string{}
 	for _, i := range l.instances {
-		if l.filter == nil || l.matches(toFlatJSON(i)) {
+		if l.filter == nil || l.matches(toCatalogServiceJSON(i)) {
 			tags[i.Name] = append(tags[i.Name], i.Tags...)
 		}
 	}

@@ -13,9 +13,14 @@ import (
 	"paxos/internal/store/catalog"
 )
 
+// These tests concern the nodes of the catalog of services. A testNode is a client service with Consul's API.
+// n.register adds an instance of the service "web" on the caller's node. n.expect(status, text, method, path, body)
+// sends a request, and checks its status and a part of the answer. n.expectWakes(path, body, names) sends a PUT, and
+// checks that it wakes exactly the named long polls (see blockingReads).
+
 const (
-	externalPath = "/v1/catalog/register"
-	drainPath    = "/v1/agent/maintenance?enable="
+	externalPath    = "/v1/catalog/register"
+	maintenancePath = "/v1/agent/maintenance?enable="
 )
 
 func (n *testNode) expectPassing(want string) {
@@ -68,14 +73,14 @@ func TestNodeMaintenanceDrainsOneHost(t *testing.T) {
 	n.must(n.client.Agent().EnableServiceMaintenance("b", ""))
 	n.expectWakes("agent/maintenance?enable=false", "", "health node-checks any critical")
 	n.expectPassing("web@10.0.0.7 a@127.0.0.1")
-	n.expect(400, "enable", "PUT", drainPath, "")
+	n.expect(400, "enable", "PUT", maintenancePath, "")
 }
 
 func TestNodeMaintenanceReachesConcurrentRegistrations(t *testing.T) {
 	n := newNode(t)
 	for round := range 10 {
 		var both sync.WaitGroup
-		both.Go(func() { n.expect(200, "", "PUT", drainPath+fmt.Sprint(round%2 == 1), "") })
+		both.Go(func() { n.expect(200, "", "PUT", maintenancePath+fmt.Sprint(round%2 == 1), "") })
 		n.register(fmt.Sprint(round))
 		both.Wait()
 		if got, want := len(strings.Fields(n.instanceIDs("", true, ""))), (round+1)*(1-round%2); got != want {
@@ -107,7 +112,7 @@ func TestCatalogRegisterKeepsExternalServices(t *testing.T) {
 	n.expect(200, `"Node":"RDS"`, "GET", "/v1/catalog/node/rds", "")
 	n.expectWakes("catalog/deregister", `{"Node":"RDS"}`, "nodes")
 	if left := n.countAnnotations(kv.Catalog) + n.countAnnotations(kv.Public); left != 0 {
-		t.Errorf("%d keys are left", left)
+		t.Errorf("%d keys of the catalog are left, want 0", left)
 	}
 }
 
@@ -137,7 +142,7 @@ func TestListsShowTheServicesThatAUserMayRead(t *testing.T) {
 	n := newNode(t)
 	n.register("a")
 	n.expect(200, "", "PUT", registerPath, `{"Name":"secret","Check":{"TTL":"1h"}}`)
-	n.expect(200, "", "PUT", drainPath+"true", "")
+	n.expect(200, "", "PUT", maintenancePath+"true", "")
 	authHeader := n.enableUsers()
 	for _, grant := range [][2]string{{"ann", "web/"}, {"ann", "w"}, {"ann", "cache/"}, {"bob", "secret/"}} {
 		_, err := n.Store.Do(t.Context(), store.Caller{Identity: kv.Identity{User: kv.Root}}, kv.GrantPermission{
@@ -150,7 +155,7 @@ func TestListsShowTheServicesThatAUserMayRead(t *testing.T) {
 		"catalog/node/ip-127-0-0-1", "health/node/ip-127-0-0-1", "health/state/any"} {
 		if _, body := n.call("GET", "/v1/"+path, "", authHeader("ann")...); !strings.Contains(body, `"web"`) ||
 			strings.Contains(body, "secret") {
-			t.Errorf("%s returns %s", path, body)
+			t.Errorf("%s = %s, want the service web and not the service secret", path, body)
 		}
 	}
 	before := n.readIndex("health/state/any", authHeader("ann")...)
@@ -159,8 +164,8 @@ func TestListsShowTheServicesThatAUserMayRead(t *testing.T) {
 		!n.wakes("health/state/any", before, authHeader("bob")...) {
 		t.Error("a change must wake exactly the user who may read it")
 	}
-	n.expect(403, "", "PUT", drainPath+"false", "", authHeader("ann")...)
-	n.expect(403, "", "PUT", drainPath+"true", "", authHeader("ann")...)
+	n.expect(403, "", "PUT", maintenancePath+"false", "", authHeader("ann")...)
+	n.expect(403, "", "PUT", maintenancePath+"true", "", authHeader("ann")...)
 	n.expect(403, "", "PUT", externalPath,
 		`{"Node":"n","Address":"n","Service":{"Service":"web"}}`, authHeader("ann")...)
 	n.expect(200, "", "PUT", registerPath, `{"Name":"cache"}`, authHeader("ann")...)

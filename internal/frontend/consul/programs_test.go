@@ -13,6 +13,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// These tests check behaviour that programs written for Consul rely on. n.expect(status, text, method, path, body)
+// sends a request, and checks its status and that the answer contains the text.
+
 func TestAgentNamesItsNodeAndDatacenter(t *testing.T) {
 	newNode(t).expect(200, `"NodeName":"ip-127-0-0-1"`, "GET", "/v1/agent/self", "")
 }
@@ -35,7 +38,7 @@ func TestLockDelayMayBeAFloat(t *testing.T) {
 	for text, want := range map[string]float64{"15.0": 15e9, "1.5e10": 15e9, "2.9": 2e9, "0.0": 0, "1e30": 60e9} {
 		var d lockDelay
 		if err := d.UnmarshalJSON([]byte(text)); err != nil || float64(d) != want {
-			t.Errorf("%s: %d, %v", text, d, err)
+			t.Errorf("LockDelay %s = %d ns, %v; want %.0f", text, d, err, want)
 		}
 	}
 }
@@ -45,7 +48,7 @@ func TestOverloadReturns429(t *testing.T) {
 		a, text := errorAnswer(err), &strings.Builder{}
 		if a.body(text) != nil || a.status != http.StatusTooManyRequests ||
 			!strings.HasSuffix(text.String(), "nothing was changed") {
-			t.Errorf("%v: %d %s", err, a.status, text)
+			t.Errorf("errorAnswer(%v) = %d %s, want 429 and a note that nothing was changed", err, a.status, text)
 		}
 	}
 }
@@ -59,7 +62,7 @@ func TestDecodersRefuseExtremeInputWithLittleMemory(t *testing.T) {
 		for name, body := range testutil.ExtremeJSON(forms[0], forms[1], maxTxnBytes-100) {
 			testutil.WantLittleMemory(t, path+" with "+name, len(body), func() {
 				if r, answer := n.call("PUT", path, body); r.StatusCode/100 != 4 {
-					t.Errorf("%s with %s: %d %.200s", path, name, r.StatusCode, answer)
+					t.Errorf("%s with %s: got %d %.200s, want a 4xx status", path, name, r.StatusCode, answer)
 				}
 			})
 		}

@@ -16,6 +16,9 @@ import (
 	"paxos/internal/store/flat"
 )
 
+// n.expect(status, text, method, path, body, header...) sends a request to a test node, and checks its status and that
+// the answer contains the text. A tree is all keys with one prefix.
+
 // enableUsers creates the users root, ann, bob and reader. ann and bob may read and write below app/x, and reader may
 // only read there. It returns a function that returns the name and value of a user's Authorization header.
 func (n *testNode) enableUsers() (authHeader func(user string) []string) {
@@ -72,7 +75,7 @@ func TestWriteThatChangesNothingNeedsTheRightToWrite(t *testing.T) {
 	}
 	n.expect(403, "Permission denied", "PUT", "/v1/txn", txnOf("delete", "app/x-missing"), authHeader("reader")...)
 	if revision := n.Store.Revision(); revision != 2 {
-		t.Errorf("the store is at revision %d", revision)
+		t.Errorf("revision = %d, want 2: none of the requests may write", revision)
 	}
 }
 
@@ -86,13 +89,13 @@ func TestSessionBelongsToItsUserAndToRoot(t *testing.T) {
 		for _, path := range []string{"session/destroy/", "session/renew/", "kv/app/x?acquire="} {
 			n.expect(403, "Permission denied", "PUT", "/v1/"+path+id, "", authHeader("bob")...)
 		}
-		first, second := leasesOf(id)
+		first, second := leasesOf(id) // the two leases that a session consists of
 		for _, command := range []any{kv.Revoke{ID: first}, kv.Revoke{ID: second}, kv.KeepAlive{ID: first},
 			kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "app/x2", Lease: first}}}},
 			kv.Txn{Then: []kv.Op{deleteOp(kv.Span{Key: kv.OwnerKey("ann", first)})}}} {
 			_, err := n.Store.Do(t.Context(), store.Caller{Identity: kv.Identity{User: "bob"}}, command)
 			if flat.CodeOf(err) != kv.FailDenied {
-				t.Errorf("%T through another API: %v", command, err)
+				t.Errorf("bob's %T on ann's session through another API = %v, want it denied", command, err)
 			}
 		}
 		n.expect(200, "true", "PUT", "/v1/kv/app/x?acquire="+id, "", authHeader("ann")...)

@@ -8,13 +8,16 @@ import (
 	"github.com/hashicorp/consul/api"
 )
 
+// n.expect(status, text, method, path, body) sends a request to a test node, and checks its status and that the answer
+// contains the text.
+
 func TestOtherDatacentersAndNamespacesAreRefused(t *testing.T) {
 	n := newNode(t)
 	n.expect(200, "true", "PUT", "/v1/kv/app/a?dc=DC1&ns=default&partition=default", "kept")
-	for _, elsewhere := range []string{"dc=dc2", "datacenter=dc2", "peer=other", "ns=team", "partition=team",
+	for _, otherScope := range []string{"dc=dc2", "datacenter=dc2", "peer=other", "ns=team", "partition=team",
 		"sameness-group=g", "dc=dc1&dc=dc2"} {
 		for _, route := range n.server.routes {
-			n.expect(400, "Invalid", route.method, route.path+"?recurse&"+elsewhere, "")
+			n.expect(400, "Invalid", route.method, route.path+"?recurse&"+otherScope, "")
 		}
 	}
 	for _, field := range []string{`"Namespace":"team"`, `"Partition":"team"`} {
@@ -35,15 +38,15 @@ func TestClusterRoutesNameTheProposers(t *testing.T) {
 	n := newNode(t)
 	self, err := n.client.Agent().Self()
 	if n.must(err); self["Config"]["Version"] != consulVersion || self["Stats"]["build"] == nil {
-		t.Errorf("the agent is %v", self)
+		t.Errorf("agent/self = %v, want Consul's version and build statistics", self)
 	}
 	members, err := n.client.Agent().Members(false)
 	if n.must(err); len(members) != 1 || members[0].Name != "proposer1" || members[0].Port != 3001 {
-		t.Errorf("the members are %+v", members)
+		t.Errorf("members = %+v, want only proposer1", members)
 	}
 	raft, err := n.client.Operator().RaftGetConfiguration(nil)
 	if n.must(err); len(raft.Servers) != 1 || !raft.Servers[0].Leader {
-		t.Errorf("the servers are %+v", raft.Servers)
+		t.Errorf("servers = %+v, want one that leads", raft.Servers)
 	}
 }
 
@@ -53,11 +56,12 @@ func TestReadOfOneInstanceWaitsForAnotherHash(t *testing.T) {
 	n.must(agent.ServiceRegister(&api.AgentServiceRegistration{Name: "web", Port: 80}))
 	first, meta, err := agent.Service("web", nil)
 	if n.must(err); first.ContentHash == "" || meta.LastContentHash != first.ContentHash {
-		t.Fatalf("the hashes are %q and %q", first.ContentHash, meta.LastContentHash)
+		t.Fatalf("hash in the body %q and in the header %q, want them equal and not empty",
+			first.ContentHash, meta.LastContentHash)
 	}
 	changes := []*api.AgentServiceRegistration{{Name: "other"}, {Name: "web", Port: 81}}
 	var change func() error
-	change = func() error { // after each read
+	change = func() error { // makes the next change after each read of the store
 		next := changes[0]
 		if changes = changes[1:]; len(changes) > 0 {
 			defer n.afterRead.Store(&change)
@@ -67,10 +71,10 @@ func TestReadOfOneInstanceWaitsForAnotherHash(t *testing.T) {
 	n.afterRead.Store(&change)
 	next, _, err := agent.Service("web", &api.QueryOptions{WaitHash: first.ContentHash, WaitTime: testTimeout})
 	if n.must(err); next.Port != 81 || next.ContentHash == first.ContentHash {
-		t.Errorf("the wait ends with %+v", next)
+		t.Errorf("the long poll returned %+v, want port 81 and a new hash", next)
 	}
 	same, _, err := agent.Service("web", &api.QueryOptions{WaitHash: next.ContentHash, WaitTime: time.Millisecond})
 	if n.must(err); same.ContentHash != next.ContentHash {
-		t.Errorf("a wait without a change ends with %+v", same)
+		t.Errorf("a long poll without a change returned %+v, want the same hash", same)
 	}
 }

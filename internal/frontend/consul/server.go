@@ -50,8 +50,8 @@ type handler func(context.Context, *request) (answer, error)
 
 type route struct {
 	method    string
-	path      string // a * at its end stands for request.name
-	verb      string // the verb in the audit log; "" for a route that is open to everybody, and not audited
+	path      string // a * at its end matches the rest of the path, which becomes request.name
+	auditVerb string // the verb in the audit log; "" for a route that is open to everybody, and not audited
 	handle    handler
 	bodyBytes int64
 	metrics   *metrics.Route
@@ -79,9 +79,9 @@ func New(p *edge.Parts) *Server {
 	return s
 }
 
-func (s *Server) addRoute(pattern, verb string, handle handler, bodyBytes int64) {
+func (s *Server) addRoute(pattern, auditVerb string, handle handler, bodyBytes int64) {
 	method, path, _ := strings.Cut(pattern, " ")
-	s.routes = append(s.routes, route{method, path, verb, handle, bodyBytes, s.Requests.Route(method, path)})
+	s.routes = append(s.routes, route{method, path, auditVerb, handle, bodyBytes, s.Requests.Route(method, path)})
 }
 
 // Serve implements edge.Server.
@@ -102,8 +102,8 @@ func (s *Server) Shutdown(ctx context.Context) {
 // match reports whether path matches the route, and returns the part that matches its *. The path is not cleaned: a//b
 // and a/b are different keys.
 func (r *route) match(path string) (name string, matches bool) {
-	prefix, open := strings.CutSuffix(r.path, "*")
-	if open && strings.HasPrefix(path, prefix) {
+	prefix, isWildcard := strings.CutSuffix(r.path, "*")
+	if isWildcard && strings.HasPrefix(path, prefix) {
 		return path[len(prefix):], true
 	}
 	return "", path == strings.TrimSuffix(prefix, "/")
@@ -163,13 +163,14 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 // serve identifies the caller, then reads the body and calls the route's handler. It records the request in the audit
 // log, instead of the individual reads and commands that the handler issues.
 func (s *Server) serve(ctx context.Context, route *route, r *request, body *edge.Body) (a answer, err error) {
-	if route.verb == "" { // the route is open to everybody, and needs no body
+	if route.auditVerb == "" { // the route is open to everybody, and needs no body
 		return route.handle(ctx, r)
 	}
-	if route.verb != "session-renew" && route.verb != "check-update" && r.peer.IsSurplus() {
+	// A connection beyond the memory budget (a surplus one) may only keep sessions and checks alive.
+	if route.auditVerb != "session-renew" && route.auditVerb != "check-update" && r.peer.IsSurplus() {
 		return a, serve.ErrConnections
 	}
-	r.caller, r.auditEntry.Verb = r.peer.Origin(), route.verb
+	r.caller, r.auditEntry.Verb = r.peer.Origin(), route.auditVerb
 	r.caller.Unaudited = true
 	call := s.Store.NewCall(r.caller, r.credentials)
 	for call.Next(ctx) {
@@ -197,7 +198,8 @@ func (s *Server) audit(route *route, r *request, a *answer, err error) {
 	case route.path == "/v1/kv/*" && e.Keys == nil && s.checkName(r.name, true) == nil:
 		key := auditlog.Key{Key: r.name, Prefix: r.query.Has("recurse") || r.query.Has("keys")}
 		e.Keys = []auditlog.Key{key}
-	case isSessionID(r.name), e.Subject == "" && route.path != "/v1/kv/*" && !strings.HasPrefix(route.verb, "session"):
+	case isSessionID(r.name),
+		e.Subject == "" && route.path != "/v1/kv/*" && !strings.HasPrefix(route.auditVerb, "session"):
 		e.Subject = r.name
 	}
 	s.Store.Writes.AuditRequest(e, err)

@@ -31,13 +31,14 @@ const (
 	// ttlFactor is how many TTLs a session lasts without a renewal. Consul uses the same factor, and programs rely on
 	// it: Patroni asks for half the time for which it considers itself the leader.
 	ttlFactor = 2
-	// sessionPrefix begins the subjects of the kv.Public annotations that describe sessions.
+	// sessionPrefix begins the names of the annotations that describe sessions. Every user may read them (kv.Public).
 	sessionPrefix = "consul/session/"
 )
 
 // A session is stored as a lease, and an annotation that is attached to that lease. With a LockDelay it has a second
-// lease, for the guards of its locks (see entry.go). Its ID consists of the random ids of both leases. An ID is valid
-// only while its annotation exists, so it cannot be used to access a lease of another API.
+// lease, the delay lease, which keeps its locks blocked for that long after the session has expired. Its ID consists of
+// the random ids of both leases. An ID is valid only while its annotation exists, so it cannot be used to access a
+// lease of another API.
 type session struct {
 	ID string
 	sessionOptions

@@ -19,9 +19,14 @@ import (
 	"paxos/internal/store/catalog"
 )
 
+// A Consul session can be bound to health checks, and ends when one of them fails. n.register("a") registers an
+// instance with the TTL check "service:a". n.expect(status, text, method, path, body) sends a request, and checks its
+// status and a part of the answer.
+
 var asRoot = store.Caller{Identity: kv.Identity{User: kv.Root}}
 
-// runCatalog runs the catalog as another client service would, until the test ends.
+// runCatalog runs the catalog as another client service would, until the test ends. It watches a copy of the catalog,
+// runs the probes, and ends the sessions whose checks have failed.
 func (n *testNode) runCatalog() {
 	ctx, cancel := context.WithCancel(n.t.Context())
 	var running sync.WaitGroup
@@ -87,7 +92,7 @@ func TestSessionEndsWithTheWriteThatFailsItsCheck(t *testing.T) {
 		n.expect(200, "", "PUT", "/v1/"+c.path, c.body)
 		n.expect(404, "not found", "PUT", "/v1/session/renew/"+id, "")
 		if n.get("k").Session != "" || n.get("other").Session != other {
-			t.Errorf("%v: got %+v and %+v", c, n.get("k"), n.get("other"))
+			t.Errorf("%v: got %+v and %+v, want only the first lock released", c, n.get("k"), n.get("other"))
 		}
 	}
 }
@@ -165,7 +170,8 @@ func TestSessionEndedByACheckKeepsItsLockDelay(t *testing.T) {
 		return got && err == nil
 	})
 	if took, left := time.Since(begun), n.countAnnotations(kv.Public); took < 500*time.Millisecond || left != 3 {
-		t.Errorf("after %v, %d annotations are left; want two pointers and a session", took, left)
+		t.Errorf("lock free after %v with %d annotations left; want 500ms, and two index keys and a session",
+			took, left)
 	}
 }
 

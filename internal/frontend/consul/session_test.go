@@ -15,6 +15,10 @@ import (
 	"paxos/internal/store/flat"
 )
 
+// A testNode is a client service with Consul's API, and n.kv is Consul's own client. n.expect(status, text, method,
+// path, body) sends a request, and checks its status and a part of the answer. n.submit and n.write change the store
+// directly, as another API would. The lock delay blocks a lock for a while after its session has expired.
+
 func TestSessionIsCreatedReadRenewedAndDestroyed(t *testing.T) {
 	n := newNode(t)
 	sessions := n.client.Session()
@@ -23,13 +27,13 @@ func TestSessionIsCreatedReadRenewedAndDestroyed(t *testing.T) {
 	got, _, err := sessions.Renew(id, nil)
 	if err != nil || got.ID != id || got.Name != "job" || got.TTL != "30s" || got.LockDelay != 15*time.Second ||
 		got.Behavior != "release" || got.CreateIndex == 0 {
-		t.Fatalf("renewed %+v, %v", got, err)
+		t.Fatalf("Renew = %+v, %v; want the session as created, with the defaults", got, err)
 	}
 	all, _, err := sessions.List(nil)
 	n.must(err)
 	here, _, err := sessions.Node("here", nil)
 	if err != nil || len(all) != 2 || len(here) != 1 {
-		t.Fatalf("%d sessions, %d of the node, %v", len(all), len(here), err)
+		t.Fatalf("%d sessions, %d of the node, error %v; want 2 and 1", len(all), len(here), err)
 	}
 	wait := n.startBlockingRead(func(o *api.QueryOptions) (meta *api.QueryMeta, err error) {
 		got, meta, err = sessions.Info(id, o)
@@ -39,7 +43,7 @@ func TestSessionIsCreatedReadRenewedAndDestroyed(t *testing.T) {
 		n.expect(200, "true", "PUT", "/v1/session/destroy/"+id, "")
 	}
 	if wait(); got != nil {
-		t.Errorf("%+v is left", got)
+		t.Errorf("session after its destruction = %+v, want none", got)
 	}
 	n.expect(404, "not found", "PUT", "/v1/session/renew/"+id, "")
 }
@@ -55,7 +59,7 @@ func TestLockDelayAcceptsConsulsFormats(t *testing.T) {
 		`{"LockDelay":"1h"}`:       time.Minute,
 	} {
 		if o, _, err := s.parseSession([]byte(body)); err != nil || time.Duration(o.LockDelay) != want {
-			t.Errorf("%s: got %v, %v", body, time.Duration(o.LockDelay), err)
+			t.Errorf("%s: got %v, %v; want %v", body, time.Duration(o.LockDelay), err, want)
 		}
 	}
 }
@@ -68,7 +72,7 @@ func TestSessionIDCannotAccessAForeignLease(t *testing.T) {
 	n.expect(500, "invalid session", "PUT", "/v1/kv/k?acquire="+id, "")
 	n.expect(200, "true", "PUT", "/v1/session/destroy/"+id, "")
 	if renewals := n.submit(kv.KeepAlive{ID: leaseOf(id)}).Lease.Renewal; renewals != 1 {
-		t.Errorf("the lease has %d renewals", renewals)
+		t.Errorf("the lease has %d renewals, want only the test's own", renewals)
 	}
 }
 
@@ -132,6 +136,8 @@ func TestLockDelayOutlastsTheDeletionOfItsTree(t *testing.T) {
 	}
 }
 
+// A write reads its key, and then writes on condition that nothing has changed. Each case makes another request
+// change something between those two steps.
 func TestWriteDetectsChangesAfterItsRead(t *testing.T) {
 	n := newNode(t)
 	a, b := n.createSession(api.SessionEntry{}), n.createSession(api.SessionEntry{})
@@ -157,14 +163,14 @@ func TestWriteDetectsChangesAfterItsRead(t *testing.T) {
 	putAfterNextRead("/v1/kv/k?acquire="+b, "")
 	n.expect(200, "true", "PUT", "/v1/kv/k?flags=9", "plain")
 	if pair := n.get("k"); pair.Session != b || pair.Flags != 9 || pair.LockIndex != 2 {
-		t.Errorf("got %+v", pair)
+		t.Errorf("got %+v, want holder b, flags 9 and lock index 2", pair)
 	}
 	_, createBody := n.call("PUT", "/v1/session/create", `{"LockDelay":0}`) // without a lock delay
 	n.expect(200, "true", "PUT", "/v1/kv/k?release="+b, "")
 	putAfterNextRead("/v1/kv/k?acquire="+strings.Split(createBody, `"`)[3], "")
 	n.expect(200, "true", "PUT", "/v1/kv/k?flags=2", "plain")
 	if pair := n.get("k"); pair.Session == "" || pair.LockIndex != 3 {
-		t.Errorf("got %+v", pair)
+		t.Errorf("got %+v, want a holder and lock index 3", pair)
 	}
 	putAfterNextRead("/v1/session/destroy/"+c, "")
 	n.expect(500, "invalid session", "PUT", "/v1/kv/other?acquire="+c, "")
@@ -213,7 +219,7 @@ func TestConsulsLock(t *testing.T) {
 	n.must(err)
 	pair := n.get("locks/leader")
 	if pair.LockIndex != 6 {
-		t.Errorf("got %+v", pair)
+		t.Errorf("got %+v, want lock index 6", pair)
 	}
 	n.expect(200, "true", "PUT", "/v1/session/destroy/"+pair.Session, "")
 	select {
@@ -240,6 +246,6 @@ func TestConsulsSemaphore(t *testing.T) {
 	})
 	_, left := n.call("GET", "/v1/kv/pool?keys", "")
 	if strings.Count(left, "pool") != 1 || n.countAnnotations(kv.Leased) > 0 {
-		t.Errorf("%s and %d guards are left", left, n.countAnnotations(kv.Leased))
+		t.Errorf("keys %s and %d lock delays are left, want one key and none", left, n.countAnnotations(kv.Leased))
 	}
 }

@@ -14,6 +14,9 @@ import (
 	"paxos/internal/store/flat"
 )
 
+// A Consul session is stored as a lease, and an annotation that describes it. If it has a lock delay, it also has a
+// delay lease, which ends that much later and keeps the session's locks blocked meanwhile.
+
 // createSession grants the leases, and then writes the annotations that describe the session, name its owner and bind
 // it to its checks. If a step fails, the caller never gets the ID, and the leases expire.
 func (s *Server) createSession(ctx context.Context, r *request) (answer, error) {
@@ -82,7 +85,7 @@ func (s *Server) renewSession(ctx context.Context, r *request) (answer, error) {
 	switch {
 	case err != nil:
 		return answer{}, err
-	case result.Responses[0].More:
+	case result.Responses[0].More: // the renewal was denied
 		return answer{}, errNotOwner(r.caller)
 	case result.Responses[0].Count == 0:
 		return notFound, nil

@@ -166,8 +166,8 @@ func toSummaryJSON(i *catalog.Instance) summaryJSON {
 	return summaryJSON{i.Status(), h.Service, h.Checks}
 }
 
-// flatJSON is a node and one of its services in one object.
-type flatJSON struct {
+// catalogServiceJSON is a node and one of its services in one object.
+type catalogServiceJSON struct {
 	ID, Node, Address, Datacenter          string
 	TaggedAddresses, NodeMeta              map[string]string
 	ServiceID, ServiceName, ServiceAddress string
@@ -185,9 +185,9 @@ type flatJSON struct {
 	ServiceLocality                                                *localityJSON `json:"-"`
 }
 
-func toFlatJSON(i *catalog.Instance) flatJSON {
+func toCatalogServiceJSON(i *catalog.Instance) catalogServiceJSON {
 	n, s := toNodeJSON(i.Node), toServiceJSON(i)
-	return flatJSON{
+	return catalogServiceJSON{
 		ID:                       n.ID,
 		Node:                     n.Node,
 		Address:                  n.Address,

@@ -17,6 +17,7 @@ import (
 	"paxos/paxos"
 )
 
+// verb is the kind of an operation in a Consul transaction. A tree is all keys with one prefix.
 type verb string
 
 // The verbs of /v1/txn. PUT and DELETE of /v1/kv are transactions with one of them.
@@ -193,15 +194,15 @@ func (s *Server) attempt(ctx context.Context, r *request, fresh flat.Freshness,
 	}
 	writes := d.writes()
 	if len(result.failures) > 0 || len(writes) == 0 {
-		if probe := d.rightsProbe(caller, false); probe != nil {
-			_, err = s.Store.Txn(ctx, caller, fresh, kv.Txn{Then: probe})
+		if check := d.permissionCheck(caller, false); check != nil {
+			_, err = s.Store.Txn(ctx, caller, fresh, kv.Txn{Then: check})
 		}
 		return result, err
 	}
 	// No condition can detect that a key was deleted from a tree, so the command reads the trees again. These reads
 	// affect only the results, not the writes.
 	command := kv.Txn{If: d.conditions(), Then: slices.Concat(d.treeRanges(), writes),
-		Else: d.rightsProbe(caller, true)}
+		Else: d.permissionCheck(caller, true)}
 	written, err := s.Store.Txn(ctx, caller, fresh, command)
 	if err != nil {
 		return txnOutcome{}, err

@@ -151,6 +151,6 @@ func TestTheLongestTransactionFitsOneCommand(t *testing.T) {
 		operations = append(operations, &api.KVTxnOp{Verb: api.KVLock, Key: fmt.Sprint("k", i), Session: id})
 	}
 	if done, response, _, err := n.kv.Txn(operations, nil); !done || len(response.Results) != maxTxnOperations-1 {
-		t.Errorf("got %+v, %v", response, err)
+		t.Errorf("Txn = %+v, %v; want a result for each lock", response, err)
 	}
 }

@@ -14,6 +14,10 @@ import (
 	"paxos/internal/store/flat"
 )
 
+// This file implements blocking reads (Consul's long polls) of the catalog of services. The request names an index, the
+// revision of its last answer. The read waits for a later event that concerns its route. For some routes an event does
+// not show whether the answer has changed; they have a function watchedValue, whose results are compared by a hash.
+
 // historySearchTimeout is how long after the end of its wait a blocking read may still search the history since its
 // index.
 const historySearchTimeout = 10 * time.Second
@@ -54,18 +58,18 @@ func (c *catalogRead) read(ctx context.Context) (readResult, error) {
 	if err != nil {
 		return readResult{}, err
 	}
-	known := min(c.minIndex, found.revision) // the caller's last answer is valid up to this revision
+	validUpTo := min(c.minIndex, found.revision) // the caller's last answer is valid up to this revision
 	var knownDigest []byte
 	for {
 		found.responses = nil
-		changed, err := c.await(ctx, set, known+1, found.revision)
-		if store.IsCutOff(err) && found.newest > known && c.fresh != flat.Linearizable {
+		changed, err := c.await(ctx, set, validUpTo+1, found.revision)
+		if store.IsCutOff(err) && found.newest > validUpTo && c.fresh != flat.Linearizable {
 			return c.server.readNonblocking(ctx, c.request, c.fresh, c.ranges(kv.Range{})) // it may have changed
 		} else if err != nil {
 			return readResult{}, err
 		}
-		if c.route.watched != nil && knownDigest == nil {
-			if old, err := c.readOnce(ctx, set, kv.Range{Revision: known}); err == nil {
+		if c.route.watchedValue != nil && knownDigest == nil {
+			if old, err := c.readOnce(ctx, set, kv.Range{Revision: validUpTo}); err == nil {
 				knownDigest = c.digest(old)
 			} else if flat.CodeOf(err) != kv.FailCompacted {
 				return readResult{}, err
@@ -80,7 +84,7 @@ func (c *catalogRead) read(ctx context.Context) (readResult, error) {
 		if changed {
 			return found, nil
 		}
-		if known = found.revision; !time.Now().Before(c.deadline) || c.server.serveCtx.Err() != nil {
+		if validUpTo = found.revision; !time.Now().Before(c.deadline) || c.server.serveCtx.Err() != nil {
 			found.index = min(found.index, c.minIndex) // callers would treat a new index as a change
 			return found, nil
 		}
@@ -88,7 +92,7 @@ func (c *catalogRead) read(ctx context.Context) (readResult, error) {
 }
 
 // await waits for an event that concerns the route, at revision from or later. It reports false if the wait is over, or
-// the node stops. However short the wait, it examines the events up to the revision through.
+// the node stops. However short the wait, it examines all events up to the revision that the parameter through names.
 func (c *catalogRead) await(ctx context.Context, set *flat.WatchSet, from, through kv.Revision) (bool, error) {
 	waitCtx, cancel := context.WithTimeout(ctx, max(time.Until(c.deadline), 0)+historySearchTimeout)
 	defer cancel()
@@ -107,9 +111,9 @@ func (c *catalogRead) await(ctx context.Context, set *flat.WatchSet, from, throu
 	return false, err
 }
 
-// digest returns a hash of the result of the route's function watched.
+// digest returns a hash of the result of the route's function watchedValue.
 func (c *catalogRead) digest(found readResult) []byte {
 	hash := sha256.New()
-	_ = json.NewEncoder(hash).Encode(c.route.watched(c.list(found))) // neither can fail
+	_ = json.NewEncoder(hash).Encode(c.route.watchedValue(c.list(found))) // neither can fail
 	return hash.Sum(nil)
 }

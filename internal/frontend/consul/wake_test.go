@@ -24,6 +24,7 @@ func (n *testNode) wakes(path, index string, header ...string) bool {
 	return n.readIndex(path+"?wait=1ns&index="+index, header...) != index
 }
 
+// blockingReads gives a short name to each route whose long polls the tests check.
 var blockingReads = map[string]string{
 	"names": "catalog/services", "web": "catalog/service/web", "nodes": "catalog/nodes",
 	"node": "catalog/node/ip-127-0-0-1", "health": "health/service/web", "checks": "health/checks/web",
@@ -74,6 +75,6 @@ func TestBlockingReadKeepsWaitingAfterOtherChanges(t *testing.T) {
 		n.expect(200, "", "PUT", "/v1/agent/check/"+change, "")
 	}
 	if wait(); len(found) != 1 {
-		t.Errorf("the read returns %d critical checks", len(found))
+		t.Errorf("the read returned %d critical checks, want 1", len(found))
 	}
 }

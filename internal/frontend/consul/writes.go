@@ -7,6 +7,11 @@ import (
 	"paxos/internal/store"
 )
 
+// A draft is an in-memory copy of the keys that a Consul transaction touches, on which its operations were simulated.
+// This file turns it into one transaction of the store. A Consul key is stored as up to three keys: the key itself, a
+// kv.Lasting annotation with its flags and its lock's holder (the extras), and a kv.Leased annotation, the guard, which
+// enforces the lock delay. A tree is all keys with one prefix.
+
 // conditions returns the comparisons that hold as long as simulating the draft again would produce the same writes.
 // They omit the value of a key that is only overwritten, so plain PUTs of one key do not conflict with each other.
 func (d *draft) conditions() (list []kv.Compare) {
@@ -15,7 +20,7 @@ func (d *draft) conditions() (list []kv.Compare) {
 	}
 	for _, name := range d.names {
 		k, key := d.keys[name], keySpan(name)
-		if k.observed {
+		if k.isReadDependency {
 			equal(key, kv.TargetMod, uint64(k.key.Mod))
 		} else {
 			equal(key, kv.TargetCreate, uint64(k.key.Create))
@@ -47,33 +52,33 @@ func (d *draft) writes() (list []kv.Op) {
 	return list
 }
 
-// rightsProbe returns an operation that changes nothing, but needs the same rights as the draft's writes. Without it,
-// anybody who may read could send a write that happens to change nothing. If writesApplied is set, the probe omits the
-// keys that the real writes cover. It returns nil if there is nothing to check.
-func (d *draft) rightsProbe(caller store.Caller, writesApplied bool) []kv.Op {
-	var needs []kv.Op
+// permissionCheck returns an operation that changes nothing, but needs the same rights as the draft's writes. Without
+// it, anybody who may read could send a write that happens to change nothing. If writesApplied is set, the operation
+// omits the keys that the real writes cover. It returns nil if there is nothing to check.
+func (d *draft) permissionCheck(caller store.Caller, writesApplied bool) []kv.Op {
+	var writes []kv.Op
 	for _, o := range d.operations {
 		switch {
 		case caller.User == "" || !o.isWrite():
 		case o.isTree():
 			if !writesApplied {
-				needs = append(needs, deleteOp(treeSpan(o.Key)))
+				writes = append(writes, deleteOp(treeSpan(o.Key)))
 			}
 		case !writesApplied || !d.keys[o.Key].changed:
-			needs = append(needs, deleteOp(keySpan(o.Key)))
+			writes = append(writes, deleteOp(keySpan(o.Key)))
 		}
 	}
 	for _, id := range d.sessionIDs {
 		if caller.User != "" && d.sessions[id] != nil { // only its owner may lock with a session
-			needs = append(needs, kv.Op{Put: &kv.Put{Key: sessionSpan(id).Key, Lease: leaseOf(id)}})
+			writes = append(writes, kv.Op{Put: &kv.Put{Key: sessionSpan(id).Key, Lease: leaseOf(id)}})
 		}
 	}
-	if needs == nil {
+	if writes == nil {
 		return nil
 	}
 	// The store checks the rights of both branches, and this condition never holds.
 	never := kv.Compare{Span: sessionSpan(""), Target: kv.TargetVersion, Relation: kv.Less}
-	return []kv.Op{{Txn: &kv.Txn{If: []kv.Compare{never}, Then: needs}}}
+	return []kv.Op{{Txn: &kv.Txn{If: []kv.Compare{never}, Then: writes}}}
 }
 
 // splitTreeDelete returns the spans of names that delete a tree. One command must not put a key and delete a span that

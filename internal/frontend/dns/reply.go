@@ -34,8 +34,8 @@ type reply struct {
 	*dns.Msg
 	maxBytes int // the size limit of the message
 	question dns.Question
-	// followed has the questions that were resolved for this reply, so that each host name is followed only once.
-	followed map[dns.Question]bool
+	// resolved has the questions that were resolved for this reply, so that each host name is followed only once.
+	resolved map[dns.Question]bool
 }
 
 // labelsOf returns the labels of a name in lower case, without the escapes of its text form.
@@ -84,7 +84,7 @@ func (r *reply) answer(registry *catalog.Registry, q dns.Question) {
 	}
 	labels = withoutScope(labels)
 	var exists bool
-	r.followed = map[dns.Question]bool{{Name: dns.CanonicalName(q.Name), Qtype: q.Qtype}: true}
+	r.resolved = map[dns.Question]bool{{Name: dns.CanonicalName(q.Name), Qtype: q.Qtype}: true}
 	if !registry.WithTable(func(t *catalog.Table) { exists = r.resolve(t, labels) }) {
 		r.Answer, r.Rcode = nil, dns.RcodeServerFailure
 		return

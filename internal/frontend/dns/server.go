@@ -83,7 +83,7 @@ func (s *Server) ServeDNS(w dns.ResponseWriter, query *dns.Msg) {
 	memory := budget.Hold{Account: s.Memory, Caller: w.RemoteAddr().String(), Urgent: true}
 	defer memory.Release()
 	switch {
-	case s.Catalog.Settings.TLS.NeedsCertificate(): // another node has raised the cluster's requirement
+	case s.Catalog.Settings.TLS.NeedsCertificate(): // the cluster now requires certificates, which DNS lacks
 		r.Rcode = dns.RcodeRefused
 	case !memory.Try(budget.CallBytes + int64(r.maxBytes)): // a resolver tries again, or asks another server
 		r.Rcode = dns.RcodeServerFailure

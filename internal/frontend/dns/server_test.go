@@ -30,34 +30,34 @@ func newTestServer(t *testing.T) *testServer {
 	tcp, errTCP := net.Listen("tcp", "127.0.0.1:0")
 	udp, errUDP := net.ListenPacket("udp", "127.0.0.1:0")
 	testutil.Must(t, errTCP, errUDP)
-	z := &testServer{Node: edgetest.New(t), t: t, ctx: t.Context()}
-	z.addresses = map[string]string{"tcp": tcp.Addr().String(), "udp": udp.LocalAddr().String()}
-	z.running.Go(func() { (&Server{z.Catalog, z.Log, z.Store.Writes.Budget.Memory}).Serve(z.ctx, tcp, udp) })
-	t.Cleanup(z.running.Wait)
-	return z
+	s := &testServer{Node: edgetest.New(t), t: t, ctx: t.Context()}
+	s.addresses = map[string]string{"tcp": tcp.Addr().String(), "udp": udp.LocalAddr().String()}
+	s.running.Go(func() { (&Server{s.Catalog, s.Log, s.Store.Writes.Budget.Memory}).Serve(s.ctx, tcp, udp) })
+	t.Cleanup(s.running.Wait)
+	return s
 }
 
-func (z *testServer) register(d catalog.Definition) {
-	by := catalog.Caller{Node: z.Catalog.NodeOf("10.0.0.7:1")}
-	_, err := z.Catalog.Register(z.ctx, by, catalog.Registration{Definition: d})
-	testutil.Must(z.t, err)
+func (s *testServer) register(d catalog.Definition) {
+	by := catalog.Caller{Node: s.Catalog.NodeOf("10.0.0.7:1")}
+	_, err := s.Catalog.Register(s.ctx, by, catalog.Registration{Definition: d})
+	testutil.Must(s.t, err)
 }
 
 // load starts the registry, and waits until it has a copy of the catalog.
-func (z *testServer) load() {
-	z.running.Go(func() { z.Catalog.Run(z.ctx) })
-	testutil.Until(z.t, "the copy is loaded", func() bool { return z.Catalog.WithTable(func(*catalog.Table) {}) })
+func (s *testServer) load() {
+	s.running.Go(func() { s.Catalog.Run(s.ctx) })
+	testutil.Until(s.t, "the copy is loaded", func() bool { return s.Catalog.WithTable(func(*catalog.Table) {}) })
 }
 
 // ask sends a question of the form "TYPE NAME", with EDNS unless size is 0.
-func (z *testServer) ask(network, question string, size uint16) *dns.Msg {
+func (s *testServer) ask(network, question string, size uint16) *dns.Msg {
 	kind, name, _ := strings.Cut(question, " ")
 	query := new(dns.Msg).SetQuestion(name+".", dns.StringToType[kind])
 	if size != 0 {
 		query.SetEdns0(size, false)
 	}
-	r, _, err := (&dns.Client{Net: network, Timeout: 20 * time.Second}).Exchange(query, z.addresses[network])
-	testutil.Must(z.t, err)
+	r, _, err := (&dns.Client{Net: network, Timeout: 20 * time.Second}).Exchange(query, s.addresses[network])
+	testutil.Must(s.t, err)
 	return r
 }
 
@@ -74,7 +74,7 @@ func summarize(r *dns.Msg) string {
 }
 
 func TestNamesAndTheirRecords(t *testing.T) {
-	z := newTestServer(t)
+	s := newTestServer(t)
 	check := func(id string, s catalog.Status) []catalog.Check {
 		return []catalog.Check{{ID: id, TTL: time.Hour, Initial: s}}
 	}
@@ -89,13 +89,13 @@ func TestNamesAndTheirRecords(t *testing.T) {
 		{Name: "a b;c.d"},
 		{Name: "my.db"},
 	} {
-		z.register(d)
+		s.register(d)
 	}
-	if got := summarize(z.ask("udp", "A web.service.consul", 0)); got != "SERVFAIL" {
-		t.Errorf("before the copy is loaded: %s", got)
+	if got := summarize(s.ask("udp", "A web.service.consul", 0)); got != "SERVFAIL" {
+		t.Errorf("answer before the catalog is loaded = %s, want SERVFAIL", got)
 	}
-	z.load()
-	const six = "20010db8000000000000000000000002.addr.dc1.consul"
+	s.load()
+	const ipv6Name = "20010db8000000000000000000000002.addr.dc1.consul"
 	for question, want := range map[string]string{
 		"A wEB.service.Consul":                                 "NOERROR, 10.0.0.7",
 		"AAAA web.service.dc1.dc.consul":                       "NOERROR, 2001:db8::2",
@@ -103,10 +103,10 @@ func TestNamesAndTheirRecords(t *testing.T) {
 		"AAAA web.service.dc1.consul":                          "NOERROR, 2001:db8::2",
 		"A v1.2.web.service.consul":                            "NOERROR, 10.0.0.7",
 		"SRV blue.web.service.consul":                          "NOERROR, 1 1 81 0a000007.addr.dc1.consul., 10.0.0.7",
-		"SRV _web._slow.consul":                                "NOERROR, 1 3 82 " + six + "., 2001:db8::2",
+		"SRV _web._slow.consul":                                "NOERROR, 1 3 82 " + ipv6Name + "., 2001:db8::2",
 		"SRV _web._named.service.consul":                       "NOERROR, 1 1 84 web.example.",
 		"A named.web.service.consul":                           "NOERROR, web.example.",
-		"AAAA " + six:                                          "NOERROR, 2001:db8::2",
+		"AAAA " + ipv6Name:                                     "NOERROR, 2001:db8::2",
 		"A ip-10-0-0-7.node.consul":                            "NOERROR, 10.0.0.7",
 		`A a\032b\;c\.d.service.consul`:                        "NOERROR, 10.0.0.7",
 		"AAAA blue.web.service.consul":                         "NOERROR, SOA",
@@ -120,59 +120,59 @@ func TestNamesAndTheirRecords(t *testing.T) {
 		"A 0a0000.addr.consul":                                 "NXDOMAIN, SOA",
 		"A example.org":                                        "REFUSED",
 	} {
-		for network := range z.addresses {
-			if got := summarize(z.ask(network, question, 0)); got != want {
+		for network := range s.addresses {
+			if got := summarize(s.ask(network, question, 0)); got != want {
 				t.Errorf("%s over %s: got %q, want %q", question, network, got, want)
 			}
 		}
 	}
-	if r := z.ask("udp", "SRV _web._tcp.service.consul", 0); len(r.Answer) != 4 || len(r.Extra) != 2 {
-		t.Errorf("all instances: %s", summarize(r))
+	if r := s.ask("udp", "SRV _web._tcp.service.consul", 0); len(r.Answer) != 4 || len(r.Extra) != 2 {
+		t.Errorf("SRV of all instances = %s, want 4 answers and 2 additional records", summarize(r))
 	}
 }
 
 func TestLargeAnswersAreTruncatedAndShuffled(t *testing.T) {
-	z := newTestServer(t)
+	s := newTestServer(t)
 	for i := range 600 {
-		z.register(catalog.Definition{Name: "web", ID: fmt.Sprint(i), Address: fmt.Sprintf("10.1.%d.%d", i/256, i%256)})
+		s.register(catalog.Definition{Name: "web", ID: fmt.Sprint(i), Address: fmt.Sprintf("10.1.%d.%d", i/256, i%256)})
 	}
-	z.load()
+	s.load()
 	first := map[string]bool{}
 	for size, records := range map[uint16]int{0: 29, 1232: 74, 8192: 509, 65535: 509} {
-		r := z.ask("udp", "A web.service.consul", size)
+		r := s.ask("udp", "A web.service.consul", size)
 		if first[r.Answer[0].String()] = true; !r.Truncated || len(r.Answer) != records {
-			t.Errorf("with room for %d bytes: %d records, truncated %v", size, len(r.Answer), r.Truncated)
+			t.Errorf("EDNS size %d: %d records, truncated %v; want %d, true", size, len(r.Answer), r.Truncated, records)
 		}
 	}
-	if r := z.ask("tcp", "SRV web.service.consul", 0); r.Truncated || len(r.Answer) != 600 || len(first) == 1 {
+	if r := s.ask("tcp", "SRV web.service.consul", 0); r.Truncated || len(r.Answer) != 600 || len(first) == 1 {
 		t.Errorf("over TCP: %d records, truncated %v; the first records were %v", len(r.Answer), r.Truncated, first)
 	}
 }
 
 func TestQueryOverMemoryBudgetGetsServerFailure(t *testing.T) {
-	z := newTestServer(t)
-	z.load()
-	z.Store.Writes.Budget.Memory.Resize(1)
-	if got := summarize(z.ask("udp", "A web.service.consul", 0)); got != "SERVFAIL" {
-		t.Error(got)
+	s := newTestServer(t)
+	s.load()
+	s.Store.Writes.Budget.Memory.Resize(1)
+	if got := summarize(s.ask("udp", "A web.service.consul", 0)); got != "SERVFAIL" {
+		t.Errorf("answer = %s, want SERVFAIL", got)
 	}
 }
 
 func TestTruncatedBitIsSetOnlyIfTCPWouldReturnMoreAnswers(t *testing.T) {
-	z := newTestServer(t)
+	s := newTestServer(t)
 	for name, instances := range map[string]int{"few": 9, "some": 30, "many": 1600} {
 		for i := range instances {
 			address := fmt.Sprintf("10.1.%d.%d", i/256, i%256)
-			z.register(catalog.Definition{Name: name, ID: name + address, Address: address})
+			s.register(catalog.Definition{Name: name, ID: name + address, Address: address})
 		}
 	}
-	z.register(catalog.Definition{Name: "short", Address: "some.service.consul"})
-	z.register(catalog.Definition{Name: "alias", Address: "many.service.consul"})
-	z.load()
+	s.register(catalog.Definition{Name: "short", Address: "some.service.consul"})
+	s.register(catalog.Definition{Name: "alias", Address: "many.service.consul"})
+	s.load()
 	for _, c := range []struct {
-		network, question       string
-		leastAnswers, mostExtra int
-		truncated               bool
+		network, question    string
+		minAnswers, maxExtra int
+		truncated            bool
 	}{
 		{"udp", "SRV few", 9, 8, false},
 		{"udp", "SRV many", 9, 8, true},
@@ -181,8 +181,8 @@ func TestTruncatedBitIsSetOnlyIfTCPWouldReturnMoreAnswers(t *testing.T) {
 		{"tcp", "A alias", 1601, 0, false},
 		{"udp", "SRV short", 1, 0, false}, // a client would take a partial list of addresses as complete
 	} {
-		r := z.ask(c.network, c.question+".service.consul", 0)
-		if r.Truncated != c.truncated || len(r.Answer) < c.leastAnswers || len(r.Extra) > c.mostExtra {
+		r := s.ask(c.network, c.question+".service.consul", 0)
+		if r.Truncated != c.truncated || len(r.Answer) < c.minAnswers || len(r.Extra) > c.maxExtra {
 			t.Errorf("%s over %s: %d answers, %d additional records, truncated %v",
 				c.question, c.network, len(r.Answer), len(r.Extra), r.Truncated)
 		}
@@ -190,7 +190,7 @@ func TestTruncatedBitIsSetOnlyIfTCPWouldReturnMoreAnswers(t *testing.T) {
 }
 
 func TestAddressInTheOwnDomainIsFollowed(t *testing.T) {
-	z := newTestServer(t)
+	s := newTestServer(t)
 	for name, addresses := range map[string]string{
 		"db":      "10.0.0.1 2001:db8::1",
 		"alias":   "db.service.consul",
@@ -203,10 +203,10 @@ func TestAddressInTheOwnDomainIsFollowed(t *testing.T) {
 		"choice":  "broken.service.consul loop.service.consul gone.node.consul db.service.consul",
 	} {
 		for address := range strings.FieldsSeq(addresses) {
-			z.register(catalog.Definition{Name: name, ID: name + address, Address: address, Port: 80})
+			s.register(catalog.Definition{Name: name, ID: name + address, Address: address, Port: 80})
 		}
 	}
-	z.load()
+	s.load()
 	for question, want := range map[string]string{
 		"A alias":     "10.0.0.1, db.service.consul.",
 		"AAAA alias":  "2001:db8::1, db.service.consul.",
@@ -219,7 +219,7 @@ func TestAddressInTheOwnDomainIsFollowed(t *testing.T) {
 		"A loop":      "loop.service.consul.",
 		"A choice":    "10.0.0.1, db.service.consul.",
 	} {
-		if got := summarize(z.ask("udp", question+".service.consul", 0)); got != "NOERROR, "+want {
+		if got := summarize(s.ask("udp", question+".service.consul", 0)); got != "NOERROR, "+want {
 			t.Errorf("%s: got %q, want %q", question, got, want)
 		}
 	}

@@ -12,7 +12,7 @@ func TestClientThatDoesNotReadIsDisconnected(t *testing.T) {
 		server, caller := net.Pipe()
 		_, err := timedConn{server}.Write([]byte("answer"))
 		if rest, _ := io.ReadAll(caller); err == nil || len(rest) > 0 {
-			t.Errorf("the write returned %v, and the caller got %q", err, rest)
+			t.Errorf("Write = %v and the client read %q, want a timeout and a closed connection", err, rest)
 		}
 	})
 }

@@ -40,7 +40,7 @@ func (b *Body) MayBeLarge() bool {
 }
 
 // Read returns the whole body. The error is a *serve.Error: the body has more than limit bytes, does not arrive in
-// time, or gets no memory from the budget within flat.Patience.
+// time, or gets no memory from the budget in time (flat.Patience).
 func (b *Body) Read(limit int64) ([]byte, error) {
 	if b.done {
 		return nil, nil
@@ -52,7 +52,7 @@ func (b *Body) Read(limit int64) ([]byte, error) {
 	control := http.NewResponseController(b.w)
 	_ = control.SetReadDeadline(time.Now().Add(bodyTimeout)) // if this fails, so does the read
 	b.readStarted = true
-	t := budget.TicketOf(b.r.Context())
+	t := budget.TicketOf(b.r.Context()) // the request's account in the memory budget
 	t.Patience = flat.Patience
 	in := budget.BodyReader{Ticket: t, In: io.LimitReader(b.r.Body, limit+1), Size: b.r.ContentLength}
 	body, err := in.ReadAll()

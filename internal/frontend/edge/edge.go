@@ -37,7 +37,7 @@ type Parts struct {
 	HandshakeFailed func(error)
 	// Limits asks a learner for its limits.
 	Limits func(context.Context) (api.Limits, error)
-	// RemoveMember removes a member that is Away from Status.Members.
+	// RemoveMember removes a member that is not running from Status.Members.
 	RemoveMember func(paxos.NodeID)
 	// Refuse returns why an HTTP request must be refused, or nil. For example, it refuses requests from another site's
 	// page.
@@ -53,7 +53,7 @@ func (p *Parts) NeedsTLS() bool { return p.OwnTLS || p.Settings.TLS.ForAll() }
 // Status is a client service's view of its cluster. All fields but Cluster and Leader come from gossip.
 type Status struct {
 	Cluster paxos.ClusterID
-	// Leader is the address of the proposer that leads, or "" if this node does not serve writes (rest.Judgement).
+	// Leader is the address of the proposer that leads, or "" if this node does not serve writes.
 	Leader    string
 	Ballot    paxos.Number // the number of the highest ballot that this node has seen
 	Proposers []Proposer   // sorted by id

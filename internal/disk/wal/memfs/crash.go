@@ -18,7 +18,7 @@ type UnsyncedChange struct {
 	At   int    // the number of the sector, or the size to which the file has grown
 }
 
-// ChangeKind is the kind of change that a Doubt describes.
+// ChangeKind is the kind of change that an UnsyncedChange describes.
 type ChangeKind string
 
 // The kinds of change: a change of a name, the growth of a file, and the content of a sector.
@@ -76,9 +76,9 @@ func (n *node) crash(dir, name string, pick func(UnsyncedChange) int, done map[*
 		}
 	}
 	n.changes = nil
-	n.view = maps.Clone(n.durable)
-	for _, name := range slices.Sorted(maps.Keys(n.view)) {
-		n.view[name].crash(dir, name, pick, done)
+	n.visible = maps.Clone(n.durable)
+	for _, name := range slices.Sorted(maps.Keys(n.visible)) {
+		n.visible[name].crash(dir, name, pick, done)
 	}
 }
 
@@ -106,7 +106,7 @@ func (n *node) clone(done map[*node]*node) *node {
 		}
 		return to
 	}
-	out.view, out.durable = names(n.view), names(n.durable)
+	out.visible, out.durable = names(n.visible), names(n.durable)
 	for _, c := range n.changes {
 		out.changes = append(out.changes, nameChange{c.to, c.from, c.file.clone(done)})
 	}
@@ -126,19 +126,19 @@ func (d *Disk) Fingerprint() uint64 {
 }
 
 func (n *node) fingerprint(sum *maphash.Hash) {
-	for _, name := range slices.Sorted(maps.Keys(n.view)) {
-		child := n.view[name]
+	for _, name := range slices.Sorted(maps.Keys(n.visible)) {
+		child := n.visible[name]
 		maphash.WriteComparable(sum, name)
-		maphash.WriteComparable(sum, len(child.content.view))
-		_, _ = sum.Write(child.content.view)
+		maphash.WriteComparable(sum, len(child.content.visible))
+		_, _ = sum.Write(child.content.visible)
 		child.fingerprint(sum)
 	}
-	maphash.WriteComparable(sum, len(n.view))
+	maphash.WriteComparable(sum, len(n.visible))
 }
 
 // eachFile visits the files below n, whose path is name, in no particular order.
 func (n *node) eachFile(name string, f func(name string, file *node)) {
-	for base, child := range n.view {
+	for base, child := range n.visible {
 		if at := path.Join(name, base); child.dir {
 			child.eachFile(at, f)
 		} else {
@@ -148,7 +148,7 @@ func (n *node) eachFile(name string, f func(name string, file *node)) {
 }
 
 // Cached returns an upper bound on the page cache that all files would take: the bytes that were read or written since
-// each file's last Forget.
+// the file was last dropped from the cache (wal.Forget).
 func (d *Disk) Cached() (bytes int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -174,11 +174,11 @@ func (d *Disk) Content(name string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := dir.view[base]
+	n := dir.visible[base]
 	if n == nil || n.dir {
 		return nil, fs.ErrNotExist
 	}
-	return slices.Clone(n.content.view), nil
+	return slices.Clone(n.content.visible), nil
 }
 
 // Put durably creates or replaces a file. It does not count as an operation, and fails only if the directory is
@@ -191,8 +191,8 @@ func (d *Disk) Put(name string, content []byte) error {
 		return err
 	}
 	n := &node{}
-	n.content.view, n.content.durable = slices.Clone(content), slices.Clone(content)
-	dir.view[base], dir.durable[base] = n, n
+	n.content.visible, n.content.durable = slices.Clone(content), slices.Clone(content)
+	dir.visible[base], dir.durable[base] = n, n
 	return nil
 }
 
@@ -200,7 +200,7 @@ func (d *Disk) Put(name string, content []byte) error {
 func (d *Disk) Used() (bytes int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.root.eachFile("/", func(_ string, file *node) { bytes += int64(len(file.content.view)) })
+	d.root.eachFile("/", func(_ string, file *node) { bytes += int64(len(file.content.visible)) })
 	return bytes
 }
 
@@ -214,8 +214,8 @@ func (d *Disk) Graft(name string, from *Disk) error {
 	if err != nil {
 		return pathError("graft", name, err)
 	}
-	if parent.view[base], parent.durable[base] = copied, copied; missing != nil {
-		delete(parent.view, base)
+	if parent.visible[base], parent.durable[base] = copied, copied; missing != nil {
+		delete(parent.visible, base)
 		delete(parent.durable, base)
 	}
 	return nil

@@ -34,19 +34,20 @@ func NewWith(dir string) *Disk {
 	return d
 }
 
-// EnableEviction makes wal.Forget evict clean pages from now on. By default the disk ignores that advice.
+// EnableEviction makes wal.Forget, the advice to drop a file from the page cache, evict clean pages from now on. By
+// default the disk ignores that advice.
 func (d *Disk) EnableEviction() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.evicts = true
 }
 
-// node is a file or a directory. view holds a directory's entries as programs see them. durable holds the entries after
-// a crash that loses all unsynced changes of names.
+// node is a file or a directory. visible holds a directory's entries as programs see them. durable holds the entries
+// after a crash that loses all unsynced changes of names.
 type node struct {
-	dir           bool
-	view, durable map[string]*node
-	changes       []nameChange // from durable to view, in order
+	dir              bool
+	visible, durable map[string]*node
+	changes          []nameChange // from durable to visible, in order
 
 	content content
 }
@@ -59,11 +60,11 @@ type nameChange struct {
 }
 
 func newDir() *node {
-	return &node{dir: true, view: map[string]*node{}, durable: map[string]*node{}}
+	return &node{dir: true, visible: map[string]*node{}, durable: map[string]*node{}}
 }
 
 func (n *node) apply(c nameChange) {
-	c.applyTo(n.view)
+	c.applyTo(n.visible)
 	n.changes = append(n.changes, c)
 }
 
@@ -105,7 +106,7 @@ func (d *Disk) walk(name string) (*node, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := dir.view[base]
+	n := dir.visible[base]
 	if n == nil || !n.dir {
 		return nil, fs.ErrNotExist
 	}
@@ -115,7 +116,7 @@ func (d *Disk) walk(name string) (*node, error) {
 // Create implements wal.FS.
 func (d *Disk) Create(name string) (wal.File, error) {
 	return d.open(CreateOp, name, func(dir *node, base string) error {
-		if dir.view[base] != nil {
+		if dir.visible[base] != nil {
 			return fs.ErrExist
 		}
 		dir.apply(nameChange{to: base, file: &node{}})
@@ -126,7 +127,7 @@ func (d *Disk) Create(name string) (wal.File, error) {
 // Open implements wal.FS.
 func (d *Disk) Open(name string) (wal.File, error) {
 	return d.open(OpenOp, name, func(dir *node, base string) error {
-		if n := dir.view[base]; n == nil || n.dir {
+		if n := dir.visible[base]; n == nil || n.dir {
 			return fs.ErrNotExist
 		}
 		return nil
@@ -139,7 +140,7 @@ func (d *Disk) open(kind Kind, name string, do func(dir *node, base string) erro
 		if err := do(dir, base); err != nil {
 			return err
 		}
-		f = &file{disk: d, node: dir.view[base], name: name, boot: d.boot}
+		f = &file{disk: d, node: dir.visible[base], name: name, boot: d.boot}
 		return nil
 	})
 	if err != nil {
@@ -172,7 +173,7 @@ func (d *Disk) Rename(from, to string) error {
 		if err != nil {
 			return err
 		}
-		file := dir.view[base]
+		file := dir.visible[base]
 		if file == nil {
 			return fs.ErrNotExist
 		}
@@ -187,7 +188,7 @@ func (d *Disk) Rename(from, to string) error {
 // Remove implements wal.FS. It removes files only.
 func (d *Disk) Remove(name string) error {
 	return d.doOnName(RemoveOp, name, func(dir *node, base string) error {
-		n := dir.view[base]
+		n := dir.visible[base]
 		if n == nil {
 			return fs.ErrNotExist
 		}
@@ -202,7 +203,7 @@ func (d *Disk) Remove(name string) error {
 // Mkdir implements wal.FS.
 func (d *Disk) Mkdir(name string) error {
 	return d.doOnName(MkdirOp, name, func(dir *node, base string) error {
-		if dir.view[base] != nil {
+		if dir.visible[base] != nil {
 			return fs.ErrExist
 		}
 		dir.apply(nameChange{to: base, file: newDir()})
@@ -221,7 +222,7 @@ func (d *Disk) ReadDir(name string) ([]string, error) {
 	if err != nil {
 		return nil, pathError(string(ReadDirOp), name, err)
 	}
-	return slices.Sorted(maps.Keys(dir.view)), nil
+	return slices.Sorted(maps.Keys(dir.visible)), nil
 }
 
 // SyncDir implements wal.FS.
@@ -235,7 +236,7 @@ func (d *Disk) SyncDir(name string) error {
 	if err != nil {
 		return pathError(string(SyncDirOp), name, err)
 	}
-	dir.durable = maps.Clone(dir.view)
+	dir.durable = maps.Clone(dir.visible)
 	dir.changes = nil
 	return nil
 }

@@ -43,11 +43,11 @@ func summarizeSectors(t testing.TB, d *memfs.Disk, name string) (out string) {
 
 // crashOutcomes returns the distinct results of observe for all possible outcomes of a crash.
 func crashOutcomes(d *memfs.Disk, observe func(*memfs.Disk) string) (all []string) {
-	ways := 1
-	d.Clone().Crash(func(n int) int { ways *= n; return 0 })
-	for way := range ways {
+	outcomes := 1
+	d.Clone().Crash(func(n int) int { outcomes *= n; return 0 })
+	for outcome := range outcomes {
 		crashed := d.Clone()
-		crashed.Crash(func(n int) int { defer func() { way /= n }(); return way % n })
+		crashed.Crash(func(n int) int { defer func() { outcome /= n }(); return outcome % n })
 		all = append(all, observe(crashed))
 	}
 	slices.Sort(all)
@@ -70,7 +70,7 @@ func TestUnsyncedSectorsSurviveIndependently(t *testing.T) {
 	must(0, f.SyncData())(t)
 	got = crashOutcomes(d, func(d *memfs.Disk) string { return summarizeSectors(t, d, "/f") })
 	if !slices.Equal(got, []string{"cc"}) {
-		t.Errorf("after a sync: %q", got)
+		t.Errorf("outcomes after a sync = %q, want only cc", got)
 	}
 	fillAt(t, f, 1024, 'd', 512)
 	got = crashOutcomes(d, func(d *memfs.Disk) string { return summarizeSectors(t, d, "/f") })
@@ -103,7 +103,7 @@ func TestCrashAtDescribesEachUnsyncedChange(t *testing.T) {
 	fillAt(t, f, 512, 'b', 10)
 	var got []string
 	d.CrashAt(func(x memfs.UnsyncedChange) int { got = append(got, fmt.Sprint(x)); return x.N - 1 })
-	want := []string{
+	want := []string{ // kind, number of outcomes, directory, name, old name, sector or size
 		"{name 2 /dir a  0}", "{name 2 /dir c  0}", "{name 2 /dir b a 0}", "{name 2 /dir  c 0}",
 		"{growth 2 /dir b  600}", "{sector 2 /dir b  0}", "{sector 3 /dir b  1}",
 	}
@@ -129,7 +129,7 @@ func TestFailedSyncLeavesPagesCleanAndUnwritten(t *testing.T) {
 	fillAt(t, f, 512, 'c', 512)
 	must(0, f.Sync())(t)
 	if seen := summarizeSectors(t, d, "/f"); seen != "bc" {
-		t.Errorf("seen: %s", seen)
+		t.Errorf("visible sectors = %s, want bc", seen)
 	}
 	got := crashOutcomes(d, func(d *memfs.Disk) string { return summarizeSectors(t, d, "/f") })
 	if want := []string{"ac", "bc"}; !slices.Equal(got, want) {
@@ -138,7 +138,7 @@ func TestFailedSyncLeavesPagesCleanAndUnwritten(t *testing.T) {
 	for _, want := range []string{"bc", "ac"} {
 		must(0, wal.Forget(f))(t)
 		if seen := summarizeSectors(t, d, "/f"); seen != want {
-			t.Errorf("forgotten, and read again: %s, want %s", seen, want)
+			t.Errorf("sectors after Forget = %s, want %s", seen, want)
 		}
 		d.EnableEviction()
 	}
@@ -152,11 +152,11 @@ func TestIdenticalWriteAddsNoOutcomeButDirtiesSector(t *testing.T) {
 	for _, err := range []error{f.Sync(), d.SyncDir("/")} {
 		must(0, err)(t)
 	}
-	ways := 0
+	outcomes := 0
 	count := func() int {
-		ways = 1
-		d.Clone().Crash(func(n int) int { ways *= n; return 0 })
-		return ways
+		outcomes = 1
+		d.Clone().Crash(func(n int) int { outcomes *= n; return 0 })
+		return outcomes
 	}
 	fillAt(t, f, 0, 'a', 512)
 	fillAt(t, f, 512, 0, 512)
@@ -177,13 +177,13 @@ func TestIdenticalWriteAddsNoOutcomeButDirtiesSector(t *testing.T) {
 	must(0, f.Sync())(t)
 	got := crashOutcomes(d, func(d *memfs.Disk) string { return summarizeSectors(t, d, "/f") })
 	if !slices.Equal(got, []string{"a.", "b."}) {
-		t.Errorf("a sync after a failed one has written it: %q", got)
+		t.Errorf("outcomes = %q, want a. and b.: a sync after a failed one must not write the sector", got)
 	}
 	fillAt(t, f, 0, 'b', 512)
 	must(0, f.Sync())(t)
 	got = crashOutcomes(d, func(d *memfs.Disk) string { return summarizeSectors(t, d, "/f") })
 	if !slices.Equal(got, []string{"b."}) {
-		t.Errorf("written again and synced: %q", got)
+		t.Errorf("outcomes after another write and sync = %q, want only b.", got)
 	}
 }
 
@@ -202,7 +202,7 @@ func TestCloneIsIndependent(t *testing.T) {
 	g := must(copied.Open("/f"))(t)
 	fillAt(t, f, 0, 'c', 512)
 	if d.Fingerprint() == copied.Fingerprint() {
-		t.Error("two disks have one fingerprint")
+		t.Error("different disks have the same fingerprint")
 	}
 	fillAt(t, g, 512, 'd', 1024)
 	must(0, g.Sync())(t)
@@ -210,17 +210,17 @@ func TestCloneIsIndependent(t *testing.T) {
 		return crashOutcomes(d, func(d *memfs.Disk) string { return summarizeSectors(t, d, "/f") })
 	}
 	if got := all(d); summarizeSectors(t, d, "/f") != "cb" || !slices.Equal(got, []string{"aa", "ab", "ca", "cb"}) {
-		t.Errorf("the first: %q", got)
+		t.Errorf("the original was affected by its copy: outcomes %q", got)
 	}
 	if got := all(copied); summarizeSectors(t, copied, "/f") != "add" || !slices.Equal(got, []string{"add"}) {
-		t.Errorf("the copy: %q", got)
+		t.Errorf("outcomes of the copy = %q, want only add", got)
 	}
 	copied.Crash(memfs.Lose)
 	g = must(copied.Open("/f"))(t)
 	fillAt(t, g, 0, 'e', 512)
 	copied.Crash(memfs.Lose)
 	if got := summarizeSectors(t, copied, "/f"); got != "add" {
-		t.Errorf("what was not synced after a crash stayed: %s", got)
+		t.Errorf("sectors = %s, want add: the unsynced write must be lost", got)
 	}
 	before := copied.Fingerprint()
 	must(0, copied.Rename("/f", "/g"))(t)
@@ -230,19 +230,22 @@ func TestCloneIsIndependent(t *testing.T) {
 }
 
 func TestKillAndCrashInvalidateOpenFiles(t *testing.T) {
-	for name, end := range map[string]func(*memfs.Disk){"kill": (*memfs.Disk).Kill, "crash": func(d *memfs.Disk) { d.Crash(memfs.Keep) }} {
+	for name, end := range map[string]func(*memfs.Disk){
+		"kill":  (*memfs.Disk).Kill,
+		"crash": func(d *memfs.Disk) { d.Crash(memfs.Keep) },
+	} {
 		d := memfs.New()
 		f := must(d.Create("/f"))(t)
 		fillAt(t, f, 0, 'a', 512)
 		end(d)
 		if _, err := f.WriteAt([]byte{1}, 0); !errors.Is(err, fs.ErrClosed) {
-			t.Errorf("%s: write: %v", name, err)
+			t.Errorf("%s: WriteAt = %v, want ErrClosed", name, err)
 		}
 		if err := f.Sync(); !errors.Is(err, fs.ErrClosed) {
-			t.Errorf("%s: sync: %v", name, err)
+			t.Errorf("%s: Sync = %v, want ErrClosed", name, err)
 		}
 		if seen := summarizeSectors(t, d, "/f"); seen != "a" {
-			t.Errorf("%s: seen: %s", name, seen)
+			t.Errorf("%s: visible sectors = %s, want a", name, seen)
 		}
 	}
 }
@@ -258,10 +261,10 @@ func TestFaultsAndShortWrites(t *testing.T) {
 		return nil
 	})
 	if n, err := f.WriteAt(make([]byte, 100), 0); n != 50 || !errors.Is(err, broken) {
-		t.Errorf("write: %d, %v", n, err)
+		t.Errorf("WriteAt = %d, %v; want 50 and the injected error", n, err)
 	}
 	if err := d.Mkdir("/x"); !errors.Is(err, broken) {
-		t.Errorf("mkdir: %v", err)
+		t.Errorf("Mkdir = %v, want the injected error", err)
 	}
 	if _, err := f.ReadAt(make([]byte, 50), 0); err != nil {
 		t.Errorf("read: %v", err)
@@ -291,7 +294,7 @@ func TestNameOperationsReturnStandardErrors(t *testing.T) {
 		}
 	}
 	if names := must(d.ReadDir("dir"))(t); !slices.Equal(names, []string{"f"}) {
-		t.Errorf("names: %q", names)
+		t.Errorf("ReadDir = %q, want only f", names)
 	}
 }
 

@@ -15,9 +15,9 @@ const sector = wal.SectorBytes
 // content is a file's bytes: as programs see them, and as they would be after
 // a crash that lost every write since the last sync.
 type content struct {
-	view, durable []byte
-	// Shared bytes are copied before a write. They may be shared with a cloned disk, or between view and durable.
-	viewShared, durableShared bool
+	visible, durable []byte
+	// Shared bytes are copied before a write. They may be shared with a cloned disk, or between visible and durable.
+	visibleShared, durableShared bool
 	// pending holds, by sector number, the versions that were written since the sector was last durable, oldest first.
 	// A crash leaves one of them, or the durable version. Cloned disks share the lists, so they are never changed in
 	// place.
@@ -37,19 +37,20 @@ func unshare(b *[]byte, shared *bool) {
 }
 
 func (c *content) write(p []byte, offset int) {
-	unshare(&c.view, &c.viewShared)
-	if grown := offset + len(p); grown > len(c.view) {
-		c.view = append(c.view, make([]byte, grown-len(c.view))...)
+	unshare(&c.visible, &c.visibleShared)
+	if grown := offset + len(p); grown > len(c.visible) {
+		c.visible = append(c.visible, make([]byte, grown-len(c.visible))...)
 	}
-	copy(c.view[offset:], p)
+	copy(c.visible[offset:], p)
 	if c.pending == nil {
 		c.pending, c.dirty = map[int][][]byte{}, map[int]bool{}
 	}
 	for n := offset / sector; n*sector < offset+len(p); n++ {
 		// A write of the same bytes adds no outcome to a crash. It still marks the sector dirty, so that the next sync
 		// writes it after a failed one.
-		if versions := c.pending[n]; !equalPadded(sectorOf(c.view, n), lastVersion(versions, sectorOf(c.durable, n))) {
-			c.pending[n] = append(versions[:len(versions):len(versions)], slices.Clone(sectorOf(c.view, n)))
+		if versions := c.pending[n]; !equalPadded(sectorOf(c.visible, n),
+			lastVersion(versions, sectorOf(c.durable, n))) {
+			c.pending[n] = append(versions[:len(versions):len(versions)], slices.Clone(sectorOf(c.visible, n)))
 		}
 		c.dirty[n] = true
 	}
@@ -77,24 +78,24 @@ func sectorOf(b []byte, n int) []byte { return b[min(n*sector, len(b)):min((n+1)
 
 func (c *content) sync() {
 	unshare(&c.durable, &c.durableShared)
-	if len(c.durable) < len(c.view) {
-		c.durable = append(c.durable, make([]byte, len(c.view)-len(c.durable))...)
+	if len(c.durable) < len(c.visible) {
+		c.durable = append(c.durable, make([]byte, len(c.visible)-len(c.durable))...)
 	}
 	for n := range c.dirty {
-		copy(sectorOf(c.durable, n), sectorOf(c.view, n))
+		copy(sectorOf(c.durable, n), sectorOf(c.visible, n))
 		delete(c.pending, n)
 	}
 	clear(c.dirty)
 }
 
-// forget evicts the clean sectors. A sector that a failed sync has marked clean never reached the disk, so reads return
-// its old content from now on.
-func (c *content) forget() {
+// evictClean evicts the clean sectors. A sector that a failed sync has marked clean never reached the disk, so reads
+// return its old content from now on.
+func (c *content) evictClean() {
 	for n := range c.pending {
 		if !c.dirty[n] {
-			unshare(&c.view, &c.viewShared)
-			clear(sectorOf(c.view, n))
-			copy(sectorOf(c.view, n), sectorOf(c.durable, n))
+			unshare(&c.visible, &c.visibleShared)
+			clear(sectorOf(c.visible, n))
+			copy(sectorOf(c.visible, n), sectorOf(c.durable, n))
 			delete(c.pending, n)
 		}
 	}
@@ -102,8 +103,8 @@ func (c *content) forget() {
 
 // crash keeps the version of each pending sector that pick chooses.
 func (c *content) crash(dir, name string, pick func(UnsyncedChange) int) {
-	grown := len(c.view) - len(c.durable)
-	if grown > 0 && pick(UnsyncedChange{Kind: GrowthChange, N: 2, Dir: dir, Name: name, At: len(c.view)}) == 1 {
+	grown := len(c.visible) - len(c.durable)
+	if grown > 0 && pick(UnsyncedChange{Kind: GrowthChange, N: 2, Dir: dir, Name: name, At: len(c.visible)}) == 1 {
 		unshare(&c.durable, &c.durableShared)
 		c.durable = append(c.durable, make([]byte, grown)...)
 	}
@@ -114,12 +115,13 @@ func (c *content) crash(dir, name string, pick func(UnsyncedChange) int) {
 			copy(sectorOf(c.durable, n), versions[i-1])
 		}
 	}
-	*c = content{view: c.durable, durable: c.durable, viewShared: true, durableShared: true}
+	*c = content{visible: c.durable, durable: c.durable, visibleShared: true, durableShared: true}
 }
 
 func (c *content) clone() content {
-	c.viewShared, c.durableShared = true, true
-	out := content{view: c.view, durable: c.durable, viewShared: true, durableShared: true, dirty: maps.Clone(c.dirty)}
+	c.visibleShared, c.durableShared = true, true
+	out := content{visible: c.visible, durable: c.durable, visibleShared: true, durableShared: true,
+		dirty: maps.Clone(c.dirty)}
 	out.pending = maps.Clone(c.pending)
 	return out
 }
@@ -129,7 +131,7 @@ type file struct {
 	disk   *Disk
 	node   *node
 	name   string
-	boot   int
+	boot   int // Disk.boot at the time of opening; a crash or kill since then invalidates the file
 	closed bool
 }
 
@@ -151,7 +153,7 @@ func (f *file) ReadAt(p []byte, offset int64) (int, error) {
 	if _, err := f.begin(ReadOp, len(p)); err != nil {
 		return 0, err
 	}
-	view := f.node.content.view
+	view := f.node.content.visible
 	n := copy(p, view[min(offset, int64(len(view))):])
 	f.node.content.cached += n
 	if n < len(p) {
@@ -179,7 +181,7 @@ func (f *file) Size() (int64, error) {
 	if f.closed || f.boot != f.disk.boot {
 		return 0, pathError("size", f.name, fs.ErrClosed)
 	}
-	return int64(len(f.node.content.view)), nil
+	return int64(len(f.node.content.visible)), nil
 }
 
 // Sync implements wal.File.
@@ -211,7 +213,7 @@ func (f *file) Forget() error {
 	}
 	f.node.content.cached = len(f.node.content.dirty) * sector
 	if f.disk.evicts {
-		f.node.content.forget()
+		f.node.content.evictClean()
 	}
 	return nil
 }
