@@ -8,7 +8,8 @@ import (
 	"paxos/paxos"
 )
 
-// A state's age counts from the query, not from the reply: writes acknowledged in between may be missing.
+// A state's age counts from the query to the acceptors, not from their reply: writes acknowledged in between may be
+// missing. At is the clock at a read, and Since the time up to which the state has all writes.
 func TestStateAgeCountsFromTheQuery(t *testing.T) {
 	f := newFixture(t)
 	f.read("r1", paxos.AskRead{At: 1000})

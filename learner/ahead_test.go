@@ -7,6 +7,7 @@ import (
 	"paxos/paxos"
 )
 
+// The learner lacks slot 1, so it cannot apply the later slots. It must keep only about 16 MiB of their values.
 func TestLearnerThatIsBehindHoldsFewValues(t *testing.T) {
 	const slots = 40
 	f, large := newFixture(t), strings.Repeat("v", 1<<20)
@@ -18,11 +19,11 @@ func TestLearnerThatIsBehindHoldsFewValues(t *testing.T) {
 		choose(slot)
 	}
 	choose(1)
-	held := len(f.m.applied)
-	if held < 8 || held > 17 {
-		t.Fatalf("the learner held %d values of 1 MiB", held)
+	kept := len(f.m.applied)
+	if kept < 8 || kept > 17 {
+		t.Fatalf("the learner kept %d values of 1 MiB, want 8 to 17", kept)
 	}
-	for slot := paxos.Slot(held + 1); slot <= slots; slot++ {
+	for slot := paxos.Slot(kept + 1); slot <= slots; slot++ {
 		f.learn("a1", vote(slot, ballot(1), large)) // its earlier votes still count
 	}
 	if len(f.m.applied) != slots {

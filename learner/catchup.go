@@ -14,15 +14,15 @@ type catchUp struct {
 	links    paxos.Links
 	interval int // Config.PullTicks
 
-	stalled  int  // ticks since the last slot was applied
-	behind   int  // ticks in that time during which the next slot was known to exist
-	attempts int  // pulls since then
-	answered bool // a requested page has arrived since then
+	stalledTicks int  // ticks since the last slot was applied
+	behindTicks  int  // ticks in that time during which the next slot was known to exist
+	attempts     int  // pulls since then
+	answered     bool // a requested page has arrived since then
 
-	pulls     map[paxos.NodeID]pageRequest // the page (batch of slots) requested from each node
-	page      pageRequest                  // the latest request for values
-	peer      int                          // rotates through the other learners
-	truncated paxos.Slot                   // an acceptor has truncated the slots below this one
+	pulls         map[paxos.NodeID]pageRequest // the page (batch of slots) requested from each node
+	page          pageRequest                  // the latest request for values
+	peer          int                          // rotates through the other learners
+	acceptorFloor paxos.Slot                   // an acceptor has truncated the slots below this one
 }
 
 // pageRequest is a CatchUp that has no answer yet.
@@ -32,12 +32,14 @@ type pageRequest struct {
 	chosen bool // that slot is known to be chosen
 }
 
-func (c *catchUp) noteProgress() { c.stalled, c.behind, c.attempts, c.answered = 0, 0, 0, false }
+func (c *catchUp) noteProgress() {
+	c.stalledTicks, c.behindTicks, c.attempts, c.answered = 0, 0, 0, false
+}
 
 // tick counts a tick. isBehind says that the next slot is known to exist.
 func (c *catchUp) tick(isBehind bool) {
-	if c.stalled++; isBehind {
-		c.behind++
+	if c.stalledTicks++; isBehind {
+		c.behindTicks++
 	}
 }
 
@@ -49,12 +51,13 @@ func (c *catchUp) hasAskedAll() bool { return c.attempts >= 2 }
 // while and has heard of no slot that it lacks. When it backs off, it pulls after 1, 2, 4 and 8 intervals, and then
 // every maxBackoff intervals.
 func (c *catchUp) isDue(isBehind bool) bool {
-	if c.behind == c.interval {
+	if c.behindTicks == c.interval {
 		return true // a new slot ends the idle backoff
 	}
-	n := c.stalled / c.interval
+	n := c.stalledTicks / c.interval
 	idle := n > maxBackoff && !isBehind
-	return c.stalled%c.interval == 0 && (!c.hasAskedAll() || c.answered && !idle || n&(n-1) == 0 || n%maxBackoff == 0)
+	return c.stalledTicks%c.interval == 0 &&
+		(!c.hasAskedAll() || c.answered && !idle || n&(n-1) == 0 || n%maxBackoff == 0)
 }
 
 // nextSource returns the learner to pull from, or "" for the acceptors. The two alternate, so that neither a dead
@@ -76,7 +79,8 @@ func (c *catchUp) awaitsVotes(id paxos.NodeID, now int) bool {
 	return c.links.Expects(c.pulls[id].Request, now)
 }
 
-// isPageUseful reports whether the requested page is known to have values.
+// isPageUseful reports whether the requested page is known to have values: its first slot is chosen, or its link is
+// busy delivering.
 func (c *catchUp) isPageUseful() bool { return c.page.chosen || c.links.To(c.page.To).IsBusy() }
 
 // awaitsPage reports whether a requested page is still expected, so that no other node should be asked for values. A

@@ -10,7 +10,8 @@ import (
 	"paxos/paxos"
 )
 
-// tickAndListPulls advances time and returns the CatchUp requests as "tick receiver slot".
+// tickAndListPulls advances time and returns the pulls, the CatchUp requests for missing slots, as "tick receiver
+// slot".
 func (f *fixture) tickAndListPulls(ticks int) (asked []string) {
 	for n := range ticks {
 		f.tick(1)
@@ -131,16 +132,16 @@ func TestSlotsTooFarAheadArePulledLater(t *testing.T) {
 	f := newFixture(t)
 	f.chooseSlots(1 + ahead + 1)
 	if s := f.l.Status(); s.Open != 0 || s.Horizon != ahead+2 {
-		t.Fatalf("%+v", s)
+		t.Fatalf("status = %+v, want the distant slot noted, and its votes dropped", s)
 	}
 	f.chooseSlots(1 + ahead)
 	if s := f.l.Status(); s.Open != 1 {
-		t.Fatalf("%+v", s)
+		t.Fatalf("status = %+v, want one open slot", s)
 	}
 	f.chooseSlots(1)
 	f.tick(2 * pullTicks)
 	if got := takeSent[paxos.CatchUp](f)["a1"]; len(got) != 1 || got[0].First != 2 {
-		t.Errorf("asked for %+v", got)
+		t.Errorf("requests to a1 = %+v, want one from slot 2", got)
 	}
 }
 

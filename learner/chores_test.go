@@ -10,14 +10,16 @@ import (
 	"paxos/paxos"
 )
 
+// A chore is a housekeeping command, such as a lease expiry, that a learner proposes when log time has passed. The
+// learner estimates the log time from the last applied value (500) and its ticks of 10 ms.
 func TestChoresAreProposedAtTheLogsTimeAndOnce(t *testing.T) {
-	var asked []paxos.LogTime
+	var times []paxos.LogTime
 	m := &machine{}
 	f := newFixtureWith(t, m, func(c *learner.Config) {
 		noPulls(c)
 		c.ChoreTicks, c.TickMillis = 10, 10
 		c.Chores = func(now paxos.LogTime) [][]byte {
-			asked = append(asked, now)
+			times = append(times, now)
 			if now < 700 {
 				return nil
 			}
@@ -29,7 +31,7 @@ func TestChoresAreProposedAtTheLogsTimeAndOnce(t *testing.T) {
 	f.learn("a1", paxos.Vote{Slot: 1, Ballot: ballot(1), Digest: v.Digest(), Value: &v})
 	f.learn("a2", paxos.Vote{Slot: 1, Ballot: ballot(1), Digest: v.Digest(), Value: &v})
 	f.tick(40)
-	if diff := cmp.Diff("[590 690 790 890]", fmt.Sprint(asked)); diff != "" {
+	if diff := cmp.Diff("[590 690 790 890]", fmt.Sprint(times)); diff != "" {
 		t.Error("the estimated log times are wrong: ", diff)
 	}
 	for _, id := range []paxos.NodeID{"p1", "p2"} {
@@ -38,31 +40,31 @@ func TestChoresAreProposedAtTheLogsTimeAndOnce(t *testing.T) {
 			if p, ok := e.Message.(paxos.Propose); ok && e.To == id {
 				found++
 				if c := p.Commands[0]; c.Session != 0 || c.Sequence == 0 || c.Client != "" || c.Admitted != 2 || string(c.Body) != "expire" {
-					t.Errorf("%+v", c)
+					t.Errorf("chore = %+v, want the body expire, without a session or client", c)
 				}
 			}
 		}
 		if found != 1 {
-			t.Errorf("%s is asked %d times", id, found)
+			t.Errorf("%s got the chore %d times, want once", id, found)
 		}
 	}
 	f.deliver("c1", paxos.Directory{Proposers: []paxos.NodeID{"p1", "p2"}, Leader: "p2"})
 	f.sent = nil
 	f.tick(20) // the chore was not applied
 	if got := takeSent[paxos.Propose](f); len(got["p1"]) != 1 || len(got["p2"]) != 1 {
-		t.Errorf("%v", got)
+		t.Errorf("sent %v, want the chore again for each proposer", got)
 	}
 }
 
 func TestLearnerBehindTheTruncatedLogProposesNoChores(t *testing.T) {
-	asked := 0
+	calls := 0
 	f := newFixtureWith(t, &machine{}, func(c *learner.Config) {
-		c.ChoreTicks, c.Chores = 1, func(paxos.LogTime) [][]byte { asked++; return nil }
+		c.ChoreTicks, c.Chores = 1, func(paxos.LogTime) [][]byte { calls++; return nil }
 	})
 	f.chooseSlots(1)
 	f.reportTruncated(50)
-	before := asked
-	if f.tick(5); before == 0 || asked != before {
-		t.Errorf("it looked for chores %d times before it was behind, and %d times afterwards", before, asked-before)
+	before := calls
+	if f.tick(5); before == 0 || calls != before {
+		t.Errorf("it looked for chores %d times before it was behind, and %d times afterwards", before, calls-before)
 	}
 }

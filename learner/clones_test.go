@@ -8,7 +8,9 @@ import (
 	"paxos/paxos"
 )
 
-// The lives (see paxos.Life) of a disk now, of a restored older image of that disk, and of an earlier process.
+// These are the lives of a disk now, of a restored older image of that disk, and of an earlier process. A life counts
+// the acceptor's starts, and the records in its journal at that start (Began) and now (Position). The image started
+// with 6 records, although the disk had 9 before.
 var (
 	currentLife    = paxos.Life{Starts: 3, Run: 7, Began: 5, Position: 9}
 	rolledBackLife = paxos.Life{Starts: 4, Run: 8, Began: 6, Position: 30}
@@ -25,10 +27,11 @@ func (f *fixture) wantRejectedClones(want ...paxos.NodeID) {
 		}
 	}
 	if f.events = nil; !slices.Equal(got, want) {
-		f.t.Fatalf("refused as clones are %v, want %v", got, want)
+		f.t.Fatalf("rejected clones = %v, want %v", got, want)
 	}
 }
 
+// learnFrom delivers votes from a2, which reports this life.
 func (f *fixture) learnFrom(life paxos.Life, votes ...paxos.Vote) {
 	f.deliver("a2", paxos.Learn{Store: 12, Life: life, Votes: votes})
 }
@@ -46,7 +49,7 @@ func TestAClonesVotesAreNotCounted(t *testing.T) {
 	f.wantApplied()
 	list := f.l.Status().Clones
 	if len(list) != 1 || list[0].Node != "a2" || !strings.Contains(list[0].Why, "it had 9 records before, and 6 when start 4 began") {
-		t.Errorf("%+v", list)
+		t.Errorf("clones = %+v, want a2 with its missing records", list)
 	}
 	f.learn("a3", v)
 	f.wantApplied("1:x")

@@ -6,7 +6,7 @@ import "paxos/paxos"
 type Machine interface {
 	// Apply must be deterministic. It returns one outcome per command, in order. An error means that this release
 	// does not know a command. The node must then stop, because skipping the command would make its state diverge.
-	// The exception is paxos.ErrMissingValue: see missing.go.
+	// The exception is paxos.ErrMissingValue: see damaged.go.
 	Apply(paxos.Entry) ([]paxos.Outcome, error)
 	// Applied returns the first slot that is not applied yet, and Time the current log time.
 	Applied() paxos.Slot
@@ -30,7 +30,7 @@ type Config struct {
 	// Catching up.
 
 	PullTicks   int // time without progress before asking other nodes for missing slots
-	FollowTicks int // how long to keep asking a followed learner for a slot; 0 means that none is followed
+	FollowTicks int // how long to keep asking another learner for a new slot; 0 for never
 	FinishTicks int // time without progress before asking the proposers to finish open slots
 	// LogBytes roughly limits the memory of the entries kept for other learners; 0 means no limit.
 	LogBytes int
@@ -40,7 +40,7 @@ type Config struct {
 	// Question is 63 random bits. It is the starting number for read queries, so that the learner ignores replies
 	// meant for another process with the same node id.
 	Question paxos.Number
-	// Eras, if set, returns the eras of the machine's state (see paxos.History).
+	// Eras, if set, returns which leader wrote which run of slots in the machine's state (see paxos.History).
 	Eras func() []paxos.Era
 
 	// Snapshots.
@@ -56,16 +56,16 @@ type Config struct {
 	// Checkpoint, if set, returns a slot and a digest of the state after it, or zero. Learners then compare these, and
 	// not the digests of their snapshots. It is for a machine whose equal states may write different bytes.
 	Checkpoint func() paxos.StateIs
-	// FreezePartial, if set, replaces Machine.Freeze for this learner's own snapshots. It omits what the machine keeps
-	// on a disk of its own. It needs Checkpoint, and Replaying, which reports whether that disk is ahead of the applied
-	// slots. See snapshots.Offer.
+	// FreezePartial, if set, replaces Machine.Freeze for this learner's own snapshots. It omits the data that the
+	// machine keeps on a disk of its own, so other learners get a separate, complete copy (see snapshots.Offer). It
+	// needs Checkpoint and Replaying. Replaying reports whether the machine's own disk is ahead of the applied slots.
 	FreezePartial func() paxos.State
 	Replaying     func() bool
 
 	// Disk space.
 
-	// OnDisk, if set, reports whether the state lives in files, so that a snapshot writes only what has changed. The
-	// learner then sends SpareBytes as paxos.Kept.Spare.
+	// OnDisk, if set, reports whether the state lives in files, so that a snapshot writes only what has changed. Such a
+	// state is costly to fetch, so the learner asks the acceptors to keep SpareBytes of extra log for slow learners.
 	OnDisk     func() bool
 	SpareBytes paxos.Number
 	// MostUnsaved is how many bytes of log a state on disk may apply while its snapshot does not fit; 0 means no limit.
@@ -77,7 +77,7 @@ type Config struct {
 	// Full, if set, reports whether the state is over its limit. The acceptors then report a full disk to the leader.
 	Full func() bool
 
-	// Chores.
+	// Chores: housekeeping commands that the learner proposes.
 
 	ChoreTicks int    // interval for calling Chores
 	TickMillis uint64 // log time per tick

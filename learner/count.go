@@ -39,12 +39,13 @@ func (l *Learner) checkVoter(from paxos.NodeID, store paxos.StoreID, life paxos.
 	return false
 }
 
-// handleRemembered withdraws a disk's votes and replies, if an acceptor shows that they do not count.
+// handleRemembered takes what an acceptor remembers of a disk's life. If that reveals a clone, or a later start, it
+// withdraws the disk's votes and replies.
 func (l *Learner) handleRemembered(m paxos.Remembered) {
 	if l.lives.Remember(m) {
 		l.reads.withdraw(m.Disk)
 		l.open.withdraw(m.Disk)
-		l.late.withdraw(m.Disk)
+		l.lateVotes.withdraw(m.Disk)
 	}
 }
 
@@ -55,10 +56,10 @@ func (l *Learner) countAll(from paxos.StoreOf, votes []paxos.Vote) {
 	l.advance()
 }
 
-// count counts a vote, using the voters and the quorum size of the configuration that its ballot names.
-// If the learner does not know that configuration, it only notes in l.horizon that the slot exists.
+// count counts a vote, using the voters and the quorum size of the configuration that its ballot names. If the learner
+// does not know that configuration, it only notes that the slot exists.
 func (l *Learner) count(from paxos.StoreOf, v paxos.Vote) {
-	l.horizon = max(l.horizon, v.Slot)
+	l.highestSeen = max(l.highestSeen, v.Slot)
 	l.sources.noteVote(from.Acceptor, v.Slot)
 	voters := l.known.Configuration.Of(v.Ballot.Config)
 	if v.Slot < 1 || v.Slot > l.next+maxAhead || voters == nil || !voters.Has(from) {
@@ -80,6 +81,7 @@ func (l *Learner) count(from paxos.StoreOf, v paxos.Vote) {
 		return
 	}
 	if found := t.Add(from, v, voters.IsWriteQuorum); found != TooFewVotes {
+		// The votes suffice again, so the learner need not get its slots from another learner.
 		l.following.source = ""
 		l.noteFinding(found, t, v)
 	}
@@ -106,13 +108,14 @@ func (l *Learner) countLate(from paxos.StoreOf, v paxos.Vote, voters *paxos.Conf
 		return
 	}
 	digestOnly := paxos.Vote{Slot: v.Slot, Ballot: v.Ballot, Digest: v.Digest}
-	if l.late.getOrCreate(v.Slot).Add(from, digestOnly, voters.IsWriteQuorum) != TooFewVotes {
+	if l.lateVotes.getOrCreate(v.Slot).Add(from, digestOnly, voters.IsWriteQuorum) != TooFewVotes {
 		l.failTwoValues(applied, v)
 	}
 }
 
 // advance applies chosen slots in order, each exactly once. It stops at the first slot that is not known to be chosen,
-// or whose value has not arrived. It also stops while the writing of snapshots is too far behind.
+// or whose value has not arrived. It also stops while the writing of snapshots is too far behind. It applies nothing
+// until the acceptors have confirmed that the state loaded from disk belongs to their log (see vouching).
 func (l *Learner) advance() {
 	for l.out.Broken == nil && l.vouching.checked {
 		t := l.open.chosenAt(l.next)
@@ -124,7 +127,7 @@ func (l *Learner) advance() {
 			l.requestValue(true)
 			return
 		}
-		if !l.saver.MayApply() || l.missing.isPaused(l.tick) {
+		if !l.saver.MayApply() || l.damagedValue.isPaused(l.tick) {
 			return
 		}
 		l.apply(paxos.Entry{Slot: l.next, Ballot: t.chosen.ballot, Value: value}, t)
@@ -135,24 +138,24 @@ func (l *Learner) advance() {
 func (l *Learner) apply(entry paxos.Entry, t *Tally) {
 	outcomes, err := l.machine.Apply(entry)
 	if errors.Is(err, paxos.ErrMissingValue) {
-		l.missing = l.missing.postpone(l.tick)
+		l.damagedValue = l.damagedValue.postpone(l.tick)
 		return
 	} else if err != nil {
 		l.out.Broken = fmt.Errorf("slot %d cannot be applied: %w", entry.Slot, err)
 		return
 	}
 	l.log.push(entry, t.chosen.digest)
-	l.late.keepLosers(l.next, t)
+	l.lateVotes.keepLosers(l.next, t)
 	delete(l.open, l.next)
 	l.next++
 	l.noteProgress()
 	l.saveIfDue(&entry)
 	if l.log.trim(l.cfg.LogBytes) {
-		l.late.dropBelow(l.log.floor)
+		l.lateVotes.dropBelow(l.log.floor)
 	}
 	l.emit(paxos.Event{Kind: paxos.EventApplied, Slot: entry.Slot, Ballot: entry.Ballot,
 		Count: l.cfg.Counting.Of(entry.Value.Commands...)})
-	if entry.Slot+maxNotify >= l.horizon { // a client that still waits for an older slot will retry
+	if entry.Slot+maxNotify >= l.highestSeen { // a client that still waits for an older slot will retry
 		l.outcomes.add(entry.Value.Commands, outcomes)
 	}
 }
@@ -160,6 +163,6 @@ func (l *Learner) apply(entry paxos.Entry, t *Tally) {
 // noteProgress is called after the state has advanced. The state may now have a new configuration.
 func (l *Learner) noteProgress() {
 	l.catchUp.noteProgress()
-	l.sources.failed, l.missing = 0, nil
+	l.sources.failedRequests, l.damagedValue = 0, nil
 	l.adoptApplied()
 }

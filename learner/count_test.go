@@ -87,7 +87,7 @@ func TestSlotsAreAppliedInOrderAndOnce(t *testing.T) {
 	f.chooseSlots(1, 2, 3, 4)
 	f.wantApplied("1:s1", "2:s2", "3:s3", "4:s4")
 	if f.l.Applied() != 5 {
-		t.Errorf("the watermark is %d", f.l.Applied())
+		t.Errorf("watermark = %d, want 5", f.l.Applied())
 	}
 }
 
@@ -127,13 +127,13 @@ func TestTwoChosenValuesStopTheLearner(t *testing.T) {
 			f.chooseSlots(1)
 			f.learn("a2", vote(1, ballot(2), "y"))
 		},
-		"by what another learner says": func(f *fixture) {
+		"reported by another learner": func(f *fixture) {
 			f.chooseSlots(1)
 			f.tick(pullTicks)
 			f.deliver("l2", paxos.Chosen{First: 2, Watermark: 3,
 				Entries: []paxos.Entry{{Slot: 1, Ballot: ballot(2), Value: value("y")}}})
 		},
-		"by what another learner says of an open slot": func(f *fixture) {
+		"reported by another learner for an open slot": func(f *fixture) {
 			f.chooseSlots(2)
 			f.tick(pullTicks)
 			f.deliver("l2", paxos.Chosen{First: 1, Watermark: 3,

@@ -5,7 +5,8 @@ import (
 	"paxos/paxos"
 )
 
-// These handlers stop a learner whose state snapshots.Digests finds to be wrong.
+// Learners send each other the digests of their states, in StateIs messages. These handlers stop a learner whose state
+// snapshots.Digests finds to be wrong.
 
 func (l *Learner) handleStateIs(from paxos.NodeID, m paxos.StateIs) {
 	if !l.isLearner(from) || from == l.cfg.Node || m.Slot == 0 || !l.vouching.checked {
@@ -39,14 +40,15 @@ func (l *Learner) compareDigests(slot paxos.Slot, timedOut bool) {
 	}
 }
 
-// digestCounts reports whether a digest comes from a listed learner with the same history. After acceptors were
-// restored from old disks, a learner with a newer disk may legitimately have a different state.
+// digestCounts reports whether a digest comes from a member with the same history. After acceptors were restored from
+// old disks, a learner with a newer disk may legitimately have a different state.
 func (l *Learner) digestCounts(id paxos.NodeID, m paxos.StateIs) bool {
 	era, _ := l.history().At(m.Slot)
 	return l.isLearner(id) && m.Era == era.Sum
 }
 
-// withEra adds the checksum of the slot's era to a digest, so that receivers can tell which history it belongs to.
+// withEra adds a checksum of the log's history up to the slot (see paxos.Era), so that receivers can tell which history
+// the digest belongs to.
 func (l *Learner) withEra(m paxos.StateIs) paxos.StateIs {
 	era, _ := l.history().At(m.Slot)
 	m.Era = era.Sum

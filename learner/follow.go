@@ -31,7 +31,7 @@ func (f *following) admit(slot paxos.Slot, now int) bool {
 // follow asks the source for the next slot, if that slot exists and is not on its way.
 func (l *Learner) follow() {
 	f := &l.following
-	if !f.isActive() || l.horizon < l.next || l.catchUp.pulls[f.source].first == l.next {
+	if !f.isActive() || l.highestSeen < l.next || l.catchUp.pulls[f.source].first == l.next {
 		return
 	}
 	if !l.awaitsPage() && !l.isFetching() && f.admit(l.next, l.tick) {

@@ -7,9 +7,11 @@ import (
 	"paxos/paxos"
 )
 
+// A learner that gets too few votes follows the learner that last helped it, here l2: it asks l2 for each new slot at
+// once, without waiting for the next regular pull.
 func TestFollowAsksAnotherLearnerWhileVotesAreMissing(t *testing.T) {
 	f := newFixtureWith(t, &machine{}, func(c *learner.Config) { c.FollowTicks = pullTicks })
-	mustAsk := func(when string, want int) {
+	wantRequests := func(when string, want int) {
 		t.Helper()
 		f.collect(f.l.Flush())
 		if got := takeSent[paxos.CatchUp](f); len(got["l2"]) != want || len(got) > want {
@@ -21,23 +23,23 @@ func TestFollowAsksAnotherLearnerWhileVotesAreMissing(t *testing.T) {
 		f.deliver("l2", paxos.Chosen{First: slot, Watermark: slot + 1, Entries: []paxos.Entry{entry}})
 	}
 	f.learn("a1", vote(1, ballot(1), "x"))
-	mustAsk("at the first vote", 0)
+	wantRequests("at the first vote", 0)
 	f.tick(pullTicks)
-	mustAsk("at the first pull", 1)
+	wantRequests("at the first pull", 1)
 	answer(1)
-	mustAsk("while idle", 0)
+	wantRequests("while idle", 0)
 
 	f.learn("a1", vote(2, ballot(1), "x"))
-	mustAsk("at the next vote", 1)
-	mustAsk("before the answer", 0)
+	wantRequests("at the next vote", 1)
+	wantRequests("before the answer", 0)
 	f.deliver("l2", paxos.Chosen{First: 2, Watermark: 2})
-	mustAsk("after an empty answer", 0)
+	wantRequests("after an empty answer", 0)
 	f.tick(1)
-	mustAsk("a tick after an empty answer", 1)
+	wantRequests("a tick after an empty answer", 1)
 	answer(2)
 
 	f.chooseSlots(3)
 	f.learn("a1", vote(4, ballot(1), "x"))
-	mustAsk("after a quorum of votes", 0)
+	wantRequests("after a quorum of votes", 0)
 	f.wantApplied("1:x", "2:x", "3:s3")
 }

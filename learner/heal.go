@@ -26,9 +26,9 @@ type Disk struct {
 
 type diskReport struct {
 	Disk
-	question  paxos.Number
-	repliedAt int // the tick of the latest reply
-	since     int // the tick since which the disk has replied with this standing
+	surveyNumber paxos.Number
+	repliedAt    int // the tick of the latest reply
+	since        int // the tick since which the disk has replied with this standing
 }
 
 // healer knows the acceptors' disks from surveys, and decides when a new disk replaces a lost one.
@@ -38,8 +38,8 @@ type diskReport struct {
 type healer struct {
 	interval, healTicks int // Config.ReportTicks and Config.HealTicks
 
-	question paxos.Number // of the latest survey
-	disks    map[paxos.StoreOf]*diskReport
+	surveyNumber paxos.Number // of the latest survey
+	disks        map[paxos.StoreOf]*diskReport
 }
 
 func newHealer(interval, healTicks int) healer {
@@ -56,7 +56,7 @@ func (h *healer) recordReply(e *paxos.Envelope, m *paxos.Surveyed, lives *paxos.
 	old := h.disks[disk.StoreOf]
 	if m.Standing == paxos.Member && !lives.Hear(e.From, m.Store, m.Life) {
 		if disk.Standing, disk.Why = paxos.Mute, lives.Why(e.From, m.Store); disk.Why == "" {
-			if m.Question != h.question || old != nil && old.question >= m.Question {
+			if m.Question != h.surveyNumber || old != nil && old.surveyNumber >= m.Question {
 				return // a late reply from a process that has ended
 			}
 			disk.Why = fmt.Sprintf("it went back to an older state: its start count fell to %d", m.Life.Starts)
@@ -76,7 +76,7 @@ func (h *healer) isRecent(r *diskReport, now int) bool {
 // list implements Learner.Disks.
 func (h *healer) list(question paxos.Number, now int) (list []Disk) {
 	for _, r := range h.disks {
-		if h.isRecent(r, now) && r.question >= question {
+		if h.isRecent(r, now) && r.surveyNumber >= question {
 			list = append(list, r.Disk)
 		}
 	}
@@ -93,7 +93,8 @@ func (h *healer) forgetOld(now int) {
 }
 
 // replaceLostDisks returns c's members with each lost disk replaced by a new (Waiting) disk of the same acceptor. It
-// reports whether it has replaced any disk. A quorum of disks must answer.
+// reports whether it has replaced any disk. The configuration must be in the log, no change of members may be under
+// way, and the larger of its two quorums must answer.
 func (h *healer) replaceLostDisks(c *paxos.Configuration, now int) (next paxos.Set, ok bool) {
 	isVoting := func(disk paxos.StoreOf) bool {
 		r := h.disks[disk]
@@ -114,7 +115,7 @@ func (h *healer) replaceLostDisks(c *paxos.Configuration, now int) (next paxos.S
 	return next, !next.SameVoters(&c.Set)
 }
 
-// isLost reports whether a listed disk has, for HealTicks, either not replied or replied that it may not vote (Mute).
+// isLost reports whether a member's disk has, for HealTicks, either not replied or replied that it may not vote (Mute).
 // Without that delay, two processes with the same node id would replace each other forever.
 func (h *healer) isLost(disk paxos.StoreOf, now int) bool {
 	switch r := h.disks[disk]; {
@@ -127,11 +128,11 @@ func (h *healer) isLost(disk paxos.StoreOf, now int) bool {
 	}
 }
 
-// Survey asks all listed or discovered acceptors to describe their disks. It returns the survey's number.
+// Survey asks all acceptors, members or not, to describe their disks. It returns the survey's number.
 func (l *Learner) Survey() paxos.Number {
-	l.healer.question++
-	l.sendAll(l.surveyTargets(), paxos.Survey{Question: l.healer.question})
-	return l.healer.question
+	l.healer.surveyNumber++
+	l.sendAll(l.surveyTargets(), paxos.Survey{Question: l.healer.surveyNumber})
+	return l.healer.surveyNumber
 }
 
 func (l *Learner) surveyTargets() []paxos.NodeID {

@@ -6,8 +6,10 @@ import (
 	"paxos/paxos"
 )
 
-// These methods pass the learner's history to the type vouching (see vouching.go), and act on its findings. A history
-// identifies a log. It is vouched for once a quorum of acceptors has stored it.
+// After old copies of disks were put back, the learner's state may come from another log than the acceptors hold. A
+// history identifies a log, and is "vouched for" once a quorum of acceptors has stored it. The acceptors report their
+// histories in their replies (HighestIs) to the learner's queries for reads. These methods pass the learner's history
+// to the type vouching (see vouching.go), and act on its findings.
 
 // history returns the history of the applied slots.
 func (l *Learner) history() *paxos.History {
@@ -17,22 +19,24 @@ func (l *Learner) history() *paxos.History {
 	return &paxos.History{Next: l.next, Eras: l.cfg.Eras()}
 }
 
+// contradicts reports whether a disk's history conflicts with the learner's.
 func (l *Learner) contradicts(disk paxos.StoreOf) bool {
 	return l.vouching.contradicts(disk, l.history())
 }
 
 func (l *Learner) isVouched() bool { return l.vouching.isVouched(l.history(), l.known.Configuration) }
 
-func (l *Learner) trusts(h *paxos.History) bool {
+// trustsHistory reports whether the learner may take slots from a node with the history h.
+func (l *Learner) trustsHistory(h *paxos.History) bool {
 	return l.vouching.trusts(h, l.history(), l.known.Configuration)
 }
 
 // noteHistory records the history in a reply to any query of this process. If the disk's messages do not count, only a
 // reply that contradicts this learner is recorded. A learner that kept running while the acceptors were restored from
 // old disks refuses all their messages, but must still find out that they continue with another history.
-func (l *Learner) noteHistory(disk paxos.StoreOf, m *paxos.HighestIs, counts bool) {
+func (l *Learner) noteHistory(disk paxos.StoreOf, m *paxos.HighestIs, diskCounts bool) {
 	isOurs := l.known.IsVoter(disk.Acceptor, disk.Store) && m.Question > l.cfg.Question && m.Question <= l.reads.number
-	if !isOurs || !counts && !m.Contradicts && !m.History.Conflicts(l.history()) ||
+	if !isOurs || !diskCounts && !m.Contradicts && !m.History.Conflicts(l.history()) ||
 		!l.vouching.recordReply(disk, m, l.tick) {
 		return
 	}
@@ -65,7 +69,7 @@ func (l *Learner) Doubt() string {
 		return ""
 	}
 	for _, disk := range c.Disks {
-		if l.contradicts(disk) && (!l.isVouched() || !l.trusts(l.history())) {
+		if l.contradicts(disk) && (!l.isVouched() || !l.trustsHistory(l.history())) {
 			return fmt.Sprintf("%s has another history than %s", disk.Acceptor, l.cfg.Node)
 		}
 	}

@@ -9,6 +9,10 @@ import (
 	"paxos/paxos"
 )
 
+// A history identifies a log by its eras: the runs of slots whose values come from one leader, their author. Acceptors
+// report their histories with their highest slots. After old copies of disks were put back, these may differ from the
+// learner's.
+
 // ownHistory is the history of the learner that newResumedFixture returns.
 var ownHistory = &paxos.History{Next: 101, Eras: paxos.ExtendEras(nil, 1, 1)}
 
@@ -34,7 +38,7 @@ func newResumedFixture(t *testing.T, eras []paxos.Era) *fixture {
 	return f
 }
 
-// replyHistory answers the latest query for some acceptors.
+// replyHistory answers the latest query from the given acceptors, with a history and their highest slot.
 func (f *fixture) replyHistory(h *paxos.History, highest paxos.Slot, ids ...paxos.NodeID) {
 	var question paxos.Number
 	for _, e := range f.sent {
@@ -51,7 +55,7 @@ func (f *fixture) replyHistory(h *paxos.History, highest paxos.Slot, ids ...paxo
 func (f *fixture) mustStopForHistory() {
 	f.t.Helper()
 	if !strings.Contains(fmt.Sprint(f.broken), paxos.OtherHistory) || len(takeSent[paxos.ReadIs](f)) > 0 {
-		f.t.Fatalf("the learner goes on, or has allowed a read: %v", f.broken)
+		f.t.Fatalf("broken invariant = %v, want the learner to stop for its history, and allow no read", f.broken)
 	}
 }
 
@@ -70,7 +74,7 @@ func TestHistoryOfAMinorityIsNotServed(t *testing.T) {
 			}
 		}
 		if f.l.Doubt() == "" {
-			t.Error("the learner does not say why it waits")
+			t.Error("Doubt is empty, want the reason why the learner waits")
 		}
 		f.replyHistory(forkedHistory(81, next), next-1, "a1")
 		f.mustStopForHistory()
@@ -87,7 +91,7 @@ func TestHistoryBeyondTheLogIsNotServedAtAnyVersion(t *testing.T) {
 	}
 }
 
-func TestHistoryWithANewEraWaitsForAQuorumToKeepIt(t *testing.T) {
+func TestValueOfANewLeaderIsServedOnlyOnceAQuorumStoresTheHistory(t *testing.T) {
 	f := newResumedFixture(t, ownHistory.Eras)
 	f.replyHistory(ownHistory, 101, "a1", "a2")
 	v := vote(101, ballot(2), "x")
@@ -102,7 +106,7 @@ func TestHistoryWithANewEraWaitsForAQuorumToKeepIt(t *testing.T) {
 		got := [...]int{len(takeSent[paxos.ReadIs](f)), len(takeSent[paxos.Notify](f)),
 			len(takeSent[paxos.Chosen](f)["l2"][0].Entries)}
 		if got != [...]int{want, want, want} {
-			t.Errorf("after the reply of %s: %v reads, outcomes and entries", id, got)
+			t.Errorf("after the reply of %s: reads, outcomes and entries sent = %v, want %d of each", id, got, want)
 		}
 	}
 }

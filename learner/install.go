@@ -14,9 +14,9 @@ type pendingInstall struct {
 	state     paxos.State
 }
 
-// handleInstallState saves an initial state if the learner has none. A learner that has lost its state but knows
-// its cluster accepts only a state of that cluster. A repeated request is answered with the saved snapshot's digest, so
-// that the caller can check it.
+// handleInstallState saves an initial state if the learner has none. It passes the state to the keeper, the part of the
+// node that writes snapshots. A learner that has lost its state but knows its cluster accepts only a state of that
+// cluster. A repeated request is answered with the saved snapshot's digest, so that the caller can check it.
 func (l *Learner) handleInstallState(from paxos.NodeID, m paxos.InstallState) {
 	kept, last := l.saver.Kept(), m.State.Applied()-1
 	why := ""
@@ -45,6 +45,7 @@ func (l *Learner) handleInstallState(from paxos.NodeID, m paxos.InstallState) {
 	l.send(paxos.Keeper, paxos.SaveSnapshot{Cluster: m.Cluster, Config: cmp.Or(m.Config, l.stamp), State: m.State})
 }
 
+// finishInstall handles the keeper's reply, and adopts the state if it was saved.
 func (l *Learner) finishInstall(m paxos.SnapshotSaved) {
 	p := l.install
 	if p == nil {

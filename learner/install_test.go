@@ -8,7 +8,9 @@ import (
 	"paxos/paxos"
 )
 
-// newBlankFixture returns a learner whose disk has no cluster.
+// newBlankFixture returns a learner whose disk has no cluster. A restore gives such a learner its first state with
+// InstallState. The learner passes the state to the keeper (paxos.Keeper), which writes snapshots, and which these
+// tests play.
 func newBlankFixture(t tester, m *machine, change func(*learner.Config)) *fixture {
 	f := &fixture{t: t, m: m}
 	cfg := learner.Config{Node: "l1", Seeds: config, PageBytes: 300}
@@ -35,19 +37,19 @@ func TestBlankLearnerResumesFromAnInstalledState(t *testing.T) {
 	saves := takeSent[paxos.SaveSnapshot](f)[paxos.Keeper]
 	if len(saves) != 1 || saves[0].Cluster != cluster || saves[0].Config != config.Stamp() ||
 		saves[0].State != install.State {
-		t.Fatalf("%+v", saves)
+		t.Fatalf("saves = %+v, want one of the installed state", saves)
 	}
 	if m := f.installReply("local-1"); m != (paxos.StateInstalled{}) || f.l.Applied() != 1 {
 		t.Errorf("before it is durable: %+v, applied %d", m, f.l.Applied())
 	}
 	f.deliver("local-2", install)
 	if m := f.installReply("local-2"); !strings.Contains(m.Why, "is saving another state") {
-		t.Errorf("a second one meanwhile: %+v", m)
+		t.Errorf("a second InstallState during the save: reply = %+v", m)
 	}
 	digest := paxos.Digest{7}
 	f.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: 500, Digest: digest})
 	if m := f.installReply("local-1"); m != (paxos.StateInstalled{Slot: 500, Digest: digest}) || f.l.Applied() != 501 {
-		t.Errorf("%+v, applied %d", m, f.l.Applied())
+		t.Errorf("reply = %+v, watermark = %d", m, f.l.Applied())
 	}
 	if len(f.sent) > 0 {
 		t.Errorf("messages were sent before the cluster is known: %+v", f.sent)
@@ -61,7 +63,7 @@ func TestBlankLearnerResumesFromAnInstalledState(t *testing.T) {
 	}
 	f.tick(reportTicks)
 	if got := takeSent[paxos.Kept](f)["a1"]; len(got) != 1 || got[0].Last != 500 {
-		t.Errorf("the acceptors hear %+v", got)
+		t.Errorf("reports to a1 = %+v, want one of slot 500", got)
 	}
 	f.chooseSlots(501)
 	f.wantApplied("501:s501")
@@ -88,7 +90,7 @@ func TestInstallStateNeedsALearnerWithoutAState(t *testing.T) {
 			t.Errorf("%s: %+v", want, got)
 		}
 		if saves := takeSent[paxos.SaveSnapshot](f); len(saves) > 0 {
-			t.Errorf("%s: it is saved", want)
+			t.Errorf("%s: the refused state was saved", want)
 		}
 	}
 }
@@ -99,12 +101,12 @@ func TestLearnerWithoutAStateInstallsAStateOfItsOwnCluster(t *testing.T) {
 	install := paxos.InstallState{Cluster: cluster, State: frozenState{501}}
 	f.deliver("local-1", install)
 	if saves := takeSent[paxos.SaveSnapshot](f)[paxos.Keeper]; len(saves) != 1 || saves[0].State != install.State {
-		t.Fatalf("%+v, answered %+v", saves, f.installReply("local-1"))
+		t.Fatalf("saves = %+v with the reply %+v, want one save", saves, f.installReply("local-1"))
 	}
 	digest := paxos.Digest{7}
 	f.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: 500, Digest: digest})
 	if m := f.installReply("local-1"); m != (paxos.StateInstalled{Slot: 500, Digest: digest}) {
-		t.Errorf("%+v", m)
+		t.Errorf("reply = %+v, want slot 500 and its digest", m)
 	}
 	f.chooseSlots(501)
 	f.wantApplied("501:s501")
@@ -120,7 +122,7 @@ func TestInstallStateOnAFullDiskChangesNothing(t *testing.T) {
 		f.deliver(asker, paxos.InstallState{Cluster: cluster, State: frozenState{501}})
 		f.deliver(paxos.Keeper, paxos.SnapshotSaved{NoRoom: true})
 		if m := f.installReply(asker); !strings.Contains(m.Why, "no room") || f.l.Applied() != 1 {
-			t.Errorf("%+v, applied %d", m, f.l.Applied())
+			t.Errorf("reply = %+v, watermark = %d", m, f.l.Applied())
 		}
 	}
 }
@@ -132,6 +134,6 @@ func TestInstallStateKeepsTheMembersOfARunningCluster(t *testing.T) {
 	}
 	f.deliver("local-1", paxos.InstallState{Cluster: cluster, State: frozenState{501}, NamesMembers: true})
 	if m := f.installReply("local-1"); !strings.Contains(m.Why, "only its log") {
-		t.Errorf("it answers %+v", m)
+		t.Errorf("reply = %+v, want a refusal", m)
 	}
 }

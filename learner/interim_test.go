@@ -9,8 +9,9 @@ import (
 
 const interimTicks = 10
 
-// savesIn passes ticks, and returns the snapshots that the learner has asked for since the last call.
-func (f *fixture) savesIn(ticks int) []paxos.SaveSnapshot {
+// tickAndTakeSaves passes ticks, and returns the snapshots that the learner has passed to the keeper, its writer of
+// snapshots, since the last call.
+func (f *fixture) tickAndTakeSaves(ticks int) []paxos.SaveSnapshot {
 	for range ticks {
 		f.tick(1)
 		f.collect(f.l.Flush())
@@ -25,28 +26,28 @@ func TestInterimSnapshotIsDueByTimeAndNotReported(t *testing.T) {
 		withDisk(c)
 		c.InterimTicks = func() int { return interimTicks }
 	})
-	if got := f.savesIn(3 * interimTicks); len(got) > 0 {
+	if got := f.tickAndTakeSaves(3 * interimTicks); len(got) > 0 {
 		t.Fatalf("an empty learner saves %+v", got)
 	}
 	f.chooseSlots(1)
-	if got := f.savesIn(interimTicks - 1); len(got) > 0 {
+	if got := f.tickAndTakeSaves(interimTicks - 1); len(got) > 0 {
 		t.Fatalf("too early: %+v", got)
 	}
 	f.chooseSlots(2) // a new slot does not postpone the save
-	if got := f.savesIn(3 * interimTicks); len(got) != 1 || !got[0].Interim || got[0].State.Applied() != 3 {
-		t.Fatalf("%+v", got)
+	if got := f.tickAndTakeSaves(3 * interimTicks); len(got) != 1 || !got[0].Interim || got[0].State.Applied() != 3 {
+		t.Fatalf("saves = %+v, want one interim snapshot of slot 2", got)
 	}
 	f.deliver(paxos.Keeper, paxos.SnapshotSaved{Interim: 2})
 	f.tick(reportTicks)
 	if kept := takeSent[paxos.Kept](f)["a1"]; len(kept) != 1 || kept[0].Last != 0 ||
 		len(takeSent[paxos.StateIs](f)) > 0 {
-		t.Errorf("it reports %+v", f.sent)
+		t.Errorf("the interim snapshot was reported: %+v", f.sent)
 	}
-	if got := f.savesIn(3 * interimTicks); len(got) > 0 {
+	if got := f.tickAndTakeSaves(3 * interimTicks); len(got) > 0 {
 		t.Fatalf("an idle learner saves %+v", got)
 	}
 	f.chooseSlots(3, 4)
-	if got := f.savesIn(3 * interimTicks); len(got) != 1 || got[0].Interim {
+	if got := f.tickAndTakeSaves(3 * interimTicks); len(got) != 1 || got[0].Interim {
 		t.Errorf("the regular snapshot: %+v", got)
 	}
 }

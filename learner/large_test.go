@@ -50,7 +50,7 @@ func TestLargeValueIsAwaitedUnlessItsSenderIsBehind(t *testing.T) {
 	f := newFixture(t)
 	dead := valueSender(2)
 	slot, applied := paxos.Slot(1), []string{}
-	next := func() (voter paxos.NodeID) {
+	voteWithoutDead := func() (voter paxos.NodeID) {
 		for _, id := range config.Acceptors {
 			if id != dead {
 				voter = id
@@ -60,44 +60,45 @@ func TestLargeValueIsAwaitedUnlessItsSenderIsBehind(t *testing.T) {
 		applied = append(applied, fmt.Sprint(slot, ":s", slot))
 		return voter
 	}
-	next()
+	voteWithoutDead()
 	f.learn(dead, largeVote(dead, slot))
 	f.wantApplied(applied...)
 	f.wantCatchUps()
 
 	slot = 2
-	next()
+	voteWithoutDead()
 	f.wantCatchUps() // the value may still arrive
 	f.tick(1)
-	first := config.Acceptors[0]
-	if first == dead {
-		first = config.Acceptors[1]
+	fallback := config.Acceptors[0]
+	if fallback == dead {
+		fallback = config.Acceptors[1]
 	}
-	f.wantCatchUps(fmt.Sprint(first, " 2"))
+	f.wantCatchUps(fmt.Sprint(fallback, " 2"))
 	f.tick(1)
-	f.sent = nil       // ignore the regular pull
-	answer := func() { // More is set, but the learner must not ask for the next page
+	f.sent = nil                   // ignore the regular pull
+	answerFromFallback := func() { // More is set, but the learner must not ask for the next page
 		v := value(fmt.Sprint("s", slot))
-		f.deliver(first, paxos.Voted{Store: paxos.StoreIn(stores, first), First: slot, Next: slot + 1, More: true,
+		f.deliver(fallback, paxos.Voted{Store: paxos.StoreIn(stores, fallback), First: slot, Next: slot + 1, More: true,
 			Votes: []paxos.Vote{{Slot: slot, Ballot: ballot(1), Digest: v.Digest(), Value: &v}}})
 		f.wantApplied(applied...)
 	}
-	answer()
+	answerFromFallback()
 	for slot = 3; slot <= 11; slot++ {
-		next()
+		voteWithoutDead()
 		if valueSender(slot) != dead {
 			f.wantApplied(applied...)
 			f.wantCatchUps()
 			continue
 		}
-		f.wantCatchUps(fmt.Sprint(first, " ", slot)) // at once
-		answer()
+		f.wantCatchUps(fmt.Sprint(fallback, " ", slot)) // at once
+		answerFromFallback()
 	}
 	for ; slot <= 100; slot++ { // the dead acceptor is back, but slow
-		next()
+		voteWithoutDead()
 		waits := len(takeSent[paxos.CatchUp](f)) == 0
-		if late := slot > 11+24; valueSender(slot) == dead && waits != late {
-			t.Fatalf("slot %d: it is waited for: %v", slot, waits)
+		// After it was late, a sender must send 24 votes before the learner waits for it again.
+		if penaltyOver := slot > 11+24; valueSender(slot) == dead && waits != penaltyOver {
+			t.Fatalf("slot %d: waits for the slow sender = %v, want %v", slot, waits, penaltyOver)
 		}
 		f.learn(dead, largeVote(dead, slot))
 		f.wantApplied(applied...)

@@ -26,23 +26,23 @@ type Learner struct {
 	known   paxos.Adoption  // the cluster and its newest known configuration
 	peers   paxos.Directory // discovered nodes
 
-	next    paxos.Slot // the applied watermark: all slots below it are applied
-	horizon paxos.Slot // the highest slot heard of
-	open    tallies    // votes for slots that are not applied yet
-	late    tallies    // votes for losing values in slots that are already applied
+	next        paxos.Slot // the applied watermark: all slots below it are applied
+	highestSeen paxos.Slot // the highest slot known to exist
+	open        tallies    // votes for slots that are not applied yet
+	lateVotes   tallies    // votes for losing values in slots that are already applied
 
-	log       log
-	outcomes  unsentOutcomes
-	lives     paxos.Lives // detects disks that were rolled back or copied
-	vouching  vouching
-	catchUp   catchUp
-	sources   sources
-	following following
-	missing   *valueWait // nil unless slot next needs a damaged value
-	reads     reads
-	chores    chores
-	members   members
-	healer    healer
+	log          log
+	outcomes     unsentOutcomes
+	lives        paxos.Lives // detects disks that were rolled back or copied
+	vouching     vouching
+	catchUp      catchUp
+	sources      sources
+	following    following
+	damagedValue *valueWait // nil unless slot next needs a damaged value
+	reads        reads
+	chores       chores
+	members      members
+	healer       healer
 
 	saver    snapshots.Saver
 	digests  snapshots.Digests
@@ -59,7 +59,7 @@ func New(cfg Config, machine Machine) *Learner {
 	next := machine.Applied()
 	l := &Learner{
 		cfg: cfg, stamp: cfg.Seeds.Stamp(), machine: machine,
-		next: next, horizon: next - 1, open: tallies{}, late: tallies{},
+		next: next, highestSeen: next - 1, open: tallies{}, lateVotes: tallies{},
 
 		log:       log{floor: next},
 		outcomes:  unsentOutcomes{},
@@ -137,7 +137,7 @@ func (l *Learner) Flush() paxos.Effects {
 	l.follow()
 	l.notify()
 	l.startQuery()
-	l.freezeWanted()
+	l.saveWanted()
 	return l.drain()
 }
 

@@ -14,35 +14,35 @@ type log struct {
 	entries []logEntry
 	bytes   int
 
-	wantedFrom  paxos.Slot // see Learner.KeepLog
-	wantedBytes int
+	archiveFrom  paxos.Slot // an archive needs the entries from here on (Learner.KeepLog)
+	archiveBytes int
 }
 
-func (g *log) push(e paxos.Entry, d paxos.Digest) {
-	g.entries = append(g.entries, logEntry{e, d})
-	g.bytes += memSize(e)
+func (l *log) push(e paxos.Entry, d paxos.Digest) {
+	l.entries = append(l.entries, logEntry{e, d})
+	l.bytes += memSize(e)
 }
 
 // memSize estimates an entry's size in memory.
 func memSize(e paxos.Entry) int { return e.Value.Size() + 192 + 128*len(e.Value.Commands) }
 
-func (g *log) end() paxos.Slot { return g.floor + paxos.Slot(len(g.entries)) }
+func (l *log) end() paxos.Slot { return l.floor + paxos.Slot(len(l.entries)) }
 
-func (g *log) digest(slot paxos.Slot) (d paxos.Digest, kept bool) {
-	if slot < g.floor || slot >= g.end() {
+func (l *log) digest(slot paxos.Slot) (d paxos.Digest, kept bool) {
+	if slot < l.floor || slot >= l.end() {
 		return d, false
 	}
-	return g.entries[slot-g.floor].digest, true
+	return l.entries[slot-l.floor].digest, true
 }
 
-func (g *log) page(first paxos.Slot, bytes int) []paxos.Entry {
-	if first < g.floor {
+func (l *log) page(first paxos.Slot, bytes int) []paxos.Entry {
+	if first < l.floor {
 		return nil // a page must not start with a gap
 	}
 	var page []paxos.Entry
 	size := 0
-	for slot := first; slot < g.end(); slot++ {
-		entry := g.entries[slot-g.floor].entry
+	for slot := first; slot < l.end(); slot++ {
+		entry := l.entries[slot-l.floor].entry
 		if size += entry.Value.Size(); size > bytes && len(page) > 0 {
 			break
 		}
@@ -52,19 +52,19 @@ func (g *log) page(first paxos.Slot, bytes int) []paxos.Entry {
 }
 
 // trim drops the oldest entries if the log exceeds limit bytes, and reports whether it dropped any. A limit of 0 means
-// no limit. It keeps the newest entry, and the wanted entries that fit into wantedBytes.
-func (g *log) trim(limit int) bool {
-	if limit == 0 || g.bytes <= limit {
+// no limit. It keeps the newest entry, and the entries that an archive needs, as far as they fit into archiveBytes.
+func (l *log) trim(limit int) bool {
+	if limit == 0 || l.bytes <= limit {
 		return false
 	}
 	n := 0
-	for ; n < len(g.entries)-1 && g.bytes > limit*3/4; n++ { // leave slack, so that trimming is rare
-		if g.wantedFrom != 0 && g.floor+paxos.Slot(n) >= g.wantedFrom && g.bytes <= g.wantedBytes {
+	for ; n < len(l.entries)-1 && l.bytes > limit*3/4; n++ { // leave slack, so that trimming is rare
+		if l.archiveFrom != 0 && l.floor+paxos.Slot(n) >= l.archiveFrom && l.bytes <= l.archiveBytes {
 			break
 		}
-		g.bytes -= memSize(g.entries[n].entry)
+		l.bytes -= memSize(l.entries[n].entry)
 	}
-	clear(g.entries[:n]) // free the values now; the array lives on
-	g.entries, g.floor = g.entries[n:], g.floor+paxos.Slot(n)
+	clear(l.entries[:n]) // free the values now; the array lives on
+	l.entries, l.floor = l.entries[n:], l.floor+paxos.Slot(n)
 	return n > 0
 }

@@ -52,7 +52,7 @@ func TestQueriesInFlightAreBounded(t *testing.T) {
 	sent := takeSent[paxos.Highest](f)["a1"]
 	last := sent[len(sent)-1].Question
 	if len(sent) != 32 {
-		t.Errorf("%d queries are in flight", len(sent))
+		t.Errorf("%d queries are in flight, want 32", len(sent))
 	}
 	f.tick(20)
 	q := f.wantQuery() // a new query for all
@@ -66,6 +66,7 @@ func TestQueriesInFlightAreBounded(t *testing.T) {
 	}
 }
 
+// paxos.Remembered passes on the latest life of a disk that another node has seen.
 func TestLearnerRefusesADiskThatAnotherMachineRemembersAsNewer(t *testing.T) {
 	f := newFixture(t)
 	f.deliver("", paxos.Remembered{Disk: stores[0], Life: paxos.Life{Starts: 2, Run: 2, Began: 1, Position: 9}})
@@ -89,12 +90,13 @@ func TestLearnerReportsAFullStateAtOnce(t *testing.T) {
 }
 
 func TestLearnersOfMachinesSaveSnapshotsInTurns(t *testing.T) {
-	checkTurn(t, 10, 10)
-	checkTurn(t, 4000, 1500) // half of the time that the others wait for a digest
+	checkStaggeredSave(t, 10, 10)
+	checkStaggeredSave(t, 4000, 1500) // half of the time that the others wait for a digest
 }
 
-// checkTurn checks how many ticks the second learner waits after a snapshot of the given duration.
-func checkTurn(t *testing.T, took, wait int) {
+// checkStaggeredSave checks that the second learner delays its snapshot by wait ticks, if its previous one took the
+// given ticks.
+func checkStaggeredSave(t *testing.T, took, wait int) {
 	seeds := paxos.Seeds{Acceptors: config.Acceptors, Learners: []paxos.NodeID{"m1-learner", "m2-learner"}}
 	f := newFixtureWith(t, &machine{snapshotEvery: 1}, func(c *learner.Config) {
 		c.Node, c.Seeds, c.Store, c.ReportTicks = "m2-learner", seeds, 21, 1000
@@ -109,11 +111,12 @@ func checkTurn(t *testing.T, took, wait int) {
 	early := saves()
 	f.tick(1)
 	if inTurn := saves(); first != 1 || early != 0 || inTurn != 1 {
-		t.Errorf("it began %d snapshots at first, %d before its turn, and %d in its turn", first, early, inTurn)
+		t.Errorf("snapshots begun: %d at first, %d during the wait and %d after it, want 1, 0 and 1",
+			first, early, inTurn)
 	}
 }
 
-func TestQueryThatANewConfigurationCompletesWaitsForTheOldSlots(t *testing.T) {
+func TestReadAnsweredByNewDisksWaitsForTheSlotsOfTheOldOnes(t *testing.T) {
 	m := newMemberFixture(t, decidedConfig, 5) // the old disks have also chosen slot 6
 	ask := func(reader paxos.NodeID) paxos.Number {
 		m.read(reader, paxos.AskRead{At: 1})
@@ -133,10 +136,10 @@ func TestQueryThatANewConfigurationCompletesWaitsForTheOldSlots(t *testing.T) {
 	}
 }
 
-// rolledBackLives lists the lives of a rolled-back volume: one with the next start, and one with an earlier start.
+// rolledBackLives lists the lives of a rolled-back disk: one with the next start, and one with an earlier start.
 var rolledBackLives = []paxos.Life{rolledBackLife, earlierLife}
 
-func TestRememberedWithdrawsTheRepliesOfAnOldVolume(t *testing.T) {
+func TestRememberedLifeWithdrawsTheRepliesOfARolledBackDisk(t *testing.T) {
 	for _, life := range append(rolledBackLives, currentLife) {
 		f, first, _ := twoQueries(t)
 		f.deliver("a2", paxos.HighestIs{Question: first, Store: 12, Life: life})
@@ -148,7 +151,7 @@ func TestRememberedWithdrawsTheRepliesOfAnOldVolume(t *testing.T) {
 	}
 }
 
-func TestRememberedWithdrawsTheVotesOfAnOldVolume(t *testing.T) {
+func TestRememberedLifeWithdrawsTheVotesOfARolledBackDisk(t *testing.T) {
 	for _, life := range rolledBackLives {
 		f, v := newFixture(t), vote(1, ballot(1), "x")
 		f.learnFrom(life, v)

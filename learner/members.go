@@ -8,7 +8,8 @@ import (
 
 // The configuration is part of the replicated state, so learners know it first. They announce it to all other nodes,
 // record in the log that their snapshots include it, and survey the acceptors' disks (docs/design/membership.md,
-// Learners).
+// Learners). A node is "listed" if it is in the current configuration or, during a change of members, in the previous
+// one. A configuration's At is the slot of its last change, or 0 if it is not in the log yet.
 
 type members struct {
 	left         bool // the learner has left its cluster for a recovery
@@ -47,9 +48,9 @@ func (l *Learner) adoptApplied() {
 
 func (l *Learner) noteNewConfiguration() {
 	c := l.known.Configuration
-	l.members.mustAnnounce, l.reads.quorum = true, nil
+	l.members.mustAnnounce, l.reads.lastQuorum = true, nil
 	if c.At > 0 {
-		l.horizon = max(l.horizon, c.At)
+		l.highestSeen = max(l.highestSeen, c.At)
 		l.emit(paxos.Event{Kind: paxos.EventConfigured, Slot: c.At, Count: int(c.Number)})
 	}
 }
@@ -122,7 +123,7 @@ func (l *Learner) proposeHold() {
 	if !m.Awaits(l.cfg.Node) || kept.Slot < m.Configuration.At {
 		return
 	}
-	if l.cfg.FreezePartial != nil && awaitsNewcomer(m, l.cfg.Node, l.peers.Learners) {
+	if l.cfg.FreezePartial != nil && waitsForNewLearner(m, l.cfg.Node, l.peers.Learners) {
 		return
 	}
 	if len(m.Configuration.Learners) == 1 && kept.Previous < m.Configuration.At && l.saver.IsSaving() {
@@ -132,10 +133,10 @@ func (l *Learner) proposeHold() {
 	l.propose(newChore(l.cfg.Encode(hold), l.next))
 }
 
-// awaitsNewcomer reports whether the learner self is to withhold its Hold, because a running newcomer has sent none. A
-// newcomer is a learner that the change adds, or whose machine has a new disk. It may be fetching an offer from before
-// the change, and a complete change would make the slots after that offer unavailable (see snapshots.Offer.Expire).
-func awaitsNewcomer(m paxos.Members, self paxos.NodeID, running []paxos.NodeID) bool {
+// waitsForNewLearner reports whether the learner self must withhold its Hold, because a new learner runs and has sent
+// none. A learner is new if the change adds it, or its machine has a new disk. It may be fetching a state from before
+// the change, and a complete change would make the slots after that state unavailable (see snapshots.Offer.Expire).
+func waitsForNewLearner(m paxos.Members, self paxos.NodeID, running []paxos.NodeID) bool {
 	c := m.Configuration
 	isNew := func(id paxos.NodeID) bool {
 		acceptor := id.Neighbour(paxos.AcceptorRole)

@@ -18,7 +18,8 @@ func diskOf(name rune) paxos.StoreOf {
 	return paxos.StoreOf{Acceptor: "a" + paxos.NodeID(name), Store: paxos.StoreID(10 + name - '0')}
 }
 
-// setOf returns the members with the named disks (see diskOf) and learners.
+// setOf returns the members with the named disks (see diskOf) and learners. The name "12c" is a1, a2 and the second
+// disk of a3.
 func setOf(names string, learners ...paxos.NodeID) paxos.Set {
 	var disks []paxos.StoreOf
 	for _, name := range names {
@@ -27,13 +28,16 @@ func setOf(names string, learners ...paxos.NodeID) paxos.Set {
 	return paxos.NewSet(disks, learners)
 }
 
-func withSizes(c *paxos.Configuration, read, write uint32) *paxos.Configuration {
+func withQuorums(c *paxos.Configuration, read, write uint32) *paxos.Configuration {
 	n := *c
 	n.Read, n.Write = read, write
 	return &n
 }
 
-// The stages of a change from a1, a2, a3 to a4, a5, a6, and from l2 to l3.
+// These are the stages of a change from a1, a2, a3 to a4, a5, a6, and from l2 to l3. The change is decided when it is
+// in the log. It has begun, in the slot Since, once only the new disks choose values. It is complete when learners have
+// reported their snapshots with Hold commands, and the old configuration, Before, is dropped. At is the slot of the
+// latest stage.
 var (
 	newSet = setOf("456", "l1", "l3")
 
@@ -75,7 +79,7 @@ func (m *memberFixture) replySurvey(standing paxos.Standing, names string) {
 	m.replySurveyAt(m.l.Known().At(), standing, names)
 }
 
-// replySurveyAt is like are, but the disks have the configuration of slot at.
+// replySurveyAt is like replySurvey, but the disks know the configuration whose At is at.
 func (m *memberFixture) replySurveyAt(at paxos.Slot, standing paxos.Standing, names string) {
 	for _, name := range names {
 		header := paxos.Header{Node: diskOf(name).Acceptor, Cluster: cluster, Config: config.Stamp(), At: at}
@@ -94,15 +98,16 @@ func TestDiskThatAnswersWithAnOlderStartIsMute(t *testing.T) {
 	}
 	first := m.l.Survey()
 	if answer(first, 4); answer(first, 2) != paxos.Member {
-		t.Error("a late answer of an earlier start makes the disk mute")
+		t.Error("a late answer from an earlier start made the disk mute")
 	}
 	if answer(m.l.Survey(), 2) != paxos.Mute {
 		t.Error("an older copy that answers a new question is not mute")
 	}
 }
 
-func receivers[M paxos.Message](d *fixture) string {
-	return fmt.Sprint(slices.Sorted(maps.Keys(takeSent[M](d))))
+// receivers removes the sent messages of type M, and returns their receivers as a sorted list.
+func receivers[M paxos.Message](f *fixture) string {
+	return fmt.Sprint(slices.Sorted(maps.Keys(takeSent[M](f))))
 }
 
 func TestAVoteCountsByTheConfigurationOfItsBallot(t *testing.T) {
@@ -113,16 +118,16 @@ func TestAVoteCountsByTheConfigurationOfItsBallot(t *testing.T) {
 		voters  string
 		applied bool
 	}{
-		"old disks, old ballot":    {decidedConfig, 0, "12", true},
-		"new disks, new ballot":    {decidedConfig, 1, "45", true},
-		"old disks, new ballot":    {decidedConfig, 1, "1234", false},
-		"new disks, old ballot":    {decidedConfig, 0, "1456", false},
-		"a ballot not known yet":   {initialConfig, 1, "123", false},
-		"a ballot listed no more":  {completeConfig, 0, "456", false},
-		"the other disk of an id":  {healing, 1, "13", false},
-		"a larger write quorum":    {withSizes(decidedConfig, 1, 3), 1, "45", false},
-		"the size of the ballot's": {withSizes(decidedConfig, 3, 1), 0, "1", false},
-		"a smaller write quorum":   {withSizes(decidedConfig, 3, 1), 1, "4", true},
+		"old disks, old ballot":       {decidedConfig, 0, "12", true},
+		"new disks, new ballot":       {decidedConfig, 1, "45", true},
+		"old disks, new ballot":       {decidedConfig, 1, "1234", false},
+		"new disks, old ballot":       {decidedConfig, 0, "1456", false},
+		"an unknown configuration":    {initialConfig, 1, "123", false},
+		"a dropped configuration":     {completeConfig, 0, "456", false},
+		"a3's replaced disk":          {healing, 1, "13", false},
+		"a larger write quorum":       {withQuorums(decidedConfig, 1, 3), 1, "45", false},
+		"old ballot, new quorum size": {withQuorums(decidedConfig, 3, 1), 0, "1", false},
+		"a smaller write quorum":      {withQuorums(decidedConfig, 3, 1), 1, "4", true},
 	} {
 		m := newMemberFixture(t, c.c, 9)
 		for _, name := range c.voters {
@@ -150,8 +155,8 @@ func TestSlotsOlderThanTheCurrentDisksArePulledOnlyFromLearners(t *testing.T) {
 		m.tick(4)
 		asked, snapshot := receivers[paxos.CatchUp](m.fixture), receivers[paxos.SnapshotAsk](m.fixture)
 		if asked != c.asked || snapshot != c.snapshot {
-			t.Errorf("slot %d is known and %d applied: it asks %s, and %s for a snapshot",
-				c.c.At, c.applied, asked, snapshot)
+			t.Errorf("configuration of slot %d, %d applied: asked %s for slots and %s for a snapshot, want %s and %s",
+				c.c.At, c.applied, asked, snapshot, c.asked, c.snapshot)
 		}
 	}
 }
@@ -187,7 +192,7 @@ func TestLearnerProposesHoldOnceItHasSavedTheConfiguration(t *testing.T) {
 		"saved":             {paxos.Members{Configuration: begunConfig}, 7, true},
 		"an older snapshot": {paxos.Members{Configuration: begunConfig}, 6, false},
 		"not begun":         {paxos.Members{Configuration: decidedConfig}, 6, false},
-		"a holder already":  {paxos.Members{Configuration: begunConfig, Holders: []paxos.NodeID{"l1"}}, 7, false},
+		"already reported":  {paxos.Members{Configuration: begunConfig, Holders: []paxos.NodeID{"l1"}}, 7, false},
 		"complete":          {paxos.Members{Configuration: completeConfig}, 9, false},
 	} {
 		m := newMemberFixture(t, c.state.Configuration, 9)
@@ -199,41 +204,41 @@ func TestLearnerProposesHoldOnceItHasSavedTheConfiguration(t *testing.T) {
 			want = []any{hold, hold}
 		}
 		if !slices.Equal(m.commands, want) || len(takeSent[paxos.Propose](m.fixture)["p1"]) != len(want) {
-			t.Errorf("%s: it proposes %v", name, m.commands)
+			t.Errorf("%s: proposed %v, want %v", name, m.commands, want)
 		}
 	}
 }
 
 func TestReadNeedsDisksWithoutAPromiseInALaterConfiguration(t *testing.T) {
 	for name, c := range map[string]struct {
-		c       *paxos.Configuration
-		bound   [3]string // the disks that answer, by the configuration of their promise
-		applied paxos.Slot
-		ready   bool
+		c         *paxos.Configuration
+		byPromise [3]string // the disks that answer, by the configuration number of their promise
+		applied   paxos.Slot
+		ready     bool
 	}{
-		"no change":                       {initialConfig, [3]string{"12"}, 9, true},
-		"a change that it has missed":     {initialConfig, [3]string{"1", "23"}, 9, false},
-		"the old ones, while unbound":     {decidedConfig, [3]string{"12"}, 9, true},
-		"the old ones, bound":             {decidedConfig, [3]string{"1", "23"}, 9, false},
-		"the new ones, before beginning":  {decidedConfig, [3]string{"1456"}, 9, false},
-		"both":                            {decidedConfig, [3]string{"", "1245"}, 9, true},
-		"both, and the next change":       {decidedConfig, [3]string{"", "124", "56"}, 9, false},
-		"the new ones, after beginning":   {begunConfig, [3]string{"", "45"}, 9, true},
-		"the old ones, after beginning":   {begunConfig, [3]string{"123"}, 9, false},
-		"empty disks, and a state behind": {begunConfig, [3]string{"45"}, 6, false},
-		"a larger read quorum":            {withSizes(begunConfig, 3, 1), [3]string{"", "45"}, 9, false},
-		"a smaller one":                   {withSizes(begunConfig, 1, 3), [3]string{"", "4"}, 9, true},
+		"no change":                    {initialConfig, [3]string{"12"}, 9, true},
+		"the learner missed a change":  {initialConfig, [3]string{"1", "23"}, 9, false},
+		"old disks, old promises":      {decidedConfig, [3]string{"12"}, 9, true},
+		"old disks, new promises":      {decidedConfig, [3]string{"1", "23"}, 9, false},
+		"new disks, not begun":         {decidedConfig, [3]string{"1456"}, 9, false},
+		"old and new disks":            {decidedConfig, [3]string{"", "1245"}, 9, true},
+		"promises of the next change":  {decidedConfig, [3]string{"", "124", "56"}, 9, false},
+		"new disks, begun":             {begunConfig, [3]string{"", "45"}, 9, true},
+		"old disks, begun":             {begunConfig, [3]string{"123"}, 9, false},
+		"empty disks, lagging learner": {begunConfig, [3]string{"45"}, 6, false},
+		"a larger read quorum":         {withQuorums(begunConfig, 3, 1), [3]string{"", "45"}, 9, false},
+		"a smaller read quorum":        {withQuorums(begunConfig, 1, 3), [3]string{"", "4"}, 9, true},
 	} {
 		m := newMemberFixture(t, initialConfig, c.applied)
 		m.deliver("l3", paxos.Configured{Configuration: c.c})
 		m.read("local-1", paxos.AskRead{At: 1})
 		m.flush()
 		question := m.wantQuery(c.c.ListedAcceptors()...)
-		for bound, names := range c.bound {
+		for promisedConfig, names := range c.byPromise {
 			for _, name := range names {
 				disk := diskOf(name)
 				m.deliver(disk.Acceptor,
-					paxos.HighestIs{Question: question, Store: disk.Store, Bound: paxos.Number(bound)})
+					paxos.HighestIs{Question: question, Store: disk.Store, Bound: paxos.Number(promisedConfig)})
 			}
 		}
 		if ready := len(m.readReplies("local-1")) > 0; ready != c.ready {
@@ -246,22 +251,22 @@ func TestLostDiskIsReplacedOnlyAfterTheWaitAndWithAQuorum(t *testing.T) {
 	five := &paxos.Configuration{At: 2, Set: setOf("12345", "l1"), Since: 1}
 	pending := &paxos.Configuration{Number: 1, At: 7, Set: initialConfig.Set, Since: 7, Before: initialConfig}
 	for name, c := range map[string]struct {
-		c                    *paxos.Configuration
-		members, mute, waits string
-		until                int // the tick until which disk 3 answers as a member
-		want                 string
-		at                   int
+		c                      *paxos.Configuration
+		members, mute, waiting string // the disks that answer with each standing
+		until                  int    // the tick until which disk 3 answers as a member
+		want                   string // the disks of the proposed change, or "" for none
+		at                     int    // the tick of that proposal
 	}{
-		"a lost disk":           {initialConfig, "12", "", "c", 0, "12c", healTicks},
-		"lost a while later":    {initialConfig, "12", "", "c", 2*reportTicks + 1, "12c", 2*reportTicks + healTicks},
-		"a mute disk":           {initialConfig, "12", "3", "c", 0, "12c", healTicks},
-		"two at once":           {five, "145", "", "bc", 0, "1bc45", healTicks},
-		"two pods of one id":    {initialConfig, "123", "", "c", 0, "", 0},
-		"nothing waits":         {initialConfig, "12", "c", "", 0, "", 0},
-		"another id waits":      {initialConfig, "12", "", "4", 0, "", 0},
-		"too few others":        {initialConfig, "1", "", "bc", 0, "", 0},
-		"too few to elect":      {withSizes(initialConfig, 3, 1), "12", "", "c", 0, "", 0},
-		"a change is under way": {pending, "12", "", "c", 0, "", 0},
+		"a lost disk":            {initialConfig, "12", "", "c", 0, "12c", healTicks},
+		"lost a while later":     {initialConfig, "12", "", "c", 2*reportTicks + 1, "12c", 2*reportTicks + healTicks},
+		"a mute disk":            {initialConfig, "12", "3", "c", 0, "12c", healTicks},
+		"two at once":            {five, "145", "", "bc", 0, "1bc45", healTicks},
+		"two live disks of a3":   {initialConfig, "123", "", "c", 0, "", 0},
+		"no disk waits":          {initialConfig, "12", "c", "", 0, "", 0},
+		"another acceptor waits": {initialConfig, "12", "", "4", 0, "", 0},
+		"too few others":         {initialConfig, "1", "", "bc", 0, "", 0},
+		"too few to elect":       {withQuorums(initialConfig, 3, 1), "12", "", "c", 0, "", 0},
+		"a change is under way":  {pending, "12", "", "c", 0, "", 0},
 	} {
 		m, tick := newMemberFixture(t, c.c, 9), 0
 		for ; tick < 3*healTicks && len(m.commands) == 0; tick++ {
@@ -269,7 +274,7 @@ func TestLostDiskIsReplacedOnlyAfterTheWaitAndWithAQuorum(t *testing.T) {
 				m.replySurvey(paxos.Member, "3")
 			}
 			m.replySurvey(paxos.Mute, c.mute)
-			m.replySurvey(paxos.Waiting, c.waits)
+			m.replySurvey(paxos.Waiting, c.waiting)
 			m.tick(1)
 		}
 		var want []any
@@ -277,7 +282,7 @@ func TestLostDiskIsReplacedOnlyAfterTheWaitAndWithAQuorum(t *testing.T) {
 			want = append(want, paxos.Configure{Base: 2, Set: setOf(c.want, c.c.Learners...)})
 		}
 		if fmt.Sprint(m.commands) != fmt.Sprint(want) || want != nil && tick != c.at {
-			t.Errorf("%s: at tick %d it proposes %v", name, tick, m.commands)
+			t.Errorf("%s: proposed %v at tick %d, want %v at tick %d", name, m.commands, tick, want, c.at)
 		}
 	}
 }
@@ -290,7 +295,7 @@ func TestNothingIsHealedIfHealingIsOff(t *testing.T) {
 		m.tick(1)
 	}
 	if len(m.commands) > 0 {
-		t.Errorf("it proposes %v", m.commands)
+		t.Errorf("proposed %v, want nothing", m.commands)
 	}
 }
 

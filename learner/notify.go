@@ -24,8 +24,8 @@ func (u unsentOutcomes) add(commands []paxos.Command, outcomes []paxos.Outcome) 
 	}
 }
 
-// notify sends the outcomes to the client services, in messages of up to PageBytes. It waits until a quorum has stored
-// the learner's history (see vouching).
+// notify sends the outcomes to the client services, in messages of up to PageBytes. It waits until a quorum has vouched
+// for the learner's history by storing it (see vouching).
 func (l *Learner) notify() {
 	if len(l.outcomes) == 0 || !l.isVouched() {
 		return

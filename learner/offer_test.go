@@ -7,15 +7,18 @@ import (
 	"paxos/paxos"
 )
 
-func TestOfferIsDroppedWhenItsNextSlotsAreGone(t *testing.T) {
+// An offer is a complete state that a learner writes for another learner to fetch, here that of slot 4. It is useless
+// once the slots after it are neither at the acceptors nor in this learner's memory. begunConfig still lists the old
+// acceptors, who have these slots, and completeConfig does not.
+func TestOfferIsDroppedWhenTheSlotsAfterItAreGone(t *testing.T) {
 	for name, c := range map[string]struct {
 		configuration *paxos.Configuration
 		logBytes      int
 		dropped       bool
 	}{
-		"the old disks have them": {begunConfig, 1, false},
-		"this learner has them":   {completeConfig, 0, false},
-		"nobody has them":         {completeConfig, 1, true},
+		"the old disks have the slots": {begunConfig, 1, false},
+		"this learner has the slots":   {completeConfig, 0, false},
+		"nobody has the slots":         {completeConfig, 1, true},
 	} {
 		m := newMemberFixture(t, initialConfig, 3, func(cfg *learner.Config) {
 			cfg.LogBytes, cfg.Kept.Slot = c.logBytes, 3

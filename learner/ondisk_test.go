@@ -8,7 +8,9 @@ import (
 	"paxos/paxos"
 )
 
-// newOnDiskFixture returns one of three learners of a state on disk. A snapshot is due after every second slot.
+// newOnDiskFixture returns one of three learners whose state keeps its values on disk. A snapshot is due after every
+// second slot. The tests play the keeper (paxos.Keeper), which writes the snapshots. The learner slows down when two
+// snapshots are due and unsaved, and stops at four.
 func newOnDiskFixture(t tester) *fixture {
 	return newFixtureWith(t, &machine{snapshotEvery: 2}, func(c *learner.Config) {
 		withDisk(c)
@@ -25,18 +27,18 @@ func TestOnDiskLearnerWaitsForItsKeeper(t *testing.T) {
 	f.sent = nil
 	f.tick(50)
 	if f.l.Applied() != 9 || len(takeSent[paxos.CatchUp](f))+len(takeSent[paxos.Finish](f)) > 0 {
-		t.Fatalf("it has applied the slots below %d, or asks for more", f.l.Applied())
+		t.Fatalf("watermark = %d, want 9 and no request for more slots", f.l.Applied())
 	}
 	for _, step := range []struct {
 		saved paxos.SnapshotSaved
 		next  paxos.Slot
 	}{{paxos.SnapshotSaved{Slot: 2}, 11}, {paxos.SnapshotSaved{Slot: 8}, 17}, {paxos.SnapshotSaved{NoRoom: true}, 31}} {
 		if f.deliver(paxos.Keeper, step.saved); f.l.Applied() != step.next {
-			t.Fatalf("after %+v it has applied the slots below %d", step.saved, f.l.Applied())
+			t.Fatalf("after %+v: watermark = %d, want %d", step.saved, f.l.Applied(), step.next)
 		}
 	}
 	if kept := takeSent[paxos.Kept](f)["a1"]; kept[0].Spare != 7 {
-		t.Errorf("%+v", kept)
+		t.Errorf("reports = %+v, want Spare to be SpareBytes", kept)
 	}
 }
 
@@ -56,15 +58,16 @@ func TestOnDiskLearnerSlowsDownBeforeItWaitsForItsKeeper(t *testing.T) {
 	}
 }
 
-// A snapshot is due after every second slot, so the learner begins to slow down after slot 4.
+// A snapshot is due after every second slot, so the learner begins to slow down after slot 4. Up to four further
+// snapshots then do not count as unsaved, as long as their log fits into a quarter of MostUnsaved, here 5 MiB.
 func TestOnDiskLearnerWithSpareMemorySlowsDownGradually(t *testing.T) {
 	for name, c := range map[string]struct {
 		valueBytes int
 		want       paxos.Slot
 	}{
-		"two snapshots fit into 5 MiB": {1 << 20, 13},
-		"at most four do not count":    {1, 17},
-		"none fits, so all four count": {3 << 20, 9},
+		"two snapshots fit into 5 MiB":      {1 << 20, 13},
+		"tiny values: four more may be due": {1, 17},
+		"none fits into 5 MiB":              {3 << 20, 9},
 	} {
 		f := newFixtureWith(t, &machine{snapshotEvery: 2}, func(c *learner.Config) {
 			withDisk(c)
@@ -92,6 +95,8 @@ func TestOnDiskLearnerSavesTheQueuedStateInPlaceOfAnAbandonedOne(t *testing.T) {
 	}
 }
 
+// A dispute arises when l2 reports another digest for a snapshot. Unless l3 settles it, the learner must stop in the
+// end.
 func TestOnDiskDisputeOutlastsLaterSnapshots(t *testing.T) {
 	for _, settled := range []bool{false, true} {
 		f := newOnDiskFixture(t)
@@ -104,7 +109,7 @@ func TestOnDiskDisputeOutlastsLaterSnapshots(t *testing.T) {
 			f.tick(100)
 		}
 		if settled != (f.broken == nil) {
-			t.Errorf("settled is %v: %v", settled, f.broken)
+			t.Errorf("l3 agrees: %v; the learner ends with: %v", settled, f.broken)
 		}
 	}
 }
@@ -135,7 +140,7 @@ func TestLostStateIsRegainedFromTheLog(t *testing.T) {
 	f := newFixtureWith(t, &machine{}, func(c *learner.Config) { withDisk(c); c.Lost = 2 })
 	for slot, want := range []paxos.Slot{2, 0} {
 		if f.chooseSlots(paxos.Slot(slot + 1)); f.l.Status().Lost != want {
-			t.Errorf("%+v", f.l.Status())
+			t.Errorf("status = %+v, want Lost = %d", f.l.Status(), want)
 		}
 	}
 }
@@ -150,10 +155,10 @@ func TestOnDiskLearnerWithoutRoomAppliesWhileItsMemoryLasts(t *testing.T) {
 	f.deliver(paxos.Keeper, paxos.SnapshotSaved{NoRoom: true})
 	f.chooseSlots(3)
 	if f.chooseSlots(4); f.l.Applied() != 4 || !f.l.AwaitsRoom() {
-		t.Fatalf("it has applied the slots below %d", f.l.Applied())
+		t.Fatalf("without room: watermark = %d, want 4", f.l.Applied())
 	}
 	if f.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: 3}); f.l.Applied() != 5 || f.l.AwaitsRoom() {
-		t.Fatalf("with room, it has applied the slots below %d", f.l.Applied())
+		t.Fatalf("with room: watermark = %d, want 5", f.l.Applied())
 	}
 }
 
@@ -167,6 +172,6 @@ func TestLatePartsCauseNoRequests(t *testing.T) {
 		f.deliver("l3", part)
 	}
 	if written := takeSent[paxos.WritePart](f)[paxos.Keeper]; len(written) != 1 || written[0].Part.Offset != 10 {
-		t.Errorf("%+v", written)
+		t.Errorf("written parts = %+v, want only the one at offset 10", written)
 	}
 }

@@ -16,8 +16,8 @@ type Wanted struct {
 	Renew []paxos.NodeID
 	// Read and Write are the quorum sizes; 0 means more than half.
 	Read, Write uint32
-	// AtOnce skips a safety check: if the new acceptors fail, the remaining acceptors must be able to finish
-	// the change.
+	// AtOnce allows the change in one step, even if it could not finish should its new acceptors fail. Otherwise Plan
+	// returns ErrTooSudden unless the acceptors that stay are a quorum.
 	AtOnce bool
 }
 
@@ -37,7 +37,7 @@ func (l *Learner) Plan(w *Wanted, question paxos.Number) (paxos.Configure, error
 	if c == nil {
 		return paxos.Configure{}, ErrNotInLog
 	}
-	set, missing := resolve(w, c, disks)
+	set, missing := pickDisks(w, c, disks)
 	change := paxos.Configure{Base: c.At, Set: set}
 	if err := cmp.Or(set.Check(), checkRoles(&set, c)); err != nil {
 		return change, fmt.Errorf("%w: %w", ErrUnsound, err)
@@ -53,7 +53,7 @@ func (l *Learner) Plan(w *Wanted, question paxos.Number) (paxos.Configure, error
 			return d.StoreOf == disk && (d.Standing == paxos.Member || d.Standing == paxos.Waiting)
 		})
 	}
-	for _, s := range []*paxos.Set{&set, &c.Set} { // the next election needs quorums of both
+	for _, s := range []*paxos.Set{&set, &c.Set} { // an election needs the larger quorum (Lead) of both sets
 		if n := s.Count(answers); n < s.Lead() {
 			return change, fmt.Errorf("%w: %d of the acceptors %v, and %d are needed",
 				ErrNoAnswer, n, s.Acceptors(), s.Lead())
@@ -68,10 +68,10 @@ func (l *Learner) Plan(w *Wanted, question paxos.Number) (paxos.Configure, error
 	return change, nil
 }
 
-// resolve picks a disk for each acceptor in w. It picks the disk that c lists, unless the acceptor is new or in
+// pickDisks picks a disk for each acceptor in w. It picks the disk that c lists, unless the acceptor is new or in
 // w.Renew. Such an acceptor needs a disk that is waiting to be added. If there is none, the error names the acceptor,
 // and a placeholder store id stands in for the disk, so that the caller can still check the set.
-func resolve(w *Wanted, c *paxos.Configuration, disks []Disk) (set paxos.Set, missing error) {
+func pickDisks(w *Wanted, c *paxos.Configuration, disks []Disk) (set paxos.Set, missing error) {
 	var picked []paxos.StoreOf
 	for _, id := range w.Acceptors {
 		disk := paxos.StoreOf{Acceptor: id, Store: paxos.StoreIn(c.Disks, id)}
@@ -88,9 +88,9 @@ func resolve(w *Wanted, c *paxos.Configuration, disks []Disk) (set paxos.Set, mi
 	return set, missing
 }
 
-// mayJoin reports whether disk d is waiting to be added, and has heard of configuration c. A disk that knows only an
-// older configuration may have been added and removed without noticing. If such a disk were added again, late news of
-// that removal would make it leave permanently.
+// mayJoin reports whether disk d is waiting to be added, and knows configuration c at least from the slot in which c
+// began to choose values (Since). A disk that knows only an older configuration may have been added and removed without
+// noticing. If such a disk were added again, late news of that removal would make it leave permanently.
 func (d *Disk) mayJoin(c *paxos.Configuration) bool {
 	return d.Standing == paxos.Waiting && d.At >= min(c.Since, c.At) // after a recovery, Since is At + 1
 }

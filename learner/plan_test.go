@@ -20,13 +20,13 @@ func ids(list string) (all []paxos.NodeID) {
 type planInput struct {
 	learner.Wanted
 	c                      *paxos.Configuration
-	members, waiting, left string // the disks that answer, as names for diskOf
+	members, waiting, left string // the disks that answer with each standing, by digit; c is a second disk of a3
 	running                string // the other learners
 }
 
 func (p *planInput) plan(t *testing.T) (paxos.Configure, error) {
 	m := newMemberFixture(t, p.c, 9)
-	m.tick(4 * reportTicks) // let the replies from the adoption expire
+	m.tick(4 * reportTicks) // let the fixture's first survey replies expire
 	m.deliver("l1", paxos.Directory{Learners: ids(p.running)})
 	m.replySurvey(paxos.Member, p.members)
 	m.replySurvey(paxos.Waiting, p.waiting)
@@ -49,9 +49,9 @@ func TestPlanPicksMemberOrWaitingDisks(t *testing.T) {
 		"a new disk": {func(p *planInput) { p.Acceptors, p.Renew = ids("a1 a2 a3"), ids("a3") },
 			setOf("12c", "l1", "l2")},
 		"at once": {func(p *planInput) { p.Acceptors, p.AtOnce = ids("a4 a5"), true }, setOf("45", "l1", "l2")},
-		"other sizes": {func(p *planInput) { p.Acceptors, p.Read, p.Write = ids("a1 a2 a3"), 3, 1 },
-			withSizes(initialConfig, 3, 1).Set},
-		"what is so already": {func(p *planInput) { p.Acceptors, p.members = ids("a1 a2 a3"), "" }, initialConfig.Set},
+		"other quorums": {func(p *planInput) { p.Acceptors, p.Read, p.Write = ids("a1 a2 a3"), 3, 1 },
+			withQuorums(initialConfig, 3, 1).Set},
+		"no change": {func(p *planInput) { p.Acceptors, p.members = ids("a1 a2 a3"), "" }, initialConfig.Set},
 		"for a dead learner": {func(p *planInput) {
 			p.c, p.Acceptors, p.members, p.waiting = begunConfig, ids("a4 a5 a6"), "45", ""
 		}, setOf("456", "l1", "l2")},
@@ -80,7 +80,7 @@ func TestAPlanThatCouldLeaveTheClusterStuckIsRefused(t *testing.T) {
 		{func(p *planInput) { p.c, p.Acceptors, p.members = begunConfig, ids("a4 a5"), "456" }, paxos.ErrIncomplete,
 			""},
 		{func(p *planInput) { p.members = "3" }, learner.ErrNoAnswer, "1 of the acceptors [a1 a2 a4]"},
-		{func(p *planInput) { p.c, p.members = withSizes(initialConfig, 3, 1), "12" }, learner.ErrNoAnswer,
+		{func(p *planInput) { p.c, p.members = withQuorums(initialConfig, 3, 1), "12" }, learner.ErrNoAnswer,
 			"2 of the acceptors [a1 a2 a3], and 3 are needed"},
 		{func(p *planInput) { p.Learners = ids("l1 l2 l3") }, learner.ErrNoAnswer, "learner l3 is not running"},
 		{func(p *planInput) { p.running = "" }, learner.ErrNoAnswer, "[l2] are silent"},
@@ -101,6 +101,6 @@ func TestPlanRefusesADiskThatMayHaveMissedItsRemoval(t *testing.T) {
 	m.replySurveyAt(initialConfig.At, paxos.Waiting, "c")
 	_, err := m.l.Plan(&learner.Wanted{Acceptors: ids("a3 a4 a5"), Learners: ids("l1")}, 0)
 	if !errors.Is(err, learner.ErrNoAnswer) || !strings.Contains(err.Error(), "has not heard of the last change") {
-		t.Errorf("it says %v", err)
+		t.Errorf("Plan = %v, want a refusal of the outdated disk", err)
 	}
 }

@@ -2,16 +2,18 @@ package learner
 
 import "paxos/paxos"
 
-// These handlers get the slots that a learner has missed, as catchup.go decides, and send slots to other learners.
+// These handlers get the slots that a learner has missed, as catchup.go decides, and send slots to other learners. A
+// pull is a CatchUp request, and a page is the batch of slots in its answer. Another learner answers with chosen
+// entries, an acceptor with its votes.
 
 func (l *Learner) tickCatchUp() {
-	l.catchUp.tick(l.horizon >= l.next)
+	l.catchUp.tick(l.highestSeen >= l.next)
 	l.tickValue()
-	l.tickMissing()
-	if l.catchUp.isDue(l.horizon >= l.next) {
+	l.tickDamagedValue()
+	if l.catchUp.isDue(l.highestSeen >= l.next) {
 		l.pull()
 	}
-	if l.catchUp.stalled%l.cfg.FinishTicks == 0 && l.horizon >= l.next {
+	if l.catchUp.stalledTicks%l.cfg.FinishTicks == 0 && l.highestSeen >= l.next {
 		l.requestFinish()
 	}
 }
@@ -58,7 +60,7 @@ func (l *Learner) requestPage(id paxos.NodeID) {
 	if c.page = c.newRequest(id, l.next, l.tick); l.isLearner(id) {
 		c.pulls[id] = c.page // its answer is accepted even after another node was asked
 	} else {
-		c.page.chosen = l.sources.asked == l.next
+		c.page.chosen = l.sources.requestedSlot == l.next
 	}
 	l.send(id, paxos.CatchUp{First: l.next})
 }
@@ -68,33 +70,34 @@ func (l *Learner) requestVotes(id paxos.NodeID, first paxos.Slot) {
 	l.send(id, paxos.CatchUp{First: first, Digests: true})
 }
 
-// requestFinish asks the proposers to get a value chosen in every slot from l.next to l.horizon. That sends chosen
-// values to all acceptors again. So while pulls may still deliver those values, it asks the proposers to fill only the
-// unused slots.
+// requestFinish asks the proposers to get a value chosen in every slot from l.next to l.highestSeen. That sends chosen
+// values to all acceptors again. So while pulls may still deliver those values, it sends an empty range, which asks the
+// proposers to fill only the unused slots below its end.
 func (l *Learner) requestFinish() {
 	if l.isFetching() {
 		return
 	}
-	m := paxos.Finish{First: l.next, Next: l.horizon + 1}
-	if l.catchUp.behind < l.cfg.FinishTicks || !l.catchUp.hasAskedAll() || l.awaitsPage() {
+	m := paxos.Finish{First: l.next, Next: l.highestSeen + 1}
+	if l.catchUp.behindTicks < l.cfg.FinishTicks || !l.catchUp.hasAskedAll() || l.awaitsPage() {
 		m.First = m.Next
 	}
 	l.sendAll(l.peers.Proposers, m)
-	l.emit(paxos.Event{Kind: paxos.EventFinish, Slot: l.next, Count: int(l.horizon + 1 - l.next)})
+	l.emit(paxos.Event{Kind: paxos.EventFinish, Slot: l.next, Count: int(l.highestSeen + 1 - l.next)})
 }
 
 // handleVoted counts a page of one acceptor's votes. Only a quorum of votes makes a value chosen.
 func (l *Learner) handleVoted(from paxos.NodeID, m paxos.Voted) {
 	c, disk := l.known.Configuration, paxos.StoreOf{Acceptor: from, Store: m.Store}
-	if !l.checkVoter(from, m.Store, m.Life) || !l.trusts(l.vouching.histories[disk]) {
+	if !l.checkVoter(from, m.Store, m.Life) || !l.trustsHistory(l.vouching.histories[disk]) {
 		return
 	}
 	// If two disks of one acceptor are listed, both answer the same request.
 	twoDisks := len(c.ListedDisks()) > len(c.ListedAcceptors())
+	// A request for values (a page) is tracked apart from the requests for digests only (pulls).
 	hasValues := len(m.Votes) > 0 && m.Votes[0].Value != nil
 	isPage := (hasValues || len(m.Votes) == 0) && l.catchUp.matchPage(from, m.First)
 	isPull := !isPage && l.catchUp.matchPull(from, m.First)
-	if isPage || isPull || twoDisks || hasValues && m.First == l.sources.asked {
+	if isPage || isPull || twoDisks || hasValues && m.First == l.sources.requestedSlot {
 		l.countAll(disk, m.Votes)
 	}
 	switch {
@@ -109,13 +112,13 @@ func (l *Learner) handleVoted(from paxos.NodeID, m paxos.Voted) {
 // handleChosen applies a page of chosen entries from another listed learner.
 func (l *Learner) handleChosen(from paxos.NodeID, m paxos.Chosen) {
 	l.catchUp.matchPage(from, m.First)
-	if !l.isLearner(from) || !l.catchUp.matchPull(from, m.First) || !l.trusts(m.History) {
+	if !l.isLearner(from) || !l.catchUp.matchPull(from, m.First) || !l.trustsHistory(m.History) {
 		return
 	}
 	l.vouching.notePeer(m.History)
-	limit := l.vouching.limitFor(m.History, l.horizon, l.tick)
+	limit := l.vouching.limitFor(m.History, l.highestSeen, l.tick)
 	if m.Watermark = min(m.Watermark, limit); m.Watermark > 0 {
-		l.horizon = max(l.horizon, m.Watermark-1)
+		l.highestSeen = max(l.highestSeen, m.Watermark-1)
 	}
 	for i := 0; i < len(m.Entries) && m.Entries[i].Slot < limit; i++ {
 		l.learn(&m.Entries[i])
@@ -147,7 +150,8 @@ func (l *Learner) learn(e *paxos.Entry) {
 	}
 }
 
-// handleCatchUp sends a page of entries. Another learner gets an empty page until the history is vouched for.
+// handleCatchUp sends a page of entries. Another learner gets an empty page until a quorum has vouched for this
+// learner's history by storing it.
 func (l *Learner) handleCatchUp(from paxos.NodeID, m paxos.CatchUp) {
 	reply := paxos.Chosen{First: m.First}
 	if from.IsLocal() || l.isVouched() {
@@ -168,7 +172,7 @@ func (l *Learner) Chosen(first paxos.Slot, bytes int) []paxos.Entry {
 // KeepLog keeps the entries from slot first on for an archive, as long as they take at most bytes of memory. If first
 // is 0, it keeps none.
 func (l *Learner) KeepLog(first paxos.Slot, bytes int) {
-	l.log.wantedFrom, l.log.wantedBytes = first, bytes
+	l.log.archiveFrom, l.log.archiveBytes = first, bytes
 }
 
 // Floor returns the first slot whose entry is in memory.

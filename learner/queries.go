@@ -7,7 +7,9 @@ import (
 	"paxos/paxos"
 )
 
-// These handlers send the queries of reads.go, and allow or refuse the reads.
+// These handlers send the queries of reads.go, and allow or refuse the reads. A query asks the acceptors for their
+// highest accepted slots, and a read is allowed once the highest slot of a quorum is applied. Queries also compare the
+// learner's history of the log with the acceptors'. The history is "vouched for" once a quorum has stored it.
 
 // HasWaitingReads reports whether a read waits. Its timeout is counted in ticks, which must then come on time.
 func (l *Learner) HasWaitingReads() bool { return l.reads.waiting() > 0 }
@@ -18,8 +20,8 @@ func (l *Learner) handleAskRead(from paxos.NodeID, m paxos.AskRead) {
 	}
 }
 
-// startQuery sends one query for all queued reads. It also sends a query without reads if no quorum has stored the
-// learner's history yet (see vouching).
+// startQuery sends one query for all queued reads. It also sends a query without reads if the history is not vouched
+// for yet.
 func (l *Learner) startQuery() {
 	r := &l.reads
 	if len(r.inflight) >= maxQueries || !l.isListed() {
@@ -48,8 +50,8 @@ func (l *Learner) sendQuery(q *query) {
 }
 
 func (l *Learner) handleHighestIs(from paxos.NodeID, m paxos.HighestIs) {
-	disk, counts := paxos.StoreOf{Acceptor: from, Store: m.Store}, l.checkVoter(from, m.Store, m.Life)
-	if l.noteHistory(disk, &m, counts); !counts || l.contradicts(disk) || !l.trusts(m.History) {
+	disk, diskCounts := paxos.StoreOf{Acceptor: from, Store: m.Store}, l.checkVoter(from, m.Store, m.Life)
+	if l.noteHistory(disk, &m, diskCounts); !diskCounts || l.contradicts(disk) || !l.trustsHistory(m.History) {
 		return
 	}
 	r, c := &l.reads, l.known.Configuration
@@ -58,6 +60,7 @@ func (l *Learner) handleHighestIs(from paxos.NodeID, m paxos.HighestIs) {
 		if len(q.replies) == 0 || !q.hasQuorum(c) {
 			return false
 		}
+		// The learner has applied slots that these disks lack. Wait for the other disks, and stop if all lack them.
 		if l.isAhead(q) {
 			if c.Count(q.answeredBy) == len(c.Disks) {
 				l.failHistory(fmt.Sprintf("the log of all acceptors ends at slot %d", q.highest))
@@ -65,7 +68,7 @@ func (l *Learner) handleHighestIs(from paxos.NodeID, m paxos.HighestIs) {
 			return false
 		}
 		r.noteAnswered(q, c, l.tick)
-		l.horizon = max(l.horizon, q.highest) // the votes for that slot might never arrive
+		l.highestSeen = max(l.highestSeen, q.highest) // the votes for that slot might never arrive
 		return true
 	})
 	l.releaseReads()
@@ -96,10 +99,10 @@ func (l *Learner) releaseReads() {
 // deadline.
 func (l *Learner) tickReads() {
 	r := &l.reads
-	if r.idle++; r.isOverdue(l.tick) {
+	if r.idleTicks++; r.isOverdue(l.tick) {
 		l.resendQuery()
 	}
-	if r.needsFinish(l.catchUp.stalled, l.tick) {
+	if r.needsFinish(l.catchUp.stalledTicks, l.tick) {
 		l.requestFinish()
 	}
 	for _, refused := range r.expire(l.next, l.tick) {
@@ -117,7 +120,7 @@ func (l *Learner) resendQuery() {
 		l.startQuery()
 		return
 	}
-	r.quorum = r.quorum[:0]
+	r.lastQuorum = r.lastQuorum[:0]
 	newest := r.inflight[len(r.inflight)-1]
 	l.sendQuery(newest)
 	for _, q := range r.inflight {

@@ -34,19 +34,19 @@ const minQuorumReads = 8
 
 // reads holds the reads that wait, and decides which queries they need. The handlers are in queries.go.
 type reads struct {
-	clock   int64        // the latest monotonic time received
-	freshAt int64        // the state holds every write acknowledged before this time
-	number  paxos.Number // of the latest query
-	idle    int          // ticks since the latest query started
+	clock     int64        // the latest monotonic time received
+	freshAt   int64        // the state holds every write acknowledged before this time
+	number    paxos.Number // of the latest query
+	idleTicks int          // ticks since the latest query started
 
-	queued   []reader // waiting for the next query
-	inflight []*query // waiting for a quorum of replies, oldest first
-	answered []query  // waiting for their slot to be applied
-	replies  int      // how many disks answered the previous query, if it timed out
+	queued         []reader // waiting for the next query
+	inflight       []*query // waiting for a quorum of replies, oldest first
+	answered       []query  // waiting for their slot to be applied
+	lastReplyCount int      // how many disks answered the previous query, if it timed out
 
-	// quorum lists the disks that answered the last query. The next query may go to these disks only. The list is
+	// lastQuorum lists the disks that answered the last query. The next query may go to these disks only. The list is
 	// empty unless nothing was written for quietTicks, because a busy disk may delay its reply until a sync ends.
-	quorum      []paxos.StoreOf
+	lastQuorum  []paxos.StoreOf
 	highest     paxos.Slot // the result of the last answered query
 	highestTick int        // when that result last changed
 }
@@ -88,8 +88,8 @@ func (q *query) answeredBy(disk paxos.StoreOf) bool {
 // phase 1 quorum) of a configuration must answer. None of those disks may have promised a ballot of a later
 // configuration. That proves that no later configuration has chosen anything.
 //
-// While c has not begun (c.Since is 0), the previous configuration may still choose values. A Read quorum of the
-// previous configuration must then answer (docs/design/membership.md, Learners).
+// While c has not begun to choose values (c.Since is 0), the previous configuration may still do so. A Read quorum of
+// the previous configuration must then answer (docs/design/membership.md, Learners).
 func (q *query) hasQuorum(c *paxos.Configuration) bool {
 	isLatest := func(m *paxos.Configuration) bool {
 		return m.Count(func(disk paxos.StoreOf) bool {
@@ -127,7 +127,7 @@ func (r *reads) admit(from paxos.NodeID, m paxos.AskRead, now int) bool {
 
 // needsQuery reports whether reads are queued, or the state's age is due to be measured.
 func (r *reads) needsQuery() bool {
-	return len(r.queued) > 0 || len(r.inflight) == 0 && r.idle >= idleQuery && r.clock != 0
+	return len(r.queued) > 0 || len(r.inflight) == 0 && r.idleTicks >= idleQuery && r.clock != 0
 }
 
 // start begins one query for all queued reads.
@@ -135,19 +135,19 @@ func (r *reads) start(applied paxos.Slot) *query {
 	r.number++
 	q := &query{number: r.number, started: r.clock, readers: r.queued, applied: applied,
 		replies: map[paxos.StoreOf]paxos.Number{}}
-	r.inflight, r.queued, r.idle = append(r.inflight, q), nil, 0
+	r.inflight, r.queued, r.idleTicks = append(r.inflight, q), nil, 0
 	return q
 }
 
 // prepareSend records that q is sent now, and returns the disks to ask. While nothing is written, it returns only the
 // quorum that replied last. If that quorum stays silent, the query is resent to all acceptors.
 func (r *reads) prepareSend(q *query, c *paxos.Configuration, needsAll bool, now int) []paxos.StoreOf {
-	if n := q.countReads(); len(r.quorum) == 0 || n > 0 && n < minQuorumReads || needsAll {
+	if n := q.countReads(); len(r.lastQuorum) == 0 || n > 0 && n < minQuorumReads || needsAll {
 		q.sentTick, q.timeout = now, queryRetry
 		return c.ListedDisks()
 	}
 	q.sentTick, q.timeout = now, quorumRetry
-	return r.quorum
+	return r.lastQuorum
 }
 
 // recordReply counts a disk's reply for its query, and for all earlier ones.
@@ -170,22 +170,23 @@ func (r *reads) withdraw(disk paxos.StoreOf) {
 
 // noteAnswered makes the reads of a query that a quorum has answered wait for its slot.
 func (r *reads) noteAnswered(q *query, c *paxos.Configuration, now int) {
-	// The disks of c need not have the slots up to c.At, and c may be newer than all replies to q.
+	// The disks of c need not have the slots up to c.At, the slot of the last change of members, and c may be newer
+	// than all replies to q.
 	q.highest = max(q.highest, c.At)
-	r.quorum = r.quorum[:0]
+	r.lastQuorum = r.lastQuorum[:0]
 	if q.highest != r.highest {
 		r.highest, r.highestTick = q.highest, now
 	}
 	if now-r.highestTick >= quietTicks {
 		for _, disk := range c.ListedDisks() {
 			if q.answeredBy(disk) {
-				r.quorum = append(r.quorum, disk)
+				r.lastQuorum = append(r.lastQuorum, disk)
 			}
 		}
 	}
 	q.finishTick = now
 	r.answered = append(r.answered, *q)
-	r.replies = 0
+	r.lastReplyCount = 0
 }
 
 func (r *reads) isOverdue(now int) bool {
@@ -195,14 +196,14 @@ func (r *reads) isOverdue(now int) bool {
 // requeue moves the reads of the queries in flight back to the queue, if other reads are queued because maxQueries was
 // reached. It reports whether it did. One new query can then serve all these reads.
 func (r *reads) requeue() bool {
-	if len(r.quorum) > 0 || len(r.queued) == 0 {
+	if len(r.lastQuorum) > 0 || len(r.queued) == 0 {
 		return false
 	}
 	var readers []reader
 	for _, q := range r.inflight {
 		readers = append(readers, q.readers...)
 	}
-	r.replies, r.queued, r.inflight = len(r.inflight[0].replies), append(readers, r.queued...), nil
+	r.lastReplyCount, r.queued, r.inflight = len(r.inflight[0].replies), append(readers, r.queued...), nil
 	return true
 }
 
@@ -226,7 +227,7 @@ type refusal struct {
 
 // expire removes the reads that have reached their deadline. A read never falls back to an older state.
 func (r *reads) expire(next paxos.Slot, now int) (refused []refusal) {
-	remaining := func(readers []reader, why paxos.ReadIs) []reader {
+	dropExpired := func(readers []reader, why paxos.ReadIs) []reader {
 		return slices.DeleteFunc(readers, func(r reader) bool {
 			if now >= r.deadline {
 				refused = append(refused, refusal{r.to, why})
@@ -234,15 +235,15 @@ func (r *reads) expire(next paxos.Slot, now int) (refused []refusal) {
 			return now >= r.deadline
 		})
 	}
-	answering := r.replies
+	answering := r.lastReplyCount
 	for _, q := range r.inflight {
 		answering = max(answering, len(q.replies))
-		q.readers = remaining(q.readers, paxos.ReadIs{Answering: answering})
+		q.readers = dropExpired(q.readers, paxos.ReadIs{Answering: answering})
 	}
-	r.queued = remaining(r.queued, paxos.ReadIs{Answering: answering})
+	r.queued = dropExpired(r.queued, paxos.ReadIs{Answering: answering})
 	for i := range r.answered {
 		q := &r.answered[i]
-		q.readers = remaining(q.readers, paxos.ReadIs{Answering: len(q.replies), Missing: next})
+		q.readers = dropExpired(q.readers, paxos.ReadIs{Answering: len(q.replies), Missing: next})
 	}
 	// Drop queries without readers, except the latest.
 	if n := len(r.answered); n > 1 {

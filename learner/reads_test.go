@@ -10,7 +10,9 @@ import (
 	"paxos/paxos"
 )
 
-// wantQuery checks that one query went to the given acceptors, or to all by default, and returns its number.
+// wantQuery checks that one query went to the given acceptors, or to all by default, and returns its number. A query
+// (paxos.Highest) asks for the highest accepted slot. A read is allowed once a quorum has answered and that slot is
+// applied.
 func (f *fixture) wantQuery(to ...paxos.NodeID) paxos.Number {
 	f.t.Helper()
 	if len(to) == 0 {
@@ -19,7 +21,7 @@ func (f *fixture) wantQuery(to ...paxos.NodeID) paxos.Number {
 	sent := takeSent[paxos.Highest](f)
 	for _, id := range to {
 		if len(sent) != len(to) || len(sent[id]) != 1 {
-			f.t.Fatalf("want one question to each of %v, got %v", to, sent)
+			f.t.Fatalf("want one query to each of %v, got %v", to, sent)
 		}
 	}
 	return sent[to[0]][0].Question
@@ -29,6 +31,7 @@ func (f *fixture) replyHighest(id paxos.NodeID, question paxos.Number, slot paxo
 	f.deliver(id, paxos.HighestIs{Question: question, Store: paxos.StoreIn(stores, id), Slot: slot})
 }
 
+// read delivers a read from the caller id. m.At is the caller's clock.
 func (f *fixture) read(id paxos.NodeID, m paxos.AskRead) {
 	if m.Ticks == 0 {
 		m.Ticks = 1000
@@ -83,7 +86,7 @@ func TestReadUsesOnlyAQuerySentAfterItArrived(t *testing.T) {
 		t.Fatal("r1 is not answered")
 	}
 	if got := append(f.readReplies("r2"), f.readReplies("r3")...); len(got) > 0 {
-		t.Fatalf("%+v", got)
+		t.Fatalf("the first query served later reads: %+v", got)
 	}
 	f.flush()
 	second := f.wantQuery() // one query for both
@@ -117,7 +120,7 @@ func TestOpenSlotThatBlocksAReadIsFinishedSoon(t *testing.T) {
 	f := newFixtureWithRead(t, 1)
 	f.tick(10)
 	if got := takeSent[paxos.Finish](f)["p1"]; len(got) != 1 || got[0] != (paxos.Finish{First: 2, Next: 2}) {
-		t.Errorf("while pulls may still bring the slot, only unused ones are to be finished: %+v", got)
+		t.Errorf("sent %+v, want a Finish of no chosen slot, because a pull may still bring it", got)
 	}
 	f.chooseSlots(1)
 	if len(f.readReplies("r1")) != 1 {
@@ -182,7 +185,7 @@ func TestLostQueryIsRepeated(t *testing.T) {
 	f.tick(20)
 	sent := takeSent[paxos.Highest](f)
 	if len(sent["a1"]) != 0 || len(sent["a2"]) != 1 || sent["a3"][0].Question != q {
-		t.Errorf("%v", sent)
+		t.Errorf("sent %v, want the same query again, only to a2 and a3", sent)
 	}
 }
 
@@ -191,7 +194,7 @@ func TestLostQueryIsRepeated(t *testing.T) {
 func TestReadsQueryOnlyTheLastQuorumWhileNothingIsWritten(t *testing.T) {
 	f := newFixtureWith(t, &machine{}, noPulls)
 	f.chooseSlots(1, 2)
-	ask := func(to ...paxos.NodeID) paxos.Number {
+	readAndWantQuery := func(to ...paxos.NodeID) paxos.Number {
 		t.Helper()
 		f.sent = nil
 		f.read("r", paxos.AskRead{At: 1, Reads: 8})
@@ -207,30 +210,30 @@ func TestReadsQueryOnlyTheLastQuorumWhileNothingIsWritten(t *testing.T) {
 			t.Fatalf("%v replied, but the read was not answered", by)
 		}
 	}
-	const calm = 5 // ticks
-	f.tick(calm)
-	answer(ask(), 1, "a1", "a2") // written since the start
-	f.tick(calm - 1)
-	answer(ask(), 1, "a1", "a2")
+	const quietTicks = 5 // ticks without a write until only one quorum is queried
+	f.tick(quietTicks)
+	answer(readAndWantQuery(), 1, "a1", "a2") // slot 1 was written since the start
+	f.tick(quietTicks - 1)
+	answer(readAndWantQuery(), 1, "a1", "a2")
 	f.tick(1)
-	answer(ask(), 1, "a1", "a2")
-	answer(ask("a1", "a2"), 2, "a1", "a2") // one more was written
-	answer(ask(), 2, "a3", "a1")
-	f.tick(calm)
-	answer(ask(), 2, "a3", "a1")
-	q := ask("a1", "a3")
+	answer(readAndWantQuery(), 1, "a1", "a2")
+	answer(readAndWantQuery("a1", "a2"), 2, "a1", "a2") // slot 2 was written
+	answer(readAndWantQuery(), 2, "a3", "a1")
+	f.tick(quietTicks)
+	answer(readAndWantQuery(), 2, "a3", "a1")
+	q := readAndWantQuery("a1", "a3")
 	f.replyHighest("a1", q, 2)
 	f.sent = nil
 	f.tick(2)
 	if wider := f.wantQuery("a2", "a3"); wider != q {
-		t.Errorf("question %v became %v", q, wider)
+		t.Errorf("query %v was resent as %v, want the same number", q, wider)
 	}
 	f.read("later", paxos.AskRead{At: 2, Reads: 8}) // arrives after the query was sent
 	answer(q, 2, "a2")                              // a3 is gone
 	if got := f.readReplies("later"); len(got) > 0 {
-		t.Errorf("it used an older question: %+v", got)
+		t.Errorf("an older query served the later read: %+v", got)
 	}
-	answer(ask("a1", "a2"), 2, "a1", "a2")
+	answer(readAndWantQuery("a1", "a2"), 2, "a1", "a2")
 }
 
 // While nothing is written, a large batch of reads queries the same quorum again. A small batch queries all
@@ -324,12 +327,12 @@ func TestReplyToAnEarlierProcessIsIgnored(t *testing.T) {
 	f.flush()
 	q := f.wantQuery()
 	if q != 1<<40+1 {
-		t.Fatalf("question %d", q)
+		t.Fatalf("query number = %d, want Config.Question + 1", q)
 	}
 	f.replyHighest("a1", 1, 0)
 	f.replyHighest("a2", 1, 0)
 	if got := f.readReplies("r1"); len(got) > 0 {
-		t.Errorf("%+v", got)
+		t.Errorf("replies to another process served the read: %+v", got)
 	}
 }
 

@@ -8,7 +8,8 @@ import (
 )
 
 // These handlers save snapshots when snapshots.Saver says so, and report them. The keeper (paxos.Keeper) is the part of
-// the node that does the disk I/O for snapshots.
+// the node that does the disk I/O for snapshots. To freeze the state is to take an immutable view of it. A state "on
+// disk" keeps its values in files, so that a snapshot writes only the changes.
 
 func (l *Learner) stepSnapshots(from paxos.NodeID, m paxos.Message) {
 	switch m := m.(type) {
@@ -98,8 +99,9 @@ func (l *Learner) saveSnapshot() {
 	}
 }
 
-// freezeWanted passes a view of the state to the keeper, if one is wanted and the keeper is idle.
-func (l *Learner) freezeWanted() {
+// saveWanted freezes the state and passes it to the keeper, if the keeper is idle and a save was put off until then. An
+// offer, a complete state that another learner has asked for, comes first.
+func (l *Learner) saveWanted() {
 	switch phase := l.offer.Phase(); {
 	case l.saver.IsSaving() || phase == snapshots.OfferWriting || l.download.IsWriting():
 	case phase == snapshots.OfferWanted:
@@ -124,12 +126,12 @@ func (l *Learner) IsKeeperBehind() bool { return l.saver.HasQueued() && l.cfg.is
 // Snapshot freezes the current state for the keeper. It reports false if the learner cannot take a snapshot now.
 func (l *Learner) Snapshot() (paxos.SaveSnapshot, bool) {
 	if l.cfg.FreezePartial != nil {
-		return l.snapshotBy(l.cfg.FreezePartial)
+		return l.snapshotWith(l.cfg.FreezePartial)
 	}
-	return l.snapshotBy(l.machine.Freeze)
+	return l.snapshotWith(l.machine.Freeze)
 }
 
-func (l *Learner) snapshotBy(freeze func() paxos.State) (paxos.SaveSnapshot, bool) {
+func (l *Learner) snapshotWith(freeze func() paxos.State) (paxos.SaveSnapshot, bool) {
 	if l.cfg.Store == 0 || !l.known.Done() {
 		return paxos.SaveSnapshot{}, false
 	}
@@ -146,6 +148,7 @@ func (l *Learner) snapshotBy(freeze func() paxos.State) (paxos.SaveSnapshot, boo
 
 // handleSaved handles the keeper's report that a snapshot is on disk and verified, or was not written.
 func (l *Learner) handleSaved(m paxos.SnapshotSaved) {
+	// NoView means that the machine could not supply its state, or that the keeper abandoned it for a newer one.
 	switch {
 	case m.NoView:
 		l.saver.NoteNoView(l.tick)
@@ -188,6 +191,7 @@ func (l *Learner) report() {
 		l.sendAll(l.otherLearners(), l.withEra(own))
 	}
 	if kept.Slot > 0 {
+		// During a change of members, record in the log that this learner has a snapshot.
 		l.proposeHold()
 	}
 }

@@ -12,6 +12,10 @@ import (
 	"paxos/paxos"
 )
 
+// These tests play the keeper (paxos.Keeper), the part of a node that reads and writes snapshot files. A learner
+// reports the slots of its snapshots to the acceptors with Kept, and a snapshot's digest to other learners with
+// StateIs.
+
 const reportTicks = 4
 
 // noPulls keeps a learner from requesting missing slots.
@@ -33,7 +37,7 @@ func TestSnapshotHoldsExactlyTheSlotAtWhichItIsDue(t *testing.T) {
 	f.chooseSlots(2, 3, 1) // slots 1 to 3 are applied in one go
 	saves := takeSent[paxos.SaveSnapshot](f)[paxos.Keeper]
 	if len(saves) != 1 || saves[0].State.Applied() != 3 || saves[0].Cluster != cluster || saves[0].Config != config.Stamp() {
-		t.Fatalf("%+v", saves)
+		t.Fatalf("saves = %+v, want one of slot 2", saves)
 	}
 	f.chooseSlots(4)
 	if got := takeSent[paxos.SaveSnapshot](f); len(got) > 0 {
@@ -58,7 +62,7 @@ func TestSavingResumesAfterANewerSnapshotOvertakesASave(t *testing.T) {
 	f.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: 50, Digest: paxos.Digest{1}}) // the reply to the save
 	f.chooseSlots(3, 4)
 	if saves := takeSent[paxos.SaveSnapshot](f)[paxos.Keeper]; len(saves) != 1 || saves[0].State.Applied() != 5 {
-		t.Errorf("%+v", saves)
+		t.Errorf("saves = %+v, want one of slot 4", saves)
 	}
 }
 
@@ -67,13 +71,13 @@ func TestLearnerWithoutADiskSavesNothing(t *testing.T) {
 	f.chooseSlots(1, 2)
 	f.collect(f.l.Flush())
 	if got := takeSent[paxos.SaveSnapshot](f); len(got) > 0 {
-		t.Errorf("%v", got)
+		t.Errorf("saves = %v, want none", got)
 	}
 	f.sent = nil
 	f.deliver("l2", paxos.SnapshotAsk{})
 	f.tick(3 * reportTicks)
 	if len(f.sent) > 0 {
-		t.Errorf("%+v", f.sent)
+		t.Errorf("sent %+v, want nothing", f.sent)
 	}
 }
 
@@ -114,7 +118,7 @@ func TestLearnerResumesFromItsSnapshot(t *testing.T) {
 	f.chooseSlots(5, 6)
 	f.wantApplied("6:s6")
 	if s := f.l.Status(); s.Floor != 6 || s.Snapshot != 5 || s.Previous != 3 {
-		t.Errorf("%+v", s)
+		t.Errorf("status = %+v, want floor 6 and the snapshots 5 and 3", s)
 	}
 	f.sent = nil
 	f.deliver("l2", paxos.CatchUp{First: 2})
@@ -146,7 +150,7 @@ func TestTheLogIsBounded(t *testing.T) {
 	}
 	s := f.l.Status()
 	if s.Floor < 180 || s.Floor > 195 {
-		t.Errorf("%+v", s)
+		t.Errorf("status = %+v, want a floor from 180 to 195", s)
 	}
 	if got := f.l.Chosen(s.Floor, 1<<20); len(got) != int(201-s.Floor) || got[0].Slot != s.Floor {
 		t.Errorf("%d entries from %d on", len(got), s.Floor)
@@ -194,7 +198,7 @@ func TestTruncatedSlotsAreReplacedByASnapshotFetchedInParts(t *testing.T) {
 	f.deliver("l2", part) // a duplicate is ignored
 	if got := takeSent[paxos.WritePart](f)[paxos.Keeper]; len(got) != 1 || got[0].From != "l2" ||
 		got[0].Part.Slot != 60 {
-		t.Fatalf("%+v", got)
+		t.Fatalf("written parts = %+v, want one from l2", got)
 	}
 	f.deliver(paxos.Keeper, paxos.PartWritten{From: "l2", Slot: 60, Next: 10})
 	f.wantPartRequest("l2", paxos.SnapshotAsk{Slot: 60, Offset: 10})
@@ -206,7 +210,7 @@ func TestTruncatedSlotsAreReplacedByASnapshotFetchedInParts(t *testing.T) {
 	f.deliver(paxos.Keeper, paxos.PartWritten{From: "l2", Slot: 60, State: frozenState{61}})
 	f.wantApplied("61:s61")
 	if s := f.l.Status(); s.Applied != 62 || s.Floor != 61 || s.Snapshot != 60 {
-		t.Errorf("%+v", s)
+		t.Errorf("status = %+v, want slot 61 applied after the snapshot of slot 60", s)
 	}
 }
 
@@ -218,12 +222,12 @@ func TestALearnerKnowsThatItIsBehindTheTruncatedLog(t *testing.T) {
 	}
 	f.reportTruncated(50)
 	if f.l.Behind() != 50 || f.l.Status().Behind != 50 {
-		t.Errorf("behind %d", f.l.Behind())
+		t.Errorf("Behind = %d, want 50", f.l.Behind())
 	}
 	f.deliver("l2", paxos.SnapshotPart{Slot: 60, Size: 1})
 	f.deliver(paxos.Keeper, paxos.PartWritten{From: "l2", Slot: 60, State: frozenState{61}})
 	if f.l.Behind() != 0 {
-		t.Errorf("behind %d with slot 60 applied", f.l.Behind())
+		t.Errorf("Behind = %d with slot 60 applied, want 0", f.l.Behind())
 	}
 }
 
@@ -237,7 +241,7 @@ func TestTransferSoonSkipsALearnerThatSendsNoFirstPart(t *testing.T) {
 	f.sent = nil
 	f.tick(60)
 	if next := receivers[paxos.SnapshotAsk](f); first == "[]" || next == "[]" || next == first {
-		t.Errorf("it asks %s, and then %s", first, next)
+		t.Errorf("asked %s and then %s, want two different learners", first, next)
 	}
 }
 
@@ -274,7 +278,7 @@ func TestDamagedTransferRestartsFromAnotherLearner(t *testing.T) {
 		}
 	}
 	if len(asked) != 2 || asked[0] == asked[1] {
-		t.Errorf("asked %v", asked)
+		t.Errorf("asked %v, want two different learners", asked)
 	}
 	f.tick(100)
 	if got := takeSent[paxos.SnapshotAsk](f); len(got) > 0 {
@@ -282,7 +286,7 @@ func TestDamagedTransferRestartsFromAnotherLearner(t *testing.T) {
 	}
 	f.tick(101)
 	if got := takeSent[paxos.SnapshotAsk](f); len(got) != 1 {
-		t.Errorf("asked again %v", got)
+		t.Errorf("requests after the pause = %v, want one", got)
 	}
 }
 
@@ -294,7 +298,7 @@ func TestSnapshotTooOldToHelpIsNotFetched(t *testing.T) {
 		f.sent = nil
 		f.deliver("l2", paxos.SnapshotPart{Slot: slot})
 		if got := takeSent[paxos.WritePart](f); len(got) > 0 {
-			t.Errorf("%v", got)
+			t.Errorf("written parts = %v, want none", got)
 		}
 		f.reportTruncated(50) // a learner that now has a snapshot is asked again
 		f.wantPartRequest("l2", paxos.SnapshotAsk{})

@@ -15,7 +15,7 @@ func newNoOpFixture(t tester) *fixture {
 	})
 }
 
-// savedSlots returns the slots of the snapshots sent to the keeper since the last call.
+// savedSlots returns the slots of the snapshots sent to the keeper, which writes them to disk, since the last call.
 func (f *fixture) savedSlots() (list []paxos.Slot) {
 	for _, s := range takeSent[paxos.SaveSnapshot](f)[paxos.Keeper] {
 		list = append(list, s.State.Applied()-1)
@@ -23,6 +23,8 @@ func (f *fixture) savedSlots() (list []paxos.Slot) {
 	return list
 }
 
+// An acceptor with a full disk asks for snapshots with a Nack. It needs two, because it truncates only up to the
+// second-newest.
 func TestFullAcceptorTriggersTwoExtraSnapshots(t *testing.T) {
 	f := newNoOpFixture(t)
 	full := paxos.Nack{Reason: paxos.DiskFull}
@@ -35,7 +37,7 @@ func TestFullAcceptorTriggersTwoExtraSnapshots(t *testing.T) {
 	f.deliver("a1", full)
 	f.deliver("a2", full)
 	if got := f.savedSlots(); len(got) != 1 || got[0] != 3 {
-		t.Fatalf("slots %v are saved, not 3", got)
+		t.Fatalf("saved slots = %v, want 3", got)
 	}
 	f.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: 3})
 	f.sent = nil
@@ -47,7 +49,7 @@ func TestFullAcceptorTriggersTwoExtraSnapshots(t *testing.T) {
 	}
 	f.chooseSlots(4, 5)
 	if got := f.savedSlots(); len(got) != 1 || got[0] != 4 {
-		t.Fatalf("slots %v are saved, not 4", got)
+		t.Fatalf("saved slots = %v, want 4", got)
 	}
 	f.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: 4, Previous: 3})
 	if got := f.savedSlots(); len(got) > 0 {
@@ -64,12 +66,12 @@ func TestSnapshotOnAFullDiskIsRetried(t *testing.T) {
 	f.savedSlots()
 	f.deliver("a1", full)
 	if got := f.savedSlots(); len(got) > 0 {
-		t.Errorf("slots %v are saved at once again", got)
+		t.Errorf("slots %v were saved again without a pause", got)
 	}
 	f.tick(3 * reportTicks)
 	f.deliver("a1", full)
 	if got := f.savedSlots(); len(got) != 1 || got[0] != 2 {
-		t.Errorf("slots %v are saved, not 2", got)
+		t.Errorf("saved slots = %v, want 2", got)
 	}
 }
 
@@ -87,7 +89,7 @@ func TestSnapshotOnAFullDiskIsRetriedWithoutARequest(t *testing.T) {
 	}
 	f.tick(2 * reportTicks)
 	if got := f.savedSlots(); len(got) != 1 || got[0] != 3 {
-		t.Errorf("slots %v are saved, not 3", got)
+		t.Errorf("saved slots = %v, want 3", got)
 	}
 	f.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: 3})
 	f.chooseSlots(4)
@@ -100,11 +102,13 @@ func TestSnapshotOnAFullDiskIsRetriedWithoutARequest(t *testing.T) {
 	}
 }
 
+// Sweeping reports that the state still frees old data with each slot. A learner whose snapshot did not fit proposes
+// no-ops to supply those slots.
 func TestAStateWithoutRoomShrinksSlotBySlot(t *testing.T) {
-	left := 3
+	slotsToShrink := 3
 	f := newFixtureWith(t, &machine{}, func(c *learner.Config) {
 		withDisk(c)
-		c.NoOp, c.Sweeping = []byte("nothing"), func() bool { return left > 0 }
+		c.NoOp, c.Sweeping = []byte("nothing"), func() bool { return slotsToShrink > 0 }
 	})
 	full := paxos.Nack{Reason: paxos.DiskFull}
 	f.chooseSlots(1)
@@ -113,11 +117,11 @@ func TestAStateWithoutRoomShrinksSlotBySlot(t *testing.T) {
 	}
 	f.deliver("a1", full)
 	f.deliver(paxos.Keeper, paxos.SnapshotSaved{NoRoom: true})
-	for slot := paxos.Slot(2); left > 0; slot++ {
+	for slot := paxos.Slot(2); slotsToShrink > 0; slot++ {
 		if got := takeSent[paxos.Propose](f)["p1"]; len(got) != 1 || string(got[0].Commands[0].Body) != "nothing" {
 			t.Fatalf("before slot %d %+v is proposed", slot, got)
 		}
-		left--
+		slotsToShrink--
 		f.chooseSlots(slot)
 	}
 	if got := takeSent[paxos.Propose](f); len(got) > 0 {
@@ -126,6 +130,6 @@ func TestAStateWithoutRoomShrinksSlotBySlot(t *testing.T) {
 	f.savedSlots()
 	f.deliver("a1", full)
 	if got := f.savedSlots(); len(got) != 1 || got[0] != 4 {
-		t.Errorf("slots %v are saved at once, not 4", got)
+		t.Errorf("saved slots = %v, want 4 at once", got)
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"paxos/paxos"
 )
 
+// Learners report the digests of their snapshots to each other. This learner must stop if most have another digest, or
+// if no digest has a majority and nobody is left to wait for.
 func TestStatesAreCompared(t *testing.T) {
 	const undecided = "no state is shared by more than half"
 	own, other, third := paxos.Digest{1}, paxos.Digest{2}, paxos.Digest{3}
@@ -15,39 +17,39 @@ func TestStatesAreCompared(t *testing.T) {
 	three := []paxos.NodeID{"l1", "l2", "l3"}
 	for name, c := range map[string]struct {
 		learners []paxos.NodeID
-		says     map[paxos.NodeID]paxos.Digest
+		reports  map[paxos.NodeID]paxos.Digest
 		ticks    int
-		stops    string
+		stops    string // a part of the error with which the learner stops, or ""
 	}{
-		"two equal ones":      {two, map[paxos.NodeID]paxos.Digest{"l2": own}, 5000, ""},
-		"two different ones":  {two, map[paxos.NodeID]paxos.Digest{"l2": other}, 0, undecided},
+		"two agree":           {two, map[paxos.NodeID]paxos.Digest{"l2": own}, 5000, ""},
+		"two differ":          {two, map[paxos.NodeID]paxos.Digest{"l2": other}, 0, undecided},
 		"this one differs":    {three, map[paxos.NodeID]paxos.Digest{"l2": other, "l3": other}, 0, "this one is wrong"},
 		"another one differs": {three, map[paxos.NodeID]paxos.Digest{"l2": own, "l3": other}, 5000, ""},
 		"all differ": {three, map[paxos.NodeID]paxos.Digest{"l2": other, "l3": third}, 0,
 			undecided},
-		"one differs, one has not spoken":   {three, map[paxos.NodeID]paxos.Digest{"l2": other}, 100, ""},
+		"one differs, one is late":          {three, map[paxos.NodeID]paxos.Digest{"l2": other}, 100, ""},
 		"one differs, one is dead for long": {three, map[paxos.NodeID]paxos.Digest{"l2": other}, 3000, undecided},
 		"a stranger":                        {two, map[paxos.NodeID]paxos.Digest{"l9": other}, 5000, ""},
 	} {
-		for _, first := range []bool{true, false} {
+		for _, ownFirst := range []bool{true, false} {
 			cfg := config
 			cfg.Learners = c.learners
 			f := newFixtureWith(t, &machine{}, func(l *learner.Config) { withDisk(l); l.Seeds = cfg })
-			if first {
+			if ownFirst {
 				f.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: 2, Digest: own})
 			}
 			for _, id := range []paxos.NodeID{"l2", "l3", "l9"} {
-				if digest, ok := c.says[id]; ok {
+				if digest, ok := c.reports[id]; ok {
 					f.deliver(id, paxos.StateIs{Slot: 2, Digest: digest})
 					f.deliver(id, paxos.StateIs{Slot: 4, Digest: digest})
 				}
 			}
-			if !first {
+			if !ownFirst {
 				f.deliver(paxos.Keeper, paxos.SnapshotSaved{Slot: 2, Digest: own})
 			}
 			f.tick(c.ticks)
 			if (f.broken != nil) != (c.stops != "") || f.broken != nil && !strings.Contains(f.broken.Error(), c.stops) {
-				t.Errorf("%s (own first: %v): %v", name, first, f.broken)
+				t.Errorf("%s (own first: %v): %v", name, ownFirst, f.broken)
 			}
 		}
 	}
@@ -57,7 +59,7 @@ func TestDisputeWithoutTheThirdLearnerTimesOut(t *testing.T) {
 	for name, c := range map[string]struct {
 		slots paxos.Slot
 		delay int // ticks between this learner's digest and the other's
-	}{"beside many snapshots": {40, 0}, "after a late digest": {1, 4000}} {
+	}{"during many snapshots": {40, 0}, "after a late digest": {1, 4000}} {
 		cfg := config
 		cfg.Learners = []paxos.NodeID{"l1", "l2", "l3"}
 		f := newFixtureWith(t, &machine{}, func(l *learner.Config) { withDisk(l); l.Seeds = cfg })
@@ -68,7 +70,7 @@ func TestDisputeWithoutTheThirdLearnerTimesOut(t *testing.T) {
 			f.tick(3000 / int(c.slots))
 		}
 		if f.broken == nil {
-			t.Errorf("%s: the learner goes on", name)
+			t.Errorf("%s: the learner did not stop", name)
 		}
 	}
 }

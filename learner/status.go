@@ -35,7 +35,7 @@ type Status struct {
 	Lost paxos.Slot `json:"damaged_state,omitempty"`
 	// LacksValue is the result of Learner.LacksValue.
 	LacksValue bool `json:"lacks_value,omitempty"`
-	// Braked is true while the learner applies slowly, or not at all, because its disk has not saved the earlier
+	// Braked is true while the learner applies slowly, or not at all, because its disk has not yet saved the earlier
 	// values.
 	Braked bool `json:"braked,omitempty"`
 	// History is the end of the history of the applied slots, or nil.
@@ -46,8 +46,8 @@ type Status struct {
 func (l *Learner) Status() Status {
 	kept := l.saver.Kept()
 	s := Status{
-		Cluster: l.known.Cluster, Applied: l.next, Horizon: l.horizon, Open: len(l.open),
-		Stalled: l.catchUp.stalled, Floor: l.log.floor, Snapshot: kept.Slot, Previous: kept.Previous,
+		Cluster: l.known.Cluster, Applied: l.next, Horizon: l.highestSeen, Open: len(l.open),
+		Stalled: l.catchUp.stalledTicks, Floor: l.log.floor, Snapshot: kept.Slot, Previous: kept.Previous,
 		Reading: l.reads.waiting(), Behind: l.Behind(), Clones: []paxos.Clone{}, Left: l.members.left,
 		Configuration: cmp.Or(l.known.Configuration, l.cfg.appliedMembers().Configuration),
 		CaughtUp:      l.reads.freshAt > 0, Fetched: l.download.Percent(), Lost: l.Lost(), LacksValue: l.LacksValue(),
@@ -69,8 +69,8 @@ func (l *Learner) Status() Status {
 // acceptors' floor, the slot below which their log is truncated. The learner is then too far behind to serve reads,
 // and needs another learner's snapshot.
 func (l *Learner) Behind() paxos.Slot {
-	if l.catchUp.truncated > l.next {
-		return l.catchUp.truncated
+	if l.catchUp.acceptorFloor > l.next {
+		return l.catchUp.acceptorFloor
 	}
 	return 0
 }

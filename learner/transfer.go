@@ -8,11 +8,12 @@ import (
 )
 
 // These handlers move snapshots between learners, as snapshots.Download and snapshots.Offer decide. The keeper
-// (paxos.Keeper) is the part of the node that reads and writes the snapshot files.
+// (paxos.Keeper) is the part of the node that reads and writes the snapshot files. If a learner's own snapshots are
+// partial (Config.FreezePartial), it writes a complete one on request, called an offer.
 
 // fetchSnapshot notes that the acceptors have no slots below floor, and starts a download unless one is running.
 func (l *Learner) fetchSnapshot(floor paxos.Slot) {
-	l.catchUp.truncated = max(l.catchUp.truncated, floor)
+	l.catchUp.acceptorFloor = max(l.catchUp.acceptorFloor, floor)
 	l.startDownload()
 }
 
@@ -32,11 +33,13 @@ func (l *Learner) requestPart(r snapshots.Request) {
 	}
 }
 
-// handlePart passes a requested part to the keeper, if its snapshot is ahead of this learner's state.
+// handlePart passes a requested part to the keeper, if its snapshot is ahead of this learner's state, and belongs to
+// the same history of the log.
 func (l *Learner) handlePart(from paxos.NodeID, m paxos.SnapshotPart) {
 	switch {
 	case !l.download.Expects(from, m):
-	case m.Slot < l.next || !l.trusts(m.History) || m.Slot >= l.vouching.limitFor(m.History, l.horizon, l.tick):
+	case m.Slot < l.next || !l.trustsHistory(m.History) ||
+		m.Slot >= l.vouching.limitFor(m.History, l.highestSeen, l.tick):
 		l.download.Abandon() // the sender has no useful snapshot; pull will start over if needed
 	case l.download.Take(m, l.tick):
 		l.send(paxos.Keeper, paxos.WritePart{From: from, Part: m, Configuration: l.known.Configuration})
@@ -68,10 +71,10 @@ func (l *Learner) restore(from paxos.NodeID, state paxos.State) {
 		return
 	}
 	l.next = state.Applied()
-	l.horizon = max(l.horizon, l.next-1)
+	l.highestSeen = max(l.highestSeen, l.next-1)
 	l.log.floor, l.log.entries, l.log.bytes = l.next, nil, 0
 	l.open.dropBelow(l.next)
-	clear(l.late)
+	clear(l.lateVotes)
 	l.saver.NoteRestored()
 	l.noteProgress()
 	l.emit(paxos.Event{Kind: paxos.EventCatchUp, Peer: from, Slot: l.next - 1})
@@ -79,6 +82,8 @@ func (l *Learner) restore(from paxos.NodeID, state paxos.State) {
 	l.releaseReads()
 }
 
+// handleSnapshotAsk answers another learner's request for a part. An empty part means that there is no snapshot, and a
+// part of size 0 with a slot means that an offer is being written.
 func (l *Learner) handleSnapshotAsk(from paxos.NodeID, m paxos.SnapshotAsk) {
 	switch phase := l.offer.Phase(); {
 	case l.cfg.Store == 0 || !l.isLearner(from) || !l.vouching.checked:
@@ -96,7 +101,7 @@ func (l *Learner) handleSnapshotAsk(from paxos.NodeID, m paxos.SnapshotAsk) {
 }
 
 func (l *Learner) saveOffer() {
-	m, ok := l.snapshotBy(l.machine.Freeze)
+	m, ok := l.snapshotWith(l.machine.Freeze)
 	if !ok {
 		l.offer.NoteWritten(false, l.tick)
 		return

@@ -6,9 +6,9 @@ const (
 	// slowPenalty is how many votes a sender whose value was late must send, on time or not, before the learner waits
 	// for it again. So a dead acceptor delays the learner only once, and a slow acceptor delays it rarely.
 	slowPenalty = 24
-	// thinWait is how long a value may take on a link with low bandwidth (a thin link), in multiples of the link's
-	// patience.
-	thinWait = 12
+	// slowLinkWait is how long a value may take on a link with low bandwidth (a thin link), in multiples of the link's
+	// timeout for an answer (Link.Patience).
+	slowLinkWait = 12
 )
 
 // sources decides from which acceptor a value is expected. Only one acceptor, the sender, attaches a large value to its
@@ -17,17 +17,17 @@ type sources struct {
 	node, neighbour paxos.NodeID // neighbour is the acceptor on the same machine, or ""
 	links           paxos.Links
 
-	senders map[paxos.NodeID]*sender
-	asked   paxos.Slot // the last slot whose value was asked for
-	late    paxos.Slot // the last slot that tickValue found chosen, but without its value
-	failed  int        // failed requests for the next value
+	senders        map[paxos.NodeID]*sender
+	requestedSlot  paxos.Slot // the last slot whose value was asked for
+	lateSlot       paxos.Slot // the last slot that tickValue found chosen, but without its value
+	failedRequests int        // failed requests for the next value
 }
 
 // sender holds what a learner knows about an acceptor as a source of values.
 type sender struct {
-	highest paxos.Slot // the highest slot in its votes
-	penalty int        // see slowPenalty
-	silent  bool       // it has not voted since the learner gave up waiting on a thin link
+	highest  paxos.Slot // the highest slot in its votes
+	penalty  int        // see slowPenalty
+	timedOut bool       // it has not voted since the learner gave up waiting on a thin link
 }
 
 func newSources(node paxos.NodeID, links paxos.Links) sources {
@@ -44,7 +44,7 @@ func (s *sources) senderState(id paxos.NodeID) *sender {
 
 func (s *sources) noteVote(from paxos.NodeID, slot paxos.Slot) {
 	a := s.senderState(from)
-	a.highest, a.penalty, a.silent = max(a.highest, slot), max(0, a.penalty-1), false
+	a.highest, a.penalty, a.timedOut = max(a.highest, slot), max(0, a.penalty-1), false
 }
 
 // senderOf returns the voter that sends a large value of a slot to this learner.
@@ -66,7 +66,7 @@ func (s *sources) senderOf(slot paxos.Slot, voters *paxos.Configuration) paxos.N
 func (s *sources) isUnderWay(slot paxos.Slot, c *paxos.Configuration, ticks int) bool {
 	id := s.senderOf(slot, c)
 	a := s.senderState(id)
-	if a.highest >= slot || a.silent {
+	if a.highest >= slot || a.timedOut {
 		return false
 	}
 	link := s.links.To(id)
@@ -75,8 +75,8 @@ func (s *sources) isUnderWay(slot paxos.Slot, c *paxos.Configuration, ticks int)
 		// If only the sender's link is thin, another voter is faster.
 		thin = c.Count(func(d paxos.StoreOf) bool { return d.Acceptor != id && s.links.To(d.Acceptor).IsThin() }) > 0
 	}
-	waits := ticks < link.Patience || link.IsBusy() && ticks < thinWait*link.Patience
-	a.silent = thin && !waits
+	waits := ticks < link.Patience || link.IsBusy() && ticks < slowLinkWait*link.Patience
+	a.timedOut = thin && !waits
 	return thin && waits
 }
 
@@ -96,29 +96,29 @@ func (s *sources) choose(slot paxos.Slot, voted paxos.Voters, voters *paxos.Conf
 	if len(ids) == 0 {
 		return ""
 	}
-	s.asked = slot
-	return ids[(first+s.failed)%len(ids)]
+	s.requestedSlot = slot
+	return ids[(first+s.failedRequests)%len(ids)]
 }
 
 // giveUp reports whether a slot's value was asked for, and counts that request as failed.
 func (s *sources) giveUp(slot paxos.Slot) bool {
-	if s.asked != slot {
+	if s.requestedSlot != slot {
 		return false
 	}
-	s.asked = 0
-	s.failed++
+	s.requestedSlot = 0
+	s.failedRequests++
 	return true
 }
 
 func (l *Learner) awaitsValue() bool {
-	return l.horizon >= l.next && l.sources.isUnderWay(l.next, l.known.Configuration, l.catchUp.behind)
+	return l.highestSeen >= l.next && l.sources.isUnderWay(l.next, l.known.Configuration, l.catchUp.behindTicks)
 }
 
 // requestValue asks a voter for a page of values, if the next slot is chosen but only its digest has arrived. If
 // mayWait is true and the sender has not been late recently, the learner waits for the sender instead.
 func (l *Learner) requestValue(mayWait bool) {
 	t := l.open.chosenAt(l.next)
-	if t == nil || l.sources.asked == l.next {
+	if t == nil || l.sources.requestedSlot == l.next {
 		return
 	}
 	voters := l.known.Configuration.Of(t.chosen.ballot.Config)
@@ -141,7 +141,7 @@ func (l *Learner) requestValue(mayWait bool) {
 // learner waits for it until the second tick.
 func (l *Learner) tickValue() {
 	if l.open.chosenAt(l.next) != nil {
-		l.requestValue(l.sources.late != l.next && l.known.Configuration.HasVoterBeside(l.cfg.Node))
-		l.sources.late = l.next
+		l.requestValue(l.sources.lateSlot != l.next && l.known.Configuration.HasVoterBeside(l.cfg.Node))
+		l.sources.lateSlot = l.next
 	}
 }

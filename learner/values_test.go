@@ -8,8 +8,9 @@ import (
 	"paxos/paxos"
 )
 
-// newThinFixture returns a learner whose links all have the state given by link.
-func newThinFixture(t *testing.T, link *paxos.Link) *fixture {
+// newFixtureWithLinks returns a learner whose links all have the state given by link. Raising Losses reports a lost
+// message. A link is busy delivering values while Calm, the time since it last did, is below the timeout Patience.
+func newFixtureWithLinks(t *testing.T, link *paxos.Link) *fixture {
 	return newFixtureWith(t, &machine{}, func(c *learner.Config) {
 		c.Links = func(paxos.NodeID) paxos.Link { return *link }
 	})
@@ -31,7 +32,7 @@ func (f *fixture) wantValuesFrom(want ...paxos.NodeID) {
 
 func TestLearnerFetchesEachValueFromOneNodeUntilItIsLost(t *testing.T) {
 	link := paxos.Link{Losses: 1, Patience: finishTicks, Calm: 1000}
-	f := newThinFixture(t, &link)
+	f := newFixtureWithLinks(t, &link)
 	f.tick(pullTicks)
 	f.deliver("l2", paxos.Chosen{First: 1, Watermark: 3, Floor: 3})
 	f.wantValuesFrom("l2")
@@ -57,7 +58,7 @@ func TestLearnerFetchesEachValueFromOneNodeUntilItIsLost(t *testing.T) {
 
 func TestLearnerWaitsForAValueWhileItsLinkMakesProgress(t *testing.T) {
 	link := paxos.Link{Losses: 1, Patience: finishTicks}
-	f := newThinFixture(t, &link)
+	f := newFixtureWithLinks(t, &link)
 	f.learn("a1", withoutValue(vote(1, ballot(1), "s1")))
 	f.learn("a2", withoutValue(vote(1, ballot(1), "s1"))) // a3 sends the value of slot 1
 	f.tick(3 * finishTicks)
@@ -70,7 +71,7 @@ func TestLearnerWaitsForAValueWhileItsLinkMakesProgress(t *testing.T) {
 // A Finish of chosen slots sends their values to all acceptors again.
 func TestLearnerPullsAMissingValueBeforeItAsksForAFinish(t *testing.T) {
 	link := paxos.Link{Losses: 1, Patience: finishTicks}
-	f := newThinFixture(t, &link)
+	f := newFixtureWithLinks(t, &link)
 	f.learn("a1", withoutValue(vote(2, ballot(1), "s2")))
 	f.tick(9 * pullTicks)
 	f.wantValuesFrom()
@@ -78,11 +79,11 @@ func TestLearnerPullsAMissingValueBeforeItAsksForAFinish(t *testing.T) {
 	f.tick(pullTicks)
 	for _, m := range takeSent[paxos.Finish](f)["p1"] {
 		if m.First < m.Next {
-			t.Errorf("it sends %+v before it has pulled", m)
+			t.Errorf("the learner sent %+v before it had pulled", m)
 		}
 	}
 	link.Losses++
 	if asked := f.tickAndListPulls(3 * pullTicks); len(asked) < len(config.Acceptors) {
-		t.Errorf("it asks only %v", asked)
+		t.Errorf("pulls = %v, want one to each acceptor", asked)
 	}
 }

@@ -6,9 +6,9 @@ import (
 	"paxos/paxos"
 )
 
-// holdTicks is how long outcomes wait for the history to be vouched for. They are then dropped, and client services ask
-// for them again.
-const holdTicks = 100
+// outcomeWaitTicks is how long the outcomes of commands wait for a quorum to store the history. They are then dropped,
+// and client services ask for them again.
+const outcomeWaitTicks = 100
 
 // vouching compares the learner's history with the acceptors' histories. A history identifies a log by its eras, and an
 // era is a run of slots whose values come from one leader (see paxos.History). The handlers are in history.go.
@@ -24,19 +24,20 @@ const holdTicks = 100
 //
 // In the methods, own is the history of the applied slots, and c the newest configuration.
 type vouching struct {
-	checked   bool
-	histories paxos.Histories
-	replies   map[paxos.StoreOf]historyReply
-	peer      *paxos.History // the history of another learner, which a quorum has vouched for
-	offered   paxos.Era      // the last era of the history that the acceptors were last asked to keep
-	waited    int            // ticks since the history was last vouched for
-	replyTick int            // of the latest reply from any disk
-	sawLeader bool           // a new vote has arrived since the start
+	// checked is set once step 1 has passed.
+	checked        bool
+	histories      paxos.Histories
+	replies        map[paxos.StoreOf]historyReply
+	peer           *paxos.History // the history of another learner, which a quorum has vouched for
+	offered        paxos.Era      // the last era of the history that the acceptors were last asked to keep
+	unvouchedTicks int            // ticks since the history was last vouched for
+	replyTick      int            // of the latest reply from any disk
+	sawLeader      bool           // a new vote has arrived since the start
 }
 
 // historyReply holds a disk's latest HighestIs, apart from its history.
 type historyReply struct {
-	question    paxos.Number
+	queryNumber paxos.Number
 	highest     paxos.Slot
 	contradicts bool
 	offered     bool // the disk has since been asked to keep the history
@@ -77,13 +78,13 @@ func (v *vouching) notePeer(h *paxos.History) {
 
 // limitFor returns the first slot that must not be taken from another learner with the history h. That learner may have
 // kept running while the acceptors were restored from old disks. Its history then conflicts with nothing until a leader
-// writes. Until then, and while acceptors answer, this learner takes only the slots up to horizon, which the acceptors
-// have reported.
-func (v *vouching) limitFor(h *paxos.History, horizon paxos.Slot, now int) paxos.Slot {
+// writes. Until then, and while acceptors answer, this learner takes only the slots up to highestSeen, which the
+// acceptors have reported.
+func (v *vouching) limitFor(h *paxos.History, highestSeen paxos.Slot, now int) paxos.Slot {
 	if h == nil || v.sawLeader || now-v.replyTick > 2*idleQuery {
 		return math.MaxUint64
 	}
-	return horizon + 1
+	return highestSeen + 1
 }
 
 // hasNewEra reports whether the acceptors have not yet been asked to keep the last era.
@@ -113,11 +114,11 @@ func (v *vouching) newHighest(disk paxos.StoreOf, own *paxos.History, isVouched 
 
 // recordReply records a disk's reply, unless a later reply is known. It reports whether it recorded the reply.
 func (v *vouching) recordReply(disk paxos.StoreOf, m *paxos.HighestIs, now int) bool {
-	if m.Question < v.replies[disk].question {
+	if m.Question < v.replies[disk].queryNumber {
 		return false
 	}
 	v.histories[disk], v.replyTick = m.History, now
-	v.replies[disk] = historyReply{question: m.Question, highest: m.Slot, contradicts: m.Contradicts}
+	v.replies[disk] = historyReply{queryNumber: m.Question, highest: m.Slot, contradicts: m.Contradicts}
 	return true
 }
 
@@ -143,8 +144,8 @@ func (v *vouching) check(own *paxos.History, next paxos.Slot, c *paxos.Configura
 
 // tick counts a tick, and reports whether outcomes have waited too long for the history to be vouched for.
 func (v *vouching) tick(isVouched bool) (hasExpired bool) {
-	if v.waited++; isVouched {
-		v.waited = 0
+	if v.unvouchedTicks++; isVouched {
+		v.unvouchedTicks = 0
 	}
-	return v.waited > holdTicks
+	return v.unvouchedTicks > outcomeWaitTicks
 }

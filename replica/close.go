@@ -20,32 +20,32 @@ const drainLimit = 3 * time.Second
 // machine, the directory or the ports. It is safe to call it again.
 func (r *Replica) Close() error {
 	r.beginClosing()
-	r.guard.Interrupt()
+	r.machineGuard.Interrupt()
 	ctx, cancel := sleep.Limit(r.closed, drainLimit, func() bool {
-		return r.guard.IsBusy() && r.calls.Load() > r.leads.Load()
+		return r.machineGuard.IsBusy() && r.calls.Load() > r.leadCalls.Load()
 	})
 	defer cancel()
 	for r.calls.Load() > 0 && ctx.Err() == nil {
 		sleep.For(ctx, time.Millisecond)
 	}
-	r.stampTime(ctx)
-	r.close()
+	r.recordLogTime(ctx)
+	r.stopNodes()
 	<-r.closed.Done()
-	r.guard.Close()
+	r.machineGuard.Close()
 	return r.Err()
 }
 
-// stampTime writes the current log time to the log if this replica leads, so that its successor continues from that
-// time.
-func (r *Replica) stampTime(ctx context.Context) {
+// recordLogTime writes the current log time to the log if this replica leads and the state machine uses the time, so
+// that its successor continues from that time.
+func (r *Replica) recordLogTime(ctx context.Context) {
 	client := r.client.Load()
-	if client == nil || !r.guard.SeesTime() {
+	if client == nil || !r.machineGuard.SeesTime() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*minAttemptTime)
 	defer cancel()
 	if (routes.HostHealth{Host: r.host}).Judge(ctx).Leader == client.Settings.ID.Neighbour(paxos.ProposerRole) {
-		_ = r.submitBody(ctx, custom.Stamp) // if this fails, at most a second of log time is lost
+		_ = r.submitInternal(ctx, custom.Stamp) // if this fails, at most a second of log time is lost
 	}
 }
 

@@ -92,14 +92,14 @@ func OpenDisk(c Config, machine DiskMachine) (*Replica, error) {
 // checkOwnDisk refuses a DiskMachine that has commands if the directory is new, because the commands may be those of
 // another cluster.
 func (r *Replica) checkOwnDisk(env assembly.Environment) error {
-	if !r.guard.HasOwnDisk() {
+	if !r.machineGuard.HasOwnDisk() {
 		return nil
 	}
 	dir := filepath.Join(r.settings.Data, string(paxos.LearnerRole))
 	if names, err := env.Disk.ReadDir(dir); len(names) > 0 || err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil // the learner checks it
 	}
-	index, err := r.guard.StoredIndex()
+	index, err := r.machineGuard.StoredIndex()
 	if index > 0 {
 		return fmt.Errorf("the machine has %d commands, but %s is empty; %s", index, dir, custom.DiskHint)
 	}

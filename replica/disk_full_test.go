@@ -9,7 +9,9 @@ import (
 	"time"
 )
 
-func TestDiskMachineIsRebuiltFromOneOffer(t *testing.T) {
+// The learners' snapshots lack a DiskMachine's data. So a replica that has lost its disk needs an offer: a complete
+// state that another replica freezes and writes for it.
+func TestLostDiskMachineIsRebuiltFromOneFrozenState(t *testing.T) {
 	t.Parallel()
 	runOnDisk(t, withReplicas(3, "--snapshot-slots=16", "--heal-after=1s"), func(t *testing.T, c diskCluster) {
 		proposeOnce(t, c.replica(0), "key", "a")
@@ -33,9 +35,9 @@ func TestDiskMachineIsRebuiltFromOneOffer(t *testing.T) {
 		lost.Start()
 		c.wantCount(t, 2, "a", 150)
 		if got := proposeOnce(t, c.replica(2), "key", "a"); got != "1" {
-			t.Errorf("the key returns %s", got)
+			t.Errorf("retry with the same key = %s, want 1", got)
 		}
-		c.Sleep(35 * time.Second) // an offer lasts 30 s
+		c.Sleep(35 * time.Second) // an unused offer is deleted after 30 s
 		freezes := 0
 		for i, h := range c.Hosts {
 			c.disk(i).withLock(func() { freezes += c.disk(i).freezes })
@@ -44,7 +46,7 @@ func TestDiskMachineIsRebuiltFromOneOffer(t *testing.T) {
 			}
 		}
 		if freezes != 1 {
-			t.Errorf("the machines were frozen %d times", freezes)
+			t.Errorf("the machines were frozen %d times, want 1", freezes)
 		}
 	})
 }
@@ -77,7 +79,7 @@ func TestDiskMachineOfASurvivorHasAllKeysInItsBackup(t *testing.T) {
 			t.Fatal(got)
 		}
 		if got := proposeOnce(t, c.replica(1), "2", "a"); got != "3" {
-			t.Errorf("the key returns %s", got)
+			t.Errorf("retry with the same key = %s, want 3", got)
 		}
 		c.wantCount(t, 2, "a", 5)
 	})

@@ -167,9 +167,9 @@ func TestDiskMachineKeepsResultsThroughCrashes(t *testing.T) {
 		powerOff := func() { h.PowerOff(); c.disk(0).losePower() }
 		c.fillUntilTruncated(t, 100)
 		for run, end := range []func(){h.Kill, powerOff, h.Stop, h.Kill, powerOff, h.Stop} {
-			for n := range 7 * (run + 1) { // all but the last seven are repetitions
+			for n := range 7 * (run + 1) { // all but the last seven keys were used before
 				if got := proposeOnce(t, c.replica(0), fmt.Sprint(n), "b"); got != fmt.Sprint(n+1) {
-					t.Fatalf("in life %d, key %d returns %s", run, n, got)
+					t.Fatalf("after %d restarts, key %d returns %s, want %d", run, n, got, n+1)
 				}
 			}
 			end()
@@ -179,7 +179,7 @@ func TestDiskMachineKeepsResultsThroughCrashes(t *testing.T) {
 		d := c.disk(0)
 		d.withLock(func() {
 			if d.freezes > 0 || len(d.committed.Receipts) > 3*16 {
-				t.Errorf("it was frozen %d times, and has %d receipts", d.freezes, len(d.committed.Receipts))
+				t.Errorf("freezes = %d, receipts = %d; want 0 and at most 48", d.freezes, len(d.committed.Receipts))
 			}
 		})
 	})
@@ -196,7 +196,7 @@ func TestDiskMachineSurvivesACommitOfUnknownOutcome(t *testing.T) {
 		c.Hosts[0].Stop()
 		c.Hosts[0].Start()
 		if got := proposeOnce(t, c.replica(0), "key", "a"); got != "1" {
-			t.Errorf("the key returns %s", got)
+			t.Errorf("retry with the same key = %s, want 1", got)
 		}
 		c.wantCount(t, 0, "a", 1)
 	})
@@ -207,7 +207,7 @@ func TestDiskMachineAndItsDirectoryBelongTogether(t *testing.T) {
 	runOnDisk(t, withReplicas(1, "--snapshot-slots=16"), func(t *testing.T, c diskCluster) {
 		c.fillUntilTruncated(t, 100)
 		h := c.Hosts[0]
-		refused := func(want string) {
+		wantStartRefused := func(want string) {
 			h.Start()
 			if err := h.Wait(); err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("got %v, want %q", err, want)
@@ -216,11 +216,11 @@ func TestDiskMachineAndItsDirectoryBelongTogether(t *testing.T) {
 		h.Stop()
 		machine, dir := c.disk(0), h.CopyDisk()
 		delete(c.disks, h.Name)
-		refused("it has 0 commands, but had made 100 durable")
+		wantStartRefused("it has 0 commands, but had made 100 durable")
 		c.disks[h.Name] = machine
 		h.Wipe()
-		refused("the machine has 100 commands")
-		refused("the machine has 100 commands")
+		wantStartRefused("the machine has 100 commands")
+		wantStartRefused("the machine has 100 commands")
 		h.PutBack(dir)
 		h.Start()
 		c.wantCount(t, 0, "a", 100)

@@ -15,10 +15,10 @@ import (
 
 func TestDivergenceOfAllReplicasExplainsHowToKeepTheState(t *testing.T) {
 	t.Parallel()
-	made := 0
+	machines := 0
 	create := func() *counter {
-		made++
-		c, results := newCounter(), map[string][]byte{"random": fmt.Append(nil, made)}
+		machines++
+		c, results := newCounter(), map[string][]byte{"random": fmt.Append(nil, machines)}
 		c.hook = func(command string) []byte { return results[command] }
 		return c
 	}

@@ -94,10 +94,10 @@ func runCluster[M replica.StateMachine](t *testing.T, o testcluster.Options, cre
 
 // withHook returns a constructor whose i-th machine, counted from 0, has the hook.
 func withHook(i int, hook func(string) []byte) func() *counter {
-	made := -1
+	index := -1
 	return func() *counter {
 		c := newCounter()
-		if made++; made == i {
+		if index++; index == i {
 			c.hook = hook
 		}
 		return c

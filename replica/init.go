@@ -26,7 +26,7 @@ import (
 // Members run. Calling it again on the same disk does no harm. Never call it at each start: if all disks were
 // lost, it would hide the loss behind an empty cluster. A cluster of one needs no Init.
 func (r *Replica) Init(ctx context.Context) error {
-	acceptor, err := r.foundingAcceptor(ctx)
+	acceptor, err := r.initialAcceptor(ctx)
 	if err == nil {
 		err = acceptor.server.Init(ctx)
 	}
@@ -70,6 +70,7 @@ func (r *Replica) InitFrom(ctx context.Context, data io.ReadSeeker) error {
 // the new cluster also remembers the idempotency keys.
 func (r *Replica) Restore(ctx context.Context, backup io.ReadSeeker) error {
 	file := contextFile{ctx, backup}
+	// Skim checks the backup without keeping its data in memory. The data is read again when it is installed.
 	state, digest, err := file.load(func(r io.Reader) (paxos.State, error) { return custom.Skim(r) })
 	if err == nil {
 		skimmed := state.(*custom.State)
@@ -130,7 +131,7 @@ func (r *Replica) createClusterFrom(ctx context.Context, state *custom.State, di
 	defer r.endCall()
 	ctx, stop := r.whileServing(ctx)
 	defer stop()
-	acceptor, err := r.foundingAcceptor(ctx)
+	acceptor, err := r.initialAcceptor(ctx)
 	if err != nil {
 		return err
 	}
@@ -138,27 +139,27 @@ func (r *Replica) createClusterFrom(ctx context.Context, state *custom.State, di
 	if err != nil {
 		return err
 	}
-	seeds, first := acceptor.Settings.Seeds(), state.Successor(id.RestoredAt())
+	seeds, initial := acceptor.Settings.Seeds(), state.Successor(id.RestoredAt())
 	if !isInstalled {
-		err = r.install(ctx, snapshot.Header{Cluster: id, Config: seeds.Stamp(), Slot: first.Applied() - 1}, first)
+		err = r.install(ctx, snapshot.Header{Cluster: id, Config: seeds.Stamp(), Slot: initial.Applied() - 1}, initial)
 	}
 	if err == nil {
 		err = acceptor.server.Form(ctx,
-			paxos.Begin{NewCluster: id, NewConfig: seeds, First: first.Applied(), Time: first.Time()})
+			paxos.Begin{NewCluster: id, NewConfig: seeds, First: initial.Applied(), Time: initial.Time()})
 	}
 	if err == nil {
 		err = r.awaitService(ctx)
 	}
 	if err == nil {
-		r.raiseNewCluster(ctx)
+		r.raiseVersion(ctx)
 		err = r.awaitCopies(ctx)
 	}
 	return cmp.Or(r.Err(), err)
 }
 
-// raiseNewCluster raises a cluster that begins with a backup to the newest version that its replicas read. If a replica
-// has just failed, the cluster still serves, and is raised later, as after an upgrade.
-func (r *Replica) raiseNewCluster(ctx context.Context) {
+// raiseVersion raises a cluster that begins with a backup to the newest cluster version that its replicas support. If a
+// replica has just failed, the cluster still serves, and is raised later, as after an upgrade.
+func (r *Replica) raiseVersion(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, r.settings.RequestTimeout)
 	defer cancel()
 	for n := r.learner.Load(); n != nil; {
@@ -169,8 +170,9 @@ func (r *Replica) raiseNewCluster(ctx context.Context) {
 	}
 }
 
-// restoredWay must equal the value that paxosctl restore uses (see paxos.RestoredID).
-const restoredWay = "short"
+// restoreMethod goes into the id of a restored cluster. It must equal the value that paxosctl restore uses (see
+// paxos.RestoredID).
+const restoreMethod = "short"
 
 // restoredID returns the id of the cluster that begins with the data that has this digest. If an earlier call has
 // installed the state, it returns that call's id.
@@ -180,7 +182,7 @@ func (r *Replica) restoredID(ctx context.Context, acceptor *service, digest paxo
 	if err != nil {
 		return id, false, err
 	}
-	if id = n.role.LearnerDisk.Cluster(); id == paxos.RestoredID(id.RestoredAt(), digest, restoredWay) {
+	if id = n.role.LearnerDisk.Cluster(); id == paxos.RestoredID(id.RestoredAt(), digest, restoreMethod) {
 		return id, n.role.LearnerDisk.Keeper.Stats().Last > 0, nil
 	}
 	if id.IsZero() {
@@ -189,9 +191,10 @@ func (r *Replica) restoredID(ctx context.Context, acceptor *service, digest paxo
 	if !id.IsZero() || isConflict(err) || acceptor.Loop.Configuration() != nil {
 		err = errNotNew
 	}
-	return paxos.RestoredID(uint64(time.Now().UnixMicro()), digest, restoredWay), false, err
+	return paxos.RestoredID(uint64(time.Now().UnixMicro()), digest, restoreMethod), false, err
 }
 
+// install streams the first state of the new cluster to this replica's learner.
 func (r *Replica) install(ctx context.Context, header snapshot.Header, state *custom.State) error {
 	n, err := r.await(ctx, &r.learner)
 	if err != nil {
@@ -238,8 +241,8 @@ func lacksState(h *api.Health) bool {
 	return err != nil || json.Unmarshal(text, &status) != nil || status.Snapshot == 0
 }
 
-// foundingAcceptor returns the acceptor of a replica that may create a cluster.
-func (r *Replica) foundingAcceptor(ctx context.Context) (*service, error) {
+// initialAcceptor returns the acceptor of a replica that may create a cluster.
+func (r *Replica) initialAcceptor(ctx context.Context) (*service, error) {
 	if r.isReader || !r.settings.Seeds().IsAcceptor(paxos.NodeOf(r.name, paxos.AcceptorRole)) {
 		return nil, errors.New("only a replica in Config.Members can create a cluster; AddMember admits any other")
 	}

@@ -110,24 +110,24 @@ func TestReaderServesButDoesNotVote(t *testing.T) {
 func TestLeadTaskHasALeaderForEachName(t *testing.T) {
 	t.Parallel()
 	runCluster(t, withReplicas(3, "--snapshot-slots=8"), newCounter, func(t *testing.T, c cluster[*counter]) {
-		turns := make(chan context.Context, 10)
+		contexts := make(chan context.Context, 10)
 		for i, task := range []string{"mail", "index", "index"} {
 			r := c.replica(i / 2)
 			go func() {
-				_ = r.LeadTask(context.Background(), task, func(ctx context.Context) { turns <- ctx; <-ctx.Done() })
+				_ = r.LeadTask(context.Background(), task, func(ctx context.Context) { contexts <- ctx; <-ctx.Done() })
 			}()
 			c.Sleep(time.Second)
 		}
-		if c.Sleep(10 * time.Second); len(turns) != 2 {
-			t.Fatalf("%d calls lead", len(turns))
+		if c.Sleep(10 * time.Second); len(contexts) != 2 {
+			t.Fatalf("%d calls lead", len(contexts))
 		}
-		mail, index := <-turns, <-turns
+		mail, index := <-contexts, <-contexts
 		for _, ctx := range []context.Context{mail, index} {
 			_, err := c.replica(2).Propose(ctx, []byte("a"))
 			testutil.Must(t, err)
 		}
 		c.Hosts[0].Stop()
-		if next := <-turns; replica.Term(mail) != 1 || replica.Term(index) != 2 || replica.Term(next) != 3 {
+		if next := <-contexts; replica.Term(mail) != 1 || replica.Term(index) != 2 || replica.Term(next) != 3 {
 			t.Errorf("the terms are %d, %d and %d", replica.Term(mail), replica.Term(index), replica.Term(next))
 		}
 		if _, err := c.replica(2).Propose(context.WithoutCancel(index), nil); !errors.Is(err, replica.ErrNotLeading) {
@@ -138,6 +138,6 @@ func TestLeadTaskHasALeaderForEachName(t *testing.T) {
 			t.Errorf("a long name: %v", err)
 		}
 		_ = c.replica(1).LeadTask(timeoutCtx(t, time.Second), "index", nil)
-		wantHint(t, c.Hosts[1].Log(), "own name with LeadTask")
+		wantAdvice(t, c.Hosts[1].Log(), "own name with LeadTask")
 	})
 }

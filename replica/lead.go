@@ -43,8 +43,8 @@ func (r *Replica) LeadTask(ctx context.Context, task string, work func(context.C
 		return fmt.Errorf("replica: lead: %w", ErrClosed)
 	}
 	defer r.endCall()
-	r.leads.Add(1)
-	defer r.leads.Add(-1)
+	r.leadCalls.Add(1)
+	defer r.leadCalls.Add(-1)
 	if _, isRunning := r.tasks.LoadOrStore(task, true); isRunning {
 		r.log.Warnf("a second call leads the task %q, and waits for the first; if both are to run, give each its "+
 			"own name with LeadTask", task)
@@ -63,18 +63,19 @@ func (r *Replica) LeadTask(ctx context.Context, task string, work func(context.C
 	return fmt.Errorf("replica: lead: %w", context.Cause(ctx))
 }
 
-// nextTermIfFree returns the next term of the claim's task if the last one seems to have ended, and otherwise nil.
-func (r *Replica) nextTermIfFree(ctx context.Context, claim custom.Claim) (free *term) {
+// nextTermIfFree returns the next term, a period of leadership, of the claim's task if the last one seems to have
+// ended, and otherwise nil. The caller must still win the term with a command in the log (see term.serve).
+func (r *Replica) nextTermIfFree(ctx context.Context, claim custom.Claim) (next *term) {
 	if n := r.learner.Load(); n != nil {
 		_ = n.Loop.Inspect(ctx, func() { // a learner that does not respond should not lead
 			if n.machine.Version() >= paxos.OldestVersion && !n.Learner.Outside() &&
 				n.Learner.LogTime() >= n.machine.Tenure(claim.Task).Until {
 				claim.Term = n.machine.LastTerm() + 1
-				free = &term{replica: r, learner: n, cluster: n.Learner.Header().Cluster, claim: claim}
+				next = &term{replica: r, learner: n, cluster: n.Learner.Header().Cluster, claim: claim}
 			}
 		})
 	}
-	return free
+	return next
 }
 
 // Term returns the term of a context that [Replica.Lead] has passed to its work, or of one derived from it. It returns

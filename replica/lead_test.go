@@ -13,15 +13,15 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// leadTurn is one call of Lead's function.
-type leadTurn struct {
+// leaderCall is one call of Lead's function.
+type leaderCall struct {
 	replica int
 	ctx     context.Context
 }
 
 // leadEverywhere calls Lead at all replicas, and fails the test if two turns overlap.
-func leadEverywhere(t *testing.T, c cluster[*counter]) (next func(limit time.Duration) leadTurn) {
-	turns, leaders := make(chan leadTurn, 100), new(atomic.Int32)
+func leadEverywhere(t *testing.T, c cluster[*counter]) (next func(limit time.Duration) leaderCall) {
+	calls, leaders := make(chan leaderCall, 100), new(atomic.Int32)
 	for i := range c.Hosts {
 		r := c.replica(i)
 		go func() {
@@ -30,14 +30,14 @@ func leadEverywhere(t *testing.T, c cluster[*counter]) (next func(limit time.Dur
 					t.Error("two replicas lead")
 				}
 				defer leaders.Add(-1)
-				turns <- leadTurn{i, ctx}
+				calls <- leaderCall{i, ctx}
 				<-ctx.Done()
 			})
 		}()
 	}
-	return func(limit time.Duration) (next leadTurn) {
+	return func(limit time.Duration) (next leaderCall) {
 		select {
-		case next = <-turns:
+		case next = <-calls:
 		case <-time.After(limit):
 			t.Fatalf("no replica leads after %v", limit)
 		}

@@ -23,7 +23,7 @@ type mixedLoad struct {
 
 	mu           sync.Mutex
 	targets      []mixedTarget    // the latest process of each host, which may have ended
-	errs         map[string]error // by command
+	outcomes     map[string]error // by command
 	acknowledged []string
 	terms        []int // for each term of Lead, how many commands of earlier terms were applied when it began
 	events       map[string]int
@@ -52,8 +52,8 @@ func (l *mixedLoad) pick(random *rand.Rand) (r mixedTarget) {
 // newCommand returns commands of one length, so that one could take the place of another in a buffer.
 func (l *mixedLoad) newCommand(kind string) (command string) {
 	l.withLock(func() {
-		command = fmt.Sprintf("%-8s %6d", kind, len(l.errs))
-		l.errs[command] = replica.ErrUnknown
+		command = fmt.Sprintf("%-8s %6d", kind, len(l.outcomes))
+		l.outcomes[command] = replica.ErrUnknown
 	})
 	return command
 }
@@ -81,7 +81,7 @@ func (l *mixedLoad) propose(ctx context.Context, r mixedTarget, key, command str
 		l.count("unknown")
 	}
 	if err == nil || key == "" { // an error says nothing about other calls with the key
-		l.withLock(func() { l.errs[command] = err })
+		l.withLock(func() { l.outcomes[command] = err })
 	}
 	return err
 }
@@ -151,8 +151,9 @@ func (l *mixedLoad) readStale(ctx context.Context, r mixedTarget) {
 	}
 }
 
-// startHeavy begins the calls that are too costly to repeat all the time. A large result defers the rest of its bundle.
-func (l *mixedLoad) startHeavy(r mixedTarget) {
+// startCostlyCalls begins the calls that are too costly to repeat all the time: a backup, and a command with a large
+// result. That result fills its bundle's answer, so the commands after it must be sent again.
+func (l *mixedLoad) startCostlyCalls(r mixedTarget) {
 	ctx := timeoutCtx(l.t, testTimeout)
 	for _, kind := range []string{"plain", "large", "plain", "plain"} {
 		l.callers.Go(func() { l.propose(ctx, r, "", l.newCommand(kind)) })
@@ -204,7 +205,7 @@ func (l *mixedLoad) lead(ctx context.Context, r mixedTarget) {
 // check compares a replica's final state with all that the callers were told.
 func (l *mixedLoad) check(name string, counts map[string]int) {
 	for command, n := range counts {
-		if err, proposed := l.errs[command]; !proposed || n > 1 || errors.Is(err, replica.ErrNotApplied) {
+		if err, proposed := l.outcomes[command]; !proposed || n > 1 || errors.Is(err, replica.ErrNotApplied) {
 			l.t.Errorf("%s has applied %q %d times; its error was %v", name, command, n, err)
 		}
 	}
@@ -215,7 +216,7 @@ func (l *mixedLoad) check(name string, counts map[string]int) {
 	}
 	for term, want := range l.terms {
 		if got := commandsBefore(term, counts); got != want {
-			l.t.Errorf("%s has %d commands of the terms before %d, which began after %d", name, got, term, want)
+			l.t.Errorf("%s has %d commands from before term %d, want %d", name, got, term, want)
 		}
 	}
 }

@@ -156,7 +156,7 @@ func (c *mixedCluster) runFaults() {
 		c.stall,
 	}
 	for _, i := range c.random.Perm(len(actions)) {
-		c.startHeavy(c.target(c.anyMember()))
+		c.startCostlyCalls(c.target(c.anyMember()))
 		actions[i]()
 		for _, h := range c.members {
 			c.Within(3*time.Minute, h.Name+" to be ready", h.Ready)
@@ -168,7 +168,7 @@ func (c *mixedCluster) runLoad(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	defer c.callers.Wait()
 	defer stop()
-	c.mixedLoad = mixedLoad{t: t, ctx: ctx, errs: map[string]error{}, events: map[string]int{}}
+	c.mixedLoad = mixedLoad{t: t, ctx: ctx, outcomes: map[string]error{}, events: map[string]int{}}
 	for _, h := range c.Hosts {
 		c.members = append(c.members, c.startWithLoad(h))
 	}
@@ -183,6 +183,7 @@ func (c *mixedCluster) runLoad(t *testing.T) {
 		})
 	}
 	c.runFaults()
+	// The load must have produced each kind of event, or the test would prove little.
 	for _, event := range []string{"once", "lead", "fenced", "unknown", "Read", "ReadStale", "large", "Backup"} {
 		c.Await(event, func() (err error) {
 			c.withLock(func() {

@@ -62,17 +62,17 @@ func (r *Replica) ProposeOnce(ctx context.Context, key string, command []byte) (
 		p = &proposal{answered: make(chan answer, 1)}
 	}
 	p.key, p.command = key, append(p.command[:0], command...)
-	p.term, p.isBody = leader.term, false
+	p.term, p.isInternal = leader.term, false
 	if result, err = r.submit(ctx, p); leader.term != 0 && errors.Is(err, ErrNotLeading) {
 		leader.end(ErrNotLeading) // after a pause of the host, the term's timer may not have fired
 	}
 	return result, err
 }
 
-// submitBody is Propose for one of package custom's own commands. It returns as soon as the command is chosen, so it
-// waits for no state machine. It also works while Close waits for calls.
-func (r *Replica) submitBody(ctx context.Context, body []byte) error {
-	_, err := r.submit(ctx, &proposal{command: bytes.Clone(body), isBody: true, answered: make(chan answer, 1)})
+// submitInternal is Propose for one of package custom's own commands. It returns as soon as the command is chosen, so
+// it waits for no state machine. It also works while Close waits for calls.
+func (r *Replica) submitInternal(ctx context.Context, body []byte) error {
+	_, err := r.submit(ctx, &proposal{command: bytes.Clone(body), isInternal: true, answered: make(chan answer, 1)})
 	return err
 }
 
@@ -95,7 +95,8 @@ func (r *Replica) submit(ctx context.Context, p *proposal) (result []byte, err e
 		case !a.retry:
 			r.proposalPool.Put(p) // not on the other paths, where the loop may still have it
 			return bytes.Clone(a.result), a.err
-		case time.Until(deadline) < minAttemptTime && r.guard.IsBusy() && time.Until(deadlineOf(ctx)) >= minAttemptTime:
+		case time.Until(deadline) < minAttemptTime && r.machineGuard.IsBusy() &&
+			time.Until(deadlineOf(ctx)) >= minAttemptTime:
 			deadline = deadlineOf(ctx) // the session opens only when the state machine has reached its first command
 		case time.Until(deadline) < minAttemptTime:
 			return nil, a.err
@@ -133,17 +134,17 @@ func unknownError(cause error) error { return fmt.Errorf("replica: %w: %w", ErrU
 
 // proposal is a command on its way to the client service's loop.
 type proposal struct {
-	key      string
-	command  []byte
-	isBody   bool   // command is an internal command of package custom, and is never bundled
-	term     uint64 // see custom.Options
-	ticks    int
-	answered chan answer // receives one answer for each attempt
+	key        string
+	command    []byte
+	isInternal bool   // command is an internal command of package custom, and is never bundled
+	term       uint64 // the term of Lead that must still last, or 0
+	ticks      int
+	answered   chan answer // receives one answer for each attempt
 }
 
 // mayBundleWith reports whether two proposals may share a bundle.
 func (p *proposal) mayBundleWith(q *proposal) bool {
-	return p.ticks == q.ticks && p.term == q.term && p.key == "" && q.key == "" && !p.isBody && !q.isBody
+	return p.ticks == q.ticks && p.term == q.term && p.key == "" && q.key == "" && !p.isInternal && !q.isInternal
 }
 
 type answer struct {
@@ -173,7 +174,7 @@ func (s *service) appendBundles(to []node.Question, list []*proposal) []node.Que
 		list = list[len(commands):]
 		s.proposals.CountUnanswered(len(bundled))
 		submit := paxos.Submit{Key: first.key, Body: s.bodyOf(first, commands), Ticks: first.ticks,
-			UntilChosen: first.isBody}
+			UntilChosen: first.isInternal}
 		to = append(to, node.Question{Envelope: s.Envelope(submit), Told: func(e paxos.Envelope, err error) {
 			s.proposals.CountUnanswered(-len(bundled))
 			answerAll(bundled, e, err)
@@ -183,7 +184,7 @@ func (s *service) appendBundles(to []node.Question, list []*proposal) []node.Que
 }
 
 func (s *service) bodyOf(first *proposal, commands [][]byte) []byte {
-	if first.isBody {
+	if first.isInternal {
 		return bytes.Clone(first.command) // the proposal is reused
 	}
 	options := custom.Options{Term: first.term}
@@ -193,7 +194,8 @@ func (s *service) bodyOf(first *proposal, commands [][]byte) []byte {
 	return options.Wrap(custom.Bundle(commands...))
 }
 
-// errDeferred makes ProposeOnce try again at once.
+// errDeferred means that the command was skipped because the results before it filled its bundle's answer. ProposeOnce
+// tries again at once.
 var errDeferred = errors.New("deferred")
 
 // partErrors are the errors for the statuses of a bundle's parts.
@@ -209,10 +211,10 @@ var partErrors = [...]error{
 // answerAll sends each proposal of a bundle its part of the session's answer. It runs in the loop.
 func answerAll(bundled []*proposal, e paxos.Envelope, err error) {
 	settled, _ := e.Message.(paxos.Settled)
-	var rest answer
+	var common answer
 	switch failure := serve.FateError(&settled, ""); {
 	case err != nil:
-		rest.err = unknownError(fmt.Errorf("%w: %w", ErrClosed, err))
+		common.err = unknownError(fmt.Errorf("%w: %w", ErrClosed, err))
 	case settled.Fate == paxos.FatePending:
 	case failure == nil:
 		err := custom.EachResult(settled.Outcome.Result, func(status custom.Status, result []byte) {
@@ -224,15 +226,15 @@ func answerAll(bundled []*proposal, e paxos.Envelope, err error) {
 		if len(bundled) == 0 {
 			return
 		}
-		rest.err = unknownError(cmp.Or(err, errors.New("the answer lacks its result")))
+		common.err = unknownError(cmp.Or(err, errors.New("the answer lacks its result")))
 	case settled.Fate == paxos.FateNotApplied:
-		rest = answer{err: notAppliedError(errors.New(failure.Detail)), retry: true}
+		common = answer{err: notAppliedError(errors.New(failure.Detail)), retry: true}
 	case failure.Code == serve.KeyReused:
-		rest.err = notAppliedError(ErrKeyReused)
+		common.err = notAppliedError(ErrKeyReused)
 	default:
-		rest.err = unknownError(errors.New(failure.Detail))
+		common.err = unknownError(errors.New(failure.Detail))
 	}
 	for _, p := range bundled {
-		p.answered <- rest
+		p.answered <- common
 	}
 }

@@ -95,7 +95,8 @@ func (r *Replica) Backup(ctx context.Context, w io.Writer) error {
 			return err
 		}
 		defer paxos.Release(state)
-		// A view that is not written soon is released, so the header must not wait for w.
+		// A view that is not written soon is released. The buffer keeps the header from blocking on w before the view's
+		// writing has begun.
 		out := bufio.NewWriter(backupWriter{w, ctx, n.Life})
 		header := snapshot.Header{Cluster: nodeHeader.Cluster, Config: nodeHeader.Config, Slot: state.Applied() - 1}
 		if _, writeErr = snapshot.Write(out, header, state); writeErr == nil {
@@ -131,7 +132,7 @@ func (r *Replica) withLearner(ctx context.Context, name string, attempt func(con
 		return fmt.Errorf("replica: %s: %w", name, ErrClosed)
 	}
 	defer r.endCall()
-	ctx, cancel := sleep.Limit(ctx, serve.MaxTimeout, r.guard.IsBusy)
+	ctx, cancel := sleep.Limit(ctx, serve.MaxTimeout, r.machineGuard.IsBusy)
 	defer cancel()
 	for last := error(nil); ; { // last is why the previous attempt failed
 		n, err := r.await(ctx, &r.learner)

@@ -30,12 +30,12 @@ import (
 type Replica struct {
 	settings        *config.Settings
 	host            *assembly.Machine
-	guard           *custom.Guard
+	machineGuard    *custom.Guard
 	slowCalls       atomic.Int64 // calls of the state machine that were reported as slow
 	isOpen          atomic.Bool  // Open has succeeded
 	proposalPool    sync.Pool    // of *proposal
 	log             *logrus.Entry
-	initial         snapshot.Single // see custom.InitialState
+	initial         snapshot.Single // the machine's state before the first command
 	initialInMemory memoryState     // see initialState
 	keyLife         time.Duration
 	name            string
@@ -43,18 +43,18 @@ type Replica struct {
 	tasks           sync.Map              // the names for which LeadTask runs
 	snapshotErr     atomic.Pointer[error] // the result of the latest snapshot
 
-	calls, leads atomic.Int64    // running calls (see beginCall), and how many of them are LeadTask
-	closing      context.Context // ends when Close is called
-	beginClosing context.CancelFunc
+	calls, leadCalls atomic.Int64    // running calls (see beginCall), and how many of them are LeadTask
+	closing          context.Context // ends when Close is called
+	beginClosing     context.CancelFunc
 
 	// These are nil while their nodes restart, and after they have stopped.
 	client, learner, acceptor atomic.Pointer[service]
 
-	close  context.CancelFunc
-	closed context.Context // ends when all nodes have stopped; its cause is never nil then
-	fail   func(error)     // sets err once, and closes failed
-	failed chan struct{}
-	err    error
+	stopNodes context.CancelFunc
+	closed    context.Context // ends when all nodes have stopped; its cause is never nil then
+	fail      func(error)     // sets err once, and closes failed
+	failed    chan struct{}
+	err       error
 }
 
 // retryEvery is the pause before a call tries again.
@@ -100,12 +100,12 @@ func open(env assembly.Environment, c *Config, machine any) (*Replica, error) {
 	r.closing, r.beginClosing = context.WithCancel(context.Background())
 	var once sync.Once
 	r.fail = func(err error) { once.Do(func() { r.err = err; close(r.failed) }) }
-	r.guard = custom.NewGuard(machine, custom.GuardOptions{OnSlow: r.noteSlow, OnSnapshot: r.noteSnapshot})
+	r.machineGuard = custom.NewGuard(machine, custom.GuardOptions{OnSlow: r.noteSlow, OnSnapshot: r.noteSnapshot})
 	if err := cmp.Or(r.checkOwnDisk(env), r.checkReader(env)); err != nil {
 		return nil, err
 	}
 	r.host = assembly.NewMachine(s, assembly.Options{Environment: env, Application: application{r}, Log: log,
-		Version: "library", Custom: true, Busy: r.guard.IsBusy})
+		Version: "library", Custom: true, Busy: r.machineGuard.IsBusy})
 	r.host.OnLearnerStop = func(err error) {
 		if errors.As(err, new(*learner.InvariantError)) {
 			r.fail(divergedError(err, r.settings.Data))
@@ -138,7 +138,7 @@ func (r *Replica) noteSnapshot(err error) {
 func (r *Replica) start() {
 	running, stop := context.WithCancel(context.Background())
 	closed, markClosed := context.WithCancelCause(context.Background())
-	r.close, r.closed = stop, closed
+	r.stopNodes, r.closed = stop, closed
 	go func() {
 		err := r.host.Run(running)
 		if err != nil {

@@ -146,10 +146,10 @@ func TestOpenReportsInvalidConfig(t *testing.T) {
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	testutil.Must(t, err)
 	defer func() { _ = taken.Close() }()
-	ofStore := t.TempDir()
-	testutil.Must(t, os.Mkdir(ofStore+"/acceptor", 0o700))
+	storeDir := t.TempDir()
+	testutil.Must(t, os.Mkdir(storeDir+"/acceptor", 0o700))
 	for want, change := range map[string]func(*replica.Config){
-		"belongs to the key-value store":      func(c *replica.Config) { c.Dir = ofStore },
+		"belongs to the key-value store":      func(c *replica.Config) { c.Dir = storeDir },
 		"Config.Name is required":             func(c *replica.Config) { c.Name = "" },
 		"Config.Name: m9 is not in Config.Me": func(c *replica.Config) { c.Name = "m9" },
 		`Config.Members: "m1" is not NAME=`:   func(c *replica.Config) { c.Members = "m1" },

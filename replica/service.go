@@ -41,7 +41,7 @@ func (a application) IsOpen() bool { return a.isOpen.Load() }
 func (a application) Rules() rsm.Rules { return custom.Rules(a.settings.MaxValueBytes) }
 
 func (a application) NewMachine(disk *node.LearnerDisk, _ *logrus.Entry) node.Machine {
-	return custom.New(a.guard, custom.Config{
+	return custom.New(a.machineGuard, custom.Config{
 		Options:        rsm.Options{SnapshotBytes: a.settings.SnapshotBytes, SnapshotSlots: a.settings.SnapshotSlots},
 		Initial:        a.initialState(disk),
 		OldestSnapshot: func() paxos.Slot { return disk.Keeper.Stats().Previous },
@@ -74,14 +74,15 @@ func (s *service) Run(ctx context.Context, server *routes.Server) {
 		if s.machine != nil { // so that the first stale read does not wait for a slow command
 			priming.Go(func() { _ = s.Loop.Await(ctx, func() bool { return s.noteState() == nil }) })
 		}
-		s.checkHistory(ctx)
+		s.checkNotAhead(ctx)
 		<-ctx.Done()
 		current.Store(nil)
 	}
 }
 
-// checkHistory fails the replica if its DiskMachine is still ahead when the learner has caught up.
-func (s *service) checkHistory(ctx context.Context) {
+// checkNotAhead fails the replica if its DiskMachine still has more commands than the log when the learner has caught
+// up.
+func (s *service) checkNotAhead(ctx context.Context) {
 	if s.machine == nil {
 		return
 	}

@@ -298,7 +298,7 @@ func TestCloseInterruptsARestore(t *testing.T) {
 	})
 }
 
-func TestHealingRestartsNoTransfer(t *testing.T) {
+func TestHealingDoesNotRestartASnapshotTransfer(t *testing.T) {
 	t.Parallel()
 	loseDiskOfSlowRestore(t, func(t *testing.T, c diskCluster, restores *atomic.Int32) {
 		for range 12 { // more than a learner keeps in memory

@@ -18,7 +18,8 @@ import (
 
 var rewrite = flag.Bool("write", false, "write the newest version's directory anew; only until it is released")
 
-// The directory has a snapshot with an idempotency key, and a log beyond it.
+// Each testdata directory was written at one cluster version, up to the newest (paxos.Reads). It has a snapshot with an
+// idempotency key, and a log beyond it.
 func TestStoredDirectoryOpens(t *testing.T) {
 	t.Parallel()
 	for version := paxos.Number(4); version <= paxos.Reads; version++ {
@@ -30,14 +31,14 @@ func TestStoredDirectoryOpens(t *testing.T) {
 func openStored(t *testing.T, stored string, writeFirst bool) {
 	t.Parallel()
 	c := replicatest.NewCluster(t, 1, newCounter, "--snapshot-slots=16", "--segment-bytes=65536")
-	once := func() string {
+	proposeFirstKey := func() string {
 		result, err := c.Replicas[0].ProposeOnce(timeoutCtx(t, testTimeout), "first", []byte("a"))
 		testutil.Must(t, err)
 		return string(result)
 	}
 	if writeFirst {
 		awaitNewestVersion(t, c.Configs[0].Dir)
-		once()
+		proposeFirstKey()
 		for range 39 {
 			propose(t, c.Replicas[0], "a")
 		}
@@ -47,7 +48,7 @@ func openStored(t *testing.T, stored string, writeFirst bool) {
 	c.LoseDisk(0)
 	testutil.Must(t, os.CopyFS(c.Configs[0].Dir, os.DirFS(stored)))
 	c.Start(0)
-	if again, next := once(), propose(t, c.Replicas[0], "a"); again != "1" || next != "41" {
+	if again, next := proposeFirstKey(), propose(t, c.Replicas[0], "a"); again != "1" || next != "41" {
 		t.Errorf("the key returns %s, and the next count is %s", again, next)
 	}
 }

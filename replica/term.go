@@ -33,8 +33,8 @@ type term struct {
 	claim   custom.Claim
 	expiry  *time.Timer
 
-	isRefused  bool // the first claim has had no effect
-	hasRenewed bool // a renewal was sent, and may have begun the term instead
+	claimFailed bool // the first claim has had no effect
+	hasRenewed  bool // a renewal was sent, and may have begun the term instead
 }
 
 // serve claims the term, and calls work if the claim succeeds. It reports whether work has returned by itself.
@@ -52,8 +52,8 @@ func (t *term) serve(outer context.Context, work func(context.Context)) (done bo
 	defer background.Wait()
 	defer end(ErrNotLeading)
 	background.Go(func() { t.renew(ctx) })
-	if r.Read(ctx, func() {}) != nil || t.learner.Loop.Inspect(ctx, func() { t.isRefused = t.isOver() }) != nil ||
-		t.isRefused {
+	if r.Read(ctx, func() {}) != nil || t.learner.Loop.Inspect(ctx, func() { t.claimFailed = t.isOver() }) != nil ||
+		t.claimFailed {
 		return false
 	}
 	background.Go(func() { _ = t.learner.Loop.Await(ctx, t.isOver); end(ErrNotLeading) })
@@ -64,7 +64,7 @@ func (t *term) serve(outer context.Context, work func(context.Context)) (done bo
 func (t *term) submit(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, termDuration)
 	defer cancel()
-	return t.replica.submitBody(ctx, t.claim.Encode())
+	return t.replica.submitInternal(ctx, t.claim.Encode())
 }
 
 // renew renews the term until ctx ends.
@@ -93,7 +93,7 @@ func (t *term) isOver() bool {
 
 // resign lets a successor begin before the term has run out.
 func (t *term) resign() {
-	if t.isRefused && !t.hasRenewed {
+	if t.claimFailed && !t.hasRenewed {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)

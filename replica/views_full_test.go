@@ -53,6 +53,7 @@ type largeMachine struct {
 
 const largeSnapshotBytes = 48 << 20
 
+// zeroView is a frozen state that consists of this many zero bytes.
 type zeroView int64
 
 func (z zeroView) WriteTo(w io.Writer) (n int64, err error) {

@@ -14,10 +14,10 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestStateInAFileIsAppliedOnce(t *testing.T) {
+func TestMachineThatKeepsItsStateAcrossRestartsAppliesOnce(t *testing.T) {
 	t.Parallel()
-	file := newCounter()
-	runCluster(t, withReplicas(1), func() *counter { return file }, func(t *testing.T, c cluster[*counter]) {
+	persistent := newCounter()
+	runCluster(t, withReplicas(1), func() *counter { return persistent }, func(t *testing.T, c cluster[*counter]) {
 		for range 10 {
 			propose(t, c.replica(0), "a")
 		}

@@ -46,7 +46,7 @@ func (d *Digests) Add(id paxos.NodeID, m paxos.StateIs) {
 
 // Participants says whose digests are compared.
 type Participants struct {
-	Learners int                                    // the number of listed learners
+	Learners int                                    // the number of learners in the configuration
 	Counts   func(paxos.NodeID, paxos.StateIs) bool // reports whether another learner's digest counts
 }
 

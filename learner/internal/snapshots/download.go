@@ -10,9 +10,9 @@ const (
 	partTimeout   = 200     // ticks until another learner is asked for a missing part
 	maxSourceWait = 30000   // ticks for which a source of files may be silent: enough for a restart
 	bytesPerTick  = 1 << 19 // the speed of a transfer on a fast link
-	// offerWait is how many ticks a running learner may be silent while it writes an Offer. Writing an offer may block
-	// that learner's Apply, and asking the next learner would block that one too. The wait doubles with each abandoned
-	// source, so that a download outlasts the slowest offer.
+	// offerWait is how many ticks a running learner may be silent while it writes an Offer, a complete state that it
+	// saves only on request. Writing an offer may block that learner's Apply, and asking the next learner would block
+	// that one too. The wait doubles with each abandoned source, so that a download outlasts the slowest offer.
 	offerWait = 15000
 )
 
@@ -34,8 +34,8 @@ func NewDownload(links paxos.Links, bytesDiffer, usesOffers bool) Download {
 	return Download{links: links, bytesDiffer: bytesDiffer, usesOffers: usesOffers}
 }
 
-// Sources are the candidates for a download: the other listed learners, in order, and the learners that are known to
-// run.
+// Sources are the candidates for a download: the other learners of the configuration, in order, and the learners that
+// are known to run.
 type Sources struct{ Listed, Running []paxos.NodeID }
 
 // Request is a message to send. There is none if To is "".
@@ -56,8 +56,8 @@ type fetch struct {
 	abandonedOffers int           // sources that were abandoned while they wrote an offer
 	damaged         int           // snapshots discarded since the last good part
 
-	// These fields describe the files that follow a snapshot's root file. Another learner would have to send them all
-	// again.
+	// If values are on disk, a snapshot is a root file followed by packs. These fields describe the packs. Another
+	// learner would have to send them all again.
 	haveBytes, totalBytes int64 // as in paxos.PartWritten
 	began, lastPartAt     int   // when the source was chosen, and when its last part was written
 }

@@ -6,8 +6,8 @@ import (
 	"paxos/paxos"
 )
 
-// roomReports is how long another learner's report stays valid, in report intervals.
-const roomReports = 3
+// reportLifetime is how long another learner's report stays valid, in report intervals.
+const reportLifetime = 3
 
 // Room tracks whether this learner and the others have disk space for their states.
 type Room struct {
@@ -55,7 +55,7 @@ func (r *Room) IsNeeded(self paxos.NodeID, c *paxos.Configuration, now int) bool
 	for _, id := range c.Learners {
 		report := r.others[id]
 		silence := now - cmp.Or(report.tick, r.shortSince) // a first report may be on its way
-		if id != self && !report.short && silence <= roomReports*r.interval {
+		if id != self && !report.short && silence <= reportLifetime*r.interval {
 			others++
 		}
 	}

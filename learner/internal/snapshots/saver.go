@@ -18,23 +18,23 @@ const (
 	saveRetryIdle = 60 // added to saveRetry if no acceptor asks
 )
 
-// maxUnsaved limits the backlog: the number of snapshots of a state on disk that are due but not saved (see also
-// maxUncounted). Such a state holds its new values in memory until a snapshot has them, so the learner must not run far
-// ahead of the keeper, which writes the snapshots.
+// maxUnsaved limits the backlog: the number of snapshots that are due but not saved. It applies only to a state "on
+// disk", which keeps its values in files. Such a state holds its new values in memory until a snapshot has them, so the
+// learner must not run far ahead of the keeper, which writes the snapshots.
 const maxUnsaved = 4
 
-// throttledBytes is how many bytes a learner may apply per tick, indexed by the backlog; 0 means no limit. Throttling
-// leaves the disk to the keeper, and delays many writes a little before maxUnsaved stops all of them.
-var throttledBytes = [maxUnsaved + 1]int{gentleBacklog: 384 << 10, gentleBacklog + 1: 192 << 10}
+// bytesPerThrottledTick is how many bytes a learner may apply per tick, indexed by the backlog; 0 means no limit.
+// Throttling leaves the disk to the keeper, and delays many writes a little before maxUnsaved stops all of them.
+var bytesPerThrottledTick = [maxUnsaved + 1]int{throttleBacklog: 384 << 10, throttleBacklog + 1: 192 << 10}
 
-// Throttling begins at a backlog of gentleBacklog. At that level, up to maxUncounted further snapshots may become due
-// without adding to the backlog. With the default tick, that leaves nine seconds for the first save of values on disk,
-// which has 256 MiB. Their log may take 1/uncountedDivisor of maxUnsavedBytes, and the learner can hold that twice: for
-// the running save, and for the next.
+// Throttling begins at a backlog of throttleBacklog. At that level there is a grace: up to maxGraceSnapshots further
+// snapshots may become due without adding to the backlog. With the default tick, that leaves nine seconds for the first
+// save of values on disk, which has 256 MiB. The log of these snapshots may take 1/graceDivisor of maxUnsavedBytes, and
+// the learner can hold that twice: for the running save, and for the next.
 const (
-	gentleBacklog    = maxUnsaved - 2
-	maxUncounted     = 4
-	uncountedDivisor = 4
+	throttleBacklog   = maxUnsaved - 2
+	maxGraceSnapshots = 4
+	graceDivisor      = 4
 )
 
 // Saver decides when the keeper saves a snapshot. It saves one at a time, and queues at most one more.
@@ -59,14 +59,14 @@ type Saver struct {
 	began     int // the tick at which the last save began
 	lastTicks int // how long the last save took
 
-	due       [maxUnsaved]paxos.Slot // the last slots at which a snapshot was due, oldest first
-	applied   int                    // bytes that count against throttledBytes; a large slot takes several ticks
-	throttled int                    // bytes applied since the throttling began
-	uncounted int                    // snapshots since then that are not in due; see maxUncounted
-	unsaved   int                    // bytes of log that a state on disk has applied since its snapshot did not fit
-	noRoom    bool                   // the last snapshot did not fit on the disk
-	shrinking bool                   // the state has been shrinking since that failure
-	retryAt   int                    // that snapshot is not retried before this tick; 0 if the last snapshot fit
+	due              [maxUnsaved]paxos.Slot // the last slots at which a snapshot was due, oldest first
+	budgetUsed       int                    // bytes against the limit per tick; a large slot takes several ticks
+	throttledTotal   int                    // bytes applied since the throttling began
+	graceUsed        int                    // snapshots since then that were not added to the backlog
+	bytesSinceNoRoom int                    // bytes of log applied since a snapshot did not fit
+	noRoom           bool                   // the last snapshot did not fit on the disk
+	shrinking        bool                   // the state has been shrinking since that failure
+	retryAt          int                    // that snapshot is not retried before this tick; 0 if the last snapshot fit
 }
 
 // NewSaver returns a Saver. kept describes the snapshots on disk, and lost is the slot of a damaged state there, or 0.
@@ -118,8 +118,9 @@ func (s *Saver) Queue(m paxos.SaveSnapshot) {
 	s.forced, s.interim, s.queued = false, false, &m
 }
 
-// Want is like Queue, for a machine that may be unable to apply while a view of it is open. The caller freezes the
-// state later, when TakeWanted reports that the keeper can write it at once, and passes it to Supply.
+// Want is like Queue, for a machine that may be unable to apply while a frozen (immutable) view of its state is open.
+// The caller freezes the state later, when TakeWanted reports that the keeper can write it at once, and passes it to
+// Supply.
 func (s *Saver) Want() { s.forced, s.interim, s.wanted = false, false, true }
 
 // IsInterimDue reports whether slots below the applied watermark next have been unsaved for after ticks, and no
@@ -158,6 +159,7 @@ func (s *Saver) WaitFor(learners, now int) {
 // Hurry ends the wait of WaitFor.
 func (s *Saver) Hurry() { s.startAt = 0 }
 
+// awaitsTurn reports whether the delay of WaitFor still lasts. It does not apply during a change of members.
 func (s *Saver) awaitsTurn(c *paxos.Configuration, now int) bool {
 	return now < s.startAt && c.Complete()
 }
@@ -186,11 +188,12 @@ func (s *Saver) NoteSaved(m paxos.SnapshotSaved, now int) bool {
 		s.kept.Interim = max(s.kept.Interim, m.Interim)
 		return false
 	}
-	s.kept, s.noRoom, s.retryAt, s.unsaved = m, false, 0, 0
+	s.kept, s.noRoom, s.retryAt, s.bytesSinceNoRoom = m, false, 0, 0
 	return true
 }
 
-// NoteNoView notes that the keeper got no view from the machine, or has abandoned a snapshot for the queued one.
+// NoteNoView notes that the machine could not supply its state, or that the keeper has abandoned a snapshot for the
+// queued one.
 func (s *Saver) NoteNoView(now int) {
 	s.saving, s.wanted, s.wantedAt = 0, s.queued == nil, now+saveRetry*s.interval
 }
@@ -227,8 +230,9 @@ func (s *Saver) NoteShrinking(isShrinking bool, now int) {
 
 // NoteDue records that a snapshot of a state on disk is due after a slot.
 func (s *Saver) NoteDue(slot paxos.Slot) {
-	if s.backlog() == gentleBacklog && s.uncounted < maxUncounted && s.throttled < s.maxUnsavedBytes/uncountedDivisor {
-		s.uncounted++ // the new snapshot takes the place of the queued one
+	if s.backlog() == throttleBacklog && s.graceUsed < maxGraceSnapshots &&
+		s.throttledTotal < s.maxUnsavedBytes/graceDivisor {
+		s.graceUsed++ // the new snapshot takes the place of the queued one
 	} else {
 		copy(s.due[:], s.due[1:])
 	}
@@ -238,33 +242,33 @@ func (s *Saver) NoteDue(slot paxos.Slot) {
 // NoteApplied counts the bytes of a slot that a state on disk has applied.
 func (s *Saver) NoteApplied(bytes int) {
 	if s.HasFailed() {
-		s.unsaved += bytes
-	} else if throttledBytes[s.backlog()] > 0 {
-		s.applied, s.throttled = s.applied+bytes, s.throttled+bytes
+		s.bytesSinceNoRoom += bytes
+	} else if bytesPerThrottledTick[s.backlog()] > 0 {
+		s.budgetUsed, s.throttledTotal = s.budgetUsed+bytes, s.throttledTotal+bytes
 	} else {
-		s.throttled, s.uncounted = 0, 0
+		s.throttledTotal, s.graceUsed = 0, 0
 	}
 }
 
 // Tick begins a tick, and reports whether the learner may now apply slots that had to wait.
 func (s *Saver) Tick() bool {
 	waited := !s.MayApply()
-	if limit := throttledBytes[s.backlog()]; limit > 0 {
-		s.applied = max(0, s.applied-limit)
+	if limit := bytesPerThrottledTick[s.backlog()]; limit > 0 {
+		s.budgetUsed = max(0, s.budgetUsed-limit)
 	} else {
-		s.applied = 0
+		s.budgetUsed = 0
 	}
 	return waited && s.MayApply()
 }
 
 // MayApply reports whether the learner may apply a slot now. If not, a save or Tick will allow it.
 func (s *Saver) MayApply() bool {
-	limit := throttledBytes[s.backlog()]
-	return !s.AwaitsKeeper() && (limit == 0 || s.applied < limit)
+	limit := bytesPerThrottledTick[s.backlog()]
+	return !s.AwaitsKeeper() && (limit == 0 || s.budgetUsed < limit)
 }
 
 // IsBraked reports whether the learner is throttled or stopped until a save succeeds.
-func (s *Saver) IsBraked() bool { return s.backlog() >= gentleBacklog }
+func (s *Saver) IsBraked() bool { return s.backlog() >= throttleBacklog }
 
 // AwaitsKeeper reports whether to apply nothing until a save succeeds. A learner whose last snapshot did not fit keeps
 // applying up to maxUnsavedBytes, because only later slots can bring the deletions that make room.
@@ -284,4 +288,6 @@ func (s *Saver) backlog() (n int) {
 }
 
 // AwaitsRoom reports whether the learner has applied more than maxUnsavedBytes since a snapshot did not fit.
-func (s *Saver) AwaitsRoom() bool { return s.maxUnsavedBytes > 0 && s.unsaved > s.maxUnsavedBytes }
+func (s *Saver) AwaitsRoom() bool {
+	return s.maxUnsavedBytes > 0 && s.bytesSinceNoRoom > s.maxUnsavedBytes
+}

@@ -15,8 +15,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// wantHint checks a message whose advice the test then follows.
-func wantHint(t *testing.T, message any, part string) {
+// wantAdvice checks a message whose advice the test then follows.
+func wantAdvice(t *testing.T, message any, part string) {
 	t.Helper()
 	if !strings.Contains(fmt.Sprint(message), part) {
 		t.Errorf("got %v, want %q", message, part)
@@ -49,7 +49,7 @@ func TestGrownClusterRefusesItsSingleNodeSettings(t *testing.T) {
 					t.Fatal("m1 runs")
 				}
 				err := m1.Wait()
-				wantHint(t, err, "it would create a second cluster after a lost disk")
+				wantAdvice(t, err, "it would create a second cluster after a lost disk")
 				wantErrorText(t, err, want)
 				m1.Flags = []string{"--join=" + m2.Address(testcluster.GossipPort)}
 				m1.Start()
@@ -94,7 +94,7 @@ func TestReplicaJoinsAfterAllFoundersAreGone(t *testing.T) {
 		m2.Start()
 		testutil.Must(t, c.replica(0).ReplaceMember(ctx, "m1", "m2"))
 		c.Hosts[0].Stop()
-		wantHint(t, m2.Replica().AddMember(ctx, "m3"), "the address of a running member")
+		wantAdvice(t, m2.Replica().AddMember(ctx, "m3"), "the address of a running member")
 
 		m3 := c.AddHost("m3", "")
 		m3.Flags = []string{"--machines="}
@@ -116,12 +116,12 @@ func TestDiskMachineWithDataButNoReceiptsIsRefused(t *testing.T) {
 		h := c.Hosts[0]
 		h.Stop()
 		c.disk(0).committed.Counts = map[string]int{"a": 1000}
-		for range 2 { // beside a used directory, and a new one
+		for range 2 { // first with a used directory, then with a new one
 			h.Start()
 			if c.Sleep(time.Second); h.Running() {
 				t.Fatal("the replica runs")
 			}
-			wantHint(t, h.Wait(), "pass the data to InitFrom")
+			wantAdvice(t, h.Wait(), "pass the data to InitFrom")
 			h.Wipe()
 		}
 	})

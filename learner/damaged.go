@@ -24,8 +24,8 @@ func (w *valueWait) postpone(now int) *valueWait {
 
 func (w *valueWait) isPaused(now int) bool { return w != nil && now < w.retryAt }
 
-func (l *Learner) tickMissing() {
-	if l.missing == nil || l.missing.isPaused(l.tick) {
+func (l *Learner) tickDamagedValue() {
+	if l.damagedValue == nil || l.damagedValue.isPaused(l.tick) {
 		return
 	}
 	if l.advance(); l.LacksValue() {
@@ -36,5 +36,5 @@ func (l *Learner) tickMissing() {
 // LacksValue reports whether the learner has waited for a damaged value for maxMissingTicks. It applies nothing more
 // without that value.
 func (l *Learner) LacksValue() bool {
-	return l.missing != nil && l.tick-l.missing.began >= maxMissingTicks
+	return l.damagedValue != nil && l.tick-l.damagedValue.began >= maxMissingTicks
 }

@@ -101,7 +101,7 @@ func TestReadSeesEveryEarlierAcknowledgedWrite(t *testing.T) {
 	answered := 0
 	rapid.Check(t, func(t *rapid.T) {
 		r := &readSimulation{fixture: newFixtureWith(t, &machine{}, noPulls), t: t,
-			random:   paxos.Dice(rapid.Uint64().Draw(t, "luck")),
+			random:   paxos.Dice(rapid.Uint64().Draw(t, "seed")),
 			accepted: map[paxos.NodeID]paxos.Slot{"a1": 0, "a2": 0, "a3": 0}, mustSee: map[paxos.NodeID]paxos.Slot{}}
 		for range 400 {
 			r.step()
