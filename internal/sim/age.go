@@ -6,7 +6,11 @@ import (
 	"time"
 )
 
-// drawMaxAge enables bounded reads in every second world. Like drawDiskLimit, it has its own random source.
+// This file checks bounded reads, which may return a state of a limited age. A World is one simulated run. World.object
+// records a violation, which ends the run.
+
+// drawMaxAge enables bounded reads in half of the scenarios. It has its own random source, so that it does not change
+// the seed's other choices.
 func (s *Scenario) drawMaxAge() {
 	if d := rand.New(rand.NewPCG(s.Seed, 0xa9e)); d.IntN(2) == 0 {
 		s.MaxAge = int64(oneOf(d, 100, 1000, 10_000)) * 1000

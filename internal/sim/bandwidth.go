@@ -7,17 +7,17 @@ import (
 	"paxos/paxos"
 )
 
-// This file models the bandwidth of links. Links behave like the transport's paced streams: messages with values queue
-// up, other messages overtake them, and the roles learn of losses and congestion.
+// This file models the bandwidth of links in a world (one simulated run). Links behave like the transport's streams:
+// messages that carry values queue up, other messages overtake them, and the roles learn of losses and congestion.
 
-// linkPatience is paxos.Link.Patience.
+// linkPatience is paxos.Link.Patience: the timeout for an answer on an uncongested link, in ticks.
 const linkPatience = 3
 
 // gigabit is a bandwidth that no world can saturate, in bytes per second.
 const gigabit = 125_000_000
 
 // drawBandwidth gives the links a low bandwidth in a third of the scenarios. It uses a separate random source, so that
-// it does not change what else a seed draws.
+// it does not change the seed's other choices.
 func (s *Scenario) drawBandwidth() {
 	s.Network.Bandwidth = gigabit
 	if d := rand.New(rand.NewPCG(s.Seed, 0xba4d)); d.IntN(3) == 0 {
@@ -57,7 +57,10 @@ func (l *link) hasStream(now int64) bool {
 }
 
 // linksOf returns what a host's role knows about its links. Messages that are late, or die with a process, are not
-// reported, so the hints are sometimes wrong.
+// reported, so the information is sometimes wrong.
+//
+// In a paxos.Link, Losses changes whenever a message may have been lost, so it also includes the index of the peer's
+// process. Calm is the number of ticks since the last congestion. Room is how many more bytes the link can take.
 func (w *World) linksOf(h *host) paxos.Links {
 	bandwidth := w.scenario.Network.Bandwidth
 	return func(id paxos.NodeID) paxos.Link {

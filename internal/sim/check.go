@@ -13,6 +13,10 @@ import (
 	"paxos/paxos"
 )
 
+// This file checks what learners apply and what users are told. A World is one simulated run. A call is one operation
+// of a simulated user. World.object records a violation, which ends the run. Its first argument names the checker (see
+// doc.go). The judge is package audit's checker of what nodes write, send and apply.
+
 // observedMachine wraps a learner's state machine, and passes every applied entry to the checkers.
 type observedMachine struct {
 	node.Machine
@@ -63,7 +67,7 @@ func (w *World) recordOutcome(o *observedMachine, slot paxos.Slot, c *call, outc
 		w.object("once", o.p.host.id, slot, "%s took effect at %v, and is told to have done so at %v",
 			c.idempotencyKey(), c.position, at)
 	}
-	w.checkRefused(c)
+	w.checkNotApplied(c)
 }
 
 // unbundle returns the outcome of each call in a bundle.
@@ -112,9 +116,9 @@ func (w *World) checkAcknowledged(c *call, o paxos.Outcome) {
 	w.acked = append(w.acked, ackedWrite{w.now, slot})
 }
 
-// checkRefused checks that a call that was reported as not applied has no effect.
-func (w *World) checkRefused(c *call) {
-	if (c.fate == refused || c.burnt) && c.applied {
+// checkNotApplied checks that a call that was reported as not applied has no effect.
+func (w *World) checkNotApplied(c *call) {
+	if (c.status == notApplied || c.keyCancelled) && c.applied {
 		w.object("not-applied", "", 0, "%s is told not to be applied, and a learner applied it", c.idempotencyKey())
 	}
 }
@@ -227,8 +231,8 @@ func (l *leaseModel) checkExpiry(w *World, o *observedMachine, id kv.LeaseID, sl
 
 // addToHistory records a call for porcupine, if the call writes a key or is a linearizable read of a key.
 func (w *World) addToHistory(c *call) {
-	if c.kind > read || w.scenario.Program != nil || c.maxAge > 0 || c.fate == refused || c.kind == read &&
-		c.fate != done {
+	if c.kind > read || w.scenario.Program != nil || c.maxAge > 0 || c.status == notApplied || c.kind == read &&
+		c.status != done {
 		return
 	}
 	if c.body == nil && c.kind != read {
@@ -254,7 +258,7 @@ func registerModel(steps *int) porcupine.Model {
 			case read:
 				return value == c.value, state
 			case swap:
-				if c.fate == done && c.swapped != (value == c.old) {
+				if c.status == done && c.swapped != (value == c.old) {
 					return false, state
 				}
 				if value == c.old {
@@ -278,7 +282,7 @@ func (w *World) checkHistory() {
 	var byKey [keyCount][]porcupine.Operation
 	for _, c := range w.history {
 		ended := c.ended
-		if c.fate == pending {
+		if c.status == pending {
 			ended = 1 << 60
 		}
 		key := c.key[1] - '0'
@@ -313,6 +317,6 @@ func withoutUnseenWrites(operations []porcupine.Operation) []porcupine.Operation
 	}
 	return slices.DeleteFunc(slices.Clone(operations), func(o porcupine.Operation) bool {
 		c := o.Input.(*call)
-		return c.fate == pending && !seen[c.value]
+		return c.status == pending && !seen[c.value]
 	})
 }

@@ -9,6 +9,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// The test starts acceptor1 from an old copy of its disk. Every running node must then distrust it. The simulator's
+// checkers must report no violation (objection), apart from those that the old disk itself causes.
 func TestRestoredOldDiskIsDetectedByNodesThatKnewTheNewer(t *testing.T) {
 	for seed := uint64(1); seed <= testutil.Size[uint64](6, 30); seed++ {
 		s := faultFreeScenario(seed)

@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// The test tries all 64 subsets of the six one-way links.
+// The test cuts each of the 64 subsets of the six one-way links between three machines, and checks that every machine
+// that is still connected to a quorum serves its user.
 func TestThreeMachinesServeUnderEveryLinkCut(t *testing.T) {
 	links := []machineLink{{0, 1}, {1, 0}, {0, 2}, {2, 0}, {1, 2}, {2, 1}}
 	for set := range 1 << len(links) {

@@ -32,9 +32,10 @@ func TestFiveMachinesServeWhenLinkedInAChain(t *testing.T) {
 	}
 }
 
-// checkServiceDuringCut cuts links between n machines. Each machine that is still connected to a quorum must serve its
-// user's writes, and also reads if its own learner reaches a quorum directly. Each session's Contact must report
-// whether it is connected. After the cut, no session may still use a detour.
+// checkServiceDuringCut cuts links between n simulated machines. Each machine that is still connected to a quorum must
+// serve its user's writes, and also reads if its own learner reaches a quorum directly. Each session's Contact (its own
+// view of whether commands get through) must report whether it is connected. After the cut ends, no session may still
+// reach the leader through another proposer (Contact.Via). The simulator's checkers must report no violation.
 func checkServiceDuringCut(t *testing.T, n int, cut []machineLink) {
 	t.Helper()
 	s := faultFreeMachines(n)
@@ -65,7 +66,7 @@ func checkServiceDuringCut(t *testing.T, n int, cut []machineLink) {
 	w.runUntil(w.now+maxTimeoutsToServe*s.electionTimeout(), nil)
 	for i, m := range machines {
 		if c := contact(m); c.OK() != (2*countReachable(n, cut, i, n) > n) {
-			t.Errorf("cut %v: machine %d has the contact %+v", cut, i, c)
+			t.Errorf("cut %v: machine %d: Contact = %+v, want OK exactly if it reaches a quorum", cut, i, c)
 		}
 	}
 	type service struct {
@@ -83,7 +84,7 @@ func checkServiceDuringCut(t *testing.T, n int, cut []machineLink) {
 	since, calls := w.now, make([]*call, n)
 	if !w.runUntil(w.now+60*second, func() bool {
 		for i, u := range w.users {
-			if c := calls[i]; c != nil && c.fate == done && c.begun > since {
+			if c := calls[i]; c != nil && c.status == done && c.begun > since {
 				delete(missing, service{i, c.kind == read})
 			}
 			calls[i] = u.call
@@ -96,7 +97,7 @@ func checkServiceDuringCut(t *testing.T, n int, cut []machineLink) {
 	w.runUntil(w.now+maxTimeoutsToLead*s.electionTimeout(), nil)
 	for i, m := range machines {
 		if c := contact(m); !c.OK() || c.Via != "" {
-			t.Errorf("cut %v: after the healing, machine %d has the contact %+v", cut, i, c)
+			t.Errorf("cut %v ended: machine %d: Contact = %+v, want OK and no Via", cut, i, c)
 		}
 	}
 	if len(w.objections) > 0 {

@@ -1,6 +1,6 @@
 // Package sim is a deterministic simulator. It runs the real rules, loop, journal and snapshots over a disk, a network
-// and clocks that are all derived from one seed. One goroutine runs a world. The same Scenario gives the same events in
-// the same order, byte for byte.
+// and clocks that are all derived from one seed. One goroutine runs a world (one simulated run). The same Scenario
+// gives the same events in the same order, byte for byte.
 //
 // The simulator is not a model: no part of the protocol is written here a second time. It only injects faults. Messages
 // are lost, delayed, duplicated and reordered. Disks lose unsynced data, fail, fill, stall and decay. Clocks differ and
@@ -12,14 +12,15 @@
 // faults that stop a core by design (see World.heal). The core must make progress within a bound. Finally everything
 // heals, and all learners must reach the same state.
 //
-// Clusters start at version paxos.Reads, with routes, histories, checksums and paced streams. A tenth of them start
-// one version earlier instead, and are upgraded during the first phase. Independently, half of the worlds have
-// machines, and half have packs. The members change in two of three worlds without machines.
+// Clusters start at the newest version (paxos.Reads), with routes, histories, checksums and paced streams. A tenth of
+// them start one version earlier instead, and are upgraded during the first phase. Independently, half of the worlds
+// have machines, and half have packs. The members change in two of three worlds without machines.
 //
 // In a world of machines (DrawMachines) the four nodes of a machine crash, pause, are cut off and lose their disks
 // together, and the core is a quorum of whole machines. Some of these worlds end with an old volume that is put back.
 //
-// In a world with packs (DrawPacks) the values move to disk at a random slot, and learners save and fetch roots.
+// In a world with packs (DrawPacks) the values move to disk at a random slot, and learners save and fetch roots
+// (snapshots whose values are in packs).
 //
 // test/cmd/sim runs many seeds, shrinks the ones that fail, and prints their traces. internal/sim/topology lists which
 // nodes cannot hear each other. internal/node is the loop that both a pod and this world run.

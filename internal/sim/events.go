@@ -5,6 +5,9 @@ import (
 	"paxos/paxos"
 )
 
+// This file has the event queue and the network of a World (one simulated run). The core is a quorum of hosts that is
+// repaired first, and must then make progress. World.object records a violation, which ends the run.
+
 // event is a scheduled event of the world.
 type event struct {
 	at    int64
@@ -27,7 +30,7 @@ const (
 	faultEnds
 	discoveryRuns
 	hintArrives
-	wipeLeaversDue
+	wipeDue
 	eventKindCount
 )
 
@@ -118,7 +121,7 @@ func (w *World) send(p *process, departure int64, e paxos.Envelope) {
 func (w *World) sendTo(p *process, departure int64, e paxos.Envelope, to *host) {
 	n := &w.scenario.Network
 	if w.allHealed || p.host.core && to.core {
-		n = &calmNetwork
+		n = &healthyNetwork
 	}
 	if to.machine != nil && to.inGroupWith(p.host) {
 		n = &localNetwork
@@ -139,8 +142,8 @@ func (w *World) sendTo(p *process, departure int64, e paxos.Envelope, to *host) 
 	w.schedulePacket(p, departure, e, to, n, pair)
 }
 
-// calmNetwork is how messages travel between healed hosts.
-var calmNetwork = Network{Least: 500, Most: 5_000}
+// healthyNetwork is how messages travel between healed hosts.
+var healthyNetwork = Network{Least: 500, Most: 5_000}
 
 // schedulePacket draws a delay and schedules the arrival of one copy of a message. One message in 64 also passes
 // through the codec.
@@ -185,37 +188,37 @@ func (w *World) encodeAndDecode(p *process, e paxos.Envelope) paxos.Envelope {
 
 // deliverPacket delivers packet i to its host. If the host runs two processes, one of them gets the packet.
 func (w *World) deliverPacket(i int32) {
-	l := w.packets[i]
+	pkt := w.packets[i]
 	w.packets[i] = packet{}
 	w.freePackets = append(w.freePackets, i)
-	h := l.to
-	if l.from.ended && l.from.endedAt < l.departure || w.links[l.from.host.number][h.number].cuts > 0 ||
-		len(h.processes) == 0 || h.processes[0].isKeptFrom(l.Message) {
-		w.countLoss(l.from.host, h)
-		w.traceEvent(l.From, "✗", h.id, l.Message)
+	h := pkt.to
+	if pkt.from.ended && pkt.from.endedAt < pkt.departure || w.links[pkt.from.host.number][h.number].cuts > 0 ||
+		len(h.processes) == 0 || h.processes[0].isMessageBlocked(pkt.Message) {
+		w.countLoss(pkt.from.host, h)
+		w.traceEvent(pkt.From, "✗", h.id, pkt.Message)
 		return
 	}
-	w.links[l.from.host.number][h.number].silentSince = 0
+	w.links[pkt.from.host.number][h.number].silentSince = 0
 	p := h.processes[0]
 	if len(h.processes) > 1 {
 		p = h.processes[w.rng.IntN(len(h.processes))]
 	}
-	if l.pair != nil {
-		if l.pair.to == nil {
-			l.pair.to = p
-		} else if p = l.pair.to; p.ended {
+	if pkt.pair != nil {
+		if pkt.pair.to == nil {
+			pkt.pair.to = p
+		} else if p = pkt.pair.to; p.ended {
 			w.counts.Lost++
 			return
 		}
 	}
 	w.takeMissedTicks(p)
-	w.openStream(l.from, p)
+	w.openStream(pkt.from, p)
 	w.counts.Messages++
-	w.traceEvent(p.host.id, "←", l.From, l.Message)
-	if p.proposer != nil && l.from.host.role == paxos.AcceptorRole {
-		p.recordAnswer(l.From, l.Message)
+	w.traceEvent(p.host.id, "←", pkt.From, pkt.Message)
+	if p.proposer != nil && pkt.from.host.role == paxos.AcceptorRole {
+		p.recordAnswer(pkt.From, pkt.Message)
 	}
-	w.enqueue(p, l.Envelope)
+	w.enqueue(p, pkt.Envelope)
 }
 
 // enqueue puts a message into a process's inbox. The process handles it at once, unless it is busy.

@@ -6,14 +6,14 @@ import (
 )
 
 func TestEventsRunInOrderOfTimeThenOfScheduling(t *testing.T) {
-	dice := rand.New(rand.NewPCG(1, 2))
+	rng := rand.New(rand.NewPCG(1, 2))
 	for range 200 {
 		var q eventQueue
-		planned, last := 0, event{at: -1}
-		for planned < 500 || len(q.heap) > 0 {
-			if planned < 500 && dice.IntN(2) == 0 {
-				q.schedule(last.at+1+dice.Int64N(40), packetArrives, int32(planned))
-				planned++
+		scheduled, last := 0, event{at: -1}
+		for scheduled < 500 || len(q.heap) > 0 {
+			if scheduled < 500 && rng.IntN(2) == 0 {
+				q.schedule(last.at+1+rng.Int64N(40), packetArrives, int32(scheduled))
+				scheduled++
 				continue
 			}
 			if len(q.heap) == 0 {

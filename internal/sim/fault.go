@@ -13,16 +13,20 @@ import (
 	"paxos/paxos"
 )
 
+// This file applies and undoes the faults of a World (one simulated run); mixture.go describes each kind. Fault.Dice
+// holds random bits that decide a fault's details. A host's group is the hosts that fail with it: the four nodes of its
+// machine, or the host alone. The core is a quorum of hosts that is repaired first, and must then make progress.
+
 // faultEffects records a fault's effects, so that they can be undone.
 type faultEffects struct {
-	links       []*link
-	delay       int64
-	hosts       []*host
-	twin        *process
-	fullHost    *host
-	unawareHost *host
-	lies        bool
-	extraTime   int64 // time added to the fault's duration
+	links              []*link // the links that are cut or slowed
+	delay              int64   // the links' extra delay; 0 if they are cut
+	hosts              []*host // the hosts that are kept down
+	secondProcess      *process
+	fullHost           *host
+	unawareHost        *host
+	falsifiesDiscovery bool
+	extraTime          int64 // time added to the fault's duration
 }
 
 // beginFault starts the i-th fault of the scenario.
@@ -71,17 +75,17 @@ func (w *World) endFault(i int) {
 			w.startLater(h, 1)
 		}
 	}
-	if effects.twin != nil && !effects.twin.ended {
-		w.endProcess(effects.twin)
-		if len(effects.twin.host.processes) == 0 {
-			w.startLater(effects.twin.host, 1)
+	if effects.secondProcess != nil && !effects.secondProcess.ended {
+		w.endProcess(effects.secondProcess)
+		if len(effects.secondProcess.host.processes) == 0 {
+			w.startLater(effects.secondProcess.host, 1)
 		}
 	}
 	if effects.unawareHost != nil {
 		effects.unawareHost.unawareFaults--
 	}
-	if effects.lies {
-		w.lyingFaults--
+	if effects.falsifiesDiscovery {
+		w.discoveryFaults--
 	}
 	if effects.fullHost != nil {
 		w.setDiskFull(effects.fullHost, false)
@@ -89,10 +93,10 @@ func (w *World) endFault(i int) {
 }
 
 // keepDown keeps a host's group from starting until the fault ends.
-func (d *faultEffects) keepDown(target *host) {
+func (e *faultEffects) keepDown(target *host) {
 	for _, h := range target.group() {
 		h.downFaults++
-		d.hosts = append(d.hosts, h)
+		e.hosts = append(e.hosts, h)
 	}
 }
 
@@ -150,7 +154,7 @@ func (w *World) faultProcess(f *Fault, h *host, effects *faultEffects) bool {
 			return false
 		}
 		w.startProcess(h)
-		effects.twin = h.processes[f.Dice%2]
+		effects.secondProcess = h.processes[f.Dice%2]
 		return true
 	case HandOver:
 		if !running || h.role != paxos.ProposerRole || h.processes[0].stopping {
@@ -161,8 +165,8 @@ func (w *World) faultProcess(f *Fault, h *host, effects *faultEffects) bool {
 		p.proposer.Stop(w.hosts[w.scenario.Acceptors+f.Other%w.scenario.Proposers].id, 1+int(f.Dice%10))
 		return true
 	case Lies:
-		w.lyingFaults++
-		effects.lies = true
+		w.discoveryFaults++
+		effects.falsifiesDiscovery = true
 		return true
 	}
 	return false
@@ -228,9 +232,9 @@ func (w *World) faultDisk(f *Fault, h *host, effects *faultEffects) bool {
 }
 
 // powerFailure returns a fault that cuts every write short, and fails all other operations.
-func (w *World) powerFailure(dice uint64) func(memfs.Op) *memfs.Fault {
+func (w *World) powerFailure(randomBits uint64) func(memfs.Op) *memfs.Fault {
 	return func(op memfs.Op) *memfs.Fault {
-		return &memfs.Fault{Err: errPower, Short: int(dice%uint64(op.Size+1)) / wal.SectorBytes * wal.SectorBytes}
+		return &memfs.Fault{Err: errPower, Short: int(randomBits%uint64(op.Size+1)) / wal.SectorBytes * wal.SectorBytes}
 	}
 }
 

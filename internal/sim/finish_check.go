@@ -7,6 +7,9 @@ import (
 	"paxos/paxos"
 )
 
+// This file checks that a simulated leader treats learners fairly. World.object records a violation, which ends the
+// run.
+
 // finishRequest is a learner's pending paxos.Finish, which asks the leader to complete the slots from first on. skipped
 // counts how often the leader has served other requests since.
 type finishRequest struct {

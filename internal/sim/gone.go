@@ -2,6 +2,10 @@ package sim
 
 import "paxos/paxos"
 
+// This file simulates closed-port hints, by which nodes learn early that a proposer has ended. Network.Gone is the
+// probability, in millionths, that a node gets such a hint. A World is one simulated run. coreHealed means that its
+// phase of faults is over.
+
 // closedPortHint is a report to the host "to" that the port of the proposer "about" is closed. It is delivered as a
 // paxos.Gone message.
 type closedPortHint struct {
@@ -38,14 +42,15 @@ func (w *World) sendFalseHints() {
 		return
 	}
 	about := w.hosts[w.scenario.Acceptors+w.rng.IntN(w.scenario.Proposers)]
-	only := w.rng.IntN(2 * len(w.hosts))
+	recipient := w.rng.IntN(2 * len(w.hosts))
 	for _, to := range w.hosts {
-		if getsClosedPortHints(to) && (only >= len(w.hosts) || only == to.number) {
+		if getsClosedPortHints(to) && (recipient >= len(w.hosts) || recipient == to.number) {
 			w.scheduleHint(closedPortHint{to, about}, 1+w.rng.Int64N(tick/4))
 		}
 	}
 }
 
+// scheduleHint schedules the delivery of a hint after a delay.
 func (w *World) scheduleHint(hint closedPortHint, after int64) {
 	w.hints = append(w.hints, hint)
 	w.events.schedule(w.now+after, hintArrives, int32(len(w.hints)-1))

@@ -9,7 +9,8 @@ import (
 	"paxos/paxos"
 )
 
-// One to three acceptors are wrongly told that the leader's port is closed.
+// One to three acceptors are wrongly told, by a paxos.Gone hint, that the leader's port is closed. The leader may be
+// replaced only if a quorum got the hint. A world is one simulated run, and its objections are the violations found.
 func TestFalseGoneHintsUnseatALeaderOnlyAtAQuorum(t *testing.T) {
 	for misinformed := 1; misinformed <= 3; misinformed++ {
 		t.Run(fmt.Sprint(misinformed), func(t *testing.T) {

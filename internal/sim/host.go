@@ -18,6 +18,10 @@ import (
 	"paxos/proposer"
 )
 
+// This file starts and ends the processes of a World (one simulated run). A host's group is the hosts that fail with
+// it: the four nodes of its machine, or the host alone. The judge is package audit's checker of what nodes write, send
+// and apply. World.object records a violation, which ends the run.
+
 // host is a simulated computer that runs one node. Acceptors and learners have a disk. A fault may start a second
 // process of the node.
 type host struct {
@@ -31,12 +35,12 @@ type host struct {
 	identity      paxos.Identity // as last written
 	dormant       bool           // does not run yet, or never runs again
 	wasListed     bool           // a learner that a configuration has listed since its disk was new
-	doomed        bool           // a fault may destroy its disk
+	doomed        bool           // a fault may destroy its disk; used only if the members never change
 	diskLost      bool           // a fault has destroyed or damaged its disk
-	core          bool           // belongs to the core, which heals first (see World.heal)
+	core          bool           // belongs to the core: the hosts that are repaired first (see World.heal)
 	wasMember     bool           // its disk has had the standing Member
 	downFaults    int            // number of active faults that keep it from running
-	unawareFaults int            // number of active faults of the kind Unaware
+	unawareFaults int            // number of active Unaware faults, which block a learner's messages
 	startPlanned  bool           // a start event is scheduled
 }
 
@@ -58,7 +62,7 @@ type process struct {
 	proposer    *proposer.Proposer
 	acceptor    *acceptor.Acceptor
 	learner     *learner.Learner
-	tasks       []paxos.Message // queued for the snapshot keeper
+	tasks       []paxos.Message // queued for the snapshot keeper, which saves and fetches snapshots
 
 	busyUntil        int64 // the end of its disk sync, or of its pause
 	wakePlanned      bool  // a wake-up is scheduled for busyUntil
@@ -85,7 +89,7 @@ type process struct {
 	stopping      bool  // a leader that is handing over
 
 	// These fields are used only on a machine.
-	lives       *paxos.Lives      // shared with the other nodes of the machine
+	lives       *paxos.Lives      // the acceptor lives that the machine's nodes have seen; shared by them
 	streams     map[*process]bool // the acceptors from which it has received messages
 	idleTicks   int               // ticks since its last event
 	missedTicks int               // ticks that it has postponed
@@ -148,7 +152,7 @@ func (w *World) startProcess(h *host) {
 	}
 	options := node.Options{Role: p.role, Store: p, Network: p.network(w), Keeper: p, Meter: p, Now: w.clock, Room: 1}
 	if h.machine != nil {
-		p.lives, p.streams, options.Admit = h.machine.lives, map[*process]bool{}, p.noteLife
+		p.lives, p.streams, options.Admit = h.machine.lives, map[*process]bool{}, p.recordLife
 	}
 	p.loop = node.New(options)
 	w.processes = append(w.processes, p)
@@ -159,7 +163,7 @@ func (w *World) startProcess(h *host) {
 	w.sendDirectory(p)
 }
 
-// handleStartError handles a failed start, which is an objection unless a fault has affected the disk.
+// handleStartError handles a failed start. That is a violation, unless a fault has affected the disk.
 func (w *World) handleStartError(h *host, err error) {
 	w.traceEvent(h.id, "cannot start: "+err.Error(), "", nil)
 	switch {
@@ -337,7 +341,7 @@ func (p *process) clockAt(at int64) int64 {
 	return 1 + elapsed*int64(time.Microsecond)
 }
 
-// Keep implements node.Store.
+// Keep implements node.Store. It writes records to the journal, and reports them to the judge.
 func (p *process) Keep(records []paxos.Record) error {
 	if p.disk == nil {
 		return fmt.Errorf("%s has no disk, and is given %d records", p.host.id, len(records))
@@ -356,11 +360,11 @@ func (p *process) Keep(records []paxos.Record) error {
 	return nil
 }
 
-// Take implements node.Keeper.
+// Take implements node.Keeper. It queues a task for the snapshot keeper.
 func (p *process) Take(task paxos.Message) { p.tasks = append(p.tasks, task) }
 
-// recordIdentity records the identity on a host's disk. A waiting disk with another id is new, so the old disk's faults
-// no longer count.
+// recordIdentity records the identity on a host's disk. A disk with the standing Waiting and a different store id is a
+// new disk, so the old disk's faults no longer count.
 func (h *host) recordIdentity(id paxos.Identity) {
 	if id.Standing == paxos.Waiting && id.Store != h.identity.Store {
 		h.diskLost, h.wasMember = false, false

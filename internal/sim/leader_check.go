@@ -2,6 +2,10 @@ package sim
 
 import "paxos/paxos"
 
+// This file checks the messages of simulated leaders against the answers that they have received. A World is one
+// simulated run. World.object records a violation, which ends the run. The judge (package audit) knows the voters of
+// each configuration.
+
 // leaderEvidence records the acceptors' answers that a proposer has received, so that the checkers can verify its
 // actions. Sets of disks are bit sets: see World.diskBit.
 type leaderEvidence struct {
@@ -26,29 +30,29 @@ type leaderEvidence struct {
 
 // recordAnswer records an acceptor's message to the proposer.
 func (p *process) recordAnswer(from paxos.NodeID, m paxos.Message) {
-	w, l := p.world, &p.evidence
-	if l.answeredAt == nil {
-		l.answeredAt, l.promised = map[paxos.StoreOf]int{}, map[paxos.Ballot]uint64{}
+	w, evidence := p.world, &p.evidence
+	if evidence.answeredAt == nil {
+		evidence.answeredAt, evidence.promised = map[paxos.StoreOf]int{}, map[paxos.Ballot]uint64{}
 	}
 	switch m := m.(type) {
 	case paxos.Surveyed:
-		l.answeredAt[paxos.StoreOf{Acceptor: from, Store: m.Store}] = p.tickCount
+		evidence.answeredAt[paxos.StoreOf{Acceptor: from, Store: m.Store}] = p.tickCount
 	case paxos.Heard:
-		l.answeredAt[paxos.StoreOf{Acceptor: from, Store: m.Store}] = p.tickCount
+		evidence.answeredAt[paxos.StoreOf{Acceptor: from, Store: m.Store}] = p.tickCount
 	case paxos.Nack:
 		c := p.proposer.Known().Configuration
 		if m.Reason == paxos.Preempted && m.Ballot.Less(m.Promise) && m.Ballot.Config == m.Promise.Config &&
-			l.newlyPreempted.Less(m.Ballot) && c != nil && c.ListsAcceptor(from) {
-			l.newlyPreempted = m.Ballot
+			evidence.newlyPreempted.Less(m.Ballot) && c != nil && c.ListsAcceptor(from) {
+			evidence.newlyPreempted = m.Ballot
 		}
 	case paxos.Promise:
-		l.promised[m.Ballot] |= w.diskBit(paxos.StoreOf{Acceptor: from, Store: m.Store})
+		evidence.promised[m.Ballot] |= w.diskBit(paxos.StoreOf{Acceptor: from, Store: m.Store})
 	case paxos.Accepted:
-		if m.Ballot != l.ballot {
+		if m.Ballot != evidence.ballot {
 			return
 		}
 		for _, slot := range m.Slots {
-			l.accepted[slot] |= w.diskBit(paxos.StoreOf{Acceptor: from, Store: m.Store})
+			evidence.accepted[slot] |= w.diskBit(paxos.StoreOf{Acceptor: from, Store: m.Store})
 		}
 	}
 }
@@ -68,7 +72,7 @@ func (w *World) checkLeaderMessage(p *process, m paxos.Message) {
 		w.checkProposals(p, m)
 	case paxos.Proposed:
 		for _, at := range m.Placed {
-			w.checkCounted(p, at.Slot)
+			w.checkWriteQuorum(p, at.Slot)
 		}
 	}
 }
@@ -76,21 +80,21 @@ func (w *World) checkLeaderMessage(p *process, m paxos.Message) {
 // campaignDelayTicks is how long a leader may wait between finding a configuration ready and campaigning in it.
 const campaignDelayTicks = 2
 
-// checkReady checks a candidate in a configuration that has not begun. Enough of the new disks, and enough of the old
-// ones, must have answered lately. Phase 1 takes promises from the old disks, so a phase 1 that cannot finish stops a
-// working cluster.
+// checkReady checks a candidate in a configuration that has not begun (Since is 0). Enough of the new disks, and enough
+// of the old ones, must have answered lately. Phase 1 takes promises from the old disks, so a phase 1 that cannot
+// finish stops a working cluster.
 func (w *World) checkReady(p *process, ballot paxos.Ballot) {
-	l, c := &p.evidence, p.proposer.Known().Configuration
-	if l.prepared == ballot {
+	evidence, c := &p.evidence, p.proposer.Known().Configuration
+	if evidence.prepared == ballot {
 		return
 	}
-	if l.prepared = ballot; c.Number != ballot.Config || c.Since != 0 {
+	if evidence.prepared = ballot; c.Number != ballot.Config || c.Since != 0 {
 		return
 	}
-	w.provokeRival(p, ballot)
+	w.startRivalCampaign(p, ballot)
 	answeredLately := func(disk paxos.StoreOf) bool {
-		at, answered := l.answeredAt[disk]
-		return answered && l.turnTick-at < w.scenario.ElectionTicks+campaignDelayTicks
+		at, answered := evidence.answeredAt[disk]
+		return answered && evidence.turnTick-at < w.scenario.ElectionTicks+campaignDelayTicks
 	}
 	for _, config := range []*paxos.Configuration{c, c.Before} {
 		if n := config.Count(answeredLately); n < int(max(config.Read, config.Write)) {
@@ -100,8 +104,8 @@ func (w *World) checkReady(p *process, ballot paxos.Ballot) {
 	}
 }
 
-// checkCounted checks that a write quorum has told the leader that it accepted slot.
-func (w *World) checkCounted(p *process, slot paxos.Slot) {
+// checkWriteQuorum checks that a write quorum has told the leader that it accepted slot.
+func (w *World) checkWriteQuorum(p *process, slot paxos.Slot) {
 	if n, voters := w.countVoters(p.evidence.ballot, p.evidence.accepted[slot]); n < int(voters.Write) {
 		w.object("counted", p.host.id, slot,
 			"it is told to be chosen, and %d acceptors said that they accepted it under %v", n, p.evidence.ballot)
@@ -110,19 +114,20 @@ func (w *World) checkCounted(p *process, slot paxos.Slot) {
 
 // checkBallot checks that the leader may use ballot, and may announce the slots below chosen as chosen.
 func (w *World) checkBallot(p *process, ballot paxos.Ballot, chosen paxos.Slot) {
-	l := &p.evidence
-	if ballot == l.preempted {
+	evidence := &p.evidence
+	if ballot == evidence.preempted {
 		w.object("preempted", p.host.id, 0, "it leads on under ballot %v, and was told of a higher promise", ballot)
 	}
-	if l.ballot == ballot {
-		for ; l.firstUnchosen < chosen; l.firstUnchosen++ {
-			w.checkCounted(p, l.firstUnchosen)
+	if evidence.ballot == ballot {
+		for ; evidence.firstUnchosen < chosen; evidence.firstUnchosen++ {
+			w.checkWriteQuorum(p, evidence.firstUnchosen)
 		}
 		return
 	}
-	l.ballot, l.firstFree, l.accepted, l.firstUnchosen = ballot, p.proposer.Status().Next, map[paxos.Slot]uint64{},
+	evidence.ballot, evidence.firstFree, evidence.accepted, evidence.firstUnchosen = ballot, p.proposer.Status().Next,
+		map[paxos.Slot]uint64{},
 		chosen
-	if n, voters := w.countVoters(ballot, l.promised[ballot]); n < int(voters.Read) {
+	if n, voters := w.countVoters(ballot, evidence.promised[ballot]); n < int(voters.Read) {
 		w.object("counted", p.host.id, 0, "it leads under ballot %v, and %d acceptors promised it", ballot, n)
 	}
 }

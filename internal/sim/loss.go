@@ -7,10 +7,13 @@ import (
 	"paxos/paxos"
 )
 
+// This file has the faults that destroy or damage a disk in a World (one simulated run). Fault.Dice holds random bits,
+// and Fault.Other selects a second host.
+
 // faultDiskLoss applies the faults from which a disk never recovers, and reports whether f had a target. These faults
-// hit only disks that the cluster can spare (see isDoomed), and only after the cluster is formed.
+// hit only disks that the cluster can spare, and only after the cluster is formed.
 func (w *World) faultDiskLoss(f *Fault, h *host) bool {
-	if !slices.Contains([]FaultKind{BitFlip, EmptyDisk, OtherDisk}, f.Kind) || !w.isDoomed(h) || h.diskLost ||
+	if !slices.Contains([]FaultKind{BitFlip, EmptyDisk, OtherDisk}, f.Kind) || !w.mayLoseDisk(h) || h.diskLost ||
 		!w.formed {
 		return false
 	}
@@ -26,7 +29,8 @@ func (w *World) faultDiskLoss(f *Fault, h *host) bool {
 			h.machine.learner.disk = newDisk()
 		}
 	case OtherDisk:
-		sameRole := slices.DeleteFunc(slices.Clone(w.hosts), func(o *host) bool { return o.role != h.role })
+		sameRole := slices.DeleteFunc(slices.Clone(w.hosts),
+			func(candidate *host) bool { return candidate.role != h.role })
 		other := sameRole[f.Other%len(sameRole)]
 		if other.id == h.id || other.diskLost {
 			return false // a copy of a copy may be an older image of h's own disk
@@ -41,19 +45,19 @@ func (w *World) faultDiskLoss(f *Fault, h *host) bool {
 	return true
 }
 
-// flipBit changes one bit of a file, which the random bits in dice select, and kills the host.
-func (w *World) flipBit(h *host, dice uint64) bool {
+// flipBit changes one bit of a file, and kills the host. randomBits selects the file and the bit.
+func (w *World) flipBit(h *host, randomBits uint64) bool {
 	files := h.disk.Files()
 	if len(files) == 0 {
 		return false
 	}
-	name := files[dice%uint64(len(files))]
+	name := files[randomBits%uint64(len(files))]
 	content, err := h.disk.Content(name)
 	if err != nil || len(content) == 0 {
 		return false
 	}
-	bit := (dice >> 8) % uint64(8*len(content))
-	if dice>>62&1 == 1 {
+	bit := (randomBits >> 8) % uint64(8*len(content))
+	if randomBits>>62&1 == 1 {
 		// Flip a bit in the last sector that has data. At the end of a journal, damage could be mistaken for a torn
 		// write.
 		for end := len(content); end > 0; end-- {

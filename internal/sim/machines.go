@@ -10,6 +10,9 @@ import (
 	"paxos/paxos"
 )
 
+// This file groups the hosts of a World (one simulated run) into machines. The draw functions fill in a Scenario at
+// random from its seed. Scenario.Safety is the length of the phase in which faults occur.
+
 // machine is a group of four hosts, one of each role, that fail together (docs/operate/machines.md).
 type machine struct {
 	hosts             []*host
@@ -18,7 +21,7 @@ type machine struct {
 	full              bool         // its learner reports a state that is over the limit
 }
 
-// drawMachines turns the nodes into three or five machines.
+// drawMachines turns the nodes of a scenario into three or five machines, and adapts its faults.
 func (s *Scenario) drawMachines() {
 	d := rand.New(rand.NewPCG(s.Seed, 0x3ac1))
 	s.Machines, s.Doomed, s.Users = true, 0, 2+d.IntN(6)
@@ -131,7 +134,8 @@ func (h *host) targets(kind FaultKind) []*host {
 	return []*host{h}
 }
 
-// machineFaults names the faults of whole machines. A run counts them, and Sums.Enough requires each to happen.
+// machineFaults names the faults of whole machines. A run counts them, and Sums.Enough fails a run of many seeds in
+// which one of them never happened.
 var machineFaults = [...]struct {
 	name  string
 	kinds []FaultKind
@@ -165,9 +169,9 @@ func (c *Counts) machineCounts() map[string]int64 {
 	return named
 }
 
-// noteLife is the node.Options.Admit of a machine's loops. Like transport.Memory.Hear, it records the life that a
-// listed acceptor's message carries.
-func (p *process) noteLife(e paxos.Envelope) error {
+// recordLife is called for each message that a node of a machine receives (node.Options.Admit). Like
+// transport.Memory.Hear, it records the life in a message from an acceptor that the configuration lists.
+func (p *process) recordLife(e paxos.Envelope) error {
 	store, life := paxos.LifeIn(e.Message)
 	if c := p.loop.Configuration(); c != nil && c.Lists(paxos.StoreOf{Acceptor: e.From, Store: store}) {
 		p.lives.Hear(e.From, store, life)

@@ -8,6 +8,9 @@ import (
 	"testing"
 )
 
+// These tests simulate machines: groups of four nodes, one of each role, that fail together. Sums holds the counts of
+// many runs, and Sums.Enough returns an error if something happened too seldom.
+
 func faultFreeMachines(n int) Scenario {
 	s := faultFreeScenario(1)
 	s.Machines, s.Members, s.SnapshotSlots = true, &Members{HealTicks: 10}, 15
@@ -29,12 +32,12 @@ func TestMachineFaultsHitAllItsNodesAndNoOthers(t *testing.T) {
 		},
 	} {
 		s := faultFreeMachines(3)
-		s.Faults = []Fault{{At: 4 * second, Kind: kind, Host: 6, For: second}}
+		s.Faults = []Fault{{At: 4 * second, Kind: kind, Host: 6, For: second}} // host 6 is m1's learner
 		w := newWorld(&s, nil)
 		w.runUntil(4*second+tick, nil)
 		for _, h := range w.hosts {
 			if hit := isHit(w, h); hit != (h.id.Machine() == "m1") {
-				t.Errorf("%s of m1 hits %s: %t", kind, h.id, hit)
+				t.Errorf("fault %s on machine m1: node %s affected = %t, want only the nodes of m1", kind, h.id, hit)
 			}
 		}
 	}
@@ -48,7 +51,7 @@ func TestMachinesHealAfterTwoOfFiveAreLost(t *testing.T) {
 	}
 	r := Run(&s, nil)
 	if len(r.Objections) > 0 || r.Faults[EmptyDisk] != 2 || r.Healed == 0 || r.OldVolumes != 1 || r.Conditional == 0 {
-		t.Errorf("%+v", r)
+		t.Errorf("got %+v, want no violation, 2 emptied disks, a healed disk, 1 old volume and a conditional put", r)
 	}
 }
 
@@ -71,7 +74,7 @@ func TestMachinesOfAScenarioAreChecked(t *testing.T) {
 		s := faultFreeMachines(3)
 		change(&s)
 		if err := s.checkShape(); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("the error is %v, and should say %q", err, want)
+			t.Errorf("checkShape() = %v, want an error with %q", err, want)
 		}
 	}
 }

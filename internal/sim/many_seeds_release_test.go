@@ -6,18 +6,20 @@ import (
 	"testing"
 )
 
-// A fault is counted only if it had a target.
+// The test simulates random scenarios whose members change, until each kind of membership fault and each effect has
+// been counted. A fault is counted only if it had a target. Objections are the violations that a run has found.
 func TestEveryMembershipFaultHappensAndHasItsEffect(t *testing.T) {
 	var all Counts
 	missing := func() (list []string) {
-		for _, m := range memberMixture {
+		for _, m := range memberFaultWeights {
 			if all.Faults[m.kind] == 0 {
 				list = append(list, string(m.kind))
 			}
 		}
 		for what, n := range map[string]int64{
-			"a complete change": all.Completed, "a disk healed": all.Healed, "a disk put aside": all.PutAside,
-			"a cluster recovered": all.Recovered,
+			"a complete change": all.Completed, "a disk healed": all.Healed,
+			"a damaged disk restarted blank": all.PutAside,
+			"a cluster recovered":            all.Recovered,
 		} {
 			if n == 0 {
 				list = append(list, what)
@@ -34,6 +36,6 @@ func TestEveryMembershipFaultHappensAndHasItsEffect(t *testing.T) {
 		all.Add(r.Counts)
 	}
 	if list := missing(); len(list) > 0 {
-		t.Errorf("this did not happen: %q", list)
+		t.Errorf("these faults and effects never occurred: %q", list)
 	}
 }

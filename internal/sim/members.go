@@ -15,16 +15,21 @@ import (
 	"paxos/paxos"
 )
 
+// This file tracks and checks membership changes in a World (one simulated run). The draw functions fill in a Scenario
+// at random from its seed. The core is a quorum of hosts that is repaired first, and must then make progress. The judge
+// (package audit) knows the chosen log. World.object records a violation, which ends the run.
+
 // Members is the part of a scenario that configures membership changes.
 type Members struct {
-	// Acceptors and Learners count the spare hosts, which have their own ids. Twins counts further hosts that have the
-	// ids of the first acceptors, but their own disks.
+	// Acceptors and Learners count the spare hosts, which have their own ids. Twins counts further hosts that duplicate
+	// the ids of the first acceptors, but have their own disks.
 	Acceptors int `json:"acceptors"`
 	Learners  int `json:"learners"`
 	Twins     int `json:"twins"`
-	// OwnSeeds gives the spares different seeds from those that the cluster was created with.
-	OwnSeeds  bool `json:"own_seeds"`
-	HealTicks int  `json:"heal_ticks"`
+	// OwnSeeds gives the spares different seed nodes from those that the cluster was created with.
+	OwnSeeds bool `json:"own_seeds"`
+	// HealTicks is how long a lost disk stays a member before it is replaced automatically; 0 disables that.
+	HealTicks int `json:"heal_ticks"`
 	// Tidy deletes the disks of former members as soon as that is allowed.
 	Tidy bool `json:"tidy"`
 	// LearnerLoss lets one learner lose its disk, or die. It requires at least two learners.
@@ -50,7 +55,7 @@ func (m *Members) check(s *Scenario) error {
 	return nil
 }
 
-// tellTicks is the interval between two Configured messages to a node that knows an older configuration.
+// tellTicks is the interval at which a node that knows an older configuration is sent the current one.
 const tellTicks = 10
 
 // drawMembers adds spare hosts and membership changes to the scenario. It has its own random source.
@@ -67,7 +72,7 @@ func (s *Scenario) drawMembers() {
 		s.Faults[i].Host, s.Faults[i].Other = d.IntN(hosts), d.IntN(hosts)
 	}
 	list := []FaultKind{ReplaceMember}
-	for _, m := range memberMixture {
+	for _, m := range memberFaultWeights {
 		if d.IntN(3) > 0 {
 			list = append(list, slices.Repeat([]FaultKind{m.kind}, m.weight)...)
 		}
@@ -85,12 +90,13 @@ func (s *Scenario) drawMembers() {
 // membership is the world's complete view of the cluster's members, which no node has.
 type membership struct {
 	reference node.Machine // has applied all chosen slots
-	// proposed lists all proposed changes. A change whose Base is the current configuration's At may still take effect.
+	// proposed lists all proposed changes. A change may still take effect if it is based on the current configuration:
+	// its Base equals the configuration's At, the slot of its last change.
 	proposed     []paxos.Configure
 	healing      []paxos.Configure // the proposed changes that no operator asked for
 	byOperator   bool              // true while an operator asks for a change
 	learnerLost  bool
-	rivalPending bool // a fault of the kind Rival has not taken effect yet
+	rivalPending bool // a Rival fault (a second proposer campaigns) has not taken effect yet
 	// quorumLost is set when a configuration has lost too many disks. Safety must still hold, but progress is not
 	// required.
 	quorumLost bool
@@ -132,14 +138,14 @@ func (w *World) addSpares() {
 	}
 }
 
-// newReference returns the machine to which the world applies the chosen log.
+// newReference returns the state machine to which the world applies the chosen log.
 func (w *World) newReference() node.Machine {
 	if w.scenario.Program != nil {
 		return newCustom(&w.applied, rsm.Options{})
 	}
 	reference := w.newMachine()
 	if w.backup != nil {
-		_ = reference.Restore(w.backup.state) // which is a kv.View
+		_ = reference.Restore(w.backup.state) // cannot fail: the state is a kv.View
 	}
 	return reference
 }
@@ -247,13 +253,14 @@ func (w *World) hostOf(disk paxos.StoreOf) *host {
 	return nil
 }
 
-// canLead reports whether enough disks of a set are intact for a leader. The disk of the host "without" does not count.
+// canLead reports whether enough disks of a set are intact for a leader, which needs set.Lead(), the larger of the two
+// quorum sizes. The disk of the host "without" does not count.
 func (w *World) canLead(set *paxos.Set, without *host) bool {
 	return set.Count(func(d paxos.StoreOf) bool { h := w.hostOf(d); return h != nil && h != without }) >= set.Lead()
 }
 
-// isDoomed reports whether a fault may destroy a host's disk now, because the cluster can spare it.
-func (w *World) isDoomed(h *host) bool {
+// mayLoseDisk reports whether a fault may destroy a host's disk now, because the cluster can spare it.
+func (w *World) mayLoseDisk(h *host) bool {
 	m := w.scenario.Members
 	switch {
 	case m == nil:
@@ -276,8 +283,8 @@ func (w *World) isServing(h *host) bool {
 	return slices.Contains(w.config.Learners, h.id)
 }
 
-// chooseChangingCore chooses the core (see heal) of a world whose members change: a proposer, a client service, all
-// learners, and enough disks of every needed set. In a world of machines, the core is only the machines of those disks.
+// chooseChangingCore chooses the core of a world whose members change: a proposer, a client service, all learners, and
+// enough disks of every needed set. In a world of machines, the core is only the machines of those disks.
 func (w *World) chooseChangingCore() {
 	need := map[paxos.RoleName]int{paxos.ProposerRole: 1, paxos.ClientRole: 1, paxos.LearnerRole: len(w.hosts)}
 	for _, i := range w.rng.Perm(len(w.hosts)) {

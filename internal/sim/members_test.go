@@ -38,12 +38,13 @@ func TestTheMembersOfAScenarioAreChecked(t *testing.T) {
 		s := faultFreeScenario(1)
 		s.Learners, s.Members = 1, &c.members
 		if err := parse(s); err == nil || !strings.Contains(err.Error(), c.want) {
-			t.Errorf("%+v: the error is %v, and should say %q", c.members, err, c.want)
+			t.Errorf("%+v: Parse = %v, want an error with %q", c.members, err, c.want)
 		}
 	}
 }
 
-// If a sync takes longer than an election timeout, no set of members can serve within that timeout.
+// If a sync takes longer than an election timeout, no set of members can serve within that timeout. So the scenario
+// fails (has objections) whatever its Members are, and Shrink must remove them.
 func TestShrinkLeavesOutMembersThatAFailureDoesNotNeed(t *testing.T) {
 	s := faultFreeScenario(1)
 	s.Healing, s.SyncLeast, s.SyncMost = 1, 2*second, 2*second
@@ -51,10 +52,10 @@ func TestShrinkLeavesOutMembersThatAFailureDoesNotNeed(t *testing.T) {
 	given := members
 	s.Members = &given
 	if small, r := Shrink(s, 60); len(r.Objections) == 0 || small.Members != nil {
-		t.Errorf("the members are %+v: %v", small.Members, r.Objections)
+		t.Errorf("after Shrink: Members = %+v, objections = %v; want nil and an objection", small.Members, r.Objections)
 	}
 	if given != members {
-		t.Errorf("the caller's members have become %+v", given)
+		t.Errorf("Shrink changed the caller's Members to %+v", given)
 	}
 }
 
@@ -66,26 +67,27 @@ func TestARecoveredClusterServesAndChangesItsMembers(t *testing.T) {
 	r := w.run()
 	c := w.members().Configuration
 	if len(r.Objections) > 0 || r.Recovered != 1 || r.Writes < 50 || c.Number != 2 || !c.Complete() {
-		t.Errorf("%v, %d recovered, %d writes, the configuration %+v", r.Objections, r.Recovered, r.Writes, c)
+		t.Errorf("objections %v, %d recovered, %d writes, configuration %+v; want none, 1, 50 or more, 2 complete",
+			r.Objections, r.Recovered, r.Writes, c)
 	}
 }
 
 func TestValuesWithChecksumsSurviveFaults(t *testing.T) {
-	for seed, played := uint64(1), 0; played < 2; seed++ {
+	for seed, worldsRun := uint64(1), 0; worldsRun < 2; seed++ {
 		s := DrawChanging(seed)
 		if !(paxos.Value{Commands: []paxos.Command{{Body: make([]byte, s.Bulk)}}}).HasLargeBody() {
 			continue
 		}
-		played++
-		w, checked := newWorld(&s, nil), 0
+		worldsRun++
+		w, withChecksums := newWorld(&s, nil), 0
 		r := w.run()
 		for slot := range w.judge.ChosenBelow() {
 			if v, _ := w.judge.Chosen(slot); v.Checksums {
-				checked++
+				withChecksums++
 			}
 		}
-		if len(r.Objections) > 0 || checked == 0 {
-			t.Errorf("seed %d: %d values with checksums were chosen: %v", seed, checked, r.Objections)
+		if len(r.Objections) > 0 || withChecksums == 0 {
+			t.Errorf("seed %d: %d values with checksums were chosen: %v", seed, withChecksums, r.Objections)
 		}
 	}
 }

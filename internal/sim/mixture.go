@@ -45,12 +45,13 @@ const (
 	Twin       FaultKind = "twin"        // a second process of a proposer or client service runs beside the first
 	HandOver   FaultKind = "hand-over"   // a proposer is stopped in an orderly way
 	Lies       FaultKind = "lies"        // discovery names wrong leaders and leaves nodes out
-	BitFlip    FaultKind = "bit-flip"    // a bit flips on a doomed disk (one that the cluster can spare)
-	EmptyDisk  FaultKind = "empty-disk"  // a doomed disk is replaced by an empty one
-	OtherDisk  FaultKind = "other-disk"  // a doomed disk is replaced by a copy of another node's
+	BitFlip    FaultKind = "bit-flip"    // a bit flips on a disk that the cluster can spare
+	EmptyDisk  FaultKind = "empty-disk"  // a disk that the cluster can spare is replaced by an empty one
+	OtherDisk  FaultKind = "other-disk"  // such a disk is replaced by a copy of another node's
 )
 
-// These kinds occur in worlds whose members change. There, every disk that the cluster can spare is doomed.
+// These kinds occur only in scenarios whose members change. A waiting disk is one that is ready to join. A
+// configuration has begun once it has taken over from the previous one.
 const (
 	AddMember     FaultKind = "add"            // one or two waiting disks become members
 	RemoveMember  FaultKind = "remove"         // one or two members leave
@@ -70,8 +71,8 @@ const (
 	Rival FaultKind = "rival"
 )
 
-// mixture has the relative frequency of each kind, for the seeds that have that kind.
-var mixture = []faultWeight{
+// faultWeights has the relative frequency of each kind, for the seeds that have that kind.
+var faultWeights = []faultWeight{
 	{Kill, 12}, {Power, 12}, {Blackout, 3}, {MidWrite, 8}, {AfterSync, 8}, {Pause, 8}, {CutOneWay, 8}, {CutBoth, 8}, {Isolate, 6}, {Split, 4}, {Bridge, 3},
 	{SlowLink, 4}, {SlowHost, 6}, {ClockJump, 4}, {DiskError, 3}, {SyncError, 3}, {NoSpace, 2}, {AlmostFull, 2}, {Stall, 4}, {Twin, 3}, {HandOver, 4}, {Lies, 3},
 	{BitFlip, 1}, {EmptyDisk, 1}, {OtherDisk, 1},
@@ -82,8 +83,8 @@ type faultWeight struct {
 	weight int
 }
 
-// memberMixture has the relative frequencies of the faults that are added in worlds whose members change.
-var memberMixture = []faultWeight{
+// memberFaultWeights has the relative frequencies of the faults that are added in worlds whose members change.
+var memberFaultWeights = []faultWeight{
 	{AddMember, 6}, {RemoveMember, 5}, {ReplaceMember, 8}, {AnyMembers, 8}, {Resize, 4}, {OtherLearners, 6},
 	{NewcomerDies, 1}, {LearnerDies, 1}, {Wipe, 3}, {LongAgo, 1}, {Unaware, 3}, {Rival, 3},
 	{EmptyDisk, 4}, {BitFlip, 2},
@@ -91,24 +92,25 @@ var memberMixture = []faultWeight{
 
 // FaultKinds returns all kinds of fault.
 func FaultKinds() (list []FaultKind) {
-	for _, m := range slices.Concat(mixture, memberMixture) {
+	for _, m := range slices.Concat(faultWeights, memberFaultWeights) {
 		list = append(list, m.kind)
 	}
 	return paxos.Union(list)
 }
 
-// hitsMachines reports whether drawMachines draws faults of this kind. A machine has no twin: its directory is locked.
+// hitsMachines reports whether scenarios of whole machines have faults of this kind. They have no Twin fault, because a
+// machine's directory is locked against a second process.
 func (k FaultKind) hitsMachines() bool {
-	return k != Twin && slices.ContainsFunc(mixture, func(s faultWeight) bool { return s.kind == k })
+	return k != Twin && slices.ContainsFunc(faultWeights, func(s faultWeight) bool { return s.kind == k })
 }
 
-// drawFaults schedules faults over the first phase, with random pauses between them. It uses a random subset of the
-// kinds.
+// drawFaults schedules faults over the first phase of a run, which lasts s.Safety, with random pauses between them. It
+// uses a random subset of the kinds.
 func (s *Scenario) drawFaults(d *rand.Rand) {
 	var list []FaultKind
-	kept := 20 + d.IntN(60) // percent of the kinds
-	for _, m := range mixture {
-		if d.IntN(100) < kept {
+	percentKept := 20 + d.IntN(60) // percent of the kinds
+	for _, m := range faultWeights {
+		if d.IntN(100) < percentKept {
 			for range m.weight {
 				list = append(list, m.kind)
 			}

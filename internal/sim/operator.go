@@ -8,6 +8,11 @@ import (
 	"paxos/paxos"
 )
 
+// This file changes the members in a World (one simulated run); mixture.go describes each kind of fault. To draw is to
+// choose at random. coreHealed means that the phase of faults is over. Of a paxos.Configuration, At is the slot of its
+// last change, and Since is the slot in which it began (took over), or 0. It is complete once the previous
+// configuration, Before, is no longer needed.
+
 // faultMembers applies the faults of membership changes, acting as an operator who is less careful than paxosctl. It
 // reports whether f had a target.
 func (w *World) faultMembers(f *Fault, effects *faultEffects) bool {
@@ -23,14 +28,14 @@ func (w *World) faultMembers(f *Fault, effects *faultEffects) bool {
 		return w.destroyNewDisk(d, c)
 	case LearnerDies:
 		h := w.byID[c.Learners[d.IntN(len(c.Learners))]][0]
-		if !w.isDoomed(h) {
+		if !w.mayLoseDisk(h) {
 			return false
 		}
 		w.kill(h)
 		h.diskLost, h.dormant, w.membership.learnerLost = true, true, true
 		return true
 	case Wipe:
-		return w.wipeLeavers()
+		return w.wipeFormerMembers()
 	case LongAgo:
 		w.cutOffTogether(d, c, effects)
 		return true
@@ -40,15 +45,16 @@ func (w *World) faultMembers(f *Fault, effects *faultEffects) bool {
 	case Unaware:
 		effects.unawareHost, effects.extraTime = w.byID[c.Learners[d.IntN(len(c.Learners))]][0], 3*second
 		effects.unawareHost.unawareFaults++
-		w.askForChange(d, paxos.Configure{Base: c.At, Set: w.drawSet(d, f.Kind, c)}) // a later change may do instead
+		// If this change is not made, a later one may trigger the fault.
+		w.askForChange(d, paxos.Configure{Base: c.At, Set: w.drawSet(d, f.Kind, c)})
 		return true
 	}
 	return false
 }
 
-// provokeRival applies the fault Rival: it asks another proposer to campaign. Campaigning is always safe, and the other
-// proposer may campaign in the previous configuration, with a higher number.
-func (w *World) provokeRival(p *process, ballot paxos.Ballot) {
+// startRivalCampaign applies the fault Rival: it asks another proposer to campaign. Campaigning is always safe, and the
+// other proposer may campaign in the previous configuration, with a higher number.
+func (w *World) startRivalCampaign(p *process, ballot paxos.Ballot) {
 	if !w.membership.rivalPending || w.coreHealed {
 		return
 	}
@@ -59,8 +65,9 @@ func (w *World) provokeRival(p *process, ballot paxos.Ballot) {
 	}
 }
 
-// isKeptFrom reports whether the fault Unaware keeps the message m from the learner p.
-func (p *process) isKeptFrom(m paxos.Message) bool {
+// isMessageBlocked reports whether the fault Unaware keeps the message m from the learner p. That fault blocks all
+// messages but the answers to reads, while the learner knows a configuration that has not begun.
+func (p *process) isMessageBlocked(m paxos.Message) bool {
 	if p.host.unawareFaults == 0 || p.world.coreHealed || m.Kind() == paxos.KindHighestIs {
 		return false
 	}
@@ -103,6 +110,7 @@ func (w *World) drawSet(d *rand.Rand, kind FaultKind, c *paxos.Configuration) pa
 	return set
 }
 
+// drawLearners removes up to two learners from the list, and adds random others.
 func (w *World) drawLearners(d *rand.Rand, learners []paxos.NodeID) []paxos.NodeID {
 	learners = learners[d.IntN(min(len(learners), 2)+1):]
 	for _, h := range w.hosts {
@@ -141,7 +149,7 @@ func (w *World) askForChange(d *rand.Rand, change paxos.Configure) bool {
 			learners = append(learners, p)
 		}
 	}
-	const roomForHealing = 24 // of the audit.MaxAcceptors disks that the judge can tell apart
+	const roomForHealing = 24 // disks reserved for healing; the checker can tell only audit.MaxAcceptors disks apart
 	if len(learners) == 0 || change.Check() != nil || !w.canLead(&change.Set, nil) ||
 		w.scenario.Members.LearnerLoss && len(change.Learners) < 2 ||
 		len(w.diskBits) > audit.MaxAcceptors-roomForHealing {
@@ -161,7 +169,7 @@ func (w *World) askForChange(d *rand.Rand, change paxos.Configure) bool {
 func (w *World) destroyNewDisk(d *rand.Rand, c *paxos.Configuration) bool {
 	for _, disk := range shuffled(d, c.Disks) {
 		if h := w.hostOf(disk); h != nil && c.Before != nil && !c.Before.Has(disk) {
-			w.membership.quorumLost = w.membership.quorumLost || !w.isDoomed(h)
+			w.membership.quorumLost = w.membership.quorumLost || !w.mayLoseDisk(h)
 			w.wipe(h)
 			return true
 		}
@@ -169,16 +177,16 @@ func (w *World) destroyNewDisk(d *rand.Rand, c *paxos.Configuration) bool {
 	return false
 }
 
-// scheduleWipe schedules wipeLeavers, if the scenario deletes the disks of former members.
+// scheduleWipe schedules wipeFormerMembers, if the scenario deletes the disks of former members.
 func (w *World) scheduleWipe() {
 	if m := w.scenario.Members; m != nil && m.Tidy {
-		w.events.schedule(w.now+1, wipeLeaversDue, 0)
+		w.events.schedule(w.now+1, wipeDue, 0)
 	}
 }
 
-// wipeLeavers empties the disks of former members, if paxosctl would allow their deletion: the configuration is
+// wipeFormerMembers empties the disks of former members, if paxosctl would allow their deletion: the configuration is
 // complete on a Write quorum of its disks.
-func (w *World) wipeLeavers() (wiped bool) {
+func (w *World) wipeFormerMembers() (wiped bool) {
 	c := w.members().Configuration
 	if c == nil || !c.Complete() || w.coreHealed || c.Count(func(d paxos.StoreOf) bool {
 		h := w.hostOf(d)

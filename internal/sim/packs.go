@@ -14,9 +14,13 @@ import (
 	"paxos/paxos"
 )
 
+// This file simulates learners that keep their values in packs. A shelf is the part of a learner's disk that holds the
+// packs. A root is a snapshot whose values are in packs. A World is one simulated run. World.object records a
+// violation, which ends the run.
+
 // Packs makes the learners of a scenario move their values to disk.
 //
-// A snapshot.Shelf alters the views that it saves, so two learners must never share a view. They do share the state
+// A shelf alters the views (states) that it saves, so two learners must never share a view. They do share the state
 // from which a restored cluster begins, but its values are in memory, and kv.MoveValues copies them.
 type Packs struct {
 	// After is how many slots a learner applies before it proposes the move.
@@ -25,7 +29,7 @@ type Packs struct {
 	Bytes int64 `json:"bytes"`
 	// Revisions is the length of the history. A short one leaves many dead values to collect.
 	Revisions uint64 `json:"revisions"`
-	// Spare is learner.Config.SpareBytes.
+	// Spare is how many bytes of extra log the acceptors keep for slow learners (learner.Config.SpareBytes).
 	Spare paxos.Number `json:"spare"`
 }
 
@@ -107,8 +111,7 @@ func (w *World) readsAllValues(p *process) bool {
 	return err == nil
 }
 
-// countRoots counts a snapshot keeper's task, if the task has saved or fetched a root (a snapshot whose values are in
-// packs).
+// countRoots counts a task of a learner's snapshot writer, if the task has saved or fetched a root.
 func (w *World) countRoots(task paxos.Message, answers []paxos.Message) {
 	isOnDisk := func(s paxos.State) bool { v, ok := s.(*kv.View); return ok && v.OnDisk() }
 	if save, ok := task.(paxos.SaveSnapshot); ok && isOnDisk(save.State) {

@@ -12,26 +12,30 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// This test simulates partial partitions. A topology lists the links to cut, in steps. A proposer is quorum-connected
+// if it can still exchange messages with a quorum of acceptors.
+
 // maxTimeoutsToLead is how soon after the cut a quorum-connected proposer must lead and a write must be acknowledged.
 // stableTimeouts is how long the leader must then stay the same. Both are in election timeouts.
 const (
 	maxTimeoutsToLead = 4
 	stableTimeouts    = 10
-	seeds             = 8
+	seedsPerTopology  = 8
 )
 
 func TestAQuorumConnectedProposerLeadsWithinFourElectionTimeouts(t *testing.T) {
 	for _, top := range testutil.Sample(t, 4, topology.All()) {
 		t.Run(top.Name, func(t *testing.T) {
 			longest := int64(0)
-			for seed := uint64(1); seed <= seeds; seed++ {
-				led, err := runTopology(top, seed)
+			for seed := uint64(1); seed <= seedsPerTopology; seed++ {
+				recovery, err := runTopology(top, seed)
 				if err != nil {
 					t.Fatalf("seed %d: %v", seed, err)
 				}
-				longest = max(longest, led)
+				longest = max(longest, recovery)
 			}
-			t.Logf("%d seeds; a write was acknowledged under the new leader after at most %.2f election timeouts", seeds, float64(longest)/float64(10*tick))
+			t.Logf("%d seeds; a write was acknowledged under the new leader after at most %.2f election timeouts",
+				seedsPerTopology, float64(longest)/float64(10*tick))
 		})
 	}
 }
@@ -54,13 +58,13 @@ func runTopology(top topology.Topology, seed uint64) (recovery int64, err error)
 		return w.runUntil(w.now+60*second, func() bool { return w.counts.Writes >= want })
 	}
 	if !awaitWrites(20) {
-		return 0, fmt.Errorf("the cluster does not begin: %v", w.objections)
+		return 0, fmt.Errorf("the cluster acknowledged too few writes after its start; violations: %v", w.objections)
 	}
 	old := leader()
 	top = top.LedBy(old)
 	for _, step := range top.Steps {
 		if !awaitWrites(20) {
-			return 0, fmt.Errorf("no progress before a step: %v", w.objections)
+			return 0, fmt.Errorf("too few writes before the next links are cut; violations: %v", w.objections)
 		}
 		for _, l := range step {
 			w.links[w.byID[l.From][0].number][w.byID[l.To][0].number].cuts++
@@ -78,7 +82,8 @@ func runTopology(top topology.Topology, seed uint64) (recovery int64, err error)
 		writes = w.counts.Writes
 	}
 	if !w.runUntil(cut+maxTimeoutsToLead*timeout, hasRecovered) {
-		return 0, fmt.Errorf("%d election timeouts after the cut %v lead, of %v connected; %d writes since. %v",
+		return 0, fmt.Errorf(
+			"no recovery in %d election timeouts: leaders %v, want one of %v; %d writes; violations: %v",
 			maxTimeoutsToLead, w.leaders(), connected, w.counts.Writes-writes, w.objections)
 	}
 	recovery = w.now - cut
@@ -88,7 +93,8 @@ func runTopology(top topology.Topology, seed uint64) (recovery int64, err error)
 	w.runUntil(w.now+stableTimeouts*timeout, nil)
 	if ballots := w.judge.Counts().Ballots; ballots != elections || len(w.objections) > 0 ||
 		w.counts.Writes < writes+stableTimeouts {
-		return 0, fmt.Errorf("within %d election timeouts afterwards %d ballots were begun, %v leads after %v; %d writes. %v",
+		return 0, fmt.Errorf(
+			"unstable within %d election timeouts: %d new ballots, leaders %v (were %v), %d writes; violations: %v",
 			stableTimeouts, ballots-elections, w.leaders(), leaders, w.counts.Writes-writes, w.objections)
 	}
 	return recovery, nil

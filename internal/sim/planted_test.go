@@ -17,6 +17,10 @@ import (
 	"paxos/paxos"
 )
 
+// These tests plant (inject) one violation for each checker of the simulator, to show that the checker can fail. A
+// World is one simulated run, and its objections are the violations found. The core is the quorum that is repaired
+// first, after the faults. The judge (package audit) knows the chosen log.
+
 // undecodableMessage is a message of an unknown kind.
 type undecodableMessage struct{ paxos.Survey }
 
@@ -63,7 +67,7 @@ func (w *World) lastAppliedCall() (last *call, e paxos.Entry) {
 }
 
 // violations holds, for each checker, a violation to inject into a healthy world. The checker must report it. If there
-// is no objection at once, the test runs the world to its end.
+// is no objection at once, the test runs the world to its end. doc.go describes the checkers.
 var violations = map[string]func(w *World){
 	"acknowledged": func(w *World) {
 		w.answerCall(&call{}, knownOutcome(paxos.Outcome{Verdict: paxos.Applied, Result: kv.EncodeResult(kv.Result{})}))
@@ -79,7 +83,7 @@ var violations = map[string]func(w *World){
 	},
 	"linearizable": func(w *World) {
 		for _, c := range w.history {
-			if c.kind == read && c.fate == done {
+			if c.kind == read && c.status == done {
 				c.value = "that nobody wrote"
 			}
 		}
@@ -93,12 +97,12 @@ var violations = map[string]func(w *World){
 	"age": func(w *World) {
 		p := w.processOf("learner1")
 		w.acked = append(w.acked, ackedWrite{w.now, 1 << 40})
-		asks := p.clockAt(w.now + second)
-		if w.checkAge(&call{askedAt: asks, maxAge: 2 * int64(time.Second)}, p,
-			asks-2*int64(time.Second)); len(w.objections) > 0 {
-			panic("a state that is as old as it may be, and says so, is objected to")
+		askedAt := p.clockAt(w.now + second)
+		if w.checkAge(&call{askedAt: askedAt, maxAge: 2 * int64(time.Second)}, p,
+			askedAt-2*int64(time.Second)); len(w.objections) > 0 {
+			panic("the checker rejects a state whose age is within the limit and reported correctly")
 		}
-		w.checkAge(&call{askedAt: asks, maxAge: 2 * int64(time.Second)}, p, asks)
+		w.checkAge(&call{askedAt: askedAt, maxAge: 2 * int64(time.Second)}, p, askedAt)
 	},
 	"renewal": func(w *World) {
 		c := &call{kind: keepAlive, lease: 5}
@@ -147,10 +151,10 @@ var violations = map[string]func(w *World){
 	},
 	"turn": func(w *World) {
 		p := w.leader()
-		under := p.proposer.Status().Ballot
-		p.finishRequests = []finishRequest{{learner: "learner1", ballot: under, first: 2}}
+		ballot := p.proposer.Status().Ballot
+		p.finishRequests = []finishRequest{{learner: "learner1", ballot: ballot, first: 2}}
 		for range 5 {
-			p.Turned(w.clock(), 1, []paxos.Event{{Kind: paxos.EventFinish, Ballot: under, Slot: 9}})
+			p.Turned(w.clock(), 1, []paxos.Event{{Kind: paxos.EventFinish, Ballot: ballot, Slot: 9}})
 		}
 	},
 	"codec": func(w *World) {
@@ -173,7 +177,7 @@ var violations = map[string]func(w *World){
 	},
 	// A leader uses checksums before the cluster's version allows them.
 	"form": func(w *World) {
-		w.checkFormAt(paxos.ChecksumsVersion-1, w.leader(), &paxos.Proposal{Value: paxos.Value{Checksums: true}})
+		w.checkEncodingAt(paxos.ChecksumsVersion-1, w.leader(), &paxos.Proposal{Value: paxos.Value{Checksums: true}})
 	},
 	// A learner proposes on its own to remove a disk that still answers its surveys.
 	"healing": func(w *World) {
@@ -252,7 +256,7 @@ func TestEveryCheckerReportsItsPlantedViolation(t *testing.T) {
 				w.run()
 			}
 			if len(w.objections) == 0 || w.objections[0].Checker != checker {
-				t.Errorf("the objections are %v", w.objections)
+				t.Errorf("objections = %v, want the first from the checker %q", w.objections, checker)
 			}
 		})
 	}

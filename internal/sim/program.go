@@ -21,7 +21,8 @@ type Program struct {
 	Command func(*rand.Rand) []byte
 }
 
-// DrawProgram is DrawMachines for a world that replicates p. It takes snapshots often, and its users are busy.
+// DrawProgram returns a random scenario of whole machines that replicates p. It takes snapshots often, and its users
+// are busy.
 func DrawProgram(seed uint64, p *Program) Scenario {
 	s := variant{layout: wholeMachines, hasUpgrade: variantOf(seed).hasUpgrade}.draw(seed)
 	s.Program, s.Restored, s.Members.Recovered, s.OldVolume = p, false, false, false
@@ -40,6 +41,7 @@ type storeMachine struct {
 	packs *Packs
 }
 
+// Chores returns the maintenance commands that are due. With packs, they include the move of the values to disk.
 func (m storeMachine) Chores(now paxos.LogTime) [][]byte {
 	if m.packs == nil {
 		return m.Machine.Chores(now, kv.History{Revisions: 200, Bytes: 1 << 16})

@@ -10,8 +10,11 @@ import (
 	"paxos/paxos"
 )
 
-// drawRestored lets every fifth world begin from the state of a lost cluster. Like drawDiskLimit, it has its own random
-// source.
+// This file lets a World (one simulated run) begin from a backup. A restored cluster is formed anew around the backup's
+// state. A recovered cluster begins as after paxosctl recover: the state already has its first configuration.
+
+// drawRestored lets a fifth of the scenarios begin from the state of a lost cluster. It has its own random source, so
+// that it does not change the seed's other choices.
 func (s *Scenario) drawRestored() {
 	d := rand.New(rand.NewPCG(s.Seed, 0xbac))
 	s.Restored = d.IntN(5) == 0
@@ -19,7 +22,7 @@ func (s *Scenario) drawRestored() {
 }
 
 // firstSlot is where the log of a restored cluster begins. It is further from slot 1 than any node looks ahead. Yet it
-// is small enough that a mutant which fills all lower slots is caught before it runs out of memory.
+// is small enough that a planted bug which fills all lower slots is caught before it runs out of memory.
 const firstSlot = 1 << 21
 
 // backup is the state from which a restored cluster begins, and that cluster's id.
@@ -31,7 +34,7 @@ type backup struct {
 
 // newBackup makes a state with keys that the world's users never use.
 func newBackup(s *Scenario) *backup {
-	m, version := kv.New(), s.birthVersion()
+	m, version := kv.New(), s.initialVersion()
 	if s.OldBackup && (s.Members == nil || !s.Members.Recovered) {
 		version = paxos.FirstVersion
 	}

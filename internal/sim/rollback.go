@@ -12,8 +12,11 @@ import (
 )
 
 // An acceptor forgets promises and votes if its disk is replaced by an old image. The protocol does not survive that,
-// so it happens only at the end of some worlds. The check is that all nodes that heard the acceptor before now refuse
-// its messages (docs/design/protocol.md, Clones).
+// so it happens only at the end of some worlds (simulated runs). The check is that all nodes that heard the acceptor
+// before now refuse its messages (docs/design/protocol.md, Clones). World.object records a violation (an objection).
+//
+// Nodes detect an old disk by the paxos.Life in the acceptor's messages. Starts counts the acceptor's starts, Position
+// counts its records, and Began is the Position at which its current process started.
 
 // diskImage is an earlier copy of a disk.
 type diskImage struct {
@@ -21,7 +24,7 @@ type diskImage struct {
 	disk *memfs.Disk
 }
 
-// saveDiskImage copies, in some worlds, the disk of one acceptor of the core (see heal).
+// saveDiskImage copies, in some worlds, the disk of one acceptor of the core (the hosts that are repaired first).
 func (w *World) saveDiskImage() {
 	for _, h := range w.hosts[:w.scenario.Acceptors] {
 		if w.scenario.Members == nil && h.core && w.formed && len(h.processes) > 0 && !h.diskLost &&

@@ -10,6 +10,11 @@ import (
 	"paxos/paxos"
 )
 
+// This file runs the phases of a World (one simulated run). First, faults occur. Then a core (a quorum, and the nodes
+// that it needs to serve) is repaired, and must make progress. Last, all hosts are repaired, and the learners must
+// converge. The judge is package audit's checker of what nodes write, send and apply. World.object records a violation
+// (an objection), which ends the run.
+
 // Counts are the totals of one run, or of many.
 type Counts struct {
 	// Events counts the scheduled events that came due: arrivals of messages (even if no process runs there), ticks,
@@ -17,14 +22,14 @@ type Counts struct {
 	// rounds of discovery.
 	Events   int64
 	Messages int64 // that arrived
-	Lost     int64
-	Twice    int64
-	Late     int64
+	Lost     int64 // messages lost
+	Twice    int64 // messages duplicated
+	Late     int64 // messages with an extra delay
 	Gone     int64 // hints that a proposer's port is closed
 	Ticks    int64
 	DiskOps  int64 // operations on disks
-	Starts   int64
-	Ends     int64
+	Starts   int64 // of processes
+	Ends     int64 // of processes
 	Tripped  int64 // processes killed between a sync and its sends
 	Kept     int64 // tasks done by snapshot keepers
 	Applied  int64 // slots that a learner applied
@@ -55,7 +60,7 @@ type Counts struct {
 	MachinesWithPacks int64 // worlds that have both
 
 	Packs        int64 // worlds with packs
-	RootsSaved   int64
+	RootsSaved   int64 // a root is a snapshot whose values are in packs
 	RootsFetched int64
 	Flaws        int64 // damaged packs that a learner found
 	Unreadable   int64 // damaged values that other learners were asked for
@@ -78,10 +83,11 @@ type Result struct {
 	Steps []Step
 }
 
-// Run runs a scenario to its end, or until a checker objects. If trace is not nil, Run writes all events to it.
+// Run runs a scenario to its end, or until a checker finds a violation. If trace is not nil, Run writes all events to
+// it.
 func Run(s *Scenario, trace io.Writer) Result { return newWorld(s, trace).run() }
 
-// run runs all phases. A panic becomes an objection.
+// run runs all phases. A panic counts as a violation.
 func (w *World) run() (r Result) {
 	defer func() {
 		if what := recover(); what != nil {
@@ -97,7 +103,7 @@ func (w *World) run() (r Result) {
 	if s.Healing > 0 && len(w.objections) == 0 && !w.membership.quorumLost {
 		w.converge()
 	}
-	w.putVolumeBack()
+	w.rollBackVolume()
 	if len(w.objections) == 0 {
 		w.checkHistory()
 	}
@@ -124,8 +130,8 @@ func (w *World) result() Result {
 	return Result{Counts: *c, Objections: w.objections, At: c.Events, Steps: w.applied.steps}
 }
 
-// heal is the second phase: a core (see chooseCore) is repaired, and must make progress. Everything else stays broken,
-// except for full disks, false discovery results, and proposers that could lead from outside the core (see
+// heal is the second phase: the core (see chooseCore) is repaired, and must make progress. Everything else stays
+// broken, except for full disks, false discovery results, and proposers that could lead from outside the core (see
 // blockFromLeading).
 func (w *World) heal() {
 	w.coreHealed, w.healedAt = true, w.now
@@ -136,7 +142,7 @@ func (w *World) heal() {
 		w.activeFaults[i] = nil // the faults of the first phase no longer end by themselves
 	}
 	for _, h := range w.hosts {
-		// One full disk among those that answer stops writes, by design.
+		// A single full disk among the acceptors that answer stops writes, by design.
 		w.setDiskFull(h, false)
 		if h.core {
 			w.repair(h)
@@ -218,7 +224,7 @@ func (w *World) repair(h *host) {
 	}
 	// A disk failure may be reported later, for example that of a segment that was prepared ahead.
 	w.diskArmed[h.number] = w.diskFailed[h.number]
-	w.lyingFaults = 0
+	w.discoveryFaults = 0
 	for len(h.processes) > 1 {
 		w.endProcess(h.processes[1])
 	}
@@ -304,18 +310,18 @@ func (w *World) checkStates() {
 			return
 		}
 	}
-	want := w.stateOf(reference)
+	want := w.stateDigest(reference)
 	for _, h := range w.hosts {
 		for _, p := range h.processes {
-			if p.machine != nil && w.isServing(h) && w.stateOf(p.machine.Machine) != want {
+			if p.machine != nil && w.isServing(h) && w.stateDigest(p.machine.Machine) != want {
 				w.object("state", h.id, p.machine.Applied()-1, "its state is not what the log makes of an empty one")
 			}
 		}
 	}
 }
 
-// stateOf returns a digest of a machine's state.
-func (w *World) stateOf(m node.Machine) (digest [sha256.Size]byte) {
+// stateDigest returns a digest of a machine's state.
+func (w *World) stateDigest(m node.Machine) (digest [sha256.Size]byte) {
 	hash := sha256.New()
 	if _, err := m.Freeze().WriteTo(hash); err != nil {
 		w.object("state", "", m.Applied()-1, "a state cannot be written: %v", err)

@@ -57,7 +57,8 @@ type Scenario struct {
 	OldBackup bool `json:"old_backup,omitempty"`
 	// Members, unless nil, makes the members change.
 	Members *Members `json:"members,omitempty"`
-	// Machines groups the i-th nodes of all roles into one machine. OldVolume ends the world with putVolumeBack.
+	// Machines groups the i-th nodes of all roles into one machine. OldVolume ends the run by rolling one machine's
+	// disks back to an old copy.
 	Machines  bool `json:"machines,omitempty"`
 	OldVolume bool `json:"old_volume,omitempty"`
 	// Readers are further users who only read, all at the first machine, so that its queries overlap.
@@ -66,8 +67,9 @@ type Scenario struct {
 	UpgradeAt int64 `json:"upgrade_at,omitempty"`
 	// Packs, unless nil, moves the values to disk.
 	Packs *Packs `json:"packs,omitempty"`
-	// Safety is the length of the first phase, in which faults occur. Healing is the time limit of the second phase, in
-	// election timeouts. If Healing is 0, the run ends after the first phase.
+	// Safety is the length of the first phase, in which faults occur and only safety is checked. Healing is the time
+	// limit of the second phase, in which a quorum is repaired and must make progress. It is in election timeouts. If
+	// Healing is 0, the run ends after the first phase.
 	Safety  int64 `json:"safety"`
 	Healing int   `json:"healing"`
 
@@ -103,7 +105,7 @@ const (
 	million    = 1_000_000
 )
 
-// drawNodes returns a world of single nodes whose members never change. The other variants build on it.
+// drawNodes returns a random scenario of single nodes whose members never change. The other variants build on it.
 func drawNodes(seed uint64) Scenario {
 	d := rand.New(rand.NewPCG(seed, 0x5ca1ab1e))
 	s := Scenario{
@@ -156,11 +158,11 @@ func (s *Scenario) drawDeafLearners() {
 	}
 }
 
-// checksumFactor makes bulky values so large that their digests use checksums.
+// checksumFactor multiplies Bulk, so that padded values are large enough for their digests to use checksums.
 const checksumFactor = 3
 
-// drawDiskLimit gives every sixth world small disks. It has its own random source, so that it does not change what else
-// a seed draws.
+// drawDiskLimit gives every sixth world small disks. It has its own random source, so that it does not change the
+// seed's other choices.
 func (s *Scenario) drawDiskLimit() {
 	if d := rand.New(rand.NewPCG(s.Seed, 0xd15c)); d.IntN(6) == 0 {
 		s.DiskLimit = s.SegmentBytes * int64(6+d.IntN(6))
@@ -173,7 +175,7 @@ const healingTimeouts = 60
 
 func oneOf(d *rand.Rand, list ...int) int { return list[d.IntN(len(list))] }
 
-// Seeds returns the cluster's seeds.
+// Seeds returns the cluster's seed nodes. They have nothing to do with the random Seed.
 func (s *Scenario) Seeds() paxos.Seeds {
 	return paxos.Seeds{
 		Acceptors: s.ids(paxos.AcceptorRole, s.Acceptors),

@@ -25,6 +25,7 @@ func TestSendersMatchTheRolesThatStreamsExpect(t *testing.T) {
 	for seed := uint64(1); seed <= 20 || len(missing) > 0 && seed <= 1000; seed++ {
 		s := Draw(seed)
 		w := newWorld(&s, nil)
+		// The hook sees every message that is sent, and drops none.
 		w.drop = func(e paxos.Envelope) bool {
 			if from := w.byID[e.From]; from != nil && w.byID[e.To] != nil {
 				if kind := e.Message.Kind(); transport.Sends(from[0].role, kind) {

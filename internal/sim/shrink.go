@@ -5,8 +5,9 @@ import (
 	"slices"
 )
 
-// Shrink returns a smaller scenario in which the same checker still objects: fewer faults, fewer nodes, a better
-// network, a shorter time. It makes at most tries runs, and also returns the result of that scenario.
+// Shrink returns a smaller scenario in which the same checker still reports a violation (an objection): fewer faults,
+// fewer nodes, a better network, a shorter time. It makes at most tries runs, and also returns the result of that
+// scenario.
 func Shrink(s Scenario, tries int) (Scenario, Result) {
 	result := Run(&s, nil)
 	if len(result.Objections) == 0 {

@@ -13,12 +13,16 @@ import (
 	"paxos/paxos"
 )
 
+// A World is one simulated run of a Scenario, and its objections are the violations that its checkers have found. Draw
+// returns the random scenario of a seed. Faults occur in a run's first phase. In the second, the core (a quorum, and
+// the nodes that it needs) is repaired and must make progress.
+
 // Each scenario in testdata failed when it was added, and its file is named after the bug. test/mutants checks that it
 // still fails with that bug.
 func TestRegressionScenariosPass(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.json")
 	if err != nil || len(files) == 0 {
-		t.Fatalf("%d scenarios, %v", len(files), err)
+		t.Fatalf("found %d scenarios in testdata, error %v", len(files), err)
 	}
 	for _, file := range files {
 		text, err := os.ReadFile(file)
@@ -46,7 +50,7 @@ func TestAScenarioIsReadStrictly(t *testing.T) {
 		t.Fatal(err)
 	}
 	if second, _ := json.Marshal(again); !bytes.Equal(text, second) {
-		t.Errorf("%s is read as %s", text, second)
+		t.Errorf("scenario %s is parsed as %s", text, second)
 	}
 	for _, bad := range []string{"", "{}", `{"seeds":1}`, strings.Replace(string(text), `"users":`, `"users":-`, 1)} {
 		if _, err := Parse([]byte(bad)); err == nil {
@@ -83,7 +87,7 @@ func TestBrokenInvariantIsReportedDespiteInjectedDiskFault(t *testing.T) {
 	w.injectDiskFault(h, DiskError, 1000, func(memfs.Op) *memfs.Fault { return &memfs.Fault{Err: errDisk} })
 	w.handleFatalError(h.processes[0], errors.New("broken invariant"))
 	if len(w.objections) != 1 || w.objections[0].Checker != "broken" {
-		t.Errorf("%v", w.objections)
+		t.Errorf("objections = %v, want one from the checker \"broken\"", w.objections)
 	}
 }
 
@@ -95,11 +99,11 @@ func TestUndecidableHistoryFailsTheCheck(t *testing.T) {
 	for i := range 40 {
 		w.history = append(w.history, &call{user: i, kind: put, key: "k1", value: strings.Repeat("x", i+1), begun: 1})
 	}
-	w.history = append(w.history, &call{user: 40, kind: read, key: "k1", value: "y", begun: 2, ended: 3, fate: done})
+	w.history = append(w.history, &call{user: 40, kind: read, key: "k1", value: "y", begun: 2, ended: 3, status: done})
 	w.checkHistory()
 	if len(w.objections) != 1 || w.objections[0].Checker != "linearizable" ||
 		!strings.Contains(w.objections[0].Text, "could not be decided") {
-		t.Errorf("%v", w.objections)
+		t.Errorf("objections = %v, want one that says linearizability could not be decided", w.objections)
 	}
 }
 

@@ -28,7 +28,8 @@ func TestFullDiskIsFreedBeforeASnapshotIsDue(t *testing.T) {
 			}
 		}
 		if w.counts.Full < 6 {
-			t.Errorf("seed %d: disks were full %d times only: that proves nothing", seed, w.counts.Full)
+			t.Errorf("seed %d: disks were full only %d times, want at least 6 for a meaningful test",
+				seed, w.counts.Full)
 		}
 	}
 }

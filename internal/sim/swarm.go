@@ -12,8 +12,8 @@ import (
 	"paxos/internal/audit"
 )
 
-// Swarm runs consecutive seeds on several goroutines, each seed in its own world. A seed's result does not depend on
-// the number of goroutines.
+// Swarm runs consecutive seeds on several goroutines, each seed in its own simulation. A seed's result does not depend
+// on the number of goroutines.
 type Swarm struct {
 	First   uint64 // the first seed
 	Seeds   int64  // how many seeds to run; 0 means no limit other than Until

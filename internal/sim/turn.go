@@ -8,6 +8,10 @@ import (
 	"paxos/paxos"
 )
 
+// This file drives the processes of a World (one simulated run). A turn is one pass of a node's loop: it handles
+// messages and ticks, syncs its disk, and sends. The judge is package audit's checker of what nodes write, send and
+// apply. World.object records a violation, which ends the run.
+
 // network passes a process's messages to the world.
 type network struct {
 	w *World
@@ -31,7 +35,7 @@ func (n *network) Send(envelopes []paxos.Envelope) {
 	for i := range envelopes {
 		w.traceEvent(p.host.id, "→", envelopes[i].To, envelopes[i].Message)
 		w.checkLeaderMessage(p, envelopes[i].Message)
-		w.checkForm(p, envelopes[i].Message)
+		w.checkEncodings(p, envelopes[i].Message)
 		w.send(p, departure, envelopes[i])
 	}
 }
@@ -89,7 +93,7 @@ func (w *World) turn(p *process, ticks int) {
 	}
 }
 
-// handleFatalError ends a process after a fatal error. The error is an objection unless an injected fault caused it.
+// handleFatalError ends a process after a fatal error. The error is a violation unless an injected fault caused it.
 func (w *World) handleFatalError(p *process, err error) {
 	h := p.host
 	w.traceEvent(h.id, "fails: "+err.Error(), "", nil)
@@ -176,7 +180,7 @@ func (w *World) handleWakeUp(p *process) {
 	}
 }
 
-// runKeeperTask lets a learner's snapshot keeper do one task.
+// runKeeperTask lets a learner's snapshot keeper, which saves and fetches snapshots, do one task.
 func (w *World) runKeeperTask(p *process) {
 	p.keeperPlanned = false
 	if p.ended || len(p.tasks) == 0 {

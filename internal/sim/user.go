@@ -9,6 +9,7 @@ import (
 )
 
 // user is a simulated caller, with one call at a time. It resends an unanswered write under the same idempotency key.
+// It checks the answers, and records violations with World.object. To burn a key is to cancel it before it is used.
 type user struct {
 	w           *World
 	number      int
@@ -27,30 +28,28 @@ type user struct {
 
 // call is one operation of a user, as the history records it.
 type call struct {
-	user     int
-	number   int
-	kind     callKind
-	key      string // of the store
-	value    string // the value written or read
-	old      string // the value that a swap expects
-	body     []byte
-	begun    int64
-	ended    int64 // 0 while the outcome is unknown
-	fate     fate
-	swapped  bool // a swap took effect
-	tries    int
-	maxAge   int64      // of a bounded read, 0: it is linearizable
-	askedAt  int64      // when a read was requested, on the learner's clock
-	lease    kv.LeaseID // that is kept alive
-	server   *process
-	deadline int64 // when the user gives up the current try
-	// applied is set once any learner has applied the call.
-	applied  bool
-	burnt    bool // its idempotency key was burnt (cancelled) first
-	bundled  bool // the last try was the second command of a bundle
-	position logPosition
-	// conditional marks a swap that is sent in a bundle. It has no idempotency key there, so it is tried only once.
-	conditional bool
+	user         int
+	number       int
+	kind         callKind
+	key          string // of the store
+	value        string // the value written or read
+	old          string // the value that a swap expects
+	body         []byte
+	begun        int64
+	ended        int64 // 0 while the outcome is unknown
+	status       callStatus
+	swapped      bool // a swap took effect
+	tries        int
+	maxAge       int64      // of a bounded read, 0: it is linearizable
+	askedAt      int64      // when a read was requested, on the learner's clock
+	lease        kv.LeaseID // the lease that the call keeps alive
+	server       *process
+	deadline     int64 // when the user gives up the current try
+	applied      bool  // set once any learner has applied the call
+	keyCancelled bool  // its idempotency key was burnt first
+	bundled      bool  // the last try was the second command of a bundle
+	position     logPosition
+	conditional  bool // a swap in a bundle; it has no idempotency key there, so it is tried only once
 }
 
 type callKind uint8
@@ -63,17 +62,17 @@ const (
 	appendTo
 	grant
 	keepAlive
-	burnThenAppend
+	cancelThenAppend
 	programCommand // a command of a Program
 	callKinds
 )
 
-type fate uint8
+type callStatus uint8
 
 const (
-	pending fate = iota // at the end of a run: unknown
+	pending callStatus = iota // no outcome is known; at the end of a run it stays unknown
 	done
-	refused
+	notApplied
 )
 
 // id returns the user's name in the trace.
@@ -142,7 +141,7 @@ func (u *user) beginCall() {
 		c.kind = appendTo
 		c.body = kv.Append(c.value)
 	case roll < 92:
-		c.kind = burnThenAppend // the user first burns (cancels) its key, as another caller might
+		c.kind = cancelThenAppend // the user first burns its key, as another caller might
 		c.body = kv.Append(c.value)
 	default:
 		u.makeLeaseCall(c)
@@ -235,7 +234,7 @@ func (u *user) try() {
 		c.askedAt = p.clockAt(w.now)
 		// The request stands for 8 reads: so many that a learner may ask a quorum by itself.
 		m = paxos.AskRead{At: c.askedAt, MaxAge: c.maxAge, Ticks: ticks, Reads: 8}
-	case c.kind == burnThenAppend && c.tries == 1:
+	case c.kind == cancelThenAppend && c.tries == 1:
 		m = paxos.Submit{Body: kv.BurnKey(c.idempotencyKey()), Ticks: ticks}
 	}
 	// Sometimes bundle the call with an already applied put, which must change nothing.
@@ -307,7 +306,7 @@ func (u *user) handleRead(m paxos.ReadIs) {
 		u.seen = map[string]string{}
 	}
 	u.seen[c.key] = c.value
-	c.fate = done
+	c.status = done
 	w.counts.Reads++
 	u.finish()
 }
@@ -316,10 +315,10 @@ func (u *user) handleRead(m paxos.ReadIs) {
 func (u *user) finish() {
 	w, c := u.w, u.call
 	u.call, u.answer = nil, nil
-	if c.fate != pending {
+	if c.status != pending {
 		c.ended = w.now
 	}
-	if c.fate == done && w.coreHealed && c.begun >= w.healedAt {
+	if c.status == done && w.coreHealed && c.begun >= w.healedAt {
 		if c.kind == read {
 			w.served[1] = w.served[1] || c.maxAge == 0
 		} else {
@@ -333,8 +332,8 @@ func (u *user) finish() {
 // handleSettled handles a client service's answer.
 func (u *user) handleSettled(m paxos.Settled) {
 	w, c := u.w, u.call
-	if c.kind == burnThenAppend && c.tries == 1 {
-		u.handleBurn(m)
+	if c.kind == cancelThenAppend && c.tries == 1 {
+		u.handleCancellation(m)
 		return
 	}
 	if c.bundled && m.Fate == paxos.FateKnown && m.Outcome.Verdict == paxos.Applied {
@@ -352,13 +351,13 @@ func (u *user) handleSettled(m paxos.Settled) {
 		w.events.schedule(c.deadline, userActs, int32(u.number))
 		return
 	case m.Fate == paxos.FateNotApplied:
-		c.fate = refused
-		w.checkRefused(c)
+		c.status = notApplied
+		w.checkNotApplied(c)
 	case m.Fate == paxos.FateUnknown:
 		u.try()
 		return
 	case m.Outcome.Verdict == paxos.Applied:
-		c.fate = done
+		c.status = done
 		w.counts.Writes++
 		if c.conditional {
 			w.counts.Conditional++
@@ -372,9 +371,9 @@ func (u *user) handleSettled(m paxos.Settled) {
 			u.lastPut = c
 		}
 		w.checkAcknowledged(c, m.Outcome)
-	case m.Outcome.Verdict == paxos.Burnt && c.kind == burnThenAppend:
-		c.fate = refused
-		w.checkRefused(c)
+	case m.Outcome.Verdict == paxos.Burnt && c.kind == cancelThenAppend:
+		c.status = notApplied
+		w.checkNotApplied(c)
 	case m.Outcome.Verdict == paxos.KeyReused, m.Outcome.Verdict == paxos.Burnt:
 		w.object("idempotency", u.answerer.host.id, m.Outcome.Slot, "the key of %s is its own, and it is told: %v",
 			c.idempotencyKey(), m.Outcome.Verdict)
@@ -386,15 +385,16 @@ func (u *user) handleSettled(m paxos.Settled) {
 	u.finish()
 }
 
-// handleBurn continues after the key was burnt: the command is then sent with that key, and must not take effect.
-func (u *user) handleBurn(m paxos.Settled) {
+// handleCancellation continues after the key was burnt: the command is then sent with that key, and must not take
+// effect.
+func (u *user) handleCancellation(m paxos.Settled) {
 	w, c := u.w, u.call
 	if m.Fate != paxos.FateKnown || m.Outcome.Verdict != paxos.Burnt {
 		c.body = nil
 		u.finish()
 		return
 	}
-	c.burnt = true
-	w.checkRefused(c)
+	c.keyCancelled = true
+	w.checkNotApplied(c)
 	u.try()
 }

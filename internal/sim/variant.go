@@ -11,7 +11,7 @@ const (
 	wholeMachines               // three or five machines, whose members change only by healing
 )
 
-// variant is the kind of cluster that a world has.
+// variant is the kind of cluster that a world (one simulated run) has.
 type variant struct {
 	layout     layout
 	hasPacks   bool
@@ -31,9 +31,9 @@ func variantOf(seed uint64) variant {
 	return v
 }
 
-// Draw returns the scenario of a seed. Each seed draws its own cluster, network and mixture of faults, and leaves most
-// kinds of fault out. A few kinds alone expose bugs that many kinds together hide (Groce et al., Swarm Testing, ISSTA
-// 2012, section 2).
+// Draw returns the scenario of a seed. Each seed chooses its own cluster, network and mixture of faults, and leaves
+// most kinds of fault out. A few kinds alone expose bugs that many kinds together hide (Groce et al., Swarm Testing,
+// ISSTA 2012, section 2).
 func Draw(seed uint64) Scenario { return variantOf(seed).draw(seed) }
 
 // DrawChanging is Draw for a world of single nodes whose members change.

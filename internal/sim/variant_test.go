@@ -17,7 +17,7 @@ func TestDrawHasTheExpectedMixOfVariants(t *testing.T) {
 				upgrades.countVariant(&s)
 			}
 			if s.Network.Bandwidth < 1 || s.UpgradeAt >= s.Safety {
-				t.Fatalf("seed %d has no paced streams, or no faults after its upgrade: %+v", seed, s)
+				t.Fatalf("seed %d has no bandwidth limit, or upgrades only after its faults end: %+v", seed, s)
 			}
 		}
 		want := map[string]int64{
@@ -38,10 +38,11 @@ func TestDrawHasTheExpectedMixOfVariants(t *testing.T) {
 	}
 }
 
+// paxos.Reads is the newest cluster version. A world (one simulated run) with an upgrade starts one version below it.
 func TestWorldServesAtItsInitialVersionUntilItsUpgrade(t *testing.T) {
 	for name, c := range map[string]struct {
-		change func(*Scenario)
-		birth  paxos.Number
+		change  func(*Scenario)
+		initial paxos.Number
 	}{
 		"new":               {func(*Scenario) {}, paxos.Reads},
 		"old backup":        {func(s *Scenario) { s.Restored, s.OldBackup = true, true }, paxos.Reads},
@@ -53,11 +54,12 @@ func TestWorldServesAtItsInitialVersionUntilItsUpgrade(t *testing.T) {
 		c.change(&s)
 		w := newWorld(&s, nil)
 		hasPut := func() bool { return w.users[0].lastPut != nil }
-		if !w.runUntil(8*second-1, hasPut) || w.version() != c.birth {
-			t.Errorf("%s: put %t, at version %d, want version %d", name, hasPut(), w.version(), c.birth)
+		if !w.runUntil(8*second-1, hasPut) || w.version() != c.initial {
+			t.Errorf("%s: put applied = %t at version %d, want true at version %d",
+				name, hasPut(), w.version(), c.initial)
 		}
 		if w.runUntil(9*second, nil); w.version() != paxos.Reads || len(w.objections) > 0 {
-			t.Errorf("%s: the version ends as %d: %v", name, w.version(), w.objections)
+			t.Errorf("%s: final version = %d, want the newest; violations: %v", name, w.version(), w.objections)
 		}
 	}
 }

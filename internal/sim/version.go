@@ -5,15 +5,16 @@ import (
 	"paxos/paxos"
 )
 
-// A cluster is created as in the product: its log begins at paxos.FirstVersion, and its learners raise the version step
-// by step in the first slots, up to the birth version. A cluster with an upgrade has the birth version previousVersion,
-// and is raised once more at Scenario.UpgradeAt.
+// A simulated cluster is created as in the product: its log begins at paxos.FirstVersion, and its learners raise the
+// version step by step in the first slots, up to the initial version. That is paxos.Reads, the newest version that this
+// program can read. In a scenario with an upgrade, the initial version is previousVersion, and the version is raised
+// once more at Scenario.UpgradeAt. A World is one simulated run, and World.object records a violation.
 
 // previousVersion is the version from which a world upgrades.
 const previousVersion = paxos.Reads - 1
 
-// birthVersion returns the version to which a new cluster is raised at once.
-func (s *Scenario) birthVersion() paxos.Number {
+// initialVersion returns the version to which a new cluster is raised at once.
+func (s *Scenario) initialVersion() paxos.Number {
 	if s.UpgradeAt > 0 {
 		return previousVersion
 	}
@@ -35,11 +36,11 @@ func (w *World) version() paxos.Number {
 }
 
 // sessionVersion returns the version that sessions see. Today's session sends no data below paxos.OldestVersion, but
-// the release that created a cluster did serve it at its birth version. So from the birth version on, the result is at
-// least paxos.OldestVersion.
+// the release that created a cluster did serve it at its initial version. So from the initial version on, the result is
+// at least paxos.OldestVersion.
 func (w *World) sessionVersion() paxos.Number {
 	v := w.version()
-	if v >= w.scenario.birthVersion() {
+	if v >= w.scenario.initialVersion() {
 		return max(v, paxos.OldestVersion)
 	}
 	return v
@@ -53,15 +54,16 @@ func (w *World) nextRaise(p *process) *rsm.Raise {
 	return nil
 }
 
-// checkForm checks that no value is proposed in an encoding that is newer than the cluster's version.
-func (w *World) checkForm(p *process, m paxos.Message) {
+// checkEncodings checks that no value is proposed in an encoding that is newer than the cluster's version.
+func (w *World) checkEncodings(p *process, m paxos.Message) {
 	accept, _ := m.(paxos.Accept)
 	for i := range accept.Proposals {
-		w.checkFormAt(w.version(), p, &accept.Proposals[i])
+		w.checkEncodingAt(w.version(), p, &accept.Proposals[i])
 	}
 }
 
-func (w *World) checkFormAt(v paxos.Number, p *process, proposal *paxos.Proposal) {
+// checkEncodingAt checks that a proposal's value needs no version above v.
+func (w *World) checkEncodingAt(v paxos.Number, p *process, proposal *paxos.Proposal) {
 	needed := paxos.FirstVersion
 	if proposal.Value.Checksums {
 		needed = paxos.ChecksumsVersion

@@ -6,13 +6,13 @@ import (
 	"paxos/paxos"
 )
 
-// putVolumeBack ends a world of machines by putting both old disks of one machine back, at the worst moment. A minority
-// is cut off and misses some writes. Then the machine forgets these writes, and hears only that minority. Together they
-// would be a quorum. The users keep calling, and must see nothing wrong.
+// rollBackVolume ends a simulated run by replacing both disks of one machine with old copies, at the worst moment. A
+// minority is cut off and misses some writes. Then the machine forgets these writes, and hears only that minority.
+// Together they would be a quorum. The users keep calling, and must see nothing wrong.
 //
 // The minority has heard from the newer disk before the cut, and keeps running. Without that, the protocol guarantees
 // nothing.
-func (w *World) putVolumeBack() {
+func (w *World) rollBackVolume() {
 	if !w.scenario.OldVolume || !w.allHealed || !w.allMachinesVote() {
 		return
 	}
@@ -42,9 +42,9 @@ func (w *World) putVolumeBack() {
 		causedByOldDisk(m.acceptor.id)
 	w.kill(m.acceptor) // closes the files of the copies
 	w.startLater(m.acceptor, 1)
-	forgotten := w.rng.IntN(2) == 0
-	if forgotten {
-		w.meetRestarted(m, others)
+	othersRestart := w.rng.IntN(2) == 0
+	if othersRestart {
+		w.rejoinThroughRestarted(m, others)
 	}
 	w.partition(minority, others)
 	w.runUntil(w.now+tick+w.rng.Int64N(second), nil) // the nodes of m hear only each other
@@ -53,19 +53,19 @@ func (w *World) putVolumeBack() {
 	w.runUntil(w.now+tick, nil)
 	w.partition(others)
 	w.runUntil(w.now+4*second, nil)
-	if forgotten {
+	if othersRestart {
 		return // the restarted machines cannot detect the old volume
 	}
 	w.partition()
 	w.runUntil(w.now+3*second, nil)
 	if restarts < 2 { // otherwise its messages look like late ones, and are just ignored
-		w.checkRefusedByAll(m.acceptor.id)
+		w.checkDistrustedByAll(m.acceptor.id)
 	}
 }
 
-// meetRestarted restarts the other machines, so that they remember nothing, and waits until the learner of m has found
-// its cluster through them. That learner then trusts the old disk until it hears from the minority.
-func (w *World) meetRestarted(m *machine, others []*machine) {
+// rejoinThroughRestarted restarts the other machines, so that they remember nothing, and waits until the learner of m
+// has found its cluster through them. That learner then trusts the old disk until it hears from the minority.
+func (w *World) rejoinThroughRestarted(m *machine, others []*machine) {
 	for _, other := range others {
 		w.kill(other.acceptor)
 		w.startLater(other.acceptor, 1)
@@ -82,8 +82,8 @@ func (w *World) addUser(u *user) {
 	w.events.schedule(w.now, userActs, int32(u.number))
 }
 
-// allMachinesVote reports whether no checker has objected, no disk is about to fail, and every machine's disk is a
-// voter.
+// allMachinesVote reports whether no checker has found a violation, no disk is about to fail, and every machine's disk
+// is a voter.
 func (w *World) allMachinesVote() bool {
 	c := w.members().Configuration
 	return len(w.objections) == 0 && c != nil && c.Complete() && !slices.Contains(w.diskArmed, true) &&
@@ -109,8 +109,9 @@ func (w *World) partition(sides ...[]*machine) {
 	}
 }
 
-// checkRefusedByAll checks that every proposer and learner treats an acceptor's disk as a clone.
-func (w *World) checkRefusedByAll(id paxos.NodeID) {
+// checkDistrustedByAll checks that every proposer and learner treats an acceptor's disk as a clone. If one does not,
+// World.object records a violation.
+func (w *World) checkDistrustedByAll(id paxos.NodeID) {
 	for _, p := range w.processes {
 		if !p.ended && len(w.objections) == 0 && !p.distrusts(id) {
 			w.object("clone", p.host.id, 0, "the old volume of %s was put back, and its votes still count here", id)

@@ -13,7 +13,8 @@ import (
 	"paxos/paxos"
 )
 
-// World is one run of a Scenario.
+// World is one run of a Scenario. In its first phase, faults occur. In the second, a core (a quorum of acceptors and
+// the nodes that it needs to serve) is repaired and must make progress. Then all hosts are repaired.
 type World struct {
 	scenario   *Scenario
 	config     paxos.Seeds
@@ -42,7 +43,7 @@ type World struct {
 	// that the power fails together with the disk. activeFaults has the effects of each active fault.
 	diskArmed, diskFailed, powerCut []bool
 	activeFaults                    []*faultEffects
-	lyingFaults                     int // number of active faults that falsify discovery
+	discoveryFaults                 int // number of active faults that falsify discovery
 
 	users         []*user
 	calls         map[string]*call   // by their idempotency keys
@@ -54,14 +55,14 @@ type World struct {
 	acked         []ackedWrite
 	highestSlot   paxos.Slot   // the highest slot with a proposal
 	highestBallot paxos.Ballot // the highest ballot with a proposal
-	formed        bool
-	backup        *backup // nil: the log begins at slot 1
-	judge         *audit.Judge
+	formed        bool         // all initial acceptors have become members
+	backup        *backup      // nil: the log begins at slot 1
+	judge         *audit.Judge // checks what the nodes write, send and apply
 	counts        Counts
-	objections    []audit.Objection
+	objections    []audit.Objection // the violations found
 	// drop, unless nil, selects messages that are never sent. Tests use it to plant bugs.
-	drop      func(paxos.Envelope) bool
-	judgeSeen int // how many of the judge's objections have been read
+	drop           func(paxos.Envelope) bool
+	objectionsRead int // how many of the judge's objections have been read
 	// ignoreObjection, unless nil, selects the objections that a test provokes.
 	ignoreObjection func(audit.Objection) bool
 	trace           io.Writer
@@ -164,11 +165,11 @@ func ids(role paxos.RoleName, n int) (list []paxos.NodeID) {
 	return list
 }
 
-// randomID returns a random number such as a node draws at its start. It is never 0.
+// randomID returns a random number, like the ids that a node chooses at its start. It is never 0.
 func (w *World) randomID() uint64 { return w.rng.Uint64() | 1<<40 }
 
-// runUntil runs the world until a time, until a checker objects, or until done returns true. It reports whether done
-// returned true. done may be nil.
+// runUntil runs the world until a time, until a checker finds a violation, or until done returns true. It reports
+// whether done returned true. done may be nil.
 func (w *World) runUntil(until int64, done func() bool) bool {
 	w.until = until
 	for len(w.events.heap) > 0 && w.events.heap[0].at <= until && len(w.objections) == 0 {
@@ -179,8 +180,8 @@ func (w *World) runUntil(until int64, done func() bool) bool {
 		w.now = e.at
 		w.counts.Events++
 		w.dispatch(e)
-		for all := w.judge.Objections(); w.judgeSeen < len(all); w.judgeSeen++ {
-			if o := all[w.judgeSeen]; w.ignoreObjection == nil || !w.ignoreObjection(o) {
+		for all := w.judge.Objections(); w.objectionsRead < len(all); w.objectionsRead++ {
+			if o := all[w.objectionsRead]; w.ignoreObjection == nil || !w.ignoreObjection(o) {
 				w.object(o.Checker, o.Node, o.Slot, "%s", o.Text)
 			}
 		}
@@ -220,8 +221,8 @@ func (w *World) dispatch(e event) {
 		w.sendFalseHints()
 	case hintArrives:
 		w.deliverHint(w.hints[e.index])
-	case wipeLeaversDue:
-		w.wipeLeavers()
+	case wipeDue:
+		w.wipeFormerMembers()
 	}
 }
 
@@ -274,7 +275,7 @@ func (w *World) allMembers() bool {
 func (w *World) sendDirectory(p *process) {
 	var m paxos.Directory
 	for _, h := range w.hosts {
-		if w.lyingFaults > 0 && w.rng.IntN(2) == 0 {
+		if w.discoveryFaults > 0 && w.rng.IntN(2) == 0 {
 			continue
 		}
 		switch h.role {
@@ -297,7 +298,7 @@ func (w *World) sendDirectory(p *process) {
 			m.Clients = append(m.Clients, h.id)
 		}
 	}
-	if w.lyingFaults > 0 && len(m.Proposers) > 0 {
+	if w.discoveryFaults > 0 && len(m.Proposers) > 0 {
 		m.Leader = m.Proposers[w.rng.IntN(len(m.Proposers))]
 	}
 	w.enqueue(p, paxos.Envelope{To: p.host.id, Message: m})
